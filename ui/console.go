@@ -25,7 +25,7 @@ type consoleSockets struct {
 
 func (c consoleSockets) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if !ourOrigin(r) {
-		types.NewProblem(http.StatusForbidden, "cross-site WebSocket refused").WriteTo(w)
+		types.NewProblem(http.StatusForbidden, "cross-site WebSocket connections are not allowed").WriteTo(w)
 		return
 	}
 	conn, err := websocket.Accept(w, r, &websocket.AcceptOptions{InsecureSkipVerify: true}) // the origin was compared above
@@ -57,10 +57,10 @@ func (v consoleViewer) run(r *http.Request) error {
 	case v.places <- struct{}{}:
 		defer func() { <-v.places }()
 	default:
-		return fmt.Errorf("%d consoles are open on this node; close one", cap(v.places))
+		return fmt.Errorf("this node is at its limit of %d open consoles; close a console and try again", cap(v.places))
 	}
 	if v.cfg.Consoles == nil {
-		return errors.New("this node serves no consoles")
+		return errors.New("consoles are not available on this node")
 	}
 	id, err := v.api.MachineID(r.PathValue("id"))
 	if err != nil {
@@ -109,7 +109,7 @@ func (v consoleViewer) forwardKeys(ctx context.Context, consoles api.Consoles, r
 		}
 		v.auth().Used(v.caller)
 		if err := consoles.Type(ctx, req.MachineID, keys); err != nil {
-			if err := v.send(ctx, types.ConsoleFrame{Error: "keys were not delivered: " + err.Error()}); err != nil {
+			if err := v.send(ctx, types.ConsoleFrame{Error: "failed to send keystrokes: " + err.Error()}); err != nil {
 				return err
 			}
 		}

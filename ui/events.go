@@ -35,5 +35,5 @@ func (h *hub) events(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Cache-Control", "no-store")
 	w.Header().Set("X-Accel-Buffering", "no") // nginx would hold events back
 	err = v.run(ctx, since)
-	h.log.Debug("viewer left", slog.String("address", r.RemoteAddr), slog.Any("error", err))
+	h.log.Debug("event stream client disconnected", slog.String("address", r.RemoteAddr), slog.Any("error", err))
 }

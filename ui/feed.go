@@ -16,7 +16,7 @@ import (
 const maxWaiting = 50_000
 
 // errSignedOut ends a viewer whose session has ended.
-var errSignedOut = errors.New("the session has ended")
+var errSignedOut = errors.New("the session expired or was revoked")
 
 // feed follows the cluster on behalf of all viewers, and exists only while there are any. It never waits
 // for a viewer: it records what happened and wakes them, and each sends what it lacks at its own speed.
@@ -109,7 +109,7 @@ func (f *feed) follow(w api.Watcher) error {
 	for {
 		events, err := w.Next(f.ctx)
 		if err != nil {
-			return fmt.Errorf("follow the fleet: %w", err)
+			return fmt.Errorf("failed to watch the cluster state: %w", err)
 		}
 		if slices.ContainsFunc(events, ofPeople) {
 			f.dropSignedOut()
@@ -177,7 +177,7 @@ func (f *feed) trim() {
 	f.history = nil // the log may no longer reach back to it
 	for v, end := range f.viewers {
 		if n := len(f.log.after(v.position).updates); n > maxWaiting {
-			end(fmt.Errorf("the viewer is %d changes behind", n))
+			end(fmt.Errorf("the client is %d changes behind", n))
 		}
 	}
 }

@@ -79,7 +79,7 @@ type owner struct{ name, from string }
 // admit gives a viewer a place, or answers the request with the reason why not.
 func (h *hub) admit(w http.ResponseWriter, r *http.Request, v *viewer, end context.CancelCauseFunc) (leave func(), ok bool) {
 	if !h.join(v, end) {
-		reason := fmt.Sprintf("too many viewers: this node serves at most %d dashboards and event streams; "+
+		reason := fmt.Sprintf("too many connections: this node serves at most %d dashboards and event streams; "+
 			"close one, or connect to another node", h.limits.Viewers)
 		if h.ctx.Err() != nil {
 			reason = "the node is stopping; connect to another node, or try again later"
@@ -127,8 +127,8 @@ func (h *hub) makeRoom(newcomer owner) bool {
 			v, p = other, q
 		}
 	}
-	h.log.Warn("too many viewers; closed the oldest connection of the client with the most", "who", p.owner.name, "from", p.owner.from, "connections", most)
-	p.end(errors.New("its place went to another viewer"))
+	h.log.Warn("too many dashboards and event streams; closed the oldest connection of the client with the most connections", "who", p.owner.name, "from", p.owner.from, "connections", most)
+	p.end(errors.New("connection closed to make room for another client"))
 	h.vacate(v)
 	return true
 }

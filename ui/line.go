@@ -112,7 +112,7 @@ func (l *socketLine) keepAlive(ctx context.Context, every time.Duration) error {
 		err := l.conn.Ping(pingCtx)
 		done()
 		if err != nil && l.sent.Load() <= pieceBytes {
-			return fmt.Errorf("the viewer does not answer: %w", err)
+			return fmt.Errorf("the client is not responding: %w", err)
 		}
 	}
 }

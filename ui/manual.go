@@ -71,8 +71,8 @@ func (m *manualFiles) serveSection(w http.ResponseWriter, r *http.Request) {
 }
 
 func (m *manualFiles) fail(w http.ResponseWriter, address string, err error) {
-	m.log.Error("cannot render a page of the manual", "page", address, "err", err)
-	http.Error(w, "this page of the manual cannot be shown; the node's log says why", http.StatusInternalServerError)
+	m.log.Error("failed to render a manual page", "page", address, "err", err)
+	http.Error(w, "failed to render this manual page; see the node's log for details", http.StatusInternalServerError)
 }
 
 func (m *manualFiles) servePage(w http.ResponseWriter, r *http.Request) {

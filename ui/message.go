@@ -21,7 +21,7 @@ type message struct {
 func encode(frame any) *message {
 	text, err := json.Marshal(frame)
 	if err != nil {
-		return &message{err: fmt.Errorf("encode a frame: %w", err)}
+		return &message{err: fmt.Errorf("failed to encode a frame: %w", err)}
 	}
 	return &message{text: text}
 }

@@ -9,9 +9,9 @@ import (
 )
 
 var (
-	descStorage       = describe("storage_machines", "Machines with a mirror or data disks, by the state of those.", "state")
-	descDiskLost      = describe("disk_lost", "1 for each disk that the arrays of a machine lack.", "machine_id", "machine", "serial")
-	descStorageFaults = describe("storage_faults", "Arrays and mounts of a machine that are not as planned, if there are any.", "machine_id", "machine")
+	descStorage       = describe("storage_machines", "Machines with a mirror or data disks, by storage state.", "state")
+	descDiskLost      = describe("disk_lost", "1 for each disk that is missing from a machine's RAID arrays.", "machine_id", "machine", "serial")
+	descStorageFaults = describe("storage_faults", "Number of a machine's arrays and mounts that differ from the plan. Omitted if zero.", "machine_id", "machine")
 )
 
 // collectStorage has series for single machines only while they are degraded, so a large fleet adds none.

@@ -65,12 +65,12 @@ func proxyAdvice(r *http.Request) string {
 	forwarded := r.Header.Get("X-Forwarded-For") != "" || r.Header.Get("X-Forwarded-Proto") != ""
 	switch {
 	case elsewhere && auth.IsThroughProxy(r):
-		return fmt.Sprintf("the page is at %.100q, but this node's public_url is %s; open that address, or correct the setting", page, auth.Origin(r))
+		return fmt.Sprintf("the dashboard was opened at %.100q, but this node's public_url is %s; open that URL, or correct the setting", page, auth.Origin(r))
 	case elsewhere, forwarded && !auth.IsThroughProxy(r):
-		return fmt.Sprintf("behind a reverse proxy, set public_url to the address that browsers open and add %s to trusted_proxies "+
-			"in the node's configuration; the proxy has to send X-Forwarded-Proto and X-Forwarded-For", auth.AddressOf(r))
+		return fmt.Sprintf("behind a reverse proxy, set public_url to the dashboard's external URL and add %s to trusted_proxies "+
+			"in the node's configuration; the proxy must send X-Forwarded-Proto and X-Forwarded-For", auth.AddressOf(r))
 	case r.Header.Get("Sec-WebSocket-Key") != "" && r.Header.Get("Upgrade") == "":
-		return "a proxy does not pass WebSockets on; it has to use HTTP/1.1, and send the headers Upgrade and Connection"
+		return "a proxy is not forwarding WebSockets; it must use HTTP/1.1 and forward the Upgrade and Connection headers"
 	}
 	return ""
 }
@@ -85,7 +85,7 @@ func explainSocket(w http.ResponseWriter, r *http.Request) {
 }
 
 func refuseOrigin(w http.ResponseWriter, r *http.Request) {
-	types.NewProblem(http.StatusForbidden, withAdvice("this node takes the page for another site's", r)).WriteTo(w)
+	types.NewProblem(http.StatusForbidden, withAdvice("the request's origin does not match this node", r)).WriteTo(w)
 }
 
 func withAdvice(text string, r *http.Request) string {

@@ -31,11 +31,11 @@ type relaySockets struct {
 
 func (s *relaySockets) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if !ourOrigin(r) {
-		types.NewProblem(http.StatusForbidden, "cross-site WebSocket refused").WriteTo(w)
+		types.NewProblem(http.StatusForbidden, "cross-site WebSocket connections are not allowed").WriteTo(w)
 		return
 	}
 	if s.hub.cfg.ServeRelayed == nil {
-		types.NewProblem(http.StatusConflict, "this node serves no agents; ask another").WriteTo(w)
+		types.NewProblem(http.StatusConflict, "this node does not accept agent connections; use another node").WriteTo(w)
 		return
 	}
 	machineID := r.URL.Query().Get("machine")
@@ -45,7 +45,7 @@ func (s *relaySockets) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	if !s.enter(machineID) {
-		text := fmt.Sprintf("a node relays at most %d streams, and %d for one machine; install fewer machines at a time",
+		text := fmt.Sprintf("a node relays at most %d streams, and %d per machine; install fewer machines at a time",
 			relayStreamsPerNode, relayStreamsPerMachine)
 		types.NewProblem(http.StatusTooManyRequests, text).WriteTo(w)
 		return

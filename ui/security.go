@@ -48,7 +48,7 @@ func (g *guard) setHosts(names []string) {
 func secure(cfg Config, next http.Handler) *guard {
 	cross := http.NewCrossOriginProtection()
 	cross.SetDenyHandler(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		types.NewProblem(http.StatusForbidden, "cross-site request refused; use this node's own dashboard").WriteTo(w)
+		types.NewProblem(http.StatusForbidden, "cross-site requests are not allowed; use this node's dashboard").WriteTo(w)
 	}))
 	inner := cross.Handler(noForms(next))
 	g := &guard{public: cfg.Proxy.Public}
@@ -70,12 +70,12 @@ func secure(cfg Config, next http.Handler) *guard {
 		advice := proxyAdvice(r)
 		if advice != "" {
 			seldom.Do(func() {
-				cfg.API.Logger.Warn("a request seems to come through a proxy that is not set up for the dashboard", "next", advice)
+				cfg.API.Logger.Warn("a request appears to come through a reverse proxy that is not configured for the dashboard", "next", advice)
 			})
 		}
 		if !named {
-			types.NewProblem(http.StatusMisdirectedRequest, "this node does not answer to that name; "+
-				cmp.Or(advice, "use its own address, or add the name to hosts in its configuration; a proxy has to pass Host on")).WriteTo(w)
+			types.NewProblem(http.StatusMisdirectedRequest, "this node does not accept requests for that hostname; "+
+				cmp.Or(advice, "use the node's address, or add the hostname to hosts in its configuration; a proxy must forward the Host header")).WriteTo(w)
 			return
 		}
 		if auth.Exposed(r) {
@@ -109,7 +109,7 @@ func noForms(next http.Handler) http.Handler {
 // credentials are refused, so that the sender learns that they were unencrypted.
 func toTLS(w http.ResponseWriter, r *http.Request) {
 	if r.Header.Get("X-Forwarded-Proto") == "https" { // a redirect would go round in circles
-		types.NewProblem(http.StatusUpgradeRequired, withAdvice("this node takes plain HTTP only from its own host and from proxies that it trusts", r)).WriteTo(w)
+		types.NewProblem(http.StatusUpgradeRequired, withAdvice("this node accepts plain HTTP only from localhost and trusted proxies", r)).WriteTo(w)
 		return
 	}
 	if writes(r.Method) || r.Header.Get("Authorization") != "" {

@@ -33,7 +33,7 @@ const (
 // socket is GET /ws: frames of JSON, one document each (RFC 6455).
 func (h *hub) socket(w http.ResponseWriter, r *http.Request) {
 	if !ourOrigin(r) {
-		types.NewProblem(http.StatusForbidden, "cross-site WebSocket refused").WriteTo(w)
+		types.NewProblem(http.StatusForbidden, "cross-site WebSocket connections are not allowed").WriteTo(w)
 		return
 	}
 	since, err := sinceOf(r)
@@ -51,7 +51,7 @@ func (h *hub) socket(w http.ResponseWriter, r *http.Request) {
 		v.list, v.wants.rows = true, map[string]bool{}
 		options.CompressionMode = websocket.CompressionNoContextTakeover // so that viewers can share compressed frames
 	default:
-		types.NewProblem(http.StatusBadRequest, "view has to be list, or absent for whole machines and tasks").WriteTo(w)
+		types.NewProblem(http.StatusBadRequest, "view must be list, or omitted for full machine and task objects").WriteTo(w)
 		return
 	}
 	ctx, cancel := context.WithCancelCause(h.ctx)
@@ -85,7 +85,7 @@ func (h *hub) socket(w http.ResponseWriter, r *http.Request) {
 		err = errSignedOut
 	}
 	code, reason := goodbye(err, h.ctx.Err() != nil)
-	h.log.Debug("viewer left", slog.String("address", r.RemoteAddr), slog.Any("error", err))
+	h.log.Debug("WebSocket client disconnected", slog.String("address", r.RemoteAddr), slog.Any("error", err))
 	cancel(nil)
 	_ = conn.Close(code, reason) // the viewer may be gone already
 	stopReading()
@@ -150,7 +150,7 @@ func (v *viewer) hear(frame []byte) error {
 		v.reply(types.Frame{Type: types.FramePong, Time: v.hub.cfg.API.Now()})
 	case "subscribe":
 		if v.list && (sub.Tasks != nil || sub.Machines != nil) {
-			v.reply(types.Frame{Type: types.FrameError, Time: v.hub.cfg.API.Now(), Text: "the list view has every machine; to choose tasks or machines, connect without view=list"})
+			v.reply(types.Frame{Type: types.FrameError, Time: v.hub.cfg.API.Now(), Text: "the list view includes every machine; to subscribe to specific tasks or machines, connect without view=list"})
 			break
 		}
 		next := wants{tasks: setOf(sub.Tasks), machines: setOf(sub.Machines), rows: setOf(sub.Rows)}
@@ -165,7 +165,7 @@ func (v *viewer) hear(frame []byte) error {
 		v.poke()
 		v.hub.auth().Used(v.caller) // scrolling counts as activity
 	default:
-		v.reply(types.Frame{Type: types.FrameError, Time: v.hub.cfg.API.Now(), Text: "frames are of type subscribe or ping"})
+		v.reply(types.Frame{Type: types.FrameError, Time: v.hub.cfg.API.Now(), Text: "the frame type must be subscribe or ping"})
 	}
 	return nil
 }
@@ -188,10 +188,10 @@ func parseSubscribe(frame []byte) (types.Subscribe, error) {
 		return sub, &badFrame{"the frame is not valid JSON"}
 	}
 	if err := json.Unmarshal(frame, &sub); err != nil {
-		return sub, &badFrame{"the frame is not an object with a type"}
+		return sub, &badFrame{"the frame must be a JSON object with a type field"}
 	}
 	if len(sub.Tasks) > maxIDs || len(sub.Machines) > maxIDs || len(sub.Rows) > maxIDs {
-		return sub, &badFrame{fmt.Sprintf("a subscription names at most %d ids", maxIDs)}
+		return sub, &badFrame{fmt.Sprintf("a subscription can list at most %d IDs", maxIDs)}
 	}
 	return sub, nil
 }
@@ -219,7 +219,7 @@ func sinceOf(r *http.Request) (*uint64, error) {
 	}
 	n, err := strconv.ParseUint(text, 10, 64)
 	if err != nil {
-		return nil, errors.New("since has to be the index of a frame, and Last-Event-ID the id of an event")
+		return nil, errors.New("since must be a frame index, and Last-Event-ID must be an event ID")
 	}
 	return &n, nil
 }

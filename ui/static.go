@@ -88,7 +88,7 @@ func newStatic(fsys fs.FS, reload bool) (*static, error) {
 		return err
 	})
 	if err != nil {
-		return nil, fmt.Errorf("read the dashboard's files: %w", err)
+		return nil, fmt.Errorf("failed to read the dashboard files: %w", err)
 	}
 	return s, nil
 }
@@ -158,7 +158,7 @@ func (s *static) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	f := s.find(r.URL.Path)
 	if f == nil {
-		http.Error(w, "page not found; the dashboard is at /, and a proxy cannot put it below a path", http.StatusNotFound)
+		http.Error(w, "page not found; the dashboard is at / and cannot be proxied under a subpath", http.StatusNotFound)
 		return
 	}
 	f.ServeHTTP(w, r)

@@ -95,7 +95,7 @@ type UI struct {
 // New combines the static files, the API and the socket.
 func New(cfg Config) (*UI, error) {
 	if cfg.Static == nil {
-		return nil, errors.New("ui: no static files given")
+		return nil, errors.New("ui: static files are required")
 	}
 	if cfg.API.Logger == nil {
 		cfg.API.Logger = slog.New(slog.DiscardHandler)

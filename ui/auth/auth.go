@@ -216,7 +216,7 @@ func (a *Authenticator) touch(id string, hash people.Secret, now time.Time) {
 		ctx, cancel := context.WithTimeout(context.Background(), touchTime)
 		defer cancel()
 		if _, err := a.cfg.Cluster.Propose(ctx, fleet.TouchSession{SecretHash: hash}); err != nil {
-			a.cfg.Logger.Debug("could not record the use of a session", "session", id, "err", err)
+			a.cfg.Logger.Debug("failed to record session activity", "session", id, "err", err)
 		}
 	}()
 }

@@ -23,17 +23,17 @@ func (r *Refused) Error() string {
 	if r.Wait > 0 {
 		return "too many attempts; wait a moment and try again"
 	}
-	return "wrong or expired credentials"
+	return "invalid or expired credentials"
 }
 
 // Login checks a name and password, and returns a new session with its secret.
 func (a *Authenticator) Login(ctx context.Context, from, name, password string) (secret string, s *people.Session, err error) {
 	if settings := a.SSO(); settings.LocalOff {
 		if a.Offline() {
-			return "", nil, &Denied{http.StatusForbidden, "local accounts are switched off, and single sign-on needs quorum; " +
-				"while this site is disconnected, sudo lpmos login-link on this node lets you in"}
+			return "", nil, &Denied{http.StatusForbidden, "local accounts are disabled, and single sign-on requires quorum; " +
+				"to sign in while this site is disconnected, run sudo lpmos login-link on this node"}
 		}
-		return "", nil, &Denied{http.StatusForbidden, "local accounts are switched off; sign in through " + ProviderName(settings.Issuer) + ", in a terminal with lpmos login --sso"}
+		return "", nil, &Denied{http.StatusForbidden, "local accounts are disabled; sign in with " + ProviderName(settings.Issuer) + " (in a terminal, run lpmos login --sso)"}
 	}
 	source := sourceOf(from)
 	mine := source + " " + strings.ToLower(name)
@@ -151,7 +151,7 @@ func (a *Authenticator) reportFailures() {
 	ctx, cancel := context.WithTimeout(context.Background(), touchTime)
 	defer cancel()
 	if _, err := a.cfg.Cluster.Propose(ctx, fleet.NoteFailedLogins{Items: items}); err != nil {
-		a.cfg.Logger.Warn("could not record failed sign-ins in the audit", "err", err)
+		a.cfg.Logger.Warn("failed to write failed sign-ins to the audit log", "err", err)
 	}
 }
 

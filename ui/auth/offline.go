@@ -159,8 +159,8 @@ func (a *Authenticator) beginOffline(outage time.Time, from, userID string, role
 func (a *Authenticator) addOfflineLink(outage time.Time, code fleet.CreateCode) error {
 	link := people.Session{SecretHash: code.SecretHash, UserID: code.UserID, Role: code.Role, SeenAt: a.cfg.Now(), ExpiresAt: code.ExpiresAt}
 	if !a.OfflineCallerOf(&link).SignedIn() {
-		return &Denied{http.StatusConflict, "that user is disabled, or the identity provider has not confirmed them lately; " +
-			"lpmos login-link without --user always works"}
+		return &Denied{http.StatusConflict, "the user is disabled or was not recently confirmed by the identity provider; " +
+			"run lpmos login-link without --user instead"}
 	}
 	a.offline.lock(outage)
 	defer a.offline.mu.Unlock()
@@ -200,11 +200,11 @@ func (a *Authenticator) endOffline(outage time.Time, c Caller) error {
 }
 
 func errOldLink() error {
-	return &Denied{http.StatusServiceUnavailable, "this site was disconnected after the code was made, so this node cannot tell " +
-		"whether it has been used; sudo lpmos login-link on this node prints a link that works"}
+	return &Denied{http.StatusServiceUnavailable, "this site was disconnected after the code was created, so this node cannot check " +
+		"whether the code was already used; run sudo lpmos login-link on this node for a new link"}
 }
 
 func errNoSSO() error {
-	return &Denied{http.StatusServiceUnavailable, "this site is disconnected, and single sign-on needs quorum; sign in with a " +
+	return &Denied{http.StatusServiceUnavailable, "this site is disconnected, and single sign-on requires quorum; sign in with a " +
 		"local password if you have one, use another site's dashboard, or run sudo lpmos login-link on this node"}
 }

@@ -99,7 +99,7 @@ type parsedHash struct {
 	salt, key      []byte
 }
 
-var errNoHash = errors.New("not a password hash")
+var errNoHash = errors.New("invalid password hash")
 
 // parsePHC reads what hash writes. What it may cost is bounded: the text comes
 // out of the log, and a log may have been written by another version.
@@ -138,7 +138,7 @@ var common = []string{
 func CheckPassword(name, password string) error {
 	switch {
 	case !utf8.ValidString(password):
-		return errors.New("the password is not valid text")
+		return errors.New("the password is not valid UTF-8")
 	case utf8.RuneCountInString(password) < minPassword:
 		return fmt.Errorf("the password is too short: use at least %d characters; a few random words work well", minPassword)
 	case len(password) > maxPassword:
@@ -162,7 +162,7 @@ func CheckPassword(name, password string) error {
 		return unicode.IsDigit(c) || unicode.IsPunct(c) || unicode.IsSymbol(c) || unicode.IsSpace(c)
 	})
 	if utf8.RuneCountInString(rest) < 4 {
-		return errors.New("the password is too easy to guess: a common word or the user name, padded with digits and symbols")
+		return errors.New("the password is too easy to guess: it is a common word or the username, padded with digits and symbols")
 	}
 	return nil
 }

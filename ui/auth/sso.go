@@ -111,7 +111,7 @@ func (a *Authenticator) unseal(purpose string, stored people.Secret) (string, er
 func (a *Authenticator) Discover(ctx context.Context, settings people.SSO) (*provider.Provider, error) {
 	secret, err := a.unseal(forClientSecret, settings.ClientSecret)
 	if err != nil {
-		return nil, errors.New("the client secret was sealed by another cluster; give it again with lpmos sso set")
+		return nil, errors.New("the client secret was encrypted by another cluster; set it again with lpmos sso set")
 	}
 	return provider.Discover(ctx, settings, secret, a.cfg.Now)
 }
@@ -119,7 +119,7 @@ func (a *Authenticator) Discover(ctx context.Context, settings people.SSO) (*pro
 // reach contacts the provider for somebody who is not signed in, and so is not told about the network.
 func (a *Authenticator) reach(ctx context.Context, from string, settings people.SSO) (*provider.Provider, error) {
 	if settings.Issuer == "" {
-		return nil, &Denied{http.StatusConflict, "no identity provider is set up; sign in with a password"}
+		return nil, &Denied{http.StatusConflict, "no identity provider is configured; sign in with a password"}
 	}
 	if a.Offline() {
 		return nil, errNoSSO()
@@ -131,7 +131,7 @@ func (a *Authenticator) reach(ctx context.Context, from string, settings people.
 	if err != nil {
 		a.cfg.Logger.Warn("cannot reach the identity provider", "err", err)
 		return nil, &Denied{http.StatusBadGateway, fmt.Sprintf("this node cannot reach the identity provider %s; try again later. "+
-			"On the node's host, lpmos sso check says why, and lpmos login-link always lets you in", ProviderName(settings.Issuer))}
+			"On the node, run lpmos sso check for details, or lpmos login-link to sign in without SSO", ProviderName(settings.Issuer))}
 	}
 	return p, nil
 }
@@ -140,7 +140,7 @@ func (a *Authenticator) reach(ctx context.Context, from string, settings people.
 // it comes back. With a terminal's challenge, the sign-in ends in a code for that terminal.
 func (a *Authenticator) StartSSO(ctx context.Context, r *http.Request, challenge, trial string) (string, *http.Cookie, error) {
 	if trial != "" && !a.isTicket(trial) {
-		return "", nil, &Denied{http.StatusForbidden, "this link is incomplete or has expired; lpmos sso test prints another"}
+		return "", nil, &Denied{http.StatusForbidden, "this link is incomplete or expired; run lpmos sso test for a new link"}
 	}
 	settings := a.SSO()
 	p, err := a.reach(ctx, AddressOf(r), settings)
@@ -189,13 +189,13 @@ func (a *Authenticator) FinishSSO(ctx context.Context, r *http.Request, answer A
 	}
 	switch {
 	case !ok:
-		return deny("this sign-in was not begun in this browser, is already over, or took more than %.0f minutes; sign in again", attemptLife.Minutes())
+		return deny("this sign-in was started in another browser, is already complete, or took more than %.0f minutes; sign in again", attemptLife.Minutes())
 	case begun.Issuer != settings.Issuer || begun.ClientID != settings.ClientID:
-		return deny("the identity provider has just been changed; sign in again")
+		return deny("the identity provider settings changed; sign in again")
 	case answer.Issuer != "" && answer.Issuer != settings.Issuer:
-		return deny("the answer comes from another identity provider, %.200q", answer.Issuer)
+		return deny("the response came from a different identity provider, %.200q", answer.Issuer)
 	case answer.Error != "":
-		return deny("the identity provider did not sign you in: %.300q", strings.TrimSpace(answer.Error+" "+answer.Description))
+		return deny("the identity provider rejected the sign-in: %.300q", strings.TrimSpace(answer.Error+" "+answer.Description))
 	}
 	p, err := a.reach(ctx, from, settings)
 	if err != nil {
@@ -203,8 +203,8 @@ func (a *Authenticator) FinishSSO(ctx context.Context, r *http.Request, answer A
 	}
 	who, refreshToken, err := p.Redeem(ctx, begun.Attempt, answer.Code)
 	if err != nil {
-		a.cfg.Logger.Warn("a sign-in through the identity provider failed", "from", from, "err", err)
-		return deny("you are not signed in: %v", err)
+		a.cfg.Logger.Warn("SSO sign-in failed", "from", from, "err", err)
+		return deny("sign-in failed: %v", err)
 	}
 	if begun.Trial != "" {
 		result := judgeTrial(settings, who, refreshToken)
@@ -235,7 +235,7 @@ func (a *Authenticator) admit(ctx context.Context, from string, settings people.
 	admitted.User, _ = out.(*people.User)
 	if admitted.User == nil {
 		why := append([]string{whatCame(settings.GroupsClaim, who)}, nearMisses(settings, who)...)
-		a.cfg.Logger.Warn("a sign-in through the identity provider gives no role", "user", who.Name, "from", from, "why", strings.Join(why, "; "))
+		a.cfg.Logger.Warn("SSO sign-in denied: the user has no role", "user", who.Name, "from", from, "why", strings.Join(why, "; "))
 		return Admission{}, &Denied{http.StatusForbidden, whyNoRole(settings.GroupsClaim, who)}
 	}
 	if begun.Challenge == "" {

@@ -21,33 +21,33 @@ var objectID = regexp.MustCompile(`^[0-9a-fA-F]{8}(-[0-9a-fA-F]{4}){3}-[0-9a-fA-
 
 // whyNoRole is for the person who is turned away.
 func whyNoRole(claim string, who provider.Person) string {
-	known := "you have no role here"
+	known := "you have no role in LPMOS"
 	if who.Name != "" {
-		known = "the identity provider knows you as " + who.Name + ", but " + known
+		known = "the identity provider authenticated you as " + who.Name + ", but " + known
 	}
-	return known + ": " + whatCame(claim, who) + ". Show this to an admin of LPMOS"
+	return known + ": " + whatCame(claim, who) + ". Send this message to your LPMOS admin"
 }
 
 // whatCame describes claims that give no role.
 func whatCame(claim string, who provider.Person) string {
 	switch {
 	case who.TooManyGroups:
-		return "the account is in so many groups that the provider has left them all out; " +
-			"it has to send only the groups that are assigned to this application, or use application roles"
+		return "the identity provider omitted the groups because the account has too many; " +
+			"configure it to send only the groups assigned to this application, or use application roles"
 	case who.Unverified:
-		return "the provider does not say that the e-mail address is verified (email_verified), so it does not count"
+		return "the email address is ignored because the identity provider does not mark it as verified (email_verified)"
 	case who.InAccessToken:
-		return fmt.Sprintf("the claim %q is only in the access token; the provider has to add it to the ID token or to userinfo", claim)
+		return fmt.Sprintf("the %q claim is only in the access token; configure the identity provider to add it to the ID token or userinfo", claim)
 	case !who.HasClaim:
 		names := slices.AppendSeq(slices.Collect(maps.Keys(who.IDToken)), maps.Keys(who.UserInfo))
 		slices.Sort(names)
-		return fmt.Sprintf("the provider sent no claim %q with groups in the ID token or in userinfo, which have %s", claim, quoted(slices.Compact(names)))
+		return fmt.Sprintf("no %q claim with groups was found in the ID token or userinfo; the claims received are %s", claim, quoted(slices.Compact(names)))
 	case len(who.Groups) == 0:
-		return fmt.Sprintf("the claim %q names no group", claim)
+		return fmt.Sprintf("the %q claim contains no groups", claim)
 	case slices.ContainsFunc(who.Groups, objectID.MatchString):
-		return fmt.Sprintf("the claim %q has %s; these are object IDs, so roles have to be given to IDs and not to names", claim, quoted(who.Groups))
+		return fmt.Sprintf("the %q claim contains %s; these are object IDs, so map roles to group IDs instead of names", claim, quoted(who.Groups))
 	}
-	return fmt.Sprintf("the claim %q has %s, which gives none; spelling and case have to match exactly", claim, quoted(who.Groups))
+	return fmt.Sprintf("the %q claim contains %s, but no role is mapped to any of these groups; spelling and case must match exactly", claim, quoted(who.Groups))
 }
 
 func quoted(all []string) string {
@@ -70,7 +70,7 @@ func nearMisses(settings people.SSO, who provider.Person) (notes []string) {
 	for _, set := range settings.Groups() {
 		group := came[bareGroup(set)]
 		if group != "" && !slices.Contains(who.Groups, set) {
-			notes = append(notes, fmt.Sprintf("%.120q came, and %q is set; if they are the same, give lpmos sso set the first", group, set))
+			notes = append(notes, fmt.Sprintf("received group %.120q, but %q is configured; if they are the same group, use the received name in lpmos sso set", group, set))
 		}
 	}
 	return notes

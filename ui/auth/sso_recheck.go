@@ -34,7 +34,7 @@ func (a *Authenticator) KeepRechecking(ctx context.Context) {
 		}
 		err := a.Recheck(ctx)
 		if err != nil && !failing && ctx.Err() == nil {
-			a.cfg.Logger.Warn("cannot ask the identity provider about its users, who lose access unless it confirms them in time", "err", err)
+			a.cfg.Logger.Warn("cannot reach the identity provider to revalidate users; their access will expire unless it recovers", "err", err)
 		}
 		pause, failing = lookEvery, err != nil
 		// An answer should be stored before another node finds the claim expired, and uses the spent token.
@@ -73,7 +73,7 @@ func (a *Authenticator) Recheck(ctx context.Context) error {
 				return err
 			}
 			if err := a.recheck(asking, p, settings, u); err != nil && ctx.Err() == nil {
-				a.cfg.Logger.Warn("the identity provider did not confirm a user", "user", u.Name, "err", err)
+				a.cfg.Logger.Warn("failed to revalidate a user with the identity provider", "user", u.Name, "err", err)
 			}
 			return nil
 		})
@@ -88,7 +88,7 @@ func tokenOf(u *people.User) people.Secret { return people.HashSecret(string(u.R
 func (a *Authenticator) recheck(ctx context.Context, p *provider.Provider, settings people.SSO, u *people.User) error {
 	refreshToken, err := a.unseal(forRefreshToken, u.RefreshToken)
 	if err != nil {
-		return fmt.Errorf("open the refresh token: %w", err)
+		return fmt.Errorf("failed to decrypt the refresh token: %w", err)
 	}
 	who, next, err := p.Recheck(ctx, u.Identity.Subject, refreshToken)
 	note := fleet.NoteRecheck{UserID: u.ID, Token: tokenOf(u), Outcome: people.RecheckUnknown, RefreshToken: a.seal(forRefreshToken, next)}

@@ -60,10 +60,10 @@ func judgeTrial(settings people.SSO, who provider.Person, refreshToken string) T
 	if t.Role == "" {
 		t.Notes = append(t.Notes, whatCame(settings.GroupsClaim, who))
 	} else {
-		t.Notes = append(t.Notes, "the groups that count are "+quoted(settings.Matching(who.Groups)))
+		t.Notes = append(t.Notes, "matching groups: "+quoted(settings.Matching(who.Groups)))
 	}
 	if refreshToken == "" {
-		t.Notes = append(t.Notes, "no refresh token came, so a person who is removed keeps access until --access-minutes have passed")
+		t.Notes = append(t.Notes, "no refresh token was issued, so a user removed at the identity provider keeps access for up to --access-minutes")
 	}
 	return t
 }

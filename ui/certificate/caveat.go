@@ -14,23 +14,23 @@ func Warning(c *fleet.Caveat) string {
 	}
 	switch c.Kind {
 	case fleet.CaveatInstalled:
-		return fmt.Sprintf("machine %s has been installed since this erase, wholly or in part", c.Machine)
+		return fmt.Sprintf("an OS was fully or partially installed on machine %s after this erase", c.Machine)
 	case fleet.CaveatWritten:
-		return fmt.Sprintf("disk %s in machine %s has been written to since this erase", c.Disk, c.Machine)
+		return fmt.Sprintf("disk %s in machine %s was written to after this erase", c.Disk, c.Machine)
 	case fleet.CaveatDiskAdded:
-		return fmt.Sprintf("machine %s has since reported disk %s, which this erase did not cover", c.Machine, c.Disk)
+		return fmt.Sprintf("machine %s later reported disk %s, which this erase did not cover", c.Machine, c.Disk)
 	case fleet.CaveatDiskMoved:
-		return fmt.Sprintf("disk %s has been seen in another machine, %s, since this erase", c.Disk, c.Machine)
+		return fmt.Sprintf("disk %s was detected in another machine, %s, after this erase", c.Disk, c.Machine)
 	case fleet.CaveatDiskMissing:
-		return fmt.Sprintf("machine %s has since reported without disk %s, which may have been used elsewhere", c.Machine, c.Disk)
+		return fmt.Sprintf("machine %s later stopped reporting disk %s, which may have been used elsewhere", c.Machine, c.Disk)
 	case fleet.CaveatBooted:
-		return fmt.Sprintf("machine %s was given profile %s to boot, which may have written to the erased disks", c.Machine, c.Profile)
+		return fmt.Sprintf("machine %s was assigned boot profile %s, which may have written to the erased disks", c.Machine, c.Profile)
 	case fleet.CaveatHasSystem:
-		return fmt.Sprintf("machine %s has a system on another disk, which may have written to the erased disks", c.Machine)
+		return fmt.Sprintf("machine %s has an OS on another disk, which may have written to the erased disks", c.Machine)
 	case fleet.CaveatUnseen:
 		return fmt.Sprintf("the erased disks of machine %s were last seen at %s, and may have been used since", c.Machine, moment(c.At))
 	case fleet.CaveatRestored:
-		return "the cluster has been restored since this erase, and may have lost the record of a later install"
+		return "the cluster was restored from a backup after this erase, so the record of a later install may be missing"
 	}
 	return "the disks may have changed since this erase"
 }

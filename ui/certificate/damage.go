@@ -17,27 +17,27 @@ func Damage(file []byte) string {
 	trimmed := bytes.TrimSpace(file)
 	switch {
 	case len(trimmed) == 0:
-		return "it is empty"
+		return "the file is empty"
 	case startsWith("%PDF"):
-		return "it is a PDF, and only the HTML or JSON file carries the signature"
+		return "the file is a PDF, and only the HTML and JSON files are signed"
 	case startsWith("\xff\xfe"), startsWith("\xfe\xff"):
-		return "it was saved as UTF-16, as PowerShell's > does"
+		return "the file was saved as UTF-16, for example by PowerShell's > operator"
 	case !isPage && !has(format):
-		return "it is not a certificate of an erase"
+		return "the file is not an erase certificate"
 	case startsWith("\xef\xbb\xbf"):
-		return "an editor has put a byte order mark at its start"
+		return "an editor added a byte order mark to the file"
 	case has("\r"):
-		return "its line endings were changed, as Windows editors and mail programs do"
+		return "the line endings were changed, for example by a Windows editor or an email client"
 	case isPage && !bytes.HasPrefix(trimmed, []byte(pageStart)):
-		return "the page was rewritten, as a browser's \"Save page\" does"
+		return "the HTML was rewritten, for example by a browser's \"Save page\" command"
 	case string(file) != string(trimmed)+"\n":
-		return "line breaks or spaces were added or removed at its start or end"
+		return "whitespace was added or removed at the start or end of the file"
 	case isPage && !bytes.HasSuffix(file, []byte(pageAfter)):
-		return "it does not end with its signature, so it was cut off or added to"
+		return "the file does not end with its signature, so it was truncated or appended to"
 	case !isPage && !json.Valid(file):
-		return "it is no longer valid JSON, so it was cut off or edited"
+		return "the file is not valid JSON, so it was truncated or edited"
 	case !isPage && !isLaidOutAsSigned(file):
-		return "its JSON was reformatted"
+		return "the JSON was reformatted"
 	}
 	return ""
 }

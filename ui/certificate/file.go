@@ -29,11 +29,11 @@ type Signer interface {
 // CertificateFile is what a file says, apart from its signature.
 type CertificateFile struct {
 	Format      string                 `json:"format"`
-	Statement   string                 `json:"statement" doc:"The result in words"`
+	Statement   string                 `json:"statement" doc:"Human-readable result"`
 	Certificate fleet.EraseCertificate `json:"certificate"`
-	Key         []byte                 `json:"key" doc:"The X.509 certificate of the key that signs"`
-	Authority   []byte                 `json:"authority" doc:"The X.509 certificate of the cluster"`
-	Signature   string                 `json:"signature,omitempty" doc:"Ed25519, in hex, of the format, a line break, and every byte of the file before these digits"`
+	Key         []byte                 `json:"key" doc:"X.509 certificate of the signing key"`
+	Authority   []byte                 `json:"authority" doc:"X.509 certificate of the cluster CA"`
+	Signature   string                 `json:"signature,omitempty" doc:"Hex-encoded Ed25519 signature over the format string, a newline, and every byte of the file before this value"`
 }
 
 // What stands around the signature of each kind of file, and before the JSON in a page.
@@ -55,7 +55,7 @@ func fileOf(e *fleet.EraseCertificate, key Signer) CertificateFile {
 func JSON(e *fleet.EraseCertificate, key Signer) ([]byte, error) {
 	body, err := json.MarshalIndent(fileOf(e, key), "", "  ")
 	if err != nil {
-		return nil, fmt.Errorf("write certificate %d: %w", e.Number, err)
+		return nil, fmt.Errorf("failed to generate erase certificate %d: %w", e.Number, err)
 	}
 	return sign(key, string(bytes.TrimSuffix(body, []byte("\n}")))+jsonBefore, jsonAfter), nil
 }
@@ -65,11 +65,11 @@ func Page(e *fleet.EraseCertificate, key Signer) ([]byte, error) {
 	file := fileOf(e, key)
 	visible, err := render(file)
 	if err != nil {
-		return nil, fmt.Errorf("write certificate %d: %w", e.Number, err)
+		return nil, fmt.Errorf("failed to generate erase certificate %d: %w", e.Number, err)
 	}
 	data, err := json.Marshal(file)
 	if err != nil {
-		return nil, fmt.Errorf("write certificate %d: %w", e.Number, err)
+		return nil, fmt.Errorf("failed to generate erase certificate %d: %w", e.Number, err)
 	}
 	return sign(key, visible+pageData+base64.StdEncoding.EncodeToString(data)+pageBefore, pageAfter), nil
 }
@@ -85,7 +85,7 @@ type Unverified struct {
 	Signature []byte
 }
 
-var errNotOurs = errors.New("it is not a certificate of an erase, or it was changed")
+var errNotOurs = errors.New("the file is not an erase certificate, or it was modified")
 
 // Read takes a file of either kind apart.
 func Read(file []byte) (Unverified, error) {

@@ -36,7 +36,7 @@ func (p *htmlWriter) add(markup string, texts ...string) {
 func render(file CertificateFile) (string, error) {
 	ca, err := x509.ParseCertificate(file.Authority)
 	if err != nil {
-		return "", fmt.Errorf("read the cluster's certificate authority: %w", err)
+		return "", fmt.Errorf("failed to parse the cluster CA certificate: %w", err)
 	}
 	e := &file.Certificate
 	var p htmlWriter

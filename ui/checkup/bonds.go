@@ -42,7 +42,7 @@ func (b Bond) Misfits(m *fleet.Machine) (misfits []string) {
 		return nil // the plan says which cards had no link at the report
 	}
 	add := func(format string, args ...any) {
-		misfits = append(misfits, "the cables of "+b.Name+" "+fmt.Sprintf(format, args...))
+		misfits = append(misfits, "bond "+b.Name+" "+fmt.Sprintf(format, args...))
 	}
 	var linked []Cable
 	for _, c := range Cables(m) {
@@ -51,24 +51,24 @@ func (b Bond) Misfits(m *fleet.Machine) (misfits []string) {
 		case c.Link:
 			linked = append(linked, c)
 		default:
-			add("do not fit: card %s has no link", c.MAC)
+			add("has a cabling problem: NIC %s has no link", c.MAC)
 		}
 	}
 	if speeds := distinct(linked, speedOf); len(speeds) > 1 {
-		add("do not fit: their speeds differ (%s)", strings.Join(speeds, " and "))
+		add("has a cabling problem: the link speeds differ (%s)", strings.Join(speeds, " and "))
 	}
 	if vlans := distinct(linked, vlanOf); len(vlans) > 1 {
-		add("do not fit: their switch ports are in different VLANs (%s)", strings.Join(vlans, " and "))
+		add("has a cabling problem: the switch ports are in different VLANs (%s)", strings.Join(vlans, " and "))
 	}
 	if b.Mode != lacp {
 		return misfits
 	}
 	if single := distinct(linked, unaggregatedPort); len(single) > 0 {
 		// The agent speaks no LACP, and some switches call a port aggregated only once its partner does.
-		add("may not fit: it uses LACP, and the switch says that there is no aggregation on %s", strings.Join(single, " and "))
+		add("may not work: it uses LACP, but the switch reports no link aggregation on %s", strings.Join(single, " and "))
 	}
 	if len(distinct(linked, chassisOf)) > 1 {
-		add("may not fit: they go to different switches (%s), and LACP works only if those act as one (MLAG)", strings.Join(distinct(linked, switchOf), " and "))
+		add("may not work: its NICs connect to different switches (%s), and LACP across switches requires MLAG", strings.Join(distinct(linked, switchOf), " and "))
 	}
 	return misfits
 }

@@ -16,13 +16,16 @@ func Describe(faults []fleet.Fault, m *fleet.Machine) (sentences []string) {
 		case fleet.FaultDiskLost:
 			sentences = append(sentences, lostText(m, f.Disk))
 		case fleet.FaultBMC:
-			sentences = append(sentences, "its BMC says that its health is Critical; the BMC's own log has the reason")
+			sentences = append(sentences, "the BMC reports Critical health; see the BMC event log for details")
 		default:
 			reasons := reasonOf(f)
 			for ; taken < len(faults) && isOfSamePart(f, faults[taken]); taken++ {
 				reasons += ", and " + reasonOf(faults[taken])
 			}
-			sentences = append(sentences, partOf(f)+" is "+Verdict{wire.GradeBad, reasons}.String()+whereToFind(m, f.Disk))
+			if reasons != "" {
+				reasons = ": " + reasons
+			}
+			sentences = append(sentences, partOf(f)+" is failing"+reasons+whereToFind(m, f.Disk))
 		}
 		faults = faults[taken:]
 	}
@@ -48,18 +51,18 @@ func whereToFind(m *fleet.Machine, disk wire.DiskID) string {
 func partOf(f fleet.Fault) string {
 	switch f.Kind {
 	case fleet.FaultMemoryReading, fleet.FaultMemoryTest:
-		return "its memory"
+		return "memory"
 	case fleet.FaultCardLink:
-		return "the link of card " + f.Card
+		return "the link on NIC " + f.Card
 	case fleet.FaultNodeLink:
-		return "its link to the node"
+		return "the link to the node"
 	}
 	return diskName(f.Disk)
 }
 
 func reasonOf(f fleet.Fault) string {
 	if f.Kind == fleet.FaultDiskWrite {
-		return "it failed while it was written or verified, on " + f.At.UTC().Format("2006-01-02 at 15:04 MST")
+		return "a write or verification failed on " + f.At.UTC().Format("2006-01-02 at 15:04 MST")
 	}
 	return f.Reason
 }

@@ -19,7 +19,7 @@ type Verdict struct {
 	Reason string     `json:"reason,omitempty"`
 }
 
-var unread = Verdict{Grade: wire.GradeUnknown, Reason: "it has not been read"}
+var unread = Verdict{Grade: wire.GradeUnknown, Reason: "no health data collected yet"}
 
 // withTrial lets a failed test overrule a reading. One that passed proves too little to overrule any.
 func (v Verdict) withTrial(t *wire.Trial) Verdict {
@@ -47,7 +47,7 @@ func (v Verdict) String() string {
 // CheckedDisk is a disk of the inventory with what is known of its health.
 type CheckedDisk struct {
 	Name  string `json:"name"`
-	ID    string `json:"id" doc:"Serial, or else WWN"`
+	ID    string `json:"id" doc:"Serial number, or the WWN if there is none"`
 	Model string `json:"model"`
 	Verdict
 	Reading *wire.DiskHealth `json:"reading,omitempty"`
@@ -65,7 +65,7 @@ type CheckedMemory struct {
 type Cable struct {
 	Name string `json:"name"`
 	wire.Port
-	PortName string `json:"port_name,omitempty" doc:"What the switch's command line calls the neighbour's port"`
+	PortName string `json:"port_name,omitempty" doc:"Name of the switch port as shown in the switch's CLI"`
 }
 
 // IsFixed reports whether a disk counts as part of the machine.

@@ -19,7 +19,7 @@ func LostDisks(m *fleet.Machine) (sentences []string) {
 
 // lostText says what the loss of a disk means for the arrays. m may be nil.
 func lostText(m *fleet.Machine, disk wire.DiskID) string {
-	text := diskName(disk) + " is lost"
+	text := diskName(disk) + " is missing or has failed"
 	if m == nil || m.Storage() == nil {
 		return text
 	}
@@ -34,14 +34,14 @@ func lostText(m *fleet.Machine, disk wire.DiskID) string {
 // Rebuilds has a sentence for each disk that the arrays of a system are filling.
 func Rebuilds(st *fleet.Storage) (sentences []string) {
 	for _, d := range st.Rebuilding() {
-		sentences = append(sentences, diskName(d.Disk)+" is being filled: "+subject(d.Arrays, "is", "are")+" not whole yet")
+		sentences = append(sentences, diskName(d.Disk)+" is rebuilding: "+subject(d.Arrays, "is", "are")+" not in sync yet")
 	}
 	return sentences
 }
 
 func diskName(id wire.DiskID) string {
 	if !id.Known() {
-		return "a disk of unknown serial"
+		return "a disk with an unknown serial number"
 	}
 	return "disk " + id.String()
 }
@@ -60,9 +60,9 @@ func whatIsLeft(st *fleet.Storage, arrays []string) string {
 	var clauses []string
 	for _, left := range order {
 		if left == "" {
-			clauses = append(clauses, subject(alike[left], "does", "do")+" not run")
+			clauses = append(clauses, subject(alike[left], "is", "are")+" not running")
 		} else {
-			clauses = append(clauses, subject(alike[left], "runs", "run")+" on "+left)
+			clauses = append(clauses, subject(alike[left], "is", "are")+" running on "+left)
 		}
 	}
 	return strings.Join(clauses, ", and ")

@@ -54,7 +54,7 @@ func traitsOf(m *fleet.Machine) (build, []trait) {
 		traits = append(traits, trait{"threads", plain.Count(inv.CPU.Threads/inv.CPU.Cores, "thread") + " per core"})
 	}
 	var settings versions
-	settings.add("processors called", inv.CPU.Name) // no part of the build, since released agents give none
+	settings.add("CPU model", inv.CPU.Name) // no part of the build, since released agents give none
 	settings.add("BIOS", inv.Firmware.Version)
 	if inv.BMC != nil {
 		settings.add("BMC firmware", inv.BMC.Firmware)
@@ -68,7 +68,7 @@ func traitsOf(m *fleet.Machine) (build, []trait) {
 		settings.add(strings.TrimSpace(d.Model+" disks with firmware"), d.Firmware)
 	}
 	for _, nic := range cards {
-		settings.add(strings.TrimSpace(nic.Driver+" cards with firmware"), nic.Firmware)
+		settings.add(strings.TrimSpace(nic.Driver+" NICs with firmware"), nic.Firmware)
 	}
 	return b, append(traits, settings.traits()...)
 }

@@ -83,13 +83,13 @@ func (n Needs) Check(macs []string) (warnings []string, err error) {
 	has := fmt.Sprintf("%d (%s)", len(macs), strings.Join(macs, ", "))
 	switch {
 	case len(missing) > 0:
-		text := fmt.Sprintf("line %d: the machine has no card %.40q; it has %s", missing[0].line, cmp.Or(missing[0].mac, missing[0].name), has)
+		text := fmt.Sprintf("line %d: the machine has no NIC %.40q; it has %s", missing[0].line, cmp.Or(missing[0].mac, missing[0].name), has)
 		if len(missing) == len(n.cards) && !n.open {
-			return nil, errors.New(text + "; name one of those, or mark the card optional: true")
+			return nil, errors.New(text + "; use one of these NICs, or set optional: true on the missing NIC")
 		}
 		return []string{text}, nil
 	case len(n.cards) > len(macs):
-		return []string{fmt.Sprintf("line %d: %d cards are named, and the machine has %s", n.cards[len(macs)].line, len(n.cards), has)}, nil
+		return []string{fmt.Sprintf("line %d: the file configures %d NICs, but the machine has %s", n.cards[len(macs)].line, len(n.cards), has)}, nil
 	}
 	return nil, nil
 }

@@ -11,7 +11,7 @@ import (
 var misplacedKeys = map[string]string{
 	"autoinstall": "cloud-init ignores autoinstall and the users and passwords in it, because only Ubuntu's installer reads it: " +
 		"write a plain cloud-config, or run the installer with lpmos profile add --from-iso ISO --answer FILE",
-	"network": "cloud-init ignores network in user data: use the network settings, or a network file (--network-config)",
+	"network": "cloud-init ignores the network key in user data: use the network settings or a network config file (--network-config)",
 }
 
 func parseConfig(text string) (*node, error) {
@@ -47,7 +47,7 @@ func (m *merged) usedEntries(p part, root *node) (used []entry) {
 		case misplacedKeys[e.key] != "":
 			m.warn(p, e.at.line, "%s", misplacedKeys[e.key])
 		case !configKeys[e.key] && !placeholder.MatchString(e.key):
-			m.warn(p, e.at.line, "cloud-init has no key %.60q, and ignores it", e.key)
+			m.warn(p, e.at.line, "unknown key %.60q, which cloud-init ignores", e.key)
 		case m.checkValue(p, e):
 			used = append(used, e)
 		}
@@ -106,7 +106,7 @@ func (m *merged) checkRepeatedKeys(p part, text string, root *node) {
 			continue
 		}
 		if seen[found[1]] {
-			m.warn(p, i+1, "%.60s appears twice, and cloud-init uses only the last one: join them", found[1])
+			m.warn(p, i+1, "duplicate key %.60s, and cloud-init uses only the last value: merge the two", found[1])
 		}
 		seen[found[1]] = true
 	}
@@ -169,7 +169,7 @@ func (m *merged) checkCommand(p part, key string, command *node) (runs bool) {
 		}
 		return true
 	}
-	m.warn(p, command.at.line, "YAML reads this command as %s, so cloud-init runs no command of %s: quote the whole command",
+	m.warn(p, command.at.line, "YAML reads this command as %s, so cloud-init skips all commands in %s: quote the whole command",
 		typeName(command), key)
 	return false
 }
@@ -195,12 +195,12 @@ func (m *merged) checkFile(p part, file *node) {
 		return
 	}
 	if kindOf(child(file, "path")) == isNothing {
-		m.warn(p, file.at.line, "this item of write_files has no path, so cloud-init does not write it")
+		m.warn(p, file.at.line, "this write_files entry has no path, so cloud-init skips it")
 		return
 	}
 	content := child(file, "content")
 	if kindOf(content) != isNothing && !isString(content) && content.tag != "binary" {
-		m.warn(p, content.at.line, `YAML reads this content as %s, so cloud-init writes neither this file nor the later ones: `+
+		m.warn(p, content.at.line, `YAML reads this content as %s, so cloud-init skips this file and all later files: `+
 			`quote it, or put it below "content: |"`, typeName(content))
 	}
 	mode := child(file, "permissions")
@@ -209,7 +209,7 @@ func (m *merged) checkFile(p part, file *node) {
 	}
 	number, _ := strconv.Atoi(mode.text) // it has at most four digits
 	if !slices.Contains(usualModes, number) {
-		m.warn(p, mode.at.line, `permissions %d is a decimal number, which gives the mode %#[1]o: write "0%[1]d"`, number)
+		m.warn(p, mode.at.line, `permissions %d is a decimal number, which results in mode %#[1]o: use "0%[1]d"`, number)
 	}
 }
 
@@ -220,6 +220,6 @@ func isNameless(user *node) bool {
 
 func (m *merged) checkUser(p part, user *node) {
 	if isNameless(user) {
-		m.warn(p, user.at.line, `this item of users has no name, so cloud-init creates no account for it: start it with "- name: NAME"`)
+		m.warn(p, user.at.line, `this users entry has no name, so cloud-init does not create the account: start it with "- name: NAME"`)
 	}
 }

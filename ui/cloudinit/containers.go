@@ -37,7 +37,7 @@ func (m *merged) unpack(p *part) (ok bool) {
 		m.unseen = "a compressed part"
 		return false
 	case err != nil:
-		m.warn(*p, 0, "cloud-init cannot decompress this, and may then ignore all user data: %v", err)
+		m.warn(*p, 0, "cloud-init cannot decompress this content and may ignore all user data: %v", err)
 		return false
 	}
 	p.text, p.strict = string(inside), false
@@ -48,7 +48,7 @@ func (m *merged) unpack(p *part) (ok bool) {
 func (m *merged) addMessage(p part) {
 	msg, err := mail.ReadMessage(strings.NewReader(p.text))
 	if err != nil {
-		m.warn(p, 0, "this looks like a MIME message but cannot be read as one: %v", err)
+		m.warn(p, 0, "this looks like a MIME message but cannot be parsed: %v", err)
 		m.searchText(p.text)
 		return
 	}
@@ -69,7 +69,7 @@ func (m *merged) addEntity(p part, header textproto.MIMEHeader, body io.Reader, 
 		return
 	}
 	if depth > maxNesting {
-		m.unseen = "its deeply nested parts"
+		m.unseen = "deeply nested parts"
 		return
 	}
 	parts := multipart.NewReader(body, params["boundary"])
@@ -79,7 +79,7 @@ func (m *merged) addEntity(p part, header textproto.MIMEHeader, body io.Reader, 
 			return
 		}
 		if err != nil {
-			m.warn(p, 0, "part %d of the MIME message cannot be read: %v", i+1, err)
+			m.warn(p, 0, "cannot parse part %d of the MIME message: %v", i+1, err)
 			return
 		}
 		m.addEntity(p.inner(i), next.Header, next, depth+1)
@@ -188,12 +188,12 @@ func (m *merged) addArchiveItem(p part, item *node) {
 	case p.mimeType == "":
 		p.mimeType, p.strict = typeConfig, false
 		if _, err := parseConfig(p.text); LineOf(err) > 0 {
-			m.addWarning(p, LineOf(err), "cloud-init treats it as a cloud-config and ignores it: "+err.Error())
+			m.addWarning(p, LineOf(err), "cloud-init treats this part as an invalid cloud-config and ignores it: "+err.Error())
 			return
 		}
 		m.addPart(p)
 	case !strings.Contains(p.mimeType, "/"):
-		m.warn(p, 0, "cloud-init fails on the type %.60q, and ignores all user data: write a MIME type, such as %s", given, typeConfig)
+		m.warn(p, 0, "invalid type %.60q causes cloud-init to ignore all user data: use a MIME type such as %s", given, typeConfig)
 		m.failed = true
 	case p.mimeType == typeArchive || p.mimeType == typeInclude || p.mimeType == typeIncludeOnce:
 		m.warn(p, 0, "cloud-init ignores an #include or another archive inside an archive: use a MIME message")

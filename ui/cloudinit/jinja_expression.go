@@ -228,7 +228,7 @@ func (p *parser) arguments() {
 		case p.accept("*", "**"):
 			named = true
 		case named:
-			p.fail(p.tagLine, "a positional argument follows a named one")
+			p.fail(p.tagLine, "a positional argument follows a keyword argument")
 		}
 		p.expression()
 	})

@@ -83,9 +83,9 @@ func isMisplaced(missing []string) bool { return missing[len(missing)-1] == "lpm
 func variableAdvice(path, missing []string) string {
 	switch {
 	case isMisplaced(missing):
-		return fmt.Sprintf("write ds.meta_data.%.100s", strings.Join(path[len(missing)-1:], "."))
+		return fmt.Sprintf("use ds.meta_data.%.100s", strings.Join(path[len(missing)-1:], "."))
 	case slices.Contains([]string{"local", "instance", "public"}, missing[len(missing)-1]) && len(missing) > 1:
-		return "write _ instead of - in its name"
+		return "use _ instead of - in the variable name"
 	case len(missing) > 1:
 		return "the machine's variables are under ds.meta_data.lpmos"
 	}

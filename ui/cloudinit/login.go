@@ -15,15 +15,15 @@ func CheckKey(line string) error {
 	key, _, options, _, err := ssh.ParseAuthorizedKey([]byte(line))
 	switch {
 	case err == nil && slices.ContainsFunc(options, isStrayWord):
-		return errors.New("what stands before the key's type is no option of sshd, which would ignore the line: remove it")
+		return errors.New("the text before the key type is not a valid sshd option, so sshd would ignore the key: remove that text")
 	case err == nil && slices.Contains(strings.Fields(line), key.Type()):
 		return nil
 	case strings.Contains(line, "PRIVATE KEY") || strings.HasPrefix(line, "PuTTY-User-Key-File"):
-		return errors.New("this is a private key: keep it secret, and give the public one, from the .pub file")
+		return errors.New("this is a private key: keep it secret, and use the public key from the .pub file")
 	case strings.Contains(line, "BEGIN SSH2 PUBLIC KEY"):
-		return errors.New("this key is not in OpenSSH's format; convert it: ssh-keygen -i -f FILE")
+		return errors.New("this key is not in OpenSSH format; convert it with: ssh-keygen -i -f FILE")
 	}
-	return errors.New("this is not a whole public key: give the one line of a file such as ~/.ssh/id_ed25519.pub")
+	return errors.New("invalid or incomplete SSH public key: use the full line from a file such as ~/.ssh/id_ed25519.pub")
 }
 
 // keyOption matches the form of every option of authorized_keys: a word, perhaps with a quoted value.

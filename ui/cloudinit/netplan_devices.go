@@ -73,10 +73,10 @@ func (v *verdict) checkNetplan(root *node) {
 
 func (t *topology) add(d *device) {
 	if !isName(d.key) || strings.ContainsAny(d.key, "*?[]") {
-		t.refuse(d.at, `%.60q cannot name an interface: use a plain name; a pattern goes under it, as match: {name: "en*"}`, d.key)
+		t.refuse(d.at, `invalid interface name %.60q: use a plain name, and put any pattern under it as match: {name: "en*"}`, d.key)
 	}
 	if other := t.byName[d.key]; other != nil {
-		t.refuse(d.at, "%.60s is also defined under %s, in line %d: rename one of them", d.key, other.section, other.at.line)
+		t.refuse(d.at, "%.60s is also defined under %s on line %d: rename one of them", d.key, other.section, other.at.line)
 	}
 	t.all = append(t.all, d)
 	t.byName[d.key] = d
@@ -124,7 +124,7 @@ func (t *topology) join(member, d *device, at position) {
 		owner = &member.vrf
 	}
 	if *owner != nil && *owner != d {
-		t.refuse(at, "%.60s is already a member of %.60s: take it out of one of them", member.key, (*owner).key)
+		t.refuse(at, "%.60s is already a member of %.60s: remove it from one of the two interface lists", member.key, (*owner).key)
 	}
 	*owner = d
 	d.members = append(d.members, member)
@@ -132,13 +132,13 @@ func (t *topology) join(member, d *device, at position) {
 
 func (t *topology) need(d *device, key, example string) {
 	if d.get(key) == nil {
-		t.refuse(d.at, "%.60s needs %s, such as %[2]s: %s", d.key, key, example)
+		t.refuse(d.at, "%.60s requires %s, such as %[2]s: %s", d.key, key, example)
 	}
 }
 
 func (t *topology) checkDevice(d *device) {
 	if token := d.get("ipv6-address-token"); token != nil && d.get("ipv6-address-generation") != nil {
-		t.refuse(token.at, "ipv6-address-token and ipv6-address-generation exclude each other: remove one")
+		t.refuse(token.at, "ipv6-address-token and ipv6-address-generation are mutually exclusive: remove one")
 	}
 	switch d.section {
 	case "ethernets", "modems":
@@ -156,47 +156,47 @@ func (t *topology) checkDevice(d *device) {
 		t.checkTunnel(d)
 	case "nm-devices":
 		if d.get("networkmanager", "passthrough", "connection.type") == nil {
-			t.refuse(d.at, "%.60s needs its type, as networkmanager: {passthrough: {connection.type: …}}", d.key)
+			t.refuse(d.at, "%.60s requires a connection type: add networkmanager: {passthrough: {connection.type: …}}", d.key)
 		}
 	}
 	isMade := slices.Contains([]string{"bonds", "bridges", "vlans", "vrfs", "tunnels"}, d.section)
 	if (isMade && len(d.key) > longestInterfaceName) || len(read(d.get("set-name"))) > longestInterfaceName {
-		t.warn(d.at, "Linux allows %d characters in the name of an interface, so %.60s will be missing: shorten the name", longestInterfaceName, d.key)
+		t.warn(d.at, "Linux limits interface names to %d characters, so %.60s will be missing: shorten the name", longestInterfaceName, d.key)
 	}
 }
 
 func (t *topology) checkCard(d *device) {
 	if name := d.get("set-name"); name != nil && d.get("match") == nil {
-		t.refuse(name.at, `set-name needs to know which card to rename: add match: {macaddress: "…"}`)
+		t.refuse(name.at, `set-name requires a match for the NIC to rename: add match: {macaddress: "…"}`)
 	}
 	if driver := d.get("match", "driver"); kindOf(driver) == isList && len(driver.items) == 0 {
-		t.refuse(driver.at, "this list of drivers is empty: name one, or remove the key")
+		t.refuse(driver.at, "the driver list is empty: add a driver, or remove the key")
 	}
 	wakers := items(d.get("wakeonwlan"))
 	hasOthers := slices.ContainsFunc(wakers, func(n *node) bool { return n.read != "default" })
 	for _, waker := range wakers {
 		if waker.read == "default" && hasOthers {
-			t.refuse(waker.at, "default cannot be combined with other entries of wakeonwlan: remove it")
+			t.refuse(waker.at, "default cannot be combined with other wakeonwlan values: remove it")
 		}
 	}
 	count := d.get("virtual-function-count")
 	if count != nil && number(count.read) > 0 && number(count.read) < d.functions {
-		t.refuse(count.at, "%d interfaces have %.60s as their link: raise virtual-function-count to that", d.functions, d.key)
+		t.refuse(count.at, "%d interfaces use %.60s as their link: increase virtual-function-count to match", d.functions, d.key)
 	}
 	isSwitch := d.get("embedded-switch-mode") != nil || isOn(read(d.get("delay-virtual-functions-rebind")))
 	if isSwitch && count == nil && d.functions == 0 {
-		t.warnOfOlder(d.at, "%.60s has settings of SR-IOV, but no virtual-function-count", d.key)
+		t.warnOfOlder(d.at, "%.60s has SR-IOV settings but no virtual-function-count", d.key)
 	}
 }
 
 func (t *topology) checkWifi(d *device) {
 	if len(entries(d.get("access-points"))) == 0 {
-		t.refuse(d.at, "%.60s needs a network to join, such as access-points: {office: {password: …}}", d.key)
+		t.refuse(d.at, "%.60s requires an access point, such as access-points: {office: {password: …}}", d.key)
 	}
 	for _, point := range entries(d.get("access-points")) {
 		band, channel := read(child(point.value, "band")), child(point.value, "channel")
 		if channel != nil && band != "" && !isChannel(band, number(channel.read)) {
-			t.warnOfOlder(channel.at, "the band %s has no channel %s", band, channel.read)
+			t.warnOfOlder(channel.at, "the %s band has no channel %s", band, channel.read)
 		}
 	}
 }
@@ -217,24 +217,24 @@ func (t *topology) checkRoutes(d *device) {
 		isUnicast := strings.EqualFold(cmp.Or(read(child(r, "type")), "unicast"), "unicast")
 		switch {
 		case child(r, "to") == nil:
-			t.refuse(r.at, "a route needs to, such as to: default; if this continues the route above, remove its dash")
+			t.refuse(r.at, "a route requires a destination, such as to: default; if this line continues the route above, remove its dash")
 		case child(r, "via") != nil:
 		case isUnicast && strings.EqualFold(read(child(r, "scope")), "global"):
-			t.refuse(r.at, "a route with scope: global needs a router, such as via: 192.0.2.1")
+			t.refuse(r.at, "a route with scope: global requires a gateway, such as via: 192.0.2.1")
 		case read(child(r, "to")) == "default" && child(r, "from") == nil:
-			t.warn(r.at, `netplan cannot tell whether this default route is for IPv4 or IPv6, and may refuse the file: add via, or write to: 0.0.0.0/0 or to: "::/0"`)
+			t.warn(r.at, `netplan cannot determine whether this default route is IPv4 or IPv6 and may reject the file: add via, or use to: 0.0.0.0/0 or to: "::/0"`)
 		}
 	}
 	for _, r := range rules {
 		if child(r, "from") == nil && child(r, "to") == nil {
-			t.warnOfOlder(r.at, "a rule needs from or to, such as from: 0.0.0.0/0")
+			t.warnOfOlder(r.at, `a routing policy rule requires "from" or "to", such as from: 0.0.0.0/0`)
 		}
 	}
 	for _, r := range slices.Concat(routes, rules) {
 		t.checkOneFamily(child(r, "to"), child(r, "from"), child(r, "via"))
 		table := child(r, "table")
 		if d.section == "vrfs" && table != nil && number(table.read) != number(read(d.get("table"))) {
-			t.refuse(table.at, "the routes and rules of a VRF are in its own table: remove this one")
+			t.refuse(table.at, "routes and rules in a VRF must use the VRF's table: remove this table key")
 		}
 	}
 }
@@ -245,7 +245,7 @@ func (t *topology) checkOneFamily(addresses ...*node) {
 		family := familyOf(read(a))
 		first = cmp.Or(first, family)
 		if family != 0 && family != first {
-			t.refuse(a.at, "this is an IPv%d address, and the other one here is IPv%d: use one family for both", family, first)
+			t.refuse(a.at, "this address is IPv%d, but the other address is IPv%d: use the same address family for both", family, first)
 		}
 	}
 }

@@ -58,7 +58,7 @@ var anyDevice = mappingOf("",
 		"link-local":              listOf(oneOf("ipv4 ipv6").anyCase(), "[ipv6] or []"),
 		"optional-addresses":      listOf(oneOf("ipv4-ll ipv6-ra dhcp4 dhcp6 static").anyCase(), "[dhcp6]"),
 		"ipv6-address-generation": oneOf("eui64 stable-privacy"),
-		"ipv6-address-token":      &shape{want: `the end of an IPv6 address, such as "::2"`, valid: isIPv6},
+		"ipv6-address-token":      &shape{want: `an IPv6 interface identifier, such as "::2"`, valid: isIPv6},
 		"networkmanager":          managerSettings,
 		"openvswitch":             switchSettings,
 		"ra-overrides":            newer(mappingOf("{use-dns: false}", keys{"use-dns": aSwitch, "use-domains": aText, "table": aNumber})),
@@ -108,7 +108,7 @@ var physicalDevice = mappingOf("",
 		"match": mappingOf(`{macaddress: "52:54:00:12:34:56"}`, keys{
 			"name":       aName,
 			"macaddress": aMAC,
-			"driver":     &shape{want: "a name without spaces, or a list of them", valid: hasNoSpace, item: &shape{want: aName.want, valid: hasNoSpace}},
+			"driver":     &shape{want: "a name without spaces, or a list of names", valid: hasNoSpace, item: &shape{want: aName.want, valid: hasNoSpace}},
 		}),
 		"wakeonwlan": listOf(oneOf("default any disconnect magic_pkt gtk_rekey_failure eap_identity_req four_way_handshake rfkill_release tcp").anyCase(), "[magic_pkt]"),
 	}).keys
@@ -136,7 +136,7 @@ var wifi = keys{
 	"auth":              authentication,
 	"regulatory-domain": aText,
 	"access-points": &shape{
-		want: "a mapping of networks by their names, such as office: {password: …}",
+		want: "a mapping of SSIDs to settings, such as office: {password: …}",
 		each: mappingOf("{password: …} or {}", keys{
 			"password":       aSecret,
 			"auth":           authentication,
@@ -172,7 +172,7 @@ var bond = keys{
 			"primary-reselect-policy": oneOf("always better failure").unchecked(),
 			"primary":                 aName,
 			"arp-ip-targets":          listOf(anIPv4, "[192.0.2.1]"),
-			"arp-ip-target":           newer(&shape{want: "an address or a list of them", valid: isAnything, item: aText}),
+			"arp-ip-target":           newer(&shape{want: "an IP address or a list of IP addresses", valid: isAnything, item: aText}),
 		}),
 }
 

@@ -13,14 +13,14 @@ func (t *topology) addPatchPorts() {
 	peers := map[string]string{}
 	for _, ends := range items(child(child(t.root, "openvswitch"), "ports")) {
 		if len(ends.items) != 2 {
-			t.refuse(ends.at, "a patch has two ends, such as [patch0, patch1]")
+			t.refuse(ends.at, "patch ports must be listed in pairs, such as [patch0, patch1]")
 			return
 		}
 		for i, port := range ends.items {
 			peer := ends.items[1-i].read
 			earlier, known := peers[port.read]
 			if known && earlier != peer {
-				t.refuse(port.at, "%.60s is already patched to %.60s: give this end another name", port.read, earlier)
+				t.refuse(port.at, "%.60s is already patched to %.60s: use a different name for this port", port.read, earlier)
 			}
 			if !known {
 				peers[port.read] = peer
@@ -53,34 +53,34 @@ func (t *topology) checkOpenVSwitch(d *device) {
 	for _, e := range settings {
 		isEmptyMapping := e.value.kind == isMapping && len(e.value.entries) == 0
 		if section := sectionOfSwitchKey[e.key]; section != "" && section != d.section && !isEmptyMapping {
-			t.refuse(e.at, "%s is a setting of %s only: move it there", e.key, section)
+			t.refuse(e.at, "%s is valid only under %s: move it there", e.key, section)
 		}
 	}
 	for _, target := range items(d.get("openvswitch", "controller", "addresses")) {
 		isEncrypted := strings.HasPrefix(target.read, "ssl:") || strings.HasPrefix(target.read, "pssl:")
 		if isEncrypted && len(entries(child(child(t.root, "openvswitch"), "ssl"))) < 3 {
-			t.refuse(target.at, "this controller needs ca-cert, certificate and private-key, under ssl in the file's own openvswitch")
+			t.refuse(target.at, "this controller requires ca-cert, certificate and private-key under ssl in the top-level openvswitch section")
 		}
 	}
 	switch {
 	case d.section == patchPorts && d.master == nil:
-		t.refuse(d.at, "%.60s leads nowhere: add it to the interfaces of a bridge or a bond", d.key)
+		t.refuse(d.at, "patch port %.60s is not attached: add it to a bridge or a bond", d.key)
 	case d.section == "bonds" && (d.isSwitched() || slices.ContainsFunc(d.members, (*device).isSwitched)):
 		t.checkSwitchedBond(d)
 	case d.section != "bridges" && d.master == nil && d.needsSwitchAbove():
-		t.warn(d.at, "%.60s has settings of Open vSwitch, for which netplan may refuse the whole file: add it to a bridge or a bond", d.key)
+		t.warn(d.at, "%.60s has Open vSwitch settings but is not in a bridge or a bond, so netplan may reject the whole file: add it to one", d.key)
 	}
 }
 
 func (t *topology) checkSwitchedBond(d *device) {
 	if d.master == nil {
-		t.refuse(d.at, "%.60s is a bond of Open vSwitch: add it to the interfaces of a bridge", d.key)
+		t.refuse(d.at, "Open vSwitch bond %.60s must belong to a bridge: add it to a bridge's interfaces", d.key)
 	}
 	if len(d.members) < 2 {
-		t.refuse(d.at, "%.60s is a bond of Open vSwitch: give it two interfaces or more", d.key)
+		t.refuse(d.at, "Open vSwitch bond %.60s requires at least two interfaces", d.key)
 	}
 	if mode := d.get("parameters", "mode"); mode != nil && mode.read != "active-backup" && !isBondModeOfSwitch(mode.read) {
-		t.refuse(mode.at, "the mode of a bond of Open vSwitch must be active-backup, balance-tcp or balance-slb")
+		t.refuse(mode.at, "the Open vSwitch bond mode must be active-backup, balance-tcp or balance-slb")
 	}
 }
 

@@ -33,7 +33,7 @@ func (t *topology) checkRenderer(d *device) {
 }
 
 func (t *topology) needsManager(at position, what string) {
-	t.warn(at, "%s needs renderer: NetworkManager; with networkd, netplan refuses the whole file", what)
+	t.warn(at, "%s requires renderer: NetworkManager; with networkd, netplan rejects the whole file", what)
 }
 
 func (t *topology) checkForNetworkd(d *device) {
@@ -41,17 +41,17 @@ func (t *topology) checkForNetworkd(d *device) {
 	case d.section == "modems":
 		t.needsManager(d.at, "a modem")
 	case d.section == "wifis" && d.get("match") != nil:
-		t.needsManager(d.get("match").at, "match on a wireless card")
+		t.needsManager(d.get("match").at, "match on a Wi-Fi interface")
 	case read(d.get("mode")) == "isatap":
 		t.needsManager(d.get("mode").at, "mode: isatap")
 	}
 	for _, waker := range items(d.get("wakeonwlan")) {
 		if strings.EqualFold(waker.read, "tcp") {
-			t.needsManager(waker.at, "waking by tcp")
+			t.needsManager(waker.at, "wakeonwlan: [tcp]")
 		}
 	}
 	if generation := d.get("ipv6-address-generation"); read(generation) == "stable-privacy" {
-		t.warnOfOlder(generation.at, "stable-privacy needs renderer: NetworkManager")
+		t.warnOfOlder(generation.at, "stable-privacy requires renderer: NetworkManager")
 	}
 	if !isOn(read(d.get("dhcp4"))) || !isOn(read(d.get("dhcp6"))) {
 		return
@@ -59,7 +59,7 @@ func (t *topology) checkForNetworkd(d *device) {
 	four, six := d.get("dhcp4-overrides"), d.get("dhcp6-overrides")
 	for _, e := range slices.Concat(entries(four), entries(six)) {
 		if dhcpOverrides.holds(e.key) && override(four, e.key) != override(six, e.key) {
-			t.warn(e.at, "give %s the same value in dhcp4-overrides and dhcp6-overrides: with networkd, netplan refuses the whole file otherwise", e.key)
+			t.warn(e.at, "%s must have the same value in dhcp4-overrides and dhcp6-overrides; otherwise netplan with networkd rejects the whole file", e.key)
 		}
 	}
 }
@@ -80,14 +80,14 @@ func (t *topology) checkPassphrase(password *node) {
 		return
 	}
 	if len(password.read) < 8 || len(password.read) > 63 {
-		t.warn(password.at, "the password of a wireless network has 8 to 63 characters: with networkd, netplan refuses the whole file otherwise")
+		t.warn(password.at, "a Wi-Fi password must have 8 to 63 characters; otherwise netplan with networkd rejects the whole file")
 	}
 }
 
 func (t *topology) checkForNetworkManager(d *device) {
 	unsupported := func(n *node, what string) {
 		if n != nil {
-			t.warnOfOlder(n.at, "it cannot give NetworkManager %s", what)
+			t.warnOfOlder(n.at, "the NetworkManager renderer does not support %s", what)
 		}
 	}
 	for _, key := range []string{"ipv6-mtu", "checksums", "extensions", "flow-label", "do-not-fragment"} {
@@ -97,22 +97,22 @@ func (t *topology) checkForNetworkManager(d *device) {
 		unsupported(d.get("activation-mode"), "this activation-mode")
 	}
 	if d.get("set-name") == nil {
-		unsupported(d.get("match", "driver"), "a match by driver without set-name")
+		unsupported(d.get("match", "driver"), "matching by driver without set-name")
 	}
 	if mode := read(d.get("mode")); !among("gre ip6gre wireguard")(mode) {
-		unsupported(cmp.Or(d.get("key"), d.get("keys")), "a key for this mode")
+		unsupported(cmp.Or(d.get("key"), d.get("keys")), "keys in this tunnel mode")
 	}
 	if mode := d.get("mode"); strings.HasSuffix(read(mode), "gretap") {
-		unsupported(mode, "this mode")
+		unsupported(mode, "this tunnel mode")
 	}
 	for _, address := range items(d.get("addresses")) {
 		if address.kind == isMapping {
-			unsupported(address, "the options of an address")
+			unsupported(address, "address options")
 		}
 	}
 	for _, r := range items(d.get("routes")) {
 		if kind := child(r, "type"); !strings.EqualFold(read(kind), "unicast") {
-			unsupported(kind, "this type of route")
+			unsupported(kind, "this route type")
 		}
 	}
 }

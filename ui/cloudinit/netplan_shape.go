@@ -41,7 +41,7 @@ func (v *verdict) fit(n *node, s *shape, in spot) {
 	case v.err != nil:
 	case n.kind == isList && s.item != nil:
 		for _, item := range n.items {
-			v.fit(item, s.item, spot{"an entry of " + in.name, in.outer})
+			v.fit(item, s.item, spot{"an entry in " + in.name, in.outer})
 		}
 	case n.kind == isMapping && s.each != nil:
 		v.fitEach(n, s, in)
@@ -67,7 +67,7 @@ func (v *verdict) fitPlain(n *node, s *shape, name string) {
 	case v.isPlaceholder(n):
 	case s.valid(n.read):
 		if isMisread && n.tag != "bool" && s.secret {
-			v.warn(n.at, "YAML reads %s as a number, and changes it: put it in quotation marks", name)
+			v.warn(n.at, "YAML reads %s as a number, which changes its value: put it in quotes", name)
 		} else if isMisread && n.tag != "bool" {
 			v.warn(n.at, "%s", misread(n))
 		}
@@ -83,7 +83,7 @@ func (v *verdict) fitPlain(n *node, s *shape, name string) {
 }
 
 func misread(n *node) string {
-	return fmt.Sprintf("cloud-init's YAML reads %.60s as %.60s: write %.60[1]q, with the quotation marks", n.text, n.read)
+	return fmt.Sprintf("cloud-init's YAML parser reads %.60s as %.60s: quote it as %.60[1]q", n.text, n.read)
 }
 
 func (v *verdict) fitEach(n *node, s *shape, in spot) {
@@ -93,7 +93,7 @@ func (v *verdict) fitEach(n *node, s *shape, in spot) {
 			continue
 		}
 		if s.each.holds(e.key) && e.value.kind != isMapping {
-			v.refuse(e.at, "%s stands where %s has its names: indent it under one of them", e.key, in.name)
+			v.refuse(e.at, "%s is a setting, but %s expects a name at this level: indent the setting under a name", e.key, in.name)
 		}
 		if s.name != nil {
 			v.fitPlain(textNode(e.at, e.key), s.name, in.name)
@@ -108,7 +108,7 @@ func (v *verdict) fitKeys(n *node, s *shape, in spot) {
 		case inner == nil:
 			v.unknownKey(e, s, in)
 		case inner.newer:
-			v.warnOfOlder(e.at, "it does not know %s here", e.key)
+			v.warnOfOlder(e.at, "%s is not supported here", e.key)
 			v.fit(e.value, inner, spot{e.key, s})
 		default:
 			v.fit(e.value, inner, spot{e.key, s})
@@ -121,10 +121,10 @@ func (v *verdict) unknownKey(e entry, s *shape, in spot) {
 	if v.err != nil || len(v.warnings) == mostWarnings {
 		return
 	}
-	unknown := fmt.Sprintf("%s has no key %.60q", in.name, e.key)
+	unknown := fmt.Sprintf("%s has an unknown key %.60q", in.name, e.key)
 	names := slices.Sorted(maps.Keys(s.keys))
 	if meant := slipOf(e.key, names); meant != "" {
-		v.refuse(e.at, "%s: write %s", unknown, meant)
+		v.refuse(e.at, "%s: did you mean %s?", unknown, meant)
 		return
 	}
 	if key, _, glued := strings.Cut(e.key, ":"); glued && s.keys[key] != nil {
@@ -132,15 +132,15 @@ func (v *verdict) unknownKey(e entry, s *shape, in spot) {
 		return
 	}
 	if in.outer != nil && in.outer.keys[e.key] != nil {
-		v.refuse(e.at, "%s: it belongs further out, so indent it less", unknown)
+		v.refuse(e.at, "%s: it belongs at a higher level, so reduce its indentation", unknown)
 		return
 	}
 	if s == netplanFile && anyDevice[e.key] != nil {
-		v.refuse(e.at, "%s: it is a setting of an interface, so indent it under one", unknown)
+		v.refuse(e.at, "%s: it is an interface setting, so indent it under an interface", unknown)
 		return
 	}
 	if isLikeDevice(e.value) {
-		v.refuse(e.at, "%s: if it is an interface, it belongs directly under ethernets, bonds or the like", unknown)
+		v.refuse(e.at, "%s: if it is an interface, move it directly under a section such as ethernets or bonds", unknown)
 		return
 	}
 	for _, name := range names {
@@ -149,7 +149,7 @@ func (v *verdict) unknownKey(e entry, s *shape, in spot) {
 			return
 		}
 	}
-	v.warn(e.at, "%s that is known here, and netplan refuses the whole file for a key that it does not know", unknown)
+	v.warn(e.at, "%s; netplan rejects the whole file if it does not recognize a key", unknown)
 }
 
 // isLikeDevice reports whether a value has one of the keys that only interfaces have.

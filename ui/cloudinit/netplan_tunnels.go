@@ -33,7 +33,7 @@ func (t *topology) checkTunnel(d *device) {
 	}
 	t.need(d, "remote", "192.0.2.1")
 	if d.get("local") == nil {
-		t.warnOfOlder(d.at, "%.60s needs local, its own address", d.key)
+		t.warnOfOlder(d.at, `tunnel %.60s requires a local IP address in "local"`, d.key)
 	}
 	family := 4
 	if runsOverIPv6(mode) {
@@ -41,7 +41,7 @@ func (t *topology) checkTunnel(d *device) {
 	}
 	for _, address := range []*node{d.get("local"), d.get("remote")} {
 		if address != nil && familyOf(address.read) != family {
-			t.refuse(address.at, "a tunnel of mode %s runs over IPv%d: give such an address, or change the mode", mode, family)
+			t.refuse(address.at, "tunnel mode %s runs over IPv%d: use an address of that family, or change the mode", mode, family)
 		}
 	}
 }
@@ -50,16 +50,16 @@ func (t *topology) checkTunnelKey(mode string, key *node) {
 	switch {
 	case key == nil || key.kind == isMapping:
 	case !isNumber(key.read) && !isIPv4(key.read) && key.read != "":
-		t.refuse(key.at, "the key of a tunnel must be a number, or have the form of an IPv4 address")
+		t.refuse(key.at, "a tunnel key must be a number or a dotted quad, like an IPv4 address")
 	case !takesKeys(mode):
-		t.warnOfOlder(key.at, "a tunnel of mode %s has no key", mode)
+		t.warnOfOlder(key.at, "tunnel mode %s does not support keys", mode)
 	}
 }
 
 func (t *topology) checkVXLAN(d *device) {
 	t.need(d, "id", "100")
 	if id := d.get("id"); id != nil && (number(id.read) == 0 || number(id.read) >= 1<<24) {
-		t.refuse(id.at, "the id of a VXLAN must be a number from 1 to 16777215")
+		t.refuse(id.at, "a VXLAN ID must be a number from 1 to 16777215")
 	}
 	if label := d.get("flow-label"); label != nil && isNumber(label.read) && number(label.read) >= 1<<20 {
 		t.refuse(label.at, "flow-label must be a number from 0 to 1048575")
@@ -73,22 +73,22 @@ func (t *topology) checkWireGuard(d *device) {
 		private = child(private, "private")
 	}
 	if private == nil {
-		t.warnOfOlder(d.at, "%.60s needs its private key, as key: …", d.key)
+		t.warnOfOlder(d.at, "%.60s requires a private key (key: …)", d.key)
 	}
 	t.checkKeyOrFile(d, private)
 	if len(items(d.get("peers"))) == 0 {
-		t.warnOfOlder(d.at, "%.60s needs peers", d.key)
+		t.warnOfOlder(d.at, "%.60s requires at least one peer", d.key)
 	}
 	for _, peer := range items(d.get("peers")) {
 		public := child(child(peer, "keys"), "public")
 		if public == nil {
-			t.refuse(peer.at, "a peer needs its public key, as keys: {public: …}")
+			t.refuse(peer.at, "a WireGuard peer requires a public key: add keys: {public: …}")
 		} else if !isWireGuardKey(public.read) {
-			t.refuseKey(public, "a public key must be the 44 characters that wg pubkey prints")
+			t.refuseKey(public, "the public key must be the 44-character output of wg pubkey")
 		}
 		t.checkKeyOrFile(d, child(child(peer, "keys"), "shared"))
 		if len(items(child(peer, "allowed-ips"))) == 0 {
-			t.warnOfOlder(peer.at, "a peer needs allowed-ips")
+			t.warnOfOlder(peer.at, "a WireGuard peer requires allowed-ips")
 		}
 	}
 }
@@ -97,9 +97,9 @@ func (t *topology) checkKeyOrFile(d *device, key *node) {
 	switch {
 	case key == nil || isWireGuardKey(key.read):
 	case !strings.HasPrefix(key.read, "/"):
-		t.refuseKey(key, "this key must be the 44 characters that wg genkey prints, or the full path of a file")
+		t.refuseKey(key, "this key must be the 44-character output of wg genkey, or an absolute file path")
 	case d.renderer == networkManager:
-		t.warnOfOlder(key.at, "NetworkManager needs the key itself, not a file")
+		t.warnOfOlder(key.at, "NetworkManager requires an inline key, not a file path")
 	}
 }
 

@@ -12,11 +12,11 @@ import (
 
 // The shapes of plain values.
 var (
-	aText   = &shape{want: "a plain value", valid: isAnything}
-	aSecret = &shape{want: "a plain value", valid: isAnything, secret: true}
+	aText   = &shape{want: "a single value", valid: isAnything}
+	aSecret = &shape{want: "a single value", valid: isAnything, secret: true}
 	aSwitch = &shape{want: "true or false", valid: func(s string) bool { return isOn(s) || isOff(s) }}
 	aNumber = &shape{want: "a whole number", valid: isNumber, tolerated: isEmpty}
-	aTime   = &shape{want: "a time, such as 100, 100ms or 2s", valid: matches(`^\d+(\.\d+)? ?[a-z]*$`), tolerated: isAnything}
+	aTime   = &shape{want: "a duration, such as 100, 100ms or 2s", valid: matches(`^\d+(\.\d+)? ?[a-z]*$`), tolerated: isAnything}
 	aName   = &shape{want: "a name without spaces, such as eno1", valid: isName}
 	aMAC    = &shape{want: `a MAC address, such as "52:54:00:12:34:56"`, valid: isMAC}
 	anIP    = &shape{want: "an IP address without a prefix length, such as 192.0.2.1", valid: isIP}
@@ -24,7 +24,7 @@ var (
 	anIPv6  = &shape{want: "an IPv6 address without a prefix length, such as 2001:db8::1", valid: isIPv6}
 
 	aPrefix = &shape{
-		want:      "an address with its prefix length, such as 192.0.2.5/24",
+		want:      "an IP address with a prefix length, such as 192.0.2.5/24",
 		valid:     func(s string) bool { return isPrefix(s) && !strings.HasSuffix(s, "/0") },
 		tolerated: func(s string) bool { return prefixLength(s) > 0 },
 		later:     isPrefix,

@@ -43,7 +43,7 @@ func checkNetwork(text string, v verdict) (warnings []string, err error) {
 	if inner, ok := find(entries(root), "network"); ok {
 		for _, e := range entries(root) {
 			if e.key != "network" && netplanFile.keys[e.key] != nil {
-				v.warn(e.at, "cloud-init reads only what is under network, and ignores this %s: indent it", e.key)
+				v.warn(e.at, "cloud-init ignores %s outside the network key: indent it under network", e.key)
 			}
 		}
 		root = inner
@@ -52,11 +52,11 @@ func checkNetwork(text string, v verdict) (warnings []string, err error) {
 	switch {
 	case kindOf(root) == isNothing || scalar(child(root, "config")) == "disabled":
 	case root.kind != isMapping:
-		v.refuse(root.at, "this must be a mapping, such as version: 2, but it is %s", describe(root))
+		v.refuse(root.at, "the network config must be a mapping, such as version: 2, but it is %s", describe(root))
 	case version == nil:
-		v.warn(root.at, "there is no version, and cloud-init ignores the file without one: add version: 2 (or 1)")
+		v.warn(root.at, "version is missing, so cloud-init ignores the file: add version: 2 (or 1)")
 	case version.tag == "str" && (version.text == "1" || version.text == "2"):
-		v.refuse(version.at, "cloud-init needs the version as a number, without quotation marks")
+		v.refuse(version.at, "the version must be a number: remove the quotes")
 	case version.read == "1":
 		v.checkVersion1(child(root, "config"))
 	case version.read == "2":
@@ -76,13 +76,13 @@ var needed = map[string][]string{
 
 func (v *verdict) checkVersion1(config *node) {
 	if kindOf(config) != isList {
-		v.refuse(positionOf(config), "version 1 needs a list of interfaces, such as config: [{type: physical, name: eno1}], but this is %s", describe(config))
+		v.refuse(positionOf(config), "version 1 requires a list of interfaces, such as config: [{type: physical, name: eno1}], but this is %s", describe(config))
 	}
 	for _, item := range items(config) {
 		name := scalar(child(item, "type"))
 		keys, ok := needed[name]
 		if !ok {
-			v.refuse(item.at, "type %.40q is not one of physical, bond, bridge, vlan, nameserver, route, loopback and infiniband", name)
+			v.refuse(item.at, "invalid type %.40q: use physical, bond, bridge, vlan, nameserver, route, loopback or infiniband", name)
 		}
 		if mac := child(item, "mac_address"); mac != nil && mac.tag == "int" {
 			v.refuse(mac.at, "%s", misread(mac))
@@ -97,7 +97,7 @@ func (v *verdict) checkVersion1(config *node) {
 		}
 		for _, key := range keys {
 			if child(item, key) == nil {
-				v.refuse(item.at, "an entry of type %s needs %s", name, key)
+				v.refuse(item.at, "an entry of type %s requires %s", name, key)
 			}
 		}
 	}

@@ -34,10 +34,10 @@ func (o Overrides) Warnings(g Given) []string {
 		warnings = append(warnings, m.keyWarnings(g.OldAgent)...)
 	}
 	if off := m.vendorDataOff(); off != "" && g.Storage {
-		warnings = append(warnings, off+": data disks will not be made or mounted, and nobody will hear of a lost disk; remove that setting")
+		warnings = append(warnings, off+": data disks will not be set up or mounted, and disk failures will not be reported; remove that setting")
 	}
 	if m.unseen != "" {
-		warnings = append(warnings, m.unseen+" could not be checked for a host name of its own, or for vendor_data")
+		warnings = append(warnings, m.unseen+" could not be checked for hostname or vendor_data overrides")
 	}
 	return warnings
 }
@@ -65,13 +65,13 @@ func (m *merged) nameWarnings(planned string) []string {
 	hostname, fqdn := m.text(m.keys["hostname"]), m.text(m.keys["fqdn"])
 	switch {
 	case isTrue(m.keys["preserve_hostname"]):
-		return []string{"preserve_hostname: every machine keeps the name that the image has, such as localhost, and not the one shown here; remove that line"}
+		return []string{"preserve_hostname: every machine will keep the image's hostname, such as localhost, instead of the hostname shown here; remove that line"}
 	case namesOther(hostname, planned):
-		return []string{fmt.Sprintf("hostname: every machine that gets it will be called %.100q, and not by the name shown here; remove that line", hostname)}
+		return []string{fmt.Sprintf("hostname: every machine with this user data will be named %.100q instead of the hostname shown here; remove that line", hostname)}
 	case namesOther(fqdn, planned):
-		return []string{fmt.Sprintf("fqdn: every machine that gets it will have the full name %.100q, which Red Hat's family also takes as its host name; remove that line", fqdn)}
+		return []string{fmt.Sprintf("fqdn: every machine with this user data will have the FQDN %.100q, which RHEL-based distributions also use as the hostname; remove that line", fqdn)}
 	case m.leavesOut("cloud_init_modules", "set_hostname") && m.leavesOut("cloud_init_modules", "update_hostname"):
-		return []string{"cloud_init_modules has no set_hostname: a machine may keep the name that the image has; add that module"}
+		return []string{"cloud_init_modules omits set_hostname: machines may keep the image's hostname; add that module"}
 	}
 	return nil
 }
@@ -85,46 +85,46 @@ func (m *merged) vendorDataOff() string {
 	case !m.has("vendor_data"):
 		return ""
 	case k != isMapping || (enabled != nil && !isTrue(enabled)):
-		return "vendor_data is switched off"
+		return "vendor_data is disabled"
 	case len(items(field(setting, "disabled_handlers"))) > 0:
-		return "vendor_data has disabled_handlers"
+		return "vendor_data sets disabled_handlers"
 	}
 	return ""
 }
 
 func (m *merged) reportWarnings(g Given) []string {
-	const noReport = "the system will not report that it is up"
+	const noReport = "the OS will not report its first boot"
 	ownReport := m.has("phone_home")
 	noScript := m.leavesOut("cloud_final_modules", "scripts_vendor")
 	switch off := m.vendorDataOff(); {
 	case off != "":
-		return []string{off + ": " + noReport + ", and a root on LVM keeps its size; remove that setting"}
+		return []string{off + ": " + noReport + ", and an LVM root volume will not be expanded; remove that setting"}
 	case ownReport && g.OldAgent:
 		return []string{"phone_home: " + noReport + ", because " + oldAgent}
 	case ownReport && field(m.keys["vendor_data"], "prefix") != nil:
-		return []string{"vendor_data has a prefix: beside your phone_home, the system reports that it is up only if that command runs the script that it is given"}
+		return []string{"vendor_data sets a prefix: because you also set phone_home, the OS reports its first boot only if the prefix command runs the script passed to it"}
 	case noScript && (ownReport || m.leavesOut("cloud_final_modules", "phone_home")):
-		return []string{"cloud_final_modules has no scripts_vendor: " + noReport + "; add that module"}
+		return []string{"cloud_final_modules omits scripts_vendor: " + noReport + "; add that module"}
 	}
 	return nil
 }
 
-const oldAgent = "the machine's agent has been waiting since before the upgrade; netboot the machine again"
+const oldAgent = "the machine is still running the agent from before the upgrade; network boot the machine again"
 
 func (m *merged) keyWarnings(isOldAgent bool) []string {
-	const noKeys = "the SSH keys of the preset or the command will not give a login"
+	const noKeys = "the SSH keys from the preset or the command line will not work"
 	vendorOff := m.vendorDataOff() != ""
 	ownKeys := m.has("ssh_authorized_keys")
 	noMetaKeys := m.has("allow_public_ssh_keys") && !isTrue(m.keys["allow_public_ssh_keys"])
 	switch {
 	case m.leavesOut("cloud_init_modules", "ssh") || m.leavesOut("cloud_init_modules", "users_groups"):
-		return []string{"cloud_init_modules needs users_groups and ssh: without them, " + noKeys}
+		return []string{"cloud_init_modules must include users_groups and ssh; otherwise " + noKeys}
 	case noMetaKeys && (ownKeys || vendorOff):
-		return []string{"allow_public_ssh_keys is off: " + noKeys + "; remove that line"}
+		return []string{"allow_public_ssh_keys is disabled: " + noKeys + "; remove that line"}
 	case m.dropsDefaultUser() && vendorOff:
-		return []string{"users has no default, and vendor_data is restricted: " + noKeys + "; add default to users"}
+		return []string{"users omits the default user, and vendor_data is restricted: " + noKeys + "; add default to users"}
 	case isOldAgent && (ownKeys || vendorOff || m.dropsDefaultUser()):
-		return []string{"with its users, ssh_authorized_keys or vendor_data, " + noKeys + ", because " + oldAgent}
+		return []string{"with these users, ssh_authorized_keys or vendor_data settings, " + noKeys + ", because " + oldAgent}
 	}
 	return nil
 }
@@ -149,7 +149,7 @@ func (m *merged) leavesOut(list, module string) bool {
 
 func (m *merged) variableWarnings() (warnings []string) {
 	if m.deadVariable != "" {
-		warnings = append(warnings, fmt.Sprintf("%.100s stays as it is written: put the line \"## template: jinja\" before its header", m.deadVariable))
+		warnings = append(warnings, fmt.Sprintf("%.100s will not be substituted: add the line \"## template: jinja\" above the header", m.deadVariable))
 	}
 	return warnings
 }

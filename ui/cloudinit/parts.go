@@ -101,7 +101,7 @@ func merge(userData string, missing ...string) *merged {
 	case strings.TrimSpace(p.text) == "":
 	case header != "":
 		if header != templateHeader && strings.TrimLeft(p.text, " \t\r\n") != p.text {
-			m.warn(p, 0, "there is whitespace before %q: older versions of cloud-init then ignore the whole file", header)
+			m.warn(p, 0, "whitespace before %q causes older versions of cloud-init to ignore the whole file", header)
 		}
 		if mentionsMIME { // Python takes all of it for the body of a message
 			p.strict = false
@@ -147,7 +147,7 @@ func (m *merged) addPart(p part) {
 		m.addArchive(p)
 	case typeInclude, typeIncludeOnce:
 		m.checkNotRendered(p)
-		m.unseen = "the files that it includes"
+		m.unseen = "included files"
 	case typePatch:
 		m.addPatch(p)
 	case typeScript, typeScript + "-per-boot", typeScript + "-per-instance", typeScript + "-per-once":
@@ -166,7 +166,7 @@ func (m *merged) addPart(p part) {
 func (m *merged) addScript(p part) {
 	m.checkNotRendered(p)
 	if !strings.HasPrefix(p.text, "#!") && !strings.HasPrefix(p.text, "\x7fELF") && !isWindowsScript(p.text) {
-		m.warn(p, 1, "cloud-init cannot run a script unless its very first line names an interpreter, such as #!/bin/sh")
+		m.warn(p, 1, "cloud-init cannot run a script unless its first line is a shebang, such as #!/bin/sh")
 		return
 	}
 	m.noteText(p.text)
@@ -190,9 +190,9 @@ func (m *merged) addUnhandled(p part) {
 		m.noteText(p.text)
 		return
 	}
-	advice := "give it a type such as " + typeConfig + " or " + typeScript
+	advice := "use a type such as " + typeConfig + " or " + typeScript
 	if strings.HasPrefix(p.text, gzipMagic) {
-		advice = "compressed data needs a MIME part of type application/gzip"
+		advice = "compressed data requires a MIME part of type application/gzip"
 	}
 	m.warn(p, 0, "cloud-init ignores this part of type %.60q: %s", p.mimeType, advice)
 }
@@ -209,7 +209,7 @@ func (m *merged) reject(p part, err error) {
 	switch {
 	case errors.Is(err, errTooMany):
 		m.warn(p, 0, "%s%v", notChecked, err)
-		m.unseen = "a part that cannot be read as YAML here"
+		m.unseen = "a part that LPMOS cannot parse as YAML"
 	case !p.strict || m.gaveUp:
 		m.addWarning(p, LineOf(err), err.Error()+"; cloud-init ignores this part")
 	case m.err == nil:
@@ -237,7 +237,7 @@ func (m *merged) addWarning(p part, line int, text string) {
 	case len(m.warnings) < mostWarnings:
 		m.warnings = append(m.warnings, w)
 	case len(m.warnings) == mostWarnings:
-		m.warnings = append(m.warnings, Warning{Text: "there are more warnings: correct these to see the others"})
+		m.warnings = append(m.warnings, Warning{Text: "more warnings are not shown: fix these first to see the rest"})
 	}
 }
 

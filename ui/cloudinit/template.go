@@ -10,7 +10,7 @@ import (
 
 const (
 	templateHeader = "## template: jinja"
-	useRaw         = "put text that is not Jinja between {% raw %} and {% endraw %}"
+	useRaw         = "wrap non-Jinja text in {% raw %} and {% endraw %}"
 )
 
 var (
@@ -47,10 +47,10 @@ func (m *merged) addTemplate(p part) {
 		case header == "#cloud-config-jsonp" || strings.HasPrefix(start, "JINJA"):
 			m.searchText(p.text)
 		case header == "#cloud-boothook":
-			m.warn(p, 0, "cloud-init 22.4 (Debian 12) ignores a template of a #cloud-boothook, though newer versions may not: "+
+			m.warn(p, 0, "cloud-init 22.4 (Debian 12) ignores a templated #cloud-boothook, though newer versions may run it: "+
 				"use bootcmd in a #cloud-config")
 		case header != "":
-			m.warn(p, 0, "cloud-init ignores a template of %s: only a #cloud-config or a #! script can be a template", header)
+			m.warn(p, 0, "cloud-init ignores a templated %s: only a #cloud-config or a #! script can be a template", header)
 			m.searchDiskKeys(p.text)
 		default:
 			ignored++

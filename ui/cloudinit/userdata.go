@@ -47,7 +47,7 @@ func CheckUserData(text string) (warnings []Warning, err error) {
 // isWindowsScript recognises the scripts of cloudbase-init.
 var isWindowsScript = regexp.MustCompile(`(?i)^\s*(#ps1|rem cmd|<powershell>|<script>)`).MatchString
 
-var errFence = &Error{1, 1, "this line belongs to the page that the text was copied from: remove it and the last line"}
+var errFence = &Error{1, 1, "this line is a Markdown code fence: remove it and the closing fence on the last line"}
 
 // checkUnknown is for text that cloud-init would ignore. It is refused where it was
 // surely meant for cloud-init; other programs have formats of their own.
@@ -59,7 +59,7 @@ func checkUnknown(text string) ([]Warning, error) {
 	}
 	switch {
 	case begins("<!doctype", "<html"):
-		return nil, &Error{1, 1, "this is a web page, not user data: download the file itself"}
+		return nil, &Error{1, 1, "this is a web page, not user data: download the raw file"}
 	case begins("```"):
 		return nil, errFence
 	case isWindowsScript(trimmed):
@@ -69,13 +69,13 @@ func checkUnknown(text string) ([]Warning, error) {
 	}
 	if inside, err := base64.StdEncoding.DecodeString(strings.ReplaceAll(trimmed, "\n", "")); err == nil &&
 		(known(string(inside)) != "" || bytes.HasPrefix(inside, []byte("\x1f\x8b"))) {
-		return nil, &Error{1, 1, "this is encoded in base64: give the text itself"}
+		return nil, &Error{1, 1, "the user data is base64-encoded: provide the decoded text"}
 	}
 	root, err := parse(text)
 	all := entries(root)
 	if err == nil {
 		if has(all, "variant") && has(all, "version") {
-			return []Warning{{Text: "this is a Butane configuration, which has to be translated before a machine can use it: butane FILE"}}, nil
+			return []Warning{{Text: "this is a Butane config; convert it to Ignition first: butane FILE"}}, nil
 		}
 		if has(all, "machine") || has(all, "apiVersion") { // Talos
 			return nil, nil
@@ -85,7 +85,7 @@ func checkUnknown(text string) ([]Warning, error) {
 	if meant || begins("#cloud", "# cloud-config", "cloud-config") {
 		return nil, &Error{1, 1, "the first line must be exactly #cloud-config: cloud-init ignores everything without it"}
 	}
-	return []Warning{{Text: "this has no header that cloud-init knows, such as #cloud-config or #!/bin/sh: an image that uses cloud-init ignores it"}}, nil
+	return []Warning{{Text: "no cloud-init header such as #cloud-config or #!/bin/sh was found, so cloud-init will ignore this user data"}}, nil
 }
 
 // checkJSON is for Ignition, whose machines do not start with JSON that is broken.
@@ -93,7 +93,7 @@ func checkJSON(text string) error {
 	var syntax *json.SyntaxError
 	if err := json.Unmarshal([]byte(text), new(any)); errors.As(err, &syntax) {
 		before := text[:max(0, min(int(syntax.Offset)-1, len(text)))]
-		return &Error{strings.Count(before, "\n") + 1, len(before) - strings.LastIndex(before, "\n"), "this JSON cannot be read: " + syntax.Error()}
+		return &Error{strings.Count(before, "\n") + 1, len(before) - strings.LastIndex(before, "\n"), "invalid JSON: " + syntax.Error()}
 	}
 	return nil
 }

@@ -33,7 +33,7 @@ func (v *verdict) warn(at position, format string, args ...any) {
 
 // warnOfOlder is for what Debian 12's netplan refuses, and later ones or other systems may take.
 func (v *verdict) warnOfOlder(at position, format string, args ...any) {
-	v.warn(at, "netplan 0.106 (Debian 12) refuses the whole file for this, though newer systems may not: %s", fmt.Sprintf(format, args...))
+	v.warn(at, "netplan 0.106 (Debian 12) rejects the whole file, though newer versions may accept it: %s", fmt.Sprintf(format, args...))
 }
 
 func (v *verdict) result() ([]string, error) {

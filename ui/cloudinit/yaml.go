@@ -32,10 +32,10 @@ func faultAt(at position, format string, args ...any) error {
 }
 
 // errTooMany means that a text is too large to check.
-var errTooMany = errors.New("it is nested too deeply, or its aliases repeat too much")
+var errTooMany = errors.New("the YAML is nested too deeply, or its aliases expand to too much data")
 
 // notChecked begins the warning that takes the place of errTooMany.
-const notChecked = "this was not checked: "
+const notChecked = "validation skipped: "
 
 // These bound the stack and the time that a check takes.
 const (
@@ -49,7 +49,7 @@ type kind string
 const (
 	isMapping kind = "mapping"
 	isList    kind = "list"
-	isText    kind = "plain value"
+	isText    kind = "single value"
 	isNothing kind = "nothing"
 )
 

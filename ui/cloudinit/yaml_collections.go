@@ -93,7 +93,7 @@ func (r *reader) blockList(outer int) *node {
 		}
 		if !r.atSign('-') {
 			if list.at.column > outer {
-				r.fail(r.position, "this line stands among the entries of a list: begin it with a dash and a space, or change its indentation")
+				r.fail(r.position, "expected a list item: start this line with a dash and a space, or change its indentation")
 			}
 			return list
 		}
@@ -123,12 +123,12 @@ func (r *reader) blockMapping(start position, key *node) *node {
 func (r *reader) blockKey(column int) *node {
 	start := r.position
 	if r.atSign('-') {
-		r.fail(start, "an entry of a list stands among keys: indent it under its key, or remove the dash")
+		r.fail(start, "unexpected list item in a mapping: indent it under its key, or remove the dash")
 	}
 	own := r.label()
 	key := r.labelled(r.inline(column, false, own), own)
 	if !r.atColonOf(start, false) {
-		r.fail(start, "this line is no key: write key: value, with a space after the colon, or indent it if it continues the line above")
+		r.fail(start, "expected a key: use key: value, with a space after the colon, or indent this line if it continues the line above")
 	}
 	return key
 }
@@ -158,7 +158,7 @@ func (r *reader) inline(outer int, inBrackets bool, own label) *node {
 		return r.bareText(outer, inBrackets)
 	case own.isSet() && (c == end || strings.ContainsRune(":,]}", c)):
 	case r.atSign('-'):
-		r.fail(r.position, "a list cannot begin here: put each entry with its dash on a line of its own, or write [a, b]")
+		r.fail(r.position, "a list cannot start here: put each item and its dash on a separate line, or use [a, b]")
 	default:
 		r.fail(r.position, "a value cannot begin with %q: %s", c, quoteIt)
 	}
@@ -196,9 +196,9 @@ func (r *reader) brackets() *node {
 			break
 		}
 		if r.peek(0) == '?' || (r.line == start.line && r.peek(0) != ',') {
-			r.fail(r.position, "%q cannot stand here between %c and %c: put the entry in quotation marks, or add the missing comma or %[3]c", r.peek(0), opening, closing)
+			r.fail(r.position, "unexpected %q between %c and %c: quote the item, or add the missing comma or %[3]c", r.peek(0), opening, closing)
 		} else if r.peek(0) != ',' {
-			r.fail(r.position, "a comma is missing before this, or the %c that closes the %c of line %d", closing, opening, start.line)
+			r.fail(r.position, "expected a comma, or a %c to close the %c on line %d", closing, opening, start.line)
 		}
 		r.next()
 	}
@@ -236,7 +236,7 @@ func (r *reader) bracketValue(emptyBefore string) *node {
 		return r.nothing()
 	}
 	if r.peek(0) == ',' {
-		r.fail(r.position, "there is nothing before this comma: remove it")
+		r.fail(r.position, "unexpected comma: remove it")
 	}
 	own := r.label()
 	return r.labelled(r.inline(0, true, own), own)
@@ -267,7 +267,7 @@ func (r *reader) mapping(at position, pairs []pair) *node {
 		case r.err != nil:
 			return m
 		case p.key.kind == isMapping && p.key.at == position{at.line, at.column + 1}:
-			r.fail(at, `{{ … }} is not filled in here: user data needs "## template: jinja" as its first line for that; if it is text, %s`, quoteIt)
+			r.fail(at, `{{ … }} is substituted only in user data whose first line is "## template: jinja"; for literal text, %s`, quoteIt)
 		case p.key.kind == isMapping || p.key.kind == isList:
 			r.fail(p.key.at, "a %s cannot be a key: %s", p.key.kind, quoteIt)
 		case p.key.tag == "merge":
@@ -296,7 +296,7 @@ func (r *reader) inheritedFrom(value *node) (all []entry) {
 	}
 	for i := len(sources) - 1; i >= 0; i-- {
 		if sources[i].kind != isMapping {
-			r.fail(sources[i].at, "<< takes a mapping, as in <<: *name, but this is %s", describe(sources[i]))
+			r.fail(sources[i].at, "<< requires a mapping, as in <<: *name, but this is %s", describe(sources[i]))
 		}
 		all = append(all, sources[i].entries...)
 	}

@@ -21,7 +21,7 @@ func (r *reader) label() (l label) {
 		case '&':
 			name := r.name()
 			if _, taken := r.anchors[name]; taken {
-				r.fail(at, "the anchor &%.40s is set twice: rename one of them", name)
+				r.fail(at, "duplicate anchor &%.40s: rename one of them", name)
 			}
 			r.anchors[name] = nil
 			l = r.joined(l, label{at: at, anchor: name})
@@ -36,7 +36,7 @@ func (r *reader) label() (l label) {
 
 func (r *reader) joined(a, b label) label {
 	if (a.anchor != "" && b.anchor != "") || (a.tag != "" && b.tag != "") {
-		r.fail(b.at, "a value has one anchor (&) and one tag (!) at most: %s", quoteIt)
+		r.fail(b.at, "a value can have at most one anchor (&) and one tag (!): %s", quoteIt)
 	}
 	return label{cmp.Or(a.at, b.at), cmp.Or(a.anchor, b.anchor), cmp.Or(a.tag, b.tag)}
 }
@@ -60,7 +60,7 @@ func (r *reader) alias() *node {
 	name := r.name()
 	n := r.anchors[name]
 	if n == nil {
-		r.fail(at, "a value that begins with * repeats an earlier one, and none is marked with that name: %s", quoteIt)
+		r.fail(at, "a value that starts with * is a YAML alias, but no matching anchor is defined: %s", quoteIt)
 		return r.nothing()
 	}
 	return n
@@ -87,7 +87,7 @@ func (r *reader) tag() string {
 	}
 	if written != anyTag && !r.hasTagHandles {
 		// The value is not repeated, since it is often a password.
-		r.fail(at, "YAML takes a value that begins with ! for the name of a type: %s", quoteIt)
+		r.fail(at, "YAML treats a value that starts with ! as a tag: %s", quoteIt)
 	}
 	return anyTag
 }
@@ -104,7 +104,7 @@ func (r *reader) labelled(n *node, l label) *node {
 		n = &typed
 		n.setType(l.tag)
 	case want != "" && want != n.kind:
-		r.fail(l.at, "!!%s needs a %s, but this is %s: remove the tag", l.tag, want, describe(n))
+		r.fail(l.at, "!!%s requires a %s, but this is %s: remove the tag", l.tag, want, describe(n))
 	}
 	if l.anchor != "" {
 		r.anchors[l.anchor] = n

@@ -32,7 +32,7 @@ type place struct {
 // end is what a reader sees after the last character.
 const end rune = 0
 
-const quoteIt = "put the whole value in quotation marks"
+const quoteIt = "quote the whole value"
 
 // parse reads one YAML document. The result is nil if there are only comments.
 func parse(text string) (*node, error) {
@@ -61,7 +61,7 @@ func lookalike(text string, err error) error {
 		for i, r := range []rune(lines[line-1]) {
 			name := textfile.Lookalike(r)
 			if name != "" && (line == fault.Line || previous == ':') {
-				return &Error{line, i + 1, "there is " + name + ": replace it with an ordinary one"}
+				return &Error{line, i + 1, "found " + name + ": replace it with a plain ASCII character"}
 			}
 			previous = r
 		}
@@ -75,7 +75,7 @@ func (r *reader) checkCharacters() {
 		c := r.text[r.offset]
 		isControl := c < ' ' || (c >= 0x7f && c < 0xa0) || c == 0xfffe || c == 0xffff
 		if isControl && !isBreak(c) && c != '\t' {
-			r.fail(r.position, "there is a control character (%U): remove it", c)
+			r.fail(r.position, "found a control character (%U): remove it", c)
 		}
 	}
 	r.place = start
@@ -92,11 +92,11 @@ func (r *reader) document() *node {
 		r.skip()
 		isFollowed := r.atMarker("---") || r.peek(0) == '%'
 		if !directive.MatchString(line) || !isFollowed {
-			r.fail(at, "a line cannot begin with %%: indent it if it is part of a text, or %s", quoteIt)
+			r.fail(at, "a line cannot start with %%: indent it if it is part of a multiline value, or %s", quoteIt)
 		}
 	}
 	if r.atMarker("...") {
-		r.fail(r.position, "... ends a document that has not begun: remove this line")
+		r.fail(r.position, "unexpected end-of-document marker (...): remove this line")
 	}
 	if r.atMarker("---") {
 		r.advance(3)
@@ -112,7 +112,7 @@ func (r *reader) document() *node {
 	switch {
 	case r.peek(0) == end:
 	case closed || r.atMarker("---"):
-		r.fail(r.position, "a second document begins here, and cloud-init then reads neither: remove the line with --- or ...")
+		r.fail(r.position, "a second YAML document starts here, so cloud-init ignores both: remove the line with --- or ...")
 	default:
 		r.failStray()
 	}
@@ -133,11 +133,11 @@ func (r *reader) stop(err error) {
 func (r *reader) failStray() {
 	switch {
 	case !r.lineBegun:
-		r.fail(r.position, "this line does not fit under the lines above: indent it exactly as far as the key or the - that it follows")
+		r.fail(r.position, "incorrect indentation: align this line with the preceding key or dash")
 	case r.peek(0) == ':':
-		r.fail(r.position, "a colon and a space cannot stand inside a value: %s, or, if this is a key, begin a line with it and indent it like its neighbours", quoteIt)
+		r.fail(r.position, "an unquoted value cannot contain a colon followed by a space: %s, or, if this is a key, put it on a new line aligned with the other keys", quoteIt)
 	default:
-		r.fail(r.position, "the value ends before this %q: %s", r.peek(0), quoteIt)
+		r.fail(r.position, "unexpected %q after the value: %s", r.peek(0), quoteIt)
 	}
 }
 
@@ -200,7 +200,7 @@ func (r *reader) skip() {
 		case c == '#':
 			r.until(isBreak)
 		case c == '\t':
-			r.fail(r.position, "there is a tab where YAML needs spaces")
+			r.fail(r.position, "YAML does not allow a tab here: use spaces")
 		default:
 			return
 		}

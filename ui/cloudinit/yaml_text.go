@@ -94,7 +94,7 @@ func (r *reader) quotedText() *node {
 			text.WriteRune(r.next())
 		}
 	}
-	r.fail(start, "this quotation mark is never closed: add %c at the end of the value", quote)
+	r.fail(start, "unclosed quote: add %c at the end of the value", quote)
 	return r.nothing()
 }
 
@@ -102,7 +102,7 @@ func (r *reader) quotedText() *node {
 func (r *reader) checkQuoteEnd(start position, quote rune) {
 	c := r.peek(0)
 	if r.line > start.line && (unicode.IsLetter(c) || unicode.IsDigit(c)) {
-		r.fail(start, "this quotation mark is not closed before line %d: add %c at the end of the value", r.line, quote)
+		r.fail(start, "this quote is not closed before line %d: add %c at the end of the value", r.line, quote)
 	}
 }
 
@@ -130,7 +130,7 @@ func (r *reader) escape() string {
 	}
 	code, err := strconv.ParseUint(string(digits), 16, 32)
 	if err != nil || code > unicode.MaxRune {
-		r.fail(at, `between double quotation marks a backslash begins an escape, and this is none: write \\, or use single quotation marks`)
+		r.fail(at, `invalid escape sequence in double quotes: use \\ for a backslash, or use single quotes`)
 		return ""
 	}
 	return string(rune(code))
@@ -159,7 +159,7 @@ func (r *reader) blockHeader() (h blockHeader) {
 		r.until(isBreak)
 	}
 	if r.peek(0) != end && !isBreak(r.peek(0)) {
-		r.fail(at, "the text after %c has to begin on the next line: move it there, or %s", sign, quoteIt)
+		r.fail(at, "the text after %c must start on the next line: move it there, or %s", sign, quoteIt)
 	}
 	r.next()
 	return h

@@ -74,7 +74,7 @@ func (n *node) setType(tag string) {
 // checkType comes after a tag has had its say.
 func (r *reader) checkType(n *node) {
 	if n.unreadable != "" {
-		r.fail(n.at, "YAML takes this for %s, and cannot read it as that: correct it, or put it in quotation marks without a tag", n.unreadable)
+		r.fail(n.at, "YAML treats this value as %s but cannot parse it: correct it, or quote it and remove any tag", n.unreadable)
 	}
 }
 
@@ -82,7 +82,7 @@ func (r *reader) checkType(n *node) {
 func (r *reader) value(n *node) *node {
 	r.checkType(n)
 	if n.tag == "merge" || n.tag == "value" {
-		r.fail(n.at, "%.10s alone has a meaning of its own in YAML: put it in quotation marks", n.text)
+		r.fail(n.at, "a bare %.10s has a special meaning in YAML: put it in quotes", n.text)
 	}
 	return n
 }

@@ -11,7 +11,7 @@ import (
 func ParseExpectation(query string) (Filter, error) {
 	f, err := parse(query, parser{noLabels: true})
 	if err == nil && len(f.terms) == 0 {
-		return Filter{}, fmt.Errorf("say what is expected, such as %s", expectationExample)
+		return Filter{}, fmt.Errorf("specify the expected hardware, such as %s", expectationExample)
 	}
 	return f, err
 }
@@ -22,7 +22,7 @@ const expectationExample = "nvme=2 memory=256G links=2x25G"
 var expectable = []string{"gpu", "arch", "health", "switch", "port", "vendor", "disk", "firmware"}
 
 func errNoHardware(word string) error {
-	return fmt.Errorf(`"%s" says nothing about hardware; write conditions like %s, with memory, dimms, cores, disks, nvme, ssd, hdd, links, speed, gpus, %s`,
+	return fmt.Errorf(`"%s" is not a hardware condition; use conditions like %s, with the fields memory, dimms, cores, disks, nvme, ssd, hdd, links, speed, gpus, %s`,
 		word, expectationExample, strings.Join(expectable, ", "))
 }
 

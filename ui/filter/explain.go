@@ -67,7 +67,7 @@ func (t term) explain(all []Machine) string {
 	case len(values) == 0 && !isField:
 		return t.unknownLabel(all)
 	case len(values) == 0:
-		return noMatch + "; none has a value for " + t.key
+		return noMatch + "; no machine has a value for " + t.key
 	}
 	_, isQuantity := quantities[t.key]
 	if !isQuantity || !t.isHardware {
@@ -77,7 +77,7 @@ func (t term) explain(all []Machine) string {
 		isFar := func(value string) bool { return !isNear(value) }
 		values = slices.Concat(slices.DeleteFunc(slices.Clone(values), isFar), slices.DeleteFunc(values, isNear))
 	}
-	return fmt.Sprintf("%s; the values of %s are %s", noMatch, t.key, listed(values))
+	return fmt.Sprintf("%s; existing values for %s: %s", noMatch, t.key, listed(values))
 }
 
 // split returns what follows the key: the first character of the sign, and the rest.
@@ -132,7 +132,7 @@ func (t term) unknownLabel(all []Machine) string {
 		}
 	}
 	keys := slices.Sorted(maps.Keys(found))
-	text := fmt.Sprintf(`there is no field "%s", and no machine has such a label`, t.key)
+	text := fmt.Sprintf(`unknown field or label "%s"`, t.key)
 	sign, rest := t.split()
 	if bare := strings.TrimLeft(t.key, "–—−"); bare != t.key { // a word processor's minus
 		return fmt.Sprintf("%s; did you mean -%s%s%s?", text, bare, sign, rest)
@@ -145,7 +145,7 @@ func (t term) unknownLabel(all []Machine) string {
 	if len(keys) == 0 {
 		return text
 	}
-	return text + "; the labels are " + listed(keys)
+	return text + "; existing labels: " + listed(keys)
 }
 
 // listed names the first few values.

@@ -76,7 +76,7 @@ func parse(query string, p parser) (Filter, error) {
 	}
 	query = strings.NewReplacer("“", `"`, "”", `"`, "„", `"`).Replace(query)
 	if strings.ContainsAny(quoted.ReplaceAllString(query, ""), `"'`) {
-		return Filter{}, errors.New("a quotation mark is not closed")
+		return Filter{}, errors.New("missing closing quote")
 	}
 	f := Filter{valid: true}
 	for _, word := range words.FindAllString(query, -1) {
@@ -136,7 +136,7 @@ func aboutHardware(key, sign string) bool {
 // parseTerm reads a word that names one of the known fields, a label, or nothing.
 func parseTerm(word string, known []field) (t term, err error) {
 	if operator.MatchString(word) {
-		return t, fmt.Errorf(`cannot read "%s": all words must match, role=a,b matches either, and -role=a excludes`, word)
+		return t, fmt.Errorf(`invalid term "%s": use a space for AND, role=a,b for OR, and -role=a for NOT`, word)
 	}
 	var key, sign string
 	word, t.not = strings.CutPrefix(word, "-")
@@ -152,7 +152,7 @@ func parseTerm(word string, known []field) (t term, err error) {
 		return t, unknownField(key, rest)
 	}
 	if key != "label" && strings.Contains(quoted.ReplaceAllString(rest, ""), "=") {
-		return t, fmt.Errorf(`cannot read "%s": write conditions like role=worker rack=r7`, word)
+		return t, fmt.Errorf(`invalid term "%s": use terms like role=worker rack=r7`, word)
 	}
 	for _, p := range patterns(rest) {
 		text := strings.Join(p, "*")
@@ -163,9 +163,9 @@ func parseTerm(word string, known []field) (t term, err error) {
 		}
 		switch {
 		case strings.TrimSpace(text) == "":
-			return t, fmt.Errorf(`a value is missing in "%s"`, word)
+			return t, fmt.Errorf(`missing value in "%s"`, word)
 		case f.choices != nil && !slices.ContainsFunc(f.choices, p.match):
-			return t, fmt.Errorf(`"%s" is unknown; choose from %s`, key+sign+text, strings.Join(shownValues(key, f.choices), ", "))
+			return t, fmt.Errorf(`invalid value in "%s"; use one of %s`, key+sign+text, strings.Join(shownValues(key, f.choices), ", "))
 		}
 		v := value{text: key + sign + text, choice: f.choices != nil}
 		if key == "" {
@@ -184,10 +184,10 @@ func parseTerm(word string, known []field) (t term, err error) {
 func unknownField(key, rest string) error {
 	for _, name := range fieldNames() {
 		if len(key) > 2 && oneSlip(key, name) {
-			return fmt.Errorf(`there is no field "%s"; did you mean %s:%s?`, key, name, rest)
+			return fmt.Errorf(`unknown field "%s"; did you mean %s:%s?`, key, name, rest)
 		}
 	}
-	return fmt.Errorf(`there is no field "%s"; for a label, write %s=%s`, key, key, rest)
+	return fmt.Errorf(`unknown field "%s"; for a label, use %s=%s`, key, key, rest)
 }
 
 // oneSlip reports whether two words differ by one letter, or by two that are swapped.
@@ -259,7 +259,7 @@ func (f Filter) Match(m Machine) bool {
 func (f Filter) Check(all []Machine) error {
 	for _, t := range f.terms {
 		if t.isFailedComparison(all) {
-			return fmt.Errorf(`cannot read "%s": compare without spaces, like memory>128G; that works for %s`,
+			return fmt.Errorf(`invalid term "%s": compare without spaces, like memory>128G; numeric fields: %s`,
 				strings.ToLower(t.word), strings.Join(slices.Sorted(maps.Keys(quantities)), ", "))
 		}
 		for _, v := range t.values {
@@ -268,7 +268,7 @@ func (f Filter) Check(all []Machine) error {
 				found = v.match(&all[i])
 			}
 			if !found {
-				return fmt.Errorf(`"-%s" excludes no machine; correct it or leave it out`, v.text)
+				return fmt.Errorf(`"-%s" excludes no machines; fix or remove it`, v.text)
 			}
 		}
 	}

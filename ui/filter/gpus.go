@@ -9,8 +9,8 @@ import (
 // GPUs counts the GPUs or accelerators of one type.
 type GPUs struct {
 	Count int    `json:"count"`
-	Maker string `json:"maker,omitempty" doc:"Such as NVIDIA; absent if it is not known"`
-	ID    string `json:"id" doc:"PCI vendor and device, such as 10de:2330"`
+	Maker string `json:"maker,omitempty" doc:"GPU vendor, such as NVIDIA. Omitted if unknown"`
+	ID    string `json:"id" doc:"PCI vendor and device ID, such as 10de:2330"`
 }
 
 // Name is such as "NVIDIA 10de:2330".

@@ -11,20 +11,20 @@ import (
 
 // Hardware is what a filter sees of a machine that has reported. The page's list gets it as it is.
 type Hardware struct {
-	MemoryBytes uint64          `json:"memory_bytes" doc:"The sum of its modules"`
+	MemoryBytes uint64          `json:"memory_bytes" doc:"Total size of all memory modules"`
 	Cores       int             `json:"cores"`
 	Arch        string          `json:"arch,omitempty" doc:"amd64 or arm64"`
-	GPUs        []GPUs          `json:"gpus,omitempty" doc:"And other accelerators; never the display of a BMC"`
+	GPUs        []GPUs          `json:"gpus,omitempty" doc:"GPUs and other accelerators, excluding the BMC's display adapter"`
 	Parts       []HardwareParts `json:"parts,omitempty"`
-	Switches    []string        `json:"switches,omitempty" doc:"At the other end of its cables"`
-	Ports       []string        `json:"ports,omitempty" doc:"Of those switches: their ids, and then the names of those whose id is not their name"`
+	Switches    []string        `json:"switches,omitempty" doc:"Switches that the machine is connected to"`
+	Ports       []string        `json:"ports,omitempty" doc:"IDs of the connected switch ports, followed by any port names that differ from the IDs"`
 }
 
 // HardwareParts counts the parts of one kind and size.
 type HardwareParts struct {
 	Kind  string `json:"kind" enum:"dimm,nvme,ssd,hdd,link"`
 	Count int    `json:"count"`
-	Size  uint64 `json:"size" doc:"Bytes, or megabits a second; 0 if unknown"`
+	Size  uint64 `json:"size" doc:"Size in bytes, or link speed in Mbit/s; 0 if unknown"`
 }
 
 // The kinds of parts.
@@ -195,7 +195,7 @@ func (q quantity) parse(key, sign, rest string) (values []value, err error) {
 		text := strings.Join(p, "*")
 		test := q.test(sign, text)
 		if test == nil {
-			return nil, fmt.Errorf(`cannot read "%s"; write %s like %s`, key+sign+text, key, q.example)
+			return nil, fmt.Errorf(`invalid term "%s"; for %s, use a value like %s`, key+sign+text, key, q.example)
 		}
 		match := func(m *Machine) bool { return m.Hardware != nil && test(m.Hardware) }
 		values = append(values, value{text: key + sign + text, choice: true, match: match})

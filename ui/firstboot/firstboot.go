@@ -44,10 +44,10 @@ func Check(userData string) (warnings []cloudinit.Warning, err error) {
 	}
 	unprefixed := slices.IndexFunc(foreign, planner.IsVariable)
 	if unprefixed >= 0 {
-		text := fmt.Sprintf("{{%s}} stays as it is; write {{lpmos.%[1]s}} for the machine's value", foreign[unprefixed])
+		text := fmt.Sprintf("{{%s}} will not be substituted; use {{lpmos.%[1]s}} for the machine's value", foreign[unprefixed])
 		warnings = append(warnings, cloudinit.Warning{Text: text})
 	} else if len(foreign) > 0 {
-		warnings = append(warnings, cloudinit.Warning{Text: fmt.Sprintf("{{%.60s}} stays as it is; the variables that are filled in are %s", foreign[0], variables)})
+		warnings = append(warnings, cloudinit.Warning{Text: fmt.Sprintf("{{%.60s}} will not be substituted; the available variables are %s", foreign[0], variables)})
 	}
 	return warnings, err
 }
@@ -55,7 +55,7 @@ func Check(userData string) (warnings []cloudinit.Warning, err error) {
 const variableNames = planner.VariableNames + " and labels.KEY"
 
 func errNoVariable(name string) error {
-	return fmt.Errorf("there is no variable %.60q; there are %s", name, variableNames)
+	return fmt.Errorf("unknown variable %.60q; the available variables are %s", name, variableNames)
 }
 
 // standIn begins the value that a variable has during a check.

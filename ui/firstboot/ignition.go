@@ -31,35 +31,35 @@ func checkIgnition(text string, asGiven bool) (warnings []cloudinit.Warning, err
 func parseIgnition(text string, asGiven bool) (config types.Config, warnings []cloudinit.Warning, err error) {
 	defer func() {
 		if recover() != nil {
-			err = errors.New("this file cannot be read as Ignition")
+			err = errors.New("cannot parse the file as an Ignition config")
 		}
 	}()
 	var syntax *json.SyntaxError
 	if errors.As(json.Unmarshal([]byte(text), new(any)), &syntax) {
 		before := text[:max(0, min(int(syntax.Offset)-1, len(text)))]
 		return config, nil, &cloudinit.Error{Line: strings.Count(before, "\n") + 1, Column: len(before) - strings.LastIndex(before, "\n"),
-			Text: "this JSON cannot be read: " + syntax.Error()}
+			Text: "invalid JSON: " + syntax.Error()}
 	}
 	version, _, err := util.GetConfigVersion([]byte(text))
 	switch {
 	case err != nil:
-		return config, nil, errors.New(`the file needs a version, as in {"ignition": {"version": "3.4.0"}}`)
+		return config, nil, errors.New(`the Ignition config requires a version, as in {"ignition": {"version": "3.4.0"}}`)
 	case version.Major != 3:
-		return config, nil, fmt.Errorf("version %d.%d of Ignition's format cannot be merged: write the file with Butane, which gives version 3", version.Major, version.Minor)
+		return config, nil, fmt.Errorf("Ignition spec version %d.%d is unsupported: use Butane to generate a version 3 config", version.Major, version.Minor)
 	case version.Minor > types.MaxVersion.Minor:
-		warnings = append(warnings, cloudinit.Warning{Text: fmt.Sprintf("version %d.%d was checked as %s; an image whose Ignition does not know it will not start", version.Major, version.Minor, types.MaxVersion)})
+		warnings = append(warnings, cloudinit.Warning{Text: fmt.Sprintf("spec version %d.%d was validated as %s; the OS will not boot if its Ignition does not support the newer version", version.Major, version.Minor, types.MaxVersion)})
 		text = strings.Replace(text, `"`+version.String()+`"`, `"`+types.MaxVersion.String()+`"`, 1)
 	}
 	config, findings, err := spec.ParseCompatibleVersion([]byte(text))
 	for _, entry := range findings.Entries {
 		fault := describe(entry, asGiven)
 		if entry.Kind.IsFatal() {
-			return config, nil, fmt.Errorf("%w; Ignition would stop the boot", fault)
+			return config, nil, fmt.Errorf("%w; Ignition would abort the boot", fault)
 		}
 		warnings = append(warnings, cloudinit.Warning{Line: cloudinit.LineOf(fault), Text: fault.Error()})
 	}
 	if err != nil {
-		return config, nil, fmt.Errorf("version %.30s: %w; Ignition would stop the boot", version, err)
+		return config, nil, fmt.Errorf("version %.30s: %w; Ignition would abort the boot", version, err)
 	}
 	return config, warnings, nil
 }
@@ -85,29 +85,29 @@ func cancelled(config types.Config) (warnings []string) {
 		}
 	}
 	if len(config.Ignition.Config.Merge) > 0 || config.Ignition.Config.Replace.Source != nil {
-		warn("ignition.config: further Ignition files were not checked, and may override the host name, keys, network or report")
+		warn("ignition.config: referenced Ignition configs were not checked and may override the hostname, SSH keys, network settings or first-boot report")
 	}
 	for _, path := range writtenPaths(config) {
 		switch {
 		case path == "/etc/hostname":
-			warn("storage: with its own /etc/hostname, the system will not have the planned host name; leave that file out")
+			warn("storage: /etc/hostname overrides the planned hostname; remove that file from the config")
 		case strings.HasSuffix(path, "/home/core/.ssh/authorized_keys.d/ignition"), strings.HasSuffix(path, "/home/core/.ssh/authorized_keys"):
-			warn("storage: a file with the SSH keys of core may replace the planned keys; list keys under passwd.users")
+			warn("storage: an authorized_keys file for the core user may replace the planned SSH keys; list keys under passwd.users instead")
 		case strings.HasPrefix(path, wire.NetworkManagerDir), strings.HasPrefix(path, wire.NetworkdDir):
-			warn("storage: its network files take precedence over the planned network on the cards that they match")
+			warn("storage: network files in this config override the planned network settings on the NICs that they match")
 		}
 	}
 	for _, user := range config.Passwd.Users {
 		if user.Name == wire.IgnitionUser && util.IsFalse(user.ShouldExist) {
-			warn("passwd: it removes the user core, who gets the planned SSH keys")
+			warn("passwd: the config removes the core user, which receives the planned SSH keys")
 		}
 	}
 	for _, unit := range config.Systemd.Units {
 		switch {
 		case unit.Name == wire.ReportUnit:
-			warn("systemd: it changes " + wire.ReportUnit + ", so the system may not report when it is up")
+			warn("systemd: the config modifies " + wire.ReportUnit + ", so the OS may not report its first boot")
 		case (unit.Name == "sshd.service" || unit.Name == "sshd.socket") && util.IsTrue(unit.Mask):
-			warn("systemd: it masks " + unit.Name + ", so the SSH keys may be of no use")
+			warn("systemd: the config masks " + unit.Name + ", so SSH login may not work")
 		}
 	}
 	return warnings

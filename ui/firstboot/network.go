@@ -22,9 +22,9 @@ func CheckNetwork(file string) (warnings []string, err error) {
 	case len(t.Unknown) > 0 && (t.HasVariables() || failsAtBraces):
 		return nil, errNoVariable(t.Unknown[0])
 	case failsAtBraces:
-		return nil, fmt.Errorf("%w; a network file takes plain variables such as {{address}}, but no Jinja", err)
+		return nil, fmt.Errorf("%w; a network config file supports simple variables such as {{address}}, but not Jinja", err)
 	case len(t.Unknown) > 0 && err == nil: // it may be part of a password, so it is not quoted
-		warnings = append(warnings, "a word in double braces is not a variable and stays as it is; the variables are "+variableNames)
+		warnings = append(warnings, "an unknown variable in double braces will not be substituted; the available variables are "+variableNames)
 	}
 	return warnings, err
 }

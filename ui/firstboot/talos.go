@@ -12,7 +12,7 @@ import (
 
 // checkTalos only warns: Talos has another parser, and its schema changes with every release.
 func checkTalos(text string) (warnings []cloudinit.Warning) {
-	const invalid = "this is not valid YAML, so Talos will not start with it; check it with talosctl validate"
+	const invalid = "the config is not valid YAML, so Talos will not start; check it with talosctl validate"
 	roots, fault := yamlfile.Parse(text)
 	if fault != nil {
 		return []cloudinit.Warning{warningAt(fault.Line, invalid)}
@@ -26,7 +26,7 @@ func checkTalos(text string) (warnings []cloudinit.Warning) {
 			name = child(root, "hostname")
 		}
 		if textOf(name) != "" && textOf(name) != standIn+"name" {
-			warnings = append(warnings, warningAt(name.Line, "it sets a host name, so the system will not have the planned one; leave it out, or write {{name}}"))
+			warnings = append(warnings, warningAt(name.Line, "the config overrides the planned hostname; remove the hostname, or use {{name}}"))
 		}
 	}
 	return warnings

@@ -33,9 +33,9 @@ func (r *reader) setAddresses(row *Row, c cell, value, earlier string) error {
 			}
 		case trim(ip) == row.IP():
 		case earlier == "" || earlier == r.shownName(c):
-			r.warn("where column %.60q has several IPv4 addresses, only the first is used", c.name)
+			r.warn("some rows have several IPv4 addresses in column %.60q; only the first is used", c.name)
 		default:
-			r.warn("where both are filled in, column %q is used and column %.60q is not", earlier, c.name)
+			r.warn("column %q takes precedence over column %.60q in rows that have both", earlier, c.name)
 		}
 	}
 	return nil
@@ -52,7 +52,7 @@ func (r *reader) setIPv6(row *Row, field string, c cell, value string) {
 	isLinkLocal := field == "address6" && strings.HasPrefix(strings.ToLower(value), "fe80:")
 	isExplicit := plainName(c.name) == field || r.column(c.name).isMapped
 	if !isExplicit && (isLinkLocal || !strings.Contains(value, ":")) {
-		r.warn("values of column %.60q that are not global IPv6 addresses were left out", c.name)
+		r.warn("skipped values in column %.60q that are not global IPv6 addresses", c.name)
 		return
 	}
 	row.columns[field] = cmp.Or(row.columns[field], r.shownName(c))
@@ -69,7 +69,7 @@ func setPairs(row *Row, col column, value string) error {
 	if col.label != "" {
 		pairs.label(col.label, value)
 	} else if pairs.parseLabels(value) != nil {
-		return errors.New("the cell cannot be read; write it as KEY=VALUE,KEY=VALUE")
+		return errors.New("invalid value; use the format KEY=VALUE,KEY=VALUE")
 	}
 	for key, v := range pairs.Labels {
 		if col.field == "dhcp_options" {
@@ -78,7 +78,7 @@ func setPairs(row *Row, col column, value string) error {
 		}
 		mac, err := parseMAC(key)
 		if err != nil {
-			return errors.New("each address needs the MAC of its NIC; write it as 52:54:00:12:34:56=10.1.0.5")
+			return errors.New("each IP address requires the MAC address of its NIC, as in 52:54:00:12:34:56=10.1.0.5")
 		}
 		row.OtherAddresses = withEntry(row.OtherAddresses, mac, Host{Address: v}.IP())
 	}

@@ -170,7 +170,7 @@ func (w *walker) useCards() {
 	for i, c := range w.cards {
 		givesAddress := i == 0 && main >= 0 && !has["address"] && c.first("address") != ""
 		if c.isManagement && !c.isBMC && !w.isProbe {
-			w.warn("a card for management was read as the host's own; if it is the BMC's, name it bmc")
+			w.warn("a management interface was treated as a host NIC; if it belongs to the BMC, rename it to bmc")
 		}
 		for _, l := range c.leaves {
 			// Under other keys, a host that names its boot card lists all that it has, even those of containers.

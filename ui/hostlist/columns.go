@@ -159,13 +159,13 @@ func (r *reader) column(name string) column {
 		c.isPassword = namesPassword(name)
 	case r.unknownAsLabels && !c.isMapped && r.wasLabel(name, c):
 		// Released builds make labels of these, which templates may use.
-		r.warn("column %.60q became a label; to fill the record instead, assign it to the field %s", name, c.field)
+		r.warn("column %.60q was treated as a label; to use it as a machine setting, map it to the field %s", name, c.field)
 		c = column{field: "label", label: labelKey(name), rank: len(knownColumns)}
 	case r.unknownAsLabels && !c.isMapped && r.hadOwnLabel(name):
 		c.oldLabel = labelKey(name) // templates may use it
 	case c.field == "":
 		if r.hasNoHeader {
-			r.warn("column %s was left out because it has no name", name)
+			r.warn("column %s was skipped because it has no name", name)
 			break
 		}
 		if len(r.UnknownColumns) < maxColumns {
@@ -174,7 +174,7 @@ func (r *reader) column(name string) column {
 		if r.unknownAsLabels && c.label != "" {
 			c.field, c.rank = "label", len(knownColumns)
 		} else if r.unknownAsLabels {
-			r.warn("column %.60q was left out: to become a label, its name needs letters from a to z", name)
+			r.warn("column %.60q was skipped: a label name must contain letters from a to z", name)
 		}
 	}
 	r.columns[name] = c

@@ -101,7 +101,7 @@ func splitRecord(s, sep string) (rec record, rest string) {
 			end++
 		}
 		if !closed || isQuoted && trim(s[:end]) != "" || swallowsRow(quoted, sep, len(rec.cells)) {
-			rec.problem = `a quotation mark is not closed at the end of the cell; close it, and write "" for one inside`
+			rec.problem = `missing closing quote at the end of the cell; add it, and use "" for a literal quote`
 			return rec, ""
 		}
 		text, typed := trim(quoted+s[:end]), original{text: quoted}
@@ -120,7 +120,7 @@ func splitRecord(s, sep string) (rec record, rest string) {
 	}
 	beyond, rest, _ := strings.Cut(s, "\n")
 	if strings.Trim(beyond, sep) != "" {
-		rec.problem = fmt.Sprintf("the row has more than %d columns; remove those that are not needed", maxColumns)
+		rec.problem = fmt.Sprintf("the row exceeds the limit of %d columns; remove unneeded columns", maxColumns)
 	}
 	return rec, rest
 }

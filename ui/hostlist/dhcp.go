@@ -173,8 +173,8 @@ func (g *gaps) isCertain(key string) bool { return len(g.includes) == 0 && !g.op
 
 func (g *gaps) warnings() (all []string) {
 	if len(g.includes) > 0 {
-		all = append(all, fmt.Sprintf("another file is included on %s and was not read; "+
-			"if it has hosts or options, paste it in there and import the result", lineList(g.includes)))
+		all = append(all, fmt.Sprintf("the file included on %s was not read; "+
+			"if it defines hosts or options, replace the include with its contents and import again", lineList(g.includes)))
 	}
 	if len(g.conditions) > 0 {
 		var names []string

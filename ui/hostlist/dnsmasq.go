@@ -127,7 +127,7 @@ func (d *dnsmasqConfig) readLine(line int, key string, values []string) {
 	default:
 		isMisspelled := strings.HasPrefix(key, "dhcp-h") || strings.HasSuffix(key, "host")
 		if isMisspelled && slices.ContainsFunc(values, meansMAC) {
-			d.refuse(line, "", "%.40q is not an option for hosts; write dhcp-host", key)
+			d.refuse(line, "", "%.40q is not a valid host option; use dhcp-host", key)
 		}
 	}
 }
@@ -139,7 +139,7 @@ func (d *dnsmasqConfig) readHost(line int, values []string) {
 		switch {
 		case v == "":
 		case v == "ignore":
-			d.warn("line %d was left out: it tells dnsmasq to ignore a host", line)
+			d.warn("line %d was skipped: dnsmasq is configured to ignore this host", line)
 			return
 		case dnsmasqLease(v) != "":
 			h.lease = dnsmasqLease(v)

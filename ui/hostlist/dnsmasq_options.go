@@ -172,7 +172,7 @@ func (d *dnsmasqConfig) optionsFor(h dnsmasqHost, r *dnsmasqRange) ServerOptions
 	if !r.first.IsValid() {
 		return options
 	}
-	options.setDefault(optionKey("broadcast"), "(that of the subnet)")
+	options.setDefault(optionKey("broadcast"), "(subnet broadcast address)")
 	for _, key := range []string{"router", "dns"} {
 		switch {
 		case key == "dns" && d.withoutDNS:

@@ -51,11 +51,11 @@ type writer struct {
 func Write(format string, hosts []Host, domain string) (File, error) {
 	e, ok := exports[format]
 	if !ok {
-		return File{}, fmt.Errorf("there is no format %.40q; choose from %s", format, strings.Join(slices.Sorted(maps.Keys(exports)), ", "))
+		return File{}, fmt.Errorf("unknown format %.40q; use one of %s", format, strings.Join(slices.Sorted(maps.Keys(exports)), ", "))
 	}
 	w := &writer{hosts: hosts, domain: strings.ToLower(strings.Trim(domain, "."))}
 	if domain != "" && !plain.ValidFQDN(w.domain) {
-		return File{}, fmt.Errorf("%.80q is not a domain; write it as lab.example.com", domain)
+		return File{}, fmt.Errorf("invalid domain %.80q; use a name such as lab.example.com", domain)
 	}
 	e.write(w)
 	return File{e.name, e.contentType, w.Bytes()}, nil

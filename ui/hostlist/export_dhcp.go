@@ -143,7 +143,7 @@ func (w *writer) iscHost(nic exportedNIC, mac string) {
 			value = strconv.Quote(value)
 		}
 		if value == "" {
-			w.printf("  # LPMOS sends this host no %s\n", option.isc)
+			w.printf("  # LPMOS does not send %s to this host\n", option.isc)
 		} else {
 			w.printf("  option %s %s;\n", option.isc, value)
 		}

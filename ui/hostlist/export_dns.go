@@ -13,7 +13,7 @@ func (w *writer) hostsFile() {
 		case h.Reachable == "":
 			_, _ = fmt.Fprintf(w, "# %s has no address yet\n", h.Name)
 		case fleet.LooksLikeAddress(h.Name):
-			w.printf("# machine %s is left out: its name looks like an IP address\n", h.ID)
+			w.printf("# machine %s skipped: its name looks like an IP address\n", h.ID)
 		case w.domain == "", strings.Contains(h.Name, "."):
 			_, _ = fmt.Fprintf(w, "%s\t%s\n", h.Reachable, h.Name)
 		default:
@@ -29,7 +29,7 @@ func (w *writer) zone() {
 	}
 	for _, h := range w.hosts {
 		if fleet.LooksLikeAddress(h.Name) {
-			w.printf("; machine %s is left out: its name looks like an IP address\n", h.ID)
+			w.printf("; machine %s skipped: its name looks like an IP address\n", h.ID)
 			continue
 		}
 		full := strings.Contains(h.Name, ".")

@@ -23,7 +23,7 @@ var (
 	settingsKey  = regexp.MustCompile(`^(defaults?|vars|settings|globals?|common|config)$`)
 )
 
-var errNoHosts = errors.New(`found no hosts in the document; give a list of entries with name and mac, alone or under "machines"`)
+var errNoHosts = errors.New(`no hosts found in the file; provide a list of entries with name and mac, at the top level or under "machines"`)
 
 // found is a host, with the key of its list.
 type found struct {
@@ -52,7 +52,7 @@ func (r *reader) readDocuments(docs []node) error {
 		}
 	}
 	if len(f.lists) > 0 {
-		r.warn("the entries of %s have MACs or serials and were read as machines; remove a list that holds something else", quoteAll(f.lists))
+		r.warn("entries in %s have MAC addresses or serial numbers and were treated as machines; remove any list that does not contain machines", quoteAll(f.lists))
 	}
 	if f.hasList || len(r.Rows) > 0 || len(docs) == 0 {
 		return nil
@@ -357,8 +357,8 @@ func (f *finder) refusal(docs []node) error {
 		return errNoHosts
 	}
 	return &needsMapping{
-		reason: "found no hosts in the document, because no key is known as a MAC or a serial",
-		advice: fmt.Sprintf("if one of %s says which host is meant, map it, as in --column KEY=mac or KEY=name", quoteAll(f.names)),
+		reason: "no hosts found in the file: no key was recognized as a MAC address or serial number",
+		advice: fmt.Sprintf("if one of %s identifies the host, map it with --column KEY=mac or KEY=name", quoteAll(f.names)),
 	}
 }
 

@@ -51,8 +51,8 @@ func (r *reader) guessColumns(l layout, names []string) error {
 		case kind == "name" && len(names) > 3 && !holdsNames(l.sample, i) && !isMapped:
 			clear(r.assumed)
 			return &needsMapping{
-				reason: fmt.Sprintf("the list has no header that is known, and column %d holds users or the like, so its names and addresses may be those of BMCs", i+1),
-				advice: "begin it with a line such as name,mac,ip, or map the columns by their numbers, as in --column 1=mac",
+				reason: fmt.Sprintf("the list has no recognized header, and column %d appears to contain usernames, so the names and addresses may belong to BMCs", i+1),
+				advice: "add a header such as name,mac,ip, or map the columns by number, as in --column 1=mac",
 			}
 		case kind == "name" && len(names) > 3 && !holdsNames(l.sample, i):
 			taken["name"], taken["address"] = true, true // a password and a BMC's address may follow
@@ -67,9 +67,9 @@ func (r *reader) guessColumns(l layout, names []string) error {
 	switch {
 	case len(told) == 0:
 	case l.header.line > 0:
-		r.warn("the header on line %d is not known, and the list was read with %s; map the columns if that is wrong", l.header.line, strings.Join(told, ", "))
+		r.warn("the header on line %d was not recognized; using %s; map the columns if this is incorrect", l.header.line, strings.Join(told, ", "))
 	default:
-		r.warn("the list has no header and was read with %s; add a header if that is wrong", strings.Join(told, ", "))
+		r.warn("the list has no header; using %s; add a header if this is incorrect", strings.Join(told, ", "))
 	}
 	return nil
 }

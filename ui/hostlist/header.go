@@ -273,9 +273,9 @@ func (r *reader) checkRepeats(columns []headed, names []string, rows []record, f
 		switch {
 		case len(group) == 1, agree, isMAC && areCards && hasHeadings:
 		case len(filled) == 1:
-			r.warn("of the columns %s, the one that is filled in was taken for the host's; check that it is not a BMC's", quoteAll(repeated))
+			r.warn("only one of the columns %s has values, so it was used for the host; check that it does not describe the BMC", quoteAll(repeated))
 		case isMAC && areCards && isAdjacent:
-			r.warn("the columns %s were read as cards of one machine; if one is a BMC's, leave it out with --column %d=%s", quoteAll(repeated), from+group[len(group)-1]+1, Nothing)
+			r.warn("columns %s were treated as NICs of the same machine; if one belongs to the BMC, skip it with --column %d=%s", quoteAll(repeated), from+group[len(group)-1]+1, Nothing)
 		default:
 			unclear = append(unclear, repeated...)
 		}
@@ -285,8 +285,8 @@ func (r *reader) checkRepeats(columns []headed, names []string, rows []record, f
 	}
 	slices.SortFunc(unclear, func(a, b string) int { return slices.Index(names, a) - slices.Index(names, b) })
 	return &needsMapping{
-		reason: fmt.Sprintf("the header repeats names, so it is not clear which of %s are the host's", quoteAll(unclear)),
-		advice: fmt.Sprintf("rename the others, or map them by their numbers, as in --column %d=%s to leave one out",
+		reason: fmt.Sprintf("the header has duplicate names, so it is unclear which of %s describe the host", quoteAll(unclear)),
+		advice: fmt.Sprintf("rename the other columns, or map them by number, for example --column %d=%s to skip one",
 			from+slices.Index(names, unclear[len(unclear)-1])+1, Nothing),
 	}
 }

@@ -167,10 +167,10 @@ func ReadWith(data []byte, o Options) (*List, error) {
 	r.Warnings = append(r.Warnings, r.passwordWarnings...)
 	r.Warnings = append(r.Warnings, r.gaps.warnings()...)
 	if len(r.skipped) > 0 { // not by warn, whose limit could hide it
-		r.Warnings = append(r.Warnings, "only hosts are imported; these sections were not read: "+quoteAll(r.skipped))
+		r.Warnings = append(r.Warnings, "only hosts are imported; these sections were skipped: "+quoteAll(r.skipped))
 	}
 	if len(r.leftOut) > 0 {
-		r.Warnings = append(r.Warnings, "these nested keys were not read: "+quoteAll(r.leftOutKeys()))
+		r.Warnings = append(r.Warnings, "these nested keys were skipped: "+quoteAll(r.leftOutKeys()))
 	}
 	if len(r.Rows) == 0 {
 		r.warn("the list has no hosts")
@@ -193,7 +193,7 @@ var (
 	hostsfileLine = regexp.MustCompile(`^(\w\w?:){5}\w\w?,(.*,)?((set|tag|id):|(infinite|ignore|\d+[mhdw])$)`)
 )
 
-var errINI = errors.New("this is an INI file, which is not read; if it is an inventory of Ansible, import the output of: ansible-inventory -i FILE --list --yaml")
+var errINI = errors.New("INI files are not supported; for an Ansible inventory, import the output of: ansible-inventory -i FILE --list --yaml")
 
 func (r *reader) isTable() bool { return r.Format == "csv" || r.Format == "xlsx" }
 
@@ -205,7 +205,7 @@ func (r *reader) read(data []byte) error {
 		r.Format = "xlsx"
 		return r.readXLSX(data)
 	case bytes.HasPrefix(data, []byte("\xd0\xcf\x11\xe0")):
-		return errors.New("this is an .xls file, or a workbook with a password; " + saveAs)
+		return errors.New(".xls files and password-protected workbooks are not supported; " + saveAs)
 	}
 	text, guessed, err := textfile.Guess("the list", data)
 	if err != nil {
@@ -213,7 +213,7 @@ func (r *reader) read(data []byte) error {
 	}
 	if guessed {
 		r.guessedEncoding = true
-		r.warn("the list is not UTF-8 and was read as Windows-1252; if letters look wrong, save it as UTF-8")
+		r.warn("the list is not UTF-8 and was read as Windows-1252; if characters look wrong, save it as UTF-8")
 	}
 	if trim(text) == "" {
 		return errors.New("the list is empty; check that it was saved")
@@ -226,11 +226,11 @@ func (r *reader) read(data []byte) error {
 	case "empty": // only comments, as in the export of no machines
 		return nil
 	case "markup":
-		return errors.New("this is HTML or XML; " + saveAs)
+		return errors.New("HTML and XML files are not supported; " + saveAs)
 	case "ini":
 		return errINI
 	case "stanzas":
-		return errors.New("this is a file of stanzas with key=value lines, as xCAT writes them, which is not read; import a table instead, such as the output of: tabdump mac")
+		return errors.New("xCAT-style stanza files with key=value lines are not supported; import a table instead, such as the output of: tabdump mac")
 	case "json":
 		return r.readJSON(text)
 	case "yaml":

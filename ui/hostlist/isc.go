@@ -44,7 +44,7 @@ func (r *reader) readISC(text string) error {
 		for m := iscToken.FindStringSubmatch(line); m != nil && r.spend(0); m = iscToken.FindStringSubmatch(line) {
 			line = line[len(m[0]):]
 			if m[1] == `"` {
-				p.fault("line %d: a quotation mark is not closed; close it", number)
+				p.fault("line %d: missing closing quote", number)
 				p.words, line = nil, strings.ReplaceAll(line, `"`, "")
 			} else if p.token(m[1], number); len(p.open) > maxDepth {
 				return fmt.Errorf("line %d: blocks are nested more than %d deep; check the braces", number, maxDepth)
@@ -98,7 +98,7 @@ func (p *iscParser) fault(format string, args ...any) {
 
 func (p *iscParser) abandonHost() {
 	if p.host != nil {
-		p.fault("the host's block is not closed; add a }")
+		p.fault("the host block is not closed; add a }")
 		p.open, p.host = p.open[:slices.Index(p.open, p.host.scope)], nil
 	}
 }
@@ -143,15 +143,15 @@ func (p *iscParser) statement() {
 	case w[0] == "include":
 		p.gaps.addInclude(p.line)
 	case w[0] == "host":
-		p.refuse(p.line, "", "the host's block is not opened; add a { after its name")
+		p.refuse(p.line, "", "the host block has no opening brace; add a { after the name")
 	case w[0] == "hardware" && p.host == nil:
-		p.warn("leases and other MACs outside host blocks were left out")
+		p.warn("leases and other MAC addresses outside host blocks were skipped")
 	case p.host != nil && !slices.Contains(w, "=") && slices.ContainsFunc(w[1:], isKeyword):
-		p.fault("line %d: the statement does not end; add a semicolon", p.line)
+		p.fault("line %d: missing semicolon at the end of the statement", p.line)
 	case w[0] == "hardware":
 		p.parameter(strings.ToLower(w[1]), w[2:])
 	case w[1] == "booting" && (w[0] == "deny" || w[0] == "ignore"):
-		p.warn("line %d tells dhcpd not to answer a host, but LPMOS answers every host that is imported", p.line)
+		p.warn("line %d makes dhcpd ignore a host, but LPMOS responds to every imported host", p.line)
 	case slices.Contains([]string{"option", "supersede", "default", "prepend", "append"}, w[0]):
 		p.option(w[0], w[1], w[2:])
 	default:
@@ -178,14 +178,14 @@ func (p *iscParser) currentHosts() (current []*iscHost) {
 			replaced[nameAndMAC{name, mac}] = true
 			replaced[nameAndMAC{"", mac}] = h.isDynamic
 		case !replaced[nameAndMAC{name, mac}]:
-			p.warn("line %d was left out: a later entry of the journal has its MAC", h.line)
+			p.warn("line %d was skipped: a later entry in the leases file has the same MAC address", h.line)
 		}
 		if h.isDynamic || h.isDeleted {
 			replaced[nameAndMAC{name, ""}] = true
 		}
 	}
 	if len(deleted) > 0 {
-		p.warn("the journal has deleted these hosts, so they were left out: %s", quoteAll(deleted))
+		p.warn("these hosts were skipped because the leases file marks them as deleted: %s", quoteAll(deleted))
 	}
 	slices.Reverse(current)
 	return current
@@ -219,7 +219,7 @@ func (p *iscParser) fixedAddress(h *iscHost) string {
 	case len(all) == 0:
 		return ""
 	case at < 0:
-		p.warn("line %d: the fixed-address %.80q is a name, so the machine was read without an address; write the IP address to import it", h.line, all[0])
+		p.warn("line %d: fixed-address %.80q is a hostname, so the machine gets no IP address; replace the hostname with the IP address", h.line, all[0])
 		return ""
 	case len(all) > 1:
 		p.warn("line %d: only the first fixed-address is used", h.line)

@@ -106,9 +106,9 @@ func joined(rows []Row) Row {
 		}
 		all.add(l)
 	}
-	host.Warnings = append(host.Warnings, fmt.Sprintf("the entries on %s were read as the NICs of one machine", lineList(lines)))
+	host.Warnings = append(host.Warnings, fmt.Sprintf("the entries on %s were merged as NICs of the same machine", lineList(lines)))
 	if unused := all.applyTo(&host.Host); len(unused) > 0 {
-		host.Warnings = append(host.Warnings, "addresses without a NIC of their own were left out: "+quoteAll(unused))
+		host.Warnings = append(host.Warnings, "skipped IP addresses that have no separate NIC: "+quoteAll(unused))
 	}
 	if main := slices.IndexFunc(rows, func(row Row) bool { return same(row.IP(), host.IP()) }); main >= 0 {
 		host.DNS = rows[main].DNS

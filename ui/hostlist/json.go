@@ -82,9 +82,9 @@ func (p *jsonParser) take(c byte) bool {
 func (p *jsonParser) expected(what string) error {
 	column := utf8.RuneCountInString(p.text[strings.LastIndex(p.text[:p.at], "\n")+1:p.at]) + 1
 	if p.at == len(p.text) {
-		return fmt.Errorf("line %d, column %d: the JSON ends early; check that the file is complete", p.line, column)
+		return fmt.Errorf("line %d, column %d: unexpected end of JSON; check that the file is complete", p.line, column)
 	}
-	return fmt.Errorf("line %d, column %d: the JSON needs %s here", p.line, column, what)
+	return fmt.Errorf("line %d, column %d: invalid JSON: expected %s", p.line, column, what)
 }
 
 func (p *jsonParser) value(depth int) (n node, err error) {
@@ -95,7 +95,7 @@ func (p *jsonParser) value(depth int) (n node, err error) {
 	case !p.spend(2 * cellOverhead):
 		return n, p.overLimit
 	case depth > maxDepth:
-		return n, p.expected("less nesting")
+		return n, p.expected("fewer levels of nesting")
 	case c == '{' || c == '[':
 		p.at++
 		n.isMap, n.isList = c == '{', c == '['
@@ -154,7 +154,7 @@ func (p *jsonParser) string() (s string, err error) {
 		}
 	}
 	if end >= len(p.text) || json.Unmarshal([]byte(p.text[p.at:end+1]), &s) != nil {
-		return "", p.expected(`"text in straight double quotes, on one line"`)
+		return "", p.expected("a string in straight double quotes, on one line")
 	}
 	p.at = end + 1
 	return s, nil

@@ -52,7 +52,7 @@ const keaSuffix = "ddns-qualifying-suffix"
 func (r *reader) readKea(dhcp4 node) {
 	r.Format = "kea"
 	if dhcp4.get("hosts-database").isMap || len(dhcp4.get("hosts-databases").children) > 0 {
-		r.warn("reservations in Kea's hosts database are not in this file")
+		r.warn("reservations in Kea's hosts database are not imported, because they are not in this file")
 	}
 	for _, hook := range dhcp4.get("hooks-libraries").children {
 		for _, o := range hook.get("parameters").get("options").children { // flex_option
@@ -112,7 +112,7 @@ func (k *keaConfig) readBlock(block node, s *scope) {
 func (k *keaConfig) readReservation(host node, parent *scope) {
 	mac, address := strings.TrimPrefix(host.get("hw-address").text, "0x"), host.get("ip-address").text
 	if mac == "" {
-		k.refuse(host.line, "hw-address", "the reservation does not name a MAC; add its hw-address")
+		k.refuse(host.line, "hw-address", "the reservation has no MAC address; add hw-address")
 		return
 	}
 	ip, _ := netip.ParseAddr(address) // a bad address refuses the row below

@@ -69,12 +69,12 @@ func mappingKey(name string) string { return cmp.Or(plainName(name), trim(name))
 
 func (r *reader) parseMapping(pairs []string) error {
 	if len(pairs) > maxColumns {
-		return fmt.Errorf("more than %d columns are mapped; map only those that are read wrongly", maxColumns)
+		return fmt.Errorf("more than %d columns are mapped; map only the columns that are detected incorrectly", maxColumns)
 	}
 	for _, pair := range pairs {
 		at := strings.LastIndex(pair, "=")
 		if at < 0 || trim(pair[:at]) == "" {
-			return fmt.Errorf("%.80q maps no column; write the list's name for it, = and the field, as in ADMIN_MAC=mac", pair)
+			return fmt.Errorf("invalid column mapping %.80q; use COLUMN=FIELD, as in ADMIN_MAC=mac", pair)
 		}
 		theirs := trim(pair[:at])
 		ours, err := fieldNamed(trim(pair[at+1:]), theirs)
@@ -86,7 +86,7 @@ func (r *reader) parseMapping(pairs []string) error {
 		}
 		key := mappingKey(theirs)
 		if earlier := r.rules[key]; earlier != nil && earlier.ours.String() != ours.String() {
-			return fmt.Errorf("column %.80q is mapped twice; keep one of the two", theirs)
+			return fmt.Errorf("column %.80q is mapped twice; remove one mapping", theirs)
 		}
 		r.rules[key] = &rule{theirs: theirs, ours: ours}
 	}
@@ -103,7 +103,7 @@ func fieldNamed(ours, theirs string) (column, error) {
 		c = column{field: "label", label: labelKey(theirs)}
 	}
 	if c.field == "" || c.field == "secret" || c.field == "label" && c.label == "" {
-		return c, fmt.Errorf("column %.80q cannot be read as %.40q; choose from %s, label:KEY, or %s to leave it out",
+		return c, fmt.Errorf("cannot map column %.80q to %.40q; use one of %s, label:KEY, or %s to skip it",
 			theirs, ours, strings.Join(Fields, ", "), Nothing)
 	}
 	c.rank, c.isMapped = -1, true
@@ -113,7 +113,7 @@ func fieldNamed(ours, theirs string) (column, error) {
 // checkSecret keeps a mapping from storing passwords where everybody reads them.
 func checkSecret(theirs string, ours column) error {
 	if columnNamed(theirs).isSecret() && ours.field != "" && ours.field != "bmc_password" {
-		return fmt.Errorf("column %.80q seems to hold secrets, so it can only be read as bmc_password; if it holds none, rename it in the list", theirs)
+		return fmt.Errorf("column %.80q appears to contain secrets, so it can only be mapped to bmc_password; if it has no secrets, rename the column", theirs)
 	}
 	return nil
 }
@@ -242,7 +242,7 @@ func (r *reader) hintAtMACs() {
 	for _, c := range r.Columns {
 		isOthers := bmcCard.MatchString(strings.ToLower(c.Name))
 		if c.Field == "" && !c.Mapped && !isOthers && isMACs(c.Example) && !isTwelveDigits(c.Example) {
-			r.warn("column %.80q holds MACs and was not read; if they are the hosts' own, map it to mac with --column", c.Name)
+			r.warn("column %.80q contains MAC addresses but was skipped; if they belong to the hosts, map it to mac with --column", c.Name)
 		}
 	}
 }
@@ -259,9 +259,9 @@ func (r *reader) checkRules() error {
 		return nil
 	}
 	if len(r.names) == 0 {
-		return fmt.Errorf("the list has no column %.80q, nor any other; import it without a mapping", slices.Min(unused))
+		return fmt.Errorf("cannot map column %.80q because the list has no columns; import it without a mapping", slices.Min(unused))
 	}
-	return fmt.Errorf("the list has no column %.80q; choose from %s", slices.Min(unused), quoteAll(r.names))
+	return fmt.Errorf("column %.80q not found; available columns: %s", slices.Min(unused), quoteAll(r.names))
 }
 
 // quoteAll lists names for a message.

@@ -66,14 +66,14 @@ func (r *reader) meetSecret(name string, c column) column {
 	r.HasPasswords = r.HasPasswords || c.isPassword
 	switch {
 	case c.field == "bmc_password" && r.takesPasswords:
-		r.tell("column %.60q was read as the password of each BMC, which is stored encrypted and never shown; delete the file after the import", name)
+		r.tell("column %.60q is used for BMC passwords, which are stored encrypted and never shown; delete the file after the import", name)
 	case c.field == "bmc_password":
 		c.field = "secret"
-		r.tell("column %.60q was left out: only an admin can import the passwords of BMCs", name)
+		r.tell("column %.60q was skipped: only an admin can import BMC passwords", name)
 	case barePassword.MatchString(plainName(withoutNumber(name))):
-		r.tell("column %.60q was left out, because it may be the system's password; if it is the BMC's, name it bmc_password", name)
+		r.tell("column %.60q was skipped because it may contain OS passwords; if it contains BMC passwords, rename it to bmc_password", name)
 	default:
-		r.warn("column %.60q was left out: secrets are never stored, except the BMC's password in a column bmc_password", name)
+		r.warn("column %.60q was skipped: secrets are never stored, except BMC passwords in a bmc_password column", name)
 	}
 	return c
 }
@@ -95,7 +95,7 @@ func (r *reader) adoptBarePassword(names []string) {
 	}
 	r.columns[names[at]] = r.meetSecret(names[at], column{field: "bmc_password"})
 	if r.takesPasswords {
-		r.tell("column %.60q counts as the BMC's because it follows %.60q; if it is the system's password, name it root_password", names[at], names[at-1])
+		r.tell("column %.60q is treated as the BMC password because it follows %.60q; if it is the OS password, rename it to root_password", names[at], names[at-1])
 	}
 }
 
@@ -105,21 +105,21 @@ func (r *reader) setPassword(row *Row, c cell) error {
 	password := c.value
 	switch {
 	case masked.MatchString(password), isTable && isPlaceholder(password):
-		r.tell("in column %.60q, placeholders such as -, N/A or *** count as empty, and change no password", c.name)
+		r.tell("in column %.60q, placeholders such as -, N/A or *** are treated as empty and leave the password unchanged", c.name)
 		return nil
 	case isTable && (sheetError.MatchString(password) || rounded.MatchString(password)):
-		return errors.New("a spreadsheet has turned the password into an error or a rounded number; " + asText)
+		return errors.New("the spreadsheet converted the password to an error or a rounded number; " + asText)
 	case utf8.RuneCountInString(password) > maxPassword:
 		return fmt.Errorf("the password is longer than %d characters; check the cell", maxPassword)
 	case strings.ContainsFunc(password, isControl):
-		return errors.New("the password holds a line break or a control character; write it on one line, and in YAML between single quotes")
+		return errors.New("the password contains a line break or control character; put it on one line, and use single quotes in YAML")
 	case strings.ContainsRune(password, utf8.RuneError), r.guessedEncoding && !isASCII(password):
-		return errors.New("the password has letters whose encoding is not certain; save the list as UTF-8")
+		return errors.New("the password contains characters in an unknown encoding; save the list as UTF-8")
 	case row.BMCPassword != "" && row.BMCPassword != Password(password):
-		return fmt.Errorf("column %q gives another password for the BMC; remove one of the two", row.columns["bmc_password"])
+		return fmt.Errorf("column %q contains a different BMC password; remove one of the two", row.columns["bmc_password"])
 	}
 	if password != trim(password) || strings.ContainsFunc(password, isLookalike) {
-		r.tell("in column %.60q, spaces around a password, or invisible or typographic characters in it, were kept as they are", c.name)
+		r.tell("passwords in column %.60q contain leading or trailing spaces, or invisible or typographic characters, which were preserved", c.name)
 	}
 	if isTable && textMark.MatchString(password) {
 		r.tell(`in column %.60q, a leading ' or ="…" was kept as part of the password`, c.name)
@@ -149,12 +149,12 @@ func (r *reader) passwordIn(rec, header record, i int, name string) (string, err
 	case !differs || text == "":
 		return text, nil
 	case o.isValue && !onlyDigits.MatchString(text):
-		return "", errors.New("a spreadsheet has turned the password into a date, a number or a truth value; " + asText)
+		return "", errors.New("the spreadsheet converted the password to a date, number or boolean; " + asText)
 	case o.isValue:
-		r.tell("column %.60q holds numbers, whose digits were taken; if a spreadsheet has dropped leading zeros or signs, %s", name, asText)
+		r.tell("column %.60q has numeric cells, which were used as passwords; if the spreadsheet dropped leading zeros or signs, %s", name, asText)
 		return text, nil
 	case o.isPadded && (header.padded() > 0 || rec.padded() > 1):
-		r.tell("in column %.60q, spaces around the passwords were taken for padding, as in the other columns; to keep them, use quotation marks", name)
+		r.tell("spaces around the passwords in column %.60q were trimmed as padding; to keep them, quote the passwords", name)
 		return text, nil
 	}
 	return o.text, nil

@@ -22,26 +22,26 @@ type mangledError struct{ error }
 // It is empty for the fields whose problems quote nothing.
 func Unquoted(field string) string {
 	problem := map[string]string{
-		"name":    "this is not a host name: use letters, digits, dashes and dots",
-		"macs":    "this is not a MAC address; write it as 52:54:00:12:34:56",
-		"serial":  "the machine has reported another serial, or other machines have this one; correct it, or give only a MAC",
-		"address": "this is not an IP address; write it as 10.0.0.5 or 10.0.0.5/24",
-		"netmask": "this is not a netmask, or it contradicts the address; write it as 255.255.255.0 or 24",
-		"gateway": "this is not an IP address; write it as 10.0.0.1",
-		"dns":     "this is not a list of IP addresses; write each as 10.0.0.1",
-		"disk":    "this is not a disk's serial, a stable path or a rule",
-		"preset":  "this cannot be the name of a preset; see lpmos preset list",
-		"labels":  "a label has a name or a value that is not allowed, or there are too many",
-		"bmc":     "this is not a BMC address; write it like 10.0.0.5, bmc-7.example.com or ipmi://10.0.0.5",
+		"name":    "invalid hostname: use letters, digits, dashes and dots",
+		"macs":    "invalid MAC address; use the format 52:54:00:12:34:56",
+		"serial":  "the machine reported a different serial number, or other machines share this serial number; correct it, or specify only a MAC address",
+		"address": "invalid IP address; use the format 10.0.0.5 or 10.0.0.5/24",
+		"netmask": "the netmask is invalid or conflicts with the IP address; use the format 255.255.255.0 or 24",
+		"gateway": "invalid IP address; use the format 10.0.0.1",
+		"dns":     "invalid list of IP addresses; use the format 10.0.0.1 for each",
+		"disk":    "invalid disk; use a serial number, a stable path or a rule",
+		"preset":  "invalid preset name; see lpmos preset list",
+		"labels":  "invalid label name or value, or too many labels",
+		"bmc":     "invalid BMC address; use the format 10.0.0.5, bmc-7.example.com or ipmi://10.0.0.5",
 
-		"address6":        "this is not a host's IPv6 address; write it as 2001:db8::5 or 2001:db8::5/64",
-		"gateway6":        "this is not a router's IPv6 address; write it as 2001:db8::1",
-		"bond_macs":       "these are not MACs of this machine",
-		"dhcp":            "a DHCP option has a name or a value that is not allowed",
-		"other_addresses": "these are not free IPv4 addresses for NICs of this machine",
+		"address6":        "invalid IPv6 host address; use the format 2001:db8::5 or 2001:db8::5/64",
+		"gateway6":        "invalid IPv6 gateway; use the format 2001:db8::1",
+		"bond_macs":       "the values must be MAC addresses of this machine",
+		"dhcp":            "invalid DHCP option name or value",
+		"other_addresses": "the values must be unused IPv4 addresses for this machine's NICs",
 	}[field]
 	if f, _ := fleet.RecordFieldOf(field); f.Choices != nil {
-		problem = "this is none of " + strings.Join(f.Choices, ", ")
+		problem = "the value must be one of " + strings.Join(f.Choices, ", ")
 	}
 	if problem == "" {
 		return ""
@@ -49,14 +49,14 @@ func Unquoted(field string) string {
 	return problem + notShown
 }
 
-const notShown = " (the value is not shown, because the list holds passwords)"
+const notShown = " (value hidden because the list contains passwords)"
 
 // unquotedProblem is Unquoted for a cell that set has refused.
 func unquotedProblem(field string, err error) string {
 	_, isMangled := errors.AsType[mangledError](err)
 	switch {
 	case isMangled:
-		return "a spreadsheet has changed the value; " + asText + notShown
+		return "the spreadsheet altered the value; " + asText + notShown
 	case slices.Contains([]string{"macs", "address", "netmask", "gateway", "dns"}, field):
 		return Unquoted(field)
 	}
@@ -86,7 +86,7 @@ func (r *reader) guardPasswords() {
 		field := r.strayIn(*row)
 		if field != "" && row.Problem == "" {
 			row.Column = row.columns[field]
-			row.Problem = "a password of the list stands in another column; check whether the row's cells have slipped"
+			row.Problem = "a password appears in a non-password column; check whether the cells in this row are shifted"
 		}
 		if row.Problem != "" {
 			row.Host, row.BMCPassword = Host{}, ""
@@ -121,7 +121,7 @@ func (r *reader) dropPasswordLabels(row *Row) {
 			continue
 		}
 		delete(row.Labels, key)
-		r.tell("a label that names a password was left out, because everybody can read labels; the BMC's password belongs in a column bmc_password")
+		r.tell("a label that looks like a password was skipped because labels are visible to all users; put BMC passwords in a bmc_password column")
 	}
 }
 

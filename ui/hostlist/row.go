@@ -57,7 +57,7 @@ func (r *reader) add(line int, cells []cell) *Row {
 	r.setNIC(&row, all)
 	if row.Problem == "" && row.Name == "" && row.Serial == "" && len(row.MACs) == 0 {
 		r.nameless++
-		row.Problem = "nothing identifies this host; give it a MAC or a serial"
+		row.Problem = "the host has no identifier; add a MAC address or serial number"
 	}
 	r.keep(row)
 	return &r.Rows[len(r.Rows)-1]
@@ -103,7 +103,7 @@ func (r *reader) set(row *Row, c cell) (err error) {
 		return appendEach(&row.DNS, splitList(v), parseIP)
 	case "label":
 		if first, isSet := row.Labels[col.label]; isSet && first != v && r.isTable() {
-			r.warn("where an earlier column gives the label %.60q, column %.60q is not used", col.label, c.name)
+			r.warn("label %.60q is already set by an earlier column in some rows, so column %.60q is ignored there", col.label, c.name)
 		}
 		row.label(col.label, v)
 		if col.oldLabel != "" {
@@ -118,7 +118,7 @@ func (r *reader) set(row *Row, c cell) (err error) {
 		return nil
 	}
 	if earlier != "" {
-		r.warn("where both are filled in, column %q is used and column %.60q is not", earlier, c.name)
+		r.warn("column %q takes precedence over column %.60q in rows that have both", earlier, c.name)
 		return nil
 	}
 	switch col.field {
@@ -181,7 +181,7 @@ func appendEach(list *[]string, values []string, parse func(string) (string, err
 		case err != nil:
 			return err
 		case len(*list) == maxColumns:
-			return fmt.Errorf("there are more than %d values; give each host a row of its own", maxColumns)
+			return fmt.Errorf("the row has more than %d values; put each host in a separate row", maxColumns)
 		case !slices.Contains(*list, v):
 			*list = append(*list, v)
 		}
@@ -204,7 +204,7 @@ func parseMAC(s string) (string, error) {
 func parseIP(s string) (string, error) {
 	ip, err := netip.ParseAddr(s)
 	if err != nil {
-		return "", fmt.Errorf("%.60q is not an IP address; write four numbers from 0 to 255 without leading zeros, such as 10.0.0.5", s)
+		return "", fmt.Errorf("invalid IP address %.60q; use four numbers from 0 to 255 without leading zeros, such as 10.0.0.5", s)
 	}
 	return ip.String(), nil
 }
@@ -219,9 +219,9 @@ func (h *Host) joinMask(mask string) error {
 	switch {
 	case h.Address == "":
 	case bits < 1 || bits > 32:
-		return fmt.Errorf("%.60q is not an IPv4 netmask; write it as 255.255.255.0 or 24", mask)
+		return fmt.Errorf("invalid IPv4 netmask %.60q; use the format 255.255.255.0 or 24", mask)
 	case h.Address != h.IP() && h.Address != joined:
-		return fmt.Errorf("the netmask %.60s contradicts the address %s; correct one of them", mask, h.Address)
+		return fmt.Errorf("netmask %.60s conflicts with address %s; correct one of them", mask, h.Address)
 	default:
 		h.Address = joined
 	}
@@ -233,7 +233,7 @@ func (r *reader) bmcAddress(s string) string {
 		return prefix.Addr().String()
 	}
 	if credentials.MatchString(s) {
-		r.warn("the user and password in front of a BMC's address were left out")
+		r.warn("the username and password embedded in a BMC address were ignored")
 	}
 	return redfishDriver.ReplaceAllString(credentials.ReplaceAllString(s, "$1"), "redfish://")
 }
@@ -272,7 +272,7 @@ func (h *Host) parseLabels(s string) error {
 		case m[3] != "":
 			text, err := strconv.Unquote(m[3])
 			if err != nil {
-				return errors.New(`a quoted label cannot be read; write \\ for a backslash`)
+				return errors.New(`cannot parse a quoted label; use \\ for a backslash`)
 			}
 			h.label(key, text)
 		case m[2] != "":

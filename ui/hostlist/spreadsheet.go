@@ -10,7 +10,7 @@ import (
 // What spreadsheets do to a cell, and how to keep them from it.
 
 const (
-	saveAs = "open it in your spreadsheet and use File > Save As to save it as .xlsx or CSV"
+	saveAs = "open the file in a spreadsheet application and use File > Save As to save it as .xlsx or CSV"
 	asText = "format the column as text and enter the value again"
 	// A spreadsheet that expects another separator starts a new cell after it, whatever the quotes say.
 	cellStart    = `(^|[;\t\r\n])`
@@ -80,17 +80,17 @@ func (r *reader) fromSheet(s string, col column, name string) (string, error) {
 	case isPlaceholder(s), isIP && strings.EqualFold(s, "dhcp"), col.field == "out_of_service" && isNo(s):
 		return "", nil
 	case sheetError.MatchString(s):
-		return "", fmt.Errorf("the cell holds the spreadsheet's error %s; correct its formula", s)
+		return "", fmt.Errorf("the cell contains the spreadsheet error %s; fix its formula", s)
 	case (col.identifies() || isIP || col.field == "disk") && rounded.MatchString(s):
-		return "", fmt.Errorf("a spreadsheet has rounded this to the number %.30s; %s", s, asText)
+		return "", fmt.Errorf("the spreadsheet rounded this value to %.30s; %s", s, asText)
 	case col.field == "macs" && len(s) < 12 && digits.MatchString(s):
-		return "", fmt.Errorf("%s is too short for a MAC; if a spreadsheet dropped the zeros of %012s, %s", s, s, asText)
+		return "", fmt.Errorf("%s is too short for a MAC address; if the spreadsheet dropped the leading zeros of %012s, %s", s, s, asText)
 	case isIP && digits.MatchString(s):
-		return "", fmt.Errorf("the address has become the number %.30s; %s", s, asText)
+		return "", fmt.Errorf("the IP address was converted to the number %.30s; %s", s, asText)
 	case (col.label == "unit" || col.field == "netmask" || col.identifies()) && wholeNumber.MatchString(s):
 		text, _, _ = strings.Cut(s, ".")
 	case col.field != "note" && date.MatchString(s):
-		r.warn("column %.60q holds dates; if a spreadsheet made them of values such as 1-2, %s", name, asText)
+		r.warn("column %.60q contains dates; if the spreadsheet converted values such as 1-2 to dates, %s", name, asText)
 	}
 	return text, nil
 }

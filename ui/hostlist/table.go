@@ -16,7 +16,7 @@ import (
 // maxTitle is how many rows are searched for the header.
 const maxTitle = 50
 
-var errNoTable = errors.New("found neither a header nor a MAC address in the list; begin it with a line such as: name,mac,ip")
+var errNoTable = errors.New("no header or MAC address found in the list; add a header such as: name,mac,ip")
 
 // record is a row of a CSV file or a sheet that is not empty.
 type record struct {
@@ -195,15 +195,15 @@ func (r *reader) columnsOf(l layout, tables []span) (names []string, err error) 
 	if err != nil {
 		r.noteExamples(l, names)
 	} else if l.isGuess && len(l.sample) == 0 {
-		r.warn("line %d was taken for the header; if it is a host, put a header above it", l.header.line)
+		r.warn("line %d was treated as the header; if it is a host, add a header above it", l.header.line)
 	}
 	return names, err
 }
 
 func (r *reader) noIdentity() error {
 	return &needsMapping{
-		reason: "no column is known as a name, a MAC or a serial",
-		advice: fmt.Sprintf("say which of %s is one, as in --column COLUMN=serial, or use names such as: name,mac,ip", quoteAll(r.names)),
+		reason: "no column was recognized as a name, MAC address or serial number",
+		advice: fmt.Sprintf("map one of %s, as in --column COLUMN=serial, or use column names such as: name,mac,ip", quoteAll(r.names)),
 	}
 }
 
@@ -226,7 +226,7 @@ func (r *reader) readTable(records iter.Seq[record], l layout, exact bool) error
 		return err
 	}
 	if len(tables) > 1 {
-		r.warn("the list was read as %d tables side by side, so a line holds several hosts", len(tables))
+		r.warn("the list was treated as %d side-by-side tables, with several hosts per line", len(tables))
 	}
 	// Where a separator is missing or unquoted, a password would slide into another column.
 	hasSecrets := slices.ContainsFunc(names, func(name string) bool { return columnNamed(name).isSecret() || r.meaning(name).isSecret() })
@@ -253,24 +253,24 @@ func (r *reader) readTable(records iter.Seq[record], l layout, exact bool) error
 		case !r.spend(0):
 			return nil
 		case rec.comment && rec.line > l.header.line && len(rec.cells) > 1 && r.meaning(names[0]).field == "bmc_password":
-			r.warn("line %d was taken for a comment; if that is how its password begins, make another column the first", rec.line)
+			r.warn("line %d was skipped as a comment; if its password starts with a comment character, put a different column first", rec.line)
 		case rec.comment, isHeader:
 		case otherHeader > 0:
-			r.refuse(rec.line, "", "the header on line %d has other columns, so a value could land in the wrong one; import that part by itself", otherHeader)
+			r.refuse(rec.line, "", "the header on line %d has different columns, so values could end up in the wrong fields; import that section separately", otherHeader)
 		case rec.problem != "":
 			r.refuse(rec.line, nameOf(len(rec.cells)), "%s", rec.problem)
 		case l.header.line == 0 && rec.line < l.sample[0].line && rec.filled() == 1 && !slices.ContainsFunc(splitList(rec.cells[0]), meansMAC):
-			r.warn("line %d was taken for a title", rec.line)
+			r.warn("line %d was skipped because it looks like a title", rec.line)
 		case len(names) > 1 && rec.isRemark():
-			r.warn("line %d was taken for a total or a remark, not a host", rec.line)
+			r.warn("line %d was skipped because it looks like a total or a note", rec.line)
 		case r.Format == "csv" && extra.filled() > 0, exact && len(extra.cells) > 0:
-			r.refuse(rec.line, nameOf(len(names)), "the row has %d cells for %d columns; put quotation marks around a value that contains the separator", len(rec.cells), len(names))
+			r.refuse(rec.line, nameOf(len(names)), "the row has %d cells for %d columns; quote any value that contains the separator", len(rec.cells), len(names))
 		case exact && len(rec.cells) < len(names):
-			r.refuse(rec.line, nameOf(len(rec.cells)), "the row fills only %d of %d columns; write - for an empty cell", len(rec.cells), len(names))
+			r.refuse(rec.line, nameOf(len(rec.cells)), "the row has only %d of %d columns; use - for an empty cell", len(rec.cells), len(names))
 		case r.HasPasswords && extra.filled() > 0:
-			r.refuse(rec.line, nameOf(len(names)), "the row goes on after the last column, so a password may have slipped; move its cells back, or name the column")
+			r.refuse(rec.line, nameOf(len(names)), "the row extends past the last column, so a password may be in the wrong cell; realign the cells, or add a column header")
 		case r.HasPasswords && rec.swallowedCell() >= 0:
-			r.refuse(rec.line, nameOf(rec.swallowedCell()), `a quotation mark is closed only in a later row; close it, and write "" for one inside`)
+			r.refuse(rec.line, nameOf(rec.swallowedCell()), `a quote is not closed until a later row; close it, and use "" for a literal quote`)
 		default:
 			r.addRecords(rec, l.header, names, tables)
 		}
@@ -309,7 +309,7 @@ func sameMeaning(a, b []string) bool {
 func (r *reader) addRecords(rec, header record, names []string, tables []span) {
 	for i, value := range rec.cells {
 		if value != "" && (i >= len(names) || names[i] == "") && r.spend(0) {
-			r.warn("column %d was left out because it has no name", i+1)
+			r.warn("column %d was skipped because it has no name", i+1)
 		}
 	}
 	for _, t := range tables {

@@ -55,7 +55,7 @@ func (r *reader) readEntry(entry node, under string) {
 	case isMACs(entry.text) && !namesPassword(entry.key):
 		cells = []cell{{"mac", entry.text}}
 	case !entry.isMap:
-		r.refuse(entry.line, "", "this is not a host; give it keys such as name and mac")
+		r.refuse(entry.line, "", "invalid host entry; use keys such as name and mac")
 		return
 	}
 	// The API's view of a machine is mostly what the machine reported, which a list cannot set.
@@ -66,12 +66,12 @@ func (r *reader) readEntry(entry node, under string) {
 	for _, c := range entry.children {
 		switch {
 		case seen[c.key]:
-			r.refuse(entry.line, "", "the key %.60q is repeated on line %d; remove it, or start a new entry", c.key, c.line)
+			r.refuse(entry.line, "", "duplicate key %.60q on line %d; remove it, or start a new entry", c.key, c.line)
 			return
 		case under == "reservations" && c.key == "machine" && wire.MeansMAC(c.text): // the node's configuration
 			cells = append(cells, cell{"mac", c.text})
 		case under == "reservations" && c.key == "machine" && uuid.MatchString(c.text):
-			r.refuse(entry.line, c.key, "a machine cannot be declared by its UUID; give its MAC or serial")
+			r.refuse(entry.line, c.key, "a machine cannot be declared by UUID; specify its MAC address or serial number")
 			return
 		case under == "reservations" && c.key == "machine":
 			cells = append(cells, cell{"serial", c.text})
@@ -84,7 +84,7 @@ func (r *reader) readEntry(entry node, under string) {
 	}
 	w := r.leavesOf(node{isMap: true, children: keys})
 	if r.takesPasswords && w.alteredPassword != "" {
-		r.refuse(entry.line, fmt.Sprintf("%.80s", w.alteredPassword), "a part of the password has a meaning in %s; put quotes around it", strings.ToUpper(r.Format))
+		r.refuse(entry.line, fmt.Sprintf("%.80s", w.alteredPassword), "the password contains characters with a special meaning in %s; put it in quotes", strings.ToUpper(r.Format))
 		return
 	}
 	w.useMAASLinks(entry)

@@ -37,10 +37,10 @@ type workbook struct {
 func (r *reader) readXLSX(data []byte) error {
 	z, err := zip.NewReader(bytes.NewReader(data), int64(len(data)))
 	if err != nil {
-		return errors.New("the workbook is damaged or incomplete; " + saveAs)
+		return errors.New("the workbook is corrupt or incomplete; " + saveAs)
 	}
 	if !slices.ContainsFunc(z.File, func(f *zip.File) bool { return f.Name == "xl/workbook.xml" }) {
-		return errors.New("this is an .ods, .numbers, .xlsb or other ZIP file; " + saveAs)
+		return errors.New(".ods, .numbers, .xlsb and other ZIP files are not supported; " + saveAs)
 	}
 	w := &workbook{reader: r, zip: z}
 	sheets, err := w.open()
@@ -120,7 +120,7 @@ func (w *workbook) records(part string) (all []record, err error) {
 			column, _ := position(e.attr("r"))
 			next = cmp.Or(column, next+1)
 			if typed := w.typed(e); trim(typed.text) != "" && next > maxColumns {
-				w.warn("columns after the first %d were left out", maxColumns)
+				w.warn("columns after the first %d were skipped", maxColumns)
 			} else if trim(typed.text) != "" {
 				w.put(&rec, next, typed)
 			}
@@ -130,7 +130,7 @@ func (w *workbook) records(part string) (all []record, err error) {
 				rec.line, rec.comment = line, rec.cells[0] != "#" && isComment(rec.cells[0])
 				all = append(all, rec)
 				if hidden, _ := strconv.ParseBool(e.attr("hidden")); hidden {
-					w.warn("hidden rows were read too; delete those that should not be imported")
+					w.warn("hidden rows are included; delete any rows that you do not want to import")
 				}
 			}
 			rec, next = record{}, 0
@@ -260,14 +260,14 @@ func (w *workbook) walk(part string, visit func(*element)) error {
 	if part == "" {
 		return nil
 	}
-	damaged := fmt.Errorf("the workbook's part %.80q is damaged; %s", part, saveAs)
+	damaged := fmt.Errorf("workbook part %.80q is corrupt; %s", part, saveAs)
 	i := slices.IndexFunc(w.zip.File, func(f *zip.File) bool { return strings.EqualFold(f.Name, part) })
 	if i < 0 {
 		return damaged
 	}
 	// archive/zip fails a file that is longer than it claims.
 	if w.unpacked += min(w.zip.File[i].UncompressedSize64, maxUnpacked+1); w.unpacked > maxUnpacked {
-		return fmt.Errorf("the workbook unpacks to more than %d MiB; save the sheet as CSV", maxUnpacked>>20)
+		return fmt.Errorf("the uncompressed workbook exceeds the limit of %d MiB; save the sheet as CSV", maxUnpacked>>20)
 	}
 	f, err := w.zip.File[i].Open()
 	if err != nil {

@@ -35,7 +35,7 @@ type yamlParser struct {
 func (y *yamlParser) parse(p piece) (n node, err error) {
 	y.firstLine, y.lines, y.fault = p.line, strings.Split(p.text, "\n"), nil
 	if len(p.text) > maxYAMLPiece || !y.spend(len(p.text)) {
-		return n, fmt.Errorf(`line %d: this part of the YAML is too long; put each host on lines of its own under "machines:"`, p.line)
+		return n, fmt.Errorf(`line %d: this YAML block is too long; start each host on a new line under "machines:"`, p.line)
 	}
 	if err := checkSpaces(p); err != nil {
 		return n, err
@@ -74,7 +74,7 @@ func checkSpaces(p piece) error {
 		}
 		r, _ := utf8.DecodeRuneInString(content)
 		if name := textfile.Lookalike(r); name != "" && unicode.IsSpace(r) {
-			return fmt.Errorf("line %d, column %d: there is %s; replace it with an ordinary space", p.line+i, len(line)-len(content)+1, name)
+			return fmt.Errorf("line %d, column %d: found %s; replace it with a regular space", p.line+i, len(line)-len(content)+1, name)
 		}
 	}
 	return nil

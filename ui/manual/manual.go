@@ -98,7 +98,7 @@ func (m Manual) Read(address string) (Content, error) {
 
 // NotFound returns the page for addresses at which there is nothing.
 func (m Manual) NotFound() (Content, error) {
-	const text = "# No such page\n\nThis version of the manual has no page at this address. The [contents](index.md) list all its pages.\n"
+	const text = "# Page not found\n\nThis page does not exist in this version of the manual. See the [table of contents](index.md).\n"
 	return m.page("docs/not-found.md", []byte(text))
 }
 

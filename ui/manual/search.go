@@ -29,9 +29,9 @@ func (x *Index) Search(query string) Content {
 	article.WriteString("<h1>Search</h1>\n")
 	switch {
 	case query == "":
-		article.WriteString("<p>Type a question, a flag or a message into the search field.</p>\n")
+		article.WriteString("<p>Search for a topic, a flag or an error message.</p>\n")
 	case len(found) == 0:
-		fmt.Fprintf(&article, "<p>Nothing matches “%s”. Try other words, or the %s.</p>\n", html.EscapeString(query), link(Root, "", "contents"))
+		fmt.Fprintf(&article, "<p>No results for “%s”. Try different keywords, or browse the %s.</p>\n", html.EscapeString(query), link(Root, "", "contents"))
 	default:
 		article.WriteString(`<ol class="manual-results">` + "\n")
 		for _, s := range found {

@@ -9,7 +9,7 @@ import (
 
 // Difference is a field that differs. From is empty if it is added, and To if it is cleared.
 type Difference struct {
-	Field string `json:"field" doc:"Such as labels.rack"`
+	Field string `json:"field" doc:"Field path, such as labels.rack"`
 	From  string `json:"from,omitempty"`
 	To    string `json:"to,omitempty"`
 }
@@ -89,13 +89,13 @@ func shown(v reflect.Value) string {
 func compareSecrets(path string, from, to *Reference) []Difference {
 	switch {
 	case from == nil:
-		return []Difference{{path, "", "(a secret)"}}
+		return []Difference{{path, "", "(secret)"}}
 	case to == nil:
-		return []Difference{{path, "(a secret)", ""}}
+		return []Difference{{path, "(secret)", ""}}
 	case from.Value == to.Value:
 		return nil
 	}
-	return []Difference{{path, "(a secret)", "(another secret)"}}
+	return []Difference{{path, "(secret)", "(new secret)"}}
 }
 
 // compareHidden says where two texts part, and no more.
@@ -110,7 +110,7 @@ func compareHidden(path, from, to string) Difference {
 		same++
 	}
 	if from != "" && to != "" {
-		d.To = fmt.Sprintf("(%s, different from line %d on)", lineCount(is), same+1)
+		d.To = fmt.Sprintf("(%s, first difference on line %d)", lineCount(is), same+1)
 	} else if to != "" {
 		d.To = "(" + lineCount(is) + ")"
 	}
@@ -143,7 +143,7 @@ func compareLists(path string, from, to []string) (all []Difference) {
 		}
 	}
 	if len(all) == 0 {
-		return []Difference{{path, "(the same keys)", "(in another order)"}}
+		return []Difference{{path, "(same keys)", "(reordered)"}}
 	}
 	return all
 }

@@ -31,7 +31,7 @@ func (d decoder) site(root *yaml.Node) {
 	}
 	site := reflect.ValueOf(&d.Site).Elem()
 	if root.Kind != yaml.MappingNode {
-		d.refuseShape(root, "a site begins with keys such as machines: or presets:; lpmos machine import reads lists of hosts")
+		d.refuseShape(root, "a site file must have top-level keys such as machines: or presets:; to import a host list, use lpmos machine import")
 		return
 	}
 	for _, e := range d.entries(root) {
@@ -54,7 +54,7 @@ func (d decoder) site(root *yaml.Node) {
 		case to.Kind() == reflect.Pointer && to.IsNil():
 			to.Set(reflect.New(to.Type().Elem()))
 		case to.Kind() == reflect.Pointer:
-			d.refuse(d.at(e.Key), "the %s is declared twice; it is also at %s", k.name, d.PlaceOf(k.name))
+			d.refuse(d.at(e.Key), "the %s is already declared at %s", k.name, d.PlaceOf(k.name))
 			continue
 		}
 		d.value(e.Value, to, k, k.name)
@@ -78,15 +78,15 @@ func isLeftBlank(n *yaml.Node) bool {
 // refuseNoValue refuses what a failed generator or an unset variable leaves. Taken for "none", it would lift a
 // protection, or have every machine pruned.
 func (d decoder) refuseNoValue(e yamlfile.Entry, k key) {
-	way := "give it one"
+	way := "specify a value"
 	switch {
 	case k.field.Type.Kind() == reflect.Slice, k.field.Type == reflect.TypeFor[*Addresses]():
-		way = "write " + k.name + ": [] if there are none"
+		way = "use " + k.name + ": [] for an empty list"
 	case k.field.Type == reflect.TypeFor[*Policy]():
-		way = "write " + k.name + ": {} for the defaults"
+		way = "use " + k.name + ": {} for the defaults"
 	}
 	if !k.required {
-		way += ", or leave the key out"
+		way += ", or remove the key"
 	}
 	d.refuse(d.at(e.Key), "%s has no value; %s", k.name, way)
 }
@@ -97,7 +97,7 @@ func (d decoder) refuseShape(n *yaml.Node, format string, args ...any) {
 	for i, r := range n.Value {
 		followsMark := strings.HasSuffix(n.Value[:i], ":") || n.Value[:i] == "-"
 		if followsMark && textfile.Lookalike(r) != "" {
-			d.refuse(d.at(n), "this line has %s; type it again", textfile.Lookalike(r))
+			d.refuse(d.at(n), "this line contains %s; retype the line", textfile.Lookalike(r))
 			return
 		}
 	}
@@ -116,7 +116,7 @@ func (d decoder) value(n *yaml.Node, to reflect.Value, k key, path string) {
 		return
 	}
 	if strings.HasPrefix(n.Tag, "!") && !strings.HasPrefix(n.Tag, "!!") || n.Tag == "!!binary" {
-		d.refuse(d.at(n), "%s has a tag, which is not supported; put a text that begins with ! between quotes", k.name)
+		d.refuse(d.at(n), "%s has a YAML tag, which is not supported; quote values that start with !", k.name)
 		return
 	}
 	if to.Kind() == reflect.Pointer {
@@ -158,7 +158,7 @@ func (d decoder) follow(n *yaml.Node) *yaml.Node {
 	d.values++
 	d.textBytes += len(n.Value)
 	if d.isExhausted() {
-		d.refuse(at, "the site is too large: it may have %d keys and values and %d MiB of text, counting what aliases repeat", maxValues, maxTextBytes>>20)
+		d.refuse(at, "the site configuration exceeds the limit of %d keys and values or %d MiB of text, with aliases expanded", maxValues, maxTextBytes>>20)
 		return nil
 	}
 	return n
@@ -183,9 +183,9 @@ func (d decoder) keyOf(e yamlfile.Entry, t reflect.Type) (key, bool) {
 	odd := strings.IndexFunc(word, func(r rune) bool { return textfile.Lookalike(r) != "" })
 	switch {
 	case odd >= 0:
-		d.refuse(d.at(e.Key), "this key has %s; type the line again", textfile.Lookalike([]rune(word[odd:])[0]))
+		d.refuse(d.at(e.Key), "this key contains %s; retype the line", textfile.Lookalike([]rune(word[odd:])[0]))
 	case t == reflect.TypeFor[Reference](): // it may be the secret itself
-		d.refuse(d.at(e.Key), "unknown key; write {file: PATH} or {env: VARIABLE}")
+		d.refuse(d.at(e.Key), "unknown key; use {file: PATH} or {env: VARIABLE}")
 	default:
 		d.refuse(d.at(e.Key), "unknown key %.*q; %s", longest, word, unknownKey(word[:min(len(word), longest)], keys))
 	}
@@ -194,7 +194,7 @@ func (d decoder) keyOf(e yamlfile.Entry, t reflect.Type) (key, bool) {
 
 func (d decoder) object(n *yaml.Node, to reflect.Value, k key, path string) {
 	if n.Kind != yaml.MappingNode {
-		d.refuseShape(n, "%s takes keys and values here, such as %s: …", k.name, keysOf(to.Type())[0].name)
+		d.refuseShape(n, "%s requires a mapping here, such as %s: …", k.name, keysOf(to.Type())[0].name)
 		return
 	}
 	before := len(d.mistakes)
@@ -213,7 +213,7 @@ func (d decoder) object(n *yaml.Node, to reflect.Value, k key, path string) {
 	}
 	for _, inner := range keysOf(to.Type()) {
 		if inner.required && inner.in(to).IsZero() {
-			d.refuse(d.at(n), "this entry of %s needs the key %s", k.name, inner.name)
+			d.refuse(d.at(n), "this %s entry is missing the required key %s", k.name, inner.name)
 		}
 	}
 }
@@ -223,12 +223,12 @@ func (d decoder) reference(n *yaml.Node, to *Reference, k key, path string) {
 	case n.Kind == yaml.ScalarNode && k.plain && n.Value != "":
 		to.Value = n.Value
 	case n.Kind != yaml.MappingNode:
-		d.refuse(d.at(n), "%s does not belong in the site itself; write {file: PATH} or {env: VARIABLE}", k.name)
+		d.refuse(d.at(n), "%s cannot be set inline in a site file; use {file: PATH} or {env: VARIABLE}", k.name)
 	default:
 		before := len(d.mistakes)
 		d.object(n, reflect.ValueOf(to).Elem(), k, path)
 		if len(d.mistakes) == before && (to.File == "") == (to.Env == "") {
-			d.refuse(d.at(n), "%s needs either file or env", k.name)
+			d.refuse(d.at(n), "%s requires exactly one of file and env", k.name)
 		}
 	}
 }
@@ -236,7 +236,7 @@ func (d decoder) reference(n *yaml.Node, to *Reference, k key, path string) {
 // list appends, because several files may have objects of one kind.
 func (d decoder) list(n *yaml.Node, to reflect.Value, k key, path string) {
 	if n.Kind != yaml.SequenceNode {
-		d.refuseShape(n, "%s takes a list: begin each item with a dash on a line of its own, or write [one, two]", k.name)
+		d.refuseShape(n, "%s must be a list: start each item on a new line with a dash, or use [one, two]", k.name)
 		return
 	}
 	if path == "machines" && !d.hasRoomFor(len(n.Content), d.at(n)) {
@@ -247,7 +247,7 @@ func (d decoder) list(n *yaml.Node, to reflect.Value, k key, path string) {
 			return
 		}
 		if yamlfile.IsNull(resolved(item)) {
-			d.refuse(d.at(item), "this item of %s is empty", k.name)
+			d.refuse(d.at(item), "empty item in %s", k.name)
 			continue
 		}
 		index := to.Len()
@@ -259,15 +259,15 @@ func (d decoder) list(n *yaml.Node, to reflect.Value, k key, path string) {
 
 func (d decoder) pairs(n *yaml.Node, to reflect.Value, k key, path string) {
 	if n.Kind != yaml.MappingNode {
-		d.refuseShape(n, "%s takes keys and values, such as {name: value}", k.name)
+		d.refuseShape(n, "%s must be a mapping, such as {name: value}", k.name)
 		return
 	}
 	pairs := map[string]string{}
 	for _, e := range d.entries(n) {
 		var text string
-		d.value(e.Value, reflect.ValueOf(&text).Elem(), key{name: "an entry of " + k.name}, path+"."+e.Key.Value)
+		d.value(e.Value, reflect.ValueOf(&text).Elem(), key{name: "an entry in " + k.name}, path+"."+e.Key.Value)
 		if yamlfile.IsNull(resolved(e.Value)) { // as after {rack:a07}
-			d.refuse(d.at(e.Key), "this entry of %s has no value; write NAME: VALUE, with a space after the colon", k.name)
+			d.refuse(d.at(e.Key), "this %s entry has no value; use NAME: VALUE, with a space after the colon", k.name)
 		}
 		pairs[e.Key.Value] = text
 	}
@@ -276,7 +276,7 @@ func (d decoder) pairs(n *yaml.Node, to reflect.Value, k key, path string) {
 
 func (d decoder) scalar(n *yaml.Node, to reflect.Value, k key) {
 	if n.Kind != yaml.ScalarNode {
-		d.refuse(d.at(n), "%s takes one value; put a text with : or { between quotes, and one of several lines below a |", k.name)
+		d.refuse(d.at(n), "%s must be a single value; quote text that contains : or {, and use | for multiline text", k.name)
 		return
 	}
 	switch to.Kind() {
@@ -284,17 +284,17 @@ func (d decoder) scalar(n *yaml.Node, to reflect.Value, k key) {
 		word := strings.ToLower(n.Value)
 		to.SetBool(slices.Contains([]string{"true", "yes", "on"}, word))
 		if !to.Bool() && !slices.Contains([]string{"false", "no", "off"}, word) {
-			d.refuse(d.at(n), "%s has to be true or false", k.name)
+			d.refuse(d.at(n), "%s must be true or false", k.name)
 		}
 	case reflect.Int:
 		number, err := strconv.ParseInt(n.Value, 10, 32)
 		if err != nil || strconv.FormatInt(number, 10) != n.Value { // readers disagree about 010
-			d.refuse(d.at(n), "%s has to be a whole number of at most nine digits, without leading zeros", k.name)
+			d.refuse(d.at(n), "%s must be an integer of at most nine digits, without leading zeros", k.name)
 		}
 		to.SetInt(number)
 	default:
 		if choices := k.choices(); choices != nil && !slices.Contains(choices, n.Value) {
-			d.refuse(d.at(n), "%s has to be one of %s", k.name, strings.Join(choices, ", "))
+			d.refuse(d.at(n), "%s must be one of %s", k.name, strings.Join(choices, ", "))
 		}
 		to.SetString(n.Value)
 	}

@@ -48,7 +48,7 @@ func (l *listing) add(path string) error {
 func (l *listing) addBelow(dir string, depth int, referred bool) error {
 	const maxDepth = 16
 	if depth > maxDepth {
-		return fmt.Errorf("%s is more than %d directories deep; look for a link that leads back", dir, maxDepth)
+		return fmt.Errorf("%s is more than %d directories deep; check for a symlink loop", dir, maxDepth)
 	}
 	entries, err := os.ReadDir(dir)
 	if err != nil {
@@ -113,13 +113,13 @@ func (f skippedFile) doubt() string {
 	tool := textfile.EncryptedWith(in.Data)
 	switch {
 	case keyOfSite().MatchString(text):
-		return "looks like a part of the site, but is skipped; give it with -f, or move it out of the directory"
+		return "looks like a site file but was skipped; specify it with -f, or move it out of the directory"
 	case f.referred || strings.HasPrefix(filepath.Base(f.path), "."):
 		return ""
 	case err != nil:
-		return "cannot be read, and may be a part of the site; mend it, or move it out of the directory"
+		return "cannot be read and may be a site file; fix it, or move it out of the directory"
 	case tool != "":
-		return "is encrypted with " + tool + ", and may be a part of the site; decrypt it, or move it into " + SecretsFolder + "/"
+		return "is encrypted with " + tool + " and may be a site file; decrypt it, or move it into " + SecretsFolder + "/"
 	}
 	return ""
 }

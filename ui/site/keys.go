@@ -67,5 +67,5 @@ func unknownKey(word string, keys []key) string {
 	if nearest != "" {
 		return "did you mean " + nearest + "?"
 	}
-	return "the keys here are " + strings.Join(names, ", ")
+	return "valid keys are " + strings.Join(names, ", ")
 }

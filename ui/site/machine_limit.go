@@ -9,7 +9,7 @@ import (
 
 // TooManyMachines refuses a site that has at least n.
 func TooManyMachines(n int) string {
-	return fmt.Sprintf("the site has %d machines or more, and the limit of a cluster is %d; divide them among several clusters", n, fleet.MaxMachines)
+	return fmt.Sprintf("the site has at least %d machines, which exceeds the limit of %d per cluster; split them across several clusters", n, fleet.MaxMachines)
 }
 
 // hasRoomFor refuses further machines that would exceed the limit, once.

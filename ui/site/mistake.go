@@ -37,7 +37,7 @@ func (all Mistakes) Error() string {
 		lines = append(lines, fmt.Sprintf("%s: %s", m.Place, m.Text))
 	}
 	if len(all) >= MaxMistakes {
-		lines = append(lines, "there may be more mistakes")
+		lines = append(lines, "there may be more errors")
 	}
 	return strings.Join(lines, "\n")
 }

@@ -8,17 +8,17 @@ import (
 // Network is what the cluster stores for one subnet. A setting that is nil comes from the nodes' configuration
 // files, and an empty one means none.
 type Network struct {
-	Network            string     `json:"network" site:"required" doc:"Such as 10.9.0.0/24"`
-	Via                Addresses  `json:"via,omitempty" doc:"For a relayed network that is in no configuration file: the subnets of the interfaces that serve it"`
-	Range              *string    `json:"range,omitempty" doc:"Such as 10.9.0.100-10.9.0.199"`
+	Network            string     `json:"network" site:"required" doc:"Network in CIDR notation, such as 10.9.0.0/24"`
+	Via                Addresses  `json:"via,omitempty" doc:"Subnets of the node interfaces that serve this network. Only for relayed networks that are not in a configuration file"`
+	Range              *string    `json:"range,omitempty" doc:"DHCP range, such as 10.9.0.100-10.9.0.199"`
 	Router             *Addresses `json:"router,omitempty" doc:"The default gateway"`
 	DNS                *Addresses `json:"dns,omitempty" doc:"DNS servers"`
 	NTP                *Addresses `json:"ntp,omitempty" doc:"NTP servers"`
 	Domain             *string    `json:"domain,omitempty"`
-	LeaseTime          *string    `json:"lease_time,omitempty" doc:"1m to 90m"`
-	PermanentLeaseTime *string    `json:"permanent_lease_time,omitempty" doc:"For known machines, 2h to 30d"`
-	OnlyListed         *bool      `json:"only_listed,omitempty" doc:"Netboot only machines that have a record or a task"`
-	Relays             *Addresses `json:"relays,omitempty" doc:"The DHCP relays that may forward its requests"`
+	LeaseTime          *string    `json:"lease_time,omitempty" doc:"DHCP lease time, from 1m to 90m"`
+	PermanentLeaseTime *string    `json:"permanent_lease_time,omitempty" doc:"DHCP lease time for known machines, from 2h to 30d"`
+	OnlyListed         *bool      `json:"only_listed,omitempty" doc:"Offer network boot only to machines that are in the inventory or have a task"`
+	Relays             *Addresses `json:"relays,omitempty" doc:"DHCP relays allowed to forward requests from this network"`
 }
 
 // Addresses is a list that may also be written as a single value, as in the configuration file.
@@ -81,21 +81,21 @@ func (n *Network) Values() map[string]string {
 // Safeguards expects that both networks have the effective value of each setting that changes, from any source.
 func (Network) Safeguards() safeguards[Network] {
 	redirects := func(_, _ *Network) string {
-		return "machines get another router or other DNS servers, which can decide what they boot"
+		return "machines get a different gateway or DNS servers, which can control what they boot"
 	}
 	return safeguards[Network]{
 		"only_listed": func(was, _ *Network) string {
-			return when(*was.OnlyListed, "any unknown machine that netboots on this network gets the agent")
+			return when(*was.OnlyListed, "any unknown machine that PXE boots on this network runs the agent")
 		},
 		"relays": func(was, is *Network) string {
 			widens := len(*is.Relays) == 0 || !hasAll(*was.Relays, *is.Relays)
-			return when(len(*was.Relays) > 0 && widens, "requests from other relays are answered")
+			return when(len(*was.Relays) > 0 && widens, "requests from additional DHCP relays are accepted")
 		},
 		"range": func(was, _ *Network) string {
-			return when(*was.Range == "", "unknown clients get addresses, which conflicts with any other DHCP server there")
+			return when(*was.Range == "", "unknown clients get IP addresses, which conflicts with any other DHCP server on this network")
 		},
 		"permanent_lease_time": func(_, is *Network) string {
-			return when(*is.PermanentLeaseTime == "", "known machines get short leases, and lose their addresses in a long outage")
+			return when(*is.PermanentLeaseTime == "", "known machines get short leases and lose their IP addresses during a long outage")
 		},
 		"router": redirects, "dns": redirects,
 		"network": nil, "via": nil, "ntp": nil, "domain": nil, "lease_time": nil,

@@ -41,7 +41,7 @@ func Read(paths []string, stdin io.Reader) (*Source, error) {
 		}
 		inputs, room = append(inputs, in), room-int64(len(in.Data))
 		if room < 0 || len(inputs) > MaxFiles {
-			return nil, fmt.Errorf("with %s the site is too large: it may have %d MiB in %d files", in.Name, MaxBytes>>20, MaxFiles)
+			return nil, fmt.Errorf("adding %s exceeds the site configuration limit of %d MiB or %d files", in.Name, MaxBytes>>20, MaxFiles)
 		}
 	}
 	s, err := Parse(inputs...)
@@ -78,10 +78,10 @@ func Parse(inputs ...Input) (*Source, error) {
 		s.parse(in.Name, text)
 	}
 	for _, twice := range s.DeclaredTwice() {
-		s.refuse(s.PlaceOf(twice.Path), "%s is declared twice; it is also at %s", twice.What, s.PlaceOf(twice.FirstPath))
+		s.refuse(s.PlaceOf(twice.Path), "%s is already declared at %s", twice.What, s.PlaceOf(twice.FirstPath))
 	}
 	if len(s.mistakes) == 0 && reflect.ValueOf(s.Site).IsZero() {
-		s.refuse(s.PlaceOf(""), "the site is empty; lpmos export writes one to begin with")
+		s.refuse(s.PlaceOf(""), "the site configuration is empty; run lpmos export to generate a starting point")
 	}
 	if len(s.mistakes) > 0 {
 		return nil, s.mistakes
@@ -104,7 +104,7 @@ func (s *Source) parse(name, text string) {
 		decoder{s, name}.site(root)
 	}
 	if s.kindsRead == before {
-		s.Gaps = append(s.Gaps, Gap{name, "declares nothing; fill it, or leave it out"})
+		s.Gaps = append(s.Gaps, Gap{name, "declares nothing; add content, or remove the file"})
 	}
 	if fault != nil {
 		s.refuse(Place{name, fault.Line, fault.Column}, "%s", fault.Text)
@@ -120,6 +120,6 @@ func (s *Source) checkCharacters(name, text string) bool {
 	r, _ := utf8.DecodeRuneInString(text[at:])
 	lineStart := strings.LastIndex(text[:at], "\n") + 1
 	place := Place{name, strings.Count(text[:at], "\n") + 1, utf8.RuneCountInString(text[lineStart:at]) + 1}
-	s.refuse(place, `remove the control character %U, or write it as \u%04X between double quotes`, r, r)
+	s.refuse(place, `remove the control character %U, or escape it as \u%04X in double quotes`, r, r)
 	return false
 }

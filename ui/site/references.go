@@ -70,7 +70,7 @@ func (s *Source) readReferred(path, file string) string {
 	case strings.TrimSpace(text) == "":
 		s.refuse(s.PlaceOf(path), "the file %q is empty", file)
 	case s.textBytes > maxTextBytes:
-		s.refuse(s.PlaceOf(path), "the site is too large: with the texts that it refers to, it may have %d MiB", maxTextBytes>>20)
+		s.refuse(s.PlaceOf(path), "the site configuration and its referenced files exceed the limit of %d MiB", maxTextBytes>>20)
 	}
 	return text
 }

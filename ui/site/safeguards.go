@@ -39,11 +39,11 @@ func Weakenings[T Object[T]](was, is *T) (all []string) {
 
 // Safeguards expects that both policies have all of their values, defaults too.
 func (Policy) Safeguards() safeguards[Policy] {
-	const moreErases = "weakens the policy: one person can approve more erases in the same time"
+	const moreErases = "weakens the policy: one user can approve more erases in the same period"
 	return safeguards[Policy]{
 		"second_approver": func(was, is *Policy) string {
 			return when(falls(was.SecondApprover, is.SecondApprover, fleet.SecondAlways, fleet.SecondOverCap, fleet.SecondNever),
-				"weakens the policy: fewer erases need a second person")
+				"weakens the policy: fewer erases require a second approver")
 		},
 		"approval_cap": func(was, is *Policy) string {
 			return when(*is.ApprovalCap > *was.ApprovalCap, moreErases)
@@ -58,13 +58,13 @@ func (Policy) Safeguards() safeguards[Policy] {
 			return when(*is.PowerGapSeconds < *was.PowerGapSeconds, "weakens the policy: more machines are powered on at the same time")
 		},
 		"soft_off_seconds": func(was, is *Policy) string {
-			return when(*is.SoftOffSeconds < *was.SoftOffSeconds, "weakens the policy: systems have less time to shut down before their power is cut")
+			return when(*is.SoftOffSeconds < *was.SoftOffSeconds, "weakens the policy: machines have less time to shut down before a forced power-off")
 		},
 		"concerns": func(was, _ *Policy) string {
-			return when(was.Concerns == "refuse", "weakens the policy: installs that raise a concern are no longer refused")
+			return when(was.Concerns == "refuse", "weakens the policy: installs that are likely to fail are no longer blocked")
 		},
 		"confirm_shutdowns": func(was, _ *Policy) string {
-			return when(was.ConfirmShutdowns == "always", "weakens the policy: programs no longer count the machines that they shut down")
+			return when(was.ConfirmShutdowns == "always", "weakens the policy: scripts no longer have to confirm how many machines they shut down")
 		},
 	}
 }
@@ -72,7 +72,7 @@ func (Policy) Safeguards() safeguards[Policy] {
 func (Image) Safeguards() safeguards[Image] {
 	unverified := func(was, is *Image) string {
 		return when(was.Catalog+was.SHA256+was.SHA512 != "" && is.URL != "" && is.SHA256+is.SHA512 == "",
-			"its download is no longer compared with the publisher's checksum")
+			"the download is no longer verified against the upstream checksum")
 	}
 	return safeguards[Image]{
 		"catalog": unverified, "sha256": unverified, "sha512": unverified,
@@ -88,25 +88,25 @@ func (Preset) Safeguards() safeguards[Preset] {
 				return "installs also erase the machine's other disks"
 			}
 			return when(falls(was.EraseOthers, is.EraseOthers, wire.ErasePurge, wire.EraseClear, wire.EraseQuick),
-				"more of the other disks' data stays readable after an install")
+				"installs erase the other disks less thoroughly")
 		},
 		"mirror": func(_, is *Preset) string {
 			if is.Mirror {
 				return "installs erase a second disk, for the mirror"
 			}
-			return "new systems no longer survive the loss of a disk"
+			return "new installs are not mirrored and do not survive a disk failure"
 		},
 		"data": func(_, is *Preset) string {
 			if len(is.Data) == 0 {
-				return "installs no longer set disks aside for data"
+				return "installs no longer set up data disks"
 			}
-			return "installs may erase other disks for data, or lay them out differently"
+			return "installs may erase different data disks or use a different layout"
 		},
 		"old_data": func(_, is *Preset) string {
 			return when(is.OldData != fleet.KeepData, "installs erase the data disks of an earlier install")
 		},
 		"fast_boot": func(_, is *Preset) string {
-			return when(is.FastBoot, "a new system that gives no sign of life may be reset")
+			return when(is.FastBoot, "a machine may be reset if its new OS does not respond after a fast boot")
 		},
 		"name": nil, "default": nil, "image": nil, "keep_root_size": nil, "ssh_keys": nil, "user_data": nil, "user_data_from": nil,
 		"names": nil, "network": nil, "network_config": nil,
@@ -120,7 +120,7 @@ func (Profile) Safeguards() safeguards[Profile] {
 	}
 	return safeguards[Profile]{
 		"erases": func(_, is *Profile) string {
-			return when(needsNoApproval(is), "booting it no longer needs an approval")
+			return when(needsNoApproval(is), "booting this profile no longer requires approval")
 		},
 		"kind": runs, "kernel": runs, "initrds": runs, "bios": runs, "uefi": runs, "files": runs, "args": runs, "script": runs, "answers": runs,
 		"name": nil, "text": nil,
@@ -129,7 +129,7 @@ func (Profile) Safeguards() safeguards[Profile] {
 
 // All terms of a filter have to match, so each further one narrows it.
 func (Expectation) Safeguards() safeguards[Expectation] {
-	const effect = "machines that it would have barred may be installed"
+	const effect = "machines that fail the current expectation may become installable"
 	return safeguards[Expectation]{
 		"select": func(was, is *Expectation) string {
 			return when(is.Select != "*" && !hasAll(strings.Fields(was.Select), strings.Fields(is.Select)), effect)
@@ -161,32 +161,32 @@ func (Webhook) Safeguards() safeguards[Webhook] {
 	return safeguards[Webhook]{
 		"url": func(was, is *Webhook) string {
 			return when(is.URL != nil && strings.HasPrefix(was.URL.Value, "https:") && !strings.HasPrefix(is.URL.Value, "https:"),
-				"changes are no longer encrypted on their way")
+				"events are no longer encrypted in transit")
 		},
 		"events": func(was, is *Webhook) string {
 			getsAll := func(w *Webhook) bool { return len(w.Events) == 0 || slices.Contains(w.Events, fleet.AllEvents) }
-			return when(!getsAll(is) && (getsAll(was) || !hasAll(is.Events, was.Events)), "its receiver may be told of fewer events")
+			return when(!getsAll(is) && (getsAll(was) || !hasAll(is.Events, was.Events)), "the webhook may receive fewer events")
 		},
 		"name": func(_, _ *Webhook) string {
-			return "its receiver is told nothing more, not even what it has yet to get"
+			return "the webhook receives no more events, and pending deliveries are discarded"
 		},
 		"secret": nil,
 	}
 }
 
 func (Machine) Safeguards() safeguards[Machine] {
-	const otherHardware = "the hardware with the former ids is no longer kept from installs"
+	const otherHardware = "the hardware with the previous identifiers is no longer protected from installs"
 	isBarred := func(m *Machine) bool { return m.Protected || m.OutOfService != "" }
 	return safeguards[Machine]{
 		"protected": func(was, _ *Machine) string {
-			return when(was.Protected, "lifts the protection: the machine can be erased again")
+			return when(was.Protected, "removes protection: the machine can be erased again")
 		},
 		"out_of_service": func(_, is *Machine) string {
-			return when(is.OutOfService == "", "it is no longer out of service: the machine can be installed and powered on again")
+			return when(is.OutOfService == "", "returns the machine to service: it can be installed and powered on again")
 		},
 		"disk": func(was, _ *Machine) string { return otherDisk(was.Disk) },
 		"bmc": func(was, _ *Machine) string {
-			return when(was.BMC != "", "forgets the certificate and the identity of the BMC at "+was.BMC)
+			return when(was.BMC != "", "discards the trusted certificate and identity of the BMC at "+was.BMC)
 		},
 		"macs": func(was, is *Machine) string {
 			return when(isBarred(was) && isBarred(is) && !hasAll(is.MACs, was.MACs), otherHardware)

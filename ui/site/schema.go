@@ -12,7 +12,7 @@ func Schema() []byte {
 	root := schemaOf(reflect.TypeFor[Site]())
 	root["$schema"] = "http://json-schema.org/draft-07/schema#"
 	root["title"] = "LPMOS site"
-	root["patternProperties"] = schema{"^" + ownKeys: schema{"description": "Ignored; a place for anchors"}}
+	root["patternProperties"] = schema{"^" + ownKeys: schema{"description": "Ignored. Use it to define YAML anchors"}}
 	text, _ := json.MarshalIndent(root, "", "  ") // it has only maps, lists and texts
 	return append(text, '\n')
 }

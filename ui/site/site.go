@@ -26,73 +26,73 @@ const (
 // Keys are the JSON names, in the order of the fields. The tag site marks a field that is required,
 // that only travels to the node (wire), or that may be a plain text instead of a reference (plain).
 type Site struct {
-	Policy       *Policy       `json:"policy,omitzero" doc:"Who may approve how much. What is left out has its default"`
-	Images       []Image       `json:"images,omitzero" doc:"The systems that can be installed"`
+	Policy       *Policy       `json:"policy,omitzero" doc:"Approval and power policy. Omitted settings use their defaults"`
+	Images       []Image       `json:"images,omitzero" doc:"OS images available for installs"`
 	Presets      []Preset      `json:"presets,omitzero" doc:"Named sets of install settings"`
-	Profiles     []Profile     `json:"profiles,omitzero" doc:"What machines can boot in place of their disks"`
+	Profiles     []Profile     `json:"profiles,omitzero" doc:"Boot profiles, which machines can boot instead of the local disk"`
 	Expectations []Expectation `json:"expectations,omitzero" doc:"The hardware that machines should have"`
-	Networks     []Network     `json:"networks,omitzero" doc:"DHCP settings that override the nodes' configuration files, and added relayed networks"`
-	BMCNetworks  []BMCNetwork  `json:"bmc_networks,omitzero" doc:"The networks in which BMCs may be contacted"`
-	Webhooks     []Webhook     `json:"webhooks,omitzero" doc:"The URLs that are told about changes"`
-	Machines     []Machine     `json:"machines,omitzero" doc:"The records of the machines"`
-	Pools        []Pool        `json:"pools,omitzero" doc:"The machines that are handed out. Applying them approves nothing"`
+	Networks     []Network     `json:"networks,omitzero" doc:"DHCP settings that override the nodes' configuration files, and additional relayed networks"`
+	BMCNetworks  []BMCNetwork  `json:"bmc_networks,omitzero" doc:"Networks in which LPMOS is allowed to contact BMCs"`
+	Webhooks     []Webhook     `json:"webhooks,omitzero" doc:"Webhooks that receive events"`
+	Machines     []Machine     `json:"machines,omitzero" doc:"Machine inventory"`
+	Pools        []Pool        `json:"pools,omitzero" doc:"Pools of machines available for allocation. Applying a pool does not approve it"`
 }
 
 // Policy holds the values that differ from the defaults.
 type Policy struct {
-	SecondApprover        string `json:"second_approver,omitempty" enum:"cap,always,never" doc:"When a second person has to approve"`
-	ApprovalCap           *int   `json:"approval_cap,omitempty" doc:"How many plans one person may approve within the window"`
+	SecondApprover        string `json:"second_approver,omitempty" enum:"cap,always,never" doc:"When a second approver is required"`
+	ApprovalCap           *int   `json:"approval_cap,omitempty" doc:"Maximum number of plans that one user can approve within the approval window"`
 	ApprovalWindowMinutes *int   `json:"approval_window_minutes,omitempty"`
 	ApprovalLifeMinutes   *int   `json:"approval_life_minutes,omitempty" doc:"How long an unused approval stays valid"`
-	PowerGapSeconds       *int   `json:"power_gap_seconds,omitempty" doc:"Between two machines being powered on"`
-	SoftOffSeconds        *int   `json:"soft_off_seconds,omitempty" doc:"How long a system has to shut down before its power is cut"`
-	ConfirmShutdowns      string `json:"confirm_shutdowns,omitempty" enum:"interactive,always" doc:"Whether programs, too, have to count the machines that they shut down"`
-	Concerns              string `json:"concerns,omitempty" enum:"warn,refuse" doc:"What becomes of an install that is likely to go wrong, such as one on a bad machine"`
+	PowerGapSeconds       *int   `json:"power_gap_seconds,omitempty" doc:"Delay between powering on one machine and the next"`
+	SoftOffSeconds        *int   `json:"soft_off_seconds,omitempty" doc:"How long to wait for a graceful shutdown before forcing power off"`
+	ConfirmShutdowns      string `json:"confirm_shutdowns,omitempty" enum:"interactive,always" doc:"Whether scripts must also confirm how many machines they shut down"`
+	Concerns              string `json:"concerns,omitempty" enum:"warn,refuse" doc:"How to handle an install that is likely to fail, for example on failing hardware"`
 }
 
 // Image comes from the catalogue, a URL or a file.
 type Image struct {
 	Name      string `json:"name" site:"required"`
-	Catalog   string `json:"catalog,omitempty" doc:"Its name in the catalogue"`
-	Build     string `json:"build,omitempty" doc:"The catalogue's build. Without it, the cluster keeps the one that it has, or fetches the newest"`
-	URL       string `json:"url,omitempty" doc:"Where the node downloads it"`
-	File      string `json:"file,omitempty" doc:"A file to upload, relative to this one"`
-	SHA256    string `json:"sha256,omitempty" doc:"The publisher's checksum of the file"`
-	SHA512    string `json:"sha512,omitempty" doc:"The publisher's checksum of the file"`
-	Digest    string `json:"digest,omitempty" doc:"The digest of the disk, as lpmos image show prints it"`
-	OSType    string `json:"os_type,omitempty" doc:"Derived from the name if absent"`
-	OSVersion string `json:"os_version,omitempty" doc:"Derived from the name if absent"`
+	Catalog   string `json:"catalog,omitempty" doc:"Name of the image catalog entry"`
+	Build     string `json:"build,omitempty" doc:"Catalog build. If omitted, the cluster keeps its current build, or downloads the latest if it has none"`
+	URL       string `json:"url,omitempty" doc:"URL from which the node downloads the image"`
+	File      string `json:"file,omitempty" doc:"Path of the image to upload, relative to this file"`
+	SHA256    string `json:"sha256,omitempty" doc:"Upstream SHA-256 checksum of the file"`
+	SHA512    string `json:"sha512,omitempty" doc:"Upstream SHA-512 checksum of the file"`
+	Digest    string `json:"digest,omitempty" doc:"Image digest, as shown by lpmos image show"`
+	OSType    string `json:"os_type,omitempty" doc:"OS type. Derived from the name if omitted"`
+	OSVersion string `json:"os_version,omitempty" doc:"OS version. Derived from the name if omitted"`
 }
 
 // Preset is a named set of install settings.
 type Preset struct {
 	Name    string `json:"name" site:"required"`
-	Default bool   `json:"default,omitempty" doc:"Its SSH keys go to installs that have none"`
+	Default bool   `json:"default,omitempty" doc:"Marks the default preset, whose SSH keys are used for installs that specify none"`
 	fleet.Settings
-	UserDataFrom *Reference `json:"user_data_from,omitempty" doc:"In place of user_data, for user data that holds secrets"`
+	UserDataFrom *Reference `json:"user_data_from,omitempty" doc:"Use instead of user_data if the user data contains secrets"`
 }
 
 // Profile is something that a machine can boot.
 type Profile struct {
 	Name    string   `json:"name" site:"required"`
 	Kind    string   `json:"kind" site:"required" enum:"kernel,script,program,loader"`
-	Text    string   `json:"text,omitempty" doc:"A description of one line"`
-	Erases  *bool    `json:"erases,omitempty" doc:"Whether it may write to a disk, and so needs an approval; true if absent"`
+	Text    string   `json:"text,omitempty" doc:"One-line description"`
+	Erases  *bool    `json:"erases,omitempty" doc:"Whether the profile may write to disks and therefore requires approval. Defaults to true"`
 	Kernel  *File    `json:"kernel,omitempty"`
 	Initrds []File   `json:"initrds,omitempty"`
-	BIOS    *File    `json:"bios,omitempty" doc:"The program for BIOS"`
-	UEFI    *File    `json:"uefi,omitempty" doc:"The program for UEFI"`
+	BIOS    *File    `json:"bios,omitempty" doc:"Boot program for BIOS machines"`
+	UEFI    *File    `json:"uefi,omitempty" doc:"Boot program for UEFI machines"`
 	Files   []File   `json:"files,omitempty" doc:"Files that the templates refer to"`
-	Args    string   `json:"args,omitempty" doc:"The template of the command line"`
-	Script  string   `json:"script,omitempty" doc:"The template of an iPXE script"`
-	Answers []Answer `json:"answers,omitempty" doc:"Templates that are filled in for each machine"`
+	Args    string   `json:"args,omitempty" doc:"Command line template"`
+	Script  string   `json:"script,omitempty" doc:"iPXE script template"`
+	Answers []Answer `json:"answers,omitempty" doc:"Answer file templates, rendered for each machine"`
 }
 
 // File is a file of a profile.
 type File struct {
-	File   string `json:"file" site:"required" doc:"Its path, relative to this file. It may be missing if the cluster has the digest"`
-	Name   string `json:"name,omitempty" doc:"What templates call it; the last part of the path if absent"`
-	Digest string `json:"digest,omitempty" doc:"As lpmos profile show prints it"`
+	File   string `json:"file" site:"required" doc:"Path relative to this file. It does not have to exist if the cluster already has a file with this digest"`
+	Name   string `json:"name,omitempty" doc:"Name used in templates. Defaults to the base name of the path"`
+	Digest string `json:"digest,omitempty" doc:"File digest, as shown by lpmos profile show"`
 
 	SizeBytes uint64 `json:"size_bytes,omitempty" site:"wire"` // 0 if the client does not have the file
 	Uploaded  bool   `json:"uploaded,omitempty" site:"wire"`
@@ -102,27 +102,27 @@ type File struct {
 type Answer struct {
 	Name     string     `json:"name" site:"required"`
 	Text     string     `json:"text,omitempty"`
-	TextFrom *Reference `json:"text_from,omitempty" doc:"In place of text, for answers that hold secrets"`
+	TextFrom *Reference `json:"text_from,omitempty" doc:"Use instead of text if the answer file contains secrets"`
 }
 
 // Expectation is the hardware that some machines should have.
 type Expectation struct {
 	Name   string `json:"name" site:"required"`
-	Select string `json:"select" site:"required" doc:"A filter for the machines that it is about"`
-	Expect string `json:"expect" site:"required" doc:"A filter that each of them has to match"`
+	Select string `json:"select" site:"required" doc:"Filter that selects the machines to check"`
+	Expect string `json:"expect" site:"required" doc:"Hardware filter that each selected machine must match"`
 }
 
 // Pool is a pool of machines.
 type Pool struct {
 	Name         string   `json:"name" site:"required"`
-	Erase        string   `json:"method,omitempty" enum:"clear,purge" doc:"How machines are erased between holders; clear if absent"`
-	LongestHours *int     `json:"longest_hours,omitempty" doc:"How far ahead the end of an allocation may lie"`
-	Machines     []string `json:"machines,omitempty" doc:"Their names"`
+	Erase        string   `json:"method,omitempty" enum:"clear,purge" doc:"How machines are erased between allocations. Defaults to clear"`
+	LongestHours *int     `json:"longest_hours,omitempty" doc:"Maximum number of hours until an allocation expires"`
+	Machines     []string `json:"machines,omitempty" doc:"Names of the machines in the pool"`
 }
 
 // BMCNetwork is a network of BMCs, with the account of those that have none of their own.
 type BMCNetwork struct {
-	Network  string     `json:"network" site:"required" doc:"Such as 10.0.9.0/24"`
+	Network  string     `json:"network" site:"required" doc:"Network in CIDR notation, such as 10.0.9.0/24"`
 	User     string     `json:"user,omitempty"`
 	Password *Reference `json:"password,omitempty"`
 }
@@ -130,42 +130,42 @@ type BMCNetwork struct {
 // Webhook is a URL that is told about changes.
 type Webhook struct {
 	Name   string     `json:"name" site:"required"`
-	URL    *Reference `json:"url" site:"required,plain" doc:"A reference, or the URL itself if it holds no token"`
-	Secret *Reference `json:"secret,omitempty" doc:"Signs the requests: whsec_ and 32 bytes in base64"`
-	Events []string   `json:"events,omitempty" doc:"What it is sent; everything if absent"`
+	URL    *Reference `json:"url" site:"required,plain" doc:"Webhook URL. Use a file or env reference if the URL contains a token"`
+	Secret *Reference `json:"secret,omitempty" doc:"Signing secret: whsec_ followed by 32 bytes in base64"`
+	Events []string   `json:"events,omitempty" doc:"Events to send. Defaults to all events"`
 }
 
 // Machine is the record of a machine.
 type Machine struct {
 	Name         string            `json:"name" site:"required"`
-	MACs         []string          `json:"macs,omitempty" doc:"The address belongs to the first"`
+	MACs         []string          `json:"macs,omitempty" doc:"MAC addresses. The IP address is assigned to the first"`
 	Serial       string            `json:"serial,omitempty"`
-	Address      string            `json:"address,omitempty" doc:"10.0.0.5 or 10.0.0.5/24"`
+	Address      string            `json:"address,omitempty" doc:"Static IP address, such as 10.0.0.5 or 10.0.0.5/24"`
 	Gateway      string            `json:"gateway,omitempty"`
 	DNS          []string          `json:"dns,omitempty"`
-	DHCP         map[string]string `json:"dhcp,omitempty" doc:"Its own DHCP options"`
-	Preset       string            `json:"preset,omitempty" doc:"What a reinstall uses"`
-	Disk         string            `json:"disk,omitempty" doc:"The disk to install on: a serial, a path or a rule"`
-	Protected    bool              `json:"protected,omitempty" doc:"It cannot be erased or forgotten"`
-	OutOfService string            `json:"out_of_service,omitempty" doc:"The reason; nothing is installed while there is one"`
+	DHCP         map[string]string `json:"dhcp,omitempty" doc:"DHCP options for this machine"`
+	Preset       string            `json:"preset,omitempty" doc:"Preset used for reinstalls"`
+	Disk         string            `json:"disk,omitempty" doc:"OS disk: a serial number, a path or a rule"`
+	Protected    bool              `json:"protected,omitempty" doc:"Prevents the machine from being erased or removed"`
+	OutOfService string            `json:"out_of_service,omitempty" doc:"Reason why the machine is out of service. Installs are blocked while it is set"`
 	Labels       map[string]string `json:"labels,omitempty"`
-	BMC          string            `json:"bmc,omitempty" doc:"The address of its BMC, or wol"`
+	BMC          string            `json:"bmc,omitempty" doc:"BMC address, or wol for Wake-on-LAN"`
 	BMCUser      string            `json:"bmc_user,omitempty"`
 	BMCPassword  *Reference        `json:"bmc_password,omitempty"`
-	BootsBy      string            `json:"boots_by,omitempty" doc:"network, virtual-media (its BMC inserts the agent), or disk (as network, but it starts the agent only when asked)"`
-	Address6     string            `json:"address6,omitempty" doc:"Its static IPv6 address, with or without a prefix length"`
+	BootsBy      string            `json:"boots_by,omitempty" doc:"Boot method: network, virtual-media (the BMC mounts a boot ISO), or disk (like network, but boots the agent only on request)"`
+	Address6     string            `json:"address6,omitempty" doc:"Static IPv6 address, with or without a prefix length"`
 	Gateway6     string            `json:"gateway6,omitempty"`
-	Region       string            `json:"region,omitempty" doc:"Its region. If empty, the region follows its address"`
+	Region       string            `json:"region,omitempty" doc:"Region. If empty, it is derived from the machine's IP address"`
 	BondMACs     string            `json:"bond_macs,omitempty" doc:"The MACs of NICs that share one DHCP address, separated by spaces or commas; a semicolon starts another bond"`
 	Note         string            `json:"note,omitempty"`
 
-	OtherAddresses map[string]string `json:"other_addresses,omitempty" doc:"The IPv4 addresses of further NICs, by MAC. If none is listed, the machine keeps those that it has; an empty value removes one"`
+	OtherAddresses map[string]string `json:"other_addresses,omitempty" doc:"IPv4 addresses of additional NICs, by MAC address. If none are listed, existing addresses are kept. An empty value removes an address"`
 }
 
 // Reference says where a secret is.
 type Reference struct {
-	File string `json:"file,omitempty" doc:"A file that holds it, relative to this one"`
-	Env  string `json:"env,omitempty" doc:"An environment variable that holds it"`
+	File string `json:"file,omitempty" doc:"Path of a file that contains the value, relative to this file"`
+	Env  string `json:"env,omitempty" doc:"Environment variable that contains the value"`
 
 	// Value is empty if the secret is not at hand.
 	Value string `json:"value,omitempty" site:"wire"`

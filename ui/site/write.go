@@ -12,7 +12,7 @@ import (
 	"unicode"
 )
 
-const heading = "# An LPMOS site. lpmos apply -f FILE --dry-run shows what applying it would change.\n"
+const heading = "# LPMOS site configuration. Preview changes with lpmos apply -f FILE --dry-run.\n"
 
 // shortLine is how long a list or a mapping may be to stay on the line of its key.
 const shortLine = 72

@@ -32,11 +32,11 @@ func CheckIssuer(issuer string) error {
 	u, err := url.Parse(issuer)
 	switch {
 	case err != nil || u.Hostname() == "" || u.User != nil || strings.ContainsAny(issuer, "?# "):
-		return errors.New("write the issuer as https://HOST/PATH, without a user, query or fragment")
+		return errors.New("the issuer must have the form https://HOST/PATH, without a username, query or fragment")
 	case strings.Contains(u.Path, "/.well-known/"):
-		return errors.New("give the issuer itself, without /.well-known/openid-configuration")
+		return errors.New("specify the issuer URL without /.well-known/openid-configuration")
 	case u.Scheme != "https" && (u.Scheme != "http" || !isLoopback(u)):
-		return errors.New("the issuer has to use https, unless it is on the node's own loopback address")
+		return errors.New("the issuer must use https unless it is on the node's loopback address")
 	}
 	if addr, err := netip.ParseAddr(u.Hostname()); err == nil {
 		return mayDial(addr, true)
@@ -56,11 +56,11 @@ func authorities(text string) (*x509.CertPool, error) {
 		return nil, nil
 	}
 	if strings.Contains(text, "PRIVATE KEY") {
-		return nil, errors.New("this holds a private key; give only the authority's certificate")
+		return nil, errors.New("the PEM data contains a private key; provide only the CA certificate")
 	}
 	pool := x509.NewCertPool()
 	if !pool.AppendCertsFromPEM([]byte(text)) {
-		return nil, errors.New("there is no certificate in it; give the authority's in PEM, which begins with -----BEGIN CERTIFICATE-----")
+		return nil, errors.New("no certificate found; provide the CA certificate in PEM format, starting with -----BEGIN CERTIFICATE-----")
 	}
 	return pool, nil
 }
@@ -84,7 +84,7 @@ func checkEndpoint(issuer, endpoint string) error {
 	case u.Scheme == "https", u.Scheme == "http" && isLoopback(u):
 		return nil
 	}
-	return fmt.Errorf("the provider names the endpoint %.200q, which is not an https address of another host", endpoint)
+	return fmt.Errorf("the identity provider's endpoint %.200q must be an https URL on a remote host", endpoint)
 }
 
 func mayDial(addr netip.Addr, loopback bool) error {
@@ -93,9 +93,9 @@ func mayDial(addr netip.Addr, loopback bool) error {
 	case addr.IsLoopback() && loopback:
 		return nil
 	case addr.IsLoopback():
-		return fmt.Errorf("%s is the node itself, which is dialled only if the issuer's address says localhost or such an address", addr)
+		return fmt.Errorf("%s is a loopback address, which is allowed only if the issuer URL uses localhost or a loopback address", addr)
 	case !addr.IsGlobalUnicast() || slices.Contains(metadataServices, addr.String()):
-		return fmt.Errorf("%s is a link-local, multicast or metadata address, which is never dialled", addr)
+		return fmt.Errorf("connections to %s are not allowed: it is a link-local, multicast or cloud metadata address", addr)
 	}
 	return nil
 }
@@ -131,7 +131,7 @@ func (g guarded) RoundTrip(r *http.Request) (*http.Response, error) {
 		TLSClientConfig: &tls.Config{RootCAs: g.roots, MinVersion: tls.VersionTLS12}}
 	res, err := transport.RoundTrip(r)
 	if _, unknown := errors.AsType[x509.UnknownAuthorityError](err); unknown {
-		return nil, fmt.Errorf("%w; give the provider's certificate authority with lpmos sso set --ca-file", err)
+		return nil, fmt.Errorf("%w; specify the identity provider's CA certificate with lpmos sso set --ca-file", err)
 	}
 	if err != nil {
 		return nil, err
@@ -139,7 +139,7 @@ func (g guarded) RoundTrip(r *http.Request) (*http.Response, error) {
 	// The library would quote the whole body in its error.
 	if r.Method == http.MethodGet && res.StatusCode != http.StatusOK {
 		_ = res.Body.Close()
-		return nil, fmt.Errorf("it answered with status %d", res.StatusCode)
+		return nil, fmt.Errorf("the server returned HTTP %d", res.StatusCode)
 	}
 	res.Body = http.MaxBytesReader(nil, res.Body, maxAnswer)
 	return res, nil

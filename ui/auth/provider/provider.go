@@ -20,10 +20,10 @@ import (
 const googleIssuer = "https://accounts.google.com"
 
 // ErrRefused means that the provider no longer honours a refresh token.
-var ErrRefused = errors.New("the identity provider refused the refresh token")
+var ErrRefused = errors.New("the identity provider rejected the refresh token")
 
 // ErrSilent means that the provider honours a refresh token, but says nothing about groups then.
-var ErrSilent = errors.New("the identity provider names no groups when it is asked again")
+var ErrSilent = errors.New("the identity provider returned no groups on token refresh")
 
 // Provider is a provider that has just answered.
 type Provider struct {
@@ -43,19 +43,19 @@ func Discover(ctx context.Context, settings people.SSO, secret string, now func(
 	remote, err := oidc.NewProvider(oidc.ClientContext(ctx, client), settings.Issuer)
 	if mismatch, ok := errors.AsType[*oidc.IssuerMismatchError](err); ok {
 		if strings.Contains(mismatch.Discovered, "{tenantid}") { // Entra ID's common and organizations
-			return nil, fmt.Errorf("this issuer stands for many tenants; use %.200q with your tenant's ID in place of {tenantid}", mismatch.Discovered)
+			return nil, fmt.Errorf("this is a multi-tenant issuer; use %.200q and replace {tenantid} with your tenant ID", mismatch.Discovered)
 		}
-		return nil, fmt.Errorf("the provider calls itself %.200q; the issuer has to be exactly that", mismatch.Discovered)
+		return nil, fmt.Errorf("the identity provider reports its issuer as %.200q; the configured issuer must match exactly", mismatch.Discovered)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("read the provider's description: %w", err)
+		return nil, fmt.Errorf("failed to fetch the OIDC discovery document: %w", err)
 	}
 	var offers struct {
 		Scopes      []string `json:"scopes_supported"`
 		AuthMethods []string `json:"token_endpoint_auth_methods_supported"`
 	}
 	if err := remote.Claims(&offers); err != nil {
-		return nil, fmt.Errorf("read the provider's description: %w", err)
+		return nil, fmt.Errorf("invalid OIDC discovery document: %w", err)
 	}
 	endpoint := remote.Endpoint()
 	if err := checkEndpoint(settings.Issuer, endpoint.AuthURL); err != nil { // browsers are sent there
@@ -131,7 +131,7 @@ func (p *Provider) Redeem(ctx context.Context, a Attempt, code string) (who Pers
 		return who, "", err
 	}
 	if id.Nonce != a.Nonce {
-		return who, "", errors.New("the ID token was made for another sign-in: its nonce differs")
+		return who, "", errors.New("the ID token belongs to a different sign-in (nonce mismatch)")
 	}
 	who, err = p.describe(ctx, id.Subject, claims, tokens)
 	who.InAccessToken = !who.HasClaim && unverifiedClaims(tokens.AccessToken).find(p.settings.GroupsClaim) != nil
@@ -189,18 +189,18 @@ func rawIDToken(tokens *oauth2.Token) string {
 func (p *Provider) verify(ctx context.Context, tokens *oauth2.Token) (*oidc.IDToken, claimSet, error) {
 	raw := rawIDToken(tokens)
 	if raw == "" {
-		return nil, nil, errors.New("the provider sent no ID token")
+		return nil, nil, errors.New("the identity provider returned no ID token")
 	}
 	id, err := p.verifier.Verify(ctx, raw)
 	if expired, ok := errors.AsType[*oidc.TokenExpiredError](err); ok {
-		return nil, nil, fmt.Errorf("the ID token expired at %s; compare the clocks of the node and the provider", expired.Expiry.UTC().Format(time.RFC3339))
+		return nil, nil, fmt.Errorf("the ID token expired at %s; check the clocks on the node and the identity provider", expired.Expiry.UTC().Format(time.RFC3339))
 	}
 	if err != nil {
-		return nil, nil, fmt.Errorf("the ID token is not valid: %.300s", strings.TrimPrefix(err.Error(), "oidc: "))
+		return nil, nil, fmt.Errorf("invalid ID token: %.300s", strings.TrimPrefix(err.Error(), "oidc: "))
 	}
 	var claims claimSet
 	if err := id.Claims(&claims); err != nil {
-		return nil, nil, fmt.Errorf("read the ID token: %w", err)
+		return nil, nil, fmt.Errorf("failed to parse the ID token: %w", err)
 	}
 	if party := claims.text("azp"); party != "" && party != p.settings.ClientID {
 		return nil, nil, fmt.Errorf("the ID token was issued to another client, %.80q", party)
@@ -236,14 +236,14 @@ func (p *Provider) describe(ctx context.Context, subject string, claims claimSet
 func (p *Provider) userInfo(ctx context.Context, subject string, tokens *oauth2.Token) (Person, error) {
 	info, err := p.remote.UserInfo(ctx, oauth2.StaticTokenSource(tokens))
 	if err != nil {
-		return Person{}, fmt.Errorf("ask the provider's userinfo for the groups: %w", err)
+		return Person{}, fmt.Errorf("failed to fetch groups from the userinfo endpoint: %w", err)
 	}
 	if info.Subject != subject {
-		return Person{}, errors.New("the provider's userinfo is about somebody else")
+		return Person{}, errors.New("the userinfo response is for a different user")
 	}
 	var claims claimSet
 	if err := info.Claims(&claims); err != nil {
-		return Person{}, fmt.Errorf("read the provider's userinfo: %w", err)
+		return Person{}, fmt.Errorf("invalid userinfo response: %w", err)
 	}
 	who := claims.person(subject, p.settings.GroupsClaim)
 	who.UserInfo = claims
@@ -256,9 +256,9 @@ func tokenError(err error, secrets ...string) error {
 	answer, ok := errors.AsType[*oauth2.RetrieveError](err)
 	switch {
 	case !ok:
-		return fmt.Errorf("ask the provider for tokens: %w", err)
+		return fmt.Errorf("the token request to the identity provider failed: %w", err)
 	case answer.ErrorCode == "invalid_client" || answer.ErrorCode == "unauthorized_client":
-		return fmt.Errorf("the provider does not accept the client ID or secret of LPMOS (%s); an admin can correct them with lpmos sso set", answer.ErrorCode)
+		return fmt.Errorf("the identity provider rejected the LPMOS client ID or secret (%s); an admin can update them with lpmos sso set", answer.ErrorCode)
 	case answer.ErrorCode != "":
 		description := answer.ErrorDescription
 		for _, secret := range secrets {
@@ -266,7 +266,7 @@ func tokenError(err error, secrets ...string) error {
 				description = strings.ReplaceAll(description, secret, "[redacted]")
 			}
 		}
-		return fmt.Errorf("the provider gave no tokens: %.300q", strings.TrimSpace(answer.ErrorCode+" "+description))
+		return fmt.Errorf("the identity provider rejected the token request: %.300q", strings.TrimSpace(answer.ErrorCode+" "+description))
 	}
-	return fmt.Errorf("the provider gave no tokens: it answered with status %d", answer.Response.StatusCode)
+	return fmt.Errorf("the token request failed: the identity provider returned HTTP %d", answer.Response.StatusCode)
 }

@@ -18,7 +18,7 @@ export class Page extends View {
   /** @param {HTMLElement} root @param {any} app */
   constructor(root, app) {
     const actions = h('button', { type: 'button', data: { act: 'sign-out' }, onclick: signOut }, 'Sign out');
-    const head = pageHead({ title: 'Your account', says: ['Who you are here, and what you may do. ', manual('access')], actions });
+    const head = pageHead({ title: 'Your account', says: ['Your sign-in details and permissions. ', manual('access')], actions });
     const body = h('div.settings-tab');
     root.replaceChildren(h('article.sheet.settings', null, head, body));
     super(body, app, { role: 'admin', subjects: ['user', 'token'], fetch: () => fetchAccount(app.socket.who), draw });
@@ -37,14 +37,14 @@ async function fetchAccount(who) {
 function draw(view) {
   const { who, noAccounts, tokens } = view.data;
   const role = h('p', null, h('span.badge', null, roles[who.role].label), ' ', roles[who.role].may,
-    tokens && !noAccounts && [' Other people’s accounts are under ', h('a', { href: '#/settings/users' }, 'Users and tokens'), '.']);
+    tokens && !noAccounts && [' Manage other accounts in ', h('a', { href: '#/settings/users' }, 'Users and tokens'), '.']);
   if (!who.account) {
-    const says = ['You signed in with a one-time link, and the audit log calls you “local”.', noAccounts && ' Nobody has an account yet: create yours, so that you can sign in again.'];
+    const says = ['You signed in with a one-time link, so the audit log records you as “local”.', noAccounts && ' No accounts exist yet. Create one so that you can sign in again.'];
     const actions = noAccounts && view.button('button.primary', 'Create the first account', () => addUser(true, view.reload));
     return card({ title: who.name, says, actions }, role);
   }
   const actions = !who.by_sso && h('button', { type: 'button', onclick: changeOwnPassword }, 'Change password…');
-  const says = who.by_sso && `You sign in through ${who.provider}, and your groups there give you your role.`;
+  const says = who.by_sso && `You sign in with ${who.provider}. Your groups there determine your role.`;
   return [card({ title: who.name, says, actions }, h('div.settings-tab', null, role, howToSignIn(who.name, who.by_sso))), tokens && tokensCard(view, 'Your API tokens', tokens)];
 }
 

@@ -13,10 +13,10 @@ export async function whyOffline() {
   if (answer?.status === 403) return answer.json().then((problem) => reason(problem.detail), () => '');
   if (answer?.status !== 204) return '';
   missed++;
-  return missed > socketsMissedByChance ? 'The node answers, but no WebSocket opens. A reverse proxy has to use HTTP/1.1, and pass on the headers Upgrade and Connection. Without a proxy, too many dashboards may be open.' : '';
+  return missed > socketsMissedByChance ? 'The node is reachable, but the WebSocket connection failed. A reverse proxy must use HTTP/1.1 and forward the Upgrade and Connection headers. Without a proxy, too many dashboards may be open.' : '';
 }
 
 export function refusePath() {
-  frame('LPMOS needs a host name of its own', h('p.note.bad', null,
-    `The dashboard cannot be served below a path such as ${location.pathname}. Have the proxy serve it at the root of a host name, and set public_url to that.`));
+  frame('LPMOS requires a dedicated hostname', h('p.note.bad', null,
+    `The dashboard cannot be served under a subpath such as ${location.pathname}. Configure the proxy to serve it at the root of a hostname, and set public_url to that URL.`));
 }

@@ -83,7 +83,7 @@ export async function open(says = '', failed = false) {
     const notes = [who.provider && words.offlineSSO, passwordsWork ? words.offline : words.offlineLink];
     content = h('div.inside-more', null, h('p.note', { id: 'offline' }, [words.disconnected, ...notes].filter(Boolean).join(' ')), passwordsWork ? form : wrong);
   }
-  const lost = provider ? 'If nothing else works, this prints a link on the node that signs you in:' : words.lost;
+  const lost = provider ? 'Locked out? Run this on the node to get a sign-in link:' : words.lost;
   frame(setup ? words.setUpTitle : words.title, content, h('section.soft', null, h('p', null, lost), command('sudo lpmos login-link')));
   (document.getElementById('sso') ?? fields[0]).focus();
 }

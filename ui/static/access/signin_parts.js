@@ -18,7 +18,7 @@ export function frame(title, content, below) {
   document.body.replaceChildren(h('main.signin', { id: 'signin' }, h('article.sheet', null,
     h('p.brand', null, h('span.mark', { aria: { hidden: 'true' } }), 'LPMOS'),
     h('section.card', null, h('h1', null, title), content), below,
-    h('p', null, manual('access', 'Signing in, in the manual')))));
+    h('p', null, manual('access', 'Sign-in help')))));
 }
 
 /** Where this tab was before it left for the provider. */
@@ -39,5 +39,5 @@ export function providerButton(provider, wrong, purpose = {}) {
       wrong.replaceChildren(h('p.note.bad', null, reason(e)));
     }
   };
-  return h('div.actions', null, h('button.primary', { id: 'sso', type: 'button', onclick }, `Sign in through ${provider}`));
+  return h('div.actions', null, h('button.primary', { id: 'sso', type: 'button', onclick }, `Sign in with ${provider}`));
 }

@@ -31,34 +31,34 @@ export async function finish(query) {
 export async function forTerminal(challenge, failure) {
   const { provider } = await call('GET', '/session').catch(() => ({}));
   const wrong = h('div', { role: 'alert' }, failure && h('p.note.bad', null, failure));
-  frame('Sign in a terminal', h('div.inside-more', null,
-    h('p', null, 'Go on only if you have just run ', h('code', null, 'lpmos login'), ' yourself. You get a code to enter there.'),
+  frame('Sign in to the CLI', h('div.inside-more', null,
+    h('p', null, 'Continue only if you just ran ', h('code', null, 'lpmos login'), ' yourself. You will get a code to enter in the terminal.'),
     wrong, providerButton(provider ?? 'the identity provider', wrong, { challenge })));
   document.getElementById('sso')?.focus();
 }
 
 /** @param {string} name @param {string} code */
 function showCode(name, code) {
-  frame('Your code', h('div.inside-more', null,
-    h('p', null, 'Enter it in the terminal where ', h('code', null, 'lpmos login'), ' is waiting. It works once, within ten minutes.'),
+  frame('Your sign-in code', h('div.inside-more', null,
+    h('p', null, 'Enter this code in the terminal where ', h('code', null, 'lpmos login'), ' is waiting. The code works once and expires in 10 minutes.'),
     h('div', { id: 'terminal-code' }, command(code)),
-    h('p.note', null, `That terminal will act as ${name}. If somebody else has sent you the link, do not give them the code.`)));
+    h('p.note', null, `The terminal will be signed in as ${name}. If someone else sent you this link, do not share the code.`)));
 }
 
 /** The page behind the link that lpmos sso test prints. @param {string} test @param {string} [failure] */
 export async function forTest(test, failure) {
   const { provider } = await call('GET', '/session').catch(() => ({}));
   const wrong = h('div', { role: 'alert' }, failure && h('p.note.bad', null, failure));
-  frame('Test a sign-in', h('div.inside-more', null,
-    h('p', null, 'You and the admin who made this link will see what the provider says about you. Nobody is signed in to LPMOS.'),
+  frame('Test single sign-on', h('div.inside-more', null,
+    h('p', null, 'You and the admin who created this link will see the claims that the identity provider returns for you. The test does not sign you in to LPMOS.'),
     wrong, providerButton(provider ?? 'the identity provider', wrong, { test })));
   document.getElementById('sso')?.focus();
 }
 
 /** @param {{role?: string, notes?: string[], claims?: {in: string, name: string, value: string}[]}} test */
 function showTest({ role, notes = [], claims = [] }) {
-  frame(role ? `This sign-in gives the role ${role}` : 'This sign-in gives no role', h('div.inside-more', { id: 'sso-test' },
+  frame(role ? `This account gets the ${role} role` : 'This account has no role', h('div.inside-more', { id: 'sso-test' },
     notes.map((note) => h('p.note', null, reason(note))),
     claims.map((claim) => h('p', null, h('span.soft', null, `${claim.in}: `), h('code', null, `${claim.name} = ${claim.value}`))),
-    h('p', null, h('a', { href: '/' }, 'To the dashboard'))));
+    h('p', null, h('a', { href: '/' }, 'Go to the dashboard'))));
 }

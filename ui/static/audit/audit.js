@@ -9,7 +9,7 @@ import { showHowTo } from '../lib/howto.js';
 import { manual } from '../lib/manual.js';
 import { stamp, text } from '../lib/text.js';
 
-const filters = [['by', 'Person', 'user name'], ['machine', 'Machine', 'name, MAC or serial'], ['q', 'Words', 'such as a serial']];
+const filters = [['by', 'User', 'username'], ['machine', 'Machine', 'name, MAC or serial'], ['q', 'Search', 'e.g. a serial number']];
 
 /** When a day begins in the viewer's time zone, or '' for no date. @param {string} date as 2026-03-01 @param {number} daysLater */
 function startOfDay(date, daysLater) {
@@ -31,7 +31,7 @@ function kindOptions(kinds) {
 function showVerify() {
   showHowTo('Verify the audit log', [
     ['Save the audit log with Export all, or with this command.', 'lpmos audit export audit.ndjson'],
-    [['This checks that nothing in the file was changed, removed or reordered. ', manual('access#verify-an-export')], 'lpmos audit verify audit.ndjson']]);
+    [['Then verify that nothing in the file was changed, removed or reordered. ', manual('access#verify-an-export')], 'lpmos audit verify audit.ndjson']]);
 }
 
 export class Page {
@@ -46,7 +46,7 @@ export class Page {
     this.kind = h('select', { name: 'kind' });
     /** @type {[string, HTMLInputElement|HTMLSelectElement][]} */
     const labelled = filters.map(([name, label, placeholder]) => [label, textInput({ type: 'search', name, placeholder, maxLength: 256 })]);
-    labelled.push(['Kind', this.kind], ['First day', textInput({ type: 'date', name: 'since' })], ['Last day', textInput({ type: 'date', name: 'until' })]);
+    labelled.push(['Event type', this.kind], ['Start date', textInput({ type: 'date', name: 'since' })], ['End date', textInput({ type: 'date', name: 'until' })]);
     this.inputs = labelled.map(([, input]) => input);
     this.dropped = h('p.soft', { hidden: true });
     this.entries = h('div');
@@ -55,7 +55,7 @@ export class Page {
       this.timer = setTimeout(() => this.search(), 250);
     };
     root.replaceChildren(h('article.sheet', null,
-      auditHead('entries', ['The audit log records who did what, in a chain that shows any later change. ', manual('access#the-audit-log')], [
+      auditHead('entries', ['A tamper-evident record of who did what. ', manual('access#the-audit-log')], [
         h('button', { type: 'button', onclick: showVerify }, 'Verify…'), h('a.button', { href: '/api/v1/audit/export', download: '' }, 'Export all')]),
       h('section.card', null,
         h('div.audit-filters', { role: 'search', aria: { label: 'Audit log' }, oninput }, labelled.map(([label, input]) => field(input.name, label, input))),
@@ -72,8 +72,8 @@ export class Page {
     this.offerKinds(this.kind.value);
     if (!summary.dropped) return;
     this.dropped.hidden = false;
-    this.dropped.textContent = `Old entries were dropped (${summary.dropped.toLocaleString('en')}). The audit log is complete since ${stamp(summary.complete_since, this.app.store.now())}; ` +
-      'entries about people, tokens, policy and protection are kept longer.';
+    this.dropped.textContent = `Old entries were pruned (${summary.dropped.toLocaleString('en')}). The audit log is complete since ${stamp(summary.complete_since, this.app.store.now())}; ` +
+      'entries about users, tokens, policy and protection are kept longer.';
   }
 
   /** @param {string} chosen is offered even if it is not in the list: an address may name several kinds */
@@ -100,7 +100,7 @@ export class Page {
     if (query.since) query.since = startOfDay(query.since, 0);
     if (query.until) query.until = startOfDay(query.until, 1);
     this.list?.stop();
-    this.list = new AuditList(this.app, query, { empty: params ? 'No entry matches.' : text.empty.audit });
+    this.list = new AuditList(this.app, query, { empty: params ? 'No matching entries.' : text.empty.audit });
     this.entries.replaceChildren(this.list.element);
   }
 

@@ -18,7 +18,7 @@ export class AuditList {
    * @param {any} app @param {Record<string, string>} query of GET /audit
    * @param {{pageSize?: number, named?: boolean, empty?: string}} [options] named: say which machine an entry is about
    */
-  constructor(app, query, { pageSize = 100, named = true, empty = 'Nothing has been recorded yet.' } = {}) {
+  constructor(app, query, { pageSize = 100, named = true, empty = 'No entries yet.' } = {}) {
     this.app = app;
     this.query = query;
     this.pageSize = pageSize;
@@ -29,7 +29,7 @@ export class AuditList {
     /** Whether the node has older ones. */
     this.more = false;
     /** @type {Map<string|number, Line>} */ this.lines = new Map();
-    const heads = [['when', 'When'], ['who', 'Who'], ['what', 'What'], ...(named ? [['subject', 'Machine']] : [])];
+    const heads = [['when', 'Time'], ['who', 'User'], ['what', 'Event'], ...(named ? [['subject', 'Machine']] : [])];
     this.head = h('thead', null, h('tr', null, heads.map(([name, title]) => h(`th.${name}`, { scope: 'col' }, title))));
     this.table = h('table.plain.deeds', { hidden: true }, this.head);
     this.none = h('p.soft', { hidden: true }, empty);
@@ -122,7 +122,7 @@ class Line {
   show(entries) {
     const { store } = this.app, [newest] = entries, grown = entries.length !== this.entries.length;
     this.entries = entries;
-    let subject = subjectOf(store, newest), label = this.batch && 'All entries of this batch';
+    let subject = subjectOf(store, newest), label = this.batch && 'Show all entries for this batch';
     if (entries.length > 1) {
       const { words, machines } = stepsSummary(entries);
       label = words;

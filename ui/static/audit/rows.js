@@ -31,7 +31,7 @@ export function subjectOf({ machines, tasks, batches }, e) {
   const machine = machines.get(e.machine), task = tasks.get(e.task);
   if (machine) return { name: machine.name, href: `#/m/${machine.id}` };
   if (task && !e.machine) return { name: task.target_mac, href: `#/t/${task.id}` };
-  if (!e.machine && batches.has(e.batch)) return { name: 'Open the batch', href: `#/b/${e.batch}` };
+  if (!e.machine && batches.has(e.batch)) return { name: 'View batch', href: `#/b/${e.batch}` };
   return { name: endingIDs.exec(e.what)?.[1] ?? '', href: '' };
 }
 
@@ -44,8 +44,8 @@ export function deed(e) {
 /** @param {Entry[]} steps newest first @returns {{words: string, machines: number}} */
 export function stepsSummary(steps) {
   const machines = new Set(steps.map((e) => e.machine)).size;
-  const last = machines === 1 ? `, the last: ${deed(steps[0])}` : '';
-  return { words: plural(steps.length, 'power step', 'power steps') + last, machines };
+  const last = machines === 1 ? `, latest: ${deed(steps[0])}` : '';
+  return { words: plural(steps.length, 'power action', 'power actions') + last, machines };
 }
 
 /**

@@ -15,12 +15,12 @@ export const createAccount = 'create_bmc_account';
 export function accountQuestion(claims) {
   const enable = /** @type {HTMLInputElement} */ (h('input', { type: 'checkbox', name: 'enable_ipmi' }));
   return {
-    title: claims.length === 1 ? `Create an account on the BMC of ${claims[0].name}?` : `Create accounts on ${claims.length} BMCs?`,
+    title: claims.length === 1 ? `Create a BMC account for ${claims[0].name}?` : `Create accounts on ${claims.length} BMCs?`,
     button: `Create ${plural(claims.length, 'account', 'accounts')}`,
-    says: ['The machine’s agent creates an operator with serial over LAN, named lpmos and eight more characters, with a random password that only this cluster keeps. No other account is changed.',
-      'A machine can report any address. Once you confirm it, LPMOS switches the machine there over IPMI, in place of any login that it has for that BMC.'],
+    says: ['The agent creates a BMC operator account with Serial over LAN access. The username is lpmos plus eight characters, and the random password is stored only in this cluster. No other account is changed.',
+      'Check each BMC address, because a machine could report a false one. After you confirm, LPMOS controls power over IPMI at that address, and the new account replaces any stored BMC credentials.'],
     body: [h('dl.facts', { tabIndex: 0 }, claims.map((c) => [h('dt', null, c.name), h('dd.mono', null, c.address)])),
-      h('label.check', null, enable, 'Switch on IPMI over LAN where it is off, for the BMC’s other accounts too')],
+      h('label.check', null, enable, 'Enable IPMI over LAN if it is disabled (applies to all BMC accounts)')],
     request: () => ({ machines: claims.map((c) => c.id), bmcs: Object.fromEntries(claims.map((c) => [c.id, c.address])), enable_ipmi: enable.checked }),
   };
 }
@@ -42,11 +42,11 @@ export function askForAccount(claim) {
 export function accountNote(account) {
   switch (account?.status) {
     case 'waiting':
-      return h('p.note.account', null, 'An account on the BMC is approved, and waits for the agent. ', account.hint);
+      return h('p.note.account', null, 'BMC account approved. Waiting for the agent to create it. ', account.hint);
     case 'created':
-      return h('p.soft.account', null, 'The agent has created an account on the BMC.');
+      return h('p.soft.account', null, 'The agent created a BMC account.');
     case 'failed':
-      return h('div.note.bad.account', null, h('p', null, h('b', null, `No account was set up on the BMC: ${account.problem}`)),
+      return h('div.note.bad.account', null, h('p', null, h('b', null, `Failed to create a BMC account: ${account.problem}`)),
         h('p', null, h('b', null, `${text.whatToDo}: `), account.hint));
     default:
       return null;

@@ -29,13 +29,13 @@ export async function certificatesQuestion(ids) {
   const rows = shown.map(({ name, certificate: c }) => [h('b', null, name), h('span.mono', null, c.address), fingerprint('Trusted', c.pin), fingerprint('New', c.seen_pin)]);
   return {
     count: shown.length,
-    title: shown.length ? `Trust ${plural(shown.length, 'new certificate', 'new certificates')}?` : 'There is no new certificate to trust',
+    title: shown.length ? `Trust ${plural(shown.length, 'new certificate', 'new certificates')}?` : 'No new certificates to trust',
     button: `Trust ${certificates}`,
     body: [
-      shown.length > 0 && h('p', null, 'A reset or a firmware update changes a certificate, but so does another device at the address, which would then get the password. Each fingerprint is the SHA-256 of a public key.'),
-      leftOut.length > 0 && h('div.note', null, leftOut.map((o) => h('p', null, h('b', null, `${o.name} is left out: `), o.left_out))),
+      shown.length > 0 && h('p', null, 'A BMC reset or firmware update can change a certificate. It could also belong to a different device, which would then receive the BMC password. Each fingerprint is the SHA-256 of a public key.'),
+      leftOut.length > 0 && h('div.note', null, leftOut.map((o) => h('p', null, h('b', null, `${o.name} skipped: `), o.left_out))),
       shown.length > 0 && h('div.certificate-rows', { tabIndex: 0, role: 'group', aria: { label: 'Certificates' } }, table(['Machine', 'Address', 'Trusted', 'New'], rows)),
-      changed.length > shown.length && h('p', null, `Repeat this for the other ${plural(changed.length - shown.length, 'machine', 'machines')}.`)],
+      changed.length > shown.length && h('p', null, `Repeat this for the remaining ${plural(changed.length - shown.length, 'machine', 'machines')}.`)],
     request: { action: 'trust_certificates', machines: shown.map((s) => s.id), certificates: Object.fromEntries(shown.map((s) => [s.id, s.certificate])) },
   };
 }

@@ -111,14 +111,14 @@ class DiscoveryDialog {
     const network = textInput({ value, required: true, placeholder: '10.0.9.0/24' });
     const [redfish, ipmi] = ['443', '623'].map((placeholder) => textInput({ placeholder, pattern: '[0-9, ]*' }));
     const region = textInput({});
-    const portsHint = 'One or several; 0 leaves the protocol out.';
+    const portsHint = 'One or more ports. Enter 0 to skip this protocol.';
     this.#step([
-      h('p', null, 'The scan asks each address for Redfish and IPMI. It sends no user and no password. ', manual('power#discover-a-racks-bmcs')),
-      field('network', 'Network', network, '4096 addresses at most, which is a /20.'),
-      h('details', null, h('summary', null, 'Other ports'),
+      h('p', null, 'The scan probes each IP address for Redfish and IPMI. No credentials are sent. ', manual('power#discover-a-racks-bmcs')),
+      field('network', 'Network', network, 'Up to 4096 addresses (a /20).'),
+      h('details', null, h('summary', null, 'Custom ports'),
         h('div.pair', null, field('redfish_ports', 'Redfish ports', redfish, portsHint), field('ipmi_ports', 'IPMI ports', ipmi, portsHint))),
-      h('details', null, h('summary', null, 'Another site'),
-        field('region', 'Region', region, 'Needed only if the network exists at several sites.')),
+      h('details', null, h('summary', null, 'Remote site'),
+        field('region', 'Region', region, 'Required only if the network exists at several sites.')),
     ], 'Scan', async () => {
       const request = { network: network.value.trim(), region: region.value.trim(),
         redfish_ports: words(redfish.value).map(Number), ipmi_ports: words(ipmi.value).map(Number) };
@@ -143,7 +143,7 @@ class DiscoveryDialog {
       if (d.state !== 'scanning' && d.state !== 'reading') return d;
       bar.value = d.done;
       says.textContent = d.state === 'scanning'
-        ? `Scanning ${d.network}: ${d.done} of ${counted(d.total, 'probe')}, ${d.rate} a second. ${counted(d.hosts.length, 'host')} so far.`
+        ? `Scanning ${d.network}: ${d.done} of ${counted(d.total, 'probe')}, ${d.rate} per second. ${counted(d.hosts.length, 'host')} found so far.`
         : `Logging in: ${d.done} of ${counted(d.total, 'host')}.`;
       await new Promise((resolve) => { setTimeout(resolve, pollMilliseconds); });
       if (this.#dialog.open) d = await call('GET', this.#path);
@@ -159,7 +159,7 @@ class DiscoveryDialog {
       return;
     }
     if (d.hosts.length === 0) {
-      this.#finish([h('p', null, `No BMC answers in ${d.network}. Check that this node can reach that network.`)]);
+      this.#finish([h('p', null, `No BMCs responded in ${d.network}. Check that this node can reach that network.`)]);
       return;
     }
     this.#begin(2);
@@ -176,13 +176,13 @@ class DiscoveryDialog {
     const password = h('input', { type: 'password', autocomplete: 'new-password', required: !d.user });
     const labels = textInput({ placeholder: 'rack=r7' });
     this.#step([
-      h('p', null, `${counted(d.hosts.length, 'host')} answered in ${d.network}${d.node ? `, at node ${d.node} in region ${d.region}` : ''}. The password goes only to those that are ticked, once to each. Untick any that you do not expect.`),
-      stackingTable(['Host', 'It says', 'Certificate', 'Note'], d.hosts.map((host, i) => [
+      h('p', null, `${counted(d.hosts.length, 'host')} responded in ${d.network}${d.node ? `, scanned from node ${d.node} in region ${d.region}` : ''}. The password is sent once to each selected host. Deselect any hosts that you do not recognize.`),
+      stackingTable(['Host', 'Response', 'Certificate', 'Note'], d.hosts.map((host, i) => [
         h('label.check', null, ticks[i], mono(host.address)), host.says, mono(host.pin?.slice(0, 16) ?? ''),
-        host.problem ?? (host.machine && `the BMC of ${host.machine} already`)])),
-      h('div.pair', null, field('user', 'User', user),
-        field('password', 'Password', password, d.user ? 'Leave it empty for the one that is stored for this network.' : ''),
-        field('labels', 'Labels for new machines', labels, 'Optional, as KEY=VALUE with commas between them.')),
+        host.problem ?? (host.machine && `already assigned to ${host.machine}`)])),
+      h('div.pair', null, field('user', 'Username', user),
+        field('password', 'Password', password, d.user ? 'Leave empty to use this network’s stored password.' : ''),
+        field('labels', 'Labels for new machines', labels, 'Optional. Comma-separated KEY=VALUE pairs.')),
     ], '', async () => {
       const login = { hosts: chosen(), user: user.value.trim(), password: password.value, labels: readLabels(labels.value) };
       const read = await this.#follow(await call('POST', `${this.#path}/login`, login));
@@ -199,18 +199,18 @@ class DiscoveryDialog {
     const leftOut = d.bmcs.filter((row) => row.action === 'left_out').length;
     const summary = counted(d.changes, 'BMC') + (added > 0 ? ` and ${counted(added, 'new machine')}` : '');
     const labels = Object.entries(d.labels ?? {}).map((pair) => pair.join('=')).join(', ');
-    const lead = h('p', { tabIndex: -1, autofocus: true }, d.changes > 0 ? 'Nothing is stored until you confirm this table.' : 'There is nothing to store.',
-      d.adds_network && ` ${d.network} becomes a BMC network, with this account.`, added > 0 && labels && ` New machines get the labels ${labels}.`);
-    const content = [lead, leftOut > 0 && h('p.note.bad', null, `Left out: ${counted(leftOut, 'BMC')}. The table says why.`),
+    const lead = h('p', { tabIndex: -1, autofocus: true }, d.changes > 0 ? 'Review the results. Nothing is saved until you confirm.' : 'No changes to save.',
+      d.adds_network && ` ${d.network} will be added as a BMC network with these credentials.`, added > 0 && labels && ` New machines get the labels ${labels}.`);
+    const content = [lead, leftOut > 0 && h('p.note.bad', null, `Skipped ${counted(leftOut, 'BMC')}. See the Note column for details.`),
       stackingTable(['BMC', 'Model', 'Serial', 'MACs', 'Power', 'Machine', 'Note'], d.bmcs.map(cellsOf))];
     if (d.changes === 0) {
       this.#finish(content);
       return;
     }
-    this.#step(content, `Store ${summary}`, async () => {
+    this.#step(content, `Save ${summary}`, async () => {
       await call('POST', `${this.#path}/confirm`, { changes: d.changes });
-      const list = h('a', { href: '#/?q=state%3Dexpected', onclick: () => this.#dialog.close() }, 'Show the machines that have not reported yet');
-      this.#finish([h('p.note.good', { role: 'status' }, `Stored ${summary}.`), added > 0 && h('p', null, list, '. To power them on and check them, select them there and choose Actions → Check…')]);
+      const list = h('a', { href: '#/?q=state%3Dexpected', onclick: () => this.#dialog.close() }, 'View declared machines');
+      this.#finish([h('p.note.good', { role: 'status' }, `Saved ${summary}.`), added > 0 && h('p', null, list, '. To power them on and check their hardware, select them and choose Actions → Check…')]);
     });
     lead.focus(); // not the button: a second Enter must not confirm what nobody has read
   }
@@ -221,7 +221,7 @@ function readLabels(text) {
   const pairs = text.split(',').map((pair) => pair.trim()).filter(Boolean);
   return Object.fromEntries(pairs.map((pair) => {
     const at = pair.indexOf('=');
-    if (at < 1) throw new Refused(400, { errors: [{ location: 'body.labels', message: `write ${pair} as KEY=VALUE` }] });
+    if (at < 1) throw new Refused(400, { errors: [{ location: 'body.labels', message: `invalid label ${pair}; use KEY=VALUE` }] });
     return [pair.slice(0, at), pair.slice(at + 1)];
   }));
 }
@@ -232,7 +232,7 @@ function cellsOf(row) {
   /** @type {Record<string, any>} */
   const machine = {
     new: [h('span.badge.good', null, 'new'), ` ${row.machine}`], set: row.machine,
-    unchanged: [h('span.badge', null, 'unchanged'), ` ${row.machine}`], left_out: h('span.badge.bad', null, 'left out'),
+    unchanged: [h('span.badge', null, 'unchanged'), ` ${row.machine}`], left_out: h('span.badge.bad', null, 'skipped'),
   };
   return [mono(row.address), row.model, mono(row.serial ?? ''), mono(more.length > 0 ? `${mac} +${more.length}` : mac), row.power, machine[row.action], row.note];
 }

@@ -43,7 +43,7 @@ export class BMCNetworks {
     const why = this.app.why('admin'), { who } = this.app.socket;
     const mayNot = Boolean(who) && who.role !== 'admin';
     redraw(this.el, [this.#networks, this.#problem, why, mayNot], () => card({
-      title: 'BMC networks', says: ['A BMC is contacted only if its address is in one of these networks. ', manual('power#discover-a-racks-bmcs')],
+      title: 'BMC networks', says: ['LPMOS only contacts BMCs in these networks. ', manual('power#discover-a-racks-bmcs')],
       actions: [button('button', 'Add a BMC network…', why, () => edit()), button('button.primary', 'Discover BMCs…', why, () => discoverBMCs(''))],
     }, this.#problem && h('p.note.bad', null, this.#problem), mayNot ? h('p.soft', null, text.mayNot('admin')) : this.#table(why)));
   }
@@ -51,14 +51,14 @@ export class BMCNetworks {
   /** @param {string} why nothing can be changed */
   #table(why) {
     if (!this.#networks) return null;
-    if (this.#networks.length === 0) return empty('No BMC networks yet', 'With their BMCs, LPMOS switches machines on and off and shows their consoles. A discovery finds the BMCs of a network and adds it here.');
-    return stackingTable(['Network', 'Default user', 'Default password', ''], this.#networks.map((n) => [
+    if (this.#networks.length === 0) return empty('No BMC networks yet', 'LPMOS uses BMCs for power control and serial consoles. Run a discovery to find the BMCs in a network and add the network here.');
+    return stackingTable(['Network', 'Default username', 'Default password', ''], this.#networks.map((n) => [
       mono(n.network), n.user || 'none', n.has_password ? 'set' : 'none',
       h('div.actions', { role: 'group', aria: { label: n.network } }, button('button.small', 'Discover…', why, () => discoverBMCs(n.network)),
         menu('More', () => [
-          { label: 'Change…', hint: 'Its default user and password', why, run: () => edit(n) },
-          { label: 'Remove…', hint: 'Its BMCs are no longer contacted', risky: true, why, run: () => remove(n) },
-        ], { small: true, name: `More for ${n.network}` }))]));
+          { label: 'Edit…', hint: 'Change the default credentials', why, run: () => edit(n) },
+          { label: 'Remove…', hint: 'Stop contacting BMCs in this network', risky: true, why, run: () => remove(n) },
+        ], { small: true, name: `More actions for ${n.network}` }))]));
   }
 }
 
@@ -71,7 +71,7 @@ function edit(stored) {
   const credential = credentialFields(stored ?? {}, 'none');
   ask('bmc_network', {
     title: stored ? `BMC network ${stored.network}` : 'Add a BMC network', button: 'Save',
-    says: 'The user and password are for BMCs that have none of their own.',
+    says: 'These credentials are the default for BMCs in this network.',
     body: [!stored && field('network', 'Network', network), credential.fields],
     run: () => api.putBMCNetwork({ network: network.value.trim(), ...credential.read() }),
   });
@@ -81,6 +81,6 @@ function edit(stored) {
 function remove({ network }) {
   ask('remove_bmc_network', {
     title: `Remove ${network}?`, button: 'Remove', danger: true,
-    says: 'Its default password is forgotten, and its BMCs are no longer contacted unless another network covers them.', run: () => api.removeBMCNetwork(network),
+    says: 'The default password is deleted. LPMOS stops contacting these BMCs unless another BMC network includes them.', run: () => api.removeBMCNetwork(network),
   });
 }

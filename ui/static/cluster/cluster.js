@@ -18,9 +18,9 @@ import { facts } from '../lib/sheet.js';
 import { bytes, plural, stamp, text, when } from '../lib/text.js';
 
 const words = text.cluster;
-const heads = ['Node', 'Region', 'Role', 'Connection', 'Lag', 'Round trip', 'Clock', 'Version', 'Free', ''];
+const heads = ['Node', 'Region', 'Role', 'Connection', 'Lag', 'Round trip', 'Clock offset', 'Version', 'Free space', ''];
 const hints = {
-  promote: 'It votes on decisions', demote: 'It serves on, without a vote', transfer: 'It records the decisions', away: 'Another voter takes the lead',
+  promote: 'Counts toward quorum', demote: 'Keeps serving but does not vote', transfer: 'Transfer leadership to this node', away: 'Transfer leadership to another voter',
 };
 
 /** @param {HTMLElement} el @param {string} value */
@@ -41,7 +41,7 @@ export class Page {
     this.says = h('span.cluster-summary');
     this.add = h('button.primary', { type: 'button', onclick: () => addNode(app) }, 'Add a node');
     this.body = h('tbody', { role: 'rowgroup' });
-    this.held = h('div.wide', { tabIndex: 0, role: 'region', aria: { label: 'Images on the nodes' } });
+    this.held = h('div.wide', { tabIndex: 0, role: 'region', aria: { label: 'Image replication' } });
     this.expiry = h('div');
     // Explicit roles: on a narrow screen they are not laid out as a table.
     const head = h('tr', { role: 'row' }, heads.map((x) => h('th', { role: 'columnheader', scope: 'col' }, x || h('span.vh', null, 'Actions'))));
@@ -51,8 +51,8 @@ export class Page {
         h('div.wide', { tabIndex: 0, role: 'region', aria: { label: 'Nodes' } }, h('table.plain.nodes.cards', { role: 'table' }, h('thead', { role: 'rowgroup' }, head), this.body)),
         h('dl.roles', null, Object.keys(words.role).map((r) => h('div', null, h('dt', null, roleSign(r)), h('dd', null, words.roleMeans[r]))))),
       h('div.two', null,
-        card({ title: 'Images on the nodes', says: 'Each node copies every image from the others.' }, this.held),
-        card({ title: 'Certificates', says: 'Each node renews its own 30 days before it expires.' }, this.expiry))));
+        card({ title: 'Image replication', says: 'Every image is replicated to every node.' }, this.held),
+        card({ title: 'Certificates', says: 'Each node renews its certificate 30 days before it expires.' }, this.expiry))));
   }
 
   get view() { return this.app.store.cluster; }
@@ -109,7 +109,7 @@ export class Page {
     setText(version, m.version ?? '');
     setText(free, bytes(m.described?.free_bytes));
     row.member = m;
-    keep(act, m.name, () => h('div.actions', null, menu('More', () => this.items(row.member), { small: true, name: `More for ${m.name}` })));
+    keep(act, m.name, () => h('div.actions', null, menu('More', () => this.items(row.member), { small: true, name: `More actions for ${m.name}` })));
   }
 
   /** What can be done with a node now. @param {any} m */
@@ -120,9 +120,9 @@ export class Page {
       return { label: `${words.action[word] ?? act}…`, hint: hints[word], act, why, run: () => this.ask(act, m) };
     });
     return [...changes,
-      { label: 'Renew its certificate…', hint: 'Now, ahead of time', act: 'renew', why, run: () => this.ask('renew', m) },
+      { label: 'Renew certificate…', hint: 'Before the automatic renewal', act: 'renew', why, run: () => this.ask('renew', m) },
       rule,
-      m.actions.includes('remove') && { label: words.action.remove, hint: 'It leaves the cluster for good', act: 'remove', risky: true, why, run: () => this.ask('remove', m) }];
+      m.actions.includes('remove') && { label: words.action.remove, hint: 'Permanently remove it from the cluster', act: 'remove', risky: true, why, run: () => this.ask('remove', m) }];
   }
 
   /** Which node holds how much of which image. @param {any[]} members */
@@ -131,13 +131,13 @@ export class Page {
     keep(this.held, images.map((i) => [i.name, members.map((m) => [m.name, copyOn(m, i)])]), () => images.length && members.length
       ? h('table.plain', null, h('thead', null, h('tr', null, h('th', { scope: 'col' }, 'Image'), members.map((m) => h('th', { scope: 'col' }, m.name)))),
         h('tbody', null, images.map((i) => h('tr', null, h('th', { scope: 'row' }, i.name), members.map((m) => h('td', null, holds(copyOn(m, i))))))))
-      : h('p.soft', null, 'No images yet. ', h('a', { href: '#/images' }, 'Choose one from the catalogue'), '.'));
+      : h('p.soft', null, 'No images yet. ', h('a', { href: '#/images' }, 'Browse the image catalog'), '.'));
   }
 
   /** When each node's certificate expires, and the authority's. @param {any[]} members */
   certificates(members) {
     const ends = members.map((m) => [m.name, m.described?.certificate_expires]);
-    ends.push(['Authority', members.map((m) => m.described?.authority_expires).find(Boolean)]);
+    ends.push(['Cluster CA', members.map((m) => m.described?.authority_expires).find(Boolean)]);
     keep(this.expiry, ends, () => facts(ends.map(([name, end]) => [name, end ? `valid until ${stamp(end, this.app.store.now())}` : 'not reported'])));
   }
 
@@ -145,16 +145,16 @@ export class Page {
   ask(action, m) {
     const here = m.id === this.view.node;
     const q = {
-      promote: { title: `Make ${m.name} a voter?`, button: `Make ${m.name} a voter`, says: ['It will vote on the cluster’s decisions.', words.odd], run: () => api.promote(m.id) },
-      demote: { title: `Make ${m.name} a standby?`, button: 'Make standby', says: ['It keeps all the data and still serves machines and users, but no longer votes.', words.odd], run: () => api.demote(m.id) },
+      promote: { title: `Make ${m.name} a voter?`, button: `Make ${m.name} a voter`, says: ['The node will vote in leader elections and count toward quorum.', words.odd], run: () => api.promote(m.id) },
+      demote: { title: `Make ${m.name} a standby?`, button: 'Make standby', says: ['The node keeps all its data and still serves machines and users, but no longer votes.', words.odd], run: () => api.demote(m.id) },
       transfer: m.leader
-        ? { title: `Should ${m.name} step down as leader?`, button: 'Step down', says: ['Another voter becomes the leader. Nothing is lost. Requests wait briefly during the handover.'], run: () => api.transfer('') }
-        : { title: `Make ${m.name} the leader?`, button: `Make ${m.name} the leader`, says: ['It will record the cluster’s decisions. Nothing is lost. Requests wait briefly during the handover.'], run: () => api.transfer(m.id) },
-      renew: { title: `Renew the certificate of ${m.name}?`, button: 'Renew', says: ['The node keeps its key and its connections.'], run: () => call('POST', `/cluster/nodes/${encodeURIComponent(m.id)}/renew`) },
+        ? { title: `Transfer leadership away from ${m.name}?`, button: 'Step down', says: ['Another voter becomes the leader. No data is lost. Requests pause briefly during the handover.'], run: () => api.transfer('') }
+        : { title: `Make ${m.name} the leader?`, button: `Make ${m.name} the leader`, says: ['The node will coordinate all writes to the cluster. No data is lost. Requests pause briefly during the handover.'], run: () => api.transfer(m.id) },
+      renew: { title: `Renew the certificate for ${m.name}?`, button: 'Renew', says: ['The node keeps its key and its connections.'], run: () => call('POST', `/cluster/nodes/${encodeURIComponent(m.id)}/renew`) },
       remove: { title: `Remove ${m.name} from the cluster?`, button: `Remove ${m.name}`, danger: true, run: () => api.removeNode(m.id), says: [
-        here && 'This node serves the page you are using. You will have to continue on another node.',
-        `It gets no more updates. Machines on networks that only ${m.name} serves cannot netboot, and their running installs continue only if they can reach another node.`,
-        'To come back it has to join again, with an empty data directory.',
+        here && 'You are connected to this node. After removing it, open the dashboard on another node.',
+        `The node stops receiving cluster data. Machines on networks that only ${m.name} serves cannot PXE boot, and their running installs continue only if they can reach another node.`,
+        'To add the node back, join it again with an empty data directory.',
         m.voter && words.odd] },
     }[action];
     if (q) ask(action, q);
@@ -163,12 +163,12 @@ export class Page {
 
 function clusterItems() {
   const introduce = () => showHowTo('Reconnect the nodes', [
-    ['Nodes find each other by themselves if they share an IPv4 network, or if one has kept its address.'],
-    [['Otherwise run this on the host of every node but one. In place of 10.0.0.1 write the new address of that one. ', manual('cluster#new-addresses')],
+    ['Nodes reconnect automatically if they share an IPv4 network, or if at least one kept its IP address.'],
+    [['Otherwise, pick one node and run this command on all the others. Replace 10.0.0.1 with the new IP address of the node you picked. ', manual('cluster#new-addresses')],
       'sudo lpmos node introduce 10.0.0.1:4747']]);
   return [
-    { label: 'Back up the cluster', hint: 'In the settings', href: '#/settings/backup' },
-    { label: 'Trust it on another host', hint: 'Its certificate authority, for other programs', href: '#/settings/trust' },
-    { label: 'Reconnect the nodes…', hint: 'After all of them got new addresses', run: introduce },
+    { label: 'Back up the cluster', hint: 'Opens Settings', href: '#/settings/backup' },
+    { label: 'Get the CA certificate', hint: 'Lets other hosts and tools trust the cluster', href: '#/settings/trust' },
+    { label: 'Reconnect the nodes…', hint: 'After all node IP addresses changed', run: introduce },
   ];
 }

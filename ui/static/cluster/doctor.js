@@ -16,7 +16,7 @@ import { plural } from '../lib/text.js';
 const looks = { ok: ['.good', '✔ ok'], warn: ['.warn', '! warning'], fail: ['.bad', '✘ failed'], skip: ['', '- skipped'] };
 
 export class Page {
-  title = 'Checks';
+  title = 'Diagnostics';
   /** @type {Check[]|null} */ checks = null;
   problem = '';
   busy = false;
@@ -26,11 +26,11 @@ export class Page {
     this.app = app;
     this.again = h('button.primary', { type: 'button', onclick: () => this.load() }, 'Check again');
     this.verdict = h('div', { role: 'status' });
-    this.list = h('ol.checks', { aria: { label: 'Checks, indented under those they depend on' } });
-    this.card = card({ title: 'Can this node boot machines?', says: 'A check is skipped if one that it depends on has failed.' }, this.list);
+    this.list = h('ol.checks', { aria: { label: 'Checks, nested by dependency' } });
+    this.card = card({ title: 'Can this node boot machines?', says: 'Checks that depend on a failed check are skipped.' }, this.list);
     root.replaceChildren(h('article.sheet', null, clusterHead('checks', this.again), h('div.host-checks', null, this.verdict, this.card,
       h('div.two', null,
-        card({ title: 'More checks', says: 'On the host, this also finds which program holds a port, looks at the firewall and tries a boot.' }, command('sudo lpmos doctor')),
+        card({ title: 'More checks', says: 'Run this on the node to also identify port conflicts, inspect the firewall and test a network boot.' }, command('sudo lpmos doctor')),
         card({ title: 'Report a bug', says: 'Attach this node’s support bundle, which contains no secrets.' },
           h('a', { href: '#/settings/support' }, 'Get the support bundle'))))));
     this.load();
@@ -64,10 +64,10 @@ export class Page {
 /** @param {Check[]} checks */
 function verdict(checks) {
   const cause = checks.find((c) => c.verdict === 'fail');
-  if (cause) return h('div.note.bad', null, h('p', null, h('b', null, `The cause: ${title(cause)}: `), linked(cause.reason)), fix(cause));
+  if (cause) return h('div.note.bad', null, h('p', null, h('b', null, `Root cause: ${title(cause)}: `), linked(cause.reason)), fix(cause));
   const warnings = checks.filter((c) => c.verdict === 'warn').length;
-  if (warnings > 0) return h('p.note', null, `No check has failed. Look at the ${plural(warnings, 'warning', 'warnings')} below.`);
-  return h('p.note.good', null, 'Every check has passed.');
+  if (warnings > 0) return h('p.note', null, `No checks failed. Review the ${plural(warnings, 'warning', 'warnings')} below.`);
+  return h('p.note.good', null, 'All checks passed.');
 }
 
 /** @param {Check} c */
@@ -76,7 +76,7 @@ const title = (c) => (c.of ? `${c.of} ${c.id}` : c.id);
 /** A fix is one command, or else advice in words. @param {Check} c */
 function fix(c) {
   if (!c.fix || c.verdict === 'ok') return null;
-  const isCommand = /^(sudo|lpmos|ip|ls|df|diff|openssl|journalctl) /.test(c.fix) && !/[,;] | \(| (or|asks|prints|shows|says) /.test(c.fix);
+  const isCommand = /^(sudo|lpmos|ip|ls|df|diff|openssl|journalctl) /.test(c.fix) && !/[,;] | \(| (or|to|asks|prints|shows|says|lists|reports|prompts) /.test(c.fix);
   return h('div.fix', null, h('span.soft', null, 'Fix: '), isCommand ? command(c.fix) : h('span', null, linked(c.fix)));
 }
 

@@ -8,7 +8,7 @@ await styles('cluster/cluster.css');
 
 /** @param {'nodes'|'checks'} tab @param {any} actions */
 export function clusterHead(tab, actions) {
-  const bar = tabs('Cluster', [{ id: 'nodes', label: 'Nodes', href: '#/c' }, { id: 'checks', label: 'Check this node', href: '#/doctor' }]);
+  const bar = tabs('Cluster', [{ id: 'nodes', label: 'Nodes', href: '#/c' }, { id: 'checks', label: 'Diagnostics', href: '#/doctor' }]);
   bar.mark(tab);
-  return [pageHead({ title: 'Cluster', says: ['Every node has all the data. With three, the cluster survives the loss of any one. ', manual('cluster')], actions }), bar.el];
+  return [pageHead({ title: 'Cluster', says: ['Every node has a full copy of the data. A three-node cluster survives the loss of any one node. ', manual('cluster')], actions }), bar.el];
 }

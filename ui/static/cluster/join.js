@@ -15,12 +15,12 @@ const isLoopback = (address) => /^(127\.[\d.]+|\[::1\]|localhost):\d+$/.test(add
 /** @param {any} app */
 export async function addNode(app) {
   if (document.querySelector('dialog[open]')) return;
-  const inside = h('div', { aria: { live: 'polite' } }, h('p.soft', null, 'Creating a token…'));
+  const inside = h('div', { aria: { live: 'polite' } }, h('p.soft', null, 'Creating a join token…'));
   show({ title: 'Add a node', cancel: 'Close', body: [inside] });
   try {
     /** @type {Token} */
     const token = await api.token();
-    const validity = `The token admits one node and is valid until ${stamp(token.expires_at, app.store.now())}.`;
+    const validity = `The join token works for one node and is valid until ${stamp(token.expires_at, app.store.now())}.`;
     inside.replaceChildren(...(isLoopback(token.address) ? fromLoopback(token, validity) : steps(token, validity)));
     inside.querySelector('button')?.focus();
   } catch (e) {
@@ -33,7 +33,7 @@ function steps({ token, address }, validity) {
   return [
     h('ol.join-steps', null,
       h('li', null, manual('install', 'Install LPMOS'), ' on the new host, but do not set it up yet.'),
-      h('li', null, 'Run this there. It joins the cluster, asks which interface to serve, and starts the service.',
+      h('li', null, 'Run this command on the new host. It joins the cluster, prompts for the interface to serve, and starts the service.',
         command(`sudo lpmos setup --join ${quote(token)} ${quote(address)}`), h('p.soft', null, validity))),
     h('p.soft', null, 'For a node at another site, first set region in its /etc/lpmos/lpmos.yaml. ', manual('cluster#add-a-node'))];
 }
@@ -45,10 +45,10 @@ function fromLoopback({ token, address }, validity) {
   return [
     h('p.note', null, h('b', null, 'No other host can join yet. '), `This node listens for other nodes on ${address}, which is a loopback address.`),
     h('ol.join-steps', null,
-      h('li', null, 'Put this line into its configuration, /etc/lpmos/lpmos.yaml. In place of 10.0.0.1 write an address of this node that the new host can reach.',
+      h('li', null, 'Add this line to /etc/lpmos/lpmos.yaml on this node. Replace 10.0.0.1 with an IP address of this node that the new host can reach.',
         command('cluster_listen: 10.0.0.1:4747')),
       h('li', null, 'Restart the node. If it runs as a service:', command('sudo systemctl restart lpmos')),
-      h('li', null, 'Choose Add a node again. ', manual('cluster#add-a-node'))),
+      h('li', null, 'Click “Add a node” again. ', manual('cluster#add-a-node'))),
     h('details', null, h('summary', null, 'Try a second node on the same host'),
-      h('p', null, 'It gets a temporary directory and free ports.'), command(`${line} ${ownPlace}`), h('p.soft', null, validity))];
+      h('p', null, 'The second node uses a temporary data directory and free ports.'), command(`${line} ${ownPlace}`), h('p.soft', null, validity))];
 }

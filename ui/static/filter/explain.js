@@ -55,12 +55,12 @@ function explainWord(word, all) {
 
   let values = sortedSet(all.flatMap((row) => isHardware ? hardwareValues(key, row.machine ?? none) : textValues(key, row)));
   const isField = isHardware || Object.hasOwn(fields, key);
-  if (!values.length) return isField ? `${noMatch}; none has a value for ${key}` : unknownLabel(key, sign + rest, labels);
+  if (!values.length) return isField ? `${noMatch}; no machine has a value for ${key}` : unknownLabel(key, sign + rest, labels);
   if (!isQuantity || !isHardware) {
     const isNear = (/** @type {string} */ value) => oneSlip(value.toLowerCase(), rest);
     values = [...values.filter(isNear), ...values.filter((value) => !isNear(value))];
   }
-  return `${noMatch}; the values of ${key} are ${listed(values)}`;
+  return `${noMatch}; existing values for ${key}: ${listed(values)}`;
 }
 
 /** The key is "" for plain text. @param {string} word */
@@ -113,13 +113,13 @@ function write({ units }, size) {
 
 /** @param {string} key @param {string} after the rest of the word @param {string[]} labels */
 function unknownLabel(key, after, labels) {
-  const text = `there is no field "${key}", and no machine has such a label`;
+  const text = `unknown field or label "${key}"`;
   const bare = key.replace(/^[–—−]+/, ''); // a word processor's minus
   if (bare !== key) return `${text}; did you mean -${bare}${after}?`;
   const names = [...labels, ...Object.keys({ ...fields, ...hardwareFields, ...quantities })];
   const near = key.length > 2 && names.find((name) => oneSlip(key, name));
   if (near) return `${text}; did you mean ${near}${after}?`;
-  return labels.length ? `${text}; the labels are ${listed(labels)}` : text;
+  return labels.length ? `${text}; existing labels: ${listed(labels)}` : text;
 }
 
 /** Names the first few values. @param {string[]} values */

@@ -125,7 +125,7 @@ function holds(scale, have, sign, want) {
  */
 function quantityTest(key, sign, text) {
   const { scale, example, kinds = [], gpus, amount } = quantities[key];
-  const unreadable = () => new Error(`cannot read "${key}${sign}${text}"; write ${key} like ${example}`);
+  const unreadable = () => new Error(`invalid term "${key}${sign}${text}"; for ${key}, use a value like ${example}`);
   if (amount) {
     const want = read(scale, text);
     if (Number.isNaN(want)) throw unreadable();
@@ -165,7 +165,7 @@ export function parse(query, rows = []) {
 /** Splits a query into its words, in lower case. @param {string} query @returns {string[]} */
 export function wordsOf(query) {
   const q = query.toLowerCase().replace(/[“”„]/g, '"');
-  if (/["']/.test(q.replace(quoted, ''))) throw new Error('a quotation mark is not closed');
+  if (/["']/.test(q.replace(quoted, ''))) throw new Error('missing closing quote');
   return q.match(/(?:"[^"]*"|'[^']*'|\S)+/g) ?? [];
 }
 
@@ -189,7 +189,7 @@ function anyTerm(word, rows) {
 
 /** @param {string} word @param {{machine: any, task: any}[]} rows @param {Record<string, Field>} known @returns {Test} */
 function term(word, rows, known) {
-  if (/^(and|or|not|[-&|:!]*)$|^(!|--)|^[^"']*!=/.test(word)) throw new Error(`cannot read "${word}": all words must match, role=a,b matches either, and -role=a excludes`);
+  if (/^(and|or|not|[-&|:!]*)$|^(!|--)|^[^"']*!=/.test(word)) throw new Error(`invalid term "${word}": use a space for AND, role=a,b for OR, and -role=a for NOT`);
   const not = word[0] === '-';
   if (not) word = word.slice(1);
   const [start = '', key = '', sign = ''] = !/^[0-9a-f]{0,4}:[0-9a-f:.,*-]*$/.test(word) && word.match(/^([^"'=:,*]+)([=:])/) || [];
@@ -197,26 +197,26 @@ function term(word, rows, known) {
   const field = Object.hasOwn(known, key) ? known[key] : undefined;
   if (!field && sign === ':') {
     const near = key.length > 2 && Object.keys({ ...fields, ...hardwareFields, ...quantities }).find((name) => oneSlip(key, name));
-    throw new Error(`there is no field "${key}"; ${near ? `did you mean ${near}:${rest}?` : `for a label, write ${key}=${rest}`}`);
+    throw new Error(`unknown field "${key}"; ${near ? `did you mean ${near}:${rest}?` : `for a label, use ${key}=${rest}`}`);
   }
-  if (key !== 'label' && rest.replace(quoted, '').includes('=')) throw new Error(`cannot read "${word}": write conditions like role=worker rack=r7`);
+  if (key !== 'label' && rest.replace(quoted, '').includes('=')) throw new Error(`invalid term "${word}": use terms like role=worker rack=r7`);
   const tests = patterns(rest).map((p) => {
     const text = p.join('*');
-    if (!text.trim()) throw new Error(`a value is missing in "${word}"`);
+    if (!text.trim()) throw new Error(`missing value in "${word}"`);
     const [sameKey, sameValue] = synonyms.get(`${key}:${text}`) ?? [];
     if (sameKey) return named(sameKey, fields[sameKey], matcher([sameValue], sameKey, true));
     let test = key ? named(key, field, matcher(p, key, sign === '=' || field?.whole)) : anywhere(p);
     if (!key || key === 'disk') test = orWWN(text, test);
     if (field?.choices) {
-      if (!field.choices.some(matcher(p, key, true))) throw new Error(`"${start}${text}" is unknown; choose from ${shownValues(key, field.choices).join(', ')}`);
+      if (!field.choices.some(matcher(p, key, true))) throw new Error(`invalid value in "${start}${text}"; use one of ${shownValues(key, field.choices).join(', ')}`);
     } else if (not && rows.length && !rows.some((r) => test(r.machine ?? none, r.task ?? none))) {
-      throw new Error(`"-${start}${text}" excludes no machine; correct it or leave it out`);
+      throw new Error(`"-${start}${text}" excludes no machines; fix or remove it`);
     }
     return test;
   });
   const looksCompared = !not && /^[<>]=?$|^[a-z]*[<>]=?\d/.test(word);
   if (looksCompared && rows.length && !rows.some((r) => tests.some((test) => test(r.machine ?? none, r.task ?? none)))) {
-    throw new Error(`cannot read "${word}": compare without spaces, like memory>128G; that works for ${Object.keys(quantities).join(', ')}`);
+    throw new Error(`invalid term "${word}": compare without spaces, like memory>128G; numeric fields: ${Object.keys(quantities).join(', ')}`);
   }
   return (m, t) => tests.some((test) => test(m, t)) !== not;
 }

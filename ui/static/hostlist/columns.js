@@ -7,18 +7,18 @@ import { h } from '../lib/html.js';
 
 const nothing = '-';
 /** What a column can be read as, by the word that --column takes. */
-const fields = new Map([[nothing, 'Not read'], ['name', 'Name'], ['mac', 'MAC'], ['serial', 'Serial'], ['address', 'Address'], ['netmask', 'Netmask'],
-  ['gateway', 'Gateway'], ['dns', 'DNS'], ['disk', 'Disk'], ['preset', 'Preset'], ['label', 'A label'], ['labels', 'Several labels'], ['note', 'Note'],
+const fields = new Map([[nothing, 'Skip'], ['name', 'Name'], ['mac', 'MAC'], ['serial', 'Serial'], ['address', 'IP address'], ['netmask', 'Netmask'],
+  ['gateway', 'Gateway'], ['dns', 'DNS'], ['disk', 'Disk'], ['preset', 'Preset'], ['label', 'Label'], ['labels', 'Multiple labels'], ['note', 'Note'],
   ['out_of_service', 'Out of service'], ['bmc', 'BMC'], ['bmc_user', 'BMC user'], ['bmc_password', 'BMC password']]);
 for (const { key, title } of furtherFields) fields.set(key, title);
-fields.set('dhcp_options', 'DHCP options').set('other_addresses', 'Addresses of other NICs');
+fields.set('dhcp_options', 'DHCP options').set('other_addresses', 'Additional IP addresses');
 
 export class Columns {
   /** What the person has chosen, by column. @type {Map<string, string>} */ #chosen = new Map();
   /** @type {Map<string, {box: HTMLElement, select: HTMLSelectElement, example: HTMLElement}>} */ #shown = new Map();
   #grid = h('div.host-fields');
   #count = h('span.soft');
-  #reset = h('button.small.quiet', { type: 'button', hidden: true, onclick: () => this.#undo() }, 'Undo my choices');
+  #reset = h('button.small.quiet', { type: 'button', hidden: true, onclick: () => this.#undo() }, 'Reset mapping');
 
   /** @param {() => void} changed @param {HTMLElement} offer to keep the others as labels @param {HTMLElement} command */
   constructor(changed, offer, command) {
@@ -48,7 +48,7 @@ export class Columns {
       this.#grid.replaceChildren(...[...this.#shown.values()].map(({ box }) => box));
     }
     for (const column of columns) this.#fill(column);
-    this.#count.textContent = `${columns.filter((column) => column.field).length} of ${columns.length} are read`;
+    this.#count.textContent = `${columns.filter((column) => column.field).length} of ${columns.length} mapped`;
     this.#reset.hidden = this.#chosen.size === 0;
     this.element.hidden = columns.length === 0 && this.#chosen.size === 0;
   }
@@ -73,10 +73,10 @@ export class Columns {
     const choices = [...fields].filter(([word]) => !secret || word === nothing || word === 'bmc_password');
     if (shown.select.length !== choices.length) shown.select.replaceChildren(...choices.map(([value, title]) => h('option', { value }, title)));
     const label = shown.select.querySelector('[value=label]');
-    if (label) label.textContent = key ? `Label ${key}` : 'A label';
+    if (label) label.textContent = key ? `Label ${key}` : 'Label';
     shown.select.value = this.#chosen.get(name) ?? kind;
     shown.select.classList.toggle('unread', shown.select.value === nothing);
-    shown.example.textContent = shown.example.title = example ?? (shown.example.title || (secret || kind.startsWith('bmc') ? 'not shown' : 'no example'));
+    shown.example.textContent = shown.example.title = example ?? (shown.example.title || (secret || kind.startsWith('bmc') ? 'hidden' : 'no example'));
   }
 
   #undo() {

@@ -33,8 +33,8 @@ class ImportDialog {
 
   constructor() {
     this.picker = h('input', { type: 'file', hidden: true, onchange: () => this.choose(this.picker.files[0]) });
-    this.name = h('b', null, 'Drop a list of hosts here');
-    this.help = h('p.soft', null, 'A spreadsheet or CSV with columns such as hostname, mac, ip and labels; YAML or JSON; or the hosts of dnsmasq, ISC dhcpd or Kea. You see what would change before anything does. ', manual('inventory#import-a-host-list'));
+    this.name = h('b', null, 'Drop a host list here');
+    this.help = h('p.soft', null, 'A spreadsheet or CSV with columns such as hostname, mac, ip and labels; YAML or JSON; or a dnsmasq, ISC dhcpd or Kea configuration. You can preview the changes before importing. ', manual('inventory#import-a-host-list'));
     this.pick = h('button', { type: 'button', onclick: () => this.picker.click() }, 'Choose a file…');
     this.zone = h('div.file-zone', null, this.name, this.pick, this.help, this.picker);
     this.asLabels = h('input', { type: 'checkbox', onchange: () => this.send(true) });
@@ -42,7 +42,7 @@ class ImportDialog {
     this.offer = h('label.check', { hidden: true }, this.asLabels, this.unknown);
     this.adopt = h('input', { type: 'checkbox', onchange: () => this.send(true) });
     this.adoption = h('label.check', { hidden: true }, this.adopt,
-      'Adopt running servers: protect them, boot their own disks and keep their DHCP settings');
+      'Adopt running servers: protect them, boot from local disk and keep their DHCP settings');
     this.command = h('p.host-command', { hidden: true });
     this.columns = new Columns(() => this.send(true), this.offer, this.command);
     this.summary = h('div', { aria: { live: 'polite' } });
@@ -112,7 +112,7 @@ class ImportDialog {
     if (this.adopt.checked) flags.push('--adopt');
     const path = file.name.startsWith('-') ? `./${file.name}` : file.name;
     this.command.hidden = flags.length === 0;
-    this.command.replaceChildren(h('span.soft', null, 'As a command'), command(`lpmos machine import ${quote(path)} ${flags.join(' ')}`));
+    this.command.replaceChildren(h('span.soft', null, 'CLI equivalent'), command(`lpmos machine import ${quote(path)} ${flags.join(' ')}`));
   }
 
   /** @param {HostImport} answer */
@@ -125,7 +125,7 @@ class ImportDialog {
       h('p', null, h('b', null, outcome(answer)), refused > 0 && adviceOn(answer)),
       ...(renames.length ? [renameNote(renames)] : []),
       ...(answer.warnings ?? []).map((warning) => h('p.note', null, linked(warning))));
-    this.unknown.textContent = `Keep unknown columns as labels: ${unknown?.join(', ') ?? 'there are none'}`;
+    this.unknown.textContent = `Keep unknown columns as labels: ${unknown?.join(', ') ?? 'none'}`;
     this.offer.hidden = !unknown?.length && !this.asLabels.checked;
     this.columns.show(answer.columns ?? [], Boolean(unknown?.length));
     this.rows.replaceChildren(...(answer.rows.length ? new Preview(answer.rows).parts : []));
@@ -142,19 +142,19 @@ class ImportDialog {
 /** The node's advice names a flag, for which the page has its choices. @param {unknown} e */
 function inPageWords(e) {
   if (!(e instanceof Refused) || !e.reason) return e;
-  return `${e.reason}; choose above what each column holds`;
+  return `${e.reason}; map the columns above`;
 }
 
 /** @param {HostImport} answer */
 function adviceOn({ refused, rows, unknown_columns: unknown }) {
-  if (refused === rows.length && unknown?.length) return ' Some columns are not read: choose above what they hold.';
-  return ' Refused rows are skipped: correct them and import the file again.';
+  if (refused === rows.length && unknown?.length) return ' Some columns were not recognized. Map them above.';
+  return ' Rejected rows are skipped. Fix them and import the file again.';
 }
 
 /** One mistyped MAC is enough to rename a machine. @param {HostRow[]} rows */
 function renameNote(rows) {
-  return h('p.note', null, h('b', null, `This list renames ${plural(rows.length, 'known machine', 'known machines')}. `),
-    'A row with the MAC or serial of a known machine is about that machine, whatever name it gives.');
+  return h('p.note', null, h('b', null, `This list renames ${plural(rows.length, 'existing machine', 'existing machines')}. `),
+    'Rows are matched to existing machines by MAC address or serial number, even if the name differs.');
 }
 
 /** @param {HostImport} [answer] */
@@ -163,6 +163,6 @@ const refusedLines = (answer) => answer?.rows.filter((r) => r.problem).map((r) =
 /** @param {HostImport} answer */
 function outcome({ dry_run: dryRun, added, changed, rows }) {
   if (rows.length === 0) return 'No hosts were found.';
-  if (!dryRun) return 'The import is done.';
-  return added + changed > 0 ? 'Nothing is imported yet.' : 'This list changes nothing.';
+  if (!dryRun) return 'Import complete.';
+  return added + changed > 0 ? 'Preview only. Nothing has been imported yet.' : 'No changes to import.';
 }

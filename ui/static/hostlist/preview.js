@@ -49,7 +49,7 @@ export class Preview {
     /** @type {[string, HostRow[]][]} */
     const byResult = Object.entries(results).map(([result, { word }]) => [word, rows.filter((row) => row.result === result)]);
     /** @type {[string, HostRow[]][]} */
-    const groups = [['in all', rows], ...byResult, ['renamed', rows.filter((row) => row.renames)],
+    const groups = [['total', rows], ...byResult, ['renamed', rows.filter((row) => row.renames)],
       ['with warnings', rows.filter((row) => row.warnings?.length)]];
     const buttons = groups.filter(([, group]) => group.length > 0).map(([word, group], index) => {
       const onclick = () => {
@@ -59,7 +59,7 @@ export class Preview {
       };
       return h('button.small', { type: 'button', onclick, aria: { pressed: index === 0 } }, h('b', null, group.length.toLocaleString('en')), ` ${word}`);
     });
-    return h('div.actions', { role: 'group', aria: { label: 'Show' } }, buttons);
+    return h('div.actions', { role: 'group', aria: { label: 'Filter by result' } }, buttons);
   }
 
   /** @param {number} page */
@@ -69,7 +69,7 @@ export class Preview {
     const first = page * pageSize, rows = found.slice(first, first + pageSize);
     const focused = document.activeElement;
     this.#page = page;
-    this.#table.replaceChildren(rows.length ? hostTable(rows, this.saidOnce) : h('p.soft', null, 'No host matches.'));
+    this.#table.replaceChildren(rows.length ? hostTable(rows, this.saidOnce) : h('p.soft', null, 'No matching hosts.'));
     this.#table.scrollTop = 0;
     this.#pager.hidden = found.length <= pageSize;
     this.#range.textContent = `${(first + 1).toLocaleString('en')} to ${(first + rows.length).toLocaleString('en')} of ${found.length.toLocaleString('en')}`;

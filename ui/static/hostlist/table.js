@@ -10,17 +10,17 @@ import { linked } from '../lib/manual.js';
  */
 
 /** The titles of the fields, in the order of their columns. The name heads its row. */
-const fields = new Map([['macs', 'MAC'], ['serial', 'Serial'], ['address', 'Address'], ['address_card', 'NIC with the address'], ['gateway', 'Gateway'],
+const fields = new Map([['macs', 'MAC'], ['serial', 'Serial'], ['address', 'IP address'], ['address_card', 'Assigned NIC'], ['gateway', 'Gateway'],
   ['dns', 'DNS'], ['disk', 'Disk'], ['preset', 'Preset'], ['bmc', 'BMC'], ['bmc_password', 'BMC password'], ['out_of_service', 'Out of service'], ['note', 'Note']]);
 for (const { key, title } of furtherFields) fields.set(key, title);
-fields.set('other_addresses', 'Other NICs').set('dhcp_options', 'Own DHCP options');
+fields.set('other_addresses', 'Other NICs').set('dhcp_options', 'DHCP options');
 const monospaced = new Set(['bond_macs', 'other_addresses', 'dhcp_options', 'macs', 'serial', 'address', 'address_card', 'gateway', 'dns']);
 /** Labels beyond these share one column. */
 const mostLabels = 16;
 
 /** The word and the look of each result, in the order of the table. @type {Record<string, {word: string, badge: string}>} */
 export const results = {
-  refused: { word: 'refused', badge: 'span.badge.bad.refused' }, changed: { word: 'changed', badge: 'span.badge.warn' },
+  refused: { word: 'rejected', badge: 'span.badge.bad.refused' }, changed: { word: 'changed', badge: 'span.badge.warn' },
   added: { word: 'new', badge: 'span.badge.good' }, unchanged: { word: 'unchanged', badge: 'span.badge' },
 };
 

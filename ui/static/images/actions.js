@@ -12,7 +12,7 @@ export function imageItems(app, { name, facts }) {
   const why = app.why('admin'), refusals = facts?.preparation ?? {};
   return [
     { label: 'Replace…', hint: 'Import another file or URL under this name', act: 'replace', why, run: () => addImage(app, name) },
-    { label: 'Prepare…', hint: 'For servers, a mirror or data disks', act: 'prepare', run: () => showPrepare(name, refusals) },
+    { label: 'Prepare…', hint: 'Add bare-metal, mirror or data disk support', act: 'prepare', run: () => showPrepare(name, refusals) },
     rule,
     { label: 'Delete…', hint: 'Installed machines are not affected', act: 'delete', risky: true, why, run: () => remove(app, name) },
   ];
@@ -22,7 +22,7 @@ export function imageItems(app, { name, facts }) {
 function remove(app, name) {
   ask('delete', {
     title: `Delete image ${name}?`, button: `Delete ${name}`, danger: true,
-    says: 'Machines installed from it are not affected. To install it later, add it again.', body: [imageUsers(app.store, name)],
+    says: 'Machines installed from this image are not affected. To use the image later, import it again.', body: [imageUsers(app.store, name)],
     run: () => api.removeImage(name), done: () => app.go('#/images'),
   });
 }

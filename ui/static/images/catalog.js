@@ -34,8 +34,8 @@ export class Catalog {
     this.outcome = h('div', { role: 'status' });
     this.failures = h('div');
     this.tiles = h('ul.catalog-tiles');
-    const says = ['With one click the node fetches the newest build from its publisher. ', manual('images#from-the-catalogue', 'What is verified')];
-    this.el = card({ title: 'Choose a system from the catalogue', says, actions: this.archs }, h('div.catalog-news', null, this.outcome, this.failures), this.tiles);
+    const says = ['The node downloads the latest build directly from the distribution. ', manual('images#from-the-catalogue', 'How images are verified')];
+    this.el = card({ title: 'Image catalog', says, actions: this.archs }, h('div.catalog-news', null, this.outcome, this.failures), this.tiles);
     this.el.id = 'catalog';
     this.load();
   }
@@ -106,8 +106,8 @@ export class Catalog {
     if (!image) return this.button('Import', entry, () => this.fetch(entry, false));
     if (image.origin?.entry !== entry.name) return this.button('Replace…', entry, () => this.replace(entry));
     const outdated = checked?.images?.some((i) => i.name === image.name && i.build === image.origin.build && i.outdated);
-    if (outdated) return [h('span.warn', null, `${checked?.newest} is newer`), this.button('Update…', entry, () => this.replace(entry))];
-    return state('installed', checked?.newest ? `${image.origin.build}, the newest` : 'imported');
+    if (outdated) return [h('span.warn', null, `${checked?.newest} available`), this.button('Update…', entry, () => this.replace(entry))];
+    return state('installed', checked?.newest ? `${image.origin.build} (latest)` : 'imported');
   }
 
   /** @param {string} word @param {Entry} entry @param {() => void} onclick */
@@ -129,10 +129,10 @@ export class Catalog {
       this.app.dirty();
     };
     return h('div.note.bad', { role: 'alert' }, h('p', null, !problem.startsWith(entry.name) && `${entry.name}: `, linked(problem)),
-      problem.includes('could not be fetched') && h('p', null, h('b', null, `If this node has no way to ${entry.host}, `),
-        `download ${entry.title} on another computer and add the file here. Or give the node `, manual('images#http-proxies-and-private-cas', 'a proxy'), ' or ', manual('images#your-own-mirror', 'a mirror of your own'), '.'),
+      problem.includes('could not be fetched') && h('p', null, h('b', null, `If this node cannot reach ${entry.host}, `),
+        `download ${entry.title} on another computer and upload the file here, or configure `, manual('images#http-proxies-and-private-cas', 'a proxy'), ' or ', manual('images#your-own-mirror', 'a local mirror'), '.'),
       h('div.actions', null,
-        h('button.small', { type: 'button', disabled: Boolean(why), title: why, onclick: () => addImage(this.app, entry.name) }, `Add a file as ${entry.name}…`),
+        h('button.small', { type: 'button', disabled: Boolean(why), title: why, onclick: () => addImage(this.app, entry.name) }, `Upload a file as ${entry.name}…`),
         h('button.small.quiet', { type: 'button', onclick: dismiss, aria: { label: `Dismiss ${entry.name}` } }, 'Dismiss')));
   }
 
@@ -140,7 +140,7 @@ export class Catalog {
   replace(entry) {
     ask('replace', {
       title: `Replace image ${entry.name}?`, button: `Replace ${entry.name}`, danger: true,
-      says: [`The newest ${entry.title} from ${entry.host} takes its place.`, 'Installs that were approved with the old image have to be reviewed again.'],
+      says: [`The image will be replaced with the latest ${entry.title} from ${entry.host}.`, 'Installs approved with the old image must be reviewed again.'],
       run: async () => { this.fetch(entry, true); }, // its tile shows how it goes
     });
   }
@@ -165,14 +165,14 @@ export class Catalog {
   }
 
   whyNoCheck() {
-    if (this.checking) return 'The publishers are being asked.';
+    if (this.checking) return 'An update check is in progress.';
     const fromCatalog = [...this.app.store.images.values()].some((image) => image.origin);
-    return this.app.why() || (fromCatalog ? '' : 'No image has come from the catalogue yet.');
+    return this.app.why() || (fromCatalog ? '' : 'No images have been imported from the catalog.');
   }
 
   async check() {
     this.checking = true;
-    this.outcome.replaceChildren(h('p.note.info', null, 'Asking the publishers…'));
+    this.outcome.replaceChildren(h('p.note.info', null, 'Checking for updates…'));
     this.outcome.parentElement.scrollIntoView({ block: 'nearest' });
     try {
       /** @type {Entry[]} */
@@ -201,7 +201,7 @@ function families(entries) {
 /** @param {any} image */
 function imported({ name, login, origin }) {
   return h('div.note.good', null, h('p', null, h('b', null, `Imported ${name}.`), ' You can now choose it when you install a machine.'),
-    facts([['Build', origin.build], ['Log in as', login], ['Verified', origin.verified], ['Not verified', origin.unverified]]));
+    facts([['Build', origin.build], ['Default user', login], ['Verified', origin.verified], ['Not verified', origin.unverified]]));
 }
 
 /** What a check has found. @param {Entry[]} entries */
@@ -209,7 +209,7 @@ function summary(entries) {
   const outdated = entries.flatMap((e) => e.images ?? []).filter((i) => i.outdated).map((i) => i.name);
   const unknown = entries.filter((e) => e.problem).map((e) => e.name);
   const found = [];
-  if (outdated.length) found.push(`A newer build exists of ${outdated.join(', ')}.`);
-  if (unknown.length) found.push(`The newest build of ${unknown.join(', ')} could not be found.`);
-  return found.join(' ') || 'Every image from the catalogue is the newest build.';
+  if (outdated.length) found.push(`Updates are available for ${outdated.join(', ')}.`);
+  if (unknown.length) found.push(`Failed to check ${unknown.join(', ')} for updates.`);
+  return found.join(' ') || 'All catalog images are up to date.';
 }

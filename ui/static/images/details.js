@@ -40,7 +40,7 @@ export class Details {
 
   #missing() {
     return [pageHead({ title: this.name, crumb: crumb() }),
-      h('section.card', null, empty('There is no such image', 'It may have been deleted.', h('a.button', { href: '#/images' }, 'Show all images')))];
+      h('section.card', null, empty('Image not found', 'It may have been deleted.', h('a.button', { href: '#/images' }, 'Show all images')))];
   }
 
   /** @param {any} image */
@@ -50,14 +50,14 @@ export class Details {
       pageHead({ title: image.name, crumb: crumb(), says: systemName(image), actions: menu('More', () => imageItems(this.app, image)) }),
       h('div.two', null,
         h('div.image-column', null,
-          card({ title: 'System', says: ['What the node found on the image when it was imported. ', manual('image-checks')] }, facts([...systemFacts(image), ['Used by', this.#use]])),
+          card({ title: 'Operating system', says: ['Detected when the image was imported. ', manual('image-checks')] }, facts([...systemFacts(image), ['Used by', this.#use]])),
           image.facts?.partitions?.length > 0 && card({ title: 'Partitions' }, partitions(image.facts))),
         h('div.image-column', null,
           card({ title: 'Source' }, facts([
-            ['From', image.source], ['Build', origin?.build], ['Verified', origin?.verified], ['Not verified', origin?.unverified],
+            ['Origin', image.source], ['Build', origin?.build], ['Verified', origin?.verified], ['Not verified', origin?.unverified],
             ['Imported', stamp(image.created_at, this.app.store.now())], ['Digest', command(image.digest)]])),
           image.facts?.prepare_runs?.length > 0 && prepared(image.facts.prepare_runs),
-          card({ title: 'Copies', says: `The image is ${bytes(image.size_bytes)}. Each node stores it in ${bytes(image.stored_bytes)}.` }, this.#copies))),
+          card({ title: 'Replicas', says: `The image is ${bytes(image.size_bytes)} and uses ${bytes(image.stored_bytes)} on each node.` }, this.#copies))),
       this.fits.el];
   }
 }
@@ -68,12 +68,12 @@ const crumb = () => h('a.crumb', { href: '#/images' }, '← Images');
 function systemFacts(image) {
   const f = image.facts ?? {};
   return [
-    ['Log in as', f.user ? h('b.mono', null, image.login) : image.login], ['Configured by', image.configured_by],
-    ['Architecture', image.arch], ['Boots on', firmware(image)], ['Kernel', mono(f.kernel)],
-    ['Lacks drivers', f.lacks?.length && h('span.warn', null, f.lacks.join(', '))], ['Drivers not checked', f.unchecked],
-    ['Lacks firmware for', image.lacks_firmware && h('span.warn', null, image.lacks_firmware.join(', '))], ['Processor', image.processor],
-    ['Made for', image.sector_bytes && `disks with ${image.sector_bytes}-byte sectors`], ['Does not grow', f.fixed], ['No first-boot data', f.no_seed],
-    ['Mirror', image.mirror], ['Data tools', f.tools?.join(', ')], ['Fast boot', image.fast_boot],
+    ['Default user', f.user ? h('b.mono', null, image.login) : image.login], ['Configured by', image.configured_by],
+    ['Architecture', image.arch], ['Boot modes', firmware(image)], ['Kernel', mono(f.kernel)],
+    ['Missing drivers', f.lacks?.length && h('span.warn', null, f.lacks.join(', '))], ['Drivers not checked', f.unchecked],
+    ['Missing firmware', image.lacks_firmware && h('span.warn', null, image.lacks_firmware.join(', '))], ['Required CPU', image.processor],
+    ['Built for', image.sector_bytes && `disks with ${image.sector_bytes}-byte sectors`], ['Not resizable', f.fixed], ['No first-boot config', f.no_seed],
+    ['Mirror support', image.mirror], ['Data disk tools', f.tools?.join(', ')], ['Fast boot', image.fast_boot],
   ];
 }
 
@@ -87,12 +87,12 @@ function prepared(runs) {
     rows.push([runs.length > 1 ? `Run ${i + 1}` : 'Flags', h('div', null, ...flags.map((flag) => h('div.mono', null, flag)))]);
     rows.push(['Script SHA-256', run.script_sha256 && command(run.script_sha256)]);
   }
-  return card({ title: 'Prepared', says: ['What lpmos image prepare recorded in the image. ', manual('golden-images')] }, facts(rows));
+  return card({ title: 'Preparation', says: ['Changes made with lpmos image prepare. ', manual('golden-images')] }, facts(rows));
 }
 
 /** @param {any} f the facts of an image */
 function partitions(f) {
-  return wideTable(['Partition', 'Size', 'Holds', 'Mounted at'], f.partitions.map((/** @type {any} */ p) => {
+  return wideTable(['Partition', 'Size', 'Type', 'Mount point'], f.partitions.map((/** @type {any} */ p) => {
     const grows = p.number === f.root || p.number === f.var;
     const mounts = (f.mounts ?? []).filter((/** @type {any} */ m) => m.partition === p.number).map((/** @type {any} */ m) => m.path);
     return [[p.number, ' ', h('span.soft', null, p.fs_label || p.label)], [bytes(p.size_bytes), grows && h('span.soft', null, ', grows to fill the disk')],

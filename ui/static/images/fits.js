@@ -12,9 +12,11 @@ import { wideTable } from '../lib/sheet.js';
 /** @typedef {{machine_id: string, name: string, verdict: string, why?: string}} Fit */
 
 const mostNames = 12;
+/** @type {Record<string, string>} */
+const verdicts = { will_come_back: 'will boot', will_not_come_back: 'will not boot', could_not_tell: 'boot not verified' };
 
 export class Fits {
-  #filter = textInput({ placeholder: 'All machines, or a filter such as rack=r7', aria: { label: 'Machines to compare' } });
+  #filter = textInput({ placeholder: 'All machines, or a filter such as rack=r7', aria: { label: 'Machines to check' } });
   #result = h('div', { aria: { live: 'polite' } });
   #compared = '';
   #requests = 0;
@@ -26,8 +28,8 @@ export class Fits {
       event.preventDefault();
       this.#load();
     };
-    this.el = card({ title: 'Will it come back?', says: ['The image is compared with what each machine has last reported. ', manual('images#will-the-system-come-back')] },
-      h('div.image-fits', null, h('form', { onsubmit }, this.#filter, h('button', { type: 'submit' }, 'Compare')), this.#result));
+    this.el = card({ title: 'Boot check', says: ['Checks whether this image will boot on each machine, based on its last reported hardware. ', manual('images#will-the-system-come-back')] },
+      h('div.image-fits', null, h('form', { onsubmit }, this.#filter, h('button', { type: 'submit' }, 'Check')), this.#result));
   }
 
   /** Compares again once the image has been replaced or looked at anew. @param {any} image */
@@ -48,7 +50,7 @@ export class Fits {
 
 /** Machines with the same answer share a row. @param {{machines: Fit[], why_none?: string}} fits */
 function table({ machines, why_none }) {
-  if (machines.length === 0) return h('p.soft', null, why_none || 'There are no machines to compare it with.');
+  if (machines.length === 0) return h('p.soft', null, why_none || 'No machines to check.');
   /** @type {Map<string, Fit[]>} */
   const groups = new Map();
   for (const m of machines) {
@@ -56,9 +58,9 @@ function table({ machines, why_none }) {
     group.push(m);
     groups.set(key, group);
   }
-  return wideTable(['Verdict', 'Machines', 'Why'], [...groups.values()].map((group) => {
+  return wideTable(['Result', 'Machines', 'Reason'], [...groups.values()].map((group) => {
     const { verdict, why } = group[0];
-    return [h(verdict === 'will_not_come_back' ? 'b.warn' : 'span', null, verdict.replaceAll('_', ' ')), names(group), why && withCommand(why)];
+    return [h(verdict === 'will_not_come_back' ? 'b.warn' : 'span', null, verdicts[verdict] ?? verdict.replaceAll('_', ' ')), names(group), why && withCommand(why)];
   }));
 }
 

@@ -48,7 +48,7 @@ class AllImages {
     this.el = h('article.sheet.images', null,
       pageHead({
         title: 'Images',
-        says: ['An image is a whole disk with a system on it, which an install writes to a machine. ', manual('images')],
+        says: ['Disk images with a preinstalled OS, ready to be written to your machines. ', manual('images')],
         actions: [menu('More', () => this.moreItems()), this.add],
       }),
       this.imports.el, this.stored, this.catalog.el);
@@ -56,8 +56,8 @@ class AllImages {
 
   moreItems() {
     return [
-      { label: 'Check for newer builds', hint: 'Asks the publishers of what came from the catalogue', why: this.catalog.whyNoCheck(), run: () => this.catalog.check() },
-      { label: 'Build an image…', hint: 'From Debian’s packages, on the command line', run: showBuild },
+      { label: 'Check for updates', hint: 'Look for newer builds of catalog images', why: this.catalog.whyNoCheck(), run: () => this.catalog.check() },
+      { label: 'Build an image…', hint: 'From Debian packages, using the CLI', run: showBuild },
     ];
   }
 
@@ -79,17 +79,17 @@ class AllImages {
   /** @param {any[]} images @param {any[]} members of the cluster */
   table(images, members) {
     const { app } = this;
-    return wideTable(['Image', 'Log in as', 'Size', 'Used by', 'On nodes', 'Added', ''], images.map((image) => [
+    return wideTable(['Image', 'Default user', 'Size', 'Used by', 'Nodes', 'Added', ''], images.map((image) => [
       [h('a.image-name', { href: `#/images/${encodeURIComponent(image.name)}` }, image.name), h('p.soft', null, system(image))],
       image.facts?.user ? h('span.mono', null, image.login) : image.login,
       h('span.unbroken', null, bytes(image.size_bytes)), this.usage.inWords(image.name), holders(image, members, app.store.now()),
       h('span.soft.unbroken', null, stamp(image.created_at, app.store.now())),
-      h('div.actions', null, menu('More', () => imageItems(app, image), { small: true, name: `More for ${image.name}` }))]));
+      h('div.actions', null, menu('More', () => imageItems(app, image), { small: true, name: `More actions for ${image.name}` }))]));
   }
 }
 
 function showBuild() {
   showHowTo('Build an image', [
-    ['This builds a bootable Debian from its packages. Run it on a host that reaches a Debian mirror.', 'sudo lpmos image build debian-12'],
+    ['This command builds a bootable Debian image from packages. Run it on a host that can reach a Debian mirror.', 'sudo lpmos image build debian-12'],
     ['Then drop the file debian-12.raw on this page.']]);
 }

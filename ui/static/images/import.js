@@ -49,16 +49,16 @@ class ImportDialog {
     this.name = textInput({ value: name, placeholder: 'debian-13', oninput: () => this.sayReplaced() });
     this.digest = textInput({ className: 'mono' });
     this.sums = textInput({ placeholder: 'auto, or https://…' });
-    this.urlField = field('url', 'Or let the node download it', this.url);
-    this.sumsField = field('sums', 'Checksum list', this.sums, 'auto uses the list next to the image. It shows that the download is intact, not that the server can be trusted.');
+    this.urlField = field('url', 'Or import from a URL', this.url);
+    this.sumsField = field('sums', 'Checksum file', this.sums, 'Enter auto to use the checksum file next to the image. This detects a corrupt download, but not a compromised server.');
     this.replaces = h('p.note', { role: 'status', hidden: true });
     this.form = h('fieldset.image-form', { aria: { label: 'Image' } },
       h('div.field', { data: { field: 'file' } }, this.zone, this.picker, h('span.wrong', { aria: { live: 'polite' } })), this.urlField,
-      field('name', 'Name', this.name, 'What you choose it by in an install. Use a–z, digits and . - _ only.'), this.replaces,
-      h('details', null, h('summary', null, 'Verify it with a checksum'),
-        h('div.inside-more', null, field('digest', 'SHA-256 or SHA-512', this.digest, 'Of the file as it was published.'), this.sumsField)));
+      field('name', 'Name', this.name, 'Identifies the image in installs. Use a–z, digits and . - _ only.'), this.replaces,
+      h('details', null, h('summary', null, 'Checksum verification'),
+        h('div.inside-more', null, field('digest', 'SHA-256 or SHA-512', this.digest, 'Checksum of the file as published.'), this.sumsField)));
     this.outcome = h('div');
-    this.stop = h('button', { type: 'button', hidden: true, onclick: () => uploads.get(this.name.value.trim())?.abort() }, 'Stop the upload');
+    this.stop = h('button', { type: 'button', hidden: true, onclick: () => uploads.get(this.name.value.trim())?.abort() }, 'Cancel upload');
     this.go = h('button.primary', { type: 'submit', data: { confirm: 'image' } }, 'Import image');
     this.dialog = show({ title: 'Add your own image', body: [this.form, this.outcome], buttons: [this.stop, this.go] });
     this.dialog.classList.add('image-import');
@@ -89,7 +89,7 @@ class ImportDialog {
     }
     const pick = h('button', { type: 'button', onclick: () => this.picker.click() }, 'Choose a file…');
     this.zone.replaceChildren(h('b', null, 'Drop a disk image here'), pick,
-      h('p.soft', null, 'Take it as its publisher ships it: raw, qcow2, VMDK or VHD, packed or not. ', manual('images', 'What can be imported')));
+      h('p.soft', null, 'Raw, qcow2, VMDK or VHD, compressed or uncompressed. No conversion is needed. ', manual('images', 'Supported formats')));
     pick.focus();
   }
 
@@ -102,7 +102,7 @@ class ImportDialog {
   sayReplaced() {
     const name = this.name.value.trim(), exists = this.app.store.images.has(name);
     this.replaces.hidden = !exists;
-    this.replaces.textContent = exists ? `This replaces the existing image ${name}. Installs that were approved with it have to be reviewed again.` : '';
+    this.replaces.textContent = exists ? `This replaces the existing image ${name}. Installs approved with the old image must be reviewed again.` : '';
     this.go.textContent = exists ? 'Replace image' : 'Import image';
   }
 
@@ -112,7 +112,7 @@ class ImportDialog {
     if (!file && !this.url.value.trim()) throw refusal('file', 'Choose a file or enter a URL.');
     if (file && file.size > largest) throw refusal('file', `This file is ${bytes(file.size)}. The limit is ${bytes(largest)}.`);
     if (!name) throw refusal('name', 'Enter a name for the image.');
-    if (uploads.has(name)) throw refusal('name', `An image ${name} is being uploaded already. Wait for it, or choose another name.`);
+    if (uploads.has(name)) throw refusal('name', `Image ${name} is already being uploaded. Wait for the upload to finish, or choose another name.`);
     if (!digest) return { name };
     return digest.length > 64 ? { name, sha512: digest } : { name, sha256: digest };
   }
@@ -135,7 +135,7 @@ class ImportDialog {
   setBusy(busy) {
     this.form.disabled = this.go.disabled = busy;
     this.stop.hidden = !busy || !this.file;
-    this.close.textContent = busy ? 'Go on in the background' : 'Cancel';
+    this.close.textContent = busy ? 'Continue in the background' : 'Cancel';
     this.outcome.replaceChildren(busy ? this.progress.el : '');
     (busy ? this.close : this.go).focus();
   }
@@ -174,7 +174,7 @@ class ImportDialog {
   finish(image) {
     this.form.hidden = this.go.hidden = this.stop.hidden = true;
     this.close.textContent = 'Close';
-    const details = h('a', { href: `#/images/${encodeURIComponent(image.name)}`, onclick: () => this.dialog.close() }, 'See what is on it');
+    const details = h('a', { href: `#/images/${encodeURIComponent(image.name)}`, onclick: () => this.dialog.close() }, 'View details');
     this.outcome.replaceChildren(h('p.note.good', { role: 'status' }, h('b', null, `Imported ${image.name}.`), ' You can now choose it when you install a machine. ', details));
     this.close.focus();
   }

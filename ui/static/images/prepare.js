@@ -25,8 +25,8 @@ export function showPrepare(name, refusals) {
     title,
     fields: [
       h('div', null,
-        choice('--for-metal', 'Add the kernel, firmware and microcode for servers', refusals.no_metal, true),
-        choice('--mirror', 'Support booting from a mirror of two disks', refusals.no_mirror),
+        choice('--for-metal', 'Add the kernel, firmware and microcode for bare metal', refusals.no_metal, true),
+        choice('--mirror', 'Support booting from a two-disk mirror (RAID 1)', refusals.no_mirror),
         choice('--data', 'Add the tools for data disks')),
       field('as', 'Save as', copy, `Leave empty to replace ${name}.`),
     ],
@@ -36,7 +36,7 @@ export function showPrepare(name, refusals) {
       if (copy.value.trim()) words.push('--as', quote(copy.value.trim()));
       return { line: words.join(' ') };
     },
-    where: 'Run this on a node’s host:',
-    notes: [h('p.soft', null, 'It runs the image’s own programs as root, so prepare only images that you trust. ', manual('images#prepare-an-image'))],
+    where: 'Run this on a node:',
+    notes: [h('p.soft', null, 'This command runs programs from the image as root, so prepare only images that you trust. ', manual('images#prepare-an-image'))],
   });
 }

@@ -26,7 +26,7 @@ export class Progress {
 function inWords(read, total) {
   if (read === 0) return 'Starting…';
   if (total === 0) return `${bytes(read)} read`;
-  return read < total ? `${bytes(read)} of ${bytes(total)}` : 'Checking and storing…';
+  return read < total ? `${bytes(read)} of ${bytes(total)}` : 'Verifying and saving…';
 }
 
 /** How much of an image a node holds, with a bar while it is incomplete. @param {{have: number, total: number}} copy */

@@ -50,8 +50,8 @@ export class Usage {
   /** @param {string} image */
   inWords(image) {
     const { machines, installs, presets } = this.of(image);
-    const counts = [machines > 0 && plural(machines, 'machine', 'machines'), installs > 0 && plural(installs, 'open install', 'open installs')].filter(Boolean);
-    if (counts.length + presets.length === 0) return h('span.soft', null, 'nothing');
+    const counts = [machines > 0 && plural(machines, 'machine', 'machines'), installs > 0 && plural(installs, 'active install', 'active installs')].filter(Boolean);
+    if (counts.length + presets.length === 0) return h('span.soft', null, 'not in use');
     return h('span.image-use', null,
       counts.length > 0 && h('a', { href: `#/?${new URLSearchParams({ q: `image=${image}` })}` }, counts.join(', ')), ' ',
       presets.length > 0 && h('a', { href: '#/presets' }, `${presets.length > 1 ? 'presets' : 'preset'} ${presets.join(', ')}`));

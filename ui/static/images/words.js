@@ -30,7 +30,7 @@ export const isFresh = (image, now) => now - when(image.created_at) < 10000;
 export function holders(image, members, now) {
   const names = members.filter((m) => copyOn(m, image).have > 0).map((m) => {
     const { have, total } = copyOn(m, image);
-    return (have >= total ? m.name : `${m.name} (${text.cluster.chunks(have, total)})`) + (m.reachable ? '' : ' is silent');
+    return (have >= total ? m.name : `${m.name} (${text.cluster.chunks(have, total)})`) + (m.reachable ? '' : ' (unreachable)');
   });
   return [names.join(', '), noCopyNote(image, members, now)];
 }
@@ -43,5 +43,5 @@ export function noCopyNote(image, members, now) {
   };
   if (members.length === 0 || isFresh(image, now) || members.some(serves)) return null;
   const silent = members.filter((m) => !m.reachable).map((m) => m.name).join(' and ');
-  return h('p.note.bad', null, `Installs are waiting: no reachable node has the whole image. ${silent ? `Start ${silent}, or add` : 'Add'} the same file again.`);
+  return h('p.note.bad', null, `Installs are waiting: no reachable node has a complete copy of this image. ${silent ? `Start ${silent}, or import` : 'Import'} the same file again.`);
 }

@@ -26,7 +26,7 @@ export class Activity {
   /** @param {any} app */
   constructor(app) {
     this.app = app;
-    this.clientsCard = card({ title: 'DHCP and PXE clients', says: 'Stalled clients come first.' }, this.clients);
+    this.clientsCard = card({ title: 'DHCP and PXE clients', says: 'Stalled clients are listed first.' }, this.clients);
     this.eventsCard = card({ title: 'Boot events' }, this.events);
     this.countersCard = h('details.card', null, h('summary', null, 'Packets since the node started'), this.counters);
     this.clientsCard.hidden = this.eventsCard.hidden = this.countersCard.hidden = true;
@@ -86,7 +86,7 @@ export class Activity {
   /** Recently seen and stalled clients, known or not. @param {any[]} all */
   clientTable(all) {
     const machines = all.toSorted((a, b) => Number(Boolean(b.stall)) - Number(Boolean(a.stall)));
-    const table = stackingTable(['Machine', 'Address', 'Last event', 'Age'], machines.map((m) => [
+    const table = stackingTable(['Machine', 'IP address', 'Last event', 'Age'], machines.map((m) => [
       m.machine_id ? h('a', { href: `#/m/${m.machine_id}`, title: m.mac }, m.name) : h('a.mono', { href: `#/w/${m.mac}` }, m.mac),
       mono(m.address), this.lastEvent(m), h('time.age', { dateTime: m.at })]));
     machines.forEach((m, i) => { table.tBodies[0].rows[i].dataset.mac = m.mac; });

@@ -29,10 +29,10 @@ export class Addresses {
   /** @param {any} app */
   constructor(app) {
     this.app = app;
-    this.search = textInput({ type: 'search', placeholder: 'Address, name or MAC', aria: { label: 'Search the addresses' }, oninput: () => this.paint() });
+    this.search = textInput({ type: 'search', placeholder: 'IP address, name or MAC', aria: { label: 'Search IP addresses' }, oninput: () => this.paint() });
     this.expired = h('input', { type: 'checkbox', onchange: () => this.follower.again() });
     this.el = card({
-      title: 'Addresses in use', says: 'Every node knows the assigned addresses. A lease is known only to the node that gave it.',
+      title: 'IP addresses in use', says: 'Assigned addresses are shared across the cluster. Leases are stored only on the node that issued them.',
       actions: manual('network#list-and-release-leases', 'How to export'),
     }, h('div.actions.address-filter', null, this.search, h('label.check', null, this.expired, 'Show expired leases')), this.problem, this.rows);
     this.follower = follow(app.store, (frame) => frame.type === 'sighting' || frame.type.startsWith('machine'), () => this.load());
@@ -58,10 +58,10 @@ export class Addresses {
     const found = this.leases.filter((l) => `${l.address} ${l.machine ?? ''} ${l.mac ?? ''}`.toLowerCase().includes(word));
     const shown = found.slice(0, mostRows);
     redraw(this.rows, [shown, found.length, word, why], () => {
-      if (found.length === 0 && word) return h('p.soft', null, 'No address matches.');
-      if (found.length === 0) return empty('No addresses are in use', 'They appear here when a machine’s record has one, or when this node leases one.');
-      return [wideTable(['Address', 'State', 'Machine', 'MAC', 'Until', ''], shown.map((lease) => this.cells(lease, why))),
-        found.length > shown.length && h('p.soft', null, `These are the first ${mostRows} of ${plural(found.length, 'address', 'addresses')}. Search for the others.`)];
+      if (found.length === 0 && word) return h('p.soft', null, 'No matching IP addresses.');
+      if (found.length === 0) return empty('No IP addresses in use', 'Addresses appear here when you assign a static IP or this node issues a DHCP lease.');
+      return [wideTable(['IP address', 'State', 'Machine', 'MAC', 'Expires', ''], shown.map((lease) => this.cells(lease, why))),
+        found.length > shown.length && h('p.soft', null, `Showing the first ${mostRows} of ${plural(found.length, 'address', 'addresses')}. Search to narrow the list.`)];
     });
   }
 
@@ -79,7 +79,7 @@ export class Addresses {
   release({ address }) {
     ask('release', {
       title: `Release ${address}?`, button: 'Release', danger: true,
-      says: 'Another machine can then get it. The one that has it is not told and may keep using it, so release only an address that is no longer in use.',
+      says: 'The IP address becomes available to other machines. The current client is not notified and may keep using it, so release it only if it is no longer in use.',
       run: () => call('POST', `/leases/${encodeURIComponent(address)}/release`), done: () => this.follower.again(),
     });
   }

@@ -9,7 +9,7 @@ import { mono, wideTable } from '../lib/sheet.js';
 /** @typedef {{name: string, mode: string, address?: string}} Interface */
 
 /** @type {Record<string, string>} */
-const modes = { dhcp: 'assigns addresses and boots machines', proxy: 'boots machines alongside another DHCP server', direct: 'serves machines that start from a medium or over SSH', observe: 'only listens', off: 'not in use' };
+const modes = { dhcp: 'assigns addresses and boots machines', proxy: 'boots machines alongside another DHCP server', direct: 'serves machines that start from a boot ISO or over SSH', observe: 'listens without responding', off: 'not in use' };
 
 /** @param {Interface} i */
 const bootsMachines = (i) => ['dhcp', 'proxy', 'direct'].includes(i.mode);
@@ -18,12 +18,12 @@ const bootsMachines = (i) => ['dhcp', 'proxy', 'direct'].includes(i.mode);
 export function served(interfaces, others) {
   const serves = interfaces.some(bootsMachines);
   return [!serves && howToServe(interfaces, others), interfaces.length > 0
-    && card({ title: 'Interfaces of this node', says: 'Interfaces and their modes are set in the configuration file.' }, table(interfaces))];
+    && card({ title: 'Interfaces on this node', says: 'Interfaces and their modes are set in the configuration file.' }, table(interfaces))];
 }
 
 /** @param {Interface[]} interfaces */
 function table(interfaces) {
-  return wideTable(['Interface', 'Mode', 'Address'], interfaces.map((i) => [
+  return wideTable(['Interface', 'Mode', 'IP address'], interfaces.map((i) => [
     h('b.mono', null, i.name), [h(bootsMachines(i) ? 'span.badge.good' : 'span.badge', null, i.mode), ' ', h('span.soft', null, modes[i.mode])],
     mono(i.address)]));
 }
@@ -33,8 +33,8 @@ function howToServe(interfaces, others) {
   const name = interfaces[0]?.name ?? 'eth1';
   const serving = others.filter((node) => node.networks?.length).map((node) => `${node.name} serves ${node.networks?.join(', ')}`);
   const el = card({
-    title: 'This node serves no network',
-    says: `LPMOS touches no network until you name the one that the machines are on.${serving.length ? ` In this cluster, ${serving.join('; ')}.` : ''}`,
+    title: 'No boot network is configured on this node',
+    says: `LPMOS does not serve DHCP or PXE until you select the interface that your machines are connected to.${serving.length ? ` In this cluster, ${serving.join('; ')}.` : ''}`,
   }, interfaces.length === 0 && beAsked(), nameIt(name, interfaces.length === 0));
   el.classList.add('unserved');
   return el;
@@ -45,10 +45,10 @@ const way = (title, says, ...body) => h('section.way-to-serve', null, h('h3', nu
 
 function beAsked() {
   return [
-    h('p', null, 'On the node, either of these lists the interfaces, looks for a DHCP server, and asks you what to do. ', manual('network')),
+    h('p', null, 'Run one of these commands on the node. Both list the interfaces, check for an existing DHCP server and guide you through setup. ', manual('network')),
     h('div.two', null,
-      way('If the node is a service', 'This saves your answers and restarts it.', command('sudo lpmos setup')),
-      way('If you started it yourself', 'Stop it, and start it again in a terminal.', command('sudo lpmos up')))];
+      way('If LPMOS runs as a service', 'Saves your settings and restarts the service.', command('sudo lpmos setup')),
+      way('If you started LPMOS manually', 'Stop LPMOS, then start it again in a terminal.', command('sudo lpmos up')))];
 }
 
 /** @param {string} name of an interface @param {boolean} folded there is an easier way */
@@ -56,10 +56,10 @@ function nameIt(name, folded) {
   const lines = (/** @type {string} */ mode, range = '') => [
     command(`interfaces: [{name: ${JSON.stringify(name)}, mode: ${mode}${range && `, range: ${range}`}}]`),
     h('p.soft', null, 'Or as a flag:'), command(`sudo lpmos up --interface ${quote(`${name},mode=${mode}${range && `,range=${range}`}`)}`)];
-  return h('details', { open: !folded }, h('summary', null, folded ? 'If it does not ask, name the interface yourself' : 'Give an interface the mode proxy or dhcp'),
-    h('p', null, 'Set interfaces in /etc/lpmos/lpmos.yaml, in place of any value that it has, and restart the node. ',
-      folded && [`For ${name} write your interface, which `, h('code', null, 'ip -brief address'), ' shows. '], manual('network#modes', 'The modes')),
+  return h('details', { open: !folded }, h('summary', null, folded ? 'Configure the interface manually' : 'Set an interface to proxy or dhcp mode'),
+    h('p', null, 'Set interfaces in /etc/lpmos/lpmos.yaml, replacing any existing value, and restart the node. ',
+      folded && [`Replace ${name} with an interface name from `, h('code', null, 'ip -brief address'), '. '], manual('network#modes', 'About modes')),
     h('div.two', null,
-      way('The network has a DHCP server', 'That server goes on assigning addresses, and LPMOS says what to boot.', lines('proxy')),
-      way('The network has none', 'LPMOS assigns addresses too. Choose a free range in the interface’s subnet.', lines('dhcp', '10.0.0.100-10.0.0.200'))));
+      way('With an existing DHCP server', 'Your DHCP server keeps assigning IP addresses. LPMOS provides only the boot options.', lines('proxy')),
+      way('Without a DHCP server', 'LPMOS also assigns IP addresses. Choose a free range in the interface’s subnet.', lines('dhcp', '10.0.0.100-10.0.0.200'))));
 }

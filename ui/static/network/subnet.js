@@ -71,7 +71,7 @@ export class SubnetView {
       title: 'Settings',
       says: ['A value stored in the cluster overrides the configuration file until you reset it. ', manual('dashboard#networks')],
       actions: stored.length > 1 && !subnet.via && actionButton('button.small', 'Reset all…', why, reset(stored)),
-    }, wideTable(['Setting', 'Value', 'Source', 'After a reset', ''], rows),
+    }, wideTable(['Setting', 'Value', 'Source', 'Value after reset', ''], rows),
     subnet.changed_by && h('p.soft', null, `Last changed by ${subnet.changed_by} at ${stamp(subnet.changed_at, this.app.store.now())}.`));
   }
 }
@@ -80,13 +80,13 @@ export class SubnetView {
 function summary({ mode, relayed, via }) {
   if (!mode) return 'No reachable node serves this network.';
   const origin = via ? `It is stored in the cluster, and served through ${via.join(', ')}.` : 'It is defined in the configuration file.';
-  return `${relayed ? 'A relayed' : 'A directly connected'} network in mode ${mode}. ${origin}`;
+  return `${relayed ? 'A relayed' : 'A directly connected'} network in ${mode} mode. ${origin}`;
 }
 
 /** @param {Subnet} subnet */
 function usageCard({ usage }) {
   if (!usage) return null;
-  return card({ title: 'Range usage', says: `${plural(usage.free, 'address is', 'addresses are')} free.` }, usageBar(usage));
+  return card({ title: 'DHCP range usage', says: `${plural(usage.free, 'address is', 'addresses are')} free.` }, usageBar(usage));
 }
 
 /** @param {Subnet} subnet */

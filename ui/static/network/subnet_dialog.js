@@ -87,7 +87,7 @@ class ChangeDialog {
       if (!(e instanceof Refused) || e.status !== 412) throw e;
       await this.#preview();
       this.#problem.replaceChildren(h('p.note', { role: 'alert' },
-        'Nothing was saved, because someone else has just changed this network. Check the new preview.'));
+        'Nothing was saved because another user just changed this network. Check the new preview.'));
       return;
     }
     this.dialog.close();

@@ -86,7 +86,7 @@ export function addSubnet(known, suggested, done) {
   }
   hideUnusedFields();
 
-  const networkHint = suggested.network ? 'Check the prefix length. It is a guess, because relays do not send it.' : 'Such as 10.9.0.0/24.';
+  const networkHint = suggested.network ? 'Check the prefix length. It is a guess, because relays do not send it.' : 'For example, 10.9.0.0/24.';
   changeDialog({
     title: 'Add a relayed network', button: 'Add network', adds: true, done, focus: network,
     form: h('div.subnet-fields', null,
@@ -103,7 +103,7 @@ export function addSubnet(known, suggested, done) {
 /** @param {string} network @param {string[]} keys @param {() => void} done */
 export function resetSettings(network, keys, done) {
   changeDialog({
-    title: `Reset ${keys.length === 1 ? 'a setting' : 'the settings'} of ${network}?`, button: 'Reset', done,
+    title: `Reset ${keys.length === 1 ? 'a setting' : 'all settings'} for ${network}?`, button: 'Reset', done,
     send: (_, revision) => patch(network, { reset: keys }, revision),
   });
 }

@@ -37,15 +37,15 @@ import { wideTable } from '../lib/sheet.js';
 
 /** The settings, in the order of the form. @type {Record<string, {label: string, hint: string}>} */
 export const settingWords = {
-  range: { label: 'Range', hint: 'FIRST-LAST. Without a range, only reservations and static IPs are served.' },
-  router: { label: 'Router', hint: 'The default gateway.' },
+  range: { label: 'DHCP range', hint: 'FIRST-LAST. Without a range, only reservations and static IPs are served.' },
+  router: { label: 'Gateway', hint: 'IP address of the default router.' },
   dns: { label: 'DNS servers', hint: 'IP addresses, separated by commas.' },
   ntp: { label: 'NTP servers', hint: 'IP addresses, separated by commas.' },
-  domain: { label: 'Domain', hint: 'Such as example.org.' },
-  lease_time: { label: 'Lease time', hint: 'Such as 30m or 1h, up to 90m.' },
-  permanent_lease_time: { label: 'Lease time of known machines', hint: 'From 2h to 30d, to outlast an outage.' },
-  only_listed: { label: 'Netboot only listed machines', hint: 'If yes, unknown machines get no boot file.' },
-  relays: { label: 'Allowed relays', hint: 'If empty, any relay with an address in a relayed network.' },
+  domain: { label: 'Domain', hint: 'For example, example.org.' },
+  lease_time: { label: 'Lease time', hint: 'For example, 30m or 1h. The maximum is 90m.' },
+  permanent_lease_time: { label: 'Lease time for known machines', hint: 'From 2h to 30d. Long leases let machines keep their IP addresses during an outage.' },
+  only_listed: { label: 'PXE boot known machines only', hint: 'If yes, unknown machines get no boot file.' },
+  relays: { label: 'Allowed relays', hint: 'If empty, any relay with an IP address in a relayed network is allowed.' },
 };
 
 /** @param {string} key */

@@ -33,7 +33,7 @@ export function preview(result, adds) {
     leases(result),
     overrides(result),
     result.nodes.length > 0 && section(`Applies to ${plural(result.nodes.length, 'node', 'nodes')}`,
-      nodeTable(result.nodes, () => 'Applies it without a restart.')),
+      nodeTable(result.nodes, () => 'No restart required.')),
   ].filter(Boolean);
 }
 
@@ -50,7 +50,7 @@ function lostAddresses(result) {
 
 /** @param {import('./subnet_parts.js').Subnet} subnet */
 function newSettings(subnet) {
-  return section(`Settings of ${subnet.network}`,
+  return section(`Settings for ${subnet.network}`,
     wideTable(['Setting', 'Value', 'Source'], subnet.settings.map((s) => [labelOf(s.key), shownValue(s.key, s.value), sourceBadge(s.source)])));
 }
 
@@ -64,7 +64,7 @@ function changes(result) {
 function leases(result) {
   const total = result.lease_count;
   if (total === 0) return h('p', null, 'No leases are affected.');
-  return list(plural(total, 'affected lease', 'affected leases'), total, ['Address', 'Client', 'Effect'],
+  return list(plural(total, 'affected lease', 'affected leases'), total, ['IP address', 'Client', 'Effect'],
     result.leases.map((lease) => [mono(lease.address), lease.machine || mono(lease.mac), lease.detail]));
 }
 

@@ -30,7 +30,7 @@ export class Subnets {
     this.app = app;
     this.changed = changed;
     this.search = textInput({
-      type: 'search', placeholder: 'Network, IP address, node or value', aria: { label: 'Search the networks' },
+      type: 'search', placeholder: 'Network, IP address, node or value', aria: { label: 'Search networks' },
       oninput: () => this.#showFrom(0),
     });
     const says = 'Values come from the configuration file or the cluster. Open a network to see or reset them.';
@@ -72,7 +72,7 @@ export class Subnets {
       this.#unreachable.length > 0 && h('p.note', null,
         `No response from ${this.#unreachable.join(', ')}. Networks and leases may be missing from this list.`),
       shown.length === 0 ? h('p.soft', null, 'No networks found.')
-        : wideTable(['Network', 'Range', 'In use', 'Router', 'DNS servers', ''], shown.map((subnet) => this.#cells(subnet, why))),
+        : wideTable(['Network', 'DHCP range', 'In use', 'Gateway', 'DNS servers', ''], shown.map((subnet) => this.#cells(subnet, why))),
       this.#found.length > pageSize && this.#pager()]);
   }
 

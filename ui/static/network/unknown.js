@@ -19,7 +19,7 @@ export class Page {
     this.card = h('div');
     const head = pageHead({
       crumb: h('a.crumb', { href: '#/network' }, '← Network'), title: h('span.headline', null, h('span.mono', null, mac), h('span.badge', null, 'unknown machine')),
-      says: [`${text.activity.unknown} `, manual('troubleshooting#why-a-machine-does-not-boot', 'Why a machine does not boot')],
+      says: [`${text.activity.unknown} `, manual('troubleshooting#why-a-machine-does-not-boot', 'Troubleshoot boot problems')],
     });
     root.replaceChildren(h('article.sheet.machine', null, head, this.notes, this.card));
     this.leave = reloadOn(app.store, (f) => f.type === 'sighting' && f.mac === mac || f.machine?.ids?.macs?.includes(mac), () => this.load()).stop;
@@ -40,6 +40,6 @@ export class Page {
     const w = this.activity;
     keep(this.notes, [w?.stall, this.problem], () => [w?.stall && stallNote(w.stall, this.app.store.now()), this.problem && h('p.note.bad', null, this.problem)]);
     this.notes.hidden = !w?.stall && !this.problem;
-    keep(this.card, w?.timeline, () => w && card({ title: 'The latest boot' }, timeline(w.timeline ?? [])));
+    keep(this.card, w?.timeline, () => w && card({ title: 'Latest boot' }, timeline(w.timeline ?? [])));
   }
 }

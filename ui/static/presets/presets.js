@@ -32,7 +32,7 @@ export class Page {
     this.add = h('button.primary', { type: 'button', disabled: true, onclick: () => edit(app, { name: '', default: !this.presets?.length }) }, 'New preset');
     this.wrong = h('div');
     this.list = h('div.presets');
-    const says = ['A preset is a named set of install settings. The default one is used unless you choose another. ', manual('installing#presets')];
+    const says = ['A preset is a named set of install settings. The default preset is used unless you choose another. ', manual('installing#presets')];
     root.replaceChildren(h('article.sheet.many', null, pageHead({ title: 'Presets', says, actions: this.add }), this.wrong, this.list));
     this.leave = follow(app.store, (f) => f.type.startsWith('preset'), () => this.load()).stop;
   }
@@ -54,7 +54,7 @@ export class Page {
     this.add.title = why;
     redraw(this.list, [presets, why, [...app.store.images.keys()], app.store.known], () => {
       if (presets.length > 0) return presets.toSorted((a, b) => Number(Boolean(b.default)) - Number(Boolean(a.default))).map((p) => presetCard(app, p));
-      return h('section.card.none', null, empty('No presets yet', 'Put your team’s SSH keys into one, and nobody has to paste them again. It can also hold the image, host names, disks and network.'));
+      return h('section.card.none', null, empty('No presets yet', 'Save your team’s SSH keys in a preset to reuse them for every install. A preset can also set the image, hostnames, disks and network.'));
     });
   }
 }
@@ -65,20 +65,20 @@ function presetCard(app, p) {
   const el = card({
     title: [p.name, p.default && [' ', h('span.badge.default', null, 'default')]],
     actions: [h('button.small', { type: 'button', disabled: Boolean(why), title: why, onclick: () => edit(app, p), aria: { label: `Edit ${p.name}` } }, 'Edit'),
-      menu('More', () => items(app, p), { small: true, name: `More for ${p.name}` })],
+      menu('More', () => items(app, p), { small: true, name: `More actions for ${p.name}` })],
   }, facts([
     ['Image', imageOf(app.store, p)],
-    ['SSH keys', p.ssh_keys?.map((key) => [h('span.tag', null, keyName(key)), ' ']) ?? (p.default ? h('span.warn', null, 'none') : unset('those of the default preset'))],
-    ['Host names', p.names ?? unset('each machine’s name')],
-    ['Disk', p.disk ?? unset('chosen automatically')],
-    ['Mirror', p.mirror && 'the system is on two disks'],
+    ['SSH keys', p.ssh_keys?.map((key) => [h('span.tag', null, keyName(key)), ' ']) ?? (p.default ? h('span.warn', null, 'none') : unset('inherited from the default preset'))],
+    ['Hostnames', p.names ?? unset('same as the machine name')],
+    ['OS disk', p.disk ?? unset('chosen automatically')],
+    ['Mirror', p.mirror && 'OS mirrored on two disks'],
     ['Data disks', p.data?.map((d) => h('p', null, describeData(d)))],
-    ['Earlier data disks', p.old_data && (p.old_data === 'keep' ? 'kept' : 'erased')],
-    ['Other disks', p.erase_others && `erased by method ${p.erase_others}`],
+    ['Existing data disks', p.old_data && (p.old_data === 'keep' ? 'kept' : 'erased')],
+    ['Other disks', p.erase_others && `erased (${p.erase_others})`],
     ['Network', describeNetwork(p).split('; ').map((network) => h('p', null, network))],
     ['User data', p.user_data && plural(p.user_data.trim().split('\n').length, 'line', 'lines')],
     ['Root partition', p.keep_root_size && 'same size as in the image'],
-    ['Fast boot', p.fast_boot && 'where it is possible'],
+    ['Fast boot', p.fast_boot && 'when supported'],
   ]));
   el.dataset.preset = p.name;
   return el;
@@ -98,14 +98,14 @@ function imageOf(store, { image }) {
 function items(app, p) {
   const why = app.why();
   const remove = () => ask('delete', {
-    title: `Delete the preset ${p.name}?`, button: 'Delete preset', danger: true, run: () => api.removePreset(p.name),
-    says: ['Installs that were made from it keep their settings.', presetUsers(app.store, p.name), p.default && 'There will be no default until you choose one.'],
+    title: `Delete preset ${p.name}?`, button: 'Delete preset', danger: true, run: () => api.removePreset(p.name),
+    says: ['Installs created from this preset keep their settings.', presetUsers(app.store, p.name), p.default && 'There will be no default until you choose one.'],
   });
   return [
-    { label: 'Copy…', hint: 'A new preset that starts with these settings', act: 'copy', why, run: () => edit(app, { ...p, name: '', default: false }) },
-    !p.default && { label: 'Make default…', hint: 'For installs that choose no preset', act: 'default', why, run: () => makeDefault(p.name) },
+    { label: 'Copy…', hint: 'Create a preset from these settings', act: 'copy', why, run: () => edit(app, { ...p, name: '', default: false }) },
+    !p.default && { label: 'Make default…', hint: 'Used when no preset is specified', act: 'default', why, run: () => makeDefault(p.name) },
     rule,
-    { label: 'Delete…', hint: 'Installs keep their settings', act: 'delete', risky: true, why, run: remove },
+    { label: 'Delete…', hint: 'Existing installs keep their settings', act: 'delete', risky: true, why, run: remove },
   ];
 }
 
@@ -113,7 +113,7 @@ function items(app, p) {
 function makeDefault(name) {
   ask('default', {
     title: `Make ${name} the default preset?`, button: 'Make default',
-    says: 'Installs that choose no preset get its settings, and presets without SSH keys get its keys.',
+    says: 'The default preset applies when an install specifies no preset. Presets without SSH keys inherit its keys.',
     async run() {
       // PUT replaces, so it has to send what is stored now.
       const stored = await call('GET', `/presets/${encodeURIComponent(name)}`);
@@ -134,7 +134,7 @@ function edit(app, preset) {
   const wrong = h('div');
   const save = h('button.primary', { type: 'submit' }, 'Save preset');
   const dialog = show({
-    title: preset.name ? `Edit the preset ${preset.name}` : 'New preset', buttons: [save],
+    title: preset.name ? `Edit preset ${preset.name}` : 'New preset', buttons: [save],
     body: [h('div.pair', null, field('name', 'Name', name), form.imageField), form.keysField, form.switchFields, form.otherFields(),
       h('label.check', null, isDefault, 'Use as the default'), wrong],
   });
@@ -147,10 +147,10 @@ function edit(app, preset) {
       const next = { ...form.read(), name: name.value.trim(), default: isDefault.checked };
       // PUT replaces, so look first at what it would replace.
       const stored = (await api.presets()).presets.find((/** @type {Preset} */ p) => p.name === next.name);
-      if (stored && !preset.name) throw new Refused(409, { errors: [{ location: 'name', message: `There is already a preset ${next.name}. Choose another name.` }] });
+      if (stored && !preset.name) throw new Refused(409, { errors: [{ location: 'name', message: `Preset ${next.name} already exists. Choose another name.` }] });
       if (stored && JSON.stringify(stored) !== JSON.stringify(known)) {
         known = stored;
-        throw new Refused(409, { detail: 'Someone has changed this preset since you opened it. Cancel to see their version, or save again to replace it.' });
+        throw new Refused(409, { detail: 'Another user changed this preset after you opened it. Cancel to see their version, or save again to overwrite it.' });
       }
       const saved = await api.putPreset(next);
       dialog.close();

@@ -39,17 +39,17 @@ function lastBackup({ last, recorded, now }) {
   const age = now - when(last.at);
   const ago = age < 60000 ? 'Less than a minute ago' : `${span(age)} ago`;
   return [
-    last.unconfirmed && h('p.note', null, 'The node had no quorum when it made this backup, so recent changes may be missing.'),
+    last.unconfirmed && h('p.note', null, 'The node had no quorum when it created this backup, so recent changes may be missing.'),
     facts([['Last backup', `${ago} (${stamp(last.at, now)})`], ['Downloaded by', last.by], ['From node', last.node]]),
   ];
 }
 
 function restoreCard() {
-  return card({ title: 'What else a restore needs', says: ['These are not in the backup, so store them separately. ', manual('runbook#restore', 'How to restore')] },
+  return card({ title: 'Also required for a restore', says: ['These are not in the backup, so store them separately. ', manual('runbook#restore', 'How to restore')] },
     facts([
       ['Passphrase', 'The backup cannot be opened without it.'],
       ['Cluster secret', 'The file trust/secret in any node’s data directory. Without it, a restored cluster gets a new identity and loses its BMC passwords and webhooks.'],
-      ['Configuration', 'The file /etc/lpmos/lpmos.yaml of each node.'],
+      ['Configuration', 'The file /etc/lpmos/lpmos.yaml from each node.'],
       ['Images', 'The original images and boot profile files, or a copy of a node’s images directory.'],
     ]));
 }
@@ -78,7 +78,7 @@ function askForPassphrase(result) {
     body: [
       h('p', null, 'The passphrase is not stored and cannot be recovered. The download is recorded in the audit log.'),
       field('passphrase', 'Passphrase', passphrase, 'At least 12 characters, for example four random words.'),
-      field('repeated', 'Repeat the passphrase', repeated),
+      field('repeated', 'Confirm passphrase', repeated),
       progress,
     ],
     done: ({ name, size }) => result.replaceChildren(h('p.note.good', null, `Downloaded ${name} (${bytes(size)}).`)),

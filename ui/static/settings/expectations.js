@@ -28,25 +28,25 @@ export function open(root, app) {
 function draw(view) {
   /** @type {Expectation[]} */
   const all = view.data.expectations;
-  const head = { title: 'Expectations', says: ['Nothing is installed on a machine that falls short of one, until somebody accepts it as it is. ', manual('checks#expectations')] };
+  const head = { title: 'Expectations', says: ['Installs are blocked on machines that do not have the expected hardware, until you accept the difference. ', manual('checks#expectations')] };
   const add = view.button('button.primary', 'Add an expectation', () => edit(view));
   if (all.length === 0) {
-    return card(head, empty('No expectations yet', 'Say what hardware you ordered, and a missing disk or memory module is found before the install.', add));
+    return card(head, empty('No expectations yet', 'Describe the hardware you ordered to catch missing disks or memory modules before an install.', add));
   }
   const rows = all.map((one) => [
     named(one.name), listLink(one.select, mono(one.select)), mono(one.expect), verdict(one),
     h('div.actions', null, view.menu(one.name, [
-      { label: 'Change…', hint: 'Its machines and conditions', run: () => edit(view, one) },
-      { label: 'Delete…', hint: 'Its machines are no longer held to it', risky: true, run: () => remove(view, one) }]))]);
+      { label: 'Edit…', hint: 'Change the filter and conditions', run: () => edit(view, one) },
+      { label: 'Delete…', hint: 'Stop checking these conditions', risky: true, run: () => remove(view, one) }]))]);
   return card({ ...head, actions: add }, stackingTable(['Name', 'Machines', 'Conditions', 'Result', ''], rows));
 }
 
 /** @param {Expectation} expectation */
 function verdict({ machines, unmet_by: unmet = [] }) {
-  if (machines === 0) return h('span.soft', null, 'No such machine has reported yet');
-  if (unmet.length === 0) return h('span.badge.good', null, plural(machines, 'machine meets it', 'machines meet it'));
+  if (machines === 0) return h('span.soft', null, 'No matching machines discovered yet');
+  if (unmet.length === 0) return h('span.badge.good', null, plural(machines, 'machine passes', 'machines pass'));
   const names = unmet.slice(0, shownNames).map((name) => listLink(`name=${name}`, name));
-  return [h('span.badge.bad', null, `${unmet.length} of ${machines} ${unmet.length === 1 ? 'falls' : 'fall'} short`),
+  return [h('span.badge.bad', null, `${unmet.length} of ${machines} ${unmet.length === 1 ? 'fails' : 'fail'}`),
     h('p.words', null, names, unmet.length > shownNames && h('span.soft', null, `and ${unmet.length - shownNames} more`))];
 }
 
@@ -58,11 +58,11 @@ function edit(view, old) {
   const filtersOf = (/** @type {Expectation|undefined} */ one) => one && [one.select, one.expect];
   const check = replacing('expectation', filtersOf(old));
   openForm({
-    title: old ? `Change the expectation ${old.name}` : 'Add an expectation', button: 'Save expectation', wide: true, done: view.reload,
+    title: old ? `Edit expectation ${old.name}` : 'Add an expectation', button: 'Save expectation', wide: true, done: view.reload,
     body: [field('name', 'Name', name, 'Use a–z, digits, dots and dashes.'),
-      field('select', 'Machines', select, 'A filter, as in the list of machines. Choose by something that lasts, such as a label; * means all.'),
-      field('expect', 'Conditions', expect, 'Such as memory=256G, dimms=16x16G, cores>=32, nvme=2x3.84T, hdd=0, links=2x25G or health:good.'),
-      h('p', null, manual('command-line#hardware', 'All fields about hardware'))],
+      field('select', 'Machines', select, 'A machine filter. Use a stable attribute such as a label, or * for all machines.'),
+      field('expect', 'Conditions', expect, 'For example, memory=256G, dimms=16x16G, cores>=32, nvme=2x3.84T, hdd=0, links=2x25G or health:good.'),
+      h('p', null, manual('command-line#hardware', 'Hardware field reference'))],
     save: async () => {
       const chosenName = name.value.trim();
       const { expectations } = await call('GET', '/expectations');
@@ -75,7 +75,7 @@ function edit(view, old) {
 /** @param {View} view @param {Expectation} one */
 function remove(view, one) {
   ask('settings', {
-    title: `Delete the expectation ${one.name}?`, button: 'Delete expectation', danger: true,
-    says: 'Machines that fall short of it can then be installed like any other.', run: () => call('DELETE', pathOf(one.name)), done: view.reload,
+    title: `Delete expectation ${one.name}?`, button: 'Delete expectation', danger: true,
+    says: 'This expectation will no longer block installs.', run: () => call('DELETE', pathOf(one.name)), done: view.reload,
   });
 }

@@ -31,7 +31,7 @@ function notes(describe, ...inputs) {
     const draw = () => place.replaceChildren(...describe(members).filter(Boolean).map((text) => h('p.note', null, text)));
     for (const input of inputs) input.addEventListener('input', draw);
     draw();
-  }, () => place.replaceChildren(h('p.note', null, 'Could not check for held machines.')));
+  }, () => place.replaceChildren(h('p.note', null, 'Could not check for allocated machines.')));
   return place;
 }
 
@@ -47,18 +47,18 @@ export const revokedTokenNotes = (token) => notes((members) => [revokedText(memb
 /** @param {{id: string, name: string}} user @param {{name: string, user: string}[]} tokens */
 export const removedUserNotes = (user, tokens) => notes((members) => {
   const held = heldBy(members, (holder) => holder.user_id === user.id);
-  return [held && `User ${user.name} still holds ${held}. A new user of that name inherits nothing. ${nextStep}`,
+  return [held && `User ${user.name} still holds ${held}. A new user with the same name does not inherit the allocations. ${nextStep}`,
     ...tokens.filter((token) => token.user === user.name).map((token) => revokedText(members, token.name))];
 });
 
 /** @param {HTMLInputElement} name */
 export const newUserNotes = (name) => notes((members) => {
   const held = heldBy(members, (holder) => Boolean(holder.user_id) && holder.name === name.value.trim());
-  return [held && `An earlier user of this name still holds ${held}. The new user inherits nothing. ${nextStep}`];
+  return [held && `A deleted user with this name still holds ${held}. The new user does not inherit the allocations. ${nextStep}`];
 }, name);
 
 /** @param {HTMLInputElement} name */
 export const newTokenNotes = (name) => notes((members) => {
   const held = heldByGroup(members, name.value.trim());
-  return [held && `Unless it is a viewer, a token of this name inherits ${held}, including the user data.`];
+  return [held && `A token with this name inherits ${held}, including the user data, unless its role is Viewer.`];
 }, name);

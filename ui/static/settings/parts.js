@@ -49,11 +49,11 @@ export const refusal = (location, message) => new Refused(409, { detail: message
 export function replacing(noun, opened) {
   let known = JSON.stringify(opened);
   return (name, stored) => {
-    if (opened === undefined && stored !== undefined) throw refusal('name', `The ${noun} ${name} exists already. Choose another name.`);
+    if (opened === undefined && stored !== undefined) throw refusal('name', `The ${noun} ${name} already exists. Choose another name.`);
     if (JSON.stringify(stored) === known) return;
     known = JSON.stringify(stored);
     const what = stored === undefined ? 'removed' : 'changed';
-    throw new Refused(409, { detail: `Somebody has ${what} the ${noun} ${name} since you opened it. Cancel to leave it so, or save again to store your version.` });
+    throw new Refused(409, { detail: `Another user ${what} the ${noun} ${name} after you opened it. Cancel to keep their change, or save again to overwrite it.` });
   };
 }
 
@@ -75,8 +75,8 @@ export function howTo(job, says, ...commands) {
 /** How the command line signs in at the address that this browser uses. @param {string} [name] of the user @param {boolean} [bySSO] */
 export function howToSignIn(name, bySSO) {
   const onLoopback = /^(localhost$|127\.|\[::1\])/.test(location.hostname);
-  const says = onLoopback ? 'This address works only on this computer. On another, give one at which it reaches the node.'
-    : 'On a computer that is no node. It has you compare the cluster’s fingerprint.';
+  const says = onLoopback ? 'This address works only on this computer. On other computers, use the node’s network address.'
+    : 'Run this on your workstation. You will be prompted to verify the cluster fingerprint.';
   const asUser = name ? ` --name ${quote(name)}` : '';
-  return howTo('Sign the command line in', says, `lpmos login ${quote(location.origin)}${bySSO ? ' --sso' : asUser}`);
+  return howTo('Sign in to the CLI', says, `lpmos login ${quote(location.origin)}${bySSO ? ' --sso' : asUser}`);
 }

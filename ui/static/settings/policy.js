@@ -39,7 +39,7 @@ class Setting {
 
   /** What somebody else has done to it while the user was changing it, or "". */
   get clash() {
-    return this.edited && this.base !== this.stored ? `${this.rival} has set this to ${inWords(this.field, this.stored)} meanwhile.` : '';
+    return this.edited && this.base !== this.stored ? `${this.rival} changed this to ${inWords(this.field, this.stored)} while you were editing.` : '';
   }
 
   /** @param {any} policy */
@@ -78,8 +78,8 @@ class PolicyForm {
     this.bar = h('div.actions.save-bar', null, this.save, this.discard, this.status);
     this.form = h('form.settings-tab', { hidden: true, oninput: () => this.paint(), onsubmit: (/** @type {Event} */ e) => this.#submit(e) },
       h('div.two', null,
-        card({ title: 'Approvals', says: ['No disk is erased without one. ', manual('safeguards')] }, approvals.map((s) => s.el)),
-        card({ title: 'Power', says: ['How machines are switched through their BMCs. ', manual('power')] }, power.map((s) => s.el))),
+        card({ title: 'Approvals', says: ['No disk is erased without approval. ', manual('safeguards')] }, approvals.map((s) => s.el)),
+        card({ title: 'Power', says: ['How LPMOS powers machines on and off through their BMCs. ', manual('power')] }, power.map((s) => s.el))),
       this.wrong, this.bar);
     root.append(this.unread, this.form);
     this.leave = follow(app.store, (frame) => isAbout(frame, ['policy']), () => this.#load()).stop;
@@ -113,7 +113,7 @@ class PolicyForm {
     this.save.disabled = Boolean(why) || !edited || this.#saving;
     this.discard.hidden = !edited;
     this.bar.classList.toggle('pending', edited);
-    const status = `${edited ? 'Your changes are not saved yet.' : this.#lastChange()} ${why}`;
+    const status = `${edited ? 'You have unsaved changes.' : this.#lastChange()} ${why}`;
     keep(this.status, status, () => status);
   }
 
@@ -142,10 +142,10 @@ class PolicyForm {
     }
     const weaker = doubtful.some((s) => weakens(s.field, s.stored, s.value));
     ask('policy', {
-      title: weaker ? 'Weaken the policy?' : 'Replace another admin’s change?', button: weaker ? 'Weaken the policy' : 'Replace it', danger: true,
+      title: weaker ? 'Weaken the policy?' : 'Overwrite another admin’s change?', button: weaker ? 'Weaken the policy' : 'Overwrite', danger: true,
       body: doubtful.map((s) => h('div.note', null,
         h('b', null, `${s.field.label}: from ${inWords(s.field, s.stored)} to ${inWords(s.field, s.value)}`), h('p', null, s.doubts.join(' ')))),
-      says: 'This holds for everybody until an admin changes it again. The audit log records it.',
+      says: 'This change applies to all users and is recorded in the audit log.',
       run: () => this.#put(values, seen),
     });
   }
@@ -160,7 +160,7 @@ class PolicyForm {
       this.#savedAt = this.policy.changed_at;
     } catch (e) {
       const overtaken = e instanceof Refused && e.status === 412;
-      const again = 'Nothing was saved, because somebody has just changed the policy. The form now shows their changes beside yours. Look at it, and save again.';
+      const again = 'Nothing was saved because another admin just changed the policy. The form now shows their changes and yours. Review them and save again.';
       if (overtaken) await this.#load();
       this.wrong.replaceChildren(overtaken ? h('p.note', { role: 'alert' }, again) : errorNote(e));
     }

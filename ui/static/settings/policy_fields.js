@@ -14,34 +14,34 @@
 
 /** @type {Field[]} */
 export const approvalFields = [
-  { name: 'second_approver', label: 'Second approver', choices: { never: 'Never', cap: 'Beyond the cap', always: 'Always' },
-    says: 'When a second person, who has to be an admin, must also approve an install or an erase.',
-    risk: 'One person, or one stolen password, can erase more machines alone.' },
-  { name: 'approval_cap', label: 'Cap', range: [1, 1000], unit: 'machines', lowerIsSafer: true,
-    says: 'How many machines may be approved within the window without a second person.',
-    risk: 'More machines can be erased before a second person is asked.' },
-  { name: 'approval_window_minutes', label: 'Window', range: [1, 1440], unit: 'minutes',
+  { name: 'second_approver', label: 'Second approver', choices: { never: 'Never', cap: 'Above the cap', always: 'Always' },
+    says: 'When an install or erase requires a second approver, who must be an admin.',
+    risk: 'A single user, or anyone with a stolen password, can erase more machines without a second approval.' },
+  { name: 'approval_cap', label: 'Approval cap', range: [1, 1000], unit: 'machines', lowerIsSafer: true,
+    says: 'How many machines can be approved within the approval window without a second approver.',
+    risk: 'More machines can be erased before a second approver is required.' },
+  { name: 'approval_window_minutes', label: 'Approval window', range: [1, 1440], unit: 'minutes',
     says: 'How long an approval counts toward the cap.',
-    risk: 'The cap is free again sooner.' },
-  { name: 'approval_life_minutes', label: 'Life of an approval', range: [5, 1440], unit: 'minutes', lowerIsSafer: true,
-    says: 'How long a new approval waits for its machine, so that one that is switched on next week is not erased.',
-    risk: 'A machine that netboots long after its approval is still erased.' },
-  { name: 'concerns', label: 'Installs that raise a concern', choices: { warn: 'Warn', refuse: 'Refuse' },
-    says: 'What becomes of an install that is likely to go wrong, such as one on a bad machine that nobody has accepted.',
-    risk: 'A script can install a machine that is known to be bad.' },
+    risk: 'The approval cap resets sooner.' },
+  { name: 'approval_life_minutes', label: 'Approvals expire after', range: [5, 1440], unit: 'minutes', lowerIsSafer: true,
+    says: 'Unused approvals expire, so a machine that is powered on a week later is not erased. Applies to new approvals.',
+    risk: 'A machine that PXE boots long after its approval is still erased.' },
+  { name: 'concerns', label: 'Risky installs', choices: { warn: 'Warn', refuse: 'Refuse' },
+    says: 'How to handle an install that is likely to fail, for example on a machine with hardware faults that have not been accepted.',
+    risk: 'A script can install an OS on a machine with known hardware faults.' },
 ];
 
 /** @type {Field[]} */
 export const powerFields = [
-  { name: 'confirm_shutdowns', label: 'Who confirms shutdowns', choices: { interactive: 'People', always: 'People and scripts' },
-    says: 'Who has to give the number of running machines that a request shuts down.',
-    risk: 'A script can shut down running machines without saying how many.' },
-  { name: 'soft_off_seconds', label: 'Time to shut down', range: [0, 1800], unit: 'seconds',
-    says: 'How long a running system gets to shut down before its power is cut.',
-    risk: 'A slow system loses its power before it has saved its data.' },
-  { name: 'power_gap_seconds', label: 'Gap between power-ons', range: [0, 60], unit: 'seconds',
-    says: 'The pause between switching on two machines, so that a rack does not start all at once.',
-    risk: 'More machines draw their starting current at the same time.' },
+  { name: 'confirm_shutdowns', label: 'Shutdown confirmation', choices: { interactive: 'Users', always: 'Users and scripts' },
+    says: 'Who must confirm the number of running machines that a request will shut down.',
+    risk: 'A script can shut down running machines without confirming how many.' },
+  { name: 'soft_off_seconds', label: 'Shutdown timeout', range: [0, 1800], unit: 'seconds',
+    says: 'How long to wait for a graceful shutdown before forcing power off.',
+    risk: 'A machine that shuts down slowly may lose unsaved data.' },
+  { name: 'power_gap_seconds', label: 'Power-on delay', range: [0, 60], unit: 'seconds',
+    says: 'Delay between powering on machines, so that a whole rack does not start at the same time.',
+    risk: 'More machines draw inrush current at the same time.' },
 ];
 
 /** @param {Field} field @param {any} from @param {any} to */

@@ -8,7 +8,7 @@ import { openForm, option, replacing } from './parts.js';
 import { FilesField } from './profile_files.js';
 
 /** @type {Record<string, string>} */
-export const kinds = { kernel: 'Kernel and initramfs', script: 'iPXE script', program: 'Program for BIOS or UEFI' };
+export const kinds = { kernel: 'Kernel and initramfs', script: 'iPXE script', program: 'BIOS or UEFI program' };
 
 /** What tells two versions of a profile apart. @param {any} profile */
 const versionOf = (profile) => profile && [profile.digest, profile.text];
@@ -25,8 +25,8 @@ function answersField(answers) {
   /** @type {Set<{name: HTMLInputElement, text: HTMLTextAreaElement}>} */
   const inputs = new Set();
   const add = (/** @type {{name: string, text: string}} */ answer) => {
-    const name = textInput({ value: answer.name, maxLength: 64, placeholder: 'preseed.cfg', aria: { label: 'Name of the answer file' } });
-    const text = Object.assign(textArea(6), { value: answer.text, ariaLabel: 'Text of the answer file' });
+    const name = textInput({ value: answer.name, maxLength: 64, placeholder: 'preseed.cfg', aria: { label: 'Answer file name' } });
+    const text = Object.assign(textArea(6), { value: answer.text, ariaLabel: 'Answer file contents' });
     const pair = { name, text };
     const onclick = () => {
       inputs.delete(pair);
@@ -41,7 +41,7 @@ function answersField(answers) {
   const more = h('button.small', { type: 'button', onclick: () => add({ name: '', text: '' }).focus() }, 'Add an answer file');
   answers.forEach(add);
   const el = h('fieldset', null, h('legend.label', null, 'Answer files'),
-    h('p.soft', null, 'A preseed, a kickstart or user data. Each machine gets its own copy at {{answers}}NAME.'), list, h('div', null, more));
+    h('p.soft', null, 'Preseed, kickstart or user data files. Each machine gets its own copy at {{answers}}NAME.'), list, h('div', null, more));
   const read = () => [...inputs].map(({ name, text }) => ({ name: name.value.trim(), text: text.value }));
   return { el, read };
 }
@@ -70,11 +70,11 @@ export function editProfile(old, done) {
   const parts = [
     { of: ['kernel'], ...filesPart('kernel', 'Kernel') },
     { of: ['kernel'], ...filesPart('initrds', 'Initramfs', true) },
-    { of: ['program'], ...filesPart('bios', 'Program for BIOS') },
-    { of: ['program'], ...filesPart('uefi', 'Program for UEFI') },
-    { of: ['kernel', 'program'], key: 'args', el: field('args', 'Command line', args, 'Variables such as {{name}}, {{mac}} and {{answers}} are filled in.'), read: () => args.value.trim() },
-    { of: ['script'], key: 'script', el: field('script', 'Script', script, 'Variables such as {{name}}, {{mac}} and {{answers}} are filled in.'), read: () => script.value },
-    { of: ['kernel', 'script'], ...filesPart('files', 'Other files', true, 'Templates refer to one as {{file:NAME}}, and to what is in an ISO image as {{tree:NAME}}.') },
+    { of: ['program'], ...filesPart('bios', 'BIOS program') },
+    { of: ['program'], ...filesPart('uefi', 'UEFI program') },
+    { of: ['kernel', 'program'], key: 'args', el: field('args', 'Command line', args, 'Variables such as {{name}}, {{mac}} and {{answers}} are substituted for each machine.'), read: () => args.value.trim() },
+    { of: ['script'], key: 'script', el: field('script', 'Script', script, 'Variables such as {{name}}, {{mac}} and {{answers}} are substituted for each machine.'), read: () => script.value },
+    { of: ['kernel', 'script'], ...filesPart('files', 'Other files', true, 'In templates, use {{file:NAME}} for a file and {{tree:NAME}} for the contents of an ISO image.') },
     { of: ['kernel', 'script'], key: 'answers', ...answers },
   ];
   const showParts = () => parts.forEach((part) => { part.el.hidden = !part.of.includes(kind.value); });
@@ -83,9 +83,9 @@ export function editProfile(old, done) {
 
   const check = replacing('profile', versionOf(old));
   openForm({
-    title: old ? `Change the boot profile ${old.name}` : 'Add a boot profile', button: 'Save boot profile', wide: true, done,
-    body: [h('div.pair', null, field('name', 'Name', name), field('kind', 'Kind', kind)), field('text', 'Description', text),
-      option(erases, 'It may write to a disk', 'Then booting it needs an approval, like an install. Untick this only if you are sure that it writes nothing.'),
+    title: old ? `Edit boot profile ${old.name}` : 'Add a boot profile', button: 'Save boot profile', wide: true, done,
+    body: [h('div.pair', null, field('name', 'Name', name), field('kind', 'Type', kind)), field('text', 'Description', text),
+      option(erases, 'May write to disks', 'Booting this profile requires approval, like an install. Clear this option only if you are sure that it never writes to a disk.'),
       h('div.profile-parts', null, parts.map((part) => part.el)), h('p', null, manual('profiles', 'Variables and examples')), status],
     save: async (signal) => {
       /** @type {Record<string, any>} */

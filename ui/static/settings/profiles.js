@@ -39,27 +39,27 @@ function profilesCard(view) {
     return [
       named(profile.name, profile.text),
       profile.built_in ? h('span.soft', null, 'Built in') : kinds[profile.kind] ?? profile.kind,
-      profile.erases ? h('span.badge.warn', null, 'may erase') : h('span.badge', null, 'writes nothing'),
+      profile.erases ? h('span.badge.warn', null, 'may erase') : h('span.badge', null, 'no writes'),
       size > 0 && bytes(size),
       !profile.built_in && profileActions(view, profile)];
   });
-  const says = ['What a machine can boot in place of its disk. You choose one on the machine’s page. ', manual('profiles')];
+  const says = ['Programs that a machine can boot from the network instead of its local disk. Select a profile on the machine’s page. ', manual('profiles')];
   return card({ title: 'Boot profiles', says, actions: view.button('button.primary', 'Add a boot profile', () => editProfile(undefined, view.reload)) },
-    stackingTable(['Boot profile', 'Kind', 'Disks', 'Size', ''], rows));
+    stackingTable(['Boot profile', 'Type', 'Disks', 'Size', ''], rows));
 }
 
 /** @param {View} view @param {any} profile */
 function profileActions(view, { name }) {
   const whole = (/** @type {(profile: any) => void} */ use) => openWith([call('GET', pathOf(name))], ([profile]) => use(profile));
   const remove = () => ask('settings', {
-    title: `Remove the boot profile ${name}?`, button: 'Remove boot profile', danger: true,
-    says: 'Its files are deleted from the nodes. Systems that it has installed are not touched.', run: () => call('DELETE', pathOf(name)), done: view.reload,
+    title: `Remove boot profile ${name}?`, button: 'Remove boot profile', danger: true,
+    says: 'The profile’s files are deleted from all nodes. Machines installed with it are not affected.', run: () => call('DELETE', pathOf(name)), done: view.reload,
   });
   return h('div.actions', null,
-    h('button.small', { type: 'button', aria: { label: `Details of ${name}` }, onclick: () => whole((profile) => showDetails(view.app, profile)) }, 'Details'),
+    h('button.small', { type: 'button', aria: { label: `Details for ${name}` }, onclick: () => whole((profile) => showDetails(view.app, profile)) }, 'Details'),
     view.menu(name, [
-      { label: 'Change…', hint: 'Its files, command line and answers', run: () => whole((profile) => editProfile(profile, view.reload)) },
-      { label: 'Remove…', hint: 'If no machine is waiting to boot it', risky: true, run: remove }]));
+      { label: 'Edit…', hint: 'Change the files, command line and answer files', run: () => whole((profile) => editProfile(profile, view.reload)) },
+      { label: 'Remove…', hint: 'Only if no machine is waiting to boot it', risky: true, run: remove }]));
 }
 
 /** @param {any} app @param {any} profile */
@@ -69,18 +69,18 @@ function showDetails(app, profile) {
   const dialog = show({ title: `Boot profile ${profile.name}`, cancel: 'Close', body: [
     facts([
       ['Description', profile.text],
-      ['Kind', kinds[profile.kind]],
-      ['Disks', profile.erases ? 'It may erase, so booting it needs an approval.' : 'It writes nothing.'],
+      ['Type', kinds[profile.kind]],
+      ['Disks', profile.erases ? 'May erase disks. Booting requires approval.' : 'Does not write to disks.'],
       ['Files', files.length > 0 && files.map(fileLine)],
       ['Saved', profile.by && `by ${profile.by} at ${stamp(profile.created_at, app.store.now())}`],
       ['Digest', mono(profile.digest)]]),
     templates.filter((t) => t.text).map((t) => h('div.field', null, h('h3', null, t.name), h('pre', { tabIndex: 0 }, t.text))),
-    app.socket.who?.role === 'viewer' && h('p.soft', null, 'Only operators and admins see its templates, which may hold passwords.')] });
+    app.socket.who?.role === 'viewer' && h('p.soft', null, 'Only operators and admins can view the templates, which may contain passwords.')] });
   dialog.classList.add('settings');
 }
 
 function installersCard() {
-  const says = ['Installers for Ubuntu Server, Debian, the Red Hat family, Proxmox VE and openSUSE are added on the command line. ',
+  const says = ['Use the CLI to add installers for Ubuntu Server, Debian, RHEL-based distributions, Proxmox VE and openSUSE. ',
     manual('profiles#an-installer-from-its-iso-image', 'Add an installer')];
   return card({ title: 'Installers', says });
 }
@@ -88,28 +88,28 @@ function installersCard() {
 /** @param {View} view */
 function loadersCard(view) {
   const remove = (/** @type {string} */ arch) => ask('settings', {
-    title: `Remove the loaders for ${arch}?`, button: 'Remove loaders', danger: true,
-    says: 'Machines with Secure Boot go back to Debian’s shim and GRUB, which cannot run iPXE scripts.',
+    title: `Remove the bootloaders for ${arch}?`, button: 'Remove bootloaders', danger: true,
+    says: 'Machines with Secure Boot revert to Debian’s shim and GRUB, which cannot run iPXE scripts.',
     run: () => call('DELETE', pathOf(`loader-${arch}`)), done: view.reload,
   });
   const rows = view.data.profiles.filter((/** @type {any} */ p) => p.kind === 'loader').map((/** @type {any} */ loader) => {
     const arch = loader.name.replace('loader-', '');
-    return [named(arch), filesOf(loader).map(fileLine), h('div.actions', null, view.button('button.small', 'Remove…', () => remove(arch), `the loaders for ${arch}`))];
+    return [named(arch), filesOf(loader).map(fileLine), h('div.actions', null, view.button('button.small', 'Remove…', () => remove(arch), `the bootloaders for ${arch}`))];
   });
-  const says = ['With a signed iPXE, machines with Secure Boot fetch over HTTP and can run iPXE scripts. ', manual('profiles#secure-boot')];
+  const says = ['With a signed iPXE, machines with Secure Boot download boot files over HTTP and can run iPXE scripts. ', manual('profiles#secure-boot')];
   return card({ title: 'Boot files for Secure Boot', says, actions: view.button('button', 'Add boot files', () => addLoaders(view.reload)) },
-    rows.length > 0 ? stackingTable(['Architecture', 'Files', ''], rows) : h('p.soft', null, 'None were added, so these machines start through Debian’s shim and GRUB.'));
+    rows.length > 0 ? stackingTable(['Architecture', 'Files', ''], rows) : h('p.soft', null, 'No custom boot files. Machines with Secure Boot use Debian’s shim and GRUB.'));
 }
 
 /** @param {() => void} done */
 function addLoaders(done) {
   const arch = h('select', null, options([['amd64', 'amd64'], ['arm64', 'arm64']]));
-  const files = new FilesField('files', 'Signed loaders', { multiple: true, hint: 'iPXE’s shim and its loader: ipxe-shim.efi and ipxe.efi. One that your machines’ firmware trusts needs no shim.' });
+  const files = new FilesField('files', 'Signed bootloaders', { multiple: true, hint: 'The iPXE shim and bootloader: ipxe-shim.efi and ipxe.efi. No shim is required if the firmware already trusts the bootloader.' });
   files.input.required = true;
   const status = h('div', { role: 'status' });
   openForm({
-    title: 'Add boot files', button: 'Use these loaders', done,
-    body: [field('arch', 'Architecture', arch), files.el, h('p', null, 'They replace any that were added for this architecture.'), status],
+    title: 'Add boot files', button: 'Upload bootloaders', done,
+    body: [field('arch', 'Architecture', arch), files.el, h('p', null, 'These files replace any existing custom boot files for this architecture.'), status],
     save: async (signal) => {
       const loader = { name: `loader-${arch.value}`, kind: 'loader', text: `starts ${arch.value} machines with Secure Boot`, erases: false };
       return call('POST', '/profiles', { ...loader, files: await files.send(status, signal) }, signal);

@@ -26,7 +26,7 @@ export class Page {
   #tab;
   #left = false;
   #lookedForAccounts = false;
-  #welcome = h('p.note.info', { hidden: true }, 'You came by a one-time link, and nobody has an account yet. ', h('a', { href: '#/settings/users' }, 'Create the first one'), ', so that you can sign in again.');
+  #welcome = h('p.note.info', { hidden: true }, 'You signed in with a one-time link, and no accounts exist yet. ', h('a', { href: '#/settings/users' }, 'Create the first account'), ' so that you can sign in again.');
 
   /** @param {HTMLElement} root @param {any} app @param {string} id */
   constructor(root, app, id) {
@@ -36,7 +36,7 @@ export class Page {
     this.title = `${entry.label} – Settings`;
     const nav = tabs('Settings', entries.map((e) => ({ ...e, href: `#/settings/${e.id}` })));
     const body = h('div.settings-tab', { data: { settings: entry.id } });
-    const says = ['Rules and access for the whole cluster. What a single node serves is in its ', manual('install#change-the-configuration', 'configuration file'), '.'];
+    const says = ['Cluster-wide policy and access. Node-specific settings are in each node’s ', manual('install#change-the-configuration', 'configuration file'), '.'];
     root.replaceChildren(h('article.sheet.settings', null, pageHead({ title: 'Settings', says }), nav.el, this.#welcome, body));
     nav.mark(entry.id);
     this.#open(app, entry.id, body);

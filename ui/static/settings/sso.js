@@ -16,19 +16,19 @@ import { View } from './view.js';
 /** @param {HTMLElement} root @param {any} app */
 export function open(root, app) {
   return new View(root, app, {
-    role: 'admin', adminsOnly: 'the identity provider', subjects: ['policy'],
+    role: 'admin', adminsOnly: 'single sign-on settings', subjects: ['policy'],
     fetch: () => call('GET', '/sso'),
     draw: (view) => (view.data.issuer ? [providerCard(view), rolesCard(view.data), localCard(view)] : noProvider(view)),
   });
 }
 
 /** @param {any} sso */
-const redirects = (sso) => howTo('Redirect addresses', 'Register each at the provider, and the like for any other name by which browsers reach a node.', ...sso.redirect_urls);
+const redirects = (sso) => howTo('Redirect URIs', 'Register these URIs with the identity provider, plus one for each additional hostname used to open the dashboard.', ...sso.redirect_urls);
 
 /** @param {View} view */
 function noProvider(view) {
-  return card({ title: 'Identity provider', says: ['People can sign in with their company account, by OpenID Connect. ', manual('access#single-sign-on')] },
-    empty('No provider is set up', 'With one, roles come from its groups, it brings the second factor, and whoever leaves the company loses access here.',
+  return card({ title: 'Identity provider', says: ['Let users sign in with their company account using OpenID Connect. ', manual('access#single-sign-on')] },
+    empty('No identity provider configured', 'Use an identity provider to assign roles by group, enforce MFA and revoke access when someone leaves the company.',
       view.button('button.primary', 'Set up a provider', () => edit(view))),
     redirects(view.data));
 }
@@ -37,22 +37,22 @@ function noProvider(view) {
 function edit(view) {
   editProvider(view.data, (saved) => {
     view.reload();
-    if (saved.problem) show({ title: 'Saved, but nobody can sign in through it yet', cancel: 'Close', body: h('p.note.bad', null, saved.problem) });
+    if (saved.problem) show({ title: 'Saved, but single sign-on is not working yet', cancel: 'Close', body: h('p.note.bad', null, saved.problem) });
   });
 }
 
 async function check() {
   const found = await call('POST', '/sso/check').catch((/** @type {Error} */ e) => ({ problem: e.message }));
-  show(found.problem ? { title: 'The provider cannot be used', cancel: 'Close', body: h('p.note.bad', null, found.problem) }
-    : { title: `Node ${found.node} reaches the provider`, cancel: 'Close', narrow: true,
-      body: h('p', null, `A sign-in asks for the scopes ${found.scopes.join(', ')}. Only a sign-in tries the client ID and the secret.`) });
+  show(found.problem ? { title: 'Connection check failed', cancel: 'Close', body: h('p.note.bad', null, found.problem) }
+    : { title: `Node ${found.node} can reach the identity provider`, cancel: 'Close', narrow: true,
+      body: h('p', null, `Requested scopes: ${found.scopes.join(', ')}. To verify the client ID and secret, run a test sign-in.`) });
 }
 
 async function test() {
   try {
     location.hash = `#test=${(await call('POST', '/sso/tests')).ticket}`;
   } catch (e) {
-    show({ title: 'The test cannot begin', cancel: 'Close', body: h('p.note.bad', null, /** @type {Error} */ (e).message) });
+    show({ title: 'Failed to start the test', cancel: 'Close', body: h('p.note.bad', null, /** @type {Error} */ (e).message) });
   }
 }
 
@@ -64,28 +64,28 @@ function providerCard(view) {
   const sso = view.data;
   const remove = () => ask('settings', {
     title: 'Remove the identity provider?', button: 'Remove', danger: true, done: view.reload, run: () => call('DELETE', '/sso'),
-    says: ['Everybody who has signed in through it loses access immediately, with their API tokens.', 'Local accounts work from then on. Without one, only a node’s own host gets in.'],
+    says: ['All SSO users lose access immediately, and their API tokens stop working.', 'Local accounts will be enabled. Without a local account, you need shell access to a node to sign in.'],
   });
   const more = menu('More', () => [
-    { label: 'Check the connection', hint: 'This node reads the provider’s description', run: check },
-    { label: 'Test a sign-in', hint: 'Shows the claims, and the role that they give', run: test },
+    { label: 'Check connection', hint: 'Fetch the OIDC discovery document', run: check },
+    { label: 'Test sign-in', hint: 'Show the claims and the resulting role', run: test },
     rule,
-    { label: 'Remove…', hint: 'Its users lose access', risky: true, why: view.why, run: remove },
-  ], { name: 'More for the provider' });
-  const client = [sso.has_secret ? 'with a secret' : 'without a secret', sso.ca && 'its own certificate authority'].filter(Boolean).join(', ');
+    { label: 'Remove…', hint: 'SSO users lose access', risky: true, why: view.why, run: remove },
+  ], { name: 'More actions for the identity provider' });
+  const client = [sso.has_secret ? 'with a secret' : 'without a secret', sso.ca && 'custom CA'].filter(Boolean).join(', ');
   const every = sso.recheck_seconds % 60 === 0 ? counted(sso.recheck_seconds / 60, 'minute') : counted(sso.recheck_seconds, 'second');
-  const access = named(counted(sso.access_minutes, 'minute'), `after the provider’s last word; it is asked every ${every}`);
-  return card({ title: 'Identity provider', says: ['People sign in with their company account, by OpenID Connect. ', manual('access#single-sign-on')], actions: [more, view.button('button.primary', 'Edit', () => edit(view))] },
-    stackingTable(['Issuer', 'Client', 'Access lasts'], [[named(sso.issuer), named(sso.client_id, client), access]]), redirects(sso));
+  const access = named(counted(sso.access_minutes, 'minute'), `since the provider last confirmed the user; rechecked every ${every}`);
+  return card({ title: 'Identity provider', says: ['Users sign in with their company account using OpenID Connect. ', manual('access#single-sign-on')], actions: [more, view.button('button.primary', 'Edit', () => edit(view))] },
+    stackingTable(['Issuer', 'Client', 'Access expires after'], [[named(sso.issuer), named(sso.client_id, client), access]]), redirects(sso));
 }
 
 /** @param {any} sso */
 function rolesCard(sso) {
   const rows = ['admin', 'operator', 'holder', 'viewer'].map((role) => {
     const groups = sso[`${role}_groups`] ?? [];
-    return [named(roles[role].label), groups.length > 0 ? groups.map((/** @type {string} */ group) => h('p', null, group)) : h('span.soft', null, 'nobody')];
+    return [named(roles[role].label), groups.length > 0 ? groups.map((/** @type {string} */ group) => h('p', null, group)) : h('span.soft', null, 'none')];
   });
-  return card({ title: 'Roles', says: ['From the claim ', h('code', null, sso.groups_claim), '. The highest role counts, and without one of these groups nobody gets in.'] },
+  return card({ title: 'Roles', says: ['Groups are read from the ', h('code', null, sso.groups_claim), ' claim. The highest matching role applies. Users outside these groups cannot sign in.'] },
     stackingTable(['Role', 'Groups'], rows));
 }
 
@@ -94,10 +94,10 @@ function localCard(view) {
   const on = view.data.local_accounts;
   const run = () => call('PUT', '/sso/local-accounts', { enabled: !on });
   const question = on
-    ? { title: 'Switch local accounts off?', button: 'Switch off', danger: true, says: 'No password works any more. Sessions of local accounts end immediately, and their API tokens are refused until you switch them on again.' }
-    : { title: 'Switch local accounts on?', button: 'Switch on', says: 'Their passwords and API tokens work again, without the provider’s second factor.' };
-  const says = on ? 'Passwords work beside the provider, without its second factor.' : 'No password works, and no API token of a local account.';
-  const actions = view.button('button', on ? 'Switch off…' : 'Switch on…', () => ask('settings', { ...question, run, done: view.reload }));
-  return card({ title: `Local accounts are ${on ? 'on' : 'off'}`, says, actions },
-    h('div.how-to', null, h('p.soft', null, 'A node’s own host always gets in, also while the provider is down.'), h('div', null, command('sudo lpmos login-link'))));
+    ? { title: 'Disable local accounts?', button: 'Disable', danger: true, says: 'Password sign-in stops working. Local users are signed out immediately, and their API tokens are rejected until you enable local accounts again.' }
+    : { title: 'Enable local accounts?', button: 'Enable', says: 'Local passwords and API tokens will work again. They bypass the identity provider’s MFA.' };
+  const says = on ? 'Local users can sign in with a password, which bypasses the identity provider’s MFA.' : 'Passwords and API tokens for local accounts are rejected.';
+  const actions = view.button('button', on ? 'Disable…' : 'Enable…', () => ask('settings', { ...question, run, done: view.reload }));
+  return card({ title: `Local accounts are ${on ? 'enabled' : 'disabled'}`, says, actions },
+    h('div.how-to', null, h('p.soft', null, 'Run this on a node to sign in even when the identity provider is down.'), h('div', null, command('sudo lpmos login-link'))));
 }

@@ -21,21 +21,21 @@ export function editProvider(sso, done) {
   const claim = textInput({ value: sso.groups_claim ?? 'groups', required: true, maxLength: 512 });
   const minutes = textInput({ type: 'number', required: true, min: 1, max: 720, value: sso.access_minutes ?? 60 });
   const scopes = textInput({ value: (sso.scopes ?? []).join(' ') }), ca = textArea(sso.ca ?? '', 3);
-  const secretHint = sso.has_secret ? 'Empty keeps the present one, unless the issuer or the client changes.' : 'Empty for a public client. It is never shown again.';
+  const secretHint = sso.has_secret ? 'Leave empty to keep the current secret, unless you change the issuer or client ID.' : 'Leave empty for a public client. The secret is never shown again.';
   openForm({
     title: sso.issuer ? 'Edit the identity provider' : 'Set up an identity provider', button: 'Save', wide: true, done,
     body: [
-      field('issuer', 'Issuer', issuer, 'Exactly as the provider names itself.'),
+      field('issuer', 'Issuer', issuer, 'Must match the provider’s issuer URL exactly.'),
       h('div.profile-parts', null, field('client_id', 'Client ID', client), field('client_secret', 'Client secret', secret, secretHint)),
-      h('div.role-groups', null, field('admin_groups', 'Groups of admins', admins, 'One on each line.'),
-        field('operator_groups', 'Groups of operators', operators), field('holder_groups', 'Groups of holders', holders), field('viewer_groups', 'Groups of viewers', viewers)),
-      h('div.profile-parts', null, field('groups_claim', 'Claim with the groups', claim),
-        field('access_minutes', 'Access lasts (minutes)', minutes, 'After the provider last confirmed a person.')),
-      h('details', null, h('summary', null, 'Certificate authority, scopes and consent'), h('div.inside-more', null,
-        field('ca', 'Certificate authority', ca, 'In PEM, if the nodes’ hosts do not trust the provider’s certificate.'),
-        field('scopes', 'Scopes', scopes, 'Empty asks for profile, email, groups and offline_access, if the provider offers them.'),
-        option(consent, 'Ask for consent at each sign-in', 'Some providers give no refresh token otherwise.'),
-        sso.has_secret && option(noSecret, 'Remove the client secret', 'For a client that has become public.'))),
+      h('div.role-groups', null, field('admin_groups', 'Admin groups', admins, 'One per line.'),
+        field('operator_groups', 'Operator groups', operators), field('holder_groups', 'Holder groups', holders), field('viewer_groups', 'Viewer groups', viewers)),
+      h('div.profile-parts', null, field('groups_claim', 'Groups claim', claim),
+        field('access_minutes', 'Access expires after (minutes)', minutes, 'Measured from when the provider last confirmed the user.')),
+      h('details', null, h('summary', null, 'CA certificate, scopes and consent'), h('div.inside-more', null,
+        field('ca', 'CA certificate', ca, 'PEM format. Required only if the nodes do not trust the provider’s certificate.'),
+        field('scopes', 'Scopes', scopes, 'Leave empty to request profile, email, groups and offline_access, if the provider supports them.'),
+        option(consent, 'Prompt for consent at each sign-in', 'Some providers require this to issue a refresh token.'),
+        sso.has_secret && option(noSecret, 'Remove the client secret', 'Use this if the client is now a public client.'))),
     ],
     save: () => call('PUT', '/sso', {
       issuer: issuer.value.trim(), client_id: client.value.trim(), client_secret: noSecret.checked ? '' : secret.value.trim() || undefined,
@@ -47,11 +47,11 @@ export function editProvider(sso, done) {
 
 /** @param {any} user a local account @param {any[]} others the users of the provider @param {() => void} done */
 export function tieUser(user, others, done) {
-  const to = h('select', null, h('option', { value: '' }, 'nobody'),
+  const to = h('select', null, h('option', { value: '' }, 'None'),
     others.map((other) => h('option', { value: other.id, selected: other.name === user.tied_to }, other.name)));
   openForm({
-    title: `Who else is ${user.name}?`, button: 'Save', done,
-    body: [field('to', 'Same person as', to), h('p', null, 'Where a plan takes two people, the two accounts count as one. The local account keeps its password and its role.')],
+    title: `Link ${user.name} to an SSO account`, button: 'Save', done,
+    body: [field('to', 'SSO account', to), h('p', null, 'Linked accounts count as one user when a plan requires two approvers. The local account keeps its password and its role.')],
     save: () => call('PUT', `/users/${encodeURIComponent(user.id)}/tie`, { to: to.value }),
   });
 }

@@ -30,7 +30,7 @@ export function open(root, app) {
     paint() {
       // Not app.why(): the bundle changes nothing, and is most useful when the cluster is in trouble.
       button.disabled = app.socket.who?.role !== 'admin';
-      button.title = button.disabled ? 'Only an admin can download it.' : '';
+      button.title = button.disabled ? 'Only an admin can download the support bundle.' : '';
     },
   };
 }
@@ -41,8 +41,8 @@ function bundleCard(button, result) {
   return card({ title: 'Support bundle', says, actions: button },
     facts([
       ['Included', 'Configuration, host checks, the recent log, and the state of machines, tasks and leases.'],
-      ['Left out', 'Accounts, passwords, tokens, keys, user data, labels and the audit log.'],
-      ['Before sharing', 'Read the file. It shows hostnames, addresses and serial numbers.'],
+      ['Excluded', 'Accounts, passwords, tokens, keys, user data, labels and the audit log.'],
+      ['Before sharing', 'Review the file. It contains hostnames, IP addresses and serial numbers.'],
     ]), result);
 }
 

@@ -34,12 +34,12 @@ function download(label, name, contents) {
 
 /** @param {any} authority */
 function authorityCard({ absent, fingerprint, certificate }) {
-  const head = { title: 'The cluster’s authority', says: ['It vouches for every node that was not given a certificate of your own. ', manual('access#trust-a-node')] };
+  const head = { title: 'Cluster CA', says: ['The cluster CA signs each node’s certificate, unless you configure a custom certificate. ', manual('access#trust-a-node')] };
   if (absent) return card(head, h('p.soft', null, absent));
   return card({ ...head, actions: download('Download certificate', 'lpmos-ca.pem', certificate) },
-    howTo('Fingerprint', 'Scripts give it in LPMOS_AUTHORITY. Browsers, curl and Prometheus take the certificate.', fingerprint),
+    howTo('Fingerprint', 'For scripts, set LPMOS_AUTHORITY to this value. For browsers, curl and Prometheus, use the CA certificate.', fingerprint),
     howToSignIn(),
-    h('p.soft.afterword', null, 'The nodes renew their own certificates. ', h('a', { href: '#/c' }, 'The cluster’s page'), ' shows when they expire.'));
+    h('p.soft.afterword', null, 'The nodes renew their own certificates. ', h('a', { href: '#/c' }, 'The Cluster page'), ' shows when they expire.'));
 }
 
 /** @param {any} firmware */
@@ -47,6 +47,6 @@ function firmwareCard({ absent, certificate }) {
   const head = { title: 'HTTPS boot', says: ['Machines that boot over HTTPS need this certificate in their firmware. ', manual('firmware#https-boot')] };
   if (absent) return card(head, h('p.soft', null, absent));
   const der = Uint8Array.from(atob(certificate.replace(/-----.*-----|\s/g, '')), (c) => c.charCodeAt(0));
-  return card({ ...head, actions: [download('Download for a BMC', 'lpmos.pem', certificate), download('Download for a setup program', 'lpmos.cer', der)] },
-    howTo('As a signature list', 'That is the form in which EDK2 stores it.', 'lpmos firmware-ca --format efi > lpmos.esl'));
+  return card({ ...head, actions: [download('Download PEM (BMC)', 'lpmos.pem', certificate), download('Download DER (UEFI setup)', 'lpmos.cer', der)] },
+    howTo('EFI signature list', 'Exports the certificate in the format that EDK2 uses.', 'lpmos firmware-ca --format efi > lpmos.esl'));
 }

@@ -10,10 +10,10 @@ import { openForm, option } from './parts.js';
 
 /** @type {Record<string, {label: string, may: string}>} */
 export const roles = {
-  viewer: { label: 'Viewer', may: 'Sees machines, images, the cluster and the audit log, and changes nothing.' },
-  holder: { label: 'Holder', may: 'Takes machines from pools, and installs, erases and switches only those.' },
-  operator: { label: 'Operator', may: 'Installs, erases and switches machines, and keeps their records and presets.' },
-  admin: { label: 'Admin', may: 'Does everything, including images, BMCs, nodes, users and the policy.' },
+  viewer: { label: 'Viewer', may: 'Read-only access to machines, images, the cluster and the audit log.' },
+  holder: { label: 'Holder', may: 'Can allocate machines from pools, and install, erase and power cycle only those machines.' },
+  operator: { label: 'Operator', may: 'Can install, erase and power cycle machines, and manage the inventory and presets.' },
+  admin: { label: 'Admin', may: 'Full access, including images, BMCs, nodes, users and the policy.' },
 };
 
 const passwordHint = 'At least 12 characters. A few random words work well.';
@@ -36,8 +36,8 @@ export function addUser(first, done) {
   const account = () => ({ name: name.value.trim(), password: password.value });
   openForm({
     title: first ? 'Create the first account' : 'Add a user', button: first ? 'Create and sign in' : 'Add user',
-    body: [first && h('p', null, 'It is an admin’s account, and can add the others.'),
-      field('name', 'Name', name, 'Use a–z, digits and . - _ @ only.'), field('password', 'Password', password, passwordHint), !first && role.el,
+    body: [first && h('p', null, 'The first account is an admin and can add other users.'),
+      field('name', 'Username', name, 'Use a–z, digits and . - _ @ only.'), field('password', 'Password', password, passwordHint), !first && role.el,
       newUserNotes(name)],
     save: () => api.addUser({ ...account(), role: role.read() }),
     done: () => {
@@ -50,7 +50,7 @@ export function addUser(first, done) {
 /** @param {any} user @param {() => void} done */
 export function changeRole(user, done) {
   const role = roleChoice(user.role);
-  openForm({ title: `Change the role of ${user.name}`, button: 'Change role', body: [role.el, h('p', null, signedOut)], done,
+  openForm({ title: `Change role for ${user.name}`, button: 'Change role', body: [role.el, h('p', null, signedOut)], done,
     save: () => api.changeUser(user.id, { role: role.read() }) });
 }
 
@@ -75,15 +75,15 @@ export function addToken(done) {
   const days = textInput({ type: 'number', required: true, min: 1, max: 366, value: 90 });
   openForm({
     title: 'Create an API token', button: 'Create token',
-    body: [h('div.pair', null, field('name', 'Name', name, 'The audit log shows it.'), field('days', 'Valid for (days)', days)), role.el,
+    body: [h('div.pair', null, field('name', 'Name', name, 'Shown in the audit log.'), field('days', 'Valid for (days)', days)), role.el,
       newTokenNotes(name)],
     save: () => api.addToken({ name: name.value.trim(), role: role.read(), days: days.valueAsNumber }),
     done: (token) => {
       done();
       show({ title: 'Your new API token', cancel: 'Close', body: [
-        h('p', null, 'Copy it now: it is shown only once.'),
+        h('p', null, 'Copy the token now. It is shown only once.'),
         h('div', { id: 't-key' }, command(token.key)),
-        h('p.soft', null, 'Programs send it as ', h('code', null, 'Authorization: Bearer KEY'), '. The command line reads it from ', h('code', null, 'LPMOS_TOKEN'), '.')] });
+        h('p.soft', null, 'API clients send the token as ', h('code', null, 'Authorization: Bearer KEY'), '. The CLI reads it from ', h('code', null, 'LPMOS_TOKEN'), '.')] });
     },
   });
 }

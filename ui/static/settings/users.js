@@ -32,11 +32,11 @@ const ownMark = (/** @type {string} */ words) => [' ', h('span.badge', null, wor
 /** @param {View} view */
 function usersCard(view) {
   const { users } = view.data, { app } = view;
-  const how = users.some((/** @type {any} */ user) => user.sso) ? 'through the identity provider, or with a local account' : 'with a name and a password';
-  const head = { title: 'Users', says: [`People sign in ${how}. Their role says what they may do. `, manual('access#roles')] };
+  const how = users.some((/** @type {any} */ user) => user.sso) ? 'through the identity provider, or with a local account' : 'with a username and password';
+  const head = { title: 'Users', says: [`Users sign in ${how}. Roles determine their permissions. `, manual('access#roles')] };
   if (users.length === 0) {
-    return card(head, empty('Nobody has an account yet',
-      'A login link lets you in once, and the audit log calls you “local”. With an account you can sign in again, under your own name.',
+    return card(head, empty('No accounts yet',
+      'A sign-in link works only once, and the audit log records you as “local”. Create an account to sign in under your own name.',
       view.button('button.primary', 'Create the first account', () => addUser(true, view.reload))));
   }
   const rows = users.map((/** @type {any} */ user) => [
@@ -51,8 +51,8 @@ function usersCard(view) {
 
 /** What there is to say under a user's name. @param {any} user @param {any} app */
 function origin(user, app) {
-  if (!user.sso) return user.tied_to && `same person as ${user.tied_to}`;
-  return user.sso.rechecked || user.suspended ? 'single sign-on' : `single sign-on without a refresh token: until ${stamp(user.sso.access_ends, app.store.now())}`;
+  if (!user.sso) return user.tied_to && `linked to ${user.tied_to}`;
+  return user.sso.rechecked || user.suspended ? 'single sign-on' : `single sign-on without a refresh token; access expires ${stamp(user.sso.access_ends, app.store.now())}`;
 }
 
 /** @param {any} user */
@@ -64,48 +64,48 @@ function stateOf(user) {
 /** @param {View} view @param {any} user @returns {import('../lib/menu.js').Item[]} */
 function userItems(view, user) {
   const done = view.reload, stop = 'The account’s sessions and API tokens stop working immediately, on every node.';
-  const afterwards = user.sso ? 'The next sign-in through the provider makes the account again. To keep somebody out, disable it.' : 'The audit log keeps the name.';
-  const why = user.sso ? 'The identity provider decides this.' : '';
+  const afterwards = user.sso ? 'The account is recreated at the next SSO sign-in. To block the user, disable the account instead.' : 'The user’s audit log entries are kept.';
+  const why = user.sso ? 'Managed by the identity provider.' : '';
   const others = view.data.users.filter((/** @type {any} */ other) => other.sso);
-  const tie = { label: 'Same person as…', hint: 'For plans that take two people', run: () => tieUser(user, others, done) };
+  const tie = { label: 'Link SSO account…', hint: 'Count both accounts as one approver', run: () => tieUser(user, others, done) };
   const enable = () => ask('settings', { title: `Enable ${user.name}?`, button: 'Enable', says: 'The user can sign in again.', done, run: () => api.changeUser(user.id, { disabled: false }) });
   const disable = () => ask('settings', { title: `Disable ${user.name}?`, button: 'Disable', danger: true, says: stop, done, run: () => api.changeUser(user.id, { disabled: true }) });
   const remove = () => ask('settings', { title: `Remove ${user.name}?`, button: 'Remove', danger: true, says: [stop, afterwards], done,
     body: removedUserNotes(user, view.data.tokens), run: () => api.removeUser(user.id) });
   return [
     { label: 'Change role…', hint: 'Viewer, holder, operator or admin', why, run: () => changeRole(user, done) },
-    { label: 'Set password…', hint: 'For one that was forgotten', why, run: () => setPassword(user, done) },
+    { label: 'Set password…', hint: 'Reset a forgotten password', why, run: () => setPassword(user, done) },
     ...(!user.sso && (others.length > 0 || user.tied_to) ? [tie] : []),
     rule,
-    user.disabled ? { label: 'Enable…', hint: 'Lets the user sign in again', run: enable } : { label: 'Disable…', hint: 'Locks the user out, and keeps the account', run: disable },
-    { label: 'Remove…', hint: 'With the user’s sessions and tokens', risky: true, run: remove },
+    user.disabled ? { label: 'Enable…', hint: 'Allow the user to sign in again', run: enable } : { label: 'Disable…', hint: 'Block access but keep the account', run: disable },
+    { label: 'Remove…', hint: 'Also revokes the user’s sessions and tokens', risky: true, run: remove },
   ];
 }
 
 /** @param {View} view @param {string} title @param {any[]} tokens */
 export function tokensCard(view, title, tokens) {
   const revoke = (/** @type {any} */ token) => ask('settings', {
-    title: `Revoke API token ${token.name}?`, button: 'Revoke', danger: true, says: 'Programs that use it lose access immediately.',
+    title: `Revoke API token ${token.name}?`, button: 'Revoke', danger: true, says: 'Clients that use this token lose access immediately.',
     body: revokedTokenNotes(token), run: () => api.removeToken(token.id), done: view.reload,
   });
   const rows = tokens.map((/** @type {any} */ token) => [
-    named(token.name, token.suspended && 'suspended with its owner'), roleName(token.role), token.user || h('span.soft', null, 'local'), stamp(token.expires_at, view.app.store.now()),
+    named(token.name, token.suspended && 'suspended because its owner is suspended'), roleName(token.role), token.user || h('span.soft', null, 'local'), stamp(token.expires_at, view.app.store.now()),
     h('div.actions', null, view.button('button.small', 'Revoke…', () => revoke(token), token.name))]);
-  const says = ['Scripts and monitoring use a token in place of a password. ', manual('access#add-or-revoke-an-api-token')];
+  const says = ['Scripts and monitoring tools use an API token instead of a password. ', manual('access#add-or-revoke-an-api-token')];
   return card({ title, says, actions: view.button('button', 'Create an API token', () => addToken(view.reload)) },
-    rows.length > 0 ? stackingTable(['Name', 'Role', 'Owner', 'Expires', ''], rows) : h('p.soft', null, 'There are none yet.'));
+    rows.length > 0 ? stackingTable(['Name', 'Role', 'Owner', 'Expires', ''], rows) : h('p.soft', null, 'No API tokens yet.'));
 }
 
 /** @param {View} view */
 function sessionsCard(view) {
   const end = (/** @type {any} */ session) => ask('settings', {
-    title: `End this session of ${session.user}?`, button: 'End session', danger: true,
-    says: session.own ? 'It is the one that you are using, so you will have to sign in again.' : `Whoever uses it at ${session.from} has to sign in again.`,
+    title: `Revoke this session for ${session.user}?`, button: 'Revoke session', danger: true,
+    says: session.own ? 'This is your current session, so you will have to sign in again.' : `The user at ${session.from} will have to sign in again.`,
     run: () => call('DELETE', `/sessions/${encodeURIComponent(session.id)}`), done: view.reload,
   });
   const rows = view.data.sessions.map((/** @type {any} */ session) => [
     named([session.user, session.own && ownMark('this browser')]), roleName(session.role), session.from, stamp(session.seen_at, view.app.store.now()),
-    h('div.actions', null, view.button('button.small', 'End…', () => end(session), `session ${session.id} of ${session.user}`))]);
-  return rows.length > 0 && card({ title: 'Sessions', says: 'The browsers and command lines that are signed in.' },
-    stackingTable(['User', 'Role', 'From', 'Last used', ''], rows));
+    h('div.actions', null, view.button('button.small', 'Revoke…', () => end(session), `session ${session.id} of ${session.user}`))]);
+  return rows.length > 0 && card({ title: 'Sessions', says: 'Active dashboard and CLI sessions.' },
+    stackingTable(['User', 'Role', 'Source', 'Last used', ''], rows));
 }

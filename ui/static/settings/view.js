@@ -63,7 +63,7 @@ export class View {
     const { app, source } = this, who = app.socket.who;
     if (!who) return;
     if (source.adminsOnly && who.role !== 'admin') {
-      keep(this.#body, who.role, () => h('div.card', null, empty(`Only admins see ${source.adminsOnly}`, `You are signed in as ${who.name}, with the role ${who.role}.`)));
+      keep(this.#body, who.role, () => h('div.card', null, empty(`Only admins can view ${source.adminsOnly}`, `You are signed in as ${who.name} with the ${who.role} role.`)));
       return;
     }
     this.#following ??= follow(app.store, (frame) => isAbout(frame, source.subjects), () => this.#load());
@@ -80,7 +80,7 @@ export class View {
   /** A row's menu of changes. @param {string} of @param {import('../lib/menu.js').Item[]} items */
   menu(of, items) {
     // A rule has no label, and is recognised by its identity.
-    return menu('More', () => items.map((item) => (item.label ? { ...item, why: this.why || item.why } : item)), { small: true, name: `More for ${of}` });
+    return menu('More', () => items.map((item) => (item.label ? { ...item, why: this.why || item.why } : item)), { small: true, name: `More actions for ${of}` });
   }
 }
 

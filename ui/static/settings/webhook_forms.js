@@ -26,7 +26,7 @@ const withGroups = (open) => openWith([call('GET', '/webhook-events')], ([events
 
 function urlField() {
   const input = textInput({ type: 'url', required: true, maxLength: 2000, placeholder: 'https://bot.example.net/lpmos' });
-  return { input, el: field('url', 'URL', input, 'Only its host is shown again.') };
+  return { input, el: field('url', 'URL', input, 'After you save, only the hostname is shown.') };
 }
 
 /** @param {Group[]} groups @param {string[]} [chosen] none means everything */
@@ -35,16 +35,16 @@ function eventsField(groups, chosen = []) {
   const some = h('input', { type: 'radio', name: 'scope', value: 'some', checked: chosen.length > 0 });
   const ticks = groups.map((group) => h('input', { type: 'checkbox', value: group.name, checked: chosen.includes(group.name) }));
   const others = textInput({ value: chosen.filter((word) => !groups.some((group) => group.name === word)).join(', '), placeholder: 'task.came_up, audit:image.*' });
-  const othersField = field('events', 'Other events', others, 'Types of changes and kinds of audit records. ');
+  const othersField = field('events', 'Other events', others, 'Event types or audit log entry types. ');
   othersField.querySelector('.hint')?.append(manual('api#choose-the-events', 'See the list'));
   const choices = h('div.event-groups', { hidden: all.checked }, groups.map((group, i) => option(ticks[i], group.name, group.text)), othersField);
   const el = h('fieldset', { onchange: () => { choices.hidden = all.checked; } }, h('legend.label', null, 'Events'),
-    option(all, 'Everything', 'For a program that keeps its own records. One install is about 20 requests.'),
-    option(some, 'Only what I choose', 'For a chat or a pager.'), choices);
+    option(all, 'All events', 'For syncing another system. One install sends about 20 requests.'),
+    option(some, 'Selected events', 'For chat or paging alerts.'), choices);
   const read = () => {
     if (all.checked) return ['all'];
     const words = [...ticks.filter((tick) => tick.checked).map((tick) => tick.value), ...others.value.split(/[\s,]+/).filter(Boolean)];
-    if (words.length === 0) throw refusal('events', 'Choose at least one event.');
+    if (words.length === 0) throw refusal('events', 'Select at least one event.');
     return words;
   };
   return { el, read };
@@ -72,8 +72,8 @@ export function addWebhook(done) {
 export function changeURL(hook, done) {
   const url = urlField();
   openForm({
-    title: `Change the URL of ${hook.name}`, button: 'Change URL and secret',
-    body: [h('p', null, `It now sends to ${hook.host}. It gets a new secret, and keeps its events and the changes that are waiting.`), url.el],
+    title: `Change URL for ${hook.name}`, button: 'Change URL and secret',
+    body: [h('p', null, `This webhook currently sends to ${hook.host}. Changing the URL generates a new secret. Selected events and pending deliveries are kept.`), url.el],
     save: () => call('PUT', pathOf(hook.name), { url: url.input.value }),
     done: (changed) => showSecret(changed, done),
   });
@@ -84,7 +84,7 @@ export function chooseEvents(hook, done) {
   withGroups((groups) => {
     const events = eventsField(groups, hook.events), check = replacing('webhook', hook.events ?? []);
     openForm({
-      title: `Choose the events of ${hook.name}`, button: 'Save events', wide: true, body: [events.el], done,
+      title: `Select events for ${hook.name}`, button: 'Save events', wide: true, body: [events.el], done,
       save: async () => {
         const now = await stored(hook.name);
         if (now) check(hook.name, now.events ?? []);
@@ -98,16 +98,16 @@ export function chooseEvents(hook, done) {
 function showSecret(hook, done) {
   done();
   const test = tester(hook, 'Send a test');
-  show({ title: `The secret of ${hook.name}`, cancel: 'Close', buttons: [test.button], body: [
-    hook.problem && h('p.note.bad', { role: 'alert' }, `The webhook is stored, but nothing will be sent to it: ${hook.problem}. `, manual('images#where-a-node-may-connect')),
-    h('p', null, 'The receiver verifies the signatures with it. Copy it now: it is shown only once.'),
+  show({ title: `Signing secret for ${hook.name}`, cancel: 'Close', buttons: [test.button], body: [
+    hook.problem && h('p.note.bad', { role: 'alert' }, `The webhook was saved, but events cannot be delivered: ${hook.problem}. `, manual('images#where-a-node-may-connect')),
+    h('p', null, 'Use this secret to verify webhook signatures. Copy it now. It is shown only once.'),
     command(hook.secret ?? ''), test.result] });
 }
 
 /** @param {Webhook} hook */
 export function sendTest(hook) {
   const test = tester(hook, 'Send another');
-  show({ title: `Test of ${hook.name}`, narrow: true, cancel: 'Close', buttons: [test.button], body: test.result });
+  show({ title: `Test webhook ${hook.name}`, narrow: true, cancel: 'Close', buttons: [test.button], body: test.result });
   test.button.click();
 }
 
@@ -127,6 +127,6 @@ function tester(hook, label) {
 
 /** @param {{delivered: boolean, host: string, node: string, status?: number, problem?: string}} test */
 function outcome(test) {
-  if (test.delivered) return h('p.note.good', null, h('b', null, 'Delivered. '), `${test.host} answered node ${test.node} with status ${test.status}.`);
+  if (test.delivered) return h('p.note.good', null, h('b', null, 'Delivered. '), `${test.host} responded to node ${test.node} with HTTP ${test.status}.`);
   return h('p.note.bad', null, h('b', null, 'Not delivered. '), `The test from node ${test.node} to ${test.host} failed: ${test.problem}.`);
 }

@@ -23,14 +23,14 @@ export function open(root, app) {
 function draw(view) {
   /** @type {Webhook[]} */
   const hooks = view.data.webhooks;
-  const head = { title: 'Webhooks', says: ['Each is sent a signed request for every event that you choose for it. ', manual('api#webhooks')] };
+  const head = { title: 'Webhooks', says: ['LPMOS sends each webhook a signed HTTP request for the events that you select. ', manual('api#webhooks')] };
   const add = view.button('button.primary', 'Add a webhook', () => addWebhook(view.reload));
   if (hooks.length === 0) {
-    return card(head, empty('No webhooks yet', 'Let a chat bot hear of failed installs, or keep an inventory system up to date.', add));
+    return card(head, empty('No webhooks yet', 'Notify a chat channel about failed installs, or keep an inventory system up to date.', add));
   }
   const rows = hooks.map((hook) => [
     named(hook.name, hook.host),
-    hook.events ? h('span.words', null, hook.events.map((word) => h('span.tag', null, word))) : 'Everything',
+    hook.events ? h('span.words', null, hook.events.map((word) => h('span.tag', null, word))) : 'All events',
     delivery(hook),
     h('div.actions', null, view.button('button.small', 'Test', () => sendTest(hook), hook.name), view.menu(hook.name, items(view, hook)))]);
   return card({ ...head, actions: add }, stackingTable(['Webhook', 'Events', 'Delivery', ''], rows));
@@ -38,26 +38,26 @@ function draw(view) {
 
 /** @param {Webhook} hook */
 function delivery(hook) {
-  const waiting = plural(hook.waiting, 'change waits', 'changes wait');
-  const missed = hook.missed > 0 && h('p.warn', null, `Up to ${plural(hook.missed, 'change was', 'changes were')} dropped, because too many were waiting.`);
+  const waiting = plural(hook.waiting, 'pending delivery', 'pending deliveries');
+  const missed = hook.missed > 0 && h('p.warn', null, `Up to ${plural(hook.missed, 'event was', 'events were')} dropped because the queue was full.`);
   if (hook.problem) {
-    return [h('span.badge.bad', null, 'failing'), ` ${waiting}`, h('p.soft', null, `The last attempt failed: ${hook.problem}. The next is within 5 minutes.`), missed];
+    return [h('span.badge.bad', null, 'failing'), ` ${waiting}`, h('p.soft', null, `The last attempt failed: ${hook.problem}. Retrying within 5 minutes.`), missed];
   }
   if (hook.waiting > 0) return [h('span.badge', null, 'sending'), ` ${waiting}`, missed];
-  return [h('span.badge.good', null, 'nothing waits'), missed];
+  return [h('span.badge.good', null, 'No pending deliveries'), missed];
 }
 
 /** @param {View} view @param {Webhook} hook */
 function items(view, hook) {
   const remove = () => ask('settings', {
-    title: `Delete the webhook ${hook.name}?`, button: 'Delete webhook', danger: true,
-    says: `Nothing more is sent to ${hook.host}, not even the changes that are waiting.`,
+    title: `Delete webhook ${hook.name}?`, button: 'Delete webhook', danger: true,
+    says: `No more events will be sent to ${hook.host}. Pending deliveries are discarded.`,
     run: () => call('DELETE', pathOf(hook.name)), done: view.reload,
   });
   return [
-    { label: 'Choose events…', hint: 'Its URL and secret stay', run: () => chooseEvents(hook, view.reload) },
-    { label: 'Change URL…', hint: 'It gets a new secret too', run: () => changeURL(hook, view.reload) },
+    { label: 'Select events…', hint: 'Keeps the URL and secret', run: () => chooseEvents(hook, view.reload) },
+    { label: 'Change URL…', hint: 'Also generates a new secret', run: () => changeURL(hook, view.reload) },
     rule,
-    { label: 'Delete…', hint: 'With the changes that are waiting', risky: true, run: remove },
+    { label: 'Delete…', hint: 'Discards pending deliveries', risky: true, run: remove },
   ];
 }
