@@ -69,7 +69,7 @@ func ParseSums(list []byte) Sums {
 // no harm: no other bytes have that digest.
 func (s Sums) Find(file string) (digest string, err error) {
 	if len(s) == 0 {
-		return "", errors.New("it has no SHA-256 and no SHA-512")
+		return "", errors.New("no SHA-256 or SHA-512 checksums found")
 	}
 	fit := s.called(func(name string) bool { return name == file })
 	if len(fit) == 0 {
@@ -80,7 +80,7 @@ func (s Sums) Find(file string) (digest string, err error) {
 	}
 	if len(fit) == 0 {
 		if fit = s.called(func(name string) bool { return name == s[0].Name }); len(fit) < len(s) {
-			return "", fmt.Errorf("it does not list %.100s, only %s", file, s.some())
+			return "", fmt.Errorf("no checksum found for %.100s; the list contains %s", file, s.some())
 		}
 	}
 	for _, sum := range fit {
@@ -88,7 +88,7 @@ func (s Sums) Find(file string) (digest string, err error) {
 		case len(sum.Digest) > len(digest):
 			digest = sum.Digest
 		case len(sum.Digest) == len(digest) && sum.Digest != digest:
-			return "", fmt.Errorf("it has several digests for %.100s", file)
+			return "", fmt.Errorf("conflicting checksums for %.100s", file)
 		}
 	}
 	return digest, nil
@@ -137,7 +137,7 @@ func (s Sums) some() string {
 		if len(names) == 3 {
 			return strings.Join(names, ", ") + " and others"
 		}
-		if name := fmt.Sprintf("%.100s", cmp.Or(sum.Name, "a file without a name")); !slices.Contains(names, name) {
+		if name := fmt.Sprintf("%.100s", cmp.Or(sum.Name, "an unnamed file")); !slices.Contains(names, name) {
 			names = append(names, name)
 		}
 	}

@@ -16,7 +16,7 @@ var ErrNotYet = errors.New("not on this node yet")
 // ErrCorrupt means that bytes do not match their digest: those of a file of the store, or those
 // another node sent. A damaged chunk is fetched from other nodes; where there are none, importing
 // the image again repairs it.
-var ErrCorrupt = errors.New("stored bytes do not match their digest")
+var ErrCorrupt = errors.New("stored data does not match its checksum")
 
 // RefusedError says why a file was not accepted as a disk image. The store is
 // as it was before.
@@ -48,6 +48,6 @@ type SpaceError struct {
 }
 
 func (e *SpaceError) Error() string {
-	return fmt.Sprintf("not enough space for the image: %d MiB free, %d MiB are kept in reserve, at least %d MiB needed; delete images that are no longer used",
+	return fmt.Sprintf("not enough space for the image: %d MiB free, %d MiB reserved, at least %d MiB required; delete unused images",
 		e.Free>>20, e.Reserve>>20, e.Need>>20)
 }

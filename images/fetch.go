@@ -115,7 +115,7 @@ func wander(next *http.Request, via []*http.Request) error {
 func (f *Fetcher) mayDial(address string) error {
 	at, err := netip.ParseAddrPort(address)
 	if err != nil {
-		return fmt.Errorf("%.80q is not an address to fetch from", address)
+		return fmt.Errorf("invalid download address %.80q", address)
 	}
 	return f.mayReach(at.Addr())
 }
@@ -126,23 +126,23 @@ func (f *Fetcher) mayReach(ip netip.Addr) error {
 		return nil
 	}
 	if inner, ok := embedded(ip); ok {
-		return fmt.Errorf("%s leads to %s through address translation; use that address", ip, inner)
+		return fmt.Errorf("%s is a translated address for %s; use that address directly", ip, inner)
 	}
 	switch {
 	case ip.IsLoopback(), ip.IsUnspecified(), zeroNet.Contains(ip):
-		return fmt.Errorf("%s is the node itself, which is refused unless fetch_from allows it", ip)
+		return fmt.Errorf("%s is the node itself, which is blocked unless fetch_from allows it", ip)
 	case ip.IsLinkLocalUnicast(), slices.Contains(metadata, ip):
-		return fmt.Errorf("%s is a link-local or cloud metadata address, which is refused unless fetch_from allows it", ip)
+		return fmt.Errorf("%s is a link-local or cloud metadata address, which is blocked unless fetch_from allows it", ip)
 	case ip.IsMulticast(), ip == netip.AddrFrom4([4]byte{255, 255, 255, 255}):
 		return fmt.Errorf("%s is not a unicast address", ip)
 	}
 	own, err := f.own()
 	if err != nil {
-		return fmt.Errorf("list this node's own addresses: %w", err)
+		return fmt.Errorf("cannot list this node's IP addresses: %w", err)
 	}
 	for _, a := range own {
 		if p, err := netip.ParsePrefix(a.String()); err == nil && p.Addr().Unmap() == ip {
-			return fmt.Errorf("%s is the node itself, which is refused unless fetch_from allows it", ip)
+			return fmt.Errorf("%s is the node itself, which is blocked unless fetch_from allows it", ip)
 		}
 	}
 	return nil
@@ -197,10 +197,10 @@ func (f *Fetcher) FetchKnown(ctx context.Context, rawURL string, maxBytes uint64
 func (f *Fetcher) fetch(ctx context.Context, rawURL string, maxBytes uint64, known bool) (io.ReadCloser, uint64, error) {
 	body, size, err := f.Open(ctx, rawURL, maxBytes, known)
 	if errors.As(err, new(*strayed)) {
-		return nil, 0, fmt.Errorf("fetch image: %w; state the file's SHA-256 or SHA-512 or a checksum list to follow the redirect", err)
+		return nil, 0, fmt.Errorf("cannot download image: %w; to follow the redirect, specify the file's SHA-256, SHA-512 or a checksum list", err)
 	}
 	if err != nil {
-		return nil, 0, fmt.Errorf("fetch image: %w", err)
+		return nil, 0, fmt.Errorf("cannot download image: %w", err)
 	}
 	return body, size, nil
 }
@@ -227,7 +227,7 @@ func (f *Fetcher) Open(ctx context.Context, rawURL string, maxBytes uint64, know
 	size := uint64(max(resp.ContentLength, 0))
 	if maxBytes > 0 && size > maxBytes {
 		resp.Body.Close()
-		return nil, 0, fmt.Errorf("%d MiB is over the limit of %d MiB", size>>20, maxBytes>>20)
+		return nil, 0, fmt.Errorf("%d MiB exceeds the limit of %d MiB", size>>20, maxBytes>>20)
 	}
 	whole := newResuming(f, &client, resp, known)
 	if maxBytes == 0 {
@@ -243,7 +243,7 @@ type statusError struct {
 }
 
 func (e *statusError) Error() string {
-	return fmt.Sprintf("%s answered %d %s", e.host, e.code, http.StatusText(e.code))
+	return fmt.Sprintf("%s returned %d %s", e.host, e.code, http.StatusText(e.code))
 }
 
 // get requests a file without content encoding. Its error names only the host: all viewers see it,
@@ -258,7 +258,7 @@ func get(ctx context.Context, client *http.Client, rawURL string) (*http.Respons
 	}
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, u.String(), nil)
 	if err != nil {
-		return nil, errors.New("that is not a valid URL")
+		return nil, errors.New("invalid URL")
 	}
 	return do(client, req)
 }
@@ -270,7 +270,7 @@ func do(client *http.Client, req *http.Request) (*http.Response, error) {
 		if asked := new(url.Error); errors.As(err, &asked) {
 			err = asked.Err
 		}
-		return nil, fmt.Errorf("ask %s: %w", req.URL.Host, err)
+		return nil, fmt.Errorf("request to %s failed: %w", req.URL.Host, err)
 	}
 	return resp, nil
 }
@@ -279,7 +279,7 @@ func do(client *http.Client, req *http.Request) (*http.Response, error) {
 func checkURL(u *url.URL) error {
 	switch {
 	case u.Scheme != "http" && u.Scheme != "https":
-		return fmt.Errorf("%.20q is neither http nor https", u.Scheme)
+		return fmt.Errorf("unsupported URL scheme %.20q; use http or https", u.Scheme)
 	case u.Hostname() == "":
 		return errors.New("the URL has no host")
 	}

@@ -17,17 +17,17 @@ const BesideImage = "auto"
 func (f *Fetcher) StatedSum(ctx context.Context, image, list string) (digest string, err error) {
 	u, err := url.Parse(image)
 	if err != nil {
-		return "", errors.New("fetch checksum list: the image's URL is invalid")
+		return "", errors.New("cannot download checksum list: invalid image URL")
 	}
 	file := path.Base(u.Path)
 	if list != BesideImage {
 		digest, err := f.sumIn(ctx, list, file)
 		if err != nil {
-			return "", fmt.Errorf("fetch checksum list: %w", err)
+			return "", fmt.Errorf("cannot download checksum list: %w", err)
 		}
 		return digest, nil
 	}
-	found := errors.New("none found under the usual names; give its URL, or the digest itself")
+	found := errors.New("none of the common filenames exist; specify the list's URL or the checksum itself")
 	for _, name := range ListsBeside(file) {
 		beside := &url.URL{Scheme: u.Scheme, User: u.User, Host: u.Host, Path: path.Join("/", path.Dir(u.Path), name)}
 		digest, err := f.sumIn(ctx, beside.String(), file)
@@ -38,10 +38,10 @@ func (f *Fetcher) StatedSum(ctx context.Context, image, list string) (digest str
 		case errors.As(err, new(*listError)), errors.As(err, new(*strayed)):
 			found = err
 		case !errors.As(err, &status) || status.code >= http.StatusInternalServerError:
-			return "", fmt.Errorf("fetch checksum list %s: %w", name, err)
+			return "", fmt.Errorf("cannot download checksum list %s: %w", name, err)
 		}
 	}
-	return "", fmt.Errorf("look for a checksum list beside %.100s on %s: %w", file, u.Host, found)
+	return "", fmt.Errorf("cannot find a checksum list for %.100s on %s: %w", file, u.Host, found)
 }
 
 // listError is a list that was read but is unusable.
@@ -55,7 +55,7 @@ func (e *listError) Error() string { return fmt.Sprintf("%.100s: %v", e.name, e.
 func (f *Fetcher) sumIn(ctx context.Context, list, file string) (string, error) {
 	resp, err := get(ctx, f.client, list)
 	if errors.As(err, new(*strayed)) {
-		return "", fmt.Errorf("%w; download the list and give it as a file, or give the digest itself", err)
+		return "", fmt.Errorf("%w; download the list and pass it as a file, or specify the checksum itself", err)
 	}
 	if err != nil {
 		return "", err

@@ -28,7 +28,7 @@ type route struct {
 func (r *route) RoundTrip(req *http.Request) (*http.Response, error) {
 	proxy, err := r.f.proxy(req.URL)
 	if err != nil {
-		return nil, errors.New("the proxy set in the node's environment cannot be used; check HTTPS_PROXY and HTTP_PROXY")
+		return nil, errors.New("invalid proxy setting in the node's environment; check HTTPS_PROXY and HTTP_PROXY")
 	}
 	if proxy == nil {
 		return r.direct.RoundTrip(req)
@@ -71,7 +71,7 @@ var ownNames = []string{"localhost", "localhost.localdomain", "localhost6", "ip6
 func (f *Fetcher) mayAskFor(ctx context.Context, host string) error {
 	// net/http normalises the name for the proxy: "１２７。0。0。1" becomes an address.
 	if strings.ContainsFunc(host, func(r rune) bool { return r >= utf8.RuneSelf }) {
-		return fmt.Errorf("%.80q has characters that cannot be sent to a proxy; write the name in its ASCII form, xn--…", host)
+		return fmt.Errorf("%.80q contains characters that cannot be sent to a proxy; use the Punycode form of the hostname (xn--…)", host)
 	}
 	host = strings.ToLower(strings.TrimSuffix(host, "."))
 	if ip, err := netip.ParseAddr(host); err == nil {
@@ -80,10 +80,10 @@ func (f *Fetcher) mayAskFor(ctx context.Context, host string) error {
 	last := host[strings.LastIndexByte(host, '.')+1:]
 	if strings.Trim(last, "0123456789") == "" || strings.HasPrefix(last, "0x") {
 		// "127.1" and "0x7f000001" are addresses to some programs (inet_aton(3)).
-		return fmt.Errorf("%.80q is not a host name; write an IPv4 address as four decimal numbers", host)
+		return fmt.Errorf("invalid hostname %.80q; use dotted decimal notation for IPv4 addresses", host)
 	}
 	if slices.Contains(ownNames, host) || last == "localhost" {
-		return fmt.Errorf("%s is the node itself or a cloud metadata service, which is refused", host)
+		return fmt.Errorf("%s is blocked because it is the node itself or a cloud metadata service", host)
 	}
 	ctx, cancel := context.WithTimeout(ctx, lookupWait)
 	defer cancel()

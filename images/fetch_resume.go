@@ -67,7 +67,7 @@ func (r *resuming) resume(cause error) error {
 		return ctx.Err()
 	}
 	if r.version == "" && !r.known {
-		return r.brokeOff(cause, "it does not identify the version of the file, so the download cannot be resumed")
+		return r.brokeOff(cause, "the server does not report the file's version, so the download cannot be resumed")
 	}
 	for r.tries < resumeTries {
 		wait := time.Second << r.tries
@@ -97,9 +97,9 @@ func (r *resuming) resume(cause error) error {
 		case code >= 500, code == http.StatusTooManyRequests:
 			cause = status
 		case code >= 400 && code != http.StatusRequestedRangeNotSatisfiable: // as for a link that has expired
-			return r.brokeOff(cause, "when asked for the rest, "+status.Error())
+			return r.brokeOff(cause, "resuming failed because "+status.Error())
 		default:
-			return r.brokeOff(cause, "it does not support range requests, or the file has changed")
+			return r.brokeOff(cause, "the server does not support range requests, or the file changed")
 		}
 	}
 	return r.brokeOff(cause, "resuming failed several times")
@@ -110,7 +110,7 @@ func (r *resuming) brokeOff(cause error, why string) error {
 	if r.total > 0 {
 		of = fmt.Sprintf(" of %d", r.total)
 	}
-	return fmt.Errorf("%s broke off after %d%s bytes (%w); %s; start the import again", r.req.URL.Host, r.at, of, cause, why)
+	return fmt.Errorf("the download from %s was interrupted after %d%s bytes (%w); %s; start the import again", r.req.URL.Host, r.at, of, cause, why)
 }
 
 // rest parses the offset and total length of a Content-Range (RFC 9110 §14.4); ok is false if it

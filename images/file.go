@@ -38,7 +38,7 @@ func (s *Store) ImportFile(ctx context.Context, r io.Reader, opts ImportOptions)
 		func([]byte) (geometry, error) { return geometry{sector: fileSector}, nil })
 	switch {
 	case err == nil && filled.n == 0:
-		err = refuse("it is empty")
+		err = refuse("the file is empty")
 	case err == nil:
 		if digest, err = imp.finish(m); err == nil {
 			return digest, filled.n, nil

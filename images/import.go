@@ -63,7 +63,7 @@ func (s *Store) Import(ctx context.Context, r io.Reader, opts ImportOptions) (wi
 		return wire.Manifest{}, "", err
 	}
 	if opts.FileBytes > most(s.opts.MaxBytes) {
-		return wire.Manifest{}, "", refuse("it is %s, over the limit of %s", binarySize(opts.FileBytes), binarySize(s.opts.MaxBytes))
+		return wire.Manifest{}, "", refuse("the file is %s, which exceeds the limit of %s", binarySize(opts.FileBytes), binarySize(s.opts.MaxBytes))
 	}
 	if err := s.checkSpace(0); err != nil {
 		return wire.Manifest{}, "", err
@@ -140,7 +140,7 @@ func (imp *importing) inspect(first []byte) (geometry, error) {
 	}
 	d, err := inspectDisk(first)
 	if limit := imp.store.opts.MaxBytes; err == nil && d.minBytes > limit {
-		return geometry{}, refuse("its partition table describes a disk of %s, over the limit of %s", binarySize(d.minBytes), binarySize(limit))
+		return geometry{}, refuse("the partition table describes a disk of %s, which exceeds the limit of %s", binarySize(d.minBytes), binarySize(limit))
 	}
 	return d, err
 }
@@ -180,7 +180,7 @@ func (imp *importing) cut(ctx context.Context, raw chunks, report *progress, ins
 			clear(buf[n:whole])
 			size += uint64(whole)
 			if size > imp.store.opts.MaxBytes {
-				return refuse("it unpacks to more than the limit of %s", binarySize(imp.store.opts.MaxBytes))
+				return refuse("the uncompressed size exceeds the limit of %s", binarySize(imp.store.opts.MaxBytes))
 			}
 			if index%16 == 0 {
 				if err := imp.store.checkSpace(wire.ChunkBytes); err != nil {
@@ -207,7 +207,7 @@ func (imp *importing) cut(ctx context.Context, raw chunks, report *progress, ins
 		return wire.Manifest{}, failed
 	}
 	if size < d.minBytes {
-		return wire.Manifest{}, refuse("cut short: it has %d bytes, but its partition table needs %d", size, d.minBytes)
+		return wire.Manifest{}, refuse("the image is truncated: it has %d bytes, but its partition table requires %d", size, d.minBytes)
 	}
 	return wire.Manifest{Version: 1, SizeBytes: size, ChunkBytes: wire.ChunkBytes, SectorBytes: d.sector, Chunks: imp.names}, nil
 }
@@ -267,7 +267,7 @@ func (imp *importing) finish(m wire.Manifest) (string, error) {
 	}
 	for dir := range shards {
 		if err := syncDir(dir); err != nil {
-			return "", fmt.Errorf("store chunks: %w", err)
+			return "", fmt.Errorf("failed to store chunks: %w", err)
 		}
 	}
 	return s.commit(m)

@@ -43,7 +43,7 @@ func (a *archive) look(name string, size int64, head []byte) (bool, error) {
 	if err := mayHoldDisk(head); err != nil {
 		a.beside++
 		if a.bytes += min(size, 1<<40); a.beside > maxBeside || a.bytes > maxBesideBytes {
-			return false, refuse("it is a %s archive of many files, or large ones, not a single disk image; use the vendor's disk (cloud) image instead", a.kind)
+			return false, refuse("the %s archive contains too many other files, or too much other data, to be a disk image; use the vendor's disk (cloud) image instead", a.kind)
 		}
 		if size >= a.largest {
 			a.largest, a.why = size, fmt.Sprintf("%s: %s", quote(name), strings.TrimPrefix(err.Error(), "image refused: "))
@@ -51,10 +51,10 @@ func (a *archive) look(name string, size int64, head []byte) (bool, error) {
 		return false, nil
 	}
 	if a.disk != "" {
-		return false, refuse("it is a %s archive with several disks, %s and %s; unpack it and import the one with the system", a.kind, quote(a.disk), quote(name))
+		return false, refuse("the %s archive contains multiple disks, %s and %s; extract it and import the OS disk", a.kind, quote(a.disk), quote(name))
 	}
 	if size > int64(most(a.limit)) {
-		return false, refuse("%s in it is %s, over the limit of %s", quote(name), binarySize(uint64(size)), binarySize(a.limit))
+		return false, refuse("%s in the archive is %s, which exceeds the limit of %s", quote(name), binarySize(uint64(size)), binarySize(a.limit))
 	}
 	a.disk = name
 	return true, nil
@@ -63,9 +63,9 @@ func (a *archive) look(name string, size int64, head []byte) (bool, error) {
 // none is the error for an archive without a disk.
 func (a *archive) none() error {
 	if a.why == "" {
-		return refuse("it is a %s archive with no files", a.kind)
+		return refuse("the %s archive contains no files", a.kind)
 	}
-	return refuse("it is a %s archive without a disk image: %s", a.kind, a.why)
+	return refuse("no disk image found in the %s archive: %s", a.kind, a.why)
 }
 
 // mayHoldDisk says why a file that begins with head cannot be the image of a disk. It looks inside
@@ -171,7 +171,7 @@ func (l *layers) fromZip(file io.ReaderAt, size int64) (io.Reader, error) {
 	counted := &budget{r: file, left: maxDirectory}
 	z, err := zip.NewReader(counted, size)
 	if counted.left < 0 {
-		return nil, refuse("it is a zip archive of many files, not a single disk image; use the vendor's disk (cloud) image instead")
+		return nil, refuse("the zip archive contains many files instead of a single disk image; use the vendor's disk (cloud) image")
 	}
 	if err != nil {
 		return nil, err
@@ -212,13 +212,13 @@ func zipHead(f *zip.File) ([]byte, error) {
 	const encrypted, deflate64 = 1, 9
 	switch {
 	case f.Flags&encrypted != 0:
-		return nil, refuse("it is an encrypted zip archive; unpack it and import the disk image in it")
+		return nil, refuse("encrypted zip archives are not supported; extract the disk image and import it")
 	case f.Method == deflate64:
-		return nil, refuse("it is a zip archive compressed with Deflate64, which Windows uses for large files; unpack it and import the disk image in it")
+		return nil, refuse("the zip archive uses unsupported Deflate64 compression, which Windows applies to large files; extract the disk image and import it")
 	}
 	r, err := f.Open()
 	if errors.Is(err, zip.ErrAlgorithm) {
-		return nil, refuse("it is a zip archive with unsupported compression (method %d); unpack it and import the disk image in it", f.Method)
+		return nil, refuse("the zip archive uses unsupported compression (method %d); extract the disk image and import it", f.Method)
 	}
 	if err != nil {
 		return nil, err
@@ -240,7 +240,7 @@ type budget struct {
 
 func (b *budget) ReadAt(p []byte, off int64) (int, error) {
 	if b.left -= int64(len(p)); b.left < 0 {
-		return 0, errors.New("longer than allowed")
+		return 0, errors.New("size limit exceeded")
 	}
 	return b.r.ReadAt(p, off)
 }

@@ -35,7 +35,7 @@ func newSums(opts ImportOptions) (*sums, error) {
 		}
 		s.file = s.make()
 		if b, err := hex.DecodeString(s.want); err != nil || len(b) != s.file.Size() {
-			return nil, refuse("the stated %s %.140q is not %d hex digits", s.name, s.want, 2*s.file.Size())
+			return nil, refuse("invalid %s checksum %.140q: must be %d hex digits", s.name, s.want, 2*s.file.Size())
 		}
 		s.want = strings.ToLower(s.want)
 		all = append(all, s)
@@ -65,7 +65,7 @@ func (s *sums) check(hashDisk func(hash.Hash) error) error {
 			return err
 		}
 		if raw := hex.EncodeToString(h.Sum(nil)); raw != one.want {
-			return refuse("its bytes do not match the stated %s %s: the file has %s, the raw disk in it %s", one.name, one.want, file, raw)
+			return refuse("%s checksum mismatch: expected %s, but got %s for the file and %s for the raw disk inside it", one.name, one.want, file, raw)
 		}
 	}
 	return nil
@@ -84,7 +84,7 @@ func (s *Store) hashDisk(m wire.Manifest, h hash.Hash) error {
 			raw, err = unpackMember(f, name, len(raw))
 			f.Close()
 			if err != nil {
-				return fmt.Errorf("read the disk again for its checksum: %w", err)
+				return fmt.Errorf("cannot read the disk image to verify its checksum: %w", err)
 			}
 		}
 		h.Write(raw)

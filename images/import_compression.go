@@ -195,7 +195,7 @@ func checkZstd(r *bufio.Reader, limit uint64) error {
 	}
 	switch {
 	case h.HasFCS && h.FrameContentSize > most(limit):
-		return refuse("it unpacks to %s, over the limit of %s", binarySize(h.FrameContentSize), binarySize(limit))
+		return refuse("the uncompressed size is %s, which exceeds the limit of %s", binarySize(h.FrameContentSize), binarySize(limit))
 	case h.WindowSize > maxWindow, h.SingleSegment && h.FrameContentSize > maxWindow:
 		return zstd.ErrWindowSizeExceeded
 	}
@@ -221,7 +221,7 @@ func (r *readerContext) Read(p []byte) (int, error) {
 		r.err = r.ctx.Err()
 	}
 	if r.err == nil && r.n > most(r.limit) {
-		r.err = refuse("the file is too large for the limit of %s", binarySize(r.limit))
+		r.err = refuse("the file exceeds the limit of %s", binarySize(r.limit))
 	}
 	if r.err != nil {
 		return 0, r.err
@@ -229,7 +229,7 @@ func (r *readerContext) Read(p []byte) (int, error) {
 	n, err := r.r.Read(p)
 	r.n += uint64(n)
 	if err != nil && err != io.EOF {
-		r.err = fmt.Errorf("read image: %w", err)
+		r.err = fmt.Errorf("cannot read image: %w", err)
 		err = r.err
 	}
 	return n, err

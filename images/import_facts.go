@@ -57,7 +57,7 @@ func (s *Store) factsOf(m wire.Manifest) (wire.ImageFacts, string, error) {
 		return wire.ImageFacts{}, "", err
 	}
 	if len(t.Partitions) > maxPartitions { // every node stores them, and so does each plan
-		return wire.ImageFacts{}, "", refuse("it has %d partitions, over the limit of %d", len(t.Partitions), maxPartitions)
+		return wire.ImageFacts{}, "", refuse("the image has %d partitions, which exceeds the limit of %d", len(t.Partitions), maxPartitions)
 	}
 	facts := wire.ImageFacts{Version: wire.FactsVersion, Table: t.Kind, Partitions: []wire.Partition{}, Unchecked: noModules}
 	if err := fits(r, t, size, &facts); err != nil {
@@ -98,7 +98,7 @@ func (s *Store) factsOf(m wire.Manifest) (wire.ImageFacts, string, error) {
 // fits tries to fit the table to a disk just large enough for the image.
 func fits(r io.ReaderAt, t *disk.Table, size int64, facts *wire.ImageFacts) error {
 	if t.End > size {
-		return refuse("cut short: it has %d bytes, but its partition table needs %d", size, t.End)
+		return refuse("the image is truncated: it has %d bytes, but its partition table requires %d", size, t.End)
 	}
 	head := make([]byte, min(size, wire.ChunkBytes))
 	if _, err := io.ReadFull(io.NewSectionReader(r, 0, int64(len(head))), head); err != nil {
@@ -114,7 +114,7 @@ func fits(r io.ReaderAt, t *disk.Table, size int64, facts *wire.ImageFacts) erro
 		_, err = disk.Fit(head, t, w)
 	}
 	if err != nil {
-		return refuse("no machine could boot from it: %v", err)
+		return refuse("the image is not bootable: %v", err)
 	}
 	return nil
 }
@@ -249,7 +249,7 @@ func inspectDisk(head []byte) (geometry, error) {
 	case t.Kind == "" || t.NoHead:
 		return geometry{}, refuse("no partition table: not a bootable disk image")
 	case len(t.Partitions) == 0:
-		return geometry{}, refuse("its partition table is empty: not a bootable disk image")
+		return geometry{}, refuse("empty partition table: not a bootable disk image")
 	}
 	return geometry{sector: t.Sector, minBytes: uint64(max(t.End, 0))}, nil
 }

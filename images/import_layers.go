@@ -81,7 +81,7 @@ func (l *layers) disk(r io.Reader, file io.ReaderAt, size int64) (chunks, error)
 		}
 		file = nil
 	}
-	return nil, refuse("it has more than %d layers of compression or archives; unpack it first", maxLayers)
+	return nil, refuse("the file has more than %d nested layers of compression or archives; extract it first", maxLayers)
 }
 
 // unpack removes one layer of compression.
@@ -112,7 +112,7 @@ func (y *layer) Read(p []byte) (int, error) {
 	n, err := y.r.Read(p)
 	y.n += uint64(n)
 	if limit := y.l.src.limit; y.n > most(limit) {
-		return 0, refuse("it unpacks to more than the limit of %s", binarySize(limit))
+		return 0, refuse("the uncompressed size exceeds the limit of %s", binarySize(limit))
 	}
 	if err != nil && err != io.EOF {
 		err = y.l.explain(y.what, err)
@@ -131,15 +131,15 @@ func (l *layers) explain(what string, err error) error {
 	case errors.As(err, &refused), errors.As(err, &space):
 		return err
 	case errors.As(err, &format):
-		return refuse("it is %v", format)
+		return refuse("the file is %v", format)
 	case errors.Is(err, zstd.ErrWindowSizeExceeded), errors.Is(err, zstd.ErrDecoderSizeExceeded):
-		return refuse("it was compressed by zstd --long with a window over the limit of %d MiB; repack it: zstd -dc --long=31 FILE | zstd > NEW.zst", maxWindow>>20)
+		return refuse("the file's zstd --long window exceeds the limit of %d MiB; recompress it: zstd -dc --long=31 FILE | zstd > NEW.zst", maxWindow>>20)
 	case errors.Is(err, xz.ErrDamaged), errors.Is(err, xz.ErrCutShort), errors.Is(err, xz.ErrUnsupported):
 		return refuse("%v", err)
 	case what == "raw":
-		return fmt.Errorf("read image: %w", err)
+		return fmt.Errorf("cannot read image: %w", err)
 	}
-	return refuse("its %s data is damaged, cut short or over the limits: %v", what, err)
+	return refuse("the %s data is corrupt, truncated or too large: %v", what, err)
 }
 
 // isSkippable reports whether a zstd or lz4 file begins with a frame that says nothing
@@ -169,12 +169,12 @@ func (l *layers) anywhere(in io.Reader, file io.ReaderAt, size int64) (io.Reader
 	}
 	f, err := os.CreateTemp(l.store.path("tmp"), "spool")
 	if err != nil {
-		return nil, 0, fmt.Errorf("copy image: %w", err)
+		return nil, 0, fmt.Errorf("failed to copy image: %w", err)
 	}
 	// An unlinked file is freed however this ends.
 	if err := os.Remove(f.Name()); err != nil {
 		f.Close()
-		return nil, 0, fmt.Errorf("copy image: %w", err)
+		return nil, 0, fmt.Errorf("failed to copy image: %w", err)
 	}
 	size, err = l.copy(f, in)
 	l.close() // the copy is all that is needed from here on
@@ -208,7 +208,7 @@ func (l *layers) fromDiskFile(file io.ReaderAt, size int64) (chunks, error) {
 		return nil, l.explain("raw", err)
 	}
 	if limit := l.src.limit; uint64(d.Size) > limit {
-		return nil, refuse("it is a %s image of a disk of %s, over the limit of %s", d.Format, binarySize(uint64(d.Size)), binarySize(limit))
+		return nil, refuse("the %s image has a virtual size of %s, which exceeds the limit of %s", d.Format, binarySize(uint64(d.Size)), binarySize(limit))
 	}
 	return &blocks{disk: d, l: l}, nil
 }

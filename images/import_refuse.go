@@ -14,7 +14,7 @@ import (
 // at 64 KiB.
 const lookBytes = 72 << 10
 
-const bootISO = "an ISO (%s), not a disk; to boot machines from it: lpmos profile add NAME --from-iso FILE"
+const bootISO = "an ISO (%s), not a disk image; to boot machines from it, run lpmos profile add NAME --from-iso FILE"
 
 // foreign are files people mistake for a disk image, recognised by bytes at an offset. The reasons
 // complete "it is …".
@@ -26,21 +26,21 @@ var foreign = []struct {
 	{0, "QED\x00", "a QED file; convert it first: qemu-img convert -O qcow2 IN OUT"},
 	{0, "WithoutFreeSpace", "a Parallels disk; convert it first: qemu-img convert -O qcow2 IN OUT"},
 	{0, "WithouFreSpacExt", "a Parallels disk; convert it first: qemu-img convert -O qcow2 IN OUT"},
-	{0, "7z\xbc\xaf\x27\x1c", "a 7z archive; unpack it and import the disk image in it"},
-	{0, "Rar!", "a rar archive; unpack it and import the disk image in it"},
-	{0, "MSWIM\x00\x00\x00", "a Windows image (WIM), which holds files, not a disk; install Windows in a virtual machine and import its disk"},
-	{0, "LUKS\xba\xbe", "an encrypted file system without a partition table; import the image of a whole disk"},
-	{0, "hsqs", "a squashfs file system, as used by live systems, not a disk; import the vendor's disk (cloud) image"},
-	{0, "070701", "an initramfs, not a disk; to boot machines with it: lpmos profile add"},
-	{0x202, "HdrS", "a Linux kernel, not a disk; to boot machines with it: lpmos profile add"},
-	{56, "ARMd", "a Linux kernel, not a disk; to boot machines with it: lpmos profile add"},
-	{4, "zimg", "a Linux kernel, not a disk; to boot machines with it: lpmos profile add"},
-	{0, "\x7fELF", "a program, not a disk"},
-	{0, "MZ", "a program for Windows or UEFI, not a disk"},
-	{0, "!<arch>\n", "a Debian package, not a disk"},
-	{0, "\xed\xab\xee\xdb", "an RPM package, not a disk"},
-	{0, "%PDF-", "a PDF document, not a disk"},
-	{0, "#!", "a script, not a disk"},
+	{0, "7z\xbc\xaf\x27\x1c", "a 7z archive; extract the disk image and import it"},
+	{0, "Rar!", "a rar archive; extract the disk image and import it"},
+	{0, "MSWIM\x00\x00\x00", "a Windows image (WIM), not a disk image; install Windows in a virtual machine and import its disk"},
+	{0, "LUKS\xba\xbe", "an encrypted filesystem without a partition table; import a whole-disk image"},
+	{0, "hsqs", "a squashfs filesystem, as used by live systems, not a disk image; import the vendor's disk (cloud) image"},
+	{0, "070701", "an initramfs, not a disk image; to boot machines with it, use lpmos profile add"},
+	{0x202, "HdrS", "a Linux kernel, not a disk image; to boot machines with it, use lpmos profile add"},
+	{56, "ARMd", "a Linux kernel, not a disk image; to boot machines with it, use lpmos profile add"},
+	{4, "zimg", "a Linux kernel, not a disk image; to boot machines with it, use lpmos profile add"},
+	{0, "\x7fELF", "an executable, not a disk image"},
+	{0, "MZ", "a Windows or UEFI executable, not a disk image"},
+	{0, "!<arch>\n", "a Debian package, not a disk image"},
+	{0, "\xed\xab\xee\xdb", "an RPM package, not a disk image"},
+	{0, "%PDF-", "a PDF document, not a disk image"},
+	{0, "#!", "a script, not a disk image"},
 }
 
 // fileSystems are recognised by their magic if there is no partition table.
@@ -49,13 +49,13 @@ var fileSystems = []struct {
 	magic  string
 	name   string
 }{
-	{0x438, "\x53\xef", "an ext4 file system"},
-	{0, "XFSB", "an XFS file system"},
-	{0x10040, "_BHRfS_M", "a btrfs file system"},
-	{3, "NTFS    ", "an NTFS file system"},
-	{3, "EXFAT   ", "an exFAT file system"},
-	{82, "FAT32   ", "a FAT file system"},
-	{54, "FAT1", "a FAT file system"},
+	{0x438, "\x53\xef", "an ext4 filesystem"},
+	{0, "XFSB", "an XFS filesystem"},
+	{0x10040, "_BHRfS_M", "a btrfs filesystem"},
+	{3, "NTFS    ", "an NTFS filesystem"},
+	{3, "EXFAT   ", "an exFAT filesystem"},
+	{82, "FAT32   ", "a FAT filesystem"},
+	{54, "FAT1", "a FAT filesystem"},
 	{0x218, "LVM2 001", "an LVM volume"},
 	{4086, "SWAPSPACE2", "swap space"},
 }
@@ -67,34 +67,34 @@ func refuseForeign(head []byte, whole bool) error {
 		return len(head) >= offset && bytes.HasPrefix(head[offset:], []byte(magic))
 	}
 	if len(head) == 0 {
-		return refuse("it is empty; did the download finish?")
+		return refuse("the file is empty; check that the download finished")
 	}
 	// An ISO may begin with a partition table, so that it boots from a USB stick as well.
 	// Its volume descriptors begin at 32 KiB (ECMA-119 §6.2.1); UDF has others there.
 	if has(32769, "CD001") {
-		return refuse("it is "+bootISO, volumeName(head))
+		return refuse("the file is "+bootISO, volumeName(head))
 	}
 	if has(32769, "BEA01") {
-		return refuse("it is "+bootISO, "UDF")
+		return refuse("the file is "+bootISO, "UDF")
 	}
 	for _, f := range foreign {
 		if has(f.offset, f.magic) && !(f.magic == "MZ" && has(510, "\x55\xaa") && hasPartition(head)) {
-			return refuse("it is %s", f.reason)
+			return refuse("the file is %s", f.reason)
 		}
 	}
 	if reason := textKind(head); reason != "" {
-		return refuse("it is %s", reason)
+		return refuse("the file is %s", reason)
 	}
 	if has(510, "\x55\xaa") && hasPartition(head) {
 		return nil
 	}
 	for _, f := range fileSystems {
 		if has(f.offset, f.magic) {
-			return refuse("it is %s without a partition table; import the image of a whole disk", f.name)
+			return refuse("the file is %s without a partition table; import a whole-disk image", f.name)
 		}
 	}
 	if whole && len(head) < 512 {
-		return refuse("it has only %d bytes: no partition table, not a disk image", len(head))
+		return refuse("the file has only %d bytes and no partition table, so it is not a disk image", len(head))
 	}
 	return nil
 }
@@ -109,11 +109,11 @@ func hasPartition(head []byte) bool {
 func volumeName(head []byte) string {
 	const at = 32768 + 40
 	if len(head) < at+32 {
-		return "without a name"
+		return "no volume label"
 	}
 	name := strings.TrimSpace(strings.Map(printable, strings.ToValidUTF8(string(head[at:at+32]), "")))
 	if name == "" {
-		return "without a name"
+		return "no volume label"
 	}
 	return name
 }
@@ -138,20 +138,20 @@ func textKind(head []byte) string {
 	trimmed := strings.ToLower(strings.TrimSpace(text))
 	switch {
 	case strings.HasPrefix(trimmed, "<!doctype html"), strings.HasPrefix(trimmed, "<html"):
-		return "a web page, not a disk; check the URL it came from"
+		return "a web page, not a disk image; check the download URL"
 	case torrent.Match(start):
-		return "a torrent, not a disk; download its contents and import that"
+		return "a torrent, not a disk image; download the image with a torrent client and import it"
 	case !isText(text):
 		return ""
 	case strings.HasPrefix(text, "version https://git-lfs"):
-		return "a Git LFS pointer, not a disk; fetch the file itself: git lfs pull"
+		return "a Git LFS pointer, not a disk image; run git lfs pull to download the image"
 	case strings.HasPrefix(trimmed, "<?xml"), strings.HasPrefix(trimmed, "<"):
-		return "an XML document, not a disk; import the disk image that it describes"
+		return "an XML document, not a disk image; import the image that it describes"
 	case checksumLine.MatchString(text):
-		return "a list of checksums, not a disk; import the image that it names"
+		return "a checksum list, not a disk image; import the image that it refers to"
 	}
 	first, _, _ := strings.Cut(strings.TrimSpace(text), "\n")
-	return "a text file, not a disk; it begins " + quote(first)
+	return "plain text, not a disk image; it starts with " + quote(first)
 }
 
 // isText reports whether s, which may end in the middle of a character, is text.

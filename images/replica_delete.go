@@ -41,7 +41,7 @@ func (r *Replicator) forget(ctx context.Context) bool {
 	defer cancel()
 	if err := r.fleet.Confirm(sure); err != nil {
 		if ctx.Err() == nil {
-			r.log.Debug("keeping images that seem to be deleted until the cluster confirms it", "reason", err)
+			r.log.Debug("keeping local image copies until the cluster confirms their deletion", "reason", err)
 		}
 		return false
 	}

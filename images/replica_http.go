@@ -45,7 +45,7 @@ func (r *Replicator) serveChunk(w http.ResponseWriter, req *http.Request, digest
 		return
 	}
 	if errors.Is(err, ErrCorrupt) {
-		r.log.Error("a chunk in this node's image store is damaged; fetching it from another node", "chunk", digest, "error", err)
+		r.log.Error("a chunk in this node's image store is corrupt; fetching it from another node", "chunk", digest, "error", err)
 	}
 	ctx, cancel := context.WithTimeoutCause(req.Context(), chunkWait, ErrNotYet)
 	defer cancel()

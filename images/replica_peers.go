@@ -24,7 +24,7 @@ const (
 )
 
 // errSlow means that a peer timed out on a piece or on the whole reply.
-var errSlow = errors.New("it is stalled or too slow")
+var errSlow = errors.New("the transfer is stalled or too slow")
 
 // peerState is what a replicator remembers of a peer.
 type peerState struct {
@@ -277,7 +277,7 @@ func (r *Replicator) send(ctx context.Context, method string, p Peer, path strin
 	case http.StatusNotFound:
 		err = ErrNotFound
 	default:
-		err = fmt.Errorf("it answered %s", resp.Status)
+		err = fmt.Errorf("the node returned %s", resp.Status)
 	}
 	resp.Body.Close()
 	return nil, err

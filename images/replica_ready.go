@@ -14,8 +14,8 @@ const secondCopyWait = time.Minute
 
 // Why no disk may be erased for an image yet.
 var (
-	ErrNoCopy  = errors.New("no node that answers has all of it")
-	ErrOneCopy = errors.New("only one node has all of it so far")
+	ErrNoCopy  = errors.New("no reachable node has a complete copy")
+	ErrOneCopy = errors.New("only one node has a complete copy so far")
 )
 
 // Ready returns nil if a disk may be erased for an image. That takes two complete copies on nodes that

@@ -26,10 +26,10 @@ const (
 )
 
 // ErrBadRequest means that a NextRequest is invalid for its image.
-var ErrBadRequest = errors.New("bad request for chunks")
+var ErrBadRequest = errors.New("invalid chunk request")
 
 // ErrSourceExhausted means that a chunk could not be fetched from any source.
-var ErrSourceExhausted = errors.New("no source left")
+var ErrSourceExhausted = errors.New("all download sources failed")
 
 // Scheduler decides which chunk an installing machine fetches next and from where: from a neighbour that
 // the swarm names, or from this node, which fetches what it lacks while the machine waits. What a machine
@@ -147,7 +147,7 @@ func (s *Scheduler) fromNode(ctx context.Context, base string, m wire.Manifest, 
 		case here[index] || offers[name].yes:
 			resp.Fetch = append(resp.Fetch, wire.ChunkSource{Index: index, URL: source})
 		case offers[name].final && store.state(name) == damaged:
-			return wire.NextResponse{}, fmt.Errorf("chunk %d of the image, and no other node has it; import the image again: %w", index, ErrCorrupt)
+			return wire.NextResponse{}, fmt.Errorf("no node has an intact copy of image chunk %d; import the image again: %w", index, ErrCorrupt)
 		}
 	}
 	if len(resp.Fetch) == 0 && len(req.Need) > 0 {
@@ -173,7 +173,7 @@ func (s *Scheduler) pick(base, task string, index int, name string) (string, err
 	failed := s.fails[task][failure{index, hostOf(own)}]
 	s.mu.Unlock()
 	if failed >= strikes {
-		return "", fmt.Errorf("chunk %d failed %d times from %s: %w", index, failed, hostOf(own), ErrSourceExhausted)
+		return "", fmt.Errorf("chunk %d failed to download %d times from %s: %w", index, failed, hostOf(own), ErrSourceExhausted)
 	}
 	return own, nil
 }
@@ -215,15 +215,15 @@ func (s *Scheduler) note(req wire.NextRequest, failed []wire.BadChunk) {
 func checkRequest(m wire.Manifest, req wire.NextRequest) error {
 	switch {
 	case len(req.Need) > maxNeed:
-		return fmt.Errorf("%w: %d chunks needed at once, at most %d", ErrBadRequest, len(req.Need), maxNeed)
+		return fmt.Errorf("%w: %d chunks requested, but the limit is %d", ErrBadRequest, len(req.Need), maxNeed)
 	case len(req.Bad) > maxBad:
-		return fmt.Errorf("%w: %d failures at once, at most %d", ErrBadRequest, len(req.Bad), maxBad)
+		return fmt.Errorf("%w: %d failures reported, but the limit is %d", ErrBadRequest, len(req.Bad), maxBad)
 	case len(req.Got) > len(m.Chunks):
-		return fmt.Errorf("%w: %d chunks received for an image of %d", ErrBadRequest, len(req.Got), len(m.Chunks))
+		return fmt.Errorf("%w: %d chunks reported as received, but the image has %d", ErrBadRequest, len(req.Got), len(m.Chunks))
 	}
 	for _, index := range req.Got {
 		if index < 0 || index >= len(m.Chunks) {
-			return fmt.Errorf("%w: got: chunk %d of %d", ErrBadRequest, index, len(m.Chunks))
+			return fmt.Errorf("%w: got: chunk %d is out of range (%d chunks)", ErrBadRequest, index, len(m.Chunks))
 		}
 	}
 	for _, bad := range req.Bad {
@@ -233,10 +233,10 @@ func checkRequest(m wire.Manifest, req wire.NextRequest) error {
 	}
 	for _, index := range req.Need {
 		if index < 0 || index >= len(m.Chunks) {
-			return fmt.Errorf("%w: need: chunk %d of %d", ErrBadRequest, index, len(m.Chunks))
+			return fmt.Errorf("%w: need: chunk %d is out of range (%d chunks)", ErrBadRequest, index, len(m.Chunks))
 		}
 		if m.Chunks[index] == "" {
-			return fmt.Errorf("%w: need: chunk %d is zeros, there is nothing to fetch", ErrBadRequest, index)
+			return fmt.Errorf("%w: need: chunk %d contains only zeros and cannot be downloaded", ErrBadRequest, index)
 		}
 	}
 	return nil

@@ -75,7 +75,7 @@ func OpenStore(dir string, opts StoreOptions) (*Store, error) {
 	}
 	s := &Store{dir: dir, opts: opts, chunks: map[string]*chunk{}, images: map[string]*image{}, onLoss: func() {}}
 	if err := emptyDir(s.path("tmp")); err != nil {
-		return nil, fmt.Errorf("image store: empty the temporary folder: %w", err)
+		return nil, fmt.Errorf("image store: cannot clear the temporary directory: %w", err)
 	}
 	for _, sub := range []string{"tmp", "chunks", "manifests"} {
 		if err := os.MkdirAll(s.path(sub), 0o700); err != nil {
@@ -118,7 +118,7 @@ func (s *Store) loadManifests() error {
 		}
 		m, err := s.readManifest(digest)
 		if err != nil {
-			s.opts.Log.Error("a manifest of the image store is damaged and was set aside; import the image again",
+			s.opts.Log.Error("quarantined a corrupt manifest in the image store; import the image again",
 				"digest", digest, "error", err)
 			if err := os.Rename(s.manifestPath(digest), s.manifestPath(digest)+".bad"); err != nil {
 				return err
@@ -146,7 +146,7 @@ func (s *Store) sweep() error {
 		return os.Remove(path)
 	})
 	if removed > 0 {
-		s.opts.Log.Info("removed chunks that no image uses", "count", removed)
+		s.opts.Log.Info("removed unused image chunks", "count", removed)
 	}
 	return err
 }
@@ -158,7 +158,7 @@ func (s *Store) checkSpace(need uint64) error { return s.checkSpaceAbove(s.opts.
 func (s *Store) checkSpaceAbove(reserve, need uint64) error {
 	free, err := s.opts.FreeSpace(s.dir)
 	if err != nil {
-		return fmt.Errorf("image store: free space: %w", err)
+		return fmt.Errorf("image store: cannot check free space: %w", err)
 	}
 	if free < reserve || free-reserve < need {
 		return &SpaceError{Free: free, Reserve: reserve, Need: need}

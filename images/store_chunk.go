@@ -96,13 +96,13 @@ func verifyMember(r io.Reader, name string) error {
 		return fmt.Errorf("chunk %s: %w: %w", name, ErrCorrupt, err)
 	}
 	if n > wire.ChunkBytes {
-		return fmt.Errorf("chunk %s: %w: larger than a chunk", name, ErrCorrupt)
+		return fmt.Errorf("chunk %s: %w: exceeds the maximum chunk size", name, ErrCorrupt)
 	}
 	if got := hex.EncodeToString(h.Sum(nil)); got != name {
-		return fmt.Errorf("chunk %s: %w: it holds %s", name, ErrCorrupt, got)
+		return fmt.Errorf("chunk %s: %w: actual checksum is %s", name, ErrCorrupt, got)
 	}
 	if _, err := src.ReadByte(); err != io.EOF {
-		return fmt.Errorf("chunk %s: %w: bytes follow its gzip member", name, ErrCorrupt)
+		return fmt.Errorf("chunk %s: %w: trailing data after the gzip member", name, ErrCorrupt)
 	}
 	return nil
 }

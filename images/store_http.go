@@ -49,7 +49,7 @@ func byDigest(chunk, manifest func(http.ResponseWriter, *http.Request, string)) 
 		}
 		if r.Method != http.MethodGet && r.Method != http.MethodHead {
 			w.Header().Set("Allow", "GET, HEAD")
-			http.Error(w, "only GET and HEAD are served here", http.StatusMethodNotAllowed)
+			http.Error(w, "only GET and HEAD are supported", http.StatusMethodNotAllowed)
 			return
 		}
 		serve(w, r, digest)
@@ -104,7 +104,7 @@ func (s *Store) serveManifest(w http.ResponseWriter, r *http.Request, digest str
 // details, for a disk that fails.
 func (s *Store) serveError(w http.ResponseWriter, r *http.Request, err error) {
 	if errors.Is(err, ErrCorrupt) {
-		s.opts.Log.Error("a chunk is damaged", "path", r.URL.Path, "error", err)
+		s.opts.Log.Error("an image chunk is corrupt", "path", r.URL.Path, "error", err)
 	}
 	if errors.Is(err, ErrNotFound) || errors.Is(err, ErrCorrupt) {
 		http.Error(w, "no such file", http.StatusNotFound)

@@ -81,7 +81,7 @@ func refusesField(err error, location string) bool {
 }
 
 func errInUse(name string, a *types.Allocation) error {
-	return refusal(http.StatusPreconditionFailed, fmt.Sprintf("Machine %s is already in use by %s for %q, and was left alone.\n\n"+
+	return refusal(http.StatusPreconditionFailed, fmt.Sprintf("Machine %s is already in use by %s for %q, and was not modified.\n\n"+
 		"Choose another name; create_before_destroy needs a new name too. If the machine belongs to this configuration "+
 		"and is missing from its state, import it:\n\n  tofu import ADDRESS %[1]s", name, a.Holder, a.Purpose))
 }

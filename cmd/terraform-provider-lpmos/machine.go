@@ -34,10 +34,10 @@ func (*machineResource) ValidateConfig(ctx context.Context, req resource.Validat
 	var config machine
 	resp.Diagnostics.Append(req.Config.Get(ctx, &config)...)
 	if !config.Name.IsUnknown() && !plain.ValidFQDN(config.Name.ValueString()) {
-		resp.Diagnostics.AddAttributeError(path.Root("name"), "That is no host name", "Use letters, digits and dashes, and dots for a domain.")
+		resp.Diagnostics.AddAttributeError(path.Root("name"), "Invalid hostname", "Use only letters, digits and dashes, with dots between domain labels.")
 	}
 	if _, err := config.end(); err != nil {
-		resp.Diagnostics.AddAttributeError(path.Root("until"), "That is no time", "Write it as 2027-01-15T18:00:00Z.")
+		resp.Diagnostics.AddAttributeError(path.Root("until"), "Invalid timestamp", "Use RFC 3339 format, such as 2027-01-15T18:00:00Z.")
 	}
 	for operation := range config.Timeouts.Attributes() {
 		_, err := config.timeout(operation)
@@ -47,7 +47,7 @@ func (*machineResource) ValidateConfig(ctx context.Context, req resource.Validat
 	}
 	err := config.request().Install.Settings.CheckWithout(textsOf(config.Without))
 	if err != nil {
-		resp.Diagnostics.AddAttributeError(path.Root("without"), "That setting cannot be dropped", err.Error())
+		resp.Diagnostics.AddAttributeError(path.Root("without"), "Cannot exclude this preset setting", err.Error())
 	}
 }
 
@@ -56,7 +56,7 @@ func (r *machineResource) Create(ctx context.Context, req resource.CreateRequest
 	resp.Diagnostics.Append(req.Plan.Get(ctx, &plan)...)
 	name := plan.Name.ValueString()
 	if _, isTaken := r.cluster.names.LoadOrStore(strings.ToLower(name), nil); isTaken {
-		resp.Diagnostics.AddAttributeError(path.Root("name"), "Two machines are called "+name, "Give each its own name, as with ${count.index}.")
+		resp.Diagnostics.AddAttributeError(path.Root("name"), "Duplicate machine name "+name, "Each machine must have a unique name. For example, include ${count.index}.")
 	}
 	if resp.Diagnostics.HasError() {
 		return
@@ -65,21 +65,21 @@ func (r *machineResource) Create(ctx context.Context, req resource.CreateRequest
 	defer cancel()
 	got, err := r.cluster.allocate(waiting, plan.Pool.ValueString(), plan.request())
 	if err == nil && (len(got.Machines) == 0 || got.Machines[0].Pool.Held() == nil) {
-		err = errors.New("somebody has returned it at once; apply again")
+		err = errors.New("the machine was returned to its pool immediately after allocation; run apply again")
 	}
 	if err != nil {
-		resp.Diagnostics.AddError("No machine for "+name, err.Error())
+		resp.Diagnostics.AddError("Cannot allocate a machine for "+name, err.Error())
 		return
 	}
 	if got.Earlier > 0 {
-		resp.Diagnostics.AddWarning("Machine "+name+" was there already", "An apply with this token and these settings did not finish creating it. It is taken over as it is.")
+		resp.Diagnostics.AddWarning("Machine "+name+" already exists", "A previous apply with the same token and settings did not finish creating this machine. The machine is adopted unchanged.")
 	}
 	for _, warning := range got.Warnings {
-		resp.Diagnostics.AddWarning("About the install of "+name, warning)
+		resp.Diagnostics.AddWarning("Install warning for "+name, warning)
 	}
 	m, err := r.awaitSystem(waiting, got)
 	if err != nil {
-		resp.Diagnostics.AddError("Machine "+name+" did not come up", err.Error())
+		resp.Diagnostics.AddError("Machine "+name+" did not boot", err.Error())
 	}
 	allocation := got.Machines[0].Pool.Held()
 	if err == nil && allocation.Creation == fleet.CreationProvisional {
@@ -108,7 +108,7 @@ func (r *machineResource) awaitSystem(ctx context.Context, got types.Allocated) 
 			return node.Batch(ctx, got.Batches[0])
 		})
 		if err == nil && b.State != "running" && b.Up < b.Total {
-			err = fmt.Errorf("%s; lpmos machine show %s says more", cmp.Or(b.Machines[0].Reason, b.Text), m.Name)
+			err = fmt.Errorf("%s; run lpmos machine show %s for details", cmp.Or(b.Machines[0].Reason, b.Text), m.Name)
 		}
 		return false, err
 	})
@@ -121,7 +121,7 @@ func (r *machineResource) Update(ctx context.Context, req resource.UpdateRequest
 	if !plan.hasSameUntil(state) {
 		m, err := r.extend(ctx, plan)
 		if err != nil {
-			resp.Diagnostics.AddAttributeError(path.Root("until"), "Machine "+state.label()+" keeps its expiry", err.Error())
+			resp.Diagnostics.AddAttributeError(path.Root("until"), "Cannot change the expiry of machine "+state.label(), err.Error())
 			return
 		}
 		plan.ExpiresAt = expiryOf(m)
@@ -138,7 +138,7 @@ func (r *machineResource) extend(ctx context.Context, plan machine) (types.Machi
 		return m, err
 	}
 	if !isHeld {
-		return m, errors.New("its allocation has ended since the plan was made; plan again")
+		return m, errors.New("the allocation ended after the plan was created; run plan again")
 	}
 	return ask(ctx, r.cluster, func(ctx context.Context, node *client.Client) (types.Machine, error) {
 		return node.Extend(ctx, m.ID, plan.request().AllocationEnd)
@@ -165,7 +165,7 @@ func (r *machineResource) Delete(ctx context.Context, req resource.DeleteRequest
 		}
 	}
 	if err != nil {
-		resp.Diagnostics.AddError("Machine "+name+" was not returned", err.Error())
+		resp.Diagnostics.AddError("Machine "+name+" was not returned to its pool", err.Error())
 		return
 	}
 	_, err = r.cluster.await(ctx, m, func(m types.Machine) (bool, error) {
@@ -176,20 +176,20 @@ func (r *machineResource) Delete(ctx context.Context, req resource.DeleteRequest
 		return isOver, nil
 	})
 	if err != nil {
-		resp.Diagnostics.AddWarning("Machine "+name+" is returned, but not yet erased", "Nobody gets it before it is: "+err.Error())
+		resp.Diagnostics.AddWarning("Machine "+name+" was returned, but is not erased yet", "The machine cannot be allocated again until it is erased: "+err.Error())
 	}
 }
 
 func (r *machineResource) ImportState(ctx context.Context, req resource.ImportStateRequest, resp *resource.ImportStateResponse) {
 	if r.cluster == nil {
-		resp.Diagnostics.AddError("Machine "+req.ID+" cannot be imported", unknownProvider+" Apply what they depend on first.")
+		resp.Diagnostics.AddError("Machine "+req.ID+" cannot be imported", unknownProvider+" Apply the resources that they depend on first.")
 		return
 	}
 	m, err := r.cluster.machine(ctx, req.ID)
 	who, whoErr := ask(ctx, r.cluster, func(ctx context.Context, node *client.Client) (types.Who, error) { return node.WhoAmI(ctx) })
 	a := m.Pool.Held()
 	if a == nil || who.Role != people.Admin && !slices.ContainsFunc(who.Holders, a.Holder.Is) {
-		resp.Diagnostics.AddError("Machine "+req.ID+" cannot be imported", cmp.Or(err, whoErr, errors.New("this token does not hold it")).Error())
+		resp.Diagnostics.AddError("Machine "+req.ID+" cannot be imported", cmp.Or(err, whoErr, errors.New("the machine is not allocated to this API token")).Error())
 		return
 	}
 	state := machine{Pool: tf.StringValue(m.Pool.Pool), Name: tf.StringValue(m.Name), SSHKeys: tf.ListNull(tf.StringType),

@@ -65,7 +65,7 @@ func (r *machineResource) planCreate(ctx context.Context, plan machine, diags *d
 		diags.AddError(title, err.Error()+"\n\nIf this blocks a destroy, run it with -refresh=false.")
 	case !isUnchanged:
 		for _, warning := range checked.Warnings {
-			diags.AddWarning("The name "+plan.label()+" is taken", warning+". The apply will fail unless it destroys that machine first.")
+			diags.AddWarning("The name "+plan.label()+" is already in use", warning+". The apply will fail unless it destroys that machine first.")
 		}
 	}
 }
@@ -76,7 +76,7 @@ func (r *machineResource) planReplacement(ctx context.Context, state, plan machi
 	if len(changed) == 1 && changed.Contains(path.Root("select")) {
 		matches, err := r.stillMatches(ctx, state, plan.Select)
 		if err != nil {
-			diags.AddAttributeError(path.Root("select"), "Machine "+state.label()+" cannot get this filter", err.Error())
+			diags.AddAttributeError(path.Root("select"), "Cannot change the filter of machine "+state.label(), err.Error())
 			return nil
 		}
 		if matches {
@@ -85,7 +85,7 @@ func (r *machineResource) planReplacement(ctx context.Context, state, plan machi
 	}
 	if len(changed) > 0 {
 		diags.AddWarning("Machine "+state.label()+" will be erased",
-			"Its settings have changed, so it is returned to its pool, and a free machine takes its place.")
+			"The machine's settings changed, so it will be returned to its pool and replaced with a free machine.")
 		return changed
 	}
 	if !state.Erased.ValueBool() || state.Imported.ValueBool() || r.cluster == nil {
@@ -94,10 +94,10 @@ func (r *machineResource) planReplacement(ctx context.Context, state, plan machi
 	title := "Machine " + state.label() + " was erased outside Terraform"
 	_, err := r.cluster.checkMachine(ctx, plan)
 	if err != nil {
-		diags.AddWarning(title, "It cannot be replaced: "+err.Error())
+		diags.AddWarning(title, "The machine cannot be replaced: "+err.Error())
 		return nil
 	}
-	diags.AddWarning(title, "It is returned to its pool, where all of its disks will be erased, and a free machine takes its place.")
+	diags.AddWarning(title, "The machine will be returned to its pool and replaced with a free machine. All of its disks will be erased.")
 	return path.Paths{path.Root("erased")}
 }
 
@@ -123,13 +123,13 @@ func (r *machineResource) planExpiry(ctx context.Context, state, plan machine, d
 	}
 	_, err := r.cluster.check(ctx, state.Pool.ValueString(), req)
 	if err != nil {
-		diags.AddAttributeError(path.Root("until"), "Machine "+state.label()+" cannot get this expiry", err.Error())
+		diags.AddAttributeError(path.Root("until"), "Cannot change the expiry of machine "+state.label(), err.Error())
 		return
 	}
 	current, _ := time.Parse(time.RFC3339, state.ExpiresAt.ValueString()) // zero if it does not expire
 	if current.IsZero() || req.Until.Before(current) {
 		diags.AddAttributeWarning(path.Root("until"), "Machine "+state.label()+" will expire sooner",
-			"It will be returned and erased at "+plan.Until.ValueString()+".")
+			"The machine will be returned and erased at "+plan.Until.ValueString()+".")
 	}
 }
 
@@ -137,7 +137,7 @@ func (r *machineResource) planExpiry(ctx context.Context, state, plan machine, d
 func (r *machineResource) warnOfNewMachine(ctx context.Context, plan machine, diags *diag.Diagnostics) {
 	if r.cluster == nil || plan.Pool.IsUnknown() {
 		diags.AddWarning("The settings of machine "+plan.label()+" were not checked",
-			"Its pool or the provider's arguments are not known until the apply, so a mistake will only show then.")
+			"The pool or the provider's arguments are not known until apply, so any errors will be reported then.")
 		return
 	}
 	if plan.Preset.IsUnknown() || (!isFalse(plan.Mirror) && !isFalse(plan.FastBoot)) {

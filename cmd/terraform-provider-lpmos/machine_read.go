@@ -68,14 +68,14 @@ func warnOfDrift(state machine, m types.Machine, diags *diag.Diagnostics) {
 	title := "Machine " + m.Name + " will be erased at " + a.Until.Format(time.RFC3339)
 	switch {
 	case isCutShort:
-		diags.AddWarning(title, "Its expiry was shortened outside Terraform. To keep it, change until or run lpmos machine extend.")
+		diags.AddWarning(title, "The allocation was shortened outside Terraform. To keep the machine, change the until argument or run lpmos machine extend.")
 	case a.Ending:
-		diags.AddWarning(title, "To keep it, give it a later until.")
+		diags.AddWarning(title, "To keep the machine, set the until argument to a later time.")
 	}
 	hasMirror := m.Installed != nil && m.Installed.Storage != nil && m.Installed.Storage.Planned.Mirror != nil
 	if hasMirror && isFalse(state.Mirror) {
 		diags.AddWarning("Machine "+m.Name+" has a mirror despite mirror = false",
-			"It is left as it is, but false overrides the preset for its replacement. To follow the preset, set mirror to null.")
+			"This machine is not changed, but mirror = false will override the preset if it is replaced. To follow the preset, set mirror to null.")
 	}
 }
 

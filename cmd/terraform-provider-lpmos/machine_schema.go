@@ -53,33 +53,33 @@ type results struct {
 func (*machineResource) Schema(_ context.Context, _ resource.SchemaRequest, resp *resource.SchemaResponse) {
 	optional := func(text string) schema.Attribute { return schema.StringAttribute{Optional: true, Description: text} }
 	result := func(text string) schema.Attribute { return schema.StringAttribute{Computed: true, Description: text} }
-	resp.Schema.Description = "A machine from a pool, with a system on it. Destroying it returns the machine, which erases it."
+	resp.Schema.Description = "Allocates a machine from a pool and installs an OS. Destroying this resource returns the machine to the pool and erases it."
 	resp.Schema.Blocks = map[string]schema.Block{"timeouts": timeoutsBlock()}
 	resp.Schema.Attributes = map[string]schema.Attribute{
-		"pool":      schema.StringAttribute{Required: true, Description: "The pool to take it from."},
-		"name":      schema.StringAttribute{Required: true, Description: "Its host name, which no other machine may have."},
-		"select":    optional("A filter that it has to match, such as memory>=256G."),
-		"purpose":   optional("What others see that it is for. It counts only when the machine is taken."),
-		"until":     optional("When it is returned and erased, as in RFC 3339."),
+		"pool":      schema.StringAttribute{Required: true, Description: "The pool to allocate the machine from."},
+		"name":      schema.StringAttribute{Required: true, Description: "The machine's hostname. Must be unique."},
+		"select":    optional("A filter that the machine must match, such as memory>=256G."),
+		"purpose":   optional("The purpose of the allocation, visible to other users. Used only when the machine is first allocated."),
+		"until":     optional("When to return and erase the machine, in RFC 3339 format."),
 		"preset":    optional("The preset to install. The other settings override it."),
 		"image":     optional("The image to install."),
-		"disk":      optional("A rule for the system's disk."),
-		"ssh_keys":  schema.ListAttribute{Optional: true, ElementType: tf.StringType, Description: "Public keys for the default user."},
-		"user_data": schema.StringAttribute{Optional: true, Sensitive: true, Description: "For cloud-init, Ignition or Talos."},
-		"mirror":    schema.BoolAttribute{Optional: true, Description: "Put the system on two disks. False overrides the preset for a new machine."},
-		"fast_boot": schema.BoolAttribute{Optional: true, Description: "Start the system without a restart through the firmware."},
-		"without":   schema.ListAttribute{Optional: true, ElementType: tf.StringType, Description: "Settings of the preset to drop, such as user_data."},
+		"disk":      optional("The rule for selecting the OS disk."),
+		"ssh_keys":  schema.ListAttribute{Optional: true, ElementType: tf.StringType, Description: "SSH public keys for the default user."},
+		"user_data": schema.StringAttribute{Optional: true, Sensitive: true, Description: "User data for cloud-init, Ignition or Talos."},
+		"mirror":    schema.BoolAttribute{Optional: true, Description: "Install the OS on a two-disk mirror (RAID 1). For a new machine, false overrides the preset."},
+		"fast_boot": schema.BoolAttribute{Optional: true, Description: "Boot the installed OS with kexec (skips POST)."},
+		"without":   schema.ListAttribute{Optional: true, ElementType: tf.StringType, Description: "Preset settings to exclude, such as user_data."},
 
-		"imported":      schema.BoolAttribute{Computed: true, Description: "True from an import until the next apply, which records the settings and installs nothing."},
-		"id":            result("The machine's id."),
-		"allocation_id": result("The allocation that this resource stands for."),
-		"task_id":       result("The task that has installed its system."),
-		"address":       result("The address to log in at."),
+		"imported":      schema.BoolAttribute{Computed: true, Description: "True after an import until the next apply, which records the settings without reinstalling the machine."},
+		"id":            result("The machine ID."),
+		"allocation_id": result("The ID of the allocation that this resource manages."),
+		"task_id":       result("The ID of the task that installed the OS."),
+		"address":       result("The IP address to use for SSH."),
 		"user":          result("The user to log in as."),
-		"expires_at":    result("When LPMOS will return and erase it, as in RFC 3339. Empty if it does not expire."),
-		"erased":        schema.BoolAttribute{Computed: true, Description: "True if its OS was erased outside Terraform. The next apply replaces it."},
-		"addresses":     schema.ListAttribute{Computed: true, ElementType: tf.StringType, Description: "All of its addresses that LPMOS knows."},
-		"host_keys":     schema.ListAttribute{Computed: true, ElementType: tf.StringType, Description: "The SSH host keys that its first boot has reported."},
+		"expires_at":    result("When LPMOS will return and erase the machine, in RFC 3339 format. Empty if the allocation does not expire."),
+		"erased":        schema.BoolAttribute{Computed: true, Description: "True if the OS was erased outside Terraform. The next apply replaces the machine."},
+		"addresses":     schema.ListAttribute{Computed: true, ElementType: tf.StringType, Description: "All known IP addresses of the machine."},
+		"host_keys":     schema.ListAttribute{Computed: true, ElementType: tf.StringType, Description: "The SSH host keys that the machine reported on first boot."},
 	}
 }
 

@@ -14,10 +14,10 @@ const installTime = 6 * time.Hour
 
 func timeoutsBlock() schema.SingleNestedBlock {
 	optional := func(text string) schema.Attribute { return schema.StringAttribute{Optional: true, Description: text} }
-	return schema.SingleNestedBlock{Description: "Durations, such as 45m or 2h.", Attributes: map[string]schema.Attribute{
+	return schema.SingleNestedBlock{Description: "Operation timeouts, such as 45m or 2h.", Attributes: map[string]schema.Attribute{
 		"create": optional("How long to wait for the OS to boot. The default is 6h."),
-		"read":   optional("How long a refresh may take."),
-		"update": optional("How long a change of the expiry may take."),
+		"read":   optional("How long to wait for a refresh."),
+		"update": optional("How long to wait for an expiry change."),
 		"delete": optional("How long to wait for the erase. The default is no limit."),
 	}}
 }
@@ -30,7 +30,7 @@ func (m machine) timeout(operation string) (time.Duration, error) {
 	}
 	limit, err := time.ParseDuration(value.ValueString())
 	if err != nil || limit <= 0 {
-		return 0, fmt.Errorf("%s is not a positive duration; write it as 90s, 45m or 2h", value)
+		return 0, fmt.Errorf("%s is not a positive duration; use a value such as 90s, 45m or 2h", value)
 	}
 	return limit, nil
 }
@@ -43,5 +43,5 @@ func (m machine) withTimeout(ctx context.Context, operation string) (context.Con
 	if limit == 0 {
 		return context.WithCancel(ctx)
 	}
-	return context.WithTimeoutCause(ctx, limit, fmt.Errorf("the %s timeout of %s has passed", operation, limit))
+	return context.WithTimeoutCause(ctx, limit, fmt.Errorf("%s timed out after %s", operation, limit))
 }

@@ -46,9 +46,9 @@ func (s *machinesSource) Configure(_ context.Context, req datasource.ConfigureRe
 func (*machinesSource) Schema(_ context.Context, _ datasource.SchemaRequest, resp *datasource.SchemaResponse) {
 	text, number := schema.StringAttribute{Computed: true}, schema.Int64Attribute{Computed: true}
 	texts := schema.ListAttribute{Computed: true, ElementType: tf.StringType}
-	resp.Schema.Description = "The machines that match a filter, in the order in which they were first seen."
+	resp.Schema.Description = "Lists the machines that match a filter, in the order they were first seen."
 	resp.Schema.Attributes = map[string]schema.Attribute{
-		"select": schema.StringAttribute{Optional: true, Description: "A filter, such as pool=lab is:free. All machines if absent."},
+		"select": schema.StringAttribute{Optional: true, Description: "A filter, such as pool=lab is:free. Defaults to all machines."},
 		"machines": schema.ListNestedAttribute{Computed: true, NestedObject: schema.NestedAttributeObject{Attributes: map[string]schema.Attribute{
 			"id": text, "name": text, "state": text, "serial": text, "pool": text, "holder": text, "cores": number, "memory_bytes": number,
 			"macs": texts, "addresses": texts, "labels": schema.MapAttribute{Computed: true, ElementType: tf.StringType},
@@ -58,8 +58,8 @@ func (*machinesSource) Schema(_ context.Context, _ datasource.SchemaRequest, res
 
 func (s *machinesSource) Read(ctx context.Context, req datasource.ReadRequest, resp *datasource.ReadResponse) {
 	if s.cluster == nil {
-		resp.Diagnostics.AddError("The machines cannot be listed yet",
-			unknownProvider+" Add the resources that they come from to this data source's depends_on.")
+		resp.Diagnostics.AddError("Cannot list machines yet",
+			unknownProvider+" Add the resources that they depend on to this data source's depends_on.")
 		return
 	}
 	var list machineList
@@ -68,7 +68,7 @@ func (s *machinesSource) Read(ctx context.Context, req datasource.ReadRequest, r
 		return node.SelectMachines(ctx, list.Select.ValueString())
 	})
 	if err != nil {
-		resp.Diagnostics.AddError("The machines cannot be listed", err.Error())
+		resp.Diagnostics.AddError("Cannot list machines", err.Error())
 		return
 	}
 	list.Machines = []listedMachine{}

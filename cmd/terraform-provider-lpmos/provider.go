@@ -17,7 +17,7 @@ import (
 	"github.com/lpmos/lpmos/ui/api/client"
 )
 
-const unknownProvider = "The provider's arguments are not known until the apply."
+const unknownProvider = "The provider's arguments are not known until apply."
 
 type lpmosProvider struct{}
 
@@ -33,9 +33,9 @@ func (lpmosProvider) Metadata(_ context.Context, _ provider.MetadataRequest, res
 
 func (lpmosProvider) Schema(_ context.Context, _ provider.SchemaRequest, resp *provider.SchemaResponse) {
 	resp.Schema.Attributes = map[string]schema.Attribute{
-		"nodes":     schema.ListAttribute{Optional: true, ElementType: tf.StringType, Description: "The addresses of nodes, which are tried in turn. LPMOS_NODE if absent."},
-		"token":     schema.StringAttribute{Optional: true, Sensitive: true, Description: "An API token with the role holder. LPMOS_TOKEN if absent."},
-		"authority": schema.StringAttribute{Optional: true, Description: "The cluster's fingerprint, or a PEM file. LPMOS_AUTHORITY if absent."},
+		"nodes":     schema.ListAttribute{Optional: true, ElementType: tf.StringType, Description: "Node addresses, tried in order. Defaults to LPMOS_NODE."},
+		"token":     schema.StringAttribute{Optional: true, Sensitive: true, Description: "An API token with the holder role. Defaults to LPMOS_TOKEN."},
+		"authority": schema.StringAttribute{Optional: true, Description: "The fingerprint or PEM file of the cluster CA. Defaults to LPMOS_AUTHORITY."},
 	}
 }
 
@@ -50,7 +50,7 @@ func (lpmosProvider) Configure(ctx context.Context, req provider.ConfigureReques
 	}
 	c, err := config.connect()
 	if err != nil {
-		resp.Diagnostics.AddError("The provider lpmos is not set up", err.Error())
+		resp.Diagnostics.AddError("Invalid lpmos provider configuration", err.Error())
 		return
 	}
 	resp.ResourceData, resp.DataSourceData = c, c
@@ -71,11 +71,11 @@ func (p providerConfig) connect() (*cluster, error) {
 	}
 	token := cmp.Or(p.Token.ValueString(), os.Getenv("LPMOS_TOKEN"))
 	if len(addresses) == 0 || token == "" {
-		return nil, errors.New("give it nodes and a token, or set LPMOS_NODE and LPMOS_TOKEN; an admin makes a token with lpmos token add NAME --role holder")
+		return nil, errors.New("set the nodes and token arguments, or LPMOS_NODE and LPMOS_TOKEN; an admin can create a token with lpmos token add NAME --role holder")
 	}
 	authority, err := client.ReadAuthority(cmp.Or(p.Authority.ValueString(), os.Getenv("LPMOS_AUTHORITY")))
 	if err != nil {
-		return nil, fmt.Errorf("the authority is neither what lpmos node authority prints nor a PEM file: %w", err)
+		return nil, fmt.Errorf("authority must be a PEM file or the fingerprint from lpmos node authority: %w", err)
 	}
 	c := &cluster{}
 	for _, address := range addresses {

@@ -68,11 +68,11 @@ func Open(path string) (*Image, error) {
 
 func readArchive(r io.ReaderAt, size int64) (*Image, error) {
 	if size > maxArchive {
-		return nil, fmt.Errorf("not a boot image: it is larger than %d MiB", maxArchive>>20)
+		return nil, fmt.Errorf("not a boot image: the file is larger than %d MiB", maxArchive>>20)
 	}
 	z, err := zip.NewReader(r, size)
 	if err != nil {
-		return nil, fmt.Errorf("not a boot image, or only a part of one (%w)", err)
+		return nil, fmt.Errorf("not a boot image, or the file is incomplete (%w)", err)
 	}
 	files := archive{}
 	for _, f := range z.File {
@@ -82,13 +82,13 @@ func readArchive(r io.ReaderAt, size int64) (*Image, error) {
 		}
 		offset, err := f.DataOffset()
 		if err != nil || f.Method != zip.Store || f.UncompressedSize64 > uint64(limit) {
-			return nil, fmt.Errorf("not a boot image as lpmos writes it: %.64q is compressed or damaged", f.Name)
+			return nil, fmt.Errorf("not a boot image created by lpmos: %.64q is compressed or corrupt", f.Name)
 		}
 		files[f.Name] = member{*io.NewSectionReader(r, offset, int64(f.UncompressedSize64)), f.FileInfo()}
 	}
 	var stamp Stamp
 	if data, err := fs.ReadFile(files, stampName); err != nil || json.Unmarshal(data, &stamp) != nil || stamp.Version == "" {
-		return nil, errors.New("not a boot image: it has no valid " + stampName)
+		return nil, errors.New("not a boot image: missing or invalid " + stampName)
 	}
 	if err := Damage(files); err != nil {
 		return nil, err

@@ -95,7 +95,7 @@ func Files() fs.FS {
 // Check reports an error if this binary has no boot image.
 func Check() error {
 	if check(Files()) != nil {
-		return errors.New("this binary was built without the boot image; make build includes it")
+		return errors.New("this binary was built without the boot image; run make build to include it")
 	}
 	return nil
 }

@@ -49,11 +49,11 @@ const inline = "inline"
 // Load reads a site's file, or the built-in catalogue if file is empty. With a mirror,
 // https://HOST/PATH is fetched from MIRROR/HOST/PATH.
 func Load(file, mirror string) ([]Entry, error) {
-	name, text := "the built-in catalogue", []byte(Builtin)
+	name, text := "the built-in catalog", []byte(Builtin)
 	if file != "" {
 		own, err := readFile(file)
 		if err != nil {
-			return nil, fmt.Errorf("read the catalogue: %w", err)
+			return nil, fmt.Errorf("cannot read the image catalog: %w", err)
 		}
 		name, text = file, own
 	}

@@ -1,14 +1,14 @@
-# The systems that lpmos image import and lpmos install know by name. docs/formats.md#catalogue-recipes explains each key.
+# OS images that lpmos image import and lpmos install can download by name. docs/formats.md#catalogue-recipes explains each key.
 #
-# A recipe says where its publisher lists the builds (index) and how a build is spelled there (build).
-# The highest one is the newest. In the other values, {version} and {codename} are those of the release,
-# {arch} is the publisher's word for the architecture, and {build} is the build that was found.
+# Each recipe has the URL of an upstream build list (index) and a regular expression that matches build numbers (build).
+# The highest build number is used. In other values, {version} and {codename} come from the release,
+# {arch} is the upstream architecture name, and {build} is the build that was found.
 recipes:
   - name: debian-{version}
     title: Debian {version}
     os: debian
     variant: generic
-    note: Cards that need firmware files get them from lpmos image prepare --for-metal.
+    note: For devices that require firmware files, run lpmos image prepare --for-metal.
     metal: ['linux-image-{arch}', firmware-bnx2, firmware-bnx2x, firmware-qlogic, firmware-realtek, firmware-misc-nonfree]
     metal_amd64: [intel-microcode, amd64-microcode]
     releases:
@@ -24,7 +24,7 @@ recipes:
     title: Ubuntu {version}
     os: ubuntu
     variant: server-cloudimg
-    note: Newer network cards and RAID controllers need lpmos image prepare --for-metal.
+    note: Newer NICs and RAID controllers need lpmos image prepare --for-metal.
     metal: [linux-image-generic, linux-firmware]
     metal_amd64: [intel-microcode, amd64-microcode]
     releases:
@@ -44,7 +44,7 @@ recipes:
     title: Rocky Linux {version}
     os: rocky
     variant: GenericCloud-Base
-    note: Its console is the serial port, and it has no linux-firmware. On amd64, version 10 needs a processor of level x86-64-v3.
+    note: Uses the serial console and does not include linux-firmware. On amd64, version 10 requires an x86-64-v3 CPU.
     metal: [kernel, linux-firmware]
     metal_amd64: [microcode_ctl]
     releases:
@@ -62,7 +62,7 @@ recipes:
     title: AlmaLinux {version}
     os: almalinux
     variant: GenericCloud
-    note: On amd64, version 10 needs a processor of level x86-64-v3; older ones take alma-10-v2.
+    note: On amd64, version 10 requires an x86-64-v3 CPU. For older CPUs, use alma-10-v2.
     metal: [kernel, linux-firmware]
     metal_amd64: [microcode_ctl]
     releases:
@@ -80,7 +80,7 @@ recipes:
     title: AlmaLinux {version} for x86-64-v2
     os: almalinux
     variant: GenericCloud
-    note: It is for processors without AVX2, such as Xeon E5 v1 and v2.
+    note: For CPUs without AVX2, such as Xeon E5 v1 and v2.
     metal: [kernel, linux-firmware]
     metal_amd64: [microcode_ctl]
     releases:
@@ -115,7 +115,7 @@ recipes:
     title: openSUSE Leap {version}
     os: opensuse
     variant: Minimal-VM Cloud
-    note: NVMe disks and many network cards need lpmos image prepare --for-metal.
+    note: NVMe disks and many NICs need lpmos image prepare --for-metal.
     metal: [kernel-default, kernel-firmware-all]
     metal_amd64: [ucode-intel, ucode-amd]
     releases:
@@ -147,25 +147,25 @@ recipes:
     title: Fedora CoreOS
     os: fedora-coreos
     variant: stable, metal
-    note: It is made for disks with 512-byte sectors.
+    note: Requires disks with 512-byte sectors.
     arch: {amd64: x86_64, arm64: aarch64}
     index: https://builds.coreos.fedoraproject.org/streams/stable.json
     build: 'fedora-coreos-([\d.]+)-metal\.{arch}\.raw\.xz"'
     image: https://builds.coreos.fedoraproject.org/prod/streams/stable/builds/{build}/{arch}/fedora-coreos-{build}-metal.{arch}.raw.xz
     signature: fedora-coreos-{build}-metal.{arch}.raw.xz.sig
     keys: https://fedoraproject.org/fedora.gpg
-    # Each build is signed with the key of the Fedora release that it is made of: 46, 45, 44.
+    # Each build is signed with the key of the Fedora release that it is based on: 46, 45, 44.
     fingerprints: [D924B10D3E810DABDD8B56B596E7E91491211FCE, 4F50A6114CD5C6976A7F1179655A4B02F577861E, 36F612DCF27F7D1A48A835E4DBFCF71C6D9F90A6]
 
   - name: talos
     title: Talos
     os: talos
     variant: nocloud
-    note: It has no system extensions, and does not start under Secure Boot.
+    note: Includes no system extensions and does not support Secure Boot.
     arch: {amd64: amd64, arm64: arm64}
     index: https://factory.talos.dev/versions
     build: '"(v\d+\.\d+\.\d+)"'
-    # The long number names the factory's default schematic.
+    # The hash is the ID of the Image Factory's default schematic.
     image: https://factory.talos.dev/image/376567988ad370138ad8b2698212367b8edcb69b5fd68c80be1f2ec7d603b4ba/{build}/nocloud-{arch}.raw.xz
     redirects: [assets.factory.talos.dev]
 
@@ -173,7 +173,7 @@ recipes:
     title: Talos for Secure Boot
     os: talos
     variant: nocloud
-    note: It needs UEFI firmware that has been given the key of Sidero Labs.
+    note: Requires UEFI firmware with the Sidero Labs key enrolled.
     arch: {amd64: amd64, arm64: arm64}
     index: https://factory.talos.dev/versions
     build: '"(v\d+\.\d+\.\d+)"'

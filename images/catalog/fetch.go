@@ -84,7 +84,7 @@ func (f *fetch) refusePlainHTTP() error {
 	if f.signed() || strings.HasPrefix(strings.ToLower(vouching), "https:") {
 		return nil
 	}
-	return fmt.Errorf("it has no signature, so it could be tampered with over plain http, and %s has to be asked by https", hostOf(vouching))
+	return fmt.Errorf("the image has no signature and could be tampered with over plain HTTP; use an https URL for %s", hostOf(vouching))
 }
 
 // prepare fetches and verifies all but the image. It returns the image's check, or nil if there is none.
@@ -104,13 +104,13 @@ func (f *fetch) prepare(ctx context.Context) (func(io.Reader) error, error) {
 }
 
 func (f *fetch) fetchSigning(ctx context.Context) error {
-	file, err := download(ctx, f.fetcher, "the publisher's key", f.at.keys, maxKeys, true)
+	file, err := download(ctx, f.fetcher, "the upstream signing key", f.at.keys, maxKeys, true)
 	if err != nil {
 		return err
 	}
 	f.keys = pinnedKeys(file, f.entry.fingerprints)
 	if len(f.keys) == 0 {
-		return fmt.Errorf("the key file on %s does not hold the key that the catalogue trusts, %s; %s", hostOf(f.at.keys), strings.Join(f.entry.fingerprints, " or "), ifNewKey)
+		return fmt.Errorf("the key file on %s does not contain the key that the catalog trusts (%s); %s", hostOf(f.at.keys), strings.Join(f.entry.fingerprints, " or "), ifNewKey)
 	}
 	if f.entry.signature != inline {
 		f.signature, err = download(ctx, f.fetcher, "the signature", f.at.signature, maxKeys, true)
@@ -141,7 +141,7 @@ func (f *fetch) fetchDigest(ctx context.Context) error {
 	sums := slices.DeleteFunc(images.ParseSums(list), func(s images.Sum) bool { return path.Base(s.Name) != file })
 	f.digest, err = sums.Find(file)
 	if err != nil {
-		return fmt.Errorf("%s does not give one SHA-256 or SHA-512 for %s", name, file)
+		return fmt.Errorf("%s does not contain a unique SHA-256 or SHA-512 checksum for %s", name, file)
 	}
 	f.hash = crypto.SHA256
 	if len(f.digest) == 2*crypto.SHA512.Size() {
@@ -156,7 +156,7 @@ func (f *fetch) checkDigest(image io.Reader) error {
 		return err
 	}
 	if hex.EncodeToString(h.Sum(nil)) != f.digest {
-		return fmt.Errorf("the image does not have the %s that %s gives for it", f.hash, fileOf(f.at.sums))
+		return fmt.Errorf("the image does not match the %s checksum in %s", f.hash, fileOf(f.at.sums))
 	}
 	return nil
 }
@@ -224,7 +224,7 @@ func storeChecked(image io.Reader, size uint64, store Store, check func(io.Reade
 	// The store has given up early. The check ends at its next read, or when the caller closes the image.
 	_ = toStore.Close()
 	if stored == nil {
-		return errors.New("the image was not read to its end")
+		return errors.New("the image was not read completely")
 	}
 	return stored
 }

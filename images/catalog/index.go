@@ -45,7 +45,7 @@ func (f *Finder) Newest(ctx context.Context, e Entry) (string, error) {
 	}
 	build := newestIn(f.index, e.build)
 	if build == "" {
-		return "", fmt.Errorf("the index on %s names no build of it: the index has changed its form, or the release is gone", hostOf(address))
+		return "", fmt.Errorf("no matching build found in the index on %s; the index format changed, or the release was removed", hostOf(address))
 	}
 	return build, nil
 }
@@ -92,7 +92,7 @@ func download(ctx context.Context, fetcher *images.Fetcher, what, address string
 
 func notFetched(what string, err error) error {
 	if images.LeftHost(err) {
-		return fmt.Errorf("%s could not be fetched (%w); if that host is the publisher's, add it to the recipe's redirects %s", what, err, inOwnCatalog)
+		return fmt.Errorf("failed to download %s (%w); if that host belongs to the distribution, add it to the recipe's redirects %s", what, err, inOwnCatalog)
 	}
-	return fmt.Errorf("%s could not be fetched (%w)", what, err)
+	return fmt.Errorf("failed to download %s (%w)", what, err)
 }

@@ -28,7 +28,7 @@ func Parse(file string, text []byte) ([]Entry, error) {
 	r := &reader{file: file}
 	top := r.mapping(r.document(text), "recipes")
 	if !top.has("recipes") {
-		r.refuse(top.node, "the key recipes is missing")
+		r.refuse(top.node, "the recipes key is required")
 	}
 	var all []Entry
 	taken := map[string]bool{}
@@ -36,7 +36,7 @@ func Parse(file string, text []byte) ([]Entry, error) {
 		recipe := r.mapping(item, recipeKeys...)
 		for _, e := range r.entries(recipe) {
 			if taken[e.Name] {
-				r.refuse(recipe.at("name"), "there are two entries named %s", e.Name)
+				r.refuse(recipe.at("name"), "duplicate entry name %s", e.Name)
 			}
 			taken[e.Name] = true
 			all = append(all, e)
@@ -51,7 +51,7 @@ func Parse(file string, text []byte) ([]Entry, error) {
 func (r *reader) entries(recipe fields) (all []Entry) {
 	for _, key := range []string{"name", "arch", "index", "build", "image"} {
 		if !recipe.has(key) {
-			r.refuse(recipe.node, "this recipe lacks the key %s", key)
+			r.refuse(recipe.node, "this recipe is missing the required key %s", key)
 		}
 	}
 	var releases []fields
@@ -63,7 +63,7 @@ func (r *reader) entries(recipe fields) (all []Entry) {
 	}
 	words := r.mapping(recipe.values["arch"], architectures...)
 	if len(words.values) == 0 {
-		r.refuse(recipe.at("arch"), "name at least one architecture, as in {amd64: x86_64}")
+		r.refuse(recipe.at("arch"), "specify at least one architecture, for example {amd64: x86_64}")
 	}
 	for _, release := range releases {
 		for _, arch := range architectures {
@@ -122,7 +122,7 @@ func (r *reader) fill(recipe fields, key string, values map[string]string) strin
 
 func (r *reader) checkName(n *yaml.Node, name string) {
 	if !plain.ValidName(name) {
-		r.refuse(n, "%.80q: use a-z, 0-9, dot, dash and underscore, 64 at most", name)
+		r.refuse(n, "%.80q: use up to 64 characters from a-z, 0-9, dot, dash and underscore", name)
 	}
 }
 
@@ -132,7 +132,7 @@ func (r *reader) pattern(n *yaml.Node, text string) *regexp.Regexp {
 	case err != nil:
 		r.refuse(n, "build: %v", err)
 	case pattern.NumSubexp() != 1:
-		r.refuse(n, "build needs exactly one pair of parentheses, around the build's number")
+		r.refuse(n, "build must have exactly one capture group, which matches the build number")
 	}
 	return pattern
 }
@@ -141,7 +141,7 @@ func (r *reader) fingerprints(f fields) (all []string) {
 	for _, item := range r.list(f.values["fingerprints"]) {
 		digits := strings.ToUpper(strings.ReplaceAll(r.text(item), " ", ""))
 		if !fullFingerprint.MatchString(digits) {
-			r.refuse(item, "a fingerprint is all 40 or 64 hex digits of a primary key, as gpg --fingerprint shows them")
+			r.refuse(item, "a fingerprint must be the full 40 or 64 hex digits of a primary key, as shown by gpg --fingerprint")
 		}
 		all = append(all, digits)
 	}
@@ -154,7 +154,7 @@ var packageName = regexp.MustCompile(`^[A-Za-z0-9]([\w.+:~=-]{0,126}[\w+])?$`)
 // CheckPackage refuses what cannot be the name of a package.
 func CheckPackage(name string) error {
 	if !packageName.MatchString(name) {
-		return fmt.Errorf("%.80q is not the name of a package", name)
+		return fmt.Errorf("invalid package name %.80q", name)
 	}
 	return nil
 }
@@ -175,7 +175,7 @@ func (r *reader) hosts(list *yaml.Node) (all []string) {
 	for _, item := range r.list(list) {
 		host := r.text(item)
 		if host == "" || hostOf("https://"+host) != host {
-			r.refuse(item, "%.80q is not a host; write it as files.example.org", host)
+			r.refuse(item, "invalid hostname %.80q; use a name such as files.example.org", host)
 		}
 		all = append(all, host)
 	}
@@ -213,12 +213,12 @@ func (r *reader) checkSigning(recipe fields, e Entry) {
 	signed, hasKeys, pinned := e.signature != "", e.keys != "", len(e.fingerprints) > 0
 	switch {
 	case signed && !hasKeys:
-		r.refuse(recipe.at("signature"), "a signature needs keys, the URL of the publisher's public key")
+		r.refuse(recipe.at("signature"), "signature requires keys (the URL of the upstream public key)")
 	case signed && !pinned:
-		r.refuse(recipe.at("signature"), "a signature needs fingerprints, which say whose keys count")
+		r.refuse(recipe.at("signature"), "signature requires fingerprints (the list of trusted keys)")
 	case !signed && (hasKeys || pinned):
-		r.refuse(recipe.at("keys"), "keys and fingerprints verify nothing without signature")
+		r.refuse(recipe.at("keys"), "the keys and fingerprints fields require the signature field")
 	case e.signature == inline && e.sums == "":
-		r.refuse(recipe.at("signature"), "an inline signature needs sums, the list that it is in")
+		r.refuse(recipe.at("signature"), "an inline signature requires sums (the signed checksum list)")
 	}
 }

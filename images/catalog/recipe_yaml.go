@@ -53,7 +53,7 @@ func (r *reader) document(text []byte) *yaml.Node {
 	case fault != nil:
 		r.refuseLine(fault.Line, fault.Text)
 	case len(roots) > 1 && slices.ContainsFunc(roots[1:], func(n *yaml.Node) bool { return !yamlfile.IsNull(n) }):
-		r.refuse(roots[1], "a catalogue is one YAML document")
+		r.refuse(roots[1], "a catalog must be a single YAML document")
 	case len(roots) > 0:
 		return roots[0]
 	}
@@ -63,14 +63,14 @@ func (r *reader) document(text []byte) *yaml.Node {
 func (r *reader) mapping(n *yaml.Node, keys ...string) fields {
 	f := fields{node: n, values: map[string]*yaml.Node{}}
 	if n == nil || n.Kind != yaml.MappingNode {
-		r.refuse(n, "expected these keys with their values: %s", strings.Join(keys, ", "))
+		r.refuse(n, "expected a mapping with these keys: %s", strings.Join(keys, ", "))
 		return f
 	}
 	withoutAliases := yamlfile.Walk{File: r.file, Follow: func(n *yaml.Node) *yaml.Node { return n }, Refuse: r.refuse}
 	for _, e := range withoutAliases.Entries(n) {
 		key := r.text(e.Key)
 		if !slices.Contains(keys, key) {
-			r.refuse(e.Key, "unknown key %.40q; the keys here are %s", key, strings.Join(keys, ", "))
+			r.refuse(e.Key, "unknown key %.40q; valid keys are %s", key, strings.Join(keys, ", "))
 		}
 		f.values[key] = e.Value
 	}
@@ -94,7 +94,7 @@ func (r *reader) text(n *yaml.Node) string {
 	switch {
 	case n == nil:
 	case n.Kind != yaml.ScalarNode || n.Anchor != "" || n.Style&yaml.TaggedStyle != 0:
-		r.refuse(n, "expected text; put it in quotes if it begins with { [ * & or !")
+		r.refuse(n, "expected a string; quote it if it starts with { [ * & or !")
 	case n.Style&(yaml.LiteralStyle|yaml.FoldedStyle) != 0:
 		return strings.TrimSpace(n.Value)
 	case !yamlfile.IsNull(n):

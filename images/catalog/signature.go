@@ -68,11 +68,11 @@ func splitInline(file []byte) (text, signature []byte, ok bool) {
 }
 
 // inOwnCatalog ends the advice for a publisher who has changed something since this build was made.
-const inOwnCatalog = "in a catalogue of your own (docs/formats.md#catalogue-recipes)"
+const inOwnCatalog = "in a custom catalog (docs/formats.md#catalogue-recipes)"
 
-const ifNewKey = "if the publisher has announced a new key, put it into the recipe's keys and fingerprints " + inOwnCatalog
+const ifNewKey = "if the distribution announced a new key, add it to the recipe's keys and fingerprints " + inOwnCatalog
 
-var errUnreadable = errors.New("no signature that can be read")
+var errUnreadable = errors.New("no readable signature")
 
 // signing says how a signature was made. signer is nil unless it fits the signed file.
 type signing struct {
@@ -103,20 +103,20 @@ func verify(what string, signed io.Reader, signature []byte, keys openpgp.Entity
 	made, err := checkPackets(signed, bytes.Join(packetsOf(signature), nil), keys)
 	switch {
 	case errors.Is(err, errUnreadable):
-		return "", fmt.Errorf("the signature of %s is not an OpenPGP signature that can be read", what)
+		return "", fmt.Errorf("the signature of %s is not a readable OpenPGP signature", what)
 	case errors.Is(err, pgperrors.ErrUnknownIssuer):
-		return "", fmt.Errorf("%s is signed by the key %016X, which is not one that the catalogue trusts for it; %s", what, made.issuer, ifNewKey)
+		return "", fmt.Errorf("%s is signed by key %016X, which this catalog entry does not trust; %s", what, made.issuer, ifNewKey)
 	case errors.Is(err, pgperrors.ErrKeyRevoked):
-		return "", fmt.Errorf("%s is signed by the key %s, which has been revoked", what, fingerprintOf(made.signer))
+		return "", fmt.Errorf("%s is signed by revoked key %s", what, fingerprintOf(made.signer))
 	case errors.Is(err, pgperrors.ErrKeyExpired):
-		return "", fmt.Errorf("%s is signed by the key %s, which has expired, unless this node's clock is wrong; "+
-			"if the publisher has renewed it elsewhere, put that URL into the recipe's keys %s", what, fingerprintOf(made.signer), inOwnCatalog)
+		return "", fmt.Errorf("%s is signed by expired key %s (or this node's clock is wrong); "+
+			"if a renewed key is available at another URL, set the recipe's keys field to that URL %s", what, fingerprintOf(made.signer), inOwnCatalog)
 	case errors.Is(err, pgperrors.ErrSignatureExpired):
-		return "", fmt.Errorf("the signature of %s has expired or is not valid yet, unless this node's clock is wrong", what)
+		return "", fmt.Errorf("the signature of %s has expired or is not valid yet; check this node's clock", what)
 	case err != nil:
-		return "", fmt.Errorf("the signature of %s is wrong: the file is not the one that was signed", what)
+		return "", fmt.Errorf("the signature of %s is invalid: the file differs from the signed original", what)
 	case slices.Contains(brokenHashes, made.hash):
-		return "", fmt.Errorf("the signature of %s uses %s, which can be forged", what, made.hash)
+		return "", fmt.Errorf("the signature of %s uses the insecure hash algorithm %s", what, made.hash)
 	}
 	return fingerprintOf(made.signer), nil
 }

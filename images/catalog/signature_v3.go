@@ -90,7 +90,7 @@ func checkUsable(key openpgp.Key, now time.Time) error {
 	case owner.Revoked(now), key.Revoked(now), identity != nil && identity.Revoked(now):
 		return pgperrors.ErrKeyRevoked
 	case ofOwner == nil:
-		return errors.New("the key has not signed itself")
+		return errors.New("the key has no self-signature")
 	case owner.PrimaryKey.KeyExpired(ofOwner, now), key.PublicKey.KeyExpired(key.SelfSignature, now):
 		return pgperrors.ErrKeyExpired
 	}
@@ -100,7 +100,7 @@ func checkUsable(key openpgp.Key, now time.Time) error {
 		case binding.SigExpired(now):
 			return pgperrors.ErrSignatureExpired
 		case slices.ContainsFunc(binding.Notations, func(n *packet.Notation) bool { return n.IsCritical }):
-			return errors.New("the key has a condition that is not understood")
+			return errors.New("the key has an unsupported critical notation")
 		}
 	}
 	return nil

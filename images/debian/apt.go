@@ -123,14 +123,14 @@ func (c Cache) fetchLists(ctx context.Context, base, moreConf string) (apt, erro
 	if err := os.WriteFile(a.conf, []byte(fmt.Sprintf(apartConf, c.arch(), base)+moreConf), 0o644); err != nil {
 		return apt{}, fmt.Errorf("package cache: %w", err)
 	}
-	c.log("fetching the list of packages for %s", c.arch())
+	c.log("fetching the package list for %s", c.arch())
 	_, failure := a.run(ctx, "", "apt-get", "update", "-q", "--error-on=any")
 	if failure != nil {
 		lists, _ := a.run(ctx, "", "apt-get", "indextargets", "Created-By: Packages")
 		if len(lists) == 0 {
-			return apt{}, fmt.Errorf("fetch the list of packages for %s: %w; %s names another mirror", c.arch(), failure, mirrorVariable)
+			return apt{}, fmt.Errorf("failed to fetch the package list for %s: %w; set %s to use another mirror", c.arch(), failure, mirrorVariable)
 		}
-		c.log("warning: the list of packages for %s is old or incomplete: %v", c.arch(), failure)
+		c.log("warning: the package list for %s is outdated or incomplete: %v", c.arch(), failure)
 	}
 	stamp := filepath.Join(base, "fetched")
 	if err := os.WriteFile(stamp, []byte(fetchedFor(base)), 0o600); err != nil {

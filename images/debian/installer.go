@@ -72,7 +72,7 @@ func PreseedFromImage(tree, mirror, rootPassword string, keys []string) (string,
 func fillPreseed(mirror, rootPassword string, keys []string, early, trust, late string) (string, error) {
 	u, err := url.Parse(mirror)
 	if err != nil || u.Scheme != "http" || u.Host == "" || u.User != nil || u.RawQuery != "" || u.Fragment != "" || !plain(u.Host) || !plain(u.Path) {
-		return "", fmt.Errorf("mirror %.100q: give a URL like http://deb.debian.org/debian; the installer checks what it fetches by signature", mirror)
+		return "", fmt.Errorf("mirror %.100q: specify an http URL such as http://deb.debian.org/debian; the installer verifies downloads by signature", mirror)
 	}
 	if err := CheckLogin(rootPassword, keys); err != nil {
 		return "", err
@@ -89,11 +89,11 @@ func fillPreseed(mirror, rootPassword string, keys []string, early, trust, late 
 // rootPassword is a crypt(3) hash or empty, keys are lines of an authorized_keys file.
 func CheckLogin(rootPassword string, keys []string) error {
 	if !hash(rootPassword) {
-		return fmt.Errorf("the root password has to be a crypt(3) hash, as mkpasswd -m yescrypt prints it")
+		return fmt.Errorf("the root password must be a crypt(3) hash; generate one with mkpasswd -m yescrypt")
 	}
 	for _, k := range keys {
 		if strings.ContainsAny(k, "\r\n\\%'\"$`{}") || len(strings.Fields(k)) < 2 {
-			return fmt.Errorf("%.60q is not an authorized_keys line that is safe in an answer file", k)
+			return fmt.Errorf("%.60q is not a valid authorized_keys line, or contains characters that are unsafe in an answer file", k)
 		}
 	}
 	return nil

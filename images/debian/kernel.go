@@ -48,7 +48,7 @@ func (c Cache) KernelIn(ctx context.Context, p Package, tree string) (Kernel, er
 		}
 		return Kernel{Package: p, Version: version, Image: filepath.Join(tree, "boot", e.Name()), Modules: modules}, nil
 	}
-	return Kernel{}, fmt.Errorf("package %s holds no kernel (boot/vmlinuz-VERSION)", p.Name)
+	return Kernel{}, fmt.Errorf("package %s contains no kernel (boot/vmlinuz-VERSION)", p.Name)
 }
 
 // listModules returns the directory of a kernel's modules, and has depmod list them once.
@@ -67,11 +67,11 @@ func (c Cache) listModules(ctx context.Context, tree, version string) (string, e
 			return "", err
 		}
 		if _, err := output(depmod); err != nil {
-			return "", fmt.Errorf("list the kernel's modules: %w", err)
+			return "", fmt.Errorf("failed to list kernel modules: %w", err)
 		}
 		return dir, nil
 	}
-	return "", fmt.Errorf("it holds kernel %s without its modules; both have to be in one package", version)
+	return "", fmt.Errorf("contains kernel %s without its modules; both must be in the same package", version)
 }
 
 // UnpacksModules reports whether the kernel takes modules that are packed with xz.

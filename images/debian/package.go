@@ -80,7 +80,7 @@ func findIn(ctx context.Context, open func(context.Context) (apt, error), name s
 	p := parseControl(out)
 	wanted, _, _ := strings.Cut(name, "=") // apt takes NAME=VERSION too
 	if p.Name != wanted || p.Version == "" || len(p.SHA256) != 64 {
-		return Package{}, a, fmt.Errorf("package %s: the mirror has no version of it", name)
+		return Package{}, a, fmt.Errorf("package %s not found on the mirror", name)
 	}
 	return p, a, nil
 }
@@ -132,7 +132,7 @@ func (c Cache) Unpack(ctx context.Context, name string) (Package, string, error)
 	}
 	debs, err := filepath.Glob(filepath.Join(work, "*.deb"))
 	if err != nil || len(debs) != 1 {
-		return Package{}, "", fmt.Errorf("package %s: apt-get download left %d files instead of one", name, len(debs))
+		return Package{}, "", fmt.Errorf("package %s: apt-get download produced %d files instead of one", name, len(debs))
 	}
 	if err := checkSum(debs[0], p.SHA256); err != nil {
 		return Package{}, "", fmt.Errorf("package %s: %w", name, err)
@@ -150,7 +150,7 @@ func checkSum(path, want string) error {
 		return err
 	}
 	if got != want {
-		return fmt.Errorf("SHA-256 is %s, want %s", got, want)
+		return fmt.Errorf("SHA-256 is %s, expected %s", got, want)
 	}
 	return nil
 }
@@ -159,7 +159,7 @@ func checkSum(path, want string) error {
 func CheckTools() error {
 	for _, tool := range []struct{ program, pkg string }{{"apt-get", "apt"}, {"dpkg-deb", "dpkg"}} {
 		if _, err := exec.LookPath(locate(tool.program)); err != nil {
-			return fmt.Errorf("this host has no %s, which is in the Debian package %s", tool.program, tool.pkg)
+			return fmt.Errorf("%s not found on this host; install the Debian package %s", tool.program, tool.pkg)
 		}
 	}
 	return nil

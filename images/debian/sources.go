@@ -39,7 +39,7 @@ func findMirror(ctx context.Context) (mirror, error) {
 	for _, name := range []string{mirrorVariable, securityMirrorVariable} {
 		value := os.Getenv(name)
 		if value != "" && !isMirror(value) {
-			return mirror{}, fmt.Errorf("%s is %.100q; give a URL like http://mirror.example/debian", name, value)
+			return mirror{}, fmt.Errorf("%s is %.100q; specify a URL such as http://mirror.example/debian", name, value)
 		}
 	}
 	// A host whose sources cannot be read has no mirror to offer.

@@ -30,7 +30,7 @@ var tools = map[string]tool{
 func (c Cache) Tool(ctx context.Context, name string, args ...string) (*exec.Cmd, error) {
 	t, ok := tools[name]
 	if !ok {
-		return nil, fmt.Errorf("no package is known for the program %s", name)
+		return nil, fmt.Errorf("no known package provides %s", name)
 	}
 	dir, err := filepath.Abs(c.Dir)
 	if err != nil {

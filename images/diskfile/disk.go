@@ -75,7 +75,7 @@ func Open(r io.ReaderAt, size int64) (*Disk, error) {
 		return nil, err
 	}
 	if diskSize <= 0 {
-		return nil, refuse("a %s image of a zero-size disk", format)
+		return nil, refuse("a %s image with a virtual size of zero", format)
 	}
 	return &Disk{Format: format, Size: diskSize, file: f, layout: l}, nil
 }
@@ -148,7 +148,7 @@ type file struct {
 // read fills p with the file's bytes starting at off, all of which have to be there.
 func (f file) read(p []byte, off int64) error {
 	if off < 0 || off > f.size || int64(len(p)) > f.size-off {
-		return refuse("damaged or cut short: its tables point to byte %d, but the file has %d; download it again", uint64(off)+uint64(len(p)), f.size)
+		return refuse("damaged or truncated: its tables point to byte %d, but it has only %d bytes; download it again", uint64(off)+uint64(len(p)), f.size)
 	}
 	n, err := f.r.ReadAt(p, off)
 	if n == len(p) {

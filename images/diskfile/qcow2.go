@@ -54,7 +54,7 @@ func openQcow2(f file) (layout, int64, error) {
 			compression = h[104]
 		}
 	default:
-		return nil, 0, refuse("a qcow image of version %d; versions 2 and 3 can be read: convert it with qemu-img convert -O qcow2 IN OUT", version)
+		return nil, 0, refuse("a qcow version %d image, but only versions 2 and 3 are supported; convert it: qemu-img convert -O qcow2 IN OUT", version)
 	}
 	if err := qcow2Complete(f, h, features); err != nil {
 		return nil, 0, err
@@ -71,12 +71,12 @@ func openQcow2(f file) (layout, int64, error) {
 	}
 	size := be.Uint64(h[24:])
 	if q.bits < 9 || q.bits > 21 || size > 1<<56 {
-		return nil, 0, refuse("a damaged qcow2 image: clusters of 2^%d bytes, a disk of %d", q.bits, size)
+		return nil, 0, refuse("a damaged qcow2 image: invalid header (cluster size 2^%d, disk size %d)", q.bits, size)
 	}
 	q.size = int64(size)
 	perTable := q.entries() << q.bits
 	if need, have := (q.size+perTable-1)/perTable, int64(be.Uint32(h[36:])); have < need {
-		return nil, 0, refuse("a damaged qcow2 image: its first table has %d entries, the disk needs %d", have, need)
+		return nil, 0, refuse("a damaged qcow2 image: its L1 table has %d entries, but the disk requires %d", have, need)
 	}
 	return q, q.size, nil
 }
@@ -92,13 +92,13 @@ func qcow2Complete(f file, h []byte, features uint64) error {
 	case be.Uint32(h[32:]) != 0:
 		return refuse("an encrypted qcow2 image; decrypt it first with qemu-img convert and its key")
 	case features&qcow2DataFile != 0:
-		return refuse("a qcow2 image whose data is in another file; merge them: qemu-img convert -O qcow2 IN OUT")
+		return refuse("a qcow2 image with an external data file; merge them: qemu-img convert -O qcow2 IN OUT")
 	case be.Uint64(h[8:]) != 0:
 		name, err := f.part(int64(be.Uint64(h[8:])), int64(min(be.Uint32(h[16:]), 1023)))
 		if err != nil {
 			return err
 		}
-		return refuse("a qcow2 image that holds only the differences from its backing file %s; merge them: qemu-img convert -O qcow2 IN OUT", strconv.QuoteToGraphic(strings.ToValidUTF8(string(name), "?")))
+		return refuse("a qcow2 overlay that depends on the backing file %s; merge them: qemu-img convert -O qcow2 IN OUT", strconv.QuoteToGraphic(strings.ToValidUTF8(string(name), "?")))
 	}
 	return nil
 }
@@ -178,7 +178,7 @@ func (q *qcow2) packed(descriptor uint64, within, rest int64) (extent, error) {
 			return err
 		}
 		if err := q.inflate(data, block); err != nil {
-			return refuse("a damaged qcow2 image: the compressed cluster at byte %d: %v", at, err)
+			return refuse("a damaged qcow2 image: invalid compressed cluster at byte %d: %v", at, err)
 		}
 		return nil
 	}}, nil

@@ -86,7 +86,7 @@ func readToEnd(r io.Reader, p []byte) (n int, err error) {
 		}
 		k, err := r.Read(rest)
 		if n+k > len(p) {
-			return n, errors.New("longer than a block")
+			return n, errors.New("data exceeds the block size")
 		}
 		n += k
 		switch err {

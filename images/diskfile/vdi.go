@@ -21,15 +21,15 @@ func openVDI(f file) (layout, int64, error) {
 	}
 	le := binary.LittleEndian
 	if version := le.Uint32(h[0x44:]); version>>16 != 1 {
-		return nil, 0, refuse("a VDI image of version %d.%d, which is not supported; convert it: qemu-img convert -O qcow2 IN OUT", version>>16, version&0xffff)
+		return nil, 0, refuse("a VDI image with unsupported version %d.%d; convert it: qemu-img convert -O qcow2 IN OUT", version>>16, version&0xffff)
 	}
 	if kind := le.Uint32(h[0x4c:]); kind != 1 && kind != 2 { // dynamic, fixed
-		return nil, 0, refuse("a VDI image that holds only the differences from its parent, as snapshots do; clone the disk in VirtualBox and import that")
+		return nil, 0, refuse("a differencing VDI image (snapshot) that depends on its parent; clone the disk in VirtualBox and import the clone")
 	}
 	size, blocks := le.Uint64(h[0x170:]), int64(le.Uint32(h[0x180:]))
 	v := &vdi{file: f, table: int64(le.Uint32(h[0x154:])), data: int64(le.Uint32(h[0x158:])), block: int64(le.Uint32(h[0x178:])), extra: int64(le.Uint32(h[0x17c:]))}
 	if v.block < sectorBytes || size > 1<<47 || int64(size) > blocks*v.block {
-		return nil, 0, refuse("a damaged VDI image: its header has %d blocks of %d bytes for a disk of %d", blocks, v.block, size)
+		return nil, 0, refuse("a damaged VDI image: invalid header (%d blocks of %d bytes, disk size %d)", blocks, v.block, size)
 	}
 	return v, int64(size), nil
 }

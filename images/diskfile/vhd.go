@@ -24,9 +24,9 @@ func openVHD(f file) (layout, int64, error) {
 	switch kind := be.Uint32(footer[60:]); kind {
 	case 3:
 	case 4:
-		return nil, 0, refuse("a differencing VHD, which holds only the differences from its parent; merge it into its parent in Hyper-V, or with Merge-VHD, and import that")
+		return nil, 0, refuse("a differencing VHD; merge it into its parent in Hyper-V or with Merge-VHD, and import the result")
 	default:
-		return nil, 0, refuse("a VHD image of an unknown kind (%d); convert it: qemu-img convert -O qcow2 IN OUT", kind)
+		return nil, 0, refuse("a VHD image of an unknown type (%d); convert it: qemu-img convert -O qcow2 IN OUT", kind)
 	}
 	h := make([]byte, 64)
 	if err := f.read(h, int64(be.Uint64(footer[16:]))); err != nil {
@@ -35,7 +35,7 @@ func openVHD(f file) (layout, int64, error) {
 	size := be.Uint64(footer[48:])
 	v := &vhd{file: f, table: int64(be.Uint64(h[16:])), blocks: int64(be.Uint32(h[28:])), block: int64(be.Uint32(h[32:]))}
 	if string(h[:8]) != "cxsparse" || v.block < sectorBytes || v.block&(v.block-1) != 0 || size > 1<<47 || int64(size) > v.blocks*v.block {
-		return nil, 0, refuse("a damaged VHD image: its header has %d blocks of %d bytes for a disk of %d", v.blocks, v.block, size)
+		return nil, 0, refuse("a damaged VHD image: invalid header (%d blocks of %d bytes, disk size %d)", v.blocks, v.block, size)
 	}
 	const perByte = 8 * sectorBytes
 	v.bitmap = (v.block/perByte + sectorBytes - 1) / sectorBytes * sectorBytes

@@ -107,7 +107,7 @@ func vhdxLog(f file) error {
 			return err
 		}
 		if string(entry[:4]) == "loge" && bytes.Equal(entry[32:48], id) {
-			return refuse("a VHDX image that was not closed properly: its log has changes that are not in the disk yet; start and shut down its machine once, or repair it: qemu-img check -r all FILE")
+			return refuse("a VHDX image that was not closed properly and has unapplied log entries; boot and shut down its virtual machine, or repair it: qemu-img check -r all FILE")
 		}
 	}
 	return nil
@@ -146,14 +146,14 @@ func (v *vhdx) readMetadata(at int64) (size int64, err error) {
 	}
 	const hasParent = 1 << 1
 	if flags&hasParent != 0 {
-		return 0, refuse("a differencing VHDX, which holds only the differences from its parent; merge it into its parent in Hyper-V, or with Merge-VHD, and import that")
+		return 0, refuse("a differencing VHDX; merge it into its parent in Hyper-V or with Merge-VHD, and import the result")
 	}
 	if v.block < 1<<20 || v.block > 256<<20 || v.block&(v.block-1) != 0 || sector != 512 && sector != 4096 || diskSize > 64<<40 {
-		return 0, refuse("a damaged VHDX image: its header has blocks of %d bytes, sectors of %d, a disk of %d", v.block, sector, diskSize)
+		return 0, refuse("a damaged VHDX image: invalid header (block size %d, sector size %d, disk size %d)", v.block, sector, diskSize)
 	}
 	v.ratio = int64(sector) << 23 / v.block
 	if blocks := (int64(diskSize) + v.block - 1) / v.block; (blocks+blocks/v.ratio)*8 > v.room {
-		return 0, refuse("a damaged VHDX image: its table has %d bytes, too few for a disk of %d", v.room, diskSize)
+		return 0, refuse("a damaged VHDX image: its block table (%d bytes) is too small for a disk of %d bytes", v.room, diskSize)
 	}
 	return int64(diskSize), nil
 }

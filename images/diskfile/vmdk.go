@@ -50,17 +50,17 @@ func openVMDK(f file) (layout, int64, error) {
 			return nil, 0, err
 		}
 		if string(h[:4]) != "KDMV" {
-			return nil, 0, refuse("a VMDK image that is cut short: the table at its end is missing")
+			return nil, 0, refuse("a truncated VMDK image: its footer is missing")
 		}
 	}
 	version, flags, capacity, grain := le.Uint32(h[4:]), le.Uint32(h[8:]), le.Uint64(h[12:]), le.Uint64(h[20:])
 	entries, directory, packing := le.Uint32(h[44:]), le.Uint64(h[56:]), le.Uint16(h[77:])
 	switch {
 	case version > 3 || packing > 1:
-		return nil, 0, refuse("a VMDK image of version %d with compression %d, which is not supported; convert it: qemu-img convert -O qcow2 IN OUT", version, packing)
+		return nil, 0, refuse("an unsupported VMDK image (version %d, compression %d); convert it: qemu-img convert -O qcow2 IN OUT", version, packing)
 	case grain == 0 || grain > maxBlock/sectorBytes || entries == 0 || entries > 1<<16 || capacity > 1<<47 || directory > 1<<47,
 		packing == 1 && flags&vmdkHasMarker == 0:
-		return nil, 0, refuse("a damaged VMDK image: its header has blocks of %d sectors, tables of %d, a disk of %d", grain, entries, capacity)
+		return nil, 0, refuse("a damaged VMDK image: invalid header (%d sectors per grain, %d entries per table, capacity %d)", grain, entries, capacity)
 	}
 	return &vmdk{
 		file: f, grain: int64(grain) * sectorBytes, entries: int64(entries), directory: int64(directory) * sectorBytes,
@@ -80,11 +80,11 @@ func vmdkElsewhere(f file, at int64) error {
 	extents := vmdkExtent.FindAllStringSubmatch(string(text), 100)
 	switch {
 	case len(extents) == 0:
-		return refuse("the descriptor of a VMDK disk, without the data; import the data file")
+		return refuse("only a VMDK descriptor; import the data file instead")
 	case len(extents) == 1 && (extents[0][1] == "FLAT" || extents[0][1] == "VMFS"):
-		return refuse("only the descriptor of a VMDK disk; its data is in %q, import that file", clip(extents[0][2]))
+		return refuse("only a VMDK descriptor; import the data file %q instead", clip(extents[0][2]))
 	}
-	return refuse("only the descriptor of a VMDK disk; its data is in other files (%d, beginning with %q); merge them: qemu-img convert -O qcow2 IN OUT", len(extents), clip(extents[0][2]))
+	return refuse("only a VMDK descriptor; its data is in other files (%d, starting with %q); merge them: qemu-img convert -O qcow2 IN OUT", len(extents), clip(extents[0][2]))
 }
 
 // vmdkComplete refuses a disk that holds only what differs from another.
@@ -100,7 +100,7 @@ func vmdkComplete(f file, h []byte) error {
 	for line := range bytes.Lines(text) {
 		key, value, _ := strings.Cut(strings.ToLower(strings.TrimSpace(string(line))), "=")
 		if strings.TrimSpace(key) == "parentcid" && strings.TrimSpace(value) != "ffffffff" {
-			return refuse("a VMDK image that holds only the differences from its parent, as snapshots do; delete the machine's snapshots and export it again")
+			return refuse("a VMDK snapshot that depends on its parent; delete the virtual machine's snapshots and export it again")
 		}
 	}
 	return nil
@@ -149,14 +149,14 @@ func (v *vmdk) unpack(at int64, block []byte) error {
 	}
 	size := int64(binary.LittleEndian.Uint32(h[8:]))
 	if size == 0 || size > 2*v.grain+1024 {
-		return refuse("a damaged VMDK image: the compressed block at byte %d has %d bytes", at, size)
+		return refuse("a damaged VMDK image: the compressed block at byte %d has an invalid size of %d bytes", at, size)
 	}
 	data := make([]byte, size)
 	if err := v.file.read(data, at+marker); err != nil {
 		return err
 	}
 	if err := unzlib(data, block); err != nil {
-		return refuse("a damaged VMDK image: the compressed block at byte %d: %v", at, err)
+		return refuse("a damaged VMDK image: invalid compressed block at byte %d: %v", at, err)
 	}
 	return nil
 }

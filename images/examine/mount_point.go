@@ -19,13 +19,13 @@ func CheckMountPoint(dir string) error {
 	case !plainPath.MatchString(dir):
 		return errors.New("the path must be absolute, with up to 100 letters, digits, slashes, dots, dashes and underscores")
 	case dir == "/":
-		return errors.New("the root is a partition already; set its size with --root-size")
+		return errors.New("/ is already a separate partition; set its size with --root-size")
 	case Within(dir, "/usr/local"):
 		return nil
 	}
 	for _, tree := range reservedTrees {
 		if Within(dir, tree) {
-			return fmt.Errorf("%s is needed early in the boot and cannot be split off; choose a path such as /var/log", tree)
+			return fmt.Errorf("%s is needed early during boot and cannot be a separate partition; choose a path such as /var/log", tree)
 		}
 	}
 	return nil

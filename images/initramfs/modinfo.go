@@ -43,7 +43,7 @@ func ReadModule(file string) (Module, error) {
 	}
 	m := parseModinfo(string(info))
 	if m.Name == "" || strings.ContainsAny(m.Name, "/. :\n") {
-		return Module{}, fmt.Errorf("not a kernel module: its name is %q", m.Name)
+		return Module{}, fmt.Errorf("not a kernel module: invalid name %q", m.Name)
 	}
 	m.Signed = bytes.HasSuffix(data, []byte("~Module signature appended~\n"))
 	m.data = data

@@ -43,7 +43,7 @@ func Open(dir string) (*Modules, error) {
 		return nil, fmt.Errorf("kernel modules: %w", err)
 	}
 	if len(m.deps) == 0 {
-		return nil, fmt.Errorf("kernel modules: %s lists none; run depmod", dir)
+		return nil, fmt.Errorf("no kernel modules are listed in %s; run depmod", dir)
 	}
 	if err := m.foldSoftdeps(); err != nil {
 		return nil, fmt.Errorf("kernel modules: %w", err)
@@ -144,7 +144,7 @@ func Name(file string) string {
 // Add takes in a module from elsewhere, in place of the kernel's own of that name.
 func (m *Modules) Add(module Module) error {
 	if m.builtin[module.Name] {
-		return fmt.Errorf("kernel %s has %s built in, and no module can replace it", m.version, module.Name)
+		return fmt.Errorf("kernel %s has %s built in, so it cannot be replaced with a module", m.version, module.Name)
 	}
 	file := m.byName[module.Name]
 	if file == "" {
@@ -188,12 +188,12 @@ func (m *Modules) Resolve(patterns []string) ([]string, error) {
 	for _, file := range files {
 		for _, need := range m.added[file].Needs {
 			if !m.Has(Name(need)) {
-				unknown = append(unknown, fmt.Sprintf("%s (which %s needs)", need, Name(file)))
+				unknown = append(unknown, fmt.Sprintf("%s (required by %s)", need, Name(file)))
 			}
 		}
 	}
 	if len(unknown) > 0 {
-		return nil, fmt.Errorf("kernel modules: kernel %s has none called %s", m.version, strings.Join(unknown, ", "))
+		return nil, fmt.Errorf("modules not found in kernel %s: %s", m.version, strings.Join(unknown, ", "))
 	}
 	return files, nil
 }

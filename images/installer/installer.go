@@ -96,7 +96,7 @@ func Recognise(image *iso9660.Image) (*Installer, error) {
 	for _, f := range families {
 		looked = append(looked, f.marks[0]+" ("+f.name+")")
 	}
-	return nil, fmt.Errorf("%s contains no supported installer: there is no %s. If it can be started over the network, %s",
+	return nil, fmt.Errorf("%s contains no supported installer: there is no %s. If it supports network boot, %s",
 		labelled(image), strings.Join(looked, ", "), ByHand)
 }
 
@@ -171,7 +171,7 @@ var treeFamily = regexp.MustCompile(`(?m)^name *= *(.+)$`)
 // anaconda is the installer of Fedora and all that come from Red Hat's.
 func anaconda(image *iso9660.Image) (*Installer, error) {
 	if !image.Has("images/install.img") && !image.Has(".treeinfo") {
-		return nil, fmt.Errorf("%s is a live system, which can only be installed by hand; use the distribution's DVD or network installation image", labelled(image))
+		return nil, fmt.Errorf("%s is a live system and does not support unattended installs; use the distribution's DVD or network installation image", labelled(image))
 	}
 	title := image.Volume()
 	if b, err := image.ReadFile(".treeinfo", 1<<20); err == nil {
@@ -191,11 +191,11 @@ func anaconda(image *iso9660.Image) (*Installer, error) {
 			switch {
 			case o.Mirror != "":
 				if u, err := url.Parse(o.Mirror); err != nil || u.Host == "" || strings.ContainsAny(o.Mirror, " \t\r\n\"'\\{}") {
-					return nil, fmt.Errorf("mirror %.100q: give a URL like http://HOST/rocky/9/BaseOS/x86_64/os/", o.Mirror)
+					return nil, fmt.Errorf("mirror %.100q: specify a URL such as http://HOST/rocky/9/BaseOS/x86_64/os/", o.Mirror)
 				}
 				from = o.Mirror
 			case !packages && !o.Own:
-				return nil, fmt.Errorf("%s contains no packages; give --mirror with the URL of the distribution's tree, such as http://HOST/…/BaseOS/x86_64/os/, or use the DVD image", labelled(image))
+				return nil, fmt.Errorf("%s contains no packages; set --mirror to the URL of the installation tree, such as http://HOST/…/BaseOS/x86_64/os/, or use the DVD image", labelled(image))
 			}
 			var login strings.Builder
 			login.WriteString("rootpw --lock")
@@ -220,7 +220,7 @@ func suse(image *iso9660.Image) (*Installer, error) {
 		Args: "install={{tree:" + ISOName + "}} autoyast={{answers}}autoinst.xml ifcfg={{mac}}=dhcp textmode=1",
 		answers: func(o Options) ([]Answer, error) {
 			if !o.Own {
-				return nil, errors.New("there are no built-in answers for openSUSE; give --answer autoinst.xml, with {{disk}} as the <device>, update_nvram set to false, and a script that sends a POST to {{up}}")
+				return nil, errors.New("there is no built-in answer file for openSUSE; specify --answer autoinst.xml, with {{disk}} as the <device>, update_nvram set to false, and a script that sends a POST to {{up}}")
 			}
 			return nil, nil
 		}}, nil
@@ -237,7 +237,7 @@ func proxmox(image *iso9660.Image) (*Installer, error) {
 		Args: "ramdisk_size=16777216 rw quiet splash=silent proxmox-start-auto-installer",
 		answers: func(o Options) ([]Answer, error) {
 			if o.RootPassword == "" && !o.Own {
-				return nil, errors.New("the Proxmox VE installer needs a root password: give --root-password with a crypt(3) hash, as mkpasswd -m yescrypt prints it")
+				return nil, errors.New("the Proxmox VE installer requires a root password; set --root-password to a crypt(3) hash from mkpasswd -m yescrypt")
 			}
 			var keys []string
 			for _, k := range o.Keys {
@@ -277,9 +277,9 @@ func debianCD(image *iso9660.Image) (*Installer, error) {
 	release := debianRelease.FindStringSubmatch(title)
 	switch {
 	case release == nil:
-		return nil, fmt.Errorf("%s (%s) looks like Debian but does not name its release; %s", labelled(image), title, ByHand)
+		return nil, fmt.Errorf("%s (%s) looks like Debian, but its release cannot be determined; %s", labelled(image), title, ByHand)
 	case strings.Contains(title, "NETINST"):
-		return nil, fmt.Errorf("%s is a network installation image, which lacks some of the packages; use DVD 1, or no image: lpmos profile add NAME --from-debian", title)
+		return nil, fmt.Errorf("%s is a network installation image, which lacks some required packages; use DVD 1, or run lpmos profile add NAME --from-debian", title)
 	}
 	return &Installer{Title: title, Debian: release[1], Args: debian.InstallerArgs, Main: "preseed.cfg", TakesMirror: true,
 		answers: func(o Options) ([]Answer, error) {

@@ -21,7 +21,7 @@ func (i *Image) With(files []Added) (io.ReaderAt, int64, error) {
 	}
 	from, size := i.root.parts[0].from, i.root.parts[0].size
 	if size <= 0 || size > maxFolder {
-		return nil, 0, fmt.Errorf("iso9660: a root folder of %d bytes", size)
+		return nil, 0, fmt.Errorf("iso9660: invalid root directory size of %d bytes", size)
 	}
 	folder := make([]byte, size)
 	if err := i.readAt(folder, from); err != nil {
@@ -29,7 +29,7 @@ func (i *Image) With(files []Added) (io.ReaderAt, int64, error) {
 	}
 	self, ok := parseRecord(folder)
 	if !ok {
-		return nil, 0, errors.New("iso9660: the root folder is damaged")
+		return nil, 0, errors.New("iso9660: the root directory is damaged")
 	}
 	date := bytes.Clone(folder[18:25])
 

@@ -34,7 +34,7 @@ const (
 // few files, which are sorted by name. Nothing is copied, and the bytes depend only on the arguments.
 func Bootable(label string, esp Piece, folder string, files ...Member) (io.ReaderAt, int64, error) {
 	if esp.Size/512 > math.MaxUint16 {
-		return nil, 0, errors.New("iso9660: El Torito takes no volume of 32 MiB or more")
+		return nil, 0, errors.New("iso9660: an El Torito boot image must be smaller than 32 MiB")
 	}
 	head := make([]byte, espAt*sectorBytes)
 	sector := func(n int) []byte { return head[n*sectorBytes:][:sectorBytes] }

@@ -33,7 +33,7 @@ var (
 	// ErrNotISO means that the file is not an ISO 9660 image.
 	ErrNotISO = errors.New("not an ISO image")
 	// ErrUDF means that the files are only in UDF, as on Windows media.
-	ErrUDF = errors.New("its files are in a UDF file system, as on Windows installation media, which is not supported")
+	ErrUDF = errors.New("UDF filesystems, as used on Windows installation media, are not supported")
 )
 
 // Image is an ISO 9660 image.
@@ -168,12 +168,12 @@ func (i *Image) Open(name string) (*File, error) {
 		return nil, fmt.Errorf("%s: %w", name, err)
 	}
 	if found.isFolder() {
-		return nil, fmt.Errorf("%s: is a folder: %w", name, fs.ErrNotExist)
+		return nil, fmt.Errorf("%s: is a directory: %w", name, fs.ErrNotExist)
 	}
 	var pieces []Piece
 	for _, p := range found.parts {
 		if p.from < 0 || p.size < 0 || p.size > i.size || p.from > i.size-p.size {
-			return nil, fmt.Errorf("%s lies outside of the image: it is damaged or cut short", name)
+			return nil, fmt.Errorf("the ISO is damaged or truncated: %s is out of bounds", name)
 		}
 		pieces = append(pieces, Piece{io.NewSectionReader(i.r, p.from, p.size), p.size})
 	}

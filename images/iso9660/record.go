@@ -47,10 +47,10 @@ func parseRecord(b []byte) (e entry, ok bool) {
 func (i *Image) folder(f entry) ([]entry, error) {
 	from, size := f.parts[0].from, f.parts[0].size
 	if size > maxFolder {
-		return nil, fmt.Errorf("a folder of %d bytes; the limit is %d", size, maxFolder)
+		return nil, fmt.Errorf("directory size of %d bytes exceeds the limit of %d", size, maxFolder)
 	}
 	if from < 0 || from > i.size || size > i.size-from {
-		return nil, errors.New("a folder lies outside of the image: it is damaged or cut short")
+		return nil, errors.New("the ISO is damaged or truncated: a directory is out of bounds")
 	}
 	b := make([]byte, size)
 	if err := i.readAt(b, from); err != nil {
@@ -156,7 +156,7 @@ func (i *Image) posix(e *entry, continued *int) (name string, err error) {
 			break
 		}
 		if *continued++; *continued > maxContinued {
-			return "", errors.New("a folder has too many continuation areas: it is damaged")
+			return "", errors.New("the ISO is damaged: a directory has too many continuation areas")
 		}
 		fields = next
 	}
@@ -199,7 +199,7 @@ func (i *Image) relocate(e *entry, from int64) error {
 	}
 	self, ok := parseRecord(head)
 	if !ok {
-		return errors.New("a relocated folder is damaged")
+		return errors.New("a relocated directory is damaged")
 	}
 	e.flags |= flagFolder
 	e.parts = []part{{from, self.parts[0].size}}

@@ -75,7 +75,7 @@ func finishDebian(root, uuid string) error {
 	// A new kernel moves these links; the boot configuration stays as it is.
 	for _, name := range []string{"vmlinuz", "initrd.img"} {
 		if _, err := os.Lstat(filepath.Join(root, name)); err != nil {
-			return fmt.Errorf("the kernel package left no /%s: %w", name, err)
+			return fmt.Errorf("the kernel package did not create /%s: %w", name, err)
 		}
 	}
 	for _, pattern := range []string{

@@ -43,7 +43,7 @@ type diskSpec struct {
 // makeDisk lays out the disk: GRUB for BIOS if one can start it, EFI system partition, root. The
 // last 4 MiB hold only the backup GPT.
 func (b *builder) makeDisk(ctx context.Context, d diskSpec) error {
-	b.logf("writing the disk, %d MiB", d.size/mib)
+	b.logf("writing the disk image (%d MiB)", d.size/mib)
 	const biosAt, espAt = align, 2 * align
 	rootAt := espAt + d.esp
 	if rootAt%align != 0 {
@@ -71,7 +71,7 @@ func (b *builder) makeDisk(ctx context.Context, d diskSpec) error {
 			return err
 		}
 		if len(core) > align {
-			return fmt.Errorf("GRUB for BIOS has %d bytes, more than its partition", len(core))
+			return fmt.Errorf("GRUB for BIOS (%d bytes) does not fit in its partition", len(core))
 		}
 		if _, err := f.WriteAt(core, biosAt); err != nil {
 			return err
@@ -112,7 +112,7 @@ func (b *builder) grubBIOS(ctx context.Context, prefix string, lba uint64) (boot
 		return nil, nil, err
 	}
 	if len(boot) != biosSector || len(core) < 2*biosSector {
-		return nil, nil, fmt.Errorf("GRUB's boot.img has %d bytes and core.img %d", len(boot), len(core))
+		return nil, nil, fmt.Errorf("unexpected GRUB file sizes: boot.img is %d bytes and core.img is %d bytes", len(boot), len(core))
 	}
 	binary.LittleEndian.PutUint64(boot[0x5c:], lba) // where core.img begins
 	// Two NOPs over a jump: some BIOSes boot from the first hard disk (0x80) and

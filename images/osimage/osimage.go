@@ -58,7 +58,7 @@ func Build(ctx context.Context, name string, sector int, out string, logf func(f
 		return fmt.Errorf("the sector size must be 512 or 4096 bytes, not %d", sector)
 	}
 	if err := checkHost(name); err != nil {
-		return fmt.Errorf("build image %s: %w", name, err)
+		return fmt.Errorf("cannot build image %s: %w", name, err)
 	}
 	out, err := filepath.Abs(out)
 	if err != nil {
@@ -77,7 +77,7 @@ func Build(ctx context.Context, name string, sector int, out string, logf func(f
 		packages: debian.Cache{Dir: filepath.Join(filepath.Dir(out), ".packages"), Log: logf}, logf: logf,
 	}
 	if err := build(ctx, b); err != nil {
-		return fmt.Errorf("build image %s: %w", name, err)
+		return fmt.Errorf("failed to build image %s: %w", name, err)
 	}
 	return os.Rename(b.image, out)
 }
@@ -101,10 +101,10 @@ func checkHost(name string) error {
 		return err
 	}
 	if os.Geteuid() != 0 {
-		return errors.New("only root can create files owned by other users; run it with sudo")
+		return errors.New("only root can create files owned by other users; run this command with sudo")
 	}
 	if _, err := exec.LookPath("mmdebstrap"); err != nil {
-		return errors.New("programs are missing; run: apt-get install mmdebstrap")
+		return errors.New("mmdebstrap not found; run: apt-get install mmdebstrap")
 	}
 	return nil
 }

@@ -18,7 +18,7 @@ func buildSample(_ context.Context, b *builder) (err error) {
 		mib  = 1 << 20
 		size = 32 * mib
 	)
-	b.logf("writing an image for simulated machines; it holds no system, and a real machine does not boot from it")
+	b.logf("writing an image for simulated machines; it contains no OS and will not boot on a real machine")
 	f, err := os.Create(b.image)
 	if err != nil {
 		return err

@@ -26,7 +26,7 @@ func isolated(f func() error) error {
 			err = unix.Mount("", "/", "", unix.MS_REC|unix.MS_PRIVATE, "")
 		}
 		if err != nil {
-			done <- fmt.Errorf("this host allows no mounts (%w); run the command as root outside a container, or in a privileged one", err)
+			done <- fmt.Errorf("mounting is not permitted on this host (%w); run the command as root outside a container, or in a privileged container", err)
 			return
 		}
 		done <- f()
@@ -87,7 +87,7 @@ func (c *chroot) open(work string, lay *layout) (err error) {
 	for _, dir := range []string{"boot", "dev", "proc", "run", "tmp", "var"} {
 		info, err := c.files.Lstat(dir)
 		if err != nil || !info.IsDir() {
-			return fmt.Errorf("its /%s is not a directory", dir)
+			return fmt.Errorf("/%s in the image is not a directory", dir)
 		}
 	}
 	err = c.mountExisting(lay)
@@ -130,7 +130,7 @@ func (c *chroot) addDevice(p *placed) error {
 	if p.grows() && p.FS.IsExt() {
 		err = c.growExt(p)
 		if err != nil {
-			return fmt.Errorf("enlarge %s, for which this host's e2fsprogs must be as new as the image's: %w", p.Mount, err)
+			return fmt.Errorf("failed to resize %s (e2fsprogs on this host must be at least as new as in the image): %w", p.Mount, err)
 		}
 	}
 	// GRUB names the root by UUID only if it finds this link.
@@ -161,7 +161,7 @@ func (c *chroot) mountVolume(p *placed, at string) error {
 	}
 	err := c.mount(device(p), at, kind, unix.MS_NOATIME, options)
 	if err != nil {
-		return fmt.Errorf("this host's kernel cannot mount partition %d (%s), and dmesg may say why; an image can need a newer kernel: %w", p.Number, p.FS.Kind, err)
+		return fmt.Errorf("cannot mount partition %d (%s); check dmesg, as the image may require a newer host kernel: %w", p.Number, p.FS.Kind, err)
 	}
 	c.volumes = append(c.volumes, at)
 	return nil
@@ -190,7 +190,7 @@ func (c *chroot) trim() error {
 		_, _, _ = unix.Syscall(unix.SYS_IOCTL, dir.Fd(), fitrim, uintptr(unsafe.Pointer(&whole)))
 		err = errors.Join(err, dir.Close())
 		if err != nil {
-			return fmt.Errorf("write the copy: %w", err)
+			return fmt.Errorf("failed to write the image copy: %w", err)
 		}
 	}
 	return nil

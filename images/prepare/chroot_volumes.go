@@ -54,7 +54,7 @@ func (c *chroot) mountSubvolume(root *placed, m examine.Mount) error {
 	}
 	err = c.mount(device(root), rootDir+m.Path, "btrfs", unix.MS_NOATIME, "subvol="+m.Subvolume())
 	if err != nil {
-		return fmt.Errorf("its subvolume %q: %w", m.Subvolume(), err)
+		return fmt.Errorf("subvolume %q: %w", m.Subvolume(), err)
 	}
 	return nil
 }
@@ -73,7 +73,7 @@ func (c *chroot) makeMountPoint(mount string) error {
 			return err
 		}
 		if !info.IsDir() {
-			return fmt.Errorf("its %q is not a directory but a link or a file, so nothing can be mounted at %q", "/"+dir, mount)
+			return fmt.Errorf("%q in the image is a link or a file, not a directory, so %q cannot be mounted", "/"+dir, mount)
 		}
 	}
 	return nil

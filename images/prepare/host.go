@@ -22,7 +22,7 @@ const workBytes = 2 * gib
 // checkHost says what this host lacks to prepare the system.
 func checkHost(sys *examine.System, lay *layout, o Options, work string) error {
 	if os.Geteuid() != 0 {
-		return errors.New("only root can mount it and run its programs; run the command with sudo")
+		return errors.New("only root can mount the image and run programs in it; run the command with sudo")
 	}
 	err := isolated(func() error { return nil })
 	if err != nil {
@@ -30,14 +30,14 @@ func checkHost(sys *examine.System, lay *layout, o Options, work string) error {
 	}
 	control, err := os.OpenFile(loopControl, os.O_RDWR, 0)
 	if err != nil {
-		return fmt.Errorf("this host has no loop devices (%w); run modprobe loop, or leave the container", err)
+		return fmt.Errorf("this host has no loop devices (%w); run modprobe loop, or run the command outside the container", err)
 	}
 	_ = control.Close() // nothing was written
 	if sys.Arch != runtime.GOARCH && !emulates(sys.Arch) {
-		return fmt.Errorf("its programs are for %s; prepare it on such a host, or install qemu-user-static on this one", sys.Arch)
+		return fmt.Errorf("the image is for %s; use a host with that architecture, or install qemu-user-static", sys.Arch)
 	}
 	if (o.Mirror || len(o.KernelArgs) > 0) && len(sys.MenusOnESP()) > 0 && !onHost("mcopy") {
-		return errors.New("its GRUB menu is on the EFI system partition, which needs mcopy; install the package mtools")
+		return errors.New("mcopy is required to edit the GRUB menu on the EFI system partition; install the mtools package")
 	}
 	need := int64(workBytes)
 	if o.mayChangeKernel() {
@@ -46,17 +46,17 @@ func checkHost(sys *examine.System, lay *layout, o Options, work string) error {
 	for _, p := range lay.parts {
 		need += p.FS.Bytes - p.FS.Free
 		if p.grows() && p.FS.IsExt() && !onHost("resize2fs") {
-			return fmt.Errorf("its %s has to grow, which needs resize2fs; install the package e2fsprogs", p.Mount)
+			return fmt.Errorf("resize2fs is required to expand %s; install the e2fsprogs package", p.Mount)
 		}
 	}
 	var st unix.Statfs_t
 	err = unix.Statfs(work, &st)
 	if err != nil {
-		return fmt.Errorf("free space in %s: %w", work, err)
+		return fmt.Errorf("cannot check free space in %s: %w", work, err)
 	}
 	free := int64(st.Bavail) * int64(st.Bsize)
 	if free < need {
-		return fmt.Errorf("it needs %s in %s, where %s are free; make room, or choose another place with --output or TMPDIR",
+		return fmt.Errorf("%s is required in %s, but only %s is free; free up space, or choose another location with --output or TMPDIR",
 			size(need), filepath.Dir(work), size(free))
 	}
 	return nil

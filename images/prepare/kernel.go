@@ -81,7 +81,7 @@ func withRootGUID(menu, guid string) string {
 
 func renewInitramfs(c *chroot, sys *examine.System, o Options) error {
 	if len(c.kernels()) == 0 {
-		return errors.New("it has no kernel in /boot")
+		return errors.New("the image has no kernel in /boot")
 	}
 	for _, release := range c.kernels() {
 		err := makeInitramfs(c, sys, o, release)
@@ -94,7 +94,7 @@ func renewInitramfs(c *chroot, sys *examine.System, o Options) error {
 
 // makeInitramfs makes the file for one kernel. For a mirror, it checks that this can start an array.
 func makeInitramfs(c *chroot, sys *examine.System, o Options, release string) error {
-	o.Log("making the initramfs of %s", release)
+	o.Log("building the initramfs for %s", release)
 	file := fmt.Sprintf(map[examine.Family]string{examine.Debian: "/boot/initrd.img-%s", examine.RedHat: "/boot/initramfs-%s.img", examine.SUSE: "/boot/initrd-%s"}[sys.Family], release)
 	build, list := []string{"update-initramfs", "-c", "-k", release}, "lsinitramfs"
 	if sys.Family != examine.Debian || sys.Has("dracut") && !sys.Has("mkinitramfs") {
@@ -110,7 +110,7 @@ func makeInitramfs(c *chroot, sys *examine.System, o Options, release string) er
 	}
 	builtIn, _ := c.files.ReadFile("lib/modules/" + release + "/modules.builtin")
 	if !strings.Contains(content, "bin/mdadm") || !strings.Contains(content+string(builtIn), "/raid1.ko") {
-		return fmt.Errorf("%s left mdadm or the raid1 driver out of %s; remove the image's setting that omits them", build[0], file)
+		return fmt.Errorf("%s did not include mdadm or the raid1 driver in %s; remove the setting in the image that excludes them", build[0], file)
 	}
 	return nil
 }

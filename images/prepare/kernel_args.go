@@ -23,9 +23,9 @@ func ParseKernelArgs(line string) (KernelArgs, error) {
 	args := KernelArgs(strings.Fields(line))
 	switch {
 	case len(args) == 0:
-		return nil, errors.New(`it is empty; write arguments such as "console=ttyS1,115200 iommu=pt"`)
+		return nil, errors.New(`the value is empty; specify arguments such as "console=ttyS1,115200 iommu=pt"`)
 	case len(line) > maxKernelArgs:
-		return nil, fmt.Errorf("%d bytes are over the limit of %d", len(line), maxKernelArgs)
+		return nil, fmt.Errorf("%d bytes exceeds the limit of %d", len(line), maxKernelArgs)
 	}
 	for _, arg := range args {
 		for _, r := range arg {
@@ -37,9 +37,9 @@ func ParseKernelArgs(line string) (KernelArgs, error) {
 		name, _, _ := strings.Cut(arg, "=")
 		switch {
 		case name == "", strings.HasPrefix(name, "-"):
-			return nil, fmt.Errorf("%.80q is not a kernel argument; write NAME or NAME=VALUE", arg)
+			return nil, fmt.Errorf("invalid kernel argument %.80q; use NAME or NAME=VALUE", arg)
 		case name == "root", name == "initrd", name == "BOOT_IMAGE":
-			return nil, fmt.Errorf("%s= is set by the image's bootloader; leave it out", name)
+			return nil, fmt.Errorf("%s= is set by the image's bootloader; remove this argument", name)
 		}
 	}
 	return args, nil

@@ -102,7 +102,7 @@ func (a KernelArgs) addToFile(name, text string) (string, error) {
 	}
 	block := a.addToMenu(strings.TrimRight(text, "#"))
 	if len(block) > len(text) {
-		return "", fmt.Errorf("its grubenv has no room for --kernel-args; shorten them by %d bytes", len(block)-len(text))
+		return "", fmt.Errorf("--kernel-args does not fit in the image's grubenv; shorten the arguments by %d bytes", len(block)-len(text))
 	}
 	return block + strings.Repeat("#", len(text)-len(block)), nil
 }
@@ -149,7 +149,7 @@ func applyKernelArgs(c *chroot, sys *examine.System, lay *layout, o Options) err
 	}
 	onESP, err := applyKernelArgsToESP(c, sys, lay, o)
 	if err == nil && !applied && !onESP {
-		return errors.New("--kernel-args did not reach its GRUB menu; look for a setting that overwrites " +
+		return errors.New("--kernel-args was not applied to the GRUB menu; look for a setting that overwrites " +
 			"GRUB_CMDLINE_LINUX, or edit the menu in a --run script")
 	}
 	return err

@@ -86,7 +86,7 @@ func arrange(sys *examine.System, o Options) (*layout, error) {
 	}
 	lay.size = roundUp(end+mib, wire.ChunkBytes) // the last MiB is for the backup GPT
 	if lay.size > images.DefaultMaxBytes {
-		return nil, fmt.Errorf("it would have %s, but an image can be at most %s; start from a smaller one, or choose a smaller --root-size or --split",
+		return nil, fmt.Errorf("the result would be %s, which exceeds the image size limit of %s; use a smaller image, or reduce --root-size or --split",
 			size(lay.size), size(images.DefaultMaxBytes))
 	}
 	return lay, nil

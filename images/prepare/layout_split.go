@@ -19,7 +19,7 @@ const minXFS = 300 * mib
 func (l *layout) addSplits(sys *examine.System, o Options) error {
 	least := l.root.leastSize()
 	if o.RootBytes != 0 && roundUp(o.RootBytes, mib) < least {
-		return fmt.Errorf("its root cannot shrink; give a --root-size of at least %dMiB", roundUp(least, mib)/mib)
+		return fmt.Errorf("the root partition cannot shrink; specify a --root-size of at least %dMiB", roundUp(least, mib)/mib)
 	}
 	l.root.enlarge(o.RootBytes)
 	for _, s := range o.splits() {
@@ -50,10 +50,10 @@ func (p *placed) enlarge(bytes int64) {
 // changePartition applies a split to a partition that the image already has.
 func (l *layout) changePartition(p *placed, s Split, o Options) error {
 	if s.Path == "/var" && o.Var && p != l.last() {
-		return fmt.Errorf("its /var is already partition %d, which cannot grow because it is not the last", p.Number)
+		return fmt.Errorf("/var is already partition %d, which cannot grow because it is not the last partition", p.Number)
 	}
 	if s.Bytes != 0 && roundUp(s.Bytes, mib) < p.FS.Bytes {
-		return fmt.Errorf("its %s is already partition %d, which cannot shrink; give --split at least %dMiB",
+		return fmt.Errorf("%s is already partition %d, which cannot shrink; specify a --split size of at least %dMiB",
 			s.Path, p.Number, roundUp(p.Size, mib)/mib)
 	}
 	p.enlarge(s.Bytes)
@@ -96,10 +96,10 @@ func (l *layout) addPartition(sys *examine.System, s Split, o Options) error {
 func (l *layout) checkNewPartition(sys *examine.System, s Split) error {
 	kind := l.root.FS.Kind
 	if !sys.Has("mkfs." + kind) {
-		return fmt.Errorf("it lacks the program mkfs.%s, which makes the file system for %s", kind, s.Path)
+		return fmt.Errorf("the image lacks mkfs.%s, which is required to create the filesystem for %s", kind, s.Path)
 	}
 	if kind == "xfs" && s.Bytes != 0 && s.Bytes < minXFS+room {
-		return fmt.Errorf("%s gets xfs like the root, so give --split at least %dMiB", s.Path, (minXFS+room)/mib)
+		return fmt.Errorf("%s will use xfs like the root partition; specify a --split size of at least %dMiB", s.Path, (minXFS+room)/mib)
 	}
 	if s.Path == "/var" {
 		return nil
@@ -107,7 +107,7 @@ func (l *layout) checkNewPartition(sys *examine.System, s Split) error {
 	for line := range strings.Lines(sys.Fstab) {
 		m, ok := examine.ParseMount(line)
 		if ok && m.Path == s.Path {
-			return fmt.Errorf("its fstab already mounts %q at %s; remove that line first, or leave out this --split",
+			return fmt.Errorf("the image's fstab already mounts %q at %s; remove that line first, or omit this --split",
 				m.Source, s.Path)
 		}
 	}

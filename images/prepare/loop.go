@@ -19,7 +19,7 @@ func attach(control, file *os.File, node string, start, size int64, sector int) 
 	for range 100 {
 		loop, err := openFreeLoop(control, node)
 		if err != nil {
-			return nil, fmt.Errorf("open a loop device: %w", err)
+			return nil, fmt.Errorf("cannot open a loop device: %w", err)
 		}
 		err = unix.IoctlLoopConfigure(int(loop.Fd()), &config)
 		if err == nil {
@@ -28,10 +28,10 @@ func attach(control, file *os.File, node string, start, size int64, sector int) 
 		_ = loop.Close()
 		_ = os.Remove(node)
 		if !errors.Is(err, unix.EBUSY) { // busy means that another program was quicker
-			return nil, fmt.Errorf("attach a loop device, which needs Linux 5.8 or newer: %w", err)
+			return nil, fmt.Errorf("cannot attach a loop device (requires Linux 5.8 or newer): %w", err)
 		}
 	}
-	return nil, errors.New("other programs keep taking the free loop devices; try again")
+	return nil, errors.New("the available loop devices were claimed by other processes; try again")
 }
 
 func openFreeLoop(control *os.File, node string) (*os.File, error) {

@@ -65,7 +65,7 @@ func checkRoot(name, menu string) error {
 	for line := range strings.Lines(menu) {
 		match := rootArgument.FindStringSubmatch(line)
 		if match != nil && !strings.HasPrefix(strings.TrimSpace(line), "#") {
-			return fmt.Errorf("its %s starts the kernel with %q, which would use one disk of a mirror alone; remove that from the image's GRUB settings",
+			return fmt.Errorf("%s boots the kernel with %q, which would use only one disk of a mirror; remove that argument from the image's GRUB settings",
 				name, "root="+match[2])
 		}
 	}

@@ -76,7 +76,7 @@ func writeToESP(c *chroot, lay *layout, name, content string) error {
 		}
 		err = runOnHost(c.ctx, "mcopy", "-o", "-i", fmt.Sprintf("%s@@%d", imageFile, p.Start), temporary, "::/"+name)
 		if err != nil {
-			return fmt.Errorf("write %q to the EFI system partition: %w", name, err)
+			return fmt.Errorf("cannot write %q to the EFI system partition: %w", name, err)
 		}
 	}
 	return nil

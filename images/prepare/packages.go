@@ -64,11 +64,11 @@ func lacksSources(s *examine.System) bool {
 func sourcesName(s *examine.System, o Options) string {
 	switch {
 	case o.Sources != nil:
-		return "the servers in --sources"
+		return "the repositories in --sources"
 	case lacksSources(s):
 		return "deb.debian.org"
 	}
-	return "its package sources"
+	return "its package repositories"
 }
 
 // These are in /run, so they never reach the disk.
@@ -133,7 +133,7 @@ func customize(c *chroot, sys *examine.System, lay *layout, o Options) error {
 		for name, content := range lent {
 			if err == nil && !c.stillLent(name, content) {
 				o.Log("WARNING: /%s is a temporary copy while the script runs, so changes to it are not kept; "+
-					"make them in user data", name)
+					"change this file through user data instead", name)
 			}
 		}
 		return err
@@ -173,8 +173,8 @@ func keepingMachineID(c *chroot, f func() error) error {
 func isMachineID(content []byte) bool { return len(strings.TrimSpace(string(content))) == 32 }
 
 func unreachable(err error) error {
-	return fmt.Errorf("%w\nIf its package sources cannot be reached from here, set http_proxy and https_proxy, "+
-		"name your proxy's certificate authority in SSL_CERT_FILE, or give other sources with --sources", err)
+	return fmt.Errorf("%w\nIf the image's package repositories are unreachable from this host, set http_proxy and https_proxy, "+
+		"set SSL_CERT_FILE to your proxy's CA certificate, or specify other repositories with --sources", err)
 }
 
 func setUpAPT(c *chroot, sys *examine.System, o Options) (packageManager, error) {
@@ -224,7 +224,7 @@ func setUpAPT(c *chroot, sys *examine.System, o Options) (packageManager, error)
 }
 
 func installWithAPT(c *chroot, sys *examine.System, o Options, apt, env, packages []string) error {
-	o.Log("fetching the lists of packages")
+	o.Log("fetching package lists")
 	_, err := c.output(env, append(apt, "update")...)
 	if err != nil {
 		return unreachable(err)
@@ -235,7 +235,7 @@ func installWithAPT(c *chroot, sys *examine.System, o Options, apt, env, package
 	if err != nil || !o.ForMetal || len(flavours) == 0 {
 		return err
 	}
-	o.Log("removing its kernel for virtual machines")
+	o.Log("removing the VM-only kernel")
 	_, err = c.output(env, append(apt, "purge", "^linux-image-.*("+strings.Join(flavours, "|")+").*$")...)
 	return err
 }
@@ -260,7 +260,7 @@ func setUpDNF(c *chroot, sys *examine.System, o Options) (packageManager, error)
 }
 
 func installWithDNF(c *chroot, _ *examine.System, o Options, dnf, env, packages []string) error {
-	o.Log("fetching the lists of packages")
+	o.Log("fetching package lists")
 	_, err := c.output(env, append(dnf, "makecache")...)
 	if err != nil {
 		return unreachable(err)
@@ -287,7 +287,7 @@ func setUpZypper(c *chroot, _ *examine.System, o Options) (packageManager, error
 }
 
 func installWithZypper(c *chroot, _ *examine.System, o Options, zypper, env, packages []string) error {
-	o.Log("fetching the lists of packages")
+	o.Log("fetching package lists")
 	_, err := c.output(env, append(zypper, "refresh")...)
 	if err != nil {
 		return unreachable(err)

@@ -74,17 +74,17 @@ func Run(ctx context.Context, src *Disk, work string, o Options) (string, error)
 	if err != nil {
 		return "", err
 	}
-	o.Log("this is %s; its programs will run as root on this host", sys.Name)
+	o.Log("detected %s; programs from the image will run as root on this host", sys.Name)
 	o.authorities = hostAuthorities() // a relative name would not be found from the work directory
 	packages := missingPackages(sys, o)
 	if len(packages) > 0 {
-		o.Log("it needs %s, so %s must be reachable", strings.Join(packages, ", "), sourcesName(sys, o))
+		o.Log("the image needs %s, so %s must be reachable", strings.Join(packages, ", "), sourcesName(sys, o))
 	}
 
-	o.Log("copying the image, %s", size(lay.size))
+	o.Log("copying the image (%s)", size(lay.size))
 	for _, p := range lay.parts {
 		if p.grows() {
-			o.Log("%s grows from %s to %s", p.Mount, size(p.FS.Bytes), size(p.fsBytes))
+			o.Log("expanding %s from %s to %s", p.Mount, size(p.FS.Bytes), size(p.fsBytes))
 		}
 	}
 	name := filepath.Join(work, imageFile)

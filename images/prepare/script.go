@@ -42,7 +42,7 @@ func ReadScript(name string) (*Script, error) {
 	case strings.TrimSpace(text) == "":
 		return nil, fmt.Errorf("%s is empty", name)
 	case strings.HasPrefix(text, "#cloud-config"):
-		return nil, fmt.Errorf("%s is user data, not a script; give it to lpmos install --user-data", name)
+		return nil, fmt.Errorf("%s is user data, not a script; pass it to lpmos install --user-data", name)
 	}
 	return &Script{name: disk.Clean(filepath.Base(name)), sha256: fmt.Sprintf("%x", sha256.Sum256(content)), text: text}, nil
 }
@@ -67,7 +67,7 @@ func runScript(c *chroot, sys *examine.System, lay *layout, o Options, manager p
 	}
 	err = cmd.Run()
 	if err != nil {
-		return fmt.Errorf("the script %s failed (%w), so no image was made; %s", o.Script.name, err, scriptAdvice(lay))
+		return fmt.Errorf("the script %s failed (%w), so no image was created; %s", o.Script.name, err, scriptAdvice(lay))
 	}
 	if c.filesUnderESP(sys) > espFiles {
 		o.Log("WARNING: the EFI system partition is not mounted, so the files that the script put in %s have no effect",
@@ -91,7 +91,7 @@ func (s *Script) place(c *chroot) ([]string, error) {
 	}
 	// The shell would report the script itself as not found.
 	if c.run("test", "-x", interpreter[0]) != nil {
-		return nil, fmt.Errorf("it lacks %.80q, the interpreter of %s; add it with --package", interpreter[0], s.name)
+		return nil, fmt.Errorf("the image lacks %.80q, the interpreter for %s; add it with --package", interpreter[0], s.name)
 	}
 	return []string{file}, nil
 }
@@ -104,14 +104,14 @@ func scriptAdvice(lay *layout) string {
 		return err == nil && st.Bavail < st.Blocks/100
 	}
 	if isFull(lay.root) {
-		return fmt.Sprintf("the root of %s is full, so give a larger --root-size", size(lay.root.Size))
+		return fmt.Sprintf("the root partition (%s) is full; specify a larger --root-size", size(lay.root.Size))
 	}
 	for _, p := range lay.belowRoot() {
 		if p.Mount != "/boot" && isFull(p) {
-			return fmt.Sprintf("%s is full, so give it more than %s with --split", p.Mount, size(p.Size))
+			return fmt.Sprintf("%s is full; specify a --split size larger than %s", p.Mount, size(p.Size))
 		}
 	}
-	return "see its output above"
+	return "see the script output above"
 }
 
 // filesUnderESP counts the files that the ESP will hide once it is mounted.

@@ -28,7 +28,7 @@ func OpenFile(f *os.File) (*Disk, error) {
 		return nil, err
 	}
 	if !info.Mode().IsRegular() {
-		return nil, errors.New("it is not a regular file")
+		return nil, errors.New("not a regular file")
 	}
 	head, err := examine.ReadAt(f, 0, int(min(info.Size(), 4096)))
 	if err != nil {
@@ -80,7 +80,7 @@ func (d *Disk) copyTo(ctx context.Context, w io.WriterAt, to, from, n int64) err
 		piece := buf[:min(mib, n-done)]
 		held, err := d.Read(piece, from+done)
 		if err != nil {
-			return fmt.Errorf("read the image: %w", err)
+			return fmt.Errorf("cannot read the image: %w", err)
 		}
 		if !held || bytes.Equal(piece, zeros[:len(piece)]) {
 			continue

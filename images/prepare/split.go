@@ -65,7 +65,7 @@ func moveDirectory(c *chroot, p *placed) error {
 	const script = `mkdir -p /run/split; mount -n -t "$1" "$2" /run/split; cp -a "$3/." /run/split; umount -n /run/split`
 	err = c.run("sh", "-ec", script, "sh", p.FS.Kind, device(p), p.Mount)
 	if err != nil {
-		return fmt.Errorf("copy %s to its partition of %s: %w\nIf it does not fit, give --split a larger size",
+		return fmt.Errorf("failed to copy %s to its partition (%s): %w\nIf the data does not fit, specify a larger --split size",
 			p.Mount, size(p.Size), err)
 	}
 	dir := p.Mount[1:]

@@ -33,7 +33,7 @@ var mountOptions = []string{"nodev", "nosuid", "noexec", "noatime", "nodiratime"
 // ParseSplits reads values of the form PATH=SIZE,OPTION,...
 func ParseSplits(values []string) ([]Split, error) {
 	if len(values) > maxSplits {
-		return nil, fmt.Errorf("%d partitions are over the limit of %d", len(values), maxSplits)
+		return nil, fmt.Errorf("%d partitions exceed the limit of %d", len(values), maxSplits)
 	}
 	var all []Split
 	for _, value := range values {
@@ -42,7 +42,7 @@ func ParseSplits(values []string) ([]Split, error) {
 			return nil, fmt.Errorf("%.80q: %w", value, err)
 		}
 		if slices.ContainsFunc(all, func(other Split) bool { return other.Path == s.Path }) {
-			return nil, fmt.Errorf("%s is given twice", s.Path)
+			return nil, fmt.Errorf("%s is specified twice", s.Path)
 		}
 		all = append(all, s)
 	}
@@ -54,7 +54,7 @@ func parseSplit(value string) (Split, error) {
 	dir, sizeText, hasSize := strings.Cut(fields[0], "=")
 	s := Split{Path: path.Clean(dir), Options: fields[1:], text: value}
 	if slices.Contains(strings.Split(dir, "/"), "..") {
-		return s, errors.New(`write the path without ".."`)
+		return s, errors.New(`the path must not contain ".."`)
 	}
 	err := examine.CheckMountPoint(s.Path)
 	if err != nil {
@@ -66,7 +66,7 @@ func parseSplit(value string) (Split, error) {
 	if hasSize || s.Path != "/var" {
 		n, ok := settings.ParseSize(strings.ToLower(sizeText))
 		if !ok {
-			return s, errors.New("write a path, a size and any mount options, such as /var/log=8GB,nodev,nosuid")
+			return s, errors.New("specify a path, a size and optional mount options, such as /var/log=8GB,nodev,nosuid")
 		}
 		if n < minSplitBytes || n > images.DefaultMaxBytes {
 			return s, fmt.Errorf("the size must be between %s and %s", size(minSplitBytes), size(images.DefaultMaxBytes))

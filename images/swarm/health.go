@@ -171,7 +171,7 @@ func (s *swarm) failed(t *transfer, how wire.BadChunk, now time.Time) {
 		t.from.resting.fail(now, 1, firstRest)
 		t.to.cutOff.fail(now, isolateAfter, 10*time.Second)
 		if t.to.cutOff.failures == isolateAfter {
-			s.log.Warn("a machine cannot fetch from its neighbours, so this node sends it the image; look for port isolation or a firewall between them",
+			s.log.Warn("a machine cannot download from its peers, so this node is sending the image directly; check for port isolation or a firewall between the machines",
 				"task", t.to.task, "machine", t.to.addr.Addr(), "neighbour", t.from.addr)
 		}
 	}
@@ -185,10 +185,10 @@ func (s *swarm) accuse(by *member, at netip.AddrPort, chunk int) {
 	}
 	by.accusations++
 	if by.accusations > maxAccusations {
-		s.log.Warn("a machine receives wrong bytes from several neighbours; check its memory and network card", "task", by.task, "machine", by.addr.Addr())
+		s.log.Warn("a machine reported corrupt data from several peers; check its memory and NIC", "task", by.task, "machine", by.addr.Addr())
 		return
 	}
 	source.dropped = true
-	s.log.Warn("a machine sent wrong bytes and is no longer a source; check its memory and network card",
+	s.log.Warn("a machine sent corrupt data and is no longer used as a download source; check its memory and NIC",
 		"task", source.task, "machine", at.Addr(), "chunk", chunk, "reported_by", by.addr.Addr())
 }

@@ -71,11 +71,11 @@ func (img image) here(chunk int) bool { return img.store.Holds(img.names[chunk])
 func (img image) check(state wire.SwarmState) error {
 	switch {
 	case state.Lane < 0 || state.Lane >= wire.MaxLanes:
-		return fmt.Errorf("lane %d of %d", state.Lane, wire.MaxLanes)
+		return fmt.Errorf("lane %d is out of range (%d lanes)", state.Lane, wire.MaxLanes)
 	case len(state.Key) > maxKey:
 		return fmt.Errorf("the key is longer than %d bytes", maxKey)
 	case img.lacks(state.Has), img.lacks(state.Wants), img.lacks(state.Repacked):
-		return errors.New("it names a chunk that is zeros or not in the image")
+		return errors.New("the request refers to a chunk that is all zeros or not in the image")
 	}
 	return nil
 }

@@ -95,7 +95,7 @@ func (b *block) finish(chain sink, p *part) error {
 		}
 	}
 	if !bytes.Equal(got, p.data[:p.packed]) {
-		return damaged("the data of block %d does not match its checksum", b.header.number)
+		return damaged("checksum mismatch in block %d", b.header.number)
 	}
 	return nil
 }

@@ -48,7 +48,7 @@ func newFilter(f filterFlags) (filter, error) {
 	case f.id == 10 && ok && start%4 == 0:
 		return &arm64{pos: start}, nil
 	case names[f.id] != "":
-		return nil, fmt.Errorf("%w: the xz filter for %s; repack it with: xz -dc FILE | xz -9 > NEW.xz", ErrUnsupported, names[f.id])
+		return nil, fmt.Errorf("%w: the xz filter for %s; recompress the file: xz -dc FILE | xz -9 > NEW.xz", ErrUnsupported, names[f.id])
 	}
 	return nil, fmt.Errorf("%w: xz filter %#x with %d bytes of properties", ErrUnsupported, f.id, len(f.props))
 }

@@ -111,16 +111,16 @@ func (f *frame) openStream() error {
 		if f.streams > 0 {
 			return damaged("unexpected bytes follow the compressed data")
 		}
-		return damaged("it has no xz header")
+		return damaged("missing xz header")
 	}
 	if _, err := io.ReadFull(f.r, head[4:]); err != nil {
 		return cutShort(err)
 	}
 	switch {
 	case [6]byte(head[:]) != magic:
-		return damaged("it has no xz header")
+		return damaged("missing xz header")
 	case crc32.ChecksumIEEE(head[6:8]) != binary.LittleEndian.Uint32(head[8:]):
-		return damaged("its header does not match its checksum")
+		return damaged("header checksum mismatch")
 	case head[6] != 0 || head[7] > 15:
 		return fmt.Errorf("%w: a newer version of the xz format", ErrUnsupported)
 	}
@@ -143,7 +143,7 @@ func (f *frame) openBlock(size byte) (*part, error) {
 	}
 	sum := len(head) - 4
 	if crc32.ChecksumIEEE(head[:sum]) != binary.LittleEndian.Uint32(head[sum:]) {
-		return nil, damaged("the header of block %d does not match its checksum", f.blocks+1)
+		return nil, damaged("header checksum mismatch in block %d", f.blocks+1)
 	}
 	h, err := parseHeader(head[1:sum], f.maxDictionary)
 	if err != nil {
@@ -168,7 +168,7 @@ func (f *frame) chunk() (*part, error) {
 		return f.closeBlock()
 	case control < 0x80:
 		if control > 2 {
-			return nil, damaged("block %d has an unknown kind of chunk", f.block.number)
+			return nil, damaged("unknown chunk type in block %d", f.block.number)
 		}
 		var size [2]byte
 		if err := f.read(size[:]); err != nil {
@@ -202,7 +202,7 @@ func (f *frame) closeBlock() (*part, error) {
 	h := f.block
 	size := f.unpadded - h.size
 	if h.hasPacked && h.packed != size || h.hasUnpacked && h.unpacked != f.unpacked {
-		return nil, damaged("block %d is not as long as its header says", h.number)
+		return nil, damaged("the size of block %d does not match its header", h.number)
 	}
 	if err := f.padding(f.unpadded); err != nil {
 		return nil, err
@@ -225,7 +225,7 @@ func (f *frame) padding(n uint64) error {
 			return err
 		}
 		if b != 0 {
-			return damaged("its padding is not zero")
+			return damaged("nonzero padding")
 		}
 	}
 	return nil
@@ -251,7 +251,7 @@ func (f *frame) closeStream() error {
 		return err
 	}
 	if count != f.blocks {
-		return damaged("its index lists %d blocks, it has %d", count, f.blocks)
+		return damaged("the index lists %d blocks, but the stream has %d", count, f.blocks)
 	}
 	for range count {
 		unpadded, err := index.uvarint()
@@ -265,7 +265,7 @@ func (f *frame) closeStream() error {
 		f.record(unpadded, unpacked)
 	}
 	if !bytes.Equal(f.sizes.Sum(nil), want) {
-		return damaged("its index does not match its blocks")
+		return damaged("the index does not match the blocks")
 	}
 	for index.n%4 != 0 {
 		b, err := index.ReadByte()
@@ -273,7 +273,7 @@ func (f *frame) closeStream() error {
 			return err
 		}
 		if b != 0 {
-			return damaged("its padding is not zero")
+			return damaged("nonzero padding")
 		}
 	}
 	var foot [16]byte
@@ -282,11 +282,11 @@ func (f *frame) closeStream() error {
 	}
 	switch {
 	case binary.LittleEndian.Uint32(foot[:]) != index.sum:
-		return damaged("its index does not match its checksum")
+		return damaged("index checksum mismatch")
 	case crc32.ChecksumIEEE(foot[8:14]) != binary.LittleEndian.Uint32(foot[4:]),
 		(uint64(binary.LittleEndian.Uint32(foot[8:]))+1)*4 != index.n+4,
 		[2]byte(foot[12:14]) != f.flags, string(foot[14:]) != "YZ":
-		return damaged("its footer does not match the rest")
+		return damaged("invalid stream footer")
 	}
 	f.inStream = false
 	return nil
@@ -328,5 +328,5 @@ func uvarint(r io.ByteReader) (uint64, error) {
 			return n, nil
 		}
 	}
-	return 0, damaged("it contains a malformed number")
+	return 0, damaged("malformed integer")
 }

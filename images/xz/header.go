@@ -69,7 +69,7 @@ func parseHeader(b []byte, maxDictionary int64) (*header, error) {
 }
 
 // errHeader is for a header whose checksum is good, and that ends too early.
-var errHeader = damaged("the header of a block is invalid")
+var errHeader = damaged("invalid block header")
 
 func readFilter(r *bytes.Reader) (filterFlags, error) {
 	id, err := uvarint(r)
@@ -91,14 +91,14 @@ func readFilter(r *bytes.Reader) (filterFlags, error) {
 // setDictionary reads the properties of LZMA2 (§5.3.1).
 func (h *header) setDictionary(props []byte, limit int64) error {
 	if len(props) != 1 || props[0] > 40 {
-		return fmt.Errorf("%w: unknown properties of LZMA2", ErrUnsupported)
+		return fmt.Errorf("%w: unknown LZMA2 properties", ErrUnsupported)
 	}
 	size := int64(1)<<32 - 1
 	if props[0] < 40 {
 		size = int64(2|props[0]&1) << (props[0]/2 + 11)
 	}
 	if size > limit {
-		return fmt.Errorf("%w: its xz dictionary of %d MiB is over the limit of %d MiB; repack it with: xz -dc FILE | xz -9 > NEW.xz",
+		return fmt.Errorf("%w: the xz dictionary size of %d MiB exceeds the limit of %d MiB; recompress the file: xz -dc FILE | xz -9 > NEW.xz",
 			ErrUnsupported, (size+1<<20-1)>>20, limit>>20)
 	}
 	h.dictionary = int(size)

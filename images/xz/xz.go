@@ -13,7 +13,7 @@ import (
 // What is wrong with a file; errors.Is tells them apart.
 var (
 	ErrDamaged     = errors.New("the xz data is damaged")
-	ErrCutShort    = errors.New("the xz data is cut short")
+	ErrCutShort    = errors.New("the xz data is truncated")
 	ErrUnsupported = errors.New("not supported")
 )
 

@@ -20,7 +20,7 @@ import (
 
 func AuditCommand(node *cli.Node) *cobra.Command {
 	var filter client.AuditFilter
-	cmd := &cobra.Command{Use: "audit", Short: "List what people and nodes have done, newest first", Args: cobra.NoArgs,
+	cmd := &cobra.Command{Use: "audit", Short: "Show the audit log, newest records first", Args: cobra.NoArgs,
 		Example: `  # What happened to a machine in the last week
   lpmos audit --machine web-01 --since 7d
   # Who erased what
@@ -50,21 +50,21 @@ func AuditCommand(node *cli.Node) *cobra.Command {
 			return err
 		})}
 	f := cmd.Flags()
-	f.StringVar(&filter.By, "by", "", "only what this `person` or token did")
-	f.StringVar(&filter.Machine, "machine", "", "only records about this machine (its id, name, MAC or serial)")
-	f.StringVar(&filter.Batch, "batch", "", "only records about the batch with this `id`")
-	f.StringVar(&filter.Text, "search", "", "only records that contain these `words`")
-	f.StringSliceVar(&filter.Kinds, "kind", nil, "only records of these `kinds` (user.created) or about these subjects (user,token); lpmos audit kinds lists them")
-	f.Var(periodFlag{at: &filter.Since}, "since", "only records from this date, time or age on: 2026-03-01, \"2026-03-01 14:30\", 12h, 7d")
-	f.Var(periodFlag{at: &filter.Until, isEnd: true}, "until", "only records before this time or age, or up to the end of this date")
-	f.Uint64Var(&filter.Before, "before", 0, "only records older than the one with this sequence `number`; a full page ends with the one to give")
+	f.StringVar(&filter.By, "by", "", "show only actions by this `user` or API token")
+	f.StringVar(&filter.Machine, "machine", "", "show only records about this machine (ID, name, MAC or serial number)")
+	f.StringVar(&filter.Batch, "batch", "", "show only records about the batch with this `ID`")
+	f.StringVar(&filter.Text, "search", "", "show only records that contain these `words`")
+	f.StringSliceVar(&filter.Kinds, "kind", nil, "show only these `kinds` of records (user.created) or subjects (user,token); see lpmos audit kinds")
+	f.Var(periodFlag{at: &filter.Since}, "since", "show only records since this date, time or age: 2026-03-01, \"2026-03-01 14:30\", 12h, 7d")
+	f.Var(periodFlag{at: &filter.Until, isEnd: true}, "until", "show only records before this time or age, or through the end of this date")
+	f.Uint64Var(&filter.Before, "before", 0, "show only records before this sequence `number`; a full page ends with the number for the next page")
 	f.IntVar(&filter.Limit, "limit", 200, "maximum number of records, up to 10,000")
 	cmd.AddCommand(auditExport(node), auditVerify(node), auditKinds(node))
 	return cmd
 }
 
 func auditKinds(node *cli.Node) *cobra.Command {
-	return &cobra.Command{Use: "kinds", Short: "List the kinds of records, for --kind", Args: cobra.NoArgs,
+	return &cobra.Command{Use: "kinds", Short: "List the record kinds that --kind accepts", Args: cobra.NoArgs,
 		RunE: node.With(func(cmd *cobra.Command, c *client.Client, _ []string) error {
 			summary, err := c.AuditSummary(cmd.Context())
 			if err != nil {
@@ -80,9 +80,9 @@ func auditKinds(node *cli.Node) *cobra.Command {
 
 func auditExport(node *cli.Node) *cobra.Command {
 	var force, stored bool
-	cmd := &cobra.Command{Use: "export FILE", Short: "Write the whole audit to a file, one JSON document per line", Args: cli.Exactly(1, "the file to write, or - for standard output"),
-		Long: "Writes the audit log, oldest record first. Each record holds the hash of the previous one. So an export, or just its last " +
-			"hash, proves later that nothing up to that point was changed.",
+	cmd := &cobra.Command{Use: "export FILE", Short: "Export the audit log to a file, one JSON record per line", Args: cli.Exactly(1, "an output file, or - for standard output"),
+		Long: "Exports the audit log, oldest record first. Each record includes the hash of the previous record, so you can use an export, or just its last " +
+			"hash, to prove later that the log was not modified up to that point.",
 		Example: `  lpmos audit export audit.ndjson`,
 		RunE: node.With(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			export := c.ExportAudit
@@ -98,10 +98,10 @@ func auditExport(node *cli.Node) *cobra.Command {
 			}
 			f, err := os.OpenFile(args[0], flags, 0o600)
 			if errors.Is(err, fs.ErrExist) {
-				return &cli.Hinted{Err: &cli.ConflictError{Err: fmt.Errorf("%s already exists; nothing was written", args[0])}, Hint: "give another name, or --force to overwrite it"}
+				return &cli.Hinted{Err: &cli.ConflictError{Err: fmt.Errorf("%s already exists; nothing was written", args[0])}, Hint: "choose a different filename, or use --force to overwrite the file"}
 			}
 			if err != nil {
-				return fmt.Errorf("export the audit log: %w", err)
+				return fmt.Errorf("failed to export the audit log: %w", err)
 			}
 			if err := errors.Join(export(cmd.Context(), f), f.Sync(), f.Close()); err != nil {
 				return err
@@ -109,7 +109,7 @@ func auditExport(node *cli.Node) *cobra.Command {
 			return node.Done(cmd.OutOrStdout(), "exported", args[0])
 		})}
 	cmd.Flags().BoolVar(&force, "force", false, "overwrite the file if it exists")
-	cmd.Flags().BoolVar(&stored, "stored", false, "leave out the sentences that no hash covers")
+	cmd.Flags().BoolVar(&stored, "stored", false, "omit the human-readable descriptions, which are not covered by the hashes")
 	return cmd
 }
 
@@ -117,12 +117,12 @@ func auditExport(node *cli.Node) *cobra.Command {
 const maxAuditLine = 1 << 20
 
 func auditVerify(node *cli.Node) *cobra.Command {
-	return &cobra.Command{Use: "verify FILE", Short: "Check that nothing in an exported audit was changed, removed or reordered", Args: cli.Exactly(1, "a file written by lpmos audit export"),
+	return &cobra.Command{Use: "verify FILE", Short: "Check an audit log export for modified, removed or reordered records", Args: cli.Exactly(1, "a file written by lpmos audit export"),
 		Example: `  lpmos audit verify audit.ndjson`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			f, err := os.Open(args[0])
 			if err != nil {
-				return fmt.Errorf("read the audit log: %w", err)
+				return fmt.Errorf("cannot read the audit log: %w", err)
 			}
 			defer func() { _ = f.Close() }()
 			records, err := ReadAudit(f)
@@ -139,7 +139,7 @@ func auditVerify(node *cli.Node) *cobra.Command {
 			}
 			return node.Print(cmd.OutOrStdout(), map[string]any{"records": len(records), "last": last}, func(w io.Writer) {
 				cli.Row(w, "records", len(records))
-				cli.Row(w, "intact", "each record follows the previous one")
+				cli.Row(w, "intact", "the hash chain is valid")
 				if unbroken := audit.Unbroken(records); len(unbroken) < len(records) {
 					cli.Row(w, "complete since", cli.When(unbroken[0].At)+"; before that, the node kept only "+lastingRecords)
 				}
@@ -149,13 +149,13 @@ func auditVerify(node *cli.Node) *cobra.Command {
 }
 
 // lastingRecords names the records that are kept longer than the others.
-const lastingRecords = "records about people, tokens, policy and protection"
+const lastingRecords = "records about users, tokens, policy and machine protection"
 
 // warnOfOtherWording names the sentences that this version would not write. The chain does not cover them.
 func warnOfOtherWording(w io.Writer, records []*audit.Record) {
 	for _, r := range records {
 		if now := r.Sentence(); r.What != "" && r.What != now {
-			_, _ = fmt.Fprintf(cli.Folded(w), "warning: record %d is worded as %q; this version reads it as %q\n", r.Seq, r.What, now)
+			_, _ = fmt.Fprintf(cli.Folded(w), "warning: the description of record %d is %q in the file, but %q in this version\n", r.Seq, r.What, now)
 		}
 	}
 }

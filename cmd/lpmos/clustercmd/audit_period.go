@@ -43,5 +43,5 @@ func parseMoment(text string, isEnd bool, now time.Time) (time.Time, error) {
 	if age, err := time.ParseDuration(text); err == nil && age >= 0 {
 		return now.Add(-age), nil
 	}
-	return time.Time{}, errors.New(`give a date (2026-03-01), a time ("2026-03-01 14:30") or an age (90m, 12h, 7d)`)
+	return time.Time{}, errors.New(`specify a date (2026-03-01), a time ("2026-03-01 14:30") or an age (90m, 12h, 7d)`)
 }

@@ -14,12 +14,12 @@ import (
 
 func FirmwareCACommand(node *cli.Node) *cobra.Command {
 	var format string
-	cmd := &cobra.Command{Use: "firmware-ca", Short: "Print the certificate that machines' firmware has to trust for HTTPS boot", Args: cobra.NoArgs,
-		Long: "Prints the certificate that a machine's firmware has to trust before it can boot over HTTPS from a\n" +
+	cmd := &cobra.Command{Use: "firmware-ca", Short: "Print the CA certificate that firmware must trust for HTTPS boot", Args: cobra.NoArgs,
+		Long: "Prints the CA certificate that a machine's firmware must trust to boot over HTTPS from a\n" +
 			"node with https_boot: cluster. The certificate is not secret.",
 		Example: "  # For a BMC\n" +
 			"  lpmos firmware-ca > lpmos.pem\n" +
-			"  # For the firmware's setup program, which usually reads it from a FAT-formatted disk\n" +
+			"  # For the UEFI setup utility, which usually reads certificates from a FAT-formatted disk\n" +
 			"  lpmos firmware-ca --format der > lpmos.cer",
 		RunE: node.With(func(cmd *cobra.Command, c *client.Client, _ []string) error {
 			encode, ok := FirmwareFormats[format]
@@ -40,7 +40,7 @@ func FirmwareCACommand(node *cli.Node) *cobra.Command {
 			_, err = cmd.OutOrStdout().Write(encode(block.Bytes))
 			return err
 		})}
-	cmd.Flags().StringVar(&format, "format", "pem", "pem, der, or efi: a signature list, as EDK2 stores it in TlsCaCertificate")
+	cmd.Flags().StringVar(&format, "format", "pem", "pem, der, or efi (an EFI signature list for the EDK2 variable TlsCaCertificate)")
 	return cmd
 }
 

@@ -19,17 +19,17 @@ import (
 )
 
 func LeaseCommand(node *cli.Node) *cobra.Command {
-	cmd := &cobra.Command{Use: "lease", Short: "List the addresses in use, or release one"}
+	cmd := &cobra.Command{Use: "lease", Short: "List, export and release DHCP leases"}
 	var all bool
-	list := &cobra.Command{Use: "list", Short: "List the addresses in use", Args: cobra.NoArgs,
-		Long: "Lists the addresses that this node knows to be in use. Each node lists only its own leases; use --node to ask another " +
-			"one. The states are:\n\n" +
-			"  kept      belongs to a known machine permanently; every node assigns it\n" +
+	list := &cobra.Command{Use: "list", Short: "List DHCP leases and reservations", Args: cobra.NoArgs,
+		Long: "Lists the IP addresses that are in use. Each node lists only its own leases; use --node to query another " +
+			"node. The states are:\n\n" +
+			"  kept      permanently assigned to a known machine, on every node\n" +
 			"  lent      leased by this node to an unknown machine, until the time shown\n" +
-			"  reserved  for a machine, by this node's configuration\n" +
-			"  resting   held back for a while, because another host used it or it was just released\n" +
-			"  ended     expired, and only listed with --all\n\n" +
-			"A machine gets an ended lease back if it asks before another machine needs the address.",
+			"  reserved  reserved for a machine in this node's configuration\n" +
+			"  resting   temporarily unavailable, because another host used it or it was just released\n" +
+			"  ended     expired (listed only with --all)\n\n" +
+			"A machine whose lease expired gets the same address again, unless it was reassigned in the meantime.",
 		RunE: node.With(func(cmd *cobra.Command, c *client.Client, _ []string) error {
 			leases, err := c.Leases(cmd.Context(), all)
 			if err != nil {
@@ -49,13 +49,13 @@ func LeaseCommand(node *cli.Node) *cobra.Command {
 
 func leaseExport(node *cli.Node) *cobra.Command {
 	var format string
-	cmd := &cobra.Command{Use: "export", Short: "Print addresses in use for another program: csv, dnsmasq or isc", Args: cobra.NoArgs,
+	cmd := &cobra.Command{Use: "export", Short: "Export leases and reservations in csv, dnsmasq or isc format", Args: cobra.NoArgs,
 		Long: "Prints the addresses in use in one of these formats:\n\n" +
 			"  csv      one line per address, with a header\n" +
 			"  dnsmasq  a file for dnsmasq's dhcp-hostsfile: MAC,ADDRESS,NAME\n" +
 			"  isc      host declarations for dhcpd.conf\n\n" +
-			"The formats dnsmasq and isc list the kept, reserved and lent addresses whose MAC is known. A NIC that is moving to " +
-			"another address is listed once, with the new one.",
+			"The dnsmasq and isc formats include kept, reserved and lent addresses with a known MAC address. A NIC that is moving to " +
+			"another IP address is listed only with its new address.",
 		Example: `  lpmos lease export --format dnsmasq > hosts.dhcp`,
 		RunE: node.With(func(cmd *cobra.Command, c *client.Client, _ []string) error {
 			write, ok := LeaseFormats[format]
@@ -155,9 +155,9 @@ func hostName(name string) string {
 }
 
 func leaseRelease(node *cli.Node) *cobra.Command {
-	return &cobra.Command{Use: "release ADDRESS|MAC", Short: "Release an address that this node has leased or is holding back", Args: cli.Exactly(1, "an IPv4 address, or the MAC that has it"),
-		Long: "Releases an address, so that another machine can get it. The machine that has it is not notified, and may keep using it " +
-			"until it tries to renew it. So release only addresses that are no longer in use. The node logs who released it.",
+	return &cobra.Command{Use: "release ADDRESS|MAC", Short: "Release a leased or temporarily unavailable IP address on this node", Args: cli.Exactly(1, "the IPv4 address or MAC address of a lease"),
+		Long: "Releases an IP address so that it can be assigned to another machine. The current client is not notified and may keep using the address " +
+			"until it tries to renew the lease, so release only addresses that are no longer in use. The node logs who released the address.",
 		Example: `  lpmos lease release 10.0.0.123
   lpmos lease release 52:54:00:12:34:56`,
 		RunE: node.With(func(cmd *cobra.Command, c *client.Client, args []string) error {

@@ -20,13 +20,13 @@ import (
 )
 
 func NodeCommand(node *cli.Node) *cobra.Command {
-	cmd := &cobra.Command{Use: "node", Short: "Manage the nodes of the cluster",
-		Long: "A node is a host that runs lpmos up, and the nodes of a cluster share one state. Voters decide on\n" +
-			"changes by majority, and one of them leads. A standby has no vote, but serves machines and users as\n" +
-			"the others do."}
+	cmd := &cobra.Command{Use: "node", Short: "Manage cluster nodes",
+		Long: "A node is a host that runs lpmos up. All nodes in a cluster share the same state. Voters elect a\n" +
+			"leader, and every change requires a quorum of voters. A standby does not vote, but serves machines\n" +
+			"and users like any other node."}
 	cmd.AddCommand(nodeToken(node), nodeList(node), nodeShow(node),
-		nodeVerb(node, "promote", "Make a node a voter", "promoted", "Give n3 a vote", (*client.Client).Promote),
-		nodeVerb(node, "demote", "Make a node a standby; it still serves machines and users", "demoted", "Take the vote from n3", (*client.Client).Demote),
+		nodeVerb(node, "promote", "Promote a node to voter", "promoted", "Promote n3 to voter", (*client.Client).Promote),
+		nodeVerb(node, "demote", "Demote a node to standby; it still serves machines and users", "demoted", "Demote n3 to standby", (*client.Client).Demote),
 		nodeTransfer(node), nodeRemove(node), nodeIntroduce(node), nodeAuthority(node), nodeCertificates(node), nodeRenew(node))
 	return cmd
 }
@@ -34,12 +34,12 @@ func NodeCommand(node *cli.Node) *cobra.Command {
 func nodeToken(node *cli.Node) *cobra.Command {
 	var setup bool
 	cmd := &cobra.Command{Use: "token", Short: "Print the command that joins a new node to the cluster", Args: cobra.NoArgs,
-		Long: "Prints the command to run as root on the new node. Its token can be used once. The new node needs\n" +
-			"no configuration: it gets a free name, and listens on the address from which it reaches this one.\n" +
-			"This node has to have a cluster_listen that the new one can reach; the default is loopback.",
+		Long: "Prints a command with a single-use join token. Run it as root on the new node. The new node needs\n" +
+			"no configuration: it gets an unused name and listens on the address it uses to reach this node.\n" +
+			"This node's cluster_listen address must be reachable from the new node; the default is loopback.",
 		Example: "  # Print the command, then run it as root on the new host\n" +
 			"  lpmos node token --setup\n" +
-			"  # The token and the address alone, for a script\n" +
+			"  # Print only the token and the address, for scripts\n" +
 			"  lpmos node token --json",
 		RunE: node.With(func(cmd *cobra.Command, c *client.Client, _ []string) error {
 			t, err := c.NewToken(cmd.Context())
@@ -54,7 +54,7 @@ func nodeToken(node *cli.Node) *cobra.Command {
 				return err
 			}
 			if !node.JSON {
-				_, _ = fmt.Fprintf(cli.Notes(cmd), "run this on the new node before %s; it works once\n", cli.When(t.ExpiresAt))
+				_, _ = fmt.Fprintf(cli.Notes(cmd), "run this command on the new node before %s; the token can be used only once\n", cli.When(t.ExpiresAt))
 				if !setup {
 					_, _ = fmt.Fprintln(cli.Notes(cmd), "hint: to run the new node as a service, replace up with setup")
 				}
@@ -62,7 +62,7 @@ func nodeToken(node *cli.Node) *cobra.Command {
 			}
 			return nil
 		})}
-	cmd.Flags().BoolVar(&setup, "setup", false, "print a command that also asks which interface to serve, and starts the service")
+	cmd.Flags().BoolVar(&setup, "setup", false, "print a command that also prompts for an interface and starts the service")
 	return cmd
 }
 
@@ -72,16 +72,16 @@ func warnOfLoopback(w io.Writer, address string) {
 	if host != "localhost" && !net.ParseIP(host).IsLoopback() {
 		return
 	}
-	_, _ = fmt.Fprintf(cli.Folded(w), "warning: %s is a loopback address, so this command works on no other host\n"+
+	_, _ = fmt.Fprintf(cli.Folded(w), "warning: %s is a loopback address, so this command will not work on other hosts\n"+
 		"hint: set cluster_listen: IP:4747 in this node's configuration (%s), with an\n"+
 		"      address that the new host can reach; restart the node, and run lpmos node token again\n"+
-		"hint: for a trial on this host, give the new node a directory and ports of its own by adding\n"+
+		"hint: to test on this host, run the new node with a separate data directory and ports by adding\n"+
 		"      --config= --data-dir DIR --listen 127.0.0.1:0 --cluster-listen 127.0.0.1:0\n", address, cli.DefaultConfig)
 }
 
 func nodeList(node *cli.Node) *cobra.Command {
-	return &cobra.Command{Use: "list", Short: "List the nodes of the cluster", Args: cobra.NoArgs,
-		Example: "  # See which node leads, and whether all are reachable\n" +
+	return &cobra.Command{Use: "list", Short: "List cluster nodes", Args: cobra.NoArgs,
+		Example: "  # Find the leader and check that all nodes are reachable\n" +
 			"  lpmos node list",
 		RunE: node.With(func(cmd *cobra.Command, c *client.Client, _ []string) error {
 			v, err := c.Cluster(cmd.Context())
@@ -129,7 +129,7 @@ func roundTrip(m types.Member, here string) string {
 }
 
 func nodeShow(node *cli.Node) *cobra.Command {
-	return &cobra.Command{Use: "status", Short: "Show the cluster as this node sees it, and which node holds which image", Args: cobra.NoArgs,
+	return &cobra.Command{Use: "status", Short: "Show cluster and image replication status, as seen from this node", Args: cobra.NoArgs,
 		Example: "  # See whether every node has a copy of each image\n" +
 			"  lpmos node status",
 		RunE: node.With(func(cmd *cobra.Command, c *client.Client, _ []string) error {
@@ -217,19 +217,19 @@ func member(ctx context.Context, c *client.Client, word string) (types.Member, e
 	case 1:
 		return named[0], nil
 	case 0:
-		return types.Member{}, &cli.Hinted{Err: &client.Error{Problem: *types.NewProblem(http.StatusNotFound, "there is no node "+word)},
-			Hint: "the nodes are: " + strings.Join(all, ", ")}
+		return types.Member{}, &cli.Hinted{Err: &client.Error{Problem: *types.NewProblem(http.StatusNotFound, "node not found: "+word)},
+			Hint: "available nodes: " + strings.Join(all, ", ")}
 	}
 	var ids []string
 	for _, m := range named {
 		ids = append(ids, m.ID)
 	}
-	return types.Member{}, &cli.Hinted{Err: &cli.ConflictError{Err: fmt.Errorf("%d nodes are named %s", len(named), word)}, Hint: "choose one by its id: " + strings.Join(ids, ", ")}
+	return types.Member{}, &cli.Hinted{Err: &cli.ConflictError{Err: fmt.Errorf("%d nodes are named %s", len(named), word)}, Hint: "specify the node by ID: " + strings.Join(ids, ", ")}
 }
 
 // nodeVerb is a command that does one thing to one node.
 func nodeVerb(node *cli.Node, verb, short, done, example string, do func(*client.Client, context.Context, string) error) *cobra.Command {
-	return &cobra.Command{Use: verb + " NODE", Short: short, Args: cli.Exactly(1, "a node's name or id"),
+	return &cobra.Command{Use: verb + " NODE", Short: short, Args: cli.Exactly(1, "a node name or ID"),
 		Example: "  # " + example + "\n  lpmos node " + verb + " n3",
 		RunE: node.With(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			m, err := member(cmd.Context(), c, args[0])
@@ -245,34 +245,34 @@ func nodeVerb(node *cli.Node, verb, short, done, example string, do func(*client
 
 func atMostOneNode(_ *cobra.Command, args []string) error {
 	if len(args) > 1 {
-		return &cli.UsageError{Err: errors.New("give at most one node's name or id")}
+		return &cli.UsageError{Err: errors.New("specify at most one node name or ID")}
 	}
 	return nil
 }
 
 func nodeIntroduce(node *cli.Node) *cobra.Command {
-	return &cobra.Command{Use: "introduce ADDRESS", Short: "Reconnect this node after all nodes got new addresses", Args: cli.Exactly(1, "the cluster address of another node"),
-		Long: "Tells the node at ADDRESS where this one is. Run it on the host of every node but one, with the new\n" +
-			"cluster address of that one. It needs no majority. Nodes find each other without it if they share\n" +
-			"an IPv4 network, or if one of them kept its address.",
-		Example: "  # On the host of n2 and of n3: n1 is now at 10.1.0.1\n" +
+	return &cobra.Command{Use: "introduce ADDRESS", Short: "Reconnect this node after the IP addresses of all nodes changed", Args: cli.Exactly(1, "the cluster address of another node"),
+		Long: "Sends this node's address to the node at ADDRESS. Pick one node, and run this command with its new\n" +
+			"cluster address on each of the other nodes. No quorum is required. Nodes reconnect automatically if\n" +
+			"they share an IPv4 network, or if at least one node kept its address.",
+		Example: "  # Run on n2 and n3 after n1 moved to 10.1.0.1\n" +
 			"  lpmos node introduce 10.1.0.1:4747",
 		RunE: node.With(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			if err := c.Introduce(cmd.Context(), args[0]); err != nil {
 				return err
 			}
 			return node.Print(cmd.OutOrStdout(), map[string]string{"introduced": args[0]}, func(w io.Writer) {
-				_, _ = fmt.Fprintf(cli.Folded(w), "the node at %s now knows where this one is; lpmos node list shows who is still missing\n", args[0])
+				_, _ = fmt.Fprintf(cli.Folded(w), "sent this node's address to the node at %s; run lpmos node list to check for unreachable nodes\n", args[0])
 			})
 		})}
 }
 
 func nodeTransfer(node *cli.Node) *cobra.Command {
-	return &cobra.Command{Use: "transfer-leadership [NODE]", Short: "Hand leadership to the named node, or to any other voter",
+	return &cobra.Command{Use: "transfer-leadership [NODE]", Short: "Transfer leadership to the specified node, or to any other voter",
 		Args: atMostOneNode,
-		Example: "  # Before you restart the leader's host\n" +
+		Example: "  # Before you reboot the leader's host\n" +
 			"  lpmos node transfer-leadership\n" +
-			"  # Let n2 lead\n" +
+			"  # Make n2 the leader\n" +
 			"  lpmos node transfer-leadership n2",
 		RunE: node.With(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			to := ""
@@ -312,7 +312,7 @@ func awaitLeader(ctx context.Context, c *client.Client, fits func(id string) boo
 		}
 		select {
 		case <-ctx.Done():
-			return "", errors.New("the leader was asked to step down, but the new one is not known yet; see lpmos node list")
+			return "", errors.New("leadership transfer was requested, but the new leader is not known yet; see lpmos node list")
 		case <-time.After(100 * time.Millisecond):
 		}
 	}
@@ -320,10 +320,10 @@ func awaitLeader(ctx context.Context, c *client.Client, fits func(id string) boo
 
 func nodeRemove(node *cli.Node) *cobra.Command {
 	var yes bool
-	cmd := &cobra.Command{Use: "remove NODE", Short: "Remove a node from the cluster permanently", Args: cli.Exactly(1, "a node's name or id"),
-		Long: "Removes a node from the cluster. It loses its vote and gets no more updates; to return, it has to\n" +
-			"join again with an empty data directory. Machines that only this node can reach no longer netboot.",
-		Example: "  # Remove n3, after typing its name\n" +
+	cmd := &cobra.Command{Use: "remove NODE", Short: "Remove a node from the cluster permanently", Args: cli.Exactly(1, "a node name or ID"),
+		Long: "Removes a node from the cluster. The node stops voting and receiving updates, and can rejoin only\n" +
+			"with an empty data directory. Machines that no other node can reach can no longer PXE boot.",
+		Example: "  # Remove n3, with a confirmation prompt\n" +
 			"  lpmos node remove n3\n" +
 			"  # In a script\n" +
 			"  lpmos node remove n3 --yes",
@@ -349,9 +349,9 @@ func nodeRemove(node *cli.Node) *cobra.Command {
 // confirmRemove makes sure that the user knows which node is removed.
 func confirmRemove(cmd *cobra.Command, m types.Member) error {
 	if !cli.IsTerminal(cmd.InOrStdin()) {
-		return &cli.Hinted{Err: &cli.UsageError{Err: errors.New("standard input is not a terminal; nothing was removed")}, Hint: "give --yes"}
+		return &cli.Hinted{Err: &cli.UsageError{Err: errors.New("standard input is not a terminal; nothing was removed")}, Hint: "use --yes to skip the confirmation prompt"}
 	}
-	_, _ = fmt.Fprintf(cli.Notes(cmd), "%s in %s (%s) will leave the cluster. To return, it has to join again with an empty data directory.\n", m.Name, m.Region, memberRole(m))
-	prompt := fmt.Sprintf("Type its name to remove it (%s): ", m.Name)
+	_, _ = fmt.Fprintf(cli.Notes(cmd), "%s in %s (%s) will be removed from the cluster. It can rejoin only with an empty data directory.\n", m.Name, m.Region, memberRole(m))
+	prompt := fmt.Sprintf("Type the node name to confirm (%s): ", m.Name)
 	return cli.Confirm(cmd, prompt, "name", "nothing was removed", func(answer string) bool { return answer == m.Name })
 }

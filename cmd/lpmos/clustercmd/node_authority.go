@@ -12,10 +12,10 @@ import (
 
 func nodeAuthority(node *cli.Node) *cobra.Command {
 	var asPEM bool
-	cmd := &cobra.Command{Use: "authority", Short: "Print the fingerprint or certificate by which other hosts trust this cluster", Args: cobra.NoArgs,
-		Long: "Prints the fingerprint of the cluster's certificate authority, which is the same on every node and\n" +
-			"is not secret. On another host, set LPMOS_AUTHORITY to it or to a file with the certificate.\n\n" +
-			"For a node with its own tls_cert, use the authority that issued that certificate instead.",
+	cmd := &cobra.Command{Use: "authority", Short: "Print the fingerprint or certificate of the cluster CA", Args: cobra.NoArgs,
+		Long: "Prints the fingerprint of the cluster CA, which is the same on every node and is not secret. To trust\n" +
+			"the cluster from another host, set LPMOS_AUTHORITY to the fingerprint or to a CA certificate file.\n\n" +
+			"For a node with a custom tls_cert, use the CA that issued that certificate instead.",
 		Example: "  lpmos node authority\n  # For curl --cacert and Prometheus\n  lpmos node authority --pem > lpmos-ca.pem",
 		RunE: node.With(func(cmd *cobra.Command, c *client.Client, _ []string) error {
 			ca, err := c.Authority(cmd.Context())
@@ -30,6 +30,6 @@ func nodeAuthority(node *cli.Node) *cobra.Command {
 				}
 			})
 		})}
-	cmd.Flags().BoolVar(&asPEM, "pem", false, "print the certificate instead")
+	cmd.Flags().BoolVar(&asPEM, "pem", false, "print the PEM certificate instead of the fingerprint")
 	return cmd
 }

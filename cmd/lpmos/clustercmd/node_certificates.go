@@ -25,9 +25,9 @@ func certificateOf(m types.Member) nodeCertificate {
 	c := nodeCertificate{ID: m.ID, Name: m.Name, ExpiresAt: m.Described.CertificateExpires}
 	switch {
 	case !m.Reachable:
-		c.Detail = "unreachable; it renews at its next start if that is due"
+		c.Detail = "unreachable; the certificate is renewed at the next startup if due"
 	case c.ExpiresAt.IsZero():
-		c.Detail = "its version does not report it; run lpmos doctor on its host"
+		c.Detail = "not reported by this node's version; run lpmos doctor on its host"
 	case c.ExpiresAt.Sub(m.SeenAt) < 14*24*time.Hour:
 		c.Detail = "renewal is overdue; run lpmos node renew " + m.Name
 	}
@@ -35,9 +35,9 @@ func certificateOf(m types.Member) nodeCertificate {
 }
 
 func nodeCertificates(node *cli.Node) *cobra.Command {
-	return &cobra.Command{Use: "certificates", Short: "Show when the certificate of each node expires", Args: cobra.NoArgs,
-		Long: "Shows when the certificate of each node expires. A certificate is valid for 90 days, and its node\n" +
-			"renews it after 60. To renew one now, use lpmos node renew.",
+	return &cobra.Command{Use: "certificates", Short: "Show when node certificates expire", Args: cobra.NoArgs,
+		Long: "Shows when each node's certificate expires. Certificates are valid for 90 days and are renewed\n" +
+			"automatically after 60 days. To renew a certificate now, run lpmos node renew.",
 		RunE: node.With(func(cmd *cobra.Command, c *client.Client, _ []string) error {
 			v, err := c.Cluster(cmd.Context())
 			if err != nil {
@@ -62,9 +62,9 @@ func nodeCertificates(node *cli.Node) *cobra.Command {
 }
 
 func nodeRenew(node *cli.Node) *cobra.Command {
-	return &cobra.Command{Use: "renew [NODE]", Short: "Renew the certificate of the named node, or of this one", Args: atMostOneNode,
-		Long: "Renews the certificate of the named node now, or that of this one. The node keeps its key and its\n" +
-			"connections. This also works while most of the cluster is unreachable.",
+	return &cobra.Command{Use: "renew [NODE]", Short: "Renew a node's certificate (default: this node)", Args: atMostOneNode,
+		Long: "Immediately renews the certificate of the specified node (default: this node). The node keeps its\n" +
+			"key and its connections. No quorum is required.",
 		Example: "  lpmos node renew n2",
 		RunE: node.With(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			if len(args) == 0 {

@@ -13,7 +13,7 @@ import (
 )
 
 func PolicyCommand(node *cli.Node) *cobra.Command {
-	cmd := &cobra.Command{Use: "policy", Short: "Show or change the rules for approving installs and switching machines"}
+	cmd := &cobra.Command{Use: "policy", Short: "Show or change the policy for approvals and power actions"}
 	show := &cobra.Command{Use: "show", Short: "Show the policy", Args: cobra.NoArgs,
 		RunE: node.With(func(cmd *cobra.Command, c *client.Client, _ []string) error {
 			p, err := c.Policy(cmd.Context())
@@ -24,16 +24,16 @@ func PolicyCommand(node *cli.Node) *cobra.Command {
 		})}
 	var limit, window, life, gap, softOff int
 	var second, confirmShutdowns, concerns string
-	set := &cobra.Command{Use: "set", Short: "Change the policy; settings that are not given keep their values", Args: cobra.NoArgs,
-		Long: "Changes the settings that are given, and keeps the others. The defaults below are those of a new\n" +
+	set := &cobra.Command{Use: "set", Short: "Change policy settings", Args: cobra.NoArgs,
+		Long: "Changes only the settings that you specify. The defaults shown below apply to a new\n" +
 			"cluster.\n\n" +
-			"The cap limits what one mistake can erase: once more machines than --cap are approved within\n" +
-			"--window, an admin has to approve as a second person.",
-		Example: "  # Allow 50 approvals in half an hour without a second person\n" +
+			"The cap limits how many machines a single mistake can erase. Approving more than --cap machines\n" +
+			"within --window requires an admin as second approver.",
+		Example: "  # Allow 50 approvals in 30 minutes without a second approver\n" +
 			"  lpmos policy set --cap 50 --window 30\n" +
-			"  # Have two people approve everything\n" +
+			"  # Always require a second approver\n" +
 			"  lpmos policy set --second-approver always\n" +
-			"  # Power machines on 5 seconds apart, and give a system 10 minutes to shut down\n" +
+			"  # Power on machines 5 seconds apart, and allow 10 minutes for a graceful shutdown\n" +
 			"  lpmos policy set --power-gap 5 --soft-off 600",
 		RunE: node.With(func(cmd *cobra.Command, c *client.Client, _ []string) error {
 			p, err := c.Policy(cmd.Context())
@@ -65,21 +65,21 @@ func PolicyCommand(node *cli.Node) *cobra.Command {
 			}
 			return node.Print(cmd.OutOrStdout(), p, func(w io.Writer) { showPolicy(w, p) })
 		})}
-	set.Flags().IntVar(&limit, "cap", 10, "how many plans may be approved in the window before a second person is needed")
-	set.Flags().IntVar(&window, "window", 10, "the time in which approvals count toward the cap, in `minutes`")
+	set.Flags().IntVar(&limit, "cap", 10, "number of plans that can be approved within --window without a second approver")
+	set.Flags().IntVar(&window, "window", 10, "period during which approvals count toward the cap, in `minutes`")
 	set.Flags().IntVar(&life, "approval-life", 60, "how long a new approval stays valid, in `minutes` (5 to 1440)")
-	set.Flags().StringVar(&second, "second-approver", "cap", "`when` a second person has to approve: cap (beyond the cap), always or never")
-	set.Flags().IntVar(&gap, "power-gap", 1, "`seconds` between two machines being powered on (0 to 60)")
-	set.Flags().IntVar(&softOff, "soft-off", 120, "`seconds` that a system has to shut down before its power is cut (0 to 1800)")
-	set.Flags().StringVar(&confirmShutdowns, "confirm-shutdowns", "", "`who` has to give the number of running machines that are shut down: interactive (only people) or always (scripts too)")
-	set.Flags().StringVar(&concerns, "concerns", "", "`what` to do about an install that is likely to go wrong, as on a bad machine: warn or refuse")
+	set.Flags().StringVar(&second, "second-approver", "cap", "`when` to require a second approver: cap (if the cap is exceeded), always or never")
+	set.Flags().IntVar(&gap, "power-gap", 1, "delay between powering on machines, in `seconds` (0 to 60)")
+	set.Flags().IntVar(&softOff, "soft-off", 120, "`seconds` to wait for a graceful shutdown before forcing the power off (0 to 1800)")
+	set.Flags().StringVar(&confirmShutdowns, "confirm-shutdowns", "", "`who` must confirm the number of running machines to shut down: interactive (interactive users only) or always (scripts too)")
+	set.Flags().StringVar(&concerns, "concerns", "", "`action` to take when an install is likely to fail, for example on failing hardware: warn or refuse")
 	cmd.AddCommand(show, set)
 	return cmd
 }
 
 func showPolicy(w io.Writer, p types.ErasePolicy) {
 	cli.Row(w, "cap", fmt.Sprintf("%d approvals in %d min", p.ApprovalCap, p.ApprovalWindowMinutes))
-	cli.Row(w, "second approver", map[string]string{"cap": "cap: beyond the cap", "always": "always: for every plan", "never": "never"}[p.SecondApprover])
+	cli.Row(w, "second approver", map[string]string{"cap": "cap: when the cap is exceeded", "always": "always: for every plan", "never": "never"}[p.SecondApprover])
 	if p.ApprovalLifeMinutes > 0 { // older nodes do not report it
 		cli.Row(w, "approval life", fmt.Sprintf("%d min", p.ApprovalLifeMinutes))
 	}

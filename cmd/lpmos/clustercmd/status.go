@@ -39,11 +39,11 @@ type nodeStatus struct {
 }
 
 func StatusCommand(node *cli.Node) *cobra.Command {
-	return &cobra.Command{Use: "status", Short: "Show a running node's cluster, networks, machines and tasks", Args: cobra.NoArgs,
-		Long: "Shows a running node's cluster, networks, machines and tasks.\n\n" +
-			"The exit code is 1 if the node does not answer or a line begins with PROBLEM, and otherwise 0. It is\n" +
-			"about the nodes only: a network alarm, a machine that needs attention, a failing webhook and dropped\n" +
-			"audit records leave it at 0.",
+	return &cobra.Command{Use: "status", Short: "Show the status of the cluster, networks, machines and tasks", Args: cobra.NoArgs,
+		Long: "Shows the status of the cluster, networks, machines and tasks, as reported by a running node.\n\n" +
+			"The exit code is 1 if the node does not respond or a line starts with PROBLEM, and 0 otherwise. It\n" +
+			"reflects node health only. Network alarms, machines that need attention, failing webhooks and\n" +
+			"dropped audit records do not affect the exit code.",
 		RunE: node.With(func(cmd *cobra.Command, c *client.Client, _ []string) error {
 			var s nodeStatus
 			var err error
@@ -123,7 +123,7 @@ func showStatus(w io.Writer, s nodeStatus, problems []string) {
 	cli.Row(w, "tasks", Counts(s.Stats.Tasks))
 	cli.Row(w, "images", s.Stats.Images)
 	if s.Audit != nil && s.Audit.Dropped > 0 {
-		cli.Row(w, "audit", fmt.Sprintf("old records were dropped (%d); it is complete since %s; lpmos audit export saves the rest", s.Audit.Dropped, cli.When(s.Audit.CompleteSince)))
+		cli.Row(w, "audit", fmt.Sprintf("old records were dropped (%d); the log is complete since %s; run lpmos audit export to save the remaining records", s.Audit.Dropped, cli.When(s.Audit.CompleteSince)))
 	}
 	cli.Row(w, needs, needsYou)
 }

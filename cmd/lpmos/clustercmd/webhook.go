@@ -16,13 +16,13 @@ import (
 	"github.com/lpmos/lpmos/ui/api/types"
 )
 
-const eventsUsage = "send only these `EVENTS`, with commas between them, or all; lpmos webhook events lists them"
+const eventsUsage = "comma-separated `EVENTS` to send, or all; see lpmos webhook events"
 
 func WebhookCommand(node *cli.Node) *cobra.Command {
-	cmd := &cobra.Command{Use: "webhook", Short: "Tell other programs about changes, such as failed installs"}
-	list := cli.ListCommand(node, "List webhooks and what they have yet to receive", (*client.Client).Webhooks, showWebhooks)
+	cmd := &cobra.Command{Use: "webhook", Short: "Notify other services of events, such as failed installs"}
+	list := cli.ListCommand(node, "List webhooks and their pending deliveries", (*client.Client).Webhooks, showWebhooks)
 	list.Example = `  lpmos webhook list`
-	remove := &cobra.Command{Use: "delete NAME", Short: "Delete a webhook", Args: cli.Exactly(1, "a webhook's name"),
+	remove := &cobra.Command{Use: "delete NAME", Short: "Delete a webhook", Args: cli.Exactly(1, "a webhook name"),
 		Example: `  lpmos webhook delete cmdb`,
 		RunE:    node.Act("deleted", (*client.Client).DeleteWebhook)}
 	cmd.AddCommand(webhookAdd(node), webhookSet(node), webhookTest(node), webhookEvents(node), list, remove)
@@ -52,16 +52,16 @@ func givenEvents(cmd *cobra.Command, given []string) ([]string, error) {
 		words = append(words, strings.Fields(word)...)
 	}
 	if cmd.Flags().Changed("events") && len(words) == 0 {
-		return nil, &cli.UsageError{Err: fmt.Errorf("--events is empty; give %s, or some that lpmos webhook events lists", fleet.AllEvents)}
+		return nil, &cli.UsageError{Err: fmt.Errorf("--events is empty; specify %s, or event names from lpmos webhook events", fleet.AllEvents)}
 	}
 	return words, nil
 }
 
 func webhookAdd(node *cli.Node) *cobra.Command {
 	var given []string
-	cmd := &cobra.Command{Use: "add NAME URL", Short: "Add a webhook, or give it a new URL and secret", Args: cli.Exactly(2, "a name and a URL"),
-		Long: "Adds a webhook, which is sent one signed POST for each change, and prints the secret that verifies the signatures. " +
-			"Without --events, a new webhook is sent everything, and one that exists keeps its choice.",
+	cmd := &cobra.Command{Use: "add NAME URL", Short: "Add a webhook, or replace its URL and secret", Args: cli.Exactly(2, "a name and a URL"),
+		Long: "Adds a webhook and prints its signing secret. LPMOS sends the webhook a signed POST request for each event. " +
+			"Without --events, a new webhook receives all events, and an existing webhook keeps its current selection.",
 		Example: `  # Send every change to an inventory system
   lpmos webhook add cmdb https://cmdb.example.net/lpmos
   # Send only failures and finished installs
@@ -79,7 +79,7 @@ func webhookAdd(node *cli.Node) *cobra.Command {
 				_, _ = fmt.Fprintf(cli.Notes(cmd), "warning: nothing will be sent to %s: %s\n", hook.Host, hook.Problem)
 			}
 			return node.Print(cmd.OutOrStdout(), hook, func(w io.Writer) {
-				_, _ = fmt.Fprintf(cli.Folded(w), "%s\nThis secret verifies their signatures, and is not shown again:\n%s\n", whatIsSent(hook), hook.Secret)
+				_, _ = fmt.Fprintf(cli.Folded(w), "%s\nUse this secret to verify request signatures. It will not be shown again:\n%s\n", whatIsSent(hook), hook.Secret)
 			})
 		})}
 	cmd.Flags().StringSliceVar(&given, "events", nil, eventsUsage)
@@ -87,22 +87,22 @@ func webhookAdd(node *cli.Node) *cobra.Command {
 }
 
 func whatIsSent(hook types.Webhook) string {
-	changes := "Changes"
+	changes := "Events"
 	if len(hook.Events) > 0 {
-		changes = "The chosen changes (" + chosenEvents(hook) + ")"
+		changes = "The selected events (" + chosenEvents(hook) + ")"
 	}
 	if hook.Problem != "" {
-		return fmt.Sprintf("%s wait until fetch_from allows %s, or the webhook gets another URL.", changes, hook.Host)
+		return fmt.Sprintf("%s are queued until you allow %s in fetch_from or change the webhook URL.", changes, hook.Host)
 	}
-	return fmt.Sprintf("%s are now sent to %s; lpmos webhook list shows whether they arrive.", changes, hook.Host)
+	return fmt.Sprintf("%s are now sent to %s; run lpmos webhook list to check the delivery status.", changes, hook.Host)
 }
 
 func webhookSet(node *cli.Node) *cobra.Command {
 	var given []string
-	cmd := &cobra.Command{Use: "set NAME --events EVENTS", Short: "Choose a webhook's events; its URL and secret stay", Args: cli.Exactly(1, "a webhook's name"),
-		Example: `  # Failures, and one request when a batch has ended
+	cmd := &cobra.Command{Use: "set NAME --events EVENTS", Short: "Change which events a webhook receives, keeping its URL and secret", Args: cli.Exactly(1, "a webhook name"),
+		Example: `  # Send failures, and one request when a batch finishes
   lpmos webhook set chat --events failures,batches
-  # Everything again
+  # Send all events again
   lpmos webhook set chat --events all`,
 		RunE: node.With(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			events, err := givenEvents(cmd, given)
@@ -110,7 +110,7 @@ func webhookSet(node *cli.Node) *cobra.Command {
 				return err
 			}
 			if events == nil {
-				return &cli.UsageError{Err: fmt.Errorf("nothing to change in webhook %s: give --events, or a new URL with lpmos webhook add", args[0])}
+				return &cli.UsageError{Err: fmt.Errorf("no changes specified for webhook %s; use --events, or run lpmos webhook add to change the URL", args[0])}
 			}
 			hook, err := c.ChooseWebhookEvents(cmd.Context(), args[0], events)
 			if err != nil {
@@ -123,9 +123,9 @@ func webhookSet(node *cli.Node) *cobra.Command {
 }
 
 func webhookTest(node *cli.Node) *cobra.Command {
-	return &cobra.Command{Use: "test NAME", Short: "Send a webhook one signed request, and show what came of it", Args: cli.Exactly(1, "a webhook's name"),
-		Long: "Has the node send one request of the type webhook.test, whatever events are chosen. It is signed like any other, " +
-			"and is not repeated. The command fails unless the receiver answers with a 2xx status.",
+	return &cobra.Command{Use: "test NAME", Short: "Send a test request to a webhook and show the result", Args: cli.Exactly(1, "a webhook name"),
+		Long: "Sends a single webhook.test request from the node, regardless of the selected events. The request is signed as usual " +
+			"and is not retried. The command fails unless the receiver responds with a 2xx status.",
 		Example: `  lpmos webhook test chat`,
 		RunE: node.With(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			test, err := c.TestWebhook(cmd.Context(), args[0])
@@ -136,15 +136,15 @@ func webhookTest(node *cli.Node) *cobra.Command {
 				return fmt.Errorf("the test of webhook %s from node %s to %s failed: %s", args[0], test.Node, test.Host, test.Problem)
 			}
 			return node.Print(cmd.OutOrStdout(), test, func(w io.Writer) {
-				cli.Row(w, "delivered", args[0], fmt.Sprintf("%s answered node %s with %d %s", test.Host, test.Node, test.Status, http.StatusText(test.Status)))
+				cli.Row(w, "delivered", args[0], fmt.Sprintf("%s responded to node %s with %d %s", test.Host, test.Node, test.Status, http.StatusText(test.Status)))
 			})
 		})}
 }
 
 func webhookEvents(node *cli.Node) *cobra.Command {
-	return &cobra.Command{Use: "events", Short: "List the events that a webhook can choose", Args: cobra.NoArgs,
-		Long: "Lists the words that --events takes: groups, and the types of single events. One kind of audit record is chosen as " +
-			"audit:KIND, with a kind from lpmos audit kinds. SUBJECT.* stands for all types or kinds of a subject, as in 'task.*'.",
+	return &cobra.Command{Use: "events", Short: "List the events that webhooks can subscribe to", Args: cobra.NoArgs,
+		Long: "Lists the event groups and event types that --events accepts. To select one kind of audit record, use " +
+			"audit:KIND (see lpmos audit kinds). SUBJECT.* matches all types or kinds with that prefix, for example 'task.*'.",
 		Example: `  lpmos webhook events`,
 		RunE: node.With(func(cmd *cobra.Command, c *client.Client, _ []string) error {
 			events, err := c.WebhookEvents(cmd.Context())
@@ -156,8 +156,8 @@ func webhookEvents(node *cli.Node) *cobra.Command {
 				for _, group := range events.Groups {
 					cli.Row(w, group.Name, group.Text)
 				}
-				_, _ = fmt.Fprintf(w, "\nTypes of changes:\n  %s\n", strings.Join(events.Types, "\n  "))
-				_, _ = fmt.Fprintln(cli.Folded(w), "\nOne kind of audit record is audit:KIND; lpmos audit kinds lists them.")
+				_, _ = fmt.Fprintf(w, "\nEvent types:\n  %s\n", strings.Join(events.Types, "\n  "))
+				_, _ = fmt.Fprintln(cli.Folded(w), "\nTo select one kind of audit record, use audit:KIND; see lpmos audit kinds.")
 			})
 		})}
 }

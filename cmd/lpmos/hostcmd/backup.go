@@ -22,17 +22,17 @@ var BackupWork = backup.Work
 func BackupCommand(node *cli.Node) *cobra.Command {
 	var force bool
 	pass := &PassphraseFlag{}
-	cmd := &cobra.Command{Use: "backup FILE", Short: "Save the cluster's state to a file", Args: cli.Exactly(1, "the file to write"),
-		Long: "Writes the current machines, tasks, records of images, nodes and audit to one file.\n\n" +
-			"The file is encrypted and cannot be opened without its passphrase, so keep the two apart. You are\n" +
-			"asked for the passphrase unless --passphrase-file or LPMOS_PASSPHRASE_FILE names a file with it.\n\n" +
-			"The file holds neither the images themselves nor the cluster's secret. The secret is the file\n" +
+	cmd := &cobra.Command{Use: "backup FILE", Short: "Back up the cluster state to a file", Args: cli.Exactly(1, "an output file"),
+		Long: "Saves machines, tasks, image metadata, nodes and the audit log to a single file.\n\n" +
+			"The backup is encrypted and cannot be restored without its passphrase. Store the two separately. You\n" +
+			"are prompted for the passphrase unless you set --passphrase-file or LPMOS_PASSPHRASE_FILE.\n\n" +
+			"The backup does not include image data or the cluster secret. The secret is the file\n" +
 			"trust/secret in the data directory of any node. Keep a copy of it elsewhere, so that a restored\n" +
 			"cluster has the same identity.\n\n" +
-			"A node that cannot reach most of its cluster writes what it knows, and marks the file as\n" +
+			"A node without quorum backs up its local copy of the state and marks the backup as\n" +
 			"unconfirmed.",
 		Example: "  lpmos backup lpmos.age\n" +
-			"  # Every night, without a question\n" +
+			"  # In a nightly job, without prompts\n" +
 			"  lpmos backup /mnt/backup/lpmos.age --force --passphrase-file /etc/lpmos/passphrase",
 		RunE: node.With(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			b := BackupFile{File: args[0], Force: force, Work: BackupWork,
@@ -61,7 +61,7 @@ func warnUnconfirmed(cmd *cobra.Command, c *client.Client) {
 	if v, err := c.Cluster(cmd.Context()); err == nil && v.Problem != "" {
 		why = v.Problem
 	}
-	_, _ = fmt.Fprintln(cli.Notes(cmd), "warning: the backup holds only what this node has.", why)
+	_, _ = fmt.Fprintln(cli.Notes(cmd), "warning: the backup contains only this node's local state.", why)
 }
 
 func ShowBackup(w io.Writer, info backup.Info) {
@@ -71,7 +71,7 @@ func ShowBackup(w io.Writer, info backup.Info) {
 	cli.Row(w, "tasks", info.Tasks)
 	cli.Row(w, "state", info.StateSHA256)
 	if info.Unconfirmed {
-		cli.Row(w, "UNCONFIRMED", "made without a majority: changes that only other nodes had are missing")
+		cli.Row(w, "UNCONFIRMED", "created without quorum; changes that were not replicated to this node are missing")
 	}
 }
 
@@ -89,11 +89,11 @@ type BackupFile struct {
 func (b BackupFile) Fetch(ctx context.Context, c *client.Client) (info backup.Info, err error) {
 	switch found, err := os.Stat(b.File); {
 	case err == nil && found.IsDir():
-		return info, &cli.UsageError{Err: fmt.Errorf("%s is a directory; name the file to write", b.File)}
+		return info, &cli.UsageError{Err: fmt.Errorf("%s is a directory; specify an output file", b.File)}
 	case err == nil && !b.Force:
-		return info, &cli.Hinted{Err: &cli.ConflictError{Err: fmt.Errorf("%s already exists; nothing was written", b.File)}, Hint: "give another name, or --force to overwrite it"}
+		return info, &cli.Hinted{Err: &cli.ConflictError{Err: fmt.Errorf("%s already exists; nothing was written", b.File)}, Hint: "choose a different filename, or use --force to overwrite the file"}
 	case err != nil && !errors.Is(err, fs.ErrNotExist):
-		return info, fmt.Errorf("write backup: %w", err)
+		return info, fmt.Errorf("cannot write backup: %w", err)
 	}
 	pass, err := b.Passphrase()
 	if err != nil {
@@ -101,7 +101,7 @@ func (b BackupFile) Fetch(ctx context.Context, c *client.Client) (info backup.In
 	}
 	part, err := os.OpenFile(b.File+".part", os.O_CREATE|os.O_TRUNC|os.O_RDWR, 0o600)
 	if err != nil {
-		return info, fmt.Errorf("write backup: %w", err)
+		return info, fmt.Errorf("cannot write backup: %w", err)
 	}
 	defer func() {
 		_ = part.Close() // already closed on success
@@ -111,25 +111,25 @@ func (b BackupFile) Fetch(ctx context.Context, c *client.Client) (info backup.In
 	}()
 	out, err := backup.Encrypt(part, pass, b.Work)
 	if err != nil {
-		return info, fmt.Errorf("write backup: %w", err)
+		return info, fmt.Errorf("cannot write backup: %w", err)
 	}
 	if err := c.Backup(ctx, out); err != nil {
 		return info, err
 	}
 	if err := out.Close(); err != nil {
-		return info, fmt.Errorf("write backup: %w", err)
+		return info, fmt.Errorf("cannot write backup: %w", err)
 	}
 	if info, _, err = backup.Read(part, func() (backup.Passphrase, error) { return pass, nil }, false); err != nil {
-		return info, fmt.Errorf("the backup from the node is incomplete or damaged: %w", err)
+		return info, fmt.Errorf("the backup from the node is incomplete or corrupt: %w", err)
 	}
 	if err := errors.Join(part.Sync(), part.Close()); err != nil {
-		return info, fmt.Errorf("write backup: %w", err)
+		return info, fmt.Errorf("cannot write backup: %w", err)
 	}
 	if err := os.Rename(part.Name(), b.File); err != nil {
-		return info, fmt.Errorf("write backup: %w", err)
+		return info, fmt.Errorf("cannot write backup: %w", err)
 	}
 	if err := syncDir(filepath.Dir(b.File)); err != nil {
-		return info, fmt.Errorf("write backup: %w", err)
+		return info, fmt.Errorf("cannot write backup: %w", err)
 	}
 	return info, nil
 }

@@ -19,7 +19,7 @@ import (
 type PassphraseFlag struct{ file string }
 
 func (p *PassphraseFlag) add(cmd *cobra.Command) {
-	cmd.Flags().StringVar(&p.file, "passphrase-file", "", "`FILE` whose first line is the passphrase (LPMOS_PASSPHRASE_FILE)")
+	cmd.Flags().StringVar(&p.file, "passphrase-file", "", "read the passphrase from the first line of this `FILE` (LPMOS_PASSPHRASE_FILE)")
 }
 
 // ask gets the passphrase of an existing backup.
@@ -40,7 +40,7 @@ func (p *PassphraseFlag) Choose(cmd *cobra.Command) (backup.Passphrase, error) {
 		}
 		if err == nil && cli.Marked(string(chosen)) {
 			// Keep the mark: existing backups made with this file need it.
-			_, _ = fmt.Fprintf(cli.Notes(cmd), "hint: %s begins with a byte-order mark, which becomes part of the passphrase, so typing it will not work\n", file)
+			_, _ = fmt.Fprintf(cli.Notes(cmd), "hint: %s starts with a byte-order mark, which becomes part of the passphrase; you will not be able to type this passphrase at a prompt\n", file)
 		}
 		return chosen, err
 	}
@@ -71,12 +71,12 @@ const maxPassphrase = 4 << 10
 func readPassphrase(file string) (backup.Passphrase, error) {
 	f, err := os.Open(file)
 	if err != nil {
-		return "", fmt.Errorf("read the passphrase: %w", err)
+		return "", fmt.Errorf("cannot read the passphrase: %w", err)
 	}
 	defer f.Close()
 	info, err := f.Stat()
 	if err != nil {
-		return "", fmt.Errorf("read the passphrase: %w", err)
+		return "", fmt.Errorf("cannot read the passphrase: %w", err)
 	}
 	// Windows has access lists, and makes up a mode that is the same for everybody.
 	mode := info.Mode()
@@ -85,7 +85,7 @@ func readPassphrase(file string) (backup.Passphrase, error) {
 	}
 	text, err := io.ReadAll(io.LimitReader(f, maxPassphrase))
 	if err != nil {
-		return "", fmt.Errorf("read the passphrase: %w", err)
+		return "", fmt.Errorf("cannot read the passphrase: %w", err)
 	}
 	line, _, _ := strings.Cut(string(text), "\n")
 	if line = strings.TrimSpace(line); line == "" { // trimmed like a typed one
@@ -98,11 +98,11 @@ func readPassphrase(file string) (backup.Passphrase, error) {
 func askHidden(cmd *cobra.Command, question string) (backup.Passphrase, error) {
 	in, ok := cmd.InOrStdin().(*os.File)
 	if !ok || !cli.IsTerminal(in) {
-		return "cannot ask for the passphrase: standard input is not a terminal", &cli.Hinted{Err: &cli.UsageError{Err: errors.New("there is no terminal to ask for the passphrase on")}, Hint: "give --passphrase-file, or LPMOS_PASSPHRASE_FILE in the environment"}
+		return "", &cli.Hinted{Err: &cli.UsageError{Err: errors.New("cannot prompt for the passphrase: standard input is not a terminal")}, Hint: "use --passphrase-file, or set LPMOS_PASSPHRASE_FILE"}
 	}
 	line, err := cli.ReadHidden(cmd, in, question)
 	if err != nil && cmd.Context().Err() == nil {
-		err = fmt.Errorf("read the passphrase: %w", err)
+		err = fmt.Errorf("cannot read the passphrase: %w", err)
 	}
 	return backup.Passphrase(line), err
 }

@@ -20,21 +20,21 @@ import (
 
 func BootImageCommand(node *cli.Node) *cobra.Command {
 	var dir string
-	cmd := &cobra.Command{Use: "boot-image", Short: "Build, import, export or show what machines boot into (on the node's host)",
-		Long: "The boot image is what a machine runs while it is inspected or installed: the agent, with a kernel,\n" +
-			"drivers and loaders. It is not a system to install; see lpmos image for those.\n\n" +
-			"The packages and make build put the boot image into the program. A node from go install keeps it in\n" +
-			"its data directory. A node reads it when it starts, so restart the node after a change.",
+	cmd := &cobra.Command{Use: "boot-image", Short: "Manage the agent boot image (on the node's host)",
+		Long: "Machines run the boot image during inventory and installation. It contains the agent, a kernel,\n" +
+			"drivers and bootloaders. To manage installable OS images, use lpmos image instead.\n\n" +
+			"Packages and make build embed the boot image in the binary. With go install, it is stored in the\n" +
+			"data directory. The boot image is loaded at startup, so restart the node after changing it.",
 		PersistentPreRunE: func(cmd *cobra.Command, _ []string) (err error) {
 			if cmd.Flags().Changed("node") {
-				return &cli.UsageError{Err: errors.New("lpmos boot-image works on this host's files and takes no --node: run it on the node's host")}
+				return &cli.UsageError{Err: errors.New("lpmos boot-image works on local files and does not support --node; run it on the node's host")}
 			}
 			if builtIn, _ := cmd.Flags().GetBool("built-in"); dir == "" && !builtIn && !cmd.HasSubCommands() {
 				dir, err = config.DataDir(cli.ConfigFile(cmd), os.Getenv)
 			}
 			return err
 		}}
-	cmd.PersistentFlags().StringVar(&dir, "data-dir", "", "the node's data `DIRECTORY`; if not given, data_dir of the configuration")
+	cmd.PersistentFlags().StringVar(&dir, "data-dir", "", "the node's data `DIRECTORY` (default: data_dir from the configuration)")
 	show := func(cmd *cobra.Command, _ []string) error { return showBootImage(cmd, node, dir) }
 	stored := func(cmd *cobra.Command, err error) error {
 		if err != nil {
@@ -44,12 +44,12 @@ func BootImageCommand(node *cli.Node) *cobra.Command {
 		return show(cmd, nil)
 	}
 	cmd.AddCommand(bootImageExport(node, &dir),
-		&cobra.Command{Use: "show", Short: "Check the boot image, and list its files with their packages", Args: cobra.NoArgs, RunE: show},
+		&cobra.Command{Use: "show", Short: "Verify the boot image and list its files and source packages", Args: cobra.NoArgs, RunE: show},
 		bootImageBuild(&dir, stored),
-		&cobra.Command{Use: "import FILE", Short: "Take the boot image from a release's file, or from an export",
-			Long: "Checks the file's digests and copies it into the data directory.\n\n" +
-				"The digests reveal a damaged file, but not a forged one. Machines run this file as root, so compare\n" +
-				"it with the release's SHA-256 sums first.",
+		&cobra.Command{Use: "import FILE", Short: "Import a boot image from a release or an export",
+			Long: "Verifies the file's checksums and copies it into the data directory.\n\n" +
+				"These checksums detect corruption, but not tampering. Machines run the boot image as root, so verify\n" +
+				"the file against the release's SHA-256 checksums first.",
 			Args:    cli.Exactly(1, "the file to import, such as lpmos-boot-image_VERSION.zip"),
 			Example: "  sudo lpmos boot-image import lpmos-boot-image_1.2.3.zip",
 			RunE:    func(cmd *cobra.Command, args []string) error { return stored(cmd, importBootImage(dir, args[0])) }})
@@ -59,13 +59,13 @@ func BootImageCommand(node *cli.Node) *cobra.Command {
 func bootImageBuild(dataDir *string, stored func(*cobra.Command, error) error) *cobra.Command {
 	var more builder.Additions
 	cmd := &cobra.Command{Use: "build", Short: "Build the boot image from Debian packages", Args: cobra.NoArgs,
-		Long: "Builds the boot image on this host, which needs Debian 12, kmod and Go. Kernel, firmware and loaders\n" +
-			"are fetched through apt, without being installed. The agent is compiled from the source in this\n" +
+		Long: "Builds the boot image on this host. Requires Debian 12, kmod and Go. The kernel, firmware and bootloaders\n" +
+			"are downloaded with apt but not installed. The agent is compiled from source code embedded in this\n" +
 			"program.\n\n" +
-			"Each build starts afresh. To keep what the last build added, repeat its flags.",
-		Example: "  # Add a driver, and a package of firmware\n" +
+			"Each build starts from scratch. To keep earlier additions, specify the same flags again.",
+		Example: "  # Add a driver and a firmware package\n" +
 			"  sudo lpmos boot-image build --module sym53c8xx --firmware firmware-realtek\n" +
-			"  # Use a kernel and a driver of your own\n" +
+			"  # Use a custom kernel and driver\n" +
 			"  sudo lpmos boot-image build --kernel ./linux-image-6.16.3_amd64.deb --module ./ixgbe.ko",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if err := checkSBATDates(more.SBATLevels); err != nil {
@@ -73,10 +73,10 @@ func bootImageBuild(dataDir *string, stored func(*cobra.Command, error) error) *
 			}
 			return stored(cmd, buildBootImage(cmd.Context(), *dataDir, more, linesTo(cmd.ErrOrStderr())))
 		}}
-	cmd.Flags().StringArrayVar(&more.Kernels, "kernel", nil, "another kernel: a `PACKAGE` that apt knows, or a .deb file; once for each architecture")
-	cmd.Flags().StringArrayVar(&more.Modules, "module", nil, "one more driver: the `NAME` of a module of the kernel, or a .ko file; may be repeated")
-	cmd.Flags().StringArrayVar(&more.Firmware, "firmware", nil, "more firmware: a `PACKAGE` or .deb file, for what the drivers ask for, or a directory like /lib/firmware; may be repeated")
-	cmd.Flags().StringArrayVar(&more.SBATLevels, "accept-sbat-level", nil, "take Debian's shim although it sets the SBAT level of this `DATE`, which may revoke more bootloaders; may be repeated")
+	cmd.Flags().StringArrayVar(&more.Kernels, "kernel", nil, "use the kernel from this apt `PACKAGE` or .deb file; specify once per architecture")
+	cmd.Flags().StringArrayVar(&more.Modules, "module", nil, "add a driver by kernel module `NAME` or from a .ko file; may be repeated")
+	cmd.Flags().StringArrayVar(&more.Firmware, "firmware", nil, "add the firmware that the drivers require from a `PACKAGE` or .deb file, or add a whole directory laid out like /lib/firmware; may be repeated")
+	cmd.Flags().StringArrayVar(&more.SBATLevels, "accept-sbat-level", nil, "accept a Debian shim that sets the SBAT level to this `DATE`, which may revoke more bootloaders; may be repeated")
 	return cmd
 }
 
@@ -87,11 +87,11 @@ func linesTo(w io.Writer) func(string, ...any) {
 func importBootImage(dataDir, file string) error {
 	image, err := bootimage.Open(file)
 	if err != nil {
-		return &cli.Hinted{Err: err, Hint: "give a release's lpmos-boot-image_VERSION.zip, or a file from lpmos boot-image export"}
+		return &cli.Hinted{Err: err, Hint: "specify lpmos-boot-image_VERSION.zip from a release, or a file created by lpmos boot-image export"}
 	}
 	defer func() { _ = image.Close() }()
 	if image.Stamp != ownStamp() && bootimage.Check() == nil {
-		return &cli.ConflictError{Err: fmt.Errorf("%s, whose built-in one would be used instead; nothing was imported", otherBuild(image))}
+		return &cli.ConflictError{Err: fmt.Errorf("%s, so the built-in boot image would be used instead; nothing was imported", otherBuild(image))}
 	}
 	return storeBootImage(dataDir, image.Export)
 }
@@ -149,7 +149,7 @@ func showParts(w io.Writer, sources []bootimage.Source) {
 
 func bootImageExport(node *cli.Node, dataDir *string) *cobra.Command {
 	var force, builtIn bool
-	cmd := &cobra.Command{Use: "export FILE", Short: "Write the boot image to a file that other nodes can import", Args: cli.Exactly(1, "the file to write"),
+	cmd := &cobra.Command{Use: "export FILE", Short: "Export the boot image to a file that other nodes can import", Args: cli.Exactly(1, "an output file"),
 		Example: "  sudo lpmos boot-image export boot-image.zip",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			image, err := builtInBootImage()
@@ -162,9 +162,9 @@ func bootImageExport(node *cli.Node, dataDir *string) *cobra.Command {
 			defer func() { _ = image.Close() }()
 			switch info, err := os.Lstat(args[0]); {
 			case err == nil && !info.Mode().IsRegular():
-				return fmt.Errorf("%s is not a regular file; give the name of the file to write", args[0])
+				return fmt.Errorf("%s is not a regular file; specify a different output file", args[0])
 			case err == nil && !force:
-				return &cli.Hinted{Err: &cli.ConflictError{Err: fmt.Errorf("%s already exists; nothing was written", args[0])}, Hint: "give another name, or --force to overwrite it"}
+				return &cli.Hinted{Err: &cli.ConflictError{Err: fmt.Errorf("%s already exists; nothing was written", args[0])}, Hint: "choose a different filename, or use --force to overwrite the file"}
 			}
 			root, err := os.OpenRoot(filepath.Dir(args[0]))
 			if err != nil {
@@ -172,11 +172,11 @@ func bootImageExport(node *cli.Node, dataDir *string) *cobra.Command {
 			}
 			defer func() { _ = root.Close() }()
 			if err := replaceIn(root, filepath.Base(args[0]), 0o644, func(f *os.File) error { return image.Export(f) }); err != nil {
-				return fmt.Errorf("write %s: %w", args[0], err)
+				return fmt.Errorf("cannot write %s: %w", args[0], err)
 			}
 			return node.Done(cmd.OutOrStdout(), "exported", args[0])
 		}}
 	cmd.Flags().BoolVar(&force, "force", false, "overwrite the file if it exists")
-	cmd.Flags().BoolVar(&builtIn, "built-in", false, "export the one in this program, whatever the data directory holds")
+	cmd.Flags().BoolVar(&builtIn, "built-in", false, "export the boot image embedded in this binary, ignoring the data directory")
 	return cmd
 }

@@ -33,8 +33,8 @@ func buildBootImage(ctx context.Context, dataDir string, more builder.Additions,
 			return &cli.Hinted{Err: changed, Hint: sbatLevelHint(changed)}
 		}
 		if err != nil {
-			return &cli.Hinted{Err: fmt.Errorf("build the boot image: %w", cmp.Or(ctx.Err(), err)),
-				Hint: "building needs apt, a Debian mirror and Go; on any host, lpmos boot-image import FILE takes a release's lpmos-boot-image_VERSION.zip or another node's export"}
+			return &cli.Hinted{Err: fmt.Errorf("failed to build the boot image: %w", cmp.Or(ctx.Err(), err)),
+				Hint: "building requires apt, a Debian mirror and Go; alternatively, run lpmos boot-image import FILE with lpmos-boot-image_VERSION.zip from a release, or with another node's export"}
 		}
 		return nil
 	})
@@ -70,14 +70,14 @@ func writeNewBootImage(ctx context.Context, w io.Writer, more builder.Additions,
 func nodeBootImage(ctx context.Context, cfg config.Config, log *slog.Logger) (fs.FS, error) {
 	image, warning, err := openBootImage(cfg.DataDir)
 	if err != nil && len(cfg.Interfaces) == 0 {
-		log.Info("this node has no boot image, and needs none until it serves a network", "reason", err)
+		log.Info("this node has no boot image; it is only required once the node serves a network", "reason", err)
 		return bootimage.Files(), nil
 	}
 	if errors.Is(err, errNoBootImage) {
 		if err := checkServed(cfg); err != nil {
 			return nil, err
 		}
-		log.Info("this node has no boot image yet; building it from Debian packages takes a few minutes, once (lpmos boot-image import FILE takes a release's instead)")
+		log.Info("this node has no boot image yet; starting a one-time build from Debian packages, which takes a few minutes (to use a prebuilt boot image, run lpmos boot-image import FILE)")
 		progress := func(format string, args ...any) {
 			log.Info("building the boot image", "step", fmt.Sprintf(format, args...))
 		}
@@ -90,7 +90,7 @@ func nodeBootImage(ctx context.Context, cfg config.Config, log *slog.Logger) (fs
 		return nil, err
 	}
 	if warning != "" {
-		log.Warn("the stored boot image does not match this program", "reason", warning)
+		log.Warn("the stored boot image does not match this binary", "reason", warning)
 	}
 	return image, nil
 }
@@ -117,14 +117,14 @@ func RackBootImage(ctx context.Context, progress io.Writer) (fs.FS, error) {
 	}
 	cache, err := os.UserCacheDir()
 	if err != nil {
-		return nil, fmt.Errorf("find a place for the boot image: %w", err)
+		return nil, fmt.Errorf("cannot find a directory for the boot image: %w", err)
 	}
 	dir := filepath.Join(cache, "lpmos", "lab")
 	image, warning, err := openBootImage(dir)
 	if err != nil || warning != "" {
-		fmt.Fprintln(progress, "There is no boot image for this version yet; building it takes a few minutes, once.")
+		fmt.Fprintln(progress, "There is no boot image for this version yet. Starting a one-time build, which takes a few minutes.")
 		if err := buildBootImage(ctx, dir, builder.Additions{}, linesTo(progress)); err != nil {
-			return nil, &cli.Hinted{Err: err, Hint: "building needs apt, a Debian mirror and Go; " + bootImageVariable + "=FILE uses a release's boot image instead"}
+			return nil, &cli.Hinted{Err: err, Hint: "building requires apt, a Debian mirror and Go; set " + bootImageVariable + "=FILE to use the boot image from a release instead"}
 		}
 		if image, _, err = openBootImage(dir); err != nil {
 			return nil, err

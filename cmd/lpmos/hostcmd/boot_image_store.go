@@ -25,9 +25,9 @@ import (
 // of a rack and of doctor's self-test find the image.
 const bootImageVariable = "LPMOS_BOOT_IMAGE"
 
-const getBootImage = "lpmos boot-image build makes one, and lpmos boot-image import FILE takes a release's"
+const getBootImage = "run lpmos boot-image build, or run lpmos boot-image import FILE with the boot image from a release"
 
-var errNoBootImage = cli.NotFound("this binary was built without the boot image, and the data directory has none yet")
+var errNoBootImage = cli.NotFound("no boot image found in this binary or in the data directory")
 
 // bootImageIn is among the boot files, which every release lets a new or restored node keep.
 func bootImageIn(dataDir string) string {
@@ -98,9 +98,9 @@ func inheritedBootImage() (fs.FS, error) {
 
 func otherBuild(image *bootimage.Image) string {
 	if image.Version == cli.Version {
-		return image.Path + " has an agent from other source code than this program"
+		return image.Path + " contains an agent built from different source code than this binary"
 	}
-	return fmt.Sprintf("%s is the boot image of version %.64q, but this is lpmos %s", image.Path, image.Version, cli.Version)
+	return fmt.Sprintf("%s is the boot image for version %.64q, but this is lpmos %s", image.Path, image.Version, cli.Version)
 }
 
 // storeBootImage replaces the data directory's image. It finds out whether it can before it calls write,
@@ -108,7 +108,7 @@ func otherBuild(image *bootimage.Image) string {
 func storeBootImage(dataDir string, write func(io.Writer) error) error {
 	root, err := openBootFiles(dataDir)
 	if errors.Is(err, fs.ErrPermission) {
-		return &cli.Hinted{Err: err, Hint: "run this command with sudo, or give --data-dir"}
+		return &cli.Hinted{Err: err, Hint: "run this command with sudo, or specify --data-dir"}
 	} else if err != nil {
 		return err
 	}

@@ -20,7 +20,7 @@ import (
 )
 
 func ConfigCommand(node *cli.Node) *cobra.Command {
-	cmd := &cobra.Command{Use: "config", Short: "Print and check a node's configuration"}
+	cmd := &cobra.Command{Use: "config", Short: "Show and validate the node configuration"}
 	cmd.AddCommand(configReference(node), configCheck(node), configShow(node))
 	return cmd
 }
@@ -38,13 +38,13 @@ func configReference(node *cli.Node) *cobra.Command {
 }
 
 func configCheck(node *cli.Node) *cobra.Command {
-	cmd := &cobra.Command{Use: "check", Short: "Check a configuration, and whether it fits this host", Args: cobra.NoArgs,
-		Long: "Checks keys and values, and then that this host has the interfaces, addresses, user and\n" +
-			"certificate that they name. With sudo it also checks that the node's user can read the key.",
+	cmd := &cobra.Command{Use: "check", Short: "Validate the configuration and check it against this host", Args: cobra.NoArgs,
+		Long: "Validates keys and values, then checks that the configured interfaces, addresses, user and certificate\n" +
+			"exist on this host. With sudo, it also checks that the node's user can read the TLS key.",
 		Example: "  sudo lpmos config check\n" +
-			"  # Check a file before it is put in place, and fail unless it fits this host\n" +
+			"  # Check a file before deploying it, and fail if it would not work on this host\n" +
 			"  sudo lpmos config check --config new.yaml --strict"}
-	strict := cmd.Flags().Bool("strict", false, "fail if it does not fit this host; otherwise that is a warning, since it may be meant for another")
+	strict := cmd.Flags().Bool("strict", false, "fail instead of warning if the configuration would not work on this host")
 	load := configFlags(cmd)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		cfg, _, err := load()
@@ -92,14 +92,14 @@ func interfaceAddresses(cfg config.Config) map[string][]netip.Prefix {
 // checkOnThisHost lists what would keep a node with this configuration from starting here.
 func checkOnThisHost(cfg config.Config) error {
 	if err := doctor.Preflight(cfg); err != nil {
-		return &config.Error{Where: "configuration", Text: strings.ReplaceAll("it does not fit this host:\n"+err.Error(), "\n", "\n  ")}
+		return &config.Error{Where: "configuration", Text: strings.ReplaceAll("cannot be used on this host:\n"+err.Error(), "\n", "\n  ")}
 	}
 	return nil
 }
 
 func configShow(node *cli.Node) *cobra.Command {
-	show := &cobra.Command{Use: "show", Short: "Print the configuration that file, variables and flags add up to", Args: cobra.NoArgs,
-		Example: "  # See why a key has the value that it has\n  lpmos config show --origin"}
+	show := &cobra.Command{Use: "show", Short: "Print the effective configuration from file, environment and flags", Args: cobra.NoArgs,
+		Example: "  # Show where each value is set\n  lpmos config show --origin"}
 	origin := show.Flags().Bool("origin", false, "show where each value came from")
 	loadShow := configFlags(show)
 	show.RunE = func(cmd *cobra.Command, _ []string) error {
@@ -113,7 +113,7 @@ func configShow(node *cli.Node) *cobra.Command {
 		if node.JSON {
 			values, err := configValues(cfg)
 			if err != nil {
-				return fmt.Errorf("print the configuration: %w", err)
+				return fmt.Errorf("cannot print the configuration: %w", err)
 			}
 			return node.Print(cmd.OutOrStdout(), struct {
 				Values  map[string]any `json:"values"`

@@ -32,11 +32,11 @@ func firstClause(k config.Key) string {
 	return strings.TrimSuffix(sentence, ".") + "."
 }
 
-const interfaceUsage = "A `network` to serve; may be repeated. It is one of:\n" +
-	"NAME,mode=proxy beside the network's own DHCP server\n" +
-	"NAME,mode=dhcp,range=FIRST-LAST,router=IP,dns=IP+IP to hand out addresses\n" +
-	"NAME,mode=direct without DHCP and PXE, for media and --ssh\n" +
-	"NAME,mode=observe to listen without answering"
+const interfaceUsage = "A `network` to serve; may be repeated. Use one of these forms:\n" +
+	"NAME,mode=proxy to run alongside an existing DHCP server\n" +
+	"NAME,mode=dhcp,range=FIRST-LAST,router=IP,dns=IP+IP to assign IP addresses\n" +
+	"NAME,mode=direct for boot ISOs and --ssh, without DHCP or PXE\n" +
+	"NAME,mode=observe to listen without responding"
 
 // configValueNames name the values of the keys whose last word does not say what they take.
 var configValueNames = map[string]string{

@@ -22,14 +22,14 @@ var SelfTestArgs = []string{"doctor", "self-test"}
 
 func DoctorCommand(node *cli.Node) *cobra.Command {
 	var host func() *doctor.Host
-	cmd := &cobra.Command{Use: "doctor", Short: "Find out what keeps machines from booting from this host",
-		Long: "Checks everything a node needs, in order of dependency, and says how to fix what it finds.\n" +
-			"Checks that depend on a failed one are skipped, so the first ✘ is the cause. It works whether\n" +
-			"or not a node is running here.\n\n" +
-			"It changes nothing. It sends packets only on the interfaces that the configuration or --interface\n" +
-			"names, where it requests an address to detect other DHCP servers. As root it also boots two\n" +
+	cmd := &cobra.Command{Use: "doctor", Short: "Diagnose problems that prevent machines from booting from this host",
+		Long: "Checks a node's requirements in dependency order and suggests a fix for each problem.\n" +
+			"Checks that depend on a failed check are skipped, so the first ✘ is the root cause. The node\n" +
+			"does not have to be running.\n\n" +
+			"The command makes no changes. It sends packets only on interfaces set in the configuration or with\n" +
+			"--interface, where it requests an address to detect other DHCP servers. As root, it also boots two\n" +
 			"simulated machines on an isolated network.\n\n" +
-			"The exit code is 0 if all is well, 1 with warnings, 2 if something fails or the command is wrong.",
+			"The exit code is 0 if all checks pass, 1 for warnings, and 2 for a failed check or a usage error.",
 		Args: cobra.NoArgs,
 		Example: "  sudo lpmos doctor\n" +
 			"  # Check an interface before a node serves it\n" +

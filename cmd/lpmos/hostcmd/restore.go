@@ -17,25 +17,25 @@ import (
 func RestoreCommand(node *cli.Node) *cobra.Command {
 	r := backup.Restore{By: "operator (lpmos restore)"}
 	pass := &PassphraseFlag{}
-	cmd := &cobra.Command{Use: "restore FILE", Short: "Create a node from a backup", Args: cli.Exactly(1, "the backup"),
-		Long: "Creates a data directory from a backup. The node that starts with it is a cluster of its own, and\n" +
-			"all other nodes have to join again with empty data directories. Sessions, API tokens and approvals\n" +
-			"that were not used yet are no longer valid.\n\n" +
-			"With --secret the cluster keeps its identity. Without it the node makes a new identity at its first\n" +
-			"start, and join tokens are no longer valid either.\n\n" +
-			"Images are not part of a backup. Import them again, or first copy the folder images from the old\n" +
+	cmd := &cobra.Command{Use: "restore FILE", Short: "Restore a node from a backup", Args: cli.Exactly(1, "a backup file"),
+		Long: "Creates a data directory from a backup. The restored node starts as a single-node cluster, and all\n" +
+			"other nodes must rejoin with empty data directories. Restoring invalidates all sessions, API tokens\n" +
+			"and unused approvals.\n\n" +
+			"With --secret, the cluster keeps its identity. Otherwise, the node generates a new identity on first\n" +
+			"startup, which also invalidates join tokens.\n\n" +
+			"Backups do not include images. Import them again, or first copy the images directory from the old\n" +
 			"data directory into the new one.",
 		Example: "  sudo lpmos restore lpmos.age --data-dir /var/lib/lpmos --secret secret",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if r.DataDir == "" {
-				return &cli.UsageError{Err: errors.New("give --data-dir, the directory to restore into")}
+				return &cli.UsageError{Err: errors.New("specify the directory to restore into with --data-dir")}
 			}
 			privateUmask()
 			r.File, r.Log = args[0], errorLog(cmd)
 			r.Passphrase = func() (backup.Passphrase, error) { return pass.ask(cmd) }
 			done, err := r.Run(cmd.Context())
 			if errors.Is(err, backup.ErrUnencrypted) {
-				return &cli.Hinted{Err: err, Hint: "if you are sure that nobody has tampered with it, give --unencrypted"}
+				return &cli.Hinted{Err: err, Hint: "if you are sure that the backup was not tampered with, use --unencrypted"}
 			}
 			if err != nil {
 				return hintForce(err)
@@ -43,9 +43,9 @@ func RestoreCommand(node *cli.Node) *cobra.Command {
 			return node.Print(cmd.OutOrStdout(), done, func(w io.Writer) {
 				cli.Row(w, "restored", r.DataDir)
 				ShowBackup(w, done.Info)
-				cli.Row(w, "node", done.NodeID+", the only one in its cluster")
+				cli.Row(w, "node", done.NodeID+", in a single-node cluster")
 				if done.NewIdentity {
-					cli.Row(w, "identity", "new: the cluster gets another certificate authority")
+					cli.Row(w, "identity", "new: the cluster gets a new CA")
 					if done.NewFirmwareCA {
 						cli.Row(w, "firmware", "machines that boot over HTTPS need the new certificate: lpmos firmware-ca")
 					}
@@ -56,8 +56,8 @@ func RestoreCommand(node *cli.Node) *cobra.Command {
 				cli.Row(w, "next", "lpmos up --data-dir "+r.DataDir)
 			})
 		}}
-	cmd.Flags().StringVar(&r.DataDir, "data-dir", "", "`DIR` to restore into")
-	cmd.Flags().StringVar(&r.Secret, "secret", "", "`FILE` with the cluster's secret (trust/secret of any of its nodes), to keep its identity")
+	cmd.Flags().StringVar(&r.DataDir, "data-dir", "", "data directory (`DIR`) to restore into")
+	cmd.Flags().StringVar(&r.Secret, "secret", "", "keep the cluster identity by using the cluster secret in this `FILE` (trust/secret from any node)")
 	cmd.Flags().BoolVar(&r.Force, "force", false, "restore even if a node of the cluster is still running")
 	cmd.Flags().BoolVar(&r.Unsealed, "unencrypted", false, "accept an unencrypted backup from an older lpmos")
 	pass.add(cmd)
@@ -67,21 +67,21 @@ func RestoreCommand(node *cli.Node) *cobra.Command {
 // showEnded lists what does not survive a restore or a recovery; see fleet.RaiseEpoch.
 func showEnded(w io.Writer, newIdentity bool) {
 	cli.Row(w, "cancelled", "every unused approval and every pending boot into a boot profile")
-	cli.Row(w, "sessions", "all end: sign in again, or run lpmos login-link")
-	cli.Row(w, "API tokens", "all end: give monitoring and scripts new ones with lpmos token add")
+	cli.Row(w, "sessions", "all revoked: sign in again, or run lpmos login-link")
+	cli.Row(w, "API tokens", "all revoked: create new tokens for monitoring and scripts with lpmos token add")
 	if newIdentity {
-		cli.Row(w, "join tokens", "all end")
+		cli.Row(w, "join tokens", "all revoked")
 	} else {
-		cli.Row(w, "join tokens", "unused ones stay valid until they expire")
+		cli.Row(w, "join tokens", "unused tokens remain valid until they expire")
 	}
-	cli.Row(w, "other nodes", "must join again with empty data directories: run lpmos node token here for each")
+	cli.Row(w, "other nodes", "must rejoin with empty data directories: run lpmos node token here for each node")
 }
 
 // hintForce suggests --force if the old cluster is still running.
 func hintForce(err error) error {
 	var alive *backup.StillThere
 	if errors.As(err, &alive) {
-		return &cli.Hinted{Err: &cli.ConflictError{Err: err}, Hint: "if these nodes no longer belong to that cluster, give --force"}
+		return &cli.Hinted{Err: &cli.ConflictError{Err: err}, Hint: "if these nodes no longer belong to that cluster, use --force"}
 	}
 	return err
 }

@@ -17,8 +17,8 @@ import (
 
 // sbatNotice explains the one lasting change that booting the agent makes.
 const sbatNotice = "Under Secure Boot, booting the agent raises a machine's SBAT level. An OS with\n" +
-	"an outdated GRUB or shim then stops booting, although nothing was approved.\n" +
-	"To recover, turn Secure Boot off, update both, and turn it on again.\n" +
+	"an outdated GRUB or shim then stops booting, even if no install was approved.\n" +
+	"To recover, disable Secure Boot, update GRUB and shim, and enable it again.\n" +
 	"See docs/secure-boot.md.\n"
 
 // warnOfSBAT says nothing unless an interface offers the agent to unknown machines.
@@ -27,7 +27,7 @@ func warnOfSBAT(w io.Writer, interfaces []config.Interface) {
 	if len(open) == 0 {
 		return
 	}
-	_, _ = fmt.Fprintf(w, "warning: any unknown machine that netboots on %s gets the agent.\n%s"+
+	_, _ = fmt.Fprintf(w, "warning: any unknown machine that PXE boots on %s will boot the agent.\n%s"+
 		"To protect running servers, set only_listed: true for that interface.\n\n", strings.Join(open, " or "), sbatNotice)
 }
 
@@ -37,7 +37,7 @@ var sbatDate = regexp.MustCompile(`^[0-9]{10}$`)
 func checkSBATDates(dates []string) error {
 	for _, date := range dates {
 		if !sbatDate.MatchString(date) {
-			return &cli.UsageError{Err: fmt.Errorf("--accept-sbat-level %q: give the level's ten digits, such as %s", date, bootimage.SBATLevel)}
+			return &cli.UsageError{Err: fmt.Errorf("--accept-sbat-level %q: must be a ten-digit SBAT level, such as %s", date, bootimage.SBATLevel)}
 		}
 	}
 	return nil

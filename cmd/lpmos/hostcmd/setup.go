@@ -18,16 +18,16 @@ import (
 
 func SetupCommand() *cobra.Command {
 	join := &serviceJoin{systemctl: systemctl.Run}
-	cmd := &cobra.Command{Use: "setup [--join TOKEN ADDRESS]", Short: "Run a node as a service, after asking which network it serves", Args: join.checkArgs,
-		Long: "Asks which network to serve, how, and for which machines, unless " + cli.DefaultConfig + " says so already, and saves\n" +
-			"the answers there. Then it starts the systemd service lpmos, now and at every boot.\n" +
-			"With those questions it also asks whether scripts have to confirm how many machines they shut down.\n\n" +
-			"A new node starts a cluster of its own. With --join it joins an existing cluster first.\n" +
-			"lpmos node token --setup prints that command. If it is interrupted, run it again.",
+	cmd := &cobra.Command{Use: "setup [--join TOKEN ADDRESS]", Short: "Set up a node and run it as a systemd service", Args: join.checkArgs,
+		Long: "Prompts for the network, mode and machines to serve, unless " + cli.DefaultConfig + " already sets them, and saves\n" +
+			"the settings to that file. It then enables and starts the lpmos systemd service.\n" +
+			"You also choose whether scripts must confirm the number of machines that they shut down.\n\n" +
+			"By default, a new node creates a new cluster. Use --join to join an existing cluster instead;\n" +
+			"lpmos node token --setup prints the full command. If joining is interrupted, run the command again.",
 		Example: "  sudo lpmos setup\n" +
 			"  # Join the cluster of the node at 10.0.0.1\n" +
 			"  sudo lpmos setup --join TOKEN 10.0.0.1:4747\n" +
-			"  # The same in a script\n" +
+			"  # Join from a script, without prompts\n" +
 			"  sudo lpmos setup --interface eth1,mode=proxy --join - 10.0.0.1:4747 < token.txt",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			joinArgs := ""
@@ -54,7 +54,7 @@ func SetupCommand() *cobra.Command {
 				return err
 			}
 			if err := systemctl.Run(cmd.Context(), verb); err != nil {
-				return &cli.Hinted{Err: err, Hint: "journalctl -u lpmos says why; lpmos doctor checks this host"}
+				return &cli.Hinted{Err: err, Hint: "see journalctl -u lpmos for details, or run lpmos doctor to check this host"}
 			}
 			demanded := false
 			if dir, err := config.DataDir(cli.ConfigFile(cmd), serviceEnv); err == nil {
@@ -63,13 +63,13 @@ func SetupCommand() *cobra.Command {
 			if cfg, _, err := config.Load(cli.ConfigFile(cmd), serviceEnv, nil); err == nil {
 				noteOverrides(cmd, cfg)
 			}
-			_, _ = fmt.Fprint(cmd.OutOrStdout(), "The node is running, and starts at every boot. Next:\n\n"+
-				"  sudo lpmos login-link         a link that opens the dashboard\n"+
-				"  sudo lpmos setup-code         a code that creates the first administrator\n"+
-				"  sudo lpmos image catalog      the systems that lpmos image import fetches by name\n")
+			_, _ = fmt.Fprint(cmd.OutOrStdout(), "The node is running and will start automatically at boot. Next steps:\n\n"+
+				"  sudo lpmos login-link         get a sign-in link for the dashboard\n"+
+				"  sudo lpmos setup-code         get a code to create the first administrator\n"+
+				"  sudo lpmos image catalog      list the OS images that you can import by name\n")
 			if !demanded {
 				_, _ = fmt.Fprint(cmd.OutOrStdout(), "  sudo lpmos policy set --confirm-shutdowns always\n"+
-					"                                have scripts say how many machines they shut down\n")
+					"                                require scripts to confirm shutdowns\n")
 			}
 			return nil
 		}}
@@ -85,9 +85,9 @@ func serviceEnv(string) string { return "" }
 func checkService(ctx context.Context, file, joinArgs string) error {
 	switch {
 	case file != "" && file != cli.DefaultConfig:
-		return &cli.Hinted{Err: fmt.Errorf("the service reads %s, not %s", cli.DefaultConfig, file), Hint: "leave out --config and LPMOS_CONFIG, or use lpmos up" + joinArgs}
+		return &cli.Hinted{Err: fmt.Errorf("the service reads %s, not %s", cli.DefaultConfig, file), Hint: "omit --config and unset LPMOS_CONFIG, or use lpmos up" + joinArgs}
 	case !systemctl.Booted():
-		return &cli.Hinted{Err: errors.New("systemd is not running on this host"), Hint: "lpmos up" + joinArgs + " runs a node without it"}
+		return &cli.Hinted{Err: errors.New("systemd is not running on this host"), Hint: "use lpmos up" + joinArgs + " to run a node without systemd"}
 	case os.Geteuid() != 0:
 		return &cli.Hinted{Err: errors.New("only root can set up the service"), Hint: "sudo lpmos setup" + joinArgs}
 	}
@@ -117,8 +117,8 @@ func configureService(cmd *cobra.Command, answers *serviceAnswers) (asked bool, 
 		return false, err
 	}
 	if _, from, err = load(); err == nil && from["interfaces"] == "default" {
-		err = &cli.Hinted{Err: fmt.Errorf("%s names no network; nothing was started", cli.DefaultConfig),
-			Hint: "add interfaces to it, or run lpmos setup in a terminal once the interface is up and has an address"}
+		err = &cli.Hinted{Err: fmt.Errorf("no network is configured in %s; nothing was started", cli.DefaultConfig),
+			Hint: "set interfaces in that file, or run lpmos setup in a terminal once the interface is up and has an IP address"}
 	}
 	return true, err
 }

@@ -35,16 +35,16 @@ func (a asker) askForService(ctx context.Context, in *config.Interface) error {
 	}
 	if in.Mode == "dhcp" {
 		in.PermanentLeaseTime = "7d"
-		_, _ = fmt.Fprintln(a.out, "Installed machines keep their addresses for 7 days without a node.")
+		_, _ = fmt.Fprintln(a.out, "If all nodes are down, installed machines keep their IP addresses for 7 days.")
 	}
 	return nil
 }
 
 // whetherToConfirmShutdowns takes Enter for yes, and the end of the input for no.
 func (a asker) whetherToConfirmShutdowns(ctx context.Context) (confirm, inputEnded bool) {
-	_, _ = fmt.Fprint(a.out, "\nBefore running machines are shut down, people are asked for their number.\n")
+	_, _ = fmt.Fprint(a.out, "\nBefore shutting down running machines, users must confirm how many are affected.\n")
 	for range tries {
-		_, _ = fmt.Fprint(a.out, "Should scripts and API clients have to give it, too? Recommended; yes or no [yes]: ")
+		_, _ = fmt.Fprint(a.out, "Require this for scripts and API clients too (recommended)? yes or no [yes]: ")
 		answer, err := a.read(ctx)
 		if err != nil {
 			_, _ = fmt.Fprintln(a.out)
@@ -62,10 +62,10 @@ func (a asker) whetherToConfirmShutdowns(ctx context.Context) (confirm, inputEnd
 
 // whichMachines asks whether unknown machines netboot. They do if the input ends.
 func (a asker) whichMachines(ctx context.Context, in *config.Interface) error {
-	_, _ = fmt.Fprint(a.out, "\n"+sbatNotice+"Answer listed (only_listed) to protect such servers.\n")
-	_, _ = fmt.Fprint(a.out, "\n  all     discover every machine that netboots; one that has a system waits\n"+
-		"          ten minutes in the agent the first time, and nothing is erased\n"+
-		"  listed  only machines that you add or import; choose this if servers\n          in production netboot on this network\n\n")
+	_, _ = fmt.Fprint(a.out, "\n"+sbatNotice+"Choose listed (only_listed) to protect such servers.\n")
+	_, _ = fmt.Fprint(a.out, "\n  all     discover every machine that PXE boots; the first time, a machine with\n"+
+		"          an OS waits in the agent for ten minutes, and nothing is erased\n"+
+		"  listed  only machines that you add or import; choose this if production\n          servers PXE boot on this network\n\n")
 	err := a.question(ctx, "Which machines should this node netboot?", "all", func(answer string) bool {
 		in.OnlyListed = answer == "listed"
 		return in.OnlyListed || answer == "all"

@@ -32,9 +32,9 @@ type serviceJoin struct {
 }
 
 func (j *serviceJoin) addFlags(cmd *cobra.Command) {
-	cmd.Flags().StringVar(&j.token, "join", "", "join the cluster that printed this `TOKEN`; - reads it from standard input")
+	cmd.Flags().StringVar(&j.token, "join", "", "join a cluster with this join `TOKEN`; use - to read it from standard input")
 	cmd.Flags().StringArrayVar(&j.interfaces, "interface", nil,
-		"with --join, serve this `network` without asking: NAME,mode=proxy or another value of lpmos up --interface, "+
+		"with --join, serve this `network` without prompting: NAME,mode=proxy, any other lpmos up --interface value, "+
 			"or none; may be repeated")
 }
 
@@ -42,11 +42,11 @@ func (j *serviceJoin) checkArgs(cmd *cobra.Command, args []string) error {
 	joins := cmd.Flags().Changed("join")
 	switch {
 	case joins && len(args) != 1:
-		return &cli.UsageError{Err: errors.New("give the cluster address of a node to join: lpmos setup --join TOKEN ADDRESS")}
+		return &cli.UsageError{Err: errors.New("specify the cluster address of an existing node: lpmos setup --join TOKEN ADDRESS")}
 	case joins:
 		return nil
 	case len(j.interfaces) > 0:
-		return &cli.UsageError{Err: fmt.Errorf("--interface needs --join; for a first node, list interfaces in %s", cli.DefaultConfig)}
+		return &cli.UsageError{Err: fmt.Errorf("--interface requires --join; for the first node, set interfaces in %s", cli.DefaultConfig)}
 	}
 	return cobra.NoArgs(cmd, args)
 }
@@ -63,7 +63,7 @@ func (j *serviceJoin) run(cmd *cobra.Command, address string) error {
 	if from["interfaces"] == "default" {
 		if err := j.saveInterfaces(cmd, cfg, from); err != nil {
 			return &cli.Hinted{Err: err,
-				Hint: "this host has joined, so run the same command again to finish. To skip the questions, " + interfaceHint}
+				Hint: "this host already joined the cluster; run the same command again to finish setup. To skip the prompts, " + interfaceHint}
 		}
 		verb = "restart" // it may be running without a network
 	}
@@ -96,7 +96,7 @@ func (j *serviceJoin) loadConfig(cmd *cobra.Command) (config.Config, config.Orig
 			err = &cli.Hinted{Err: &cli.UsageError{Err: errors.New("--interface is empty")}, Hint: interfaceHint}
 		}
 	case !configured && !cli.IsTerminal(cmd.InOrStdin()):
-		noTerminal := errors.New("there is no terminal to ask which interface to serve; nothing was changed")
+		noTerminal := errors.New("cannot prompt for an interface: standard input is not a terminal; nothing was changed")
 		err = &cli.Hinted{Err: &cli.UsageError{Err: noTerminal}, Hint: interfaceHint}
 	}
 	if err != nil {
@@ -104,7 +104,7 @@ func (j *serviceJoin) loadConfig(cmd *cobra.Command) (config.Config, config.Orig
 	}
 	if configured && fmt.Sprint(inFile) != fmt.Sprint(cfg.Interfaces) {
 		return cfg, nil, &cli.Hinted{Err: fmt.Errorf("--interface differs from the interfaces in %s; nothing was changed", file),
-			Hint: "leave out --interface, or edit that file"}
+			Hint: "omit --interface, or edit that file"}
 	}
 	return cfg, from, checkOnThisHost(cfg)
 }
@@ -114,7 +114,7 @@ func (j *serviceJoin) enroll(cmd *cobra.Command, address string, cfg config.Conf
 	if token == "-" {
 		token, err = cli.ReadLine(cmd.Context(), cmd.InOrStdin())
 		if err != nil {
-			return fmt.Errorf("read the token from standard input: %w", err)
+			return fmt.Errorf("cannot read the token from standard input: %w", err)
 		}
 	}
 	_, _ = fmt.Fprintf(cli.Notes(cmd), "Joining the cluster at %s …\n", address)
@@ -153,7 +153,7 @@ func (j *serviceJoin) saveInterfaces(cmd *cobra.Command, cfg config.Config, from
 }
 
 func (j *serviceJoin) start(cmd *cobra.Command, verb string) error {
-	_, _ = fmt.Fprintln(cli.Notes(cmd), "Starting the service, which first copies the cluster's state …")
+	_, _ = fmt.Fprintln(cli.Notes(cmd), "Starting the service and syncing the cluster state …")
 	ctx, cancel := context.WithTimeout(cmd.Context(), firstStartTimeout)
 	defer cancel()
 	if err := j.systemctl(ctx, "enable"); err != nil {
@@ -166,7 +166,7 @@ func (j *serviceJoin) start(cmd *cobra.Command, verb string) error {
 	if errors.Is(ctx.Err(), context.DeadlineExceeded) {
 		err = fmt.Errorf("the node is not ready after %.0f minutes; the service keeps trying", firstStartTimeout.Minutes())
 	}
-	return &cli.Hinted{Err: err, Hint: "journalctl -u lpmos says why. This host has joined, so you can run the same command again"}
+	return &cli.Hinted{Err: err, Hint: "see journalctl -u lpmos for details. This host already joined the cluster, so you can run the same command again"}
 }
 
 // reportMembership asks the running node, because a removed node also has the cluster's keys and also starts.
@@ -180,14 +180,14 @@ func reportMembership(cmd *cobra.Command) error {
 	view, err := client.AtTheNode(cfg.DataDir).Cluster(ctx)
 	switch {
 	case err != nil:
-		return &cli.Hinted{Err: fmt.Errorf("the service has started, but does not respond: %w", err), Hint: "journalctl -u lpmos says why"}
+		return &cli.Hinted{Err: fmt.Errorf("the service started, but is not responding: %w", err), Hint: "see journalctl -u lpmos for details"}
 	case view.Removed:
 		return &cli.Hinted{Err: fmt.Errorf("node %s was removed from the cluster, and its old data cannot be used", cfg.Name),
-			Hint: "run systemctl stop lpmos, empty " + cfg.DataDir + ", and run this command again with an unused token"}
+			Hint: "run systemctl stop lpmos, delete the contents of " + cfg.DataDir + ", and run this command again with an unused token"}
 	case !view.Quorum:
-		return &cli.Hinted{Err: fmt.Errorf("node %s is running, but has no quorum", cfg.Name), Hint: "sudo lpmos node status says why"}
+		return &cli.Hinted{Err: fmt.Errorf("node %s is running, but has no quorum", cfg.Name), Hint: "run sudo lpmos node status for details"}
 	}
 	noteOverrides(cmd, cfg)
-	_, _ = fmt.Fprintf(cmd.OutOrStdout(), "Node %s is running in the cluster, and starts at every boot.\n", cfg.Name)
+	_, _ = fmt.Fprintf(cmd.OutOrStdout(), "Node %s is running in the cluster and will start automatically at boot.\n", cfg.Name)
 	return nil
 }

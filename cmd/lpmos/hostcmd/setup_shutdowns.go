@@ -36,6 +36,6 @@ func saveConfirmShutdowns(cmd *cobra.Command, c *client.Client, wanted bool) (de
 		_, _ = fmt.Fprintf(cmd.ErrOrStderr(), "warning: the policy was not changed: %v\n\n", err)
 		return false
 	}
-	_, _ = fmt.Fprint(cmd.ErrOrStderr(), "Saved in the policy; lpmos policy set --confirm-shutdowns interactive undoes it.\n\n")
+	_, _ = fmt.Fprint(cmd.ErrOrStderr(), "Policy saved. To undo, run lpmos policy set --confirm-shutdowns interactive.\n\n")
 	return true
 }

@@ -55,7 +55,7 @@ func RunStandalone(ctx context.Context, installs bool, use func(context.Context,
 	}
 	if errors.Is(err, errNoBootImage) {
 		return &cli.Hinted{Err: err,
-			Hint: "use a release's binary, or run: lpmos boot-image build --data-dir " + cli.ShellQuoted(dirs.State)}
+			Hint: "use a release binary, or run: lpmos boot-image build --data-dir " + cli.ShellQuoted(dirs.State)}
 	}
 	if err != nil {
 		return err
@@ -97,7 +97,7 @@ func runPrivateNode(ctx context.Context, dirs cli.StandaloneDirs, process *appli
 	if failure == nil || errors.Is(failure, context.Canceled) {
 		return err
 	}
-	log.Error("the node has failed", "err", failure)
+	log.Error("the node failed", "err", failure)
 	if err == nil {
 		return nil // the command's work is done
 	}
@@ -167,15 +167,15 @@ func openStandaloneLog(path string) (*os.File, error) {
 // standaloneFailure says what to do about a private node that cannot run.
 func standaloneFailure(dirs cli.StandaloneDirs, err error) error {
 	const elsewhere = "set XDG_STATE_HOME and XDG_CACHE_HOME to other directories"
-	hint := "see " + dirs.Log() + "; unless an install is unfinished, you can delete that directory to start afresh"
+	hint := "see " + dirs.Log() + "; if there is no unfinished install, you can delete that directory to start over"
 	switch {
 	case errors.Is(err, flock.ErrHeld), errors.Is(err, consensus.ErrInUse):
 		return &cli.Hinted{Err: &cli.ConflictError{Err: errors.New("another lpmos command is running with --standalone")},
-			Hint: "wait for it to end; to install a second server at the same time, " + elsewhere}
+			Hint: "wait for it to finish; to install a second server at the same time, " + elsewhere}
 	case errors.Is(err, syscall.ENOSPC), errors.Is(err, syscall.EDQUOT), errors.Is(err, consensus.ErrStorage):
-		hint = "free some disk space and run the same command again; keep " + dirs.State + ", which it needs to resume"
+		hint = "free some disk space and run the same command again; keep " + dirs.State + ", which is needed to resume"
 	case errors.Is(err, fs.ErrPermission), errors.Is(err, syscall.EROFS), errors.Is(err, syscall.ENOTDIR):
-		hint = "run it as the owner of that directory, or " + elsewhere
+		hint = "run the command as the owner of that directory, or " + elsewhere
 	}
 	return &cli.Hinted{Err: fmt.Errorf("the standalone node cannot run: %w", err), Hint: hint}
 }

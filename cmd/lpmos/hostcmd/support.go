@@ -18,12 +18,12 @@ import (
 )
 
 func SupportCommand(node *cli.Node) *cobra.Command {
-	cmd := &cobra.Command{Use: "support [FILE]", Short: "Write one file for a bug report, without secrets", Args: cobra.MaximumNArgs(1),
-		Long: "Writes one JSON file with the log, leases, state and configuration of this host's node, and with\n" +
-			"what lpmos doctor finds. Run it with sudo. It also works when the node is down.\n\n" +
-			"With --node it asks that node's API instead, and the file then has neither log nor configuration.\n\n" +
-			"User data, passwords, tokens, codes and keys stay out. Host names, addresses and serial numbers are\n" +
-			"in it. Nothing is uploaded.",
+	cmd := &cobra.Command{Use: "support [FILE]", Short: "Create a support bundle for a bug report, without secrets", Args: cobra.MaximumNArgs(1),
+		Long: "Creates a JSON file with the local node's log, leases, state and configuration, and the results of\n" +
+			"lpmos doctor. Run this command with sudo. It also works when the node is down.\n\n" +
+			"With --node, the bundle is collected through that node's API and omits the log and configuration.\n\n" +
+			"User data, passwords, tokens, codes and keys are excluded. Hostnames, addresses and serial numbers\n" +
+			"are included. Nothing is uploaded.",
 		Example: "  sudo lpmos support\n" +
 			"  # Write to standard output, so that the file belongs to you and not to root\n" +
 			"  sudo lpmos support - > report.json"}
@@ -77,7 +77,7 @@ func saveReport(n *cli.Node, out io.Writer, r *support.Report, file string) erro
 	}
 	f, err := os.OpenFile(file, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if err != nil {
-		return &cli.Hinted{Err: err, Hint: "name another file, or - for standard output"}
+		return &cli.Hinted{Err: err, Hint: "specify a different file, or - for standard output"}
 	}
 	if err := errors.Join(cli.PrintJSON(f, r), f.Close()); err != nil {
 		return errors.Join(err, os.Remove(file))
@@ -88,6 +88,6 @@ func saveReport(n *cli.Node, out io.Writer, r *support.Report, file string) erro
 		for _, section := range slices.Sorted(maps.Keys(r.Missing)) {
 			cli.Row(w, "missing", section+": "+r.Missing[section])
 		}
-		_, _ = fmt.Fprintln(cli.Folded(w), "\nIt shows host names, addresses and serial numbers. Read it before you pass it on.")
+		_, _ = fmt.Fprintln(cli.Folded(w), "\nThe support bundle contains hostnames, addresses and serial numbers. Review it before sharing.")
 	})
 }

@@ -45,7 +45,7 @@ func collectHere(cmd *cobra.Command, r *support.Report, h *doctor.Host) {
 	// An error in the file keeps the flag and the variable from being applied.
 	dir := cmp.Or(cmd.Flag("data-dir").Value.String(), os.Getenv("LPMOS_DATA_DIR"), h.Config.DataDir, config.DefaultDataDir)
 	if err := r.AddState(ctx, client.AtTheNode(dir)); err != nil {
-		r.Add("health", nil, fmt.Errorf("no node answers in %s (%w), so cluster, machines and tasks are missing too", dir, cli.Cause(err)))
+		r.Add("health", nil, fmt.Errorf("no node is responding in %s (%w), so cluster, machine and task data is also missing", dir, cli.Cause(err)))
 	}
 	r.AddDataDir(dir)
 	r.Add("doctor", doctor.Examine(ctx, doctor.Checks(h), nil), nil)

@@ -25,30 +25,30 @@ func UpCommand() *cobra.Command {
 	var token string
 	cmd := &cobra.Command{
 		Use:   "up [--join TOKEN ADDRESS]",
-		Short: "Run a node in this terminal",
-		Long: "Runs a node, which machines boot from and which serves the dashboard, until Ctrl-C or SIGTERM stops\n" +
-			"it. Closing the terminal does not. To run a node as a service, use lpmos setup instead.\n\n" +
-			"A node touches only the network interfaces that it is given. If it has none and runs in a terminal,\n" +
-			"it asks for one and saves the answer in the configuration file. lpmos doctor checks the result.\n\n" +
-			"With an empty data directory the node starts a cluster of its own. To add it to an existing cluster,\n" +
-			"run lpmos node token there, which prints the command with --join. If joining is interrupted, run\n" +
-			"that command again. Afterwards plain lpmos up is enough.\n\n" +
-			"Each configuration flag is also a key of the file and a variable: --data-dir is data_dir and\n" +
-			"LPMOS_DATA_DIR. lpmos config reference explains them all. On SIGHUP a node reloads reservations,\n" +
+		Short: "Run a node in the foreground",
+		Long: "Runs a node, which boots machines and serves the dashboard. Stop it with Ctrl-C or SIGTERM; closing\n" +
+			"the terminal does not stop it. To run a node as a service, use lpmos setup instead.\n\n" +
+			"A node uses only the network interfaces that you configure. In a terminal, it prompts for an interface\n" +
+			"if none is set, and saves your choice in the configuration file. Run lpmos doctor to check the setup.\n\n" +
+			"With an empty data directory, the node creates a new cluster. To join an existing cluster, run\n" +
+			"lpmos node token on one of its nodes to get the --join command. If joining is interrupted, run\n" +
+			"that command again. Once the node has joined, --join is no longer needed.\n\n" +
+			"Each configuration flag has a matching key and environment variable: --data-dir is data_dir and\n" +
+			"LPMOS_DATA_DIR. See lpmos config reference for the full list. On SIGHUP, a node reloads reservations,\n" +
 			"hosts, tls_cert, tls_key, send_limit and log_level. Other keys need a restart.\n\n" +
-			"A program from go install builds its boot image at the first start; see lpmos boot-image.",
-		Example: "  # Be asked which network to serve\n" +
+			"A binary installed with go install builds its boot image on first startup; see lpmos boot-image.",
+		Example: "  # Choose the network interactively\n" +
 			"  sudo lpmos up\n" +
-			"  # Serve eth1, where another DHCP server hands out the addresses\n" +
+			"  # Serve eth1 alongside an existing DHCP server\n" +
 			"  sudo lpmos up --interface eth1,mode=proxy\n" +
-			"  # Be the DHCP server of eth1\n" +
+			"  # Act as the DHCP server on eth1\n" +
 			"  sudo lpmos up --interface eth1,mode=dhcp,range=10.0.0.100-10.0.0.200,router=10.0.0.1\n" +
 			"  # Join the cluster of the node at 10.0.0.1, with the token on standard input\n" +
 			"  sudo lpmos up --name n2 --cluster-listen 10.0.0.2:4747 --join - 10.0.0.1:4747 < token.txt",
 		Args: func(cmd *cobra.Command, args []string) error {
 			switch joining := cmd.Flags().Changed("join"); {
 			case joining && len(args) != 1:
-				return &cli.UsageError{Err: errors.New("give the cluster address of a node to join: lpmos up --join TOKEN ADDRESS")}
+				return &cli.UsageError{Err: errors.New("specify the cluster address of an existing node: lpmos up --join TOKEN ADDRESS")}
 			case !joining && len(args) > 0:
 				return &cli.UsageError{Err: fmt.Errorf("unexpected argument %q: lpmos up takes an address only with --join TOKEN", args[0])}
 			}
@@ -62,7 +62,7 @@ func UpCommand() *cobra.Command {
 			}
 			if token == "-" {
 				if token, err = cli.ReadLine(cmd.Context(), cmd.InOrStdin()); err != nil {
-					return fmt.Errorf("read the token from standard input: %w", err)
+					return fmt.Errorf("cannot read the token from standard input: %w", err)
 				}
 			}
 			if err := askForNetwork(cmd, &cfg, from, len(args) > 0, nil); err != nil {
@@ -73,7 +73,7 @@ func UpCommand() *cobra.Command {
 			process := &appliance.Process{Reload: hangups, Load: reloader(cmd, options()), LogLevel: level, Manual: lpmos.ManualSource}
 			process.SupportBundle = supportBundler(recent)
 			if warning != nil {
-				log.Warn("the configuration has an error that lpmos config check rejects; starting anyway, as earlier releases did", "fault", warning)
+				log.Warn("the configuration does not pass lpmos config check; starting anyway for backward compatibility", "fault", warning)
 			}
 			var invitation *cluster.Invitation
 			if len(args) > 0 {
@@ -82,7 +82,7 @@ func UpCommand() *cobra.Command {
 			return logFailure(cmd.ErrOrStderr(), cfg, runNode(cmd, cfg, invitation, log, process))
 		},
 	}
-	cmd.Flags().StringVar(&token, "join", "", "join the cluster that printed this `TOKEN`; - reads it from standard input, where other users of this host cannot see it")
+	cmd.Flags().StringVar(&token, "join", "", "join a cluster with this join `TOKEN`; use - to read it from standard input, which hides it from other users of this host")
 	options = configOptions(cmd, func(k config.Key) string { return k.Doc })
 	return cmd
 }
@@ -92,7 +92,7 @@ func runNode(cmd *cobra.Command, cfg config.Config, invitation *cluster.Invitati
 	ctx, stderr := cmd.Context(), cmd.ErrOrStderr()
 	slog.SetDefault(log) // for libraries that use package log
 	if !cfg.ServesNetwork() {
-		log.Warn("this node serves no network, so no machine can boot from it: give it an interface in mode dhcp or proxy (interfaces in the configuration, or --interface NAME,mode=proxy)")
+		log.Warn("this node serves no network, so machines cannot boot from it; add an interface in dhcp or proxy mode (set interfaces in the configuration, or use --interface NAME,mode=proxy)")
 	}
 	files, err := nodeBootImage(ctx, cfg, log)
 	if err != nil {

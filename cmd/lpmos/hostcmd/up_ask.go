@@ -63,7 +63,7 @@ func askForNetwork(cmd *cobra.Command, cfg *config.Config, from config.Origins, 
 	if err := saveAnswer(cmd, answer); err != nil {
 		fmt.Fprintf(a.out, "hint: the answers were not saved: %v\n", err)
 		for _, i := range answer {
-			fmt.Fprintf(a.out, "hint: next time, lpmos up --interface %s skips the questions\n", i)
+			fmt.Fprintf(a.out, "hint: to skip these prompts next time, run lpmos up --interface %s\n", i)
 		}
 	}
 	return nil
@@ -93,7 +93,7 @@ func (a asker) ask(ctx context.Context) (answer []config.Interface, answered boo
 	}
 	fit := a.show(all)
 	if fit == 0 {
-		fmt.Fprint(a.out, "None of them is ready to use, so this node serves no machines yet.\n\n")
+		fmt.Fprint(a.out, "No interface is ready to use, so this node cannot boot machines yet.\n\n")
 		return nil, false, nil
 	}
 	c, none, err := a.whichOne(ctx, all[:fit])
@@ -123,17 +123,17 @@ func (a asker) sayWhatIsMissing(in config.Interface) {
 	switch {
 	case in.Mode != "dhcp":
 	case in.Router == "":
-		_, _ = fmt.Fprintf(a.out, "Machines get no router and no DNS server, so they reach only this network.\n"+
+		_, _ = fmt.Fprintf(a.out, "No gateway or DNS server is set, so machines can reach only this network.\n"+
 			"To change that, set router and dns for %s in the configuration.\n", in.Name)
 	default:
-		_, _ = fmt.Fprintf(a.out, "Machines get the router %s, but no DNS server.\n"+
+		_, _ = fmt.Fprintf(a.out, "Machines will use the gateway %s, but no DNS server is set.\n"+
 			"To change that, set dns for %s in the configuration.\n", in.Router, in.Name)
 	}
 }
 
 // show prints the interfaces, usable ones first, and returns how many are usable.
 func (a asker) show(all []doctor.Candidate) (fit int) {
-	fmt.Fprint(a.out, "No network is configured for this node. This host has:\n\n")
+	fmt.Fprint(a.out, "No network is configured for this node. Interfaces on this host:\n\n")
 	for i, c := range all {
 		number, what := strconv.Itoa(i+1), c.Why
 		if c.Why == "" {
@@ -142,7 +142,7 @@ func (a asker) show(all []doctor.Candidate) (fit int) {
 				what = "has this host's default route"
 			}
 			if c.NoLink {
-				what = "no link yet: no cable, or what is at the other end is off"
+				what = "no link: cable unplugged, or the other end is powered off"
 			}
 		} else {
 			number = "-"
@@ -167,7 +167,7 @@ func (a asker) whichOne(ctx context.Context, fit []doctor.Candidate) (c doctor.C
 	if len(fit) > 1 {
 		proposed = ""
 	}
-	err = a.question(ctx, "Which one do the machines netboot on? Its number or name, or none", proposed, func(answer string) bool {
+	err = a.question(ctx, "Which interface do machines PXE boot on? Enter a number, a name or none", proposed, func(answer string) bool {
 		if answer == "none" {
 			none = true
 			return true
@@ -203,14 +203,14 @@ func (a asker) whichMode(ctx context.Context, c doctor.Candidate) (config.Interf
 	i := slices.IndexFunc(found, func(s netboot.DHCPServer) bool { return s.Lends })
 	switch {
 	case errors.Is(err, errNoLink): // a wrong guess would put a second DHCP server on somebody's network
-		_, _ = fmt.Fprintf(a.out, "%s has no link, so nobody can tell whether another DHCP server is there. For a direct cable, answer dhcp.\n", c.Name)
+		_, _ = fmt.Fprintf(a.out, "%s has no link, so other DHCP servers cannot be detected. For a direct cable connection, choose dhcp.\n", c.Name)
 		proposed = ""
 	case err != nil:
 		fmt.Fprintf(a.out, "The check failed: %v.\n", err)
 	case i >= 0:
-		fmt.Fprintf(a.out, "%s (MAC %s) assigns the addresses there.\n", found[i].Addr, found[i].Card)
+		fmt.Fprintf(a.out, "Found a DHCP server at %s (MAC %s).\n", found[i].Addr, found[i].Card)
 		if a.joins { // before joining, we cannot tell whether that server is a peer
-			fmt.Fprintln(a.out, "If that is a node of the cluster you are joining, answer dhcp with the same range.")
+			fmt.Fprintln(a.out, "If that server is a node in the cluster you are joining, choose dhcp with the same range.")
 			proposed = ""
 		}
 	default:
@@ -219,11 +219,11 @@ func (a asker) whichMode(ctx context.Context, c doctor.Candidate) (config.Interf
 			proposed = "dhcp"
 		}
 	}
-	fmt.Fprintf(a.out, "\n  proxy  work alongside the existing DHCP server, and only say what to boot\n")
+	fmt.Fprintf(a.out, "\n  proxy  run alongside the existing DHCP server and provide only boot options\n")
 	if hasRange {
-		_, _ = fmt.Fprintf(a.out, "  dhcp   be the DHCP server there, and assign %s\n         (type dhcp FIRST-LAST for another range)\n\n", span)
+		_, _ = fmt.Fprintf(a.out, "  dhcp   act as the DHCP server and assign %s\n         (type dhcp FIRST-LAST to use a different range)\n\n", span)
 	} else {
-		fmt.Fprintf(a.out, "  dhcp   be the DHCP server there: type dhcp FIRST-LAST with the range to assign\n\n")
+		fmt.Fprintf(a.out, "  dhcp   act as the DHCP server (type dhcp FIRST-LAST to set the DHCP range)\n\n")
 	}
 	err = a.question(ctx, "Which mode should this node use?", proposed, func(answer string) bool {
 		mode, text, _ := strings.Cut(answer, " ")
@@ -311,5 +311,5 @@ func (a asker) question(ctx context.Context, text, proposed string, take func(st
 			return nil
 		}
 	}
-	return &cli.Hinted{Err: errNoAnswer, Hint: "lpmos up --interface NAME,mode=proxy sets it on the command line"}
+	return &cli.Hinted{Err: errNoAnswer, Hint: "to set the interface on the command line, run lpmos up --interface NAME,mode=proxy"}
 }

@@ -21,13 +21,13 @@ import (
 
 // BootFileCommand manages the user's own loaders, which are stored as profiles.
 func BootFileCommand(node *cli.Node) *cobra.Command {
-	cmd := &cobra.Command{Use: "boot-file", Short: "Manage your own loaders for machines with Secure Boot"}
-	add := &cobra.Command{Use: "add FILE…", Short: "Use these loaders for Secure Boot instead of Debian's shim and GRUB",
-		Long: "Boots machines with Secure Boot through a signed iPXE instead of Debian's shim and GRUB. The files\n" +
+	cmd := &cobra.Command{Use: "boot-file", Short: "Manage custom bootloaders for Secure Boot"}
+	add := &cobra.Command{Use: "add FILE…", Short: "Add Secure Boot bootloaders to replace Debian's shim and GRUB",
+		Long: "Uses a signed iPXE instead of Debian's shim and GRUB for machines with Secure Boot. The files\n" +
 			"replace any that were added earlier for the same architecture.\n\n" +
-			"Releases of iPXE since 2.0 include signed files, in the folder x86_64-sb of ipxeboot.tar.gz. Give\n" +
-			"both the shim and the loader from there. If you have signed iPXE yourself, with a key that the\n" +
-			"machines' firmware trusts, it needs no shim.",
+			"iPXE 2.0 and later include signed files in the x86_64-sb directory of ipxeboot.tar.gz. Specify both\n" +
+			"the shim and the bootloader from that directory. If you signed iPXE yourself with a key that the\n" +
+			"machines' firmware trusts, no shim is required.",
 		Args:    cobra.MinimumNArgs(1),
 		Example: "  lpmos boot-file add x86_64-sb/ipxe-shim.efi x86_64-sb/ipxe.efi",
 		RunE: node.With(func(cmd *cobra.Command, c *client.Client, paths []string) error {
@@ -45,7 +45,7 @@ func BootFileCommand(node *cli.Node) *cobra.Command {
 			}
 			return node.Print(cmd.OutOrStdout(), p, func(w io.Writer) { showLoaders(w, p) })
 		})}
-	list := cli.ListCommand(node, "List the loaders that were added", loadersOf, func(w io.Writer, loaders []types.Profile) {
+	list := cli.ListCommand(node, "List custom bootloaders", loadersOf, func(w io.Writer, loaders []types.Profile) {
 		if cli.IsArranged(w) {
 			cli.Header(w, "ARCH", "FILE", "SIZE", "SIGNATURE")
 		} else if len(loaders) == 0 {
@@ -55,7 +55,7 @@ func BootFileCommand(node *cli.Node) *cobra.Command {
 			showLoaders(w, p)
 		}
 	})
-	remove := &cobra.Command{Use: "remove ARCH", Short: "Go back to Debian's shim and GRUB for amd64 or arm64", Args: cli.Exactly(1, "an architecture: amd64 or arm64"),
+	remove := &cobra.Command{Use: "remove ARCH", Short: "Revert to Debian's shim and GRUB for amd64 or arm64", Args: cli.Exactly(1, "an architecture: amd64 or arm64"),
 		Example: "  lpmos boot-file remove amd64",
 		RunE: node.With(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			loaders, err := loadersOf(c, cmd.Context())
@@ -64,7 +64,7 @@ func BootFileCommand(node *cli.Node) *cobra.Command {
 			}
 			name := "loader-" + args[0]
 			if !slices.ContainsFunc(loaders, func(p types.Profile) bool { return p.Name == name }) {
-				return &client.Error{Problem: *types.NewProblem(http.StatusNotFound, fmt.Sprintf("no loaders were added for %s; see lpmos boot-file list", args[0]))}
+				return &client.Error{Problem: *types.NewProblem(http.StatusNotFound, fmt.Sprintf("no custom bootloaders found for %s; see lpmos boot-file list", args[0]))}
 			}
 			if err := c.DeleteProfile(cmd.Context(), name); err != nil {
 				return err
@@ -93,7 +93,7 @@ func checkLoaders(paths []string) (arch string, err error) {
 	for _, path := range paths {
 		f, err := os.Open(path)
 		if err != nil {
-			return "", fmt.Errorf("read loader: %w", err)
+			return "", fmt.Errorf("cannot read bootloader: %w", err)
 		}
 		st, err := f.Stat()
 		var p efi.Program
@@ -103,14 +103,14 @@ func checkLoaders(paths []string) (arch string, err error) {
 		switch _ = f.Close(); {
 		case err != nil:
 		case p.Arch == "":
-			err = errors.New("it is for an architecture that LPMOS does not boot")
+			err = errors.New("unsupported architecture")
 		case len(p.SignedBy) == 0:
-			err = errors.New("it is not signed, and Secure Boot starts only signed loaders")
+			err = errors.New("the file is not signed, and Secure Boot requires signed bootloaders")
 		case arch != "" && arch != p.Arch:
-			err = fmt.Errorf("it is for %s, but the previous files are for %s", p.Arch, arch)
+			err = fmt.Errorf("the file is for %s, but the previous files are for %s", p.Arch, arch)
 		}
 		if err != nil {
-			return "", &cli.UsageError{Err: fmt.Errorf("%s cannot be a loader: %w", path, err)}
+			return "", &cli.UsageError{Err: fmt.Errorf("cannot use %s as a bootloader: %w", path, err)}
 		}
 		arch = p.Arch
 	}

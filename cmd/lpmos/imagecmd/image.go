@@ -18,10 +18,10 @@ import (
 )
 
 func ImageCommand(node *cli.Node) *cobra.Command {
-	cmd := &cobra.Command{Use: "image", Short: "Import and list the systems that can be installed",
-		Long: "An image is a disk with an operating system on it, such as a distribution's cloud image. An install\n" +
+	cmd := &cobra.Command{Use: "image", Short: "Import and manage OS images",
+		Long: "An image is a disk image with an installed OS, such as a distribution's cloud image. An install\n" +
 			"copies it to a machine's disk.",
-		Example: "  # See which systems can be fetched by name, and fetch one\n" +
+		Example: "  # Browse the image catalog and import an image\n" +
 			"  lpmos image catalog\n" +
 			"  lpmos image import debian-13"}
 	list := cli.ListCommand(node, "List images", (*client.Client).Images, func(w io.Writer, all []types.Image) {
@@ -35,7 +35,7 @@ func ImageCommand(node *cli.Node) *cobra.Command {
 			}
 		}
 	})
-	show := &cobra.Command{Use: "show NAME", Short: "Show what is on an image", Args: cli.Exactly(1, "an image's name"),
+	show := &cobra.Command{Use: "show NAME", Short: "Show image details", Args: cli.Exactly(1, "an image name"),
 		RunE: node.With(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			img, err := findImage(cmd.Context(), c, args[0])
 			if err != nil {
@@ -43,7 +43,7 @@ func ImageCommand(node *cli.Node) *cobra.Command {
 			}
 			return node.Print(cmd.OutOrStdout(), img, func(w io.Writer) { showImage(w, img) })
 		})}
-	remove := &cobra.Command{Use: "delete NAME", Short: "Delete an image that no open task uses", Args: cli.Exactly(1, "an image's name"),
+	remove := &cobra.Command{Use: "delete NAME", Short: "Delete an image, unless an open task uses it", Args: cli.Exactly(1, "an image name"),
 		Example: "  lpmos image delete debian-12",
 		RunE: node.With(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			return deleteImage(node, cmd, c, args)
@@ -55,20 +55,20 @@ func ImageCommand(node *cli.Node) *cobra.Command {
 func imageImport(node *cli.Node) *cobra.Command {
 	var in Importing
 	var wait bool
-	cmd := &cobra.Command{Use: "import FILE|URL|NAME", Short: "Import an image from the catalogue, a file or a URL", Args: cli.Exactly(1, "a file, an http(s) URL, or - for standard input, or a name from lpmos image catalog"),
-		Long: "Imports a disk image as its publisher offers it. The argument is one of:\n\n" +
-			"  NAME  a system from lpmos image catalog; its newest build is fetched and verified. If a file has that name, the file is taken\n" +
+	cmd := &cobra.Command{Use: "import FILE|URL|NAME", Short: "Import an image from the catalog, a file or a URL", Args: cli.Exactly(1, "a name from lpmos image catalog, a file, an http(s) URL, or - for standard input"),
+		Long: "Imports a disk image in the format it is distributed in. The argument is one of:\n\n" +
+			"  NAME  an entry in lpmos image catalog; the latest build is downloaded and verified. A local file with the same name takes precedence\n" +
 			"  FILE  a file on this host, or - for standard input\n" +
-			"  URL   an address that the node downloads\n\n" +
-			"A file or a URL replaces an image of the same name. A system from the catalogue does so only with\n" +
+			"  URL   a URL for the node to download\n\n" +
+			"Importing a file or URL replaces any image with the same name. A catalog import does so only with\n" +
 			"--replace.\n\n" +
-			"A checksum list (--sums) shows that the image arrived as its publisher listed it. If the list comes\n" +
-			"from the same server as the image, whoever can change one can change the other. To rule that out,\n" +
-			"check the list's signature yourself and give the list as a file.",
+			"A checksum list (--sums) verifies that the download is intact. If the list is on the same server as\n" +
+			"the image, an attacker who controls that server can modify both. To rule that out,\n" +
+			"verify the list's signature yourself and pass the list as a local file.",
 		Example: "  lpmos image import debian-13\n" +
-			"  # A file, verified against its publisher's list\n" +
+			"  # Import a file and verify it against the upstream checksum list\n" +
 			"  lpmos image import Rocky-9-GenericCloud-Base.latest.x86_64.qcow2 --sums CHECKSUM\n" +
-			"  # A URL, verified against the list beside it\n" +
+			"  # Import from a URL, using the checksum list in the same directory\n" +
 			"  lpmos image import https://example.org/images/web-2027.01.qcow2 --name web --sums auto",
 		RunE: node.With(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			in.stdin = cmd.InOrStdin()
@@ -87,7 +87,7 @@ func imageImport(node *cli.Node) *cobra.Command {
 				case img.Origin == nil:
 					cli.Row(w, "imported", img.Name, cli.Size(img.SizeBytes), "stored "+cli.Size(img.StoredBytes), img.Digest)
 				case in.upToDate:
-					cli.Row(w, "up to date", img.Name+"; nothing was fetched but the index")
+					cli.Row(w, "up to date", img.Name+"; only the index was downloaded")
 				default:
 					cli.Row(w, "imported", img.Name+", "+cli.Size(img.SizeBytes))
 				}
@@ -99,11 +99,11 @@ func imageImport(node *cli.Node) *cobra.Command {
 	f.StringVar(&in.Order.Name, "name", "", "name of the image (default: derived from the file name)")
 	f.StringVar(&in.Order.OSType, "os", "", "`name` of the operating system, for example debian (default: derived from the name)")
 	f.StringVar(&in.Order.OSVersion, "os-version", "", "version of the operating system, for example 12")
-	f.StringVar(&in.Order.SHA256, "sha256", "", "refuse it unless the file, or the disk in it, has this SHA-256 `sum`")
-	f.StringVar(&in.Order.SHA512, "sha512", "", "refuse it unless the file has this SHA-512 `sum`")
-	f.StringVar(&in.arch, "arch", "", "for a name from the catalogue: amd64 (the default) or arm64")
-	f.BoolVar(&in.replace, "replace", false, "for a name from the catalogue: replace the image that is there")
-	f.BoolVar(&wait, "wait", false, "return only when every node that answers has a copy")
+	f.StringVar(&in.Order.SHA256, "sha256", "", "expected SHA-256 `checksum` of the file, or of the raw disk inside it")
+	f.StringVar(&in.Order.SHA512, "sha512", "", "expected SHA-512 `checksum` of the file")
+	f.StringVar(&in.arch, "arch", "", "architecture of a catalog image: amd64 (the default) or arm64")
+	f.BoolVar(&in.replace, "replace", false, "replace an existing image when importing from the catalog")
+	f.BoolVar(&wait, "wait", false, "wait until every reachable node has a copy")
 	f.StringVar(&in.sums, "sums", "", "verify the file against this checksum `list`: a file, an https URL, or auto for the list next to the image")
 	return cmd
 }
@@ -119,7 +119,7 @@ func findImage(ctx context.Context, c *client.Client, name string) (types.Image,
 			return img, nil
 		}
 	}
-	return types.Image{}, &client.Error{Problem: *types.NewProblem(http.StatusNotFound, fmt.Sprintf("there is no image %s; see lpmos image list", name))}
+	return types.Image{}, &client.Error{Problem: *types.NewProblem(http.StatusNotFound, fmt.Sprintf("image %s not found; see lpmos image list", name))}
 }
 
 // firmwareOf lists the firmware that can boot an image; empty if it was not inspected.
@@ -235,7 +235,7 @@ func deleteImage(n *cli.Node, cmd *cobra.Command, c *client.Client, args []strin
 	}
 	for _, p := range presets {
 		if p.Image == name {
-			cli.Row(cmd.ErrOrStderr(), "WARNING: preset "+p.Name+" names this image; choose another: lpmos preset set "+p.Name+" --image NAME")
+			cli.Row(cmd.ErrOrStderr(), "WARNING: preset "+p.Name+" uses this image; to choose another image, run lpmos preset set "+p.Name+" --image NAME")
 		}
 	}
 	var installed []string
@@ -245,7 +245,7 @@ func deleteImage(n *cli.Node, cmd *cobra.Command, c *client.Client, args []strin
 		}
 	}
 	if len(installed) > 0 {
-		cli.Row(cmd.ErrOrStderr(), "WARNING: these machines were installed with this image, so their reinstall needs --image: "+strings.Join(installed, ", "))
+		cli.Row(cmd.ErrOrStderr(), "WARNING: these machines were installed from this image, so reinstalling them requires --image: "+strings.Join(installed, ", "))
 	}
 	return n.Done(cmd.OutOrStdout(), "deleted", name)
 }

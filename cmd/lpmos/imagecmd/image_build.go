@@ -18,18 +18,18 @@ import (
 func ImageBuild(node *cli.Node) *cobra.Command {
 	var out string
 	var sector int
-	cmd := &cobra.Command{Use: "build " + strings.Join(osimage.Names(), "|"), Short: "Build an image from Debian packages, or a sample for simulated machines", Args: cli.Exactly(1, "what to build: "+strings.Join(osimage.Names(), ", ")),
-		Long: "Builds an image file that boots with BIOS and UEFI, from Debian 12's packages, which apt fetches. It\n" +
-			"needs no node. tiny is a very small system for trying things out.\n\n" +
-			"sample needs no packages and no network. It holds no system, so it is for simulated machines only.",
+	cmd := &cobra.Command{Use: "build " + strings.Join(osimage.Names(), "|"), Short: "Build an image from Debian packages, or a sample for simulated machines", Args: cli.Exactly(1, "the image to build: "+strings.Join(osimage.Names(), ", ")),
+		Long: "Builds an image file for BIOS and UEFI from Debian 12 packages, which are downloaded with apt. No\n" +
+			"node is required. The tiny image is a minimal OS for testing.\n\n" +
+			"The sample image builds without packages or network access. It contains no OS and works only on simulated machines.",
 		Example: "  # For virtual or real machines\n  lpmos image build tiny\n  lpmos image import tiny.raw\n" +
-			"  # For the machines of lpmos lab sim\n  lpmos image build sample",
+			"  # For simulated machines (lpmos lab sim)\n  lpmos image build sample",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if !slices.Contains(osimage.Names(), args[0]) {
 				return &cli.UsageError{Err: fmt.Errorf("cannot build %q; the choices are %s", args[0], strings.Join(osimage.Names(), ", "))}
 			}
 			if sector != 512 && sector != 4096 {
-				return &cli.UsageError{Err: fmt.Errorf("--sector %d: disks have sectors of 512 or 4096 bytes", sector)}
+				return &cli.UsageError{Err: fmt.Errorf("--sector %d: must be 512 or 4096 bytes", sector)}
 			}
 			if out == "" {
 				out = args[0] + ".raw"
@@ -46,7 +46,7 @@ func ImageBuild(node *cli.Node) *cobra.Command {
 			}
 			return node.Print(cmd.OutOrStdout(), map[string]string{"file": out}, func(w io.Writer) { _, _ = fmt.Fprintln(w, out) })
 		}}
-	cmd.Flags().StringVarP(&out, "output", "o", "", "`file` to write (NAME.raw if not given)")
-	cmd.Flags().IntVar(&sector, "sector", 512, "sector size of the target disks in `bytes`: 512, or 4096, which only UEFI can boot")
+	cmd.Flags().StringVarP(&out, "output", "o", "", "output `file` (default: NAME.raw)")
+	cmd.Flags().IntVar(&sector, "sector", 512, "sector size of the target disks in `bytes`: 512 or 4096 (UEFI only)")
 	return cmd
 }

@@ -24,13 +24,13 @@ import (
 
 func imageCatalog(node *cli.Node) *cobra.Command {
 	var check, builtin bool
-	cmd := &cobra.Command{Use: "catalog [SYSTEM…]", Short: "List the systems that can be imported by name", Aliases: []string{"catalogue"},
-		Long: "Lists the systems that lpmos image import and lpmos install --image can fetch by name, and how each\n" +
-			"is verified. Name some to see them in full. No publisher is contacted unless you give --check.",
+	cmd := &cobra.Command{Use: "catalog [SYSTEM…]", Short: "List the OS images that can be imported by name", Aliases: []string{"catalogue"},
+		Long: "Lists the images that lpmos image import and lpmos install --image can download by name, and how each\n" +
+			"is verified. Specify names to see details. Upstream servers are contacted only with --check.",
 		Example: "  lpmos image catalog\n" +
-			"  # See whether the systems that you have imported have newer builds\n" +
+			"  # Check for newer builds of imported images\n" +
 			"  lpmos image catalog --check\n" +
-			"  # Start a catalogue of your own\n" +
+			"  # Create a custom catalog\n" +
 			"  lpmos image catalog --builtin > /etc/lpmos/catalog.yaml"}
 	list := node.With(func(cmd *cobra.Command, c *client.Client, names []string) error {
 		if check {
@@ -43,7 +43,7 @@ func imageCatalog(node *cli.Node) *cobra.Command {
 			return list(cmd, names)
 		}
 		if check || len(names) > 0 {
-			return &cli.UsageError{Err: errors.New("--builtin prints the whole file, and takes no names and no --check")}
+			return &cli.UsageError{Err: errors.New("--builtin prints the whole catalog and cannot be combined with names or --check")}
 		}
 		if node.JSON {
 			return cli.PrintJSON(cmd.OutOrStdout(), map[string]string{"file": catalog.Builtin})
@@ -51,8 +51,8 @@ func imageCatalog(node *cli.Node) *cobra.Command {
 		_, err := io.WriteString(cmd.OutOrStdout(), catalog.Builtin)
 		return err
 	}
-	cmd.Flags().BoolVar(&check, "check", false, "ask the publishers for their newest builds: of the named systems, or else of those that were imported")
-	cmd.Flags().BoolVar(&builtin, "builtin", false, "print the built-in file of recipes, to start your own from")
+	cmd.Flags().BoolVar(&check, "check", false, "check upstream for the latest builds of the specified images (default: all imported images)")
+	cmd.Flags().BoolVar(&builtin, "builtin", false, "print the built-in catalog file, as a starting point for a custom catalog")
 	return cmd
 }
 
@@ -66,7 +66,7 @@ func listCatalog(n *cli.Node, cmd *cobra.Command, c *client.Client, names []stri
 	}
 	for _, name := range names {
 		if !slices.ContainsFunc(entries, func(e types.CatalogEntry) bool { return e.Means(name) }) {
-			return cli.NotFound("the catalogue has no %s; see lpmos image catalog", name)
+			return cli.NotFound("%s not found in the image catalog; see lpmos image catalog", name)
 		}
 	}
 	entries = slices.DeleteFunc(entries, func(e types.CatalogEntry) bool { return !slices.ContainsFunc(names, e.Means) })
@@ -116,7 +116,7 @@ func checkCatalog(n *cli.Node, cmd *cobra.Command, c *client.Client, names []str
 	}
 	err = n.Print(cmd.OutOrStdout(), entries, func(w io.Writer) {
 		if len(entries) == 0 {
-			cli.Row(w, "no image has come from the catalogue; name a system to ask for its newest build")
+			cli.Row(w, "no images were imported from the catalog; specify a name to look up its latest build")
 			return
 		}
 		cli.Header(w, "NAME", "IMPORTED", "NEWEST", "STATE")
@@ -130,7 +130,7 @@ func checkCatalog(n *cli.Node, cmd *cobra.Command, c *client.Client, names []str
 		}
 	})
 	if err == nil && slices.ContainsFunc(entries, func(e types.CatalogEntry) bool { return e.Problem != "" }) {
-		return &cli.Hinted{Err: errors.New("not every publisher could tell its newest build"), Hint: "lpmos image import FILE|URL works without the catalogue"}
+		return &cli.Hinted{Err: errors.New("failed to look up the latest build of some images"), Hint: "to import an image without the catalog, run lpmos image import FILE|URL"}
 	}
 	return err
 }
@@ -174,7 +174,7 @@ func findEntry(ctx context.Context, c *client.Client, name, arch string) (*types
 		}
 	}
 	if len(entries) > 0 {
-		return nil, &cli.UsageError{Err: fmt.Errorf("the catalogue has no %s for %q; see lpmos image catalog", name, arch)}
+		return nil, &cli.UsageError{Err: fmt.Errorf("%s is not available for %q in the image catalog; see lpmos image catalog", name, arch)}
 	}
 	return nil, nil
 }

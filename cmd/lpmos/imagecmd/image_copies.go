@@ -38,12 +38,12 @@ func sayCopies(w io.Writer, img types.Image) {
 	complete := strings.Join(c.Complete, ", ")
 	switch {
 	case len(c.Incomplete) > 0:
-		_, _ = fmt.Fprintf(cli.Folded(w), "only on %s so far, and being copied to %s; keep the file until lpmos image list shows a second copy\n", complete, strings.Join(c.Incomplete, ", "))
+		_, _ = fmt.Fprintf(cli.Folded(w), "stored only on %s so far, and replicating to %s; keep the source file until lpmos image list shows a second copy\n", complete, strings.Join(c.Incomplete, ", "))
 	case len(c.Complete)+len(c.Silent) > 1:
 		_, _ = fmt.Fprintf(cli.Folded(w), "complete on %s\n", complete)
 	}
 	for _, name := range c.Silent {
-		_, _ = fmt.Fprintf(cli.Folded(w), "%s is silent and gets its copy when it is back\n", name)
+		_, _ = fmt.Fprintf(cli.Folded(w), "%s is unreachable and will get a copy when it reconnects\n", name)
 	}
 }
 
@@ -60,7 +60,7 @@ func awaitCopies(ctx context.Context, c *client.Client, img types.Image, progres
 			_, _ = fmt.Fprint(progress, cli.ClearLine+"copying: "+last)
 		}
 		if time.Since(moved) > copyPatience {
-			return img, &cli.Hinted{Err: fmt.Errorf("image %s is imported, but copying makes no progress: %s", img.Name, last),
+			return img, &cli.Hinted{Err: fmt.Errorf("image %s was imported, but replication is stalled: %s", img.Name, last),
 				Hint: "run lpmos doctor on " + strings.Join(img.Copies.Incomplete, " and ")}
 		}
 		select {
@@ -70,7 +70,7 @@ func awaitCopies(ctx context.Context, c *client.Client, img types.Image, progres
 		}
 		now, err := findImage(ctx, c, img.Name)
 		if err != nil {
-			return img, fmt.Errorf("image %s is imported, but its copies are unknown: %w", img.Name, err)
+			return img, fmt.Errorf("image %s was imported, but its replication status is unknown: %w", img.Name, err)
 		}
 		img = now
 	}

@@ -12,8 +12,8 @@ import (
 
 func imageFits(node *cli.Node) *cobra.Command {
 	var filter string
-	cmd := &cobra.Command{Use: "fits NAME", Short: "Say on which machines an image will come back", Args: cli.Exactly(1, "an image's name"),
-		Long: "Compares an image's loader, programs and drivers with what each machine has last reported. It changes\n" +
+	cmd := &cobra.Command{Use: "fits NAME", Short: "Check which machines an image will boot on", Args: cli.Exactly(1, "an image name"),
+		Long: "Checks an image's bootloader, binaries and drivers against each machine's latest inventory. It changes\n" +
 			"nothing.",
 		Example: "  lpmos image fits debian-13 --select rack=r7",
 		RunE: node.With(func(cmd *cobra.Command, c *client.Client, args []string) error {
@@ -29,6 +29,6 @@ func imageFits(node *cli.Node) *cobra.Command {
 				}
 			})
 		})}
-	cmd.Flags().StringVar(&filter, "select", "", "only the machines that match this `filter`, such as rack=r7")
+	cmd.Flags().StringVar(&filter, "select", "", "check only machines that match this `filter`, such as rack=r7")
 	return cmd
 }

@@ -40,7 +40,7 @@ func (in *Importing) Run(ctx context.Context, c *client.Client, from string) (ty
 	in.Order.OSType, in.Order.OSVersion = strings.ToLower(in.Order.OSType), strings.ToLower(in.Order.OSVersion)
 	if !in.mayBeInCatalog(from) {
 		if in.arch != "" {
-			return types.Image{}, &cli.UsageError{Err: errors.New("--arch chooses from the catalogue; a file or URL has the architecture that it has")}
+			return types.Image{}, &cli.UsageError{Err: errors.New("--arch applies only to catalog images, not to files or URLs")}
 		}
 		return in.send(ctx, c, from)
 	}
@@ -51,9 +51,9 @@ func (in *Importing) Run(ctx context.Context, c *client.Client, from string) (ty
 	if errors.As(err, new(*cli.UsageError)) {
 		return types.Image{}, err
 	}
-	hint := "lpmos image catalog lists the systems that can be imported by name"
+	hint := "run lpmos image catalog to list the images that can be imported by name"
 	if err != nil {
-		hint = "it could not be looked up in the catalogue: " + err.Error()
+		hint = "the catalog lookup also failed: " + err.Error()
 	}
 	img, err := in.send(ctx, c, from)
 	if err != nil {
@@ -66,7 +66,7 @@ func (in *Importing) Run(ctx context.Context, c *client.Client, from string) (ty
 func (in *Importing) send(ctx context.Context, c *client.Client, from string) (img types.Image, err error) {
 	if in.Order.Name == "" {
 		if from == "-" {
-			return img, &cli.UsageError{Err: errors.New("an image from standard input needs --name")}
+			return img, &cli.UsageError{Err: errors.New("--name is required when importing from standard input")}
 		}
 		in.Order.Name = api.ImageName(filepath.ToSlash(from))
 	}
@@ -97,7 +97,7 @@ func (in *Importing) send(ctx context.Context, c *client.Client, from string) (i
 	}
 	info, err := f.Stat()
 	if err != nil {
-		return img, fmt.Errorf("read image: %w", err)
+		return img, fmt.Errorf("cannot read image: %w", err)
 	}
 	img, err = c.UploadImage(ctx, in.Order, &cli.Upload{File: f, Total: info.Size(), Out: in.Progress, Now: time.Now})
 	_, _ = fmt.Fprint(in.Progress, cli.ClearLine)
@@ -108,7 +108,7 @@ func (in *Importing) needName(from string) error {
 	if in.Order.Name != "" {
 		return nil
 	}
-	return &cli.UsageError{Err: fmt.Errorf("cannot derive a name from %q; give one with --name", from)}
+	return &cli.UsageError{Err: fmt.Errorf("cannot derive an image name from %q; specify --name", from)}
 }
 
 // fetch has the node download the image, and shows the progress.
@@ -139,7 +139,7 @@ func (in *Importing) showFetching(ctx context.Context, c *client.Client) (end fu
 		// If the socket fails, the import continues without a progress display.
 		_ = cli.Follow(watching, c, func(u client.Update) error {
 			if u.Frame != nil && u.Frame.Import != nil && u.Frame.Import.Name == in.Order.Name && !u.Frame.Import.Done {
-				_, _ = fmt.Fprint(in.Progress, cli.ClearLine+cli.Transferred(u.Frame.Import.BytesRead, u.Frame.Import.BytesTotal)+" fetched")
+				_, _ = fmt.Fprint(in.Progress, cli.ClearLine+cli.Transferred(u.Frame.Import.BytesRead, u.Frame.Import.BytesTotal)+" downloaded")
 			}
 			return nil
 		})
@@ -158,7 +158,7 @@ func (in *Importing) sayReplaced(ctx context.Context, c *client.Client) {
 		return
 	}
 	if old, err := findImage(ctx, c, in.Order.Name); err == nil {
-		_, _ = fmt.Fprintf(in.notes, "this replaces the image %s from %s\n", old.Name, cli.When(old.CreatedAt))
+		_, _ = fmt.Fprintf(in.notes, "replacing image %s (imported %s)\n", old.Name, cli.When(old.CreatedAt))
 	}
 }
 
@@ -174,25 +174,25 @@ func OpenImage(name string) (*os.File, error) {
 	switch {
 	case errors.Is(err, fs.ErrNotExist), errors.Is(err, syscall.ENOTDIR):
 		if strings.Contains(name, "//") || strings.HasPrefix(name, "http") || strings.HasPrefix(name, "www.") {
-			return nil, &cli.UsageError{Err: fmt.Errorf("%s is neither a file nor a URL; write a URL as https://HOST/FILE", name)}
+			return nil, &cli.UsageError{Err: fmt.Errorf("%s is not a file or a valid URL; use the format https://HOST/FILE", name)}
 		}
-		return nil, fmt.Errorf("there is no file %s", name)
+		return nil, fmt.Errorf("file %s not found", name)
 	case errors.Is(err, fs.ErrPermission):
 		return nil, fmt.Errorf("you do not have permission to read %s", name)
 	case err != nil:
-		return nil, fmt.Errorf("read image: %w", err)
+		return nil, fmt.Errorf("cannot read image: %w", err)
 	}
 	info, err := f.Stat()
 	switch {
 	case err != nil:
-		err = fmt.Errorf("read image: %w", err)
+		err = fmt.Errorf("cannot read image: %w", err)
 	case info.IsDir():
-		err = fmt.Errorf("%s is a directory; name the image in it", name)
+		err = fmt.Errorf("%s is a directory; specify an image file", name)
 	case info.Mode().IsRegular() && info.Size() == 0:
 		err = &cli.Hinted{Err: &cli.UsageError{Err: fmt.Errorf("%s is empty", name)}, Hint: "download it again"}
 	case info.Size() > images.DefaultMaxBytes:
-		err = &cli.Hinted{Err: &cli.UsageError{Err: fmt.Errorf("%s is %s, but an image can be at most %s", name, cli.Size(uint64(info.Size())), cli.Size(images.DefaultMaxBytes))},
-			Hint: "make its disk smaller, and grow it on the machine"}
+		err = &cli.Hinted{Err: &cli.UsageError{Err: fmt.Errorf("%s is %s, which exceeds the image size limit of %s", name, cli.Size(uint64(info.Size())), cli.Size(images.DefaultMaxBytes))},
+			Hint: "shrink the disk image, and expand it on the target machine"}
 	}
 	if err != nil {
 		_ = f.Close()
@@ -207,29 +207,29 @@ func (in *Importing) readSums(image string) error {
 		return nil
 	}
 	if in.Order.SHA256 != "" || in.Order.SHA512 != "" {
-		return &cli.UsageError{Err: errors.New("give --sums or the digest itself, not both")}
+		return &cli.UsageError{Err: errors.New("--sums cannot be combined with --sha256 or --sha512")}
 	}
 	file := api.FileOf(filepath.ToSlash(image))
 	lists := []string{in.sums}
 	switch {
 	case IsURL(in.sums):
-		return &cli.UsageError{Err: errors.New("a local image needs a local checksum list: download it and give --sums FILE")}
+		return &cli.UsageError{Err: errors.New("a local image requires a local checksum list; download the list and use --sums FILE")}
 	case in.sums == api.BesideImage && image == "-":
-		return &cli.UsageError{Err: errors.New("--sums auto does not work with standard input: give --sums FILE")}
+		return &cli.UsageError{Err: errors.New("--sums auto does not work with standard input; use --sums FILE")}
 	case in.sums == api.BesideImage:
 		lists = nil
 		for _, name := range images.ListsBeside(file) {
 			lists = append(lists, filepath.Join(filepath.Dir(image), name))
 		}
 	}
-	err := error(&cli.UsageError{Err: fmt.Errorf("there is no checksum list next to %s: give --sums FILE", image)})
+	err := error(&cli.UsageError{Err: fmt.Errorf("no checksum list found next to %s; use --sums FILE", image)})
 	for _, list := range lists {
 		text, readErr := textfile.ReadFile(list)
 		if in.sums == api.BesideImage && errors.Is(readErr, fs.ErrNotExist) {
 			continue
 		}
 		if readErr != nil {
-			return fmt.Errorf("read checksum list: %w", readErr)
+			return fmt.Errorf("cannot read checksum list: %w", readErr)
 		}
 		digest, findErr := images.ParseSums([]byte(text)).Find(file)
 		if findErr != nil {

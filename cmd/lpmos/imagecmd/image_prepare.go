@@ -37,26 +37,26 @@ type preparing struct {
 
 func ImagePrepare(node *cli.Node) *cobra.Command {
 	var p preparing
-	cmd := &cobra.Command{Use: "prepare NAME|FILE", Short: "Make an image ready for servers, a mirror or data disks", Args: cli.Exactly(1, "an image's name, or a file and --output"),
-		Long: "Adds to an image what it needs to run on a server, to start from a mirror of two disks, or to use\n" +
-			"data disks. This works for the Debian and the Red Hat family, and except for the mirror also for SUSE.\n" +
-			"The result can still be installed on one plain disk.\n\n" +
-			"For a golden image, --run runs your setup script in it, --kernel-args sets kernel arguments, and\n" +
-			"--split gives a directory its own partition. All flags can be combined in one run.\n\n" +
+	cmd := &cobra.Command{Use: "prepare NAME|FILE", Short: "Customize an image for bare metal, mirrored OS disks or data disks", Args: cli.Exactly(1, "an image name, or a file and --output"),
+		Long: "Adds the packages and settings that an image needs to run on bare metal, boot from a two-disk mirror\n" +
+			"or use data disks. Supports Debian-based and Red Hat-based distributions, and SUSE (except --mirror).\n" +
+			"The prepared image can still be installed on a single disk.\n\n" +
+			"To build a golden image, use --run to run a setup script, --kernel-args to set kernel arguments, and\n" +
+			"--split to move a directory to its own partition. All flags can be combined in one run.\n\n" +
 			"A copy of the image is prepared on this host, and then imported under the same name. With --output, a\n" +
 			"file is prepared and no node is needed.\n\n" +
-			"You have to be root, on a host that has loop devices, is of the image's architecture and can reach\n" +
-			"its package sources. The image's own programs run as root on this host, so prepare only images that\n" +
+			"Run this command as root on a host with loop devices, the same architecture as the image, and access\n" +
+			"to its package repositories. Programs from the image run as root on this host, so prepare only images\n" +
 			"you trust.",
 		Example: "  sudo lpmos image prepare debian-13 --mirror\n" +
-			"  # Add the drivers and firmware of servers, and a package\n" +
+			"  # Add server drivers, firmware and an extra package\n" +
 			"  sudo lpmos image prepare ubuntu-24.04 --for-metal --package ipmitool\n" +
 			"  # Keep the original, and prepare for data disks and a separate /var too\n" +
 			"  sudo lpmos image prepare alma-9 --mirror --data --var --as alma-9-storage\n" +
-			"  # A golden image\n" +
+			"  # Build a golden image\n" +
 			"  sudo lpmos image prepare debian-13 --run setup.sh --kernel-args iommu=pt --as golden\n" +
 			"  sudo lpmos image prepare golden --split /var/log=8GB,nodev,nosuid --split /home=4GB,nodev\n" +
-			"  # From one file to another\n" +
+			"  # Prepare a local file\n" +
 			"  sudo lpmos image prepare noble.img --mirror --output noble-ready.raw",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			err := p.readFlags()
@@ -85,18 +85,18 @@ func ImagePrepare(node *cli.Node) *cobra.Command {
 			return node.Print(cmd.OutOrStdout(), map[string]string{"file": p.out}, func(w io.Writer) { cli.Row(w, p.out) })
 		}}
 	f := cmd.Flags()
-	f.BoolVar(&p.ForMetal, "for-metal", false, "add what a server needs: the full kernel, firmware and microcode")
-	f.StringSliceVar(&p.Packages, "package", nil, "add the package of this `name`; may be repeated")
-	f.BoolVar(&p.Mirror, "mirror", false, "make it start from a mirror of two disks")
+	f.BoolVar(&p.ForMetal, "for-metal", false, "add bare-metal support: the full kernel, firmware and microcode")
+	f.StringSliceVar(&p.Packages, "package", nil, "install the package with this `name`; may be repeated")
+	f.BoolVar(&p.Mirror, "mirror", false, "add support for booting from a two-disk mirror (RAID 1)")
 	f.BoolVar(&p.Data, "data", false, "add the tools for data disks: mdadm, lvm2, xfsprogs and e2fsprogs")
-	f.BoolVar(&p.Var, "var", false, "make /var a partition of its own, which grows at the install in place of the root")
+	f.BoolVar(&p.Var, "var", false, "move /var to its own partition, which is expanded during the install instead of the root partition")
 	f.StringArrayVar(&p.splits, "split", nil, "give a directory its own partition, as `path=size,options`, such as /var/log=8GB,nodev,nosuid; may be repeated")
 	f.StringArrayVar(&p.scripts, "run", nil, "run the script in this `file` as root in the image, after the packages are installed")
 	f.StringArrayVar(&p.kernelArgs, "kernel-args", nil, "add these `arguments` to the kernel command line; they replace the image's arguments of the same name")
-	f.StringVar(&p.rootSize, "root-size", "", "the `size` of the root, to make room for a script or packages (default 16GB with --var)")
+	f.StringVar(&p.rootSize, "root-size", "", "`size` of the root partition, to make room for a script or packages (default 16GB with --var)")
 	f.StringVar(&p.as, "as", "", "import the result under this `name`, and keep the original")
 	f.StringVarP(&p.out, "output", "o", "", "prepare a file, and write the raw disk to this new `file`")
-	f.StringVar(&p.sources, "sources", "", "take packages from the sources in this `file` (a sources.list or a .repo file) instead of the image's")
+	f.StringVar(&p.sources, "sources", "", "use the package repositories in this `file` (sources.list or .repo) instead of the image's repositories")
 	return cmd
 }
 
@@ -120,16 +120,16 @@ func (p *preparing) readFlags() error {
 	hasWork := takesRootSize || p.Mirror || p.Data || p.ForMetal || len(p.kernelArgs) > 0
 	switch {
 	case !hasWork:
-		return &cli.UsageError{Err: errors.New("say what to prepare the image for: " +
+		return &cli.UsageError{Err: errors.New("specify at least one of " +
 			"--run, --kernel-args, --split, --for-metal, --package, --mirror, --data or --var")}
 	case len(p.scripts) > 1:
-		return &cli.UsageError{Err: errors.New("--run takes one script; join the scripts, or prepare the image once for each")}
+		return &cli.UsageError{Err: errors.New("--run accepts only one script; combine the scripts, or run this command once per script")}
 	case p.out != "" && p.as != "":
-		return &cli.UsageError{Err: errors.New("give --as for an image of the cluster or --output for a file, not both")}
+		return &cli.UsageError{Err: errors.New("specify either --as (import the result) or --output (write a file), not both")}
 	case p.as != "" && !plain.ValidName(p.as):
-		return &cli.UsageError{Err: fmt.Errorf("--as %.80q: use a-z, 0-9, dot, dash and underscore, 64 at most", p.as)}
+		return &cli.UsageError{Err: fmt.Errorf("--as %.80q: use up to 64 characters from a-z, 0-9, dot, dash and underscore", p.as)}
 	case p.rootSize != "" && !takesRootSize:
-		return &cli.UsageError{Err: errors.New("--root-size needs --var, --split, --run or --package; at the install, the root grows to the end of the disk")}
+		return &cli.UsageError{Err: errors.New("--root-size requires --var, --split, --run or --package; the root partition is expanded to fill the disk during the install")}
 	}
 	for _, name := range p.Packages {
 		err := catalog.CheckPackage(name)
@@ -140,7 +140,7 @@ func (p *preparing) readFlags() error {
 	if p.rootSize != "" {
 		n, ok := settings.ParseSize(strings.ToLower(p.rootSize))
 		if !ok || n == 0 || n > 1<<50 {
-			return &cli.UsageError{Err: fmt.Errorf("--root-size %q: write a size such as 16GB or 20GiB", p.rootSize)}
+			return &cli.UsageError{Err: fmt.Errorf("--root-size %q: specify a size such as 16GB or 20GiB", p.rootSize)}
 		}
 		p.RootBytes = int64(n)
 	}
@@ -180,7 +180,7 @@ func (p *preparing) readCustomization() (err error) {
 
 func (p *preparing) byName(cmd *cobra.Command, node *cli.Node, args []string) error {
 	if !plain.ValidName(args[0]) {
-		return &cli.UsageError{Err: fmt.Errorf("%q is not the name of an image; to prepare a file, give --output too", args[0])}
+		return &cli.UsageError{Err: fmt.Errorf("invalid image name %q; to prepare a file, add --output", args[0])}
 	}
 	return node.With(func(cmd *cobra.Command, c *client.Client, args []string) error {
 		img, err := p.stored(cmd.Context(), c, args[0])
@@ -192,7 +192,7 @@ func (p *preparing) byName(cmd *cobra.Command, node *cli.Node, args []string) er
 			sayCopies(w, img)
 		})
 		if err == nil && p.Mirror && img.Facts != nil && img.Facts.NoMirror != "" {
-			return fmt.Errorf("image %s was prepared and imported, but the node does not take it for a mirror: %s", img.Name, img.Facts.NoMirror)
+			return fmt.Errorf("image %s was prepared and imported, but cannot be installed on a mirror: %s", img.Name, img.Facts.NoMirror)
 		}
 		return err
 	})(cmd, args)
@@ -202,7 +202,7 @@ func (p *preparing) byName(cmd *cobra.Command, node *cli.Node, args []string) er
 func (p *preparing) file(ctx context.Context, name string) error {
 	_, err := os.Lstat(p.out)
 	if err == nil {
-		return &cli.ConflictError{Err: fmt.Errorf("%s exists; remove it, or give another --output", p.out)}
+		return &cli.ConflictError{Err: fmt.Errorf("%s already exists; remove it, or specify a different --output", p.out)}
 	}
 	f, err := OpenImage(name)
 	if err != nil {
@@ -232,7 +232,7 @@ func openDisk(f *os.File) (*prepare.Disk, error) {
 func (p *preparing) run(ctx context.Context, name string, src *prepare.Disk, dir string, keep func(result string) error) error {
 	work, err := os.MkdirTemp(dir, "lpmos-prepare-")
 	if err != nil {
-		return fmt.Errorf("make a directory for the copy: %w", err)
+		return fmt.Errorf("cannot create a working directory: %w", err)
 	}
 	result, err := prepare.Run(ctx, src, work, p.Options)
 	if err != nil {

@@ -26,14 +26,14 @@ func (p *preparing) stored(ctx context.Context, c *client.Client, name string) (
 	if err != nil {
 		_, noFile := os.Stat(name)
 		if noFile == nil {
-			err = &cli.Hinted{Err: err, Hint: "to prepare the file of that name, give --output too"}
+			err = &cli.Hinted{Err: err, Hint: "to prepare the local file with that name, add --output"}
 		}
 		return types.Image{}, err
 	}
 	remote, err := images.OpenRemote(original.Digest, func(path string) (io.ReadCloser, error) { return c.ImageData(ctx, path) })
 	if err != nil {
-		return types.Image{}, &cli.Hinted{Err: fmt.Errorf("fetch image %s: %w", name, err),
-			Hint: "this needs an admin, a node that is as new as this command, and a whole copy; see lpmos image show " + name}
+		return types.Image{}, &cli.Hinted{Err: fmt.Errorf("failed to download image %s: %w", name, err),
+			Hint: "this requires the admin role, a node at least as new as this CLI, and a complete copy of the image; see lpmos image show " + name}
 	}
 	if p.ForMetal {
 		p.Recipes, err = recipesOf(ctx, c)
@@ -49,9 +49,9 @@ func (p *preparing) stored(ctx context.Context, c *client.Client, name string) (
 			return &cli.ConflictError{Err: fmt.Errorf("image %s was replaced while it was being prepared; run the command again", name)}
 		}
 		if err == nil {
-			p.Log("importing it in place of the image %s from %s", now.Name, cli.When(now.CreatedAt))
+			p.Log("importing the result to replace image %s (imported %s)", now.Name, cli.When(now.CreatedAt))
 		} else {
-			p.Log("importing it as %s", order.Name)
+			p.Log("importing the result as %s", order.Name)
 		}
 		prepared, err = uploadSparse(ctx, c, order, result)
 		return err

@@ -24,9 +24,9 @@ import (
 )
 
 func ProfileCommand(node *cli.Node) *cobra.Command {
-	cmd := &cobra.Command{Use: "profile", Short: "Keep boot profiles: installers and tools that boot in place of a disk",
-		Long: "A boot profile is something that a machine can boot from the network in place of its disk, such as a\n" +
-			"distribution's own installer or a memory test. lpmos machine boot has a machine boot one."}
+	cmd := &cobra.Command{Use: "profile", Short: "Manage boot profiles, such as network installers and rescue tools",
+		Long: "A boot profile is a program that a machine boots from the network instead of its local disk, such as\n" +
+			"a distribution's installer or a memory test. To boot a profile, run lpmos machine boot."}
 	list := cli.ListCommand(node, "List boot profiles", (*client.Client).Profiles, func(w io.Writer, all []types.Profile) {
 		cli.Header(w, "NAME", "KIND", "ERASES", "CREATED BY", "DESCRIPTION")
 		for _, p := range all {
@@ -37,7 +37,7 @@ func ProfileCommand(node *cli.Node) *cobra.Command {
 			cli.Row(w, p.Name, p.Kind, cli.YesOrNo(p.Erases), by, p.Text)
 		}
 	})
-	show := &cobra.Command{Use: "show PROFILE", Short: "Show one boot profile with its templates", Args: cli.Exactly(1, "a boot profile's name"),
+	show := &cobra.Command{Use: "show PROFILE", Short: "Show a boot profile and its templates", Args: cli.Exactly(1, "a boot profile name"),
 		RunE: node.With(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			p, err := c.Profile(cmd.Context(), args[0])
 			if err != nil {
@@ -45,7 +45,7 @@ func ProfileCommand(node *cli.Node) *cobra.Command {
 			}
 			return node.Print(cmd.OutOrStdout(), p, func(w io.Writer) { showProfile(w, p) })
 		})}
-	remove := &cobra.Command{Use: "remove PROFILE", Short: "Remove a boot profile that no machine is waiting to boot", Args: cli.Exactly(1, "a boot profile's name"),
+	remove := &cobra.Command{Use: "remove PROFILE", Short: "Remove a boot profile, unless a machine is waiting to boot it", Args: cli.Exactly(1, "a boot profile name"),
 		Example: "  lpmos profile remove ubuntu",
 		RunE:    node.Act("removed", (*client.Client).DeleteProfile)}
 	cmd.AddCommand(list, show, profileAdd(node), remove)
@@ -113,21 +113,21 @@ func profileAdd(node *cli.Node) *cobra.Command {
 		fmt.Fprintf(&known, "  {{%s}}%s%s\n", name, strings.Repeat(" ", 16-len(name)), vars[name])
 	}
 	cmd := &cobra.Command{Use: "add NAME", Short: "Create a boot profile from an installer ISO, a kernel, an iPXE script or a program",
-		Long: "Creates a boot profile from one of these:\n\n" +
-			"  --from-iso      the installer of Ubuntu Server, Debian, Fedora and the Red Hat family, Proxmox VE or openSUSE\n" +
+		Long: "Creates a boot profile from one of these sources:\n\n" +
+			"  --from-iso      an installer ISO for Ubuntu Server, Debian, Fedora and the Red Hat family, Proxmox VE or openSUSE\n" +
 			"  --from-debian   Debian's installer packages\n" +
 			"  --kernel        a kernel, with --initrd and --args\n" +
 			"  --script        an iPXE script\n" +
-			"  --bios, --uefi  a program for that firmware\n\n" +
-			"Unless you give --erases no, the profile is assumed to erase a disk, and booting it needs an\n" +
+			"  --bios, --uefi  a bootable BIOS or UEFI program\n\n" +
+			"Unless you specify --erases no, the profile is assumed to erase a disk, and booting it requires an\n" +
 			"approval.\n\n" +
 			"In --args, --script and --answer files, these variables are filled in for each machine:\n\n" + known.String() +
 			"  {{file:NAME}}       the URL of one of the profile's files\n" +
 			"  {{tree:NAME}}       the base URL of the files inside one of its ISO images\n\n" +
-			"Braces that cannot be a variable, such as {{.Names}} or {{ x | y }}, are kept. For a literal {{word}} write {{\"{{\"}}word}}.",
+			"Expressions that are not variable names, such as {{.Names}} or {{ x | y }}, are left unchanged. For a literal {{word}}, use {{\"{{\"}}word}}.",
 		Example: "  # An installer that runs unattended\n" +
 			"  lpmos profile add ubuntu --from-iso ubuntu-24.04.1-live-server-amd64.iso --ssh-keys team.pub\n" +
-			"  # A tool that writes to no disk\n" +
+			"  # A tool that does not write to any disk\n" +
 			"  lpmos profile add tool --bios tool.lkrn --uefi tool.efi --erases no",
 		Args: cli.Exactly(1, "a name for the profile"),
 		RunE: node.With(func(cmd *cobra.Command, c *client.Client, args []string) error {
@@ -142,15 +142,15 @@ func profileAdd(node *cli.Node) *cobra.Command {
 	flags.StringVar(&w.Text, "text", "", "one-sentence description")
 	flags.StringVar(&f.kernel, "kernel", "", "kernel `file`")
 	flags.StringArrayVar(&f.initrds, "initrd", nil, "initramfs `file`; may be repeated")
-	flags.StringVar(&w.Args, "args", "", "template of the command line of the kernel or program")
+	flags.StringVar(&w.Args, "args", "", "command line template for the kernel or program")
 	flags.StringVar(&f.script, "script", "", "`file` with an iPXE script template")
 	flags.StringArrayVar(&f.files, "file", nil, "`file` that templates refer to as {{file:NAME}}; may be repeated")
 	flags.StringVar(&f.bios, "bios", "", "program `file` for BIOS machines")
 	flags.StringVar(&f.uefi, "uefi", "", "program `file` for UEFI machines")
-	flags.StringArrayVar(&f.answers, "answer", nil, "`file` with the template of an answer file (preseed, kickstart, user-data), served as {{answers}}NAME; may be repeated")
+	flags.StringArrayVar(&f.answers, "answer", nil, "answer `file` template (preseed, kickstart, user-data), served as {{answers}}NAME; may be repeated")
 	flags.StringVar(&f.erases, "erases", "yes", "whether the profile can write to a disk: `yes or no`")
-	flags.StringVar(&f.fromISO, "from-iso", "", "installer ISO `file`; answers for an unattended install onto the approved disk are added")
-	flags.BoolVar(&f.fromDebian, "from-debian", false, "Debian 12's installer, fetched through this host's apt, with an unattended preseed")
+	flags.StringVar(&f.fromISO, "from-iso", "", "installer ISO `file`; LPMOS adds an answer file for an unattended install on the approved disk")
+	flags.BoolVar(&f.fromDebian, "from-debian", false, "download the Debian 12 installer with apt on this host, and add a preseed file for an unattended install")
 	flags.StringVar(&f.mirror, "mirror", "http://deb.debian.org/debian", "with --from-debian or --from-iso: `URL` of the package mirror")
 	flags.StringVar(&f.rootPassword, "root-password", "", "with --from-debian or --from-iso: the root password as a crypt(3) `hash` (default: no password login)")
 	flags.StringArrayVar(&f.keyFiles, "ssh-keys", nil, "with --from-debian or --from-iso: `file` of root's public keys, in authorized_keys format")
@@ -172,7 +172,7 @@ func (f profileFiles) make(cmd *cobra.Command, c *client.Client, w types.Profile
 		}
 	}
 	if kinds != 1 || f.kernel != "" && f.fromDebian || f.fromDebian && f.fromISO != "" {
-		return types.Profile{}, &cli.UsageError{Err: errors.New("give one source for the profile: --from-iso, --from-debian, --kernel, --script, or --bios and --uefi")}
+		return types.Profile{}, &cli.UsageError{Err: errors.New("specify exactly one source for the profile: --from-iso, --from-debian, --kernel, --script, or --bios and --uefi")}
 	}
 	if slices.Contains(f.initrds, "") || slices.Contains(f.files, "") {
 		return types.Profile{}, &cli.UsageError{Err: errors.New("--initrd and --file need a file name")}
@@ -181,7 +181,7 @@ func (f profileFiles) make(cmd *cobra.Command, c *client.Client, w types.Profile
 	for _, path := range f.answers {
 		text, err := textfile.ReadFile(path)
 		if err != nil {
-			return types.Profile{}, fmt.Errorf("read answer file: %w", err)
+			return types.Profile{}, fmt.Errorf("cannot read answer file: %w", err)
 		}
 		own = append(own, fleet.AnswerFile{Name: storedName(path), Text: text})
 	}
@@ -200,7 +200,7 @@ func (f profileFiles) make(cmd *cobra.Command, c *client.Client, w types.Profile
 	if f.script != "" {
 		var err error
 		if w.Script, err = textfile.ReadFile(f.script); err != nil {
-			return types.Profile{}, fmt.Errorf("read script: %w", err)
+			return types.Profile{}, fmt.Errorf("cannot read script: %w", err)
 		}
 	}
 	f.useStoredNames(cmd.ErrOrStderr(), &w, own)
@@ -239,7 +239,7 @@ func (f *profileFiles) check(w types.ProfileRequest) error {
 		p.Files = append(p.Files, *file(path))
 	}
 	if err := fleet.CheckProfile(p); err != nil {
-		return &cli.Hinted{Err: &cli.UsageError{Err: err}, Hint: "lpmos profile add --help lists the parts of a boot profile and the template variables"}
+		return &cli.Hinted{Err: &cli.UsageError{Err: err}, Hint: "see lpmos profile add --help for the available options and template variables"}
 	}
 	return nil
 }
@@ -249,7 +249,7 @@ func (f *profileFiles) keys() (keys []string, err error) {
 	for _, path := range f.keyFiles {
 		text, err := textfile.ReadFile(path)
 		if err != nil {
-			return nil, fmt.Errorf("read SSH keys: %w", err)
+			return nil, fmt.Errorf("cannot read SSH keys: %w", err)
 		}
 		keys = append(keys, textfile.Lines(text)...)
 	}
@@ -259,12 +259,12 @@ func (f *profileFiles) keys() (keys []string, err error) {
 // packageCache is where Debian's packages are kept.
 func packageCache(cmd *cobra.Command) (debian.Cache, error) {
 	if cli.ClientOnly {
-		return debian.Cache{}, &cli.Hinted{Err: &cli.UsageError{Err: errors.New("fetching Debian's netboot installer needs a Linux host with apt")},
-			Hint: "run this on the node's host, or give --from-iso with the --kernel and --initrd of that release's netboot installer"}
+		return debian.Cache{}, &cli.Hinted{Err: &cli.UsageError{Err: errors.New("downloading Debian's netboot installer requires a Linux host with apt")},
+			Hint: "run this command on the node's host, or use --from-iso with --kernel and --initrd from that release's netboot installer"}
 	}
 	cache, err := os.UserCacheDir()
 	if err != nil {
-		return debian.Cache{}, fmt.Errorf("find the package cache: %w", err)
+		return debian.Cache{}, fmt.Errorf("cannot find the package cache: %w", err)
 	}
 	return debian.Cache{Dir: filepath.Join(cache, "lpmos", "packages"), Log: func(format string, a ...any) {
 		_, _ = fmt.Fprintf(cli.Notes(cmd), format+"\n", a...)
@@ -317,7 +317,7 @@ func (f profileFiles) send(ctx context.Context, c *client.Client, w *types.Profi
 		}
 		on, err := os.Open(cmp.Or(f.sources[path], path))
 		if err != nil {
-			return nil, fmt.Errorf("read profile file: %w", err)
+			return nil, fmt.Errorf("cannot read profile file: %w", err)
 		}
 		defer on.Close()
 		got, err := c.UploadProfileFile(ctx, storedName(path), on)

@@ -30,7 +30,7 @@ func (f *profileFiles) iso(cmd *cobra.Command, w *types.ProfileRequest, own []fl
 	case errors.Is(err, iso9660.ErrNotISO):
 		return nil, &cli.Hinted{Err: &cli.UsageError{Err: fmt.Errorf("%s: %w", f.fromISO, err)}, Hint: "use lpmos image import for disk images, and --kernel for kernels"}
 	case err != nil:
-		return nil, &cli.Hinted{Err: &cli.UsageError{Err: fmt.Errorf("%s: %w", f.fromISO, err)}, Hint: "lpmos profile add --help lists the other sources of a boot profile"}
+		return nil, &cli.Hinted{Err: &cli.UsageError{Err: fmt.Errorf("%s: %w", f.fromISO, err)}, Hint: "see lpmos profile add --help for other ways to create a boot profile"}
 	}
 	keys, err := f.keys()
 	if err != nil {
@@ -75,7 +75,7 @@ func recognise(on *os.File) (*installer.Installer, *iso9660.Image, error) {
 		return nil, nil, err
 	}
 	if !info.Mode().IsRegular() {
-		return nil, nil, errors.New("not a file; copy the disc into one first")
+		return nil, nil, errors.New("not a regular file; copy the disc to an ISO file first")
 	}
 	image, err := iso9660.Open(on, info.Size())
 	if err != nil {
@@ -122,10 +122,10 @@ func (f *profileFiles) debianISO(cmd *cobra.Command, found *installer.Installer,
 	if err != nil {
 		return err
 	}
-	const byHand = "give --kernel and --initrd from the image's release: mirrors have them in dists/CODENAME/main/installer-amd64/current/images/netboot/debian-installer/amd64/"
+	const byHand = "specify --kernel and --initrd from the same release as the ISO; Debian mirrors have them in dists/CODENAME/main/installer-amd64/current/images/netboot/debian-installer/amd64/"
 	netboot, err := packages.Installer(cmd.Context(), found.Debian)
 	if err != nil {
-		return &cli.Hinted{Err: fmt.Errorf("the image's own kernel looks for a CD, and the netboot kernel is not available here: %w", err), Hint: byHand}
+		return &cli.Hinted{Err: fmt.Errorf("the ISO's kernel requires a CD drive, and the netboot kernel is not available on this host: %w", err), Hint: byHand}
 	}
 	on, err := os.Open(netboot.Kernel)
 	if err != nil {
@@ -138,7 +138,7 @@ func (f *profileFiles) debianISO(cmd *cobra.Command, found *installer.Installer,
 	}
 	if have, want := installer.KernelRelease(on), installer.KernelRelease(cd); have != want {
 		return &cli.Hinted{Err: &cli.ConflictError{Err: fmt.Errorf("%s has modules for kernel %s, but package %s %s has kernel %s", found.Title, want, netboot.Package.Name, netboot.Package.Version, have)},
-			Hint: "use the newest image of that release, or " + byHand}
+			Hint: "use the latest ISO for that release, or " + byHand}
 	}
 	f.kernel, f.initrds = netboot.Kernel, append([]string{netboot.Initrd}, f.initrds...)
 	return nil

@@ -38,7 +38,7 @@ func (f profileFiles) useStoredNames(notes io.Writer, w *types.ProfileRequest, o
 		if path == "" || given == stored {
 			continue
 		}
-		_, _ = fmt.Fprintf(cli.Folded(notes), "note: %q is called %s in the profile\n", given, stored)
+		_, _ = fmt.Fprintf(cli.Folded(notes), "note: %q is stored as %s in the profile\n", given, stored)
 		for _, before := range []string{"file:", "tree:", "{{answers}}"} {
 			pairs = append(pairs, before+given, before+stored)
 		}

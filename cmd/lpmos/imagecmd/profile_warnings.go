@@ -101,7 +101,7 @@ func (r *profileReview) checkFlagValues() {
 		switch {
 		case !isCounted:
 		case value.count > 1:
-			r.warn("--%s is given %d times, and only the last value is used", flag.Name, value.count)
+			r.warn("--%s was specified %d times; only the last value is used", flag.Name, value.count)
 		case value.String() == "":
 			r.warn("--%s is empty and has no effect", flag.Name)
 		}
@@ -116,9 +116,9 @@ func (r *profileReview) checkInstallerFlags() {
 	case main == "":
 		reason = "it applies only to --from-iso and --from-debian"
 	case indexOfAnswer(r.own, main) >= 0:
-		reason = "LPMOS does not edit the file of --answer; put the setting into that file"
+		reason = "LPMOS does not modify the --answer file; add the setting to that file"
 	case indexOfAnswer(r.used, main) < 0:
-		reason = "--args does not send the installer to the built-in " + main + "; put the setting into your own answer file"
+		reason = "--args does not point the installer to the built-in " + main + "; add the setting to your own answer file"
 	default:
 		r.checkBuiltInAnswers()
 		return
@@ -132,23 +132,23 @@ func (r *profileReview) checkInstallerFlags() {
 
 func (r *profileReview) checkBuiltInAnswers() {
 	if r.flags.Changed("mirror") && !r.builtIn.TakesMirror {
-		r.warn("--mirror has no effect: this installer takes its packages from the ISO")
+		r.warn("--mirror has no effect: this installer uses the packages on the ISO")
 	}
 	if len(r.keyFiles) > 0 && !r.builtIn.hasKeys {
-		r.warn("--ssh-keys has no effect: there is no key in %q", r.keyFiles)
+		r.warn("--ssh-keys has no effect: no keys found in %q", r.keyFiles)
 	}
 	if r.builtIn.incomplete != nil {
 		r.warn("no --answer replaces the built-in %s, and %v", r.builtIn.Main, r.builtIn.incomplete)
 	}
 	if r.rootPassword == "" && !r.builtIn.hasKeys {
-		r.warn("nobody can log in to the installed system unless you give --ssh-keys or --root-password")
+		r.warn("you will not be able to log in to the installed OS unless you specify --ssh-keys or --root-password")
 	}
 }
 
 // checkBootFlags checks the flags that replace a part of an installer.
 func (r *profileReview) checkBootFlags() {
 	if r.fromISO != "" && r.flags.Changed("kernel") && !r.flags.Changed("initrd") {
-		r.warn("with --kernel, the ISO's initramfs is not used either; give --initrd too")
+		r.warn("with --kernel, the ISO's initramfs is not used; specify --initrd too")
 	}
 	given := map[string]bool{}
 	for _, arg := range strings.Fields(r.request.Args) {
@@ -163,7 +163,7 @@ func (r *profileReview) checkBootFlags() {
 		}
 	}
 	if len(lost) > 0 {
-		r.warn("--args replaces the installer's whole command line, which now lacks: %s", strings.Join(lost, " "))
+		r.warn("--args replaces the installer's entire command line, so these arguments are missing: %s", strings.Join(lost, " "))
 	}
 }
 
@@ -201,12 +201,12 @@ func (r *profileReview) checkTemplates() {
 		}
 	}
 	if *r.request.Erases && len(r.own) > 0 && !upVariable.MatchString(r.text) {
-		r.warn("no answer file uses {{up}}, so LPMOS will not learn that the install has finished; " +
-			"have the new OS run: curl -X POST {{up}}")
+		r.warn("no answer file uses {{up}}, so LPMOS cannot detect when the install finishes; " +
+			"configure the new OS to run: curl -X POST {{up}}")
 	}
 	foreign := userDataVariable.FindString(r.text)
 	if foreign != "" {
-		r.warn("%q is not filled in; a boot profile has variables such as {{gateway}} and {{label:KEY}}", foreign)
+		r.warn("%q will not be substituted; boot profiles use variables such as {{gateway}} and {{label:KEY}}", foreign)
 	}
 }
 
@@ -223,7 +223,7 @@ func (r *profileReview) checkAutoinstall() {
 			return
 		}
 	}
-	const ignored = "the installer will ignore --answer %q and ask at the console: "
+	const ignored = "the installer will ignore --answer %q and prompt on the console: "
 	_, fault := yamlfile.Parse(text)
 	switch {
 	case fault != nil:
@@ -231,6 +231,6 @@ func (r *profileReview) checkAutoinstall() {
 	case !strings.HasPrefix(start, "#cloud-config"):
 		r.warn(ignored+"its first line must be #cloud-config", r.answers[i])
 	case !autoinstallKey.MatchString(text):
-		r.warn(ignored+"its settings must be under the key autoinstall", r.answers[i])
+		r.warn(ignored+"its settings must be under the autoinstall key", r.answers[i])
 	}
 }

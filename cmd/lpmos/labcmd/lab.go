@@ -23,29 +23,29 @@ import (
 func LabCommand(node *cli.Node) *cobra.Command {
 	cmd := &cobra.Command{Use: "lab", Short: "Try LPMOS without hardware, on a virtual rack",
 		Long: "Runs nodes and machines on a private network inside this host. Your real network and your real nodes\n" +
-			"are not touched.\n\n" +
-			"The machines are of two kinds. lpmos lab up starts virtual machines with real firmware, which need\n" +
-			"QEMU. lpmos lab sim starts simulated ones, which need nothing and boot in seconds, but do not run\n" +
-			"the system that is installed on them.",
-		Example: "  # 1. Build a rack with one node, and leave it running.\n" +
+			"are not affected.\n\n" +
+			"There are two kinds of machines. lpmos lab up starts virtual machines with real firmware, which require\n" +
+			"QEMU. lpmos lab sim starts simulated machines, which have no dependencies and boot in seconds, but do\n" +
+			"not run the installed OS.",
+		Example: "  # 1. Start a rack with one node, and leave it running.\n" +
 			"  lpmos lab up --fleet\n" +
-			"  # 2. In a second terminal, plug in three simulated machines, and leave them running.\n" +
+			"  # 2. In a second terminal, add three simulated machines, and leave them running.\n" +
 			"  lpmos lab sim --bmc --machines 3\n" +
-			"  # 3. In a third terminal, send your commands to the rack's node. Use one directory for all three.\n" +
+			"  # 3. In a third terminal, point the CLI at the rack. Use the same directory in all terminals.\n" +
 			"  export LPMOS_NODE= LPMOS_DATA_DIR=$PWD/rack/node-n1/data\n" +
-			"  # 4. Make a sample image, which needs no internet, and import it. Any disk image will do as well.\n" +
+			"  # 4. Build a sample image (works offline) and import it. You can also use any other disk image.\n" +
 			"  lpmos image build sample\n" +
 			"  lpmos image import sample.raw\n" +
 			"  # 5. Install a machine.\n" +
 			"  lpmos machine list\n" +
 			"  lpmos install sim00000 --image sample --wait"}
-	dir := cmd.PersistentFlags().String("dir", "rack", "`directory` in which the rack keeps its disks and logs")
+	dir := cmd.PersistentFlags().String("dir", "rack", "`directory` for the rack's disks and logs")
 	cmd.AddCommand(labUp(dir), labStatus(node, dir),
 		labDo(dir, "on MACHINE", "Power a machine on", (*lab.Client).PowerOn),
 		labDo(dir, "off MACHINE", "Power a machine off", (*lab.Client).PowerOff),
 		labDo(dir, "reset MACHINE", "Press a machine's reset button", (*lab.Client).Reset),
 		labSSH(dir), labConnect(dir), labBMC(node, dir), labKill(dir), labSim(node, dir), labFleet(),
-		labDo(dir, "pause NODE", "Freeze a node; heal resumes it", (*lab.Client).PauseNode),
+		labDo(dir, "pause NODE", "Pause a node until you run lpmos lab heal", (*lab.Client).PauseNode),
 		labCut(dir), labLimit(dir),
 		labDo(dir, "heal NODE", "Undo kill, pause and cut: restart, resume and reconnect a node", (*lab.Client).HealNode),
 		&cobra.Command{Use: "inner", Hidden: true, Args: cobra.NoArgs,
@@ -58,13 +58,13 @@ func labUp(dir *string) *cobra.Command {
 	var images []string
 	var diskGB int64
 	var autoApprove, untilUp, demo bool
-	cmd := &cobra.Command{Use: "up", Short: "Build the rack and run it until Ctrl-C",
-		Long: "Builds a private network with one or more nodes, and virtual machines with real firmware, BMCs and\n" +
-			"empty disks. It prints a link to the dashboard. The virtual machines need QEMU; with --fleet there\n" +
-			"are none, and lpmos lab sim adds simulated ones.\n\n" +
+	cmd := &cobra.Command{Use: "up", Short: "Start a virtual rack and run it until Ctrl-C",
+		Long: "Creates a private network with one or more nodes, and virtual machines with real firmware, BMCs and\n" +
+			"blank disks, then prints a dashboard link. Virtual machines require QEMU. With --fleet, no virtual\n" +
+			"machines are started; add simulated machines with lpmos lab sim.\n\n" +
 			"With --sites, each node has its own region, and a boot network and a BMC network that no other node\n" +
-			"can reach. The machines are spread over the sites. A WAN joins the nodes; see lpmos lab cut and limit.\n\n" +
-			"This host's network is not touched. Ctrl-C removes everything except the files in --dir, which stay\n" +
+			"can reach. Machines are spread across the sites. A WAN connects the nodes; see lpmos lab cut and limit.\n\n" +
+			"This host's network is not affected. Ctrl-C removes everything except the files in --dir, which remain\n" +
 			"until the next start.", Args: cobra.NoArgs,
 		Example: "  # A rack for simulated machines\n" +
 			"  lpmos lab up --fleet\n" +
@@ -77,10 +77,10 @@ func labUp(dir *string) *cobra.Command {
 			for _, i := range images {
 				name, file, ok := strings.Cut(i, "=")
 				if !ok {
-					return &cli.UsageError{Err: fmt.Errorf("--image %q: write NAME=FILE", i)}
+					return &cli.UsageError{Err: fmt.Errorf("--image %q: expected NAME=FILE", i)}
 				}
 				if _, err := os.Stat(file); err != nil {
-					return &cli.Hinted{Err: fmt.Errorf("image %s: %w", name, err), Hint: "lpmos image build debian-12 --output FILE builds one"}
+					return &cli.Hinted{Err: fmt.Errorf("image %s: %w", name, err), Hint: "to build an image, run lpmos image build debian-12 --output FILE"}
 				}
 				s.Images = append(s.Images, scenario.Image{Name: name, File: file})
 			}
@@ -117,26 +117,26 @@ func labUp(dir *string) *cobra.Command {
 		}}
 	f := cmd.Flags()
 	f.IntVar(&o.Nodes, "nodes", 1, "number of nodes, 1 to 5")
-	f.StringSliceVar(&o.Regions, "regions", []string{"dc1"}, "the nodes' `regions`, assigned in turn")
-	f.IntVar(&o.Sites, "sites", 0, "number of sites, 1 to 5, each with one node and its own networks; --regions names them")
+	f.StringSliceVar(&o.Regions, "regions", []string{"dc1"}, "`regions` to assign to the nodes, round-robin")
+	f.IntVar(&o.Sites, "sites", 0, "number of sites, 1 to 5, each with one node and its own networks; set their names with --regions")
 	f.IntVar(&o.Machines, "machines", 1, "number of machines")
-	f.StringSliceVar(&o.Firmware, "firmware", []string{"bios", "uefi"}, "the machines' `firmware`, assigned in turn")
-	f.IntVar(&o.Disks, "disks", 1, "disks in each machine")
-	f.Int64Var(&diskGB, "disk-size", 8, "size of each disk in `GiB`; its file takes only the space that is written")
+	f.StringSliceVar(&o.Firmware, "firmware", []string{"bios", "uefi"}, "`firmware` types to assign to the machines, round-robin")
+	f.IntVar(&o.Disks, "disks", 1, "number of disks per machine")
+	f.Int64Var(&diskGB, "disk-size", 8, "size of each disk in `GiB`; disks are stored as sparse files")
 	f.StringVar(&o.DiskBus, "disk-bus", "virtio", "how the disks are attached: virtio, nvme, ahci, scsi or megaraid")
-	f.StringVar(&o.NIC, "nic", "virtio", "`model` of the NIC: virtio, e1000 or e1000e")
-	f.StringVar(&o.CPUModel, "cpu", "max", "`model` of the processor if there is no KVM: max runs every system, "+lab.QuickCPU+" is much faster")
-	f.IntVar(&o.MemoryMB, "memory", 1024, "memory of each machine in `MB`")
-	f.StringVar(&o.Listen, "listen", "127.0.0.1:8080", "`address` of the first node's dashboard on this host; the others use the following ports. At a terminal, a free port is chosen if the default is taken")
-	f.BoolVar(&o.Simulated, "fleet", false, "start no virtual machines, and make room for the simulated ones of lpmos lab sim")
-	f.BoolVar(&o.ExternalDHCP, "external-dhcp", false, "have dnsmasq hand out the addresses, with the nodes in mode proxy")
-	f.BoolVar(&o.NativePXE, "native-pxe", false, "UEFI machines use their firmware's own PXE (TFTP) instead of the NIC's iPXE")
-	f.StringVar(&o.RTC, "rtc", "", "`date` that the machines' clocks show at power-on, for example 1970-01-01")
-	f.IntVar(&o.SelfTestSeconds, "self-test", 0, "`seconds` that the firmware takes at every start, as a real server's does")
+	f.StringVar(&o.NIC, "nic", "virtio", "NIC `model`: virtio, e1000 or e1000e")
+	f.StringVar(&o.CPUModel, "cpu", "max", "CPU `model` to emulate without KVM: max runs any OS, "+lab.QuickCPU+" is much faster")
+	f.IntVar(&o.MemoryMB, "memory", 1024, "memory per machine in `MB`")
+	f.StringVar(&o.Listen, "listen", "127.0.0.1:8080", "local `address` of the first node's dashboard; other nodes use consecutive ports. In a terminal, a free port is chosen if the default is in use")
+	f.BoolVar(&o.Simulated, "fleet", false, "set up the rack for simulated machines (lpmos lab sim) instead of virtual machines")
+	f.BoolVar(&o.ExternalDHCP, "external-dhcp", false, "use dnsmasq as the DHCP server, and run the nodes in proxy mode")
+	f.BoolVar(&o.NativePXE, "native-pxe", false, "boot UEFI machines with the firmware's PXE client (TFTP) instead of the NIC's iPXE")
+	f.StringVar(&o.RTC, "rtc", "", "set the machines' hardware clocks to this `date` at power-on, for example 1970-01-01")
+	f.IntVar(&o.SelfTestSeconds, "self-test", 0, "simulated POST delay on every boot, in `seconds`")
 	f.StringArrayVar(&images, "image", nil, "import this image, as `NAME=FILE`; may be repeated")
-	f.BoolVar(&autoApprove, "auto-approve", false, "install the first image on every machine without asking (the disks are the rack's own)")
-	f.BoolVar(&untilUp, "until-up", false, "exit when every machine has booted from its own disk")
-	f.BoolVar(&demo, "demo", false, "install the first image on machines that are off, reinstall them while they run, and exit")
+	f.BoolVar(&autoApprove, "auto-approve", false, "install the first image on every machine without confirmation (affects only the rack's virtual disks)")
+	f.BoolVar(&untilUp, "until-up", false, "exit when every machine has booted from its local disk")
+	f.BoolVar(&demo, "demo", false, "install the first image on powered-off machines, reinstall them once they are running, and exit")
 	cli.ListFlagsUnder(cmd, cli.MachineFlagsTitle, "firmware", "disks", "disk-size", "disk-bus", "nic", "cpu", "memory", "native-pxe", "rtc", "self-test")
 	for _, other := range []string{"auto-approve", "until-up", "fleet"} {
 		cmd.MarkFlagsMutuallyExclusive("demo", other)
@@ -167,7 +167,7 @@ func simulateNext(cmd *cobra.Command) string {
 }
 
 func labStatus(node *cli.Node, dir *string) *cobra.Command {
-	return &cobra.Command{Use: "status", Short: "Show the running rack", Args: cobra.NoArgs,
+	return &cobra.Command{Use: "status", Short: "Show the status of the running rack", Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			s, err := lab.NewClient(*dir).State(cmd.Context())
 			if err != nil {
@@ -195,7 +195,7 @@ func nodeState(n lab.NodeState) string {
 		text += ", disconnected"
 	}
 	if len(n.CutFrom) > 0 {
-		text += ", cut off from " + strings.Join(n.CutFrom, " and ")
+		text += ", disconnected from " + strings.Join(n.CutFrom, " and ")
 	}
 	return text
 }
@@ -207,7 +207,7 @@ func labDo(dir *string, use, short string, do func(*lab.Client, context.Context,
 	if argument == "NODE" {
 		kind, name = "node", "n1"
 	}
-	return &cobra.Command{Use: use, Short: short, Args: cli.Exactly(1, "a "+kind+"'s name, for example "+name),
+	return &cobra.Command{Use: use, Short: short, Args: cli.Exactly(1, "a "+kind+" name, for example "+name),
 		Example: "  lpmos lab " + verb + " " + name,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return do(lab.NewClient(*dir), cmd.Context(), args[0])
@@ -216,9 +216,9 @@ func labDo(dir *string, use, short string, do func(*lab.Client, context.Context,
 
 func labKill(dir *string) *cobra.Command {
 	var restart bool
-	cmd := labDo(dir, "kill NODE", "Kill a node with SIGKILL; heal restarts it", func(c *lab.Client, ctx context.Context, name string) error {
+	cmd := labDo(dir, "kill NODE", "Kill a node with SIGKILL; run lpmos lab heal to restart it", func(c *lab.Client, ctx context.Context, name string) error {
 		return c.KillNode(ctx, name, restart)
 	})
-	cmd.Flags().BoolVar(&restart, "restart", false, "restart it immediately")
+	cmd.Flags().BoolVar(&restart, "restart", false, "restart the node immediately")
 	return cmd
 }

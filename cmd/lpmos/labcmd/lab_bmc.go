@@ -20,18 +20,18 @@ func labBMC(node *cli.Node, dir *string) *cobra.Command {
 	var faults []string
 	var heal bool
 	var swap string
-	help := "Shows each BMC and how often it has switched its machine. With --fault a BMC misbehaves in one of these ways:\n"
+	help := "Shows each BMC and how many power actions it performed. Use --fault to simulate any of these faults:\n"
 	for _, f := range bmcsim.Faults() {
 		help += fmt.Sprintf("\n  %-22s  %s", f.Name, f.Effect)
 	}
-	cmd := &cobra.Command{Use: "bmc [MACHINE]", Short: "Show the rack's BMCs, or make one misbehave", Args: cobra.MaximumNArgs(1),
+	cmd := &cobra.Command{Use: "bmc [MACHINE]", Short: "Show the rack's BMCs, or simulate a BMC fault", Args: cobra.MaximumNArgs(1),
 		Long: help,
-		Example: "  lpmos lab bmc\n  # See what LPMOS does about a BMC that does not answer, then mend it\n" +
+		Example: "  lpmos lab bmc\n  # Simulate an unresponsive BMC, then clear the fault\n" +
 			"  lpmos lab bmc m1 --fault silent\n  lpmos lab bmc m1 --heal",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			ctx, rack := cmd.Context(), lab.NewClient(*dir)
 			if len(args) == 0 && (heal || len(faults) > 0 || swap != "") {
-				return &cli.UsageError{Err: errors.New("give a machine's name, for example m1")}
+				return &cli.UsageError{Err: errors.New("specify a machine name, for example m1")}
 			}
 			if swap != "" {
 				if err := rack.SwapBMCs(ctx, args[0], swap); err != nil {
@@ -54,9 +54,9 @@ func labBMC(node *cli.Node, dir *string) *cobra.Command {
 				}
 			})
 		}}
-	cmd.Flags().StringSliceVar(&faults, "fault", nil, "replace its faults with these `names`")
-	cmd.Flags().BoolVar(&heal, "heal", false, "remove its faults")
-	cmd.Flags().StringVar(&swap, "swap", "", "swap its address with that of this `machine`'s BMC")
+	cmd.Flags().StringSliceVar(&faults, "fault", nil, "`names` of the faults to simulate, replacing any current faults")
+	cmd.Flags().BoolVar(&heal, "heal", false, "clear all simulated faults on the BMC")
+	cmd.Flags().StringVar(&swap, "swap", "", "swap BMC addresses with this `machine`")
 	cmd.MarkFlagsMutuallyExclusive("fault", "heal")
 	return cmd
 }

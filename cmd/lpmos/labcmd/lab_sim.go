@@ -71,23 +71,23 @@ func labSim(node *cli.Node, dir *string) *cobra.Command {
 	var shapes, plants, recordings []string
 	var shortMB float64
 	var expected bool
-	cmd := &cobra.Command{Use: "sim", Short: "Plug simulated machines into the rack, or time how a fleet boots",
-		Long: "Powers on simulated machines. They netboot as real firmware does and run the agent's own code, and\n" +
-			"their disks are files. They join the rack that lpmos lab up --fleet runs in --dir. If there is none,\n" +
-			"a temporary rack is built.\n\n" +
-			"With --bmc they stay until Ctrl-C, for you to install, switch and erase.\n\n" +
-			"Otherwise the command is a measurement. It prints how long each step took, and fails unless every\n" +
-			"machine reaches the agent and every installed machine boots from its own disk.",
+	cmd := &cobra.Command{Use: "sim", Short: "Add simulated machines to the rack, or benchmark a fleet boot",
+		Long: "Powers on simulated machines. They PXE boot like real firmware, run the real agent code and use files\n" +
+			"as disks. They join the rack started by lpmos lab up --fleet in --dir. If no rack is running,\n" +
+			"a temporary rack is created.\n\n" +
+			"With --bmc, the machines run until Ctrl-C, so that you can install, power cycle and erase them.\n\n" +
+			"Otherwise, the command runs a benchmark. It prints how long each step took, and fails unless every\n" +
+			"machine boots the agent and every installed machine boots from its local disk.",
 		Args: cobra.NoArgs,
-		Example: "  # Three machines to try things on\n" +
+		Example: "  # Add three machines to experiment with\n" +
 			"  lpmos lab sim --bmc --machines 3\n" +
-			"  # The same at the second site of lpmos lab up --fleet --sites 3\n" +
+			"  # Add machines to the second site created by lpmos lab up --fleet --sites 3\n" +
 			"  lpmos lab sim --bmc --machines 3 --site dc2\n" +
-			"  # The machines of your own host list, once it is imported on the rack\n" +
+			"  # Simulate the machines from a host list that you imported into the rack\n" +
 			"  lpmos lab sim --expected\n" +
-			"  # A real machine, as lpmos machine record has saved it\n" +
+			"  # Simulate a real machine saved with lpmos machine record\n" +
 			"  lpmos lab sim --from r640.json\n" +
-			"  # Time how 100 machines boot and 10 of them are installed\n" +
+			"  # Benchmark booting 100 machines and installing 10 of them\n" +
 			"  lpmos image build sample\n" +
 			"  lpmos lab sim --machines 100 --install 10 --image sample=sample.raw",
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -143,7 +143,7 @@ func labSim(node *cli.Node, dir *string) *cobra.Command {
 				return &cli.UsageError{Err: fmt.Errorf("--plant: %w", err)}
 			}
 			if p.GPUs == 0 && slices.ContainsFunc(p.Plants, func(plant sim.Plant) bool { return plant.What == "no-gpu" }) {
-				return &cli.UsageError{Err: errors.New("--plant: no-gpu takes one GPU away, and the machines have none; add --gpus 8")}
+				return &cli.UsageError{Err: errors.New("--plant: no-gpu removes one GPU, but the machines have no GPUs; add --gpus 8")}
 			}
 			if (p.BMC || expected) && !node.JSON && cli.IsTerminal(cmd.OutOrStdout()) {
 				sayHowToReach(cmd.OutOrStdout(), p.localNode(running))
@@ -153,25 +153,25 @@ func labSim(node *cli.Node, dir *string) *cobra.Command {
 		}}
 	f := cmd.Flags()
 	f.IntVar(&p.Machines, "machines", 100, "number of machines")
-	f.IntVar(&p.Install, "install", 0, "install this many of them, on sparse files; needs --image")
-	f.StringVar(&disks, "disks", "1", "each machine's `disks`: how many, or a list such as nvme:480GB,ssd:64M:used,hdd:64M; with --bmc you can erase them")
+	f.IntVar(&p.Install, "install", 0, "number of machines to install, using sparse files as disks; requires --image")
+	f.StringVar(&disks, "disks", "1", "`disks` per machine: a count, or a list such as nvme:480GB,ssd:64M:used,hdd:64M; with --bmc you can erase them")
 	f.IntVar(&p.GPUs, "gpus", 0, "number of GPUs in each machine")
-	f.StringSliceVar(&plants, "plant", nil, "give a machine a fault for LPMOS to find, as `NUMBER=WHAT`, and go on as --bmc does. Machines are counted from 0. The faults are "+strings.Join(sim.PlantNames(), ", "))
-	f.StringArrayVar(&recordings, "from", nil, "make a machine of the recording in this `file`, or with --machines several, and go on as --bmc does unless you give --install. It can be repeated")
-	f.BoolVar(&expected, "expected", false, "power on the machines declared on the running rack; they wait for you to install them")
-	f.BoolVar(&p.BMC, "bmc", false, "give them BMCs, and keep them on the running rack until Ctrl-C")
-	f.BoolVar(&p.Unknown, "unknown", false, "as --bmc, but the machines are off and unknown to the nodes, so that lpmos bmc discover can find them")
-	f.StringVar(&image, "image", "", "import this image to install, as `NAME=FILE`")
-	f.StringVar(&site, "site", "", "`name` of the site at which the machines stand, on a rack with sites; the first if not given")
+	f.StringSliceVar(&plants, "plant", nil, "inject a hardware fault into a machine, as `NUMBER=FAULT`; implies --bmc. Machines are numbered from 0. Available faults: "+strings.Join(sim.PlantNames(), ", "))
+	f.StringArrayVar(&recordings, "from", nil, "simulate the machine recorded in this `file` (use --machines for multiple copies); implies --bmc unless --install is set; may be repeated")
+	f.BoolVar(&expected, "expected", false, "power on the machines declared on the running rack, ready for you to install")
+	f.BoolVar(&p.BMC, "bmc", false, "add BMCs to the machines, and keep them on the running rack until Ctrl-C")
+	f.BoolVar(&p.Unknown, "unknown", false, "like --bmc, but the machines start powered off and unregistered, for testing lpmos bmc discover")
+	f.StringVar(&image, "image", "", "image to import and install, as `NAME=FILE`")
+	f.StringVar(&site, "site", "", "`name` of the site to add the machines to, on a multi-site rack (default: the first site)")
 	f.IntVar(&nodes, "nodes", 1, "number of nodes, unless a rack is already running")
-	f.StringSliceVar(&shapes, "firmware", []string{"bios", "uefi"}, "the machines' `firmware`, assigned in turn: bios, uefi, uefi-http, ipxe, ipxe-uefi")
-	f.DurationVar(&p.Stagger, "stagger", 0, "power them on over this period instead of all at once")
+	f.StringSliceVar(&shapes, "firmware", []string{"bios", "uefi"}, "`firmware` types to assign to the machines, round-robin: bios, uefi, uefi-http, ipxe, ipxe-uefi")
+	f.DurationVar(&p.Stagger, "stagger", 0, "power on the machines gradually over this period")
 	f.Float64Var(&p.Loss, "loss", 0, "drop this `fraction` of DHCP packets in each direction, for example 0.1")
-	f.StringVar(&kill, "kill-node", "", "kill a node for good, given as `[NAME@]WHEN`. WHEN is a delay such as 20s, or a share of the machines that have reported, such as 50%. NAME is n1 if not given")
+	f.StringVar(&kill, "kill-node", "", "permanently kill a node, specified as `[NAME@]WHEN`. WHEN is a delay such as 20s, or the percentage of machines that have reported, such as 50%. NAME defaults to n1")
 	f.Float64Var(&shortMB, "short", 0, "fetch only this many `MB` of the kernel and initramfs")
-	f.BoolVar(&p.Quick, "quick", false, "UEFI takes the first offer instead of collecting offers for four seconds")
-	f.Uint64Var(&p.Seed, "seed", 1, "seed of the random choices")
-	f.DurationVar(&p.Limit, "limit", 10*time.Minute, "give up after this time; machines with BMCs have no limit unless you give one")
+	f.BoolVar(&p.Quick, "quick", false, "make UEFI machines accept the first DHCP offer instead of waiting four seconds for more")
+	f.Uint64Var(&p.Seed, "seed", 1, "random seed")
+	f.DurationVar(&p.Limit, "limit", 10*time.Minute, "timeout for the run; with --bmc, there is no timeout unless you set this flag")
 	cli.ListFlagsUnder(cmd, cli.MachineFlagsTitle, "from", "disks", "gpus", "firmware", "short", "quick")
 	cli.ListFlagsUnder(cmd, cli.FaultFlagsTitle, "plant", "loss", "kill-node")
 	cmd.MarkFlagsMutuallyExclusive("expected", "machines")
@@ -185,7 +185,7 @@ func labSim(node *cli.Node, dir *string) *cobra.Command {
 // sayHowToReach matters because commands would otherwise go to this host's real node, if it has one.
 func sayHowToReach(w io.Writer, n lab.NodeState) {
 	_, _ = fmt.Fprintf(w, "Leave this running. To work with these machines, in another terminal:\n\n"+
-		"  export LPMOS_NODE= LPMOS_DATA_DIR=%s\n  lpmos machine list\n\nlpmos lab --help shows how to install one.\n\n", cli.SingleQuoted(n.DataDir()))
+		"  export LPMOS_NODE= LPMOS_DATA_DIR=%s\n  lpmos machine list\n\nSee lpmos lab --help for how to install a machine.\n\n", cli.SingleQuoted(n.DataDir()))
 }
 
 // shapesOf are the kinds of firmware that can be simulated.
@@ -208,7 +208,7 @@ func (p *fleetPlan) check(file string, nodes int, kill string) error {
 	case p.GPUs < 0 || p.GPUs > sim.MaxGPUs:
 		return fmt.Errorf("--gpus %d: must be 0 to %d", p.GPUs, sim.MaxGPUs)
 	case p.Loss < 0 || p.Loss >= 1:
-		return fmt.Errorf("--loss %v: must be 0 or more and below 1", p.Loss)
+		return fmt.Errorf("--loss %v: must be at least 0 and less than 1", p.Loss)
 	}
 	if file != "" {
 		if _, err := os.Stat(file); err != nil {
@@ -245,11 +245,11 @@ func (p *fleetPlan) playExpected(ctx context.Context, node lab.NodeState) error 
 	if p.Machines, p.Install = len(p.IDs), len(p.IDs); p.Machines > 0 {
 		return nil
 	}
-	none := errors.New("the rack expects no machines")
+	none := errors.New("the rack has no declared machines")
 	if p.Site.Number != 0 {
-		none = fmt.Errorf("the rack expects no machines in region %s", p.Site.Name)
+		none = fmt.Errorf("the rack has no declared machines in region %s", p.Site.Name)
 	}
-	return &cli.Hinted{Err: none, Hint: "declare some first: lpmos machine import FILE"}
+	return &cli.Hinted{Err: none, Hint: "add machines first with lpmos machine import FILE"}
 }
 
 // parseKill reads [NAME@]WHEN.
@@ -268,7 +268,7 @@ func parseKill(s string) (name string, part float64, after time.Duration, err er
 		err = errors.New("out of range")
 	}
 	if err != nil || name == "" {
-		return "", 0, 0, fmt.Errorf("--kill-node %q: write 50%%, 20s or n2@50%%", s)
+		return "", 0, 0, fmt.Errorf("--kill-node %q: use a value such as 50%%, 20s or n2@50%%", s)
 	}
 	return name, part, after, nil
 }
@@ -359,7 +359,7 @@ func (f *fleetRun) prepare(ctx context.Context, rack *lab.Client) error {
 			}
 		}
 		if _, err := (&imagecmd.Importing{Order: types.ImageOrder{Name: f.plan.Image}}).Run(ctx, c, f.file); err != nil && !scenario.RefusedAgain(err, again) {
-			return fmt.Errorf("import image %s: %w", f.plan.Image, err)
+			return fmt.Errorf("failed to import image %s: %w", f.plan.Image, err)
 		}
 		return nil
 	})
@@ -392,7 +392,7 @@ func labFleet() *cobra.Command {
 	return &cobra.Command{Use: "fleet", Hidden: true, Args: cobra.NoArgs, RunE: func(cmd *cobra.Command, _ []string) error {
 		var p fleetPlan
 		if err := json.NewDecoder(cmd.InOrStdin()).Decode(&p); err != nil {
-			return fmt.Errorf("read the fleet's plan: %w; this command is internal to lab sim", err)
+			return fmt.Errorf("cannot read the simulation plan: %w; this command is internal to lab sim", err)
 		}
 		ctx, cancel := context.WithTimeoutCause(cmd.Context(), p.Limit, fmt.Errorf("timed out after %s", p.Limit))
 		defer cancel()
@@ -428,7 +428,7 @@ func labFleet() *cobra.Command {
 		}
 		if p.Unknown {
 			options.Ready = func() {
-				options.Say("the machines are off and unknown to the nodes, and obey their BMCs; Ctrl-C stops them")
+				options.Say("the machines are off and unknown to the nodes, and their BMCs are running; press Ctrl-C to stop")
 				for _, network := range site.BMCNetworksOf(options.First, p.Machines) {
 					options.Say("find them with: lpmos bmc discover %s --user %s (the password is %s)", network, lab.BMCUser, lab.BMCPassword)
 				}

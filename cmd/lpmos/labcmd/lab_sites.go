@@ -24,7 +24,7 @@ func applySites(cmd *cobra.Command, o *lab.Options) error {
 		return nil
 	}
 	if o.Sites == 0 {
-		return &cli.UsageError{Err: errors.New("--sites 0: give 1 to 5 sites, or leave out --sites for one shared network")}
+		return &cli.UsageError{Err: errors.New("--sites 0: specify 1 to 5 sites, or omit --sites to use one shared network")}
 	}
 	if !flags.Changed("nodes") {
 		o.Nodes = o.Sites
@@ -36,17 +36,17 @@ func applySites(cmd *cobra.Command, o *lab.Options) error {
 }
 
 func labCut(dir *string) *cobra.Command {
-	cmd := labDo(dir, "cut NODE", "Disconnect a node, or cut a site's WAN link; heal reconnects it", (*lab.Client).CutNode)
+	cmd := labDo(dir, "cut NODE", "Disconnect a node or a site's WAN link until you run lpmos lab heal", (*lab.Client).CutNode)
 	cmd.Long = "Disconnects a node from the other nodes and from the machines. Its dashboard stays reachable.\n\n" +
 		"On a rack with --sites, only the WAN link is cut, so the node still reaches its machines and their\n" +
-		"BMCs. There you can also name the site instead of its node."
+		"BMCs. On such a rack, you can specify the site name instead of the node name."
 	return cmd
 }
 
 func labLimit(dir *string) *cobra.Command {
-	return &cobra.Command{Use: "limit SITE RATE", Short: "Limit the speed of a site's WAN link",
+	return &cobra.Command{Use: "limit SITE RATE", Short: "Limit the bandwidth of a site's WAN link",
 		Long: "Limits each direction of a site's WAN link, on a rack with --sites. RATE is a number with kbit, mbit\n" +
-			"or gbit, or off. The limit outlasts lpmos lab cut and lpmos lab heal.",
+			"or gbit, or off. The limit persists across lpmos lab cut and lpmos lab heal.",
 		Args:    cli.Exactly(2, "a site and a rate, for example dc2 2mbit"),
 		Example: "  lpmos lab limit dc2 2mbit\n  lpmos lab limit dc2 off",
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -102,7 +102,7 @@ func (p *fleetPlan) chooseSite(running lab.State, name string) error {
 		return fmt.Errorf("--site: %w", err)
 	}
 	if p.Kill == site.Node || p.Kill == site.Name {
-		return fmt.Errorf("--kill-node: %s is the only node at %s, so the fleet could not finish; kill another node", site.Node, site.Name)
+		return fmt.Errorf("--kill-node: %s is the only node at %s, so the simulation could not finish; choose a different node", site.Node, site.Name)
 	}
 	p.Site = site
 	return nil

@@ -17,15 +17,15 @@ import (
 )
 
 func labSSH(dir *string) *cobra.Command {
-	cmd := &cobra.Command{Use: "ssh USER@ADDRESS [ARGUMENT…]", Short: "Log in to an installed machine of the rack",
-		Long: "Runs your own ssh, with your keys, and leads it into the rack's private network. What follows the\n" +
-			"address goes to ssh. Host keys are neither checked nor kept, because they change with every install.",
+	cmd := &cobra.Command{Use: "ssh USER@ADDRESS [ARGUMENT…]", Short: "Log in to an installed machine in the rack over SSH",
+		Long: "Runs ssh with your keys, tunneled into the rack's private network. Arguments after the address are\n" +
+			"passed to ssh. Host keys are not checked or saved, because they change with every install.",
 		Example: "  lpmos lab ssh debian@10.77.0.100\n" +
-			"  # With another key, and a command\n" +
+			"  # Run a command, using a different key\n" +
 			"  lpmos lab ssh debian@10.77.0.100 -i key hostname",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 0 {
-				return &cli.UsageError{Err: errors.New("give a user and an address, as lpmos machine show prints them")}
+				return &cli.UsageError{Err: errors.New("specify USER@ADDRESS, as shown by lpmos machine show")}
 			}
 			if _, err := lab.NewClient(*dir).State(cmd.Context()); err != nil {
 				return err
@@ -50,7 +50,7 @@ func labConnect(dir *string) *cobra.Command {
 		RunE: func(cmd *cobra.Command, args []string) error {
 			to, err := netip.ParseAddrPort(net.JoinHostPort(args[0], args[1]))
 			if err != nil {
-				return &cli.Hinted{Err: fmt.Errorf("%q is no IP address", args[0]), Hint: "lpmos machine list shows the address of each machine"}
+				return &cli.Hinted{Err: fmt.Errorf("invalid IP address %q", args[0]), Hint: "lpmos machine list shows the address of each machine"}
 			}
 			return lab.NewClient(*dir).Connect(cmd.Context(), to, cmd.InOrStdin(), cmd.OutOrStdout())
 		}}

@@ -15,14 +15,14 @@ func setCommand(node *cli.Node) *cobra.Command {
 		Args: oneNetwork,
 		Long: "Stores the given settings in the cluster, where they override the configuration files until lpmos network " +
 			"reset. Other settings keep their values. The command first shows which leases are affected and which machines " +
-			"have their own values, and asks for confirmation.",
+			"override these settings, then prompts for confirmation.",
 		Example: "  lpmos network set 10.0.0.0/24 --dns 10.0.0.53,10.0.0.54\n" +
-			"  # See which clients a smaller range would move\n" +
+			"  # Preview which clients would get a new address with a smaller range\n" +
 			"  lpmos network set 10.0.0.0/24 --range 10.0.0.100-10.0.0.149 --dry-run\n" +
-			"  # In a script: send no NTP servers, whatever the file says\n" +
+			"  # In a script: send no NTP servers, overriding the configuration file\n" +
 			"  lpmos network set 10.0.0.0/24 --ntp none --yes"}
 	addSettingFlags(cmd)
-	via := cmd.Flags().StringSlice("via", nil, "move an added network to these `interfaces`, by subnet, address or name")
+	via := cmd.Flags().StringSlice("via", nil, "move a network created with lpmos network add to these `interfaces` (subnet, address or name)")
 	review := newReview(node, cmd, "changed")
 	cmd.RunE = node.With(func(cmd *cobra.Command, c *client.Client, args []string) error {
 		values, err := givenSettings(cmd)
@@ -30,7 +30,7 @@ func setCommand(node *cli.Node) *cobra.Command {
 			return err
 		}
 		if len(values) == 0 && len(*via) == 0 {
-			return &cli.UsageError{Err: errors.New("give a setting to change, such as --dns 10.0.0.53")}
+			return &cli.UsageError{Err: errors.New("specify a setting to change, such as --dns 10.0.0.53")}
 		}
 		n, err := findNetwork(cmd.Context(), c, args[0])
 		if err != nil {
@@ -46,15 +46,15 @@ func setCommand(node *cli.Node) *cobra.Command {
 // oneNetwork explains the two usual causes of an extra argument.
 func oneNetwork(cmd *cobra.Command, args []string) error {
 	if len(args) > 1 {
-		return &cli.Hinted{Err: &cli.UsageError{Err: errors.New("give only one network")},
-			Hint: "write a list as --dns 10.0.0.53,10.0.0.54, and a switch as --only-listed=false"}
+		return &cli.Hinted{Err: &cli.UsageError{Err: errors.New("specify only one network")},
+			Hint: "use commas for lists (--dns 10.0.0.53,10.0.0.54) and = for boolean flags (--only-listed=false)"}
 	}
 	return cli.Exactly(1, networkArgument)(cmd, args)
 }
 
 func resetCommand(node *cli.Node) *cobra.Command {
-	cmd := &cobra.Command{Use: "reset NETWORK [SETTING…]", Short: "Return settings to the configuration file's values",
-		Long: "Deletes settings from the cluster, so that each node uses its configuration file's value again, or else the " +
+	cmd := &cobra.Command{Use: "reset NETWORK [SETTING…]", Short: "Reset settings to the values in the configuration file",
+		Long: "Deletes settings stored in the cluster, so that each node falls back to its configuration file or the " +
 			"default. SETTING is " + cli.Alternatives(Keys) + ".",
 		Example: "  lpmos network reset 10.0.0.0/24 dns ntp\n" +
 			"  lpmos network reset 10.0.0.0/24 --all --dry-run"}
@@ -63,7 +63,7 @@ func resetCommand(node *cli.Node) *cobra.Command {
 	cmd.Args = func(_ *cobra.Command, args []string) error {
 		namesSettings := len(args) > 1
 		if len(args) == 0 || namesSettings == *all {
-			return &cli.UsageError{Err: errors.New("give a network and either its settings or --all, as in 10.0.0.0/24 dns ntp")}
+			return &cli.UsageError{Err: errors.New("specify a network followed by either setting names or --all, for example 10.0.0.0/24 dns ntp")}
 		}
 		return nil
 	}
@@ -87,10 +87,10 @@ func resetCommand(node *cli.Node) *cobra.Command {
 }
 
 func addCommand(node *cli.Node) *cobra.Command {
-	cmd := &cobra.Command{Use: "add SUBNET", Short: "Serve a network whose requests arrive through a DHCP relay",
+	cmd := &cobra.Command{Use: "add SUBNET", Short: "Add a network behind a DHCP relay",
 		Args: oneNetwork,
 		Long: "Adds a relayed network to the cluster. Every node with an interface in the subnet of --via serves it, in that " +
-			"interface's mode. You can leave out --via if the nodes serve only one subnet directly.\n\n" +
+			"interface's mode. You can omit --via if the nodes serve only one subnet directly.\n\n" +
 			"Without --range, only reservations and the addresses in machine records are served.",
 		Example: "  lpmos network add 10.9.0.0/24 --range 10.9.0.100-10.9.0.199 --router 10.9.0.1\n" +
 			"  # Only known machines, and only through one relay\n" +
@@ -113,8 +113,8 @@ func addCommand(node *cli.Node) *cobra.Command {
 func removeCommand(node *cli.Node) *cobra.Command {
 	cmd := &cobra.Command{Use: "remove NETWORK", Short: "Stop serving a relayed network that was added to the cluster",
 		Args: cli.Exactly(1, networkArgument),
-		Long: "Removes an added network, whose clients can then no longer renew their leases. It also deletes the stored " +
-			"settings of a network that no node serves any more. A network in a configuration file can only be removed there.",
+		Long: "Removes a network created with lpmos network add. Its clients can no longer renew their leases. You can also use this command to delete the stored " +
+			"settings of a network that is no longer served. To remove a network defined in a configuration file, edit that file.",
 		Example: "  lpmos network remove 10.9.0.0/24"}
 	review := newReview(node, cmd, "removed")
 	cmd.RunE = node.With(func(cmd *cobra.Command, c *client.Client, args []string) error {

@@ -21,14 +21,14 @@ func flagName(key string) string { return strings.ReplaceAll(key, "_", "-") }
 
 func addSettingFlags(cmd *cobra.Command) {
 	f := cmd.Flags()
-	f.String("range", "", "addresses for unknown clients, as `FIRST-LAST`; with none, only known machines are served")
+	f.String("range", "", "DHCP range for unknown clients, as `FIRST-LAST`, or none to serve only known machines")
 	f.StringArray("router", nil, "`address` of the default gateway, or none")
 	f.StringArray("dns", nil, "`addresses` of the DNS servers, separated by commas, or none")
 	f.StringArray("ntp", nil, "`addresses` of the NTP servers, separated by commas, or none")
 	f.String("domain", "", "the machines' domain `name`, or none")
-	f.String("lease-time", "", "`duration` of an ordinary lease, 1m to 90m")
+	f.String("lease-time", "", "`duration` of a dynamic lease, 1m to 90m")
 	f.String("permanent-lease-time", "", "`duration` of a known machine's lease, 2h to 30d, or none")
-	f.Bool("only-listed", false, "netboot only machines that have a record or a task; --only-listed=false netboots all")
+	f.Bool("only-listed", false, "PXE boot only machines that have a record or a task; use --only-listed=false to boot all machines")
 	f.StringArray("relays", nil, "`addresses` of the DHCP relays that may forward requests, or any")
 }
 
@@ -48,7 +48,7 @@ func givenSettings(cmd *cobra.Command) (map[string]string, error) {
 		empty := cli.NetworkValue(key, "")
 		if value == "" { // an unset shell variable must not take a network's router away
 			return nil, &cli.Hinted{Err: &cli.UsageError{Err: fmt.Errorf("--%s is empty", flag.Name)},
-				Hint: "give a value or the word " + empty + "; lpmos network reset returns to the configuration file's value"}
+				Hint: "specify a value or the keyword " + empty + "; to use the value from the configuration file, run lpmos network reset"}
 		}
 		if strings.EqualFold(value, empty) {
 			value = ""

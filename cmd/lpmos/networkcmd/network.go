@@ -36,7 +36,7 @@ const (
 func findNetwork(ctx context.Context, c *client.Client, name string) (types.Subnet, error) {
 	if strings.Contains(name, "/") {
 		if _, err := netip.ParsePrefix(name); err != nil {
-			return types.Subnet{}, &cli.UsageError{Err: fmt.Errorf("%.60q is not a network; write it as 10.9.0.0/24", name)}
+			return types.Subnet{}, &cli.UsageError{Err: fmt.Errorf("invalid network %.60q; use CIDR notation, such as 10.9.0.0/24", name)}
 		}
 		return c.Subnet(ctx, name)
 	}
@@ -51,7 +51,7 @@ func findNetwork(ctx context.Context, c *client.Client, name string) (types.Subn
 	case 1:
 		return found[0], nil
 	}
-	err = fmt.Errorf("%s matches %d networks, such as %s and %s; give the subnet", name, len(found), found[0].Network, found[1].Network)
+	err = fmt.Errorf("%s matches %d networks, such as %s and %s; specify the subnet", name, len(found), found[0].Network, found[1].Network)
 	return types.Subnet{}, &cli.Hinted{Err: &cli.ConflictError{Err: err}, Hint: listHint}
 }
 

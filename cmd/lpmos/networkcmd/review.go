@@ -26,7 +26,7 @@ type request func(dryRun bool, revision *uint64) (types.SubnetResult, error)
 
 func newReview(node *cli.Node, cmd *cobra.Command, verb string) *review {
 	r := &review{node: node, cmd: cmd, verb: verb}
-	cmd.Flags().BoolVar(&r.dryRun, "dry-run", false, "show what would change, and change nothing")
+	cmd.Flags().BoolVar(&r.dryRun, "dry-run", false, "preview the changes without applying them")
 	cmd.Flags().BoolVar(&r.yes, "yes", false, "do not ask for confirmation")
 	return r
 }
@@ -63,7 +63,7 @@ func (r *review) run(send request) error {
 func (r *review) confirm(preview types.SubnetResult) error {
 	if !cli.IsTerminal(r.cmd.InOrStdin()) {
 		return &cli.Hinted{Err: &cli.UsageError{Err: errors.New("standard input is not a terminal; nothing was changed")},
-			Hint: "--dry-run previews the change, and --yes makes it"}
+			Hint: "use --dry-run to preview the change, or --yes to apply it"}
 	}
 	if err := cli.Table(r.cmd.ErrOrStderr(), func(w io.Writer) { printPreview(w, preview) }); err != nil {
 		return err

@@ -13,9 +13,9 @@ import (
 )
 
 func listCommand(node *cli.Node) *cobra.Command {
-	return &cobra.Command{Use: "list", Short: "List the networks of all nodes, and how full their ranges are", Args: cobra.NoArgs,
+	return &cobra.Command{Use: "list", Short: "List the networks of all nodes and their DHCP range usage", Args: cobra.NoArgs,
 		Long: "Lists the networks of all nodes. SOURCE is file if the configuration file supplies every setting, " +
-			"file+cluster if the cluster overrides some, and cluster for a network that is in no file.",
+			"file+cluster if the cluster overrides some settings, and cluster if the network is not in any configuration file.",
 		RunE: node.With(func(cmd *cobra.Command, c *client.Client, _ []string) error {
 			all, err := c.Subnets(cmd.Context())
 			if err != nil {
@@ -80,11 +80,11 @@ func printListNotes(w io.Writer, networks []types.Subnet) {
 		}
 	}
 	if len(warnings) > maxWarnings {
-		warnings = append(warnings[:maxWarnings], fmt.Sprintf("%d more; --json has them all", len(warnings)-maxWarnings))
+		warnings = append(warnings[:maxWarnings], fmt.Sprintf("%d more; use --json to see all warnings", len(warnings)-maxWarnings))
 	}
 	printWarnings(w, warnings)
 	if anyStored {
-		cli.Row(w, "hint: lpmos network show NETWORK gives the source of each value; lpmos network reset undoes an override")
+		cli.Row(w, "hint: run lpmos network show NETWORK to see the source of each value, or lpmos network reset to undo an override")
 	}
 }
 
@@ -95,7 +95,7 @@ func printWarnings(w io.Writer, warnings []string) {
 }
 
 func showCommand(node *cli.Node) *cobra.Command {
-	return &cobra.Command{Use: "show NETWORK", Short: "Show a network's settings, and where each comes from",
+	return &cobra.Command{Use: "show NETWORK", Short: "Show a network's settings and their sources",
 		Args: cli.Exactly(1, networkArgument),
 		RunE: node.With(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			n, err := findNetwork(cmd.Context(), c, args[0])
@@ -150,7 +150,7 @@ func printNodes(w io.Writer, nodes []types.SubnetNode) {
 		cli.Row(w, "node", describeNode(node))
 	}
 	if len(nodes) == 0 {
-		cli.Row(w, "node", "none serves this network")
+		cli.Row(w, "node", "no node serves this network")
 	}
 }
 

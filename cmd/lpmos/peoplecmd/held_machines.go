@@ -19,8 +19,8 @@ import (
 
 const (
 	maxHeldNames = 10
-	reassignHint = "To hand one over with its data: lpmos machine reassign MACHINE --user USER --for PURPOSE\n" +
-		"To erase and free one: lpmos machine return MACHINE"
+	reassignHint = "To transfer a machine with its data: lpmos machine reassign MACHINE --user USER --for PURPOSE\n" +
+		"To erase a machine and return it to its pool: lpmos machine return MACHINE"
 )
 
 type holdings []types.MachinePool
@@ -76,7 +76,7 @@ func userRemovalNotes(cmd *cobra.Command, c *client.Client, key string) (notes [
 	user := users[i]
 	pools := readHoldings(cmd, c)
 	if held := pools.of(fleet.Holder{UserID: user.ID}.Is); held != "" {
-		notes = append(notes, fmt.Sprintf("User %s still holds %s. A new user of that name inherits nothing.", user.Name, held))
+		notes = append(notes, fmt.Sprintf("User %s still holds %s. A new user with the same name will not inherit any machines.", user.Name, held))
 	}
 	tokens, _ := c.APITokens(cmd.Context())
 	for _, token := range tokens {
@@ -122,7 +122,7 @@ func revokeToken(node *cli.Node) func(*cobra.Command, []string) error {
 func noteEarlierUser(cmd *cobra.Command, c *client.Client, name string) {
 	held := readHoldings(cmd, c).of(func(h fleet.Holder) bool { return h.UserID != "" && h.Name == name })
 	if held != "" {
-		printHeldNotes(cmd, fmt.Sprintf("An earlier user named %s still holds %s. The new user inherits nothing.", name, held))
+		printHeldNotes(cmd, fmt.Sprintf("A previous user named %s still holds %s. The new user does not inherit any machines.", name, held))
 	}
 }
 

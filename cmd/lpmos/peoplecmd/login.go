@@ -25,11 +25,11 @@ func LoginCommand(node *cli.Node) *cobra.Command {
 	var f loginFlags
 	var authorityFlag string
 	cmd := &cobra.Command{Use: "login ADDRESS", Short: "Sign in to a node from another host", Args: cli.Exactly(1, "the node's address, or a login link"),
-		Long: "Opens a session and saves it for later commands by this user on this host.\n" +
+		Long: "Signs in and saves the session for your later commands on this host.\n" +
 			"ADDRESS is the dashboard's address, such as 10.0.0.1:8080, or a link from lpmos login-link.\n\n" +
 			"This is not needed on a node's own host: anyone who can read its data directory has access.",
 		Example: "  lpmos login 10.0.0.1:8080 --name ada\n" +
-			"  # Through the company's identity provider, with a browser on any computer\n" +
+			"  # Use single sign-on, with a browser on any computer\n" +
 			"  lpmos login 10.0.0.1:8080 --sso\n" +
 			"  # In a script, with the certificate from lpmos node authority --pem\n" +
 			"  lpmos login 10.0.0.1:8080 --name ada --password-file pw --authority lpmos-ca.pem",
@@ -75,10 +75,10 @@ func LoginCommand(node *cli.Node) *cobra.Command {
 			}
 			return node.Print(cmd.OutOrStdout(), who, func(w io.Writer) { _, _ = fmt.Fprintf(w, "signed in at %s as %s (%s)\n", address, who.Name, who.Role) })
 		}}
-	cmd.Flags().StringVar(&f.name, "name", "", "user name; prompted for if not given")
+	cmd.Flags().StringVar(&f.name, "name", "", "username; you are prompted if it is omitted")
 	cmd.Flags().StringVar(&f.passwordFile, "password-file", "", "read the password from the first line of this `FILE`")
-	cmd.Flags().StringVar(&authorityFlag, "authority", "", "trust the certificate authority with this `FINGERPRINT` or PEM file, from lpmos node authority (LPMOS_AUTHORITY)")
-	cmd.Flags().BoolVar(&f.sso, "sso", false, "sign in through the identity provider; the default while local accounts are off")
+	cmd.Flags().StringVar(&authorityFlag, "authority", "", "trust the CA with this `FINGERPRINT` or PEM file, from lpmos node authority (LPMOS_AUTHORITY)")
+	cmd.Flags().BoolVar(&f.sso, "sso", false, "sign in through the identity provider (the default if local accounts are disabled)")
 	cmd.MarkFlagsMutuallyExclusive("sso", "name")
 	cmd.MarkFlagsMutuallyExclusive("sso", "password-file")
 	return cmd
@@ -97,7 +97,7 @@ func askAuthority(cmd *cobra.Command, address string) (cli.Authority, error) {
 		return "", &cli.UsageError{Err: err}
 	}
 	if _, err := look.Do(req); !errors.Is(err, errLooked) {
-		return "", fmt.Errorf("reach node %s: %w", address, err)
+		return "", fmt.Errorf("cannot reach node %s: %w", address, err)
 	}
 	between := x509.NewCertPool()
 	for _, c := range chain[1:] {
@@ -108,15 +108,15 @@ func askAuthority(cmd *cobra.Command, address string) (cli.Authority, error) {
 	}
 	last := chain[len(chain)-1]
 	if len(chain) < 2 {
-		return "", &cli.Hinted{Err: errors.New("this host does not trust the node's certificate, and the node sent no issuer"), Hint: "give --authority with the issuer's PEM file"}
+		return "", &cli.Hinted{Err: errors.New("this host does not trust the node's certificate, and the node did not send a CA certificate"), Hint: "specify the CA's PEM file with --authority"}
 	}
 	sum := trust.FingerprintOf(last)
 	if !cli.IsTerminal(cmd.InOrStdin()) {
-		return "", &cli.Hinted{Err: &cli.UsageError{Err: errors.New("this host does not know the node's certificate authority, and standard input is not a terminal")},
-			Hint: "give --authority with the fingerprint that lpmos node authority prints on the node"}
+		return "", &cli.Hinted{Err: &cli.UsageError{Err: errors.New("the node's CA is not trusted yet, and cannot be confirmed because standard input is not a terminal")},
+			Hint: "run lpmos node authority on the node, and pass the fingerprint with --authority"}
 	}
 	out := cmd.ErrOrStderr()
-	_, _ = fmt.Fprintf(cli.Folded(out), "This host does not know the node's certificate authority:\n\n  %s\n\nIs it the one that lpmos node authority prints on the node? Type yes or no: ", sum)
+	_, _ = fmt.Fprintf(cli.Folded(out), "This host does not trust the node's CA yet. Its fingerprint is:\n\n  %s\n\nDoes this match the output of lpmos node authority on the node? Type yes or no: ", sum)
 	answer, err := cli.ReadLine(cmd.Context(), cmd.InOrStdin())
 	if err != nil || answer != "yes" {
 		return "", errors.New("not signed in")
@@ -129,14 +129,14 @@ func askName(cmd *cobra.Command, name string) (string, error) {
 		return name, nil
 	}
 	if !cli.IsTerminal(cmd.InOrStdin()) {
-		return "", &cli.Hinted{Err: &cli.UsageError{Err: errors.New("cannot ask for a name: standard input is not a terminal")}, Hint: "give --name and --password-file"}
+		return "", &cli.Hinted{Err: &cli.UsageError{Err: errors.New("cannot prompt for a username: standard input is not a terminal")}, Hint: "use --name and --password-file"}
 	}
 	_, _ = fmt.Fprint(cli.Notes(cmd), "Name: ")
 	return cli.ReadLine(cmd.Context(), cmd.InOrStdin())
 }
 
 func LogoutCommand(node *cli.Node) *cobra.Command {
-	return &cobra.Command{Use: "logout", Short: "End the session opened by lpmos login", Args: cobra.NoArgs,
+	return &cobra.Command{Use: "logout", Short: "Sign out of the session created by lpmos login", Args: cobra.NoArgs,
 		Example: "  lpmos logout",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			l, err := cli.ReadLogin()
@@ -144,7 +144,7 @@ func LogoutCommand(node *cli.Node) *cobra.Command {
 				return err
 			}
 			if l.Cookie == "" {
-				return &cli.Hinted{Err: &cli.ConflictError{Err: errors.New("you are not signed in")}, Hint: "lpmos login ADDRESS signs in"}
+				return &cli.Hinted{Err: &cli.ConflictError{Err: errors.New("you are not signed in")}, Hint: "to sign in, run lpmos login ADDRESS"}
 			}
 			c, err := l.Client(l.Node)
 			if err != nil {
@@ -157,10 +157,10 @@ func LogoutCommand(node *cli.Node) *cobra.Command {
 				err = os.Remove(path)
 			}
 			if err != nil {
-				return fmt.Errorf("delete the saved session: %w", err)
+				return fmt.Errorf("cannot delete the saved session: %w", err)
 			}
 			if ended != nil {
-				return fmt.Errorf("the session was deleted here, but node %s did not end it; it expires within 30 minutes: %w", l.Node, ended)
+				return fmt.Errorf("the session was deleted locally, but node %s did not revoke it; it will expire within 30 minutes: %w", l.Node, ended)
 			}
 			return node.Done(cmd.OutOrStdout(), "signed out", l.Name)
 		}}
@@ -168,11 +168,11 @@ func LogoutCommand(node *cli.Node) *cobra.Command {
 
 func LoginLinkCommand(node *cli.Node) *cobra.Command {
 	var user, dashboard string
-	cmd := &cobra.Command{Use: "login-link", Short: "Print a link that opens the dashboard (on the node's host)", Args: cobra.NoArgs,
-		Long: "Prints a link that signs in to the dashboard once, within 10 minutes. Run it on the node's host, as\n" +
-			"a user who can read its data directory. This is the way in when no password is known.",
+	cmd := &cobra.Command{Use: "login-link", Short: "Print a one-time dashboard sign-in link (on the node's host)", Args: cobra.NoArgs,
+		Long: "Prints a one-time sign-in link for the dashboard, valid for 10 minutes. Run this command on the node's\n" +
+			"host as a user who can read the data directory. Use it to regain access without a password.",
 		Example: "  sudo lpmos login-link\n" +
-			"  # For somebody who has lost their password\n" +
+			"  # For a user who forgot their password\n" +
 			"  sudo lpmos login-link --user ada",
 		RunE: node.With(func(cmd *cobra.Command, c *client.Client, _ []string) error {
 			code, err := c.NewLoginCode(cmd.Context(), user)
@@ -189,14 +189,14 @@ func LoginLinkCommand(node *cli.Node) *cobra.Command {
 			return node.Print(cmd.OutOrStdout(), map[string]any{"link": link, "expires_at": code.ExpiresAt}, func(w io.Writer) { _, _ = fmt.Fprintln(w, link) })
 		})}
 	cmd.Flags().StringVar(&user, "user", "", "sign in as this user instead of as an administrator without an account")
-	cmd.Flags().StringVar(&dashboard, "address", "", "the dashboard's `ADDRESS` as the browser reaches it, if it differs from the node's own")
+	cmd.Flags().StringVar(&dashboard, "address", "", "dashboard `ADDRESS` to use in the link, if it differs from the node's address")
 	return cmd
 }
 
 func SetupCodeCommand(node *cli.Node) *cobra.Command {
 	return &cobra.Command{Use: "setup-code", Short: "Print a code for creating the first administrator (on the node's host)", Args: cobra.NoArgs,
-		Long: "Prints a code with which the dashboard's first page creates the first administrator. Run it on the\n" +
-			"node's host. lpmos user add NAME --role admin does the same without a browser.",
+		Long: "Prints a setup code. Enter it in the dashboard to create the first administrator. Run this command on\n" +
+			"the node's host. To create an administrator without a browser, run lpmos user add NAME --role admin.",
 		Example: "  sudo lpmos setup-code",
 		RunE: node.With(func(cmd *cobra.Command, c *client.Client, _ []string) error {
 			code, err := c.NewSetupCode(cmd.Context())

@@ -31,7 +31,7 @@ func (f loginFlags) ask(cmd *cobra.Command, c *client.Client, address string) (i
 		case f.sso || node.LocalOff:
 			return askBrowser(cmd, address, node.Provider)
 		case node.Provider != "":
-			_, _ = fmt.Fprintf(cmd.ErrOrStderr(), "This asks for a local account. To sign in through %s, add --sso.\n", node.Provider)
+			_, _ = fmt.Fprintf(cmd.ErrOrStderr(), "Signing in with a local account. To sign in through %s, add --sso.\n", node.Provider)
 		}
 	}
 	if in.Name, err = askName(cmd, f.name); err != nil {
@@ -45,12 +45,12 @@ func (f loginFlags) ask(cmd *cobra.Command, c *client.Client, address string) (i
 // reach the terminal's host, and a link that a stranger sends signs nobody in by a click alone.
 func askBrowser(cmd *cobra.Command, address, provider string) (types.SignIn, error) {
 	verifier, challenge := auth.NewTerminalKey()
-	_, _ = fmt.Fprintf(cmd.ErrOrStderr(), "Open this link in a browser, on any computer, and sign in through %s:\n\n  %s\n\nCode that the page shows: ",
+	_, _ = fmt.Fprintf(cmd.ErrOrStderr(), "Open this link in a browser on any computer, and sign in through %s:\n\n  %s\n\nEnter the code shown in the browser: ",
 		provider, client.TerminalLink(address, challenge))
 	code, _ := cli.ReadLine(cmd.Context(), cmd.InOrStdin()) // a last line may lack its end
 	if code == "" {
 		_, _ = fmt.Fprintln(cmd.ErrOrStderr())
-		return types.SignIn{}, &cli.Hinted{Err: cmp.Or(cmd.Context().Err(), errors.New("not signed in: no code was given")), Hint: "a script signs in with an API token in LPMOS_TOKEN"}
+		return types.SignIn{}, &cli.Hinted{Err: cmp.Or(cmd.Context().Err(), errors.New("not signed in: no code was entered")), Hint: "in scripts, set LPMOS_TOKEN to an API token"}
 	}
 	return types.SignIn{Code: code, Verifier: verifier}, nil
 }

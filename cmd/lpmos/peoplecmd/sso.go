@@ -17,13 +17,13 @@ import (
 )
 
 func SSOCommand(node *cli.Node) *cobra.Command {
-	cmd := &cobra.Command{Use: "sso", Short: "Let people sign in through the company's identity provider"}
+	cmd := &cobra.Command{Use: "sso", Short: "Manage single sign-on through an OpenID Connect provider"}
 	cmd.AddCommand(ssoShow(node), ssoSet(node), ssoCheck(node), ssoTest(node), ssoLocal(node), ssoRemove(node))
 	return cmd
 }
 
 func ssoShow(node *cli.Node) *cobra.Command {
-	return &cobra.Command{Use: "show", Short: "Show the identity provider, and the redirect addresses to register there", Args: cobra.NoArgs,
+	return &cobra.Command{Use: "show", Short: "Show the identity provider settings and the redirect URLs to register", Args: cobra.NoArgs,
 		Example: "  lpmos sso show",
 		RunE: node.With(func(cmd *cobra.Command, c *client.Client, _ []string) error {
 			status, err := c.SSO(cmd.Context())
@@ -41,7 +41,7 @@ func printSSO(w io.Writer, s types.SSOStatus) {
 		}
 	}
 	if s.Issuer == "" {
-		cli.Row(w, "issuer", "none; lpmos sso set names one")
+		cli.Row(w, "issuer", "none; run lpmos sso set to configure a provider")
 		rows("redirect address", s.RedirectURLs)
 		return
 	}
@@ -56,21 +56,21 @@ func printSSO(w io.Writer, s types.SSOStatus) {
 	cli.Row(w, "client ID", s.ClientID)
 	cli.Row(w, "client secret", secret)
 	if s.CA != "" {
-		cli.Row(w, "authority", "its own")
+		cli.Row(w, "authority", "custom CA")
 	}
 	if len(s.Scopes) > 0 {
 		cli.Row(w, "scopes", strings.Join(s.Scopes, " "))
 	}
 	if s.AskConsent {
-		cli.Row(w, "consent", "asked at each sign-in")
+		cli.Row(w, "consent", "requested at each sign-in")
 	}
 	cli.Row(w, "groups claim", s.GroupsClaim)
 	rows("admin group", s.AdminGroups)
 	rows("operator group", s.OperatorGroups)
 	rows("holder group", s.HolderGroups)
 	rows("viewer group", s.ViewerGroups)
-	cli.Row(w, "access lasts", fmt.Sprintf("%d min after the provider last confirmed a person", s.AccessMinutes))
-	cli.Row(w, "asked again", fmt.Sprintf("every %d s, if it gives refresh tokens", s.RecheckSeconds))
+	cli.Row(w, "access lasts", fmt.Sprintf("%d min after the provider last verified the user", s.AccessMinutes))
+	cli.Row(w, "asked again", fmt.Sprintf("every %d s, if the provider issues refresh tokens", s.RecheckSeconds))
 	cli.Row(w, "local accounts", local)
 	rows("redirect address", s.RedirectURLs)
 }
@@ -85,14 +85,14 @@ type ssoFlags struct {
 func ssoSet(node *cli.Node) *cobra.Command {
 	var f ssoFlags
 	cmd := &cobra.Command{Use: "set", Short: "Set up the identity provider, or change its settings", Args: cobra.NoArgs,
-		Long: "Sets the OpenID Connect provider of the whole cluster. What is not given stays as it is, except\n" +
-			"that another issuer or client ID drops the client secret.\n\n" +
-			"A person gets the highest role that one of their groups gives, and without such a group no access.\n" +
-			"A group flag can be repeated. It replaces the groups of its role, and '' removes them.",
+		Long: "Configures the cluster's OpenID Connect provider. Settings that you omit are unchanged, except\n" +
+			"that changing the issuer or client ID clears the client secret.\n\n" +
+			"Users get the highest role mapped to any of their groups. Users without a mapped group have no access.\n" +
+			"Group flags can be repeated. They replace the existing groups for that role; use '' to clear them.",
 		Example: "  lpmos sso set --issuer https://id.example.com --client-id racks --admin-group infra-leads\n" +
-			"  # If the provider has given LPMOS a secret\n" +
+			"  # If the provider issued a client secret\n" +
 			"  lpmos sso set --client-secret-file secret\n" +
-			"  # Later, let two more groups look\n" +
+			"  # Grant two groups read-only access\n" +
 			"  lpmos sso set --viewer-group support --viewer-group developers",
 		RunE: node.With(func(cmd *cobra.Command, c *client.Client, _ []string) error {
 			before, err := c.SSO(cmd.Context())
@@ -108,28 +108,28 @@ func ssoSet(node *cli.Node) *cobra.Command {
 				return err
 			}
 			if before.HasSecret && !status.HasSecret && !f.noSecret {
-				_, _ = fmt.Fprintln(cmd.ErrOrStderr(), "warning: the client secret was dropped with the old issuer or client ID; give it with --client-secret-file")
+				_, _ = fmt.Fprintln(cmd.ErrOrStderr(), "warning: the client secret was cleared because the issuer or client ID changed; set it with --client-secret-file")
 			}
 			if status.Problem != "" {
-				_, _ = fmt.Fprintf(cmd.ErrOrStderr(), "warning: it is saved, but nobody can sign in through it yet: %s\n", status.Problem)
+				_, _ = fmt.Fprintf(cmd.ErrOrStderr(), "warning: the settings were saved, but single sign-on does not work yet: %s\n", status.Problem)
 			}
 			return node.Print(cmd.OutOrStdout(), status, func(w io.Writer) { printSSO(w, status) })
 		})}
 	flags := cmd.Flags()
-	flags.StringVar(&f.Issuer, "issuer", "", "the provider's `URL`, exactly as it names itself")
-	flags.StringVar(&f.ClientID, "client-id", "", "the `ID` that the provider has for LPMOS")
+	flags.StringVar(&f.Issuer, "issuer", "", "issuer `URL`, exactly as the provider reports it")
+	flags.StringVar(&f.ClientID, "client-id", "", "client `ID` registered for LPMOS with the provider")
 	flags.StringVar(&f.secretFile, "client-secret-file", "", "read the client secret from this `FILE`")
-	flags.BoolVar(&f.askSecret, "ask-client-secret", false, "ask for the client secret")
+	flags.BoolVar(&f.askSecret, "ask-client-secret", false, "prompt for the client secret")
 	flags.BoolVar(&f.noSecret, "no-client-secret", false, "remove the client secret, for a public client")
-	flags.StringVar(&f.caFile, "ca-file", "", "trust only the authorities in this PEM `FILE` for the provider; '' trusts the host's")
-	flags.StringVar(&f.GroupsClaim, "groups-claim", "", "the `CLAIM` that holds a person's groups (at first: groups)")
+	flags.StringVar(&f.caFile, "ca-file", "", "verify the provider using only the CAs in this PEM `FILE`; use '' for the system CAs")
+	flags.StringVar(&f.GroupsClaim, "groups-claim", "", "`CLAIM` that contains the user's groups (initial value: groups)")
 	flags.StringArrayVar(&f.AdminGroups, "admin-group", nil, "members of this `GROUP` are admins")
 	flags.StringArrayVar(&f.OperatorGroups, "operator-group", nil, "members of this `GROUP` are operators")
 	flags.StringArrayVar(&f.HolderGroups, "holder-group", nil, "members of this `GROUP` are holders")
 	flags.StringArrayVar(&f.ViewerGroups, "viewer-group", nil, "members of this `GROUP` are viewers")
-	flags.StringSliceVar(&f.Scopes, "scope", nil, "ask for these `SCOPES` beside openid; '' chooses from what the provider offers")
+	flags.StringSliceVar(&f.Scopes, "scope", nil, "`SCOPES` to request in addition to openid; use '' to select them automatically")
 	flags.BoolVar(&f.AskConsent, "ask-consent", false, "send prompt=consent, which some providers need for a refresh token")
-	flags.IntVar(&f.AccessMinutes, "access-minutes", 0, "access ends this many `MINUTES` after the provider's last word, 1 to 720 (at first: 60)")
+	flags.IntVar(&f.AccessMinutes, "access-minutes", 0, "expire access this many `MINUTES` after the provider last verified the user, 1 to 720 (initial value: 60)")
 	cmd.MarkFlagsMutuallyExclusive("client-secret-file", "ask-client-secret", "no-client-secret")
 	return cmd
 }
@@ -146,7 +146,7 @@ func (f ssoFlags) change(cmd *cobra.Command, present types.SSOSettings) (change 
 	change.SSOSettings = present
 	change.Issuer, change.ClientID = cmp.Or(f.Issuer, present.Issuer), cmp.Or(f.ClientID, present.ClientID)
 	if change.Issuer == "" || change.ClientID == "" {
-		return change, &cli.UsageError{Err: errors.New("no identity provider is set up yet, so give --issuer, --client-id and a group for at least one role")}
+		return change, &cli.UsageError{Err: errors.New("no identity provider is configured yet; specify --issuer, --client-id and a group for at least one role")}
 	}
 	change.GroupsClaim = cmp.Or(f.GroupsClaim, present.GroupsClaim)
 	change.AdminGroups = groups("admin-group", f.AdminGroups, present.AdminGroups)
@@ -169,7 +169,7 @@ func (f ssoFlags) change(cmd *cobra.Command, present types.SSOSettings) (change 
 		change.CA = ""
 	}
 	if f.caFile != "" {
-		if change.CA, err = readFilled(f.caFile, "certificate authority"); err != nil {
+		if change.CA, err = readFilled(f.caFile, "CA certificate"); err != nil {
 			return change, err
 		}
 	}
@@ -183,14 +183,14 @@ func (f ssoFlags) secret(cmd *cobra.Command) (*string, error) {
 	case f.noSecret:
 		return new(""), nil
 	case f.askSecret && !cli.IsTerminal(cmd.InOrStdin()):
-		return nil, &cli.Hinted{Err: &cli.UsageError{Err: errors.New("cannot ask for the client secret: standard input is not a terminal")}, Hint: "give --client-secret-file"}
+		return nil, &cli.Hinted{Err: &cli.UsageError{Err: errors.New("cannot prompt for the client secret: standard input is not a terminal")}, Hint: "use --client-secret-file"}
 	case f.askSecret:
 		secret, err := Password(cmd, "", "Client secret: ")
 		return &secret, err
 	case f.secretFile != "":
 		secret, err := readFilled(f.secretFile, "client secret")
 		if strings.Contains(secret, "\n") {
-			return nil, fmt.Errorf("read the client secret: %s has several lines; it should hold the secret alone", f.secretFile)
+			return nil, fmt.Errorf("cannot read the client secret: %s has multiple lines; it must contain only the secret", f.secretFile)
 		}
 		return &secret, err
 	}
@@ -201,18 +201,18 @@ func (f ssoFlags) secret(cmd *cobra.Command) (*string, error) {
 func readFilled(path, what string) (string, error) {
 	text, err := textfile.ReadFile(path)
 	if err != nil {
-		return "", fmt.Errorf("read the %s: %w", what, err)
+		return "", fmt.Errorf("cannot read the %s: %w", what, err)
 	}
 	text = strings.TrimSpace(text)
 	if text == "" {
-		return "", fmt.Errorf("read the %s: %s is empty", what, path)
+		return "", fmt.Errorf("cannot read the %s: %s is empty", what, path)
 	}
 	return text, nil
 }
 
 func ssoCheck(node *cli.Node) *cobra.Command {
-	return &cobra.Command{Use: "check", Short: "Find out whether the node reaches the identity provider", Args: cobra.NoArgs,
-		Long:    "Has the node read the provider's description. lpmos sso test also tries the client ID and the secret.",
+	return &cobra.Command{Use: "check", Short: "Check that the node can reach the identity provider", Args: cobra.NoArgs,
+		Long:    "Checks that the node can fetch the provider's discovery document. To test the client ID and secret too, run lpmos sso test.",
 		Example: "  lpmos sso check",
 		RunE: node.With(func(cmd *cobra.Command, c *client.Client, _ []string) error {
 			check, err := c.CheckSSO(cmd.Context())
@@ -223,20 +223,20 @@ func ssoCheck(node *cli.Node) *cobra.Command {
 				return fmt.Errorf("node %s cannot use %s: %s", check.Node, check.Issuer, check.Problem)
 			}
 			return node.Print(cmd.OutOrStdout(), check, func(w io.Writer) {
-				_, _ = fmt.Fprintf(w, "node %s reaches %s, and asks for the scopes %s\n", check.Node, check.Issuer, strings.Join(check.Scopes, " "))
+				_, _ = fmt.Fprintf(w, "node %s can reach %s and will request the scopes %s\n", check.Node, check.Issuer, strings.Join(check.Scopes, " "))
 			})
 		})}
 }
 
 func ssoLocal(node *cli.Node) *cobra.Command {
-	return &cobra.Command{Use: "local on|off", Short: "Switch local accounts on or off", Args: cli.Exactly(1, "on or off"), ValidArgs: []string{"on", "off"},
-		Long: "While local accounts are off, no password works. Their sessions end, and their API tokens are\n" +
-			"refused until they are on again. An admin has to have signed in through the provider first.\n\n" +
-			"The command line on a node's host, its API tokens and lpmos login-link always work.",
+	return &cobra.Command{Use: "local on|off", Short: "Enable or disable local accounts", Args: cli.Exactly(1, "on or off"), ValidArgs: []string{"on", "off"},
+		Long: "Disabling local accounts blocks password sign-in and revokes their sessions. Their API tokens are\n" +
+			"rejected until you enable the accounts again. An admin must first sign in through the provider.\n\n" +
+			"The CLI on a node's host, API tokens created there and lpmos login-link always work.",
 		Example: "  lpmos sso local off",
 		RunE: node.With(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			if !slices.Contains(cmd.ValidArgs, args[0]) {
-				return &cli.UsageError{Err: fmt.Errorf("give on or off, not %q", args[0])}
+				return &cli.UsageError{Err: fmt.Errorf("invalid value %q; specify on or off", args[0])}
 			}
 			status, err := c.SwitchLocalAccounts(cmd.Context(), args[0] == "on")
 			if err != nil {
@@ -247,8 +247,8 @@ func ssoLocal(node *cli.Node) *cobra.Command {
 }
 
 func ssoRemove(node *cli.Node) *cobra.Command {
-	return &cobra.Command{Use: "remove", Short: "Remove the identity provider, and switch local accounts on", Args: cobra.NoArgs,
-		Long:    "Everybody who has signed in through the provider loses access at once. Their accounts stay listed.",
+	return &cobra.Command{Use: "remove", Short: "Remove the identity provider and enable local accounts", Args: cobra.NoArgs,
+		Long:    "All users who signed in through the provider lose access immediately. Their accounts remain listed.",
 		Example: "  lpmos sso remove",
 		RunE: node.With(func(cmd *cobra.Command, c *client.Client, _ []string) error {
 			if err := c.DeleteSSO(cmd.Context()); err != nil {

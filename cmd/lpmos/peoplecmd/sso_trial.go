@@ -18,9 +18,9 @@ import (
 
 func ssoTest(node *cli.Node) *cobra.Command {
 	var dashboard string
-	cmd := &cobra.Command{Use: "test", Short: "Show the claims of a sign-in, and the role that they give", Args: cobra.NoArgs,
-		Long: "Prints a link, and waits up to 15 minutes for somebody to open it and sign in at the provider. That can be you, " +
-			"or a colleague who is turned away. Nobody is signed in to LPMOS by it.\n\nThe exit code is 1 if the sign-in gives no role.",
+	cmd := &cobra.Command{Use: "test", Short: "Test a sign-in and show its claims and resulting role", Args: cobra.NoArgs,
+		Long: "Prints a test link and waits up to 15 minutes for someone to open it and sign in to the provider. Open it yourself, " +
+			"or send it to a user who is denied access. The test does not create an LPMOS session.\n\nThe exit code is 1 if the user gets no role.",
 		Example: "  lpmos sso test",
 		RunE: node.With(func(cmd *cobra.Command, c *client.Client, _ []string) error {
 			begun, err := c.BeginSSOTest(cmd.Context())
@@ -38,11 +38,11 @@ func ssoTest(node *cli.Node) *cobra.Command {
 			}
 			err = node.Print(cmd.OutOrStdout(), test, func(w io.Writer) { printSSOTest(w, test) })
 			if err == nil && test.Role == "" {
-				return &cli.Hinted{Err: errors.New("this sign-in gives no role"), Hint: "lpmos sso show lists the groups that give one"}
+				return &cli.Hinted{Err: errors.New("this user is not granted any role"), Hint: "run lpmos sso show to see which groups are mapped to roles"}
 			}
 			return err
 		})}
-	cmd.Flags().StringVar(&dashboard, "address", "", "the dashboard's `ADDRESS` as the browser reaches it, if it differs from the node's own")
+	cmd.Flags().StringVar(&dashboard, "address", "", "dashboard `ADDRESS` to use in the link, if it differs from the node's address")
 	return cmd
 }
 

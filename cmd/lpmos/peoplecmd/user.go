@@ -17,19 +17,19 @@ import (
 func UserCommand(node *cli.Node) *cobra.Command {
 	cmd := &cobra.Command{Use: "user", Short: "Manage users"}
 	cmd.AddCommand(userList(node), userAdd(node), userPasswd(node), userRole(node), userTie(node), userUntie(node),
-		&cobra.Command{Use: "disable NAME", Short: "Disable a user and end their sessions", Args: cli.Exactly(1, aUser),
+		&cobra.Command{Use: "disable NAME", Short: "Disable a user and revoke their sessions", Args: cli.Exactly(1, aUser),
 			Example: "  lpmos user disable ada",
 			RunE:    node.Act("disabled", setDisabled(true))},
 		&cobra.Command{Use: "enable NAME", Short: "Enable a disabled user", Args: cli.Exactly(1, aUser),
 			Example: "  lpmos user enable ada",
 			RunE:    node.Act("enabled", setDisabled(false))},
-		&cobra.Command{Use: "remove NAME", Short: "Remove a user with their sessions and API tokens", Args: cli.Exactly(1, aUser),
+		&cobra.Command{Use: "remove NAME", Short: "Remove a user and revoke their sessions and API tokens", Args: cli.Exactly(1, aUser),
 			Example: "  lpmos user remove ada",
 			RunE:    removeUser(node)})
 	return cmd
 }
 
-const aUser = "a user's name"
+const aUser = "a username"
 
 func setDisabled(disabled bool) func(*client.Client, context.Context, string) error {
 	return func(c *client.Client, ctx context.Context, name string) error {
@@ -39,7 +39,7 @@ func setDisabled(disabled bool) func(*client.Client, context.Context, string) er
 }
 
 func userList(node *cli.Node) *cobra.Command {
-	return cli.ListCommand(node, "List the users", (*client.Client).Users, func(w io.Writer, all []types.User) {
+	return cli.ListCommand(node, "List users", (*client.Client).Users, func(w io.Writer, all []types.User) {
 		// Scripts that know nothing of an identity provider get the columns that they know.
 		columns := []any{"NAME", "ROLE", "STATE", "SESSIONS", "CREATED", "CHANGED"}
 		if slices.ContainsFunc(all, func(u types.User) bool { return u.SSO != nil || u.TiedTo != "" }) {
@@ -63,9 +63,9 @@ func userList(node *cli.Node) *cobra.Command {
 func userAdd(node *cli.Node) *cobra.Command {
 	var role, file string
 	cmd := &cobra.Command{Use: "add NAME", Short: "Create a user", Args: cli.Exactly(1, aUser),
-		Long: "Creates a user. The first user of a cluster has to be an admin.\n\n" +
-			"You are asked for the password, or it is read from a file. It cannot be an argument, because other\n" +
-			"users of this host could read it there.",
+		Long: "Creates a user. The first user in a cluster must be an admin.\n\n" +
+			"Enter the password at the prompt, or use --password-file. Passwords are not accepted as arguments,\n" +
+			"because other users of this host could see them.",
 		Example: "  lpmos user add ada --role admin\n" +
 			"  # In a script\n" +
 			"  lpmos user add grace --password-file pw",
@@ -90,12 +90,12 @@ func userPasswd(node *cli.Node) *cobra.Command {
 	var file, oldFile string
 	cmd := &cobra.Command{Use: "passwd [NAME]", Short: "Change a user's password, or your own", Args: func(_ *cobra.Command, args []string) error {
 		if len(args) > 1 {
-			return &cli.UsageError{Err: errors.New("give one user's name, or none for your own password")}
+			return &cli.UsageError{Err: errors.New("specify one username, or omit it to change your own password")}
 		}
 		return nil
 	},
-		Long:    "Changes a password and ends all of that user's sessions. Without a name, changes your own.",
-		Example: "  # Your own\n  lpmos user passwd\n  # Somebody else's, as an admin\n  lpmos user passwd grace",
+		Long:    "Changes a user's password and revokes all of their sessions. Omit NAME to change your own password.",
+		Example: "  # Change your own password\n  lpmos user passwd\n  # Change another user's password (admins only)\n  lpmos user passwd grace",
 		RunE: node.With(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			if len(args) == 0 {
 				old, err := Password(cmd, oldFile, "Your current password: ")
@@ -109,7 +109,7 @@ func userPasswd(node *cli.Node) *cobra.Command {
 				if err := c.ChangePassword(cmd.Context(), types.NewPassword{Old: old, New: secret}); err != nil {
 					return err
 				}
-				return node.Print(cmd.OutOrStdout(), map[string]string{"changed": "password"}, func(w io.Writer) { _, _ = fmt.Fprintln(w, "changed; sign in again") })
+				return node.Print(cmd.OutOrStdout(), map[string]string{"changed": "password"}, func(w io.Writer) { _, _ = fmt.Fprintln(w, "password changed; sign in again") })
 			}
 			secret, err := NewPassword(cmd, file, "New password for "+args[0])
 			if err != nil {
@@ -126,11 +126,12 @@ func userPasswd(node *cli.Node) *cobra.Command {
 }
 
 func userRole(node *cli.Node) *cobra.Command {
-	return &cobra.Command{Use: "role NAME ROLE", Short: "Change a user's role and end their sessions", Args: cli.Exactly(2, "a user's name and a role: viewer, holder, operator or admin"),
-		Long: "Changes a user's role, and ends their sessions. The roles are:\n\n" +
-			"  viewer    only reads\n" +
-			"  operator  also creates and approves tasks\n" +
-			"  admin     may do everything",
+	return &cobra.Command{Use: "role NAME ROLE", Short: "Change a user's role and revoke their sessions", Args: cli.Exactly(2, "a username and a role: viewer, holder, operator or admin"),
+		Long: "Changes a user's role and revokes their sessions. The roles are:\n\n" +
+			"  viewer    has read-only access\n" +
+			"  holder    uses machines from pools\n" +
+			"  operator  creates and approves tasks\n" +
+			"  admin     has full access",
 		Example: "  lpmos user role grace admin",
 		RunE: node.With(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			u, err := c.ChangeUser(cmd.Context(), args[0], types.UserChange{Role: &args[1]})
@@ -142,16 +143,16 @@ func userRole(node *cli.Node) *cobra.Command {
 }
 
 func SessionCommand(node *cli.Node) *cobra.Command {
-	cmd := &cobra.Command{Use: "session", Short: "See who is signed in, and end sessions"}
+	cmd := &cobra.Command{Use: "session", Short: "List and revoke user sessions"}
 	cmd.AddCommand(
-		cli.ListCommand(node, "List the sessions", (*client.Client).Sessions, func(w io.Writer, all []types.Session) {
+		cli.ListCommand(node, "List sessions", (*client.Client).Sessions, func(w io.Writer, all []types.Session) {
 			cli.Header(w, "ID", "USER", "ROLE", "FROM", "STARTED", "LAST SEEN", "EXPIRES")
 			for _, v := range all {
 				cli.Row(w, v.ID, v.User, v.Role, v.From, cli.When(v.CreatedAt), cli.When(v.SeenAt), cli.When(v.ExpiresAt))
 			}
 		}),
-		&cobra.Command{Use: "end SESSION", Short: "End a session, on every node at once", Args: cli.Exactly(1, "a session's id"),
-			Example: "  # Find its id first\n" +
+		&cobra.Command{Use: "end SESSION", Short: "Revoke a session on all nodes", Args: cli.Exactly(1, "a session ID"),
+			Example: "  # Look up the session ID first\n" +
 				"  lpmos session list\n" +
 				"  lpmos session end SESSION",
 			RunE: node.Act("ended", (*client.Client).EndSession)})
@@ -163,9 +164,9 @@ func TokenCommand(node *cli.Node) *cobra.Command {
 	var role string
 	var days int
 	create := &cobra.Command{Use: "add NAME", Short: "Create an API token; its key is shown only once", Args: cli.Exactly(1, "a name for the token"),
-		Long: "Creates a token with which a program uses the API, and prints its key. The key is shown only this\n" +
-			"once. Give it to lpmos as LPMOS_TOKEN, or to the API in the header Authorization: Bearer KEY.",
-		Example: "  # For monitoring, which only reads\n" +
+		Long: "Creates an API token and prints its key. The key is shown only once. For the CLI, set LPMOS_TOKEN\n" +
+			"to the key. For API requests, send the header Authorization: Bearer KEY.",
+		Example: "  # A read-only token for monitoring\n" +
 			"  lpmos token add prometheus --days 365\n" +
 			"  # For a pipeline that installs machines\n" +
 			"  lpmos token add ci --role operator",
@@ -184,7 +185,7 @@ func TokenCommand(node *cli.Node) *cobra.Command {
 	create.Flags().StringVar(&role, "role", "viewer", "viewer, holder, operator or admin")
 	create.Flags().IntVar(&days, "days", 90, "number of days the token is valid")
 	cmd.AddCommand(create,
-		cli.ListCommand(node, "List the API tokens", (*client.Client).APITokens, func(w io.Writer, all []types.APIToken) {
+		cli.ListCommand(node, "List API tokens", (*client.Client).APITokens, func(w io.Writer, all []types.APIToken) {
 			columns := []any{"NAME", "ID", "ROLE", "USER", "CREATED", "EXPIRES"}
 			if slices.ContainsFunc(all, func(t types.APIToken) bool { return t.Suspended }) {
 				columns = append(columns, "STATE")
@@ -199,7 +200,7 @@ func TokenCommand(node *cli.Node) *cobra.Command {
 				cli.Row(w, cells[:len(columns)]...)
 			}
 		}),
-		&cobra.Command{Use: "revoke TOKEN", Short: "Revoke an API token", Args: cli.Exactly(1, "a token's id or name"),
+		&cobra.Command{Use: "revoke TOKEN", Short: "Revoke an API token", Args: cli.Exactly(1, "a token ID or name"),
 			Example: "  lpmos token revoke ci",
 			RunE:    revokeToken(node)})
 	return cmd

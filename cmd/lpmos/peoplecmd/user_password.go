@@ -18,18 +18,18 @@ func Password(cmd *cobra.Command, file, prompt string) (string, error) {
 	if file != "" {
 		f, err := os.Open(file)
 		if err != nil {
-			return "", fmt.Errorf("read the password: %w", err)
+			return "", fmt.Errorf("cannot read the password: %w", err)
 		}
 		defer f.Close()
 		line, err := bufio.NewReader(f).ReadString('\n')
 		if line = strings.TrimRight(line, "\r\n"); line == "" {
-			return "", fmt.Errorf("read the password: %s has none on its first line (%v)", file, err)
+			return "", fmt.Errorf("cannot read the password: the first line of %s is empty (%v)", file, err)
 		}
 		return line, nil
 	}
 	in, ok := cmd.InOrStdin().(*os.File)
 	if !ok || !cli.IsTerminal(in) {
-		return "", &cli.Hinted{Err: &cli.UsageError{Err: errors.New("cannot ask for a password: standard input is not a terminal")}, Hint: "give --password-file"}
+		return "", &cli.Hinted{Err: &cli.UsageError{Err: errors.New("cannot prompt for a password: standard input is not a terminal")}, Hint: "use --password-file"}
 	}
 	return cli.ReadHidden(cmd, in, prompt)
 }
@@ -38,7 +38,7 @@ func Password(cmd *cobra.Command, file, prompt string) (string, error) {
 func NewPassword(cmd *cobra.Command, file, what string) (string, error) {
 	first, err := Password(cmd, file, what+": ")
 	if err == nil && cli.Marked(first) {
-		return "", fmt.Errorf("%s begins with a byte-order mark, which cannot be typed: save it as UTF-8 without one", file)
+		return "", fmt.Errorf("%s starts with a byte-order mark, which cannot be typed in a password; save the file as UTF-8 without BOM", file)
 	}
 	if err != nil || file != "" {
 		return first, err

@@ -23,9 +23,9 @@ type caller struct {
 }
 
 func WhoamiCommand(node *cli.Node) *cobra.Command {
-	return &cobra.Command{Use: "whoami", Short: "Show who you are to the node, and which node that is", Args: cobra.NoArgs,
-		Long: "Shows the name and the role under which other commands act, the node that they talk to, and the credential " +
-			"that they use. The exit code is 4 if the node does not accept that credential, or if there is none.",
+	return &cobra.Command{Use: "whoami", Short: "Show the current user, role and node", Args: cobra.NoArgs,
+		Long: "Shows the username, role, node and credentials that lpmos commands " +
+			"use. The exit code is 4 if the credentials are missing or the node rejects them.",
 		Example: `  lpmos whoami
   lpmos whoami --jq .role`,
 		RunE: node.With(func(cmd *cobra.Command, c *client.Client, _ []string) error {
@@ -63,7 +63,7 @@ func WhoamiCommand(node *cli.Node) *cobra.Command {
 func credentialOf(c *client.Client) (kind, source string) {
 	switch {
 	case c.Local():
-		return "socket", "the node's socket, which makes whoever can open it an admin"
+		return "socket", "the node's local socket, which grants admin access"
 	case c.Key().Token != "":
 		return "token", "the API token in LPMOS_TOKEN"
 	case c.Key().Cookie != nil:

@@ -16,9 +16,9 @@ type credentialFlags struct {
 }
 
 func (f *credentialFlags) register(cmd *cobra.Command) {
-	cmd.Flags().StringVar(&f.user, "user", "", "user `name` at the BMC")
+	cmd.Flags().StringVar(&f.user, "user", "", "BMC user `name`")
 	cmd.Flags().StringVar(&f.file, "password-file", "", "read the password from the first line of this `file`, which may be /dev/stdin")
-	cmd.Flags().BoolVar(&f.ask, "ask-password", false, "ask for the password at the terminal")
+	cmd.Flags().BoolVar(&f.ask, "ask-password", false, "prompt for the password")
 	cmd.Flags().BoolVar(&f.remove, "no-password", false, "remove the stored password")
 }
 
@@ -33,7 +33,7 @@ func (f *credentialFlags) read(cmd *cobra.Command) (user, secret *string, err er
 	}
 	switch fromFile := cmd.Flags().Changed("password-file"); {
 	case fromFile && f.ask, f.remove && (fromFile || f.ask):
-		return nil, nil, &cli.UsageError{Err: errors.New("give only one of --password-file, --ask-password and --no-password")}
+		return nil, nil, &cli.UsageError{Err: errors.New("specify only one of --password-file, --ask-password and --no-password")}
 	case f.remove:
 		return user, new(""), nil
 	case fromFile || f.ask:

@@ -21,10 +21,10 @@ import (
 )
 
 func BMCGroupCommand(node *cli.Node) *cobra.Command {
-	cmd := &cobra.Command{Use: "bmc", Short: "Find the BMCs of a network (admins only)",
-		Long: "A BMC is the controller that switches a server on and off and shows its console, such as an iDRAC or\n" +
-			"an iLO. These commands find many BMCs at once, and are for admins. lpmos machine bmc sets up a\n" +
-			"single one."}
+	cmd := &cobra.Command{Use: "bmc", Short: "Discover BMCs on a network (admins only)",
+		Long: "A BMC, such as iDRAC or iLO, controls a server's power and provides its console. These commands\n" +
+			"discover BMCs in bulk and require the admin role. To configure a single BMC, use\n" +
+			"lpmos machine bmc."}
 	cmd.AddCommand(discoverCommand(node))
 	return cmd
 }
@@ -41,18 +41,18 @@ type discoverFlags struct {
 
 func discoverCommand(node *cli.Node) *cobra.Command {
 	var f discoverFlags
-	cmd := &cobra.Command{Use: "discover NETWORK", Short: "Find the BMCs of a network, and match them to machines or declare new ones",
-		Long: "Finds BMCs in three steps:\n\n" +
-			"  1.  It scans the network and lists the hosts that answer. No user or password is sent yet. A scan covers up to 4096 addresses, at 40 probes a second.\n" +
-			"  2.  It asks for the password. By typing it you agree that it is sent to those hosts, once to each.\n" +
-			"  3.  It shows which machine each BMC belongs to, and stores nothing until you confirm that.\n\n" +
-			"A script agrees to step 2 with --confirm-hosts, and to step 3 with --confirm. The exit code is 1 if\n" +
-			"a BMC of the table is left out.",
-		Example: "  # Only see what answers\n" +
+	cmd := &cobra.Command{Use: "discover NETWORK", Short: "Scan a network for BMCs and match them to existing or new machines",
+		Long: "Discovers BMCs in three steps:\n\n" +
+			"  1.  Scans the network and lists the hosts that respond. No credentials are sent yet. A scan covers up to 4096 addresses, at 40 probes per second.\n" +
+			"  2.  Prompts for the BMC password, then sends it once to each of those hosts.\n" +
+			"  3.  Shows which machine each BMC belongs to. Nothing is saved until you confirm.\n\n" +
+			"In scripts, confirm step 2 with --confirm-hosts and step 3 with --confirm. The exit code is 1 if\n" +
+			"any listed BMC is skipped.",
+		Example: "  # Scan without logging in\n" +
 			"  lpmos bmc discover 10.0.9.0/24 --scan-only\n" +
-			"  # Store the BMCs, and label the machines that are new\n" +
+			"  # Save the BMCs and label new machines\n" +
 			"  lpmos bmc discover 10.0.9.0/24 --user root --label rack=r7\n" +
-			"  # In a script, provided that there are 40\n" +
+			"  # In a script that expects exactly 40 BMCs\n" +
 			"  lpmos bmc discover 10.0.9.0/24 --user root --password-file pw --confirm-hosts 40 --confirm 40",
 		Args: cli.Exactly(1, "a network, such as 10.0.9.0/24"),
 		RunE: node.With(func(cmd *cobra.Command, c *client.Client, args []string) error {
@@ -61,18 +61,18 @@ func discoverCommand(node *cli.Node) *cobra.Command {
 		})}
 	flags := cmd.Flags()
 	flags.SortFlags = false
-	flags.StringVar(&f.user, "user", "", "user `name` at the BMCs; if not given, that of the BMC network")
+	flags.StringVar(&f.user, "user", "", "BMC user `name` (default: the BMC network's user)")
 	flags.StringVar(&f.file, "password-file", "", "read the password from the first line of this `file`")
-	flags.BoolVar(&f.ask, "ask-password", false, "ask for the password even if the BMC network has one")
+	flags.BoolVar(&f.ask, "ask-password", false, "prompt for the password even if the BMC network has a stored password")
 	flags.StringArrayVar(&f.labels, "label", nil, "a label for new machines, as `KEY=VALUE`; may be repeated")
-	flags.StringSliceVar(&f.except, "except", nil, "send no password to these `addresses`")
-	flags.BoolVar(&f.all, "all", false, "also log in at BMCs that a machine uses already")
-	flags.IntSliceVar(&f.request.RedfishPorts, "redfish-port", nil, "`ports` to try in place of 443; 0 leaves Redfish out")
-	flags.IntSliceVar(&f.request.IPMIPorts, "ipmi-port", nil, "`ports` to try in place of 623; 0 leaves IPMI out")
+	flags.StringSliceVar(&f.except, "except", nil, "do not send the password to these `addresses`")
+	flags.BoolVar(&f.all, "all", false, "also log in to BMCs that are already assigned to a machine")
+	flags.IntSliceVar(&f.request.RedfishPorts, "redfish-port", nil, "Redfish `ports` to try instead of 443; use 0 to skip Redfish")
+	flags.IntSliceVar(&f.request.IPMIPorts, "ipmi-port", nil, "IPMI `ports` to try instead of 623; use 0 to skip IPMI")
 	flags.StringVar(&f.request.Region, "region", "", "scan from this `region`, if the network exists at several sites")
-	flags.BoolVar(&f.scanOnly, "scan-only", false, "list the hosts that answer, and send no password")
-	flags.BoolVar(&f.dryRun, "dry-run", false, "log in and show the table, but store nothing")
-	flags.Int("confirm-hosts", 0, "do not ask, provided that this is the `number` of hosts that are sent the password")
+	flags.BoolVar(&f.scanOnly, "scan-only", false, "list the hosts that respond, without sending a password")
+	flags.BoolVar(&f.dryRun, "dry-run", false, "log in and show the results without saving them")
+	flags.Int("confirm-hosts", 0, "skip the prompt if the password would be sent to exactly this `number` of hosts")
 	confirm.ConfirmFlag(cmd, "BMCs to store")
 	cmd.MarkFlagsMutuallyExclusive("password-file", "ask-password")
 	return cmd
@@ -88,7 +88,7 @@ func (f *discoverFlags) run(cmd *cobra.Command, node *cli.Node, c *client.Client
 		return err
 	}
 	defer endDiscovery(cmd, c, d.ID)
-	cli.Row(cmd.ErrOrStderr(), fmt.Sprintf("scanning %s with %s, %d a second; no user or password is sent", d.Network, plain.Count(d.Total, "probe"), d.Rate))
+	cli.Row(cmd.ErrOrStderr(), fmt.Sprintf("scanning %s with %s, %d per second; no credentials are sent", d.Network, plain.Count(d.Total, "probe"), d.Rate))
 	if d, err = awaitDiscovery(cmd, c, d); err != nil {
 		return err
 	}
@@ -99,7 +99,7 @@ func (f *discoverFlags) run(cmd *cobra.Command, node *cli.Node, c *client.Client
 		cli.Row(cmd.ErrOrStderr(), fmt.Sprintf("scanned from node %s in region %s", d.Node, d.Region))
 	}
 	if len(d.Hosts) == 0 {
-		return &cli.Hinted{Err: cli.NotFound("no BMC answers in %s", d.Network), Hint: "check that the node can reach that network; --redfish-port and --ipmi-port try other ports"}
+		return &cli.Hinted{Err: cli.NotFound("no BMCs found in %s", d.Network), Hint: "check that the node can reach that network, or try other ports with --redfish-port and --ipmi-port"}
 	}
 	if err := f.checkExceptions(d.Hosts); err != nil {
 		return err
@@ -165,9 +165,9 @@ func awaitDiscovery(cmd *cobra.Command, c *client.Client, d types.BMCDiscovery) 
 	for err == nil {
 		switch d.State {
 		case api.DiscoveryScanning:
-			_, _ = fmt.Fprintf(screen, "%s%d of %d probes, %s; Ctrl-C stops", cli.ClearLine, d.Done, d.Total, plain.Count(len(d.Hosts), "host"))
+			_, _ = fmt.Fprintf(screen, "%s%d of %d probes, %s; press Ctrl-C to stop", cli.ClearLine, d.Done, d.Total, plain.Count(len(d.Hosts), "host"))
 		case api.DiscoveryReading:
-			_, _ = fmt.Fprintf(screen, "%sread %d of %s; Ctrl-C stops", cli.ClearLine, d.Done, plain.Count(d.Total, "host"))
+			_, _ = fmt.Fprintf(screen, "%squeried %d of %s; press Ctrl-C to stop", cli.ClearLine, d.Done, plain.Count(d.Total, "host"))
 		default:
 			return d, nil
 		}

@@ -32,7 +32,7 @@ func namesHost(text string, h types.DiscoveredHost) bool {
 func (f *discoverFlags) checkExceptions(hosts []types.DiscoveredHost) error {
 	for _, text := range f.except {
 		if !slices.ContainsFunc(hosts, func(h types.DiscoveredHost) bool { return namesHost(text, h) }) {
-			return &cli.UsageError{Err: fmt.Errorf("--except %s: no such host has answered; no password was sent", text)}
+			return &cli.UsageError{Err: fmt.Errorf("--except %s: host not found in the scan results; no password was sent", text)}
 		}
 	}
 	return nil
@@ -44,9 +44,9 @@ func (f *discoverFlags) whyNot(h types.DiscoveredHost) string {
 	case h.Problem != "":
 		return h.Problem
 	case slices.ContainsFunc(f.except, func(text string) bool { return namesHost(text, h) }):
-		return "--except names it"
+		return "excluded by --except"
 	case h.Machine != "" && !f.all:
-		return "it is the BMC of " + h.Machine + " already"
+		return "already assigned to " + h.Machine
 	}
 	return ""
 }
@@ -67,7 +67,7 @@ func (f *discoverFlags) agree(cmd *cobra.Command, d types.BMCDiscovery, login *t
 	n, given := len(login.Hosts), cmd.Flag("confirm-hosts")
 	want, action := strconv.Itoa(n), "send the password to "+plain.Count(n, "host")
 	if given.Changed && given.Value.String() != want {
-		return &cli.ConflictError{Err: fmt.Errorf("this would %s, but --confirm-hosts says %s; no password was sent", action, given.Value)}
+		return &cli.ConflictError{Err: fmt.Errorf("this would %s, but --confirm-hosts is %s; no password was sent", action, given.Value)}
 	}
 	isStored := d.User != "" && cmp.Or(f.user, d.User) == d.User
 	if f.file == "" && (f.ask || !isStored) {
@@ -77,14 +77,14 @@ func (f *discoverFlags) agree(cmd *cobra.Command, d types.BMCDiscovery, login *t
 		return nil
 	}
 	if !cli.IsTerminal(cmd.InOrStdin()) {
-		return &cli.Hinted{Err: &cli.UsageError{Err: errors.New("standard input is not a terminal; no password was sent")}, Hint: "give --confirm-hosts " + want + " to " + action}
+		return &cli.Hinted{Err: &cli.UsageError{Err: errors.New("standard input is not a terminal; no password was sent")}, Hint: "use --confirm-hosts " + want + " to " + action}
 	}
 	if f.file == "" {
-		action = "send the stored password of " + strings.Map(cli.Harmless, d.User) + " to " + plain.Count(n, "host")
+		action = "send the stored password for " + strings.Map(cli.Harmless, d.User) + " to " + plain.Count(n, "host")
 	}
 	answer, err := cli.PromptLine(cmd, "\nType "+want+" to "+action+": ")
 	if err == nil && answer != want {
-		err = fmt.Errorf("that is not %d; no password was sent", n)
+		err = fmt.Errorf("confirmation did not match %d; no password was sent", n)
 	}
 	return err
 }
@@ -92,20 +92,20 @@ func (f *discoverFlags) agree(cmd *cobra.Command, d types.BMCDiscovery, login *t
 // askAccount asks for the password only once: the BMCs check it before it is stored.
 func askAccount(cmd *cobra.Command, user string, login *types.BMCLogin) (err error) {
 	if user == "" && cli.IsTerminal(cmd.InOrStdin()) {
-		if user, err = cli.PromptLine(cmd, "\nUser at the BMCs: "); err != nil {
+		if user, err = cli.PromptLine(cmd, "\nBMC username: "); err != nil {
 			return err
 		}
 		if user == "" {
-			return errors.New("no user was given; no password was sent")
+			return errors.New("no username was specified; no password was sent")
 		}
 	}
 	login.User = user
-	prompt := fmt.Sprintf("\nThe password goes to the %s marked yes, once each. Leave it empty to stop.\nPassword of %s: ", plain.Count(len(login.Hosts), "host"), strings.Map(cli.Harmless, user))
+	prompt := fmt.Sprintf("\nThe password will be sent once per host to the %s marked yes. Leave it empty to cancel.\nPassword for %s: ", plain.Count(len(login.Hosts), "host"), strings.Map(cli.Harmless, user))
 	if login.Password, err = peoplecmd.Password(cmd, "", prompt); err != nil {
 		return err
 	}
 	if login.Password == "" {
-		return errors.New("no password was given; nothing was changed")
+		return errors.New("no password was entered; nothing was changed")
 	}
 	return nil
 }

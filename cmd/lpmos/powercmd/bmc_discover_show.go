@@ -44,7 +44,7 @@ func (f *discoverFlags) store(cmd *cobra.Command, node *cli.Node, c *client.Clie
 	err = node.Print(cmd.OutOrStdout(), d, func(w io.Writer) {
 		cli.Row(w, "stored "+summary)
 		if countAction(d, api.BMCIsNew) > 0 {
-			cli.Row(w, "to install the new ones: lpmos install --select "+selectionOf(d.Labels)+" --restart --wait-for-machines 20m --wait")
+			cli.Row(w, "to install the new machines: lpmos install --select "+selectionOf(d.Labels)+" --restart --wait-for-machines 20m --wait")
 			cli.Row(w, "to power them on and check them first: lpmos machine check --select "+selectionOf(d.Labels)+" --restart")
 		}
 	})
@@ -82,7 +82,7 @@ func showDiscovered(w io.Writer, d types.BMCDiscovery) {
 	}
 	cli.Row(w)
 	if d.AddsNetwork {
-		cli.Row(w, d.Network+" becomes a BMC network, with this account.")
+		cli.Row(w, d.Network+" will be added as a BMC network with these credentials.")
 	}
 	if len(d.Labels) > 0 && countAction(d, api.BMCIsNew) > 0 {
 		cli.Row(w, "New machines get the labels "+cli.LabelText(d.Labels)+".")
@@ -100,7 +100,7 @@ func countAction(d types.BMCDiscovery, action string) (n int) {
 
 func leftOutBMCs(d types.BMCDiscovery) error {
 	if n := countAction(d, api.BMCLeftOut); n > 0 {
-		return &cli.Hinted{Err: fmt.Errorf("left out %d of %s", n, plain.Count(len(d.BMCs), "BMC")), Hint: "the table says why; for those with another password, run this again with --ask-password"}
+		return &cli.Hinted{Err: fmt.Errorf("skipped %d of %s", n, plain.Count(len(d.BMCs), "BMC")), Hint: "see the table for details; for BMCs with a different password, run this command again with --ask-password"}
 	}
 	return nil
 }

@@ -11,12 +11,12 @@ import (
 )
 
 func BMCNetworkCommand(node *cli.Node) *cobra.Command {
-	cmd := &cobra.Command{Use: "bmc-network", Short: "Name the networks in which BMCs may be contacted (admins only)",
-		Long: "A node contacts a BMC only if its address is in one of these networks. A network can also hold the\n" +
-			"user and password for those of its BMCs that have none of their own. These commands are for admins."}
+	cmd := &cobra.Command{Use: "bmc-network", Short: "Manage the networks where LPMOS may contact BMCs (admins only)",
+		Long: "A node contacts a BMC only if its address is in one of these networks. Each network can also store a\n" +
+			"default username and password for its BMCs. These commands require the admin role."}
 	network := cli.Exactly(1, "a network, such as 10.0.9.0/24")
 	var credential credentialFlags
-	add := &cobra.Command{Use: "add NETWORK", Short: "Add a network, or change the default user and password of its BMCs", Args: network,
+	add := &cobra.Command{Use: "add NETWORK", Short: "Add a BMC network, or change its default credentials", Args: network,
 		Example: "  lpmos bmc-network add 10.0.9.0/24 --user root --ask-password",
 		RunE: node.With(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			user, secret, err := credential.read(cmd)
@@ -30,8 +30,8 @@ func BMCNetworkCommand(node *cli.Node) *cobra.Command {
 			return node.Print(cmd.OutOrStdout(), n, func(w io.Writer) { showBMCNetworks(w, []types.BMCNetwork{n}) })
 		})}
 	credential.register(add)
-	cmd.AddCommand(add, cli.ListCommand(node, "List the BMC networks", (*client.Client).BMCNetworks, showBMCNetworks),
-		&cobra.Command{Use: "delete NETWORK", Short: "Stop contacting the BMCs of a network, and forget its password", Args: network,
+	cmd.AddCommand(add, cli.ListCommand(node, "List BMC networks", (*client.Client).BMCNetworks, showBMCNetworks),
+		&cobra.Command{Use: "delete NETWORK", Short: "Delete a BMC network and its password, and stop contacting its BMCs", Args: network,
 			Example: "  lpmos bmc-network delete 10.0.9.0/24",
 			RunE:    node.Act("deleted", (*client.Client).DeleteBMCNetwork)})
 	return cmd

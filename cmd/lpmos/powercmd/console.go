@@ -26,10 +26,10 @@ const leaveKey = 0x1d
 func MachineConsole(node *cli.Node) *cobra.Command {
 	var req types.ConsoleRequest
 	cmd := &cobra.Command{Use: "console MACHINE", Short: "Open a machine's serial console, or its agent's log if it has no BMC",
-		Long: `Shows what is recorded of a machine's console, then follows it. Every key goes to the machine, Ctrl-C too.
-Ctrl-] leaves. Everyone who has the console open sees the same screen.`,
-		Example: "  lpmos machine console web-3\n  # Save what it has printed so far\n  lpmos machine console web-3 --dump > web-3.log",
-		Args:    cli.Exactly(1, "a machine's id, name, MAC or serial"),
+		Long: `Shows a machine's recorded console output, then attaches to the live console. All keystrokes, including Ctrl-C, go to the machine.
+Press Ctrl-] to disconnect. All connected users share the same screen.`,
+		Example: "  lpmos machine console web-3\n  # Save the recorded output\n  lpmos machine console web-3 --dump > web-3.log",
+		Args:    cli.Exactly(1, "a machine ID, name, MAC or serial number"),
 		RunE: node.WithMachine(func(cmd *cobra.Command, c *client.Client, id string) error {
 			req.MachineID = id
 			con, err := c.Console(cmd.Context(), req)
@@ -40,13 +40,13 @@ Ctrl-] leaves. Everyone who has the console open sees the same screen.`,
 			first, err := con.Next(cmd.Context())
 			switch {
 			case err != nil:
-				return fmt.Errorf("read the console of %s: %w", cmd.Flags().Arg(0), err)
+				return fmt.Errorf("cannot read the console of %s: %w", cmd.Flags().Arg(0), err)
 			case first.Error != "":
 				return errors.New(first.Error)
 			case !req.Dump:
 				return attachConsole(cmd, con, first)
 			case first.Output == "":
-				fmt.Fprintf(cmd.ErrOrStderr(), "nothing is recorded of the console of %s\n", cmd.Flags().Arg(0))
+				fmt.Fprintf(cmd.ErrOrStderr(), "no console output recorded for %s\n", cmd.Flags().Arg(0))
 				if first.State == api.ConsoleFailed {
 					_, _ = fmt.Fprintln(cmd.ErrOrStderr(), first.Text)
 				}
@@ -57,7 +57,7 @@ Ctrl-] leaves. Everyone who has the console open sees the same screen.`,
 				}
 			})
 		})}
-	cmd.Flags().BoolVar(&req.Dump, "dump", false, "print what is recorded as plain text, and exit")
+	cmd.Flags().BoolVar(&req.Dump, "dump", false, "print the recorded output as plain text and exit")
 	cmd.Flags().BoolVar(&req.Agent, "agent", false, "show the agent's log, even if the machine has a BMC")
 	return cmd
 }
@@ -74,10 +74,10 @@ func attachConsole(cmd *cobra.Command, con *client.Console, f types.ConsoleFrame
 	if cli.IsTerminal(in) {
 		restore, err := cli.MakeRaw(in.(*os.File))
 		if err != nil {
-			return fmt.Errorf("put the terminal into raw mode: %w", err)
+			return fmt.Errorf("cannot put the terminal into raw mode: %w", err)
 		}
 		defer restore()
-		note("Ctrl-] leaves the console.")
+		note("Press Ctrl-] to disconnect.")
 		startTyping()
 	}
 	if cli.IsTerminal(out) {

@@ -38,23 +38,23 @@ type bmcResult struct {
 
 func MachineBMC(node *cli.Node) *cobra.Command {
 	var o bmcOptions
-	cmd := &cobra.Command{Use: "bmc MACHINE [ADDRESS]|--select FILTER", Short: "Show or set how a machine's BMC is reached (admins only)",
-		Long: "Shows the settings of a BMC, or changes them and waits until they have been tried. A BMC without a user and password of " +
-			"its own uses those of its network (see lpmos bmc-network). ADDRESS is one of these:\n\n" +
-			"  HOST                       an address or host name within a BMC network\n" +
-			"  ipmi://HOST                the same, but only with IPMI\n" +
-			"  redfish://HOST             the same, but only with Redfish\n" +
+	cmd := &cobra.Command{Use: "bmc MACHINE [ADDRESS]|--select FILTER", Short: "Show or change a machine's BMC settings (admins only)",
+		Long: "Shows the BMC settings, or changes them and waits for a connection test. A BMC without its own credentials " +
+			"uses the defaults of its network (see lpmos bmc-network). ADDRESS is one of:\n\n" +
+			"  HOST                       an IP address or hostname in a BMC network\n" +
+			"  ipmi://HOST                like HOST, but use only IPMI\n" +
+			"  redfish://HOST             like HOST, but use only Redfish\n" +
 			"  wol                        Wake-on-LAN, for a machine without a BMC\n" +
-			"  webhook+https://HOST/PATH  a program of yours, which switches a PDU or a virtual machine\n\n" +
-			"Requests to such a program are signed with the password.",
-		Example: `  # Set the address and the login of one BMC
+			"  webhook+https://HOST/PATH  your own service, for example to control a PDU or virtual machine\n\n" +
+			"Webhook requests are signed with the password.",
+		Example: `  # Set a BMC's address and credentials
   lpmos machine bmc web-3 10.0.9.13 --user root --ask-password
-  # List the addresses that the machines of a rack report, and then use them
+  # List the BMC addresses reported by the machines in a rack, then use them
   lpmos machine bmc --select rack=r7
   lpmos machine bmc --select rack=r7 --use-reported
-  # Have accounts created on BMCs whose passwords you do not have
+  # Create accounts on BMCs whose passwords you do not have
   lpmos machine bmc --select rack=r7 --create-account
-  # Trust their new certificates after a firmware update
+  # Trust new BMC certificates after a firmware update
   lpmos machine bmc --select rack=r7 --trust-certificates`,
 		Args: o.check,
 		RunE: node.With(func(cmd *cobra.Command, c *client.Client, args []string) error {
@@ -70,11 +70,11 @@ func MachineBMC(node *cli.Node) *cobra.Command {
 	o.registerCertificates(cmd)
 	o.account.register(cmd)
 	confirm.SelectFlag(cmd, &o.filter)
-	cmd.Flags().BoolVar(&o.confirm, "use-reported", false, "show the address that the machine reports and ask whether to use it, unless one is set")
-	cmd.Flags().BoolVar(&o.confirm, "confirm", false, "the same as --use-reported; on this command it takes no number")
-	cmd.Flags().StringVar(&o.trust, "trust", "", "trust the certificate with this `fingerprint` instead of the pinned one. For a BMC that seems to belong to another machine, it takes the value that lpmos machine bmc shows")
-	cmd.Flags().BoolVar(&o.delete, "delete", false, "forget the BMC with its password and certificate")
-	cmd.Flags().BoolVar(&o.noWait, "no-wait", false, "do not wait until new settings have been tried")
+	cmd.Flags().BoolVar(&o.confirm, "use-reported", false, "if no BMC address is set, use the address that the machine reports; prompts for confirmation")
+	cmd.Flags().BoolVar(&o.confirm, "confirm", false, "alias for --use-reported; does not take a number on this command")
+	cmd.Flags().StringVar(&o.trust, "trust", "", "replace the pinned certificate with the certificate that has this `fingerprint`. To accept a BMC that appears to belong to another machine, pass the value shown by lpmos machine bmc")
+	cmd.Flags().BoolVar(&o.delete, "delete", false, "delete the BMC settings, including the password and pinned certificate")
+	cmd.Flags().BoolVar(&o.noWait, "no-wait", false, "do not wait for the connection test")
 	return cmd
 }
 
@@ -85,13 +85,13 @@ func (o *bmcOptions) check(cmd *cobra.Command, args []string) error {
 	given := cmd.Flags().Changed
 	switch {
 	case given("select") == (len(args) > 0) || len(args) > 2 || slices.Contains(args, ""):
-		return &cli.UsageError{Err: errors.New("give a machine, with or without its BMC's address, or --select FILTER")}
+		return &cli.UsageError{Err: errors.New("specify a machine and an optional BMC address, or --select FILTER")}
 	case given("trust") && o.trust == "": // an unset shell variable must not trust any certificate
-		return &cli.UsageError{Err: errors.New("--trust needs the fingerprint that lpmos machine bmc MACHINE shows")}
+		return &cli.UsageError{Err: errors.New("--trust requires the fingerprint shown by lpmos machine bmc MACHINE")}
 	case given("select") && (o.delete || given("trust")):
-		return &cli.UsageError{Err: errors.New("--trust and --delete are for one machine at a time; a selection takes --trust-certificates")}
+		return &cli.UsageError{Err: errors.New("--trust and --delete cannot be combined with --select; to trust multiple certificates, use --trust-certificates")}
 	case o.confirm && len(args) == 2:
-		return &cli.UsageError{Err: errors.New("give an address or --use-reported (--confirm), not both")}
+		return &cli.UsageError{Err: errors.New("specify either an address or --use-reported (--confirm), not both")}
 	case o.delete && o.changes(cmd, args):
 		return &cli.UsageError{Err: errors.New("--delete cannot be combined with new settings")}
 	}
@@ -146,9 +146,9 @@ func reviewClaims(cmd *cobra.Command, c *client.Client, all []types.Machine) (ma
 		return shown, nil
 	}
 	if !cli.IsTerminal(cmd.InOrStdin()) {
-		return nil, &cli.Hinted{Err: &cli.UsageError{Err: errors.New("standard input is not a terminal; nothing was changed")}, Hint: "name the address: lpmos machine bmc MACHINE ADDRESS"}
+		return nil, &cli.Hinted{Err: &cli.UsageError{Err: errors.New("standard input is not a terminal; nothing was changed")}, Hint: "specify the address: lpmos machine bmc MACHINE ADDRESS"}
 	}
-	answer, err := cli.PromptLine(cmd, "\nType yes to send the BMC password there: ")
+	answer, err := cli.PromptLine(cmd, "\nType yes to send the BMC password to each address above: ")
 	if err == nil && answer != "yes" {
 		err = errors.New("not confirmed; nothing was changed")
 	}
@@ -174,7 +174,7 @@ func (o *bmcOptions) runOne(cmd *cobra.Command, node *cli.Node, c *client.Client
 		if err := c.DeleteBMC(ctx, id); err != nil {
 			return err
 		}
-		return node.Print(cmd.OutOrStdout(), map[string]string{"deleted": id}, func(w io.Writer) { cli.Row(w, "deleted the BMC of "+args[0]) })
+		return node.Print(cmd.OutOrStdout(), map[string]string{"deleted": id}, func(w io.Writer) { cli.Row(w, "deleted the BMC settings of "+args[0]) })
 	}
 	var tried powerResult
 	if o.changes(cmd, args) {
@@ -244,20 +244,20 @@ func showBMCIdentity(w io.Writer, r bmcResult) {
 	case r.Power.Kind != "identity":
 		cli.OptionalRows(w, "identity", IdentityText(r.Power))
 	case r.Says != nil:
-		cli.Row(w, "IT DESCRIBES", r.Says.String())
+		cli.Row(w, "BMC REPORTS", r.Says.String())
 		key = r.SeenPin
 	default: // the cluster is being upgraded
-		cli.OptionalRows(w, "IT DESCRIBES", r.SeenPin)
+		cli.OptionalRows(w, "BMC REPORTS", r.SeenPin)
 		key = r.SeenPin
 	}
 	if key == "" {
 		return
 	}
 	if r.Says != nil {
-		cli.OptionalRows(w, "its UUID", r.Says.UUID)
-		cli.OptionalRows(w, "its MACs", strings.Join(r.Says.MACs, ", "))
+		cli.OptionalRows(w, "reported UUID", r.Says.UUID)
+		cli.OptionalRows(w, "reported MACs", strings.Join(r.Says.MACs, ", "))
 	}
-	cli.Row(w, "if that is this machine", fmt.Sprintf("lpmos machine bmc %s --trust '%s'", r.MachineID, strings.ReplaceAll(key, "'", `'\''`)))
+	cli.Row(w, "if this is the right BMC", fmt.Sprintf("lpmos machine bmc %s --trust '%s'", r.MachineID, strings.ReplaceAll(key, "'", `'\''`)))
 }
 
 func showBMC(w io.Writer, r bmcResult) {
@@ -280,6 +280,6 @@ func showBMC(w io.Writer, r bmcResult) {
 		cli.Row(w, "NEW CERTIFICATE", r.SeenPin)
 		cli.Row(w, "to trust it", fmt.Sprintf("lpmos machine bmc %s --trust %s", r.MachineID, r.SeenPin))
 	case r.Address == "" && r.Claimed != "":
-		cli.Row(w, "to use it", fmt.Sprintf("lpmos machine bmc %s --confirm", r.MachineID))
+		cli.Row(w, "to use it", fmt.Sprintf("lpmos machine bmc %s --use-reported", r.MachineID))
 	}
 }

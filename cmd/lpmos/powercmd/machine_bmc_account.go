@@ -20,13 +20,13 @@ import (
 type accountFlags struct{ create, enableIPMI bool }
 
 func (f *accountFlags) register(cmd *cobra.Command) {
-	cmd.Flags().BoolVar(&f.create, "create-account", false, "have the machine's agent create an account on its BMC, at the address that it reports; asks first, unless ADDRESS names that address")
-	cmd.Flags().BoolVar(&f.enableIPMI, "enable-ipmi", false, "with --create-account: switch on IPMI over LAN where it is off")
+	cmd.Flags().BoolVar(&f.create, "create-account", false, "create a BMC account through the machine's agent, and use the reported BMC address; prompts for confirmation unless ADDRESS matches the reported address")
+	cmd.Flags().BoolVar(&f.enableIPMI, "enable-ipmi", false, "with --create-account: enable IPMI over LAN if it is disabled")
 }
 
 func (f *accountFlags) check(cmd *cobra.Command) error {
 	if f.enableIPMI && !f.create {
-		return &cli.UsageError{Err: errors.New("--enable-ipmi is only for --create-account")}
+		return &cli.UsageError{Err: errors.New("--enable-ipmi requires --create-account")}
 	}
 	for _, other := range []string{"use-reported", "confirm", "trust", "trust-certificates", "delete", "user", "password-file", "ask-password", "no-password"} {
 		if f.create && cmd.Flags().Changed(other) {
@@ -75,7 +75,7 @@ func (o *bmcOptions) createAccounts(cmd *cobra.Command, node *cli.Node, c *clien
 		}
 	}
 	if len(action.Machines) > 0 && !o.noWait {
-		cli.Row(cmd.ErrOrStderr(), "waiting for the result; Ctrl-C only stops the waiting")
+		cli.Row(cmd.ErrOrStderr(), "waiting for the result; pressing Ctrl-C does not cancel the operation")
 	}
 	results := make([]accountResult, len(outcomes))
 	for i, outcome := range outcomes {
@@ -134,14 +134,14 @@ func reviewAccounts(cmd *cobra.Command, action types.MachinesAction, planned []t
 		}
 	}
 	cli.Row(w)
-	cli.Row(w, "The agent creates an account there: an operator with serial over LAN, named lpmos and eight more")
-	cli.Row(w, "characters, with a random password that only this cluster keeps. No other account is changed.")
-	cli.Row(w, "LPMOS then uses it over IPMI, in place of any login that it has for that BMC.")
+	cli.Row(w, "The agent will create a BMC operator account with serial over LAN access, named lpmos plus eight")
+	cli.Row(w, "characters. Its random password is stored only in this cluster. No other account is changed.")
+	cli.Row(w, "LPMOS will use the new account over IPMI instead of any existing credentials for that BMC.")
 	if action.EnableIPMI {
-		cli.Row(w, "IPMI over LAN is SWITCHED ON where it is off, for the BMC's other accounts too.")
+		cli.Row(w, "IPMI over LAN will be ENABLED if it is disabled. This also affects the other accounts on the BMC.")
 	}
 	if !cli.IsTerminal(cmd.InOrStdin()) {
-		return &cli.Hinted{Err: &cli.UsageError{Err: errors.New("standard input is not a terminal; nothing was changed")}, Hint: "name the address: lpmos machine bmc MACHINE ADDRESS --create-account"}
+		return &cli.Hinted{Err: &cli.UsageError{Err: errors.New("standard input is not a terminal; nothing was changed")}, Hint: "specify the address: lpmos machine bmc MACHINE ADDRESS --create-account"}
 	}
 	answer, err := cli.PromptLine(cmd, "\nType yes to create "+plain.Count(len(action.Machines), "account")+": ")
 	if err == nil && answer != "yes" {
@@ -192,9 +192,9 @@ func (r accountResult) text() string {
 	case r.Doing != "":
 		return r.Doing
 	case !r.has("created"):
-		return "no account was set up, but its BMC has another login that works"
+		return "no account was set up, but the existing BMC credentials work"
 	}
-	return "the account was created, and its login works; the power is " + r.State
+	return "the account was created and verified; the power is " + r.State
 }
 
 func showAccounts(cmd *cobra.Command, node *cli.Node, results []accountResult) error {
@@ -224,7 +224,7 @@ func showAccount(w io.Writer, a *types.BMCAccount) {
 	case "waiting":
 		cli.Row(w, "new account", "approved until "+a.Expires.Local().Format("15:04"))
 	case "creating":
-		cli.Row(w, "new account", "the agent is creating it")
+		cli.Row(w, "new account", "being created by the agent")
 	case "failed":
 		cli.Row(w, "NO NEW ACCOUNT", a.Problem)
 	}

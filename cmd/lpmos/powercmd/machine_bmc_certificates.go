@@ -20,20 +20,20 @@ import (
 type certificateFlags struct{ trustCertificates bool }
 
 func (f *certificateFlags) registerCertificates(cmd *cobra.Command) {
-	cmd.Flags().BoolVar(&f.trustCertificates, "trust-certificates", false, "with --select: show the certificates that have changed, and ask whether to trust them")
+	cmd.Flags().BoolVar(&f.trustCertificates, "trust-certificates", false, "with --select: show changed BMC certificates and prompt to trust them")
 	// On this command, --confirm is taken.
-	cmd.Flags().Int("count", 0, "with --trust-certificates: do not ask, provided that this is the `number` of certificates")
+	cmd.Flags().Int("count", 0, "with --trust-certificates: skip the prompt if exactly this `number` of certificates changed")
 }
 
 func (o *bmcOptions) checkCertificateFlags(cmd *cobra.Command, args []string) error {
 	given := cmd.Flags().Changed
 	switch {
 	case !o.trustCertificates && given("count"):
-		return &cli.UsageError{Err: errors.New("--count goes with --trust-certificates")}
+		return &cli.UsageError{Err: errors.New("--count requires --trust-certificates")}
 	case !o.trustCertificates:
 		return nil
 	case o.confirm:
-		return &cli.UsageError{Err: errors.New("--use-reported and --confirm are for reported addresses; give the number of certificates with --count")}
+		return &cli.UsageError{Err: errors.New("--use-reported and --confirm apply only to reported addresses; use --count to confirm the number of certificates")}
 	case !given("select"):
 		return &cli.UsageError{Err: errors.New("--trust-certificates needs --select FILTER; for one machine, use --trust FINGERPRINT")}
 	case o.delete || o.changes(cmd, args):
@@ -88,7 +88,7 @@ func (o *bmcOptions) trustSelected(cmd *cobra.Command, node *cli.Node, c *client
 func showCertificates(out io.Writer, plan []types.Outcome, count int) error {
 	err := cli.Table(out, func(w io.Writer) {
 		if count == 0 {
-			cli.Row(w, "there is no new certificate to trust")
+			cli.Row(w, "no new certificates to trust")
 			return
 		}
 		cli.Row(w, "NAME", "ADDRESS", "TRUSTED", "NEW")
@@ -100,11 +100,11 @@ func showCertificates(out io.Writer, plan []types.Outcome, count int) error {
 	})
 	for _, o := range plan {
 		if o.LeftOut != "" {
-			cli.Row(out, o.Name+" is left out: "+o.LeftOut)
+			cli.Row(out, o.Name+" is skipped: "+o.LeftOut)
 		}
 	}
 	if count > 0 {
-		cli.Row(out, "A reset or a firmware update changes a certificate, but so does another device at the address, which would then get the password.")
+		cli.Row(out, "Certificates change after a BMC reset or firmware update. A change can also mean that a different device has the address, and would receive the BMC password.")
 	}
 	return err
 }

@@ -40,20 +40,20 @@ type powerOptions struct {
 
 func MachinePower(node *cli.Node) *cobra.Command {
 	var o powerOptions
-	cmd := &cobra.Command{Use: "power MACHINE…|--select FILTER " + strings.Join(PowerVerbs, "|"), Short: "Switch machines on or off, restart them, or ask whether they are on",
-		Long: "Switches machines through their BMCs (see lpmos machine bmc), and waits until that is done. Ctrl-C only stops the " +
+	cmd := &cobra.Command{Use: "power MACHINE…|--select FILTER " + strings.Join(PowerVerbs, "|"), Short: "Power machines on or off, power cycle them, or show their power state",
+		Long: "Controls machine power through the BMC (see lpmos machine bmc) and waits for the result. Ctrl-C does not cancel the action; it only stops " +
 			"waiting.\n\n" +
-			"The actions off and restart ask the system to shut down, and cut the power if that takes longer than the policy allows. " +
-			"The action identify switches on the light at the front. While a machine is being switched, status " +
-			"answers at once, with the last reading and the current step.\n\n" +
-			"If you name several machines or give --select, those that are out of service are left out, and protected ones are " +
-			"not shut down. Name such a machine alone to switch it.\n\n" +
+			"The off and restart actions request a graceful shutdown, and force the power off after the timeout set in the policy. " +
+			"The identify action turns on the chassis identify LED. While a power action is in progress, status " +
+			"returns immediately with the last known state and the current step.\n\n" +
+			"If you specify multiple machines or use --select, out-of-service machines are skipped and protected machines are " +
+			"not shut down. To control such a machine, run the command for that machine only.\n\n" +
 			"The exit code is 1 if the action failed for any machine.",
-		Example: `  # Restart a machine into a network boot
+		Example: `  # Power cycle a machine and boot it from the network
   lpmos machine power web-3 restart --netboot
-  # Switch off three machines
+  # Power off three machines
   lpmos machine power web-1 web-2 web-3 off
-  # Switch on what is off in a rack
+  # Power on all powered-off machines in a rack
   lpmos machine power --select 'rack=r7 power=off' on`,
 		Args: o.parse,
 		RunE: node.With(func(cmd *cobra.Command, c *client.Client, args []string) error {
@@ -68,9 +68,9 @@ func MachinePower(node *cli.Node) *cobra.Command {
 		})}
 	confirm.SelectFlag(cmd, &o.filter)
 	confirm.ConfirmFlag(cmd, "machines that off or restart shuts down")
-	cmd.Flags().BoolVar(&o.request.CancelInstall, "cancel-install", false, "for on and restart: cancel an approved install or erase that the start would carry out")
-	cmd.Flags().BoolVar(&o.request.Hard, "hard", false, "for off and restart: cut the power without a shutdown")
-	cmd.Flags().BoolVar(&o.request.Netboot, "netboot", false, "for on and restart: boot from the network this time")
+	cmd.Flags().BoolVar(&o.request.CancelInstall, "cancel-install", false, "with on or restart: cancel any approved install or erase that would run when the machine boots")
+	cmd.Flags().BoolVar(&o.request.Hard, "hard", false, "with off or restart: force the power off without a graceful shutdown")
+	cmd.Flags().BoolVar(&o.request.Netboot, "netboot", false, "with on or restart: boot from the network once")
 	cmd.Flags().BoolVar(&o.noWait, "no-wait", false, "return as soon as the node has accepted the request")
 	return cmd
 }
@@ -95,17 +95,17 @@ func (o *powerOptions) parse(cmd *cobra.Command, args []string) error {
 	names, action := namesAndAction(args)
 	hasNames := len(names) > 0
 	if action == "" || hasNames == cmd.Flags().Changed("select") {
-		return &cli.UsageError{Err: fmt.Errorf("give machines or --select FILTER, and then one of %s", strings.Join(PowerVerbs, ", "))}
+		return &cli.UsageError{Err: fmt.Errorf("specify machines or --select FILTER, followed by one of %s", strings.Join(PowerVerbs, ", "))}
 	}
 	r := &o.request
 	r.Action = action
 	switch {
 	case r.Hard && r.Action != "off" && r.Action != "cycle":
-		return &cli.UsageError{Err: errors.New("--hard is only for off and restart")}
+		return &cli.UsageError{Err: errors.New("--hard applies only to off and restart")}
 	case r.Netboot && r.Action != "on" && r.Action != "cycle":
-		return &cli.UsageError{Err: errors.New("--netboot is only for on and restart")}
+		return &cli.UsageError{Err: errors.New("--netboot applies only to on and restart")}
 	case r.CancelInstall && !o.starts():
-		return &cli.UsageError{Err: errors.New("--cancel-install is only for on and restart")}
+		return &cli.UsageError{Err: errors.New("--cancel-install applies only to on and restart")}
 	}
 	return nil
 }
@@ -144,7 +144,7 @@ func (o *powerOptions) isAnswered(p types.Power) bool {
 
 // question is what has to be confirmed, such as "restart %s". It is empty unless machines are shut down.
 func (o *powerOptions) question() string {
-	return map[string]string{"off": "power off %s", "cycle": "restart %s"}[o.request.Action]
+	return map[string]string{"off": "power off %s", "cycle": "reboot %s"}[o.request.Action]
 }
 
 // requestFor binds the request to the install, which may be nil, that was shown for its machine.
@@ -217,7 +217,7 @@ func (o *powerOptions) switchNamed(cmd *cobra.Command, node *cli.Node, c *client
 	}
 	leftOut, err := o.switchAll(cmd, node, c, named)
 	if err == nil && leftOut > 0 {
-		return &cli.Hinted{Err: fmt.Errorf("left out %d of %s", leftOut, plain.Count(len(named), "machine")), Hint: "name such a machine alone to switch it"}
+		return &cli.Hinted{Err: fmt.Errorf("skipped %d of %s", leftOut, plain.Count(len(named), "machine")), Hint: "run the command separately for each skipped machine"}
 	}
 	return err
 }
@@ -371,7 +371,7 @@ func powerText(p types.Power) string {
 func ShowPower(w io.Writer, p types.Power) {
 	by := bmc.NameOf(p.Driver)
 	if p.Driver == "bmc" {
-		by = "its BMC has not answered yet"
+		by = "no response from the BMC yet"
 	}
 	if by != "" {
 		cli.Row(w, "power", powerText(p)+" ("+by+")")
@@ -383,7 +383,7 @@ func IdentityText(p types.Power) string {
 	if !p.Unverified {
 		return p.Identity
 	}
-	return "not verified: nothing shows that what it switches (" + p.Identity + ") is this machine"
+	return "not verified: cannot confirm that the server it controls (" + p.Identity + ") is this machine"
 }
 
 func ShowPowerProblem(w io.Writer, p types.Power) {

@@ -30,22 +30,22 @@ type applying struct {
 
 func ApplyCommand(node *cli.Node) *cobra.Command {
 	var a applying
-	cmd := &cobra.Command{Use: "apply -f FILE|DIR", Short: "Make the cluster as a site's YAML files say",
-		Long: "Reads a site, such as lpmos export writes, and makes the cluster so. A directory stands for the\n" +
-			"*.yaml and *.yml files in and below it. The whole site is checked before anything changes.\n\n" +
-			"A field that was deleted from an object is cleared. Objects that the site does not have stay,\n" +
-			"unless you give --prune. No disk is ever erased and no machine is switched: machines whose\n" +
-			"installed settings differ from their presets are only listed as drifted.\n\n" +
+	cmd := &cobra.Command{Use: "apply -f FILE|DIR", Short: "Apply configuration from YAML",
+		Long: "Updates the cluster to match site files, such as the output of lpmos export. Directories are searched\n" +
+			"recursively for *.yaml and *.yml files. All files are validated before any change is made.\n\n" +
+			"Removing a field from an object clears that field. Objects that are not in the files are kept unless\n" +
+			"you use --prune. This command never erases disks or changes power states. Machines whose\n" +
+			"installed settings differ from their presets are only reported as drifted.\n\n" +
 			"With --exit-code, the command exits with 7 if there are differences. Drift does not count.",
 		Example: "  # See what would change\n" +
 			"  lpmos apply -f site.yaml --dry-run\n" +
-			"  # Make it so, and remove what the site does not have\n" +
+			"  # Apply the changes, and remove objects that are not in the files\n" +
 			"  lpmos apply -f site/ --prune\n" +
-			"  # In a nightly job: has somebody changed the cluster by hand?\n" +
+			"  # Detect manual changes to the cluster, for example in a nightly job\n" +
 			"  lpmos apply -f site/ --prune --dry-run --exit-code",
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) > 0 || len(a.paths) == 0 {
-				return &cli.UsageError{Err: errors.New("give each file or directory of the site with -f")}
+				return &cli.UsageError{Err: errors.New("specify each site file or directory with -f")}
 			}
 			return nil
 		},
@@ -73,10 +73,10 @@ func ApplyCommand(node *cli.Node) *cobra.Command {
 			return err
 		})}
 	flags := cmd.Flags()
-	flags.StringArrayVarP(&a.paths, "file", "f", nil, "`file` or directory of the site, or - for standard input; may be repeated")
-	flags.BoolVar(&a.dryRun, "dry-run", false, "print the differences, and change nothing")
-	flags.BoolVar(&a.exitCode, "exit-code", false, "exit with 7 if there are differences")
-	flags.BoolVar(&a.prune, "prune", false, "remove the objects that the site does not have, of the kinds that it mentions")
+	flags.StringArrayVarP(&a.paths, "file", "f", nil, "site `file` or directory, or - for standard input; may be repeated")
+	flags.BoolVar(&a.dryRun, "dry-run", false, "show the differences without applying them")
+	flags.BoolVar(&a.exitCode, "exit-code", false, "exit with code 7 if there are differences")
+	flags.BoolVar(&a.prune, "prune", false, "remove objects that are not in the site files; affects only object kinds that appear in the files")
 	return cmd
 }
 
@@ -119,7 +119,7 @@ func (a *applying) check() (types.SiteReport, error) {
 		return checked, nil
 	}
 	first := checked.Changes[removed]
-	lines := []string{fmt.Sprintf("--prune would remove %s %s, but a part of the site may be missing:", first.Kind, first.Name)}
+	lines := []string{fmt.Sprintf("--prune would remove %s %s, but the site files may be incomplete:", first.Kind, first.Name)}
 	for _, gap := range a.source.Gaps {
 		lines = append(lines, strings.Map(cli.Harmless, gap.String()))
 	}
@@ -159,7 +159,7 @@ func importsOf(checked types.SiteReport) []types.SiteChange {
 
 const (
 	nothingChanged    = "nothing was changed"
-	onlyImagesChanged = "images that were imported stay, and nothing else was changed; run the command again to go on"
+	onlyImagesChanged = "imported images were kept, and nothing else was changed; run the command again to continue"
 )
 
 func (a *applying) read() (err error) {

@@ -23,15 +23,15 @@ import (
 func ExportCommand(node *cli.Node) *cobra.Command {
 	var dir string
 	var schema bool
-	cmd := &cobra.Command{Use: "export", Short: "Write the whole site as YAML, to keep in git", Args: cobra.NoArgs,
+	cmd := &cobra.Command{Use: "export", Short: "Export the site configuration as YAML", Args: cobra.NoArgs,
 		Long: "Prints the policy, images, presets, profiles, expectations, network settings, BMC networks, webhooks, machines " +
-			"and pools as one YAML file, which lpmos apply reads. It needs an admin.\n\n" +
-			"BMC passwords and the URLs and secrets of webhooks are never written: the site only names the files\n" +
-			"that would hold them. User data and answer files are written as they are.",
+			"and pools as a single YAML file for lpmos apply or version control. Requires the admin role.\n\n" +
+			"BMC passwords, webhook URLs and webhook secrets are never exported; the YAML contains file references\n" +
+			"instead. User data and answer files are exported unredacted.",
 		Example: "  lpmos export > site.yaml\n" +
-			"  # With the files of profiles and the images that were uploaded\n" +
+			"  # Include uploaded images and boot profile files\n" +
 			"  lpmos export --dir site\n" +
-			"  # For an editor to check and complete a site\n" +
+			"  # Export a schema for validation and autocompletion in your editor\n" +
 			"  lpmos export --schema > site.schema.json"}
 	export := node.With(func(cmd *cobra.Command, c *client.Client, _ []string) error {
 		text, err := c.ExportSite(cmd.Context())
@@ -40,12 +40,12 @@ func ExportCommand(node *cli.Node) *cobra.Command {
 		}
 		exported, err := site.Parse(site.Input{Name: filepath.Join(dir, siteFileName), Data: text})
 		if err != nil && dir == "" && !node.JSON { // it can still be split or mended by hand
-			_, _ = fmt.Fprintf(cli.Notes(cmd), "warning: lpmos apply will refuse this export: %v\n", err)
+			_, _ = fmt.Fprintf(cli.Notes(cmd), "warning: lpmos apply will reject this export: %v\n", err)
 			_, err = cmd.OutOrStdout().Write(text)
 			return err
 		}
 		if err != nil {
-			return fmt.Errorf("read the node's export: %w", err)
+			return fmt.Errorf("cannot read the node's export: %w", err)
 		}
 		warnOfSecrets(cmd.ErrOrStderr(), &exported.Site)
 		if dir != "" {
@@ -66,13 +66,13 @@ func ExportCommand(node *cli.Node) *cobra.Command {
 			return export(cmd, args)
 		}
 		if dir != "" {
-			return &cli.UsageError{Err: errors.New("give either --schema or --dir")}
+			return &cli.UsageError{Err: errors.New("specify either --schema or --dir, not both")}
 		}
 		_, err := cmd.OutOrStdout().Write(site.Schema())
 		return err
 	}
-	cmd.Flags().StringVar(&dir, "dir", "", "write site.yaml into this `directory`, with the files that were uploaded")
-	cmd.Flags().BoolVar(&schema, "schema", false, "print the JSON Schema of a site instead; this needs no node")
+	cmd.Flags().StringVar(&dir, "dir", "", "write site.yaml and all uploaded files to this `directory`")
+	cmd.Flags().BoolVar(&schema, "schema", false, "print the JSON Schema for site files instead; no node is required")
 	return cmd
 }
 
@@ -84,7 +84,7 @@ var secretWords = regexp.MustCompile(`(?i)passw|rootpw|secret|token|private[ _]k
 func warnOfSecrets(w io.Writer, s *site.Site) {
 	for _, p := range s.Presets {
 		if secretWords.MatchString(p.UserData + p.NetworkConfig) {
-			_, _ = fmt.Fprintf(cli.Folded(w), "warning: preset %s may hold a secret; user_data_from keeps user data out of git\n", p.Name)
+			_, _ = fmt.Fprintf(cli.Folded(w), "warning: preset %s may contain a secret; use user_data_from to keep user data out of git\n", p.Name)
 		}
 	}
 	for _, p := range s.Profiles {
@@ -93,7 +93,7 @@ func warnOfSecrets(w io.Writer, s *site.Site) {
 			texts += a.Text
 		}
 		if secretWords.MatchString(texts) {
-			_, _ = fmt.Fprintf(cli.Folded(w), "warning: profile %s may hold a secret; text_from keeps an answer file out of git\n", p.Name)
+			_, _ = fmt.Fprintf(cli.Folded(w), "warning: profile %s may contain a secret; use text_from to keep an answer file out of git\n", p.Name)
 		}
 	}
 }
@@ -111,7 +111,7 @@ func warnOfUploads(w io.Writer, s *site.Site) {
 		}
 	}
 	if len(owners) > 0 {
-		_, _ = fmt.Fprintf(cli.Folded(w), "note: another cluster also needs the uploaded files of %s; --dir writes them\n", strings.Join(owners, ", "))
+		_, _ = fmt.Fprintf(cli.Folded(w), "note: applying this export to another cluster also requires the uploaded files of %s; use --dir to include them\n", strings.Join(owners, ", "))
 	}
 }
 
@@ -127,7 +127,7 @@ func saveSite(ctx context.Context, c *client.Client, dir string, text []byte, s 
 			continue
 		}
 		if err := saveStored(ctx, c, root, img.File, img.Digest, 0); err != nil {
-			return fmt.Errorf("save image %s: %w", img.Name, err)
+			return fmt.Errorf("failed to save image %s: %w", img.Name, err)
 		}
 	}
 	for _, p := range s.Profiles {
@@ -141,7 +141,7 @@ func saveSite(ctx context.Context, c *client.Client, dir string, text []byte, s 
 		}
 		for _, f := range p.AllFiles() {
 			if err := saveStored(ctx, c, root, f.File.File, f.Digest, int64(sizes[f.StoredName()])); err != nil {
-				return fmt.Errorf("save file %s of profile %s: %w", f.StoredName(), p.Name, err)
+				return fmt.Errorf("failed to save file %s of profile %s: %w", f.StoredName(), p.Name, err)
 			}
 		}
 	}

@@ -92,7 +92,7 @@ func measureFile(name string, file *site.File) error {
 		return err
 	}
 	if file.Digest != "" && !strings.EqualFold(file.Digest, digest) {
-		return fmt.Errorf("the file %q has the digest %s; write that, or leave digest out", file.File, digest)
+		return fmt.Errorf("the file %q has the digest %s; update or remove the digest field", file.File, digest)
 	}
 	file.Digest, file.SizeBytes = digest, size
 	return nil
@@ -109,8 +109,8 @@ func (a *applying) checkUploads(needs []types.SiteNeed) (mistakes site.Mistakes)
 			_ = f.Close()
 			continue
 		}
-		text := fmt.Sprintf("the cluster does not have this image %s, and %v; "+
-			"give its url instead, or copy it from a cluster that has it with lpmos export --dir", need.Image.Name, err)
+		text := fmt.Sprintf("the cluster has no matching copy of image %s, and %v; "+
+			"set its url instead, or copy the image from another cluster with lpmos export --dir", need.Image.Name, err)
 		mistakes = append(mistakes, site.Mistake{Place: a.source.PlaceOf(need.Path + ".file"), Text: strings.Map(cli.Harmless, text)})
 	}
 	return mistakes
@@ -158,13 +158,13 @@ func (a *applying) uploadImage(need types.SiteNeed) error {
 		_, err = a.client.UploadImage(a.cmd.Context(), *need.Image, f)
 		return err
 	}
-	return errors.New("the node asks for an image that the site does not have")
+	return errors.New("the node requested an image that is not in the site configuration")
 }
 
 func (a *applying) uploadFile(path string) error {
 	file := a.profileFiles()[path]
 	if file == nil {
-		return errors.New("the node asks for a file that the site does not have")
+		return errors.New("the node requested a file that is not in the site configuration")
 	}
 	f, err := openRegular(a.source.Locate(path, file.File))
 	if err != nil {

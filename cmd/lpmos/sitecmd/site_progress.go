@@ -56,12 +56,12 @@ func (a *applying) follow(ctx context.Context, id string) (last types.SiteRun) {
 func (a *applying) unanswered(cause error, run types.SiteRun) error {
 	what := cli.Unreachable(a.client, cause).Error()
 	if a.cmd.Context().Err() != nil {
-		what = "interrupted, but the node finishes a site that it has begun"
+		what = "interrupted, but the node will finish any apply that already started"
 	}
-	progress := "a part of the site may have been applied"
+	progress := "the configuration may be partially applied"
 	if run.Done > 0 {
-		progress = fmt.Sprintf("at least %d of the site's %d steps were applied", run.Done, run.Steps)
+		progress = fmt.Sprintf("at least %d of %d steps were applied", run.Done, run.Steps)
 	}
 	return &cli.Hinted{Err: fmt.Errorf("%s; %s", what, progress),
-		Hint: "through any node, --dry-run shows how far it got and what is left, and the same command does the rest"}
+		Hint: "use --dry-run on any node to see the remaining changes, and run the same command again to apply them"}
 }

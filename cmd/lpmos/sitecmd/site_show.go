@@ -36,7 +36,7 @@ func siteReportText(report types.SiteReport) string {
 	for _, d := range report.Drifted {
 		lines = append(lines, fmt.Sprintf("drifted: machine %s differs from preset %s", d.Machine, d.Preset))
 		lines = append(lines, differenceLines(d.Fields)...)
-		lines = append(lines, "    to erase and install it again: "+d.Command)
+		lines = append(lines, "    to erase and reinstall the machine: "+d.Command)
 	}
 	for _, note := range report.Notes {
 		lines = append(lines, "note: "+note)

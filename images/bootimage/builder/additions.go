@@ -48,10 +48,10 @@ func (b *build) takeKernels(ctx context.Context) error {
 		}
 		arch := k.Package.Architecture
 		if arch != amd64.debian && arch != arm64.debian {
-			return &AdditionError{"kernel", value, fmt.Errorf("it is for %s, and the agent runs on amd64 and arm64", arch)}
+			return &AdditionError{"kernel", value, fmt.Errorf("unsupported architecture %s; the agent runs on amd64 and arm64", arch)}
 		}
 		if other, twice := b.kernels[arch]; twice {
-			return &AdditionError{"kernel", value, fmt.Errorf("%s is for %s too; give one kernel for each architecture", other.Package.Name, arch)}
+			return &AdditionError{"kernel", value, fmt.Errorf("%s is also for %s; specify only one kernel per architecture", other.Package.Name, arch)}
 		}
 		b.kernels[arch] = k
 	}
@@ -67,7 +67,7 @@ func (b *build) fetchKernel(ctx context.Context, value string) (debian.Kernel, e
 		}
 		return b.packages.KernelIn(ctx, p, tree)
 	case !packageName.MatchString(value):
-		return debian.Kernel{}, errors.New("give the name of a package, such as linux-image-amd64, or a .deb file")
+		return debian.Kernel{}, errors.New("specify a package name, such as linux-image-amd64, or a .deb file")
 	case strings.Contains(value, arm64.debian):
 		return arm64.from(b.packages).HostFirst().Kernel(ctx, value)
 	default:
@@ -99,7 +99,7 @@ func (b *build) takeModuleName(name string, kernels []*kernel) error {
 		}
 	}
 	if !found {
-		return fmt.Errorf("there is none of that name in kernel %s; give a name as lsmod shows it, or a .ko file", versions(kernels))
+		return fmt.Errorf("module not found in kernel %s; specify a name as shown by lsmod, or a .ko file", versions(kernels))
 	}
 	return nil
 }
@@ -120,7 +120,7 @@ func (b *build) takeModuleFile(file string, kernels []*kernel) error {
 		k.added = append(k.added, module.Name)
 		return k.modules.Add(module)
 	}
-	return fmt.Errorf("it was built for kernel %s; build it for %s", module.Kernel, versions(kernels))
+	return fmt.Errorf("the module was built for kernel %s; rebuild it for %s", module.Kernel, versions(kernels))
 }
 
 func versions(kernels []*kernel) string {

@@ -44,7 +44,7 @@ func Compiler(ctx context.Context, source fs.FS, agentVersion, dir string, log f
 	mod, _ := fs.ReadFile(source, "go.mod")
 	head := moduleHead.FindSubmatch(mod)
 	if head == nil {
-		return nil, errors.New("the agent's source has no go.mod that names its version of Go")
+		return nil, errors.New("the agent source code has no go.mod with a Go version")
 	}
 	tool, err := findGo(ctx, goPlaces(), "go"+string(head[1]))
 	if err != nil {
@@ -68,7 +68,7 @@ func Compiler(ctx context.Context, source fs.FS, agentVersion, dir string, log f
 		cmd.Dir = dir
 		cmd.Env = append(cmd.Env, "GOARCH="+arch, "GOCACHE="+cache, "GOPATH="+filepath.Join(dir, "gopath"), "GOTMPDIR="+filepath.Dir(dir))
 		if said, err := cmd.CombinedOutput(); err != nil {
-			return nil, fmt.Errorf("compile the agent for %s: %w: %s", arch, err, bytes.TrimSpace(said))
+			return nil, fmt.Errorf("failed to compile the agent for %s: %w: %s", arch, err, bytes.TrimSpace(said))
 		}
 		return os.ReadFile(out)
 	}, nil
@@ -124,13 +124,13 @@ func findGo(ctx context.Context, tools []string, least string) (string, error) {
 		is, _, _ := strings.Cut(strings.TrimSpace(string(out)), " ")
 		switch {
 		case err != nil:
-			unfit = append(unfit, fmt.Sprintf("%s does not run (%v)", tool, err))
+			unfit = append(unfit, fmt.Sprintf("%s failed to run (%v)", tool, err))
 		case version.Compare(is, least) < 0:
 			unfit = append(unfit, tool+" is "+is)
 		default:
 			return tool, nil
 		}
 	}
-	return "", fmt.Errorf(`compiling the agent needs %s or newer, but %s; name one: sudo GOROOT="$(go env GOROOT)" lpmos boot-image build`,
-		least, cmp.Or(strings.Join(unfit, " and "), "no Go was found on the PATH or in /usr/local/go"))
+	return "", fmt.Errorf(`compiling the agent requires %s or newer, but %s; to select a Go installation, run: sudo GOROOT="$(go env GOROOT)" lpmos boot-image build`,
+		least, cmp.Or(strings.Join(unfit, " and "), "Go was not found in PATH or in /usr/local/go"))
 }

@@ -134,7 +134,7 @@ func (b *build) fetchArches(ctx context.Context) ([]arch, []*kernel, error) {
 	}
 	_, wanted := b.kernels[arm64.debian]
 	if _, missing := errors.AsType[*unavailable](err); missing && !wanted {
-		b.log("warning: this boot image lacks arm64, whose packages are not available: %v", err)
+		b.log("warning: this boot image will not support arm64, because the packages are not available: %v", err)
 		return []arch{amd64}, []*kernel{x86}, nil
 	}
 	return []arch{amd64, arm64}, []*kernel{x86, arm}, err
@@ -153,7 +153,7 @@ func (u *unavailable) Unwrap() error { return u.error }
 
 // fetch returns the kernel of an architecture, and adds its loaders, all or none.
 func (b *build) fetch(ctx context.Context, a arch) (*kernel, error) {
-	b.log("looking up the kernel and the loaders for %s", a.debian)
+	b.log("looking up the kernel and bootloaders for %s", a.debian)
 	k, err := b.kernelFor(ctx, a)
 	if err != nil {
 		return nil, err
@@ -208,9 +208,9 @@ func (b *build) addAgent(ctx context.Context, a arch, c contents) error {
 		limit += additionsLimit
 	}
 	if size := len(k.image) + len(initrd); size > limit {
-		return fmt.Errorf("kernel and initramfs for %s have %d bytes, more than %d; leave out some modules or firmware", a.debian, size, limit)
+		return fmt.Errorf("the kernel and initramfs for %s total %d bytes, which exceeds the limit of %d; remove some modules or firmware", a.debian, size, limit)
 	}
-	b.log("kernel %s %d bytes, initramfs with %d modules and %d firmware files %d bytes", k.Version, len(k.image), len(c.modules), len(c.firmware), len(initrd))
+	b.log("kernel %s: %d bytes; initramfs with %d modules and %d firmware files: %d bytes", k.Version, len(k.image), len(c.modules), len(c.firmware), len(initrd))
 	vmlinuz := k.image
 	if a.packed {
 		vmlinuz, err = pack(vmlinuz)

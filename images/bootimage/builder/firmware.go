@@ -57,7 +57,7 @@ func (b *build) fetchFirmware(ctx context.Context) error {
 			return ctx.Err()
 		}
 		if err != nil {
-			b.log("warning: this boot image lacks the firmware in %s, so cards that need it will not start; the mirror needs Debian's non-free-firmware: %v", f.folder, err)
+			b.log("warning: this boot image lacks the firmware in %s, so devices that require it will not work; use a mirror with Debian's non-free-firmware component: %v", f.folder, err)
 			continue
 		}
 		source, err := firmwareOfPackage(p, tree)
@@ -93,7 +93,7 @@ func (b *build) givenFirmware(ctx context.Context, value string) (firmwareSource
 	case isDeb(value):
 		unpack = b.packages.UnpackFile
 	case err == nil:
-		return firmwareSource{}, errors.New("a driver finds a file by its path below /lib/firmware; put it at that path below a directory, and give the directory")
+		return firmwareSource{}, errors.New("drivers load firmware by its path relative to /lib/firmware; put the file in a directory with the same layout, and specify that directory")
 	case !packageName.MatchString(value):
 		return firmwareSource{}, err
 	}
@@ -135,7 +135,7 @@ func filesBelow(dir string) (names []string, err error) {
 		return nil
 	})
 	if err == nil && len(names) == 0 {
-		return nil, errors.New("it holds no files")
+		return nil, errors.New("the directory contains no files")
 	}
 	return names, err
 }
@@ -186,7 +186,7 @@ func firmwareFor(sources []firmwareSource, asked []string) ([]firmwareFile, erro
 			size += len(file.data) - len(byName[name].data)
 			byName[name] = file
 			if size > firmwareLimit {
-				return nil, &AdditionError{"firmware", s.given, fmt.Errorf("with it, firmware takes more than %d MiB of a machine's memory; give a directory with only the files that your cards need", firmwareLimit>>20)}
+				return nil, &AdditionError{"firmware", s.given, fmt.Errorf("the firmware would use more than %d MiB of machine memory in total; specify a directory with only the files that your hardware needs", firmwareLimit>>20)}
 			}
 		}
 	}
@@ -197,7 +197,7 @@ func firmwareFor(sources []firmwareSource, asked []string) ([]firmwareFile, erro
 func checkFirmwareIsAskedFor(sources []firmwareSource, asked []string) error {
 	for _, s := range sources {
 		if s.given != "" && len(s.pick(asked)) == 0 {
-			return &AdditionError{"firmware", s.given, errors.New("no driver of the boot image asks for a file of it; add the driver as a module, or give a directory, of which every file is taken")}
+			return &AdditionError{"firmware", s.given, errors.New("no driver in the boot image uses this firmware; add the driver with --module, or specify a directory to include all of its files")}
 		}
 	}
 	return nil

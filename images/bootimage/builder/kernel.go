@@ -42,7 +42,7 @@ func (b *build) kernelFor(ctx context.Context, a arch) (*kernel, error) {
 		return nil, &unavailable{err}
 	}
 	if missing != nil {
-		b.log("warning: the mirror does not have Linux %s for %s, so the agent gets %s, which does not know recent cards; name a mirror of bookworm-security in LPMOS_DEBIAN_SECURITY_MIRROR and build again",
+		b.log("warning: the mirror does not have Linux %s for %s, so the agent will use %s, which lacks drivers for recent hardware; set LPMOS_DEBIAN_SECURITY_MIRROR to a bookworm-security mirror and build again",
 			series, a.debian, k.Version)
 		return b.openOther(k, a)
 	}
@@ -70,10 +70,10 @@ func (b *build) openOther(other debian.Kernel, a arch) (*kernel, error) {
 	}
 	program, err := efi.Read(bytes.NewReader(k.image), int64(len(k.image)))
 	if err != nil {
-		return nil, fmt.Errorf("kernel %s is not one that UEFI can start (CONFIG_EFI_STUB): %w", k.Version, err)
+		return nil, fmt.Errorf("kernel %s cannot boot on UEFI (CONFIG_EFI_STUB is required): %w", k.Version, err)
 	}
 	if len(program.SignedBy) == 0 {
-		b.log("warning: kernel %s is not signed, so machines with Secure Boot will not start it", k.Version)
+		b.log("warning: kernel %s is not signed, so machines with Secure Boot will not boot it", k.Version)
 	}
 	var lacks []string
 	k.drivers = nil

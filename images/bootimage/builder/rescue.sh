@@ -57,12 +57,12 @@ argument() {
 serve_ssh() {
   until timeout 20 wget -q -O /root/.ssh/authorized_keys "$(argument keys)"; do sleep 2; done
   if ! [ -s /root/.ssh/authorized_keys ]; then
-    say "SSH is off, because this machine's preset has no SSH keys."
+    say "SSH is disabled because this machine's preset has no SSH keys."
     return
   fi
   dropbearkey -t ed25519 -f /etc/dropbear/key >/etc/dropbear/key.txt
   dropbear -s -r /etc/dropbear/key || return
-  say "SSH lets root in with the preset's keys. $(grep Fingerprint /etc/dropbear/key.txt)"
+  say "SSH is enabled for root with the preset's keys. $(grep Fingerprint /etc/dropbear/key.txt)"
   key=$(grep '^ssh-' /etc/dropbear/key.txt | cut -d ' ' -f 2 | sed 's/+/%2B/g')
   until timeout 20 wget -q -O /dev/null --post-data "hostname=rescue&pub_key_ed25519=ssh-ed25519+$key" "$(argument up)"; do sleep 10; done
 }
@@ -85,9 +85,9 @@ for tty in $(cat /sys/class/tty/console/active); do
   [ "$tty" = tty0 ] && tty=tty1
   {
     echo
-    echo "LPMOS rescue: a shell in memory. No disk is mounted, and nothing was written."
-    echo "\"ip address\" shows the network, \"lsscsi\" and /sys/block the disks. \"reboot\" boots the machine's own disk."
-    echo "mdadm, lvm, e2fsck and xfs_repair are here."
+    echo "LPMOS rescue: running from RAM. No disks are mounted, and nothing was written."
+    echo "Run \"ip address\" to show the network, \"lsscsi\" or \"ls /sys/block\" to list disks, and \"reboot\" to boot the local disk."
+    echo "Available tools: mdadm, lvm, e2fsck and xfs_repair."
   } >"/dev/$tty"
   console "$tty" &
 done

@@ -66,7 +66,7 @@ func (t *toolbox) add(dir, name string) error {
 	data, part := t.find(name)
 	program, err := elf.NewFile(bytes.NewReader(data))
 	if err != nil {
-		return fmt.Errorf("the rescue system needs %s, which none of its packages has", name)
+		return fmt.Errorf("the rescue system requires %s, which was not found in its packages", name)
 	}
 	t.archive.File(dir+name, 0o755, data)
 	part.Files = append(part.Files, bootimage.PartFile{Path: dir + name, SHA256: digest(data)})

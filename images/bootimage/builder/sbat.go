@@ -17,7 +17,7 @@ type SBATLevelError struct {
 }
 
 func (e *SBATLevelError) Error() string {
-	return fmt.Sprintf("%s of shim-signed %s sets SBAT level %s, and LPMOS expects %s. "+
+	return fmt.Sprintf("%s from shim-signed %s sets SBAT level %s, but LPMOS expects %s. "+
 		"Under Secure Boot, every machine that boots the agent would require %s from then on, and refuse older bootloaders",
 		e.Shim, e.Version, e.Level.Date, bootimage.SBATLevel, sbat.Requirements(e.Level))
 }
@@ -26,7 +26,7 @@ func (e *SBATLevelError) Error() string {
 func checkSBATLevel(name, version string, shim []byte, accepted []string) error {
 	level, err := sbat.LevelSetBy(shim)
 	if err != nil {
-		return fmt.Errorf("cannot tell which SBAT level %s of shim-signed %s sets: %w", name, version, err)
+		return fmt.Errorf("cannot determine the SBAT level set by %s from shim-signed %s: %w", name, version, err)
 	}
 	if level.Date != bootimage.SBATLevel && !slices.Contains(accepted, level.Date) {
 		return &SBATLevelError{Shim: name, Version: version, Level: level}

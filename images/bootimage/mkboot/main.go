@@ -15,9 +15,9 @@ import (
 
 func main() {
 	agent := flag.String("agent", "bin/lpmos-agent", "the agent's static binary, which becomes /init")
-	agentARM64 := flag.String("agent-arm64", "", "the same for arm64; without it, the image boots only x86-64 machines")
-	out := flag.String("out", "images/bootimage/assets", "folder to write to")
-	cache := flag.String("cache", "build/cache", "folder that keeps fetched packages")
+	agentARM64 := flag.String("agent-arm64", "", "static agent binary for arm64; without it, the image boots only x86-64 machines")
+	out := flag.String("out", "images/bootimage/assets", "output directory")
+	cache := flag.String("cache", "build/cache", "cache directory for downloaded packages")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
 	defer stop()
@@ -41,7 +41,7 @@ func run(ctx context.Context, packages debian.Cache, agent, agentARM64, out stri
 			continue
 		}
 		if agents[arch], err = os.ReadFile(path); err != nil {
-			return fmt.Errorf("the agent: %w; run: make agent", err)
+			return fmt.Errorf("cannot read the agent binary: %w; run: make agent", err)
 		}
 	}
 	built := func(_ context.Context, arch string) ([]byte, error) { return agents[arch], nil }

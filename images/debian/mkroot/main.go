@@ -22,7 +22,7 @@ func main() {
 
 func run(args []string) error {
 	if len(args) < 2 {
-		return errors.New("usage: mkroot RELEASE TARGET [OPTION OF MMDEBSTRAP...]")
+		return errors.New("usage: mkroot RELEASE TARGET [MMDEBSTRAP-OPTION...]")
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
 	defer stop()

@@ -43,7 +43,7 @@ for member in "$array"/dev-*; do
 	installed=yes
 done
 if [ $installed = no ]; then
-	echo "grub-install: the array of /boot has no working partition; see /proc/mdstat" >&2
+	echo "grub-install: the /boot array has no working member; see /proc/mdstat" >&2
 	exit 1
 fi
 exit $status
