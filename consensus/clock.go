@@ -219,9 +219,9 @@ func (n *Node) watchClock() {
 	problem := n.clockProblem()
 	switch {
 	case problem != "" && !c.wasWrong:
-		n.log.Error("ALARM: this node's clock is wrong", "problem", problem)
+		n.log.Error("ALARM: this node's clock is out of sync", "problem", problem)
 	case problem == "" && c.wasWrong:
-		n.log.Info("this node's clock agrees with the cluster again")
+		n.log.Info("this node's clock is back in sync with the cluster")
 	}
 	c.wasWrong = problem != ""
 }

@@ -43,7 +43,7 @@ func (n *Node) clockError(id string, off time.Duration) ClockError {
 	if days := off.Abs().Hours() / 24; days >= 2 {
 		amount = fmt.Sprintf("%.0f days", days)
 	}
-	return ClockError{fmt.Sprintf("The clock of node %[1]s is %[2]s %[3]s the rest of the cluster, so %[1]s accepts no changes from users. "+
+	return ClockError{fmt.Sprintf("The clock on node %[1]s is %[2]s %[3]s the rest of the cluster, so %[1]s is rejecting changes from users. "+
 		"Run sudo timedatectl set-ntp true on %[1]s, or use another node. If its clock is right, correct the other nodes' clocks.",
 		n.nameOf(id), amount, way)}
 }
@@ -112,7 +112,7 @@ func (n *Node) checkClock(ctx context.Context, body fleet.Body) error {
 	err := n.retry(ctx, func(raft.ServerID, string) error {
 		n.surveyClocks(ctx)
 		if !n.clocks.isInformed() {
-			return errors.New("this node has not yet compared its clock with the other nodes'")
+			return errors.New("this node has not checked its clock against the other nodes yet")
 		}
 		return nil
 	})

@@ -80,10 +80,10 @@ type Config struct {
 
 func (c Config) withDefaults() (Config, error) {
 	if c.Dir == "" {
-		return c, errors.New("open node: no data directory given")
+		return c, errors.New("open node: a data directory is required")
 	}
 	if c.Logger == nil {
-		return c, errors.New("open node: no logger given")
+		return c, errors.New("open node: a logger is required")
 	}
 	c.Heartbeat = cmp.Or(c.Heartbeat, 500*time.Millisecond)
 	c.SettleAfter = cmp.Or(c.SettleAfter, 10*time.Second)

@@ -66,7 +66,7 @@ func (d *dataDir) prepare(wantID string) error {
 	}
 	if have == 0 {
 		if d.has(dbFile) {
-			return fmt.Errorf("%w: %s holds a log but no file %q", ErrCorrupt, d.path, formatFile)
+			return fmt.Errorf("%w: %s contains a Raft log, but file %q is missing", ErrCorrupt, d.path, formatFile)
 		}
 		if err := d.write(formatFile, strconv.Itoa(format)); err != nil {
 			return err
@@ -92,11 +92,11 @@ func KeptID(dir string) (string, error) {
 	}
 	b, err := os.ReadFile(filepath.Join(dir, idFile))
 	if err != nil && !errors.Is(err, os.ErrNotExist) {
-		return "", fmt.Errorf("read node id: %w", err)
+		return "", fmt.Errorf("read node ID: %w", err)
 	}
 	id := strings.TrimSpace(string(b))
 	if _, err := os.Stat(filepath.Join(dir, dbFile)); err == nil && id == "" {
-		return "", fmt.Errorf("%w: %s holds a log but no file %q", ErrCorrupt, dir, idFile)
+		return "", fmt.Errorf("%w: %s contains a Raft log, but file %q is missing", ErrCorrupt, dir, idFile)
 	}
 	return id, nil
 }
@@ -176,13 +176,13 @@ func readFormat(path string) (int, error) {
 	}
 	v, err := strconv.Atoi(strings.TrimSpace(string(b)))
 	if err != nil || v < 1 {
-		return 0, fmt.Errorf("%w: %s holds no version number", ErrCorrupt, name)
+		return 0, fmt.Errorf("%w: %s does not contain a version number", ErrCorrupt, name)
 	}
 	if v > format {
 		return 0, fmt.Errorf("data directory %s was %w (format %d); upgrade this node", path, ErrNewer, v)
 	}
 	if v < format {
-		return 0, fmt.Errorf("data directory %s was written by an lpmos older than any release (format %d): take a backup with it, and restore that with this one into another directory", path, v)
+		return 0, fmt.Errorf("data directory %s was written by a pre-release lpmos (format %d); create a backup with that version, then restore it into a new directory with this version", path, v)
 	}
 	return v, nil
 }
@@ -203,7 +203,7 @@ func lockDir(path string) (*flock.File, error) {
 		if b, err := io.ReadAll(io.LimitReader(f, 20)); err == nil && len(b) > 0 {
 			holder = "process " + strings.TrimSpace(string(b))
 		}
-		return nil, fmt.Errorf("%w by %s (%s): stop it, or give this node another data directory", ErrInUse, holder, path)
+		return nil, fmt.Errorf("%w by %s (%s); stop that process, or use another data directory", ErrInUse, holder, path)
 	}
 	err = f.Truncate(0)
 	if err == nil {

@@ -40,7 +40,7 @@ const keepSnapshots = 2
 func openDisk(d *dataDir, c Config) (*disk, error) {
 	if _, err := os.Stat(d.file(dbFile)); errors.Is(err, os.ErrNotExist) {
 		if err := makeLog(d, c); err != nil {
-			return nil, fmt.Errorf("create the log: %w", err)
+			return nil, fmt.Errorf("create the Raft log: %w", err)
 		}
 	}
 	return openLog(d, c.Logger, false)
@@ -75,7 +75,7 @@ func makeLog(d *dataDir, c Config) error {
 		return err
 	}
 	if list, err := snaps.List(); err != nil || len(list) > 0 {
-		return fmt.Errorf("%w: %s holds snapshots but no log", ErrCorrupt, d.path)
+		return fmt.Errorf("%w: %s contains snapshots but no Raft log", ErrCorrupt, d.path)
 	}
 	tmp := d.file(dbFile + ".new")
 	if err := os.Remove(tmp); err != nil && !errors.Is(err, os.ErrNotExist) {
@@ -178,7 +178,7 @@ func (k *disk) verify() (err error) {
 		return nil
 	}
 	if err != nil || term < l.Term {
-		return fmt.Errorf("%w: %s: term %d behind a log of term %d (%v)", ErrCorrupt, k.path, term, l.Term, err)
+		return fmt.Errorf("%w: %s: stored term %d is older than log term %d (%v)", ErrCorrupt, k.path, term, l.Term, err)
 	}
 	_, errTerm := promises.GetUint64([]byte(boltcheck.KeyVoteTerm))
 	_, errCand := promises.Get([]byte(boltcheck.KeyVoteCand))

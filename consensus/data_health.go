@@ -70,7 +70,7 @@ func (g *diskHealth) write(f, undo func() error) error {
 		select {
 		case <-before:
 		case <-timer.C:
-			return g.note(fmt.Errorf("%w for %v, with a write that began earlier", errHangs, g.deadline))
+			return g.note(fmt.Errorf("%w for %v (an earlier write is still pending)", errHangs, g.deadline))
 		}
 	}
 	done := make(chan struct{})

@@ -38,17 +38,17 @@ func (n *Node) openOrRefill() (*disk, error) {
 		}
 		damage = err
 	} else {
-		damage = fmt.Errorf("%w: %s has lost its log", ErrCorrupt, n.dir.path)
+		damage = fmt.Errorf("%w: the Raft log is missing from %s", ErrCorrupt, n.dir.path)
 	}
 	if len(others) == 0 || n.caller == nil {
 		return nil, damage
 	}
-	n.log.Error("the log of this node is damaged; asking the other nodes for a new copy", "error", damage)
+	n.log.Error("this node's Raft log is corrupt; requesting a new copy from the other nodes", "error", damage)
 	if err := n.askForRefill(others, refillTime); err != nil {
 		return nil, errors.Join(damage, fmt.Errorf("and no other node can provide a new copy yet: %w", err))
 	}
 	if err := n.putAside(); err != nil {
-		return nil, fmt.Errorf("put the damaged log aside: %w", err)
+		return nil, fmt.Errorf("move the corrupt Raft log aside: %w", err)
 	}
 	cfg.Join = true
 	return openDisk(n.dir, cfg)
@@ -91,7 +91,7 @@ func (n *Node) putAside() error {
 			return err
 		}
 	}
-	n.log.Warn("the old log was moved aside and can be deleted", "folder", to)
+	n.log.Warn("the old Raft log was moved aside and can be deleted", "folder", to)
 	return syncDir(n.dir.path)
 }
 

@@ -11,19 +11,19 @@ import (
 var (
 	// ErrNotReady says that the command was not taken: the node is starting,
 	// closing, or has no leader. Asking again later is safe.
-	ErrNotReady = errors.New("this node cannot take commands now; try again")
+	ErrNotReady = errors.New("this node cannot accept changes right now; try again")
 
 	// ErrUncertain says that the command may or may not have been agreed on: the
 	// node stopped, its disk failed or the caller gave up while it was under way.
 	// Look at the state before asking again.
-	ErrUncertain = errors.New("it is not known whether the command was carried out; check before you repeat it")
+	ErrUncertain = errors.New("the change may or may not have been applied; check before you try again")
 
 	// ErrCutOff says that no majority of the cluster is in reach: nothing was
 	// taken, and nothing new can be decided until it is. It is an ErrNotReady.
 	ErrCutOff = fmt.Errorf("%s: %w", roster.Disconnected, ErrNotReady)
 
 	// ErrNoSpace says that the disk has no room for the log.
-	ErrNoSpace = errors.New("the disk of this node has no room for its log: nothing can be written until space is freed; machines still boot")
+	ErrNoSpace = errors.New("this node's disk is full, so no changes can be saved until space is freed; machines can still boot")
 
 	// ErrTooOld says that the events asked for are no longer kept here, or never
 	// were. Start again with SnapshotAndWatch.
@@ -37,26 +37,26 @@ var (
 	ErrClosed = errors.New("watcher closed")
 
 	// ErrCorrupt says that the contents of the data directory are damaged.
-	ErrCorrupt = errors.New("data directory is damaged; restore it from a backup, or move it away and let the node start empty")
+	ErrCorrupt = errors.New("data directory is corrupt; restore it from a backup, or move it aside to start the node with no data")
 
 	// ErrNewer says that the data directory was written by a newer version.
-	ErrNewer = errors.New("made by a newer lpmos")
+	ErrNewer = errors.New("created by a newer version of lpmos")
 
 	// ErrInUse says that another process has the data directory open.
 	ErrInUse = errors.New("data directory is in use")
 
 	// ErrStorage says that the node stopped because it could not write its log.
-	ErrStorage = errors.New("the log cannot be written; the node has stopped: free some space or fix the disk, then start it again")
+	ErrStorage = errors.New("the node stopped because it cannot write its Raft log; free up space or fix the disk, then restart the node")
 
 	// ErrDuplicate says that the node stopped because another one runs with the same id.
 	ErrDuplicate = errors.New("this data directory is a copy")
 
 	// ErrDiverged says that the node stopped because its state differs from the majority's.
-	ErrDiverged = errors.New("the state of this node differs from that of the others; start it again (lpmos up) and it will copy theirs")
+	ErrDiverged = errors.New("this node's state diverged from the cluster; restart the node (lpmos up) to resync it")
 
 	// ErrApply says that a committed entry could not be applied, so the node
 	// stopped rather than diverge from the others.
-	ErrApply = errors.New("a committed entry could not be applied; the node has stopped")
+	ErrApply = errors.New("the node stopped because it failed to apply a committed log entry")
 )
 
 // notReady marks the reason why a command was not taken as an ErrNotReady.

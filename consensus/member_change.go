@@ -130,7 +130,7 @@ func (n *Node) changeHere(ctx context.Context, c change) error {
 	s, known := n.server(c.ID)
 	name := n.nameOf(c.ID)
 	if !known && c.Op != opAdmit && c.ID != "" {
-		return &fleet.Error{Code: fleet.NotFound, Message: fmt.Sprintf("there is no node %s in this cluster; lpmos node list shows them", c.ID)}
+		return &fleet.Error{Code: fleet.NotFound, Message: fmt.Sprintf("node %s not found in this cluster; run lpmos node list to see all nodes", c.ID)}
 	}
 	voter := known && s.Suffrage == raft.Voter
 	if voter && n.voters() == 1 && (c.Op == opRemove || c.Op == opDemote || c.Op == opRefill) {
@@ -139,7 +139,7 @@ func (n *Node) changeHere(ctx context.Context, c change) error {
 	if c.ID == n.dir.id && (c.Op == opRemove || c.Op == opDemote || c.Op == opRefill) {
 		// The next leader carries it out and answers.
 		if err := n.handOver(""); err != nil {
-			return fmt.Errorf("hand over leadership before leaving: %w", err)
+			return fmt.Errorf("transfer leadership before leaving: %w", err)
 		}
 		return ErrNotReady
 	}
@@ -169,7 +169,7 @@ func (n *Node) changeHere(ctx context.Context, c change) error {
 			return n.record(ctx, fleet.SeatNode{ID: c.ID, By: c.By})
 		}
 		if !n.peers.get(c.ID).up {
-			return refused("%s is unreachable; making it a voter would weaken the cluster", name)
+			return refused("%s is unreachable; promoting it to voter would put quorum at risk", name)
 		}
 		if n.peers.get(c.ID).status.Filling {
 			return fmt.Errorf("%w: %s cannot vote until it has caught up", ErrNotReady, name)
@@ -191,11 +191,11 @@ func (n *Node) changeHere(ctx context.Context, c change) error {
 		case c.ID == n.dir.id:
 			return nil
 		case c.ID != "" && !voter:
-			return refused("%s is a standby and cannot lead; promote it first", name)
+			return refused("%s is a standby and cannot become leader; promote it first", name)
 		case n.voters() == 1:
-			return refused("there is no other voting node to lead; promote one first (lpmos node promote NODE)")
+			return refused("no other voter can become leader; promote a node first (lpmos node promote NODE)")
 		case n.stillLags(c.ID): // Raft would take no command until it has caught up
-			return refused("%s is lagging; it can lead when lpmos node list shows that it has caught up", name)
+			return refused("%s is lagging; it can become leader when lpmos node list shows that it has caught up", name)
 		}
 		if err := n.handOver(c.ID); err != nil {
 			return refused("could not transfer leadership: %v", err)
@@ -208,7 +208,7 @@ func (n *Node) changeHere(ctx context.Context, c change) error {
 		if err := n.await(f); err != nil {
 			return fmt.Errorf("%s %s: %w", c.Op, name, err)
 		}
-		n.log.Info("the members have changed", slog.String("change", c.Op), slog.String("node", name))
+		n.log.Info("cluster membership changed", slog.String("change", c.Op), slog.String("node", name))
 	}
 	if c.Op == opPromote {
 		if err := n.record(ctx, fleet.SeatNode{ID: c.ID, By: c.By}); err != nil {

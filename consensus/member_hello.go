@@ -67,7 +67,7 @@ func (n *Node) hear(ctx context.Context, id string, h hello) peerStatus {
 	if known := string(s.Address); h.Address != known && n.runsAt(ctx, id, known, h.Lineage) {
 		status.YouRunAt = known
 		n.peers.duplicates.Store(id, sighted{h.Address, time.Now()})
-		n.log.Error("ALARM: a node was started twice, from copies of one data directory", "node", n.nameOf(id), "address", known, "copy", h.Address)
+		n.log.Error("ALARM: two nodes are running from copies of the same data directory", "node", n.nameOf(id), "address", known, "copy", h.Address)
 		return status
 	}
 	were, current := n.past.note(id, h.Claim)
@@ -107,18 +107,18 @@ func (n *Node) greet(id, address string) (status peerStatus, err error) {
 	case !n.mayTalk(status.ID): // one that was given up in a recovery still counts us in
 		return status, fmt.Errorf("the node at %s is not a member of the cluster", address)
 	case status.YouRunAt != "":
-		n.fail(fmt.Errorf("%w: node %s already runs at %s. To add a node, empty this data directory and run lpmos node token on another node",
+		n.fail(fmt.Errorf("%w: node %s is already running at %s. To add a node, empty this data directory and run lpmos node token on another node",
 			ErrDuplicate, n.nameOf(n.dir.id), status.YouRunAt))
 		return status, ErrDuplicate
 	case id != "" && status.ID != id:
-		return status, fmt.Errorf("node %s answers at its address", n.nameOf(status.ID))
+		return status, fmt.Errorf("a different node (%s) responded at this address", n.nameOf(status.ID))
 	}
 	if status.ID != n.dir.id {
 		n.clocks.note(status.ID, status.Time, asked)
 	}
 	// Judged here and now, because hellos may overtake each other.
 	if _, ok := status.YouWere.Advance(n.claim()); !ok && !n.outdated.Swap(true) {
-		n.log.Error("ALARM: the data directory was put back from an older copy; this node will not vote until it has caught up", "noticed_by", n.nameOf(status.ID))
+		n.log.Error("ALARM: the data directory was restored from an older copy; this node will not vote until it has caught up", "noticed_by", n.nameOf(status.ID))
 	}
 	for other, at := range status.Reaches {
 		if other != n.dir.id && !n.peers.get(other).up && recent(&n.peers.moved, other, unreachableAfter) == "" {
@@ -142,7 +142,7 @@ func (n *Node) recordMoves() (err error) {
 		if i := slices.IndexFunc(recorded, func(o raft.Server) bool { return o.Address == s.Address }); i >= 0 {
 			err = errors.Join(err, put(recorded[i], string(recorded[i].ID)))
 		}
-		n.log.Info("a node has a new address", "node", n.nameOf(string(s.ID)), "address", address)
+		n.log.Info("node address changed", "node", n.nameOf(string(s.ID)), "address", address)
 		err = errors.Join(err, put(s, address))
 	}
 	return err

@@ -130,7 +130,7 @@ func (n *Node) ownStatus() peerStatus {
 		st.News = n.cfg.News()
 	}
 	if n.outdated.Load() {
-		st.Problem = "its data directory was put back from an older copy, so it cannot vote until it has caught up"
+		st.Problem = "its data directory was restored from an older copy, so it cannot vote until it has caught up"
 	}
 	if err := n.health.state(); err != nil {
 		st.Problem = err.Error()
@@ -205,7 +205,7 @@ func (n *Node) logAbsence(id string, last time.Time) time.Time {
 		return last
 	}
 	name := n.nameOf(id)
-	n.log.Error("ALARM: a node has been unreachable for more than a day; if it is gone for good, run lpmos node remove "+name, "node", name)
+	n.log.Error("ALARM: a node has been unreachable for more than a day; if it is permanently lost, run lpmos node remove "+name, "node", name)
 	return now
 }
 

@@ -25,10 +25,10 @@ func (n *Node) reconcileMembers() {
 	}
 	name := n.nameOf(s.id)
 	if err := n.carryOut(s); err != nil {
-		n.log.Warn("could not adjust the members", slog.String("step", string(s.kind)), slog.String("node", name), slog.Any("error", err))
+		n.log.Warn("failed to adjust cluster membership", slog.String("step", string(s.kind)), slog.String("node", name), slog.Any("error", err))
 		return
 	}
-	n.log.Info("adjusted the members", slog.String("step", string(s.kind)), slog.String("node", name), slog.String("because", s.why))
+	n.log.Info("adjusted cluster membership", slog.String("step", string(s.kind)), slog.String("node", name), slog.String("because", s.why))
 }
 
 func (n *Node) carryOut(s step) error {
@@ -97,6 +97,6 @@ func (n *Node) makeRoom(id string) error {
 	if err := n.await(n.raft.DemoteVoter(raft.ServerID(least.id), 0, memberTime)); err != nil {
 		return fmt.Errorf("make room for one more voter: %w", err)
 	}
-	n.log.Info("the members have changed", slog.String("change", opDemote), slog.String("node", n.nameOf(least.id)), slog.String("because", "another node was promoted"))
+	n.log.Info("cluster membership changed", slog.String("change", opDemote), slog.String("node", n.nameOf(least.id)), slog.String("because", "another node was promoted"))
 	return nil
 }

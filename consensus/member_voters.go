@@ -82,14 +82,14 @@ func nextStep(now time.Time, members []voterState, settle time.Duration) (s step
 	if i := slices.IndexFunc(members, func(x voterState) bool { return x.leader && x.standsBy }); i >= 0 {
 		for _, v := range voters {
 			if !v.leader && v.up && !v.standsBy {
-				return step{yield, v.id, "the leader was made a standby"}, true
+				return step{yield, v.id, "the leader was demoted to standby"}, true
 			}
 		}
 	}
 	switch {
 	case len(voters) > want || len(voters) > 1 && len(voters)%2 == 0 && len(candidates) == 0:
 		if x, ok := leastNeeded(voters, in); ok && enough(voters, x.id) {
-			return step{demote, x.id, "there are more voters than are needed"}, true
+			return step{demote, x.id, "the cluster has more voters than it needs"}, true
 		}
 	case len(candidates) == 0:
 	case len(voters) < want && (len(voters)%2 == 0 || len(candidates) > 1):
@@ -103,7 +103,7 @@ func nextStep(now time.Time, members []voterState, settle time.Duration) (s step
 			case in[v.region]-in[best.region] >= 2:
 				return step{promote, best.id, "its region has fewer voters"}, true
 			case v.standsBy:
-				return step{promote, best.id, "it replaces a voter that was made a standby"}, true
+				return step{promote, best.id, "it replaces a voter that was demoted to standby"}, true
 			}
 		}
 	}

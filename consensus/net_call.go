@@ -55,7 +55,7 @@ func newCaller(network peernet.Network) *http.Client {
 // base + "/x/" are answered by its Config.Calls.
 func (n *Node) Call(nodeID string) (*http.Client, string, error) {
 	if n.caller == nil {
-		return nil, "", errors.New("this node has no connections to others")
+		return nil, "", errors.New("this node is not connected to other nodes")
 	}
 	if s, ok := n.server(nodeID); ok {
 		return n.caller, "http://" + string(s.Address), nil

@@ -76,7 +76,7 @@ func (n *Node) whyStopped() error {
 	if err := n.failure(); err != nil {
 		return err
 	}
-	return fmt.Errorf("%w: it is closing", ErrNotReady)
+	return fmt.Errorf("%w: the node is shutting down", ErrNotReady)
 }
 
 // newCommand gives a body an id and the time.
@@ -138,7 +138,7 @@ func (n *Node) commitCommand(ctx context.Context, c fleet.Command) (outcome, err
 		return outcome{}, err
 	}
 	if len(raw) > maxEntry {
-		return outcome{}, &fleet.Error{Code: fleet.Invalid, Message: fmt.Sprintf("the command has %d bytes; the limit is %d", len(raw), maxEntry)}
+		return outcome{}, &fleet.Error{Code: fleet.Invalid, Message: fmt.Sprintf("the request is %d bytes, which exceeds the limit of %d", len(raw), maxEntry)}
 	}
 	applied := n.waiters.add(c.ID)
 	defer n.waiters.drop(c.ID)

@@ -94,7 +94,7 @@ func (n *Node) Defer(body fleet.Body) error {
 		}
 	}
 	if len(d.list) >= deferredLimit(body) {
-		return fmt.Errorf("%d reports are already waiting for a majority", len(d.list))
+		return fmt.Errorf("%d reports are already waiting for quorum", len(d.list))
 	}
 	d.list = append(d.list, n.newCommand(body))
 	if err := d.save(); err != nil {
@@ -126,9 +126,9 @@ func (n *Node) proposeDeferred() {
 	for _, c := range d.all() {
 		switch _, err := n.Propose(n.ctx, c.Body); {
 		case err == nil:
-			n.log.Info("recorded a machine's report that was waiting for a majority")
+			n.log.Info("recorded a machine report that was waiting for quorum")
 		case fleet.ErrorCode(err) != "":
-			n.log.Warn("a machine's report that was waiting for a majority is out of date", "reason", err)
+			n.log.Warn("a machine report that was waiting for quorum is out of date", "reason", err)
 		default:
 			return // try again later
 		}

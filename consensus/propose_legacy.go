@@ -35,7 +35,7 @@ func readFrame(r io.Reader, limit uint32) ([]byte, error) {
 		return nil, err
 	}
 	if size > limit {
-		return nil, fmt.Errorf("the frame has %d bytes; the limit is %d", size, limit)
+		return nil, fmt.Errorf("the frame is %d bytes, which exceeds the limit of %d", size, limit)
 	}
 	var b bytes.Buffer // grows with what arrives, not with what was announced
 	_, err := io.CopyN(&b, r, int64(size))

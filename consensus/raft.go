@@ -73,7 +73,7 @@ func (n *Node) reconfigure(change func(*raft.ReloadableConfig)) {
 	c := n.raft.ReloadableConfig()
 	change(&c)
 	if err := n.raft.ReloadConfig(c); err != nil {
-		n.log.Error("could not change the settings of Raft", "error", err)
+		n.log.Error("failed to update the Raft configuration", "error", err)
 	}
 }
 

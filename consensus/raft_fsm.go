@@ -43,7 +43,7 @@ func (fsm) StoreConfiguration(uint64, raft.Configuration) {}
 func (n *Node) apply(index uint64, cmds []fleet.Command) {
 	defer func() {
 		if r := recover(); r != nil {
-			n.log.Error("a rule panicked", "index", index, "panic", r, "stack", string(debug.Stack()))
+			n.log.Error("panic while applying a log entry", "index", index, "panic", r, "stack", string(debug.Stack()))
 			n.breakdown(fmt.Errorf("%w (entry %d): panic: %v", ErrApply, index, r))
 		}
 	}()

@@ -133,17 +133,17 @@ func (n *Node) beginTerm(term uint64) {
 	}
 	// Keep trying: the only voter of a cluster is not elected a second time.
 	for err := n.raiseEpoch(); err != nil; err = n.raiseEpoch() {
-		n.log.Error("this node cannot lead until it has started a new epoch", "error", err)
+		n.log.Error("this node cannot act as leader until it starts a new epoch", "error", err)
 		if plain.Sleep(n.ctx, time.Second) != nil || n.raft.State() != raft.Leader {
 			return
 		}
 	}
 	n.leading.Store(term)
 	n.caughtUp()
-	n.log.Info("this node leads the cluster", "term", term)
+	n.log.Info("this node is now the cluster leader", "term", term)
 	n.wg.Go(func() {
 		if _, err := n.commit(n.ctx, fleet.NoteLeader{NodeID: n.dir.id, Name: n.cfg.Name, Term: term}); err != nil && n.ctx.Err() == nil {
-			n.log.Warn("could not record the change of leader", "error", err)
+			n.log.Warn("failed to record the leader change", "error", err)
 		}
 		if n.Leads() {
 			n.setReady(true)
@@ -176,7 +176,7 @@ func (n *Node) handOver(id string) (err error) {
 		if !errors.Is(err, raft.ErrLeadershipTransferInProgress) {
 			tries++
 		} else if plain.Sleep(ctx, retryPause) != nil {
-			return fmt.Errorf("the other node did not answer in time: %w", err)
+			return fmt.Errorf("timed out waiting for the other node: %w", err)
 		}
 	}
 	return err

@@ -79,7 +79,7 @@ func (c logStore) StoreLogs(logs []*raft.Log) error {
 		first.Index, first.Extensions = partKey(l.Index, 0), entryHeader(l)
 		n := parts(first.Extensions)
 		if n > 1<<partBits {
-			return fmt.Errorf("log entry %d has %d bytes, more than can be kept", l.Index, len(l.Data))
+			return fmt.Errorf("log entry %d is too large to store (%d bytes)", l.Index, len(l.Data))
 		}
 		first.Data = l.Data[:min(partBytes, len(l.Data))]
 		out = append(out, &first)
@@ -152,7 +152,7 @@ func (c logStore) join(i uint64, l *raft.Log) error {
 		}
 	}
 	if l.Index = i; wrong || string(own) != string(entryHeader(l)) {
-		return fmt.Errorf("%w: checksum of log entry %d is wrong", ErrCorrupt, i)
+		return fmt.Errorf("%w: checksum mismatch in log entry %d", ErrCorrupt, i)
 	}
 	return nil
 }

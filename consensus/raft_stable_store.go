@@ -55,7 +55,7 @@ func (v stableStore) GetUint64(key []byte) (uint64, error) {
 	b, err := v.BoltStore.Get(key)
 	if err == nil && len(b) != 8 { // as in Get
 		if b, err = stripChecksum(key, b); err == nil && len(b) != 8 {
-			err = fmt.Errorf("%w: %s has %d bytes", ErrCorrupt, key, len(b))
+			err = fmt.Errorf("%w: %s has an invalid length of %d bytes", ErrCorrupt, key, len(b))
 		}
 	}
 	if err != nil {
@@ -76,7 +76,7 @@ func withChecksum(key, val []byte) []byte {
 func stripChecksum(key, b []byte) ([]byte, error) {
 	at := max(0, len(b)-checksumBytes)
 	if !bytes.Equal(b, withChecksum(key, b[:at])) {
-		return nil, fmt.Errorf("%w: the checksum of %s is wrong", ErrCorrupt, key)
+		return nil, fmt.Errorf("%w: checksum mismatch in %s", ErrCorrupt, key)
 	}
 	return b[:at], nil
 }

@@ -37,7 +37,7 @@ func OpenSurvivor(path string, log *slog.Logger) (*Survivor, error) {
 	if found, err := os.ReadDir(path); err != nil {
 		return nil, fmt.Errorf("recover: %w", err)
 	} else if len(found) == 0 {
-		return nil, fmt.Errorf("recover: %s is empty: it is not a node's data directory", path)
+		return nil, fmt.Errorf("recover: %s is empty and is not a node's data directory", path)
 	}
 	d, k, err := openStopped(path, log)
 	if err != nil {
@@ -98,7 +98,7 @@ func (s *Survivor) Others() []roster.Member {
 // next start it begins a new epoch; by and reason go into the audit. After a crash, call it again.
 func (s *Survivor) Recover(by, reason string) error {
 	if len(s.Members) == 1 && s.Members[0].ID == s.Node && s.Members[0].Voter {
-		return fmt.Errorf("node %s is already a cluster of its own: start it with lpmos up", s.Node)
+		return fmt.Errorf("node %s is already a single-node cluster; start it with lpmos up", s.Node)
 	}
 	own := s.Node
 	if s.Members[0].ID == s.Node {

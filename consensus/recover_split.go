@@ -117,13 +117,13 @@ func (n *Node) noteSplit(other otherCluster) {
 }
 
 func (n *Node) describeSplit(other otherCluster) string {
-	const fix = " Decide which cluster to keep. Stop every node of the other, empty their data directories, and join " +
+	const fix = " Decide which cluster to keep. Stop all nodes in the other cluster, empty their data directories, and join " +
 		"them again with lpmos node token. Changes made only in that cluster are lost."
 	if other.Unsure {
-		return fmt.Sprintf("Two clusters may be running: node %s at %s, which was given up in a recovery or restore, "+
+		return fmt.Sprintf("Two clusters may be running: node %s at %s, which was removed by a recovery or restore, "+
 			"is running with its old data.", other.Name, other.Address) + fix
 	}
-	return fmt.Sprintf("Two clusters are running since a recovery or restore: this one (epoch %d), and that of node %s "+
+	return fmt.Sprintf("Two clusters are running after a recovery or restore: this cluster (epoch %d) and the cluster of node %s "+
 		"at %s (epoch %d). Both can erase disks and lease addresses.", n.epoch(), other.Name, other.Address, other.Epoch) + fix
 }
 

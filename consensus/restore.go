@@ -78,11 +78,11 @@ func (r Restoring) fill(d *dataDir) error {
 		what string
 		do   func() error
 	}{
-		{"name the node", func() error { return d.prepare(r.NodeID) }},
-		{"note the new epoch", func() error {
+		{"write the node ID", func() error { return d.prepare(r.NodeID) }},
+		{"record the new epoch", func() error {
 			return d.scheduleEpoch(newEpoch{By: r.By, Reason: fmt.Sprintf("restored from the backup of %s", r.Created.Format("2006-01-02 15:04:05 MST")), NewIdentity: r.NewIdentity})
 		}},
-		{"create the log", func() error { return makeRestoredLog(d.file(dbFile), r.Term) }},
+		{"create the Raft log", func() error { return makeRestoredLog(d.file(dbFile), r.Term) }},
 		{"write the state", func() error { return r.writeState(d) }},
 		{"sync", func() error { return syncDir(d.path) }},
 	}
@@ -138,12 +138,12 @@ func CheckBare(dir string) error {
 	case errors.Is(err, ErrInUse):
 		return err
 	case err != nil:
-		return fmt.Errorf("%s already holds a log, which cannot be read (%w): move it away, or restore into another directory", dir, err)
+		return fmt.Errorf("%s already contains an unreadable Raft log (%w); move the directory aside, or restore into another directory", dir, err)
 	case len(s.Members) > 1:
-		return fmt.Errorf("%s belongs to node %s in a cluster of %d: restoring here would split that cluster in two. Remove the node from its cluster first (lpmos node remove %s, on another node) and move its directory away, or restore into another directory",
+		return fmt.Errorf("%s belongs to node %s in a %d-node cluster, so restoring here would split that cluster. Remove the node first (run lpmos node remove %s on another node) and move its directory aside, or restore into another directory",
 			dir, s.Node, len(s.Members), s.Node)
 	}
-	return fmt.Errorf("%s already belongs to node %s: move it away, or restore into another directory", dir, s.Node)
+	return fmt.Errorf("%s already belongs to node %s; move the directory aside, or restore into another directory", dir, s.Node)
 }
 
 // unfinishedRestore keeps a node from starting empty next to an interrupted restore.
@@ -154,7 +154,7 @@ func unfinishedRestore(dir string) error {
 	if _, err := os.Stat(dir + restoringSuffix); err != nil {
 		return nil
 	}
-	return fmt.Errorf("a restore into %s did not finish: run lpmos restore again, or remove %s to start empty", dir, dir+restoringSuffix)
+	return fmt.Errorf("a restore into %s did not finish; run lpmos restore again, or remove %s to start with no data", dir, dir+restoringSuffix)
 }
 
 func emptyBut(dir, keep string) error {

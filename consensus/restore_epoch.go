@@ -59,7 +59,7 @@ func (n *Node) raiseEpoch() error {
 		return err
 	}
 	n.epochDue.Store(false)
-	n.log.Warn("a new epoch has begun: pending approvals have to be given again", "reason", e.Reason)
+	n.log.Warn("a new cluster epoch started; pending tasks must be approved again", "reason", e.Reason)
 	return nil
 }
 

@@ -131,7 +131,7 @@ func (s *snapshots) checkSum(id string) error {
 		return err
 	}
 	if strings.TrimSpace(string(seal)) != sum {
-		return fmt.Errorf("the checksum of the description of snapshot %s is wrong", id)
+		return fmt.Errorf("checksum mismatch in the metadata of snapshot %s", id)
 	}
 	return nil
 }

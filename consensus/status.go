@@ -51,9 +51,9 @@ func (n *Node) member(s raft.Server, st roster.Status, newest uint64) roster.Mem
 		p = peer{status: n.ownStatus(), at: n.cfg.Now(), up: true}
 	}
 	if at := recent(&n.peers.duplicates, id, duplicateFor); at != "" {
-		p.status.Problem = "a copy of its data directory was started at " + at + " and told to stop; empty that copy"
+		p.status.Problem = "a duplicate node was started from a copy of its data directory at " + at + " and was shut down; delete that copy"
 	} else if errors.Is(p.err, peernet.ErrOtherCluster) {
-		p.status.Problem = "a node of another cluster has its address; if its disk was replaced, run lpmos node remove " + cmp.Or(record.Name, id) + " and lpmos node token"
+		p.status.Problem = "a node from another cluster is using its address; if its disk was replaced, run lpmos node remove " + cmp.Or(record.Name, id) + " and lpmos node token"
 	}
 	m := roster.Member{
 		ID: id, Address: string(s.Address), Voter: s.Suffrage == raft.Voter, Leader: id == st.Leader,
@@ -66,8 +66,8 @@ func (n *Node) member(s raft.Server, st roster.Status, newest uint64) roster.Mem
 	case !st.Quorum || !p.up:
 	case p.status.Leaderless:
 		m.NoLeader = true
-		m.Problem = cmp.Or(m.Problem, "it does not hear from the leader, "+n.nameOf(st.Leader)+
-			"; check the WAN link and the firewall between the two")
+		m.Problem = cmp.Or(m.Problem, "it is not receiving heartbeats from the leader, "+n.nameOf(st.Leader)+
+			"; check the WAN link and the firewall between the two nodes")
 	case n.peers.lagOf(id).lagging:
 		m.Lagging = true
 		m.Problem = cmp.Or(m.Problem, "it is lagging; if it does not catch up, check its WAN link and its disk")

@@ -51,7 +51,7 @@ func CheckFile(path string, buckets ...string) error {
 	}
 	for _, b := range c.buckets {
 		if err == nil && !slices.Contains(buckets, b) {
-			err = fmt.Errorf("it holds a bucket %.20q", b)
+			err = fmt.Errorf("unexpected bucket %.20q", b)
 		}
 	}
 	return err
@@ -69,7 +69,7 @@ func CheckLogPages(f io.ReaderAt, size int64) error {
 	// A bucket with a damaged name would be created again, empty.
 	slices.Sort(c.buckets)
 	if !slices.Equal(c.buckets, []string{bucketConf, bucketLogs}) {
-		return fmt.Errorf("it holds the buckets %q", c.buckets)
+		return fmt.Errorf("unexpected set of buckets %q", c.buckets)
 	}
 	return nil
 }
@@ -135,11 +135,11 @@ func (c *checker) meta(fileSize int64) (root uint64, err error) {
 	}
 	switch {
 	case found == 0:
-		return 0, errors.New("neither root can be read")
+		return 0, errors.New("both meta pages are unreadable")
 	case found == 1:
-		return 0, errors.New("one of the two roots cannot be read")
+		return 0, errors.New("one of the two meta pages is unreadable")
 	case c.end > uint64(fileSize/c.pageSize):
-		return 0, fmt.Errorf("the file has %d bytes, too few for its %d pages", fileSize, c.end)
+		return 0, fmt.Errorf("the file is truncated: %d bytes for %d pages", fileSize, c.end)
 	}
 	return root, nil
 }
@@ -147,7 +147,7 @@ func (c *checker) meta(fileSize int64) (root uint64, err error) {
 // page reads a page with its overflow, which nothing else may have reached.
 func (c *checker) page(id uint64) ([]byte, error) {
 	if id < 2 || id >= c.end {
-		return nil, fmt.Errorf("page %d is outside of the file's %d", id, c.end)
+		return nil, fmt.Errorf("page %d is out of range (the file has %d pages)", id, c.end)
 	}
 	head := make([]byte, boltPageHeader)
 	if _, err := c.f.ReadAt(head, int64(id)*c.pageSize); err != nil {
@@ -155,7 +155,7 @@ func (c *checker) page(id uint64) ([]byte, error) {
 	}
 	pages := 1 + uint64(binary.NativeEndian.Uint32(head[12:]))
 	if own := binary.NativeEndian.Uint64(head); own != id || pages > c.end-id {
-		return nil, fmt.Errorf("page %d says it is %d and %d pages long", id, own, pages)
+		return nil, fmt.Errorf("page %d has an invalid header (ID %d, length %d pages)", id, own, pages)
 	}
 	for i := id; i < id+pages; i++ {
 		if _, twice := c.reached[i]; twice {
@@ -184,10 +184,10 @@ func (c *checker) tree(id uint64, min, end []byte) (greatest []byte, err error) 
 func (c *checker) elements(b []byte, id uint64, min, end []byte) (greatest []byte, err error) {
 	flags, count := binary.NativeEndian.Uint16(b[8:]), int(binary.NativeEndian.Uint16(b[10:]))
 	if flags != boltBranch && flags != boltLeaf || flags == boltBranch && count == 0 {
-		return nil, fmt.Errorf("page %d is of kind %#x with %d entries", id, flags, count)
+		return nil, fmt.Errorf("page %d is invalid (type %#x, %d entries)", id, flags, count)
 	}
 	if boltPageHeader+count*boltElement > len(b) {
-		return nil, fmt.Errorf("page %d has no room for %d entries", id, count)
+		return nil, fmt.Errorf("page %d is too small for %d entries", id, count)
 	}
 	keys, values := make([][]byte, count), make([][]byte, count)
 	for i := range count {
@@ -200,7 +200,7 @@ func (c *checker) elements(b []byte, id uint64, min, end []byte) (greatest []byt
 		}
 		from := uint64(at) + pos
 		if pos < boltElement || from+keyLen+valueLen > uint64(len(b)) {
-			return nil, fmt.Errorf("entry %d of page %d lies outside of it", i, id)
+			return nil, fmt.Errorf("entry %d of page %d is out of bounds", i, id)
 		}
 		keys[i], values[i] = b[from:from+keyLen], b[from+keyLen:from+keyLen+valueLen]
 	}
@@ -229,7 +229,7 @@ func (c *checker) elements(b []byte, id uint64, min, end []byte) (greatest []byt
 		case kind == 0 && c.within(bucketConf) && !slices.Contains([]string{KeyTerm, KeyVoteTerm, KeyVoteCand}, string(key)):
 			err = fmt.Errorf("entry %d of page %d has the unexpected key %q", i, id, key)
 		case kind != 0:
-			err = fmt.Errorf("entry %d of page %d is of kind %#x", i, id, kind)
+			err = fmt.Errorf("entry %d of page %d has invalid type %#x", i, id, kind)
 		}
 		if err != nil {
 			return nil, err
@@ -255,7 +255,7 @@ func (c *checker) bucket(value []byte, id uint64) error {
 		return err
 	}
 	if len(value) < 16+boltPageHeader {
-		return fmt.Errorf("a bucket on page %d is cut", id)
+		return fmt.Errorf("a bucket on page %d is truncated", id)
 	}
 	_, err := c.elements(value[16:], id, nil, nil)
 	return err

@@ -36,7 +36,7 @@ type ExtendLease struct {
 func (b ExtendLease) apply(s *State, c Command) (any, error) {
 	m := s.MachineByMAC(b.MAC)
 	if m == nil || b.Address == "" || m.AddressOf(b.MAC) != b.Address || s.LeaseOfAnother(b.Address, m, c.At) != nil {
-		return nil, refuse(Conflict, "%.40s is not the permanent address of %.40s", b.Address, b.MAC)
+		return nil, refuse(Conflict, "%.40s is not reserved for %.40s", b.Address, b.MAC)
 	}
 	l := &LongLease{Address: b.Address, MAC: b.MAC, Until: b.Until.UTC(), Length: b.Until.Sub(c.At)}
 	if old := s.longLeases[b.Address]; old != nil {
@@ -61,7 +61,7 @@ func (b EndLease) apply(s *State, c Command) (any, error) {
 		return nil, nil
 	}
 	if s.IsRenewed(l) {
-		return nil, refuse(Conflict, "%s is still the address of %s", l.Address, l.MAC)
+		return nil, refuse(Conflict, "%s is still assigned to %s", l.Address, l.MAC)
 	}
 	s.dropLease(l)
 	if m := s.MachineByMAC(l.MAC); m != nil && !m.Left[l.Address].IsZero() { // it has no short lease either
@@ -116,8 +116,8 @@ func (s *State) IsRenewed(l *LongLease) bool {
 
 // waitText says how an address becomes free.
 func (l *LongLease) waitText() string {
-	return l.MAC + " may use " + l.Address + " until " + l.FreeAt().Format("2006-01-02 15:04 MST") +
-		", unless it takes another address first; if it no longer does, run lpmos lease release " + l.Address
+	return l.MAC + " has a lease on " + l.Address + " until " + l.FreeAt().Format("2006-01-02 15:04 MST") +
+		" or until it gets another address; if the address is no longer in use, run lpmos lease release " + l.Address
 }
 
 func (s *State) putLease(l *LongLease) error {
@@ -175,7 +175,7 @@ func staticAddressIsFree(s *State, a *candidate) error {
 		return nil
 	}
 	if l := s.LeaseOfAnother(a.machine.IP(), a.machine, time.Time{}); l != nil {
-		return refuse(Conflict, "machine %s cannot have its static address yet: %s", a.machine.Name, l.waitText())
+		return refuse(Conflict, "machine %s cannot use its static IP address yet: %s", a.machine.Name, l.waitText())
 	}
 	return nil
 }
@@ -195,7 +195,7 @@ func labelAddressesAreFree(s *State, a *candidate) error {
 		if s.IsRenewed(l) {
 			why = ip + " is leased to machine " + s.MachineByMAC(l.MAC).Name + "; choose another address"
 		}
-		return refuse(Conflict, "machine %s cannot have the static address in its label %s: %s", a.machine.Name, n.Label, why)
+		return refuse(Conflict, "machine %s cannot use the static IP address in label %s: %s", a.machine.Name, n.Label, why)
 	}
 	return nil
 }

@@ -37,7 +37,7 @@ func (b ClaimPool) checkRange(level int) (span, error) {
 // keep their blocks until they yield them.
 func (b ClaimPool) apply(s *State, c Command) (any, error) {
 	if s.nodes[b.NodeID] == nil {
-		return nil, refuse(Conflict, "node %s is not a member and cannot lease addresses", b.NodeID)
+		return nil, refuse(Conflict, "node %s is not a cluster member and cannot serve DHCP", b.NodeID)
 	}
 	r, err := b.checkRange(s.level)
 	if err != nil {
@@ -201,11 +201,11 @@ func (b PoolBlock) holder() string { return cmp.Or(b.Wanted, b.Owner) }
 func (s *State) pool(network string, places []int) (*Pool, error) {
 	old := s.pools[network]
 	if old == nil {
-		return nil, refuse(NotFound, "no node leases addresses in %s", network)
+		return nil, refuse(NotFound, "no node serves DHCP on %s", network)
 	}
 	for _, i := range places {
 		if i < 0 || i >= len(old.Blocks) {
-			return nil, invalid("blocks", "the pool of %s has %d blocks and none at index %d", network, len(old.Blocks), i)
+			return nil, invalid("blocks", "the DHCP range for %s has %d blocks; index %d is out of range", network, len(old.Blocks), i)
 		}
 	}
 	return old.clone(), nil
@@ -236,7 +236,7 @@ func (b YieldPool) apply(s *State, c Command) (any, error) {
 
 func (b TakePool) apply(s *State, c Command) (any, error) {
 	if s.nodes[b.NodeID] == nil {
-		return nil, refuse(Conflict, "node %s is not a member and cannot lease addresses", b.NodeID)
+		return nil, refuse(Conflict, "node %s is not a cluster member and cannot serve DHCP", b.NodeID)
 	}
 	p, err := s.pool(b.Network, b.Blocks)
 	if err != nil {
@@ -248,7 +248,7 @@ func (b TakePool) apply(s *State, c Command) (any, error) {
 		switch {
 		case bl.Lends(b.NodeID):
 		case bl.FreedAt.IsZero():
-			return nil, refuse(Conflict, "%s to %s belong to node %s", bl.First, bl.Last, s.nodeName(bl.Owner))
+			return nil, refuse(Conflict, "addresses %s to %s belong to node %s", bl.First, bl.Last, s.nodeName(bl.Owner))
 		case !bl.Free(c.At):
 			return nil, refuse(Conflict, "node %s may still have leases from %s to %s; they become free at %s",
 				s.nodeName(bl.Owner), bl.First, bl.Last, bl.FreedAt.Add(blockGrace).Format(time.RFC3339))

@@ -27,9 +27,9 @@ func (s *State) AuditTrail() []*audit.Record { return slices.Concat(s.olderAudit
 
 // AuditExtent says how much of the audit is still there.
 type AuditExtent struct {
-	Records       int       `json:"records" doc:"How many are kept"`
-	Dropped       uint64    `json:"dropped" doc:"How many old ones have made room for newer ones"`
-	CompleteSince time.Time `json:"complete_since,omitzero" doc:"No record after this time was dropped; absent if none was"`
+	Records       int       `json:"records" doc:"Number of records retained"`
+	Dropped       uint64    `json:"dropped" doc:"Number of old records deleted to make room for new records"`
+	CompleteSince time.Time `json:"complete_since,omitzero" doc:"The audit log is complete from this time. Omitted if no records were deleted"`
 }
 
 // AuditExtent counts the records that are kept and those that were dropped.
@@ -132,7 +132,7 @@ func (s *State) wording() *audit.Wording {
 	case s.level < LevelConsent:
 		return &audit.Level3Wording
 	}
-	return &audit.CurrentWording
+	return &audit.StoredWording
 }
 
 // word puts a fact or phrase into words for the state's free text, such as the log of a task.

@@ -249,9 +249,9 @@ func (b *Batch) Summary() string {
 			head += ", slowest " + b.Slowest
 		}
 	} else {
-		add(StepSecond, "waiting for a second person")
+		add(StepSecond, "waiting for a second approver")
 		add(StepReview, "waiting for approval")
-		add(StepNetboot, "yet to netboot")
+		add(StepNetboot, "waiting for network boot")
 		switch {
 		case b.Erase != "":
 			add(StepInstall, "erasing")
@@ -264,10 +264,10 @@ func (b *Batch) Summary() string {
 		add(StepWritten, "starting")
 		add(StepUp, "up")
 	}
-	add(StepSilent, "written but not heard from")
+	add(StepSilent, "installed but no first boot reported")
 	add(StepFailed, "failed")
 	add(StepCancelled, "cancelled")
-	add(StepLeftOut, "left out")
+	add(StepLeftOut, "skipped")
 	if len(parts) == 0 {
 		return head
 	}
@@ -283,7 +283,7 @@ func (b *Batch) rollingParts() (parts []string) {
 		}
 	}
 	if waiting > 0 {
-		parts = append(parts, fmt.Sprint(waiting, " waiting for a turn"))
+		parts = append(parts, fmt.Sprint(waiting, " queued"))
 	}
 	if n := b.Count(StepInstall) - waiting; n > 0 {
 		parts = append(parts, fmt.Sprint(n, " installing"))
@@ -296,7 +296,7 @@ func (s *State) restoreBatch(b *Batch) error {
 		return fmt.Errorf("batch %.64q is incomplete or exceeds the limit", b.ID)
 	}
 	if b.Roll != nil && b.Roll.Stop != nil && (b.Roll.Stop.Place < 0 || b.Roll.Stop.Place >= len(b.Items)) {
-		return fmt.Errorf("batch %.64q is stopped at a machine that it does not have", b.ID)
+		return fmt.Errorf("batch %.64q is stopped at a machine that is not in the batch", b.ID)
 	}
 	return putOnce("batch", s.batches, b.ID, b)
 }

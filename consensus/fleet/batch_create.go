@@ -76,7 +76,7 @@ func (s *State) CheckJoin(m *Machine, set Settings, at time.Time) error {
 	case t.underWay() || t.MachineID != m.ID:
 		return errBusy(m.Name, t)
 	case s.batches[t.BatchID] != nil:
-		return refuse(Conflict, "machine %s is waiting in batch %s; cancel its task, or approve it there: lpmos batch approve %[2]s", m.Name, t.BatchID)
+		return refuse(Conflict, "machine %s is waiting in batch %s; cancel its task, or approve the batch: lpmos batch approve %[2]s", m.Name, t.BatchID)
 	}
 	return s.CheckFree(m, set, at)
 }
@@ -86,7 +86,7 @@ func (s *State) CheckJoin(m *Machine, set Settings, at time.Time) error {
 func (s *State) Draft(b CreateBatch, p BatchPlan, at time.Time) (*Task, *Machine, error) {
 	m := s.machines[p.MachineID]
 	if m == nil {
-		return nil, nil, refuse(NotFound, "there is no machine %.70s", p.MachineID)
+		return nil, nil, refuse(NotFound, "machine %.70s not found", p.MachineID)
 	}
 	if err := s.CheckJoin(m, b.Settings, at); err != nil {
 		return nil, nil, err
@@ -199,12 +199,12 @@ func (b CreateBatch) check(s *State) error {
 	case s.level < LevelRacks:
 		return errUpgrading()
 	case b.ID == "" || s.batches[b.ID] != nil:
-		return invalid("id", "a new batch needs a new id")
+		return invalid("id", "a unique batch ID is required")
 	}
 	ids := map[string]bool{"": true}
 	for _, p := range b.Plans {
 		if ids[p.TaskID] || s.Task(p.TaskID) != nil {
-			return invalid("id", "a new task needs a new id")
+			return invalid("id", "a unique task ID is required")
 		}
 		ids[p.TaskID] = true
 	}

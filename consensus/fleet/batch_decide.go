@@ -45,7 +45,7 @@ func (d DecideBatch) apply(s *State, c Command) (any, error) {
 	old := s.batches[d.ID]
 	switch {
 	case old == nil:
-		return nil, refuse(NotFound, "there is no batch %.70s", d.ID)
+		return nil, refuse(NotFound, "batch %.70s not found", d.ID)
 	case d.Action == BatchApprove:
 		return d.approve(s, old.clone(), c)
 	case d.Action == BatchCancel && s.Cancellable(old):
@@ -59,7 +59,7 @@ func (d DecideBatch) apply(s *State, c Command) (any, error) {
 	case d.Action == BatchCancel || d.Action == batchGiveUp:
 		return old, nil
 	}
-	return nil, invalid("action", "a batch has no action %.70q", d.Action)
+	return nil, invalid("action", "unknown batch action %.70q", d.Action)
 }
 
 func (d DecideBatch) approve(s *State, b *Batch, c Command) (*Batch, error) {
@@ -67,7 +67,7 @@ func (d DecideBatch) approve(s *State, b *Batch, c Command) (*Batch, error) {
 		return nil, err
 	}
 	if d.Confirm == 0 {
-		return nil, invalid("plans", "nothing was approved: give the plan_hash of each plan that you reviewed")
+		return nil, invalid("plans", "nothing was approved: specify the plan_hash of each plan that you reviewed")
 	}
 	places := make(map[string]int, len(b.Items))
 	for i, item := range b.Items {
@@ -87,7 +87,7 @@ func (d DecideBatch) approve(s *State, b *Batch, c Command) (*Batch, error) {
 		if e.task != nil {
 			e.err = cmp.Or(s.CheckUse(s.machines[p.MachineID], c), s.checkEntry(e))
 		} else {
-			e.err = refuse(Conflict, "machine %s is not waiting for an approval", b.Items[place].Name)
+			e.err = refuse(Conflict, "machine %s is not waiting for approval", b.Items[place].Name)
 		}
 		entries = append(entries, e)
 	}
@@ -118,7 +118,7 @@ func (s *State) Approvable(item BatchItem, restart bool) *Task {
 // CheckPlans refuses an approval whose list or typed count is wrong.
 func CheckPlans(plans []BatchPlan, confirm int) error {
 	if len(plans) == 0 || len(plans) > MaxBatch {
-		return invalid("plans", "a batch has 1 to %d machines, not %d", MaxBatch, len(plans))
+		return invalid("plans", "a batch must have 1 to %d machines, not %d", MaxBatch, len(plans))
 	}
 	seen, disks := make(map[string]bool, len(plans)), 0
 	for _, p := range plans {
@@ -129,7 +129,7 @@ func CheckPlans(plans []BatchPlan, confirm int) error {
 		disks += p.diskCount()
 	}
 	if confirm != disks {
-		return invalid("confirm", "nothing was approved: this erases %s, and you confirmed %d", plain.Count(disks, "disk"), confirm)
+		return invalid("confirm", "nothing was approved: this erases %s, but you confirmed %d", plain.Count(disks, "disk"), confirm)
 	}
 	return nil
 }
@@ -144,7 +144,7 @@ func (s *State) checkEntry(e *batchEntry) error {
 	case e.PlanHash == "":
 		return nil
 	case !e.task.Undecided():
-		return refuse(Precondition, "machine %s is not running the agent; netboot it and review it again", s.machines[e.MachineID].Name)
+		return refuse(Precondition, "machine %s is not running the agent; network boot it and review the plan again", s.machines[e.MachineID].Name)
 	}
 	e.approval = s.candidateOf(e.task, Decision{PlanHash: e.PlanHash, Power: e.Power})
 	e.approval.subject, e.approval.row = "this batch", &e.BatchPlan
@@ -224,7 +224,7 @@ func (s *State) PlansAtStake(tasks ...*Task) int {
 // checkOverCap lets an admin, who could change the cap anyway, lift it for one approval.
 func (s *State) checkOverCap(c Command) error {
 	if !s.byAdmin(c) {
-		return refuse(Conflict, "only an admin can approve more than the policy's cap, and %s is not one", plain.Who(c.Actor))
+		return refuse(Conflict, "only an admin can override the approval cap, and %s is not an admin", plain.Who(c.Actor))
 	}
 	if s.Policy().SecondApprover == SecondAlways {
 		return refuse(Conflict, "%s", s.SecondNeeded(1, c.At))

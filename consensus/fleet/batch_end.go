@@ -37,7 +37,7 @@ func (s *State) cancelBatch(b *Batch, c Command) *Batch {
 // rejectBatch rejects the plans that wait for an approval. What is approved goes on.
 func (s *State) rejectBatch(b *Batch, c Command) (*Batch, error) {
 	if b.Count(StepReview, StepSecond) == 0 {
-		return nil, refuse(Conflict, "nothing in batch %s waits for an approval; to stop it: lpmos batch cancel %[1]s", b.ID)
+		return nil, refuse(Conflict, "batch %s has no tasks waiting for approval; to stop it, run lpmos batch cancel %[1]s", b.ID)
 	}
 	for _, item := range b.Items {
 		if old := s.tasks[item.TaskID]; old != nil && old.Undecided() {

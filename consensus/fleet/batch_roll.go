@@ -61,13 +61,13 @@ const (
 func (p RollPlan) Check(set Settings) error {
 	switch {
 	case set.OnlyErases():
-		return invalid("roll", "an erase cannot roll, since its machines do not come back")
+		return invalid("roll", "an erase cannot run as a rollout, because erased machines do not boot afterward")
 	case p.AtATime < 1 || p.AtATime > MaxBatch:
-		return invalid("roll.at_a_time", "a roll takes 1 to %d machines at a time", MaxBatch)
+		return invalid("roll.at_a_time", "a rollout must install 1 to %d machines at a time", MaxBatch)
 	case p.Life < minApprovalLife || p.Life > MaxRollLife:
-		return invalid("roll.within_seconds", "the approval of a roll must last between 5 minutes and 7 days")
+		return invalid("roll.within_seconds", "a rollout approval must be valid for between 5 minutes and 7 days")
 	case p.Patience < time.Second || p.Patience > maxApprovalLife:
-		return invalid("roll.patience_seconds", "a roll waits between 1 second and 24 hours for an answer")
+		return invalid("roll.patience_seconds", "the rollout timeout must be between 1 second and 24 hours")
 	}
 	return nil
 }
@@ -120,15 +120,15 @@ func (s *State) CheckRolls(m *Machine, t *Task) error {
 	if t.Undecided() {
 		return nil
 	}
-	why := cmp.Or(s.NotInAdvance(m), "it has to be restarted, which takes --restart")
-	return refuse(Precondition, "machine %s cannot be approved before its turn: %s", m.Name, why)
+	why := cmp.Or(s.NotInAdvance(m), "it must be rebooted, which requires --restart")
+	return refuse(Precondition, "cannot approve machine %s in advance for the rollout: %s", m.Name, why)
 }
 
 // steerRoll carries out BatchPause, BatchResume or BatchSkip.
 func (s *State) steerRoll(b *Batch, action string, c Command) (*Batch, error) {
 	r := b.Roll
 	if r == nil || !b.FinishedAt.IsZero() {
-		return nil, refuse(Conflict, "batch %s is not rolling, so it cannot be paused or resumed", b.ID)
+		return nil, refuse(Conflict, "batch %s is not an active rollout, so it cannot be paused or resumed", b.ID)
 	}
 	if action != BatchPause {
 		return s.resumeRoll(b, action == BatchSkip, c)
@@ -150,7 +150,7 @@ func (s *State) resumeRoll(b *Batch, skip bool, c Command) (*Batch, error) {
 		case len(blockers) > 0:
 			return nil, refuse(Conflict, "batch %s needs a second approver: %s", b.ID, b.FixCommands(&blockers[0])[0])
 		case skip:
-			return nil, refuse(Conflict, "batch %s is running, and has no failed machine to skip", b.ID)
+			return nil, refuse(Conflict, "batch %s is running and has no failed machines to skip", b.ID)
 		}
 		return b, nil
 	}

@@ -66,7 +66,7 @@ func (b *Batch) SkipCommand() string { return "lpmos batch resume " + b.ID + " -
 
 // Advice says in one line how the rollout can continue.
 func (b *Batch) Advice(stop *RollStop) string {
-	skip := "to continue without it: " + b.SkipCommand()
+	skip := "to skip the machine: " + b.SkipCommand()
 	commands := b.FixCommands(stop)
 	if len(commands) == 0 {
 		return "fix that machine and resume the batch, or " + skip

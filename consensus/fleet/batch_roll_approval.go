@@ -63,7 +63,7 @@ func rolloutCanRestart(s *State, a *candidate) error {
 	if !s.rolls(t) || t.OverSSH || shown == "" || !a.machine.needsMoreThan(shown) {
 		return nil
 	}
-	return refuse(Conflict, "the rollout has to restart machine %s, which was not confirmed; review it again: "+
+	return refuse(Conflict, "the rollout must reboot machine %s, but the reboot was not confirmed; review it again: "+
 		"lpmos batch approve %s --restart --erase-data", a.machine.Name, t.BatchID)
 }
 

@@ -17,26 +17,26 @@ import (
 // EraseCertificate records how an erase ended. It outlives its task and its machine, and never changes.
 // Nodes sign it when it is asked for.
 type EraseCertificate struct {
-	Number  uint64           `json:"number" doc:"Counts from 1"`
-	Result  EraseResult      `json:"result" enum:"sanitized,partial,quick,none" doc:"Only sanitized says that the whole machine is empty"`
-	Method  wire.EraseMethod `json:"method" doc:"What was asked for"`
+	Number  uint64           `json:"number" doc:"Certificate number, starting at 1"`
+	Result  EraseResult      `json:"result" enum:"sanitized,partial,quick,none" doc:"Only sanitized means that the whole machine was erased"`
+	Method  wire.EraseMethod `json:"method" doc:"Requested erase method"`
 	Machine CertifiedMachine `json:"machine"`
 
 	Erased     []CertifiedDisk `json:"erased,omitempty"`
 	NotErased  []CertifiedDisk `json:"not_erased,omitempty"`
-	NotReached []string        `json:"not_reached,omitempty" doc:"Where else data may remain"`
+	NotReached []string        `json:"not_reached,omitempty" doc:"Other locations where data may remain"`
 
 	TaskID       string    `json:"task_id"`
 	BatchID      string    `json:"batch_id,omitempty"`
 	PlanHash     string    `json:"plan_hash"`
-	Image        string    `json:"image,omitempty" doc:"What the same task was to install"`
+	Image        string    `json:"image,omitempty" doc:"Image to be installed by the same task"`
 	AgentVersion string    `json:"agent_version,omitempty"`
 	ApprovedBy   []string  `json:"approved_by,omitempty"`
 	ApprovedAt   time.Time `json:"approved_at,omitzero"`
 	StartedAt    time.Time `json:"started_at"`
 	EndedAt      time.Time `json:"ended_at"`
 
-	AuditSeq  uint64 `json:"audit_seq,omitempty" doc:"The audit record that holds this certificate's digest"`
+	AuditSeq  uint64 `json:"audit_seq,omitempty" doc:"Sequence number of the audit record that contains this certificate's digest"`
 	AuditHash string `json:"audit_hash,omitempty"`
 }
 
@@ -74,15 +74,15 @@ type CertifiedDisk struct {
 	Transport string `json:"transport,omitempty"`
 	Media     string `json:"media,omitempty" enum:"magnetic,flash,raid_volume,virtual,remote"`
 
-	Achieved    wire.EraseMethod  `json:"achieved,omitempty" doc:"Absent if it was not erased"`
-	Why         NotErasedReason   `json:"why,omitempty" enum:"kept_data,failed,unfinished,unverified,installed,not_in_plan,missing" doc:"Why it was not erased"`
-	Command     wire.EraseCommand `json:"command,omitempty" doc:"The command that ran"`
-	InsteadOf   wire.EraseCommand `json:"instead_of,omitempty" doc:"The command that the disk did not carry out, if it got the plan's fallback"`
-	Markers     int               `json:"markers,omitempty" doc:"How many were written before, and looked for afterwards"`
+	Achieved    wire.EraseMethod  `json:"achieved,omitempty" doc:"Erase method achieved. Omitted if the disk was not erased"`
+	Why         NotErasedReason   `json:"why,omitempty" enum:"kept_data,failed,unfinished,unverified,installed,not_in_plan,missing" doc:"Reason the disk was not erased"`
+	Command     wire.EraseCommand `json:"command,omitempty" doc:"Erase command that ran"`
+	InsteadOf   wire.EraseCommand `json:"instead_of,omitempty" doc:"Erase command that failed, if the plan's fallback was used"`
+	Markers     int               `json:"markers,omitempty" doc:"Number of verification markers written before the erase and checked afterward"`
 	MarkersLeft int               `json:"markers_left,omitempty"`
-	Status      string            `json:"status,omitempty" doc:"The disk's last answer to its own command, raw"`
+	Status      string            `json:"status,omitempty" doc:"Last raw status that the disk returned for its built-in erase command"`
 	Problem     string            `json:"problem,omitempty"`
-	LastSeen    time.Time         `json:"last_seen,omitzero" doc:"When the agent last reported on its erase, if the erase was cancelled or interrupted after that"`
+	LastSeen    time.Time         `json:"last_seen,omitzero" doc:"Time of the last progress report, if the erase was cancelled or interrupted"`
 }
 
 // NotErasedReason says why a disk is not certified.

@@ -14,10 +14,10 @@ import (
 // It is stored, since the machine and the task that show it can be deleted. Nothing takes it back: a report
 // covers only a few sectors, and a disk that was half written looks blank.
 type Caveat struct {
-	Number  uint64     `json:"number" doc:"Of the certificate"`
-	Kind    CaveatKind `json:"kind" doc:"installed, written, disk_added, disk_moved, disk_missing, booted, has_system, unseen or restored; more may follow"`
+	Number  uint64     `json:"number" doc:"Certificate number"`
+	Kind    CaveatKind `json:"kind" doc:"installed, written, disk_added, disk_moved, disk_missing, booted, has_system, unseen or restored. More values may be added"`
 	At      time.Time  `json:"at"`
-	Machine string     `json:"machine,omitempty" doc:"The name of the machine on which it happened, at that time"`
+	Machine string     `json:"machine,omitempty" doc:"Name of the affected machine at the time of the event"`
 	Disk    string     `json:"disk,omitempty"`
 	Profile string     `json:"profile,omitempty"`
 }
@@ -144,7 +144,7 @@ func (b *ProfileBoot) caveatKind() CaveatKind {
 
 func (s *State) restoreCaveat(c *Caveat) error {
 	if c.weight() < 0 {
-		return fmt.Errorf("certificate %d has a caveat of the unknown kind %.40q", c.Number, c.Kind)
+		return fmt.Errorf("certificate %d has unknown caveat kind %.40q", c.Number, c.Kind)
 	}
 	return putOnce("caveat", s.caveats, caveatKey(c.Number), c)
 }

@@ -22,7 +22,7 @@ type NoteBackup struct {
 
 func (b NoteBackup) apply(s *State, c Command) (any, error) {
 	if b.ID == "" {
-		return nil, invalid("id", "a backup needs an id")
+		return nil, invalid("id", "a backup ID is required")
 	}
 	node := s.nodeName(b.NodeID)
 	fact := audit.Fact{Kind: "cluster.backup_downloaded",

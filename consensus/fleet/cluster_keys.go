@@ -16,7 +16,7 @@ func (b PutFirmwareKey) apply(s *State, _ Command) (any, error) {
 	case s.cluster == nil || s.cluster.ID != b.ClusterID:
 		return nil, refuse(Conflict, "the key belongs to another cluster, %s", b.ClusterID)
 	case len(b.Cert) == 0 || len(b.Sealed) == 0:
-		return nil, invalid("cert", "the certificate authority for firmware needs a certificate and an encrypted key")
+		return nil, invalid("cert", "the HTTPS boot CA requires a certificate and an encrypted key")
 	case len(s.cluster.FirmwareCert) > 0:
 		return s.cluster, nil
 	}
@@ -39,7 +39,7 @@ func (b PutGrantKey) apply(s *State, c Command) (any, error) {
 	case s.cluster == nil || s.cluster.ID != b.ClusterID:
 		return nil, refuse(Conflict, "the key belongs to another cluster, %s", b.ClusterID)
 	case len(b.Cert) == 0 || len(b.Sealed) == 0:
-		return nil, invalid("cert", "signing grants needs a certificate and an encrypted key")
+		return nil, invalid("cert", "a certificate and an encrypted key are required to sign grants")
 	case len(s.cluster.GrantCert) > 0:
 		return s.cluster, nil
 	}

@@ -13,11 +13,11 @@ func (b PutCluster) apply(s *State, c Command) (any, error) {
 	cl := b.Cluster
 	switch {
 	case cl.ID == "":
-		return nil, invalid("id", "a cluster needs an id")
+		return nil, invalid("id", "a cluster ID is required")
 	case s.cluster != nil && s.cluster.ID == cl.ID:
 		return s.cluster, nil
 	case s.cluster != nil:
-		return nil, refuse(Conflict, "this is cluster %s, not %s; remove the data directory to start a new one", s.cluster.ID, cl.ID)
+		return nil, refuse(Conflict, "this is cluster %s, not %s; remove the data directory to create a new cluster", s.cluster.ID, cl.ID)
 	}
 	cl.Epoch, cl.CreatedAt = max(cl.Epoch, 1), c.At // an epoch that is missing somewhere reads as 0 and is never valid
 	s.putCluster(&cl)
@@ -32,7 +32,7 @@ func (s *State) putCluster(cl *Cluster) {
 func (b RaiseEpoch) apply(s *State, c Command) (any, error) {
 	b.By = c.by(b.By)
 	if s.cluster == nil {
-		return nil, refuse(Conflict, "this cluster has no identity yet; start its node with lpmos up")
+		return nil, refuse(Conflict, "this cluster is not initialized yet; start the node with lpmos up")
 	}
 	cl := *s.cluster
 	cl.Epoch++
@@ -91,15 +91,15 @@ func (s *State) forgetCluster() {
 	}
 }
 
-const newToken = "print a new one with lpmos node token"
+const newToken = "create a new token with lpmos node token"
 
 func (b CreateToken) apply(s *State, c Command) (any, error) {
 	b.By = c.by(b.By)
 	switch {
 	case b.ID == "" || s.tokens[b.ID] != nil:
-		return nil, invalid("id", "a new join token needs a new id")
+		return nil, invalid("id", "a unique join token ID is required")
 	case b.SecretHash == "":
-		return nil, invalid("secret_hash", "a join token needs a secret")
+		return nil, invalid("secret_hash", "a join token secret is required")
 	case !c.At.Before(b.ExpiresAt):
 		return nil, invalid("expires_at", "a join token must expire in the future")
 	}
@@ -110,7 +110,7 @@ func (b CreateToken) apply(s *State, c Command) (any, error) {
 		}
 	}
 	if len(s.tokens)-len(old) >= maxJoinTokens {
-		return nil, refuse(Conflict, "there are already %d join tokens; wait until some have expired", maxJoinTokens)
+		return nil, refuse(Conflict, "the limit of %d join tokens has been reached; wait for some to expire", maxJoinTokens)
 	}
 	for _, t := range old {
 		delete(s.tokens, t.ID)
@@ -129,12 +129,12 @@ func (s *State) putToken(t *Token) {
 
 func (b RedeemToken) apply(s *State, c Command) (any, error) {
 	if b.NodeID == "" {
-		return nil, invalid("node_id", "a node that joins needs an id")
+		return nil, invalid("node_id", "a node ID is required to join")
 	}
 	old := s.tokens[b.ID]
 	switch {
 	case old == nil || old.SecretHash != b.SecretHash:
-		return nil, refuse(Precondition, "this join token is not known here; %s", newToken)
+		return nil, refuse(Precondition, "unknown join token; %s", newToken)
 	case old.UsedBy == b.NodeID:
 		return old, nil // a retry after a lost response
 	case old.UsedBy != "":
@@ -161,7 +161,7 @@ func (b RemoveNode) apply(s *State, c Command) (any, error) {
 	b.By = c.by(b.By)
 	n := s.nodes[b.ID]
 	if n == nil {
-		return nil, refuse(NotFound, "there is no node %s", b.ID)
+		return nil, refuse(NotFound, "node %s not found", b.ID)
 	}
 	name := s.nodeName(n.ID)
 	delete(s.nodes, n.ID)
@@ -181,7 +181,7 @@ func (b SeatNode) apply(s *State, c Command) (any, error) {
 	b.By = c.by(b.By)
 	old := s.nodes[b.ID]
 	if old == nil {
-		return nil, refuse(NotFound, "there is no node %s", b.ID)
+		return nil, refuse(NotFound, "node %s not found", b.ID)
 	}
 	if old.StandsBy == b.StandsBy {
 		return old, nil
@@ -200,7 +200,7 @@ func (b SeatNode) apply(s *State, c Command) (any, error) {
 
 func (b NoteLeader) apply(s *State, c Command) (any, error) {
 	if b.NodeID == "" {
-		return nil, invalid("node_id", "a leader needs a node id")
+		return nil, invalid("node_id", "the leader's node ID is required")
 	}
 	if b.Term <= s.leader.Term {
 		return nil, nil // this term or a later one is already recorded
@@ -216,7 +216,7 @@ func (b NoteLeader) apply(s *State, c Command) (any, error) {
 func (b PutNode) apply(s *State, c Command) (any, error) {
 	n := b.Node
 	if n.ID == "" {
-		return nil, invalid("id", "a node needs an id")
+		return nil, invalid("id", "a node ID is required")
 	}
 	n.SeenAt = c.At
 	old := s.nodes[n.ID]

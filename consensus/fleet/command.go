@@ -49,7 +49,7 @@ type Body interface {
 
 // ErrUnknownCommand means that this node is older than the entry. It must stop rather than continue
 // with a state that differs from the others'.
-var ErrUnknownCommand = errors.New("log entry is of a kind this version does not know; upgrade this node")
+var ErrUnknownCommand = errors.New("log entry type is not supported by this version; upgrade this node")
 
 type (
 	// PutNode records a node of the cluster.

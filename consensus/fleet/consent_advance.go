@@ -23,13 +23,13 @@ func (s *State) NotInAdvance(m *Machine) string {
 	case m.Expected():
 		return "it has never reported its disks"
 	case m.WrittenBy != "":
-		return "profile " + m.WrittenBy + " may have written to its disks since its last report"
+		return "profile " + m.WrittenBy + " may have written to its disks since the last inventory"
 	case m.ForPlanner().PlannedStorage().Mirror != nil && m.ForPlanner().PlannedStorage().Mirror.BySystem && !m.ReportedAt.After(m.Installed.At):
-		return "its system has partitioned the disks of its mirror since its last report"
+		return "its OS repartitioned the mirrored disks after the last inventory"
 	}
 	for _, d := range m.Inventory.Disks {
 		if d.Contents.Marker != nil && len(s.withLayout(d.Contents).Partitions) == 0 {
-			return "the partitions of its last install are not on record"
+			return "the partitions from its last install were not recorded"
 		}
 	}
 	return ""

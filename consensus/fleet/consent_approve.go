@@ -87,11 +87,11 @@ func (s *State) NotSecond(what string, first *Approval, c Command) string {
 	}
 	switch {
 	case samePerson:
-		return fmt.Sprintf("%s has already approved %s; a second person has to approve it too", plain.Who(first.By), what)
+		return fmt.Sprintf("%s already approved %s; a second approver is required", plain.Who(first.By), what)
 	case c.ByToken:
-		return fmt.Sprintf("a person has to approve %s too, and %s is a program", what, c.Actor)
+		return fmt.Sprintf("the second approval of %s must come from a user, and %s is an API token", what, c.Actor)
 	case !s.byAdmin(c):
-		return fmt.Sprintf("an admin has to approve %s too, and %s is not one", what, c.Actor)
+		return fmt.Sprintf("the second approval of %s must come from an admin, and %s is not an admin", what, c.Actor)
 	}
 	return ""
 }

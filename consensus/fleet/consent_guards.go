@@ -60,14 +60,14 @@ func planIsAsShown(_ *State, a *candidate) error {
 	case a.row != nil:
 		return PlanChanged(a.machine.Name, nil)
 	case shown == "":
-		return &Error{Code: Precondition, Field: "plan_hash", Message: "say which plan is approved: plan_hash is the task's plan_hash as you saw it"}
+		return &Error{Code: Precondition, Field: "plan_hash", Message: "plan_hash is required; use the plan_hash of the task that you reviewed"}
 	}
-	changed := []string{"the plan is now " + plain.ShortHash(now) + ", you approved " + plain.ShortHash(shown)}
+	changed := []string{"the plan is now " + plain.ShortHash(now) + ", but you approved " + plain.ShortHash(shown)}
 	if a.formerPlan != nil && a.formerPlan.Hash() == shown {
 		changed = PlanChanges(a.formerPlan, a.consent.Plan)
 	}
 	return &Error{Code: Precondition, Field: "plan_hash", Changed: changed,
-		Message: fmt.Sprintf("the plan of %s has changed since you saw it; review it again", a.subject)}
+		Message: fmt.Sprintf("the plan for %s changed since you reviewed it; review it again", a.subject)}
 }
 
 // PlanChanged is the reason why a machine falls out of a batch whose plan is not the reviewed one.
@@ -76,7 +76,7 @@ func PlanChanged(machine string, changes []string) error {
 	if len(changes) > 0 {
 		how = " (" + strings.Join(changes, "; ") + ")"
 	}
-	return refuse(Precondition, "the plan of machine %s has changed since the review%s; review it again", machine, how)
+	return refuse(Precondition, "the plan for machine %s changed since the review%s; review it again", machine, how)
 }
 
 // lossIsConfirmed wants a sign that the person knows of the data on the disks: a tick in a batch, and
@@ -87,7 +87,7 @@ func lossIsConfirmed(_ *State, a *candidate) error {
 	case a.row == nil && a.decision.CheckSerial:
 		return CheckConfirm(plan, a.decision.ConfirmSerial)
 	case a.row != nil && plan.LosesData() && !a.row.HasData:
-		return refuse(Precondition, "%s of machine %s holds data, and erasing it was not confirmed (has_data)", disksText(plan), a.machine.Name)
+		return refuse(Precondition, "erasing the data on %s in machine %s was not confirmed (has_data)", disksText(plan), a.machine.Name)
 	}
 	return nil
 }
@@ -106,7 +106,7 @@ func (m *Machine) CheckIdentity() error {
 	if m.IDConflict == "" {
 		return nil
 	}
-	return refuse(Conflict, "machine %s has an id conflict; resolve it first: %s", m.Name, m.IDConflict)
+	return refuse(Conflict, "machine %s has an ID conflict; resolve it first: %s", m.Name, m.IDConflict)
 }
 
 func notPutAside(_ *State, a *candidate) error { return erasable(a.machine, "approved for") }
@@ -132,7 +132,7 @@ func disksAreCounted(_ *State, a *candidate) error {
 	if a.row == nil || a.row.diskCount() == disks {
 		return nil
 	}
-	return refuse(Precondition, "the plan of machine %s erases %s, and you confirmed %d; review it again", a.machine.Name, plain.Count(disks, "disk"), a.row.diskCount())
+	return refuse(Precondition, "the plan for machine %s erases %s, but you confirmed %d; review it again", a.machine.Name, plain.Count(disks, "disk"), a.row.diskCount())
 }
 
 // countedDisks is the number that the approval of the plan has to give, or 0 for an install on one disk.
@@ -153,7 +153,7 @@ func furtherDisksAreKnown(_ *State, a *candidate) error {
 	if counted := countedDisks(plan); counted == 0 || given == counted {
 		return nil
 	}
-	return refuse(Conflict, "the plan of machine %s is no plain install: it erases %s, and the approval has to give that number as disks; approve it on the page or with a current lpmos",
+	return refuse(Conflict, "the plan for machine %s erases %s, and the approval must confirm that number in the disks field; approve it in the dashboard or with an up-to-date lpmos",
 		a.machine.Name, plain.Count(len(plan.Disks()), "disk"))
 }
 
@@ -162,12 +162,12 @@ func furtherDisksAreKnown(_ *State, a *candidate) error {
 func sparesProtectedStorage(s *State, a *candidate) error {
 	for _, disk := range a.consent.Plan.Disks() {
 		if other := s.protectedSharer(disk); other != nil {
-			return refuse(Conflict, "disk %s of machine %s is also a disk of machine %s, which is protected; choose another disk", disk, a.machine.Name, other.Name)
+			return refuse(Conflict, "disk %s on machine %s is shared with protected machine %s; choose another disk", disk, a.machine.Name, other.Name)
 		}
 	}
 	for _, disk := range a.consent.Plan.Relabel {
 		if other := s.protectedSharer(disk.PlanDisk); other != nil {
-			return refuse(Conflict, "the plan relabels old first-boot data on disk %s of machine %s, which is also a disk of protected machine %s; detach the disk from %[2]s", disk, a.machine.Name, other.Name)
+			return refuse(Conflict, "the plan relabels old first-boot data on disk %s in machine %s, but the disk is shared with protected machine %s; detach the disk from %[2]s", disk, a.machine.Name, other.Name)
 		}
 	}
 	return nil
@@ -218,7 +218,7 @@ func CheckConfirm(p *wire.Plan, typed string) error {
 			return strings.EqualFold(answer, tail) || strings.EqualFold(answer, serial)
 		}
 		if !slices.ContainsFunc(answers, confirms) {
-			return invalid("confirm_serial", "the data on disk %s would be lost: give the last %d characters of its serial as confirm_serial", serial, len(tail))
+			return invalid("confirm_serial", "the data on disk %s would be lost; to confirm, set confirm_serial to the last %d characters of its serial number", serial, len(tail))
 		}
 	}
 	return nil

@@ -85,6 +85,6 @@ func imageIsCurrent(s *State, a *candidate) error {
 	if t == nil || !a.consent.InAdvance || !s.hasStaleImage(a.consent) {
 		return nil
 	}
-	return refuse(Conflict, "image %s has been replaced; review the new plan of machine %s: lpmos task approve %s --restart",
+	return refuse(Conflict, "image %s was replaced; review the new plan for machine %s: lpmos task approve %s --restart",
 		a.consent.Plan.Image.Name, a.machine.Name, t.ID)
 }

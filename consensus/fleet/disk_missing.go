@@ -19,7 +19,7 @@ func (m *Machine) CheckMissingDisks() error {
 	for _, id := range m.MissingDisks {
 		names = append(names, id.String())
 	}
-	return refuse(Conflict, "%s went missing with data, and may still be in the machine; "+
+	return refuse(Conflict, "%s went missing without being erased and may still be in the machine; "+
 		"an admin can accept the loss: lpmos machine resolve %s missing-disks", plain.Disks(names), m.Name)
 }
 

@@ -12,8 +12,8 @@ import (
 // rules do not read: the node that takes an approval compares them with the machine.
 type Expectation struct {
 	Name   string `json:"name" required:"false"`
-	Select string `json:"select" maxLength:"2000" doc:"A filter for the machines that it is about, such as: rack=r7"`
-	Expect string `json:"expect" maxLength:"2000" doc:"A filter that each of them has to match, such as: nvme=2 memory=256G links@25G=2"`
+	Select string `json:"select" maxLength:"2000" doc:"Filter that selects the machines to check, such as: rack=r7"`
+	Expect string `json:"expect" maxLength:"2000" doc:"Filter that every selected machine must match, such as: nvme=2 memory=256G links@25G=2"`
 }
 
 // Acceptance is a person's decision to use a machine that is bad, or not as expected.
@@ -54,7 +54,7 @@ func (b PutExpectation) apply(s *State, c Command) (any, error) {
 	e, old := b.Expectation, s.expectations[b.Expectation.Name]
 	switch {
 	case !plain.ValidName(e.Name):
-		return nil, invalid("name", "expectation name %.70q: use a-z, 0-9, dot, dash and underscore, 64 at most", e.Name)
+		return nil, invalid("name", "invalid expectation name %.70q: use up to 64 lowercase letters, digits, dots, dashes and underscores", e.Name)
 	case old == nil && len(s.expectations) >= maxExpectations:
 		return nil, refuse(Conflict, "the limit of %d expectations has been reached; delete one first", maxExpectations)
 	case old != nil && *old == e:
@@ -68,7 +68,7 @@ func (b PutExpectation) apply(s *State, c Command) (any, error) {
 
 func (b DeleteExpectation) apply(s *State, c Command) (any, error) {
 	if s.expectations[b.Name] == nil {
-		return nil, refuse(NotFound, "there is no expectation %.70s", b.Name)
+		return nil, refuse(NotFound, "expectation %.70s not found", b.Name)
 	}
 	delete(s.expectations, b.Name)
 	s.events = append(s.events, Event{Type: EventExpectationDeleted, Name: b.Name})
@@ -79,7 +79,7 @@ func (b DeleteExpectation) apply(s *State, c Command) (any, error) {
 func (b AcceptHardware) apply(s *State, c Command) (any, error) {
 	old := s.machines[b.MachineID]
 	if old == nil {
-		return nil, refuse(NotFound, "there is no machine %.70s", b.MachineID)
+		return nil, refuse(NotFound, "machine %.70s not found", b.MachineID)
 	}
 	if s.level < LevelPlans {
 		b.Faults, b.Shown = nil, nil

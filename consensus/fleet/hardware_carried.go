@@ -118,7 +118,7 @@ func (b ReportMachine) comparedWith(known *Machine) (Comparison, error) {
 	case b.Classification == nil:
 		return compareAtLevel5(known.Inventory, &b.Inventory), nil
 	case carried == nil || carried.MachineID != known.ID || carried.InventoryRevision != known.InventoryRevision:
-		return Comparison{}, refuse(Stale, "machine %s changed while its report was compared; try again", known.Name)
+		return Comparison{}, refuse(Stale, "machine %s changed while its inventory was being compared; try again", known.Name)
 	}
 	// Lists can excuse only a NIC. No list may move an approval to other disks or to another board.
 	same := carried.SameHardware && hashWithoutNICs(*known.Inventory) == hashWithoutNICs(b.Inventory)
@@ -144,7 +144,7 @@ func (s *State) carriedMatch(carried *BMCMatch, m *Machine, seen BMCIdentity) (B
 	case s.level < LevelHosts || carried == nil:
 		return s.matchAtLevel5(m, seen), nil
 	case m != nil && carried.Input != m.matchInput():
-		return BMCMatch{}, refuse(Stale, "machine %s changed while its BMC was matched; try again", m.Name)
+		return BMCMatch{}, refuse(Stale, "machine %s changed while its BMC was being matched; try again", m.Name)
 	}
 	return *carried, nil
 }

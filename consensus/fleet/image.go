@@ -29,10 +29,10 @@ type Image struct {
 
 // ImageOrigin is the build that an image from the catalogue is, and how far that is proven.
 type ImageOrigin struct {
-	Entry      string `json:"entry" doc:"Its name in the catalogue"`
-	Build      string `json:"build" doc:"As its publisher numbers it"`
-	Verified   string `json:"verified" doc:"What was verified, in words"`
-	Unverified string `json:"unverified" doc:"What was not"`
+	Entry      string `json:"entry" doc:"Name in the image catalog"`
+	Build      string `json:"build" doc:"Upstream build number"`
+	Verified   string `json:"verified" doc:"Description of what was verified"`
+	Unverified string `json:"unverified" doc:"Description of what was not verified"`
 }
 
 // System says what sets up the image's system; "" if that is not known. img may be nil.

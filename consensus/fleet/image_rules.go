@@ -12,9 +12,9 @@ func (b PutImage) apply(s *State, c Command) (any, error) {
 	img := b.Image
 	switch {
 	case !plain.ValidName(img.Name):
-		return nil, invalid("name", "image name %q: use a-z, 0-9, dot, dash and underscore, 64 at most", img.Name)
+		return nil, invalid("name", "invalid image name %q: use up to 64 lowercase letters, digits, dots, dashes and underscores", img.Name)
 	case !wire.IsDigest(img.Digest):
-		return nil, invalid("digest", "image %s: %q is not a digest", img.Name, img.Digest)
+		return nil, invalid("digest", "image %s: invalid digest %q", img.Name, img.Digest)
 	case img.SizeBytes == 0:
 		return nil, invalid("size_bytes", "image %s is empty", img.Name)
 	}
@@ -36,11 +36,11 @@ func (b PutImage) apply(s *State, c Command) (any, error) {
 func (b DeleteImage) apply(s *State, c Command) (any, error) {
 	img := s.images[b.Name]
 	if img == nil {
-		return nil, refuse(NotFound, "there is no image %s", b.Name)
+		return nil, refuse(NotFound, "image %s not found", b.Name)
 	}
 	for _, t := range s.CurrentTasks() { // in order: every node gives the same answer
 		if t.Open() && t.Spec.ImageName() == b.Name {
-			return nil, refuse(Conflict, "image %s is used by open task %s", b.Name, t.ID)
+			return nil, refuse(Conflict, "image %s is in use by open task %s", b.Name, t.ID)
 		}
 	}
 	delete(s.images, b.Name)

@@ -52,7 +52,7 @@ func (w *doneCommands) keep(d *doneCommand) {
 func (w *doneCommands) restore(r *doneRecord) error {
 	for _, d := range r.Commands {
 		if d == nil || d.ID == "" || w.byID[d.ID] != nil || len(w.order) == maxDone {
-			return errors.New("a recorded command has no id, appears twice or exceeds the limit")
+			return errors.New("a recorded command has no ID, appears twice or exceeds the limit")
 		}
 		w.byID[d.ID] = d
 		w.order = append(w.order, d)
@@ -177,5 +177,5 @@ func stillThere[T any](v *T, d *doneCommand) (any, error) {
 }
 
 func gone(d *doneCommand) error {
-	return refuse(NotFound, "this was already done, and %s %s has since been deleted", d.Kind, d.Name)
+	return refuse(NotFound, "this request already completed, and %s %s has since been deleted", d.Kind, d.Name)
 }

@@ -86,7 +86,7 @@ func DecodeEntry(b []byte) ([]Command, error) {
 func (c Command) Encode() ([]byte, error) {
 	name := commandType(c.Body)
 	if name == "" {
-		return nil, fmt.Errorf("encode %T: not in the table of commands", c.Body)
+		return nil, fmt.Errorf("encode %T: unknown command type", c.Body)
 	}
 	c.At = c.At.UTC()
 	return json.Marshal(envelope{Version: commandVersion, Type: name, Command: c, Data: c.Body})
@@ -105,7 +105,7 @@ func DecodeCommand(b []byte) (Command, error) {
 		return Command{}, fmt.Errorf("decode log entry %s: %w", name, err)
 	}
 	if body.Elem().IsZero() && !bytes.Contains(b, []byte(`"data":`)) {
-		return Command{}, fmt.Errorf("decode log entry %s: it has no data", name)
+		return Command{}, fmt.Errorf("decode log entry %s: missing data", name)
 	}
 	e.At, e.Body = e.At.UTC(), body.Elem().Interface().(Body)
 	if raise, ok := e.Body.(RaiseLevel); ok && raise.Level > Level {

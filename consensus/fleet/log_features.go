@@ -18,41 +18,41 @@ func (s *State) CheckFeatures(b Body) error {
 		}
 	}
 	if p, ok := b.(PutPolicy); ok && p.Power != nil && s.level < LevelRacks {
-		return refuse(Conflict, "to change how machines are switched, first finish upgrading the nodes")
+		return refuse(Conflict, "to change the power policy, first finish upgrading the nodes")
 	}
 	if p, ok := b.(PutProfile); ok && p.Profile.usesRecord() {
-		return s.CheckLevel(LevelHosts, "use a machine's record in a boot profile")
+		return s.CheckLevel(LevelHosts, "use machine record variables in a boot profile")
 	}
 	if hasNetworkVariables(settingsIn(b)) { // an older node would not fill it in
 		return s.CheckLevel(LevelHosts, "use variables in a network file")
 	}
 	if p, ok := b.(PutProfile); ok && p.Profile.Kind == ProfileProgram && p.Profile.Args != "" {
-		return s.CheckLevel(LevelConsent, "give a program --args")
+		return s.CheckLevel(LevelConsent, "pass --args to a boot program")
 	}
 	if batch, ok := b.(CreateBatch); ok && batch.Roll != nil {
-		return s.CheckLevel(LevelPlans, "install a few machines at a time")
+		return s.CheckLevel(LevelPlans, "use rollouts")
 	}
 	if survey, ok := b.(SurveyMachine); ok && survey.Inventory.Host != nil {
 		return s.CheckLevel(LevelHosts, "install over SSH") // the plan would not know the disks of the running OS
 	}
 	if givesHolderRole(b) {
-		return s.CheckLevel(LevelPlans, "give the role holder")
+		return s.CheckLevel(LevelPlans, "assign the holder role")
 	}
 	if liftsCap(b) {
-		return s.CheckLevel(LevelPlans, "lift the cap outside a batch")
+		return s.CheckLevel(LevelPlans, "override the approval cap outside a batch")
 	}
 	set := settingsIn(b)
 	if set.EraseCommand != "" {
-		return s.CheckLevel(LevelPlans, "choose the command of an erase")
+		return s.CheckLevel(LevelPlans, "choose an erase command")
 	}
 	if set.EmptiesDisks() {
-		return s.CheckLevel(LevelConsent, "empty disks")
+		return s.CheckLevel(LevelConsent, "erase disks")
 	}
 	if set.UsesStorage() {
 		return s.CheckLevel(LevelConsent, "use a mirror or data disks")
 	}
 	if set.FastBoot {
-		return s.CheckLevel(LevelConsent, "use a fast boot")
+		return s.CheckLevel(LevelConsent, "use fast boot")
 	}
 	if s.level >= LevelRacks {
 		return nil
@@ -93,18 +93,18 @@ func featureOfRacks(b Body) string {
 	switch b := b.(type) {
 	case PutProfile:
 		if b.Profile.Kind == ProfileLoader {
-			return "your own loaders"
+			return "custom bootloaders"
 		}
 		if b.Profile.check(LevelFirst) != nil && b.Profile.check(LevelRacks) == nil {
 			return "this profile's templates and files"
 		}
 	case CreateTask:
 		if name := b.Spec.Hostname; !plain.ValidHostname(name) && plain.ValidFQDN(name) {
-			return "a host name with a domain"
+			return "a fully qualified hostname"
 		}
 		disk := b.Spec.Disk
 		if rule, _ := settings.ParseDiskRule(disk); rule != nil && len(rule.Conditions) > 0 || strings.HasPrefix(disk, "/dev/disk/by-path/") {
-			return "a rule or a path for the disk"
+			return "a disk rule or disk path"
 		}
 	}
 	return ""

@@ -35,13 +35,13 @@ func (b AssignAddress) apply(s *State, c Command) (any, error) {
 	old := s.machines[b.MachineID]
 	switch {
 	case old == nil:
-		return nil, refuse(NotFound, "there is no machine %s", b.MachineID)
+		return nil, refuse(NotFound, "machine %s not found", b.MachineID)
 	case b.MAC != "" && !slices.Contains(old.IDs.MACs, b.MAC):
-		return nil, invalid("mac", "machine %s has no card %s; it has %s", old.Name, b.MAC, strings.Join(old.IDs.MACs, ", "))
+		return nil, invalid("mac", "machine %s has no NIC %s; it has %s", old.Name, b.MAC, strings.Join(old.IDs.MACs, ", "))
 	case b.Address == "":
 		return s.unassign(old, b, c)
 	case len(old.IDs.MACs) == 0:
-		return nil, refuse(Conflict, "machine %s has no MAC yet; put the address into its record instead", old.Name)
+		return nil, refuse(Conflict, "machine %s has no MAC address yet; set the IP address in the machine record instead", old.Name)
 	case b.MAC == "" && (old.Expected() || old.Address != ""):
 		b.MAC = old.AddressCard()
 	case b.MAC == "" && slices.Contains(old.IDs.MACs, old.AgentMAC):
@@ -49,7 +49,7 @@ func (b AssignAddress) apply(s *State, c Command) (any, error) {
 	case b.MAC == "" && len(old.IDs.MACs) == 1:
 		b.MAC = old.IDs.MACs[0]
 	case b.MAC == "":
-		return nil, invalid("mac", "machine %s has several cards: choose one by its MAC (%s)", old.Name, strings.Join(old.IDs.MACs, ", "))
+		return nil, invalid("mac", "machine %s has multiple NICs; specify one by MAC address (%s)", old.Name, strings.Join(old.IDs.MACs, ", "))
 	}
 	b.MAC = old.declaredPort(b.MAC)
 	if old.assignedTo(b.MAC) == b.Address && !old.isReserved(b.Address) {
@@ -124,11 +124,11 @@ func (s *State) mayAssign(m *Machine, mac, text string, now time.Time) error {
 	}
 	for _, card := range slices.Sorted(maps.Keys(m.AssignedAddresses())) { // sorted, so that every node gives the same refusal
 		if m.assignedTo(card) == text && card != mac {
-			advice := "unassign it there first"
+			advice := "unassign it from that NIC first"
 			if s.level >= LevelHosts {
-				advice += ", or bond the two with lpmos machine set " + m.Name + " --bond-macs " + card + "," + mac
+				advice += ", or bond the two NICs with lpmos machine set " + m.Name + " --bond-macs " + card + "," + mac
 			}
-			return refuse(Conflict, "%s is assigned to another card of the machine, %s; %s", text, card, advice)
+			return refuse(Conflict, "%s is assigned to another NIC on this machine (%s); %s", text, card, advice)
 		}
 	}
 	if l := s.LeaseOfAnother(text, m, now); l != nil {
@@ -136,7 +136,7 @@ func (s *State) mayAssign(m *Machine, mac, text string, now time.Time) error {
 	}
 	if other := s.leftBy(text, m, now); other != nil {
 		until := other.Left[text].Add(leaseGrace)
-		return refuse(Conflict, "%s was unassigned from machine %s, which may use it until %s; wait, or forget that machine if it is gone", text, other.Name, until.UTC().Format("15:04 MST"))
+		return refuse(Conflict, "%s was unassigned from machine %s, which may still use it until %s; wait, or forget that machine if it no longer exists", text, other.Name, until.UTC().Format("15:04 MST"))
 	}
 	if n := s.nodeAt(addr); n != nil {
 		return refuse(Conflict, "%s belongs to node %s", text, n.Name)
@@ -153,7 +153,7 @@ func (s *State) mayAssign(m *Machine, mac, text string, now time.Time) error {
 	case plain.IsNetworkEnd(pool.Network, addr):
 		return invalid("address", "%s is the network or broadcast address of %s", text, pool.Network)
 	case m.Addresses[mac] != text && s.mayBeLeased(addr, now):
-		return refuse(Conflict, "%s may be leased to another machine from the range %s-%s; choose an address outside it, or the card's current one", text, pool.First, pool.Last)
+		return refuse(Conflict, "%s is in the DHCP range %s-%s and may be leased to another machine; choose an address outside the range, or the NIC's current address", text, pool.First, pool.Last)
 	}
 	return nil
 }
@@ -190,12 +190,12 @@ func (s *State) errNoPool(ip string) error {
 		}
 	}
 	if networks == nil {
-		return refuse(Conflict, "no node leases addresses; assigning one needs a node in mode dhcp")
+		return refuse(Conflict, "assigning an IP address requires a node in dhcp mode")
 	}
 	if s.level >= LevelHosts && len(networks) > maxListed {
 		networks = append(networks[:maxListed], "…")
 	}
-	return invalid("address", "%s is not in a network where nodes lease addresses (%s)", ip, strings.Join(networks, ", "))
+	return invalid("address", "%s is not in a subnet where LPMOS serves DHCP (%s)", ip, strings.Join(networks, ", "))
 }
 
 // mayBeLeased reports whether an IPv4 address is in a block from which a client may have a lease.

@@ -93,14 +93,14 @@ func (s *State) whyNotServed(m *Machine, ip string, at time.Time) string {
 		return ""
 	}
 	if pool, _ := s.poolOf(ip); pool == nil {
-		return "the address is only recorded: no node leases addresses in its network"
+		return "the address is saved but not served, because no node serves DHCP on its subnet"
 	}
 	if l := s.LeaseOfAnother(ip, m, at); l != nil {
 		return "the address is not served yet: " + l.waitText()
 	}
 	if other := s.leftBy(ip, m, at); other != nil {
-		return "machine " + other.Name + " may still be using the address, so it is served from " +
-			other.Left[ip].Add(leaseGrace).UTC().Format("15:04 MST") + " on, or once that machine is forgotten"
+		return "machine " + other.Name + " may still be using the address, so it will not be served until " +
+			other.Left[ip].Add(leaseGrace).UTC().Format("15:04 MST") + " or until you forget that machine"
 	}
 	return ""
 }
@@ -169,7 +169,7 @@ func (s *State) setAddress(m, old *Machine, e MachineEdit, at time.Time) *Error 
 // checkAddressIsFree says why a valid IPv4 address cannot go into m's record.
 func (s *State) checkAddressIsFree(m *Machine, ip string) *Error {
 	if other := s.MachineByAddress(ip); other != nil && other.ID != m.ID {
-		return conflictIn("address", "%s belongs to machine %s; choose another address, or forget that machine if it is gone", ip, other.Name)
+		return conflictIn("address", "%s is in use by machine %s; choose another address, or forget that machine if it no longer exists", ip, other.Name)
 	}
 	addr := netip.MustParseAddr(ip)
 	if n := s.nodeAt(addr); n != nil {

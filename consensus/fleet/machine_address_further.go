@@ -105,15 +105,15 @@ func (s *State) checkFurtherAddress(m *Machine, mac, ip string) *Error {
 		return err
 	}
 	if !isHostAddress(ip) {
-		return invalid("", "%.60q is not a host's IPv4 address; write it as 10.0.0.5, without a prefix length", ip)
+		return invalid("", "invalid IPv4 host address %.60q; use the form 10.0.0.5, without a prefix length", ip)
 	}
 	if m.declaredFor(mac) != "" {
-		return conflictIn("", "NIC %s has the main address of machine %s; change that address instead", mac, m.Name)
+		return conflictIn("", "NIC %s has the primary address of machine %s; change that address instead", mac, m.Name)
 	}
 	bond := m.BondOf(mac)
 	keepsIt := func(other string) bool { return m.AddressOf(other) == ip && !slices.Contains(bond, other) }
 	if m.recordHas(ip) || slices.ContainsFunc(m.IDs.MACs, keepsIt) {
-		return conflictIn("", "another NIC of machine %s has %s; if the two are a bond, list them in bond_macs instead", m.Name, ip)
+		return conflictIn("", "another NIC on machine %s already has %s; if the NICs are bonded, list them in bond_macs instead", m.Name, ip)
 	}
 	return s.checkAddressIsFree(m, ip)
 }

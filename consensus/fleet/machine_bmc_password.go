@@ -16,12 +16,12 @@ func (s *State) setBMCPassword(m, old *Machine, password *people.Secret, at time
 	p := &m.Power
 	if password == nil {
 		if m.HasBMC() && p.Password == "" && old.Power.Password != "" {
-			r.warn("the stored BMC password was dropped, because it was meant for the old address; give it again")
+			r.warn("the stored BMC password was cleared because the BMC address changed; enter the password again")
 		}
 		return
 	}
 	if !m.HasBMC() {
-		r.warn("the BMC password was not stored, because the machine has no BMC address; give one in the column bmc")
+		r.warn("the BMC password was not stored because the machine has no BMC address; add the address in the bmc column")
 		return
 	}
 	if *password == p.Password {

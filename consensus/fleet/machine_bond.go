@@ -106,11 +106,11 @@ func (m *Machine) checkBondPorts() *Error {
 func (m *Machine) checkOwnMAC(field, mac string) *Error {
 	switch {
 	case !plain.ValidMAC(mac):
-		return invalid(field, "%.60q is not a MAC address; write it as 52:54:00:12:34:56", mac)
+		return invalid(field, "invalid MAC address %.60q; use the form 52:54:00:12:34:56", mac)
 	case m.IDs.has(mac):
 		return nil
 	case m.Expected():
-		return invalid(field, "machine %s has no NIC %s; list it among the machine's MACs too", m.Name, mac)
+		return invalid(field, "machine %s has no NIC %s; add it to the machine's MAC addresses", m.Name, mac)
 	}
 	return invalid(field, "machine %s has no NIC %s; it has %s", m.Name, mac, strings.Join(m.IDs.MACs, ", "))
 }
@@ -120,7 +120,7 @@ func (m *Machine) checkBondAddresses() *Error {
 	for _, ports := range m.Bonds() {
 		ports = slices.DeleteFunc(ports, func(mac string) bool { return m.declaredFor(mac) == "" })
 		if len(ports) > 1 {
-			return conflictIn("bond_macs", "a bond has one address, but %s has %s and %s has %s; "+
+			return conflictIn("bond_macs", "a bond can have only one IP address, but %s has %s and %s has %s; "+
 				"remove one, for example with lpmos machine address %s --clear --mac %[3]s",
 				ports[0], m.declaredFor(ports[0]), ports[1], m.declaredFor(ports[1]), m.Name)
 		}

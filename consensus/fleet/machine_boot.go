@@ -56,9 +56,9 @@ func (s *State) BootAt(mac string, now time.Time) BootDecision {
 			return BootDecision{Action: BootHold, Reason: holdReason}
 		}
 		if t != nil {
-			return BootDecision{Action: BootAgent, Reason: "task " + t.ID + " is waiting for it"}
+			return BootDecision{Action: BootAgent, Reason: "task " + t.ID + " is waiting for this machine"}
 		}
-		return BootDecision{Action: BootAgent, Reason: "not known here: the agent lists its hardware and writes to no disk"}
+		return BootDecision{Action: BootAgent, Reason: "new machine, inventory only (disks are not modified)"}
 	}
 	d := BootDecision{MachineID: m.ID, Name: m.Name, LocalDrive: localDrive(m), SecureBoot: m.Inventory != nil && m.Inventory.Firmware.SecureBoot}
 	drives := mirrorDrives(m)
@@ -69,33 +69,33 @@ func (s *State) BootAt(mac string, now time.Time) BootDecision {
 	case t != nil && !t.WaitsForTurn:
 		d.Action, d.Reason = BootAgent, "task "+t.ID+" is "+string(t.Status)
 	case m.asked(now) && !m.NextBoot.Ready(now):
-		d.Action, d.Reason = BootAgent, "its disks are checked again before profile "+m.NextBoot.Profile+" may erase one"
+		d.Action, d.Reason = BootAgent, "verifying the disks before profile "+m.NextBoot.Profile+" is allowed to erase them"
 	case m.asked(now) && m.NextBoot.Agent():
-		d.Action, d.Reason = BootAgent, plain.Who(m.NextBoot.By)+" asked for a new hardware report"
+		d.Action, d.Reason = BootAgent, plain.Who(m.NextBoot.By)+" requested a hardware rescan"
 	case m.asked(now):
-		d.Action, d.Reason, d.Once = BootOnce, "asked by "+plain.Who(m.NextBoot.By)+", once", m.NextBoot
+		d.Action, d.Reason, d.Once = BootOnce, "requested by "+plain.Who(m.NextBoot.By)+" (one-time boot)", m.NextBoot
 	case m.mayBootEveryTime():
 		d.everyTime(m.EveryBoot)
 	case m.Unfinished && m.HalfErased:
-		d.Action, d.Reason = BootAgent, "its erase did not finish, so its disk does not boot"
+		d.Action, d.Reason = BootAgent, "the erase did not finish, so the local disk is not bootable"
 	case m.Unfinished:
-		d.Action, d.Reason = BootAgent, "its last install did not finish, so its disk does not boot"
+		d.Action, d.Reason = BootAgent, "the last install did not finish, so the local disk is not bootable"
 	case m.Installed != nil:
 		d.Action, d.Reason = BootLocal, m.Installed.Image+" was installed by task "+m.Installed.TaskID
 	case m.LastBoot != nil && m.LastBoot.Erases:
-		d.Action, d.Reason = BootLocal, "profile "+m.LastBoot.Profile+" was booted to install it"
+		d.Action, d.Reason = BootLocal, "profile "+m.LastBoot.Profile+" was used to install the OS"
 	case m.WrittenBy != "":
-		d.Action, d.Reason = BootLocal, "profile "+m.WrittenBy+" was booted to install it"
+		d.Action, d.Reason = BootLocal, "profile "+m.WrittenBy+" was used to install the OS"
 	case m.Erased != nil:
-		d.Action, d.Reason = BootAgent, "it was erased by task "+m.Erased.TaskID
+		d.Action, d.Reason = BootAgent, "the machine was erased by task "+m.Erased.TaskID
 	case m.BootsBy == bootsByDisk:
-		d.Action, d.Reason = BootLocal, "it runs a system of its own, and has no task"
+		d.Action, d.Reason = BootLocal, "the machine has an existing OS and no open task"
 	case m.Expected():
-		d.Action, d.Reason = BootAgent, "it is expected: the agent lists its hardware and writes to no disk"
+		d.Action, d.Reason = BootAgent, "declared machine, inventory only (disks are not modified)"
 	case planning.AllBlank(m.Inventory.Disks):
-		d.Action, d.Reason = BootAgent, "it has no task and its disks are empty"
+		d.Action, d.Reason = BootAgent, "the machine has blank disks and no open task"
 	default:
-		d.Action, d.Reason = BootLocal, "it has no task"
+		d.Action, d.Reason = BootLocal, "the machine has no open task"
 	}
 	if d.Action == BootAgent && m.Netboots >= maxNetboots {
 		d.Action, d.Reason = BootHold, holdReason

@@ -31,11 +31,11 @@ func (s *State) checkClaim(b ReportMachine, c Command) error {
 	used := s.claims[b.Claim]
 	switch {
 	case b.SessionHash == "":
-		return invalid("session_hash", "a claim code needs a session")
+		return invalid("session_hash", "a claim code requires a session")
 	case c.At.After(b.ClaimExpires):
-		return refuse(Precondition, "the claim code has expired; restart the machine")
+		return refuse(Precondition, "the claim code expired; reboot the machine")
 	case used == nil && s.liveClaims(c.At) >= maxClaims:
-		return refuse(Conflict, "%d machines have reported in the last few minutes, which is the limit; try again later", maxClaims)
+		return refuse(Conflict, "rate limit reached: %d machines reported in the last few minutes; try again later", maxClaims)
 	case used == nil:
 		return nil
 	}
@@ -50,7 +50,7 @@ func (s *State) checkClaim(b ReportMachine, c Command) error {
 		doubled := *m
 		s.alarm(c, &doubled, b.SessionHash)
 	}
-	return refuse(Conflict, "the claim code of this boot was used by another agent; restart the machine, and check for other machines with its ids")
+	return refuse(Conflict, "another agent already used the claim code for this boot; reboot the machine, and check for other machines with the same IDs")
 }
 
 // alarm suspends a machine's approval because two agents claim to be it. m must be the caller's own
@@ -122,11 +122,11 @@ func (s *State) checkRenewal(b ReportMachine, known *Machine) error {
 	m := s.MachineBySession(b.SessionHash)
 	switch {
 	case m == nil:
-		return refuse(Precondition, "this session is no longer known; restart the machine")
+		return refuse(Precondition, "the agent session is no longer valid; reboot the machine")
 	case known != m:
-		return refuse(Precondition, "the session belongs to machine %s, but the report does not; restart the machine", m.Name)
+		return refuse(Precondition, "the agent session belongs to machine %s, but the inventory is from another machine; reboot the machine", m.Name)
 	case m.BootID != b.BootID:
-		return refuse(Precondition, "the session belongs to another boot of machine %s; restart the machine", m.Name)
+		return refuse(Precondition, "the agent session belongs to a different boot of machine %s; reboot the machine", m.Name)
 	}
 	return nil
 }

@@ -80,7 +80,7 @@ func (r *EditResult) warn(format string, args ...any) {
 
 func (b PutMachines) apply(s *State, c Command) (any, error) {
 	if len(b.Edits) > MaxEdits {
-		return nil, invalid("", "one command can change %d machines at most", MaxEdits)
+		return nil, invalid("", "cannot change more than %d machines in one request", MaxEdits)
 	}
 	results := slices.Grow([]EditResult(nil), len(b.Edits))
 	changed := make([]EditResult, 0, len(b.Edits))
@@ -116,7 +116,7 @@ func (s *State) planEdit(e MachineEdit, at time.Time) (r EditResult) {
 		}
 	}
 	if e.Serial != "" && s.hasPlaceholderSerial(e) {
-		r.warn("serial %.60q identifies no machine and was ignored", e.Serial)
+		r.warn("serial number %.60q is a placeholder and was ignored", e.Serial)
 		e.Serial = ""
 	}
 	if r.Before, r.Refusal = s.editTarget(e); r.Refusal != nil {
@@ -147,13 +147,13 @@ func (s *State) planEdit(e MachineEdit, at time.Time) (r EditResult) {
 		r.warn("%s", why)
 	}
 	if t := s.OpenTask(&m); t != nil && m.Disk != old.Disk && m.Disk != t.Spec.Disk {
-		r.warn("task %s keeps the disk that it was created with; cancel it and install again to change that", t.ID)
+		r.warn("task %s still uses the previous disk setting; to use the new disk, cancel the task and install again", t.ID)
 	}
 	if e.Disk != nil && m.Disk != "" && m.Inventory != nil {
 		r.warnOfDisk(&m)
 	}
 	if m.Preset != old.Preset && m.Preset != "" && s.presets[m.Preset] == nil {
-		r.warn("there is no preset %s yet; add it before you reinstall the machine", m.Preset)
+		r.warn("preset %s does not exist yet; add it before you reinstall the machine", m.Preset)
 	}
 	if m.Name != old.Name && m.Allocation() != nil { // unlike the name of an install, this one lasts
 		m.Membership = m.memberCopy().Membership
@@ -177,18 +177,18 @@ func (s *State) planEdit(e MachineEdit, at time.Time) (r EditResult) {
 func (s *State) adoptRunning(m *Machine, r *EditResult) *Error {
 	switch {
 	case len(m.IDs.MACs) == 0:
-		return invalid("macs", "a running server is recognised by its MAC when it netboots; give one")
+		return invalid("macs", "a MAC address is required to recognize a running server when it network boots")
 	case s.OpenTask(m) != nil || m.NextBoot != nil || slices.ContainsFunc(m.IDs.MACs, func(mac string) bool { return s.TaskForMAC(mac) != nil }):
-		return refuse(Conflict, "machine %s has a task or a boot request; cancel that before you adopt it", m.Name)
+		return refuse(Conflict, "machine %s has an open task or boot request; cancel it before adopting the machine", m.Name)
 	}
 	if !m.BootsByVirtualMedia() {
 		m.BootsBy = bootsByDisk
 	}
 	if m.BootsByVirtualMedia() && m.Expected() || m.EveryBoot != nil || m.Unfinished || m.Erased != nil {
-		r.warn("it is protected, but would not boot its own disk after a netboot; see lpmos machine show %s", m.Name)
+		r.warn("the machine is protected, but a network boot would not fall through to its local disk; see lpmos machine show %s", m.Name)
 	}
 	if m.Address == "" && len(m.Addresses) == 0 && len(s.pools) > 0 {
-		r.warn("it has no address here, so a node's DHCP would give it a new one")
+		r.warn("the machine has no reserved IP address, so DHCP would assign it a new address")
 	}
 	m.Protected = true
 	m.Power.barCut()
@@ -201,9 +201,9 @@ func (m *Machine) checkIPv6() *Error {
 	gateway, _ := netip.ParseAddr(m.Gateway6)
 	switch {
 	case m.Address6 != "" && !isHost:
-		return invalid("address6", "%.60q is not a host's IPv6 address; write it as 2001:db8::5 or 2001:db8::5/64", m.Address6)
+		return invalid("address6", "invalid IPv6 host address %.60q; use the form 2001:db8::5 or 2001:db8::5/64", m.Address6)
 	case m.Gateway6 != "" && !settings.IsRouter6(gateway):
-		return invalid("gateway6", "%.60q is not a router's IPv6 address; write it as 2001:db8::1 or fe80::1", m.Gateway6)
+		return invalid("gateway6", "invalid IPv6 gateway %.60q; use the form 2001:db8::1 or fe80::1", m.Gateway6)
 	}
 	return nil
 }
@@ -231,12 +231,12 @@ func (s *State) listChanges(r *EditResult) {
 func (s *State) editTarget(e MachineEdit) (*Machine, *Error) {
 	m := s.machines[e.MachineID]
 	if m == nil && e.MachineID != "" {
-		return nil, refuse(NotFound, "there is no machine %s", e.MachineID)
+		return nil, refuse(NotFound, "machine %s not found", e.MachineID)
 	}
 	for _, mac := range e.MACs {
 		owner := s.MachineByMAC(mac)
 		if m != nil && owner != nil && owner != m {
-			return nil, conflictIn("macs", "MAC %s belongs to machine %s, not to %s; correct it, or forget one of the two", mac, owner.Name, m.Name)
+			return nil, conflictIn("macs", "MAC %s belongs to machine %s, not %s; correct the MAC, or forget one of the machines", mac, owner.Name, m.Name)
 		}
 		m = cmp.Or(m, owner)
 	}
@@ -250,9 +250,9 @@ func (s *State) editTarget(e MachineEdit) (*Machine, *Error) {
 	case bySerial != nil && (len(e.MACs) == 0 || len(bySerial.IDs.MACs) == 0):
 		return bySerial, nil
 	case len(e.MACs) == 0 && e.Serial == "":
-		return nil, invalid("macs", "give a MAC or a serial, so that the machine can be recognised")
+		return nil, invalid("macs", "a MAC address or serial number is required to identify the machine")
 	case len(e.MACs) == 0 && len(s.byKey[keyOf(keySerial, e.Serial)]) > 1:
-		return nil, conflictIn("serial", "several machines have serial %.60q; give a MAC too", e.Serial)
+		return nil, conflictIn("serial", "multiple machines have serial number %.60q; also specify a MAC address", e.Serial)
 	}
 	return nil, s.checkNewMachine(e.NewID)
 }
@@ -264,17 +264,17 @@ func conflictIn(field, format string, args ...any) *Error {
 // setIDs sets the ids of a machine that is expected. Once it has reported, they have to agree.
 func (s *State) setIDs(m *Machine, e MachineEdit, r *EditResult) *Error {
 	if len(e.MACs) > maxDeclaredMACs {
-		return invalid("macs", "there are %d MACs; the limit is %d", len(e.MACs), maxDeclaredMACs)
+		return invalid("macs", "too many MAC addresses (%d); the limit is %d", len(e.MACs), maxDeclaredMACs)
 	}
 	for _, mac := range e.MACs {
 		switch {
 		case !plain.ValidMAC(mac):
-			return invalid("macs", "%.60q is not a MAC address; write it as 52:54:00:12:34:56", mac)
+			return invalid("macs", "invalid MAC address %.60q; use the form 52:54:00:12:34:56", mac)
 		case m.Expected() || m.IDs.has(mac):
 		case slices.ContainsFunc(e.MACs, m.IDs.has):
-			r.warn("MAC %s was ignored: the machine reported no such card", mac)
+			r.warn("MAC %s was ignored because the machine did not report that NIC", mac)
 		default:
-			return conflictIn("macs", "machine %s reported no card %s; if a card was replaced, netboot the machine first", m.Name, mac)
+			return conflictIn("macs", "machine %s did not report NIC %s; if a NIC was replaced, network boot the machine first", m.Name, mac)
 		}
 	}
 	if e.OnlyTheseIDs && m.Expected() && e.Serial == "" && len(e.MACs) > 0 {
@@ -297,14 +297,14 @@ func (s *State) setIDs(m *Machine, e MachineEdit, r *EditResult) *Error {
 	switch other := s.only(keySerial, e.Serial); {
 	case e.Serial == "" || strings.EqualFold(e.Serial, m.IDs.Serial):
 	case !m.Expected() && m.IDs.Serial == "":
-		r.warn("serial %.60q was ignored: the machine reported none", e.Serial)
+		r.warn("serial number %.60q was ignored because the machine did not report a serial number", e.Serial)
 	case !m.Expected():
-		return conflictIn("serial", "machine %s reported serial %q, not %.60q; correct the serial or leave it out", m.Name, m.IDs.Serial, e.Serial)
+		return conflictIn("serial", "machine %s reported serial number %q, not %.60q; correct or omit the serial number", m.Name, m.IDs.Serial, e.Serial)
 	case other != nil && (len(m.IDs.MACs) == 0 || len(other.IDs.MACs) == 0):
-		return conflictIn("serial", "serial %.60q belongs to machine %s; correct it, or forget one of the two", e.Serial, other.Name)
+		return conflictIn("serial", "serial number %.60q belongs to machine %s; correct it, or forget one of the machines", e.Serial, other.Name)
 	default:
 		if m.IDs.Serial = e.Serial; other != nil {
-			r.twinWarning = "machine " + other.Name + " has the same serial, but other MACs"
+			r.twinWarning = "machine " + other.Name + " has the same serial number but different MAC addresses"
 			r.warn("%s", r.twinWarning)
 		}
 	}
@@ -317,9 +317,9 @@ func (s *State) setName(m *Machine, e MachineEdit, r *EditResult) *Error {
 		m.Name = s.firstName(m.ID, m.IDs)
 	case e.Name == "" || e.Name == m.Name:
 	case !plain.ValidFQDN(e.Name):
-		return invalid("name", "%.70q is not a host name: use letters, digits, dashes and dots, as in %s", e.Name, cmp.Or(hostnameFrom(e.Name), "web-01"))
+		return invalid("name", "invalid hostname %.70q: use letters, digits, dashes and dots, for example %s", e.Name, cmp.Or(hostnameFrom(e.Name), "web-01"))
 	case other != nil && other.ID != m.ID:
-		return conflictIn("name", "another machine (%s) is called %s; choose another name, or edit or forget that machine", cmp.Or(other.AddressCard(), other.IDs.Serial), other.Name)
+		return conflictIn("name", "another machine (%s) is already named %s; choose another name, or edit or forget that machine", cmp.Or(other.AddressCard(), other.IDs.Serial), other.Name)
 	default:
 		if old := r.Before; old != nil && e.MachineID == "" && old.hasGivenName() {
 			id := "serial"
@@ -327,7 +327,7 @@ func (s *State) setName(m *Machine, e MachineEdit, r *EditResult) *Error {
 				id = "MAC"
 			}
 			r.Renames = true
-			r.warn("renames %s to %s: it has this %s", old.Name, e.Name, id)
+			r.warn("renames %s to %s (matched by %s)", old.Name, e.Name, id)
 		}
 		m.Name = e.Name
 	}

@@ -101,7 +101,7 @@ func (p *listPlan) try(at time.Time, object func(MachineEdit, EditResult) *Error
 		}
 		r := trial.put(e, Command{At: at}, func(r EditResult) *Error {
 			if _, twice := taken[r.After.ID]; twice {
-				return conflictIn("macs", "this is the same machine as %s earlier in the list; correct one of the two", r.Before.Name)
+				return conflictIn("macs", "duplicate of machine %s earlier in the list; correct one of the rows", r.Before.Name)
 			}
 			return object(e, r)
 		})
@@ -162,9 +162,9 @@ func (p *listPlan) refuseHeirs() (found bool) {
 // StaysWith refuses a name or an address whose holder keeps it because the row of cause is refused.
 func StaysWith(field, value, holder, cause string) *Error {
 	if holder == cause {
-		return conflictIn(field, "machine %s keeps the %s %s, because its own row is refused; correct that row", holder, field, value)
+		return conflictIn(field, "machine %s still has the %s %s because its row was rejected; correct that row", holder, field, value)
 	}
-	return conflictIn(field, "machine %s keeps the %s %s, because it waits in turn for machine %s, whose row is refused; correct that row", holder, field, value, cause)
+	return conflictIn(field, "machine %s still has the %s %s because its change depends on machine %s, whose row was rejected; correct that row", holder, field, value, cause)
 }
 
 // explainRivals corrects refusals which say that a machine has something, if its row was refused afterwards.
@@ -174,6 +174,6 @@ func (p *listPlan) explainRivals() {
 			continue
 		}
 		field := p.results[row].Refusal.Field
-		p.results[row].Refusal = conflictIn(field, "an earlier row of the list has the same %s; correct one of the two", field)
+		p.results[row].Refusal = conflictIn(field, "an earlier row has the same %s; correct one of the rows", field)
 	}
 }

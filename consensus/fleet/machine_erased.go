@@ -27,7 +27,7 @@ type Erased struct {
 // ErasedDisk is a disk of an erased machine.
 type ErasedDisk struct {
 	wire.DiskID
-	Method  wire.EraseMethod  `json:"method,omitempty" doc:"Absent if it was not erased, or has been written to since"`
+	Method  wire.EraseMethod  `json:"method,omitempty" doc:"Erase method. Omitted if the disk was not erased or was written to afterward"`
 	Command wire.EraseCommand `json:"command,omitempty"`
 	At      time.Time         `json:"at,omitzero"`
 }

@@ -36,20 +36,20 @@ type (
 func (b SetEveryBoot) apply(s *State, c Command) (any, error) {
 	old := s.machines[b.MachineID]
 	if old == nil {
-		return nil, refuse(NotFound, "there is no machine %s", b.MachineID)
+		return nil, refuse(NotFound, "machine %s not found", b.MachineID)
 	}
 	p, err := s.checkEveryBoot(old, b.Profile, c.At)
 	switch {
 	case err != nil:
 		return nil, err
 	case b.Digest != "" && b.Digest != p.Digest:
-		return nil, refuse(Precondition, "profile %s has changed since you saw it; review it again", p.Name)
+		return nil, refuse(Precondition, "profile %s changed since you reviewed it; review it again", p.Name)
 	case old.BootsEveryTime(p.Name):
 		return old, nil
 	case old.Protected:
 		return nil, old.refuseOtherSystem()
 	case b.Token == "" || s.byBoot[b.Token] != "":
-		return nil, invalid("id", "booting a profile every time needs a new token")
+		return nil, invalid("id", "a unique token is required to boot a profile every time")
 	}
 	m := *old
 	m.EveryBoot = &EveryBoot{Profile: p.Name, Token: b.Token, By: c.Actor, At: c.At}
@@ -63,14 +63,14 @@ func (b SetEveryBoot) apply(s *State, c Command) (any, error) {
 // checkEveryBoot says why the machine cannot be set to boot the profile every time.
 func (s *State) checkEveryBoot(m *Machine, profile string, at time.Time) (*Profile, error) {
 	if p := s.Profile(profile); p != nil && p.Erases {
-		return nil, refuse(Conflict, "profile %s may erase a disk, which needs an approval each time, so machine %s cannot boot it every time; if it writes to no disk, add it again with --erases no", p.Name, m.Name)
+		return nil, refuse(Conflict, "profile %s may erase a disk and requires approval for each boot, so machine %s cannot boot it every time; if the profile does not write to disks, add it again with --erases no", p.Name, m.Name)
 	}
 	p, err := s.CheckBoot(m, profile)
 	switch {
 	case err != nil:
 		return nil, err
 	case p.Kind == ProfileAgent:
-		return nil, refuse(Conflict, "the agent only reports, so machine %s cannot boot it every time; boot it once: lpmos machine boot %s agent", m.Name, m.Name)
+		return nil, refuse(Conflict, "machine %s cannot boot the agent every time; for a one-time inventory, run lpmos machine boot %s agent", m.Name, m.Name)
 	case m.installing(at):
 		return nil, m.refuseInstalling()
 	}
@@ -78,16 +78,16 @@ func (s *State) checkEveryBoot(m *Machine, profile string, at time.Time) (*Profi
 }
 
 func (m *Machine) refuseOtherSystem() error {
-	return refuse(Conflict, "machine %s is protected, so what it boots every time cannot be changed; an admin can unprotect it: lpmos machine unprotect %s", m.Name, m.Name)
+	return refuse(Conflict, "machine %s is protected, so the profile that it boots every time cannot be changed; an admin can unprotect it: lpmos machine unprotect %s", m.Name, m.Name)
 }
 
 func (b EndEveryBoot) apply(s *State, c Command) (any, error) {
 	old := s.machines[b.MachineID]
 	switch {
 	case old == nil:
-		return nil, refuse(NotFound, "there is no machine %s", b.MachineID)
+		return nil, refuse(NotFound, "machine %s not found", b.MachineID)
 	case old.EveryBoot == nil:
-		return nil, refuse(Conflict, "machine %s boots no profile every time", old.Name)
+		return nil, refuse(Conflict, "machine %s is not set to boot a profile every time", old.Name)
 	case old.Protected:
 		return nil, old.refuseOtherSystem()
 	}
@@ -119,7 +119,7 @@ func (m *Machine) mayBootEveryTime() bool { return m.EveryBoot != nil && m.IDCon
 func (s *State) notBootedEveryTime(profile string) error {
 	for _, m := range s.Machines() {
 		if m.BootsEveryTime(profile) {
-			return refuse(Conflict, "machine %s boots profile %s every time, so it can neither be removed nor be replaced by one that erases; end that first: lpmos machine boot %s --every-time --cancel", m.Name, profile, m.Name)
+			return refuse(Conflict, "machine %s boots profile %s every time, so the profile cannot be removed or changed to erase disks; first run lpmos machine boot %s --every-time --cancel", m.Name, profile, m.Name)
 		}
 	}
 	return nil
@@ -130,10 +130,10 @@ func (s *State) notBootedEveryTime(profile string) error {
 func (s *State) EveryBootFor(mac string, uuids []string) (p *Profile, token string, err error) {
 	m := s.MachineByMAC(mac)
 	if m == nil || m.EveryBoot == nil {
-		return nil, "", refuse(Conflict, "it is no longer requested")
+		return nil, "", refuse(Conflict, "the boot request is no longer active")
 	}
 	if (TakeBoot{UUIDs: uuids}).another(m.IDs) {
-		return nil, "", refuse(Conflict, "it has UUID %.40s, and machine %s has %s", uuids[0], m.Name, m.IDs.UUID)
+		return nil, "", refuse(Conflict, "the client has UUID %.40s, but machine %s has UUID %s", uuids[0], m.Name, m.IDs.UUID)
 	}
 	p, err = s.CheckBoot(m, m.EveryBoot.Profile)
 	if err != nil {

@@ -44,16 +44,16 @@ func (f *FastBoot) Sentence() string {
 	}
 	switch f.State {
 	case FastBootRefused:
-		return "restarted through its firmware in place of the fast boot, because " + f.Refused
+		return "did a full reboot instead of a fast boot because " + f.Refused
 	case FastBootStarted, FastBootRunning:
-		return "has not yet booted through its firmware"
+		return "has not done a full reboot since its fast boot"
 	case FastBootSilent:
-		return "has been silent since its fast boot; look at its console, and restart it if it hangs"
+		return "has not responded since its fast boot; check the console, and reboot the machine if it is hung"
 	case FastBootRestarted:
-		return "was silent after its fast boot, and is being restarted through its BMC"
+		return "did not respond after its fast boot and is being rebooted through its BMC"
 	}
 	if !f.RestartedAt.IsZero() {
-		return "was silent after its fast boot, and came up after a restart through its BMC"
+		return "did not respond after its fast boot, but booted after a reset through its BMC"
 	}
 	return ""
 }

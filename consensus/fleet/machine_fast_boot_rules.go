@@ -58,7 +58,7 @@ func (m *Machine) beginFastBoot(t *Task, b FinishInstall, at time.Time) {
 func (b NoteSystemBoot) apply(s *State, c Command) (any, error) {
 	m := s.MachineByFastBootKey(b.Key)
 	if m == nil {
-		return nil, refuse(NotFound, "this report is not expected")
+		return nil, refuse(NotFound, "unexpected fast boot report")
 	}
 	s.hearSystem(m, b.ThroughFirmware, c)
 	return nil, nil

@@ -10,15 +10,15 @@ import (
 
 // HardwareChange is a part that came, went or changed between two reports of a machine.
 type HardwareChange struct {
-	At   time.Time `json:"at" doc:"When it was noticed"`
+	At   time.Time `json:"at" doc:"Time the change was detected"`
 	Part PartKind  `json:"part" enum:"disk,dimm,memory,cpu,card,gpu,cable,firmware"`
 	// Name tells it from the others of its kind: a serial, a slot, a MAC or a PCI id.
 	Name string `json:"name,omitempty"`
-	Was  string `json:"was,omitempty" doc:"Absent if it came"`
-	Is   string `json:"is,omitempty" doc:"Absent if it went"`
+	Was  string `json:"was,omitempty" doc:"Previous value. Omitted if the part was added"`
+	Is   string `json:"is,omitempty" doc:"New value. Omitted if the part was removed"`
 
 	Disk    wire.DiskID `json:"disk,omitzero" required:"false"`
-	HadData bool        `json:"had_data,omitempty" doc:"A disk went without having been erased"`
+	HadData bool        `json:"had_data,omitempty" doc:"True if a disk was removed without being erased"`
 }
 
 // PartKind is a kind of hardware. Its values are stored.
@@ -118,7 +118,7 @@ func disksExcept(disks []wire.DiskID, drop func(wire.DiskID) bool) (kept []wire.
 func (b AcceptMissingDisks) apply(s *State, c Command) (any, error) {
 	old := s.machines[b.MachineID]
 	if old == nil {
-		return nil, refuse(NotFound, "there is no machine %.70s", b.MachineID)
+		return nil, refuse(NotFound, "machine %.70s not found", b.MachineID)
 	}
 	guardsHolders := old.Membership != nil || old.HoldersData
 	if s.level >= LevelHosts && guardsHolders && !c.isUnrestricted() {
@@ -131,7 +131,7 @@ func (b AcceptMissingDisks) apply(s *State, c Command) (any, error) {
 		}
 	}
 	if len(names) == 0 {
-		return nil, refuse(Conflict, "there is nothing to accept: machine %s misses no such disk", old.Name)
+		return nil, refuse(Conflict, "nothing to accept: machine %s has no matching missing disks", old.Name)
 	}
 	m := *old
 	m.MissingDisks = disksExcept(m.MissingDisks, func(id wire.DiskID) bool { return slices.Contains(b.Disks, id) })

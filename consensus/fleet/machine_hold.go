@@ -101,7 +101,7 @@ func (b ReleaseHold) apply(s *State, c Command) (any, error) {
 	}
 	old := s.machines[b.MachineID]
 	if old == nil {
-		return nil, refuse(NotFound, "there is no machine %s", b.MachineID)
+		return nil, refuse(NotFound, "machine %s not found", b.MachineID)
 	}
 	if old.Held == nil && old.Netboots < maxNetboots {
 		return s.forgetHang(old, b.By, c), nil

@@ -98,23 +98,23 @@ func (s *State) raiseIDConflict(id, question string, ids IDs, b ReportMachine, c
 	m := *s.machines[id]
 	if s.level < LevelRacks {
 		if m.Dismissed == question {
-			return refuse(Conflict, "%s; they were marked as two machines: forget %s on the dashboard if that was wrong", question, m.Name)
+			return refuse(Conflict, "%s; they were marked as separate machines; if that is wrong, forget %s in the dashboard", question, m.Name)
 		}
 		if m.IDConflict != question {
 			m.IDConflict, m.Rival = question, &ids
 			s.putMachine(&m, EventMachine)
 		}
-		return refuse(Conflict, "%s; resolve the conflict on the dashboard", question)
+		return refuse(Conflict, "%s; resolve the conflict in the dashboard", question)
 	}
 	if slices.Contains(m.Rejected, ids.digest()) {
-		return refuse(Conflict, "this machine and %s were marked as two machines, but they use the same MAC; netboot this one from another card, or forget %s", m.Name, m.Name)
+		return refuse(Conflict, "this machine and %s were marked as separate machines but use the same MAC address; network boot this machine from another NIC, or forget %s", m.Name, m.Name)
 	}
 	// An open question stays, so that the answer is about the report that the person has read.
 	if m.RivalCard == "" {
 		m.IDConflict, m.Rival, m.RivalCard = question, &ids, b.bootCard()
 		s.putMachine(&m, EventMachine)
 	}
-	return refuse(Conflict, "machine %s: %s Answer on the dashboard", m.Name, question)
+	return refuse(Conflict, "machine %s: %s Resolve the conflict in the dashboard", m.Name, question)
 }
 
 func (ids IDs) digest() string { return fmt.Sprintf("%.16x", sha256.Sum256([]byte(plain.JSON(ids)))) }
@@ -141,10 +141,10 @@ func (s *State) sharedOf(ids IDs) (out []string) {
 func (b ResolveIDConflict) apply(s *State, c Command) (any, error) {
 	old := s.machines[b.MachineID]
 	if old == nil {
-		return nil, refuse(NotFound, "there is no machine %s", b.MachineID)
+		return nil, refuse(NotFound, "machine %s not found", b.MachineID)
 	}
 	if old.IDConflict == "" || old.Rival == nil {
-		return nil, refuse(Conflict, "machine %s has no id conflict to resolve", old.Name)
+		return nil, refuse(Conflict, "machine %s has no ID conflict to resolve", old.Name)
 	}
 	m, rival := *old, *old.Rival
 	m.IDConflict, m.Rival, m.RivalCard, m.Dismissed = "", nil, "", ""
@@ -183,11 +183,11 @@ func (b ResolveIDConflict) apply(s *State, c Command) (any, error) {
 func (s *State) takeIDs(m *Machine, ids IDs, card string, at time.Time) error {
 	for _, mac := range ids.MACs {
 		if other := s.byMAC[mac]; other != "" && other != m.ID {
-			return refuse(Conflict, "MAC %s belongs to machine %s; forget that one first", mac, s.machines[other].Name)
+			return refuse(Conflict, "MAC %s belongs to machine %s; forget that machine first", mac, s.machines[other].Name)
 		}
 	}
 	if other := s.byUUID[ids.UUID]; other != "" && other != m.ID {
-		return refuse(Conflict, "UUID %s belongs to machine %s; forget that one first", ids.UUID, s.machines[other].Name)
+		return refuse(Conflict, "UUID %s belongs to machine %s; forget that machine first", ids.UUID, s.machines[other].Name)
 	}
 	s.dropLeasesOfReplacedCards(m, ids)
 	m.IDs, m.Shared = ids, s.sharedOf(ids)

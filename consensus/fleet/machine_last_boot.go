@@ -45,7 +45,7 @@ func (b *ProfileBoot) Disks() []wire.PlanDisk {
 func (b TakeBoot) apply(s *State, c Command) (any, error) {
 	old := s.MachineByMAC(b.MAC)
 	if old == nil || old.NextBoot == nil || old.NextBoot.ID != b.ID {
-		return nil, refuse(Conflict, "the machine with MAC %s no longer has that boot request", b.MAC)
+		return nil, refuse(Conflict, "the boot request for MAC %s is no longer active", b.MAC)
 	}
 	n := old.NextBoot
 	p, err := s.CheckBoot(old, n.Profile)
@@ -59,9 +59,9 @@ func (b TakeBoot) apply(s *State, c Command) (any, error) {
 	case n.Lapsed(c.At):
 		return nil, refuse(Precondition, "machine %s did not boot profile %s within %s", old.Name, n.Profile, plain.Minutes(n.life()))
 	case n.Erases && (!n.coversPlan() || n.Approval.Lapsed(c.At)):
-		return nil, refuse(Precondition, "what profile %s would erase on machine %s is not approved", n.Profile, old.Name)
+		return nil, refuse(Precondition, "profile %s is not approved to erase disks on machine %s", n.Profile, old.Name)
 	case !n.Ready(c.At):
-		return nil, refuse(Precondition, "machine %s has not shown within the last %s that its disks are those that were approved", old.Name, plain.Minutes(diskCheckLife))
+		return nil, refuse(Precondition, "the disks on machine %s were not verified against the approved plan within the last %s", old.Name, plain.Minutes(diskCheckLife))
 	}
 	if err := old.checkPowerStays(); err != nil {
 		return nil, err
@@ -72,7 +72,7 @@ func (b TakeBoot) apply(s *State, c Command) (any, error) {
 			err = refuse(Precondition, "%s", strings.Join(PlanChanges(n.Plan, &plan), "; "))
 		}
 		if err != nil {
-			return nil, refuse(Precondition, "what profile %s would erase on machine %s is not what was approved: %v", n.Profile, old.Name, err)
+			return nil, refuse(Precondition, "the disks that profile %s would erase on machine %s do not match the approved plan: %v", n.Profile, old.Name, err)
 		}
 	}
 	m := *old
@@ -163,7 +163,7 @@ func (s *State) AnswerFor(token, name, node, addr string, at time.Time) (text st
 	case p == nil, once && p.Digest != b.Digest:
 		return "", m, refuse(NotFound, "profile %s has changed since machine %s booted it", b.Profile, m.Name)
 	case once && tooLate:
-		return "", m, refuse(NotFound, "machine %s booted profile %s too long ago to fetch its answer files", m.Name, b.Profile)
+		return "", m, refuse(NotFound, "machine %s can no longer download the answer files for profile %s because access expired", m.Name, b.Profile)
 	}
 	if p.Kind == ProfileRescue && name == RescueKeysFile {
 		return strings.Join(s.RescueKeys(m), "\n"), m, nil
@@ -225,7 +225,7 @@ func (s *State) bootUp(b ReportUp, c Command) (any, error) {
 		return old, nil
 	}
 	if c.At.Sub(old.LastBoot.At) > answerLife {
-		return nil, refuse(Conflict, "machine %s booted profile %s too long ago to report for it", old.Name, old.LastBoot.Profile)
+		return nil, refuse(Conflict, "the first-boot report from machine %s for profile %s arrived too late", old.Name, old.LastBoot.Profile)
 	}
 	m, boot := *old, *old.LastBoot
 	boot.CameUp = &CameUp{At: c.At, Hostname: b.Hostname, IP: b.IP}

@@ -104,11 +104,11 @@ func (n *NextBoot) Agent() bool { return n.Profile == agentProfile }
 func (n *NextBoot) Waits() string {
 	switch {
 	case n.Erases && n.Approval == nil:
-		return "approved by " + plain.Who(n.By) + "; a second person has to approve it too"
+		return "approved by " + plain.Who(n.By) + "; a second approver is required"
 	case !n.Ready(time.Time{}):
-		return "its disks are checked again first"
+		return "its disks will be verified first"
 	}
-	return "at its next netboot"
+	return "at its next network boot"
 }
 
 // Disks are those that may be erased.
@@ -136,7 +136,7 @@ func (b AskBoot) apply(s *State, c Command) (any, error) {
 	b.By = c.by(b.By)
 	old := s.machines[b.MachineID]
 	if old == nil {
-		return nil, refuse(NotFound, "there is no machine %s", b.MachineID)
+		return nil, refuse(NotFound, "machine %s not found", b.MachineID)
 	}
 	if s.level >= LevelHosts {
 		if err := s.CheckHolderBoot(old, b.Profile, c); err != nil {
@@ -148,7 +148,7 @@ func (b AskBoot) apply(s *State, c Command) (any, error) {
 		return nil, err
 	}
 	if b.Digest != "" && b.Digest != p.Digest {
-		return nil, refuse(Precondition, "profile %s has changed since you saw it; review it again", p.Name)
+		return nil, refuse(Precondition, "profile %s changed since you reviewed it; review it again", p.Name)
 	}
 	asked := old.NextBoot
 	if asked != nil && asked.Lapsed(c.At) {
@@ -157,11 +157,11 @@ func (b AskBoot) apply(s *State, c Command) (any, error) {
 	second := asked != nil && asked.waitsForSecond(p.Name) && b.Approve != nil
 	switch {
 	case asked != nil && !second:
-		return nil, refuse(Conflict, "machine %s is already due to boot profile %s; cancel that first: lpmos machine boot %s --cancel", old.Name, asked.Profile, old.Name)
+		return nil, refuse(Conflict, "machine %s is already scheduled to boot profile %s; cancel that boot first: lpmos machine boot %s --cancel", old.Name, asked.Profile, old.Name)
 	case old.installing(c.At) && !p.Erases && p.Kind != ProfileAgent: // erasing needs a plan, and so a new report
 		return nil, old.refuseInstalling()
 	case !second && !b.hasNewIDs(s):
-		return nil, invalid("id", "a new boot request needs a new id and a new token")
+		return nil, invalid("id", "a boot request requires a unique ID and token")
 	}
 	m := *old
 	n := &NextBoot{ID: b.ID, Profile: p.Name, Digest: p.Digest, Erases: p.Erases, Token: b.Token, By: b.By, From: c.From,
@@ -215,7 +215,7 @@ func (s *State) CheckBoot(m *Machine, profile string) (*Profile, error) {
 		for _, p := range s.Profiles() {
 			have = append(have, p.Name)
 		}
-		return nil, refuse(NotFound, "there is no profile %.64s; there are: %s", profile, strings.Join(have, ", "))
+		return nil, refuse(NotFound, "profile %.64s not found; available profiles: %s", profile, strings.Join(have, ", "))
 	}
 	switch t := s.tasks[m.TaskID]; {
 	case m.IDConflict != "":
@@ -223,14 +223,14 @@ func (s *State) CheckBoot(m *Machine, profile string) (*Profile, error) {
 	case t != nil && t.Open():
 		return nil, refuse(Conflict, "machine %s has open task %s (%s); cancel it first", m.Name, t.ID, t.Status)
 	case len(m.IDs.MACs) == 0:
-		return nil, refuse(Conflict, "machine %s has no MAC yet; give it one, or netboot it once", m.Name)
+		return nil, refuse(Conflict, "machine %s has no MAC address yet; add a MAC address, or network boot the machine once", m.Name)
 	case p.Erases && m.OutOfService != "":
-		return nil, refuse(Conflict, "machine %s is out of service (%s), so it cannot boot a profile that erases; put it back in service first", m.Name, m.OutOfService)
+		return nil, refuse(Conflict, "machine %s is out of service (%s), so it cannot boot a profile that erases disks; put it back in service first", m.Name, m.OutOfService)
 	case p.Erases && m.Protected:
-		return nil, refuse(Conflict, "machine %s is protected, so it cannot boot a profile that erases; an admin can unprotect it: lpmos machine unprotect %s", m.Name, m.Name)
+		return nil, refuse(Conflict, "machine %s is protected, so it cannot boot a profile that erases disks; an admin can unprotect it: lpmos machine unprotect %s", m.Name, m.Name)
 	}
 	if p.Kind == ProfileLoader {
-		return nil, refuse(Conflict, "%s is a Secure Boot loader, not a profile to boot into", p.Name)
+		return nil, refuse(Conflict, "%s is a Secure Boot bootloader, not a boot profile", p.Name)
 	}
 	return p, p.fits(m, s)
 }
@@ -238,7 +238,7 @@ func (s *State) CheckBoot(m *Machine, profile string) (*Profile, error) {
 // notAsked refuses a task for a machine that is about to boot a profile.
 func (s *State) notAsked(mac string, at time.Time) error {
 	if m := s.MachineByMAC(mac); m != nil && m.NextBoot != nil && !m.NextBoot.Lapsed(at) {
-		return refuse(Conflict, "machine %s is due to boot profile %s; cancel that first: lpmos machine boot %s --cancel", m.Name, m.NextBoot.Profile, m.Name)
+		return refuse(Conflict, "machine %s is scheduled to boot profile %s; cancel that boot first: lpmos machine boot %s --cancel", m.Name, m.NextBoot.Profile, m.Name)
 	}
 	return nil
 }
@@ -250,7 +250,7 @@ func (s *State) approveBoot(m *Machine, n *NextBoot, p *Profile, b AskBoot, c Co
 		return err
 	}
 	if b.Approve == nil {
-		return &Error{Code: Precondition, Field: "plan_hash", Message: "profile " + p.Name + " erases a disk: say which plan is approved"}
+		return &Error{Code: Precondition, Field: "plan_hash", Message: "profile " + p.Name + " erases a disk, so the plan_hash of the approved plan is required"}
 	}
 	decision := *b.Approve
 	decision.By, decision.CheckSerial, decision.Power = b.By, true, b.Power
@@ -286,7 +286,7 @@ func (b CancelBoot) apply(s *State, c Command) (any, error) {
 	}
 	switch {
 	case old == nil:
-		return nil, refuse(NotFound, "there is no machine %s", b.MachineID)
+		return nil, refuse(NotFound, "machine %s not found", b.MachineID)
 	case old.NextBoot == nil && old.installing(c.At):
 		m := *old
 		m.LastBoot = nil // and with it the secret of its answers and of its report
@@ -305,7 +305,7 @@ func (b CancelBoot) apply(s *State, c Command) (any, error) {
 func (b LapseBoot) apply(s *State, c Command) (any, error) {
 	m := s.machines[b.MachineID]
 	if m == nil {
-		return nil, refuse(NotFound, "there is no machine %s", b.MachineID)
+		return nil, refuse(NotFound, "machine %s not found", b.MachineID)
 	}
 	if n := m.NextBoot; n != nil && n.ID == b.ID && n.Lapsed(c.At) {
 		m = s.dropBoot(m, c, "", audit.Fact{Kind: "boot.expired", Args: audit.Args{"life": n.life(), "profile": n.Profile}})

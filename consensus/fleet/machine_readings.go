@@ -97,11 +97,11 @@ func (s *shared) readings(m *Machine) { s.value(reflect.ValueOf(m.Readings)) }
 func (b AskCheck) apply(s *State, c Command) (any, error) {
 	switch {
 	case b.Check.ID == "":
-		return nil, invalid("id", "a check needs an id")
+		return nil, invalid("id", "a hardware check ID is required")
 	case b.Check.Seconds < MinCheckSeconds || b.Check.Seconds > MaxCheckSeconds:
-		return nil, invalid("seconds", "a check takes %d to %d seconds", MinCheckSeconds, MaxCheckSeconds)
+		return nil, invalid("seconds", "the hardware check duration must be between %d and %d seconds", MinCheckSeconds, MaxCheckSeconds)
 	case len(b.MachineIDs) > MaxBatch:
-		return nil, invalid("select", "%d machines can be checked at once, and %d are selected; narrow the selection", MaxBatch, len(b.MachineIDs))
+		return nil, invalid("select", "at most %d machines can be checked at a time, but %d are selected; narrow the selection", MaxBatch, len(b.MachineIDs))
 	}
 	for _, id := range b.MachineIDs {
 		old := s.machines[id]

@@ -24,7 +24,7 @@ func (m *Machine) setRecord(e MachineEdit) *Error {
 		}
 		text := strings.TrimSpace(*given)
 		if text != "" && f.Choices != nil && !slices.Contains(f.Choices, text) {
-			return invalid(f.Key, "%s cannot be %.60q; choose from %s", f.Key, text, strings.Join(f.Choices, ", "))
+			return invalid(f.Key, "invalid %s %.60q; choose from %s", f.Key, text, strings.Join(f.Choices, ", "))
 		}
 		f.Set(m, text)
 	}
@@ -35,10 +35,10 @@ func (m *Machine) setRecord(e MachineEdit) *Error {
 		return invalid("disk", "%v", err)
 	}
 	if m.Preset != "" && !plain.ValidName(m.Preset) {
-		return invalid("preset", "%.70q cannot be the name of a preset; see lpmos preset list", m.Preset)
+		return invalid("preset", "invalid preset name %.70q; see lpmos preset list", m.Preset)
 	}
 	if strings.ContainsAny(m.BMC, "@ ") {
-		return invalid("bmc", "give the BMC as an address, a host name or a URL, without user or password")
+		return invalid("bmc", "the BMC address must be an IP address, hostname or URL, without a username or password")
 	}
 	return cmp.Or(m.setLabels(e.Labels), m.setDHCP(e.DHCP), m.checkNetwork())
 }
@@ -80,19 +80,19 @@ func (r Record) checkNetwork() *Error {
 	prefix, err := netip.ParsePrefix(r.Address)
 	switch {
 	case r.Address != "" && (!isHostAddress(r.IP()) || r.Address != r.IP() && err != nil):
-		return invalid("address", "%.60q is not a host's IPv4 address; write it as 10.0.0.5 or 10.0.0.5/24", r.Address)
+		return invalid("address", "invalid IPv4 host address %.60q; use the form 10.0.0.5 or 10.0.0.5/24", r.Address)
 	case err == nil && plain.IsNetworkEnd(r.Address, prefix.Addr()):
 		return invalid("address", "%s is the network or broadcast address of %s", r.IP(), prefix.Masked())
 	case r.Gateway != "" && !isHostAddress(r.Gateway):
-		return invalid("gateway", "%.60q is not a router's IPv4 address; write it as 10.0.0.1", r.Gateway)
+		return invalid("gateway", "invalid IPv4 gateway %.60q; use the form 10.0.0.1", r.Gateway)
 	case r.Gateway != "" && r.Gateway == r.IP():
 		return invalid("gateway", "%s cannot be both the machine's address and its gateway", r.Gateway)
 	case len(r.DNS) > maxNameServers:
-		return invalid("dns", "there are %d name servers; the limit is %d", len(r.DNS), maxNameServers)
+		return invalid("dns", "too many DNS servers (%d); the limit is %d", len(r.DNS), maxNameServers)
 	}
 	for _, server := range r.DNS {
 		if addr, err := netip.ParseAddr(server); err != nil || addr.Zone() != "" {
-			return invalid("dns", "%.60q is not a name server's IP address; write it as 10.0.0.1", server)
+			return invalid("dns", "invalid DNS server %.60q; use an IP address such as 10.0.0.1", server)
 		}
 	}
 	return nil

@@ -47,9 +47,9 @@ func (b NoteSubnets) apply(s *State, _ Command) (any, error) {
 	old := s.nodes[b.NodeID]
 	switch {
 	case old == nil:
-		return nil, refuse(NotFound, "there is no node %s", b.NodeID)
+		return nil, refuse(NotFound, "node %s not found", b.NodeID)
 	case len(b.Subnets) > MaxSubnets:
-		return nil, invalid("subnets", "there are %d subnets; the limit is %d", len(b.Subnets), MaxSubnets)
+		return nil, invalid("subnets", "too many subnets (%d); the limit is %d", len(b.Subnets), MaxSubnets)
 	}
 	n := *old
 	n.Subnets = append([]string(nil), b.Subnets...)
@@ -114,7 +114,7 @@ func (s *State) followRegionEdit(m, old *Machine, e MachineEdit, r *EditResult) 
 	}
 	hasNode := slices.ContainsFunc(s.Nodes(), func(n *Node) bool { return n.RegionID == m.Region })
 	if m.Region != "" && !hasNode {
-		r.warn("no node is in region %s; lpmos node list shows the regions", m.Region)
+		r.warn("region %s has no nodes; run lpmos node list to see the regions", m.Region)
 	}
 }
 

@@ -58,7 +58,7 @@ func (s *State) checkRelayUnneeded(m *Machine) error {
 		return nil
 	}
 	return refuse(Conflict, "machine %s has an unfinished relayed install, and this would make its agent unreachable; "+
-		"run the install command again, or give it up with %s", m.Name, giveUp)
+		"run the install command again, or abandon the install with %s", m.Name, giveUp)
 }
 
 // RelayedBoot is what is known about the first boot after a relayed install. Its values are stored.
@@ -90,7 +90,7 @@ func (b NoteRelayedBoot) apply(s *State, c Command) (any, error) {
 	case t.Status != wire.StatusCompleted:
 		return nil, refuse(Conflict, "task %s is %s, not completed", t.ID, t.Status)
 	case m == nil || m.Installed == nil || m.Installed.TaskID != t.ID || m.Unfinished:
-		return nil, refuse(Conflict, "the machine of task %s no longer has the OS that the task installed", t.ID)
+		return nil, refuse(Conflict, "the OS installed by task %s is no longer on the machine", t.ID)
 	case m.Installed.Relayed == "":
 		return nil, refuse(Conflict, "task %s was not relayed, so machine %s reports its first boot itself", t.ID, m.Name)
 	case t.CameUp != nil || m.Installed.Relayed == b.Result:
@@ -112,7 +112,7 @@ func (b NoteRelayedBoot) apply(s *State, c Command) (any, error) {
 		t.log(c.At, "the new OS did not answer on its SSH port in time")
 		s.giveUpOn(t, c)
 	default:
-		return nil, invalid("result", "a first boot cannot end as %.20q", b.Result)
+		return nil, invalid("result", "invalid first-boot result %.20q", b.Result)
 	}
 	changed := *m
 	changed.Installed = &installed

@@ -38,7 +38,7 @@ type PutReservations struct {
 
 func (b PutReservations) apply(s *State, c Command) (any, error) {
 	if len(b.Changes) > MaxEdits {
-		return nil, invalid("", "one command can change %d machines at most", MaxEdits)
+		return nil, invalid("", "cannot change more than %d machines in one request", MaxEdits)
 	}
 	var names []string
 	for _, entry := range b.Changes {

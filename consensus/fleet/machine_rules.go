@@ -17,7 +17,7 @@ import (
 func (b ReportMachine) apply(s *State, c Command) (any, error) {
 	b, ids := b.tidied(s.level)
 	if len(ids.MACs) == 0 {
-		return nil, invalid("inventory.nics", "a report needs the MAC it came from")
+		return nil, invalid("inventory.nics", "an inventory report must include the sender's MAC address")
 	}
 	if err := s.checkClaim(b, c); err != nil {
 		return nil, err
@@ -43,10 +43,10 @@ func (b ReportMachine) apply(s *State, c Command) (any, error) {
 		m.FirstSeen = c.At
 	}
 	if other := s.MachineBySession(b.SessionHash); other != nil && other != known {
-		return nil, refuse(Conflict, "the session belongs to machine %s, but the report describes another; restart the machine", other.Name)
+		return nil, refuse(Conflict, "the agent session belongs to machine %s, but the inventory is from another machine; reboot the machine", other.Name)
 	}
 	if other := s.MachineByFormerSession(b.SessionHash); other != nil && other != known {
-		return nil, refuse(Conflict, "the session belonged to machine %s, but the report describes another; restart the machine", other.Name)
+		return nil, refuse(Conflict, "the agent session belonged to machine %s, but the inventory is from another machine; reboot the machine", other.Name)
 	}
 	s.shared.inventory(&b.Inventory) // first, since readers already have the stored survey
 	b.Inventory.Uplink, b.Inventory.Host = s.surveyAfter(known, b)
@@ -168,10 +168,10 @@ func (s *State) taskOfReport(m *Machine) *Task {
 
 func (s *State) checkNewMachine(id string) *Error {
 	if id == "" || s.machines[id] != nil {
-		return invalid("id", "a new machine needs a new id")
+		return invalid("id", "a unique machine ID is required")
 	}
 	if len(s.machines) >= maxMachines {
-		return refuse(Conflict, "the limit of %d machines has been reached; forget those that are gone", maxMachines)
+		return refuse(Conflict, "the limit of %d machines has been reached; forget machines that no longer exist", maxMachines)
 	}
 	return nil
 }
@@ -289,19 +289,19 @@ func (b ServeBoot) apply(s *State, c Command) (any, error) {
 func (b DeleteMachine) apply(s *State, c Command) (any, error) {
 	m := s.machines[b.MachineID]
 	if m == nil {
-		return nil, refuse(NotFound, "there is no machine %s", b.MachineID)
+		return nil, refuse(NotFound, "machine %s not found", b.MachineID)
 	}
 	if t := s.tasks[m.TaskID]; t != nil && t.Open() {
 		return nil, refuse(Conflict, "machine %s has open task %s; cancel it first", m.Name, t.ID)
 	}
 	if m.Protected {
-		return nil, refuse(Conflict, "machine %s is protected, so it cannot be forgotten; an admin can unprotect it: lpmos machine unprotect %s", m.Name, m.Name)
+		return nil, refuse(Conflict, "cannot forget machine %s because it is protected; an admin can unprotect it: lpmos machine unprotect %s", m.Name, m.Name)
 	}
 	if m.Membership != nil {
 		return nil, refuse(Conflict, "%s", m.inPoolText())
 	}
 	if s.level >= LevelConsent && m.Power.Request.isSwitching() {
-		return nil, refuse(Conflict, "machine %s is busy %s, and might stay off; forget it when that is done", m.Name, m.Power.Request.Step)
+		return nil, refuse(Conflict, "machine %s has a power action in progress (%s) and could be left powered off; try again when the action finishes", m.Name, m.Power.Request.Step)
 	}
 	if err := s.checkRelayUnneeded(m); err != nil {
 		return nil, err

@@ -46,14 +46,14 @@ func (st *Storage) owed(at time.Time) time.Duration { return max(st.RestedAt.Sub
 func (b NoteStorage) apply(s *State, c Command) (any, error) {
 	m := s.MachineByStorageKey(b.Key)
 	if m == nil {
-		return nil, refuse(NotFound, "this report is not expected")
+		return nil, refuse(NotFound, "unexpected storage report")
 	}
 	isNew, wait := m.WeighStorage(b.Report, c.At)
 	if !isNew {
 		return nil, nil
 	}
 	if wait > 0 {
-		return nil, refuse(Conflict, "the storage of machine %s changes too often; report again later", m.Name)
+		return nil, refuse(Conflict, "too many storage changes reported by machine %s; try again later", m.Name)
 	}
 	next := m.Storage().after(b.Report, m.Inventory)
 	owed := min(next.owed(c.At)+storagePause, storageBurst*storagePause)
@@ -65,14 +65,14 @@ func (b NoteStorage) apply(s *State, c Command) (any, error) {
 func (b AcceptStorage) apply(s *State, c Command) (any, error) {
 	m := s.machines[b.MachineID]
 	if m == nil {
-		return nil, refuse(NotFound, "there is no machine %s", b.MachineID)
+		return nil, refuse(NotFound, "machine %s not found", b.MachineID)
 	}
 	old := m.Storage()
 	if old == nil || len(old.Faults) == 0 {
-		return nil, refuse(Conflict, "the storage of machine %s has no fault to accept; a lost disk has to be replaced, or taken out of its arrays", m.Name)
+		return nil, refuse(Conflict, "machine %s has no storage faults to accept; a failed disk must be replaced or removed from its arrays", m.Name)
 	}
 	if !slices.Equal(b.Faults, old.Faults) {
-		return nil, refuse(Precondition, "the storage of machine %s has changed since you looked; look again", m.Name)
+		return nil, refuse(Precondition, "storage on machine %s changed since you reviewed it; review it again", m.Name)
 	}
 	next := *old
 	next.Faults, next.Accepted = nil, slices.Concat(old.Accepted, old.Faults)

@@ -36,7 +36,7 @@ func (b SurveyMachine) asReport() (ReportMachine, bool) {
 func (b SurveyMachine) apply(s *State, c Command) (any, error) {
 	report, hasUplink := b.asReport()
 	if !hasUplink {
-		return nil, invalid("inventory.uplink", "a survey needs the card that leads to the node")
+		return nil, invalid("inventory.uplink", "the inventory must include the NIC used to reach the node")
 	}
 	report, ids := report.tidied(s.level)
 	known, question := s.identify(&ids, report)
@@ -87,15 +87,15 @@ func (b SurveyMachine) checkWhich(s *State, found *Machine) error {
 	meant := s.machines[b.MachineID]
 	switch {
 	case b.MachineID != "" && meant == nil:
-		return refuse(NotFound, "there is no machine %s", b.MachineID)
+		return refuse(NotFound, "machine %s not found", b.MachineID)
 	case meant != nil && found == nil:
-		return refuse(Conflict, "that host is not machine %s: it has other MACs and another serial number", meant.Name)
+		return refuse(Conflict, "that host is not machine %s: its MAC addresses and serial number do not match", meant.Name)
 	case meant != nil && found != meant:
 		return refuse(Conflict, "that host is machine %s, not %s", found.Name, meant.Name)
 	case b.Name != "" && found != nil:
 		return refuse(Conflict, "that host is machine %s, not %.64s", found.Name, b.Name)
 	case b.Name != "" && (!plain.ValidHostname(b.Name) || s.named(b.Name) != nil):
-		return invalid("name", "a new machine cannot be called %.64q; use a host name that is free", b.Name)
+		return invalid("name", "cannot name the new machine %.64q; use a valid hostname that is not in use", b.Name)
 	}
 	return nil
 }
@@ -108,7 +108,7 @@ func (s *State) checkIdle(m *Machine) error {
 	case s.OpenTask(m) != nil:
 		return errSurveyWithTask(m, s.OpenTask(m))
 	case m.NextBoot != nil:
-		return refuse(Conflict, "machine %s is to boot %s; cancel that first: lpmos machine boot %[1]s --cancel", m.Name, m.NextBoot.Profile)
+		return refuse(Conflict, "machine %s is scheduled to boot %s; cancel that boot first: lpmos machine boot %[1]s --cancel", m.Name, m.NextBoot.Profile)
 	}
 	return nil
 }

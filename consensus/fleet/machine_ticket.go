@@ -47,13 +47,13 @@ func (b IssueTicket) apply(s *State, c Command) (any, error) {
 	old := s.machines[b.MachineID]
 	switch {
 	case old == nil:
-		return nil, refuse(NotFound, "there is no machine %s", b.MachineID)
+		return nil, refuse(NotFound, "machine %s not found", b.MachineID)
 	case b.Life < time.Minute || b.Life > MaxTicketLife:
-		return nil, invalid("valid_seconds", "a code lasts between 1 minute and 20 hours")
+		return nil, invalid("valid_seconds", "a boot code must be valid for between 1 minute and 20 hours")
 	case b.Door == wire.DoorSSH && !s.AwaitsTakeover(old, c.At):
-		return nil, refuse(Conflict, "machine %s has no approved task that may shut it down now", old.Name)
+		return nil, refuse(Conflict, "machine %s has no approved task that allows a shutdown now", old.Name)
 	case b.Door != wire.DoorVirtualMedia && old.HasVirtualMedium() && old.Power.Request != nil:
-		return nil, refuse(Conflict, "the BMC of machine %s is booting it from a medium; wait for that, or cancel it", old.Name)
+		return nil, refuse(Conflict, "machine %s is booting from virtual media; wait for the boot to finish, or cancel it", old.Name)
 	}
 	if b.Door == wire.DoorMedium { // the other doors replace the agent too
 		if err := s.checkRelayUnneeded(old); err != nil {
@@ -109,14 +109,14 @@ func (m *Machine) allocationID() string {
 
 // CheckTicket says why the ticket with that id lets no agent in. m may be nil.
 func (m *Machine) CheckTicket(id string, at time.Time) error {
-	const wayOn = "; take the medium out, or make another with lpmos machine medium"
+	const wayOn = "; eject the boot ISO, or create a new ISO with lpmos machine medium"
 	switch {
 	case m == nil || m.Ticket == nil || m.Ticket.ID != id || m.Ticket.Allocation != m.allocationID():
-		return refuse(Precondition, "its code has been replaced or withdrawn"+wayOn)
+		return refuse(Precondition, "the boot code was replaced or revoked"+wayOn)
 	case m.Ticket.UsedBy != "":
-		return refuse(Precondition, "its code has been used, and works only once"+wayOn)
+		return refuse(Precondition, "the one-time boot code was already used"+wayOn)
 	case at.After(m.Ticket.Expires):
-		return refuse(Precondition, "its code has expired"+wayOn)
+		return refuse(Precondition, "the boot code expired"+wayOn)
 	}
 	return nil
 }
@@ -132,7 +132,7 @@ func (s *State) checkTicketOf(b ReportMachine, known *Machine, at time.Time) err
 		return err
 	}
 	if known != owner {
-		return refuse(Precondition, "its code is for machine %s, whose MACs and serial number this machine does not have; make a medium for this one", owner.Name)
+		return refuse(Precondition, "the boot code is for machine %s, whose MAC addresses and serial number do not match this machine; create a boot ISO for this machine", owner.Name)
 	}
 	return nil
 }

@@ -40,7 +40,7 @@ func (b NoteSharing) apply(s *State, _ Command) (any, error) {
 	otherSubnet, _ := netip.ParsePrefix(b.OtherSubnet)
 	switch {
 	case b.Sharing != SharingSame && b.Sharing != SharingSeparate:
-		return nil, invalid("sharing", "%.60q is neither same nor separate", b.Sharing)
+		return nil, invalid("sharing", "sharing must be same or separate, not %.60q", b.Sharing)
 	case b.NodeID == b.OtherID || !subnet.Overlaps(otherSubnet):
 		return nil, invalid("subnet", "only overlapping subnets of two different nodes can be compared")
 	case !s.nodeServes(b.NodeID, b.Subnet):

@@ -81,7 +81,7 @@ func (s *State) LastOfflineSeq(nodeID string) uint64 {
 
 func (b RecordOfflineActions) apply(s *State, c Command) (any, error) {
 	if b.NodeID == "" {
-		return nil, invalid("node_id", "offline actions need the ID of their node")
+		return nil, invalid("node_id", "offline actions require a node ID")
 	}
 	for _, a := range b.Actions {
 		if a.Seq <= s.LastOfflineSeq(b.NodeID) {

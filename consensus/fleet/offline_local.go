@@ -118,7 +118,7 @@ func (s *State) ApplyLocally(machineID string, p Power, c Command) (*Machine, er
 // CheckNotWritten refuses emergency access to a machine whose disks are being written or erased. A disconnected node
 // cannot know whether an approved install has started, so that counts too. t is the machine's task, or nil.
 func (m *Machine) CheckNotWritten(t *Task, at time.Time) error {
-	const wait = "emergency access does not touch it, so wait until this site is connected again"
+	const wait = "emergency access is blocked for this machine until the site reconnects"
 	approved := t != nil && t.Status == wire.StatusApproved && t.Approval != nil && !t.Approval.Lapsed(at)
 	switch {
 	case t.IsErasing():
@@ -128,7 +128,7 @@ func (m *Machine) CheckNotWritten(t *Task, at time.Time) error {
 	case m.installing(at):
 		return refuse(Conflict, "machine %s may still be installing from profile %s; %s", m.Name, m.LastBoot.Profile, wait)
 	case approved, m.ApprovedErase(nil, at) != nil:
-		return refuse(Conflict, "machine %s has an approved install or erase, which may have started; %s or the approval has expired", m.Name, wait)
+		return refuse(Conflict, "machine %s has an approved install or erase, which may have started; %s or the approval expires", m.Name, wait)
 	}
 	return nil
 }
@@ -137,12 +137,12 @@ func (m *Machine) CheckNotWritten(t *Task, at time.Time) error {
 func (s *State) CheckEmergencyRescue(m *Machine) error {
 	switch {
 	case m.isPooled():
-		return refuse(Conflict, "machine %s belongs to pool %s and may have been allocated meanwhile, so it cannot boot the "+
-			"rescue system while this site is disconnected; its power and console work", m.Name, m.Membership.Pool)
+		return refuse(Conflict, "machine %s belongs to pool %s and may have been allocated in the meantime, so it cannot boot the "+
+			"rescue system while this site is disconnected; power control and the console still work", m.Name, m.Membership.Pool)
 	case m.IDConflict != "":
 		return m.CheckIdentity()
 	case len(m.IDs.MACs) == 0:
-		return refuse(Conflict, "machine %s has no MAC, so it cannot be recognised when it netboots", m.Name)
+		return refuse(Conflict, "machine %s has no MAC address, so it cannot be recognized when it network boots", m.Name)
 	}
 	return s.Profile(string(ProfileRescue)).fits(m, s)
 }

@@ -97,7 +97,7 @@ func (s *State) checkAnswered(c Command) error {
 	if !isCarried || plans.missing == "" || goesOnRegardless(c) {
 		return nil
 	}
-	return refuse(Stale, "machine %s changed while its plan was made; try again", plans.missing)
+	return refuse(Stale, "machine %s changed while its plan was being created; try again", plans.missing)
 }
 
 // carried answers from a command's Plans.

@@ -31,7 +31,7 @@ func (p Plans) MarshalJSON() ([]byte, error) {
 	case len(answers) < packPlansFrom:
 		return json.Marshal(storedPlans{Answers: answers, Last: p.Last})
 	case len(answers) > maxPlansBytes:
-		return nil, invalid("", "the plans have %d bytes, and the limit is %d; take fewer machines at a time", len(answers), maxPlansBytes)
+		return nil, invalid("", "the plans total %d bytes, which exceeds the limit of %d; select fewer machines", len(answers), maxPlansBytes)
 	}
 	var packed bytes.Buffer
 	w, err := flate.NewWriter(&packed, flate.BestSpeed)

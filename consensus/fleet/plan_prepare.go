@@ -203,7 +203,7 @@ func choiceIn(p *wire.Plan, in planning.Input) *Choice {
 // warnOfDisk warns if the disk in a machine's record stands for none of those that it has reported.
 func (r *EditResult) warnOfDisk(m *Machine) {
 	if !planner.HasDisk(m.Inventory.Disks, m.Disk) {
-		r.warn("no disk of this machine matches %q, so it cannot be installed; it has %s", m.Disk, planner.ListDisksFor(m.Disk, m.Inventory.Disks))
+		r.warn("no disk on this machine matches %q, so installs will fail; it has %s", m.Disk, planner.ListDisksFor(m.Disk, m.Inventory.Disks))
 	}
 }
 

@@ -80,7 +80,7 @@ func (s *State) CheckApprovalLife(life time.Duration) error {
 	case life == 0 || life == s.Policy().ApprovalLife:
 		return nil
 	case life < minApprovalLife || life > maxApprovalLife:
-		return invalid("approval_life", "an approval must last between 5 minutes and 24 hours")
+		return invalid("approval_life", "the approval lifetime must be between 5 minutes and 24 hours")
 	}
 	return s.CheckLevel(LevelRacks, "change how long approvals last")
 }
@@ -88,7 +88,7 @@ func (s *State) CheckApprovalLife(life time.Duration) error {
 // CheckPolicyUnchanged refuses a change that would undo another, which its author has not seen.
 func (s *State) CheckPolicyUnchanged(seen *time.Time) error {
 	if p := s.Policy(); seen != nil && !seen.Equal(p.ChangedAt) {
-		return refuse(Precondition, "nothing was saved: the policy has been changed since it was read; look at it again")
+		return refuse(Precondition, "nothing was saved because the policy changed since you loaded it; reload it and try again")
 	}
 	return nil
 }
@@ -111,15 +111,15 @@ func (b PutPolicy) apply(s *State, c Command) (any, error) {
 	}
 	switch power := cmp.Or(b.Power, &PowerPolicy{}); {
 	case power.Gap < 0 || power.Gap > maxPowerGap:
-		return nil, invalid("power_gap_seconds", "the gap between power-ons must be from 0 to 60 seconds")
+		return nil, invalid("power_gap_seconds", "the delay between power-ons must be between 0 and 60 seconds")
 	case power.SoftOff < 0 || power.SoftOff > maxSoftOff:
-		return nil, invalid("soft_off_seconds", "the time for a shutdown must be from 0 to 1800 seconds")
+		return nil, invalid("soft_off_seconds", "the shutdown timeout must be between 0 and 1800 seconds")
 	case b.ApprovalCap < 1 || b.ApprovalCap > maxCap:
-		return nil, invalid("approval_cap", "the cap must be from 1 to %d", maxCap)
+		return nil, invalid("approval_cap", "the approval cap must be between 1 and %d", maxCap)
 	case b.ApprovalWindow < time.Minute || b.ApprovalWindow > maxWindow:
-		return nil, invalid("approval_window", "the window must be from 1 minute to 24 hours")
+		return nil, invalid("approval_window", "the approval window must be between 1 minute and 24 hours")
 	case !slices.Contains([]string{SecondOverCap, SecondAlways, SecondNever}, b.SecondApprover):
-		return nil, invalid("second_approver", "the second approver must be cap, always or never, not %q", b.SecondApprover)
+		return nil, invalid("second_approver", "the second approver setting must be cap, always or never, not %q", b.SecondApprover)
 	}
 	life := cmp.Or(s.policy, &defaultPolicy).ApprovalLife
 	if s.level >= LevelRacks && b.ApprovalLife != 0 {

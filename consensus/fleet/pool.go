@@ -98,7 +98,7 @@ func (m *Machine) memberCopy() *Machine {
 
 // NoPool refuses a name that no pool has.
 func NoPool(name string) error {
-	return refuse(NotFound, "there is no pool %.70s; lpmos pool list shows them all", name)
+	return refuse(NotFound, "pool %.70s not found; run lpmos pool list to see all pools", name)
 }
 
 func (b PutMachinePool) apply(s *State, c Command) (any, error) {
@@ -132,20 +132,20 @@ func (b PutMachinePool) apply(s *State, c Command) (any, error) {
 func (s *State) checkPool(p *MachinePool) error {
 	switch {
 	case !plain.ValidName(p.Name):
-		return invalid("name", "pool name %.70q: use a-z, 0-9, dot, dash and underscore, 64 at most", p.Name)
+		return invalid("name", "invalid pool name %.70q: use up to 64 lowercase letters, digits, dots, dashes and underscores", p.Name)
 	case s.machinePools[p.Name] == nil && len(s.machinePools) >= maxMachinePools:
 		return refuse(Conflict, "the limit of %d pools has been reached; delete one first", maxMachinePools)
 	case p.Erase != wire.EraseClear && p.Erase != wire.ErasePurge:
-		return invalid("erase", "a pool erases by the method clear or purge; any other would leave a holder's data to the next")
+		return invalid("erase", "a pool's erase method must be clear or purge, so that no data is left for the next holder")
 	case p.Longest < 0 || p.Longest > MaxAllocation:
-		return invalid("longest_hours", "the longest time of a pool is at most ten years")
+		return invalid("longest_hours", "the maximum allocation time cannot exceed ten years")
 	case len(p.Machines) > MaxBatch:
-		return invalid("machines", "a pool has at most %d machines, not %d", MaxBatch, len(p.Machines))
+		return invalid("machines", "a pool can have at most %d machines, not %d", MaxBatch, len(p.Machines))
 	}
 	for _, id := range p.Machines {
 		m := s.machines[id]
 		if m == nil {
-			return invalid("machines", "there is no machine %.70s", id)
+			return invalid("machines", "machine %.70s not found", id)
 		}
 		if m.Membership != nil && m.Membership.Pool != p.Name {
 			return conflictIn("machines", "%s", m.inPoolText())
@@ -155,7 +155,7 @@ func (s *State) checkPool(p *MachinePool) error {
 }
 
 func (m *Machine) inPoolText() string {
-	return fmt.Sprintf("machine %s is in pool %s; an admin can take it out: lpmos pool set %[2]s --remove %[1]s", m.Name, m.Membership.Pool)
+	return fmt.Sprintf("machine %s is in pool %s; an admin can remove it: lpmos pool set %[2]s --remove %[1]s", m.Name, m.Membership.Pool)
 }
 
 // checkLeaving keeps a machine in its pool for as long as anything rests on the pool's approval.
@@ -164,7 +164,7 @@ func (s *State) checkLeaving(leaving []*Machine) error {
 		t := s.OpenTask(m)
 		switch {
 		case m.PoolState() == PoolHeld:
-			return refuse(Conflict, "machine %s cannot leave its pool while %s holds it; return it first: lpmos machine return %[1]s", m.Name, m.Allocation().Holder)
+			return refuse(Conflict, "cannot remove machine %s from its pool while it is allocated to %s; return it first: lpmos machine return %[1]s", m.Name, m.Allocation().Holder)
 		case t != nil && t.ID == m.Membership.EraseTask:
 			return refuse(Conflict, "machine %s is being erased for its pool; wait until it is free, or run lpmos task cancel %s", m.Name, t.ID)
 		}
@@ -202,8 +202,8 @@ func (s *State) restoreMachinePool(p *MachinePool) error {
 	for _, id := range p.Machines {
 		m := s.machines[id]
 		if m.PoolState() == "" || m.Membership.Pool != p.Name || m.PoolState() == PoolHeld && m.Allocation() == nil {
-			return fmt.Errorf("pool %.64q lists machine %.64q, which is no member of it", p.Name, id)
+			return fmt.Errorf("pool %.64q lists machine %.64q, which is not a member", p.Name, id)
 		}
 	}
-	return putOnce("pool of machines", s.machinePools, p.Name, p)
+	return putOnce("machine pool", s.machinePools, p.Name, p)
 }

@@ -68,17 +68,17 @@ func (m *Machine) OwnName() string {
 func (m *Machine) CheckHandOut(t *Task) error {
 	switch {
 	case m.NeedsPoolApproval():
-		return refuse(Conflict, "its disks wait for an admin's approval: lpmos pool approve %s", m.Membership.Pool)
+		return refuse(Conflict, "its disks require admin approval: lpmos pool approve %s", m.Membership.Pool)
 	case m.Protected:
 		return refuse(Conflict, "it is protected")
 	case m.OutOfService != "":
 		return refuse(Conflict, "it is out of service")
 	case m.IDConflict != "":
-		return refuse(Conflict, "it has an id conflict")
+		return refuse(Conflict, "it has an ID conflict")
 	case t != nil && t.Open(), m.NextBoot != nil, m.EveryBoot != nil:
-		return refuse(Conflict, "it is busy with a task or a boot")
+		return refuse(Conflict, "it has an open task or boot request")
 	case m.HoldersData || m.IsUsed():
-		return refuse(Conflict, "its disks may have been written to; an admin can have it erased with lpmos machine return")
+		return refuse(Conflict, "its disks may have been written to; an admin can erase it with lpmos machine return")
 	}
 	return nil
 }
@@ -92,7 +92,7 @@ func (s *State) HolderFor(group string, c Command) (Holder, error) {
 	case c.isUnrestricted() || slices.Contains(own, wanted):
 		return wanted, nil
 	}
-	return Holder{}, refuse(Forbidden, "%s is not in group %.70q; only the groups that give a role count, and an API token is in the group of its name", c.Actor, group)
+	return Holder{}, refuse(Forbidden, "%s is not in group %.70q; only groups that are mapped to a role apply, and an API token belongs to the group with the same name", c.Actor, group)
 }
 
 // Allocated returns the machines of a pool that a holder has under a key, those that were taken first at the front.
@@ -108,11 +108,11 @@ func (s *State) Allocated(p *MachinePool, h Holder, key string) []*Machine {
 func (b Allocate) check() error {
 	switch {
 	case b.Count < 1 || b.Count > MaxBatch:
-		return invalid("count", "allocate 1 to %d machines, not %d", MaxBatch, b.Count)
+		return invalid("count", "the count must be between 1 and %d, not %d", MaxBatch, b.Count)
 	case b.Purpose == "" || len(b.Purpose) > maxRecordText:
-		return invalid("purpose", "say what the machines are for, in at most %d bytes", maxRecordText)
+		return invalid("purpose", "a purpose of at most %d bytes is required", maxRecordText)
 	case b.ID == "" || b.Key == "":
-		return invalid("key", "an allocation needs an id and a key")
+		return invalid("key", "an allocation requires an ID and a key")
 	}
 	return nil
 }
@@ -136,7 +136,7 @@ func (b Allocate) apply(s *State, c Command) (any, error) {
 	missing := max(0, b.Count-len(held))
 	free := s.freeAmong(p, b.Candidates)
 	if len(free) < missing {
-		return nil, refuse(Conflict, "nothing was allocated: %s more of pool %s would have to be free and fit", plain.Count(missing-len(free), "machine"), p.Name)
+		return nil, refuse(Conflict, "nothing was allocated: not enough matching machines are free (%s short in pool %s)", plain.Count(missing-len(free), "machine"), p.Name)
 	}
 	for _, old := range free[:missing] {
 		m := old.memberCopy()
@@ -175,9 +175,9 @@ func (a *Allocation) setEnd(until time.Time, p *MachinePool, now time.Time) erro
 	case until.IsZero():
 		return nil
 	case !until.After(now):
-		return invalid("until", "that time has passed; give one in the future, such as 3d")
+		return invalid("until", "the expiry must be in the future, such as 3d")
 	case until.After(now.Add(longest)):
-		return invalid("until", "pool %s hands out machines for at most %s; you can extend that before it ends", p.Name, plain.Count(int(longest.Hours()), "hour"))
+		return invalid("until", "pool %s limits allocations to %s; you can extend an allocation before it expires", p.Name, plain.Count(int(longest.Hours()), "hour"))
 	}
 	a.Notice = min(until.Sub(now)/4, maxNotice)
 	return nil

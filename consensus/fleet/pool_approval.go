@@ -74,8 +74,8 @@ func (s *State) CheckPoolMethod(p MachinePool) error {
 		t := &Task{MachineID: m.ID, Status: wire.StatusPendingApproval, Spec: SpecOf(Settings{Erase: p.Erase})}
 		s.replan(t, m)
 		if t.Plan == nil {
-			return conflictIn("erase", "pool %s keeps method %s, because machine %s cannot be purged: %s. "+
-				"To take the machine out: lpmos pool set %[1]s --remove %[3]s", p.Name, old.Erase, m.Name, t.Problem)
+			return conflictIn("erase", "pool %s must keep erase method %s because machine %s cannot be purged: %s. "+
+				"To remove the machine, run lpmos pool set %[1]s --remove %[3]s", p.Name, old.Erase, m.Name, t.Problem)
 		}
 	}
 	return nil
@@ -157,7 +157,7 @@ func (s *State) memberCandidate(p *MachinePool, row BatchPlan) (*candidate, erro
 	}
 	m := s.machines[row.MachineID]
 	if s.IsErasedOnApproval(m) && !row.HasData {
-		return nil, refuse(Precondition, "machine %s would be shut down and erased at once, and that was not confirmed (has_data); review it again", m.Name)
+		return nil, refuse(Precondition, "machine %s would be shut down and erased immediately, which was not confirmed (has_data); review it again", m.Name)
 	}
 	row.HasData = true // whatever else is on the disks stays for now
 	a := s.candidateOf(s.DraftMember(m), Decision{PlanHash: row.PlanHash})

@@ -19,11 +19,11 @@ func (b ExtendAllocation) apply(s *State, c Command) (any, error) {
 	old := s.machines[b.MachineID]
 	switch {
 	case old == nil:
-		return nil, refuse(NotFound, "there is no machine %.70s", b.MachineID)
+		return nil, refuse(NotFound, "machine %.70s not found", b.MachineID)
 	case s.level >= LevelHosts && old.PoolState() == PoolReturning:
 		return nil, b.rescue(s, old, c)
 	case old.Allocation() == nil:
-		return nil, refuse(Conflict, "nobody holds machine %s, so there is nothing to extend", old.Name)
+		return nil, refuse(Conflict, "machine %s is not allocated, so there is nothing to extend", old.Name)
 	}
 	m := old.memberCopy()
 	if err := m.Allocation().setEnd(b.Until, s.machinePools[m.Membership.Pool], c.At); err != nil {
@@ -52,12 +52,12 @@ func (b ExtendAllocation) rescue(s *State, m *Machine, c Command) error {
 	last := m.Membership.Allocation
 	if last == nil || !last.Warned || c.At.Before(last.Until) {
 		return refuse(Conflict, "machine %s was returned, so there is nothing to extend; "+
-			"to give it to a holder without an erase: lpmos machine reassign %[1]s", m.Name)
+			"to allocate it without erasing it, run lpmos machine reassign %[1]s", m.Name)
 	}
 	wasErased := m.Erased != nil && !m.Erased.At.Before(last.Until)
 	if wasErased || (m.Unfinished && m.HalfErased) || s.OpenTask(m).isWriting() {
-		return refuse(Conflict, "the allocation of machine %s has expired, and its disks are no longer intact; "+
-			"to keep what is left: lpmos machine reassign %[1]s", m.Name)
+		return refuse(Conflict, "the allocation of machine %s expired, and erasing has already started; "+
+			"to keep any remaining data, run lpmos machine reassign %[1]s", m.Name)
 	}
 	resumed := *last
 	resumed.FormerName = m.Name

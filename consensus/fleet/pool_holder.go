@@ -12,7 +12,7 @@ import (
 // token of its name. So a team keeps its machines when its token is replaced, whichever admin makes the new one.
 type Holder struct {
 	Name   string `json:"name"`
-	UserID string `json:"user_id,omitempty" doc:"Absent for a group"`
+	UserID string `json:"user_id,omitempty" doc:"User ID. Omitted if the holder is a group"`
 }
 
 func (h Holder) String() string {
@@ -61,19 +61,19 @@ func (s *State) checkHolder(m *Machine, c Command) error {
 	case c.isUnrestricted():
 		return nil
 	case s.holds(c, m) && m.Membership.Approval == nil:
-		return refuse(Forbidden, "machine %s may have changed hands since the backup that was restored; ask an admin to run lpmos pool approve %s", m.Name, m.Membership.Pool)
+		return refuse(Forbidden, "machine %s may have been reallocated after the restored backup was taken; ask an admin to run lpmos pool approve %s", m.Name, m.Membership.Pool)
 	case s.holds(c, m):
 		return nil
 	case s.level >= LevelHosts && s.isHeldByRemovedUser(m):
-		return refuse(Forbidden, "machine %s is held by the removed user %s, and a new user of that name does not inherit it; "+
+		return refuse(Forbidden, "machine %s is allocated to deleted user %s, and a new user with the same name does not inherit it; "+
 			"ask an admin to run lpmos machine reassign %[1]s", m.Name, m.Allocation().Holder)
 	case m.PoolState() == PoolHeld:
 		a := m.Allocation()
-		return refuse(Forbidden, "machine %s is held by %s for %q; ask its holder or an admin", m.Name, a.Holder, a.Purpose)
+		return refuse(Forbidden, "machine %s is allocated to %s for %q; contact the holder or an admin", m.Name, a.Holder, a.Purpose)
 	case m.isPooled():
-		return refuse(Forbidden, "machine %s belongs to pool %s, and you do not hold it; get one with lpmos machine allocate --pool %[2]s", m.Name, m.Membership.Pool)
+		return refuse(Forbidden, "machine %s belongs to pool %s and is not allocated to you; to get a machine, run lpmos machine allocate --pool %[2]s", m.Name, m.Membership.Pool)
 	case c.ActorRole == people.Holder:
-		return refuse(Forbidden, "the role holder can use only the machines that it has allocated; get one with lpmos machine allocate")
+		return refuse(Forbidden, "with the holder role, you can use only machines allocated to you; to get a machine, run lpmos machine allocate")
 	}
 	return nil
 }
@@ -97,7 +97,7 @@ func (s *State) checkTaskUse(t *Task, c Command) error {
 	}
 	isOwn := t.Holder == nil && !m.isPooled() || t.Holder != nil && slices.ContainsFunc(s.HoldersOf(c), t.Holder.Is)
 	if !isOwn && !c.isUnrestricted() {
-		return refuse(Forbidden, "task %s is from a time when somebody else had its machine; start a new one", t.ID)
+		return refuse(Forbidden, "task %s belongs to a previous holder of the machine; create a new task", t.ID)
 	}
 	return nil
 }

@@ -36,21 +36,21 @@ func (b ReassignMachine) check(s *State, m *Machine, c Command) error {
 	case !c.isUnrestricted():
 		return refuse(Forbidden, "only an admin can reassign a machine")
 	case m == nil:
-		return refuse(NotFound, "there is no machine %.70s", b.MachineID)
+		return refuse(NotFound, "machine %.70s not found", b.MachineID)
 	case !m.isPooled():
-		return refuse(Conflict, "machine %s is not an approved member of a pool, so it cannot have a holder", m.Name)
+		return refuse(Conflict, "machine %s is not an approved pool member, so it cannot be allocated", m.Name)
 	case b.ID == "" || b.ID == m.allocationID():
-		return invalid("id", "a new allocation needs a new id")
+		return invalid("id", "a unique allocation ID is required")
 	case b.Holder.Name == "":
-		return invalid("user", "name the user or the group that gets the machine")
+		return invalid("user", "specify the user or group to assign the machine to")
 	case b.Purpose == "" || len(b.Purpose) > maxRecordText:
-		return invalid("purpose", "say what the machine is for, in at most %d bytes", maxRecordText)
+		return invalid("purpose", "a purpose of at most %d bytes is required", maxRecordText)
 	case m.Allocation() != nil && m.Allocation().Holder.Is(b.Holder):
-		return refuse(Conflict, "%s already holds machine %s; to change its expiry: lpmos machine extend %[2]s --until TIME",
+		return refuse(Conflict, "%s is already the holder of machine %s; to change the expiry, run lpmos machine extend %[2]s --until TIME",
 			b.Holder, m.Name)
 	}
 	if t := s.OpenTask(m); t.isWriting() {
-		return refuse(Conflict, "the disks of machine %s are being written; wait for that, or run lpmos task cancel %s",
+		return refuse(Conflict, "machine %s is writing to its disks; wait for the task to finish, or run lpmos task cancel %s",
 			m.Name, t.ID)
 	}
 	return nil

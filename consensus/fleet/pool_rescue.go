@@ -12,7 +12,7 @@ func (s *State) CheckHolderBoot(m *Machine, profile string, c Command) error {
 		return err
 	}
 	if profile != string(ProfileRescue) {
-		return refuse(Forbidden, "the role holder can boot only the rescue system: lpmos machine boot %s rescue", m.Name)
+		return refuse(Forbidden, "the holder role can boot only the rescue system: lpmos machine boot %s rescue", m.Name)
 	}
 	// The rescue system can read every disk, and a new disk may come from another holder's machine.
 	if m.hasUnapprovedDisk() {
@@ -25,7 +25,7 @@ func (s *State) CheckHolderBoot(m *Machine, profile string, c Command) error {
 // CheckHolderCancel keeps the role holder from abandoning an installer that somebody else has booted.
 func (m *Machine) CheckHolderCancel(c Command) error {
 	if c.ActorRole == people.Holder && m.NextBoot == nil && m.AwaitsInstaller() {
-		return refuse(Forbidden, "the role holder cannot cancel the installer on machine %s; ask an admin", m.Name)
+		return refuse(Forbidden, "the holder role cannot cancel the installer on machine %s; ask an admin", m.Name)
 	}
 	return nil
 }

@@ -25,10 +25,10 @@ type (
 func (b ReturnMachine) apply(s *State, c Command) (any, error) {
 	m := s.machines[b.MachineID]
 	if m == nil {
-		return nil, refuse(NotFound, "there is no machine %.70s", b.MachineID)
+		return nil, refuse(NotFound, "machine %.70s not found", b.MachineID)
 	}
 	if !m.isPooled() {
-		return nil, refuse(Conflict, "machine %s was not handed out by a pool; to erase it: lpmos erase %[1]s", m.Name)
+		return nil, refuse(Conflict, "machine %s was not allocated from a pool; to erase it, run lpmos erase %[1]s", m.Name)
 	}
 	last := cmp.Or(m.Membership.Allocation, &Allocation{})
 	if b.AllocationID != "" && b.AllocationID != last.ID {
@@ -102,7 +102,7 @@ func (b EraseReturned) apply(s *State, c Command) (any, error) {
 		return nil, nil
 	}
 	if b.TaskID == "" || s.Task(b.TaskID) != nil {
-		return nil, invalid("id", "a new task needs a new id")
+		return nil, invalid("id", "a unique task ID is required")
 	}
 	m := s.machines[b.MachineID].memberCopy()
 	t := newTask(CreateTask{ID: b.TaskID, RegionID: m.RegionID, TargetMAC: m.TargetMAC(), Spec: s.eraseSpecOf(m), Restart: true}, c.At)

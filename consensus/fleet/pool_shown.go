@@ -32,18 +32,18 @@ func (s *State) checkShown(m *Machine, c Command) error {
 	if m == nil || c.Shown.Index == 0 || s.level < LevelHosts {
 		return nil
 	}
-	const next = "it was left unchanged, so review it again"
+	const next = "nothing was changed, so review the machine again"
 	wasRestored := c.Shown.Epoch != 0 && c.Shown.Epoch != s.Revision().Epoch
 	a := m.Allocation()
 	switch {
 	case wasRestored && m.isPooled():
-		return refuse(Precondition, "the cluster was restored after machine %s was shown to you; %s", m.Name, next)
+		return refuse(Precondition, "the cluster was restored from a backup after you reviewed machine %s; %s", m.Name, next)
 	case m.AllocationIndex <= c.Shown.Index:
 		return nil
 	case a == nil:
-		return refuse(Precondition, "an allocation of machine %s ended after it was shown to you; %s", m.Name, next)
+		return refuse(Precondition, "the allocation of machine %s ended after you reviewed it; %s", m.Name, next)
 	}
-	return refuse(Precondition, "machine %s was allocated to %s for %q after it was shown to you; %s",
+	return refuse(Precondition, "machine %s was allocated to %s for %q after you reviewed it; %s",
 		m.Name, a.Holder, a.Purpose, next)
 }
 

@@ -22,7 +22,7 @@ type CompleteAllocation struct{ MachineID, AllocationID string }
 func (b CompleteAllocation) apply(s *State, c Command) (any, error) {
 	old := s.machines[b.MachineID]
 	if old == nil {
-		return nil, refuse(NotFound, "there is no machine %.70s", b.MachineID)
+		return nil, refuse(NotFound, "machine %.70s not found", b.MachineID)
 	}
 	a := old.Allocation()
 	if a == nil || a.ID != b.AllocationID {

@@ -234,7 +234,7 @@ func (s *State) machineForPower(id string) (*Machine, error) {
 		return nil, errUpgrading()
 	}
 	if s.machines[id] == nil {
-		return nil, refuse(NotFound, "there is no machine %s", id)
+		return nil, refuse(NotFound, "machine %s not found", id)
 	}
 	m := *s.machines[id]
 	return &m, nil

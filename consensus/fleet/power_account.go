@@ -103,13 +103,13 @@ func (s *State) CheckBMCAccount(m *Machine, address string) error {
 	case address == "" || address != m.ClaimedBMC():
 		return refuse(Conflict, "machine %s does not report the BMC address that was confirmed; check it and confirm again", m.Name)
 	case !m.allowsBMCAt(address):
-		return refuse(Conflict, "machine %s is set up with another BMC address than it reports; to replace that, first run: lpmos machine bmc %[1]s --delete", m.Name)
+		return refuse(Conflict, "the BMC address configured for machine %s differs from the address that it reports; to replace it, first run: lpmos machine bmc %[1]s --delete", m.Name)
 	case m.BMCWorks():
-		return refuse(Conflict, "the BMC of machine %s has a login that works; to replace it, first run: lpmos machine bmc %[1]s --delete", m.Name)
+		return refuse(Conflict, "machine %s already has working BMC credentials; to replace them, first run: lpmos machine bmc %[1]s --delete", m.Name)
 	case m.IDConflict != "":
-		return refuse(Conflict, "another machine has reported with the ids of machine %s; resolve that on the dashboard first", m.Name)
+		return refuse(Conflict, "another machine reported the same IDs as machine %s; resolve the conflict in the dashboard first", m.Name)
 	case t != nil && t.Status == wire.StatusInstalling:
-		return refuse(Conflict, "the agent of machine %s is writing its disk; wait for task %s", m.Name, t.ID)
+		return refuse(Conflict, "machine %s is writing to its disk; wait for task %s to finish", m.Name, t.ID)
 	}
 	return nil
 }
@@ -120,7 +120,7 @@ func (b AskBMCAccount) apply(s *State, c Command) (any, error) {
 		return nil, err
 	}
 	if b.ID == "" || b.User == "" || b.Password == "" {
-		return nil, invalid("user", "an account needs an id, a user and a password")
+		return nil, invalid("user", "a BMC account requires an ID, a username and a password")
 	}
 	if err := s.CheckBMCAccount(m, b.Address); err != nil {
 		return nil, err
@@ -146,7 +146,7 @@ func (m *Machine) giveAccountToAgent(at time.Time) {
 func (b NoteBMCAccount) apply(s *State, c Command) (any, error) {
 	old := s.MachineBySession(b.SessionHash)
 	if old == nil || old.BMCAccount == nil || old.BMCAccount.ID != b.Result.ID || old.BMCAccount.Session != b.SessionHash {
-		return nil, refuse(Conflict, "this agent was not asked for that BMC account")
+		return nil, refuse(Conflict, "this agent has no matching BMC account request")
 	}
 	m, a := *old, *old.BMCAccount
 	switch {

@@ -81,7 +81,7 @@ func (b PutBMC) apply(s *State, c Command) (any, error) {
 		}
 	}
 	if !m.HasBMC() && (p.Password != "" || p.Pin != "") {
-		return nil, invalid("address", "machine %s has no BMC address; give one too", m.Name)
+		return nil, invalid("address", "machine %s has no BMC address; also specify the address", m.Name)
 	}
 	if b.Address != nil || b.User != nil || b.Password != nil {
 		s.setAccountAside(c, m)
@@ -109,7 +109,7 @@ func (m *Machine) trust(pin string, problem *PowerProblem, overrules bool) error
 	p.Pin = strings.ToLower(strings.ReplaceAll(pin, ":", ""))
 	isDigest := len(p.Pin) == 64 && strings.Trim(p.Pin, "0123456789abcdef") == ""
 	if p.Pin != "" && !isDigest {
-		return invalid("pin", "a pin is the SHA-256 of the certificate's public key, as 64 hex digits")
+		return invalid("pin", "the certificate pin must be the SHA-256 hash of the public key, as 64 hex digits")
 	}
 	return nil
 }
@@ -169,7 +169,7 @@ func (b PutBMCNetwork) apply(s *State, c Command) (any, error) {
 	key := b.Network.String()
 	switch {
 	case b.Network.Bits() < minBMCNetworkBits || b.Network != b.Network.Masked() || b.Network.Addr().Is4In6():
-		return nil, invalid("network", "name only the network that the BMCs are in, such as 10.0.9.0/24; the largest is a /%d", minBMCNetworkBits)
+		return nil, invalid("network", "specify the BMC subnet, such as 10.0.9.0/24; the largest allowed subnet is a /%d", minBMCNetworkBits)
 	case s.bmcNetworks[key] == nil && len(s.bmcNetworks) >= maxBMCNetworks:
 		return nil, refuse(Conflict, "the limit of %d BMC networks has been reached; delete one first", maxBMCNetworks)
 	}
@@ -186,7 +186,7 @@ func (b PutBMCNetwork) apply(s *State, c Command) (any, error) {
 
 func (b DeleteBMCNetwork) apply(s *State, c Command) (any, error) {
 	if s.bmcNetworks[b.Network.String()] == nil {
-		return nil, refuse(NotFound, "there is no BMC network %s; lpmos bmc-network list shows them all", b.Network)
+		return nil, refuse(NotFound, "BMC network %s not found; run lpmos bmc-network list to see all BMC networks", b.Network)
 	}
 	delete(s.bmcNetworks, b.Network.String())
 	s.followBMCNetwork(b.Network)

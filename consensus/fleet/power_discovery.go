@@ -51,7 +51,7 @@ func (b AllowBMCLogins) apply(s *State, c Command) (any, error) {
 
 func (b AdoptBMCs) apply(s *State, c Command) (any, error) {
 	if len(b.BMCs) > MaxEdits {
-		return nil, invalid("", "one command can change %d machines at most", MaxEdits)
+		return nil, invalid("", "cannot change more than %d machines in one request", MaxEdits)
 	}
 	// Each row has to see those before it, and a refusal must change nothing.
 	err := b.store(s.Clone(), c)
@@ -59,7 +59,7 @@ func (b AdoptBMCs) apply(s *State, c Command) (any, error) {
 		return nil, err // the node prepares the command again
 	}
 	if err != nil {
-		return nil, refuse(Precondition, "nothing was changed, because the table is out of date: %v; discover the BMCs again", err)
+		return nil, refuse(Precondition, "nothing was changed because the discovery results are out of date: %v; run BMC discovery again", err)
 	}
 	return nil, b.store(s, c)
 }
@@ -67,7 +67,7 @@ func (b AdoptBMCs) apply(s *State, c Command) (any, error) {
 func (b AdoptBMCs) store(s *State, c Command) error {
 	if b.Network.IsValid() {
 		if n := s.bmcNetworks[b.Network.String()]; n != nil && n.Password != "" {
-			return refuse(Conflict, "the network has been given a password")
+			return refuse(Conflict, "a password was set for the BMC network")
 		}
 		if _, err := (PutBMCNetwork{Network: b.Network, User: &b.User, Password: &b.Password}).apply(s, c); err != nil {
 			return err
@@ -127,10 +127,10 @@ func (s *State) machineOfRow(b AdoptBMCs, found FoundBMC, at time.Time) (*Machin
 	}
 	m := s.machines[found.MachineID]
 	if m == nil {
-		return nil, nil, refuse(NotFound, "machine %s has been forgotten", found.MachineID)
+		return nil, nil, refuse(NotFound, "machine %s was removed", found.MachineID)
 	}
 	if m.BMC != found.Was {
-		return nil, nil, refuse(Conflict, "machine %s has been given another BMC", m.Name)
+		return nil, nil, refuse(Conflict, "the BMC address of machine %s changed", m.Name)
 	}
 	match, err := s.carriedMatch(found.Match, m, found.Identity)
 	if err != nil {
@@ -154,7 +154,7 @@ func (s *State) newMachineOfRow(b AdoptBMCs, found FoundBMC, at time.Time) (*Mac
 		owner = r.Before.Name
 	}
 	if owner != "" {
-		return nil, nil, refuse(Conflict, "machine %s has some of its ids", owner)
+		return nil, nil, refuse(Conflict, "some of the BMC's IDs match machine %s", owner)
 	}
 	if r.Refusal != nil {
 		return nil, nil, r.Refusal

@@ -30,7 +30,7 @@ func (k NeedKey) MarshalText() ([]byte, error) { return []byte(k.id + "/" + k.co
 func (k *NeedKey) UnmarshalText(text []byte) error {
 	last := strings.LastIndex(string(text), "/")
 	if last < 0 {
-		return fmt.Errorf("%.70q is not the key of a power request", text)
+		return fmt.Errorf("invalid power request key %.70q", text)
 	}
 	*k = NeedKey{id: string(text[:last]), consent: string(text[last+1:]), set: true}
 	return nil

@@ -31,14 +31,14 @@ func (b MoveBMC) apply(s *State, c Command) (any, error) {
 		return nil, err
 	}
 	if m.BMC != b.From || !m.Power.CanBeFollowed() {
-		return nil, refuse(Conflict, "the BMC of machine %s has been changed", m.Name)
+		return nil, refuse(Conflict, "the BMC settings for machine %s changed", m.Name)
 	}
 	match, err := s.carriedMatch(b.Match, m, b.Identity)
 	if err != nil {
 		return nil, err
 	}
 	if !match.Identity.HasIDs() || match.Mismatch != "" {
-		return nil, refuse(Conflict, "the BMC at the new address is not that of machine %s", m.Name)
+		return nil, refuse(Conflict, "the BMC at the new address does not belong to machine %s", m.Name)
 	}
 	if err := m.setRecord(MachineEdit{BMC: &b.To}); err != nil {
 		return nil, err

@@ -67,7 +67,7 @@ func (b AskPower) apply(s *State, c Command) (any, error) {
 		case r.Action == PowerStatus:
 			return m, nil // the running request keeps the state current
 		case old.isSwitching() && !r.Switches():
-			return nil, refuse(Conflict, "machine %s is busy %s; try again when that is done", m.Name, old.Step)
+			return nil, refuse(Conflict, "machine %s has a power action in progress (%s); try again when it finishes", m.Name, old.Step)
 		case old.isSwitching() && old.repeatedBy(r):
 			return m, nil // a double click must not cycle twice
 		}
@@ -145,7 +145,7 @@ func (b AskPower) settleApprovedErase(s *State, m *Machine, c Command) error {
 		s.cancel(t.clone(), plain.Who(c.Actor), c)
 		m.Power.endOutdated(s.needOf(m), c.At)
 	case b.Erases != nil && *b.Erases != approved.PlanHash:
-		return refuse(Precondition, "an approved %s is waiting for machine %s: starting it erases %s; look at it again, or cancel the %[1]s", workOf(approved.Plan), m.Name, disksText(approved.Plan))
+		return refuse(Precondition, "an approved %s is pending for machine %s, so booting it erases %s; review the machine again, or cancel the %[1]s", workOf(approved.Plan), m.Name, disksText(approved.Plan))
 	}
 	return nil
 }
@@ -178,13 +178,13 @@ func (s *State) whatStarts(m *Machine, r *PowerRequest, at time.Time) any {
 func (s *State) checkPowerRequest(m *Machine, r *PowerRequest, at time.Time) *Error {
 	switch {
 	case !slices.Contains(powerActions, r.Action):
-		return invalid("action", "%.20q is not a power action; use status, on, off, cycle, identify or identify_off", r.Action)
+		return invalid("action", "invalid power action %.20q; use status, on, off, cycle, identify or identify_off", r.Action)
 	case r.Hard && !r.cuts():
-		return invalid("hard", "hard applies only to off and cycle")
+		return invalid("hard", "the hard option applies only to the off and cycle actions")
 	case r.Netboot && !r.starts():
-		return invalid("netboot", "netboot applies only to on and cycle")
+		return invalid("netboot", "the netboot option applies only to the on and cycle actions")
 	case m.BMC == "":
-		return refuse(Conflict, "machine %s has no BMC; use its power button, or have an admin set one: lpmos machine bmc %[1]s ADDRESS", m.Name)
+		return refuse(Conflict, "machine %s has no BMC; use its power button, or ask an admin to add the BMC: lpmos machine bmc %[1]s ADDRESS", m.Name)
 	case !m.HasBMC() && r.Action != PowerOn:
 		return refuse(Conflict, "machine %s uses Wake-on-LAN, which can only power it on", m.Name)
 	case r.cuts():
@@ -213,7 +213,7 @@ func (s *State) checkCut(m *Machine, r *PowerRequest, at time.Time) *Error {
 // checkPowerStays is the other half of checkCut: nothing starts on a machine that is being switched off.
 func (m *Machine) checkPowerStays() error {
 	if m.Power.Request.isStopping() {
-		return refuse(Conflict, "machine %s is being switched off; it continues at its next network boot", m.Name)
+		return refuse(Conflict, "machine %s is being powered off; the operation will continue at its next network boot", m.Name)
 	}
 	return nil
 }

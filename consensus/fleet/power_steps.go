@@ -16,9 +16,9 @@ func (b NotePower) apply(s *State, c Command) (any, error) {
 	isPoll := b.Step == 0
 	switch {
 	case b.Seq != p.Seq, !isPoll && !r.canGoTo(b.Step):
-		return nil, refuse(Conflict, "the power request of machine %s has changed", m.Name)
+		return nil, refuse(Conflict, "the power request for machine %s changed", m.Name)
 	case !isPoll && b.Term != s.leader.Term:
-		return nil, refuse(Conflict, "another node is now in charge of the power of machine %s", m.Name)
+		return nil, refuse(Conflict, "another node now handles power control for machine %s", m.Name)
 	}
 	if s.level < LevelConsent {
 		b = b.withoutIdentity()

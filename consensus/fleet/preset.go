@@ -34,13 +34,13 @@ func (b PutPreset) apply(s *State, c Command) (any, error) {
 	p, old := b.Preset, s.presets[b.Preset.Name]
 	switch {
 	case !plain.ValidName(p.Name):
-		return nil, invalid("name", "preset name %.70q: use a-z, 0-9, dot, dash and underscore, 64 at most", p.Name)
+		return nil, invalid("name", "invalid preset name %.70q: use up to 64 lowercase letters, digits, dots, dashes and underscores", p.Name)
 	case old == nil && len(s.presets) >= maxPresets:
 		return nil, refuse(Conflict, "the limit of %d presets has been reached; delete one first", maxPresets)
 	}
 	p.Settings = settingsAtLevel(p.Settings, s.level)
 	if p.OnlyErases() {
-		return nil, invalid("erase", "a preset is for installs; to have them empty the other disks, use erase_others")
+		return nil, invalid("erase", "presets apply only to installs; to erase the other disks during an install, use erase_others")
 	}
 	if err := p.Check(); err != nil {
 		return nil, err
@@ -67,7 +67,7 @@ func (s *State) putPreset(p *Preset) {
 // apply makes no other preset the default: its keys would get onto machines without anyone's choice.
 func (b DeletePreset) apply(s *State, c Command) (any, error) {
 	if s.presets[b.Name] == nil {
-		return nil, refuse(NotFound, "there is no preset %.70s", b.Name)
+		return nil, refuse(NotFound, "preset %.70s not found", b.Name)
 	}
 	delete(s.presets, b.Name)
 	s.events = append(s.events, Event{Type: EventPresetDeleted, Name: b.Name})

@@ -26,7 +26,7 @@ func fillName(p settings.NamePattern, m *Machine) (before, after string, err err
 				value = cmp.Or(value, m.IDs.Serial)
 			}
 			if value == "" {
-				return "", "", refuse(Conflict, "machine %s has no label %q, which its name is made from; set the label or change the pattern", m.Name, part)
+				return "", "", refuse(Conflict, "machine %s is missing label %q, which the name pattern uses; set the label or change the pattern", m.Name, part)
 			}
 			*side += strings.Join(strings.FieldsFunc(strings.ToLower(value), func(r rune) bool { return strings.ContainsRune(" _/:", r) }), "-")
 		}
@@ -72,9 +72,9 @@ func (n *Namer) Take(m *Machine, name string) error {
 	case name == m.Name:
 		return nil
 	case !plain.ValidFQDN(name):
-		return refuse(Conflict, "machine %s cannot be named %.80q: use letters, digits and dashes, 63 at most", m.Name, name)
+		return refuse(Conflict, "machine %s cannot be named %.80q: use up to 63 letters, digits and dashes", m.Name, name)
 	case !n.free(m, name):
-		return refuse(Conflict, "machine %s cannot be named %s, because another machine has that name or is about to get it; choose another", m.Name, name)
+		return refuse(Conflict, "machine %s cannot be named %s because the name is in use or reserved for another machine; choose another name", m.Name, name)
 	}
 	n.owners[strings.ToLower(name)] = m.ID
 	return nil
@@ -121,5 +121,5 @@ func (n *Namer) Next(m *Machine) (string, error) {
 			return name(i), n.Take(m, name(i))
 		}
 	}
-	return "", refuse(Conflict, "no name from %s to %s is left for machine %s; widen the range", name(p.From), name(p.To), m.Name)
+	return "", refuse(Conflict, "no name from %s to %s is available for machine %s; widen the range", name(p.From), name(p.To), m.Name)
 }

@@ -89,9 +89,9 @@ const agentProfile = "agent"
 
 func builtins() []*Profile {
 	list := []*Profile{
-		{Name: agentProfile, Kind: ProfileAgent, Text: "the agent lists the hardware again and writes to no disk"},
-		{Name: "memtest", Kind: ProfileMemtest, Text: "tests the memory (Memtest86+), until somebody stops it"},
-		{Name: "rescue", Kind: ProfileRescue, Text: "a shell on the console, with network; no disk is mounted or written"},
+		{Name: agentProfile, Kind: ProfileAgent, Text: "rescans the hardware without modifying any disks"},
+		{Name: "memtest", Kind: ProfileMemtest, Text: "runs a memory test (Memtest86+) until stopped"},
+		{Name: "rescue", Kind: ProfileRescue, Text: "console shell with networking; no disks are mounted or modified"},
 	}
 	for _, p := range list {
 		p.Digest = p.sum()
@@ -152,15 +152,15 @@ func CheckProfile(p Profile) error { return p.check(Level) }
 func (p Profile) check(level int) error {
 	switch {
 	case !plain.ValidName(p.Name):
-		return invalid("name", "profile name %q: use a-z, 0-9, dot, dash and underscore, 64 at most", p.Name)
+		return invalid("name", "invalid profile name %q: use up to 64 lowercase letters, digits, dots, dashes and underscores", p.Name)
 	case builtin(p.Name) != nil:
 		return invalid("name", "profile %s is built in; choose another name", p.Name)
 	case len(p.Text) > 200 || strings.ContainsFunc(p.Text, func(r rune) bool { return r < ' ' || r == 0x7f }):
 		return invalid("text", "profile %s: its description must be one line of at most 200 bytes", p.Name)
 	case len(p.AllFiles()) > maxProfileFiles:
-		return invalid("files", "profile %s: %d files; %d at most", p.Name, len(p.AllFiles()), maxProfileFiles)
+		return invalid("files", "profile %s: too many files (%d); the limit is %d", p.Name, len(p.AllFiles()), maxProfileFiles)
 	case len(p.Answers) > maxAnswers:
-		return invalid("answers", "profile %s: %d answer files; %d at most", p.Name, len(p.Answers), maxAnswers)
+		return invalid("answers", "profile %s: too many answer files (%d); the limit is %d", p.Name, len(p.Answers), maxAnswers)
 	}
 	if err := p.checkKind(level); err != nil {
 		return err
@@ -171,9 +171,9 @@ func (p Profile) check(level int) error {
 		case CheckFileName(f.Name) != nil:
 			return CheckFileName(f.Name)
 		case names[f.Name]:
-			return invalid("files", "profile %s: two files are called %s", p.Name, f.Name)
+			return invalid("files", "profile %s: duplicate file name %s", p.Name, f.Name)
 		case !wire.IsDigest(f.Digest) || f.SizeBytes == 0:
-			return invalid("files", "profile %s: file %s is empty or %q is not a digest", p.Name, f.Name, f.Digest)
+			return invalid("files", "profile %s: file %s is empty or has an invalid digest %q", p.Name, f.Name, f.Digest)
 		}
 		names[f.Name] = true
 	}
@@ -183,7 +183,7 @@ func (p Profile) check(level int) error {
 		case CheckFileName(a.Name) != nil:
 			return CheckFileName(a.Name)
 		case answers[a.Name]:
-			return invalid("answers", "profile %s: two answer files are called %s", p.Name, a.Name)
+			return invalid("answers", "profile %s: duplicate answer file name %s", p.Name, a.Name)
 		}
 		answers[a.Name] = true
 		if err := p.checkTemplate(level, "answers."+a.Name, a.Text, maxTemplate); err != nil {
@@ -196,7 +196,7 @@ func (p Profile) check(level int) error {
 // CheckFileName validates the name of a profile's file.
 func CheckFileName(name string) error {
 	if !plain.ValidName(strings.ToLower(name)) {
-		return invalid("name", "file name %.80q: use letters, digits, dot, dash and underscore, 64 at most", name)
+		return invalid("name", "invalid file name %.80q: use up to 64 letters, digits, dots, dashes and underscores", name)
 	}
 	return nil
 }
@@ -210,7 +210,7 @@ func (p Profile) checkKind(level int) error {
 	case p.Kind != ProfileKernel && p.Args != "" && level < LevelConsent:
 		extra = "kernel"
 	case p.Kind != ProfileKernel && p.Kind != ProfileProgram && p.Args != "":
-		return invalid("args", "profile %s: only kernels and programs take --args; a script has its own command lines", p.Name)
+		return invalid("args", "profile %s: --args applies only to kernels and programs; for a script, put the arguments in the script", p.Name)
 	case p.Kind != ProfileScript && p.Script != "":
 		extra = "script"
 	case p.Kind != ProfileScript && p.Kind != ProfileLoader && (level < LevelRacks || p.Kind != ProfileKernel) && len(p.Files) > 0:
@@ -221,14 +221,14 @@ func (p Profile) checkKind(level int) error {
 		extra = "answers"
 	}
 	if extra != "" {
-		return invalid(extra, "profile %s: a profile of kind %s has no %s", p.Name, p.Kind, extra)
+		return invalid(extra, "profile %s: a %s profile does not support the %s field", p.Name, p.Kind, extra)
 	}
 	switch p.Kind {
 	case ProfileLoader:
 		return p.checkLoader()
 	case ProfileKernel:
 		if p.Kernel == nil {
-			return invalid("kernel", "profile %s needs a kernel", p.Name)
+			return invalid("kernel", "profile %s requires a kernel", p.Name)
 		}
 		if err := p.checkTemplate(level, "args", p.Args, maxArgs); err != nil {
 			return err
@@ -243,13 +243,13 @@ func (p Profile) checkKind(level int) error {
 		}
 		for i, r := range p.Script {
 			if r != '\n' && r != '\t' && (r < ' ' || r > '~') {
-				return invalid("script", "profile %s: character %q at %d of the script is not allowed", p.Name, r, i+1)
+				return invalid("script", "profile %s: invalid character %q at position %d in the script", p.Name, r, i+1)
 			}
 		}
 		return p.checkTemplate(level, "script", p.Script, maxTemplate)
 	case ProfileProgram:
 		if p.BIOS == nil && p.UEFI == nil {
-			return invalid("program", "profile %s needs a program for BIOS or UEFI", p.Name)
+			return invalid("program", "profile %s requires a BIOS or UEFI program", p.Name)
 		}
 		if err := p.checkTemplate(level, "args", p.Args, maxArgs); err != nil {
 			return err
@@ -266,7 +266,7 @@ func (p Profile) checkArgs() error {
 		_, err = KernelLine(line)
 	}
 	if err != nil {
-		return invalid("args", "profile %s: the kernel's command line: %v", p.Name, err)
+		return invalid("args", "profile %s: invalid kernel command line: %v", p.Name, err)
 	}
 	return nil
 }
@@ -274,7 +274,7 @@ func (p Profile) checkArgs() error {
 // checkTemplate refuses a template that is malformed or uses an unknown variable.
 func (p Profile) checkTemplate(level int, field, text string, most int) error {
 	if len(text) > most {
-		return invalid(field, "profile %s: %s has %d bytes; %d at most", p.Name, field, len(text), most)
+		return invalid(field, "profile %s: %s is %d bytes, which exceeds the limit of %d", p.Name, field, len(text), most)
 	}
 	if level < LevelRacks {
 		return p.checkTemplateLevel0(field, text)
@@ -290,9 +290,9 @@ func (p Profile) checkTemplate(level int, field, text string, most int) error {
 		case kind == "file" || kind == "tree":
 			return "", fmt.Errorf("the profile has no file %.64q", file)
 		case strings.HasPrefix(name, "disk") && variables[name] != "" && !p.Erases:
-			return "", errors.New("only a profile that erases can refer to a disk")
+			return "", errors.New("disk variables are available only in profiles that erase disks")
 		case variables[name] == "":
-			return "", fmt.Errorf(`there is no such variable; there are %s. If the braces are not meant for LPMOS, write {{"{{"}}%.40s}}`, variableList(level), name)
+			return "", fmt.Errorf(`unknown variable; valid variables are %s. For literal braces, write {{"{{"}}%.40s}}`, variableList(level), name)
 		}
 		return "x", nil
 	})

@@ -14,11 +14,11 @@ import (
 func KernelLine(args string) (string, error) {
 	for i, r := range args {
 		if r < ' ' || r > '~' {
-			return "", fmt.Errorf("character %q at %d cannot be passed to a kernel", r, i+1)
+			return "", fmt.Errorf("character %q at position %d cannot be passed to a kernel", r, i+1)
 		}
 	}
 	if at := strings.Index(args, "${"); at >= 0 {
-		return "", fmt.Errorf("iPXE would replace %.20q at %d; variables are written {{name}} here", args[at:], at+1)
+		return "", fmt.Errorf("iPXE would expand %.20q at position %d; use {{name}} for variables", args[at:], at+1)
 	}
 	words, err := kernelWords(args)
 	if err != nil {
@@ -31,7 +31,7 @@ func KernelLine(args string) (string, error) {
 		case key == "initrd":
 			continue
 		case strings.HasPrefix(key, "lpmos."):
-			return "", fmt.Errorf("%q may not be set here", word)
+			return "", fmt.Errorf("%q is reserved for LPMOS", word)
 		case strings.Contains(word, "  "):
 			return "", fmt.Errorf("%q has several spaces in a row, which iPXE would collapse into one", word)
 		case strings.Contains(key, " "):
@@ -73,7 +73,7 @@ func kernelWords(args string) (words []string, err error) {
 		}
 	}
 	if quoted > 0 {
-		return nil, fmt.Errorf("the quote at %d is not closed", quoted)
+		return nil, fmt.Errorf("unclosed quote at position %d", quoted)
 	}
 	end()
 	return words, nil

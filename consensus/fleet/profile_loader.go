@@ -28,23 +28,23 @@ func (p Profile) LoaderArch() string { return strings.TrimPrefix(p.Name, loaderP
 
 func (p Profile) checkLoader() error {
 	if arch := p.LoaderArch(); arch != "amd64" && arch != "arm64" || arch == p.Name {
-		return invalid("name", "loaders must be named loader-amd64 or loader-arm64, not %s", p.Name)
+		return invalid("name", "bootloaders must be named loader-amd64 or loader-arm64, not %s", p.Name)
 	}
 	if p.Erases || len(p.Answers) > 0 || len(p.Files) == 0 {
-		return invalid("files", "%s: loaders consist of files only and erase nothing", p.Name)
+		return invalid("files", "%s: a bootloader must contain files, and cannot have answer files or erase disks", p.Name)
 	}
 	for _, f := range p.Files {
 		switch {
 		case !strings.HasSuffix(strings.ToLower(f.Name), ".efi"): // netboot recognises loaders by it
-			return invalid("files", "%s: the name of a loader must end in .efi", f.Name)
+			return invalid("files", "%s: a bootloader file name must end in .efi", f.Name)
 		case f.SizeBytes > maxLoader:
-			return invalid("files", "%s has %d bytes; a loader has %d at most", f.Name, f.SizeBytes, maxLoader)
+			return invalid("files", "%s is %d bytes, which exceeds the bootloader limit of %d", f.Name, f.SizeBytes, maxLoader)
 		case len(f.SignedBy) == 0:
-			return invalid("files", "%s is not a signed EFI program for %s, and firmware with Secure Boot starts nothing else", f.Name, p.LoaderArch())
+			return invalid("files", "%s is not a signed EFI program for %s, which Secure Boot requires", f.Name, p.LoaderArch())
 		}
 	}
 	if !slices.ContainsFunc(p.Files, func(f ProfileFile) bool { return !strings.Contains(f.Name, "shim") }) {
-		return invalid("files", "a shim needs a loader to start; add that file too")
+		return invalid("files", "shim requires a second-stage bootloader; add that file too")
 	}
 	return nil
 }
@@ -53,16 +53,16 @@ func (p Profile) checkLoader() error {
 // iPXE.
 func (p *Profile) startsSigned(m *Machine, ipxe bool) error {
 	no := func(why string) error {
-		return refuse(Conflict, "machine %s has Secure Boot on, and %s; switch it off in the machine's setup", m.Name, why)
+		return refuse(Conflict, "machine %s has Secure Boot on, and %s; disable Secure Boot in the firmware setup", m.Name, why)
 	}
 	signed := func(f *ProfileFile) error {
 		switch {
 		case len(f.SignedBy) == 0:
-			return no("LPMOS has found no signature on " + f.Name + " of profile " + p.Name + " (if an older version created the profile, create it again)")
+			return no("no signature was found on " + f.Name + " in profile " + p.Name + " (if an older version created the profile, create it again)")
 		case !slices.ContainsFunc(f.SignedBy, func(name string) bool {
 			return slices.Contains(planning.Trusted, name) || slices.Contains(m.Inventory.BootKeys, name)
 		}):
-			return no(f.Name + " of profile " + p.Name + " is signed by " + strings.Join(f.SignedBy, ", ") + ", which neither its firmware nor Debian's shim trusts")
+			return no(f.Name + " in profile " + p.Name + " is signed by " + strings.Join(f.SignedBy, ", ") + ", which neither the firmware nor Debian's shim trusts")
 		}
 		return nil
 	}
@@ -78,15 +78,15 @@ func (p *Profile) startsSigned(m *Machine, ipxe bool) error {
 		return no("profile " + p.Name + " is an iPXE script, and iPXE is not signed")
 	case ProfileKernel:
 		if i := strings.IndexAny(p.Args, `\'`); i >= 0 && !ipxe {
-			return no("GRUB, which starts it, changes the character " + p.Args[i:i+1] + " on the kernel's command line of profile " + p.Name)
+			return no("GRUB would alter the character " + p.Args[i:i+1] + " in the kernel command line of profile " + p.Name)
 		}
 		return signed(p.Kernel)
 	case ProfileProgram:
 		if p.UEFI == nil {
-			return no("profile " + p.Name + " has no program for UEFI")
+			return no("profile " + p.Name + " has no UEFI program")
 		}
 		if i := strings.IndexAny(p.Args, `\'`); i >= 0 && !ipxe {
-			return no("GRUB, which starts it, changes the character " + p.Args[i:i+1] + " in the arguments of profile " + p.Name)
+			return no("GRUB would alter the character " + p.Args[i:i+1] + " in the arguments of profile " + p.Name)
 		}
 		return signed(p.UEFI)
 	}

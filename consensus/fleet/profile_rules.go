@@ -19,7 +19,7 @@ func (b PutProfile) apply(s *State, c Command) (any, error) {
 	p := b.Profile
 	if s.level < LevelRacks {
 		if p.Kind == ProfileLoader { // older nodes refuse it, too
-			return nil, refuse(Conflict, "not all nodes support custom loaders yet: upgrade them first")
+			return nil, refuse(Conflict, "not all nodes support custom bootloaders yet; upgrade them first")
 		}
 		p = p.withoutSigners()
 	}
@@ -54,7 +54,7 @@ func (b DeleteProfile) apply(s *State, c Command) (any, error) {
 	case builtin(b.Name) != nil:
 		return nil, refuse(Conflict, "profile %s is built in and cannot be removed", b.Name)
 	case p == nil:
-		return nil, refuse(NotFound, "there is no profile %s", b.Name)
+		return nil, refuse(NotFound, "profile %s not found", b.Name)
 	}
 	if err := s.unused(b.Name, c.At); err != nil {
 		return nil, err
@@ -72,7 +72,7 @@ func (b DeleteProfile) apply(s *State, c Command) (any, error) {
 func (s *State) unused(profile string, at time.Time) error {
 	for _, m := range s.Machines() {
 		if m.NextBoot != nil && m.NextBoot.Profile == profile {
-			return refuse(Conflict, "machine %s is due to boot the current profile %s; cancel that first: lpmos machine boot %s --cancel", m.Name, profile, m.Name)
+			return refuse(Conflict, "machine %s is scheduled to boot the current version of profile %s; cancel that boot first: lpmos machine boot %s --cancel", m.Name, profile, m.Name)
 		}
 		if m.installing(at) && m.LastBoot.Profile == profile {
 			return m.refuseInstalling()
@@ -93,13 +93,13 @@ func (p *Profile) fits(m *Machine, s *State) error {
 	case p.Kind == ProfileRescue && s.level >= LevelPlans:
 		return nil // it has the agent's kernel
 	case p.BuiltIn() && arch != "" && arch != "amd64":
-		return refuse(Conflict, "machine %s has an %s processor, and profile %s is for amd64 only", m.Name, arch, p.Name)
+		return refuse(Conflict, "machine %s has an %s CPU, but profile %s supports only amd64", m.Name, arch, p.Name)
 	case f.SecureBoot && s.level >= LevelRacks:
 		return p.startsSigned(m, s.Loader(arch) != nil)
 	case f.SecureBoot:
-		return refuse(Conflict, "machine %s has Secure Boot on, and profiles are started by iPXE, which is not signed; switch it off in the machine's setup", m.Name)
+		return refuse(Conflict, "machine %s has Secure Boot on, but boot profiles use iPXE, which is not signed; disable Secure Boot in the firmware setup", m.Name)
 	case p.Kind == ProfileProgram && f.Mode == "bios" && p.BIOS == nil, p.Kind == ProfileProgram && f.Mode == "uefi" && p.UEFI == nil:
-		return refuse(Conflict, "machine %s has %s firmware, and profile %s has no program for that", m.Name, strings.ToUpper(f.Mode), p.Name)
+		return refuse(Conflict, "machine %s has %s firmware, but profile %s has no program for that firmware", m.Name, strings.ToUpper(f.Mode), p.Name)
 	}
 	return nil
 }

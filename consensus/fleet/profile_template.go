@@ -23,17 +23,17 @@ import (
 // variables describes the template variables.
 var variables = map[string]string{
 	"name":       "the machine's name",
-	"mac":        "the card it boots with",
+	"mac":        "the MAC address of the boot NIC",
 	"serial":     "the machine's serial number",
 	"uuid":       "the machine's UUID",
-	"address":    "the address the machine connects from",
-	"node":       "the node, as http://ADDRESS:PORT",
-	"answers":    "where its answer files are, as a URL that ends with a slash",
-	"up":         "the URL that the installed system reports to with a POST",
-	"disk":       "the disk that was approved, as /dev/disk/by-id/… or, without a WWN, /dev/disk/by-path/…",
-	"disk_bytes": "the size of that disk in bytes",
-	"disk_key":   "the udev property that identifies that disk, such as ID_WWN",
-	"disk_id":    "that disk's unique value of the property disk_key",
+	"address":    "the IP address the machine connects from",
+	"node":       "the node URL, as http://ADDRESS:PORT",
+	"answers":    "the base URL of the answer files, with a trailing slash",
+	"up":         "the URL that the installed OS POSTs to after its first boot",
+	"disk":       "the approved disk, as /dev/disk/by-id/… or, without a WWN, /dev/disk/by-path/…",
+	"disk_bytes": "the size of the approved disk in bytes",
+	"disk_key":   "the udev property that identifies the approved disk, such as ID_WWN",
+	"disk_id":    "the value of the disk_key property for the approved disk",
 }
 
 // TemplateVariables returns the template variables with their descriptions.

@@ -56,17 +56,17 @@ func (s *State) ownSpec(m *Machine, asked string) (Spec, error) {
 	was, known := s.InstalledWith(m)
 	if asked == "" && m.Preset == "" {
 		if !known {
-			return Spec{}, refuse(Conflict, "it is not known how machine %s was installed; use lpmos install, or name its preset: lpmos machine set %[1]s --preset NAME", m.Name)
+			return Spec{}, refuse(Conflict, "machine %s has no recorded install settings; use lpmos install, or assign a preset: lpmos machine set %[1]s --preset NAME", m.Name)
 		}
 		was.EraseOthers = "" // the other disks have been put to use since
 		return Spec{Settings: was.Settings, Preset: was.Preset}, nil
 	}
 	p := s.presets[cmp.Or(asked, m.Preset)]
 	if p == nil && asked != "" {
-		return Spec{}, refuse(Conflict, "there is no preset %.70s any more; review machine %s again", asked, m.Name)
+		return Spec{}, refuse(Conflict, "preset %.70s no longer exists; review machine %s again", asked, m.Name)
 	}
 	if p == nil {
-		return Spec{}, refuse(Conflict, "the record of machine %s names preset %s, which does not exist; add it, or name another: lpmos machine set %[1]s --preset NAME", m.Name, m.Preset)
+		return Spec{}, refuse(Conflict, "machine %s uses preset %s, which does not exist; add the preset, or assign another: lpmos machine set %[1]s --preset NAME", m.Name, m.Preset)
 	}
 	fallback := Settings{Image: was.Image, SSHKeys: cmp.Or(s.DefaultPreset(), p).SSHKeys}
 	return Spec{Settings: p.Over(fallback), Preset: p.Name}, nil
@@ -143,7 +143,7 @@ func (s *State) SpecFor(b CreateBatch, m *Machine) (Spec, error) {
 		return Spec{}, refuse(Conflict, "machine %s has no image yet; choose one", m.Name)
 	}
 	if s.images[spec.Image] == nil {
-		return Spec{}, refuse(Conflict, "machine %s needs image %s, which is not in the store; import it, or choose another with --image", m.Name, cmp.Or(spec.Image, "(none named)"))
+		return Spec{}, refuse(Conflict, "machine %s requires image %s, which was not found; import it, or choose another with --image", m.Name, cmp.Or(spec.Image, "(not specified)"))
 	}
 	return spec, nil
 }
@@ -173,7 +173,7 @@ func (s *State) takeOver(b CreateBatch, m *Machine, t *Task) (*Task, error) {
 	own, _ := s.SpecFor(b, m) // the task has settings, so the machine needs none
 	erasesMore := mustKeep && t.Spec.OldData == EraseData || t.Spec.EraseOthers != "" && cmp.Or(b.Settings.EraseOthers, own.EraseOthers) == ""
 	if erasesMore || t.FirstApproval != nil { // an approved plan would stay as it is
-		return nil, refuse(Conflict, "machine %s already has open task %s, which may erase more than this reinstall; approve or cancel that one", m.Name, t.ID)
+		return nil, refuse(Conflict, "machine %s already has open task %s, which may erase more than this reinstall; approve or cancel that task", m.Name, t.ID)
 	}
 	t = t.clone()
 	t.Spec.Reinstall, t.Spec.OldData = b.reinstall(), cmp.Or(t.Spec.OldData, b.Settings.OldData)

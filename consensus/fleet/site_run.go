@@ -46,7 +46,7 @@ func (s *State) SiteRun() SiteRun { return s.siteRun }
 
 func (b BeginSite) apply(s *State, c Command) (any, error) {
 	if s.siteRun.Number != b.After || s.siteRun.Done != b.AfterDone {
-		return nil, refuse(Precondition, "another site has been applied meanwhile; try again")
+		return nil, refuse(Precondition, "another site configuration was applied in the meantime; try again")
 	}
 	s.siteRun = SiteRun{Number: b.After + 1, ID: b.ID, NodeID: b.NodeID, By: c.Actor, Steps: b.Steps, At: c.At}
 	return nil, nil
@@ -65,9 +65,9 @@ func (s *State) applyInTurn(c Command) (any, error) {
 	case c.SiteRun == 0 || s.level < LevelPlans:
 		return s.applyRule(c)
 	case c.SiteRun != s.siteRun.Number:
-		return nil, refuse(Conflict, "it had stalled, and %s has applied another site since", plain.Who(s.siteRun.By))
+		return nil, refuse(Conflict, "this apply stalled, and %s has since applied another site configuration", plain.Who(s.siteRun.By))
 	case !s.siteRun.Open():
-		return nil, refuse(Conflict, "this site is no longer being applied")
+		return nil, refuse(Conflict, "this site configuration is no longer being applied")
 	}
 	result, err := s.applyRule(c)
 	if err == nil {
@@ -86,7 +86,7 @@ func (s *State) siteRunRecords() []*SiteRun {
 
 func (s *State) restoreSiteRun(r *SiteRun) error {
 	if s.siteRun.Number != 0 || r.Number == 0 {
-		return errors.New("the run of a site appears twice, or has no number")
+		return errors.New("a site apply record appears twice or has no number")
 	}
 	s.siteRun = *r
 	return nil

@@ -21,7 +21,7 @@ const (
 )
 
 // ErrNewerSnapshot means that this node is older than the snapshot.
-var ErrNewerSnapshot = errors.New("snapshot was made by a newer version; upgrade this node")
+var ErrNewerSnapshot = errors.New("snapshot was created by a newer version; upgrade this node")
 
 type snapshotHeader struct {
 	Format  string `json:"format"`

@@ -67,9 +67,9 @@ func restore(r io.Reader, s *State) (*State, error) {
 	case err != nil:
 		return nil, err
 	case n < h.Records:
-		return nil, fmt.Errorf("read snapshot: it ends after %d of %d records", n, h.Records)
+		return nil, fmt.Errorf("read snapshot: truncated after %d of %d records", n, h.Records)
 	case n > h.Records:
-		return nil, fmt.Errorf("read snapshot: more than the %d records it should hold", h.Records)
+		return nil, fmt.Errorf("read snapshot: more than the expected %d records", h.Records)
 	}
 	return s, s.restored()
 }
@@ -91,7 +91,7 @@ func readHeader(lines *bufio.Scanner) (h snapshotHeader, err error) {
 		return h, fmt.Errorf("read snapshot header: %w", err)
 	}
 	if h.Format != "lpmos-fleet" {
-		return h, fmt.Errorf("read snapshot: format %.40q is not ours", h.Format)
+		return h, fmt.Errorf("read snapshot: unsupported format %.40q", h.Format)
 	}
 	if h.Version > snapshotVersion {
 		return h, fmt.Errorf("%w (version %d)", ErrNewerSnapshot, h.Version)
@@ -165,7 +165,7 @@ func decodeRecord(line []byte) (decoded, error) {
 	kind, rest, ok2 := bytes.Cut(rest, []byte(`","value":`))
 	rest, ok3 := bytes.CutSuffix(rest, []byte("}"))
 	if !ok || !ok2 || !ok3 {
-		return decoded{}, fmt.Errorf("%.40q is not a record", line)
+		return decoded{}, fmt.Errorf("invalid record %.40q", line)
 	}
 	i := slices.IndexFunc(collections, func(c collection) bool { return c.kind == string(kind) })
 	if i < 0 {

@@ -141,7 +141,7 @@ func (s *State) once(index uint64, c Command) (any, error) {
 			return s.answer(d)
 		}
 		if c.Retry && c.Since < s.done.floor {
-			return nil, refuse(Uncertain, "it is no longer known whether this was already done; check before you try again")
+			return nil, refuse(Uncertain, "cannot determine whether this request already completed; check before you try again")
 		}
 	}
 	result, err := s.applyInTurn(c)

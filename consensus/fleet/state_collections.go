@@ -35,7 +35,7 @@ var collections = []collection{
 		excusing("Packed"),
 	byName("preset", func(s *State) *map[string]*Preset { return &s.presets }, func(v *Preset) string { return v.Name }),
 	inMap("batch", func(s *State) *map[string]*Batch { return &s.batches }, (*State).restoreBatch).
-		excusing("Items.Reason"),
+		excusing("Items.Reason", "Roll.Stop.Detail"),
 	byName("webhook", func(s *State) *map[string]*Webhook { return &s.webhooks }, func(v *Webhook) string { return v.Name }),
 	inList("change", func(s *State) *[]*Change { return &s.changes }, (*State).restoreChange).
 		excusing("Text"),

@@ -177,7 +177,7 @@ func (b ProtectMachine) apply(s *State, c Command) (any, error) {
 	b.By = c.by(b.By)
 	old := s.machines[b.MachineID]
 	if old == nil {
-		return nil, refuse(NotFound, "there is no machine %s", b.MachineID)
+		return nil, refuse(NotFound, "machine %s not found", b.MachineID)
 	}
 	if old.Protected == b.Protected {
 		return old, nil

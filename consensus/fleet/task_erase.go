@@ -60,7 +60,7 @@ func (t *Task) startEmptying() {
 func (t *Task) checkEmptied() error {
 	for _, d := range t.DiskErasures() {
 		if !t.isEmptiedAsPlanned(d) {
-			return refuse(Conflict, "task %s cannot be complete: disk %s has not been erased as planned", t.ID, d.Disk)
+			return refuse(Conflict, "cannot complete task %s: disk %s was not erased as planned", t.ID, d.Disk)
 		}
 	}
 	return nil
@@ -134,34 +134,34 @@ func (t *Task) withEmptied(inv *wire.Inventory) *wire.Inventory {
 func (t *Task) DiskText(d wire.DiskErasure) string {
 	switch {
 	case d.State == wire.EraseDone && d.Command == wire.CommandSignatures:
-		return "its tables and signatures are removed; the data can still be recovered"
+		return "partition tables and signatures removed; the data can still be recovered"
 	case d.State == wire.EraseDone:
 		return "erased and verified" + t.fallbackText(d)
 	case d.State == wire.EraseKeptData:
-		return "NOT ERASED: " + cmp.Or(d.Problem, "it answered that it was done, and still holds its data")
+		return "NOT ERASED: " + cmp.Or(d.Problem, "the disk reported success but still contains its data")
 	case d.State == wire.EraseFailed:
 		return "NOT ERASED: " + cmp.Or(d.Problem, "the command failed")
 	case t.Open():
 		return runningText(d) + t.fallbackText(d)
 	case t.changedNothing():
-		return "NOT ERASED: nothing was written to it"
+		return "NOT ERASED: nothing was written to the disk"
 	case d.State == wire.EraseMarking:
-		return "NOT ERASED: its data is still there, though some sectors may have been overwritten"
+		return "NOT ERASED: the data remains, although some sectors may have been overwritten"
 	case d.State == wire.EraseVerifying:
-		return "NOT VERIFIED: the command has ended, but nothing has shown that the data is gone"
+		return "NOT VERIFIED: the erase command finished, but the result was not checked"
 	case d.Command == wire.CommandOverwrite && d.FlushedBytes > 0:
-		return fmt.Sprintf("NOT ERASED: at least the first %s of %s are overwritten, and the rest may hold its data", plain.Bytes(d.FlushedBytes), plain.Bytes(d.Disk.SizeBytes))
+		return fmt.Sprintf("NOT ERASED: at least the first %s of %s was overwritten; the rest may still contain data", plain.Bytes(d.FlushedBytes), plain.Bytes(d.Disk.SizeBytes))
 	case d.Command.Method() == wire.ErasePurge:
-		return fmt.Sprintf("NOT VERIFIED: its sanitize was at %.0f %%; the disk goes on by itself, and cannot be used until it is done", d.Percentage)
+		return fmt.Sprintf("NOT VERIFIED: the sanitize was at %.0f %%; it continues in the background, and the disk is unusable until it finishes", d.Percentage)
 	}
-	return "NOT ERASED: it was stopped on the way, and may hold most of its data"
+	return "NOT ERASED: the erase was interrupted, and most of the data may remain"
 }
 
 // fallbackText follows the text of a disk that has got its plan's fallback.
 func (t *Task) fallbackText(d wire.DiskErasure) string {
 	for _, planned := range t.Plan.Disks() {
 		if planned.DiskID == d.Disk && planned.Fallback != "" && planned.Fallback == d.Command {
-			return fmt.Sprintf("; it did not carry out %s: %s", planned.Command, d.Status)
+			return fmt.Sprintf("; the disk failed to run %s: %s", planned.Command, d.Status)
 		}
 	}
 	return ""
@@ -170,9 +170,9 @@ func (t *Task) fallbackText(d wire.DiskErasure) string {
 func runningText(d wire.DiskErasure) string {
 	switch {
 	case d.State == wire.EraseMarking:
-		return "planting markers"
+		return "writing verification markers"
 	case d.State == wire.EraseVerifying && d.Command.IsDisksOwn() && d.FlushedBytes > 0:
-		return fmt.Sprintf("writing zeros, so that it can be read again: %d %%", int(d.Percentage))
+		return fmt.Sprintf("writing zeros to make the disk readable again: %d %%", int(d.Percentage))
 	case d.State == wire.EraseVerifying:
 		return "verifying"
 	case d.StillSeconds > 0:

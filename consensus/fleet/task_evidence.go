@@ -106,7 +106,7 @@ func (s *State) Evidence(machineID string) []*Evidence {
 func (s *State) restoreEvidence(e *Evidence) error {
 	switch {
 	case e.MachineID == "" || e.TaskID == "" || e.StartedAt.IsZero() || len(e.Disks) == 0:
-		return errors.New("an install record does not say what was erased, where and when")
+		return errors.New("an install record is missing its machine, task, start time or disks")
 	case len(s.evidence) == maxKeptEvidence:
 		return errors.New("too many install records")
 	}

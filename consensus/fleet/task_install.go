@@ -23,10 +23,10 @@ func (s *State) agentOf(taskID string, generation uint64, session string) (*Task
 		return nil, nil, refuse(NotFound, "task %s has no machine", t.ID)
 	}
 	if session == "" || m.SessionHash != session {
-		return nil, nil, refuse(Conflict, "task %s belongs to another boot of machine %s", t.ID, m.Name)
+		return nil, nil, refuse(Conflict, "task %s belongs to a different boot of machine %s", t.ID, m.Name)
 	}
 	if t.Generation != generation {
-		return nil, nil, refuse(Conflict, "the grant is for generation %d of task %s, which is at %d", generation, t.ID, t.Generation)
+		return nil, nil, refuse(Conflict, "the grant is for generation %d of task %s, but the current generation is %d", generation, t.ID, t.Generation)
 	}
 	return t, m, nil
 }
@@ -41,7 +41,7 @@ func (b StartInstall) apply(s *State, c Command) (any, error) {
 		return nil, err
 	}
 	if t.Restored && t.IsErasing() {
-		return nil, refuse(Conflict, "task %s began before the cluster was restored, and does not go on; retry it", t.ID)
+		return nil, refuse(Conflict, "task %s started before the cluster was restored and cannot continue; retry it", t.ID)
 	}
 	if t.Status == wire.StatusInstalling && t.InstallBootID == m.BootID {
 		return t, nil // a retry after a lost response
@@ -50,13 +50,13 @@ func (b StartInstall) apply(s *State, c Command) (any, error) {
 		return nil, refuse(Conflict, "task %s is %s, not approved", t.ID, t.Status)
 	}
 	if t.WaitsForTurn {
-		return nil, refuse(Conflict, "task %s waits for its turn in batch %s", t.ID, t.BatchID)
+		return nil, refuse(Conflict, "task %s is queued in the rollout of batch %s", t.ID, t.BatchID)
 	}
 	if t.InAdvance {
-		return nil, refuse(Conflict, "task %s was approved in advance; machine %s has to report its disks first", t.ID, m.Name)
+		return nil, refuse(Conflict, "task %s was approved in advance; machine %s must report its disks first", t.ID, m.Name)
 	}
 	if b.PlanHash != t.PlanHash || !t.coversPlan() {
-		return nil, &Error{Code: Precondition, Message: "the plan of task " + t.ID + " is not the one that was approved"}
+		return nil, &Error{Code: Precondition, Message: "the plan for task " + t.ID + " does not match the approved plan"}
 	}
 	if err := m.checkPowerStays(); err != nil {
 		return nil, err
@@ -64,7 +64,7 @@ func (b StartInstall) apply(s *State, c Command) (any, error) {
 	if t.Lapsed(c.At) {
 		life := t.Approval.life()
 		s.lapse(t, c)
-		return nil, refuse(Precondition, "the approval of task %s expired %s after it was given; approve it again", t.ID, plain.Minutes(life))
+		return nil, refuse(Precondition, "the approval of task %s expired after %s; approve it again", t.ID, plain.Minutes(life))
 	}
 	t.Status = wire.StatusInstalling
 	t.InstallBootID = m.BootID
@@ -104,7 +104,7 @@ func (b StartInstall) apply(s *State, c Command) (any, error) {
 // one.
 func (b StartInstall) checkEpoch(s *State, t *Task) error {
 	if b.Epoch != 0 && (s.cluster == nil || b.Epoch != s.cluster.Epoch) {
-		return &Error{Code: Precondition, Message: fmt.Sprintf("the grant for task %s is from epoch %d, which has ended; ask for a new one", t.ID, b.Epoch)}
+		return &Error{Code: Precondition, Message: fmt.Sprintf("the grant for task %s is from an earlier cluster epoch (%d); request a new grant", t.ID, b.Epoch)}
 	}
 	return nil
 }
@@ -157,20 +157,20 @@ func (s *State) StoredProgress(p wire.Progress) wire.Progress {
 func CheckProgress(t *Task, p wire.Progress) error {
 	from, to, ok := p.Stage.Span()
 	if !ok {
-		return invalid("stage", "there is no stage %q", p.Stage)
+		return invalid("stage", "unknown stage %q", p.Stage)
 	}
 	if t.Spec.OnlyErases() != (p.Stage == wire.StageErasing) {
 		return invalid("stage", "task %s has no stage %q", t.ID, p.Stage)
 	}
 	if math.IsNaN(p.Percentage) || p.Percentage < from || p.Percentage > to {
-		return invalid("percentage", "%v is not in stage %s, which runs from %v to %v", p.Percentage, p.Stage, from, to)
+		return invalid("percentage", "percentage %v is out of range for stage %s (%v to %v)", p.Percentage, p.Stage, from, to)
 	}
 	if v := p.Details.SpeedMbps; math.IsNaN(v) || math.IsInf(v, 0) || v < 0 {
 		return invalid("details.speed_mbps", "%v is not a valid speed", v)
 	}
 	if last := t.Progress; last != nil {
 		if slices.Index(wire.Stages, p.Stage) < slices.Index(wire.Stages, last.Stage) || p.Percentage < last.Percentage {
-			return refuse(Conflict, "task %s is at %.1f %% already; %.1f %% would run backwards", t.ID, last.Percentage, p.Percentage)
+			return refuse(Conflict, "task %s is already at %.1f %%; progress cannot go back to %.1f %%", t.ID, last.Percentage, p.Percentage)
 		}
 	}
 	return nil
@@ -189,7 +189,7 @@ func (b FinishInstall) apply(s *State, c Command) (any, error) {
 	case t.Status != wire.StatusInstalling:
 		return nil, refuse(Conflict, "task %s is %s, not installing", t.ID, t.Status)
 	case b.Error == nil && !t.isAtLastStage():
-		return nil, refuse(Conflict, "task %s cannot be complete: it has not been through its last stage", t.ID)
+		return nil, refuse(Conflict, "cannot complete task %s: it has not reached its last stage", t.ID)
 	}
 	if t.Progress != nil {
 		last := *t.Progress
@@ -348,7 +348,7 @@ func (b ReportUp) apply(s *State, c Command) (any, error) {
 		return old, nil
 	}
 	if old.Spec.OnlyErases() {
-		return nil, refuse(Conflict, "task %s installs no system", old.ID)
+		return nil, refuse(Conflict, "task %s does not install an OS", old.ID)
 	}
 	if old.Status != wire.StatusCompleted {
 		return nil, refuse(Conflict, "task %s is %s, not completed", old.ID, old.Status)

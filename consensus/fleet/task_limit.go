@@ -41,16 +41,16 @@ func (s *State) CheckRoom(n int, sp Spec) (warnings []string, err error) {
 	}
 	tasks, bytes := s.load.tasks+n, s.load.bytes+n*sp.size()
 	if tasks >= maxOpenTasks/5*4 {
-		warnings = append(warnings, fmt.Sprintf("this makes %d open tasks, and the limit is %d", tasks, maxOpenTasks))
+		warnings = append(warnings, fmt.Sprintf("this brings the number of open tasks to %d, and the limit is %d", tasks, maxOpenTasks))
 	}
 	if tasks > maxOpenTasks {
-		return nil, refuse(Conflict, "%s; cancel some, or wait until they have finished", warnings[0])
+		return nil, refuse(Conflict, "%s; cancel some tasks, or wait for them to finish", warnings[0])
 	}
 	if bytes >= maxOpenBytes/5*4 {
-		warnings = append(warnings, fmt.Sprintf("this makes %s of keys, user data and network configuration in open tasks, and the limit is %s", plain.Bytes(uint64(bytes)), plain.Bytes(maxOpenBytes)))
+		warnings = append(warnings, fmt.Sprintf("this brings the keys, user data and network configuration in open tasks to %s, and the limit is %s", plain.Bytes(uint64(bytes)), plain.Bytes(maxOpenBytes)))
 	}
 	if bytes > maxOpenBytes {
-		return nil, refuse(Conflict, "%s; install fewer machines at once, or fetch large user data with #include", warnings[len(warnings)-1])
+		return nil, refuse(Conflict, "%s; install fewer machines at a time, or fetch large user data with #include", warnings[len(warnings)-1])
 	}
 	return warnings, nil
 }

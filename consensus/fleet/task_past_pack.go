@@ -169,7 +169,7 @@ func (p *packs) deflate(lines [][]byte) []byte {
 func (p *packs) restore(k *pack) error {
 	of := p.of[k.MachineID]
 	if n := len(k.Tasks); n == 0 || n > packSize || len(of) > 0 && len(of[len(of)-1].Tasks) < packSize {
-		return errors.New("a pack of past tasks has the wrong size")
+		return errors.New("an archive of past tasks has the wrong size")
 	}
 	last := ""
 	if len(of) > 0 {
@@ -177,7 +177,7 @@ func (p *packs) restore(k *pack) error {
 	}
 	for _, t := range k.Tasks {
 		if t == nil || t.ID <= last || (&Task{Status: t.Status}).Open() {
-			return errors.New("a past task has no id, is open or is out of order")
+			return errors.New("a past task has no ID, is open or is out of order")
 		}
 		t.MachineID, t.pack, last = k.MachineID, k, t.ID
 	}

@@ -14,7 +14,9 @@ type ScanAgain struct {
 }
 
 // CheckRestart refuses a request for a restart that older nodes would ignore.
-func (s *State) CheckRestart() error { return s.CheckLevel(LevelRacks, "have machines restarted") }
+func (s *State) CheckRestart() error {
+	return s.CheckLevel(LevelRacks, "reboot machines automatically")
+}
 
 // WithRestart returns a copy of an unapproved task as it is once a person asks for a restart.
 func (s *State) WithRestart(old *Task) *Task {
@@ -64,7 +66,7 @@ func (b RetryTask) retryStart(s *State, t *Task, c Command) (*Task, error) {
 	t.Restart = t.Restart || b.Restart
 	s.allowPower(&t.Consent, b.Power, c.At)
 	if t.Power.Change == ChangeNone {
-		return nil, refuse(Conflict, "machine %s is running; to shut it down for the %s: lpmos task retry %s --restart", m.Name, t.Spec.Work(), t.ID)
+		return nil, refuse(Conflict, "machine %s is running; to reboot it for the %s, run lpmos task retry %s --restart", m.Name, t.Spec.Work(), t.ID)
 	}
 	m.startOver()
 	t.log(c.At, "the start of the machine was retried by "+b.By)
@@ -88,7 +90,7 @@ func (b ScanAgain) apply(s *State, c Command) (any, error) {
 		return nil, err
 	}
 	if !t.Undecided() {
-		return nil, refuse(Conflict, "task %s is %s; only one that waits for an approval can have its machine scanned again", t.ID, t.Status)
+		return nil, refuse(Conflict, "task %s is %s; a rescan is possible only while the task is waiting for approval", t.ID, t.Status)
 	}
 	m := *s.machines[t.MachineID]
 	if err := checkAllowed(t.Spec.Settings, &m); err != nil {

@@ -13,7 +13,7 @@ import (
 func (b CreateTask) apply(s *State, c Command) (any, error) {
 	mac := strings.ToLower(b.TargetMAC)
 	if b.ID == "" || s.Task(b.ID) != nil {
-		return nil, invalid("id", "a new task needs a new id")
+		return nil, invalid("id", "a unique task ID is required")
 	}
 	if s.level < LevelRacks {
 		b.Spec.Network, b.Restart = nil, false // older nodes do not see them
@@ -30,10 +30,10 @@ func (b CreateTask) apply(s *State, c Command) (any, error) {
 	m := s.attach(t, target)
 	if b.Approve != nil {
 		if t.Status != wire.StatusPendingApproval && b.Restart && m != nil {
-			return nil, refuse(Conflict, "machine %s cannot be approved in advance: %s; create the task, then approve once it has netbooted", m.Name, s.NotInAdvance(m))
+			return nil, refuse(Conflict, "machine %s cannot be approved in advance: %s; create the task, then approve it after the machine network boots", m.Name, s.NotInAdvance(m))
 		}
 		if t.Status != wire.StatusPendingApproval {
-			return nil, refuse(Conflict, "machine %s is not running the agent, so there is no plan yet; create the task, restart the machine, then approve", cmp.Or(mac, b.MachineID))
+			return nil, refuse(Conflict, "machine %s is not running the agent, so there is no plan yet; create the task, reboot the machine, then approve the plan", cmp.Or(mac, b.MachineID))
 		}
 		decision := *b.Approve
 		decision.Power = b.Power
@@ -125,7 +125,7 @@ func (s *State) attach(t *Task, old *Machine) *Machine {
 func (s *State) task(id string) (*Task, error) {
 	t := s.Task(id)
 	if t == nil {
-		return nil, refuse(NotFound, "there is no task %s", id)
+		return nil, refuse(NotFound, "task %s not found", id)
 	}
 	return t.clone(), nil
 }
@@ -144,7 +144,7 @@ func (b DecideTask) apply(s *State, c Command) (any, error) {
 	if b.Approved && (b.Restart || s.ImpliesRestart(t)) && s.level >= LevelRacks {
 		t = s.WithRestart(t)
 		if t.Status == wire.StatusApproved && !t.Restart {
-			return nil, refuse(Conflict, "task %s is already approved, without a restart; restart its machine: lpmos machine power %s restart", t.ID, t.MachineID)
+			return nil, refuse(Conflict, "task %s is already approved without a reboot; to reboot the machine, run lpmos machine power %s restart", t.ID, t.MachineID)
 		}
 	}
 	if b.repeats(t) {
@@ -241,14 +241,14 @@ func (b RetryTask) apply(s *State, c Command) (any, error) {
 		return b.retryStart(s, t, c)
 	}
 	if t.Open() || t.Status == wire.StatusCompleted {
-		return nil, refuse(Conflict, "task %s is %s: only one that has failed or was cancelled, or whose machine could not be started, can be retried", t.ID, t.Status)
+		return nil, refuse(Conflict, "task %s is %s; a task can be retried only if it failed, was cancelled, or could not boot its machine", t.ID, t.Status)
 	}
 	if s.isOfEndedAllocation(t) {
-		return nil, refuse(Conflict, "task %s cannot be retried: its settings ended with the allocation of %s; create a new task", t.ID, t.Holder)
+		return nil, refuse(Conflict, "cannot retry task %s: its settings were deleted when the allocation to %s ended; create a new task", t.ID, t.Holder)
 	}
 	target := s.targetOf(t.TargetMAC, t.MachineID)
 	if target == nil && t.TargetMAC == "" {
-		return nil, refuse(Conflict, "the machine of task %s has been forgotten; add it again and create a new task", t.ID)
+		return nil, refuse(Conflict, "the machine for task %s was removed; add it again and create a new task", t.ID)
 	}
 	if err := s.checkOpening(target, t.TargetMAC, t.Spec); err != nil {
 		return nil, err
@@ -283,7 +283,7 @@ func (b RetryTask) apply(s *State, c Command) (any, error) {
 func (b DeleteTask) apply(s *State, c Command) (any, error) {
 	t := s.Task(b.TaskID)
 	if t == nil {
-		return nil, refuse(NotFound, "there is no task %s", b.TaskID)
+		return nil, refuse(NotFound, "task %s not found", b.TaskID)
 	}
 	if t.underWay() {
 		return nil, refuse(Conflict, "task %s is %s; cancel it before you delete it", t.ID, t.Status)

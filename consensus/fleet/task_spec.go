@@ -31,7 +31,7 @@ func (s *State) CheckTask(b CreateTask) error {
 	mac := strings.ToLower(b.TargetMAC)
 	m := s.targetOf(mac, b.MachineID)
 	if !plain.ValidMAC(mac) && (mac != "" || m == nil) {
-		return invalid("target_mac", "%q is not a MAC address; write it as 52:54:00:12:34:56", b.TargetMAC)
+		return invalid("target_mac", "invalid MAC address %q; use the form 52:54:00:12:34:56", b.TargetMAC)
 	}
 	if err := s.checkSpec(b.Spec); err != nil {
 		return err
@@ -76,7 +76,7 @@ func (s *State) checkSpec(sp Spec) error {
 		return sp.check(s.level)
 	}
 	if sp.OSType() == "" {
-		return invalid("image", "a task needs an os_type, for instance debian")
+		return invalid("image", "os_type is required, for example debian")
 	}
 	if s.images[sp.ImageName()] == nil {
 		var have []string
@@ -84,9 +84,9 @@ func (s *State) checkSpec(sp Spec) error {
 			have = append(have, i.Name)
 		}
 		if len(have) == 0 {
-			return invalid("image", "there is no image %s; no image has been imported yet (lpmos image import FILE --name %s)", sp.ImageName(), sp.ImageName())
+			return invalid("image", "image %s not found; no images have been imported yet (lpmos image import FILE --name %s)", sp.ImageName(), sp.ImageName())
 		}
-		return invalid("image", "there is no image %s; there are: %s", sp.ImageName(), strings.Join(have, ", "))
+		return invalid("image", "image %s not found; available images: %s", sp.ImageName(), strings.Join(have, ", "))
 	}
 	if err := sp.check(s.level); err != nil {
 		return err
@@ -100,10 +100,10 @@ func (sp Spec) Check() error { return sp.check(Level) }
 
 func (sp Spec) check(level int) error {
 	if !validHostnameAt(level, sp.Hostname) {
-		return invalid("hostname", "hostname %.80q: use letters, digits and dashes, 63 at most", sp.Hostname)
+		return invalid("hostname", "invalid hostname %.80q: use up to 63 letters, digits and dashes", sp.Hostname)
 	}
 	if sp.OnlyErases() && sp.Hostname != "" {
-		return invalid("hostname", "an erase installs nothing, so it takes no host name")
+		return invalid("hostname", "a hostname cannot be set for an erase")
 	}
 	return cmp.Or(sp.CheckFirstBoot(), sp.CheckErase(), sp.CheckStorage())
 }

@@ -89,7 +89,7 @@ func (b PutWebhook) apply(s *State, c Command) (any, error) {
 	w := Webhook{Name: b.Name, Host: b.Host, Sealed: b.Sealed, Delivered: s.lastChange()}
 	switch old := s.webhooks[b.Name]; {
 	case !plain.ValidName(b.Name):
-		return nil, invalid("name", "%.70q is not a name: use lower-case letters, digits, dots and dashes", b.Name)
+		return nil, invalid("name", "invalid webhook name %.70q: use lowercase letters, digits, dots and dashes", b.Name)
 	case old != nil:
 		w.Delivered, w.Missed, w.Events = old.Delivered, old.Missed, old.Events
 	case len(s.webhooks) >= maxWebhooks:
@@ -105,7 +105,7 @@ func (b PutWebhook) apply(s *State, c Command) (any, error) {
 
 func (b DeleteWebhook) apply(s *State, c Command) (any, error) {
 	if s.webhooks[b.Name] == nil {
-		return nil, refuse(NotFound, "there is no webhook %.70s", b.Name)
+		return nil, refuse(NotFound, "webhook %.70s not found", b.Name)
 	}
 	delete(s.webhooks, b.Name)
 	s.dropDelivered()
@@ -193,7 +193,7 @@ func (s *State) changeOf(e Event, c Command) Change {
 		}
 	case EventAudit:
 		out.MachineID, out.TaskID, out.BatchID = e.Audit.Machine, e.Audit.Task, e.Audit.Batch
-		out.Text, out.Kind, out.Args = e.Audit.Sentence(), e.Audit.Kind, e.Audit.Args
+		out.Text, out.Kind, out.Args = audit.StoredWording.OfStored(e.Audit), e.Audit.Kind, e.Audit.Args
 	}
 	if m := s.machines[out.MachineID]; m != nil {
 		out.Name = m.Name

@@ -36,23 +36,23 @@ type EventGroup struct {
 // once and has a sentence.
 func EventGroups() []EventGroup {
 	return []EventGroup{
-		{"failures", "An install, an erase or a power request fails, a disk is lost, or an alarm is raised",
+		{"failures", "An install, erase or power action fails, a disk is lost, or an alarm is raised",
 			[]string{"audit:task.failed", "task.interrupted", "audit:task.held", "audit:machine.held", "audit:power.failed",
 				"audit:bmc.account_failed", "audit:machine.disk_lost", "audit:machine.storage_fault", "audit:machine.alarm",
 				"audit:machine.disk_left", "audit:batch.stopped", "audit:allocation.not_freed"}},
-		{"finished", "An install or an erase has finished; one request for each machine",
+		{"finished", "An install or erase finishes (one request per machine)",
 			[]string{"audit:task.installed", "audit:task.found_installed", "audit:task.erased", "audit:boot.came_up"}},
-		{"batches", "A batch has ended; one request for all of its machines",
+		{"batches", "A batch finishes (one request per batch)",
 			[]string{"audit:batch.finished"}},
-		{"waiting", "A task waits for a person to approve or review it",
+		{"waiting", "A task is waiting for approval or review",
 			[]string{"task.pending_approval", "task.needs_review"}},
-		{"inventory", "A machine is added, changed or forgotten, or reports its hardware",
+		{"inventory", "A machine is added, changed or removed, or reports its hardware",
 			[]string{"machine.*"}},
-		{"hardware", "A part of a machine comes, goes or changes",
+		{"hardware", "A hardware component is added, removed or changed",
 			[]string{"audit:machine.hardware_changed"}},
-		{"pools", "A machine is allocated, extended, returned or free again, or its time is about to end",
+		{"pools", "A machine is allocated, returned or freed, or an allocation is extended or about to expire",
 			[]string{"audit:allocation.*"}},
-		{"security", "Somebody signs in, or users, tokens, the policy, a protection or webhooks change",
+		{"security", "A user signs in, or users, tokens, the policy, machine protection or webhooks change",
 			[]string{"audit:session.*", "audit:sign_in.*", "audit:user.*", "audit:token.*", "audit:policy.*", "audit:protection.*", "audit:webhook.*"}},
 	}
 }
@@ -72,7 +72,7 @@ func ChangeTypes() []string {
 // CheckEvents refuses a choice with a word that no change could match.
 func CheckEvents(words []string) error {
 	if len(words) == 0 || len(words) > MaxEventWords {
-		return invalid("events", "choose from 1 to %d events, or all", MaxEventWords)
+		return invalid("events", "specify 1 to %d events, or all", MaxEventWords)
 	}
 	if slices.Equal(words, []string{AllEvents}) {
 		return nil
@@ -86,10 +86,10 @@ func CheckEvents(words []string) error {
 	}
 	for _, word := range words {
 		if word == AllEvents {
-			return invalid("events", "all includes every other event; give it alone")
+			return invalid("events", "\"all\" cannot be combined with other events")
 		}
 		if !slices.ContainsFunc(possible, choiceOf([]string{word}).Wants) {
-			return invalid("events", "there is no event %.70q; %s", word, adviceOnEvent(word))
+			return invalid("events", "unknown event %.70q; %s", word, adviceOnEvent(word))
 		}
 	}
 	return nil
@@ -97,13 +97,13 @@ func CheckEvents(words []string) error {
 
 func adviceOnEvent(word string) string {
 	if slices.Contains(audit.Kinds(), word) {
-		return "for that kind of audit record, write " + auditPrefix + word
+		return "for that kind of audit record, use " + auditPrefix + word
 	}
 	var names []string
 	for _, group := range EventGroups() {
 		names = append(names, group.Name)
 	}
-	return fmt.Sprintf("choose %s, or one that lpmos webhook events lists", strings.Join(names, ", "))
+	return fmt.Sprintf("use %s, or an event listed by lpmos webhook events", strings.Join(names, ", "))
 }
 
 // EventChoice is a choice whose groups are written out. An empty one wants everything.
@@ -153,7 +153,7 @@ type ChooseEvents struct {
 func (b ChooseEvents) apply(s *State, c Command) (any, error) {
 	old := s.webhooks[b.Name]
 	if old == nil {
-		return nil, refuse(NotFound, "there is no webhook %.70s", b.Name)
+		return nil, refuse(NotFound, "webhook %.70s not found", b.Name)
 	}
 	s.chooseEvents(c, *old, b.Events)
 	return nil, nil

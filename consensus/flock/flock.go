@@ -7,7 +7,7 @@ import (
 )
 
 // ErrHeld says that another process has it, or another part of this one.
-var ErrHeld = errors.New("it is locked")
+var ErrHeld = errors.New("the file is locked")
 
 // File is an open file with its lock. The kernel lets go of the lock when the
 // process ends, however it ends.

@@ -102,7 +102,7 @@ func (t *TLS) listen() {
 		case <-t.stop:
 			return
 		case <-time.After(100 * time.Millisecond): // no descriptor is free, most likely
-			t.refusals.tell("", fmt.Errorf("cannot take connections: %w", err))
+			t.refusals.tell("", fmt.Errorf("cannot accept connections: %w", err))
 		}
 	}
 }
@@ -138,7 +138,7 @@ func (t *TLS) greet(raw net.Conn) {
 	case t.arrivals[kind] <- c:
 	default:
 		c.cut()
-		t.refusals.tell(hostOf(raw), fmt.Errorf("%d connections of its kind are already waiting", arrivalsKept))
+		t.refusals.tell(hostOf(raw), fmt.Errorf("%d connections of this type are already queued", arrivalsKept))
 	}
 }
 

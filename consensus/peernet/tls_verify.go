@@ -12,7 +12,7 @@ import (
 )
 
 // ErrOtherCluster means that the other end is a node of another cluster.
-var ErrOtherCluster = errors.New("it belongs to another cluster")
+var ErrOtherCluster = errors.New("the peer belongs to another cluster")
 
 // OtherClusterError is an ErrOtherCluster with what the other end claims to be.
 type OtherClusterError struct{ Node, Cluster string }
@@ -66,7 +66,7 @@ func (t *TLS) baseConfig() *tls.Config {
 // cluster, and has spoken a protocol of nodes.
 func (t *TLS) proven(cs tls.ConnectionState, usage x509.ExtKeyUsage) error {
 	if kind := Kind(cs.NegotiatedProtocol); kind != KindRaft && kind != KindCall {
-		return errors.New("it did not name a protocol")
+		return errors.New("the peer did not negotiate a protocol")
 	}
 	leaf := cs.PeerCertificates[0]
 	node, cluster, err := t.cfg.NodeOf(leaf)
@@ -84,7 +84,7 @@ func (t *TLS) proven(cs tls.ConnectionState, usage x509.ExtKeyUsage) error {
 	var unknown x509.UnknownAuthorityError
 	switch {
 	case errors.As(err, &unknown):
-		return fmt.Errorf("it belongs to another cluster: it claims to be node %s of this one, but this cluster did not sign its certificate", node)
+		return fmt.Errorf("the peer belongs to another cluster: it claims to be node %s, but its certificate was not signed by this cluster", node)
 	case err != nil:
 		return fmt.Errorf("the certificate of node %s is invalid: %w", node, err)
 	}
@@ -97,15 +97,15 @@ func handshakeError(err error) error {
 	var network *net.OpError
 	switch {
 	case errors.As(err, &noTLS):
-		return errors.New("it does not speak TLS: it is not a node, or that is not its cluster address")
+		return errors.New("the peer does not use TLS: it is not an LPMOS node, or this is not its cluster address")
 	case errors.Is(err, context.DeadlineExceeded):
-		return fmt.Errorf("it did not complete the handshake within %s", handshakeLimit)
+		return fmt.Errorf("the TLS handshake timed out after %s", handshakeLimit)
 	case errors.Is(err, io.EOF):
-		return errors.New("it hung up during the handshake")
+		return errors.New("the peer closed the connection during the TLS handshake")
 	case errors.Is(err, net.ErrClosed):
-		return errors.New("its handshake was too slow while others were waiting")
+		return errors.New("a slow TLS handshake was dropped because other connections were waiting")
 	case errors.As(err, &network) && network.Op == "remote error": // an alert
-		return fmt.Errorf("the other end refused (%w); its log says why", network.Err)
+		return fmt.Errorf("the peer rejected the connection (%w); see its log for the reason", network.Err)
 	}
 	return err
 }

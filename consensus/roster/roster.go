@@ -7,7 +7,7 @@ import "time"
 // Every refusal without quorum begins with Disconnected, and includes StillWorks.
 const (
 	Disconnected = "this site is disconnected (no quorum)"
-	StillWorks   = "DHCP, netboot, running installs, read-only sign-in and emergency access for root on this node " +
+	StillWorks   = "DHCP, network boot, running installs, read-only sign-in and emergency access for root on this node " +
 		"still work; new installs, erases and other changes have to wait."
 )
 

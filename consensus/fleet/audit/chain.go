@@ -66,32 +66,32 @@ func VerifyLinks(records []*Record) error {
 		switch {
 		case r.Seq > last.Seq+1 && mayFollowGap:
 			if r.Anchor != last.Hash {
-				return r.broken(fmt.Sprintf("it is not anchored in record %d, which it follows", last.Seq))
+				return r.broken(fmt.Sprintf("its anchor does not match the preceding record %d", last.Seq))
 			}
 		case r.Seq != last.Seq+1:
 			return r.broken(fmt.Sprintf("it follows record %d", last.Seq))
 		case r.Prev != last.Hash:
-			return r.broken("it names a different predecessor")
+			return r.broken("its previous-record hash does not match")
 		}
 	}
 	return nil
 }
 
 func (r *Record) broken(why string) error {
-	return fmt.Errorf("the audit is broken at record %d (%s, log entry %d, %.100q): %s", r.Seq, r.At.Format(time.RFC3339), r.Index, r.Sentence(), why)
+	return fmt.Errorf("the audit log is broken at record %d (%s, log entry %d, %.100q): %s", r.Seq, r.At.Format(time.RFC3339), r.Index, r.Sentence(), why)
 }
 
 // Intact checks a record by itself. That is most of the work, and can run in parallel.
 func (r *Record) Intact() error {
 	switch {
 	case r.Seq == 0:
-		return r.broken("it has no number")
+		return r.broken("it has no sequence number")
 	case r.Hash != r.Sum():
-		return r.broken("it has been altered")
+		return r.broken("it was modified")
 	case r.Seq == 1 && r.Prev != "":
-		return r.broken("it is the first but names a predecessor")
+		return r.broken("it is the first record but has a previous-record hash")
 	case r.Seq > 1 && r.Prev == "":
-		return r.broken("it names no predecessor")
+		return r.broken("its previous-record hash is missing")
 	}
 	return nil
 }

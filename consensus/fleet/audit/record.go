@@ -15,9 +15,9 @@ type Record struct {
 	Index   uint64          `json:"index"`
 	At      time.Time       `json:"at"`
 	By      string          `json:"by,omitempty"` // a person; empty when a node or machine did it
-	What    string          `json:"what,omitempty" required:"true" doc:"A sentence for people. If the record has a kind, a later version may word it differently"`
-	Kind    string          `json:"kind,omitempty" doc:"Such as user.created; absent in records from before the cluster had kinds"`
-	Args    json.RawMessage `json:"args,omitempty" doc:"An object with the named arguments of the kind"`
+	What    string          `json:"what,omitempty" required:"true" doc:"Human-readable description. If the record has a kind, the wording may change in later versions"`
+	Kind    string          `json:"kind,omitempty" doc:"Event kind, such as user.created. Omitted in records written by older versions"`
+	Args    json.RawMessage `json:"args,omitempty" doc:"Named arguments of the event, which depend on its kind"`
 	Node    string          `json:"node,omitempty"`    // id
 	Machine string          `json:"machine,omitempty"` // id
 	Task    string          `json:"task,omitempty"`    // id
@@ -31,7 +31,7 @@ type Record struct {
 	Image    string   `json:"image,omitempty"`  // digest
 	Result   string   `json:"result,omitempty"` // the task's resulting status, or the outcome
 	Batch    string   `json:"batch,omitempty"`  // id
-	Anchor   string   `json:"anchor,omitempty" doc:"The hash of the last record before this one that is kept longer"`
+	Anchor   string   `json:"anchor,omitempty" doc:"Hash of the nearest earlier record with extended retention"`
 	Prev     string   `json:"prev,omitempty"`
 	Hash     string   `json:"hash,omitempty"` // must stay the last field
 }

@@ -41,11 +41,14 @@ func (w *Wording) OfPhrase(p Phrase) string { return w.fill(w.Phrases[p.Kind], p
 func (w *Wording) OfPhrases(all []Phrase) []string { return w.texts(valueOf(all, false)) }
 
 // Sentence says what the record says.
-func (r *Record) Sentence() string {
+func (r *Record) Sentence() string { return CurrentWording.OfStored(r) }
+
+// OfStored words a stored record.
+func (w *Wording) OfStored(r *Record) string {
 	if r.Kind == "" {
 		return r.What
 	}
-	return plain.Cut(CurrentWording.sentence(r, r.Kind, r.Values()))
+	return plain.Cut(w.sentence(r, r.Kind, r.Values()))
 }
 
 // Worded returns a copy of the record with its sentence in What.

@@ -108,7 +108,7 @@ func (w Wording) template(f wire.Finding) string {
 			template += "[, " + name + " {" + name + "}]"
 		}
 	}
-	return template + "[: {because}]|; a newer node can say more"
+	return template + "[: {because}]|; see a node with a newer version for details"
 }
 
 func isNoLetter(r rune) bool { return (r < 'a' || r > 'z') && (r < '0' || r > '9') }

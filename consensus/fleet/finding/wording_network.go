@@ -8,22 +8,22 @@ import (
 
 // aboutCarriedNetwork has the sentences about the network that a machine keeps when it comes in without PXE.
 var aboutCarriedNetwork = Wording{
-	"bond_without_mode":   "a further network of machine {machine} has several NICs and no bond mode|; add one, such as bond=802.3ad",
-	"network_amended":     "keeps its present network, amended by the network settings",
+	"bond_without_mode":   "an additional network on machine {machine} has multiple NICs but no bond mode|; specify a mode, such as bond=802.3ad",
+	"network_amended":     "keeps the current network configuration, with your network settings applied on top",
 	"network_dropped":     "not carried over ({reason}): {items}",
-	"network_kept":        "keeps its present network",
+	"network_kept":        "keeps the current network configuration",
 	"network_line":        "{subject}: {text}",
-	"network_not_applied": "image {image} cannot be given a network configuration, so it will probably use DHCP",
+	"network_not_applied": "LPMOS cannot configure the network in image {image}, so the OS will probably use DHCP",
 
 	// The reasons of a lockout.
 	"lockout":                     "{because}",
 	"network_file_unread":         "no address was found in the network configuration, so the machine may become unreachable|; write the file without YAML anchors and block scalars",
-	"route_back_lost":             "the new OS would lose its route from {address} back to the SSH client {client}[, which now leaves through {link}]|; add it with --route or --gateway",
-	"session_address_lost":        "the new OS would not have {address}, the address of the last SSH login|; to keep the present network, give no other address, and --without network if a preset has one",
-	"session_address_not_carried": "the new OS would not have {address}, the address of the last SSH login, because that address is not carried over|; log in at an address that is",
-	"session_link_changed":        "{address}, the address of the last SSH login, would move from {was} to {now}|; to keep the present link, give no other, and --without network if a preset has one",
-	"session_port_lost":           "the new OS would not listen on port {port}, the port of the last SSH login, because image {image} cannot be configured by LPMOS",
-	"user_data_moves_sshd":        "the user data moves sshd to port {new_port}, but the last SSH login came to port {port}|; add Port {port} to it",
+	"route_back_lost":             "the new OS would lose its route from {address} back to the SSH client {client}[, currently via {link}]|; add the route with --route or --gateway",
+	"session_address_lost":        "the new OS would lose {address}, the address used for the last SSH login|; to keep the current network, do not specify another address, and add --without network if a preset has network settings",
+	"session_address_not_carried": "the new OS would lose {address}, the address used for the last SSH login, because it is not carried over|; log in using an address that is carried over",
+	"session_link_changed":        "{address}, the address used for the last SSH login, would move from {was} to {now}|; to keep the current interface, do not specify another, and add --without network if a preset has network settings",
+	"session_port_lost":           "the new OS would not listen on port {port}, which the last SSH login used, because LPMOS cannot configure image {image}",
+	"user_data_moves_sshd":        "the user data moves sshd to port {new_port}, but the last SSH login used port {port}|; add Port {port} to the sshd settings in the user data",
 }
 
 // NetworkLines takes the notes that describe the new OS's network out of a worded plan's notes.

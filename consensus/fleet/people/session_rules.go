@@ -14,9 +14,9 @@ import (
 func (b CreateSession) check(c *Change) error {
 	switch {
 	case !b.SecretHash.isHash():
-		return refusal.Field("secret_hash", "a session needs the SHA-256 of its secret")
+		return refusal.Field("secret_hash", "the SHA-256 hash of the session secret is required")
 	case c.sessions[SessionID(b.SecretHash)] != nil:
-		return refusal.Field("secret_hash", "a new session needs a new secret")
+		return refusal.Field("secret_hash", "a unique session secret is required")
 	case !b.ExpiresAt.IsZero() && !c.At.Before(b.ExpiresAt):
 		return refusal.Field("expires_at", "a session must expire in the future")
 	}
@@ -68,14 +68,14 @@ func (b CreateSession) Apply(c *Change) (any, error) {
 	u := c.users[b.UserID]
 	switch {
 	case u == nil:
-		return nil, refusal.New(refusal.NotFound, "there is no user %.40s", b.UserID)
+		return nil, refusal.New(refusal.NotFound, "user %.40s not found", b.UserID)
 	case u.Disabled:
-		return nil, refusal.New(refusal.Conflict, "user %s is disabled; an admin can enable the user again", u.Name)
+		return nil, refusal.New(refusal.Conflict, "user %s is disabled; ask an admin to enable the account", u.Name)
 	case u.Identity != nil || c.SSO().LocalOff:
 		return nil, refusal.New(refusal.Conflict, "user %s cannot sign in with a password; use the identity provider", u.Name)
 	}
 	if b.Checked != "" && b.Checked != HashSecret(string(u.PasswordHash)) {
-		return nil, refusal.New(refusal.Conflict, "the password of user %s has just changed; %s", u.Name, signIn)
+		return nil, refusal.New(refusal.Conflict, "the password for user %s was just changed; %s", u.Name, signIn)
 	}
 	if err := b.check(c); err != nil {
 		return nil, err
@@ -90,7 +90,7 @@ const signIn = "sign in again"
 func (b TouchSession) Apply(c *Change) (any, error) {
 	old := c.SessionByHash(b.SecretHash, c.At)
 	if old == nil {
-		return nil, refusal.New(refusal.NotFound, "the session has ended; %s", signIn)
+		return nil, refusal.New(refusal.NotFound, "the session expired or was revoked; %s", signIn)
 	}
 	if c.At.Before(old.SeenAt.Add(touchPause)) {
 		return old, nil

@@ -84,7 +84,7 @@ func RestoreAPIToken(d *Directory, kept *KeptAPIToken) error {
 	u := d.users[v.UserID]
 	if !v.SecretHash.isHash() || d.secretInUse(v.SecretHash) || !v.Role.Valid() || v.UserID != "" && (u == nil || u.Disabled || !u.Role.AtLeast(v.Role)) ||
 		v.ExpiresAt.After(v.CreatedAt.Add(maxTokenLife)) || len(d.apiTokens) == MaxAPITokens {
-		return fmt.Errorf("API token %.40q exceeds its owner's rights or is malformed", v.ID)
+		return fmt.Errorf("API token %.40q exceeds its owner's permissions or is malformed", v.ID)
 	}
 	return restoreOnce("API token", d.apiTokens, v.ID, v)
 }
@@ -95,7 +95,7 @@ func RestoreCode(d *Directory, kept *KeptCode) error {
 	good := v.Kind == CodeLogin && d.restoredHolder(v.UserID, v.Role) ||
 		v.Kind == CodeSetup && v.UserID == "" && v.Role == "" && (!d.HasUsers() || !v.UsedAt.IsZero())
 	if !good || !v.SecretHash.isHash() || d.secretInUse(v.SecretHash) || v.ExpiresAt.After(v.CreatedAt.Add(maxCodeLife)) || len(d.codes) == MaxCodes {
-		return fmt.Errorf("code %.40q has no purpose or is malformed", v.ID)
+		return fmt.Errorf("code %.40q has an invalid kind or is malformed", v.ID)
 	}
 	return restoreOnce("code", d.codes, v.ID, v)
 }
@@ -119,7 +119,7 @@ func Restored(d *Directory) error {
 			return nil
 		}
 	}
-	return fmt.Errorf("read snapshot: there are %d users and no admin who could sign in", len(d.users))
+	return fmt.Errorf("read snapshot: found %d users but no admin who can sign in", len(d.users))
 }
 
 // RestoreSSO takes what KeptSSO has returned.

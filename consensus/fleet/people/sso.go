@@ -89,27 +89,27 @@ type (
 func (p SSO) check() error {
 	switch {
 	case !plainWord(p.Issuer, maxSSOText):
-		return refusal.Field("issuer", "the issuer must be an address of at most %d bytes", maxSSOText)
+		return refusal.Field("issuer", "the issuer must be a URL of at most %d bytes", maxSSOText)
 	case !plainWord(p.ClientID, maxSSOText):
-		return refusal.Field("client_id", "give the client ID that the provider has for LPMOS, at most %d bytes", maxSSOText)
+		return refusal.Field("client_id", "a client ID of at most %d bytes is required", maxSSOText)
 	case !plainWord(p.GroupsClaim, maxSSOText):
-		return refusal.Field("groups_claim", "give the name of the claim that holds the groups, at most %d bytes", maxSSOText)
+		return refusal.Field("groups_claim", "a groups claim name of at most %d bytes is required", maxSSOText)
 	case len(p.ClientSecret) > maxSealedToken:
 		return refusal.Field("client_secret", "the client secret is too long")
 	case len(p.CA) > maxSSOCA:
-		return refusal.Field("ca", "the certificates may have %d bytes at most", maxSSOCA)
+		return refusal.Field("ca", "the CA certificates exceed the limit of %d bytes", maxSSOCA)
 	case len(p.Scopes) > maxSSOGroups:
-		return refusal.Field("scopes", "there may be %d scopes at most", maxSSOGroups)
+		return refusal.Field("scopes", "too many scopes; the limit is %d", maxSSOGroups)
 	case p.AccessLife < minAccessLife || p.AccessLife > SessionLife:
-		return refusal.Field("access_minutes", "access must last between 1 minute and 12 hours")
+		return refusal.Field("access_minutes", "the access lifetime must be between 1 minute and 12 hours")
 	case len(p.Groups()) == 0:
-		return refusal.Field("admin_groups", "name a group for at least one role, or nobody could sign in")
+		return refusal.Field("admin_groups", "map at least one group to a role so that users can sign in")
 	case len(p.Groups()) > maxSSOGroups:
-		return refusal.Field("admin_groups", "there may be %d groups at most", maxSSOGroups)
+		return refusal.Field("admin_groups", "too many groups; the limit is %d", maxSSOGroups)
 	}
 	for _, group := range p.Groups() {
 		if !plainWord(group, maxSSOText) {
-			return refusal.Field("", "%.80q is not the name of a group: use 1 to %d bytes of text, without spaces at its ends", group, maxSSOText)
+			return refusal.Field("", "invalid group name %.80q: use 1 to %d bytes of text, without leading or trailing spaces", group, maxSSOText)
 		}
 	}
 	return nil
@@ -121,7 +121,7 @@ func plainWord(text string, most int) bool {
 		!strings.ContainsFunc(text, func(r rune) bool { return r < ' ' || r == 0x7f })
 }
 
-const switchLocalOn = "switch local accounts on first: lpmos sso local on"
+const switchLocalOn = "enable local accounts first: lpmos sso local on"
 
 func (b PutSSO) Apply(c *Change) (any, error) {
 	old, p := c.SSO(), b.SSO
@@ -134,10 +134,10 @@ func (b PutSSO) Apply(c *Change) (any, error) {
 		return nil, err
 	}
 	if p.LocalOff && (!sameClient || p.GroupsClaim != old.GroupsClaim) {
-		return nil, refusal.New(refusal.Conflict, "another issuer, client or groups claim could lock everyone out; %s", switchLocalOn)
+		return nil, refusal.New(refusal.Conflict, "changing the issuer, client ID or groups claim could lock everyone out; %s", switchLocalOn)
 	}
 	if p.LocalOff && c.hasProviderAdmin(old) && !c.hasProviderAdmin(p) {
-		return nil, refusal.New(refusal.Conflict, "with these groups, nobody who has signed in would be an admin; keep the present group until an admin of the new one has signed in, or %s", switchLocalOn)
+		return nil, refusal.New(refusal.Conflict, "with these groups, no existing user would be an admin; keep the current admin group until a member of the new group has signed in, or %s", switchLocalOn)
 	}
 	locksOut := !sameClient || p.GroupsClaim != old.GroupsClaim || !c.hasProviderAdmin(p)
 	if locksOut && c.hasNoOtherWayIn() {
@@ -185,9 +185,9 @@ func (b SwitchLocalAccounts) Apply(c *Change) (any, error) {
 	case p.LocalOff == b.Off:
 		return nil, nil
 	case p.Issuer == "":
-		return nil, refusal.New(refusal.Conflict, "without an identity provider nobody could sign in; set one up first with lpmos sso set")
+		return nil, refusal.New(refusal.Conflict, "an identity provider is required so that users can still sign in; configure it first with lpmos sso set")
 	case b.Off && !slices.ContainsFunc(c.confirmedUsers(), isAdminNow):
-		return nil, refusal.New(refusal.Conflict, "no admin is signed in through the identity provider, so this could lock everyone out; sign in there as an admin first")
+		return nil, refusal.New(refusal.Conflict, "no admin is signed in through the identity provider, so this could lock everyone out; sign in as an admin with SSO first")
 	}
 	p.LocalOff = b.Off
 	c.putSSO(p)
@@ -223,9 +223,9 @@ func (c *Change) hasNoOtherWayIn() bool {
 }
 
 func errNoOtherWayIn() error {
-	return refusal.New(refusal.Conflict, "this could lock everyone out, because no admin has a local account; add one first, or do this on a node's host")
+	return refusal.New(refusal.Conflict, "this could lock everyone out because no admin has a local account; add a local admin first, or run the command directly on a node")
 }
 
 func errNoProvider() error {
-	return refusal.New(refusal.NotFound, "no identity provider is set up; an admin can do that with lpmos sso set")
+	return refusal.New(refusal.NotFound, "no identity provider is configured; an admin can add one with lpmos sso set")
 }

@@ -78,7 +78,7 @@ func (d *Directory) holderOfToken(userID string, token Secret) *User {
 func (b ClaimRecheck) Apply(c *Change) (any, error) {
 	old := c.holderOfToken(b.UserID, b.Token)
 	if old == nil || !c.isDue(old, c.At) {
-		return nil, refusal.New(refusal.Conflict, "another node is asking about user %.40s, or has just done so", b.UserID)
+		return nil, refusal.New(refusal.Conflict, "another node is revalidating user %.40s or just finished", b.UserID)
 	}
 	u := old.edited()
 	u.Identity.ClaimedAt = c.At

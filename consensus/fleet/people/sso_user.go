@@ -69,17 +69,17 @@ func (b SignInBySSO) check(c *Change, old *User) error {
 	case p.Issuer == "":
 		return errNoProvider()
 	case b.Issuer != p.Issuer || b.ClientID != p.ClientID:
-		return refusal.New(refusal.Conflict, "the identity provider has just been changed; %s", signIn)
+		return refusal.New(refusal.Conflict, "the identity provider settings just changed; %s", signIn)
 	case b.Subject == "" || len(b.Subject) > maxSSOText || len(b.RefreshToken) > maxSealedToken || !plainWord(b.Attempt, 64):
-		return refusal.Field("", "the identity provider has sent no subject, or a subject or refresh token that is too long")
+		return refusal.Field("", "the identity provider returned no subject, or a subject or refresh token that is too long")
 	case old == nil && len(c.users) >= maxUsers:
-		return refusal.New(refusal.Conflict, "there are already %d users; ask an admin to delete those that have left", maxUsers)
+		return refusal.New(refusal.Conflict, "the limit of %d users has been reached; ask an admin to delete unused accounts", maxUsers)
 	case old != nil && old.Identity == nil:
-		return refusal.New(refusal.Conflict, "local account %s has the id of this subject; ask an admin to delete it", old.Name)
+		return refusal.New(refusal.Conflict, "local account %s has the same ID as this SSO user; ask an admin to delete the local account", old.Name)
 	case old != nil && old.Disabled:
-		return refusal.New(refusal.Conflict, "user %s is disabled; an admin can enable the user again", old.Name)
+		return refusal.New(refusal.Conflict, "user %s is disabled; ask an admin to enable the account", old.Name)
 	case old != nil && slices.Contains(old.Identity.Attempts, b.Attempt):
-		return refusal.New(refusal.Conflict, "this answer of the identity provider has been used already; %s", signIn)
+		return refusal.New(refusal.Conflict, "this identity provider response was already used; %s", signIn)
 	case b.Session != nil:
 		return b.Session.check(c)
 	}
@@ -221,9 +221,9 @@ func (d *Directory) roomForProviderCode(u *User, at time.Time) error {
 	}
 	switch {
 	case own >= MaxProviderCodesEach:
-		return refusal.New(refusal.Conflict, "user %s already has %d unused codes; use one, or wait until one has expired", u.Name, own)
+		return refusal.New(refusal.Conflict, "user %s already has %d unused sign-in codes; use a code, or wait for one to expire", u.Name, own)
 	case all >= maxProviderCodes:
-		return refusal.New(refusal.Conflict, "users of the identity provider already have %d unused codes; wait until some have expired", all)
+		return refusal.New(refusal.Conflict, "SSO users already have %d unused sign-in codes; wait for some to expire", all)
 	}
 	return nil
 }
@@ -236,11 +236,11 @@ func (b TieUser) Apply(c *Change) (any, error) {
 	old, to := c.users[b.ID], c.users[b.To]
 	switch {
 	case old == nil:
-		return nil, refusal.New(refusal.NotFound, "there is no user %.40s", b.ID)
+		return nil, refusal.New(refusal.NotFound, "user %.40s not found", b.ID)
 	case old.Identity != nil:
-		return nil, refusal.New(refusal.Conflict, "%s signs in through the identity provider; only a local account can be tied to another", old.Name)
+		return nil, refusal.New(refusal.Conflict, "%s signs in through the identity provider; only a local account can be linked to another user", old.Name)
 	case b.To != "" && (to == nil || to.Identity == nil):
-		return nil, refusal.Field("to", "%s can be tied only to a user who has signed in through the identity provider", old.Name)
+		return nil, refusal.Field("to", "%s can be linked only to a user who has signed in through the identity provider", old.Name)
 	case old.TiedTo == b.To:
 		return old, nil
 	}

@@ -15,25 +15,25 @@ func (b CreateAPIToken) Apply(c *Change) (any, error) {
 	u := c.users[b.UserID]
 	switch {
 	case b.ID == "" || c.apiTokens[b.ID] != nil:
-		return nil, refusal.Field("id", "a new API token needs a new id")
+		return nil, refusal.Field("id", "a unique API token ID is required")
 	case !validTokenName(b.Name):
-		return nil, refusal.Field("name", "an API token needs a name: at most 100 bytes of printable text, without leading or trailing spaces")
+		return nil, refusal.Field("name", "an API token name is required: use up to 100 bytes of printable text, without leading or trailing spaces")
 	case !b.SecretHash.isHash() || c.secretInUse(b.SecretHash):
-		return nil, refusal.Field("secret_hash", "an API token needs the SHA-256 of a new secret")
+		return nil, refusal.Field("secret_hash", "an API token requires the SHA-256 hash of a unique secret")
 	case !b.Role.Valid():
-		return nil, refusal.Field("role", "%.40q is not a role; use viewer, operator or admin", b.Role)
+		return nil, refusal.Field("role", "invalid role %.40q; use viewer, holder, operator or admin", b.Role)
 	case b.UserID != "" && u == nil:
-		return nil, refusal.New(refusal.NotFound, "there is no user %.40s", b.UserID)
+		return nil, refusal.New(refusal.NotFound, "user %.40s not found", b.UserID)
 	case u != nil && u.Disabled:
-		return nil, refusal.New(refusal.Conflict, "user %s is disabled; an admin can enable the user again", u.Name)
+		return nil, refusal.New(refusal.Conflict, "user %s is disabled; ask an admin to enable the account", u.Name)
 	case u != nil && !c.HasAccess(u, c.At):
-		return nil, refusal.New(refusal.Conflict, "a token of user %s would be refused; sign in through the identity provider, or create it on a node's host", u.Name)
+		return nil, refusal.New(refusal.Conflict, "user %s currently has no access, so the API token would not work; sign in through the identity provider, or create the token directly on a node", u.Name)
 	case u != nil && !u.Role.AtLeast(b.Role):
-		return nil, refusal.Field("role", "user %s has the role %s, and a token cannot have a higher one", u.Name, u.Role)
+		return nil, refusal.Field("role", "user %s has the %s role, and an API token cannot have a higher role than its owner", u.Name, u.Role)
 	case !c.At.Before(b.ExpiresAt) || b.ExpiresAt.After(c.At.Add(maxTokenLife)):
 		return nil, refusal.Field("expires_at", "an API token must expire within a year")
 	case len(open(c.apiTokens, c.At)) >= MaxAPITokens:
-		return nil, refusal.New(refusal.Conflict, "there are already %d API tokens; delete those that nobody uses", MaxAPITokens)
+		return nil, refusal.New(refusal.Conflict, "the limit of %d API tokens has been reached; revoke unused tokens", MaxAPITokens)
 	}
 	for _, old := range inOrder(c.apiTokens) {
 		if !old.Open(c.At) {
@@ -42,7 +42,7 @@ func (b CreateAPIToken) Apply(c *Change) (any, error) {
 	}
 	for _, old := range inOrder(c.apiTokens) {
 		if old.Name == b.Name { // revoking by name must be unambiguous
-			return nil, &refusal.Error{Code: refusal.Conflict, Field: "name", Message: fmt.Sprintf("API token %q already exists (%s); choose another name, or revoke that one", old.Name, old.ID)}
+			return nil, &refusal.Error{Code: refusal.Conflict, Field: "name", Message: fmt.Sprintf("API token %q already exists (%s); choose another name, or revoke the existing token", old.Name, old.ID)}
 		}
 	}
 	v := &APIToken{ID: b.ID, Name: b.Name, SecretHash: b.SecretHash, Role: b.Role, UserID: b.UserID, By: b.By, CreatedAt: c.At, ExpiresAt: b.ExpiresAt.UTC()}
@@ -87,7 +87,7 @@ func (b DeleteAPIToken) Apply(c *Change) (any, error) {
 	b.By = c.by(b.By)
 	v := c.apiTokens[b.ID]
 	if v == nil {
-		return nil, refusal.New(refusal.NotFound, "there is no API token %.40s", b.ID)
+		return nil, refusal.New(refusal.NotFound, "API token %.40s not found", b.ID)
 	}
 	c.dropAPIToken(v)
 	c.Journal.Record(audit.Record{By: b.By}, audit.Fact{Kind: "token.deleted", Args: audit.Args{"id": v.ID, "name": v.Name}})
@@ -99,27 +99,27 @@ func (b CreateCode) Apply(c *Change) (any, error) {
 	u := c.users[b.UserID]
 	switch {
 	case b.ID == "" || c.codes[b.ID] != nil:
-		return nil, refusal.Field("id", "a new code needs a new id")
+		return nil, refusal.Field("id", "a unique code ID is required")
 	case b.Kind != CodeSetup && b.Kind != CodeLogin:
-		return nil, refusal.Field("kind", "%.40q is not a kind of code; use setup or login", b.Kind)
+		return nil, refusal.Field("kind", "invalid code kind %.40q; use setup or login", b.Kind)
 	case !b.SecretHash.isHash() || c.secretInUse(b.SecretHash):
-		return nil, refusal.Field("secret_hash", "a code needs the SHA-256 of a new secret")
+		return nil, refusal.Field("secret_hash", "a code requires the SHA-256 hash of a unique secret")
 	case !c.At.Before(b.ExpiresAt) || b.ExpiresAt.After(c.At.Add(maxCodeLife)):
 		return nil, refusal.Field("expires_at", "a code must expire within a day")
 	case b.Kind == CodeSetup && c.HasUsers():
-		return nil, refusal.New(refusal.Conflict, "this cluster already has users; sign in, or print a login link with lpmos login-link")
+		return nil, refusal.New(refusal.Conflict, "this cluster already has users; sign in, or create a login link with lpmos login-link")
 	case b.Kind == CodeSetup && (b.UserID != "" || b.Role != ""):
-		return nil, refusal.Field("user_id", "a setup code creates the first admin and cannot name a user or role")
+		return nil, refusal.Field("user_id", "a setup code creates the first admin and cannot specify a user or role")
 	case b.Kind == CodeLogin && b.UserID != "" && u == nil:
-		return nil, refusal.New(refusal.NotFound, "there is no user %.40s", b.UserID)
+		return nil, refusal.New(refusal.NotFound, "user %.40s not found", b.UserID)
 	case b.Kind == CodeLogin && u != nil && u.Disabled:
-		return nil, refusal.New(refusal.Conflict, "user %s is disabled; an admin can enable the user again", u.Name)
+		return nil, refusal.New(refusal.Conflict, "user %s is disabled; ask an admin to enable the account", u.Name)
 	case b.Kind == CodeLogin && u != nil && u.Identity != nil && !c.HasAccess(u, c.At):
-		return nil, refusal.New(refusal.Conflict, "the identity provider has not confirmed user %s lately; lpmos login-link without --user always works", u.Name)
+		return nil, refusal.New(refusal.Conflict, "user %s was not recently verified by the identity provider; run lpmos login-link without --user instead", u.Name)
 	case b.Kind == CodeLogin && (u == nil) != b.Role.Valid():
-		return nil, refusal.Field("role", "a login link needs either a user or a role")
+		return nil, refusal.Field("role", "a login link requires either a user or a role")
 	case len(open(c.codes, c.At)) >= MaxCodes:
-		return nil, refusal.New(refusal.Conflict, "there are already %d unused codes; wait until some have expired", MaxCodes)
+		return nil, refusal.New(refusal.Conflict, "the limit of %d unused codes has been reached; wait for some to expire", MaxCodes)
 	}
 	if u != nil && u.Identity != nil {
 		if err := c.roomForProviderCode(u, c.At); err != nil {
@@ -162,9 +162,9 @@ func (d *Directory) code(kind string, h Secret, at time.Time) (*OneUseCode, erro
 	if v := d.CodeByHash(h, at); v != nil && v.Kind == kind {
 		return v, nil
 	}
-	again := "print a new one with lpmos setup-code"
+	again := "create a new code with lpmos setup-code"
 	if kind == CodeLogin {
-		again = "print a new one with lpmos login-link"
+		again = "create a new link with lpmos login-link"
 	}
 	return nil, refusal.New(refusal.Precondition, "this code is unknown, already used or expired; %s", again)
 }

@@ -26,21 +26,21 @@ func (b PutUser) check(d *Directory) error {
 	name := strings.ToLower(b.Name)
 	switch {
 	case b.ID == "" || d.users[b.ID] != nil:
-		return refusal.Field("id", "a new user needs a new id")
+		return refusal.Field("id", "a unique user ID is required")
 	case !ValidUserName(name):
-		return refusal.Field("name", "%.80q is not a valid user name: use a-z, digits and . - _ @ only, starting with a letter or digit, 64 at most; %q is reserved", b.Name, LocalName)
+		return refusal.Field("name", "invalid username %.80q: use up to 64 characters from a-z, 0-9 and . - _ @, starting with a letter or digit; %q is reserved", b.Name, LocalName)
 	case !b.Role.Valid():
-		return refusal.Field("role", "%.40q is not a role; use viewer, operator or admin", b.Role)
+		return refusal.Field("role", "invalid role %.40q; use viewer, holder, operator or admin", b.Role)
 	case !validPassword(b.PasswordHash):
-		return refusal.Field("password", "the password of user %s is not a hash in PHC format", name)
+		return refusal.Field("password", "the password hash for user %s must be in PHC format", name)
 	case d.UserByName(name) != nil:
 		return &refusal.Error{Code: refusal.Conflict, Field: "name", Message: "user " + name + " already exists; choose another name"}
 	case !d.HasUsers() && b.Role != Admin:
-		return refusal.Field("role", "the first user has to be an admin, or nobody could create others")
+		return refusal.Field("role", "the first user must be an admin")
 	case d.SSO().LocalOff:
-		return refusal.New(refusal.Conflict, "user %s could not sign in; %s", name, switchLocalOn)
+		return refusal.New(refusal.Conflict, "user %s would not be able to sign in; %s", name, switchLocalOn)
 	case len(d.users) >= maxUsers:
-		return refusal.New(refusal.Conflict, "there are already %d users; delete those that have left", maxUsers)
+		return refusal.New(refusal.Conflict, "the limit of %d users has been reached; delete unused accounts", maxUsers)
 	}
 	return nil
 }
@@ -97,7 +97,7 @@ func (b ChangeUser) Apply(c *Change) (any, error) {
 	b.By = c.by(b.By)
 	old := c.users[b.ID]
 	if old == nil {
-		return nil, refusal.New(refusal.NotFound, "there is no user %.40s", b.ID)
+		return nil, refusal.New(refusal.NotFound, "user %.40s not found", b.ID)
 	}
 	if old.Identity != nil && (b.Role != nil && *b.Role != old.Role || b.PasswordHash != nil) {
 		return nil, refusal.New(refusal.Conflict, "%s signs in through the identity provider; change the password or the groups there", old.Name)
@@ -106,14 +106,14 @@ func (b ChangeUser) Apply(c *Change) (any, error) {
 	var did []audit.Phrase
 	if b.Role != nil && *b.Role != u.Role {
 		if !b.Role.Valid() {
-			return nil, refusal.Field("role", "%.40q is not a role; use viewer, operator or admin", *b.Role)
+			return nil, refusal.Field("role", "invalid role %.40q; use viewer, holder, operator or admin", *b.Role)
 		}
 		u.Role = *b.Role
 		did = append(did, audit.Phrase{Kind: "role_changed", Args: audit.Args{"user": u.Name, "from": old.Role, "role": u.Role}})
 	}
 	if b.PasswordHash != nil && *b.PasswordHash != u.PasswordHash {
 		if !validPassword(*b.PasswordHash) {
-			return nil, refusal.Field("password", "the password of user %s is not a hash in PHC format", u.Name)
+			return nil, refusal.Field("password", "the password hash for user %s must be in PHC format", u.Name)
 		}
 		u.PasswordHash = *b.PasswordHash
 		did = append(did, audit.Phrase{Kind: "password_changed", Args: audit.Args{"user": u.Name}})
@@ -130,7 +130,7 @@ func (b ChangeUser) Apply(c *Change) (any, error) {
 		return old, nil
 	}
 	if c.lastAdmin(old) && (u.Role != Admin || u.Disabled) {
-		return nil, refusal.New(refusal.Conflict, "%s is the last admin who can sign in; make another user admin first", u.Name)
+		return nil, refusal.New(refusal.Conflict, "%s is the last admin who can sign in; make another user an admin first", u.Name)
 	}
 	u.ChangedAt = c.At
 	c.putUser(&u)
@@ -149,9 +149,9 @@ func (b DeleteUser) Apply(c *Change) (any, error) {
 	u := c.users[b.ID]
 	switch {
 	case u == nil:
-		return nil, refusal.New(refusal.NotFound, "there is no user %.40s", b.ID)
+		return nil, refusal.New(refusal.NotFound, "user %.40s not found", b.ID)
 	case c.lastAdmin(u):
-		return nil, refusal.New(refusal.Conflict, "%s is the last admin who can sign in; make another user admin first", u.Name)
+		return nil, refusal.New(refusal.Conflict, "%s is the last admin who can sign in; make another user an admin first", u.Name)
 	}
 	c.endSessionsOf(u.ID)
 	c.dropHeldBy(u.ID)

@@ -85,7 +85,7 @@ func (l *layout) findMembers(set *wire.DataSet, disks []wire.Disk) (members foun
 			continue // a replacement that was never added
 		}
 		if part.Filesystem != signature {
-			return members, found("member_holds_other", "disk", d.ID(), "filesystem", cmp.Or(part.Filesystem, "nothing that is recognised"), "asked", shapeOf(*set))
+			return members, found("member_holds_other", "disk", d.ID(), "filesystem", cmp.Or(part.Filesystem, "unrecognized data"), "asked", shapeOf(*set))
 		}
 		share := planning.ShareOf(d, signature)
 		array = cmp.Or(array, share.Array)

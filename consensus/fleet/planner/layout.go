@@ -128,10 +128,10 @@ type diskInUse struct {
 
 func disksInUse(p *wire.Plan) (disks []diskInUse) {
 	if p.Storage == nil {
-		return []diskInUse{{p.Erase, "its root", false}}
+		return []diskInUse{{p.Erase, "its root filesystem", false}}
 	}
 	for _, d := range planning.SystemDisksOf(p) {
-		holds := "its root"
+		holds := "its root filesystem"
 		if p.Storage.Mirror != nil {
 			holds = "that half of its mirror"
 		}

@@ -48,7 +48,7 @@ func checkIgnitionStorage(p *wire.Plan, m *planning.Machine) error {
 	}
 	for _, fs := range file.Storage.Filesystems {
 		if isCoreOSFilesystem(fs.Label) {
-			return ownLayout("the file system", fs.Label)
+			return ownLayout("the filesystem", fs.Label)
 		}
 		devices = append(devices, fs.Device)
 	}

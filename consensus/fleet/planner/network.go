@@ -405,10 +405,10 @@ func droppedParts(links []wire.Link, img *planning.Image) []*wire.Finding {
 	}
 	var parts []string
 	if hasDHCPMetric || anyRoute(links, func(r wire.LinkRoute) bool { return r.Metric != 0 }) {
-		parts = append(parts, "the metrics of routes")
+		parts = append(parts, "route metrics")
 	}
 	if anyRoute(links, func(r wire.LinkRoute) bool { return r.OnLink }) {
-		parts = append(parts, "routes through a gateway outside the prefix")
+		parts = append(parts, "on-link routes")
 	}
 	if slices.ContainsFunc(links, func(l wire.Link) bool { return isBond(l) && l.Bond.LACPRate != "" }) {
 		parts = append(parts, "the LACP rate")
@@ -417,7 +417,7 @@ func droppedParts(links []wire.Link, img *planning.Image) []*wire.Finding {
 		parts = append(parts, "the MTU of bonds and VLANs")
 	}
 	if slices.ContainsFunc(links, func(l wire.Link) bool { return l.SetMAC != "" }) {
-		parts = append(parts, "a changed MAC")
+		parts = append(parts, "MAC address overrides")
 	}
 	if len(parts) == 0 {
 		return nil

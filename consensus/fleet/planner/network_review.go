@@ -150,7 +150,7 @@ func warnOfDropped(p *wire.Plan, present *carriedNetwork, result wire.HostNetwor
 		}
 	}
 	if len(replaced) > 0 {
-		warn(p, found("network_dropped", "items", listOf(replaced), "reason", "not in the network of this install"))
+		warn(p, found("network_dropped", "items", listOf(replaced), "reason", "not in this install's network settings"))
 	}
 }
 

@@ -37,7 +37,7 @@ func (o *outlook) checkCards(set settings.Settings) {
 	cards, first := quirks.NICs(o.m.Inventory), o.firstCards(set)
 	var needed []support
 	for _, card := range cards {
-		s := o.supportOf(o.routeToCard(card), "network card "+card.Name)
+		s := o.supportOf(o.routeToCard(card), "NIC "+card.Name)
 		switch {
 		case slices.Contains(first, card), len(first) == 0 && card.Link:
 			needed = append(needed, s)

@@ -168,7 +168,7 @@ func signerNames(p wire.BootProgram) string {
 		if len(s.Chain) > 1 { // the signer's own CA is what gets enrolled, not the root above it
 			name = s.Chain[1].Name
 		}
-		names = append(names, cmp.Or(name, "a CA without a name"))
+		names = append(names, cmp.Or(name, "an unnamed CA"))
 	}
 	return strings.Join(slices.Compact(names), " and ")
 }

@@ -14,7 +14,7 @@ func (set Settings) EmptiesDisks() bool { return set.OnlyErases() || set.EraseOt
 // Purpose says what a task with these settings does: "installs debian-12", or "erases disks by method clear".
 func (set Settings) Purpose() string {
 	if set.OnlyErases() {
-		return "erases disks by method " + string(set.Erase)
+		return "erases disks with method " + string(set.Erase)
 	}
 	return "installs " + set.Image
 }
@@ -34,10 +34,10 @@ func (set Settings) CheckErase() error {
 	}
 	if !set.OnlyErases() {
 		if len(set.EraseDisks) > 0 {
-			return refusal.Field("erase_disks", "erase_disks needs erase, the method: quick, clear or purge")
+			return refusal.Field("erase_disks", "erase_disks requires erase to be set to quick, clear or purge")
 		}
 		if set.EraseCommand != "" {
-			return refusal.Field("erase_command", "erase_command needs erase, the method: clear or purge")
+			return refusal.Field("erase_command", "erase_command requires erase to be set to clear or purge")
 		}
 		return nil
 	}
@@ -45,7 +45,7 @@ func (set Settings) CheckErase() error {
 		return err
 	}
 	if asJSON(set) != asJSON(Settings{Erase: set.Erase, EraseDisks: set.EraseDisks, EraseCommand: set.EraseCommand}) {
-		return refusal.Field("erase", "an erase installs nothing, so it takes no other setting than erase_disks; to install and empty the other disks, use erase_others")
+		return refusal.Field("erase", "erase cannot be combined with install settings; to install and erase the other disks, use erase_others")
 	}
 	if err := CheckEraseCommand(set.Erase, set.EraseCommand); err != nil {
 		return err
@@ -58,11 +58,11 @@ func CheckEraseCommand(method wire.EraseMethod, command wire.EraseCommand) error
 	switch {
 	case command == "":
 	case command != wire.CommandOverwrite && !command.IsDisksOwn():
-		return refusal.Field("erase_command", "there is no command %.40q to choose; there are overwrite, format, format_crypto, sanitize_block, sanitize_crypto and sanitize_overwrite", command)
+		return refusal.Field("erase_command", "invalid erase command %.40q; use overwrite, format, format_crypto, sanitize_block, sanitize_crypto or sanitize_overwrite", command)
 	case method == wire.EraseQuick:
-		return refusal.Field("erase_command", "method quick only removes signatures; to erase by %s, use method %s", command, command.Method())
+		return refusal.Field("erase_command", "method quick only removes signatures; to erase with %s, use method %s", command, command.Method())
 	case method == wire.ErasePurge && command.Method() != wire.ErasePurge:
-		return refusal.Field("erase_command", "%s does not purge a disk; choose a sanitize, or use method clear", command)
+		return refusal.Field("erase_command", "%s does not purge a disk; choose a sanitize command, or use method clear", command)
 	}
 	return nil
 }
@@ -72,12 +72,12 @@ func checkMethod(field string, method wire.EraseMethod) error {
 	case "", wire.EraseQuick, wire.EraseClear, wire.ErasePurge:
 		return nil
 	}
-	return refusal.Field(field, "there is no method %.40q; there are quick, clear and purge", method)
+	return refusal.Field(field, "invalid erase method %.40q; use quick, clear or purge", method)
 }
 
 func checkEraseDisks(wanted []string) error {
 	if len(wanted) > maxEraseDisks {
-		return refusal.Field("erase_disks", "%d disks are named; %d at most", len(wanted), maxEraseDisks)
+		return refusal.Field("erase_disks", "too many disks (%d); the limit is %d", len(wanted), maxEraseDisks)
 	}
 	for _, want := range wanted {
 		words, _ := ruleWords(want) // CheckDisk reports the error
@@ -86,7 +86,7 @@ func checkEraseDisks(wanted []string) error {
 		}
 		// An empty rule takes every disk, and may be a script's variable that was not set.
 		if len(words) == 0 || len(want) > maxSetting {
-			return refusal.Field("erase_disks", "%.70q names no disk: give a serial number, a WWN, a path or a rule (%s)", want, diskRuleHelp)
+			return refusal.Field("erase_disks", "invalid disk %.70q: specify a serial number, WWN, path or rule (%s)", want, diskRuleHelp)
 		}
 	}
 	return nil

@@ -18,10 +18,10 @@ type NamePattern struct {
 // ParseNames reads Settings.Names.
 func ParseNames(text string) (p NamePattern, err error) {
 	bad := func(why string) error {
-		return refusal.Field("names", "name pattern %.80q: %s, as in web-{01..40} or {role}-{rack}-{unit}", text, why)
+		return refusal.Field("names", "invalid name pattern %.80q: %s, for example web-{01..40} or {role}-{rack}-{unit}", text, why)
 	}
 	if len(text) > maxSetting {
-		return p, bad("use a shorter one")
+		return p, bad("use a shorter pattern")
 	}
 	sample := ""
 	for rest := text; rest != ""; {
@@ -38,14 +38,14 @@ func ParseNames(text string) (p NamePattern, err error) {
 			from, err1 := strconv.ParseUint(first, 10, 30)
 			to, err2 := strconv.ParseUint(last, 10, 30)
 			if err1 != nil || err2 != nil || from > to || p.Counter != 0 {
-				return p, bad("use one range, from a lower number to a higher")
+				return p, bad("use a single ascending range")
 			}
 			p.Counter, p.From, p.To, p.Width = len(p.Parts), int(from), int(to), len(first)
 		}
 		p.Parts, sample, rest = append(p.Parts, inside), sample+"1", after
 	}
 	if text != "" && !plain.ValidFQDN(sample) {
-		return p, bad("use letters, digits and dashes, 63 at most")
+		return p, bad("use up to 63 letters, digits and dashes")
 	}
 	return p, nil
 }

@@ -27,20 +27,20 @@ type NetworkForm struct {
 
 	// These need level 4 of the log.
 	NetworkOptions
-	More []FormNetwork `json:"more,omitempty" doc:"Further networks"`
+	More []FormNetwork `json:"more,omitempty" doc:"Additional networks"`
 
 	// This needs level 6. Without it, a form amends the static address that a machine brings along.
-	DHCP bool `json:"dhcp,omitempty" doc:"Use DHCP even on a machine that came in without PXE and has a static address. Ignored with static"`
+	DHCP bool `json:"dhcp,omitempty" doc:"Use DHCP even if the machine booted without PXE and has a static IP address. Ignored if static is set"`
 }
 
 // FormNetwork is one network of a form. With neither DHCP nor a label, it has no address.
 type FormNetwork struct {
-	Cards   []string `json:"cards,omitempty" doc:"Without them, those of the network before it"`
+	Cards   []string `json:"cards,omitempty" doc:"NICs to use. Defaults to the NICs of the previous network"`
 	Bond    string   `json:"bond,omitempty"`
 	VLAN    int      `json:"vlan,omitempty"`
 	DHCP    bool     `json:"dhcp,omitempty"`
-	Label   string   `json:"label,omitempty" doc:"The label that holds each machine's address"`
-	Prefix  int      `json:"prefix,omitempty" doc:"For labels without a prefix length"`
+	Label   string   `json:"label,omitempty" doc:"Label that contains each machine's IP address"`
+	Prefix  int      `json:"prefix,omitempty" doc:"Prefix length to use if the label does not include one"`
 	Gateway string   `json:"gateway,omitempty"`
 	NetworkOptions
 }
@@ -48,20 +48,20 @@ type FormNetwork struct {
 // NetworkOptions are the same for the first network and for further ones.
 type NetworkOptions struct {
 	MTU      int         `json:"mtu,omitempty"`
-	LinkMTU  int         `json:"link_mtu,omitempty" doc:"Of the card or bond beneath the VLAN, if it is larger than mtu"`
+	LinkMTU  int         `json:"link_mtu,omitempty" doc:"MTU of the VLAN's parent NIC or bond, if larger than mtu"`
 	LACPRate string      `json:"lacp_rate,omitempty"`
 	Hash     string      `json:"hash,omitempty" doc:"The bond's transmit hash policy"`
-	OnLink   bool        `json:"on_link,omitempty" doc:"The gateway may be outside the prefix. A /32 needs no such permission"`
-	Metric   int         `json:"metric,omitempty" doc:"Of the default route through the gateway, or of the routes from DHCP"`
+	OnLink   bool        `json:"on_link,omitempty" doc:"Allow a gateway outside the subnet. Not required for a /32 address"`
+	Metric   int         `json:"metric,omitempty" doc:"Metric of the default route, or of DHCP routes"`
 	Routes   []FormRoute `json:"routes,omitempty"`
 
 	// This needs level 5.
-	IPv6 *FormIPv6 `json:"ipv6,omitempty" doc:"Gives each machine a static IPv6 address"`
+	IPv6 *FormIPv6 `json:"ipv6,omitempty" doc:"Assigns each machine a static IPv6 address"`
 }
 
 // FormRoute is a route. One for IPv6 needs FormIPv6.
 type FormRoute struct {
-	To     string `json:"to" doc:"A network, an address, or default"`
+	To     string `json:"to" doc:"Route destination: a subnet, an IP address, or default"`
 	Via    string `json:"via"`
 	Metric int    `json:"metric,omitempty"`
 	OnLink bool   `json:"on_link,omitempty"`
@@ -91,13 +91,13 @@ func networkFault(place int, field, format string, args ...any) error {
 // Check refuses a form that no machine could use.
 func (f *NetworkForm) Check() error {
 	if len(f.Cards) > maxFormList || len(f.DNS) > maxFormList {
-		return refusal.Field("network", "a network has at most %d cards and %[1]d DNS servers", maxFormList)
+		return refusal.Field("network", "a network can have at most %d NICs and %[1]d DNS servers", maxFormList)
 	}
 	if len(f.More) >= maxFormNetworks {
-		return refusal.Field("network.more", "there are %d networks; the limit is %d", len(f.More)+1, maxFormNetworks)
+		return refusal.Field("network.more", "too many networks (%d); the limit is %d", len(f.More)+1, maxFormNetworks)
 	}
 	if f.OnlyIPv6() && (f.Static || f.Gateway != "" || f.Prefix != 0) {
-		return refusal.Field("network.ipv6.only", "a network with IPv6 alone has no static IPv4 address, gateway or prefix length")
+		return refusal.Field("network.ipv6.only", "an IPv6-only network cannot have a static IPv4 address, gateway or prefix length")
 	}
 	networks := f.Networks()
 	for place, n := range networks {
@@ -119,7 +119,7 @@ func (f *NetworkForm) Check() error {
 		for _, rule := range n.Cards {
 			card := plainCard(rule)
 			if slices.Contains(cards[place], card) {
-				return networkFault(place, "cards", "the bond names card %s twice", card)
+				return networkFault(place, "cards", "the bond lists NIC %s twice", card)
 			}
 			cards[place] = append(cards[place], card)
 		}
@@ -138,15 +138,15 @@ func (n FormNetwork) checkBond(place int) error {
 	case needsMode && !slices.Contains(bondModes, n.Bond):
 		return errBondMode(place)
 	case n.Bond != "" && len(n.Cards) == 0:
-		return networkFault(place, "cards", "name the cards of the bond, such as 1 and 2")
+		return networkFault(place, "cards", "specify the NICs to bond, such as 1 and 2")
 	case n.VLAN < 0 || n.VLAN > 4094:
-		return networkFault(place, "vlan", "VLAN %d: use a number from 1 to 4094", n.VLAN)
+		return networkFault(place, "vlan", "invalid VLAN %d: use a number from 1 to 4094", n.VLAN)
 	}
 	return nil
 }
 
 func errBondMode(place int) error {
-	return networkFault(place, "bond", "a bond of several cards needs one of these modes: %s", strings.Join(bondModes, ", "))
+	return networkFault(place, "bond", "bonding multiple NICs requires one of these modes: %s", strings.Join(bondModes, ", "))
 }
 
 // IsStatic reports whether the machine's record or a label gives the network its IPv4 address.
@@ -159,21 +159,21 @@ func (n FormNetwork) checkAddressing(place int) error {
 	needsStatic := n.Gateway != "" || n.Prefix != 0
 	switch {
 	case n.Prefix < 0 || n.Prefix > 32:
-		return networkFault(place, "prefix", "prefix length %d: use a number from 1 to 32", n.Prefix)
+		return networkFault(place, "prefix", "invalid prefix length %d: use a number from 1 to 32", n.Prefix)
 	case n.Gateway != "" && !gateway.Is4():
 		return networkFault(place, "gateway", "gateway %.50q is not an IPv4 address", n.Gateway)
 	case place == 0 && n.DHCP && needsStatic:
-		return networkFault(place, "static", "DHCP sets the gateway and the prefix length: leave them out, or use static addresses")
+		return networkFault(place, "static", "DHCP provides the gateway and prefix length; omit them, or use static IP addresses")
 	case place == 0:
 		return nil
 	case n.Gateway != "" && !IsRouter(gateway):
-		return networkFault(place, "gateway", "gateway %s is not a router's address", n.Gateway)
+		return networkFault(place, "gateway", "%s is not a valid gateway address", n.Gateway)
 	case n.DHCP && n.Label != "":
-		return networkFault(place, "label", "take the address from DHCP or from a label, not both")
+		return networkFault(place, "label", "use either DHCP or a label for the IP address, not both")
 	case needsStatic && n.Label == "":
-		return networkFault(place, "label", "a gateway or a prefix length needs a static address: name the label that holds it")
+		return networkFault(place, "label", "a gateway or prefix length requires a static IP address; specify the label that contains the address")
 	case n.Label != "" && !isLabelName(n.Label):
-		return networkFault(place, "label", "%.70q cannot be the name of a label: give the name, not an address or a variable", n.Label)
+		return networkFault(place, "label", "invalid label name %.70q: specify the name of a label, not an address or a variable", n.Label)
 	}
 	return nil
 }
@@ -193,12 +193,12 @@ func isLabelName(name string) bool {
 
 func (n FormNetwork) checkCards(place int) error {
 	if len(n.Cards) > maxFormList {
-		return networkFault(place, "cards", "a network has at most %d cards", maxFormList)
+		return networkFault(place, "cards", "a network can have at most %d NICs", maxFormList)
 	}
 	for _, card := range n.Cards {
 		_, err := wire.ParseFullMAC(card)
 		if card != "boot" && CardPlace(card) == 0 && (err != nil || len(card) > maxSetting) {
-			return networkFault(place, "cards", "card %.50q: give boot, a place such as 1, or a MAC; names differ from one system to the next", card)
+			return networkFault(place, "cards", "invalid NIC %.50q: use boot, a position such as 1, or a MAC address; interface names vary by OS", card)
 		}
 	}
 	return nil
@@ -228,26 +228,26 @@ func (n FormNetwork) checkOptions(place int) error {
 	hasDefaultRoute := place == 0 || n.DHCP || n.Gateway != "" || n.IPv6 != nil
 	switch {
 	case !isMTU(n.MTU):
-		return networkFault(place, "mtu", "MTU %d: use a number from %d to %d", n.MTU, minMTU, maxMTU)
+		return networkFault(place, "mtu", "invalid MTU %d: use a number from %d to %d", n.MTU, minMTU, maxMTU)
 	case !isMTU(n.LinkMTU):
-		return networkFault(place, "link_mtu", "link MTU %d: use a number from %d to %d", n.LinkMTU, minMTU, maxMTU)
+		return networkFault(place, "link_mtu", "invalid link MTU %d: use a number from %d to %d", n.LinkMTU, minMTU, maxMTU)
 	case n.LACPRate != "" && !slices.Contains(lacpRates, n.LACPRate):
-		return networkFault(place, "lacp_rate", "LACP rate %.50q: use %s", n.LACPRate, strings.Join(lacpRates, " or "))
+		return networkFault(place, "lacp_rate", "invalid LACP rate %.50q: use %s", n.LACPRate, strings.Join(lacpRates, " or "))
 	case n.Hash != "" && !slices.Contains(hashPolicies, n.Hash):
-		return networkFault(place, "hash", "transmit hash %.50q: use one of %s", n.Hash, strings.Join(hashPolicies, ", "))
+		return networkFault(place, "hash", "invalid transmit hash policy %.50q: use one of %s", n.Hash, strings.Join(hashPolicies, ", "))
 	case n.Metric < 0 || n.Metric > maxMetric:
-		return networkFault(place, "metric", "metric %d: use a number from 0 to %d", n.Metric, maxMetric)
+		return networkFault(place, "metric", "invalid metric %d: use a number from 0 to %d", n.Metric, maxMetric)
 	case n.Metric != 0 && !hasDefaultRoute:
-		return networkFault(place, "metric", "a metric needs a gateway or DHCP; other routes have their own")
+		return networkFault(place, "metric", "a metric requires a gateway or DHCP; for other routes, set the metric on the route")
 	case n.OnLink && n.IPv6 == nil && (n.DHCP || !hasDefaultRoute):
-		return networkFault(place, "on_link", "on-link needs a static address and a gateway")
+		return networkFault(place, "on_link", "on-link requires a static IP address and a gateway")
 	}
 	return nil
 }
 
 func (n FormNetwork) checkRoutes(place int) error {
 	if len(n.Routes) > maxFormRoutes {
-		return networkFault(place, "routes", "there are %d routes; the limit is %d", len(n.Routes), maxFormRoutes)
+		return networkFault(place, "routes", "too many routes (%d); the limit is %d", len(n.Routes), maxFormRoutes)
 	}
 	for _, r := range n.Routes {
 		to := r.Destination()
@@ -255,22 +255,22 @@ func (n FormNetwork) checkRoutes(place int) error {
 		isIPv6 := n.IPv6 != nil && to.Addr().Is6()
 		switch {
 		case !isIPv6 && to.Addr().Is6():
-			return networkFault(place, "routes", "route to %.50q: give an IPv4 network such as 10.2.0.0/16, or give the network an IPv6 address", r.To)
+			return networkFault(place, "routes", "route to %.50q: specify an IPv4 subnet such as 10.2.0.0/16, or add an IPv6 address to the network", r.To)
 		case !to.IsValid():
-			return networkFault(place, "routes", "route to %.50q: give an IPv4 network such as 10.2.0.0/16, or default", r.To)
+			return networkFault(place, "routes", "route to %.50q: specify an IPv4 subnet such as 10.2.0.0/16, or default", r.To)
 		case to != to.Masked():
-			return networkFault(place, "routes", "route to %s: write the network as %s", to, to.Masked())
+			return networkFault(place, "routes", "route to %s: use the network address %s", to, to.Masked())
 		case isIPv6 && !IsRouter6(via):
-			return networkFault(place, "routes", "route to %s: %.50q is not a router's IPv6 address; write it as %[1]s via fe80::1", r.To, r.Via)
+			return networkFault(place, "routes", "route to %s: invalid IPv6 gateway %.50q; use the form %[1]s via fe80::1", r.To, r.Via)
 		case !isIPv6 && !IsRouter(via):
-			return networkFault(place, "routes", "route to %s: %.50q is not a router's IPv4 address; write it as %[1]s via 10.0.0.1", r.To, r.Via)
+			return networkFault(place, "routes", "route to %s: invalid IPv4 gateway %.50q; use the form %[1]s via 10.0.0.1", r.To, r.Via)
 		case r.Metric < 0 || r.Metric > maxMetric:
 			return networkFault(place, "routes", "route to %s: use a metric from 0 to %d", r.To, maxMetric)
 		case isIPv6:
 		case !n.DHCP && !n.IsStatic(place):
-			return networkFault(place, "routes", "the route to %s needs an address: use DHCP, or name the label that holds one", r.To)
+			return networkFault(place, "routes", "the route to %s requires an IP address on the network; use DHCP, or specify the label that contains the address", r.To)
 		case r.OnLink && n.DHCP:
-			return networkFault(place, "routes", "route to %s: on-link needs a static address", r.To)
+			return networkFault(place, "routes", "route to %s: on-link requires a static IP address", r.To)
 		}
 	}
 	return nil

@@ -8,10 +8,10 @@ import (
 
 // FormIPv6 gives each machine a static IPv6 address on a network.
 type FormIPv6 struct {
-	Label   string `json:"label,omitempty" doc:"The label that holds each machine's address; without one, address6 of its record"`
-	Prefix  int    `json:"prefix,omitempty" doc:"For addresses without a prefix length; 64 if absent"`
-	Gateway string `json:"gateway,omitempty" doc:"With the record's address, its gateway6 comes first"`
-	Only    bool   `json:"only,omitempty" doc:"The network gets no IPv4 address"`
+	Label   string `json:"label,omitempty" doc:"Label that contains each machine's IPv6 address. If omitted, the machine's address6 is used"`
+	Prefix  int    `json:"prefix,omitempty" doc:"Prefix length to use if the address does not include one. Defaults to 64"`
+	Gateway string `json:"gateway,omitempty" doc:"IPv6 gateway. When the machine's address6 is used, its gateway6 takes precedence"`
+	Only    bool   `json:"only,omitempty" doc:"Do not configure IPv4 on this network"`
 }
 
 // DefaultRoute6 is DefaultRoute for IPv6.
@@ -53,15 +53,15 @@ func (n FormNetwork) checkIPv6(place int) error {
 	gateway, _ := netip.ParseAddr(n.IPv6.Gateway)
 	switch {
 	case n.IPv6.Prefix < 0 || n.IPv6.Prefix > 128:
-		return networkFault(place, "ipv6.prefix", "IPv6 prefix length %d: use a number from 1 to 128", n.IPv6.Prefix)
+		return networkFault(place, "ipv6.prefix", "invalid IPv6 prefix length %d: use a number from 1 to 128", n.IPv6.Prefix)
 	case n.IPv6.Gateway != "" && !IsRouter6(gateway):
-		return networkFault(place, "ipv6.gateway", "gateway %.50q is not a router's IPv6 address", n.IPv6.Gateway)
+		return networkFault(place, "ipv6.gateway", "invalid IPv6 gateway %.50q", n.IPv6.Gateway)
 	case n.IPv6.Label != "" && !isLabelName(n.IPv6.Label):
-		return networkFault(place, "ipv6.label", "%.70q cannot be the name of a label: give the name, not an address or a variable", n.IPv6.Label)
+		return networkFault(place, "ipv6.label", "invalid label name %.70q: specify the name of a label, not an address or a variable", n.IPv6.Label)
 	case n.IPv6.Only && (n.DHCP || n.Label != ""):
-		return networkFault(place, "ipv6.only", "a network with IPv6 alone takes no IPv4 address from DHCP or a label")
+		return networkFault(place, "ipv6.only", "an IPv6-only network cannot use an IPv4 address from DHCP or a label")
 	case n.MTU != 0 && n.MTU < minMTU6:
-		return networkFault(place, "mtu", "MTU %d: IPv6 needs at least %d", n.MTU, minMTU6)
+		return networkFault(place, "mtu", "MTU %d is too small: IPv6 requires at least %d", n.MTU, minMTU6)
 	}
 	return nil
 }

@@ -32,21 +32,21 @@ type Settings struct {
 	// EraseOthers is the method by which an install empties the machine's other disks.
 	EraseOthers wire.EraseMethod `json:"erase_others,omitempty"`
 	// Mirror puts the system on two disks. Disk then picks the pair.
-	Mirror bool `json:"mirror,omitempty" doc:"Put the system on two disks; disk then picks the pair"`
+	Mirror bool `json:"mirror,omitempty" doc:"Mirror the OS on two disks. The disk field selects the pair"`
 	// Data are the disks for data, chosen in this order from those that the system leaves.
-	Data []DataDisks `json:"data,omitempty" doc:"Sets of data disks, chosen in this order from the disks that the system leaves"`
+	Data []DataDisks `json:"data,omitempty" doc:"Data disk sets, selected in order from the disks that the OS does not use"`
 	// OldData says what becomes of data disks that an earlier install made. Without it an install erases
 	// them, and a reinstall keeps them.
-	OldData OldData `json:"old_data,omitempty" enum:"keep,erase" doc:"What becomes of the data disks of an earlier install. If absent, only a reinstall keeps them"`
+	OldData OldData `json:"old_data,omitempty" enum:"keep,erase" doc:"Whether to keep or erase data disks from an earlier install. By default, only a reinstall keeps them"`
 	// FastBoot has the agent start the new system by kexec, where the plan finds that possible.
-	FastBoot bool `json:"fast_boot,omitempty" doc:"Start the new system without a restart through the firmware, where that is possible"`
+	FastBoot bool `json:"fast_boot,omitempty" doc:"Boot the new OS with kexec (skips POST) where possible"`
 
 	// Erase is the method of a task that installs nothing. It excludes all settings above.
 	Erase wire.EraseMethod `json:"erase,omitempty"`
 	// EraseDisks are serials, WWNs, paths or rules. Without them, all disks in the machine are erased.
 	EraseDisks []string `json:"erase_disks,omitempty"`
 	// EraseCommand is what each of those disks gets. Without it, that is the best one that the disk offers.
-	EraseCommand wire.EraseCommand `json:"erase_command,omitempty" doc:"The command for every disk of an erase, such as overwrite or sanitize_crypto. If absent, each gets the best that it offers"`
+	EraseCommand wire.EraseCommand `json:"erase_command,omitempty" doc:"Erase command for all disks, such as overwrite or sanitize_crypto. Defaults to the best command that each disk supports"`
 }
 
 // String names the image only, because user data may hold secrets.
@@ -78,11 +78,11 @@ func isUnset(field reflect.Value) bool {
 func (set Settings) Check() error {
 	switch {
 	case len(set.Image) > maxSetting:
-		return refusal.Field("image", "%.70q is too long for the name of an image", set.Image)
+		return refusal.Field("image", "image name %.70q is too long", set.Image)
 	case len(set.Disk) > maxSetting:
-		return refusal.Field("disk", "a disk rule of %d bytes; %d at most", len(set.Disk), maxSetting)
+		return refusal.Field("disk", "the disk rule is %d bytes, which exceeds the limit of %d", len(set.Disk), maxSetting)
 	case len(strings.Join(set.SSHKeys, "\n")) > maxFirstBootFile:
-		return refusal.Field("ssh_keys", "the SSH keys may have %d bytes in all", maxFirstBootFile)
+		return refusal.Field("ssh_keys", "the SSH keys exceed the total limit of %d bytes", maxFirstBootFile)
 	}
 	_, err := ParseNames(set.Names)
 	return cmp.Or(err, CheckDisk(set.Disk), set.CheckFirstBoot(), set.CheckErase(), set.CheckStorage())
@@ -92,20 +92,20 @@ func (set Settings) Check() error {
 func (set Settings) CheckFirstBoot() error {
 	for i, key := range set.SSHKeys {
 		if strings.ContainsAny(key, "\r\n\x00") || len(key) > maxSSHKey || len(strings.Fields(key)) < 2 {
-			return refusal.Field(fmt.Sprintf("ssh_keys[%d]", i), "this is not a line from an authorized_keys file")
+			return refusal.Field(fmt.Sprintf("ssh_keys[%d]", i), "invalid SSH key: use a single line in authorized_keys format")
 		}
 	}
 	if len(set.UserData) > maxFirstBootFile {
-		return refusal.Field("user_data", "user data of %d bytes; 65536 at most", len(set.UserData))
+		return refusal.Field("user_data", "the user data is %d bytes, which exceeds the limit of 65536", len(set.UserData))
 	}
 	if len(set.NetworkConfig) > maxFirstBootFile {
-		return refusal.Field("network_config", "network config of %d bytes; 65536 at most", len(set.NetworkConfig))
+		return refusal.Field("network_config", "the network config is %d bytes, which exceeds the limit of 65536", len(set.NetworkConfig))
 	}
 	if set.Network == nil {
 		return nil
 	}
 	if set.NetworkConfig != "" {
-		return refusal.Field("network", "give the network as a form or as YAML, not both")
+		return refusal.Field("network", "specify either network settings or a YAML network config, not both")
 	}
 	return set.Network.Check()
 }

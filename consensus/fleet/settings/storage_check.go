@@ -20,7 +20,7 @@ func (set Settings) UsesStorage() bool {
 // CheckStorage refuses settings about the mirror and data disks that no machine could use.
 func (set Settings) CheckStorage() error {
 	if set.OldData != "" && set.OldData != KeepData && set.OldData != EraseData {
-		return refusal.Field("old_data", "old_data is keep or erase, not %.40q", set.OldData)
+		return refusal.Field("old_data", "old_data must be keep or erase, not %.40q", set.OldData)
 	}
 	if set.Mirror {
 		if err := CheckPair(set.Disk); err != nil {
@@ -28,7 +28,7 @@ func (set Settings) CheckStorage() error {
 		}
 	}
 	if len(set.Data) > maxDataEntries {
-		return refusal.Field("data", "%d entries for data disks; %d at most", len(set.Data), maxDataEntries)
+		return refusal.Field("data", "too many data sets (%d); the limit is %d", len(set.Data), maxDataEntries)
 	}
 	for i, d := range set.Data {
 		if err := d.check(); err != nil {
@@ -44,7 +44,7 @@ func CheckPair(want string) error {
 		return refusal.Field("disk", "%v", err)
 	}
 	if n := len(DiskNames(want)); n > 2 {
-		return refusal.Field("disk", "%d disks are named, and a mirror has two", n)
+		return refusal.Field("disk", "%d disks are specified, but a mirror uses two", n)
 	}
 	return nil
 }
@@ -64,21 +64,21 @@ func DiskNames(want string) []string {
 // checkDiskList checks a rule, or names with commas between them.
 func checkDiskList(want string) error {
 	if len(want) > maxDiskList {
-		return fmt.Errorf("a list of disks of %d bytes; %d at most, so use a rule", len(want), maxDiskList)
+		return fmt.Errorf("the disk list is %d bytes, which exceeds the limit of %d; use a disk rule instead", len(want), maxDiskList)
 	}
 	if err := CheckDisk(want); err != nil {
 		return err
 	}
 	if words, _ := ruleWords(want); want != "" && len(words) == 0 {
-		return fmt.Errorf("%.70q names no disk: give serial numbers, WWNs, paths or a rule (%s)", want, diskRuleHelp)
+		return fmt.Errorf("invalid disk list %.70q: specify serial numbers, WWNs, paths or a rule (%s)", want, diskRuleHelp)
 	}
 	seen := map[string]bool{}
 	for _, name := range DiskNames(want) {
 		switch {
 		case name == "":
-			return fmt.Errorf("%.70q has a comma without a disk beside it", want)
+			return fmt.Errorf("disk list %.70q has an empty entry", want)
 		case seen[strings.ToLower(name)]:
-			return fmt.Errorf("disk %.70q is named twice", name)
+			return fmt.Errorf("disk %.70q is listed twice", name)
 		}
 		if err := CheckDisk(name); err != nil {
 			return err
@@ -100,25 +100,25 @@ func (d DataDisks) check() *refusal.Error {
 	count := cmp.Or(d.Count, named)
 	switch {
 	case d.RAID != "" && FewestDisks[d.Level()] == 0:
-		return wrong("raid", "there is no RAID level %.40q; there are 0, 1, 5, 6 and 10", d.RAID)
+		return wrong("raid", "unsupported RAID level %.40q; use 0, 1, 5, 6 or 10", d.RAID)
 	case count < 0 || count > MaxDataDisks:
-		return wrong("count", "%d data disks in one entry; there can be from 1 to %d", count, MaxDataDisks)
+		return wrong("count", "invalid disk count %d; a data set must have 1 to %d disks", count, MaxDataDisks)
 	case named > 0 && count != named:
-		return wrong("count", "the count is %d, and the list has %s; leave the count out", d.Count, plain.Count(named, "disk"))
+		return wrong("count", "the count is %d, but the list has %s; omit the count", d.Count, plain.Count(named, "disk"))
 	case count > 0 && count < FewestDisks[d.Level()]:
-		return wrong("raid", "%s needs at least %d disks, not %d", RAIDName(d.Level()), FewestDisks[d.Level()], count)
+		return wrong("raid", "%s requires at least %d disks, not %d", RAIDName(d.Level()), FewestDisks[d.Level()], count)
 	case !validFilesystem(d.Filesystem):
-		return wrong("filesystem", "the file system is ext4 or xfs, not %.40q", d.Filesystem)
+		return wrong("filesystem", "the filesystem must be ext4 or xfs, not %.40q", d.Filesystem)
 	case d.Mount == "" && len(d.Volumes) == 0:
-		return wrong("mount", "say where the data disks are mounted, such as /srv, or give volumes")
+		return wrong("mount", "data disks require a mount point, such as /srv, or volumes")
 	case d.Mount != "" && len(d.Volumes) > 0:
-		return wrong("mount", "give a mount point or volumes, not both")
+		return wrong("mount", "specify either a mount point or volumes, not both")
 	case len(d.Volumes) > 0:
 		return checkVolumes(d.Volumes)
 	case d.Numbered() && d.RAID != "":
-		return wrong("mount", "an array is mounted once, so its mount point takes no {n}")
+		return wrong("mount", "a RAID array has a single mount point, which cannot contain {n}")
 	case d.TakesOneDisk() && count > 1:
-		return wrong("mount", "%d disks cannot all be mounted at %.70q: give a RAID level, or put {n} into the mount point", count, d.Mount)
+		return wrong("mount", "%d disks cannot all be mounted at %.70q; specify a RAID level, or add {n} to the mount point", count, d.Mount)
 	}
 	if err := checkMount(d.mountOf(MaxDataDisks)); err != nil {
 		return wrong("mount", "mount point %.70q %v", d.Mount, err)
@@ -130,7 +130,7 @@ func validFilesystem(name string) bool { return name == "" || name == "ext4" || 
 
 func checkVolumes(volumes []DataVolume) *refusal.Error {
 	if len(volumes) > maxDataVolumes {
-		return &refusal.Error{Field: "volumes", Message: fmt.Sprintf("%d volumes on one set of disks; %d at most", len(volumes), maxDataVolumes)}
+		return &refusal.Error{Field: "volumes", Message: fmt.Sprintf("too many volumes in one data set (%d); the limit is %d", len(volumes), maxDataVolumes)}
 	}
 	var percent uint64
 	rest := "" // the volume without a size
@@ -144,21 +144,21 @@ func checkVolumes(volumes []DataVolume) *refusal.Error {
 		size, ok := ParseVolumeSize(v.Size)
 		switch {
 		case !validFilesystem(v.Filesystem):
-			return wrong("filesystem", "the file system is ext4 or xfs, not %.40q", v.Filesystem)
+			return wrong("filesystem", "the filesystem must be ext4 or xfs, not %.40q", v.Filesystem)
 		case v.Size == "" && rest != "":
-			return wrong("size", "volumes %s and %s both have no size, and only one can get the rest", rest, v.Mount)
+			return wrong("size", "volumes %s and %s both have no size, but only one volume can use the remaining space", rest, v.Mount)
 		case v.Size == "":
 			rest = v.Mount
 		case !ok:
-			return wrong("size", "%.40q is not a size for volume %s; write it as 200GB, 1.5TB or 30%%", v.Size, v.Mount)
+			return wrong("size", "invalid size %.40q for volume %s; use the form 200GB, 1.5TB or 30%%", v.Size, v.Mount)
 		}
 		percent += size.Percent
 	}
 	switch {
 	case percent > 100:
-		return &refusal.Error{Field: "volumes", Message: fmt.Sprintf("the volumes take %d%% of their disks", percent)}
+		return &refusal.Error{Field: "volumes", Message: fmt.Sprintf("the volume sizes add up to %d%% of the available space", percent)}
 	case percent == 100 && slices.ContainsFunc(volumes, func(v DataVolume) bool { return !strings.HasSuffix(v.Size, "%") }):
-		return &refusal.Error{Field: "volumes", Message: "some volumes take 100% of their disks, which leaves nothing for the others"}
+		return &refusal.Error{Field: "volumes", Message: "the percentage sizes add up to 100%, which leaves no space for the other volumes"}
 	}
 	return nil
 }
@@ -188,15 +188,15 @@ func checkMount(mount string) error {
 	holds := func(tree string) bool { return mount == tree || IsBelow(mount, tree) }
 	switch {
 	case len(mount) > maxMountPoint:
-		return fmt.Errorf("is too long: %d bytes at most", maxMountPoint)
+		return fmt.Errorf("exceeds the limit of %d bytes", maxMountPoint)
 	case strings.ContainsFunc(mount, unsafe):
-		return fmt.Errorf("may have only letters, digits, dots, dashes and underscores between its slashes")
+		return fmt.Errorf("can contain only letters, digits, dots, dashes, underscores and slashes")
 	case !path.IsAbs(mount) || path.Clean(mount) != mount:
-		return fmt.Errorf("is not a plain absolute path; write it as %.70s", path.Clean("/"+mount))
+		return fmt.Errorf("must be a normalized absolute path; use %.70s", path.Clean("/"+mount))
 	case slices.Contains(varMounts, mount):
-		return fmt.Errorf("is in use before data disks are mounted; give the image a partition for /var (lpmos image prepare NAME --var), or choose a folder such as /var/lib/docker")
+		return fmt.Errorf("is in use before data disks are mounted; add a /var partition to the image (lpmos image prepare NAME --var), or choose a directory such as /var/lib/docker")
 	case mount == "/" || slices.ContainsFunc(systemTrees, holds):
-		return fmt.Errorf("belongs to the system; choose a folder such as /srv")
+		return fmt.Errorf("is reserved for the OS; choose a directory such as /srv")
 	}
 	return nil
 }
@@ -215,11 +215,11 @@ func checkMountsTogether(entries []DataDisks) error {
 			name := StorageName(mount)
 			switch other := mountNamed[name]; {
 			case other == mount:
-				return refusal.Field(field, "mount point %s is given twice", mount)
+				return refusal.Field(field, "mount point %s is specified twice", mount)
 			case other != "":
 				return refusal.Field(field, "the disks or volumes at %s and %s would both be named %s; change one mount point", other, mount, name)
 			case mountBelow[mount] != "":
-				return refusal.Field(field, "%s would hide %s, which is mounted first; give %[1]s before it", mount, mountBelow[mount])
+				return refusal.Field(field, "%s would hide %s, which is mounted earlier; list %[1]s first", mount, mountBelow[mount])
 			}
 			if err := checkMount(mount); err != nil { // /lib{n} has /lib64
 				return refusal.Field(field, "mount point %s %v", mount, err)

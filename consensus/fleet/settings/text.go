@@ -9,7 +9,7 @@ import (
 // CheckText refuses what would act on a terminal or reorder the text around it.
 func CheckText(field, text string, limit int) *refusal.Error {
 	if len(text) > limit {
-		return refusal.Field(field, "%s: the text has %d bytes; the limit is %d", field, len(text), limit)
+		return refusal.Field(field, "%s: the value is %d bytes, which exceeds the limit of %d", field, len(text), limit)
 	}
 	for _, r := range text {
 		control := r < ' ' || r >= 0x7f && r <= 0x9f || r >= 0x2028 && r <= 0x202e || r >= 0x2066 && r <= 0x2069
@@ -24,7 +24,7 @@ func CheckText(field, text string, limit int) *refusal.Error {
 func CheckLabelName(key string) *refusal.Error {
 	// Filters and name patterns give these characters a meaning.
 	if key == "" || key[0] == '-' || strings.ContainsAny(key, ` =:,;|"'*{}\`) {
-		return refusal.Field("labels", "%.70q cannot be the name of a label: use letters, digits, dots, dashes and underscores", key)
+		return refusal.Field("labels", "invalid label name %.70q: use letters, digits, dots, dashes and underscores", key)
 	}
 	return CheckText("labels", key, MaxLabelKey)
 }

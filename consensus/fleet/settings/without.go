@@ -43,10 +43,10 @@ func (set Settings) Without(names []string) Settings {
 func (set Settings) CheckWithout(names []string) error {
 	for _, name := range names {
 		if !slices.Contains(Optional(), name) {
-			return refusal.Field("without", "%.40q cannot be switched off; these can: %s", name, strings.Join(Optional(), ", "))
+			return refusal.Field("without", "setting %.40q cannot be disabled; choose from: %s", name, strings.Join(Optional(), ", "))
 		}
 		if asJSON(set.Without([]string{name})) != asJSON(set) {
-			return refusal.Field("without", "%s is both given and switched off", name)
+			return refusal.Field("without", "%s cannot be both set and disabled", name)
 		}
 	}
 	return nil
