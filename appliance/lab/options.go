@@ -187,7 +187,7 @@ func (o Options) validate() error {
 	oneOf("nic", o.NIC, "virtio", "e1000", "e1000e")
 	inRange("path MTU", int64(o.PathMTU), 576, ethernetMTU)
 	if o.PathMTU != ethernetMTU {
-		oneOf("with a path MTU below 1500, nic", o.NIC, "e1000")
+		oneOf("nic (with a path MTU below 1500)", o.NIC, "e1000")
 	}
 	oneOf("disk bus", o.DiskBus, "virtio", "nvme", "ahci", "scsi", "megaraid")
 	if o.NoSerials && o.DiskBus != "virtio" {

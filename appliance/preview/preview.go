@@ -34,7 +34,7 @@ func Print(w io.Writer, inv wire.Inventory, readings wire.Readings, devices []su
 			in.Advice.BadDisks = append(in.Advice.BadDisks, h.Disk)
 		}
 	}
-	section(w, "Install of a "+plain.Bytes(imageBytes)+" image with automatic disk selection", install(in))
+	section(w, "Install a "+plain.Bytes(imageBytes)+" image with automatic disk selection", install(in))
 	section(w, "Erase with the clear method", erase(in, wire.EraseClear))
 	section(w, "Erase with the purge method", erase(in, wire.ErasePurge))
 	section(w, "Boot image drivers", undriven(inv.CPU.Arch, devices))

@@ -92,7 +92,7 @@ func Run(ctx context.Context, o lab.Options, scenario Options) ([]Timing, error)
 		return nil, nil
 	}
 	if (s.UntilUp || s.Demo) && err == nil {
-		return nil, errors.New("stopped before every machine was up")
+		return nil, errors.New("stopped before all machines had booted")
 	}
 	return nil, err
 }

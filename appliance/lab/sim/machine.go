@@ -182,7 +182,7 @@ func (m *machine) collect(shape pxeclient.Shape) time.Duration {
 // next maps a finished step to the following one.
 var next = map[string]string{
 	pxeclient.StepOffer: "ack", pxeclient.StepAck: "loader", pxeclient.StepLoader: "iPXE",
-	pxeclient.StepScript: "script", pxeclient.StepKernel: "initrd", pxeclient.StepInitrd: "kernel's start",
+	pxeclient.StepScript: "script", pxeclient.StepKernel: "initrd", pxeclient.StepInitrd: "kernel startup",
 }
 
 // onStep records a step of the firmware.
@@ -233,7 +233,7 @@ func (m *machine) agent(ctx context.Context, cmdline string) error {
 	}
 	began := time.Now()
 	clock := func() time.Time { return cmd.Time.Add(time.Since(began)) }
-	m.enter("agent's address")
+	m.enter("agent DHCP")
 	lease, err := m.firmware(pxeclient.Agent).DHCP(ctx)
 	for err != nil { // as agent/boot does: round after round
 		if err := plain.Sleep(ctx, 2*time.Second); err != nil {

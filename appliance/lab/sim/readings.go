@@ -92,7 +92,7 @@ func (m *machine) read(_ context.Context, inv wire.Inventory) wire.Readings {
 			health.Place = wire.DiskPlace{Bay: strconv.Itoa(i), Enclosure: fmt.Sprintf("0x5000c5ff%08x", m.n)}
 		}
 		if i == 0 && m.hw.failingDisk {
-			health.Grade, health.Reason, health.MediaErrors = wire.GradeBad, "it expects to fail soon", new(uint64(214))
+			health.Grade, health.Reason, health.MediaErrors = wire.GradeBad, "SMART predicts a failure", new(uint64(214))
 		}
 		r.Disks = append(r.Disks, health)
 	}
@@ -111,7 +111,7 @@ func (m *machine) read(_ context.Context, inv wire.Inventory) wire.Readings {
 func (m *machine) test(_ context.Context, inv wire.Inventory) (memory wire.Trial, disks []wire.DiskTrial) {
 	memory = wire.Trial{Grade: wire.GradeGood, Bytes: inv.Memory.TotalBytes / 2, BytesPerSecond: 9e9}
 	if m.hw.badMemory {
-		memory.Grade, memory.Reason = wire.GradeBad, "what was read back differs from what was written"
+		memory.Grade, memory.Reason = wire.GradeBad, "read-back verification failed"
 	}
 	for i, d := range inv.Disks {
 		if d.Removable {
@@ -119,7 +119,7 @@ func (m *machine) test(_ context.Context, inv wire.Inventory) (memory wire.Trial
 		}
 		trial := wire.Trial{Grade: wire.GradeGood, Bytes: min(d.SizeBytes, 1<<30), BytesPerSecond: 5e8}
 		if i == 0 && m.hw.unreadableDisk {
-			trial.Grade, trial.Reason = wire.GradeBad, "a part of it cannot be read"
+			trial.Grade, trial.Reason = wire.GradeBad, "some sectors cannot be read"
 		}
 		disks = append(disks, wire.DiskTrial{Disk: d.ID(), Trial: trial})
 	}

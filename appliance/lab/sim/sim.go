@@ -193,9 +193,9 @@ func Run(ctx context.Context, o Options) (Result, error) {
 	switch {
 	case err != nil || o.AddBMC == nil || ctx.Err() != nil:
 	case o.Machines == 1:
-		o.Say("the machine has reported and now obeys its BMC; Ctrl-C stops it")
+		o.Say("the machine is registered and can be controlled through its BMC; press Ctrl-C to stop")
 	default:
-		o.Say("all %d machines have reported and now obey their BMCs; Ctrl-C stops them", o.Machines)
+		o.Say("all %d machines are registered and can be controlled through their BMCs; press Ctrl-C to stop", o.Machines)
 	}
 	if err == nil && (o.AddBMC != nil || len(o.Plants) > 0) { // what is planted has yet to be found
 		<-ctx.Done()

@@ -21,7 +21,7 @@ func (m *machine) disk(ctx context.Context, script string) error {
 	if len(homes) == 0 {
 		return fmt.Errorf("the node requested a local boot, but the disk is empty: %s", said(script))
 	}
-	m.enter("own disk")
+	m.enter("local boot")
 	if _, err := m.firmware(pxeclient.System).DHCP(ctx); err != nil {
 		return fmt.Errorf("installed OS: %w", err)
 	}

@@ -40,7 +40,7 @@ func (s *redfishSession) connect(ctx context.Context) error {
 		s.root.Links.Sessions.Path = usualSessionsPath
 		return nil
 	case wantsLogin:
-		return &Error{Kind: KindUnreachable, Text: "the BMC web server requires a login, so LPMOS cannot tell whether it responds over Redfish",
+		return &Error{Kind: KindUnreachable, Text: "the BMC web server requires a login, so LPMOS cannot determine whether the BMC responds over Redfish",
 			Hint: "Select the protocol by prefixing the BMC address with redfish:// or ipmi://."}
 	case isServerError(err) && s.target.Protocol == Redfish:
 		return &Error{Kind: KindUnreachable, Text: "the BMC's Redfish service returned an error: " + s.words(err), Hint: hintRefused}
