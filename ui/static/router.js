@@ -16,11 +16,11 @@ const places = new Map([
   ['network', ['network/network', 'network', 'Network']],
   ['w', ['network/unknown', 'network', 'Unknown machine']],
   ['c', ['cluster/cluster', 'c', 'Cluster']],
-  ['doctor', ['cluster/doctor', 'c', 'Checks']],
+  ['doctor', ['cluster/doctor', 'c', 'Diagnostics']],
   ['a', ['audit/audit', 'a', 'Audit log']],
   ['certificates', ['erase/certificates', 'a', 'Certificates']],
   ['settings', ['settings/settings', 'settings', 'Settings']],
-  ['u', ['access/access', '', 'Access']],
+  ['u', ['access/access', '', 'Your account']],
 ]);
 
 export class Router {

@@ -48,7 +48,7 @@ export function cancelQuestion(rows) {
 
 /** @type {Record<string, (which: string, rows: any[]) => Question|Promise<Question>>} */
 const questions = {
-  cancel: (which, rows) => ({ title: `Cancel the ${rows.some((r) => r.task?.erase) ? 'tasks' : 'installs'} of ${which}?`, ...cancelQuestion(rows) }),
+  cancel: (which, rows) => ({ title: `Cancel the ${rows.some((r) => r.task?.erase) ? 'tasks' : 'installs'} on ${which}?`, ...cancelQuestion(rows) }),
   retry(which, rows) {
     // A failed start is repeated as it was approved, so there is nothing to choose.
     const onlyStarts = rows.every((r) => r.machine.approved_install), restart = restartChoice(rows, onlyStarts);
@@ -60,7 +60,7 @@ const questions = {
   scan(which, rows) {
     const restart = restartChoice(rows, true);
     return {
-      title: `Scan the disks of ${which} again?`, button: 'Scan again', body: [restart.el], request: () => ({ restart: restart.chosen() }),
+      title: `Rescan the disks on ${which}?`, button: 'Rescan', body: [restart.el], request: () => ({ restart: restart.chosen() }),
       says: 'The agent refreshes the disk inventory. Nothing is erased until the new plan is approved.',
     };
   },

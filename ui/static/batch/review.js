@@ -168,7 +168,7 @@ class ReviewDialog {
     const { review } = this, second = this.secondPerson();
     keep(this.second, second, () => second && h('div.note.offer', null,
       h('p', null, h('b', null, second.headline), ' ', second.text, second.policy && [policyText(second.policy), capEnds(second.until, this.app.store.now())]),
-      second.mayLift && h('button.small', { type: 'button', data: { do: 'over-cap' }, onclick: () => this.liftCap() }, 'Lift the cap for this batch only')));
+      second.mayLift && h('button.small', { type: 'button', data: { do: 'over-cap' }, onclick: () => this.liftCap() }, 'Override the cap for this batch only')));
     this.paintNotices();
     const notes = commonNotes(review?.machines ?? []);
     keep(this.shown, [notes, review?.image, review?.machines.map((row) => row.settings_hash)], () => review && [
@@ -216,7 +216,7 @@ class ReviewDialog {
     if (!reason || (ticked || all) <= after) return undefined;
     const admin = this.app.socket.who?.role === 'admin';
     const mayLift = admin && this.policy.second_approver === 'cap';
-    if (mayLift && this.overCap) return { headline: 'The cap is lifted for this batch only.', text: 'No second approval is required. The policy is unchanged.', lifted: true };
+    if (mayLift && this.overCap) return { headline: 'The approval cap is overridden for this batch only.', text: 'No second approval is required. The policy is unchanged.', lifted: true };
     if (!first) return { headline: 'Two approvals are required.', policy: reason, until, mayLift, waits: true };
     if (!refusal) return { headline: `${first} approved this.`, text: 'Erasing starts when you give the second approval.' };
     return { headline: `${first} approved this.`, text: notYours(refusal), mayLift, barred: true };

@@ -15,7 +15,7 @@ export function open(app, action, row) {
 // It has no fields of its own, since they would be reset after the constructor has made the form.
 class EraseDialog extends InstallDialog {
   /** @param {string} name */
-  title(name) { return this.action === 'approve' ? `Approve the erase of ${name}?` : `Erase ${name}`; }
+  title(name) { return this.action === 'approve' ? `Approve erasing ${name}?` : `Erase ${name}`; }
 
   makeForm() {
     this.choice = new EraseForm(() => this.edited(), this.full);

@@ -121,7 +121,7 @@ export class Catalog {
 
   /** Says what went wrong, and what works without the publisher. @param {Entry} entry */
   failure(entry) {
-    const problem = this.problemOf(entry).replace(/; an image that you trust can be imported with .*/, ''); // the button does that
+    const problem = this.problemOf(entry).replace(/; [^;]*lpmos image import FILE\|URL .*/, ''); // the button does that
     const why = this.app.why('admin');
     const dismiss = () => {
       this.runs.delete(entry.name);
@@ -129,7 +129,7 @@ export class Catalog {
       this.app.dirty();
     };
     return h('div.note.bad', { role: 'alert' }, h('p', null, !problem.startsWith(entry.name) && `${entry.name}: `, linked(problem)),
-      problem.includes('could not be fetched') && h('p', null, h('b', null, `If this node cannot reach ${entry.host}, `),
+      problem.includes('failed to download') && h('p', null, h('b', null, `If this node cannot reach ${entry.host}, `),
         `download ${entry.title} on another computer and upload the file here, or configure `, manual('images#http-proxies-and-private-cas', 'a proxy'), ' or ', manual('images#your-own-mirror', 'a local mirror'), '.'),
       h('div.actions', null,
         h('button.small', { type: 'button', disabled: Boolean(why), title: why, onclick: () => addImage(this.app, entry.name) }, `Upload a file as ${entry.name}…`),

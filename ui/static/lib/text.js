@@ -5,7 +5,7 @@
 export const text = {
   title: 'LPMOS',
   action: {
-    install: 'Install…', erase: 'Erase…', approve: 'Review…', reject: 'Reject', retry: 'Retry', scan: 'Scan again…', cancel: 'Cancel task',
+    install: 'Install…', erase: 'Erase…', approve: 'Review…', reject: 'Reject', retry: 'Retry', scan: 'Rescan…', cancel: 'Cancel task',
     delete: 'Delete task', forget: 'Forget machine', resolve: 'Resolve…',
     boot: 'Boot once…', cancel_boot: 'Cancel one-time boot…', end_every_boot: 'Stop persistent boot…',
     protect: 'Protect', unprotect: 'Unprotect…', release: 'Release…', edit: 'Edit…', console: 'Console',
@@ -49,10 +49,10 @@ export const text = {
     ended: 'Your session expired. Sign in again.',
     reconnected: 'This site reconnected, so your offline session expired. Sign in again.',
     disconnected: 'This site is disconnected.', offlineSSO: 'Single sign-on is unavailable until the site reconnects.',
-    offline: 'With a local password, you can view the fleet. A login link gives emergency access.',
-    offlineLink: 'Use a login link for emergency access.',
-    oldLink: 'This link was already used or expired. For a new link, run lpmos login-link on the node.',
-    lost: 'No password? For a login link, run on the node:',
+    offline: 'With a local password, you can view the fleet. A sign-in link gives emergency access.',
+    offlineLink: 'Use a sign-in link for emergency access.',
+    oldLink: 'This link is expired or was already used. For a new link, run lpmos login-link on the node.',
+    lost: 'No password? For a sign-in link, run on the node:',
     setUpTitle: 'Setup', setUp: 'Create admin account', nobody: 'No accounts yet.',
     code: 'Setup code', codeHint: 'For a new code, run lpmos setup-code on the node.',
     wrongCode: 'This code is invalid, already used or expired. For a new code, run lpmos setup-code on the node.',

@@ -163,9 +163,9 @@ function statusCell(td) {
   const stalled = add(td, 'b', { class: 'stalled' });
   add(stalled, 'i', { 'aria-hidden': 'true' }).after(text.stalled);
   const status = add(td, 'span'), aside = add(td, 'small');
-  return (row, { now, who }) => {
+  return (row, { now }) => {
     const { bar, stall } = row;
-    const says = row.status(now, who).replace(/^stalled: /, ''); // the badge has that word
+    const says = row.status(now).replace(/^stalled: /, ''); // the badge has that word
     track.toggleAttribute('hidden', bar === null || Boolean(stall));
     if (bar !== null) {
       fill.style.transform = `scaleX(${(bar / 100).toFixed(4)})`;

@@ -116,15 +116,13 @@ export class Row {
     return until ? `still approved until ${until}` : 'still approved';
   }
 
-  /** The state in a sentence. @param {number} now the node's time in ms @param {any} [who] the user */
-  status(now, who) {
+  /** The state in a sentence. @param {number} now the node's time in ms */
+  status(now) {
     let { detail } = this;
     if (this.state === 'not seen' && !this.machine.out_of_service) {
       detail = detail.replace(this.says, `not seen for ${span(now - when(this.machine.unseen_since))}`);
     }
-    const says = [detail, this.stillApproved(now)].filter(Boolean).join(' · ');
-    // The node tells everybody the same.
-    return this.needs(who) ? says : says.replace(/wait(s|ing) for (you to approve|your approval)/, 'waiting for approval');
+    return [detail, this.stillApproved(now)].filter(Boolean).join(' · ');
   }
 
   /** The address of its page. @param {string[]} disks the IDs of the disks to highlight */

@@ -12,7 +12,7 @@ await styles('list/parts.css');
 /** @type {(import('../lib/menu.js').Item & {role?: string})[]} */
 const actions = [
   { act: 'retry', label: 'Retry…', hint: 'Run failed tasks again' },
-  { act: 'scan', label: 'Scan again…', hint: 'Refresh the disk inventory' },
+  { act: 'scan', label: 'Rescan…', hint: 'Refresh the disk inventory' },
   { act: 'cancel', label: 'Cancel tasks…', hint: 'Stop unfinished installs and erases' },
   { act: 'check', label: 'Check…', hint: 'Compare hardware, health and cabling' },
   { act: 'rescue', label: 'Rescue…', hint: 'Boot a rescue system with SSH', role: 'holder' },

@@ -16,7 +16,7 @@ const words = {
   install: ['Install…', 'Choose an image and review the target disk'],
   approve: ['Review…', 'Review and approve the disks to erase'],
   retry: ['Retry…', 'Run the same task again'],
-  scan: ['Scan again…', 'Refresh the disk inventory'],
+  scan: ['Rescan…', 'Refresh the disk inventory'],
   release: ['Release…', 'Allow network boot again'],
   resolve: ['Resolve…', 'Resolve a machine identity conflict'],
   settle: ['Resolve…', 'Resolve a machine identity conflict'],

@@ -38,7 +38,7 @@ export function open(app, machine) {
       h('p', null, 'Replaces a running Linux OS without PXE or a BMC. ', manual('without-pxe#install-over-ssh')),
       field('ssh', 'SSH host', host, '[USER@]HOST[:PORT], or an alias from your SSH configuration.'),
       field('image', 'Image', image),
-      field('ssh_keys', 'Public key file', keys, 'For logging in to the new OS. Leave empty to use the keys of the default preset.'),
+      field('ssh_keys', 'Public key file', keys, 'For logging in to the new OS. Leave empty to use the default preset’s keys.'),
       h('div', null,
         flagOption('--relay', 'Relay through my computer (if the machine cannot reach the node)'),
         flagOption('--fast-boot', 'Boot with kexec (skips POST)')),

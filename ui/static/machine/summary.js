@@ -45,7 +45,7 @@ export function taskCard({ task: t, full: m }, batch, now) {
     ['Batch', batch && h('a', { href: `#/b/${batch.id}` }, batch.text)],
     ['Hostname', firstBoot.hostname], ['SSH keys', firstBoot.ssh_keys?.length && plural(firstBoot.ssh_keys.length, 'key', 'keys')],
     [approval?.approved ? 'Approved' : 'Rejected', approval && `by ${approvers} at ${stamp(approval.at, now)}${approval.notes ? `: ${approval.notes}` : ''}`],
-    ['Times', times.join(', ') + (took > 0 ? ` (${duration(took)})` : '')],
+    ['Timing', times.join(', ') + (took > 0 ? ` (${duration(took)})` : '')],
     ['Task', [mono(t.id), t.generation > 1 && h('span.soft', null, `, attempt ${t.generation}`)]],
   ]));
 }

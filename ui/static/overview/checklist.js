@@ -157,7 +157,7 @@ function served(interfaces) {
 
 function networkHelp() {
   return h('div.todo', null,
-    h('p', null, 'LPMOS stays off your networks until you configure one. Run this command on the node to select the machines’ network and specify whether it already has a DHCP server:'),
+    h('p', null, 'LPMOS does not serve DHCP or PXE until you configure a network. Run this command on the node to select the machines’ network and specify whether it already has a DHCP server:'),
     command('sudo lpmos setup'),
     h('p', null, 'If you started the node with ', h('code', null, 'lpmos up'), ', restart it in a terminal to get the same prompts. ', manual('network', 'Network setup guide')));
 }

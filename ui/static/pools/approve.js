@@ -31,7 +31,7 @@ export function review(view, name) {
     };
     recount();
     ask('pool', {
-      title: `Approve the disks of pool ${name}?`, button: 'Approve', danger: true, wide: true,
+      title: `Approve the disks in pool ${name}?`, button: 'Approve', danger: true, wide: true,
       says: `Holders will be able to install and erase their machines without further approval. Returned machines are shut down and erased with the ${shown.erase} method.`,
       body: [secondNote(shown.second, alone), shown.warnings?.map((/** @type {string} */ warning) => h('p.note', null, `All machines: ${warning}`)),
         h('div', { oninput: recount }, selectAll, stackingTable(['Machine', 'Disks', 'On approval'], lines.map(cells))), h('div.field', null, prompt, typed)],
@@ -58,7 +58,7 @@ function promptFor(rows) {
 /** @param {{reason?: string, first?: string, refusal?: string, may_lift?: boolean}} second @param {HTMLInputElement} alone */
 function secondNote({ reason, first, refusal, may_lift: mayLift }, alone) {
   const says = first ? refusal ?? `${first} approved this. You are giving the second approval.` : ['Two approvals are required. ', reason && policyText(reason)];
-  return reason && h('div.note', null, h('p', null, says), mayLift && option(alone, 'Lift the cap for this approval only', 'The policy is unchanged.'));
+  return reason && h('div.note', null, h('p', null, says), mayLift && option(alone, 'Override the cap for this approval only', 'The policy is unchanged.'));
 }
 
 /** @param {{row: any, box: HTMLInputElement}} line */

@@ -75,14 +75,14 @@ export class SecondPerson {
   note(second) {
     if (second?.after !== 0) return null;
     if (this.isLifted(second)) {
-      return h('div.note.second', { tabIndex: -1 }, h('p', null, h('b', null, 'The cap is lifted for this approval only.'), ' The policy is unchanged.'));
+      return h('div.note.second', { tabIndex: -1 }, h('p', null, h('b', null, 'The approval cap is overridden for this approval only.'), ' The policy is unchanged.'));
     }
     const lead = second.first ? `${second.first} approved this.` : 'Two approvals are required.';
     const isSecond = second.first && !second.refusal;
     return h('div.note.second', null, h('p', null, h('b', null, lead)),
       h('p', null, second.refusal ? notYours(second.refusal) : policyText(second.reason ?? ''), capEnds(second.until, this.now())),
       second.may_lift && !isSecond && h('p', null,
-        h('button.small', { type: 'button', data: { do: 'over-cap' }, onclick: () => this.#lift() }, 'Lift the cap for this approval only')));
+        h('button.small', { type: 'button', data: { do: 'over-cap' }, onclick: () => this.#lift() }, 'Override the cap for this approval only')));
   }
 
   /** The focus goes to the note and not to the main button, so that a second Enter erases nothing. */

@@ -109,7 +109,7 @@ export function planDisks(offer) {
     erasedDisks(plan).map((d) => draw(d, 'dies', fate(d))),
     endangered.map((/** @type {any} */ d) => draw(d, 'at-risk', atRisk)),
     kept.map((/** @type {any} */ d) => draw(d, 'stays', `Kept as ${purposeOf(layout, d)}`)),
-    relabelled.map((/** @type {any} */ d) => draw(d, 'relabelled', 'The cidata label will be renamed')),
+    relabelled.map((/** @type {any} */ d) => draw(d, 'relabelled', 'The old cloud-init volume (cidata) will be relabeled')),
     stay.length < 2 ? stay : h('li', null, h('details', { open: stay.length <= mostUnfolded },
       h('summary', null, `${stay.length} other disks are unchanged`), h('ul.disks', null, stay))));
 }

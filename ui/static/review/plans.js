@@ -49,7 +49,7 @@ export function changesOf(row) {
   return [
     ...erasures(row).sort((a, b) => gravity(b) - gravity(a)),
     ...endangered.map((d) => change(d, atRisk, 'at-risk')),
-    ...relabel.map((d) => change(d, 'The cidata label will be renamed', 'relabelled')),
+    ...relabel.map((d) => change(d, 'The old cloud-init volume (cidata) will be relabeled', 'relabelled')),
     ...untouched.map((d) => change(d, d.kept_as ? `Kept as ${d.kept_as}` : 'Unchanged', 'stays')),
   ];
 }

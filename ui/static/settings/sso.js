@@ -74,7 +74,7 @@ function providerCard(view) {
   ], { name: 'More actions for the identity provider' });
   const client = [sso.has_secret ? 'with a secret' : 'without a secret', sso.ca && 'custom CA'].filter(Boolean).join(', ');
   const every = sso.recheck_seconds % 60 === 0 ? counted(sso.recheck_seconds / 60, 'minute') : counted(sso.recheck_seconds, 'second');
-  const access = named(counted(sso.access_minutes, 'minute'), `since the provider last confirmed the user; rechecked every ${every}`);
+  const access = named(counted(sso.access_minutes, 'minute'), `from when the provider last confirmed the user; rechecked every ${every}`);
   return card({ title: 'Identity provider', says: ['Users sign in with their company account using OpenID Connect. ', manual('access#single-sign-on')], actions: [more, view.button('button.primary', 'Edit', () => edit(view))] },
     stackingTable(['Issuer', 'Client', 'Access expires after'], [[named(sso.issuer), named(sso.client_id, client), access]]), redirects(sso));
 }

@@ -39,7 +39,7 @@ export class News {
       else if (before.some((kind) => !lasting.includes(kind)) && state === 'installed' && !row.task?.erase) installed.push(row);
     }
     this.#was = is;
-    if (needy.length === 1) news.push({ says: `${needy[0].name} needs attention: ${needy[0].status(store.now(), who)}`, hash: `#/${needy[0].key}` });
+    if (needy.length === 1) news.push({ says: `${needy[0].name} needs attention: ${needy[0].status(store.now())}`, hash: `#/${needy[0].key}` });
     if (needy.length > 1) news.push({ says: `${names(needy)} need attention.`, hash: '#/?q=needs:attention' });
     if (installed.length) news.push({ says: `Installed: ${names(installed)}.` });
     if (erased.length) news.push({ says: `Erased: ${names(erased)}.` });
