@@ -225,9 +225,9 @@ func showSettings(v *types.Review, d *batchDraft) {
 		}
 		switch keeps := keeping[v.Settings[i].Hash]; {
 		case !slices.Contains(keeps, false):
-			v.Settings[i].NetworkText = "carried over, as listed for each machine"
+			v.Settings[i].NetworkText = "current settings are kept, as listed for each machine"
 		case slices.Contains(keeps, true):
-			v.Settings[i].NetworkText += "; carried over on machines that were not PXE booted"
+			v.Settings[i].NetworkText += "; machines that were not PXE booted keep their current settings"
 		}
 	}
 }

@@ -79,7 +79,7 @@ func (s *Server) planBatch(ctx context.Context, in *struct{ Body types.BatchRequ
 		return nil, err
 	}
 	if len(machines) > fleet.MaxBatch {
-		return nil, fieldProblem("select", fmt.Sprintf("the selection of %d machines exceeds the batch limit of %d; select fewer machines", len(machines), fleet.MaxBatch))
+		return nil, fieldProblem("select", fmt.Sprintf("%d machines are selected, but a batch is limited to %d; select fewer machines", len(machines), fleet.MaxBatch))
 	}
 	plans := make([]fleet.BatchPlan, len(machines))
 	for i, m := range machines {

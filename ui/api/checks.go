@@ -84,7 +84,7 @@ func (s *Server) checkTable(machines []*fleet.Machine, tests []string) types.Che
 		}
 		tested := m.Checked != nil && slices.Contains(tests, m.Checked.ID)
 		if len(tests) > 0 && !tested && c.Testing == "" {
-			c.NotTested = cmp.Or(s.whyNoTest(present, m), "the machine was busy, rebooted or timed out; run the check again, and look at the console if it still fails")
+			c.NotTested = cmp.Or(s.whyNoTest(present, m), "the test timed out, or the machine was busy or rebooted; run the check again, and look at the console if it still fails")
 		}
 		table.Machines[i] = c
 	}
@@ -162,7 +162,7 @@ func checkSummary(t types.CheckTable) string {
 	add(count[ResultUnexpected], "not as expected")
 	add(count[ResultDiffers], "different from similar machines")
 	add(count[string(wire.GradeGood)], "healthy")
-	add(count[string(wire.GradeUnknown)], "unknown")
+	add(count[string(wire.GradeUnknown)], "with unknown health")
 	text := plain.Count(len(t.Machines), "machine") + ": " + listOr(parts, "none")
 	if untested > 0 {
 		text += "; " + strconv.Itoa(untested) + " not tested"

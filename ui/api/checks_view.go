@@ -76,7 +76,13 @@ func checkupFindings(c types.Checkup, acceptance *fleet.Acceptance) (findings []
 	return append(findings, c.Differences...)
 }
 
-func gradeWord(g wire.Grade) string { return checkup.Verdict{Grade: g}.String() }
+// gradeWord is a grade in a table cell. Scripts read the cells from CSV and pipes, so the values stay as released.
+func gradeWord(g wire.Grade) string {
+	if g == wire.GradeUnknown {
+		return "could not tell"
+	}
+	return string(g)
+}
 
 func disksCell(disks []checkup.CheckedDisk) string {
 	count := map[wire.Grade]int{}
@@ -162,7 +168,7 @@ func diskFigures(h *wire.DiskHealth) string {
 	if h == nil {
 		return ""
 	}
-	figures := slices.Concat(figure(h.Celsius, "%d °C"), figure(h.PowerOnHours, "%d power-on hours"), figure(h.PercentUsed, "%d %% worn"),
+	figures := slices.Concat(figure(h.Celsius, "%d °C"), figure(h.PowerOnHours, "%d power-on hours"), figure(h.PercentUsed, "%d %% wear"),
 		figure(h.MediaErrors, "%d media errors"), figure(h.BadSectors, "%d bad sectors"))
 	return strings.Join(figures, ", ")
 }

@@ -109,7 +109,7 @@ func (s *Server) acceptHardware(ctx context.Context, in *acceptIn) (*struct{ Bod
 	case len(unmet) == 0 && len(faults) == 0:
 		return nil, types.NewProblem(http.StatusConflict, "nothing to accept: machine "+m.Name+" meets all expectations and has no hardware faults")
 	case len(unmet) == 0 && len(shown.Faults) == 0:
-		return nil, types.NewProblem(http.StatusConflict, "machine "+m.Name+" meets all expectations; to accept its hardware faults, send the faults listed in its checkup")
+		return nil, types.NewProblem(http.StatusConflict, "machine "+m.Name+" meets all expectations; to accept its hardware faults, set faults to the machine's checkup.faults")
 	case !slices.Equal(unmet, shown.Unmet), len(shown.Faults) > 0 && !slices.Equal(faults, shown.Faults):
 		return nil, &fleet.Error{Code: fleet.Precondition, Message: "the hardware problems on machine " + m.Name + " changed; review them again", Changed: slices.Concat(unmet, faults)}
 	}

@@ -47,7 +47,7 @@ func (s *Server) stepFor(ctx context.Context, a types.MachinesAction, m *fleet.M
 		return step{leftOut: why}
 	}
 	if shown, ok := a.Shown[m.ID]; a.Shown != nil && (!ok || shown.Power != planned.effect.Power) {
-		return step{leftOut: "the preview did not show this action for the machine"}
+		return step{leftOut: "the action for this machine does not match the preview"}
 	}
 	return planned
 }

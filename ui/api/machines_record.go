@@ -100,7 +100,7 @@ func (s *Server) editOf(ctx context.Context, r types.MachineRecord) (fleet.Machi
 		e.DNS = &[]string{} // the log would store nil as absent
 	}
 	if len(r.Labels) > maxLabelChanges {
-		return e, fieldProblem("labels", fmt.Sprintf("too many labels (%d); a machine can have up to %d, and a request can also remove up to that many", len(r.Labels), fleet.MaxLabels))
+		return e, fieldProblem("labels", fmt.Sprintf("too many labels (%d); a machine can have at most %d, and one request can remove at most the same number", len(r.Labels), fleet.MaxLabels))
 	}
 	for _, key := range slices.Sorted(maps.Keys(r.Labels)) {
 		lower := strings.ToLower(strings.TrimSpace(key)) // filters ignore case

@@ -62,7 +62,7 @@ func (s *Server) whyNoRecording(id string) string {
 	case s.cfg.Recorder == nil:
 		return "this node cannot reach agents; use another node"
 	case t != nil && (t.Status == wire.StatusApproved || t.Status == wire.StatusInstalling):
-		return "its task is " + string(t.Status) + "; try again after the task finishes"
+		return "the machine's task is " + string(t.Status) + "; try again after the task finishes"
 	case !m.RunsAgent() || agentIsGone(present, m):
 		return notInAgent(m) + "; " + wayToRecord(m)
 	case m.Checking(present.Now):

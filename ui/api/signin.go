@@ -35,7 +35,7 @@ func (s *Server) signInRoutes() {
 	route(s, http.MethodPost, "/setup", 200, auth.Anyone, "Create the administrator account", s.setUp)
 	route(s, http.MethodPost, "/me/password", 204, auth.Viewer, "Change your own password", s.changeOwn)
 	route(s, http.MethodPost, "/login-links", 201, auth.Local, "Create a one-time login link", s.newLink)
-	route(s, http.MethodPost, "/setup-codes", 201, auth.Local, "Create a setup code, while no accounts exist", s.newSetupCode)
+	route(s, http.MethodPost, "/setup-codes", 201, auth.Local, "Create a setup code (only if no accounts exist)", s.newSetupCode)
 }
 
 // withRequest lets handlers see the request itself.

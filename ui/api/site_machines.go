@@ -305,11 +305,11 @@ func (p *sitePlan) checkPower() {
 		old := cmp.Or(p.before.Machine(m.ID), &fleet.Machine{})
 		path := cmp.Or(paths[m.Name], bmcNetworkKind.key)
 		if p.trial.state.EraseIsDue(m) && !p.before.EraseIsDue(old) {
-			p.refuse(path, "this change would cause the pool to reboot and erase machine %s, which apply never does; make the change with a separate command", m.Name)
+			p.refuse(path, "this change would cause the pool to reboot and erase machine %s; apply never erases machines, so make the change with a separate command", m.Name)
 		}
 		switch was, is := old.Power.Request, m.Power.Request; {
 		case is.Switches() && is != was:
-			p.refuse(path, "this change would cause a pending install or boot to power on or reboot machine %s, which apply never does; "+
+			p.refuse(path, "this change would cause a pending install or boot to power on or reboot machine %s, but apply never changes the power state; "+
 				"cancel the install or boot first, or make the change with a separate command", m.Name)
 		case was.Switches() && m.BMC != old.BMC:
 			p.refuse(path+".bmc", "machine %s has a power action in progress and could be left powered off; change its BMC after the action finishes", m.Name)

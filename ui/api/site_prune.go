@@ -57,19 +57,19 @@ func useOfMachine(m *fleet.Machine) string {
 	var use string
 	switch last := m.LastBoot; {
 	case m.Installed != nil:
-		use = "it has an installed OS"
+		use = "the machine has an installed OS"
 	case m.EveryBoot != nil:
-		use = "it boots profile " + m.EveryBoot.Profile + " every time"
+		use = "the machine boots profile " + m.EveryBoot.Profile + " every time"
 	case m.NextBoot != nil:
-		use = "it is scheduled to boot profile " + m.NextBoot.Profile
+		use = "the machine is scheduled to boot profile " + m.NextBoot.Profile
 	case m.WrittenBy != "", last != nil && last.Erases && m.Erased == nil:
-		use = "it booted an installer profile"
+		use = "the machine booted an installer profile"
 	case runsProfile(m):
-		use = "it booted profile " + last.Profile + " and may still be running that profile"
+		use = "the machine booted profile " + last.Profile + " and may still be running that profile"
 	case m.Unfinished:
-		use = "its last install or erase did not finish"
+		use = "the last install or erase did not finish"
 	case m.Address != "" && m.AgentDone && m.Erased == nil && !m.Expected() && !planning.AllBlank(m.Inventory.Disks):
-		use = "it booted an existing OS and has IP address " + m.IP()
+		use = "the machine booted an existing OS and has IP address " + m.IP()
 	case m.CheckAsked != nil:
 		use = "a hardware check is in progress"
 	case m.BMCAccount.IsOpen():
@@ -93,10 +93,10 @@ func (p *sitePlan) useOfPreset(name string) string {
 		return cmp.Or(m.Preset, installed.Preset) == name || task != nil && task.Open() && task.Spec.Preset == name
 	})
 	if users != "" {
-		return "it is in use by " + users + "; assign a different preset, or run lpmos preset delete " + name
+		return "the preset is in use by " + users + "; assign a different preset, or run lpmos preset delete " + name
 	}
 	if preset := st.Preset(name); preset.Default && len(preset.SSHKeys) > 0 {
-		return "it is the default preset and provides the default SSH keys; set another default, or run lpmos preset delete " + name
+		return "this preset provides the default SSH keys; set another default preset, or run lpmos preset delete " + name
 	}
 	return ""
 }
@@ -106,7 +106,7 @@ func (p *sitePlan) useOfImage(name string) string {
 	for _, preset := range st.Presets() {
 		meant := p.server.imagesMeant(preset.Image)
 		if preset.Image != "" && len(meant) == 1 && meant[0].Name == name {
-			return "preset " + preset.Name + " uses it"
+			return "preset " + preset.Name + " uses this image"
 		}
 	}
 	users := p.machinesThat(func(m *fleet.Machine) bool {
@@ -115,7 +115,7 @@ func (p *sitePlan) useOfImage(name string) string {
 	if users == "" {
 		return ""
 	}
-	return "it is needed to reinstall " + users + "; assign a preset with a different image, or run lpmos image delete " + name
+	return "the image is needed to reinstall " + users + "; assign a preset with a different image, or run lpmos image delete " + name
 }
 
 func (p *sitePlan) useOfExpectation(name string) string {
@@ -126,7 +126,7 @@ func (p *sitePlan) useOfExpectation(name string) string {
 	if barred == "" {
 		return ""
 	}
-	return "it blocks installs on " + barred + "; accept the hardware, or run lpmos expectation delete " + name
+	return "the expectation blocks installs on " + barred + "; accept the hardware, or run lpmos expectation delete " + name
 }
 
 // useOfBMCNetwork names the machines whose BMCs none of the networks that stay would serve.
@@ -148,7 +148,7 @@ func (p *sitePlan) useOfBMCNetwork(network *fleet.BMCNetwork, staying []*fleet.B
 	if users == "" {
 		return ""
 	}
-	return fmt.Sprintf("it may be needed to reach the BMCs of %s; to remove it anyway, run lpmos bmc-network delete %s", users, network.Network)
+	return fmt.Sprintf("the network may be needed to reach the BMCs of %s; to remove it anyway, run lpmos bmc-network delete %s", users, network.Network)
 }
 
 // bmcHost is empty for a machine whose power needs no BMC network.

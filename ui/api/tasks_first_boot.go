@@ -168,7 +168,7 @@ func lostCharacter(text string) []cloudinit.Warning {
 		return nil
 	}
 	line := strings.Count(text[:i], "\n") + 1
-	return []cloudinit.Warning{{Line: line, Text: fmt.Sprintf("line %d: a character was lost because the file was not saved as UTF-8", line)}}
+	return []cloudinit.Warning{{Line: line, Text: fmt.Sprintf("line %d: a character is corrupted because the file was not saved as UTF-8", line)}}
 }
 
 // withoutQuotes rewords a fault of a machine's user data or network file for a place that viewers read.
@@ -181,5 +181,5 @@ func withoutQuotes(err error, m *fleet.Machine) error {
 	if file == "" {
 		return err
 	}
-	return fmt.Errorf("machine %s cannot use its %s; see the install review for details", m.Name, file)
+	return fmt.Errorf("the %s is invalid for machine %s; see the install review for details", file, m.Name)
 }

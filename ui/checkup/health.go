@@ -35,9 +35,6 @@ func (v Verdict) withTrial(t *wire.Trial) Verdict {
 // String is the verdict in words.
 func (v Verdict) String() string {
 	word := string(v.Grade)
-	if v.Grade == wire.GradeUnknown {
-		word = "could not tell"
-	}
 	if v.Reason == "" {
 		return word
 	}

@@ -106,7 +106,7 @@ func (m *merged) checkRepeatedKeys(p part, text string, root *node) {
 			continue
 		}
 		if seen[found[1]] {
-			m.warn(p, i+1, "duplicate key %.60s, and cloud-init uses only the last value: merge the two", found[1])
+			m.warn(p, i+1, "duplicate key %.60s: cloud-init uses only the last value, so merge the two entries", found[1])
 		}
 		seen[found[1]] = true
 	}
@@ -163,7 +163,7 @@ func (m *merged) checkCommand(p part, key string, command *node) (runs bool) {
 	case kindOf(command) == isList:
 		for _, argument := range items(command) {
 			if isAltered(argument) {
-				m.warn(p, argument.at.line, "YAML reads an argument in %s as %s, so the command gets different text: quote the argument",
+				m.warn(p, argument.at.line, "YAML parses an argument in %s as %s, which changes its value: quote the argument",
 					key, typeName(argument))
 			}
 		}

@@ -161,7 +161,7 @@ func (t *topology) checkDevice(d *device) {
 	}
 	isMade := slices.Contains([]string{"bonds", "bridges", "vlans", "vrfs", "tunnels"}, d.section)
 	if (isMade && len(d.key) > longestInterfaceName) || len(read(d.get("set-name"))) > longestInterfaceName {
-		t.warn(d.at, "Linux limits interface names to %d characters, so %.60s will be missing: shorten the name", longestInterfaceName, d.key)
+		t.warn(d.at, "Linux limits interface names to %d characters, so %.60s will not be created: shorten the name", longestInterfaceName, d.key)
 	}
 }
 

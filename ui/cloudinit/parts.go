@@ -237,7 +237,7 @@ func (m *merged) addWarning(p part, line int, text string) {
 	case len(m.warnings) < mostWarnings:
 		m.warnings = append(m.warnings, w)
 	case len(m.warnings) == mostWarnings:
-		m.warnings = append(m.warnings, Warning{Text: "more warnings are not shown: fix these first to see the rest"})
+		m.warnings = append(m.warnings, Warning{Text: "further warnings are not shown; fix the warnings above to see the rest"})
 	}
 }
 

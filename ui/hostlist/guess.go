@@ -67,9 +67,9 @@ func (r *reader) guessColumns(l layout, names []string) error {
 	switch {
 	case len(told) == 0:
 	case l.header.line > 0:
-		r.warn("the header on line %d was not recognized; using %s; map the columns if this is incorrect", l.header.line, strings.Join(told, ", "))
+		r.warn("the header on line %d was not recognized, so the import uses %s; map the columns if this is incorrect", l.header.line, strings.Join(told, ", "))
 	default:
-		r.warn("the list has no header; using %s; add a header if this is incorrect", strings.Join(told, ", "))
+		r.warn("the list has no header, so the import uses %s; add a header if this is incorrect", strings.Join(told, ", "))
 	}
 	return nil
 }

@@ -108,7 +108,7 @@ func joined(rows []Row) Row {
 	}
 	host.Warnings = append(host.Warnings, fmt.Sprintf("the entries on %s were merged as NICs of the same machine", lineList(lines)))
 	if unused := all.applyTo(&host.Host); len(unused) > 0 {
-		host.Warnings = append(host.Warnings, "skipped IP addresses that have no separate NIC: "+quoteAll(unused))
+		host.Warnings = append(host.Warnings, "skipped extra IP addresses because each NIC can have only one: "+quoteAll(unused))
 	}
 	if main := slices.IndexFunc(rows, func(row Row) bool { return same(row.IP(), host.IP()) }); main >= 0 {
 		host.DNS = rows[main].DNS

@@ -30,7 +30,7 @@ func (w *walker) useMAASLinks(entry node) {
 	m := &maasMachine{reader: w.reader, byName: map[string]node{}, dns: map[string][]node{}}
 	m.readInterfaces(boot, set)
 	if unused := m.links.applyTo(&m.host); len(unused) > 0 {
-		w.warn("line %d: skipped IP addresses that have no separate NIC: %s", entry.line, quoteAll(unused))
+		w.warn("line %d: skipped extra IP addresses because each NIC can have only one: %s", entry.line, quoteAll(unused))
 	}
 	h := m.host
 	w.leaves = slices.DeleteFunc(w.leaves, func(l leaf) bool {

@@ -104,7 +104,7 @@ func (s *Source) parse(name, text string) {
 		decoder{s, name}.site(root)
 	}
 	if s.kindsRead == before {
-		s.Gaps = append(s.Gaps, Gap{name, "declares nothing; add content, or remove the file"})
+		s.Gaps = append(s.Gaps, Gap{name, "contains no configuration; add content, or remove the file"})
 	}
 	if fault != nil {
 		s.refuse(Place{name, fault.Line, fault.Column}, "%s", fault.Text)

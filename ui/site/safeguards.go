@@ -116,7 +116,7 @@ func (Preset) Safeguards() safeguards[Preset] {
 func (Profile) Safeguards() safeguards[Profile] {
 	needsNoApproval := func(p *Profile) bool { return p.Erases != nil && !*p.Erases }
 	runs := func(was, is *Profile) string {
-		return when(needsNoApproval(was) && needsNoApproval(is), "changes what machines boot without an approval")
+		return when(needsNoApproval(was) && needsNoApproval(is), "changes a boot profile that runs without approval")
 	}
 	return safeguards[Profile]{
 		"erases": func(_, is *Profile) string {
@@ -147,7 +147,7 @@ func (Pool) Safeguards() safeguards[Pool] {
 			return when(is.Erase == string(wire.EraseClear), "machines are erased less thoroughly between holders")
 		},
 		"machines": func(was, is *Pool) string {
-			return when(!hasAll(is.Machines, was.Machines), "any operator can use the machines that leave the pool")
+			return when(!hasAll(is.Machines, was.Machines), "machines removed from the pool become available to any operator")
 		},
 		"name": nil, "longest_hours": nil,
 	}

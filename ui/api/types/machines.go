@@ -34,7 +34,7 @@ type Machine struct {
 	TaskID      string             `json:"task_id" doc:"ID of the open task, or else the most recent task"`
 	Installed   *fleet.Installed   `json:"installed"`
 	Erased      *Erased            `json:"erased,omitempty" doc:"Details of the last erase. Present while the machine is erased and has no OS"`
-	ErasedDisks []fleet.ErasedDisk `json:"erased_disks,omitempty" doc:"Erase status of each disk, combining the last erase and those directly before it. Only present with erased"`
+	ErasedDisks []fleet.ErasedDisk `json:"erased_disks,omitempty" doc:"Erase status of each disk, combined across consecutive erases. Only present if erased is set"`
 	Protected   bool               `json:"protected" doc:"Whether the machine is protected from installs"`
 	Held        *fleet.Held        `json:"held" doc:"Why the machine is blocked from booting the agent again"`
 	Unfinished  bool               `json:"unfinished" doc:"An install started but did not finish, so the disk will not boot"`

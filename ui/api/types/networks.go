@@ -91,7 +91,7 @@ type SubnetResult struct {
 
 // SubnetSettingChange is a setting whose value or source changes.
 type SubnetSettingChange struct {
-	Key    string `json:"key" doc:"A setting's key, or via"`
+	Key    string `json:"key" doc:"Name of the changed setting, or via if the serving interfaces changed"`
 	From   string `json:"from"`
 	To     string `json:"to"`
 	Source string `json:"source" enum:"default,file,cluster" doc:"Source of the new value"`

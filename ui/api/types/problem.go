@@ -17,7 +17,7 @@ type Problem struct {
 	Changed []string `json:"changed,omitempty" doc:"For 412 responses, the changes since the review"`
 	TaskID  string   `json:"task_id,omitempty" doc:"For 409 responses from POST /tasks, the ID of the machine's open task"`
 
-	Columns []HostColumn `json:"columns,omitempty" doc:"For 400 responses from POST /machines/import, the host list columns, if mapping them may fix the error"`
+	Columns []HostColumn `json:"columns,omitempty" doc:"Host list columns. Included in a 400 response from POST /machines/import if a column mapping may fix the error"`
 	Reason  string       `json:"reason,omitempty" doc:"Same as detail, without the hint about the --column CLI flag. Only present with columns, if detail includes that hint"`
 
 	PrepareFlags []string `json:"prepare_flags,omitempty" doc:"Flags for lpmos image prepare that the error message recommends"`

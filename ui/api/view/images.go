@@ -36,7 +36,7 @@ func mirrorText(f *wire.ImageFacts) string {
 	case f.Config == wire.ConfigFlatcar:
 		return "not possible: Flatcar only boots from a single disk"
 	case f.Config.Talos():
-		return "not from an image: use a boot profile so that Talos installs itself on the mirror"
+		return "not possible from an image: use a boot profile so that Talos installs itself on the mirror"
 	case f.Preparation != nil && f.Preparation.NoMirror != "" && f.OS != "":
 		return "not ready: the image cannot be mirrored because " + f.Preparation.NoMirror
 	case f.NoMirror != "":

@@ -145,7 +145,7 @@ func (l Presenter) unapprovedWait(m *fleet.Machine, t *fleet.Task, image fleet.C
 	if wait == "" {
 		return "", ""
 	}
-	return types.PhaseWaiting, "waiting for approval; wait until " + wait + ", because an earlier approval may expire"
+	return types.PhaseWaiting, "waiting for approval; to keep the approval from expiring, wait until " + wait + " before you approve"
 }
 
 // restartWait is for a server that keeps running although its task allows a restart.

@@ -27,7 +27,7 @@ func setupText(f *wire.ImageFacts) string {
 	case wire.ConfigWindows:
 		text = "Windows, which ignores LPMOS settings unless cloudbase-init is installed (not checked)"
 	case wire.ConfigNone:
-		text = "nothing, so the hostname, SSH keys and network settings will not be applied"
+		text = "no first-boot tool, so the hostname, SSH keys and network settings will not be applied"
 	}
 	if f.ConfigNote != "" {
 		text += ": " + f.ConfigNote

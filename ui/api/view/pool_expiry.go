@@ -12,7 +12,7 @@ import (
 // lacks its pool's approval. Whatever lifts one of these has to show it. It is empty if there is no such erase.
 func PendingErase(m *fleet.Machine, now time.Time) string {
 	if m.PoolState() == fleet.PoolReturning && m.IsPutAside() {
-		return fmt.Sprintf("%s is returning to pool %s, and will be shut down and ERASED as soon as it is in service and "+
+		return fmt.Sprintf("%s is being returned to pool %s, and will be shut down and ERASED as soon as it is in service and "+
 			"unprotected; to keep its data, an admin must reassign it first", m.Name, m.Membership.Pool)
 	}
 	a := m.Allocation()

@@ -48,7 +48,7 @@ func InstallSettings(sp fleet.Spec, img *fleet.Image, m *fleet.Machine, p *wire.
 	case sp.Network == nil && m.Inventory.HostNetwork() == nil:
 		v.NetworkText = "same as now: " + m.Inventory.Uplink.String()
 	default:
-		v.NetworkText = "carried over (see the plan notes)"
+		v.NetworkText = "current settings are kept (see the plan notes)"
 	}
 	return &v
 }
