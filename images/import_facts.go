@@ -109,7 +109,7 @@ func fits(r io.ReaderAt, t *disk.Table, size int64, facts *wire.ImageFacts) erro
 	w := disk.Target{Size: target, Image: size, Seed: int64(wire.SeedStart(uint64(target), t.Kind, t.Sector))}
 	_, err := disk.Fit(head, t, w)
 	if errors.Is(err, disk.ErrFull) {
-		facts.NoSeed = "its partition table is full"
+		facts.NoSeed = "the partition table is full"
 		w.NoSeed = true
 		_, err = disk.Fit(head, t, w)
 	}
@@ -174,27 +174,27 @@ func (l *inspector) at(i int, p disk.Partition) error {
 func (l *inspector) root() (number int, why string) {
 	last := l.last()
 	if last < 0 {
-		return 0, "the image has none"
+		return 0, "the image has no partitions"
 	}
 	p, fs := l.table.Partitions[last], l.facts.Partitions[last]
 	name := fmt.Sprintf("partition %d (%s)", p.Number, cmp.Or(fs.FSLabel, fs.Label, fs.Filesystem, fs.Type))
 	switch {
 	case l.setup != "":
-		return 0, "the system lays out the disk itself when it first starts (" + l.setup + ")"
+		return 0, "the OS partitions the disk itself at first boot (" + l.setup + ")"
 	case l.table.Kind == "mbr" && p.Number > 4:
-		return 0, "the last, " + name + ", is a logical one"
+		return 0, "the image ends with " + name + ", which is a logical partition"
 	case p.Type == "Linux root":
 		return p.Number, ""
 	case slices.Contains(l.systems, last):
 		return p.Number, ""
 	case l.elsewhere() > 0:
-		return 0, fmt.Sprintf("the root, partition %d, stays as small as the image has it, because %s lies behind it", l.elsewhere(), name)
+		return 0, fmt.Sprintf("root partition %d keeps its original size because it is followed by %s", l.elsewhere(), name)
 	case p.Type != "Linux" && p.Type != "Linux LVM":
-		return 0, "the last, " + name + ", is not a root file system of Linux"
+		return 0, "the image ends with " + name + ", which is not a Linux root filesystem"
 	case l.only(last) || slices.Contains([]string{"xfs", "btrfs", "lvm2", "ext4", "ext3", "ext2", "f2fs"}, fs.Filesystem):
 		return p.Number, ""
 	}
-	return 0, "the last, " + name + ", is not a root file system"
+	return 0, "the image ends with " + name + ", which is not a root filesystem"
 }
 
 // last is the place in the table of the partition that lies last on the disk, or -1.

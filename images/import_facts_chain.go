@@ -23,7 +23,7 @@ func (l *inspector) bootChain(arch string) error {
 	img := bootmenu.Image{Arch: cmp.Or(arch, "amd64"), Bytes: budget, Volumes: l.volumes(budget)}
 	esp, loader := uefiLoader(img)
 	if esp == nil {
-		chain.Unchecked = "it has no EFI system partition that can be read"
+		chain.Unchecked = "the image has no readable EFI system partition"
 		return budget.Err()
 	}
 	files, err := bootmenu.ChainOnUEFI(img, esp, loader)
@@ -64,7 +64,7 @@ func readProgram(image io.ReaderAt, f bootmenu.File) ([]byte, error) {
 		return f.Files.ReadFile(f.Path, maxBootProgram)
 	}
 	if file.Size() > maxBootProgram {
-		return nil, fmt.Errorf("it is larger than %d MiB", maxBootProgram>>20)
+		return nil, fmt.Errorf("the file is larger than %d MiB", maxBootProgram>>20)
 	}
 	contents := make([]byte, file.Size())
 	_, err = extentReader{image, file.Extents}.ReadAt(contents, 0)

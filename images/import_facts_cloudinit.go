@@ -28,7 +28,7 @@ func (l *inspector) cloudInit() {
 		config, err = readCloudConfig(l.system)
 	}
 	if err != nil {
-		f.ConfigNote = disk.Clean("its cloud-init could not be checked: " + err.Error())
+		f.ConfigNote = disk.Clean("cloud-init could not be checked: " + err.Error())
 		return
 	}
 	if why := l.cloudInitOff(config); why != "" {
@@ -52,11 +52,11 @@ func hasCloudInit(root fileTree) (bool, error) {
 func (l *inspector) withoutCloudInit() (config wire.Configurer, note string) {
 	switch {
 	case l.setup == "Ignition":
-		return wire.ConfigNone, "it has Ignition, in a layout other than those of Fedora CoreOS and Flatcar"
+		return wire.ConfigNone, "the image uses Ignition, but not with a Fedora CoreOS or Flatcar layout"
 	case hasFile(l.system, "etc/tiny-cloud.conf"):
-		return "", "it has Tiny Cloud, which reads a part of what cloud-init reads"
+		return "", "the image uses Tiny Cloud, which supports only some cloud-init settings"
 	}
-	return wire.ConfigNone, "it has no cloud-init"
+	return wire.ConfigNone, "cloud-init is not installed"
 }
 
 var identifyOff = regexp.MustCompile(`(?m)^policy:\s*["']?disabled`)
@@ -64,7 +64,7 @@ var identifyOnly = regexp.MustCompile(`(?m)^datasource:\s*["']?(\w{1,32})`)
 
 // cloudInitOff says why cloud-init will not read the seed, or returns "".
 func (l *inspector) cloudInitOff(config cloudConfig) string {
-	const disabled, limited = "its cloud-init is disabled by %s", "its cloud-init looks only for %s, not for NoCloud (%s)"
+	const disabled, limited = "cloud-init is disabled by %s", "cloud-init uses only %s, not NoCloud (%s)"
 	identify, _ := l.system.ReadFile("etc/cloud/ds-identify.cfg", maxCloudConfig) // few systems have it
 	only := identifyOnly.FindSubmatch(identify)
 	named := l.kernelArg("ds")
@@ -73,19 +73,19 @@ func (l *inspector) cloudInitOff(config cloudConfig) string {
 	case hasFile(l.system, "etc/cloud/cloud-init.disabled"):
 		return fmt.Sprintf(disabled, "/etc/cloud/cloud-init.disabled")
 	case l.kernelArg("cloud-init") == "disabled":
-		return fmt.Sprintf(disabled, "cloud-init=disabled on the kernel line")
+		return fmt.Sprintf(disabled, "cloud-init=disabled on the kernel command line")
 	case identifyOff.Match(identify):
 		return fmt.Sprintf(disabled, "/etc/cloud/ds-identify.cfg")
 	case masked(l.system):
 		return fmt.Sprintf(disabled, "a masked unit in /etc/systemd/system")
 	case named != "" && !isNoCloud(named):
-		return fmt.Sprintf(limited, named, "ds= on the kernel line")
+		return fmt.Sprintf(limited, named, "ds= on the kernel command line")
 	case only != nil && !isNoCloud(string(only[1])):
 		return fmt.Sprintf(limited, only[1], "/etc/cloud/ds-identify.cfg")
 	case named == "" && len(sources.values) > 0 && !slices.ContainsFunc(sources.values, isNoCloud):
 		return fmt.Sprintf(limited, disk.Clean(strings.Join(sources.values, ", ")), "datasource_list in "+sources.file)
 	case label.file != "" && !strings.EqualFold(label.text(), "cidata"):
-		return "its cloud-init does not look for a volume labelled cidata (fs_label in " + label.file + ")"
+		return "cloud-init does not look for a volume labeled cidata (fs_label in " + label.file + ")"
 	}
 	return ""
 }
@@ -177,17 +177,17 @@ func (c cloudConfig) ignores() string {
 	var found []string
 	switch {
 	case c["network.config"].text() == "disabled":
-		found = append(found, "the network settings, which "+c["network.config"].file+" switches off")
+		found = append(found, "the network settings (disabled in "+c["network.config"].file+")")
 	case c["network.version"].file != "":
-		found = append(found, "the network settings, since "+c["network.version"].file+" has its own")
+		found = append(found, "the network settings (overridden by "+c["network.version"].file+")")
 	}
 	if keep := c["preserve_hostname"]; strings.EqualFold(keep.text(), "true") {
-		found = append(found, "the host name, since "+keep.file+" sets preserve_hostname")
+		found = append(found, "the hostname ("+keep.file+" sets preserve_hostname)")
 	}
 	if len(found) == 0 {
 		return ""
 	}
-	return "its cloud-init ignores " + strings.Join(found, ", and ")
+	return "cloud-init ignores " + strings.Join(found, " and ")
 }
 
 // user is the account that gets the seed's keys, or "".

@@ -38,9 +38,9 @@ func talos(platform string) (config wire.Configurer, note string) {
 	case "metal":
 		return wire.ConfigTalosMetal, ""
 	case "":
-		return wire.ConfigTalos, "its platform could not be read, and only the nocloud image of Talos takes what LPMOS writes"
+		return wire.ConfigTalos, "the Talos platform could not be detected, and LPMOS can configure only the nocloud image"
 	}
-	return wire.ConfigNone, "it is Talos for the platform " + platform + ", not for nocloud"
+	return wire.ConfigNone, "this Talos image is for the " + platform + " platform, not nocloud"
 }
 
 // windows reports whether the image has the loader of Windows, or its file system and none of Linux.

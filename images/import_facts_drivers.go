@@ -20,16 +20,16 @@ func (l *inspector) drivers() {
 	switch {
 	case f.Unchecked == "":
 	case f.Config == wire.ConfigWindows:
-		f.Unchecked = "it is not Linux"
+		f.Unchecked = "the OS is not Linux"
 	case f.Config.Talos():
-		f.Unchecked = "Talos keeps them in its initramfs"
+		f.Unchecked = "Talos keeps its drivers in the initramfs"
 	case l.system == nil:
 		f.Unchecked = l.whyNoSystem()
 	}
 }
 
 // noModules is Unchecked until a list of modules has been found.
-const noModules = "no list of kernel modules was found in it"
+const noModules = "no kernel module list was found in the image"
 
 // readKernel notes the newest kernel that has a list of modules, and what it lacks. Of a separate
 // /boot, only the kernel's release can be had.
@@ -45,7 +45,7 @@ func (l *inspector) readKernel(tree fileTree) {
 		}
 		f.Kernel = disk.Clean(release)
 		if err != nil {
-			f.Unchecked = disk.Clean("its list of kernel modules could not be read: " + err.Error())
+			f.Unchecked = disk.Clean("the kernel module list could not be read: " + err.Error())
 		} else if len(modules) > 0 {
 			l.modules, f.Lacks, f.Unchecked = tree, lacks(modules), ""
 		}

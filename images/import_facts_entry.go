@@ -45,11 +45,11 @@ func (l *inspector) defaultEntry(img bootmenu.Image, esp *bootmenu.Volume, loade
 	f := l.facts
 	switch {
 	case !f.BIOS && !f.UEFI:
-		return bootmenu.Entry{}, errors.New("it has no loader")
+		return bootmenu.Entry{}, errors.New("the image has no bootloader")
 	case !f.UEFI:
 		return bootmenu.OnBIOS(img)
 	case esp == nil:
-		return bootmenu.Entry{}, errors.New("it has no EFI system partition that can be read")
+		return bootmenu.Entry{}, errors.New("the image has no readable EFI system partition")
 	}
 	entry, err := bootmenu.OnUEFI(img, esp, loader)
 	if err != nil || !f.BIOS {
@@ -57,7 +57,7 @@ func (l *inspector) defaultEntry(img bootmenu.Image, esp *bootmenu.Volume, loade
 	}
 	onBIOS, err := bootmenu.OnBIOS(img)
 	if err == nil && !onBIOS.Same(entry) {
-		err = errors.New("it starts one kernel, initramfs or kernel line on BIOS and another on UEFI")
+		err = errors.New("the kernel, initramfs or kernel command line differs between BIOS and UEFI")
 	}
 	return entry, err
 }
@@ -67,13 +67,13 @@ func (l *inspector) needsItsLoader() error {
 	bsd := slices.ContainsFunc(l.facts.Partitions, func(p wire.Partition) bool { return strings.Contains(p.Type, "BSD") })
 	switch {
 	case l.setup == "Ignition":
-		return errors.New("its loader tells Ignition that it is the first boot")
+		return errors.New("Ignition relies on the bootloader to signal the first boot")
 	case l.setup == "Talos":
-		return errors.New("it is Talos, whose loader decides how it starts")
+		return errors.New("Talos must boot through its own bootloader")
 	case l.facts.Config == wire.ConfigWindows:
-		return errors.New("it is Windows")
+		return errors.New("the OS is Windows")
 	case bsd && l.system == nil:
-		return errors.New("it is a BSD")
+		return errors.New("the OS is BSD")
 	}
 	return nil
 }

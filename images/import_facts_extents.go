@@ -18,28 +18,28 @@ import (
 // locateEntry finds the bytes of an entry's files, and checks that the agent could start them.
 func locateEntry(img bootmenu.Image, entry bootmenu.Entry) (*wire.BootEntry, error) {
 	if len(entry.Args) > wire.MaxEntryArgs {
-		return nil, fmt.Errorf("its kernel line has %d bytes, over the limit of %d", len(entry.Args), wire.MaxEntryArgs)
+		return nil, fmt.Errorf("the kernel command line is %d bytes, which exceeds the limit of %d", len(entry.Args), wire.MaxEntryArgs)
 	}
 	if strings.ContainsFunc(entry.Args, func(c rune) bool { return c < ' ' || c > '~' }) {
-		return nil, errors.New("its kernel line is not printable ASCII")
+		return nil, errors.New("the kernel command line is not printable ASCII")
 	}
 	var files []wire.ImageFile
 	extents, size := 0, uint64(0)
 	for _, f := range append([]bootmenu.File{entry.Kernel}, entry.Initrds...) {
 		file, err := locateFile(f)
 		if err != nil {
-			return nil, fmt.Errorf("its %s cannot be taken from the disk: %w", f.Path, err)
+			return nil, fmt.Errorf("cannot read %s directly from the disk: %w", f.Path, err)
 		}
 		if file.Size() == 0 && len(files) > 0 { // an empty initrd adds nothing
 			continue
 		}
 		files, extents, size = append(files, file), extents+len(file.Extents), size+file.Size()
 		if size > wire.MaxEntryBytes {
-			return nil, fmt.Errorf("its kernel and initramfs have more than %d MiB", wire.MaxEntryBytes>>20)
+			return nil, fmt.Errorf("the kernel and initramfs exceed the limit of %d MiB", wire.MaxEntryBytes>>20)
 		}
 	}
 	if extents > wire.MaxEntryExtents {
-		return nil, fmt.Errorf("its kernel and initramfs lie in %d pieces, over the limit of %d", extents, wire.MaxEntryExtents)
+		return nil, fmt.Errorf("the kernel and initramfs have %d extents, which exceeds the limit of %d", extents, wire.MaxEntryExtents)
 	}
 	if err := checkKernel(img.Arch, extentReader{img.Bytes, files[0].Extents}); err != nil {
 		return nil, err
@@ -49,7 +49,7 @@ func locateEntry(img bootmenu.Image, entry bootmenu.Entry) (*wire.BootEntry, err
 		sum := crc32.NewIEEE()
 		n, err := io.CopyBuffer(sum, io.NewSectionReader(extentReader{img.Bytes, file.Extents}, 0, int64(file.Size())), buffer)
 		if err != nil || uint64(n) != file.Size() {
-			return nil, fmt.Errorf("its %s cannot be read to its end", file.Path)
+			return nil, fmt.Errorf("cannot read all of %s", file.Path)
 		}
 		files[i].CRC32 = sum.Sum32()
 	}
@@ -125,7 +125,7 @@ func (r extentReader) ReadAt(b []byte, off int64) (n int, err error) {
 func checkKernel(arch string, kernel io.ReaderAt) error {
 	head := make([]byte, 1024)
 	if _, err := kernel.ReadAt(head, 0); err != nil {
-		return errors.New("its kernel is too short to be one")
+		return errors.New("the kernel file is too short to be valid")
 	}
 	switch arch {
 	case "amd64":
@@ -133,14 +133,14 @@ func checkKernel(arch string, kernel io.ReaderAt) error {
 		le := binary.LittleEndian
 		if string(head[0x1fe:0x200]) != "\x55\xaa" || string(head[0x202:0x206]) != "HdrS" || le.Uint16(head[0x206:]) < 0x20c ||
 			head[0x211]&loadedHigh == 0 || head[0x236]&anywhereIn64Bits != anywhereIn64Bits {
-			return errors.New("its kernel is not a relocatable 64-bit bzImage, which kexec needs")
+			return errors.New("the kernel is not a relocatable 64-bit bzImage, which kexec requires")
 		}
 	case "arm64":
 		if string(head[0x38:0x3c]) != "ARM\x64" {
-			return errors.New("its kernel is not an uncompressed Image, which kexec needs on arm64")
+			return errors.New("the kernel is not an uncompressed Image, which kexec requires on arm64")
 		}
 	default:
-		return errors.New("it is for " + arch)
+		return errors.New("unsupported architecture " + arch)
 	}
 	return nil
 }

@@ -20,7 +20,7 @@ const (
 	maxInitramfsFiles    = 100_000
 )
 
-var errInitramfs = errors.New("it is no initramfs that can be read")
+var errInitramfs = errors.New("not a readable initramfs")
 
 // findInitramfs is readInitramfs for an image whose loader could not be followed.
 func (l *inspector) findInitramfs(volumes []*bootmenu.Volume) map[string]bool {

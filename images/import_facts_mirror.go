@@ -30,29 +30,29 @@ func (l *inspector) whyNoMirror() string {
 	f := l.facts
 	switch {
 	case f.Config.Ignition() || f.Config.Talos():
-		return "its system lays out the disk itself"
+		return "the OS partitions the disk itself"
 	case f.Config == wire.ConfigWindows:
-		return "it is not Linux"
+		return "the OS is not Linux"
 	case l.system == nil:
 		return l.whyNoSystem()
 	case f.Table != "gpt":
-		return "its partition table is not a GPT"
+		return "the partition table is not GPT"
 	case f.Partitions[l.systems[0]].Filesystem == "lvm2":
-		return "its root is on LVM"
+		return "the root filesystem is on LVM"
 	case !hasFile(l.system, strings.TrimPrefix(wire.MirrorMark, "/")):
-		return "it has not been prepared"
+		return "the image was not prepared for mirroring"
 	case !slices.Contains(f.Tools, wire.ToolMdadm):
-		return "it has no mdadm"
+		return "mdadm is not installed"
 	case l.rootByDisk != "":
-		return "its loader names the root on one disk: " + l.rootByDisk
+		return "the bootloader ties the root filesystem to a single disk: " + l.rootByDisk
 	}
 	for _, e := range l.fstab {
 		number := l.partitionOf(e)
 		switch {
 		case e.path == "" && number > 0:
-			return fmt.Sprintf("it swaps to partition %d, which would not be mirrored", number)
+			return fmt.Sprintf("swap partition %d would not be mirrored", number)
 		case strings.HasPrefix(e.tag, "PART") && number > 0, e.tag == "" && diskDevice.MatchString(e.value):
-			return "its fstab names a partition of one disk: " + e.source()
+			return "/etc/fstab refers to a partition on a single disk: " + e.source()
 		}
 	}
 	for _, p := range l.table.Partitions {
@@ -70,13 +70,13 @@ func (l *inspector) whyNoArray(p disk.Partition) string {
 	switch {
 	case mount == "" && (p.ESP() || p.Type == "Linux extended boot"):
 		// systemd would find it by its type, and updates of the loader would reach one disk at most.
-		return fmt.Sprintf("its fstab does not mount partition %d, which it boots from", p.Number)
+		return fmt.Sprintf("/etc/fstab does not mount boot partition %d", p.Number)
 	case mount == "":
 		return ""
 	case size == 0:
-		return fmt.Sprintf("the size of the file system of partition %d (%s) is not known", p.Number, mount)
+		return fmt.Sprintf("the filesystem size of partition %d (%s) is unknown", p.Number, mount)
 	case p.Size < wire.MirrorRoom || size > uint64(p.Size-wire.MirrorRoom):
-		return fmt.Sprintf("the file system of partition %d (%s) leaves no room for an array's superblock", p.Number, mount)
+		return fmt.Sprintf("the filesystem on partition %d (%s) leaves no room for a RAID superblock", p.Number, mount)
 	}
 	return ""
 }

@@ -63,9 +63,9 @@ func openTrees(kind string, r *io.SectionReader) ([]fileTree, error) {
 	case "lvm2":
 		return openLVM(r)
 	case "luks":
-		return nil, errors.New("it is encrypted")
+		return nil, errors.New("the volume is encrypted")
 	case "zfs", "ufs", "f2fs", "squashfs", "erofs", "bcachefs", "md":
-		return nil, errors.New("only ext, xfs, btrfs and LVM are read")
+		return nil, errors.New("only ext, xfs, btrfs and LVM are supported")
 	}
 	return nil, nil
 }
@@ -85,7 +85,7 @@ func openLVM(pv *io.SectionReader) (trees []fileTree, problem error) {
 		trees, problem = append(trees, found...), cmp.Or(problem, err)
 	}
 	if len(trees) == 0 && problem == nil {
-		return nil, errors.New("it has no linear volume with a file system")
+		return nil, errors.New("no linear logical volume contains a filesystem")
 	}
 	return trees, problem
 }
@@ -116,7 +116,7 @@ func (l *inspector) search(i int, tree fileTree) error {
 
 // whyNoSystem is the reason why no root was found.
 func (l *inspector) whyNoSystem() string {
-	return cmp.Or(l.unread, "no root file system of Linux was found in it")
+	return cmp.Or(l.unread, "no Linux root filesystem was found in the image")
 }
 
 func osRelease(tree fileTree) ([]byte, error) {

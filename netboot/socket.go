@@ -61,7 +61,7 @@ func listenUDPAt(ctx context.Context, device string, at netip.Addr, port int, sh
 		}
 		return nil, fmt.Errorf("UDP port %d on %s is in use%s: %s", port, device, heldBy("udp", port), hint)
 	case errors.Is(err, os.ErrPermission):
-		return nil, fmt.Errorf("UDP port %d on %s: not permitted; run as root or grant the binary cap_net_bind_service, cap_net_raw and cap_net_broadcast", port, device)
+		return nil, fmt.Errorf("UDP port %d on %s: %w; run as root or grant the binary cap_net_bind_service, cap_net_raw and cap_net_broadcast", port, device, unix.EPERM)
 	case err != nil:
 		return nil, fmt.Errorf("UDP port %d on %s: %w", port, device, err)
 	}

@@ -40,7 +40,7 @@ func (e *ATAError) Error() string {
 
 // ErrNoRegisters means that a command was not refused, but its result is not known. RAID controllers
 // and USB bridges do that.
-var ErrNoRegisters = errors.New("the controller does not pass on the disk's answer")
+var ErrNoRegisters = errors.New("the controller does not return the disk's ATA registers")
 
 // ATAPassThrough is the opcode of the SCSI command that carries an ATA command.
 const ATAPassThrough = 0x85
@@ -126,10 +126,10 @@ func IdentifyATA(d SCSI) (*ATAIdentity, error) {
 	}
 	// Some bridges answer "good" to whatever they do not know.
 	if id.Model() == "" {
-		return nil, errors.New("the answer to IDENTIFY DEVICE is empty")
+		return nil, errors.New("empty IDENTIFY DEVICE response")
 	}
 	if hasChecksum := data[510] == 0xa5; hasChecksum && Checksum(data) != 0 {
-		return nil, errors.New("the answer to IDENTIFY DEVICE has a wrong checksum")
+		return nil, errors.New("checksum mismatch in the IDENTIFY DEVICE response")
 	}
 	return &id, nil
 }

@@ -72,7 +72,7 @@ func (s NVMeStatus) meaning() string {
 	case 0x004:
 		return "data transfer error"
 	case 0x005:
-		return "aborted, the power is failing"
+		return "aborted due to power loss"
 	case 0x006:
 		return "internal error"
 	case 0x007, 0x008, 0x021, 0x371:
@@ -84,9 +84,9 @@ func (s NVMeStatus) meaning() string {
 	case 0x015:
 		return "operation denied"
 	case NVMeSanitizeFailed:
-		return "a sanitize has failed"
+		return "sanitize failed"
 	case NVMeSanitizeInProgress:
-		return "a sanitize is in progress"
+		return "sanitize in progress"
 	case 0x020, 0x182:
 		return "write-protected"
 	case 0x023:
@@ -96,15 +96,15 @@ func (s NVMeStatus) meaning() string {
 	case 0x083:
 		return "reserved by another host"
 	case 0x084:
-		return "a format is in progress"
+		return "format in progress"
 	case 0x109:
 		return "unknown log page"
 	case 0x10a:
 		return "invalid format"
 	case 0x10b, 0x110, 0x111:
-		return "new firmware waits for a reset"
+		return "firmware activation requires a reset"
 	case 0x123:
-		return "its persistent memory region is enabled"
+		return "the persistent memory region is enabled"
 	case 0x280:
 		return "write fault"
 	case 0x281:
@@ -112,7 +112,7 @@ func (s NVMeStatus) meaning() string {
 	case 0x286:
 		return "access denied by a lock or the firmware"
 	case 0x370:
-		return "the path to it has failed"
+		return "host path error"
 	}
 	return ""
 }

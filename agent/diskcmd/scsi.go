@@ -52,7 +52,7 @@ func (e *SCSIError) Lost() bool { return e.Host != 0 || e.Driver != 0 }
 func (e *SCSIError) Error() string {
 	switch {
 	case e.Host == hostTimedOut:
-		return "no answer in time"
+		return "command timed out"
 	case e.Lost():
 		return fmt.Sprintf("host status 0x%02x, driver status 0x%02x", e.Host, e.Driver)
 	case e.Sense.empty():

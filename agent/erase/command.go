@@ -115,14 +115,14 @@ func (c *command) wasDoneBefore(last sanitizeStatus) bool {
 func (c *command) checkOffer() error {
 	switch offer := c.drive.Offer; {
 	case offer.TCG:
-		return errors.New("is not erased: it encrypts itself and is locked (TCG); unlock it or revert it with the PSID on its label, then retry")
+		return errors.New("was not erased: it is a locked self-encrypting drive (TCG); unlock it or revert it with the PSID on its label, then retry")
 	case offer.Locked:
-		return errors.New("is not erased: a password locks it; unlock it and retry, or destroy it")
+		return errors.New("was not erased: it is locked with a password; unlock it and retry, or destroy the disk")
 	case offer.Frozen && isSanitize(c.name):
-		err := errors.New("is not erased: the firmware has frozen it, so it refuses a sanitize; switch that off in the firmware's setup or plug the disk in again, then retry")
+		err := errors.New("was not erased: sanitize is frozen by the firmware; disable the freeze lock in the firmware setup or reseat the disk, then retry")
 		return &refusedError{err, "frozen by the firmware"}
 	case !slices.Contains(offer.Commands, c.name):
-		return &refusedError{fmt.Errorf("is not erased: it no longer offers %s; retry the task to get a new plan", c.name), "no longer offered"}
+		return &refusedError{fmt.Errorf("was not erased: it no longer supports %s; retry the task to get a new plan", c.name), "no longer offered"}
 	}
 	return nil
 }
@@ -134,7 +134,7 @@ func (c *command) issue(ctx context.Context) error {
 	}
 	if err := c.drive.start(c.name); err != nil {
 		c.noteStatus(err.Error())
-		return &refusedError{fmt.Errorf("is not erased: it has refused %s: %w; retry, or %s", c.name, err, useOverwrite), err.Error()}
+		return &refusedError{fmt.Errorf("was not erased: it rejected %s: %w; retry, or %s", c.name, err, useOverwrite), err.Error()}
 	}
 	if !isSanitize(c.name) {
 		c.noteStatus("NVMe status 0x0000")
@@ -145,10 +145,10 @@ func (c *command) issue(ctx context.Context) error {
 	case err != nil:
 		return err
 	case last.state == sanitizeFailed:
-		err = fmt.Errorf("is not erased: its sanitize has failed (%s), and it may refuse all use until one succeeds; retry, or destroy it", last.raw)
+		err = fmt.Errorf("was not erased: sanitize failed (%s), and the disk may be unusable until a sanitize succeeds; retry, or destroy the disk", last.raw)
 		return &refusedError{err, "failed: " + last.raw}
 	case last.state == sanitizeNever:
-		err = fmt.Errorf("is not erased: it has accepted the sanitize, but knows of none (%s); %s, or destroy it", last.raw, useOverwrite)
+		err = fmt.Errorf("was not erased: it accepted the sanitize command but never started it (%s); %s, or destroy the disk", last.raw, useOverwrite)
 		return &refusedError{err, "never begun: " + last.raw}
 	}
 	return nil
@@ -168,7 +168,7 @@ func (c *command) follow(ctx context.Context, patience int) (sanitizeStatus, err
 		}
 		switch {
 		case err != nil && silent == silentTicks:
-			problem := fmt.Errorf("does not say how its sanitize stands (%w); check its cable and retry, or %s", err, useOverwrite)
+			problem := fmt.Errorf("does not report its sanitize status (%w); check its cable and retry, or %s", err, useOverwrite)
 			return status, &refusedError{problem, "no status: " + err.Error()}
 		case err != nil:
 			silent++
@@ -185,7 +185,7 @@ func (c *command) follow(ctx context.Context, patience int) (sanitizeStatus, err
 		select {
 		case <-ticker.C:
 		case <-ctx.Done():
-			return status, errors.New("is not verified: the task was stopped, but a sanitize cannot be; the disk goes on by itself, and is unusable until it is done")
+			return status, errors.New("was not verified: the task was stopped, but a sanitize cannot be aborted; the disk is unusable until the sanitize finishes")
 		}
 	}
 }
@@ -221,11 +221,11 @@ func (j *job) readable() bool {
 func (j *job) regainSize() error {
 	if j.Device.Size() == 0 && j.Rescan != nil {
 		if err := j.Rescan(); err != nil {
-			return fmt.Errorf("is not verified: the kernel does not take it back after its sanitize (%w); netboot the machine again, then retry", err)
+			return fmt.Errorf("was not verified: the kernel failed to rescan it after the sanitize (%w); network boot the machine again, then retry", err)
 		}
 	}
 	if size := j.Device.Size(); uint64(size) != j.Plan.SizeBytes {
-		return fmt.Errorf("is not verified: it has %d bytes now; netboot the machine again, then retry", size)
+		return fmt.Errorf("was not verified: its size changed to %d bytes; network boot the machine again, then retry", size)
 	}
 	return nil
 }

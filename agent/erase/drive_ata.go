@@ -89,10 +89,10 @@ func (a ata) start(c wire.EraseCommand) (err error) {
 	case wire.CommandSanitizeCrypto:
 		_, err = a.send(ataFeatureCrypto, 0, ataKeyCrypto)
 	default:
-		err = fmt.Errorf("ATA has no command %q", c)
+		err = fmt.Errorf("ATA disks do not support %q", c)
 	}
 	if isAborted(err) { // the bit that says "frozen" is lost in the fixed format of sense data
-		return fmt.Errorf("%w, as when frozen or blocked", err)
+		return fmt.Errorf("%w (possibly frozen or blocked)", err)
 	}
 	return err
 }

@@ -81,7 +81,7 @@ func (n *nvme) start(c wire.EraseCommand) error {
 	case wire.CommandSanitizeCrypto:
 		return n.sanitize(4)
 	}
-	return fmt.Errorf("NVMe has no command %q", c)
+	return fmt.Errorf("NVMe disks do not support %q", c)
 }
 
 // sanitize does not allow an unrestricted exit: if it fails, only another one opens the device again.

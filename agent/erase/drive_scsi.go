@@ -94,7 +94,7 @@ func (s scsi) start(c wire.EraseCommand) error {
 		action = scsiActionOverwrite
 		parameters = []byte{1, 0, 0, 4, 0, 0, 0, 0} // one pass with a pattern of four zeros
 	default:
-		return fmt.Errorf("SCSI has no command %q", c)
+		return fmt.Errorf("SCSI disks do not support %q", c)
 	}
 	cdb := []byte{scsiSanitize, scsiImmediate | action, 0, 0, 0, 0, 0, 0, byte(len(parameters)), 0}
 	_, err := s.send(diskcmd.SCSICommand{CDB: cdb, Out: parameters})

@@ -12,7 +12,7 @@ import (
 // provided that the plan says so. A disk that has lied, or that is locked, gets no such second way.
 
 // useOverwrite is the way on for a disk whose own command does not work.
-const useOverwrite = "have it overwritten (lpmos erase --command overwrite)"
+const useOverwrite = "overwrite it (lpmos erase --command overwrite)"
 
 // refusedError says that a disk has not carried out its own command.
 type refusedError struct {

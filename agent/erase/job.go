@@ -23,7 +23,7 @@ type job struct {
 type keptError struct{ evidence string }
 
 func (e *keptError) Error() string {
-	return "reported success, but " + e.evidence + "; do not trust it, and destroy it if its data must not leave"
+	return "reported success, but " + e.evidence + "; do not trust this disk, and destroy it if its data is sensitive"
 }
 
 // mediumError says that a write or a read has failed. An erase can also fail on a sound disk, which is locked or frozen.
@@ -38,14 +38,14 @@ func blamesDisk(err error) bool {
 
 // failure is the error of a disk that refused something. It continues a sentence that begins with the disk.
 func failure(did string, at int64, cause error) error {
-	return mediumError{fmt.Errorf("%s at byte %d (%w); check its cable and retry, or destroy it", did, at, cause)}
+	return mediumError{fmt.Errorf("%s at byte %d (%w); check its cable and retry, or destroy the disk", did, at, cause)}
 }
 
 // run does what needs no Drive.
 func (j *job) run(ctx context.Context) error {
 	switch {
 	case j.Broken != nil:
-		return fmt.Errorf("is not erased: %w", j.Broken)
+		return fmt.Errorf("was not erased: %w", j.Broken)
 	case j.Before.State == wire.EraseKeptData:
 		return j.keptBefore()
 	case j.Plan.Command == wire.CommandSignatures:
@@ -56,7 +56,7 @@ func (j *job) run(ctx context.Context) error {
 		j.turnToFallback("it takes no commands")
 		return j.overwrite(ctx)
 	}
-	return fmt.Errorf("is not erased: it takes no command %q, and nothing else was approved; retry the task to get a new plan", j.Plan.Command)
+	return fmt.Errorf("was not erased: it does not support %q, and no fallback was approved; retry the task to get a new plan", j.Plan.Command)
 }
 
 func (j *job) scattered() markers { return scattered(j.opt.TaskID, j.Plan.DiskID) }
@@ -64,7 +64,7 @@ func (j *job) scattered() markers { return scattered(j.opt.TaskID, j.Plan.DiskID
 // keptBefore repeats the verdict of an earlier boot: a power cut does not give a disk that lied another try.
 func (j *job) keptBefore() error {
 	j.row.change(func(e *wire.DiskErasure) { *e = j.Before })
-	return &keptError{fmt.Sprintf("it kept data (%d of %d markers) before the machine restarted", j.Before.MarkersLeft, j.Before.Markers)}
+	return &keptError{fmt.Sprintf("it still contained data (%d of %d markers) before the machine rebooted", j.Before.MarkersLeft, j.Before.Markers)}
 }
 
 // finish records how the work has ended.
@@ -95,4 +95,4 @@ func (j *job) finish(err error) {
 }
 
 // errStopped is for a disk whose command had not begun, or had not come far, when the task ended.
-var errStopped = errors.New("is not erased: the task was stopped, and its data is damaged but still there")
+var errStopped = errors.New("was not erased: the task was stopped; the data is damaged but may be recoverable")

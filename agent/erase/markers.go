@@ -102,7 +102,7 @@ func (j *job) plant(ctx context.Context, m markers) error {
 		}
 		m.fill(want, place)
 		if !bytes.Equal(found, want) {
-			return mediumError{fmt.Errorf("does not return what was written at byte %d, so no erase of it can be verified; destroy it if its data must not leave", place)}
+			return mediumError{fmt.Errorf("failed read-back verification at byte %d, so an erase cannot be verified; destroy the disk if its data is sensitive", place)}
 		}
 	}
 	if err := j.checkOtherPaths(m); err != nil {
@@ -120,7 +120,7 @@ func (j *job) checkOtherPaths(m markers) error {
 		other.DropCache()
 		_, err := other.ReadAt(block, m.places[0])
 		if err == nil && !m.remains(block, m.places[0]) { // a passive path cannot be read
-			return errors.New("is not erased: another disk has the same serial number, WWN and size; attach one at a time, and erase each")
+			return errors.New("was not erased: another disk has the same serial number, WWN and size; attach and erase the disks one at a time")
 		}
 	}
 	return nil
@@ -155,7 +155,7 @@ func (j *job) verify(m markers, wantZeros bool) error {
 func (j *job) judge(m markers, left int) error {
 	j.row.change(func(e *wire.DiskErasure) { e.MarkersLeft = left })
 	if left > 0 {
-		return &keptError{fmt.Sprintf("%d of %d markers are still there", left, len(m.places))}
+		return &keptError{fmt.Sprintf("%d of %d verification markers survived the erase", left, len(m.places))}
 	}
 	return nil
 }

@@ -71,7 +71,7 @@ func (j *job) zeroFrom(ctx context.Context, at int64) error {
 	j.row.advance(float64(at) / float64(size))
 	for at < size && bad < mostBadWrites {
 		if ctx.Err() != nil {
-			return fmt.Errorf("is not erased: the task was stopped, and the data from byte %d on (%d %%) is still there", at, 100-at*100/size)
+			return fmt.Errorf("was not erased: the task was stopped, and the data after byte %d (%d%%) remains", at, 100-at*100/size)
 		}
 		end := nextStop(at, size)
 		if err := j.zero(span{at, end}); err != nil {

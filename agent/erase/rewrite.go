@@ -29,7 +29,7 @@ func (j *job) verifyCommand(ctx context.Context) error {
 	j.opt.Logf("%s is unreadable after %s until it is rewritten; filling the disk with zeros", j.Name, j.Plan.Command)
 	err := j.zeroFrom(ctx, j.resumeAt(m))
 	if ctx.Err() != nil {
-		return errors.New("is not verified: the task was stopped, and it cannot be read until all of it is written; retry")
+		return errors.New("was not verified: the task was stopped, and the disk is unreadable until it is fully rewritten; retry the task")
 	}
 	if err != nil {
 		return err

@@ -100,7 +100,7 @@ func (j *job) checkZero(s span) error {
 			return failure("cannot be read back", at, err)
 		}
 		if !allZero(part) {
-			return &keptError{fmt.Sprintf("the old data after byte %d is still there", at)}
+			return &keptError{fmt.Sprintf("old data remains after byte %d", at)}
 		}
 	}
 	return nil

@@ -141,7 +141,7 @@ func (in *installer) openDrive(e *emptied) {
 		return
 	}
 	if err != nil {
-		e.Broken = fmt.Errorf("it cannot be asked for %s (%w); retry the task to get a new plan", e.Plan.Command, err)
+		e.Broken = fmt.Errorf("cannot send %s (%w); retry the task to get a new plan", e.Plan.Command, err)
 		return
 	}
 	e.Drive = drive
@@ -200,9 +200,9 @@ func (in *installer) claimOtherPath(e *emptied, c Candidate) {
 
 func brokenBecause(c Candidate, failed *wire.TaskError) string {
 	if c.ReadOnly {
-		return "it is write-protected; remove the protection and retry, or destroy it"
+		return "the disk is write-protected; disable write protection and retry, or destroy the disk"
 	}
-	return "it cannot be opened (" + failed.Details + "); check its cable and retry, or destroy it"
+	return "cannot open the disk (" + failed.Details + "); check its cable and retry, or destroy the disk"
 }
 
 // openAnyPath prefers a path by which the disk can be read, but takes one without: a disk in the middle

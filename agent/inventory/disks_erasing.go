@@ -59,7 +59,7 @@ type answer struct {
 }
 
 // errNoCommands means that a disk is sent no commands: it has none, or what stands between may fake them.
-var errNoCommands = errors.New("it takes no commands to erase itself")
+var errNoCommands = errors.New("the disk does not support hardware erase commands")
 
 // Drive opens a disk of this machine, by the kernel's name for it, for commands.
 func (ds *Drives) Drive(name string) (*erase.Drive, error) {

@@ -57,9 +57,9 @@ func tryDisk(ctx context.Context, d wire.Disk, open func(name string) (openDisk,
 	case inventory.Sanitizing(d):
 		return wire.Trial{Grade: wire.GradeUnknown, Reason: d.Contents.Unreadable}
 	case d.Erasing != nil && d.Erasing.Locked:
-		return wire.Trial{Grade: wire.GradeUnknown, Reason: "it is locked with a password"}
+		return wire.Trial{Grade: wire.GradeUnknown, Reason: "the disk is locked with a password"}
 	case d.Erasing != nil && d.Erasing.Remote:
-		return wire.Trial{Grade: wire.GradeUnknown, Reason: "it is not in this machine"}
+		return wire.Trial{Grade: wire.GradeUnknown, Reason: "the disk is not local to this machine"}
 	}
 	r := &reading{began: time.Now()}
 	ended := make(chan error, 1)
@@ -77,7 +77,7 @@ func tryDisk(ctx context.Context, d wire.Disk, open func(name string) (openDisk,
 	case errors.As(err, new(*readError)):
 		t.Grade, t.Reason = wire.GradeBad, err.Error()
 	case err != nil:
-		t.Grade, t.Reason = wire.GradeUnknown, "it could not be tested ("+err.Error()+")"
+		t.Grade, t.Reason = wire.GradeUnknown, "the disk could not be tested ("+err.Error()+")"
 	case silence >= stuck:
 		t.Grade, t.Reason = wire.GradeBad, fmt.Sprintf("it has not answered a read for %.0f s", silence.Seconds())
 	case t.Bytes == 0:

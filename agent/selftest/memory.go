@@ -75,7 +75,7 @@ func tryMemory(ctx context.Context, root string, size uint64, between func(block
 	case errors.String() != "":
 		t.Grade, t.Reason = wire.GradeBad, "the test brought "+errors.String()
 	case len(m.blocks) == 0:
-		t.Grade, t.Reason = wire.GradeUnknown, "too little of it is free for a test"
+		t.Grade, t.Reason = wire.GradeUnknown, "not enough free memory to run the test"
 	case t.Bytes == 0:
 		t.Grade, t.Reason = wire.GradeUnknown, endedEarly
 	}

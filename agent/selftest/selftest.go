@@ -35,4 +35,4 @@ func perSecond(bytes uint64, since time.Time) uint64 {
 	return uint64(float64(bytes) / max(time.Since(since), time.Microsecond).Seconds())
 }
 
-const endedEarly = "the check ended before it was tested"
+const endedEarly = "the hardware check ended before this test ran"

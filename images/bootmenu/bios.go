@@ -12,7 +12,7 @@ import (
 // followed, and all have to agree.
 func OnBIOS(img Image) (Entry, error) {
 	if !hasGRUBCore(img) {
-		return Entry{}, errors.New("its loader for BIOS is not GRUB 2")
+		return Entry{}, errors.New("the BIOS bootloader is not GRUB 2")
 	}
 	var starts []grubStart
 	for _, v := range img.Volumes {
@@ -30,7 +30,7 @@ func OnBIOS(img Image) (Entry, error) {
 		}
 	}
 	if len(starts) == 0 {
-		return Entry{}, errors.New("the menu of its GRUB for BIOS was not found")
+		return Entry{}, errors.New("the GRUB menu for BIOS was not found")
 	}
 	return agreed(starts, newGRUB(img).defaultEntry)
 }

@@ -100,9 +100,9 @@ func (f File) text() (string, error) {
 	case errors.Is(err, fs.ErrNotExist):
 		return "", fs.ErrNotExist
 	case err != nil:
-		return "", fmt.Errorf("its %s cannot be read: %v", f.Path, err)
+		return "", fmt.Errorf("cannot read %s: %v", f.Path, err)
 	case len(b) > maxText:
-		return "", fmt.Errorf("its %s is larger than %d KiB", f.Path, maxText>>10)
+		return "", fmt.Errorf("%s is larger than %d KiB", f.Path, maxText>>10)
 	}
 	return string(b), nil
 }
@@ -127,7 +127,7 @@ func agreed[Way any](ways []Way, follow func(Way) (Entry, error)) (Entry, error)
 		case i == 0:
 			first = entry
 		case !entry.Same(first):
-			return Entry{}, errors.New("it has several boot menus, which start different things")
+			return Entry{}, errors.New("the image has several boot menus with different default entries")
 		}
 	}
 	return first, nil
@@ -137,8 +137,8 @@ func agreed[Way any](ways []Way, follow func(Way) (Entry, error)) (Entry, error)
 const maxInitrds = 16
 
 var (
-	errWaits      = errors.New("its boot menu waits for a key")
-	errDeviceTree = errors.New("its boot entry brings a device tree")
-	errInitrds    = fmt.Errorf("its boot entry has more than %d initrds", maxInitrds)
-	errUKI        = errors.New("it starts a unified kernel image")
+	errWaits      = errors.New("the boot menu waits for a keypress")
+	errDeviceTree = errors.New("the boot entry loads a device tree")
+	errInitrds    = fmt.Errorf("the boot entry has more than %d initrds", maxInitrds)
+	errUKI        = errors.New("the image boots a unified kernel image")
 )

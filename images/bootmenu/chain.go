@@ -27,11 +27,11 @@ func ChainOnUEFI(img Image, esp *Volume, loader disk.Loader) (chain Chain, err e
 	file := File{esp, esp.Files, strings.ReplaceAll(loader.Path, `\`, "/")}
 	first, err := file.Files.ReadFile(file.Path, maxLoader)
 	if err != nil {
-		return chain, fmt.Errorf("its %s cannot be read: %w", file.Path, err)
+		return chain, fmt.Errorf("cannot read %s: %w", file.Path, err)
 	}
 	chain.Bootloaders = []File{file}
 	if strings.TrimSpace(loader.Args) != "" {
-		return chain, errors.New("its bootloader is given arguments")
+		return chain, errors.New("the bootloader is started with arguments")
 	}
 	sections := pefile.Sections(first)
 	chain.NeedsShim = sections["mods"] != nil
@@ -58,7 +58,7 @@ func ChainOnUEFI(img Image, esp *Volume, loader disk.Loader) (chain Chain, err e
 func secondStage(shim File, contents []byte, arch string) (File, error) {
 	suffix := disk.LoaderSuffix(arch) + ".efi"
 	if strings.HasPrefix(strings.ToUpper(shim.Path), "/EFI/BOOT/") && shim.in("../fb"+suffix).exists() {
-		return File{}, errors.New("its shim starts the fallback program, and no BOOT.CSV names a bootloader")
+		return File{}, errors.New("shim runs the fallback program, and no BOOT.CSV specifies a bootloader")
 	}
 	neighbours, err := namesIn(shim.in(".."), ".efi")
 	if err != nil {
@@ -67,7 +67,7 @@ func secondStage(shim File, contents []byte, arch string) (File, error) {
 	for _, name := range neighbours {
 		lower := strings.ToLower(name)
 		if strings.HasPrefix(lower, "revocations") || strings.HasPrefix(lower, "shim_certificate") {
-			return File{}, fmt.Errorf("its shim loads more keys or revocations from %s", name)
+			return File{}, fmt.Errorf("shim loads additional keys or revocations from %s", name)
 		}
 	}
 	for _, name := range []string{"grub" + suffix, "grub.efi", "systemd-boot" + suffix} {
@@ -76,7 +76,7 @@ func secondStage(shim File, contents []byte, arch string) (File, error) {
 			return shim.in("../" + name), nil
 		}
 	}
-	return File{}, errors.New("its shim starts an unknown bootloader")
+	return File{}, errors.New("shim loads an unknown bootloader")
 }
 
 func kernelsOf(img Image, loader File, sections map[string][]byte) ([]File, error) {
@@ -106,7 +106,7 @@ func systemdCandidates(img Image, esp *Volume) (kernels []File, err error) {
 		kernels = append(kernels, found...)
 	}
 	if len(kernels) == 0 || len(kernels) > maxKernels {
-		return nil, fmt.Errorf("its systemd-boot offers %d kernels, and 1 to %d can be checked", len(kernels), maxKernels)
+		return nil, fmt.Errorf("systemd-boot lists %d kernels, but only 1 to %d can be checked", len(kernels), maxKernels)
 	}
 	return kernels, nil
 }
@@ -132,7 +132,7 @@ func systemdKernels(top File) (kernels []File, err error) {
 	for _, file := range unified {
 		header, err := file.Files.ReadFile(file.Path, pefile.HeaderBytes)
 		if err != nil || pefile.Sections(header)[".linux"] == nil {
-			return nil, fmt.Errorf("its systemd-boot offers %s, which is not a unified kernel image", file.Path)
+			return nil, fmt.Errorf("systemd-boot lists %s, which is not a unified kernel image", file.Path)
 		}
 	}
 	return append(kernels, unified...), nil

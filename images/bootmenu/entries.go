@@ -53,7 +53,7 @@ func namesIn(folder File, suffix string) (names []string, err error) {
 	}
 	list, err := folder.Files.List(folder.Path)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return nil, fmt.Errorf("its %s cannot be read: %w", folder.Path, err)
+		return nil, fmt.Errorf("cannot read %s: %w", folder.Path, err)
 	}
 	for _, e := range list {
 		if !e.Folder && !strings.HasPrefix(e.Name, ".") && strings.HasSuffix(strings.ToLower(e.Name), suffix) {
@@ -61,7 +61,7 @@ func namesIn(folder File, suffix string) (names []string, err error) {
 		}
 	}
 	if len(names) > maxEntries {
-		return nil, fmt.Errorf("it has more than %d boot entries", maxEntries)
+		return nil, fmt.Errorf("the image has more than %d boot entries", maxEntries)
 	}
 	return names, nil
 }
@@ -74,7 +74,7 @@ func readEntries(folder File, read func(File) (string, error)) (list []entryFile
 	for _, name := range names {
 		text, err := read(folder.in(name))
 		if errors.Is(err, fs.ErrNotExist) {
-			return nil, fmt.Errorf("its boot entry %s is a link that leads nowhere", name)
+			return nil, fmt.Errorf("boot entry %s is a broken symbolic link", name)
 		}
 		if err != nil {
 			return nil, err

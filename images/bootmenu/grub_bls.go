@@ -13,7 +13,7 @@ import (
 // blscfg adds the boot loader entries to the menu, as Red Hat's GRUB does (rhboot/grub2, commands/blscfg.c).
 func (r *run) blscfg(args []string) error {
 	if len(args) > 0 {
-		return errors.New("its GRUB menu gives arguments to blscfg")
+		return errors.New("the GRUB menu passes arguments to blscfg")
 	}
 	r.redHat = true
 	folder, err := r.file(cmp.Or(r.vars["blsdir"], "/loader/entries"))
@@ -35,7 +35,7 @@ func (r *run) blscfg(args []string) error {
 	slices.SortFunc(entries, func(a, b entryFile) int { return comparePackages(b.name, a.name) })
 	for i, e := range entries {
 		if i > 0 && comparePackages(entries[i-1].name, e.name) == 0 {
-			return fmt.Errorf("the order of its boot entry %s is not certain", e.name)
+			return fmt.Errorf("the sort order of boot entry %s is ambiguous", e.name)
 		}
 		if e.value("linux")+e.value("efi") == "" {
 			continue
@@ -69,7 +69,7 @@ func (r *run) entryScript(e entryFile) (string, error) {
 		options, plain = r.withVariables(r.vars["default_kernelopts"])
 	}
 	if unclear || !plain || strings.Contains(options, ";") {
-		return "", fmt.Errorf("versions of GRUB read its boot entry %s differently", e.name)
+		return "", fmt.Errorf("GRUB versions interpret boot entry %s differently", e.name)
 	}
 	script := "linux ($root)" + e.value("linux") + " " + options + "\n"
 	early := strings.Fields(r.vars["early_initrd"])

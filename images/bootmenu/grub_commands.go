@@ -34,7 +34,7 @@ func (r *run) command(name string, args []string, body []statement) error {
 		}
 	case "fwsetup":
 		if !slices.Equal(args, []string{"--is-supported"}) {
-			return errors.New("its GRUB menu starts the firmware's setup")
+			return errors.New("the GRUB menu opens the firmware setup")
 		}
 		r.status = unsure
 	case "set":
@@ -64,7 +64,7 @@ func (r *run) command(name string, args []string, body []statement) error {
 		return r.loadEnv(args)
 	case "save_env":
 		if slices.Contains(args, "next_entry") { // GRUB would start it a second time after a fast boot
-			return errors.New("its GRUB is set to start an entry only once")
+			return errors.New("GRUB is set to boot an entry only once")
 		}
 		r.status = unsure
 	case "search", "search.file", "search.fs_label", "search.fs_uuid":
@@ -84,9 +84,9 @@ func (r *run) command(name string, args []string, body []statement) error {
 	case "boot":
 		return r.boot()
 	case "multiboot", "multiboot2", "xen_hypervisor":
-		return errors.New("its GRUB starts a hypervisor or another multiboot kernel")
+		return errors.New("GRUB boots a hypervisor or another multiboot kernel")
 	case "chainloader":
-		return errors.New("its GRUB starts another loader or a unified kernel image")
+		return errors.New("GRUB chainloads another bootloader or a unified kernel image")
 	default:
 		return r.other(name, args)
 	}
@@ -105,7 +105,7 @@ func (r *run) other(name string, args []string) error {
 			return err
 		}
 	case !r.assign(name):
-		return fmt.Errorf("its GRUB menu has the command %.32q, whose effect is not known", name)
+		return fmt.Errorf("the GRUB menu uses the unsupported command %.32q", name)
 	}
 	return nil
 }
@@ -123,7 +123,7 @@ func (r *run) assign(assignment string) bool {
 
 func (r *run) increment(args []string) error {
 	if len(args) != 1 {
-		return errors.New("its GRUB menu has an increment that is not understood")
+		return errors.New("the GRUB menu uses an unsupported form of the increment command")
 	}
 	n, err := strconv.Atoi(r.vars[args[0]])
 	r.status = statusOf(err == nil)
@@ -137,7 +137,7 @@ func (r *run) export(name, value string) { r.vars[name], r.exported[name] = valu
 
 func (r *run) linux(args []string) error {
 	if len(args) == 0 {
-		return errors.New("its GRUB menu names no kernel")
+		return errors.New("the GRUB menu specifies no kernel")
 	}
 	kernel, err := r.bootFile(args[0])
 	if err != nil {
@@ -147,7 +147,7 @@ func (r *run) linux(args []string) error {
 	for _, arg := range args {
 		// Upstream puts a backslash before these, and some distributions do not.
 		if strings.ContainsAny(arg, `\'"`) {
-			return errors.New("its kernel line has a quote or a backslash, which versions of GRUB pass on differently")
+			return errors.New("the kernel command line contains a quote or a backslash, which GRUB versions handle differently")
 		}
 		if strings.Contains(arg, " ") {
 			arg = `"` + arg + `"`
@@ -161,7 +161,7 @@ func (r *run) linux(args []string) error {
 func (r *run) initrd(names []string) error {
 	switch {
 	case r.loaded == nil || len(names) == 0:
-		return errors.New("its GRUB menu has an initrd command without a kernel or without a file")
+		return errors.New("the GRUB menu has an initrd command without a kernel or without a file")
 	case len(names) > maxInitrds:
 		return errInitrds
 	}
@@ -179,14 +179,14 @@ func (r *run) initrd(names []string) error {
 func (r *run) bootFile(name string) (File, error) {
 	file, err := r.file(name)
 	if err == nil && !file.exists() {
-		err = fmt.Errorf("its GRUB menu names %s, which is not there", name)
+		err = fmt.Errorf("the GRUB menu refers to %s, which does not exist", name)
 	}
 	return file, err
 }
 
 func (r *run) boot() error {
 	if r.loaded == nil {
-		return errors.New("the default entry of its GRUB menu starts no Linux")
+		return errors.New("the default GRUB entry does not boot Linux")
 	}
 	return errBoots
 }

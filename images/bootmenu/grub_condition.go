@@ -24,7 +24,7 @@ func (r *run) test(args []string) error {
 // expression evaluates up to a closing parenthesis, and returns what follows it.
 func (r *run) expression(args []string, depth int) (holds bool, rest []string, err error) {
 	if depth > maxNesting {
-		return false, nil, errors.New("its GRUB menu is nested too deeply")
+		return false, nil, errors.New("the GRUB menu is nested too deeply")
 	}
 	earlier, all, negated := false, true, false
 	for len(args) > 0 {
@@ -79,7 +79,7 @@ func compare(a, op, b string) (bool, error) {
 	x, errX := strconv.ParseInt(cmp.Or(a, "0"), 0, 32)
 	y, errY := strconv.ParseInt(cmp.Or(b, "0"), 0, 32)
 	if comparisons[op] == nil || errX != nil || errY != nil {
-		return false, fmt.Errorf("its GRUB menu has the test %.40q, whose result is not known", a+" "+op+" "+b)
+		return false, fmt.Errorf("cannot evaluate the test %.40q in the GRUB menu", a+" "+op+" "+b)
 	}
 	return slices.Contains(comparisons[op], cmp.Compare(x, y)), nil
 }
@@ -94,7 +94,7 @@ func (r *run) testFile(op, name string) (bool, error) {
 		return op == "-e" || op == "-f" || (op == "-s" && len(start) > 0), nil
 	}
 	if _, notFolder := file.Files.List(file.Path); notFolder != nil {
-		return false, fmt.Errorf("its %s cannot be read: %w", file.Path, err)
+		return false, fmt.Errorf("cannot read %s: %w", file.Path, err)
 	}
 	return op == "-e" || op == "-d", nil
 }
@@ -107,7 +107,7 @@ var (
 
 // match is the command regexp, which stores what the groups of a pattern have matched.
 func (r *run) match(args []string) error {
-	unknown := errors.New("its GRUB menu has a regexp that is not understood")
+	unknown := errors.New("the GRUB menu uses an unsupported form of the regexp command")
 	n := len(args) - 2
 	if n < 0 || !plainPattern.MatchString(args[n]) {
 		return unknown

@@ -58,9 +58,9 @@ func (r *run) resolve(name string) (File, error) {
 	v := r.volume(device)
 	switch {
 	case v == nil:
-		return File{}, fmt.Errorf("its GRUB menu reads from %.40q, which is not a part of the image", device)
+		return File{}, fmt.Errorf("the GRUB menu reads from %.40q, which is not part of the image", device)
 	case v.Unread:
-		return File{}, fmt.Errorf("its GRUB menu reads from %s, whose contents cannot be read here", device)
+		return File{}, fmt.Errorf("the GRUB menu reads from %s, which LPMOS cannot read", device)
 	case path != "" && path[0] != '/':
 		return File{Volume: v, Path: path}, nil // GRUB finds nothing by such a name
 	}
@@ -74,7 +74,7 @@ func (r *run) resolve(name string) (File, error) {
 	}
 	// These variables are SUSE's.
 	if r.vars["btrfs_subvol"]+r.vars["btrfs_subvolid"] != "" {
-		return File{}, errors.New("its GRUB menu chooses a snapshot")
+		return File{}, errors.New("the GRUB menu selects a btrfs snapshot")
 	}
 	if strings.IndexAny(r.vars["btrfs_relative_path"], "y1") == 0 {
 		return File{v, v.Subvolume, path}, nil
@@ -90,7 +90,7 @@ type subvolumeMount struct {
 
 func (r *run) mountSubvolume(args []string) error {
 	if len(args) != 3 {
-		return errors.New("its GRUB menu has a btrfs-mount-subvol that is not understood")
+		return errors.New("the GRUB menu uses an unsupported form of the btrfs-mount-subvol command")
 	}
 	v := r.volume(strings.Trim(args[0], "()"))
 	r.status = statusOf(v != nil && v.Subvolume != nil)
@@ -114,7 +114,7 @@ func (r *run) read(name string) (text string, err error) {
 		first, _ := strconv.ParseInt(sectors[1], 10, 64) // the pattern lets only numbers through
 		b := make([]byte, 512*int(sectors[2][0]-'0'))
 		if _, err := file.Volume.Bytes.ReadAt(b, 512*first); err != nil {
-			return "", fmt.Errorf("its %s cannot be read: %w", name, err)
+			return "", fmt.Errorf("cannot read %s: %w", name, err)
 		}
 		return string(b), r.spend(len(b))
 	}
@@ -144,7 +144,7 @@ func (r *run) loadEnv(args []string) error {
 			name = arg[len("--file="):]
 		case arg == "-s" || arg == "--skip-sig":
 		case strings.HasPrefix(arg, "-") || len(only) == maxNames:
-			return errors.New("its GRUB menu has a load_env that is not understood")
+			return errors.New("the GRUB menu uses an unsupported form of the load_env command")
 		default:
 			only = append(only, arg)
 		}
@@ -164,7 +164,7 @@ func (r *run) loadEnv(args []string) error {
 		switch {
 		case strings.HasPrefix(line, "#") || !whole:
 		case !found || strings.Contains(line, `\`):
-			return errors.New("its grubenv has a line that is not understood")
+			return errors.New("cannot parse a line in grubenv")
 		case len(only) == 0 || slices.Contains(only, name):
 			r.vars[name] = value
 		}
@@ -172,7 +172,7 @@ func (r *run) loadEnv(args []string) error {
 	return nil
 }
 
-var errSearch = errors.New("its GRUB menu has a search that is not understood")
+var errSearch = errors.New("the GRUB menu uses an unsupported form of the search command")
 
 // search sets a variable to the volume that has a file, a label or a UUID.
 func (r *run) search(command string, args []string) error {
@@ -204,7 +204,7 @@ func (r *run) search(command string, args []string) error {
 			i++
 		case strings.HasPrefix(option, "--hint"), option == "-n", option == "--no-floppy", option == "--root-dev-only", option == "--efidisk-only":
 		default:
-			return fmt.Errorf("its GRUB menu searches with %.32q, whose effect is not known", option)
+			return fmt.Errorf("the GRUB menu uses the unsupported search option %.32q", option)
 		}
 	}
 	if by == "search" || len(plain) == 0 {
@@ -237,13 +237,13 @@ func (r *run) volumeWith(by, key string) (found *Volume, err error) {
 		case err != nil:
 			return nil, err
 		case has && found != nil:
-			return nil, fmt.Errorf("its GRUB menu searches for %.40q, which two of its volumes have", key)
+			return nil, fmt.Errorf("the GRUB menu searches for %.40q, which matches two volumes", key)
 		case has:
 			found = v
 		}
 	}
 	if found == nil && unread {
-		return nil, fmt.Errorf("its GRUB menu searches for %.40q, which is on no volume that can be read here", key)
+		return nil, fmt.Errorf("the GRUB menu searches for %.40q, which is not on any readable volume", key)
 	}
 	return found, r.spend(stepWork * len(r.img.Volumes))
 }

@@ -67,7 +67,7 @@ func (r *run) addEntry(submenu bool, args []string, body []statement) error {
 		case option == "--unrestricted":
 			e.restricted = false
 		case !slices.Contains([]string{"--id", "--class", "--users", "--hotkey"}, option) || (!hasValue && i+1 == len(args)):
-			return fmt.Errorf("its GRUB menu has an entry with %.32q, whose effect is not known", option)
+			return fmt.Errorf("a GRUB menu entry uses the unsupported option %.32q", option)
 		case !hasValue:
 			i++
 			value = args[i]
@@ -77,7 +77,7 @@ func (r *run) addEntry(submenu bool, args []string, body []statement) error {
 		}
 	}
 	if len(e.params) == 0 {
-		return errors.New("its GRUB menu has an entry without a title")
+		return errors.New("the GRUB menu has an entry without a title")
 	}
 	e.id = cmp.Or(e.id, e.params[0])
 	r.menu = append(r.menu, e)
@@ -94,7 +94,7 @@ func (r *run) showMenu() error {
 	choice, below := splitChoice(r.vars["default"])
 	e := r.menu[r.entryNumber(choice)]
 	if e.restricted && r.vars["superusers"] != "" {
-		return errors.New("its GRUB menu asks for a password")
+		return errors.New("the GRUB menu requires a password")
 	}
 	chosen := strings.TrimPrefix(r.vars["chosen"]+">", ">") + strings.ReplaceAll(e.id, ">", ">>")
 	enter := func() error {

@@ -58,7 +58,7 @@ func parse(text string) ([]statement, error) {
 
 func (p *parser) fail() {
 	if p.err == nil {
-		p.err = fmt.Errorf("is not understood in line %d", 1+strings.Count(p.text[:p.at], "\n"))
+		p.err = fmt.Errorf("has unsupported syntax on line %d", 1+strings.Count(p.text[:p.at], "\n"))
 	}
 	p.at = len(p.text)
 }

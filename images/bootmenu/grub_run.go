@@ -37,7 +37,7 @@ const (
 func (g *grub) spend(work int) error {
 	g.work += work
 	if g.work > maxWork {
-		return errors.New("its GRUB menu takes too many steps")
+		return errors.New("the GRUB menu takes too many steps to evaluate")
 	}
 	return nil
 }
@@ -56,7 +56,7 @@ func (g *grub) defaultEntry(start grubStart) (Entry, error) {
 		case i == 0:
 			first = entry
 		case !entry.Same(first):
-			return Entry{}, errors.New("what its GRUB menu starts depends on the machine, or on the version of GRUB")
+			return Entry{}, errors.New("the default GRUB entry depends on the machine or the GRUB version")
 		}
 		// The next run changes the last yes.
 		answers = r.answers
@@ -68,7 +68,7 @@ func (g *grub) defaultEntry(start grubStart) (Entry, error) {
 		}
 		answers[len(answers)-1] = false
 	}
-	return Entry{}, errors.New("its GRUB menu asks too much about the machine")
+	return Entry{}, errors.New("the GRUB menu has too many hardware-dependent conditions")
 }
 
 // run is one boot.
@@ -130,7 +130,7 @@ func (r *run) succeeded() bool {
 // These two end a script early, and are no failures.
 var (
 	errBoots   = errors.New("the kernel starts")
-	errReturns = errors.New("its GRUB menu has a return outside of a function")
+	errReturns = errors.New("the GRUB menu has a return outside of a function")
 )
 
 // features are the variables by which every GRUB since 2.02 says what it can do.
@@ -164,7 +164,7 @@ func (r *run) from(start grubStart) (Entry, error) {
 	case errors.Is(err, errBoots):
 		return *r.loaded, nil
 	case err == nil:
-		return Entry{}, errors.New("its GRUB finds no menu entry")
+		return Entry{}, errors.New("the GRUB menu has no entries")
 	}
 	return Entry{}, err
 }
@@ -175,7 +175,7 @@ func (r *run) script(name, text string) error {
 	}
 	list, err := parse(text)
 	if err != nil {
-		return fmt.Errorf("its GRUB's %s %w", name, err)
+		return fmt.Errorf("GRUB's %s %w", name, err)
 	}
 	return r.block(list)
 }
@@ -184,7 +184,7 @@ func (r *run) block(list []statement) error {
 	r.depth++
 	defer func() { r.depth-- }()
 	if r.depth > maxNesting {
-		return errors.New("its GRUB menu is nested too deeply")
+		return errors.New("the GRUB menu is nested too deeply")
 	}
 	for _, s := range list {
 		if err := r.spend(stepWork); err != nil {
@@ -213,7 +213,7 @@ func (r *run) statement(s statement) error {
 		r.status = success
 		return r.block(branch)
 	case "while", "until":
-		return errors.New("its GRUB menu has a loop with " + s.keyword)
+		return errors.New("the GRUB menu uses an unsupported loop: " + s.keyword)
 	}
 	args, err := r.expand(s.words)
 	switch {
@@ -236,7 +236,7 @@ func (r *run) forEach(s statement, values []string) error {
 	r.status = success
 	for _, value := range values {
 		if strings.Contains(value, "*") {
-			return errors.New("its GRUB menu looks for files by a pattern")
+			return errors.New("the GRUB menu uses a filename wildcard")
 		}
 		r.vars[s.name] = value
 		if err := r.block(s.body); err != nil {
@@ -304,7 +304,7 @@ func (r *run) valueOf(p piece) (string, error) {
 	case name == "#":
 		return strconv.Itoa(len(r.params)), nil
 	case name == "*" || name == "@" || (!isSet && slices.Contains(machineVariables, name)):
-		return "", fmt.Errorf("its GRUB menu uses $%s", name)
+		return "", fmt.Errorf("the GRUB menu uses $%s", name)
 	}
 	n, err := strconv.Atoi(name)
 	if err == nil && n >= 1 && n <= len(r.params) {

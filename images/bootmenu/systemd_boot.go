@@ -35,14 +35,14 @@ func systemdBoot(img Image, esp *Volume) (Entry, error) {
 		entries = append(entries, found...)
 	}
 	if len(entries) == 0 {
-		return Entry{}, errors.New("its systemd-boot has no entry")
+		return Entry{}, errors.New("systemd-boot has no entries")
 	}
 	slices.SortStableFunc(entries, compareEntries)
 	// Early versions match the pattern with the name alone, and later ones with its suffix.
 	pattern := strings.ToLower(unquoted(conf.value("default")))
 	with, without := firstMatch(entries, pattern, ".conf"), firstMatch(entries, pattern, "")
 	if strings.HasPrefix(pattern, "auto-") || (without >= 0 && without != max(with, 0)) {
-		return Entry{}, fmt.Errorf("it is not certain what its systemd-boot takes the default %.40q for", pattern)
+		return Entry{}, fmt.Errorf("the systemd-boot default %.40q is ambiguous", pattern)
 	}
 	return systemdEntry(entries[max(with, 0)])
 }
@@ -60,7 +60,7 @@ var bootCounter = regexp.MustCompile(`\+\d+(-\d+)?$`)
 // systemdEntries returns the entries of a partition that the menu shows.
 func systemdEntries(v *Volume, arch string) (shown []entryFile, err error) {
 	if _, isFAT := v.Files.(*disk.FAT); v.XBOOTLDR && !isFAT {
-		return nil, errors.New("its boot loader partition has a file system that not every firmware reads")
+		return nil, errors.New("the XBOOTLDR partition uses a filesystem that some firmware cannot read")
 	}
 	top := File{v, v.Files, "/"}
 	unified, err := namesIn(top.in("EFI/Linux"), ".efi")
@@ -70,7 +70,7 @@ func systemdEntries(v *Volume, arch string) (shown []entryFile, err error) {
 	entries, err := readEntries(top.in("loader/entries"), File.text)
 	for _, e := range entries {
 		if bootCounter.MatchString(e.name) {
-			return nil, errors.New("its systemd-boot counts the tries of an entry")
+			return nil, errors.New("a systemd-boot entry uses boot counting")
 		}
 		program := cmp.Or(e.value("linux"), e.value("efi"), e.value("uki"))
 		fits := e.value("architecture") == "" || strings.EqualFold(e.value("architecture"), disk.LoaderSuffix(arch))
@@ -122,7 +122,7 @@ func systemdEntry(e entryFile) (Entry, error) {
 	case e.value("devicetree") != "":
 		return Entry{}, errDeviceTree
 	case strings.Contains(" "+entry.Args, " initrd="):
-		return Entry{}, errors.New("its kernel is told to load the initramfs itself")
+		return Entry{}, errors.New("the kernel loads the initramfs itself (initrd=)")
 	case len(e.values["initrd"]) > maxInitrds:
 		return Entry{}, errInitrds
 	}

@@ -19,7 +19,7 @@ const maxLoader = 16 << 20
 // OnUEFI returns what this loader on the EFI system partition starts.
 func OnUEFI(img Image, esp *Volume, loader disk.Loader) (Entry, error) {
 	if strings.TrimSpace(loader.Args) != "" {
-		return Entry{}, errors.New("its UEFI loader is given arguments")
+		return Entry{}, errors.New("the UEFI bootloader is started with arguments")
 	}
 	file := File{esp, esp.Files, strings.ReplaceAll(loader.Path, `\`, "/")}
 	sections, err := sectionsOf(file)
@@ -38,7 +38,7 @@ func OnUEFI(img Image, esp *Volume, loader disk.Loader) (Entry, error) {
 		}
 	}
 	if len(next) == 0 {
-		return Entry{}, fmt.Errorf("no loader lies beside its shim, %s", file.Path)
+		return Entry{}, fmt.Errorf("no bootloader was found next to shim (%s)", file.Path)
 	}
 	return agreed(next, func(file File) (Entry, error) {
 		sections, err := sectionsOf(file)
@@ -52,7 +52,7 @@ func OnUEFI(img Image, esp *Volume, loader disk.Loader) (Entry, error) {
 func sectionsOf(program File) (map[string][]byte, error) {
 	b, err := program.Files.ReadFile(program.Path, maxLoader)
 	if err != nil {
-		return nil, fmt.Errorf("its UEFI loader cannot be read: %w", err)
+		return nil, fmt.Errorf("cannot read the UEFI bootloader: %w", err)
 	}
 	return pefile.Sections(b), nil
 }
@@ -66,7 +66,7 @@ func followLoader(img Image, loader File, sections map[string][]byte) (Entry, er
 	case bytes.HasPrefix(sections["mods"], []byte("mimg")):
 		return grubOnUEFI(img, loader, sections["mods"])
 	}
-	return Entry{}, fmt.Errorf("its UEFI loader, %s, is neither GRUB 2 nor systemd-boot", loader.Path)
+	return Entry{}, fmt.Errorf("the UEFI bootloader %s is neither GRUB 2 nor systemd-boot", loader.Path)
 }
 
 // grubOnUEFI follows the menus that GRUB may read. Upstream's reads the one in its prefix. Those of the
@@ -78,7 +78,7 @@ func grubOnUEFI(img Image, loader File, modules []byte) (Entry, error) {
 	}
 	device, folder := splitDevice(prefix)
 	if device == "memdisk" {
-		return Entry{}, errors.New("its GRUB has its menu built in")
+		return Entry{}, errors.New("the menu is built into the GRUB binary")
 	}
 	if strings.HasPrefix(device, ",") {
 		device = "hd0" + device
@@ -102,7 +102,7 @@ func grubOnUEFI(img Image, loader File, modules []byte) (Entry, error) {
 		}
 	}
 	if len(starts) == 0 {
-		return Entry{}, errors.New("the menu of its GRUB for UEFI was not found")
+		return Entry{}, errors.New("the GRUB menu for UEFI was not found")
 	}
 	return agreed(starts, g.defaultEntry)
 }
@@ -111,7 +111,7 @@ func grubOnUEFI(img Image, loader File, modules []byte) (Entry, error) {
 // (include/grub/kernel.h).
 func builtIn(modules []byte) (prefix, script string, err error) {
 	const typeScript, typePrefix = 2, 3
-	damaged := errors.New("its GRUB for UEFI is damaged, or larger than 16 MiB")
+	damaged := errors.New("the GRUB binary for UEFI is damaged or larger than 16 MiB")
 	le := binary.LittleEndian
 	if len(modules) < 24 {
 		return "", "", damaged

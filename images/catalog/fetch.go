@@ -170,17 +170,17 @@ func (f *fetch) proof() Proof {
 	p := Proof{URL: f.at.image}
 	switch {
 	case f.signed() && f.digest != "":
-		p.Verified = fmt.Sprintf("the image's %s, against %s, whose signature by the key %s is good", f.hash, fileOf(f.at.sums), f.signer)
-		p.Unverified = "that this build is the newest: no signature of the index was checked"
+		p.Verified = fmt.Sprintf("the image's %s matches %s, which has a valid signature from key %s", f.hash, fileOf(f.at.sums), f.signer)
+		p.Unverified = "whether this is the latest build (no index signature was checked)"
 	case f.signed():
-		p.Verified = fmt.Sprintf("the image's signature by the key %s", f.signer)
-		p.Unverified = "that this build is the newest: no signature of the index was checked"
+		p.Verified = fmt.Sprintf("the image has a valid signature from key %s", f.signer)
+		p.Unverified = "whether this is the latest build (no index signature was checked)"
 	case f.digest != "":
-		p.Verified = fmt.Sprintf("the image's %s, against %s, which came over HTTPS from %s", f.hash, fileOf(f.at.sums), f.hostsOf(f.at.sums))
-		p.Unverified = "who made it: no signature was checked, so whoever controls that server could change both"
+		p.Verified = fmt.Sprintf("the image's %s matches %s, downloaded over HTTPS from %s", f.hash, fileOf(f.at.sums), f.hostsOf(f.at.sums))
+		p.Unverified = "authenticity: no signature was checked, so whoever controls the server could replace both the image and its checksum"
 	default:
-		p.Verified = "only that it came over HTTPS from " + f.hostsOf(f.at.image)
-		p.Unverified = "who made it, and its content: no signature and no digest were checked"
+		p.Verified = "only that the image was downloaded over HTTPS from " + f.hostsOf(f.at.image)
+		p.Unverified = "authenticity and integrity: no signature or checksum was checked"
 	}
 	return p
 }

@@ -33,14 +33,14 @@ func verify(file []byte, arch string, p *wire.BootProgram) error {
 		return err
 	}
 	if header.arch() != arch {
-		return errors.New("it is for another architecture")
+		return errors.New("the file is for another architecture")
 	}
 	signatures, err := readSignatures(bytes.NewReader(file), int64(len(file)), header)
 	if err != nil {
 		return err
 	}
 	if len(signatures) > maxVerified {
-		return errors.New("it has too many signatures")
+		return errors.New("the file has too many signatures")
 	}
 	p.Hash, err = authenticodeHash(file, header)
 	if err != nil {
@@ -65,7 +65,7 @@ func verify(file []byte, arch string, p *wire.BootProgram) error {
 // any data between them and the signatures.
 func authenticodeHash(file []byte, header headers) ([]byte, error) {
 	const checksumOffset, directoryOffset = 88, 168 // from the PE signature
-	damaged := errors.New("its headers do not match its size")
+	damaged := errors.New("the PE headers do not match the file size")
 	start := int64(binary.LittleEndian.Uint32(file[60:]))
 	checksum := start + checksumOffset
 	directory := start + directoryOffset

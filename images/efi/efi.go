@@ -17,7 +17,7 @@ import (
 )
 
 // ErrNotEFI says that a file is not a program that UEFI firmware could start.
-var ErrNotEFI = errors.New("it is not an EFI program")
+var ErrNotEFI = errors.New("not an EFI executable")
 
 // Program describes an EFI program.
 type Program struct {
@@ -61,12 +61,12 @@ func Read(r io.ReaderAt, size int64) (Program, error) {
 func readHeaders(r io.ReaderAt) (headers, error) {
 	var dos [64]byte
 	if _, err := r.ReadAt(dos[:], 0); err != nil && !errors.Is(err, io.EOF) {
-		return headers{}, fmt.Errorf("read its headers: %w", err)
+		return headers{}, fmt.Errorf("read the PE headers: %w", err)
 	}
 	var header headers
 	err := binary.Read(io.NewSectionReader(r, int64(binary.LittleEndian.Uint32(dos[60:])), int64(binary.Size(header))), binary.LittleEndian, &header)
 	if err != nil && !errors.Is(err, io.EOF) && !errors.Is(err, io.ErrUnexpectedEOF) {
-		return headers{}, fmt.Errorf("read its headers: %w", err)
+		return headers{}, fmt.Errorf("read the PE headers: %w", err)
 	}
 	const pe64 = 0x20b
 	if err != nil || string(dos[:2]) != "MZ" || string(header.Signature[:]) != "PE\x00\x00" || header.Magic != pe64 || header.Subsystem != pe.IMAGE_SUBSYSTEM_EFI_APPLICATION {
@@ -85,16 +85,16 @@ func readSignatures(r io.ReaderAt, size int64, header headers) (signatures [][]b
 		return nil, nil
 	}
 	if int64(at.VirtualAddress)+int64(at.Size) > size || at.Size > maxSignatures {
-		return nil, errors.New("its signatures are truncated or too long")
+		return nil, errors.New("the signatures are truncated or too long")
 	}
 	table := make([]byte, at.Size)
 	if _, err := r.ReadAt(table, int64(at.VirtualAddress)); err != nil && err != io.EOF {
-		return nil, fmt.Errorf("read its signatures: %w", err)
+		return nil, fmt.Errorf("read the signatures: %w", err)
 	}
 	for len(table) >= 8 {
 		length := int(binary.LittleEndian.Uint32(table))
 		if length < 8 || length > len(table) {
-			return nil, errors.New("its signatures are truncated")
+			return nil, errors.New("the signatures are truncated")
 		}
 		if binary.LittleEndian.Uint16(table[6:]) == signedData {
 			signatures = append(signatures, table[8:length])
@@ -109,7 +109,7 @@ func signers(signatures [][]byte) (names []string, err error) {
 	for _, der := range signatures {
 		found, err := signersOf(der)
 		if err != nil {
-			return nil, fmt.Errorf("one of its signatures cannot be read: %w", err)
+			return nil, fmt.Errorf("cannot parse a signature: %w", err)
 		}
 		for _, name := range found {
 			if !slices.Contains(names, name) && len(names) < maxNames {

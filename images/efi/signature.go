@@ -21,8 +21,8 @@ var (
 	// oidModuleSigning marks a key, such as Ubuntu's for DKMS, that shim ignores although it is enrolled.
 	oidModuleSigning = asn1.ObjectIdentifier{1, 3, 6, 1, 4, 1, 2312, 16, 1, 2}
 
-	errMismatch   = errors.New("its signature does not match its contents")
-	errUnreadable = errors.New("its signature has an unsupported format")
+	errMismatch   = errors.New("the signature does not match the file contents")
+	errUnreadable = errors.New("the signature has an unsupported format")
 )
 
 // maxCertificateBytes limits the certificates of one signature, since parts of them are stored with the image.
@@ -80,18 +80,18 @@ func verifySignature(der, hash []byte) (wire.BootSignature, error) {
 	certificates, err := x509.ParseCertificates(signed.Certificates.Bytes)
 	at := slices.IndexFunc(certificates, signer.owns)
 	if err != nil || at < 0 {
-		return none, errors.New("its signer's certificate is missing or malformed")
+		return none, errors.New("the signer's certificate is missing or malformed")
 	}
 	leaf := certificates[at]
 	content := signed.Content.Data
 	usesSHA256 := content.Digest.Algorithm.Algorithm.Equal(oidSHA256) && signer.Digest.Algorithm.Equal(oidSHA256)
 	switch {
 	case !usesSHA256 || leaf.PublicKeyAlgorithm != x509.RSA:
-		return none, errors.New("its signature does not use RSA with SHA-256")
+		return none, errors.New("the signature does not use RSA with SHA-256")
 	case !bytes.Equal(content.Digest.Value, hash):
 		return none, errMismatch
 	case slices.ContainsFunc(leaf.UnknownExtKeyUsage, oidModuleSigning.Equal):
-		return none, errors.New("its signing key is meant for kernel modules only")
+		return none, errors.New("the signing key is valid for kernel modules only")
 	}
 	if err := signer.verify(leaf, slices.Concat(content.Description.FullBytes, content.Digest.Raw)); err != nil {
 		return none, err

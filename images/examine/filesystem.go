@@ -70,7 +70,7 @@ func ReadFilesystem(r *io.SectionReader) (Filesystem, error) {
 		f.UUID = formatUUID(s[0x68:0x78])
 	}
 	if block == 0 || blocks == 0 || blocks > uint64(r.Size())/block {
-		return f, fmt.Errorf("its %s file system does not fit in it", f.Kind)
+		return f, fmt.Errorf("the %s filesystem does not fit in its partition", f.Kind)
 	}
 	f.Bytes, f.Free = int64(blocks*block), int64(min(free, blocks)*block)
 	return f, nil

@@ -23,15 +23,15 @@ func (s *System) Check(o Purpose) error {
 	switch {
 	case (o.Mirror || o.Split) && onBtrfs >= 0:
 		return refuse("--mirror, --split and --var need ext4 or xfs",
-			"its %s is on btrfs", cmp.Or(strings.TrimSuffix(s.Parts[onBtrfs].Mount, "/"), "root"))
+			"the %s filesystem is btrfs", cmp.Or(strings.TrimSuffix(s.Parts[onBtrfs].Mount, "/"), "root"))
 	case o.Mirror && s.Family == SUSE:
-		return fmt.Errorf("it is %s, and only the Debian and the Red Hat family can be set up for a mirror", s.Name)
+		return fmt.Errorf("the OS is %s, and mirroring requires a Debian- or Red Hat-based distribution", s.Name)
 	case (o.Mirror || o.ForMetal) && !s.HasGRUB():
-		return errors.New("it does not start with GRUB, the only loader that can be set up for a mirror or another kernel")
+		return errors.New("the bootloader is not GRUB, which is required to set up a mirror or another kernel")
 	case o.KernelArgs && !s.HasGRUB():
-		return refuse("set the arguments in a --run script", "it does not boot with GRUB, which --kernel-args needs")
+		return refuse("set the arguments in a --run script", "the bootloader is not GRUB, which --kernel-args requires")
 	case o.ForMetal && len(s.GuestFlavours()) > 0 && !s.Has("grub-mkconfig"):
-		return errors.New("it lacks grub-mkconfig, which would put another kernel into its menu")
+		return errors.New("the image lacks grub-mkconfig, which is required to add a kernel to the boot menu")
 	case o.Mirror && !o.ForMetal:
 		return s.checkKernels()
 	}
@@ -68,7 +68,7 @@ var GrowMounted = map[string][]string{"xfs": {"xfs_growfs"}, "btrfs": {"btrfs", 
 func (s *System) CheckGrowth(p *Volume) error {
 	grow := GrowMounted[p.FS.Kind]
 	if grow != nil && !s.Has(grow[0]) {
-		return fmt.Errorf("its %s has to grow, but it lacks the program %s", p.Mount, grow[0])
+		return fmt.Errorf("%s must be expanded, but the image lacks %s", p.Mount, grow[0])
 	}
 	return nil
 }

@@ -79,11 +79,11 @@ func (s *System) readPartitions(src *io.SectionReader) error {
 	case err != nil:
 		return err
 	case t.Kind == "mbr":
-		return refuse("use the publisher's image for UEFI",
-			"it has an MBR, and only images with a GPT can be prepared")
+		return refuse("use the distribution's UEFI image",
+			"the partition table is MBR, and only GPT images can be prepared")
 	case t.Kind != "gpt" || t.NoHead:
-		return refuse("if it is compressed or an archive, unpack it, or import it and prepare it by name",
-			"it has no partition table")
+		return refuse("if the file is compressed or an archive, extract it, or import it and prepare it by name",
+			"the image has no partition table")
 	}
 	s.Table = t
 	slices.SortFunc(t.Partitions, func(a, b disk.Partition) int { return cmp.Compare(a.Start, b.Start) })
@@ -91,7 +91,7 @@ func (s *System) readPartitions(src *io.SectionReader) error {
 	for _, entry := range t.Partitions {
 		if entry.Lost() || entry.Start < end || entry.End() > src.Size() {
 			return refuse("download the image again",
-				"its partition %d overlaps another or lies outside the image", entry.Number)
+				"partition %d overlaps another partition or extends beyond the image", entry.Number)
 		}
 		end = entry.End()
 		p := &Volume{Partition: entry}
@@ -103,7 +103,7 @@ func (s *System) readPartitions(src *io.SectionReader) error {
 			p.Files, err = openTree(p.FS.Kind, r)
 		}
 		if err != nil {
-			return fmt.Errorf("cannot read its partition %d: %w", p.Number, err)
+			return fmt.Errorf("cannot read partition %d: %w", p.Number, err)
 		}
 		s.Parts = append(s.Parts, p)
 	}
@@ -118,16 +118,16 @@ func (s *System) findRoot() error {
 	for _, p := range s.Parts {
 		switch {
 		case strings.HasPrefix(p.Type, "Flatcar"):
-			return errors.New("it is Flatcar, which takes no packages")
+			return errors.New("Flatcar does not support installing packages")
 		case p.Label == "META" || p.Label == "STATE":
-			return refuse("docs/ignition-and-talos.md says how it gets a mirror",
-				"it is Talos, which takes no packages")
+			return refuse("to mirror Talos, see docs/ignition-and-talos.md",
+				"Talos does not support installing packages")
 		case p.FS.Mountable() && len(Names(p.Files, "ostree/deploy")) > 0:
-			return refuse("Fedora CoreOS needs no preparing for --mirror",
-				"it is an OSTree system, which takes no packages")
+			return refuse("Fedora CoreOS supports --mirror without preparation",
+				"packages cannot be added to an OSTree image")
 		case p.FS.Mountable() && osRelease(p.Files) != "":
 			if s.Root != nil {
-				return fmt.Errorf("it holds two systems, in partitions %d and %d", s.Root.Number, p.Number)
+				return fmt.Errorf("the image contains two operating systems, in partitions %d and %d", s.Root.Number, p.Number)
 			}
 			s.Root = p
 		}
@@ -139,22 +139,22 @@ func (s *System) findRoot() error {
 	for _, p := range s.Parts {
 		switch p.FS.Kind {
 		case "ntfs", "bitlocker":
-			return errors.New("it is Windows, and only Linux can be prepared")
+			return errors.New("the OS is Windows, and only Linux can be prepared")
 		case "lvm2":
-			return refuse(instead, "its root is on LVM")
+			return refuse(instead, "the root filesystem is on LVM")
 		case "luks":
-			return refuse(instead, "its root is encrypted")
+			return refuse(instead, "the root filesystem is encrypted")
 		case "zfs":
-			return refuse(instead, "its root is on %s", p.FS.Kind)
+			return refuse(instead, "the root filesystem is on %s", p.FS.Kind)
 		}
 	}
-	return refuse(instead, "no Linux system was found in it")
+	return refuse(instead, "no Linux installation was found in the image")
 }
 
 func (s *System) identify() error {
 	files := s.Root.Files
 	release := osRelease(files)
-	s.Name = disk.Clean(cmp.Or(setting(release, "PRETTY_NAME"), "an unnamed Linux"))
+	s.Name = disk.Clean(cmp.Or(setting(release, "PRETTY_NAME"), "an unknown Linux distribution"))
 	like := strings.Fields(setting(release, "ID") + " " + setting(release, "ID_LIKE"))
 	switch {
 	case (slices.Contains(like, "debian") || slices.Contains(like, "ubuntu")) && s.Has("apt-get"):
@@ -164,8 +164,8 @@ func (s *System) identify() error {
 	case slices.Contains(like, "suse") && s.Has("zypper"):
 		s.Family = SUSE
 	default:
-		return refuse("they need apt, dnf or zypper",
-			"it is %s, and only the families of Debian, Red Hat and SUSE can be prepared", s.Name)
+		return refuse("apt, dnf or zypper is required",
+			"the OS is %s, and only Debian-, Red Hat- and SUSE-based images can be prepared", s.Name)
 	}
 	s.Like, s.Version = like, setting(release, "VERSION_ID")
 	if setting(release, "ID") == "debian" {
@@ -175,7 +175,7 @@ func (s *System) identify() error {
 	shell, _ := files.ReadFile("bin/sh", 20)
 	s.Arch = elfArch(shell)
 	if s.Arch == "" {
-		return errors.New("its /bin/sh is a program for neither amd64 nor arm64")
+		return errors.New("/bin/sh in the image is not an amd64 or arm64 executable")
 	}
 
 	selinux := Text(files, "etc/selinux/config")
@@ -185,8 +185,8 @@ func (s *System) identify() error {
 		s.Policy = policy
 	}
 	if s.Policy != "" && !s.Has("setfiles") {
-		return refuse("add policycoreutils to it",
-			"it uses SELinux but lacks setfiles, which labels new files")
+		return refuse("add policycoreutils to the image",
+			"the image uses SELinux but lacks setfiles, which is required to label new files")
 	}
 	return nil
 }
@@ -223,7 +223,7 @@ func (s *System) findMounts() error {
 			continue
 		}
 		if at < 0 {
-			return fmt.Errorf("its fstab names %q, which is none of its partitions", m.Source)
+			return fmt.Errorf("/etc/fstab refers to %q, which is not a partition in the image", m.Source)
 		}
 		p := s.Parts[at]
 		if p == s.Root && p.Top != nil && m.Subvolume() != "" {
@@ -235,7 +235,7 @@ func (s *System) findMounts() error {
 			p.FS.Mountable() && (m.Path == "/boot" || CheckMountPoint(m.Path) == nil)
 		if !known || p.Mount != "" || s.MountedAt(m.Path) != nil {
 			return refuse("use an image without a swap partition, with /usr and /etc on its root, and with ext4 or xfs on the other partitions",
-				"its fstab uses partition %d (%s) as %q",
+				"/etc/fstab uses partition %d (%s) as %q",
 				p.Number, cmp.Or(p.FS.Kind, "empty"), m.Path)
 		}
 		p.Mount, p.Subvolume = m.Path, m.Subvolume()
@@ -287,12 +287,12 @@ func (s *System) checkKernels() error {
 		}
 		dir := "lib/modules/" + release
 		if !strings.Contains(Text(s.Root.Files, dir+"/modules.dep")+Text(s.Root.Files, dir+"/modules.builtin"), "/raid1.ko") {
-			return fmt.Errorf("its kernel %s has no raid1 driver, which --for-metal would add", disk.Clean(release))
+			return fmt.Errorf("kernel %s has no raid1 driver, which --for-metal would add", disk.Clean(release))
 		}
 		hasKernel = true
 	}
 	if !hasKernel {
-		return errors.New("it has no kernel in /boot")
+		return errors.New("the image has no kernel in /boot")
 	}
 	return nil
 }

@@ -173,9 +173,9 @@ func (b *btrfs) locate(file ref) ([]disk.Extent, error) {
 		case len(item) < 21:
 			return ErrDamaged
 		case item[16] != 0:
-			return errors.New("btrfs has compressed it")
+			return errors.New("the file is compressed by btrfs")
 		case item[20] == extentInline:
-			return errors.New("btrfs keeps it among its own records")
+			return errors.New("the file is stored inline in btrfs metadata")
 		case len(item) < 53:
 			return ErrDamaged
 		}
@@ -254,7 +254,7 @@ func unpack(compression byte, packed []byte, n uint64) ([]byte, error) {
 		defer z.Close()
 		r = z
 	default:
-		return nil, errors.New("its files are compressed with neither zlib nor zstd")
+		return nil, errors.New("unsupported btrfs compression (not zlib or zstd)")
 	}
 	out := make([]byte, n)
 	if _, err := io.ReadFull(r, out); err != nil {

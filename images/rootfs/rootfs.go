@@ -15,9 +15,9 @@ import (
 )
 
 // ErrDamaged means that a structure makes no sense to this package.
-var ErrDamaged = errors.New("it is damaged, or has features that are not known here")
+var ErrDamaged = errors.New("the filesystem is damaged or uses unsupported features")
 
-var errBudget = errors.New("it takes too many reads")
+var errBudget = errors.New("the filesystem requires too many reads to inspect")
 
 const (
 	maxReads     = 30_000
@@ -132,7 +132,7 @@ func (f *FS) List(path string) ([]disk.Entry, error) {
 		return nil, fmt.Errorf("%s: %w", path, err)
 	}
 	if kind != kindFolder {
-		return nil, fmt.Errorf("%s is not a folder", path)
+		return nil, fmt.Errorf("%s is not a directory", path)
 	}
 	entries, err := f.format.entries(folder)
 	if err != nil {
