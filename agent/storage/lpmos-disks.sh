@@ -1483,7 +1483,7 @@ replace() {
 
 # show_array ARRAY adds its disks to used, and its UUID to uuids if it runs.
 show_array() {
-	local member health=healthy
+	local member health=whole
 	name_of "$1"
 	look_at "$1"
 	progress_of "$1"
@@ -1495,7 +1495,7 @@ show_array() {
 	elif [ "$in_sync" -lt "$slots" ]; then
 		health="degraded, $in_sync of $slots disks"
 	elif [ "$value" = resync ]; then
-		health="healthy, resyncing, $progress"
+		health="whole, comparing its disks, $progress"
 	fi
 	say "array $array_name ($dev/$1${level:+, $level}): $health"
 	for member in $members; do

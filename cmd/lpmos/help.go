@@ -56,9 +56,9 @@ func helpText(cmd *cobra.Command, p *helpPage) string {
 	for _, line := range usageLines(cmd) {
 		p.flow("  ", "      ", line)
 	}
-	if len(cmd.Aliases) > 0 {
+	if aliases := documentedAliases(cmd); len(aliases) > 0 {
 		p.section("Aliases")
-		p.flow("  ", "  ", cmd.NameAndAliases())
+		p.flow("  ", "  ", cmd.Name()+", "+strings.Join(aliases, ", "))
 	}
 	p.commands(cmd)
 	if cmd.HasExample() && cmd.HasParent() {

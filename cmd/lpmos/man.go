@@ -55,7 +55,7 @@ func manPage(cmd *cobra.Command) string {
 	section("NAME", manName(cmd)+` \- `+roff(cmd.Short)+"\n")
 	section("SYNOPSIS", roff(strings.Join(usageLines(cmd), "\n.br\n"))+"\n")
 	section("DESCRIPTION", manText(cmd.Long))
-	section("ALIASES", manText(strings.Join(cmd.Aliases, ", ")))
+	section("ALIASES", manText(strings.Join(documentedAliases(cmd), ", ")))
 	section("COMMANDS", commands.String())
 	for _, s := range flagSections(cmd) {
 		section(strings.ToUpper(strings.Replace(s.title, "Flags", "Options", 1)), manFlags(s.flags))

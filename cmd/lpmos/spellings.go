@@ -2,6 +2,7 @@ package main
 
 import (
 	"errors"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -26,6 +27,12 @@ var otherCommands = map[string]string{
 	"power":                  "machine power",
 	"task watch":             "watch",
 	"token create":           "token add",
+}
+
+// documentedAliases returns a command's aliases, except those that are only another spelling of its name.
+func documentedAliases(cmd *cobra.Command) []string {
+	isOtherSpelling := func(alias string) bool { return alias == "catalogue" || alias == "expect" }
+	return slices.DeleteFunc(slices.Clone(cmd.Aliases), isOtherSpelling)
 }
 
 // flagAliases are taken by every command that has the taught flag, and no flag of its own by the other name.

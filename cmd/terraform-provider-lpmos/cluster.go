@@ -72,7 +72,7 @@ func checkIsNode(ctx context.Context, node *client.Client) error {
 
 // errNotANode has no status, so that ask tries the next node.
 func errNotANode(node *client.Client) error {
-	return fmt.Errorf("%s does not respond like an LPMOS node; check the address, and any proxy in front of it", node.Address())
+	return fmt.Errorf("%s does not appear to be an LPMOS node; check the address and any proxy in front of it", node.Address())
 }
 
 // machine returns 404 only if the node's list of machines confirms it, because Terraform then forgets the machine.

@@ -57,7 +57,7 @@ func AuditCommand(node *cli.Node) *cobra.Command {
 	f.StringSliceVar(&filter.Kinds, "kind", nil, "show only these `kinds` of records (user.created) or subjects (user,token); see lpmos audit kinds")
 	f.Var(periodFlag{at: &filter.Since}, "since", "show only records since this date, time or age: 2026-03-01, \"2026-03-01 14:30\", 12h, 7d")
 	f.Var(periodFlag{at: &filter.Until, isEnd: true}, "until", "show only records before this time or age, or through the end of this date")
-	f.Uint64Var(&filter.Before, "before", 0, "show only records before this sequence `number`; a full page ends with the number for the next page")
+	f.Uint64Var(&filter.Before, "before", 0, "show only records before this sequence `number`, for paging")
 	f.IntVar(&filter.Limit, "limit", 200, "maximum number of records, up to 10,000")
 	cmd.AddCommand(auditExport(node), auditVerify(node), auditKinds(node))
 	return cmd

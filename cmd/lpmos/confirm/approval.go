@@ -146,6 +146,9 @@ func ShowPlan(w io.Writer, p *wire.Plan, disks types.PlanDisks, hash string) {
 		showContents(w, disks.ContentsOf(d.DiskID))
 	}
 	for _, d := range p.Untouched {
+		if isCD(disks.ContentsOf(d.DiskID)) {
+			continue
+		}
 		action := "keep"
 		if disks.IsAtRisk(d.DiskID) {
 			action = ActionAtRisk

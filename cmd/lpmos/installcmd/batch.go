@@ -161,7 +161,7 @@ func showBatch(w io.Writer, b types.Batch) {
 	if b.Roll != nil {
 		cli.OptionalRows(w, "next step", b.Roll.Advice)
 	}
-	cli.OptionalRows(w, "actions", strings.Join(b.Actions, ", "))
+	cli.OptionalRows(w, cli.Label(w, "actions"), strings.Join(b.Actions, ", "))
 	_, _ = fmt.Fprintln(w)
 	showItems(w, b.Machines)
 }

@@ -290,7 +290,7 @@ func (r *reviewFlags) show(w io.Writer, review types.Review, ch choice) {
 				kept = append(kept, d.ID+" "+cli.Size(d.SizeBytes)+" (except its cidata label)")
 			}
 		}
-		for _, d := range m.Untouched {
+		for _, d := range confirm.KeptDisks(m) {
 			if d.KeptAs == "" {
 				kept = append(kept, d.ID+" "+cli.Size(d.SizeBytes))
 			}
@@ -329,7 +329,7 @@ func showOtherDisks(w io.Writer, m types.ReviewRow) {
 	for _, d := range m.Relabel {
 		row("relabel", d, d.ContentsText)
 	}
-	for _, d := range m.Untouched {
+	for _, d := range confirm.KeptDisks(m) {
 		if d.KeptAs == "" {
 			row("keep", d, d.ContentsText)
 		} else {

@@ -39,7 +39,7 @@ func (r *reviewFlags) showErase(w io.Writer, review types.Review) {
 		for _, d := range m.Emptied {
 			cli.Row(w, m.Name, diskAction(action, m, d.PlanDisk), erasedName(m, d.PlanDisk), d.ContentsText+seenAt(m.Start), confirm.HowText(d.PlanDisk))
 		}
-		for _, d := range m.Untouched {
+		for _, d := range confirm.KeptDisks(m) {
 			cli.Row(w, m.Name, "keep", cli.JoinWords(d.ID, cli.Size(d.SizeBytes), d.Model), d.ContentsText, "")
 		}
 		for _, note := range m.Notes {

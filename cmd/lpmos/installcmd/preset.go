@@ -99,7 +99,11 @@ func listPresets(w io.Writer, all []types.Preset) {
 		for _, d := range p.Data {
 			sets = append(sets, view.DataText(d))
 		}
-		cells := []any{p.Name, cli.YesOrNo(p.Default), p.Image, p.Disk, len(p.SSHKeys), p.Names, view.NetworkText(p.Settings), cli.YesOrNo(p.Mirror), strings.Join(sets, "; ")}
+		network := view.NetworkText(p.Settings)
+		if !cli.ForPerson(w) { // the piped column keeps its released keyword
+			network = strings.ReplaceAll(network, ", NIC ", ", card ")
+		}
+		cells := []any{p.Name, cli.YesOrNo(p.Default), p.Image, p.Disk, len(p.SSHKeys), p.Names, network, cli.YesOrNo(p.Mirror), strings.Join(sets, "; ")}
 		cli.Row(w, cells[:len(names)]...)
 	}
 }

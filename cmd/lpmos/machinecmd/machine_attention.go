@@ -20,7 +20,7 @@ func showAttention(w io.Writer, m types.Machine) {
 	cli.Row(w, "Needs attention")
 	showReasons(w, m)
 	if len(warningsOf(m, false)) > 0 {
-		cli.Row(w, "to resolve", "lpmos machine resolve "+cli.ShellQuoted(m.Name))
+		cli.Row(w, cli.Label(w, "to resolve"), "lpmos machine resolve "+cli.ShellQuoted(m.Name))
 	}
 	cli.Row(w)
 }
@@ -46,7 +46,7 @@ func showRevocation(w io.Writer, m types.Machine) {
 		return
 	}
 	cli.OptionalRows(w, "REVOKED", strings.Join(m.Revocation.Bootloaders, "\n"))
-	cli.OptionalRows(w, "next step", strings.Join(m.Revocation.Steps, "\n")+"\nSee docs/secure-boot.md.")
+	cli.OptionalRows(w, cli.Label(w, "next step"), strings.Join(m.Revocation.Steps, "\n")+"\nSee docs/secure-boot.md.")
 }
 
 func showTroubles(w io.Writer, m types.Machine) {
@@ -60,7 +60,7 @@ func showTroubles(w io.Writer, m types.Machine) {
 	showRevocation(w, m)
 	if m.Stall != nil {
 		cli.Row(w, "STALLED", m.Stall.Text+", since "+cli.When(m.Stall.Since))
-		cli.Row(w, "next step", m.Stall.Hint)
+		cli.Row(w, cli.Label(w, "next step"), m.Stall.Hint)
 	}
 	if m.Held != nil {
 		cli.Row(w, "HELD", m.Held.Reason+", since "+cli.When(m.Held.Since))

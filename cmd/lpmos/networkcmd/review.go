@@ -135,7 +135,7 @@ func printPreview(w io.Writer, result types.SubnetResult) {
 	}
 	if len(result.Overrides) > 0 {
 		_, _ = fmt.Fprintln(w)
-		cli.Header(w, "MACHINE", "KEEPS ITS OWN", "VALUE")
+		cli.Header(w, "MACHINE", "OVERRIDES", "VALUE")
 		for _, o := range result.Overrides[:min(len(result.Overrides), previewRows)] {
 			cli.Row(w, o.Machine, o.Key, o.Value)
 		}

@@ -123,7 +123,7 @@ func (f *approveFlags) show(w io.Writer, review types.Review, chosen int) {
 		for _, d := range m.Emptied {
 			cli.Row(w, m.Name, action, cli.JoinWords(d.String(), cli.Size(d.SizeBytes), d.Model), lostContents(m, d), confirm.HowText(d.PlanDisk))
 		}
-		for _, d := range m.Untouched {
+		for _, d := range confirm.KeptDisks(m) {
 			cli.Row(w, m.Name, "NEVER ERASED", cli.JoinWords(d.ID, cli.Size(d.SizeBytes), d.Model), d.ContentsText, "")
 		}
 		for _, warning := range m.Warnings {

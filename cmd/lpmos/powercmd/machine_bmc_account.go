@@ -228,5 +228,5 @@ func showAccount(w io.Writer, a *types.BMCAccount) {
 	case "failed":
 		cli.Row(w, "NO NEW ACCOUNT", a.Problem)
 	}
-	cli.OptionalRows(w, "what to do", a.Hint)
+	cli.OptionalRows(w, cli.Label(w, "next step"), a.Hint)
 }

@@ -67,7 +67,7 @@ func MachinePower(node *cli.Node) *cobra.Command {
 			return o.switchNamed(cmd, node, c, names)
 		})}
 	confirm.SelectFlag(cmd, &o.filter)
-	confirm.ConfirmFlag(cmd, "machines that off or restart shuts down")
+	confirm.ConfirmFlag(cmd, "machines to power off or reboot")
 	cmd.Flags().BoolVar(&o.request.CancelInstall, "cancel-install", false, "with on or restart: cancel any approved install or erase that would run when the machine boots")
 	cmd.Flags().BoolVar(&o.request.Hard, "hard", false, "with off or restart: force the power off without a graceful shutdown")
 	cmd.Flags().BoolVar(&o.request.Netboot, "netboot", false, "with on or restart: boot from the network once")
@@ -388,5 +388,5 @@ func IdentityText(p types.Power) string {
 
 func ShowPowerProblem(w io.Writer, p types.Power) {
 	cli.OptionalRows(w, "POWER PROBLEM", p.Problem)
-	cli.OptionalRows(w, "what to do", p.Hint)
+	cli.OptionalRows(w, cli.Label(w, "next step"), p.Hint)
 }
