@@ -101,7 +101,7 @@ func (a *Agent) test(ctx context.Context, limit time.Duration) wire.CheckResult 
 
 func (a *Agent) showCheck(result wire.CheckResult) {
 	show := func(what string, t wire.Trial) {
-		a.con.Printf("checked %s: %s", what, cmp.Or(t.Reason, string(t.Grade)))
+		a.con.Printf("checked %s: %s", what, cmp.Or(wire.ReasonText(t.Reason), string(t.Grade)))
 	}
 	show("network link", result.Link)
 	show("memory", result.Memory)

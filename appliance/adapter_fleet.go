@@ -189,7 +189,7 @@ func upTook(installs []*fleet.Evidence) (longest time.Duration) {
 
 // machineStateOf returns the state of a machine whose latest task is t, which may be nil.
 func machineStateOf(m *fleet.Machine, t *fleet.Task, contact time.Time) stall.MachineState {
-	out := stall.MachineState{AgentSpoke: m.ReportedAt, IDConflict: m.IDConflict, Relayed: m.UsesRelay()}
+	out := stall.MachineState{AgentSpoke: m.ReportedAt, IDConflict: fleet.DisplayText(m.IDConflict), Relayed: m.UsesRelay()}
 	if contact.After(out.AgentSpoke) {
 		out.AgentSpoke = contact
 	}

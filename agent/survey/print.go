@@ -52,7 +52,7 @@ func verdict(grade wire.Grade, reason string) string {
 	case wire.GradeBad:
 		word = "BAD"
 	}
-	return word + labelled(":", reason)
+	return word + labelled(":", wire.ReasonText(reason))
 }
 
 func (p printer) machine(inv wire.Inventory, readings wire.Readings) {

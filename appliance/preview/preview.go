@@ -69,7 +69,7 @@ func erase(in planning.Input, method wire.EraseMethod) (lines []string) {
 	for _, d := range plan.Untouched {
 		lines = append(lines, name(d)+": NOT ERASED")
 	}
-	for _, place := range plan.Erasure.NotReached {
+	for _, place := range finding.DisplayPlan(&plan).Erasure.NotReached {
 		lines = append(lines, "NOT ACCESSIBLE: "+place)
 	}
 	return lines

@@ -125,14 +125,17 @@ func (s *State) auditRestored() error {
 }
 
 // wording returns the words that rules write with. Below LevelConsent they are hashed, and so frozen.
+// From LevelHosts on they depend on the build, so store them only in fields that the digest leaves out.
 func (s *State) wording() *audit.Wording {
 	switch {
 	case s.level < LevelRacks:
 		return &audit.Level0Wording
 	case s.level < LevelConsent:
 		return &audit.Level3Wording
+	case s.level < LevelHosts:
+		return &audit.StoredWording
 	}
-	return &audit.StoredWording
+	return &audit.CurrentWording
 }
 
 // word puts a fact or phrase into words for the state's free text, such as the log of a task.

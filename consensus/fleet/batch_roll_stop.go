@@ -204,7 +204,7 @@ func (s *State) taskProblem(t *Task) (cause StopCause, detail string) {
 	m := s.machines[t.MachineID]
 	switch {
 	case m == nil:
-		return StopNoPlan, "the machine has been forgotten"
+		return StopNoPlan, "the machine was removed"
 	case t.Status == wire.StatusInstalling && m.IsOff():
 		return StopOff, ""
 	case t.Status == wire.StatusInstalling:

@@ -116,7 +116,7 @@ func (s *State) takeDown(b *Batch, place int, c Command) {
 	b.Roll.Turns[place] = Turn{Stage: TurnDown, Since: c.At}
 	t := s.tasks[b.Items[place].TaskID].clone()
 	t.WaitsForTurn, t.TurnAt = false, c.At
-	t.log(c.At, "its turn has come")
+	t.log(c.At, "the rollout reached this machine")
 	s.putTask(t, EventStatus)
 }
 

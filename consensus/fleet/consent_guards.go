@@ -106,7 +106,7 @@ func (m *Machine) CheckIdentity() error {
 	if m.IDConflict == "" {
 		return nil
 	}
-	return refuse(Conflict, "machine %s has an ID conflict; resolve it first: %s", m.Name, m.IDConflict)
+	return refuse(Conflict, "machine %s has an ID conflict; resolve it first: %s", m.Name, DisplayText(m.IDConflict))
 }
 
 func notPutAside(_ *State, a *candidate) error { return erasable(a.machine, "approved for") }

@@ -49,7 +49,7 @@ func (s *State) followImage(replaced *Image, c Command) {
 			s.refreshPlan(old)
 		case m.isRestartingFor(t), s.wasRestartedFor(m, t):
 			t.ApprovedImage = replaced
-			t.log(c.At, "image "+replaced.Name+" was replaced during the restart; the approved build is installed")
+			t.log(c.At, "image "+replaced.Name+" was replaced during the reboot; the approved build will be installed")
 			s.putTask(t, EventStatus)
 		default:
 			s.replan(t, m)

@@ -131,7 +131,7 @@ func (s *State) matchBMC(m *Machine, seen BMCIdentity) *BMCMatch {
 	match := &BMCMatch{Input: m.matchInput(), Identity: seen}
 	verdict := s.WeighBMC(m, seen)
 	if !verdict.Allows() {
-		match.Mismatch = cmp.Or(verdict.Why, "the BMC is not this machine's")
+		match.Mismatch = cmp.Or(verdict.Why, "the BMC does not belong to this machine")
 	}
 	return match
 }

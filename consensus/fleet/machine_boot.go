@@ -53,7 +53,7 @@ func (s *State) BootAt(mac string, now time.Time) BootDecision {
 	m, t := s.MachineByMAC(mac), s.TaskForMAC(mac)
 	if m == nil {
 		if t != nil && t.Netboots >= maxNetboots {
-			return BootDecision{Action: BootHold, Reason: holdReason}
+			return BootDecision{Action: BootHold, Reason: holdText}
 		}
 		if t != nil {
 			return BootDecision{Action: BootAgent, Reason: "task " + t.ID + " is waiting for this machine"}
@@ -98,7 +98,7 @@ func (s *State) BootAt(mac string, now time.Time) BootDecision {
 		d.Action, d.Reason = BootLocal, "the machine has no open task"
 	}
 	if d.Action == BootAgent && m.Netboots >= maxNetboots {
-		d.Action, d.Reason = BootHold, holdReason
+		d.Action, d.Reason = BootHold, holdText
 		if t == nil && !m.Unfinished { // it has nothing to do
 			d.Action = BootLocal
 		}

@@ -69,7 +69,7 @@ func (s *State) alarm(c Command, m *Machine, session string) {
 		if t.Status == wire.StatusApproved {
 			s.withdraw(&t.Consent)
 			t.Status, t.Review = wire.StatusNeedsReview, what
-			text += "; the approval of task " + t.ID + " is suspended until someone reviews it"
+			text += "; the approval of task " + t.ID + " is suspended pending review"
 			suspended = true
 		}
 		t.log(c.At, text)

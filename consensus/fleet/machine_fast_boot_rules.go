@@ -42,7 +42,7 @@ func (m *Machine) beginFastBoot(t *Task, b FinishInstall, at time.Time) {
 	}
 	if b.FastBoot.Refused != "" {
 		m.setFastBoot(FastBoot{State: FastBootRefused, Refused: plain.Cut(b.FastBoot.Refused)})
-		t.log(at, "no fast boot, so the machine restarts through its firmware: "+m.FastBoot().Refused)
+		t.log(at, "fast boot is unavailable, so the machine will do a full reboot: "+m.FastBoot().Refused)
 		return
 	}
 	f := FastBoot{State: FastBootStarted}
@@ -52,7 +52,7 @@ func (m *Machine) beginFastBoot(t *Task, b FinishInstall, at time.Time) {
 	if m.Installed.Relayed == "" { // otherwise no node can hear it, and its silence would mean nothing
 		m.setFastBoot(f)
 	}
-	t.log(at, "fast boot: the agent starts the system's kernel")
+	t.log(at, "fast boot: the agent is booting the installed kernel")
 }
 
 func (b NoteSystemBoot) apply(s *State, c Command) (any, error) {
@@ -75,7 +75,7 @@ func (s *State) hearSystem(old *Machine, throughFirmware bool, c Command) {
 		return
 	}
 	m := *old
-	m.callOffRestart("the system has been heard", c.At)
+	m.callOffRestart("the OS responded", c.At)
 	if failed := m.Power.Failed(); failed.isAfterFastBoot() && failed.Step == PowerCheck {
 		m.Power.dismiss() // the restart that failed is no longer needed
 	}
@@ -105,7 +105,7 @@ func (b NoteFastBoot) apply(s *State, c Command) (any, error) {
 	case b.Found == FoundFirmware && f.LeftAt.IsZero():
 		m.noteLeft(c.At)
 	case b.Found == FoundDoubt && isDue:
-		m.callOffRestart("the machine may be alive", c.At)
+		m.callOffRestart("the machine may still be running", c.At)
 		s.noteSilence(&m, false, c)
 	case b.Found == FoundSilence && m.awaitsCut(): // it is waiting for its turn
 		renewed := *f

@@ -26,7 +26,10 @@ type ReleaseHold struct {
 	By        string
 }
 
-// holdReason is shown by firmware, so it must be short and plain ASCII.
+// holdText is shown by firmware, so it must be short and plain ASCII.
+var holdText = fmt.Sprintf("network booted %d times, but the agent never reported; release the machine to try again", maxNetboots)
+
+// holdReason is the stored form of holdText.
 var holdReason = fmt.Sprintf("told %d times to start the agent, which never reported; it waits until somebody releases it", maxNetboots)
 
 // neverReported is holdReason for the audit.
@@ -57,7 +60,7 @@ func (s *State) countNetboot(mac string, c Command) bool {
 	}
 	t := old.clone()
 	if t.Netboots, t.Held = counted(t.Netboots, c.At); t.Held != nil {
-		t.log(c.At, "the machine is held: "+t.Held.Reason)
+		t.log(c.At, "the machine is on hold: "+holdText)
 	}
 	s.putTask(t, EventStatus)
 	if t.Held != nil {
@@ -94,7 +97,7 @@ func (b ReleaseHold) apply(s *State, c Command) (any, error) {
 			return t, nil
 		}
 		t.Held, t.Netboots = nil, 0
-		t.log(c.At, "released by "+plain.Who(b.By)+"; the machine may netboot again")
+		t.log(c.At, "released by "+plain.Who(b.By)+"; the machine can network boot again")
 		s.putTask(t, EventStatus)
 		s.recordTask(c, t, b.By, audit.Fact{Kind: "task.released"})
 		return t, nil

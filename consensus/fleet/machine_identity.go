@@ -114,7 +114,7 @@ func (s *State) raiseIDConflict(id, question string, ids IDs, b ReportMachine, c
 		m.IDConflict, m.Rival, m.RivalCard = question, &ids, b.bootCard()
 		s.putMachine(&m, EventMachine)
 	}
-	return refuse(Conflict, "machine %s: %s Resolve the conflict in the dashboard", m.Name, question)
+	return refuse(Conflict, "machine %s: %s Resolve the conflict in the dashboard", m.Name, DisplayText(question))
 }
 
 func (ids IDs) digest() string { return fmt.Sprintf("%.16x", sha256.Sum256([]byte(plain.JSON(ids)))) }

@@ -104,12 +104,12 @@ func (b NoteRelayedBoot) apply(s *State, c Command) (any, error) {
 		t.CameUp = &CameUp{At: c.At, IP: m.AgentIP}
 		installed.CameUp = c.At
 		installed.HostKeys = b.HostKeys
-		t.log(c.At, "the new OS answers on its SSH port")
+		t.log(c.At, "the new OS responded on its SSH port")
 	case RelayedSkipped:
 		t.Silent = true
 		t.log(c.At, "the first boot was not checked: the new OS has no SSH port to wait for")
 	case RelayedTimeout:
-		t.log(c.At, "the new OS did not answer on its SSH port in time")
+		t.log(c.At, "timed out waiting for the SSH port of the new OS")
 		s.giveUpOn(t, c)
 	default:
 		return nil, invalid("result", "invalid first-boot result %.20q", b.Result)

@@ -183,7 +183,7 @@ func (s *State) cancelRivals(of *Task, macs []string, at time.Time) {
 		if rival := s.tasks[s.byTarget[mac]]; rival != nil && rival.ID != of.ID {
 			t := rival.clone()
 			t.Status, t.FinishedAt = wire.StatusCancelled, at
-			t.log(at, mac+" is a MAC of a machine that has open task "+of.ID)
+			t.log(at, mac+" belongs to a machine that has open task "+of.ID)
 			s.putTask(t, EventStatus)
 		}
 	}
@@ -281,7 +281,7 @@ func (b ServeBoot) apply(s *State, c Command) (any, error) {
 	}
 	t = t.clone()
 	t.Status = wire.StatusBooting
-	t.log(c.At, "the machine was told to boot the agent")
+	t.log(c.At, "the machine is booting the agent")
 	s.putTask(t, EventStatus)
 	return t, nil
 }

@@ -178,8 +178,8 @@ func (s *State) dropOutdatedRequest(m *Machine, a OfflineAction, c Command) {
 	p := &m.Power
 	if p.Request.isSwitching() {
 		s.failPower(m, PowerProblem{Kind: ProblemRefused,
-			Text: "the request was cancelled, because somebody used emergency access on the machine at its site",
-			Hint: "Check lpmos audit --kind emergency, and repeat the request if it is still wanted."}, true, c)
+			Text: "the request was cancelled because emergency access was used on this machine",
+			Hint: "Check lpmos audit --kind emergency, and repeat the request if you still need it."}, true, c)
 	}
 	if n := s.needOf(m); n.exists() {
 		p.serve(n)

@@ -178,7 +178,7 @@ func (s *State) WhySecond(n int, at time.Time) (reason, flags string) {
 	}
 	p := s.Policy()
 	if p.SecondApprover == SecondAlways {
-		return "the policy requires two people for every plan", "--second-approver cap"
+		return "the policy requires two approvers for every plan", "--second-approver cap"
 	}
 	reason = fmt.Sprintf("%d approvals exceed the policy's cap of %d in %s", recent+n, p.ApprovalCap, plain.Minutes(p.ApprovalWindow))
 	if recent+n > maxCap {

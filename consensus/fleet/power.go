@@ -144,9 +144,9 @@ type PowerRequest struct {
 // Doing says what is happening.
 func (r *PowerRequest) Doing() string {
 	if r.Queued && r.Step == PowerCheck {
-		return "running until its turn to restart"
+		return "running until its turn to reboot"
 	}
-	return r.Step.String()
+	return DisplayText(r.Step.String())
 }
 
 func (r *PowerRequest) byPerson() bool { return r.For == "" && !r.BringsBack && !r.AfterFastBoot }

@@ -199,7 +199,7 @@ func (b LapseBMCAccount) apply(s *State, c Command) (any, error) {
 // failAccount ends the request of m, which is a copy.
 func (s *State) failAccount(c Command, m *Machine, cause string, why audit.Phrase) {
 	a := *m.BMCAccount
-	a.Status, a.Cause, a.Problem = AccountFailed, plain.Cut(cause), plain.Cut(s.wordPhrase(why))
+	a.Status, a.Cause, a.Problem = AccountFailed, plain.Cut(cause), plain.Cut(audit.StoredWording.OfPhrase(why))
 	m.BMCAccount = &a
 	s.recordAccount(c, m, audit.Fact{Kind: "bmc.account_failed", Args: audit.Args{"reason": why}})
 }

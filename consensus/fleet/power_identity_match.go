@@ -59,27 +59,27 @@ func (s *State) WeighBMC(m *Machine, seen BMCIdentity) Verdict {
 		return Verdict{MatchOtherMachine, "the BMC belongs to machine " + owner.Name}
 	}
 	if change := p.Identity.changeTo(seen); change != "" && !proof.settles(m, p.Identity) {
-		return Verdict{MatchContradicted, fmt.Sprintf("another BMC answers at this address: %s (%s)", change, seen)}
+		return Verdict{MatchContradicted, fmt.Sprintf("a different BMC responded at this address: %s (%s)", change, seen)}
 	}
 	trustedWithoutIDs := p.Trusted && !p.CanBeFollowed()
 	if trustedWithoutIDs && seen.HasIDs() && !proof.exists() {
-		return Verdict{MatchContradicted, fmt.Sprintf("another BMC may answer at this address: the one that was trusted gave no ids (%s)", seen)}
+		return Verdict{MatchContradicted, fmt.Sprintf("a different BMC may be using this address: the trusted BMC reported no IDs (%s)", seen)}
 	}
 	if p.Accepted == seen.Key() {
 		return Verdict{Match: MatchVerified}
 	}
 	if doubt := m.differenceFrom(seen, proof); doubt != "" {
-		return Verdict{MatchContradicted, fmt.Sprintf("the BMC describes a different machine (%s): %s", seen, doubt)}
+		return Verdict{MatchContradicted, fmt.Sprintf("the BMC reports a different machine (%s): %s", seen, doubt)}
 	}
 	switch {
 	case onlySerial && !p.Trusted:
-		return Verdict{MatchContradicted, fmt.Sprintf("the BMC gives the serial of machine %s, but another UUID (%s)", owner.Name, seen)}
+		return Verdict{MatchContradicted, fmt.Sprintf("the BMC reports the serial number of machine %s, but a different UUID (%s)", owner.Name, seen)}
 	case owner != nil && !p.Trusted:
-		return Verdict{MatchContradicted, fmt.Sprintf("the BMC gives ids of both this machine and %s (%s)", owner.Name, seen)}
+		return Verdict{MatchContradicted, fmt.Sprintf("the BMC reports IDs of both this machine and %s (%s)", owner.Name, seen)}
 	case proof.exists() || p.Trusted:
 		return Verdict{Match: MatchVerified}
 	case len(seen.MACs) > 0 && len(m.IDs.MACs) > 0 && !slices.ContainsFunc(seen.MACs, m.IDs.has):
-		return Verdict{MatchOtherCards, fmt.Sprintf("the BMC (%s) lists network cards, and none of them is this machine's", seen)}
+		return Verdict{MatchOtherCards, fmt.Sprintf("none of the NICs that the BMC (%s) reports belong to this machine", seen)}
 	}
 	return Verdict{Match: MatchUnverified}
 }
@@ -176,9 +176,9 @@ func (first *BMCIdentity) changeTo(seen BMCIdentity) string {
 	case !uuids && serials && first.isSiblingOf(seen):
 		return "the serials were " + strings.Join(first.Serials, ", ") + " and are now " + strings.Join(seen.Serials, ", ")
 	case !uuids && cards && !slices.ContainsFunc(seen.MACs, IDs{MACs: first.MACs}.has):
-		return "it lists other network cards than at first"
+		return "the reported NICs changed"
 	case !uuids && !serials && !cards && (first.UUID != "" || len(first.Serials) > 0):
-		return "it no longer gives the ids that it gave at first"
+		return "the original IDs are no longer reported"
 	}
 	return ""
 }

@@ -47,7 +47,7 @@ func recordValue(name string, m *Machine) (string, error) {
 		words = []string{value}
 	}
 	if value == "" {
-		return "", errors.New("the machine's record has no such value; set it with lpmos machine set")
+		return "", errors.New("the value is not set in the machine record; set it with lpmos machine set")
 	}
 	for _, word := range words {
 		if !plain.IsWord(word) {

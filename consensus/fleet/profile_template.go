@@ -218,7 +218,7 @@ func (p *Profile) value(name string, m *Machine, v Values, disks []wire.PlanDisk
 		case f != nil && kind == "tree":
 			value = v.Node + TreePath + f.Digest
 		default:
-			return "", errors.New("there is no such variable")
+			return "", errors.New("unknown variable")
 		}
 	}
 	if !plain.IsWord(value) {

@@ -45,7 +45,7 @@ func (s *State) candidateOf(t *Task, d Decision) *candidate {
 // followApproval brings the task in line with the approval that its consent has just got.
 func (t *Task) followApproval(whySecond string, at time.Time) {
 	if t.Approval == nil {
-		t.log(at, plain.Cut("approved by "+plain.Who(t.FirstApproval.By)+"; a second person has to approve it too: "+whySecond))
+		t.log(at, plain.Cut("approved by "+plain.Who(t.FirstApproval.By)+"; a second approver is required: "+whySecond))
 		return
 	}
 	t.Status, t.Review = wire.StatusApproved, ""
@@ -57,9 +57,9 @@ func (t *Task) followApproval(whySecond string, at time.Time) {
 	}
 	what := fmt.Sprintf("erase %s and write %s", strings.Join(written, ", "), t.Plan.Image.Name)
 	if !t.Plan.Installs() {
-		what = fmt.Sprintf("erase %s (%s) by method %s", plain.Count(len(t.Plan.Disks()), "disk"), plain.Bytes(erasedBytes(t.Plan)), methodOf(t.Plan))
+		what = fmt.Sprintf("erase %s (%s) with method %s", plain.Count(len(t.Plan.Disks()), "disk"), plain.Bytes(erasedBytes(t.Plan)), methodOf(t.Plan))
 	} else if t.Plan.Erasure != nil {
-		what += fmt.Sprintf(", and empty %s by method %s", plain.Count(len(t.Plan.Disks())-len(written), "other disk"), methodOf(t.Plan))
+		what += fmt.Sprintf(", and erase %s with method %s", plain.Count(len(t.Plan.Disks())-len(written), "other disk"), methodOf(t.Plan))
 	}
 	t.log(at, "approved by "+t.Approval.People()+": "+what)
 }

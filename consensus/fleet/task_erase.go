@@ -83,7 +83,7 @@ func (s *State) completeErase(t *Task, m *Machine, at time.Time) {
 			m.listErasedDisks(t.erasedDisks(earlier))
 		}
 	}
-	t.log(at, "erased "+plain.Count(len(p.Disks), "disk")+" by method "+string(t.Plan.Erasure.Method))
+	t.log(at, "erased "+plain.Count(len(p.Disks), "disk")+" with method "+string(t.Plan.Erasure.Method))
 }
 
 // endEmptying is the last step of every task that was allowed to empty disks, however it has ended. The
@@ -100,7 +100,7 @@ func (s *State) endEmptying(t *Task, c Command) {
 // logLeft names the disks that a task which has ended did not empty. DiskText says what is on each.
 func (t *Task) logLeft(at time.Time) {
 	if _, left := t.erasedAndLeft(); len(left) > 0 {
-		t.log(at, plain.Cut("data may be left on "+plain.Disks(left)))
+		t.log(at, plain.Cut("data may remain on "+plain.Disks(left)))
 	}
 }
 

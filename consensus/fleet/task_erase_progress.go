@@ -58,7 +58,7 @@ func (t *Task) WantsLogged(p wire.Progress, now time.Time) bool {
 func (t *Task) logStuckDisks(former []wire.DiskErasure, at time.Time) {
 	for i, d := range t.DiskErasures() {
 		if isStuck(d) && !isStuck(former[i]) {
-			t.log(at, fmt.Sprintf("disk %s reports no progress at %.0f %%; the erase waits for it, also across a restart; if it never moves, cancel the task and destroy the disk", d.Disk, d.Percentage))
+			t.log(at, fmt.Sprintf("disk %s reports no progress at %.0f %%; the erase keeps waiting, even after a reboot; if the disk stays stuck, cancel the task and destroy the disk", d.Disk, d.Percentage))
 		}
 	}
 }

@@ -20,7 +20,7 @@ func (s *State) resumeErase(t *Task, m *Machine, c Command) *Machine {
 	}
 	t.InstallBootID, t.WasUnfinished = m.BootID, true
 	t.Resumed++
-	t.log(c.At, "the machine restarted; the erase goes on under the same approval")
+	t.log(c.At, "the machine rebooted; the erase resumed under the same approval")
 	s.putTask(t, EventStatus)
 	s.recordTask(c, t, "", audit.Fact{Kind: "task.erase_resumed", Args: audit.Args{"approvers": t.Approval.approvers()}})
 	return m
@@ -28,7 +28,7 @@ func (s *State) resumeErase(t *Task, m *Machine, c Command) *Machine {
 
 func (s *State) interruptErase(t *Task, m *Machine, why string, c Command) *Machine {
 	t.Status, t.FinishedAt = wire.StatusInterrupted, c.At
-	t.log(c.At, "the agent has reported again, and the erase does not go on: "+why)
+	t.log(c.At, "the agent reconnected, but the erase was not resumed: "+why)
 	t.noteRewritten(m)
 	t.logLeft(c.At)
 	s.putTask(t, EventStatus)
@@ -47,7 +47,7 @@ func (s *State) interruptErase(t *Task, m *Machine, why string, c Command) *Mach
 func (s *State) markRestored(old *Task, at time.Time) {
 	t := old.clone()
 	t.Restored = true
-	t.log(at, "the cluster started a new epoch; the erase may finish, but will not go on after a restart")
+	t.log(at, "the cluster started a new epoch; the erase may finish, but will not resume after a reboot")
 	s.putTask(t, EventStatus)
 }
 
@@ -61,21 +61,21 @@ func (s *State) whyNotResumed(t *Task, m *Machine, at time.Time) string {
 	}
 	switch {
 	case m.InventoryHash != t.Plan.InventoryHash:
-		return "its hardware has changed"
+		return "the hardware changed"
 	case m.IDConflict != "" || m.Doubled.After(t.StartedAt):
-		return "another machine has reported with its ids"
+		return "another machine reported the same IDs"
 	case m.Protected:
-		return "it has been protected"
+		return "the machine is now protected"
 	case m.OutOfService != "":
-		return "it has been taken out of service"
+		return "the machine was taken out of service"
 	case m.OldAgentWaits():
-		return "it has started an agent from before the upgrade"
+		return "the machine booted an outdated agent"
 	case t.Restored:
-		return "the cluster has started a new epoch, which ends all approvals"
+		return "the cluster started a new epoch, which cancels all approvals"
 	case sparesProtectedStorage(s, s.candidateOf(t, Decision{})) != nil:
-		return "one of its disks is also a disk of a protected machine"
+		return "a disk is shared with a protected machine"
 	case t.Resumed >= maxResumes:
-		return fmt.Sprintf("it has restarted more than %d times, so the erase may be what stops it", maxResumes)
+		return fmt.Sprintf("the machine rebooted more than %d times, so the erase may be crashing it", maxResumes)
 	}
 	return t.whyStale(m, at)
 }
@@ -89,14 +89,14 @@ func (t *Task) whyStale(m *Machine, at time.Time) string {
 	}
 	pause := at.Sub(t.UpdatedAt)
 	if pause > maxErasePause {
-		return fmt.Sprintf("it has been away for more than %d days", maxErasePause/(24*time.Hour))
+		return fmt.Sprintf("the machine was offline for more than %d days", maxErasePause/(24*time.Hour))
 	}
 	if pause <= maxIntactPause {
 		return ""
 	}
 	for _, planned := range t.Plan.Disks() {
 		if isRecognised(planned.Contents) && m.stillHolds(planned) {
-			return "disk " + planned.String() + " still holds what it did, and may have been in use since the erase stopped"
+			return "disk " + planned.String() + " still has its original contents and may have been in use since the erase stopped"
 		}
 	}
 	return ""

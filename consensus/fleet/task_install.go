@@ -73,7 +73,7 @@ func (b StartInstall) apply(s *State, c Command) (any, error) {
 		t.Faults = m.Faults()
 	}
 	t.Progress = &wire.Progress{Stage: wire.StagePartitioning}
-	t.log(c.At, "the agent may erase "+disksText(t.Plan)+" now")
+	t.log(c.At, "the agent was authorized to erase "+disksText(t.Plan))
 	changed := *m
 	t.StartTimes, changed.StartTimes = m.StartTimes, nil
 	changed.beginToErase(t.Plan)
@@ -227,7 +227,7 @@ func (b FinishInstall) apply(s *State, c Command) (any, error) {
 	default:
 		p := *t.Progress
 		s.complete(t, &changed, p, c.At)
-		t.log(c.At, "installed; the machine boots its own disk now")
+		t.log(c.At, "installed; the machine now boots from local disk")
 		changed.beginFastBoot(t, b, c.At)
 		s.setInventory(&changed, s.withInstall(withSeedsRetired(changed.Inventory, t.Plan), t))
 	}
@@ -273,7 +273,7 @@ func (s *State) complete(t *Task, m *Machine, p wire.Progress, at time.Time) {
 	if s.level >= LevelRacks {
 		h = t.Spec.Hostname // without one, a rename during the install stands
 		if other := s.named(h); other != nil && other.ID != m.ID {
-			t.log(at, "another machine is called "+h+", so this one stays listed as "+m.Name)
+			t.log(at, "another machine is already named "+h+", so this machine keeps the name "+m.Name)
 			return
 		}
 	}
@@ -325,7 +325,7 @@ func hasTable(c wire.Contents) bool { return c.Table != "" && !c.NoHead && c.Unr
 
 // spare clears the machine's Unfinished mark and logs that in the task.
 func (s *State) spare(m *Machine, c Command) *Machine {
-	text := "disk " + m.Erasing.String() + " is unchanged: the install had not begun to erase it"
+	text := "disk " + m.Erasing.String() + " is unchanged: the install had not started erasing it"
 	changed := *m
 	changed.Unfinished, changed.Erasing = false, nil
 	s.putMachine(&changed, EventMachine)
@@ -356,9 +356,9 @@ func (b ReportUp) apply(s *State, c Command) (any, error) {
 	t := old.clone()
 	t.CameUp = &CameUp{At: c.At, Hostname: b.Hostname, IP: b.IP}
 	if s.writesTalos(t) && b.Hostname == "" {
-		t.log(c.At, "Talos answers on its API port at "+b.IP)
+		t.log(c.At, "the Talos API responded at "+b.IP)
 	} else {
-		t.log(c.At, "the installed system came up from its own disk as "+plain.QuoteOrNone(b.Hostname))
+		t.log(c.At, "the installed OS booted from local disk as "+plain.QuoteOrNone(b.Hostname))
 	}
 	s.putTask(t, EventStatus)
 	if m := s.machines[t.MachineID]; m != nil && m.Installed != nil && m.Installed.TaskID == t.ID {

@@ -21,7 +21,7 @@ func (s *State) reportToTask(old *Task, m *Machine, newBoot bool, c Command) *Ma
 	if (t.Status != wire.StatusInstalling || newBoot) && t.finished(m) {
 		done := *m
 		s.complete(t, &done, wire.Progress{Stage: wire.StageConfiguring, Disks: t.DiskErasures()}, at)
-		t.log(at, "its disk already holds this task's finished install; there is nothing left to do")
+		t.log(at, "the disk already contains this task's completed install; nothing left to do")
 		t.logLeft(at)
 		s.putTask(t, EventStatus)
 		s.putMachine(&done, EventMachine)
@@ -43,9 +43,9 @@ func (s *State) reportToTask(old *Task, m *Machine, newBoot bool, c Command) *Ma
 		}
 		t.Status = wire.StatusInterrupted
 		t.FinishedAt = at
-		text := "the machine restarted while its disk was being written; the disk does not boot until the task is retried"
+		text := "the machine rebooted while its disk was being written; the disk is not bootable until the task is retried"
 		if m.spared() {
-			text = "the machine restarted before its disk was written"
+			text = "the machine rebooted before its disk was written"
 		}
 		t.log(at, text)
 		t.logLeft(at)

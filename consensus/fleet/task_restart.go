@@ -69,7 +69,7 @@ func (b RetryTask) retryStart(s *State, t *Task, c Command) (*Task, error) {
 		return nil, refuse(Conflict, "machine %s is running; to reboot it for the %s, run lpmos task retry %s --restart", m.Name, t.Spec.Work(), t.ID)
 	}
 	m.startOver()
-	t.log(c.At, "the start of the machine was retried by "+b.By)
+	t.log(c.At, "boot retried by "+b.By)
 	s.putMachine(&m, EventMachine)
 	s.putTask(t, EventStatus)
 	s.recordTask(c, t, b.By, audit.Fact{Kind: "task.start_retried", Args: audit.Args{"power": t.Power.allowed()}})
@@ -106,7 +106,7 @@ func (b ScanAgain) apply(s *State, c Command) (any, error) {
 		m.startOver()
 		s.putMachine(&m, EventMachine)
 	}
-	t.log(c.At, plain.Who(c.Actor)+" asked for a new report of the hardware")
+	t.log(c.At, plain.Who(c.Actor)+" requested a hardware rescan")
 	s.putTask(t, EventStatus)
 	s.recordTask(c, t, "", audit.Fact{Kind: "task.scan_asked", Args: audit.Args{"power": t.Power.allowed()}})
 	return t, nil

@@ -57,7 +57,7 @@ func newTask(b CreateTask, at time.Time) *Task {
 	t := &Task{ID: b.ID, Generation: 1, RegionID: b.RegionID, TargetMAC: strings.ToLower(b.TargetMAC), Spec: b.Spec,
 		Status: wire.StatusPending, Consent: Consent{Restart: b.Restart}, PhoneToken: b.PhoneToken, CreatedAt: at}
 	if b.Spec.OnlyErases() {
-		t.log(at, "task created: erase by method "+string(b.Spec.Erase))
+		t.log(at, "task created: erase with method "+string(b.Spec.Erase))
 	} else {
 		t.log(at, "task created: install "+b.Spec.ImageName())
 	}
@@ -220,7 +220,7 @@ func (s *State) cancel(t *Task, by string, c Command) {
 	if writing && t.Spec.OnlyErases() {
 		text += " while the disks were being erased"
 	} else if writing {
-		text += " while the disk was being written; the disk does not boot"
+		text += " while the disk was being written; the disk is not bootable"
 	}
 	t.Status = wire.StatusCancelled
 	t.FinishedAt = c.At

@@ -193,7 +193,11 @@ func (s *State) changeOf(e Event, c Command) Change {
 		}
 	case EventAudit:
 		out.MachineID, out.TaskID, out.BatchID = e.Audit.Machine, e.Audit.Task, e.Audit.Batch
-		out.Text, out.Kind, out.Args = audit.StoredWording.OfStored(e.Audit), e.Audit.Kind, e.Audit.Args
+		wording := &audit.CurrentWording
+		if s.level < LevelHosts {
+			wording = &audit.StoredWording
+		}
+		out.Text, out.Kind, out.Args = wording.OfStored(e.Audit), e.Audit.Kind, e.Audit.Args
 	}
 	if m := s.machines[out.MachineID]; m != nil {
 		out.Name = m.Name

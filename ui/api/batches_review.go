@@ -78,7 +78,7 @@ func (s *Server) reviewRow(st *fleet.State, row *draftRow) types.ReviewRow {
 	if plan == nil {
 		return v
 	}
-	plan = finding.WordedPlan(plan)
+	plan = finding.DisplayPlan(plan)
 	v.PrepareFlags = prepareFlags(plan.Findings...)
 	v.Concerns = slices.Concat(v.Concerns, finding.Concerns(plan))
 	v.PlanDisks = types.PlanDisks{DiskContents: view.PlanContents(m, plan), OthersAtRisk: row.formatsDisks}

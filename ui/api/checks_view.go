@@ -152,7 +152,7 @@ func checkupLines(c types.Checkup) (lines []types.CheckupLine) {
 		lines[len(lines)-1].NIC = cable.Name
 	}
 	if t := c.NodeLink; t != nil {
-		add("link to the node", t.Grade, checkup.Verdict{Grade: t.Grade, Reason: t.Reason}.String(), testedText(t))
+		add("link to the node", t.Grade, checkup.Verdict{Grade: t.Grade, Reason: wire.ReasonText(t.Reason)}.String(), testedText(t))
 	}
 	return lines
 }

@@ -110,10 +110,11 @@ func (s *Server) acceptHardware(ctx context.Context, in *acceptIn) (*struct{ Bod
 		return nil, types.NewProblem(http.StatusConflict, "nothing to accept: machine "+m.Name+" meets all expectations and has no hardware faults")
 	case len(unmet) == 0 && len(shown.Faults) == 0:
 		return nil, types.NewProblem(http.StatusConflict, "machine "+m.Name+" meets all expectations; to accept its hardware faults, set faults to the machine's checkup.faults")
-	case !slices.Equal(unmet, shown.Unmet), len(shown.Faults) > 0 && !slices.Equal(faults, shown.Faults):
+	case !slices.Equal(filter.StoredUnmet(unmet), filter.StoredUnmet(shown.Unmet)),
+		len(shown.Faults) > 0 && !slices.Equal(faults, shown.Faults):
 		return nil, &fleet.Error{Code: fleet.Precondition, Message: "the hardware problems on machine " + m.Name + " changed; review them again", Changed: slices.Concat(unmet, faults)}
 	}
-	accept := fleet.AcceptHardware{MachineID: m.ID, Unmet: unmet, Faults: m.AcceptedFaults()}
+	accept := fleet.AcceptHardware{MachineID: m.ID, Unmet: filter.StoredUnmet(unmet), Faults: m.AcceptedFaults()}
 	if len(shown.Faults) > 0 {
 		accept.Faults, accept.Shown = m.Faults(), faults
 	}

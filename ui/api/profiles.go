@@ -266,7 +266,7 @@ func (s *Server) bootPlan(machine, profile, disk string, alsoDisks []string) (*f
 	case err != nil:
 		return p, refusedPreview(err), nil
 	}
-	v := types.Preview{Plan: finding.WordedPlan(&plan), PlanHash: plan.Hash(), Confirm: fleet.Confirm(&plan)}
+	v := types.Preview{Plan: finding.DisplayPlan(&plan), PlanHash: plan.Hash(), Confirm: fleet.Confirm(&plan)}
 	v.DiskContents = view.PlanContents(m, &plan)
 	v.Warnings = view.NoticeTexts(s.judge(m, fleet.Settings{}).warnings)
 	s.plans.remember(v.PlanHash, v.Plan)

@@ -311,7 +311,7 @@ func (s *Server) planFor(cmd fleet.CreateTask, m *fleet.Machine) (types.Preview,
 	case m == nil:
 		return types.Preview{Problem: "machine " + cmd.TargetMAC + " has not been seen yet; the plan is created when it netboots"}, nil
 	}
-	p := types.Preview{Plan: finding.WordedPlan(&plan), Layout: view.LayoutOfPlan(&plan), PlanHash: plan.Hash(), Confirm: fleet.Confirm(&plan)}
+	p := types.Preview{Plan: finding.DisplayPlan(&plan), Layout: view.LayoutOfPlan(&plan), PlanHash: plan.Hash(), Confirm: fleet.Confirm(&plan)}
 	if plan.Installs() {
 		p.Copies = s.copies().OfPlan(m, &plan)
 	}

@@ -73,7 +73,7 @@ func addDoubts(v *types.Start, m *fleet.Machine) {
 	v.Unverified = m.BMCUnverified()
 	v.Unread = m.HasBMC() && m.Power.State == "" && m.Power.Problem == nil
 	if p := m.Power.Problem; p != nil {
-		v.Text += ", but power control may fail: " + p.Text
+		v.Text += ", but power control may fail: " + fleet.DisplayText(p.Text)
 	} else if v.Unverified {
 		v.Text += ", but " + view.UnverifiedText(m)
 	}

@@ -64,5 +64,5 @@ func reasonOf(f fleet.Fault) string {
 	if f.Kind == fleet.FaultDiskWrite {
 		return "a write or verification failed on " + f.At.UTC().Format("2006-01-02 at 15:04 MST")
 	}
-	return f.Reason
+	return wire.ReasonText(f.Reason)
 }

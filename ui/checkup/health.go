@@ -27,9 +27,9 @@ func (v Verdict) withTrial(t *wire.Trial) Verdict {
 	case t == nil || t.Grade != wire.GradeBad:
 		return v
 	case v.Grade == wire.GradeBad:
-		return Verdict{wire.GradeBad, v.Reason + ", and " + t.Reason}
+		return Verdict{wire.GradeBad, v.Reason + ", and " + wire.ReasonText(t.Reason)}
 	}
-	return Verdict{wire.GradeBad, t.Reason}
+	return Verdict{wire.GradeBad, wire.ReasonText(t.Reason)}
 }
 
 // String is the verdict in words.
@@ -105,7 +105,7 @@ func checkDisk(m *fleet.Machine, d *wire.Disk, faults []fleet.Fault) CheckedDisk
 	if m.Readings != nil {
 		if i := slices.IndexFunc(m.Readings.Disks, func(h wire.DiskHealth) bool { return h.Disk == id }); i >= 0 {
 			c.Reading = &m.Readings.Disks[i]
-			c.Verdict = Verdict{c.Reading.Grade, c.Reading.Reason}
+			c.Verdict = Verdict{c.Reading.Grade, wire.ReasonText(c.Reading.Reason)}
 		}
 	}
 	if m.Checked != nil {
@@ -127,7 +127,7 @@ func Memory(m *fleet.Machine) CheckedMemory {
 	c := CheckedMemory{Verdict: unread}
 	if m.Readings != nil {
 		c.Reading = &m.Readings.Memory
-		c.Verdict = Verdict{c.Reading.Grade, c.Reading.Reason}
+		c.Verdict = Verdict{c.Reading.Grade, wire.ReasonText(c.Reading.Reason)}
 	}
 	if m.Checked != nil {
 		c.Test = &m.Checked.Memory
@@ -146,6 +146,7 @@ func Cables(m *fleet.Machine) (cables []Cable) {
 		if m.Readings != nil {
 			if i := slices.IndexFunc(m.Readings.Ports, func(p wire.Port) bool { return p.MAC == nic.MAC }); i >= 0 {
 				c.Port = m.Readings.Ports[i]
+				c.Reason = wire.ReasonText(c.Reason)
 			}
 		}
 		if c.Neighbour != nil {

@@ -36,14 +36,28 @@ func (f Filter) Unmet(m Machine) (unmet []string) {
 	return unmet
 }
 
+var storedPhrases = strings.NewReplacer(
+	", but the machine has ", ", but it has ",
+	", but the machine's health is ", ", but its health is ",
+)
+
+// StoredUnmet returns results of Unmet in the form that acceptances store. That form is permanent, so that an
+// acceptance holds on nodes of every version.
+func StoredUnmet(unmet []string) (stored []string) {
+	for _, text := range unmet {
+		stored = append(stored, storedPhrases.Replace(text))
+	}
+	return stored
+}
+
 func found(key string, m *Machine) string {
 	if q, ok := quantities[key]; ok {
-		return "it has " + q.describe(m.Hardware)
+		return "the machine has " + q.describe(m.Hardware)
 	}
 	if key == "health" {
-		return "its health is " + m.Health
+		return "the machine's health is " + m.Health
 	}
 	values := slices.Clone(fieldNamed(key).values(m))
 	slices.Sort(values) // an acceptance is bound to this text, and disks change their order
-	return "it has " + listOrNone(slices.Compact(values))
+	return "the machine has " + listOrNone(slices.Compact(values))
 }

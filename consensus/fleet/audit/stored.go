@@ -2,9 +2,9 @@ package audit
 
 import "maps"
 
-// StoredWording has the sentences that rules store in the state from LevelConsent on: in task and power logs, in the
-// reasons for a review or a failure, and in the webhook queue. Released nodes store the same text, and the digest
-// covers some of it. Before you reword a template of CurrentWording, copy it here unless its key is already listed.
+// StoredWording has the sentences that released rules store at levels 4 and 5: in task and power logs, in the reasons
+// for a review or a failure, and in the webhook queue. The digest covers why a BMC account failed, so later levels
+// use it for that too. Before you reword a template of CurrentWording, copy it here unless its key is already listed.
 var StoredWording = func() Wording {
 	w := CurrentWording
 	w.Kinds = maps.Clone(w.Kinds)

@@ -39,6 +39,28 @@ func WordedPlan(p *wire.Plan) *wire.Plan {
 	return &worded
 }
 
+// DisplayPlan is WordedPlan with Erasure.NotReached in the current wording. That field is hashed, so the result is
+// only for display: never hash it or send it to an agent.
+func DisplayPlan(p *wire.Plan) *wire.Plan {
+	p = WordedPlan(p)
+	if p == nil || p.Erasure == nil {
+		return p
+	}
+	var places []string
+	for _, f := range p.Findings {
+		if f.Severity == wire.SeverityNotReached {
+			places = append(places, f.Text)
+		}
+	}
+	if len(places) != len(p.Erasure.NotReached) { // a plan from before findings
+		return p
+	}
+	shown, erasure := *p, *p.Erasure
+	erasure.NotReached = places
+	shown.Erasure = &erasure
+	return &shown
+}
+
 // FastBootNote takes out of a worded plan's notes the one that says whether its machine gets a fast boot, so
 // that reviews can show it apart. It is empty if none was asked for.
 func FastBootNote(p *wire.Plan) (note string, others []string) {

@@ -11,7 +11,7 @@ var aboutBootChain = Wording{
 		"to verify a kernel|; add shim to the image, or try it on one machine first",
 	"kernel_choice_unknown": "cannot determine which kernel systemd-boot will select, and {because}",
 	"key_list_incomplete":   "{list} could not be read completely",
-	"link_below_sbat_level": "it has {component},{generation}, and SBAT level {level} requires {component},{required}" +
+	"link_below_sbat_level": "its SBAT generation is {component},{generation}, but SBAT level {level} requires {component},{required}" +
 		"|; update the image's bootloader packages, or turn Secure Boot off",
 	"link_modified": "it was modified after it was signed|; reinstall it or sign it again, or turn Secure Boot off",
 	"link_not_in_db": "it is signed by {signers}, whose key is not in the firmware's db" +

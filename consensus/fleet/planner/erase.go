@@ -206,7 +206,7 @@ func (e *emptying) addTo(p *wire.Plan) ([]wire.PlanDisk, error) {
 	p.Erasure = &wire.Erasure{Method: e.method, Detached: e.detachedTaken(emptied)}
 	notReached := e.notReached(emptied, p.Erasure.Detached)
 	for _, f := range notReached {
-		p.Erasure.NotReached = append(p.Erasure.NotReached, finding.Text(*f))
+		p.Erasure.NotReached = append(p.Erasure.NotReached, finding.Hashed.Text(*f))
 	}
 	addFindings(p, wire.SeverityNotReached, notReached)
 	note(p, e.notes(emptied)...)

@@ -123,7 +123,7 @@ func StartNotices(m *fleet.Machine, start *types.Start) (notices []types.Notice)
 		notices = Notices(types.NoticeRoutine, "Will be powered on", text)
 	}
 	if m.Power.Problem != nil {
-		notices = append(notices, Warnings("Power control may fail", m.Power.Problem.Text)...)
+		notices = append(notices, Warnings("Power control may fail", fleet.DisplayText(m.Power.Problem.Text))...)
 	}
 	if start.Unverified {
 		notices = append(notices, Warnings("BMC may belong to another machine", UnverifiedText(m))...)

@@ -50,7 +50,7 @@ func TaskPhase(t *fleet.Task, p *wire.Progress) (types.Phase, string) {
 		if w := t.FirstApproval; w != nil {
 			return types.PhaseWaiting, "reviewed and approved by " + w.By + "; waiting for a second approval"
 		}
-		return types.PhaseWaiting, "needs review: " + t.Review
+		return types.PhaseWaiting, "needs review: " + fleet.DisplayText(t.Review)
 	case wire.StatusApproved:
 		if t.WaitsForTurn {
 			return types.PhaseQueued, "approved, waiting for its turn"
@@ -82,7 +82,16 @@ func TaskPhase(t *fleet.Task, p *wire.Progress) (types.Phase, string) {
 	return types.PhaseDiscovered, string(t.Status)
 }
 
-func heldText(h *fleet.Held) string { return "on hold: " + h.Reason }
+func displayHeld(h *fleet.Held) *fleet.Held {
+	if h == nil {
+		return nil
+	}
+	shown := *h
+	shown.Reason = fleet.DisplayText(h.Reason)
+	return &shown
+}
+
+func heldText(h *fleet.Held) string { return "on hold: " + fleet.DisplayText(h.Reason) }
 
 func ByWhom(a *fleet.Approval) string {
 	if a == nil || a.By == "" {
@@ -177,7 +186,7 @@ func workPhase(m *fleet.Machine, t *fleet.Task, p *wire.Progress, v types.Instal
 	}
 	switch b := m.LastBoot; {
 	case m.IDConflict != "":
-		return types.PhaseWaiting, m.IDConflict
+		return types.PhaseWaiting, fleet.DisplayText(m.IDConflict)
 	case m.NextBoot != nil:
 		return bootPhase(m.NextBoot)
 	case b != nil && b.Erases && b.CameUp != nil:

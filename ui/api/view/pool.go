@@ -52,7 +52,7 @@ func whyUnavailable(m *fleet.Machine, t *fleet.Task, verdict types.InstallVerdic
 	}
 	needsBMC := m.IsOff() || !m.RunsAgent()
 	if needsBMC && m.Power.Problem != nil {
-		return "cannot power on: " + m.Power.Problem.Text + "; fix the problem, then run lpmos machine power " + m.Name + " status"
+		return "cannot power on: " + fleet.DisplayText(m.Power.Problem.Text) + "; fix the problem, then run lpmos machine power " + m.Name + " status"
 	}
 	if verdict.Summary() != types.VerdictReady {
 		return verdict.Text

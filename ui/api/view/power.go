@@ -62,7 +62,7 @@ func powerView(m *fleet.Machine) types.Power {
 	if p.Request != nil {
 		v.Doing, v.Switching = powerDoing(m), p.Request.Switches()
 	} else if p.Problem != nil {
-		v.Problem, v.Hint, v.Kind = p.Problem.Text, p.Problem.Hint, p.Problem.Kind
+		v.Problem, v.Hint, v.Kind = fleet.DisplayText(p.Problem.Text), fleet.DisplayText(p.Problem.Hint), p.Problem.Kind
 	}
 	v.Account = accountView(m)
 	if m.BMCAccount.IsFor(m.SessionHash) && p.Request == nil {
@@ -95,7 +95,7 @@ func withPower(m *fleet.Machine, t *fleet.Task, phase types.Phase, text string) 
 	case r.Switches() && (r.For == "" || needed):
 		text = powerDoing(m)
 	case m.Power.StaysInDoubt() && (idle || needed || phase == types.PhaseQueued):
-		return types.PhaseWaiting, "may have been powered off since the cluster was restored; cannot query the BMC: " + m.Power.Problem.Text
+		return types.PhaseWaiting, "may have been powered off since the cluster was restored; cannot query the BMC: " + fleet.DisplayText(m.Power.Problem.Text)
 	case needed && m.IsOff():
 		return types.PhaseWaiting, "off; power on the machine to continue"
 	case needed && m.NextBoot == nil && (t.Status != wire.StatusApproved || m.AgentDone):
@@ -112,9 +112,9 @@ func withPower(m *fleet.Machine, t *fleet.Task, phase types.Phase, text string) 
 func failureText(p fleet.Power) string {
 	failure := p.Failure()
 	if failure == p.Problem {
-		return failure.Text
+		return fleet.DisplayText(failure.Text)
 	}
-	return "failed to boot: " + failure.Text
+	return "failed to boot: " + fleet.DisplayText(failure.Text)
 }
 
 // failureHint says what to do about it. t may be nil.
@@ -122,7 +122,7 @@ func failureHint(m *fleet.Machine, t *fleet.Task) string {
 	failure := m.Power.Failure()
 	switch {
 	case failure == m.Power.Problem:
-		return failure.Hint
+		return fleet.DisplayText(failure.Hint)
 	case t != nil && t.NotStarted:
 		return "To try again: lpmos task retry " + t.ID
 	case failure.Stopped.Action == fleet.PowerCycle:
@@ -179,7 +179,7 @@ func powerMoments(m *fleet.Machine) (out []types.Moment) {
 		return nil
 	}
 	for _, l := range m.Power.Logs {
-		out = append(out, types.Moment{At: l.At, Source: "machine", Text: l.Text})
+		out = append(out, types.Moment{At: l.At, Source: "machine", Text: fleet.DisplayText(l.Text)})
 	}
 	if m.Power.Failed() != nil && len(out) > 0 {
 		out[len(out)-1].Hint = failureHint(m, nil)

@@ -51,7 +51,7 @@ func (l Presenter) Task(t *fleet.Task, m *fleet.Machine) types.Task {
 		OSType: t.Spec.OSType(), OSVersion: t.Spec.OSVersion, Image: t.Spec.Image, Tags: t.Spec.Tags,
 		BatchID: t.BatchID, Status: t.Status, Actions: t.Actions(), Restart: t.Restart, InAdvance: t.InAdvance,
 		Plan: l.plan(t), PlanHash: t.PlanHash, Problem: t.Problem,
-		Confirm: fleet.Confirm(t.Plan), Review: t.Review, Held: t.Held, FirstApproval: t.FirstApproval,
+		Confirm: fleet.Confirm(t.Plan), Review: fleet.DisplayText(t.Review), Held: displayHeld(t.Held), FirstApproval: t.FirstApproval,
 		Approval: t.Approval, Progress: l.Progress(t), Logs: t.Logs, Error: t.Error, CameUp: t.CameUp,
 		CreatedAt: t.CreatedAt, UpdatedAt: t.UpdatedAt, ReportedAt: t.ReportedAt, StartedAt: t.StartedAt, FinishedAt: t.FinishedAt,
 	}
@@ -125,8 +125,8 @@ func (l Presenter) Machine(m *fleet.Machine, t *fleet.Task) types.Machine {
 	v := types.Machine{
 		ID: m.ID, Name: m.Name, RegionID: m.RegionID, IDs: m.IDs, Addresses: m.Addresses, Assigned: m.AssignedAddresses(),
 		Actions: append(m.Actions(t), powerActions...), Power: power, TaskID: m.TaskID, Record: m.Record, UnseenSince: m.UnseenSince(),
-		Protected: m.Protected, Held: m.Held,
-		Installed: m.Installed, Unfinished: m.Unfinished, IDConflict: m.IDConflict, Rival: m.Rival,
+		Protected: m.Protected, Held: displayHeld(m.Held),
+		Installed: m.Installed, Unfinished: m.Unfinished, IDConflict: fleet.DisplayText(m.IDConflict), Rival: m.Rival,
 		FirstSeen: m.FirstSeen, ReportedAt: m.ReportedAt, AgentIP: m.AgentIP, ContactAt: l.contact(m),
 		Lost: l.Lost(m, t), RunsNothing: l.RunsNothing(m, t), Summary: l.summary(m),
 		TrustTier: tier(m), PairingCode: wire.PairingCode(m.SessionHash), Troubles: Troubles(m),

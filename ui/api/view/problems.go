@@ -128,7 +128,7 @@ func machineExample(id, name string, p types.MachineProblem) types.ProblemExampl
 
 // countProblems adds a machine that needs attention. It builds only the part of its view that problemsOf reads.
 func (l Presenter) countProblems(st *types.Stats, m *fleet.Machine, t *fleet.Task, a Attention) {
-	v := types.Machine{Phase: a.Phase, Verdict: a.Verdict, IDConflict: m.IDConflict, Held: m.Held, Record: m.Record}
+	v := types.Machine{Phase: a.Phase, Verdict: a.Verdict, IDConflict: fleet.DisplayText(m.IDConflict), Held: displayHeld(m.Held), Record: m.Record}
 	if a.Stalled {
 		v.Stall = l.StallOf(m.IDs.MACs...)
 	}

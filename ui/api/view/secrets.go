@@ -57,7 +57,7 @@ func (l Presenter) plan(t *fleet.Task) *wire.Plan {
 	if t.Plan == nil {
 		return nil
 	}
-	shown := *finding.WordedPlan(t.Plan)
+	shown := *finding.DisplayPlan(t.Plan)
 	shown.FirstBoot.UserData = withheld(shown.FirstBoot.UserData)
 	if !l.ShowsSecretsOf(t) && t.Spec.Network == nil {
 		shown.FirstBoot.NetworkConfig = withheld(shown.FirstBoot.NetworkConfig)

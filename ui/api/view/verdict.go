@@ -9,6 +9,7 @@ import (
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/api/types"
 	"github.com/lpmos/lpmos/ui/checkup"
+	"github.com/lpmos/lpmos/ui/filter"
 )
 
 // Standards are what a site demands of the machines that it installs.
@@ -65,7 +66,8 @@ func (l Presenter) Verdict(m *fleet.Machine, t *fleet.Task) (v types.InstallVerd
 
 // ShortfallsAccepted reports whether a person has accepted each of them.
 func ShortfallsAccepted(m *fleet.Machine, unmet []string) bool {
-	return !slices.ContainsFunc(unmet, func(one string) bool { return !slices.Contains(m.AcceptedShortfalls(), one) })
+	isNew := func(one string) bool { return !slices.Contains(m.AcceptedShortfalls(), one) }
+	return !slices.ContainsFunc(filter.StoredUnmet(unmet), isNew)
 }
 
 const readyText = "ready to install"
