@@ -45,7 +45,7 @@ func words(parts ...string) string {
 }
 
 func verdict(grade wire.Grade, reason string) string {
-	word := "could not tell" // as in lpmos check
+	word := "unknown"
 	switch grade {
 	case wire.GradeGood:
 		return "good"
