@@ -49,7 +49,7 @@ async function scan(where) {
 async function discover() {
   await page.click('text=Discover BMCs…');
   await scan('127.0.0.0/8');
-  await sees('#w-network', 'too large');
+  await sees('#w-network', 'exceeds the discovery limit');
   await scan(network);
   await sees('dialog [data-confirm]', 'Send the password to 6 hosts');
   await page.locator('dialog tbody input').last().uncheck();
@@ -62,14 +62,14 @@ async function discover() {
   await page.fill('#f-labels', 'rack=r7');
   await looksRight('hosts');
   await next();
-  await sees('dialog [data-confirm]', 'Store 4 BMCs and 3 new machines');
+  await sees('dialog [data-confirm]', 'Save 4 BMCs and 3 new machines');
   await sees('dialog td', 'new ser-1');
   await sees('dialog td', /^known-3$/);
   await sees('dialog td', '<b>R4</b>');
-  await sees('dialog td', 'refused the user or password');
+  await sees('dialog td', 'rejected the username or password');
   await looksRight('table');
   await next();
-  await sees('dialog [role=status]', 'Stored 4 BMCs');
+  await sees('dialog [role=status]', 'Saved 4 BMCs');
   await page.click('dialog >> text=Close');
   await sees('.bmc-networks td', network);
 }
@@ -78,7 +78,7 @@ async function discoverAgainAndCancel() {
   await page.click('.bmc-networks td >> text=Discover…');
   assert.equal(await page.inputValue('#f-network'), network);
   await scan(network);
-  await sees('dialog td', 'the BMC of known-3 already');
+  await sees('dialog td', 'already assigned to known-3');
   await sees('dialog [data-confirm]', 'Send the password to 2 hosts');
   const [ended] = await Promise.all([page.waitForResponse((r) => r.request().method() === 'DELETE'), page.keyboard.press('Escape')]);
   assert.equal(ended.status(), 204);

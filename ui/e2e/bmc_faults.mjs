@@ -12,7 +12,7 @@ import { act as actOn, openTab } from './act.mjs';
 import { launch } from './browser.mjs';
 import { actOnSelection } from './selection.mjs';
 
-const sentences = { 'wrong-password': /password/, silent: /not answer/, 'new-certificate': /certificate/, 'ignores-override': /network/ };
+const sentences = { 'wrong-password': /password/, silent: /not responding/, 'new-certificate': /certificate/, 'ignores-override': /network/ };
 const [link, password, shots, ...bmcs] = process.argv.slice(2);
 
 const browser = await launch();
@@ -26,7 +26,7 @@ const sees = (where, hasText) => page.locator(where, { hasText }).first().waitFo
 const gone = (where) => page.waitForSelector(where, { state: 'detached' });
 const act = (action) => page.click(`.power [data-act=${action}]`);
 const switchBy = (action) => actOn(page, action);
-const powerIs = (state) => sees('.power [role=status]:not(:has(dt:text-is("Now"))) b', new RegExp(`^${state}$`));
+const powerIs = (state) => sees('.power [role=status]:not(:has(dt:text-is("In progress"))) b', new RegExp(`^${state}$`));
 
 async function confirm() {
   await page.click('dialog [data-confirm]');
@@ -122,7 +122,7 @@ async function repair() {
 
 async function switchByHand() {
   await switchBy('identify');
-  await sees('.power dt', 'Identify light');
+  await sees('.power dt', 'Identify LED');
   await switchBy('power_on');
   await page.uncheck('dialog [name=netboot]');
   await confirm();

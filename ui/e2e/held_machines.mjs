@@ -33,7 +33,7 @@ try {
 
   const admin = await signIn(adminsLink);
   await admin.evaluate(() => { location.hash = '#/settings/users'; });
-  await admin.getByRole('button', { name: 'More for red' }).click();
+  await admin.getByRole('button', { name: 'More actions for red' }).click();
   await admin.getByText('Remove…').locator('visible=true').click();
   await admin.getByText(`User red still holds 1 machine (${machine})`).waitFor();
   await admin.keyboard.press('Escape');

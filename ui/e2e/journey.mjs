@@ -103,13 +103,13 @@ async function journey() {
   demand(distinct.length >= 5, 'the bar moved through fewer than 5 values');
   demand(bar.every((v, i) => i === 0 || v >= bar[i - 1]), `the bar went backwards: ${bar}`);
 
-  await page.waitForFunction((r) => document.querySelector(`${r} .c-doing span`)?.textContent.includes('came up'), row);
+  await page.waitForFunction((r) => document.querySelector(`${r} .c-doing span`)?.textContent.startsWith('booted'), row);
   step(await page.textContent(`${row} .c-doing span`));
   demand(Math.max(...await page.evaluate(() => window.bar)) === 100, 'the bar never reached 100');
   demand(await page.evaluate(() => window.neverReloaded === true), 'the page was loaded again');
   await picture('4-came-up');
   await page.click(`${row} .c-name a`);
-  await page.waitForSelector('#page .page-head:has-text("Came up from its own disk")');
+  await page.waitForSelector('#page .page-head:has-text("Booted from the local disk")');
   await picture('5-machine');
   demand(faults.length === 0, `the page had errors: ${faults.join('; ')}`);
   step('done');

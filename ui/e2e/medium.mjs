@@ -16,7 +16,7 @@ await page.evaluate(`location.hash = '#/m/${machine}'`);
 await act(page, 'medium');
 await page.fill('#f-gateway', 'router');
 await page.click('[data-do=medium]');
-await page.getByText('cannot use that network').waitFor();
+await page.getByText('invalid network settings').waitFor();
 
 await page.fill('#f-gateway', '192.0.2.1');
 await page.click('dialog summary');

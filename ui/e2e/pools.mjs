@@ -60,7 +60,7 @@ async function changesInBetween() {
   await admin.getByRole('link', { name: 'sim00002' }).click();
   await choose('More actions', 'return');
   await post(holder, '/pools/lab/allocate', { count: 1, select: 'name=sim00002', purpose: 'in between' });
-  await sees(admin, 'Held by hana for “in between”');
+  await sees(admin, 'Allocated to hana for “in between”');
   await fill(admin, 'name', 'sim00002');
   await press(admin, 'Return and erase');
   await sees(admin, 'was allocated to hana');
@@ -70,7 +70,7 @@ async function changesInBetween() {
   await choose('Power', 'power_off');
   await admin.waitForSelector('dialog [data-confirm]:enabled');
   await post(admin, '/machines/sim00002/reassign', { group: 'ci', purpose: 'builds' });
-  await sees(admin, 'Held by group ci');
+  await sees(admin, 'Allocated to group ci');
   await admin.locator('dialog form').dispatchEvent('submit');
   await sees(admin, 'was allocated to group ci');
   await admin.keyboard.press('Escape');
@@ -88,7 +88,7 @@ async function changesInBetween() {
   await fill(admin, 'purpose', 'rescued');
   await look(admin, 'reassign');
   await press(admin, 'Reassign without erasing');
-  await sees(admin, 'Held by hana for “rescued”');
+  await sees(admin, 'Allocated to hana for “rescued”');
   await admin.click('.places [data-place=pools]');
 }
 
@@ -109,9 +109,9 @@ try {
   await holder.selectOption('dialog [data-field=preset] select', 'Image tiny');
   await look(holder, 'allocate');
   await press(holder, 'Allocate');
-  await sees(admin, 'Held by hana for “<img src=x> load tests”');
-  await sees(holder, 'came up as sim00000');
-  await sees(holder, 'came up as sim00001');
+  await sees(admin, 'Allocated to hana for “<img src=x> load tests”');
+  await sees(holder, 'booted as sim00000');
+  await sees(holder, 'booted as sim00001');
   await holder.keyboard.press('Escape'); // the warning that nobody can log in
 
   await holder.click('.places [data-place=fleet]');
@@ -135,7 +135,7 @@ try {
   await press(holder, 'Set expiry');
   await sees(admin, /load tests”, since .*, until/);
   await holder.evaluate(() => fetch('/api/v1/machines/sim00001/extend', { method: 'POST', headers: { 'Content-Type': 'application/json' }, body: '{"seconds": 40}' }));
-  await sees(holder, 'will soon erase sim00001');
+  await sees(holder, 'expires soon. LPMOS will erase sim00001');
   await look(holder, 'mine');
   await holder.getByRole('link', { name: 'sim00000' }).first().click();
   await holder.waitForSelector('[data-act=return]');

@@ -51,7 +51,7 @@ async function works() {
   await page.waitForSelector('tr[data-phase=installed]');
   await page.goto(`${base}/#/console/${key.slice(2)}`);
   await page.getByText('Connected to the serial console').waitFor();
-  await page.locator('.console').getByLabel('Show').selectOption('Agent’s log'); // a simulated machine's port is silent
+  await page.locator('.console').getByLabel('Show').selectOption('Agent log'); // a simulated machine's port is silent
   await page.locator('.output', { hasText: /approved|install/ }).waitFor();
 }
 
@@ -59,7 +59,7 @@ async function explains() {
   await page.goto(await lpmos(`login-link --address ${base}`));
   await page.locator('#banner', { hasText: 'add 127.0.0.1 to trusted_proxies' }).waitFor();
   await page.goto(`${base}/lpmos/`);
-  await page.getByText('cannot be served below a path such as /lpmos/').waitFor();
+  await page.getByText('cannot be served under a subpath such as /lpmos/').waitFor();
 }
 
 try {

@@ -39,11 +39,11 @@ async function add(mac) {
   await page.getByLabel('Add network for relay 10.9.0.1').click();
   assert.equal(await input('Network').inputValue(), '10.9.0.0/24');
   await input('DNS servers').fill('10.1.0.53');
-  await input('Range').fill('10.8.0.100-10.8.0.199');
+  await input('DHCP range').fill('10.8.0.100-10.8.0.199');
   await page.keyboard.press('Enter');
   await page.waitForSelector('[data-field="set.range"] [aria-invalid=true]');
   await reached('bad-range');
-  await input('Range').fill('10.9.0.100-10.9.0.199');
+  await input('DHCP range').fill('10.9.0.100-10.9.0.199');
   await previewAndSave(/Applies to 3 nodes/);
   await page.waitForSelector(notice, { state: 'detached' });
   await reached('added');

@@ -55,8 +55,8 @@ async function install(hostname, overwrites) {
   }
   await reached(`review-${hostname}`);
   await confirm('erase');
-  await page.locator('#page .page-head', { hasText: 'Came up from its own disk' }).waitFor({ state: 'detached' });
-  await sees('#page .page-head', 'Came up from its own disk');
+  await page.locator('#page .page-head', { hasText: 'Booted from the local disk' }).waitFor({ state: 'detached' });
+  await sees('#page .page-head', 'Booted from the local disk');
   await sees('#page h1', hostname);
   await reached(`installed-${hostname}`);
 }
@@ -100,7 +100,7 @@ async function disconnected() {
   await reached('rescue-shell');
 
   console.log('reconnect');
-  await sees('#signin', 'connected again');
+  await sees('#signin', 'site reconnected');
   await reached('reconnected');
 }
 

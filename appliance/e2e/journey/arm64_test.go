@@ -41,7 +41,7 @@ func TestInstallOnARM64(t *testing.T) {
 	s.wantVerdict(finding.WillComeBack, "")
 
 	install := []string{"install", s.id, "--image", "debian", "--fast-boot", "--names", "arm-01", "--ssh-keys", s.key.file + ".pub"}
-	r.expect(r.lpmos(append(install, "--dry-run")...), 0, "kernel for arm64 cannot")
+	r.expect(r.lpmos(append(install, "--dry-run")...), 0, "arm64 kernel does not support kexec")
 	s.until(s.approveBy(append(install, "--confirm", "1")...), "comes up", cameUp)
 	expect := func(script, want string) {
 		t.Helper()
@@ -64,7 +64,7 @@ func TestInstallOnARM64(t *testing.T) {
 	bootID := s.root("touch /root/first-install; cat /proc/sys/kernel/random/boot_id")
 	r.expect(r.overSSH(s.key, "reinstall", s.id, "--ssh", "debian@{address}", "--erase-data", "--confirm", "1"),
 		1, "nothing was changed", "without kexec_file_load")
-	r.expect(r.lpmos("machine", "boot", s.id, "memtest"), 5, "for amd64 only")
+	r.expect(r.lpmos("machine", "boot", s.id, "memtest"), 5, "supports only amd64")
 	expect("cat /proc/sys/kernel/random/boot_id", bootID)
 
 	// The network stays first in the boot order, so the node has to send the machine on to its disk.
@@ -82,7 +82,7 @@ func TestInstallOnARM64(t *testing.T) {
 	r.await("the agent reports again", func() bool { return r.machineOf(m.MAC).ReportedAt.After(firstReport) })
 	s.wantVerdict(finding.WillComeBack, "")
 	s.until(s.approveBy("reinstall", s.id, "--erase-data", "--confirm", "1"), "comes up", cameUp)
-	if !strings.Contains(string(r.console(m.Name)), "starting the agent from this medium") {
+	if !strings.Contains(string(r.console(m.Name)), "booting the agent from this ISO") {
 		t.Error("the agent was not booted from the ISO")
 	}
 	checkOS()

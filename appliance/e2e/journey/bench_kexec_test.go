@@ -47,7 +47,7 @@ func (b *bench) withoutOldTranslations(gdbSocket string, reinstall func() login)
 	defer cancel()
 	from := b.lines(b.machine.Name)
 	watcher.Go(func() {
-		for _, line := range []string{"kexec_core: Starting new kernel", "starting the new system's kernel"} {
+		for _, line := range []string{"kexec_core: Starting new kernel", "booting the new OS with kexec"} {
 			_, err := b.c.WaitSerial(ctx, b.machine.Name, line, from)
 			if err == nil {
 				err = dropTranslations(gdbSocket)

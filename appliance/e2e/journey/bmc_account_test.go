@@ -177,7 +177,7 @@ func TestTheAgentCreatesAnAccountOnItsBMC(t *testing.T) {
 	var passwords []string
 	for range 2 {
 		r.run(r.lpmos("machine", "bmc", m.ID, "--delete"))
-		if said := r.run(r.lpmos("machine", "bmc", m.ID, simAddress, "--create-account")); !strings.Contains(said, "its login works; the power is on") {
+		if said := r.run(r.lpmos("machine", "bmc", m.ID, simAddress, "--create-account")); !strings.Contains(said, "verified; the power is on") {
 			t.Fatalf("it says %q", said)
 		}
 		user, password := r.simAccount(dir, passwords)

@@ -48,7 +48,7 @@ func TestARackIsChecked(t *testing.T) {
 		"sim00003": "differs: 39 of 40 have 8 DIMMs of 32 GiB; sim00003 has 7",
 		"sim00017": "differs: 39 of 40 have BIOS 1.0; sim00017 has 0.9",
 		"sim00022": "differs: 39 of 40 have 2 links of 10 Gbit/s; sim00022 has 1 link of 10 Gbit/s and 1 link of 1 Gbit/s",
-		"sim00039": "bad: disk SIMD00039 is bad: it expects to fail soon (the disk is in PCIe slot 1)",
+		"sim00039": "bad: disk SIMD00039 is failing: SMART predicts a failure (the disk is in PCIe slot 1)",
 	}
 	if diff := cmp.Diff(want, named); diff != "" {
 		t.Errorf("named (-want +got):\n%s", diff)

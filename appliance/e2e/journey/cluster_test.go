@@ -208,13 +208,13 @@ func (r *rack) storedBytes(image string) uint64 {
 // erasedOnceInAudit checks that the audit knows of one approval and one erase.
 func (r *rack) erasedOnceInAudit(done task) {
 	r.t.Helper()
-	var all []struct{ What, Task string }
+	var all []struct{ Kind, What, Task string }
 	r.list("/api/v1/audit?limit=1000", "audit", &all)
 	approved, erased := 0, 0
 	for _, a := range all {
 		switch {
 		case a.Task != done.ID:
-		case strings.Contains(a.What, "the agent was cleared to start erasing"):
+		case a.Kind == "task.started":
 			erased++
 		case strings.Contains(a.What, "approved erasing"):
 			approved++

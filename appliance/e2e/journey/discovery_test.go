@@ -45,7 +45,7 @@ func TestARackIsInstalledFromItsBMCs(t *testing.T) {
 	began := time.Now()
 
 	discover := r.atTerminal(r.lpmos("bmc", "discover", network, "--user", lab.BMCUser, "--label", "rack=r7"))
-	discover.awaits("Password of admin: ")
+	discover.awaits("Password for admin: ")
 	r.everyBMC("got a login before the password was typed", func(b lab.BMCState) bool { return b.Logins == 0 })
 	discover.types(lab.BMCPassword)
 	discover.awaits("Type 40 to store 40 BMCs and 40 new machines: ")

@@ -85,7 +85,7 @@ func TestErasingThroughTrouble(t *testing.T) {
 	}
 	from := r.lines(m.Name)
 	r.powerOn(m.Name)
-	r.waitSerial(m.Name, `the overwrite of disk .*SATA1.* continues at byte`, from)
+	r.waitSerial(m.Name, `resuming the overwrite of disk .*SATA1.* at byte`, from)
 	r.until(erasing, "completes", completed)
 	for _, d := range m.Disks {
 		if left := r.secretsLeft(d); left > 0 {
@@ -100,7 +100,7 @@ func TestErasingThroughTrouble(t *testing.T) {
 	cancelled := r.erase(id, "--disk", "SATA1", "--confirm", "1")
 	r.until(cancelled, "has flushed a part", hasFlushed)
 	r.run(r.lpmos("task", "cancel", cancelled))
-	r.waitSerial(m.Name, `the task was stopped, and the data from byte \d+ on`, from)
+	r.waitSerial(m.Name, `the task was stopped, and the data after byte \d+ .*remains`, from)
 	if shown := r.run(r.lpmos("task", "show", cancelled)); !strings.Contains(shown, "NOT ERASED") {
 		t.Error("the cancelled task does not say what is left")
 	}

@@ -75,10 +75,10 @@ func TestFastBootThatHangs(t *testing.T) {
 	r.awaitPower(bmc, "on")
 
 	made := r.approveWith(m.MAC, map[string]any{"image": "tiny", "fast_boot": true})
-	if !strings.Contains(strings.Join(made.Plan.Notes, "\n"), "restarted once through its BMC") {
+	if !strings.Contains(strings.Join(made.Plan.Notes, "\n"), "reset once through its BMC") {
 		t.Error("the review does not announce the restart")
 	}
-	r.waitSerial(m.Name, `starting the new system's kernel`, 0)
+	r.waitSerial(m.Name, `booting the new OS with kexec`, 0)
 	_, err := r.c.QMP(r.ctx, m.Name, "stop", nil)
 	r.do(err)
 	r.until(made.ID, "comes up", cameUp)
@@ -88,7 +88,7 @@ func TestFastBootThatHangs(t *testing.T) {
 	if switched := r.bmcs()[0]; switched.PowerOffs != 1 || switched.PowerOns != 1 {
 		t.Errorf("its BMC has not restarted it exactly once: %+v", switched)
 	}
-	if shown := r.run(r.lpmos("machine", "show", m.MAC)); !strings.Contains(shown, "no LPMOS Virtual Rack with firmware") {
+	if shown := r.run(r.lpmos("machine", "show", m.MAC)); !strings.Contains(shown, "disabled for all LPMOS Virtual Rack with firmware") {
 		t.Error("the model is not remembered")
 	}
 }

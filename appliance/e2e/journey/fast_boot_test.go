@@ -61,7 +61,7 @@ func TestAFastBootSkipsTheFirmwareOnce(t *testing.T) {
 	r.until(made.ID, "comes up", cameUp)
 	r.notThroughFirmware(m.Name, waiting)
 	r.awaitFastBoot(m.MAC, fleet.FastBootRunning)
-	if shown := r.run(r.lpmos("machine", "show", m.MAC)); !strings.Contains(shown, "has not yet booted through its firmware") {
+	if shown := r.run(r.lpmos("machine", "show", m.MAC)); !strings.Contains(shown, "has not done a full reboot") {
 		t.Error("machine show does not say that the firmware has yet to start the system")
 	}
 

@@ -127,7 +127,7 @@ func TestFirstBootDataOnACDIsWarnedOf(t *testing.T) {
 	r.machineOf(m.MAC)
 	var made task
 	r.mustCall("POST", "/api/v1/tasks", map[string]any{"target_mac": m.MAC}, &made)
-	if said := strings.Join(made.Plan.Warnings, "\n"); !strings.Contains(said, "drive sr0 holds first-boot data") {
+	if said := strings.Join(made.Plan.Warnings, "\n"); !strings.Contains(said, "drive sr0 contains first-boot data") {
 		t.Errorf("the plan warns of\n%s", said)
 	}
 }

@@ -39,7 +39,7 @@ func TestInstalledOverHTTPS(t *testing.T) {
 		story.WriteString(moment.At.Format("15:04:05.0  ") + moment.Text + "\n")
 	}
 	t.Logf("came up as %s:\n%s", done.CameUp.Hostname, story.String())
-	for _, want := range []string{"fetched agent.efi over HTTPS", "https://10.77.0.1/boot/none.efi"} {
+	for _, want := range []string{"downloaded agent.efi over HTTPS", "https://10.77.0.1/boot/none.efi"} {
 		if !strings.Contains(story.String(), want) {
 			t.Errorf("its timeline lacks %q", want)
 		}

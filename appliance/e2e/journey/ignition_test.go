@@ -86,7 +86,7 @@ func TestIgnitionFileReachesFlatcar(t *testing.T) {
 	if err := r.c.PowerOff(r.ctx, m.Name); err != nil {
 		t.Fatal(err)
 	}
-	if !strings.Contains(strings.Join(done.Plan.Warnings, "\n"), "also has a file system labelled OEM") {
+	if !strings.Contains(strings.Join(done.Plan.Warnings, "\n"), "also has a filesystem labeled OEM") {
 		t.Errorf("the plan does not name the second disk: %q", done.Plan.Warnings)
 	}
 	if hashFile(t, m.Disks[1].Path) != twin {
@@ -120,7 +120,7 @@ func TestTalosCountsAsUpByItsPort(t *testing.T) {
 	r.waitSerial(m.Name, `local-hostname: "web-1"`, 0)
 	r.waitSerial(m.Name, regexp.QuoteMeta(`nodeLabels: {serial: "`+m.Serial+`"}`), 0)
 	up := r.until(done.ID, "comes up", cameUp)
-	if said := up.Logs[len(up.Logs)-1].Text; !strings.HasPrefix(said, "Talos answers on its API port at 10.77.") {
+	if said := up.Logs[len(up.Logs)-1].Text; !strings.HasPrefix(said, "the Talos API responded at 10.77.") {
 		t.Errorf("the task says %q", said)
 	}
 }

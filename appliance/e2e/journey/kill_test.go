@@ -85,7 +85,7 @@ func (r *rack) erasedOnce(done task) {
 		if strings.HasPrefix(l.Text, "approved by") {
 			approved++
 		}
-		if strings.Contains(l.Text, "may erase") {
+		if strings.Contains(l.Text, "authorized to erase") {
 			erased++
 		}
 	}

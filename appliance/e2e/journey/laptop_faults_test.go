@@ -71,11 +71,11 @@ func (l *laptopRig) cutAfterKexec() {
 	l.t.Log("fault: the link is cut after the kexec")
 	install, _, line := l.runUntilKexec()
 	l.cutLink()
-	install.awaits("cancelled task") // of the run that was killed
+	install.awaits("canceled task") // of the run that was killed
 	before := l.diskChecksum()
 	l.qmp("cont")
 
-	l.waitSerial(l.machine.Name, "goes back to its own system", line)
+	l.waitSerial(l.machine.Name, "rebooting into the existing OS", line)
 	l.qmp("stop")
 	if after := l.diskChecksum(); after != before {
 		l.t.Errorf("the disk has the checksum %s after the agent, want %s as before it", after, before)
@@ -83,7 +83,7 @@ func (l *laptopRig) cutAfterKexec() {
 	l.qmp("cont")
 	l.restoreLink()
 	l.awaitOldOS(line)
-	l.fails(install, "it runs its old OS, and no disk was changed")
+	l.fails(install, "running its old OS, and no disk was changed")
 }
 
 func (l *laptopRig) killAfterKexec() {
@@ -106,7 +106,7 @@ func (l *laptopRig) cutAndKillMidWrite() {
 	console := len(l.console(l.machine.Name))
 	install.awaits("lost the connection")
 	time.Sleep(agentTimeout) // the length of the fault, in which nothing is to happen
-	if since := l.console(l.machine.Name)[console:]; bytes.Contains(since, []byte("goes back to its own system")) {
+	if since := l.console(l.machine.Name)[console:]; bytes.Contains(since, []byte("rebooting into the existing OS")) {
 		l.t.Fatalf("the agent gave up on a half-written disk:\n%s", since)
 	}
 	l.restoreLink()

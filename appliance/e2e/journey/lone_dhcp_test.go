@@ -312,5 +312,5 @@ func TestLoneDHCPBesideAnOlderNode(t *testing.T) {
 	}
 	w.wantDifferent(clients...)
 	w.client(lan) // one more than the range has
-	newer.awaitStatus("keeps to its share while another DHCP server or LPMOS node answers at 10.2.0.1")
+	newer.awaitStatus("only its share of the DHCP range while another DHCP server or LPMOS node is running at 10.2.0.1")
 }

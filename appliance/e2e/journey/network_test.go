@@ -29,8 +29,8 @@ func TestAwkwardNetworks(t *testing.T) {
 	r.plugged(two, false)
 	down := time.Now()
 	r.powerOn(far.Name)
-	r.waitSerial(two.Name, `booted from\): no link`, 0)
-	r.waitSerial(two.Name, `a node answers there, but behind a router`, 0)
+	r.waitSerial(two.Name, `boot NIC\): no link`, 0)
+	r.waitSerial(two.Name, `a node is reachable, but only through a router`, 0)
 	time.Sleep(time.Until(down.Add(portTime)))
 	r.plugged(two, true)
 

@@ -65,7 +65,8 @@ func changedCloud(t *testing.T, script string) string {
 func TestVerdictOnACardWithoutADriver(t *testing.T) {
 	t.Parallel()
 	s, _ := newMirrored(t, lab.Options{NIC: "e1000e"}, builtImage(t, "cloud"), 4<<30)
-	s.failsToComeBack("(e1000e, 8086:10d3): the system would have no network; add what servers need with lpmos image prepare debian --for-metal",
+	s.failsToComeBack("(e1000e, 8086:10d3), so the OS would have no network; "+
+		"add server drivers and firmware with lpmos image prepare debian --for-metal",
 		"Failed to start.*Wait for Network")
 	s.do(s.c.PowerOff(s.ctx, s.name))
 	s.run(s.lpmos("image", "prepare", "debian", "--for-metal"))
@@ -80,7 +81,7 @@ grub-mkimage -O x86_64-efi -c early.cfg -p /boot/grub -o grub.efi part_gpt ext2 
 mdeltree -i "$image@@4M" ::EFI/debian
 mcopy -o -i "$image@@4M" grub.efi ::EFI/BOOT/BOOTX64.EFI`)
 	s, _ := newMirrored(t, secureBoot, image, 2<<30)
-	s.failsToComeBack("BOOTX64.EFI of image debian: it is not signed", "Access Denied|Security Violation|bad shim signature")
+	s.failsToComeBack("BOOTX64.EFI in image debian: it is not signed", "Access Denied|Security Violation|bad shim signature")
 }
 
 // needsLevel3 is an image whose process 1 is built for x86-64-v3, as all programs of Rocky Linux 10 are.
@@ -93,7 +94,7 @@ printf '%s\n' 'cd /usr/sbin' 'rm init' 'write init init' | debugfs -w -f - "$ima
 func TestVerdictOnAProcessorThatIsTooOld(t *testing.T) {
 	t.Parallel()
 	s, _ := newMirrored(t, lab.Options{}, needsLevel3(t), 2<<30)
-	s.failsToComeBack("needs a processor of level x86-64-v3", "CPU ISA level is lower than required")
+	s.failsToComeBack("requires an x86-64-v3 CPU, and this CPU lacks", "CPU ISA level is lower than required")
 }
 
 func TestVerdictOnAProcessorThatIsNewEnough(t *testing.T) {

@@ -71,7 +71,7 @@ func TestSignedRepository(t *testing.T) {
 		}
 
 		d.flipBit(release+"/compose.yaml", "name: ")
-		d.must(shell(`"$1" "$2" "$3" 2>&1 | grep 'not those of its SHA256SUMS'`, signScript, key, release))
+		d.must(shell(`"$1" "$2" "$3" 2>&1 | grep 'do not match SHA256SUMS'`, signScript, key, release))
 		d.flipBit(release+"/SHA256SUMS", "\n")
 		d.must(shell(`cd "$1"; gpgv --keyring ./lpmos.gpg SHA256SUMS.asc SHA256SUMS 2>&1 | grep 'BAD signature'`, release))
 	})
@@ -100,7 +100,7 @@ func TestSignedReleaseTriesItsKeyFirst(t *testing.T) {
 	}
 	for key, want := range map[string]string{
 		dir + "/missing":        "neither a file nor a secret key",
-		dir + "/text":           "is no OpenPGP key",
+		dir + "/text":           "is not an OpenPGP key",
 		dir + "/public.asc":     "0 secret keys",
 		"lpmos.invalid":         "3 secret keys",
 		"weak@lpmos.invalid":    "too weak",

@@ -45,7 +45,7 @@ func TestPackages(t *testing.T) {
 func (d *debianRoot) lifeOfTheDeb() {
 	d.run("apt install -qy /mnt/last/*.deb", "1 newly installed", "sudo lpmos setup")
 	d.run("ls /usr/share/man/man1/lpmos-up.1.gz /usr/share/bash-completion/completions/lpmos")
-	d.run("! lpmos setup", "names no network")
+	d.run("! lpmos setup", "no network is configured")
 	d.run(notServing)
 	d.run(answerSetup, "The node is running")
 	d.run("grep -v ^# /etc/lpmos/lpmos.yaml", "permanent_lease_time: 7d")
@@ -74,7 +74,7 @@ func (d *debianRoot) fromTarballToDeb() {
 	d.installMachine(0, func() {})
 
 	d.run("apt install -qy /mnt/next/*.deb; apt purge -qy lpmos", "were kept")
-	d.run("apt install -qy /mnt/next/*.deb", "set up by hand")
+	d.run("apt install -qy /mnt/next/*.deb", "manually installed node")
 	d.run(runningVersion, "v0.0.1")
 	d.run("systemctl disable --now lpmos; rm /etc/systemd/system/lpmos.service /usr/local/bin/lpmos; /usr/bin/lpmos setup")
 	d.run(runningVersion, "v0.0.2")

@@ -20,11 +20,11 @@ func TestCommandsSayWhatAPoolWillErase(t *testing.T) {
 	r.expect(r.lpmosAs(red, "machine", "extend", m, "--until", "2s"), 0, "WARNING: this shortened")
 	r.awaitMatches("is:returning", 1)
 	r.expect(r.lpmos("machine", "set", m, "--in-service", "--confirm", "0"), 5, "ERASED")
-	r.expect(r.lpmos("machine", "extend", m), 0, "erase is now cancelled", "group red")
+	r.expect(r.lpmos("machine", "extend", m), 0, "erase is now canceled", "group red")
 
-	r.expect(r.lpmos("machine", "reassign", m, "--user", "nobody", "--for", "builds", "--confirm", "1"), 2, "no user")
+	r.expect(r.lpmos("machine", "reassign", m, "--user", "nobody", "--for", "builds", "--confirm", "1"), 2, `user "nobody" not found`)
 	r.expect(r.lpmos("machine", "reassign", m, "--group", "blue", "--for", "builds", "--confirm", "1"), 0,
-		"logins pass on unchanged", "by group blue")
+		"OS accounts stay unchanged", "from pool lab to group blue")
 	r.run(r.lpmos("machine", "return", m, "--confirm", "1"))
 	r.run(r.lpmos("machine", "protect", m))
 	r.expect(r.lpmos("machine", "set", m, "--in-service"), 0, "ERASED")

@@ -32,7 +32,7 @@ func TestOtherCommandsKnowOfHolders(t *testing.T) {
 	}
 
 	other := r.matches("is:free")[0].Name
-	r.expect(r.lpmosAs(red, "machine", "boot", other, "rescue"), 4, "you do not hold it")
+	r.expect(r.lpmosAs(red, "machine", "boot", other, "rescue"), 4, "not allocated to you")
 	r.expect(r.lpmosAs(red, "machine", "boot", "web-1", "memtest"), 4, "only the rescue system")
 	r.expect(r.lpmosAs(red, "machine", "boot", "web-1", "rescue", "--every-time"), 4)
 	r.expect(r.lpmosAs(red, "machine", "boot", "web-1", "rescue"), 0, "requested")
@@ -53,7 +53,7 @@ func TestOtherCommandsKnowOfHolders(t *testing.T) {
 	r.awaitMatches("holder=red holdertype=user", 1)
 	r.awaitMatches("web-1 holdertype=group", 1)
 	r.expect(r.lpmos("user", "remove", "red"), 0, "User red still holds 1 machine ("+other+")", "machine reassign")
-	r.expect(r.lpmos(addRed...), 0, "An earlier user named red still holds 1 machine")
+	r.expect(r.lpmos(addRed...), 0, "A previous user named red still holds 1 machine")
 	r.expect(r.lpmos("token", "revoke", "red"), 0, "Group red still holds 1 machine (web-1)")
 	r.expect(r.lpmos("token", "add", "red", "--role", "holder"), 0, "inherits 1 machine (web-1)")
 }

@@ -101,8 +101,8 @@ func poolOnTheCommandLine(t *testing.T, layout lab.Options) {
 	r.expect(r.lpmosAs(red, take...), 0, "web-1", "web-2", "ssh ")
 	installed := r.matches("web-1")[0].TaskID
 	r.expect(r.lpmosAs(red, take...), 0, "you already had 2 machines", "web-2")
-	r.expect(r.lpmosAs(blue, take...), 5, "1 free machine", "web-1, web-2: held by group red, due back in about")
-	r.expect(r.lpmosAs(blue, "machine", "erase", "web-1", "--method", "clear", "--restart", "--confirm", "1"), 1, `held by group red for "load tests"`)
+	r.expect(r.lpmosAs(blue, take...), 5, "1 free machine", "web-1, web-2: allocated to group red, expires in about")
+	r.expect(r.lpmosAs(blue, "machine", "erase", "web-1", "--method", "clear", "--restart", "--confirm", "1"), 1, `allocated to group red for "load tests"`)
 	r.expect(r.lpmosAs(blue, "machine", "list", "holder=red"), 0, "load tests")
 	r.run(r.lpmos("apply", "-f", file))
 	if now := r.matches("web-1"); len(now) != 1 || now[0].TaskID != installed {
@@ -113,7 +113,7 @@ func poolOnTheCommandLine(t *testing.T, layout lab.Options) {
 	r.expect(r.lpmosAs(red, "machine", "return", "web-1", "--confirm", "1", "--wait"), 0, r.simName(0), "free in pool lab")
 	r.expect(r.lpmosAs(red, "machine", "extend", "web-2", "--until", "4s"), 0)
 	r.awaitMatches("is:free", 3)
-	r.expect(r.lpmos("audit", "--search", "web-2"), 0, "will be erased at", "has ended")
+	r.expect(r.lpmos("audit", "--search", "web-2"), 0, "will be erased at", "to group red expired")
 	r.expect(r.lpmos("pool", "show", "lab"), 0, r.simName(1))
 }
 

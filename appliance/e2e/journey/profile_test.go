@@ -107,7 +107,7 @@ func TestAnInstallerOfOnesOwnIsBootedOnce(t *testing.T) {
 		code, _ := r.call("GET", "/api/v1/machines/"+found.ID, nil, &is)
 		return code == 200 && is.LastBoot != nil && is.LastBoot.CameUp != nil
 	})
-	if is.Phase != "installed" || !strings.Contains(is.PhaseText, "was installed by profile own") || is.LastBoot.Disk != serial {
+	if is.Phase != "installed" || !strings.Contains(is.PhaseText, "installed by profile own") || is.LastBoot.Disk != serial {
 		t.Errorf("it is %+v", is)
 	}
 	for i := range 3 {
@@ -118,7 +118,7 @@ func TestAnInstallerOfOnesOwnIsBootedOnce(t *testing.T) {
 		} else {
 			line = reported.Line
 		}
-		r.waitSerial(m.Name, "LPMOS: booting the disk", line)
+		r.waitSerial(m.Name, "LPMOS: booting from the local disk", line)
 		if said := r.said(m.Name, from); strings.Contains(said, "booting profile") || strings.Contains(said, "starting the agent") {
 			t.Errorf("netboot %d: it was told something else:\n%s", i+1, said)
 		}

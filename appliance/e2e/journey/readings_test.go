@@ -228,7 +228,7 @@ func TestReadingsOfAGuest(t *testing.T) {
 		t.Errorf("the neighbour is %+v", n)
 	}
 	shown := r.run(r.lpmos("machine", "show", m.ID))
-	for _, want := range []string{"leaf-7", guest.Tap, "no longer reliable"} {
+	for _, want := range []string{"leaf-7", guest.Tap, "degraded reliability"} {
 		if !strings.Contains(shown, want) {
 			t.Errorf("machine show does not say %q", want)
 		}

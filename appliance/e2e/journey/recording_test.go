@@ -129,13 +129,13 @@ func (r *rack) failedEraseIsRecorded(guest lab.MachineState, machineID, serial s
 	erasing, from := made.ID, r.lines(guest.Name)
 	_, err := r.c.QMP(r.ctx, guest.Name, "system_reset", nil)
 	r.do(err)
-	r.waitSerial(guest.Name, `waiting: nobody has approved`, from)
+	r.waitSerial(guest.Name, `waiting: task \S+ is waiting for approval`, from)
 	r.limitFirstDisk(guest.Name)
 	approval := r.task(erasing).approval()
 	approval["disks"] = 1
 	r.mustCall("PUT", "/api/v1/tasks/"+erasing+"/approve", approval, nil)
 	r.until(erasing, "has flushed a part", hasFlushed)
-	if out, err := r.lpmos("machine", "record", machineID, "--output", "-").CombinedOutput(); err == nil || !bytes.Contains(out, []byte("its task is installing")) {
+	if out, err := r.lpmos("machine", "record", machineID, "--output", "-").CombinedOutput(); err == nil || !bytes.Contains(out, []byte("task is installing")) {
 		r.t.Errorf("during the erase, a recording gives %v: %.300s", err, out)
 	}
 	_, err = r.c.QMP(r.ctx, guest.Name, "human-monitor-command", map[string]string{"command-line": "drive_del disk0"})

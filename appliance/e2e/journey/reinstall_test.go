@@ -54,7 +54,7 @@ func TestReinstalledByNobody(t *testing.T) {
 			r.powerOn(m.Name)
 			r.waitSerial(m.Name, `keeps login:`, line)
 			said := r.said(m.Name, from)
-			if !strings.Contains(said, "LPMOS: booting the disk.") || strings.Contains(said, "starting the agent") {
+			if !strings.Contains(said, "LPMOS: booting from the local disk.") || strings.Contains(said, "starting the agent") {
 				t.Errorf("%s, netboot %d: it was not told to boot its disk:\n%s", when, i+1, said)
 			}
 			r.do(r.c.PowerOff(r.ctx, m.Name))
@@ -138,7 +138,7 @@ func TestAMachineThatCannotStartTheAgentIsHeld(t *testing.T) {
 	}
 	began := time.Now()
 	r.powerOn(m.Name)
-	r.waitSerial(m.Name, `LPMOS: HELD\. told 5 times to start the agent, which never reported`, 0)
+	r.waitSerial(m.Name, `LPMOS: HELD\. network booted 5 times, but the agent never reported`, 0)
 	t.Logf("held %.0f s after power-on", time.Since(began).Seconds())
 	if n := strings.Count(r.said(m.Name, 0), "LPMOS: starting the agent."); n != 5 {
 		t.Errorf("it was told to start the agent %d times", n)
@@ -147,7 +147,7 @@ func TestAMachineThatCannotStartTheAgentIsHeld(t *testing.T) {
 		t.Helper()
 		r.await("the node says that it is held "+when, func() bool { return r.task(made.ID).Held != nil })
 		now := r.task(made.ID)
-		if now.Phase != "waiting" || !strings.Contains(now.PhaseText, "held: told 5 times") || !slices.Contains(now.Actions, "release") {
+		if now.Phase != "waiting" || !strings.Contains(now.PhaseText, "on hold: network booted 5 times") || !slices.Contains(now.Actions, "release") {
 			t.Errorf("%s the task is %s, %q, and can be %v", when, now.Phase, now.PhaseText, now.Actions)
 		}
 	}

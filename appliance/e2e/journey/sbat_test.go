@@ -56,7 +56,7 @@ func TestAnOldGRUBIsReportedAsRevokedUnderSecureBoot(t *testing.T) {
 	if got := show().Revocation; got == nil || !slices.Equal(got.Bootloaders, []string{want}) {
 		t.Fatalf("got %+v, want only %q", got, want)
 	}
-	r.expect(r.lpmos("machine", "show", "behind"), 0, "REVOKED", want, "turn Secure Boot off")
+	r.expect(r.lpmos("machine", "show", "behind"), 0, "REVOKED", want, "disable Secure Boot")
 	r.expect(r.lpmos("machine", "list", "needs:attention"), 0, "behind")
 	r.expect(r.lpmos("machine", "check", "behind", "--no-test"), 0, want)
 	if status, _ := r.lpmos("status").CombinedOutput(); !strings.Contains(string(status), "behind: a bootloader is revoked") {

@@ -54,7 +54,7 @@ func TestASmallMachineServesALargeImage(t *testing.T) {
 	if crash := regexp.MustCompile(`(?i).*(the agent exited|out of memory|allocation failure).*`).FindString(console); crash != "" {
 		t.Errorf("the console says: %s", crash)
 	}
-	served := regexp.MustCompile(`served \d+ chunks to neighbours, [1-9]\d* of them from the disk`).FindString(console)
+	served := regexp.MustCompile(`served \d+ chunks to peers \([1-9]\d* from disk\)`).FindString(console)
 	if served == "" {
 		t.Error("the machine served nothing from its disk")
 	}

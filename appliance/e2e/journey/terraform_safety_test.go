@@ -28,25 +28,25 @@ func TestOpenTofuChecksBeforeItErases(t *testing.T) {
 	two := r.quotedPublicKey()
 	keys := fmt.Sprintf("ssh_keys = [%s, %s]", one, two)
 	c := r.newTofuConfig(openTofu(r, token), tofuMachine("db", `preset = "riad"`))
-	c.expect(tofuPlan, 1, "there is no preset riad")
+	c.expect(tofuPlan, 1, "preset riad not found")
 	c.write(tofuMachine("db", presetRAID, keys, "mirror = false", `user_data = ""`))
 	c.expect(tofuApply, 0, "mirror = false overrides preset raid")
 	r.wantInstalledWith("db", false, true)
 	before := r.machineNamed("db")
 
 	for message, arguments := range map[string][]string{
-		"there is no preset riad":  {`preset = "riad"`},
-		"there is no image":        {`image = "tyni"`},
-		"fit 0 of the 1":           {presetRAID, `disk = "NO-SUCH-SERIAL"`},
+		"preset riad not found":    {`preset = "riad"`},
+		"image tyni not found":     {`image = "tyni"`},
+		"work on 0 of the 1":       {presetRAID, `disk = "NO-SUCH-SERIAL"`},
 		"mirror":                   {presetRAID, imageTiny},
 		"0 of the 1 machines":      {presetRAID, keys, `select = "memory>=900T"`},
-		"that time has passed":     {presetRAID, untilIn(-time.Hour)},
-		"cannot get this expiry":   {presetRAID, keys, untilIn(-time.Hour)},
+		"must be in the future":    {presetRAID, untilIn(-time.Hour)},
+		"Cannot change the expiry": {presetRAID, keys, untilIn(-time.Hour)},
 		"base64":                   {presetRAID, `user_data = base64encode("#cloud-config\ntimezone: UTC\n")`},
 		"SSH key 1":                {presetRAID, `ssh_keys = ["id.pub"]`},
-		"cannot be switched off":   {presetRAID, `without = ["miror"]`},
+		"cannot be disabled":       {presetRAID, `without = ["miror"]`},
 		"not a positive duration":  {presetRAID, `timeouts { create = "soon" }`},
-		"there is no preset other": {`preset = "other"`, `user_data = "#cloud-config\n# ${timestamp()}"`},
+		"preset other not found":   {`preset = "other"`, `user_data = "#cloud-config\n# ${timestamp()}"`},
 	} {
 		c.write(tofuMachine("db", arguments...)).expect(tofuApply, 1, message)
 		r.wantUntouched(before)
@@ -65,7 +65,7 @@ func TestOpenTofuChecksBeforeItErases(t *testing.T) {
 
 	r.mustCall("DELETE", "/api/v1/presets/raid", nil, nil)
 	c.expect(tofuPlan, 0)
-	c.expect(tofuPlan+" -replace lpmos_machine.db", 1, "there is no preset raid")
+	c.expect(tofuPlan+" -replace lpmos_machine.db", 1, "preset raid not found")
 	c.expect("plan -destroy", 0, "1 to destroy")
 	c.expect("taint lpmos_machine.db", 0)
 	c.expect(tofuDestroy, 0, "1 destroyed")
@@ -78,13 +78,13 @@ func TestOpenTofuTakesOverOnlyUnfinishedMachines(t *testing.T) {
 	text := tofuMachine("db", imageTiny, `purpose = "live"`, "lifecycle { create_before_destroy = true }")
 	live := r.newTofuConfig(tofu, text)
 	live.killApply("db")
-	live.expect(tofuApply, 0, "was there already")
+	live.expect(tofuApply, 0, "is adopted unchanged")
 	r.expect(r.lpmos("audit"), 0, "took over machine db")
 	before := r.machineNamed("db")
 
 	other := r.newTofuConfig(tofu, text)
 	for _, copied := range []string{text, tofuMachine("db", imageTiny, `purpose = "trial"`), tofuMachine("db", presetRAID)} {
-		other.write(copied).expect(tofuApply, 1, "The name db is taken", `in use by group ci for "live"`, "tofu import")
+		other.write(copied).expect(tofuApply, 1, "The name db is already in use", `in use by group ci for "live"`, "tofu import")
 		other.expect(tofuDestroy, 0, "0 destroyed")
 	}
 	live.expect(tofuApply+" -replace lpmos_machine.db", 1, "create_before_destroy needs a new name")
@@ -113,15 +113,15 @@ func TestOpenTofuRefreshShowsWhatHappened(t *testing.T) {
 	webServer := httptest.NewServer(http.NotFoundHandler())
 	defer webServer.Close()
 	c.write(text + fmt.Sprintf(`provider "lpmos" { nodes = [%q] }`, webServer.URL))
-	c.expect(tofuDestroy, 1, "does not respond like an LPMOS node")
-	c.expect(tofuDestroy+" -refresh=false", 1, "does not respond like an LPMOS node")
+	c.expect(tofuDestroy, 1, "does not appear to be an LPMOS node")
+	c.expect(tofuDestroy+" -refresh=false", 1, "does not appear to be an LPMOS node")
 
 	// The node's address comes from another resource, and the second machine runs out of time.
 	provider := fmt.Sprintf(`resource "terraform_data" "nodes" { input = [%q] }
 provider "lpmos" { nodes = terraform_data.nodes.output }
 `, r.well().URL)
 	c.write(provider + text + tofuMachine("slow", imageTiny, `timeouts { create = "900ms" }`))
-	c.expect(tofuApply, 1, "was not refreshed", "were not checked", "the create timeout of 900ms has passed")
+	c.expect(tofuApply, 1, "was not refreshed", "were not checked", "create timed out after 900ms")
 	second := tofuMachine("slow", imageTiny)
 	c.write(provider+text+second).expect(tofuApply, 0, "1 added")
 
@@ -129,7 +129,7 @@ provider "lpmos" { nodes = terraform_data.nodes.output }
 	r.awaitMatches("is:free", 1)
 	c.expect("plan -destroy", 0)
 	c.expect(tofuApply+" -refresh-only", 0)
-	c.expect(tofuPlan, 1, "that time has passed", "-refresh=false")
+	c.expect(tofuPlan, 1, "must be in the future", "-refresh=false")
 	c.expect(tofuDestroy+" -refresh=false", 0) // db has left the state, so it looks like a new machine with a typo
 	r.awaitMatches("is:free", 2)
 }
@@ -181,7 +181,7 @@ func TestOpenTofuUsesAReleasedNode(t *testing.T) {
 	r.newTofuConfig(tofu, text).expect(tofuApply, 1, "already in use")
 	c.write(tofuMachine("db", `preset = "riad"`)).expect(tofuApply, 1, "there is no preset riad")
 	c.write(tofuMachine("db", `image = "tyni"`)).expect(tofuApply, 1, "there is no image tyni")
-	c.write(tofuMachine("db", imageTiny, untilIn(-time.Hour))).expect(tofuApply, 1, "that time has passed")
+	c.write(tofuMachine("db", imageTiny, untilIn(-time.Hour))).expect(tofuApply, 1, "must be in the future")
 	c.write(tofuMachine("db", presetRAID, `select = "cores>=1"`, untilIn(time.Hour))).expect(tofuApply, 0, "1 changed, 0 destroyed")
 	r.wantUntouched(before)
 	c.expect(tofuDestroy, 0, "1 destroyed")

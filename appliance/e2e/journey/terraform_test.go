@@ -103,7 +103,7 @@ func TestOpenTofuUsesAPool(t *testing.T) {
 	r.await("the apply holds machines", func() bool { return len(r.matches("is:held")) >= 5 })
 	r.do(syscall.Kill(-killed.Process.Pid, syscall.SIGKILL))
 	_ = killed.Wait()
-	r.expect(tofu("apply", "-auto-approve"), 0, "was there already", "members = 14", `address = "10.`)
+	r.expect(tofu("apply", "-auto-approve"), 0, "is adopted unchanged", "members = 14", `address = "10.`)
 	if held, up := len(r.matches("is:held")), len(r.matches("name=web-* state=installed")); held != 12 || up != 12 {
 		t.Fatalf("%d machines are held, and %d are installed", held, up)
 	}

@@ -142,9 +142,9 @@ func TestAWrongPinStopsTheAgent(t *testing.T) {
 	told := make(chan wire.ReportRequest, 100)
 	words := fmt.Sprintf("lpmos.node=%s lpmos.time=%d lpmos.claim=x", node(t, c, told), time.Now().Unix())
 	for name, tc := range map[string]struct{ pin, says string }{
-		"no pin":                    {"", "STOPPED: the kernel command line has no lpmos.pin"},
-		"a pin that is none":        {" lpmos.pin=12", "STOPPED: lpmos.pin on the kernel command line"},
-		"a pin that is there twice": {" lpmos.pin=" + c.Pin().String() + " lpmos.pin=" + pin.Pin{1}.String(), "STOPPED: lpmos.pin on the kernel command line: given twice"},
+		"no pin":                    {"", "STOPPED: cannot verify the node: lpmos.pin is missing"},
+		"a pin that is none":        {" lpmos.pin=12", "STOPPED: invalid lpmos.pin on the kernel command line"},
+		"a pin that is there twice": {" lpmos.pin=" + c.Pin().String() + " lpmos.pin=" + pin.Pin{1}.String(), "STOPPED: invalid lpmos.pin on the kernel command line: specified more than once"},
 		"another cluster's pin":     {" lpmos.pin=" + pin.Pin{1}.String(), "is not trusted"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -172,13 +172,13 @@ func TestAClockOfAnyYear(t *testing.T) {
 			b := startBare(t, fmt.Sprintf("%d-01-01", year), fmt.Sprintf("lpmos.node=%s lpmos.time=%d lpmos.claim=x lpmos.pin=%s", node(t, c, told), time.Now().Unix(), c.Pin()))
 			// What the clock shows is between QEMU and the kernel, which disagree about
 			// years as far away as 2099; that it is far off is enough.
-			_, was, _ := strings.Cut(b.says("clock: was "), "clock: was ")
+			_, was, _ := strings.Cut(b.says("clock: changed from "), "clock: changed from ")
 			showed, err := time.Parse(time.DateTime, was[:len(time.DateTime)])
 			off := time.Until(showed)
 			if err != nil || off.Abs() < 365*24*time.Hour {
 				t.Fatalf("the clock showed %q, %v", was, err)
 			}
-			b.says("this is machine m1")
+			b.says("as machine m1")
 			if got := time.Duration((<-told).ClockOff) * time.Second; (got - off).Abs() > time.Hour {
 				t.Errorf("the clock is said to be off by %s, it is by %s", got, off)
 			}

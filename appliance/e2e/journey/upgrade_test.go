@@ -162,7 +162,7 @@ func upgradeOnce(t *testing.T, release, old string) {
 	l.await("the cluster uses the new rules", func(ctx context.Context) error {
 		var audit strings.Builder
 		err := l.hosts[back].ExportAudit(ctx, &audit)
-		if err == nil && !strings.Contains(audit.String(), fmt.Sprint("moved to level ", fleet.Level)) {
+		if err == nil && !strings.Contains(audit.String(), fmt.Sprint(" to level ", fleet.Level)) {
 			return errors.New("the audit does not say so")
 		}
 		return err

@@ -20,7 +20,7 @@ func (r *rack) installFromMedium(m lab.MachineState, key sshKey, bus string, net
 	r.bootFrom(m, r.makeMedium("edge", append(network, "--gateway", remoteGateway)...), bus)
 	r.importImage("debian", quickDebian(r.t.(*testing.T)))
 	r.awaitMatches("state=discovered", 1)
-	r.expect(r.lpmos("install", "edge", "--image", "debian", "--ssh-keys", key.file+".pub", "--confirm", "1"), 0, "boots from its disk by itself", remoteAddress)
+	r.expect(r.lpmos("install", "edge", "--image", "debian", "--ssh-keys", key.file+".pub", "--confirm", "1"), 0, "boots directly from local disk", remoteAddress)
 	r.awaitSystem(m, key)
 }
 
@@ -49,7 +49,7 @@ func TestWithoutPXEFromACDAndThenOverSSHOnATaggedBond(t *testing.T) {
 
 	// The firmware prefers the CD, which is still there.
 	_, _ = r.awaitLogin(m.MAC, key).run(key, "touch new-system; sudo systemctl reboot") // the connection may end first
-	r.waitSerial(m.Name, "its code has been replaced", 0)
+	r.waitSerial(m.Name, "boot code was replaced", 0)
 	r.inGuest(m.MAC, key, "test -e new-system && test ! -e old-system")
 }
 
@@ -59,7 +59,7 @@ func TestWithoutPXEFromAStickAndThenOverSSHThroughTrouble(t *testing.T) {
 	m, key := r.state().Machines[0], newKey(t)
 	r.run(r.lpmos("machine", "add", "other", "--mac", "52:54:00:00:00:99"))
 	r.bootFrom(m, r.makeMedium("other", "--address", remoteAddress+"/24", "--gateway", remoteGateway), "stick")
-	r.waitSerial(m.Name, "its code is for machine other", 0)
+	r.waitSerial(m.Name, "boot code is for machine other", 0)
 	r.do(r.c.PowerOff(r.ctx, m.Name))
 	r.run(r.lpmos("machine", "forget", "other"))
 
@@ -71,9 +71,9 @@ func TestWithoutPXEFromAStickAndThenOverSSHThroughTrouble(t *testing.T) {
 
 	// The kernel refuses kexec. After a restart it no longer does, and the stick has done no harm.
 	r.inGuest(m.MAC, key, "touch old-system && sudo sysctl kernel.kexec_load_disabled=1")
-	r.expect(reinstall(), 1, "kexec is switched off", "BMC")
+	r.expect(reinstall(), 1, "kexec is disabled", "BMC")
 	_, _ = r.awaitLogin(m.MAC, key).run(key, "sudo systemctl reboot")
-	r.waitSerial(m.Name, "its code has been used", 0)
+	r.waitSerial(m.Name, "boot code was already used", 0)
 	r.inGuest(m.MAC, key, "systemctl is-system-running --wait; test -e old-system")
 
 	// The node and the command are killed during the shutdown.
@@ -84,7 +84,7 @@ func TestWithoutPXEFromAStickAndThenOverSSHThroughTrouble(t *testing.T) {
 	r.do(r.c.KillNode(r.ctx, node, false))
 	r.do(cmd.Process.Kill())
 	_ = cmd.Wait()
-	r.waitSerial(m.Name, "goes back to its own system", from)
+	r.waitSerial(m.Name, "rebooting into the existing OS", from)
 	r.do(r.c.StartNode(r.ctx, node))
 	r.waitSerial(m.Name, "Booting `Debian", from)
 	r.inGuest(m.MAC, key, "systemctl is-system-running --wait; test -e old-system")
@@ -113,12 +113,16 @@ func installByVirtualMedia(t *testing.T, layout lab.Options, machines int) {
 		r.run(r.lpmos("machine", "set", b.MAC, "--boots-by", "virtual-media", "--bmc", strings.Replace(b.Address, "ipmi:", "redfish:", 1)))
 	}
 	r.run(r.lpmos("install", "--select", "*", "--over-cap", "--confirm", count, "--wait"))
-	r.expect(r.lpmos("reinstall", "--select", "*", "--restart", "--erase-data", "--over-cap", "--confirm", count, "--wait"), 0, "its BMC inserts a medium")
+	r.expect(r.lpmos("reinstall", "--select", "*", "--restart", "--erase-data", "--over-cap", "--confirm", count, "--wait"), 0, "it boots from virtual media")
 	r.await("each has booted one medium, which is ejected", func() bool {
 		return !slices.ContainsFunc(r.bmcs(), func(b lab.BMCState) bool { return b.MediumBoots != 1 || b.Inserted })
 	})
 
-	for i, c := range [][2]string{{"no-licence", "has no licence"}, {"unreachable", "cannot read the medium"}, {"taken", "somebody else has inserted"}} {
+	for i, c := range [][2]string{
+		{"no-licence", "has no virtual media license"},
+		{"unreachable", "cannot read the boot ISO"},
+		{"taken", "other virtual media is already mounted"},
+	} {
 		b := r.bmcs()[i]
 		r.do(r.c.SetBMCFaults(r.ctx, b.Machine, "media-"+c[0]))
 		out, err := r.lpmos("reinstall", b.MAC, "--restart", "--erase-data", "--over-cap", "--confirm", "1", "--wait").CombinedOutput()

@@ -18,10 +18,10 @@ func TestAHostThatCannotBuildGetsOneSentence(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, c := range []struct{ program, script, want string }{
-		{"apt-get", "", "is built on Debian 12"},
-		{"getconf", "echo glibc 2.31", "is built on Debian 12"},
-		{"uname", "echo riscv64", "needs an x86-64 host"},
-		{"id", "echo 1000", "has no sudo"},
+		{"apt-get", "", "requires Debian 12"},
+		{"getconf", "echo glibc 2.31", "requires Debian 12"},
+		{"uname", "echo riscv64", "requires an x86-64 host"},
+		{"id", "echo 1000", "sudo is not installed"},
 	} {
 		// The host has these programs and no others.
 		programs := map[string]string{"apt-get": "echo apt-get was started", "getconf": "echo glibc 2.36", "uname": "echo x86_64", "id": "echo 0"}

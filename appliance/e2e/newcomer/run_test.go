@@ -35,10 +35,10 @@ func makeRun(t *testing.T, release string) {
 
 	began := time.Now()
 	term := h.open("cd lpmos && make run LISTEN=127.0.0.1:0")
-	term.await(`qemu-system-x86 +runs the virtual machines`)
+	term.await(`qemu-system-x86 +emulator for the virtual machines`)
 	term.await(`open http://127.0.0.1:\d+/#login=`)
 	t.Logf("the link came after %s", time.Since(began).Round(time.Second))
-	if strings.Contains(term.await(`debian-12 (is ready|was not added)`), "not") {
+	if strings.Contains(term.await(`debian-12 is ready|failed to add debian-12`), "failed") {
 		t.Fatal("the image did not follow")
 	}
 	t.Logf("the image came after %s", time.Since(began).Round(time.Second))

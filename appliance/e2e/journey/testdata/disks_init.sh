@@ -60,8 +60,8 @@ lpmos-disks report
 for path in $mounts; do grep -qx "$path" "$path/file"; done
 
 step replacements for data disks
-refused 'several arrays' lpmos-disks replace NEW-4K
-refused 'sectors of 4096' lpmos-disks replace NEW-4K --array r6
+refused 'multiple arrays' lpmos-disks replace NEW-4K
+refused 'has 4096-byte sectors' lpmos-disks replace NEW-4K --array r6
 refused 'in use' lpmos-disks replace PLAIN-0 --array r6
 lpmos-disks replace NEW-4K --array r1
 plug_all
