@@ -58,7 +58,7 @@ func TestARackIsChecked(t *testing.T) {
 	}
 
 	said := r.run(r.lpmos("machine", "check", "sim00004", "--seconds", "2"))
-	if !strings.Contains(said, "leaf-1 Ethernet5 (10 Gbit/s), leaf-2 Ethernet5 (10 Gbit/s)") || !strings.Contains(said, "1 machine: 1 good") {
+	if !strings.Contains(said, "leaf-1 Ethernet5 (10 Gbit/s), leaf-2 Ethernet5 (10 Gbit/s)") || !strings.Contains(said, "1 machine: 1 healthy") {
 		t.Errorf("a good machine is shown as:\n%s", said)
 	}
 }
