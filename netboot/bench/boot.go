@@ -19,6 +19,7 @@ import (
 const (
 	bootDevice  = "m0"
 	bootAddress = "10.97.0.1"
+	bootPrefix6 = "fd97::" // for dnsmasq's router advertisements
 	bootFirst   = "10.97.0.100"
 	bootLast    = "10.97.0.199"
 	bootCard    = "52:54:00:0b:00:07"
@@ -75,14 +76,8 @@ func bootServers(dir string, o options) ([]bootServer, error) {
 	all := []bootServer{
 		{"lpmos", []server{{name: "lpmos", command: []string{node, "up", "--data-dir", filepath.Join(dir, "data"), "--log-level", "warn",
 			"--interface", bootDevice + ",mode=dhcp,range=" + bootFirst + "-" + bootLast}}}},
-		{"dnsmasq", []server{
-			{name: "dnsmasq", command: []string{"dnsmasq", "--keep-in-foreground", "--conf-file=/dev/null", "--port=0", "--interface=" + bootDevice, "--bind-interfaces",
-				"--dhcp-range=" + bootFirst + "," + bootLast + ",255.255.255.0,1h", "--no-ping", "--dhcp-authoritative", "--dhcp-leasefile=" + filepath.Join(dir, "dnsmasq.leases"),
-				"--user=root", "--pid-file", "--log-facility=/dev/null", "--enable-tftp", "--tftp-root=" + files,
-				"--dhcp-match=set:ipxe,175", "--dhcp-match=set:efi,option:client-arch,7", "--dhcp-match=set:efi,option:client-arch,9",
-				"--dhcp-boot=tag:ipxe,http://" + bootAddress + "/boot/boot.ipxe", "--dhcp-boot=tag:!ipxe,tag:efi,snponly.efi", "--dhcp-boot=tag:!ipxe,tag:!efi,undionly.kpxe"}},
-			web,
-		}},
+		{"dnsmasq", []server{bootDnsmasq(dir, files), web}},
+		{"dnsmasq, tuned", []server{bootDnsmasq(dir, files, dnsmasqTuning...), web}},
 	}
 	for _, pkg := range [][2]string{{"qemu-system-x86_64", "qemu-system-x86"}, {"dnsmasq", "dnsmasq-base"}} {
 		if _, err := exec.LookPath(pkg[0]); err != nil {
@@ -90,6 +85,22 @@ func bootServers(dir string, o options) ([]bootServer, error) {
 		}
 	}
 	return all, nil
+}
+
+// dnsmasqTuning removes two of iPXE's waits: for proxy DHCP offers, and for an IPv6 router advertisement.
+var dnsmasqTuning = []string{"--dhcp-option=encap:175,176,1b", "--enable-ra", "--dhcp-range=" + bootPrefix6 + ",ra-only"}
+
+// bootDnsmasq is dnsmasq with the usual configuration for chainloading iPXE, plus the extra options.
+func bootDnsmasq(dir, files string, extra ...string) server {
+	command := []string{"dnsmasq", "--keep-in-foreground", "--conf-file=/dev/null", "--port=0",
+		"--interface=" + bootDevice, "--bind-interfaces", "--user=root", "--pid-file", "--log-facility=/dev/null",
+		"--dhcp-range=" + bootFirst + "," + bootLast + ",255.255.255.0,1h", "--no-ping", "--dhcp-authoritative",
+		"--dhcp-leasefile=" + filepath.Join(dir, "dnsmasq.leases"), "--enable-tftp", "--tftp-root=" + files,
+		"--dhcp-match=set:ipxe,175",
+		"--dhcp-match=set:efi,option:client-arch,7", "--dhcp-match=set:efi,option:client-arch,9",
+		"--dhcp-boot=tag:ipxe,http://" + bootAddress + "/boot/boot.ipxe",
+		"--dhcp-boot=tag:!ipxe,tag:efi,snponly.efi", "--dhcp-boot=tag:!ipxe,tag:!efi,undionly.kpxe"}
+	return server{name: "dnsmasq", command: append(command, extra...)}
 }
 
 // bootTimes are milestones of a boot, from power-on.
@@ -108,6 +119,7 @@ func benchBoot(_ *testbed, o options) error {
 	if err := runAll(
 		"ip link add "+bootDevice+" type bridge stp_state 0 forward_delay 0",
 		"ip address add "+bootAddress+"/24 dev "+bootDevice,
+		"ip address add "+bootPrefix6+"1/64 dev "+bootDevice+" nodad",
 		"ip link set "+bootDevice+" up"); err != nil {
 		return err
 	}
@@ -115,7 +127,7 @@ func benchBoot(_ *testbed, o options) error {
 	if err != nil {
 		return err
 	}
-	fmt.Printf("\nBoot in QEMU without KVM, power-on to the agent, %d each in turn; the same loaders, and kernel and initramfs over HTTP (dnsmasq's: nginx)\n%-6s %-10s %10s %10s %10s %10s %10s %10s\n",
+	fmt.Printf("\nBoot in QEMU without KVM, power-on to the agent, %d each in turn; the same loaders, and kernel and initramfs over HTTP (dnsmasq's: nginx)\n%-6s %-14s %10s %10s %10s %10s %10s %10s\n",
 		o.boots, "", "server", "kernel s", "agent s", "fastest", "slowest", "x lpmos", "others %")
 	for _, uefi := range []bool{false, true} {
 		times := map[string][]bootTimes{}
@@ -138,7 +150,7 @@ func benchBoot(_ *testbed, o options) error {
 			if ours == 0 {
 				ours = mid.agent
 			}
-			fmt.Printf("%-6s %-10s %10.1f %10.1f %10.1f %10.1f %10.2f %10.1f\n", map[bool]string{false: "bios", true: "uefi"}[uefi], s.name, mid.kernel.Seconds(), mid.agent.Seconds(),
+			fmt.Printf("%-6s %-14s %10.1f %10.1f %10.1f %10.1f %10.2f %10.1f\n", map[bool]string{false: "bios", true: "uefi"}[uefi], s.name, mid.kernel.Seconds(), mid.agent.Seconds(),
 				all[0].agent.Seconds(), all[len(all)-1].agent.Seconds(), mid.agent.Seconds()/ours.Seconds(), busyBy[s.name]*100)
 		}
 	}

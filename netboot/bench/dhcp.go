@@ -38,26 +38,26 @@ func dhcpServers(dir string, o options) ([]server, error) {
 	if err != nil {
 		return nil, err
 	}
-	kea := filepath.Join(dir, "kea.json")
-	if err := os.WriteFile(kea, fmt.Appendf(nil, `{"Dhcp4": {"interfaces-config": {"interfaces": [%q], "dhcp-socket-type": "udp"},
-		"multi-threading": {"enable-multi-threading": true, "thread-pool-size": 2},
-		"lease-database": {"type": "memfile", "persist": true, "name": %q, "lfc-interval": 0}, "valid-lifetime": 3600,
-		"subnet4": [{"subnet": %q, "pools": [{"pool": "%s - %s"}]}],
-		"loggers": [{"name": "kea-dhcp4", "output_options": [{"output": "/dev/null"}], "severity": "ERROR"}]}}`,
-		serverDevice, filepath.Join(dir, "data", "kea.csv"), relayNetwork, relayFirst, relayLast), 0o644); err != nil {
+	// Which of Kea's two modes is faster depends on the number of cores, so both are measured.
+	keaSingle, err := keaServer("Kea-single", dir, false)
+	if err != nil {
+		return nil, err
+	}
+	keaThreaded, err := keaServer("Kea", dir, true)
+	if err != nil {
 		return nil, err
 	}
 	data := filepath.Join(dir, "data")
 	all := []server{
-		{name: "lpmos", first: 2000, command: []string{node, "up", "--data-dir", data, "--log-level", "warn", "--interface",
+		{name: "lpmos", first: 4000, command: []string{node, "up", "--data-dir", data, "--log-level", "warn", "--interface",
 			serverDevice + ",mode=dhcp,no_probe=true,range=10.99.0.100-10.99.0.200,network=" + relayNetwork + ",range=" + relayFirst + "-" + relayLast}},
-		{name: "Kea", first: 2000, env: []string{"KEA_PIDFILE_DIR=" + data, "KEA_LOCKFILE_DIR=" + data}, command: []string{"kea-dhcp4", "-c", kea}},
-		{name: "dnsmasq", first: 200,
-			command: []string{"dnsmasq", "--keep-in-foreground", "--conf-file=/dev/null", "--port=0", "--interface=" + serverDevice, "--bind-interfaces",
-				"--dhcp-range=" + relayFirst + "," + relayLast + ",255.255.0.0,1h", "--dhcp-lease-max=100000", "--no-ping",
-				"--dhcp-leasefile=" + filepath.Join(data, "dnsmasq.leases"), "--user=root", "--pid-file", "--quiet-dhcp", "--dhcp-authoritative", "--log-facility=/dev/null"}},
+		keaSingle,
+		keaThreaded,
+		dhcpDnsmasq("dnsmasq", 200, "--dhcp-leasefile="+filepath.Join(data, "dnsmasq.leases")),
+		// dnsmasq rewrites its whole lease file for every lease. This one keeps leases only in memory.
+		dhcpDnsmasq("dnsmasq-ro", 1000, "--leasefile-ro"),
 	}
-	for i, pkg := range []string{"", "kea-dhcp4-server", "dnsmasq-base"} {
+	for i, pkg := range []string{"", "kea-dhcp4-server", "kea-dhcp4-server", "dnsmasq-base", "dnsmasq-base"} {
 		if _, err := exec.LookPath(all[i].command[0]); err != nil {
 			if pkg == "" {
 				return nil, fmt.Errorf("%w: make build", err)
@@ -69,6 +69,31 @@ func dhcpServers(dir string, o options) ([]server, error) {
 		return nil, errors.New("perfdhcp is not installed: apt install kea-admin")
 	}
 	return o.chosen(all), nil
+}
+
+// keaServer configures Kea for throughput: no reservation lookups, lease file cleanup or logging, and a
+// packet queue that absorbs bursts.
+func keaServer(name, dir string, threaded bool) (server, error) {
+	data := filepath.Join(dir, "data")
+	path := filepath.Join(dir, name+".json")
+	config := fmt.Appendf(nil, `{"Dhcp4": {"interfaces-config": {"interfaces": [%q], "dhcp-socket-type": "udp"},
+		"multi-threading": {"enable-multi-threading": %t, "thread-pool-size": 0, "packet-queue-size": 256},
+		"reservations-global": false, "reservations-in-subnet": false,
+		"lease-database": {"type": "memfile", "persist": true, "name": %q, "lfc-interval": 0}, "valid-lifetime": 3600,
+		"subnet4": [{"subnet": %q, "pools": [{"pool": "%s - %s"}]}],
+		"loggers": [{"name": "kea-dhcp4", "output_options": [{"output": "/dev/null"}], "severity": "ERROR"}]}}`,
+		serverDevice, threaded, filepath.Join(data, "kea.csv"), relayNetwork, relayFirst, relayLast)
+	kea := server{name: name, first: 4000, command: []string{"kea-dhcp4", "-c", path},
+		env: []string{"KEA_PIDFILE_DIR=" + data, "KEA_LOCKFILE_DIR=" + data}}
+	return kea, os.WriteFile(path, config, 0o644)
+}
+
+// dhcpDnsmasq configures dnsmasq without ping checks or logging. Storage is its option for storing leases.
+func dhcpDnsmasq(name string, first int, storage string) server {
+	return server{name: name, first: first, command: []string{"dnsmasq", "--keep-in-foreground",
+		"--conf-file=/dev/null", "--port=0", "--interface=" + serverDevice, "--bind-interfaces",
+		"--dhcp-range=" + relayFirst + "," + relayLast + ",255.255.0.0,1h", "--dhcp-lease-max=100000", "--no-ping",
+		"--user=root", "--pid-file", "--quiet-dhcp", "--dhcp-authoritative", "--log-facility=/dev/null", storage}}
 }
 
 // dhcpResult is one run of perfdhcp, and what is seen of the server meanwhile.

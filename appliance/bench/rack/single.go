@@ -151,6 +151,16 @@ func (s *single) diskBound(ctx context.Context) (err error) {
 	return nil
 }
 
+// sparseZstd has zstd write the disk itself, which avoids copying the raw image through a pipe.
+func (s *single) sparseZstd(ctx context.Context) (cost, error) {
+	unpack := exec.Command("sh", "-c", `zstd -dc --sparse 1<>"$0" && sync "$0"`, s.disk)
+	c, err := s.pipeline(ctx, curl(s.url+zstdName), unpack)
+	if err != nil {
+		return c, err
+	}
+	return c, compareFile(s.disk, s.raw)
+}
+
 func (s *single) processorTime(ctx context.Context) error {
 	err := s.cached(zstdName, func(path string) error { return s.rack.servers[0].run("", "zstd", "-qf", "-T0", "-o", path, s.image) })
 	if err != nil {
@@ -169,7 +179,14 @@ func (s *single) processorTime(ctx context.Context) error {
 	for _, way := range []struct {
 		name string
 		run  func(context.Context) (cost, error)
-	}{{ours, s.install}, {"curl | zstd -d | dd oflag=direct", unzstd("oflag=direct")}, {"curl | zstd -d | dd", unzstd()}} {
+	}{
+		{ours, s.install},
+		{"curl | zstd -d | dd", unzstd()},
+		{"curl | zstd -d | dd oflag=direct", unzstd("oflag=direct")},
+		// These two skip zeros, which is only correct on a disk that was zeroed first.
+		{"the same with conv=sparse", unzstd("oflag=direct", "conv=sparse")},
+		{"curl | zstd -d --sparse >DISK", s.sparseZstd},
+	} {
 		var cpu, seconds []float64
 		for range 3 {
 			c, err := way.run(ctx)

@@ -14,7 +14,7 @@ import (
 	"github.com/lpmos/lpmos/images/initramfs"
 )
 
-// ddInit brings up the network and pipes a command into dd. Busybox's shell prefers its own
+// ddInit brings up the network and runs a pipeline. Busybox's shell prefers its own
 // commands to those on the PATH, so the others are called by their whole names.
 const ddInit = `#!/bin/busybox sh
 export PATH=/bin
@@ -27,17 +27,26 @@ modprobe -a virtio_pci virtio_net virtio_blk
 ip link set eth0 up
 udhcpc -n -q -t 20 -T 2 -i eth0 -s /usr/share/udhcpc/default.script
 echo "dd starts"
-%s | /tools/dd of=/dev/vda bs=4M iflag=fullblock oflag=direct conv=fsync
+%s
 echo "dd has ended"
 exec sh
 `
 
-func (b *bench) ddRaw() (from, to reading) { return b.dd(b.image, "") }
+const intoDD = " | /tools/dd of=/dev/vda bs=4M iflag=fullblock oflag=direct conv=fsync"
 
-func (b *bench) ddZstd() (from, to reading) {
+func (b *bench) ddRaw() (from, to reading) { return b.dd(b.image, intoDD) }
+
+func (b *bench) ddZstd() (from, to reading) { return b.ddCompressed(" | /tools/zstd -d" + intoDD) }
+
+// sparseZstd skips zeros, which is correct because the benchmark's disk starts out zeroed.
+func (b *bench) sparseZstd() (from, to reading) {
+	return b.ddCompressed(" | /tools/zstd -dc --sparse >/dev/vda; sync")
+}
+
+func (b *bench) ddCompressed(filter string) (from, to reading) {
 	file := filepath.Join(b.t.TempDir(), "image.zst")
 	b.do(shell(`zstd -q <"$1" >"$2"`, b.image, file))
-	return b.dd(file, " | /tools/zstd -d")
+	return b.dd(file, filter)
 }
 
 // dd downloads a file through a filter onto the disk, on the agent's kernel.

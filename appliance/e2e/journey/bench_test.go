@@ -33,6 +33,7 @@ func BenchmarkInstallBesideOthers(b *testing.B) {
 		{"lpmos", "LPMOS, from approval to installed", (*bench).lpmos},
 		{"mirror", "LPMOS, the same onto a mirror", (*bench).lpmosOntoMirror},
 		{"dd-zstd", "wget | zstd -d | dd, until synced", (*bench).ddZstd},
+		{"dd-sparse", "wget | zstd -d --sparse, until synced", (*bench).sparseZstd},
 		{"dd-raw", "wget | dd, until synced", (*bench).ddRaw},
 		{"installer", "Debian's installer, from init to restart", (*bench).debianInstaller},
 	} {
