@@ -55,7 +55,7 @@ PREPARE_FILES := $(call sources,./images/prepare)
 AGENT_VERSION := $(or $(shell git describe --tags --exact-match 2>/dev/null),$(shell git log -1 --abbrev=12 --format=%h -- $(AGENT_FILES) 2>/dev/null),$(VERSION))
 endif
 
-.PHONY: help run demo first-look node-packages sim check lint test ci test-root test-system soak look build agent boot-image images image-debian bench bench-raft bench-wan bench-scale bench-netboot bench-install bench-rack fuzz-long reproducible sbom vuln supply clients bmc-table packages release clean
+.PHONY: help run demo first-look node-packages sim check lint test ci test-root test-system soak look screenshots build agent boot-image images image-debian bench bench-raft bench-wan bench-scale bench-netboot bench-install bench-rack fuzz-long reproducible sbom vuln supply clients bmc-table packages release clean
 
 help: ## list the available targets
 	@grep -hE '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | sort | awk -F ':.*## ' '{ printf "%-14s %s\n", $$1, $$2 }'
@@ -121,6 +121,9 @@ lint: ## run gofmt, vet and staticcheck, golangci-lint on new Go, and ESLint and
 
 look: ## save screenshots of every view (three widths, both themes) to build/look and check accessibility with axe; VIEWS=a,b selects views
 	@$(PREPARED) ui/e2e/look $(CURDIR)/build/look $(VIEWS)
+
+screenshots: ## regenerate the manual's screenshots in docs; NAMES=review,batch selects screenshots
+	@$(PREPARED) $(GO) test -vet=off -tags system -count=1 -run '^TestDashboardInChromium$$' ./ui -script "screenshots.mjs ../../docs $(NAMES)"
 
 clients: ## test third-party DHCP, TFTP and HTTP clients against LPMOS and write netboot/CLIENTS.md
 	@$(PREPARED) $(GO) generate -tags system ./netboot
