@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"io"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -60,6 +61,8 @@ func TestWrongExamplesAreFound(t *testing.T) {
 	}
 }
 
+var shellQuoted = regexp.MustCompile(`'([^']*)'|"([^"]*)"`)
+
 // exampleCalls returns the arguments of each call of lpmos in an example, as a shell would pass them.
 func exampleCalls(example string) (calls [][]string) {
 	for _, line := range exampleLines(example) {
@@ -67,6 +70,9 @@ func exampleCalls(example string) (calls [][]string) {
 		for start, word := range words {
 			substituted := strings.HasSuffix(word, "$(lpmos")
 			if word != "lpmos" && !substituted || start > 0 && slices.Contains([]string{"start", "stop"}, words[start-1]) { // the service
+				continue
+			}
+			if !substituted && start > 0 && strings.HasPrefix(words[start-1], "--") { // a value, as in --user lpmos
 				continue
 			}
 			var args []string
@@ -78,7 +84,7 @@ func exampleCalls(example string) (calls [][]string) {
 				if last {
 					arg = strings.TrimSuffix(arg, ")")
 				}
-				args = append(args, strings.Trim(arg, `'"`))
+				args = append(args, shellQuoted.ReplaceAllString(arg, "$1$2"))
 				if last {
 					break
 				}

@@ -138,39 +138,6 @@ func TestWhatMayVaryInTheTutorial(t *testing.T) {
 	}
 }
 
-// The commands for real racks cannot be run here, but they can be parsed.
-func TestTheManualShowsCommandsThatExist(t *testing.T) {
-	t.Parallel()
-	pages, err := filepath.Glob("../../docs/*.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	calls := 0
-	for _, page := range pages {
-		name := filepath.Base(page)
-		unquoted := strings.ReplaceAll(readPage(t, name), "\n> ", "\n")
-		for _, block := range codeBlock.FindAllStringSubmatch(unquoted, -1) {
-			if block[2] != "sh" {
-				continue
-			}
-			// Elsewhere in a line, lpmos may be the name of a user or of the service.
-			for _, line := range lpmosLine.FindAllString(strings.ReplaceAll(block[3], "\\\n", ""), -1) {
-				command, _, _ := strings.Cut(line, " # ")
-				calls++
-				err := parseCall(exampleCalls(command)[0])
-				if err != nil {
-					t.Errorf("docs/%s has %s: %v", name, command, err)
-				}
-			}
-		}
-	}
-	if calls < 100 {
-		t.Errorf("only %d commands were found", calls)
-	}
-}
-
-var lpmosLine = regexp.MustCompile(`(?m)^(sudo )?lpmos .*`)
-
 func readPage(t *testing.T, name string) string {
 	t.Helper()
 	page, err := os.ReadFile(filepath.Join("../../docs", name))

@@ -1,6 +1,7 @@
 // Regenerates the manual's screenshots from the views in look_views.mjs. `make screenshots` runs it.
 // Usage: screenshots.mjs DIR [NAME,NAME...]
 import { readdir } from 'node:fs/promises';
+import { act } from './act.mjs';
 import { launch } from './browser.mjs';
 import { views as sharedViews } from './look_views.mjs';
 import { startNode } from './node.mjs';
@@ -24,6 +25,14 @@ const views = {
   ...sharedViews,
   'first-image': { node: () => startNode({ noImages: true }), at: '', ready: '[data-step] [open] button' },
   'pool-in-use': { ...sharedViews.allocated, then: undefined },
+  'review-debian': { ...sharedViews['review-40'], each: async (page) => {
+    await page.selectOption('#f-image', 'debian-12');
+    await page.waitForSelector('dialog [aria-busy=false] >> text=New OS: debian-12');
+  } },
+  'erase-data': { ...sharedViews['install-on-data'], then: async (page) => {
+    await act(page, 'erase');
+    await page.waitForSelector('dialog .disk');
+  } },
   check: { node: startRackToCheck, at: '#/', ready: 'tr[data-key]', then: async (page) => {
     await page.check('th.c-pick input');
     await actOnSelection(page, 'check');
@@ -31,26 +40,27 @@ const views = {
   } },
 };
 
-/** For each docs/NAME.png: its view, the window height, and the element to crop to. */
+/** For each docs/NAME.png: its view, the window size, and the element to crop to. */
 const screenshots = {
-  'first-run': { view: 'first-image', height: 640 },
+  'first-run': { view: 'first-image', height: 680 },
   install: { view: 'install', height: 1000, crop: 'dialog[open]' },
-  review: { view: 'review-40', height: 1100, crop: 'dialog[open]' },
-  batch: { view: 'rollout', height: 860 },
-  dashboard: { view: 'machines-lab', height: 760 },
-  racks: { view: 'racks', height: 760 },
-  disks: { view: 'disk-table', height: 960 },
+  review: { view: 'review-debian', height: 1100, crop: 'dialog[open]' },
+  batch: { view: 'rollout', height: 764 },
+  dashboard: { view: 'machines-lab', width: 1440, height: 860 },
+  racks: { view: 'racks', width: 1500, height: 720 },
+  disks: { view: 'disk-table', height: 800 },
   network: { view: 'network-large', height: 760 },
   pools: { view: 'pool-in-use', height: 700 },
   checks: { view: 'check', height: 900, crop: 'dialog[open]' },
-  erase: { view: 'erase', height: 1000, crop: 'dialog[open]' },
+  erase: { view: 'erase-data', height: 1000, crop: 'dialog[open]' },
 };
 
 async function capture(browser, screenshot, path) {
   const view = views[screenshot.view];
   const node = await view.node();
   const page = await browser.newPage({
-    viewport: { width: 1280, height: screenshot.height }, colorScheme: 'light', locale: 'en-US', timezoneId: 'UTC',
+    viewport: { width: screenshot.width ?? 1280, height: screenshot.height },
+    colorScheme: 'light', locale: 'en-US', timezoneId: 'UTC',
   });
   const errors = [];
   page.on('pageerror', (error) => errors.push(error));

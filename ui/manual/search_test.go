@@ -68,9 +68,9 @@ func TestResultsAreSectionsWithExcerpts(t *testing.T) {
 		"needle":     "<p>… " + long[:18*5] + "<mark>needle</mark> " + long[:17*5] + "…</p>",
 		"lease time": "<mark>lease_time:</mark>",
 		"proxy":      "<mark>proxies</mark>",
-		" ":          "Type a question",
+		" ":          "Search for a topic",
 		`"><i>`:      `value="&#34;&gt;&lt;i&gt;"`,
-		"<img>[*":    "Nothing matches “&lt;img&gt;[*”",
+		"<img>[*":    "No results for “&lt;img&gt;[*”",
 	} {
 		page := string(x.Search(query).Body)
 		if !strings.Contains(page, want) {
