@@ -70,7 +70,7 @@ func TestClientChangesThings(t *testing.T) {
 		t.Error(err)
 	}
 	_, err := c.Machine(ctx, "m-18/../m-01")
-	if client.StatusOf(err) != http.StatusNotFound || !strings.Contains(err.Error(), "there is no machine m-18/../m-01") {
+	if client.StatusOf(err) != http.StatusNotFound || !strings.Contains(err.Error(), "machine m-18/../m-01 not found") {
 		t.Errorf("a strange id: %v", err)
 	}
 	_, err = c.Decide(ctx, "t-03", types.Decision{Approved: true, PlanHash: "another"})

@@ -185,7 +185,7 @@ func TestRealNodeCutOff(t *testing.T) {
 		}
 		body, err := io.ReadAll(res.Body)
 		_ = res.Body.Close()
-		if err != nil || res.StatusCode != http.StatusServiceUnavailable || res.Header.Get("Retry-After") == "" || !strings.Contains(string(body), "nothing was done") {
+		if err != nil || res.StatusCode != http.StatusServiceUnavailable || res.Header.Get("Retry-After") == "" || !strings.Contains(string(body), "nothing was changed") {
 			t.Errorf("it answered %d %v %s (%v)", res.StatusCode, res.Header, body, err)
 		}
 		if err := c.Promote(ctx, consensustest.Name(alone)); client.StatusOf(err) != http.StatusServiceUnavailable {

@@ -63,11 +63,11 @@ func TestConsoleSocket(t *testing.T) {
 	dial("m-03", "", srv.URL, 401)
 	dial("m-03", h.session("vera"), srv.URL, 403)
 	dial("m-03", otto, "https://other.example", 403)
-	expect(dial("nobody", otto, srv.URL, 101), "there is no machine")
+	expect(dial("nobody", otto, srv.URL, 101), "machine nobody not found")
 
 	conn := dial("m-03", otto, srv.URL, 101)
 	expect(conn, "m-03")
-	expect(dial("m-03", otto, srv.URL, 101), "close one")
+	expect(dial("m-03", otto, srv.URL, 101), "close a console")
 	if err := conn.Write(ctx, websocket.MessageBinary, []byte("hunter2")); err != nil {
 		t.Fatal(err)
 	}
@@ -78,7 +78,7 @@ func TestConsoleSocket(t *testing.T) {
 	}
 
 	h.ask("DELETE", "/api/v1/session", "", "Cookie", otto)
-	expect(conn, "the session has ended")
+	expect(conn, "the session expired")
 	if _, _, err := conn.Read(ctx); websocket.CloseStatus(err) != statusSignedOut {
 		t.Errorf("closed with %v", err)
 	}

@@ -21,7 +21,7 @@ func TestHealthIsTheSameEverywhere(t *testing.T) {
 		status, public, problem string
 	}{
 		"healthy":     {func(*apitest.Membership) {}, 200, "ok", "", ""},
-		"dead node":   {(*apitest.Membership).Silence, 200, "degraded", "n3 has been unreachable since 20", "another voter. Check its WAN link, and that it is running. If it is gone for good, run lpmos node remove n3"},
+		"dead node":   {(*apitest.Membership).Silence, 200, "degraded", "n3 has been unreachable since 20", "another voter. Check that the node is running and its WAN link is up. If it is permanently offline, run lpmos node remove n3"},
 		"no majority": {(*apitest.Membership).CutOff, 503, "no_majority", "disconnected (no quorum). Check the WAN link first", "n2 has been unreachable"},
 		"lagging": {set(func(s *roster.Status) { s.Members[1].Lagging, s.Members[1].Problem = true, "it is lagging" }),
 			200, "degraded", "Node n2 is lagging", "n2: it is lagging"},

@@ -53,10 +53,10 @@ func TestAProxyThatIsSetUpWronglyIsToldWhatToSet(t *testing.T) {
 		{"/ws/why", "Origin", "https://lpmos.example.org:443", 204, ""},
 		{"/ws/why", "From", "10.0.0.9:1", 403, "add 10.0.0.9 to trusted_proxies"},
 		{"/api/v1/sso/start", "From", "10.0.0.9:1", 403, "public_url"},
-		{"/ws/why", "X-Forwarded-Proto", "", 403, "has to send X-Forwarded-Proto"},
+		{"/ws/why", "X-Forwarded-Proto", "", 403, "must send X-Forwarded-Proto"},
 		{"/ws/why", "X-Forwarded-Proto", "https, http", 426, "in the clear"},
 		{"/ws/why", "Origin", "https://lpmos.example.org:8443", 403, "public_url is https://lpmos.example.org;"},
-		{"/ws/why", "Host", "rebound.example.net", 421, "add the name to hosts"},
+		{"/ws/why", "Host", "rebound.example.net", 421, "add the hostname to hosts"},
 	} {
 		res := h.ask("POST", c.path, "{}", append(usual, c.header, c.value)...)
 		said := text(t, res)

@@ -127,9 +127,9 @@ func TestWhatAProviderSaysDecidesTheRole(t *testing.T) {
 		"roles as keys":       {providerHabits{claims: claims{"groups": claims{"infra": claims{"1": "example.org"}, "leads": false}}}, people.Operator, ""},
 		"object IDs":          {providerHabits{claims: claims{"groups": "0a1b2c3d-1111-2222-3333-444455556666"}}, "", "object IDs"},
 		"in the access token": {providerHabits{claims: claims{"groups": nil}, accessToken: "e30." + base64.RawURLEncoding.EncodeToString([]byte(`{"groups":"leads"}`)) + ".x"}, "", "only in the access token"},
-		"no claim":            {providerHabits{claims: claims{"groups": nil}}, "", "sent no claim"},
-		"too many groups":     {providerHabits{claims: overage}, "", "so many groups"},
-		"another's userinfo":  {providerHabits{claims: claims{"groups": nil}, userInfo: claims{"sub": "other", "groups": "leads"}}, "", "about somebody else"},
+		"no claim":            {providerHabits{claims: claims{"groups": nil}}, "", "claim with groups was found"},
+		"too many groups":     {providerHabits{claims: overage}, "", "account has too many"},
+		"another's userinfo":  {providerHabits{claims: claims{"groups": nil}, userInfo: claims{"sub": "other", "groups": "leads"}}, "", "for a different user"},
 		"expired":             {providerHabits{claims: claims{"exp": 1}}, "", "expired"},
 		"no expiry":           {providerHabits{claims: claims{"exp": nil}}, "", "expired"},
 		"foreign issuer":      {providerHabits{claims: claims{"iss": "https://other.invalid"}}, "", "different provider"},
@@ -138,8 +138,8 @@ func TestWhatAProviderSaysDecidesTheRole(t *testing.T) {
 		"wrong nonce":         {providerHabits{claims: claims{"nonce": "other"}}, "", "nonce"},
 		"no nonce":            {providerHabits{claims: claims{"nonce": nil}}, "", "nonce"},
 		"no subject":          {providerHabits{claims: claims{"sub": nil}}, "", "no subject"},
-		"not signed":          {providerHabits{alg: "none"}, "", "not valid"},
-		"signed by a secret":  {providerHabits{alg: "HS256"}, "", "not valid"},
+		"not signed":          {providerHabits{alg: "none"}, "", "invalid ID token"},
+		"signed by a secret":  {providerHabits{alg: "HS256"}, "", "invalid ID token"},
 		"a code it has spent": {providerHabits{removed: true}, "", "invalid_grant"},
 	} {
 		c.provider.behave(test.providerHabits)
@@ -329,7 +329,7 @@ func TestSettingTheProvider(t *testing.T) {
 		t.Errorf("without the authority: %q", problem)
 	}
 	c.settings.CA, c.settings.Issuer = c.provider.ca(), c.provider.URL+"/"
-	if problem := c.configure().Problem; !strings.Contains(problem, "calls itself") {
+	if problem := c.configure().Problem; !strings.Contains(problem, "reports its issuer as") {
 		t.Errorf("with another spelling of the issuer: %q", problem)
 	}
 	c.settings.Issuer, c.settings.ClientSecret = c.provider.URL, new("wrong")
@@ -341,7 +341,7 @@ func TestSettingTheProvider(t *testing.T) {
 	c.configure()
 	c.signIn()
 	answerOf[types.SSOStatus](t, c.ask("PUT", "/api/v1/sso/local-accounts", `{"enabled":false}`, "Cookie", c.admin))
-	if said := text(t, c.ask("POST", "/api/v1/session", login("anna", password))); !strings.Contains(said, "switched off") || c.roleOf("Cookie", c.admin) != "" {
+	if said := text(t, c.ask("POST", "/api/v1/session", login("anna", password))); !strings.Contains(said, "disabled") || c.roleOf("Cookie", c.admin) != "" {
 		t.Errorf("a local account still works: %s", said)
 	}
 	if said := text(t, c.ask("GET", "/api/v1/users", "", "Authorization", "Bearer "+token.Key)); !strings.Contains(said, "token is suspended") {
@@ -368,7 +368,7 @@ func TestATrialShowsNearMissesToAdminsAlone(t *testing.T) {
 		t.Error("a trial has signed somebody in, or named a group of admins")
 	}
 	got := answerOf[types.SSOTest](t, c.ask("GET", "/api/v1/sso/tests/"+ticket, "", "Cookie", c.admin))
-	if got.Role != "viewer" || len(got.Claims) == 0 || !strings.Contains(strings.Join(got.Notes, " "), `"/eu/Leads" came, and "leads" is set`) {
+	if got.Role != "viewer" || len(got.Claims) == 0 || !strings.Contains(strings.Join(got.Notes, " "), `received group "/eu/Leads", but "leads" is configured`) {
 		t.Errorf("the result is %+v", got)
 	}
 	if c.status("GET", "/api/v1/sso/tests/"+ticket, "", "Cookie", c.session("otto")) != 403 || start("made-up").StatusCode != 403 {
@@ -386,7 +386,7 @@ func TestTheAuditSaysThatAClaimWentMissing(t *testing.T) {
 	c.provider.behave(providerHabits{claims: claims{"groups": nil}})
 	c.pass(5)
 	said := text(t, c.ask("GET", "/api/v1/audit", "", "Cookie", c.admin))
-	if !strings.Contains(said, "sent no claim groups") {
+	if !strings.Contains(said, "claim with groups was found groups") {
 		t.Error(said)
 	}
 }

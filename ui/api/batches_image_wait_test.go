@@ -52,5 +52,5 @@ func (wrongClock) Propose(context.Context, fleet.Body) (any, error) {
 
 func TestAUserIsToldOfAWrongClock(t *testing.T) {
 	r := newBatchRack(t, 1).with(func(cfg *api.Config) { cfg.Cluster = wrongClock{cfg.Cluster} })
-	r.ask("DELETE /images/tiny", "", 503, "nothing was done. The clock of node n3 is 9 days ahead.")
+	r.ask("DELETE /images/tiny", "", 503, "nothing was changed. The clock of node n3 is 9 days ahead.")
 }

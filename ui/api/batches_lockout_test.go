@@ -40,17 +40,17 @@ func TestTheNodeRefusesALockoutOverSSH(t *testing.T) {
 	t.Parallel()
 	keys := []string{teamKey}
 	for reason, set := range map[string]fleet.Settings{
-		"nobody will be able to log in":    {},
-		"would not have 203.0.113.10":      {SSHKeys: keys, Network: &fleet.NetworkForm{DHCP: true}},
-		"would not listen on port 2222":    {SSHKeys: keys, UserData: "#cloud-config\nvendor_data: {enabled: false}\n"},
-		"keeps the SSH keys from being in": {SSHKeys: keys, UserData: "#cloud-config\ncloud_init_modules: [set_hostname]\n"},
+		"will not be able to log in":    {},
+		"would lose 203.0.113.10":       {SSHKeys: keys, Network: &fleet.NetworkForm{DHCP: true}},
+		"would not listen on port 2222": {SSHKeys: keys, UserData: "#cloud-config\nvendor_data: {enabled: false}\n"},
+		"prevents the SSH keys":         {SSHKeys: keys, UserData: "#cloud-config\ncloud_init_modules: [set_hostname]\n"},
 	} {
 		t.Run(reason, func(t *testing.T) {
 			r := newSurveyedRack(t)
 			batch := r.approved(set)
 			r.ask("POST /batches", batch, 412, "--allow-lockout", reason)
 			batch.AllowLockout = true
-			r.ask("POST /batches", batch, 201, "!left out")
+			r.ask("POST /batches", batch, 201, "!left_out")
 		})
 	}
 }
@@ -59,7 +59,7 @@ func TestAnEndedSessionRefusesNoOtherInstall(t *testing.T) {
 	r := newSurveyedRack(t)
 	batch := r.approved(fleet.Settings{Network: &fleet.NetworkForm{DHCP: true}})
 	batch.OverSSH = false
-	r.ask("POST /batches", batch, 201, "!left out")
+	r.ask("POST /batches", batch, 201, "!left_out")
 }
 
 func TestTheLoginHasTheSessionsAddressAndPort(t *testing.T) {

@@ -119,10 +119,10 @@ func TestABatchFromReviewToCancel(t *testing.T) {
 	r := newBatchRack(t, 3)
 	r.ask("PUT /presets/web", `{"names":"web-{01..40}"}`, 200)
 	r.netboot(2, "gpt")
-	a := r.tick(r.ask("POST /batches/plan", wholeRack, 200, `"preset":"web","image":"tiny"`, `"hostname":"web-03"`, `"has_data":true`, "!second person"))
+	a := r.tick(r.ask("POST /batches/plan", wholeRack, 200, `"preset":"web","image":"tiny"`, `"hostname":"web-03"`, `"has_data":true`, "!second approv"))
 	r.ask("POST /batches", types.BatchApproval{Plans: a.Plans, Confirm: 2}, 400, "erases 3 disks")
 	r.netboot(1, "gpt")
-	b := r.create(a, "2 installing, 1 left out", "the contents of disk DISK1 have changed")
+	b := r.create(a, "2 installing, 1 skipped", "the contents of disk DISK1 have changed")
 	r.ask("POST /batches", a, 412, "anna is already installing", "!cancel")
 	r.ask("POST /batches/"+b.ID+"/cancel", "", 200, `"state":"done"`, "2 cancelled")
 	r.ask("GET /batches", "", 200, b.ID, `!"machines"`)
@@ -143,11 +143,11 @@ func TestAnApprovalNamesAChangedRequestOrImage(t *testing.T) {
 func TestOneSecondPersonServesTheWholeBatch(t *testing.T) {
 	r := newBatchRack(t, 12)
 	a := r.tick(r.ask("POST /batches/plan", wholeRack, 200, `"after":10`, "cap of 10 in 10 minutes", "lpmos policy set --cap 12"))
-	b := r.create(a, "12 waiting for a second person", `"first_by":"anna"`)
+	b := r.create(a, "12 waiting for a second approver", `"first_by":"anna"`)
 	batch, task := " /batches/"+b.ID, " /tasks/"+b.Machines[0].TaskID
 	program := r.as("ci", people.Admin)
 	program.caller.Token = "token"
-	for why, other := range map[string]batchRack{"already approved": r, "maria is not one": r.as("maria", people.Operator), "is a program": program} {
+	for why, other := range map[string]batchRack{"already approved": r, "maria is not one": r.as("maria", people.Operator), "is an API token": program} {
 		other.ask("GET"+batch+"/review", "", 200, why)
 		other.ask("GET"+task, "", 200, why)
 		other.ask("POST"+batch+"/approve", a, 409, why)
@@ -189,8 +189,8 @@ func TestAWaitingTaskJoinsABatchWithItsOwnSettings(t *testing.T) {
 	r.ask("PUT /machines/ser1", `{"serial":"SER1"}`, 200)
 	r.ask("POST /tasks", `{"machine_id":"SER1","network_config":{"hostname":"db"}}`, 201)
 	r.netboot(1, "")
-	r.ask("POST /batches/plan", `{"select":"ser","settings":{"user_data":"#!/bin/sh"}}`, 200, "with other settings")
-	r.create(r.tick(r.ask("POST /batches/plan", wholeRack, 200, "already waiting")), "2 installing", `"hostname":"db"`)
+	r.ask("POST /batches/plan", `{"select":"ser","settings":{"user_data":"#!/bin/sh"}}`, 200, "with different settings")
+	r.create(r.tick(r.ask("POST /batches/plan", wholeRack, 200, "using the existing task")), "2 installing", `"hostname":"db"`)
 }
 
 // write has the machine of an approved task write its disk for that long, and returns the task.

@@ -25,7 +25,7 @@ func TestAnImportByNameReplacesNothingUnasked(t *testing.T) {
 
 	r.node.Catalog.Build.Add(1)
 	r.ask("POST /catalog/check", `{}`, 200, `"newest":"v1.1"`, `"outdated":true`)
-	r.ask("POST /catalog/import", `{"entry":"talos"}`, 409, "the newer build v1.1 exists")
+	r.ask("POST /catalog/import", `{"entry":"talos"}`, 409, "a newer build (v1.1)")
 	r.ask("POST /catalog/import", `{"entry":"talos","replace":true}`, 200, `"build":"v1.1"`)
 
 	r.putOwnImage("debian-13", "debian", "13", "")
@@ -71,7 +71,7 @@ func TestANameMeansAnImageThatTheMachinesCanStart(t *testing.T) {
 
 	operator, viewer := r.as("otto", people.Operator), r.as("vera", people.Viewer)
 	operator.ask("POST /catalog/choose", `{"name":"talos","machines":["amd64"]}`, 200)
-	operator.ask("POST /catalog/choose", `{"name":"flatcar","machines":["amd64"]}`, 403, "only an admin")
+	operator.ask("POST /catalog/choose", `{"name":"flatcar","machines":["amd64"]}`, 403, "ask an admin")
 	operator.ask("POST /catalog/import", `{"entry":"debian-13"}`, 403)
 	viewer.ask("POST /catalog/check", `{"names":["talos"]}`, 403)
 	viewer.ask("GET /catalog", "", 200, "flatcar-arm64")

@@ -208,7 +208,7 @@ func TestATaskFindsItsImageBySystem(t *testing.T) {
 	if got := plan(known, "Rocky", "9", 200); got != "rocky-9-genericcloud.x86_64" {
 		t.Errorf("a machine whose processor is known gets %q", got)
 	}
-	if got := plan(unknown, "rocky", "", 400); !strings.Contains(got, "2 images fit rocky: rocky-9-genericcloud.aarch64, rocky-9-genericcloud.x86_64; give the full name") {
+	if got := plan(unknown, "rocky", "", 400); !strings.Contains(got, "2 images match rocky: rocky-9-genericcloud.aarch64, rocky-9-genericcloud.x86_64; specify the full image name") {
 		t.Errorf("one that is not: %q", got)
 	}
 	if got := plan(unknown, "rocky", "8", 400); !strings.Contains(got, "there is no image rocky-8") {

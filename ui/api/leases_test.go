@@ -32,7 +32,7 @@ func TestLeasesAreTakenBackByWhoMay(t *testing.T) {
 		says    string
 	}{
 		{kept, http.StatusConflict, "is assigned to machine"},
-		{"10.9.9.8", http.StatusNotFound, "has not leased 10.9.9.8"},
+		{"10.9.9.8", http.StatusNotFound, "has no lease for 10.9.9.8"},
 		{"10.9.9", http.StatusBadRequest, "is not an IPv4 address"},
 		{"::1", http.StatusBadRequest, "is not an IPv4 address"},
 	} {

@@ -23,9 +23,9 @@ func TestTheSSHLine(t *testing.T) {
 		"ssh ann@10.0.0.7":   {wire.ConfigCloudInit, "rocky", fleet.Settings{UserData: "#cloud-config\nusers: [default, 'a;b', {name: ann}]\n"}},
 		"ssh bob@10.0.0.7":   {wire.ConfigCloudInit, "rocky", fleet.Settings{SSHKeys: keys, UserData: "#cloud-config\nuser: bob\n"}},
 
-		"ssh USER@10.0.0.7 (the name of the user is not known)": {"", "", fleet.Settings{SSHKeys: keys}},
-		"nobody: Talos has an API and no login":                 {wire.ConfigTalos, "", fleet.Settings{}},
-		"only an account that the image already has":            {wire.ConfigNone, "debian", fleet.Settings{SSHKeys: keys}},
+		"ssh USER@10.0.0.7 (username unknown)":       {"", "", fleet.Settings{SSHKeys: keys}},
+		"no login: Talos is managed through its API": {wire.ConfigTalos, "", fleet.Settings{}},
+		"an existing account in the image":           {wire.ConfigNone, "debian", fleet.Settings{SSHKeys: keys}},
 	} {
 		src := &loginSource{config: c.config, user: c.user, spec: fleet.Spec{Settings: c.settings}, task: &fleet.Task{CameUp: &fleet.CameUp{IP: "10.0.0.7"}}}
 		if got := src.login(&fleet.Machine{AgentIP: "10.0.0.99", Installed: &fleet.Installed{}}); got.Text != want {
@@ -36,7 +36,7 @@ func TestTheSSHLine(t *testing.T) {
 
 func TestASystemThatCannotReportIsNotWaitedFor(t *testing.T) {
 	t.Parallel()
-	if got := view.InstalledText(&fleet.Task{Silent: true}); got != "written; its system does not report" {
+	if got := view.InstalledText(&fleet.Task{Silent: true}); got != "written; this OS does not report its first boot" {
 		t.Error(got)
 	}
 }

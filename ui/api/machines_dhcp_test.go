@@ -44,5 +44,5 @@ func TestAFieldThatDHCPSendsNeedsAnAdmin(t *testing.T) {
 	operator(`{"dhcp":{"hostname":"{name}"}}`, 200)
 	operator(`{"name":"10.0.0.21"}`, 200, "looks like an IP address")
 	operator(`{"name":"c"}`, 200, "!DHCP still sends")
-	operator(`{"dhcp":{"mtu@02:00:00:00:07:09":"9000"}}`, 400, "one of its MACs")
+	operator(`{"dhcp":{"mtu@02:00:00:00:07:09":"9000"}}`, 400, "one of the machine's MACs")
 }

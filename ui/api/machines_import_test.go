@@ -98,8 +98,8 @@ func TestAValueThatNamesNoDiskIsNotStored(t *testing.T) {
 	t.Parallel()
 	_, s := recordGallery(t)
 	for warning, values := range map[string][]string{
-		"another disk at the next boot": {"/dev/sda", "sda", "SDA", "sdb1", "sdaa", "vda", "xvda", "hda", "nvme0n1", "nvme0", "mmcblk0", "md0", "sda sdb", "dev/sda"},
-		"describes a disk": {"480GB", "480 GB", "960G", "1.92TB", "2x960GB SSD", "2 x 1,92 TB NVMe", "2×480GB", "SSD-480GB", "480GBSSD", "2x SSD", "RAID1",
+		"can change between boots": {"/dev/sda", "sda", "SDA", "sdb1", "sdaa", "vda", "xvda", "hda", "nvme0n1", "nvme0", "mmcblk0", "md0", "sda sdb", "dev/sda"},
+		"does not identify a specific disk": {"480GB", "480 GB", "960G", "1.92TB", "2x960GB SSD", "2 x 1,92 TB NVMe", "2×480GB", "SSD-480GB", "480GBSSD", "2x SSD", "RAID1",
 			"BOSS-N1", "Samsung PM893", `2.5" SATA`, "auto"},
 		"": {"S3EVNX0K500480G", "SDA12345", "WD-WCC4N1234T", "PHYF830403RG480BGN", "BTYF01230GB1", "drive-scsi0", "0x5000c500a1b2c3d4", "eui.0025388b91b2c3d4", "QM 0001",
 			"pci-0000:00:1f.2-ata-1", "/dev/disk/by-id/ata-Samsung_SSD_860_500GB_S3Z1", "hdd", "nvme", "smallest ssd", "ssd <1TB", "400GB-1TB", "size=480GB", "<= 1TB", "model=*BOSS*"},
@@ -115,7 +115,7 @@ func TestAValueThatNamesNoDiskIsNotStored(t *testing.T) {
 	}
 	for value, warns := range map[string]bool{"NO-SUCH-SERIAL": true, ">900TB": true, "smallest": false} {
 		r := importList(t, s, "?dry_run=true", "name,disk\nweb-1,"+value).Rows[0]
-		if strings.Contains(fmt.Sprint(r.Warnings), "no disk of this machine matches") != warns || r.Result != "changed" {
+		if strings.Contains(fmt.Sprint(r.Warnings), "no disk on this machine matches") != warns || r.Result != "changed" {
 			t.Errorf("%s: %s %q", value, r.Result, r.Warnings)
 		}
 	}
@@ -172,7 +172,7 @@ func TestColumnsAreMapped(t *testing.T) {
 	if got := fmt.Sprint(out.Columns); out.Added != 1 || got != "[{Box name b-1 false} {Card, first mac 020000070001 false} {Where label:rack r7 false}]" {
 		t.Errorf("%d added, with the columns %s", out.Added, got)
 	}
-	if got := answer(t, s, "POST", "/api/v1/machines/import", "", 400)["detail"]; got != "the list is empty; check that it was saved" {
+	if got := answer(t, s, "POST", "/api/v1/machines/import", "", 400)["detail"]; got != "list is empty; check that" {
 		t.Error(got)
 	}
 }
@@ -181,10 +181,10 @@ func TestARefusedListHasItsReasonWithoutTheFlag(t *testing.T) {
 	t.Parallel()
 	_, s := recordGallery(t)
 	for list, want := range map[string]string{
-		"Box,Where\nb-1,r7\n":                              "no column is known as a name, a MAC or a serial",
-		"boxes:\n- {id: a, info: {hw: 02:00:00:07:00:01}}": "found no hosts in the document, because no key is known as a MAC or a serial",
-		"02:00:00:07:00:01,root,calvin,10.9.0.1":           "the list has no header that is known, and column 2 holds users or the like, so its names and addresses may be those of BMCs",
-		"name,ip,rack,ip\na,10.1.0.1,r7,10.9.0.1":          `the header repeats names, so it is not clear which of "ip (2)", "ip (4)" are the host's`,
+		"Box,Where\nb-1,r7\n":                              "no column was recognized as a name, MAC address or serial number",
+		"boxes:\n- {id: a, info: {hw: 02:00:00:07:00:01}}": "no hosts found in the file: no key was recognized as a MAC address or serial number",
+		"02:00:00:07:00:01,root,calvin,10.9.0.1":           "the list has no recognized header, and column 2 appears to contain usernames, so the names and addresses may belong to BMCs",
+		"name,ip,rack,ip\na,10.1.0.1,r7,10.9.0.1":          `the header has duplicate names, so it is unclear which of "ip (2)", "ip (4)" describe the host`,
 	} {
 		refusal := answer(t, s, "POST", "/api/v1/machines/import", list, 400)
 		advice, found := strings.CutPrefix(fmt.Sprint(refusal["detail"]), want+"; ")

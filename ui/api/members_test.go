@@ -68,15 +68,15 @@ func TestClusterInOneSentence(t *testing.T) {
 		set  func(*roster.Status)
 		want string
 	}{
-		{func(*roster.Status) {}, "3 nodes, 3 reachable, 3 voters, n1 leads. The cluster survives losing 1 voter."},
-		{func(s *roster.Status) { s.Members[2].Reachable = false }, "3 nodes, 2 reachable, 3 voters, n1 leads. The cluster cannot afford to lose a voter."},
-		{func(s *roster.Status) { s.Members[2].Lagging = true }, "3 nodes, 3 reachable, 1 lagging, 3 voters, n1 leads. The cluster cannot afford to lose a voter."},
-		{func(s *roster.Status) { s.Members[2].NoLeader = true }, "3 nodes, 3 reachable, 3 voters, n1 leads. The cluster cannot afford to lose a voter."},
-		{func(s *roster.Status) { s.Members[1].Voter, s.Members[2].Voter = false, false }, "3 nodes, 3 reachable, 1 voter, n1 leads. The cluster cannot afford to lose a voter."},
+		{func(*roster.Status) {}, "3 nodes, 3 reachable, 3 voters, n1 is the leader. The cluster can tolerate the loss of 1 voter."},
+		{func(s *roster.Status) { s.Members[2].Reachable = false }, "3 nodes, 2 reachable, 3 voters, n1 is the leader. The cluster cannot tolerate the loss of a voter."},
+		{func(s *roster.Status) { s.Members[2].Lagging = true }, "3 nodes, 3 reachable, 1 lagging, 3 voters, n1 is the leader. The cluster cannot tolerate the loss of a voter."},
+		{func(s *roster.Status) { s.Members[2].NoLeader = true }, "3 nodes, 3 reachable, 3 voters, n1 is the leader. The cluster cannot tolerate the loss of a voter."},
+		{func(s *roster.Status) { s.Members[1].Voter, s.Members[2].Voter = false, false }, "3 nodes, 3 reachable, 1 voter, n1 is the leader. The cluster cannot tolerate the loss of a voter."},
 		{func(s *roster.Status) {
 			s.Leader, s.Members[1].Reachable, s.Members[2].Reachable = "", false, false
 		}, "3 nodes, 1 reachable, 3 voters, no leader"},
-		{func(s *roster.Status) { s.Members = s.Members[:1] }, "single node: if it is lost, so is all its data"},
+		{func(s *roster.Status) { s.Members = s.Members[:1] }, "single node with no redundancy: losing this node loses all its data"},
 	} {
 		node, s := newGallery(t)
 		node.Membership.Set(c.set)

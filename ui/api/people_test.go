@@ -14,12 +14,12 @@ func TestATokenMakesNoOtherWayIn(t *testing.T) {
 	p := newPeople(t)
 	key := p.token("anns", "u-ann", people.Admin)
 	for _, c := range []struct{ method, path, body, words string }{
-		{"POST", "/api/v1/tokens", `{"name":"another","role":"admin"}`, "a token cannot create another token; sign in"},
-		{"POST", "/api/v1/users", `{"name":"eve","role":"admin","password":"correct horse battery"}`, "a token cannot create a user; sign in"},
-		{"POST", "/api/v1/me/password", `{"old":"x","new":"correct horse battery"}`, "a token cannot change a password; sign in"},
-		{"PATCH", "/api/v1/users/bob", `{"password":"correct horse battery"}`, "a token cannot"},
-		{"PATCH", "/api/v1/users/oli", `{"role":"admin"}`, "a token cannot"},
-		{"PATCH", "/api/v1/users/oli", `{"disabled":false}`, "a token cannot"},
+		{"POST", "/api/v1/tokens", `{"name":"another","role":"admin"}`, "an API token cannot create another token; sign in"},
+		{"POST", "/api/v1/users", `{"name":"eve","role":"admin","password":"correct horse battery"}`, "an API token cannot create a user; sign in"},
+		{"POST", "/api/v1/me/password", `{"old":"x","new":"correct horse battery"}`, "an API token cannot change a password; sign in"},
+		{"PATCH", "/api/v1/users/bob", `{"password":"correct horse battery"}`, "an API token cannot"},
+		{"PATCH", "/api/v1/users/oli", `{"role":"admin"}`, "an API token cannot"},
+		{"PATCH", "/api/v1/users/oli", `{"disabled":false}`, "an API token cannot"},
 	} {
 		p.wants(403, c.words, key, c.method, c.path, c.body)
 	}
@@ -59,7 +59,7 @@ func TestTheRightTokenIsRevoked(t *testing.T) {
 		t.Fatalf("the id revoked another, left is %v", got)
 	}
 	p.wants(204, "", "ann", "DELETE", "/api/v1/tokens/"+first, "") // now it is only a name
-	p.wants(404, "no API token", "ann", "DELETE", "/api/v1/tokens/"+first, "")
+	p.wants(404, "not found", "ann", "DELETE", "/api/v1/tokens/"+first, "")
 
 	// Duplicate names are legacy data and arrive in a snapshot.
 	p.token("one", "u-ann", people.Viewer)
@@ -108,5 +108,5 @@ func TestAnAdminEndsASession(t *testing.T) {
 	p.wants(200, "", "bob", "GET", "/api/v1/users", "")
 	p.wants(204, "", "ann", "DELETE", "/api/v1/sessions/"+bobs, "")
 	p.wants(401, "", "bob", "GET", "/api/v1/users", "")
-	p.wants(404, "there is no session", "ann", "DELETE", "/api/v1/sessions/"+bobs, "")
+	p.wants(404, "not found", "ann", "DELETE", "/api/v1/sessions/"+bobs, "")
 }

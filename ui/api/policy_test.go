@@ -215,11 +215,11 @@ func TestATokenIsNoSecondPerson(t *testing.T) {
 	const path = "/api/v1/tasks/t-03/approve"
 	body := fmt.Sprintf(`{"approved":true,"plan_hash":%q,"confirm_serial":%q}`, task.PlanHash, fleet.Confirm(task.Plan))
 	p.wants(200, `"first_word":{`, "oli", "PUT", path, body)
-	p.wants(200, "an API token acts for its owner", p.token("olis-other", "u-oli", people.Operator), "GET", "/api/v1/tasks/t-03", "")
-	p.wants(200, `has to approve it too"`, "oli", "GET", "/api/v1/tasks/t-03", "")
-	p.wants(409, "has already approved task t-03", p.token("olis", "u-oli", people.Operator), "PUT", path, body)
-	p.wants(409, "is a program", p.token("anns", "u-ann", people.Admin), "PUT", path, body)
-	p.wants(409, "is a program", p.token("local's", "", people.Admin), "PUT", path, body)
+	p.wants(200, "an API token acts on behalf of its owner", p.token("olis-other", "u-oli", people.Operator), "GET", "/api/v1/tasks/t-03", "")
+	p.wants(200, `a second approver is required"`, "oli", "GET", "/api/v1/tasks/t-03", "")
+	p.wants(409, "already approved task t-03", p.token("olis", "u-oli", people.Operator), "PUT", path, body)
+	p.wants(409, "is an API token", p.token("anns", "u-ann", people.Admin), "PUT", path, body)
+	p.wants(409, "is an API token", p.token("local's", "", people.Admin), "PUT", path, body)
 	p.wants(200, `"status":"approved"`, "bob", "PUT", path, body)
 }
 

@@ -45,15 +45,15 @@ func TestAnAllocationIsCheckedAsIfThePoolWereFree(t *testing.T) {
 		{`"select": "name=ser1"`, 400, "0 of the 1 machines"},
 		{`"seconds": 7200`, 400, "at most 1 hour"},
 		{`"group": "blue"`, 403, "not in group"},
-		{`"install": {"preset": "wbe"}, "partial": true`, 400, "there is no preset wbe"},
-		{`"install": {"without": ["image"]}`, 400, "cannot be switched off"},
+		{`"install": {"preset": "wbe"}, "partial": true`, 400, "preset wbe not found"},
+		{`"install": {"without": ["image"]}`, 400, "cannot be disabled"},
 		{`"install": {"settings": {"disk": "DISK1"}}`, 400, "fit 0 of the 1"},
 		{`"install": {"settings": {"disk": "DISK1"}}, "partial": true`, 200, "m0"},
 		{`"install": {"settings": {"names": "ser1"}}`, 400, "already named ser1"},
 	} {
 		r.ask("POST /pools/lab/check", `{"count": 1, "purpose": "x", `+c.fields+`}`, c.status, c.text)
 	}
-	r.ask("POST /pools/lba/check", provisionalRequest, 400, "there is no pool")
+	r.ask("POST /pools/lba/check", provisionalRequest, 400, "pool lba not found")
 }
 
 func TestAnAllocationIsNotTakenOverOnceComplete(t *testing.T) {

@@ -16,5 +16,5 @@ func TestAHolderCannotBootOtherMachines(t *testing.T) {
 	holder.ask("POST /machines/web-1/boot", `{"profile": "rescue"}`, 403)
 	holder.ask("DELETE /machines/web-1/boot", "", 403)
 	holder.ask("POST /machines/actions", `{"select": "name=web-1", "action": "boot", "profile": "rescue", "dry_run": true}`,
-		200, "only the machines that it has allocated")
+		200, "only machines allocated to you")
 }

@@ -66,7 +66,7 @@ func TestASiteListsPoolsAndApprovesNone(t *testing.T) {
 	r.role = people.Operator
 	r.refused(moved, "", 403, "only an admin")
 	r.role = people.Admin
-	r.refused(machines+"pools: [{name: one, machines: [c]}]", "", 400, "there is no machine c")
+	r.refused(machines+"pools: [{name: one, machines: [c]}]", "", 400, "machine c not found")
 	r.apply(moved, "")
 	r.apply("machines: [{name: c, serial: SER-A}]\npools: [{name: one, machines: [c]}]", "prune=true")
 	if m, _ := r.machine("c"); m.PoolState() != fleet.PoolListed || m.Membership.Pool != "one" {
@@ -83,8 +83,8 @@ func TestADiskThatLeftIsFoundAndNeedsAPerson(t *testing.T) {
 	}
 	operator := batchRack{T: t, server: r.server}.as("olga", people.Operator)
 	operator.ask("GET /disks?id=s4evnx0r", "", 200, `"name":"web-1","gone":true`)
-	operator.ask("GET /machines?select=S4EVNX0R", "", 200, `"machines":[]`, "was last in machine web-1")
-	operator.ask("GET /machines?select=needs:you", "", 200, "disk S4EVNX0R left without an erase")
+	operator.ask("GET /machines?select=S4EVNX0R", "", 200, `"machines":[]`, "was last seen in machine web-1")
+	operator.ask("GET /machines?select=needs:you", "", 200, "disk S4EVNX0R went missing without being erased")
 	operator.ask("POST /machines/web-1/accept-missing-disks", plain.JSON(types.MissingDisks{Disks: []wire.DiskID{used.ID()}}), 200, "disk S4EVNX0R is gone")
 	operator.ask("GET /machines?select=needs:you", "", 200, `"machines":[]`)
 }

@@ -36,19 +36,19 @@ func TestAnAdminHasAnAccountCreatedAndLearnsWhatCameOfIt(t *testing.T) {
 	with := func(field string) string { return strings.Replace(create, "{", "{"+field+",", 1) }
 
 	operator.ask(act, create, 403)
-	admin.ask(act, create, 200, "in no BMC network")
+	admin.ask(act, create, 200, "not in any BMC network")
 	admin.ask("PUT /bmc-networks", `{"network":"10.77.1.0/24"}`, 200)
 	node.Clock.Move(2 * time.Minute)
 	admin.ask(act, create, 200, "is not responding")
 	node.Contact.Heard("m-03", node.Clock.Now())
-	admin.ask(act, strings.Replace(create, ".21", ".22", 1), 200, "not the address that you confirmed")
+	admin.ask(act, strings.Replace(create, ".21", ".22", 1), 200, "not the address you confirmed")
 	admin.ask(act, with(`"dry_run":true`), 200, `"changed"`)
 	admin.ask("GET /machines/m-03", "", 200, "create_bmc_account", `!"account"`)
 
 	admin.ask(act, create, 200, `"changed"`)
-	operator.ask("GET /machines/m-03", "", 200, `"doing":"creating an account on its BMC"`, `"status":"creating"`, "!create_bmc_account")
+	operator.ask("GET /machines/m-03", "", 200, `"doing":"creating a BMC account"`, `"status":"creating"`, "!create_bmc_account")
 	answer(wire.BMCAccountResult{Code: wire.CodeIPMIOff, Message: "IPMI over LAN is switched off"})
-	operator.ask("GET /machines/m-03", "", 200, "no BMC account: IPMI over LAN is switched off", "--create-account --enable-ipmi", `!"doing"`)
+	operator.ask("GET /machines/m-03", "", 200, "failed to create a BMC account: IPMI over LAN is switched off", "--create-account --enable-ipmi", `!"doing"`)
 
 	admin.ask(act, with(`"enable_ipmi":true`), 200, `"changed"`)
 	if !machine().BMCAccount.EnableIPMI {
@@ -60,5 +60,5 @@ func TestAnAdminHasAnAccountCreatedAndLearnsWhatCameOfIt(t *testing.T) {
 	admin.ask("GET /audit", "", 200, "ann approved that the agent creates an account", "slot 4 of the BMC, and switched on IPMI over LAN", "!sealed", "!lpmos0a1b2c3d")
 
 	propose(fleet.NotePower{MachineID: "m-03", Seq: machine().Power.Seq, Reading: fleet.PowerReading{State: fleet.PowerOn}})
-	admin.ask(act, create, 200, `"unchanged"`, "has a login that works")
+	admin.ask(act, create, 200, `"unchanged"`, "already has working credentials")
 }

@@ -103,7 +103,7 @@ func TestOnlyTheCertificatesThatWereShownAreTrusted(t *testing.T) {
 	r.hearProblem("m3", fleet.ProblemCertificate, 'd')
 	r.propose(fleet.PutBMC{MachineID: "m4", Address: new("10.0.9.99"), Pin: new(pinOf('5'))})
 	r.hearProblem("m4", fleet.ProblemCertificate, 'e')
-	r.ask("POST /machines/actions", confirmed, 200, "machine ser1 no longer has", "one machine at a time", "was not shown", "machine ser4 no longer has")
+	r.ask("POST /machines/actions", confirmed, 200, "machine ser1 changed since", "check it individually", "not included in the preview", "machine ser4 changed since")
 	r.wantPins("a2345")
 	r.ask("GET /machines/m2", "", 200, `"kind":"identity"`, "!trust_certificates")
 }

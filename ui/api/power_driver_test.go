@@ -12,7 +12,7 @@ func TestANewDriverWaitsForTheUpgrade(t *testing.T) {
 	t.Parallel()
 	node, s := newGalleryAt(t, fleet.LevelRacks)
 	admin := batchRack{T: t, server: s}.as("ann", people.Admin)
-	const address, refusal = "webhook+https://10.0.9.2/1", "to switch a machine by webhook, first upgrade these nodes: n1"
+	const address, refusal = "webhook+https://10.0.9.2/1", "to control power through webhook, first upgrade these nodes: n1"
 	const list = "name,mac,bmc\npi-1,02:00:00:00:09:01," + address + "\npi-2,02:00:00:00:09:02,10.0.9.3\n"
 	admin.ask("PUT /machines/m-03/bmc", `{"address":"`+address+`"}`, 409, refusal)
 	admin.ask("PUT /machines/m-03", `{"bmc":"`+address+`"}`, 409, refusal)

@@ -19,11 +19,11 @@ func TestOnlyAdminsSeeBMCSettingsAndNobodyTheirPasswords(t *testing.T) {
 		operator.ask(route, confirm, 403)
 	}
 	operator.ask("POST /machines/m-03/power", `{"action":"on"}`, 409, "has no BMC")
-	admin.ask("POST /machines/actions", confirm, 200, "in no BMC network")
+	admin.ask("POST /machines/actions", confirm, 200, "not in any BMC network")
 	admin.ask("PUT /bmc-networks", `{"network":"0.0.0.0/0"}`, 400)
 	admin.ask("PUT /bmc-networks", `{"network":"10.77.1.1/24","user":"root","password":"hunter2"}`, 200, "10.77.1.0/24", `"has_password":true`, "!hunter2")
 	for _, unseen := range []string{strings.Replace(confirm, ".21", ".22", 1), `{"action":"confirm_bmc","machines":["m-03"]}`} {
-		admin.ask("POST /machines/actions", unseen, 200, "not the address that you confirmed")
+		admin.ask("POST /machines/actions", unseen, 200, "not the address you confirmed")
 	}
 	admin.ask("POST /machines/actions", confirm, 200, `"changed"`)
 	admin.ask("PUT /machines/m-03/bmc", `{"password":"hunter2"}`, 200, `"address":"10.77.1.21"`, "!hunter2")
@@ -61,7 +61,7 @@ func TestAMachineSaysWhatItsStartWaitsFor(t *testing.T) {
 		}
 	}
 	admin.ask("PUT /machines/02:00:00:00:07:01", `{"name":"cold-3","labels":{"rack":"r7","unit":"12"}}`, 200)
-	admin.ask("POST /tasks", `{"target_mac":"02:00:00:00:07:01","os_type":"debian","os_version":"12"}`, 201, "press the power button of cold-3 (rack r7, unit 12)")
+	admin.ask("POST /tasks", `{"target_mac":"02:00:00:00:07:01","os_type":"debian","os_version":"12"}`, 201, "press the power button on cold-3 (rack r7, unit 12)")
 	admin.ask("PUT /machines/cold-3/bmc", `{"address":"192.0.2.7"}`, 200)
 	admin.ask("GET /machines/cold-3", "", 200, `"phase_text":"checking its power"`)
 	end(fleet.NotePower{Problem: &fleet.PowerProblem{Kind: "busy", Text: "the BMC is busy", Hint: "Wait."}})

@@ -36,7 +36,7 @@ func TestACardsMACMayLackItsLeadingZeros(t *testing.T) {
 
 func TestEveryPlanWarnsThatNobodyCouldLogIn(t *testing.T) {
 	r := newBatchRack(t, 2)
-	const warning = `"warnings":["no SSH key or password is set: nobody will be able to log in`
+	const warning = `"warnings":["no SSH key or password is set: you will not be able to log in`
 	r.ask("POST /plan", `{"target_mac":"52:54:00:99:99:99"}`, 200, warning)
 	r.ask("POST /batches/plan", wholeRack, 200, "}],"+warning) // once, after the rows
 	r.ask("POST /tasks", `{"machine_id":"ser0"}`, 201, warning)
@@ -53,8 +53,8 @@ func TestSettingsThatCannotWorkAreRefused(t *testing.T) {
 		r.ask("POST /batches/plan", `{"select":"ser","settings":`+settings+`}`, 400, `"body.settings.`+field)
 	}
 	const bond = `"version: 2\nethernets: {eth7: {}, eth8: {}}\nbonds: {bond0: {interfaces: [eth7, eth8]}}"`
-	r.ask("POST /batches/plan", `{"select":"ser","settings":{"network_config":`+bond+`}}`, 200, "has no card", "!plan_hash")
-	r.ask("POST /batches/plan", `{"select":"ser","settings":{"network_config":"version: 2\nethernets: {eth0: {addresses: [192.0.2.3/24]}}"}}`, 200, "several machines")
+	r.ask("POST /batches/plan", `{"select":"ser","settings":{"network_config":`+bond+`}}`, 200, "has no NIC", "!plan_hash")
+	r.ask("POST /batches/plan", `{"select":"ser","settings":{"network_config":"version: 2\nethernets: {eth0: {addresses: [192.0.2.3/24]}}"}}`, 200, "multiple machines")
 
 	index := func() (i uint64) {
 		r.node.Cluster.View(func(st *fleet.State) { i = st.Index() })
@@ -71,9 +71,9 @@ func TestSettingsThatCannotWorkAreRefused(t *testing.T) {
 
 func TestAPresetIsCheckedWhenItIsSaved(t *testing.T) {
 	r := newBatchRack(t, 1)
-	r.ask("PUT /presets/db", `{"user_data":"#cloud-config\npassword: !hunter2"}`, 400, "line 2, column 11", "quotation marks", "!hunter2")
+	r.ask("PUT /presets/db", `{"user_data":"#cloud-config\npassword: !hunter2"}`, 400, "line 2, column 11", "quote the whole value", "!hunter2")
 	r.ask("PUT /presets/db", `{"network_config":"version: 2\nethernets: {eno1: {dhcp: true}}"}`, 400, "line 2, column 20", "write dhcp4")
-	r.ask("PUT /presets/db", `{"user_data":"#cloud-config\npackagse: [vim]"}`, 200, `"warnings":["user data, line 2: cloud-init has no key`)
+	r.ask("PUT /presets/db", `{"user_data":"#cloud-config\npackagse: [vim]"}`, 200, `"warnings":["user data, line 2: unknown key`)
 	r.ask("GET /presets/db", "", 200, "!warnings")
 	r.ask("PUT /presets/db", `{"names":"db-{1..9}","warnings":["of an earlier answer"]}`, 200, "!warnings")
 }

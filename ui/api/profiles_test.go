@@ -90,8 +90,8 @@ func TestAMachineIsAskedToBootAProfile(t *testing.T) {
 	p := newPeople(t)
 	const path = "/api/v1/machines/m-02/boot"
 	p.wants(404, "there is no profile none; there are: agent, memtest, rescue", "oli", "POST", path, `{"profile":"none"}`)
-	p.wants(404, "there is no machine m-99", "oli", "GET", "/api/v1/machines/m-99/boot?profile=rescue", "")
-	p.wants(404, "there is no machine m-99", "oli", "POST", "/api/v1/machines/m-99/boot", `{"profile":"rescue"}`)
+	p.wants(404, "machine m-99 not found", "oli", "GET", "/api/v1/machines/m-99/boot?profile=rescue", "")
+	p.wants(404, "machine m-99 not found", "oli", "POST", "/api/v1/machines/m-99/boot", `{"profile":"rescue"}`)
 	p.wants(409, "has open task t-03", "oli", "POST", "/api/v1/machines/m-03/boot", `{"profile":"rescue"}`)
 	p.wants(200, `"plan":null`, "oli", "GET", path+"?profile=rescue", "")
 	p.wants(200, "boots profile rescue once, at its next netboot", "oli", "POST", path, `{"profile":"rescue"}`)
@@ -111,12 +111,12 @@ func TestAMachineIsAskedToBootAProfile(t *testing.T) {
 		return fmt.Sprintf(`{"profile":"d-i","plan_hash":%q,"confirm_serial":%q}`, hash, serial)
 	}
 	p.wants(428, "set plan_hash", "oli", "POST", path, `{"profile":"d-i"}`)
-	p.wants(412, "has changed since you saw it", "oli", "POST", path, word(strings.Repeat("0", 64), "2-D1"))
+	p.wants(412, "changed since you reviewed it", "oli", "POST", path, word(strings.Repeat("0", 64), "2-D1"))
 	p.wants(400, "confirm_serial", "oli", "POST", path, word(seen["plan_hash"], "0000"))
 	p.must(fleet.ProtectMachine{MachineID: "m-02", Protected: true})
 	p.wants(409, "protected", "oli", "POST", path, word(seen["plan_hash"], "2-D1"))
 	p.must(fleet.ProtectMachine{MachineID: "m-02"})
-	p.wants(200, "its disks are checked again first", "oli", "POST", path, word(seen["plan_hash"], "2-D1"))
+	p.wants(200, "its disks will be verified first", "oli", "POST", path, word(seen["plan_hash"], "2-D1"))
 	w := p.ask("oli", "GET", "/api/v1/machines/m-02", "")
 	var token string
 	p.node.Cluster.View(func(st *fleet.State) { token = st.Machine("m-02").NextBoot.Token })

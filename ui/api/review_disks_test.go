@@ -37,14 +37,14 @@ func TestDisksAreDescribedAsLsblkWould(t *testing.T) {
 		{wire.Disk{Contents: wire.Contents{OS: "unknown Linux", Signatures: []string{"xfs"}}, UUIDs: []wire.VolumeUUIDs{{Label: "backup"}}},
 			nil, "data", `xfs "backup"`},
 		{wire.Disk{Contents: gptWith("Windows", wire.Partition{Filesystem: "ntfs", FSLabel: "Films"})}, nil, "data", `ntfs "Films"`},
-		{wire.Disk{Contents: gptWith("", wire.Partition{}, wire.Partition{})}, nil, "data", "2 partitions with no known file system"},
+		{wire.Disk{Contents: gptWith("", wire.Partition{}, wire.Partition{})}, nil, "data", "2 partitions with no known filesystem"},
 		{wire.Disk{Contents: gptWith("")}, nil, "data", "an empty GPT table"},
 		{wire.Disk{Contents: wire.Contents{Unreadable: "sector 0"}}, nil, "data", "unreadable: sector 0"},
 		{wire.Disk{Contents: gptWith("Debian 12", wire.Partition{Type: "BIOS boot"}, esp, wire.Partition{Filesystem: "luks"})},
 			[]wire.Mount{{Path: "/", Filesystem: "ext4", Partition: 3}, {Path: "/var/log", Filesystem: "xfs", Partition: 3}},
 			"os", "Debian 12; vfat; luks with ext4, xfs, mounted at / and /var/log"},
 		{wire.Disk{Contents: gptWith("unknown Linux", esp, wire.Partition{Filesystem: "lvm2"})}, nil, "os", "unidentified OS; vfat; lvm2"},
-		{wire.Disk{Contents: wire.Contents{Table: "mbr", OS: "unknown Linux", Marker: &wire.Marker{}}}, nil, "os", "an earlier LPMOS install"},
+		{wire.Disk{Contents: wire.Contents{Table: "mbr", OS: "unknown Linux", Marker: &wire.Marker{}}}, nil, "os", "a previous LPMOS install"},
 	} {
 		c.disk.Serial = "D1"
 		for i := range c.mounts {

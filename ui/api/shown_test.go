@@ -50,13 +50,13 @@ func TestARequestAppliesToTheRevisionThatWasShown(t *testing.T) {
 
 func TestReassignAndTheWarningsOfAPendingErase(t *testing.T) {
 	r := rackWithFreeMachine(t)
-	r.ask("POST /machines/m1/reassign", `{"purpose": "builds"}`, 400, "either the user or the group")
-	r.ask("POST /machines/m1/reassign", `{"purpose": "builds", "user": "ci"}`, 400, "there is no user")
+	r.ask("POST /machines/m1/reassign", `{"purpose": "builds"}`, 400, "either a user or a group")
+	r.ask("POST /machines/m1/reassign", `{"purpose": "builds", "user": "ci"}`, 400, `user \"ci\" not found`)
 	r.ask("POST /machines/m1/reassign", `{"purpose": "builds", "group": "ci", "seconds": 7200}`, 200, `"state":"held"`, "!ERASED")
 	r.ask("POST /machines/m1/release", "", 409, "lpmos machine return")
 	r.ask("POST /machines/m1/extend?only_later=true", `{"seconds": 3600}`, 412)
 	r.ask("POST /machines/m1/extend", `{"seconds": 3600}`, 200)
-	r.ask("POST /machines/m1/protect", "", 200, "ERASED when the allocation of group ci expires")
+	r.ask("POST /machines/m1/protect", "", 200, "ERASED when its allocation to group ci expires")
 	r.ask("POST /machines/m1/unprotect", "", 200)
 	r.ask("PUT /machines/m1", `{"out_of_service": "fan"}`, 200, "!ERASED")
 	r.ask("POST /machines/m1/return", "{}", 200, "pending_erase")

@@ -61,12 +61,12 @@ func TestSiteNetworksArePrunedOnlyOnRequest(t *testing.T) {
 	t.Parallel()
 	r := networkSiteRig(t)
 	released := newSiteRig(t).export()
-	r.has(r.apply(released, "prune=true").Notes, "the site has no key networks")
-	r.has(r.apply("networks: []", "").Notes, "stay without --prune")
-	r.refused(editedNetworks("    via: [10.77.0.0/24]\n", ""), "", 400, "needs via: [10.77.0.0/24]")
+	r.has(r.apply(released, "prune=true").Notes, "has no networks key")
+	r.has(r.apply("networks: []", "").Notes, "kept unless you use --prune")
+	r.refused(editedNetworks("    via: [10.77.0.0/24]\n", ""), "", 400, "requires via: [10.77.0.0/24]")
 	r.has(r.export(), networksSite)
 
-	r.has(r.apply("networks: []", "prune=true").Changes, "no node answers DHCP", "gets the agent", "dns returns to")
+	r.has(r.apply("networks: []", "prune=true").Changes, "no node will respond to DHCP", "runs the agent", "dns reverts to")
 	if got := r.export(); got != released {
 		t.Errorf("got:\n%s\nwant:\n%s", got, released)
 	}
@@ -106,10 +106,10 @@ func TestSiteNetworksOfAnUnreachableNodeAreNotPruned(t *testing.T) {
 func TestSiteNetworksMarkWeakerSettings(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct{ from, to, want string }{
-		{"    only_listed: true\n", "", "gets the agent"},
+		{"    only_listed: true\n", "", "runs the agent"},
 		{"    permanent_lease_time: 7d\n", "", "short leases"},
-		{"relays: [10.9.0.1]", "relays: []", "other relays"},
-		{"dns: []", "dns: 10.77.0.53", "decide what they boot"},
+		{"relays: [10.9.0.1]", "relays: []", "additional DHCP relays"},
+		{"dns: []", "dns: 10.77.0.53", "control what they boot"},
 		{"10.77.0.220", "10.77.0.205", "when they renew: 10.77.0.210"},
 		{"10.77.0.220", "10.77.0.230", ""},
 	} {

@@ -31,23 +31,23 @@ func TestSiteMarksWhatWeakensASafeguardAndNotTheWayBack(t *testing.T) {
 		{policy, "approval_cap: 2", "", "more erases"},
 		{policy, "", "approval_window_minutes: 1", "more erases"},
 		{policy, "approval_life_minutes: 10", "", "last longer"},
-		{policy, "", "second_approver: never", "second person"},
-		{policy, "confirm_shutdowns: always", "", "no longer count"},
-		{policy, "concerns: refuse", "", "no longer refused"},
+		{policy, "", "second_approver: never", "second approver"},
+		{policy, "confirm_shutdowns: always", "", "no longer have to confirm"},
+		{policy, "concerns: refuse", "", "no longer blocked"},
 		{preset, "old_data: keep", "old_data: erase", "erase the data disks"},
 		{preset, "old_data: keep", "", "erase the data disks"},
 		{preset, "", "erase_others: purge", "also erase"},
-		{preset, "erase_others: purge", "erase_others: quick", "stays readable"},
+		{preset, "erase_others: purge", "erase_others: quick", "less thoroughly"},
 		{preset, "disk: nvme", "", "other than nvme"},
 		{preset, "", "fast_boot: true", "may be reset"},
-		{machine, "out_of_service: hands inside", "", "no longer out of service"},
+		{machine, "out_of_service: hands inside", "", "returns the machine to service"},
 		{machine, "disk: S1", "", "other than S1"},
-		{machine, "protected: true", "", "lifts the protection"},
-		{machine, "preset: keeps", "preset: erases", "with the change of its preset"},
+		{machine, "protected: true", "", "removes protection"},
+		{machine, "preset: keeps", "preset: erases", "because its preset changes"},
 		{"expectations: [{name: e, select: rack=1, expect: nvme=2}]\n" + machine, "labels: {rack: 1}", "labels: {rack: 2}", "expectation e no longer"},
-		{"expectations: [{name: e, select: '*', expect: %s}]", "nvme=2 cores=8", "nvme=2", "may be installed"},
-		{"expectations: [{name: e, select: %s, expect: nvme=2}]", "'*'", "name=a", "may be installed"},
-		{"profiles: [{name: p, kind: script, script: '#!ipxe', %s}]", "", "erases: false", "no longer needs an approval"},
+		{"expectations: [{name: e, select: '*', expect: %s}]", "nvme=2 cores=8", "nvme=2", "may become installable"},
+		{"expectations: [{name: e, select: %s, expect: nvme=2}]", "'*'", "name=a", "may become installable"},
+		{"profiles: [{name: p, kind: script, script: '#!ipxe', %s}]", "", "erases: false", "no longer requires approval"},
 		{"webhooks: [{name: w, url: 'https://chat.example', %s}]", "", "events: [failures]", "fewer events"},
 		{"webhooks: [{name: w, url: '%s://chat.example'}]", "https", "http", "no longer encrypted"},
 	} {
@@ -67,7 +67,7 @@ func TestSiteMarksTheSafeguardsThatPruningTakes(t *testing.T) {
 	r := newSiteRig(t)
 	r.apply(strings.Replace(fullSite, "protected: true,", "", 1), "")
 	r.has(r.cautions("{machines: [], expectations: [], webhooks: [], bmc_networks: [], presets: []}", "prune=true"),
-		"no longer out of service", "may be installed", "is told nothing more")
+		"returns the machine to service", "may become installable", "receives no more events")
 }
 
 func TestSitePrunesNothingThatIsInUse(t *testing.T) {
@@ -79,8 +79,8 @@ expectations: [{name: big, select: name=lab-01, expect: nvme=9}]`, "")
 	r.do(fleet.AskBoot{ID: "b-1", MachineID: "m-02", Profile: "live", Token: "once"})
 	r.do(fleet.PutPreset{Preset: fleet.Preset{Name: "keys", Settings: fleet.Settings{SSHKeys: []string{"ssh-ed25519 AAAA"}}}})
 	r.refused("{machines: [], profiles: [], presets: [], expectations: []}", "prune=true", 400, "it boots profile live every time",
-		"it is due to boot profile live", "did not finish", "it is the default")
-	r.refused("profiles: []", "prune=true", 400, "profile live is not in the site, but cannot be pruned")
+		"is scheduled to boot profile live", "did not finish", "provides the default SSH keys")
+	r.refused("profiles: []", "prune=true", 400, "profile live is not in the site configuration but cannot be pruned")
 	r.refused("expectations: []", "prune=true", 400, "it keeps lab-01 from being installed")
 
 	var tasks []*fleet.Task
@@ -90,7 +90,7 @@ expectations: [{name: big, select: name=lab-01, expect: nvme=9}]`, "")
 			r.do(fleet.CancelTask{TaskID: task.ID})
 		}
 	}
-	r.refused("images: []", "prune=true", 400, "image debian-12 is not in the site, but cannot be pruned: a reinstall of ")
+	r.refused("images: []", "prune=true", 400, "image debian-12 is not in the site configuration but cannot be pruned: the image is needed to reinstall ")
 }
 
 func TestSitePrunesABMCNetworkOnlyIfAnotherServesItsMachines(t *testing.T) {

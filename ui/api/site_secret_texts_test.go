@@ -14,7 +14,7 @@ func TestAWarningIsWithheldWhateverItsWords(t *testing.T) {
 		{text: "cloud-init ignores hunter2", mayQuoteUserData: true, line: 7},
 		{text: harmless},
 	})
-	if strings.Contains(got[0], "hunter2") || !strings.Contains(got[0], "in line 7;") || got[1] != harmless {
+	if strings.Contains(got[0], "hunter2") || !strings.Contains(got[0], "on line 7;") || got[1] != harmless {
 		t.Errorf("the warnings are %q", got)
 	}
 }

@@ -173,7 +173,7 @@ webhooks: [{name: chat, url: "https://chat.example/hunter2"}]
 machines: [{name: a, macs: ["02:00:00:00:00:0a"]}, {name: b, serial: SB}]
 `
 	report := r.apply(bare, "")
-	r.has(report.Changes, "lifts the protection", "fewer erases need a second person", "{bmc_password (a secret) }")
+	r.has(report.Changes, "removes protection", "fewer erases require a second approver", "{bmc_password (secret) }")
 	fresh := newSiteRig(t)
 	fresh.apply(bare, "")
 	if r.export() != fresh.export() {
@@ -198,8 +198,8 @@ webhooks:
   - {name: w, url: {env: hunter2}}
 images:
   - {name: x}
-`, "", 400, "s:1:33: an approval must last", "s:3:24: there is no image plan9", "s:4:27: SSH key 1", "s:4:47: preset web is the default already", "s:7:53: 10.0.0.1 belongs to machine a",
-		"s:8:21: this is the same machine as a", "s:9:34: there is no preset wbe", "s:10:55: the file none is missing", "s:12:20: write the URL", "s:14:5: the cluster does not have this image")
+`, "", 400, "s:1:33: an approval must last", "s:3:24: image plan9 not found", "s:4:27: SSH key 1", "s:4:47: preset web is already the default", "s:7:53: 10.0.0.1 belongs to machine a",
+		"s:8:21: this is the same machine as a", "s:9:34: preset wbe not found", "s:10:55: the file none is missing", "s:12:20: invalid URL", "s:14:5: the cluster does not have this image")
 
 	const two = "machines: [{name: %s, serial: A, address: %s}, {name: %s, serial: B, address: %s}]"
 	r.apply(fmt.Sprintf(two, "a", "10.0.0.1", "b", "10.0.0.2"), "")
@@ -213,7 +213,7 @@ images:
 	if len(report.Needs) != 1 || r.node.Catalog.Asked.Load() > 0 {
 		t.Errorf("a dry run needs %v, and has asked the publisher %d times", report.Needs, r.node.Catalog.Asked.Load())
 	}
-	r.refused(imported, "", 409, "images[0] has to be imported first")
+	r.refused(imported, "", 409, "images[0] must be imported first")
 }
 
 func TestSitePrunesWithCare(t *testing.T) {
@@ -222,14 +222,14 @@ func TestSitePrunesWithCare(t *testing.T) {
 	r.apply(fullSite, "")
 	r.has(r.apply("machines: []", "").Notes, "stay without --prune: a, b")
 	r.refused("machines: []", "prune=true", 400, "machine a is protected")
-	r.refused("presets: []", "prune=true", 400, "it is the preset of a")
+	r.refused("presets: []", "prune=true", 400, "the preset is in use by a")
 	r.refused("bmc_networks: []", "prune=true", 400, "the BMCs of a")
 	report := r.apply("webhooks: []\nprofiles: []\nexpectations: []", "prune=true")
 	r.has(report.Notes, "machines are not pruned", "presets are not pruned")
 	r.has(r.export(), "webhooks: []", "profiles: []", "expectations: []", "name: b", "name: db")
 
 	r = gallerySiteRig(t)
-	r.refused("machines: []\nimages: []", "prune=true", 400, "machine web-1 is not in the site, but cannot be pruned: it has an installed system",
+	r.refused("machines: []\nimages: []", "prune=true", 400, "machine web-1 is not in the site configuration but cannot be pruned: the machine has an installed OS",
 		"machine erasing has open task", "image debian-12 is used by open task")
 }
 
@@ -275,14 +275,14 @@ func TestSiteNeverSwitchesAMachine(t *testing.T) {
 	if !m.Power.Request.Switches() {
 		t.Fatalf("the task does not start its machine: %+v", m.Power)
 	}
-	r.refused("machines: [{name: new, bmc: 10.0.9.2}]", "", 400, "would switch it")
-	r.refused("machines: [{name: new}]", "", 400, "is being switched")
+	r.refused("machines: [{name: new, bmc: 10.0.9.2}]", "", 400, "power on or reboot machine new")
+	r.refused("machines: [{name: new}]", "", 400, "power action in progress")
 	r.apply("machines: [{name: new, bmc: 10.0.9.1, note: harmless}]", "")
 
 	// A better password would have the failed start tried again.
 	m, _ = r.machine("new")
 	r.do(fleet.NotePower{MachineID: m.ID, Seq: m.Power.Seq, Step: fleet.PowerDone, Problem: &fleet.PowerProblem{Kind: fleet.ProblemPassword, Text: "refused"}})
-	r.refused("machines: [{name: new, bmc: 10.0.9.1, bmc_password: {env: hunter2}}]", "", 400, "would switch it")
+	r.refused("machines: [{name: new, bmc: 10.0.9.1, bmc_password: {env: hunter2}}]", "", 400, "power on or reboot machine new")
 }
 
 func TestSiteListsDrift(t *testing.T) {
@@ -294,26 +294,26 @@ func TestSiteListsDrift(t *testing.T) {
 		t.Errorf("a machine that is as its preset says has drifted: %v", report.Drifted)
 	}
 	report := r.apply(`presets: [{name: web, image: tiny, user_data: "#cloud-config\npassword: hunter2\n"}]`, "")
-	r.has(report.Drifted, "{image debian-12 tiny}", "{ssh_keys ssh-ed25519 …", "different from line 2 on", "lpmos reinstall web-1")
+	r.has(report.Drifted, "{image debian-12 tiny}", "{ssh_keys ssh-ed25519 …", "first difference on line 2", "lpmos reinstall web-1")
 	if m, now := r.machine("web-1"); now.ID != task.ID || m.Installed.Image != "debian-12" || strings.Contains(fmt.Sprint(report), "hunter2") {
 		t.Errorf("the machine has task %s after %v", now.ID, report)
 	}
 	r.do(fleet.PutPreset{Preset: fleet.Preset{Name: "web", Settings: task.Spec.Settings}})
 	r.do(fleet.PutImage{Image: fleet.Image{Name: "debian-12", Digest: strings.Repeat("e", 64), SizeBytes: 1 << 30}})
-	r.has(r.apply("expectations: []", "").Drifted, "another build")
+	r.has(r.apply("expectations: []", "").Drifted, "different build")
 }
 
 func TestSiteQuotesNoTextThatItRefersTo(t *testing.T) {
 	t.Parallel()
 	r := newSiteRig(t)
 	for text, want := range map[string]string{
-		`presets: [{name: a, user_data_from: {env: "#cloud-config\nhostname: hunter1\nhunter2: x"}}]`:                                    "something doubtful in line 3",
+		`presets: [{name: a, user_data_from: {env: "#cloud-config\nhostname: hunter1\nhunter2: x"}}]`:                                    "a possible problem in line 3",
 		`presets: [{name: a, user_data_from: {env: "#cloud-config\nhunter1: a\nhunter1: [b"}}]`:                                          "has a mistake in line 3",
-		`presets: [{name: a, user_data_from: {env: "#cloud-config\nhostname: hunter1\n"}}]`:                                              "something doubtful;",
-		`presets: [{name: a, user_data_from: {env: "#!/bin/sh\nhunter\uFFFD"}}]`:                                                         "something doubtful in line 2",
-		`presets: [{name: a, user_data_from: {env: "#cloud-config-archive\n- \"#cloud-config\\nhunter1: a\""}}]`:                         "something doubtful in line 2",
-		`presets: [{name: a, user_data_from: {env: "version: v1alpha1\nmachine:\n  network: {hostname: hunter1}"}}]`:                     "something doubtful in line 3",
-		`presets: [{name: a, user_data_from: {env: '{"ignition": {"version": "3.4.0"}, "hunter1": 1}'}}]`:                                "something doubtful in line 1",
+		`presets: [{name: a, user_data_from: {env: "#cloud-config\nhostname: hunter1\n"}}]`:                                              "a possible problem;",
+		`presets: [{name: a, user_data_from: {env: "#!/bin/sh\nhunter\uFFFD"}}]`:                                                         "a possible problem in line 2",
+		`presets: [{name: a, user_data_from: {env: "#cloud-config-archive\n- \"#cloud-config\\nhunter1: a\""}}]`:                         "a possible problem in line 2",
+		`presets: [{name: a, user_data_from: {env: "version: v1alpha1\nmachine:\n  network: {hostname: hunter1}"}}]`:                     "a possible problem in line 3",
+		`presets: [{name: a, user_data_from: {env: '{"ignition": {"version": "3.4.0"}, "hunter1": 1}'}}]`:                                "a possible problem in line 1",
 		`presets: [{name: a, user_data_from: {env: '{"ignition": {"version": "3.4.0"}, "storage": {"files": [{"path": "hunter1"}]}}'}}]`: "has a mistake in line 1",
 		`profiles: [{name: a, kind: script, script: "#!ipxe", answers: [{name: ks, text_from: {env: "pw {{hunter1}}"}}]}]`:               "has a mistake in line 1",
 	} {
@@ -337,7 +337,7 @@ func TestSiteSaysWhichPresetIsTheDefaultNoLonger(t *testing.T) {
 	t.Parallel()
 	r := newSiteRig(t)
 	r.apply("presets: [{name: old, default: true, mirror: true}]", "")
-	r.has(r.apply("presets: [{name: new, default: true, mirror: true}]", "").Changes, "the default in place of old")
+	r.has(r.apply("presets: [{name: new, default: true, mirror: true}]", "").Changes, "replaces old as the default")
 }
 
 // losingCluster takes so many commands, and then is cut off once.

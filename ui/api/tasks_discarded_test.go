@@ -14,7 +14,7 @@ func TestAReviewPromisesNoLoginFromDiscardedUserData(t *testing.T) {
 		"line 4: Jinja syntax error":             "## template: jinja\n#cloud-config\nusers: [{name: ops, passwd: x}]\nruncmd: ['{{.ID}}']\n",
 	} {
 		r.ask("PUT /presets/web", fleet.Settings{UserData: userData}, 200)
-		r.ask("POST /batches/plan", wholeRack, 200, warning, "nobody will be able to log in", "!from the user data")
+		r.ask("POST /batches/plan", wholeRack, 200, warning, "will not be able to log in", "!from the user data")
 	}
 }
 
@@ -24,11 +24,11 @@ func TestAReviewPromisesNoLoginFromATemplateThatLacksAValue(t *testing.T) {
 	const userData = "## template: jinja\n#cloud-config\nusers: [{name: ops, passwd: x}]\n" +
 		"locale: {{ ds.meta_data.lpmos.labels.locale | tojson }}\n"
 	const single = `{"machine_id":"m0","preset":"web"}`
-	r.ask("PUT /presets/web", fleet.Settings{UserData: userData}, 200, "!whole template")
-	r.ask("POST /batches/plan", wholeRack, 200, "whole template", "nobody will be able to log in", "adds no login")
-	r.ask("POST /plan", single, 200, "whole template", "nobody will be able to log in", "!from the user data")
+	r.ask("PUT /presets/web", fleet.Settings{UserData: userData}, 200, "!entire template")
+	r.ask("POST /batches/plan", wholeRack, 200, "entire template", "will not be able to log in", "creates no login")
+	r.ask("POST /plan", single, 200, "entire template", "will not be able to log in", "!from the user data")
 
 	r.propose(fleet.PutMachines{Edits: []fleet.MachineEdit{{MachineID: "m0", Labels: map[string]string{"locale": "C"}}}})
-	r.ask("POST /batches/plan", wholeRack, 200, "!whole template", "!nobody will", "!adds no login")
-	r.ask("POST /plan", single, 200, "!whole template", "!nobody will", "ops (from the user data)")
+	r.ask("POST /batches/plan", wholeRack, 200, "!entire template", "!will not be able", "!creates no login")
+	r.ask("POST /plan", single, 200, "!entire template", "!will not be able", "ops (from the user data)")
 }

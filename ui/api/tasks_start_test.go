@@ -58,9 +58,9 @@ func TestPreviewsSayHowAMachineIsStarted(t *testing.T) {
 		r.ask("POST /batches/plan", `{"select":"ser","restart":true}`, 200, text)
 		r.ask("GET /machines/m0/boot?profile=agent", "", 200, text)
 	}
-	says("press its power button")
+	says("powered on manually")
 	r.propose(fleet.PutBMC{MachineID: "m0", Address: new("192.0.2.5")})
-	for state, text := range map[string]string{"": "if it is running, shut down", "on": "is running: it will be shut down", "off": "is off: it will be powered on"} {
+	for state, text := range map[string]string{"": "rebooted if it is already running", "on": "is running and will be rebooted", "off": "is off and will be powered on"} {
 		reading := fleet.NotePower{MachineID: "m0", Reading: fleet.PowerReading{State: state}}
 		r.node.Cluster.View(func(st *fleet.State) { reading.Seq = st.Machine("m0").Power.Seq })
 		r.propose(reading)

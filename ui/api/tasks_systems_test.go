@@ -19,9 +19,9 @@ func TestWhatAnImageCannotReadIsRefusedAtOnce(t *testing.T) {
 	r := newBatchRack(t, 1)
 	r.addSystem("coreos", wire.ConfigCoreOS)
 	const order = `{"target_mac":"52:54:00:00:99:01","settings":{"image":"coreos","user_data":`
-	r.ask("POST /tasks", order+`"#cloud-config\n"}}`, 400, "give an Ignition file")
-	r.ask("POST /tasks", order+`"{\"ignition\":{\"version\":\"3.0.0\"},\"passwd\":1}"}}`, 400, "Ignition would stop the boot")
-	r.ask("PUT /presets/web", `{"user_data":"{\"ignition\":{}}"}`, 400, "needs a version")
+	r.ask("POST /tasks", order+`"#cloud-config\n"}}`, 400, "provide an Ignition file")
+	r.ask("POST /tasks", order+`"{\"ignition\":{\"version\":\"3.0.0\"},\"passwd\":1}"}}`, 400, "Ignition would abort the boot")
+	r.ask("PUT /presets/web", `{"user_data":"{\"ignition\":{}}"}`, 400, "requires a version")
 }
 
 func TestTheSecretsOfTalosAreKeptFromViewers(t *testing.T) {
@@ -30,7 +30,7 @@ func TestTheSecretsOfTalosAreKeptFromViewers(t *testing.T) {
 	r.addSystem("talos", wire.ConfigTalos)
 	r.ask("PUT /presets/web", `{"image":"talos","user_data":"machine:\n  token: `+secret+`\n"}`, 200)
 	var made struct{ ID string }
-	if err := json.Unmarshal(r.ask("POST /tasks", `{"machine_id":"ser0","preset":"web"}`, 201, "TCP port 50000", "!nobody will be able to log in"), &made); err != nil {
+	if err := json.Unmarshal(r.ask("POST /tasks", `{"machine_id":"ser0","preset":"web"}`, 201, "TCP port 50000", "!will not be able to log in"), &made); err != nil {
 		t.Fatal(err)
 	}
 	viewer := r.as("vera", people.Viewer)

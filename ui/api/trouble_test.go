@@ -47,17 +47,17 @@ func TestTroubleSaysWhetherToRepeat(t *testing.T) {
 		retryAfter string
 		status     int // 503 if 0
 	}{
-		"no leader":           {fmt.Errorf("%w: no leader", consensus.ErrNotReady), "nothing was done; try again", "2", 0},
-		"gone before it":      {fmt.Errorf("%w: %w", consensus.ErrNotReady, context.Canceled), "nothing was done; try again", "2", 0},
-		"gone during it":      {fmt.Errorf("%w: %w", consensus.ErrUncertain, context.DeadlineExceeded), "the change may have been made; check before you try again", "", 0},
-		"leader lost":         {fmt.Errorf("%w: leadership lost", consensus.ErrUncertain), "the change may have been made; check before you try again", "", 0},
-		"cut off":             {consensus.ErrCutOff, "this site is disconnected (no quorum), so nothing was done", "2", 0},
-		"cut off during it":   {fmt.Errorf("%w: %w", consensus.ErrUncertain, consensus.ErrCutOff), "the change may have been made; check before you try again", "", 0},
-		"advice":              {consensus.CutOffError{Advice: "Start n2."}, "nothing was done. Start n2.", "2", 0},
+		"no leader":           {fmt.Errorf("%w: no leader", consensus.ErrNotReady), "nothing was changed; try again", "2", 0},
+		"gone before it":      {fmt.Errorf("%w: %w", consensus.ErrNotReady, context.Canceled), "nothing was changed; try again", "2", 0},
+		"gone during it":      {fmt.Errorf("%w: %w", consensus.ErrUncertain, context.DeadlineExceeded), "the change may already have been applied; check before you try again", "", 0},
+		"leader lost":         {fmt.Errorf("%w: leadership lost", consensus.ErrUncertain), "the change may already have been applied; check before you try again", "", 0},
+		"cut off":             {consensus.ErrCutOff, "this site is disconnected (no quorum), so nothing was changed", "2", 0},
+		"cut off during it":   {fmt.Errorf("%w: %w", consensus.ErrUncertain, consensus.ErrCutOff), "the change may already have been applied; check before you try again", "", 0},
+		"advice":              {consensus.CutOffError{Advice: "Start n2."}, "nothing was changed. Start n2.", "2", 0},
 		"advice during it":    {fmt.Errorf("%w: %w", consensus.ErrUncertain, consensus.CutOffError{Advice: "Start n2."}), "try again. Start n2.", "", 0},
 		"no advice yet":       {consensus.CutOffError{}, "Check the WAN link first", "2", 0},
-		"disk full":           {consensus.ErrNoSpace, "no room for its log", "", http.StatusInsufficientStorage},
-		"disk full during it": {fmt.Errorf("%w: %w", consensus.ErrUncertain, consensus.ErrNoSpace), "the change may have been made; check before you try again", "", 0},
+		"disk full":           {consensus.ErrNoSpace, "disk is full", "", http.StatusInsufficientStorage},
+		"disk full during it": {fmt.Errorf("%w: %w", consensus.ErrUncertain, consensus.ErrNoSpace), "the change may already have been applied; check before you try again", "", 0},
 	} {
 		_, s := withTrouble(t, c.err)
 		status := cmp.Or(c.status, http.StatusServiceUnavailable)

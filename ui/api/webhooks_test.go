@@ -58,7 +58,7 @@ func TestWebhooksAreForAdminsAndShowTheirSecretOnce(t *testing.T) {
 	for _, url := range []string{"", "chat.example/x", "ftp://chat.example", "https://"} {
 		admin.ask("PUT /webhooks/chat", types.WebhookTarget{URL: url}, 400, "body.url")
 	}
-	admin.ask("PUT /webhooks/Chat!", target, 400, "is not a name")
+	admin.ask("PUT /webhooks/Chat!", target, 400, "invalid webhook name")
 	admin.ask("PUT /webhooks/chat", target, 200, "whsec_key", "!hunter2")
 	admin.ask("GET /webhooks", "", 200, `"host":"chat.example","waiting":1`, "!whsec_", "!hunter2")
 	admin.ask("GET /audit", "", 200, "ann set webhook chat", "!whsec_", "!hunter2")

@@ -26,14 +26,14 @@ func TestDamageNamesHowAFileWasSavedAgain(t *testing.T) {
 		for _, c := range []struct{ file, want string }{
 			{"", "empty"},
 			{"%PDF-1.7", "PDF"},
-			{"ssh-ed25519 AAAA\n", "not a certificate"},
+			{"ssh-ed25519 AAAA\n", "not an erase certificate"},
 			{"\xff\xfe" + file, "UTF-16"},
 			{"\xef\xbb\xbf" + file, "byte order mark"},
 			{strings.ReplaceAll(file, "\n", "\r\n"), "line endings"},
 			{strings.Replace(file, "\n", "\r\n", 1), "line endings"},
-			{strings.TrimSpace(file), "line breaks or spaces"},
-			{file + "\n", "line breaks or spaces"},
-			{file[:len(file)-50] + "\n", "cut off"},
+			{strings.TrimSpace(file), "whitespace"},
+			{file + "\n", "whitespace"},
+			{file[:len(file)-50] + "\n", "truncated"},
 			{rewritten, rewrittenAs},
 		} {
 			if verify([]byte(c.file)) == nil {

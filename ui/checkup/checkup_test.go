@@ -200,16 +200,16 @@ func TestBondsThatDoNotFit(t *testing.T) {
 	}{
 		{lacp, usual, ""},
 		{lacp, func(m *fleet.Machine) { m.Readings.Ports[1].Neighbour, m.Readings.Ports[1].SpeedMbps = nil, 0 }, ""},
-		{lacp, noCable, "do not fit: card b has no link"},
-		{"active-backup", slowLink, "do not fit: their speeds differ (25 Gbit/s and 10 Gbit/s)"},
-		{lacp, single, "may not fit: it uses LACP, and the switch says that there is no aggregation on leaf-1 port b"},
+		{lacp, noCable, "has a cabling problem: NIC b has no link"},
+		{"active-backup", slowLink, "has a cabling problem: the link speeds differ (25 Gbit/s and 10 Gbit/s)"},
+		{lacp, single, "may not work: it uses LACP, but the switch reports no link aggregation on leaf-1 port b"},
 		{"active-backup", single, ""},
-		{lacp, second(wire.Neighbour{Chassis: "1", VLAN: 20}), "do not fit: their switch ports are in different VLANs (10 and 20)"},
-		{lacp, elsewhere, "may not fit: they go to different switches (leaf-1 and leaf-2), and LACP works only if those act as one (MLAG)"},
+		{lacp, second(wire.Neighbour{Chassis: "1", VLAN: 20}), "has a cabling problem: the switch ports are in different VLANs (10 and 20)"},
+		{lacp, elsewhere, "may not work: its NICs connect to different switches (leaf-1 and leaf-2), and LACP across switches requires MLAG"},
 		{"active-backup", elsewhere, ""},
 	} {
 		got := strings.Join(Bond{"bond0", c.mode, []string{"a", "b"}}.Misfits(server(1, c.change)), "\n")
-		if strings.TrimPrefix(got, "the cables of bond0 ") != c.want {
+		if strings.TrimPrefix(got, "bond bond0 ") != c.want {
 			t.Errorf("%s: got %q, want %q", c.mode, got, c.want)
 		}
 	}

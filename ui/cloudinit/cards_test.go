@@ -11,10 +11,10 @@ var onOneCard = map[string]string{
 	"ethernets: {eth7: {match: {macaddress: '52:54:00:00:00:AA'}}}":               "[] <nil>",
 	"ethernets: {eth7: {optional: true}}":                                         "[] <nil>",
 	"ethernets: {a: {match: {name: 'e*'}}, b: {match: {driver: igb}}}":            "[] <nil>",
-	"ethernets: {eth0: {}, eth1: {}}":                                             `[line 1: the machine has no card "eth1"`,
-	"ethernets: {eno1: {}, eno2: {}}":                                             "[line 1: 2 cards are named",
-	"network:\n  ethernets: {eth7: {}, eth8: {}}":                                 `[] line 2: the machine has no card "eth7"`,
-	"config: [{type: physical, name: a, mac_address: '52:54:00:00:00:bb'}, null]": "[] line 1: the machine has no card",
+	"ethernets: {eth0: {}, eth1: {}}":                                             `[line 1: the machine has no NIC "eth1"`,
+	"ethernets: {eno1: {}, eno2: {}}":                                             "[line 1: the file configures 2 NICs",
+	"network:\n  ethernets: {eth7: {}, eth8: {}}":                                 `[] line 2: the machine has no NIC "eth7"`,
+	"config: [{type: physical, name: a, mac_address: '52:54:00:00:00:bb'}, null]": "[] line 1: the machine has no NIC",
 }
 
 func TestCardsAreComparedWithTheMachine(t *testing.T) {

@@ -13,10 +13,10 @@ func TestKeysAreParsed(t *testing.T) {
 	for line, want := range map[string]string{
 		"ssh-ed25519 " + blob: "<nil>",
 		`restrict,command="a b" ssh-ed25519 ` + blob + " Ann's desk": "<nil>",
-		"key: ssh-ed25519 " + blob:                                   "no option of sshd",
-		"* ssh-ed25519 " + blob:                                      "no option of sshd",
-		"ssh-rsa " + blob:                                            "not a whole",
-		"ssh-ed25519 " + blob[:60]:                                   "not a whole",
+		"key: ssh-ed25519 " + blob:                                   "not a valid sshd option",
+		"* ssh-ed25519 " + blob:                                      "not a valid sshd option",
+		"ssh-rsa " + blob:                                            "invalid or incomplete",
+		"ssh-ed25519 " + blob[:60]:                                   "invalid or incomplete",
 		"-----BEGIN OPENSSH PRIVATE KEY-----":                        "keep it secret",
 		"---- BEGIN SSH2 PUBLIC KEY ----":                            "ssh-keygen -i",
 	} {

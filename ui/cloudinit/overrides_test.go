@@ -39,23 +39,23 @@ var overriding = []struct {
 	{"hostname: db-1\nfqdn: db-1.example.org\npreserve_hostname: false", false, ""},
 	{"vendor_data: {enabled: true}\nallow_public_ssh_keys: false", false, ""},
 	{"cloud_init_modules: [set-hostname, [users-groups, always], {name: cc_ssh}]\ncloud_final_modules: [phone-home]", false, ""},
-	{"hostname: template", false, `will be called "template"`},
-	{"fqdn: vm.example.org", false, `the full name "vm.example.org"`},
-	{"preserve_hostname: yes", false, "keeps the name that the image has"},
+	{"hostname: template", false, `will be named "template"`},
+	{"fqdn: vm.example.org", false, `the FQDN "vm.example.org"`},
+	{"preserve_hostname: yes", false, "will keep the image's hostname"},
 	{"vendor_data: {enabled: false}", false, "will not report"},
 	{"vendor_data: false", false, "will not report"},
-	{"vendor_data: {disabled_handlers: [text/cloud-boothook]}", false, "LVM keeps its size"},
+	{"vendor_data: {disabled_handlers: [text/cloud-boothook]}", false, "will not be expanded"},
 	{"vendor_data: {enabled: off}\nusers: [ops]", false, "add default to users"},
-	{"vendor_data: {prefix: /bin/true}\nphone_home: {url: u}", false, "has a prefix"},
-	{"allow_public_ssh_keys: false\nssh_authorized_keys: [k]", false, "will not give a login"},
-	{"cloud_init_modules: [set_hostname, users_groups]", false, "will not give a login"},
-	{"cloud_init_modules: [ssh, users_groups]", false, "no set_hostname"},
+	{"vendor_data: {prefix: /bin/true}\nphone_home: {url: u}", false, "sets a prefix"},
+	{"allow_public_ssh_keys: false\nssh_authorized_keys: [k]", false, "will not work"},
+	{"cloud_init_modules: [set_hostname, users_groups]", false, "will not work"},
+	{"cloud_init_modules: [ssh, users_groups]", false, "omits set_hostname"},
 	{"cloud_final_modules: [scripts-user]", false, "will not report"},
 	{"cloud_final_modules: [phone-home]\nphone_home: {url: u}", false, "will not report"},
 	{"users: [default, ops]", true, ""},
-	{"users: [ops]", true, "netboot the machine again"},
-	{"ssh_authorized_keys: [k]", true, "netboot the machine again"},
-	{"phone_home: {url: u}", true, "netboot the machine again"},
+	{"users: [ops]", true, "network boot the machine again"},
+	{"ssh_authorized_keys: [k]", true, "network boot the machine again"},
+	{"phone_home: {url: u}", true, "network boot the machine again"},
 }
 
 func wantWarning(t *testing.T, text string, g Given, want string) {
@@ -86,7 +86,7 @@ func TestWarningsAboutTemplatesAndUnseenParts(t *testing.T) {
 		"#!/bin/sh\necho {{ ds.meta_data.lpmos.serial }}":                            "## template: jinja",
 		"#!/bin/sh\nhostname: x":                                                     "",
 		`{"ignition": {"version": "3.3.0"}, "x": "{{ lpmos.name }}"}`:                "",
-		"#include\nhttp://192.0.2.1/a":                                               "the files that it includes could not be checked",
+		"#include\nhttp://192.0.2.1/a":                                               "included files could not be checked",
 		"#cloud-config-archive\n- \"hostname: first\"\n- \"hostname: db-1.example\"": "",
 	} {
 		wantWarning(t, text, Given{Hostname: "db-1", Keys: true}, want)
@@ -98,7 +98,7 @@ func TestDisksNeedTheVendorData(t *testing.T) {
 	off := OverridesOf("#cloud-config\nvendor_data: {enabled: false}")
 	for _, storage := range []bool{false, true} {
 		warnings := strings.Join(off.Warnings(Given{Storage: storage}), "\n")
-		if strings.Contains(warnings, "lost disk") != storage {
+		if strings.Contains(warnings, "disk failures") != storage {
 			t.Errorf("with storage %v, the warnings are %q", storage, warnings)
 		}
 	}

@@ -19,8 +19,8 @@ func TestANetworkFileIsCheckedWithoutAMachine(t *testing.T) {
 		nic + "addresses: [{{address}}/24, 10.0.0.300/24]":                                   "10.0.0.300",
 		nic + "addresses: [{{adress}}/24]":                                                   `no variable "adress"`,
 		nic + "addresses: [{{adress}}/{{prefix}}]":                                           `no variable "adress"`,
-		nic + "mtu: {{ labels.mtu | default(1500) }}":                                        "no Jinja",
-		nic + `auth: {password: "{{secret}}"}`:                                               "stays as it is",
+		nic + "mtu: {{ labels.mtu | default(1500) }}":                                        "not Jinja",
+		nic + `auth: {password: "{{secret}}"}`:                                               "will not be substituted",
 	} {
 		got := fmt.Sprint(CheckNetwork(file))
 		if !strings.Contains(got, want) {

@@ -29,7 +29,7 @@ var serverFiles = []listCase{
 		"a.lab 10.0.0.6 hostname=a.lab next_server=10.0.0.2 router=10.0.0.1,10.0.0.3", `left out: "b"`},
 	{"a journal reuses a MAC", "host a { dynamic; hardware ethernet M1; }\nhost b { dynamic; hardware ethernet M1; }", "b", "line 1 was left out"},
 	{"dnsmasq's defaults", "dhcp-host=M1,a.lab,10.0.0.5\ndhcp-range=10.0.0.100,10.0.0.199\ndomain=lab\nport=0",
-		"a.lab 10.0.0.5 domain=lab hostname=a lease_time=3600 option.28=(that of the subnet) router=(dnsmasq's own address)", ""},
+		"a.lab 10.0.0.5 domain=lab hostname=a lease_time=3600 option.28=(subnet broadcast address) router=(dnsmasq's own address)", ""},
 	{"dnsmasq's tags", `dhcp-host=M1,set:x,10.0.0.5,infinite
 		dhcp-range=set:lan,10.0.0.0,static,255.255.0.0,12h
 		listen-address=10.0.9.9

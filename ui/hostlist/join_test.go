@@ -8,12 +8,12 @@ import (
 var nicLists = []listCase{
 	{"dnsmasq's bond", "dhcp-host=M1,M2,10.0.0.5,a\ndhcp-host=M3,10.1.0.5,a", "a [M1 M2 M3] 10.0.0.5 M1 M2 M3=10.1.0.5", "lines 1, 2"},
 	{"blocks with one name", `host x { hardware ethernet M1; option host-name "a"; }
-		host y { hardware ethernet M2; fixed-address 10.0.0.5; option host-name "a"; }`, "a [M2 M1] 10.0.0.5", "one machine"},
+		host y { hardware ethernet M2; fixed-address 10.0.0.5; option host-name "a"; }`, "a [M2 M1] 10.0.0.5", "the same machine"},
 	{"blocks with one address", `host x { hardware ethernet M1; fixed-address 10.0.0.5; }
 		host y { hardware ethernet M2; fixed-address 10.0.0.5; option host-name "a"; }
 		host z { hardware ethernet M3; fixed-address 10.0.0.5; option host-name "b"; }`,
-		"a [M1 M2] 10.0.0.5 M1 M2; b [M3] 10.0.0.5", "one machine"},
-	{"consecutive rows", "name,mac,ip\na,M1,10.0.0.5\na,M2,10.1.0.5", "a [M1 M2] 10.0.0.5 M2=10.1.0.5", "one machine"},
+		"a [M1 M2] 10.0.0.5 M1 M2; b [M3] 10.0.0.5", "the same machine"},
+	{"consecutive rows", "name,mac,ip\na,M1,10.0.0.5\na,M2,10.1.0.5", "a [M1 M2] 10.0.0.5 M2=10.1.0.5", "the same machine"},
 	{"a name that comes again", "name,mac\na,M1\nb,M2\na,M3", "a [M1]; b [M2]; a [M3]", ""},
 	{"a column of interfaces", "name,interface,mac,ip\na,idrac,M3,10.9.0.5\nb,ipmi,M2,10.0.0.6\na,eth0,M1,10.0.0.5",
 		"a [M1] 10.0.0.5 10.9.0.5; b [M2] 10.0.0.6", "lines 2, 4"},
@@ -33,7 +33,7 @@ vlan7,a,,,False,,10.7.0.5/24`, "a [M2 M1] 10.0.0.5/24 2001:db8::5/64 10.9.0.5 M2
 	{"NetBox's devices", `[{"name": "a", "serial": "S", "primary_ip": {"address": "2001:db8::5/64"},
 		"primary_ip4": {"address": "10.0.0.5/24"}, "primary_ip6": {"address": "2001:db8::5/64"}}]`, "a [] 10.0.0.5/24 2001:db8::5/64", ""},
 	{"IPv6 columns", "name,IP Address,IPv6,IPv6 Gateway\na,2001:db8::5/64,,fe80::1\nb,,2001:db8::6,\nc,,SLAAC,",
-		"a [] 2001:db8::5/64 fe80::1; b [] 2001:db8::6; c []", "were left out"},
+		"a [] 2001:db8::5/64 fe80::1; b [] 2001:db8::6; c []", "skipped values"},
 	{"MAAS's addresses", `[{"hostname": "a", "ip_addresses": ["2001:db8::5", "10.0.0.5"], "boot_interface": {"mac_address": "M1"}}]`,
 		"a [M1] 10.0.0.5 2001:db8::5", ""},
 	{"MAAS's bridge on a bond", `[{"hostname": "a", "ip_addresses": ["10.1.0.5", "10.0.0.5"],

@@ -14,7 +14,7 @@ var mappedLists = []struct {
 }{
 	{"Kiste=name|karte nr=mac|Halle=label:room|Farbe=label|IP=-", listCase{"a table", "Kiste;Karte-Nr.;Halle;Farbe;IP\na;M1;2;rot;x", "2 a M1 farbe=rot,room=2", ""}},
 	{"Inventar=serial", listCase{"no MACs", "Inventar,Rack\nS1,r7", "2 S1 rack=r7", ""}},
-	{"2=serial", listCase{"by number, no name known", "Nr,Inventar\n1,S1", "2 S1 nr=1", "line 1 was taken for the header"}},
+	{"2=serial", listCase{"by number, no name known", "Nr,Inventar\n1,S1", "2 S1 nr=1", "line 1 was treated as the header"}},
 	{"other=name", listCase{"before what is known", "name,other,mac\nx,a,M1", "2 a M1", `"other" is used`}},
 	{"2=-|IP (3)=bmc", listCase{"repeated names", "Name,MAC,IP,MAC,IP\na,M3,10.9.0.1,M1,10.0.0.5", "2 a M1 10.0.0.5 10.9.0.1", ""}},
 	{"5=name|6=ip|4=bmc", listCase{"no header", "M1,root,hunter2,10.9.0.1,a,10.0.0.5", "1 a M1 10.0.0.5 10.9.0.1", "column 1 as mac;"}},
@@ -28,8 +28,8 @@ var mappedLists = []struct {
 	{"card=mca", listCase{"no such field", "name,card\na,M1", "", "choose from name, mac, serial"}},
 	{"card", listCase{"no field", "name,card\na,M1", "", "ADMIN_MAC=mac"}},
 	{"card=mac|Card=note", listCase{"twice", "name,card\na,M1", "", "mapped twice"}},
-	{"Root PW=note", listCase{"a password", "mac,Root PW\nM1,hunter2", "", "only be read as bmc_password"}},
-	{"2=label:x", listCase{"a password by number", "mac,Root PW\nM1,hunter2", "", "only be read as bmc_password"}},
+	{"Root PW=note", listCase{"a password", "mac,Root PW\nM1,hunter2", "", "only be mapped to bmc_password"}},
+	{"2=label:x", listCase{"a password by number", "mac,Root PW\nM1,hunter2", "", "only be mapped to bmc_password"}},
 }
 
 func TestMapping(t *testing.T) {

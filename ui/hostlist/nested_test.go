@@ -4,7 +4,7 @@ import "testing"
 
 // Lists in the shapes that other programs keep them in.
 var nestedLists = []listCase{
-	{"one list for each role", "masters:\n  - {name: a, mac: M1}\nnodes:\n  - {name: b, mac: M2}\nworkers:\n  - {name: c, mac: M3}", "2 a M1; 4 b M2; 6 c M3", `"masters", "workers" have MACs`},
+	{"one list for each role", "masters:\n  - {name: a, mac: M1}\nnodes:\n  - {name: b, mac: M2}\nworkers:\n  - {name: c, mac: M3}", "2 a M1; 4 b M2; 6 c M3", `"masters", "workers" have MAC addresses`},
 	{"roles in JSON", `{"name":"prod","masters":[{"name":"a","mac":"M1"}],"workers":[{"name":"b","serial":"S2"}]}`, "1 a M1; 1 b S2", `"masters", "workers"`},
 	{"roles by name", "compute:\n  a: {mac: M1}\nstorage:\n  b: {mac: M2}\n  c: {ip: 10.0.0.7}\nnetwork:\n- {name: d, mac: M3}", "2 a M1; 4 b M2; 5 c 10.0.0.7; 7 d M3", `"network"`},
 	{"roles under nodes", "nodes:\n  masters:\n  - {name: a, mac: M1}\n  workers:\n    b: {mac: M2}", "3 a M1; 5 b M2", "nodes.masters"},
@@ -17,12 +17,12 @@ var nestedLists = []listCase{
 	{"by MAC", "M1: {name: a}\nM2:\n  name: b", "1 a M1; 2 b M2", ""},
 	{"peers in a host's settings", "- name: a\n  context: {hosts: [{name: b, mac: M2}]}", "1 a", `"context"`},
 	{"a document that is no host", `{"mac":"M1"}` + "\n" + `{"x":1}`, "1 M1", `"line 2"`},
-	{"a pasted manifest", "apiVersion:\u00a0v1\nspec:\n  bootMACAddress:\u00a0M1", "", "no-break space"},
-	{"a card for management", "- name: a\n  nics: [{name: mgmt, mac: M2, ip: 10.9.0.1}, {mac: M1, ip: 10.0.0.5}]", "1 a M1 M2 10.0.0.5", "name it bmc"},
+	{"a pasted manifest", "apiVersion:\u00a0v1\nspec:\n  bootMACAddress:\u00a0M1", "", "non-breaking space"},
+	{"a card for management", "- name: a\n  nics: [{name: mgmt, mac: M2, ip: 10.9.0.1}, {mac: M1, ip: 10.0.0.5}]", "1 a M1 M2 10.0.0.5", "rename it to bmc"},
 	{"a bond", "- name: a\n  nics: [{name: IPMI1, mac: M3}, {mac: M1}, {name: bond0, ip: 10.0.0.5}]", "1 a M1 10.0.0.5", "(BMC)"},
 	{"presets", "presets:\n- {name: p, network: {eth0: {mac: M3}}}\nmachines:\n- {mac: M1}", "4 M1", `not read: "presets"`},
 	{"numbered names", "host1: {mac: M1}\nhost2: {mac: M2}", "1 host1 M1; 2 host2 M2", ""},
-	{"parts of a host", "- name: a\n  uplinks: [{name: x, mac: M3}]\n  disks: [{name: sda, serial: S9}]", "1 a", `"uplinks.mac" holds MACs`},
+	{"parts of a host", "- name: a\n  uplinks: [{name: x, mac: M3}]\n  disks: [{name: sda, serial: S9}]", "1 a", `"uplinks.mac" contains MAC addresses`},
 
 	{"Ironic", `{"nodes":[{"name":"a","driver_info":{"ipmi_address":"10.9.0.1","ipmi_port":6230,"ipmi_username":"admin","ipmi_password":"hunter2","deploy_kernel":"k"},
 		"ports":[{"address":"M2","local_link_connection":{"switch_id":"M3"}},{"address":"M1","pxe_enabled":true}]}]}`, "1 a M1 M2 ipmi://10.9.0.1:6230 admin", `"ports.local_link_connection"`},
@@ -108,7 +108,7 @@ spec:
 	{"no key that is known", `[{"id":"a","hw":"M1"}]`, "", `which of "id", "hw"`},
 
 	{"Kea's numbers", `{"Dhcp4":{"t1-percent":.5,"reservations":[{"hw-address":"M1"}]}}`, "1 M1", ""},
-	{"dhcpd's names", "host a { hardware ethernet M1; fixed-address a.example.org; }\nhost b { hardware ethernet M2; fixed-address 10.0.0.300; }", "1 a M1; 2 !fixed-address", "without an address"},
+	{"dhcpd's names", "host a { hardware ethernet M1; fixed-address a.example.org; }\nhost b { hardware ethernet M2; fixed-address 10.0.0.300; }", "1 a M1; 2 !fixed-address", "gets no IP address"},
 }
 
 func TestNestedLists(t *testing.T) {

@@ -29,54 +29,54 @@ func sheetData(rows ...string) string {
 // In these cases, rows has each row's password in brackets, or "!" and the column at fault.
 var passwordLists = []listCase{
 	{"as typed", "mac,bmc_password\nM1,007\nM2,a\"b'c\nM3,\"a,\"\"b\"\"\"", `[007] [a"b'c] [a,"b"]`, "delete the file"},
-	{"spaces", "mac,bmc_password\nM1, hunter2 \nM2,\" hunter2\"\nM3,  ", "[ hunter2 ] [ hunter2] []", "were kept"},
-	{"padding", "mac, bmc_password\nM1, hunter2\nM2, \" hunter2\"", "[hunter2] [ hunter2]", "taken for padding"},
-	{"padded rows", "mac,name,bmc_password\nM1, a, hunter2", "[hunter2]", "taken for padding"},
+	{"spaces", "mac,bmc_password\nM1, hunter2 \nM2,\" hunter2\"\nM3,  ", "[ hunter2 ] [ hunter2] []", "were preserved"},
+	{"padding", "mac, bmc_password\nM1, hunter2\nM2, \" hunter2\"", "[hunter2] [ hunter2]", "trimmed as padding"},
+	{"padded rows", "mac,name,bmc_password\nM1, a, hunter2", "[hunter2]", "trimmed as padding"},
 	{"aligned", "mac   bmc_password\nM1    hunter2\nM2    \"a b\"\nM3    a b", "[hunter2] [a b] [a b]", "delete the file"},
 	{"marks for text", "mac,bmc_password\nM1,'007\nM2,=\"007\"", `['007] [="007"]`, "was kept"},
-	{"placeholders", "mac,bmc_password\nM1,-\nM2,********\nM3,", "[] [] []", "count as empty"},
+	{"placeholders", "mac,bmc_password\nM1,-\nM2,********\nM3,", "[] [] []", "treated as empty"},
 	{"mangled", "mac,bmc_password\nM1,#NAME?\nM2,1.23457E+15", "!bmc_password !bmc_password", "as text"},
 	{"two lines", "mac,bmc_password\nM1,\"hunter2\n\"", "!bmc_password", "line break"},
 	{"too long", "mac,bmc_password\nM1," + strings.Repeat("hunter2", 40), "!bmc_password", "longer than"},
-	{"Windows-1252", "mac,bmc_password\nM1,hunter2\xfc\nM2,plain", "!bmc_password [plain]", "encoding is not certain"},
-	{"two columns", "mac,bmc_password,iLO password\nM1,a,a\nM2,,b\nM3,hunter2,c", "[a] [b] !iLO password", "another password"},
-	{"first column", "bmc_password,mac\n#hunter2,M1\n\"#a\",M2", "[#a]", "line 2 was taken for a comment"},
+	{"Windows-1252", "mac,bmc_password\nM1,hunter2\xfc\nM2,plain", "!bmc_password [plain]", "unknown encoding"},
+	{"two columns", "mac,bmc_password,iLO password\nM1,a,a\nM2,,b\nM3,hunter2,c", "[a] [b] !iLO password", "different BMC password"},
+	{"first column", "bmc_password,mac\n#hunter2,M1\n\"#a\",M2", "[#a]", "line 2 was skipped as a comment"},
 
 	{"bare, after the BMC's user", "mac,iLO user,Password\nM1,root,hunter2", "[hunter2]", `follows "iLO user"`},
-	{"bare, elsewhere", "mac,bmc,password\nM1,10.9.0.1,hunter2", "[]", "name it bmc_password"},
-	{"bare, twice", "mac,bmc_user,password,login,password\nM1,root,hunter2,ann,hunter2", "[]", "name it bmc_password"},
-	{"bare, beside the BMC's", "mac,bmc_user,password,bmc_password\nM1,root,hunter2,a", "[a]", "name it bmc_password"},
-	{"bare, in YAML", "- mac: M1\n  bmc_user: root\n  password: hunter2", "[]", "name it bmc_password"},
+	{"bare, elsewhere", "mac,bmc,password\nM1,10.9.0.1,hunter2", "[]", "rename it to bmc_password"},
+	{"bare, twice", "mac,bmc_user,password,login,password\nM1,root,hunter2,ann,hunter2", "[]", "rename it to bmc_password"},
+	{"bare, beside the BMC's", "mac,bmc_user,password,bmc_password\nM1,root,hunter2,a", "[a]", "rename it to bmc_password"},
+	{"bare, in YAML", "- mac: M1\n  bmc_user: root\n  password: hunter2", "[]", "rename it to bmc_password"},
 	{"root's", "mac,bmc_user,root_password\nM1,root,hunter2", "[]", "never stored"},
 
-	{"slipped into a MAC", "name,mac,bmc_password\nhunter2,hunter2,", "!mac", "not shown"},
-	{"slipped into an address", "mac,ip,bmc_password\nM1,hunter2,\nM2,hunter2/24,\nM3,10.0.0.5/hunter2,", "!ip !ip !ip", "not shown"},
-	{"slipped into a note", "mac,note,bmc_password\nM1,hunter2,\nM2,,hunter2", "!note [hunter2]", "have slipped"},
-	{"slipped into labels", "mac,tags,x,root_pw\nM1,hunter2,,\nM2,,hunter2,\nM3,,,hunter2", "!tags !x []", "have slipped"},
+	{"slipped into a MAC", "name,mac,bmc_password\nhunter2,hunter2,", "!mac", "value hidden"},
+	{"slipped into an address", "mac,ip,bmc_password\nM1,hunter2,\nM2,hunter2/24,\nM3,10.0.0.5/hunter2,", "!ip !ip !ip", "value hidden"},
+	{"slipped into a note", "mac,note,bmc_password\nM1,hunter2,\nM2,,hunter2", "!note [hunter2]", "are shifted"},
+	{"slipped into labels", "mac,tags,x,root_pw\nM1,hunter2,,\nM2,,hunter2,\nM3,,,hunter2", "!tags !x []", "are shifted"},
 	{"vendors' defaults", "serial,bmc_user,bmc_password\nS1,USERID,USERID\nS234567,USERID,S234567", "[USERID] [S234567]", "delete the file"},
 	{"swallowed row", "name,note,bmc_password\na,\"open,hunter2\nb,19\",x", "!note", "later row"},
 	{"joined lists", "name,mac,note\na,M1,x\nname,mac,iLO password\nb,M2,hunter2\nname,mac,note\nc,M3,x", "[] ! ! []", "header on line 3"},
 	{"header that is not understood", "Karte,Root Passwort\nM1,hunter2", "[]", "column 1 as mac;"},
-	{"pasted", "mac,bmc_password\nM1,a\u00a0b", "[a\u00a0b]", "were kept"},
-	{"labels", "mac,labels,label:ipmi_pass\nM1,\"password=hunter2,bypass=on\",hunter2", "[]", "everybody can read labels"},
+	{"pasted", "mac,bmc_password\nM1,a\u00a0b", "[a\u00a0b]", "were preserved"},
+	{"labels", "mac,labels,label:ipmi_pass\nM1,\"password=hunter2,bypass=on\",hunter2", "[]", "labels are visible"},
 
 	{"xlsx", sheetOf("MAC|BMC Password", "M1| hunter2 ", `M2|<c s="1"><v>7</v></c>`, "M3|<c><v>123456789012345</v></c>"), "[ hunter2 ] [00007] [123456789012345]", "leading zeros"},
 	{"xlsx values", sheetOf("MAC|BMC Password", "M1|<c><v>1.5</v></c>", `M2|<c t="b"><v>1</v></c>`, "M3|<c><v>1234567890123456</v></c>"), "!BMC Password !BMC Password !BMC Password", "as text"},
-	{"xlsx slipped", sheetOf("MAC|BMC Password|Note", "M1|root|hunter2|spare"), "!4", "may have slipped"},
+	{"xlsx slipped", sheetOf("MAC|BMC Password|Note", "M1|root|hunter2|spare"), "!4", "in the wrong cell"},
 
 	{"YAML numbers", "- {mac: M1, bmc_password: 0012}\n- {mac: M2, bmc_password: 1_0.10}\n- {mac: M3, bmc: {password: 0x1F}}", "[0012] [1_0.10] [0x1F]", "delete the file"},
 	{"YAML text", "- mac: M1\n  bmc_password: ' it''s '\n- mac: M2\n  bmc_password: &p a#b # old\n- mac: M3\n  bmc_password: *p", "[ it's ] [a#b] [a#b]", "delete the file"},
 	{"YAML words", "- {mac: M1, bmc_password: none}\n- {mac: M2, bmc_password: True}\n- {mac: M3, bmc_password: null}", "[none] [True] []", "delete the file"},
-	{"YAML comments", "- mac: M1\n  bmc_password: #hunter2\n- mac: M2\n  bmc:\n    password: a #hunter2", "!bmc_password !bmc.password", "put quotes"},
-	{"YAML signs", "- mac: M1\n  bmc_password: !x hunter2\n- mac: M2\n  bmc_password: [hunter2]\n- {mac: M3, bmc_password: a,hunter2}", "!bmc_password !bmc_password !bmc_password", "put quotes"},
+	{"YAML comments", "- mac: M1\n  bmc_password: #hunter2\n- mac: M2\n  bmc:\n    password: a #hunter2", "!bmc_password !bmc.password", "put it in quotes"},
+	{"YAML signs", "- mac: M1\n  bmc_password: !x hunter2\n- mac: M2\n  bmc_password: [hunter2]\n- {mac: M3, bmc_password: a,hunter2}", "!bmc_password !bmc_password !bmc_password", "put it in quotes"},
 	{"YAML without a space", "- {mac: M1, bmc_password:hunter2}\n- mac: M2\n  bmc_password:hunter2", "[hunter2] !", "not valid YAML"},
 	{"broken YAML", "- mac: M1\n  bmc_password: @hunter2\n- mac: M2\n  bmc_password: |hunter2\n- mac: M3\n  bmc_password: *hunter2", "! ! !", "not valid YAML"},
 	{"YAML indented too far", "- mac: M1\n  note: a\n    bmc_password: hunter2\n- mac: M2\n  note:\n    bmc_password: hunter2", "! []", "not valid YAML"},
 	{"YAML with a tab", "- mac: M1\n  bmc_password: a\tb", "[a\tb]", ""},
-	{"YAML over two lines", "- mac: M1\n  bmc_password: a\n    b", "!bmc_password", "put quotes"},
-	{"YAML labels", "- mac: M1\n  labels: {bmc_password: hunter2}", "[]", "everybody can read labels"},
-	{"JSON", `[{"mac":"M1","power_pass":1.10},{"mac":"M2","power_parameters":{"power_pass":" a\"b"}},{"mac":"M3","ipmi_password":"\ud800"}]`, `[1.10] [ a"b] !ipmi_password`, "were kept"},
-	{"broken JSON", `[{"mac":"M1","bmc_password":hunter2}]`, "", "needs a value"},
+	{"YAML over two lines", "- mac: M1\n  bmc_password: a\n    b", "!bmc_password", "put it in quotes"},
+	{"YAML labels", "- mac: M1\n  labels: {bmc_password: hunter2}", "[]", "labels are visible"},
+	{"JSON", `[{"mac":"M1","power_pass":1.10},{"mac":"M2","power_parameters":{"power_pass":" a\"b"}},{"mac":"M3","ipmi_password":"\ud800"}]`, `[1.10] [ a"b] !ipmi_password`, "were preserved"},
+	{"broken JSON", `[{"mac":"M1","bmc_password":hunter2}]`, "", "expected a value"},
 }
 
 func TestPasswordsAreReadAsTypedAndNeverShown(t *testing.T) {
@@ -188,7 +188,7 @@ func FuzzPlainPassword(f *testing.F) {
 func wantPassword(t *testing.T, text, password string) {
 	t.Helper()
 	list, err := ReadWith([]byte(text), Options{Passwords: true})
-	if err != nil || list.Rows[0].Problem != "" || strings.Contains(strings.Join(list.Warnings, " "), "count as empty") {
+	if err != nil || list.Rows[0].Problem != "" || strings.Contains(strings.Join(list.Warnings, " "), "treated as empty") {
 		return
 	}
 	if got := string(list.Rows[0].BMCPassword); got != password {

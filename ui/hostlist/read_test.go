@@ -23,13 +23,13 @@ type listCase struct {
 var lists = []listCase{
 	{"Excel", "\uFEFFhostname,mac,ip_address,netmask,labels\r\na,52-54-00-00-07-01,10.0.0.5,255.255.254.0,\"role=w,row=B\"\r\n", "2 a M1 10.0.0.5/23 role=w,row=B", ""},
 	{"EKS Anywhere", "hostname,bmc_ip,bmc_username,bmc_password,mac,nameservers,labels\na,10.9.0.1,root,hunter2,M1,10.0.0.2|10.0.0.3,type=cp|x=y\nb,10.9.0.2,hunter2,M2,,", "2 a M1 10.0.0.2 10.0.0.3 type=cp,x=y 10.9.0.1 root; 3 !labels", "only an admin"},
-	{"password in a URL", "mac,bmc\nM1,ipmi://root:hunter2@10.9.0.1", "2 M1 ipmi://10.9.0.1", "left out"},
+	{"password in a URL", "mac,bmc\nM1,ipmi://root:hunter2@10.9.0.1", "2 M1 ipmi://10.9.0.1", "skipped"},
 	{"NetBox", "Name,Rack,Position (U),Serial number,IP Address,Tags,Asset tag\na,R7,12.0,S1,10.0.0.5/24,\"gpu,Big Mem\",7", "2 a S1 10.0.0.5/24 asset-tag=7,big-mem=true,gpu=true,rack=R7,unit=12", ""},
 	{"delivery list", "Order: 17\nName;Anna\nPO;450000123456\n;;\n#;Service Tag;iDRAC MAC;NIC1 MAC;PXE MAC\n1;S1;M3;M1;M2", "6 M2 M1 S1 idrac-mac=M3", `"#" was left out`},
 	{"sep line", "sep=!\nname!mac\n# gone\na!M1\nname!mac\nb!M2", "4 a M1; 6 b M2", ""},
 	{"header in a comment", "# name and mac of each host\n# name\tmac\na\tM1\n#\tb\tM2", "3 a M1", ""},
 	{"Markdown", "| Name | MAC |\n|---|---|\n| a | M1 |", "3 a M1", ""},
-	{"aligned", "Host Name   MAC Address   IP\na     M1   -\nb    M2", "2 a M1; 3 !IP", "write - for"},
+	{"aligned", "Host Name   MAC Address   IP\na     M1   -\nb    M2", "2 a M1; 3 !IP", "use - for"},
 	{"no header", "Rack 7\nM1,10.0.0.5,a,hunter2\nM2,10.0.0.6,b,hunter2", "2 a M1 10.0.0.5; 3 b M2 10.0.0.6", "column 3 as name"},
 	{"no header, bare MACs", "a,525400000701\nb,525400000702", "1 a M1; 2 b M2", "no header"},
 	{"ethers", "M1 a\nM2  b", "1 a M1; 2 b M2", "no header"},
@@ -38,21 +38,21 @@ var lists = []listCase{
 	{"Windows-1252", "mac;note\nM1;Z\xfcrich \x80", "2 M1 Zürich €", "Windows-1252"},
 	{"labels", "mac;labels\nM1;role=w rack=r 7, old=, env:prod", `2 M1 env=prod,old="",rack="r 7",role=w`, ""},
 	{"two lines in a cell", "mac,note\n\"M1\nM2\",\"19\"\" wide\"\nM3,19\"", `2 M1 M2 19" wide; 4 M3 19"`, ""},
-	{"unclosed quote", "mac,note\nM1,\"open\nM2,\"x\"\nM3,\"open", "2 !note; 3 M2 x; 4 !note", "not closed"},
-	{"quote closed by another row", "mac,note\nM1,\"open\nM2,19\"", `2 !note; 3 M2 19"`, "not closed"},
-	{"unquoted separator", "mac,labels\nM1,a=b,c=d\nM2,,,", "2 !3; 3 M2", "quotation marks around"},
+	{"unclosed quote", "mac,note\nM1,\"open\nM2,\"x\"\nM3,\"open", "2 !note; 3 M2 x; 4 !note", "missing closing quote"},
+	{"quote closed by another row", "mac,note\nM1,\"open\nM2,19\"", `2 !note; 3 M2 19"`, "missing closing quote"},
+	{"unquoted separator", "mac,labels\nM1,a=b,c=d\nM2,,,", "2 !3; 3 M2", "quote any value"},
 	{"mangled cells", "mac;serial;ip\n5,254E+11\n1122334455\nM1;1.23457E+15\nM2;;192168100101\n#REF!;S1\nM3;12E4567;N/A", "2 !mac; 3 !mac; 4 !serial; 5 !ip; 6 !mac; 7 M3 12E4567", "001122334455"},
 	{"footer", "serial,qty\nS1,1\nTotal,1\nThank you for your order", "2 S1 qty=1", "line 4 was taken"},
-	{"comma in a password", "mac,password,note\nM1,a,hunter2,", "2 !4", "quotation marks around"},
-	{"masks", "mask,mac,ip\n255.0.255.0,M1,10.0.0.5\n16,M2,10.0.0.6/24\n/24,M3,10.0.0.7", "2 !mask; 3 !mask; 4 M3 10.0.0.7/24", "contradicts"},
+	{"comma in a password", "mac,password,note\nM1,a,hunter2,", "2 !4", "quote any value"},
+	{"masks", "mask,mac,ip\n255.0.255.0,M1,10.0.0.5\n16,M2,10.0.0.6/24\n/24,M3,10.0.0.7", "2 !mask; 3 !mask; 4 M3 10.0.0.7/24", "conflicts with"},
 
-	{"YAML", "base: &b\n  rack: 07\nmachines:\n- <<: *b\n  serial: 0012345\n  labels: {v: 1.10, ok: no}\n  macs:\n  - M1\n- name: \"open\n- {mac: 'M3', bmc: {address: h, password: hunter2}}\nother: 1", "4 M1 0012345 ok=no,rack=07,v=1.10; 9 !; 10 M3 h", "quoted scalar that begins in line 9"},
+	{"YAML", "base: &b\n  rack: 07\nmachines:\n- <<: *b\n  serial: 0012345\n  labels: {v: 1.10, ok: no}\n  macs:\n  - M1\n- name: \"open\n- {mac: 'M3', bmc: {address: h, password: hunter2}}\nother: 1", "4 M1 0012345 ok=no,rack=07,v=1.10; 9 !; 10 M3 h", "quoted scalar that starts on line 9"},
 	{"YAML by name", "---\nhosts:\n  a:\n    mac: M1\n  b: M2\n---\n- mac: M3", "3 a M1; 5 b M2; 7 M3", ""},
 	{"YAML of one", "name: a\nmac: M1\nnote: |\n  x\n  y\n", "1 a M1 x y", ""},
-	{"YAML without a dash", "- mac: M1\n  mac: M2\n- mac: M3", "1 !; 3 M3", "repeated on line 2"},
-	{"YAML pasted", "- name: a\n\u00a0 mac: M1\n- mac: M2", "1 !; 3 M2", "no-break space"},
+	{"YAML without a dash", "- mac: M1\n  mac: M2\n- mac: M3", "1 !; 3 M3", `duplicate key "mac" on line 2`},
+	{"YAML pasted", "- name: a\n\u00a0 mac: M1\n- mac: M2", "1 !; 3 M2", "non-breaking space"},
 	{"reservations", "reservations:\n  - {machine: 5254.0000.0701, address: 10.0.0.5}\n  - {machine: \"52:54:00:12:34:6O\"}\n  - {machine: 0012345}", "2 M1 10.0.0.5; 3 !mac; 4 0012345", "the letter O"},
-	{"JSON", "[{\"serial\": 12345678901234567890, \"note\": null},\n7,\n{\"macs\": [\"M1\"]}]", "1 12345678901234567890; 2 !; 3 M1", "not a host"},
+	{"JSON", "[{\"serial\": 12345678901234567890, \"note\": null},\n7,\n{\"macs\": [\"M1\"]}]", "1 12345678901234567890; 2 !; 3 M1", "invalid host entry"},
 	{"JSON lines", `{"mac":"M1"}` + "\n" + `{"mac":"M2"}`, "1 M1; 2 M2", ""},
 	{"a page of the API", `{"machines":[{"id":"m-1","name":"a","ids":{"macs":["M1"]}}],"next_cursor":"m-1"}`, "1 a M1", "other pages"},
 	{"MAAS", `[{"hostname":"a","boot_interface":{"name":"eth0","mac_address":"M1"},"zone":{"name":"z"},"tag_names":["gpu"]}]`, "1 a M1 gpu=true,zone=z", "boot_interface.name"},
@@ -64,20 +64,20 @@ var lists = []listCase{
 		subnet 10.0.0.0 netmask 255.255.255.0 { option routers 10.0.0.1; }
 		host x { hardware ethernet 52:54:0:0:7:1; fixed-address 10.0.0.5; filename "#};"; option host-name "a"; } # host y {
 		group { option routers 10.0.0.9; host b
-		{ Hardware Ethernet M2; fixed-address 10.0.0.6; } }`, "3 a M1 10.0.0.5/24 10.0.0.1 10.0.0.2; 4 b M2 10.0.0.6/24 10.0.0.9 10.0.0.2", "another file"},
+		{ Hardware Ethernet M2; fixed-address 10.0.0.6; } }`, "3 a M1 10.0.0.5/24 10.0.0.1 10.0.0.2; 4 b M2 10.0.0.6/24 10.0.0.9 10.0.0.2", "the file included on"},
 	{"broken ISC", "host a { hardware ethernet M1 fixed-address 10.0.0.5; }\nhost b { hardware ethernet M2;\nhost c { filename \"x; }\nhost d { hardware ethernet M3; }", "1 !; 2 !; 3 !; 4 d M3", "semicolon"},
 	{"Kea", `// Kea
 		{"Dhcp4": { /* a
 		b */ "loggers": <?include "l"?>, "shared-networks": [{"option-data": [{"code": 3, "data": "10.0.0.1"}], "subnet4": [{"subnet": "10.0.0.0/24",
 		"reservations": [{"hw-address": "M1", "ip-address": "10.0.0.5", "hostname": "a.lab."}, # c
-		{"duid": "01:02"},]}]}]}}`, "4 a.lab M1 10.0.0.5/24 10.0.0.1; 5 !hw-address", "another file"},
+		{"duid": "01:02"},]}]}]}}`, "4 a.lab M1 10.0.0.5/24 10.0.0.1; 5 !hw-address", "the file included on"},
 
 	{"fenced", "```yaml\n- mac: M1\n```\n", "2 M1", ""},
 	{"empty", "\r\n", "", "is empty"},
 	{"prose", "Dear Anna", "", "name,mac,ip"},
 	{"xls", "\xd0\xcf\x11\xe0", "", "Save As"},
 	{"ods", zipped("content.xml", ""), "", "Save As"},
-	{"deep JSON", "[\n" + strings.Repeat("[", 100), "", "less nesting"},
+	{"deep JSON", "[\n" + strings.Repeat("[", 100), "", "fewer levels of nesting"},
 	{"xlsx", xlsx(`<sheetData><row r="2"><c r="B2" t="s"><v>0</v></c><c t="s"><v>1</v></c><c t="inlineStr"><is><t>Rack</t></is></c></row>
 		<row r="4"><c r="B4"><v>5.25400000701E11</v></c><c s="1"><v>123</v></c><c t="str"><f>X1</f><v>r7</v></c></row>
 		<row><c r="C5"><v>77</v></c></row><row><c r="C6"><v>1.23456789012345E+18</v></c></row></sheetData>

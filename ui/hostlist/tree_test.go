@@ -31,7 +31,7 @@ func TestSectionsThatAreNotReadAreNamed(t *testing.T) {
 		if len(list.Rows) != 1 || strings.Join(list.Rows[0].MACs, " ") != "52:54:00:00:09:ad" {
 			t.Errorf("%q: rows %+v", c.text, list.Rows)
 		}
-		got := strings.TrimPrefix(strings.Join(list.Warnings, "; "), "only hosts are imported; these sections were not read: ")
+		got := strings.TrimPrefix(strings.Join(list.Warnings, "; "), "only hosts are imported; these sections were skipped: ")
 		if got != c.want {
 			t.Errorf("%q: warned of %s, want %s", c.text, got, c.want)
 		}

@@ -23,7 +23,7 @@ func directoryOf(t *testing.T, files map[string]string) string {
 func TestAKeyWithoutAValueIsRefused(t *testing.T) {
 	t.Parallel()
 	for text, want := range map[string]string{
-		"machines:\n":                           "1:1: machines has no value; write machines: []",
+		"machines:\n":                           "1:1: machines has no value; use machines: []",
 		`{"machines": null}`:                    "machines has no value",
 		"x-a: &a\nwebhooks: *a":                 "2:1: webhooks has no value",
 		"policy:\n  # approval_cap: 1":          "write policy: {}",

@@ -28,7 +28,7 @@ func TestTooManyMachinesAreRefusedOnce(t *testing.T) {
 	} {
 		_, err := Parse(inputs...)
 		mistakes, _ := err.(Mistakes)
-		if len(mistakes) != 1 || !strings.Contains(err.Error(), "the limit of a cluster is 20000") {
+		if len(mistakes) != 1 || !strings.Contains(err.Error(), "the limit of 20000 per cluster") {
 			t.Errorf("%s: %.300v", name, err)
 		}
 	}

@@ -54,9 +54,9 @@ func TestMistakesInNetworks(t *testing.T) {
 	t.Parallel()
 	for text, want := range map[string]string{
 		"networks:": "networks has no value",
-		"networks:\n- network: 10.9.0.0/24\n  dns:":                  "s.yaml:3:3: dns has no value; write dns: []",
+		"networks:\n- network: 10.9.0.0/24\n  dns:":                  "s.yaml:3:3: dns has no value; use dns: []",
 		"networks: [{network: 10.9.0.0/24, mode: dhcp}]":             `unknown key "mode"`,
-		"networks: [{network: 10.9.0.0/24}, {network: 10.9.0.0/24}]": "is declared twice",
+		"networks: [{network: 10.9.0.0/24}, {network: 10.9.0.0/24}]": "is already declared",
 	} {
 		_, err := parse(text)
 		if err == nil || !strings.Contains(err.Error(), want) {

@@ -27,8 +27,8 @@ func TestAnApprovedTaskSaysWhereItsImageIs(t *testing.T) {
 		phase  types.Phase
 		text   string
 	}{
-		{node("n1", true, 9), node("n2", true, 9), types.PhaseQueued, "about to begin"},
-		{node("n1", true, 9), node("n2", true, 3), types.PhaseQueued, "which only n1 has so far"},
+		{node("n1", true, 9), node("n2", true, 9), types.PhaseQueued, "about to start"},
+		{node("n1", true, 9), node("n2", true, 3), types.PhaseQueued, "only n1 has a copy so far"},
 		{node("n1", false, 9), node("n2", true, 3), types.PhaseWaiting, "n1 (silent), n2 (3 of 9 chunks); start n1, or import the same file again: lpmos image import FILE --name big"},
 		{node("n1", false, 0), node("n2", true, 0), types.PhaseWaiting, "start n1, or import"},
 		{node("n1", true, 0), node("n2", true, 0), types.PhaseWaiting, "n2 (nothing); import"},

@@ -85,7 +85,7 @@ func TestATaskShowsTheWaitBeforeAndAfterItsApproval(t *testing.T) {
 	m := &fleet.Machine{Name: "web-1", TaskID: "t", RegionID: "dc2"}
 	for status, want := range map[wire.Status]string{
 		wire.StatusApproved:        "approved, waits until image big is copied to n2 (2 of 6 chunks so far)",
-		wire.StatusPendingApproval: "(2 of 6 chunks so far), so approve it after that",
+		wire.StatusPendingApproval: "(2 of 6 chunks so far) before you approve",
 	} {
 		task := &fleet.Task{ID: "t", Status: status, Consent: fleet.Consent{Plan: &wire.Plan{}}}
 		task.Plan.Image.Name, task.Plan.Image.Digest = "big", "d"

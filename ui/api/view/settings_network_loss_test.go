@@ -17,7 +17,7 @@ func TestAReinstallNamesThePartsOfANetworkThatAreLost(t *testing.T) {
 		want     string
 	}{
 		{&first, nil, "db has a bond, VLAN 10 and a static address; this gives DHCP"},
-		{&both, &first, "db has a bond of cards 3+4, the address in label ip on card 3+4, MTU 9000 on card 3+4 and a route to 10.2.0.0/16, which this does not give"},
+		{&both, &first, "db has a bond of NICs 3+4, the IP address from label ip on NIC 3+4, MTU 9000 on NIC 3+4 and a route to 10.2.0.0/16, which this install does not configure"},
 		{&first, &both, ""},
 	} {
 		if got := networkLoss("db", fleet.Settings{Network: c.was}, fleet.Settings{Network: c.now}); got != c.want {
