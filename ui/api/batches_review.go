@@ -131,8 +131,7 @@ func diskIDs(disks []wire.Disk) (ids []wire.DiskID) {
 
 func planDiskSummary(d wire.PlanDisk, described types.PlanDisks) types.DiskSummary {
 	contents := described.ContentsOf(d.DiskID)
-	return types.DiskSummary{ID: d.String(), Model: d.Model, SizeBytes: d.SizeBytes, ContentsText: contents.Text,
-		Role: contents.Role, External: contents.External}
+	return types.DiskSummary{ID: d.String(), Model: d.Model, SizeBytes: d.SizeBytes, ContentsText: contents.Text, Role: contents.Role}
 }
 
 // secondForTasks is second for tasks of one batch, or of none.

@@ -18,8 +18,6 @@ type DiskContents struct {
 	Role     DiskRole `json:"role" enum:"blank,os,data"`
 	Text     string   `json:"text" doc:"OS and filesystems on the disk, such as: ext4 \"archive\", mounted at /srv"`
 	ReadOnly bool     `json:"read_only,omitempty" doc:"Whether the disk is read-only and therefore cannot be erased"`
-
-	External ExternalDisk `json:"external,omitempty" enum:"virtual_media,removable,network" doc:"Type of external disk. Omitted for an internal disk"`
 }
 
 // PlanDisks is what a review says about the disks of a plan, beyond the plan itself.

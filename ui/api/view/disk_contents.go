@@ -61,7 +61,7 @@ func (dd diskDescriber) describePlanned(planned wire.PlanDisk) types.DiskContent
 // describe lists a disk's OS and its file systems, with the labels and mount points that lsblk would show.
 func (dd diskDescriber) describe(d wire.Disk) types.DiskContents {
 	role := planner.RoleOf(dd.machine, d)
-	v := types.DiskContents{DiskID: d.ID(), Role: types.DiskRole(role), ReadOnly: d.ReadOnly, External: externalKind(&d)}
+	v := types.DiskContents{DiskID: d.ID(), Role: types.DiskRole(role), ReadOnly: d.ReadOnly}
 	c := d.Contents
 	if c.Blank() {
 		v.Text = "blank"
