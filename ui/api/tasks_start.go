@@ -27,7 +27,7 @@ func (s *Server) startOf(m *fleet.Machine, restart bool) *types.Start {
 	case open != nil && open.OverSSH && m.UsesRelay():
 		v.How, v.Text = types.StartByHand, types.StartOverRelay
 	case open != nil && open.OverSSH:
-		v.How, v.Text = types.StartByHand, types.StartOverSSH
+		v.How, v.Text = types.StartByHand, types.StartOverSSHText
 	case m.BMC == "" && m.Expected():
 		v.How, v.Text = types.StartByHand, "has no BMC configured and must be powered on manually"
 	case m.BMC == "":

@@ -320,7 +320,7 @@ func (t *takeover) amend(review *types.Review) {
 		if row.PlanHash == "" {
 			row.Problem = cmp.Or(row.Problem, "the disks cannot be approved while the OS is running; use --restart")
 		}
-		row.Start = &types.Start{How: types.StartByHand, Text: types.StartOverSSH}
+		row.Start = &types.Start{How: types.StartByHand, Text: types.StartOverSSHText}
 		if t.relay {
 			row.Start.Text = types.StartOverRelay
 		}

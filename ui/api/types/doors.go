@@ -32,5 +32,8 @@ type Takeover struct {
 	Key     string `json:"key,omitempty" doc:"Secret for connecting to a relayed agent. Replaces any previous secret"`
 }
 
-// StartOverSSH is the text of such a machine's Start.
-const StartOverSSH = "is running and will be rebooted into the agent over SSH with kexec (skips POST)"
+// StartOverSSHText is the text of such a machine's Start.
+const StartOverSSHText = "is running and will be rebooted into the agent over SSH with kexec (skips POST)"
+
+// StartOverSSH is what nodes of release 0.4 send instead of StartOverSSHText. Released constants keep their values.
+const StartOverSSH = "is running: it will be shut down over SSH, and start the agent without its firmware"

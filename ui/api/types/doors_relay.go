@@ -2,7 +2,7 @@ package types
 
 import "github.com/lpmos/lpmos/agent/wire"
 
-// StartOverRelay takes the place of StartOverSSH for a relayed machine.
+// StartOverRelay takes the place of StartOverSSHText for a relayed machine.
 const StartOverRelay = "is running and will be shut down over SSH; keep the install command running to relay agent traffic"
 
 // Relay is a relayed install that has not finished.
