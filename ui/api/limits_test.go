@@ -18,7 +18,7 @@ func TestARefusalNamesTheLimitThatApplies(t *testing.T) {
 	large := `{"note":"` + strings.Repeat("a", 2<<20) + `"}`
 	for _, c := range []struct{ method, path, body, want, not string }{
 		{"POST", "/api/v1/machines/import", strings.Repeat("\n", hostlist.MaxBytes+1), "host list exceeds the limit of 8 MiB", "user data"},
-		{"PUT", "/api/v1/machines/52:54:0:0:9:ad", large, "it may have 1 MiB", "user data"},
+		{"PUT", "/api/v1/machines/52:54:0:0:9:ad", large, "the limit of 1 MiB", "user data"},
 		{"POST", "/api/v1/tasks", large, "1 MiB; user data", "host list"},
 		{"PUT", "/api/v1/machines/52:54:0:0:9:ad", `{"labels":{` + strings.Join(labels, ",") + `}}`, "labels (200); a machine can have at most 32", "64"},
 	} {

@@ -38,7 +38,7 @@ func TestDisksAreDescribedAsLsblkWould(t *testing.T) {
 			nil, "data", `xfs "backup"`},
 		{wire.Disk{Contents: gptWith("Windows", wire.Partition{Filesystem: "ntfs", FSLabel: "Films"})}, nil, "data", `ntfs "Films"`},
 		{wire.Disk{Contents: gptWith("", wire.Partition{}, wire.Partition{})}, nil, "data", "2 partitions with no known filesystem"},
-		{wire.Disk{Contents: gptWith("")}, nil, "data", "an empty GPT table"},
+		{wire.Disk{Contents: gptWith("")}, nil, "data", "an empty GPT partition table"},
 		{wire.Disk{Contents: wire.Contents{Unreadable: "sector 0"}}, nil, "data", "unreadable: sector 0"},
 		{wire.Disk{Contents: gptWith("Debian 12", wire.Partition{Type: "BIOS boot"}, esp, wire.Partition{Filesystem: "luks"})},
 			[]wire.Mount{{Path: "/", Filesystem: "ext4", Partition: 3}, {Path: "/var/log", Filesystem: "xfs", Partition: 3}},
