@@ -186,7 +186,7 @@ func (s *Server) second(ctx context.Context, st *fleet.State, n int, consents ..
 // notSecond says why the caller cannot give the second approval, or returns "". Two names may be one
 // person, which nobody would guess.
 func notSecond(st *fleet.State, first *fleet.Approval, caller fleet.Command) string {
-	refusal := st.NotSecond("this", first, caller)
+	refusal := st.NotSecond("this request", first, caller)
 	if refusal == "" || first.ByID == "" || first.By == caller.Actor || !st.SamePerson(first, caller.ActorID) {
 		return refusal
 	}

@@ -24,12 +24,16 @@ func (s *Server) systemOf(sp fleet.Spec) (system wire.Configurer) {
 // systemWarnings are the doubts about user data that depend on the image.
 func systemWarnings(sp fleet.Spec, system wire.Configurer) []string {
 	format := wire.FormatOf(sp.UserData)
+	image := "image " + sp.Image
+	if sp.Image == "" { // a preset need not have one
+		image = "the image"
+	}
 	switch {
 	case format == wire.FormatIgnition && system == "":
-		return []string{"the user data is an Ignition file, but image " + sp.Image + " is not recognized as Fedora CoreOS or Flatcar, or some nodes are not upgraded; " +
+		return []string{"the user data is an Ignition file, but " + image + " is not recognized as Fedora CoreOS or Flatcar, or some nodes are not upgraded; " +
 			"the file is only written to the cloud-init location"}
 	case format == wire.FormatTalos && system == "":
-		return []string{"the user data is a Talos configuration, but image " + sp.Image + " is not recognized as Talos, or some nodes are not upgraded; " +
+		return []string{"the user data is a Talos configuration, but " + image + " is not recognized as Talos, or some nodes are not upgraded; " +
 			"variables will not be expanded, and the first boot will not be detected"}
 	case system == wire.ConfigFlatcar && sp.Network != nil && firstboot.Fetches(sp.UserData):
 		return []string{"Flatcar requires DHCP to fetch the URLs in the user data, because it fetches them before applying the network settings"}
