@@ -128,7 +128,7 @@ func TestPlantedSecretsReachNoViewer(t *testing.T) {
 			t.Errorf("%s has a secret after %s", where, answer[max(0, at-200):at])
 		}
 	}
-	for where, want := range map[string]string{"webhooks": "preset.saved", "/api/v1/batches/{id}": "cannot use its network configuration"} {
+	for where, want := range map[string]string{"webhooks": "preset.saved", "/api/v1/batches/{id}": "the network configuration is invalid"} {
 		if !strings.Contains(viewers[where], want) {
 			t.Errorf("%s lacks %q: %s", where, want, viewers[where])
 		}

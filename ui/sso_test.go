@@ -123,7 +123,7 @@ func TestWhatAProviderSaysDecidesTheRole(t *testing.T) {
 		"the highest role":    {providerHabits{claims: claims{"groups": []string{"staff", "leads", "infra"}}}, people.Admin, ""},
 		"one string":          {providerHabits{claims: claims{"groups": "infra"}}, people.Operator, ""},
 		"from userinfo":       {providerHabits{claims: claims{"groups": nil}, userInfo: claims{"groups": []string{"staff"}}}, people.Viewer, ""},
-		"no matching group":   {providerHabits{claims: claims{"groups": []string{"Leads", "leads2"}}}, "", `has \"Leads\", \"leads2\"`},
+		"no matching group":   {providerHabits{claims: claims{"groups": []string{"Leads", "leads2"}}}, "", `contains \"Leads\", \"leads2\"`},
 		"roles as keys":       {providerHabits{claims: claims{"groups": claims{"infra": claims{"1": "example.org"}, "leads": false}}}, people.Operator, ""},
 		"object IDs":          {providerHabits{claims: claims{"groups": "0a1b2c3d-1111-2222-3333-444455556666"}}, "", "object IDs"},
 		"in the access token": {providerHabits{claims: claims{"groups": nil}, accessToken: "e30." + base64.RawURLEncoding.EncodeToString([]byte(`{"groups":"leads"}`)) + ".x"}, "", "only in the access token"},
@@ -386,7 +386,7 @@ func TestTheAuditSaysThatAClaimWentMissing(t *testing.T) {
 	c.provider.behave(providerHabits{claims: claims{"groups": nil}})
 	c.pass(5)
 	said := text(t, c.ask("GET", "/api/v1/audit", "", "Cookie", c.admin))
-	if !strings.Contains(said, "claim with groups was found groups") {
+	if !strings.Contains(said, "did not return the claim groups") {
 		t.Error(said)
 	}
 }

@@ -122,7 +122,7 @@ func TestABatchFromReviewToCancel(t *testing.T) {
 	a := r.tick(r.ask("POST /batches/plan", wholeRack, 200, `"preset":"web","image":"tiny"`, `"hostname":"web-03"`, `"has_data":true`, "!second approv"))
 	r.ask("POST /batches", types.BatchApproval{Plans: a.Plans, Confirm: 2}, 400, "erases 3 disks")
 	r.netboot(1, "gpt")
-	b := r.create(a, "2 installing, 1 skipped", "the contents of disk DISK1 have changed")
+	b := r.create(a, "2 installing, 1 skipped", "the contents of disk DISK1 changed")
 	r.ask("POST /batches", a, 412, "anna is already installing", "!cancel")
 	r.ask("POST /batches/"+b.ID+"/cancel", "", 200, `"state":"done"`, "2 cancelled")
 	r.ask("GET /batches", "", 200, b.ID, `!"machines"`)
@@ -147,7 +147,7 @@ func TestOneSecondPersonServesTheWholeBatch(t *testing.T) {
 	batch, task := " /batches/"+b.ID, " /tasks/"+b.Machines[0].TaskID
 	program := r.as("ci", people.Admin)
 	program.caller.Token = "token"
-	for why, other := range map[string]batchRack{"already approved": r, "maria is not one": r.as("maria", people.Operator), "is an API token": program} {
+	for why, other := range map[string]batchRack{"already approved": r, "maria is not an admin": r.as("maria", people.Operator), "is an API token": program} {
 		other.ask("GET"+batch+"/review", "", 200, why)
 		other.ask("GET"+task, "", 200, why)
 		other.ask("POST"+batch+"/approve", a, 409, why)
@@ -173,9 +173,9 @@ func TestMachinesThatNetbootLaterAreApprovedLater(t *testing.T) {
 	r.propose(fleet.LeaveAgent{SessionHash: "s0"})
 	r.ask("PUT /presets/web", `{"network":{"static":true}}`, 200)
 	r.ask("PUT /machines/ser1", `{"serial":"SER1","address":"192.0.2.11/24"}`, 200)
-	r.ask("POST /batches/plan", wholeRack, 200, "ser0 has no address in its record")
+	r.ask("POST /batches/plan", wholeRack, 200, "ser0 has no static IP address")
 	r.ask("PUT /machines/ser0", `{"address":"192.0.2.10/24"}`, 200)
-	b := r.create(r.tick(r.ask("POST /batches/plan", wholeRack, 200, `"restart":true`, "DISK0", "!plan_hash")), "2 yet to netboot")
+	b := r.create(r.tick(r.ask("POST /batches/plan", wholeRack, 200, `"restart":true`, "DISK0", "!plan_hash")), "2 waiting for network boot")
 	r.ask("POST /batches/plan", wholeRack, 200, "is waiting in batch "+b.ID)
 	r.netboot(0, "")
 	r.netboot(1, "")

@@ -114,7 +114,7 @@ func TestGalleryShowsEveryPhase(t *testing.T) {
 		{"expected", types.PhaseExpected, "", "install forget protect"},
 		{"lab-01", types.PhaseDiscovered, "ready to install", "install boot forget protect console"},
 		{"waiting", types.PhaseWaiting, "waiting for approval", "approve reject cancel delete"},
-		{"too-small", types.PhaseWaiting, "no disk can take image debian-12", "scan reject cancel delete"},
+		{"too-small", types.PhaseWaiting, "no suitable disk for image debian-12", "scan reject cancel delete"},
 		{"ready", types.PhaseQueued, "reboot the machine to start the install", "cancel delete"},
 		{"booting", types.PhaseQueued, "netbooting", "cancel delete"},
 		{"approved", types.PhaseQueued, "approved, about to start", "cancel"},
@@ -123,13 +123,13 @@ func TestGalleryShowsEveryPhase(t *testing.T) {
 		{"verifying", types.PhaseInstalling, "verifying 71 %", "cancel"},
 		{"configuring", types.PhaseInstalling, "configuring 97 %", "cancel"},
 		{"written", types.PhaseInstalled, "written, waiting for first boot", "delete"},
-		{"web-1", types.PhaseInstalled, "came up as web-1", "delete"},
+		{"web-1", types.PhaseInstalled, "booted as web-1", "delete"},
 		{"failed", types.PhaseFailed, "chunk 17 read back differs", "retry delete"},
 		{"interrupted", types.PhaseFailed, "interrupted while writing the disk", "retry delete"},
 		{"rejected", types.PhaseDiscovered, "rejected by operator", "retry delete"},
 		{"cancelled", types.PhaseFailed, "install stopped: the disk is not bootable", "retry delete"},
-		{"lab-18", types.PhaseWaiting, "reported with a MAC of this machine", "resolve forget protect console"},
-		{"lost", types.PhaseLost, "no response for 2 min while its disk was being written", "cancel"},
+		{"lab-18", types.PhaseWaiting, "reported a MAC address of this machine", "resolve forget protect console"},
+		{"lost", types.PhaseLost, "no response for 2 min while writing the disk", "cancel"},
 	} {
 		var m *types.Machine
 		for i := range snap.Machines {

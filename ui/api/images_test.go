@@ -211,7 +211,7 @@ func TestATaskFindsItsImageBySystem(t *testing.T) {
 	if got := plan(unknown, "rocky", "", 400); !strings.Contains(got, "2 images match rocky: rocky-9-genericcloud.aarch64, rocky-9-genericcloud.x86_64; specify the full image name") {
 		t.Errorf("one that is not: %q", got)
 	}
-	if got := plan(unknown, "rocky", "8", 400); !strings.Contains(got, "there is no image rocky-8") {
+	if got := plan(unknown, "rocky", "8", 400); !strings.Contains(got, "image rocky-8 not found") {
 		t.Errorf("a version that is not there: %q", got)
 	}
 	v := answer(t, s, "POST", "/api/v1/tasks", `{`+unknown+`,"os_type":"rocky-9-genericcloud.aarch64"}`, 201)

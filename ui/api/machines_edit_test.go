@@ -64,7 +64,7 @@ func TestALongListIsRenumberedInOneImport(t *testing.T) {
 		return list.String() + lastNote
 	}
 	importList(t, s, "", rotated(0, ""))
-	if got := importList(t, s, "", rotated(1, strings.Repeat("long ", 2000))); got.Refused != n || !strings.Contains(got.Rows[0].Problem, "machine n1199, whose row is refused") {
+	if got := importList(t, s, "", rotated(1, strings.Repeat("long ", 2000))); got.Refused != n || !strings.Contains(got.Rows[0].Problem, "machine n1199, whose row was rejected") {
 		t.Errorf("%d are refused, the first because %s", got.Refused, got.Rows[0].Problem)
 	}
 	dry, done := importList(t, s, "?dry_run=true", rotated(1, "")), importList(t, s, "", rotated(1, ""))

@@ -130,7 +130,7 @@ func TestARowThatRenamesAMachineSaysSo(t *testing.T) {
 		for _, r := range importList(t, s, query, "name,mac,serial\nweb-07,020000070001,\nweb-08,020000070002,\nweb-09,,SN-9").Rows {
 			got += fmt.Sprint(r.Renames, r.Warnings)
 		}
-		if want := "db-7[renames db-7 to web-07: it has this MAC][]db-9[renames db-9 to web-09: it has this serial]"; got != want {
+		if want := "db-7[renames db-7 to web-07 (matched by MAC)][]db-9[renames db-9 to web-09 (matched by serial)]"; got != want {
 			t.Errorf("got  %s\nwant %s", got, want)
 		}
 	}
@@ -153,7 +153,7 @@ func TestARowThatCannotBeReadIsNamedAsTheCause(t *testing.T) {
 	_, s := recordGallery(t)
 	importList(t, s, "", "name,mac,ip\na,020000070001,10.1.0.1\nb,020000070002,10.1.0.2\nc,020000070003,10.1.0.3")
 	out := importList(t, s, "", "name,mac,ip\na,020000070001,10.1.0.2\nb,020000070002,10.1.0.3\nc,020000070003,10.1.0.444")
-	for row, want := range []string{"b keeps the address 10.1.0.2, because it waits in turn for machine c,", "c keeps the address 10.1.0.3, because its own row is refused"} {
+	for row, want := range []string{"b still has the address 10.1.0.2 because its change depends on machine c,", "c still has the address 10.1.0.3 because its row was rejected"} {
 		if got := out.Rows[row].Problem; !strings.Contains(got, want) {
 			t.Errorf("got %s, want %s", got, want)
 		}
@@ -172,7 +172,7 @@ func TestColumnsAreMapped(t *testing.T) {
 	if got := fmt.Sprint(out.Columns); out.Added != 1 || got != "[{Box name b-1 false} {Card, first mac 020000070001 false} {Where label:rack r7 false}]" {
 		t.Errorf("%d added, with the columns %s", out.Added, got)
 	}
-	if got := answer(t, s, "POST", "/api/v1/machines/import", "", 400)["detail"]; got != "list is empty; check that" {
+	if got := answer(t, s, "POST", "/api/v1/machines/import", "", 400)["detail"]; got != "the host list is empty; check that the file was saved" {
 		t.Error(got)
 	}
 }

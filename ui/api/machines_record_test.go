@@ -98,7 +98,7 @@ func TestAnInstalledMachineInWords(t *testing.T) {
 	t.Parallel()
 	node, s := recordGallery(t)
 	m := answer(t, s, "GET", machinesURL+"web-1", "", 200)
-	if m["phase_text"] != "came up as web-1" || !strings.Contains(fmt.Sprint(m["summary"]), "debian-12, installed by LPMOS") {
+	if m["phase_text"] != "booted as web-1" || !strings.Contains(fmt.Sprint(m["summary"]), "debian-12, installed by LPMOS") {
 		t.Errorf("%s: %v", m["phase_text"], m["summary"])
 	}
 	gone := fleet.Presence{MachineID: m["id"].(string), TaskID: m["task_id"].(string), UnseenSince: node.Clock.Now()}

@@ -51,7 +51,7 @@ func TestClusterSaysWhatMayBeDone(t *testing.T) {
 
 func TestClusterSaysWhatIsNotAsItShouldBe(t *testing.T) {
 	node, s := newGallery(t)
-	for off, want := range map[float64][]string{0: {}, 1.9: {}, -1.9: {}, 3.25: {"its clock is 3.2 s ahead"}, -90: {"its clock is 90.0 s behind"}} {
+	for off, want := range map[float64][]string{0: {}, 1.9: {}, -1.9: {}, 3.25: {"clock is 3.2 s ahead"}, -90: {"clock is 90.0 s behind"}} {
 		node.Membership.Set(func(s *roster.Status) { s.Members[1].ClockOff = off })
 		if got := s.Cluster().Members[1].Warnings; !slices.Equal(got, want) {
 			t.Errorf("a clock %v s off: %q, want %q", off, got, want)

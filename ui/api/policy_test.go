@@ -93,11 +93,11 @@ func TestBeyondTheCapItTakesTwo(t *testing.T) {
 	seen := answer(t, s, "GET", "/api/v1/tasks/t-03", "", 200)
 	body := fmt.Sprintf(`{"approved":true,"plan_hash":%q,"confirm_serial":%q}`, seen["plan_hash"], seen["confirm"])
 	v := answer(t, s, "PUT", "/api/v1/tasks/t-03/approve", body, 200)
-	if v["status"] != "pending_approval" || v["first_word"] == nil || v["phase"] != "waiting" || !strings.Contains(v["phase_text"].(string), "a second person has to approve it") {
+	if v["status"] != "pending_approval" || v["first_word"] == nil || v["phase"] != "waiting" || !strings.Contains(v["phase_text"].(string), "waiting for a second approval") {
 		t.Errorf("after one word the task is %v, %v", v["status"], v["phase_text"])
 	}
 	v = answer(t, s, "PUT", "/api/v1/tasks/t-03/approve", body, 409)
-	if !strings.Contains(v["detail"].(string), "a second person has to") {
+	if !strings.Contains(v["detail"].(string), "a second approver is required") {
 		t.Errorf("the same person again is told %v", v["detail"])
 	}
 }
@@ -126,10 +126,10 @@ func TestAMachineIsProtectedAndReleased(t *testing.T) {
 		}
 	}
 	v = answer(t, s, "GET", machine, "", 200)
-	if v["held"] == nil || v["phase"] != "waiting" || !strings.Contains(v["phase_text"].(string), "held: told 5 times to start the agent") || !strings.Contains(fmt.Sprint(v["actions"]), "release") {
+	if v["held"] == nil || v["phase"] != "waiting" || !strings.Contains(v["phase_text"].(string), "on hold: network booted 5 times") || !strings.Contains(fmt.Sprint(v["actions"]), "release") {
 		t.Errorf("the machine is %v: %v, %v", v["phase"], v["phase_text"], v["actions"])
 	}
-	if v := answer(t, s, "GET", "/api/v1/tasks/t-03", "", 200); v["phase"] != "waiting" || !strings.Contains(v["phase_text"].(string), "held") {
+	if v := answer(t, s, "GET", "/api/v1/tasks/t-03", "", 200); v["phase"] != "waiting" || !strings.Contains(v["phase_text"].(string), "on hold") {
 		t.Errorf("its task is %v: %v", v["phase"], v["phase_text"])
 	}
 	if v := answer(t, s, "POST", machine+"/release", "", 200); v["held"] != nil {

@@ -43,11 +43,11 @@ func TestAnAllocationIsCheckedAsIfThePoolWereFree(t *testing.T) {
 	}{
 		{`"install": {}, "select": "name=ser0 is:free"`, 200, `"matching":["m0"]`},
 		{`"select": "name=ser1"`, 400, "0 of the 1 machines"},
-		{`"seconds": 7200`, 400, "at most 1 hour"},
+		{`"seconds": 7200`, 400, "limits allocations to 1 hour"},
 		{`"group": "blue"`, 403, "not in group"},
 		{`"install": {"preset": "wbe"}, "partial": true`, 400, "preset wbe not found"},
 		{`"install": {"without": ["image"]}`, 400, "cannot be disabled"},
-		{`"install": {"settings": {"disk": "DISK1"}}`, 400, "fit 0 of the 1"},
+		{`"install": {"settings": {"disk": "DISK1"}}`, 400, "work on 0 of the 1"},
 		{`"install": {"settings": {"disk": "DISK1"}}, "partial": true`, 200, "m0"},
 		{`"install": {"settings": {"names": "ser1"}}`, 400, "already named ser1"},
 	} {

@@ -31,7 +31,7 @@ func TestAPoolPrefersConnectedSitesAndWarnsOfOthers(t *testing.T) {
 	if got := allocate("first"); !strings.Contains(got, `"id":"dc1-machine"`) || strings.Contains(got, "disconnected") {
 		t.Errorf("got %.300s, want the machine of dc1 without a warning", got)
 	}
-	if got := allocate("second"); !strings.Contains(got, "is disconnected (region dc2)") {
+	if got := allocate("second"); !strings.Contains(got, "disconnected site (region dc2)") {
 		t.Errorf("got %.300s, want a warning about dc2", got)
 	}
 }

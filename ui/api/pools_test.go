@@ -85,6 +85,6 @@ func TestADiskThatLeftIsFoundAndNeedsAPerson(t *testing.T) {
 	operator.ask("GET /disks?id=s4evnx0r", "", 200, `"name":"web-1","gone":true`)
 	operator.ask("GET /machines?select=S4EVNX0R", "", 200, `"machines":[]`, "was last seen in machine web-1")
 	operator.ask("GET /machines?select=needs:you", "", 200, "disk S4EVNX0R went missing without being erased")
-	operator.ask("POST /machines/web-1/accept-missing-disks", plain.JSON(types.MissingDisks{Disks: []wire.DiskID{used.ID()}}), 200, "disk S4EVNX0R is gone")
+	operator.ask("POST /machines/web-1/accept-missing-disks", plain.JSON(types.MissingDisks{Disks: []wire.DiskID{used.ID()}}), 200, "disk S4EVNX0R was removed")
 	operator.ask("GET /machines?select=needs:you", "", 200, `"machines":[]`)
 }

@@ -56,8 +56,8 @@ func TestAnAdminHasAnAccountCreatedAndLearnsWhatCameOfIt(t *testing.T) {
 	}
 	answer(wire.BMCAccountResult{Slot: 4, EnabledIPMI: true})
 	admin.ask("GET /machines/m-03/bmc", "", 200, `"address":"ipmi://10.77.1.21"`, `"user":"lpmos0a1b2c3d"`, `"has_password":true`, "!sealed")
-	operator.ask("GET /machines/m-03", "", 200, `"status":"created"`, `"doing":"checking its power"`, "!sealed", "!lpmos0a1b2c3d")
-	admin.ask("GET /audit", "", 200, "ann approved that the agent creates an account", "slot 4 of the BMC, and switched on IPMI over LAN", "!sealed", "!lpmos0a1b2c3d")
+	operator.ask("GET /machines/m-03", "", 200, `"status":"created"`, `"doing":"checking the power state"`, "!sealed", "!lpmos0a1b2c3d")
+	admin.ask("GET /audit", "", 200, "ann authorized the agent to create a BMC account", "slot 4 and enabled IPMI over LAN", "!sealed", "!lpmos0a1b2c3d")
 
 	propose(fleet.NotePower{MachineID: "m-03", Seq: machine().Power.Seq, Reading: fleet.PowerReading{State: fleet.PowerOn}})
 	admin.ask(act, create, 200, `"unchanged"`, "already has working credentials")

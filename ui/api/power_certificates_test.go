@@ -79,7 +79,7 @@ func TestWhichCertificatesASelectionTrusts(t *testing.T) {
 	for _, c := range []struct{ name, pinned, seen, filter, want, says string }{
 		{"new ones", "123", "a2c", "*", "a2c", `"address":"10.0.9.3"`},
 		{"only the selected", "12", "ab", "serial=SER1", "1b", "!SER0"},
-		{"a swap", "123", "21c", "*", "12c", "certificate of ser1, so"},
+		{"a swap", "123", "21c", "*", "12c", "certificate trusted for ser1, so"},
 		{"a swap with one that is not selected", "12", "22", "serial=SER0", "12", "swapped"},
 		{"all get the same", "123", "aaa", "*", "aaa", "!left_out"},
 		{"a shared one is replaced by another", "a11", "aaa", "*", "aaa", "!left_out"},

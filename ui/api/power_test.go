@@ -63,10 +63,10 @@ func TestAMachineSaysWhatItsStartWaitsFor(t *testing.T) {
 	admin.ask("PUT /machines/02:00:00:00:07:01", `{"name":"cold-3","labels":{"rack":"r7","unit":"12"}}`, 200)
 	admin.ask("POST /tasks", `{"target_mac":"02:00:00:00:07:01","os_type":"debian","os_version":"12"}`, 201, "press the power button on cold-3 (rack r7, unit 12)")
 	admin.ask("PUT /machines/cold-3/bmc", `{"address":"192.0.2.7"}`, 200)
-	admin.ask("GET /machines/cold-3", "", 200, `"phase_text":"checking its power"`)
+	admin.ask("GET /machines/cold-3", "", 200, `"phase_text":"checking the power state"`)
 	end(fleet.NotePower{Problem: &fleet.PowerProblem{Kind: "busy", Text: "the BMC is busy", Hint: "Wait."}})
-	admin.ask("GET /machines/cold-3", "", 200, `"phase":"failed"`, `stopped while checking its power: the BMC is busy","hint":"Wait."`)
+	admin.ask("GET /machines/cold-3", "", 200, `"phase":"failed"`, `failed while checking the power state: the BMC is busy","hint":"Wait."`)
 	admin.ask("POST /machines/cold-3/power", `{"action":"status"}`, 200, `"doing"`)
 	end(fleet.NotePower{Reading: fleet.PowerReading{State: fleet.PowerOff, Protocol: "ipmi"}})
-	admin.ask("GET /machines/cold-3", "", 200, `"driver":"ipmi","state":"off"`, `"phase":"failed"`, "not started: the BMC is busy", `"power_on"`, "!power_off")
+	admin.ask("GET /machines/cold-3", "", 200, `"driver":"ipmi","state":"off"`, `"phase":"failed"`, "failed to boot: the BMC is busy", `"power_on"`, "!power_off")
 }

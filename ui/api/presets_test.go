@@ -19,7 +19,7 @@ func TestPresets(t *testing.T) {
 	}
 	r.ask("POST /plan", `{"machine_id":"ser0"}`, 200, teamKey, "!hunter2", "!log in")
 	r.ask("POST /plan", `{"machine_id":"ser0","preset":"db"}`, 200, teamKey, `"hostname":"db-1"`, "nic1.7")
-	r.ask("POST /plan", `{"machine_id":"ser0","preset":"bd"}`, 400, "there are: db, team")
+	r.ask("POST /plan", `{"machine_id":"ser0","preset":"bd"}`, 400, "available presets: db, team")
 	r.ask("PUT /presets/db", `{"default":true}`, 400, "would be empty")
 	r.ask("PUT /presets/db", `{"default":true,"image":"tiny"}`, 200)
 	r.ask("DELETE /presets/db", "", 204)
@@ -72,7 +72,7 @@ func TestSettingsThatCannotWorkAreRefused(t *testing.T) {
 func TestAPresetIsCheckedWhenItIsSaved(t *testing.T) {
 	r := newBatchRack(t, 1)
 	r.ask("PUT /presets/db", `{"user_data":"#cloud-config\npassword: !hunter2"}`, 400, "line 2, column 11", "quote the whole value", "!hunter2")
-	r.ask("PUT /presets/db", `{"network_config":"version: 2\nethernets: {eno1: {dhcp: true}}"}`, 400, "line 2, column 20", "write dhcp4")
+	r.ask("PUT /presets/db", `{"network_config":"version: 2\nethernets: {eno1: {dhcp: true}}"}`, 400, "line 2, column 20", "did you mean dhcp4")
 	r.ask("PUT /presets/db", `{"user_data":"#cloud-config\npackagse: [vim]"}`, 200, `"warnings":["user data, line 2: unknown key`)
 	r.ask("GET /presets/db", "", 200, "!warnings")
 	r.ask("PUT /presets/db", `{"names":"db-{1..9}","warnings":["of an earlier answer"]}`, 200, "!warnings")

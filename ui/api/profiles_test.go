@@ -40,11 +40,11 @@ func TestProfilesAreMadeByAdmins(t *testing.T) {
 	if w := p.ask("oli", "GET", "/api/v1/profiles", ""); strings.Contains(w.Body.String(), "secret1") || !strings.Contains(w.Body.String(), "preseed.cfg") {
 		t.Errorf("the list says %s", w.Body)
 	}
-	p.wants(400, "{{password}}: there is no such variable", "ann", "POST", "/api/v1/profiles", strings.Replace(p.installer(""), "{{answers}}", "{{password}}", 1))
+	p.wants(400, "{{password}}: unknown variable", "ann", "POST", "/api/v1/profiles", strings.Replace(p.installer(""), "{{answers}}", "{{password}}", 1))
 	p.wants(400, "is built in", "ann", "POST", "/api/v1/profiles", strings.Replace(p.installer(""), `"d-i"`, `"rescue"`, 1))
 	p.wants(400, "file name", "ann", "POST", "/api/v1/profile-files?name=../x", "x")
 	p.wants(400, "refused", "ann", "POST", "/api/v1/profile-files?name=x", "")
-	p.wants(404, "there is no profile none", "oli", "GET", "/api/v1/profiles/none", "")
+	p.wants(404, "profile none not found", "oli", "GET", "/api/v1/profiles/none", "")
 	p.wants(403, "only an admin", "oli", "DELETE", "/api/v1/profiles/d-i", "")
 	p.wants(204, "", "ann", "DELETE", "/api/v1/profiles/d-i", "")
 	p.wants(409, "cannot be removed", "ann", "DELETE", "/api/v1/profiles/rescue", "")
@@ -89,14 +89,14 @@ func TestProfilesAreMadeByAdmins(t *testing.T) {
 func TestAMachineIsAskedToBootAProfile(t *testing.T) {
 	p := newPeople(t)
 	const path = "/api/v1/machines/m-02/boot"
-	p.wants(404, "there is no profile none; there are: agent, memtest, rescue", "oli", "POST", path, `{"profile":"none"}`)
+	p.wants(404, "profile none not found; available profiles: agent, memtest, rescue", "oli", "POST", path, `{"profile":"none"}`)
 	p.wants(404, "machine m-99 not found", "oli", "GET", "/api/v1/machines/m-99/boot?profile=rescue", "")
 	p.wants(404, "machine m-99 not found", "oli", "POST", "/api/v1/machines/m-99/boot", `{"profile":"rescue"}`)
 	p.wants(409, "has open task t-03", "oli", "POST", "/api/v1/machines/m-03/boot", `{"profile":"rescue"}`)
 	p.wants(200, `"plan":null`, "oli", "GET", path+"?profile=rescue", "")
-	p.wants(200, "boots profile rescue once, at its next netboot", "oli", "POST", path, `{"profile":"rescue"}`)
+	p.wants(200, "will boot profile rescue once, at its next network boot", "oli", "POST", path, `{"profile":"rescue"}`)
 	p.wants(200, `"cancel_boot"`, "oli", "GET", "/api/v1/machines/m-02", "")
-	p.wants(409, "already due to boot profile rescue", "oli", "POST", path, `{"profile":"memtest"}`)
+	p.wants(409, "already scheduled to boot profile rescue", "oli", "POST", path, `{"profile":"memtest"}`)
 	p.wants(200, `"boot"`, "oli", "DELETE", path, "")
 	p.wants(409, "no one-time boot to cancel", "oli", "DELETE", path, "")
 

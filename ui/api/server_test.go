@@ -404,7 +404,7 @@ func TestStalePlanSaysWhatChanged(t *testing.T) {
 	swapDisk(t, node)
 	body := fmt.Sprintf(`{"approved":true,"plan_hash":%q}`, seen["plan_hash"])
 	v := answer(t, s, "PUT", "/api/v1/tasks/t-03/approve", body, 412)
-	if got := fmt.Sprint(v["changed"]); got != "[the contents of disk PHAB1234001L1P9S have changed]" {
+	if got := fmt.Sprint(v["changed"]); got != "[the contents of disk PHAB1234001L1P9S changed]" {
 		t.Errorf("changed is %s", got)
 	}
 	v = answer(t, s, "PUT", "/api/v1/tasks/t-03/approve", body, 412, "If-Match", tag)

@@ -78,10 +78,10 @@ expectations: [{name: big, select: name=lab-01, expect: nvme=9}]`, "")
 	r.do(fleet.SetEveryBoot{MachineID: "m-01", Profile: "live", Token: "every"})
 	r.do(fleet.AskBoot{ID: "b-1", MachineID: "m-02", Profile: "live", Token: "once"})
 	r.do(fleet.PutPreset{Preset: fleet.Preset{Name: "keys", Settings: fleet.Settings{SSHKeys: []string{"ssh-ed25519 AAAA"}}}})
-	r.refused("{machines: [], profiles: [], presets: [], expectations: []}", "prune=true", 400, "it boots profile live every time",
+	r.refused("{machines: [], profiles: [], presets: [], expectations: []}", "prune=true", 400, "boots profile live every time",
 		"is scheduled to boot profile live", "did not finish", "provides the default SSH keys")
 	r.refused("profiles: []", "prune=true", 400, "profile live is not in the site configuration but cannot be pruned")
-	r.refused("expectations: []", "prune=true", 400, "it keeps lab-01 from being installed")
+	r.refused("expectations: []", "prune=true", 400, "blocks installs on lab-01")
 
 	var tasks []*fleet.Task
 	r.node.Cluster.View(func(st *fleet.State) { tasks = st.CurrentTasks() })
@@ -100,7 +100,7 @@ func TestSitePrunesABMCNetworkOnlyIfAnotherServesItsMachines(t *testing.T) {
 		r := newSiteRig(t)
 		r.apply("bmc_networks: [{network: 10.0.9.0/24, "+account+"}]\nmachines: [{name: a, serial: A, bmc: '"+bmc+"'}]", "")
 		for _, others := range []string{"", "{network: 10.0.0.0/16}", "{network: 10.0.9.128/25, " + account + "}"} {
-			r.refused("bmc_networks: ["+others+"]", "prune=true", 400, "the BMCs of a ")
+			r.refused("bmc_networks: ["+others+"]", "prune=true", 400, "the BMCs of a;")
 		}
 		r.apply("bmc_networks: [{network: 10.0.0.0/16, "+account+"}]", "prune=true")
 	}

@@ -198,8 +198,8 @@ webhooks:
   - {name: w, url: {env: hunter2}}
 images:
   - {name: x}
-`, "", 400, "s:1:33: an approval must last", "s:3:24: image plan9 not found", "s:4:27: SSH key 1", "s:4:47: preset web is already the default", "s:7:53: 10.0.0.1 belongs to machine a",
-		"s:8:21: this is the same machine as a", "s:9:34: preset wbe not found", "s:10:55: the file none is missing", "s:12:20: invalid URL", "s:14:5: the cluster does not have this image")
+`, "", 400, "s:1:33: the approval lifetime", "s:3:24: image plan9 not found", "s:4:27: SSH key 1", "s:4:47: preset web is already the default", "s:7:53: 10.0.0.1 is in use by machine a",
+		"s:8:21: duplicate of machine a", "s:9:34: preset wbe not found", "s:10:55: the file none is missing", "s:12:20: invalid URL", "s:14:5: image x is not in the cluster")
 
 	const two = "machines: [{name: %s, serial: A, address: %s}, {name: %s, serial: B, address: %s}]"
 	r.apply(fmt.Sprintf(two, "a", "10.0.0.1", "b", "10.0.0.2"), "")
@@ -220,8 +220,8 @@ func TestSitePrunesWithCare(t *testing.T) {
 	t.Parallel()
 	r := newSiteRig(t)
 	r.apply(fullSite, "")
-	r.has(r.apply("machines: []", "").Notes, "stay without --prune: a, b")
-	r.refused("machines: []", "prune=true", 400, "machine a is protected")
+	r.has(r.apply("machines: []", "").Notes, "kept unless you use --prune: a, b")
+	r.refused("machines: []", "prune=true", 400, "machine a because it is protected")
 	r.refused("presets: []", "prune=true", 400, "the preset is in use by a")
 	r.refused("bmc_networks: []", "prune=true", 400, "the BMCs of a")
 	report := r.apply("webhooks: []\nprofiles: []\nexpectations: []", "prune=true")
@@ -230,7 +230,7 @@ func TestSitePrunesWithCare(t *testing.T) {
 
 	r = gallerySiteRig(t)
 	r.refused("machines: []\nimages: []", "prune=true", 400, "machine web-1 is not in the site configuration but cannot be pruned: the machine has an installed OS",
-		"machine erasing has open task", "image debian-12 is used by open task")
+		"machine erasing has open task", "image debian-12 is in use by open task")
 }
 
 func TestSiteNeedsTheRoleOfEachChange(t *testing.T) {
@@ -258,7 +258,7 @@ func TestSiteLeavesAFleetAtWorkAlone(t *testing.T) {
 	if report := r.apply("machines: [{name: lab-02, macs: ['52:54:00:13:00:02']}, {name: lab-01, serial: lab-01}]", ""); len(report.Changes) > 0 {
 		t.Errorf("what the cluster has learned changes: %v", report.Changes)
 	}
-	r.has(r.apply("machines: [{name: approved, protected: true}]", "").Changes, "goes from approved to")
+	r.has(r.apply("machines: [{name: approved, protected: true}]", "").Changes, "changes from approved to")
 	r.apply("machines: [{name: approved}]", "")
 	if _, task := r.machine("approved"); task.Status == wire.StatusApproved {
 		t.Error("lifting the protection has brought the approval back")
@@ -307,15 +307,15 @@ func TestSiteQuotesNoTextThatItRefersTo(t *testing.T) {
 	t.Parallel()
 	r := newSiteRig(t)
 	for text, want := range map[string]string{
-		`presets: [{name: a, user_data_from: {env: "#cloud-config\nhostname: hunter1\nhunter2: x"}}]`:                                    "a possible problem in line 3",
-		`presets: [{name: a, user_data_from: {env: "#cloud-config\nhunter1: a\nhunter1: [b"}}]`:                                          "has a mistake in line 3",
+		`presets: [{name: a, user_data_from: {env: "#cloud-config\nhostname: hunter1\nhunter2: x"}}]`:                                    "a possible problem on line 3",
+		`presets: [{name: a, user_data_from: {env: "#cloud-config\nhunter1: a\nhunter1: [b"}}]`:                                          "has an error on line 3",
 		`presets: [{name: a, user_data_from: {env: "#cloud-config\nhostname: hunter1\n"}}]`:                                              "a possible problem;",
-		`presets: [{name: a, user_data_from: {env: "#!/bin/sh\nhunter\uFFFD"}}]`:                                                         "a possible problem in line 2",
-		`presets: [{name: a, user_data_from: {env: "#cloud-config-archive\n- \"#cloud-config\\nhunter1: a\""}}]`:                         "a possible problem in line 2",
-		`presets: [{name: a, user_data_from: {env: "version: v1alpha1\nmachine:\n  network: {hostname: hunter1}"}}]`:                     "a possible problem in line 3",
-		`presets: [{name: a, user_data_from: {env: '{"ignition": {"version": "3.4.0"}, "hunter1": 1}'}}]`:                                "a possible problem in line 1",
-		`presets: [{name: a, user_data_from: {env: '{"ignition": {"version": "3.4.0"}, "storage": {"files": [{"path": "hunter1"}]}}'}}]`: "has a mistake in line 1",
-		`profiles: [{name: a, kind: script, script: "#!ipxe", answers: [{name: ks, text_from: {env: "pw {{hunter1}}"}}]}]`:               "has a mistake in line 1",
+		`presets: [{name: a, user_data_from: {env: "#!/bin/sh\nhunter\uFFFD"}}]`:                                                         "a possible problem on line 2",
+		`presets: [{name: a, user_data_from: {env: "#cloud-config-archive\n- \"#cloud-config\\nhunter1: a\""}}]`:                         "a possible problem on line 2",
+		`presets: [{name: a, user_data_from: {env: "version: v1alpha1\nmachine:\n  network: {hostname: hunter1}"}}]`:                     "a possible problem on line 3",
+		`presets: [{name: a, user_data_from: {env: '{"ignition": {"version": "3.4.0"}, "hunter1": 1}'}}]`:                                "a possible problem on line 1",
+		`presets: [{name: a, user_data_from: {env: '{"ignition": {"version": "3.4.0"}, "storage": {"files": [{"path": "hunter1"}]}}'}}]`: "has an error on line 1",
+		`profiles: [{name: a, kind: script, script: "#!ipxe", answers: [{name: ks, text_from: {env: "pw {{hunter1}}"}}]}]`:               "has an error on line 1",
 	} {
 		source, err := site.Parse(site.Input{Name: "s", Data: []byte(text)})
 		if err != nil {

@@ -17,7 +17,7 @@ func TestAReviewSaysWhatUserDataAndOldSeedsDo(t *testing.T) {
 		SSHKeys:  []string{"ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIGb5uOq3o1m0bV6kqk0m1r8Yw3P2m5Xo7n9cQe4sT1uV team"},
 		UserData: "## template: jinja\n#cloud-config\nusers: [ops]\nhostname: template\nfinal_message: {{ ds.meta_data.lpmos.labels.rack }}\n",
 	}, 200)
-	said := []string{`will be named \"template\"`, `\"labels.rack\", and machine ser1 has no value`, "from cidata to cidata-old", "gets the SSH keys"}
+	said := []string{`will be named \"template\"`, `\"labels.rack\", which is not set for machine ser1`, "from cidata to cidata-old", "with the SSH keys"}
 	r.ask("POST /plan", `{"machine_id":"m1","preset":"web"}`, 200, append(said, `"untouched":[]`)...)
 	review := r.ask("POST /batches/plan", wholeRack, 200, append(said, `"relabel":[{"id":"OLD"`, `!"untouched"`, `"has_data":false`)...)
 	r.create(r.tick(review), `"total":1`, `!left_out`)

@@ -47,7 +47,7 @@ func TestAWaitingBatchIsApprovedInAdvance(t *testing.T) {
 	a.Restart = true
 	r.ask("POST /batches/"+b.ID+"/approve", a, 200)
 	r.netboot(0, "mbr")
-	r.ask("GET /batches/"+b.ID, "", 200, "the contents of disk DISK0 have changed")
+	r.ask("GET /batches/"+b.ID, "", 200, "the contents of disk DISK0 changed")
 }
 
 func TestPreviewsSayHowAMachineIsStarted(t *testing.T) {

@@ -65,7 +65,7 @@ func TestAnEraseAsPeopleSeeIt(t *testing.T) {
 
 	disks[0].State, disks[1].State = wire.EraseDone, wire.EraseDone
 	do(fleet.FinishInstall{TaskID: id, Generation: 1, SessionHash: "s", Disks: disks})
-	if m := want(types.PhaseErased, "2 disks erased by method clear"); m["runs_nothing"] != true {
+	if m := want(types.PhaseErased, "2 disks erased with method clear"); m["runs_nothing"] != true {
 		t.Error("switching it off would need a question")
 	}
 	answer(t, s, "DELETE", "/api/v1/tasks/"+id, "", 204)

@@ -61,7 +61,7 @@ func TestWebhooksAreForAdminsAndShowTheirSecretOnce(t *testing.T) {
 	admin.ask("PUT /webhooks/Chat!", target, 400, "invalid webhook name")
 	admin.ask("PUT /webhooks/chat", target, 200, "whsec_key", "!hunter2")
 	admin.ask("GET /webhooks", "", 200, `"host":"chat.example","waiting":1`, "!whsec_", "!hunter2")
-	admin.ask("GET /audit", "", 200, "ann set webhook chat", "!whsec_", "!hunter2")
+	admin.ask("GET /audit", "", 200, "ann saved webhook chat", "!whsec_", "!hunter2")
 	admin.ask("DELETE /webhooks/chat", "", 204)
 	admin.ask("DELETE /webhooks/chat", "", 404)
 }

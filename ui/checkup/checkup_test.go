@@ -104,7 +104,7 @@ func TestOneOfTwelveIsNamed(t *testing.T) {
 		"2 links of 25 Gbit/s; web-12 has 1 link of 25 Gbit/s and 1 link of 10 Gbit/s": slowLink,
 		"BMC firmware 6.1; web-12 has 5":                                               func(m *fleet.Machine) { m.Inventory.BMC.Firmware = "5" },
 		"P5 disks with firmware 1A; web-12 has 0B and 1A":                              func(m *fleet.Machine) { m.Inventory.Disks[1].Firmware = "0B" },
-		"ice cards with firmware 4.4; web-12 has 3 and 4.4":                            func(m *fleet.Machine) { m.Inventory.NICs[0].Firmware = "3" },
+		"ice NICs with firmware 4.4; web-12 has 3 and 4.4":                             func(m *fleet.Machine) { m.Inventory.NICs[0].Firmware = "3" },
 		"2 threads per core; web-12 has 1 thread per core":                             func(m *fleet.Machine) { m.Inventory.CPU.Threads = 32 },
 		"2 × Fast with 32 cores; web-12 has 2 × Slow with 32 cores":                    func(m *fleet.Machine) { m.Inventory.CPU.Model = "Slow" },
 	} {

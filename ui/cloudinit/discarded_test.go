@@ -78,9 +78,9 @@ var badDocuments = []useCase{
 
 	{opsConfig + "runcmd:\n- curl -H \"Accept: text/plain\" a\n", "line 4: YAML reads this command as a mapping", true, ""},
 	{opsCommand + "name: {{ v1.distro }}\n", "line 5: YAML reads this command as a mapping", true, ""},
-	{opsConfig + "bootcmd: [true]\n", "no command of bootcmd", true, ""},
+	{opsConfig + "bootcmd: [true]\n", "skips all commands in bootcmd", true, ""},
 	{opsConfig + "runcmd: |\n  reboot\n", "instead of a list", true, ""},
-	{"#cloud-config\nruncmd:\n- echo ops:x | chpasswd\n- echo done: yes\n", "no command of runcmd", false, ""},
+	{"#cloud-config\nruncmd:\n- echo ops:x | chpasswd\n- echo done: yes\n", "skips all commands in runcmd", false, ""},
 	{opsConfig + "runcmd: [[chmod, 0644, /a]]\n", "quote the argument", true, "0644"},
 	{opsConfig + "runcmd: [first]\nruncmd: [second]\n", "duplicate key", true, "first"},
 	{opsConfig + "write_files: [{path: /a, content: {a: 1}}]\n", "content as a mapping", true, ""},

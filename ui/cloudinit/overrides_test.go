@@ -81,7 +81,7 @@ func TestWarningsAboutTemplatesAndUnseenParts(t *testing.T) {
 	for text, want := range map[string]string{
 		template + "hostname: {{ ds.meta_data.lpmos.name }}":                         "",
 		template + "fqdn: {{ v1.local_hostname }}.example.org":                       "",
-		template + "hostname: n-{{ ds.meta_data.lpmos.serial }}":                     `called "n-{{ ds.meta_data.lpmos.serial }}"`,
+		template + "hostname: n-{{ ds.meta_data.lpmos.serial }}":                     `named "n-{{ ds.meta_data.lpmos.serial }}"`,
 		template + "hostname: {{ ds.meta_data.hostname }}":                           "",
 		"#!/bin/sh\necho {{ ds.meta_data.lpmos.serial }}":                            "## template: jinja",
 		"#!/bin/sh\nhostname: x":                                                     "",

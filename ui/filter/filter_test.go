@@ -23,14 +23,14 @@ func TestAnExpectationSaysWhatIsThereInstead(t *testing.T) {
 	m := Machine{Health: "good", Hardware: &Hardware{MemoryBytes: 240 << 30, Cores: 32, Switches: []string{"leaf-2"},
 		Parts: []HardwareParts{{KindLink, 1, 25000}, {KindLink, 1, 100}, {KindNVMe, 1, 3840755982336}}}}
 	f, err := ParseExpectation("NVMe=2 memory=256G cores>=32 links=2x25G hdd>0 health=good switch=leaf-1")
-	want := "NVMe=2, but it has 1x3.84T; memory=256G, but it has 240G; links=2x25G, but it has 1x25G and 1x100M; " +
-		"hdd>0, but it has none; switch=leaf-1, but it has leaf-2"
+	want := "NVMe=2, but the machine has 1x3.84T; memory=256G, but the machine has 240G; links=2x25G, but the machine has 1x25G and 1x100M; " +
+		"hdd>0, but the machine has none; switch=leaf-1, but the machine has leaf-2"
 	if got := strings.Join(f.Unmet(m), "; "); err != nil || got != want {
 		t.Errorf("got %q, %v", got, err)
 	}
 	m.Hardware.Arch, m.Hardware.GPUs = "arm64", []GPUs{{7, "NVIDIA", "10de:2330"}}
 	f, err = ParseExpectation("gpus>0 gpus=8 gpu=nvidia arch=amd64")
-	if got := strings.Join(f.Unmet(m), "; "); err != nil || got != "gpus=8, but it has 7x10de:2330; arch=amd64, but it has arm64" {
+	if got := strings.Join(f.Unmet(m), "; "); err != nil || got != "gpus=8, but the machine has 7x10de:2330; arch=amd64, but the machine has arm64" {
 		t.Errorf("got %q, %v", got, err)
 	}
 	for _, query := range []string{"", "gpus=8xnvida", "arch=x86", "2 NVMe", "nvmes=2", "memory=256", "health=fine", "rack=r7", "name=web", "memory>"} {

@@ -40,8 +40,8 @@ func TestFilesAreChecked(t *testing.T) {
 		{text: talos + "---\napiVersion: v1alpha1\nkind: HostnameConfig\nhostname: cp-1\n", says: "line 7: the config overrides the planned hostname"},
 		{text: talos + "  key: [SECRET\n", says: "not valid YAML"},
 		{text: talos + "  a: \"{{hostname}}\"\n", says: "{{hostname}} will not be substituted"},
-		{text: talos + "  a: '{{lpmos.dns1}} {{netmask}}'\n", says: "write {{lpmos.netmask}}"},
-		{text: talos + "  a: {{lpmos.ip}}\n", refused: true, says: `no variable "ip"`},
+		{text: talos + "  a: '{{lpmos.dns1}} {{netmask}}'\n", says: "use {{lpmos.netmask}}"},
+		{text: talos + "  a: {{lpmos.ip}}\n", refused: true, says: `unknown variable "ip"`},
 	} {
 		warnings, err := Check(c.text)
 		var texts []string

@@ -17,8 +17,8 @@ func TestANetworkFileIsCheckedWithoutAMachine(t *testing.T) {
 		nic + "adresses: [{{address}}/24]":                                                   "line 4, column 5",
 		nic + "addresses: {{address}}/24":                                                    "must be",
 		nic + "addresses: [{{address}}/24, 10.0.0.300/24]":                                   "10.0.0.300",
-		nic + "addresses: [{{adress}}/24]":                                                   `no variable "adress"`,
-		nic + "addresses: [{{adress}}/{{prefix}}]":                                           `no variable "adress"`,
+		nic + "addresses: [{{adress}}/24]":                                                   `unknown variable "adress"`,
+		nic + "addresses: [{{adress}}/{{prefix}}]":                                           `unknown variable "adress"`,
 		nic + "mtu: {{ labels.mtu | default(1500) }}":                                        "not Jinja",
 		nic + `auth: {password: "{{secret}}"}`:                                               "will not be substituted",
 	} {

@@ -26,8 +26,8 @@ var serverFiles = []listCase{
 		host a { dynamic; hardware ethernet M3; fixed-address 10.0.0.6; supersede host-name = "a.lab";
 			supersede server.next-server = 0a:00:00:02; supersede routers = concat (0a:00:00:01, a:0:0:3); }
 		host b { dynamic; deleted; }`,
-		"a.lab 10.0.0.6 hostname=a.lab next_server=10.0.0.2 router=10.0.0.1,10.0.0.3", `left out: "b"`},
-	{"a journal reuses a MAC", "host a { dynamic; hardware ethernet M1; }\nhost b { dynamic; hardware ethernet M1; }", "b", "line 1 was left out"},
+		"a.lab 10.0.0.6 hostname=a.lab next_server=10.0.0.2 router=10.0.0.1,10.0.0.3", `as deleted: "b"`},
+	{"a journal reuses a MAC", "host a { dynamic; hardware ethernet M1; }\nhost b { dynamic; hardware ethernet M1; }", "b", "line 1 was skipped"},
 	{"dnsmasq's defaults", "dhcp-host=M1,a.lab,10.0.0.5\ndhcp-range=10.0.0.100,10.0.0.199\ndomain=lab\nport=0",
 		"a.lab 10.0.0.5 domain=lab hostname=a lease_time=3600 option.28=(subnet broadcast address) router=(dnsmasq's own address)", ""},
 	{"dnsmasq's tags", `dhcp-host=M1,set:x,10.0.0.5,infinite

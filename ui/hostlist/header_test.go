@@ -49,7 +49,7 @@ var headedLists = []listCase{
 	{"Windows DHCP", "#TYPE x\nScopeId,IPAddress,Name,ClientId\n10.0.0.0,10.0.0.5,a,52-54-00-00-07-01", "3 a M1 10.0.0.5 scopeid=10.0.0.0", ""},
 	{"Bifrost's CSV", "M1,root,hunter2,10.9.0.1,1,8192,a,10.0.0.5", "", "column 2 appears to contain usernames"},
 	{"TripleO's CSV", "ipmi,10.9.0.1,admin,hunter2,M1\nipmi,10.9.0.2,admin,hunter2,M2", "", "belong to BMCs"},
-	{"an unknown header", "Kiste,Karte\na,M1", "2 a M1", "header on line 1 is not known"},
+	{"an unknown header", "Kiste,Karte\na,M1", "2 a M1", "header on line 1 was not recognized"},
 	{"only the BMC's MAC", "Asset no,iDRAC MAC\n17,M3", "", `map one of "Asset no", "iDRAC MAC"`},
 	{"a mistyped first host", "a,52:54:00\nb,M2", "1 !mac; 2 b M2", "no header"},
 }

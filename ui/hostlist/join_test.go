@@ -23,12 +23,12 @@ bond0,a,,,False,M2,"2001:db8::5/64,10.0.0.5/24"
 eno1,a,left,bond0,False,M1,
 eno2,a,,bond0,False,M2,
 mgmt,a,,,True,M3,10.9.0.5/24
-vlan7,a,,,False,,10.7.0.5/24`, "a [M2 M1] 10.0.0.5/24 2001:db8::5/64 10.9.0.5 M2 M1", `left out: "10.7.0.5/24"`},
+vlan7,a,,,False,,10.7.0.5/24`, "a [M2 M1] 10.0.0.5/24 2001:db8::5/64 10.9.0.5 M2 M1", `only one: "10.7.0.5/24"`},
 	{"NetBox's interfaces in JSON", `{"results": [{"name": "x", "device": {"name": "a"}, "lag": {"name": "b0"}, "mac_address": "M1"},
 		{"name": "x", "device": {"name": "b"}, "lag": null, "mac_address": "M3"},
 		{"name": "y", "device": {"name": "a"}, "lag": {"name": "b0"}, "mac_address": "M2"}]}`, "a [M1 M2] M1 M2; b [M3]", "lines 1, 3"},
 	{"a VLAN and a bridge before their bond", "device,name,lag,mac,ip\na,br0.7,,M1,10.7.0.5\na,br0,,M1,10.0.0.5\na,e2,b,M2,\na,e1,b,M1,",
-		"a [M1 M2] 10.0.0.5 M1 M2", `left out: "10.7.0.5"`},
+		"a [M1 M2] 10.0.0.5 M1 M2", `only one: "10.7.0.5"`},
 	{"a device that is a model", "name,device,mac\na,R640,M1\nb,R640,M2", "a [M1]; b [M2]", ""},
 	{"NetBox's devices", `[{"name": "a", "serial": "S", "primary_ip": {"address": "2001:db8::5/64"},
 		"primary_ip4": {"address": "10.0.0.5/24"}, "primary_ip6": {"address": "2001:db8::5/64"}}]`, "a [] 10.0.0.5/24 2001:db8::5/64", ""},
@@ -45,7 +45,7 @@ vlan7,a,,,False,,10.7.0.5/24`, "a [M2 M1] 10.0.0.5/24 2001:db8::5/64 10.9.0.5 M2
 		{"name": "br", "type": "bridge", "mac_address": "M1", "parents": ["b"], "links": [
 			{"ip_address": "2001:db8::5", "subnet": {"cidr": "2001:db8::/64"}},
 			{"ip_address": "10.0.0.5", "subnet": {"cidr": "10.0.0.0/24", "gateway_ip": "10.0.0.1"}}]}]}]`,
-		"a [M2 M1 M3] 10.0.0.5/24 10.0.0.1 2001:db8::5/64 M2 M1 M3=10.1.0.5", `left out: "10.7.0.5"`},
+		"a [M2 M1 M3] 10.0.0.5/24 10.0.0.1 2001:db8::5/64 M2 M1 M3=10.1.0.5", `only one: "10.7.0.5"`},
 	{"our CSV", "mac;Bond MACs;Other Addresses;DHCP Options\nM1 M2 M3;M1 M2;M3=10.1.0.5;dns@M3=none,option.224=text:a",
 		"[M1 M2 M3] M1 M2 M3=10.1.0.5 dns@M3=none option.224=text:a", ""},
 	{"our YAML", "- macs: [M1, M3]\n  other_addresses: {M3: 10.1.0.5}\n  dhcp_options: {hostname: a, option.224: 'text:a'}",

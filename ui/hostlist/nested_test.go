@@ -9,8 +9,8 @@ var nestedLists = []listCase{
 	{"roles by name", "compute:\n  a: {mac: M1}\nstorage:\n  b: {mac: M2}\n  c: {ip: 10.0.0.7}\nnetwork:\n- {name: d, mac: M3}", "2 a M1; 4 b M2; 5 c 10.0.0.7; 7 d M3", `"network"`},
 	{"roles under nodes", "nodes:\n  masters:\n  - {name: a, mac: M1}\n  workers:\n    b: {mac: M2}", "3 a M1; 5 b M2", "nodes.masters"},
 	{"racks", "racks:\n- name: r1\n  hosts:\n  - {name: a, mac: M1}\n- name: r2\n  servers: [{name: b, mac: M2}]", "4 a M1; 6 b M2", ""},
-	{"switches", "switches:\n- {name: sw, mac: M3}\nnodes:\n- {name: a, mac: M1}\nntp: {servers: [a, b]}", "4 a M1", `not read: "switches", "ntp"`},
-	{"a role without MACs", "masters:\n- {name: a, mac: M1}\nworkers:\n- {name: b}", "2 a M1", `not read: "workers"`},
+	{"switches", "switches:\n- {name: sw, mac: M3}\nnodes:\n- {name: a, mac: M1}\nntp: {servers: [a, b]}", "4 a M1", `sections were skipped: "switches", "ntp"`},
+	{"a role without MACs", "masters:\n- {name: a, mac: M1}\nworkers:\n- {name: b}", "2 a M1", `sections were skipped: "workers"`},
 	{"a broken host in a role", "workers:\n- {name: a, mac: M1}\n- name: \"b\n- {name: c, mac: M3}", "2 a M1; 3 !; 4 c M3", "line 3"},
 	{"a site with a name", "name: prod\ngpu:\n- {name: a, mac: M1}", "3 a M1", `"gpu"`},
 	{"roles of MACs", "masters: [M1]\nworkers: [M2]", "1 M1; 2 M2", `"workers"`},
@@ -20,7 +20,7 @@ var nestedLists = []listCase{
 	{"a pasted manifest", "apiVersion:\u00a0v1\nspec:\n  bootMACAddress:\u00a0M1", "", "non-breaking space"},
 	{"a card for management", "- name: a\n  nics: [{name: mgmt, mac: M2, ip: 10.9.0.1}, {mac: M1, ip: 10.0.0.5}]", "1 a M1 M2 10.0.0.5", "rename it to bmc"},
 	{"a bond", "- name: a\n  nics: [{name: IPMI1, mac: M3}, {mac: M1}, {name: bond0, ip: 10.0.0.5}]", "1 a M1 10.0.0.5", "(BMC)"},
-	{"presets", "presets:\n- {name: p, network: {eth0: {mac: M3}}}\nmachines:\n- {mac: M1}", "4 M1", `not read: "presets"`},
+	{"presets", "presets:\n- {name: p, network: {eth0: {mac: M3}}}\nmachines:\n- {mac: M1}", "4 M1", `sections were skipped: "presets"`},
 	{"numbered names", "host1: {mac: M1}\nhost2: {mac: M2}", "1 host1 M1; 2 host2 M2", ""},
 	{"parts of a host", "- name: a\n  uplinks: [{name: x, mac: M3}]\n  disks: [{name: sda, serial: S9}]", "1 a", `"uplinks.mac" contains MAC addresses`},
 
@@ -68,7 +68,7 @@ metadata:
 spec:
   bootMACAddress: M1
   bmc: {address: "idrac-virtualmedia://10.9.0.1/redfish/v1/Systems/1"}
-  rootDeviceHints: {serialNumber: S9}`, "6 a M1 rack=r7 redfish://10.9.0.1/redfish/v1/Systems/1", `not read: "Secret a-bmc"`},
+  rootDeviceHints: {serialNumber: S9}`, "6 a M1 rack=r7 redfish://10.9.0.1/redfish/v1/Systems/1", `sections were skipped: "Secret a-bmc"`},
 	{"a list of manifests", `{"apiVersion":"v1","kind":"List","metadata":{},"items":[{"apiVersion":"v1","kind":"Secret","metadata":{"name":"s"},"data":{"a":"b"}},
 		{"apiVersion":"x/v1","kind":"Host","metadata":{"name":"a"},"spec":{"bootMACAddress":"M1"}}]}`, "2 a M1", `"Secret s"`},
 	{"an unknown manifest", "apiVersion: x/v1\nkind: Box\nmetadata:\n  name: a\nspec:\n  wiring:\n    left: {mac: M1}", "", `"spec.wiring.left.mac"`},
@@ -99,13 +99,13 @@ spec:
       hosts:
         a: {ansible_host: 10.0.0.5, mac: M1}
         b: {mac: M2, rack: r7}
-        c: {ansible_host: 10.1.0.7, ip: 10.0.0.7, mac: M3}`, "7 b M2 rack=r7; 10 a M1 10.0.0.5; 12 c M3 10.0.0.7", `not read: "all.vars"`},
+        c: {ansible_host: 10.1.0.7, ip: 10.0.0.7, mac: M3}`, "7 b M2 rack=r7; 10 a M1 10.0.0.5; 12 c M3 10.0.0.7", `sections were skipped: "all.vars"`},
 	{"Ansible's JSON", `{"_meta":{"hostvars":{"a":{"mac":"M1","note":{"__ansible_unsafe":"{{ x }}"}}}},"web":{"hosts":["a"]}}`, "1 a M1 {{ x }}", `"web"`},
 	{"Ansible's INI", "[web]\na ansible_host=10.0.0.5 mac=M1", "", "ansible-inventory -i"},
 	{"Ansible's INI with names", "[web]\na\nb", "", "ansible-inventory -i"},
 	{"xCAT's stanzas", "# <xCAT data object stanza file>\n\na:\n    objtype=node\n    mac=M1", "", "tabdump mac"},
 	{"xCAT's table", "#node,interface,mac,comments,disable\n\"a\",,\"M1\",,", "2 a M1", ""},
-	{"no key that is known", `[{"id":"a","hw":"M1"}]`, "", `which of "id", "hw"`},
+	{"no key that is known", `[{"id":"a","hw":"M1"}]`, "", `map one of "id", "hw"`},
 
 	{"Kea's numbers", `{"Dhcp4":{"t1-percent":.5,"reservations":[{"hw-address":"M1"}]}}`, "1 M1", ""},
 	{"dhcpd's names", "host a { hardware ethernet M1; fixed-address a.example.org; }\nhost b { hardware ethernet M2; fixed-address 10.0.0.300; }", "1 a M1; 2 !fixed-address", "gets no IP address"},

@@ -23,9 +23,9 @@ type listCase struct {
 var lists = []listCase{
 	{"Excel", "\uFEFFhostname,mac,ip_address,netmask,labels\r\na,52-54-00-00-07-01,10.0.0.5,255.255.254.0,\"role=w,row=B\"\r\n", "2 a M1 10.0.0.5/23 role=w,row=B", ""},
 	{"EKS Anywhere", "hostname,bmc_ip,bmc_username,bmc_password,mac,nameservers,labels\na,10.9.0.1,root,hunter2,M1,10.0.0.2|10.0.0.3,type=cp|x=y\nb,10.9.0.2,hunter2,M2,,", "2 a M1 10.0.0.2 10.0.0.3 type=cp,x=y 10.9.0.1 root; 3 !labels", "only an admin"},
-	{"password in a URL", "mac,bmc\nM1,ipmi://root:hunter2@10.9.0.1", "2 M1 ipmi://10.9.0.1", "skipped"},
+	{"password in a URL", "mac,bmc\nM1,ipmi://root:hunter2@10.9.0.1", "2 M1 ipmi://10.9.0.1", "were ignored"},
 	{"NetBox", "Name,Rack,Position (U),Serial number,IP Address,Tags,Asset tag\na,R7,12.0,S1,10.0.0.5/24,\"gpu,Big Mem\",7", "2 a S1 10.0.0.5/24 asset-tag=7,big-mem=true,gpu=true,rack=R7,unit=12", ""},
-	{"delivery list", "Order: 17\nName;Anna\nPO;450000123456\n;;\n#;Service Tag;iDRAC MAC;NIC1 MAC;PXE MAC\n1;S1;M3;M1;M2", "6 M2 M1 S1 idrac-mac=M3", `"#" was left out`},
+	{"delivery list", "Order: 17\nName;Anna\nPO;450000123456\n;;\n#;Service Tag;iDRAC MAC;NIC1 MAC;PXE MAC\n1;S1;M3;M1;M2", "6 M2 M1 S1 idrac-mac=M3", `"#" was skipped`},
 	{"sep line", "sep=!\nname!mac\n# gone\na!M1\nname!mac\nb!M2", "4 a M1; 6 b M2", ""},
 	{"header in a comment", "# name and mac of each host\n# name\tmac\na\tM1\n#\tb\tM2", "3 a M1", ""},
 	{"Markdown", "| Name | MAC |\n|---|---|\n| a | M1 |", "3 a M1", ""},
@@ -42,7 +42,7 @@ var lists = []listCase{
 	{"quote closed by another row", "mac,note\nM1,\"open\nM2,19\"", `2 !note; 3 M2 19"`, "missing closing quote"},
 	{"unquoted separator", "mac,labels\nM1,a=b,c=d\nM2,,,", "2 !3; 3 M2", "quote any value"},
 	{"mangled cells", "mac;serial;ip\n5,254E+11\n1122334455\nM1;1.23457E+15\nM2;;192168100101\n#REF!;S1\nM3;12E4567;N/A", "2 !mac; 3 !mac; 4 !serial; 5 !ip; 6 !mac; 7 M3 12E4567", "001122334455"},
-	{"footer", "serial,qty\nS1,1\nTotal,1\nThank you for your order", "2 S1 qty=1", "line 4 was taken"},
+	{"footer", "serial,qty\nS1,1\nTotal,1\nThank you for your order", "2 S1 qty=1", "line 4 was skipped"},
 	{"comma in a password", "mac,password,note\nM1,a,hunter2,", "2 !4", "quote any value"},
 	{"masks", "mask,mac,ip\n255.0.255.0,M1,10.0.0.5\n16,M2,10.0.0.6/24\n/24,M3,10.0.0.7", "2 !mask; 3 !mask; 4 M3 10.0.0.7/24", "conflicts with"},
 
@@ -56,9 +56,9 @@ var lists = []listCase{
 	{"JSON lines", `{"mac":"M1"}` + "\n" + `{"mac":"M2"}`, "1 M1; 2 M2", ""},
 	{"a page of the API", `{"machines":[{"id":"m-1","name":"a","ids":{"macs":["M1"]}}],"next_cursor":"m-1"}`, "1 a M1", "other pages"},
 	{"MAAS", `[{"hostname":"a","boot_interface":{"name":"eth0","mac_address":"M1"},"zone":{"name":"z"},"tag_names":["gpu"]}]`, "1 a M1 gpu=true,zone=z", "boot_interface.name"},
-	{"broken JSON", "[\n{\"mac\": \"M1\" \"name\": \"a\"}]", "", "line 2, column 29: the JSON needs a comma"},
+	{"broken JSON", "[\n{\"mac\": \"M1\" \"name\": \"a\"}]", "", "line 2, column 29: invalid JSON: expected a comma"},
 
-	{"dnsmasq", "domain-needed\ndhcp-host = a,01-M1,M2,id:*,set:x,[::5],10.0.0.5,12h # c\ndhcp-host=M3,ignore\ndhcp-host=52:54:*:*:*:*,b\ndhcp-hots=M3", "2 a M1 M2 10.0.0.5; 4 !mac; 5 !", "line 3 was left out"},
+	{"dnsmasq", "domain-needed\ndhcp-host = a,01-M1,M2,id:*,set:x,[::5],10.0.0.5,12h # c\ndhcp-host=M3,ignore\ndhcp-host=52:54:*:*:*:*,b\ndhcp-hots=M3", "2 a M1 M2 10.0.0.5; 4 !mac; 5 !", "line 3 was skipped"},
 	{"dhcp-hostsfile", "M1,a\nM2,set:x,10.0.0.6,b", "1 a M1; 2 b M2 10.0.0.6", ""},
 	{"ISC", `option routers 10.9.9.9; option domain-name-servers ns.example.org, 10.0.0.2; include "more";
 		subnet 10.0.0.0 netmask 255.255.255.0 { option routers 10.0.0.1; }
@@ -82,7 +82,7 @@ var lists = []listCase{
 		<row r="4"><c r="B4"><v>5.25400000701E11</v></c><c s="1"><v>123</v></c><c t="str"><f>X1</f><v>r7</v></c></row>
 		<row><c r="C5"><v>77</v></c></row><row><c r="C6"><v>1.23456789012345E+18</v></c></row></sheetData>
 		<mergeCells><mergeCell ref="D4:D5"/></mergeCells>`), "4 M1 00123 rack=r7; 5 77 rack=r7; 6 !Serial", `only sheet "Hosts"`},
-	{"damaged xlsx", xlsx("<row>"), "", "damaged"},
+	{"damaged xlsx", xlsx("<row>"), "", "corrupt"},
 }
 
 func zipped(namesAndContents ...string) string {

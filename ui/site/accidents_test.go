@@ -26,7 +26,7 @@ func TestAKeyWithoutAValueIsRefused(t *testing.T) {
 		"machines:\n":                           "1:1: machines has no value; use machines: []",
 		`{"machines": null}`:                    "machines has no value",
 		"x-a: &a\nwebhooks: *a":                 "2:1: webhooks has no value",
-		"policy:\n  # approval_cap: 1":          "write policy: {}",
+		"policy:\n  # approval_cap: 1":          "use policy: {}",
 		"policy:\n  approval_cap:":              "2:3: approval_cap has no value",
 		"machines: [{name: a, protected}]":      "protected has no value",
 		"presets:\n- name: a\n  user_data: |\n": "3:3: user_data has no value",

@@ -45,17 +45,17 @@ func TestMistakesAreNamedWithTheirPlaces(t *testing.T) {
 		{"machines:\n  - name: a\n    name: b", `s.yaml:3:5: duplicate key "name"; also defined at s.yaml:2:5`},
 		{"machines:\n  - name: a\n  - name: A", `s.yaml:3:5: machine "a" is already declared at s.yaml:2:5`},
 		{"policy: {}\n---\npolicy: {}", "s.yaml:3:1: the policy is already declared at s.yaml:1:1"},
-		{"machines:\n  - serial: a", "s.yaml:2:5: this entry of machines needs the key name"},
-		{"machines:\n  -\n", "this item of machines is empty"},
+		{"machines:\n  - serial: a", "s.yaml:2:5: this machines entry is missing the required key name"},
+		{"machines:\n  -\n", "empty item in machines"},
 		{"machines:\n  - {name: a, protected: maybe}", "s.yaml:2:26: protected must be true or false"},
-		{"machines:\n  - {name: a, macs: x}", "s.yaml:2:21: macs takes a list"},
+		{"machines:\n  - {name: a, macs: x}", "s.yaml:2:21: macs must be a list"},
 		{"machines:\n  - {name: a, bmc_password: hunter2}", "s.yaml:2:29: bmc_password cannot be set inline"},
 		{"machines:\n  - {name: a, bmc_password: {hunter2}}", "s.yaml:2:30: unknown key; use"},
 		{"machines:\n  - {name: a, bmc_password: {value: hunter2}}", "s.yaml:2:30: unknown key; use"},
 		{"machines:\n  - {name: a, bmc_password: *hunter2}", "s.yaml:2:29: unknown YAML anchor"},
-		{"machines:\n  - {name: a, bmc_password: !hunter2 x}", "s.yaml:2:29: bmc_password has a tag"},
+		{"machines:\n  - {name: a, bmc_password: !hunter2 x}", "s.yaml:2:29: bmc_password has a YAML tag"},
 		{"machines:\n  - {name: a, bmc_password: {}}", "requires exactly one of file and env"},
-		{"machines:\n  - {name: a, labels: {rack:a07}}", "s.yaml:2:24: this entry of labels has no value"},
+		{"machines:\n  - {name: a, labels: {rack:a07}}", "s.yaml:2:24: this labels entry has no value"},
 		{"```yaml\nmachines: []\n```", "s.yaml:1:1: found a Markdown code fence"},
 		{"policy:\n  approval_cap:\u00a020\n  second_approver: cap", "s.yaml:2:16: the colon is followed by a non-breaking space"},
 		{"policy:\n  approval_cap:\u00a020", "s.yaml:2:3: this line contains a non-breaking space"},
@@ -202,7 +202,7 @@ func TestDifferencesShowNoSecrets(t *testing.T) {
 	got := Compare(Profile{Text: "a", Args: "hunter1", Answers: []Answer{{Name: "x", Text: "a\nhunter2\n"}}},
 		Profile{Text: "b", Script: "hunter3", Answers: []Answer{{Name: "x", Text: "a\nhunter4\n"}}})
 	want := []Difference{{"text", "a", "b"}, {"args", "(1 line)", ""}, {"script", "", "(1 line)"},
-		{"answers[0].text", "(2 lines)", "(2 lines, different from line 2 on)"}}
+		{"answers[0].text", "(2 lines)", "(2 lines, first difference on line 2)"}}
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Error(diff)
 	}

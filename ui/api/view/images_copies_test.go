@@ -29,9 +29,9 @@ func TestAnApprovedTaskSaysWhereItsImageIs(t *testing.T) {
 	}{
 		{node("n1", true, 9), node("n2", true, 9), types.PhaseQueued, "about to start"},
 		{node("n1", true, 9), node("n2", true, 3), types.PhaseQueued, "only n1 has a copy so far"},
-		{node("n1", false, 9), node("n2", true, 3), types.PhaseWaiting, "n1 (silent), n2 (3 of 9 chunks); start n1, or import the same file again: lpmos image import FILE --name big"},
+		{node("n1", false, 9), node("n2", true, 3), types.PhaseWaiting, "n1 (unreachable), n2 (3 of 9 chunks); start n1, or import the same file again: lpmos image import FILE --name big"},
 		{node("n1", false, 0), node("n2", true, 0), types.PhaseWaiting, "start n1, or import"},
-		{node("n1", true, 0), node("n2", true, 0), types.PhaseWaiting, "n2 (nothing); import"},
+		{node("n1", true, 0), node("n2", true, 0), types.PhaseWaiting, "n2 (no copy); import"},
 	} {
 		l := Presenter{Copies: &CopyFinder{View: func(f func(*fleet.State)) { f(fleet.NewState()) }, Status: func() roster.Status { return roster.Status{Members: []roster.Member{tc.n1, tc.n2}} }}}
 		got := l.FullTask(task, m)

@@ -84,7 +84,7 @@ func TestATaskShowsTheWaitBeforeAndAfterItsApproval(t *testing.T) {
 	l := Presenter{Copies: finderOf(t, siteNode{"n1", "dc1", "10.1.0.0/24", 6, false}, siteNode{"n2", "dc2", "10.2.0.0/24", 2, false})}
 	m := &fleet.Machine{Name: "web-1", TaskID: "t", RegionID: "dc2"}
 	for status, want := range map[wire.Status]string{
-		wire.StatusApproved:        "approved, waits until image big is copied to n2 (2 of 6 chunks so far)",
+		wire.StatusApproved:        "approved, waiting until image big is copied to n2 (2 of 6 chunks so far)",
 		wire.StatusPendingApproval: "(2 of 6 chunks so far) before you approve",
 	} {
 		task := &fleet.Task{ID: "t", Status: status, Consent: fleet.Consent{Plan: &wire.Plan{}}}

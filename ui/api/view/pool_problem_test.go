@@ -12,7 +12,7 @@ import (
 func TestAMemberSaysWhyItIsNotFree(t *testing.T) {
 	t.Parallel()
 	for want, change := range map[string]func(*fleet.Machine){
-		"cannot be powered on: wrong password": func(m *fleet.Machine) {
+		"cannot power on: wrong password": func(m *fleet.Machine) {
 			m.Power.State = fleet.PowerOff
 			m.Power.Problem = &fleet.PowerProblem{Kind: fleet.ProblemPassword, Text: "wrong password"}
 		},

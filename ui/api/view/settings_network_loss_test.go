@@ -16,7 +16,7 @@ func TestAReinstallNamesThePartsOfANetworkThatAreLost(t *testing.T) {
 		was, now *fleet.NetworkForm
 		want     string
 	}{
-		{&first, nil, "db has a bond, VLAN 10 and a static address; this gives DHCP"},
+		{&first, nil, "db has a bond, VLAN 10 and a static IP; this install configures DHCP"},
 		{&both, &first, "db has a bond of NICs 3+4, the IP address from label ip on NIC 3+4, MTU 9000 on NIC 3+4 and a route to 10.2.0.0/16, which this install does not configure"},
 		{&first, &both, ""},
 	} {

@@ -44,9 +44,9 @@ func TestWhichAddressesMayBeUsed(t *testing.T) {
 
 func TestAnAnswerIsNeitherFollowedNorQuoted(t *testing.T) {
 	for says, answer := range map[string]http.HandlerFunc{
-		"status 302": func(w http.ResponseWriter, r *http.Request) { http.Redirect(w, r, "/private", http.StatusFound) },
-		"status 403": func(w http.ResponseWriter, _ *http.Request) { http.Error(w, "private", http.StatusForbidden) },
-		"too large":  func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write(make([]byte, maxAnswer+1)) },
+		"HTTP 302":  func(w http.ResponseWriter, r *http.Request) { http.Redirect(w, r, "/private", http.StatusFound) },
+		"HTTP 403":  func(w http.ResponseWriter, _ *http.Request) { http.Error(w, "private", http.StatusForbidden) },
+		"too large": func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write(make([]byte, maxAnswer+1)) },
 	} {
 		server := httptest.NewServer(answer)
 		_, err := Discover(t.Context(), people.SSO{Issuer: server.URL}, "", time.Now)
