@@ -40,8 +40,8 @@ func files(t testing.TB, dir string) map[string]string {
 func TestADirectoryOfAnotherVersionIsNotTouched(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct{ format, says string }{
-		{"3", "made by a newer lpmos (format 3); upgrade this node"},
-		{"1", "older than any release (format 1): take a backup with it"},
+		{"3", "created by a newer version of lpmos (format 3); upgrade this node"},
+		{"1", "pre-release lpmos (format 1); create a backup with that version"},
 	} {
 		t.Run("format "+c.format, func(t *testing.T) {
 			dir := t.TempDir()

@@ -51,7 +51,7 @@ func TestASurvivorGoesOnAlone(t *testing.T) {
 	if err := n.Close(); err != nil {
 		t.Fatal(err)
 	}
-	if err := survivor(t, cfg.Dir).Recover("ann", "again"); err == nil || !strings.Contains(err.Error(), "already a cluster of its own") {
+	if err := survivor(t, cfg.Dir).Recover("ann", "again"); err == nil || !strings.Contains(err.Error(), "already a single-node cluster") {
 		t.Errorf("the second time it says %v", err)
 	}
 }

@@ -215,11 +215,11 @@ func TestRestoreTouchesNothingThatIsThere(t *testing.T) {
 	defer release()
 	for _, tc := range []struct{ what, dir, says string }{
 		{"a cluster of three", clusterDir(t, map[string]string{"n2": "127.0.0.1:2", "n3": "127.0.0.1:3"}).Dir,
-			"belongs to node n1 in a cluster of 3: restoring here would split that cluster in two. Remove the node from its cluster first (lpmos node remove n1, on another node)"},
-		{"a node alone", one.Dir, "already belongs to node lonely: move it away, or restore into another directory"},
+			"belongs to node n1 in a 3-node cluster, so restoring here would split that cluster. Remove the node first (run lpmos node remove n1 on another node)"},
+		{"a node alone", one.Dir, "already belongs to node lonely; move the directory aside, or restore into another directory"},
 		{"a running node", running.Dir, "data directory is in use by process"},
 		{"another restore", busy, "data directory is in use by process"},
-		{"a damaged log", broken.Dir, "which cannot be read"},
+		{"a damaged log", broken.Dir, "unreadable Raft log"},
 		{"somebody's papers", strange, "is not a node's data directory"},
 	} {
 		before := files(t, filepath.Dir(tc.dir))

@@ -257,8 +257,8 @@ func TestAPartialPartitionNamesTheConnection(t *testing.T) {
 		fault func(*consensustest.Network)
 		want  string
 	}{
-		"no route to the leader": {func(w *consensustest.Network) { w.Cut("n1", "n3") }, "n1 leads the cluster, but this node cannot connect to it at 127."},
-		"a closed port":          {func(w *consensustest.Network) { w.Block("n3") }, "n1 leads the cluster, but cannot connect to this node at 127."},
+		"no route to the leader": {func(w *consensustest.Network) { w.Cut("n1", "n3") }, "This node cannot connect to the leader, n1, at 127."},
+		"a closed port":          {func(w *consensustest.Network) { w.Block("n3") }, "The leader, n1, cannot connect to this node at 127."},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -150,8 +150,8 @@ func TestADirectoryThatIsPutBackLosesNothing(t *testing.T) {
 		w.revert(n3, old.dir)
 		w.start(n2)
 		w.start(n3)
-		w.says(n3, "put back from an older copy", "cannot reach n1")
-		w.says(n2, "put back from an older copy", "cannot reach n1", "lpmos recover")
+		w.says(n3, "restored from an older copy", "cannot reach n1")
+		w.says(n2, "restored from an older copy", "cannot reach n1", "lpmos recover")
 		w.start(n1)
 		w.allHave("p91")
 	})
@@ -198,13 +198,13 @@ func TestANodeThatIsStartedTwiceStops(t *testing.T) {
 		w.start(twin)
 		defer w.stop(twin)
 		w.until("the copy stops", func() bool { return len(twin.node.Load().Failed()) > 0 })
-		if err := <-twin.node.Load().Failed(); !errors.Is(err, consensus.ErrDuplicate) || !strings.Contains(err.Error(), "n3 already runs at "+n3.address) {
+		if err := <-twin.node.Load().Failed(); !errors.Is(err, consensus.ErrDuplicate) || !strings.Contains(err.Error(), "n3 is already running at "+n3.address) {
 			w.t.Errorf("the copy says: %v", err)
 		}
 		// The copy stops at the first member that tells it to, so the other one may never hear from it.
 		w.until("the member that stopped the copy says so", func() bool {
 			statuses := fmt.Sprint(n1.node.Load().Status(), n2.node.Load().Status())
-			return strings.Contains(statuses, "a copy of its data directory was started at "+twin.address)
+			return strings.Contains(statuses, "started from a copy of its data directory at "+twin.address)
 		})
 		w.write(n3, "after")
 		w.allHave("after")
@@ -291,7 +291,7 @@ func TestTheOnlyVoterDoesNotSpreadAnOldCopy(t *testing.T) {
 		w.kill(n1)
 		w.revert(n1, old.dir)
 		w.start(n1)
-		w.says(n1, "put back from an older copy", "lpmos recover")
+		w.says(n1, "restored from an older copy", "lpmos recover")
 		time.Sleep(5 * time.Second)
 		w.stop(n2)
 		w.start(n2)

@@ -41,7 +41,7 @@ func TestBatchTitlesAndSummaries(t *testing.T) {
 	for want, b := range map[string]Batch{
 		"Erase of a, 1 machine: 1 erasing": {Items: one, Steps: []Step{StepInstall}, Erase: wire.EraseClear},
 		"Install, 1 machine: 1 installing": {Items: []BatchItem{{}}, Steps: []Step{StepInstall}, Roll: &Roll{Turns: []Turn{down}}},
-		"Install, 2 machines: 1 waiting for a turn, 1 left out": {
+		"Install, 2 machines: 1 queued, 1 skipped": {
 			Items: two, Steps: []Step{StepInstall, StepLeftOut}, Roll: &Roll{Turns: []Turn{waiting, waiting}}},
 		"Erase, 2 machines erased in 5 s, slowest b": {
 			Items: two, Steps: []Step{StepErased, StepErased}, Erase: wire.EraseClear,

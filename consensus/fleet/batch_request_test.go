@@ -18,9 +18,9 @@ func TestBatchRequestsAreValidated(t *testing.T) {
 		reason string
 		change func(*CreateBatch)
 	}{
-		{"a new batch needs", func(b *CreateBatch) { b.ID = "" }},
-		{"a new batch needs", func(b *CreateBatch) { b.ID = "old" }},
-		{"a new task needs", func(b *CreateBatch) { b.Plans[0].TaskID = "old-0" }},
+		{"unique batch ID", func(b *CreateBatch) { b.ID = "" }},
+		{"unique batch ID", func(b *CreateBatch) { b.ID = "old" }},
+		{"unique task ID", func(b *CreateBatch) { b.Plans[0].TaskID = "old-0" }},
 		{"no route", func(b *CreateBatch) { b.Plans[0].Problem = "no route" }},
 		{"you confirmed 2", func(b *CreateBatch) { b.Plans[0].Disks, b.Confirm = 2, 2 }},
 		{"changed since the review;", func(b *CreateBatch) { b.Plans[0].PlanHash = "other" }},
@@ -32,8 +32,8 @@ func TestBatchRequestsAreValidated(t *testing.T) {
 		{"7 days", func(b *CreateBatch) { b.Roll.Life = MaxRollLife + 1 }},
 		{"24 hours", func(b *CreateBatch) { b.Roll.Patience = 0 }},
 		{"24 hours", func(b *CreateBatch) { b.Roll.Patience = 25 * time.Hour }},
-		{"an erase cannot roll", func(b *CreateBatch) { b.Settings = Settings{Erase: wire.EraseClear} }},
-		{"before its turn", func(*CreateBatch) { r.must(LeaveAgent{SessionHash: "s0"}) }},
+		{"an erase cannot run as a rollout", func(b *CreateBatch) { b.Settings = Settings{Erase: wire.EraseClear} }},
+		{"in advance for the rollout", func(*CreateBatch) { r.must(LeaveAgent{SessionHash: "s0"}) }},
 	} {
 		b := r.reviewed("b", 1)
 		b.Roll = &RollPlan{AtATime: 1, Life: time.Hour, Patience: time.Minute}
@@ -83,7 +83,7 @@ func TestALaterDecisionAffectsOnlyTheWaitingMembers(t *testing.T) {
 	r.must(approve(reviewed[0], b.Plans[1]))
 	r.wantAuditArgs("batch.approved", audit.Args{"disks": 1, "needs_second": false})
 	wantSame(t, "records of new tasks", len(r.auditOfKind("task.created")), 2)
-	r.answers(firstAdmin, approve(reviewed[0]), "not waiting for an approval")
+	r.answers(firstAdmin, approve(reviewed[0]), "not waiting for approval")
 	r.must(DecideBatch{ID: "b", Action: BatchReject})
 	r.wantSummary("3 machines: 1 installing, 1 cancelled, 1 left out")
 	r.refused(Conflict, DecideBatch{ID: "b", Action: BatchReject})

@@ -188,7 +188,7 @@ func TestEveryStopOfARolloutCanBeFixedOrSkipped(t *testing.T) {
 		t.Run(name+"/skip", func(t *testing.T) {
 			r, b := stopped(t)
 			reason := (&RollStop{Cause: test.cause}).Reason()
-			if records := fmt.Sprint(r.s.Audit(10)); reason == "" || strings.Count(records, ": "+reason+"; no further") != 1 {
+			if records := fmt.Sprint(r.s.Audit(10)); reason == "" || strings.Count(records, ": "+reason+"; no more") != 1 {
 				t.Errorf("want one stop with %q in %s", reason, records)
 			}
 			r.runPrinted(b.SkipCommand(), 0)

@@ -171,7 +171,7 @@ func TestTheLargestBatchIsOneSmallCommand(t *testing.T) {
 	r := rackRig(t, MaxBatch)
 	b := r.reviewed("b", MaxBatch)
 	r.must(b)
-	r.wantSummary("1000 machines: 1000 waiting for a second person")
+	r.wantSummary("1000 machines: 1000 waiting for a second approver")
 	if raw, _ := (Command{Body: b}).Encode(); len(raw) > 1<<18 || len(r.events) != 3*MaxBatch+2 {
 		t.Errorf("%d bytes and %d events", len(raw), len(r.events))
 	}

@@ -253,7 +253,7 @@ func TestNoApprovalErasesTheStorageOfAProtectedMachine(t *testing.T) {
 		CreateBatch{ID: "b", Settings: settings, Confirm: 1, Plans: []BatchPlan{{MachineID: "m0", TaskID: "t", PlanHash: install.Hash()}}},
 		AskBoot{ID: "b1", MachineID: "m0", Profile: "d-i", Token: "tok", Disk: lun.Serial, Approve: &Decision{PlanHash: plan.Hash()}},
 	} {
-		if refusal := r.refused(Conflict, b); !strings.Contains(refusal.Message, "also a disk of machine") {
+		if refusal := r.refused(Conflict, b); !strings.Contains(refusal.Message, "shared with protected machine") {
 			t.Errorf("%T: %v", b, refusal)
 		}
 	}

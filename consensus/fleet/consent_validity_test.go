@@ -44,9 +44,9 @@ func TestAnInstallStartsOnlyWithItsOwnApprovalAndBoot(t *testing.T) {
 		reason string
 		change func(*Task, *Machine)
 	}{
-		{"waits for its turn", func(task *Task, _ *Machine) { task.WaitsForTurn = true }},
-		{"not the one that was approved", func(task *Task, _ *Machine) { task.Approval.PlanHash = "other" }},
-		{"not the one that was approved", func(task *Task, _ *Machine) { task.Approval = nil }},
+		{"queued in the rollout", func(task *Task, _ *Machine) { task.WaitsForTurn = true }},
+		{"does not match the approved plan", func(task *Task, _ *Machine) { task.Approval.PlanHash = "other" }},
+		{"does not match the approved plan", func(task *Task, _ *Machine) { task.Approval = nil }},
 		{"not approved", func(task *Task, _ *Machine) { task.Status = wire.StatusInstalling }},
 		{"another boot", func(_ *Task, m *Machine) { m.SessionHash = "" }},
 	} {
@@ -65,7 +65,7 @@ func TestOnlyTheSameDecisionCanBeRepeated(t *testing.T) {
 	r.refused(Conflict, DecideTask{TaskID: "t1", Approved: true, PlanHash: "other"})
 	r.answers(firstAdmin, DecideTask{TaskID: "t1", PlanHash: same.PlanHash, Restart: true}, "nothing to approve or reject")
 	same.Restart = true
-	r.answers(firstAdmin, same, "already approved, without a restart")
+	r.answers(firstAdmin, same, "already approved without a reboot")
 
 	r = reinstalling(t)
 	same.PlanHash = r.task("t1").PlanHash
@@ -163,7 +163,7 @@ func TestAnApprovalAtCreationNeedsAPlan(t *testing.T) {
 	b.Approve = &Decision{PlanHash: "other"}
 	r.answers(firstAdmin, b, "not running the agent")
 	b.Restart = true
-	r.answers(firstAdmin, b, "has changed since you saw it")
+	r.answers(firstAdmin, b, "changed since you reviewed it")
 }
 
 func TestAReviewDoesNotStopARunningInstall(t *testing.T) {

@@ -238,7 +238,7 @@ func (b *eraseBench) falsehood(e *EraseCertificate) string {
 }
 
 func namesAWayOn(reason string) bool {
-	ways := []string{"retry", "destroy", "--command overwrite", "use method clear", "choose another command", "unlock"}
+	ways := []string{"retry", "destroy", "--command overwrite", "use method clear", "change or omit the erase command", "unlock"}
 	return slices.ContainsFunc(ways, func(way string) bool { return strings.Contains(reason, way) })
 }
 
@@ -333,7 +333,7 @@ func TestTheCertificateSaysWhichCommandRan(t *testing.T) {
 	if e.Result != ResultPartial || !strings.Contains(strings.Join(e.NotReached, ""), "hidden sectors of FAKE1") {
 		t.Errorf("the certificate is %s, with %q", e.Result, e.NotReached)
 	}
-	if text := task.DiskText(task.DiskErasures()[0]); task.Resumed != 1 || !strings.Contains(text, "did not carry out sanitize_block") {
+	if text := task.DiskText(task.DiskErasures()[0]); task.Resumed != 1 || !strings.Contains(text, "failed to run sanitize_block") {
 		t.Errorf("after %d restarts the task says %q", task.Resumed, text)
 	}
 	if each := b.machine("m1").Erased.Each; each[0].Method != wire.EraseClear {

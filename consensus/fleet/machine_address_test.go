@@ -50,7 +50,7 @@ func TestAPersonGivesAMachineAnAddress(t *testing.T) {
 		t.Errorf("what was taken back is still there: %v, %v", m.Assigned, m.Addresses)
 	}
 	take := AssignAddress{MachineID: "m2", MAC: mac2, Address: "10.0.0.21"}
-	if err := r.refused(Conflict, take); !strings.Contains(err.Message, "was unassigned from machine ser1, which may use it until 14:00 UTC") {
+	if err := r.refused(Conflict, take); !strings.Contains(err.Message, "was unassigned from machine ser1, which may still use it until 14:00 UTC") {
 		t.Error(err)
 	}
 	r.refused(Conflict, AssignAddress{MachineID: "m2", MAC: mac2, Address: "10.0.0.20"})
@@ -105,19 +105,19 @@ func TestWhichAddressesCannotBeGiven(t *testing.T) {
 		code Code
 		says string
 	}{
-		{"to nobody", AssignAddress{MachineID: "m9", Address: "10.0.0.20"}, NotFound, "there is no machine m9"},
-		{"to another's card", AssignAddress{MachineID: "m1", MAC: mac2, Address: "10.0.0.20"}, Invalid, "has no card " + mac2},
+		{"to nobody", AssignAddress{MachineID: "m9", Address: "10.0.0.20"}, NotFound, "machine m9 not found"},
+		{"to another's card", AssignAddress{MachineID: "m1", MAC: mac2, Address: "10.0.0.20"}, Invalid, "has no NIC " + mac2},
 		{"a word", AssignAddress{MachineID: "m1", Address: "ten"}, Invalid, `"ten" is not an IPv4 address`},
 		{"of IPv6", AssignAddress{MachineID: "m1", Address: "::ffff:10.0.0.20"}, Invalid, "is not an IPv4 address"},
 		{"written in another way", AssignAddress{MachineID: "m1", Address: "10.0.0.020"}, Invalid, "is not an IPv4 address"},
-		{"of no network", AssignAddress{MachineID: "m1", Address: "10.9.0.20"}, Invalid, "10.9.0.20 is not in a network where nodes lease addresses (10.0.0.0/24)"},
+		{"of no network", AssignAddress{MachineID: "m1", Address: "10.9.0.20"}, Invalid, "10.9.0.20 is not in a subnet where LPMOS serves DHCP (10.0.0.0/24)"},
 		{"the network", AssignAddress{MachineID: "m1", Address: "10.0.0.0"}, Invalid, "network or broadcast address"},
 		{"everybody", AssignAddress{MachineID: "m1", Address: "10.0.0.255"}, Invalid, "network or broadcast address"},
 		{"a node's", AssignAddress{MachineID: "m1", Address: "10.0.0.1"}, Conflict, "10.0.0.1 belongs to node first"},
-		{"out of the pool", AssignAddress{MachineID: "m1", Address: "10.0.0.150"}, Conflict, "may be leased to another machine from the range 10.0.0.100-10.0.0.199"},
+		{"out of the pool", AssignAddress{MachineID: "m1", Address: "10.0.0.150"}, Conflict, "range 10.0.0.100-10.0.0.199 and may be leased to another machine"},
 		{"that another keeps", AssignAddress{MachineID: "m1", Address: "10.0.0.120"}, Conflict, "10.0.0.120 belongs to machine ser2"},
 		{"that another was given", AssignAddress{MachineID: "m1", Address: "10.0.0.30"}, Conflict, "10.0.0.30 belongs to machine ser2"},
-		{"that another card was given", AssignAddress{MachineID: "m2", MAC: "52:54:00:00:00:03", Address: "10.0.0.30"}, Conflict, "is assigned to another card of the machine, " + mac2},
+		{"that another card was given", AssignAddress{MachineID: "m2", MAC: "52:54:00:00:00:03", Address: "10.0.0.30"}, Conflict, "is assigned to another NIC on this machine (" + mac2},
 	} {
 		r := assignRig(t)
 		r.must(AssignAddress{MachineID: "m2", MAC: mac2, Address: "10.0.0.30"})
@@ -127,7 +127,7 @@ func TestWhichAddressesCannotBeGiven(t *testing.T) {
 	}
 	r := newRig(t)
 	r.must(report("boot-1"))
-	if err := r.refused(Conflict, AssignAddress{MachineID: "m1", Address: "10.0.0.20"}); !strings.Contains(err.Message, "no node leases addresses") {
+	if err := r.refused(Conflict, AssignAddress{MachineID: "m1", Address: "10.0.0.20"}); !strings.Contains(err.Message, "requires a node in dhcp mode") {
 		t.Error(err)
 	}
 }

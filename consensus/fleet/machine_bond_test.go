@@ -89,14 +89,14 @@ func TestBadBondsAndAddressesAreRefused(t *testing.T) {
 	r := bondRig(t, Level)
 	r.edit(MachineEdit{NewID: "other", MACs: []string{nextCard}, Address: new("10.9.0.9")})
 	for want, e := range map[string]MachineEdit{
-		"needs a second MAC":     {BondMACs: new(bondPort1)},
-		"listed twice":           {BondMACs: new(bothPorts + ";" + bondPort1 + "," + loneNIC)},
-		"has no NIC":             {BondMACs: new(bondPort1 + " " + nextCard)},
-		"a bond has one address": {OtherAddresses: map[string]string{bondPort2: "10.9.0.7"}},
-		"has the main address":   {OtherAddresses: map[string]string{bondPort1: "10.9.0.7"}},
-		"if the two are a bond":  {OtherAddresses: map[string]string{loneNIC: leasedAddress}},
-		"belongs to machine":     {OtherAddresses: map[string]string{loneNIC: "10.9.0.9"}},
-		"not a host's IPv4":      {OtherAddresses: map[string]string{loneNIC: "::1"}},
+		"needs a second MAC":      {BondMACs: new(bondPort1)},
+		"listed twice":            {BondMACs: new(bothPorts + ";" + bondPort1 + "," + loneNIC)},
+		"has no NIC":              {BondMACs: new(bondPort1 + " " + nextCard)},
+		"only one IP address":     {OtherAddresses: map[string]string{bondPort2: "10.9.0.7"}},
+		"has the primary address": {OtherAddresses: map[string]string{bondPort1: "10.9.0.7"}},
+		"if the NICs are bonded":  {OtherAddresses: map[string]string{loneNIC: leasedAddress}},
+		"belongs to machine":      {OtherAddresses: map[string]string{loneNIC: "10.9.0.9"}},
+		"invalid IPv4 host":       {OtherAddresses: map[string]string{loneNIC: "::1"}},
 	} {
 		e.MachineID = "kvm"
 		if got := r.s.PlanEdit(e, r.at).Refusal; got == nil || !strings.Contains(got.Message, want) {

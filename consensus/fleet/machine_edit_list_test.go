@@ -81,8 +81,8 @@ func TestARefusedRowRefusesThoseThatCountOnIt(t *testing.T) {
 	r := listRig(t, LevelConsent, 4)
 	list := []MachineEdit{listRow(0, "", 11), listRow(1, "n2", 20), listRow(2, "not a name", 12), listRow(3, "", 20), listRow(4, "n4", 30)}
 	for row, result := range r.putList(list, 2, func() {}) {
-		want := []string{"n1 keeps the address 10.0.0.11, because it waits in turn for machine n2", "n2 keeps the name n2, because its own row is refused",
-			"not a host name", "an earlier row of the list has the same address", "<nil>"}[row]
+		want := []string{"n1 still has the address 10.0.0.11 because its change depends on machine n2", "n2 still has the name n2 because its row was rejected",
+			"invalid hostname", "an earlier row has the same address", "<nil>"}[row]
 		if got := fmt.Sprint(result.Refusal); !strings.Contains(got, want) {
 			t.Errorf("row %d: got %s, want %s", row, got, want)
 		}

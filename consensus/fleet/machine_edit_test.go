@@ -87,16 +87,16 @@ func TestEditsThatAreRefused(t *testing.T) {
 		"is called web-2":          {Name: "WEB-2", MACs: other},
 		"not to ser1":              {MACs: []string{mac1, mac2}},
 		"reported serial":          {MACs: []string{mac1}, Serial: "X"},
-		"reported no card":         {MachineID: "m1", MACs: other},
-		"give a MAC or a serial":   {Name: "web-3", Serial: "Default string"},
+		"did not report NIC":       {MachineID: "m1", MACs: other},
+		"number is required":       {Name: "web-3", Serial: "Default string"},
 		"as in db-01":              {Name: "db_01", MACs: other},
 		"belongs to machine web-2": {MACs: other, Address: new("10.0.0.2")},
 		"belongs to machine ser1":  {MACs: other, Address: new("10.0.0.1")},
-		"not a host's":             {MACs: other, Address: new("10.0.0.3/33")},
+		"invalid IPv4 host":        {MACs: other, Address: new("10.0.0.3/33")},
 		"broadcast":                {MACs: other, Address: new("10.0.0.255/24")},
 		"U+001B":                   {MACs: other, Note: new("\x1b[2J")},
 		"name of a label":          {MACs: other, Labels: map[string]string{"a=b": "c"}},
-		"without user or password": {MACs: other, BMC: new("https://root:secret@bmc.example")},
+		"username or password":     {MACs: other, BMC: new("https://root:secret@bmc.example")},
 	} {
 		e.NewID = "d3"
 		if got := r.tryEdit(e).Refusal; got == nil || !strings.Contains(got.Message, want) || got.Field == "" || len(r.events) > 0 {

@@ -86,7 +86,7 @@ func TestAnInstallGoesFirstAndEndsIt(t *testing.T) {
 	r.bootsAt(BootEveryTime)
 
 	r.must(create("t2"), reportOf(func(inv *wire.Inventory) { inv.Version = wire.InventoryVersion }))
-	if said := strings.Join(finding.WordedPlan(r.task("t2").Plan).Warnings, "\n"); !strings.Contains(said, "boots profile live every time; that ends") {
+	if said := strings.Join(finding.WordedPlan(r.task("t2").Plan).Warnings, "\n"); !strings.Contains(said, "boot profile live every time; this setting is cleared") {
 		t.Errorf("the plan warns: %s", said)
 	}
 	r.install("t2")

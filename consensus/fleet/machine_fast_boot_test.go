@@ -247,7 +247,7 @@ func TestAModelThatHangsIsRemembered(t *testing.T) {
 	r.must(fastReport("boot-3"), create("t2"))
 	r.install("t2")
 	r.must(late, taskOf("late", late), updated, taskOf("updated", updated))
-	if p := finding.WordedPlan(r.task("late").Plan); p.FastBoot != nil || !strings.Contains(plain.JSON(p.Notes), "(Dell R640 with firmware 2.1), on machine web1; to try again: lpmos machine resolve web1") {
+	if p := finding.WordedPlan(r.task("late").Plan); p.FastBoot != nil || !strings.Contains(plain.JSON(p.Notes), "web1, which is the same model (Dell R640 with firmware 2.1); to try again, run lpmos machine resolve web1") {
 		t.Errorf("its sibling's notes are %q", p.Notes)
 	}
 	if r.task("updated").Plan.FastBoot == nil {

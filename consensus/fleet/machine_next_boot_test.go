@@ -95,13 +95,13 @@ func TestAWishToBootIsRefused(t *testing.T) {
 		{"for a machine nobody knows", nil, func(*rig) AskBoot { b := ask("rescue"); b.MachineID = "m9"; return b }, NotFound, "no machine m9"},
 		{"for a profile nobody knows", nil, func(*rig) AskBoot { return ask("nonsense") }, NotFound, "there are: agent, memtest, rescue, d-i"},
 		{"beside a task", func(r *rig) { r.must(create("t1")) }, func(*rig) AskBoot { return ask("rescue") }, Conflict, "open task t1"},
-		{"beside another wish", func(r *rig) { r.must(ask("memtest")) }, func(*rig) AskBoot { b := ask("rescue"); b.ID = "b2"; return b }, Conflict, "already due to boot profile memtest"},
+		{"beside another wish", func(r *rig) { r.must(ask("memtest")) }, func(*rig) AskBoot { b := ask("rescue"); b.ID = "b2"; return b }, Conflict, "already scheduled to boot profile memtest"},
 		{"with an open question", func(r *rig) { _, _ = r.do(seen("m2", uuid2, "SER2", mac1)) }, func(*rig) AskBoot { return ask("rescue") }, Conflict, "id conflict"},
-		{"without an id", nil, func(*rig) AskBoot { b := ask("rescue"); b.ID = ""; return b }, Invalid, "new id"},
+		{"without an id", nil, func(*rig) AskBoot { b := ask("rescue"); b.ID = ""; return b }, Invalid, "unique"},
 		{"with a token in use", func(r *rig) { r.must(ask("rescue"), TakeBoot{MAC: mac1, ID: "b1"}) }, func(*rig) AskBoot { return ask("rescue") }, Invalid, "new token"},
-		{"of a profile that was another", nil, func(*rig) AskBoot { b := ask("rescue"); b.Digest = "x"; return b }, Precondition, "changed since you saw it"},
-		{"that erases, without a word", nil, func(*rig) AskBoot { return ask("d-i") }, Precondition, "say which plan is approved"},
-		{"that erases, of a plan that is not true", nil, func(r *rig) AskBoot { b := r.askErase("ann"); b.Approve.PlanHash = "x"; return b }, Precondition, "the plan of the boot of machine ser1 into profile d-i has changed since you saw it"},
+		{"of a profile that was another", nil, func(*rig) AskBoot { b := ask("rescue"); b.Digest = "x"; return b }, Precondition, "changed since you reviewed it"},
+		{"that erases, without a word", nil, func(*rig) AskBoot { return ask("d-i") }, Precondition, "approved plan is required"},
+		{"that erases, of a plan that is not true", nil, func(r *rig) AskBoot { b := r.askErase("ann"); b.Approve.PlanHash = "x"; return b }, Precondition, "the plan for the boot of machine ser1 into profile d-i changed since you reviewed it"},
 		{"that erases, without the disk's serial", nil, func(r *rig) AskBoot { b := r.askErase("ann"); b.Approve.ConfirmSerial = "SK-B"; return b }, Invalid, "confirm_serial"},
 		{"that erases, of a disk that is not there", nil, func(r *rig) AskBoot { b := r.askErase("ann"); b.Disk = "DISK-Z"; return b }, Invalid, "no disk of this machine"},
 		{"that erases, of a protected machine", func(r *rig) { r.must(ProtectMachine{MachineID: "m1", Protected: true}) }, func(r *rig) AskBoot { return r.askErase("ann") }, Conflict, "protected"},
@@ -319,7 +319,7 @@ func TestAMachineWhoseDiskNobodyHasSeenBootsIt(t *testing.T) {
 	rescue.ID, rescue.Token = "b2", "tok2"
 	r.at = r.at.Add(answerLife)
 	r.must(rescue, TakeBoot{MAC: mac1, ID: "b2"})
-	if d := r.bootsAt(BootLocal); !strings.Contains(d.Reason, "profile d-i was booted to install it") {
+	if d := r.bootsAt(BootLocal); !strings.Contains(d.Reason, "profile d-i was used to install the OS") {
 		t.Error(d.Reason)
 	}
 }
@@ -332,7 +332,7 @@ func TestTheAgentIsBootedForALook(t *testing.T) {
 	look := ask("agent")
 	look.ID, look.Token = "b2", "tok2"
 	r.must(look)
-	if d := r.bootsAt(BootAgent); d.Reason != "ann asked for a new hardware report" {
+	if d := r.bootsAt(BootAgent); d.Reason != "ann requested a hardware rescan" {
 		t.Error(d.Reason)
 	}
 	r.must(report("boot-3", withDebian(sda())))

@@ -47,7 +47,7 @@ func TestAnInstallThatWroteNothingLeavesTheDiskBooting(t *testing.T) {
 	}
 	r := installingOver(t)
 	r.must(whole("boot-2"))
-	if last := r.task("t1").Logs; !strings.Contains(last[len(last)-1].Text, "is unchanged: the install had not begun") {
+	if last := r.task("t1").Logs; !strings.Contains(last[len(last)-1].Text, "is unchanged: the install had not started") {
 		t.Errorf("the task says %v", last)
 	}
 }

@@ -37,7 +37,7 @@ func TestATicketLetsOneAgentOfItsMachineIn(t *testing.T) {
 	refuses("is for machine", withTicket(rackReport(3, sda()), "c", "m1", "new"))
 	r.must(withTicket(own, "d", "m1", "new"), withTicket(own, "d", "m1", "new")) // an answer may be lost
 	r.reloadSnapshot()
-	refuses("has been used", withTicket(own, "e", "m1", "new"))
+	refuses("already used", withTicket(own, "e", "m1", "new"))
 	r.must(ticket("m1", "late"))
 	r.at = r.at.Add(2 * time.Hour)
 	refuses("expired", withTicket(own, "f", "m1", "late"))

@@ -52,22 +52,22 @@ func TestTheRulesAboutPeople(t *testing.T) {
 	}{
 		{"a user", func(*rig) Body { return user("eve", people.Viewer) }, "", ""},
 		{"a user without a password", func(*rig) Body { return PutUser{ID: "u-eve", Name: "eve", Role: people.Admin} }, "", ""},
-		{"a user without id", func(*rig) Body { return PutUser{Name: "eve", Role: people.Admin} }, Invalid, "new id"},
-		{"a user with an id of another", func(*rig) Body { return PutUser{ID: "u-ann", Name: "eve", Role: people.Admin} }, Invalid, "new id"},
+		{"a user without id", func(*rig) Body { return PutUser{Name: "eve", Role: people.Admin} }, Invalid, "unique"},
+		{"a user with an id of another", func(*rig) Body { return PutUser{ID: "u-ann", Name: "eve", Role: people.Admin} }, Invalid, "unique"},
 		{"a user with a name of another", func(*rig) Body { return named("ANN") }, Conflict, "user ann already"},
-		{"a user without name", func(*rig) Body { return named("") }, Invalid, "not a valid user name"},
-		{"a user with a space", func(*rig) Body { return named("ann b") }, Invalid, "not a valid user name"},
-		{"a user with a letter that looks like another", func(*rig) Body { return named("аnn") }, Invalid, "not a valid user name"},
-		{"a user with a long name", func(*rig) Body { return named(long) }, Invalid, "not a valid user name"},
-		{"a user who begins with a dash", func(*rig) Body { return named("-f") }, Invalid, "not a valid user name"},
-		{"a user called like the socket", func(*rig) Body { return named("Local") }, Invalid, "not a valid user name"},
-		{"a user with a made-up role", func(*rig) Body { return user("eve", "king") }, Invalid, "not a role"},
+		{"a user without name", func(*rig) Body { return named("") }, Invalid, "invalid username"},
+		{"a user with a space", func(*rig) Body { return named("ann b") }, Invalid, "invalid username"},
+		{"a user with a letter that looks like another", func(*rig) Body { return named("аnn") }, Invalid, "invalid username"},
+		{"a user with a long name", func(*rig) Body { return named(long) }, Invalid, "invalid username"},
+		{"a user who begins with a dash", func(*rig) Body { return named("-f") }, Invalid, "invalid username"},
+		{"a user called like the socket", func(*rig) Body { return named("Local") }, Invalid, "invalid username"},
+		{"a user with a made-up role", func(*rig) Body { return user("eve", "king") }, Invalid, "invalid role"},
 		{"a user with a password that is not hashed", func(*rig) Body {
 			return PutUser{ID: "u-eve", Name: "eve", Role: people.Viewer, PasswordHash: "correct horse"}
 		}, Invalid, "PHC"},
 
 		{"another role", func(*rig) Body { return ChangeUser{ID: "u-vic", Role: ptr(people.Operator)} }, "", ""},
-		{"a made-up role", func(*rig) Body { return ChangeUser{ID: "u-vic", Role: ptr(people.Role("king"))} }, Invalid, "not a role"},
+		{"a made-up role", func(*rig) Body { return ChangeUser{ID: "u-vic", Role: ptr(people.Role("king"))} }, Invalid, "invalid role"},
 		{"a plain password", func(*rig) Body { return ChangeUser{ID: "u-vic", PasswordHash: ptr(people.Secret("hunter2"))} }, Invalid, "PHC"},
 		{"nothing of a user", func(*rig) Body { return ChangeUser{ID: "u-vic"} }, "", ""},
 		{"a user nobody knows", func(*rig) Body { return ChangeUser{ID: "u-nobody"} }, NotFound, "no user u-nobody"},
@@ -94,7 +94,7 @@ func TestTheRulesAboutPeople(t *testing.T) {
 			b.Checked = people.HashSecret(string(phc))
 			r.must(ChangeUser{ID: "u-vic", PasswordHash: ptr(phc + "x")})
 			return b
-		}, Conflict, "has just changed"},
+		}, Conflict, "was just changed"},
 		{"a session of nobody", func(*rig) Body { return session("", "new") }, NotFound, "no user"},
 		{"a session of a user who is disabled", func(r *rig) Body {
 			r.must(ChangeUser{ID: "u-vic", Disabled: ptr(true)})
@@ -113,14 +113,14 @@ func TestTheRulesAboutPeople(t *testing.T) {
 		{"no session ended", func(*rig) Body { return EndSession{SecretHash: people.HashSecret("x")} }, "", ""},
 
 		{"a token", func(r *rig) Body { return r.apiToken("new", "", people.Admin) }, "", ""},
-		{"a token that may more than its user", func(r *rig) Body { return r.apiToken("new", "u-vic", people.Operator) }, Invalid, "cannot have a higher one"},
+		{"a token that may more than its user", func(r *rig) Body { return r.apiToken("new", "u-vic", people.Operator) }, Invalid, "cannot have a higher role"},
 		{"a token of nobody there is", func(r *rig) Body { return r.apiToken("new", "u-nobody", people.Viewer) }, NotFound, "no user"},
 		{"a token of a user who is disabled", func(r *rig) Body {
 			r.must(ChangeUser{ID: "u-vic", Disabled: ptr(true)})
 			return r.apiToken("new", "u-vic", people.Viewer)
 		}, Conflict, "disabled"},
-		{"a token with a made-up role", func(r *rig) Body { return r.apiToken("new", "", "king") }, Invalid, "not a role"},
-		{"a token without a name", func(r *rig) Body { b := r.apiToken("new", "", people.Viewer); b.Name = ""; return b }, Invalid, "needs a name"},
+		{"a token with a made-up role", func(r *rig) Body { return r.apiToken("new", "", "king") }, Invalid, "invalid role"},
+		{"a token without a name", func(r *rig) Body { b := r.apiToken("new", "", people.Viewer); b.Name = ""; return b }, Invalid, "name is required"},
 		{"a token with an escape in its name", func(r *rig) Body { b := r.apiToken("new", "", people.Viewer); b.Name = "ci\x1b[2K"; return b }, Invalid, "printable"},
 		{"a token with a space at its end", func(r *rig) Body { b := r.apiToken("new", "", people.Viewer); b.Name = "ci "; return b }, Invalid, "trailing spaces"},
 		{"a token with the name of another", func(r *rig) Body { b := r.apiToken("new", "", people.Viewer); b.Name = "ci"; return b }, Conflict, "API token \"ci\" already exists (k-ci)"},
@@ -135,9 +135,9 @@ func TestTheRulesAboutPeople(t *testing.T) {
 			b.SecretHash = people.HashSecret("ci")
 			return b
 		}, Invalid, "a new secret"},
-		{"a token with the id of another", func(r *rig) Body { b := r.apiToken("new", "", people.Viewer); b.ID = "k-ci"; return b }, Invalid, "new id"},
+		{"a token with the id of another", func(r *rig) Body { b := r.apiToken("new", "", people.Viewer); b.ID = "k-ci"; return b }, Invalid, "unique"},
 		{"a token deleted", func(*rig) Body { return DeleteAPIToken{ID: "k-ci"} }, "", ""},
-		{"no token deleted", func(*rig) Body { return DeleteAPIToken{ID: "k-x"} }, NotFound, "no API token"},
+		{"no token deleted", func(*rig) Body { return DeleteAPIToken{ID: "k-x"} }, NotFound, "API token k-x not found"},
 
 		{"a login link", func(r *rig) Body { return r.loginCode("new", "u-vic", "") }, "", ""},
 		{"a login link for nobody with a role", func(r *rig) Body { return r.loginCode("new", "", people.Viewer) }, "", ""},
@@ -149,7 +149,7 @@ func TestTheRulesAboutPeople(t *testing.T) {
 			return r.loginCode("new", "u-vic", "")
 		}, Conflict, "disabled"},
 		{"a setup code where there are users", func(r *rig) Body { return r.setupCode("new") }, Conflict, "already has users"},
-		{"a code of another kind", func(r *rig) Body { b := r.loginCode("new", "u-vic", ""); b.Kind = "back door"; return b }, Invalid, "not a kind"},
+		{"a code of another kind", func(r *rig) Body { b := r.loginCode("new", "u-vic", ""); b.Kind = "back door"; return b }, Invalid, "invalid code kind"},
 		{"a code for two days", func(r *rig) Body {
 			b := r.loginCode("new", "u-vic", "")
 			b.ExpiresAt = r.at.AddDate(0, 0, 2)

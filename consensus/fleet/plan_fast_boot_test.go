@@ -50,8 +50,8 @@ func TestAnApprovalBindsTheRestart(t *testing.T) {
 		t.Fatalf("after a BMC was added, the task is %s with %+v", got.Status, got.Plan)
 	}
 	withBMC, _ := r.s.MakePlan(r.machine("m1"), r.task("t1").Spec, r.s.Image("debian-12"))
-	if withBMC.Hash() == shown.Hash() || !strings.Contains(plain.JSON(withBMC.Notes), "5 minutes, it is restarted once through its BMC") ||
-		!strings.Contains(plain.JSON(shown.Notes), "somebody has to restart it") {
+	if withBMC.Hash() == shown.Hash() || !strings.Contains(plain.JSON(withBMC.Notes), "5 minutes, it is hard reset once through its BMC") ||
+		!strings.Contains(plain.JSON(shown.Notes), "reboot it manually") {
 		t.Errorf("without a BMC the notes are %q, and with one %q", shown.Notes, withBMC.Notes)
 	}
 	r.endFastInstall("t1")
@@ -76,7 +76,7 @@ func TestOnlyTheProbedNetworksOfItsOwnNodeReachAMachine(t *testing.T) {
 		r.must(fastImage(), fastReport("boot-2"), createWith("t1", Settings{FastBoot: true, NetworkConfig: c.network}))
 		p := finding.WordedPlan(r.task("t1").Plan)
 		note, _ := finding.FastBootNote(p)
-		if p.FastBoot == nil || p.RestartIfSilent != c.resets || strings.Contains(note, "no node can ask") == c.resets {
+		if p.FastBoot == nil || p.RestartIfSilent != c.resets || strings.Contains(note, "no node can probe") == c.resets {
 			t.Errorf("%s: reset is %v, and the review says %q", name, p.RestartIfSilent, note)
 		}
 	}

@@ -50,7 +50,7 @@ func TestOldAgentsAndOldNodesGetThePlanThatTheyKnow(t *testing.T) {
 	}
 	b.Inventory.Version = 1
 	waiting := plannedAt(t, Level, img, b).task("t1")
-	if waiting.PlanHash != released.task("t1").PlanHash || !strings.Contains(said(waiting.Plan), "volumes keep their size") {
+	if waiting.PlanHash != released.task("t1").PlanHash || !strings.Contains(said(waiting.Plan), "volumes will not be expanded") {
 		t.Errorf("a waiting agent of the last release gets %s", plain.JSON(waiting.Plan))
 	}
 }

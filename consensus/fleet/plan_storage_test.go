@@ -120,7 +120,7 @@ func wantLayout(t *testing.T, p wire.Plan, err error, want, warns string) {
 
 func TestAnImageThatCannotDoItIsRefusedBeforeAnyMachineHasReported(t *testing.T) {
 	t.Parallel()
-	const says = "it has no mdadm; make it ready with lpmos image prepare debian-12 --mirror"
+	const says = "it has no mdadm; prepare it with lpmos image prepare debian-12 --mirror"
 	put := readyImage()
 	put.Image.Facts.MirrorReady, put.Image.Facts.NoMirror = false, "it has no mdadm"
 	r := newRig(t)

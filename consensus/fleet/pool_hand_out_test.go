@@ -17,7 +17,7 @@ func TestOnlyAnIdleUnusedMemberIsAllocated(t *testing.T) {
 		reason string
 		change func(*Machine)
 	}{
-		"unapproved":     {"admin's approval", func(m *Machine) { m.Membership.Approval = nil }},
+		"unapproved":     {"admin approval", func(m *Machine) { m.Membership.Approval = nil }},
 		"protected":      {"protected", func(m *Machine) { m.Protected = true }},
 		"out of service": {"out of service", func(m *Machine) { m.OutOfService = "fan" }},
 		"ID conflict":    {"id conflict", func(m *Machine) { m.IDConflict = "a twin" }},
@@ -56,8 +56,8 @@ func TestAllocationRequestsAreValidated(t *testing.T) {
 		{"allocate 1 to", func(b *Allocate) { b.Count = MaxBatch + 1 }},
 		{"are for", func(b *Allocate) { b.Purpose = "" }},
 		{"are for", func(b *Allocate) { b.Purpose = strings.Repeat("x", maxRecordText+1) }},
-		{"an id and a key", func(b *Allocate) { b.ID = "" }},
-		{"an id and a key", func(b *Allocate) { b.Key = "" }},
+		{"an ID and a key", func(b *Allocate) { b.ID = "" }},
+		{"an ID and a key", func(b *Allocate) { b.Key = "" }},
 		{"has passed", func(b *Allocate) { b.Until = r.at }},
 		{"at most", func(b *Allocate) { b.Until = r.at.Add(MaxAllocation + time.Hour) }},
 		{"not in group", func(b *Allocate) { b.Group = "blue" }},
@@ -87,7 +87,7 @@ func TestAnAllocationRepeatsOnlyForItsKeyAndHolder(t *testing.T) {
 	again.Key = "other"
 	r.ask(redToken, Conflict, again)
 	r.must(PutCluster{Cluster{ID: "c"}}, RaiseEpoch{Reason: "restored"})
-	r.answers(redToken, allocation("a3", time.Time{}), "may have changed hands")
+	r.answers(redToken, allocation("a3", time.Time{}), "may have been reallocated")
 	r.answers(blueToken, create("t1"), "is held by group red")
 }
 
@@ -133,7 +133,7 @@ func TestHoldersAreUsersByIDAndGroupsByName(t *testing.T) {
 func TestOperatorsUseOnlyUnpooledMachinesAndTheirOwn(t *testing.T) {
 	t.Parallel()
 	for state, reason := range map[PoolState]string{
-		PoolListed: "", PoolFree: "you do not hold it", PoolHeld: "is held by", PoolReturning: "you do not hold it",
+		PoolListed: "", PoolFree: "not allocated to you", PoolHeld: "is allocated to", PoolReturning: "not allocated to you",
 	} {
 		r := memberIn(t, state)
 		r.must(create("t1"))
@@ -142,9 +142,9 @@ func TestOperatorsUseOnlyUnpooledMachinesAndTheirOwn(t *testing.T) {
 	r := newPoolRig(t)
 	r.must(create("t0"), CancelTask{TaskID: "t0"})
 	r.handOut(time.Time{})
-	r.answers(redToken, RetryTask{TaskID: "t0"}, "somebody else had its machine")
+	r.answers(redToken, RetryTask{TaskID: "t0"}, "previous holder")
 	r.must(create("t1"), ReturnMachine{MachineID: "m1"}, DeleteMachinePool{"lab"})
-	r.answers(blueToken, DeleteTask{TaskID: "t1"}, "somebody else had its machine")
+	r.answers(blueToken, DeleteTask{TaskID: "t1"}, "previous holder")
 	wantReason(t, "admin", r.s.checkTaskUse(r.task("t1"), actingAs(firstAdmin)), "")
 }
 
@@ -187,7 +187,7 @@ func TestARefusalSaysIfTheHolderWasRemoved(t *testing.T) {
 	r := memberIn(t, PoolHeld)
 	r.must(user("eve", people.Admin))
 	for id, reason := range map[string]string{
-		"gone": "held by the removed user eve", people.LocalName: "held by eve", r.s.UserByName("eve").ID: "held by eve",
+		"gone": "allocated to deleted user eve", people.LocalName: "allocated to eve", r.s.UserByName("eve").ID: "allocated to eve",
 	} {
 		r.machine("m1").Allocation().Holder = Holder{Name: "eve", UserID: id}
 		r.answers(blueToken, create("t1"), reason)
@@ -220,8 +220,8 @@ func TestAnExpiredAllocationIsRescuedOnlyWithIntactDisks(t *testing.T) {
 	}{
 		{"", func(m *Machine, _ *Task) { m.Erased = &Erased{} }}, // before the allocation
 		{"", func(m *Machine, _ *Task) { m.Unfinished = true }},  // by the holder's own install
-		{"no longer intact", func(m *Machine, _ *Task) { m.Unfinished, m.HalfErased = true, true }},
-		{"no longer intact", func(_ *Machine, task *Task) { task.Status = wire.StatusInstalling }},
+		{"erasing has already started", func(m *Machine, _ *Task) { m.Unfinished, m.HalfErased = true, true }},
+		{"erasing has already started", func(_ *Machine, task *Task) { task.Status = wire.StatusInstalling }},
 		{"nothing to extend", func(m *Machine, _ *Task) { m.Membership.Allocation = nil }},
 	} {
 		r := newPoolRig(t)

@@ -87,7 +87,7 @@ func TestASnapshotWithAnInconsistentPoolIsRefused(t *testing.T) {
 		r.reloadSnapshot()
 		r.machine("m1").Membership = in
 		_, err := Restore(bytes.NewReader(snapshotOf(t, r.s)))
-		wantError(t, err, "no member of it")
+		wantError(t, err, "not a member")
 	}
 	memberIn(t, PoolFree).reloadSnapshot()
 }

@@ -82,7 +82,7 @@ func TestOnlyARemovedUsersMachinePointsToReassign(t *testing.T) {
 		b.Holder.UserID = userID
 		r.ask(firstAdmin, "", b)
 		err := r.s.CheckUse(r.machine("m1"), Command{}.AskedBy(redToken))
-		if err == nil || strings.Contains(err.Error(), "removed user") != want {
+		if err == nil || strings.Contains(err.Error(), "deleted user") != want {
 			t.Errorf("holder %q: got %v, want a refusal that names a removed user: %v", userID, err, want)
 		}
 	}

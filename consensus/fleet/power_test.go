@@ -150,7 +150,7 @@ func TestABatchDoesNotWaitForAMachineThatCannotBeStarted(t *testing.T) {
 	r.failPower(ProblemSetup)
 	r.wantSummary("1 machine: 1 failed")
 	r.must(PutBMCNetwork{Network: bmcNet})
-	r.wantSummary("1 machine: 1 yet to netboot")
+	r.wantSummary("1 machine: 1 waiting for network boot")
 }
 
 func TestANewAddressDropsPinAndPassword(t *testing.T) {

@@ -31,7 +31,7 @@ func TestMachinesWithSecureBootBootWhatIsSigned(t *testing.T) {
 		{"a kernel that nobody has signed", linux(), "no signature on linux of profile own"},
 		{"quotes that GRUB changes", withArgs, "the character ' on the kernel's command line"},
 		{"a signed program", program, ""},
-		{"a program for BIOS", bios, "no program for UEFI"},
+		{"a program for BIOS", bios, "no UEFI program"},
 		{"a script", Profile{Name: "own", Kind: ProfileScript, Script: "#!ipxe\nshell\n"}, "an iPXE script"},
 	} {
 		r := reported(t)
@@ -64,7 +64,7 @@ func TestLoadersThatPeopleBring(t *testing.T) {
 		"end in .efi":       func(p *Profile) { p.Files[1].Name = "autoexec.ipxe" },
 		"16777216 at most":  func(p *Profile) { p.Files[1].SizeBytes = maxLoader + 1 },
 		"add that file too": func(p *Profile) { p.Files = p.Files[:1] },
-		"erase nothing":     func(p *Profile) { p.Erases = true },
+		"or erase disks":    func(p *Profile) { p.Erases = true },
 		"has no script":     func(p *Profile) { p.Script = "#!ipxe\n" },
 	} {
 		bad := good

@@ -18,7 +18,7 @@ func TestAProfileUsesTheMachinesRecord(t *testing.T) {
 		"{{address}} {{static_address}}/{{prefix}}":       "10.0.0.200 10.0.0.5/24",
 		"{{netmask}} {{gateway}} {{dns}} {{dns2}}":        "255.255.255.0 10.0.0.1 10.0.0.53,10.0.0.54 10.0.0.54",
 		"{{label:rack-unit}} {{labels.rack-unit}} {{dns}": "12 {{labels.rack-unit}} {{dns}",
-		"{{gateway6}}":    "record has no such value",
+		"{{gateway6}}":    "not set in the machine record",
 		"{{label:owner}}": "only letters, digits",
 	} {
 		p.Answers[0].Text = text

@@ -41,14 +41,14 @@ func TestBracesOfOthersStay(t *testing.T) {
 		}
 	}
 	for text, want := range map[string]string{
-		"a\nb {{nmae}}":   `line 2, column 3: {{nmae}}: there is no such variable; there are address, answers, disk, `,
+		"a\nb {{nmae}}":   `line 2, column 3: {{nmae}}: unknown variable; valid variables are address, answers, disk, `,
 		"{{Name}}":        `write {{"{{"}}Name}}`,
-		"{{host-name}}":   "there is no such variable",
+		"{{host-name}}":   "unknown variable",
 		"x {{name":        "line 1, column 3: {{name is not closed by }}",
 		"{{name} {{mac}}": "{{name is not closed by }}",
 		"{{file:x}}":      `the profile has no file "x"`,
 		"{{tree:}}":       `the profile has no file ""`,
-		"{{fiel:linux}}":  "there is no such variable",
+		"{{fiel:linux}}":  "unknown variable",
 	} {
 		p.Answers[0].Text = text
 		if err := CheckProfile(p); err == nil || !strings.Contains(err.Error(), want) {
@@ -78,15 +78,15 @@ func TestKernelLines(t *testing.T) {
 	for args, want := range map[string]string{
 		"a\nboot":                "character '\\n' at 2",
 		"a=ä":                    "character 'ä' at 3",
-		"a=${net0/mac}":          "iPXE would replace",
+		"a=${net0/mac}":          "iPXE would expand",
 		"a ; chain http://x":     `treats ";"`,
 		`x="a || b"`:             `treats "||"`,
 		"a && b":                 `treats "&&"`,
 		"a #b":                   `treats "#b"`,
-		`a "b c`:                 "the quote at 3 is not closed",
+		`a "b c`:                 "unclosed quote at position 3",
 		`x="a  b"`:               "several spaces",
-		"lpmos.node=https://1.2": "may not be set here",
-		`"lpmos.node=x"`:         "may not be set here",
+		"lpmos.node=https://1.2": "reserved for LPMOS",
+		`"lpmos.node=x"`:         "reserved for LPMOS",
 	} {
 		if got, err := KernelLine(args); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: %q, %v", args, got, err)

@@ -59,7 +59,7 @@ func checkPlanned(t interface{ Fatalf(string, ...any) }, events []Event, err err
 	for _, e := range events {
 		said += plain.JSON(e)
 	}
-	if strings.Contains(said, "while its plan was made") || strings.Contains(said, "report this fault") {
+	if strings.Contains(said, "while its plan was being created") || strings.Contains(said, "report this bug") {
 		t.Fatalf("the rule did not get the plan that it asked for: %s", said)
 	}
 }

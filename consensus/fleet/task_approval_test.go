@@ -451,7 +451,7 @@ func TestTheSecondWordIsAnAdmins(t *testing.T) {
 	}
 	r.must(r.approveAs("t000", "boss"))
 	err := r.refused(Conflict, r.approveAs("t000", "op"))
-	if !strings.Contains(err.Message, "an admin has to approve task t000 too, and op is not one") {
+	if !strings.Contains(err.Message, "task t000 must come from an admin, and op is not") {
 		t.Errorf("it says %q", err.Message)
 	}
 	r.must(r.approveAs("t000", "local"))
@@ -475,7 +475,7 @@ func TestASecondWordIsAnotherPersonsAndNoProgram(t *testing.T) {
 		{"a program, then another admin", token(oli), ann, ""},
 		{"one under two names", ann, Origin{Name: "anna", ActorID: "u-ann", ActorRole: people.Admin}, "has already approved task t000"},
 		{"two of one name", ann, Origin{Name: "ann", ActorID: "u-ann2", ActorRole: people.Admin}, ""},
-		{"an admin, then an operator", ann, oli, "an admin has to approve task t000 too, and oli is not one"},
+		{"an admin, then an operator", ann, oli, "task t000 must come from an admin, and oli is not"},
 		{"an operator's token, then the operator", token(oli), oli, "token of oli has already approved task t000"},
 		{"an operator, then the operator's token", oli, token(oli), "oli has already approved task t000"},
 		{"an admin, then the admin's token", ann, token(ann), "ann has already approved task t000"},

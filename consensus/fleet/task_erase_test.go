@@ -128,7 +128,7 @@ func TestAnEraseFromARestoredBackupGetsNoNewGrant(t *testing.T) {
 	r.must(r.start("e1"), RaiseEpoch{Reason: "restored"})
 	r.refused(Conflict, r.start("e1"))
 	r.must(currentReport("boot-1", usedDisks()...))
-	r.wantLogged("e1", "the cluster has started a new epoch")
+	r.wantLogged("e1", "the cluster started a new epoch, which cancels")
 }
 
 func TestAnEraseIsCompleteOnlyAsPlanned(t *testing.T) {
@@ -201,10 +201,10 @@ func TestAnEraseDoesNotGoOnBeyondItsApproval(t *testing.T) {
 		meanwhile Body
 		disks     []wire.Disk
 	}{
-		"disk DATA is missing":     {ServeBoot{MAC: mac1}, []wire.Disk{sda(), plainDisk("NEW")}},
-		"its hardware has changed": {ServeBoot{MAC: mac1}, append(usedDisks(), plainDisk("NEW"))},
-		"it has been protected":    {ProtectMachine{MachineID: "m1", Protected: true}, usedDisks()},
-		"out of service":           {outOfService("fan"), usedDisks()},
+		"disk DATA is missing": {ServeBoot{MAC: mac1}, []wire.Disk{sda(), plainDisk("NEW")}},
+		"the hardware changed": {ServeBoot{MAC: mac1}, append(usedDisks(), plainDisk("NEW"))},
+		"is now protected":     {ProtectMachine{MachineID: "m1", Protected: true}, usedDisks()},
+		"out of service":       {outOfService("fan"), usedDisks()},
 	} {
 		r := erasing(t)
 		r.must(c.meanwhile, currentReport("boot-2", c.disks...))

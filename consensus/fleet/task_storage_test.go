@@ -146,12 +146,12 @@ func TestAnApprovalCoversEveryDiskOfALayout(t *testing.T) {
 	wantError(t, r.refused(Invalid, approval), "the data on disk D would be lost")
 	approval.ConfirmSerial = Confirm(r.task("t1").Plan)
 	r.must(approval)
-	if log := plain.JSON(r.task("t1").Logs); !strings.Contains(log, "erase A (480 GB), B (480 GB), C (4 TB), D (4 TB) and write debian-12, and empty 1 other disk") {
+	if log := plain.JSON(r.task("t1").Logs); !strings.Contains(log, "erase A (480 GB), B (480 GB), C (4 TB), D (4 TB) and write debian-12, and erase 1 other disk") {
 		t.Errorf("the log is %s", log)
 	}
 
 	r.must(CancelTask{TaskID: "t1"}, createWith("t2", Settings{Mirror: true, Disk: "A,B"}))
-	wantError(t, r.refused(Conflict, r.approve("t2")), "it erases 2 disks, and the approval has to give that number")
+	wantError(t, r.refused(Conflict, r.approve("t2")), "erases 2 disks, and the approval must confirm that number")
 	r.installWith("t2")
 	if disks := r.s.Evidence("m1")[0].Disks; !slices.Equal(disks, []string{"A", "B"}) {
 		t.Errorf("the evidence names %v", disks)
@@ -227,23 +227,23 @@ func TestAReinstallKeepsData(t *testing.T) {
 		"by any rule":            {was: raid10, now: Settings{Disk: "smallest"}, want: keptSrv},
 		"from erase-others":      {was: raid10, now: Settings{EraseOthers: wire.EraseQuick}, want: keptSrv},
 		"from a name":            {was: raid10, now: Settings{Disk: "A,C"}, want: "!holds data set srv, which is kept"},
-		"not if told to erase":   {was: raid10, now: Settings{OldData: EraseData}, want: "A+B srv=C+D+E+F", warns: "erases the data of an earlier install (srv) on disks C, D, E and F; to keep it, use --old-data keep"},
+		"not if told to erase":   {was: raid10, now: Settings{OldData: EraseData}, want: "A+B srv=C+D+E+F", warns: "erases data from an earlier install (srv) on disks C, D, E and F; to keep it, use --old-data keep"},
 		"a half is replaced":     {was: raid10, serials: "A", change: swapped, now: Settings{Disk: "smallest"}, want: "B+newA kept srv=C+D+E+F"},
 		"a member is missing":    {was: raid10, serials: "D", change: swapped, want: "A+B kept srv=C+E+F", warns: "only 3 of its 4 disks"},
 		"one of each pair":       {was: raid10, serials: "DE", change: swapped, want: "A+B kept srv=C+F", warns: "only 2 of its 4 disks"},
-		"both of a pair":         {was: raid10, serials: "EF", change: swapped, want: "!only 2 of its 4 disks are there"},
-		"RAID 0 lacks one":       {was: `{"raid":"0","mount":"/srv"}`, serials: "F", change: swapped, want: "!only 3 of its 4 disks are there"},
-		"LVM lacks one":          {was: `{"volumes":[{"mount":"/srv"}]}`, serials: "F", change: swapped, want: "!only 3 of its 4 disks are there"},
-		"all are new":            {was: raid10, serials: "CDEF", change: swapped, want: "A+B srv=newC+newD+newE+newF", warns: "made anew and empty"},
-		"all hold other things":  {was: raid10, serials: "CDEF", change: stranger, want: "!C: it is kept, because it is on record"},
-		"another machine's disk": {was: raid10, serials: "F", change: foreign, want: "!different sets of that name"},
-		"another level":          {was: raid10, now: Settings{Data: dataOf(t, `{"raid":"6","mount":"/srv"}`)}, want: "!it is RAID 10 with ext4 at /srv, and the settings say RAID 6"},
+		"both of a pair":         {was: raid10, serials: "EF", change: swapped, want: "!disks are present (2 of 4)"},
+		"RAID 0 lacks one":       {was: `{"raid":"0","mount":"/srv"}`, serials: "F", change: swapped, want: "!disks are present (3 of 4)"},
+		"LVM lacks one":          {was: `{"volumes":[{"mount":"/srv"}]}`, serials: "F", change: swapped, want: "!disks are present (3 of 4)"},
+		"all are new":            {was: raid10, serials: "CDEF", change: swapped, want: "A+B srv=newC+newD+newE+newF", warns: "recreated empty"},
+		"all hold other things":  {was: raid10, serials: "CDEF", change: stranger, want: "!C: it is preserved because it is recorded"},
+		"another machine's disk": {was: raid10, serials: "F", change: foreign, want: "!different data sets with the same name"},
+		"another level":          {was: raid10, now: Settings{Data: dataOf(t, `{"raid":"6","mount":"/srv"}`)}, want: "!layout is RAID 10 with ext4 at /srv, but the settings specify RAID 6"},
 		"another file system":    {was: raid10, now: Settings{Data: dataOf(t, `{"raid":"10","filesystem":"xfs","mount":"/srv"}`)}, want: "!the settings say RAID 10 with xfs"},
 		"another count":          {was: raid10, now: Settings{Data: dataOf(t, `{"raid":"10","count":6,"mount":"/srv"}`)}, want: "!the count is 6"},
 		"no RAID":                {was: raid10, now: Settings{Data: dataOf(t, `{"mount":"/srv"}`)}, want: "!disk C holds md"},
 		"another mount point":    {was: raid10, now: Settings{Data: dataOf(t, `{"raid":"10","mount":"/data"}`)}, want: "!holds data set srv, which is kept"},
 		"single disks":           {was: each, want: keptEach},
-		"one of those is new":    {was: each, serials: "D", change: swapped, want: "A+B kept disk1=C disk2=newD kept disk3=E kept disk4=F", warns: "disk2 of the earlier install is not found"},
+		"one of those is new":    {was: each, serials: "D", change: swapped, want: "A+B kept disk1=C disk2=newD kept disk3=E kept disk4=F", warns: "disk2 from the earlier install was not found"},
 		"some are not described": {was: each, now: Settings{Data: dataOf(t, `{"count":2,"mount":"/disk{n}"}`)}, want: keptEach},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -263,7 +263,7 @@ func TestARuleDoesNotCompleteAMirrorWithADiskThatHoldsData(t *testing.T) {
 		others []wire.Disk
 		want   string
 	}{
-		"none is blank":  {Settings{}, []wire.Disk{disk("X", 480, inUse), disk("Y", 480, inUse)}, "!X: it holds data; name both disks"},
+		"none is blank":  {Settings{}, []wire.Disk{disk("X", 480, inUse), disk("Y", 480, inUse)}, "!X: it contains data; to use it, specify both disks"},
 		"a blank one":    {Settings{}, []wire.Disk{disk("X", 480, inUse), disk("Y", 960)}, "A+Y"},
 		"A is named":     {Settings{Disk: "A"}, []wire.Disk{disk("X", 480, inUse), disk("Y", 960)}, "A+Y"},
 		"both are named": {Settings{Disk: "A,X"}, []wire.Disk{disk("X", 480, inUse)}, "A+X"},
@@ -312,7 +312,7 @@ func TestAMirrorThatItsSystemHasMadeIsNotPlannedInAdvance(t *testing.T) {
 	t.Parallel()
 	r, disks := runningWith(t, Settings{Mirror: true}, fourDisks())
 	r.machine("m1").Installed.Storage.Planned.Mirror.BySystem = true
-	if why := r.s.NotInAdvance(r.machine("m1")); !strings.Contains(why, "has partitioned the disks") {
+	if why := r.s.NotInAdvance(r.machine("m1")); !strings.Contains(why, "repartitioned the mirrored disks") {
 		t.Errorf("before a report: %q", why)
 	}
 	r.must(currentReport("boot-1", disks...))
@@ -332,11 +332,11 @@ func TestAnInstallOnAMachineWithOldStorage(t *testing.T) {
 		"plain, by name":           {Settings{Disk: "B"}, false, "!add --mirror to use both", ""},
 		"plain, without a record":  {Settings{}, true, "!would keep half of the old mirror", ""},
 		"plain, with erase-others": {Settings{EraseOthers: wire.EraseQuick, OldData: KeepData}, false, "A kept srv=C+D -B", ""},
-		"beside the old mirror":    {Settings{Mirror: true, Disk: "hdd"}, false, "C+D", "the mirror of an earlier install stays on disks A and B"},
+		"beside the old mirror":    {Settings{Mirror: true, Disk: "hdd"}, false, "C+D", "a mirror from an earlier install remains on disks A and B"},
 		"across the old mirror":    {Settings{Mirror: true, Disk: "A,C"}, false, "!disk B of machine web1 would keep half", ""},
 		"data is not touched":      {Settings{Mirror: true}, false, "A+B", ""},
 		"data is erased":           {Settings{Mirror: true, Data: srvMirror}, false, "A+B srv=C+D", "to keep it, use --old-data keep"},
-		"keep without a record":    {Settings{Mirror: true, OldData: KeepData}, true, "A+B", "is not mounted: its layout is not on record; describe it with --data"},
+		"keep without a record":    {Settings{Mirror: true, OldData: KeepData}, true, "A+B", "not be mounted: its layout was not recorded; specify the layout with --data"},
 		"keep as it is described":  {Settings{Mirror: true, OldData: KeepData, Data: srvMirror}, true, "A+B kept srv=C+D", "not on record"},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -69,7 +69,7 @@ func TestAWordThatMatchesNothingIsRefused(t *testing.T) {
 		"":                  "choose from 1",
 		"failures failure":  `no event "failure"; choose failures, finished`,
 		"machine.disk_lost": "write audit:machine.disk_lost",
-		"all failures":      "give it alone",
+		"all failures":      "cannot be combined",
 		"*":                 "no event",
 		"audit:":            "no event",
 		"audit:nothing.*":   "no event",

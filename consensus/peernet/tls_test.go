@@ -264,18 +264,18 @@ func TestWrongCertificates(t *testing.T) {
 		client     *tls.Config
 	}{
 		{"none", "client didn't provide a certificate", &tls.Config{NextProtos: raft}},
-		{"another authority", "did not sign its certificate", &tls.Config{NextProtos: raft, Certificates: []tls.Certificate{*theirs.sign(t, "n2.c1", nil)}}},
-		{"its own", "did not sign its certificate", &tls.Config{NextProtos: raft,
+		{"another authority", "not signed by this cluster", &tls.Config{NextProtos: raft, Certificates: []tls.Certificate{*theirs.sign(t, "n2.c1", nil)}}},
+		{"its own", "not signed by this cluster", &tls.Config{NextProtos: raft,
 			Certificates: []tls.Certificate{{Certificate: [][]byte{alone.Raw}, PrivateKey: key, Leaf: alone}}}},
-		{"another cluster", "it belongs to another cluster: it is node n2 of cluster c2, and this is cluster c1", &tls.Config{NextProtos: raft, Certificates: []tls.Certificate{*ours.sign(t, "n2.c2", nil)}}},
+		{"another cluster", "the peer belongs to another cluster: it is node n2 of cluster c2, and this is cluster c1", &tls.Config{NextProtos: raft, Certificates: []tls.Certificate{*ours.sign(t, "n2.c2", nil)}}},
 		{"no node", "no certificate of a node", &tls.Config{NextProtos: raft, Certificates: []tls.Certificate{*ours.sign(t, "agent", nil)}}},
-		{"another authority, ended", "did not sign its certificate", &tls.Config{NextProtos: raft, Certificates: []tls.Certificate{
+		{"another authority, ended", "not signed by this cluster", &tls.Config{NextProtos: raft, Certificates: []tls.Certificate{
 			*theirs.sign(t, "n2.c1", func(c *x509.Certificate) { c.NotAfter = time.Now().Add(-time.Minute) })}}},
 		{"of servers only", "incompatible key usage", &tls.Config{NextProtos: raft, Certificates: []tls.Certificate{
 			*ours.sign(t, "n2.c1", func(c *x509.Certificate) { c.ExtKeyUsage = []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth} })}}},
 		{"an old TLS", "unsupported versions", &tls.Config{NextProtos: raft, MaxVersion: tls.VersionTLS12, Certificates: []tls.Certificate{*ours.sign(t, "n2.c1", nil)}}},
 		{"another protocol", "unsupported application protocols", &tls.Config{NextProtos: []string{"h2"}, Certificates: []tls.Certificate{*ours.sign(t, "n2.c1", nil)}}},
-		{"no protocol", "did not name a protocol", &tls.Config{Certificates: []tls.Certificate{*ours.sign(t, "n2.c1", nil)}}},
+		{"no protocol", "did not negotiate a protocol", &tls.Config{Certificates: []tls.Certificate{*ours.sign(t, "n2.c1", nil)}}},
 		{"a newcomer that wants more", "client didn't provide a certificate", &tls.Config{NextProtos: []string{string(peernet.KindJoin), string(peernet.KindRaft)}}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -373,9 +373,9 @@ func TestDiallingWhatIsNoNodeOfOurs(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, c := range []struct{ name, address, want string }{
-		{"another cluster", other.Address(), "it belongs to another cluster: it is node n9 of cluster c9, and this is cluster c1"},
-		{"another authority", forged.Address(), "it belongs to another cluster"},
-		{"a mail server", plain.Addr().String(), "does not speak TLS"},
+		{"another cluster", other.Address(), "the peer belongs to another cluster: it is node n9 of cluster c9, and this is cluster c1"},
+		{"another authority", forged.Address(), "the peer belongs to another cluster"},
+		{"a mail server", plain.Addr().String(), "does not use TLS"},
 		{"nobody", closed.Address(), "connection refused"},
 	} {
 		if _, err := us.Dial(t.Context(), c.address, peernet.KindRaft); err == nil || !strings.Contains(err.Error(), c.want) || !strings.Contains(err.Error(), "connect to "+c.address) {

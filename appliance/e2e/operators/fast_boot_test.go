@@ -45,7 +45,7 @@ func (h *host) comeUpLate() {
 
 // resets reports whether a review has said that a machine is restarted if it stays silent.
 func resets(notes ...string) bool {
-	return strings.Contains(strings.Join(notes, "\n"), "restarted once through its BMC")
+	return strings.Contains(strings.Join(notes, "\n"), "hard reset once through its BMC")
 }
 
 // allowsReset reports whether the machine may lose its power for having been silent. LPMOS cannot tell a

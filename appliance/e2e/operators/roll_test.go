@@ -183,7 +183,7 @@ func TestARollWaitsForTheDrainAndForTheService(t *testing.T) {
 		r.steer("resume")
 		r.await("the stop at the service", r.isPaused)
 		r.expect("NNNNNNoooooooooooooo", 2)
-		if !strings.Contains(r.batch.Text, "stopped at web-6: its new system is not ready") {
+		if !strings.Contains(r.batch.Text, "stopped at web-6: its new OS is not ready") {
 			r.fail("the batch says: %s", r.batch.Text)
 		}
 		r.steer("cancel")

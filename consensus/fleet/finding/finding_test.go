@@ -73,15 +73,15 @@ func TestWording(t *testing.T) {
 	stick := New("passed_over", "name", "sdb", "disk", "{name} [B]|", "because", New("removable"))
 	hinted := New("no_disk_fits", "image", "debian", "because", []*wire.Finding{stick, stick})
 	hinted.Hints = []wire.Finding{*New("use_512_byte_image")}
-	const variant = "use the ordinary variant of the image, which is made for 512-byte sectors"
+	const variant = "use the standard variant of the image, which is built for 512-byte sectors"
 	for _, c := range []struct {
 		finding     *wire.Finding
 		text, wayOn string
 	}{
-		{New("no_disk_fits", "image", "debian"), "no disk can take image debian", ""},
-		{hinted, "no disk can take image debian (sdb {name} [B]|: removable; name it to use it; sdb {name} [B]|: removable; name it to use it); " + variant, "name it to use it; " + variant},
-		{New("no_disk_matches", "rule", `a"b`, "disks", "none"), `no disk of this machine matches "a\"b"; it has none`, ""},
-		{New("disk_on_fire", "disk", "A", "because", New("read_only")), "disk on fire, disk A: read-only; a newer node can say more", "a newer node can say more"},
+		{New("no_disk_fits", "image", "debian"), "no suitable disk for image debian", ""},
+		{hinted, "no suitable disk for image debian (sdb {name} [B]|: removable; select it explicitly to use it; sdb {name} [B]|: removable; select it explicitly to use it); " + variant, "select it explicitly to use it; " + variant},
+		{New("no_disk_matches", "rule", `a"b`, "disks", "none"), `no disk on this machine matches "a\"b"; it has none`, ""},
+		{New("disk_on_fire", "disk", "A", "because", New("read_only")), "disk on fire, disk A: read-only; see a node with a newer version for details", "see a node with a newer version for details"},
 	} {
 		if got := Worded(c.finding); got.Text != c.text || got.WayOn != c.wayOn {
 			t.Errorf("%s reads\n%s\nwith the way on %q, want\n%s\nwith %q", c.finding.Kind, got.Text, got.WayOn, c.text, c.wayOn)
@@ -102,7 +102,7 @@ func FuzzWording(f *testing.F) {
 	f.Add("newer_kind{", "a}[", "value")
 	f.Fuzz(func(t *testing.T, kind, name, value string) {
 		worded := Worded(New(kind, name, value))
-		if current[kind] == "" && !strings.HasSuffix(worded.Text, "a newer node can say more") {
+		if current[kind] == "" && !strings.HasSuffix(worded.Text, "see a node with a newer version for details") {
 			t.Errorf("an unknown kind reads %q", worded.Text)
 		}
 	})

@@ -139,18 +139,18 @@ func TestSettingsAmendTheNetworkOrLockTheOwnerOut(t *testing.T) {
 			}},
 		"after a boot ISO": {form: &form{DNS: []string{"192.0.2.54"}}, want: mac1 + ": 203.0.113.10/26, route default via 203.0.113.1\nDNS: 192.0.2.54",
 			change: func(m *planning.Machine, _ *wire.HostNetwork) { m.Inventory.Host = nil }},
-		"another VLAN after a boot ISO": {form: &form{VLAN: 7}, want: "VLAN 7 on NIC " + mac1 + ": DHCP", lockout: "is reached at 203.0.113.10",
+		"another VLAN after a boot ISO": {form: &form{VLAN: 7}, want: "VLAN 7 on NIC " + mac1 + ": DHCP", lockout: "currently reached at 203.0.113.10",
 			change: func(m *planning.Machine, _ *wire.HostNetwork) { m.Inventory.Host = nil }},
 
-		"DHCP":           {form: &form{DHCP: true, DNS: []string{"192.0.2.54"}}, want: "install): 203.0.113.10/26", lockout: "would not have 203.0.113.10"},
-		"an empty form":  {form: &form{}, lockout: "would not have 203.0.113.10"},
+		"DHCP":           {form: &form{DHCP: true, DNS: []string{"192.0.2.54"}}, want: "install): 203.0.113.10/26", lockout: "would lose 203.0.113.10"},
+		"an empty form":  {form: &form{}, lockout: "would lose 203.0.113.10"},
 		"LACP":           {form: &form{Cards: []string{"1", "4"}, Bond: "802.3ad"}, lockout: "would move from NIC"},
 		"static in VLAN": {form: &form{VLAN: 7, Static: true}, lockout: "to VLAN 7 on NIC"},
-		"another address": {form: &form{Static: true}, lockout: "would not have 203.0.113.10",
+		"another address": {form: &form{Static: true}, lockout: "would lose 203.0.113.10",
 			change: func(m *planning.Machine, _ *wire.HostNetwork) { m.Address = "203.0.113.11/26" }},
 		"a login through a VPN": {lockout: "is not carried over",
 			change: func(_ *planning.Machine, n *wire.HostNetwork) { n.Session.Address = "10.9.0.2" }},
-		"replies by a routing rule": {lockout: "back to the SSH client 192.0.2.200, which now leaves through bond0.30",
+		"replies by a routing rule": {lockout: "back to the SSH client 192.0.2.200, currently via bond0.30",
 			change: func(_ *planning.Machine, n *wire.HostNetwork) {
 				n.Session.Address, n.Session.ReplyLink = "10.0.0.10", "bond0.30"
 			}},
@@ -161,7 +161,7 @@ func TestSettingsAmendTheNetworkOrLockTheOwnerOut(t *testing.T) {
 		"a file":                   {file: ownFile + "      routes: [{to: default, via: 203.0.113.1}]\n", want: "203.0.113.20/32"},
 		"a file without a gateway": {file: ownFile, lockout: "back to the SSH client"},
 		"a file for another NIC":   {file: ownFile + "      match: {macaddress: '" + mac4 + "'}\n      gateway4: 203.0.113.1\n", lockout: "would move"},
-		"a file with DHCP":         {file: "version: 2\nethernets: {eth0: {dhcp4: true}}", lockout: "would not have 203.0.113.10"},
+		"a file with DHCP":         {file: "version: 2\nethernets: {eth0: {dhcp4: true}}", lockout: "would lose 203.0.113.10"},
 		"a file with an anchor":    {file: "version: 2\nethernets: &all {}", lockout: "no address was found"},
 		"a file of version 1": {want: "203.0.113.10/26, route default via 203.0.113.1", file: "version: 1\nconfig:\n- type: physical\n  name: eth0\n" +
 			"  subnets: [{type: static, address: 203.0.113.10, netmask: 255.255.255.192, gateway: 203.0.113.1}]\n"},
@@ -171,7 +171,7 @@ func TestSettingsAmendTheNetworkOrLockTheOwnerOut(t *testing.T) {
 		"user data that moves sshd": {userData: "#!/bin/sh\nsed -i 's/#Port 22/Port 2200/' /etc/ssh/sshd_config", lockout: "moves sshd to port 2200"},
 		"Talos": {config: wire.ConfigTalos, want: publicNIC,
 			change: func(_ *planning.Machine, n *wire.HostNetwork) { n.Session.Port, n.SSHPorts = 2222, []int{2222} }},
-		"an image without cloud-init": {config: wire.ConfigNone, lockout: "would not have 203.0.113.10"},
+		"an image without cloud-init": {config: wire.ConfigNone, lockout: "would lose 203.0.113.10"},
 	} {
 		m := rentedServer()
 		if c.change != nil {

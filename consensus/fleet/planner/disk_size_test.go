@@ -33,7 +33,7 @@ func TestDisksAreChosenBySizeAndByWWN(t *testing.T) {
 	}{
 		{set: install("480 GB"), erases: "A"},
 		{set: install("> 2 TB"), erases: "E"},
-		{set: install("500GB"), refusal: "no disk of this machine matches"},
+		{set: install("500GB"), refusal: "no disk on this machine matches"},
 		{set: settings.Settings{Data: []settings.DataDisks{{Disks: "480G", RAID: wire.RAID1, Mount: "/srv"}}}.WithTidyDisks(), refusal: "is the serial number"},
 		{set: data("size=3.6T"), erases: "C E F"},
 		{set: data("4TB"), erases: "C E F"},
@@ -41,7 +41,7 @@ func TestDisksAreChosenBySizeAndByWWN(t *testing.T) {
 		{set: erase("447.13 GiB"), erases: "A B"},
 		{set: erase("480.10 GB"), erases: "A B"},
 		{set: erase("not 3.6T >1TB"), erases: "C D"},
-		{set: erase("1.8T"), refusal: "as 1.8TB and another as 1.8TiB"},
+		{set: erase("1.8T"), refusal: "1.8TB matches one disk, and 1.8TiB"},
 		{set: erase("1.8TB"), erases: "C"},
 		{set: erase("1.8TiB"), erases: "D"},
 		{set: install("480G"), erases: "480G"},

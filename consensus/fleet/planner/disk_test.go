@@ -44,7 +44,7 @@ func TestWhichDiskIsErased(t *testing.T) {
 		{"the one named by WWN", []wire.Disk{disk("A", 50), disk("B", 100, wwn("0xABC"))}, "0xabc", "B", "", ""},
 		{"exactly the image and the seed", []wire.Disk{{Serial: "A", SizeBytes: 2*gb + planning.SeedBytes}}, "", "A", "", ""},
 
-		{"no disks", nil, "", "", refusal.Conflict, "no disk can take"},
+		{"no disks", nil, "", "", refusal.Conflict, "no suitable disk for"},
 		{"named, not there", []wire.Disk{disk("A", 50)}, "Z", "", refusal.Invalid, `"Z"`},
 		{"two answer to the name", []wire.Disk{disk("A", 50, wwn("X")), disk("X", 60)}, "X", "", refusal.Invalid, "2 disks"},
 		{"two answer to the name, one of them too small", []wire.Disk{disk("A", 1, wwn("X")), disk("X", 60)}, "X", "", refusal.Invalid, "2 disks"},
@@ -54,7 +54,7 @@ func TestWhichDiskIsErased(t *testing.T) {
 		{"named, sectors of 4096 bytes", []wire.Disk{disk("A", 50, native4k)}, "A", "", refusal.Conflict, "4096"},
 		{"read-only", []wire.Disk{disk("A", 50, readOnly)}, "", "", refusal.Conflict, "read-only"},
 		{"named, read-only", []wire.Disk{disk("A", 50, readOnly)}, "A", "", refusal.Conflict, "read-only"},
-		{"neither serial nor WWN nor path", []wire.Disk{disk("", 50)}, "", "", refusal.Conflict, "where it is attached"},
+		{"neither serial nor WWN nor path", []wire.Disk{disk("", 50)}, "", "", refusal.Conflict, "did not report its path"},
 		{"twins that cannot be told apart", []wire.Disk{disk("A", 50), disk("A", 50)}, "", "", refusal.Conflict, "mistaken"},
 		{"twins are left for a third", []wire.Disk{disk("A", 50), disk("A", 50), disk("B", 90)}, "", "B", "", ""},
 
@@ -62,8 +62,8 @@ func TestWhichDiskIsErased(t *testing.T) {
 		{"on USB", []wire.Disk{disk("A", 50, usb)}, "", "", refusal.Conflict, "removable"},
 		{"removable, named", []wire.Disk{disk("A", 50, removable)}, "A", "A", "", "removable"},
 		{"removable, so the other", []wire.Disk{disk("A", 50, removable), disk("B", 90)}, "", "B", "", ""},
-		{"on a storage network", []wire.Disk{disk("A", 50, fc)}, "", "", refusal.Conflict, "storage network"},
-		{"on a storage network, named", []wire.Disk{disk("A", 50, iscsi)}, "A", "A", "", "storage network"},
+		{"on a storage network", []wire.Disk{disk("A", 50, fc)}, "", "", refusal.Conflict, "network storage"},
+		{"on a storage network, named", []wire.Disk{disk("A", 50, iscsi)}, "A", "A", "", "network storage"},
 		{"on a storage network, so the larger", []wire.Disk{disk("A", 50, iscsi), disk("B", 60, fc), disk("C", 90)}, "", "C", "", ""},
 		{"not readable", []wire.Disk{disk("A", 50, unreadable)}, "", "", refusal.Conflict, "I/O error"},
 		{"not readable, named", []wire.Disk{disk("A", 50, unreadable)}, "A", "A", "", "I/O error"},
@@ -180,7 +180,7 @@ func TestTwoPathsAreOneDisk(t *testing.T) {
 		if err != nil || p.Erase.Serial != "S1" || len(p.Untouched) != 1 {
 			t.Fatalf("named %q: %v, erase %+v, %d untouched", named, err, p.Erase, len(p.Untouched))
 		}
-		says(t, "notes", p.Notes, "sda and sdb are paths to one disk")
+		says(t, "notes", p.Notes, "sda and sdb are multiple paths to the same disk")
 	}
 	passive := a
 	passive.Contents.Unreadable = "input/output error"
@@ -242,8 +242,8 @@ func TestDisksByRule(t *testing.T) {
 		}
 	}
 	for rule, says := range map[string]string{
-		"nvme >4TB": "no disk of this machine matches", "/dev/sda": "may be a different disk", "ssd <1XB": "is not a size", "colour=red": "not one of", "2TB-1TB": "larger size",
-		"smalest": `serial, WWN or path "smalest"`, "ssd =1TB": "is not a comparison", `model="x`: "quotation mark", "not largest": "cannot be negated",
+		"nvme >4TB": "no disk on this machine matches", "/dev/sda": "may be a different disk", "ssd <1XB": "is not a size", "colour=red": "not one of", "2TB-1TB": "larger size",
+		"smalest": `serial number, WWN or path "smalest"`, "ssd =1TB": "is not a comparison", `model="x`: "quotation mark", "not largest": "cannot be negated",
 	} {
 		if _, err := planOf(t, inventory(disks...), rule, debian()); err == nil || !strings.Contains(err.Error(), says) {
 			t.Errorf("%q: %v, want an error that says %q", rule, err, says)

@@ -58,12 +58,12 @@ func TestAPlanBeginsWithWhatIsNotReached(t *testing.T) {
 		first, notReached := p.Findings[0], p.Erasure.NotReached
 		switch {
 		case c.want == "":
-			if len(notReached) > 0 || !strings.Contains(strings.Join(p.Warnings, ""), "only its sanitize reaches") {
+			if len(notReached) > 0 || !strings.Contains(strings.Join(p.Warnings, ""), "only a sanitize command can erase") {
 				t.Errorf("%+v: not reached are %q, and the warnings %q", c.hidden, notReached, p.Warnings)
 			}
 		case first.Kind != c.want || first.Severity != wire.SeverityNotReached || finding.WayOn(first) == "":
 			t.Errorf("%s: the first finding is %+v", c.want, first)
-		case !slices.Equal(notReached, []string{finding.Text(first)}) || len(p.Warnings) > 0:
+		case !slices.Equal(notReached, []string{finding.Hashed.Text(first)}) || len(p.Warnings) > 0:
 			t.Errorf("%s: not reached are %q, and the warnings %q", c.want, notReached, p.Warnings)
 		}
 	}
@@ -104,9 +104,9 @@ func TestAPersonChoosesTheCommand(t *testing.T) {
 	}{
 		{[]wire.Disk{sanitizing("A"), frozen}, nil, "overwrite", "A=overwrite F=overwrite"},
 		{[]wire.Disk{sanitizing("A"), frozen}, []string{"A"}, "sanitize_crypto", "A=sanitize_crypto"},
-		{[]wire.Disk{sanitizing("A"), frozen}, nil, "sanitize_crypto", "the firmware has frozen it; choose another command"},
+		{[]wire.Disk{sanitizing("A"), frozen}, nil, "sanitize_crypto", "frozen by the firmware; change or omit the erase command"},
 		{[]wire.Disk{sanitizing("A")}, nil, "format", "it offers only overwrite, sanitize_block, sanitize_crypto"},
-		{device, []string{"n1"}, "format", "takes every namespace"},
+		{device, []string{"n1"}, "format", "erases every namespace"},
 		{[]wire.Disk{locked}, nil, "overwrite", "is locked (TCG)"},
 	} {
 		p, err := planWith(currentInventory(c.disks...), settings.Settings{Erase: wire.EraseClear, EraseDisks: c.named, EraseCommand: c.command})

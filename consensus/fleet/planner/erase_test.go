@@ -64,23 +64,23 @@ func TestAnEraseChoosesDisksAndCommands(t *testing.T) {
 		"quick":                 {[]wire.Disk{good, frozen}, "quick", nil, "A=signatures F=signatures", ""},
 		"clear takes the best":  {[]wire.Disk{good, frozen, hdd}, "clear", nil, "A=sanitize_block F=overwrite H=overwrite", ""},
 		"purge":                 {[]wire.Disk{good}, "purge", nil, "A=sanitize_block", ""},
-		"purge, frozen":         {[]wire.Disk{good, frozen}, "purge", nil, "F (100 GB) of machine ser1 cannot be purged: the firmware has frozen it", ""},
-		"purge, no sanitize":    {formatsAll, "purge", nil, "offers no sanitize command; use method clear", ""},
+		"purge, frozen":         {[]wire.Disk{good, frozen}, "purge", nil, "cannot purge disk F (100 GB) on machine ser1: it is frozen", ""},
+		"purge, no sanitize":    {formatsAll, "purge", nil, "does not support a sanitize command; use method clear", ""},
 		"purge, volume":         {[]wire.Disk{volume}, "purge", nil, "volume of a RAID controller", ""},
 		"clear, volume":         {[]wire.Disk{volume}, "clear", nil, "V=overwrite", "the disks behind it and any spares are not reached"},
-		"locked":                {[]wire.Disk{good, locked}, "quick", nil, "locked by a password", ""},
+		"locked":                {[]wire.Disk{good, locked}, "quick", nil, "password-locked", ""},
 		"locked, not named":     {[]wire.Disk{good, locked}, "purge", []string{"a"}, "A=sanitize_block", ""},
 		"whole device":          {device, "purge", []string{"NVME"}, "n1=sanitize_crypto n2=sanitize_crypto", ""},
-		"one namespace, purge":  {device, "purge", []string{"n1"}, "takes every namespace", ""},
+		"one namespace, purge":  {device, "purge", []string{"n1"}, "erases every namespace", ""},
 		"one namespace, clear":  {device, "clear", []string{"n1"}, "n1=format", ""},
 		"format takes all":      {formatsAll, "clear", nil, "n1=format n2=format", ""},
 		"format would take all": {formatsAll, "clear", []string{"n2"}, "n2=overwrite", ""},
-		"remote":                {[]wire.Disk{hdd, lun}, "clear", nil, "H=overwrite", "erased only if it is named"},
+		"remote":                {[]wire.Disk{hdd, lun}, "clear", nil, "H=overwrite", "erased only if you select it"},
 		"remote by a rule":      {[]wire.Disk{hdd, lun}, "clear", []string{">1GB"}, "H=overwrite", ""},
-		"remote by name":        {[]wire.Disk{hdd, lun}, "clear", []string{"SAN"}, "SAN=overwrite", "other machines may use it"},
+		"remote by name":        {[]wire.Disk{hdd, lun}, "clear", []string{"SAN"}, "SAN=overwrite", "other machines may be using it"},
 		"a rule takes all":      {[]wire.Disk{good, frozen, hdd}, "quick", []string{"ssd"}, "A=signatures F=signatures", ""},
 		"smallest takes one":    {[]wire.Disk{good, frozen, hdd}, "quick", []string{"smallest ssd", "H"}, "A=signatures H=signatures", ""},
-		"no match":              {[]wire.Disk{good}, "quick", []string{"A", "hdd"}, `no disk of machine ser1 matches "hdd"`, ""},
+		"no match":              {[]wire.Disk{good}, "quick", []string{"A", "hdd"}, `no disk on machine ser1 matches "hdd"`, ""},
 		"two paths":             {[]wire.Disk{path1, path2}, "clear", nil, "DISK-A=overwrite", ""},
 		"read-only":             {[]wire.Disk{hdd, readOnly}, "clear", nil, "H=overwrite", "RO (100 GB) is not erased: it is read-only"},
 		"read-only by name":     {[]wire.Disk{hdd, readOnly}, "clear", []string{"RO"}, "cannot be erased: it is read-only", ""},
@@ -118,7 +118,7 @@ func TestAnEraseNamesWhatItCannotSee(t *testing.T) {
 	if e := all.Erasure; len(e.Detached) != 1 || len(e.NotReached) != 1 || !strings.Contains(e.NotReached[0], "0000:3b:00.0") {
 		t.Errorf("the erasure is %+v", e)
 	}
-	if !strings.Contains(strings.Join(all.Warnings, ""), "namespace 2 of NVMe device NVME (1 GB) is detached, and is erased too") {
+	if !strings.Contains(strings.Join(all.Warnings, ""), "namespace 2 of NVMe device NVME (1 GB) is detached but will also be erased") {
 		t.Errorf("the warnings are %q", all.Warnings)
 	}
 	named, err := planWith(reported, settings.Settings{Erase: wire.EraseClear, EraseDisks: []string{"n1"}})
@@ -167,9 +167,9 @@ func TestAnInstallEmptiesTheOtherDisks(t *testing.T) {
 		"same device":      {[]wire.Disk{namespace("n1", true, wire.CommandFormat, wire.CommandSanitizeBlock), namespace("n2", true, wire.CommandFormat, wire.CommandSanitizeBlock)}, "clear", "n1= n2=overwrite"},
 		"never less":       {[]wire.Disk{plainDisk("A"), plainDisk("B")}, "purge", "B (100 GB) of machine ser1 cannot be purged"},
 		"a mirror":         {[]wire.Disk{raidMember("A", 2), raidMember("B", 2)}, "quick", "A= B=signatures"},
-		"a mirror, kept":   {[]wire.Disk{raidMember("A", 2), raidMember("B", 2)}, "", "--erase-others empties all of its disks"},
+		"a mirror, kept":   {[]wire.Disk{raidMember("A", 2), raidMember("B", 2)}, "", "--erase-others to erase all of its member disks"},
 		"a member missing": {[]wire.Disk{raidMember("A", 3), raidMember("B", 3)}, "quick", "lpmos erase ser1 --method quick"},
-		"a member outside": {[]wire.Disk{raidMember("A", 3), raidMember("B", 3), lun}, "quick", "--erase-others takes only"},
+		"a member outside": {[]wire.Disk{raidMember("A", 3), raidMember("B", 3), lun}, "quick", "--erase-others only handles"},
 	} {
 		p, err := planWith(currentInventory(c.disks...), settings.Settings{Image: "debian-12", EraseOthers: c.method})
 		if err != nil {

@@ -43,7 +43,7 @@ func TestAPlanHasAFastBootOrSaysWhyNot(t *testing.T) {
 		"a system that is not known": {change: func(f facts, _ machine) { f.Config = "" }},
 		"Debian's kernel":            {secureBoot: true, change: func(facts, machine) {}},
 		"the owner's key":            {secureBoot: true, change: func(f facts, m machine) { f.Entry.Signers, m.BootKeys = []string{"Ours"}, []string{"Ours"} }},
-		"old facts":                  {change: func(f facts, _ machine) { f.Entry = nil }, whyNot: "has not been looked at"},
+		"old facts":                  {change: func(f facts, _ machine) { f.Entry = nil }, whyNot: "has not been inspected"},
 		"an unknown loader":          {change: func(f facts, _ machine) { f.Entry, f.NoEntry = nil, "it is LILO" }, whyNot: "it is LILO"},
 		"no cloud-init":              {change: func(f facts, _ machine) { f.Config = wire.ConfigNone }, whyNot: "cannot report"},
 		"no seed":                    {change: func(f facts, _ machine) { f.NoSeed = "it is full" }, whyNot: "cannot report"},
@@ -51,7 +51,7 @@ func TestAPlanHasAFastBootOrSaysWhyNot(t *testing.T) {
 		"no loader for the firmware": {change: func(f facts, _ machine) { f.UEFI = false }, whyNot: "only once"},
 		"an unsigned kernel":         {secureBoot: true, change: func(f facts, _ machine) { f.Entry.Signers = nil }, whyNot: "kernel of image debian-12 is not signed", warns: true},
 		"another vendor's kernel":    {secureBoot: true, change: func(f facts, _ machine) { f.Entry.Signers = []string{"Canonical"} }, whyNot: "signed by Canonical"},
-		"an unsigned loader":         {secureBoot: true, change: func(f facts, _ machine) { f.LoaderSigners = nil }, whyNot: "loader of image debian-12 is not signed", warns: true},
+		"an unsigned loader":         {secureBoot: true, change: func(f facts, _ machine) { f.LoaderSigners = nil }, whyNot: "bootloader in image debian-12 is not signed", warns: true},
 		"a stranger's loader":        {secureBoot: true, change: func(f facts, _ machine) { f.LoaderSigners = []string{"Eve"} }, whyNot: "signed by Eve", warns: true},
 	} {
 		img, reported := fastImage(), fastInventory(sda())
@@ -59,10 +59,10 @@ func TestAPlanHasAFastBootOrSaysWhyNot(t *testing.T) {
 		c.change(img.Facts, &reported)
 		p := mustPlan(t, reported, settings.Settings{FastBoot: true}, img)
 		note := p.Notes[len(p.Notes)-1]
-		if (p.FastBoot == nil) != (c.whyNot != "") || !strings.Contains(note, c.whyNot) || (p.FastBoot == nil) != strings.HasPrefix(note, "no fast boot") {
+		if (p.FastBoot == nil) != (c.whyNot != "") || !strings.Contains(note, c.whyNot) || (p.FastBoot == nil) != strings.HasPrefix(note, "fast boot is unavailable") {
 			t.Errorf("%s: the entry is %v, and the note says %q", name, p.FastBoot, note)
 		}
-		if strings.Contains(strings.Join(p.Warnings, "\n"), "switch Secure Boot off") != c.warns {
+		if strings.Contains(strings.Join(p.Warnings, "\n"), "disable Secure Boot") != c.warns {
 			t.Errorf("%s: the warnings are %q", name, p.Warnings)
 		}
 		plain, _ := planFor(waitingMachine(reported), settings.Settings{}, img)
@@ -107,7 +107,7 @@ func TestAResetIsPlannedOnlyWhereANodeCanAsk(t *testing.T) {
 			t.Fatalf("%s: %v", name, err)
 		}
 		note, _ := finding.FastBootNote(&p)
-		if p.FastBoot == nil || p.RestartIfSilent != c.resets || strings.Contains(note, "no node can ask") == c.resets {
+		if p.FastBoot == nil || p.RestartIfSilent != c.resets || strings.Contains(note, "no node can probe") == c.resets {
 			t.Errorf("%s: reset is %v, and the review says %q", name, p.RestartIfSilent, note)
 		}
 	}

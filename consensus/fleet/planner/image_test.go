@@ -21,9 +21,9 @@ func TestAnImageOfAnotherArchitectureIsRefused(t *testing.T) {
 		{"amd64", "", "", ""},
 		{"", "arm64", "", ""},
 		{"arm64", "arm64", "", ""},
-		{"arm64", "amd64", refusal.Conflict, "image debian-12 is for amd64 machines and web1 is an arm64 machine: it would not start"},
+		{"arm64", "amd64", refusal.Conflict, "image debian-12 is built for amd64 and will not boot on web1, which is an arm64 machine"},
 		{"amd64", "arm64", refusal.Conflict, "image debian-12 is for arm64 machines and web1 is an amd64 machine"},
-		{"arm64", "", "", "the partition table of image debian-12 does not say which processor it is for, and this is an arm64 machine"},
+		{"arm64", "", "", "this is an arm64 machine, and the CPU architecture of image debian-12 cannot be determined from its partition table"},
 	} {
 		inv := inventory(sda())
 		inv.CPU.Arch = c.machine
@@ -53,12 +53,12 @@ func TestThePlanSaysWhatWillNotReachTheSystem(t *testing.T) {
 		config         wire.Configurer
 		why, warn, say string
 	}{
-		{wire.ConfigCloudInit, "", "", "who gets the SSH keys, is debian"},
+		{wire.ConfigCloudInit, "", "", "the default user, debian"},
 		{wire.ConfigCloudInit, "it ignores the network", "it ignores the network; remove", ""},
-		{wire.ConfigNone, "it has no cloud-init", "will not be applied to image debian-12, and it will not report when it is up, because it has no cloud-init; use", ""},
+		{wire.ConfigNone, "it has no cloud-init", "or user data, and will not report its first boot, because it has no cloud-init; use", ""},
 		{wire.ConfigWindows, "", "is Windows", ""},
 		{wire.ConfigTalos, "its platform is not known", "its platform is not known", ""},
-		{"", "it is encrypted", "", "not checked: whether image debian-12 applies"},
+		{"", "it is encrypted", "", "could not verify that image debian-12 applies"},
 	} {
 		p := mustPlan(t, twoDisks(), settings.Settings{}, imageConfiguredBy(c.config, c.why))
 		warnings, notes := strings.Join(p.Warnings[1:], "\n"), strings.Join(p.Notes, "\n") // the first is about the choice of the disk

@@ -26,7 +26,7 @@ func TestThePlanSaysWhatGrows(t *testing.T) {
 	if !p.Layout.GrowRoot || p.Layout.Grow == nil || *p.Layout.Grow != want {
 		t.Errorf("%+v grows, want %+v", p.Layout.Grow, want)
 	}
-	says(t, "notes", p.Notes, "partition 1 (ext4 cloudimg-rootfs) grows from 2 GB to 49.7 GB")
+	says(t, "notes", p.Notes, "partition 1 (ext4 cloudimg-rootfs) will be expanded from 2 GB to 49.7 GB")
 
 	img.Facts.Root, img.Facts.Fixed = 0, "the last one (META) holds no root file system"
 	img.Facts.NoSeed = "all four entries are taken"
@@ -47,15 +47,15 @@ func TestThePlanSaysWhyASystemMightNotStart(t *testing.T) {
 		says   []string
 	}{
 		"all is well":     {func(*wire.Inventory, *wire.ImageFacts) {}, nil},
-		"UEFI, no ESP":    {func(_ *wire.Inventory, f *wire.ImageFacts) { f.UEFI = false }, []string{"boots with UEFI"}},
-		"BIOS, UEFI only": {func(i *wire.Inventory, f *wire.ImageFacts) { i.Firmware.Mode, f.BIOS = "bios", false }, []string{"boots with BIOS"}},
+		"UEFI, no ESP":    {func(_ *wire.Inventory, f *wire.ImageFacts) { f.UEFI = false }, []string{"is in UEFI mode"}},
+		"BIOS, UEFI only": {func(i *wire.Inventory, f *wire.ImageFacts) { i.Firmware.Mode, f.BIOS = "bios", false }, []string{"is in BIOS mode"}},
 		"the controller's driver": {func(i *wire.Inventory, _ *wire.ImageFacts) {
 			i.PCI = []wire.PCIDevice{{Address: "0000:02:00.0", Driver: "megaraid_sas"}}
 		}, []string{"megaraid_sas", "would not find its root", "generic"}},
 		"the card's driver": {func(i *wire.Inventory, _ *wire.ImageFacts) { i.NICs[0].Driver = "igb" }, []string{"eth0 (igb)", "no network"}},
 		"the same image on another disk": {func(i *wire.Inventory, _ *wire.ImageFacts) {
 			i.Disks = append(i.Disks, disk("B", 90, func(d *wire.Disk) { d.Contents.Marker = &wire.Marker{Image: img.Digest} }))
-		}, []string{"holds an install of the same image"}},
+		}, []string{"contains an earlier install of the same image"}},
 		"its root's label on another disk": {func(i *wire.Inventory, _ *wire.ImageFacts) {
 			i.Disks = append(i.Disks, disk("B", 90, func(d *wire.Disk) {
 				d.Contents.Partitions = []wire.Partition{{Number: 1, Filesystem: "ext4", FSLabel: "cloudimg-rootfs"}}
@@ -85,10 +85,10 @@ func TestARootOnLVMGrowsOrThePlanSaysThatItDoesNot(t *testing.T) {
 		grows  bool
 		says   string
 	}{
-		"cloud-init":    {func(*wire.ImageFacts) {}, true, "logical volume and its file system grow"},
-		"not known":     {func(f *wire.ImageFacts) { f.Config = "" }, true, "otherwise the volumes keep their size"},
-		"no cloud-init": {func(f *wire.ImageFacts) { f.Config = wire.ConfigNone }, false, "volumes keep their size"},
-		"no seed":       {func(f *wire.ImageFacts) { f.NoSeed = "the table is full" }, false, "volumes keep their size"},
+		"cloud-init":    {func(*wire.ImageFacts) {}, true, "root filesystem are also expanded"},
+		"not known":     {func(f *wire.ImageFacts) { f.Config = "" }, true, "only if the image has cloud-init"},
+		"no cloud-init": {func(f *wire.ImageFacts) { f.Config = wire.ConfigNone }, false, "volumes will not be expanded"},
+		"no seed":       {func(f *wire.ImageFacts) { f.NoSeed = "the table is full" }, false, "volumes will not be expanded"},
 		"no LVM":        {func(f *wire.ImageFacts) { f.RootOnLVM = false }, false, ""},
 	} {
 		img := imageWithFacts()

@@ -17,7 +17,7 @@ func TestTheFormTakesIPv6(t *testing.T) {
 		`["10.0.0.5/24","2001:db8::5/112"]`:                            func(f form, m machine) { f.Static, m.Address, f.IPv6.Prefix = true, "10.0.0.5/24", 112 },
 		"}\n    addresses:":                                            func(f form, _ machine) { f.IPv6.Only = true },
 		"dhcp4: false":                                                 func(f form, _ machine) { f.IPv6.Only = true },
-		"cannot tell a node that it is up":                             func(f form, _ machine) { f.IPv6.Only = true },
+		"cannot report its first boot":                                 func(f form, _ machine) { f.IPv6.Only = true },
 		`[{to: "::/0", via: "fe80::2"}]`:                               func(f form, m machine) { f.IPv6.Gateway, m.Gateway6 = "fe80::1", "fe80::2" },
 		`[{to: "::/0", via: "fe80::3"}]`:                               func(f form, _ machine) { f.Routes = []settings.FormRoute{{To: "default", Via: "fe80::3"}} },
 		`via: "fd00::1", on-link: true`:                                func(f form, _ machine) { f.IPv6.Gateway, f.OnLink = "fd00::1", true },
@@ -25,11 +25,11 @@ func TestTheFormTakesIPv6(t *testing.T) {
 
 		"cannot reach":                func(f form, _ machine) { f.IPv6.Gateway = "fd00::1" },
 		"--address6 ADDRESS":          func(_ form, m machine) { m.Address6 = "" },
-		"not a host's IPv6":           func(_ form, m machine) { m.Address6 = "2001:db8::" },
+		"not a valid IPv6 host":       func(_ form, m machine) { m.Address6 = "2001:db8::" },
 		"in label v6":                 func(f form, m machine) { f.IPv6.Label, m.Labels = "v6", map[string]string{"v6": "10.0.0.5"} },
-		"not a router's IPv6":         func(f form, _ machine) { f.IPv6.Gateway = "fe80::1%eth0" },
+		"invalid IPv6 gateway":        func(f form, _ machine) { f.IPv6.Gateway = "fe80::1%eth0" },
 		"write it as fd00::/8 via fe": func(f form, _ machine) { f.Routes = []settings.FormRoute{{To: "fd00::/8", Via: "10.0.0.1"}} },
-		"give the network an IPv6": func(f form, _ machine) {
+		"add an IPv6 address": func(f form, _ machine) {
 			f.IPv6, f.Routes = nil, []settings.FormRoute{{To: "fd00::/8", Via: "fe80::1"}}
 		},
 		"IPv6 alone":       func(f form, _ machine) { f.IPv6.Only, f.Static = true, true },

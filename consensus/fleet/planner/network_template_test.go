@@ -71,7 +71,7 @@ func TestANetworkFileNeedsEveryValue(t *testing.T) {
 		bridgeTemplate:                       "no value for address, prefix, which the network file uses; run lpmos machine set ser1 --address ADDRESS/PREFIX",
 		"a: {{labels.row}}":                  "--label row=VALUE",
 		"a: {{mac9}}":                        "no value for mac9",
-		"a: {{labels.lines}}":                "not one line",
+		"a: {{labels.lines}}":                "must be a single line",
 		"a: {{name}}{{gatewy}}":              `"gatewy", which does not exist`,
 		strings.Repeat("- {{uuid}}\n", 1000): "the limit is 16384",
 	} {

@@ -96,7 +96,7 @@ func TestEachSecureBootLinkIsChecked(t *testing.T) {
 		{"older agent", unknown, "netboot it", func(p pair) { p.inv.SecureBootKeys = nil }},
 		{"older import", unknown, "upgrade all nodes", olderImage(microsoft2011)},
 		{"older import, enrolled key", unknown, "upgrade all nodes", olderImage("Own")},
-		{"older import, unsigned", willNot, "loader of image os is not signed", olderImage()},
+		{"older import, unsigned", willNot, "bootloader in image os is not signed", olderImage()},
 		{"older import, no shim", willNot, "does not trust", olderImage(agentKernelCA)},
 		{"older import, CA of 2023", willNot, "CA 2023", olderImage("Microsoft UEFI CA 2023")},
 	} {

@@ -76,19 +76,19 @@ func TestAPlanSaysWhetherItsSystemWillComeBack(t *testing.T) {
 		"BIOS and NVMe":      {unknown, "switch the firmware to UEFI", func(p *pairing) { p.useBIOS("TWO") }},
 		"BIOS, no driver":    {willNot, "no driver", func(p *pairing) { p.useBIOS("TWO"); p.remove("nvme") }},
 		"marked for v2":      {will, "", func(p *pairing) { p.facts.CPULevel = 2 }},
-		"marked for v3":      {willNot, "x86-64-v3, and this one lacks avx2", func(p *pairing) { p.facts.CPULevel = 3 }},
+		"marked for v3":      {willNot, "x86-64-v3 CPU, and this CPU lacks avx2", func(p *pairing) { p.facts.CPULevel = 3 }},
 		"no flags":           {unknown, "x86-64-v3", func(p *pairing) { p.facts.CPULevel, p.inv.CPU.Flags = 3, nil }},
 		"AlmaLinux 10":       {willNot, "such as alma-10-v2", func(p *pairing) { p.facts.OS, p.facts.Kernel = "AlmaLinux 10", el10 }},
 		"AlmaLinux for v2":   {will, "", func(p *pairing) { p.facts.OS, p.facts.Kernel = "AlmaLinux 10", el10+"_v2" }},
 		"Rocky on a SAS2008": {willNot, "refuses the controller of disk sda (1000:0072)", func(p *pairing) { p.facts.Kernel = el9 }},
 		"Rocky beside one":   {will, "", func(p *pairing) { p.facts.Kernel, p.Settings.Disk = el9, "TWO" }},
-		"no driver":          {willNot, "no network; add what servers need with lpmos image prepare os --for-metal", func(p *pairing) { p.remove("bnx2x") }},
+		"no driver":          {willNot, "no network; add server drivers and firmware with lpmos image prepare os --for-metal", func(p *pairing) { p.remove("bnx2x") }},
 		"prepared already":   {willNot, "--package NAME", func(p *pairing) { p.remove("bnx2x"); p.facts.Preparation.ForMetal = true }},
 		"cannot be prepared": {willNot, "no network; use an image", func(p *pairing) { p.remove("bnx2x"); p.facts.Preparation.NoMetal = "no" }},
-		"an unused card":     {will, "no driver for network card eth1", func(p *pairing) { p.remove("ice") }},
-		"half of a bond":     {will, "no driver for network card eth0", func(p *pairing) { p.remove("bnx2x"); p.Settings.Network = bond }},
+		"an unused card":     {will, "no driver for NIC eth1", func(p *pairing) { p.remove("ice") }},
+		"half of a bond":     {will, "no driver for NIC eth0", func(p *pairing) { p.remove("bnx2x"); p.Settings.Network = bond }},
 		"the form's card":    {willNot, "eth1", func(p *pairing) { p.remove("ice"); p.Settings.Network = &settings.NetworkForm{Cards: []string{"2"}} }},
-		"a network file":     {unknown, "which network cards", func(p *pairing) { p.remove("ice"); p.Settings.NetworkConfig = "version: 2" }},
+		"a network file":     {unknown, "which NICs", func(p *pairing) { p.remove("ice"); p.Settings.NetworkConfig = "version: 2" }},
 		"a newer card":       {willNot, "does not know network card eth0 (14e4:1760)", func(p *pairing) { p.card.Device = "1760" }},
 		"a renamed driver":   {will, "", func(p *pairing) { p.facts.Driver("mpt3sas").Name = "mpt2sas" }},
 		"no firmware":        {willNot, "asks for e2.fw", func(p *pairing) { p.facts.Driver("bnx2x").LacksFirmware = "e2.fw" }},
@@ -138,14 +138,14 @@ func TestARootKeepsItsSizeOrThePlanDoesNotPromiseIt(t *testing.T) {
 		"cloud-init alone": {wire.Layout{KeepRoot: true}, "as asked", func(*pairing) {}},
 		"growroot":         {wire.Layout{KeepRoot: true, Fence: true}, wire.FenceLabel, func(p *pairing) { p.facts.Initramfs.GrowsRoot = true }},
 		"not known":        {wire.Layout{KeepRoot: true, Fence: true}, "as asked", func(p *pairing) { p.facts.Initramfs = nil }},
-		"on an MBR":        {wire.Layout{}, "may grow it", func(p *pairing) { p.facts.Initramfs.GrowsRoot, p.facts.Table = true, "mbr" }},
-		"a released agent": {wire.Layout{}, "may grow it", func(p *pairing) { p.inv.Version = 2 }},
+		"on an MBR":        {wire.Layout{}, "may expand it", func(p *pairing) { p.facts.Initramfs.GrowsRoot, p.facts.Table = true, "mbr" }},
+		"a released agent": {wire.Layout{}, "may expand it", func(p *pairing) { p.inv.Version = 2 }},
 	} {
 		p := newPairing()
 		p.Settings.KeepRoot = true
 		c.change(p)
 		plan, said := p.plan()
-		if plan.Layout != c.layout || !strings.Contains(said, c.says) || strings.Contains(said, "as asked") != c.layout.KeepRoot {
+		if plan.Layout != c.layout || !strings.Contains(said, c.says) || strings.Contains(said, "as requested") != c.layout.KeepRoot {
 			t.Errorf("%s: %+v\n%s", name, plan.Layout, said)
 		}
 	}

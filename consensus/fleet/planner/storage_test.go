@@ -143,20 +143,20 @@ func TestAMirrorGetsAPair(t *testing.T) {
 		"of two makers":       {[]wire.Disk{a, disk("M", 512), disk("X", 4000), disk("Y", 4000)}, "", "A+M", "32 GB of disk M"},
 		"equal before alike":  {[]wire.Disk{a, disk("M", 512), disk("N", 512)}, "", "M+N", ""},
 		"other sizes":         {[]wire.Disk{a, disk("L", 960)}, "", "A+L", "480 GB of disk L"},
-		"other kinds":         {[]wire.Disk{a, disk("H", 480, spinning)}, "", "A+H", "differ in kind"},
+		"other kinds":         {[]wire.Disk{a, disk("H", 480, spinning)}, "", "A+H", "of different types"},
 		"both named":          {fourDisks(), "D, a", "D+A", "differ in size"},
 		"one named":           {fourDisks(), "D", "D+C", ""},
-		"one disk":            {[]wire.Disk{a}, "", "!a mirror needs two disks, and A is machine", ""},
+		"one disk":            {[]wire.Disk{a}, "", "!a mirror requires two disks, but A is the only disk", ""},
 		"too small":           {[]wire.Disk{a, disk("S", 1)}, "", "!too small", ""},
-		"USB by a rule":       {[]wire.Disk{a, disk("U", 480, onBus("usb"))}, "", "!removable; name it", ""},
+		"USB by a rule":       {[]wire.Disk{a, disk("U", 480, onBus("usb"))}, "", "!removable; select it", ""},
 		"USB by name":         {[]wire.Disk{a, disk("U", 480, onBus("usb"))}, "A,U", "A+U", "disk U is removable"},
 		"SAN":                 {[]wire.Disk{a, disk("N", 480, onBus("fc"))}, "A", "!storage network", ""},
 		"other sectors":       {[]wire.Disk{a, fourK}, "A,K", "!sectors of 4096 bytes", ""},
-		"two paths":           {[]wire.Disk{path1, path2}, "", "!a mirror needs two disks", ""},
-		"two paths by name":   {[]wire.Disk{path1, path2}, "p1,p2", "!are one disk", ""},
-		"namespaces":          {device, "", "!namespaces of one NVMe device", ""},
-		"namespaces by name":  {device, "n1,n2", "NVME+NVME", "they fail together"},
-		"no such disk":        {fourDisks(), "A,Z", `!has serial, WWN or path "Z"`, ""},
+		"two paths":           {[]wire.Disk{path1, path2}, "", "!a mirror requires two disks", ""},
+		"two paths by name":   {[]wire.Disk{path1, path2}, "p1,p2", "!are the same disk", ""},
+		"namespaces":          {device, "", "!namespaces on the same NVMe device", ""},
+		"namespaces by name":  {device, "n1,n2", "NVME+NVME", "they would fail together"},
+		"no such disk":        {fourDisks(), "A,Z", `!has the serial number, WWN or path "Z"`, ""},
 		"an old mirror":       {[]wire.Disk{disk("A", 480, inArray("x", 2)), disk("B", 480, inArray("y", 2)), disk("C", 480, inArray("x", 2)), disk("D", 480, inArray("y", 2))}, "", "A+C", ""},
 		"part of an array":    {[]wire.Disk{disk("A", 480, inArray("x", 3)), disk("B", 480, inArray("x", 3)), disk("C", 480, inArray("x", 3))}, "", "!add --erase-others", ""},
 		"beside an array":     {[]wire.Disk{disk("X", 9, inArray("x", 3)), disk("Y", 9, inArray("x", 3)), disk("Z", 9, inArray("x", 3)), a, b}, "", "A+B", ""},
@@ -202,8 +202,8 @@ func TestTheKernelNeedsADriverForEveryDiskInUse(t *testing.T) {
 	reported.PCI = []wire.PCIDevice{{Address: "0000:01:00.0", Driver: "mpt3sas"}}
 	reported.Disks[2].Path, reported.Disks[3].Path = "pci-0000:01:00.0-sas-1", "pci-0000:01:00.0-sas-2"
 	p, err := planFor(waitingMachine(reported), settings.Settings{Mirror: true, Data: dataOf(t, `{"raid":"1","mount":"/srv"}`)}, img)
-	wantLayout(t, p, err, "A+B srv=C+D", "sd-B (mpt3sas): it would not find that half of its mirror")
-	wantLayout(t, p, err, "A+B srv=C+D", "sd-D (mpt3sas): it would not find that data disk")
+	wantLayout(t, p, err, "A+B srv=C+D", "sd-B (mpt3sas), so the OS would not find that half of its mirror")
+	wantLayout(t, p, err, "A+B srv=C+D", "sd-D (mpt3sas), so the OS would not find that data disk")
 }
 
 func TestDataDisksAreChosenFromThoseThatAreLeft(t *testing.T) {
@@ -217,23 +217,23 @@ func TestDataDisksAreChosenFromThoseThatAreLeft(t *testing.T) {
 	}{
 		"two mirrors":        {fourDisks(), `{"raid":"1","mount":"/srv"}`, "A+B srv=C+D", ""},
 		"no USB and no SAN":  {strange, `{"raid":"1","mount":"/srv"}`, "A+B srv=C+D", ""},
-		"unless named":       {strange, `{"disks":"SAN","mount":"/srv"}`, "A+B srv=SAN", "disk SAN is on a storage network"},
+		"unless named":       {strange, `{"disks":"SAN","mount":"/srv"}`, "A+B srv=SAN", "disk SAN is network storage"},
 		"each by itself":     {fourDisks(), `{"mount":"/disk{n}"}`, "A+B disk1=C disk2=D", ""},
 		"two entries":        {six, `{"disks":"nvme","mount":"/fast"},{"raid":"5","mount":"/srv"}`, "A+B fast=N srv=C+D+E", ""},
 		"a count of alike":   {six, `{"raid":"1","count":2,"mount":"/srv"}`, "A+B srv=C+D", ""},
 		"all the largest":    {six, `{"disks":"largest","raid":"5","mount":"/srv"}`, "A+B srv=C+D+E", ""},
 		"the largest":        {six, `{"disks":"largest","mount":"/srv"}`, "A+B srv=C", ""},
 		"unlike":             {six, `{"raid":"6","mount":"/srv"}`, "A+B srv=N+C+D+E", "differ in size"},
-		"RAID 0":             {fourDisks(), `{"raid":"0","mount":"/srv"}`, "A+B srv=C+D", "all of it is lost"},
-		"a wide RAID 1":      {six, `{"disks":"hdd","raid":"1","mount":"/srv"}`, "A+B srv=C+D+E", "as much as one of them"},
+		"RAID 0":             {fourDisks(), `{"raid":"0","mount":"/srv"}`, "A+B srv=C+D", "all of its data is lost"},
+		"a wide RAID 1":      {six, `{"disks":"hdd","raid":"1","mount":"/srv"}`, "A+B srv=C+D+E", "capacity of only one disk"},
 		"names come first":   {fourDisks(), `{"disks":"B,A","raid":"1","mount":"/srv"}`, "C+D srv=B+A", ""},
-		"too few":            {fourDisks(), `{"raid":"5","mount":"/srv"}`, "!RAID 5 at /srv needs 3 disks, and machine ser1 has 2 left", ""},
-		"none match":         {fourDisks(), `{"disks":"nvme","mount":"/srv"}`, `!has 0 left for the rule "nvme"`, ""},
+		"too few":            {fourDisks(), `{"raid":"5","mount":"/srv"}`, "!RAID 5 at /srv requires 3 disks, but machine ser1 has 2 left", ""},
+		"none match":         {fourDisks(), `{"disks":"nvme","mount":"/srv"}`, `!has 0 left matching rule "nvme"`, ""},
 		"too many":           {fourDisks(), `{"mount":"/srv"}`, "!only one can be mounted there", ""},
-		"named twice":        {fourDisks(), `{"disks":"C","mount":"/a"},{"disks":"C","mount":"/b"}`, "!taken for other data", ""},
+		"named twice":        {fourDisks(), `{"disks":"C","mount":"/a"},{"disks":"C","mount":"/b"}`, "!used by another data set", ""},
 		"one is passed over": {append(fourDisks(), disk("X", 4000, inArray("x", 2))), `{"mount":"/disk{n}"}`, "A+B disk1=C disk2=D", "X (4 TB) is not used for /disk{n}: holds md"},
 		"one old array":      {oneArray, `{"raid":"1","mount":"/srv"}`, "A+B srv=C+D", ""},
-		"a part of it":       {oneArray, `{"count":1,"mount":"/srv"}`, "!also lies on a disk which this plan does not erase", ""},
+		"a part of it":       {oneArray, `{"count":1,"mount":"/srv"}`, "!spanning a disk that this plan does not erase", ""},
 		"volumes":            {fourDisks(), `{"volumes":[{"mount":"/srv"}]}`, "A+B srv-vg=C+D", "span 2 disks without RAID"},
 		"too large":          {fourDisks(), `{"raid":"1","volumes":[{"mount":"/a","size":"4TB"}]}`, "!volume /a needs 4 TB", ""},
 		"too small for xfs":  {fourDisks(), `{"raid":"1","filesystem":"xfs","volumes":[{"mount":"/a","size":"100MB"}]}`, "!xfs needs at least", ""},
@@ -275,11 +275,11 @@ func TestCheckRefusesAnImageThatCannotDoIt(t *testing.T) {
 		says   string
 	}{
 		"not ready": {settings.Settings{Mirror: true}, func(f *wire.ImageFacts) { f.MirrorReady, f.NoMirror = false, "it has no mdadm" },
-			"it has no mdadm; make it ready with lpmos image prepare debian-12 --mirror"},
-		"Talos":         {settings.Settings{Mirror: true}, func(f *wire.ImageFacts) { f.Config = wire.ConfigTalos }, "install it without a mirror"},
+			"it has no mdadm; prepare it with lpmos image prepare debian-12 --mirror"},
+		"Talos":         {settings.Settings{Mirror: true}, func(f *wire.ImageFacts) { f.Config = wire.ConfigTalos }, "install without a mirror"},
 		"no tools":      {xfs, func(f *wire.ImageFacts) { f.Tools = f.Tools[1:3] }, "lacks lvm and mkfs.xfs for the data disks at /srv; add the tools with lpmos image prepare debian-12 --data"},
-		"no cloud-init": {xfs, func(f *wire.ImageFacts) { f.Config = wire.ConfigNone }, "need cloud-init"},
-		"Ignition":      {xfs, func(f *wire.ImageFacts) { f.Config = wire.ConfigCoreOS }, "its own configuration"},
+		"no cloud-init": {xfs, func(f *wire.ImageFacts) { f.Config = wire.ConfigNone }, "require cloud-init"},
+		"Ignition":      {xfs, func(f *wire.ImageFacts) { f.Config = wire.ConfigCoreOS }, "in the user data instead"},
 		"no seed":       {xfs, func(f *wire.ImageFacts) { f.NoSeed = "its table is full" }, "its table is full"},
 		"its own mount": {xfs, func(f *wire.ImageFacts) { f.Mounts[1].Path = "/srv/www" }, "would hide"},
 	} {

@@ -23,25 +23,25 @@ func TestAPlanSaysWhatReachesEachSystem(t *testing.T) {
 		refused  bool
 		says     string
 	}{
-		{system: wire.ConfigCoreOS, set: settings.Settings{UserData: someIgnition, SSHKeys: keys}, says: "for user core and a unit that reports the first boot, in partition 3 (ext4 boot); the user data is merged"},
+		{system: wire.ConfigCoreOS, set: settings.Settings{UserData: someIgnition, SSHKeys: keys}, says: "in partition 3 (ext4 boot) sets up the hostname, the network, SSH keys for user core and a unit that reports the first boot; the user data is merged"},
 		{system: wire.ConfigFlatcar, says: "in partition 6 (btrfs OEM)"},
-		{system: wire.ConfigFlatcar, set: settings.Settings{UserData: "#cloud-config\n"}, refused: true, says: "give an Ignition file"},
+		{system: wire.ConfigFlatcar, set: settings.Settings{UserData: "#cloud-config\n"}, refused: true, says: "provide an Ignition file"},
 		{system: wire.ConfigCoreOS, set: settings.Settings{UserData: "variant: fcos\nversion: 1.5.0\n"}, refused: true, says: "butane FILE"},
-		{system: wire.ConfigCoreOS, set: settings.Settings{NetworkConfig: "version: 2\n"}, refused: true, says: "use the network form"},
+		{system: wire.ConfigCoreOS, set: settings.Settings{NetworkConfig: "version: 2\n"}, refused: true, says: "use the network settings"},
 		{system: wire.ConfigCoreOS, oldAgent: true, refused: true, says: "netboot the machine again"},
 		{system: wire.ConfigCloudInit, set: settings.Settings{UserData: someIgnition}, refused: true, says: "choose Fedora CoreOS or Flatcar"},
-		{system: wire.ConfigCloudInit, set: settings.Settings{UserData: someTalos}, refused: true, says: "nocloud image of Talos"},
+		{system: wire.ConfigCloudInit, set: settings.Settings{UserData: someTalos}, refused: true, says: "Talos nocloud image"},
 		{system: wire.ConfigTalos, set: settings.Settings{UserData: someTalos}, says: "TCP port 50000"},
 		{system: wire.ConfigTalos, set: settings.Settings{UserData: "#include\nhttp://a/b\n"}, says: "gets its machine configuration"},
 		{system: wire.ConfigTalos, set: settings.Settings{UserData: "#cloud-config\n"}, refused: true, says: "talosctl gen config"},
-		{system: wire.ConfigTalos, says: "waits in maintenance mode"},
-		{system: wire.ConfigTalos, set: settings.Settings{UserData: someTalos, SSHKeys: keys}, says: "the keys are not used"},
-		{system: wire.ConfigTalosMetal, set: settings.Settings{UserData: someTalos}, says: "use the nocloud image"},
+		{system: wire.ConfigTalos, says: "will wait in maintenance mode"},
+		{system: wire.ConfigTalos, set: settings.Settings{UserData: someTalos, SSHKeys: keys}, says: "the SSH keys are ignored"},
+		{system: wire.ConfigTalosMetal, set: settings.Settings{UserData: someTalos}, says: "use the Talos nocloud image"},
 		{system: wire.ConfigTalos, set: settings.Settings{UserData: someTalos + "  a: {{name}}"}, oldAgent: true, refused: true, says: "netboot the machine again"},
 		{system: wire.ConfigTalos, set: settings.Settings{UserData: someTalos + "  a: [{{labels.row}}, {{gateway}}]"}, refused: true, says: "machine web1 has no value for gateway, labels.row"},
 		{system: wire.ConfigTalos, set: settings.Settings{UserData: someTalos + "  a: {{lpmos.ip}}"}, refused: true, says: `"ip", which does not exist`},
-		{system: wire.ConfigTalos, set: settings.Settings{UserData: someTalos + "  a: {{labels.odd}}"}, refused: true, says: "not one line"},
-		{system: wire.ConfigTalos, set: settings.Settings{UserData: someTalos + "  a: |\n    {{labels.rack}}"}, says: "goes unquoted"},
+		{system: wire.ConfigTalos, set: settings.Settings{UserData: someTalos + "  a: {{labels.odd}}"}, refused: true, says: "must be a single line"},
+		{system: wire.ConfigTalos, set: settings.Settings{UserData: someTalos + "  a: |\n    {{labels.rack}}"}, says: "inserted unquoted"},
 	} {
 		m := rackedMachine(wire.InventoryVersion)
 		if c.oldAgent {
@@ -71,7 +71,7 @@ func TestAnOldIgnitionPartitionOnAnotherDiskIsNamed(t *testing.T) {
 	old.Name, old.Serial, old.WWN = "sdb", "OLD", ""
 	old.Contents = wire.Contents{Table: "gpt", Partitions: []wire.Partition{{Number: 6, Filesystem: "btrfs", FSLabel: "OEM"}}}
 	p, err := planFor(rackedMachine(wire.InventoryVersion, old), settings.Settings{Disk: sda().Serial}, imageOf(wire.ConfigFlatcar))
-	if err != nil || !strings.Contains(strings.Join(p.Warnings, ";"), "disk sdb (OLD) also has a file system labelled OEM") {
+	if err != nil || !strings.Contains(strings.Join(p.Warnings, ";"), "disk sdb (OLD) also has a filesystem labeled OEM") {
 		t.Errorf("warnings %q: %v", p.Warnings, err)
 	}
 }

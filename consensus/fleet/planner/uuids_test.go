@@ -34,7 +34,7 @@ func TestADiskThatStaysWithTheUUIDsOfTheNewSystem(t *testing.T) {
 		"read-only":          {func(g given) { g.ReadOnly = true }, "", "disk DATA has UUID=f007"},
 		"failing":            {func(g given) { g.Contents.Unreadable = "sector 9" }, "", "disk DATA has UUID=f007"},
 		"on a SAN":           {func(g given) { g.Transport = "fc" }, "", "disk DATA has UUID=f007"},
-		"not reported":       {func(g given) { g.UUIDs = nil }, "", "its UUIDs are not known"},
+		"not reported":       {func(g given) { g.UUIDs = nil }, "", "its UUIDs are unknown"},
 		"an odd serial":      {func(g given) { g.Serial = "A B;C" }, "--disk 'A B;C' --method", ""},
 		"a shared serial": {func(g given) {
 			g.WWN = "eui.01"
