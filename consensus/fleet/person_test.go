@@ -71,9 +71,9 @@ func TestTheRulesAboutPeople(t *testing.T) {
 		{"a plain password", func(*rig) Body { return ChangeUser{ID: "u-vic", PasswordHash: ptr(people.Secret("hunter2"))} }, Invalid, "PHC"},
 		{"nothing of a user", func(*rig) Body { return ChangeUser{ID: "u-vic"} }, "", ""},
 		{"a user nobody knows", func(*rig) Body { return ChangeUser{ID: "u-nobody"} }, NotFound, "no user u-nobody"},
-		{"the last admin made less", func(*rig) Body { return ChangeUser{ID: "u-ann", Role: ptr(people.Operator)} }, Conflict, "another user admin first"},
-		{"the last admin disabled", func(*rig) Body { return ChangeUser{ID: "u-ann", Disabled: ptr(true)} }, Conflict, "another user admin first"},
-		{"the last admin deleted", func(*rig) Body { return DeleteUser{ID: "u-ann"} }, Conflict, "another user admin first"},
+		{"the last admin made less", func(*rig) Body { return ChangeUser{ID: "u-ann", Role: ptr(people.Operator)} }, Conflict, "another user an admin first"},
+		{"the last admin disabled", func(*rig) Body { return ChangeUser{ID: "u-ann", Disabled: ptr(true)} }, Conflict, "another user an admin first"},
+		{"the last admin deleted", func(*rig) Body { return DeleteUser{ID: "u-ann"} }, Conflict, "another user an admin first"},
 		{"one of two admins deleted", func(r *rig) Body { r.must(user("eve", people.Admin)); return DeleteUser{ID: "u-ann"} }, "", ""},
 		{"the last admin who is not disabled", func(r *rig) Body {
 			r.must(user("eve", people.Admin))

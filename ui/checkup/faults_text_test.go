@@ -17,7 +17,7 @@ func TestAFaultAcceptedInAReleaseStaysAcceptedAndIsReworded(t *testing.T) {
 		"a reason from a newer agent":                            "a reason from a newer agent",
 	} {
 		disk := wire.Disk{Name: "sda", Serial: "A"}
-		m := &fleet.Machine{Inventory: &wire.Inventory{Disks: []wire.Disk{disk}}, Readings: &fleet.Readings{}}
+		m := &fleet.Machine{Inventory: &wire.Inventory{Disks: []wire.Disk{disk}}, Readings: &fleet.DatedReadings{}}
 		m.Readings.Disks = []wire.DiskHealth{{Disk: disk.ID(), Grade: wire.GradeBad, Reason: reported}}
 		m.Accepted = &fleet.Acceptance{Faults: []fleet.Fault{{Kind: fleet.FaultDiskReading, Disk: disk.ID(), Reason: reported}}}
 		if got := Faults(m); !slices.Equal(got, []string{"disk A is failing: " + shown}) {
