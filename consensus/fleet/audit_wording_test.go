@@ -145,7 +145,7 @@ func TestPolicyAndProtectionAreKeptLonger(t *testing.T) {
 	policy := r.s.Audit(1)[0]
 	r.must(ProtectMachine{MachineID: "m1", Protected: true, By: "ann"})
 	protection := r.s.Audit(1)[0]
-	if policy.Kind != "policy.changed" || !policy.Lasting() || !strings.HasSuffix(policy.What, "; programs have to confirm shutdowns") {
+	if policy.Kind != "policy.changed" || !policy.Lasting() || !strings.HasSuffix(policy.What, "; API clients must confirm shutdowns") {
 		t.Errorf("the policy's record is %s", plain.JSON(policy))
 	}
 	if protection.Kind != "protection.set" || !protection.Lasting() {
@@ -177,5 +177,28 @@ func TestEveryPowerStepHasItsWords(t *testing.T) {
 		if audit.CurrentWording.Phrases[key] == "" || audit.Level3Wording.Phrases[key] == "" {
 			t.Errorf("step %d (%s) lacks the phrase %s", step, step, key)
 		}
+	}
+}
+
+// It changes the wording for a moment, so it must not run in parallel.
+func TestTheNewestLevelKeepsCurrentWordingOutOfTheDigest(t *testing.T) {
+	digest := func() string {
+		s := NewState()
+		for i, entry := range readLog(t, keptLogs[len(keptLogs)-1]) {
+			commands, err := DecodeEntry(entry)
+			if err != nil {
+				t.Fatal(err)
+			}
+			for _, c := range commands {
+				_, _, _ = s.Apply(uint64(i+1), c) // refusals belong to a log
+			}
+		}
+		return s.Snapshot().Digest()
+	}
+	before, current := digest(), audit.CurrentWording
+	t.Cleanup(func() { audit.CurrentWording = current })
+	audit.CurrentWording = audit.StoredWording
+	if digest() != before {
+		t.Error("the digest depends on the current wording")
 	}
 }

@@ -90,7 +90,7 @@ func TestASnapshotWithAnInconsistentBatchIsRefused(t *testing.T) {
 	wantError(t, s.restoreBatch(&Batch{Steps: []Step{StepUp}}), "incomplete")
 	wantError(t, s.restoreBatch(&Batch{Roll: &Roll{Turns: []Turn{{}}}}), "incomplete")
 	for _, place := range []int{-1, 0} {
-		wantError(t, s.restoreBatch(&Batch{Roll: &Roll{Stop: &RollStop{Place: place}}}), "does not have")
+		wantError(t, s.restoreBatch(&Batch{Roll: &Roll{Stop: &RollStop{Place: place}}}), "not in the batch")
 	}
 	for i := range maxBatches {
 		wantReason(t, "within the limit", s.restoreBatch(&Batch{ID: fmt.Sprint(i)}), "")

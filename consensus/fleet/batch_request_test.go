@@ -25,7 +25,7 @@ func TestBatchRequestsAreValidated(t *testing.T) {
 		{"you confirmed 2", func(b *CreateBatch) { b.Plans[0].Disks, b.Confirm = 2, 2 }},
 		{"changed since the review;", func(b *CreateBatch) { b.Plans[0].PlanHash = "other" }},
 		{"settings", func(b *CreateBatch) { b.Plans[0].SettingsHash = "other" }},
-		{"no machine", func(b *CreateBatch) { b.Plans[0].MachineID = "gone" }},
+		{"machine gone not found", func(b *CreateBatch) { b.Plans[0].MachineID = "gone" }},
 		{"at a time", func(b *CreateBatch) { b.Roll.AtATime = 0 }},
 		{"at a time", func(b *CreateBatch) { b.Roll.AtATime = MaxBatch + 1 }},
 		{"7 days", func(b *CreateBatch) { b.Roll.Life = time.Minute }},
@@ -85,7 +85,7 @@ func TestALaterDecisionAffectsOnlyTheWaitingMembers(t *testing.T) {
 	wantSame(t, "records of new tasks", len(r.auditOfKind("task.created")), 2)
 	r.answers(firstAdmin, approve(reviewed[0]), "not waiting for approval")
 	r.must(DecideBatch{ID: "b", Action: BatchReject})
-	r.wantSummary("3 machines: 1 installing, 1 cancelled, 1 left out")
+	r.wantSummary("3 machines: 1 installing, 1 cancelled, 1 skipped")
 	r.refused(Conflict, DecideBatch{ID: "b", Action: BatchReject})
 }
 

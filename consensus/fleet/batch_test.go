@@ -82,7 +82,7 @@ func TestABatchEndsThoughASystemNeverReports(t *testing.T) {
 	r.wantSummary("1 machine: 1 starting")
 	r.at = r.at.Add(firstBootWait)
 	r.must(overdue...)
-	r.wantSummary("1 machine in 3 s; 1 written but not heard from")
+	r.wantSummary("1 machine in 3 s; 1 installed but no first boot reported")
 	end := r.s.Audit(1)[0]
 	r.must(ReportUp{PhoneToken: "token-b-0"})
 	if r.s.Batch("b").Count(StepUp) != 1 || r.s.Audit(1)[0].Seq != end.Seq {
@@ -102,13 +102,13 @@ func TestWhatChangedFallsOutAlone(t *testing.T) {
 	r.machine("m6").OutOfService = "fan"
 	r.machine("m8").Name = "WEB-7"
 	r.must(b)
-	for i, want := range []string{"", "holds data", "has changed", "protected", "no machine", "not running the agent", "out of service", "has that name", ""} {
+	for i, want := range []string{"", "(has_data)", "changed since the review", "protected", "m4 not found", "not running the agent", "out of service", "name is in use", ""} {
 		reason, task := r.s.Batch("b").Items[i].Reason, r.s.Task(b.Plans[i].TaskID)
 		if !strings.Contains(reason, want) || (task == nil) != (want != "") {
 			t.Errorf("machine %d has %v and reason %q, want %q", i, task, reason, want)
 		}
 	}
-	r.wantSummary("9 machines: 2 installing, 7 left out")
+	r.wantSummary("9 machines: 2 installing, 7 skipped")
 }
 
 func TestARefusedBatchChangesNothing(t *testing.T) {

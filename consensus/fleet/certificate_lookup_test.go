@@ -49,7 +49,7 @@ func TestCertificatesAreIndexedUntilTheyAreDropped(t *testing.T) {
 	e := *r.s.Certificate(1)
 	wantSame(t, "found by another spelling of the WWN", e.Names("naa.5000000000000001"), true)
 	wantError(t, r.s.restoreCertificate(&e), "twice")
-	wantError(t, r.s.restoreCaveat(&Caveat{Kind: "odd"}), "unknown kind")
+	wantError(t, r.s.restoreCaveat(&Caveat{Kind: "odd"}), "unknown caveat kind")
 	e.AuditHash = "other"
 	for _, record := range r.s.audit {
 		wantSame(t, "recorded under another hash", e.RecordedIn(record), false)

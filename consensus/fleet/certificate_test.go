@@ -164,7 +164,7 @@ func TestNoCertificateIsDroppedSilently(t *testing.T) {
 		if len(r.s.certificates) != MaxCertificates || r.s.Certificate(c.dropped) != nil || r.s.Certificate(MaxCertificates+1) == nil {
 			t.Errorf("%d are kept, and number %d: %v", len(r.s.certificates), c.dropped, r.s.Certificate(c.dropped))
 		}
-		if last := r.s.Audit(1)[0].What; !strings.Contains(last, "was dropped, since the cluster keeps 20000 (machine old)") {
+		if last := r.s.Audit(1)[0].What; !strings.Contains(last, "was deleted because the cluster retains at most 20000 (machine old)") {
 			t.Errorf("the audit says: %s", last)
 		}
 	}

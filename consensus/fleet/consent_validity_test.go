@@ -48,7 +48,7 @@ func TestAnInstallStartsOnlyWithItsOwnApprovalAndBoot(t *testing.T) {
 		{"does not match the approved plan", func(task *Task, _ *Machine) { task.Approval.PlanHash = "other" }},
 		{"does not match the approved plan", func(task *Task, _ *Machine) { task.Approval = nil }},
 		{"not approved", func(task *Task, _ *Machine) { task.Status = wire.StatusInstalling }},
-		{"another boot", func(_ *Task, m *Machine) { m.SessionHash = "" }},
+		{"different boot", func(_ *Task, m *Machine) { m.SessionHash = "" }},
 	} {
 		r := at(t, wire.StatusApproved)
 		test.change(r.task("t1"), r.machine("m1"))

@@ -159,7 +159,7 @@ func TestALongRefusalIsKeptShort(t *testing.T) {
 		t.Fatal(err)
 	}
 	_, err := r.again(cmd)
-	if ErrorCode(err) != NotFound || len(err.Error()) > plain.MaxSentence || !strings.HasPrefix(err.Error(), "there is no image üü") {
+	if ErrorCode(err) != NotFound || len(err.Error()) > plain.MaxSentence || !strings.HasPrefix(err.Error(), "image üü") {
 		t.Errorf("it is kept as %v", err)
 	}
 }

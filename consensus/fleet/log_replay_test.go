@@ -86,7 +86,7 @@ func writeLog(t *testing.T, name string) {
 	r.at = r.at.Add(firstBootWait)
 	do(DecideBatch{ID: "b", Action: batchGiveUp})
 	do(DecideBatch{ID: "b", Action: BatchCancel})
-	r.wantSummary("2 of 4 machines in 7 s, slowest web-0; 1 written but not heard from, 1 cancelled, 1 left out")
+	r.wantSummary("2 of 4 machines in 7 s, slowest web-0; 1 installed but no first boot reported, 1 cancelled, 1 skipped")
 	do(NotePresence{[]Presence{{MachineID: "m0", TaskID: "t0", UnseenSince: r.at}}})
 
 	do(seen("m4", uuid1, "SER4", mac1))

@@ -95,7 +95,7 @@ func TestBadBondsAndAddressesAreRefused(t *testing.T) {
 		"only one IP address":     {OtherAddresses: map[string]string{bondPort2: "10.9.0.7"}},
 		"has the primary address": {OtherAddresses: map[string]string{bondPort1: "10.9.0.7"}},
 		"if the NICs are bonded":  {OtherAddresses: map[string]string{loneNIC: leasedAddress}},
-		"belongs to machine":      {OtherAddresses: map[string]string{loneNIC: "10.9.0.9"}},
+		"in use by machine":       {OtherAddresses: map[string]string{loneNIC: "10.9.0.9"}},
 		"invalid IPv4 host":       {OtherAddresses: map[string]string{loneNIC: "::1"}},
 	} {
 		e.MachineID = "kvm"

@@ -84,19 +84,19 @@ func TestEditsThatAreRefused(t *testing.T) {
 	r.edit(MachineEdit{NewID: "d2", Name: "web-2", MACs: []string{mac2}, Address: new("10.0.0.2/24")})
 	other := []string{nthMAC(3)}
 	for want, e := range map[string]MachineEdit{
-		"is called web-2":          {Name: "WEB-2", MACs: other},
-		"not to ser1":              {MACs: []string{mac1, mac2}},
-		"reported serial":          {MACs: []string{mac1}, Serial: "X"},
-		"did not report NIC":       {MachineID: "m1", MACs: other},
-		"number is required":       {Name: "web-3", Serial: "Default string"},
-		"as in db-01":              {Name: "db_01", MACs: other},
-		"belongs to machine web-2": {MACs: other, Address: new("10.0.0.2")},
-		"belongs to machine ser1":  {MACs: other, Address: new("10.0.0.1")},
-		"invalid IPv4 host":        {MACs: other, Address: new("10.0.0.3/33")},
-		"broadcast":                {MACs: other, Address: new("10.0.0.255/24")},
-		"U+001B":                   {MACs: other, Note: new("\x1b[2J")},
-		"name of a label":          {MACs: other, Labels: map[string]string{"a=b": "c"}},
-		"username or password":     {MACs: other, BMC: new("https://root:secret@bmc.example")},
+		"already named web-2":     {Name: "WEB-2", MACs: other},
+		"web-2, not ser1":         {MACs: []string{mac1, mac2}},
+		"reported serial":         {MACs: []string{mac1}, Serial: "X"},
+		"did not report NIC":      {MachineID: "m1", MACs: other},
+		"number is required":      {Name: "web-3", Serial: "Default string"},
+		"for example db-01":       {Name: "db_01", MACs: other},
+		"in use by machine web-2": {MACs: other, Address: new("10.0.0.2")},
+		"in use by machine ser1":  {MACs: other, Address: new("10.0.0.1")},
+		"invalid IPv4 host":       {MACs: other, Address: new("10.0.0.3/33")},
+		"broadcast":               {MACs: other, Address: new("10.0.0.255/24")},
+		"U+001B":                  {MACs: other, Note: new("\x1b[2J")},
+		"invalid label name":      {MACs: other, Labels: map[string]string{"a=b": "c"}},
+		"username or password":    {MACs: other, BMC: new("https://root:secret@bmc.example")},
 	} {
 		e.NewID = "d3"
 		if got := r.tryEdit(e).Refusal; got == nil || !strings.Contains(got.Message, want) || got.Field == "" || len(r.events) > 0 {

@@ -75,7 +75,7 @@ func (s *State) hearSystem(old *Machine, throughFirmware bool, c Command) {
 		return
 	}
 	m := *old
-	m.callOffRestart("the OS responded", c.At)
+	m.callOffRestart("the system has been heard", c.At)
 	if failed := m.Power.Failed(); failed.isAfterFastBoot() && failed.Step == PowerCheck {
 		m.Power.dismiss() // the restart that failed is no longer needed
 	}
@@ -105,7 +105,7 @@ func (b NoteFastBoot) apply(s *State, c Command) (any, error) {
 	case b.Found == FoundFirmware && f.LeftAt.IsZero():
 		m.noteLeft(c.At)
 	case b.Found == FoundDoubt && isDue:
-		m.callOffRestart("the machine may still be running", c.At)
+		m.callOffRestart("the machine may be alive", c.At)
 		s.noteSilence(&m, false, c)
 	case b.Found == FoundSilence && m.awaitsCut(): // it is waiting for its turn
 		renewed := *f

@@ -28,15 +28,15 @@ func (r *rig) history() string {
 
 func TestWhatChangedInAMachine(t *testing.T) {
 	for want, change := range map[string]func(*wire.Inventory){
-		"disk DISK-B is gone (PM883 960 GB), and may hold data":  func(i *wire.Inventory) { i.Disks = i.Disks[:1] },
-		"disk DISK-A is gone (100 GB); disk C is new (100 GB)":   func(i *wire.Inventory) { i.Disks[0].Serial, i.Disks[0].WWN = "C", "" },
-		"the firmware of disk DISK-B changed from 1 to 2":        func(i *wire.Inventory) { i.Disks[1].Firmware = "2" },
-		"the firmware of the board changed from 2.4 to 2.1":      func(i *wire.Inventory) { i.Firmware.Version = "2.1" },
-		"memory module DIMM 0 is gone (32 GiB A)":                func(i *wire.Inventory) { i.Memory.DIMMs = i.Memory.DIMMs[1:] },
-		"memory module DIMM 0 changed from 32 GiB B to 32 GiB C": func(i *wire.Inventory) { i.Memory.DIMMs[1].Serial = "C" },
-		"memory changed from 63 GiB to 31 GiB":                   func(i *wire.Inventory) { i.Memory = wire.Memory{TotalBytes: 31 << 30} },
-		"GPU 10de:2330 is gone (PCI class 030200)":               func(i *wire.Inventory) { i.PCI = i.PCI[1:] },
-		"card 52:54:00:00:00:02 is new (network ice)":            func(i *wire.Inventory) { i.NICs = append(i.NICs, wire.NIC{MAC: mac2, Driver: "ice"}) },
+		"disk DISK-B was removed (PM883 960 GB) and may contain data": func(i *wire.Inventory) { i.Disks = i.Disks[:1] },
+		"disk DISK-A was removed (100 GB); disk C was added (100 GB)": func(i *wire.Inventory) { i.Disks[0].Serial, i.Disks[0].WWN = "C", "" },
+		"the firmware of disk DISK-B changed from 1 to 2":             func(i *wire.Inventory) { i.Disks[1].Firmware = "2" },
+		"the firmware of the board changed from 2.4 to 2.1":           func(i *wire.Inventory) { i.Firmware.Version = "2.1" },
+		"memory module DIMM 0 was removed (32 GiB A)":                 func(i *wire.Inventory) { i.Memory.DIMMs = i.Memory.DIMMs[1:] },
+		"memory module DIMM 0 changed from 32 GiB B to 32 GiB C":      func(i *wire.Inventory) { i.Memory.DIMMs[1].Serial = "C" },
+		"memory changed from 63 GiB to 31 GiB":                        func(i *wire.Inventory) { i.Memory = wire.Memory{TotalBytes: 31 << 30} },
+		"GPU 10de:2330 was removed (PCI class 030200)":                func(i *wire.Inventory) { i.PCI = i.PCI[1:] },
+		"card 52:54:00:00:00:02 was added (network ice)":              func(i *wire.Inventory) { i.NICs = append(i.NICs, wire.NIC{MAC: mac2, Driver: "ice"}) },
 		"": func(i *wire.Inventory) {
 			i.Disks[0].WWN, i.Disks[1].Firmware, i.Disks[1].Name, i.PCI[0].Address, i.NICs[0].Name = "", "", "sdz", "7", "eno1"
 			i.Disks = []wire.Disk{i.Disks[1], i.Disks[0], i.Disks[1]}
@@ -94,8 +94,8 @@ func TestACableIsNotMissedWhileItsLinkComesUp(t *testing.T) {
 	boot("b4", lit, at("2"))
 	boot("b5", dark)
 	boot("b6", dark, lit)
-	want := "… changed from leaf 1 to leaf 2; … is gone (leaf 2); … is new (link)"
-	if got := strings.ReplaceAll(r.history(), "the cable of "+mac1, "…"); got != want {
+	want := "… changed from leaf 1 to leaf 2; … was removed (leaf 2); … was added (link)"
+	if got := strings.ReplaceAll(r.history(), "the cable on "+mac1, "…"); got != want {
 		t.Errorf("the history is %q", got)
 	}
 }

@@ -77,7 +77,7 @@ func TestARelayedFastBootIsNotJudged(t *testing.T) {
 	r := newRelayedRollout(t)
 	r.must(relayedReport(1))
 	plan := finding.WordedPlan(r.task("t1").Plan)
-	if notes := strings.Join(plan.Notes, "\n"); plan.FastBoot == nil || !strings.Contains(notes, "its SSH port") {
+	if notes := strings.Join(plan.Notes, "\n"); plan.FastBoot == nil || !strings.Contains(notes, "if the SSH port") {
 		t.Fatalf("the fast boot is %v, with the notes\n%s", plan.FastBoot, notes)
 	}
 	r.endFastInstall("t1")

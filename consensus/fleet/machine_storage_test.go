@@ -153,11 +153,11 @@ func TestOneLossIsOneRecord(t *testing.T) {
 	}
 	r.must(systemSays("N B"), systemSays("N S+")) // a spare has stepped in
 	want := []string{
-		"machine ser1 has lost disk A from root",
-		"the arrays of machine ser1 have taken in disk N",
-		"the storage of machine ser1 is whole again",
-		"machine ser1 has lost disk B from esp, root",
-		"the arrays of machine ser1 have taken in disk S",
+		"machine ser1 lost disk A from root",
+		"disk N joined the RAID arrays on machine ser1",
+		"storage on machine ser1 is healthy again",
+		"machine ser1 lost disk B from esp, root",
+		"disk S joined the RAID arrays on machine ser1",
 	}
 	if got := r.storageRecords(); !slices.Equal(got, want) {
 		t.Errorf("the audit says %q", got)

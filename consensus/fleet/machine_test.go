@@ -139,7 +139,7 @@ func TestAQuestionIsSettled(t *testing.T) {
 	t.Run("a rival that was forgotten is not asked about again, another is", func(t *testing.T) {
 		r := clash(t)
 		r.must(ResolveIDConflict{MachineID: "m1", Remember: true})
-		if err := r.refused(Conflict, seen("m9", uuid2, "B", mac1)); !strings.Contains(err.Message, "two machines") {
+		if err := r.refused(Conflict, seen("m9", uuid2, "B", mac1)); !strings.Contains(err.Message, "separate machines") {
 			t.Errorf("the rival is told %q", err.Message)
 		}
 		r.must(seen("m1", uuid1, "A", mac1)) // the machine itself goes on

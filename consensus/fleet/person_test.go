@@ -70,7 +70,7 @@ func TestTheRulesAboutPeople(t *testing.T) {
 		{"a made-up role", func(*rig) Body { return ChangeUser{ID: "u-vic", Role: ptr(people.Role("king"))} }, Invalid, "invalid role"},
 		{"a plain password", func(*rig) Body { return ChangeUser{ID: "u-vic", PasswordHash: ptr(people.Secret("hunter2"))} }, Invalid, "PHC"},
 		{"nothing of a user", func(*rig) Body { return ChangeUser{ID: "u-vic"} }, "", ""},
-		{"a user nobody knows", func(*rig) Body { return ChangeUser{ID: "u-nobody"} }, NotFound, "no user u-nobody"},
+		{"a user nobody knows", func(*rig) Body { return ChangeUser{ID: "u-nobody"} }, NotFound, "user u-nobody not found"},
 		{"the last admin made less", func(*rig) Body { return ChangeUser{ID: "u-ann", Role: ptr(people.Operator)} }, Conflict, "another user an admin first"},
 		{"the last admin disabled", func(*rig) Body { return ChangeUser{ID: "u-ann", Disabled: ptr(true)} }, Conflict, "another user an admin first"},
 		{"the last admin deleted", func(*rig) Body { return DeleteUser{ID: "u-ann"} }, Conflict, "another user an admin first"},
@@ -81,7 +81,7 @@ func TestTheRulesAboutPeople(t *testing.T) {
 			return DeleteUser{ID: "u-ann"}
 		}, Conflict, "last admin"},
 		{"a user deleted", func(*rig) Body { return DeleteUser{ID: "u-vic"} }, "", ""},
-		{"nobody deleted", func(*rig) Body { return DeleteUser{ID: "u-nobody"} }, NotFound, "no user"},
+		{"nobody deleted", func(*rig) Body { return DeleteUser{ID: "u-nobody"} }, NotFound, "user u-nobody not found"},
 
 		{"a session", func(*rig) Body { return session("u-vic", "new") }, "", ""},
 		{"a session for the password as it is", func(*rig) Body {
@@ -95,12 +95,12 @@ func TestTheRulesAboutPeople(t *testing.T) {
 			r.must(ChangeUser{ID: "u-vic", PasswordHash: ptr(phc + "x")})
 			return b
 		}, Conflict, "was just changed"},
-		{"a session of nobody", func(*rig) Body { return session("", "new") }, NotFound, "no user"},
+		{"a session of nobody", func(*rig) Body { return session("", "new") }, NotFound, "user  not found"},
 		{"a session of a user who is disabled", func(r *rig) Body {
 			r.must(ChangeUser{ID: "u-vic", Disabled: ptr(true)})
 			return session("u-vic", "new")
 		}, Conflict, "disabled"},
-		{"a session with another's secret", func(*rig) Body { return session("u-vic", "ann's session") }, Invalid, "new secret"},
+		{"a session with another's secret", func(*rig) Body { return session("u-vic", "ann's session") }, Invalid, "unique session secret"},
 		{"a session without a hash", func(*rig) Body { return CreateSession{SecretHash: "new", UserID: "u-vic"} }, Invalid, "SHA-256"},
 		{"a session that is over", func(r *rig) Body {
 			b := session("u-vic", "new")
@@ -114,7 +114,7 @@ func TestTheRulesAboutPeople(t *testing.T) {
 
 		{"a token", func(r *rig) Body { return r.apiToken("new", "", people.Admin) }, "", ""},
 		{"a token that may more than its user", func(r *rig) Body { return r.apiToken("new", "u-vic", people.Operator) }, Invalid, "cannot have a higher role"},
-		{"a token of nobody there is", func(r *rig) Body { return r.apiToken("new", "u-nobody", people.Viewer) }, NotFound, "no user"},
+		{"a token of nobody there is", func(r *rig) Body { return r.apiToken("new", "u-nobody", people.Viewer) }, NotFound, "user u-nobody not found"},
 		{"a token of a user who is disabled", func(r *rig) Body {
 			r.must(ChangeUser{ID: "u-vic", Disabled: ptr(true)})
 			return r.apiToken("new", "u-vic", people.Viewer)
@@ -134,7 +134,7 @@ func TestTheRulesAboutPeople(t *testing.T) {
 			b := r.apiToken("new", "", people.Viewer)
 			b.SecretHash = people.HashSecret("ci")
 			return b
-		}, Invalid, "a new secret"},
+		}, Invalid, "a unique secret"},
 		{"a token with the id of another", func(r *rig) Body { b := r.apiToken("new", "", people.Viewer); b.ID = "k-ci"; return b }, Invalid, "unique"},
 		{"a token deleted", func(*rig) Body { return DeleteAPIToken{ID: "k-ci"} }, "", ""},
 		{"no token deleted", func(*rig) Body { return DeleteAPIToken{ID: "k-x"} }, NotFound, "API token k-x not found"},
@@ -143,7 +143,7 @@ func TestTheRulesAboutPeople(t *testing.T) {
 		{"a login link for nobody with a role", func(r *rig) Body { return r.loginCode("new", "", people.Viewer) }, "", ""},
 		{"a login link for nobody", func(r *rig) Body { return r.loginCode("new", "", "") }, Invalid, "either a user or a role"},
 		{"a login link that gives a user another role", func(r *rig) Body { return r.loginCode("new", "u-vic", people.Admin) }, Invalid, "either a user or a role"},
-		{"a login link for nobody there is", func(r *rig) Body { return r.loginCode("new", "u-nobody", "") }, NotFound, "no user"},
+		{"a login link for nobody there is", func(r *rig) Body { return r.loginCode("new", "u-nobody", "") }, NotFound, "user u-nobody not found"},
 		{"a login link for a user who is disabled", func(r *rig) Body {
 			r.must(ChangeUser{ID: "u-vic", Disabled: ptr(true)})
 			return r.loginCode("new", "u-vic", "")
@@ -159,13 +159,13 @@ func TestTheRulesAboutPeople(t *testing.T) {
 			b := r.loginCode("new", "u-vic", "")
 			b.SecretHash = people.HashSecret("link")
 			return b
-		}, Invalid, "a new secret"},
+		}, Invalid, "a unique secret"},
 		{"a login", func(*rig) Body {
 			return RedeemLogin{SecretHash: people.HashSecret("link of vic"), Session: people.CreateSession(session("u-ann", "new"))}
 		}, "", ""},
 		{"a login with a session of another", func(*rig) Body {
 			return RedeemLogin{SecretHash: people.HashSecret("link of vic"), Session: people.CreateSession(session("", "ann's session"))}
-		}, Invalid, "new secret"},
+		}, Invalid, "unique session secret"},
 		{"a setup with a login link", func(*rig) Body {
 			return RedeemSetup{SecretHash: people.HashSecret("link"), User: people.PutUser(user("eve", people.Admin))}
 		}, Precondition, "unknown, already used or expired"},

@@ -134,7 +134,7 @@ func TestTheLastTryOfABatchLeavesOutWhatKeepsChanging(t *testing.T) {
 	if _, err := r.overtaken(b, rackReport(1, sda()), true); err != nil {
 		t.Fatal(err)
 	}
-	r.wantSummary("3 machines: 2 installing, 1 left out")
+	r.wantSummary("3 machines: 2 installing, 1 skipped")
 }
 
 func TestNewReadingsChangeOnlyAPlanThatNobodyHasApproved(t *testing.T) {

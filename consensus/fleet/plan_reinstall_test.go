@@ -89,7 +89,7 @@ func TestAReinstallLosesOnlyTheOldSystem(t *testing.T) {
 		{name: "half of a mirror", installed: Settings{Mirror: true}, preset: &Settings{}, says: "erase web1 --disk D --method"},
 		{name: "only data is left", changes: []diskChange{pulled("A"), used}, says: "specify --disk C"},
 		{name: "a dead system disk", changes: []diskChange{altered("A", cannotBeRead), used}, says: "the previous OS disk, A, is unreadable"},
-		{name: "a blank disk is left", changes: []diskChange{pulled("A"), altered("C", ownersFiles)}, erases: "D", says: "is gone"},
+		{name: "a blank disk is left", changes: []diskChange{pulled("A"), altered("C", ownersFiles)}, erases: "D", says: "is missing"},
 		{name: "data that is named", asked: Settings{Disk: "C"}, changes: []diskChange{pulled("A"), used}, erases: "C", says: "that is not part of the old OS"},
 		{name: "data that a preset names", preset: &Settings{Disk: "C"}, changes: []diskChange{used}, says: "may not be part of the old OS"},
 		{name: "data on the disk that was named once", installed: onA, changes: []diskChange{altered("A", ownersFiles)}, says: "may not be part of the old OS"},
@@ -98,7 +98,7 @@ func TestAReinstallLosesOnlyTheOldSystem(t *testing.T) {
 		{name: "a mirror beside data", asked: Settings{Mirror: true}, changes: []diskChange{used}, says: "a mirror requires two disks"},
 		{name: "other data is asked for", asked: others, changes: []diskChange{used}, erases: "ACD", says: "disks C and D that is not part of the old OS"},
 
-		{name: "a preset that erases old data", installed: array, preset: &Settings{Data: array.Data, OldData: EraseData}, erases: "A", says: "is kept"},
+		{name: "a preset that erases old data", installed: array, preset: &Settings{Data: array.Data, OldData: EraseData}, erases: "A", says: "will be preserved"},
 		{name: "sets without a record", installed: array, preset: &others, forgotten: true, erases: "A"},
 		{name: "an unreadable set", installed: numbered, asked: others, changes: []diskChange{altered("D", cannotBeRead)}, erases: "A", says: "recorded as a member of data set"},
 		{name: "an unreadable set without a record", installed: numbered, preset: &others, forgotten: true, changes: []diskChange{altered("D", cannotBeRead)}, erases: "A"},

@@ -22,10 +22,10 @@ func TestAnApprovalHoldsForThePlanThatWasSeen(t *testing.T) {
 		report func() ReportMachine
 		says   string
 	}{
-		"another disk": {func() ReportMachine { return report("boot-2", disk("Z", 100)) }, "disk to erase is Z"},
+		"another disk": {func() ReportMachine { return report("boot-2", disk("Z", 100)) }, "disk to erase changed from DISK-A (100 GB) to Z"},
 		"data where nothing was": {func() ReportMachine { return report("boot-2", withDebian(sda())) },
-			"the contents of disk DISK-A have changed"},
-		"a disk more": {func() ReportMachine { return report("boot-2", sda(), disk("Z", 900)) }, "the other disks have changed"},
+			"the contents of disk DISK-A changed"},
+		"a disk more": {func() ReportMachine { return report("boot-2", sda(), disk("Z", 900)) }, "the other disks changed"},
 		"no disk":     {func() ReportMachine { return report("boot-2", disk("Z", 1)) }, "no plan to compare"},
 	}
 	for name, c := range changes {
@@ -103,14 +103,14 @@ func TestOneClickMakesAndApprovesOrMakesNothing(t *testing.T) {
 func TestPlanChangesNamesEveryDifference(t *testing.T) {
 	base := wire.Plan{MachineID: "m1", Erase: wire.PlanDisk{DiskID: wire.DiskID{Serial: "A", SizeBytes: gb}}}
 	cases := map[string]func(*wire.Plan){
-		"another machine":     func(p *wire.Plan) { p.MachineID = "m2" },
+		"different machine":   func(p *wire.Plan) { p.MachineID = "m2" },
 		"hardware":            func(p *wire.Plan) { p.InventoryHash = "x" },
 		"disk to erase":       func(p *wire.Plan) { p.Erase.Serial = "B" },
 		"contents of disk":    func(p *wire.Plan) { p.Erase.Contents.Table = "gpt" },
 		"other disks":         func(p *wire.Plan) { p.Untouched = []wire.PlanDisk{{Name: "sdb"}} },
-		"has been replaced":   func(p *wire.Plan) { p.Image.Digest = "x" },
+		"was replaced":        func(p *wire.Plan) { p.Image.Digest = "x" },
 		"first-boot settings": func(p *wire.Plan) { p.FirstBoot.Hostname = "x" },
-		"ids":                 func(p *wire.Plan) { p.SystemUUID = "x" },
+		"IDs":                 func(p *wire.Plan) { p.SystemUUID = "x" },
 	}
 	for want, change := range cases {
 		changed := base

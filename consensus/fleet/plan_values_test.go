@@ -45,7 +45,7 @@ func TestOnlyALabelThatIsUsedEndsAnApproval(t *testing.T) {
 		t.Fatalf("after another label has changed the task is %s", got)
 	}
 	r.must(labelled(map[string]string{"rack": "r8"}))
-	r.wantStopped("changed the machine's record")
+	r.wantStopped("edited the machine record")
 	if got := r.task("t1").Plan.FirstBoot.Values["labels.rack"]; got != "r8" {
 		t.Errorf("the plan to review has the rack %q", got)
 	}
@@ -56,7 +56,7 @@ func TestVariablesNeedTheLevelAndANewAgent(t *testing.T) {
 	if p := withTemplate(t, LevelRacks, wire.InventoryVersion, rackTemplate).task("t1").Plan; p.FirstBoot.Values != nil {
 		t.Errorf("below LevelConsent the plan has %v", p.FirstBoot.Values)
 	}
-	if task := withTemplate(t, Level, 1, rackTemplate).task("t1"); task.Plan != nil || !strings.Contains(task.Problem, "netboot the machine again") {
+	if task := withTemplate(t, Level, 1, rackTemplate).task("t1"); task.Plan != nil || !strings.Contains(task.Problem, "network boot the machine again") {
 		t.Errorf("an old agent gets %+v and %q", task.Plan, task.Problem)
 	}
 }

@@ -39,7 +39,7 @@ func TestAnAdminLiftsTheCapForOneApproval(t *testing.T) {
 			}
 			r.must(approve)
 			said := plain.JSON(r.s.Audit(1))
-			if _, recent := r.s.Allowance(r.at); recent != 20 || !strings.Contains(said, "the cap was lifted") {
+			if _, recent := r.s.Allowance(r.at); recent != 20 || !strings.Contains(said, "cap was overridden") {
 				t.Errorf("%d approvals count, and the audit says %s", recent, said)
 			}
 		})

@@ -20,9 +20,9 @@ func TestOnlyAnIdleUnusedMemberIsAllocated(t *testing.T) {
 		"unapproved":     {"admin approval", func(m *Machine) { m.Membership.Approval = nil }},
 		"protected":      {"protected", func(m *Machine) { m.Protected = true }},
 		"out of service": {"out of service", func(m *Machine) { m.OutOfService = "fan" }},
-		"ID conflict":    {"id conflict", func(m *Machine) { m.IDConflict = "a twin" }},
-		"one-time boot":  {"busy", func(m *Machine) { m.NextBoot = &NextBoot{} }},
-		"every boot":     {"busy", func(m *Machine) { m.EveryBoot = &EveryBoot{} }},
+		"ID conflict":    {"ID conflict", func(m *Machine) { m.IDConflict = "a twin" }},
+		"one-time boot":  {"open task or boot request", func(m *Machine) { m.NextBoot = &NextBoot{} }},
+		"every boot":     {"open task or boot request", func(m *Machine) { m.EveryBoot = &EveryBoot{} }},
 		"holder's data":  {"written", func(m *Machine) { m.HoldersData = true }},
 		"installed":      {"written", func(m *Machine) { m.Installed = &Installed{} }},
 		"half installed": {"written", func(m *Machine) { m.Unfinished = true }},
@@ -35,7 +35,7 @@ func TestOnlyAnIdleUnusedMemberIsAllocated(t *testing.T) {
 		r.refused(Conflict, allocation("a1", time.Time{}))
 	}
 	m := memberIn(t, PoolFree).machine("m1")
-	wantReason(t, "open task", m.CheckHandOut(&Task{Status: wire.StatusReady}), "busy")
+	wantReason(t, "open task", m.CheckHandOut(&Task{Status: wire.StatusReady}), "open task or boot request")
 	wantReason(t, "finished task", m.CheckHandOut(&Task{Status: wire.StatusCancelled}), "")
 
 	readOnly, remote := withDebian(sda()), withDebian(offering("LUN", wire.EraseOffer{Remote: true}))
@@ -52,17 +52,17 @@ func TestAllocationRequestsAreValidated(t *testing.T) {
 		reason string
 		change func(*Allocate)
 	}{
-		{"allocate 1 to", func(b *Allocate) { b.Count = 0 }},
-		{"allocate 1 to", func(b *Allocate) { b.Count = MaxBatch + 1 }},
-		{"are for", func(b *Allocate) { b.Purpose = "" }},
-		{"are for", func(b *Allocate) { b.Purpose = strings.Repeat("x", maxRecordText+1) }},
+		{"between 1 and", func(b *Allocate) { b.Count = 0 }},
+		{"between 1 and", func(b *Allocate) { b.Count = MaxBatch + 1 }},
+		{"a purpose", func(b *Allocate) { b.Purpose = "" }},
+		{"a purpose", func(b *Allocate) { b.Purpose = strings.Repeat("x", maxRecordText+1) }},
 		{"an ID and a key", func(b *Allocate) { b.ID = "" }},
 		{"an ID and a key", func(b *Allocate) { b.Key = "" }},
-		{"has passed", func(b *Allocate) { b.Until = r.at }},
-		{"at most", func(b *Allocate) { b.Until = r.at.Add(MaxAllocation + time.Hour) }},
+		{"in the future", func(b *Allocate) { b.Until = r.at }},
+		{"limits allocations", func(b *Allocate) { b.Until = r.at.Add(MaxAllocation + time.Hour) }},
 		{"not in group", func(b *Allocate) { b.Group = "blue" }},
-		{"1 machine more", func(b *Allocate) { b.Pool = "other" }},
-		{"1 machine more", func(b *Allocate) { b.Count, b.Candidates = 2, []string{"m1", "m1", "gone"} }},
+		{"1 machine short", func(b *Allocate) { b.Pool = "other" }},
+		{"1 machine short", func(b *Allocate) { b.Count, b.Candidates = 2, []string{"m1", "m1", "gone"} }},
 	} {
 		b := allocation("a1", time.Time{})
 		test.change(&b)
@@ -88,7 +88,7 @@ func TestAnAllocationRepeatsOnlyForItsKeyAndHolder(t *testing.T) {
 	r.ask(redToken, Conflict, again)
 	r.must(PutCluster{Cluster{ID: "c"}}, RaiseEpoch{Reason: "restored"})
 	r.answers(redToken, allocation("a3", time.Time{}), "may have been reallocated")
-	r.answers(blueToken, create("t1"), "is held by group red")
+	r.answers(blueToken, create("t1"), "is allocated to group red")
 }
 
 func TestAnAllocationExpiresWhenAskedOrAtThePoolsLimit(t *testing.T) {
@@ -154,7 +154,7 @@ func TestAHoldersBatchIsTheirsUntilItEnds(t *testing.T) {
 	r.must(rackReport(0, disk("B", 100)), PutPolicy{ApprovalCap: 1, ApprovalWindow: time.Hour, SecondApprover: SecondAlways})
 	b := r.reviewed("b", 2)
 	r.ask(redToken, "", b)
-	r.wantSummary("2 machines: 1 installing, 1 left out")
+	r.wantSummary("2 machines: 1 installing, 1 skipped")
 	_, counted := r.s.Allowance(r.at)
 	wantSame(t, "approvals that count", counted, 1)
 	cancel := DecideBatch{ID: "b", Action: BatchCancel}

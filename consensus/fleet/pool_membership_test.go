@@ -39,7 +39,7 @@ func TestPoolSettingsAreValidated(t *testing.T) {
 	}
 	r.answers(firstAdmin, clearingPool("No Name"), "pool name")
 	r.answers(firstAdmin, clearingPool("ci", tooMany...), "at most 1000 machines")
-	r.answers(firstAdmin, clearingPool("ci", "m9"), "no machine m9")
+	r.answers(firstAdmin, clearingPool("ci", "m9"), "machine m9 not found")
 	r.answers(firstAdmin, clearingPool("ci", "m1"), "is in pool lab")
 	r.answers(firstAdmin, PutMachinePool{MachinePool{Name: "ci", Erase: wire.EraseQuick}}, "clear or purge")
 	for longest, reason := range map[time.Duration]string{-1: "ten years", MaxAllocation: "", MaxAllocation + 1: "ten years"} {
@@ -73,7 +73,7 @@ func TestAMemberCannotLeaveWhileItIsHeldOrErased(t *testing.T) {
 	r := memberIn(t, PoolHeld)
 	r.must(rackReport(2, disk("B", 100)), clearingPool("lab", "m1", "m2"))
 	r.is(PoolHeld)
-	r.answers(firstAdmin, clearingPool("lab", "m2"), "while group red holds it")
+	r.answers(firstAdmin, clearingPool("lab", "m2"), "allocated to group red")
 	r.must(ReturnMachine{MachineID: "m1"}, EraseReturned{"m1", "e1"})
 	r.answers(firstAdmin, DeleteMachinePool{"lab"}, "is being erased")
 	r.must(CancelTask{TaskID: "e1"}, create("t1"), DeleteMachinePool{"lab"})

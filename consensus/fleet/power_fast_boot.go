@@ -28,7 +28,7 @@ func (s *State) followFastBoot(old *Machine, c Command) {
 		m.noteLeft(c.At)
 	}
 	if m.isTakenOver(c) {
-		m.callOffRestart("another operation was started on the machine", c.At)
+		m.callOffRestart("something else has been done with the machine", c.At)
 	}
 	if f := m.FastBoot(); f.State == FastBootRestarted && f.LeftAt.IsZero() && !m.Power.Request.isAfterFastBoot() {
 		m.callOffRestart("", c.At) // its request has failed
@@ -63,7 +63,7 @@ func (m *Machine) noteLeft(at time.Time) {
 	r := m.Power.Request
 	isOurDoing := r.isAfterFastBoot() && r.Step > PowerCut || m.IsOff() && m.Power.OwesStart()
 	if !isOurDoing {
-		m.callOffRestart("the machine is off or rebooting", at)
+		m.callOffRestart("the machine is off or restarting", at)
 	}
 	f := *m.FastBoot()
 	if f.LeftAt.IsZero() || m.IsOff() || f.State == FastBootSilent {
@@ -83,7 +83,7 @@ func (m *Machine) callOffRestart(why string, at time.Time) {
 	f.RestartBy = time.Time{}
 	// Whoever has put a machine aside may have their hands in it, which bringBack knows.
 	if r.isAfterFastBoot() && (r.Step <= PowerCut || m.IsPutAside()) {
-		m.Power.log(at, "the reboot was cancelled: "+why)
+		m.Power.log(at, "the restart was called off: "+why)
 		m.Power.setRequest(nil)
 	}
 	if f.State == FastBootRestarted && f.LeftAt.IsZero() {

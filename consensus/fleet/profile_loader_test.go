@@ -27,9 +27,9 @@ func TestMachinesWithSecureBootBootWhatIsSigned(t *testing.T) {
 		{"memtest", Profile{}, "Memtest86+ is not signed"},
 		{"Debian's kernel", linux("Debian Secure Boot Signer 2022 - linux", "Debian Secure Boot CA"), ""},
 		{"a kernel of the machine's owner", linux("Acme Kernels"), ""},
-		{"another's kernel", linux("Canonical Ltd. Secure Boot Signing", "Canonical Ltd. Master Certificate Authority"), "linux of profile own is signed by Canonical Ltd. Secure Boot Signing, Canonical"},
-		{"a kernel that nobody has signed", linux(), "no signature on linux of profile own"},
-		{"quotes that GRUB changes", withArgs, "the character ' on the kernel's command line"},
+		{"another's kernel", linux("Canonical Ltd. Secure Boot Signing", "Canonical Ltd. Master Certificate Authority"), "linux in profile own is signed by Canonical Ltd. Secure Boot Signing, Canonical"},
+		{"a kernel that nobody has signed", linux(), "no signature was found on linux in profile own"},
+		{"quotes that GRUB changes", withArgs, "the character ' in the kernel command line"},
 		{"a signed program", program, ""},
 		{"a program for BIOS", bios, "no UEFI program"},
 		{"a script", Profile{Name: "own", Kind: ProfileScript, Script: "#!ipxe\nshell\n"}, "an iPXE script"},
@@ -62,10 +62,10 @@ func TestLoadersThatPeopleBring(t *testing.T) {
 		"named loader-amd64 or loader-arm64":             func(p *Profile) { p.Name = "ipxe" },
 		"ipxe.efi is not a signed EFI program for amd64": func(p *Profile) { p.Files[1].SignedBy = nil },
 		"end in .efi":       func(p *Profile) { p.Files[1].Name = "autoexec.ipxe" },
-		"16777216 at most":  func(p *Profile) { p.Files[1].SizeBytes = maxLoader + 1 },
+		"limit of 16777216": func(p *Profile) { p.Files[1].SizeBytes = maxLoader + 1 },
 		"add that file too": func(p *Profile) { p.Files = p.Files[:1] },
 		"or erase disks":    func(p *Profile) { p.Erases = true },
-		"has no script":     func(p *Profile) { p.Script = "#!ipxe\n" },
+		"the script field":  func(p *Profile) { p.Script = "#!ipxe\n" },
 	} {
 		bad := good
 		bad.Files = []ProfileFile{good.Files[0], good.Files[1]}

@@ -76,8 +76,8 @@ func TestKernelLines(t *testing.T) {
 		}
 	}
 	for args, want := range map[string]string{
-		"a\nboot":                "character '\\n' at 2",
-		"a=ä":                    "character 'ä' at 3",
+		"a\nboot":                "character '\\n' at position 2",
+		"a=ä":                    "character 'ä' at position 3",
 		"a=${net0/mac}":          "iPXE would expand",
 		"a ; chain http://x":     `treats ";"`,
 		`x="a || b"`:             `treats "||"`,

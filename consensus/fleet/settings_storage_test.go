@@ -17,7 +17,7 @@ func TestSettingsOfDataDisksAreChecked(t *testing.T) {
 		{`{"raid":"1","mount":"/srv"},{"disks":"hdd,>1TB","raid":"RAID10","filesystem":"xfs","mount":"/srv/db"},{"mount":"/data{n}"}`, "", ""},
 		{`{"volumes":[{"mount":"/a","size":"30%"},{"mount":"/b","size":"1.5TB"},{"mount":"/var/lib/docker"}]}`, "", ""},
 		{`{}`, "data[0].mount", "require a mount point"},
-		{`{"mount":"srv/"}`, "data[0].mount", "write it as /srv"},
+		{`{"mount":"srv/"}`, "data[0].mount", "use /srv"},
 		{`{"mount":"/srv/../etc"}`, "data[0].mount", "normalized absolute path"},
 		{`{"mount":"/my data"}`, "data[0].mount", "only letters"},
 		{`{"mount":"/$(id)"}`, "data[0].mount", "only letters"},
@@ -30,17 +30,17 @@ func TestSettingsOfDataDisksAreChecked(t *testing.T) {
 		{`{"mount":"/d{n}"},{"mount":"/d7"}`, "data[1]", "specified twice"},
 		{`{"mount":"/d{n}","count":2},{"mount":"/d7"}`, "", ""},
 		{`{"mount":"/a/b"},{"mount":"/a-b"}`, "data[1]", "both be named a-b"},
-		{`{"mount":"/srv/db"},{"mount":"/srv"}`, "data[1]", "give /srv before it"},
-		{`{"raid":"4","mount":"/srv"}`, "data[0].raid", "0, 1, 5, 6 and 10"},
+		{`{"mount":"/srv/db"},{"mount":"/srv"}`, "data[1]", "list /srv first"},
+		{`{"raid":"4","mount":"/srv"}`, "data[0].raid", "0, 1, 5, 6 or 10"},
 		{`{"raid":"6","count":3,"mount":"/srv"}`, "data[0].raid", "at least 4 disks"},
 		{`{"raid":"5","disks":"A,B","mount":"/srv"}`, "data[0].raid", "at least 3 disks"},
 		{`{"raid":"1","mount":"/d{n}"}`, "data[0].mount", "cannot contain {n}"},
 		{`{"count":2,"mount":"/srv"}`, "data[0].mount", "specify a RAID level"},
-		{`{"count":-1,"mount":"/srv"}`, "data[0].count", "from 1 to 128"},
+		{`{"count":-1,"mount":"/srv"}`, "data[0].count", "1 to 128"},
 		{`{"count":1,"disks":"A,B","mount":"/d{n}"}`, "data[0].count", "omit the count"},
-		{`{"disks":"A,a","mount":"/d{n}"}`, "data[0].disks", "named twice"},
+		{`{"disks":"A,a","mount":"/d{n}"}`, "data[0].disks", "listed twice"},
 		{`{"disks":"A,","mount":"/d{n}"}`, "data[0].disks", "empty entry"},
-		{`{"disks":" ","mount":"/d{n}"}`, "data[0].disks", "names no disk"},
+		{`{"disks":" ","mount":"/d{n}"}`, "data[0].disks", "invalid disk list"},
 		{`{"disks":"A,/dev/sdb","mount":"/d{n}"}`, "data[0].disks", "different disk at the next boot"},
 		{`{"filesystem":"btrfs","mount":"/srv"}`, "data[0].filesystem", "ext4 or xfs"},
 		{`{"mount":"/srv","volumes":[{"mount":"/a"}]}`, "data[0].mount", "not both"},
@@ -49,7 +49,7 @@ func TestSettingsOfDataDisksAreChecked(t *testing.T) {
 		{`{"volumes":[{"mount":"/a{n}"}]}`, "data[0].volumes[0].mount", "only letters"},
 		{`{"volumes":[{"mount":"/a","size":"60%"},{"mount":"/b","size":"50%"}]}`, "data[0].volumes", "110%"},
 		{`{"volumes":[{"mount":"/a","size":"100%"},{"mount":"/b"}]}`, "data[0].volumes", "leaves no space"},
-		{strings.Repeat(`{"mount":"/a"},`, 16) + `{}`, "data", "16 at most"},
+		{strings.Repeat(`{"mount":"/a"},`, 16) + `{}`, "data", "the limit is 16"},
 	} {
 		err := Settings{Data: dataOf(t, c.data)}.Check()
 		refusal, _ := err.(*Error)
@@ -102,7 +102,7 @@ func TestStorageNeedsTheLevelAndACurrentAgent(t *testing.T) {
 	}
 	r.must(RaiseLevel{Level: Level}, readyImage())
 	_, err := r.s.MakePlan(r.machine("m1"), SpecOf(set), r.s.Image(set.Image))
-	wantError(t, err, "netboot the machine again")
+	wantError(t, err, "network boot the machine again")
 }
 
 func wantError(t *testing.T, err error, says string) {

@@ -77,7 +77,7 @@ func TestWhatMayChangeAfterAnApprovalInAdvance(t *testing.T) {
 		*wire.Inventory
 		*wire.Contents
 	}
-	const contents, hardware = "contents of disk DISK-A", "hardware has changed"
+	const contents, hardware = "contents of disk DISK-A", "hardware changed"
 	for name, c := range map[string]struct {
 		change  func(found)
 		refusal string
@@ -90,9 +90,9 @@ func TestWhatMayChangeAfterAnApprovalInAdvance(t *testing.T) {
 		"data on another disk": {func(f found) { f.Disks[1].Contents.Signatures = []string{"xfs"} }, ""},
 		"virtual media":        {func(f found) { f.Disks = append(f.Disks, wire.Disk{Serial: "USB", Removable: true}) }, ""},
 
-		"a clone on another disk":     {func(f found) { f.Disks[0].Serial = "CLONE" }, "the disk to erase is CLONE"},
-		"the rule picks another disk": {func(f found) { f.Disks[0].ReadOnly = true }, "the disk to erase is DATA"},
-		"no disk":                     {func(f found) { f.Disks = nil }, "no disk can take"},
+		"a clone on another disk":     {func(f found) { f.Disks[0].Serial = "CLONE" }, "from DISK-A (100 GB) to CLONE"},
+		"the rule picks another disk": {func(f found) { f.Disks[0].ReadOnly = true }, "from DISK-A (100 GB) to DATA"},
+		"no disk":                     {func(f found) { f.Disks = nil }, "no suitable disk"},
 		"the other disk is gone":      {func(f found) { f.Disks = f.Disks[:1] }, hardware},
 		"another board":               {func(f found) { f.System.BoardSerial = "B2" }, hardware},
 		"no marker":                   {func(f found) { f.Marker = nil }, contents},
@@ -148,16 +148,16 @@ func TestOtherContentsHaveToBeExactlyAsShown(t *testing.T) {
 func TestWhatEndsAnApprovalInAdvance(t *testing.T) {
 	t.Parallel()
 	for why, happen := range map[string]func(*rig){
-		"has been replaced":   func(r *rig) { r.must(newerImage()) },
+		"was replaced":        func(r *rig) { r.must(newerImage()) },
 		"expired":             func(r *rig) { r.at = r.at.Add(time.Hour) },
 		"protected":           func(r *rig) { r.must(ProtectMachine{MachineID: "m1", Protected: true}) },
 		"a second agent":      func(r *rig) { r.must(holding("twin", afterRunning()), NoteDisplaced{SessionHash: "s-boot-0"}) },
 		"first-boot settings": func(r *rig) { r.machine("m1").Name = "renamed" },
-		"machine's record": func(r *rig) {
+		"machine record": func(r *rig) {
 			r.machine("m1").Name = "renamed"
 			r.s.followRecord(r.machine("m1"), Command{At: r.at})
 		},
-		"another machine has reported": func(r *rig) {
+		"another machine reported": func(r *rig) {
 			rival := holding("rival", afterRunning())
 			rival.Inventory.System.UUID = uuid2
 			if _, err := r.do(rival); err == nil {
@@ -184,7 +184,7 @@ func TestTwoPeopleApproveInAdvance(t *testing.T) {
 	for _, both := range []bool{false, true} {
 		r := installedAt(t, LevelRacks)
 		r.must(PutPolicy{ApprovalCap: 10, ApprovalWindow: time.Hour, SecondApprover: SecondAlways})
-		r.approveInAdvance().wantStopped("a second person")
+		r.approveInAdvance().wantStopped("a second approver")
 		if both {
 			second := r.approve("t1")
 			second.By = "bob"

@@ -101,7 +101,7 @@ func TestAnApprovalEndsAfterAnHour(t *testing.T) {
 	t.Run("at the start", func(t *testing.T) {
 		r := late(t)
 		_, err := r.do(r.start("t1"))
-		if ErrorCode(err) != Precondition || !strings.Contains(err.Error(), "60 minutes after it was given; approve it again") {
+		if ErrorCode(err) != Precondition || !strings.Contains(err.Error(), "expired after 60 minutes; approve it again") {
 			t.Fatalf("it says %v", err)
 		}
 		pending(t, r)
@@ -227,7 +227,7 @@ func TestOnePersonsWordErasesTenMachinesAtOnce(t *testing.T) {
 	}
 	r.refused(Conflict, r.start("t010"))
 	err := r.refused(Conflict, r.approveAs("t010", "mallory"))
-	if !strings.Contains(err.Message, "mallory has already approved task t010; a second person has to approve it too") {
+	if !strings.Contains(err.Message, "mallory already approved task t010; a second approver is required") {
 		t.Errorf("it says %q", err.Message)
 	}
 	r.refused(Precondition, DecideTask{TaskID: "t010", Approved: true, PlanHash: r.task("t011").PlanHash, By: "ann"})
@@ -473,16 +473,16 @@ func TestASecondWordIsAnotherPersonsAndNoProgram(t *testing.T) {
 		{"an operator, then an admin", oli, ann, ""},
 		{"an operator, then who holds the node's files", oli, local, ""},
 		{"a program, then another admin", token(oli), ann, ""},
-		{"one under two names", ann, Origin{Name: "anna", ActorID: "u-ann", ActorRole: people.Admin}, "has already approved task t000"},
+		{"one under two names", ann, Origin{Name: "anna", ActorID: "u-ann", ActorRole: people.Admin}, "already approved task t000"},
 		{"two of one name", ann, Origin{Name: "ann", ActorID: "u-ann2", ActorRole: people.Admin}, ""},
 		{"an admin, then an operator", ann, oli, "task t000 must come from an admin, and oli is not"},
-		{"an operator's token, then the operator", token(oli), oli, "token of oli has already approved task t000"},
-		{"an operator, then the operator's token", oli, token(oli), "oli has already approved task t000"},
-		{"an admin, then the admin's token", ann, token(ann), "ann has already approved task t000"},
-		{"an admin's token, then the admin", token(ann), ann, "token of ann has already approved task t000"},
-		{"an admin's token, then another of hers", token(ann), Origin{Name: "token x", ActorID: "u-ann", ActorRole: people.Admin, ByToken: true}, "token of ann has already approved task t000"},
-		{"an operator, then an admin's token", oli, token(ann), "a person has to approve task t000 too, and token of ann is a program"},
-		{"a name from before, then the same", Origin{Name: "ann"}, ann, "ann has already approved task t000"},
+		{"an operator's token, then the operator", token(oli), oli, "token of oli already approved task t000"},
+		{"an operator, then the operator's token", oli, token(oli), "oli already approved task t000"},
+		{"an admin, then the admin's token", ann, token(ann), "ann already approved task t000"},
+		{"an admin's token, then the admin", token(ann), ann, "token of ann already approved task t000"},
+		{"an admin's token, then another of hers", token(ann), Origin{Name: "token x", ActorID: "u-ann", ActorRole: people.Admin, ByToken: true}, "token of ann already approved task t000"},
+		{"an operator, then an admin's token", oli, token(ann), "must come from a user, and token of ann is an API token"},
+		{"a name from before, then the same", Origin{Name: "ann"}, ann, "ann already approved task t000"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			r := fleetOf(t, 1)

@@ -164,7 +164,7 @@ func TestAnEraseThatEndsEarlySaysWhatIsLeft(t *testing.T) {
 		if got := task.DiskText(task.DiskErasures()[1]); !strings.Contains(got, "NOT ERASED: at least the first 200 GB of 500 GB") {
 			t.Errorf("%s: of the second disk it says %q", task.Status, got)
 		}
-		r.wantLogged("e1", "data may be left on disk DATA")
+		r.wantLogged("e1", "data may remain on disk DATA")
 		if task.Open() || m.Erased != nil || r.s.Boot(mac1).Action != BootAgent {
 			t.Errorf("%s: the machine is %s", task.Status, plain.JSON(m))
 		}

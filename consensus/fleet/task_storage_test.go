@@ -203,7 +203,7 @@ func TestWhatEndsAnApprovalOfALayoutInAdvance(t *testing.T) {
 			r, disks := runningWith(t, Settings{Mirror: true, Data: srvMirror}, fourDisks())
 			_, b := r.reinstallWith("t1", Settings{OldData: c.old})
 			r.must(b, currentReport("boot-1", changedDisks(disks, c.serials, c.change)...))
-			r.wantStopped("approval in advance was cancelled")
+			r.wantStopped("advance approval was cancelled")
 		})
 	}
 }
@@ -226,11 +226,11 @@ func TestAReinstallKeepsData(t *testing.T) {
 		"by default":             {was: raid10, want: keptSrv},
 		"by any rule":            {was: raid10, now: Settings{Disk: "smallest"}, want: keptSrv},
 		"from erase-others":      {was: raid10, now: Settings{EraseOthers: wire.EraseQuick}, want: keptSrv},
-		"from a name":            {was: raid10, now: Settings{Disk: "A,C"}, want: "!holds data set srv, which is kept"},
+		"from a name":            {was: raid10, now: Settings{Disk: "A,C"}, want: "!contains data set srv, which is being kept"},
 		"not if told to erase":   {was: raid10, now: Settings{OldData: EraseData}, want: "A+B srv=C+D+E+F", warns: "erases data from an earlier install (srv) on disks C, D, E and F; to keep it, use --old-data keep"},
 		"a half is replaced":     {was: raid10, serials: "A", change: swapped, now: Settings{Disk: "smallest"}, want: "B+newA kept srv=C+D+E+F"},
-		"a member is missing":    {was: raid10, serials: "D", change: swapped, want: "A+B kept srv=C+E+F", warns: "only 3 of its 4 disks"},
-		"one of each pair":       {was: raid10, serials: "DE", change: swapped, want: "A+B kept srv=C+F", warns: "only 2 of its 4 disks"},
+		"a member is missing":    {was: raid10, serials: "D", change: swapped, want: "A+B kept srv=C+E+F", warns: "degraded, with 3 of 4 disks"},
+		"one of each pair":       {was: raid10, serials: "DE", change: swapped, want: "A+B kept srv=C+F", warns: "degraded, with 2 of 4 disks"},
 		"both of a pair":         {was: raid10, serials: "EF", change: swapped, want: "!disks are present (2 of 4)"},
 		"RAID 0 lacks one":       {was: `{"raid":"0","mount":"/srv"}`, serials: "F", change: swapped, want: "!disks are present (3 of 4)"},
 		"LVM lacks one":          {was: `{"volumes":[{"mount":"/srv"}]}`, serials: "F", change: swapped, want: "!disks are present (3 of 4)"},
@@ -238,10 +238,10 @@ func TestAReinstallKeepsData(t *testing.T) {
 		"all hold other things":  {was: raid10, serials: "CDEF", change: stranger, want: "!C: it is preserved because it is recorded"},
 		"another machine's disk": {was: raid10, serials: "F", change: foreign, want: "!different data sets with the same name"},
 		"another level":          {was: raid10, now: Settings{Data: dataOf(t, `{"raid":"6","mount":"/srv"}`)}, want: "!layout is RAID 10 with ext4 at /srv, but the settings specify RAID 6"},
-		"another file system":    {was: raid10, now: Settings{Data: dataOf(t, `{"raid":"10","filesystem":"xfs","mount":"/srv"}`)}, want: "!the settings say RAID 10 with xfs"},
-		"another count":          {was: raid10, now: Settings{Data: dataOf(t, `{"raid":"10","count":6,"mount":"/srv"}`)}, want: "!the count is 6"},
-		"no RAID":                {was: raid10, now: Settings{Data: dataOf(t, `{"mount":"/srv"}`)}, want: "!disk C holds md"},
-		"another mount point":    {was: raid10, now: Settings{Data: dataOf(t, `{"raid":"10","mount":"/data"}`)}, want: "!holds data set srv, which is kept"},
+		"another file system":    {was: raid10, now: Settings{Data: dataOf(t, `{"raid":"10","filesystem":"xfs","mount":"/srv"}`)}, want: "!the settings specify RAID 10 with xfs"},
+		"another count":          {was: raid10, now: Settings{Data: dataOf(t, `{"raid":"10","count":6,"mount":"/srv"}`)}, want: "!the settings specify 6"},
+		"no RAID":                {was: raid10, now: Settings{Data: dataOf(t, `{"mount":"/srv"}`)}, want: "!disk C contains md"},
+		"another mount point":    {was: raid10, now: Settings{Data: dataOf(t, `{"raid":"10","mount":"/data"}`)}, want: "!contains data set srv, which is being kept"},
 		"single disks":           {was: each, want: keptEach},
 		"one of those is new":    {was: each, serials: "D", change: swapped, want: "A+B kept disk1=C disk2=newD kept disk3=E kept disk4=F", warns: "disk2 from the earlier install was not found"},
 		"some are not described": {was: each, now: Settings{Data: dataOf(t, `{"count":2,"mount":"/disk{n}"}`)}, want: keptEach},
@@ -328,16 +328,16 @@ func TestAnInstallOnAMachineWithOldStorage(t *testing.T) {
 		forgotten   bool
 		want, warns string
 	}{
-		"plain":                    {Settings{}, false, "!disk B of machine web1 would keep half of the old mirror", ""},
+		"plain":                    {Settings{}, false, "!disk B on machine web1 would keep half of the old mirror", ""},
 		"plain, by name":           {Settings{Disk: "B"}, false, "!add --mirror to use both", ""},
 		"plain, without a record":  {Settings{}, true, "!would keep half of the old mirror", ""},
 		"plain, with erase-others": {Settings{EraseOthers: wire.EraseQuick, OldData: KeepData}, false, "A kept srv=C+D -B", ""},
 		"beside the old mirror":    {Settings{Mirror: true, Disk: "hdd"}, false, "C+D", "a mirror from an earlier install remains on disks A and B"},
-		"across the old mirror":    {Settings{Mirror: true, Disk: "A,C"}, false, "!disk B of machine web1 would keep half", ""},
+		"across the old mirror":    {Settings{Mirror: true, Disk: "A,C"}, false, "!disk B on machine web1 would keep half", ""},
 		"data is not touched":      {Settings{Mirror: true}, false, "A+B", ""},
 		"data is erased":           {Settings{Mirror: true, Data: srvMirror}, false, "A+B srv=C+D", "to keep it, use --old-data keep"},
 		"keep without a record":    {Settings{Mirror: true, OldData: KeepData}, true, "A+B", "not be mounted: its layout was not recorded; specify the layout with --data"},
-		"keep as it is described":  {Settings{Mirror: true, OldData: KeepData, Data: srvMirror}, true, "A+B kept srv=C+D", "not on record"},
+		"keep as it is described":  {Settings{Mirror: true, OldData: KeepData, Data: srvMirror}, true, "A+B kept srv=C+D", "was not recorded"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r, disks := runningWith(t, Settings{Mirror: true, Data: srvMirror}, fourDisks())
@@ -426,7 +426,7 @@ func TestALayoutThatDoesNotFitLeavesItsMachineOut(t *testing.T) {
 	}
 	r.must(b)
 	items := r.s.Batch("b").Items
-	if r.task("t0").Status != wire.StatusApproved || items[1].TaskID != "" || !strings.Contains(items[1].Reason, "RAID 1 at /srv needs 2 disks") {
+	if r.task("t0").Status != wire.StatusApproved || items[1].TaskID != "" || !strings.Contains(items[1].Reason, "RAID 1 at /srv requires 2 disks") {
 		t.Errorf("the batch has %s", plain.JSON(items))
 	}
 }

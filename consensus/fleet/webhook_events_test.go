@@ -24,7 +24,7 @@ func TestAChoiceOfEventsLastsUntilAnotherIsMade(t *testing.T) {
 	chosen("failures")
 	r.must(ChooseEvents{Name: "chat", Events: []string{"batches", "task.*"}})
 	chosen("batches", "task.*")
-	if got := r.s.Audit(1)[0].What; !strings.HasSuffix(got, "webhook chat: batches, task.*") || string(r.s.Webhook("chat").Sealed) != "new" {
+	if got := r.s.Audit(1)[0].What; !strings.HasSuffix(got, "webhook chat to events: batches, task.*") || string(r.s.Webhook("chat").Sealed) != "new" {
 		t.Errorf("the audit says %q of %+v", got, r.s.Webhook("chat"))
 	}
 	r.must(ChooseEvents{Name: "chat", Events: []string{AllEvents}})
@@ -66,13 +66,13 @@ func TestAWordThatMatchesNothingIsRefused(t *testing.T) {
 		}
 	}
 	for words, want := range map[string]string{
-		"":                  "choose from 1",
-		"failures failure":  `no event "failure"; choose failures, finished`,
-		"machine.disk_lost": "write audit:machine.disk_lost",
+		"":                  "specify 1 to",
+		"failures failure":  `unknown event "failure"; use failures, finished`,
+		"machine.disk_lost": "use audit:machine.disk_lost",
 		"all failures":      "cannot be combined",
-		"*":                 "no event",
-		"audit:":            "no event",
-		"audit:nothing.*":   "no event",
+		"*":                 "unknown event",
+		"audit:":            "unknown event",
+		"audit:nothing.*":   "unknown event",
 	} {
 		if err := CheckEvents(strings.Fields(words)); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: %v, want %q", words, err, want)

@@ -10,7 +10,7 @@ import (
 
 func TestHashedSentencesStayAsReleased(t *testing.T) {
 	t.Parallel()
-	const released = "SUM"
+	const released = "10b5931c47340fa9"
 	if got := fmt.Sprintf("%.8x", sha256.Sum256(fmt.Append(nil, Hashed))); got != released {
 		t.Errorf("the checksum is %s, want %s: a kind may be added, but rewording one cancels approvals", got, released)
 	}

@@ -120,7 +120,7 @@ func TestSettingsAmendTheNetworkOrLockTheOwnerOut(t *testing.T) {
 		"MTU":           {form: &form{NetworkOptions: options{MTU: 1400}}, want: publicNIC + ", MAC 02:00:00:00:00:aa, MTU 1400"},
 		"static":        {form: &form{Static: true, Prefix: 24}, want: publicNIC},
 		"gateway":       {form: &form{Static: true, Gateway: "203.0.113.2"}, want: "aa, route default via fe80::1, route default via 203.0.113.2\n"},
-		"wrong gateway": {form: &form{Static: true, Gateway: "198.51.100.1"}, want: "cannot reach gateway 198.51.100.1"},
+		"wrong gateway": {form: &form{Static: true, Gateway: "198.51.100.1"}, want: "gateway 198.51.100.1 is outside"},
 		"route": {form: &form{NetworkOptions: options{Routes: []settings.FormRoute{{To: "10.5.0.0/16", Via: "10.0.0.2"}}}},
 			want: "metric 5, route 10.5.0.0/16 via 10.0.0.2\n"},
 		"IPv6 gateway": {form: &form{NetworkOptions: options{IPv6: &settings.FormIPv6{Gateway: "2001:db8::1"}}}, want: "route default via 2001:db8::1\n"},
@@ -142,7 +142,7 @@ func TestSettingsAmendTheNetworkOrLockTheOwnerOut(t *testing.T) {
 		"another VLAN after a boot ISO": {form: &form{VLAN: 7}, want: "VLAN 7 on NIC " + mac1 + ": DHCP", lockout: "currently reached at 203.0.113.10",
 			change: func(m *planning.Machine, _ *wire.HostNetwork) { m.Inventory.Host = nil }},
 
-		"DHCP":           {form: &form{DHCP: true, DNS: []string{"192.0.2.54"}}, want: "install): 203.0.113.10/26", lockout: "would lose 203.0.113.10"},
+		"DHCP":           {form: &form{DHCP: true, DNS: []string{"192.0.2.54"}}, want: "network settings): 203.0.113.10/26", lockout: "would lose 203.0.113.10"},
 		"an empty form":  {form: &form{}, lockout: "would lose 203.0.113.10"},
 		"LACP":           {form: &form{Cards: []string{"1", "4"}, Bond: "802.3ad"}, lockout: "would move from NIC"},
 		"static in VLAN": {form: &form{VLAN: 7, Static: true}, lockout: "to VLAN 7 on NIC"},

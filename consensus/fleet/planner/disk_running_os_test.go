@@ -111,7 +111,7 @@ func TestARefusalSaysWhatToType(t *testing.T) {
 	if !isRefused || !finding.MirrorWouldHelp(*refused.Finding) {
 		t.Fatalf("got %v, want a refusal that points to a mirror", err)
 	}
-	for _, want := range []string{"--disk A (sda 960 GB, holds an OS)", "--disk C (sdc 480 GB, holds DATA)", "add --mirror"} {
+	for _, want := range []string{"--disk A (sda 960 GB, contains an OS)", "--disk C (sdc 480 GB, contains DATA)", "add --mirror"} {
 		if !strings.Contains(err.Error(), want) {
 			t.Errorf("got %q, want %q in it", err, want)
 		}

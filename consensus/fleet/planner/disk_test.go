@@ -50,8 +50,8 @@ func TestWhichDiskIsErased(t *testing.T) {
 		{"two answer to the name, one of them too small", []wire.Disk{disk("A", 1, wwn("X")), disk("X", 60)}, "X", "", refusal.Invalid, "2 disks"},
 		{"a byte too small", []wire.Disk{{Serial: "A", SizeBytes: 2*gb + planning.SeedBytes - 1}}, "", "", refusal.Conflict, "too small"},
 		{"named, too small", []wire.Disk{disk("A", 1)}, "A", "", refusal.Conflict, "too small"},
-		{"sectors of 4096 bytes", []wire.Disk{disk("A", 50, native4k)}, "", "", refusal.Conflict, "4096"},
-		{"named, sectors of 4096 bytes", []wire.Disk{disk("A", 50, native4k)}, "A", "", refusal.Conflict, "4096"},
+		{"has 4096-byte sectors", []wire.Disk{disk("A", 50, native4k)}, "", "", refusal.Conflict, "4096"},
+		{"named, has 4096-byte sectors", []wire.Disk{disk("A", 50, native4k)}, "A", "", refusal.Conflict, "4096"},
 		{"read-only", []wire.Disk{disk("A", 50, readOnly)}, "", "", refusal.Conflict, "read-only"},
 		{"named, read-only", []wire.Disk{disk("A", 50, readOnly)}, "A", "", refusal.Conflict, "read-only"},
 		{"neither serial nor WWN nor path", []wire.Disk{disk("", 50)}, "", "", refusal.Conflict, "did not report its path"},
@@ -151,7 +151,7 @@ func TestADiskWithoutSerialIsKnownByItsPath(t *testing.T) {
 	if p, err = planOf(t, inventory(vda, vdb), "/dev/disk/by-path/pci-0000:00:05.0", debian()); err != nil || p.Erase.Name != "vdb" {
 		t.Fatalf("the second of two: %v, %+v", err, p.Erase)
 	}
-	says(t, "warnings", p.Warnings, "neither a serial number nor a WWN")
+	says(t, "warnings", p.Warnings, "no serial number or WWN")
 	if len(p.Untouched) != 1 || p.Untouched[0].Path != vda.Path {
 		t.Errorf("untouched: %+v", p.Untouched)
 	}

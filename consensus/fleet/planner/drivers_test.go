@@ -31,8 +31,8 @@ func TestThePlanNamesControllersWithoutADriver(t *testing.T) {
 	if err != nil || len(p.Warnings) != 2 {
 		t.Fatalf("%v, %q", err, p.Warnings)
 	}
-	says(t, "warnings", p.Warnings, "no driver for storage controller 1000:0012 at 0000:00:03.0: disks",
-		"for network controller 8086:57b0 at 0000:00:04.0, network controller 8086:57b0 at 0000:00:04.1: ports")
+	says(t, "warnings", p.Warnings, "no driver for storage controller 1000:0012 at 0000:00:03.0, so any attached disks",
+		"for network controller 8086:57b0 at 0000:00:04.0, network controller 8086:57b0 at 0000:00:04.1, so those network ports")
 
 	_, err = planWithControllers("HIDDEN", nil, pci...)
 	if err == nil || !strings.Contains(err.Error(), "1000:0012") || strings.Contains(err.Error(), "57b0") {

@@ -105,9 +105,9 @@ func TestAPersonChoosesTheCommand(t *testing.T) {
 		{[]wire.Disk{sanitizing("A"), frozen}, nil, "overwrite", "A=overwrite F=overwrite"},
 		{[]wire.Disk{sanitizing("A"), frozen}, []string{"A"}, "sanitize_crypto", "A=sanitize_crypto"},
 		{[]wire.Disk{sanitizing("A"), frozen}, nil, "sanitize_crypto", "frozen by the firmware; change or omit the erase command"},
-		{[]wire.Disk{sanitizing("A")}, nil, "format", "it offers only overwrite, sanitize_block, sanitize_crypto"},
+		{[]wire.Disk{sanitizing("A")}, nil, "format", "it supports only overwrite, sanitize_block, sanitize_crypto"},
 		{device, []string{"n1"}, "format", "erases every namespace"},
-		{[]wire.Disk{locked}, nil, "overwrite", "is locked (TCG)"},
+		{[]wire.Disk{locked}, nil, "overwrite", "locked self-encrypting drive (TCG)"},
 	} {
 		p, err := planWith(currentInventory(c.disks...), settings.Settings{Erase: wire.EraseClear, EraseDisks: c.named, EraseCommand: c.command})
 		if (err != nil && !strings.Contains(err.Error(), c.want)) || (err == nil && commandsOf(p) != c.want) {

@@ -66,7 +66,7 @@ func TestAnEraseChoosesDisksAndCommands(t *testing.T) {
 		"purge":                 {[]wire.Disk{good}, "purge", nil, "A=sanitize_block", ""},
 		"purge, frozen":         {[]wire.Disk{good, frozen}, "purge", nil, "cannot purge disk F (100 GB) on machine ser1: it is frozen", ""},
 		"purge, no sanitize":    {formatsAll, "purge", nil, "does not support a sanitize command; use method clear", ""},
-		"purge, volume":         {[]wire.Disk{volume}, "purge", nil, "volume of a RAID controller", ""},
+		"purge, volume":         {[]wire.Disk{volume}, "purge", nil, "hardware RAID volume", ""},
 		"clear, volume":         {[]wire.Disk{volume}, "clear", nil, "V=overwrite", "the disks behind it and any spares are not reached"},
 		"locked":                {[]wire.Disk{good, locked}, "quick", nil, "password-locked", ""},
 		"locked, not named":     {[]wire.Disk{good, locked}, "purge", []string{"a"}, "A=sanitize_block", ""},
@@ -83,7 +83,7 @@ func TestAnEraseChoosesDisksAndCommands(t *testing.T) {
 		"no match":              {[]wire.Disk{good}, "quick", []string{"A", "hdd"}, `no disk on machine ser1 matches "hdd"`, ""},
 		"two paths":             {[]wire.Disk{path1, path2}, "clear", nil, "DISK-A=overwrite", ""},
 		"read-only":             {[]wire.Disk{hdd, readOnly}, "clear", nil, "H=overwrite", "RO (100 GB) is not erased: it is read-only"},
-		"read-only by name":     {[]wire.Disk{hdd, readOnly}, "clear", []string{"RO"}, "cannot be erased: it is read-only", ""},
+		"read-only by name":     {[]wire.Disk{hdd, readOnly}, "clear", []string{"RO"}, "on machine ser1: it is read-only", ""},
 		"twins":                 {[]wire.Disk{hdd, twin, plainDisk("T")}, "clear", nil, "H=overwrite", "mistaken for each other"},
 		"nothing":               {[]wire.Disk{readOnly}, "clear", nil, "has no disk that can be erased", ""},
 		"half of an array":      {[]wire.Disk{raidMember("M1", 2), raidMember("M2", 2)}, "quick", []string{"M1"}, "M1=signatures", "may span disk M2"},
@@ -145,7 +145,7 @@ func TestAnOlderAgentIsNeverAskedToEmptyDisks(t *testing.T) {
 	reported := inventory(plainDisk("A"), plainDisk("B"))
 	reported.Version = 1
 	for _, set := range []settings.Settings{{Erase: wire.EraseQuick}, {Image: "debian-12", EraseOthers: wire.EraseQuick}} {
-		if _, err := planWith(reported, set); err == nil || !strings.Contains(err.Error(), "netboot the machine again") {
+		if _, err := planWith(reported, set); err == nil || !strings.Contains(err.Error(), "network boot the machine again") {
 			t.Errorf("%s: %v", set.Purpose(), err)
 		}
 	}
@@ -165,7 +165,7 @@ func TestAnInstallEmptiesTheOtherDisks(t *testing.T) {
 		"others":           {[]wire.Disk{plainDisk("A"), seeded, stick}, "clear", "A= S=overwrite"},
 		"no others":        {[]wire.Disk{plainDisk("A")}, "purge", "A="},
 		"same device":      {[]wire.Disk{namespace("n1", true, wire.CommandFormat, wire.CommandSanitizeBlock), namespace("n2", true, wire.CommandFormat, wire.CommandSanitizeBlock)}, "clear", "n1= n2=overwrite"},
-		"never less":       {[]wire.Disk{plainDisk("A"), plainDisk("B")}, "purge", "B (100 GB) of machine ser1 cannot be purged"},
+		"never less":       {[]wire.Disk{plainDisk("A"), plainDisk("B")}, "purge", "cannot purge disk B (100 GB)"},
 		"a mirror":         {[]wire.Disk{raidMember("A", 2), raidMember("B", 2)}, "quick", "A= B=signatures"},
 		"a mirror, kept":   {[]wire.Disk{raidMember("A", 2), raidMember("B", 2)}, "", "--erase-others to erase all of its member disks"},
 		"a member missing": {[]wire.Disk{raidMember("A", 3), raidMember("B", 3)}, "quick", "lpmos erase ser1 --method quick"},

@@ -22,7 +22,7 @@ func TestAnImageOfAnotherArchitectureIsRefused(t *testing.T) {
 		{"", "arm64", "", ""},
 		{"arm64", "arm64", "", ""},
 		{"arm64", "amd64", refusal.Conflict, "image debian-12 is built for amd64 and will not boot on web1, which is an arm64 machine"},
-		{"amd64", "arm64", refusal.Conflict, "image debian-12 is for arm64 machines and web1 is an amd64 machine"},
+		{"amd64", "arm64", refusal.Conflict, "image debian-12 is built for arm64 and will not boot on web1, which is an amd64 machine"},
 		{"arm64", "", "", "this is an arm64 machine, and the CPU architecture of image debian-12 cannot be determined from its partition table"},
 	} {
 		inv := inventory(sda())
@@ -73,6 +73,6 @@ func TestADiskWithOtherSectorsGetsAHint(t *testing.T) {
 	d := sda()
 	d.LogicalSector = 4096
 	_, err := planFor(waitingMachine(currentInventory(d)), settings.Settings{}, imageWithFacts())
-	wantError(t, err, "sectors of 4096")
+	wantError(t, err, "has 4096-byte sectors")
 	wantError(t, err, "--sector 4096")
 }

@@ -60,7 +60,7 @@ func TestThePlanSaysWhyASystemMightNotStart(t *testing.T) {
 			i.Disks = append(i.Disks, disk("B", 90, func(d *wire.Disk) {
 				d.Contents.Partitions = []wire.Partition{{Number: 1, Filesystem: "ext4", FSLabel: "cloudimg-rootfs"}}
 			}))
-		}, []string{"labelled cloudimg-rootfs"}},
+		}, []string{"labeled cloudimg-rootfs"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			inv := inventory(onRAID)

@@ -23,16 +23,16 @@ func TestTheFormTakesIPv6(t *testing.T) {
 		`via: "fd00::1", on-link: true`:                                func(f form, _ machine) { f.IPv6.Gateway, f.OnLink = "fd00::1", true },
 		`["fd00::7/48"]`:                                               func(f form, m machine) { f.IPv6.Label, m.Labels = "v6", map[string]string{"v6": "FD00:0::7/48"} },
 
-		"cannot reach":                func(f form, _ machine) { f.IPv6.Gateway = "fd00::1" },
-		"--address6 ADDRESS":          func(_ form, m machine) { m.Address6 = "" },
-		"not a valid IPv6 host":       func(_ form, m machine) { m.Address6 = "2001:db8::" },
-		"in label v6":                 func(f form, m machine) { f.IPv6.Label, m.Labels = "v6", map[string]string{"v6": "10.0.0.5"} },
-		"invalid IPv6 gateway":        func(f form, _ machine) { f.IPv6.Gateway = "fe80::1%eth0" },
-		"write it as fd00::/8 via fe": func(f form, _ machine) { f.Routes = []settings.FormRoute{{To: "fd00::/8", Via: "10.0.0.1"}} },
+		"outside the subnet":           func(f form, _ machine) { f.IPv6.Gateway = "fd00::1" },
+		"--address6 ADDRESS":           func(_ form, m machine) { m.Address6 = "" },
+		"not a valid IPv6 host":        func(_ form, m machine) { m.Address6 = "2001:db8::" },
+		"in label v6":                  func(f form, m machine) { f.IPv6.Label, m.Labels = "v6", map[string]string{"v6": "10.0.0.5"} },
+		"invalid IPv6 gateway":         func(f form, _ machine) { f.IPv6.Gateway = "fe80::1%eth0" },
+		"use the form fd00::/8 via fe": func(f form, _ machine) { f.Routes = []settings.FormRoute{{To: "fd00::/8", Via: "10.0.0.1"}} },
 		"add an IPv6 address": func(f form, _ machine) {
 			f.IPv6, f.Routes = nil, []settings.FormRoute{{To: "fd00::/8", Via: "fe80::1"}}
 		},
-		"IPv6 alone":       func(f form, _ machine) { f.IPv6.Only, f.Static = true, true },
+		"IPv6-only":        func(f form, _ machine) { f.IPv6.Only, f.Static = true, true },
 		"at least 1280":    func(f form, _ machine) { f.MTU = 1000 },
 		"networks 1 and 2": func(f form, _ machine) { f.More = []settings.FormNetwork{{VLAN: 2, NetworkOptions: f.NetworkOptions}} },
 	} {

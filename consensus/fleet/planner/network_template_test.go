@@ -72,8 +72,8 @@ func TestANetworkFileNeedsEveryValue(t *testing.T) {
 		"a: {{labels.row}}":                  "--label row=VALUE",
 		"a: {{mac9}}":                        "no value for mac9",
 		"a: {{labels.lines}}":                "must be a single line",
-		"a: {{name}}{{gatewy}}":              `"gatewy", which does not exist`,
-		strings.Repeat("- {{uuid}}\n", 1000): "the limit is 16384",
+		"a: {{name}}{{gatewy}}":              `unknown variable "gatewy"`,
+		strings.Repeat("- {{uuid}}\n", 1000): "the limit of 16384",
 	} {
 		_, err := planWithFile(m, file)
 		if !strings.Contains(fmt.Sprint(err), want) {

@@ -35,7 +35,7 @@ vlans:
     addresses: ["192.0.2.5/24"]
     routes: [{to: 0.0.0.0/0, via: "192.0.2.1"}]
     nameservers: {addresses: ["192.0.2.53"]}
-[network card 52:54:00:00:00:02 has no link`
+[NIC 52:54:00:00:00:02 has no link`
 	for _, c := range []struct {
 		form          settings.NetworkForm
 		address, want string
@@ -43,7 +43,7 @@ vlans:
 		{settings.NetworkForm{Cards: []string{"1", "2"}, Bond: "802.3ad", VLAN: 100, Static: true, Prefix: 24, Gateway: "192.0.2.1", DNS: []string{"192.0.2.53"}}, "192.0.2.5", bonded},
 		{settings.NetworkForm{}, "", "00:01\"}\n    dhcp4: true\n    dhcp-identifier: mac\n[]"},
 		{settings.NetworkForm{Cards: []string{"525400000002"}}, "", "00:02\"}\n    dhcp4"},
-		{settings.NetworkForm{Cards: []string{"3"}}, "", "has no NIC 3; it has 2 NICs"},
+		{settings.NetworkForm{Cards: []string{"3"}}, "", "has no NIC 3; it has 2 cards"},
 		{settings.NetworkForm{Cards: []string{"eth0"}}, "", "use boot, a position"},
 		{settings.NetworkForm{Cards: []string{"1", "2"}}, "", "requires one of these modes"},
 		{settings.NetworkForm{Cards: []string{"boot", "2"}, Bond: "802.3ad"}, "", "twice"},
@@ -52,7 +52,7 @@ vlans:
 		{settings.NetworkForm{Static: true}, "", "no static IP address"},
 		{settings.NetworkForm{Static: true}, "192.0.2.5", "no prefix length"},
 		{settings.NetworkForm{Static: true}, "192.0.2.5/24", "no gateway is set"},
-		{settings.NetworkForm{Static: true, Gateway: "198.51.100.1"}, "192.0.2.5/24", "cannot reach gateway"},
+		{settings.NetworkForm{Static: true, Gateway: "198.51.100.1"}, "192.0.2.5/24", "outside the subnet"},
 	} {
 		m := &planning.Machine{AgentMAC: mac1, AddressCard: mac1, Address: c.address,
 			Inventory: &wire.Inventory{NICs: []wire.NIC{{MAC: mac1, Bus: "0000:02:00.0"}, {MAC: mac2, Bus: "0000:01:00.0"}}}}

@@ -63,8 +63,8 @@ func TestEachSecureBootLinkIsChecked(t *testing.T) {
 		change              func(pair)
 	}{
 		{"valid", will, "", func(pair) {}},
-		{"unsigned shim", willNot, "shim of image os: it is not signed", func(p pair) { p.shim.Signatures = nil }},
-		{"unsigned GRUB", willNot, "grub of image os: it is not signed", func(p pair) { p.grub.Signatures = nil }},
+		{"unsigned shim", willNot, "shim in image os: it is not signed", func(p pair) { p.shim.Signatures = nil }},
+		{"unsigned GRUB", willNot, "grub in image os: it is not signed", func(p pair) { p.grub.Signatures = nil }},
 		{"Secure Boot off", will, "", func(p pair) { p.shim.Signatures = nil; p.inv.Firmware.SecureBoot = false }},
 		{"no GRUB", willNot, "missing", func(p pair) { p.chain.Missing = "grub"; p.inv.Firmware.SecureBoot = false }},
 		{"firmware ignores MOK", willNot, "firmware's db", func(p pair) { p.shim.Signatures = signedBy("Owner") }},
@@ -75,10 +75,10 @@ func TestEachSecureBootLinkIsChecked(t *testing.T) {
 		{"kernel by a stranger", willNot, "signed by Eve", func(p pair) { p.kernel.Signatures = signedBy("Eve") }},
 		{"CA of the agent's shim", unknown, "MokList", func(p pair) { p.kernel.Signatures = signedBy(agentKernelCA) }},
 		{"unverifiable", unknown, "MD5", func(p pair) { *p.kernel = wire.BootProgram{Unchecked: "MD5"} }},
-		{"hash in dbx", willNot, "dbx revokes", func(p pair) { p.keys.DBX.Hashes = hashOf(p.shim) }},
-		{"CA in dbx", willNot, "dbx revokes", func(p pair) { p.keys.DBX = keysOf("Distro") }},
+		{"hash in dbx", willNot, "revoked by the firmware's dbx", func(p pair) { p.keys.DBX.Hashes = hashOf(p.shim) }},
+		{"CA in dbx", willNot, "revoked by the firmware's dbx", func(p pair) { p.keys.DBX = keysOf("Distro") }},
 		{"unread dbx", unknown, "completely; try the image", func(p pair) { p.keys.DBX.Incomplete = true }},
-		{"revoked by shim", willNot, "shim revokes", func(p pair) { p.chain.Shim.Revoked.Hashes = hashOf(p.kernel) }},
+		{"revoked by shim", willNot, "revoked by the image's shim", func(p pair) { p.chain.Shim.Revoked.Hashes = hashOf(p.kernel) }},
 		{"in MokListX", unknown, "MokListX", func(p pair) { p.keys.MOKX.Hashes = hashOf(p.kernel) }},
 		{"old shim", willNot, "requires shim,5", func(p pair) { p.shim.SBAT[0].Generation = 4 }},
 		{"old GRUB", willNot, "requires grub,5", func(p pair) { p.grub.SBAT[0].Generation = 4 }},
@@ -89,11 +89,11 @@ func TestEachSecureBootLinkIsChecked(t *testing.T) {
 		}},
 		{"no level", unknown, "SBAT level", func(p pair) { p.inv.SBATLevel = nil }},
 		{"unknown menu", unknown, "(odd menu)", func(p pair) { p.chain.Unchecked = "odd menu" }},
-		{"empty chain", unknown, "followed", func(p pair) { *p.chain = wire.BootChain{} }},
+		{"empty chain", unknown, "traced", func(p pair) { *p.chain = wire.BootChain{} }},
 		{"one bad kernel of two", unknown, "which kernel", func(p pair) {
 			p.chain.Kernels = append(p.chain.Kernels, wire.BootProgram{})
 		}},
-		{"older agent", unknown, "netboot it", func(p pair) { p.inv.SecureBootKeys = nil }},
+		{"older agent", unknown, "network boot the machine", func(p pair) { p.inv.SecureBootKeys = nil }},
 		{"older import", unknown, "upgrade all nodes", olderImage(microsoft2011)},
 		{"older import, enrolled key", unknown, "upgrade all nodes", olderImage("Own")},
 		{"older import, unsigned", willNot, "bootloader in image os is not signed", olderImage()},

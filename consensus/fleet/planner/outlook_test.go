@@ -80,28 +80,28 @@ func TestAPlanSaysWhetherItsSystemWillComeBack(t *testing.T) {
 		"no flags":           {unknown, "x86-64-v3", func(p *pairing) { p.facts.CPULevel, p.inv.CPU.Flags = 3, nil }},
 		"AlmaLinux 10":       {willNot, "such as alma-10-v2", func(p *pairing) { p.facts.OS, p.facts.Kernel = "AlmaLinux 10", el10 }},
 		"AlmaLinux for v2":   {will, "", func(p *pairing) { p.facts.OS, p.facts.Kernel = "AlmaLinux 10", el10+"_v2" }},
-		"Rocky on a SAS2008": {willNot, "refuses the controller of disk sda (1000:0072)", func(p *pairing) { p.facts.Kernel = el9 }},
+		"Rocky on a SAS2008": {willNot, "disabled support for the controller of disk sda (1000:0072)", func(p *pairing) { p.facts.Kernel = el9 }},
 		"Rocky beside one":   {will, "", func(p *pairing) { p.facts.Kernel, p.Settings.Disk = el9, "TWO" }},
 		"no driver":          {willNot, "no network; add server drivers and firmware with lpmos image prepare os --for-metal", func(p *pairing) { p.remove("bnx2x") }},
 		"prepared already":   {willNot, "--package NAME", func(p *pairing) { p.remove("bnx2x"); p.facts.Preparation.ForMetal = true }},
-		"cannot be prepared": {willNot, "no network; use an image", func(p *pairing) { p.remove("bnx2x"); p.facts.Preparation.NoMetal = "no" }},
+		"cannot be prepared": {willNot, "no network; use a bare-metal image", func(p *pairing) { p.remove("bnx2x"); p.facts.Preparation.NoMetal = "no" }},
 		"an unused card":     {will, "no driver for NIC eth1", func(p *pairing) { p.remove("ice") }},
 		"half of a bond":     {will, "no driver for NIC eth0", func(p *pairing) { p.remove("bnx2x"); p.Settings.Network = bond }},
 		"the form's card":    {willNot, "eth1", func(p *pairing) { p.remove("ice"); p.Settings.Network = &settings.NetworkForm{Cards: []string{"2"}} }},
 		"a network file":     {unknown, "which NICs", func(p *pairing) { p.remove("ice"); p.Settings.NetworkConfig = "version: 2" }},
-		"a newer card":       {willNot, "does not know network card eth0 (14e4:1760)", func(p *pairing) { p.card.Device = "1760" }},
+		"a newer card":       {willNot, "does not support NIC eth0 (14e4:1760)", func(p *pairing) { p.card.Device = "1760" }},
 		"a renamed driver":   {will, "", func(p *pairing) { p.facts.Driver("mpt3sas").Name = "mpt2sas" }},
-		"no firmware":        {willNot, "asks for e2.fw", func(p *pairing) { p.facts.Driver("bnx2x").LacksFirmware = "e2.fw" }},
+		"no firmware":        {willNot, "requires e2.fw", func(p *pairing) { p.facts.Driver("bnx2x").LacksFirmware = "e2.fw" }},
 		"a safe mode": {will, "safe mode", func(p *pairing) {
 			p.facts.Driver("ice").LacksFirmware, p.Machine.AgentMAC = "ice.pkg", p.inv.NICs[1].MAC
 		}},
 		"not in the initramfs": {willNot, "would not find its root", func(p *pairing) { p.facts.Driver("mpt3sas").InInitramfs = false }},
 		"nor is sd_mod":        {willNot, "(sd_mod)", func(p *pairing) { p.facts.Driver("sd_mod").BuiltIn = false }},
-		"an unread initramfs":  {unknown, "could not be read", func(p *pairing) { p.facts.Initramfs = nil }},
+		"an unread initramfs":  {unknown, "could not read the initramfs", func(p *pairing) { p.facts.Initramfs = nil }},
 		"built in":             {will, "", func(p *pairing) { *p.facts.Driver("mpt3sas") = wire.Driver{Name: "mpt3sas", BuiltIn: true} }},
 		"half of a mirror":     {will, "that half of its mirror", func(p *pairing) { p.remove("nvme"); p.Settings = settings.Settings{Mirror: true, Disk: "ONE,TWO"} }},
 		"this board":           {will, "", func(p *pairing) { p.facts.Driver("mpt3sas").PCI[0] += ":1028" }},
-		"another board":        {willNot, "does not know", func(p *pairing) { p.facts.Driver("mpt3sas").PCI[0] += ":103c" }},
+		"another board":        {willNot, "does not support", func(p *pairing) { p.facts.Driver("mpt3sas").PCI[0] += ":103c" }},
 		"an unknown board":     {unknown, "only some boards", func(p *pairing) { p.facts.Driver("mpt3sas").PCI[0] += ":103c"; p.raid.Subsystem = "" }},
 		"an unread kernel":     {unknown, "encrypted", func(p *pairing) { p.facts.Drivers, p.facts.Unchecked = nil, "it is encrypted" }},
 	} {
@@ -135,9 +135,9 @@ func TestARootKeepsItsSizeOrThePlanDoesNotPromiseIt(t *testing.T) {
 		says   string
 		change func(*pairing)
 	}{
-		"cloud-init alone": {wire.Layout{KeepRoot: true}, "as asked", func(*pairing) {}},
+		"cloud-init alone": {wire.Layout{KeepRoot: true}, "as requested", func(*pairing) {}},
 		"growroot":         {wire.Layout{KeepRoot: true, Fence: true}, wire.FenceLabel, func(p *pairing) { p.facts.Initramfs.GrowsRoot = true }},
-		"not known":        {wire.Layout{KeepRoot: true, Fence: true}, "as asked", func(p *pairing) { p.facts.Initramfs = nil }},
+		"not known":        {wire.Layout{KeepRoot: true, Fence: true}, "as requested", func(p *pairing) { p.facts.Initramfs = nil }},
 		"on an MBR":        {wire.Layout{}, "may expand it", func(p *pairing) { p.facts.Initramfs.GrowsRoot, p.facts.Table = true, "mbr" }},
 		"a released agent": {wire.Layout{}, "may expand it", func(p *pairing) { p.inv.Version = 2 }},
 	} {

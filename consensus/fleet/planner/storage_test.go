@@ -150,8 +150,8 @@ func TestAMirrorGetsAPair(t *testing.T) {
 		"too small":           {[]wire.Disk{a, disk("S", 1)}, "", "!too small", ""},
 		"USB by a rule":       {[]wire.Disk{a, disk("U", 480, onBus("usb"))}, "", "!removable; select it", ""},
 		"USB by name":         {[]wire.Disk{a, disk("U", 480, onBus("usb"))}, "A,U", "A+U", "disk U is removable"},
-		"SAN":                 {[]wire.Disk{a, disk("N", 480, onBus("fc"))}, "A", "!storage network", ""},
-		"other sectors":       {[]wire.Disk{a, fourK}, "A,K", "!sectors of 4096 bytes", ""},
+		"SAN":                 {[]wire.Disk{a, disk("N", 480, onBus("fc"))}, "A", "!network storage", ""},
+		"other sectors":       {[]wire.Disk{a, fourK}, "A,K", "!has 4096-byte sectors", ""},
 		"two paths":           {[]wire.Disk{path1, path2}, "", "!a mirror requires two disks", ""},
 		"two paths by name":   {[]wire.Disk{path1, path2}, "p1,p2", "!are the same disk", ""},
 		"namespaces":          {device, "", "!namespaces on the same NVMe device", ""},
@@ -160,8 +160,8 @@ func TestAMirrorGetsAPair(t *testing.T) {
 		"an old mirror":       {[]wire.Disk{disk("A", 480, inArray("x", 2)), disk("B", 480, inArray("y", 2)), disk("C", 480, inArray("x", 2)), disk("D", 480, inArray("y", 2))}, "", "A+C", ""},
 		"part of an array":    {[]wire.Disk{disk("A", 480, inArray("x", 3)), disk("B", 480, inArray("x", 3)), disk("C", 480, inArray("x", 3))}, "", "!add --erase-others", ""},
 		"beside an array":     {[]wire.Disk{disk("X", 9, inArray("x", 3)), disk("Y", 9, inArray("x", 3)), disk("Z", 9, inArray("x", 3)), a, b}, "", "A+B", ""},
-		"a stranger's member": {[]wire.Disk{disk("A", 480, inArray("x", 2)), b}, "", "!holds md; name it", ""},
-		"that member by name": {[]wire.Disk{disk("A", 480, inArray("x", 2)), b}, "A", "A+B", "disk A holds md"},
+		"a stranger's member": {[]wire.Disk{disk("A", 480, inArray("x", 2)), b}, "", "!contains md; select it", ""},
+		"that member by name": {[]wire.Disk{disk("A", 480, inArray("x", 2)), b}, "A", "A+B", "disk A contains md"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			p, err := planStorage(t, readyImage(), settings.Settings{Mirror: true, Disk: c.disk}, c.disks...)
@@ -231,12 +231,12 @@ func TestDataDisksAreChosenFromThoseThatAreLeft(t *testing.T) {
 		"none match":         {fourDisks(), `{"disks":"nvme","mount":"/srv"}`, `!has 0 left matching rule "nvme"`, ""},
 		"too many":           {fourDisks(), `{"mount":"/srv"}`, "!only one can be mounted there", ""},
 		"named twice":        {fourDisks(), `{"disks":"C","mount":"/a"},{"disks":"C","mount":"/b"}`, "!used by another data set", ""},
-		"one is passed over": {append(fourDisks(), disk("X", 4000, inArray("x", 2))), `{"mount":"/disk{n}"}`, "A+B disk1=C disk2=D", "X (4 TB) is not used for /disk{n}: holds md"},
+		"one is passed over": {append(fourDisks(), disk("X", 4000, inArray("x", 2))), `{"mount":"/disk{n}"}`, "A+B disk1=C disk2=D", "X (4 TB) is not used for /disk{n}: contains md"},
 		"one old array":      {oneArray, `{"raid":"1","mount":"/srv"}`, "A+B srv=C+D", ""},
 		"a part of it":       {oneArray, `{"count":1,"mount":"/srv"}`, "!spanning a disk that this plan does not erase", ""},
 		"volumes":            {fourDisks(), `{"volumes":[{"mount":"/srv"}]}`, "A+B srv-vg=C+D", "span 2 disks without RAID"},
-		"too large":          {fourDisks(), `{"raid":"1","volumes":[{"mount":"/a","size":"4TB"}]}`, "!volume /a needs 4 TB", ""},
-		"too small for xfs":  {fourDisks(), `{"raid":"1","filesystem":"xfs","volumes":[{"mount":"/a","size":"100MB"}]}`, "!xfs needs at least", ""},
+		"too large":          {fourDisks(), `{"raid":"1","volumes":[{"mount":"/a","size":"4TB"}]}`, "!volume /a requires 4 TB", ""},
+		"too small for xfs":  {fourDisks(), `{"raid":"1","filesystem":"xfs","volumes":[{"mount":"/a","size":"100MB"}]}`, "!xfs requires at least", ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			p, err := planStorage(t, readyImage(), settings.Settings{Mirror: true, Data: dataOf(t, c.data)}, c.disks...)

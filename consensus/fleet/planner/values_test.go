@@ -56,9 +56,9 @@ var valuesUsed = []struct{ userData, values, warning string }{
 	{"#include\nhttp://192.0.2.1/x", `{"address":"10.0.0.5",` + everyLabel + `,"mac":"` + mac1 + `","mac1":"` + mac1 +
 		`","name":"web1","netmask":"255.255.255.0","prefix":"24","serial":"SER1","static_address":"10.0.0.5","uuid":"` + uuid1 + `"}`, ""},
 	{"MIME-Version: 1.0\nContent-Transfer-Encoding: base64\n\n" + base64.StdEncoding.EncodeToString([]byte(rackTemplate)) + "\n--b--\n", `{"labels.rack":"r7"}`, ""},
-	{"{{ ds.meta_data.lpmos.labels.row }}", `null`, `"labels.row", and machine ser1 has no value`},
+	{"{{ ds.meta_data.lpmos.labels.row }}", `null`, `"labels.row", which is not set for machine ser1`},
 	{"{{ ds.meta_data.lpmos.labels.row | default('1') }} {{ ds.meta_data.lpmos.get('gateway') }}", `null`, ""},
-	{"{{ ds.meta_data.lpmos.seriall }}", `null`, `"seriall", which does not exist`},
+	{"{{ ds.meta_data.lpmos.seriall }}", `null`, `unknown variable "seriall"`},
 	{"{{ ds.meta_data.lpmos.labels.owner }}", `{"labels.owner":"a: b"}`, "add | tojson"},
 	{"{{ ds.meta_data.lpmos.labels.owner | tojson }}", `{"labels.owner":"a: b"}`, ""},
 }
