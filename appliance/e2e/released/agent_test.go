@@ -100,7 +100,7 @@ func serve(t *testing.T, dir string, node *consensus.Node) *httptest.Server {
 }
 
 // varying matches what differs between two correct answers. The signed grant is compared decoded.
-var varying = regexp.MustCompile(`(report\.machine_id|\.reason|\.nodes|\.fetch\.url|\.phone_home|plan\.warnings|signed_grant\.(payload|signature))$`)
+var varying = regexp.MustCompile(`(report\.machine_id|\.reason|\.nodes|\.fetch\.url|\.phone_home|plan\.(notes|warnings|findings\.(text|way_on))|signed_grant\.(payload|signature))$`)
 
 // replay sends the request and checks the answer. A signature is bound to its connection, so it
 // is made again here, spelled out as the release does it rather than with package wire.

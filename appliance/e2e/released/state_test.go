@@ -320,7 +320,7 @@ func TestTheTestDataSetsEveryField(t *testing.T) {
 
 // recomputed matches what may differ once rules have run: text that is neither hashed nor read by a
 // rule, compressed bytes (their tasks are compared unpacked), and the term.
-var recomputed = regexp.MustCompile(`\.(logs\.text|plan\.warnings|past\.packed|leader\.term)$`)
+var recomputed = regexp.MustCompile(`\.(logs\.text|plan\.(notes|warnings)|past\.packed|leader\.term)$`)
 
 // records groups the values of a snapshot by kind. It leaves out the history after the index,
 // because a node that starts adds to it.
