@@ -296,7 +296,7 @@ func TestAnInstallTakenBackStops(t *testing.T) {
 			t.Fatalf("%d: outcome %q", status, out)
 		}
 		r.told("report", "installing t1/2", "install", "report")
-		if !strings.Contains(r.console.String(), "cancelled this task") {
+		if !strings.Contains(r.console.String(), "canceled this task") {
 			t.Errorf("%d: console:\n%s", status, r.console.String())
 		}
 	}

@@ -53,7 +53,7 @@ func TestConcurrentRequestsWarnOnce(t *testing.T) {
 			}
 		}
 		requests.Wait()
-		if got := strings.Count(r.console.String()[before:], "will keep trying"); got != outage.warnings {
+		if got := strings.Count(r.console.String()[before:], "; retrying"); got != outage.warnings {
 			t.Errorf("%d warnings in %d tries, want %d", got, outage.tries, outage.warnings)
 		}
 	}

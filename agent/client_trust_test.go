@@ -51,16 +51,16 @@ func TestAnAgentBelievesThePinAlone(t *testing.T) {
 		says  string
 	}{
 		"no pin":                     {func(_ *rig, c *Config) { c.Trust = nil }, "lpmos.pin"},
-		"the pin of another cluster": {func(_ *rig, c *Config) { c.Trust = foreign.Verifier() }, "authority with the pin"},
+		"the pin of another cluster": {func(_ *rig, c *Config) { c.Trust = foreign.Verifier() }, "no CA in the certificate chain matches pin"},
 		"a node of another cluster": {func(r *rig, c *Config) {
 			c.Nodes = []string{r.behind(&tls.Config{Certificates: []tls.Certificate{foreign.Certificate(nil)}}).URL}
-		}, "authority with the pin"},
+		}, "no CA in the certificate chain matches pin"},
 		"every node of another cluster": {func(r *rig, c *Config) {
 			c.Nodes = nil
 			for range 3 {
 				c.Nodes = append(c.Nodes, r.behind(&tls.Config{Certificates: []tls.Certificate{foreign.Certificate(nil)}}).URL)
 			}
-		}, "authority with the pin"},
+		}, "no CA in the certificate chain matches pin"},
 		"TLS 1.2": {func(r *rig, c *Config) {
 			c.Nodes = []string{r.behind(&tls.Config{MaxVersion: tls.VersionTLS12, Certificates: []tls.Certificate{r.cluster.Certificate(nil)}}).URL}
 		}, "protocol version"},
@@ -69,13 +69,13 @@ func TestAnAgentBelievesThePinAlone(t *testing.T) {
 			r.t.Cleanup(s.Close)
 			c.Nodes = []string{"https://" + s.Listener.Addr().String()}
 		}, "TLS handshake"},
-		"no https": {func(r *rig, c *Config) { c.Nodes = []string{wire.PlainURL(r.srv.URL)} }, "no node to talk to"},
+		"no https": {func(r *rig, c *Config) { c.Nodes = []string{wire.PlainURL(r.srv.URL)} }, "no node address"},
 		"a certificate that is no node's": {func(r *rig, c *Config) {
 			cert := r.cluster.Certificate(func(c *x509.Certificate) {
 				c.DNSNames = []string{"grant." + r.cluster.Pin().Cluster() + ".lpmos.internal"}
 			})
 			c.Nodes = []string{r.behind(&tls.Config{Certificates: []tls.Certificate{cert}}).URL}
-		}, "not a node of cluster"},
+		}, "not a node certificate of cluster"},
 		"a certificate that has ended": {func(r *rig, c *Config) {
 			c.Trust = pin.NewVerifier(r.cluster.Pin(), func() time.Time { return time.Now().AddDate(1, 0, 0) })
 		}, "is valid from"},
@@ -107,7 +107,7 @@ func TestRedirectsAreNotFollowed(t *testing.T) {
 	cfg := r.config()
 	cfg.Nodes = []string{away.URL, r.srv.URL}
 	r.run(cfg)
-	if asked != 0 || sends == 0 || !strings.Contains(r.console.String(), "redirects are not followed") {
+	if asked != 0 || sends == 0 || !strings.Contains(r.console.String(), "does not follow redirects") {
 		t.Errorf("%d requests where a node sent it, which did so %d times; console:\n%s", asked, sends, r.console.String())
 	}
 }
@@ -124,7 +124,7 @@ func TestAStrangerAmongTheNodesIsPassedOver(t *testing.T) {
 	if out := r.run(cfg); out != OutcomeInstalled || trusted != 1 {
 		t.Errorf("outcome %q, %d nodes believed first", out, trusted)
 	}
-	if !strings.Contains(r.console.String(), "authority with the pin") {
+	if !strings.Contains(r.console.String(), "no CA in the certificate chain matches pin") {
 		t.Errorf("it is not said:\n%s", r.console.String())
 	}
 }

@@ -44,7 +44,7 @@ func TestMirrorsAreFollowedIfTheDigestIsKnown(t *testing.T) {
 	if referer.Load() != "" {
 		t.Errorf("the mirror was told %v", referer.Load())
 	}
-	if _, err := fetchAll(t, f.Fetch, address+mirror); err == nil || !strings.Contains(err.Error(), "state the file's SHA-256") || strings.Contains(err.Error(), "hunter") {
+	if _, err := fetchAll(t, f.Fetch, address+mirror); err == nil || !strings.Contains(err.Error(), "specify the file's SHA-256") || strings.Contains(err.Error(), "hunter") {
 		t.Errorf("without a digest: %v", err)
 	}
 	if _, err := fetchAll(t, f.FetchKnown, address+inside); err == nil || asked.Load() != 0 {
@@ -92,7 +92,7 @@ func TestABrokenTransferGoesOn(t *testing.T) {
 				w = &cutting{ResponseWriter: w, left: 1000}
 			}
 			http.ServeContent(w, r, "", time.Time{}, bytes.NewReader(file))
-		}, false, 2, "the file has changed"},
+		}, false, 2, "the file changed"},
 		"a link that has expired": {func(w http.ResponseWriter, r *http.Request, n int32) {
 			if n > 1 {
 				http.Error(w, "expired", http.StatusForbidden)
@@ -102,7 +102,7 @@ func TestABrokenTransferGoesOn(t *testing.T) {
 		}, true, 2, "answered 403 Forbidden"},
 		"a version that nobody knows": {func(w http.ResponseWriter, r *http.Request, _ int32) {
 			http.ServeContent(&cutting{ResponseWriter: w, left: 1000}, r, "", time.Time{}, bytes.NewReader(file))
-		}, false, 1, "identify the version"},
+		}, false, 1, "report the file's version"},
 		"hardly a byte at a time": {func(w http.ResponseWriter, r *http.Request, _ int32) {
 			http.ServeContent(&cutting{ResponseWriter: w, left: 1}, r, "", time.Time{}, bytes.NewReader(file))
 		}, true, 1 + resumeTries, "failed several times"},
@@ -207,8 +207,8 @@ func TestChecksumListBesideTheImage(t *testing.T) {
 		{"/rocky/Rocky.qcow2", "auto", a256("3"), ""},
 		{"/fedora/Fedora-Cloud-Base-Generic-44-1.7.x86_64.qcow2", "auto", a256("4"), ""},
 		{"/page/a.img", "auto", a256("7"), ""},
-		{"/other/a.img", "auto", "", "SHA256SUMS: it does not list a.img"},
-		{"/none/a.img", "auto", "", "give its URL"},
+		{"/other/a.img", "auto", "", "SHA256SUMS: no checksum found for a.img"},
+		{"/none/a.img", "auto", "", "specify the list's URL"},
 		{"/none/b.img", "http://" + host + "/other/SHA256SUMS", a256("5"), ""},
 		{"/none/b.img", "http://" + host + "/none", "", "404"},
 	} {

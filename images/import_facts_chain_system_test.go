@@ -39,8 +39,8 @@ func TestVerdictOnSecureBootChainsWithMicrosoftsKeys(t *testing.T) {
 	const willNot, unknown = finding.WillNotComeBack, finding.CouldNotTell
 	compareWithOVMF(t, "ms", "", []chainCase{
 		{"valid", "", true, finding.WillComeBack, ""},
-		{"revoked GRUB", `cp "$OLD_GRUB" $second`, false, willNot, "it has grub,4"},
-		{"unsigned GRUB", "unsign $second", false, willNot, "grubx64.efi of image os: it is not signed"},
+		{"revoked GRUB", `cp "$OLD_GRUB" $second`, false, willNot, "generation is grub,4"},
+		{"unsigned GRUB", "unsign $second", false, willNot, "grubx64.efi in image os: it is not signed"},
 		{"no GRUB", "rm $second", false, willNot, "missing"},
 		{"unsigned kernel and unknown command", "unsign $kernel; sed -i '1i lsefimmap' $menu", false, unknown, "lsefimmap"},
 		{"kernel key not enrolled", "new_key Nobody; sign $kernel", false, willNot, "signed by Nobody"},
@@ -56,7 +56,7 @@ func TestVerdictOnSecureBootChainsWithTheOwnersKey(t *testing.T) {
 	compareWithOVMF(t, "snakeoil", "owner_key; sign $first; ", []chainCase{
 		{"UKI alone", "uki $first; sign $first", true, will, ""},
 		{"systemd-boot and UKI", ukiInMenu + "; sign esp/EFI/Linux/a.efi", true, will, ""},
-		{"systemd-boot and unsigned UKI", ukiInMenu, false, willNot, "a.efi of image os: it is not signed"},
+		{"systemd-boot and unsigned UKI", ukiInMenu, false, willNot, "a.efi in image os: it is not signed"},
 		{"systemd-boot behind shim", "systemd_boot $second; systemd_entry", true, will, ""},
 		{"systemd-boot without shim", "systemd_boot $first; systemd_entry", false, willNot, "not in the firmware's db"},
 		{"enrolled GRUB without shim", "mv $second $first; sign $first", false, finding.CouldNotTell, "without shim"},

@@ -54,10 +54,10 @@ func TestRealSignaturesAreComparedWithTheMachinesKeys(t *testing.T) {
 		return b
 	}
 	for _, c := range []struct{ db, secondStage, want string }{
-		{"ca", "debian", "could not be followed to a kernel"}, // so both signatures are trusted
+		{"ca", "debian", "could not be traced to a kernel"}, // so both signatures are trusted
 		{"twin", "debian", "BOOTX64.EFI of image os: it is signed by Acme, whose key is not in the firmware's db"},
-		{"ca", "modified", "grubx64.efi of image os: it was modified"},
-		{"ca", "unsigned", "grubx64.efi of image os: it is not signed"},
+		{"ca", "modified", "grubx64.efi in image os: it was modified"},
+		{"ca", "unsigned", "grubx64.efi in image os: it is not signed"},
 		{"ca", "", "grubx64.efi, which is missing"},
 	} {
 		files := map[string]string{"BOOT/BOOTX64.EFI": string(read("shim"))}

@@ -106,9 +106,9 @@ func TestWhetherCloudInitWillReadTheSeed(t *testing.T) {
 		note, user string
 	}{
 		"as published":       {nil, wire.ConfigCloudInit, "", "example"},
-		"removed":            {tree{"usr/bin/cloud-init": ""}, wire.ConfigNone, "no cloud-init", ""},
+		"removed":            {tree{"usr/bin/cloud-init": ""}, wire.ConfigNone, "cloud-init is not installed", ""},
 		"disabled":           {tree{"etc/cloud/cloud-init.disabled": "x"}, wire.ConfigNone, "cloud-init.disabled", ""},
-		"on the kernel line": {tree{"boot/grub/grub.cfg": "linux /vmlinuz cloud-init=disabled"}, wire.ConfigNone, "kernel line", ""},
+		"on the kernel line": {tree{"boot/grub/grub.cfg": "linux /vmlinuz cloud-init=disabled"}, wire.ConfigNone, "kernel command line", ""},
 		"in a comment":       {tree{"boot/grub/grub.cfg": " # cloud-init=disabled"}, wire.ConfigCloudInit, "", "example"},
 		"ds= for a cloud":    {tree{"boot/loader/entries/a.conf": "options ci.ds=Ec2"}, wire.ConfigNone, "only for Ec2", ""},
 		"ds-identify":        {tree{"etc/cloud/ds-identify.cfg": "datasource: Azure"}, wire.ConfigNone, "only for Azure", ""},
@@ -161,7 +161,7 @@ func TestSystemsAreKnownByTheirLayouts(t *testing.T) {
 		"Talos with GRUB":     {[]part{named("BOOT", grub), meta}, wire.ConfigTalos, "", ""},
 		"Talos for metal":     {[]part{uki("metal"), meta}, wire.ConfigTalosMetal, "", ""},
 		"Talos for a cloud":   {[]part{uki("aws"), meta}, wire.ConfigNone, "platform aws", ""},
-		"Talos for who knows": {[]part{espWith(t, nil), meta}, wire.ConfigTalos, "could not be read", ""},
+		"Talos for who knows": {[]part{espWith(t, nil), meta}, wire.ConfigTalos, "could not be detected", ""},
 	} {
 		f, _ := factsOfDisk(t, "", c.parts...)
 		if f.Config != c.config || f.User != c.user || !strings.Contains(f.ConfigNote, c.note) || (c.note == "") != (f.ConfigNote == "") || f.Root != 0 {
@@ -192,10 +192,10 @@ func TestRootsAreReadOrSaidToBeUnchecked(t *testing.T) {
 	}
 	boot := part{kind: typeData, data: ext4(t, map[string]string{"vmlinuz-6.12.0": ""})}
 	for why, data := range map[string][]byte{
-		"(xfs) could not be read: it is damaged":  []byte("XFSB"),
-		"(lvm2) could not be read: it is damaged": bytes.Replace(physicalVolume(make([]byte, 1<<20)), []byte("vg {"), []byte("gv {"), 1),
-		"it is encrypted":                         []byte("LUKS\xba\xbe"),
-		"no root file system":                     nil,
+		"(xfs) could not be read: the filesystem is damaged":  []byte("XFSB"),
+		"(lvm2) could not be read: the filesystem is damaged": bytes.Replace(physicalVolume(make([]byte, 1<<20)), []byte("vg {"), []byte("gv {"), 1),
+		"the volume is encrypted":                             []byte("LUKS\xba\xbe"),
+		"no Linux root filesystem":                            nil,
 	} {
 		f, _ := factsOfDisk(t, "", boot, part{kind: typeData, data: data})
 		if f.Config != "" || !strings.Contains(f.ConfigNote, why) || !strings.Contains(f.Unchecked, why) || f.Kernel != "6.12.0" {

@@ -148,17 +148,17 @@ func TestWhyAnImageHasNoEntry(t *testing.T) {
 		parts []part
 	}{
 		"":                                {code, []part{core, esp, menu("")}},
-		"on BIOS and another on UEFI":     {code, []part{core, esp, menu("more=$grub_platform")}},
+		"differs between BIOS and UEFI":   {code, []part{core, esp, menu("more=$grub_platform")}},
 		"several boot menus":              {code, []part{core, menu(""), menu("more=a")}},
-		"BIOS is not GRUB 2":              {"SYSLINUX", []part{core, menu("")}},
+		"BIOS bootloader is not GRUB 2":   {"SYSLINUX", []part{core, menu("")}},
 		"neither GRUB 2 nor systemd-boot": {"", []part{espWith(t, map[string]string{"BOOT/BOOTX64.EFI": "MZ"}), menu("")}},
-		"it has no loader":                {"", []part{menu("")}},
+		"has no bootloader":               {"", []part{menu("")}},
 		"Ignition":                        {code, []part{core, with("ignition.firstboot", "")}},
 		"bzImage":                         {code, []part{core, with("boot/vmlinuz", randomText(5000, 4))}},
-		"over the limit of 2047":          {code, []part{core, menu("more=" + strings.Repeat("a", 2048))}},
+		"exceeds the limit of 2047":       {code, []part{core, menu("more=" + strings.Repeat("a", 2048))}},
 		"not printable ASCII":             {code, []part{core, menu("more=\xff")}},
 		// mkfs.ext4 leaves a hole for a block of zeros.
-		"pieces, over the limit of 128": {code, []part{core, with("boot/initrd", strings.Repeat("x"+strings.Repeat("\x00", 8191), 70))}},
+		"extents, which exceeds the limit of 128": {code, []part{core, with("boot/initrd", strings.Repeat("x"+strings.Repeat("\x00", 8191), 70))}},
 	} {
 		t.Run(want, func(t *testing.T) {
 			t.Parallel()

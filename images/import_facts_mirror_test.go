@@ -31,16 +31,16 @@ func TestWhetherAnImageIsReadyForAMirror(t *testing.T) {
 		"by udev's links":     {fstab(`/dev/disk/by-uuid/1A2B-3C4D /my\040esp/ vfat`), "[{2 /my esp} {3 /}]", ""},
 		"what is no disk":     {fstab(esp + "#/dev/sda1 / ext4\n/dev/sr0 /media udf\n/swap none swap\ntmpfs /tmp tmpfs\nLABEL=other /srv xfs"), both, ""},
 		"GRUB's own root":     {menu("set root='hd0,gpt3'\n# root=/dev/sda3\nlinux /vmlinuz root=LABEL=root"), both, ""},
-		"no mark":             {tree{wire.MirrorMark: ""}, both, "has not been prepared"},
-		"no mdadm":            {tree{"/usr/sbin/mdadm": ""}, both, "no mdadm"},
-		"PARTUUID":            {fstab(root + "PARTUUID=" + strings.ToUpper(disk.MakeGUID("esp").String()) + " /boot/efi vfat"), both, "fstab names a partition of one disk: PARTUUID="},
+		"no mark":             {tree{wire.MirrorMark: ""}, both, "not prepared for mirroring"},
+		"no mdadm":            {tree{"/usr/sbin/mdadm": ""}, both, "mdadm is not installed"},
+		"PARTUUID":            {fstab(root + "PARTUUID=" + strings.ToUpper(disk.MakeGUID("esp").String()) + " /boot/efi vfat"), both, "fstab refers to a partition on a single disk: PARTUUID="},
 		"PARTLABEL":           {fstab(root + `PARTLABEL="esp" /boot/efi vfat`), both, "PARTLABEL=esp"},
 		"a device":            {fstab(esp + "/dev/vda3 / ext4"), both, "/dev/vda3"},
-		"an ESP left out":     {fstab(root), "[{3 /}]", "does not mount partition 2"},
-		"no fstab":            {fstab(""), "[{3 /}]", "does not mount partition 2"},
-		"swap":                {fstab(esp + "PARTLABEL=bios none swap sw"), both, "swaps to partition 1"},
+		"an ESP left out":     {fstab(root), "[{3 /}]", "does not mount boot partition 2"},
+		"no fstab":            {fstab(""), "[{3 /}]", "does not mount boot partition 2"},
+		"swap":                {fstab(esp + "PARTLABEL=bios none swap sw"), both, "swap partition 1"},
 		"empty names":         {fstab(esp + "LABEL= /srv ext4\nUUID= /opt ext4"), both, ""},
-		"root=PARTUUID":       {menu("linux /vmlinuz root=PARTUUID=1234 ro"), both, "loader names the root on one disk: root=PARTUUID=1234"},
+		"root=PARTUUID":       {menu("linux /vmlinuz root=PARTUUID=1234 ro"), both, "bootloader ties the root filesystem to a single disk: root=PARTUUID=1234"},
 		"a device in BLS":     {tree{"/boot/loader/entries/a.conf": "options root=/dev/nvme0n1p3"}, both, "root=/dev/nvme0n1p3"},
 		"a device in grubenv": {tree{"/boot/grub2/grubenv": "kernelopts=root=/dev/sda3 ro"}, both, "root=/dev/sda3"},
 	} {
@@ -80,7 +80,7 @@ func TestAMirrorNeedsRoomAndPlainPartitions(t *testing.T) {
 		"/var last":       {[]part{roomy, withRoom(varFS, wire.MirrorRoom)}, 0, 2, ""},
 		"/var first":      {[]part{withRoom(varFS, wire.MirrorRoom), roomy}, 2, 0, ""},
 		"a sector short":  {[]part{roomy, withRoom(varFS, wire.MirrorRoom-512)}, 0, 2, "partition 2 (/var) leaves no room"},
-		"a /boot by type": {[]part{{kind: extendedBoot}, roomy}, 2, 0, "does not mount partition 1"},
+		"a /boot by type": {[]part{{kind: extendedBoot}, roomy}, 2, 0, "does not mount boot partition 1"},
 		"LVM":             {[]part{withRoom(physicalVolume(system), wire.MirrorRoom)}, 1, 0, "on LVM"},
 	} {
 		f, _ := factsOfDisk(t, "", c.parts...)
@@ -109,7 +109,7 @@ func TestAnMBRHasMountsButNoMirror(t *testing.T) {
 	_, digest := mustImport(t, s, raw)
 	f, _, err := s.Facts(digest)
 	check(t, err)
-	if len(f.Mounts) != 2 || f.MirrorReady || !strings.Contains(f.NoMirror, "not a GPT") {
+	if len(f.Mounts) != 2 || f.MirrorReady || !strings.Contains(f.NoMirror, "not GPT") {
 		t.Fatalf("%+v", f)
 	}
 	if path := f.Mounts[1].Path; !strings.HasPrefix(path, "/home e") || len(path) > disk.MaxString {

@@ -158,11 +158,11 @@ func TestWhatGrowsAndWhatAnImageLacks(t *testing.T) {
 		why   string
 	}{
 		{"a system, last", []part{{kind: typeData, first: 2 * mib, last: 18*mib - 1, data: root}, esp}, 1, ""},
-		{"swap behind it", []part{esp, {kind: typeRootAMD64, first: 2 * mib, last: 3*mib - 1}, {kind: typeSwap, label: "swap", first: 4 * mib, last: 5*mib - 1}}, 0, "the root, partition 2, stays as small as the image has it, because partition 3 (swap) lies behind it"},
-		{"data behind it", []part{{kind: typeData, first: 2 * mib, last: 18*mib - 1, data: root}, {kind: typeData, first: 20 * mib, last: 28*mib - 1, data: data}}, 0, "the root, partition 1, stays as small as the image has it, because partition 2 (data) lies behind it"},
+		{"swap behind it", []part{esp, {kind: typeRootAMD64, first: 2 * mib, last: 3*mib - 1}, {kind: typeSwap, label: "swap", first: 4 * mib, last: 5*mib - 1}}, 0, "root partition 2 keeps its original size because it is followed by partition 3 (swap)"},
+		{"data behind it", []part{{kind: typeData, first: 2 * mib, last: 18*mib - 1, data: root}, {kind: typeData, first: 20 * mib, last: 28*mib - 1, data: data}}, 0, "root partition 1 keeps its original size because it is followed by partition 2 (data)"},
 		{"one partition of a system unknown here", []part{{kind: typeData, first: 2 * mib, last: 3*mib - 1}}, 1, ""},
-		{"Talos from 1.8 on", []part{esp, {kind: typeBIOS, first: 2 * mib, last: 3*mib - 1}, {kind: typeData, label: "BOOT", first: 3 * mib, last: 4*mib - 1}, {kind: typeData, label: "META", first: 4 * mib, last: 5*mib - 1}}, 0, "when it first starts (Talos)"},
-		{"Ignition", []part{{kind: typeData, label: "boot", first: 2 * mib, last: 10*mib - 1, data: boot}, {kind: typeData, label: "root", first: 20 * mib, last: 28*mib - 1}}, 0, "when it first starts (Ignition)"},
+		{"Talos from 1.8 on", []part{esp, {kind: typeBIOS, first: 2 * mib, last: 3*mib - 1}, {kind: typeData, label: "BOOT", first: 3 * mib, last: 4*mib - 1}, {kind: typeData, label: "META", first: 4 * mib, last: 5*mib - 1}}, 0, "at first boot (Talos)"},
+		{"Ignition", []part{{kind: typeData, label: "boot", first: 2 * mib, last: 10*mib - 1, data: boot}, {kind: typeData, label: "root", first: 20 * mib, last: 28*mib - 1}}, 0, "at first boot (Ignition)"},
 	} {
 		_, digest := mustImport(t, s, partitioned(size, 512, 128, size/512-1, c.parts...))
 		f, _, err := s.Facts(digest)

@@ -217,21 +217,21 @@ func TestImportNamesWhatItRefuses(t *testing.T) {
 	}{
 		{"hybrid ISO", hybrid, []string{"ISO (Debian 13 amd64)", "lpmos profile add NAME --from-iso FILE"}},
 		{"ISO in gzip", pack(t, packedGzip, hybrid), []string{"--from-iso"}},
-		{"ext4", at(0x438, "\x53\xef"), []string{"ext4 file system without a partition table"}},
+		{"ext4", at(0x438, "\x53\xef"), []string{"ext4 filesystem without a partition table"}},
 		{"btrfs", at(0x10040, "_BHRfS_M"), []string{"btrfs"}},
 		{"WIM", at(0, "MSWIM\x00\x00\x00"), []string{"Windows image (WIM)"}},
 		{"squashfs", at(0, "hsqs"), []string{"squashfs"}},
 		{"kernel", at(0x202, "HdrS"), []string{"Linux kernel"}},
-		{"checksums", []byte(strings.Repeat("a", 64) + "  debian-13.qcow2\n"), []string{"list of checksums"}},
-		{"checksums of Rocky", []byte("# x.qcow2: 3 bytes\nSHA256 (x.qcow2) = " + strings.Repeat("a", 64) + "\n"), []string{"list of checksums"}},
+		{"checksums", []byte(strings.Repeat("a", 64) + "  debian-13.qcow2\n"), []string{"checksum list"}},
+		{"checksums of Rocky", []byte("# x.qcow2: 3 bytes\nSHA256 (x.qcow2) = " + strings.Repeat("a", 64) + "\n"), []string{"checksum list"}},
 		{"torrent", []byte("d8:announce35:https://torrent.example/announcee"), []string{"torrent"}},
 		{"web page", []byte("\n<!doctype HTML><title>404"), []string{"web page"}},
-		{"VMDK descriptor", []byte("# Disk DescriptorFile\nversion=1\nRW 63 FLAT \"cloud-flat.vmdk\" 0\n"), []string{`"cloud-flat.vmdk"`, "import that file"}},
+		{"VMDK descriptor", []byte("# Disk DescriptorFile\nversion=1\nRW 63 FLAT \"cloud-flat.vmdk\" 0\n"), []string{`"cloud-flat.vmdk"`, "import the data file"}},
 		{"two disks in tar", tarOf(t, disks...), []string{`"system.img" and "data.img"`}},
 		{"two disks in zip", zipOf(t, zip.Deflate, disks...), []string{`"system.img" and "data.img"`}},
 		{"tar without a disk", tarOf(t, member{"README", []byte("hi")}, member{"rootfs.img", at(0x438, "\x53\xef")}), []string{`"rootfs.img"`, "ext4"}},
-		{"tar of a system", tarOf(t, many...), []string{"many files"}},
-		{"zip without a disk", zipOf(t, zip.Deflate, member{"README", []byte("hi")}), []string{`"README"`, "a text"}},
+		{"tar of a system", tarOf(t, many...), []string{"too many other files"}},
+		{"zip without a disk", zipOf(t, zip.Deflate, member{"README", []byte("hi")}), []string{`"README"`, "plain text"}},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			t.Parallel()
@@ -258,8 +258,8 @@ func TestImportLooksBehindTheDiskOfAnArchive(t *testing.T) {
 	disk := member{"disk.vmdk", qemuImg(t, diskImage(wire.ChunkBytes, 3), "-O", "vmdk")}
 	packed := pack(t, packedGzip, tarOf(t, disk))
 	for want, file := range map[string][]byte{
-		"several disks": tarOf(t, disk, member{"data.vmdk", disk.data}),
-		"damaged":       flipped(packed, len(packed)-6),
+		"multiple disks": tarOf(t, disk, member{"data.vmdk", disk.data}),
+		"damaged":        flipped(packed, len(packed)-6),
 	} {
 		_, _, err := openStore(t, t.TempDir()).Import(t.Context(), bytes.NewReader(file), ImportOptions{})
 		if err == nil || !strings.Contains(err.Error(), want) {
@@ -288,7 +288,7 @@ func TestImportRefusesLargeDisksAtOnce(t *testing.T) {
 	} {
 		c := &counted{r: tt.file}
 		_, _, err := s.Import(t.Context(), c, tt.opts)
-		if err == nil || !strings.Contains(err.Error(), "over the limit of 64 MiB") || c.n > 8<<20 {
+		if err == nil || !strings.Contains(err.Error(), "exceeds the limit of 64 MiB") || c.n > 8<<20 {
 			t.Errorf("%s: %v after %d bytes", name, err, c.n)
 		}
 	}

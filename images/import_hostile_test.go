@@ -184,8 +184,8 @@ func TestBombs(t *testing.T) {
 		}
 		return bytes.NewReader(frame)
 	}
-	refusedWith("a zstd window of 2 GiB", zst([]byte{0, 21 << 3}), 2<<20, "repack it")
-	refusedWith("a zstd segment of 1 TiB", zst([]byte{0xe0, 0, 0, 0, 0, 0, 1, 0, 0}), 2<<20, "it unpacks to")
+	refusedWith("a zstd window of 2 GiB", zst([]byte{0, 21 << 3}), 2<<20, "recompress it")
+	refusedWith("a zstd segment of 1 TiB", zst([]byte{0xe0, 0, 0, 0, 0, 0, 1, 0, 0}), 2<<20, "the uncompressed size is")
 	// A dictionary of 4 GiB.
 	small := pack(t, packedXz, disk)
 	refusedWith("an xz dictionary of 4 GiB", bytes.NewReader(withLargestDictionary(small)), 2<<20, "dictionary")

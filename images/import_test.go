@@ -70,9 +70,9 @@ func TestImportRefuses(t *testing.T) {
 		file       []byte
 		opts       ImportOptions
 	}{
-		{"nothing", "it is empty", nil, ImportOptions{}},
+		{"nothing", "the file is empty", nil, ImportOptions{}},
 		{"zeros", "no partition table: not a bootable disk image", make([]byte, 1<<20), ImportOptions{}},
-		{"text", `a text file, not a disk; it begins "hello`, []byte(strings.Repeat("hello ", 1000)), ImportOptions{}},
+		{"text", `plain text, not a disk image; it starts with "hello`, []byte(strings.Repeat("hello ", 1000)), ImportOptions{}},
 		{"boot sector without partitions", "no partition table", fat, ImportOptions{}},
 		{"qcow2", "a damaged qcow2 image", at(0, "QFI\xfb\x00\x00\x00\x03"), ImportOptions{}},
 		{"VMDK", "VMDK", at(0, "KDMV"), ImportOptions{}},
@@ -84,9 +84,9 @@ func TestImportRefuses(t *testing.T) {
 		{"web page", "web page", at(0, "<!DOCTYPE html>"), ImportOptions{}},
 		{"ISO", "profile add NAME --from-iso FILE", at(32769, "CD001"), ImportOptions{}},
 		{"GPT missing", "no GPT header", append(gptImage(1<<20, 512, 0)[:512], make([]byte, 1<<20)...), ImportOptions{}},
-		{"GPT cut short", "cut short", gptImage(1<<20, 512, 2048), ImportOptions{}},
-		{"GPT too large", "over the limit", gptImage(1<<20, 512, 1<<63), ImportOptions{}},
-		{"raw cut short", "cut short", good[:len(good)-512], ImportOptions{}},
+		{"GPT cut short", "truncated", gptImage(1<<20, 512, 2048), ImportOptions{}},
+		{"GPT too large", "exceeds the limit", gptImage(1<<20, 512, 1<<63), ImportOptions{}},
+		{"raw cut short", "truncated", good[:len(good)-512], ImportOptions{}},
 		{"gzip cut short", "damaged", gz[:len(gz)-9], ImportOptions{}},
 		{"gzip cut at a chunk", "damaged", gz[:len(gz)/2], ImportOptions{}},
 		{"zstd cut short", "damaged", zst[:len(zst)-5], ImportOptions{}},
@@ -94,10 +94,10 @@ func TestImportRefuses(t *testing.T) {
 		{"lz4 without its end mark", "damaged", lz[:len(lz)-8], ImportOptions{}},
 		{"gzip bit flipped", "damaged", flipped(gz, len(gz)/2), ImportOptions{}},
 		{"xz with a dictionary of 4 GiB", "dictionary", bigXz, ImportOptions{}},
-		{"over the limit", "over", nil, ImportOptions{}}, // the reader is made below
-		{"wrong sum", "do not match", good, ImportOptions{SHA256: strings.Repeat("0", 64)}},
+		{"over the limit", "exceeds", nil, ImportOptions{}}, // the reader is made below
+		{"wrong sum", "checksum mismatch", good, ImportOptions{SHA256: strings.Repeat("0", 64)}},
 		{"no sum", "64 hex digits", good, ImportOptions{SHA256: "abc"}},
-		{"wrong longer sum", "do not match the stated SHA-512", good, ImportOptions{SHA512: strings.Repeat("0", 128)}},
+		{"wrong longer sum", "SHA-512 checksum mismatch", good, ImportOptions{SHA512: strings.Repeat("0", 128)}},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			dir := t.TempDir()

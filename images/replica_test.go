@@ -244,7 +244,7 @@ func TestAnImageThatDoesNotFitWaitsAndSaysWhy(t *testing.T) {
 			t.Fatal("it did fit")
 		}
 	}
-	if why := to.replica.Waiting()[digest]; !strings.Contains(why, "not enough space for the image: 1024 MiB free, 1024 MiB are kept in reserve") {
+	if why := to.replica.Waiting()[digest]; !strings.Contains(why, "not enough space for the image: 1024 MiB free, 1024 MiB reserved") {
 		t.Errorf("waits because of %q", why)
 	}
 	if n := to.log.count("digest="+digest, "not enough space"); n != 1 {

@@ -134,17 +134,17 @@ func TestFetch(t *testing.T) {
 		{"/disk.raw", "", uint64(len(raw))},
 		{"/moved", "", 0},
 		{"/chatty", "", uint64(len(raw))},
-		{"/disk.raw", "over the limit", 1 << 20},
+		{"/disk.raw", "exceeds the limit", 1 << 20},
 		{"/chatty", "more than the limit", 1 << 20},
 		{"/away", "another host", 0},
 		{"/file", "another host", 0},
 		{"/loop", "redirects", 0},
 		{"/missing", "404", 0},
 		{"/broken", "unexpected EOF", 0},
-		{"ftp://" + srv.Listener.Addr().String() + "/file", "neither http nor https", 0},
-		{localFile, "neither http nor https", 0},
+		{"ftp://" + srv.Listener.Addr().String() + "/file", "unsupported URL scheme", 0},
+		{localFile, "unsupported URL scheme", 0},
 		{"http:///x", "no host", 0},
-		{"http://[", "fetch image", 0},
+		{"http://[", "cannot download image", 0},
 	} {
 		dir := t.TempDir()
 		s := openStore(t, dir)

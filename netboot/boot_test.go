@@ -87,10 +87,10 @@ func TestEveryFirmwareReachesTheAgent(t *testing.T) {
 			story += string(ev.Kind) + ": " + ev.Text + "\n"
 		}
 		for _, want := range []string{
-			"dhcp: UEFI amd64 PXE firmware asked for an address and was offered 10.77.0.100 and the boot file snponly.efi\n",
-			"dhcp: BIOS PXE firmware got address 10.77.0.100 and the boot file undionly.kpxe\n",
-			"script: was told to start the agent: it is new here\n",
-			"http: is fetching vmlinuz over HTTP\n",
+			"dhcp: UEFI amd64 PXE firmware requested an address and was offered 10.77.0.100 and the boot file snponly.efi\n",
+			"dhcp: BIOS PXE firmware received address 10.77.0.100 and the boot file undionly.kpxe\n",
+			"script: is booting the agent: it is new here\n",
+			"http: is downloading vmlinuz over HTTP\n",
 		} {
 			if !strings.Contains(story, want) {
 				t.Errorf("the machine's story lacks %q:\n%s", want, story)

@@ -32,11 +32,11 @@ func TestWhatANodeHasAgainstAnAddress(t *testing.T) {
 		{"10.77.0.77", []string{"52:54:00:00:00:77"}, nil, ""},
 		{"10.77.0.78", []string{macA}, []string{"", "sn-1"}, ""},
 		{"10.77.0.20", []string{macA}, []string{"", "sn-1"}, "conflicts with the configuration, which reserves 10.77.0.78 for SN-1"},
-		{"10.77.0.1", []string{macA}, nil, "belongs to a router, a name server, a relay or this node on 10.77.0.0/24"},
-		{"10.77.0.53", []string{macA}, nil, "belongs to a router, a name server"},
+		{"10.77.0.1", []string{macA}, nil, "is in use by a gateway, DNS server, DHCP relay or this node on 10.77.0.0/24"},
+		{"10.77.0.53", []string{macA}, nil, "is in use by a gateway, DNS server"},
 		{"10.77.0.120", []string{macA}, nil, "is leased to " + macB + " until "},
 		{"10.77.0.120", []string{macB}, nil, ""},
-		{"10.77.0.30", []string{macA}, nil, "is blocked for now: in use by card 52:54:00:66:66:66"},
+		{"10.77.0.30", []string{macA}, nil, "is temporarily blocked: in use by MAC 52:54:00:66:66:66"},
 	} {
 		got := s.AddressConflict(netip.MustParseAddr(c.addr), c.macs, c.ids)
 		if c.says == "" && got != "" || !strings.Contains(got, c.says) {

@@ -410,7 +410,7 @@ func TestRogueDHCPServer(t *testing.T) {
 	w.start(s)
 	s.await(t, "there is an alarm", func() bool { return len(s.Alarms()) > 0 })
 	alarm := s.Alarms()[0]
-	if !strings.Contains(alarm, "10.77.0.66") || !strings.Contains(alarm, card) || !strings.Contains(alarm, "br0") || !strings.Contains(alarm, "what to boot") {
+	if !strings.Contains(alarm, "10.77.0.66") || !strings.Contains(alarm, card) || !strings.Contains(alarm, "br0") || !strings.Contains(alarm, "offering boot files") {
 		t.Errorf("the alarm does not say who it is: %s", alarm)
 	}
 	s.await(t, "the alarm is an event", func() bool { return len(seen.of(event.KindAlarm)) > 0 })

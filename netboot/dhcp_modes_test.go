@@ -48,7 +48,7 @@ func TestBesideAnotherServer(t *testing.T) {
 		if c.fixed != "" {
 			s.fleet.keeps(macA, netip.MustParseAddr(c.fixed))
 		}
-		s.quiet = func() string { return "left to the DHCP server 10.77.0.2" }
+		s.quiet = func() string { return "deferring to DHCP server 10.77.0.2" }
 		got := silence
 		if d, _ := s.ask(t, c.p); d != nil {
 			got = d.MessageType()
@@ -82,7 +82,7 @@ func TestWhenANodeFallsSilent(t *testing.T) {
 		if got := o.quiet(); (got != "") != c.quiet {
 			t.Errorf("%s: quiet %q", c.name, got)
 		}
-		if n := strings.Count(strings.Join(s.Alarms(), ""), "assigns no addresses to new machines"); (n == 1) != c.quiet {
+		if n := strings.Count(strings.Join(s.Alarms(), ""), "will not assign addresses to new machines"); (n == 1) != c.quiet {
 			t.Errorf("%s: alarms %q", c.name, s.Alarms())
 		}
 		s.pass(rivalGone)
@@ -93,7 +93,7 @@ func TestWhenANodeFallsSilent(t *testing.T) {
 	s := newSetup(t, ModeDHCP)
 	o := s.watch(s.link)
 	o.look(time.Hour)
-	if o.quiet() != "looking for other servers" {
+	if o.quiet() != pausedToLook {
 		t.Errorf("quiet %q before anybody was looked for", o.quiet())
 	}
 	o.look(time.Millisecond)
@@ -158,7 +158,7 @@ func TestBesideDnsmasq(t *testing.T) {
 		t.Errorf("%d offers beside another server", n)
 	}
 	alarms := s.Alarms()
-	if len(alarms) != 1 || !strings.Contains(alarms[0], "another DHCP server answers: 10.77.0.2 (card ") || !strings.Contains(alarms[0], "this node assigns no addresses to new machines there") {
+	if len(alarms) != 1 || !strings.Contains(alarms[0], "another DHCP server is running: 10.77.0.2 (MAC ") || !strings.Contains(alarms[0], "this node will not assign addresses to new machines on that network") {
 		t.Errorf("alarms: %q", alarms)
 	}
 	stop()
@@ -231,11 +231,11 @@ func TestObserve(t *testing.T) {
 		}
 		all := strings.Join(said, "\n")
 		for _, want := range []string{
-			"asked for an address as UEFI",
-			"was offered " + got + " by the DHCP server 10.77.0.2 (card ",
-			"asked for " + got + " as UEFI",
-			"which 10.77.0.2 had offered",
-			"was leased " + got + " by the DHCP server 10.77.0.2",
+			"requested an address as UEFI",
+			"was offered " + got + " by DHCP server 10.77.0.2 (MAC ",
+			"requested " + got + " as UEFI",
+			"(offered by 10.77.0.2)",
+			"was assigned " + got + " by DHCP server 10.77.0.2",
 		} {
 			if !strings.Contains(all, want) {
 				return fmt.Errorf("it is not said that the machine %s", want)

@@ -234,9 +234,9 @@ func TestNetworksThatCannotBe(t *testing.T) {
 		want string
 	}{
 		"overlaps":    {Network{Prefix: netip.MustParsePrefix("10.77.0.128/25"), Range: span("10.77.0.130", "10.77.0.140")}, "overlap"},
-		"range":       {Network{Prefix: netip.MustParsePrefix("10.79.0.0/24"), Range: span("10.77.0.130", "10.77.0.140")}, "is outside its network 10.79.0.0/24"},
+		"range":       {Network{Prefix: netip.MustParsePrefix("10.79.0.0/24"), Range: span("10.77.0.130", "10.77.0.140")}, "is outside network 10.79.0.0/24"},
 		"no range":    {Network{Prefix: netip.MustParsePrefix("10.79.0.0/24")}, ""},
-		"its router":  {Network{Prefix: netip.MustParsePrefix("10.79.0.0/24"), Range: behind.Range, Router: netip.MustParseAddr("10.77.0.1")}, "router 10.77.0.1 is outside its network"},
+		"its router":  {Network{Prefix: netip.MustParsePrefix("10.79.0.0/24"), Range: behind.Range, Router: netip.MustParseAddr("10.77.0.1")}, "router 10.77.0.1 is outside network"},
 		"none of all": {behind, ""},
 	} {
 		in := testInterface(ModeDHCP)
@@ -343,7 +343,7 @@ func TestBehindARealRelay(t *testing.T) {
 	}
 	// The machine fetches over the router, from outside of the interface's own network.
 	if got := w.inside("busybox", "tftp", "-g", "-b", "1468", "-r", pxe.LoaderUEFIAll, "-l", "/dev/stdout", "10.77.0.1"); got != string(testFiles[pxe.LoaderUEFIAll].Data) {
-		t.Errorf("fetched %q over TFTP", got)
+		t.Errorf("downloaded %q over TFTP", got)
 	}
 	if a := s.Stats(); a["dhcp.ack"] == 0 || a["arp.asked"] != 0 || a["echo.asked"] != 1 || a["echo.in use"] != 0 {
 		t.Errorf("stats: %v", a)
@@ -372,11 +372,11 @@ func TestNobodyBehindARelayIsOfferedWhatSomebodyUses(t *testing.T) {
 	if st["echo.asked"] != 2 || st["echo.in use"] != 1 || st["arp.asked"] != 0 {
 		t.Errorf("stats: %v", st)
 	}
-	if all := told.of(event.KindDHCP); len(all) == 0 || !strings.Contains(all[0].Text, "was not offered 10.79.0.100: a host that answers ping uses it") {
+	if all := told.of(event.KindDHCP); len(all) == 0 || !strings.Contains(all[0].Text, "was not offered 10.79.0.100: a host that responds to ping is using it") {
 		t.Errorf("told %+v", all)
 	}
 	table := s.LeaseTable()
-	if len(table) != 2 || table[0].State != lease.Resting || table[0].Addr.String() != "10.79.0.100" || table[0].MAC != "" || !strings.Contains(table[0].Why, "answers ping") {
+	if len(table) != 2 || table[0].State != lease.Resting || table[0].Addr.String() != "10.79.0.100" || table[0].MAC != "" || !strings.Contains(table[0].Why, "responds to ping") {
 		t.Errorf("the table is %+v", table)
 	}
 }
@@ -400,7 +400,7 @@ func TestTwoNetworksOnOneWire(t *testing.T) {
 	}
 	w.inside("ip", "address", "add", "10.78.0.101/24", "dev", "v1")
 	if got := w.inside("busybox", "tftp", "-g", "-b", "1468", "-r", pxe.LoaderUEFIAll, "-l", "/dev/stdout", "10.78.0.1"); got != string(testFiles[pxe.LoaderUEFIAll].Data) {
-		t.Errorf("fetched %q over TFTP", got)
+		t.Errorf("downloaded %q over TFTP", got)
 	}
 	if st := s.Stats(); st["dhcp.nak"] != 0 {
 		t.Errorf("stats: %v", st)

@@ -29,7 +29,7 @@ func TestAMachineOnInfiniBandIsNamed(t *testing.T) {
 	}
 	s.awaitCount(t, "dhcp.drop.InfiniBand", 2)
 	got := s.Alarms()
-	if len(got) != 1 || !strings.Contains(got[0], "over InfiniBand on 10.77.0.0/24 (client identifier ff000000010002c9)") || !strings.Contains(got[0], "Ethernet card") {
+	if len(got) != 1 || !strings.Contains(got[0], "over InfiniBand on 10.77.0.0/24 (client identifier ff000000010002c9)") || !strings.Contains(got[0], "Ethernet NIC") {
 		t.Errorf("alarms: %q", got)
 	}
 	s.pass(alarmLasts)
@@ -55,7 +55,7 @@ func TestACardWithoutAnAddressIsNamed(t *testing.T) {
 		t.Errorf("it is answered: %q", got)
 	}
 	s.await(t, "there is an alarm", func() bool { return len(s.Alarms()) > 0 })
-	if got := s.Alarms(); len(got) != 1 || !strings.Contains(got[0], `with the hardware address "00:00:00:00:00:00" of type 1 on 10.77.0.0/24 (client identifier none)`) {
+	if got := s.Alarms(); len(got) != 1 || !strings.Contains(got[0], `with hardware address "00:00:00:00:00:00" (type 1) on 10.77.0.0/24 (client identifier none)`) {
 		t.Errorf("alarms: %q", got)
 	}
 }

@@ -186,7 +186,7 @@ func TestNothingIsLeasedBeyondTheShareWhileARemovedNodeRuns(t *testing.T) {
 		n.keep()
 		m.fill(n, 0)
 	}
-	m.wantAlarm(n, "answers at "+removed.addr.String())
+	m.wantAlarm(n, "is running at "+removed.addr.String())
 	m.wantAlarm(n, "no longer in this cluster")
 
 	m.pass(helloTick)
@@ -322,7 +322,7 @@ func TestNodesThatSendNoHelloAreNoticed(t *testing.T) {
 			n := m.replace(m.nodes[0])
 			c.shows(n)
 			m.fill(n, 0)
-			m.wantAlarm(n, "answers at "+other.String())
+			m.wantAlarm(n, "is running at "+other.String())
 			m.pass(probesMissed)
 			c.shows(n)
 			m.fill(n, c.later)

@@ -124,7 +124,7 @@ func TestAReservationThatTwoClaimIsAnAlarm(t *testing.T) {
 	}
 	s.pass(ownersFor)
 	a := s.Alarms()
-	if len(a) != 1 || !strings.HasPrefix(a[0], "2 machines claim the address 10.77.0.52, which is reserved for SN-7: web1, web2; web1, which was seen first, has it.") {
+	if len(a) != 1 || !strings.HasPrefix(a[0], "2 machines match the reservation of 10.77.0.52 for SN-7: web1, web2; web1 was seen first and has the address.") {
 		t.Errorf("alarms %q", a)
 	}
 	if table := s.LeaseTable(); len(table) != 1 || table[0].MAC != card(7) {

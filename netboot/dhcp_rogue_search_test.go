@@ -185,7 +185,7 @@ func TestRivalsAreFound(t *testing.T) {
 			s := newSetup(t, ModeDHCP)
 			w.start(s)
 			eventually(t, func() error {
-				if got := s.Alarms(); len(got) != 1 || !strings.Contains(got[0], "another DHCP server answers: 10.77.0.2 (card ") || !strings.Contains(got[0], "assigns no addresses") {
+				if got := s.Alarms(); len(got) != 1 || !strings.Contains(got[0], "another DHCP server is running: 10.77.0.2 (MAC ") || !strings.Contains(got[0], "will not assign addresses") {
 					return fmt.Errorf("alarms: %q", got)
 				}
 				return nil
@@ -202,7 +202,7 @@ func TestRivalsAreFound(t *testing.T) {
 		startDnsmasq(t, w, "dnsmasq")
 		o.changed <- struct{}{} // as if the minute were over
 		eventually(t, func() error {
-			if got := strings.Join(s.Alarms(), ";"); !strings.Contains(got, "another DHCP server answers: 10.77.0.2 (card ") {
+			if got := strings.Join(s.Alarms(), ";"); !strings.Contains(got, "another DHCP server is running: 10.77.0.2 (MAC ") {
 				return errors.New("alarms: " + got)
 			}
 			return nil

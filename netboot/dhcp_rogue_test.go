@@ -56,16 +56,16 @@ func TestWhoIsARogueServer(t *testing.T) {
 		want  []string // what each alarm says
 	}{
 		{"nobody", ModeDHCP, nil, nil},
-		{"another server", ModeDHCP, []string{"10.77.0.66 - 52:54:00:66:66:66"}, []string{"another DHCP server answers: 10.77.0.66 (card 52:54:00:66:66:66) on br0"}},
-		{"one that boots machines", ModeDHCP, []string{"10.77.0.66 x.efi 52:54:00:66:66:66"}, []string{"tells machines what to boot: 10.77.0.66"}},
+		{"another server", ModeDHCP, []string{"10.77.0.66 - 52:54:00:66:66:66"}, []string{"another DHCP server is running: 10.77.0.66 (MAC 52:54:00:66:66:66) on br0"}},
+		{"one that boots machines", ModeDHCP, []string{"10.77.0.66 x.efi 52:54:00:66:66:66"}, []string{"is offering boot files: 10.77.0.66"}},
 		{"this node's own answer", ModeDHCP, []string{"10.77.0.1 x 02:00:00:00:00:01"}, nil},
-		{"this node's address from another card", ModeDHCP, []string{"10.77.0.1 x 52:54:00:66:66:66"}, []string{"with this node's address"}},
+		{"this node's address from another card", ModeDHCP, []string{"10.77.0.1 x 52:54:00:66:66:66"}, []string{"using this node's IP address"}},
 		{"another node", ModeDHCP, []string{"10.77.0.2 x 52:54:00:00:00:02", "10.77.0.3 x 52:54:00:00:00:03"}, nil},
 		{"another node by its address of another network of the wire", ModeDHCP, []string{"10.78.0.2 - 52:54:00:00:00:02"}, nil},
 		{"two others", ModeDHCP, []string{"10.77.0.66 - 52:54:00:66:66:66", "10.77.0.67 - 52:54:00:66:66:67"}, []string{"10.77.0.66", "10.77.0.67"}},
 		{"the server a proxy works beside", ModeProxy, []string{"10.77.0.254 - 52:54:00:00:00:fe"}, nil},
 		{"which says what to boot, too", ModeProxy, []string{"10.77.0.254 x 52:54:00:00:00:fe"}, []string{"remove the boot file from its configuration"}},
-		{"two of them", ModeProxy, []string{"10.77.0.254 - 52:54:00:00:00:fe", "10.77.0.66 - 52:54:00:66:66:66"}, []string{"another DHCP server answers: 10.77.0.66"}},
+		{"two of them", ModeProxy, []string{"10.77.0.254 - 52:54:00:00:00:fe", "10.77.0.66 - 52:54:00:66:66:66"}, []string{"another DHCP server is running: 10.77.0.66"}},
 	} {
 		others := &beside{self: "n1", urls: []string{"http://10.77.0.2:80", "http://10.78.0.2:80", "https://10.77.0.3:8080", "::"}}
 		s := newSetupAt(t, testInterface(c.mode), "10.77.0.1/24", others)
@@ -132,7 +132,7 @@ func TestNoOtherHidesAServerThatLeases(t *testing.T) {
 	t.Parallel()
 	card := func(n int) net.HardwareAddr { return net.HardwareAddr{2, 0, 0, 0, 9, byte(n)} }
 	at := func(n int) string { return fmt.Sprintf("10.77.0.%d", 200+n) }
-	const real = "left to the DHCP server 10.77.0.66"
+	const real = "deferring to DHCP server 10.77.0.66"
 	for _, c := range []struct {
 		name  string
 		frame func(server string) []byte

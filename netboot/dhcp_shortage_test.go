@@ -39,8 +39,8 @@ func TestAnExhaustedRangeIsNamed(t *testing.T) {
 		}
 	}
 	got := s.Alarms()
-	want := "no address is left for new machines on br0 in 10.77.0.100-10.77.0.103: 2 leased, 1 kept for known machines, 0 offered, 1 blocked because other hosts use them; " +
-		"the next to expire is 10.77.0.101, which " + card(1) + " has until 23:13 UTC; enlarge the range"
+	want := "no free addresses for new machines on br0 in 10.77.0.100-10.77.0.103: 2 leased, 1 held for known machines, 0 offered, 1 blocked by address conflicts; " +
+		"the next lease to expire is 10.77.0.101 (" + card(1) + ") at 23:13 UTC; expand the DHCP range"
 	if len(got) != 1 || !strings.HasPrefix(got[0], want) {
 		t.Errorf("the alarm is %q, want %q", got, want)
 	}
@@ -81,16 +81,16 @@ func TestWhatWasGivenBackRestsAndIsToldSo(t *testing.T) {
 	if others.asked != 1 {
 		t.Errorf("asked %d times to hear soon", others.asked)
 	}
-	if got := s.LeaseTable(); len(got) != 1 || got[0].State != lease.Resting || !strings.HasPrefix(got[0].Why, "its lease has ended") || got[0].MAC != macA {
+	if got := s.LeaseTable(); len(got) != 1 || got[0].State != lease.Resting || !strings.HasPrefix(got[0].Why, "the lease expired") || got[0].MAC != macA {
 		t.Errorf("lease list: %+v", got)
 	}
 	if d, _ := s.ask(t, packet{kind: discover, mac: macB}); d != nil {
 		t.Errorf("another machine is offered it before this node has heard the others: %v", d)
 	}
-	if a := s.Alarms(); len(a) != 1 || !strings.Contains(a[0], "1 whose leases have ended since "+others.share.Heard.UTC().Format("15:04:05 MST")+", when this node last heard from the others") || others.asked != 2 {
+	if a := s.Alarms(); len(a) != 1 || !strings.Contains(a[0], "1 expired since the last contact with other nodes at "+others.share.Heard.UTC().Format("15:04:05 MST")+" (freed when contact resumes)") || others.asked != 2 {
 		t.Errorf("alarms: %q, asked %d times", a, others.asked)
 	}
-	if d, _ := s.ask(t, packet{kind: reqst, mac: macB, opts: map[uint8][]byte{54: ip4("10.77.0.1"), 50: addr.AsSlice()}}); d == nil || string(d.Options[56]) != "that address is not available" {
+	if d, _ := s.ask(t, packet{kind: reqst, mac: macB, opts: map[uint8][]byte{54: ip4("10.77.0.1"), 50: addr.AsSlice()}}); d == nil || string(d.Options[56]) != "address is not available" {
 		t.Errorf("it is refused with %v", d)
 	}
 	if d, _ := s.ask(t, packet{kind: discover}); d == nil || d.YourIPAddr.String() != addr.String() {

@@ -37,9 +37,9 @@ func TestTheAgentIsOfTheMachinesArchitecture(t *testing.T) {
 		{"i386", nil, []string{"/vmlinuz "}},
 		{"x86_64", nil, []string{"/vmlinuz ", "/initrd"}},
 		{"arm64", nil, []string{"/vmlinuz-arm64 ", "/initrd-arm64", "console=tty0 console=ttyS0,115200 console=ttyAMA0,115200 lpmos.node=", "lpmos.mac=" + macA, "lpmos.pin=", "lpmos.claim="}},
-		{"arm32", nil, []string{"booting the disk. this node has no agent for arm machines"}},
-		{"riscv64", nil, []string{"booting the disk. this node has no agent for riscv64 machines"}},
-		{"arm64", withoutARM64(t), []string{"booting the disk. this node has no agent for arm64 machines"}},
+		{"arm32", nil, []string{"booting from the local disk. this node has no agent for arm machines"}},
+		{"riscv64", nil, []string{"booting from the local disk. this node has no agent for riscv64 machines"}},
+		{"arm64", withoutARM64(t), []string{"booting from the local disk. this node has no agent for arm64 machines"}},
 		{"x86_64", withoutARM64(t), []string{"/vmlinuz "}},
 	} {
 		s := newSetup(t, ModeDHCP)

@@ -221,9 +221,9 @@ func TestMachinesWaitForTheirTurnWhereItIsSeen(t *testing.T) {
 			t.Errorf("a machine has %d bytes, %d", w.Body.Len(), w.Code)
 		}
 	}
-	for n, want := range []string{"is queued to fetch vmlinuz: 0 others are ahead of it", "is queued to fetch vmlinuz: 1 other is ahead of it"} {
+	for n, want := range []string{"is queued to download vmlinuz behind 0 other machines", "is queued to download vmlinuz behind 1 other machine"} {
 		seen := s.Events().Of(turnMAC(n))
-		if len(seen) != 3 || seen[0].Text != want || !strings.HasPrefix(seen[1].Text, "is fetching vmlinuz over HTTP after waiting for ") || !strings.HasPrefix(seen[2].Text, "fetched vmlinuz over HTTP") {
+		if len(seen) != 3 || seen[0].Text != want || !strings.HasPrefix(seen[1].Text, "is downloading vmlinuz over HTTP after waiting for ") || !strings.HasPrefix(seen[2].Text, "downloaded vmlinuz over HTTP") {
 			t.Errorf("machine %d: %+v", n, seen)
 		}
 	}

@@ -49,13 +49,13 @@ kernel http://10.77.0.1:80/boot/vmlinuz initrd=initrd console=tty0 console=ttyS0
 initrd --name initrd http://10.77.0.1:80/boot/initrd || goto local
 boot || goto local
 :local
-echo LPMOS: the agent could not be started; booting the disk
+echo LPMOS: failed to start the agent; booting from the local disk
 imgfree
 iseq ${platform} efi && exit 1 ||
 sanboot --no-describe --drive 0x80 || exit 1
 `
 	goldenLocal = `#!ipxe
-echo LPMOS: booting the disk. web1: installed
+echo LPMOS: booting from the local disk. web1: installed
 iseq ${platform} efi && exit 1 ||
 sanboot --no-describe --drive 0x82 || exit 1
 `
@@ -85,8 +85,8 @@ func TestScriptsAreGolden(t *testing.T) {
 		"either disk of a mirror": {Decision{Action: pxe.BootLocal, Name: "web1", Reason: "installed", LocalDrive: 2, OtherDrives: []int{0, 4711}}, mine,
 			strings.Replace(goldenLocal, "0x82 ||", "0x82 ||\nsanboot --no-describe --drive 0x80 ||", 1)},
 		"a drive that cannot be": {Decision{Action: pxe.BootLocal, Name: "web1", Reason: "installed", LocalDrive: 4711}, mine, strings.Replace(goldenLocal, "0x82", "0x80", 1)},
-		"a MAC that is none":     {agent, "/boot/" + s.path(macA) + "/script?mac=x", strings.Replace(strings.Replace(goldenLocal, "web1: installed", "this machine sent no valid MAC address", 1), "0x82", "0x80", 1)},
-		"an unexpanded MAC":      {agent, "/boot/" + s.path(macA) + "/script?mac=" + url.QueryEscape("${netX/mac}"), strings.Replace(strings.Replace(goldenLocal, "web1: installed", "this machine sent no valid MAC address", 1), "0x82", "0x80", 1)},
+		"a MAC that is none":     {agent, "/boot/" + s.path(macA) + "/script?mac=x", strings.Replace(strings.Replace(goldenLocal, "web1: installed", "this machine did not send a valid MAC address", 1), "0x82", "0x80", 1)},
+		"an unexpanded MAC":      {agent, "/boot/" + s.path(macA) + "/script?mac=" + url.QueryEscape("${netX/mac}"), strings.Replace(strings.Replace(goldenLocal, "web1: installed", "this machine did not send a valid MAC address", 1), "0x82", "0x80", 1)},
 	} {
 		s.fleet.boots(macA, c.d)
 		w := s.get("GET", c.path)
@@ -315,7 +315,7 @@ func FuzzScriptQuery(f *testing.F) {
 		strings.Replace(goldenStub, "PATH", s.path(macA), 1):                         true,
 		"404 page not found\n":                                                       true, // the path is not for that machine
 		shape(s.get("GET", "/boot/"+s.path(macA)+"/script?mac="+macA).Body.String()): true,
-		ipxe{}.local("this machine sent no valid MAC address", 0):                    true,
+		ipxe{}.local("this machine did not send a valid MAC address", 0):             true,
 	}
 	f.Fuzz(func(t *testing.T, query string) {
 		req := &http.Request{Method: "GET", URL: &url.URL{Path: "/boot/" + s.path(macA) + "/script", RawQuery: query}, RemoteAddr: "10.77.0.120:5"}

@@ -60,7 +60,7 @@ func TestRealFirmwareStartsASignedIPXE(t *testing.T) {
 			machine.disk = uefiDisk(t, machine)
 			defer s.logBoot(t, macA, time.Now())
 			console, _ := w.power(machine)
-			awaitConsole(t, console, "LPMOS rescue: a shell in memory")
+			awaitConsole(t, console, "LPMOS rescue: running from RAM")
 		})
 	}
 }

@@ -3,8 +3,11 @@
 package netboot
 
 import (
+	"slices"
 	"testing"
 	"time"
+
+	"github.com/lpmos/lpmos/netboot/event"
 )
 
 // timeToDisk starts an unknown machine that tries the network first.
@@ -34,7 +37,8 @@ func TestRealFirmwareThatIsNotListedBootsItsDisk(t *testing.T) {
 	s, _ := w.startOnlyListed(ModeDHCP)
 	for mac, uefi := range map[string]bool{macA: false, macB: true} {
 		w.timeToDisk(uefi)
-		if !s.told(mac, notListed) || s.told(mac, "was told to") {
+		gotScript := slices.ContainsFunc(s.Events().Of(mac), func(ev event.Event) bool { return ev.Step == event.StepScript })
+		if !s.told(mac, notListed) || gotScript {
 			t.Errorf("the node has seen %+v", s.Events().Of(mac))
 		}
 	}

@@ -75,11 +75,11 @@ func TestNobodyIsOfferedWhatSomebodyUses(t *testing.T) {
 	if st["arp.in use"] != 1 || st["arp.asked"] != 2 {
 		t.Errorf("asked for %d addresses, of which %d were in use; want 2 and 1: %v", st["arp.asked"], st["arp.in use"], st)
 	}
-	if said := told.of(event.KindDHCP); n > 0 && !strings.Contains(said[0].Text, "was not offered 10.77.0.100: the card ") {
+	if said := told.of(event.KindDHCP); n > 0 && !strings.Contains(said[0].Text, "was not offered 10.77.0.100: MAC ") {
 		t.Errorf("told %+v", said)
 	}
 	table := s.LeaseTable()
-	if len(table) != 2 || table[0].State != lease.Resting || table[0].Addr.String() != "10.77.0.100" || !strings.HasPrefix(table[0].Why, "in use by card ") {
+	if len(table) != 2 || table[0].State != lease.Resting || table[0].Addr.String() != "10.77.0.100" || !strings.HasPrefix(table[0].Why, "in use by MAC ") {
 		t.Errorf("the table is %+v", table)
 	}
 }

@@ -32,5 +32,5 @@ func TestRealFirmwareLeavesGRUBForItsBootOrder(t *testing.T) {
 		return nil
 	})
 	s.fleet.boots(macA, Decision{Action: pxe.BootLocal, SecureBoot: true}) // its task was cancelled
-	awaitConsole(t, console, "(?s)LPMOS: restarting.*"+diskStarts)
+	awaitConsole(t, console, "(?s)LPMOS: rebooting.*"+diskStarts)
 }

@@ -21,7 +21,7 @@ func TestAMachineInGRUBStartsAgainOnce(t *testing.T) {
 		script, _, _ := s.scripts().of(t.Context(), grub{}, scriptRequest{node: netip.MustParseAddrPort("10.77.0.1:80"), from: from, path: s.paths().new(mac, from), mac: mac})
 		return script
 	}
-	const restart = "echo \"LPMOS: restarting so that the firmware boots the disk. web1: nothing is asked of it\"\nreboot\n"
+	const restart = "echo \"LPMOS: rebooting to the local disk. web1: nothing is asked of it\"\nreboot\n"
 	if got := told(macA); got != restart {
 		t.Fatalf("it is told\n%s", got)
 	}
@@ -34,7 +34,7 @@ func TestAMachineInGRUBStartsAgainOnce(t *testing.T) {
 	}
 	told(macB)
 	s.pass(restartAgain)
-	if got := told(macB); !strings.Contains(got, "restarting") {
+	if got := told(macB); !strings.Contains(got, "rebooting to the local disk") {
 		t.Errorf("on another day it is told\n%s", got)
 	}
 }

@@ -21,13 +21,13 @@ func TestRealFirmwareBootsAProfileOnce(t *testing.T) {
 		kind    ProfileKind
 		serial  string
 	}{
-		{"bios into rescue", qemu{rom: true}, ProfileRescue, `(?s)LPMOS rescue: a shell in memory.*rescue:/# .*network: eth0 has address 10\.77\.0\.\d+`},
-		{"uefi into rescue", qemu{uefi: true}, ProfileRescue, `(?s)LPMOS rescue: a shell in memory.*rescue:/# .*network: eth0 has address 10\.77\.0\.\d+`},
+		{"bios into rescue", qemu{rom: true}, ProfileRescue, `(?s)LPMOS rescue: running from RAM.*rescue:/# .*network: eth0 has address 10\.77\.0\.\d+`},
+		{"uefi into rescue", qemu{uefi: true}, ProfileRescue, `(?s)LPMOS rescue: running from RAM.*rescue:/# .*network: eth0 has address 10\.77\.0\.\d+`},
 		{"bios into memtest", qemu{rom: true}, ProfileMemtest, `Memtest86\+ v6`},
 		{"uefi into memtest", qemu{uefi: true}, ProfileMemtest, `Memtest86\+ v6`},
-		{"secure boot into rescue", qemu{uefi: true, secure: true}, ProfileRescue, `(?s)LPMOS rescue: a shell in memory.*rescue:/# .*network: eth0 has address 10\.77\.0\.\d+`},
-		{"secure boot into a kernel", qemu{uefi: true, secure: true}, ProfileKernel, `(?s)Command line: \S+ "a=b c;d" console=ttyS0.*LPMOS rescue: a shell in memory`},
-		{"arm64 into rescue", qemu{uefi: true, arm64: true}, ProfileRescue, `SSH lets root in.*SHA256:`},
+		{"secure boot into rescue", qemu{uefi: true, secure: true}, ProfileRescue, `(?s)LPMOS rescue: running from RAM.*rescue:/# .*network: eth0 has address 10\.77\.0\.\d+`},
+		{"secure boot into a kernel", qemu{uefi: true, secure: true}, ProfileKernel, `(?s)Command line: \S+ "a=b c;d" console=ttyS0.*LPMOS rescue: running from RAM`},
+		{"arm64 into rescue", qemu{uefi: true, arm64: true}, ProfileRescue, `SSH is enabled for root.*SHA256:`},
 		{"arm64 into a kernel", qemu{uefi: true, arm64: true}, ProfileKernel, `Kernel command line: \S+ "a=b c;d" console=ttyAMA0`},
 	} {
 		t.Run(c.name, func(t *testing.T) {

@@ -92,7 +92,7 @@ func (s *setup) scriptOf(mac string) string {
 }
 
 const goldenProfileEnd = `:local
-echo LPMOS: profile NAME could not be started; booting the disk
+echo LPMOS: failed to boot profile NAME; booting from the local disk
 imgfree
 iseq ${platform} efi && exit 1 ||
 sanboot --no-describe --drive 0x81 || exit 1
@@ -126,7 +126,7 @@ boot || goto local
 ` + goldenProfileEnd},
 		{Profile{Name: "tool", Kind: ProfileProgram, UEFI: "http://10.77.0.1:80/boot/file/cc/tool.efi"}, `imgfree
 iseq ${platform} efi && goto uefi ||
-echo LPMOS: this profile has no program for BIOS
+echo LPMOS: this profile has no boot program for BIOS
 goto local
 :uefi
 chain http://10.77.0.1:80/boot/file/cc/tool.efi || goto local
@@ -157,15 +157,15 @@ func TestAProfileIsServedOnce(t *testing.T) {
 	if got := s.scriptOf(macA); !strings.Contains(got, "rdinit=/rescue") {
 		t.Fatalf("it is told\n%s", got)
 	}
-	if got := s.scriptOf(macA); !strings.HasPrefix(got, "#!ipxe\necho LPMOS: booting the disk. web1: cannot boot profile rescue: wish b1 was taken already\n") {
+	if got := s.scriptOf(macA); !strings.HasPrefix(got, "#!ipxe\necho LPMOS: booting from the local disk. web1: cannot boot profile rescue: wish b1 was taken already\n") {
 		t.Errorf("the second time it is told\n%s", got)
 	}
 	told := ""
 	for _, ev := range s.Events().Of(macA) {
 		told += ev.Text + "\n"
 	}
-	if !strings.Contains(told, "was told to boot a profile, once: profile rescue, asked by ann, once") ||
-		!strings.Contains(told, "was told to boot its own disk: cannot boot profile rescue: wish b1 was taken already") {
+	if !strings.Contains(told, "is booting a profile, once: profile rescue, asked by ann, once") ||
+		!strings.Contains(told, "is booting from the local disk: cannot boot profile rescue: wish b1 was taken already") {
 		t.Errorf("its timeline says\n%s", told)
 	}
 }
@@ -180,7 +180,7 @@ func TestAProfileThatCannotBeTakenLeavesTheDisk(t *testing.T) {
 	} {
 		s := newSetup(t, ModeDHCP)
 		prepare(s)
-		if got := s.scriptOf(macA); !strings.Contains(got, "booting the disk") || strings.Contains(got, "kernel") {
+		if got := s.scriptOf(macA); !strings.Contains(got, "booting from the local disk") || strings.Contains(got, "kernel") {
 			t.Errorf("%s: it is told\n%s", name, got)
 		}
 	}
@@ -219,7 +219,7 @@ fi
 		{Profile{Name: "bios", Kind: ProfileProgram, BIOS: "http://10.77.0.1:80/boot/file/cc/tool.lkrn"}, ""},
 	} {
 		name := c.profile.Name
-		want := "echo \"LPMOS: booting profile " + name + ", once. web1: asked by ann\"\n" + c.want + "echo \"LPMOS: profile " + name + " could not be started; booting the disk\"\n" + grubLocalBoot
+		want := "echo \"LPMOS: booting profile " + name + ", once. web1: asked by ann\"\n" + c.want + "echo \"LPMOS: failed to boot profile " + name + "; booting from the local disk\"\n" + grubLocalBoot
 		if got := (grub{}).profile(c.profile, netip.MustParseAddrPort("10.77.0.1:80"), "web1: asked by ann", 0); got != want {
 			t.Errorf("the script is\n%s\nwant\n%s", got, want)
 		}

@@ -168,12 +168,12 @@ func TestStartSaysWhatIsInTheWay(t *testing.T) {
 
 	s = newSetup(t, ModeDHCP)
 	s.cfg.Interfaces[0].Range = lease.Range{First: netip.MustParseAddr("10.99.0.1"), Last: netip.MustParseAddr("10.99.0.9")}
-	if err := run(s); err == nil || !strings.Contains(err.Error(), "range 10.99.0.1-10.99.0.9 is outside its network 10.77.0.0/24") {
+	if err := run(s); err == nil || !strings.Contains(err.Error(), "range 10.99.0.1-10.99.0.9 is outside network 10.77.0.0/24") {
 		t.Errorf("foreign range: %v", err)
 	}
 
 	w.run("ip", "address", "flush", "dev", "br0")
-	if err := run(newSetup(t, ModeDHCP)); err == nil || !strings.Contains(err.Error(), "interface br0 has no IPv4 address: give it one") {
+	if err := run(newSetup(t, ModeDHCP)); err == nil || !strings.Contains(err.Error(), "interface br0 has no IPv4 address; assign one") {
 		t.Errorf("no address: %v", err)
 	}
 	w.run("ip", "address", "add", "10.77.0.1/24", "dev", "br0")

@@ -431,29 +431,29 @@ func TestStallsOnTheWireAreNamed(t *testing.T) {
 		{how: "takes the loader", id: "loader-silent", says: "loaded snponly.efi, then silent for 4"},
 		{how: "takes the loader three times", id: "loader-loop", says: "loaded undionly.kpxe 3 times in"},
 		{how: "iPXE is told to load iPXE", id: "chainload-loop", says: "iPXE keeps loading itself"},
-		{how: "asks for the BIOS loader", id: "wrong-platform", says: "asked for undionly.kpxe, a BIOS loader, with UEFI firmware"},
-		{how: "asks for large blocks", id: "tftp-block", says: "TFTP stopped at block 1: a 1468-byte block does not get through"},
-		{how: "falls silent in the middle", id: "tftp-stopped", says: "TFTP stopped in the middle of snponly.efi, at 2048 of 200000 bytes: the machine stopped responding"},
-		{how: "hears nothing over TFTP", id: "tftp-unheard", says: "asked for snponly.efi over TFTP but never acknowledged a reply"},
-		{how: "asks for a file of another", id: "file-missing", says: "asked for the boot file pxelinux.0, which this node does not have"},
-		{how: "takes another server's address", id: "other-server", says: "10.77.0.2 answered first"},
-		{how: "asks for an address three times", id: "offer-not-taken", says: "asked for an address 3 times but accepted no offer"},
-		{how: "is of 32 bits", id: "no-loader", says: "no boot loader for UEFI 386 PXE firmware"},
-		{how: "is two", id: "two-machines", says: "two machines use this MAC: one says its UUID is 00000000-0000-0000-0000-00000000000"},
-		{how: "never asks for its loader", id: "loader-not-asked", says: "was told to load snponly.efi, but has not asked for it for"},
-		{how: "never asks, five times", id: "loader-not-asked", says: "was told 5 times in"},
-		{how: "takes HTTPS alone", id: "loader-not-asked", says: "was told to load http://10.77.0.1/boot/snponly.efi, but has not asked"},
-		{how: "has 128 MB", id: "too-little-memory", says: "its memory module has 128 MB"},
-		{how: "has iPXE and no HTTP", id: "script-not-asked", says: "iPXE got an address and its script's URL, but has not requested the script"},
+		{how: "asks for the BIOS loader", id: "wrong-platform", says: "requested undionly.kpxe, a BIOS bootloader, but has UEFI firmware"},
+		{how: "asks for large blocks", id: "tftp-block", says: "TFTP download stopped at block 1: 1468-byte blocks are not reaching the machine"},
+		{how: "falls silent in the middle", id: "tftp-stopped", says: "TFTP download of snponly.efi stopped at 2048 of 200000 bytes: the machine stopped responding"},
+		{how: "hears nothing over TFTP", id: "tftp-unheard", says: "requested snponly.efi over TFTP but never acknowledged a reply"},
+		{how: "asks for a file of another", id: "file-missing", says: "pxelinux.0, which was not found"},
+		{how: "takes another server's address", id: "other-server", says: "10.77.0.2 responded first"},
+		{how: "asks for an address three times", id: "offer-not-taken", says: "requested an address 3 times but accepted no offer"},
+		{how: "is of 32 bits", id: "no-loader", says: "no bootloader for UEFI 386 PXE firmware"},
+		{how: "is two", id: "two-machines", says: "using this MAC address, with UUIDs 00000000-0000-0000-0000-00000000000"},
+		{how: "never asks for its loader", id: "loader-not-asked", says: "was offered snponly.efi, but has not requested the file after"},
+		{how: "never asks, five times", id: "loader-not-asked", says: "received 5 offers in"},
+		{how: "takes HTTPS alone", id: "loader-not-asked", says: "was offered http://10.77.0.1/boot/snponly.efi, but has not requested"},
+		{how: "has 128 MB", id: "too-little-memory", says: "128 MB memory module"},
+		{how: "has iPXE and no HTTP", id: "script-not-asked", says: "iPXE received an address and a boot script URL, but has not requested the script"},
 		{how: "cannot have the kernel", id: "kernel-not-asked", says: "has not requested the kernel"},
 		{how: "cannot have the initrd", id: "initrd-not-asked", says: "has not requested the initramfs"},
-		{how: "hangs up over HTTP", id: "http-stopped", says: "HTTP stopped in the middle of initrd, at "},
-		{how: "boots", id: "agent-never-spoke", says: "loaded the agent, then silent for 5"},
-		{how: "boots, and has an address", id: "agent-unheard", says: "started and has an address, but its agent has not reported"},
-		{how: "comes back three times", id: "disk-loop", says: "was told to boot its own disk 3 times", boots: disk},
-		{how: "boots", id: "agent-silent", says: "its agent has not responded for", journey: stall.MachineState{AgentDue: true}},
-		{how: "boots its disk", id: "never-came-up", says: "was installed and told to boot its disk", boots: disk, journey: stall.MachineState{Installed: ago(time.Minute), UpTook: 20 * time.Second}},
-		{how: "boots", id: "two-machines", says: "may be two machines: a machine with UUID b reported", journey: stall.MachineState{IDConflict: "a machine with UUID b reported"}},
+		{how: "hangs up over HTTP", id: "http-stopped", says: "HTTP download of initrd stopped at "},
+		{how: "boots", id: "agent-never-spoke", says: "no activity for 5"},
+		{how: "boots, and has an address", id: "agent-unheard", says: "has an IP address, but the agent has not connected"},
+		{how: "comes back three times", id: "disk-loop", says: "local disk failed to boot 3 times", boots: disk},
+		{how: "boots", id: "agent-silent", says: "the agent has not responded for", journey: stall.MachineState{AgentDue: true}},
+		{how: "boots its disk", id: "never-came-up", says: "was installed and started booting from the local disk", boots: disk, journey: stall.MachineState{Installed: ago(time.Minute), UpTook: 20 * time.Second}},
+		{how: "boots", id: "two-machines", says: "identity conflict: a machine with UUID b reported", journey: stall.MachineState{IDConflict: "a machine with UUID b reported"}},
 	}
 	machines, order := map[string]provoked{}, []stuck{}
 	for i, p := range all {
@@ -500,7 +500,7 @@ func TestStallsOnTheWireAreNamed(t *testing.T) {
 	}
 	last := stuck{MAC: stallMAC(200), How: "asks for an address"}
 	mu.Lock()
-	machines[last.MAC] = provoked{how: last.How, id: "no-address", says: "asked for an address, but none is left in 10.77.0.100-10.77.0.199"}
+	machines[last.MAC] = provoked{how: last.How, id: "no-address", says: "requested an address, but there are no free addresses in 10.77.0.100-10.77.0.199"}
 	mu.Unlock()
 	w.stall([]stuck{last})
 
@@ -531,7 +531,7 @@ func TestACertificateThatIsNotBelievedIsNamed(t *testing.T) {
 	w.start(s)
 	m := stuck{MAC: stallMAC(0), How: "does not believe the certificate"}
 	w.stall([]stuck{m})
-	s.named(t, map[string]provoked{m.MAC: {how: m.How, id: "certificate-refused", says: "connected over HTTPS and hung up"}})
+	s.named(t, map[string]provoked{m.MAC: {how: m.How, id: "certificate-refused", says: "connected over HTTPS, then disconnected"}})
 }
 
 func TestStallsBesideAnotherServerAreNamed(t *testing.T) {
@@ -544,15 +544,15 @@ func TestStallsBesideAnotherServerAreNamed(t *testing.T) {
 	w.start(s)
 	first := stuck{MAC: stallMAC(0), How: "asks for an address"}
 	w.stall([]stuck{first})
-	s.named(t, map[string]provoked{first.MAC: {how: first.How, id: "proxy-alone", says: "asked once what to boot and has no address"}})
+	s.named(t, map[string]provoked{first.MAC: {how: first.How, id: "proxy-alone", says: "sent a boot request once but has no IP address"}})
 
 	testkit.Need(t, "dnsmasq")
 	startDnsmasq(t, w, "dnsmasq")
 	provoke := map[string]provoked{
-		stallMAC(1): {how: "asks for an address", id: "proxy-not-taken", says: "was told once what to boot but never fetched it"},
-		stallMAC(2): {how: "never asks for its loader", id: "loader-not-asked", says: "was told to load snponly.efi"},
-		stallMAC(3): {how: "is a BIOS and never asks for it", id: "loader-not-asked", says: "was told to load undionly.kpxe"},
-		stallMAC(4): {how: "takes HTTPS alone", id: "loader-not-asked", says: "was told to load http://10.77.0.1/boot/snponly.efi"},
+		stallMAC(1): {how: "asks for an address", id: "proxy-not-taken", says: "was offered a boot file once but never downloaded it"},
+		stallMAC(2): {how: "never asks for its loader", id: "loader-not-asked", says: "was offered snponly.efi"},
+		stallMAC(3): {how: "is a BIOS and never asks for it", id: "loader-not-asked", says: "was offered undionly.kpxe"},
+		stallMAC(4): {how: "takes HTTPS alone", id: "loader-not-asked", says: "was offered http://10.77.0.1/boot/snponly.efi"},
 	}
 	var machines []stuck
 	for mac, p := range provoke {

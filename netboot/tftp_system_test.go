@@ -35,7 +35,7 @@ func TestTFTPWireOfShortFrames(t *testing.T) {
 	}
 	eventually(t, func() error {
 		seen := s.events.Of(mac)
-		if len(seen) == 0 || !strings.HasSuffix(seen[len(seen)-1].Text, "over TFTP at block 1: a 1468-byte block does not get through") {
+		if len(seen) == 0 || !strings.HasSuffix(seen[len(seen)-1].Text, "over TFTP at block 1: 1468-byte blocks are not reaching the client") {
 			return fmt.Errorf("it is told as %+v", seen)
 		}
 		return nil

@@ -66,7 +66,7 @@ func FuzzTFTPName(f *testing.F) {
 				return
 			}
 		}
-		if text, err := io.ReadAll(file); err == nil && string(text) == (grub{}).local("this machine sent no valid MAC address", 0) {
+		if text, err := io.ReadAll(file); err == nil && string(text) == (grub{}).local("this machine did not send a valid MAC address", 0) {
 			return // says nothing of anybody
 		}
 		switch strings.TrimLeft(name, "/") {
@@ -407,7 +407,7 @@ func TestMachinesThatWaitForTFTPAreTold(t *testing.T) {
 	t.Parallel()
 	s := newSetup(t, ModeDHCP)
 	s.tftp(s.link).busy()
-	if got := s.Alarms(); len(got) != 1 || !strings.Contains(got[0], "the others wait for their turn") {
+	if got := s.Alarms(); len(got) != 1 || !strings.Contains(got[0], "some will boot late") {
 		t.Errorf("alarms: %q", got)
 	}
 	if s.pass(alarmLasts); len(s.Alarms()) != 0 {

@@ -16,7 +16,7 @@ import (
 
 const goldenHold = `#!ipxe
 echo LPMOS: HELD. web1: it does not start
-echo LPMOS: release it on the dashboard or with lpmos machine resolve. Asking again every minute.
+echo LPMOS: release the hold in the dashboard or with lpmos machine resolve. Retrying every minute.
 :again
 sleep 60
 chain --replace http://10.77.0.1:80/boot/script || goto again
@@ -30,7 +30,7 @@ func TestAMachineThatIsHeldWaits(t *testing.T) {
 		t.Errorf("it is told\n%s\nwant\n%s", got, goldenHold)
 	}
 	seen := s.Events().Of(macA)
-	if last := seen[len(seen)-1].Text; !strings.Contains(last, "was told to wait: it does not start") {
+	if last := seen[len(seen)-1].Text; !strings.Contains(last, "is on hold: it does not start") {
 		t.Errorf("its timeline says %q", last)
 	}
 	if served := s.awaitTold(t, 1); len(served) != 1 || served[0].Action != pxe.BootHold {
@@ -50,7 +50,7 @@ func TestAUnknownClientThatNeverReportsBootsItsDisk(t *testing.T) {
 		switch {
 		case strings.Contains(text, "kernel http://"):
 			return pxe.BootAgent
-		case strings.Contains(text, "booting the disk. told 5 times to start the agent"):
+		case strings.Contains(text, "booting from the local disk. told 5 times to start the agent"):
 			return pxe.BootLocal
 		}
 		return pxe.Action(text)
@@ -138,7 +138,7 @@ func TestAUnknownClientThatIsHeldIsGivenNoGRUB(t *testing.T) {
 		}
 		seen := s.Events().Of(macB)
 		if told := slices.ContainsFunc(seen, func(ev event.Event) bool {
-			return strings.Contains(ev.Text, "boots from its disk: it was told 5 times")
+			return strings.Contains(ev.Text, "is booting from the local disk: the agent failed to connect after 5 network boots")
 		}); told != (c.held == pxe.LoaderNone) {
 			t.Errorf("%s: its timeline says why: %v", name, told)
 		}

@@ -51,16 +51,16 @@ func TestWhatAnAgentMustBeTold(t *testing.T) {
 		t.Errorf("%+v, %v", c, err)
 	}
 	for line, says := range map[string]string{
-		rest:                         "no lpmos.pin",
-		rest + " lpmos.pin=":         "64 lower-case hex digits",
-		rest + " lpmos.pin=" + p[1:]: "64 lower-case hex digits",
-		rest + " lpmos.pin=" + strings.ToUpper(p):                    "64 lower-case hex digits",
+		rest:                         "lpmos.pin is missing",
+		rest + " lpmos.pin=":         "64 lowercase hex digits",
+		rest + " lpmos.pin=" + p[1:]: "64 lowercase hex digits",
+		rest + " lpmos.pin=" + strings.ToUpper(p):                    "64 lowercase hex digits",
 		rest + " lpmos.pin=" + strings.Repeat("0", 64):               "all zeros",
-		rest + " lpmos.pin=" + p + " lpmos.pin=" + p:                 "twice",
-		rest + " lpmos.pin=x lpmos.pin=" + p:                         "twice",
-		"lpmos.time=1 lpmos.pin=" + p:                                "no lpmos.node",
-		"lpmos.node=http://10.77.0.1:80 lpmos.time=1 lpmos.pin=" + p: "no lpmos.node",
-		"lpmos.node=https://10.77.0.1:80 lpmos.pin=" + p:             "no lpmos.time",
+		rest + " lpmos.pin=" + p + " lpmos.pin=" + p:                 "more than once",
+		rest + " lpmos.pin=x lpmos.pin=" + p:                         "more than once",
+		"lpmos.time=1 lpmos.pin=" + p:                                "no node address",
+		"lpmos.node=http://10.77.0.1:80 lpmos.time=1 lpmos.pin=" + p: "no node address",
+		"lpmos.node=https://10.77.0.1:80 lpmos.pin=" + p:             "lpmos.time is required",
 	} {
 		if err := ParseCmdline(line).Check(); err == nil || !strings.Contains(err.Error(), says) {
 			t.Errorf("%q: %v, want %q", line, err, says)

@@ -32,12 +32,12 @@ func TestUpWaitsForTheCardWithANode(t *testing.T) {
 	other.dnsmasq()
 	boot.run("ip link set srv down")
 	n := network(t, c, boot)
-	n.on("other0", "no node answers there", func() { boot.run("ip link set srv up") })
+	n.on("other0", "cannot reach any node", func() { boot.run("ip link set srv up") })
 	l, err := n.Up(t.Context())
 	if err != nil || l.Interface != "boot0" {
 		t.Fatalf("up on %s, %v", l, err)
 	}
-	n.said("boot0", "booted from): no link")
+	n.said("boot0", "boot NIC): no link")
 	if have := addresses(t, "other0"); len(have) != 0 {
 		t.Errorf("the other card keeps %v", have)
 	}
@@ -76,20 +76,20 @@ func TestANodeBehindARouterIsNotTakenAtOnce(t *testing.T) {
 	office.node(c)
 	office.dnsmasq("--dhcp-range=192.168.7.100,192.168.7.150,10m")
 	n := network(t, c, boot)
-	n.on("office0", "behind a router", func() { boot.dnsmasq() })
+	n.on("office0", "only through a router", func() { boot.dnsmasq() })
 	if l, err := n.Up(t.Context()); err != nil || l.Interface != "boot0" {
 		t.Fatalf("up on %s, %v", l, err)
 	}
-	n.said("boot0", "no DHCP server answers")
+	n.said("boot0", "no response from any DHCP server")
 
 	n = network(t, c, boot)
 	loaded := false
 	n.isCard = func(name string) bool { return loaded || name != "boot0" }
-	n.on("office0", "behind a router", func() { loaded = true })
+	n.on("office0", "only through a router", func() { loaded = true })
 	if l, err := n.Up(t.Context()); err != nil || l.Interface != "boot0" {
 		t.Fatalf("with a driver that takes long, up on %s, %v", l, err)
 	}
-	n.said("the boot card", "was not found")
+	n.said("boot NIC", "not found")
 
 	boot.run("ip link set srv down")
 	n = network(t, c, boot)
@@ -123,7 +123,7 @@ func TestALostLeaseMovesNobodyToANetworkWithoutANode(t *testing.T) {
 			t.Errorf("the card of the install has %v", have)
 		}
 	}
-	n.on("other0", "no node answers there", func() {
+	n.on("other0", "cannot reach any node", func() {
 		kept()
 		boot.run("ip addr add 10.66.0.1/24 dev srv")
 		stop = boot.dnsmasq("--dhcp-range=10.66.0.100,10.66.0.150,10m")
@@ -135,7 +135,7 @@ func TestALostLeaseMovesNobodyToANetworkWithoutANode(t *testing.T) {
 	})
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
-	n.on("network: the address is now 10.77.0.2", "", cancel)
+	n.on("network: IP address changed to 10.77.0.2", "", cancel)
 	l.Time, l.Renew, l.Rebind = time.Second, time.Millisecond, time.Millisecond
 	n.Keep(ctx, l)
 	if have := addresses(t, "other0"); len(have) != 0 {
@@ -161,7 +161,7 @@ func TestALostLeaseDoesNotCutOffAnInstall(t *testing.T) {
 		t.Fatal(err)
 	}
 	stop()
-	n.on("trying all cards again", "", func() { boot.dnsmasq("--dhcp-range=192.168.7.100,192.168.7.150,10m") })
+	n.on("retrying on all NICs", "", func() { boot.dnsmasq("--dhcp-range=192.168.7.100,192.168.7.150,10m") })
 	if l, err := n.Up(t.Context()); err != nil || l.Interface != "boot0" {
 		t.Fatalf("up on %s, %v", l, err)
 	}
@@ -229,8 +229,8 @@ func TestMTUAndRoutesAreSet(t *testing.T) {
 	if err := n.configure(l); err != nil {
 		t.Fatal(err)
 	}
-	n.said("rejects the MTU of 70000", "")
-	n.said("rejects the route 10.11.0.0/16 via 255.255.255.255", "")
+	n.said("cannot set MTU 70000", "")
+	n.said("cannot add route 10.11.0.0/16 via 255.255.255.255", "")
 	if have := routes(t); !slices.ContainsFunc(have, func(r string) bool { return strings.HasPrefix(r, "10.10.0.0/16") }) {
 		t.Errorf("routes %q", have)
 	}

@@ -63,7 +63,7 @@ func TestFit(t *testing.T) {
 		{"META stays", gptDisk(image, 512, 128, esp, root, meta), Target{}, "gpt 1:EFI system:2048+2048 2:Linux:4096+16384 3:Linux:20480+2048 4:" + seed, ""},
 		{"swap is last", gptDisk(image, 512, 128, esp, root, swap), Target{GrowLast: true}, "gpt 1:EFI system:2048+2048 2:Linux:4096+16384 3:Linux swap:20480+2048 4:" + seed, ""},
 		{"an image of a disk of ours", gptDisk(image, 512, 4, esp, old, root, meta), Target{}, "gpt 1:EFI system:2048+2048 2:" + seed + " 3:Linux:4096+16384 4:Linux:20480+2048", ""},
-		{"four entries are taken", gptDisk(image, 512, 4, esp, root, meta, root), Target{}, "", "no entry is left"},
+		{"four entries are taken", gptDisk(image, 512, 4, esp, root, meta, root), Target{}, "", "no free partition entry"},
 		{"four entries without the seed", gptDisk(image, 512, 4, esp, root, meta, root), Target{NoSeed: true},
 			"gpt 1:EFI system:2048+2048 2:Linux:4096+16384 3:Linux:20480+2048 4:Linux:4096+16384", ""},
 		{"grown without the seed", gptDisk(image, 512, 2, esp, root), Target{NoSeed: true, Grow: 2, GrowTo: 15 * mib}, "gpt 1:EFI system:2048+2048 2:Linux:4096+30720", ""},
@@ -71,9 +71,9 @@ func TestFit(t *testing.T) {
 		{"the primary table is gone", gone, Target{Grow: 2, GrowTo: 15 * mib}, "gpt 1:EFI system:2048+2048 2:Linux:4096+30720 3:" + seed, ""},
 		{"a partition beyond the image", gptDisk(image, 512, 128, gptEntry{kind: linuxData, first: 4096, last: image / 512}), Target{}, "", "outside the image"},
 		{"a partition that ends before it begins", gptDisk(image, 512, 128, gptEntry{kind: linuxData, first: 4096, last: 5}), Target{}, "", "outside the image"},
-		{"a partition in the table", gptDisk(image, 512, 128, gptEntry{kind: linuxData, first: 3, last: 5}), Target{}, "", "within the partition table"},
+		{"a partition in the table", gptDisk(image, 512, 128, gptEntry{kind: linuxData, first: 3, last: 5}), Target{}, "", "overlaps the partition table"},
 		{"no such partition", gptDisk(image, 512, 128, root), Target{Grow: 2, GrowTo: mib}, "", "no partition 2"},
-		{"another behind it", gptDisk(image, 512, 128, esp, root), Target{Grow: 1, GrowTo: 15 * mib}, "", "partition 2 follows it"},
+		{"another behind it", gptDisk(image, 512, 128, esp, root), Target{Grow: 1, GrowTo: 15 * mib}, "", "followed by partition 2"},
 		{"smaller than it is", gptDisk(image, 512, 128, root), Target{Grow: 1, GrowTo: mib}, "", "cannot grow"},
 		{"over the seed", gptDisk(image, 512, 128, root), Target{Grow: 1, GrowTo: 20 * mib}, "", "cannot grow"},
 
@@ -83,12 +83,12 @@ func TestFit(t *testing.T) {
 		{"MBR as it is", mbrDisk(image, linux(2048, 20480)), Target{}, "mbr 1:Linux:2048+20480 2:FAT:34816+8192", ""},
 		{"MBR, Windows last", mbrDisk(image, linux(2048, 2048), mbrEntry{kind: 7, first: 4096, count: 2048}), Target{GrowLast: true},
 			"mbr 1:Linux:2048+2048 2:NTFS/exFAT:4096+2048 3:FAT:34816+8192", ""},
-		{"MBR, four primaries", mbrDisk(image, linux(2048, 8), linux(4096, 8), linux(6144, 8), linux(8192, 8)), Target{}, "", "no entry is left"},
+		{"MBR, four primaries", mbrDisk(image, linux(2048, 8), linux(4096, 8), linux(6144, 8), linux(8192, 8)), Target{}, "", "no free partition entry"},
 		{"MBR, four primaries without the seed", mbrDisk(image, linux(2048, 8), linux(4096, 8), linux(6144, 8), linux(8192, 8)),
 			Target{NoSeed: true, Grow: 4, GrowTo: 13 * mib}, "mbr 1:Linux:2048+8 2:Linux:4096+8 3:Linux:6144+8 4:Linux:8192+26624", ""},
 		{"MBR without partitions", mbrDisk(image), Target{}, "", "no partitions"},
 		{"MBR beyond the image", mbrDisk(image, linux(2048, image/512)), Target{}, "", "outside the image"},
-		{"a CD", mbrDisk(image, mbrEntry{status: 0x80, kind: 0x17, first: 0, count: 2048}), Target{}, "", "image of a CD"},
+		{"a CD", mbrDisk(image, mbrEntry{status: 0x80, kind: 0x17, first: 0, count: 2048}), Target{}, "", "an ISO or filesystem image"},
 		{"an extended partition does not grow", mbrDisk(image, mbrEntry{kind: 5, first: 2048, count: 8}), Target{Grow: 1, GrowTo: mib}, "", "extended"},
 		{"a GPT that is not there", mbrDisk(image, mbrEntry{kind: mbrProtective, first: 1, count: 1000}), Target{}, "", "no GPT header"},
 		{"nothing", make([]byte, image), Target{}, "", "not a disk image"},
@@ -98,7 +98,7 @@ func TestFit(t *testing.T) {
 			if err == nil || !strings.Contains(err.Error(), c.err) {
 				t.Errorf("%s: %v, want %q", c.name, err, c.err)
 			}
-			if full := strings.Contains(c.err, "no entry is left"); full != errors.Is(err, ErrFull) {
+			if full := strings.Contains(c.err, "no free partition entry"); full != errors.Is(err, ErrFull) {
 				t.Errorf("%s: %v", c.name, err)
 			}
 			continue

@@ -156,7 +156,7 @@ func TestWhichTableCounts(t *testing.T) {
 		{name: "a wrong header checksum", disk: change(whole, func(b []byte) { b[512+56]++ }), want: "gpt 1:Linux:2048+2048", backup: true},
 		{name: "wrong entries", disk: change(whole, func(b []byte) { b[1024+40]++ }), want: "gpt 1:Linux:2048+2048", backup: true},
 		{name: "both copies damaged", disk: change(whole, func(b []byte) { b[512+56]++; b[size-512+56]++ }),
-			want: "mbr 1:GPT protective:1+8191", err: "checksum of the GPT header in sector 1"},
+			want: "mbr 1:GPT protective:1+8191", err: "GPT header checksum mismatch in sector 1"},
 		{name: "a protective record alone", disk: change(whole, func(b []byte) { clear(b[512:]) }),
 			want: "mbr 1:GPT protective:1+8191", err: "no GPT header"},
 		{name: "a hybrid record", disk: change(whole, entries(mbrEntry{kind: 0x0c, first: 2048, count: 8}, mbrEntry{kind: mbrProtective, first: 1, count: 2047})),

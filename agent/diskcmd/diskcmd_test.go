@@ -58,7 +58,7 @@ func TestEveryStatusButGoodIsAnError(t *testing.T) {
 	for want, h := range map[string]sgHeader{
 		"sense 0b/00/00":                       {status: 2, driverStatus: 8, senseLength: 18},
 		"SCSI status 0x08":                     {status: 8},
-		"no answer in time":                    {hostStatus: 3},
+		"command timed out":                    {hostStatus: 3},
 		"host status 0x00, driver status 0x06": {driverStatus: 6},
 	} {
 		if err := h.refusal(fixedAbort); err == nil || err.Error() != want {

@@ -51,9 +51,9 @@ func TestADiskThatMisbehavesIsNeverDone(t *testing.T) {
 		}{
 			"lying":                 {erasetest.Faults{Lying: true}, erasetest.Never, wire.CodeKeptData, "17 of 17 markers"},
 			"lying, done before":    {erasetest.Faults{Lying: true}, erasetest.Done, wire.CodeKeptData, "17 of 17 markers"},
-			"failing":               {erasetest.Faults{Failing: true}, erasetest.Never, wire.CodeEraseFailed, "its sanitize has failed"},
-			"failing, done before":  {erasetest.Faults{Failing: true, Slow: true}, erasetest.Done, wire.CodeEraseFailed, "its sanitize has failed"},
-			"failing, and so again": {erasetest.Faults{Failing: true}, erasetest.Failed, wire.CodeEraseFailed, "its sanitize has failed"},
+			"failing":               {erasetest.Faults{Failing: true}, erasetest.Never, wire.CodeEraseFailed, "not erased: sanitize failed"},
+			"failing, done before":  {erasetest.Faults{Failing: true, Slow: true}, erasetest.Done, wire.CodeEraseFailed, "not erased: sanitize failed"},
+			"failing, and so again": {erasetest.Faults{Failing: true}, erasetest.Failed, wire.CodeEraseFailed, "not erased: sanitize failed"},
 		} {
 			fake, sound := erasetest.New(mib), erasetest.New(2*mib)
 			fake.Faults, fake.State = c.faults, c.was
@@ -87,7 +87,7 @@ func TestWhatAnEarlierSanitizeHasLeftIsNotTakenForThisOnes(t *testing.T) {
 
 func TestAFrozenOrLockedDiskIsLeftWhole(t *testing.T) {
 	t.Parallel()
-	for says, faults := range map[string]erasetest.Faults{"frozen": {Frozen: true}, "locks": {Locked: true}} {
+	for says, faults := range map[string]erasetest.Faults{"frozen": {Frozen: true}, "locked": {Locked: true}} {
 		fake := erasetest.New(mib)
 		fake.Faults = faults
 		whole := fake.Namespaces[0].Bytes()
@@ -121,7 +121,7 @@ func TestASanitizeThatStandsStillSaysSoAndSurvivesARestart(t *testing.T) {
 		if err := first.run(t, disksOf(t, fake, protocol, wire.CommandSanitizeBlock)...); !errors.Is(err, context.Canceled) {
 			t.Fatal(err)
 		}
-		if !strings.Contains(first.last.Message, "has stood at 25 % for 7 days") || !strings.Contains(first.end.Disks[0].Problem, "goes on by itself") {
+		if !strings.Contains(first.last.Message, "stuck at 25% for 7 days") || !strings.Contains(first.end.Disks[0].Problem, "cannot be aborted") {
 			t.Errorf("%q, and at the end %q", first.last.Message, first.end.Disks[0].Problem)
 		}
 

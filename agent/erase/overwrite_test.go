@@ -140,7 +140,7 @@ func countWrites(fake *erasetest.Disk) *int {
 func TestAnOverwriteContinuesWhereItWasFlushed(t *testing.T) {
 	t.Parallel()
 	fake, first := halfOverwritten(t)
-	if d := first.last.Disks[0]; d.Percentage != 50 || d.SecondsLeft == 0 || !strings.Contains(first.end.Disks[0].Problem, "from byte 25165824 on (25 %)") {
+	if d := first.last.Disks[0]; d.Percentage != 50 || d.SecondsLeft == 0 || !strings.Contains(first.end.Disks[0].Problem, "after byte 25165824 (25%)") {
 		t.Errorf("%+v, and at the end %q", d, first.end.Disks[0].Problem)
 	}
 	disks := first.after(disksOf(t, fake, "", wire.CommandOverwrite))

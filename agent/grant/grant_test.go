@@ -47,7 +47,7 @@ func TestNoGrantButTheClustersOpens(t *testing.T) {
 		{name: "for years", change: func(g *wire.Grant) { g.Lifetime = 1 << 30 }, refused: "invalid lifetime"},
 		{name: "for no time", change: func(g *wire.Grant) { g.Lifetime = 0 }, refused: "invalid lifetime"},
 		{name: "for another machine", machine: "m2", refused: `this is "m2"`},
-		{name: "before the machine was told who it is", machine: "-", refused: "this is"},
+		{name: "before the machine was told who it is", machine: "-", refused: "this machine is"},
 		{name: "another machine's plan", change: func(g *wire.Grant) { replan(g, func(p *wire.Plan) { p.MachineID = "m2" }) }, refused: "is for machine"},
 		{name: "for another cluster", change: func(g *wire.Grant) { g.Cluster = foreign.Pin.Cluster() }, refused: "is for cluster"},
 		{name: "for no cluster", change: func(g *wire.Grant) { g.Cluster = "" }, refused: "is for cluster"},
@@ -56,20 +56,20 @@ func TestNoGrantButTheClustersOpens(t *testing.T) {
 		{name: "no task", change: func(g *wire.Grant) { g.TaskID = "" }, refused: "match its plan"},
 		{name: "no generation", change: func(g *wire.Grant) { g.Generation = 0 }, refused: "match its plan"},
 
-		{name: "not signed", spoil: func(s *wire.SignedGrant) { s.Signature = nil }, refused: "altered"},
+		{name: "not signed", spoil: func(s *wire.SignedGrant) { s.Signature = nil }, refused: "invalid signature"},
 		{name: "altered", spoil: func(s *wire.SignedGrant) {
 			s.Payload = []byte(strings.Replace(string(s.Payload), "D1", "D2", 1))
-		}, refused: "altered"},
-		{name: "another signature", spoil: func(s *wire.SignedGrant) { s.Signature[0] ^= 1 }, refused: "altered"},
-		{name: "signed by another cluster", spoil: func(s *wire.SignedGrant) { *s = foreign.Sign(ours.Fill(good())) }, refused: "not the cluster"},
+		}, refused: "invalid signature"},
+		{name: "another signature", spoil: func(s *wire.SignedGrant) { s.Signature[0] ^= 1 }, refused: "invalid signature"},
+		{name: "signed by another cluster", spoil: func(s *wire.SignedGrant) { *s = foreign.Sign(ours.Fill(good())) }, refused: "not signed by this cluster"},
 		{name: "another's key beside our authority", spoil: func(s *wire.SignedGrant) {
 			ca := s.CA
 			*s = foreign.Sign(ours.Fill(good()))
 			s.CA = ca
-		}, refused: "not signed by the cluster's authority"},
-		{name: "the authority's own certificate", spoil: func(s *wire.SignedGrant) { s.Certificate = s.CA }, refused: "not the cluster's"},
-		{name: "no certificate", spoil: func(s *wire.SignedGrant) { s.Certificate = nil }, refused: "cannot be read"},
-		{name: "no authority", spoil: func(s *wire.SignedGrant) { s.CA = nil }, refused: "cannot be read"},
+		}, refused: "not signed by the cluster CA"},
+		{name: "the authority's own certificate", spoil: func(s *wire.SignedGrant) { s.Certificate = s.CA }, refused: "not signed by this cluster"},
+		{name: "no certificate", spoil: func(s *wire.SignedGrant) { s.Certificate = nil }, refused: "cannot parse"},
+		{name: "no authority", spoil: func(s *wire.SignedGrant) { s.CA = nil }, refused: "cannot parse"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			g := ours.Fill(good())

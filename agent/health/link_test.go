@@ -26,7 +26,7 @@ func TestGradesOfLinks(t *testing.T) {
 		"damaged frames":     {files{"statistics/rx_crc_errors": "40"}, "igb", 0, 1000, bad, "40 damaged frames"},
 		"a few of them":      {files{"statistics/rx_crc_errors": "3"}, "igb", 0, 1000, good, ""},
 		"few among many":     {files{"statistics/rx_crc_errors": "40", "statistics/rx_packets": "90000000"}, "igb", 0, 1000, good, ""},
-		"virtio":             {files{"speed": "-1", "duplex": "unknown"}, "virtio_net", 0, 0, unknown, "does not tell its speed"},
+		"virtio":             {files{"speed": "-1", "duplex": "unknown"}, "virtio_net", 0, 0, unknown, "does not report its link speed"},
 		"a USB adapter":      {files{"speed": "425", "duplex": "half"}, "cdc_ether", 0, 0, unknown, "USB"},
 		"no cable":           {files{"carrier": "0"}, "igb", 0, 0, unknown, "no link"},
 	} {

@@ -67,19 +67,19 @@ func TestBadMembers(t *testing.T) {
 		member []byte
 		want   string
 	}{
-		{"text", size, []byte("no"), "invalid header"},
-		{"method", size, flip(good, 2), "invalid header"},
-		{"reserved flag", size, flip(good, 3), "invalid header"},
-		{"header CRC", size, flip(withFields(good, 2), 10), "invalid header"},
-		{"half", size, good[:len(good)/2], "cut short"},
-		{"a byte too few", size + 1, good, "cut short"},
-		{"a byte too many", size - 1, good, "more than"},
-		{"far too many", 0, good, "more than"},
-		{"far too many, stored", 0, wrap(deflate(t, raw, 0), raw), "more than"},
+		{"text", size, []byte("no"), "invalid gzip header"},
+		{"method", size, flip(good, 2), "invalid gzip header"},
+		{"reserved flag", size, flip(good, 3), "invalid gzip header"},
+		{"header CRC", size, flip(withFields(good, 2), 10), "invalid gzip header"},
+		{"half", size, good[:len(good)/2], "truncated"},
+		{"a byte too few", size + 1, good, "truncated"},
+		{"a byte too many", size - 1, good, "larger than expected"},
+		{"far too many", 0, good, "larger than expected"},
+		{"far too many, stored", 0, wrap(deflate(t, raw, 0), raw), "larger than expected"},
 		{"CRC", size, flip(good, len(good)-5), "checksum"},
 		{"size", size, flip(good, len(good)-1), "checksum"},
-		{"padding", size, slices.Concat(good, []byte{0}), "after the gzip member"},
-		{"two members", size, slices.Concat(good, good), "after the gzip member"},
+		{"padding", size, slices.Concat(good, []byte{0}), "trailing bytes"},
+		{"two members", size, slices.Concat(good, good), "trailing bytes"},
 	} {
 		if _, err := gunzip(t, d, c.size, c.member); err == nil || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%s: got %v, want %q", c.name, err, c.want)

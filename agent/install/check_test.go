@@ -119,7 +119,7 @@ func TestRefuses(t *testing.T) {
 	}{
 		{name: "another plan hash", grant: func() wire.Grant { g := good; g.PlanHash = "x"; return g }(), code: wire.CodePlanMismatch},
 		{name: "a plan changed after it was approved", grant: func() wire.Grant { g := good; g.Plan.FirstBoot.Hostname = "x"; return g }(), code: wire.CodePlanMismatch},
-		{name: "another disk", grant: good, code: wire.CodePlanMismatch, says: "not in this machine",
+		{name: "another disk", grant: good, code: wire.CodePlanMismatch, says: "not found; disks in this machine",
 			change: func(o *Options) {
 				o.Disks = func() ([]Candidate, error) {
 					c := approved(good, "")
@@ -139,7 +139,7 @@ func TestRefuses(t *testing.T) {
 					return []Candidate{other, approved(good, "/dev/sdb")}, nil
 				}
 			}},
-		{name: "other contents once it is open", grant: good, code: wire.CodePlanMismatch, says: "approve it again",
+		{name: "other contents once it is open", grant: good, code: wire.CodePlanMismatch, says: "approve the task again",
 			change: func(o *Options) {
 				looks := 0
 				o.Disks = func() ([]Candidate, error) {
@@ -150,7 +150,7 @@ func TestRefuses(t *testing.T) {
 					return []Candidate{c}, nil
 				}
 			}},
-		{name: "other contents", grant: good, code: wire.CodePlanMismatch, says: "approve it again",
+		{name: "other contents", grant: good, code: wire.CodePlanMismatch, says: "approve the task again",
 			change: func(o *Options) {
 				o.Inspect = func(Candidate) (wire.Contents, error) { return wire.Contents{Table: "gpt"}, nil }
 			}},
@@ -164,7 +164,7 @@ func TestRefuses(t *testing.T) {
 		{name: "a 4Kn disk and an image that is not", grant: good, disk: newMemDisk(size, 4096), code: wire.CodeImageError, says: "sectors of 4096"},
 		{name: "another image", grant: regrant(func(p *wire.Plan) { p.Image.Digest = strings.Repeat("0", 64) }), code: wire.CodeImageError},
 		{name: "another image size", grant: regrant(func(p *wire.Plan) { p.Image.SizeBytes++ }), code: wire.CodePlanMismatch},
-		{name: "no table", grant: grantFor(noTable.man, size, wire.Contents{Table: "mbr"}), src: noTable, code: wire.CodeImageError, says: "cannot be made bootable"},
+		{name: "no table", grant: grantFor(noTable.man, size, wire.Contents{Table: "mbr"}), src: noTable, code: wire.CodeImageError, says: "cannot make the image bootable"},
 		{name: "nothing but zeros", grant: grantFor(zeros.man, size, wire.Contents{Table: "mbr"}), src: zeros, code: wire.CodeImageError},
 		{name: "a broken table", grant: grantFor(brokenSrc.man, size, wire.Contents{Table: "mbr"}), src: brokenSrc, code: wire.CodeImageError},
 		{name: "user-data too large", grant: regrant(func(p *wire.Plan) { p.FirstBoot.UserData = strings.Repeat("#", 5*mib) }), code: wire.CodeBootSetup},
@@ -181,7 +181,7 @@ func TestRefuses(t *testing.T) {
 					return wire.Contents{Table: "gpt", Marker: &m}, nil
 				}
 			}},
-		{name: "a later grant's journal", grant: good, code: wire.CodePlanMismatch, says: "already used",
+		{name: "a later grant's journal", grant: good, code: wire.CodePlanMismatch, says: "newer approval",
 			disk: func() *memDisk {
 				d := newMemDisk(size, 512)
 				j := journal{Marker: marker(good), State: stateWiping}

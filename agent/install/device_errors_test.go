@@ -47,7 +47,7 @@ func TestADiskThatFailsIsNamed(t *testing.T) {
 	}{
 		{"a bad sector", brokenDisk{from: 3 * chunkBytes, write: failing(syscall.EIO)}, "it cannot be written at byte 12582912; replace it, then retry", true},
 		{"it cannot be read at all", brokenDisk{read: failing(syscall.ENODATA)}, "it cannot be read at byte 0; replace it, then retry", true},
-		{"its cable is loose", brokenDisk{from: 3 * chunkBytes, write: failing(syscall.ENODEV)}, "it cannot be written at byte 12582912; check its cable and its slot, or replace it, then retry", true},
+		{"its cable is loose", brokenDisk{from: 3 * chunkBytes, write: failing(syscall.ENODEV)}, "it cannot be written at byte 12582912; check its cable and slot, or replace it, then retry", true},
 		{"a thin volume", brokenDisk{from: 3 * chunkBytes, write: failing(syscall.ENOSPC)}, "free up space in its backing storage", false},
 	} {
 		c.disk.memDisk = newMemDisk(size, 512)

@@ -49,18 +49,18 @@ func TestSourceFaults(t *testing.T) {
 			reason string
 		}{
 			{"no connection", func([]byte) (io.ReadCloser, error) { return nil, errors.New("connection refused") }, "connection refused"},
-			{"cut", func(m []byte) (io.ReadCloser, error) { return member(m[:len(m)/2]) }, "cut short"},
-			{"cut in the checksum", func(m []byte) (io.ReadCloser, error) { return member(m[:len(m)-3]) }, "cut short"},
+			{"cut", func(m []byte) (io.ReadCloser, error) { return member(m[:len(m)/2]) }, "truncated"},
+			{"cut in the checksum", func(m []byte) (io.ReadCloser, error) { return member(m[:len(m)-3]) }, "truncated"},
 			{"a broken line", func(m []byte) (io.ReadCloser, error) {
 				return io.NopCloser(io.MultiReader(bytes.NewReader(m[:1000]), broken{})), nil
 			}, "reset by peer"},
-			{"nothing", func([]byte) (io.ReadCloser, error) { return member(nil) }, "cut short"},
-			{"no gzip", func([]byte) (io.ReadCloser, error) { return member([]byte(strings.Repeat("<html>", 9))) }, "invalid header"},
-			{"other bytes", func([]byte) (io.ReadCloser, error) { return member(gz(t, wrong)) }, "its SHA-256 is"},
-			{"another chunk of the image", func([]byte) (io.ReadCloser, error) { return member(sound.members[0]) }, "its SHA-256 is"},
-			{"a short chunk", func([]byte) (io.ReadCloser, error) { return member(gz(t, raw[:len(raw)-1])) }, "cut short"},
-			{"a long chunk", func([]byte) (io.ReadCloser, error) { return member(gz(t, append(bytes.Clone(raw), 0))) }, "more than"},
-			{"a second member", func(m []byte) (io.ReadCloser, error) { return member(append(bytes.Clone(m), gz(t, nil)...)) }, "after the gzip member"},
+			{"nothing", func([]byte) (io.ReadCloser, error) { return member(nil) }, "truncated"},
+			{"no gzip", func([]byte) (io.ReadCloser, error) { return member([]byte(strings.Repeat("<html>", 9))) }, "invalid gzip header"},
+			{"other bytes", func([]byte) (io.ReadCloser, error) { return member(gz(t, wrong)) }, "unexpected SHA-256"},
+			{"another chunk of the image", func([]byte) (io.ReadCloser, error) { return member(sound.members[0]) }, "unexpected SHA-256"},
+			{"a short chunk", func([]byte) (io.ReadCloser, error) { return member(gz(t, raw[:len(raw)-1])) }, "truncated"},
+			{"a long chunk", func([]byte) (io.ReadCloser, error) { return member(gz(t, append(bytes.Clone(raw), 0))) }, "larger than expected"},
+			{"a second member", func(m []byte) (io.ReadCloser, error) { return member(append(bytes.Clone(m), gz(t, nil)...)) }, "trailing bytes"},
 			{"a broken checksum", func(m []byte) (io.ReadCloser, error) {
 				m = bytes.Clone(m)
 				m[len(m)-8]++
@@ -119,10 +119,10 @@ func TestOnlyAWholeVouchedMemberIsSparedTheSecondHash(t *testing.T) {
 	}{
 		"from the node":            {wire.ChunkSource{Pieces: pieces}, sound, ""},
 		"from a neighbour":         {wire.ChunkSource{PiecesSum: pieces.Sum()}, sound, ""},
-		"only the source vouches":  {wire.ChunkSource{}, sound, "its SHA-256 is"},
-		"packed anew":              {wire.ChunkSource{PiecesSum: pieces.Sum()}, repacked, "its SHA-256 is"},
-		"a list that is too short": {wire.ChunkSource{Pieces: pieces[:len(pieces)/2]}, sound, "its SHA-256 is"},
-		"a list that is too long":  {wire.ChunkSource{Pieces: slices.Concat(pieces, pieces)}, sound, "its SHA-256 is"},
+		"only the source vouches":  {wire.ChunkSource{}, sound, "unexpected SHA-256"},
+		"packed anew":              {wire.ChunkSource{PiecesSum: pieces.Sum()}, repacked, "unexpected SHA-256"},
+		"a list that is too short": {wire.ChunkSource{Pieces: pieces[:len(pieces)/2]}, sound, "unexpected SHA-256"},
+		"a list that is too long":  {wire.ChunkSource{Pieces: slices.Concat(pieces, pieces)}, sound, "unexpected SHA-256"},
 		"rotten in memory":         {wire.ChunkSource{Pieces: wire.PiecesOf(rotten)}, rotten, "checksum"},
 	} {
 		a := arrival{from: c.from, chunk: share.NewCache(0).Add(1, "wrong")}
@@ -185,7 +185,7 @@ func TestTheNodeAnswersOddly(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, why := range []string{"no route to host", "knows no source"} {
+	for _, why := range []string{"no route to host", "no source is available"} {
 		if !slices.ContainsFunc(messages, func(m string) bool { return strings.Contains(m, why) }) {
 			t.Errorf("people were not told that the install waits because of %q", why)
 		}
@@ -239,7 +239,7 @@ func TestADiskThatFails(t *testing.T) {
 			return p
 		}
 		err := installTo(context.Background(), g, src, d, nil)
-		says := fmt.Sprintf("disk sdb (serial SN1) is failing: it does not return what was written at byte %d; replace it", c.off)
+		says := fmt.Sprintf("disk sdb (serial SN1) is failing: read-back verification failed for the data at byte %d; replace it", c.off)
 		if code(err) != wire.CodeVerifyFailed || !strings.Contains(err.Error(), says) {
 			t.Errorf("%s: %v, want %q", c.name, err, says)
 		}
@@ -254,7 +254,7 @@ func TestADiskThatFails(t *testing.T) {
 		}
 		return p
 	}
-	if err := installTo(context.Background(), g, src, d, nil); code(err) != wire.CodeDiskError || !strings.Contains(err.(*wire.TaskError).Details, "still there") {
+	if err := installTo(context.Background(), g, src, d, nil); code(err) != wire.CodeDiskError || !strings.Contains(err.(*wire.TaskError).Details, "still contains the old data") {
 		t.Errorf("a wipe that does not take: %v", err)
 	}
 }

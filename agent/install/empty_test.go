@@ -121,7 +121,7 @@ func TestDisksThatCannotBeErasedAsPlannedStopNoOther(t *testing.T) {
 	plain, planB := usedDisk(t, 1, mib, wire.CommandSanitizeBlock)
 	sound, planC := usedDisk(t, 2, mib, wire.CommandOverwrite)
 	last, err := eraseOn(t.Context(), eraseGrant(planA, planB, planC), nil, protected, plain, sound)
-	if codeIn(err) != wire.CodeEraseFailed || !strings.Contains(err.Error(), "2 of 3 disks are not erased: disk sdc (serial USED0) is not erased: it is write-protected") {
+	if codeIn(err) != wire.CodeEraseFailed || !strings.Contains(err.Error(), "failed to erase 2 of 3 disks: disk sdc (serial USED0) was not erased: the disk is write-protected") {
 		t.Error(err)
 	}
 	if dataLeft(t, plain) != mib || dataLeft(t, sound) != 0 || last.Disks[2].State != wire.EraseDone {

@@ -130,7 +130,7 @@ func TestIgnitionFollowsNoLinkOutOfTheImage(t *testing.T) {
 	d := newIgnitionDisk(t, func(dir string) error { return os.Symlink(outside, dir+"/ignition") })
 	err := d.install(whole)
 	written, _ := filepath.Glob(outside + "/*")
-	if !strings.Contains(fmt.Sprint(err), "the Ignition file cannot be written into partition 3") || d.boots() || len(written) > 0 {
+	if !strings.Contains(fmt.Sprint(err), "failed to write the Ignition file to partition 3") || d.boots() || len(written) > 0 {
 		t.Errorf("wrote %q, boots %v: %v", written, d.boots(), err)
 	}
 }

@@ -186,7 +186,7 @@ func TestAMirrorIsRefusedBeforeAnyWrite(t *testing.T) {
 		{func(p *wire.Plan) { p.Storage = nil }, wire.CodePlanMismatch, "SN1"},
 		{func(p *wire.Plan) { p.Storage.Mirror.Second = p.Erase.DiskID }, wire.CodePlanMismatch, "SN0"},
 		{func(p *wire.Plan) { p.AlsoErase[0].Contents.Table = "gpt" }, wire.CodePlanMismatch, "SN1"},
-		{func(p *wire.Plan) { p.Layout.Grow = nil }, wire.CodePlanMismatch, "same size"},
+		{func(p *wire.Plan) { p.Layout.Grow = nil }, wire.CodePlanMismatch, "differ in size"},
 		{func(p *wire.Plan) { p.Storage.Mirror.Arrays = nil }, wire.CodePlanMismatch, "mirror"},
 		{func(p *wire.Plan) { p.Storage.Mirror.Arrays[0].Partition = 4 }, wire.CodeImageError, "no partition 4"},
 		{func(p *wire.Plan) { p.Storage.Mirror.Arrays[0].Name = "root" }, wire.CodePlanMismatch, "twice"},

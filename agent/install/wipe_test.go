@@ -26,7 +26,7 @@ func TestAnInstallThatStopsWhileSearchingHasWipedOldPartitions(t *testing.T) {
 	defer cancel()
 	err := installTo(ctx, grantFor(src.man, size, old), src, d, func(o *Options) {
 		o.Report = func(p wire.Progress) {
-			if strings.Contains(p.Message, "already on the disk") && d.view[0] == 0 {
+			if strings.Contains(p.Message, "reusable image chunks") && d.view[0] == 0 {
 				cancel()
 			}
 		}

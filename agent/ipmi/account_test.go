@@ -116,14 +116,14 @@ func TestAnObstacleIsNamedAndNothingIsWritten(t *testing.T) {
 			for slot := 3; slot < len(f.users); slot++ {
 				f.users[slot] = admin(fmt.Sprint("user", slot))
 			}
-		}, wire.CodeNoFreeSlot, "no free slot"},
-		{"no name can be read", func(f *fakeBMC) { f.before = refusing(getUserName, 0, Code(0xff)) }, wire.CodeNoFreeSlot, "no free slot"},
-		{"the account may be in a silent slot", func(f *fakeBMC) { f.before = refusing(getUserName, 9, errSilent) }, wire.CodeBMCRefused, "slot 9: it did not answer"},
-		{"IPMI over LAN is off", func(f *fakeBMC) { f.settings[active] = 0x20 }, wire.CodeIPMIOff, "switched off"},
-		{"only for users", func(f *fakeBMC) { f.limit = 2 }, wire.CodeBMCRefused, "does not admit operators"},
-		{"it has moved", func(f *fakeBMC) { f.addresses[1] = "10.0.9.22" }, wire.CodeOtherAddress, "no longer has the address"},
+		}, wire.CodeNoFreeSlot, "no free user slot"},
+		{"no name can be read", func(f *fakeBMC) { f.before = refusing(getUserName, 0, Code(0xff)) }, wire.CodeNoFreeSlot, "no free user slot"},
+		{"the account may be in a silent slot", func(f *fakeBMC) { f.before = refusing(getUserName, 9, errSilent) }, wire.CodeBMCRefused, "slot 9: no response"},
+		{"IPMI over LAN is off", func(f *fakeBMC) { f.settings[active] = 0x20 }, wire.CodeIPMIOff, "is disabled"},
+		{"only for users", func(f *fakeBMC) { f.limit = 2 }, wire.CodeBMCRefused, "does not allow the Operator"},
+		{"it has moved", func(f *fakeBMC) { f.addresses[1] = "10.0.9.22" }, wire.CodeOtherAddress, "address changed"},
 		{"always busy", func(f *fakeBMC) { f.before = refusing(getChannelInfo, 0, codeBusy) }, wire.CodeBMCRefused, "busy"},
-		{"locked down", func(f *fakeBMC) { f.before = refusing(setUserName, 0, codeNotPermitted) }, wire.CodeBMCRefused, "does not let the machine's own system"},
+		{"locked down", func(f *fakeBMC) { f.before = refusing(setUserName, 0, codeNotPermitted) }, wire.CodeBMCRefused, "not allowed from the host OS"},
 	} {
 		f := newFake()
 		c.prepare(f)
@@ -172,7 +172,7 @@ func TestWhatABMCDoesNotTakeIsTold(t *testing.T) {
 
 	f = newFake()
 	f.keepsNoAccess = true
-	if got := f.create(t, order); !strings.Contains(got.Message, "does not show it as an enabled operator") {
+	if got := f.create(t, order); !strings.Contains(got.Message, "does not show the user as enabled") {
 		t.Errorf("with a forgotten privilege: %+v", got)
 	}
 }

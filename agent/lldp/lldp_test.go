@@ -49,7 +49,7 @@ func onBench(t *testing.T, driver string, test func(*bench)) {
 	synctest.Test(t, func(t *testing.T) {
 		b := &bench{t: t, card: wire.NIC{Name: "eth0", MAC: "02:00:00:00:00:01", Driver: driver, Link: true}, flags: map[string]bool{}}
 		b.Listener = &Listener{cards: b, ports: map[string]*port{}, close: func() {}}
-		b.after(0, "nothing is announced yet")
+		b.after(0, "no LLDP frames received yet")
 		test(b)
 	})
 }
@@ -74,15 +74,15 @@ func (b *bench) announce(port string, more ...string) {
 func TestANeighbourLastsForItsTimeToLive(t *testing.T) {
 	onBench(t, "igb", func(b *bench) {
 		b.hear("eth1", frame(chassis, ethernet17, twoMinutes))
-		b.after(givenUp, "is LLDP switched on")
+		b.after(givenUp, "check that LLDP is enabled")
 		b.announce("1", twoMinutes)
 		b.after(119*time.Second, "port 1")
 		b.announce("1", twoMinutes)
 		b.after(119*time.Second, "port 1")
-		b.after(time.Second, "announces nothing")
+		b.after(time.Second, "no LLDP frames received;")
 		b.announce("1", twoMinutes)
 		b.announce("1", field(3, "\x00\x00"))
-		b.after(0, "announces nothing")
+		b.after(0, "no LLDP frames received;")
 	})
 }
 
@@ -96,14 +96,14 @@ func TestAMovedCableLosesItsOldPort(t *testing.T) {
 		b.changes, b.card.Link = b.changes+1, false
 		b.after(5*time.Second, "")
 		b.changes, b.card.Link = b.changes+1, true
-		b.after(5*time.Second, "nothing is announced yet")
+		b.after(5*time.Second, "no LLDP frames received yet")
 	})
 }
 
 func TestOfSeveralSendersOnlyOneSwitchIsBelieved(t *testing.T) {
 	onBench(t, "igb", func(b *bench) {
 		b.hear("eth0", frame(field(1, "\x04\x02\x00\x00\x00\x00\x01"), ethernet17, twoMinutes))
-		b.after(0, "nothing is announced yet")
+		b.after(0, "no LLDP frames received yet")
 		b.announce("host", twoMinutes)
 		b.after(0, "port host")
 		b.announce("1", twoMinutes, bridging)
@@ -111,7 +111,7 @@ func TestOfSeveralSendersOnlyOneSwitchIsBelieved(t *testing.T) {
 		for i := range 1000 {
 			b.announce(strconv.Itoa(i), twoMinutes, bridging)
 		}
-		b.after(0, "several devices")
+		b.after(0, "multiple LLDP neighbors")
 		if kept := len(b.ports["eth0"].heard); kept > maxSenders {
 			t.Errorf("%d senders are kept", kept)
 		}
@@ -121,7 +121,7 @@ func TestOfSeveralSendersOnlyOneSwitchIsBelieved(t *testing.T) {
 func TestACardThatCannotListenSaysSo(t *testing.T) {
 	onBench(t, "igb", func(b *bench) {
 		b.deaf = syscall.EPERM
-		b.after(0, "cannot listen on this card (operation not permitted)")
+		b.after(0, "cannot listen for LLDP on this NIC (operation not permitted)")
 	})
 }
 
@@ -129,9 +129,9 @@ func TestASilentE810NamesItsCauseAndIsNotChanged(t *testing.T) {
 	onBench(t, "ice", func(b *bench) {
 		b.after(interval, "ice.pkg")
 		b.flags[iceAgentOn] = true
-		b.after(0, "switch its LLDP agent off")
+		b.after(0, "disable the NIC's LLDP agent")
 		b.flags[iceAgentOn] = false
-		b.after(interval, "is LLDP switched on")
+		b.after(interval, "check that LLDP is enabled")
 		b.Close()
 		if b.sets != 0 {
 			t.Error("its settings were changed")
@@ -147,8 +147,8 @@ func TestTheAgentOfASilentX710IsStoppedForTheTimeBeing(t *testing.T) {
 			t.Error("the card was reset in the middle of a task")
 		}
 		b.busy = false
-		b.after(0, "nothing is announced yet")
-		b.after(interval, "nothing is announced yet")
+		b.after(0, "no LLDP frames received yet")
+		b.after(interval, "no LLDP frames received yet")
 		if !b.flags[i40eAgentOff] {
 			t.Error("it still runs")
 		}
@@ -159,8 +159,8 @@ func TestTheAgentOfASilentX710IsStoppedForTheTimeBeing(t *testing.T) {
 	})
 	onBench(t, "i40e", func(b *bench) {
 		b.flags[i40eAgentOff], b.refusal = false, syscall.EOPNOTSUPP
-		b.after(interval, "refuses to stop")
-		b.after(interval, "refuses to stop")
+		b.after(interval, "turning this off failed")
+		b.after(interval, "turning this off failed")
 		if b.sets != 1 {
 			t.Errorf("it was asked %d times", b.sets)
 		}

@@ -38,7 +38,7 @@ func TestOnlyTheDriversThatTheBootImageNamesAreLoaded(t *testing.T) {
 		{"ext4", packed.Bytes(), nil, []string{"loop", "jbd2", "ext4!"}, "<nil>"},
 		{"ext4", packed.Bytes(), syscall.EEXIST, []string{"loop", "jbd2", "ext4!"}, "<nil>"},
 		{"ext4", packed.Bytes(), syscall.EKEYREJECTED, []string{"loop"}, "load driver loop: key was rejected"},
-		{"ext4", append(slices.Clone(packed.Bytes()), 0), nil, nil, "not those that the boot image names"},
+		{"ext4", append(slices.Clone(packed.Bytes()), 0), nil, nil, "do not match the checksum"},
 		{"xfs", nil, nil, nil, "no drivers for xfs"},
 	} {
 		var loaded []string

@@ -283,7 +283,7 @@ func TestTheLastSearchRefusesWhatWasMissed(t *testing.T) {
 		taken := recording.Take(t.Context(), m)
 		taken.Answers.Files["sys/new"] = recording.Data(hidden)
 		file, err := taken.Anonymous(m.Private)
-		if file != nil || err == nil || !strings.Contains(err.Error(), "could not be removed") {
+		if file != nil || err == nil || !strings.Contains(err.Error(), "failed to redact") {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
@@ -318,12 +318,12 @@ func TestACommandThatWasNotRecordedIsRefused(t *testing.T) {
 func TestParseSaysWhatIsWrong(t *testing.T) {
 	t.Parallel()
 	for file, want := range map[string]string{
-		`{"lpmos_recording":1`:  "not a whole one",
-		`{"disks":[]}`:          "not a recording",
-		`{"lpmos_recording":2}`: "use a newer",
-		`{"lpmos_recording":1,"answers":{"files":{"a":"%{100}"}}}`:                                      "damaged",
+		`{"lpmos_recording":1`:  "truncated",
+		`{"disks":[]}`:          "not a hardware recording",
+		`{"lpmos_recording":2}`: "upgrade LPMOS",
+		`{"lpmos_recording":1,"answers":{"files":{"a":"%{100}"}}}`:                                      "corrupt",
 		`{"lpmos_recording":1,"answers":{"directories":{"a":[""` + strings.Repeat(`,""`, 4096) + `]}}}`: "more than",
-		strings.Repeat(" ", recording.MaxBytes+1):                                                       "larger",
+		strings.Repeat(" ", recording.MaxBytes+1):                                                       "exceeds the limit",
 	} {
 		if _, err := recording.Parse([]byte(file)); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%.60q: %v", file, err)

@@ -58,7 +58,7 @@ func TestFaultsOfMemoryAreFound(t *testing.T) {
 	expect(t, "a bit stuck at 1", try(func(b [][]byte) { b[0][0] |= 1 }), wire.GradeBad, "wrong words: 1")
 	expect(t, "one page at two addresses", try(func(b [][]byte) { copy(b[0][:4096], b[1]) }), wire.GradeBad, "did not keep")
 	expect(t, "corrected", try(func([][]byte) { write(t, root, counter, "7") }), wire.GradeBad, "2 corrected errors")
-	expect(t, "none free", tryMemory(t.Context(), root, 0, nil), wire.GradeUnknown, "too little")
+	expect(t, "none free", tryMemory(t.Context(), root, 0, nil), wire.GradeUnknown, "not enough free memory")
 
 	ctx, stop := context.WithCancel(t.Context())
 	defer stop()
@@ -129,7 +129,7 @@ func TestFaultsOfDisksAreFound(t *testing.T) {
 			return nil
 		})
 		gone := func(string) (openDisk, error) { return nil, os.ErrNotExist }
-		expect(t, "damaged", try(time.Minute, damaged.open), wire.GradeBad, "at byte 16777216 (input/output error)")
+		expect(t, "corrupt", try(time.Minute, damaged.open), wire.GradeBad, "at byte 16777216 (input/output error)")
 		expect(t, "hanging", try(time.Minute, hanging.open), wire.GradeBad, "not answered a read for 60 s")
 		expect(t, "spinning up", try(time.Second, hanging.open), wire.GradeUnknown, endedEarly)
 		expect(t, "gone", try(time.Minute, gone), wire.GradeUnknown, "could not be tested")

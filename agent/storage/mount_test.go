@@ -122,7 +122,7 @@ func TestAKeptSetIsNeverWrittenTo(t *testing.T) {
 		if got := m.failure(n); got != c.want || m.read(dataPart) != before {
 			t.Errorf("after %q the failure is %q, or the partition was changed:\n%s", c.mkfs, got, said)
 		}
-		if c.want == "" && !strings.Contains(m.run("status"), "hides files") {
+		if c.want == "" && !strings.Contains(m.run("status"), "hides the image's files") {
 			t.Error("nobody is told of the hidden file")
 		}
 	}

@@ -74,7 +74,7 @@ func TestAReplacementBootsOnlyOnceItIsComplete(t *testing.T) {
 
 	m.write("interrupt-md126", "")
 	m.fails("root: in sync", "replace", "NEW 1")
-	if m.hasBootCode() || !strings.Contains(m.run("status"), "is not complete") {
+	if m.hasBootCode() || !strings.Contains(m.run("status"), "is incomplete") {
 		t.Fatal("an unfinished disk has boot code, or passes for finished")
 	}
 	m.run("replace", m.path("dev/new"))
@@ -177,8 +177,8 @@ func TestARefusedReplacementChangesNothing(t *testing.T) {
 		args  string
 		setUp func(m *machine)
 	}{
-		{"no whole disk", "sda1", func(*machine) {}},
-		{"several disks", "OLD", func(m *machine) { m.disk("new", "OLD", 14*mib) }},
+		{"not a whole disk", "sda1", func(*machine) {}},
+		{"multiple disks", "OLD", func(m *machine) { m.disk("new", "OLD", 14*mib) }},
 		{"needs 14680064", "new", func(m *machine) { m.disk("new", "NEW 1", 14*mib-512) }},
 		{"sectors of 4096", "new", func(m *machine) { m.write("sys/block/new/queue/logical_block_size", "4096\n") }},
 		{"not blank (gpt on new); to erase it, add: --erase 'NEW 1'", "new", used},
@@ -188,17 +188,17 @@ func TestARefusedReplacementChangesNothing(t *testing.T) {
 		{"swap", "new", func(m *machine) { m.write("proc/swaps", "/dev/new partition\n") }},
 		{"in use by", "new", func(m *machine) { m.write("sys/block/new/holders/dm-0", "") }},
 		{"several arrays lack a disk (root srv)", "new", (*machine).degradeData},
-		{"planned no array", "new --array other", func(*machine) {}},
+		{"not managed by LPMOS", "new --array other", func(*machine) {}},
 		{"no array lacks a disk", "new", func(m *machine) {
 			m.array("md127", "root", "sdb1 0 in_sync")
 			m.array("md126", "esp", "sdb15 0 in_sync")
 		}},
-		{"none to copy from", "sda --erase OLD", func(m *machine) { m.array("md126", "esp", "sda15 none faulty", "sdb15 0 in_sync") }},
+		{"no source disk", "sda --erase OLD", func(m *machine) { m.array("md126", "esp", "sda15 none faulty", "sdb15 0 in_sync") }},
 		{"the array var does not run on the disk that has the root", "new", func(m *machine) {
 			m.write(configPath, m.read(configPath)+"array var\n")
 			m.array("md124", "var", "sdb3 0 in_sync")
 		}},
-		{"made its mirror itself", "new", func(m *machine) {
+		{"created by the OS", "new", func(m *machine) {
 			m.write(configPath, strings.Replace(m.read(configPath), "\nmirror agent", "\nmirror system", 1))
 		}},
 	} {

@@ -60,7 +60,7 @@ func TestAServerInUseIsShownAsTheBootImageWouldFindIt(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Log(out.String())
-	for _, want := range []string{"serial S45PNC0T612873", "104 % of its endurance used", "health BAD: ", "eno2        b4:96:91:d3:a7:c5",
+	for _, want := range []string{"serial S45PNC0T612873", "104% of rated endurance used", "health BAD: ", "eno2        b4:96:91:d3:a7:c5",
 		"0000:00:17.0 ahci}", "0000:3b:00.1 out_of_tree}]", name} {
 		if !strings.Contains(out.String(), want) {
 			t.Errorf("%q is not printed", want)
@@ -93,7 +93,7 @@ func TestWhatIsMissingIsSaidAndNoFileIsOverwritten(t *testing.T) {
 	if err == nil || CheckFile(m.Path("dev/sda")) == nil || CheckFile(m.Path("dev/new")) != nil || text(m, "dev/sda") != "data" {
 		t.Errorf("a file that exists was taken: %v", err)
 	}
-	if !strings.HasPrefix(out.String(), "NOT ROOT") || !strings.Contains(out.String(), "no room for the planner") {
+	if !strings.HasPrefix(out.String(), "NOT ROOT") || !strings.Contains(out.String(), "does not include the planner") {
 		t.Errorf("it prints %s", out.String())
 	}
 }

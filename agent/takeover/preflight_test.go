@@ -35,9 +35,9 @@ func TestDriversAreCheckedAgainstTheBootImage(t *testing.T) {
 		refusal string
 	}{
 		"the kernel's driver has another name": {func(wire.BootDrivers) {}, ""},
-		"no driver for the uplink":             {func(d wire.BootDrivers) { delete(d, "r8169") }, "no network on NIC eno1"},
+		"no driver for the uplink":             {func(d wire.BootDrivers) { delete(d, "r8169") }, "no connectivity on NIC eno1"},
 		"no driver for a SATA controller":      {func(d wire.BootDrivers) { delete(d, "ahci") }, "--module ahci"},
-		"no driver for an NVMe drive":          {func(d wire.BootDrivers) { delete(d, "nvme") }, "would not find disk nvme0n1"},
+		"no driver for an NVMe drive":          {func(d wire.BootDrivers) { delete(d, "nvme") }, "would not detect disk nvme0n1"},
 		"a driver that is built in":            {func(d wire.BootDrivers) { d["ahci"] = nil }, ""},
 		"a device newer than its driver":       {func(d wire.BootDrivers) { d["ahci"] = []string{"pci:v00001022*"} }, "ahci does not support this device"},
 	} {
@@ -68,7 +68,7 @@ func TestAConfiguredNICNeedsADriverEvenIfItIsNotTheUplink(t *testing.T) {
 	answer.Inventory.Uplink = &wire.Uplink{Cards: []string{"02:00:00:00:00:02"}}
 	answer.Inventory.Host = &wire.Host{Network: &wire.HostNetwork{Links: []wire.HostLink{{Cards: []string{uplinkMAC}}}}}
 	err := checkDrivers(&answer, host.Devices(answer.Inventory), wire.BootDrivers{"ahci": nil, "nvme": nil, "iwlwifi": nil})
-	if err == nil || !strings.Contains(err.Error(), "would not find NIC eno1") {
+	if err == nil || !strings.Contains(err.Error(), "would not detect NIC eno1") {
 		t.Errorf("got %v, want a refusal that names eno1", err)
 	}
 }

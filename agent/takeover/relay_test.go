@@ -108,8 +108,8 @@ func TestARelayIsOfferedOnlyWhereItWorks(t *testing.T) {
 	for session, want := range map[string]string{
 		"203.0.113.5 50000 192.0.2.7 22":   works,
 		"10.3.1.1 50000 10.3.0.9 22":       works,
-		"10.3.1.1 50000 10.3.0.8 22":       "the address that DHCP assigns",
-		"2001:db8::5 50000 2001:db8::7 22": "needs IPv4",
+		"10.3.1.1 50000 10.3.0.8 22":       "the DHCP-assigned address",
+		"2001:db8::5 50000 2001:db8::7 22": "requires IPv4",
 		"127.0.0.1 50000 127.0.0.1 22":     "from the host itself",
 		"10.9.0.1 50000 10.9.0.2 22":       "through wg0",
 		"":                                 "SSH_CONNECTION",

@@ -55,7 +55,7 @@ func TestBadArchivesAreRefused(t *testing.T) {
 	good := exported(t, append(Names(), NamesARM64()...))
 	with := func(old, other string) []byte { return bytes.ReplaceAll(good, []byte(old), []byte(other)) }
 	for want, data := range map[string][]byte{
-		"only a part":                 good[:len(good)/2],
+		"the file is incomplete":      good[:len(good)/2],
 		"rescue does not match":       with("this is rescue", "that is rescue"),
 		"missing undionly.kpxe":       with("undionly", "../../up"),
 		"no valid VERSION.json":       with(`"v1.2.3"`, "12345678"),

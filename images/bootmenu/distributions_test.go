@@ -134,7 +134,7 @@ func TestSUSE(t *testing.T) {
 	t.Parallel()
 	for saved, want := range map[string]string{
 		"extra_cmdline=a":      "root:/boot/kernel root:/boot/initrd | BOOT_IMAGE=/boot/kernel root=UUID=1 a quiet",
-		"saved_entry=Snapshot": "chooses a snapshot",
+		"saved_entry=Snapshot": "selects a btrfs snapshot",
 	} {
 		root := volume("hd0,gpt3", "root", tree{"/@/.snapshots/grub-snapshot.cfg": "menuentry Snapshot { btrfs_subvol=2; linux /k; }"})
 		root.Subvolume = &files{tree{"/boot/grub2/grub.cfg": suseMenu, "/boot/grub2/grubenv": environment("env_block=2+1")}}

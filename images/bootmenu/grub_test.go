@@ -101,9 +101,9 @@ func TestGRUBFindsVolumes(t *testing.T) {
 		"search -u --set=other b":                "a:/k",
 		"set root=(hd0,2)":                       "b:/k",
 		"set root=lvm/vg-root":                   "c:/k",
-		"set root=hd1,gpt2":                      "not a part of the image",
-		"search --file --set=root /k":            "two of its volumes",
-		"search --part-uuid --set=root anything": "whose effect is not known",
+		"set root=hd1,gpt2":                      "not part of the image",
+		"search --file --set=root /k":            "matches two volumes",
+		"search --part-uuid --set=root anything": "unsupported search option",
 	} {
 		if strings.Contains(want, ":") {
 			want += " | BOOT_IMAGE=/k"
@@ -112,43 +112,43 @@ func TestGRUBFindsVolumes(t *testing.T) {
 		expect(t, commands, want, e, err)
 	}
 	e, err := startMenu("pc", withMenu("search -u -s b\n"+inEntry("linux /k")), &Volume{Device: "hd0,gpt2", Unread: true})
-	expect(t, "beside an encrypted volume", "no volume that can be read", e, err)
+	expect(t, "beside an encrypted volume", "not on any readable volume", e, err)
 }
 
 var doubtful = map[string]string{
-	"":                                     "finds no menu entry",
+	"":                                     "has no entries",
 	"unset timeout\n" + threeEntries:       "waits for a key",
 	"timeout=-1\n" + threeEntries:          "waits for a key",
 	"superusers=root\n" + threeEntries:     "password",
 	"save_env next_entry\n" + threeEntries: "only once",
-	"default=2nd\n" + threeEntries:         "version of GRUB",
-	"default=\"one more\"\nmenuentry a { linux /k; }\nmenuentry \"one more\" { linux /k 5; }" + threeEntries: "version of GRUB",
+	"default=2nd\n" + threeEntries:         "GRUB version",
+	"default=\"one more\"\nmenuentry a { linux /k; }\nmenuentry \"one more\" { linux /k 5; }" + threeEntries: "GRUB version",
 	"smbios --set=a\n" + threeEntries:      `"smbios"`,
 	"while true; do true; done":            "loop",
 	"for a in /boot/*; do true; done":      "pattern",
-	"[ /a -nt /b ]":                        "result is not known",
+	"[ /a -nt /b ]":                        "cannot evaluate the test",
 	"if true; then true":                   "line 2",
 	"\n\necho 'a":                          "line 4",
 	"echo a | b":                           "line 2",
 	"fi":                                   "line 2",
-	inEntry("echo"):                        "starts no Linux",
-	inEntry("linux /gone"):                 "/gone, which is not there",
-	inEntry("linux /k\ninitrd /i /gone"):   "/gone, which is not there",
+	inEntry("echo"):                        "does not boot Linux",
+	inEntry("linux /gone"):                 "/gone, which does not exist",
+	inEntry("linux /k\ninitrd /i /gone"):   "/gone, which does not exist",
 	inEntry("initrd /i\nlinux /k"):         "without a kernel",
 	inEntry(`linux /k 'a="b"'`):            "a quote or a backslash",
 	inEntry("linux /k $net_default_mac"):   "$net_default_mac",
 	inEntry("multiboot2 /xen.gz"):          "hypervisor",
-	inEntry("chainloader +1"):              "another loader",
+	inEntry("chainloader +1"):              "another bootloader",
 	inEntry("linux /k\ndevicetree /i"):     `"devicetree"`,
 	holds("cpuid -l"):                      "depends on the machine",
 	holds("true", "loadfont a", "true"):    "depends on the machine",
 	"function f { f; }; f":                 "nested too deeply",
 	"source $prefix/grub.cfg":              "nested too deeply",
-	strings.Repeat("if ", 10_000):          "not understood",
+	strings.Repeat("if ", 10_000):          "unsupported syntax",
 	strings.Repeat("#", maxText):           "larger than 256 KiB",
 	"a=x" + strings.Repeat("\na=$a$a", 64): "too many steps",
 	"l='1 2 3 4 5 6 7 8 9'\n" + strings.Repeat("for a in $l; do ", 12) + "true" + strings.Repeat("; done", 12): "too many steps",
-	strings.Repeat("if loadfont a; then true; fi\n", 9) + threeEntries:                                         "asks too much",
+	strings.Repeat("if loadfont a; then true; fi\n", 9) + threeEntries:                                         "too many hardware-dependent conditions",
 }
 
 func TestWhatIsInDoubtIsRefused(t *testing.T) {

@@ -117,12 +117,12 @@ func TestEveryRecipeFindsAndVerifiesItsNewestBuild(t *testing.T) {
 		if err != nil || build != catalogtest.Newest[e.OS] || !bytes.Equal(kept, diskOf(e.Name)) {
 			t.Errorf("%s: build %q with %.30q: %v", e.Name, build, kept, err)
 		}
-		verified, unverified := "by the key "+s.Key.Fingerprint(), "is the newest"
+		verified, unverified := "valid signature from key "+s.Key.Fingerprint(), "is the latest build"
 		switch e.OS {
 		case "debian":
-			verified, unverified = "SHA-512, against SHA512SUMS, which came over HTTPS", "no signature was checked"
+			verified, unverified = "SHA-512 matches SHA512SUMS, downloaded over HTTPS", "no signature was checked"
 		case "talos":
-			verified, unverified = "only that it came over HTTPS", "no signature and no digest"
+			verified, unverified = "only that the image was downloaded over HTTPS", "no signature or checksum"
 		}
 		if !strings.Contains(proof.Verified, verified) || !strings.Contains(proof.Unverified, unverified) {
 			t.Errorf("%s: %+v, want %q and %q", e.Name, proof, verified, unverified)
@@ -179,40 +179,40 @@ func TestWhatCannotBeVerifiedIsNotKept(t *testing.T) {
 		spoil func(*site)
 		want  string
 	}{
-		"another form":    {"talos", put(talosIndex, "<html>We have moved</html>"), "has changed its form"},
-		"no index":        {"talos", func(s *site) { s.Put(talosIndex, nil) }, "the index could not be fetched .*404"},
-		"no internet":     {"talos", func(s *site) { s.server.Close() }, "the index could not be fetched .*refused"},
+		"another form":    {"talos", put(talosIndex, "<html>We have moved</html>"), "index format changed"},
+		"no index":        {"talos", func(s *site) { s.Put(talosIndex, nil) }, "failed to download the index .*404"},
+		"no internet":     {"talos", func(s *site) { s.server.Close() }, "failed to download the index .*refused"},
 		"index elsewhere": {"talos", redirect(talosIndex), "the index .*redirected .* to another host.*add it to the recipe's redirects"},
 		"image elsewhere": {"talos", redirect(talosDisk), "the image .*redirected .* to another host"},
 		"own host, http":  {"talos", toOwnHost(talosDisk, "assets.factory.talos.dev", httptest.NewServer), "the image .*redirected"},
 		"index by http":   {"flatcar", toOwnHost(flatcarIndex, "flatcar.cdn.cncf.io", httptest.NewServer), "the index .*redirected"},
 		"list elsewhere":  {"debian-13", redirect(debianSums), "the checksum list .*redirected"},
-		"image by http":   {"talos", overHTTP, "plain http"},
-		"list by http":    {"debian-13", overHTTP, "plain http"},
+		"image by http":   {"talos", overHTTP, "plain HTTP"},
+		"list by http":    {"debian-13", overHTTP, "plain HTTP"},
 		"wrong digest":    {"alma-9", replace(almaImage, "disk", "dusk"), "does not have the SHA-256 that CHECKSUM gives"},
-		"changed list":    {"alma-9", replace(almaFolder+"CHECKSUM", "latest", "oldest"), "the signature of CHECKSUM is wrong"},
-		"changed image":   {"flatcar", replace(flatcarDisk, "disk", "dusk"), "the signature of the image is wrong"},
-		"changed inline":  {"fedora-44", replace(fedoraSums, "bytes", "bites"), "CHECKSUM is wrong"},
+		"changed list":    {"alma-9", replace(almaFolder+"CHECKSUM", "latest", "oldest"), "the signature of CHECKSUM is invalid"},
+		"changed image":   {"flatcar", replace(flatcarDisk, "disk", "dusk"), "the signature of the image is invalid"},
+		"changed inline":  {"fedora-44", replace(fedoraSums, "bytes", "bites"), "CHECKSUM is invalid"},
 		"stripped inline": {"fedora-44", replace(fedoraSums, "-----BEGIN PGP SIGNED", ""), "should be signed"},
-		"no signature":    {"alma-9", func(s *site) { s.Put(almaFolder+"CHECKSUM.asc", nil) }, "the signature could not be fetched"},
-		"empty signature": {"flatcar", put(flatcarDisk+".sig", ""), "not an OpenPGP signature"},
-		"no key":          {"alma-9", put(almaKey, "<html>"), "does not hold the key"},
+		"no signature":    {"alma-9", func(s *site) { s.Put(almaFolder+"CHECKSUM.asc", nil) }, "failed to download the signature"},
+		"empty signature": {"flatcar", put(flatcarDisk+".sig", ""), "not a readable OpenPGP signature"},
+		"no key":          {"alma-9", put(almaKey, "<html>"), "does not contain the key"},
 		"foreign key file": {"alma-9", func(s *site) {
 			other := catalogtest.NewKey(0)
 			s.Put(almaKey, other.Public())
 			s.Put(almaFolder+"CHECKSUM.asc", other.Sign(s.File(almaFolder+"CHECKSUM")))
-		}, "does not hold the key"},
+		}, "does not contain the key"},
 		"foreign key beside ours": {"flatcar", func(s *site) {
 			other := catalogtest.NewKey(0)
 			s.Put(flatcarKey, append(s.Key.Public(), other.Public()...))
 			s.Put(flatcarDisk+".sig", other.Sign(s.File(flatcarDisk)))
-		}, "not one that the catalogue trusts.*fingerprints in a catalogue of your own"},
+		}, "this catalog entry does not trust.*fingerprints in a custom catalog"},
 		"revoked key": {"alma-9", func(s *site) {
 			if err := s.Key.RevokeKey(packet.KeyCompromised, "", s.Key.Config); err != nil {
 				s.t.Fatal(err)
 			}
 			s.Put(almaKey, s.Key.Public())
-		}, "has been revoked"},
+		}, "revoked key"},
 		"expired subkey": {"flatcar", func(s *site) {
 			s.Key.Config.KeyLifetimeSecs = 3600
 			if err := s.Key.AddSigningSubkey(s.Key.Config); err != nil {
@@ -220,17 +220,17 @@ func TestWhatCannotBeVerifiedIsNotKept(t *testing.T) {
 			}
 			s.Put(flatcarKey, s.Key.Public())
 			s.Put(flatcarDisk+".sig", s.Key.Sign(s.File(flatcarDisk)))
-		}, "has expired.*keys in a catalogue of your own"},
+		}, "expired key.*keys field.*in a custom catalog"},
 		"the signed list of another image": {"rocky-9", func(s *site) {
 			other := strings.ReplaceAll(rockySums, "x86_64", "aarch64")
 			for _, suffix := range []string{".CHECKSUM", ".CHECKSUM.asc", ""} {
 				s.Put(strings.TrimSuffix(rockySums, ".CHECKSUM")+suffix, s.File(strings.TrimSuffix(other, ".CHECKSUM")+suffix))
 			}
-		}, "does not give one SHA-256"},
+		}, "does not contain a unique SHA-256"},
 		"a digest outside the signed text": {"fedora-44", func(s *site) {
 			line := regexp.MustCompile(`SHA256 \(.*\n`).Find(s.File(fedoraSums))
 			s.Put(fedoraSums, append(line, s.Key.SignInline([]byte("nothing\n"))...))
-		}, "does not give one SHA-256"},
+		}, "does not contain a unique SHA-256"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -249,7 +249,7 @@ func TestAnExpiredKeyVerifiesNothing(t *testing.T) {
 	s := newSite(t, catalogtest.NewKey(time.Hour))
 	for _, name := range []string{"ubuntu-24.04", "fedora-44", "fedora-coreos"} {
 		kept, _, _, err := s.fetch(name)
-		if kept != nil || !strings.Contains(fmt.Sprint(err), s.Key.Fingerprint()+", which has expired") {
+		if kept != nil || !strings.Contains(fmt.Sprint(err), "expired key "+s.Key.Fingerprint()) {
 			t.Errorf("%s: kept %d bytes with the error %v", name, len(kept), err)
 		}
 	}
@@ -350,7 +350,7 @@ func TestGnuPGAgrees(t *testing.T) {
 	}
 
 	s.Put(flatcarDisk+".sig", gpg(s.File(flatcarDisk), "--detach-sign", "--digest-algo", "SHA1"))
-	if kept, _, _, err := s.fetch("flatcar"); kept != nil || !strings.Contains(fmt.Sprint(err), "SHA-1, which can be forged") {
+	if kept, _, _, err := s.fetch("flatcar"); kept != nil || !strings.Contains(fmt.Sprint(err), "insecure hash algorithm SHA-1") {
 		t.Errorf("a signature with SHA-1: kept %d bytes with the error %v", len(kept), err)
 	}
 }

@@ -47,14 +47,14 @@ func TestVersion3IsJudgedAsVersion4Is(t *testing.T) {
 	}{
 		"good":                       {want: "<nil>"},
 		"by a subkey":                {before: subkey(0), want: "<nil>"},
-		"expired":                    {life: time.Hour, want: "which has expired"},
-		"an expired subkey":          {before: subkey(3600), want: "which has expired"},
-		"a subkey of an expired key": {life: time.Hour, before: subkey(0), want: "which has expired"},
-		"revoked":                    {after: revoke, want: "has been revoked"},
-		"a revoked subkey":           {before: subkey(0), after: revokeSubkey, want: "has been revoked"},
-		"a subkey of a revoked key":  {before: subkey(0), after: revoke, want: "has been revoked"},
+		"expired":                    {life: time.Hour, want: "expired key"},
+		"an expired subkey":          {before: subkey(3600), want: "expired key"},
+		"a subkey of an expired key": {life: time.Hour, before: subkey(0), want: "expired key"},
+		"revoked":                    {after: revoke, want: "revoked key"},
+		"a revoked subkey":           {before: subkey(0), after: revokeSubkey, want: "revoked key"},
+		"a subkey of a revoked key":  {before: subkey(0), after: revoke, want: "revoked key"},
 		"from the future":            {before: tomorrow, want: "not valid yet"},
-		"by a stranger":              {after: stranger, want: "not one that the catalogue trusts"},
+		"by a stranger":              {after: stranger, want: "this catalog entry does not trust"},
 	} {
 		key, text := catalogtest.NewRSAKey(c.life), []byte("a list\n")
 		apply := func(do change) {
@@ -90,10 +90,10 @@ func TestAChangedSignatureOfVersion3IsRefused(t *testing.T) {
 			t.Errorf("its first %d bytes are good", at)
 		}
 	}
-	if err := verifyWith(key, []byte("another list\n"), good); !strings.Contains(fmt.Sprint(err), "is wrong") {
+	if err := verifyWith(key, []byte("another list\n"), good); !strings.Contains(fmt.Sprint(err), "is invalid") {
 		t.Errorf("for another text: %v", err)
 	}
-	if err := verifyWith(key, text, key.SignV3(text, crypto.SHA1)); !strings.Contains(fmt.Sprint(err), "SHA-1, which can be forged") {
+	if err := verifyWith(key, text, key.SignV3(text, crypto.SHA1)); !strings.Contains(fmt.Sprint(err), "insecure hash algorithm SHA-1") {
 		t.Errorf("with SHA-1: %v", err)
 	}
 }

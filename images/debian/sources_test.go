@@ -48,7 +48,7 @@ func TestAMirrorThatIsNoURLIsRefused(t *testing.T) {
 	for _, value := range []string{"mirror.example/debian", "mirror.example:3142", "http://a.example/ sid main"} {
 		t.Setenv(mirrorVariable, value)
 		_, err := Cache{Dir: t.TempDir()}.Lookup(t.Context(), "ipxe")
-		if err == nil || !strings.Contains(err.Error(), "give a URL") {
+		if err == nil || !strings.Contains(err.Error(), "specify a URL") {
 			t.Errorf("%q: %v", value, err)
 		}
 	}

@@ -176,7 +176,7 @@ func TestWhatIsNoISOIsRefused(t *testing.T) {
 	// A truncated download is reported as such for the missing files.
 	b := burn(t, files, nil, "-r")
 	i := open(t, b[:len(b)-8*sectorBytes])
-	if _, err := i.ReadFile("README.txt", 1<<20); err == nil || !strings.Contains(err.Error(), "cut short") {
+	if _, err := i.ReadFile("README.txt", 1<<20); err == nil || !strings.Contains(err.Error(), "truncated") {
 		t.Errorf("of a file that was cut off: %v", err)
 	}
 }

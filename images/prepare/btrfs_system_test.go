@@ -20,7 +20,7 @@ func TestPackagesReachTheSubvolumesOfBtrfs(t *testing.T) {
 for name in boot root var; do btrfs subvolume create top/$name; done
 cp -a "$1/." top/root; mv top/root/boot/* top/boot; umount top
 dd if=volume of="$0" bs=1M seek=1 conv=notrunc`, image, dir, t.TempDir())
-	wantOnlyNoMirror(t, image, "its root is on btrfs")
+	wantOnlyNoMirror(t, image, "the root filesystem is btrfs")
 	root := preparedSystem(t, image, Options{ForMetal: true}).Root
 	wantIn(t, root.Files, "calls", "install kernel kernel-modules")
 	wantExactly(t, root.Top, contents{"var/installed": "root=LABEL=f rootflags=subvol=root\n", "boot/initramfs-6.1.img": "new\n"})

@@ -17,14 +17,14 @@ func TestWhatCannotBePreparedIsRefusedByName(t *testing.T) {
 	for want, change := range map[string]contents{
 		"it is Arch Linux, and only":     {"etc/os-release": "PRETTY_NAME='Arch Linux'\nID=arch\n"},
 		"OSTree":                         {"ostree/deploy/fedora-coreos/": "-"},
-		"neither amd64 nor arm64":        {"bin/sh": "#!/bin/busybox sh, and more"},
+		"not an amd64 or arm64":          {"bin/sh": "#!/bin/busybox sh, and more"},
 		"lacks setfiles":                 {examine.FileContexts("targeted"): "-", "etc/selinux/config": "SELINUX=enforcing\nSELINUXTYPE=targeted\n"},
-		"does not start with GRUB":       {"boot/grub/grub.cfg": ""},
+		"bootloader is not GRUB":         {"boot/grub/grub.cfg": ""},
 		"kernel 6.1 has no raid1 driver": {"lib/modules/6.1/modules.dep": "kernel/drivers/md/raid10.ko:\n"},
 		"no kernel":                      {"boot/vmlinuz-6.1": ""},
-		"none of its partitions":         {"etc/fstab": "LABEL=data /srv ext4 defaults 0 2\n"},
+		"not a partition in the image":   {"etc/fstab": "LABEL=data /srv ext4 defaults 0 2\n"},
 		`(empty) as "swap"`:              {"etc/fstab": "/dev/vda2 none swap sw 0 0\n"},
-		"no Linux system":                {"etc/os-release": ""},
+		"no Linux installation":          {"etc/os-release": ""},
 	} {
 		image := makeImage(t, part{number: 2, mib: 1, code: "ef02"}, rootPart(t, 1, smallDebian.with(change)))
 		_, err := inspect(openDisk(t, image), Options{Mirror: true})
@@ -44,10 +44,10 @@ func TestWhatCannotBePreparedIsRefusedByName(t *testing.T) {
 	name := filepath.Join(t.TempDir(), "disk")
 	must(t, os.WriteFile(name, bytes.Repeat([]byte("packed"), mib), 0o644))
 	_, err := inspect(openDisk(t, name), Options{})
-	wantError(t, err, "unpack it")
+	wantError(t, err, "extract it")
 	tool(t, "sh", "-c", `echo , | sfdisk -q --no-tell-kernel --label dos "$0"`, name)
 	_, err = inspect(openDisk(t, name), Options{})
-	wantError(t, err, "it has an MBR")
+	wantError(t, err, "table is MBR")
 }
 
 func TestOnlyMissingPackagesAreInstalled(t *testing.T) {

@@ -21,7 +21,7 @@ echo linux /vmlinuz root=UUID=1 $GRUB_CMDLINE_LINUX $GRUB_CMDLINE_LINUX_DEFAULT 
 
 	_, err = prepared(t.Context(), t, first, Options{KernelArgs: consoles,
 		Script: script(t, "echo GRUB_CMDLINE_LINUX=mine >/etc/default/grub.d/zzz.cfg")})
-	wantError(t, err, "did not reach its GRUB menu")
+	wantError(t, err, "was not applied to the GRUB menu")
 }
 
 func TestKernelArgsGoIntoRedHatsEntriesAndSettings(t *testing.T) {
@@ -65,7 +65,7 @@ func TestBadKernelArgsAreRefused(t *testing.T) {
 	t.Parallel()
 	for line, want := range map[string]string{
 		" ": "empty", "a=$b": "'$'", "a;b": "';'", `a="b c"`: "unchanged", "é": "unchanged", "root=/dev/sda": "bootloader",
-		"--mirror": "not a kernel argument", strings.Repeat("a ", 600): "limit",
+		"--mirror": "invalid kernel argument", strings.Repeat("a ", 600): "limit",
 	} {
 		_, err := ParseKernelArgs(line)
 		wantError(t, err, want)

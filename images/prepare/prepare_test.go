@@ -216,9 +216,9 @@ func TestVarIsSplitOffWithItsOwnersAndLinks(t *testing.T) {
 
 func TestAFailureSaysWhatTheProgramSaid(t *testing.T) {
 	for want, change := range map[string]contents{
-		"E: no [2J route\nIf its package sources": {"usr/bin/apt-get": fake(`printf 'E: no\033[2J route\n'; exit 100`)},
-		"left mdadm or the raid1 driver out":      {"usr/bin/lsinitramfs": fake("echo usr/sbin/mdadm")},
-		"one disk of a mirror alone":              {"usr/sbin/grub-mkconfig": fake("echo linux root=PARTUUID=1 >$2")},
+		"E: no [2J route\nIf the image's package repositories": {"usr/bin/apt-get": fake(`printf 'E: no\033[2J route\n'; exit 100`)},
+		"did not include mdadm or the raid1 driver":            {"usr/bin/lsinitramfs": fake("echo usr/sbin/mdadm")},
+		"only one disk of a mirror":                            {"usr/sbin/grub-mkconfig": fake("echo linux root=PARTUUID=1 >$2")},
 	} {
 		image := makeImage(t, part{number: 1, mib: 320, code: "8300", dir: runnable(t, fakeDebian.with(change))})
 		_, err := prepared(t.Context(), t, image, Options{Mirror: true})

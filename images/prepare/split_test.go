@@ -91,8 +91,8 @@ func TestASplitThatDoesNotSuitTheImageIsRefused(t *testing.T) {
 	image := imageOf(t, dir)
 	for values, want := range map[string]string{
 		"/var/link/a=40MB":    `"/var/link" is not a directory`,
-		"/opt/big=40MB":       "is not a directory",
-		"/opt=32MB":           "larger size",
+		"/opt/big=40MB":       "not a directory",
+		"/opt=32MB":           "larger --split size",
 		"/home=40MB":          "already mounts",
 		"/a/b=40MB /a-b=40MB": "same array name",
 		"/a=40GB /b=40GB":     "at most 68.7 GB",

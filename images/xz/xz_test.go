@@ -193,8 +193,8 @@ func flipBits(t *testing.T, exhaustive bool) {
 func TestSaysWhatIsNotSupported(t *testing.T) {
 	t.Parallel()
 	for want, args := range map[string][]string{
-		"the xz filter for PowerPC":                                {"--powerpc", "--lzma2=preset=0"},
-		"dictionary of 96 MiB is over the limit of 64 MiB; repack": {"--lzma2=preset=0,dict=96MiB"},
+		"the xz filter for PowerPC":                                         {"--powerpc", "--lzma2=preset=0"},
+		"dictionary size of 96 MiB exceeds the limit of 64 MiB; recompress": {"--lzma2=preset=0,dict=96MiB"},
 	} {
 		_, err := NewReader(bytes.NewReader(pack(t, []byte("x"), args...)), testDictionary)
 		if !errors.Is(err, ErrUnsupported) || !strings.Contains(err.Error(), want) {

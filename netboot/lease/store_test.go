@@ -192,10 +192,10 @@ func TestParseRange(t *testing.T) {
 	for in, want := range map[string]string{
 		"10.77.0.100-10.77.0.199":         "",
 		"10.77.0.100 - 10.77.0.199":       "",
-		"10.77.0.100":                     "want FIRST-LAST",
-		"10.77.0.199-10.77.0.100":         "ends before it begins",
+		"10.77.0.100":                     "use FIRST-LAST",
+		"10.77.0.199-10.77.0.100":         "lower than the first",
 		"10.77.0.1-x":                     "is not an IPv4 address",
-		"1.0.0.1-1.0.0.2,1.0.0.4-1.0.0.5": "a network has one range",
+		"1.0.0.1-1.0.0.2,1.0.0.4-1.0.0.5": "only one DHCP range",
 		"fe80::1-fe80::2":                 "only IPv4",
 	} {
 		r, err := ParseRange(in)

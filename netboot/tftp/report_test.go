@@ -10,18 +10,18 @@ func TestTransferIsTold(t *testing.T) {
 		change func(*Report)
 		want   string
 	}{
-		{func(x *Report) { x.End, x.Bytes = Sent, x.Size }, "fetched snponly.efi over TFTP (200000 bytes)"},
-		{func(x *Report) { x.End = Silent }, "stopped fetching snponly.efi over TFTP at block 1: a 1468-byte block does not get through"},
-		{func(x *Report) { x.End, x.Block = Silent, 512 }, "stopped fetching snponly.efi over TFTP after 0 of 200000 bytes: it stopped responding"},
-		{func(x *Report) { x.End, x.Size = Silent, 900 }, "stopped fetching snponly.efi over TFTP after 0 of 900 bytes: it stopped responding"},
-		{func(x *Report) { x.End, x.Answered = Silent, false }, "stopped fetching snponly.efi over TFTP after 0 of 200000 bytes: it never answered"},
-		{func(x *Report) { x.End, x.Blocks, x.Bytes = Silent, 4, 5872 }, "stopped fetching snponly.efi over TFTP after 5872 of 200000 bytes: it stopped responding"},
-		{func(x *Report) { x.End, x.Code, x.Message = HungUp, 3, "disk full" }, `stopped fetching snponly.efi over TFTP after 0 of 200000 bytes: it aborted with error 3, "disk full"`},
-		{func(x *Report) { x.End, x.Code, x.Tries = HungUp, 0, 3 }, "stopped fetching snponly.efi over TFTP at block 1: a 1468-byte block does not get through"},
-		{func(x *Report) { x.End, x.Blocks, x.Bytes, x.Tries = Refused, 1, 1468, 5 }, "stopped fetching snponly.efi over TFTP after 1468 of 200000 bytes: it had closed its port"},
-		{func(x *Report) { x.End = Refused }, "stopped fetching snponly.efi over TFTP after 0 of 200000 bytes: it had closed its port"},
-		{func(x *Report) { x.End = Stopped }, "stopped fetching snponly.efi over TFTP after 0 of 200000 bytes: this node stopped it"},
-		{func(x *Report) { x.End = Failed }, "stopped fetching snponly.efi over TFTP after 0 of 200000 bytes: this node failed"},
+		{func(x *Report) { x.End, x.Bytes = Sent, x.Size }, "downloaded snponly.efi over TFTP (200000 bytes)"},
+		{func(x *Report) { x.End = Silent }, "stopped downloading snponly.efi over TFTP at block 1: 1468-byte blocks are not reaching the client"},
+		{func(x *Report) { x.End, x.Block = Silent, 512 }, "stopped downloading snponly.efi over TFTP after 0 of 200000 bytes: the client stopped responding"},
+		{func(x *Report) { x.End, x.Size = Silent, 900 }, "stopped downloading snponly.efi over TFTP after 0 of 900 bytes: the client stopped responding"},
+		{func(x *Report) { x.End, x.Answered = Silent, false }, "stopped downloading snponly.efi over TFTP after 0 of 200000 bytes: the client never responded"},
+		{func(x *Report) { x.End, x.Blocks, x.Bytes = Silent, 4, 5872 }, "stopped downloading snponly.efi over TFTP after 5872 of 200000 bytes: the client stopped responding"},
+		{func(x *Report) { x.End, x.Code, x.Message = HungUp, 3, "disk full" }, `stopped downloading snponly.efi over TFTP after 0 of 200000 bytes: the client aborted with error 3, "disk full"`},
+		{func(x *Report) { x.End, x.Code, x.Tries = HungUp, 0, 3 }, "stopped downloading snponly.efi over TFTP at block 1: 1468-byte blocks are not reaching the client"},
+		{func(x *Report) { x.End, x.Blocks, x.Bytes, x.Tries = Refused, 1, 1468, 5 }, "stopped downloading snponly.efi over TFTP after 1468 of 200000 bytes: the client closed its port"},
+		{func(x *Report) { x.End = Refused }, "stopped downloading snponly.efi over TFTP after 0 of 200000 bytes: the client closed its port"},
+		{func(x *Report) { x.End = Stopped }, "stopped downloading snponly.efi over TFTP after 0 of 200000 bytes: this node stopped the transfer"},
+		{func(x *Report) { x.End = Failed }, "stopped downloading snponly.efi over TFTP after 0 of 200000 bytes: an error occurred on this node"},
 	} {
 		x := long
 		c.change(&x)

@@ -276,7 +276,7 @@ func TestBlockThatDoesNotPass(t *testing.T) {
 		t.Errorf("it is offered %q again", got)
 	}
 	seen := r.transfers()
-	if len(seen) != 1 || seen[0].String() != "stopped fetching snponly.efi over TFTP at block 1: a 1468-byte block does not get through" {
+	if len(seen) != 1 || seen[0].String() != "stopped downloading snponly.efi over TFTP at block 1: 1468-byte blocks are not reaching the client" {
 		t.Fatalf("it is told as %+v", seen)
 	}
 	how := seen[0]

@@ -74,20 +74,20 @@ func TestWhatIsNotTextIsRefusedByName(t *testing.T) {
 		data []byte
 		want string
 	}{
-		{[]byte("# one\r\nlang: f\xfcr\r\n"), "f:2:8: the byte 0xFC is not UTF-8; the file may be in an older encoding such as Windows-1252: save it as UTF-8"},
+		{[]byte("# one\r\nlang: f\xfcr\r\n"), "f:2:8: byte 0xFC is not valid UTF-8 (the file may use a legacy encoding such as Windows-1252); save the file as UTF-8"},
 		{packed(t, plain), "f is compressed with gzip, not plain text"},
 		{[]byte(strings.ToValidUTF8(string(packed(t, plain)), "\uFFFD")), "f is compressed with gzip and corrupted by a text conversion, not plain text"},
 		{[]byte("PK\x03\x04…"), "f is a ZIP archive or an office document, not plain text"},
-		{[]byte("a\nb\x00c"), "f:2:2: not text: there is a zero byte"},
-		{append(in16("\uFEFFone\n", binary.LittleEndian), "two\n\n"...), "f:2:3: the file begins in UTF-16 but changes encoding; save it as UTF-8"},
-		{bytes.Repeat([]byte("a"), Limit+1), "f is larger than 4 MiB, too long for a text file"},
+		{[]byte("a\nb\x00c"), "f:2:2: not a text file (contains a NUL byte)"},
+		{append(in16("\uFEFFone\n", binary.LittleEndian), "two\n\n"...), "f:2:3: the file mixes UTF-16 with another encoding; save it as UTF-8"},
+		{bytes.Repeat([]byte("a"), Limit+1), "f exceeds the limit of 4 MiB for text files"},
 	} {
 		if got, err := Decode("f", c.data); err == nil || err.Error() != c.want || got != "" {
 			t.Errorf("%.40q: %q, %v, want %q", c.data, got, err, c.want)
 		}
 	}
 	bomb := packed(t, strings.Repeat("a", 2*Limit))
-	if _, err := DecodePacked("f", bomb); err == nil || !strings.Contains(err.Error(), "too long") {
+	if _, err := DecodePacked("f", bomb); err == nil || !strings.Contains(err.Error(), "exceeds the limit") {
 		t.Errorf("what unpacks to 8 MiB: %v", err)
 	}
 	if _, err := DecodePacked("f", bomb[:100]); err == nil || !strings.Contains(err.Error(), "truncated") {

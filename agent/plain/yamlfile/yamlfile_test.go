@@ -46,10 +46,10 @@ func TestAFaultNamesItsLikelyCauseAndNoValue(t *testing.T) {
 	t.Parallel()
 	for text, want := range map[string]string{
 		"a:\n\t- b\n":                "12:1: this line is indented with a tab",
-		"a: b\n=======\nc: d\n":      "12:1: this is the mark of a merge conflict",
-		"a: b\npassword: *hunter2\n": "12:11: no anchor has this name",
-		"password: !a{hunter2\n":     "11:13: this is not valid YAML; put a text that begins with !",
-		"a: b\nc: \"hunter2\nd: e\n": "14:1: this is not valid YAML: found unexpected end of stream while scanning a quoted scalar that begins in line 12",
+		"a: b\n=======\nc: d\n":      "12:1: found a merge conflict marker",
+		"a: b\npassword: *hunter2\n": "12:11: unknown YAML anchor",
+		"password: !a{hunter2\n":     "11:13: invalid YAML; quote values that start with !",
+		"a: b\nc: \"hunter2\nd: e\n": "14:1: invalid YAML: found unexpected end of stream while scanning a quoted scalar that starts on line 12",
 	} {
 		_, fault := ParseLeniently(text, 11)
 		if fault == nil {

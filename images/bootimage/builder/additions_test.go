@@ -180,20 +180,20 @@ func TestAdditionsThatCannotBeUsed(t *testing.T) {
 	writeAdditions(t)
 	linux := []string{"linux.deb"}
 	for want, more := range map[string]Additions{
-		`kernel "-o": give the name of a package`:         {Kernels: []string{"-o"}},
-		`absent.deb: no such file`:                        {Kernels: []string{"absent.deb"}},
-		`package blobs holds no kernel`:                   {Kernels: []string{"blobs.deb"}},
-		`without its modules`:                             {Kernels: []string{"linux-bare.deb"}},
-		`it is for riscv64`:                               {Kernels: []string{"linux-riscv.deb"}},
-		`one kernel for each architecture`:                {Kernels: []string{"linux.deb", "linux.deb"}},
-		`module "nvmee": there is none of that name`:      {Kernels: linux, Modules: []string{"nvmee"}},
-		`module "text.ko": not a kernel module`:           {Kernels: linux, Modules: []string{"text.ko"}},
-		`built for kernel 6.1.0; build it for 7.0`:        {Kernels: linux, Modules: []string{"stale.ko"}},
-		`none called absent (which needy needs)`:          {Kernels: linux, Modules: []string{"needy.ko"}},
-		`firmware "blobs.deb": no driver`:                 {Kernels: linux, Firmware: []string{"blobs.deb"}},
-		`package linux has no files in /lib/firmware`:     {Kernels: linux, Firmware: []string{"linux.deb"}},
-		`firmware "own/raid/a.fw": a driver finds a file`: {Kernels: linux, Firmware: []string{"own/raid/a.fw"}},
-		`./absent: no such file`:                          {Kernels: linux, Firmware: []string{"./absent"}},
+		`kernel "-o": specify a package name`:                         {Kernels: []string{"-o"}},
+		`absent.deb: no such file`:                                    {Kernels: []string{"absent.deb"}},
+		`package blobs holds no kernel`:                               {Kernels: []string{"blobs.deb"}},
+		`without its modules`:                                         {Kernels: []string{"linux-bare.deb"}},
+		`unsupported architecture riscv64`:                            {Kernels: []string{"linux-riscv.deb"}},
+		`one kernel per architecture`:                                 {Kernels: []string{"linux.deb", "linux.deb"}},
+		`module "nvmee": module not found`:                            {Kernels: linux, Modules: []string{"nvmee"}},
+		`module "text.ko": not a kernel module`:                       {Kernels: linux, Modules: []string{"text.ko"}},
+		`built for kernel 6.1.0; rebuild it for 7.0`:                  {Kernels: linux, Modules: []string{"stale.ko"}},
+		`none called absent (which needy needs)`:                      {Kernels: linux, Modules: []string{"needy.ko"}},
+		`firmware "blobs.deb": no driver`:                             {Kernels: linux, Firmware: []string{"blobs.deb"}},
+		`package linux has no files in /lib/firmware`:                 {Kernels: linux, Firmware: []string{"linux.deb"}},
+		`firmware "own/raid/a.fw": drivers load firmware by its path`: {Kernels: linux, Firmware: []string{"own/raid/a.fw"}},
+		`./absent: no such file`:                                      {Kernels: linux, Firmware: []string{"./absent"}},
 	} {
 		if _, _, err := choose(t, more); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%+v: %v, want %q", more, err, want)

@@ -40,7 +40,7 @@ func TestAnOldGoIsPassedOver(t *testing.T) {
 	if got, err := findGo(t.Context(), tools, "go1.26.6"); got != tools[1] {
 		t.Errorf("got %q: %v", got, err)
 	}
-	for n, want := range []string{"no Go was found", tools[0] + " is go1.9.7"} {
+	for n, want := range []string{"Go was not found", tools[0] + " is go1.9.7"} {
 		if _, err := findGo(t.Context(), tools[:n], "go1.26.6"); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want %q", err, want)
 		}
