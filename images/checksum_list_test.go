@@ -29,7 +29,7 @@ func TestChecksumListsOfPublishers(t *testing.T) {
 		{"Windows' line ends, upper case and mark", "\ufeff" + strings.ToUpper(a256("1")) + " *./a.img\r\n" + a256("2") + "  b.img\r\n", "a.img", a256("1"), ""},
 		{"a path in the list", a256("1") + "  ./cloud/a.img\n" + a256("2") + "  ./cloud/b.img", "b.img", a256("2"), ""},
 		{"both algorithms", "SHA256 (a) = " + a256("1") + "\nSHA512 (a) = " + a512("1") + "\nSHA256 (b) = " + a256("2"), "a", a512("1"), ""},
-		{"another file's list", a256("1") + "  b.img\n" + a256("2") + "  c.img\n", "a.img", "", "does not list a.img, only b.img, c.img"},
+		{"another file's list", a256("1") + "  b.img\n" + a256("2") + "  c.img\n", "a.img", "", "no checksum found for a.img; the list contains b.img, c.img"},
 		{"one name, two digests", a256("1") + "  x/a.img\n" + a256("2") + "  y/a.img\n", "a.img", "", "conflicting checksums"},
 		{"a page", "<!DOCTYPE html><p>404</p>", "a.img", "", "no SHA-256"},
 		{"an algorithm of the same length", "BLAKE2b (a.img) = " + a512("1"), "a.img", "", "no SHA-256"},

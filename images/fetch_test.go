@@ -99,7 +99,7 @@ func TestABrokenTransferGoesOn(t *testing.T) {
 				return
 			}
 			http.ServeContent(&cutting{ResponseWriter: w, left: 1000}, r, "", time.Time{}, bytes.NewReader(file))
-		}, true, 2, "answered 403 Forbidden"},
+		}, true, 2, "returned 403 Forbidden"},
 		"a version that nobody knows": {func(w http.ResponseWriter, r *http.Request, _ int32) {
 			http.ServeContent(&cutting{ResponseWriter: w, left: 1000}, r, "", time.Time{}, bytes.NewReader(file))
 		}, false, 1, "report the file's version"},

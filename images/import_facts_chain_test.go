@@ -55,7 +55,7 @@ func TestRealSignaturesAreComparedWithTheMachinesKeys(t *testing.T) {
 	}
 	for _, c := range []struct{ db, secondStage, want string }{
 		{"ca", "debian", "could not be traced to a kernel"}, // so both signatures are trusted
-		{"twin", "debian", "BOOTX64.EFI of image os: it is signed by Acme, whose key is not in the firmware's db"},
+		{"twin", "debian", "BOOTX64.EFI in image os: it is signed by Acme, whose key is not in the firmware's db"},
 		{"ca", "modified", "grubx64.efi in image os: it was modified"},
 		{"ca", "unsigned", "grubx64.efi in image os: it is not signed"},
 		{"ca", "", "grubx64.efi, which is missing"},

@@ -259,7 +259,7 @@ func TestImportLooksBehindTheDiskOfAnArchive(t *testing.T) {
 	packed := pack(t, packedGzip, tarOf(t, disk))
 	for want, file := range map[string][]byte{
 		"multiple disks": tarOf(t, disk, member{"data.vmdk", disk.data}),
-		"damaged":        flipped(packed, len(packed)-6),
+		"corrupt":        flipped(packed, len(packed)-6),
 	} {
 		_, _, err := openStore(t, t.TempDir()).Import(t.Context(), bytes.NewReader(file), ImportOptions{})
 		if err == nil || !strings.Contains(err.Error(), want) {

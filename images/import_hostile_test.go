@@ -190,8 +190,8 @@ func TestBombs(t *testing.T) {
 	small := pack(t, packedXz, disk)
 	refusedWith("an xz dictionary of 4 GiB", bytes.NewReader(withLargestDictionary(small)), 2<<20, "dictionary")
 	// Endless empty data after a good image.
-	refusedWith("an endless tail", io.MultiReader(bytes.NewReader(pack(t, packedZstd, disk)), endless{}), 32<<20, "limit of 4 MiB", "damaged")
-	refusedWith("an endless xz padding", io.MultiReader(bytes.NewReader(small), endless{}), 32<<20, "limit of 4 MiB", "damaged")
+	refusedWith("an endless tail", io.MultiReader(bytes.NewReader(pack(t, packedZstd, disk)), endless{}), 32<<20, "limit of 4 MiB", "corrupt")
+	refusedWith("an endless xz padding", io.MultiReader(bytes.NewReader(small), endless{}), 32<<20, "limit of 4 MiB", "corrupt")
 	refusedWith("endless empty gzip members", io.MultiReader(bytes.NewReader(pack(t, packedGzip, disk)), &repeated{b: pack(t, packedGzip, nil)}), 32<<20, "limit of 4 MiB")
 }
 

@@ -65,7 +65,7 @@ func TestProxyOffersHoldNoAddress(t *testing.T) {
 	if d, _ := try(r.proxyOffer, packet{kind: discover, opts: bios}); d != nil {
 		t.Error("a machine that is to boot nothing got an offer")
 	}
-	if story := s.Events().Of(macA); !strings.Contains(story[len(story)-1].Text, "was not answered: nothing to boot") {
+	if story := s.Events().Of(macA); !strings.Contains(story[len(story)-1].Text, "was ignored: no boot file") {
 		t.Errorf("told as %q", story[len(story)-1].Text)
 	}
 }

@@ -205,7 +205,7 @@ func TestADeclinedAddressThatIsKeptIsTold(t *testing.T) {
 	s.fleet.keeps(macA, netip.MustParseAddr("10.77.0.50"))
 	s.ask(t, packet{kind: decline, opts: map[uint8][]byte{54: ip4("10.77.0.1"), 50: ip4("10.77.0.50")}})
 	seen := s.Events().Of(macA)
-	if len(seen) == 0 || !strings.Contains(seen[len(seen)-1].Text, "declined 10.77.0.50, its reserved address") {
+	if len(seen) == 0 || !strings.Contains(seen[len(seen)-1].Text, "declined its reserved address 10.77.0.50") {
 		t.Errorf("it is told as %v", seen)
 	}
 }

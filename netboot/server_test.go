@@ -161,7 +161,7 @@ func TestStartSaysWhatIsInTheWay(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := run(newSetup(t, ModeDHCP)); err == nil || !strings.Contains(err.Error(), "UDP port 67 on br0 is taken by netboot.test (process ") {
+	if err := run(newSetup(t, ModeDHCP)); err == nil || !strings.Contains(err.Error(), "UDP port 67 on br0 is in use by netboot.test (process ") {
 		t.Errorf("port taken: %v", err)
 	}
 	taken.Close()

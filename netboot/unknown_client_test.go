@@ -50,7 +50,7 @@ func TestAUnknownClientThatNeverReportsBootsItsDisk(t *testing.T) {
 		switch {
 		case strings.Contains(text, "kernel http://"):
 			return pxe.BootAgent
-		case strings.Contains(text, "booting from the local disk. told 5 times to start the agent"):
+		case strings.Contains(text, "booting from the local disk. the agent failed to connect after 5"):
 			return pxe.BootLocal
 		}
 		return pxe.Action(text)

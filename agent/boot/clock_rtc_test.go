@@ -23,7 +23,7 @@ func TestTheHardwareClockIsSetWhenItIsOff(t *testing.T) {
 		{"a dead battery", time.Date(1970, 1, 1, 0, 0, 9, 0, time.UTC), nil, true, "was 1970-01-01 00:00:09, set to 2026-12-18 22:59:59 UTC"},
 		{"ahead", now.AddDate(73, 0, 0), nil, true, "was 2099-12-18 22:59:58, set to"},
 		{"no valid time", time.Time{}, nil, true, "was invalid, set to"},
-		{"it cannot be set", time.Unix(0, 0), syscall.EACCES, false, "cannot be set: permission denied"},
+		{"it cannot be set", time.Unix(0, 0), syscall.EACCES, false, "failed to set the time (was 1970-01-01 00:00:00): permission denied"},
 	} {
 		var said string
 		var got *rtcTime

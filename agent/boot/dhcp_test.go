@@ -67,9 +67,9 @@ func TestWhatAnAckGives(t *testing.T) {
 
 		{"an MTU", []byte{optMTU, 2, 5, 120}, Lease{Address: own, MTU: 1400}, ""},
 		{"the smallest MTU", []byte{optMTU, 2, 2, 64}, Lease{Address: own, MTU: 576}, ""},
-		{"an MTU that TCP has no room in", []byte{optMTU, 2, 0, 68}, Lease{Address: own}, "an MTU (option 26) of 00 44"},
+		{"an MTU that TCP has no room in", []byte{optMTU, 2, 0, 68}, Lease{Address: own}, "an invalid MTU (option 26: 00 44)"},
 		{"an MTU that the switch port may not take", []byte{optMTU, 2, 35, 40}, Lease{Address: own, MTU: 1500}, ""},
-		{"an MTU of one byte", []byte{optMTU, 1, 200}, Lease{Address: own}, "an MTU (option 26) of c8"},
+		{"an MTU of one byte", []byte{optMTU, 1, 200}, Lease{Address: own}, "an invalid MTU (option 26: c8)"},
 
 		{"a list of routes instead of the router", append(router, optRoutes, 27, 24, 10, 78, 0, 10, 77, 0, 3, 0, 10, 77, 0, 4, 20, 172, 16, 31, 0, 0, 0, 0, 8, 10, 10, 77, 0, 5),
 			Lease{Address: own, Routes: readRouting("10.78.0.0/24 10.77.0.3", "0.0.0.0/0 10.77.0.4", "172.16.16.0/20 ", "10.0.0.0/8 10.77.0.5")}, ""},
@@ -78,10 +78,10 @@ func TestWhatAnAckGives(t *testing.T) {
 			Lease{Address: own, Routes: readRouting("172.31.1.1/32 ", "0.0.0.0/0 172.31.1.1")}, ""},
 		{"the own address as a gateway", []byte{optRoutes, 5, 0, 10, 77, 0, 100}, Lease{Address: own, Routes: readRouting("0.0.0.0/0 ")}, ""},
 		{"two ways to one network", []byte{optRoutes, 10, 0, 10, 77, 0, 3, 0, 10, 77, 0, 4}, Lease{Address: own, Routes: readRouting("0.0.0.0/0 10.77.0.3")}, ""},
-		{"a gateway that is none", []byte{optRoutes, 12, 0, 224, 0, 0, 1, 16, 10, 8, 10, 77, 0, 254}, Lease{Address: own, Routes: readRouting("10.8.0.0/16 10.77.0.254")}, "the route 0.0.0.0/0 via 224.0.0.1"},
-		{"a list that breaks off", append(router, optRoutes, 9, 16, 10, 8, 10, 77, 0, 254, 24, 10), Lease{Address: own, Routes: readRouting("10.8.0.0/16 10.77.0.254")}, "routes (option 121) that end in 18 0a"},
-		{"a list of which nothing can be read", append(router, optRoutes, 5, 33, 1, 2, 3, 4), Lease{Address: own, Routes: readRouting("0.0.0.0/0 10.77.0.1")}, "routes (option 121) that end in 21 01 02 03 04"},
-		{"a router that is none", []byte{optRouter, 4, 127, 0, 0, 1}, Lease{Address: own}, "the route 0.0.0.0/0 via 127.0.0.1"},
+		{"a gateway that is none", []byte{optRoutes, 12, 0, 224, 0, 0, 1, 16, 10, 8, 10, 77, 0, 254}, Lease{Address: own, Routes: readRouting("10.8.0.0/16 10.77.0.254")}, "the invalid route 0.0.0.0/0 via 224.0.0.1"},
+		{"a list that breaks off", append(router, optRoutes, 9, 16, 10, 8, 10, 77, 0, 254, 24, 10), Lease{Address: own, Routes: readRouting("10.8.0.0/16 10.77.0.254")}, "a malformed route list (option 121) ending in 18 0a"},
+		{"a list of which nothing can be read", append(router, optRoutes, 5, 33, 1, 2, 3, 4), Lease{Address: own, Routes: readRouting("0.0.0.0/0 10.77.0.1")}, "a malformed route list (option 121) ending in 21 01 02 03 04"},
+		{"a router that is none", []byte{optRouter, 4, 127, 0, 0, 1}, Lease{Address: own}, "the invalid route 0.0.0.0/0 via 127.0.0.1"},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			r, err := parseDHCP(reply(query(dhcpRequest), dhcpAck, "10.77.0.100", tc.opts...))

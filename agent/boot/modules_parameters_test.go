@@ -58,7 +58,7 @@ func TestParametersReachTheirModules(t *testing.T) {
 	if want := []string{"usbcore autosuspend=-1 slepp", "xhci_hcd quirks=many", "xhci_hcd", "xhci_pci"}; !slices.Equal(loads, want) {
 		t.Errorf("loaded %q, want %q", loads, want)
 	}
-	if len(said) != 3 || !strings.Contains(said[0], "no parameter slepp") || !strings.Contains(said[1], "refuses quirks=many") || !strings.Contains(said[2], "blacklist") {
+	if len(said) != 3 || !strings.Contains(said[0], "no parameter slepp") || !strings.Contains(said[1], "rejected quirks=many") || !strings.Contains(said[2], "blacklist") {
 		t.Errorf("the console says %q", said)
 	}
 }

@@ -49,8 +49,8 @@ func TestADiskThatMisbehavesIsNeverDone(t *testing.T) {
 			was        erasetest.State
 			code, says string
 		}{
-			"lying":                 {erasetest.Faults{Lying: true}, erasetest.Never, wire.CodeKeptData, "17 of 17 markers"},
-			"lying, done before":    {erasetest.Faults{Lying: true}, erasetest.Done, wire.CodeKeptData, "17 of 17 markers"},
+			"lying":                 {erasetest.Faults{Lying: true}, erasetest.Never, wire.CodeKeptData, "17 of 17 verification markers"},
+			"lying, done before":    {erasetest.Faults{Lying: true}, erasetest.Done, wire.CodeKeptData, "17 of 17 verification markers"},
 			"failing":               {erasetest.Faults{Failing: true}, erasetest.Never, wire.CodeEraseFailed, "not erased: sanitize failed"},
 			"failing, done before":  {erasetest.Faults{Failing: true, Slow: true}, erasetest.Done, wire.CodeEraseFailed, "not erased: sanitize failed"},
 			"failing, and so again": {erasetest.Faults{Failing: true}, erasetest.Failed, wire.CodeEraseFailed, "not erased: sanitize failed"},

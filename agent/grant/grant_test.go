@@ -46,7 +46,7 @@ func TestNoGrantButTheClustersOpens(t *testing.T) {
 		{name: "for ever", change: func(g *wire.Grant) { g.Lifetime = 1 << 60 }, refused: "invalid lifetime"},
 		{name: "for years", change: func(g *wire.Grant) { g.Lifetime = 1 << 30 }, refused: "invalid lifetime"},
 		{name: "for no time", change: func(g *wire.Grant) { g.Lifetime = 0 }, refused: "invalid lifetime"},
-		{name: "for another machine", machine: "m2", refused: `this is "m2"`},
+		{name: "for another machine", machine: "m2", refused: `this machine is "m2"`},
 		{name: "before the machine was told who it is", machine: "-", refused: "this machine is"},
 		{name: "another machine's plan", change: func(g *wire.Grant) { replan(g, func(p *wire.Plan) { p.MachineID = "m2" }) }, refused: "is for machine"},
 		{name: "for another cluster", change: func(g *wire.Grant) { g.Cluster = foreign.Pin.Cluster() }, refused: "is for cluster"},

@@ -73,7 +73,7 @@ func TestGradesAndFiguresOfATADisks(t *testing.T) {
 		"normalized wear":        {ssd, &fakeDisk{statistics: errorsAndWear(given, normalized|100)}, bad, wornOut},
 		"a hard disk's wear":     {hardDisk, &fakeDisk{statistics: worn}, good, `"good","media_errors":0}`},
 		"flash that rotates":     {ssd, &fakeDisk{statistics: worn, rpm: 7200}, good, ""},
-		"statistics against 187": {ssd, &fakeDisk{statistics: errorsAndWear(given|880481, 0), attributes: raw{187: 0}}, unknown, `say 880481"}`},
+		"statistics against 187": {ssd, &fakeDisk{statistics: errorsAndWear(given|880481, 0), attributes: raw{187: 0}}, unknown, `report 880481"}`},
 		"statistics against 5":   {hardDisk, &fakeDisk{statistics: pages{3: statisticsPage(3, 0x20, given|200)}, attributes: raw{5: 0}}, unknown, "inconsistent counters"},
 		"statistics against 197": {hardDisk, &fakeDisk{statistics: pages{3: statisticsPage(3, 0x38, given|8)}, attributes: raw{197: 0}}, unknown, "inconsistent counters"},
 		"both count errors":      {ssd, &fakeDisk{statistics: errorsAndWear(given|9, 0), attributes: raw{187: 4}}, bad, "9 media errors"},

@@ -72,7 +72,7 @@ func TestGradesOfDisks(t *testing.T) {
 		"SCSI, hot":                 {sas, &fakeDisk{pages: exception(0x0b, 1)}, bad, "temperature"},
 		"SCSI, no verdict":          {sas, &fakeDisk{pages: map[byte][]byte{}}, unknown, "failure prediction status"},
 		"SCSI, no log":              {sas, &fakeDisk{}, unknown, "05/20/00"},
-		"SCSI, a refused page":      {sas, &fakeDisk{pages: map[byte][]byte{pageExceptions: sound[pageExceptions], pageReadErrors: nil}}, unknown, "page 0x03 cannot be read"},
+		"SCSI, a refused page":      {sas, &fakeDisk{pages: map[byte][]byte{pageExceptions: sound[pageExceptions], pageReadErrors: nil}}, unknown, "cannot read log page 0x03"},
 		"SCSI, a failed verify":     {sas, &fakeDisk{pages: map[byte][]byte{pageVerifyErrors: {0, 6, 2, 1, 4}}}, bad, "4 media errors"},
 		"SCSI, grown defects":       {sas, &fakeDisk{pages: sound, defects: []byte{0x0c, 1, 8}}, bad, "replaced 33 bad sectors"},
 		"SCSI, the short command":   {sas, &fakeDisk{pages: sound, defects: []byte{0x0c, 0, 8}, defectsFail: map[byte]error{0xb7: illegal}}, bad, "replaced 1 bad sector"},
@@ -84,7 +84,7 @@ func TestGradesOfDisks(t *testing.T) {
 		"SCSI, flash that has aged": {sasSSD, &fakeDisk{pages: sound, defects: []byte{0x0c, 0, 80}}, good, ""},
 		"SCSI, worn flash":          {sasSSD, &fakeDisk{pages: worn}, bad, wornOut},
 		"SCSI, a hard disk's wear":  {sas, &fakeDisk{pages: worn}, good, ""},
-		"a RAID volume":             {volume, &fakeDisk{pages: exception(0, 0)}, unknown, "RAID controller (megaraid_sas)"},
+		"a RAID volume":             {volume, &fakeDisk{pages: exception(0, 0)}, unknown, "RAID volume (megaraid_sas)"},
 		"a failing volume":          {volume, &fakeDisk{pages: exception(0x5d, 0)}, bad, "predicts"},
 
 		"virtio":         {wire.Disk{Name: "vda", Transport: "virtio"}, nil, unknown, "this disk type"},

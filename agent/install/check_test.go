@@ -161,7 +161,7 @@ func TestRefuses(t *testing.T) {
 		{name: "the device is of another size", grant: good, disk: newMemDisk(size+512, 512), code: wire.CodePlanMismatch},
 		{name: "too small", grant: grantFor(src.man, 24*mib, wire.Contents{Table: "mbr"}), disk: newMemDisk(24*mib, 512), code: wire.CodeDiskTooSmall},
 		{name: "much too small", grant: grantFor(src.man, mib, wire.Contents{Table: "mbr"}), disk: newMemDisk(mib, 512), code: wire.CodeDiskTooSmall},
-		{name: "a 4Kn disk and an image that is not", grant: good, disk: newMemDisk(size, 4096), code: wire.CodeImageError, says: "sectors of 4096"},
+		{name: "a 4Kn disk and an image that is not", grant: good, disk: newMemDisk(size, 4096), code: wire.CodeImageError, says: "4096-byte sectors"},
 		{name: "another image", grant: regrant(func(p *wire.Plan) { p.Image.Digest = strings.Repeat("0", 64) }), code: wire.CodeImageError},
 		{name: "another image size", grant: regrant(func(p *wire.Plan) { p.Image.SizeBytes++ }), code: wire.CodePlanMismatch},
 		{name: "no table", grant: grantFor(noTable.man, size, wire.Contents{Table: "mbr"}), src: noTable, code: wire.CodeImageError, says: "cannot make the image bootable"},

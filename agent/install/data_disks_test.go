@@ -97,7 +97,7 @@ func TestKeptDataDisksAreOnlyRead(t *testing.T) {
 
 	g := withData(s.mirror(src), set, data...)
 	s.refuses(withData(g, wire.DataSet{Name: "new"}, data[1]), src, wire.CodePlanMismatch, "both keeps and erases disk SN3")
-	s.refuses(withData(s.mirror(src), wire.DataSet{Name: "other", Kept: true}, data[0]), src, wire.CodePlanMismatch, "no partition lpmos-other")
+	s.refuses(withData(s.mirror(src), wire.DataSet{Name: "other", Kept: true}, data[0]), src, wire.CodePlanMismatch, "lpmos-other no longer exists")
 	g = withData(s.mirror(src), set, data...)
 	data[1].plant(0, make([]byte, 512))
 	s.refuses(g, src, wire.CodePlanMismatch, "serial SN3")

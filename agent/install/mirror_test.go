@@ -176,7 +176,7 @@ func TestAMirrorIsRefusedBeforeAnyWrite(t *testing.T) {
 	ready := newSource(t, readyImage(t, "One", 512, wire.MirrorRoom), 512)
 	full := newSource(t, readyImage(t, "One", 512, 0), 512)
 	s := newServer(t, 512, 28*mib, 30*mib)
-	s.refuses(s.mirror(full), full, wire.CodeImageError, "partition 2 of the image")
+	s.refuses(s.mirror(full), full, wire.CodeImageError, "image partition 2")
 
 	for _, c := range []struct {
 		change        func(p *wire.Plan)

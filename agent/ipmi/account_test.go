@@ -166,7 +166,7 @@ func TestWhatABMCDoesNotTakeIsTold(t *testing.T) {
 
 	f = newFake()
 	f.passwordLength = 1
-	if got := f.create(t, order); !strings.Contains(got.Message, "did not take the password") || f.users[3].enabled {
+	if got := f.create(t, order); !strings.Contains(got.Message, "failed to set the password") || f.users[3].enabled {
 		t.Errorf("with a refused password: %+v and %+v", got, f.users[3])
 	}
 

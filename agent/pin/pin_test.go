@@ -94,7 +94,7 @@ func TestVerifyChain(t *testing.T) {
 		{name: "1970", certs: chain(ours, nil, node), now: time.Unix(0, 0), refused: "is valid from"},
 		{name: "of another cluster", certs: chain(ours, nil, "node.abc."+Of(foreign.cert).Cluster()+suffix), refused: "not a node certificate of cluster"},
 		{name: "a grant key as a node", certs: chain(ours, nil, ours.name("grant")), refused: "not a node certificate of cluster"},
-		{name: "a node as a grant key", certs: chain(ours, nil, node), purpose: Grant, refused: "not a grant of cluster"},
+		{name: "a node as a grant key", certs: chain(ours, nil, node), purpose: Grant, refused: "not a grant certificate of cluster"},
 		{name: "two names", certs: chain(ours, nil, node, "node.abc.example.com"), refused: "not a node certificate of cluster"},
 		{name: "no name", certs: chain(ours, nil), refused: "not a node certificate of cluster"},
 		{name: "a node without its id", certs: chain(ours, nil, ours.name("node")), refused: "not a node certificate of cluster"},

@@ -47,7 +47,7 @@ func TestASetIsMadeOnceEvenAcrossAPowerCut(t *testing.T) {
 	m, n := withDataDisk(t, false, mount)
 	m.write(mount+"/old", "from the image")
 	m.write("power-cut", "")
-	m.fails("making data set srv", "mount")
+	m.fails("creating data set srv", "mount")
 	if got := m.read("etc/fstab"); strings.Contains(got, guid) {
 		t.Fatalf("an unfinished set is in fstab:\n%s", got)
 	}
@@ -108,8 +108,8 @@ func TestAUsedPartitionIsLeftAloneAndReportedUntilItIsMended(t *testing.T) {
 func TestAKeptSetIsNeverWrittenTo(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct{ mkfs, want string }{
-		{"", "srv: the volume for /srv holds no file system, and not ext4 as expected; it was left alone"},
-		{"mkswap", "srv: the volume for /srv holds swap, and not ext4 as expected; it was left alone"},
+		{"", "srv: expected ext4 on the volume for /srv but found no filesystem; the volume was not modified"},
+		{"mkswap", "srv: expected ext4 on the volume for /srv but found swap; the volume was not modified"},
 		{"mkfs.ext4", ""},
 	} {
 		m, n := withDataDisk(t, true, "/srv")
@@ -132,7 +132,7 @@ func TestAMissingDiskIsNamedAndWaitedForOnlySoLong(t *testing.T) {
 	t.Parallel()
 	m, _ := withDataDisk(t, false, "/srv")
 	m.do(os.Remove(m.path(dataPart)))
-	m.fails("the partition on disk WD 1 is not there", "mount")
+	m.fails("the partition on disk WD 1 was not found", "mount")
 }
 
 func TestAWaitingESPIsStartedAndAStaleHalfIsNot(t *testing.T) {

@@ -180,21 +180,21 @@ func TestARefusedReplacementChangesNothing(t *testing.T) {
 		{"not a whole disk", "sda1", func(*machine) {}},
 		{"multiple disks", "OLD", func(m *machine) { m.disk("new", "OLD", 14*mib) }},
 		{"needs 14680064", "new", func(m *machine) { m.disk("new", "NEW 1", 14*mib-512) }},
-		{"sectors of 4096", "new", func(m *machine) { m.write("sys/block/new/queue/logical_block_size", "4096\n") }},
+		{"4096-byte sectors", "new", func(m *machine) { m.write("sys/block/new/queue/logical_block_size", "4096\n") }},
 		{"not blank (gpt on new); to erase it, add: --erase 'NEW 1'", "new", used},
 		{"but this disk is NEW 1", "new --erase OLD", used},
 		{"unknown data", "new", func(m *machine) { m.write("dev/new", "secrets") }},
 		{"is mounted", "new", func(m *machine) { m.mount("new", "/", "/mnt") }},
 		{"swap", "new", func(m *machine) { m.write("proc/swaps", "/dev/new partition\n") }},
 		{"in use by", "new", func(m *machine) { m.write("sys/block/new/holders/dm-0", "") }},
-		{"several arrays lack a disk (root srv)", "new", (*machine).degradeData},
+		{"multiple arrays are degraded (root srv)", "new", (*machine).degradeData},
 		{"not managed by LPMOS", "new --array other", func(*machine) {}},
-		{"no array lacks a disk", "new", func(m *machine) {
+		{"no array is missing a disk", "new", func(m *machine) {
 			m.array("md127", "root", "sdb1 0 in_sync")
 			m.array("md126", "esp", "sdb15 0 in_sync")
 		}},
 		{"no source disk", "sda --erase OLD", func(m *machine) { m.array("md126", "esp", "sda15 none faulty", "sdb15 0 in_sync") }},
-		{"the array var does not run on the disk that has the root", "new", func(m *machine) {
+		{"array var is not active on the root disk", "new", func(m *machine) {
 			m.write(configPath, m.read(configPath)+"array var\n")
 			m.array("md124", "var", "sdb3 0 in_sync")
 		}},

@@ -39,7 +39,7 @@ func TestDriversAreCheckedAgainstTheBootImage(t *testing.T) {
 		"no driver for a SATA controller":      {func(d wire.BootDrivers) { delete(d, "ahci") }, "--module ahci"},
 		"no driver for an NVMe drive":          {func(d wire.BootDrivers) { delete(d, "nvme") }, "would not detect disk nvme0n1"},
 		"a driver that is built in":            {func(d wire.BootDrivers) { d["ahci"] = nil }, ""},
-		"a device newer than its driver":       {func(d wire.BootDrivers) { d["ahci"] = []string{"pci:v00001022*"} }, "ahci does not support this device"},
+		"a device newer than its driver":       {func(d wire.BootDrivers) { d["ahci"] = []string{"pci:v00001022*"} }, "ahci driver in the boot image does not support this device"},
 	} {
 		image := wire.BootDrivers{"r8169": {"pci:v000010ECd00008125sv*"}, "ahci": {"pci:v00008086d*"}, "nvme": {"pci:*bc01sc08*"}}
 		c.change(image)

@@ -111,7 +111,7 @@ func TestARelayIsOfferedOnlyWhereItWorks(t *testing.T) {
 		"10.3.1.1 50000 10.3.0.8 22":       "the DHCP-assigned address",
 		"2001:db8::5 50000 2001:db8::7 22": "requires IPv4",
 		"127.0.0.1 50000 127.0.0.1 22":     "from the host itself",
-		"10.9.0.1 50000 10.9.0.2 22":       "through wg0",
+		"10.9.0.1 50000 10.9.0.2 22":       "unsupported interface wg0",
 		"":                                 "SSH_CONNECTION",
 	} {
 		ask := playCLI(t, &rentedHost{linux: server(t), sshConnection: session}, http.NotFound)

@@ -50,7 +50,7 @@ func TestTheNetworkIsCarriedOverOrRefused(t *testing.T) {
 			" dns=10.0.0.53 [192.0.2.7/32 on eno3 10.3.0.9/24 on eno3] <nil>"},
 		{"192.0.2.7", "203.0.113.1", " card=02:00:00:00:00:03 address=192.0.2.7/32 gateway=198.51.100.1 dns=10.0.0.53 [10.0.0.5/24 on vmbr0] <nil>"},
 		{"10.3.0.9", "203.0.113.1", " card=02:00:00:00:00:03 [10.0.0.5/24 on vmbr0 192.0.2.7/32 on eno3] <nil>"},
-		{"10.9.0.2", "10.9.0.1", "through wg0"},
+		{"10.9.0.2", "10.9.0.1", "unsupported interface wg0"},
 		{"10.0.0.5", "10.8.0.1", "no simple route"},
 		{"10.0.0.5", "203.0.113.1", "no simple route"},
 		{"10.0.0.5", "10.0.0.5", "the host being installed"},

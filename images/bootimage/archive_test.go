@@ -58,7 +58,7 @@ func TestBadArchivesAreRefused(t *testing.T) {
 		"the file is incomplete":      good[:len(good)/2],
 		"rescue does not match":       with("this is rescue", "that is rescue"),
 		"missing undionly.kpxe":       with("undionly", "../../up"),
-		"no valid VERSION.json":       with(`"v1.2.3"`, "12345678"),
+		"invalid VERSION.json":        with(`"v1.2.3"`, "12345678"),
 		"initrd-arm64 does not match": exported(t, Names()),
 	} {
 		if _, err := readArchive(bytes.NewReader(data), int64(len(data))); err == nil || !strings.Contains(err.Error(), want) {

@@ -125,7 +125,7 @@ var doubtful = map[string]string{
 	"default=\"one more\"\nmenuentry a { linux /k; }\nmenuentry \"one more\" { linux /k 5; }" + threeEntries: "GRUB version",
 	"smbios --set=a\n" + threeEntries:      `"smbios"`,
 	"while true; do true; done":            "loop",
-	"for a in /boot/*; do true; done":      "pattern",
+	"for a in /boot/*; do true; done":      "wildcard",
 	"[ /a -nt /b ]":                        "cannot evaluate the test",
 	"if true; then true":                   "line 2",
 	"\n\necho 'a":                          "line 4",

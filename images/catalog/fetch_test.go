@@ -189,7 +189,7 @@ func TestWhatCannotBeVerifiedIsNotKept(t *testing.T) {
 		"list elsewhere":  {"debian-13", redirect(debianSums), "the checksum list .*redirected"},
 		"image by http":   {"talos", overHTTP, "plain HTTP"},
 		"list by http":    {"debian-13", overHTTP, "plain HTTP"},
-		"wrong digest":    {"alma-9", replace(almaImage, "disk", "dusk"), "does not have the SHA-256 that CHECKSUM gives"},
+		"wrong digest":    {"alma-9", replace(almaImage, "disk", "dusk"), "does not match the SHA-256 checksum in CHECKSUM"},
 		"changed list":    {"alma-9", replace(almaFolder+"CHECKSUM", "latest", "oldest"), "the signature of CHECKSUM is invalid"},
 		"changed image":   {"flatcar", replace(flatcarDisk, "disk", "dusk"), "the signature of the image is invalid"},
 		"changed inline":  {"fedora-44", replace(fedoraSums, "bytes", "bites"), "CHECKSUM is invalid"},

@@ -55,7 +55,7 @@ func TestAMistakeIsNamedWithItsLine(t *testing.T) {
 		{"SUMS\n", "SUMS\n    signature: a.asc\n    keys: key.asc\n", `9: signature requires fingerprints`},
 		{"SUMS\n", "SUMS\n    keys: key.asc\n", `9: .*require the signature field`},
 		{"SUMS\n", "SUMS\n    fingerprints:\n      - 7DB87C81\n", `10: a fingerprint must be the full 40`},
-		{"SUMS\n", "SUMS\n    redirects: [https://a.example]\n", `9: .*is not a host`},
+		{"SUMS\n", "SUMS\n    redirects: [https://a.example]\n", `9: invalid hostname`},
 	} {
 		_, err := Parse("site.yaml", []byte(strings.Replace(ownRecipe, c.old, c.with, 1)))
 		if !regexp.MustCompile(`^site.yaml:` + c.want).MatchString(fmt.Sprint(err)) {

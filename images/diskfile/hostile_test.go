@@ -99,7 +99,7 @@ func TestRefusesByName(t *testing.T) {
 		{"VMDK with a packed block of 4 GiB", change(sampleStream(t), 1544, "\xff\xff\xff\xff"), "compressed block at byte 1536"},
 		{"VMDK without its end", sampleStream(t)[:2048], "missing"},
 		{"VMDK of ESX", []byte("COWD" + strings.Repeat("\x00", 600)), "ESX"},
-		{"VMDK of several files", []byte("# Disk DescriptorFile\nRW 9 SPARSE \"a-s001.vmdk\"\nRW 9 SPARSE \"a-s002.vmdk\"\n"), `in other files (2, beginning with "a-s001.vmdk")`},
+		{"VMDK of several files", []byte("# Disk DescriptorFile\nRW 9 SPARSE \"a-s001.vmdk\"\nRW 9 SPARSE \"a-s002.vmdk\"\n"), `in other files (2, starting with "a-s001.vmdk")`},
 		{"VHD that differs", change(sampleVHD(), 63, "\x04"), "Merge-VHD"},
 		{"VHD of 2^60 bytes", change(sampleVHD(), 48, u64(1<<60)), "damaged"},
 		{"VHD with a block behind the end", change(sampleVHD(), 1540, "\x7f"), "truncated"},

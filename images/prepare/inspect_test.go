@@ -15,7 +15,7 @@ import (
 func TestWhatCannotBePreparedIsRefusedByName(t *testing.T) {
 	t.Parallel()
 	for want, change := range map[string]contents{
-		"it is Arch Linux, and only":     {"etc/os-release": "PRETTY_NAME='Arch Linux'\nID=arch\n"},
+		"the OS is Arch Linux, and only": {"etc/os-release": "PRETTY_NAME='Arch Linux'\nID=arch\n"},
 		"OSTree":                         {"ostree/deploy/fedora-coreos/": "-"},
 		"not an amd64 or arm64":          {"bin/sh": "#!/bin/busybox sh, and more"},
 		"lacks setfiles":                 {examine.FileContexts("targeted"): "-", "etc/selinux/config": "SELINUX=enforcing\nSELINUXTYPE=targeted\n"},

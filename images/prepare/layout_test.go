@@ -122,5 +122,5 @@ func TestTheSizeOfTheRootInFrontOfVar(t *testing.T) {
 	_, err = arrange(sys, Options{Var: true, RootBytes: 100 * mib})
 	wantError(t, err, "at least 322MiB")
 	_, err = arrange(sys, Options{Var: true, RootBytes: 64 * gib})
-	wantError(t, err, "at most 68.7 GB")
+	wantError(t, err, "limit of 68.7 GB")
 }

@@ -44,7 +44,7 @@ func TestSUSEGetsPackagesButNoMirror(t *testing.T) {
 		"etc/os-release": "PRETTY_NAME=Leap\nID=opensuse-leap\nID_LIKE=\"suse opensuse\"\n", "boot/grub2/grub.cfg": "-",
 		"usr/bin/zypper": fake(""), "usr/bin/rpm": fake(""), "usr/bin/dracut": fake(""), "usr/sbin/grub2-mkconfig": fake(""),
 	}))})
-	wantOnlyNoMirror(t, image, "it is Leap")
+	wantOnlyNoMirror(t, image, "the OS is Leap")
 	wantIn(t, preparedSystem(t, image, Options{ForMetal: true}).Root.Files, "calls",
 		"-- kernel-default ", " -kernel-default-base\n", "--no-hostonly /boot/initrd-6.1 6.1", "grub2-mkconfig -o /boot/grub2/grub.cfg")
 }

@@ -90,12 +90,12 @@ func TestASplitThatDoesNotSuitTheImageIsRefused(t *testing.T) {
 	must(t, os.Symlink(outside, dir+"/var/link"))
 	image := imageOf(t, dir)
 	for values, want := range map[string]string{
-		"/var/link/a=40MB":    `"/var/link" is not a directory`,
+		"/var/link/a=40MB":    `"/var/link" in the image is a link`,
 		"/opt/big=40MB":       "not a directory",
 		"/opt=32MB":           "larger --split size",
 		"/home=40MB":          "already mounts",
 		"/a/b=40MB /a-b=40MB": "same array name",
-		"/a=40GB /b=40GB":     "at most 68.7 GB",
+		"/a=40GB /b=40GB":     "limit of 68.7 GB",
 	} {
 		_, err := prepared(t.Context(), t, image, Options{Splits: splits(t, strings.Fields(values)...)})
 		wantError(t, err, want)
