@@ -86,17 +86,17 @@ describe('many machines', { concurrency: 2 }, () => {
     await node.step('download', ['m-1', 'm-2', 'm-5'], { percent: 40, details });
     await node.step('download', ['m-3'], { percent: 40, details: { ...details, bytes_from_neighbours: 70e6 } });
     await node.step('download', ['m-4'], { percent: 20, details: { queue: 2 } });
-    await sees(page, '#downloads', '4 downloading: 3 from neighbours, 1 from a node · 1 queued · neighbours sent 80 %');
-    await sees(page, 'tr[data-key="m/m-4"]', 'queued, place 2');
+    await sees(page, '#downloads', '4 downloading: 3 from peers, 1 from a node · 1 queued · peers sent 80 %');
+    await sees(page, 'tr[data-key="m/m-4"]', 'queued at position 2');
     await page.goto(`${node.url}#/b/${batch.id}`);
-    await sees(page, '.downloads', '3 downloading: 2 from neighbours, 1 from a node · 1 queued · neighbours sent 75 %');
+    await sees(page, '.downloads', '3 downloading: 2 from peers, 1 from a node · 1 queued · peers sent 75 %');
     await node.step('up', ['m-1', 'm-2', 'm-3', 'm-4'], { details });
     await page.waitForSelector('.downloads', { state: 'hidden' });
     await sees(page, '.batch-time', /Agent.*Write.*First boot.*Total/s);
     assert.doesNotMatch(await page.innerText('.batch-time'), /Power|Firmware/, 'they were waiting in the agent');
     await inspect(page, 'batch-time');
     await page.click('.batch-rows a[href="#/m/m-1"]');
-    await sees(page, '#page', '190 MB from neighbours, 10.0 MB from a node, 500 MB already on the disk');
+    await sees(page, '#page', '190 MB from peers, 10.0 MB from a node, 500 MB already on the disk');
   });
 
   test('the dialog of one machine says when the cap ends, and lifts it', async (t) => {
@@ -106,9 +106,9 @@ describe('many machines', { concurrency: 2 }, () => {
     await node.api('tasks', { ...first, approve: { plan_hash: (await node.api('plan', first)).plan_hash } });
     const page = await visit(t, node, '#/m/m-2');
     await page.click('#page [data-act=install]');
-    await sees(page, 'dialog .second', /From .*, one person is enough again/);
+    await sees(page, 'dialog .second', /After .*, only one approval is required/);
     await page.click('[data-do=over-cap]');
-    await sees(page, 'dialog .second', 'lifted for this approval only');
+    await sees(page, 'dialog .second', 'overridden for this approval only');
     await page.click('dialog [data-confirm=erase]');
     await page.waitForSelector('dialog[open]', { state: 'detached' });
     assert.equal((await node.taskOf('m-2')).status, 'approved');
@@ -131,7 +131,7 @@ describe('many machines', { concurrency: 2 }, () => {
     await inspect(page, 'review');
 
     await page.click('[data-do=over-cap]');
-    await sees(page, '#second', 'lifted for this batch only');
+    await sees(page, '#second', 'overridden for this batch only');
     await page.fill('#f-ssh_keys', 'ssh-rsa oops');
     await page.waitForSelector('#f-ssh_keys[aria-invalid=true]');
     await page.fill('#count', '5');
@@ -163,18 +163,18 @@ describe('many machines', { concurrency: 2 }, () => {
     await setCap(node, 1);
     const page = await visit(t, node);
     await forAll(page, 'install');
-    await sees(page, erase, 'first of two');
+    await sees(page, erase, 'Give first approval');
     await approve(page, '3');
     const hash = `#/b/${(await node.api('batches')).batches[0].id}`;
     await page.goto(node.url + hash);
     await page.click('#page >> text=Review…');
-    await sees(page, '.review-count', 'Waiting for a second person');
-    await sees(page, '#second', 'cannot be yours: anna has already approved');
+    await sees(page, '.review-count', 'Waiting for a second approver');
+    await sees(page, '#second', 'cannot give the second approval: anna has already approved');
     await page.keyboard.press('Escape');
 
     const olga = await visit(t, node, hash, { 'X-Test-User': 'olga' });
     await olga.click('#page >> text=Review…');
-    await sees(olga, '#second', 'Yours is the second approval');
+    await sees(olga, '#second', 'when you give the second approval');
     await approve(olga, '3');
     await node.step('progress', ['m-1', 'm-2'], { percent: 40 });
     await node.step('fail', ['m-2']);
@@ -182,7 +182,7 @@ describe('many machines', { concurrency: 2 }, () => {
     await page.waitForSelector('.batch-rows [aria-valuenow="40"]');
     await inspect(page, 'batch');
     await act(page, 'cancel');
-    await sees(page, 'dialog', 'Being written now: LAB-1.');
+    await sees(page, 'dialog', 'In progress: LAB-1.');
     await page.click('[data-confirm=cancel]');
     await sees(page, '#page .page-head', 'finished at');
   });
@@ -193,7 +193,7 @@ describe('many machines', { concurrency: 2 }, () => {
     await node.api('presets/web', { name: 'web', image: 'tiny', ssh_keys: [key], user_data: '#cloud-config\nruncmd: [reboot]\n' }, 'PUT');
     const page = await visit(t, node);
     await forAll(page, 'install');
-    await sees(page, erase, 'first of two');
+    await sees(page, erase, 'Give first approval');
     await approve(page, '2');
     const olga = await visit(t, node, `#/b/${(await node.api('batches')).batches[0].id}`, { 'X-Test-User': 'olga' });
     await olga.click('#page >> text=Review…');
@@ -241,7 +241,7 @@ describe('many machines', { concurrency: 2 }, () => {
     await node.step('bmc-answers', ['m-1']);
     const page = await visit(t, node, '#/m/m-1');
     await page.click('#page [data-act=install]');
-    await sees(page, erase, 'Restart, erase');
+    await sees(page, erase, 'Reboot, erase');
     await page.fill('#proof', '1-D1');
     await page.click(erase);
     await page.waitForSelector('dialog', { state: 'detached' });
@@ -249,7 +249,7 @@ describe('many machines', { concurrency: 2 }, () => {
     await page.goto(`${node.url}#/`);
     await sees(page, 'tr[data-phase=failed]', /refuses the password.*still approved until .*\d\d:\d\d/);
     await page.click('tr [data-act=retry]');
-    await sees(page, '.effects', /this erases LAB-1-D1.*Will be shut down and restarted/);
+    await sees(page, '.effects', /will erase LAB-1-D1.*Will be rebooted/);
     await page.click('dialog >> text=Retry and install');
     await page.waitForSelector('dialog', { state: 'detached' });
     assert.deepEqual(await switched(node), ['m-1']);
@@ -258,10 +258,10 @@ describe('many machines', { concurrency: 2 }, () => {
     await page.goto(`${node.url}#/m/m-1`);
     await sees(page, '.power-problem', 'refuses the password');
     await act(page, 'power_cycle');
-    await sees(page, 'dialog', 'An approved install is waiting: this erases LAB-1-D1.');
-    await sees(page, '[data-confirm=power_cycle]', 'Restart and install');
+    await sees(page, 'dialog', 'An approved install is pending. This will erase LAB-1-D1.');
+    await sees(page, '[data-confirm=power_cycle]', 'Reboot and install');
     await inspect(page, 'restart-approved');
-    await page.click('text=Cancel the install and restart');
+    await page.click('text=Cancel the install and reboot');
     await page.waitForSelector('dialog', { state: 'detached' });
     assert.equal((await node.taskOf('m-1')).status, 'cancelled');
     assert.deepEqual(await switched(node), ['m-1']);
@@ -333,7 +333,7 @@ describe('many machines', { concurrency: 2 }, () => {
     await sees(page, '[data-preset=web]', 'team@example.org');
     assert.deepEqual((await node.api('presets/web')).network, { cards: ['1', '2'], bond: 'active-backup', vlan: 10 });
     await inspect(page, 'presets');
-    await page.getByLabel('More for web').click();
+    await page.getByLabel('More actions for web').click();
     await page.click('.menu [data-act=copy]');
     await page.fill('#f-name', 'web');
     await page.keyboard.press('Enter');

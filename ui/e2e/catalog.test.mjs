@@ -39,8 +39,8 @@ test('a click imports a system, says what was verified, and replaces it only aft
   await node.run('publish');
   await page.click('#catalog button:text-is("amd64")');
   await page.click('#page .page-head .opens-menu');
-  await page.click('text=Check for newer builds');
-  await page.waitForSelector('text=A newer build exists of talos.');
+  await page.click('text=Check for updates');
+  await page.waitForSelector('text=Updates are available for talos.');
   await page.evaluate(axe);
   for (const width of [360, 1280]) {
     await page.setViewportSize({ width, height: 1100 });
@@ -51,7 +51,7 @@ test('a click imports a system, says what was verified, and replaces it only aft
 
   await page.click('[aria-label="Update talos"]');
   await page.click('dialog [data-confirm]');
-  await page.waitForSelector('#catalog [data-entry=talos]:has-text("v1.1, the newest")');
+  await page.waitForSelector('#catalog [data-entry=talos]:has-text("v1.1 (latest)")');
   const { images } = await node.api('images');
   assert.deepEqual(images.filter((/** @type {any} */ i) => i.origin).map((/** @type {any} */ i) => [i.name, i.origin.build]), [['talos', 'v1.1']]);
 });

@@ -71,7 +71,7 @@ test('a rack is checked, and a review follows the readings', async () => {
   await sees('dialog', '4 machines: 1 bad, 3 good');
   await sees('dialog tbody tr:first-child', 'worn');
   await page.click('dialog [data-do=test]');
-  await sees('dialog', 'waiting for the test of 4 machines');
+  await sees('dialog', 'waiting for test results from 4 machines');
   await node.step('tested', ids);
   await page.locator('dialog td', { hasText: '1 GB/s' }).nth(3).waitFor();
   await inspect(page, 'dialog', 'check');
@@ -89,7 +89,7 @@ test('a bad machine needs a person and starts unticked, until it is accepted', a
   await page.goto(`${node.url}#/overview`);
   await sees('[data-part=needs]', 'worn');
   await node.api('expectations/big', { select: 'id=m-3', expect: 'disks=99' }, 'PUT');
-  await sees('[data-part=health]', '1 machine is not as expected');
+  await sees('[data-part=health]', '1 machine does not meet hardware expectations');
   await inspect(page, '.overview', 'overview');
 
   await page.goto(`${node.url}#/`);
@@ -98,7 +98,7 @@ test('a bad machine needs a person and starts unticked, until it is accepted', a
   await sees('tr[data-key="m/m-3"]', 'ready to install');
   await page.check('th.c-pick input');
   await actOnSelection(page, 'install');
-  await sees('dialog', /2 of 3 machines selected.*not advised/);
+  await sees('dialog', /2 of 3 machines selected.*not recommended/);
   assert.equal(await page.isChecked('dialog [data-machine=m-2] input'), false);
   await inspect(page, 'dialog', 'unticked');
   await page.keyboard.press('Escape');
@@ -108,7 +108,7 @@ test('a bad machine needs a person and starts unticked, until it is accepted', a
   await page.click('dialog [data-confirm]');
   await sees('.findings', 'out (the disk is in bay 0) (accepted');
   await page.goto(`${node.url}#/overview`);
-  await sees('[data-part=needs]', 'Nothing.');
+  await sees('[data-part=needs]', 'All clear.');
 });
 
 test('a machine that is off is powered on and checked', async () => {
@@ -124,6 +124,6 @@ test('a machine that is off is powered on and checked', async () => {
   await page.click('dialog [data-do=power-on]');
   await page.locator('dialog [data-power=power_on]').waitFor();
   await page.click('dialog [data-confirm]');
-  await page.locator('dialog td', { hasText: 'Is tested when it netboots.' }).waitFor();
+  await page.locator('dialog td', { hasText: 'Will be tested at the next network boot.' }).waitFor();
   assert.equal((await node.api('machines/m-1')).next_boot.profile, 'agent');
 });

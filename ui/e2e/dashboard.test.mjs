@@ -120,7 +120,7 @@ test('approving names every disk and wants the serial where something would be l
   assert.equal(await erase.textContent(), `Erase 480 GB MZ7LH480HAHQ0D3 LAB-7-D1 and install debian-12`);
   const dies = await page.textContent('.disk.dies'), stays = await page.textContent('.disk.stays');
   for (const want of ['Will be erased', '480 GB', 'MZ7LH480HAHQ0D3', 'LAB-7-D1', 'Debian 12', 'ext4', 'root']) assert.ok(dies.includes(want), `${want} in ${dies}`);
-  for (const want of ['Not touched', 'LAB-7-D2', 'keep-me']) assert.ok(stays.includes(want), `${want} in ${stays}`);
+  for (const want of ['Unchanged', 'LAB-7-D2', 'keep-me']) assert.ok(stays.includes(want), `${want} in ${stays}`);
   assert.ok(await erase.isDisabled());
   await page.fill('#proof', '7-D2');
   assert.ok(await erase.isDisabled(), 'another disk\'s serial opens nothing');
@@ -147,11 +147,11 @@ test('a machine is booted once into what is chosen, and what erases wants the se
   await act(page, 'boot');
   const go = page.locator('button[data-confirm=boot]');
   await page.selectOption('#f-profile', 'rescue');
-  await page.waitForSelector('text=It erases nothing by itself');
+  await page.waitForSelector('text=This profile does not erase disks');
   assert.equal(await go.textContent(), 'Boot once');
   await page.selectOption('#f-profile', 'd-i');
   await page.waitForSelector('dialog .disk.dies');
-  assert.equal(await go.textContent(), 'Let d-i erase 480 GB MZ7LH480HAHQ0D3 LAB-7-D1');
+  assert.equal(await go.textContent(), 'Allow d-i to erase 480 GB MZ7LH480HAHQ0D3 LAB-7-D1');
   const warning = (await node.api(`machines/${id}/boot?profile=d-i`)).plan.warnings.find((w) => w.includes('LPMOS'));
   assert.ok((await page.textContent('dialog')).includes(warning), 'the warning that a profile is not supervised');
   assert.ok(await go.isDisabled());
@@ -166,10 +166,10 @@ test('a machine is booted once into what is chosen, and what erases wants the se
   await go.click();
   await page.waitForSelector('dialog', { state: 'detached' });
   assert.equal((await nextBoot()).profile, 'd-i');
-  await page.waitForSelector('text=It may erase disk LAB-7-D1');
+  await page.waitForSelector('text=The profile may erase disk LAB-7-D1');
   await act(page, 'cancel_boot');
   await page.click('dialog [data-confirm=cancel_boot]');
-  await page.waitForSelector('text=It may erase disk LAB-7-D1', { state: 'detached' });
+  await page.waitForSelector('text=The profile may erase disk LAB-7-D1', { state: 'detached' });
   assert.equal(await nextBoot(), undefined);
 });
 
@@ -421,7 +421,7 @@ test('the cluster shows who leads, who is silent and who holds what', async (t) 
   await page.focus(`${nodeRow('n-2')} button`);
   await node.changeMembers((members) => Object.assign(members[1], { lag: 17, round_trip_ms: 3.2 }));
   await page.waitForFunction((r) => document.querySelector(r).textContent.includes('17 entries'), nodeRow('n-2'));
-  assert.equal(await page.evaluate(() => document.activeElement.ariaLabel), 'More for n2');
+  assert.equal(await page.evaluate(() => document.activeElement.ariaLabel), 'More actions for n2');
   await node.run('peer-down');
   await page.waitForSelector(`${nodeRow('n-3')} [data-phase=lost]`);
   const silent = await says('n-3');
@@ -476,7 +476,7 @@ test('a node that is cut off says what it cannot do, on every page', async (t) =
   await page.waitForSelector('#banner:not([hidden])');
   const says = await page.textContent('#banner');
   assert.ok(says.includes('This node cannot reach a majority of the cluster: it goes on booting known machines'), says);
-  assert.match(says, /What you see is as of \d\d:\d\d:\d\d\.Read more$/);
+  assert.match(says, /Data as of \d\d:\d\d:\d\d\.Read more$/);
   assert.ok((await page.textContent('#alert')).includes('cannot reach a majority'), 'it is read aloud');
   const why = 'Unavailable: this site is disconnected.';
   await page.waitForFunction((w) => document.querySelector('#new-task').disabled && document.querySelector('#new-task').title === w, why);
@@ -522,7 +522,7 @@ test('when a node is lost the page leads to the others', async (t) => {
   assert.ok(await page.isHidden('#banner'));
   await node.run('offline');
   await page.waitForSelector('#banner:not([hidden])');
-  assert.ok((await page.textContent('#banner')).startsWith('The connection to node n1 is lost.'));
+  assert.ok((await page.textContent('#banner')).startsWith('Lost connection to node n1.'));
   assert.deepEqual(await page.$$eval('#banner a', (l) => l.map((a) => [a.textContent, a.href])), [['n2', 'http://127.0.0.1:2/']]);
   await node.run('online');
   await live(page);
@@ -614,9 +614,9 @@ test('the keyboard goes everywhere', async (t) => {
 test('the doctor names the cause and the fix, in words and not by colour', async (t) => {
   const { node, page } = await visit(t, { machines: 1 });
   await page.goto(`${page.url().split('#')[0]}#/c`);
-  await page.click('text=Check this node');
+  await page.click('text=Diagnostics');
   await page.waitForSelector('.checks li');
-  assert.match(await page.textContent('.note.bad'), /The cause: eno2 link: no carrier/);
+  assert.match(await page.textContent('.note.bad'), /Root cause: eno2 link: no carrier/);
   assert.deepEqual(await page.$$eval('.checks .badge', (all) => all.map((e) => e.textContent)), ['✔ ok', '! warning', '✘ failed', '- skipped']);
   assert.match(await page.textContent('.checks li:nth-child(2)'), /Fix: sudo timedatectl/);
   await page.setViewportSize({ width: 320, height: 640 });

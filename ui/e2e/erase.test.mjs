@@ -81,19 +81,19 @@ test('a machine is erased, and its certificate outlives it', async (t) => {
   await page.waitForSelector('[data-milestone=erased]');
   await shoot(page, 'done');
 
-  const warning = 'p.warn:has-text("This may no longer be true")';
+  const warning = 'p.warn:has-text("may be out of date")';
   await openTab(page, 'summary');
   assert.equal(await page.locator(warning).count(), 0);
   await node.run('report', { machine: 1, contents: { signatures: ['xfs'] } });
   await page.waitForSelector(warning);
 
   await node.api('machines/m-1', undefined, 'DELETE');
-  await page.click('a:text("Look for certificates")');
+  await page.click('a:text("Search erase certificates")');
   await page.waitForSelector(`td:has-text("${name} forgotten")`);
   await page.waitForSelector(warning);
   await assertAccessible(page, 'main');
   await shoot(page, 'certificates');
-  const [download] = await Promise.all([page.waitForEvent('download'), page.click('a:text-is("Page to print")')]);
+  const [download] = await Promise.all([page.waitForEvent('download'), page.click('a:text-is("Printable page")')]);
   assert.match(await readFile(await download.path(), 'utf8'), /<h1>Certificate of sanitization<\/h1>/);
 });
 
@@ -110,7 +110,7 @@ test('a selection is erased by one count of disks, and a disk that lied is named
   assert.ok(await page.isDisabled('dialog [data-confirm]'), 'disks are counted, not machines');
   await page.fill('#count', String(2 * disks.length));
   await shoot(page, 'selection');
-  await page.click('dialog [data-confirm]:text-is("Erase by method clear")');
+  await page.click('dialog [data-confirm]:text-is("Erase disks (clear)")');
   await page.waitForSelector('dialog', { state: 'detached' });
 
   await node.step('erase-finish', ['m-1']);
@@ -120,7 +120,7 @@ test('a selection is erased by one count of disks, and a disk that lied is named
   await shoot(page, 'list');
   await page.goto(`${node.url}#/m/m-2`);
   await page.waitForSelector('.erase-progress [data-phase=failed]:has-text("NOT ERASED")');
-  await page.waitForSelector('.card .state:text-is("partly sanitized")');
+  await page.waitForSelector('.card .state:text-is("partially sanitized")');
   await shoot(page, 'lied');
 });
 
@@ -129,7 +129,7 @@ test('an install empties the other disks only when that is chosen', async (t) =>
   const { inventory: { disks } } = await node.api('machines/m-1');
   const page = await visit(t, `${node.url}#/m/m-1`);
   await page.click('[data-act=install]');
-  await page.waitForSelector('dialog .verdict:has-text("Will be erased and gets")');
+  await page.waitForSelector('dialog .verdict:has-text("Will be erased to install")');
   await page.click('dialog summary:has-text("More settings")');
   await page.selectOption('#f-erase_others', 'quick');
   await page.waitForSelector(`dialog [data-confirm]:has-text("Erase ${disks.length} disks and install")`);
@@ -146,7 +146,7 @@ test('an erase that waits is reviewed as an erase', async (t) => {
   await node.api('tasks', { machine_id: 'm-1', settings: { erase: 'quick', erase_disks: ['LAB-1-D1'] } });
   const page = await visit(t, node.url);
   await page.click('tr[data-key="m/m-1"] [data-act=approve]');
-  await page.waitForSelector('dialog h2:has-text("Approve the erase of")');
+  await page.waitForSelector('dialog h2:has-text("Approve erasing")');
   await page.click('dialog [data-confirm]:has-text("LAB-1-D1")');
   await page.waitForSelector('dialog', { state: 'detached' });
   assert.equal((await node.taskOf('m-1')).status, 'approved');

@@ -60,13 +60,13 @@ test('adding to a pool keeps its members and settings, even those changed meanwh
   await page.selectOption('#f-pool', '');
   await page.fill('#f-name', 'ci');
   await page.click('dialog [data-confirm]');
-  await sees('#w-name', 'exists already');
+  await sees('#w-name', 'already exists');
   await node.api('pools/ci', { machines: ['m-1', 'm-2', 'm-3', 'm-7'], longest_hours: 96 }, 'PUT');
   await page.selectOption('#f-pool', 'ci');
   await page.click('dialog [data-confirm]');
   await sees('dialog', 'Type 1 to approve 1 disk');
   await page.getByLabel('Select all 2').check();
-  await sees('dialog', 'and to erase 1 machine now');
+  await sees('dialog', 'and erase 1 machine now');
   const pool = await node.api('pools/ci');
   assert.deepEqual(pool.machines.map((m) => m.id).sort(), ['m-1', 'm-2', 'm-3', 'm-4', 'm-7']);
   assert.equal(pool.longest_hours, 96);

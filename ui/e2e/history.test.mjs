@@ -16,11 +16,11 @@ test('the serial of a disk that is gone leads to its machine, where it is accoun
   await sees('#chips [data-filter="needs:attention"]', '1');
 
   await page.fill('#q', 'LAB-2-D2');
-  await page.getByText('Disk LAB-2-D2 was last in').getByRole('link').click();
+  await page.getByText('Disk LAB-2-D2 was last seen in').getByRole('link').click();
   await sees('[data-panel=hardware] tr', /disk LAB-2-D2 is gone.*may hold data/);
   if (process.env.LPMOS_SHOTS) await page.screenshot({ path: `${process.env.LPMOS_SHOTS}/history.png` });
-  await page.getByRole('button', { name: 'Account for this…' }).click();
-  await page.click('dialog footer button:has-text("Accept")');
+  await page.getByRole('button', { name: 'Acknowledge…' }).click();
+  await page.click('dialog [data-confirm]');
   await page.locator('.notes .note.bad').waitFor({ state: 'detached' });
   assert.deepEqual(errors, []);
 });

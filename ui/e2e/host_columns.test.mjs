@@ -29,7 +29,7 @@ test('a refused list is mapped column by column, and says whom it renames', asyn
   await node.api('machines/db-1', { serial: 'SN-1' }, 'PUT');
   await page.setInputFiles('#file', { name: 'rack 7.csv', mimeType: 'text/csv', buffer: Buffer.from(list) });
   await sees('.host-fields', 'SN-1');
-  await sees('dialog', 'no column is known as a name, a MAC or a serial; choose above what each column holds');
+  await sees('dialog', 'no column is known as a name, a MAC or a serial; map the columns above');
   assert.ok(await page.isDisabled('[data-confirm=import]'));
   await inspect();
 

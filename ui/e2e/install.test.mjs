@@ -102,5 +102,5 @@ test('erasing data stands out, and user data that formats disks ends the promise
   await page.fill('#f-user_data', '#cloud-config\nfs_setup: [{device: /dev/sdb}]\n');
   await page.waitForSelector('dialog .notice:has-text("fs_setup")');
   assert.equal(await page.locator('dialog .disk.at-risk').count(), 2);
-  assert.doesNotMatch(await page.innerText('dialog'), /not touched/i);
+  assert.doesNotMatch(await page.innerText('dialog'), /Unchanged|are unchanged/);
 });

@@ -81,7 +81,7 @@ test('racks place machines by their labels, for the pointer and the keyboard', a
   assert.ok(tall.y < low.y && tall.height > 2 * low.height);
   assert.ok(left.y === low.y && right.y === low.y && left.x + left.width <= right.x);
   await see(':text("More than one machine in unit 1.")');
-  await see(':text("1 machine is in no rack")');
+  await see(':text("1 machine has no rack")');
   await page.getByRole('option', { name: /^lab-23 ?, no unit, lost$/ }).waitFor();
   await furnished.step('progress', ['m-7'], { percent: 55 });
   await see(`${unit(7)}[style*="55%"]`);
@@ -131,8 +131,8 @@ test('an action leaves out the selected machines that the filter hides, and says
   await press('Shift+ArrowDown', 'j', 'x');
   await selected(10);
   await page.fill('#q', 'name=lab-1*');
-  await see('#selection :text("8 more hidden by the filter and left out")');
-  await page.click(':text("Select all 4 that match")');
+  await see('#selection :text("8 more hidden by the filter and excluded")');
+  await page.click(':text("Select all 4 matches")');
   await actOnSelection(page, 'forget');
   await page.click('dialog [data-confirm]');
   await see('#empty');
@@ -212,5 +212,5 @@ test('a batch is one line, and its end a notification for those who asked', asyn
   const { text } = await node.api(`batches/${id}`);
   await see(`#batches [data-state=done] :text-is("${text}")`);
   await page.clock.fastForward(5000);
-  assert.deepEqual(await page.evaluate(() => window.told), [`Batch done: ${text}.`]);
+  assert.deepEqual(await page.evaluate(() => window.told), [`Batch finished: ${text}.`]);
 });

@@ -154,7 +154,7 @@ export const views = {
     await p.click('dialog [data-confirm]');
   }, 'dt:text-is("Last backup")'),
   'image-prepare': dialog(page('#/images', '#catalog button'), async (p) => {
-    await p.click('[aria-label="More for debian-12"]');
+    await p.click('[aria-label="More actions for debian-12"]');
     await p.click('.menu >> text=Prepare…');
   }),
   'install-over-ssh': dialog(list, async (p) => {

@@ -72,7 +72,7 @@ test('an installed machine is described by its image and by the browser’s cloc
   const disk = await page.textContent('.drive');
   assert.match(disk, /debian-12, installed by LPMOS/);
   assert.doesNotMatch(disk, /empty|HDD/);
-  assert.deepEqual((await page.innerText('.machine > header')).match(/came up.*?\d\d:/gi), ['Came up from its own disk at 13:']);
+  assert.deepEqual((await page.innerText('.machine > header')).match(/booted.*?\d\d:/gi), ['Booted from the local disk at 13:']);
   await page.getByRole('button', { name: 'More actions' }).click();
   assert.deepEqual(await page.locator('.menu .risky > span').allTextContents(), ['Delete task…', 'Erase disks…', 'Forget machine…']);
   await page.keyboard.press('Escape');
@@ -111,14 +111,14 @@ test('a system that stops answering says for how long', async () => {
   await openMachine(22, 'installed');
   await node.step('unseen', ['m-22']);
   await sees('.headline', /not seen for \d+ /);
-  await sees('.note.bad', 'last answered');
+  await sees('.note.bad', 'last responded');
   assert.equal(await page.$('.note.good'), null);
 });
 
 test('a machine whose partitions are not on record has to netboot before any serial is asked for', async () => {
   await openMachine(23, 'installed');
   await act('install');
-  await sees('dialog .start', /web-23 .* power button.*You approve once it has netbooted/);
+  await sees('dialog .start', /web-23 .* power button.*Approve the plan after the machine boots/);
   assert.ok(await page.isHidden('#proof') && await page.isHidden(erase));
   await page.click('dialog .primary');
   await closed();
@@ -131,16 +131,16 @@ test('a running machine is announced, approved and restarted with one click', as
   const start = { how: 'restart', text: 'is running: it will be shut down and restarted', in_advance: true, reported_at: '2020-01-01T00:00:00Z' };
   await page.route(/\/(plan$|boot\?)/, async (route) => route.fulfill({ json: { ...await (await route.fetch()).json(), start } }));
   await act('boot');
-  await sees('dialog [data-confirm=boot]', 'Restart, boot once');
-  await page.getByLabel('Restart it now').uncheck();
+  await sees('dialog [data-confirm=boot]', 'Reboot, boot once');
+  await page.getByLabel('Reboot now').uncheck();
   await page.click('dialog [data-confirm=boot]');
   await closed();
   assert.equal((await node.api('machines/m-33')).next_boot.restart, undefined);
   await node.api('machines/m-33/boot', undefined, 'DELETE');
 
   await act('install');
-  await sees('dialog .start', /web-33 is running: it will be shut down and restarted.*last seen \d+ d ago/);
-  await sees(`${erase}:disabled`, 'Restart, erase');
+  await sees('dialog .start', /web-33 is running: it will be shut down and restarted.*last scanned \d+ d ago/);
+  await sees(`${erase}:disabled`, 'Reboot, erase');
   await looksRight('restart');
   await page.fill('#proof', '3-D1');
   await page.click(erase);
@@ -187,7 +187,7 @@ test('a profile that takes two disks shows both as erased, and asks for both ser
   assert.ok(await page.isDisabled('dialog [data-confirm=boot]'));
   await page.fill('#proof', '5-D1, 5-D2');
   await page.click('dialog [data-confirm=boot]');
-  await sees('#page .note', 'It may erase disks LAB-35-D1, LAB-35-D2');
+  await sees('#page .note', 'The profile may erase disks LAB-35-D1, LAB-35-D2');
 });
 
 test('an open install dialog notices a colleague’s install', async () => {
@@ -209,7 +209,7 @@ test('a disk whose old first-boot data is relabelled is not shown as untouched',
   });
   await openMachine(3);
   await act('install');
-  await sees('dialog .relabelled', 'Its label cidata is changed');
+  await sees('dialog .relabelled', '(cidata) will be relabeled');
   assert.equal(await page.$('dialog .stays'), null);
   await looksRight('relabel');
 });
@@ -220,7 +220,7 @@ test('with 30 disks the serial field is in view, and the default preset gives im
   await alter('plan', ({ plan }) => { plan.untouched = Array(29).fill(plan.untouched[0]); });
   await openMachine(3);
   await act('install');
-  await sees('dialog summary', '29 other disks are not touched');
+  await sees('dialog summary', '29 other disks are unchanged');
   assert.ok(await page.$eval('.inside', (el) => el.scrollHeight <= el.clientHeight), 'nothing to scroll');
   assert.doesNotMatch(await page.textContent('dialog'), /log in/);
   assert.equal(await page.$('.dies .free'), null, 'a file system on the whole disk is not drawn as free space');
@@ -238,9 +238,9 @@ test('a second approver is announced, and the review is offered only to those wh
   t.after(() => policy('cap'));
   await openMachine(4);
   await act('install');
-  await sees('dialog .second', /second person.*change the policy/);
+  await sees('dialog .second', /Two approvals are required.*change the policy/);
   await page.click(`${erase}:has-text("first approval")`);
-  await sees('#page .note', /cannot be yours: anna has already approved/);
+  await sees('#page .note', /cannot give the second approval: anna has already approved/);
   assert.ok(await page.isDisabled('#page [data-act=approve]'));
 });
 
@@ -260,7 +260,7 @@ test('a record is edited without undoing a colleague’s change, and shows both 
   await sees('.note', 'Out of service: fan 3 is broken');
   await sees('h1', 'db-1');
   await tab('network');
-  await sees('td', '10.77.0.124, then 10.77.0.60 from the next boot');
+  await sees('td', '10.77.0.124 (10.77.0.60 after the next boot)');
   await tab('history');
   await sees('[data-panel=history] .audit-list', 'db-1');
   await tab('summary');
@@ -286,7 +286,7 @@ test('a record takes a bond and the address of a further NIC', async () => {
   await page.click('[data-confirm=record]');
   await sees('dd', `${macs[0]} ${macs[1]}`);
   await tab('network');
-  await sees('dd', `10.1.0.61 (${macs[2]}), not served yet`);
+  await sees('dd', `10.1.0.61 (${macs[2]}), not served by DHCP yet`);
 });
 
 test('a machine is added before it arrives, but not twice', async () => {
@@ -351,7 +351,7 @@ test('the audit folds a batch, filters, and goes back in time', async () => {
   await page.waitForFunction(() => location.hash === '#/a?kind=protection' && !document.querySelector('.deeds .unfold'));
   await sees('.deeds tbody tr', 'protected machine lab-10');
   await fill('until', '2001-01-01');
-  await sees('.audit-list', 'No entry matches.');
+  await sees('.audit-list', 'No matching entries.');
   await page.waitForFunction(() => !document.querySelector('.deeds tbody tr'));
   const [download] = await Promise.all([page.waitForEvent('download'), page.click('text=Export all')]);
   assert.match(download.suggestedFilename(), /audit\.ndjson$/);
@@ -392,7 +392,7 @@ test('an account on a BMC is approved for a selection or on its page, which says
   await tab('power');
   await sees('.power', 'creating an account on its BMC');
   await node.api('machines/m-57/bmc', { address: '' }, 'PUT');
-  await sees('.power .account', 'No account was set up on the BMC: an admin changed');
+  await sees('.power .account', 'Failed to create a BMC account: an admin changed');
   await looksRight('bmc-account-failed');
   await node.api('machines/m-57/bmc', { address: '' }, 'PUT');
 });

@@ -77,7 +77,7 @@ test('the ssh line is quoted, and says what is not known', async () => {
   const cases = [
     [undefined, /ssh debian@10\.77\.0\.102/],
     [{ user: 'o\'neil $x', address: '10.0.0.7', text: 'ssh …' }, 'ssh \'o\'\\\'\'neil $x@10.0.0.7\''],
-    [{ address: '10.0.0.7', text: 'ssh …' }, /ssh USER@10\.0\.0\.7.*The user is not known/],
+    [{ address: '10.0.0.7', text: 'ssh …' }, /ssh USER@10\.0\.0\.7.*Username unknown/],
     [{ address: '10.0.0.7', text: 'nobody: Talos has an API and no login', no_ssh: true }, /^Log innobody: Talos/],
   ];
   for (const [login, line] of cases) {
@@ -91,7 +91,7 @@ test('the ssh line is quoted, and says what is not known', async () => {
 
 test('a waiting task has one main action, and a menu that tells the others apart', async () => {
   await page.goto(`${node.url}#/m/m-4/power`);
-  await sees('.notes', /waits for an approval.*erase .*LAB-4-D1 and install debian-12/);
+  await sees('.notes', /waiting for approval.*erase .*LAB-4-D1 and install debian-12/);
   assert.deepEqual(await page.locator('#page .page-head button').allTextContents(), ['Review…', 'Power', 'More']);
   await page.getByRole('button', { name: 'More actions' }).click();
   const hints = await Promise.all(['reject', 'cancel', 'delete'].map((name) => page.textContent(`.menu [data-act=${name}] small`)));
@@ -136,7 +136,7 @@ test('a failed BMC offers a button where the node names a command', async () => 
   });
   await page.goto(`${rack.url}#/m/m-1`);
   await page.click('.power-problem [data-act=bmc]');
-  await sees('dialog h2', 'BMC of k8s-worker');
+  await sees('dialog h2', 'BMC settings for k8s-worker');
   assert.doesNotMatch(await page.textContent('.power-problem'), /lpmos/);
 });
 

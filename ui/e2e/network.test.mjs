@@ -62,14 +62,14 @@ test('an edit is validated, previewed, saved and reset', async (t) => {
   await page.click('dialog button:text-is("Back")');
 
   await input(page, 'DNS servers').fill('10.77.0.53, <b>dns');
-  await input(page, 'Range').fill('10.77.0.150-10.77.0.199');
+  await input(page, 'DHCP range').fill('10.77.0.150-10.77.0.199');
   await page.keyboard.press('Enter');
   await sees(page, '[data-field="set.dns"] .wrong', '<b>dns');
   assert.equal(await page.inputValue(':focus'), '10.77.0.53, <b>dns');
   await inspect(page, 'dialog');
 
   await input(page, 'DNS servers').fill('10.77.0.53, 10.77.0.54');
-  await input(page, 'Netboot only listed machines').selectOption('Yes');
+  await input(page, 'PXE boot known machines only').selectOption('Yes');
   await page.click('[data-do=preview]');
   await sees(page, '.subnet-preview details', /affected lease.*10\.77\.0\./);
   await sees(page, '.subnet-preview details', /1 machine override.*10\.77\.0\.9/);
@@ -120,7 +120,7 @@ test('a relayed network is added from its notice, allows another relay, and is r
   await page.click('[data-do=preview]');
   await sees(page, '.subnet-preview', 'Without a range');
   await page.click('dialog button:text-is("Back")');
-  await input(page, 'Range').fill('10.9.0.100-10.9.0.199');
+  await input(page, 'DHCP range').fill('10.9.0.100-10.9.0.199');
   for (const [label, name, bad] of [['Network', 'network', '10.9.0.0/33'], ['Served through', 'via', 'eth9']]) {
     const suggested = await input(page, label).inputValue();
     await input(page, label).fill(bad);
@@ -157,7 +157,7 @@ test('5,000 networks are paged and searched, and a full one comes first', async 
   await sees(page, '.subnets tbody tr:first-child', /10\.119\.135\.0\/24.*100 of 100full/);
   await page.click('.subnets button:text-is("Next")');
   await sees(page, '.subnets', '11 to 20 of 5,001 networks');
-  await page.getByLabel('Search the networks').fill('10.110.7.42');
+  await page.getByLabel('Search networks').fill('10.110.7.42');
   await sees(page, '.subnets tbody tr:only-child', '10.110.7.0/24');
 });
 

@@ -41,12 +41,12 @@ test('an empty node opens on a checklist that ticks itself, up to an installed m
   const sent = [];
   page.on('request', (r) => sent.push(r.postData() ?? ''));
   await page.fill('#f-first_key', '-----BEGIN OPENSSH PRIVATE KEY-----\nsecret');
-  await page.click('text=Save the key');
+  await page.click('text=Save key');
   await page.waitForSelector('#checklist .note.bad:has-text("private key")');
   assert.ok(!sent.join().includes('secret'));
   await node.api('presets/base', { name: 'base', default: true, names: 'web-{1..9}' }, 'PUT');
   await page.fill('#f-first_key', key);
-  await page.click('text=Save the key');
+  await page.click('text=Save key');
   await page.waitForSelector('[data-step=boot] [open]');
   const [preset] = (await node.api('presets')).presets;
   assert.deepEqual([preset.name, preset.names, preset.ssh_keys], ['base', 'web-{1..9}', [key]], 'the default preset keeps what it had');
@@ -88,13 +88,13 @@ test('every page has a banner while no node that answers serves a network', asyn
   const page = await visit(t, node.url);
   assert.equal(new URL(page.url()).hash, '', 'a node that is set up opens on its machines');
   await serve(node, () => false);
-  await page.click('#banner a:text("Serve a network")');
+  await page.click('#banner a:text("Configure a network")');
   await page.waitForURL('**/#/network');
-  assert.match(await page.innerText('#banner'), /No network is served/);
+  assert.match(await page.innerText('#banner'), /No network is configured/);
   await serve(node, (i) => i === 2);
   await page.waitForSelector('#banner', { state: 'hidden' });
   await node.run('peer-down'); // the one that served
-  await page.waitForSelector('#banner:has-text("No network is served")');
+  await page.waitForSelector('#banner:has-text("No network is configured")');
 });
 
 test('a menu is worked by the keyboard, and follows the node while it is open', async (t) => {

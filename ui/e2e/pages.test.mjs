@@ -46,12 +46,12 @@ async function inspect(page, root) {
 test('what uses an image is counted live, and its deletion names the preset', async (t) => {
   const node = await startNode({ machines: 2, phase: 'installing' });
   const page = await visit(t, node, '#/images');
-  await sees(page, '.image-use', /^2 open installs/);
-  await page.focus('[aria-label="More for debian-12"]');
+  await sees(page, '.image-use', /^2 active installs/);
+  await page.focus('[aria-label="More actions for debian-12"]');
   await node.step('finish', ['m-1']);
   await node.api('presets/web', { image: 'debian-12' }, 'PUT');
-  await sees(page, '.image-use', '1 machine, 1 open install preset web');
-  assert.equal(await page.evaluate(() => document.activeElement.ariaLabel), 'More for debian-12');
+  await sees(page, '.image-use', '1 machine, 1 active install preset web');
+  assert.equal(await page.evaluate(() => document.activeElement.ariaLabel), 'More actions for debian-12');
 
   await node.step('finish', ['m-2']);
   await page.click('.image-name:text-is("debian-12")');
@@ -60,7 +60,7 @@ test('what uses an image is counted live, and its deletion names the preset', as
   await inspect(page, 'main');
   await page.click('#page .page-head .opens-menu');
   await page.click('.menu [data-act=delete]');
-  await sees(page, 'dialog .note', 'These presets name it, and will need another image: web.');
+  await sees(page, 'dialog .note', 'These presets use this image and must be updated: web.');
   await page.click('[data-confirm=delete]');
   await page.waitForURL('**/#/images');
   await page.click('.places a[href="#/presets"]');
@@ -77,7 +77,7 @@ test('without a way to the publisher, a file takes the name of the system', asyn
   assert.doesNotMatch(await page.innerText('main'), /Your images|lpmos image/);
   await inspect(page, 'main');
 
-  await page.click('text=Add a file as debian-13…');
+  await page.click('text=Upload a file as debian-13…');
   await page.click('[data-confirm=image]');
   await sees(page, 'dialog .wrong', 'Choose a file or enter a URL.');
   await inspect(page, 'dialog');
@@ -97,13 +97,13 @@ test('a preset becomes the default, and its DNS field says where servers come fr
   await node.api('presets/db', { image: 'tiny', default: true }, 'PUT');
   const web = await node.api('presets/web', { image: 'debian-12', network: { static: true } }, 'PUT');
   const page = await visit(t, node, '#/presets');
-  await page.click('[aria-label="More for web"]');
+  await page.click('[aria-label="More actions for web"]');
   await page.click('.menu [data-act=default]');
   await page.click('[data-confirm=default]');
   await page.waitForSelector('[data-preset=web] .badge');
   assert.deepEqual((await node.api('presets/web')).network, web.network);
   await page.click('[aria-label="Edit web"]');
-  await page.waitForSelector('[id="f-network.dns"][placeholder="from its record, or none"]');
+  await page.waitForSelector('[id="f-network.dns"][placeholder="per machine, if set"]');
   await page.selectOption('[id="f-network.static"]', '');
   await page.waitForSelector('[id="f-network.dns"][placeholder="from DHCP"]');
 });
@@ -114,10 +114,10 @@ test('a node that only listens says how to serve its network, and a lease is rel
   await sees(page, '.unserved code', "sudo lpmos up --interface 'lan;1,mode=proxy'");
   await inspect(page, 'main');
   await page.click('.tabs >> text=Addresses');
-  await page.fill('[aria-label="Search the addresses"]', '10.77.0.50');
+  await page.fill('[aria-label="Search IP addresses"]', '10.77.0.50');
   await page.click('[aria-label="Release 10.77.0.50"]');
   await page.click('[data-confirm=release]');
-  await sees(page, 'main p', 'No address matches.');
+  await sees(page, 'main p', 'No matching IP addresses.');
   await page.click('.tabs >> text=BMC networks');
   await sees(page, '.bmc-networks', 'No BMC networks yet');
   await inspect(page, 'main');
@@ -143,7 +143,7 @@ test('the audit folds power steps, but not one that failed', async (t) => {
   const page = await visit(t, node, '#/a', { audit: () => ({ audit }) });
   const deeds = () => page.locator('.deeds td.what').allTextContents();
   await page.waitForSelector('.deeds td.subject a[href="#/m/m-1"]');
-  assert.deepEqual(await deeds(), ['stopped while powering on', '2 power steps, the last: powering on', 'asked to restart']);
+  assert.deepEqual(await deeds(), ['stopped while powering on', '2 power actions, latest: powering on', 'asked to restart']);
   await page.click('.unfold');
   assert.deepEqual((await deeds()).slice(2, 4), ['powering on', 'shutting down']);
   await inspect(page, 'main');

@@ -29,7 +29,7 @@ const closed = () => page.waitForSelector('dialog', { state: 'detached' });
 const file = (name, text) => ({ name, mimeType: 'application/octet-stream', buffer: Buffer.from(text) });
 
 async function choose(row, item) {
-  await page.click(`[aria-label="More for ${row}"]`);
+  await page.click(`[aria-label="More actions for ${row}"]`);
   await page.click(`.menu >> text=${item}`);
 }
 
@@ -72,7 +72,7 @@ test('a stricter policy is saved at once, and a weaker one after a question', as
 
   await page.selectOption('#p-second_approver', 'never');
   await page.click('text=Save changes');
-  await sees('dialog', 'Second approver: from “Beyond the cap” to “Never”');
+  await sees('dialog', 'Second approver: from “Above the cap” to “Never”');
   await looksRight('weaken');
   await escape();
   assert.equal((await node.api('policy')).second_approver, 'cap');
@@ -83,10 +83,10 @@ test('a stricter policy is saved at once, and a weaker one after a question', as
 test('what another admin saves meanwhile is kept, or replaced knowingly', async () => {
   await typeCap('5');
   await putPolicy({ approval_cap: 15, approval_window_minutes: 30 });
-  await sees('.setting .note', 'has set this to 15 machines meanwhile');
+  await sees('.setting .note', 'changed this to 15 machines');
   assert.equal(await page.inputValue('#p-approval_cap'), '5');
   await page.click('text=Save changes');
-  await sees('dialog', 'Replace another admin’s change?');
+  await sees('dialog', 'Overwrite another admin’s change?');
 
   await node.run('wait', { seconds: 1 });
   await putPolicy({ approval_cap: 15, approval_window_minutes: 40 }); // while the question is open
@@ -101,8 +101,8 @@ test('what another admin saves meanwhile is kept, or replaced knowingly', async 
 });
 
 test('the first account is an admin’s, and then users and tokens are managed', async () => {
-  await page.click('text=Create the first one');
-  await page.click('text=Create the first account');
+  await page.click('a:text("Create the first account")');
+  await page.click('button:text("Create the first account")');
   assert.equal(await page.$('dialog [name=role]'), null);
   await page.route('**/api/v1/session', (route) => route.abort()); // this node has no sign-in
   await page.fill('#f-name', 'olga');
@@ -122,7 +122,7 @@ test('the first account is an admin’s, and then users and tokens are managed',
   await choose('vera', 'Disable…');
   await confirm();
   await sees('tr:has-text("vera"):has-text("Viewer")', 'disabled');
-  await page.waitForFunction(() => document.activeElement.ariaLabel === 'More for vera');
+  await page.waitForFunction(() => document.activeElement.ariaLabel === 'More actions for vera');
   await looksRight('users');
 });
 
@@ -138,7 +138,7 @@ test('a webhook is added with its events, tested, changed and deleted', async ()
   await looksRight('add-webhook');
   await page.fill('#f-events', 'task.came_up');
   await confirm();
-  await sees('dialog .note.bad', 'nothing will be sent to it: 127.0.0.1 is the node itself');
+  await sees('dialog .note.bad', 'events cannot be delivered: 127.0.0.1 is the node itself');
   await sees('dialog .command', 'whsec_');
   await page.click('text=Send a test');
   await sees('dialog [role=status]', 'Not delivered.');
@@ -151,7 +151,7 @@ test('a webhook is added with its events, tested, changed and deleted', async ()
   await escape();
   assert.deepEqual(await stored(), [['chat', 'chat.example', ['failures', 'finished', 'task.came_up']]]);
   await page.click('[aria-label="Test chat"]');
-  await sees('dialog .note.good', 'with status 204');
+  await sees('dialog .note.good', 'with HTTP 204');
   await escape();
   await looksRight('webhooks');
 
@@ -159,10 +159,10 @@ test('a webhook is added with its events, tested, changed and deleted', async ()
   await page.fill('#f-name', 'chat');
   await page.fill('#f-url', 'https://other.example/');
   await confirm();
-  await sees('#w-name', 'exists already');
+  await sees('#w-name', 'already exists');
   await escape();
 
-  await choose('chat', 'Choose events…');
+  await choose('chat', 'Select events…');
   await page.check('[name=scope][value=all]');
   await confirm();
   await closed();
@@ -187,21 +187,21 @@ test('a profile is made of files, and a change keeps those that stay', async () 
   assert.equal(first.kernel.name, 'vmlinuz__1_');
   await looksRight('profiles');
 
-  await choose('tool', 'Change…');
+  await choose('tool', 'Edit…');
   await page.uncheck('text=Keep c.img');
   await page.setInputFiles('#f-initrds', file('a.img', 'the new first'));
   await page.fill('#f-args', 'inst.ks={{answers}}ks.cfg');
   await looksRight('change-profile');
   await node.api('profiles', { name: 'tool', kind: 'kernel', text: 'by another admin', kernel: first.kernel, initrds: first.initrds });
   await confirm();
-  await sees('dialog .note.bad', 'Somebody has changed the profile tool');
+  await sees('dialog .note.bad', 'Another user changed the profile tool');
   await confirm();
   await closed();
   const second = await node.api('profiles/tool');
   assert.deepEqual([second.kernel, second.answers], [first.kernel, [{ name: 'ks.cfg', text: 'hostname {{name}}' }]]);
   assert.deepEqual(second.initrds.map((f) => [f.name, f.size_bytes]), [['a.img', 13], ['b.img', 6]]);
 
-  await page.click('[aria-label="Details of tool"]');
+  await page.click('[aria-label="Details for tool"]');
   await sees('dialog pre', 'inst.ks=');
   await looksRight('profile');
   await escape();
@@ -225,7 +225,7 @@ test('an expectation names the machines that fall short', async () => {
   await page.waitForSelector('#f-expect[aria-invalid=true]');
   await page.fill('#f-expect', 'memory>=4T');
   await confirm();
-  await sees('tr:has-text("3 of 3 fall short")', 'lab-2');
+  await sees('tr:has-text("3 of 3 fail")', 'lab-2');
   await looksRight('expectations');
   await choose('big', 'Delete…');
   await confirm();

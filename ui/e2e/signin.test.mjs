@@ -115,7 +115,7 @@ test('who is disabled is sent away at once, whatever the page shows', async (t) 
   await page.waitForFunction(() => document.querySelector('#new-task').disabled);
   assert.match(await page.getAttribute('#new-task', 'title'), /Only an operator or admin can do this/);
   await page.goto(`${base}#/settings/webhooks`);
-  await page.waitForSelector('text=Only admins see webhooks');
+  await page.waitForSelector('text=Only admins can view webhooks');
   await page.click('.tabs [data-tab=policy]');
   await page.waitForSelector('#p-approval_cap:disabled');
   const began = Date.now();
@@ -134,7 +134,7 @@ test('a login link signs in once', async (t) => {
   assert.equal(await page.textContent('#who'), 'local');
   const other = await visit(t, link);
   await asked(other);
-  assert.match(await other.textContent('#signin'), /has been used or has expired/);
+  assert.match(await other.textContent('#signin'), /expired or was already used/);
   await other.goto(lpmos('login-link')); // in the tab where the page is open
   // Playwright's own waits never end after this reload in Firefox.
   const isLive = () => other.evaluate(() => document.body.dataset.link === 'live').catch(() => false);

@@ -132,14 +132,14 @@ test('an admin sets the provider up in Settings', async (t) => {
   const fields = { client_id: clientID, client_secret: clientSecret, admin_groups: 'leads', operator_groups: 'infra', viewer_groups: 'staff\nguests', access_minutes: '1' };
   for (const [name, value] of Object.entries(fields)) await page.fill(`#f-${name}`, value);
   await page.click('dialog summary');
-  await page.check('text=Ask for consent');
+  await page.check('text=Prompt for consent');
   await page.click('[data-confirm=settings]');
   await page.waitForSelector('#f-issuer[aria-invalid=true]');
   await usable(page);
   assert.equal(company.requests, 0);
   await page.fill('#f-issuer', company.issuer);
   await page.click('[data-confirm=settings]');
-  await page.waitForSelector('text=Local accounts are on');
+  await page.waitForSelector('text=Local accounts are enabled');
   await usable(page);
   assert.match(await lpmos(two, 'sso', 'check'), /scopes openid profile groups offline_access$/);
   assert.ok(!(await lpmos(two, 'sso', 'show', '--json')).includes('100%'), 'the secret is never shown');
@@ -178,7 +178,7 @@ test('lpmos sso test shows the claims and the role, and signs nobody in', async 
   const printed = trial.child.stdout.toArray();
   const page = await visit(t, /http:\S+/.exec(trial.said)?.[0] ?? '');
   await signIn(page, 'id-vera');
-  await page.waitForSelector('text=This sign-in gives the role viewer');
+  await page.waitForSelector('text=This account gets the viewer role');
   await usable(page);
   assert.match((await printed).join(''), /groups = \["staff"\].*role\s+viewer/s);
   assert.equal((await whoIs(page)).name, '');
@@ -239,9 +239,9 @@ test('a changed group and a removal reach an open page, a terminal and an API to
 
 test('with local accounts off and the provider down, people work on and the host gets in', async (t) => {
   const ada = await signedIn(t, `${one.base}#/settings/sso`, 'id-ada');
-  await ada.click('text=Switch off…');
+  await ada.click('text=Disable…');
   await ada.click('[data-confirm=settings]');
-  await ada.waitForSelector('text=Local accounts are off');
+  await ada.waitForSelector('text=Local accounts are disabled');
   await company.stop();
 
   const page = await visit(t, one.base);

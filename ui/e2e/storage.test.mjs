@@ -51,14 +51,14 @@ test('a machine gets a mirror and data disks, loses a disk, and keeps its data',
   await page.selectOption('#f-second_disk', 'SSD-2-1');
   await page.check('#f-fast_boot');
   await page.click('text=Add data disks');
-  await page.getByLabel('How many').fill('4');
+  await page.getByLabel('Disk count').fill('4');
   await page.getByLabel('RAID level').selectOption('raid10');
-  await page.click('text=Divide into LVM volumes');
+  await page.click('text=Split into LVM volumes');
   await page.click('text=Add a volume');
-  await page.getByLabel('Volume 2: mount at').fill('/var/lib/docker');
+  await page.getByLabel('Volume 2 mount point').fill('/var/lib/docker');
   await page.getByRole('group', { name: 'Volume 2' }).getByLabel('Size').fill('500GB');
   await page.waitForSelector('dialog .layout-mount:has-text("/var/lib/docker ext4 · 500 GB")');
-  assert.equal(await page.locator('dialog .verdict:has-text("Will be erased and becomes")').count(), 6);
+  assert.equal(await page.locator('dialog .verdict:has-text("Will be erased and used as")').count(), 6);
   assert.match(await page.innerText('dialog #fast-boot'), /^Fast boot: .*somebody has to restart it/);
   await inspect(page, 'dialog', 'install');
   assert.match(await page.innerText('dialog .split-main'), /^6 disks to erase\s+6 blank\s+No SSH key/, 'six disks do not push the warnings down');
@@ -139,9 +139,9 @@ test('one install does without the mirror and the data disks of its preset', asy
 
 test('an image’s page says on which machines it will come back', async (t) => {
   const { page } = await visit(t, 3, '#/images/debian-13');
-  await page.waitForSelector('.image-fits tr:has-text("could not tell") a[href="#/m/m-3"]');
+  await page.waitForSelector('.image-fits tr:has-text("boot not verified") a[href="#/m/m-3"]');
   await inspect(page, '.image-fits', 'fits');
-  await page.getByLabel('Machines to compare').fill('disks<3');
+  await page.getByLabel('Machines to check').fill('disks<3');
   await page.keyboard.press('Enter');
   await page.waitForSelector('.image-fits a[href="#/m/m-3"]', { state: 'detached' });
   await page.waitForSelector('.image-fits a[href="#/m/m-1"]');
