@@ -169,7 +169,7 @@ describe('many machines', { concurrency: 2 }, () => {
     await page.goto(node.url + hash);
     await page.click('#page >> text=Review…');
     await sees(page, '.review-count', 'Waiting for a second approver');
-    await sees(page, '#second', 'cannot give the second approval: anna has already approved');
+    await sees(page, '#second', 'cannot give the second approval: anna already approved');
     await page.keyboard.press('Escape');
 
     const olga = await visit(t, node, hash, { 'X-Test-User': 'olga' });
@@ -210,7 +210,7 @@ describe('many machines', { concurrency: 2 }, () => {
     const page = await visit(t, node);
     await forAll(page, 'power_cycle');
     await sees(page, '[data-power=restart]', /: web-1, web-2, web-3$/);
-    await sees(page, '.left-out', 'web-4: it is protected');
+    await sees(page, '.left-out', 'web-4: the machine is protected');
     await page.fill('#shutdowns', '4');
     assert.ok(await page.isDisabled('[data-confirm=power_cycle]'));
     await inspect(page, 'restart-many');
@@ -274,7 +274,7 @@ describe('many machines', { concurrency: 2 }, () => {
     await page.click('tr [data-act=scan]');
     await page.click('[data-confirm=scan]');
     await page.waitForSelector('dialog', { state: 'detached' });
-    assert.match((await node.taskOf('m-1')).logs.at(-1).text, /asked for a new report/);
+    assert.match((await node.taskOf('m-1')).logs.at(-1).text, /requested a hardware rescan/);
   });
 
   test('a list is tried first, with bad rows on top; an action names each refusal', async (t) => {
@@ -289,7 +289,7 @@ describe('many machines', { concurrency: 2 }, () => {
       zone.dispatchEvent(new DragEvent('drop', { dataTransfer, bubbles: true }));
     }, list.replace('<b>owner</b>', 'budget'));
     await page.getByLabel('as labels: budget').check();
-    await sees(page, '.host-rows tbody:first-of-type tr', /^4web-3refusedColumn mac/);
+    await sees(page, '.host-rows tbody:first-of-type tr', /^4web-3rejectedColumn mac/);
     await page.waitForSelector('[data-confirm=import]:enabled');
     await inspect(page, 'import');
     assert.deepEqual((await node.api('machines')).machines, []);
@@ -317,7 +317,7 @@ describe('many machines', { concurrency: 2 }, () => {
     const page = await visit(t, node, '#/presets');
     await page.click('[aria-label="Edit web"]');
     await page.click('text=Save preset');
-    await sees(page, 'dialog[open] p.note', 'cloud-init has no key "packagse"');
+    await sees(page, 'dialog[open] p.note', 'unknown key "packagse"');
     await inspect(page, 'preset-warnings');
   });
 

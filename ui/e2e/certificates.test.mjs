@@ -36,7 +36,7 @@ test('one table of certificates is trusted with one click, and a swap is left ou
   await page.waitForSelector('dialog [data-confirm]:text-is("Trust 2 certificates")');
   assert.deepEqual(await page.locator('dialog td .mono').allTextContents(), [second, third].flatMap((b) => [b.address, b.pin, b.seen_pin]));
   const { name } = await node.api('machines/m-4');
-  assert.match(await page.innerText('dialog .note'), new RegExp(`^${name} is left out: .*swapped`));
+  assert.match(await page.innerText('dialog .note'), new RegExp(`^${name} skipped: .*swapped`));
 
   await page.evaluate(axe);
   for (const width of [360, 1280]) {

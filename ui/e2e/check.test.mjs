@@ -41,7 +41,7 @@ test('a rack is checked, and a review follows the readings', async () => {
   await page.click('[data-act=install]');
   await sees('dialog', 'Will be erased');
   await read(node, 'm-3', 'bad');
-  await sees('dialog #problems', 'is bad: it is <b>worn</b> out');
+  await sees('dialog #problems', 'is failing: it is <b>worn</b> out');
   await page.keyboard.press('Escape');
   await sees('.note.bad', 'Health: disk');
   await page.goto(`${node.url}#/m/m-3/disks`);
@@ -56,7 +56,7 @@ test('a rack is checked, and a review follows the readings', async () => {
   await inspect(page, '.health', 'health');
   await page.click('.health [data-do=accept]');
   await page.click('dialog footer button:has-text("Accept")');
-  await sees('.findings', 'web expects health:good, but its health is bad (accepted');
+  await sees('.findings', 'web expects health:good, but the machine\'s health is bad (accepted');
   await page.click('.health [data-do=end-acceptance]');
   await page.click('dialog [data-confirm]');
   await page.click('.health [data-do=accept]');

@@ -62,7 +62,7 @@ test('a machine is erased, and its certificate outlives it', async (t) => {
   await assertAccessible(page, 'dialog');
 
   await page.selectOption('#f-erase_command', 'sanitize_crypto');
-  await page.waitForSelector('dialog :text("cannot be erased by sanitize_crypto")');
+  await page.waitForSelector('dialog :text("with sanitize_crypto:")');
   await page.selectOption('#f-erase_command', 'overwrite');
   await page.waitForSelector(`${go}:text-is("Erase ${disks.length} disks")`);
   await page.fill('#proof', disks[1].serial.slice(-4));
@@ -89,7 +89,7 @@ test('a machine is erased, and its certificate outlives it', async (t) => {
 
   await node.api('machines/m-1', undefined, 'DELETE');
   await page.click('a:text("Search erase certificates")');
-  await page.waitForSelector(`td:has-text("${name} forgotten")`);
+  await page.waitForSelector(`td:has-text("${name} removed")`);
   await page.waitForSelector(warning);
   await assertAccessible(page, 'main');
   await shoot(page, 'certificates');

@@ -17,7 +17,7 @@ test('the serial of a disk that is gone leads to its machine, where it is accoun
 
   await page.fill('#q', 'LAB-2-D2');
   await page.getByText('Disk LAB-2-D2 was last seen in').getByRole('link').click();
-  await sees('[data-panel=hardware] tr', /disk LAB-2-D2 is gone.*may hold data/);
+  await sees('[data-panel=hardware] tr', /disk LAB-2-D2 was removed.*may contain data/);
   if (process.env.LPMOS_SHOTS) await page.screenshot({ path: `${process.env.LPMOS_SHOTS}/history.png` });
   await page.getByRole('button', { name: 'Acknowledge…' }).click();
   await page.click('dialog [data-confirm]');

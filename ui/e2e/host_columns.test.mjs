@@ -29,7 +29,7 @@ test('a refused list is mapped column by column, and says whom it renames', asyn
   await node.api('machines/db-1', { serial: 'SN-1' }, 'PUT');
   await page.setInputFiles('#file', { name: 'rack 7.csv', mimeType: 'text/csv', buffer: Buffer.from(list) });
   await sees('.host-fields', 'SN-1');
-  await sees('dialog', 'no column is known as a name, a MAC or a serial; map the columns above');
+  await sees('dialog', 'no column was recognized as a name, MAC address or serial number; map the columns above');
   assert.ok(await page.isDisabled('[data-confirm=import]'));
   await inspect();
 
@@ -39,7 +39,7 @@ test('a refused list is mapped column by column, and says whom it renames', asyn
   await box.focus();
   await box.selectOption('name');
   await sees('[data-confirm=import]', 'Import 2 machines, renaming 1');
-  await sees('.host-rows', 'renames db-1 to web-07: it has this serial');
+  await sees('.host-rows', 'renames db-1 to web-07 (matched by serial');
   assert.ok(await box.evaluate((el) => el.matches(':focus')));
   assert.equal(await page.textContent('.host-command code'), "lpmos machine import 'rack 7.csv' --column 'Bob'\\''s tag=serial' --column Box=name");
   await inspect();

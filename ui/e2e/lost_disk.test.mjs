@@ -25,16 +25,16 @@ test('the list and the page name the lost disk', async () => {
   const shoot = (name) => process.env.LPMOS_SHOTS && page.screenshot({ path: `${process.env.LPMOS_SHOTS}/${name}.png` });
   page.on('pageerror', (e) => errors.push(String(e)));
   await page.goto(node.url);
-  await sees('tr[data-key="m/m-2"]', 'its system has not reported its disks');
+  await sees('tr[data-key="m/m-2"]', 'has not reported disk status');
 
   await node.step('storage', ['m-2'], arrays('HALF-1', ''));
-  await sees('tr[data-state=degraded]', 'disk HALF-2 is lost: root runs on one disk');
+  await sees('tr[data-state=degraded]', 'disk HALF-2 is missing or has failed: root is running on one disk');
   await sees('#chips [data-filter="needs:attention"]', '1');
   await shoot('lost-disk-list');
   await page.click('#chips [data-filter="is:degraded"]');
   await page.locator('tr[data-key="m/m-1"]').waitFor({ state: 'detached' });
   await page.click('tr[data-state=degraded] .c-name a');
-  await sees('.notes [role=alert]', /Disk HALF-2 is lost.*lpmos-disks replace/);
+  await sees('.notes [role=alert]', /Disk HALF-2 is missing or has failed.*lpmos-disks replace/);
   assert.equal(await page.locator('.notes .note.bad').count(), 1);
   await shoot('lost-disk-page');
   await page.evaluate(axe);
@@ -43,7 +43,7 @@ test('the list and the page name the lost disk', async () => {
   await node.step('storage', ['m-2'], arrays('HALF-1', '<b>new</b>'));
   await page.locator('.note.storage').waitFor({ state: 'detached' });
   await node.step('storage', ['m-2'], arrays('HALF-1', ''));
-  await sees('.note.storage', 'Disk <b>new</b> is lost');
+  await sees('.note.storage', 'Disk <b>new</b> is missing or has failed');
 
   await node.step('storage', ['m-2'], { storage: {} });
   await page.click('[data-do=accept-storage]');

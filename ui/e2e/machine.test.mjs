@@ -118,7 +118,7 @@ test('a system that stops answering says for how long', async () => {
 test('a machine whose partitions are not on record has to netboot before any serial is asked for', async () => {
   await openMachine(23, 'installed');
   await act('install');
-  await sees('dialog .start', /web-23 .* power button.*Approve the plan after the machine boots/);
+  await sees('dialog .start', /web-23 .* powered on manually.*Approve the plan after the machine boots/);
   assert.ok(await page.isHidden('#proof') && await page.isHidden(erase));
   await page.click('dialog .primary');
   await closed();
@@ -128,7 +128,7 @@ test('a machine whose partitions are not on record has to netboot before any ser
 test('a running machine is announced, approved and restarted with one click', async () => {
   await openMachine(33, 'installed');
   await node.step('report', ['m-33'], { contents: { table: 'gpt', os: 'Ubuntu 24.04' } });
-  const start = { how: 'restart', text: 'is running: it will be shut down and restarted', in_advance: true, reported_at: '2020-01-01T00:00:00Z' };
+  const start = { how: 'restart', text: 'is running and will be rebooted', in_advance: true, reported_at: '2020-01-01T00:00:00Z' };
   await page.route(/\/(plan$|boot\?)/, async (route) => route.fulfill({ json: { ...await (await route.fetch()).json(), start } }));
   await act('boot');
   await sees('dialog [data-confirm=boot]', 'Reboot, boot once');
@@ -139,7 +139,7 @@ test('a running machine is announced, approved and restarted with one click', as
   await node.api('machines/m-33/boot', undefined, 'DELETE');
 
   await act('install');
-  await sees('dialog .start', /web-33 is running: it will be shut down and restarted.*last scanned \d+ d ago/);
+  await sees('dialog .start', /web-33 is running and will be rebooted.*last scanned \d+ d ago/);
   await sees(`${erase}:disabled`, 'Reboot, erase');
   await looksRight('restart');
   await page.fill('#proof', '3-D1');
@@ -240,7 +240,7 @@ test('a second approver is announced, and the review is offered only to those wh
   await act('install');
   await sees('dialog .second', /Two approvals are required.*change the policy/);
   await page.click(`${erase}:has-text("first approval")`);
-  await sees('#page .note', /cannot give the second approval: anna has already approved/);
+  await sees('#page .note', /cannot give the second approval: anna already approved/);
   assert.ok(await page.isDisabled('#page [data-act=approve]'));
 });
 
@@ -377,7 +377,7 @@ test('an account on a BMC is approved for a selection or on its page, which says
   await actOnBMC('create_bmc_account');
   await sees('dialog dd', '10.77.1.21');
   await confirm();
-  await sees('dialog .note.bad', 'in no BMC network');
+  await sees('dialog .note.bad', 'not in any BMC network');
   await looksRight('bmc-account');
   await page.keyboard.press('Escape');
   await node.api('bmc-networks', { network: '10.77.1.0/24' }, 'PUT');
@@ -390,7 +390,7 @@ test('an account on a BMC is approved for a selection or on its page, which says
   await page.click('tr[data-key="m/m-57"] input');
   await openMachine(57);
   await tab('power');
-  await sees('.power', 'creating an account on its BMC');
+  await sees('.power', 'creating a BMC account');
   await node.api('machines/m-57/bmc', { address: '' }, 'PUT');
   await sees('.power .account', 'Failed to create a BMC account: an admin changed');
   await looksRight('bmc-account-failed');

@@ -70,7 +70,7 @@ test('what uses an image is counted live, and its deletion names the preset', as
 test('without a way to the publisher, a file takes the name of the system', async (t) => {
   const node = await startNode({ noImages: true });
   const page = await visit(t, node, '#/images');
-  const detail = 'debian-13 was not imported: the index could not be fetched (no route); an image that you trust can be imported with lpmos image import FILE|URL --name debian-13';
+  const detail = 'failed to import debian-13: failed to download the index (no route); an image that you trust can be imported with lpmos image import FILE|URL --name debian-13';
   await page.route('**/catalog/import', (route) => route.fulfill({ status: 400, json: { detail } }));
   await page.click('[aria-label="Import debian-13"]');
   await sees(page, '#catalog [role=alert]', 'download Debian 13 on another computer');
@@ -165,7 +165,7 @@ test('a long list shows problems first, marks what changes, and says a shared wa
   await page.click('dialog button:has-text("1 changed")');
   assert.deepEqual(await names(), ['old']);
   await inspect(page, 'dialog');
-  await page.click('dialog button:has-text("in all")');
+  await page.click('dialog button:has-text("total")');
   await page.fill('[aria-label="Search the list"]', 'web-149');
   await page.keyboard.press('Enter');
   assert.deepEqual(await names(), ['web-149']);

@@ -67,7 +67,7 @@ test('a machine that gains data leaves its group, and a shared refusal takes one
   await page.click('#warnings summary');
   await node.run('report', { machine: 5, contents: { signatures: ['xfs'] } });
   await page.waitForSelector('.plan:first-child:has-text("Data will be lost: xfs") [data-machine=m-5] input:not(:checked)');
-  assert.match(await page.innerText('#warnings'), /nobody will be able to log in/);
+  assert.match(await page.innerText('#warnings'), /will not be able to log in/);
   await page.click('summary:has-text("More settings")');
   await page.fill('#f-disk', 'model=NONE');
   await page.waitForSelector('#problems .notice');

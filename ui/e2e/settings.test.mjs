@@ -134,7 +134,7 @@ test('a webhook is added with its events, tested, changed and deleted', async ()
   await page.fill('#f-url', 'http://127.0.0.1:9000/');
   await page.fill('#f-events', 'task.exploded');
   await confirm();
-  await sees('#w-events', 'there is no event "task.exploded"');
+  await sees('#w-events', 'unknown event "task.exploded"');
   await looksRight('add-webhook');
   await page.fill('#f-events', 'task.came_up');
   await confirm();

@@ -165,9 +165,9 @@ test('without a matching group there is no role, and the page says what came', a
   await page.waitForSelector('#sso');
   await usable(page);
   await signIn(page, '');
-  assert.match(await refusal(page), /did not sign you in.*access_denied/);
+  assert.match(await refusal(page), /rejected the sign-in.*access_denied/);
   await signIn(page, 'id-nina');
-  assert.match(await refusal(page), /knows you as nina.*has "sales"/);
+  assert.match(await refusal(page), /authenticated you as nina.*contains "sales"/);
   assert.doesNotMatch(await refusal(page), /leads/);
   assert.equal((await whoIs(page)).name, '');
   assert.doesNotMatch(await lpmos(one, 'user', 'list'), /nina/);
@@ -209,7 +209,7 @@ test('a rotated key is followed', async (t) => {
 test('a changed group and a removal reach an open page, a terminal and an API token', async (t) => {
   company.people.set('id-max', { preferred_username: 'max', groups: ['leads'] });
   const laptop = { data: path.join(dir, 'laptop') };
-  const login = await start(laptop.data, ['login', one.base, '--sso'], 'Code that the page shows');
+  const login = await start(laptop.data, ['login', one.base, '--sso'], 'Enter the code');
   const page = await visit(t, /http:\S+#terminal=\w+/.exec(login.said)?.[0] ?? '');
   await page.waitForSelector('#sso');
   await usable(page);

@@ -59,7 +59,7 @@ test('a machine gets a mirror and data disks, loses a disk, and keeps its data',
   await page.getByRole('group', { name: 'Volume 2' }).getByLabel('Size').fill('500GB');
   await page.waitForSelector('dialog .layout-mount:has-text("/var/lib/docker ext4 · 500 GB")');
   assert.equal(await page.locator('dialog .verdict:has-text("Will be erased and used as")').count(), 6);
-  assert.match(await page.innerText('dialog #fast-boot'), /^Fast boot: .*somebody has to restart it/);
+  assert.match(await page.innerText('dialog #fast-boot'), /^Fast boot: .*reboot it manually/);
   await inspect(page, 'dialog', 'install');
   assert.match(await page.innerText('dialog .split-main'), /^6 disks to erase\s+6 blank\s+No SSH key/, 'six disks do not push the warnings down');
   await page.click(`${go}:has-text("Erase 6 disks")`);
@@ -69,10 +69,10 @@ test('a machine gets a mirror and data disks, loses a disk, and keeps its data',
   await openTab(page, 'disks');
   await node.step('finish', ['m-2']);
   await node.step('silent', ['m-2']);
-  await page.waitForSelector('#fast-boot.bad:has-text("has been silent since its fast boot")');
+  await page.waitForSelector('#fast-boot.bad:has-text("has not responded since its fast boot")');
   await inspect(page, 'main', 'silent');
   await node.step('up', ['m-2']);
-  await page.waitForSelector('#fast-boot:has-text("has not yet booted through its firmware")');
+  await page.waitForSelector('#fast-boot:has-text("has not done a full reboot")');
   await node.step('members', ['m-2'], { members: { 'SSD-2-1': 'missing', 'HDD-2-3': 'rebuilding' } });
   await page.waitForSelector('.layout-disk:has-text("SSD-2-1 lost")');
   await page.waitForSelector('.layout-disk:has-text("HDD-2-3 rebuilding")');
@@ -112,7 +112,7 @@ test('a preset keeps its disks through the editor, and a batch draws them once',
   await page.click('#selection [data-do=install]');
   await page.waitForSelector('dialog label:has-text("Type 80 to erase")');
   assert.equal(await page.locator('dialog .layout').count(), 1);
-  assert.match(await page.innerText('dialog #problems'), /needs 5 disks/);
+  assert.match(await page.innerText('dialog #problems'), /requires 5 disks/);
   assert.equal(await page.locator('dialog li:has-text("Fast boot: ")').count(), 1);
   await page.click('dialog [data-do=serials]');
   assert.match(await page.innerText('dialog [data-machine=m-11]'), /HDD-11-6/);

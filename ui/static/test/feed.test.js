@@ -54,7 +54,7 @@ test('a task that finds its machine stops being a row', () => {
   const s = filled();
   const t = fixture('snapshot').tasks.find((x) => !x.machine_id);
   const m = fixture('snapshot').machines[0];
-  s.take({ type: 'status', index: 200, task: { ...t, machine_id: m.id, phase: 'waiting', phase_text: 'waits for you to approve' }, machine: { ...m, task_id: t.id, phase: 'waiting' } });
+  s.take({ type: 'status', index: 200, task: { ...t, machine_id: m.id, phase: 'waiting', phase_text: 'waiting for approval' }, machine: { ...m, task_id: t.id, phase: 'waiting' } });
   assert.equal(s.rows.get(`t/${t.id}`), undefined);
   assert.equal(s.find(m.id).task.id, t.id);
   assert.equal(s.find(m.id).phase, 'waiting');

@@ -104,7 +104,7 @@ test('news is told once, and a waiting batch speaks for its machines', () => {
   const rows = ['a', 'b', 'c'].map((name) => row(name, { phase: 'waiting', problems: [{ kind: 'waiting' }] }, { batch_id: 'b-1' }));
   const store = { rows: fleet(...rows), batches: new Map([['b-1', { id: 'b-1', state: 'waiting', text: '3 wait' }]]), now: Date.now };
   const news = new News(), told = () => news.read(store).map((n) => n.says);
-  assert.deepEqual(told(), ['Batch needs a review: 3 wait.']);
+  assert.deepEqual(told(), ['Batch needs review: 3 wait.']);
   for (const r of rows) change(r, { phase: 'failed', problems: [{ kind: 'failed' }] });
   assert.deepEqual(told(), ['a and 2 other machines need attention.']);
   assert.deepEqual(told(), []);

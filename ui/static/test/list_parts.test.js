@@ -64,7 +64,7 @@ test('only those who can do something are told that they are needed', () => {
   assert.deepEqual(seenBy('anna', 'admin'), [2, 'Needs attention', 'a', 'b']);
   assert.deepEqual(seenBy('otto', 'admin'), [2, 'Needs attention', 'b', 'Needs attention from someone else', 'a']);
   assert.deepEqual(seenBy('vera', 'viewer'), [2, 'Needs attention from someone else', 'a', 'b']);
-  assert.equal(row('a', { phase: 'waiting', phase_text: 'waits for you to approve' }).status(0, { role: 'viewer' }), 'waits for someone to approve');
+  assert.equal(row('a', { phase: 'waiting', phase_text: 'waiting for approval' }).status(0), 'waiting for approval');
 });
 
 test('"Last seen" counts only for a machine that is silent', () => {

@@ -16,7 +16,7 @@ test('machines that lose different things never share a group, and data comes fi
 
 test('untouched disks may differ within a group, which says so', () => {
   const groups = groupsOf([row('a', { untouched: other('db') }), row('b', { untouched: other('mail') })]);
-  assert.deepEqual(groups.map(({ changes }) => changes.map(({ before }) => before)), [['blank', 'various contents']]);
+  assert.deepEqual(groups.map(({ changes }) => changes.map(({ before }) => before)), [['blank', 'contents vary']]);
 });
 
 test('a title appears once and keeps every detail, after the problems', () => {

@@ -48,5 +48,5 @@ test('the second approval is another admin’s', () => {
   assert.equal(secondBar(undefined, { name: 'maria', role: 'operator' }), '');
   assert.equal(secondBar('anna', { name: 'olga', role: 'admin' }), '');
   assert.match(secondBar('anna', { name: 'maria', role: 'operator' }), /from an admin/);
-  assert.match(secondBar('anna', { name: 'anna', role: 'admin' }), /someone else/);
+  assert.match(secondBar('anna', { name: 'anna', role: 'admin' }), /a different admin/);
 });
