@@ -20,9 +20,9 @@ test('a click imports a system, says what was verified, and replaces it only aft
   assert.equal(await node.run('publishers-asked'), 0);
 
   await page.click('[aria-label="Import talos"]');
-  await page.waitForSelector('#catalog [role=status] :text("no signature or checksum was checked")');
+  await page.waitForSelector('#catalog [role=status] :text("no signature and no digest were checked")');
   await page.click('a[href="#/images/talos"]');
-  await page.waitForSelector('dd:has-text("only that the image was downloaded over HTTPS")');
+  await page.waitForSelector('dd:has-text("only that it came over HTTPS")');
   await page.click('.crumb');
   await page.click('#catalog button:text-is("arm64")');
 

@@ -68,7 +68,7 @@ test('a rack is checked, and a review follows the readings', async () => {
   await page.check('th.c-pick input');
   await sees('#selection', '4 selected');
   await actOnSelection(page, 'check');
-  await sees('dialog', '4 machines: 1 bad, 3 good');
+  await sees('dialog', '4 machines: 1 failing, 3 healthy');
   await sees('dialog tbody tr:first-child', 'worn');
   await page.click('dialog [data-do=test]');
   await sees('dialog', 'waiting for test results from 4 machines');

@@ -1,8 +1,6 @@
 // Takes a picture of every view at three widths in both themes, and lets axe judge each. It fails on a finding,
 // on an error in the page, and on a page that scrolls sideways. `make look` runs it; after the directory, it
 // takes the names of views, as in: look.mjs DIR machines,racks
-// docs/dashboard.png is machines-lab-1440-light, docs/disks.png is disk-table-1440-light, docs/racks.png is
-// racks-1440-light, docs/review.png is review-40-1440-light, and docs/network.png is network-large-1440-light.
 import { mkdir, readFile } from 'node:fs/promises';
 import { createRequire } from 'node:module';
 import { launch } from './browser.mjs';
