@@ -134,7 +134,7 @@ func TestAProfileIsNotGivenWithoutItsFiles(t *testing.T) {
 	for _, s := range b.seen.Of(profileMAC) {
 		said += s.Text + "\n"
 	}
-	if !strings.Contains(said, "was told to boot its own disk: cannot boot profile live: its file initrd.gz is not available on this node: ") {
+	if !strings.Contains(said, "was told to boot its own disk: cannot boot profile live: profile file initrd.gz is not available on this node: ") {
 		t.Errorf("its timeline says\n%s", said)
 	}
 	delete(gone, strings.Repeat("bb", 32))
@@ -217,7 +217,7 @@ func TestAScriptOfIPXEIsNotForGRUB(t *testing.T) {
 	machine := netboot.Machine{MAC: profileMAC, Addr: netip.MustParseAddr("10.77.0.120"), GRUB: true}
 	d := fleetAdapter{node, time.Now}.Decide(t.Context(), machine)
 	adapter, at := profileAdapter{node, profileStore{}, time.Now}, netip.MustParseAddrPort("10.77.0.1:80")
-	if _, err := adapter.Take(t.Context(), machine, d, at); err == nil || !strings.Contains(err.Error(), "booted by GRUB") {
+	if _, err := adapter.Take(t.Context(), machine, d, at); err == nil || !strings.Contains(err.Error(), "boots with GRUB") {
 		t.Errorf("GRUB is given it: %v", err)
 	}
 	machine.GRUB = false

@@ -42,7 +42,7 @@ func TestRefusedMachinesRaiseAnAlarm(t *testing.T) {
 	if short := s.alarm(time.Now()); !strings.HasPrefix(short, "7 connections from machines were refused since ") {
 		t.Errorf("with 7 turned away it says %q", short)
 	}
-	if n := strings.Count(log.String(), "machines are turned away"); n != 1 {
+	if n := strings.Count(log.String(), "connection limit reached"); n != 1 {
 		t.Errorf("it was logged %d times:\n%s", n, &log)
 	}
 	if short := s.alarm(time.Now().Add(2 * shortTime)); short != "" {

@@ -117,7 +117,7 @@ func TestEmergencyPowerIsAuditedOnceAndNotRepeated(t *testing.T) {
 		}
 		o.ask(asRoot, "POST "+machinePath(2)+"/power", `{"action": "cycle", "shutdowns": 1}`, 200)
 		o.Until("the shutdown is sent", func() bool { return o.bmc(2).history() != "" })
-		o.ask(asRoot, "POST "+machinePath(3)+"/power", hardOff, 409, "one machine at a time")
+		o.ask(asRoot, "POST "+machinePath(3)+"/power", hardOff, 409, "one power action at a time")
 		o.restartBranch()
 		o.awaitOutage()
 		if got := o.settled(1).Power.State; got != "off" {

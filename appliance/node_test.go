@@ -267,7 +267,7 @@ func TestPortErrors(t *testing.T) {
 		err  error
 		want string
 	}{
-		{syscall.EADDRINUSE, "give this node another port"},
+		{syscall.EADDRINUSE, "use another port"},
 		{syscall.EACCES, "CAP_NET_BIND_SERVICE"},
 		{syscall.EADDRNOTAVAIL, "cannot assign"},
 	} {

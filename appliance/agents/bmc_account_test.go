@@ -118,7 +118,7 @@ func TestAnAgentOfAnEarlierReleaseKeepsWaiting(t *testing.T) {
 	if res := r.poll(r.session); res.Verdict != wire.VerdictWait || res.BMCAccount != nil {
 		t.Errorf("the answer is %+v", res)
 	}
-	if a := r.account(); a.Cause != fleet.CauseOldAgent || !strings.Contains(a.Problem, "earlier release") {
+	if a := r.account(); a.Cause != fleet.CauseOldAgent || !strings.Contains(a.Problem, "older agent") {
 		t.Errorf("the account is %+v", a)
 	}
 }

@@ -48,7 +48,7 @@ func TestAnInstallGoesOnWithoutTheOtherNodes(t *testing.T) {
 		t.Errorf("next: %d %s", code, body)
 	}
 	done := wire.StatusRequest{TaskID: "t-1", Generation: 1, Status: wire.StatusCompleted, Progress: &wire.Progress{Stage: wire.StageConfiguring, Percentage: 100}}
-	if code, body := r.post(session, "/api/v1/agent/status", done); code != 503 || !strings.Contains(body, "cannot reach the other nodes") || len(r.c.deferred) > 0 {
+	if code, body := r.post(session, "/api/v1/agent/status", done); code != 503 || !strings.Contains(body, "cannot reach the rest of the cluster") || len(r.c.deferred) > 0 {
 		t.Errorf("completed, before another node was asked: %d %s, %d kept", code, body, len(r.c.deferred))
 	}
 	done.Keep = true
@@ -127,11 +127,11 @@ func TestNothingNewIsErasedWithoutTheOtherNodes(t *testing.T) {
 	session, g := r.approved()
 	r.cut(true)
 	start := wire.StatusRequest{TaskID: g.TaskID, Generation: g.Generation, Status: wire.StatusInstalling, PlanHash: g.PlanHash, Keep: true}
-	if code, body := r.post(session, "/api/v1/agent/status", start); code != 503 || !strings.Contains(body, "no new install can start") || len(r.c.deferred) > 0 {
+	if code, body := r.post(session, "/api/v1/agent/status", start); code != 503 || !strings.Contains(body, "new installs cannot start") || len(r.c.deferred) > 0 {
 		t.Errorf("installing: %d %s, %d kept", code, body, len(r.c.deferred))
 	}
 	for name, s := range map[string]string{"an approved machine": session, "one that is not known here": "made-up"} {
-		if v := r.poll(s); v.Verdict != wire.VerdictWait || !v.Elsewhere || v.SignedGrant != nil || !strings.Contains(v.Reason, "no new install can start") {
+		if v := r.poll(s); v.Verdict != wire.VerdictWait || !v.Elsewhere || v.SignedGrant != nil || !strings.Contains(v.Reason, "new installs cannot start") {
 			t.Errorf("%s is told %+v", name, v)
 		}
 	}

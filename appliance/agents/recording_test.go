@@ -72,9 +72,9 @@ func TestWhatComesInPlaceOfARecording(t *testing.T) {
 	r := newRig(t)
 	session := r.report(machineReport())
 	for want, sent := range map[string]wire.Recording{
-		"its agent has made none: a serial number is left": {Refusal: "a serial number is left\x1b", File: []byte("SN1")},
-		"is not text": {File: []byte("\x1b[2J")},
-		"not text":    {},
+		"failed to create the recording: a serial number is left": {Refusal: "a serial number is left\x1b", File: []byte("SN1")},
+		"is not valid text": {File: []byte("\x1b[2J")},
+		"not valid text":    {},
 	} {
 		_, answer := r.askForRecording(t.Context(), session)
 		r.post(session, wire.RecordingPath, sent)
@@ -83,7 +83,7 @@ func TestWhatComesInPlaceOfARecording(t *testing.T) {
 		}
 	}
 	_, answer := r.askForRecording(t.Context(), session)
-	if verdict, got := r.poll(session).Verdict, <-answer; verdict != wire.VerdictWait || !strings.Contains(got.Refusal, "earlier release") {
+	if verdict, got := r.poll(session).Verdict, <-answer; verdict != wire.VerdictWait || !strings.Contains(got.Refusal, "agent is too old") {
 		t.Errorf("a released agent is told to %s, and the person %+v", verdict, got)
 	}
 }

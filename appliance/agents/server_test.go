@@ -385,17 +385,17 @@ func TestVerdicts(t *testing.T) {
 		want    wire.Verdict
 		reason  string
 	}{
-		{"a stranger", func(*rig) string { return "made-up" }, wire.VerdictReport, "does not know this boot"},
-		{"no session", func(*rig) string { return "" }, wire.VerdictReport, "does not know"},
+		{"a stranger", func(*rig) string { return "made-up" }, wire.VerdictReport, "unknown agent session"},
+		{"no session", func(*rig) string { return "" }, wire.VerdictReport, "unknown agent session"},
 		{"an older boot", func(r *rig) string {
 			old := r.report(machineReport())
 			next := machineReport()
 			next.BootID = "boot-0002"
 			r.report(next)
 			return old
-		}, wire.VerdictReport, "does not know"},
+		}, wire.VerdictReport, "unknown agent session"},
 		{"nothing asked, blank", func(r *rig) string { return r.report(machineReport()) }, wire.VerdictWait, "choose an image"},
-		{"nothing asked, a system on disk", func(r *rig) string { return r.report(withOS) }, wire.VerdictWait, "boots its own disk in 10m0s"},
+		{"nothing asked, a system on disk", func(r *rig) string { return r.report(withOS) }, wire.VerdictWait, "booting from the local disk in 10m0s"},
 		{"nothing asked for ten minutes, a system on disk", func(r *rig) string {
 			s := r.report(withOS)
 			r.c.now = r.c.now.Add(10 * time.Minute)
@@ -405,7 +405,7 @@ func TestVerdicts(t *testing.T) {
 			s := r.report(machineReport())
 			r.propose(fleet.CreateTask{ID: "t-1", TargetMAC: mac, Spec: fleet.Spec{Settings: fleet.Settings{Image: "tiny"}}})
 			return s
-		}, wire.VerdictWait, "nobody has approved task t-1"},
+		}, wire.VerdictWait, "task t-1 is waiting for approval"},
 		{"rejected, a system on disk", func(r *rig) string {
 			s := r.report(withOS)
 			r.propose(fleet.CreateTask{ID: "t-1", TargetMAC: mac, Spec: fleet.Spec{Settings: fleet.Settings{Image: "tiny"}}})
@@ -423,7 +423,7 @@ func TestVerdicts(t *testing.T) {
 			s := refusedInstall(r, withOS)
 			r.c.now = r.c.now.Add(9 * time.Minute)
 			return s
-		}, wire.VerdictWait, "another disk); the machine boots its own disk in 1m0s"},
+		}, wire.VerdictWait, "another disk); booting from the local disk in 1m0s"},
 		{"failed before the first byte and not retried for ten minutes", func(r *rig) string {
 			s := refusedInstall(r, withOS)
 			r.c.now = r.c.now.Add(10 * time.Minute)

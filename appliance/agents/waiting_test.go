@@ -60,7 +60,7 @@ func TestAServerGoesBackToItsDiskWithoutQuorum(t *testing.T) {
 		if got := r.s.Waiting(); len(got) != 1 || got[0].MAC != mac || got[0].Inventory == nil || (got[0].MachineID != "") != declared {
 			t.Errorf("got waiting %+v, want the machine with its inventory", got)
 		}
-		if body := a.reportAfter(2*time.Minute, http.StatusUnauthorized); !strings.Contains(body, "its own disk") {
+		if body := a.reportAfter(2*time.Minute, http.StatusUnauthorized); !strings.Contains(body, "local disk") {
 			t.Errorf("got %s, want the reason", body)
 		}
 		r.c.now = r.c.now.Add(7 * 24 * time.Hour)

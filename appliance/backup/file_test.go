@@ -193,17 +193,17 @@ func TestABackupThatCannotBeUsedSaysWhy(t *testing.T) {
 		what, says string
 		file       []byte
 	}{
-		{"a picture", "was not written by lpmos backup", []byte("\x89PNG\r\n\x1a\nIHDR")},
-		{"cut", "it was cut short", whole[:len(whole)-9]},
-		{"its first line alone", "it is cut short", whole[:bytes.IndexByte(whole, '\n')+1]},
-		{"appended", "something was appended", append(bytes.Clone(whole), "more"...)},
-		{"altered", "its checksum is wrong", append([]byte(strings.Replace(string(whole[:200]), `"n1"`, `"n2"`, 1)), whole[200:]...)},
+		{"a picture", "was not created by lpmos backup", []byte("\x89PNG\r\n\x1a\nIHDR")},
+		{"cut", "was truncated", whole[:len(whole)-9]},
+		{"its first line alone", "is truncated", whole[:bytes.IndexByte(whole, '\n')+1]},
+		{"appended", "extra data appended", append(bytes.Clone(whole), "more"...)},
+		{"altered", "checksum mismatch", append([]byte(strings.Replace(string(whole[:200]), `"n1"`, `"n2"`, 1)), whole[200:]...)},
 		{"newer", "made by a newer lpmos (version 2)", headed(func(m map[string]any) { m["version"] = 2 })},
-		{"no version", "its version, 0, is invalid", headed(func(m map[string]any) { delete(m, "version") })},
-		{"encrypted", `it is encrypted ("age")`, headed(func(m map[string]any) { m["encryption"] = "age" })},
-		{"packed otherwise", `it is compressed with "xz"`, headed(func(m map[string]any) { m["packing"] = "xz" })},
-		{"another index", "its contents do not match its header", headed(func(m map[string]any) { m["index"] = 1 })},
-		{"another cluster", "its contents do not match its header", headed(func(m map[string]any) { m["cluster"] = "c9" })},
+		{"no version", "invalid format version 0", headed(func(m map[string]any) { delete(m, "version") })},
+		{"encrypted", `unsupported encryption "age"`, headed(func(m map[string]any) { m["encryption"] = "age" })},
+		{"packed otherwise", `unsupported compression "xz"`, headed(func(m map[string]any) { m["packing"] = "xz" })},
+		{"another index", "contents do not match the header", headed(func(m map[string]any) { m["index"] = 1 })},
+		{"another cluster", "contents do not match the header", headed(func(m map[string]any) { m["cluster"] = "c9" })},
 		{"no state", "snapshot", withEnd(bytes.Clone(whole[:bytes.IndexByte(whole, '\n')+1]))},
 	} {
 		_, got, err := ReadPlain(bytes.NewReader(tc.file))

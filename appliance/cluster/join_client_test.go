@@ -206,17 +206,17 @@ func TestJoiningWhatItMayNot(t *testing.T) {
 		change func(*config.Config)
 		want   string
 	}{
-		{name: "no token", inv: Invitation{Token: "hello", Address: inv.Address}, want: "is not a join token"},
-		{name: "no address", inv: Invitation{Token: inv.Token, Address: "n1"}, want: "write it as 10.0.0.1:4747"},
+		{name: "no token", inv: Invitation{Token: "hello", Address: inv.Address}, want: "invalid join token"},
+		{name: "no address", inv: Invitation{Token: inv.Token, Address: "n1"}, want: "such as 10.0.0.1:4747"},
 		{name: "a host that is not there", inv: Invitation{Token: inv.Token, Address: "n1..invalid:4747"}, want: "cannot resolve host n1..invalid"},
-		{name: "another cluster", inv: Invitation{Token: inv.Token, Address: theirs.Address}, want: "it belongs to another cluster"},
-		{name: "no node", inv: Invitation{Token: inv.Token, Address: plain.Addr().String()}, want: "does not speak TLS"},
+		{name: "another cluster", inv: Invitation{Token: inv.Token, Address: theirs.Address}, want: "node belongs to another cluster"},
+		{name: "no node", inv: Invitation{Token: inv.Token, Address: plain.Addr().String()}, want: "does not use TLS"},
 		{name: "itself", inv: Invitation{Token: inv.Token, Address: own},
 			change: func(c *config.Config) { c.ClusterListen = own }, want: "is this node's own cluster address"},
-		{name: "from loopback", inv: Invitation{Token: inv.Token, Address: "192.0.2.1:4747"}, want: "which nobody else can reach"},
-		{name: "a name that is taken", inv: inv, change: func(c *config.Config) { c.Name = "n1" }, want: "give this one another name"},
-		{name: "another cluster's directory", dir: foreign, inv: inv, want: "), not the token's: use another data directory"},
-		{name: "an old directory", dir: old, inv: inv, want: "holds the log of a standalone node"},
+		{name: "from loopback", inv: Invitation{Token: inv.Token, Address: "192.0.2.1:4747"}, want: "not reachable from other hosts"},
+		{name: "a name that is taken", inv: inv, change: func(c *config.Config) { c.Name = "n1" }, want: "choose another name"},
+		{name: "another cluster's directory", dir: foreign, inv: inv, want: "the join token is for another cluster; use another data directory"},
+		{name: "an old directory", dir: old, inv: inv, want: "contains the Raft log of a standalone node"},
 		{name: "a directory that is damaged", dir: damaged, inv: inv, want: "cluster is missing"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -339,7 +339,7 @@ func TestAnInterruptedJoinResumes(t *testing.T) {
 			id := c.die(t, cfg, inv)
 			if _, err := trust.Load(cfg.DataDir); errors.Is(err, fs.ErrNotExist) {
 				// Without the token it explains what to do.
-				if _, err := enter(t, cfg, Invitation{}); err == nil || !strings.Contains(err.Error(), "an unfinished join: finish it with lpmos up --join") {
+				if _, err := enter(t, cfg, Invitation{}); err == nil || !strings.Contains(err.Error(), "an incomplete join; finish it with lpmos up --join") {
 					t.Errorf("without the token: %v", err)
 				}
 			}
@@ -410,7 +410,7 @@ func TestKeysAndLogOfTwoClusters(t *testing.T) {
 		t.Fatal(err)
 	}
 	// Without its keys the node would generate new ones for an existing cluster's log.
-	if _, err := enter(t, a, Invitation{}); err == nil || !strings.Contains(err.Error(), "this node's log belongs to cluster "+first.Identity.Cluster) {
+	if _, err := enter(t, a, Invitation{}); err == nil || !strings.Contains(err.Error(), "this node's Raft log belongs to cluster "+first.Identity.Cluster) {
 		t.Errorf("a log without its keys: %v", err)
 	}
 	if err := os.RemoveAll(datadir.Raft(b.DataDir)); err != nil {

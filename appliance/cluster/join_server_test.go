@@ -200,8 +200,8 @@ func TestWhoIsNotLetIn(t *testing.T) {
 		want   string
 		unused bool // the token can be used later
 	}{
-		{name: "unknown token", before: func(_ *testing.T, _ *joinFixture, r *joinRequest) { r.Token = "0000000000000000" }, status: 403, want: "this join token is not known here; print a new one", unused: true},
-		{name: "wrong secret", before: func(_ *testing.T, _ *joinFixture, r *joinRequest) { r.Secret = strings.Repeat("0", 32) }, status: 403, want: "not known here", unused: true},
+		{name: "unknown token", before: func(_ *testing.T, _ *joinFixture, r *joinRequest) { r.Token = "0000000000000000" }, status: 403, want: "unknown join token; create a new one", unused: true},
+		{name: "wrong secret", before: func(_ *testing.T, _ *joinFixture, r *joinRequest) { r.Secret = strings.Repeat("0", 32) }, status: 403, want: "unknown join token", unused: true},
 		{name: "expired token", before: func(_ *testing.T, p *joinFixture, r *joinRequest) {
 			p.at = p.at.Add(2 * time.Hour)
 			r.Time = p.at
@@ -212,27 +212,27 @@ func TestWhoIsNotLetIn(t *testing.T) {
 				t.Fatal(refusal)
 			}
 		}, status: 409, want: "was already used by node"},
-		{name: "clock ahead", before: func(_ *testing.T, p *joinFixture, r *joinRequest) { r.Time = p.at.Add(3*time.Minute + 12*time.Second) }, status: 400, want: "its clock is 3m12s ahead of that of node n1; set the one that is wrong", unused: true},
-		{name: "clock behind", before: func(_ *testing.T, p *joinFixture, r *joinRequest) { r.Time = p.at.Add(-90 * time.Second) }, status: 400, want: "its clock is 1m30s behind", unused: true},
+		{name: "clock ahead", before: func(_ *testing.T, p *joinFixture, r *joinRequest) { r.Time = p.at.Add(3*time.Minute + 12*time.Second) }, status: 400, want: "clock is 3m12s ahead of the clock on node n1; synchronize", unused: true},
+		{name: "clock behind", before: func(_ *testing.T, p *joinFixture, r *joinRequest) { r.Time = p.at.Add(-90 * time.Second) }, status: 400, want: "clock is 1m30s behind", unused: true},
 		{name: "no clock", before: func(_ *testing.T, _ *joinFixture, r *joinRequest) { r.Time = time.Time{} }, status: 400, want: "behind", unused: true},
-		{name: "a name that is taken", before: func(_ *testing.T, _ *joinFixture, r *joinRequest) { r.Name = "n1" }, status: 409, want: "give this one another name (--name)", unused: true},
+		{name: "a name that is taken", before: func(_ *testing.T, _ *joinFixture, r *joinRequest) { r.Name = "n1" }, status: 409, want: "choose another name (--name)", unused: true},
 		{name: "an address that is taken", before: func(t *testing.T, p *joinFixture, r *joinRequest) {
 			if _, err := p.gate.Propose(t.Context(), fleet.PutNode{Node: fleet.Node{ID: "n5", Name: "n5", ClusterAddress: r.Address}}); err != nil {
 				t.Fatal(err)
 			}
-		}, status: 409, want: "node n5 of the cluster is at 127.0.0.1:", unused: true},
-		{name: "itself", before: func(_ *testing.T, _ *joinFixture, r *joinRequest) { r.Address = "localhost:4747" }, status: 409, want: "which is the node it is joining", unused: true},
+		}, status: 409, want: "node n5 already uses the address 127.0.0.1:", unused: true},
+		{name: "itself", before: func(_ *testing.T, _ *joinFixture, r *joinRequest) { r.Address = "localhost:4747" }, status: 409, want: "the address of the node it is joining", unused: true},
 		{name: "loopback of another host", from: "10.1.2.3:40000", status: 400, want: "--cluster-listen 10.1.2.3:4747", unused: true},
-		{name: "no address", before: func(_ *testing.T, _ *joinFixture, r *joinRequest) { r.Address = "n2" }, status: 400, want: "not an address with a port", unused: true},
-		{name: "an address where nobody is", before: func(_ *testing.T, p *joinFixture, _ *joinRequest) { p.taken.Close() }, status: 400, want: "cannot be reached there from node n1", unused: true},
-		{name: "no name", before: func(_ *testing.T, _ *joinFixture, r *joinRequest) { r.Name = "" }, status: 400, want: "has no name", unused: true},
-		{name: "an older version", before: func(_ *testing.T, _ *joinFixture, r *joinRequest) { r.Level = 0 }, status: 409, want: "upgrade it and join again", unused: true},
+		{name: "no address", before: func(_ *testing.T, _ *joinFixture, r *joinRequest) { r.Address = "n2" }, status: 400, want: "use HOST:PORT", unused: true},
+		{name: "an address where nobody is", before: func(_ *testing.T, p *joinFixture, _ *joinRequest) { p.taken.Close() }, status: 400, want: "node n1 cannot connect to it", unused: true},
+		{name: "no name", before: func(_ *testing.T, _ *joinFixture, r *joinRequest) { r.Name = "" }, status: 400, want: "missing the name", unused: true},
+		{name: "an older version", before: func(_ *testing.T, _ *joinFixture, r *joinRequest) { r.Level = 0 }, status: 409, want: "upgrade the new node and join again", unused: true},
 		{name: "a name of two lines", before: func(_ *testing.T, _ *joinFixture, r *joinRequest) { r.Name = "n2\nlevel=ERROR" }, status: 400, want: "unprintable characters", unused: true},
-		{name: "no key", before: func(_ *testing.T, _ *joinFixture, r *joinRequest) { r.Request = nil }, status: 400, want: "certificate request cannot be read", unused: true},
-		{name: "no majority", before: func(_ *testing.T, p *joinFixture, _ *joinRequest) { p.gate.broken = consensus.ErrCutOff }, status: 503, want: "no node can join right now: this site is disconnected"},
+		{name: "no key", before: func(_ *testing.T, _ *joinFixture, r *joinRequest) { r.Request = nil }, status: 400, want: "invalid certificate request", unused: true},
+		{name: "no majority", before: func(_ *testing.T, p *joinFixture, _ *joinRequest) { p.gate.broken = consensus.ErrCutOff }, status: 503, want: "cannot accept new nodes right now: this site is disconnected"},
 		{name: "a disk that broke", before: func(_ *testing.T, p *joinFixture, _ *joinRequest) {
 			p.gate.broken = fmt.Errorf("disk 7 smells of smoke")
-		}, status: 500, want: "something went wrong at node n1; see its log"},
+		}, status: 500, want: "internal error on node n1; check its log"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			p := newJoinFixture(t)

@@ -29,5 +29,5 @@ func TestAPeerRenewsOnRequest(t *testing.T) {
 	testkit.Until(t, "n1 shows the date", func() bool { return n1.Status().Members[1].Described.CertificateExpires.Equal(expires) })
 	n2.close()
 	_, err = n1.Renew(t.Context(), n2.ID(), "test")
-	wantError(t, err, "n2 does not answer")
+	wantError(t, err, "n2 is not responding")
 }

@@ -73,7 +73,7 @@ func TestARemovedNodeIsToldHowToReturn(t *testing.T) {
 	n2.close()
 	cfg, inv := n2.cfg, n1.invite(t)
 	_, err := enter(t, cfg, inv)
-	wantError(t, err, "Empty "+cfg.DataDir)
+	wantError(t, err, "Delete the contents of "+cfg.DataDir)
 	cfg.DataDir = t.TempDir()
 	mustEnter(t, cfg, inv)
 }

@@ -39,9 +39,9 @@ func TestNodesOutOfReachOfBeaconsAreIntroduced(t *testing.T) {
 	}
 	defer lost.Close()
 	testkit.Until(t, "n2 names the command", func() bool { return strings.Contains(lost.Status().Problem, "lpmos node introduce") })
-	wantError(t, lost.IntroduceTo(t.Context(), "n1"), "not an address with a port")
+	wantError(t, lost.IntroduceTo(t.Context(), "n1"), "use HOST:PORT")
 	wantError(t, lost.IntroduceTo(t.Context(), lost.Address()), "own address")
-	wantError(t, lost.IntroduceTo(t.Context(), n2.Address()), "no member answers")
+	wantError(t, lost.IntroduceTo(t.Context(), n2.Address()), "no cluster member responded")
 	if err := lost.IntroduceTo(t.Context(), n1.Address()); err != nil {
 		t.Fatal(err)
 	}

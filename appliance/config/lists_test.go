@@ -54,7 +54,7 @@ func TestListsTakeACommaOrAPlus(t *testing.T) {
 func TestOnlyAListContinuesAfterAComma(t *testing.T) {
 	t.Parallel()
 	for _, flag := range []string{"a,search=a.example,noprobe", "a,next_server=10.0.0.1,10.0.0.2", "a,option.224=text:a,b.c", "a,10.0.0.1"} {
-		if err := setInterfaces(new(Config), flag); err == nil || !strings.Contains(err.Error(), "has no setting") {
+		if err := setInterfaces(new(Config), flag); err == nil || !strings.Contains(err.Error(), "unknown interface setting") {
 			t.Errorf("%s: got %v", flag, err)
 		}
 	}

@@ -14,8 +14,8 @@ func TestParseMachineOptions(t *testing.T) {
 		t.Errorf("%+v, %v", o, err)
 	}
 	for pair, want := range map[string]string{
-		"address=10.0.0.5": "there are domain, ", "options=1": "no DHCP option", "option.043=u8:1": "no DHCP option",
-		"mtu=big": "mtu: ", "mtu=5": "576", "boot_file=a": "needs next_server", "option.67=text:a": "set by boot_file",
+		"address=10.0.0.5": "valid options are domain, ", "options=1": "unknown DHCP option", "option.043=u8:1": "unknown DHCP option",
+		"mtu=big": "mtu: ", "mtu=5": "576", "boot_file=a": "requires next_server", "option.67=text:a": "set by boot_file",
 	} {
 		key, value, _ := strings.Cut(pair, "=")
 		if _, err := ParseMachineOptions(map[string]string{key: value}); err == nil || !strings.Contains(err.Error(), want) {

@@ -26,7 +26,7 @@ func TestRemember(t *testing.T) {
 		{"only a comment", "# nothing yet\n", proxy, ""},
 		{"interfaces are there", "interfaces: []\n", proxy, "already lists interfaces"},
 		{"no YAML", "region: [\n", proxy, ":1:"},
-		{"an end of the document", "region: dc2\n...\n", proxy, "add this to it yourself"},
+		{"an end of the document", "region: dc2\n...\n", proxy, "add these lines manually"},
 		{"flow style", "{region: dc2}\n", proxy, ":"},
 	} {
 		t.Run(c.name, func(t *testing.T) {

@@ -20,7 +20,7 @@ func TestACertificateFromTheFutureIsNotBlamedOnTheClock(t *testing.T) {
 		t.Fatal(err)
 	}
 	h := &Host{node: &running{}, Config: config.Config{DataDir: dir}, Now: func() time.Time { return now }}
-	if got := h.certificates(t.Context()); got.Verdict != Warn || !strings.Contains(got.Reason, "begins on 2027-03-16") {
+	if got := h.certificates(t.Context()); got.Verdict != Warn || !strings.Contains(got.Reason, "not valid until 2027-03-16") {
 		t.Errorf("certificates: %+v", got)
 	}
 	if got := h.clock(t.Context()); got.Verdict == Fail {

@@ -39,13 +39,13 @@ func TestFirewalls(t *testing.T) {
 		{name: "a drop of something else", nft: "table inet filter {\nchain input {\ntype filter hook input priority 0;\ntcp dport 22 drop\nip saddr 10.9.9.9 drop\n}\n}", verdict: OK},
 		{name: "a chain that is jumped to", nft: "table inet filter {\nchain racks {\nudp dport { 67, 69 } accept\ntcp dport 80 accept\n}\nchain input {\ntype filter hook input priority 0; policy drop;\niifname \"eth0\" jump racks\n}\n}", verdict: OK},
 		{name: "a chain that returns", nft: "table inet filter {\nchain racks {\nreturn\naccept\n}\nchain input {\ntype filter hook input priority 0; policy drop;\njump racks\n}\n}", verdict: Fail},
-		{name: "by where it comes from", nft: input + "ip saddr 10.77.0.0/24 accept\n}\n}", verdict: Warn, reason: "unless a rule that this check cannot evaluate accepts them"},
-		{name: "a named set", nft: "table inet filter {\nset ours {\ntype inet_service; elements = { 67, 69 }\n}\nchain input {\ntype filter hook input priority 0; policy drop;\nudp dport @ours accept\ntcp dport 80 accept\n}\n}", verdict: Warn, reason: "UDP 67, 69, unless"},
+		{name: "by where it comes from", nft: input + "ip saddr 10.77.0.0/24 accept\n}\n}", verdict: Warn, reason: "some rules could not be evaluated"},
+		{name: "a named set", nft: "table inet filter {\nset ours {\ntype inet_service; elements = { 67, 69 }\n}\nchain input {\ntype filter hook input priority 0; policy drop;\nudp dport @ours accept\ntcp dport 80 accept\n}\n}", verdict: Warn, reason: "UDP 67, 69; some rules"},
 		{name: "a second table drops", nft: "table inet a {\nchain input {\ntype filter hook input priority 0; accept\n}\n}\ntable ip b {\nchain late {\ntype filter hook input priority 10; policy drop;\n}\n}", verdict: Fail, reason: "chain ip b late"},
 		{name: "IPv6 is another matter", nft: "table ip6 b {\nchain in {\ntype filter hook input priority 10; policy drop;\n}\n}", verdict: OK},
 		{name: "what leaves is another matter", nft: "table inet b {\nchain out {\ntype filter hook output priority 10; policy drop;\n}\n}", verdict: OK},
 		{name: "iptables", iptables: []string{"-P INPUT DROP", "-A INPUT -i eth0 -p udp --dport 67 -j ACCEPT", "-A INPUT -i eth0 -p tcp --dport 80 -j ACCEPT"}, verdict: Fail, reason: "UDP 69 (chain ip filter INPUT)"},
-		{name: "iptables with what is not followed", iptables: []string{"-P INPUT DROP", "-A INPUT -p udp -m multiport --dports 67,69 -j ACCEPT", "-A INPUT -p tcp --dport 80 -j ACCEPT"}, verdict: Warn, reason: "UDP 67, 69, unless"},
+		{name: "iptables with what is not followed", iptables: []string{"-P INPUT DROP", "-A INPUT -p udp -m multiport --dports 67,69 -j ACCEPT", "-A INPUT -p tcp --dport 80 -j ACCEPT"}, verdict: Warn, reason: "UDP 67, 69; some rules"},
 		{name: "a chain of ufw's", iptables: []string{"-P INPUT DROP", "-N ufw-user-input", "-A INPUT -j ufw-user-input"}, verdict: Fail, fix: "sudo ufw allow in on eth0"},
 	} {
 		t.Run(c.name, func(t *testing.T) {

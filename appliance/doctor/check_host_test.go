@@ -66,7 +66,7 @@ func TestTheFirstFailureIsTheCause(t *testing.T) {
 		{name: "a clean host", with: lends},
 		{name: "port 69 is taken", with: lends, cause: "port-69", reason: "by dnsmasq (process ", fix: "sudo kill ",
 			make: func(t *testing.T, o *office, _ *Host) { o.dnsmasq(nil, "--enable-tftp", "--tftp-root="+o.dir) }},
-		{name: "a rival DHCP server", with: lends, cause: "other-dhcp", reason: "another DHCP server answers on eth0: 10.77.0.2 (MAC ", fix: "mode: proxy",
+		{name: "a rival DHCP server", with: lends, cause: "other-dhcp", reason: "another DHCP server is active on eth0: 10.77.0.2 (MAC ", fix: "mode: proxy",
 			make: func(t *testing.T, o *office, h *Host) {
 				o.dnsmasq(o.enter(), "--dhcp-range=10.77.0.50,10.77.0.60,1h", "--interface=far0")
 				h.Listen = 20 * time.Second // three seconds to probe the address, then one for the others
@@ -97,7 +97,7 @@ func TestTheFirstFailureIsTheCause(t *testing.T) {
 				}
 				t.Cleanup(func() { l.Close() })
 			}},
-		{name: "an address this host has not got", with: lends, cause: "port-cluster", reason: "this host has no address 10.9.9.9:4747",
+		{name: "an address this host has not got", with: lends, cause: "port-cluster", reason: "10.9.9.9:4747 is not an address of this host",
 			make: func(t *testing.T, o *office, h *Host) { h.Config.ClusterListen = "10.9.9.9:4747" }},
 		{name: "a clock of another year", with: lends, cause: "clock", reason: "1970-01-01", fix: "timedatectl",
 			make: func(t *testing.T, o *office, h *Host) { h.Now = func() time.Time { return time.Unix(0, 0) } }},
@@ -108,7 +108,7 @@ func TestTheFirstFailureIsTheCause(t *testing.T) {
 				o.run("nft", "add table inet f; add chain inet f in { type filter hook input priority 0; policy drop; }; add rule inet f in udp dport 67 accept")
 			}},
 		{name: "the wrong subnet", with: config.Interface{Name: "eth0", Mode: "dhcp", Range: "10.88.0.100-10.88.0.199"},
-			cause: "network", reason: "is outside its network 10.77.0.0/24", fix: "name a range in 10.77.0.0/24"},
+			cause: "network", reason: "is outside its network 10.77.0.0/24", fix: "set a DHCP range within 10.77.0.0/24"},
 		{name: "no boot image", with: lends, cause: "boot-image", reason: "missing vmlinuz", fix: "lpmos boot-image build", hidden: []string{"self-test", "self-test-bios"},
 			make: func(t *testing.T, o *office, h *Host) {
 				h.BootFiles = madeUp(func(m fstest.MapFS) { delete(m, bootimage.Kernel) })
@@ -132,18 +132,18 @@ func TestTheFirstFailureIsTheCause(t *testing.T) {
 				}
 				h.Config.DataDir = filepath.Join(dir, "data")
 			}},
-		{name: "port 69 is taken while nothing is named yet", with: lends, cause: "port-69", reason: "UDP port 69 on eth0 is taken by dnsmasq (process ", fix: "sudo kill ",
+		{name: "port 69 is taken while nothing is named yet", with: lends, cause: "port-69", reason: "UDP port 69 on eth0 is in use by dnsmasq (process ", fix: "sudo kill ",
 			make: func(t *testing.T, o *office, h *Host) {
 				h.Config.Interfaces = nil
 				o.dnsmasq(nil, "--enable-tftp", "--tftp-root="+o.dir)
 			}},
 		{name: "no cable", with: lends, cause: "link", reason: "no carrier", hidden: []string{"address", "port-67", "other-dhcp"},
 			make: func(t *testing.T, o *office, _ *Host) { o.there("ip", "link", "set", "far0", "down") }},
-		{name: "switched off", with: lends, cause: "link", reason: "it is down", fix: "sudo ip link set eth0 up", hidden: []string{"address"},
+		{name: "switched off", with: lends, cause: "link", reason: "interface is down", fix: "sudo ip link set eth0 up", hidden: []string{"address"},
 			make: func(t *testing.T, o *office, _ *Host) { o.run("ip", "link", "set", "eth0", "down") }},
 		{name: "no address", with: lends, cause: "address", reason: "no IPv4 address", fix: "sudo ip address add 10.77.0.1/24 dev eth0", hidden: []string{"network", "port-69"},
 			make: func(t *testing.T, o *office, _ *Host) { o.run("ip", "address", "flush", "dev", "eth0") }},
-		{name: "no interface", with: config.Interface{Name: "eth9", Mode: "proxy"}, cause: "interface", reason: `no interface "eth9" here; this host has: lo, eth0`, hidden: []string{"link"}},
+		{name: "no interface", with: config.Interface{Name: "eth9", Mode: "proxy"}, cause: "interface", reason: `interface "eth9" not found; available interfaces: lo, eth0`, hidden: []string{"link"}},
 		{name: "somebody's papers as data directory", with: lends, cause: "data-dir", reason: "it holds \"thesis\"", hidden: []string{"data-space"},
 			make: func(t *testing.T, o *office, h *Host) {
 				h.Config.DataDir, h.Config.User = t.TempDir(), "65527"
@@ -218,13 +218,13 @@ func TestWarnings(t *testing.T) {
 		reason string
 		fix    string
 	}{
-		{name: "a small MTU", id: "mtu", reason: "its MTU is 1400", fix: "sudo ip link set eth0 mtu 1500",
+		{name: "a small MTU", id: "mtu", reason: "MTU is 1400", fix: "sudo ip link set eth0 mtu 1500",
 			make: func(t *testing.T, o *office, h *Host) { o.run("ip", "link", "set", "eth0", "mtu", "1400") }},
-		{name: "a lent address", id: "address", reason: "10.77.0.1/24 is a DHCP lease",
+		{name: "a lent address", id: "address", reason: "10.77.0.1/24 was assigned by DHCP",
 			make: func(t *testing.T, o *office, h *Host) {
 				o.run("ip", "address", "change", "10.77.0.1/24", "dev", "eth0", "valid_lft", "600", "preferred_lft", "600")
 			}},
-		{name: "nobody gives addresses", id: "other-dhcp", reason: "no DHCP server answered within 200ms",
+		{name: "nobody gives addresses", id: "other-dhcp", reason: "no DHCP server responded within 200ms",
 			make: func(t *testing.T, o *office, h *Host) {
 				h.Config.Interfaces = []config.Interface{{Name: "eth0", Mode: "proxy"}}
 			}},
@@ -233,7 +233,7 @@ func TestWarnings(t *testing.T) {
 				h.Config.Interfaces = nil
 				o.there("ip", "link", "set", "far0", "down")
 			}},
-		{name: "no network is named", id: "configuration", reason: "no interface is configured", fix: "lpmos up asks",
+		{name: "no network is named", id: "configuration", reason: "no interface is configured", fix: "lpmos up to choose a network",
 			make: func(t *testing.T, o *office, h *Host) { h.Config.Interfaces = nil }},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -267,7 +267,7 @@ func TestABridgeThatListensAndLearns(t *testing.T) {
 		return (&network{Interface: config.Interface{Name: "br0"}, link: link}).spanningTree(t.Context())
 	}
 	got := look()
-	if got.Verdict != Warn || !strings.Contains(got.Reason, "blocks a port for 30 s") {
+	if got.Verdict != Warn || !strings.Contains(got.Reason, "blocks a bridge port for 30 s") {
 		t.Errorf("%+v", got)
 	}
 	o.run("sh", "-c", strings.TrimPrefix(got.Fix, "sudo "))
@@ -296,16 +296,16 @@ func TestKeysAndCertificates(t *testing.T) {
 		want   Verdict
 		reason string
 	}{
-		{"new", time.Hour, nil, OK, "this node's is valid until 2027-04-01"},
-		{"about to end", 80 * 24 * time.Hour, nil, Warn, "expires on 2027-04-01; a running node would have renewed it"},
-		{"ended", 100 * 24 * time.Hour, nil, Warn, "expired on 2027-04-01; the node renews it"},
-		{"the authority is about to end", 9.9 * 365 * 24 * time.Hour, nil, Warn, "the cluster's certificate authority expires on 2036-12-29"},
+		{"new", time.Hour, nil, OK, "node certificate is valid until 2027-04-01"},
+		{"about to end", 80 * 24 * time.Hour, nil, Warn, "expires on 2027-04-01 and is overdue"},
+		{"ended", 100 * 24 * time.Hour, nil, Warn, "expired on 2027-04-01; it will be renewed"},
+		{"the authority is about to end", 9.9 * 365 * 24 * time.Hour, nil, Warn, "the cluster CA expires on 2036-12-29"},
 		{"the authority has ended", 11 * 365 * 24 * time.Hour, nil, Fail, "expired on 2036-12-29"},
 		{"open to others", time.Hour, func(t *testing.T, dir string) {
 			if err := os.Chmod(filepath.Join(dir, "trust", "secret"), 0o644); err != nil {
 				t.Fatal(err)
 			}
-		}, Fail, "is open to other users of this host"},
+		}, Fail, "is accessible to other users"},
 		{"a key is gone", time.Hour, func(t *testing.T, dir string) {
 			if err := os.Remove(filepath.Join(dir, "trust", "node.key")); err != nil {
 				t.Fatal(err)

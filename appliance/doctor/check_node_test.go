@@ -42,12 +42,12 @@ func TestANodeThatRuns(t *testing.T) {
 			return r
 		}(), func(h *Host) Finding { return h.cluster(t.Context()) }, Warn, "n3 has been unreachable"},
 		{"a problem", func() *running { r := healthy(); r.view.Problem = "the disk is slow"; return r }(), func(h *Host) Finding { return h.cluster(t.Context()) }, Warn, "the disk is slow"},
-		{"no alarm", healthy(), func(h *Host) Finding { return h.alarms(t.Context()) }, OK, "no problems"},
+		{"no alarm", healthy(), func(h *Host) Finding { return h.alarms(t.Context()) }, OK, "no network problems"},
 		{"an alarm", func() *running { r := healthy(); r.view.Alarms = []string{"fire", "flood"}; return r }(), func(h *Host) Finding { return h.alarms(t.Context()) }, Warn, "fire; flood"},
-		{"clocks agree", off(0.5, true), func(h *Host) Finding { return h.clock(t.Context()) }, "", "it is 2027-01-01"},
-		{"clocks differ", off(-5, true), func(h *Host) Finding { return h.clock(t.Context()) }, Warn, "the clock of n2 is off by -5.0 s"},
-		{"clocks differ much", off(90, true), func(h *Host) Finding { return h.clock(t.Context()) }, Fail, "the clock of n2 is off by 90 s"},
-		{"what a silent node once said of its clock", off(90, false), func(h *Host) Finding { return h.clock(t.Context()) }, "", "it is 2027-01-01"},
+		{"clocks agree", off(0.5, true), func(h *Host) Finding { return h.clock(t.Context()) }, "", "system time is 2027-01-01"},
+		{"clocks differ", off(-5, true), func(h *Host) Finding { return h.clock(t.Context()) }, Warn, "the clock on n2 is off by -5.0 s"},
+		{"clocks differ much", off(90, true), func(h *Host) Finding { return h.clock(t.Context()) }, Fail, "the clock on n2 is off by 90 s"},
+		{"what a silent node once said of its clock", off(90, false), func(h *Host) Finding { return h.clock(t.Context()) }, "", "system time is 2027-01-01"},
 	} {
 		h := &Host{node: c.node, Config: config.Config{DataDir: t.TempDir()}, Now: func() time.Time { return time.Date(2027, 1, 1, 12, 0, 0, 0, time.UTC) }}
 		got := c.look(h)

@@ -74,7 +74,7 @@ func TestHowItIsPrinted(t *testing.T) {
 	const want = `✔ ok   configuration: configuration is ok
   ✘ FAIL eth0 link: it is down
          fix: sudo ip link set eth0 up
-         1 check below it skipped
+         1 check skipped because of this failure
 ! warn clock: it is late
 - skip bmc: bmc is skip
 

@@ -63,7 +63,7 @@ func TestAFleetRunsOnTheRacksWire(t *testing.T) {
 	says, ended := newEvents(), make(chan error)
 	go func() { ended <- c.Simulate(ctx, []byte("stay"), says) }()
 	says.wait(patience(t), t, "stay ")
-	if err := c.Simulate(patience(t), []byte("hello"), io.Discard); err == nil || !strings.Contains(err.Error(), "another one is running") {
+	if err := c.Simulate(patience(t), []byte("hello"), io.Discard); err == nil || !strings.Contains(err.Error(), "another fleet is already running") {
 		t.Errorf("a second fleet: %v", err)
 	}
 	cancel()
@@ -76,11 +76,11 @@ func TestAFleetRunsOnTheRacksWire(t *testing.T) {
 func TestAFleetNeedsARackOfItsOwn(t *testing.T) {
 	t.Parallel()
 	r := testRack(t, Options{StartOff: true})
-	if err := r.Client().Simulate(patience(t), []byte("hello"), io.Discard); err == nil || !strings.Contains(err.Error(), "lab sim builds its own rack") {
+	if err := r.Client().Simulate(patience(t), []byte("hello"), io.Discard); err == nil || !strings.Contains(err.Error(), "lab sim create its own rack") {
 		t.Errorf("on a rack of QEMU machines: %v", err)
 	}
 	o := Options{Dir: t.TempDir(), Simulated: true, Machines: 3}
-	if _, err := o.withDefaults(); err == nil || !strings.Contains(err.Error(), "machines of a rack for a simulated fleet 3") {
+	if _, err := o.withDefaults(); err == nil || !strings.Contains(err.Error(), "machines in a simulated fleet's rack 3") {
 		t.Errorf("machines beside a fleet: %v", err)
 	}
 	o.Machines = 0

@@ -78,7 +78,7 @@ func TestNodeIsKilledAndComesBack(t *testing.T) {
 	if err := syscall.Kill(third, syscall.SIGKILL); err != nil {
 		t.Fatal(err)
 	}
-	events.wait(ctx, t, "restarting it")
+	events.wait(ctx, t, "restarting")
 	if fourth := askNode(t, r.URL()).PID; fourth == third {
 		t.Errorf("the node is still %d after it died", third)
 	}
@@ -153,9 +153,9 @@ func TestControlRefuses(t *testing.T) {
 		"bus":             {disks(bad(func(d *Disk) { d.Bus = "tape" })), "tape"},
 		"serial":          {disks(bad(func(d *Disk) { d.Serial = "a,b" })), "serial"},
 		"path":            {disks(bad(func(d *Disk) { d.Path = "d.raw" })), "absolute"},
-		"size":            {disks(bad(func(d *Disk) { d.Bytes = 100 })), "sectors"},
+		"size":            {disks(bad(func(d *Disk) { d.Bytes = 100 })), "multiple of 512"},
 		"wwn":             {disks(bad(func(d *Disk) { d.WWN = "0x5000c50077000100" })), "wwn"},
-		"one disk twice":  {disks([]Disk{good, good}), "two slots"},
+		"one disk twice":  {disks([]Disk{good, good}), "attached twice"},
 	}
 	for name, tt := range tests {
 		if tt.err == nil || !strings.Contains(tt.err.Error(), tt.want) {

@@ -86,7 +86,7 @@ func TestSitesShareOnlyTheWAN(t *testing.T) {
 		t.Errorf("got BMCs %+v and %v, want three, of which the last is silent", all, err)
 	}
 	mustFail(t, c.SwapBMCs(ctx, "m1", "m2"), "different sites")
-	mustFail(t, c.CutNode(ctx, "dc4"), "this lab has dc1, dc2, dc3")
+	mustFail(t, c.CutNode(ctx, "dc4"), "available sites: dc1, dc2, dc3")
 }
 
 func TestAWANLimitAppliesBothWaysUntilItIsRemoved(t *testing.T) {
@@ -155,9 +155,9 @@ func TestEachSiteHasRoomForOneFleet(t *testing.T) {
 	if want := "hello 10.102.255.254/16"; !strings.HasPrefix(out.String(), want) {
 		t.Errorf("the fleet at the second site said %q, want %q", out.String(), want)
 	}
-	mustFail(t, c.SimulateAt(ctx, 1, nil, io.Discard), "another one is running")
+	mustFail(t, c.SimulateAt(ctx, 1, nil, io.Discard), "another fleet is already running")
 	for _, site := range []Site{-1, 0, 3, 99} {
-		mustFail(t, c.SimulateAt(ctx, site, nil, io.Discard), "one of this lab's sites")
+		mustFail(t, c.SimulateAt(ctx, site, nil, io.Discard), "specify a valid site")
 	}
 	cancel()
 	<-ended

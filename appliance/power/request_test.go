@@ -31,7 +31,7 @@ func TestPowerIsCutEarlyOnlyWithoutAShutdownAndThatIsSaid(t *testing.T) {
 	} {
 		r.off(h)
 		r.want(h, "off", "")
-		if got := r.timeline(h); !strings.Contains(got, "the BMC has no shutdown") || strings.Contains(got, "shutting down") {
+		if got := r.timeline(h); !strings.Contains(got, "the BMC does not support graceful shutdown") || strings.Contains(got, "shutting down") {
 			t.Errorf("the timeline is\n%s", got)
 		}
 	}

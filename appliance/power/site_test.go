@@ -200,7 +200,7 @@ func TestABMCIsNotLookedForAtAnotherSite(t *testing.T) {
 	}
 	s.check(s.Stop(branch))
 	s.ask(h, fleet.PowerOn)
-	if p := s.want(h, "", string(kindDisconnected)); !strings.Contains(p.Text, "region r2") || strings.Contains(p.Hint, "cable") {
+	if p := s.want(h, "", string(kindDisconnected)); !strings.Contains(p.Text, "region r2") || strings.Contains(p.Hint, "cabling") {
 		t.Errorf("got %+v, want the site and no word about cables", p)
 	}
 	s.wantUntouched(stranger)

@@ -61,7 +61,7 @@ func TestMachinesBehindOnePDUAreRestartedSideBySide(t *testing.T) {
 		r.want(h, "off netboot", "")
 		p := r.machine(h).Power
 		timeline := fmt.Sprint(p.Logs)
-		if !strings.Contains(timeline, "can only cut the power") || strings.Contains(timeline, "shutting down") || p.Pin == "" {
+		if !strings.Contains(timeline, "only a hard power-off") || strings.Contains(timeline, "shutting down") || p.Pin == "" {
 			t.Errorf("the pin is %q, and the timeline %s", p.Pin, timeline)
 		}
 	}

@@ -22,8 +22,8 @@ func TestThePreviewHasThePlannersChoices(t *testing.T) {
 	var out strings.Builder
 	Print(&out, inv, readings, []survey.Device{{Name: "a", Module: "ice"}, {Name: "b", Module: "sym53c8xx"}, {Name: "c"}, {Name: "d", Module: "vfio_pci"}})
 	t.Log(out.String())
-	for _, want := range []string{"would go onto sdb", "sdb (M, 480 GB): sanitize_block, or overwrite", "sdc (M, 960 GB): overwrite\n", "NOT REACHED: ",
-		"purge\n  would be refused: ", "NO DRIVER  b: ", "UNKNOWN    c: ", "UNKNOWN    d: "} {
+	for _, want := range []string{"would install to sdb", "sdb (M, 480 GB): sanitize_block, or overwrite", "sdc (M, 960 GB): overwrite\n", "NOT ACCESSIBLE: ",
+		"purge method\n  would be rejected: ", "NO DRIVER  b: ", "UNKNOWN    c: ", "UNKNOWN    d: "} {
 		if !strings.Contains(out.String(), want) {
 			t.Errorf("%q is not printed", want)
 		}

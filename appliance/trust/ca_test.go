@@ -129,10 +129,10 @@ func TestBadRequestsForACertificate(t *testing.T) {
 		request []byte
 		want    string
 	}{
-		{"nothing", nil, "cannot be read"},
-		{"another curve", request(p384), "not for an ECDSA key on P-256"},
-		{"RSA", request(rsaKey), "not for an ECDSA key on P-256"},
-		{"somebody else's key", forged, "not signed with its own key"},
+		{"nothing", nil, "invalid certificate request"},
+		{"another curve", request(p384), "must use an ECDSA P-256 key"},
+		{"RSA", request(rsaKey), "must use an ECDSA P-256 key"},
+		{"somebody else's key", forged, "invalid signature"},
 	} {
 		if _, err := ParseRequest(c.request); err == nil || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%s: %v", c.name, err)

@@ -72,7 +72,7 @@ func TestANodeThatIsOlderThanItsClusterKeepsItsID(t *testing.T) {
 	if err != nil || id.Node != "01k0000000000000000000000a" {
 		t.Fatalf("%v", err)
 	}
-	if _, err := Found(t.TempDir(), "Node One", now); err == nil || !strings.Contains(err.Error(), "lower-case letters") {
+	if _, err := Found(t.TempDir(), "Node One", now); err == nil || !strings.Contains(err.Error(), "lowercase letters") {
 		t.Errorf("an id that is no part of a name: %v", err)
 	}
 }
@@ -98,11 +98,11 @@ func TestDamagedIdentitiesAreRefused(t *testing.T) {
 		want   string
 	}{
 		{"open directory", func(d string) error { return os.Chmod(d, 0o755) }, "chmod 700"},
-		{"open secret", func(d string) error { return os.Chmod(filepath.Join(d, secretFile), 0o640) }, "secret is open to other users of this host (mode 0640)"},
+		{"open secret", func(d string) error { return os.Chmod(filepath.Join(d, secretFile), 0o640) }, "secret is accessible to other users (mode 0640)"},
 		{"closed secret", func(d string) error { return os.Chmod(filepath.Join(d, secretFile), 0) }, closed},
 		{"empty secret", overwrite(secretFile, ""), "secret is empty"},
 		{"short secret", overwrite(secretFile, "abcd"), "secret of 32 bytes"},
-		{"huge secret", overwrite(secretFile, strings.Repeat("a", 1<<20)), "larger than any key"},
+		{"huge secret", overwrite(secretFile, strings.Repeat("a", 1<<20)), "too large to be a key file"},
 		{"a directory for a file", func(d string) error {
 			return errors.Join(os.Remove(filepath.Join(d, secretFile)), os.Mkdir(filepath.Join(d, secretFile), 0o700))
 		}, "is not a regular file"},
@@ -111,12 +111,12 @@ func TestDamagedIdentitiesAreRefused(t *testing.T) {
 		{"no certificate", func(d string) error { return os.Remove(filepath.Join(d, certFile)) }, "node.pem is missing"},
 		{"no authority", func(d string) error { return os.Remove(filepath.Join(d, caFile)) }, "ca.pem is missing"},
 		{"no cluster", func(d string) error { return os.Remove(filepath.Join(d, clusterFile)) }, "cluster is missing"},
-		{"no PEM", overwrite(keyFile, "hello"), "does not contain exactly one PRIVATE KEY"},
+		{"no PEM", overwrite(keyFile, "hello"), "expected exactly one PRIVATE KEY"},
 		{"no key in the PEM", overwrite(keyFile, string(encodePEM("PRIVATE KEY", []byte("x")))), "node.key"},
-		{"another node's key", copied(keyFile), "not for this node's key"},
+		{"another node's key", copied(keyFile), "does not match this node's key"},
 		{"another node's certificate", copied(certFile), "unknown authority"},
 		{"another cluster's authority", copied(caFile), "unknown authority"},
-		{"another cluster's id", copied(clusterFile), "says cluster"},
+		{"another cluster's id", copied(clusterFile), "specifies cluster"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			dir := t.TempDir()
@@ -156,7 +156,7 @@ func TestRenewal(t *testing.T) {
 	}
 
 	other := found(t, t.TempDir())
-	if err := id.Renew(other.CA.Raw, other.Founding(), later); err == nil || !strings.Contains(err.Error(), "different certificate authorities") {
+	if err := id.Renew(other.CA.Raw, other.Founding(), later); err == nil || !strings.Contains(err.Error(), "CA does not match") {
 		t.Errorf("another cluster renewed it: %v", err)
 	}
 	if err := id.Renew(id.CA.Raw, other.Founding(), later); err == nil {
@@ -187,7 +187,7 @@ func TestAnImpossibleClockReplacesNoCertificate(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, wrong := range []time.Time{time.Unix(0, 0), now.AddDate(70, 0, 0)} {
-		if err := id.Renew(id.CA.Raw, id.Founding(), wrong); err == nil || !strings.Contains(err.Error(), "the clock says") || id.Certificate() != before {
+		if err := id.Renew(id.CA.Raw, id.Founding(), wrong); err == nil || !strings.Contains(err.Error(), "the system time is") || id.Certificate() != before {
 			t.Errorf("renewal in %d: %v", wrong.Year(), err)
 		}
 		if got, err := id.ForPeople(id.CA.Raw, id.Founding(), hosts, wrong); err != nil || !got.Leaf.Equal(shown.Leaf) {

@@ -31,17 +31,17 @@ func TestBadTokens(t *testing.T) {
 	good := newToken(t, newCA(t)).Text()
 	parts := strings.Split(good, ".")
 	for _, c := range []struct{ name, text, want string }{
-		{"empty", "", "is not a join token"},
-		{"something else", "hello", "is not a join token"},
-		{"a later format", "LP2" + good[3:], "is not a join token"},
+		{"empty", "", "invalid join token"},
+		{"something else", "hello", "invalid join token"},
+		{"a later format", "LP2" + good[3:], "invalid join token"},
 		{"one part missing", strings.Join(parts[:3], "."), "3 parts"},
 		{"one too many", good + ".x", "5 parts"},
-		{"cut short", good[:len(good)-1], "altered or cut short"},
-		{"large letters", "LP1." + strings.ToUpper(parts[1]) + "x." + parts[2] + "." + parts[3], "altered or cut short"},
-		{"shouted", "LP1." + parts[1] + "." + parts[2] + "." + strings.ToUpper(strings.Repeat("a", 32)), "altered or cut short"},
-		{"no digits", strings.Replace(good, parts[2], "zzzzzzzzzzzzzzzz", 1), "altered or cut short"},
-		{"no id", strings.Replace(good, parts[2], "", 1), "altered or cut short"},
-		{"a space", good + " ", "altered or cut short"},
+		{"cut short", good[:len(good)-1], "corrupt or truncated"},
+		{"large letters", "LP1." + strings.ToUpper(parts[1]) + "x." + parts[2] + "." + parts[3], "corrupt or truncated"},
+		{"shouted", "LP1." + parts[1] + "." + parts[2] + "." + strings.ToUpper(strings.Repeat("a", 32)), "corrupt or truncated"},
+		{"no digits", strings.Replace(good, parts[2], "zzzzzzzzzzzzzzzz", 1), "corrupt or truncated"},
+		{"no id", strings.Replace(good, parts[2], "", 1), "corrupt or truncated"},
+		{"a space", good + " ", "corrupt or truncated"},
 	} {
 		_, err := ParseToken(c.text)
 		if err == nil || !strings.Contains(err.Error(), c.want) || !strings.Contains(err.Error(), "lpmos node token") {
@@ -68,13 +68,13 @@ func TestATokenProvesItsClusterAlone(t *testing.T) {
 		at    time.Time
 		want  string
 	}{
-		{"nothing", nil, now, "presents no CA certificate"},
-		{"no authority", []*x509.Certificate{leaf}, now, "presents no CA certificate"},
-		{"another cluster", []*x509.Certificate{strangers, theirs.cert}, now, "it belongs to another cluster"},
+		{"nothing", nil, now, "did not present a CA certificate"},
+		{"no authority", []*x509.Certificate{leaf}, now, "did not present a CA certificate"},
+		{"another cluster", []*x509.Certificate{strangers, theirs.cert}, now, "node belongs to another cluster"},
 		{"our authority shown by a stranger", []*x509.Certificate{strangers, ours.cert}, now, "not signed by"},
 		{"the authority itself", []*x509.Certificate{ours.cert, ours.cert}, now, "not a node certificate"},
-		{"a clock that is behind", []*x509.Certificate{leaf, ours.cert}, now.AddDate(-26, 0, 0), "the clock here says 2000-03-01 12:00:00"},
-		{"a clock that is ahead", []*x509.Certificate{leaf, ours.cert}, now.AddDate(1, 0, 0), "correct whichever clock is wrong"},
+		{"a clock that is behind", []*x509.Certificate{leaf, ours.cert}, now.AddDate(-26, 0, 0), "the time on this host is 2000-03-01 12:00:00"},
+		{"a clock that is ahead", []*x509.Certificate{leaf, ours.cert}, now.AddDate(1, 0, 0), "check the clocks"},
 	} {
 		if _, err := token.Prove(c.shown, c.at); err == nil || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%s: %v", c.name, err)

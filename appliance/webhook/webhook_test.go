@@ -156,9 +156,9 @@ func TestATestIsSignedAndTellsOnlyTheStatus(t *testing.T) {
 		problem string
 	}{
 		"HTTP/1.1 202 Accepted\r\n\r\nprivate":             {202, "<nil>"},
-		"HTTP/1.1 403 private\r\n\r\nprivate":              {403, "it answered 403 Forbidden"},
-		"private words\r\n":                                {0, "its answer is not valid HTTP"},
-		"HTTP/1.1 302 Found\r\nLocation: :private\r\n\r\n": {0, "its answer is not valid HTTP"},
+		"HTTP/1.1 403 private\r\n\r\nprivate":              {403, "the receiver returned 403 Forbidden"},
+		"private words\r\n":                                {0, "the receiver returned an invalid HTTP response"},
+		"HTTP/1.1 302 Found\r\nLocation: :private\r\n\r\n": {0, "the receiver returned an invalid HTTP response"},
 	} {
 		signed := make(chan [2]string, 1)
 		receiver := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

@@ -22,9 +22,9 @@ func TestALatecomerIsServedFromADisk(t *testing.T) {
 	s := newSwarm(t, 1, 2)
 	in := s.boot(s.nodes[0])
 	s.staggered(in, func() bool { return strings.Count(s.log(s.rack.machines[0]), servedChunk) >= 4 })
-	s.await("the first machine has stopped serving", func() bool { return strings.Contains(s.log(s.rack.machines[0]), "of them from the disk") })
+	s.await("the first machine has stopped serving", func() bool { return strings.Contains(s.log(s.rack.machines[0]), " from disk)") })
 	s.finish(in, upTo(2))
-	if strings.Contains(s.log(s.rack.machines[0]), " 0 of them from the disk") {
+	if strings.Contains(s.log(s.rack.machines[0]), "(0 from disk)") {
 		t.Error("no chunk was served from a disk")
 	}
 }

@@ -451,10 +451,10 @@ func TestWhatCannotBeHandedOver(t *testing.T) {
 		args []string
 		want string
 	}{
-		{"a closed way", []string{"--data-dir", filepath.Join(closed, "data")}, "cannot traverse " + closed + ": allow it (chmod o+x " + closed + "), or choose another data_dir"},
-		{"somebody's papers", []string{"--data-dir", papers}, `is not empty and does not belong to a node: it holds "thesis"`},
-		{"a file with another name", []string{"--data-dir", linked}, "raft/members belongs to another user and has a second hard link"},
-		{"nobody", []string{"--data-dir", filepath.Join(room(t), "data"), "--user", "no-such-user"}, `there is no user "no-such-user" on this host`},
+		{"a closed way", []string{"--data-dir", filepath.Join(closed, "data")}, "cannot traverse " + closed + "; run chmod o+x " + closed + ", or choose another data_dir"},
+		{"somebody's papers", []string{"--data-dir", papers}, `is not empty and is not an LPMOS data directory (it contains "thesis")`},
+		{"a file with another name", []string{"--data-dir", linked}, "raft/members is owned by another user and has multiple hard links"},
+		{"nobody", []string{"--data-dir", filepath.Join(room(t), "data"), "--user", "no-such-user"}, `"no-such-user" does not exist on this host`},
 	} {
 		out, err := exec.Command(file, append([]string{"up", "--listen", "127.0.0.1:0"}, c.args...)...).CombinedOutput()
 		if err == nil || !strings.Contains(string(out), c.want) {

@@ -105,7 +105,7 @@ func TestAFileThatMakesNoMachineIsRefused(t *testing.T) {
 		string(whole): "",
 		"\ufeff" + strings.ReplaceAll(string(whole), "\n", "\r\n"): "",
 		string(whole[:len(whole)/2]):                               "whole",
-		`{"lpmos_recording": 1}`:                                   "no network card",
+		`{"lpmos_recording": 1}`:                                   "no NIC",
 		`{"sections": {}}`:                                         "not a recording",
 	} {
 		path := filepath.Join(t.TempDir(), "file")

@@ -182,11 +182,11 @@ func TestTheTableSaysWhatWasMeasured(t *testing.T) {
       iPXE offer  1  0.25 s  0.25 s  0.25 s  0.25 s        2       0
           kernel  0  0.0 ms  0.0 ms  0.0 ms  0.0 ms        0       1
 
-1 of 2 machines reached the agent, 0 of 1 are installed and up, in 20.0 s. They sent 12 DHCP packets, 6.0 each (3 packets were lost), fetched 0.00 GB to boot and opened 0 connections as agents.
-Installs fetched 22.0 MB, 10.5 MB of it from neighbours.
+1 of 2 machines booted the agent, 0 of 1 were installed and booted, in 20.0 s. They sent 12 DHCP packets, 6.0 each (3 packets were lost), downloaded 0.00 GB of boot files and opened 0 agent connections.
+Installs downloaded 22.0 MB, including 10.5 MB from peers.
 2 boots restarted: GET … reset
-n1: 1.5 s of CPU time, at most 50 MB of memory
-n1 counted: dhcp.drop.busy 2
+n1: 1.5 s of CPU time, 50 MB peak memory
+n1 counters: dhcp.drop.busy 2
 `
 	if out.String() != want {
 		t.Errorf("printed\n%s\nwant\n%s", out.String(), want)
@@ -215,7 +215,7 @@ func TestOptionsThatMakeNoSenseAreRefused(t *testing.T) {
 	}{
 		{Options{}, "machines 0"},
 		{Options{Machines: 1, Install: 2}, "install 2"},
-		{Options{Machines: 1, Install: 1}, "needs a directory"},
+		{Options{Machines: 1, Install: 1}, "directory for disk files is required"},
 		{Options{Machines: 1, Loss: 1}, "loss 1"},
 		{Options{Machines: 1, Device: "nothere0"}, "nothere0"},
 	} {

@@ -65,9 +65,9 @@ func TestFailuresAreNamed(t *testing.T) {
 		logins           int
 	}{
 		{"", "wrong-password", KindPassword, `"Invalid username or password" (HTTP 401)`, 1},
-		{"", "wrong-password basic-only", KindPassword, "refused the user or password", 1},
-		{IPMI, "wrong-password", KindPassword, "refused the user or password", 1},
-		{"", "silent", KindUnreachable, "does not answer over Redfish or IPMI", 0},
+		{"", "wrong-password basic-only", KindPassword, "rejected the username or password", 1},
+		{IPMI, "wrong-password", KindPassword, "rejected the username or password", 1},
+		{"", "silent", KindUnreachable, "not responding over Redfish or IPMI", 0},
 		{Redfish, "no-redfish", KindUnreachable, "has a web server", 0},
 		{Redfish, "ignores-override", KindOverride, `shows "Disabled None UEFI"`, 1},
 		{Redfish, "ignores-override boot-at-sd", KindOverride, "ignored", 1},
@@ -75,15 +75,15 @@ func TestFailuresAreNamed(t *testing.T) {
 		{IPMI, "ignores-override", KindOverride, "boot flags 2000000000", 1},
 		{IPMI, "operator needs-admin", KindOverride, "D4h", 4},
 		{Redfish, "sessions-full", KindBusy, "maximum number of user sessions", 1},
-		{IPMI, "has-kg", KindRefused, "also demands an IPMI encryption key (Kg)", 1},
-		{IPMI, "has-kg wrong-password", KindPassword, "refused the user or password", 1},
+		{IPMI, "has-kg", KindRefused, "also requires an IPMI encryption key (Kg)", 1},
+		{IPMI, "has-kg wrong-password", KindPassword, "rejected the username or password", 1},
 		{IPMI, "node-busy", KindBusy, "C0h", 1},
-		{IPMI, "sessions-full", KindBusy, "no free session", 0},
+		{IPMI, "sessions-full", KindBusy, "session limit", 0},
 		{Redfish, "redirects-away", KindRefused, "another address", 0},
 		{Redfish, "no-systems", KindRefused, "lists no system", 1},
 		{Redfish, "no-power", KindRefused, "give too little", 1},
-		{Redfish, "busy-login", KindBusy, "refused to take a login", 0},
-		{"", "root-needs-login wrong-password", KindPassword, "refused the user or password", 1},
+		{Redfish, "busy-login", KindBusy, "refused to open a session", 0},
+		{"", "root-needs-login wrong-password", KindPassword, "rejected the username or password", 1},
 		{Redfish, "huge-answer", KindRefused, "1 MiB", 1},
 	} {
 		t.Run(c.protocol+" "+c.faults, func(t *testing.T) {
@@ -199,7 +199,7 @@ func TestAPasswordThatChangesIsTriedOnce(t *testing.T) {
 			d.lastUsed = d.lastUsed.Add(-time.Minute)
 		}
 		for range 3 {
-			expectError(t, d.Power(t.Context(), On), KindPassword, "refused")
+			expectError(t, d.Power(t.Context(), On), KindPassword, "rejected")
 		}
 		if n := r.State().Logins; n != 2 {
 			t.Errorf("%d logins", n)
@@ -239,11 +239,11 @@ func TestThePinIsCheckedBeforeThePasswordIsSent(t *testing.T) {
 	r.target.Pin = expectPower(t, d, false).Pin
 	must(t, r.SetFaults("new-certificate"))
 
-	changed := expectError(t, r.netboot(t), KindCertificate, "has changed")
+	changed := expectError(t, r.netboot(t), KindCertificate, "certificate changed")
 	_, err := OpenConsole(t.Context(), r.target, anyMachine)
-	expectError(t, err, KindCertificate, "has changed")
+	expectError(t, err, KindCertificate, "certificate changed")
 	d.(*redfishDriver).transport.http.CloseIdleConnections()
-	expectError(t, d.Power(t.Context(), On), KindCertificate, "has changed")
+	expectError(t, d.Power(t.Context(), On), KindCertificate, "certificate changed")
 	if n := r.State().Logins; n != 1 {
 		t.Errorf("%d logins", n)
 	}
@@ -287,7 +287,7 @@ func TestALongPasswordIsNotCutForIPMI(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, IPMI, "", func(c *bmcsim.Config) { c.Password += "!" })
 	r.target.Password += "!"
-	expectError(t, r.netboot(t), KindPassword, "too long")
+	expectError(t, r.netboot(t), KindPassword, "exceed the IPMI limits")
 	r.target.Protocol = Redfish
 	must(t, r.netboot(t))
 }

@@ -69,14 +69,14 @@ func TestBootTargetOfVirtualMedia(t *testing.T) {
 func TestFailuresOfMediaAreNamed(t *testing.T) {
 	t.Parallel()
 	for faults, words := range map[string]string{
-		"media-no-licence":                 "has no licence",
-		"media-unreachable":                "cannot read the medium from the node",
-		"media-unreachable media-kvm-slot": "cannot read the medium from the node",
+		"media-no-licence":                 "no virtual media license",
+		"media-unreachable":                "cannot read the boot ISO from the node",
+		"media-unreachable media-kvm-slot": "cannot read the boot ISO from the node",
 		"media-https-only":                 "plain HTTP",
 		"media-https-only media-kvm-slot":  "plain HTTP",
 		"media-nfs-only media-asks-more":   "plain HTTP",
-		"media-stays-empty":                "its drive stays empty",
-		"media-taken":                      "somebody else has inserted a medium (firmware.iso)",
+		"media-stays-empty":                "drive is still empty",
+		"media-taken":                      "other virtual media is already mounted (firmware.iso)",
 	} {
 		r, url := mediaRig(t, faults)
 		e := expectError(t, r.open(t).(VirtualMedia).Insert(t.Context(), url("SECRET")), KindMedium, words)

@@ -118,7 +118,7 @@ func TestTheErrorForSeveralSystemsShowsHowToNameOne(t *testing.T) {
 		t.Errorf("the hint is %q", e.Hint)
 	}
 	r.target.System = "/redfish/v1/Systems/7"
-	_ = expectError(t, r.netboot(t), KindRefused, "it has /redfish/v1/Systems/0, /redfish/v1/Systems/1")
+	_ = expectError(t, r.netboot(t), KindRefused, "available systems: /redfish/v1/Systems/0, /redfish/v1/Systems/1")
 }
 
 func TestANamedSystemSaysWhetherItsSerialIsShared(t *testing.T) {
@@ -151,7 +151,7 @@ func TestTheConsoleIsNeverAnotherSystems(t *testing.T) {
 		r.target.System = "/redfish/v1/Systems/" + c.system
 		port, _, err := ipmiPort(t.Context(), r.target, r.patience, func(Driver) error { return nil })
 		if !c.opens {
-			_ = expectError(t, err, KindRefused, "may be another one's")
+			_ = expectError(t, err, KindRefused, "may belong to another machine")
 		} else if err != nil || port != r.target.Port {
 			t.Errorf("%+v: port %d, %v", c, port, err)
 		}
@@ -172,7 +172,7 @@ func TestACollectionIsReadUpToALimit(t *testing.T) {
 func TestAMachineWithoutALightIsNoFaultOfItsBMC(t *testing.T) {
 	t.Parallel()
 	d := newRig(t, Redfish, "no-light").open(t)
-	_ = expectError(t, d.Identify(t.Context(), true), KindRefused, "no identify light")
+	_ = expectError(t, d.Identify(t.Context(), true), KindRefused, "no identify LED")
 }
 
 func TestWhereASessionIsEnded(t *testing.T) {

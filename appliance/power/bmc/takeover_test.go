@@ -37,7 +37,7 @@ func TestAConsoleIsNotOpenedWhereTheIPMIPortIsAnotherBMCs(t *testing.T) {
 			must(t, err)
 			must(t, console.Close())
 		} else {
-			_ = expectError(t, err, KindRefused, "answers for another machine")
+			_ = expectError(t, err, KindRefused, "reports a different machine")
 		}
 	}
 }
@@ -61,7 +61,7 @@ func TestALoginAtABMCThatHasTakenTheAddressIsEnded(t *testing.T) {
 
 	other, unplug := plug(otherUUID)
 	defer unplug()
-	_ = expectError(t, d.Power(t.Context(), On), KindIdentity, "another BMC")
+	_ = expectError(t, d.Power(t.Context(), On), KindIdentity, "a different BMC")
 	must(t, d.Close())
 	machine.expect(t, "")
 	if state := other.State(); state.Logins != 1 || state.Sessions != 0 {

@@ -20,10 +20,10 @@ func TestEachCardIsWoken(t *testing.T) {
 		if err != nil {
 			return err
 		}
-		_ = expectError(t, d.Power(t.Context(), Off), KindRefused, "cannot switch the machine off")
+		_ = expectError(t, d.Power(t.Context(), Off), KindRefused, "cannot power the machine off")
 		return d.Power(t.Context(), On)
 	}
-	_ = expectError(t, wakeUp(), "setup", "needs the machine's MAC")
+	_ = expectError(t, wakeUp(), "setup", "requires the machine's MAC")
 	target.MACs = []string{"52:54:00:61:62:63", "52:54:00:78:79:7a"}
 	_ = expectError(t, wakeUp(), KindUnreachable, "no boot network")
 	target.Broadcasts = []netip.Addr{to.Addr()}

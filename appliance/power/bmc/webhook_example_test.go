@@ -118,10 +118,10 @@ func TestTheExampleReceiverSwitchesAVirtualMachine(t *testing.T) {
 				expectPower(t, d, action == On)
 			}
 			e.expectCommands(t, "virsh start vm-1", "virsh shutdown vm-1", "virsh start vm-1", "virsh destroy vm-1")
-			_ = expectError(t, d.Identify(ctx, true), KindRefused, "cannot switch an identify light")
+			_ = expectError(t, d.Identify(ctx, true), KindRefused, "cannot set the identify LED")
 
 			must(t, os.WriteFile(filepath.Join(e.dir, "broken"), nil, 0o600))
-			_ = expectError(t, d.Power(ctx, On), KindRefused, "failed to switch the machine on")
+			_ = expectError(t, d.Power(ctx, On), KindRefused, "failed to power the machine on")
 		})
 	}
 }

@@ -105,16 +105,16 @@ func TestAReceiversFailuresAreNamed(t *testing.T) {
 		"redirect": {func(w http.ResponseWriter, r *http.Request) {
 			http.Redirect(w, r, "http://"+elsewhere, http.StatusTemporaryRedirect)
 		}, KindRefused, "redirects", false},
-		"hangs up":     {func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }, KindUnreachable, "does not answer over HTTP", true},
-		"wrong secret": {plain(401, ""), KindPassword, "refused the signature (HTTP 401)", false},
+		"hangs up":     {func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }, KindUnreachable, "not responding over HTTP", true},
+		"wrong secret": {plain(401, ""), KindPassword, "rejected the signature (HTTP 401)", false},
 		"overloaded":   {plain(503, "<html>"), KindBusy, "is busy (HTTP 503)", true},
 		"crash":        {plain(500, `{"result":"unsupported"}`), KindRefused, "HTTP 500", true},
-		"no content":   {plain(204, ""), KindRefused, "204, not 200", false},
+		"no content":   {plain(204, ""), KindRefused, "expected HTTP 200, got 204", false},
 		"busy":         {signed(`{"result":"busy","message":"locked"}`), KindBusy, `"locked"`, true},
 		"failed":       {signed(`{"result":"failed","message":"\u001b[2J` + hookSecret + ` at receiver.invalid, 127.0.0.1"}`), KindRefused, `"[2J*** at ***, ***"`, false},
-		"unsupported":  {signed(`{"result":"unsupported"}`), KindRefused, "cannot show the power state", false},
-		"no result":    {signed(`{"power":"on"}`), KindRefused, "its result", false},
-		"no power":     {signed(`{"result":"ok"}`), KindRefused, "its power", false},
+		"unsupported":  {signed(`{"result":"unsupported"}`), KindRefused, "cannot report the power state", false},
+		"no result":    {signed(`{"power":"on"}`), KindRefused, "result must be", false},
+		"no power":     {signed(`{"result":"ok"}`), KindRefused, "power must be", false},
 		"wrong type":   {signed(`{"result":"ok","power":true}`), KindRefused, "field power", false},
 		"huge":         {signed(on + strings.Repeat(" ", maxHookAnswer)), KindRefused, "64 KiB", false},
 	} {
@@ -134,13 +134,13 @@ func TestASilentReceiverIsGivenUp(t *testing.T) {
 	d, err := open(t.Context(), target, patience{contact: time.Second, answer: 50 * time.Millisecond})
 	must(t, err)
 	_, err = d.Status(t.Context())
-	_ = expectError(t, err, KindUnreachable, "does not answer")
+	_ = expectError(t, err, KindUnreachable, "not responding")
 }
 
 func TestAWeakSecretSignsNothing(t *testing.T) {
 	t.Parallel()
 	target := hookTarget(t, WebhookHTTP, func(http.ResponseWriter, *http.Request) { t.Error("a request was sent") })
-	for secret, words := range map[string]string{"calvin": "shorter than 16", "whsec_Y2FsdmluY2Fsdmlu": "shorter than 16", "whsec_!": "not base64"} {
+	for secret, words := range map[string]string{"calvin": "shorter than 16", "whsec_Y2FsdmluY2Fsdmlu": "shorter than 16", "whsec_!": "not valid base64"} {
 		target.Password = secret
 		_, err := hookStatusOf(t, target)
 		_ = expectError(t, err, "setup", words)
@@ -158,7 +158,7 @@ func TestAReceiversCertificateIsPinned(t *testing.T) {
 	must(t, err)
 	target.Pin = strings.Repeat("0", 64)
 	_, err = hookStatusOf(t, target)
-	if e := expectError(t, err, KindCertificate, "has changed"); e.Pin != first.Pin || len(e.Pin) != 64 || len(requests) != 1 {
+	if e := expectError(t, err, KindCertificate, "certificate changed"); e.Pin != first.Pin || len(e.Pin) != 64 || len(requests) != 1 {
 		t.Errorf("saw %q, then %q, and sent %d requests", first.Pin, e.Pin, len(requests))
 	}
 	_, err = OpenConsole(t.Context(), target, anyMachine)

@@ -239,7 +239,7 @@ func TestBootsLeaveRoomForPeople(t *testing.T) {
 func TestTheAgentsLogFollowsTheAgent(t *testing.T) {
 	inSite(t, func(s *site) {
 		sees := s.watch(s.Context(), "a", types.ConsoleRequest{Agent: true})
-		sees("", "Nothing is recorded")
+		sees("", "No agent log yet")
 		for _, node := range []string{"b", "c", "b"} {
 			s.hubs[node].AgentLines("m", []string{node + "\x1b]52;c;eA==\a"})
 			s.after(5*time.Second, 0, 0)

@@ -146,7 +146,7 @@ func TestEachPasswordIsTriedOnceAndStoredWhereItBelongs(t *testing.T) {
 	if _, err := r.Confirm(t.Context(), d.ID, 2); err == nil {
 		t.Error("a wrong number confirms the table")
 	}
-	r.store(d, "new ser1", "left_out the BMC refused the user or password")
+	r.store(d, "new ser1", "left_out the BMC rejected the username or password")
 	r.wantLogins(1, 1)
 
 	r.store(r.logIn(r.scan(), "another"), "new ser2")
@@ -170,7 +170,7 @@ func TestThePasswordGoesOnlyToWhatWasListed(t *testing.T) {
 		t.Error("a host that was not listed is accepted")
 	}
 	r.check(r.bmcs[1].SetFaults("new-certificate"))
-	r.store(r.logIn(d, password), "new ser1", "left_out its certificate has changed")
+	r.store(r.logIn(d, password), "new ser1", "left_out the BMC certificate changed")
 	r.wantLogins(1, 0)
 }
 
@@ -203,13 +203,13 @@ func TestRowsAreMatchedToMachines(t *testing.T) {
 		"by MAC":              {second: server(2), known: declare(fleet.MachineEdit{MACs: server(2).MACs}), want: []string{"new ser1", "set web"}},
 		"by serial over IPMI": {second: server(2), fault: "no-redfish", known: declare(fleet.MachineEdit{Serial: "ser2"}), want: []string{"new ser1", "set web"}},
 		"a host name stays": {second: server(2), known: declare(fleet.MachineEdit{Serial: "SER2", BMC: new("bmc.invalid")}),
-			want: []string{"new ser1", "unchanged web the machine keeps its BMC at bmc.invalid"}},
-		"Wake-on-LAN is replaced": {second: server(2), known: declare(fleet.MachineEdit{MACs: server(2).MACs, BMC: new("wol")}), want: []string{"new ser1", "set web in place of wol"}},
+			want: []string{"new ser1", "unchanged web keeping the machine's current BMC address bmc.invalid"}},
+		"Wake-on-LAN is replaced": {second: server(2), known: declare(fleet.MachineEdit{MACs: server(2).MACs, BMC: new("wol")}), want: []string{"new ser1", "set web replaces wol"}},
 		"two for a known machine": {second: server(1), known: declare(fleet.MachineEdit{Serial: "SER1"}), want: []string{"left_out web two BMCs", "left_out web two BMCs"}},
-		"two for a new machine":   {second: server(1), fault: "no-redfish", want: []string{"left_out two BMCs", "left_out two BMCs"}},
+		"two for a new machine":   {second: server(1), fault: "no-redfish", want: []string{"left_out the BMC at", "left_out the BMC at"}},
 		"one chassis":             {second: sameChassis, want: []string{"new ser1", "new m-525400000902 machine ser1 has the same serial"}},
 		"a MAC in common":         {second: sameLink, want: []string{"new ser1", "new ser2"}},
-		"no ids":                  {second: noIDs, want: []string{"new ser1", "left_out it gives no serial or MAC"}},
+		"no ids":                  {second: noIDs, want: []string{"new ser1", "left_out the BMC reports no unique serial number or MAC"}},
 		"several systems":         {second: server(2), fault: "several-systems", want: []string{"new ser1", "new neighbour", "new ser2"}},
 	} {
 		t.Run(name, func(t *testing.T) {
