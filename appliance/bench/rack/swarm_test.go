@@ -54,16 +54,27 @@ func TestWithoutSharingTheNodeSendsEverything(t *testing.T) {
 	}
 }
 
+// The gates keep the machines together. On a busy host, one could otherwise leave before the others have
+// fetched from it.
 func TestARackKeepsToItsUplinkLimit(t *testing.T) {
-	s := newSwarmWith(t, 1, 3, settings{uplinkLimit: 1})
-	in := s.boot(s.nodes[0])
+	const machines = 3
+	s := newSwarmWith(t, 1, machines, settings{uplinkLimit: 1})
+	in := s.bootGated()
+	s.start(in, upTo(machines))
+	s.awaitAtGate(startGate, machines)
 	began := time.Now()
-	s.start(in, upTo(3))
-	if shared := s.finish(in, upTo(3)); shared < 1.5*testPacked {
-		t.Errorf("machines sent only %.2f × the image", float64(shared)/testPacked)
+	s.openGate(startGate)
+	s.awaitAtGate(finishGate, 1)
+	rate := testPacked / time.Since(began).Seconds()
+	s.awaitAtGate(finishGate, machines)
+	s.openGate(finishGate)
+
+	shared := float64(s.finish(in, upTo(machines))) / testPacked
+	t.Logf("the image came in at %.2f MB/s, and machines sent %.2f × the image", rate/1e6, shared)
+	if shared < 1.5 {
+		t.Error("want at least 1.5 × from machines")
 	}
-	// A slow host cannot make this fail.
-	if rate := testPacked / in.agents[0].task.FinishedAt.Sub(began).Seconds(); rate > 1.05e6 {
-		t.Errorf("the image came in at %.2f MB/s, want at most 1", rate/1e6)
+	if rate > 1.05e6 { // a slow host cannot make this fail
+		t.Error("want at most 1 MB/s")
 	}
 }

@@ -39,6 +39,9 @@ func runWatchedMachine(spec string) error {
 		m.installer = runWatcher{m}
 		return m.run()
 	}
+	if strings.HasSuffix(m.Disk, gatedSuffix) {
+		m.installer = gatedInstaller{m}
+	}
 	chunks := map[string][]byte{}
 	for chunk := range slices.Chunk(m.image, wire.ChunkBytes) {
 		chunks[fmt.Sprintf("%x", sha256.Sum256(chunk))] = chunk
