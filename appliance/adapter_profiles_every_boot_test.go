@@ -25,7 +25,7 @@ func TestAMachineThatRunsFromMemoryIsNeverHeld(t *testing.T) {
 	for range 8 {
 		script := b.script()
 		path := regexp.MustCompile(`/boot/answer/\S+`).FindString(script)
-		if !strings.Contains(script, "booting profile live, as every time") || path == "" {
+		if !strings.Contains(script, "booting profile live, on every boot") || path == "" {
 			t.Fatalf("it is told\n%s", script)
 		}
 		if got := b.get(path); got != "card: "+profileMAC {

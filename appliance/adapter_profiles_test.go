@@ -134,7 +134,7 @@ func TestAProfileIsNotGivenWithoutItsFiles(t *testing.T) {
 	for _, s := range b.seen.Of(profileMAC) {
 		said += s.Text + "\n"
 	}
-	if !strings.Contains(said, "was told to boot its own disk: cannot boot profile live: profile file initrd.gz is not available on this node: ") {
+	if !strings.Contains(said, "is booting from the local disk: cannot boot profile live: profile file initrd.gz is not available on this node: ") {
 		t.Errorf("its timeline says\n%s", said)
 	}
 	delete(gone, strings.Repeat("bb", 32))
@@ -184,7 +184,7 @@ func TestAnInstallerIsGivenItsAnswers(t *testing.T) {
 	machine := netboot.Machine{MAC: profileMAC}
 	d := fleetAdapter{node, time.Now}.Decide(t.Context(), machine)
 	_, err = profileAdapter{node, partialStore{}, time.Now}.Take(t.Context(), machine, d, netip.MustParseAddrPort("10.77.0.1:80"))
-	if err == nil || !strings.Contains(err.Error(), "all of file linux of profile d-i") {
+	if err == nil || !strings.Contains(err.Error(), "complete copy of file linux of profile d-i") {
 		t.Errorf("with part of its files: %v", err)
 	}
 	got := b.script()

@@ -58,7 +58,7 @@ func TestAnyNodeGetsARecordingFromAnAgentThatWaitsAtOne(t *testing.T) {
 		t.Errorf("the agent's refusal has become %+v", got)
 	}
 	files <- strings.Repeat("x", wire.MaxRecordingBytes+1)
-	if got, _ := s.recorders[2].Record(ctx, id); !strings.Contains(got.Refusal, "at most") {
+	if got, _ := s.recorders[2].Record(ctx, id); !strings.Contains(got.Refusal, "exceeds the limit") {
 		t.Errorf("a file that is too large: %d bytes, %q", len(got.File), got.Refusal)
 	}
 }

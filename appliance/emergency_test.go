@@ -182,7 +182,7 @@ func TestWhatEmergencyAccessRefuses(t *testing.T) {
 		obstacle := filepath.Join(o.dataDir, emergency.Dir, "writing")
 		time.Sleep(time.Second)
 		o.check(os.MkdirAll(obstacle, 0o700))
-		o.ask(asRoot, "POST "+machinePath(3)+"/power", hardOff, 507, "nothing was done")
+		o.ask(asRoot, "POST "+machinePath(3)+"/power", hardOff, 507, "was not performed")
 		o.check(os.Remove(obstacle))
 
 		o.bmc(3).mu.Lock()
@@ -272,7 +272,7 @@ func TestANewMachineIsListedWithoutQuorum(t *testing.T) {
 		o.waiting = []emergency.WaitingAgent{{MAC: "52:54:00:00:00:77", IP: "10.1.0.77", Region: "dc1", Since: time.Now()}}
 		o.mu.Unlock()
 		time.Sleep(time.Second)
-		o.ask(o.byPassword(), "GET /machines", "", 200, `"id":"new-525400000077"`, `"unrecorded":true`, "newly booted")
+		o.ask(o.byPassword(), "GET /machines", "", 200, `"id":"new-525400000077"`, `"unrecorded":true`, "just booted")
 		o.ask(asRoot, "POST /machines/new-525400000077/boot", `{"profile": "rescue"}`, 409, "is new")
 		o.heal()
 		time.Sleep(time.Second)

@@ -76,7 +76,7 @@ func (b bootsAs) scriptOf(uuid string) string {
 	}
 	text := b.get(path + "?mac=" + b.mac + "&uuid=" + uuid)
 	switch {
-	case strings.Contains(text, "echo LPMOS: booting the disk.") && !strings.Contains(text, "kernel"):
+	case strings.Contains(text, "echo LPMOS: booting from the local disk.") && !strings.Contains(text, "kernel"):
 		return "local"
 	case strings.Contains(text, "echo LPMOS: starting the agent."):
 		return "agent"

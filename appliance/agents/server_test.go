@@ -411,13 +411,13 @@ func TestVerdicts(t *testing.T) {
 			r.propose(fleet.CreateTask{ID: "t-1", TargetMAC: mac, Spec: fleet.Spec{Settings: fleet.Settings{Image: "tiny"}}})
 			r.propose(fleet.DecideTask{TaskID: "t-1", By: "anna"})
 			return s
-		}, wire.VerdictReboot, "it has no task"},
+		}, wire.VerdictReboot, "has no open task"},
 		{"a look is asked for", func(r *rig) string {
 			s, id := r.report(withOS), ""
 			r.c.View(func(s *fleet.State) { id = s.MachineByMAC(mac).ID })
 			r.propose(fleet.AskBoot{MachineID: id, Profile: "agent", ID: "b-1", Token: "token-1", By: "anna"})
 			return s
-		}, wire.VerdictReport, "anna asked for a new hardware report"},
+		}, wire.VerdictReport, "anna requested a hardware rescan"},
 		{"installing, the answer was lost", func(r *rig) string { s, _ := r.installing(); return s }, wire.VerdictInstall, "anna"},
 		{"failed before the first byte, a system on disk", func(r *rig) string {
 			s := refusedInstall(r, withOS)
@@ -428,7 +428,7 @@ func TestVerdicts(t *testing.T) {
 			s := refusedInstall(r, withOS)
 			r.c.now = r.c.now.Add(10 * time.Minute)
 			return s
-		}, wire.VerdictReboot, "it has no task"},
+		}, wire.VerdictReboot, "has no open task"},
 		{"failed", func(r *rig) string {
 			s, _ := r.installing()
 			r.post(s, "/api/v1/agent/status", wire.StatusRequest{TaskID: "t-1", Generation: 1, Status: wire.StatusFailed, Error: &wire.TaskError{Code: wire.CodeDiskError, Message: "disk is broken"}})

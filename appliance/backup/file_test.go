@@ -198,7 +198,7 @@ func TestABackupThatCannotBeUsedSaysWhy(t *testing.T) {
 		{"its first line alone", "is truncated", whole[:bytes.IndexByte(whole, '\n')+1]},
 		{"appended", "extra data appended", append(bytes.Clone(whole), "more"...)},
 		{"altered", "checksum mismatch", append([]byte(strings.Replace(string(whole[:200]), `"n1"`, `"n2"`, 1)), whole[200:]...)},
-		{"newer", "made by a newer lpmos (version 2)", headed(func(m map[string]any) { m["version"] = 2 })},
+		{"newer", "newer version of lpmos (format version 2)", headed(func(m map[string]any) { m["version"] = 2 })},
 		{"no version", "invalid format version 0", headed(func(m map[string]any) { delete(m, "version") })},
 		{"encrypted", `unsupported encryption "age"`, headed(func(m map[string]any) { m["encryption"] = "age" })},
 		{"packed otherwise", `unsupported compression "xz"`, headed(func(m map[string]any) { m["packing"] = "xz" })},

@@ -149,7 +149,7 @@ func TestThreeNodesBecomeOneCluster(t *testing.T) {
 	}
 
 	// A token is for one node.
-	if _, err := enter(t, memberConfig(t.TempDir(), "n4"), inv); err == nil || !strings.Contains(err.Error(), "was already used by node n2; print a new one") {
+	if _, err := enter(t, memberConfig(t.TempDir(), "n4"), inv); err == nil || !strings.Contains(err.Error(), "was already used by node n2; create a new token") {
 		t.Errorf("a used token: %v", err)
 	}
 	// On a node that has joined, the command only starts it, with or without a token.

@@ -205,7 +205,7 @@ func TestWhoIsNotLetIn(t *testing.T) {
 		{name: "expired token", before: func(_ *testing.T, p *joinFixture, r *joinRequest) {
 			p.at = p.at.Add(2 * time.Hour)
 			r.Time = p.at
-		}, status: 403, want: "expired at 2026-05-01T13:00:00Z; print a new one with lpmos node token", unused: true},
+		}, status: 403, want: "expired at 2026-05-01T13:00:00Z; create a new token with lpmos node token", unused: true},
 		{name: "used token", before: func(t *testing.T, p *joinFixture, _ *joinRequest) {
 			other, _ := p.newNode(t, "n3")
 			if status, _, refusal := p.ask(t, other); status != http.StatusOK {

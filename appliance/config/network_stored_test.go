@@ -100,7 +100,7 @@ func TestANetworkHasOneRange(t *testing.T) {
 	_, _, inFile := Load(write(t, "interfaces: [{name: a, mode: dhcp, range: [10.0.0.1-10.0.0.2, 10.0.0.5-10.0.0.6]}]"), none, nil)
 	_, _, inFlag := Load("", none, map[string]string{"interfaces": "a,mode=dhcp,range=10.0.0.1-10.0.0.2,10.0.0.5-10.0.0.6"})
 	for _, err := range []error{inFile, inFlag} {
-		if !strings.Contains(fmt.Sprint(err), "a network has one range") {
+		if !strings.Contains(fmt.Sprint(err), "only one DHCP range") {
 			t.Errorf("got %v, want an error about one range", err)
 		}
 	}

@@ -52,17 +52,17 @@ func TestScalarsStayAsTheyWereTyped(t *testing.T) {
 func TestFaultsAreNamedByTheirPlace(t *testing.T) {
 	t.Parallel()
 	for _, tc := range []struct{ name, yaml, where, text, hint string }{
-		{"a no-break space", "region: a\ninterfaces:\n\u00a0 - name: b\n", ":3:1", "a no-break space (U+00A0)", "ordinary space"},
-		{"one behind a value", "region: dc1\u00a0\n", ":1:12", "a no-break space", ""},
+		{"a no-break space", "region: a\ninterfaces:\n\u00a0 - name: b\n", ":3:1", "a non-breaking space (U+00A0)", "ordinary space"},
+		{"one behind a value", "region: dc1\u00a0\n", ":1:12", "a non-breaking space", ""},
 		{"a tab", "interfaces:\n\t- name: b\n", ":2:1", "a tab", ""},
-		{"quotation marks of a text processor", "region: “dc1”\n", ":1:9", "typographic quotation mark (“)", ""},
+		{"quotation marks of a text processor", "region: “dc1”\n", ":1:9", "curly quote (“)", ""},
 		{"a letter O", "reservations:\n  - {machine: 52:54:00:12:34:56, address: 10.0.0.5}\n  - {machine: '52:54:00:12:34:6O', address: 10.0.0.6}\n", ":3:6: reservations[1]", "character 17 is the letter O, not a zero", ""},
 		{"a digit too few", "reservations:\n  - machine: 52:54:00:12:34:5\n    address: 10.0.0.5\n", ":2:5: reservations[0]", "it has 11 digits", ""},
 		{"a port alone", "listen: 8080\n", ":1:1: listen", `"8080" is a port without an address`, "127.0.0.1:8080"},
 		{"a host alone", "listen: localhost\n", ":1:1: listen", `invalid address "localhost"`, "127.0.0.1:8080"},
 		{"a socket that is none", "listen: fd:x\n", ":1:1: listen", "invalid inherited socket", "fd:3"},
 		{"a word where a list belongs", "interfaces: eno2\n", ":1:13", "expected a list", ""},
-		{"an old code page", "name: K\xf6ln\n", "configuration", ":1:8: the byte 0xF6 is not UTF-8", ""},
+		{"an old code page", "name: K\xf6ln\n", "configuration", ":1:8: byte 0xF6 is not valid UTF-8", ""},
 		{"something else", "\x1f\x8b\x08", "configuration", "compressed with gzip", ""},
 	} {
 		_, _, err := Load(write(t, tc.yaml), none, nil)

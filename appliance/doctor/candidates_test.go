@@ -40,7 +40,7 @@ func TestWhichInterfacesCanBeServed(t *testing.T) {
 		"eth0": "", "br0": "", "cable0": "", "cable1": "down (sudo",
 		"docker0": "created for containers", "port0": "part of br0", "off0": "down (sudo", "off1": "down (sudo",
 		"tun0": "a tunnel", "wlp3s0": "wireless", "air0": "no IPv4 address", "port1": "no IPv4 address",
-		"pair0": "a point-to-point network", "pair1": "self-assigned",
+		"pair0": "a point-to-point network", "pair1": "link-local address only",
 	}
 	seen := map[string]bool{}
 	fits := true

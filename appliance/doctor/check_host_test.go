@@ -108,7 +108,7 @@ func TestTheFirstFailureIsTheCause(t *testing.T) {
 				o.run("nft", "add table inet f; add chain inet f in { type filter hook input priority 0; policy drop; }; add rule inet f in udp dport 67 accept")
 			}},
 		{name: "the wrong subnet", with: config.Interface{Name: "eth0", Mode: "dhcp", Range: "10.88.0.100-10.88.0.199"},
-			cause: "network", reason: "is outside its network 10.77.0.0/24", fix: "set a DHCP range within 10.77.0.0/24"},
+			cause: "network", reason: "is outside network 10.77.0.0/24", fix: "set a DHCP range within 10.77.0.0/24"},
 		{name: "no boot image", with: lends, cause: "boot-image", reason: "missing vmlinuz", fix: "lpmos boot-image build", hidden: []string{"self-test", "self-test-bios"},
 			make: func(t *testing.T, o *office, h *Host) {
 				h.BootFiles = madeUp(func(m fstest.MapFS) { delete(m, bootimage.Kernel) })
@@ -149,7 +149,7 @@ func TestTheFirstFailureIsTheCause(t *testing.T) {
 				h.Config.DataDir, h.Config.User = t.TempDir(), "65527"
 				h.CheckDir = func(string) error { return errors.New(`it holds "thesis"`) }
 			}},
-		{name: "a directory of a newer version", with: lends, cause: "data-dir", reason: "made by a newer lpmos (format 99)",
+		{name: "a directory of a newer version", with: lends, cause: "data-dir", reason: "newer version of lpmos (format 99)",
 			make: func(t *testing.T, o *office, h *Host) {
 				if err := os.MkdirAll(filepath.Join(h.Config.DataDir, "raft"), 0o700); err != nil {
 					t.Fatal(err)
@@ -282,7 +282,7 @@ func TestTheSelfTestCanFail(t *testing.T) {
 	t.Setenv(spoiled, "1")
 	r := examine(t, &Host{BootFiles: bootFiles(), Now: time.Now, Inner: []string{"self-test"}, ConfigErr: errors.New("not looked at")})
 	got, _ := find(r, "self-test-uefi")
-	if got.Verdict != Fail || !strings.Contains(got.Reason, "snponly.efi arrived as ") {
+	if got.Verdict != Fail || !strings.Contains(got.Reason, "the download of snponly.efi (") {
 		t.Errorf("%+v", got)
 	}
 }

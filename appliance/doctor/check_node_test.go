@@ -35,7 +35,7 @@ func TestANodeThatRuns(t *testing.T) {
 	}{
 		{"of no cluster", &running{pid: 1}, func(h *Host) Finding { return h.cluster(t.Context()) }, Skip, "not in a cluster"},
 		{"all is well", healthy(), func(h *Host) Finding { return h.cluster(t.Context()) }, OK, "n1 leads"},
-		{"nobody leads", func() *running { r := healthy(); r.view.Quorum = false; return r }(), func(h *Host) Finding { return h.cluster(t.Context()) }, Fail, "there is no leader"},
+		{"nobody leads", func() *running { r := healthy(); r.view.Quorum = false; return r }(), func(h *Host) Finding { return h.cluster(t.Context()) }, Fail, "has no leader"},
 		{"a dead node", func() *running {
 			r := healthy()
 			r.view.Members = []types.Member{{Member: roster.Member{Name: "n3"}}}

@@ -101,7 +101,7 @@ func (h *Host) port(network string, port int, err error) Finding {
 		return warn("restart the node with this configuration", "%s port %d is not in use by the running node (process %d), which was started with a different configuration", strings.ToUpper(network), port, h.node.pid)
 	case err == nil:
 		return ok("%s port %d is free", strings.ToUpper(network), port)
-	case strings.Contains(err.Error(), "not permitted"), errors.Is(err, os.ErrPermission):
+	case errors.Is(err, os.ErrPermission):
 		return skip("testing %s port %d requires root; run sudo lpmos doctor", strings.ToUpper(network), port)
 	case len(holders) == 0 && h.node.runs:
 		return ok("%s port %d is in use, probably by the node", strings.ToUpper(network), port)

@@ -70,7 +70,7 @@ func TestTalosIsUpWhenItsPortAnswers(t *testing.T) {
 		}
 		task := r.state.Task(r.state.Machines()[0].Installed.TaskID)
 		said := task.Logs[len(task.Logs)-1].Text
-		if up := task.CameUp != nil && strings.Contains(said, "Talos answers on its API port at 10.1.0.1"); up != (c.knocks > 0) {
+		if up := task.CameUp != nil && strings.Contains(said, "Talos API responded at 10.1.0.1"); up != (c.knocks > 0) {
 			t.Errorf("%s: came up %+v, and the task says %q", name, task.CameUp, said)
 		}
 	}

@@ -92,7 +92,7 @@ func TestLeasesAreReadOnlyFromAnOrdinaryFile(t *testing.T) {
 	for want, create := range map[string]func(file string) error{
 		"symbolic links": func(file string) error { return os.Symlink("elsewhere", file) },
 		"not a regular":  func(file string) error { return syscall.Mkfifo(file, 0o600) },
-		"at most": func(file string) error {
+		"exceeds the limit": func(file string) error {
 			return errors.Join(os.WriteFile(file, nil, 0o600), os.Truncate(file, maxLeaseFile+1))
 		},
 	} {

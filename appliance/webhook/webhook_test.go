@@ -85,7 +85,7 @@ func TestANewLeaderDeliversWhatTheReceiverRefused(t *testing.T) {
 				return is
 			})
 		}
-		until("it answered 302 Found", true)
+		until("the receiver returned 302 Found", true)
 		if err := c.Stop(leader); err != nil {
 			t.Fatal(err)
 		}

@@ -34,6 +34,9 @@ const (
 	testMbit   = 16
 )
 
+// droppedSource is what the node logs about a machine that served corrupt data.
+const droppedSource = "no longer used as a download source"
+
 // swarm is a cluster with a small image, and machines whose disks are files.
 type swarm struct {
 	*testing.T

@@ -32,7 +32,7 @@ func TestMachinesFetchRunsFromEachOther(t *testing.T) {
 	if s.logged(fetchedRun) == 0 {
 		t.Error("no machine has fetched a run of several chunks from a neighbour")
 	}
-	if strings.Contains(s.log(s.rack.servers[0]), "no longer a source") {
+	if strings.Contains(s.log(s.rack.servers[0]), droppedSource) {
 		t.Error("the node has dropped a machine as a source")
 	}
 }

@@ -34,7 +34,7 @@ func TestAMachineThatSendsWrongBytesIsDropped(t *testing.T) {
 	in := s.boot(s.nodes[0], 0)
 	s.staggered(in, func() bool { return s.logged(flippedByte) > 0 })
 	s.finish(in, upTo(3))
-	if !regexp.MustCompile("no longer a source.*machine=" + s.rack.machines[0].ip).MatchString(s.log(s.rack.servers[0])) {
+	if !regexp.MustCompile(droppedSource + ".*machine=" + s.rack.machines[0].ip).MatchString(s.log(s.rack.servers[0])) {
 		t.Error("the node's log does not name the machine")
 	}
 }

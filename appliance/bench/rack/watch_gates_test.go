@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"time"
 
 	"github.com/lpmos/lpmos/agent"
 	"github.com/lpmos/lpmos/agent/wire"
@@ -41,7 +42,7 @@ func (g gatedInstaller) waitAt(ctx context.Context, gate string) error {
 		if !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}
-		if err := pause(ctx, pollEvery); err != nil {
+		if err := pause(ctx, 10*time.Millisecond); err != nil {
 			return err
 		}
 	}

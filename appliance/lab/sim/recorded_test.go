@@ -104,9 +104,9 @@ func TestAFileThatMakesNoMachineIsRefused(t *testing.T) {
 	for file, want := range map[string]string{
 		string(whole): "",
 		"\ufeff" + strings.ReplaceAll(string(whole), "\n", "\r\n"): "",
-		string(whole[:len(whole)/2]):                               "whole",
+		string(whole[:len(whole)/2]):                               "truncated",
 		`{"lpmos_recording": 1}`:                                   "no NIC",
-		`{"sections": {}}`:                                         "not a recording",
+		`{"sections": {}}`:                                         "not a hardware recording",
 	} {
 		path := filepath.Join(t.TempDir(), "file")
 		if err := os.WriteFile(path, []byte(file), 0o600); err != nil {

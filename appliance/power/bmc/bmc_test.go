@@ -69,7 +69,7 @@ func TestFailuresAreNamed(t *testing.T) {
 		{IPMI, "wrong-password", KindPassword, "rejected the username or password", 1},
 		{"", "silent", KindUnreachable, "not responding over Redfish or IPMI", 0},
 		{Redfish, "no-redfish", KindUnreachable, "has a web server", 0},
-		{Redfish, "ignores-override", KindOverride, `shows "Disabled None UEFI"`, 1},
+		{Redfish, "ignores-override", KindOverride, `reports "Disabled None UEFI"`, 1},
 		{Redfish, "ignores-override boot-at-sd", KindOverride, "ignored", 1},
 		{Redfish, "ignores-override refused-but-set", KindOverride, "is read-only", 1},
 		{IPMI, "ignores-override", KindOverride, "boot flags 2000000000", 1},
@@ -199,7 +199,7 @@ func TestAPasswordThatChangesIsTriedOnce(t *testing.T) {
 			d.lastUsed = d.lastUsed.Add(-time.Minute)
 		}
 		for range 3 {
-			expectError(t, d.Power(t.Context(), On), KindPassword, "rejected")
+			_ = expectError(t, d.Power(t.Context(), On), KindPassword, "rejected")
 		}
 		if n := r.State().Logins; n != 2 {
 			t.Errorf("%d logins", n)
@@ -241,9 +241,9 @@ func TestThePinIsCheckedBeforeThePasswordIsSent(t *testing.T) {
 
 	changed := expectError(t, r.netboot(t), KindCertificate, "certificate changed")
 	_, err := OpenConsole(t.Context(), r.target, anyMachine)
-	expectError(t, err, KindCertificate, "certificate changed")
+	_ = expectError(t, err, KindCertificate, "certificate changed")
 	d.(*redfishDriver).transport.http.CloseIdleConnections()
-	expectError(t, d.Power(t.Context(), On), KindCertificate, "certificate changed")
+	_ = expectError(t, d.Power(t.Context(), On), KindCertificate, "certificate changed")
 	if n := r.State().Logins; n != 1 {
 		t.Errorf("%d logins", n)
 	}
@@ -287,7 +287,7 @@ func TestALongPasswordIsNotCutForIPMI(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, IPMI, "", func(c *bmcsim.Config) { c.Password += "!" })
 	r.target.Password += "!"
-	expectError(t, r.netboot(t), KindPassword, "exceed the IPMI limits")
+	_ = expectError(t, r.netboot(t), KindPassword, "exceed the IPMI limits")
 	r.target.Protocol = Redfish
 	must(t, r.netboot(t))
 }

@@ -34,7 +34,7 @@ func TestRealTimeLimits(t *testing.T) {
 
 	run("never answers", "", "silent", func(t *testing.T, r *rig) {
 		_, err := Open(soon(t), r.target)
-		expectError(t, err, KindUnreachable, "not responding")
+		_ = expectError(t, err, KindUnreachable, "not responding")
 	})
 	for _, protocol := range []string{Redfish, IPMI} {
 		run("takes 30 s", protocol, "slow", func(t *testing.T, r *rig) {
@@ -44,7 +44,7 @@ func TestRealTimeLimits(t *testing.T) {
 		run("stops answering", protocol, "", func(t *testing.T, r *rig) {
 			d := r.open(t)
 			must(t, r.SetFaults("silent"))
-			expectError(t, d.Power(soon(t), On), KindUnreachable, "not responding")
+			_ = expectError(t, d.Power(soon(t), On), KindUnreachable, "not responding")
 		})
 		run("ignores the override", protocol, "ignores-override", func(t *testing.T, r *rig) {
 			_ = expectError(t, r.open(t).NetbootOnce(soon(t), ModeUEFI), KindOverride, "ignored")
@@ -64,6 +64,6 @@ func TestRealTimeLimits(t *testing.T) {
 
 		must(t, r.SetFaults("silent"))
 		_, err = io.ReadAll(console)
-		expectError(t, err, KindUnreachable, "not responding")
+		_ = expectError(t, err, KindUnreachable, "not responding")
 	})
 }

@@ -23,7 +23,7 @@ func TestEmptySlotsAreNotSuggested(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, Redfish, "empty-slot")
 	r.target.UUID = ""
-	e := expectError(t, r.netboot(t), KindRefused, "empty slot")
+	e := expectError(t, r.netboot(t), KindRefused, "slot reported as empty")
 	if want := "HOST/redfish/v1/Systems/1"; !strings.Contains(e.Hint, want) {
 		t.Errorf("got the hint %q, want %q", e.Hint, want)
 	}

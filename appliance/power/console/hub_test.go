@@ -155,7 +155,7 @@ func TestAViewerOutlastsConnectionsAndLeaders(t *testing.T) {
 	inSite(t, func(s *site) {
 		sees := s.watch(s.Context(), "c", types.ConsoleRequest{})
 		s.machine.Close()
-		sees(">", "The BMC closed the console. Trying again.")
+		sees(">", "The BMC closed the console. Retrying.")
 		s.after(5*time.Second, 2, 1)
 		s.locked(func() { s.leader = "" })
 		s.after(5*time.Second, 2, 0)

@@ -205,7 +205,7 @@ func TestRowsAreMatchedToMachines(t *testing.T) {
 		"a host name stays": {second: server(2), known: declare(fleet.MachineEdit{Serial: "SER2", BMC: new("bmc.invalid")}),
 			want: []string{"new ser1", "unchanged web keeping the machine's current BMC address bmc.invalid"}},
 		"Wake-on-LAN is replaced": {second: server(2), known: declare(fleet.MachineEdit{MACs: server(2).MACs, BMC: new("wol")}), want: []string{"new ser1", "set web replaces wol"}},
-		"two for a known machine": {second: server(1), known: declare(fleet.MachineEdit{Serial: "SER1"}), want: []string{"left_out web two BMCs", "left_out web two BMCs"}},
+		"two for a known machine": {second: server(1), known: declare(fleet.MachineEdit{Serial: "SER1"}), want: []string{"left_out web the BMC at", "left_out web the BMC at"}},
 		"two for a new machine":   {second: server(1), fault: "no-redfish", want: []string{"left_out the BMC at", "left_out the BMC at"}},
 		"one chassis":             {second: sameChassis, want: []string{"new ser1", "new m-525400000902 machine ser1 has the same serial"}},
 		"a MAC in common":         {second: sameLink, want: []string{"new ser1", "new ser2"}},
