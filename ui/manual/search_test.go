@@ -39,7 +39,7 @@ func TestANewcomersQuestionsAreAnsweredInTheFirstThreeResults(t *testing.T) {
 		{deploy + "how-large-a-node-has-to-be", "cores", []string{"How large must a node be?", "hardware requirements", "how much RAM and CPU"}},
 		{deploy + "run-without-internet", "image import", []string{"How do I run without internet?", "air gap", "offline"}},
 		{deploy + "what-is-there-and-what-is-missing", "NetBox", []string{"What is not there?", "does it have DNS, tenants or BIOS settings", "netbox", "does it do BIOS updates"}},
-		{"safeguards", "--over-cap", []string{"second person", "--over-cap"}},
+		{"safeguards#approval-by-a-second-person", "--over-cap", []string{"second person", "--over-cap"}},
 		{deploy + "who-supports-it", "commercial support", []string{"Who supports it?", "commercial support"}},
 	} {
 		for _, question := range c.questions {
