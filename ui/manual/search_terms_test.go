@@ -16,7 +16,7 @@ func TestIndustryTermsFindTheirPageInTheFirstThreeResults(t *testing.T) {
 		"rescue":       {"troubleshooting"},
 		"node add":     {"cluster"},
 		"power cycle":  {"power"},
-		"quorum":       {"cluster"},
+		"quorum":       {"concepts", "cluster"},
 		"bootloader":   {"firmware", "secure-boot"},
 	} {
 		found := shippedIndex(t).find(termsOf(query))
