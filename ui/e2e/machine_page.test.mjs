@@ -162,7 +162,7 @@ test('the reinstall of ten running machines fits a laptop, and says once what th
   await reviewAll(await startRunning(10));
   await sees('dialog h2', 'Install 10 machines');
   await page.click('text=Select 10 machines with an OS');
-  assert.equal((await page.innerText('dialog')).match(/will be rebooted/g).length, 1);
+  assert.equal((await page.innerText('dialog')).match(/will be (shut down|rebooted)/g).length, 1);
   for (const [width, height] of [[1440, 800], [1366, 680]]) {
     await page.setViewportSize({ width, height });
     const hidden = await page.$$eval('.review-rows [data-machine], #warnings, #count, dialog [data-confirm]', (all) => all.filter((el) => {

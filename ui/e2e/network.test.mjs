@@ -118,7 +118,7 @@ test('a relayed network is added from its notice, allows another relay, and is r
 
   await page.getByLabel('Add network for relay 10.9.0.1').click();
   await page.click('[data-do=preview]');
-  await sees(page, '.subnet-preview', 'Without a range');
+  await sees(page, '.subnet-preview', 'Without a DHCP range');
   await page.click('dialog button:text-is("Back")');
   await input(page, 'DHCP range').fill('10.9.0.100-10.9.0.199');
   for (const [label, name, bad] of [['Network', 'network', '10.9.0.0/33'], ['Served through', 'via', 'eth9']]) {

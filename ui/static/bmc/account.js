@@ -17,7 +17,7 @@ export function accountQuestion(claims) {
   return {
     title: claims.length === 1 ? `Create a BMC account for ${claims[0].name}?` : `Create accounts on ${claims.length} BMCs?`,
     button: `Create ${plural(claims.length, 'account', 'accounts')}`,
-    says: ['The agent creates a BMC operator account with Serial over LAN access. The username is lpmos plus eight characters, and the random password is stored only in this cluster. No other account is changed.',
+    says: ['The agent creates a BMC operator account with Serial over LAN access. The username is “lpmos” plus eight characters, and the random password is stored only in this cluster. No other account is changed.',
       'Check each BMC address, because a machine could report a false one. After you confirm, LPMOS controls power over IPMI at that address, and the new account replaces any stored BMC credentials.'],
     body: [h('dl.facts', { tabIndex: 0 }, claims.map((c) => [h('dt', null, c.name), h('dd.mono', null, c.address)])),
       h('label.check', null, enable, 'Enable IPMI over LAN if it is disabled (applies to all BMC accounts)')],
