@@ -2,11 +2,23 @@
 // talks to the outside. With LPMOS_BROWSER=firefox it is Debian's Firefox, driven over WebDriver BiDi.
 import { chromium, firefox } from 'playwright-core';
 
+const disabledFeatures = [
+  // Even when headless, Chromium renders its toolbar as web pages in every context, which costs seconds of CPU time.
+  'InitialWebUI', 'PreloadTopChromeWebUI', 'WebUIOmniboxAimPopup', 'WebUIOmniboxFullPopup', 'WebUIOmniboxPopup',
+  'WebUIReloadButton',
+  // Only the last --disable-features counts, so these repeat Playwright's. Compare them when you upgrade it.
+  'AimEnabled', 'AvoidCorsURLLoaderRestartOnRedirect', 'AvoidUnnecessaryBeforeUnloadCheckSync',
+  'BlockOriginHeaderModificationOnRedirect', 'DestroyProfileOnBrowserClose', 'DialMediaRouteProvider',
+  'GlobalMediaControls', 'HttpsUpgrades', 'LensOverlay', 'MediaRouter', 'NetworkTimeServiceQuerying',
+  'OptimizationHints', 'PaintHolding', 'ThirdPartyStoragePartitioning', 'Translate',
+];
+
 /** @param {string[]} [more] arguments of Chromium */
 export function launch(more = []) {
   if (process.env.LPMOS_BROWSER === 'firefox') return firefox.launch({ channel: 'moz-firefox', executablePath: '/usr/bin/firefox-esr' });
   return chromium.launch({
     executablePath: process.env.CHROMIUM ?? '/usr/bin/chromium',
-    args: ['--no-sandbox', '--disable-gpu', '--disable-quic', '--no-first-run', '--disable-background-networking', '--disable-component-update', '--disable-sync', ...more],
+    args: ['--no-sandbox', '--disable-gpu', '--disable-quic', '--no-first-run', '--disable-background-networking',
+      '--disable-component-update', '--disable-sync', `--disable-features=${disabledFeatures.join(',')}`, ...more],
   });
 }
