@@ -38,7 +38,7 @@ func TestWhatWasChangedOnPurposeIsOnTheConsole(t *testing.T) {
 	var lines []string
 	i := installer{logf: func(format string, args ...any) { lines = append(lines, fmt.Sprintf(format, args...)) }}
 	i.tellChanged([]install.Range{{Offset: 512, Length: 512, Reason: "primary GPT header"}, {Offset: 1 << 30, Length: 4096, Reason: "install journal"}})
-	want := []string{"512 bytes at 512, primary GPT header", "4096 bytes at 1073741824, install journal"}
+	want := []string{"512 bytes at offset 512 (primary GPT header)", "4096 bytes at offset 1073741824 (install journal)"}
 	if !slices.EqualFunc(lines, want, strings.Contains) {
 		t.Errorf("the console says %q, want %q", lines, want)
 	}

@@ -200,7 +200,7 @@ func TestABackupIsKeptWholeOrNotAtAll(t *testing.T) {
 	}
 
 	sends = whole[:len(whole)-7]
-	if code, out := runBackup(false); code != cli.ExitError || !strings.Contains(out, "the backup from the node is incomplete or damaged: ") || !strings.Contains(out, "the backup cannot be used: its last line is missing") {
+	if code, out := runBackup(false); code != cli.ExitError || !strings.Contains(out, "the backup from the node is incomplete or corrupt: ") || !strings.Contains(out, "the backup cannot be used: its last line is missing") {
 		t.Errorf("cut short: exit code %d, %s", code, out)
 	}
 	holds("")
@@ -215,7 +215,7 @@ func TestABackupIsKeptWholeOrNotAtAll(t *testing.T) {
 	}
 	holds("b " + string(whole))
 	sends = nil
-	if code, out := runBackup(false); code != cli.ExitConflict || !strings.Contains(out, "already exists; nothing was written\nhint: give another name, or --force") {
+	if code, out := runBackup(false); code != cli.ExitConflict || !strings.Contains(out, "already exists; nothing was written\nhint: choose a different filename, or use --force") {
 		t.Errorf("over another: exit code %d, %s", code, out)
 	}
 	if code, _ := runBackup(true); code != cli.ExitError {

@@ -113,7 +113,7 @@ func TestOwnFlagsComeFirst(t *testing.T) {
 	t.Parallel()
 	for command, want := range map[string]string{
 		"doctor":  `\nFlags:\n  --listen-for DURATION .*\n.*\n\nConfiguration Flags:\n(?s:.*)--boot-port PORT (?s:.*)\nGlobal Flags:\n`,
-		"install": `(?s)\nFlags:\n.*--dry-run.*\nSystem Flags:\n  --image .*\nDisk Flags:\n  --disk .*\nNetwork Flags:\n.*--vlan .*\nGlobal Flags:\n`,
+		"install": `(?s)\nFlags:\n.*--dry-run.*\nOS Flags:\n  --image .*\nDisk Flags:\n  --disk .*\nNetwork Flags:\n.*--vlan .*\nGlobal Flags:\n`,
 	} {
 		if got := helpOf(t, command); !regexp.MustCompile(want).MatchString(got) {
 			t.Errorf("lpmos %s --help is not like %s:\n%s", command, want, got)

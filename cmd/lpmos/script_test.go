@@ -166,7 +166,7 @@ func exits(ts *testscript.TestScript, neg bool, args []string) {
 }
 
 func carryOut(ts *testscript.TestScript, neg bool, args []string) {
-	_, command, found := strings.Cut(ts.ReadFile("stderr"), "to carry it out:\n")
+	_, command, found := strings.Cut(ts.ReadFile("stderr"), "to apply these changes:\n")
 	if !found {
 		ts.Fatalf("the dry run has offered no command")
 	}

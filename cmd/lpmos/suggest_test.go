@@ -26,8 +26,8 @@ func TestMistakesLeadToTheRightCommand(t *testing.T) {
 		"machine del": "did you mean lpmos machine forget?",
 		"image ps":    "did you mean lpmos image list?",
 		"rm web-1":    "lpmos machine rm MACHINE",
-		"ip":          "hint: lpmos --help lists",
-		"node reboot": "hint: lpmos node --help lists",
+		"ip":          "run lpmos help --all",
+		"node reboot": "run lpmos node --help",
 
 		"get machines":         "the noun comes first",
 		"machine view web-1":   "did you mean lpmos machine show?",
@@ -35,26 +35,26 @@ func TestMistakesLeadToTheRightCommand(t *testing.T) {
 		"machine take":         "did you mean lpmos machine allocate?",
 		"auth status":          "lpmos whoami",
 		"lab down":             "Ctrl-C",
-		"machine list -o wide": "--columns chooses",
-		"status -o json":       "--json prints JSON, and",
+		"machine list -o wide": "--columns to select",
+		"status -o json":       "--json for JSON output, or",
 		"machine list -l a=b":  "--select role=worker",
 
-		"machine list -name=web-13": "error: unknown flag: -name=web-13\nhint: a filter term that begins with - is taken for a flag",
+		"machine list -name=web-13": "error: unknown flag: -name=web-13\nhint: a filter term that starts with - is parsed as a flag",
 		"machine list -health:bad":  "--select '-health:bad'", // -h is a flag
 		"machine list -note:it's":   `--select '-note:it'\''s'`,
 		"machine list -json":        "did you mean --json, with two dashes?",
 		"install a --ssh-key k":     "did you mean --ssh-keys?",
-		"install a --yes":           "confirms this command with --confirm NUMBER;",
-		"node remove n2 -y":         "confirms this command with --yes;",
-		"status -name=web-13":       "hint: lpmos status --help describes",
+		"install a --yes":           "use --confirm NUMBER to skip",
+		"node remove n2 -y":         "use --yes to skip",
+		"status -name=web-13":       "hint: for usage, run lpmos status --help",
 
-		"image delete":           "error: give an image's name\nhint: lpmos image delete --help describes",
-		"support a b":            `does not take the argument "b"`,
+		"image delete":           "error: specify an image name\nhint: for usage, run lpmos image delete --help",
+		"support a b":            `does not accept the argument "b"`,
 		"policy set --cap many":  `error: --cap: must be a whole number, not "many"`,
 		"doctor --listen-for 5":  "must be a duration such as",
-		"status --colour --json": `{"error":"unknown flag: --colour","hint":"lpmos status --help describes its arguments and flags","exit_code":2}`,
+		"status --colour --json": `{"error":"unknown flag: --colour","hint":"for usage, run lpmos status --help","exit_code":2}`,
 		"status --json=false -x": "error: unknown shorthand",
-		"status -- --json":       "error: lpmos status does not take",
+		"status -- --json":       "error: lpmos status does not accept",
 	} {
 		var stdout, stderr bytes.Buffer
 		code := run(t.Context(), strings.Fields(line), &stdout, &stderr)

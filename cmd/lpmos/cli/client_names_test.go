@@ -58,7 +58,7 @@ func TestIDsCanBeShortened(t *testing.T) {
 		{kind: "machine", word: "M-01KD40", want: "m-01kd4000000000000000000000"},
 		{kind: "machine", word: "m-01kd3v7q8waaa", want: "m-01kd3v7q8waaaaaaaaaaaaaaaa"},
 		{kind: "machine", word: "m-01kd3v7q8wa", want: "m-01kd3v7q8wbbbbbbbbbbbbbbbb"}, // the name wins
-		{kind: "machine", word: "m-01kd3v7q8waa", exit: ExitConflict, says: "nearly the name"},
+		{kind: "machine", word: "m-01kd3v7q8waa", exit: ExitConflict, says: "resembles the machine name"},
 		{kind: "machine", word: "m-01kd3v", exit: ExitConflict, says: "\n  m-01kd3v7q8waaaaaaaaaaaaaaaa  web-14\n"},
 		{kind: "machine", word: "m-01kd4", exit: exitNotFound},
 		{kind: "machine", word: "web-1", exit: exitNotFound},

@@ -19,7 +19,7 @@ func TestErrorsArePrintedAndExitCodesKept(t *testing.T) {
 		e.Changed = changed
 		return e
 	}
-	usage := "hint: lpmos help lists the commands, and --help after a command lists its flags\n"
+	usage := "hint: list all commands with lpmos help --all, or add --help to a command to see its flags\n"
 	for _, c := range []struct {
 		name string
 		err  error

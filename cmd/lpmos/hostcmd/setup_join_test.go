@@ -127,7 +127,7 @@ func TestSetupJoinsAndStartsTheService(t *testing.T) {
 	h := newFakeServiceHost(t)
 
 	// None of these failures uses the token.
-	h.join(token, "", "no terminal")
+	h.join(token, "", "not a terminal")
 	h.join(token, "nosuchnic0,mode=proxy", "nosuchnic0")
 	h.join(types.JoinToken{Token: "hello", Address: token.Address}, "none", "token")
 	h.join(types.JoinToken{Token: token.Token, Address: other.Address}, "none", "join at")

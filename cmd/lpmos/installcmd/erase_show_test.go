@@ -10,7 +10,7 @@ import (
 
 func TestAWatchSaysThatSomeDisksWereErased(t *testing.T) {
 	t.Parallel()
-	for state, want := range map[string]string{"erased": "web-1: the chosen disks are erased", "left_out": "web-1: runs debian"} {
+	for state, want := range map[string]string{"erased": "web-1: the selected disks were erased", "left_out": "web-1: runs debian"} {
 		var out strings.Builder
 		p := batchProgress{out: &out, printed: map[string]string{}}
 		b := types.Batch{Erase: wire.EraseClear, Machines: []types.BatchItem{{MachineID: "m-1", State: state}}}
@@ -40,7 +40,7 @@ func TestAReviewBeginsWithWhatIsNotReached(t *testing.T) {
 	var out strings.Builder
 	new(reviewFlags).show(&out, types.Review{Erase: wire.EraseClear, Machines: []types.ReviewRow{row}}, choice{})
 	text := out.String()
-	if !strings.HasPrefix(text, "NOT REACHED") || strings.Count(text, "web-1: a controller") != 1 || !strings.Contains(text, "format with erase, or else overwrite") {
+	if !strings.HasPrefix(text, "NOT REACHED") || strings.Count(text, "web-1: a controller") != 1 || !strings.Contains(text, "format with erase, falling back to overwrite") {
 		t.Error(text)
 	}
 }

@@ -17,14 +17,14 @@ func TestNetworkFlags(t *testing.T) {
 		"--mtu|9000|--lacp-rate|fast|--hash|layer3+4":                                                                  `{"mtu":9000,"lacp_rate":"fast","hash":"layer3+4","more":[{"vlan":7}]}`,
 		"--route|10.2.0.0/16 via 10.0.0.9 metric 5|--route|to=default,via=10.9.0.1,onlink|--network|":                  `{"routes":[{"to":"10.2.0.0/16","via":"10.0.0.9","metric":5},{"to":"default","via":"10.9.0.1","on_link":true}]}`,
 		"--network|card=3,4 bond=802.3ad lacp_rate=fast label=ip route=10.2.0.0/16,via=10.1.0.1|--network|vlan=9 dhcp": `{"more":[{"cards":["3","4"],"bond":"802.3ad","label":"ip","lacp_rate":"fast","routes":[{"to":"10.2.0.0/16","via":"10.1.0.1"}]},{"vlan":9,"dhcp":true}]}`,
-		"--route|10.2.0.0/16":        "write a route as",
+		"--route|10.2.0.0/16":        "invalid route",
 		"--network|vlan=x":           `vlan "x" is not a number`,
-		"--network|vlan 5":           "vlan needs a value",
-		"--network|vlan=5 vlan=6":    "given twice",
-		"--network|vlan=5,label=ip":  "put spaces between",
-		"--network|dhcp=false":       "takes no value",
-		"--network|address=10.0.0.5": "write label=KEY",
-		"--network|speed=10":         "there are card, bond",
+		"--network|vlan 5":           "vlan requires a value",
+		"--network|vlan=5 vlan=6":    "specified twice",
+		"--network|vlan=5,label=ip":  "with spaces",
+		"--network|dhcp=false":       "does not accept a value",
+		"--network|address=10.0.0.5": "use label=KEY",
+		"--network|speed=10":         "valid options: card, bond",
 	} {
 		var flags settingsFlags
 		cmd := &cobra.Command{}

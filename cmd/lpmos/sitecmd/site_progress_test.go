@@ -43,7 +43,7 @@ func TestANodeThatDiesLeavesWordOfHowFarItGot(t *testing.T) {
 		}
 		_, _ = fmt.Fprintf(w, `{"id": "%v", "steps": 600, "done": 132}`, id.Load())
 	})
-	if _, err := a.commit(); !strings.Contains(fmt.Sprint(err), "at least 132 of the site's 600 steps") {
+	if _, err := a.commit(); !strings.Contains(fmt.Sprint(err), "at least 132 of 600 steps") {
 		t.Errorf("got %v", err)
 	}
 }
