@@ -186,7 +186,7 @@ func TestAPassphraseIsTypedTwiceAndNotShown(t *testing.T) {
 	for _, c := range []struct{ typed, want, refused string }{
 		{"four words that rhyme\nfour words that rhyme\n", "four words that rhyme", ""},
 		{"four words that rhyme\nfour words that rhyne\n", "", "the passphrases do not match; nothing was written"},
-		{"too short\n", "", "the passphrase has 9 characters"},
+		{"too short\n", "", "too short (9 characters)"},
 	} {
 		person, terminal := pseudo(t)
 		var asked bytes.Buffer

@@ -200,7 +200,7 @@ func TestABackupIsKeptWholeOrNotAtAll(t *testing.T) {
 	}
 
 	sends = whole[:len(whole)-7]
-	if code, out := runBackup(false); code != cli.ExitError || !strings.Contains(out, "the backup from the node is incomplete or corrupt: ") || !strings.Contains(out, "the backup cannot be used: its last line is missing") {
+	if code, out := runBackup(false); code != cli.ExitError || !strings.Contains(out, "the backup from the node is incomplete or corrupt: ") || !strings.Contains(out, "the end marker is missing") {
 		t.Errorf("cut short: exit code %d, %s", code, out)
 	}
 	holds("")

@@ -129,17 +129,17 @@ func TestSIGHUPReloadsAllOrNothing(t *testing.T) {
 	expect(http.StatusMisdirectedRequest, "localhost", false)
 
 	const edit = "hosts: [Rack.example]\nreservations: [{machine: SN-7, address: 10.0.0.50}]\nlog_level: error\nregion: dc2\n"
-	n.reload(edit, `need a restart.* keys=region `)
+	n.reload(edit, `require a restart.* keys=region `)
 	n.await(`changed=hosts,reservations,log_level `)
 	expect(http.StatusOK, "rack.example", true)
-	n.reload(edit, `need a restart.* keys=region `)
+	n.reload(edit, `require a restart.* keys=region `)
 	n.await(`changed=none`)
 
 	const own = "tls_cert: own.pem\ntls_key: own.pem\n"
-	n.reload("host: x\n", `not reloaded.*node.yaml:5`)
-	n.reload(own, `not reloaded.*own.pem: no such file`)
+	n.reload("host: x\n", `reload failed.*node.yaml:5`)
+	n.reload(own, `reload failed.*own.pem: no such file`)
 	n.certify("old.example", -time.Hour)
-	n.reload(own, `not reloaded.*expired`)
+	n.reload(own, `reload failed.*expired`)
 	expect(http.StatusOK, "rack.example", true)
 
 	for _, host := range []string{"first.example", "renewed.example"} {
@@ -158,7 +158,7 @@ func TestSIGHUPOnAnEmptyFileDropsNothing(t *testing.T) {
 	for _, text := range []string{"", " \n\n", "# managed by Ansible\n", "\ufeff", "---\n# nothing yet\n", "\r\n"} {
 		n.write("node.yaml", text)
 		n.check(n.up.Process.Signal(syscall.SIGHUP))
-		n.await(`not reloaded.*node.yaml: the file is empty.*reservations: \[\] and hosts: \[\]`)
+		n.await(`reload failed.*node.yaml: the file is empty.*reservations: \[\] and hosts: \[\]`)
 	}
 	if !n.reserves("52:54:00:00:09:ad") {
 		t.Fatal("the reservation is gone")
@@ -187,7 +187,7 @@ func TestSIGHUPDuringStartup(t *testing.T) {
 	n.check(n.up.Process.Signal(syscall.SIGHUP))
 	_, err = w.WriteString(reloadBase)
 	n.check(cmp.Or(err, w.Close()))
-	n.await(`not reloaded.*not a regular file`)
+	n.await(`reload failed.*not a regular file`)
 	n.reserves("") // fails unless the node answers
 }
 

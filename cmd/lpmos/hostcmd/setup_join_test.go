@@ -130,12 +130,12 @@ func TestSetupJoinsAndStartsTheService(t *testing.T) {
 	h.join(token, "", "not a terminal")
 	h.join(token, "nosuchnic0,mode=proxy", "nosuchnic0")
 	h.join(types.JoinToken{Token: "hello", Address: token.Address}, "none", "token")
-	h.join(types.JoinToken{Token: token.Token, Address: other.Address}, "none", "join at")
+	h.join(types.JoinToken{Token: token.Token, Address: other.Address}, "none", "cannot join the node at")
 
 	h.join(token, "none", "is running in the cluster", "enable", "restart")
 	h.join(token, "none", "already joined", "enable", "start")
 	h.join(token, "", "already joined", "enable", "start")
 	h.join(token, "nosuchnic0,mode=proxy", "differs from the interfaces")
-	h.join(other, "none", "belongs to another cluster")
+	h.join(other, "none", "token is for another cluster")
 	newFakeServiceHost(t).join(token, "none", "already used")
 }

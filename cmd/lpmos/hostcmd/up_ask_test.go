@@ -52,7 +52,7 @@ func TestWhatIsAsked(t *testing.T) {
 		{name: "another range", all: []doctor.Candidate{eno2}, answers: "1\n dhcp   10.0.0.10-10.0.0.20 \n", on: "eno2",
 			want: []config.Interface{{Name: "eno2", Mode: "dhcp", Range: "10.0.0.10-10.0.0.20"}}},
 		{name: "a range of another network, then none, then one", all: []doctor.Candidate{eno2}, answers: "1\ndhcp 10.9.0.10-10.9.0.20\ndhcp x\nproxy\n", on: "eno2",
-			want: []config.Interface{{Name: "eno2", Mode: "proxy"}}, told: []string{"10.9.0.10-10.9.0.20 is not within 10.0.0.0/24", "want FIRST-LAST"}},
+			want: []config.Interface{{Name: "eno2", Mode: "proxy"}}, told: []string{"10.9.0.10-10.9.0.20 is not within 10.0.0.0/24", "use FIRST-LAST"}},
 		{name: "somebody has an address of the range", all: []doctor.Candidate{eno2}, answers: "\n\n", on: "eno2", hosts: []netip.Addr{netip.MustParseAddr("10.0.0.110"), netip.MustParseAddr("10.0.0.150")},
 			want: []config.Interface{{Name: "eno2", Mode: "dhcp", Range: "10.0.0.151-10.0.0.199"}},
 			told: []string{"2 addresses of 10.0.0.100-10.0.0.199 are already in use, for example 10.0.0.110.", "and assign 10.0.0.151-10.0.0.199\n"}},

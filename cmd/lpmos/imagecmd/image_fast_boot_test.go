@@ -16,9 +16,9 @@ func TestAnImageSaysWhetherItTakesAFastBoot(t *testing.T) {
 		"":                            {},
 		"possible":                    {UEFI: true, Entry: signed, LoaderSigners: []string{"another"}},
 		"not possible: it is Windows": {NoEntry: "it is Windows"},
-		"not possible: its system cannot report that it is up":   {Entry: signed, Config: wire.ConfigNone},
-		"possible without Secure Boot: its kernel is not signed": {Entry: &wire.BootEntry{}},
-		"possible without Secure Boot: its loader is not signed": {UEFI: true, Entry: signed},
+		"not possible: the OS cannot report its first boot":          {Entry: signed, Config: wire.ConfigNone},
+		"possible without Secure Boot: the kernel is not signed":     {Entry: &wire.BootEntry{}},
+		"possible without Secure Boot: the bootloader is not signed": {UEFI: true, Entry: signed},
 	} {
 		var shown strings.Builder
 		showImage(&shown, view.Image(&fleet.Image{Facts: &facts}, 0))

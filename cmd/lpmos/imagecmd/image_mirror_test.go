@@ -20,8 +20,8 @@ func TestAnImageSaysWhetherItTakesAMirror(t *testing.T) {
 		{&ready, "mirror\tready\ndata tools\tmdadm, mkfs.ext4\n"},
 		{&ready, "at /var (grows to the end of the disk)"},
 		{&wire.ImageFacts{NoMirror: "it has no mdadm"}, "not ready: it has no mdadm"},
-		{&wire.ImageFacts{Config: wire.ConfigCoreOS, NoMirror: "x"}, "the system makes it"},
-		{&wire.ImageFacts{Config: wire.ConfigTalos, NoMirror: "x"}, "with a boot profile"},
+		{&wire.ImageFacts{Config: wire.ConfigCoreOS, NoMirror: "x"}, "the OS creates the mirror"},
+		{&wire.ImageFacts{Config: wire.ConfigTalos, NoMirror: "x"}, "use a boot profile"},
 	} {
 		image := view.Image(&fleet.Image{Facts: c.facts}, 0)
 		var shown strings.Builder
