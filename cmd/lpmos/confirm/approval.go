@@ -146,7 +146,7 @@ func ShowPlan(w io.Writer, p *wire.Plan, disks types.PlanDisks, hash string) {
 		showContents(w, disks.ContentsOf(d.DiskID))
 	}
 	for _, d := range p.Untouched {
-		if disks.ContentsOf(d.DiskID).External == types.DiskVirtualMedia && !disks.IsAtRisk(d.DiskID) {
+		if isCD(disks.ContentsOf(d.DiskID)) {
 			continue
 		}
 		action := "keep"

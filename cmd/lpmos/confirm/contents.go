@@ -14,10 +14,18 @@ import (
 // ActionAtRisk stands in place of "keep" for a disk that LPMOS leaves alone, but that the user data may erase.
 const ActionAtRisk = "AT RISK"
 
-// KeptDisks returns the disks that a review lists as untouched. A BMC's virtual media is not one of the machine's disks.
+// isCD reports whether a device is a read-only ISO image, such as a BMC's virtual CD. Reviews do not list it as a disk.
+func isCD(d types.DiskContents) bool {
+	return d.ReadOnly && strings.Contains(d.Text, "iso9660")
+}
+
+// KeptDisks returns the disks that a review lists as untouched.
 func KeptDisks(m types.ReviewRow) []types.DiskSummary {
-	isVirtualMedia := func(d types.DiskSummary) bool { return d.External == types.DiskVirtualMedia }
-	return slices.DeleteFunc(slices.Clone(m.Untouched), isVirtualMedia)
+	return slices.DeleteFunc(slices.Clone(m.Untouched), func(kept types.DiskSummary) bool {
+		return slices.ContainsFunc(m.DiskContents, func(d types.DiskContents) bool {
+			return isCD(d) && d.String() == kept.ID && d.Text == kept.ContentsText
+		})
+	})
 }
 
 // lossLines says what is lost with a disk, and then lists its partitions.

@@ -48,17 +48,20 @@ func TestAReviewBeginsWithWhatIsNotReached(t *testing.T) {
 func TestReviewsOmitVirtualCDs(t *testing.T) {
 	t.Parallel()
 	row := types.ReviewRow{Name: "web-1", PlanHash: "hash", Erase: &wire.PlanDisk{}}
-	row.Untouched = []types.DiskSummary{
-		{ID: "VIRTUALCD", External: types.DiskVirtualMedia},
-		{ID: "STICK", External: types.DiskRemovable},
-		{ID: "SPARE"},
+	for _, d := range []types.DiskContents{
+		{DiskID: wire.DiskID{Serial: "VIRTUALCD"}, Text: "iso9660", ReadOnly: true},
+		{DiskID: wire.DiskID{Serial: "STICK"}, Text: "iso9660"},
+		{DiskID: wire.DiskID{Serial: "WORNOUT"}, Text: "ext4", ReadOnly: true},
+	} {
+		row.DiskContents = append(row.DiskContents, d)
+		row.Untouched = append(row.Untouched, types.DiskSummary{ID: d.String(), ContentsText: d.Text})
 	}
 	for _, method := range []wire.EraseMethod{"", wire.EraseClear} {
 		var out strings.Builder
 		new(reviewFlags).show(&out, types.Review{Erase: method, Machines: []types.ReviewRow{row}}, choice{})
 		got := out.String()
-		if strings.Contains(got, "VIRTUALCD") || !strings.Contains(got, "STICK") || !strings.Contains(got, "SPARE") {
-			t.Errorf("erase method %q: want only STICK and SPARE kept, got:\n%s", method, got)
+		if strings.Contains(got, "VIRTUALCD") || !strings.Contains(got, "STICK") || !strings.Contains(got, "WORNOUT") {
+			t.Errorf("erase method %q: want only STICK and WORNOUT kept, got:\n%s", method, got)
 		}
 	}
 }
