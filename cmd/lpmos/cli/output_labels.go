@@ -1,6 +1,9 @@
 package cli
 
-import "io"
+import (
+	"io"
+	"strings"
+)
 
 // releasedLabels maps a label to the spelling that it was released with, which scripts may search for.
 var releasedLabels = map[string]string{
@@ -8,6 +11,9 @@ var releasedLabels = map[string]string{
 	"BMC REPORTS":              "IT DESCRIBES",
 	"blocked by policy":        "refused by the policy",
 	"bug report":               "to report it",
+	"cannot install":           "no installs",
+	"hostnames":                "host names",
+	"MAX DURATION":             "LONGEST",
 	"failing machine":          "bad machine",
 	"first boot":               "came up",
 	"IDENTITY":                 "IT SAYS",
@@ -27,4 +33,21 @@ func Label(w io.Writer, label string) string {
 		return released
 	}
 	return label
+}
+
+// displayValues maps released enum values to the words that a terminal shows for them.
+var displayValues = map[string]string{
+	"could_not_tell":     "boot not verified",
+	"no_majority":        "no quorum",
+	"will_come_back":     "will boot",
+	"will_not_come_back": "will not boot",
+}
+
+// Enum returns the table cell for an enum value. Piped output always has the released value, with spaces.
+func Enum(w io.Writer, value string) string {
+	text, hasText := displayValues[value]
+	if hasText && ForPerson(w) {
+		return text
+	}
+	return strings.ReplaceAll(value, "_", " ")
 }

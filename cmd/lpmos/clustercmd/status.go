@@ -87,7 +87,7 @@ func StatusCommand(node *cli.Node) *cobra.Command {
 
 func showStatus(w io.Writer, s nodeStatus, problems []string) {
 	h, needsYou := s.Health, s.Stats.NeedsYou+otherProblems(s.Stats.Problems)
-	cli.Row(w, "node", fmt.Sprintf("%s in region %s, %s, version %s", h.Node, h.Region, strings.ReplaceAll(h.Status, "_", " "), h.Version))
+	cli.Row(w, "node", fmt.Sprintf("%s in region %s, %s, version %s", h.Node, h.Region, cli.Enum(w, h.Status), h.Version))
 	cli.Row(w, "running for", time.Duration(h.UptimeSeconds)*time.Second)
 	if s.Cluster != nil {
 		cli.Row(w, "cluster", s.Cluster.Summary)

@@ -21,7 +21,7 @@ func showVerdicts(w io.Writer, stats types.Stats) {
 	}
 	maps.DeleteFunc(barred, func(_ string, n int) bool { return n == 0 })
 	if len(barred) > 0 {
-		cli.Row(w, "no installs", Counts(barred))
+		cli.Row(w, cli.Label(w, "cannot install"), Counts(barred))
 	}
 	if stats.Bad > 0 {
 		cli.Row(w, "health", plain.Count(stats.Bad, cli.Label(w, "failing machine"))+"; see lpmos machine list health:bad")

@@ -2,7 +2,6 @@ package imagecmd
 
 import (
 	"io"
-	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -25,7 +24,7 @@ func imageFits(node *cli.Node) *cobra.Command {
 			return node.Print(cmd.OutOrStdout(), fits, func(w io.Writer) {
 				cli.Header(w, "MACHINE", "VERDICT", "WHY")
 				for _, m := range fits.Machines {
-					cli.Row(w, m.Name, strings.ReplaceAll(m.Verdict, "_", " "), m.Why)
+					cli.Row(w, m.Name, cli.Enum(w, m.Verdict), m.Why)
 				}
 			})
 		})}

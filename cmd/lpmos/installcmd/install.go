@@ -281,7 +281,11 @@ func awaitReports(cmd *cobra.Command, c *client.Client, rows []types.ReviewRow, 
 		}
 		if len(missing) != last {
 			last = len(missing)
-			cli.Row(cmd.ErrOrStderr(), "waiting for "+plain.Count(last, "machine")+" to PXE boot, including "+missing[0].Name)
+			names := ", including " + missing[0].Name
+			if last == 1 {
+				names = ": " + missing[0].Name
+			}
+			cli.Row(cmd.ErrOrStderr(), "waiting for "+plain.Count(last, "machine")+" to PXE boot"+names)
 		}
 		if err := NextPoll(cmd.Context()); err != nil {
 			return err

@@ -117,7 +117,7 @@ func showPreset(w io.Writer, p types.Preset) {
 	cli.OptionalRows(w, "erase others", string(p.EraseOthers))
 	cli.Row(w, "grow root", cli.YesOrNo(!p.KeepRoot))
 	showFastBootSetting(w, p.FastBoot)
-	cli.Row(w, "host names", cmp.Or(p.Names, "same as the machine names"))
+	cli.Row(w, cli.Label(w, "hostnames"), cmp.Or(p.Names, "same as the machine names"))
 	noKeys := "inherited from the default preset"
 	if p.Default {
 		noKeys = "none"

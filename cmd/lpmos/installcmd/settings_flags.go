@@ -15,7 +15,8 @@ import (
 	"github.com/lpmos/lpmos/consensus/fleet"
 )
 
-const diskRulesHelp = "Without --disk, the smallest disk that fits is used. --disk accepts a serial number, a WWN, a path such as " +
+const diskRulesHelp = "Without --disk, the smallest disk that fits is used, but never a data disk if a blank disk or an OS disk fits. " +
+	"--disk accepts a serial number, a WWN, a path such as " +
 	"/dev/disk/by-path/…, or a rule that works across machines. A disk must match every term in the rule:\n\n" +
 	"  smallest, largest               which disk to use if several match (default: smallest)\n" +
 	"  nvme, ssd, hdd, sata, sas, usb  by type; USB disks are used only if requested\n" +
