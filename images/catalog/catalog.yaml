@@ -1,4 +1,4 @@
-# OS images that lpmos image import and lpmos install can download by name. docs/formats.md#catalogue-recipes explains each key.
+# OS images that lpmos image import and lpmos install can download by name. docs/formats.md#catalog-recipes explains each key.
 #
 # Each recipe has the URL of an upstream build list (index) and a regular expression that matches build numbers (build).
 # The highest build number is used. In other values, {version} and {codename} come from the release,

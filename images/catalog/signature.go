@@ -68,7 +68,7 @@ func splitInline(file []byte) (text, signature []byte, ok bool) {
 }
 
 // inOwnCatalog ends the advice for a publisher who has changed something since this build was made.
-const inOwnCatalog = "in a custom catalog (docs/formats.md#catalogue-recipes)"
+const inOwnCatalog = "in a custom catalog (docs/formats.md#catalog-recipes)"
 
 const ifNewKey = "if the distribution announced a new key, add it to the recipe's keys and fingerprints " + inOwnCatalog
 

@@ -30,7 +30,7 @@ func TestANewcomersQuestionsAreAnsweredInTheFirstThreeResults(t *testing.T) {
 		{"regions#what-works-while-a-site-is-disconnected", "DHCP", []string{"What works while a site is disconnected?", "WAN link down"}},
 		{"install#behind-a-reverse-proxy", "trusted_proxies", []string{"Can I put it behind a reverse proxy?", "public_url"}},
 		{"access#add-or-revoke-an-api-token", "token revoke", []string{"How do I revoke a leaked token, or reset a password?", "token expired"}},
-		{"access#reset-a-password-or-lock-somebody-out", "user passwd", []string{"How do I revoke a leaked token, or reset a password?", "forgot admin password"}},
+		{"access#reset-a-password-or-lock-out-a-user", "user passwd", []string{"How do I revoke a leaked token, or reset a password?", "forgot admin password"}},
 		{deploy + "what-lpmos-sends-on-your-network", "router advertisements", []string{"What does it send on my network?", "outbound traffic", "telemetry"}},
 		{deploy + "ports-to-open", "4780", []string{"which ports do I open in the firewall"}},
 		{deploy + "how-it-compares-with-other-tools", "wrong tool", []string{"How does it compare with MAAS, Ironic, Foreman or Tinkerbell, and when is it the wrong tool?", "LPMOS vs MAAS"}},

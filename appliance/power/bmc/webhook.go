@@ -10,7 +10,7 @@ import (
 )
 
 // The protocols and the driver that ask a program of the user's, the receiver, to switch a machine.
-// docs/api.md#the-protocol-of-power-webhooks is the contract.
+// docs/api.md#power-webhook-protocol is the contract.
 const (
 	WebhookHTTPS = "webhook+https"
 	WebhookHTTP  = "webhook+http"

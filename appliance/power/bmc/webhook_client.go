@@ -191,7 +191,7 @@ func parseHookAnswer(body []byte) (hookAnswer, error) {
 }
 
 func errOddAnswer(fault string) error {
-	return &Error{Kind: KindRefused, Text: "the webhook receiver returned an invalid response: " + fault, Hint: "Fix the receiver. See docs/api.md#the-protocol-of-power-webhooks for the response format."}
+	return &Error{Kind: KindRefused, Text: "the webhook receiver returned an invalid response: " + fault, Hint: "Fix the receiver. See docs/api.md#power-webhook-protocol for the response format."}
 }
 
 // explainStatus deals with answers that are not signed. None of them can have the power cut.

@@ -17,7 +17,7 @@ func PageOfStall(id string) string { return "docs/troubleshooting.md#" + id }
 func PageOfMachine(m types.Machine) string {
 	switch {
 	case m.IDConflict != "":
-		return "docs/inventory.md#one-machine-or-two"
+		return "docs/inventory.md#resolve-an-id-conflict"
 	case m.Stall != nil:
 		return PageOfStall(m.Stall.ID)
 	case m.Power.Problem != "":

@@ -61,7 +61,7 @@ export class CertificateCard {
 
 function showVerify() {
   showHowTo('Verify a certificate', [
-    [['Download the certificate as JSON, then run this command to verify its signature offline. ', manual('erase#verify-one')], 'lpmos machine certificate verify web-1.json']]);
+    [['Download the certificate as JSON, then run this command to verify its signature offline. ', manual('erase#verify-a-certificate')], 'lpmos machine certificate verify web-1.json']]);
 }
 
 function showExport() {
@@ -77,7 +77,7 @@ export class Page {
     this.search = textInput({ type: 'search', value: word, maxLength: 300, oninput: () => this.loader.reload() });
     this.list = h('div', { aria: { live: 'polite' } });
     root.replaceChildren(h('article.sheet', null,
-      auditHead('certificates', ['Each erase produces a certificate signed by the cluster. Certificates are kept even after a machine is removed. ', manual('erase#certificates-of-erasure')], [
+      auditHead('certificates', ['Each erase produces a certificate signed by the cluster. Certificates are kept even after a machine is removed. ', manual('erase#erase-certificates')], [
         h('button', { type: 'button', onclick: showVerify }, 'Verify…'), h('button', { type: 'button', onclick: showExport }, 'Export all…')]),
       h('section.card', null,
         h('div.certificate-search', { role: 'search' }, field('of', 'Machine or disk', this.search, 'Exact name, serial number, asset tag or MAC')), this.list)));

@@ -34,7 +34,7 @@ export class Catalog {
     this.outcome = h('div', { role: 'status' });
     this.failures = h('div');
     this.tiles = h('ul.catalog-tiles');
-    const says = ['The node downloads the latest build directly from the distribution. ', manual('images#from-the-catalogue', 'How images are verified')];
+    const says = ['The node downloads the latest build directly from the distribution. ', manual('images#from-the-catalog', 'How images are verified')];
     this.el = card({ title: 'Image catalog', says, actions: this.archs }, h('div.catalog-news', null, this.outcome, this.failures), this.tiles);
     this.el.id = 'catalog';
     this.load();

@@ -28,7 +28,7 @@ export class Fits {
       event.preventDefault();
       this.#load();
     };
-    this.el = card({ title: 'Boot check', says: ['Checks whether this image will boot on each machine, based on its last reported hardware. ', manual('images#will-the-system-come-back')] },
+    this.el = card({ title: 'Boot check', says: ['Checks whether this image will boot on each machine, based on its last reported hardware. ', manual('images#check-that-an-image-will-boot')] },
       h('div.image-fits', null, h('form', { onsubmit }, this.#filter, h('button', { type: 'submit' }, 'Check')), this.#result));
   }
 

@@ -37,7 +37,7 @@ function showForm(title, path, draft) {
     title, narrow: true, cancel: 'Close', buttons: [go],
     body: [draft.warnings?.map((warning) => h('p.note.bad', null, h('b', null, 'Warning: '), warning)),
       h('p', null, 'Boot this ISO in UEFI mode from a CD, virtual media or a USB drive to start the agent. Nothing is erased without approval.'),
-      h('p', null, `Keep the file secret. It works once, expires after ${draft.valid_seconds / 3600} hours, and invalidates this machine's previous ISO. `, manual('without-pxe#boot-from-a-medium')),
+      h('p', null, `Keep the file secret. It works once, expires after ${draft.valid_seconds / 3600} hours, and invalidates this machine's previous ISO. `, manual('without-pxe#boot-from-an-iso')),
       h('p.note', null, "Under Secure Boot, booting this ISO raises the machine's SBAT level, so an OS with an outdated GRUB or shim stops booting. ",
         'Update them first if you might keep that OS. To recover, turn Secure Boot off, update them, and turn it on again. ', manual('secure-boot')),
       field('address', 'IP address', address, 'For example, 192.0.2.10/24. Leave empty for DHCP.'), field('gateway', 'Gateway', gateway), field('dns', 'DNS servers', dns),

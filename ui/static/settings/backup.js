@@ -25,7 +25,7 @@ export function open(root, app) {
 function backupCard(view, result) {
   return card({
     title: 'Backup',
-    says: ['One encrypted file with the machines, tasks, users, settings and audit log. ', manual('runbook#back-up-by-timer', 'Schedule a daily backup')],
+    says: ['One encrypted file with the machines, tasks, users, settings and audit log. ', manual('runbook#schedule-backups', 'Schedule a daily backup')],
     actions: view.data.recorded && view.button('button.primary', 'Download backup…', () => askForPassphrase(result)),
   }, lastBackup(view.data), result);
 }

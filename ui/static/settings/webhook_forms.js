@@ -99,7 +99,7 @@ function showSecret(hook, done) {
   done();
   const test = tester(hook, 'Send a test');
   show({ title: `Signing secret for ${hook.name}`, cancel: 'Close', buttons: [test.button], body: [
-    hook.problem && h('p.note.bad', { role: 'alert' }, `The webhook was saved, but events cannot be delivered: ${hook.problem}. `, manual('images#where-a-node-may-connect')),
+    hook.problem && h('p.note.bad', { role: 'alert' }, `The webhook was saved, but events cannot be delivered: ${hook.problem}. `, manual('images#allowed-download-addresses')),
     h('p', null, 'Use this secret to verify webhook signatures. Copy it now. It is shown only once.'),
     command(hook.secret ?? ''), test.result] });
 }
