@@ -51,7 +51,7 @@ func TestAddressesThatReleasesPrintKeepTheirSubjects(t *testing.T) {
 		"doctor#address":                     "troubleshooting#address",
 		"doctor.md":                          "troubleshooting#check-the-node",
 		"machines#what-protects-data":        "safeguards",
-		"machine-records#one-machine-or-two": "inventory#one-machine-or-two",
+		"machine-records#one-machine-or-two": "inventory#resolve-an-id-conflict",
 		"power#when-it-fails":                "power#when-power-control-fails",
 		"command-line#calling-the-api":       "api#calling-the-api",
 		"access#roles":                       "access#roles",
