@@ -2,18 +2,12 @@ package cli
 
 import "testing"
 
-func TestOnlyATerminalGetsRewordedLabelsAndValues(t *testing.T) {
+func TestRenamedColumnKeepsItsReleasedName(t *testing.T) {
 	t.Parallel()
-	terminal, pipe := &sheet{atTerminal: true}, &sheet{}
-	for _, c := range []struct{ got, want string }{
-		{Label(terminal, "first boot"), "first boot"},
-		{Label(pipe, "first boot"), "came up"},
-		{Enum(terminal, "no_majority"), "no quorum"},
-		{Enum(pipe, "no_majority"), "no majority"},
-		{Enum(terminal, "some_new_value"), "some new value"},
-	} {
-		if c.got != c.want {
-			t.Errorf("got %q, want %q", c.got, c.want)
+	g := Grid{Names: []string{"NAME", "MAX DURATION"}}
+	for name, want := range map[string]int{"longest": 1, "max-duration": 1, "": -1} {
+		if got := g.index(name); got != want {
+			t.Errorf("column %q: got index %d, want %d", name, got, want)
 		}
 	}
 }

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"io"
 	"slices"
@@ -140,7 +141,10 @@ func (g *Grid) index(name string) int {
 	if exact >= 0 {
 		return exact
 	}
-	return slices.IndexFunc(g.Names, func(header string) bool { return columnName(header) == columnName(name) })
+	return slices.IndexFunc(g.Names, func(header string) bool {
+		released := cmp.Or(releasedLabels[header], header)
+		return columnName(header) == columnName(name) || columnName(released) == columnName(name)
+	})
 }
 
 // column returns the cells below a header.
