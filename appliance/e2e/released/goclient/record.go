@@ -78,6 +78,8 @@ func (r *recorder) useType(name string, object *types.TypeName) {
 	members := r.members(t)
 	if fields, isStruct := t.Underlying().(*types.Struct); isStruct {
 		r.useFields(name, fields, members)
+	} else if isSealed(t) {
+		fmt.Fprintf(&r.uses, "var _ %s\n\n", name)
 	} else {
 		// Pointers convert only between types that have the same underlying type.
 		fmt.Fprintf(&r.uses, "var _ = (*%s)(new(%s))\n\n", r.typeName(t.Underlying()), name)
@@ -93,6 +95,12 @@ func (r *recorder) useType(name string, object *types.TypeName) {
 		}
 		r.call("("+receiver+")."+method.Name(), method.Signature(), receiver)
 	}
+}
+
+// isSealed reports whether t is an interface with only unexported methods, which other packages cannot spell out.
+func isSealed(t *types.Named) bool {
+	iface, ok := t.Underlying().(*types.Interface)
+	return ok && !iface.Empty() && !slices.ContainsFunc(slices.Collect(iface.Methods()), (*types.Func).Exported)
 }
 
 // useFields reads each field as its released type, and sets it in a composite literal.

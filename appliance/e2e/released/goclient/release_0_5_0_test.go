@@ -1554,9 +1554,7 @@ func _(v *fleet.BMCRoute) {
 	}
 }
 
-var _ = (*interface {
-	apply(s *fleet.State, c fleet.Command) (any, error)
-})(new(fleet.Body))
+var _ fleet.Body
 
 func _(v *fleet.Cable) {
 	_ = &fleet.Cable{
