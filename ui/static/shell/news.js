@@ -18,10 +18,9 @@ export class News {
 
   /**
    * @param {{rows: Map<string, Row>, batches: Map<string, any>, now: () => number}} store
-   * @param {any} [who] the user
    * @returns {{says: string, hash?: string}[]} those with a hash deserve a notification
    */
-  read(store, who) {
+  read(store) {
     const is = new Map(), news = [], needy = [], installed = [], erased = [];
     for (const b of store.batches.values()) {
       is.set(b.id, b.state);
@@ -59,7 +58,7 @@ export function announceNews(app) {
   const announce = () => {
     timer = 0;
     if (app.store.coming) return;
-    const items = news.read(app.store, app.socket.who);
+    const items = news.read(app.store);
     if (items.length) setText(polite, items.map((n) => n.says).join(' '));
     if (!wanted() || document.hasFocus()) return;
     for (const { says, hash } of items) {
