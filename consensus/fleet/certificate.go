@@ -18,13 +18,13 @@ import (
 // Nodes sign it when it is asked for.
 type EraseCertificate struct {
 	Number  uint64           `json:"number" doc:"Certificate number, starting at 1"`
-	Result  EraseResult      `json:"result" enum:"sanitized,partial,quick,none" doc:"Only sanitized means that the whole machine was erased"`
+	Result  EraseResult      `json:"result" enum:"sanitized,partial,quick,none" doc:"Erase result: sanitized (the whole machine was erased), partial (data may remain), quick (only signatures were removed) or none"`
 	Method  wire.EraseMethod `json:"method" doc:"Requested erase method"`
 	Machine CertifiedMachine `json:"machine"`
 
 	Erased     []CertifiedDisk `json:"erased,omitempty"`
 	NotErased  []CertifiedDisk `json:"not_erased,omitempty"`
-	NotReached []string        `json:"not_reached,omitempty" doc:"Other locations where data may remain"`
+	NotReached []string        `json:"not_reached,omitempty" doc:"Storage on the machine that the erase could not reach, where data may remain"`
 
 	TaskID       string    `json:"task_id"`
 	BatchID      string    `json:"batch_id,omitempty"`
@@ -62,7 +62,7 @@ type CertifiedMachine struct {
 	AssetTag string `json:"asset_tag,omitempty"`
 	MAC      string `json:"mac,omitempty"`
 
-	FirmwareAssetTag string `json:"firmware_asset_tag,omitempty" doc:"The SMBIOS asset tag, if asset_tag comes from a label and differs"`
+	FirmwareAssetTag string `json:"firmware_asset_tag,omitempty" doc:"Asset tag reported by the firmware (SMBIOS). Only present if the asset_tag field comes from a label and has a different value"`
 }
 
 // CertifiedDisk is a disk and what happened to it.
@@ -77,7 +77,7 @@ type CertifiedDisk struct {
 	Achieved    wire.EraseMethod  `json:"achieved,omitempty" doc:"Erase method achieved. Omitted if the disk was not erased"`
 	Why         NotErasedReason   `json:"why,omitempty" enum:"kept_data,failed,unfinished,unverified,installed,not_in_plan,missing" doc:"Reason the disk was not erased"`
 	Command     wire.EraseCommand `json:"command,omitempty" doc:"Erase command that ran"`
-	InsteadOf   wire.EraseCommand `json:"instead_of,omitempty" doc:"Erase command that failed, if the plan's fallback was used"`
+	InsteadOf   wire.EraseCommand `json:"instead_of,omitempty" doc:"Erase command that was tried first and failed. Only present if a fallback command was used"`
 	Markers     int               `json:"markers,omitempty" doc:"Number of verification markers written before the erase and checked afterward"`
 	MarkersLeft int               `json:"markers_left,omitempty"`
 	Status      string            `json:"status,omitempty" doc:"Last raw status that the disk returned for its built-in erase command"`

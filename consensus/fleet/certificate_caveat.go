@@ -15,7 +15,7 @@ import (
 // covers only a few sectors, and a disk that was half written looks blank.
 type Caveat struct {
 	Number  uint64     `json:"number" doc:"Certificate number"`
-	Kind    CaveatKind `json:"kind" doc:"installed, written, disk_added, disk_moved, disk_missing, booted, has_system, unseen or restored. More values may be added"`
+	Kind    CaveatKind `json:"kind" doc:"Why the erase certificate may be out of date: installed, written, disk_added, disk_moved, disk_missing, booted, has_system, unseen or restored. More values may be added"`
 	At      time.Time  `json:"at"`
 	Machine string     `json:"machine,omitempty" doc:"Name of the affected machine at the time of the event"`
 	Disk    string     `json:"disk,omitempty"`

@@ -31,8 +31,8 @@ type Image struct {
 type ImageOrigin struct {
 	Entry      string `json:"entry" doc:"Name in the image catalog"`
 	Build      string `json:"build" doc:"Upstream build number"`
-	Verified   string `json:"verified" doc:"Description of what was verified"`
-	Unverified string `json:"unverified" doc:"Description of what was not verified"`
+	Verified   string `json:"verified" doc:"Signature and checksum verification performed when the image was downloaded"`
+	Unverified string `json:"unverified" doc:"What could not be verified when the image was downloaded, such as its authenticity"`
 }
 
 // System says what sets up the image's system; "" if that is not known. img may be nil.

@@ -180,7 +180,7 @@ func (f *fetch) proof() Proof {
 		p.Unverified = "authenticity: no signature was checked, so whoever controls the server could replace both the image and its checksum"
 	default:
 		p.Verified = "only that the image was downloaded over HTTPS from " + f.hostsOf(f.at.image)
-		p.Unverified = "authenticity and integrity: no signature or checksum was checked"
+		p.Unverified = "whether the image is authentic and intact (no signature or checksum was checked)"
 	}
 	return p
 }

@@ -19,11 +19,11 @@ type listAuditIn struct {
 	Machine string    `query:"machine" maxLength:"256" doc:"Machine ID, name, MAC or serial. For a forgotten machine, use its ID, serial or former name"`
 	Batch   string    `query:"batch" maxLength:"64"`
 	Words   string    `query:"q" maxLength:"256" doc:"Search terms. All must appear in the record text, serials, IDs or client address. Different forms of the word erase match each other"`
-	Kinds   []string  `query:"kind" maxItems:"100" doc:"Kinds such as user.created, or subjects such as user; /audit/summary lists the kinds"`
+	Kinds   []string  `query:"kind" maxItems:"100" doc:"Return only these record kinds, such as user.created, or all kinds for a subject, such as user. GET /audit/summary lists the kinds"`
 	Since   time.Time `query:"since" doc:"Only records at or after this time"`
 	Until   time.Time `query:"until" doc:"Only records before this time"`
-	Before  uint64    `query:"before" doc:"Only records with a lower seq"`
-	Fold    bool      `query:"fold" doc:"Return only one record per batch"`
+	Before  uint64    `query:"before" doc:"Return only records with a sequence number lower than this value, for paging"`
+	Fold    bool      `query:"fold" doc:"Collapse the audit records of each batch into a single record"`
 }
 
 // check refuses a filter that could only find nothing, which would look as if nothing had happened.

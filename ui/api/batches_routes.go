@@ -28,7 +28,7 @@ type (
 
 func (s *Server) batchRoutes() {
 	route(s, http.MethodPost, "/batches/plan", 200, auth.Holder, "Preview a batch install or erase", s.planBatch)
-	route(s, http.MethodPost, "/batches/settings", 200, auth.Holder, "Get the base settings for an install with own_settings", s.sharedOwnSettings)
+	route(s, http.MethodPost, "/batches/settings", 200, auth.Holder, "Compare the install settings that the selected machines would use by default", s.sharedOwnSettings)
 	route(s, http.MethodPost, "/batches", 201, auth.Holder, "Create a batch and approve its plans", s.createBatch)
 	route(s, http.MethodGet, "/batches", 200, auth.Viewer, "List batches, newest first", s.listBatches)
 	route(s, http.MethodGet, "/batches/{id}", 200, auth.Viewer, "Get a batch with its machines", s.getBatch)

@@ -18,8 +18,8 @@ import (
 )
 
 type listCertificatesIn struct {
-	Of     string `query:"of" maxLength:"300" doc:"Machine name, ID, MAC, serial or asset tag; disk serial or WWN; or task or batch ID"`
-	Before uint64 `query:"before" doc:"Only certificates with a lower number"`
+	Of     string `query:"of" maxLength:"300" doc:"Return only certificates for this machine (name, ID, MAC, serial or asset tag), disk (serial or WWN), task ID or batch ID"`
+	Before uint64 `query:"before" doc:"Return only certificates with a number lower than this value, for paging"`
 	Limit  int    `query:"limit" default:"200" minimum:"1" maximum:"1000"`
 }
 

@@ -44,12 +44,12 @@ type takeoverOut struct{ Body types.Takeover }
 func (s *Server) doorRoutes() {
 	route(s, http.MethodGet, "/machines/{id}/medium", 200, auth.Operator, "Preview the settings for a machine's boot ISO", s.draftMedium)
 	route(s, http.MethodPost, "/machines/{id}/medium", 200, auth.Operator, "Create a single-use boot ISO for a machine, invalidating its previous ISO", s.makeMedium)
-	route(s, http.MethodGet, "/takeover", 200, auth.Operator, "Get the agent request for inspecting a running Linux host", s.beginTakeover)
+	route(s, http.MethodGet, "/takeover", 200, auth.Operator, "Get the input for lpmos-agent --takeover that collects a running Linux host's inventory", s.beginTakeover)
 	route(s, http.MethodGet, "/takeover/agent", 200, auth.Operator, "Download the agent for a running Linux host", s.takeoverAgent)
 	route(s, http.MethodPost, "/takeover/survey", 200, auth.Operator, "Submit the inventory collected from a running Linux host", s.survey)
-	route(s, http.MethodPost, "/tasks/{id}/takeover", 200, auth.Operator, "Get the request that boots a running Linux host into the agent for an approved task", s.startTakeover)
-	route(s, http.MethodGet, "/takeover/relays", 200, auth.Operator, "List unfinished relayed installs and the secrets needed to resume them", s.listRelays)
-	route(s, http.MethodPost, "/tasks/{id}/relayed-boot", 200, auth.Operator, "Report the first boot after a relayed install", s.reportRelayedBoot)
+	route(s, http.MethodPost, "/tasks/{id}/takeover", 200, auth.Operator, "Get the input for lpmos-agent --takeover that boots a running Linux host into the agent for an approved task", s.startTakeover)
+	route(s, http.MethodGet, "/takeover/relays", 200, auth.Operator, "List unfinished installs relayed over SSH, and the secrets needed to resume them", s.listRelays)
+	route(s, http.MethodPost, "/tasks/{id}/relayed-boot", 200, auth.Operator, "Report whether the new OS booted after an install relayed over SSH", s.reportRelayedBoot)
 }
 
 func (s *Server) checkDoors() (err error) {
@@ -105,7 +105,7 @@ func (s *Server) makeMedium(ctx context.Context, in *machineIn[types.Medium]) (*
 }
 
 func (s *Server) beginTakeover(_ context.Context, in *struct {
-	Relay bool `query:"relay" doc:"The caller will relay agent traffic over WebSockets at /api/v1/takeover/stream?machine=ID"`
+	Relay bool `query:"relay" doc:"Set to true if the host cannot reach the node and your client will relay the agent's traffic over WebSockets at /api/v1/takeover/stream?machine=ID"`
 }) (*takeoverOut, error) {
 	if err := s.checkDoors(); err != nil {
 		return nil, err

@@ -33,7 +33,7 @@ func (s *Server) expectationRoutes() {
 	route(s, http.MethodPut, "/expectations/{name}", 200, auth.Operator, "Add or replace a hardware expectation", s.putExpectation)
 	route(s, http.MethodDelete, "/expectations/{name}", 204, auth.Operator, "Delete a hardware expectation", s.deleteExpectation)
 	route(s, http.MethodPost, "/machines/{id}/accept", 200, auth.Operator, "Accept a machine's hardware faults or unmet expectations", s.acceptHardware)
-	route(s, http.MethodDelete, "/machines/{id}/accept", 200, auth.Operator, "Revoke a machine's hardware acceptance", s.endAcceptance)
+	route(s, http.MethodDelete, "/machines/{id}/accept", 200, auth.Operator, "Undo accepting a machine's hardware faults or unmet expectations", s.endAcceptance)
 }
 
 func (s *Server) listExpectations(context.Context, *nothing) (*struct{ Body types.ExpectationList }, error) {

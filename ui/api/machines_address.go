@@ -19,7 +19,7 @@ type assignIn struct {
 
 type unassignIn struct {
 	ID  string `path:"id" maxLength:"256"`
-	MAC string `query:"mac" maxLength:"64" doc:"Only the NIC with this MAC"`
+	MAC string `query:"mac" maxLength:"64" doc:"Remove the static IP address only from the NIC with this MAC address"`
 }
 
 func (s *Server) addressRoutes() {

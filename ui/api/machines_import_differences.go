@@ -150,6 +150,8 @@ func (d *dhcpImport) fixFor(key string, res hostlist.Reservation, network served
 		return "no node serves this network yet; add the network"
 	case key == "netmask":
 		return "check the prefix length of the node's address, or of the relayed network"
+	case key == "lease_time" && network.Values["permanent_lease_time"] != "":
+		return "known machines already get this network's long leases; no change is needed unless you want the old lease time"
 	case key == "lease_time":
 		return "set the network's lease_time (up to 90m) or permanent_lease_time"
 	case code == 28:

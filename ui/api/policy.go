@@ -35,8 +35,8 @@ func (in *policyIn) seen() (*time.Time, error) {
 func (s *Server) policyRoutes() {
 	route(s, http.MethodPost, "/machines/{id}/protect", 200, auth.Operator, "Protect a machine from installs and removal", s.protect(true))
 	route(s, http.MethodPost, "/machines/{id}/unprotect", 200, auth.Admin, "Unprotect a machine", s.protect(false))
-	route(s, http.MethodPost, "/machines/{id}/release", 200, auth.Operator, "Release the network boot hold on a machine", s.releaseMachine)
-	route(s, http.MethodPost, "/tasks/{id}/release", 200, auth.Operator, "Release the network boot hold on a task's machine", s.releaseTask)
+	route(s, http.MethodPost, "/machines/{id}/release", 200, auth.Operator, "Allow a machine that is blocked from network booting to boot the agent again", s.releaseMachine)
+	route(s, http.MethodPost, "/tasks/{id}/release", 200, auth.Operator, "Allow a task's machine that is blocked from network booting to boot the agent again", s.releaseTask)
 	route(s, http.MethodGet, "/policy", 200, auth.Viewer, "Get the approval policy", s.getPolicy)
 	route(s, http.MethodPut, "/policy", 200, auth.Admin, "Change the approval policy", s.putPolicy)
 }

@@ -60,7 +60,7 @@ func (s *Server) endOf(end types.AllocationEnd) (time.Time, error) {
 
 type extendIn struct {
 	ID        string `path:"id" maxLength:"256" doc:"Machine ID, name, MAC or serial"`
-	OnlyLater bool   `query:"only_later" doc:"Return 412 if the new expiry would shorten the allocation"`
+	OnlyLater bool   `query:"only_later" doc:"Only allow the allocation to be extended. Returns 412 if the new expiry is earlier than the current expiry"`
 	Body      types.AllocationEnd
 }
 

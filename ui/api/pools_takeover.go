@@ -14,7 +14,7 @@ func (s *Server) poolClientRoutes() {
 	route(s, http.MethodPost, "/pools/{name}/check", 200, auth.Holder,
 		"Validate an allocation request as if all machines in the pool were free (makes no changes)", s.checkAllocation)
 	route(s, http.MethodPost, "/machines/{id}/complete-allocation", 200, auth.Holder,
-		"Protect an allocation from takeover", s.completeAllocation)
+		"Mark an allocation as complete, so that a retried request cannot take it over", s.completeAllocation)
 }
 
 func (s *Server) completeAllocation(ctx context.Context, in *machineIn[types.AllocationCompletion]) (*struct{ Body types.Machine }, error) {

@@ -37,8 +37,8 @@ func (s *Server) siteRoutes() {
 	op := huma.Operation{
 		OperationID: "post-site-apply", Method: http.MethodPost, Path: "/api/v1/site/apply", Tags: []string{"site"},
 		Summary: "Apply a site configuration",
-		Description: "The body is the site configuration as JSON, with values filled in for all available references. It is fully validated first, " +
-			"and each error is listed in errors. A dry run lists required imports in needs.",
+		Description: "The body is the site configuration as JSON, with the values of file and environment variable references filled in where available. It is fully validated first, " +
+			"and each error is listed in the errors field. A dry run lists required imports in the needs field.",
 		MaxBodyBytes: maxSiteBody, BodyReadTimeout: 2 * time.Minute,
 	}
 	describeNeed(&op, auth.Operator)

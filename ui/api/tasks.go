@@ -24,15 +24,15 @@ type taskID struct {
 // restartIn names a task or a batch.
 type restartIn struct {
 	ID      string `path:"id" maxLength:"64"`
-	Restart bool   `query:"restart" doc:"See restart in POST /tasks. A GET previews what an approval with restart would cover"`
+	Restart bool   `query:"restart" doc:"If the machine is not running the agent, use its last inventory for the plan and reboot it after approval. A GET request only previews the result"`
 }
 
 // startIn names a task whose machine is to be started.
 type startIn struct {
 	ID        string            `path:"id" maxLength:"64"`
-	Restart   bool              `query:"restart" doc:"See restart in POST /tasks"`
-	Power     fleet.PowerChange `query:"power" enum:"none,power_on,restart" doc:"See power in POST /tasks"`
-	Shutdowns int               `query:"shutdowns" minimum:"-1" default:"-1" doc:"See shutdowns in POST /tasks. -1 means unspecified"`
+	Restart   bool              `query:"restart" doc:"If a machine is not running the agent, use its last inventory for the plan and reboot it after approval"`
+	Power     fleet.PowerChange `query:"power" enum:"none,power_on,restart" doc:"Most disruptive power action to allow: none, power_on or restart. Defaults to the action that a review would currently show"`
+	Shutdowns int               `query:"shutdowns" minimum:"-1" default:"-1" doc:"Number of running machines that you expect this request to shut down, or -1 to leave it unspecified. The policy may require this confirmation"`
 }
 
 func (in *startIn) shown() types.ShownPower {

@@ -33,7 +33,7 @@ type CertificateFile struct {
 	Certificate fleet.EraseCertificate `json:"certificate"`
 	Key         []byte                 `json:"key" doc:"X.509 certificate of the signing key"`
 	Authority   []byte                 `json:"authority" doc:"X.509 certificate of the cluster CA"`
-	Signature   string                 `json:"signature,omitempty" doc:"Hex-encoded Ed25519 signature over the format string, a newline, and every byte of the file before this value"`
+	Signature   string                 `json:"signature,omitempty" doc:"Hex-encoded Ed25519 signature over the value of the format field, a newline, and every byte of the file before the signature value"`
 }
 
 // What stands around the signature of each kind of file, and before the JSON in a page.

@@ -24,7 +24,7 @@ type Hardware struct {
 type HardwareParts struct {
 	Kind  string `json:"kind" enum:"dimm,nvme,ssd,hdd,link"`
 	Count int    `json:"count"`
-	Size  uint64 `json:"size" doc:"Size in bytes, or link speed in Mbit/s; 0 if unknown"`
+	Size  uint64 `json:"size" doc:"Size of each memory module or disk in bytes, or speed of each network link in Mbit/s; 0 if unknown"`
 }
 
 // The kinds of parts.

@@ -35,7 +35,7 @@ type Site struct {
 	BMCNetworks  []BMCNetwork  `json:"bmc_networks,omitzero" doc:"Networks in which LPMOS is allowed to contact BMCs"`
 	Webhooks     []Webhook     `json:"webhooks,omitzero" doc:"Webhooks that receive events"`
 	Machines     []Machine     `json:"machines,omitzero" doc:"Machine inventory"`
-	Pools        []Pool        `json:"pools,omitzero" doc:"Pools of machines available for allocation. Applying a pool does not approve it"`
+	Pools        []Pool        `json:"pools,omitzero" doc:"Pools of machines available for allocation. An admin must separately approve erasing a pool's disks"`
 }
 
 // Policy holds the values that differ from the defaults.
@@ -69,7 +69,7 @@ type Preset struct {
 	Name    string `json:"name" site:"required"`
 	Default bool   `json:"default,omitempty" doc:"Marks the default preset, whose SSH keys are used for installs that specify none"`
 	fleet.Settings
-	UserDataFrom *Reference `json:"user_data_from,omitempty" doc:"Use instead of user_data if the user data contains secrets"`
+	UserDataFrom *Reference `json:"user_data_from,omitempty" doc:"File or environment variable to read the user data from. Use instead of the user_data field if the user data contains secrets"`
 }
 
 // Profile is something that a machine can boot.
@@ -102,7 +102,7 @@ type File struct {
 type Answer struct {
 	Name     string     `json:"name" site:"required"`
 	Text     string     `json:"text,omitempty"`
-	TextFrom *Reference `json:"text_from,omitempty" doc:"Use instead of text if the answer file contains secrets"`
+	TextFrom *Reference `json:"text_from,omitempty" doc:"File or environment variable to read the answer file from. Use instead of the text field if the answer file contains secrets"`
 }
 
 // Expectation is the hardware that some machines should have.
@@ -138,7 +138,7 @@ type Webhook struct {
 // Machine is the record of a machine.
 type Machine struct {
 	Name         string            `json:"name" site:"required"`
-	MACs         []string          `json:"macs,omitempty" doc:"MAC addresses. The IP address is assigned to the first"`
+	MACs         []string          `json:"macs,omitempty" doc:"MAC addresses of the machine. The static IP address is assigned to the first MAC address"`
 	Serial       string            `json:"serial,omitempty"`
 	Address      string            `json:"address,omitempty" doc:"Static IP address, such as 10.0.0.5 or 10.0.0.5/24"`
 	Gateway      string            `json:"gateway,omitempty"`

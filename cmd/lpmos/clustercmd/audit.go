@@ -109,7 +109,7 @@ func auditExport(node *cli.Node) *cobra.Command {
 			return node.Done(cmd.OutOrStdout(), "exported", args[0])
 		})}
 	cmd.Flags().BoolVar(&force, "force", false, "overwrite the file if it exists")
-	cmd.Flags().BoolVar(&stored, "stored", false, "omit the human-readable descriptions, which are not covered by the hashes")
+	cmd.Flags().BoolVar(&stored, "stored", false, "export audit records as stored, without the human-readable descriptions that the hash chain does not cover")
 	return cmd
 }
 

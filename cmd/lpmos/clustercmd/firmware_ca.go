@@ -40,7 +40,7 @@ func FirmwareCACommand(node *cli.Node) *cobra.Command {
 			_, err = cmd.OutOrStdout().Write(encode(block.Bytes))
 			return err
 		})}
-	cmd.Flags().StringVar(&format, "format", "pem", "pem, der, or efi (an EFI signature list for the EDK2 variable TlsCaCertificate)")
+	cmd.Flags().StringVar(&format, "format", "pem", "output format: pem, der, or efi (an EFI signature list for the EDK2 variable TlsCaCertificate)")
 	return cmd
 }
 

@@ -71,7 +71,7 @@ func leaseExport(node *cli.Node) *cobra.Command {
 			}
 			return write(cmd.OutOrStdout(), leases)
 		})}
-	cmd.Flags().StringVar(&format, "format", "csv", "csv, dnsmasq or isc")
+	cmd.Flags().StringVar(&format, "format", "csv", "output format: csv, dnsmasq or isc")
 	return cmd
 }
 

@@ -62,7 +62,7 @@ func nodeToken(node *cli.Node) *cobra.Command {
 			}
 			return nil
 		})}
-	cmd.Flags().BoolVar(&setup, "setup", false, "print a command that also prompts for an interface and starts the service")
+	cmd.Flags().BoolVar(&setup, "setup", false, "print a join command that also prompts for a network interface and starts the service on the new node")
 	return cmd
 }
 

@@ -66,7 +66,7 @@ func PolicyCommand(node *cli.Node) *cobra.Command {
 			return node.Print(cmd.OutOrStdout(), p, func(w io.Writer) { showPolicy(w, p) })
 		})}
 	set.Flags().IntVar(&limit, "cap", 10, "number of plans that can be approved within --window without a second approver")
-	set.Flags().IntVar(&window, "window", 10, "period during which approvals count toward the cap, in `minutes`")
+	set.Flags().IntVar(&window, "window", 10, "period during which approvals count toward the --cap limit, in `minutes`")
 	set.Flags().IntVar(&life, "approval-life", 60, "how long a new approval stays valid, in `minutes` (5 to 1440)")
 	set.Flags().StringVar(&second, "second-approver", "cap", "`when` to require a second approver: cap (if the cap is exceeded), always or never")
 	set.Flags().IntVar(&gap, "power-gap", 1, "delay between powering on machines, in `seconds` (0 to 60)")

@@ -32,7 +32,7 @@ func (a *ApprovalFlags) Add(cmd *cobra.Command) {
 	f.StringVar(&a.serial, "expect-serial", "", "serial number, WWN or path of the disk to erase; separate multiple disks with commas")
 	f.StringVar(&a.Notes, "note", "", "note to store with the approval")
 	f.BoolVar(&a.Yes, "yes", false, "skip the confirmation prompt")
-	f.BoolVar(&a.OverCap, "over-cap", false, "override the policy's approval cap for this approval (admins only)")
+	f.BoolVar(&a.OverCap, "over-cap", false, "approve without a second approver even if the policy's approval cap is exceeded (admins only)")
 	ConfirmFlag(cmd, ShutDownMachines)
 	f.BoolVar(&a.ShowOnly, "dry-run", false, "show the plan without making changes")
 }

@@ -30,12 +30,12 @@ type reviewFlags struct {
 
 func (r *reviewFlags) add(cmd *cobra.Command) {
 	f := cmd.Flags()
-	f.BoolVar(&r.dryRun, "dry-run", false, "show the review without making changes")
+	f.BoolVar(&r.dryRun, "dry-run", false, "show the plan for each machine without making changes")
 	f.BoolVar(&r.eraseData, "erase-data", false, "allow erasing disks that contain data")
 	showUserDataFlag(cmd, &r.showUserData)
 	restartFlag(cmd, &r.restart)
 	confirm.ConfirmFlag(cmd, "disks to erase. Add 1 for each running machine with unknown disks that will be shut down")
-	f.BoolVar(&r.overCap, "over-cap", false, "override the policy's approval cap for this approval (admins only)")
+	f.BoolVar(&r.overCap, "over-cap", false, "approve without a second approver even if the policy's approval cap is exceeded (admins only)")
 	f.BoolVar(&r.wait, "wait", false, "show progress until the batch is done or needs attention")
 }
 

@@ -353,7 +353,7 @@ func taskReject(node *cli.Node) *cobra.Command {
 			}
 			return node.Print(cmd.OutOrStdout(), t, func(w io.Writer) { cli.Row(w, "rejected", t.ID) })
 		})}
-	cmd.Flags().StringVar(&notes, "note", "", "note to store with the decision")
+	cmd.Flags().StringVar(&notes, "note", "", "note to store with the approval or rejection")
 	return cmd
 }
 

@@ -95,8 +95,8 @@ func machineAccept(node *cli.Node) *cobra.Command {
 			}
 			return acceptHardware(cmd, node, c, m)
 		})}
-	cmd.Flags().BoolVar(&cancel, "cancel", false, "undo the acceptance")
-	cmd.Flags().BoolVar(&missingDisks, "missing-disks", false, "instead, confirm that disks removed without being erased are accounted for")
+	cmd.Flags().BoolVar(&cancel, "cancel", false, "undo accepting the machine's hardware")
+	cmd.Flags().BoolVar(&missingDisks, "missing-disks", false, "confirm that disks removed without being erased are accounted for, instead of accepting hardware faults")
 	cmd.MarkFlagsMutuallyExclusive("cancel", "missing-disks")
 	return cmd
 }

@@ -59,7 +59,7 @@ func MachineCommand(node *cli.Node) *cobra.Command {
 		RunE: node.WithMachine(func(cmd *cobra.Command, c *client.Client, id string) error {
 			return settleAs(accept)(cmd, node, c, types.Machine{ID: id})
 		})}
-	settle.Flags().BoolVar(&accept, "accept", false, "treat as the same machine with replaced parts, and save the new IDs")
+	settle.Flags().BoolVar(&accept, "accept", false, "resolve the ID conflict as the same machine with replaced parts, and save the new IDs")
 	protect := machineVerb(node, "protect", "Protect a machine from installs and erases", "protected",
 		func(c *client.Client, ctx context.Context, id string) (types.Machine, error) {
 			return c.Protect(ctx, id, true)

@@ -64,7 +64,7 @@ func machineAddress(node *cli.Node) *cobra.Command {
 			})
 		})}
 	f := cmd.Flags()
-	f.BoolVar(&clear, "clear", false, "remove the reservation")
+	f.BoolVar(&clear, "clear", false, "remove the machine's IP address reservation")
 	f.StringVar(&mac, "mac", "", "MAC address of the NIC (default: the boot NIC); with --clear, clear only this NIC")
 	return cmd
 }

@@ -137,7 +137,7 @@ func machineBoot(node *cli.Node) *cobra.Command {
 	f.BoolVar(&everyTime, "every-time", false, "boot the profile on every network boot, for diskless machines")
 	f.StringVar(&req.Disk, "disk", "", "serial number, WWN or path of the disk that the profile may erase (default: the disk an install would use)")
 	f.StringArrayVar(&req.AlsoDisks, "also-disk", nil, "additional `disk` that a multi-disk boot profile may erase; may be repeated")
-	f.BoolVar(&req.Restart, "restart", false, "reboot the machine if it is running; any plan is based on its last hardware report")
+	f.BoolVar(&req.Restart, "restart", false, "reboot the machine if it is running; any disks to erase are selected from its last inventory")
 	confirm.SelectFlag(cmd, &filter)
 	a.Add(cmd)
 	return cmd

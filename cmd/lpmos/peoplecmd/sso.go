@@ -125,7 +125,7 @@ func ssoSet(node *cli.Node) *cobra.Command {
 	flags.StringVar(&f.GroupsClaim, "groups-claim", "", "`CLAIM` that contains the user's groups (initial value: groups)")
 	flags.StringArrayVar(&f.AdminGroups, "admin-group", nil, "members of this `GROUP` are admins")
 	flags.StringArrayVar(&f.OperatorGroups, "operator-group", nil, "members of this `GROUP` are operators")
-	flags.StringArrayVar(&f.HolderGroups, "holder-group", nil, "members of this `GROUP` are holders")
+	flags.StringArrayVar(&f.HolderGroups, "holder-group", nil, "members of this `GROUP` get the holder role, which can use machines from pools")
 	flags.StringArrayVar(&f.ViewerGroups, "viewer-group", nil, "members of this `GROUP` are viewers")
 	flags.StringSliceVar(&f.Scopes, "scope", nil, "`SCOPES` to request in addition to openid; use '' to select them automatically")
 	flags.BoolVar(&f.AskConsent, "ask-consent", false, "send prompt=consent, which some providers need for a refresh token")

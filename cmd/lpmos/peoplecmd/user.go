@@ -81,7 +81,7 @@ func userAdd(node *cli.Node) *cobra.Command {
 			defer noteEarlierUser(cmd, c, u.Name)
 			return node.Print(cmd.OutOrStdout(), u, func(w io.Writer) { _, _ = fmt.Fprintf(w, "added %s (%s)\n", u.Name, u.Role) })
 		})}
-	cmd.Flags().StringVar(&role, "role", "operator", "viewer (read only), holder (uses machines from pools), operator (creates and approves tasks) or admin (full access)")
+	cmd.Flags().StringVar(&role, "role", "operator", "role of the user: viewer (read only), holder (uses machines from pools), operator (creates and approves tasks) or admin (full access)")
 	cmd.Flags().StringVar(&file, "password-file", "", "read the password from the first line of this `FILE`")
 	return cmd
 }
@@ -182,7 +182,7 @@ func TokenCommand(node *cli.Node) *cobra.Command {
 			_, _ = fmt.Fprintf(cli.Notes(cmd), "this key is shown only once and is valid until %s. Use it as LPMOS_TOKEN, or in the header Authorization: Bearer KEY\n", cli.When(t.ExpiresAt))
 			return nil
 		})}
-	create.Flags().StringVar(&role, "role", "viewer", "viewer, holder, operator or admin")
+	create.Flags().StringVar(&role, "role", "viewer", "role of the token: viewer, holder, operator or admin")
 	create.Flags().IntVar(&days, "days", 90, "number of days the token is valid")
 	cmd.AddCommand(create,
 		cli.ListCommand(node, "List API tokens", (*client.Client).APITokens, func(w io.Writer, all []types.APIToken) {

@@ -30,9 +30,9 @@ func poolApprove(node *cli.Node) *cobra.Command {
   # Skip the prompt if there are exactly 40 disks
   lpmos pool approve lab --erase-data --confirm 40`,
 		RunE: node.With(func(cmd *cobra.Command, c *client.Client, args []string) error { return f.run(cmd, node, c, args[0]) })}
-	cmd.Flags().BoolVar(&f.dryRun, "dry-run", false, "show the review without making changes")
+	cmd.Flags().BoolVar(&f.dryRun, "dry-run", false, "show the plan for each machine without making changes")
 	cmd.Flags().BoolVar(&f.eraseData, "erase-data", false, "immediately shut down and erase machines that may contain data")
-	cmd.Flags().BoolVar(&f.overCap, "over-cap", false, "override the policy's approval cap for this approval")
+	cmd.Flags().BoolVar(&f.overCap, "over-cap", false, "approve without a second approver even if the policy's approval cap is exceeded")
 	confirm.ConfirmFlag(cmd, "disks")
 	return cmd
 }

@@ -45,7 +45,7 @@ func MachineReassign(node *cli.Node) *cobra.Command {
 	cmd.Flags().StringVar(&f.Group, "group", "", "`name` of the group or API token to assign the machines to")
 	cmd.Flags().StringVar(&f.Purpose, "for", "", "`purpose` of the allocation, visible to other users")
 	cmd.Flags().String("until", "", untilHelp)
-	cmd.Flags().BoolVar(&f.dryRun, "dry-run", false, "show the review without making changes")
+	cmd.Flags().BoolVar(&f.dryRun, "dry-run", false, "show the plan for each machine without making changes")
 	confirm.SelectFlag(cmd, &f.filter)
 	confirm.ConfirmFlag(cmd, "machines")
 	return cmd

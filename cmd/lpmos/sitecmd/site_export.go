@@ -72,7 +72,7 @@ func ExportCommand(node *cli.Node) *cobra.Command {
 		return err
 	}
 	cmd.Flags().StringVar(&dir, "dir", "", "write site.yaml and all uploaded files to this `directory`")
-	cmd.Flags().BoolVar(&schema, "schema", false, "print the JSON Schema for site files instead; no node is required")
+	cmd.Flags().BoolVar(&schema, "schema", false, "print the JSON Schema for site files instead of exporting; no node is required")
 	return cmd
 }
 

@@ -31,7 +31,7 @@ type Record struct {
 	Image    string   `json:"image,omitempty"`  // digest
 	Result   string   `json:"result,omitempty"` // the task's resulting status, or the outcome
 	Batch    string   `json:"batch,omitempty"`  // id
-	Anchor   string   `json:"anchor,omitempty" doc:"Hash of the nearest earlier record with extended retention"`
+	Anchor   string   `json:"anchor,omitempty" doc:"Hash of the nearest earlier long-retention record, used to verify the hash chain after the records in between are deleted"`
 	Prev     string   `json:"prev,omitempty"`
 	Hash     string   `json:"hash,omitempty"` // must stay the last field
 }

@@ -27,7 +27,7 @@ type NetworkForm struct {
 
 	// These need level 4 of the log.
 	NetworkOptions
-	More []FormNetwork `json:"more,omitempty" doc:"Additional networks"`
+	More []FormNetwork `json:"more,omitempty" doc:"Additional networks to configure on the installed OS"`
 
 	// This needs level 6. Without it, a form amends the static address that a machine brings along.
 	DHCP bool `json:"dhcp,omitempty" doc:"Use DHCP even if the machine booted without PXE and has a static IP address. Ignored if static is set"`
@@ -35,12 +35,12 @@ type NetworkForm struct {
 
 // FormNetwork is one network of a form. With neither DHCP nor a label, it has no address.
 type FormNetwork struct {
-	Cards   []string `json:"cards,omitempty" doc:"NICs to use. Defaults to the NICs of the previous network"`
+	Cards   []string `json:"cards,omitempty" doc:"NICs to use for this network. Defaults to the NICs of the preceding network in these settings"`
 	Bond    string   `json:"bond,omitempty"`
 	VLAN    int      `json:"vlan,omitempty"`
 	DHCP    bool     `json:"dhcp,omitempty"`
-	Label   string   `json:"label,omitempty" doc:"Label that contains each machine's IP address"`
-	Prefix  int      `json:"prefix,omitempty" doc:"Prefix length to use if the label does not include one"`
+	Label   string   `json:"label,omitempty" doc:"Key of the machine label that contains each machine's IP address on this network"`
+	Prefix  int      `json:"prefix,omitempty" doc:"Prefix length to use if the IP address in the machine label does not include one"`
 	Gateway string   `json:"gateway,omitempty"`
 	NetworkOptions
 }
@@ -48,7 +48,7 @@ type FormNetwork struct {
 // NetworkOptions are the same for the first network and for further ones.
 type NetworkOptions struct {
 	MTU      int         `json:"mtu,omitempty"`
-	LinkMTU  int         `json:"link_mtu,omitempty" doc:"MTU of the VLAN's parent NIC or bond, if larger than mtu"`
+	LinkMTU  int         `json:"link_mtu,omitempty" doc:"MTU of the VLAN's parent NIC or bond, if it must be larger than the mtu field"`
 	LACPRate string      `json:"lacp_rate,omitempty"`
 	Hash     string      `json:"hash,omitempty" doc:"The bond's transmit hash policy"`
 	OnLink   bool        `json:"on_link,omitempty" doc:"Allow a gateway outside the subnet. Not required for a /32 address"`

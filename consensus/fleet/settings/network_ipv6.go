@@ -8,9 +8,9 @@ import (
 
 // FormIPv6 gives each machine a static IPv6 address on a network.
 type FormIPv6 struct {
-	Label   string `json:"label,omitempty" doc:"Label that contains each machine's IPv6 address. If omitted, the machine's address6 is used"`
+	Label   string `json:"label,omitempty" doc:"Key of the machine label that contains each machine's IPv6 address. If omitted, the machine's address6 field is used"`
 	Prefix  int    `json:"prefix,omitempty" doc:"Prefix length to use if the address does not include one. Defaults to 64"`
-	Gateway string `json:"gateway,omitempty" doc:"IPv6 gateway. When the machine's address6 is used, its gateway6 takes precedence"`
+	Gateway string `json:"gateway,omitempty" doc:"IPv6 gateway. If the address comes from the machine record, the record's gateway6 field takes precedence"`
 	Only    bool   `json:"only,omitempty" doc:"Do not configure IPv4 on this network"`
 }
 

@@ -14,8 +14,8 @@ type DataDisks struct {
 	Filesystem string `json:"filesystem,omitempty" enum:"ext4,xfs" doc:"Filesystem type. Defaults to ext4"`
 	// Mount and Volumes exclude each other. Without RAID, each disk is mounted by itself, and {n} in Mount
 	// counts them from 1.
-	Mount   string       `json:"mount,omitempty" doc:"Mount point. With {n} and no RAID, each disk is mounted separately, numbered from 1"`
-	Volumes []DataVolume `json:"volumes,omitempty" doc:"LVM logical volumes. Use instead of mount"`
+	Mount   string       `json:"mount,omitempty" doc:"Mount point. Without RAID, a path that contains {n}, such as /data/{n}, mounts each disk separately, numbered from 1"`
+	Volumes []DataVolume `json:"volumes,omitempty" doc:"LVM logical volumes to create on the disks. Alternative to the mount field"`
 }
 
 // DataVolume is a logical volume of LVM. It is named after its mount point.

@@ -31,7 +31,7 @@ const (
 
 // MachineProblem is one reason why a machine needs attention.
 type MachineProblem struct {
-	Kind     ProblemKind `json:"kind" doc:"failed, lost, degraded, bad, revoked, conflict, held, stalled, unsettled or waiting. More may be added"`
+	Kind     ProblemKind `json:"kind" doc:"Problem type: failed, lost, degraded, bad, revoked, conflict, held, stalled, unsettled or waiting. More may be added"`
 	Severity Severity    `json:"severity" enum:"critical,warning,notice"`
 	Rank     int         `json:"rank" doc:"Sort order, where 1 is the most severe. Values may change between versions"`
 	Text     string      `json:"text"`
@@ -39,7 +39,7 @@ type MachineProblem struct {
 
 // ProblemGroup is all problems of one kind. A machine with several problems is in several groups.
 type ProblemGroup struct {
-	Kind     ProblemKind      `json:"kind" doc:"A machine problem kind, stopped (for a rollout) or webhook"`
+	Kind     ProblemKind      `json:"kind" doc:"Problem type shared by the group: a machine problem type such as failed, or stopped for a stopped rollout, or webhook for a failing webhook"`
 	Severity Severity         `json:"severity" enum:"critical,warning,notice"`
 	Title    string           `json:"title"`
 	Count    int              `json:"count"`

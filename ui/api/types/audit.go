@@ -8,7 +8,7 @@ import (
 // AuditList is what people and nodes have done, the newest first.
 type AuditList struct {
 	Audit      []audit.Record `json:"audit"`
-	NextBefore uint64         `json:"next_before,omitempty" doc:"Pass as before to get older records; absent on the last page"`
+	NextBefore uint64         `json:"next_before,omitempty" doc:"To get older records, send this value in the before parameter. Omitted on the last page"`
 }
 
 // AuditSummary says how much of the audit is kept, and which kinds of records there are.

@@ -4,13 +4,13 @@ import "time"
 
 // BackupRequest asks for an encrypted backup.
 type BackupRequest struct {
-	Passphrase string `json:"passphrase" maxLength:"1000" doc:"One line of at least 12 characters. Leading and trailing spaces are ignored. It is not stored"`
+	Passphrase string `json:"passphrase" maxLength:"1000" doc:"Passphrase to encrypt the backup with: one line of at least 12 characters. Leading and trailing spaces are ignored. The passphrase is not stored"`
 }
 
 // BackupStatus says when the cluster was last backed up.
 type BackupStatus struct {
 	Last     *Backup `json:"last,omitempty" doc:"Most recent backup. Omitted if the audit log contains no backups"`
-	Recorded bool    `json:"recorded" doc:"False until every node runs a version that records backups"`
+	Recorded bool    `json:"recorded" doc:"Whether backups are recorded in the audit log. False until every node runs a version that supports this"`
 }
 
 // Backup describes a backup that was downloaded from any node.
@@ -18,5 +18,5 @@ type Backup struct {
 	At          time.Time `json:"at"`
 	By          string    `json:"by"`
 	Node        string    `json:"node" doc:"Name of the node that created the backup"`
-	Unconfirmed bool      `json:"unconfirmed,omitempty" doc:"The node had no quorum, so recent changes may be missing"`
+	Unconfirmed bool      `json:"unconfirmed,omitempty" doc:"Whether the backup was created without quorum, in which case it may lack recent changes"`
 }

@@ -10,18 +10,18 @@ import (
 // BatchRequest is the body of POST /batches/plan.
 type BatchRequest struct {
 	Selection
-	Reinstall   bool           `json:"reinstall,omitempty" doc:"Erase only the old OS. Without a preset, each machine uses the preset in its record, or else its previous install settings"`
-	OwnSettings bool           `json:"own_settings,omitempty" doc:"Same as reinstall for machines installed by LPMOS. Other machines get a normal install with the preset in their record, or else the default preset"`
+	Reinstall   bool           `json:"reinstall,omitempty" doc:"Reinstall the machines, erasing only the old OS. If the request specifies no preset, each machine uses the preset in its record, or else its previous install settings"`
+	OwnSettings bool           `json:"own_settings,omitempty" doc:"Choose settings per machine. Machines installed by LPMOS are reinstalled as if the reinstall field were set. Other machines get a normal install with the preset in their record, or else the default preset"`
 	Preset      string         `json:"preset,omitempty" doc:"Preset name. If omitted, the default preset is used"`
 	Settings    fleet.Settings `json:"settings,omitzero" required:"false" doc:"Settings that override the preset"`
 	Without     []string       `json:"without,omitempty" maxItems:"32" doc:"Settings not to inherit from the preset or previous install, such as mirror or fast_boot"`
-	Restart     bool           `json:"restart,omitempty" doc:"See restart in POST /tasks"`
+	Restart     bool           `json:"restart,omitempty" doc:"If a machine is not running the agent, use its last inventory for the plan and reboot it after approval"`
 	Roll        *Roll          `json:"roll,omitempty"`
 }
 
 // OwnSettings is the response to POST /batches/settings.
 type OwnSettings struct {
-	Settings  fleet.Settings `json:"settings" doc:"Settings that all selected machines would share with own_settings"`
+	Settings  fleet.Settings `json:"settings" doc:"Install settings that are identical for all selected machines when each uses its own preset or previous settings"`
 	Differing []string       `json:"differing,omitempty" doc:"Names of the settings that differ between the machines"`
 }
 
@@ -31,7 +31,7 @@ type Review struct {
 	Image    string           `json:"image"`
 	Erase    wire.EraseMethod `json:"erase,omitempty" doc:"Erase method, for an erase-only batch"`
 	Machines []ReviewRow      `json:"machines"`
-	Settings []SettingsView   `json:"settings,omitempty" doc:"Distinct settings used by the machines"`
+	Settings []SettingsView   `json:"settings,omitempty" doc:"Each distinct set of install settings in the batch. Machines refer to an entry by their settings_hash field"`
 	Layouts  []SharedLayout   `json:"storage_layouts,omitempty" doc:"Distinct storage layouts of the machines with a mirror or data disks"`
 	Warnings []string         `json:"warnings,omitempty" doc:"Warnings that apply to every machine"`
 	Second   Second           `json:"second"`
@@ -44,26 +44,26 @@ type Review struct {
 
 // Second tells in advance whether a second person has to approve.
 type Second struct {
-	After   int    `json:"after" doc:"Number of plans that a single user can currently approve, or -1 if unlimited"`
-	Recent  int    `json:"recent" doc:"Number of recent approvals that count toward the cap"`
-	Text    string `json:"text,omitempty" doc:"Explanation of the policy and the command to change it. Omitted if one approver is enough"`
-	Reason  string `json:"reason,omitempty" doc:"Same as text, without the command"`
+	After   int    `json:"after" doc:"Number of plans that can still be approved before a second approver is required, or -1 if unlimited"`
+	Recent  int    `json:"recent" doc:"Number of recent approvals that count toward the policy's limit on approvals without a second approver"`
+	Text    string `json:"text,omitempty" doc:"Why a second approver is required, with the command that changes the policy. Omitted if one approver is enough"`
+	Reason  string `json:"reason,omitempty" doc:"Why a second approver is required, without the CLI command that the text field includes"`
 	First   string `json:"first,omitempty" doc:"User who gave the first approval"`
 	Refusal string `json:"refusal,omitempty" doc:"Why the caller cannot give the second approval"`
 
 	Until   time.Time `json:"until,omitzero" doc:"Time after which one approver is enough, assuming no further approvals. Omitted if waiting would not help"`
-	MayLift bool      `json:"may_lift,omitempty" doc:"Whether the caller can use over_cap to skip the second approval"`
+	MayLift bool      `json:"may_lift,omitempty" doc:"Whether the caller is allowed to skip the second approval by setting the over_cap field when approving"`
 }
 
 // ReviewRow is one machine of a review.
 type ReviewRow struct {
-	SettingsHash string         `json:"settings_hash,omitempty" doc:"Hash of the entry in the review's settings that applies to this machine"`
+	SettingsHash string         `json:"settings_hash,omitempty" doc:"Identifies this machine's install settings. Matches the hash field of an entry in the review's settings list"`
 	MachineID    string         `json:"machine_id"`
 	Name         string         `json:"name"`
 	Hostname     string         `json:"hostname"`
 	Image        string         `json:"image,omitempty"`
 	TaskID       string         `json:"task_id,omitempty" doc:"ID of the machine's existing task, whose settings are used"`
-	PlanHash     string         `json:"plan_hash,omitempty" doc:"Hash of the plan. Omitted if there is a problem or the machine must netboot first"`
+	PlanHash     string         `json:"plan_hash,omitempty" doc:"Hash that identifies the plan. Send it back to approve the plan. Omitted if the machine has a problem or must netboot first"`
 	Problem      string         `json:"problem,omitempty"`
 	Allocation   *Allocation    `json:"allocation,omitempty" doc:"Current allocation, if the machine is allocated"`
 	Erase        *wire.PlanDisk `json:"erase,omitempty"`
@@ -72,26 +72,26 @@ type ReviewRow struct {
 	OldSystem    []wire.DiskID  `json:"old_system,omitempty" doc:"For a reinstall, the disks to be erased that contain the old OS"`
 	OtherData    []wire.DiskID  `json:"other_data,omitempty" doc:"For a reinstall, the disks to be erased that contain other data"`
 	Disks        int            `json:"disks,omitempty" doc:"Number of disks the plan erases"`
-	Used         []UsedDisk     `json:"used,omitempty" doc:"Erased disks that the install uses for a mirror or data disks, starting with the disk in erase"`
+	Used         []UsedDisk     `json:"used,omitempty" doc:"Disks that the install erases and then uses for the OS mirror or as data disks, starting with the disk in the erase field"`
 	Emptied      []EmptiedDisk  `json:"emptied,omitempty" doc:"Disks that are erased and left empty"`
-	Erasure      *wire.Erasure  `json:"erasure,omitempty" doc:"Erase details. Present if any disks are left empty"`
+	Erasure      *wire.Erasure  `json:"erasure,omitempty" doc:"How the disks that are left empty will be erased. Omitted if there are no such disks"`
 	Notes        []string       `json:"notes,omitempty" doc:"For an erase, notes on the method, its duration and what happens to the machine afterward"`
-	Relabel      []DiskSummary  `json:"relabel,omitempty" doc:"Disks whose old first-boot data is relabeled. Other data on these disks is kept"`
+	Relabel      []DiskSummary  `json:"relabel,omitempty" doc:"Disks that contain first-boot configuration from an earlier install, which is relabeled so that the new OS ignores it. Other data on these disks is kept"`
 	Untouched    []DiskSummary  `json:"untouched,omitempty"`
-	AtRisk       []DiskSummary  `json:"at_risk,omitempty" doc:"Disks that the user data may erase. Returned instead of untouched"`
+	AtRisk       []DiskSummary  `json:"at_risk,omitempty" doc:"Disks that LPMOS does not write to, but that the user data may erase at first boot. Returned instead of the untouched field"`
 	Network      string         `json:"network_config,omitempty" doc:"Network configuration for the machine, as YAML"`
 	Warnings     []string       `json:"warnings,omitempty"`
-	Notices      []Notice       `json:"notices,omitempty" doc:"The machine's problem, warnings and boot action, with levels and titles. Omitted in pool reviews"`
+	Notices      []Notice       `json:"notices,omitempty" doc:"Messages to display for the machine, each with a severity level and title: its problem, its warnings and how it will be booted. Omitted in pool reviews"`
 	Concerns     []string       `json:"concerns,omitempty" doc:"Reasons this install is likely to fail, also listed in warnings. The dashboard leaves these machines unselected"`
-	PrepareFlags []string       `json:"prepare_flags,omitempty" doc:"Flags for lpmos image prepare that the problem or warnings recommend"`
+	PrepareFlags []string       `json:"prepare_flags,omitempty" doc:"Suggested flags for lpmos image prepare, to fix the image problems reported for this machine"`
 	FastBoot     bool           `json:"fast_boot,omitempty" doc:"Whether the machine will use fast boot (kexec)"`
 	FastBootText string         `json:"fast_boot_text,omitempty" doc:"Description of the requested fast boot, or why it is unavailable"`
 	UplinkText   string         `json:"uplink_text,omitempty" doc:"For a machine that was not PXE booted, the boot method and network settings of the new OS"`
 	NetworkLines []string       `json:"network_lines,omitempty" doc:"For a machine that was not PXE booted, the interfaces, DNS servers and SSH ports of the new OS"`
-	Lockout      []string       `json:"lockout,omitempty" doc:"Reasons you could be locked out of the new OS, also listed in warnings. With over_ssh, the machine is skipped unless allow_lockout is set"`
+	Lockout      []string       `json:"lockout,omitempty" doc:"Reasons you could be locked out of the new OS, also listed in the warnings field. An install over SSH skips the machine unless the request sets allow_lockout"`
 	Start        *Start         `json:"start,omitempty" doc:"How the machine will be booted. Omitted if the agent is already running"`
 	Restart      bool           `json:"restart,omitempty" doc:"Whether the machine must netboot before its plan can be approved"`
-	ReadingsDue  bool           `json:"readings_due,omitempty" doc:"Whether health readings are still pending because the agent just started. Review again to see them"`
+	ReadingsDue  bool           `json:"readings_due,omitempty" doc:"Whether hardware health readings are still pending because the agent just started. Request the review again to get them"`
 	PlanDisks
 
 	// Of its plan:
@@ -115,34 +115,34 @@ type EmptiedDisk struct {
 // BatchApproval is the body of POST /batches/{id}/approve.
 type BatchApproval struct {
 	Plans     []ApprovedPlan `json:"plans" maxItems:"1000"`
-	Confirm   int            `json:"confirm" doc:"Total number of disks to be erased. Each plan with a plan_hash counts as its disks value, or 1 if that is omitted"`
-	Restart   bool           `json:"restart,omitempty" doc:"Same value as in the review request"`
-	Shutdowns *int           `json:"shutdowns,omitempty" minimum:"0" doc:"Number of plans with power set to restart. Validated if present, and may be required by the policy"`
-	OverCap   bool           `json:"over_cap,omitempty" doc:"Override the approval cap for this approval only (admins only)"`
+	Confirm   int            `json:"confirm" doc:"Total number of disks to erase, sent as confirmation. Add up the disks field (1 if omitted) of every plan that has a plan_hash"`
+	Restart   bool           `json:"restart,omitempty" doc:"Reboot machines that are not running the agent. Send the same value as in the review request"`
+	Shutdowns *int           `json:"shutdowns,omitempty" minimum:"0" doc:"Number of running machines to reboot, sent as confirmation: count the plans whose power field is restart. Optional unless the policy requires it"`
+	OverCap   bool           `json:"over_cap,omitempty" doc:"Approve without a second approver even if the policy's approval cap is exceeded. Applies to this request only (admins only)"`
 }
 
 // ApprovedPlan is a ticked row of a review.
 type ApprovedPlan struct {
 	SettingsHash string            `json:"settings_hash,omitempty" maxLength:"64" doc:"Settings hash from the review. The machine is skipped if its settings changed"`
 	MachineID    string            `json:"machine_id" maxLength:"253"`
-	Hostname     string            `json:"hostname,omitempty" maxLength:"253" doc:"Hostname from the review"`
+	Hostname     string            `json:"hostname,omitempty" maxLength:"253" doc:"Hostname that the review returned for this machine"`
 	PlanHash     string            `json:"plan_hash,omitempty" maxLength:"64" doc:"Plan hash from the review. If omitted, the task is created and must be approved later"`
 	HasData      bool              `json:"has_data,omitempty" doc:"Must be true to erase a disk that holds data"`
-	Disks        int               `json:"disks,omitempty" minimum:"0" doc:"Number of disks the plan erases. Required to approve a plan that includes erasure or storage"`
-	Power        fleet.PowerChange `json:"power,omitempty" enum:"none,power_on,restart" doc:"See power in POST /tasks"`
+	Disks        int               `json:"disks,omitempty" minimum:"0" doc:"Number of disks that the plan erases, sent as confirmation. Required if the plan has an erasure or storage field"`
+	Power        fleet.PowerChange `json:"power,omitempty" enum:"none,power_on,restart" doc:"Most disruptive power action to allow: none, power_on or restart. Defaults to the action that a review would currently show"`
 }
 
 // NewBatch is the body of POST /batches.
 type NewBatch struct {
 	Preset    string         `json:"preset,omitempty"`
 	Settings  fleet.Settings `json:"settings,omitzero" required:"false"`
-	Reinstall bool           `json:"reinstall,omitempty" doc:"Erase only the old OS. Without a preset, each machine uses the preset in its record, or else its previous install settings"`
+	Reinstall bool           `json:"reinstall,omitempty" doc:"Reinstall the machines, erasing only the old OS. If the request specifies no preset, each machine uses the preset in its record, or else its previous install settings"`
 	Without   []string       `json:"without,omitempty" maxItems:"32" doc:"Settings not to inherit from the preset or previous install, such as mirror or fast_boot"`
-	OverSSH   bool           `json:"over_ssh,omitempty" doc:"The caller starts the agents with POST /tasks/{id}/takeover, so BMCs are not used"`
+	OverSSH   bool           `json:"over_ssh,omitempty" doc:"Set to true if your client starts the agents over SSH, using POST /tasks/{id}/takeover. BMCs are then not used to boot the machines"`
 	Roll      *Roll          `json:"roll,omitempty"`
 
-	OwnSettings  bool `json:"own_settings,omitempty" doc:"Same value as in the review request"`
-	AllowLockout bool `json:"allow_lockout,omitempty" doc:"With over_ssh, also install machines that have a lockout warning"`
+	OwnSettings  bool `json:"own_settings,omitempty" doc:"Use each machine's own preset or previous install settings. Send the same value as in the review request"`
+	AllowLockout bool `json:"allow_lockout,omitempty" doc:"If the over_ssh field is set, also install machines whose review warns that you could be locked out of the new OS"`
 	BatchApproval
 }
 
@@ -154,7 +154,7 @@ type Batch struct {
 	By         string           `json:"by"`
 	State      string           `json:"state" enum:"waiting,running,done" doc:"Batch state. waiting means that user action is required"`
 	Text       string           `json:"text" doc:"Summary, such as: 40 machines in 6 min 12 s, slowest web-17"`
-	Title      string           `json:"title,omitempty" doc:"Install or Erase, followed by the machine name for a single-machine batch"`
+	Title      string           `json:"title,omitempty" doc:"Display title: Install or Erase, followed by the machine name if the batch has only one machine"`
 	Total      int              `json:"total"`
 	Up         int              `json:"up"`
 	Erased     int              `json:"erased,omitempty"`
@@ -164,7 +164,7 @@ type Batch struct {
 	Actions    []string         `json:"actions" doc:"Available actions: approve, reject and cancel, plus pause, resume and skip for a rollout"`
 	Roll       *RollState       `json:"roll,omitempty"`
 	Machines   []BatchItem      `json:"machines,omitempty" doc:"Machines in the batch. Omitted in lists and the event stream"`
-	TimeSpent  []TimeSpent      `json:"time_spent,omitempty" doc:"Time spent per stage by written or erased machines, in order, with the total last. Omitted in lists and the event stream"`
+	TimeSpent  []TimeSpent      `json:"time_spent,omitempty" doc:"Time spent in each stage by the machines that finished writing or erasing, in stage order, with the total last. Omitted in lists and the event stream"`
 	CreatedAt  time.Time        `json:"created_at"`
 	FinishedAt time.Time        `json:"finished_at,omitzero"`
 }
@@ -177,15 +177,15 @@ type BatchItem struct {
 	TaskID    string `json:"task_id,omitempty"`
 	State     string `json:"state" enum:"waiting,running,written,up,erased,failed,left_out"`
 	Reason    string `json:"reason,omitempty"`
-	ShutDown  bool   `json:"shut_down,omitempty" doc:"Whether the machine was shut down before its task was cancelled and is not running again yet"`
+	ShutDown  bool   `json:"shut_down,omitempty" doc:"Whether the machine is still down after being shut down for a task that was then cancelled"`
 
 	DisplayState string `json:"display_state,omitempty" doc:"State for display. While the task is open, this is the machine's phase"`
 
-	FastBootText string `json:"fast_boot_text,omitempty" doc:"Same as the machine's fast_boot_text"`
+	FastBootText string `json:"fast_boot_text,omitempty" doc:"Description of the machine's fast boot (kexec) result"`
 
-	Phase string `json:"phase,omitempty" enum:"boot,write,first_boot,done" doc:"Current phase, or the phase that failed. write includes erasing. Omitted while waiting for approval"`
+	Phase string `json:"phase,omitempty" enum:"boot,write,first_boot,done" doc:"Current phase, or the phase that failed. The write phase includes erasing. Omitted while waiting for approval"`
 
-	TookMS map[fleet.TimePart]int64 `json:"took_ms,omitempty" doc:"Milliseconds spent in each completed stage of time_spent, adding up to total. Present once the machine is written or erased"`
+	TookMS map[fleet.TimePart]int64 `json:"took_ms,omitempty" doc:"Milliseconds that this machine spent in each completed stage, and in total. Present once writing or erasing has finished"`
 }
 
 // BatchList is the answer to GET /batches, newest first.

@@ -12,8 +12,8 @@ type BMCDiscoveryRequest struct {
 type BMCDiscovery struct {
 	ID      string `json:"id"`
 	Network string `json:"network"`
-	State   string `json:"state" enum:"scanning,scanned,reading,read,stored" doc:"Discovery state. scanned is waiting for credentials, and read is waiting for confirmation"`
-	Done    int    `json:"done" doc:"Number of completed probes (while scanning) or hosts (while reading)"`
+	State   string `json:"state" enum:"scanning,scanned,reading,read,stored" doc:"Discovery state. In the scanned state, the discovery waits for BMC credentials. In the read state, it waits for you to confirm the results"`
+	Done    int    `json:"done" doc:"Progress: the number of ports probed during the scan, or the number of hosts queried during login"`
 	Total   int    `json:"total"`
 	Rate    int    `json:"rate" doc:"Probes per second. Each probe checks one port on one address"`
 	User    string `json:"user,omitempty" doc:"Username stored for the BMC network, if a password is also stored"`
@@ -47,7 +47,7 @@ type DiscoveredBMC struct {
 	MACs    []string `json:"macs,omitempty"`
 	Power   string   `json:"power,omitempty" enum:"on,off"`
 
-	Action    string `json:"action" enum:"new,set,unchanged,left_out" doc:"Action on confirmation. new declares a machine, and set assigns the BMC to an existing machine"`
+	Action    string `json:"action" enum:"new,set,unchanged,left_out" doc:"What confirming the discovery does with this BMC. The value new adds a machine, and set assigns the BMC to an existing machine"`
 	MachineID string `json:"machine_id,omitempty"`
 	Machine   string `json:"machine,omitempty" doc:"Machine name"`
 	Note      string `json:"note,omitempty" doc:"Why the BMC is skipped, or other information"`
@@ -63,5 +63,5 @@ type BMCLogin struct {
 
 // BMCConfirmation is the body of POST /bmc-discoveries/{id}/confirm.
 type BMCConfirmation struct {
-	Changes int `json:"changes" minimum:"0" doc:"Must match the discovery's changes value, or nothing is saved"`
+	Changes int `json:"changes" minimum:"0" doc:"Number of BMCs to save, sent as confirmation. Nothing is saved unless it matches the changes field of the discovery"`
 }

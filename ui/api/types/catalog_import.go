@@ -14,5 +14,5 @@ type CatalogOrder struct {
 // CatalogImport is the outcome of an import from the catalogue.
 type CatalogImport struct {
 	Image   Image `json:"image"`
-	Fetched bool  `json:"fetched" doc:"False if the latest build was already imported"`
+	Fetched bool  `json:"fetched" doc:"Whether the image was downloaded. False if the latest build was already imported"`
 }

@@ -22,13 +22,13 @@ type CertificateSummary struct {
 	Forgotten bool                   `json:"forgotten,omitempty" doc:"The machine is no longer in the fleet"`
 	UsedSince bool                   `json:"used_since,omitempty" doc:"Whether the machine was fully or partially installed after the erase"`
 	Caveat    *fleet.Caveat          `json:"caveat,omitempty" doc:"Most serious reason why the certificate may no longer reflect the state of the disks"`
-	Warning   string                 `json:"warning,omitempty" doc:"Human-readable description of the caveat"`
+	Warning   string                 `json:"warning,omitempty" doc:"Human-readable warning that the certificate may no longer reflect the state of the disks"`
 }
 
 // CertificateList has the newest first.
 type CertificateList struct {
 	Certificates []CertificateSummary `json:"certificates"`
-	NextBefore   uint64               `json:"next_before,omitempty" doc:"Pass as before to get older certificates. Omitted on the last page"`
+	NextBefore   uint64               `json:"next_before,omitempty" doc:"To get older certificates, send this value in the before parameter. Omitted on the last page"`
 	Ambiguous    bool                 `json:"ambiguous,omitempty" doc:"Whether the search term matches more than one current or former machine"`
 	Kept         int                  `json:"kept" doc:"Total number of stored certificates, regardless of the search"`
 	Limit        int                  `json:"limit" doc:"Maximum number of stored certificates"`

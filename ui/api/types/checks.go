@@ -16,7 +16,7 @@ type CheckOrder struct {
 // CheckQuery asks for a table. It is a body, as a thousand machines do not fit into a URL.
 type CheckQuery struct {
 	Selection
-	Tests []string `json:"tests,omitempty" maxItems:"1001" doc:"Test IDs returned by POST /checks. If a machine has no result for these tests, not_tested contains the reason"`
+	Tests []string `json:"tests,omitempty" maxItems:"1001" doc:"Test IDs returned by POST /checks. If a machine has no result for these tests, its not_tested field in the response gives the reason"`
 }
 
 // CheckTable has a row for each selected machine.

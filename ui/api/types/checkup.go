@@ -13,7 +13,7 @@ type Checkup struct {
 	MachineID string    `json:"machine_id"`
 	Name      string    `json:"name"`
 	Serial    string    `json:"serial,omitempty"`
-	Result    string    `json:"result" enum:"bad,unexpected,differs,unknown,good" doc:"Overall result. If several values apply, the first listed value is used"`
+	Result    string    `json:"result" enum:"bad,unexpected,differs,unknown,good" doc:"Overall hardware check result: the first of bad, unexpected, differs, unknown and good that applies"`
 	ReadAt    time.Time `json:"read_at,omitzero" doc:"When the agent last sent health readings"`
 	TestedAt  time.Time `json:"tested_at,omitzero"`
 	Testing   string    `json:"testing,omitempty" enum:"running,after_netboot" doc:"Status of a requested test that has not finished"`
@@ -23,7 +23,7 @@ type Checkup struct {
 	Faults         []string          `json:"faults,omitempty" doc:"Descriptions of the hardware faults"`
 	FaultsAccepted bool              `json:"faults_accepted,omitempty" doc:"Whether all listed faults were accepted"`
 	Unmet          []string          `json:"unmet,omitempty" doc:"Unmet hardware expectations"`
-	Accepted       *fleet.Acceptance `json:"accepted,omitempty" doc:"Who accepted the unmet expectations"`
+	Accepted       *fleet.Acceptance `json:"accepted,omitempty" doc:"Who accepted the machine even though it does not meet its hardware expectations"`
 	Differences    []string          `json:"differences,omitempty" doc:"Differences from similar machines"`
 
 	Memory   checkup.CheckedMemory `json:"memory"`

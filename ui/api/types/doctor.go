@@ -10,7 +10,7 @@ type DoctorReport struct {
 type Check struct {
 	ID      string `json:"id"`
 	Of      string `json:"of,omitempty" doc:"What was checked, such as an interface"`
-	Depth   int    `json:"depth" doc:"Depth in the tree; checks below a failed one are skipped"`
+	Depth   int    `json:"depth" doc:"Nesting level of this check in the tree of checks. Checks nested under a failed check are skipped"`
 	Verdict string `json:"verdict" enum:"ok,warn,fail,skip"`
 	Reason  string `json:"reason"`
 	Fix     string `json:"fix,omitempty" doc:"Command or change that fixes the problem"`

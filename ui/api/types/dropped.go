@@ -5,7 +5,7 @@ import "time"
 // DroppedRequests sums up the boot requests that got no response for one reason, from one network or relay.
 type DroppedRequests struct {
 	Kind    string    `json:"kind" doc:"Reason code, such as unknown-relay. See docs/troubleshooting.md#dropped-requests for the full list"`
-	Problem bool      `json:"problem" doc:"False if this is part of normal operation"`
+	Problem bool      `json:"problem" doc:"Whether the dropped requests indicate a problem. False if dropping them is normal"`
 	Text    string    `json:"text" doc:"Why the requests got no response"`
 	Fix     string    `json:"fix,omitempty" doc:"Command or setting that fixes the problem"`
 	Count   uint64    `json:"count"`
@@ -23,5 +23,5 @@ type DroppedRequests struct {
 
 	SuggestedNetwork string   `json:"suggested_network,omitempty" doc:"Suggested subnet to add. The prefix length is an estimate"`
 	SuggestedRouter  string   `json:"suggested_router,omitempty"`
-	SuggestedRelays  []string `json:"suggested_relays,omitempty" doc:"Suggested full value for the relays setting, if required"`
+	SuggestedRelays  []string `json:"suggested_relays,omitempty" doc:"Suggested new value for the network's list of allowed DHCP relays, if the list must change"`
 }

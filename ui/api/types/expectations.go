@@ -16,6 +16,6 @@ type ExpectationList struct {
 
 // HardwareAcceptance is the body of POST /machines/{id}/accept.
 type HardwareAcceptance struct {
-	Unmet  []string `json:"unmet" doc:"Unmet expectations to accept, exactly as listed in the machine's checkup"`
-	Faults []string `json:"faults,omitempty" doc:"Faults to accept, exactly as listed in the machine's checkup. If omitted, no additional faults are accepted"`
+	Unmet  []string `json:"unmet" doc:"Unmet hardware expectations to accept. Copy them exactly from the machine's checkup.unmet field"`
+	Faults []string `json:"faults,omitempty" doc:"Hardware faults to accept. Copy them exactly from the machine's checkup.faults field. If omitted, no additional faults are accepted"`
 }

@@ -46,7 +46,7 @@ type Frame struct {
 
 	Version string          `json:"version,omitempty" doc:"LPMOS version, in a hello frame"`
 	Who     *Who            `json:"who,omitempty" doc:"Current user, in a hello frame"`
-	At      time.Time       `json:"at,omitzero" doc:"Event time in a sighting frame, which also uses mac, kind, step, stall, hint and seen"`
+	At      time.Time       `json:"at,omitzero" doc:"Time of the network boot event, in a frame of type sighting. The mac, kind, step, stall, hint and seen fields describe the event"`
 	MAC     string          `json:"mac,omitempty"`
 	Kind    string          `json:"kind,omitempty"`
 	Text    string          `json:"text,omitempty" doc:"Event or error message"`

@@ -15,7 +15,7 @@ type PartChange struct {
 
 // MissingDisks is the body of POST /machines/{id}/accept-missing-disks.
 type MissingDisks struct {
-	Disks []wire.DiskID `json:"disks" maxItems:"100" doc:"Disks to acknowledge, from the machine's missing_disks"`
+	Disks []wire.DiskID `json:"disks" maxItems:"100" doc:"Removed disks to mark as accounted for. Copy them from the machine's missing_disks field"`
 }
 
 // DiskWhereabouts is the answer to GET /disks.

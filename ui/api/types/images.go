@@ -31,8 +31,8 @@ type Image struct {
 	Facts       *wire.ImageFacts `json:"facts,omitempty" doc:"Image properties detected during import"`
 	Setup       string           `json:"configured_by,omitempty" doc:"Description of the tool that configures the OS at first boot"`
 	Login       string           `json:"login,omitempty" doc:"Description of the login user"`
-	Mirror      string           `json:"mirror,omitempty" doc:"Description of whether the image can be installed on a mirror"`
-	FastBoot    string           `json:"fast_boot,omitempty" doc:"Description of whether the image supports fast boot (kexec)"`
+	Mirror      string           `json:"mirror,omitempty" doc:"Text that explains whether the image can be installed on a two-disk mirror (RAID 1)"`
+	FastBoot    string           `json:"fast_boot,omitempty" doc:"Text that explains whether the image supports fast boot (kexec)"`
 	Copies      *Copies          `json:"copies,omitempty" doc:"Nodes that have a copy of the image. Omitted in the event stream, where cluster frames carry this information"`
 
 	LacksFirmware []string `json:"lacks_firmware,omitempty" doc:"Drivers in the image that are missing required firmware files"`
@@ -65,6 +65,6 @@ type ImageFit struct {
 	MachineID string `json:"machine_id"`
 	Name      string `json:"name"`
 	Verdict   string `json:"verdict" enum:"will_come_back,will_not_come_back,could_not_tell"`
-	Why       string `json:"why,omitempty" doc:"Explanation of the verdict"`
-	WayOn     string `json:"way_on,omitempty" doc:"Suggested fix, also included in why"`
+	Why       string `json:"why,omitempty" doc:"Why the image will or will not boot on this machine, or why this could not be verified"`
+	WayOn     string `json:"way_on,omitempty" doc:"Suggested fix to make the image boot on this machine. The why field also includes this text"`
 }

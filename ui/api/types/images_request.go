@@ -4,8 +4,8 @@ package types
 // that names a URL to fetch.
 type ImageOrder struct {
 	Name      string `json:"name" maxLength:"64" pattern:"^[a-z0-9][a-z0-9._-]*$"`
-	OSType    string `json:"os_type,omitempty" maxLength:"64" doc:"Derived from the name by default"`
-	OSVersion string `json:"os_version,omitempty" maxLength:"64" doc:"Derived from the name by default"`
+	OSType    string `json:"os_type,omitempty" maxLength:"64" doc:"OS type, such as debian. Derived from the image name by default"`
+	OSVersion string `json:"os_version,omitempty" maxLength:"64" doc:"OS version, such as 12. Derived from the image name by default"`
 	SHA256    string `json:"sha256,omitempty" maxLength:"64" doc:"Expected SHA-256 checksum of the file or the disk image inside it"`
 	SHA512    string `json:"sha512,omitempty" maxLength:"128" doc:"Expected SHA-512 checksum of the file"`
 	Digest    string `json:"digest,omitempty" maxLength:"64" doc:"Expected image digest, as returned by a previous import"`

@@ -13,7 +13,7 @@ type StorageLayout struct {
 
 // DiskGroup is disks that are used together.
 type DiskGroup struct {
-	Role       string         `json:"role" enum:"system,data,added" doc:"Role of the group. added is an array that LPMOS did not create"`
+	Role       string         `json:"role" enum:"system,data,added" doc:"Role of the disk group. The value added indicates an array that LPMOS did not create"`
 	Kept       bool           `json:"kept,omitempty" doc:"In a plan, whether the group is kept from a previous install and only mounted"`
 	Purpose    string         `json:"purpose" doc:"Role of each disk in the group, such as: part of RAID 1 for /srv"`
 	Redundancy string         `json:"redundancy" doc:"Description of how many disk failures the group tolerates when healthy"`

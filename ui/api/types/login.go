@@ -6,10 +6,10 @@ type Login struct {
 	Address string `json:"address,omitempty"`
 	Port    int    `json:"port,omitempty" doc:"SSH port, if not 22"`
 	Text    string `json:"text" doc:"SSH command, or the reason SSH is unavailable"`
-	NoSSH   bool   `json:"no_ssh,omitempty" doc:"Whether SSH is unavailable. The reason is in text"`
+	NoSSH   bool   `json:"no_ssh,omitempty" doc:"Whether SSH is unavailable. If true, the text field gives the reason"`
 
 	Fingerprints   []string `json:"fingerprints,omitempty" doc:"Type and fingerprint of each SSH host key reported at first boot"`
-	KeysUnverified bool     `json:"keys_unverified,omitempty" doc:"Whether the host keys are unverified because they were scanned from the SSH port after a relayed install"`
+	KeysUnverified bool     `json:"keys_unverified,omitempty" doc:"Whether the host keys are unverified: after an install with --relay, they were scanned from the SSH port instead of being reported by the OS"`
 }
 
 // KnownHosts are the SSH host keys of installed machines.
@@ -24,5 +24,5 @@ type KnownHost struct {
 	Hosts []string `json:"hosts" doc:"Hostnames and IP addresses of the machine"`
 	Keys  []string `json:"keys,omitempty" doc:"SSH host keys. Omitted if the machine reported none"`
 
-	KeysUnverified bool `json:"keys_unverified,omitempty" doc:"Whether the host keys are unverified because they were scanned from the SSH port after a relayed install"`
+	KeysUnverified bool `json:"keys_unverified,omitempty" doc:"Whether the host keys are unverified: after an install with --relay, they were scanned from the SSH port instead of being reported by the OS"`
 }

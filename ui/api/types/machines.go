@@ -10,13 +10,13 @@ import (
 
 // Answer resolves an ID conflict: the body of POST /machines/{id}/settle.
 type Answer struct {
-	Accept bool `json:"accept" doc:"True if this is the same machine with replaced parts, false if these are two different machines"`
+	Accept bool `json:"accept" doc:"How to resolve the ID conflict: true if this is the same machine with replaced parts, false if these are two different machines"`
 }
 
 // MachineList is a part of the list of machines, in the order they were first seen.
 type MachineList struct {
 	Machines   []Machine `json:"machines"`
-	NextCursor string    `json:"next_cursor,omitempty" doc:"Pass as cursor to get the next page; absent on the last page"`
+	NextCursor string    `json:"next_cursor,omitempty" doc:"To get the next page, send this value in the cursor parameter. Omitted on the last page"`
 	WhyNone    string    `json:"why_none,omitempty" doc:"Why the select filter matched no machines"`
 }
 
@@ -27,14 +27,14 @@ type Machine struct {
 	RegionID    string             `json:"region_id"`
 	IDs         fleet.IDs          `json:"ids"`
 	Addresses   map[string]string  `json:"addresses" doc:"IPv4 addresses by MAC"`
-	Assigned    map[string]string  `json:"assigned,omitempty" doc:"Static IP addresses from the machine record that DHCP serves, by MAC. These take precedence over addresses"`
+	Assigned    map[string]string  `json:"assigned,omitempty" doc:"Static IP addresses from the machine record that DHCP serves, by MAC. These take precedence over the addresses field"`
 	Phase       Phase              `json:"phase"`
 	PhaseText   string             `json:"phase_text"`
 	Actions     []string           `json:"actions"`
 	TaskID      string             `json:"task_id" doc:"ID of the open task, or else the most recent task"`
 	Installed   *fleet.Installed   `json:"installed"`
 	Erased      *Erased            `json:"erased,omitempty" doc:"Details of the last erase. Present while the machine is erased and has no OS"`
-	ErasedDisks []fleet.ErasedDisk `json:"erased_disks,omitempty" doc:"Erase status of each disk, combined across consecutive erases. Only present if erased is set"`
+	ErasedDisks []fleet.ErasedDisk `json:"erased_disks,omitempty" doc:"Erase status of each disk, combined across consecutive erases. Only returned together with the erased field"`
 	Protected   bool               `json:"protected" doc:"Whether the machine is protected from installs"`
 	Held        *fleet.Held        `json:"held" doc:"Why the machine is blocked from booting the agent again"`
 	Unfinished  bool               `json:"unfinished" doc:"An install started but did not finish, so the disk will not boot"`
@@ -48,12 +48,12 @@ type Machine struct {
 	PairingCode string          `json:"pairing_code,omitempty" doc:"Code that is also shown on the machine's console. Check that the codes match before you approve"`
 	Troubles    []string        `json:"troubles,omitempty" doc:"Warnings about the machine"`
 	ContactAt   time.Time       `json:"contact_at,omitzero" doc:"Time of the last contact with the agent"`
-	RunsNothing bool            `json:"runs_nothing,omitempty" doc:"Whether the machine is safe to power off because it is erased and is either off or idle in the agent"`
+	RunsNothing bool            `json:"runs_nothing,omitempty" doc:"Whether the machine is safe to power off because its disks are erased and it is either off or running only the idle agent"`
 	Lost        bool            `json:"lost" doc:"Whether the agent stopped responding"`
 	NextBoot    *NextBoot       `json:"next_boot,omitempty" doc:"The pending one-time boot"`
 	NotBooted   *fleet.Held     `json:"not_booted,omitempty" doc:"Why the requested one-time boot did not happen"`
 	LastBoot    *LastBoot       `json:"last_boot,omitempty" doc:"Most recently booted profile"`
-	EveryBoot   *EveryBoot      `json:"every_boot,omitempty" doc:"Permanent boot profile"`
+	EveryBoot   *EveryBoot      `json:"every_boot,omitempty" doc:"Boot profile that the machine uses on every network boot"`
 	Summary     Summary         `json:"summary"`
 	Inventory   *wire.Inventory `json:"inventory,omitempty" doc:"Hardware inventory. Only returned for a single machine"`
 	Modules     []wire.DIMM     `json:"memory_modules,omitempty" doc:"Memory modules in the inventory, excluding flash chips. Only returned for a single machine"`
@@ -63,10 +63,10 @@ type Machine struct {
 
 	CurrentAddress string `json:"current_address,omitempty" doc:"Current IP address, as used in the SSH command and exported inventories"`
 
-	State    string           `json:"state,omitempty" doc:"State for display: the phase, or declared, written, degraded, not seen or question. Scripts should use phase"`
-	Detail   string           `json:"detail,omitempty" doc:"phase_text combined with all problem descriptions"`
+	State    string           `json:"state,omitempty" doc:"State for display: the value of the phase field, or declared, written, degraded, not seen or question (an ID conflict). Scripts should use the phase field"`
+	Detail   string           `json:"detail,omitempty" doc:"Status text for display: the current phase and a description of each problem"`
 	Problems []MachineProblem `json:"problems,omitempty" doc:"Problems that need attention, most severe first"`
-	BootMAC  string           `json:"boot_mac,omitempty" doc:"MAC of the NIC that has current_address, or else of the boot NIC"`
+	BootMAC  string           `json:"boot_mac,omitempty" doc:"MAC address of the NIC that has the machine's current IP address, or else of the boot NIC"`
 
 	Verdict InstallVerdict `json:"verdict,omitzero" required:"false" doc:"Why the machine cannot or should not be installed. Omitted if there are no issues"`
 
@@ -80,11 +80,11 @@ type Machine struct {
 
 	FastBootText string `json:"fast_boot_text,omitempty" doc:"Description of the fast boot (kexec) result"`
 	// HungModel outlasts the install.
-	HungModel string `json:"hung_model,omitempty" doc:"Machine model, if fast boot hung on this machine. Fast boot is disabled for the model until this machine is released"`
+	HungModel string `json:"hung_model,omitempty" doc:"Hardware model, if fast boot (kexec) hung on this machine. Fast boot stays disabled for that model until you call POST /machines/{id}/release for this machine"`
 
 	Layout        *StorageLayout `json:"storage_layout,omitempty" doc:"Storage layout of an installed OS with a mirror or data disks. Only returned for a single machine"`
 	InstalledWith *InstalledWith `json:"installed_with,omitempty" doc:"Settings used for the current install. Only returned for a single machine"`
-	CardPlaces    map[string]int `json:"card_places,omitempty" doc:"NIC numbers used in network settings, by MAC. Only returned for a single machine"`
+	CardPlaces    map[string]int `json:"card_places,omitempty" doc:"Position of each NIC, starting at 1, by MAC address. Network settings can select NICs by position. Only returned for a single machine"`
 	Rescue        *Login         `json:"rescue,omitempty" doc:"Rescue system login. Only returned for a single machine whose last network boot was into the rescue system"`
 	Login         *Login         `json:"login,omitempty" doc:"Login details. Only returned for a single installed machine"`
 
@@ -103,9 +103,9 @@ type Machine struct {
 	// Deprecated: Use IDConflict. Only the Go client sets this copy.
 	Question string `json:"-"`
 
-	Unrecorded bool `json:"unrecorded,omitempty" doc:"Whether the machine booted at a disconnected site and is not registered yet. Its ID is temporary"`
+	Unrecorded bool `json:"unrecorded,omitempty" doc:"Whether the machine is not registered yet because it booted while its site was disconnected from the cluster. If true, its ID is temporary"`
 	// Emergency is only in the view of one machine.
-	Emergency map[string]string `json:"emergency,omitempty" doc:"For callers with emergency access, maps each emergency action to the reason it is unavailable, or to an empty string if it is available"`
+	Emergency map[string]string `json:"emergency,omitempty" doc:"Emergency actions for use while the site is disconnected, each mapped to the reason it is unavailable, or to an empty string if it is available. Only returned to callers with emergency access"`
 }
 
 // Summary is a machine's hardware on one line.

@@ -7,9 +7,9 @@ type Effect struct {
 	Power   string           `json:"power" enum:"none,power_on,restart,power_off"`
 	Install *ApprovedInstall `json:"install,omitempty" doc:"Approved install or erase that will run when the machine boots"`
 	// Unverified is a warning, and no part of what a request has to repeat.
-	Unverified string `json:"unverified,omitempty" doc:"Why the shutdown could affect a different machine"`
+	Unverified string `json:"unverified,omitempty" doc:"Warning that the BMC is not verified as belonging to this machine, so the shutdown could affect a different machine"`
 	// RunsNothing is no part of that either.
-	RunsNothing bool `json:"runs_nothing,omitempty" doc:"Same as the machine's runs_nothing"`
+	RunsNothing bool `json:"runs_nothing,omitempty" doc:"Whether the machine is safe to power off because its disks are erased and it is either off or running only the idle agent"`
 }
 
 const EffectPowerOff = "power_off"

@@ -5,7 +5,7 @@ import "time"
 // EveryBootRequest is the body of PUT /machines/{id}/every-boot.
 type EveryBootRequest struct {
 	Profile string `json:"profile" maxLength:"64" doc:"Boot profile name. The profile must not erase disks"`
-	Digest  string `json:"digest,omitempty" maxLength:"64" doc:"Digest of the profile as reviewed; not checked if absent"`
+	Digest  string `json:"digest,omitempty" maxLength:"64" doc:"Expected digest of the boot profile. If specified, the request fails if the profile has changed"`
 }
 
 // EveryBoot is the profile that a machine boots in place of its disk.

@@ -2,7 +2,7 @@ package types
 
 // HostImport is the answer to POST /machines/import, whose body is the file itself.
 type HostImport struct {
-	Adopts         bool         `json:"adopts,omitempty" doc:"Whether the import adopts the machines"`
+	Adopts         bool         `json:"adopts,omitempty" doc:"Whether the machines are imported as already in use, which protects them and boots them from local disk"`
 	Format         string       `json:"format"`
 	DryRun         bool         `json:"dry_run"`
 	Added          int          `json:"added"`
@@ -10,7 +10,7 @@ type HostImport struct {
 	Unchanged      int          `json:"unchanged"`
 	Refused        int          `json:"refused"`
 	Columns        []HostColumn `json:"columns,omitempty" doc:"Columns in the host list and the fields they map to"`
-	UnknownColumns []string     `json:"unknown_columns,omitempty" doc:"Unrecognized columns, which are ignored unless unknown_as_labels is set"`
+	UnknownColumns []string     `json:"unknown_columns,omitempty" doc:"Unrecognized columns, which are ignored unless the unknown_as_labels parameter is set"`
 	Warnings       []string     `json:"warnings,omitempty"`
 	Rows           []HostRow    `json:"rows"`
 
@@ -34,5 +34,5 @@ type HostRow struct {
 	Column string `json:"column,omitempty" doc:"Column that caused the error"`
 	Outcome
 	Renames string     `json:"renames,omitempty" doc:"Previous name, if the import renames a machine matched by MAC or serial"`
-	Cells   []HostCell `json:"cells,omitempty" doc:"Field values of the machine record. Only returned if cells is set and the row was accepted"`
+	Cells   []HostCell `json:"cells,omitempty" doc:"Field values of the machine record. Only returned if the request set the cells parameter and the row was accepted"`
 }

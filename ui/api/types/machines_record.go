@@ -47,7 +47,7 @@ type Outcome struct {
 	Effect  *Effect `json:"effect,omitempty" doc:"Effect on the machine, for actions that can change its power state"`
 	LeftOut string  `json:"left_out,omitempty" doc:"Why the power action or certificate update was skipped for this machine"`
 
-	Certificate *CertificateChange `json:"certificate,omitempty" doc:"BMC certificate change, for trust_certificates"`
+	Certificate *CertificateChange `json:"certificate,omitempty" doc:"Fingerprints of the BMC's previously trusted TLS certificate and its new certificate. Only returned by the trust_certificates action"`
 
 	Edit fleet.EditResult `json:"-"` // of a record
 }

@@ -14,6 +14,6 @@ const (
 // Notice is a problem, warning or routine note in a review.
 type Notice struct {
 	Level NoticeLevel `json:"level" enum:"blocker,danger,warning,routine"`
-	Title string      `json:"title,omitempty" doc:"Short generic title for grouping notices. If omitted, display text instead"`
+	Title string      `json:"title,omitempty" doc:"Short generic title for grouping similar notices. If omitted, display the text field instead"`
 	Text  string      `json:"text"`
 }

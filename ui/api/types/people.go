@@ -69,7 +69,7 @@ type APITokenList struct {
 // Session is one browser or command line that somebody has signed in at.
 type Session struct {
 	ID        string      `json:"id"`
-	User      string      `json:"user" doc:"The user's name; local for a login link without an account"`
+	User      string      `json:"user" doc:"Name of the signed-in user, or the word local if the session came from a login link without an account"`
 	Role      people.Role `json:"role" enum:"viewer,holder,operator,admin"`
 	From      string      `json:"from" doc:"IP address that the user signed in from"`
 	Own       bool        `json:"own" doc:"Whether this is the caller's current session"`
@@ -93,5 +93,5 @@ type NewAPIToken struct {
 // CreatedAPIToken is a token with its key, which is shown this once.
 type CreatedAPIToken struct {
 	APIToken
-	Key string `json:"key" doc:"Shown only once. Send it as Authorization: Bearer KEY"`
+	Key string `json:"key" doc:"The API token's secret, returned only once. Send it in the header Authorization: Bearer KEY"`
 }

@@ -4,9 +4,9 @@ import "time"
 
 // PolicyRequest is the body of PUT /policy.
 type PolicyRequest struct {
-	ApprovalCap           int    `json:"approval_cap" minimum:"1" maximum:"1000" doc:"How many plans may be approved in the window before a second approver is required"`
+	ApprovalCap           int    `json:"approval_cap" minimum:"1" maximum:"1000" doc:"Number of plans that can be approved within the approval time window before a second approver is required"`
 	ApprovalWindowMinutes int    `json:"approval_window_minutes" minimum:"1" maximum:"1440"`
-	SecondApprover        string `json:"second_approver" enum:"cap,always,never" doc:"When a second approver is required: above the cap, always, or never"`
+	SecondApprover        string `json:"second_approver" enum:"cap,always,never" doc:"When a second approver is required: only when the approval cap is exceeded, always, or never"`
 	ApprovalLifeMinutes   int    `json:"approval_life_minutes,omitempty" minimum:"5" maximum:"1440" doc:"How long a new approval stays valid; omit it to keep the current value"`
 	PowerGapSeconds       *int   `json:"power_gap_seconds,omitempty" minimum:"0" maximum:"60" doc:"Delay between powering on machines. Omit to keep the current value"`
 	SoftOffSeconds        *int   `json:"soft_off_seconds,omitempty" minimum:"0" maximum:"1800" doc:"Time allowed for a graceful shutdown before power is cut. Omit to keep the current value"`

@@ -48,10 +48,10 @@ type PoolMachine struct {
 type PoolMember struct {
 	Pool       string      `json:"pool"`
 	State      MemberState `json:"state" enum:"free,held,returning,unavailable"`
-	Problem    string      `json:"problem,omitempty" doc:"Why the machine is unavailable, or why its return is blocked"`
-	Unapproved bool        `json:"unapproved,omitempty" doc:"Whether the machine's disks still need admin approval"`
-	Listed     bool        `json:"only_listed,omitempty" doc:"Whether the machine was never approved for the pool and is treated as a non-pool machine"`
-	Allocation *Allocation `json:"allocation,omitempty" doc:"Present while the machine is allocated or being returned"`
+	Problem    string      `json:"problem,omitempty" doc:"Why the machine cannot be allocated, or why it cannot be returned to the pool"`
+	Unapproved bool        `json:"unapproved,omitempty" doc:"Whether an admin still has to allow the pool to erase this machine's disks"`
+	Listed     bool        `json:"only_listed,omitempty" doc:"Whether the machine is listed in the pool but was never approved for it. Until approved, it behaves like a machine outside the pool"`
+	Allocation *Allocation `json:"allocation,omitempty" doc:"Who the machine is allocated to, and until when. Present while the machine is allocated or being returned to the pool"`
 
 	PendingErase string `json:"pending_erase,omitempty" doc:"Description of the erase that will run once the machine is unprotected, in service and approved"`
 }
@@ -82,52 +82,52 @@ type Allocation struct {
 	Purpose string       `json:"purpose"`
 	Since   time.Time    `json:"since"`
 	Until   time.Time    `json:"until,omitzero" doc:"When the allocation expires. The machine is then erased unless it is protected"`
-	Ending  bool         `json:"ending,omitempty" doc:"Whether the expiry warning was sent to the holder"`
+	Ending  bool         `json:"ending,omitempty" doc:"Whether a warning was sent that the allocation expires soon"`
 
-	SuspendedUntil time.Time      `json:"suspended_until,omitzero" doc:"Original expiry, suspended by a cluster restore and no longer enforced. Use extend to set a new expiry"`
-	Creation       fleet.Creation `json:"creation,omitempty" enum:"provisional,complete" doc:"Whether the client finished setting up the allocation, if the client reports this"`
+	SuspendedUntil time.Time      `json:"suspended_until,omitzero" doc:"Expiry that the allocation had before the cluster was restored from a backup. It is no longer enforced. Set a new expiry with POST /machines/{id}/extend"`
+	Creation       fleet.Creation `json:"creation,omitempty" enum:"provisional,complete" doc:"Setup status of the allocation: provisional until the client that requested it calls POST /machines/{id}/complete-allocation, then complete. Omitted if the client does not report this"`
 }
 
 // AllocationEnd is the body of POST /machines/{id}/extend. Without either field, the end is as late as the pool allows.
 type AllocationEnd struct {
 	Until   time.Time `json:"until,omitzero" required:"false"`
-	Seconds int       `json:"seconds,omitempty" minimum:"0" maximum:"315360000" doc:"Seconds from now until expiry. Alternative to until"`
+	Seconds int       `json:"seconds,omitempty" minimum:"0" maximum:"315360000" doc:"Number of seconds from now until the allocation expires. Alternative to the until field"`
 }
 
 // AllocationRequest is the body of POST /pools/{name}/allocate.
 type AllocationRequest struct {
-	Count   int    `json:"count" minimum:"1" maximum:"1000" doc:"Total number of machines to allocate to the holder under this key"`
+	Count   int    `json:"count" minimum:"1" maximum:"1000" doc:"Number of machines to allocate. Machines that you already received from a request with the same key field count toward this number"`
 	Select  string `json:"select,omitempty" maxLength:"2000" doc:"Machine filter, such as memory>=256G"`
 	Purpose string `json:"purpose" maxLength:"256"`
 	Group   string `json:"group,omitempty" maxLength:"256" doc:"Group to allocate the machines to. Defaults to the caller or, for an API token, the group with the token's name"`
 	AllocationEnd
-	Key      string             `json:"key,omitempty" maxLength:"512" doc:"Idempotency key. Requests with the same holder and key return the same machines. Defaults to purpose and select combined"`
-	TakeOver bool               `json:"take_over,omitempty" doc:"Take over existing allocations and assign them a new ID. Returns 412 if a client already marked one as complete"`
-	Install  *AllocationInstall `json:"install,omitempty" doc:"Install settings. Only compatible machines are allocated, and they are installed unless this holder already created a task for them"`
+	Key      string             `json:"key,omitempty" maxLength:"512" doc:"Idempotency key. Repeating a request with the same key, for the same user or group, returns the same machines. Defaults to a combination of the purpose and select fields"`
+	TakeOver bool               `json:"take_over,omitempty" doc:"Resume an interrupted request: take over the allocations created with the same key field, and give them a new ID. Returns 412 if one is already marked as complete"`
+	Install  *AllocationInstall `json:"install,omitempty" doc:"Install an OS on the allocated machines with these settings. Only machines compatible with the settings are allocated. Repeating the request does not reinstall them"`
 
-	Provisional bool `json:"provisional,omitempty" doc:"Allow the allocation to be taken over until POST /machines/{id}/complete-allocation is called"`
+	Provisional bool `json:"provisional,omitempty" doc:"Mark the allocation as unfinished, so that a retry can claim it with the take_over field. Call POST /machines/{id}/complete-allocation to finish it"`
 }
 
 // AllocationInstall is what allocated machines get.
 type AllocationInstall struct {
 	Preset   string         `json:"preset,omitempty"`
 	Settings fleet.Settings `json:"settings,omitzero" required:"false"`
-	Without  []string       `json:"without,omitempty" maxItems:"32" doc:"See without in POST /batches"`
+	Without  []string       `json:"without,omitempty" maxItems:"32" doc:"Install settings not to inherit from the preset, such as mirror or fast_boot"`
 }
 
 // Allocated is the answer to an AllocationRequest.
 type Allocated struct {
 	Machines []Machine `json:"machines"`
-	Earlier  int       `json:"earlier,omitempty" doc:"Number of these machines that were already allocated to the holder"`
+	Earlier  int       `json:"earlier,omitempty" doc:"Number of machines in this response that were already allocated by an earlier request with the same idempotency key"`
 	Batches  []string  `json:"batches,omitempty" doc:"IDs of unfinished install batches for these machines"`
-	Warnings []string  `json:"warnings,omitempty" doc:"Warnings about disconnected sites and from the install review"`
+	Warnings []string  `json:"warnings,omitempty" doc:"Warnings about the install, and about allocated machines whose site is disconnected from the cluster"`
 	Problem  string    `json:"problem,omitempty" doc:"Why some allocated machines are not being installed"`
 }
 
 // Reassignment is the body of POST /machines/{id}/reassign.
 type Reassignment struct {
 	User    string `json:"user,omitempty" maxLength:"256" doc:"User to assign the machine to"`
-	Group   string `json:"group,omitempty" maxLength:"256" doc:"Group or API token name to assign the machine to. Alternative to user"`
+	Group   string `json:"group,omitempty" maxLength:"256" doc:"Group or API token name to assign the machine to. Alternative to the user field"`
 	Purpose string `json:"purpose" maxLength:"256"`
 	AllocationEnd
 }

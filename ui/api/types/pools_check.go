@@ -3,7 +3,7 @@ package types
 // AllocationCheck is the body of POST /pools/{name}/check.
 type AllocationCheck struct {
 	AllocationRequest
-	Partial bool `json:"partial,omitempty" doc:"Validate each install setting individually, because some settings are not known yet"`
+	Partial bool `json:"partial,omitempty" doc:"Set to true if the install settings are still incomplete. Each setting is then validated on its own"`
 }
 
 // AllocationChecked is the response to an AllocationCheck that has passed.
@@ -14,5 +14,5 @@ type AllocationChecked struct {
 
 // AllocationCompletion is the body of POST /machines/{id}/complete-allocation.
 type AllocationCompletion struct {
-	AllocationID string `json:"allocation_id" maxLength:"64" doc:"Allocation ID. Returns 412 if the allocation ended or was taken over"`
+	AllocationID string `json:"allocation_id" maxLength:"64" doc:"ID of the allocation to mark as complete. Returns 412 if the allocation ended or another request took it over"`
 }

@@ -8,18 +8,18 @@ import (
 
 // Power says how a machine is switched, and what is known about its power.
 type Power struct {
-	Driver    string    `json:"driver" enum:"redfish,ipmi,bmc,wol,button,webhook" doc:"Power driver. bmc means that the BMC has not responded yet, and button means manual power control"`
+	Driver    string    `json:"driver" enum:"redfish,ipmi,bmc,wol,button,webhook" doc:"Power control method. The value bmc means that the BMC has not responded yet, and button means that power must be controlled manually"`
 	State     string    `json:"state" enum:"on,off,unknown"`
 	CheckedAt time.Time `json:"checked_at,omitzero" doc:"When the power state was last recorded. Polls that find no change do not update this time"`
 	Doing     string    `json:"doing,omitempty" doc:"Current step of the power request in progress"`
-	Switching bool      `json:"switching,omitempty" doc:"Whether the request in progress changes the power state. If so, state is kept up to date"`
+	Switching bool      `json:"switching,omitempty" doc:"Whether a request to power the machine on or off, or to reboot it, is in progress"`
 	Problem   string    `json:"problem,omitempty" doc:"Why the last request or poll failed"`
 	Hint      string    `json:"hint,omitempty" doc:"Suggested fix for the problem"`
 	Kind      string    `json:"kind,omitempty" doc:"Problem type: password, unreachable, disconnected, certificate, override, busy, refused, setup, identity, timeout or netboot"`
 	Light     bool      `json:"light,omitempty" doc:"Whether the identify LED was turned on"`
 
 	Identity   string `json:"identity,omitempty" doc:"Model and serial number reported by the BMC"`
-	Unverified bool   `json:"unverified,omitempty" doc:"Whether the BMC could not be verified as belonging to this machine. If so, requests must confirm the number of shutdowns"`
+	Unverified bool   `json:"unverified,omitempty" doc:"Whether the BMC could not be verified as belonging to this machine. If true, requests that shut down the machine must include the shutdowns field as confirmation"`
 	Critical   bool   `json:"critical,omitempty" doc:"Whether the BMC reports the machine's health as Critical"`
 
 	Account *BMCAccount `json:"account,omitempty"`
@@ -28,12 +28,12 @@ type Power struct {
 // PowerRequest is the body of POST /machines/{id}/power.
 type PowerRequest struct {
 	Action  string `json:"action" enum:"status,on,off,cycle,identify,identify_off"`
-	Hard    bool   `json:"hard,omitempty" doc:"For off and cycle: skip the graceful shutdown"`
-	Netboot bool   `json:"netboot,omitempty" doc:"For on and cycle: boot from the network once"`
+	Hard    bool   `json:"hard,omitempty" doc:"For the off and cycle actions: skip the graceful shutdown"`
+	Netboot bool   `json:"netboot,omitempty" doc:"For the on and cycle actions: boot from the network once"`
 
-	Shutdowns     *int    `json:"shutdowns,omitempty" minimum:"0" doc:"Set to 1 for off and cycle. Validated if present, and may be required by the policy"`
-	Erases        *string `json:"erases,omitempty" maxLength:"64" doc:"For on and cycle: the plan_hash of the approved_install you reviewed, or empty if there was none. No other install is started"`
-	CancelInstall bool    `json:"cancel_install,omitempty" doc:"For on and cycle: cancel the approved install instead of starting it"`
+	Shutdowns     *int    `json:"shutdowns,omitempty" minimum:"0" doc:"For the off and cycle actions: send 1 to confirm shutting down the machine. Optional unless the policy requires it or the BMC is unverified"`
+	Erases        *string `json:"erases,omitempty" maxLength:"64" doc:"For the on and cycle actions: the approved install that may start when the machine boots. Send the machine's approved_install.plan_hash value, or an empty string to allow none"`
+	CancelInstall bool    `json:"cancel_install,omitempty" doc:"For the on and cycle actions: cancel the machine's approved install instead of starting it"`
 }
 
 // OneMachineAtATime refuses emergency access to a selection of machines.
@@ -41,10 +41,10 @@ const OneMachineAtATime = "this site is disconnected, and emergency access works
 
 // BMCChange is the body of PUT /machines/{id}/bmc. Fields that are absent stay as they are.
 type BMCChange struct {
-	Address  *string `json:"address,omitempty" maxLength:"256" doc:"IP address, hostname, ipmi://HOST, redfish://HOST, webhook+https://HOST/PATH, or wol for Wake-on-LAN. Changing the address clears the pin and password"`
+	Address  *string `json:"address,omitempty" maxLength:"256" doc:"BMC address: an IP address, hostname, ipmi://HOST, redfish://HOST, webhook+https://HOST/PATH, or wol for Wake-on-LAN. Changing it clears the pinned certificate and the password"`
 	User     *string `json:"user,omitempty" maxLength:"256" doc:"BMC username. Leave empty to use the BMC network's username"`
 	Password *string `json:"password,omitempty" maxLength:"256" doc:"BMC password (write-only). Leave empty to use the BMC network's password"`
-	Pin      *string `json:"pin,omitempty" maxLength:"256" doc:"Fingerprint of the certificate to trust, such as the seen_pin value. If empty, the next certificate presented is trusted"`
+	Pin      *string `json:"pin,omitempty" maxLength:"256" doc:"Fingerprint of the BMC certificate to trust, such as the seen_pin value from GET /machines/{id}/bmc. If empty, the next certificate that the BMC presents is trusted"`
 }
 
 // MachineBMC is the answer to GET and PUT /machines/{id}/bmc.
@@ -52,12 +52,12 @@ type MachineBMC struct {
 	Address     string `json:"address"`
 	User        string `json:"user"`
 	HasPassword bool   `json:"has_password" doc:"Whether the BMC has its own password instead of using the BMC network's password"`
-	Pin         string `json:"pin,omitempty" doc:"The fingerprint of the trusted certificate"`
-	SeenPin     string `json:"seen_pin,omitempty" doc:"Fingerprint of an untrusted certificate that the BMC now presents, or a BMC identity that does not match the machine"`
-	Claimed     string `json:"claimed,omitempty" doc:"BMC address reported by the machine. To confirm it, set address to this value"`
+	Pin         string `json:"pin,omitempty" doc:"Fingerprint of the BMC's trusted TLS certificate"`
+	SeenPin     string `json:"seen_pin,omitempty" doc:"Fingerprint of an untrusted certificate that the BMC now presents, or the BMC's identity if it does not match the machine. To accept it, send this value in the pin field"`
+	Claimed     string `json:"claimed,omitempty" doc:"BMC address reported by the machine. To use it, send this value in the address field of PUT /machines/{id}/bmc"`
 
 	Says  *fleet.BMCIdentity `json:"says,omitempty" doc:"Machine identity reported by the BMC"`
-	Vouch string             `json:"vouch,omitempty" doc:"Set pin to this value to confirm that an unverified BMC belongs to this machine"`
+	Vouch string             `json:"vouch,omitempty" doc:"Returned if the BMC is not verified as belonging to this machine. To confirm that it does, send this value in the pin field of PUT /machines/{id}/bmc"`
 }
 
 // BMCNetworkChange is the body of PUT /bmc-networks. Fields that are absent stay as they are.

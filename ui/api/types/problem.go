@@ -14,11 +14,11 @@ type Problem struct {
 	Detail string       `json:"detail" doc:"Human-readable error message"`
 	Errors []FieldError `json:"errors,omitempty" doc:"Errors for individual fields"`
 	// Changed comes with 412: what is different from what was approved.
-	Changed []string `json:"changed,omitempty" doc:"For 412 responses, the changes since the review"`
+	Changed []string `json:"changed,omitempty" doc:"In a 412 response, what changed since the plan was reviewed"`
 	TaskID  string   `json:"task_id,omitempty" doc:"For 409 responses from POST /tasks, the ID of the machine's open task"`
 
 	Columns []HostColumn `json:"columns,omitempty" doc:"Host list columns. Included in a 400 response from POST /machines/import if a column mapping may fix the error"`
-	Reason  string       `json:"reason,omitempty" doc:"Same as detail, without the hint about the --column CLI flag. Only present with columns, if detail includes that hint"`
+	Reason  string       `json:"reason,omitempty" doc:"Error message for a host list import, without the hint about the --column CLI flag. Only returned if the detail field includes that hint"`
 
 	PrepareFlags []string `json:"prepare_flags,omitempty" doc:"Flags for lpmos image prepare that the error message recommends"`
 

@@ -25,7 +25,7 @@ type ProfileRequest struct {
 // Profile is what a machine can be booted into once.
 type Profile struct {
 	Name      string              `json:"name"`
-	Kind      fleet.ProfileKind   `json:"kind" doc:"agent, rescue, memtest, kernel, script or program"`
+	Kind      fleet.ProfileKind   `json:"kind" doc:"Boot profile type: agent, rescue, memtest, kernel, script or program"`
 	Text      string              `json:"text"`
 	BuiltIn   bool                `json:"built_in" doc:"Whether the profile is built in. Built-in profiles exist on every node and cannot be removed"`
 	Erases    bool                `json:"erases"`
@@ -50,13 +50,13 @@ type ProfileList struct {
 // BootRequest requests a one-time boot: the body of POST /machines/{id}/boot.
 type BootRequest struct {
 	Profile       string   `json:"profile" maxLength:"64"`
-	Digest        string   `json:"digest,omitempty" maxLength:"64" doc:"Digest of the profile as reviewed; not checked if absent"`
+	Digest        string   `json:"digest,omitempty" maxLength:"64" doc:"Expected digest of the boot profile. If specified, the request fails if the profile has changed"`
 	Disk          string   `json:"disk,omitempty" maxLength:"256" doc:"Serial or WWN of the disk that may be erased. If omitted, the disk is selected the same way as for an install"`
 	PlanHash      string   `json:"plan_hash,omitempty" maxLength:"64" doc:"Hash of the reviewed plan. Required if the profile erases disks"`
-	ConfirmSerial string   `json:"confirm_serial,omitempty" maxLength:"128" doc:"Last 4 characters of the plan's confirm value, if set"`
-	OverCap       bool     `json:"over_cap,omitempty" doc:"Override the approval cap for this approval only (admins only)"`
+	ConfirmSerial string   `json:"confirm_serial,omitempty" maxLength:"128" doc:"To confirm data loss, send the last 4 characters of the disk serial in the preview's confirm field. Required if that field is not empty"`
+	OverCap       bool     `json:"over_cap,omitempty" doc:"Approve without a second approver even if the policy's approval cap is exceeded. Applies to this request only (admins only)"`
 	Notes         string   `json:"notes,omitempty" maxLength:"4096"`
-	Restart       bool     `json:"restart,omitempty" doc:"Reboot the machine if it is running. Any plan is approved in advance"`
+	Restart       bool     `json:"restart,omitempty" doc:"Reboot the machine if it is running. If the profile erases disks, the plan is approved before the reboot, based on the machine's last inventory"`
 	AlsoDisks     []string `json:"also_disks,omitempty" maxItems:"8" doc:"Serials or WWNs of additional disks that may be erased"`
 	ShownPower
 }
@@ -66,7 +66,7 @@ type BootPreview struct {
 	Profile Profile `json:"profile"`
 	Preview
 	RestartAsked bool `json:"restart_asked,omitempty" doc:"Whether the first approver requested a reboot"`
-	ChosenDisks  int  `json:"chosen_disks,omitempty" doc:"Number of selectable disks in the plan. The installer may also erase the plan's other disks"`
+	ChosenDisks  int  `json:"chosen_disks,omitempty" doc:"Number of disks selected for the boot profile, which are listed first in the plan. Any other disks are listed because the installer may also erase them"`
 }
 
 // NextBoot is a pending one-time boot.
@@ -81,7 +81,7 @@ type NextBoot struct {
 	Disk          string          `json:"disk,omitempty" doc:"Serial or WWN of the disk that the profile may erase"`
 	Disks         []string        `json:"disks,omitempty" doc:"All disks that the profile may erase"`
 	PlanHash      string          `json:"plan_hash,omitempty"`
-	FirstApproval *fleet.Approval `json:"first_word,omitempty" doc:"First approval, while a second approval is pending"`
+	FirstApproval *fleet.Approval `json:"first_word,omitempty" doc:"Details of the first of two required approvals. Present while the second approval is pending"`
 	Approval      *fleet.Approval `json:"approval,omitempty"`
 	CheckedAt     time.Time       `json:"checked_at,omitzero" doc:"When the agent confirmed that the approved plan is still valid"`
 

@@ -12,8 +12,8 @@ import (
 type Roll struct {
 	AtATime         int    `json:"at_a_time" minimum:"1" maximum:"1000"`
 	Ready           string `json:"ready,omitempty" maxLength:"500" doc:"Readiness check that must pass before the next machines start: a port, or a URL containing {address} or {name}. Only admins can use a host other than {address}"`
-	Drain           string `json:"drain,omitempty" maxLength:"64" doc:"Webhook subscribed to roll.drain that must confirm before each machine is shut down"`
-	PatienceSeconds int    `json:"patience_seconds,omitempty" minimum:"0" maximum:"86400" doc:"Timeout in seconds for each drain and each readiness check. Defaults to 900"`
+	Drain           string `json:"drain,omitempty" maxLength:"64" doc:"Name of a webhook to call before each machine is shut down. The rollout waits for the call to succeed. The webhook must subscribe to the roll.drain event"`
+	PatienceSeconds int    `json:"patience_seconds,omitempty" minimum:"0" maximum:"86400" doc:"Timeout in seconds for each call to the drain webhook and each readiness check. Defaults to 900"`
 	WithinSeconds   int    `json:"within_seconds,omitempty" minimum:"0" maximum:"604800" doc:"Seconds until the approval expires. Use the value returned by the review"`
 }
 
@@ -26,7 +26,7 @@ type RollState struct {
 	AwaitsApproval bool   `json:"awaits_approval,omitempty" doc:"Whether the rollout resumes automatically once the next machines are approved"`
 	FixCommand     string `json:"fix_command,omitempty" doc:"Shell command that resumes the rollout"`
 	SkipCommand    string `json:"skip_command,omitempty" doc:"Shell command that skips the blocking machines and resumes the rollout"`
-	Advice         string `json:"advice,omitempty" doc:"One-line summary of how to resume or skip"`
+	Advice         string `json:"advice,omitempty" doc:"One-line instructions for resuming the rollout or skipping the machines that block it"`
 }
 
 // ReadyCheck is the Ready of a roll for one machine.

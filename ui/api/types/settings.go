@@ -7,10 +7,10 @@ import (
 
 // SettingsView is what a review shows of install settings.
 type SettingsView struct {
-	Hash          string             `json:"hash" doc:"Matches settings_hash on the machines that use these settings"`
+	Hash          string             `json:"hash" doc:"Hash that identifies these settings. In a review, machines that use them have this value in their settings_hash field"`
 	Preset        string             `json:"preset,omitempty"`
 	Image         string             `json:"image"`
-	EraseOthers   wire.EraseMethod   `json:"erase_others,omitempty" doc:"Erase method for the other disks"`
+	EraseOthers   wire.EraseMethod   `json:"erase_others,omitempty" doc:"Erase method for disks that the install does not use"`
 	Mirror        bool               `json:"mirror,omitempty" doc:"Whether the OS is mirrored across two disks"`
 	Data          []fleet.DataDisks  `json:"data,omitempty"`
 	OldData       fleet.OldData      `json:"old_data,omitempty" enum:"keep,erase" doc:"Whether to keep or erase data disks from a previous install"`
@@ -20,7 +20,7 @@ type SettingsView struct {
 	Network       *fleet.NetworkForm `json:"network,omitempty"`
 	NetworkConfig string             `json:"network_config,omitempty"`
 	UserData      string             `json:"user_data,omitempty"`
-	UserDataNote  string             `json:"user_data_note,omitempty" doc:"Present if the user data may grant access beyond the listed SSH keys"`
+	UserDataNote  string             `json:"user_data_note,omitempty" doc:"Warning that the user data may grant access beyond the listed SSH keys, if applicable"`
 	Login         string             `json:"login" doc:"Description of the login user"`
 	Notes         []string           `json:"notes,omitempty" doc:"In a batch review, notes shared by all plans with these settings"`
 }

@@ -9,8 +9,8 @@ import (
 
 // ShownPower is the part of a request that repeats what a review has shown about the power.
 type ShownPower struct {
-	Power     fleet.PowerChange `json:"power,omitempty" enum:"none,power_on,restart" doc:"Most disruptive power action allowed. Use the review's start.how if it is power_on or restart, otherwise none. Defaults to the action that a review would currently show"`
-	Shutdowns *int              `json:"shutdowns,omitempty" minimum:"0" doc:"Number of running machines that the request shuts down. Validated if present, and may be required by the policy"`
+	Power     fleet.PowerChange `json:"power,omitempty" enum:"none,power_on,restart" doc:"Most disruptive power action to allow. Send the value of the review's start.how field if it is power_on or restart, and none otherwise. Defaults to the action that a review would currently show"`
+	Shutdowns *int              `json:"shutdowns,omitempty" minimum:"0" doc:"Number of running machines that you expect this request to shut down, sent as confirmation. Optional unless the policy requires it or a BMC is unverified"`
 }
 
 // ApprovedInstall is an approval that a start of the machine would carry out.

@@ -8,17 +8,17 @@ type Sighting struct {
 	MAC   string    `json:"mac"`
 	Kind  string    `json:"kind"`
 	Text  string    `json:"text"` // a sentence
-	Step  string    `json:"step,omitempty" doc:"The boot step: offer, ack, asked, served, stopped, missing, script, stalled, goes-on and others"`
-	Stage string    `json:"stage,omitempty" doc:"The kind of client: pxe, http, ipxe or system"`
+	Step  string    `json:"step,omitempty" doc:"Network boot step that was observed, such as offer, ack, asked, served, stopped, missing, script, stalled or goes-on"`
+	Stage string    `json:"stage,omitempty" doc:"Type of client that sent the request: pxe, http, ipxe or system (an OS)"`
 	File  string    `json:"file,omitempty"`
-	Stall string    `json:"stall,omitempty" doc:"ID of the boot stall that this event starts or ends"`
+	Stall string    `json:"stall,omitempty" doc:"If this event marks a boot stalling or resuming, the reason code of the stall, such as loader-silent"`
 	Hint  string    `json:"hint,omitempty" doc:"Suggested fix"`
 	Node  string    `json:"node,omitempty" doc:"Node that observed the event, if not this node"`
 }
 
 // Stall is why a machine makes no progress, as far as the network shows.
 type Stall struct {
-	ID    string    `json:"id" doc:"Stall ID, such as loader-silent. See docs/troubleshooting.md#why-a-machine-does-not-boot for the full list"`
+	ID    string    `json:"id" doc:"Reason code for the stalled boot, such as loader-silent. See docs/troubleshooting.md#why-a-machine-does-not-boot for the full list"`
 	Text  string    `json:"text" doc:"Why the boot stalled"`
 	Hint  string    `json:"hint" doc:"Suggested fix"`
 	Since time.Time `json:"since" doc:"When the machine last made progress"`

@@ -30,7 +30,7 @@ type SignIn struct {
 	Name     string `json:"name,omitempty" maxLength:"64"`
 	Password string `json:"password,omitempty" maxLength:"1024"`
 	Code     string `json:"code,omitempty" maxLength:"64" doc:"Login link code, used instead of name and password"`
-	Verifier string `json:"verifier,omitempty" maxLength:"128" doc:"Secret that the challenge was derived from. Used with a code from POST /sso/finish"`
+	Verifier string `json:"verifier,omitempty" maxLength:"128" doc:"For an SSO sign-in from the CLI, the secret whose hash was sent to POST /sso/start as the challenge. Send it with the code from POST /sso/finish"`
 }
 
 // SetUp is the body of POST /setup.

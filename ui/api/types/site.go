@@ -35,13 +35,13 @@ type SiteWarning struct {
 type SiteNeed struct {
 	Path    string        `json:"path" doc:"Path in the site configuration, such as images[0] or profiles[1].kernel"`
 	File    string        `json:"file,omitempty" doc:"File to upload, as specified in the site configuration"`
-	Image   *ImageOrder   `json:"image,omitempty" doc:"Request to send to POST /images"`
-	Catalog *CatalogOrder `json:"catalog,omitempty" doc:"Request to send to POST /catalog/import"`
+	Image   *ImageOrder   `json:"image,omitempty" doc:"Request body to send to POST /images to import the missing image"`
+	Catalog *CatalogOrder `json:"catalog,omitempty" doc:"Request body to send to POST /catalog/import to import the missing image"`
 }
 
 // SiteRun is the answer to GET /site/run. It has no steps if no site has been applied.
 type SiteRun struct {
-	ID      string    `json:"id,omitempty" doc:"The run_id from the apply request"`
+	ID      string    `json:"id,omitempty" doc:"ID of this run, as sent in the run_id parameter of POST /site/apply"`
 	By      string    `json:"by,omitempty"`
 	Steps   int       `json:"steps"`
 	Done    int       `json:"done" doc:"Number of completed steps"`

@@ -6,6 +6,6 @@ import "github.com/lpmos/lpmos/ui/site"
 type SiteDrift struct {
 	Machine string            `json:"machine"`
 	Preset  string            `json:"preset"`
-	Fields  []site.Difference `json:"fields" doc:"Differences between the installed settings (from) and the preset (to)"`
+	Fields  []site.Difference `json:"fields" doc:"Settings that differ. In each entry, the from field is the installed value and the to field is the preset's value"`
 	Command string            `json:"command" doc:"Command to reinstall the machine"`
 }

@@ -51,12 +51,12 @@ type UserTie struct {
 
 // SSOTestTicket begins a test of a sign-in.
 type SSOTestTicket struct {
-	Ticket string `json:"ticket" doc:"Open the dashboard with #test=TICKET within 15 minutes"`
+	Ticket string `json:"ticket" doc:"Ticket for a test sign-in. To run the test, open the dashboard URL with #test=TICKET appended within 15 minutes"`
 }
 
 // SSOTest is what the provider has sent in a test, and what it would give.
 type SSOTest struct {
-	Done    bool       `json:"done" doc:"Whether the browser returned from the identity provider"`
+	Done    bool       `json:"done" doc:"Whether the test sign-in finished, meaning that the browser returned from the identity provider"`
 	Problem string     `json:"problem,omitempty" doc:"Why authentication failed"`
 	Name    string     `json:"name,omitempty"`
 	Role    string     `json:"role,omitempty" doc:"Resulting role. Omitted if no group grants a role"`

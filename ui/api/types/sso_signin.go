@@ -2,7 +2,7 @@ package types
 
 // SSOStart is the body of POST /sso/start.
 type SSOStart struct {
-	Challenge string `json:"challenge,omitempty" pattern:"^[0-9a-f]{32}$" patternDescription:"the full link printed by lpmos login" doc:"For a CLI sign-in, the first 32 hex digits of the SHA-256 of the verifier"`
+	Challenge string `json:"challenge,omitempty" pattern:"^[0-9a-f]{32}$" patternDescription:"the full link printed by lpmos login" doc:"For a CLI sign-in, the first 32 hex digits of the SHA-256 of a secret that the CLI later sends in the verifier field of POST /session"`
 	Test      string `json:"test,omitempty" maxLength:"200" doc:"For a test sign-in, the ticket from POST /sso/tests. A test does not create a session"`
 }
 
@@ -23,6 +23,6 @@ type SSOAnswer struct {
 // SSOFinished is a sign-in that has succeeded.
 type SSOFinished struct {
 	Name string   `json:"name"`
-	Code string   `json:"code,omitempty" doc:"Code for the CLI that started the sign-in. No browser session is created"`
+	Code string   `json:"code,omitempty" doc:"Sign-in code that the CLI sends to POST /session. Only returned if the CLI started the sign-in, in which case no browser session is created"`
 	Test *SSOTest `json:"test,omitempty" doc:"Result of a test sign-in. No browser session is created"`
 }

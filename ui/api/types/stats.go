@@ -10,9 +10,9 @@ type Stats struct {
 	Degraded int                 `json:"degraded,omitempty" doc:"Number of machines with a failed disk or another storage fault"`
 	Bad      int                 `json:"bad,omitempty" doc:"Number of machines with failing hardware, including accepted faults"`
 	Revoked  int                 `json:"revoked,omitempty" doc:"Number of machines with a revoked bootloader that needs attention"`
-	Verdicts map[string]int      `json:"verdicts,omitempty" doc:"Number of machines by install readiness: ready, concern, or the first obstacle"`
+	Verdicts map[string]int      `json:"verdicts,omitempty" doc:"Number of machines by install readiness. Keys are ready, concern (the install is likely to fail), or the reason installs are blocked, such as protected"`
 	Images   int                 `json:"images"`
-	Index    uint64              `json:"index" doc:"Log index of the last change"`
+	Index    uint64              `json:"index" doc:"Index of the latest change in the cluster's replicated log"`
 	Node     string              `json:"node" doc:"Node that produced the statistics"`
 	Region   string              `json:"region"`
 

@@ -19,8 +19,8 @@ type Network struct {
 
 // StoredSubnet is what the cluster stores for a network.
 type StoredSubnet struct {
-	Via    []string          `json:"via,omitempty" doc:"Set for a relayed network that was added through the API"`
-	Values map[string]string `json:"values,omitempty" doc:"Values by configuration key. An empty value means none"`
+	Via    []string          `json:"via,omitempty" doc:"Subnets of the node interfaces that serve this network. Only returned for a relayed network that was added through the API"`
+	Values map[string]string `json:"values,omitempty" doc:"Network settings stored in the cluster, with the same keys as in the configuration file. An empty value means none"`
 }
 
 // Wire is the timeline of one MAC address: the response of GET /wire/{mac}.

@@ -20,7 +20,7 @@ type StorageHealth struct {
 	State    StorageState `json:"state" enum:"planned,unreported,whole,rebuilding,degraded"`
 	Text     string       `json:"text" doc:"One-line summary of the storage status"`
 	Hint     string       `json:"hint,omitempty" doc:"Suggested fix"`
-	Check    string       `json:"check,omitempty" doc:"Same as hint, without the command to accept the faults. Omitted if hint has no such command"`
+	Check    string       `json:"check,omitempty" doc:"Suggested fix from the hint field, without the CLI command that accepts the faults. Omitted if the hint has no such command"`
 	Lost     []LostDisk   `json:"lost,omitempty"`
 	Faults   []string     `json:"faults,omitempty" doc:"Other differences from the planned storage layout"`
 	Accepted []string     `json:"accepted,omitempty" doc:"Faults that were accepted as intentional"`

@@ -9,11 +9,11 @@ import (
 
 // TaskRequest is a task request: the body of POST /tasks and POST /plan.
 type TaskRequest struct {
-	RegionID      string               `json:"region_id,omitempty" maxLength:"64" doc:"Defaults to the machine's region, or else this node's region"`
+	RegionID      string               `json:"region_id,omitempty" maxLength:"64" doc:"Region of the task. Defaults to the machine's region, or else this node's region"`
 	TargetMAC     string               `json:"target_mac,omitempty" maxLength:"64" doc:"Machine MAC address in any common notation. Alternative to machine_id"`
 	MachineID     string               `json:"machine_id,omitempty" maxLength:"253" doc:"Machine ID, name, MAC or serial"`
 	Preset        string               `json:"preset,omitempty" maxLength:"64" doc:"Preset that provides defaults for omitted settings"`
-	OwnSettings   bool                 `json:"own_settings,omitempty" doc:"See own_settings in POST /batches/plan"`
+	OwnSettings   bool                 `json:"own_settings,omitempty" doc:"Use the machine's own settings. A machine installed by LPMOS is reinstalled with the preset in its record, or else its previous settings. Any other machine uses the preset in its record, or else the default preset"`
 	Settings      fleet.Settings       `json:"settings,omitzero" required:"false" doc:"Install settings, as in POST /batches. The equivalent fields os_type, disk_layout, network_config and user_data take precedence"`
 	Without       []string             `json:"without,omitempty" maxItems:"32" doc:"Settings not to inherit from the preset or previous install, such as mirror or fast_boot"`
 	OSType        string               `json:"os_type" required:"false" maxLength:"64" example:"debian" doc:"Image to install. Defaults to the preset's image, or to the only image if just one exists"`
@@ -30,9 +30,9 @@ type TaskRequest struct {
 // TaskApproval approves the plan that POST /plan has shown.
 type TaskApproval struct {
 	PlanHash      string `json:"plan_hash,omitempty" maxLength:"64" doc:"Hash of the reviewed plan; required"`
-	ConfirmSerial string `json:"confirm_serial,omitempty" maxLength:"16384" doc:"Last 4 characters of the plan's confirm value, if set"`
-	OverCap       bool   `json:"over_cap,omitempty" doc:"Override the approval cap for this approval only (admins only)"`
-	Disks         int    `json:"disks,omitempty" minimum:"0" doc:"Number of disks the plan erases. Required to approve a plan that includes erasure or storage"`
+	ConfirmSerial string `json:"confirm_serial,omitempty" maxLength:"16384" doc:"To confirm data loss, send the last 4 characters of the disk serial in the preview's confirm field. Required if that field is not empty"`
+	OverCap       bool   `json:"over_cap,omitempty" doc:"Approve without a second approver even if the policy's approval cap is exceeded. Applies to this request only (admins only)"`
+	Disks         int    `json:"disks,omitempty" minimum:"0" doc:"Number of disks that the plan erases, sent as confirmation. Required if the plan has an erasure or storage field"`
 	Notes         string `json:"notes,omitempty" maxLength:"4096"`
 }
 
@@ -42,10 +42,10 @@ type Decision struct {
 	Notes    string `json:"notes,omitempty" maxLength:"4096"`
 	PlanHash string `json:"plan_hash,omitempty" maxLength:"64" doc:"The task's plan_hash as reviewed; required to approve"`
 	// ConfirmSerial shows that the approver knows which disk is erased.
-	ConfirmSerial string `json:"confirm_serial,omitempty" maxLength:"16384" doc:"Last 4 characters of the task's confirm value. Required to approve if confirm is set"`
-	OverCap       bool   `json:"over_cap,omitempty" doc:"Override the approval cap for this approval only (admins only)"`
-	Disks         int    `json:"disks,omitempty" minimum:"0" doc:"Number of disks the plan erases. Required to approve a plan that includes erasure or storage"`
-	Restart       bool   `json:"restart,omitempty" doc:"Approve in advance and reboot the machine"`
+	ConfirmSerial string `json:"confirm_serial,omitempty" maxLength:"16384" doc:"To confirm data loss, send the last 4 characters of the disk serial in the task's confirm field. Required to approve if that field is not empty"`
+	OverCap       bool   `json:"over_cap,omitempty" doc:"Approve without a second approver even if the policy's approval cap is exceeded. Applies to this request only (admins only)"`
+	Disks         int    `json:"disks,omitempty" minimum:"0" doc:"Number of disks that the plan erases, sent as confirmation. Required if the plan has an erasure or storage field"`
+	Restart       bool   `json:"restart,omitempty" doc:"Approve the plan based on the machine's last inventory, then reboot the machine to run it"`
 	ShownPower
 }
 
@@ -55,23 +55,23 @@ type Preview struct {
 	Layout   *StorageLayout `json:"storage_layout,omitempty" doc:"Storage layout, for a plan with a mirror or data disks"`
 	PlanHash string         `json:"plan_hash"`
 	Problem  string         `json:"problem" doc:"Why a plan could not be created"`
-	Refusal  *wire.Finding  `json:"refusal,omitempty" doc:"Structured form of the problem, if it came from the planner"`
-	Confirm  string         `json:"confirm" doc:"Disk serial whose last 4 characters are required to approve. Empty if no data would be lost"`
+	Refusal  *wire.Finding  `json:"refusal,omitempty" doc:"Machine-readable reason why a plan could not be created, if available. The problem field has the message"`
+	Confirm  string         `json:"confirm" doc:"Serial of a disk whose data would be lost. To approve, send its last 4 characters in the confirm_serial field. Empty if no data would be lost"`
 	// Warnings and Copies are not part of the plan, whose hash all nodes have to agree on.
 	Warnings []string      `json:"warnings,omitempty" doc:"Warnings about settings that the installed OS may ignore, missing credentials and nearly reached limits"`
-	Notices  []Notice      `json:"notices,omitempty" doc:"All warnings, including plan and machine warnings, with levels and titles"`
+	Notices  []Notice      `json:"notices,omitempty" doc:"All warnings about the plan, the machine and the settings, each with a severity level and title"`
 	Copies   *Copies       `json:"copies,omitempty" doc:"Nodes that have a copy of the image"`
 	Settings *SettingsView `json:"settings,omitempty"`
 	Second   Second        `json:"second"`
 	Restart  bool          `json:"restart,omitempty" doc:"Whether the machine must netboot before a plan can be approved"`
-	Start    *Start        `json:"start,omitempty" doc:"How the machine will be booted. Omitted if the agent is already running. For a one-time boot, assumes that restart is set"`
+	Start    *Start        `json:"start,omitempty" doc:"How the machine will be booted. Omitted if the agent is already running. The preview of a one-time boot assumes that you allow a reboot"`
 	PlanDisks
 }
 
 // TaskPage is a part of the list of tasks, newest first.
 type TaskPage struct {
 	Tasks      []Task `json:"tasks"`
-	NextCursor string `json:"next_cursor,omitempty" doc:"Pass as cursor to get the next page; absent on the last page"`
+	NextCursor string `json:"next_cursor,omitempty" doc:"To get the next page, send this value in the cursor parameter. Omitted on the last page"`
 }
 
 // Task is a task as people and scripts see it. Secrets are not part of it.
@@ -108,14 +108,14 @@ type Task struct {
 	Layout        *StorageLayout  `json:"storage_layout,omitempty" doc:"Storage layout, for a plan with a mirror or data disks. Only returned for a single task"`
 	PlanHash      string          `json:"plan_hash"`
 	Problem       string          `json:"problem" doc:"Why a plan could not be created"`
-	Refusal       *wire.Finding   `json:"refusal,omitempty" doc:"Structured form of the problem, if it came from the planner"`
-	Confirm       string          `json:"confirm" doc:"Disk serial whose last 4 characters are required to approve. Empty if no data would be lost"`
+	Refusal       *wire.Finding   `json:"refusal,omitempty" doc:"Machine-readable reason why a plan could not be created, if available. The problem field has the message"`
+	Confirm       string          `json:"confirm" doc:"Serial of a disk whose data would be lost. To approve, send its last 4 characters in the confirm_serial field. Empty if no data would be lost"`
 	Warnings      []string        `json:"warnings,omitempty" doc:"Parts of the user data and network configuration that the installed OS may ignore. Only returned to operators, for a single open task"`
-	Notices       []Notice        `json:"notices,omitempty" doc:"All warnings, including plan and machine warnings, with levels and titles"`
+	Notices       []Notice        `json:"notices,omitempty" doc:"All warnings about the plan, the machine and the settings, each with a severity level and title"`
 	Copies        *Copies         `json:"copies,omitempty" doc:"Nodes that have a copy of the image. Only returned for a single open task"`
 	Review        string          `json:"review" doc:"Why the task needs another review"`
 	Held          *fleet.Held     `json:"held" doc:"Why the machine is blocked from booting the agent again. Only for machines not yet discovered"`
-	FirstApproval *fleet.Approval `json:"first_word" doc:"First approval, while a second approval is pending"`
+	FirstApproval *fleet.Approval `json:"first_word" doc:"Details of the first of two required approvals. Present while the second approval is pending"`
 	Second        *Second         `json:"second,omitempty" doc:"Whether a second approver is required. Only returned for a single task that is waiting for approval"`
 	Approval      *fleet.Approval `json:"approval"`
 	Progress      *wire.Progress  `json:"progress"`
@@ -125,7 +125,7 @@ type Task struct {
 	CameUp        *fleet.CameUp   `json:"came_up" doc:"First-boot report from the installed OS"`
 	Stall         *Stall          `json:"stall,omitempty" doc:"Why the boot stalled. Only for machines not yet discovered"`
 
-	Detail   string           `json:"detail,omitempty" doc:"phase_text combined with all problem descriptions. Only present with problems"`
+	Detail   string           `json:"detail,omitempty" doc:"Status text for display: the current phase and a description of each problem. Omitted if there are no problems"`
 	Problems []MachineProblem `json:"problems,omitempty" doc:"Why the machine needs attention. Only for machines not yet discovered"`
 
 	Hardware *wire.Inventory `json:"hardware,omitempty" doc:"Hardware inventory. Only returned for a single task"`

@@ -11,10 +11,10 @@ type Start struct {
 	How        string    `json:"how" enum:"power_on,restart,by_hand"`
 	Text       string    `json:"text" doc:"Text to display after the machine name, such as: is off and will be powered on"`
 	InAdvance  bool      `json:"in_advance,omitempty" doc:"Whether the plan can be approved now, based on the last inventory"`
-	Later      string    `json:"later,omitempty" doc:"Why the plan cannot be approved in advance, even with restart"`
+	Later      string    `json:"later,omitempty" doc:"Why the machine must boot the agent before its plan can be approved, even if the request allows a reboot"`
 	ReportedAt time.Time `json:"reported_at,omitzero" doc:"When the agent last scanned or wrote to the disks"`
-	Unverified bool      `json:"unverified,omitempty" doc:"Whether the BMC may belong to another machine. If so, a reboot must be confirmed in shutdowns"`
-	Unread     bool      `json:"unread,omitempty" doc:"Whether the first BMC query is still in progress. Review again to see the result"`
+	Unverified bool      `json:"unverified,omitempty" doc:"Whether the BMC may belong to another machine. If true, a request that reboots the machine must include the shutdowns field as confirmation"`
+	Unread     bool      `json:"unread,omitempty" doc:"Whether the power state is still unknown because the first BMC query has not finished. Request the review again to get the result"`
 }
 
 // The values of Start.How.

@@ -7,10 +7,10 @@ import "slices"
 type InstallVerdict struct {
 	Obstacles   []Obstacle `json:"obstacles,omitempty" doc:"Reasons a new install is blocked: id_conflict, out_of_service, protected, busy, no_disk, unexpected or policy"`
 	Concerns    []string   `json:"concerns,omitempty" doc:"Reasons an install is likely to fail. These only block the install if the policy requires it"`
-	Text        string     `json:"text,omitempty" doc:"Description of the first obstacle, or of the concerns if there are no obstacles"`
+	Text        string     `json:"text,omitempty" doc:"Description of the first reason an install is blocked or, if it is not blocked, of the reasons it is likely to fail"`
 	Unsettled   string     `json:"unsettled,omitempty" doc:"Other issue that needs attention but does not block installs, such as a disk removed without an erase or a blocked pool operation"`
-	Revoked     string     `json:"revoked,omitempty" doc:"Warning that the machine's SBAT level revokes an installed bootloader. Needs attention but does not block installs"`
-	NeedsPerson bool       `json:"needs_person,omitempty" doc:"Whether the machine must be repaired, accepted or taken out of service"`
+	Revoked     string     `json:"revoked,omitempty" doc:"Warning that the machine's Secure Boot revocation level (SBAT) rejects an installed bootloader. Needs attention but does not block installs"`
+	NeedsPerson bool       `json:"needs_person,omitempty" doc:"Whether an operator must repair the machine, accept its hardware as it is, or take it out of service"`
 }
 
 // Obstacle is a reason why a machine cannot be installed.

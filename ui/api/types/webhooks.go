@@ -21,12 +21,12 @@ type WebhookList struct {
 // WebhookTarget is the body of PUT /webhooks/{name}.
 type WebhookTarget struct {
 	URL    string   `json:"url" maxLength:"2000"`
-	Events []string `json:"events,omitempty" doc:"Events to subscribe to, as in PATCH. If omitted, a new webhook receives all events and an existing webhook keeps its subscriptions"`
+	Events []string `json:"events,omitempty" doc:"Events to subscribe to, from GET /webhook-events. If omitted, a new webhook receives all events and an existing webhook keeps its subscriptions"`
 }
 
 // WebhookChange is the body of PATCH /webhooks/{name}.
 type WebhookChange struct {
-	Events []string `json:"events" doc:"1 to 64 entries, each a group or type from GET /webhook-events, or audit:KIND. SUBJECT.* matches all types or kinds for a subject. Use all on its own to receive every event"`
+	Events []string `json:"events" doc:"Events to subscribe to: 1 to 64 event groups or types from GET /webhook-events, or audit:KIND for audit records. SUBJECT.* matches all types or kinds for a subject. The single entry all selects every event"`
 }
 
 // WebhookEvents is what a webhook can choose from.

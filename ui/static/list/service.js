@@ -37,7 +37,7 @@ export function putBack(app, ids) {
   const reasons = [...new Set(which.map((m) => `“${m.out_of_service}”`))];
   const erases = pendingErases(which.filter((m) => m.pool?.state === 'returning'));
   ask('in_service', {
-    title: `Return ${machines(which.length)} to service?`, button: erases.length ? 'Return to service and erase' : 'Return to service',
+    title: `Return ${machines(which.length)} to service?`, button: erases.length ? 'Erase and return to service' : 'Return to service',
     danger: erases.length > 0, body: erases,
     says: [h('b', null, someOf(which.map((m) => m.name))), `This allows installs again and clears the reason: ${someOf(reasons)}.`],
     run: () => setReason(which, ''),
