@@ -106,7 +106,7 @@ func (n *NextBoot) Waits() string {
 	case n.Erases && n.Approval == nil:
 		return "approved by " + plain.Who(n.By) + "; a second approver is required"
 	case !n.Ready(time.Time{}):
-		return "its disks will be verified first"
+		return "after its disks are verified"
 	}
 	return "at its next network boot"
 }
@@ -280,7 +280,7 @@ func (b CancelBoot) apply(s *State, c Command) (any, error) {
 	b.By = c.by(b.By)
 	old := s.machines[b.MachineID]
 	if old != nil && s.level >= LevelHosts {
-		if err := old.CheckHolderCancel(c); err != nil {
+		if err := CheckHolderCancel(old, c); err != nil {
 			return nil, err
 		}
 	}

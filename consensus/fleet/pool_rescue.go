@@ -23,7 +23,7 @@ func (s *State) CheckHolderBoot(m *Machine, profile string, c Command) error {
 }
 
 // CheckHolderCancel keeps the role holder from abandoning an installer that somebody else has booted.
-func (m *Machine) CheckHolderCancel(c Command) error {
+func CheckHolderCancel(m *Machine, c Command) error {
 	if c.ActorRole == people.Holder && m.NextBoot == nil && m.AwaitsInstaller() {
 		return refuse(Forbidden, "the holder role cannot cancel the installer on machine %s; ask an admin", m.Name)
 	}

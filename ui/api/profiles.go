@@ -322,7 +322,7 @@ func (s *Server) cancelBoot(ctx context.Context, in *machineID) (*struct{ Body t
 	if err != nil {
 		return nil, err
 	}
-	if err := cmp.Or(s.CheckUse(ctx, m.ID), m.CheckHolderCancel(actorOf(ctx))); err != nil {
+	if err := cmp.Or(s.CheckUse(ctx, m.ID), fleet.CheckHolderCancel(m, actorOf(ctx))); err != nil {
 		return nil, err
 	}
 	if s.cancelEmergencyRescue(ctx, in.ID) {

@@ -116,7 +116,7 @@ func TestAMachineIsAskedToBootAProfile(t *testing.T) {
 	p.must(fleet.ProtectMachine{MachineID: "m-02", Protected: true})
 	p.wants(409, "protected", "oli", "POST", path, word(seen["plan_hash"], "2-D1"))
 	p.must(fleet.ProtectMachine{MachineID: "m-02"})
-	p.wants(200, "its disks will be verified first", "oli", "POST", path, word(seen["plan_hash"], "2-D1"))
+	p.wants(200, "after its disks are verified", "oli", "POST", path, word(seen["plan_hash"], "2-D1"))
 	w := p.ask("oli", "GET", "/api/v1/machines/m-02", "")
 	var token string
 	p.node.Cluster.View(func(st *fleet.State) { token = st.Machine("m-02").NextBoot.Token })

@@ -81,7 +81,7 @@ func readPassphrase(file string) (backup.Passphrase, error) {
 	// Windows has access lists, and makes up a mode that is the same for everybody.
 	mode := info.Mode()
 	if !cli.OnWindows && mode.IsRegular() && mode.Perm()&0o077 != 0 {
-		return "", fmt.Errorf("%s is accessible to other users of this host (mode %04o): run chmod 600 on it, and consider who may have read it", file, mode.Perm())
+		return "", fmt.Errorf("%s is accessible to other users of this host (mode %04o): run chmod 600 on it, and change the secret if it may have been exposed", file, mode.Perm())
 	}
 	text, err := io.ReadAll(io.LimitReader(f, maxPassphrase))
 	if err != nil {

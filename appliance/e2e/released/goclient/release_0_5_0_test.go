@@ -1414,15 +1414,6 @@ func _(v *fleet.Allocation) {
 	}
 }
 
-func _(v *fleet.Answer) {
-	_ = &fleet.Answer{
-		Input:   is[string](v.Input),
-		OfCheck: is[bool](v.OfCheck),
-		Choice:  is[*fleet.Choice](v.Choice),
-		Refusal: is[*fleet.Refusal](v.Refusal),
-	}
-}
-
 func _(v *fleet.AnswerFile) {
 	_ = &fleet.AnswerFile{
 		Name: is[string](v.Name),
@@ -1554,8 +1545,6 @@ func _(v *fleet.BMCRoute) {
 	}
 }
 
-var _ fleet.Body
-
 func _(v *fleet.Cable) {
 	_ = &fleet.Cable{
 		MAC: is[string](v.MAC),
@@ -1609,33 +1598,6 @@ func _(v *fleet.CheckRequest) {
 
 func _(p0 *fleet.CheckRequest) time.Time { return (*fleet.CheckRequest).Deadline(p0) }
 
-func _(v *fleet.Choice) {
-	_ = &fleet.Choice{
-		Erase:           is[[]fleet.ChosenDisk](v.Erase),
-		Relabel:         is[[]fleet.ChosenDisk](v.Relabel),
-		Untouched:       is[[]int](v.Untouched),
-		SeedsLeft:       is[[]string](v.SeedsLeft),
-		Erasure:         is[*wire.Erasure](v.Erasure),
-		Storage:         is[*wire.Storage](v.Storage),
-		Layout:          is[wire.Layout](v.Layout),
-		FirstBoot:       is[wire.FirstBoot](v.FirstBoot),
-		FastBoot:        is[*wire.BootEntry](v.FastBoot),
-		RestartIfSilent: is[bool](v.RestartIfSilent),
-		Findings:        is[[]wire.Finding](v.Findings),
-		Notes:           is[[]string](v.Notes),
-		Warnings:        is[[]string](v.Warnings),
-	}
-}
-
-func _(v *fleet.ChosenDisk) {
-	_ = &fleet.ChosenDisk{
-		Place:    is[int](v.Place),
-		Command:  is[wire.EraseCommand](v.Command),
-		Fallback: is[wire.EraseCommand](v.Fallback),
-		Seeds:    is[[]int](v.Seeds),
-	}
-}
-
 func _(v *fleet.Classification) {
 	_ = &fleet.Classification{
 		BMCMACs:             is[[]string](v.BMCMACs),
@@ -1646,29 +1608,6 @@ func _(v *fleet.Classification) {
 }
 
 var _ = is[*refusal.Code](new(fleet.Code))
-
-func _(v *fleet.Command) {
-	_ = &fleet.Command{
-		ID:        is[string](v.ID),
-		At:        is[time.Time](v.At),
-		Retry:     is[bool](v.Retry),
-		Since:     is[uint64](v.Since),
-		From:      is[string](v.From),
-		Actor:     is[string](v.Actor),
-		ActorID:   is[string](v.ActorID),
-		ActorRole: is[people.Role](v.ActorRole),
-		ByToken:   is[bool](v.ByToken),
-		TokenName: is[string](v.TokenName),
-		SiteRun:   is[uint64](v.SiteRun),
-		Shown:     is[fleet.Revision](v.Shown),
-		Plans:     is[*fleet.Plans](v.Plans),
-		Body:      is[fleet.Body](v.Body),
-	}
-}
-
-func _(p0 fleet.Command) ([]byte, error) { return (fleet.Command).Encode(p0) }
-
-func _(p0 fleet.Command, p1 fleet.Origin) fleet.Command { return (fleet.Command).AskedBy(p0, p1) }
 
 func _(v *fleet.Consent) {
 	_ = &fleet.Consent{
@@ -2120,8 +2059,6 @@ func _(p0 *fleet.Machine) bool { return (*fleet.Machine).IsUsed(p0) }
 
 func _(p0 *fleet.Machine) *fleet.Machine { return (*fleet.Machine).AsIfFree(p0) }
 
-func _(p0 *fleet.Machine, p1 fleet.Command) error { return (*fleet.Machine).CheckHolderCancel(p0, p1) }
-
 func _(p0 *fleet.Machine) bool { return (*fleet.Machine).HasBMC(p0) }
 
 func _(p0 *fleet.Machine) bool { return (*fleet.Machine).IsOff(p0) }
@@ -2252,31 +2189,7 @@ func _(v *fleet.Node) {
 
 var _ = is[*settings.OldData](new(fleet.OldData))
 
-func _(v *fleet.Origin) {
-	_ = &fleet.Origin{
-		Name:      is[string](v.Name),
-		From:      is[string](v.From),
-		ActorID:   is[string](v.ActorID),
-		ActorRole: is[people.Role](v.ActorRole),
-		ByToken:   is[bool](v.ByToken),
-		TokenName: is[string](v.TokenName),
-		SiteRun:   is[uint64](v.SiteRun),
-		Shown:     is[fleet.Revision](v.Shown),
-	}
-}
-
 var _ = (*string)(new(fleet.PartKind))
-
-func _(v *fleet.Plans) {
-	_ = &fleet.Plans{
-		Answers: is[[]fleet.Answer](v.Answers),
-		Last:    is[bool](v.Last),
-	}
-}
-
-func _(p0 fleet.Plans) ([]byte, error) { return (fleet.Plans).MarshalJSON(p0) }
-
-func _(p0 *fleet.Plans, p1 []byte) error { return (*fleet.Plans).UnmarshalJSON(p0, p1) }
 
 var _ = (*string)(new(fleet.PoolState))
 
@@ -2459,14 +2372,6 @@ func _(v *fleet.Record) {
 
 func _(p0 fleet.Record) string { return (fleet.Record).IP(p0) }
 
-func _(v *fleet.Refusal) {
-	_ = &fleet.Refusal{
-		Code:    is[fleet.Code](v.Code),
-		Field:   is[string](v.Field),
-		Finding: is[wire.Finding](v.Finding),
-	}
-}
-
 var _ = (*string)(new(fleet.RelayedBoot))
 
 func _(v *fleet.Reserved) {
@@ -2474,13 +2379,6 @@ func _(v *fleet.Reserved) {
 		NodeID:  is[string](v.NodeID),
 		Address: is[string](v.Address),
 		DHCP:    is[map[string]string](v.DHCP),
-	}
-}
-
-func _(v *fleet.Revision) {
-	_ = &fleet.Revision{
-		Epoch: is[uint64](v.Epoch),
-		Index: is[uint64](v.Index),
 	}
 }
 
