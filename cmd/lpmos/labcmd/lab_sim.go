@@ -245,9 +245,9 @@ func (p *fleetPlan) playExpected(ctx context.Context, node lab.NodeState) error 
 	if p.Machines, p.Install = len(p.IDs), len(p.IDs); p.Machines > 0 {
 		return nil
 	}
-	none := errors.New("the rack has no declared machines")
+	none := errors.New("no machines have been added to the inventory")
 	if p.Site.Number != 0 {
-		none = fmt.Errorf("the rack has no declared machines in region %s", p.Site.Name)
+		none = fmt.Errorf("no machines have been added to the inventory in region %s", p.Site.Name)
 	}
 	return &cli.Hinted{Err: none, Hint: "add machines first with lpmos machine import FILE"}
 }
