@@ -153,11 +153,25 @@ func (s *single) diskBound(ctx context.Context) (err error) {
 
 // sparseZstd has zstd write the disk itself, which avoids copying the raw image through a pipe.
 func (s *single) sparseZstd(ctx context.Context) (cost, error) {
-	unpack := exec.Command("sh", "-c", `zstd -dc --sparse 1<>"$0" && sync "$0"`, s.disk)
+	disk, err := os.OpenFile(s.disk, os.O_WRONLY|os.O_CREATE, 0o600)
+	if err != nil {
+		return cost{}, err
+	}
+	defer func() { _ = disk.Close() }()
+	unpack := exec.Command("zstd", "-dc", "--sparse")
+	unpack.Stdout = disk
 	c, err := s.pipeline(ctx, curl(s.url+zstdName), unpack)
 	if err != nil {
 		return c, err
 	}
+	// The other rows include the flush, so this one must too.
+	flush := exec.CommandContext(ctx, "sync", s.disk)
+	began := time.Now()
+	if err := flush.Run(); err != nil {
+		return c, err
+	}
+	c.seconds += time.Since(began).Seconds()
+	c.cpu += (flush.ProcessState.UserTime() + flush.ProcessState.SystemTime()).Seconds()
 	return c, compareFile(s.disk, s.raw)
 }
 
