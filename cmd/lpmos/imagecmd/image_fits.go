@@ -11,7 +11,7 @@ import (
 
 func imageFits(node *cli.Node) *cobra.Command {
 	var filter string
-	cmd := &cobra.Command{Use: "fits NAME", Short: "Check which machines an image will boot on", Args: cli.Exactly(1, "an image name"),
+	cmd := &cobra.Command{Use: "fits NAME", Short: "Check which machines an image will boot on", Args: cli.Exactly(1, "an image name (use --select to choose machines)"),
 		Long: "Checks an image's bootloader, binaries and drivers against each machine's latest inventory. It changes\n" +
 			"nothing.",
 		Example: "  lpmos image fits debian-13 --select rack=r7",
