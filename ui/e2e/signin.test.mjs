@@ -135,9 +135,16 @@ test('a login link signs in once', async (t) => {
   const other = await visit(t, link);
   await asked(other);
   assert.match(await other.textContent('#signin'), /expired or was already used/);
+  const context = other.context();
+  assert.deepEqual(await context.cookies(), []);
   await other.goto(lpmos('login-link')); // in the tab where the page is open
-  // Playwright's own waits never end after this reload in Firefox.
-  const isLive = () => other.evaluate(() => document.body.dataset.link === 'live').catch(() => false);
   const deadline = Date.now() + 120_000;
-  while (!await isLive()) assert.ok(Date.now() < deadline, 'the new link has not signed in');
+  while ((await context.cookies()).length === 0) assert.ok(Date.now() < deadline, 'the new link did not set a session cookie');
+  // In Firefox, Playwright's waits on a tab are unreliable after it reloads itself, so a new tab uses the session.
+  let tab = other;
+  if (process.env.LPMOS_BROWSER === 'firefox') {
+    tab = await context.newPage();
+    await tab.goto(base);
+  }
+  await live(tab);
 });
