@@ -3,6 +3,7 @@ package cli
 import (
 	"bufio"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"io/fs"
@@ -64,6 +65,9 @@ func awaitLine(ctx context.Context, next func() (string, error)) (string, error)
 	}()
 	select {
 	case r := <-read:
+		if errors.Is(r.err, io.EOF) {
+			return r.line, fmt.Errorf("the input ended before a line was entered: %w", r.err)
+		}
 		return r.line, r.err
 	case <-ctx.Done():
 		return "", ctx.Err()
