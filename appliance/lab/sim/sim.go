@@ -62,6 +62,8 @@ type Options struct {
 	// Fault, if set, is injected during the run.
 	Fault *Fault
 	Say   func(format string, args ...any) // prints one line of progress
+	// Piped is set if the progress lines go to a file or a program instead of a terminal.
+	Piped bool
 }
 
 // Fault is injected once: after a delay, or when a fraction of the machines has reported.
@@ -190,12 +192,8 @@ func Run(ctx context.Context, o Options) (Result, error) {
 	}
 	err = r.await(ctx)
 	took := time.Since(r.began)
-	switch {
-	case err != nil || o.AddBMC == nil || ctx.Err() != nil:
-	case o.Machines == 1:
-		o.Say("the machine is registered and can be controlled through its BMC; press Ctrl-C to stop")
-	default:
-		o.Say("all %d machines are registered and can be controlled through their BMCs; press Ctrl-C to stop", o.Machines)
+	if err == nil && o.AddBMC != nil && ctx.Err() == nil {
+		o.Say("%s", o.readyLine())
 	}
 	if err == nil && (o.AddBMC != nil || len(o.Plants) > 0) { // what is planted has yet to be found
 		<-ctx.Done()

@@ -51,6 +51,7 @@ type fleetPlan struct {
 	Quick    bool              `json:"quick"`
 	BMC      bool              `json:"bmc"`
 	Unknown  bool              `json:"unknown"`
+	Piped    bool              `json:"piped"`
 	Seed     uint64            `json:"seed"`
 	Kill     string            `json:"kill"` // the node to kill, if any
 	Part     float64           `json:"part"`
@@ -148,6 +149,7 @@ func labSim(node *cli.Node, dir *string) *cobra.Command {
 			if (p.BMC || expected) && !node.JSON && cli.IsTerminal(cmd.OutOrStdout()) {
 				sayHowToReach(cmd.OutOrStdout(), p.localNode(running))
 			}
+			p.Piped = !cli.IsTerminal(cmd.OutOrStdout())
 			f := &fleetRun{plan: p, file: file, out: cmd.OutOrStdout(), json: node.JSON}
 			return f.run(cmd.Context(), *dir, nodes)
 		}}
@@ -411,6 +413,7 @@ func labFleet() *cobra.Command {
 			Loss: p.Loss, Short: p.Short, Quick: p.Quick, Seed: p.Seed, Servers: len(o.Processes(ctx)), Processes: o.Processes, Counters: o.Counters,
 			Approve: func(ctx context.Context, mac, hostname string) error { return o.Approve(ctx, p.Image, mac, hostname) },
 			Say:     func(format string, args ...any) { emit(fleetLine{Say: fmt.Sprintf(format, args...)}) },
+			Piped:   p.Piped,
 		}
 		if err := p.place(&options); err != nil {
 			return err
@@ -428,7 +431,7 @@ func labFleet() *cobra.Command {
 		}
 		if p.Unknown {
 			options.Ready = func() {
-				options.Say("the machines are off and unknown to the nodes, and their BMCs are running; press Ctrl-C to stop")
+				options.Say("%s", options.PoweredOffLine())
 				for _, network := range site.BMCNetworksOf(options.First, p.Machines) {
 					options.Say("find them with: lpmos bmc discover %s --user %s (the password is %s)", network, lab.BMCUser, lab.BMCPassword)
 				}
