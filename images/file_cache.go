@@ -39,6 +39,11 @@ func (c *recentChunks) get(name string, read func() ([]byte, error)) ([]byte, er
 		return raw, nil
 	}
 	raw, err, _ := c.reading.Do(name, func() (any, error) {
+		// Another caller's read may have finished since the lookup above.
+		cached := c.find(name)
+		if cached != nil {
+			return cached, nil
+		}
 		raw, err := read()
 		if err == nil {
 			c.keep(name, raw)
