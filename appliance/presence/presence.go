@@ -127,7 +127,7 @@ func (w *Watcher) judge(answers map[netip.Addr]bool, asked time.Time) (changes [
 			s.missed, s.seen, s.reliable = 0, asked, true
 		}
 		switch unseen := !s.machine.UnseenSince().IsZero(); {
-		case s.machine.Power.AwaitsNetboot() && answersAtOwnAddress(s.machine, answers):
+		case bootedFromDisk(s.machine, answers):
 			changes = append(changes, fleet.Presence{MachineID: s.machine.ID, TaskID: task, PowerSeq: s.machine.Power.Seq})
 		case unseen && s.missed == 0:
 			changes = append(changes, fleet.Presence{MachineID: s.machine.ID, TaskID: task})
@@ -136,6 +136,16 @@ func (w *Watcher) judge(answers map[netip.Addr]bool, asked time.Time) (changes [
 		}
 	}
 	return changes
+}
+
+// bootedFromDisk reports whether the installed OS responds while a network boot is expected.
+func bootedFromDisk(m *fleet.Machine, answers map[netip.Addr]bool) bool {
+	// A boot from virtual media stays pending until the agent reports, and the agent uses the machine's address
+	// before that. So a response proves nothing, and only the request's timeout can detect a failed boot.
+	if m.BootsByVirtualMedia() {
+		return false
+	}
+	return m.Power.AwaitsNetboot() && answersAtOwnAddress(m, answers)
 }
 
 // answersAtOwnAddress leaves out a mere lease, which may have passed to another host while the machine was off.

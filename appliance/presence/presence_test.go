@@ -108,3 +108,17 @@ func TestOnlyAMachinesOwnAddressShowsThatItBootedFromDisk(t *testing.T) {
 		}
 	}
 }
+
+func TestAnAgentOnVirtualMediaIsNotMistakenForTheInstalledOS(t *testing.T) {
+	t.Parallel()
+	addr := netip.MustParseAddr("10.1.0.7")
+	m := &fleet.Machine{Addresses: map[string]string{"nic": addr.String()}}
+	m.IDs.MACs = []string{"nic"}
+	m.BootsBy = "virtual-media"
+	m.Power = fleet.Power{Seq: 4, Request: &fleet.PowerRequest{Step: fleet.PowerNetboot}}
+	w := Watcher{systems: map[string]*system{"t1": {machine: m, addrs: []netip.Addr{addr}}}}
+	got := w.judge(map[netip.Addr]bool{addr: true}, time.Now())
+	if len(got) != 0 {
+		t.Errorf("got %+v, want no change while the agent starts", got)
+	}
+}
