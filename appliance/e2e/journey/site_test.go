@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -163,6 +164,9 @@ func unready(m types.Member) bool {
 	return !m.Reachable || !m.Voter || m.Problem != "" || len(m.Described.Images) == 0
 }
 
+// displayText matches the description after an audit record's hash. It is not stored, and each version words it differently.
+var displayText = regexp.MustCompile(`(,"hash":"[0-9a-f]{64}"),"what":.*`)
+
 // sameAudit checks that all nodes arrive at one audit, and that each can verify it.
 func (s *site) sameAudit() {
 	s.Helper()
@@ -173,10 +177,11 @@ func (s *site) sameAudit() {
 			if err := h.ExportAudit(ctx, &b); err != nil {
 				return err
 			}
-			if i > 0 && b.String() != audit {
+			records := displayText.ReplaceAllString(b.String(), "$1}")
+			if i > 0 && records != audit {
 				return fmt.Errorf("that of %s differs from that of n1", h.name)
 			}
-			audit = b.String()
+			audit = records
 		}
 		return nil
 	})
