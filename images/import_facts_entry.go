@@ -67,9 +67,9 @@ func (l *inspector) needsItsLoader() error {
 	bsd := slices.ContainsFunc(l.facts.Partitions, func(p wire.Partition) bool { return strings.Contains(p.Type, "BSD") })
 	switch {
 	case l.setup == "Ignition":
-		return errors.New("Ignition relies on the bootloader to signal the first boot")
+		return errors.New("the image uses Ignition, which relies on the bootloader to signal the first boot")
 	case l.setup == "Talos":
-		return errors.New("Talos must boot through its own bootloader")
+		return errors.New("the image is Talos, which must boot through its own bootloader")
 	case l.facts.Config == wire.ConfigWindows:
 		return errors.New("the OS is Windows")
 	case bsd && l.system == nil:

@@ -133,7 +133,7 @@ func ParseOption(s string) ([]byte, error) {
 			out[0] = 1
 		}
 	default:
-		return nil, f(errors.New("must start with a type prefix: text:, ip:, hex:, u8:, u16:, u32: or flag:"))
+		return nil, f(errors.New("must start with a type prefix (text:, ip:, hex:, u8:, u16:, u32: or flag:)"))
 	}
 	if len(out) == 0 || len(out) > maxCustom {
 		return nil, f(fmt.Errorf("%d bytes long; must be 1 to %d", len(out), maxCustom))

@@ -224,7 +224,7 @@ func TestWhoIsNotLetIn(t *testing.T) {
 		{name: "itself", before: func(_ *testing.T, _ *joinFixture, r *joinRequest) { r.Address = "localhost:4747" }, status: 409, want: "the address of the node it is joining", unused: true},
 		{name: "loopback of another host", from: "10.1.2.3:40000", status: 400, want: "--cluster-listen 10.1.2.3:4747", unused: true},
 		{name: "no address", before: func(_ *testing.T, _ *joinFixture, r *joinRequest) { r.Address = "n2" }, status: 400, want: "use HOST:PORT", unused: true},
-		{name: "an address where nobody is", before: func(_ *testing.T, p *joinFixture, _ *joinRequest) { p.taken.Close() }, status: 400, want: "node n1 cannot connect to it", unused: true},
+		{name: "an address where nobody is", before: func(_ *testing.T, p *joinFixture, _ *joinRequest) { _ = p.taken.Close() }, status: 400, want: "node n1 cannot connect to it", unused: true},
 		{name: "no name", before: func(_ *testing.T, _ *joinFixture, r *joinRequest) { r.Name = "" }, status: 400, want: "missing the name", unused: true},
 		{name: "an older version", before: func(_ *testing.T, _ *joinFixture, r *joinRequest) { r.Level = 0 }, status: 409, want: "upgrade the new node and join again", unused: true},
 		{name: "a name of two lines", before: func(_ *testing.T, _ *joinFixture, r *joinRequest) { r.Name = "n2\nlevel=ERROR" }, status: 400, want: "unprintable characters", unused: true},

@@ -63,7 +63,7 @@ func (p Printer) End(r Report) {
 	case warns > 0:
 		_, _ = fmt.Fprintf(p.Out, "no failures, %s\n", plain.Count(warns, "warning"))
 	default:
-		fmt.Fprintln(p.Out, "no problems found")
+		_, _ = fmt.Fprintln(p.Out, "no problems found")
 	}
 }
 

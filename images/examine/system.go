@@ -118,7 +118,7 @@ func (s *System) findRoot() error {
 	for _, p := range s.Parts {
 		switch {
 		case strings.HasPrefix(p.Type, "Flatcar"):
-			return errors.New("Flatcar does not support installing packages")
+			return errors.New("the image is Flatcar, which does not support installing packages")
 		case p.Label == "META" || p.Label == "STATE":
 			return refuse("to mirror Talos, see docs/ignition-and-talos.md",
 				"Talos does not support installing packages")

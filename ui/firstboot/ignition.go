@@ -45,7 +45,7 @@ func parseIgnition(text string, asGiven bool) (config types.Config, warnings []c
 	case err != nil:
 		return config, nil, errors.New(`the Ignition config requires a version, as in {"ignition": {"version": "3.4.0"}}`)
 	case version.Major != 3:
-		return config, nil, fmt.Errorf("Ignition spec version %d.%d is unsupported: use Butane to generate a version 3 config", version.Major, version.Minor)
+		return config, nil, fmt.Errorf("unsupported Ignition spec version %d.%d: use Butane to generate a version 3 config", version.Major, version.Minor)
 	case version.Minor > types.MaxVersion.Minor:
 		warnings = append(warnings, cloudinit.Warning{Text: fmt.Sprintf("spec version %d.%d was validated as %s; the OS will not boot if its Ignition does not support the newer version", version.Major, version.Minor, types.MaxVersion)})
 		text = strings.Replace(text, `"`+version.String()+`"`, `"`+types.MaxVersion.String()+`"`, 1)

@@ -153,17 +153,17 @@ func (r Result) Print(w io.Writer) {
 		fmt.Fprintf(t, "%s\t%d\t%s\t%s\t%s\t%s\t%d\t%d\t\n", s.Name, s.N, duration(s.P50), duration(s.P95), duration(s.P99), duration(s.Max), s.Retries, s.Failed)
 	}
 	t.Flush()
-	fmt.Fprintf(w, "\n%d of %d machines booted the agent", r.Agents, r.Machines)
+	_, _ = fmt.Fprintf(w, "\n%d of %d machines booted the agent", r.Agents, r.Machines)
 	if r.Wanted > 0 {
-		fmt.Fprintf(w, ", %d of %d were installed and booted", r.Installed, r.Wanted)
+		_, _ = fmt.Fprintf(w, ", %d of %d were installed and booted", r.Installed, r.Wanted)
 	}
 	fmt.Fprintf(w, ", in %.1f s. They sent %d DHCP packets, %.1f each", r.Seconds, r.Packets, float64(r.Packets)/float64(r.Machines))
 	if r.Lost > 0 {
 		fmt.Fprintf(w, " (%d packets were lost)", r.Lost)
 	}
-	fmt.Fprintf(w, ", downloaded %.2f GB of boot files and opened %d agent connections.\n", float64(r.Bytes)/1e9, r.Dials)
+	_, _ = fmt.Fprintf(w, ", downloaded %.2f GB of boot files and opened %d agent connections.\n", float64(r.Bytes)/1e9, r.Dials)
 	if r.ImageBytes > 0 {
-		fmt.Fprintf(w, "Installs downloaded %.1f MB, including %.1f MB from peers.\n", float64(r.ImageBytes)/1e6, float64(r.FromNeighbours)/1e6)
+		_, _ = fmt.Fprintf(w, "Installs downloaded %.1f MB, including %.1f MB from peers.\n", float64(r.ImageBytes)/1e6, float64(r.FromNeighbours)/1e6)
 	}
 	for _, name := range sorted(r.Restarts) {
 		fmt.Fprintf(w, "%d boots restarted: %s\n", r.Restarts[name], name)
@@ -173,7 +173,7 @@ func (r Result) Print(w io.Writer) {
 	}
 	for _, name := range sorted(r.Nodes) {
 		n := r.Nodes[name]
-		fmt.Fprintf(w, "%s: %.1f s of CPU time, %.0f MB peak memory\n", name, n.CPUSeconds, float64(n.MaxRSS)/1e6)
+		_, _ = fmt.Fprintf(w, "%s: %.1f s of CPU time, %.0f MB peak memory\n", name, n.CPUSeconds, float64(n.MaxRSS)/1e6)
 	}
 	for _, name := range sorted(r.Counters) {
 		var told []string
@@ -183,7 +183,7 @@ func (r Result) Print(w io.Writer) {
 			}
 		}
 		if len(told) > 0 {
-			fmt.Fprintf(w, "%s counters: %s\n", name, strings.Join(told, ", "))
+			_, _ = fmt.Fprintf(w, "%s counters: %s\n", name, strings.Join(told, ", "))
 		}
 	}
 }

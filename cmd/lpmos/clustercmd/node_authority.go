@@ -24,7 +24,7 @@ func nodeAuthority(node *cli.Node) *cobra.Command {
 			}
 			return node.Print(cmd.OutOrStdout(), ca, func(w io.Writer) {
 				if asPEM {
-					fmt.Fprint(w, ca.Certificate)
+					_, _ = fmt.Fprint(w, ca.Certificate)
 				} else {
 					cli.Row(w, ca.Fingerprint)
 				}

@@ -122,7 +122,7 @@ func RackBootImage(ctx context.Context, progress io.Writer) (fs.FS, error) {
 	dir := filepath.Join(cache, "lpmos", "lab")
 	image, warning, err := openBootImage(dir)
 	if err != nil || warning != "" {
-		fmt.Fprintln(progress, "There is no boot image for this version yet. Starting a one-time build, which takes a few minutes.")
+		_, _ = fmt.Fprintln(progress, "There is no boot image for this version yet. Starting a one-time build, which takes a few minutes.")
 		if err := buildBootImage(ctx, dir, builder.Additions{}, linesTo(progress)); err != nil {
 			return nil, &cli.Hinted{Err: err, Hint: "building requires apt, a Debian mirror and Go; set " + bootImageVariable + "=FILE to use the boot image from a release instead"}
 		}

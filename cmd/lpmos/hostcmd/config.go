@@ -122,7 +122,7 @@ func configShow(node *cli.Node) *cobra.Command {
 				ClusterSettings map[string]types.StoredSubnet `json:"cluster_settings,omitempty"`
 			}{values, from, noteOverrides(cmd, cfg)}, nil)
 		}
-		fmt.Fprint(cmd.OutOrStdout(), config.Show(cfg, from))
+		_, _ = fmt.Fprint(cmd.OutOrStdout(), config.Show(cfg, from))
 		noteOverrides(cmd, cfg)
 		return nil
 	}

@@ -63,7 +63,7 @@ func askForNetwork(cmd *cobra.Command, cfg *config.Config, from config.Origins, 
 	if err := saveAnswer(cmd, answer); err != nil {
 		fmt.Fprintf(a.out, "hint: the answers were not saved: %v\n", err)
 		for _, i := range answer {
-			fmt.Fprintf(a.out, "hint: to skip these prompts next time, run lpmos up --interface %s\n", i)
+			_, _ = fmt.Fprintf(a.out, "hint: to skip these prompts next time, run lpmos up --interface %s\n", i)
 		}
 	}
 	return nil
@@ -93,7 +93,7 @@ func (a asker) ask(ctx context.Context) (answer []config.Interface, answered boo
 	}
 	fit := a.show(all)
 	if fit == 0 {
-		fmt.Fprint(a.out, "No interface is ready to use, so this node cannot boot machines yet.\n\n")
+		_, _ = fmt.Fprint(a.out, "No interface is ready to use, so this node cannot boot machines yet.\n\n")
 		return nil, false, nil
 	}
 	c, none, err := a.whichOne(ctx, all[:fit])
@@ -133,7 +133,7 @@ func (a asker) sayWhatIsMissing(in config.Interface) {
 
 // show prints the interfaces, usable ones first, and returns how many are usable.
 func (a asker) show(all []doctor.Candidate) (fit int) {
-	fmt.Fprint(a.out, "No network is configured for this node. Interfaces on this host:\n\n")
+	_, _ = fmt.Fprint(a.out, "No network is configured for this node. Interfaces on this host:\n\n")
 	for i, c := range all {
 		number, what := strconv.Itoa(i+1), c.Why
 		if c.Why == "" {
@@ -208,9 +208,9 @@ func (a asker) whichMode(ctx context.Context, c doctor.Candidate) (config.Interf
 	case err != nil:
 		fmt.Fprintf(a.out, "The check failed: %v.\n", err)
 	case i >= 0:
-		fmt.Fprintf(a.out, "Found a DHCP server at %s (MAC %s).\n", found[i].Addr, found[i].Card)
+		_, _ = fmt.Fprintf(a.out, "Found a DHCP server at %s (MAC %s).\n", found[i].Addr, found[i].Card)
 		if a.joins { // before joining, we cannot tell whether that server is a peer
-			fmt.Fprintln(a.out, "If that server is a node in the cluster you are joining, choose dhcp with the same range.")
+			_, _ = fmt.Fprintln(a.out, "If that server is a node in the cluster you are joining, choose dhcp with the same range.")
 			proposed = ""
 		}
 	default:
@@ -219,11 +219,11 @@ func (a asker) whichMode(ctx context.Context, c doctor.Candidate) (config.Interf
 			proposed = "dhcp"
 		}
 	}
-	fmt.Fprintf(a.out, "\n  proxy  run alongside the existing DHCP server and provide only boot options\n")
+	_, _ = fmt.Fprintf(a.out, "\n  proxy  run alongside the existing DHCP server and provide only boot options\n")
 	if hasRange {
 		_, _ = fmt.Fprintf(a.out, "  dhcp   act as the DHCP server and assign %s\n         (type dhcp FIRST-LAST to use a different range)\n\n", span)
 	} else {
-		fmt.Fprintf(a.out, "  dhcp   act as the DHCP server (type dhcp FIRST-LAST to set the DHCP range)\n\n")
+		_, _ = fmt.Fprintf(a.out, "  dhcp   act as the DHCP server (type dhcp FIRST-LAST to set the DHCP range)\n\n")
 	}
 	err = a.question(ctx, "Which mode should this node use?", proposed, func(answer string) bool {
 		mode, text, _ := strings.Cut(answer, " ")

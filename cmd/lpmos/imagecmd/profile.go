@@ -82,10 +82,10 @@ func showProfile(w io.Writer, p types.Profile) {
 		cli.Row(w, "created", fmt.Sprintf("by %s at %s", p.By, cli.When(p.CreatedAt)))
 	}
 	if p.Script != "" {
-		fmt.Fprintf(w, "\n%s", p.Script)
+		_, _ = fmt.Fprintf(w, "\n%s", p.Script)
 	}
 	for _, a := range p.Answers {
-		fmt.Fprintf(w, "\nanswer file %s:\n%s", a.Name, a.Text)
+		_, _ = fmt.Fprintf(w, "\nanswer file %s:\n%s", a.Name, a.Text)
 	}
 }
 
@@ -319,7 +319,7 @@ func (f profileFiles) send(ctx context.Context, c *client.Client, w *types.Profi
 		if err != nil {
 			return nil, fmt.Errorf("cannot read profile file: %w", err)
 		}
-		defer on.Close()
+		defer func() { _ = on.Close() }()
 		got, err := c.UploadProfileFile(ctx, storedName(path), on)
 		return &got, err
 	}

@@ -333,7 +333,7 @@ func (f *fleetRun) run(ctx context.Context, dir string, nodes int) error {
 			enc.SetIndent("", "  ")
 			err = errors.Join(err, enc.Encode(f.result))
 		} else {
-			fmt.Fprintln(f.out)
+			_, _ = fmt.Fprintln(f.out)
 			f.result.Print(f.out)
 		}
 	}
@@ -384,7 +384,7 @@ func (f *fleetRun) Write(p []byte) (int, error) {
 			f.result = l.Result
 		}
 		if l.Say != "" && !f.json {
-			fmt.Fprintf(f.out, "%8.1fs  fleet %s\n", time.Since(f.begun).Seconds(), l.Say)
+			_, _ = fmt.Fprintf(f.out, "%8.1fs  fleet %s\n", time.Since(f.begun).Seconds(), l.Say)
 		}
 	}
 }
@@ -426,7 +426,7 @@ func labFleet() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			defer bmcs.Close()
+			defer func() { _ = bmcs.Close() }()
 			options.AddBMC, options.StartOff = bmcs.Add, p.Unknown
 		}
 		if p.Unknown {

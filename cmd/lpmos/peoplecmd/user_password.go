@@ -20,7 +20,7 @@ func Password(cmd *cobra.Command, file, prompt string) (string, error) {
 		if err != nil {
 			return "", fmt.Errorf("cannot read the password: %w", err)
 		}
-		defer f.Close()
+		defer func() { _ = f.Close() }()
 		line, err := bufio.NewReader(f).ReadString('\n')
 		if line = strings.TrimRight(line, "\r\n"); line == "" {
 			return "", fmt.Errorf("cannot read the password: the first line of %s is empty (%v)", file, err)

@@ -46,7 +46,7 @@ Press Ctrl-] to disconnect. All connected users share the same screen.`,
 			case !req.Dump:
 				return attachConsole(cmd, con, first)
 			case first.Output == "":
-				fmt.Fprintf(cmd.ErrOrStderr(), "no console output recorded for %s\n", cmd.Flags().Arg(0))
+				_, _ = fmt.Fprintf(cmd.ErrOrStderr(), "no console output recorded for %s\n", cmd.Flags().Arg(0))
 				if first.State == api.ConsoleFailed {
 					_, _ = fmt.Fprintln(cmd.ErrOrStderr(), first.Text)
 				}
