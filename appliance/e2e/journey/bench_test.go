@@ -110,9 +110,10 @@ type reading struct {
 }
 
 func (b *bench) read() reading {
+	pid := b.state().Machines[0].PID // a power cycle starts a new QEMU process
 	// number reads the nth field after a mark in one of QEMU's files in /proc.
 	number := func(file, mark string, n int) int64 {
-		text, err := os.ReadFile(fmt.Sprintf("/proc/%d/%s", b.machine.PID, file))
+		text, err := os.ReadFile(fmt.Sprintf("/proc/%d/%s", pid, file))
 		b.do(err)
 		_, rest, _ := strings.Cut(string(text), mark)
 		value, err := strconv.ParseInt(strings.Fields(rest)[n], 10, 64)
