@@ -294,11 +294,35 @@ func TestConcurrentSnapshotsAreLimitedInTotalAndByClient(t *testing.T) {
 		if len(started) != 100 || len(limit.owners) != 0 {
 			t.Errorf("%d of 100 were sent, and %d clients are still tracked", len(started), len(limit.owners))
 		}
-		err := limit.run(t.Context(), owner{}, snapshotBudget, func() error {
-			return limit.run(t.Context(), owner{}, 1, func() error { return nil })
-		})
-		if !errors.Is(err, errSnapshotsBusy) {
-			t.Errorf("a snapshot that never gets room ended with %v", err)
+	})
+}
+
+func TestQueuedSnapshotWaitsUntilItsTurnOrDisconnect(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		limit := newSnapshotLimit()
+		request := func(ctx context.Context, takes time.Duration) <-chan error {
+			result := make(chan error, 1)
+			go func() {
+				result <- limit.run(ctx, owner{}, ownerSnapshotBudget, func() error {
+					<-time.After(takes)
+					return nil
+				})
+			}()
+			synctest.Wait()
+			return result
+		}
+		slow := request(t.Context(), time.Hour)
+		ctx, disconnect := context.WithCancel(t.Context())
+		leaving := request(ctx, 0)
+		staying := request(t.Context(), 0)
+
+		disconnect()
+		if err := <-leaving; !errors.Is(err, context.Canceled) {
+			t.Errorf("the snapshot of a disconnected client ended with %v", err)
+		}
+		if err := errors.Join(<-slow, <-staying); err != nil {
+			t.Errorf("a connected client did not get its snapshot: %v", err)
 		}
 	})
 }

@@ -2,10 +2,8 @@ package ui
 
 import (
 	"context"
-	"errors"
 	"runtime"
 	"sync"
-	"time"
 
 	"golang.org/x/sync/semaphore"
 )
@@ -17,11 +15,6 @@ const (
 	ownerSnapshotBudget = snapshotBudget / 4
 	minSnapshotWeight   = 500 // its buffers take as much as that many machines
 )
-
-// maxSnapshotWait is how long a snapshot waits for room.
-const maxSnapshotWait = 30 * time.Second
-
-var errSnapshotsBusy = errors.New("too many snapshots are being sent; reconnect later, or use /ws?view=list")
 
 // snapshotLimit bounds the memory and the CPU time of full snapshots. The list view needs neither limit,
 // since its viewers share one snapshot.
@@ -47,10 +40,9 @@ func newSnapshotLimit() *snapshotLimit {
 	}
 }
 
-// run calls send once there is room for a snapshot of that many machines.
+// run calls send once there is room for a snapshot of that many machines. The wait has no timeout, because a
+// healthy node can take minutes to encode the snapshots ahead. Limits.Viewers bounds the queue.
 func (l *snapshotLimit) run(ctx context.Context, who owner, machines int, send func() error) error {
-	ctx, cancel := context.WithTimeoutCause(ctx, maxSnapshotWait, errSnapshotsBusy)
-	defer cancel()
 	own := l.addUser(who, 1)
 	defer l.addUser(who, -1)
 	weight := int64(min(max(machines, minSnapshotWeight), ownerSnapshotBudget))

@@ -103,8 +103,6 @@ func goodbye(err error, closing bool) (websocket.StatusCode, string) {
 		return websocket.StatusGoingAway, "the node is stopping"
 	case errors.Is(err, errSignedOut):
 		return statusSignedOut, "sign in again"
-	case errors.Is(err, errSnapshotsBusy):
-		return websocket.StatusTryAgainLater, errSnapshotsBusy.Error()
 	case errors.As(err, &bad):
 		return websocket.StatusPolicyViolation, bad.reason
 	default:

@@ -3,7 +3,6 @@ package ui
 import (
 	"bufio"
 	"context"
-	"errors"
 	"sync"
 	"time"
 
@@ -63,7 +62,7 @@ func (v *viewer) startFrom(s snapshot) {
 // sendSnapshot sends the full views as one frame, once it is this viewer's turn.
 func (v *viewer) sendSnapshot(ctx context.Context) error {
 	limit := v.hub.snapshots
-	err := limit.run(ctx, owner{v.caller.Name, v.caller.From}, v.hub.census().machines(), func() error {
+	return limit.run(ctx, owner{v.caller.Name, v.caller.From}, v.hub.census().machines(), func() error {
 		return v.stream(ctx, func(client *bufio.Writer) error {
 			limit.beginEncoding()
 			defer limit.endEncoding()
@@ -84,10 +83,6 @@ func (v *viewer) sendSnapshot(ctx context.Context) error {
 			return w.Flush()
 		})
 	})
-	if errors.Is(err, errSnapshotsBusy) { // an event stream has no close reason
-		_ = v.sendFrame(ctx, types.Frame{Type: types.FrameError, Time: v.hub.cfg.API.Now(), Text: err.Error()})
-	}
-	return err
 }
 
 // sendList sends the list's rows in parts, the rest of the snapshot, and what has changed since.
