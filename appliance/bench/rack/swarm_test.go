@@ -7,9 +7,20 @@ import (
 	"time"
 )
 
+// The node sends more copies when machines start apart, or when they serve more slowly than it does. The gates
+// and the node's slow link keep a busy host from causing either. TestRacks in images/swarm covers equal links.
 func TestMachinesServeEachOther(t *testing.T) {
-	s := newSwarm(t, 1, 4)
-	shared := s.finish(s.approve(s.nodes[0]), upTo(4))
+	const machines = 4
+	s := newSwarm(t, 1, machines)
+	in := s.bootGated()
+	s.must(s.rack.servers[0].limit(link{mbit: 2}))
+	s.start(in, upTo(machines))
+	s.awaitAtGate(startGate, machines)
+	s.openGate(startGate)
+	s.awaitAtGate(finishGate, machines)
+	s.openGate(finishGate)
+
+	shared := s.finish(in, upTo(machines))
 	sent, err := s.rack.servers[0].sent()
 	s.must(err)
 	t.Logf("the node sent %.2f × the image, and machines %.2f ×", float64(sent)/testPacked, float64(shared)/testPacked)
@@ -55,21 +66,27 @@ func TestWithoutSharingTheNodeSendsEverything(t *testing.T) {
 }
 
 // The gates keep the machines together. On a busy host, one could otherwise leave before the others have
-// fetched from it.
+// fetched from it. The chunks are large so that the limit, and not the host's CPU, sets the pace.
 func TestARackKeepsToItsUplinkLimit(t *testing.T) {
-	const machines = 3
-	s := newSwarmWith(t, 1, machines, settings{uplinkLimit: 1})
+	t.Parallel()
+	const (
+		machines  = 3
+		noiseEach = 1 << 20
+		packed    = testChunks * noiseEach
+	)
+	binary := needRack(t)
+	s := startSwarm(t, binary, testImage(testChunks, noiseEach), 1, machines, link{mbit: 64}, settings{uplinkLimit: 1})
 	in := s.bootGated()
 	s.start(in, upTo(machines))
 	s.awaitAtGate(startGate, machines)
 	began := time.Now()
 	s.openGate(startGate)
 	s.awaitAtGate(finishGate, 1)
-	rate := testPacked / time.Since(began).Seconds()
+	rate := packed / time.Since(began).Seconds()
 	s.awaitAtGate(finishGate, machines)
 	s.openGate(finishGate)
 
-	shared := float64(s.finish(in, upTo(machines))) / testPacked
+	shared := float64(s.finish(in, upTo(machines))) / packed
 	t.Logf("the image came in at %.2f MB/s, and machines sent %.2f × the image", rate/1e6, shared)
 	if shared < 1.5 {
 		t.Error("want at least 1.5 × from machines")
