@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"fmt"
 	"io"
 	"strings"
 )
@@ -50,4 +51,12 @@ func Enum(w io.Writer, value string) string {
 		return text
 	}
 	return strings.ReplaceAll(value, "_", " ")
+}
+
+// Quantity returns a table cell such as "1 socket". Piped output always has the plural, as released.
+func Quantity[N int | uint64](w io.Writer, n N, singular, plural string) string {
+	if n == 1 && ForPerson(w) {
+		return "1 " + singular
+	}
+	return fmt.Sprintf("%d %s", n, plural)
 }

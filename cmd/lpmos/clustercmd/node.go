@@ -161,7 +161,7 @@ func showCluster(w io.Writer, v types.ClusterView, images []types.Image) {
 		cli.Row(w, m.Name, fmt.Sprintf("%s in %s, %s", memberRole(m), m.Region, m.ID))
 		cli.Row(w, "  reachable", reached(m, v.Node))
 		if m.ID != v.Node {
-			cli.Row(w, "  behind", fmt.Sprintf("%d entries", m.Lag))
+			cli.Row(w, "  behind", cli.Quantity(w, m.Lag, "entry", "entries"))
 			cli.Row(w, "  clock", fmt.Sprintf("%+.2f s", m.ClockOff))
 		}
 		cli.Row(w, "  version", m.Version)

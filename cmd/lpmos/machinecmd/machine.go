@@ -228,8 +228,12 @@ func showMachine(w io.Writer, m types.Machine) {
 	if inv := m.Inventory; inv != nil {
 		cli.Row(w, "system", cli.JoinWords(inv.System.Vendor, inv.System.Product))
 		cli.Row(w, "firmware", cli.JoinWords(inv.Firmware.Mode, inv.Firmware.Vendor, inv.Firmware.Version))
-		cli.Row(w, "cpu", fmt.Sprintf("%s, %d sockets, %d cores, %d threads", cmp.Or(inv.CPU.Model, inv.CPU.Name), inv.CPU.Sockets, inv.CPU.Cores, inv.CPU.Threads))
-		cli.Row(w, "memory", fmt.Sprintf("%s in %d modules", checkup.MemorySize(inv.Memory.TotalBytes), len(quirks.Modules(inv.Memory))))
+		cli.Row(w, "cpu", fmt.Sprintf("%s, %s, %s, %s", cmp.Or(inv.CPU.Model, inv.CPU.Name),
+			cli.Quantity(w, inv.CPU.Sockets, "socket", "sockets"),
+			cli.Quantity(w, inv.CPU.Cores, "core", "cores"),
+			cli.Quantity(w, inv.CPU.Threads, "thread", "threads")))
+		modules := cli.Quantity(w, len(quirks.Modules(inv.Memory)), "module", "modules")
+		cli.Row(w, "memory", fmt.Sprintf("%s in %s", checkup.MemorySize(inv.Memory.TotalBytes), modules))
 		cli.OptionalRows(w, "arch", inv.CPU.Arch)
 		if m.Hardware != nil {
 			for _, g := range m.Hardware.GPUs {
