@@ -148,3 +148,27 @@ test('a login link signs in once', async (t) => {
   }
   await live(tab);
 });
+
+test('a login link works when the tab gains focus while it signs in', async (t) => {
+  const page = await visit(t, 'about:blank');
+  await page.addInitScript(() => {
+    const { fetch, WebSocket } = window;
+    window.steps = [];
+    window.WebSocket = class extends WebSocket {
+      constructor(url) {
+        super(url);
+        window.steps.push('socket opened');
+      }
+    };
+    window.fetch = async (...args) => {
+      for (const type of ['focus', 'visibilitychange', 'online']) window.dispatchEvent(new Event(type));
+      const response = await fetch(...args);
+      window.steps.push(new URL(response.url).pathname);
+      return response;
+    };
+  });
+  await page.goto(lpmos('login-link'));
+  await page.waitForSelector('body[data-link=live], #signin', { state: 'attached' });
+  assert.deepEqual(await page.evaluate(() => window.steps.slice(0, 2)), ['/api/v1/session', 'socket opened']);
+  await live(page);
+});

@@ -150,9 +150,6 @@ app.socket.addEventListener('doubt', async (/** @type {any} */ e) => {
     app.header.whyOffline = why;
   }
 });
-for (const event of ['online', 'focus', 'visibilitychange']) {
-  addEventListener(event, () => { if (event === 'online' || !document.hidden) app.socket.nudge(); });
-}
 
 async function begin() {
   if (location.pathname.lastIndexOf('/') > 0) {
@@ -173,6 +170,10 @@ async function begin() {
     if (!await (step === 'sso' ? sso.finish(value) : page(value))) return;
   }
   app.socket.connect();
+  // Not earlier: a socket opened during sign-in has no session yet, and its rejection would show the sign-in form.
+  for (const event of ['online', 'focus', 'visibilitychange']) {
+    addEventListener(event, () => { if (event === 'online' || !document.hidden) app.socket.nudge(); });
+  }
   app.router.route();
   app.store.addEventListener('frame', welcome);
 }
