@@ -14,6 +14,7 @@ import (
 	"github.com/rogpeppe/go-internal/txtar"
 
 	"github.com/lpmos/lpmos/appliance/testkit"
+	"github.com/lpmos/lpmos/ui/cloudinit/internal/pyyaml"
 )
 
 var seed = flag.Uint64("seed", 1, "of the mutated files")
@@ -128,7 +129,7 @@ func compareWithPyYAML(t *testing.T, texts []string) {
 	t.Helper()
 	refused := 0
 	for i, a := range judge(t, "yaml", texts) {
-		root, err := parse(texts[i])
+		root, err := pyyaml.Parse(texts[i])
 		if (err != nil) != (a.Refusal != "") {
 			t.Errorf("PyYAML says %q, and we %v, of\n%s", a.Refusal, err, texts[i])
 			continue
@@ -148,25 +149,25 @@ func compareWithPyYAML(t *testing.T, texts []string) {
 }
 
 // plain is the counterpart of the function in judge.py.
-func plain(n *node) any {
-	switch kindOf(n) {
-	case isMapping:
+func plain(n *pyyaml.Node) any {
+	switch pyyaml.KindOf(n) {
+	case pyyaml.IsMapping:
 		all := map[string]any{}
-		for _, e := range n.entries {
-			all[e.key] = plain(e.value)
+		for _, e := range n.Entries {
+			all[e.Key] = plain(e.Value)
 		}
 		return all
-	case isList:
+	case pyyaml.IsList:
 		all := []any{}
-		for _, item := range n.items {
+		for _, item := range n.Items {
 			all = append(all, plain(item))
 		}
 		return all
-	case isNothing:
+	case pyyaml.IsNothing:
 		return "null"
 	}
-	if among("float timestamp binary")(n.tag) {
+	if among("float timestamp binary")(n.Tag) {
 		return "?"
 	}
-	return n.read
+	return n.Read
 }

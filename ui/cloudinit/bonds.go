@@ -1,6 +1,10 @@
 package cloudinit
 
-import "strings"
+import (
+	"strings"
+
+	"github.com/lpmos/lpmos/ui/cloudinit/internal/pyyaml"
+)
 
 // Bond is a bond of a network configuration.
 type Bond struct {
@@ -13,33 +17,33 @@ type Bond struct {
 
 // Bonds reads the bonds of a network configuration of version 1 or 2. One that cannot be read has none.
 func Bonds(text string) (bonds []Bond) {
-	root, _ := parse(text) // CheckNetwork reports the error
-	if inner := child(root, "network"); inner != nil {
+	root, _ := pyyaml.Parse(text) // CheckNetwork reports the error
+	if inner := pyyaml.Child(root, "network"); inner != nil {
 		root = inner
 	}
 	macs := map[string]string{}
-	for _, item := range items(child(root, "config")) {
-		macs[scalar(child(item, "name"))] = scalar(child(item, "mac_address"))
+	for _, item := range pyyaml.Items(pyyaml.Child(root, "config")) {
+		macs[pyyaml.Scalar(pyyaml.Child(item, "name"))] = pyyaml.Scalar(pyyaml.Child(item, "mac_address"))
 	}
-	for _, device := range entries(child(root, "ethernets")) {
-		macs[device.key] = scalar(child(child(device.value, "match"), "macaddress"))
+	for _, device := range pyyaml.Entries(pyyaml.Child(root, "ethernets")) {
+		macs[device.Key] = pyyaml.Scalar(pyyaml.Child(pyyaml.Child(device.Value, "match"), "macaddress"))
 	}
-	add := func(name, mode string, cards *node) {
+	add := func(name, mode string, cards *pyyaml.Node) {
 		b := Bond{Name: name, Mode: mode}
-		for _, card := range items(cards) {
-			if mac := macs[scalar(card)]; mac != "" {
+		for _, card := range pyyaml.Items(cards) {
+			if mac := macs[pyyaml.Scalar(card)]; mac != "" {
 				b.MACs = append(b.MACs, strings.ToLower(mac))
 			}
 		}
 		bonds = append(bonds, b)
 	}
-	for _, item := range items(child(root, "config")) {
-		if scalar(child(item, "type")) == "bond" {
-			add(scalar(child(item, "name")), scalar(child(child(item, "params"), "bond-mode")), child(item, "bond_interfaces"))
+	for _, item := range pyyaml.Items(pyyaml.Child(root, "config")) {
+		if pyyaml.Scalar(pyyaml.Child(item, "type")) == "bond" {
+			add(pyyaml.Scalar(pyyaml.Child(item, "name")), pyyaml.Scalar(pyyaml.Child(pyyaml.Child(item, "params"), "bond-mode")), pyyaml.Child(item, "bond_interfaces"))
 		}
 	}
-	for _, device := range entries(child(root, "bonds")) {
-		add(device.key, scalar(child(child(device.value, "parameters"), "mode")), child(device.value, "interfaces"))
+	for _, device := range pyyaml.Entries(pyyaml.Child(root, "bonds")) {
+		add(device.Key, pyyaml.Scalar(pyyaml.Child(pyyaml.Child(device.Value, "parameters"), "mode")), pyyaml.Child(device.Value, "interfaces"))
 	}
 	return bonds
 }

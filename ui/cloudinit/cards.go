@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/lpmos/lpmos/ui/cloudinit/internal/pyyaml"
 )
 
 // Needs is what a network configuration expects of a machine. It is read once, for any number of them.
@@ -25,24 +27,24 @@ type card struct {
 
 // NeedsOf reads a network configuration. One that cannot be read needs nothing.
 func NeedsOf(text string) (n Needs) {
-	root, _ := parse(text) // CheckNetwork reports the error
-	if inner := child(root, "network"); inner != nil {
+	root, _ := pyyaml.Parse(text) // CheckNetwork reports the error
+	if inner := pyyaml.Child(root, "network"); inner != nil {
 		root = inner
 	}
-	for _, item := range items(child(root, "config")) {
-		if scalar(child(item, "type")) == "physical" {
-			n.cards = append(n.cards, card{item.at.line, scalar(child(item, "name")), scalar(child(item, "mac_address"))})
+	for _, item := range pyyaml.Items(pyyaml.Child(root, "config")) {
+		if pyyaml.Scalar(pyyaml.Child(item, "type")) == "physical" {
+			n.cards = append(n.cards, card{item.At.Line, pyyaml.Scalar(pyyaml.Child(item, "name")), pyyaml.Scalar(pyyaml.Child(item, "mac_address"))})
 		}
-		for _, subnet := range items(child(item, "subnets")) {
-			n.addAddress(scalar(child(subnet, "address")))
+		for _, subnet := range pyyaml.Items(pyyaml.Child(item, "subnets")) {
+			n.addAddress(pyyaml.Scalar(pyyaml.Child(subnet, "address")))
 		}
 	}
 	for _, kind := range devices {
-		for _, device := range entries(child(root, kind)) {
-			for _, address := range items(child(device.value, "addresses")) {
-				n.addAddress(scalar(address))
+		for _, device := range pyyaml.Entries(pyyaml.Child(root, kind)) {
+			for _, address := range pyyaml.Items(pyyaml.Child(device.Value, "addresses")) {
+				n.addAddress(pyyaml.Scalar(address))
 			}
-			if kind == "ethernets" && device.key != "lo" && device.key != "renderer" {
+			if kind == "ethernets" && device.Key != "lo" && device.Key != "renderer" {
 				n.addEthernet(device)
 			}
 		}
@@ -56,13 +58,13 @@ func (n *Needs) addAddress(address string) {
 	}
 }
 
-func (n *Needs) addEthernet(device entry) {
-	c := card{line: device.at.line, name: device.key}
-	if match := child(device.value, "match"); match != nil {
-		c.name, c.mac = scalar(child(match, "name")), scalar(child(match, "macaddress"))
+func (n *Needs) addEthernet(device pyyaml.Entry) {
+	c := card{line: device.At.Line, name: device.Key}
+	if match := pyyaml.Child(device.Value, "match"); match != nil {
+		c.name, c.mac = pyyaml.Scalar(pyyaml.Child(match, "name")), pyyaml.Scalar(pyyaml.Child(match, "macaddress"))
 	}
 	isPattern := c.mac == "" && (c.name == "" || strings.ContainsAny(c.name, "*?["))
-	if isPattern || isOn(read(child(device.value, "optional"))) {
+	if isPattern || isOn(read(pyyaml.Child(device.Value, "optional"))) {
 		n.open = true
 		return
 	}

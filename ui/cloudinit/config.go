@@ -5,6 +5,9 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/lpmos/lpmos/ui/cloudinit/internal/jinja"
+	"github.com/lpmos/lpmos/ui/cloudinit/internal/pyyaml"
 )
 
 // misplacedKeys are in cloud-init's schema, but have no effect in the user data of an installed system.
@@ -14,21 +17,21 @@ var misplacedKeys = map[string]string{
 	"network": "cloud-init ignores the network key in user data: use the network settings or a network config file (--network-config)",
 }
 
-func parseConfig(text string) (*node, error) {
-	root, err := parse(text)
+func parseConfig(text string) (*pyyaml.Node, error) {
+	root, err := pyyaml.Parse(text)
 	if err != nil {
 		return nil, err
 	}
-	if k := kindOf(root); k != isMapping && k != isNothing {
-		return nil, faultAt(root.at, "a cloud-config must be a mapping, such as hostname: web-1, but this is a %s", k)
+	if k := pyyaml.KindOf(root); k != pyyaml.IsMapping && k != pyyaml.IsNothing {
+		return nil, pyyaml.FaultAt(root.At, "a cloud-config must be a mapping, such as hostname: web-1, but this is a %s", k)
 	}
 	return root, nil
 }
 
 func (m *merged) addConfig(p part) {
 	root, err := parseConfig(p.text)
-	if LineOf(err) > 0 && known(p.text) == templateHeader && tagStart.MatchString(p.text) {
-		err = &Error{1, 1, wrongTemplateType(p)}
+	if LineOf(err) > 0 && known(p.text) == templateHeader && jinja.TagStart.MatchString(p.text) {
+		err = &Error{Line: 1, Column: 1, Text: wrongTemplateType(p)}
 	}
 	if err != nil {
 		m.reject(p, err)
@@ -40,14 +43,14 @@ func (m *merged) addConfig(p part) {
 }
 
 // usedEntries returns the entries of a cloud-config that cloud-init acts on, and warns of the others.
-func (m *merged) usedEntries(p part, root *node) (used []entry) {
+func (m *merged) usedEntries(p part, root *pyyaml.Node) (used []pyyaml.Entry) {
 	m.noteDiskKeys(root)
-	for _, e := range entries(root) {
+	for _, e := range pyyaml.Entries(root) {
 		switch {
-		case misplacedKeys[e.key] != "":
-			m.warn(p, e.at.line, "%s", misplacedKeys[e.key])
-		case !configKeys[e.key] && !placeholder.MatchString(e.key):
-			m.warn(p, e.at.line, "unknown key %.60q, which cloud-init ignores", e.key)
+		case misplacedKeys[e.Key] != "":
+			m.warn(p, e.At.Line, "%s", misplacedKeys[e.Key])
+		case !configKeys[e.Key] && !placeholder.MatchString(e.Key):
+			m.warn(p, e.At.Line, "unknown key %.60q, which cloud-init ignores", e.Key)
 		case m.checkValue(p, e):
 			used = append(used, e)
 		}
@@ -56,48 +59,48 @@ func (m *merged) usedEntries(p part, root *node) (used []entry) {
 }
 
 // addEntries merges one part into the earlier ones. A template may give a key several times, once for each sample.
-func (m *merged) addEntries(p part, all []entry) {
-	replaces := !p.hasMergeType && !has(all, "merge_how") && !has(all, "merge_type")
+func (m *merged) addEntries(p part, all []pyyaml.Entry) {
+	replaces := !p.hasMergeType && !pyyaml.Has(all, "merge_how") && !pyyaml.Has(all, "merge_type")
 	added := map[string]bool{}
 	for _, e := range all {
-		if !added[e.key] {
+		if !added[e.Key] {
 			if replaces {
 				m.replaceKey(p, e)
 			}
-			m.keys[e.key], added[e.key] = appended(m.keys[e.key], e.value), true
+			m.keys[e.Key], added[e.Key] = appended(m.keys[e.Key], e.Value), true
 		}
-		if e.key == "users" && kindOf(e.value) == isList {
-			e.value = &node{kind: isList, items: slices.DeleteFunc(slices.Clone(e.value.items), isNameless)}
+		if e.Key == "users" && pyyaml.KindOf(e.Value) == pyyaml.IsList {
+			e.Value = &pyyaml.Node{Kind: pyyaml.IsList, Items: slices.DeleteFunc(slices.Clone(e.Value.Items), isNameless)}
 		}
-		m.values[e.key] = append(m.values[e.key], e.value)
+		m.values[e.Key] = append(m.values[e.Key], e.Value)
 	}
 }
 
 // appended joins two lists, which is what merge_how is nearly always for. Of other values it returns the later one.
-func appended(earlier, later *node) *node {
-	if kindOf(earlier) != isList || kindOf(later) != isList {
+func appended(earlier, later *pyyaml.Node) *pyyaml.Node {
+	if pyyaml.KindOf(earlier) != pyyaml.IsList || pyyaml.KindOf(later) != pyyaml.IsList {
 		return later
 	}
-	return &node{at: later.at, kind: isList, items: slices.Concat(earlier.items, later.items)}
+	return &pyyaml.Node{At: later.At, Kind: pyyaml.IsList, Items: slices.Concat(earlier.Items, later.Items)}
 }
 
-func (m *merged) replaceKey(p part, e entry) {
-	delete(m.values, e.key)
-	earlier := m.keys[e.key]
-	delete(m.keys, e.key)
-	if len(items(earlier))+len(entries(earlier)) > 0 {
+func (m *merged) replaceKey(p part, e pyyaml.Entry) {
+	delete(m.values, e.Key)
+	earlier := m.keys[e.Key]
+	delete(m.keys, e.Key)
+	if len(pyyaml.Items(earlier))+len(pyyaml.Entries(earlier)) > 0 {
 		m.warn(p, 0, "%s replaces the %[1]s of an earlier part: to keep both, add "+
-			`merge_how: "list(append)+dict(no_replace,recurse_list)"`, e.key)
+			`merge_how: "list(append)+dict(no_replace,recurse_list)"`, e.Key)
 	}
 }
 
 var topLevelKey = regexp.MustCompile(`^(\w+):\s`)
 
 // checkRepeatedKeys finds sections that were lost when two files were pasted together.
-func (m *merged) checkRepeatedKeys(p part, text string, root *node) {
+func (m *merged) checkRepeatedKeys(p part, text string, root *pyyaml.Node) {
 	isSection := map[string]bool{}
-	for _, e := range entries(root) {
-		isSection[e.key] = kindOf(e.value) != isText
+	for _, e := range pyyaml.Entries(root) {
+		isSection[e.Key] = pyyaml.KindOf(e.Value) != pyyaml.IsText
 	}
 	seen := map[string]bool{}
 	for i, line := range slices.Collect(strings.Lines(text)) {
@@ -113,11 +116,11 @@ func (m *merged) checkRepeatedKeys(p part, text string, root *node) {
 }
 
 // isComputed reports whether a value begins with an expression of a template, so that its type is not known.
-func isComputed(n *node) bool { return strings.HasPrefix(scalar(n), "JINJA") }
+func isComputed(n *pyyaml.Node) bool { return strings.HasPrefix(pyyaml.Scalar(n), "JINJA") }
 
 // typeName names the type that YAML gives a value.
-func typeName(n *node) string {
-	switch n.tag {
+func typeName(n *pyyaml.Node) string {
+	switch n.Tag {
 	case "int", "float":
 		return "a number"
 	case "bool":
@@ -125,26 +128,26 @@ func typeName(n *node) string {
 	case "timestamp":
 		return "a date"
 	}
-	return describe(n)
+	return pyyaml.Describe(n)
 }
 
-func isString(n *node) bool { return kindOf(n) == isText && n.tag == "str" }
+func isString(n *pyyaml.Node) bool { return pyyaml.KindOf(n) == pyyaml.IsText && n.Tag == "str" }
 
 // checkValue checks the keys in which one slip loses logins, files or commands.
-func (m *merged) checkValue(p part, e entry) (used bool) {
-	if holdsNothing(e.value) || isComputed(e.value) {
+func (m *merged) checkValue(p part, e pyyaml.Entry) (used bool) {
+	if holdsNothing(e.Value) || isComputed(e.Value) {
 		return true
 	}
-	needsList := slices.Contains([]string{"runcmd", "bootcmd", "write_files", "ssh_authorized_keys"}, e.key)
-	if needsList && kindOf(e.value) != isList {
-		m.warn(p, e.at.line, `cloud-init cannot use %s, which is %s instead of a list: start each item with "- "`, e.key, typeName(e.value))
+	needsList := slices.Contains([]string{"runcmd", "bootcmd", "write_files", "ssh_authorized_keys"}, e.Key)
+	if needsList && pyyaml.KindOf(e.Value) != pyyaml.IsList {
+		m.warn(p, e.At.Line, `cloud-init cannot use %s, which is %s instead of a list: start each item with "- "`, e.Key, typeName(e.Value))
 		return false
 	}
 	used = true
-	for _, item := range items(e.value) {
-		switch e.key {
+	for _, item := range pyyaml.Items(e.Value) {
+		switch e.Key {
 		case "runcmd", "bootcmd":
-			if !m.checkCommand(p, e.key, item) {
+			if !m.checkCommand(p, e.Key, item) {
 				used = false
 			}
 		case "write_files":
@@ -156,33 +159,33 @@ func (m *merged) checkValue(p part, e entry) (used bool) {
 	return used
 }
 
-func (m *merged) checkCommand(p part, key string, command *node) (runs bool) {
+func (m *merged) checkCommand(p part, key string, command *pyyaml.Node) (runs bool) {
 	switch {
-	case kindOf(command) == isNothing || isString(command):
+	case pyyaml.KindOf(command) == pyyaml.IsNothing || isString(command):
 		return true
-	case kindOf(command) == isList:
-		for _, argument := range items(command) {
+	case pyyaml.KindOf(command) == pyyaml.IsList:
+		for _, argument := range pyyaml.Items(command) {
 			if isAltered(argument) {
-				m.warn(p, argument.at.line, "YAML parses an argument in %s as %s, which changes its value: quote the argument",
+				m.warn(p, argument.At.Line, "YAML parses an argument in %s as %s, which changes its value: quote the argument",
 					key, typeName(argument))
 			}
 		}
 		return true
 	}
-	m.warn(p, command.at.line, "YAML reads this command as %s, so cloud-init skips all commands in %s: quote the whole command",
+	m.warn(p, command.At.Line, "YAML reads this command as %s, so cloud-init skips all commands in %s: quote the whole command",
 		typeName(command), key)
 	return false
 }
 
 // isAltered reports whether Python prints a value differently from how it was written: 0644 as 420, yes as True.
-func isAltered(n *node) bool {
+func isAltered(n *pyyaml.Node) bool {
 	switch {
 	case n == nil:
 		return false
-	case n.tag == "bool":
-		return n.text != "True" && n.text != "False"
+	case n.Tag == "bool":
+		return n.Text != "True" && n.Text != "False"
 	}
-	return n.kind != isText || n.read != n.text
+	return n.Kind != pyyaml.IsText || n.Read != n.Text
 }
 
 var decimalMode = regexp.MustCompile(`^[1-7][0-7]{2,3}$`)
@@ -190,36 +193,36 @@ var decimalMode = regexp.MustCompile(`^[1-7][0-7]{2,3}$`)
 // usualModes appear in decimal in generated files.
 var usualModes = []int{0o400, 0o444, 0o500, 0o550, 0o555, 0o640, 0o644, 0o660, 0o664, 0o770, 0o777, 0o1777}
 
-func (m *merged) checkFile(p part, file *node) {
+func (m *merged) checkFile(p part, file *pyyaml.Node) {
 	if file == nil || isComputed(file) {
 		return
 	}
-	if kindOf(child(file, "path")) == isNothing {
-		m.warn(p, file.at.line, "this write_files entry has no path, so cloud-init skips it")
+	if pyyaml.KindOf(pyyaml.Child(file, "path")) == pyyaml.IsNothing {
+		m.warn(p, file.At.Line, "this write_files entry has no path, so cloud-init skips it")
 		return
 	}
-	content := child(file, "content")
-	if kindOf(content) != isNothing && !isString(content) && content.tag != "binary" {
-		m.warn(p, content.at.line, `YAML reads this content as %s, so cloud-init skips this file and all later files: `+
+	content := pyyaml.Child(file, "content")
+	if pyyaml.KindOf(content) != pyyaml.IsNothing && !isString(content) && content.Tag != "binary" {
+		m.warn(p, content.At.Line, `YAML reads this content as %s, so cloud-init skips this file and all later files: `+
 			`quote it, or put it below "content: |"`, typeName(content))
 	}
-	mode := child(file, "permissions")
-	if isString(mode) || !decimalMode.MatchString(scalar(mode)) {
+	mode := pyyaml.Child(file, "permissions")
+	if isString(mode) || !decimalMode.MatchString(pyyaml.Scalar(mode)) {
 		return
 	}
-	number, _ := strconv.Atoi(mode.text) // it has at most four digits
+	number, _ := strconv.Atoi(mode.Text) // it has at most four digits
 	if !slices.Contains(usualModes, number) {
-		m.warn(p, mode.at.line, `permissions %d is a decimal number, which results in mode %#[1]o: use "0%[1]d"`, number)
+		m.warn(p, mode.At.Line, `permissions %d is a decimal number, which results in mode %#[1]o: use "0%[1]d"`, number)
 	}
 }
 
-func isNameless(user *node) bool {
-	all := entries(user)
-	return len(all) > 0 && !has(all, "name") && !has(all, "snapuser") && !has(all, "default")
+func isNameless(user *pyyaml.Node) bool {
+	all := pyyaml.Entries(user)
+	return len(all) > 0 && !pyyaml.Has(all, "name") && !pyyaml.Has(all, "snapuser") && !pyyaml.Has(all, "default")
 }
 
-func (m *merged) checkUser(p part, user *node) {
+func (m *merged) checkUser(p part, user *pyyaml.Node) {
 	if isNameless(user) {
-		m.warn(p, user.at.line, `this users entry has no name, so cloud-init does not create the account: start it with "- name: NAME"`)
+		m.warn(p, user.At.Line, `this users entry has no name, so cloud-init does not create the account: start it with "- name: NAME"`)
 	}
 }

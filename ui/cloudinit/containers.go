@@ -13,6 +13,8 @@ import (
 	"net/textproto"
 	"strings"
 	"unicode"
+
+	"github.com/lpmos/lpmos/ui/cloudinit/internal/pyyaml"
 )
 
 const (
@@ -147,44 +149,44 @@ func (m *merged) checkASCII(p part) {
 
 func (m *merged) addArchive(p part) {
 	p.strict = p.strict && known(p.text) == "#cloud-config-archive"
-	root, err := parse(p.text)
-	if err == nil && kindOf(root) != isList {
-		err = faultAt(positionOf(root), "an archive must be a list of parts, but this is a %s", kindOf(root))
+	root, err := pyyaml.Parse(p.text)
+	if err == nil && pyyaml.KindOf(root) != pyyaml.IsList {
+		err = pyyaml.FaultAt(pyyaml.PositionOf(root), "an archive must be a list of parts, but this is a %s", pyyaml.KindOf(root))
 	}
 	if err != nil {
 		m.reject(p, err)
 		return
 	}
-	for i, item := range items(root) {
+	for i, item := range pyyaml.Items(root) {
 		m.addArchiveItem(p.inner(i), item)
 	}
 }
 
-func (m *merged) addArchiveItem(p part, item *node) {
-	content, given := item, scalar(child(item, "type"))
-	if kindOf(item) == isMapping {
-		content = child(item, "content")
+func (m *merged) addArchiveItem(p part, item *pyyaml.Node) {
+	content, given := item, pyyaml.Scalar(pyyaml.Child(item, "type"))
+	if pyyaml.KindOf(item) == pyyaml.IsMapping {
+		content = pyyaml.Child(item, "content")
 	}
-	p.text = scalar(content)
+	p.text = pyyaml.Scalar(content)
 	m.budget = max(0, m.budget-len(p.text)) // aliases can repeat a large part
 	if m.budget == 0 {
 		m.unseen = "the end of the archive"
 		return
 	}
-	if content != nil && content.tag == "binary" {
-		data, _ := base64.StdEncoding.DecodeString(notBase64.ReplaceAllString(p.text, "")) // parse has checked it
+	if content != nil && content.Tag == "binary" {
+		data, _ := base64.StdEncoding.DecodeString(pyyaml.NotBase64.ReplaceAllString(p.text, "")) // Parse has checked it
 		p.text, p.strict = string(data), false
 	}
-	for _, e := range entries(item) {
-		if strings.TrimPrefix(strings.ToLower(e.key), "x-") == "merge-type" {
+	for _, e := range pyyaml.Entries(item) {
+		if strings.TrimPrefix(strings.ToLower(e.Key), "x-") == "merge-type" {
 			p.hasMergeType = true
 		}
 	}
 	p.mimeType = cmp.Or(bareType(given), headerTypes[known(p.text)])
 	p.strict = p.strict && given == bareType(given)
 	switch {
-	case kindOf(content) != isText:
-		m.warn(p, 0, `cloud-init cannot use a part whose content is %s: put its text below "content: |"`, describe(content))
+	case pyyaml.KindOf(content) != pyyaml.IsText:
+		m.warn(p, 0, `cloud-init cannot use a part whose content is %s: put its text below "content: |"`, pyyaml.Describe(content))
 	case p.mimeType == "":
 		p.mimeType, p.strict = typeConfig, false
 		if _, err := parseConfig(p.text); LineOf(err) > 0 {

@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/lpmos/lpmos/appliance/testkit"
+	"github.com/lpmos/lpmos/ui/cloudinit/internal/jinja"
 )
 
 // outcome is what cloud-init's own code makes of user data.
@@ -93,7 +94,7 @@ func TestSyntaxErrorsAgreeWithJinja(t *testing.T) {
 	}
 	invalid := 0
 	for i, theirs := range askCloudInit(t, "jinja", texts) {
-		_, err := parseTemplate(strings.ReplaceAll(string(texts[i]), "\r\n", "\n"), 1)
+		_, err := jinja.Parse(strings.ReplaceAll(string(texts[i]), "\r\n", "\n"), 1)
 		if (err != nil) != (len(theirs.Problems) > 0) {
 			t.Errorf("%q: we say %v, and Jinja %q", texts[i], err, theirs.Problems)
 		}

@@ -3,6 +3,8 @@ package cloudinit
 import (
 	"regexp"
 	"slices"
+
+	"github.com/lpmos/lpmos/ui/cloudinit/internal/pyyaml"
 )
 
 // diskKeys are the keys by which cloud-init partitions and formats disks.
@@ -13,16 +15,16 @@ var diskKeys = []string{"disk_setup", "fs_setup"}
 func DiskKeys(userData string) []string { return merge(userData).diskKeys }
 
 // noteDiskKeys looks at each part, because merge_how can keep a key that a later part seems to replace.
-func (m *merged) noteDiskKeys(root *node) {
-	for _, e := range entries(root) {
-		if slices.Contains(diskKeys, e.key) && !holdsNothing(e.value) {
-			m.addDiskKey(e.key)
+func (m *merged) noteDiskKeys(root *pyyaml.Node) {
+	for _, e := range pyyaml.Entries(root) {
+		if slices.Contains(diskKeys, e.Key) && !holdsNothing(e.Value) {
+			m.addDiskKey(e.Key)
 		}
 	}
 }
 
-func holdsNothing(n *node) bool {
-	return len(entries(n)) == 0 && len(items(n)) == 0 && slices.Contains([]kind{isNothing, isMapping, isList}, kindOf(n))
+func holdsNothing(n *pyyaml.Node) bool {
+	return len(pyyaml.Entries(n)) == 0 && len(pyyaml.Items(n)) == 0 && slices.Contains([]pyyaml.Kind{pyyaml.IsNothing, pyyaml.IsMapping, pyyaml.IsList}, pyyaml.KindOf(n))
 }
 
 var diskKeyAsWord = regexp.MustCompile(`(?m)^[^#\n]*?\b(disk_setup|fs_setup)\b`)

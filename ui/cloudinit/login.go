@@ -7,6 +7,8 @@ import (
 	"strings"
 
 	"golang.org/x/crypto/ssh"
+
+	"github.com/lpmos/lpmos/ui/cloudinit/internal/pyyaml"
 )
 
 // CheckKey refuses a line that sshd would not read as a public key. The error never quotes the line,
@@ -37,8 +39,8 @@ func WithoutDash(line string) string {
 	if !listed {
 		return line
 	}
-	if item, err := parse(key); err == nil && strings.ContainsAny(key[:min(1, len(key))], `"'`) {
-		return scalar(item)
+	if item, err := pyyaml.Parse(key); err == nil && strings.ContainsAny(key[:min(1, len(key))], `"'`) {
+		return pyyaml.Scalar(item)
 	}
 	return strings.TrimSpace(key)
 }
@@ -56,10 +58,10 @@ var (
 // What cloud-init discards does not count, such as a template that requires one of the missing variables.
 func MayGiveLogin(userData string, missing ...string) bool {
 	m := merge(userData, missing...)
-	searched := map[*node]bool{}
+	searched := map[*pyyaml.Node]bool{}
 	for key, values := range m.values {
 		for _, value := range values {
-			if hasCredential(entry{key: key, value: value}, searched) {
+			if hasCredential(pyyaml.Entry{Key: key, Value: value}, searched) {
 				return true
 			}
 		}
@@ -74,17 +76,17 @@ func mentionsCredential(text string) bool {
 func (m *merged) noteText(text string) { m.texts = append(m.texts, text) }
 
 // hasCredential searches a key and its value. searched holds earlier results, since aliases repeat values.
-func hasCredential(e entry, searched map[*node]bool) bool {
-	n := e.value
-	if holdsNothing(n) || (n.kind == isText && n.text == "") {
+func hasCredential(e pyyaml.Entry, searched map[*pyyaml.Node]bool) bool {
+	n := e.Value
+	if holdsNothing(n) || (n.Kind == pyyaml.IsText && n.Text == "") {
 		return false
 	}
 	found, done := searched[n]
 	if !done {
-		found = mentionsCredential(" "+scalar(n)) ||
-			slices.ContainsFunc(n.entries, func(inner entry) bool { return hasCredential(inner, searched) }) ||
-			slices.ContainsFunc(n.items, func(item *node) bool { return hasCredential(entry{value: item}, searched) })
+		found = mentionsCredential(" "+pyyaml.Scalar(n)) ||
+			slices.ContainsFunc(n.Entries, func(inner pyyaml.Entry) bool { return hasCredential(inner, searched) }) ||
+			slices.ContainsFunc(n.Items, func(item *pyyaml.Node) bool { return hasCredential(pyyaml.Entry{Value: item}, searched) })
 		searched[n] = found
 	}
-	return found || credential.MatchString(" "+e.key)
+	return found || credential.MatchString(" "+e.Key)
 }

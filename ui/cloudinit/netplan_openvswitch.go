@@ -4,6 +4,8 @@ import (
 	"math"
 	"slices"
 	"strings"
+
+	"github.com/lpmos/lpmos/ui/cloudinit/internal/pyyaml"
 )
 
 // patchPorts is the section of the devices that openvswitch.ports defines.
@@ -11,20 +13,20 @@ const patchPorts = "openvswitch"
 
 func (t *topology) addPatchPorts() {
 	peers := map[string]string{}
-	for _, ends := range items(child(child(t.root, "openvswitch"), "ports")) {
-		if len(ends.items) != 2 {
-			t.refuse(ends.at, "patch ports must be listed in pairs, such as [patch0, patch1]")
+	for _, ends := range pyyaml.Items(pyyaml.Child(pyyaml.Child(t.root, "openvswitch"), "ports")) {
+		if len(ends.Items) != 2 {
+			t.refuse(ends.At, "patch ports must be listed in pairs, such as [patch0, patch1]")
 			return
 		}
-		for i, port := range ends.items {
-			peer := ends.items[1-i].read
-			earlier, known := peers[port.read]
+		for i, port := range ends.Items {
+			peer := ends.Items[1-i].Read
+			earlier, known := peers[port.Read]
 			if known && earlier != peer {
-				t.refuse(port.at, "%.60s is already patched to %.60s: use a different name for this port", port.read, earlier)
+				t.refuse(port.At, "%.60s is already patched to %.60s: use a different name for this port", port.Read, earlier)
 			}
 			if !known {
-				peers[port.read] = peer
-				t.add(&device{entry: entry{key: port.read, at: port.at}, section: patchPorts})
+				peers[port.Read] = peer
+				t.add(&device{Entry: pyyaml.Entry{Key: port.Read, At: port.At}, section: patchPorts})
 			}
 		}
 	}
@@ -40,7 +42,7 @@ func (d *device) isSwitched() bool {
 // needsSwitchAbove reports whether a device has settings that only a port of Open vSwitch can have.
 func (d *device) needsSwitchAbove() bool {
 	settings := d.get("openvswitch")
-	return len(entries(settings)) > 0 || (settings != nil && d.section != "vlans")
+	return len(pyyaml.Entries(settings)) > 0 || (settings != nil && d.section != "vlans")
 }
 
 // sectionOfSwitchKey says which devices take a setting.
@@ -49,38 +51,38 @@ var sectionOfSwitchKey = map[string]string{
 }
 
 func (t *topology) checkOpenVSwitch(d *device) {
-	settings := entries(d.get("openvswitch"))
+	settings := pyyaml.Entries(d.get("openvswitch"))
 	for _, e := range settings {
-		isEmptyMapping := e.value.kind == isMapping && len(e.value.entries) == 0
-		if section := sectionOfSwitchKey[e.key]; section != "" && section != d.section && !isEmptyMapping {
-			t.refuse(e.at, "%s is valid only under %s: move it there", e.key, section)
+		isEmptyMapping := e.Value.Kind == pyyaml.IsMapping && len(e.Value.Entries) == 0
+		if section := sectionOfSwitchKey[e.Key]; section != "" && section != d.section && !isEmptyMapping {
+			t.refuse(e.At, "%s is valid only under %s: move it there", e.Key, section)
 		}
 	}
-	for _, target := range items(d.get("openvswitch", "controller", "addresses")) {
-		isEncrypted := strings.HasPrefix(target.read, "ssl:") || strings.HasPrefix(target.read, "pssl:")
-		if isEncrypted && len(entries(child(child(t.root, "openvswitch"), "ssl"))) < 3 {
-			t.refuse(target.at, "this controller requires ca-cert, certificate and private-key under ssl in the top-level openvswitch section")
+	for _, target := range pyyaml.Items(d.get("openvswitch", "controller", "addresses")) {
+		isEncrypted := strings.HasPrefix(target.Read, "ssl:") || strings.HasPrefix(target.Read, "pssl:")
+		if isEncrypted && len(pyyaml.Entries(pyyaml.Child(pyyaml.Child(t.root, "openvswitch"), "ssl"))) < 3 {
+			t.refuse(target.At, "this controller requires ca-cert, certificate and private-key under ssl in the top-level openvswitch section")
 		}
 	}
 	switch {
 	case d.section == patchPorts && d.master == nil:
-		t.refuse(d.at, "patch port %.60s is not attached: add it to a bridge or a bond", d.key)
+		t.refuse(d.At, "patch port %.60s is not attached: add it to a bridge or a bond", d.Key)
 	case d.section == "bonds" && (d.isSwitched() || slices.ContainsFunc(d.members, (*device).isSwitched)):
 		t.checkSwitchedBond(d)
 	case d.section != "bridges" && d.master == nil && d.needsSwitchAbove():
-		t.warn(d.at, "%.60s has Open vSwitch settings but is not in a bridge or a bond, so netplan may reject the whole file: add it to one", d.key)
+		t.warn(d.At, "%.60s has Open vSwitch settings but is not in a bridge or a bond, so netplan may reject the whole file: add it to one", d.Key)
 	}
 }
 
 func (t *topology) checkSwitchedBond(d *device) {
 	if d.master == nil {
-		t.refuse(d.at, "Open vSwitch bond %.60s must belong to a bridge: add it to a bridge's interfaces", d.key)
+		t.refuse(d.At, "Open vSwitch bond %.60s must belong to a bridge: add it to a bridge's interfaces", d.Key)
 	}
 	if len(d.members) < 2 {
-		t.refuse(d.at, "Open vSwitch bond %.60s requires at least two interfaces", d.key)
+		t.refuse(d.At, "Open vSwitch bond %.60s requires at least two interfaces", d.Key)
 	}
-	if mode := d.get("parameters", "mode"); mode != nil && mode.read != "active-backup" && !isBondModeOfSwitch(mode.read) {
-		t.refuse(mode.at, "the Open vSwitch bond mode must be active-backup, balance-tcp or balance-slb")
+	if mode := d.get("parameters", "mode"); mode != nil && mode.Read != "active-backup" && !isBondModeOfSwitch(mode.Read) {
+		t.refuse(mode.At, "the Open vSwitch bond mode must be active-backup, balance-tcp or balance-slb")
 	}
 }
 

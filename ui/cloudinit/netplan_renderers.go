@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"slices"
 	"strings"
+
+	"github.com/lpmos/lpmos/ui/cloudinit/internal/pyyaml"
 )
 
 // What a renderer cannot do is only a warning: the image may choose another one, and each release of
@@ -17,14 +19,14 @@ func (t *topology) checkRenderer(d *device) {
 		return
 	}
 	t.checkForNetworkd(d)
-	for _, point := range entries(d.get("access-points")) {
-		if mode := child(point.value, "mode"); read(mode) == "ap" {
-			t.needsManager(mode.at, "mode: ap")
+	for _, point := range pyyaml.Entries(d.get("access-points")) {
+		if mode := pyyaml.Child(point.Value, "mode"); read(mode) == "ap" {
+			t.needsManager(mode.At, "mode: ap")
 		}
-		auth := child(point.value, "auth")
-		t.checkPassphrase(child(point.value, "password"))
-		if read(child(auth, "key-management")) == "psk" {
-			t.checkPassphrase(child(auth, "password"))
+		auth := pyyaml.Child(point.Value, "auth")
+		t.checkPassphrase(pyyaml.Child(point.Value, "password"))
+		if read(pyyaml.Child(auth, "key-management")) == "psk" {
+			t.checkPassphrase(pyyaml.Child(auth, "password"))
 		}
 	}
 	if read(d.get("auth", "key-management")) == "psk" {
@@ -32,41 +34,41 @@ func (t *topology) checkRenderer(d *device) {
 	}
 }
 
-func (t *topology) needsManager(at position, what string) {
+func (t *topology) needsManager(at pyyaml.Position, what string) {
 	t.warn(at, "%s requires renderer: NetworkManager; with networkd, netplan rejects the whole file", what)
 }
 
 func (t *topology) checkForNetworkd(d *device) {
 	switch {
 	case d.section == "modems":
-		t.needsManager(d.at, "a modem")
+		t.needsManager(d.At, "a modem")
 	case d.section == "wifis" && d.get("match") != nil:
-		t.needsManager(d.get("match").at, "match on a Wi-Fi interface")
+		t.needsManager(d.get("match").At, "match on a Wi-Fi interface")
 	case read(d.get("mode")) == "isatap":
-		t.needsManager(d.get("mode").at, "mode: isatap")
+		t.needsManager(d.get("mode").At, "mode: isatap")
 	}
-	for _, waker := range items(d.get("wakeonwlan")) {
-		if strings.EqualFold(waker.read, "tcp") {
-			t.needsManager(waker.at, "wakeonwlan: [tcp]")
+	for _, waker := range pyyaml.Items(d.get("wakeonwlan")) {
+		if strings.EqualFold(waker.Read, "tcp") {
+			t.needsManager(waker.At, "wakeonwlan: [tcp]")
 		}
 	}
 	if generation := d.get("ipv6-address-generation"); read(generation) == "stable-privacy" {
-		t.warnOfOlder(generation.at, "stable-privacy requires renderer: NetworkManager")
+		t.warnOfOlder(generation.At, "stable-privacy requires renderer: NetworkManager")
 	}
 	if !isOn(read(d.get("dhcp4"))) || !isOn(read(d.get("dhcp6"))) {
 		return
 	}
 	four, six := d.get("dhcp4-overrides"), d.get("dhcp6-overrides")
-	for _, e := range slices.Concat(entries(four), entries(six)) {
-		if dhcpOverrides.holds(e.key) && override(four, e.key) != override(six, e.key) {
-			t.warn(e.at, "%s must have the same value in dhcp4-overrides and dhcp6-overrides; otherwise netplan with networkd rejects the whole file", e.key)
+	for _, e := range slices.Concat(pyyaml.Entries(four), pyyaml.Entries(six)) {
+		if dhcpOverrides.holds(e.Key) && override(four, e.Key) != override(six, e.Key) {
+			t.warn(e.At, "%s must have the same value in dhcp4-overrides and dhcp6-overrides; otherwise netplan with networkd rejects the whole file", e.Key)
 		}
 	}
 }
 
 // override is the value that a setting of DHCP has, in a form that can be compared.
-func override(overrides *node, key string) string {
-	value := read(child(overrides, key))
+func override(overrides *pyyaml.Node, key string) string {
+	value := read(pyyaml.Child(overrides, key))
 	if dhcpOverrides.keys[key] == aSwitch && !isOff(value) {
 		return "true"
 	}
@@ -75,19 +77,19 @@ func override(overrides *node, key string) string {
 
 var isRawPassphrase = matches(`^[[:xdigit:]]{64}$`)
 
-func (t *topology) checkPassphrase(password *node) {
-	if password == nil || isRawPassphrase(password.read) {
+func (t *topology) checkPassphrase(password *pyyaml.Node) {
+	if password == nil || isRawPassphrase(password.Read) {
 		return
 	}
-	if len(password.read) < 8 || len(password.read) > 63 {
-		t.warn(password.at, "a Wi-Fi password must have 8 to 63 characters; otherwise netplan with networkd rejects the whole file")
+	if len(password.Read) < 8 || len(password.Read) > 63 {
+		t.warn(password.At, "a Wi-Fi password must have 8 to 63 characters; otherwise netplan with networkd rejects the whole file")
 	}
 }
 
 func (t *topology) checkForNetworkManager(d *device) {
-	unsupported := func(n *node, what string) {
+	unsupported := func(n *pyyaml.Node, what string) {
 		if n != nil {
-			t.warnOfOlder(n.at, "the NetworkManager renderer does not support %s", what)
+			t.warnOfOlder(n.At, "the NetworkManager renderer does not support %s", what)
 		}
 	}
 	for _, key := range []string{"ipv6-mtu", "checksums", "extensions", "flow-label", "do-not-fragment"} {
@@ -105,13 +107,13 @@ func (t *topology) checkForNetworkManager(d *device) {
 	if mode := d.get("mode"); strings.HasSuffix(read(mode), "gretap") {
 		unsupported(mode, "this tunnel mode")
 	}
-	for _, address := range items(d.get("addresses")) {
-		if address.kind == isMapping {
+	for _, address := range pyyaml.Items(d.get("addresses")) {
+		if address.Kind == pyyaml.IsMapping {
 			unsupported(address, "address options")
 		}
 	}
-	for _, r := range items(d.get("routes")) {
-		if kind := child(r, "type"); !strings.EqualFold(read(kind), "unicast") {
+	for _, r := range pyyaml.Items(d.get("routes")) {
+		if kind := pyyaml.Child(r, "type"); !strings.EqualFold(read(kind), "unicast") {
 			unsupported(kind, "this route type")
 		}
 	}

@@ -5,6 +5,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"github.com/lpmos/lpmos/ui/cloudinit/internal/pyyaml"
 )
 
 // shape is what netplan takes as the value of a key. One with several of valid, item, keys and each
@@ -36,126 +38,126 @@ type spot struct {
 }
 
 // fit checks a value and everything in it.
-func (v *verdict) fit(n *node, s *shape, in spot) {
+func (v *verdict) fit(n *pyyaml.Node, s *shape, in spot) {
 	switch {
 	case v.err != nil:
-	case n.kind == isList && s.item != nil:
-		for _, item := range n.items {
+	case n.Kind == pyyaml.IsList && s.item != nil:
+		for _, item := range n.Items {
 			v.fit(item, s.item, spot{"an entry in " + in.name, in.outer})
 		}
-	case n.kind == isMapping && s.each != nil:
+	case n.Kind == pyyaml.IsMapping && s.each != nil:
 		v.fitEach(n, s, in)
-	case n.kind == isMapping && s.keys != nil:
+	case n.Kind == pyyaml.IsMapping && s.keys != nil:
 		v.fitKeys(n, s, in)
-	case (n.kind == isText || n.kind == isNothing) && s.valid != nil:
+	case (n.Kind == pyyaml.IsText || n.Kind == pyyaml.IsNothing) && s.valid != nil:
 		v.fitPlain(n, s, in.name)
 	default:
-		v.refuse(n.at, "%s must be %s, but this is %s", in.name, s.want, describe(n))
+		v.refuse(n.At, "%s must be %s, but this is %s", in.name, s.want, pyyaml.Describe(n))
 	}
 }
 
 // fitPlain judges what netplan gets, which is what cloud-init has read and written again.
-func (v *verdict) fitPlain(n *node, s *shape, name string) {
-	isMisread := n.kind == isText && n.read != n.text
-	found := fmt.Sprintf(", not %.60q", n.text)
-	if n.kind == isNothing {
+func (v *verdict) fitPlain(n *pyyaml.Node, s *shape, name string) {
+	isMisread := n.Kind == pyyaml.IsText && n.Read != n.Text
+	found := fmt.Sprintf(", not %.60q", n.Text)
+	if n.Kind == pyyaml.IsNothing {
 		found = ", but this is empty"
 	} else if s.secret {
 		found = ""
 	}
 	switch {
 	case v.isPlaceholder(n):
-	case s.valid(n.read):
-		if isMisread && n.tag != "bool" && s.secret {
-			v.warn(n.at, "YAML reads %s as a number, which changes its value: put it in quotes", name)
-		} else if isMisread && n.tag != "bool" {
-			v.warn(n.at, "%s", misread(n))
+	case s.valid(n.Read):
+		if isMisread && n.Tag != "bool" && s.secret {
+			v.warn(n.At, "YAML reads %s as a number, which changes its value: put it in quotes", name)
+		} else if isMisread && n.Tag != "bool" {
+			v.warn(n.At, "%s", misread(n))
 		}
-	case s.tolerated != nil && s.tolerated(n.read):
-		v.warn(n.at, "%s should be %s%s", name, s.want, found)
-	case s.later != nil && s.later(n.read):
-		v.warnOfOlder(n.at, "%s must be %s%s", name, s.want, found)
-	case isMisread && s.valid(n.text) && !s.secret:
-		v.refuse(n.at, "%s", misread(n))
+	case s.tolerated != nil && s.tolerated(n.Read):
+		v.warn(n.At, "%s should be %s%s", name, s.want, found)
+	case s.later != nil && s.later(n.Read):
+		v.warnOfOlder(n.At, "%s must be %s%s", name, s.want, found)
+	case isMisread && s.valid(n.Text) && !s.secret:
+		v.refuse(n.At, "%s", misread(n))
 	default:
-		v.refuse(n.at, "%s must be %s%s", name, s.want, found)
+		v.refuse(n.At, "%s must be %s%s", name, s.want, found)
 	}
 }
 
-func misread(n *node) string {
-	return fmt.Sprintf("cloud-init's YAML parser reads %.60s as %.60s: quote it as %.60[1]q", n.text, n.read)
+func misread(n *pyyaml.Node) string {
+	return fmt.Sprintf("cloud-init's YAML parser reads %.60s as %.60s: quote it as %.60[1]q", n.Text, n.Read)
 }
 
-func (v *verdict) fitEach(n *node, s *shape, in spot) {
-	for _, e := range n.entries {
-		if fixed := s.keys[e.key]; fixed != nil {
-			v.fit(e.value, fixed, spot{e.key, s})
+func (v *verdict) fitEach(n *pyyaml.Node, s *shape, in spot) {
+	for _, e := range n.Entries {
+		if fixed := s.keys[e.Key]; fixed != nil {
+			v.fit(e.Value, fixed, spot{e.Key, s})
 			continue
 		}
-		if s.each.holds(e.key) && e.value.kind != isMapping {
-			v.refuse(e.at, "%s is a setting, but %s expects a name at this level: indent the setting under a name", e.key, in.name)
+		if s.each.holds(e.Key) && e.Value.Kind != pyyaml.IsMapping {
+			v.refuse(e.At, "%s is a setting, but %s expects a name at this level: indent the setting under a name", e.Key, in.name)
 		}
 		if s.name != nil {
-			v.fitPlain(textNode(e.at, e.key), s.name, in.name)
+			v.fitPlain(pyyaml.TextNode(e.At, e.Key), s.name, in.name)
 		}
-		v.fit(e.value, s.each, spot{fmt.Sprintf("%.60s", e.key), in.outer})
+		v.fit(e.Value, s.each, spot{fmt.Sprintf("%.60s", e.Key), in.outer})
 	}
 }
 
-func (v *verdict) fitKeys(n *node, s *shape, in spot) {
-	for _, e := range n.entries {
-		switch inner := s.keys[e.key]; {
+func (v *verdict) fitKeys(n *pyyaml.Node, s *shape, in spot) {
+	for _, e := range n.Entries {
+		switch inner := s.keys[e.Key]; {
 		case inner == nil:
 			v.unknownKey(e, s, in)
 		case inner.newer:
-			v.warnOfOlder(e.at, "%s is not supported here", e.key)
-			v.fit(e.value, inner, spot{e.key, s})
+			v.warnOfOlder(e.At, "%s is not supported here", e.Key)
+			v.fit(e.Value, inner, spot{e.Key, s})
 		default:
-			v.fit(e.value, inner, spot{e.key, s})
+			v.fit(e.Value, inner, spot{e.Key, s})
 		}
 	}
 }
 
 // unknownKey refuses what is plainly a slip. Any other key may be one that a later netplan knows.
-func (v *verdict) unknownKey(e entry, s *shape, in spot) {
+func (v *verdict) unknownKey(e pyyaml.Entry, s *shape, in spot) {
 	if v.err != nil || len(v.warnings) == mostWarnings {
 		return
 	}
-	unknown := fmt.Sprintf("%s has an unknown key %.60q", in.name, e.key)
+	unknown := fmt.Sprintf("%s has an unknown key %.60q", in.name, e.Key)
 	names := slices.Sorted(maps.Keys(s.keys))
-	if meant := slipOf(e.key, names); meant != "" {
-		v.refuse(e.at, "%s: did you mean %s?", unknown, meant)
+	if meant := slipOf(e.Key, names); meant != "" {
+		v.refuse(e.At, "%s: did you mean %s?", unknown, meant)
 		return
 	}
-	if key, _, glued := strings.Cut(e.key, ":"); glued && s.keys[key] != nil {
-		v.refuse(e.at, "%s: put a space after the colon", unknown)
+	if key, _, glued := strings.Cut(e.Key, ":"); glued && s.keys[key] != nil {
+		v.refuse(e.At, "%s: put a space after the colon", unknown)
 		return
 	}
-	if in.outer != nil && in.outer.keys[e.key] != nil {
-		v.refuse(e.at, "%s: it belongs at a higher level, so reduce its indentation", unknown)
+	if in.outer != nil && in.outer.keys[e.Key] != nil {
+		v.refuse(e.At, "%s: it belongs at a higher level, so reduce its indentation", unknown)
 		return
 	}
-	if s == netplanFile && anyDevice[e.key] != nil {
-		v.refuse(e.at, "%s: it is an interface setting, so indent it under an interface", unknown)
+	if s == netplanFile && anyDevice[e.Key] != nil {
+		v.refuse(e.At, "%s: it is an interface setting, so indent it under an interface", unknown)
 		return
 	}
-	if isLikeDevice(e.value) {
-		v.refuse(e.at, "%s: if it is an interface, move it directly under a section such as ethernets or bonds", unknown)
+	if isLikeDevice(e.Value) {
+		v.refuse(e.At, "%s: if it is an interface, move it directly under a section such as ethernets or bonds", unknown)
 		return
 	}
 	for _, name := range names {
-		if s.keys[name].holds(e.key) && !s.keys[name].newer {
-			v.refuse(e.at, "%s: it belongs under %s", unknown, name)
+		if s.keys[name].holds(e.Key) && !s.keys[name].newer {
+			v.refuse(e.At, "%s: it belongs under %s", unknown, name)
 			return
 		}
 	}
-	v.warn(e.at, "%s; netplan rejects the whole file if it does not recognize a key", unknown)
+	v.warn(e.At, "%s; netplan rejects the whole file if it does not recognize a key", unknown)
 }
 
 // isLikeDevice reports whether a value has one of the keys that only interfaces have.
-func isLikeDevice(n *node) bool {
-	hasPrefix := slices.ContainsFunc(items(child(n, "addresses")), func(a *node) bool { return isPrefix(a.read) })
-	return hasPrefix || child(n, "dhcp4") != nil || child(n, "set-name") != nil || kindOf(child(n, "interfaces")) == isList
+func isLikeDevice(n *pyyaml.Node) bool {
+	hasPrefix := slices.ContainsFunc(pyyaml.Items(pyyaml.Child(n, "addresses")), func(a *pyyaml.Node) bool { return isPrefix(a.Read) })
+	return hasPrefix || pyyaml.Child(n, "dhcp4") != nil || pyyaml.Child(n, "set-name") != nil || pyyaml.KindOf(pyyaml.Child(n, "interfaces")) == pyyaml.IsList
 }
 
 // holds reports whether a key belongs directly into a mapping of this shape, or into those of a list.

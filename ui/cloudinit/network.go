@@ -4,6 +4,8 @@ import (
 	"errors"
 	"net/netip"
 	"strings"
+
+	"github.com/lpmos/lpmos/ui/cloudinit/internal/pyyaml"
 )
 
 // CheckNetwork refuses a configuration that would leave a machine without a network, and warns of one
@@ -21,12 +23,12 @@ func CheckNetworkTemplate(text string) (warnings []string, err error) {
 	return unlessTooLarge(checkNetwork(text, verdict{isTemplate: true}))
 }
 
-func (v *verdict) isPlaceholder(n *node) bool {
-	return v.isTemplate && strings.Contains(scalar(n), Placeholder)
+func (v *verdict) isPlaceholder(n *pyyaml.Node) bool {
+	return v.isTemplate && strings.Contains(pyyaml.Scalar(n), Placeholder)
 }
 
 func unlessTooLarge(warnings []string, err error) ([]string, error) {
-	if errors.Is(err, errTooMany) {
+	if errors.Is(err, pyyaml.ErrTooMany) {
 		return append(warnings, notChecked+err.Error()), nil
 	}
 	return warnings, err
@@ -36,33 +38,33 @@ func checkNetwork(text string, v verdict) (warnings []string, err error) {
 	if strings.HasPrefix(text, "```") {
 		return nil, errFence
 	}
-	root, err := parse(text)
+	root, err := pyyaml.Parse(text)
 	if err != nil {
 		return nil, err
 	}
-	if inner, ok := find(entries(root), "network"); ok {
-		for _, e := range entries(root) {
-			if e.key != "network" && netplanFile.keys[e.key] != nil {
-				v.warn(e.at, "cloud-init ignores %s outside the network key: indent it under network", e.key)
+	if inner, ok := pyyaml.Find(pyyaml.Entries(root), "network"); ok {
+		for _, e := range pyyaml.Entries(root) {
+			if e.Key != "network" && netplanFile.keys[e.Key] != nil {
+				v.warn(e.At, "cloud-init ignores %s outside the network key: indent it under network", e.Key)
 			}
 		}
 		root = inner
 	}
-	version := child(root, "version")
+	version := pyyaml.Child(root, "version")
 	switch {
-	case kindOf(root) == isNothing || scalar(child(root, "config")) == "disabled":
-	case root.kind != isMapping:
-		v.refuse(root.at, "the network config must be a mapping, such as version: 2, but it is %s", describe(root))
+	case pyyaml.KindOf(root) == pyyaml.IsNothing || pyyaml.Scalar(pyyaml.Child(root, "config")) == "disabled":
+	case root.Kind != pyyaml.IsMapping:
+		v.refuse(root.At, "the network config must be a mapping, such as version: 2, but it is %s", pyyaml.Describe(root))
 	case version == nil:
-		v.warn(root.at, "version is missing, so cloud-init ignores the file: add version: 2 (or 1)")
-	case version.tag == "str" && (version.text == "1" || version.text == "2"):
-		v.refuse(version.at, "the version must be a number: remove the quotes")
-	case version.read == "1":
-		v.checkVersion1(child(root, "config"))
-	case version.read == "2":
+		v.warn(root.At, "version is missing, so cloud-init ignores the file: add version: 2 (or 1)")
+	case version.Tag == "str" && (version.Text == "1" || version.Text == "2"):
+		v.refuse(version.At, "the version must be a number: remove the quotes")
+	case version.Read == "1":
+		v.checkVersion1(pyyaml.Child(root, "config"))
+	case version.Read == "2":
 		v.checkNetplan(root)
 	default:
-		v.refuse(version.at, "the version must be 1 or 2, not %.40q", scalar(version))
+		v.refuse(version.At, "the version must be 1 or 2, not %.40q", pyyaml.Scalar(version))
 	}
 	return v.result()
 }
@@ -74,44 +76,44 @@ var needed = map[string][]string{
 	"nameserver": {"address"}, "route": {"destination"},
 }
 
-func (v *verdict) checkVersion1(config *node) {
-	if kindOf(config) != isList {
-		v.refuse(positionOf(config), "version 1 requires a list of interfaces, such as config: [{type: physical, name: eno1}], but this is %s", describe(config))
+func (v *verdict) checkVersion1(config *pyyaml.Node) {
+	if pyyaml.KindOf(config) != pyyaml.IsList {
+		v.refuse(pyyaml.PositionOf(config), "version 1 requires a list of interfaces, such as config: [{type: physical, name: eno1}], but this is %s", pyyaml.Describe(config))
 	}
-	for _, item := range items(config) {
-		name := scalar(child(item, "type"))
+	for _, item := range pyyaml.Items(config) {
+		name := pyyaml.Scalar(pyyaml.Child(item, "type"))
 		keys, ok := needed[name]
 		if !ok {
-			v.refuse(item.at, "invalid type %.40q: use physical, bond, bridge, vlan, nameserver, route, loopback or infiniband", name)
+			v.refuse(item.At, "invalid type %.40q: use physical, bond, bridge, vlan, nameserver, route, loopback or infiniband", name)
 		}
-		if mac := child(item, "mac_address"); mac != nil && mac.tag == "int" {
-			v.refuse(mac.at, "%s", misread(mac))
+		if mac := pyyaml.Child(item, "mac_address"); mac != nil && mac.Tag == "int" {
+			v.refuse(mac.At, "%s", misread(mac))
 		}
-		subnets := child(item, "subnets")
-		if len(entries(subnets)) > 0 || kindOf(subnets) == isText {
-			v.refuse(subnets.at, "subnets must be a list, such as [{type: dhcp}], but this is %s", describe(subnets))
+		subnets := pyyaml.Child(item, "subnets")
+		if len(pyyaml.Entries(subnets)) > 0 || pyyaml.KindOf(subnets) == pyyaml.IsText {
+			v.refuse(subnets.At, "subnets must be a list, such as [{type: dhcp}], but this is %s", pyyaml.Describe(subnets))
 		}
-		for _, subnet := range items(subnets) {
-			v.checkMaskedAddress(child(subnet, "address"))
-			v.checkMaskedAddress(child(subnet, "gateway"))
+		for _, subnet := range pyyaml.Items(subnets) {
+			v.checkMaskedAddress(pyyaml.Child(subnet, "address"))
+			v.checkMaskedAddress(pyyaml.Child(subnet, "gateway"))
 		}
 		for _, key := range keys {
-			if child(item, key) == nil {
-				v.refuse(item.at, "an entry of type %s requires %s", name, key)
+			if pyyaml.Child(item, key) == nil {
+				v.refuse(item.At, "an entry of type %s requires %s", name, key)
 			}
 		}
 	}
 }
 
 // checkMaskedAddress refuses a plain value that is not an IP address. A prefix length or a netmask may follow.
-func (v *verdict) checkMaskedAddress(value *node) {
-	text := scalar(value)
+func (v *verdict) checkMaskedAddress(value *pyyaml.Node) {
+	text := pyyaml.Scalar(value)
 	host, mask, masked := strings.Cut(text, "/")
 	_, err := netip.ParseAddr(host)
 	if masked && !isIP(mask) {
 		_, err = netip.ParsePrefix(text)
 	}
 	if text != "" && err != nil && !v.isPlaceholder(value) {
-		v.refuse(value.at, "%.60q is not an IP address", text)
+		v.refuse(value.At, "%.60q is not an IP address", text)
 	}
 }

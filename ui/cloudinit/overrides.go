@@ -5,6 +5,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/lpmos/lpmos/ui/cloudinit/internal/pyyaml"
 )
 
 // Overrides says where user data takes the place of what LPMOS gives a system. Most of it does not: the
@@ -79,14 +81,14 @@ func (m *merged) nameWarnings(planned string) []string {
 // vendorDataOff returns the setting by which all or a part of the vendor data is not used, or "".
 func (m *merged) vendorDataOff() string {
 	setting := m.keys["vendor_data"]
-	k := kindOf(setting)
+	k := pyyaml.KindOf(setting)
 	enabled := field(setting, "enabled")
 	switch {
 	case !m.has("vendor_data"):
 		return ""
-	case k != isMapping || (enabled != nil && !isTrue(enabled)):
+	case k != pyyaml.IsMapping || (enabled != nil && !isTrue(enabled)):
 		return "vendor_data is disabled"
-	case len(items(field(setting, "disabled_handlers"))) > 0:
+	case len(pyyaml.Items(field(setting, "disabled_handlers"))) > 0:
 		return "vendor_data sets disabled_handlers"
 	}
 	return ""
@@ -134,13 +136,13 @@ func (m *merged) leavesOut(list, module string) bool {
 	if !m.has(list) {
 		return false
 	}
-	for _, item := range items(m.keys[list]) {
-		if withFrequency := items(item); len(withFrequency) > 0 {
+	for _, item := range pyyaml.Items(m.keys[list]) {
+		if withFrequency := pyyaml.Items(item); len(withFrequency) > 0 {
 			item = withFrequency[0]
 		} else if name := field(item, "name"); name != nil {
 			item = name
 		}
-		if strings.TrimPrefix(strings.ReplaceAll(scalar(item), "-", "_"), "cc_") == module {
+		if strings.TrimPrefix(strings.ReplaceAll(pyyaml.Scalar(item), "-", "_"), "cc_") == module {
 			return false
 		}
 	}

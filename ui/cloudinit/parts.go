@@ -8,12 +8,15 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/lpmos/lpmos/ui/cloudinit/internal/jinja"
+	"github.com/lpmos/lpmos/ui/cloudinit/internal/pyyaml"
 )
 
 // merged is what cloud-init makes of all parts of user data, as far as that can be told before the boot.
 // What cloud-init discards leaves only a warning, or the error.
 type merged struct {
-	keys map[string]*node // of the cloud-configs; a later part replaces a key of an earlier one
+	keys map[string]*pyyaml.Node // of the cloud-configs; a later part replaces a key of an earlier one
 	// expressions are those of templates. In keys, each stands as a placeholder with its index.
 	expressions []string
 	// unseen names a part that cannot be read here, and may hold any key.
@@ -24,8 +27,8 @@ type merged struct {
 	budget       int      // bytes that may yet be unpacked
 
 	// These are only searched for a login on request, since that is slow.
-	values map[string][]*node // all that each key may have, in any branch or merged part
-	texts  []string           // scripts, and parts whose keys cannot be read
+	values map[string][]*pyyaml.Node // all that each key may have, in any branch or merged part
+	texts  []string                  // scripts, and parts whose keys cannot be read
 
 	required Required
 	missing  map[string]bool // variables that the machine lacks; a template that requires one is left out
@@ -47,7 +50,7 @@ type part struct {
 	// strict says that a syntax error is refused. Earlier releases accepted errors in compressed and nested parts,
 	// so those only get a warning.
 	strict bool
-	sample *sample // set if line numbers refer to the output of a template
+	sample *jinja.Sample // set if line numbers refer to the output of a template
 }
 
 func (p part) inner(index int) part {
@@ -86,7 +89,7 @@ var (
 )
 
 func merge(userData string, missing ...string) *merged {
-	m := &merged{keys: map[string]*node{}, values: map[string][]*node{}, budget: maxUnpacked, missing: map[string]bool{}}
+	m := &merged{keys: map[string]*pyyaml.Node{}, values: map[string][]*pyyaml.Node{}, budget: maxUnpacked, missing: map[string]bool{}}
 	for _, name := range missing {
 		m.missing[name] = true
 	}
@@ -207,7 +210,7 @@ func (m *merged) searchText(text string) {
 func (m *merged) reject(p part, err error) {
 	m.searchDiskKeys(p.text)
 	switch {
-	case errors.Is(err, errTooMany):
+	case errors.Is(err, pyyaml.ErrTooMany):
 		m.warn(p, 0, "%s%v", notChecked, err)
 		m.unseen = "a part that LPMOS cannot parse as YAML"
 	case !p.strict || m.gaveUp:
@@ -215,14 +218,14 @@ func (m *merged) reject(p part, err error) {
 	case m.err == nil:
 		m.err = fmt.Errorf("%s%w", p.prefix(": "), err)
 	}
-	m.gaveUp = m.gaveUp || errors.Is(err, errTooMany)
+	m.gaveUp = m.gaveUp || errors.Is(err, pyyaml.ErrTooMany)
 }
 
 // warn adds a warning about a line of a part, or about all of it if line is 0.
 func (m *merged) warn(p part, line int, format string, args ...any) {
 	text := fmt.Sprintf(format, args...)
 	if line > 0 && p.sample != nil {
-		line = p.sample.origin(line).line
+		line = p.sample.Origin(line).Line
 	}
 	if line > 0 {
 		text = fmt.Sprintf("line %d: %s", line, text)
@@ -247,8 +250,8 @@ func (m *merged) has(key string) bool {
 }
 
 // text returns a plain value as it is written, with the expressions of a template.
-func (m *merged) text(n *node) string {
-	return placeholder.ReplaceAllStringFunc(scalar(n), func(word string) string {
+func (m *merged) text(n *pyyaml.Node) string {
+	return placeholder.ReplaceAllStringFunc(pyyaml.Scalar(n), func(word string) string {
 		i, err := strconv.Atoi(placeholder.FindStringSubmatch(word)[1])
 		if err != nil || i >= len(m.expressions) {
 			return word
@@ -258,14 +261,14 @@ func (m *merged) text(n *node) string {
 }
 
 // field follows keys through mappings. It returns nil where one is missing.
-func field(n *node, keys ...string) *node {
+func field(n *pyyaml.Node, keys ...string) *pyyaml.Node {
 	for _, key := range keys {
-		n, _ = find(entries(n), key)
+		n, _ = pyyaml.Find(pyyaml.Entries(n), key)
 	}
 	return n
 }
 
 // isTrue is cloud-init's reading of a switch.
-func isTrue(n *node) bool {
-	return slices.Contains([]string{"true", "yes", "on", "1"}, strings.ToLower(scalar(n)))
+func isTrue(n *pyyaml.Node) bool {
+	return slices.Contains([]string{"true", "yes", "on", "1"}, strings.ToLower(pyyaml.Scalar(n)))
 }

@@ -32,25 +32,3 @@ func (r Required) MissingFrom(values map[string]string) (missing []string) {
 	}
 	return missing
 }
-
-// requiredVariables are used in a way that fails for an undefined value, whichever branches are taken.
-func (t *template) requiredVariables() (names []string) {
-	root := []string{"ds", "meta_data", "lpmos"}
-	for _, r := range t.references {
-		if r.conditional || len(r.path) <= len(root) || !slices.Equal(r.path[:len(root)], root) {
-			continue
-		}
-		keys := r.path[len(root):]
-		length := 1
-		if keys[0] == "labels" {
-			length = 2
-		}
-		if len(keys) < length || isDictMethod(keys[length-1]) {
-			continue
-		}
-		if r.needsValue || len(keys) > length {
-			names = append(names, strings.Join(keys[:length], "."))
-		}
-	}
-	return names
-}

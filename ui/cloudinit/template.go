@@ -6,12 +6,12 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/lpmos/lpmos/ui/cloudinit/internal/jinja"
+	"github.com/lpmos/lpmos/ui/cloudinit/internal/pyyaml"
 )
 
-const (
-	templateHeader = "## template: jinja"
-	useRaw         = "wrap non-Jinja text in {% raw %} and {% endraw %}"
-)
+const templateHeader = "## template: jinja"
 
 var (
 	templateLine = regexp.MustCompile(`(?im)^##[ \t]*template:[ \t]*jinja[ \t\r]*$`)
@@ -30,20 +30,20 @@ func (m *merged) addTemplate(p part) {
 		m.searchDiskKeys(p.text)
 		return
 	}
-	samples := m.samplesOf(t)
-	var configs []sample
+	samples := t.Samples(&m.expressions)
+	var configs []jinja.Sample
 	ignored := 0
 	for _, s := range samples {
-		start := strings.TrimSpace(s.text)
+		start := strings.TrimSpace(s.Text)
 		switch header := known(start); {
 		case header == "#cloud-config":
 			configs = append(configs, s)
 		case header == "#!":
-			if !strings.HasPrefix(s.text, "#!") {
+			if !strings.HasPrefix(s.Text, "#!") {
 				m.warn(p, 0, "cloud-init cannot run this script, because the template prints whitespace before #!")
 				continue
 			}
-			m.noteText(s.text)
+			m.noteText(s.Text)
 		case header == "#cloud-config-jsonp" || strings.HasPrefix(start, "JINJA"):
 			m.searchText(p.text)
 		case header == "#cloud-boothook":
@@ -64,11 +64,11 @@ func (m *merged) addTemplate(p part) {
 }
 
 // usableTemplate returns nil if cloud-init cannot render the part, or it is too complex to tell.
-func (m *merged) usableTemplate(p part) *template {
+func (m *merged) usableTemplate(p part) *jinja.Template {
 	_, body, _ := strings.Cut(strings.TrimSpace(p.text), "\n")
 	hasHeader := known(body) != "" || strings.HasPrefix(strings.TrimSpace(body), "{") // {% set … %} prints nothing
 	if known(p.text) == templateHeader && !hasHeader {
-		m.reject(p, &Error{2, 1, `the second line of a template must start with #cloud-config or #!`})
+		m.reject(p, &Error{Line: 2, Column: 1, Text: `the second line of a template must start with #cloud-config or #!`})
 		return nil
 	}
 	first, body, _ := strings.Cut(p.text, "\n")
@@ -76,24 +76,23 @@ func (m *merged) usableTemplate(p part) *template {
 		m.warn(p, 1, "cloud-init ignores a template unless its very first line is exactly %q", templateHeader)
 		return nil
 	}
-	t, err := parseTemplate(body, 2)
+	t, err := jinja.Parse(body, 2)
 	if fault, ok := errors.AsType[*Error](err); ok {
-		m.warn(p, fault.Line, "Jinja syntax error (%s), so cloud-init ignores the whole template: correct it, or %s", fault.Text, useRaw)
+		m.warn(p, fault.Line, "Jinja syntax error (%s), so cloud-init ignores the whole template: correct it, or %s", fault.Text, jinja.UseRaw)
 		return nil
 	}
 	if err != nil {
 		m.reject(p, err)
 		return nil
 	}
-	problems := slices.Concat(t.unavailable, t.undefinedVariables())
-	for _, found := range problems {
-		if found.fatal {
-			m.warn(p, found.line, "%s, so the whole template is ignored", found.text)
+	for _, found := range t.Problems() {
+		if found.Fatal {
+			m.warn(p, found.Line, "%s, so the whole template is ignored", found.Text)
 			return nil
 		}
-		m.warn(p, found.line, "%s", found.text)
+		m.warn(p, found.Line, "%s", found.Text)
 	}
-	required := t.requiredVariables()
+	required := t.RequiredVariables()
 	m.required = append(m.required, required...)
 	if slices.ContainsFunc(required, func(name string) bool { return m.missing[name] }) {
 		return nil
@@ -102,20 +101,20 @@ func (m *merged) usableTemplate(p part) *template {
 }
 
 // addSamples adds the keys of all cloud-configs that a template may produce. The first sample with a key wins.
-func (m *merged) addSamples(p part, samples []sample) {
-	var all []entry
+func (m *merged) addSamples(p part, samples []jinja.Sample) {
+	var all []pyyaml.Entry
 	var faults []*Error
-	var origins []origin
+	var origins []jinja.Origin
 	for _, s := range samples {
-		root, err := parseConfig(s.text)
-		if err != nil && computedLine.MatchString(s.text) {
+		root, err := parseConfig(s.Text)
+		if err != nil && computedLine.MatchString(s.Text) {
 			m.searchText(p.text)
-			root, err = parseConfig(computedLine.ReplaceAllString(s.text, ""))
+			root, err = parseConfig(computedLine.ReplaceAllString(s.Text, ""))
 		}
 		fault, isFault := errors.AsType[*Error](err)
 		switch {
 		case isFault:
-			faults, origins = append(faults, fault), append(origins, s.origin(fault.Line))
+			faults, origins = append(faults, fault), append(origins, s.Origin(fault.Line))
 		case err != nil:
 			m.reject(p, err)
 		default:
@@ -123,7 +122,7 @@ func (m *merged) addSamples(p part, samples []sample) {
 			rendered.sample = &s
 			all = append(all, m.usedEntries(rendered, root)...)
 			if len(samples) == 1 {
-				m.checkRepeatedKeys(rendered, s.text, root)
+				m.checkRepeatedKeys(rendered, s.Text, root)
 			}
 		}
 	}
@@ -139,17 +138,17 @@ func (m *merged) addSamples(p part, samples []sample) {
 }
 
 // reportSampleFault reports invalid YAML, unless a placeholder or an impossible mix of branches may be its cause.
-func (m *merged) reportSampleFault(p part, fault *Error, at origin, inEverySample bool) (reported bool) {
+func (m *merged) reportSampleFault(p part, fault *Error, at jinja.Origin, inEverySample bool) (reported bool) {
 	err := faultBeforeTags(p.text)
-	line := cmp.Or(at.line, fault.Line+1)
+	line := cmp.Or(at.Line, fault.Line+1)
 	switch {
 	case inEverySample && err != nil:
 		m.reject(p, err)
-	case at.computed:
+	case at.Computed:
 		m.searchText(p.text)
 		return false
-	case inEverySample || (at.inBranch && !at.mixed):
-		text := (&Error{line, fault.Column, fault.Text}).Error() + "; cloud-init ignores a template whose output is not valid YAML"
+	case inEverySample || (at.InBranch && !at.Mixed):
+		text := (&Error{Line: line, Column: fault.Column, Text: fault.Text}).Error() + "; cloud-init ignores a template whose output is not valid YAML"
 		if strings.Contains(p.text, "%}\n") {
 			text += " (Jinja keeps the spaces before a {% tag %}, and removes the newline after it)"
 		}
@@ -174,7 +173,7 @@ func faultBeforeTags(text string) error {
 			strings.Repeat(" ", len(rest)-strings.LastIndex(rest, "\n")-1)
 	}))
 	lines := strings.Split(text, "\n")
-	if slices.ContainsFunc(lines[:min(LineOf(err), len(lines))], tagStart.MatchString) {
+	if slices.ContainsFunc(lines[:min(LineOf(err), len(lines))], jinja.TagStart.MatchString) {
 		return nil
 	}
 	return err
@@ -184,7 +183,7 @@ func faultBeforeTags(text string) error {
 func (m *merged) checkNotRendered(p part) {
 	header := templateLine.FindStringIndex(p.text)
 	switch {
-	case !tagStart.MatchString(p.text):
+	case !jinja.TagStart.MatchString(p.text):
 	case known(p.text) == templateHeader:
 		m.warn(p, 0, "%s", wrongTemplateType(p))
 	case header != nil && onlyComments(p.text[:header[0]]):

@@ -11,6 +11,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/lpmos/lpmos/ui/cloudinit/internal/pyyaml"
 )
 
 // headers are the prefixes by which cloud-init recognises user data, ignoring case. The longest match
@@ -47,7 +49,7 @@ func CheckUserData(text string) (warnings []Warning, err error) {
 // isWindowsScript recognises the scripts of cloudbase-init.
 var isWindowsScript = regexp.MustCompile(`(?i)^\s*(#ps1|rem cmd|<powershell>|<script>)`).MatchString
 
-var errFence = &Error{1, 1, "this line is a Markdown code fence: remove it and the closing fence on the last line"}
+var errFence = &Error{Line: 1, Column: 1, Text: "this line is a Markdown code fence: remove it and the closing fence on the last line"}
 
 // checkUnknown is for text that cloud-init would ignore. It is refused where it was
 // surely meant for cloud-init; other programs have formats of their own.
@@ -59,7 +61,7 @@ func checkUnknown(text string) ([]Warning, error) {
 	}
 	switch {
 	case begins("<!doctype", "<html"):
-		return nil, &Error{1, 1, "this is a web page, not user data: download the raw file"}
+		return nil, &Error{Line: 1, Column: 1, Text: "this is a web page, not user data: download the raw file"}
 	case begins("```"):
 		return nil, errFence
 	case isWindowsScript(trimmed):
@@ -69,21 +71,21 @@ func checkUnknown(text string) ([]Warning, error) {
 	}
 	if inside, err := base64.StdEncoding.DecodeString(strings.ReplaceAll(trimmed, "\n", "")); err == nil &&
 		(known(string(inside)) != "" || bytes.HasPrefix(inside, []byte("\x1f\x8b"))) {
-		return nil, &Error{1, 1, "the user data is base64-encoded: provide the decoded text"}
+		return nil, &Error{Line: 1, Column: 1, Text: "the user data is base64-encoded: provide the decoded text"}
 	}
-	root, err := parse(text)
-	all := entries(root)
+	root, err := pyyaml.Parse(text)
+	all := pyyaml.Entries(root)
 	if err == nil {
-		if has(all, "variant") && has(all, "version") {
+		if pyyaml.Has(all, "variant") && pyyaml.Has(all, "version") {
 			return []Warning{{Text: "this is a Butane config; convert it to Ignition first: butane FILE"}}, nil
 		}
-		if has(all, "machine") || has(all, "apiVersion") { // Talos
+		if pyyaml.Has(all, "machine") || pyyaml.Has(all, "apiVersion") { // Talos
 			return nil, nil
 		}
 	}
-	meant := slices.ContainsFunc(all, func(e entry) bool { return configKeys[e.key] && e.key != "version" })
+	meant := slices.ContainsFunc(all, func(e pyyaml.Entry) bool { return configKeys[e.Key] && e.Key != "version" })
 	if meant || begins("#cloud", "# cloud-config", "cloud-config") {
-		return nil, &Error{1, 1, "the first line must be exactly #cloud-config: cloud-init ignores everything without it"}
+		return nil, &Error{Line: 1, Column: 1, Text: "the first line must be exactly #cloud-config: cloud-init ignores everything without it"}
 	}
 	return []Warning{{Text: "no cloud-init header such as #cloud-config or #!/bin/sh was found, so cloud-init will ignore this user data"}}, nil
 }
@@ -93,7 +95,8 @@ func checkJSON(text string) error {
 	var syntax *json.SyntaxError
 	if err := json.Unmarshal([]byte(text), new(any)); errors.As(err, &syntax) {
 		before := text[:max(0, min(int(syntax.Offset)-1, len(text)))]
-		return &Error{strings.Count(before, "\n") + 1, len(before) - strings.LastIndex(before, "\n"), "invalid JSON: " + syntax.Error()}
+		return &Error{Line: strings.Count(before, "\n") + 1, Column: len(before) - strings.LastIndex(before, "\n"),
+			Text: "invalid JSON: " + syntax.Error()}
 	}
 	return nil
 }

@@ -5,6 +5,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/lpmos/lpmos/ui/cloudinit/internal/pyyaml"
 )
 
 var publicKey = regexp.MustCompile(`(?:ssh|ecdsa|sk)-[\w@.-]+ +AAAA[\w+/=]+(?: +[^\s"',\]}>|;]+)?`)
@@ -31,21 +33,21 @@ func Users(userData string, withKeys bool, missing ...string) (names []string, k
 }
 
 func (m *merged) dropsDefaultUser() bool {
-	user := kindOf(m.keys["user"])
-	return m.has("users") && user == isNothing && !slices.Contains(m.listedUsers(), "default")
+	user := pyyaml.KindOf(m.keys["user"])
+	return m.has("users") && user == pyyaml.IsNothing && !slices.Contains(m.listedUsers(), "default")
 }
 
 // listedUsers reads the key users, which may be a list, a mapping, or names with commas between them.
 func (m *merged) listedUsers() (names []string) {
 	users := m.keys["users"]
-	for _, e := range entries(users) {
-		if kindOf(e.value) == isMapping || isTrue(e.value) {
-			names = append(names, e.key)
+	for _, e := range pyyaml.Entries(users) {
+		if pyyaml.KindOf(e.Value) == pyyaml.IsMapping || isTrue(e.Value) {
+			names = append(names, e.Key)
 		}
 	}
-	list := items(users)
-	if kindOf(users) == isText {
-		list = []*node{users}
+	list := pyyaml.Items(users)
+	if pyyaml.KindOf(users) == pyyaml.IsText {
+		list = []*pyyaml.Node{users}
 	}
 	for _, entry := range list {
 		for name := range strings.SplitSeq(m.userName(entry), ",") {
@@ -55,8 +57,8 @@ func (m *merged) listedUsers() (names []string) {
 	return names
 }
 
-func (m *merged) userName(entry *node) string {
-	if kindOf(entry) == isMapping {
+func (m *merged) userName(entry *pyyaml.Node) string {
+	if pyyaml.KindOf(entry) == pyyaml.IsMapping {
 		entry = field(entry, "name")
 	}
 	return m.text(entry)

@@ -3,7 +3,18 @@ package cloudinit
 import (
 	"fmt"
 	"slices"
+
+	"github.com/lpmos/lpmos/ui/cloudinit/internal/pyyaml"
 )
+
+// Error is a mistake in a text, with its position.
+type Error = pyyaml.Error
+
+// LineOf returns the line that a mistake names, or 0.
+func LineOf(err error) int { return pyyaml.LineOf(err) }
+
+// notChecked begins the warning that takes the place of pyyaml.ErrTooMany.
+const notChecked = "validation skipped: "
 
 // verdict collects what a check finds: the first reason to refuse, and warnings.
 type verdict struct {
@@ -15,24 +26,24 @@ type verdict struct {
 
 const mostWarnings = 20
 
-func (v *verdict) refuse(at position, format string, args ...any) {
+func (v *verdict) refuse(at pyyaml.Position, format string, args ...any) {
 	if v.err == nil {
-		v.err = faultAt(at, format, args...)
+		v.err = pyyaml.FaultAt(at, format, args...)
 	}
 }
 
-func (v *verdict) warn(at position, format string, args ...any) {
+func (v *verdict) warn(at pyyaml.Position, format string, args ...any) {
 	if len(v.warnings) == mostWarnings {
 		return
 	}
-	text := faultAt(at, format, args...).Error()
+	text := pyyaml.FaultAt(at, format, args...).Error()
 	if !slices.Contains(v.warnings, text) { // an alias brings the same place again
 		v.warnings = append(v.warnings, text)
 	}
 }
 
 // warnOfOlder is for what Debian 12's netplan refuses, and later ones or other systems may take.
-func (v *verdict) warnOfOlder(at position, format string, args ...any) {
+func (v *verdict) warnOfOlder(at pyyaml.Position, format string, args ...any) {
 	v.warn(at, "netplan 0.106 (Debian 12) rejects the whole file, though newer versions may accept it: %s", fmt.Sprintf(format, args...))
 }
 

@@ -1,4 +1,4 @@
-package cloudinit
+package pyyaml
 
 import "strings"
 
@@ -13,12 +13,12 @@ const (
 )
 
 // block reads a value that is laid out by indentation. outer is the column of the key or dash that owns it.
-func (r *reader) block(outer int, before after) *node {
+func (r *reader) block(outer int, before after) *Node {
 	return r.labelledBlock(outer, before, label{})
 }
 
 // labelledBlock is block for a value whose anchor or tag may have stood on an earlier line.
-func (r *reader) labelledBlock(outer int, before after, above label) *node {
+func (r *reader) labelledBlock(outer int, before after, above label) *Node {
 	defer r.enter()()
 	empty := r.nothing()
 	r.skip()
@@ -30,9 +30,9 @@ func (r *reader) labelledBlock(outer int, before after, above label) *node {
 		return r.labelled(r.blockList(outer), above)
 	}
 	if r.atSign('?') && mayNest {
-		return r.labelled(r.blockMapping(r.position, nil), above)
+		return r.labelled(r.blockMapping(r.Position, nil), above)
 	}
-	start := r.position
+	start := r.Position
 	own := r.label()
 	if own.isSet() && !r.lineBegun {
 		if before == afterLoneSign {
@@ -55,19 +55,19 @@ func (r *reader) belongsTo(outer int, before after) bool {
 	switch {
 	case r.atDocumentEnd():
 		return false
-	case r.lineBegun || r.column > outer:
+	case r.lineBegun || r.Column > outer:
 		return true
-	case r.column < outer:
+	case r.Column < outer:
 		return false
 	}
 	return r.peek(0) == '|' || r.peek(0) == '>' || (r.atSign('-') && before != afterDash)
 }
 
 // atColonOf reports whether what began at start is a key. It passes over the spaces before the colon.
-func (r *reader) atColonOf(start position, inBrackets bool) bool {
+func (r *reader) atColonOf(start Position, inBrackets bool) bool {
 	r.spaces()
 	isColon := r.atSign(':') || (inBrackets && r.peek(0) == ':')
-	return isColon && r.line == start.line && r.column-start.column <= longestBareKey
+	return isColon && r.Line == start.Line && r.Column-start.Column <= longestBareKey
 }
 
 // continues reports whether a list or mapping in a column has another line.
@@ -76,24 +76,24 @@ func (r *reader) continues(column int) bool {
 	if r.atDocumentEnd() {
 		return false
 	}
-	if r.lineBegun || r.column > column {
+	if r.lineBegun || r.Column > column {
 		r.failStray()
 		return false
 	}
-	return r.column == column
+	return r.Column == column
 }
 
-func (r *reader) blockList(outer int) *node {
-	list := &node{at: r.position, kind: isList}
+func (r *reader) blockList(outer int) *Node {
+	list := &Node{At: r.Position, Kind: IsList}
 	for {
 		r.next()
-		r.addItem(list, r.block(list.at.column, afterDash))
-		if !r.continues(list.at.column) {
+		r.addItem(list, r.block(list.At.Column, afterDash))
+		if !r.continues(list.At.Column) {
 			return list
 		}
 		if !r.atSign('-') {
-			if list.at.column > outer {
-				r.fail(r.position, "expected a list item: start this line with a dash and a space, or change its indentation")
+			if list.At.Column > outer {
+				r.fail(r.Position, "expected a list item: start this line with a dash and a space, or change its indentation")
 			}
 			return list
 		}
@@ -101,27 +101,27 @@ func (r *reader) blockList(outer int) *node {
 }
 
 // blockMapping reads a mapping whose first key may have been read already.
-func (r *reader) blockMapping(start position, key *node) *node {
+func (r *reader) blockMapping(start Position, key *Node) *Node {
 	var pairs []pair
 	for {
 		if key == nil && r.atSign('?') {
-			pairs = append(pairs, r.explicitPair(start.column))
+			pairs = append(pairs, r.explicitPair(start.Column))
 		} else {
 			if key == nil {
-				key = r.blockKey(start.column)
+				key = r.blockKey(start.Column)
 			}
 			r.next()
-			pairs = append(pairs, pair{key, r.block(start.column, afterKey)})
+			pairs = append(pairs, pair{key, r.block(start.Column, afterKey)})
 		}
 		key = nil
-		if !r.continues(start.column) {
+		if !r.continues(start.Column) {
 			return r.mapping(start, pairs)
 		}
 	}
 }
 
-func (r *reader) blockKey(column int) *node {
-	start := r.position
+func (r *reader) blockKey(column int) *Node {
+	start := r.Position
 	if r.atSign('-') {
 		r.fail(start, "unexpected list item in a mapping: indent it under its key, or remove the dash")
 	}
@@ -145,7 +145,7 @@ func (r *reader) explicitPair(column int) pair {
 }
 
 // inline reads a value that does not depend on indentation for its structure. Its label has been read.
-func (r *reader) inline(outer int, inBrackets bool, own label) *node {
+func (r *reader) inline(outer int, inBrackets bool, own label) *Node {
 	c := r.peek(0)
 	switch {
 	case c == '*' && !own.isSet():
@@ -158,17 +158,17 @@ func (r *reader) inline(outer int, inBrackets bool, own label) *node {
 		return r.bareText(outer, inBrackets)
 	case own.isSet() && (c == end || strings.ContainsRune(":,]}", c)):
 	case r.atSign('-'):
-		r.fail(r.position, "a list cannot start here: put each item and its dash on a separate line, or use [a, b]")
+		r.fail(r.Position, "a list cannot start here: put each item and its dash on a separate line, or use [a, b]")
 	default:
-		r.fail(r.position, "a value cannot begin with %q: %s", c, quoteIt)
+		r.fail(r.Position, "a value cannot begin with %q: %s", c, quoteIt)
 	}
 	return r.nothing()
 }
 
 // brackets reads [a, b] or {a: b}.
-func (r *reader) brackets() *node {
+func (r *reader) brackets() *Node {
 	defer r.enter()()
-	start := r.position
+	start := r.Position
 	opening, closing := r.next(), ']'
 	if opening == '{' {
 		closing = '}'
@@ -180,7 +180,7 @@ func (r *reader) brackets() *node {
 		}
 		return r.err == nil && r.peek(0) != closing
 	}
-	list := &node{at: start, kind: isList}
+	list := &Node{At: start, Kind: IsList}
 	var pairs []pair
 	for goesOn() {
 		p, isPair := r.bracketEntry()
@@ -188,17 +188,17 @@ func (r *reader) brackets() *node {
 		case opening == '{':
 			pairs = append(pairs, p)
 		case isPair:
-			r.addItem(list, r.mapping(p.key.at, []pair{p}))
+			r.addItem(list, r.mapping(p.key.At, []pair{p}))
 		default:
 			r.addItem(list, p.key)
 		}
 		if !goesOn() {
 			break
 		}
-		if r.peek(0) == '?' || (r.line == start.line && r.peek(0) != ',') {
-			r.fail(r.position, "unexpected %q between %c and %c: quote the item, or add the missing comma or %[3]c", r.peek(0), opening, closing)
+		if r.peek(0) == '?' || (r.Line == start.Line && r.peek(0) != ',') {
+			r.fail(r.Position, "unexpected %q between %c and %c: quote the item, or add the missing comma or %[3]c", r.peek(0), opening, closing)
 		} else if r.peek(0) != ',' {
-			r.fail(r.position, "expected a comma, or a %c to close the %c on line %d", closing, opening, start.line)
+			r.fail(r.Position, "expected a comma, or a %c to close the %c on line %d", closing, opening, start.Line)
 		}
 		r.next()
 	}
@@ -211,7 +211,7 @@ func (r *reader) brackets() *node {
 
 // bracketEntry reads what stands between two commas. A value without a colon is returned as the key.
 func (r *reader) bracketEntry() (p pair, isPair bool) {
-	start := r.position
+	start := r.Position
 	explicit := r.peek(0) == '?'
 	if explicit {
 		r.next()
@@ -230,75 +230,75 @@ func (r *reader) bracketEntry() (p pair, isPair bool) {
 }
 
 // bracketValue reads a value, which may be left out before one of the given characters.
-func (r *reader) bracketValue(emptyBefore string) *node {
+func (r *reader) bracketValue(emptyBefore string) *Node {
 	r.skip()
 	if r.atDocumentEnd() || strings.ContainsRune(emptyBefore, r.peek(0)) {
 		return r.nothing()
 	}
 	if r.peek(0) == ',' {
-		r.fail(r.position, "unexpected comma: remove it")
+		r.fail(r.Position, "unexpected comma: remove it")
 	}
 	own := r.label()
 	return r.labelled(r.inline(0, true, own), own)
 }
 
-type pair struct{ key, value *node }
+type pair struct{ key, value *Node }
 
-func (r *reader) addItem(list, item *node) {
-	list.items = append(list.items, r.value(item))
+func (r *reader) addItem(list, item *Node) {
+	list.Items = append(list.Items, r.value(item))
 	r.count(list, item)
 }
 
-func (r *reader) count(outer, inner *node) {
+func (r *reader) count(outer, inner *Node) {
 	outer.size += inner.size + 1
 	if outer.size > mostNodes {
-		r.stop(errTooMany)
+		r.stop(ErrTooMany)
 	}
 }
 
 // mapping resolves merges (<<) and repeated keys.
-func (r *reader) mapping(at position, pairs []pair) *node {
-	m := &node{at: at, kind: isMapping}
-	var inherited, own []entry
+func (r *reader) mapping(at Position, pairs []pair) *Node {
+	m := &Node{At: at, Kind: IsMapping}
+	var inherited, own []Entry
 	for _, p := range pairs {
 		r.count(m, p.value)
 		r.checkType(p.key)
 		switch {
 		case r.err != nil:
 			return m
-		case p.key.kind == isMapping && p.key.at == position{at.line, at.column + 1}:
+		case p.key.Kind == IsMapping && p.key.At == Position{at.Line, at.Column + 1}:
 			r.fail(at, `{{ … }} is substituted only in user data whose first line is "## template: jinja"; for literal text, %s`, quoteIt)
-		case p.key.kind == isMapping || p.key.kind == isList:
-			r.fail(p.key.at, "a %s cannot be a key: %s", p.key.kind, quoteIt)
-		case p.key.tag == "merge":
+		case p.key.Kind == IsMapping || p.key.Kind == IsList:
+			r.fail(p.key.At, "a %s cannot be a key: %s", p.key.Kind, quoteIt)
+		case p.key.Tag == "merge":
 			inherited = append(inherited, r.inheritedFrom(p.value)...)
 		default:
-			own = append(own, entry{p.key.read, p.key.at, r.value(p.value)})
+			own = append(own, Entry{p.key.Read, p.key.At, r.value(p.value)})
 		}
 	}
 	index := map[string]int{}
 	for _, e := range append(inherited, own...) {
-		if i, repeated := index[e.key]; repeated {
-			m.entries[i] = e
+		if i, repeated := index[e.Key]; repeated {
+			m.Entries[i] = e
 			continue
 		}
-		index[e.key] = len(m.entries)
-		m.entries = append(m.entries, e)
+		index[e.Key] = len(m.Entries)
+		m.Entries = append(m.Entries, e)
 	}
 	return m
 }
 
 // inheritedFrom lists the entries of a merge, with those that win last.
-func (r *reader) inheritedFrom(value *node) (all []entry) {
-	sources := []*node{value}
-	if value.kind == isList {
-		sources = value.items
+func (r *reader) inheritedFrom(value *Node) (all []Entry) {
+	sources := []*Node{value}
+	if value.Kind == IsList {
+		sources = value.Items
 	}
 	for i := len(sources) - 1; i >= 0; i-- {
-		if sources[i].kind != isMapping {
-			r.fail(sources[i].at, "<< requires a mapping, as in <<: *name, but this is %s", describe(sources[i]))
+		if sources[i].Kind != IsMapping {
+			r.fail(sources[i].At, "<< requires a mapping, as in <<: *name, but this is %s", Describe(sources[i]))
 		}
-		all = append(all, sources[i].entries...)
+		all = append(all, sources[i].Entries...)
 	}
 	return all
 }

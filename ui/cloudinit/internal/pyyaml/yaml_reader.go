@@ -1,4 +1,4 @@
-package cloudinit
+package pyyaml
 
 import (
 	"errors"
@@ -17,14 +17,14 @@ type reader struct {
 	text    []rune
 	err     error
 	depth   int
-	anchors map[string]*node // nil while the anchor's value is being read
+	anchors map[string]*Node // nil while the anchor's value is being read
 	// hasTagHandles is set by a %TAG line, which gives tags meanings that are not followed here.
 	hasTagHandles bool
 }
 
 // place is where a reader stands.
 type place struct {
-	position
+	Position
 	offset    int
 	lineBegun bool // something other than spaces came before on this line
 }
@@ -34,16 +34,16 @@ const end rune = 0
 
 const quoteIt = "quote the whole value"
 
-// parse reads one YAML document. The result is nil if there are only comments.
-func parse(text string) (*node, error) {
+// Parse reads one YAML document. The result is nil if there are only comments.
+func Parse(text string) (*Node, error) {
 	text = strings.ReplaceAll(strings.TrimPrefix(text, "\uFEFF"), "\r\n", "\n")
-	r := &reader{text: []rune(text), anchors: map[string]*node{}}
+	r := &reader{text: []rune(text), anchors: map[string]*Node{}}
 	r.checkCharacters()
 	root := r.document()
 	if r.err != nil {
 		return nil, lookalike(text, r.err)
 	}
-	if root.kind == isNothing {
+	if root.Kind == IsNothing {
 		return nil, nil
 	}
 	return root, nil
@@ -70,12 +70,12 @@ func lookalike(text string, err error) error {
 }
 
 func (r *reader) checkCharacters() {
-	start := place{position: position{1, 1}}
+	start := place{Position: Position{1, 1}}
 	for r.place = start; r.offset < len(r.text); r.next() {
 		c := r.text[r.offset]
 		isControl := c < ' ' || (c >= 0x7f && c < 0xa0) || c == 0xfffe || c == 0xffff
 		if isControl && !isBreak(c) && c != '\t' {
-			r.fail(r.position, "found a control character (%U): remove it", c)
+			r.fail(r.Position, "found a control character (%U): remove it", c)
 		}
 	}
 	r.place = start
@@ -83,10 +83,10 @@ func (r *reader) checkCharacters() {
 
 var directive = regexp.MustCompile(`^%(YAML +1\.\d+ *(#.*)?$|TAG +!\S* +\S+|[\w-]+( |$))`)
 
-func (r *reader) document() *node {
+func (r *reader) document() *Node {
 	r.skip()
-	for r.column == 1 && r.peek(0) == '%' {
-		at := r.position
+	for r.Column == 1 && r.peek(0) == '%' {
+		at := r.Position
 		line := r.until(isBreak)
 		r.hasTagHandles = r.hasTagHandles || strings.HasPrefix(line, "%TAG ")
 		r.skip()
@@ -96,7 +96,7 @@ func (r *reader) document() *node {
 		}
 	}
 	if r.atMarker("...") {
-		r.fail(r.position, "unexpected end-of-document marker (...): remove this line")
+		r.fail(r.Position, "unexpected end-of-document marker (...): remove this line")
 	}
 	if r.atMarker("---") {
 		r.advance(3)
@@ -112,15 +112,15 @@ func (r *reader) document() *node {
 	switch {
 	case r.peek(0) == end:
 	case closed || r.atMarker("---"):
-		r.fail(r.position, "a second YAML document starts here, so cloud-init ignores both: remove the line with --- or ...")
+		r.fail(r.Position, "a second YAML document starts here, so cloud-init ignores both: remove the line with --- or ...")
 	default:
 		r.failStray()
 	}
 	return root
 }
 
-func (r *reader) fail(at position, format string, args ...any) {
-	r.stop(faultAt(at, format, args...))
+func (r *reader) fail(at Position, format string, args ...any) {
+	r.stop(FaultAt(at, format, args...))
 }
 
 func (r *reader) stop(err error) {
@@ -133,19 +133,19 @@ func (r *reader) stop(err error) {
 func (r *reader) failStray() {
 	switch {
 	case !r.lineBegun:
-		r.fail(r.position, "incorrect indentation: align this line with the preceding key or dash")
+		r.fail(r.Position, "incorrect indentation: align this line with the preceding key or dash")
 	case r.peek(0) == ':':
-		r.fail(r.position, "an unquoted value cannot contain a colon followed by a space: %s, or, if this is a key, put it on a new line aligned with the other keys", quoteIt)
+		r.fail(r.Position, "an unquoted value cannot contain a colon followed by a space: %s, or, if this is a key, put it on a new line aligned with the other keys", quoteIt)
 	default:
-		r.fail(r.position, "unexpected %q after the value: %s", r.peek(0), quoteIt)
+		r.fail(r.Position, "unexpected %q after the value: %s", r.peek(0), quoteIt)
 	}
 }
 
 // enter counts a level of nesting, and returns the function that leaves it.
 func (r *reader) enter() func() {
 	r.depth++
-	if r.depth > mostLevels {
-		r.stop(errTooMany)
+	if r.depth > MostLevels {
+		r.stop(ErrTooMany)
 	}
 	return func() { r.depth-- }
 }
@@ -164,10 +164,10 @@ func (r *reader) next() rune {
 	c := r.text[r.offset]
 	r.offset++
 	if isBreak(c) {
-		r.line, r.column, r.lineBegun = r.line+1, 1, false
+		r.Line, r.Column, r.lineBegun = r.Line+1, 1, false
 		return '\n'
 	}
-	r.column++
+	r.Column++
 	r.lineBegun = r.lineBegun || c != ' '
 	return c
 }
@@ -200,7 +200,7 @@ func (r *reader) skip() {
 		case c == '#':
 			r.until(isBreak)
 		case c == '\t':
-			r.fail(r.position, "YAML does not allow a tab here: use spaces")
+			r.fail(r.Position, "YAML does not allow a tab here: use spaces")
 		default:
 			return
 		}
@@ -212,7 +212,7 @@ func (r *reader) atSign(c rune) bool { return r.peek(0) == c && isBlank(r.peek(1
 
 // atMarker reports whether a line begins here with --- or with three dots.
 func (r *reader) atMarker(marker string) bool {
-	return r.column == 1 && string([]rune{r.peek(0), r.peek(1), r.peek(2)}) == marker && isBlank(r.peek(3))
+	return r.Column == 1 && string([]rune{r.peek(0), r.peek(1), r.peek(2)}) == marker && isBlank(r.peek(3))
 }
 
 func (r *reader) atDocumentEnd() bool {

@@ -1,4 +1,4 @@
-package cloudinit
+package pyyaml
 
 import (
 	"math/big"
@@ -46,25 +46,25 @@ func typeOf(text string) string {
 }
 
 // setType reads a plain value as a type.
-func (n *node) setType(tag string) {
-	n.kind, n.tag, n.read, n.unreadable = isText, tag, n.text, ""
+func (n *Node) setType(tag string) {
+	n.Kind, n.Tag, n.Read, n.unreadable = IsText, tag, n.Text, ""
 	ok, name := true, "a number"
 	switch tag {
 	case "null":
-		n.kind, n.read = isNothing, "null"
+		n.Kind, n.Read = IsNothing, "null"
 	case "bool":
-		n.read, ok = switches[strings.ToLower(n.text)]
+		n.Read, ok = switches[strings.ToLower(n.Text)]
 		name = "true or false"
 	case "int":
-		n.read, ok = readWholeNumber(n.text)
+		n.Read, ok = readWholeNumber(n.Text)
 	case "float":
-		n.read, ok = readFraction(n.text)
+		n.Read, ok = readFraction(n.Text)
 	case "timestamp":
-		ok, name = isDate(n.text), "a date"
+		ok, name = isDate(n.Text), "a date"
 	case "binary":
-		ok, name = isPadded(n.text), "base64"
+		ok, name = isPadded(n.Text), "base64"
 	case "python/unicode":
-		n.tag = "str"
+		n.Tag = "str"
 	}
 	if !ok {
 		n.unreadable = name
@@ -72,17 +72,17 @@ func (n *node) setType(tag string) {
 }
 
 // checkType comes after a tag has had its say.
-func (r *reader) checkType(n *node) {
+func (r *reader) checkType(n *Node) {
 	if n.unreadable != "" {
-		r.fail(n.at, "YAML treats this value as %s but cannot parse it: correct it, or quote it and remove any tag", n.unreadable)
+		r.fail(n.At, "YAML treats this value as %s but cannot parse it: correct it, or quote it and remove any tag", n.unreadable)
 	}
 }
 
 // value refuses what cannot be a value, which includes two signs that can be keys.
-func (r *reader) value(n *node) *node {
+func (r *reader) value(n *Node) *Node {
 	r.checkType(n)
-	if n.tag == "merge" || n.tag == "value" {
-		r.fail(n.at, "a bare %.10s has a special meaning in YAML: put it in quotes", n.text)
+	if n.Tag == "merge" || n.Tag == "value" {
+		r.fail(n.At, "a bare %.10s has a special meaning in YAML: put it in quotes", n.Text)
 	}
 	return n
 }
@@ -129,9 +129,9 @@ func isDate(text string) bool {
 }
 
 var (
-	notBase64 = regexp.MustCompile(`[^A-Za-z0-9+/=]`)
+	NotBase64 = regexp.MustCompile(`[^A-Za-z0-9+/=]`)
 	padded    = regexp.MustCompile(`^=*(([^=]=*){4})*($|[^=]=*[^=]==|([^=]=*){2}[^=]=)`)
 )
 
 // isPadded is all that Python asks of base64: it passes over other characters, and stops at the padding.
-func isPadded(text string) bool { return padded.MatchString(notBase64.ReplaceAllString(text, "")) }
+func isPadded(text string) bool { return padded.MatchString(NotBase64.ReplaceAllString(text, "")) }

@@ -1,19 +1,22 @@
-package cloudinit
+// Package jinja finds what keeps cloud-init from rendering a Jinja template, and what the output may look like.
+package jinja
 
 import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/lpmos/lpmos/ui/cloudinit/internal/pyyaml"
 )
 
-// template is the outline of a Jinja template. Its expressions are parsed but never evaluated.
-type template struct {
+// Template is the outline of a Jinja template. Its expressions are parsed but never evaluated.
+type Template struct {
 	pieces     []*piece
 	references []reference
 	assigned   map[string]bool // names that the template sets, in any scope
 	testedKeys map[string]bool // strings in conditions, as in 'zone' in ds.meta_data
 	// unavailable lists the filters, tests and tags that cloud-init's Jinja cannot run.
-	unavailable []problem
+	unavailable []Problem
 }
 
 // piece is literal text, an expression, or a choice between branches.
@@ -25,16 +28,16 @@ type piece struct {
 	condition  string // of the first branch
 }
 
-// problem is a mistake in a template.
-type problem struct {
-	line  int
-	text  string
-	fatal bool // rendering fails on every machine
+// Problem is a mistake in a template.
+type Problem struct {
+	Line  int
+	Text  string
+	Fatal bool // rendering fails on every machine
 }
 
 // parser follows the grammar of Jinja 3 with the "do" extension. After the first error it sees only tokenEOF.
 type parser struct {
-	template
+	Template
 	source      string
 	tokens      []token
 	at          int
@@ -44,11 +47,11 @@ type parser struct {
 	err         error
 }
 
-func parseTemplate(source string, firstLine int) (*template, error) {
+func Parse(source string, firstLine int) (*Template, error) {
 	p := &parser{source: source, tokens: lexTemplate(source, firstLine)}
 	p.assigned, p.testedKeys = map[string]bool{}, map[string]bool{}
 	p.pieces, _ = p.body()
-	return &p.template, p.err
+	return &p.Template, p.err
 }
 
 func (p *parser) peek(ahead int) token {
@@ -89,7 +92,7 @@ func (p *parser) take(kind tokenKind) token {
 
 func (p *parser) fail(line int, text string) {
 	if p.err == nil {
-		p.err = &Error{Line: line, Column: 1, Text: text}
+		p.err = &pyyaml.Error{Line: line, Column: 1, Text: text}
 	}
 }
 
@@ -105,8 +108,8 @@ func (p *parser) unexpected() {
 // descend bounds the recursion. The caller defers its result.
 func (p *parser) descend() func() {
 	p.depth++
-	if p.depth > mostLevels && p.err == nil {
-		p.err = errTooMany
+	if p.depth > pyyaml.MostLevels && p.err == nil {
+		p.err = pyyaml.ErrTooMany
 	}
 	return func() { p.depth-- }
 }
@@ -228,7 +231,7 @@ func (p *parser) statement() (pieces []*piece) {
 }
 
 func (p *parser) lacks(text string) {
-	p.unavailable = append(p.unavailable, problem{line: p.tagLine, text: text, fatal: p.conditional == 0})
+	p.unavailable = append(p.unavailable, Problem{Line: p.tagLine, Text: text, Fatal: p.conditional == 0})
 }
 
 func (p *parser) ifStatement() []*piece {

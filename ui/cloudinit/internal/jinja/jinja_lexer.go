@@ -1,4 +1,4 @@
-package cloudinit
+package jinja
 
 import (
 	"fmt"
@@ -29,7 +29,7 @@ type token struct {
 }
 
 var (
-	tagStart = regexp.MustCompile(`\{[{%#][-+]?`)
+	TagStart = regexp.MustCompile(`\{[{%#][-+]?`)
 	rawStart = regexp.MustCompile(`^\s*raw\s*(-%\}\s*|%\})`)
 	rawEnd   = regexp.MustCompile(`\{%[-+]?\s*endraw\s*(\+%\}|-%\}\s*|%\}\n?)`)
 	// tagEnds include the whitespace that they remove. cloud-init sets trim_blocks, which removes one newline.
@@ -60,7 +60,7 @@ type lexer struct {
 func lexTemplate(source string, firstLine int) []token {
 	l := &lexer{source: source, line: firstLine}
 	for {
-		found := tagStart.FindStringIndex(l.rest())
+		found := TagStart.FindStringIndex(l.rest())
 		if found == nil {
 			l.emit(tokenText, l.rest(), len(l.rest()))
 			l.emit(tokenEOF, "", 0)

@@ -1,4 +1,4 @@
-package cloudinit
+package pyyaml
 
 import (
 	"cmp"
@@ -7,7 +7,7 @@ import (
 
 // label is the anchor (&name) and the tag (!!type) that may stand before a value.
 type label struct {
-	at          position
+	at          Position
 	anchor, tag string
 }
 
@@ -15,8 +15,8 @@ func (l label) isSet() bool { return l.anchor != "" || l.tag != "" }
 
 // label reads what there is of a label on one line, and the white space after it.
 func (r *reader) label() (l label) {
-	for line := r.line; r.line == line; r.skip() {
-		at := r.position
+	for line := r.Line; r.Line == line; r.skip() {
+		at := r.Position
 		switch r.peek(0) {
 		case '&':
 			name := r.name()
@@ -43,7 +43,7 @@ func (r *reader) joined(a, b label) label {
 
 // name reads &name or *name.
 func (r *reader) name() string {
-	at := r.position
+	at := r.Position
 	sign := r.next()
 	name := r.until(func(c rune) bool {
 		return !strings.ContainsRune("abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_", c)
@@ -55,8 +55,8 @@ func (r *reader) name() string {
 	return name
 }
 
-func (r *reader) alias() *node {
-	at := r.position
+func (r *reader) alias() *Node {
+	at := r.Position
 	name := r.name()
 	n := r.anchors[name]
 	if n == nil {
@@ -67,16 +67,16 @@ func (r *reader) alias() *node {
 }
 
 // kindsOfTags are the tags that cloud-init's parser knows, and what each may stand before.
-var kindsOfTags = map[string]kind{
-	"str": isText, "int": isText, "float": isText, "bool": isText, "null": isText, "binary": isText, "timestamp": isText,
-	"python/unicode": isText, "merge": isText, "seq": isList, "omap": isList, "pairs": isList, "map": isMapping, "set": isMapping,
+var kindsOfTags = map[string]Kind{
+	"str": IsText, "int": IsText, "float": IsText, "bool": IsText, "null": IsText, "binary": IsText, "timestamp": IsText,
+	"python/unicode": IsText, "merge": IsText, "seq": IsList, "omap": IsList, "pairs": IsList, "map": IsMapping, "set": IsMapping,
 }
 
 // anyTag is the tag that leaves the type to the value.
 const anyTag = "!"
 
 func (r *reader) tag() string {
-	at := r.position
+	at := r.Position
 	written := r.until(isBlank)
 	name, isStandard := strings.CutPrefix(written, "!!")
 	if long, ok := strings.CutPrefix(written, "!<tag:yaml.org,2002:"); ok {
@@ -93,18 +93,18 @@ func (r *reader) tag() string {
 }
 
 // labelled gives a value its type and its anchor.
-func (r *reader) labelled(n *node, l label) *node {
+func (r *reader) labelled(n *Node, l label) *Node {
 	if r.err != nil {
 		return n
 	}
-	isPlain := n.kind == isText || n.kind == isNothing
+	isPlain := n.Kind == IsText || n.Kind == IsNothing
 	switch want := kindsOfTags[l.tag]; {
-	case want == isText && isPlain:
+	case want == IsText && isPlain:
 		typed := *n
 		n = &typed
 		n.setType(l.tag)
-	case want != "" && want != n.kind:
-		r.fail(l.at, "!!%s requires a %s, but this is %s: remove the tag", l.tag, want, describe(n))
+	case want != "" && want != n.Kind:
+		r.fail(l.at, "!!%s requires a %s, but this is %s: remove the tag", l.tag, want, Describe(n))
 	}
 	if l.anchor != "" {
 		r.anchors[l.anchor] = n

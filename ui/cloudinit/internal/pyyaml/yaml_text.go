@@ -1,4 +1,4 @@
-package cloudinit
+package pyyaml
 
 import (
 	"strconv"
@@ -6,12 +6,12 @@ import (
 	"unicode"
 )
 
-func (r *reader) nothing() *node {
-	return &node{at: r.position, kind: isNothing, tag: "null", read: "null"}
+func (r *reader) nothing() *Node {
+	return &Node{At: r.Position, Kind: IsNothing, Tag: "null", Read: "null"}
 }
 
-func textNode(at position, text string) *node {
-	return &node{at: at, kind: isText, tag: "str", text: text, read: text}
+func TextNode(at Position, text string) *Node {
+	return &Node{At: at, Kind: IsText, Tag: "str", Text: text, Read: text}
 }
 
 // atBareText reports whether a value without quotation marks can begin here.
@@ -38,8 +38,8 @@ func (r *reader) atWordEnd(inBrackets bool) bool {
 }
 
 // bareText reads a value without quotation marks. It goes on in lines that are indented beyond outer.
-func (r *reader) bareText(outer int, inBrackets bool) *node {
-	n := &node{at: r.position}
+func (r *reader) bareText(outer int, inBrackets bool) *Node {
+	n := &Node{At: r.Position}
 	var text strings.Builder
 	for {
 		for !r.atWordEnd(inBrackets) {
@@ -47,23 +47,23 @@ func (r *reader) bareText(outer int, inBrackets bool) *node {
 		}
 		wordEnd := r.place
 		gap := r.gap(" ")
-		isOutside := !inBrackets && r.column <= outer
+		isOutside := !inBrackets && r.Column <= outer
 		if isOutside || r.peek(0) == '#' || r.atDocumentEnd() || r.atWordEnd(inBrackets) {
 			r.place = wordEnd
 			break
 		}
 		text.WriteString(gap)
 	}
-	n.text = text.String()
-	n.setType(typeOf(n.text))
+	n.Text = text.String()
+	n.setType(typeOf(n.Text))
 	return n
 }
 
 // gap reads the white space between two words, and returns what it stands for.
 func (r *reader) gap(blanks string) string {
-	line := r.line
+	line := r.Line
 	written := r.until(func(c rune) bool { return !isBreak(c) && !strings.ContainsRune(blanks, c) })
-	switch breaks := r.line - line; breaks {
+	switch breaks := r.Line - line; breaks {
 	case 0:
 		return written
 	case 1:
@@ -73,8 +73,8 @@ func (r *reader) gap(blanks string) string {
 	}
 }
 
-func (r *reader) quotedText() *node {
-	start := r.position
+func (r *reader) quotedText() *Node {
+	start := r.Position
 	quote := r.next()
 	var text strings.Builder
 	for !r.atDocumentEnd() {
@@ -85,7 +85,7 @@ func (r *reader) quotedText() *node {
 		case c == quote:
 			r.next()
 			r.checkQuoteEnd(start, quote)
-			return textNode(start, text.String())
+			return TextNode(start, text.String())
 		case c == '\\' && quote == '"':
 			text.WriteString(r.escape())
 		case isBlank(c):
@@ -99,10 +99,10 @@ func (r *reader) quotedText() *node {
 }
 
 // checkQuoteEnd blames the opening mark where what seems to close it is the start of a later value.
-func (r *reader) checkQuoteEnd(start position, quote rune) {
+func (r *reader) checkQuoteEnd(start Position, quote rune) {
 	c := r.peek(0)
-	if r.line > start.line && (unicode.IsLetter(c) || unicode.IsDigit(c)) {
-		r.fail(start, "this quote is not closed before line %d: add %c at the end of the value", r.line, quote)
+	if r.Line > start.Line && (unicode.IsLetter(c) || unicode.IsDigit(c)) {
+		r.fail(start, "this quote is not closed before line %d: add %c at the end of the value", r.Line, quote)
 	}
 }
 
@@ -115,7 +115,7 @@ var (
 )
 
 func (r *reader) escape() string {
-	at := r.position
+	at := r.Position
 	r.next()
 	if isBreak(r.peek(0)) {
 		return strings.TrimPrefix(r.gap(" \t"), " ")
@@ -144,7 +144,7 @@ type blockHeader struct {
 }
 
 func (r *reader) blockHeader() (h blockHeader) {
-	at := r.position
+	at := r.Position
 	sign := r.next()
 	h.folded = sign == '>'
 	for range 2 {
@@ -166,8 +166,8 @@ func (r *reader) blockHeader() (h blockHeader) {
 }
 
 // blockText reads the lines below | or >.
-func (r *reader) blockText(outer int) *node {
-	start := r.position
+func (r *reader) blockText(outer int) *Node {
+	start := r.Position
 	h := r.blockHeader()
 	column := max(outer, 1) + h.indent
 	if h.indent == 0 {
@@ -176,7 +176,7 @@ func (r *reader) blockText(outer int) *node {
 	var text strings.Builder
 	previous, breaks := "", 0
 	for {
-		for r.column < column && r.peek(0) == ' ' {
+		for r.Column < column && r.peek(0) == ' ' {
 			r.next()
 		}
 		if isBreak(r.peek(0)) {
@@ -184,7 +184,7 @@ func (r *reader) blockText(outer int) *node {
 			breaks++
 			continue
 		}
-		if r.column < column || r.peek(0) == end {
+		if r.Column < column || r.peek(0) == end {
 			break
 		}
 		line := r.until(isBreak)
@@ -197,7 +197,7 @@ func (r *reader) blockText(outer int) *node {
 	case h.ending == 0 && previous != "" && breaks > 0:
 		text.WriteString("\n")
 	}
-	return textNode(start, text.String())
+	return TextNode(start, text.String())
 }
 
 // firstColumn looks ahead for the deepest indentation up to the first line that is not empty.
@@ -205,7 +205,7 @@ func (r *reader) firstColumn() (column int) {
 	start := r.place
 	for r.peek(0) == ' ' || isBreak(r.peek(0)) {
 		r.next()
-		column = max(column, r.column)
+		column = max(column, r.Column)
 	}
 	r.place = start
 	return column

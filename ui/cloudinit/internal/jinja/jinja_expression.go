@@ -1,4 +1,4 @@
-package cloudinit
+package jinja
 
 import (
 	"fmt"
@@ -62,7 +62,7 @@ func (p *parser) value(use usage, item func()) {
 	}
 	if shortCircuits {
 		for i := unavailable; i < len(p.unavailable); i++ {
-			p.unavailable[i].fatal = false
+			p.unavailable[i].Fatal = false
 		}
 	}
 }

@@ -1,10 +1,13 @@
-package cloudinit
+package jinja
 
 import (
 	"fmt"
 	"slices"
 	"strings"
 )
+
+// UseRaw is the advice for text that only looks like Jinja.
+const UseRaw = "wrap non-Jinja text in {% raw %} and {% endraw %}"
 
 const standardKeys = `_beta_keys availability_zone cloud_id cloud_name distro distro_release distro_version instance_id
 	kernel_release local_hostname machine platform public_ssh_keys python_version region subplatform system_platform variant`
@@ -22,7 +25,7 @@ var instanceData = map[string]func(string) bool{
 var isDictMethod = among("get items keys values copy update pop setdefault")
 
 // undefinedPart returns a path up to its first key that does not exist, or nil.
-func (t *template) undefinedPart(path []string) []string {
+func (t *Template) undefinedPart(path []string) []string {
 	if t.assigned[path[0]] {
 		return nil
 	}
@@ -38,8 +41,11 @@ func (t *template) undefinedPart(path []string) []string {
 	return nil
 }
 
+// Problems lists what cloud-init cannot run or does not define.
+func (t *Template) Problems() []Problem { return slices.Concat(t.unavailable, t.undefinedVariables()) }
+
 // undefinedVariables leaves out those for which the template has a test or a default.
-func (t *template) undefinedVariables() (problems []problem) {
+func (t *Template) undefinedVariables() (problems []Problem) {
 	tested, printed := map[string]bool{}, map[string]bool{}
 	for _, r := range t.references {
 		if r.use != usePrinted {
@@ -69,9 +75,9 @@ func (t *template) undefinedVariables() (problems []problem) {
 		printedLater := printed[r.storedIn] && !tested[r.storedIn]
 		switch {
 		case r.needsValue || len(missing) < len(r.path):
-			problems = append(problems, problem{line: r.line, text: text, fatal: !r.conditional})
+			problems = append(problems, Problem{Line: r.line, Text: text, Fatal: !r.conditional})
 		case r.use == usePrinted || printedLater:
-			problems = append(problems, problem{line: r.line, text: text + ", and writes CI_MISSING_JINJA_VAR in its place"})
+			problems = append(problems, Problem{Line: r.line, Text: text + ", and writes CI_MISSING_JINJA_VAR in its place"})
 		}
 	}
 	return problems
@@ -89,5 +95,32 @@ func variableAdvice(path, missing []string) string {
 	case len(missing) > 1:
 		return "the machine's variables are under ds.meta_data.lpmos"
 	}
-	return "the machine's variables are under ds.meta_data.lpmos; " + useRaw
+	return "the machine's variables are under ds.meta_data.lpmos; " + UseRaw
+}
+
+// RequiredVariables are used in a way that fails for an undefined value, whichever branches are taken.
+func (t *Template) RequiredVariables() (names []string) {
+	root := []string{"ds", "meta_data", "lpmos"}
+	for _, r := range t.references {
+		if r.conditional || len(r.path) <= len(root) || !slices.Equal(r.path[:len(root)], root) {
+			continue
+		}
+		keys := r.path[len(root):]
+		length := 1
+		if keys[0] == "labels" {
+			length = 2
+		}
+		if len(keys) < length || isDictMethod(keys[length-1]) {
+			continue
+		}
+		if r.needsValue || len(keys) > length {
+			names = append(names, strings.Join(keys[:length], "."))
+		}
+	}
+	return names
+}
+
+func among(words string) func(string) bool {
+	all := strings.Fields(words)
+	return func(s string) bool { return slices.Contains(all, s) }
 }
