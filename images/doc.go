@@ -9,8 +9,8 @@
 //
 // Store (store_*.go) keeps chunks and manifests in a directory and survives a crash at any moment.
 // Import (import_*.go) turns a disk image into chunks and refuses what no machine could boot. To
-// add a format: compression goes in import_compression.go, archives in import_archive.go, and
-// virtual disks in package diskfile. Fetcher (fetch_*.go) downloads images. Scheduler tells an
+// add a format: compression goes in internal/codec, archives in import_archive.go, and virtual
+// disks in package diskfile. Fetcher (fetch_*.go) downloads images. Scheduler tells an
 // installing machine which chunk to fetch next and from where.
 //
 // The cluster decides which images exist, and Replicator (replica_*.go) makes the store follow. It

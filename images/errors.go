@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
+
+	"github.com/lpmos/lpmos/images/internal/inspect"
 )
 
 // ErrNotFound means that no manifest or chunk of that digest is kept here.
@@ -20,11 +22,7 @@ var ErrCorrupt = errors.New("stored data does not match its checksum")
 
 // RefusedError says why a file was not accepted as a disk image. The store is
 // as it was before.
-type RefusedError struct {
-	Reason string // a sentence for the person who sent the file
-}
-
-func (e *RefusedError) Error() string { return "image refused: " + e.Reason }
+type RefusedError = inspect.RefusedError
 
 // refuse makes a RefusedError.
 func refuse(format string, args ...any) error {

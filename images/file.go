@@ -12,6 +12,7 @@ import (
 	"github.com/klauspost/compress/gzip"
 
 	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/images/internal/inspect"
 )
 
 // Other files, such as the kernels of profiles, are stored in the same chunks, padded with zeros
@@ -35,7 +36,7 @@ func (s *Store) ImportFile(ctx context.Context, r io.Reader, opts ImportOptions)
 	src := &readerContext{ctx: ctx, r: r, limit: limit}
 	filled := &filler{r: src}
 	m, err := imp.cut(ctx, &stream{r: bufio.NewReader(filled)}, &progress{send: opts.Progress, src: src, total: opts.FileBytes},
-		func([]byte) (geometry, error) { return geometry{sector: fileSector}, nil })
+		func([]byte) (inspect.Geometry, error) { return inspect.Geometry{Sector: fileSector}, nil })
 	switch {
 	case err == nil && filled.n == 0:
 		err = refuse("the file is empty")

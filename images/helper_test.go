@@ -22,6 +22,7 @@ import (
 
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/appliance/testkit"
+	"github.com/lpmos/lpmos/images/internal/codec"
 )
 
 // openStore opens a store that finds plenty of space.
@@ -120,19 +121,19 @@ func files(t testing.TB, dir string) []string {
 }
 
 // pack compresses b as kind says.
-func pack(t testing.TB, kind compression, b []byte) []byte {
+func pack(t testing.TB, kind codec.Kind, b []byte) []byte {
 	t.Helper()
 	var out bytes.Buffer
 	var w io.WriteCloser
 	var err error
 	switch kind {
-	case packedNot:
+	case codec.None:
 		return b
-	case packedGzip:
+	case codec.Gzip:
 		w = gzip.NewWriter(&out)
-	case packedZstd:
+	case codec.Zstd:
 		w, err = zstd.NewWriter(&out)
-	case packedXz:
+	case codec.Xz:
 		testkit.Need(t, "xz")
 		cmd := exec.Command("xz", "-0c")
 		cmd.Stdin, cmd.Stdout = bytes.NewReader(b), &out
@@ -140,7 +141,7 @@ func pack(t testing.TB, kind compression, b []byte) []byte {
 			t.Fatal(err)
 		}
 		return out.Bytes()
-	case packedLz4:
+	case codec.Lz4:
 		w = lz4.NewWriter(&out)
 	}
 	if err != nil {

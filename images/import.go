@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/images/internal/inspect"
 )
 
 // ImportOptions tune one import; the zero value imports whatever is a disk.
@@ -134,13 +135,13 @@ func localFile(r io.Reader) (io.ReaderAt, int64) {
 }
 
 // inspect decides by its first chunk whether a disk is accepted.
-func (imp *importing) inspect(first []byte) (geometry, error) {
+func (imp *importing) inspect(first []byte) (inspect.Geometry, error) {
 	if err := refuseForeign(first, len(first) < wire.ChunkBytes); err != nil {
-		return geometry{}, err
+		return inspect.Geometry{}, err
 	}
-	d, err := inspectDisk(first)
-	if limit := imp.store.opts.MaxBytes; err == nil && d.minBytes > limit {
-		return geometry{}, refuse("the partition table describes a disk of %s, which exceeds the limit of %s", binarySize(d.minBytes), binarySize(limit))
+	d, err := inspect.Head(first)
+	if limit := imp.store.opts.MaxBytes; err == nil && d.MinBytes > limit {
+		return inspect.Geometry{}, refuse("the partition table describes a disk of %s, which exceeds the limit of %s", binarySize(d.MinBytes), binarySize(limit))
 	}
 	return d, err
 }
@@ -152,10 +153,10 @@ var buffers = sync.Pool{New: func() any { return new([wire.ChunkBytes]byte) }}
 const maxWorkers = 16
 
 // cut takes the disk chunk by chunk; several are unpacked, named and packed at once.
-func (imp *importing) cut(ctx context.Context, raw chunks, report *progress, inspect func(first []byte) (geometry, error)) (wire.Manifest, error) {
+func (imp *importing) cut(ctx context.Context, raw chunks, report *progress, accept func(first []byte) (inspect.Geometry, error)) (wire.Manifest, error) {
 	workers, ctx := errgroup.WithContext(ctx)
 	workers.SetLimit(min(runtime.GOMAXPROCS(0), maxWorkers))
-	var d geometry
+	var d inspect.Geometry
 	var size uint64
 	loop := func() error {
 		for index := 0; ; index++ {
@@ -168,7 +169,7 @@ func (imp *importing) cut(ctx context.Context, raw chunks, report *progress, ins
 				return err
 			}
 			if index == 0 {
-				if d, load, err = imp.first(buf[:n], load, inspect); err != nil {
+				if d, load, err = imp.first(buf[:n], load, accept); err != nil {
 					return err
 				}
 			}
@@ -176,7 +177,7 @@ func (imp *importing) cut(ctx context.Context, raw chunks, report *progress, ins
 				return nil
 			}
 			// Only the last chunk can end within a sector.
-			whole := (n + d.sector - 1) / d.sector * d.sector
+			whole := (n + d.Sector - 1) / d.Sector * d.Sector
 			clear(buf[n:whole])
 			size += uint64(whole)
 			if size > imp.store.opts.MaxBytes {
@@ -206,22 +207,22 @@ func (imp *importing) cut(ctx context.Context, raw chunks, report *progress, ins
 	if failed != nil {
 		return wire.Manifest{}, failed
 	}
-	if size < d.minBytes {
-		return wire.Manifest{}, refuse("the image is truncated: it has %d bytes, but its partition table requires %d", size, d.minBytes)
+	if size < d.MinBytes {
+		return wire.Manifest{}, refuse("the image is truncated: it has %d bytes, but its partition table requires %d", size, d.MinBytes)
 	}
-	return wire.Manifest{Version: 1, SizeBytes: size, ChunkBytes: wire.ChunkBytes, SectorBytes: d.sector, Chunks: imp.names}, nil
+	return wire.Manifest{Version: 1, SizeBytes: size, ChunkBytes: wire.ChunkBytes, SectorBytes: d.Sector, Chunks: imp.names}, nil
 }
 
 // first loads the first chunk ahead of the others, since it tells what the disk is.
-func (imp *importing) first(buf []byte, load func() (bool, error), inspect func([]byte) (geometry, error)) (geometry, func() (bool, error), error) {
+func (imp *importing) first(buf []byte, load func() (bool, error), accept func([]byte) (inspect.Geometry, error)) (inspect.Geometry, func() (bool, error), error) {
 	held, err := load()
 	if err != nil {
-		return geometry{}, nil, err
+		return inspect.Geometry{}, nil, err
 	}
 	if !held {
 		clear(buf)
 	}
-	d, err := inspect(buf)
+	d, err := accept(buf)
 	return d, func() (bool, error) { return held, nil }, err
 }
 

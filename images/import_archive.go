@@ -12,6 +12,8 @@ import (
 	"strings"
 
 	"github.com/lpmos/lpmos/images/diskfile"
+	"github.com/lpmos/lpmos/images/internal/codec"
+	"github.com/lpmos/lpmos/images/internal/inspect"
 )
 
 // An archive is accepted if one of its files is a disk image. Other files, such as descriptions,
@@ -73,10 +75,10 @@ func (a *archive) none() error {
 func mayHoldDisk(head []byte) error {
 	whole := len(head) < lookBytes
 	for range maxLayers {
-		kind := detectCompression(head)
+		kind := codec.Detect(head)
 		switch {
-		case kind != packedNot:
-			r, err := unpack(bufio.NewReader(bytes.NewReader(head)), kind)
+		case kind != codec.None:
+			r, err := codec.NewReader(bufio.NewReader(bytes.NewReader(head)), kind)
 			if err != nil {
 				return nil // errors are reported when it is unpacked
 			}
@@ -87,13 +89,13 @@ func mayHoldDisk(head []byte) error {
 				return nil // bzip2 gives nothing before a whole block is there
 			}
 			head = inside[:n]
-		case isSkippable(head), isTar(head), isZip(head), diskfile.Detect(head) != "":
+		case codec.IsSkippable(head), isTar(head), isZip(head), diskfile.Detect(head) != "":
 			return nil
 		default:
 			if err := refuseForeign(head, whole); err != nil {
 				return err
 			}
-			_, err := inspectDisk(head)
+			_, err := inspect.Head(head)
 			return err
 		}
 	}

@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 	"testing"
 	"time"
+
+	"github.com/lpmos/lpmos/images/internal/codec"
 )
 
 // BenchmarkImportXz imports a disk packed with xz, and has the xz tool unpack the same file
@@ -22,7 +24,7 @@ func BenchmarkImportXz(b *testing.B) {
 			b.Fatal(err)
 		}
 		disk := append(diskImage(1<<20, 1), program...)
-		if err := os.WriteFile(file, pack(b, packedXz, disk), 0o600); err != nil {
+		if err := os.WriteFile(file, pack(b, codec.Xz, disk), 0o600); err != nil {
 			b.Fatal(err)
 		}
 	}

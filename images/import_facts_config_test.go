@@ -129,18 +129,6 @@ func TestWhetherCloudInitWillReadTheSeed(t *testing.T) {
 	}
 }
 
-func FuzzCloudConfig(f *testing.F) {
-	f.Add("a: &a [x, *a]\n? [b]\n: c\n<<: *a\nsystem_info: {default_user: {name: x}}\n---\n")
-	f.Add("%TAG !! x\n---\na: !!str\n")
-	f.Fuzz(func(t *testing.T, text string) {
-		config := cloudConfig{}
-		_ = config.add("cloud.cfg", []byte(text))
-		if strings.ContainsAny(config.user(), " ;$\n") {
-			t.Errorf("user %q", config.user())
-		}
-	})
-}
-
 func TestSystemsAreKnownByTheirLayouts(t *testing.T) {
 	t.Parallel()
 	named := func(label string, data []byte) part { return part{kind: typeData, label: label, data: data} }

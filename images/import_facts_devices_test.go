@@ -1,35 +1,17 @@
 package images
 
 import (
-	"bufio"
-	"bytes"
 	"maps"
-	"os"
-	"os/exec"
-	"path/filepath"
 	"strings"
 	"testing"
 
-	"github.com/cavaliergopher/cpio"
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/appliance/testkit"
+	"github.com/lpmos/lpmos/images/imagetest"
+	"github.com/lpmos/lpmos/images/internal/codec"
 )
-
-func cpioOf(t testing.TB, names ...string) []byte {
-	var out bytes.Buffer
-	w := cpio.NewWriter(&out)
-	for _, name := range names {
-		err := w.WriteHeader(&cpio.Header{Name: name, Mode: 0o644, Size: int64(len(name))})
-		if err != nil {
-			t.Fatal(err)
-		}
-		_, _ = w.Write([]byte(name))
-	}
-	_ = w.Close()
-	return out.Bytes()
-}
 
 const someAliases = `alias pci:v*d*sv*sd*bc01sc08i02* nvme
 alias pci:v000014E4d0000168Esv*sd*bc*sc*i* bnx2x
@@ -44,7 +26,7 @@ func factsOfKernel(t *testing.T, changes map[string]string) wire.ImageFacts {
 		"boot/grub/grub.cfg": "set timeout=0\nmenuentry a {\nlinux /boot/vmlinuz-6.0 ro\ninitrd /boot/initrd\n}\n", "boot/vmlinuz-6.0": bzImage(),
 		dir + "modules.dep": "nvme.ko:\nbnx2.ko:\nbnx2x.ko.xz:\nother.ko:\n", dir + "modules.builtin": "kernel/drivers/ata/ata-piix.ko\n", dir + "modules.alias": someAliases,
 		dir + "bnx2.ko": "firmware=bnx2/new.fw\x00firmware=bnx2/old.fw\x00", "lib/firmware/bnx2/old.fw.zst": "-",
-		dir + "bnx2x.ko.xz": string(pack(t, packedXz, []byte("firmware=bnx2x/e2.fw\x00"))),
+		dir + "bnx2x.ko.xz": string(pack(t, codec.Xz, []byte("firmware=bnx2x/e2.fw\x00"))),
 	}
 	maps.Copy(tree, changes)
 	code, core := grubForBIOS(t)
@@ -56,57 +38,28 @@ func TestTheDriversOfTheKernelThatIsStarted(t *testing.T) {
 	t.Parallel()
 	want := []wire.Driver{{Name: "ata_piix", BuiltIn: true}, {Name: "bnx2", PCI: []string{"14e4:164a:103c:3101"}},
 		{Name: "bnx2x", PCI: []string{"14e4:168e"}, LacksFirmware: "bnx2x/e2.fw"}, {Name: "nvme", PCI: []string{"????:????:????:????:010802"}, InInitramfs: true}}
-	early, main := cpioOf(t, "kernel/x86/microcode/GenuineIntel.bin"), cpioOf(t, "usr/lib/modules/6.0/nvme.ko.zst", "scripts/local-bottom/growroot")
-	for _, kind := range []compression{packedNot, packedGzip, packedXz, packedZstd, packedLz4} {
+	early, main := imagetest.CPIO(t, "kernel/x86/microcode/GenuineIntel.bin"), imagetest.CPIO(t, "usr/lib/modules/6.0/nvme.ko.zst", "scripts/local-bottom/growroot")
+	for _, kind := range []codec.Kind{codec.None, codec.Gzip, codec.Xz, codec.Zstd, codec.Lz4} {
 		initrd := string(early) + strings.Repeat("\x00", 1000) + string(pack(t, kind, main))
 		f := factsOfKernel(t, map[string]string{"boot/initrd": initrd})
 		if diff := cmp.Diff(want, f.Drivers); diff != "" || f.Kernel != "6.0" || f.Initramfs == nil || !f.Initramfs.GrowsRoot {
 			t.Errorf("%s: kernel %s, initramfs %v, %s\n%s", kind, f.Kernel, f.Initramfs, f.NoEntry, diff)
 		}
 	}
-	for name, initrd := range map[string][]byte{"cut short": main[:200], "noise": []byte("noise"), "squashed": cpioOf(t, "squash-root.img")} {
+	for name, initrd := range map[string][]byte{"cut short": main[:200], "noise": []byte("noise"), "squashed": imagetest.CPIO(t, "squash-root.img")} {
 		if factsOfKernel(t, map[string]string{"boot/initrd": string(initrd)}).Initramfs != nil {
 			t.Errorf("%s: the initramfs counts as read", name)
 		}
 	}
 }
 
-func linkedFor(t testing.TB, level string) []byte {
-	testkit.Need(t, "gcc")
-	program := filepath.Join(t.TempDir(), "program")
-	gcc := exec.Command("gcc", "-xc", "-", "-Wl,-z,ibt,-z,x86-64-"+level, "-o", program)
-	gcc.Stdin = strings.NewReader("int main() {}")
-	said, _ := gcc.CombinedOutput()
-	content, err := os.ReadFile(program)
-	if err != nil {
-		t.Fatalf("%v: %s", err, said)
-	}
-	return content
-}
-
 func TestTheLevelThatProgramsNeed(t *testing.T) {
 	t.Parallel()
+	testkit.Need(t, "gcc")
 	for level, want := range map[string]int{"v2": 2, "v3": 3, "v4": 4} {
-		got := factsOfKernel(t, map[string]string{"lib64/libc.so.6": string(linkedFor(t, level))}).CPULevel
+		got := factsOfKernel(t, map[string]string{"lib64/libc.so.6": string(imagetest.LinkedFor(t, level))}).CPULevel
 		if got != want {
 			t.Errorf("%s counts as %d", level, got)
 		}
 	}
-}
-
-func FuzzKernelFiles(f *testing.F) {
-	f.Add(append(cpioOf(f, "a"), pack(f, packedGzip, cpioOf(f, "b/c.ko"))...))
-	f.Add([]byte(someAliases))
-	f.Add(linkedFor(f, "v3")[:1024])
-	f.Fuzz(func(t *testing.T, file []byte) {
-		_, _ = listArchives(bufio.NewReader(bytes.NewReader(file)), true)
-		if neededLevel(file) > 4 {
-			t.Error("there is no such level")
-		}
-		for _, patterns := range pciPatterns(string(file), string(file)) {
-			if strings.Trim(strings.Join(patterns, ""), "0123456789abcdef?:") != "" {
-				t.Errorf("these are no patterns: %q", patterns)
-			}
-		}
-	})
 }

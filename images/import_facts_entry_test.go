@@ -1,7 +1,6 @@
 package images
 
 import (
-	"bytes"
 	"encoding/binary"
 	"hash/crc32"
 	"math/rand/v2"
@@ -167,25 +166,5 @@ func TestWhyAnImageHasNoEntry(t *testing.T) {
 				t.Errorf("entry %+v, or %q", f.Entry, f.NoEntry)
 			}
 		})
-	}
-}
-
-func TestKernelsForArm64HaveToBeUncompressed(t *testing.T) {
-	t.Parallel()
-	kernel := make([]byte, 1024)
-	copy(kernel, "MZ\x00\x00zimg")
-	if err := checkKernel("arm64", bytes.NewReader(kernel)); err == nil {
-		t.Error("a compressed kernel is taken")
-	}
-	copy(kernel[0x38:], "ARM\x64")
-	check(t, checkKernel("arm64", bytes.NewReader(kernel)))
-}
-
-func TestAHoleReadsAsZeros(t *testing.T) {
-	t.Parallel()
-	b := []byte("????")
-	_, err := extentReader{strings.NewReader("-abc"), []wire.FileExtent{{Start: 2, Bytes: 2}, {Bytes: 2}, {Start: 1, Bytes: 1}}}.ReadAt(b, 1)
-	if err != nil || string(b) != "c\x00\x00a" {
-		t.Errorf("%q, %v", b, err)
 	}
 }

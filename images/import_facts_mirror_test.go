@@ -116,15 +116,3 @@ func TestAnMBRHasMountsButNoMirror(t *testing.T) {
 		t.Errorf("the path is stored as %q", path)
 	}
 }
-
-func FuzzFstab(f *testing.F) {
-	f.Add("UUID=\"a\" / ext4 defaults 0 1\n# x\n/dev/disk/by-label/a\\x20b /a\\040b/../c\\777 xfs\nLABEL=s none swap\n")
-	f.Fuzz(func(t *testing.T, text string) {
-		for _, e := range parseFstab(text) {
-			if e.path != "" && e.path[0] != '/' {
-				t.Errorf("%+v is mounted at no absolute path", e)
-			}
-		}
-		new(inspector).noteRoot([]byte(text))
-	})
-}

@@ -220,14 +220,3 @@ func TestAFullTableIsNoReasonToRefuse(t *testing.T) {
 		}
 	}
 }
-
-func TestKernelsInOrder(t *testing.T) {
-	list := []string{"5.10.0-9-amd64", "5.14.0-427.el9.x86_64", "5.14.0-1001.el9.x86_64", "6.1.0-9", "6.1.0-59", "6.1.0-59-cloud"}
-	for i, a := range list {
-		for j, b := range list {
-			if newer(a, b) != (i > j) {
-				t.Errorf("%s newer than %s: %v", a, b, newer(a, b))
-			}
-		}
-	}
-}

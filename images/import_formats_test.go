@@ -19,6 +19,7 @@ import (
 
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/appliance/testkit"
+	"github.com/lpmos/lpmos/images/internal/codec"
 )
 
 // member is a file in an archive.
@@ -117,9 +118,9 @@ func importEveryForm(t *testing.T, largeDisks bool) {
 	}
 	whole := diskImage(2*wire.ChunkBytes, 3)
 	note := member{"README", []byte("Write this to a disk.\n")}
-	kernel := member{"vmlinuz.gz", pack(t, packedGzip, append(make([]byte, 0x202), "HdrS"...))}
+	kernel := member{"vmlinuz.gz", pack(t, codec.Gzip, append(make([]byte, 0x202), "HdrS"...))}
 	disk := member{"disk.raw", raw}
-	gz, half := pack(t, packedGzip, raw), len(raw)/2
+	gz, half := pack(t, codec.Gzip, raw), len(raw)/2
 	for _, tt := range []struct {
 		name string
 		want []byte
@@ -131,32 +132,32 @@ func importEveryForm(t *testing.T, largeDisks bool) {
 		{"gzip with zeros behind it", raw, func(*testing.T) []byte { return append(bytes.Clone(gz), make([]byte, 10240)...) }},
 		{"gzip with a signature behind it", raw, func(*testing.T) []byte { return append(bytes.Clone(gz), "untrusted comment"...) }},
 		{"gzip of two members", raw, func(t *testing.T) []byte {
-			return append(pack(t, packedGzip, raw[:half]), pack(t, packedGzip, raw[half:])...)
+			return append(pack(t, codec.Gzip, raw[:half]), pack(t, codec.Gzip, raw[half:])...)
 		}},
-		{"gzip in gzip", raw, func(t *testing.T) []byte { return pack(t, packedGzip, gz) }},
+		{"gzip in gzip", raw, func(t *testing.T) []byte { return pack(t, codec.Gzip, gz) }},
 		{"pzstd", raw, func(t *testing.T) []byte {
-			return append([]byte("\x50\x2a\x4d\x18\x04\x00\x00\x00size"), pack(t, packedZstd, raw)...)
+			return append([]byte("\x50\x2a\x4d\x18\x04\x00\x00\x00size"), pack(t, codec.Zstd, raw)...)
 		}},
 		{"xz of two streams with padding", raw, func(t *testing.T) []byte {
-			return append(append(pack(t, packedXz, raw[:half]), make([]byte, 8)...), pack(t, packedXz, raw[half:])...)
+			return append(append(pack(t, codec.Xz, raw[:half]), make([]byte, 8)...), pack(t, codec.Xz, raw[half:])...)
 		}},
 		{"bzip2", raw, func(t *testing.T) []byte { return run(t, raw, "bzip2", "-c") }},
 		{"bzip2 with zeros behind it", raw, func(t *testing.T) []byte { return append(run(t, raw, "bzip2", "-c"), make([]byte, 512)...) }},
-		{"lz4", raw, func(t *testing.T) []byte { return pack(t, packedLz4, raw) }},
+		{"lz4", raw, func(t *testing.T) []byte { return pack(t, codec.Lz4, raw) }},
 		{"lz4 of two frames", raw, func(t *testing.T) []byte {
-			return append(pack(t, packedLz4, raw[:half]), pack(t, packedLz4, raw[half:])...)
+			return append(pack(t, codec.Lz4, raw[:half]), pack(t, codec.Lz4, raw[half:])...)
 		}},
 		{"tar", raw, func(t *testing.T) []byte { return tarOf(t, note, disk, kernel) }},
-		{"tar.gz", raw, func(t *testing.T) []byte { return pack(t, packedGzip, tarOf(t, note, kernel, disk)) }},
-		{"tar.xz", raw, func(t *testing.T) []byte { return pack(t, packedXz, tarOf(t, disk)) }},
+		{"tar.gz", raw, func(t *testing.T) []byte { return pack(t, codec.Gzip, tarOf(t, note, kernel, disk)) }},
+		{"tar.xz", raw, func(t *testing.T) []byte { return pack(t, codec.Xz, tarOf(t, disk)) }},
 		{"tar.zst with a packed disk", raw, func(t *testing.T) []byte {
-			return pack(t, packedZstd, tarOf(t, note, member{"disk.raw.gz", gz}))
+			return pack(t, codec.Zstd, tarOf(t, note, member{"disk.raw.gz", gz}))
 		}},
 		{"zip", raw, func(t *testing.T) []byte { return zipOf(t, zip.Deflate, note, disk, kernel) }},
 		{"zip, stored", raw, func(t *testing.T) []byte { return zipOf(t, zip.Store, disk) }},
 		{"qcow2 of several chunks", whole, func(t *testing.T) []byte { return qemuImg(t, whole, "-O", "qcow2") }},
 		{"qcow2", raw, func(t *testing.T) []byte { return qemuImg(t, raw, "-c", "-O", "qcow2") }},
-		{"qcow2 in xz", raw, func(t *testing.T) []byte { return pack(t, packedXz, qemuImg(t, raw, "-O", "qcow2")) }},
+		{"qcow2 in xz", raw, func(t *testing.T) []byte { return pack(t, codec.Xz, qemuImg(t, raw, "-O", "qcow2")) }},
 		{"VHDX in zip", raw, func(t *testing.T) []byte {
 			return zipOf(t, zip.Deflate, member{"cloud.vhdx", qemuImg(t, raw, "-O", "vhdx")})
 		}},
@@ -216,7 +217,7 @@ func TestImportNamesWhatItRefuses(t *testing.T) {
 		want []string
 	}{
 		{"hybrid ISO", hybrid, []string{"ISO (Debian 13 amd64)", "lpmos profile add NAME --from-iso FILE"}},
-		{"ISO in gzip", pack(t, packedGzip, hybrid), []string{"--from-iso"}},
+		{"ISO in gzip", pack(t, codec.Gzip, hybrid), []string{"--from-iso"}},
 		{"ext4", at(0x438, "\x53\xef"), []string{"ext4 filesystem without a partition table"}},
 		{"btrfs", at(0x10040, "_BHRfS_M"), []string{"btrfs"}},
 		{"WIM", at(0, "MSWIM\x00\x00\x00"), []string{"Windows image (WIM)"}},
@@ -256,7 +257,7 @@ func TestImportNamesWhatItRefuses(t *testing.T) {
 // Data after a VM disk in an archive is checked too: another disk, or the outer layer's checksum.
 func TestImportLooksBehindTheDiskOfAnArchive(t *testing.T) {
 	disk := member{"disk.vmdk", qemuImg(t, diskImage(wire.ChunkBytes, 3), "-O", "vmdk")}
-	packed := pack(t, packedGzip, tarOf(t, disk))
+	packed := pack(t, codec.Gzip, tarOf(t, disk))
 	for want, file := range map[string][]byte{
 		"multiple disks": tarOf(t, disk, member{"data.vmdk", disk.data}),
 		"corrupt":        flipped(packed, len(packed)-6),

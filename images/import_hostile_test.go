@@ -15,6 +15,7 @@ import (
 
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/appliance/testkit"
+	"github.com/lpmos/lpmos/images/internal/codec"
 )
 
 // Chunks and manifests must match their names, however files were swapped.
@@ -97,7 +98,7 @@ func TestFormatConfusion(t *testing.T) {
 		"an iPXE script":            at(0, "#!ipxe\nchain http://evil"),
 		"a shell script":            at(0, "#!/bin/sh\n"),
 	} {
-		for _, kind := range []compression{packedNot, packedGzip, packedXz, packedZstd} {
+		for _, kind := range []codec.Kind{codec.None, codec.Gzip, codec.Xz, codec.Zstd} {
 			dir := t.TempDir()
 			_, _, err := openStore(t, dir).Import(t.Context(), bytes.NewReader(pack(t, kind, raw)), ImportOptions{})
 			var refused *RefusedError
@@ -132,7 +133,7 @@ func (c *counted) Read(p []byte) (int, error) {
 }
 
 // bomb is a disk image followed by 16 MiB of zeros, compressed and repeated forever.
-func bomb(t *testing.T, kind compression) io.Reader {
+func bomb(t *testing.T, kind codec.Kind) io.Reader {
 	t.Helper()
 	return &repeated{b: pack(t, kind, append(diskImage(wire.ChunkBytes, 1), make([]byte, 16<<20)...))}
 }
@@ -170,7 +171,7 @@ func TestBombs(t *testing.T) {
 			t.Errorf("%s: left behind: %v", name, left)
 		}
 	}
-	for _, kind := range []compression{packedGzip, packedZstd, packedXz} {
+	for _, kind := range []codec.Kind{codec.Gzip, codec.Zstd, codec.Xz} {
 		refusedWith("endless zeros in "+string(kind), bomb(t, kind), 4<<20, "limit of 4 MiB")
 	}
 	// Frames that state a window of 2 GiB, or, in one segment, of their whole length.
@@ -187,12 +188,12 @@ func TestBombs(t *testing.T) {
 	refusedWith("a zstd window of 2 GiB", zst([]byte{0, 21 << 3}), 2<<20, "recompress it")
 	refusedWith("a zstd segment of 1 TiB", zst([]byte{0xe0, 0, 0, 0, 0, 0, 1, 0, 0}), 2<<20, "the uncompressed size is")
 	// A dictionary of 4 GiB.
-	small := pack(t, packedXz, disk)
+	small := pack(t, codec.Xz, disk)
 	refusedWith("an xz dictionary of 4 GiB", bytes.NewReader(withLargestDictionary(small)), 2<<20, "dictionary")
 	// Endless empty data after a good image.
-	refusedWith("an endless tail", io.MultiReader(bytes.NewReader(pack(t, packedZstd, disk)), endless{}), 32<<20, "limit of 4 MiB", "corrupt")
+	refusedWith("an endless tail", io.MultiReader(bytes.NewReader(pack(t, codec.Zstd, disk)), endless{}), 32<<20, "limit of 4 MiB", "corrupt")
 	refusedWith("an endless xz padding", io.MultiReader(bytes.NewReader(small), endless{}), 32<<20, "limit of 4 MiB", "corrupt")
-	refusedWith("endless empty gzip members", io.MultiReader(bytes.NewReader(pack(t, packedGzip, disk)), &repeated{b: pack(t, packedGzip, nil)}), 32<<20, "limit of 4 MiB")
+	refusedWith("endless empty gzip members", io.MultiReader(bytes.NewReader(pack(t, codec.Gzip, disk)), &repeated{b: pack(t, codec.Gzip, nil)}), 32<<20, "limit of 4 MiB")
 }
 
 // repeated is the same bytes again and again.

@@ -12,6 +12,7 @@ import (
 
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/images/diskfile"
+	"github.com/lpmos/lpmos/images/internal/codec"
 	"github.com/lpmos/lpmos/images/xz"
 )
 
@@ -47,17 +48,17 @@ func (l *layers) disk(r io.Reader, file io.ReaderAt, size int64) (chunks, error)
 		if err != nil && err != io.EOF {
 			return nil, l.explain(what, err)
 		}
-		kind := detectCompression(head)
-		if depth == 0 && (kind != packedNot || isZip(head) || diskfile.Detect(head) != "") {
+		kind := codec.Detect(head)
+		if depth == 0 && (kind != codec.None || isZip(head) || diskfile.Detect(head) != "") {
 			// A compressed file needs about its own size in the store. Zeros of a raw disk need nothing.
 			if err := l.store.checkSpace(l.fileBytes); err != nil {
 				return nil, err
 			}
 		}
 		switch {
-		case isSkippable(head):
-			r, err = in, skipFrame(in)
-		case kind != packedNot:
+		case codec.IsSkippable(head):
+			r, err = in, codec.SkipFrame(in)
+		case kind != codec.None:
 			what = string(kind)
 			r, err = l.unpack(in, kind)
 		case isTar(head):
@@ -85,13 +86,13 @@ func (l *layers) disk(r io.Reader, file io.ReaderAt, size int64) (chunks, error)
 }
 
 // unpack removes one layer of compression.
-func (l *layers) unpack(in *bufio.Reader, kind compression) (io.Reader, error) {
-	if kind == packedZstd {
+func (l *layers) unpack(in *bufio.Reader, kind codec.Kind) (io.Reader, error) {
+	if kind == codec.Zstd {
 		if err := checkZstd(in, l.src.limit); err != nil {
 			return nil, err
 		}
 	}
-	r, err := unpack(in, kind)
+	r, err := codec.NewReader(in, kind)
 	if err != nil {
 		return nil, err
 	}
@@ -133,32 +134,13 @@ func (l *layers) explain(what string, err error) error {
 	case errors.As(err, &format):
 		return refuse("the file is %v", format)
 	case errors.Is(err, zstd.ErrWindowSizeExceeded), errors.Is(err, zstd.ErrDecoderSizeExceeded):
-		return refuse("the file's zstd --long window exceeds the limit of %d MiB; recompress it: zstd -dc --long=31 FILE | zstd > NEW.zst", maxWindow>>20)
+		return refuse("the file's zstd --long window exceeds the limit of %d MiB; recompress it: zstd -dc --long=31 FILE | zstd > NEW.zst", codec.MaxWindow>>20)
 	case errors.Is(err, xz.ErrDamaged), errors.Is(err, xz.ErrCutShort), errors.Is(err, xz.ErrUnsupported):
 		return refuse("%v", err)
 	case what == "raw":
 		return fmt.Errorf("cannot read image: %w", err)
 	}
 	return refuse("the %s data is corrupt, truncated or too large: %v", what, err)
-}
-
-// isSkippable reports whether a zstd or lz4 file begins with a frame that says nothing
-// about its data (RFC 8878 §3.1.2), as those of pzstd do.
-func isSkippable(head []byte) bool {
-	return len(head) >= 8 && head[0]&0xf0 == 0x50 && string(head[1:4]) == "\x2a\x4d\x18"
-}
-
-func skipFrame(in *bufio.Reader) error {
-	for {
-		head, err := in.Peek(8)
-		if err != nil && err != io.EOF || !isSkippable(head) {
-			return err
-		}
-		size := int64(head[4]) | int64(head[5])<<8 | int64(head[6])<<16 | int64(head[7])<<24
-		if _, err := io.CopyN(io.Discard, in, 8+size); err != nil {
-			return err
-		}
-	}
 }
 
 // anywhere provides random access to a stream by copying it into the store, unless it is already a

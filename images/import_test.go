@@ -13,11 +13,13 @@ import (
 	"testing/iotest"
 
 	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/images/internal/codec"
+	"github.com/lpmos/lpmos/images/internal/inspect"
 )
 
 func TestImportAcceptsEachPacking(t *testing.T) {
 	raw := diskImage(2*wire.ChunkBytes+8192, 3)
-	for _, kind := range []compression{packedNot, packedGzip, packedXz, packedZstd} {
+	for _, kind := range []codec.Kind{codec.None, codec.Gzip, codec.Xz, codec.Zstd} {
 		t.Run(string(kind), func(t *testing.T) {
 			s := openStore(t, t.TempDir())
 			file := pack(t, kind, raw)
@@ -61,10 +63,10 @@ func TestImportRefuses(t *testing.T) {
 	}
 	fat := bytes.Clone(good)
 	copy(fat[440:510], bytes.Repeat([]byte("Non-system disk"), 5))
-	gz := pack(t, packedGzip, good)
-	zst := pack(t, packedZstd, good)
-	lz := pack(t, packedLz4, good)
-	bigXz := withLargestDictionary(pack(t, packedXz, good))
+	gz := pack(t, codec.Gzip, good)
+	zst := pack(t, codec.Zstd, good)
+	lz := pack(t, codec.Lz4, good)
+	bigXz := withLargestDictionary(pack(t, codec.Xz, good))
 	for _, tt := range []struct {
 		name, want string
 		file       []byte
@@ -78,8 +80,8 @@ func TestImportRefuses(t *testing.T) {
 		{"VMDK", "VMDK", at(0, "KDMV"), ImportOptions{}},
 		{"VDI", "VDI", at(0x40, "\x7f\x10\xda\xbe"), ImportOptions{}},
 		{"tar", "the tar data is corrupt", at(257, "ustar\x0000"), ImportOptions{}},
-		{"tar in gzip", "the tar data is corrupt", pack(t, packedGzip, at(257, "ustar  ")), ImportOptions{}},
-		{"gzip in gzip six times", "more than 5 nested layers", again(t, packedGzip, gz, 5), ImportOptions{}},
+		{"tar in gzip", "the tar data is corrupt", pack(t, codec.Gzip, at(257, "ustar  ")), ImportOptions{}},
+		{"gzip in gzip six times", "more than 5 nested layers", again(t, codec.Gzip, gz, 5), ImportOptions{}},
 		{"zip", "the zip data is corrupt", at(0, "PK\x03\x04"), ImportOptions{}},
 		{"web page", "web page", at(0, "<!DOCTYPE html>"), ImportOptions{}},
 		{"ISO", "profile add NAME --from-iso FILE", at(32769, "CD001"), ImportOptions{}},
@@ -120,7 +122,7 @@ func TestImportRefuses(t *testing.T) {
 }
 
 // again packs b some more times.
-func again(t *testing.T, kind compression, b []byte, times int) []byte {
+func again(t *testing.T, kind codec.Kind, b []byte, times int) []byte {
 	for range times {
 		b = pack(t, kind, b)
 	}
@@ -143,7 +145,7 @@ func TestImportLeavesNothingWhenTheSourceBreaks(t *testing.T) {
 	s := openStore(t, dir)
 	raw := diskImage(2*wire.ChunkBytes+8192, 3)
 	broken := errors.New("connection reset")
-	for _, kind := range []compression{packedNot, packedGzip, packedXz, packedZstd} {
+	for _, kind := range []codec.Kind{codec.None, codec.Gzip, codec.Xz, codec.Zstd} {
 		file := pack(t, kind, raw)
 		r := io.MultiReader(bytes.NewReader(file[:len(file)*3/4]), iotest.ErrReader(broken))
 		_, _, err := s.Import(context.Background(), r, ImportOptions{})
@@ -177,7 +179,7 @@ func TestImportKeepsAReserve(t *testing.T) {
 		t.Fatal(err)
 	}
 	raw := diskImage(3*wire.ChunkBytes, 1)
-	packed := pack(t, packedGzip, raw)
+	packed := pack(t, codec.Gzip, raw)
 	for _, tt := range []struct {
 		free, size uint64
 		file       []byte
@@ -201,7 +203,7 @@ func TestImportKeepsAReserve(t *testing.T) {
 func FuzzImport(f *testing.F) {
 	small := make([]byte, 4096)
 	small[450], small[458], small[510], small[511] = 0x83, 1, 0x55, 0xaa
-	for _, kind := range []compression{packedNot, packedGzip, packedXz, packedZstd, packedLz4} {
+	for _, kind := range []codec.Kind{codec.None, codec.Gzip, codec.Xz, codec.Zstd, codec.Lz4} {
 		f.Add(pack(f, kind, small))
 	}
 	f.Add(gptImage(8192, 512, 15)[:8192])
@@ -252,12 +254,12 @@ func FuzzInspectDisk(f *testing.F) {
 	f.Add(diskImage(8192, 1))
 	f.Add(gptImage(8192, 512, 15))
 	f.Add(gptImage(16384, 4096, 3))
-	f.Add(pack(f, packedXz, []byte("x")))
+	f.Add(pack(f, codec.Xz, []byte("x")))
 	f.Fuzz(func(t *testing.T, head []byte) {
 		_ = mayHoldDisk(head)
-		detectCompression(head)
-		d, err := inspectDisk(head)
-		if err == nil && d.sector != 512 && d.sector != 4096 {
+		codec.Detect(head)
+		d, err := inspect.Head(head)
+		if err == nil && d.Sector != 512 && d.Sector != 4096 {
 			t.Errorf("accepted as %+v", d)
 		}
 	})

@@ -15,6 +15,7 @@ import (
 	"github.com/klauspost/compress/gzip"
 
 	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/images/internal/codec"
 )
 
 func TestStoreKeepsImagesOverARestart(t *testing.T) {
@@ -243,7 +244,7 @@ func FuzzVerifyMember(f *testing.F) {
 	f.Add(member)
 	f.Add(append(bytes.Clone(member), member...))
 	f.Add(flipped(member, len(member)/2))
-	f.Add(pack(f, packedGzip, make([]byte, wire.ChunkBytes+1)))
+	f.Add(pack(f, codec.Gzip, make([]byte, wire.ChunkBytes+1)))
 	f.Add([]byte{0x1f, 0x8b, 8, 4, 0, 0, 0, 0, 0, 0, 0xff, 0xff})
 	f.Fuzz(func(t *testing.T, sent []byte) {
 		err := verifyMember(bytes.NewReader(sent), sha(raw))

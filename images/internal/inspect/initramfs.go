@@ -1,4 +1,4 @@
-package images
+package inspect
 
 import (
 	"bufio"
@@ -11,6 +11,7 @@ import (
 
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/images/bootmenu"
+	"github.com/lpmos/lpmos/images/internal/codec"
 )
 
 // An initramfs past these limits counts as unreadable.
@@ -102,8 +103,8 @@ func listArchives(r *bufio.Reader, mayBePacked bool) (names []string, err error)
 			return names, nil
 		case zeros > 0:
 			_, _ = r.Discard(zeros) // they are buffered
-		case mayBePacked && detectCompression(head) != packedNot:
-			unpacked, err := unpack(r, detectCompression(head))
+		case mayBePacked && codec.Detect(head) != codec.None:
+			unpacked, err := codec.NewReader(r, codec.Detect(head))
 			if err != nil {
 				return nil, err
 			}

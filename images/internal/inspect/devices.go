@@ -1,4 +1,4 @@
-package images
+package inspect
 
 import (
 	"bufio"
@@ -14,6 +14,7 @@ import (
 	"github.com/lpmos/lpmos/agent/disk"
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/images/drivers"
+	"github.com/lpmos/lpmos/images/internal/codec"
 )
 
 // Every node stores an image's drivers. These limits are more than twice what Debian's full kernel has.
@@ -123,11 +124,11 @@ func (l *inspector) lackingFirmware(path string) (file string, err error) {
 
 func readModule(tree fileTree, path string) ([]byte, error) {
 	packed, err := tree.ReadFile(path, maxModuleBytes)
-	kind := detectCompression(packed)
-	if err != nil || kind == packedNot {
+	kind := codec.Detect(packed)
+	if err != nil || kind == codec.None {
 		return packed, err
 	}
-	r, err := unpack(bufio.NewReader(bytes.NewReader(packed)), kind)
+	r, err := codec.NewReader(bufio.NewReader(bytes.NewReader(packed)), kind)
 	if err != nil {
 		return nil, err
 	}

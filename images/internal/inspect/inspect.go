@@ -1,9 +1,10 @@
-package images
+// Package inspect reads a raw disk image and collects the facts that a plan needs: its partitions, its OS, its
+// drivers and how it boots.
+package inspect
 
 import (
 	"bytes"
 	"cmp"
-	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -21,35 +22,10 @@ import (
 // maxPartitions is the usual number of GPT entries.
 const maxPartitions = 128
 
-// Facts looks at an image whose chunks are here. arch is the processor (GOARCH) that it
-// is for, empty when nothing on it says so.
-func (s *Store) Facts(digest string) (facts wire.ImageFacts, arch string, err error) {
-	m, err := s.Manifest(digest)
-	if err != nil {
-		return facts, "", err
-	}
-	return s.factsOf(m)
-}
-
-// Examine lets f read an image whose chunks are here, as far as any sound system needs. Its error is one of the store.
-func (s *Store) Examine(digest string, f func(image io.ReaderAt, size int64)) error {
-	m, err := s.Manifest(digest)
-	if err != nil {
-		return err
-	}
-	recent := new(recentChunks)
-	defer recent.drop()
-	budget := &rootfs.Budget{R: &fileReader{ctx: context.Background(), from: s, recent: recent, manifest: m}}
-	f(budget, int64(m.SizeBytes))
-	return budget.Err()
-}
-
-func (s *Store) factsOf(m wire.Manifest) (wire.ImageFacts, string, error) {
-	recent := new(recentChunks)
-	defer recent.drop()
-	r := &fileReader{ctx: context.Background(), from: s, recent: recent, manifest: m}
-	size := int64(m.SizeBytes)
-	t, err := disk.ReadTable(r, size, m.SectorBytes)
+// Facts reads a raw disk with the given sector size. It also returns the processor (GOARCH) that the image is for,
+// which is empty when nothing on it says so.
+func Facts(r io.ReaderAt, size int64, sector int) (wire.ImageFacts, string, error) {
+	t, err := disk.ReadTable(r, size, sector)
 	if err != nil {
 		if errors.Is(err, disk.ErrDamaged) {
 			err = refuse("%v", err)
@@ -232,24 +208,24 @@ func (l *inspector) elsewhere() int {
 	return 0
 }
 
-// geometry is what the first bytes of a raw disk image say about the whole.
-type geometry struct {
-	sector   int    // bytes of a logical sector: 512 or 4096
-	minBytes uint64 // the partition table describes a disk at least this large
+// Geometry is what the first bytes of a raw disk image say about the whole.
+type Geometry struct {
+	Sector   int    // bytes of a logical sector: 512 or 4096
+	MinBytes uint64 // the partition table describes a disk at least this large
 }
 
-// inspectDisk checks that head begins a raw disk with a partition table and refuses
+// Head checks that head begins a raw disk with a partition table and refuses
 // anything else with the reason. The whole table is looked at when all of the disk is
-// there, see factsOf.
-func inspectDisk(head []byte) (geometry, error) {
+// there, see Facts.
+func Head(head []byte) (Geometry, error) {
 	t, err := disk.ReadTable(bytes.NewReader(head), int64(len(head)), 0)
 	switch {
 	case errors.Is(err, disk.ErrDamaged): // a backup at the disk's end may be whole
-		return geometry{sector: t.Sector}, nil
+		return Geometry{Sector: t.Sector}, nil
 	case t.Kind == "" || t.NoHead:
-		return geometry{}, refuse("no partition table: not a bootable disk image")
+		return Geometry{}, refuse("no partition table: not a bootable disk image")
 	case len(t.Partitions) == 0:
-		return geometry{}, refuse("empty partition table: not a bootable disk image")
+		return Geometry{}, refuse("empty partition table: not a bootable disk image")
 	}
-	return geometry{sector: t.Sector, minBytes: uint64(max(t.End, 0))}, nil
+	return Geometry{Sector: t.Sector, MinBytes: uint64(max(t.End, 0))}, nil
 }

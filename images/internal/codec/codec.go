@@ -1,11 +1,10 @@
-package images
+// Package codec recognizes and unpacks the compression formats of images, kernel modules and initramfs archives.
+package codec
 
 import (
 	"bufio"
 	"bytes"
 	"compress/bzip2"
-	"context"
-	"errors"
 	"fmt"
 	"io"
 
@@ -16,62 +15,62 @@ import (
 	"github.com/lpmos/lpmos/images/xz"
 )
 
-// compression is how a file is packed.
-type compression string
+// Kind is how a file is packed.
+type Kind string
 
 const (
-	packedNot   compression = "raw"
-	packedGzip  compression = "gzip"
-	packedXz    compression = "xz"
-	packedZstd  compression = "zstd"
-	packedBzip2 compression = "bzip2"
-	packedLz4   compression = "lz4"
+	None  Kind = "raw"
+	Gzip  Kind = "gzip"
+	Xz    Kind = "xz"
+	Zstd  Kind = "zstd"
+	Bzip2 Kind = "bzip2"
+	Lz4   Kind = "lz4"
 )
 
-// detectCompression tells by magic how a file that begins with head is packed.
-func detectCompression(head []byte) compression {
+// Detect tells by magic how a file that begins with head is packed.
+func Detect(head []byte) Kind {
 	is := func(magic string) bool { return bytes.HasPrefix(head, []byte(magic)) }
 	switch {
 	case is("\x1f\x8b\x08"):
-		return packedGzip
+		return Gzip
 	case is("\xfd7zXZ\x00"):
-		return packedXz
+		return Xz
 	case is("\x28\xb5\x2f\xfd"):
-		return packedZstd
+		return Zstd
 	case is("BZh") && len(head) >= 10 && (string(head[4:10]) == "1AY&SY" || string(head[4:10]) == "\x17\x72\x45\x38\x50\x90"):
-		return packedBzip2
+		return Bzip2
 	case is("\x04\x22\x4d\x18"), is("\x02\x21\x4c\x18"):
-		return packedLz4
+		return Lz4
 	}
-	return packedNot
+	return None
 }
 
-// maxWindow is the largest dictionary a packed image may ask for, in bytes: zstd
+// MaxWindow is the largest dictionary a packed image may ask for, in bytes: zstd
 // --ultra -22, zstd --long=27 and xz -9 stay within it.
-const maxWindow = 128 << 20
+const MaxWindow = 128 << 20
 
-// unpack returns a reader of the unpacked bytes of r, which is packed as kind says. layers.explain
-// interprets its errors.
-func unpack(r *bufio.Reader, kind compression) (io.ReadCloser, error) {
+// NewReader returns a reader of the unpacked bytes of r, which is packed as kind says. layers.explain in
+// package images interprets its errors.
+func NewReader(r *bufio.Reader, kind Kind) (io.ReadCloser, error) {
 	switch kind {
-	case packedGzip:
+	case Gzip:
 		zr, err := gzip.NewReader(r)
 		if err != nil {
 			return nil, err
 		}
 		zr.Multistream(false)
 		return &gzipMembers{zr: zr, src: r}, nil
-	case packedZstd:
-		zr, err := zstd.NewReader(r, zstd.WithDecoderMaxWindow(maxWindow), zstd.WithDecoderConcurrency(1))
+	case Zstd:
+		zr, err := zstd.NewReader(r, zstd.WithDecoderMaxWindow(MaxWindow), zstd.WithDecoderConcurrency(1))
 		if err != nil {
 			return nil, err
 		}
 		return zr.IOReadCloser(), nil
-	case packedXz:
-		return xz.NewReader(r, maxWindow)
-	case packedBzip2:
+	case Xz:
+		return xz.NewReader(r, MaxWindow)
+	case Bzip2:
 		return io.NopCloser(&bzip2Reader{r: bzip2.NewReader(r)}), nil
-	case packedLz4:
+	case Lz4:
 		return io.NopCloser(&lz4Frames{src: r}), nil
 	}
 	return nil, fmt.Errorf("images: unknown compression %q", kind)
@@ -97,7 +96,7 @@ func (g *gzipMembers) Read(p []byte) (int, error) {
 		if err != nil && err != io.EOF {
 			return 0, err
 		}
-		if detectCompression(next) != packedGzip {
+		if Detect(next) != Gzip {
 			return 0, io.EOF
 		}
 		if err := g.zr.Reset(g.src); err != nil {
@@ -152,14 +151,14 @@ func (f *lz4Frames) Read(p []byte) (int, error) {
 
 // open begins the next frame; io.EOF means that there is none.
 func (f *lz4Frames) open() error {
-	if err := skipFrame(f.src); err != nil {
+	if err := SkipFrame(f.src); err != nil {
 		return err
 	}
 	head, err := f.src.Peek(4)
 	if err != nil {
 		return err
 	}
-	if detectCompression(head) != packedLz4 {
+	if Detect(head) != Lz4 {
 		return io.EOF
 	}
 	src := io.Reader(f.src)
@@ -182,55 +181,21 @@ func (u unended) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// checkZstd refuses at once what its first frame says is over the limits (RFC 8878
-// §3.1.1.1). A frame in a single segment needs a window of its whole length.
-func checkZstd(r *bufio.Reader, limit uint64) error {
-	head, err := r.Peek(zstd.HeaderMaxSize)
-	if err != nil && !errors.Is(err, io.EOF) {
-		return err
-	}
-	var h zstd.Header
-	if err := h.Decode(head); err != nil {
-		return err
-	}
-	switch {
-	case h.HasFCS && h.FrameContentSize > most(limit):
-		return refuse("the uncompressed size is %s, which exceeds the limit of %s", binarySize(h.FrameContentSize), binarySize(limit))
-	case h.WindowSize > maxWindow, h.SingleSegment && h.FrameContentSize > maxWindow:
-		return zstd.ErrWindowSizeExceeded
-	}
-	return nil
+// IsSkippable reports whether a zstd or lz4 file begins with a frame that says nothing
+// about its data (RFC 8878 §3.1.2), as those of pzstd do.
+func IsSkippable(head []byte) bool {
+	return len(head) >= 8 && head[0]&0xf0 == 0x50 && string(head[1:4]) == "\x2a\x4d\x18"
 }
 
-// readerContext stops when its context ends or the input exceeds the size limit. It remembers
-// errors of the source, so that they are not mistaken for a damaged file.
-type readerContext struct {
-	ctx   context.Context
-	r     io.Reader
-	limit uint64 // of the raw disk
-	n     uint64
-	err   error
-}
-
-// most is the largest file accepted, allowing for the overhead of compression and block formats.
-func most(limit uint64) uint64 { return limit + limit/64 + 1<<20 }
-
-// Read reads unless the context is done.
-func (r *readerContext) Read(p []byte) (int, error) {
-	if r.err == nil {
-		r.err = r.ctx.Err()
+func SkipFrame(in *bufio.Reader) error {
+	for {
+		head, err := in.Peek(8)
+		if err != nil && err != io.EOF || !IsSkippable(head) {
+			return err
+		}
+		size := int64(head[4]) | int64(head[5])<<8 | int64(head[6])<<16 | int64(head[7])<<24
+		if _, err := io.CopyN(io.Discard, in, 8+size); err != nil {
+			return err
+		}
 	}
-	if r.err == nil && r.n > most(r.limit) {
-		r.err = refuse("the file exceeds the limit of %s", binarySize(r.limit))
-	}
-	if r.err != nil {
-		return 0, r.err
-	}
-	n, err := r.r.Read(p)
-	r.n += uint64(n)
-	if err != nil && err != io.EOF {
-		r.err = fmt.Errorf("cannot read image: %w", err)
-		err = r.err
-	}
-	return n, err
 }

@@ -1,0 +1,40 @@
+package images
+
+import (
+	"context"
+	"io"
+
+	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/images/internal/inspect"
+	"github.com/lpmos/lpmos/images/rootfs"
+)
+
+// Facts looks at an image whose chunks are here. arch is the processor (GOARCH) that it
+// is for, empty when nothing on it says so.
+func (s *Store) Facts(digest string) (facts wire.ImageFacts, arch string, err error) {
+	m, err := s.Manifest(digest)
+	if err != nil {
+		return facts, "", err
+	}
+	return s.factsOf(m)
+}
+
+// Examine lets f read an image whose chunks are here, as far as any sound system needs. Its error is one of the store.
+func (s *Store) Examine(digest string, f func(image io.ReaderAt, size int64)) error {
+	m, err := s.Manifest(digest)
+	if err != nil {
+		return err
+	}
+	recent := new(recentChunks)
+	defer recent.drop()
+	budget := &rootfs.Budget{R: &fileReader{ctx: context.Background(), from: s, recent: recent, manifest: m}}
+	f(budget, int64(m.SizeBytes))
+	return budget.Err()
+}
+
+func (s *Store) factsOf(m wire.Manifest) (wire.ImageFacts, string, error) {
+	recent := new(recentChunks)
+	defer recent.drop()
+	r := &fileReader{ctx: context.Background(), from: s, recent: recent, manifest: m}
+	return inspect.Facts(r, int64(m.SizeBytes), m.SectorBytes)
+}
