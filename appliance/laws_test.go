@@ -115,7 +115,7 @@ var layers = map[string][]string{
 		"appliance/lab appliance/doctor", "appliance/lab/sim", "appliance", "appliance/power/discover appliance/emergency",
 		"appliance/backup appliance/bootevents appliance/cluster appliance/power/console appliance/power appliance/presence appliance/webhook", "appliance/host/datadir"},
 	"netboot":   {"netboot/bench", "netboot/pxeclient", "netboot", "netboot/stall", "netboot/lease netboot/tftp", "netboot/event"},
-	"ui":        {"ui", "ui/api/apitest ui/api/client", "ui/api", "ui/api/view", "ui/api/types"},
+	"ui":        {"ui", "ui/internal/live", "ui/api/apitest ui/api/client", "ui/api", "ui/api/view", "ui/api/types"},
 	"consensus": {"consensus/chaos", "consensus"},
 	"cmd": {"cmd/lpmos/machinecmd cmd/lpmos/labcmd cmd/lpmos/sitecmd", "cmd/lpmos/powercmd cmd/lpmos/poolcmd cmd/lpmos/networkcmd", "cmd/lpmos/installcmd", "cmd/lpmos/hostcmd",
 		"cmd/lpmos/clustercmd cmd/lpmos/confirm cmd/lpmos/imagecmd cmd/lpmos/peoplecmd", "cmd/lpmos/cli"},

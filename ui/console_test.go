@@ -79,7 +79,7 @@ func TestConsoleSocket(t *testing.T) {
 
 	h.ask("DELETE", "/api/v1/session", "", "Cookie", otto)
 	expect(conn, "the session expired")
-	if _, _, err := conn.Read(ctx); websocket.CloseStatus(err) != statusSignedOut {
+	if _, _, err := conn.Read(ctx); websocket.CloseStatus(err) != 4401 {
 		t.Errorf("closed with %v", err)
 	}
 }

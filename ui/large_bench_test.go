@@ -183,7 +183,7 @@ func slowLine(b *testing.B, url string) (string, *atomic.Int64) {
 		b.Fatal(err)
 	}
 	b.Cleanup(func() { l.Close() })
-	limit, carried := rate.NewLimiter(125_000, pieceBytes), new(atomic.Int64)
+	limit, carried := rate.NewLimiter(125_000, 32<<10), new(atomic.Int64)
 	relay := func(page net.Conn) {
 		defer page.Close()
 		node, err := net.Dial("tcp", strings.TrimPrefix(url, "http://"))
@@ -192,12 +192,17 @@ func slowLine(b *testing.B, url string) (string, *atomic.Int64) {
 		}
 		defer node.Close()
 		go io.Copy(node, page)
-		_, _ = io.Copy(pieces(func(piece []byte) error {
-			waited := limit.WaitN(b.Context(), len(piece))
-			n, err := page.Write(piece)
+		piece := make([]byte, limit.Burst())
+		for {
+			n, err := node.Read(piece)
+			if err != nil || limit.WaitN(b.Context(), n) != nil {
+				return
+			}
+			if _, err := page.Write(piece[:n]); err != nil {
+				return
+			}
 			carried.Add(int64(n))
-			return errors.Join(waited, err)
-		}), node)
+		}
 	}
 	go func() {
 		for page, err := l.Accept(); err == nil; page, err = l.Accept() {

@@ -1,10 +1,6 @@
 package ui
 
 import (
-	"bufio"
-	"bytes"
-	"context"
-	"errors"
 	"io"
 	"net/http"
 	"strings"
@@ -17,27 +13,10 @@ import (
 	"github.com/lpmos/lpmos/appliance/testkit"
 	"github.com/lpmos/lpmos/consensus/consensustest"
 	"github.com/lpmos/lpmos/ui/api/apitest"
-	"github.com/lpmos/lpmos/ui/auth"
 )
 
-// lineTo hands each frame to a function.
-type lineTo func(context.Context, []byte) error
-
-func (f lineTo) sendAll(ctx context.Context, frames []outgoing) (err error) {
-	for _, frame := range frames {
-		err = errors.Join(err, f(ctx, frame.text))
-	}
-	return err
-}
-
-func (f lineTo) stream(ctx context.Context, write func(*bufio.Writer) error) error {
-	var b bytes.Buffer
-	w := bufio.NewWriter(&b)
-	return errors.Join(write(w), w.Flush(), f(ctx, b.Bytes()))
-}
-
 func viewersOf(u *UI) int {
-	n, _ := u.hub.load()
+	n, _ := u.hub.Load()
 	return n
 }
 
@@ -80,25 +59,4 @@ func openFeed(t testing.TB, c *http.Client, origin, path string) io.ReadCloser {
 		t.Fatal(err)
 	}
 	return websocket.NetConn(t.Context(), conn, websocket.MessageText)
-}
-
-func TestOneClientCannotTakeEveryPlace(t *testing.T) {
-	t.Parallel()
-	_, u := newUI(t, func(c *Config) { c.Limits.Viewers = 3 })
-	for _, c := range []struct {
-		who      string
-		admitted bool
-	}{{"script", true}, {"script", true}, {"script", true}, {"script", false}, {"anna", true}, {"anna", false}, {"script", false}, {"bob", true}, {"carl", false}} {
-		v := u.hub.newViewer(auth.Caller{Name: c.who}, nil)
-		var ended bool
-		if got := u.hub.join(v, func(error) { ended = true }); got != c.admitted {
-			t.Fatalf("%s admitted: %v, after %d others", c.who, got, u.hub.joined)
-		}
-		oldest := u.hub.joined <= 2
-		defer func() {
-			if ended != oldest {
-				t.Errorf("a viewer of %s ended: %v; only the two oldest should", c.who, ended)
-			}
-		}()
-	}
 }

@@ -2,7 +2,6 @@ package ui
 
 import (
 	"context"
-	"encoding/json"
 	"net/http"
 	"slices"
 	"strings"
@@ -15,7 +14,6 @@ import (
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/appliance/testkit"
 	"github.com/lpmos/lpmos/consensus/fleet"
-	"github.com/lpmos/lpmos/ui/api/apitest"
 	"github.com/lpmos/lpmos/ui/api/types"
 )
 
@@ -90,53 +88,5 @@ func TestTheListComesInSlimParts(t *testing.T) {
 	}
 	if _, res, _ := dialAsPage(t.Context(), url, "/ws?view=lost"); res.StatusCode != http.StatusBadRequest {
 		t.Errorf("an unknown view is answered %d", res.StatusCode)
-	}
-}
-
-func TestViewersShareASnapshotAndMissNothing(t *testing.T) {
-	t.Parallel()
-	node, u, _, url := newNode(t)
-	slow := u.hub.newViewer(apitest.Anna, nil)
-	t.Cleanup(u.hub.subscribe(slow, func(error) {}))
-	list, _ := slow.feed.openList(slow)
-	propose(t, node, fleet.DeleteMachine{MachineID: "m-02"})
-	until := lookAtList(t, url)
-	if f := until("snapshot"); f.Index != list.head.Index {
-		t.Errorf("the second viewer's snapshot is of index %d, the first's of %d", f.Index, list.head.Index)
-	}
-	until("machine_deleted")
-	slow.feed.closeList(list)
-	if f := lookAtList(t, url)("snapshot"); f.Index == list.head.Index {
-		t.Error("a snapshot was kept that nobody was reading")
-	}
-}
-
-func TestFramesOfOneEntry(t *testing.T) {
-	t.Parallel()
-	_, u := newUI(t)
-	var text string
-	var indexes []uint64
-	v := u.hub.newViewer(apitest.Anna, lineTo(func(_ context.Context, b []byte) error {
-		var f types.Frame
-		err := json.Unmarshal(b, &f)
-		text, indexes = text+string(b), append(indexes, f.Index)
-		return err
-	}))
-	v.list = true
-	feed := manualFeed(t, u, v)
-	feed.record(fleet.Event{Index: 9, Type: fleet.EventBatch, Batch: &fleet.Batch{ID: "b-2"}})
-	feed.record(fleet.Event{Index: 9, Type: fleet.EventBatchDeleted, ID: "b-1"})
-	feed.record(fleet.Event{Index: 9, Type: fleet.EventPreset, Name: "web", Preset: &fleet.Preset{Settings: fleet.Settings{UserData: "secret"}}})
-	feed.record(fleet.Event{Index: 9, Type: fleet.EventWebhook, Name: "secret"})
-	if err := v.sendDue(t.Context()); err != nil {
-		t.Fatal(err)
-	}
-	if !slices.Equal(indexes, []uint64{8, 8, 9}) {
-		t.Errorf("the indexes are %v; a page may resume after the entry only when it has all of it", indexes)
-	}
-	for part, want := range map[string]bool{`"batch":{"id":"b-2"`: true, `"id":"b-1"`: true, `"name":"web"`: true, "secret": false} {
-		if strings.Contains(text, part) != want {
-			t.Errorf("%s is sent: %v, in %s", part, !want, text)
-		}
 	}
 }

@@ -13,7 +13,6 @@ import (
 
 	"github.com/lpmos/lpmos/appliance/testkit"
 	"github.com/lpmos/lpmos/consensus/fleet"
-	"github.com/lpmos/lpmos/consensus/roster"
 	"github.com/lpmos/lpmos/ui/api/types"
 )
 
@@ -73,53 +72,6 @@ func TestAnAlarmIsToldOnEveryPage(t *testing.T) {
 	}
 	if snap := look(t, c, 0).snapshot(); len(snap.Cluster.Alarms) != 1 {
 		t.Errorf("a page that comes later is told %q", snap.Cluster.Alarms)
-	}
-}
-
-// TestFiguresOfTheClusterWait: what changes all the time comes every fifth time,
-// and nothing comes twice.
-func TestFiguresOfTheClusterWait(t *testing.T) {
-	t.Parallel()
-	node, u := newUI(t)
-	var told clusterSent
-	view := func() *types.ClusterView { return u.hub.api.Cluster() }
-	if !told.news(view()) {
-		t.Fatal("the first view is no news")
-	}
-	for i := range 2*figuresEvery - 1 {
-		node.Membership.Set(func(s *roster.Status) {
-			s.Applied++
-			s.HeardAt = s.HeardAt.Add(time.Second)
-			s.Members[1].RoundTrip += 0.1
-			s.Members[1].Described.FreeBytes--
-		})
-		if news := told.news(view()); news != (i == figuresEvery-1) {
-			t.Errorf("beat %d: news %v", i, news)
-		}
-	}
-	for name, change := range map[string]func(*roster.Status){
-		"reachable": func(s *roster.Status) { s.Members[1].Reachable = false },
-		"leader":    func(s *roster.Status) { s.Leader = "n-2" },
-		"quorum":    func(s *roster.Status) { s.Quorum = false },
-		"problem":   func(s *roster.Status) { s.Problem = "no majority" },
-		"vote":      func(s *roster.Status) { s.Members[1].Voter = false },
-		"chunks": func(s *roster.Status) {
-			s.Members[1].Described.Images = map[string]roster.Hold{"d": {Have: 3, Total: 9}}
-		},
-		"members": func(s *roster.Status) { s.Members = s.Members[:2] },
-	} {
-		told.news(view())
-		told.beat = 0
-		node.Membership.Set(change)
-		if !told.news(view()) {
-			t.Errorf("%s: a change is no news", name)
-		}
-		if told.news(view()) {
-			t.Errorf("%s: one change is news twice", name)
-		}
-	}
-	if told.news(nil) {
-		t.Error("a node of no cluster has news of it")
 	}
 }
 

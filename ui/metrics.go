@@ -11,6 +11,7 @@ import (
 	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/consensus/roster"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 // scrapes limits concurrent scrapes.
@@ -18,21 +19,30 @@ const scrapes = 4
 
 // metrics serves a node's figures as Prometheus reads them, out of a registry of
 // its own: nothing else in the process can add to it.
-func metrics(h *hub) (http.Handler, error) {
+func metrics(cfg Config, h feedFigures) (http.Handler, error) {
 	registry := prometheus.NewRegistry()
 	for _, c := range []prometheus.Collector{
-		figures{h}, collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
+		figures{cfg, h}, collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
 	} {
 		if err := registry.Register(c); err != nil {
 			return nil, err
 		}
 	}
 	return promhttp.HandlerFor(registry, promhttp.HandlerOpts{MaxRequestsInFlight: scrapes,
-		ErrorLog: slog.NewLogLogger(h.log.Handler(), slog.LevelError)}), nil
+		ErrorLog: slog.NewLogLogger(cfg.API.Logger.Handler(), slog.LevelError)}), nil
 }
 
 // figures collects what the node knows at the moment it is asked.
-type figures struct{ hub *hub }
+type figures struct {
+	cfg  Config
+	feed feedFigures
+}
+
+// feedFigures is the part of live.Hub that is measured.
+type feedFigures interface {
+	Load() (viewers, lag int)
+	Stats() types.Stats
+}
 
 func describe(name, help string, labels ...string) *prometheus.Desc {
 	return prometheus.NewDesc("lpmos_"+name, help, labels, nil)
@@ -81,7 +91,7 @@ func (f figures) Describe(out chan<- *prometheus.Desc) {
 
 // Collect implements prometheus.Collector.
 func (f figures) Collect(out chan<- prometheus.Metric) {
-	cfg := f.hub.cfg.API
+	cfg := f.cfg.API
 	gauge := func(d *prometheus.Desc, v float64, labels ...string) {
 		out <- valid(d)(prometheus.NewConstMetric(d, prometheus.GaugeValue, v, labels...))
 	}
@@ -92,19 +102,19 @@ func (f figures) Collect(out chan<- prometheus.Metric) {
 	if cfg.Membership != nil {
 		collectCluster(cfg.Membership.Status(), gauge)
 	}
-	if f.hub.cfg.Figures != nil {
-		n := f.hub.cfg.Figures()
+	if f.cfg.Figures != nil {
+		n := f.cfg.Figures()
 		out <- histogram(descCommit, n.Commit)
 		out <- histogram(descFsync, n.Fsync)
 		count(descProgress, n.Flushes)
 	}
-	if f.hub.cfg.ChunkBytes != nil {
-		count(descChunks, f.hub.cfg.ChunkBytes())
+	if f.cfg.ChunkBytes != nil {
+		count(descChunks, f.cfg.ChunkBytes())
 	}
-	watchers, lag := f.hub.load()
+	watchers, lag := f.feed.Load()
 	gauge(descWatchers, float64(watchers))
 	gauge(descFeedLag, float64(lag))
-	stats := f.hub.census().stats
+	stats := f.feed.Stats()
 	gauge(descNeedy, float64(stats.NeedsYou))
 	gauge(descBad, float64(stats.Bad))
 	for verdict, n := range stats.Verdicts {

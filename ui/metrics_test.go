@@ -2,6 +2,7 @@ package ui
 
 import (
 	"io"
+	"log/slog"
 	"net/http"
 	"strings"
 	"testing"
@@ -12,8 +13,6 @@ import (
 	"github.com/prometheus/common/model"
 
 	"github.com/lpmos/lpmos/consensus"
-	"github.com/lpmos/lpmos/consensus/fleet"
-	"github.com/lpmos/lpmos/ui/api/apitest"
 )
 
 func figuresOfTest() consensus.Figures {
@@ -22,7 +21,7 @@ func figuresOfTest() consensus.Figures {
 }
 
 // scrape reads the figures as Prometheus does.
-func scrape(t *testing.T, u *UI) map[string]*dto.MetricFamily {
+func scrape(t *testing.T, u http.Handler) map[string]*dto.MetricFamily {
 	t.Helper()
 	res := get(u, "GET", "/metrics")
 	if res.StatusCode != 200 || !strings.HasPrefix(res.Header.Get("Content-Type"), "text/plain; version=0.0.4") {
@@ -56,19 +55,19 @@ func value(t *testing.T, all map[string]*dto.MetricFamily, name string, labels .
 	return 0
 }
 
+// laggingFeed has one viewer, for which two changes are queued.
+type laggingFeed struct{ feedFigures }
+
+func (laggingFeed) Load() (viewers, lag int) { return 1, 2 }
+
 func TestMetricsTellHowTheNodeIs(t *testing.T) {
-	node, u := newUI(t, func(c *Config) { c.Figures = figuresOfTest })
+	node, u := newUI(t)
 	node.Membership.Silence()
-	// A viewer that does not read: two changes are queued.
-	v := u.hub.newViewer(apitest.Anna, nil)
-	if !u.hub.join(v, nil) {
-		t.Fatal("nobody is let in")
-	}
-	feed := manualFeed(t, u, v)
-	for _, id := range []string{"t-01", "t-02", "t-02"} {
-		feed.record(fleet.Event{Type: fleet.EventTaskDeleted, TaskID: id})
-	}
-	all := scrape(t, u)
+	cfg := Config{API: node.Config(), Figures: figuresOfTest}
+	cfg.API.Logger = slog.New(slog.DiscardHandler)
+	handler, err := metrics(cfg, laggingFeed{u.hub})
+	noError(t, err)
+	all := scrape(t, handler)
 	for _, c := range []struct {
 		name   string
 		labels []string

@@ -61,7 +61,7 @@ func forwardedAddr(text string) netip.Addr {
 // proxyAdvice says what to set. It is empty for a request that shows no sign of a proxy which is set up wrongly.
 func proxyAdvice(r *http.Request) string {
 	page := r.Header.Get("Origin")
-	elsewhere := page != "" && !ourOrigin(r)
+	elsewhere := page != "" && !auth.IsOwnOrigin(r)
 	forwarded := r.Header.Get("X-Forwarded-For") != "" || r.Header.Get("X-Forwarded-Proto") != ""
 	switch {
 	case elsewhere && auth.IsThroughProxy(r):
@@ -77,7 +77,7 @@ func proxyAdvice(r *http.Request) string {
 
 // explainSocket is POST /ws/why. Browsers do not tell a page why its socket was refused, so it asks here.
 func explainSocket(w http.ResponseWriter, r *http.Request) {
-	if ourOrigin(r) {
+	if auth.IsOwnOrigin(r) {
 		w.WriteHeader(http.StatusNoContent)
 		return
 	}
@@ -94,5 +94,5 @@ func withAdvice(text string, r *http.Request) string {
 
 // signInWouldGoAstray reports whether the identity provider would send the browser back to another address than its page's.
 func signInWouldGoAstray(r *http.Request) bool {
-	return r.URL.Path == "/api/v1/sso/start" && strings.HasPrefix(r.Header.Get("Origin"), "https://") && !ourOrigin(r)
+	return r.URL.Path == "/api/v1/sso/start" && strings.HasPrefix(r.Header.Get("Origin"), "https://") && !auth.IsOwnOrigin(r)
 }

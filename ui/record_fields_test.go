@@ -1,6 +1,7 @@
 package ui
 
 import (
+	"flag"
 	"fmt"
 	"os"
 	"strings"
@@ -8,6 +9,8 @@ import (
 
 	"github.com/lpmos/lpmos/consensus/fleet"
 )
+
+var update = flag.Bool("update", false, "rewrite the golden files")
 
 func TestThePageKnowsTheFieldsOfARecord(t *testing.T) {
 	t.Parallel()

@@ -153,9 +153,3 @@ func ourHost(host string, hosts []string) bool {
 	addr, err := netip.ParseAddr(name)
 	return err == nil && (addr.IsLoopback() || len(hosts) == 0)
 }
-
-// ourOrigin reports whether the Origin header is present and exactly this node's.
-func ourOrigin(r *http.Request) bool {
-	page := r.Header.Get("Origin") // the command line keeps a port that browsers leave out
-	return strings.EqualFold(page, auth.Origin(r)) || auth.IsThroughProxy(r) && strings.EqualFold(page, auth.Origin(r)+":443")
-}

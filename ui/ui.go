@@ -1,28 +1,22 @@
 // Package ui serves a node's dashboard: its static files, the WebSocket that feeds them and the REST
 // API, all behind the same authentication.
-//
-// A browser gets a snapshot in parts, then changes. State changes are sent at once. Progress is
-// coalesced, so the newest value wins and no backlog forms: ten times a second for visible
-// rows, every 0.8 s for the others. A viewer that cannot keep up is disconnected and resumes from its
-// last index. Each frame is encoded and compressed once for all viewers that get it; see feed.
 package ui
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"io"
 	"io/fs"
 	"log/slog"
 	"maps"
+	"net"
 	"net/http"
-	"syscall"
-	"time"
 
 	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/auth"
+	"github.com/lpmos/lpmos/ui/internal/live"
 )
 
 // Config configures a dashboard. API and Static are required.
@@ -54,39 +48,18 @@ type Config struct {
 }
 
 // Limits bound what viewers may cost. Zero values mean the defaults.
-type Limits struct {
-	Viewers int           // WebSockets and event streams at once; MaxViewers, or half of the open file limit
-	Write   time.Duration // for a frame, or 32 KiB of a long one, to leave; 10 s
-	Fast    time.Duration // between progress of rows on the screen; 100 ms
-	Slow    time.Duration // between progress of the others, and counts; 800 ms
-}
+type Limits = live.Limits
 
 // MaxViewers is how many WebSockets and event streams a node serves at once.
-const MaxViewers = 2048
+const MaxViewers = live.MaxViewers
 
-const maxConsoleViewers = 64
-
-// defaultViewers leaves half of the file descriptors to machines, images and the log.
-func defaultViewers() int {
-	var files syscall.Rlimit
-	if err := syscall.Getrlimit(syscall.RLIMIT_NOFILE, &files); err != nil {
-		return MaxViewers
-	}
-	return int(min(MaxViewers, files.Cur/2))
-}
-
-func (l Limits) withDefaults() Limits {
-	l.Viewers = cmp.Or(l.Viewers, defaultViewers())
-	l.Write = cmp.Or(l.Write, 10*time.Second)
-	l.Fast = cmp.Or(l.Fast, 100*time.Millisecond)
-	l.Slow = cmp.Or(l.Slow, 800*time.Millisecond)
-	return l
-}
+// LimitUnsent is the ConnState hook for the dashboard's server. It keeps the kernel's queue for a viewer short.
+func LimitUnsent(c net.Conn, state http.ConnState) { live.LimitUnsent(c, state) }
 
 // UI is the handler of a node's listener for people.
 type UI struct {
 	handler http.Handler
-	hub     *hub
+	hub     *live.Hub
 	auth    *auth.Authenticator
 	api     *api.Server
 	mux     *auth.Mux
@@ -104,27 +77,28 @@ func New(cfg Config) (*UI, error) {
 	if err != nil {
 		return nil, err
 	}
-	h := newHub(cfg)
-	cfg.API.OnImport = h.imports
+	h := live.NewHub(live.Config{API: cfg.API, Limits: cfg.Limits, Consoles: cfg.Consoles, ServeRelayed: cfg.ServeRelayed,
+		OnViewer: cfg.OnViewer})
+	cfg.API.OnImport = h.NoteImport
 	server, err := api.New(cfg.API)
 	if err != nil {
 		return nil, err
 	}
-	figures, err := metrics(h)
+	figures, err := metrics(cfg, h)
 	if err != nil {
 		return nil, err
 	}
-	h.open(server)
+	h.Open(server)
 	mux := auth.NewMux(api.Refuse)
 	mux.Handle("/api/", auth.Inside, server)
 	mux.Handle("/openapi.json", auth.Inside, server)
 	mux.Handle("/healthz", auth.Inside, server)
-	mux.Handle("GET /api/v1/events", auth.Viewer, http.HandlerFunc(h.events))
+	mux.Handle("GET /api/v1/events", auth.Viewer, http.HandlerFunc(h.ServeEvents))
 	mux.Handle("/api/v1/events", auth.Anyone, readOnly{})
-	mux.Handle("GET /ws", auth.Viewer, http.HandlerFunc(h.socket))
+	mux.Handle("GET /ws", auth.Viewer, http.HandlerFunc(h.ServeSocket))
 	mux.Handle("POST /ws/why", auth.Viewer, http.HandlerFunc(explainSocket))
-	mux.Handle("GET /api/v1/machines/{id}/console", auth.Holder, consoleSockets{h, make(chan struct{}, min(h.limits.Viewers, maxConsoleViewers))})
-	mux.Handle("GET /api/v1/takeover/stream", auth.Operator, &relaySockets{hub: h, byMachine: map[string]int{}})
+	mux.Handle("GET /api/v1/machines/{id}/console", auth.Holder, h.ConsoleHandler())
+	mux.Handle("GET /api/v1/takeover/stream", auth.Operator, h.RelayHandler())
 	mux.Handle("GET /metrics", auth.Viewer, figures)
 	mux.Handle("/metrics", auth.Anyone, readOnly{})
 	mux.Handle("GET "+auth.CallbackPath, auth.Anyone, http.HandlerFunc(api.ServeCallback))
@@ -151,17 +125,11 @@ func (u *UI) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		u.api.ServeReady(w, r)
 		return
 	}
-	if u.hub.cfg.OnViewer != nil {
-		r = r.WithContext(context.WithValue(r.Context(), peerKey{}, r.RemoteAddr))
-	}
-	u.handler.ServeHTTP(w, r)
+	u.handler.ServeHTTP(w, u.hub.WithPeer(r))
 }
-
-// peerKey keeps the address of the TCP peer. Behind a proxy, RemoteAddr is replaced with the client's.
-type peerKey struct{}
 
 // Close disconnects every viewer, which the HTTP server's shutdown does not do for WebSockets.
 func (u *UI) Close() {
-	u.hub.close()
+	u.hub.Close()
 	u.auth.Close()
 }

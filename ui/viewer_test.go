@@ -1,10 +1,13 @@
 package ui
 
 import (
+	"bufio"
+	"context"
 	"encoding/json"
 	"fmt"
 	"net/http"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -132,21 +135,103 @@ func TestStoppingNodeSaysGoodbye(t *testing.T) {
 	testkit.Until(t, "the watcher is closed", func() bool { return node.Cluster.Watchers() == 0 })
 }
 
-// FuzzSocketFrames feeds a viewer arbitrary input.
-func FuzzSocketFrames(f *testing.F) {
-	for _, s := range []string{`{"type":"subscribe","since":12,"rows":["m-1"],"tasks":[],"machines":null}`, `{"type":"ping"}`, `{"type":"subscribe","since":-1}`, `null`, `[]`, `{"type":7}`, `{`} {
-		f.Add([]byte(s))
-	}
-	_, u := newUI(f)
-	f.Fuzz(func(t *testing.T, frame []byte) {
-		v := u.hub.newViewer(apitest.Anna, nil)
-		for range 3 {
-			if v.hear(frame) != nil {
+// Viewers resume from different indexes while the log grows.
+func TestAReconnectStormLosesAndRepeatsNothing(t *testing.T) {
+	t.Parallel()
+	node, _, c, _ := newNode(t, quick)
+	const tasks = 40
+	ctx := withPatience(t)
+	var viewers sync.WaitGroup
+	defer viewers.Wait()
+	for first := range tasks {
+		var since uint64
+		node.Cluster.View(func(s *fleet.State) { since = s.Index() })
+		viewers.Go(func() {
+			w, err := c.Watch(ctx, since)
+			if err != nil {
+				t.Error(err)
 				return
 			}
+			defer func() { _ = w.Close() }()
+			for next := first; next < tasks; {
+				got, err := w.Next(ctx)
+				if err != nil || got.Frame == nil {
+					t.Errorf("viewer %d got a snapshot or an error: %v", first, err)
+					return
+				}
+				if got.Frame.Type != "task_created" {
+					continue
+				}
+				if got.Frame.TaskID != numberedTask(next).ID {
+					t.Errorf("viewer %d got %s, want task %d", first, got.Frame.TaskID, next)
+					return
+				}
+				next++
+			}
+		})
+		if first%5 == 0 {
+			look(t, c, 0).snapshot() // gives the others time to connect
 		}
-		if len(v.wants.rows) > maxIDs || len(v.replies) > maxReplies {
-			t.Fatal("a viewer made the node keep too much")
+		propose(t, node, numberedTask(first))
+	}
+}
+
+func TestTwoThousandViewersAreServedAndTheNextIsRefused(t *testing.T) {
+	t.Parallel()
+	testkit.Slow(t)
+	synctest.Test(t, func(t *testing.T) {
+		node, u := newUI(t, func(c *Config) { c.Limits.Viewers = MaxViewers })
+		c := consensustest.Serve(t, apitest.SignedIn(u)).Client()
+		var since string
+		node.Cluster.View(func(s *fleet.State) { since = fmt.Sprint("?since=", s.Index()) })
+		heard := make(chan struct{}, MaxViewers)
+		for i := range MaxViewers {
+			feed := openFeed(t, c, "http://localhost", []string{"/ws", "/api/v1/events"}[i%2]+since)
+			defer func() { _ = feed.Close() }()
+			go func() {
+				for r := bufio.NewReader(feed); ; {
+					field, err := r.ReadString(',')
+					if err != nil {
+						return
+					}
+					if strings.Contains(field, `"type":"machine_deleted"`) {
+						heard <- struct{}{}
+					}
+				}
+			}()
+		}
+		propose(t, node, fleet.DeleteMachine{MachineID: "m-02"})
+		synctest.Wait()
+		if len(heard) < 2000 || len(heard) != MaxViewers || node.Cluster.Watchers() != 1 {
+			t.Errorf("%d viewers got the change, through %d watchers", len(heard), node.Cluster.Watchers())
+		}
+		res, err := c.Get("http://localhost/api/v1/events")
+		noError(t, err)
+		defer func() { _ = res.Body.Close() }()
+		if res.StatusCode != http.StatusServiceUnavailable || res.Header.Get("Retry-After") == "" {
+			t.Fatalf("one more viewer got %s, %v", res.Status, res.Header)
+		}
+		if body := text(t, res); !strings.Contains(body, "at most 2048") {
+			t.Errorf("the refusal does not state the limit: %s", body)
 		}
 	})
+}
+
+func numberedTask(n int) fleet.CreateTask {
+	id := fmt.Sprint("t-n", n)
+	return fleet.CreateTask{ID: id, RegionID: "dc1", TargetMAC: fmt.Sprintf("52:54:00:cc:00:%02x", n), PhoneToken: id,
+		Spec: fleet.Spec{Settings: fleet.Settings{Image: "tiny", NetworkConfig: planted}}}
+}
+
+func withPatience(t testing.TB) context.Context {
+	ctx, cancel := context.WithTimeout(t.Context(), testkit.Patience)
+	t.Cleanup(cancel)
+	return ctx
+}
+
+func noError(t testing.TB, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
 }

@@ -197,8 +197,10 @@ func dialBenchViewer(b *testing.B, address, path string, firstRow int) *benchVie
 }
 
 func (v *benchViewer) write(opcode byte, payload []byte) error {
-	header := appendTextHeader(nil, len(payload), false)
-	header[0] = 0x80 | opcode
+	header := []byte{0x80 | opcode, byte(len(payload))}
+	if len(payload) >= 126 { // a node accepts no frame that needs a longer length
+		header = binary.BigEndian.AppendUint16([]byte{header[0], 126}, uint16(len(payload)))
+	}
 	header[1] |= 0x80 // masked, with a key of zeros
 	_, err := v.conn.Write(slices.Concat(header, make([]byte, 4), payload))
 	return err

@@ -5,6 +5,7 @@ import (
 	"net"
 	"net/http"
 	"net/netip"
+	"strings"
 )
 
 // proxiedKey holds, for a request of a trusted proxy, whether the browser has used TLS.
@@ -41,4 +42,10 @@ func Origin(r *http.Request) string {
 		return "https://" + r.Host
 	}
 	return "http://" + r.Host
+}
+
+// IsOwnOrigin reports whether the Origin header is present and exactly this node's.
+func IsOwnOrigin(r *http.Request) bool {
+	page := r.Header.Get("Origin") // the command line keeps a port that browsers leave out
+	return strings.EqualFold(page, Origin(r)) || IsThroughProxy(r) && strings.EqualFold(page, Origin(r)+":443")
 }

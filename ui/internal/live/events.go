@@ -1,4 +1,4 @@
-package ui
+package live
 
 import (
 	"context"
@@ -10,9 +10,9 @@ import (
 	"github.com/lpmos/lpmos/ui/auth"
 )
 
-// events is GET /api/v1/events: the socket's frames as server-sent events, for
+// ServeEvents is GET /api/v1/events: the socket's frames as server-sent events, for
 // scripts that have nothing but HTTP.
-func (h *hub) events(w http.ResponseWriter, r *http.Request) {
+func (h *Hub) ServeEvents(w http.ResponseWriter, r *http.Request) {
 	since, err := sinceOf(r)
 	if err != nil {
 		types.NewProblem(http.StatusBadRequest, err.Error()).WriteTo(w)

@@ -1,4 +1,4 @@
-package ui
+package live
 
 import (
 	"time"
@@ -25,8 +25,11 @@ func (c *census) newerThan(other *census) bool {
 	return c != nil && (other == nil || c.serial > other.serial)
 }
 
+// Stats returns recent counts of the machines and tasks.
+func (h *Hub) Stats() types.Stats { return h.census().stats }
+
 // census returns a recent count of the fleet.
-func (h *hub) census() *census {
+func (h *Hub) census() *census {
 	h.censusMu.Lock()
 	defer h.censusMu.Unlock()
 	if h.lastCensus != nil {
@@ -42,7 +45,7 @@ func (h *hub) census() *census {
 	return h.lastCensus
 }
 
-func (h *hub) censusPause() time.Duration {
+func (h *Hub) censusPause() time.Duration {
 	var index uint64
 	h.cluster.View(func(s *fleet.State) { index = s.Index() })
 	perMachine := idlePausePerMachine

@@ -1,4 +1,4 @@
-package ui
+package live
 
 import (
 	"context"
@@ -15,11 +15,11 @@ import (
 // and for tasks waiting on one.
 func TestStallsAreTold(t *testing.T) {
 	t.Parallel()
-	node, u := newUI(t)
+	node, h := openHub(t)
 	const known, expected = "52:54:00:12:00:03", "52:54:00:12:00:77"
 	propose(t, node, fleet.CreateTask{ID: "t-99", RegionID: "dc1", TargetMAC: expected, PhoneToken: "x", Spec: fleet.Spec{Settings: fleet.Settings{Image: "tiny"}}})
 	var frames []types.Frame
-	v := u.hub.newViewer(apitest.Anna, lineTo(func(_ context.Context, b []byte) error {
+	v := h.newViewer(apitest.Anna, lineTo(func(_ context.Context, b []byte) error {
 		var f types.Frame
 		if err := json.Unmarshal(b, &f); err != nil {
 			return err
@@ -27,11 +27,11 @@ func TestStallsAreTold(t *testing.T) {
 		frames = append(frames, f)
 		return nil
 	}))
-	feed := manualFeed(t, u, v)
+	feed := manualFeed(t, h, v)
 	pulse := func() map[string]string {
 		t.Helper()
 		frames = nil
-		u.hub.countedAt = time.Time{}
+		h.countedAt = time.Time{}
 		feed.poll(new(clusterSent))
 		feed.publish(true)
 		if err := v.sendDue(t.Context()); err != nil {

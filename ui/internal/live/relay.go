@@ -1,4 +1,4 @@
-package ui
+package live
 
 import (
 	"context"
@@ -22,15 +22,18 @@ const (
 // relaySockets serves GET /api/v1/takeover/stream. Each WebSocket carries one connection of a relayed agent, in
 // binary messages.
 type relaySockets struct {
-	hub *hub
+	hub *Hub
 
 	mu        sync.Mutex
 	total     int
 	byMachine map[string]int
 }
 
+// RelayHandler returns a handler of relay sockets, with its own limits.
+func (h *Hub) RelayHandler() http.Handler { return &relaySockets{hub: h, byMachine: map[string]int{}} }
+
 func (s *relaySockets) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	if !ourOrigin(r) {
+	if !auth.IsOwnOrigin(r) {
 		types.NewProblem(http.StatusForbidden, "cross-site WebSocket connections are not allowed").WriteTo(w)
 		return
 	}

@@ -1,4 +1,4 @@
-package ui
+package live
 
 import (
 	"context"
@@ -19,8 +19,8 @@ import (
 	"github.com/lpmos/lpmos/ui/auth"
 )
 
-// hub tracks the viewers. They follow the cluster through one feed.
-type hub struct {
+// Hub tracks the viewers. They follow the cluster through one feed.
+type Hub struct {
 	cluster api.Cluster
 	api     *api.Server
 	cfg     Config
@@ -47,13 +47,14 @@ type hub struct {
 	countedAt  time.Time
 }
 
-func newHub(cfg Config) *hub {
-	return &hub{cluster: cfg.API.Cluster, cfg: cfg, limits: cfg.Limits.withDefaults(), log: cfg.API.Logger,
+// NewHub returns a hub that serves nothing until it is opened.
+func NewHub(cfg Config) *Hub {
+	return &Hub{cluster: cfg.API.Cluster, cfg: cfg, limits: cfg.Limits.withDefaults(), log: cfg.API.Logger,
 		viewers: map[*viewer]place{}, held: map[owner]int{}, snapshots: newSnapshotLimit()}
 }
 
-// open subscribes to boot events; close unsubscribes and disconnects every viewer.
-func (h *hub) open(server *api.Server) {
+// Open subscribes to boot events.
+func (h *Hub) Open(server *api.Server) {
 	h.api = server
 	ctx, cancel := context.WithCancel(context.Background())
 	quiet := h.cfg.API.Sightings.Subscribe(h.sighting)
@@ -64,7 +65,10 @@ func (h *hub) open(server *api.Server) {
 	})
 }
 
-func (h *hub) auth() *auth.Authenticator { return h.api.Auth() }
+// Close unsubscribes and disconnects every viewer.
+func (h *Hub) Close() { h.close() }
+
+func (h *Hub) auth() *auth.Authenticator { return h.api.Auth() }
 
 // place is a viewer's place among Limits.Viewers.
 type place struct {
@@ -76,8 +80,19 @@ type place struct {
 // owner is an account or token at one address.
 type owner struct{ name, from string }
 
+// peerKey keeps the address of the TCP peer. Behind a proxy, RemoteAddr is replaced with the client's.
+type peerKey struct{}
+
+// WithPeer notes a request's TCP peer for Config.OnViewer. It has to see the request before any middleware.
+func (h *Hub) WithPeer(r *http.Request) *http.Request {
+	if h.cfg.OnViewer == nil {
+		return r
+	}
+	return r.WithContext(context.WithValue(r.Context(), peerKey{}, r.RemoteAddr))
+}
+
 // admit gives a viewer a place, or answers the request with the reason why not.
-func (h *hub) admit(w http.ResponseWriter, r *http.Request, v *viewer, end context.CancelCauseFunc) (leave func(), ok bool) {
+func (h *Hub) admit(w http.ResponseWriter, r *http.Request, v *viewer, end context.CancelCauseFunc) (leave func(), ok bool) {
 	if !h.join(v, end) {
 		reason := fmt.Sprintf("too many connections: this node serves at most %d dashboards and event streams; "+
 			"close one, or connect to another node", h.limits.Viewers)
@@ -100,7 +115,7 @@ func (h *hub) admit(w http.ResponseWriter, r *http.Request, v *viewer, end conte
 }
 
 // join lets a viewer in, unless there are too many. end is called if it loses its place.
-func (h *hub) join(v *viewer, end context.CancelCauseFunc) bool {
+func (h *Hub) join(v *viewer, end context.CancelCauseFunc) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	who := owner{v.caller.Name, v.caller.From}
@@ -115,7 +130,7 @@ func (h *hub) join(v *viewer, end context.CancelCauseFunc) bool {
 
 // makeRoom ends the oldest viewer of whoever has the most, so that a script that leaks connections locks
 // out nobody but itself. It takes a lead of two, or owners would take a place from each other forever.
-func (h *hub) makeRoom(newcomer owner) bool {
+func (h *Hub) makeRoom(newcomer owner) bool {
 	most := slices.Max(slices.Collect(maps.Values(h.held)))
 	if most < h.held[newcomer]+2 {
 		return false
@@ -133,14 +148,14 @@ func (h *hub) makeRoom(newcomer owner) bool {
 	return true
 }
 
-func (h *hub) leave(v *viewer) {
+func (h *Hub) leave(v *viewer) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.vacate(v)
 }
 
 // vacate frees a viewer's place, if it still has one. h.mu is held.
-func (h *hub) vacate(v *viewer) {
+func (h *Hub) vacate(v *viewer) {
 	p, ok := h.viewers[v]
 	if !ok {
 		return
@@ -152,8 +167,8 @@ func (h *hub) vacate(v *viewer) {
 	}
 }
 
-// load returns the number of viewers, and how many changes the slowest has waiting.
-func (h *hub) load() (viewers, lag int) {
+// Load returns the number of viewers, and how many changes the slowest has waiting.
+func (h *Hub) Load() (viewers, lag int) {
 	if f := h.feed.Load(); f != nil {
 		lag = f.lag()
 	}
@@ -162,21 +177,22 @@ func (h *hub) load() (viewers, lag int) {
 	return len(h.viewers), lag
 }
 
-func (h *hub) sighting(s types.Sighting) {
+func (h *Hub) sighting(s types.Sighting) {
 	if f := h.feed.Load(); f != nil {
 		f.notify(types.Frame{Type: types.FrameSighting, At: s.At, MAC: s.MAC, Kind: s.Kind, Text: s.Text,
 			Step: s.Step, Stall: s.Stall, Hint: s.Hint, Seen: s.Node})
 	}
 }
 
-func (h *hub) imports(p types.ImportProgress) {
+// NoteImport tells the viewers how far an import has got.
+func (h *Hub) NoteImport(p types.ImportProgress) {
 	if f := h.feed.Load(); f != nil {
 		f.notify(types.Frame{Type: types.FrameImport, Name: p.Name, Import: &p})
 	}
 }
 
 // lost says which machines and tasks are lost, stalled or barred by the site, and why.
-func (h *hub) lost(p *view.Picture) map[string]string {
+func (h *Hub) lost(p *view.Picture) map[string]string {
 	present, lost := h.api.Presenter(), map[string]string{}
 	for _, m := range p.Machines {
 		if t := p.Task(m.TaskID); present.Lost(m, t) {

@@ -1,4 +1,4 @@
-package ui
+package live
 
 import (
 	"context"
@@ -19,14 +19,14 @@ var update = flag.Bool("update", false, "rewrite the golden files")
 // TestFrameFixtures writes one frame of each kind for the dashboard's tests.
 func TestFrameFixtures(t *testing.T) {
 	t.Parallel()
-	node, u := newUI(t)
+	node, h := openHub(t)
 	var frames []json.RawMessage
-	v := u.hub.newViewer(apitest.Anna, lineTo(func(_ context.Context, b []byte) error {
+	v := h.newViewer(apitest.Anna, lineTo(func(_ context.Context, b []byte) error {
 		frames = append(frames, b)
 		return nil
 	}))
 	ctx := t.Context()
-	f := manualFeed(t, u, v)
+	f := manualFeed(t, h, v)
 	w := node.Cluster.SnapshotAndWatch(func(*fleet.State) {})
 	defer w.Close()
 	tell := func() {
@@ -75,7 +75,7 @@ func TestFrameFixtures(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	path := filepath.Join("static", "test", "fixtures", "frames.json")
+	path := filepath.Join("..", "..", "static", "test", "fixtures", "frames.json")
 	if *update {
 		if err := os.WriteFile(path, append(got, '\n'), 0o644); err != nil {
 			t.Fatal(err)
@@ -83,6 +83,6 @@ func TestFrameFixtures(t *testing.T) {
 	}
 	want, err := os.ReadFile(path)
 	if err != nil || string(want) != string(got)+"\n" {
-		t.Errorf("%s differs (%v); go test ./ui/... -update rewrites it", path, err)
+		t.Errorf("%s differs (%v); go test ./ui/internal/live -update rewrites it", path, err)
 	}
 }

@@ -1,4 +1,4 @@
-package ui
+package live
 
 import (
 	"context"
@@ -21,7 +21,7 @@ var errSignedOut = errors.New("the session expired or was revoked")
 // feed follows the cluster on behalf of all viewers, and exists only while there are any. It never waits
 // for a viewer: it records what happened and wakes them, and each sends what it lacks at its own speed.
 type feed struct {
-	hub  *hub
+	hub  *Hub
 	ctx  context.Context // when it ends, so do the viewers
 	stop context.CancelCauseFunc
 
@@ -46,7 +46,7 @@ type feed struct {
 }
 
 // newFeed returns a feed and the watcher to fill it from.
-func (h *hub) newFeed() (*feed, api.Watcher) {
+func (h *Hub) newFeed() (*feed, api.Watcher) {
 	f := &feed{hub: h, viewers: map[*viewer]context.CancelCauseFunc{}}
 	f.ctx, f.stop = context.WithCancelCause(h.ctx)
 	f.live.reports = map[string]*report{}
@@ -62,7 +62,7 @@ func (h *hub) newFeed() (*feed, api.Watcher) {
 }
 
 // subscribe attaches a viewer to the feed, which it starts if necessary. end disconnects the viewer.
-func (h *hub) subscribe(v *viewer, end context.CancelCauseFunc) (unsubscribe func()) {
+func (h *Hub) subscribe(v *viewer, end context.CancelCauseFunc) (unsubscribe func()) {
 	h.feedMu.Lock()
 	defer h.feedMu.Unlock()
 	f := h.feed.Load()

@@ -1,9 +1,9 @@
-package ui
+package live
 
 import (
-	"bufio"
 	"bytes"
 	"context"
+	"crypto/rand"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -11,8 +11,6 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"slices"
-	"strings"
-	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -51,10 +49,10 @@ type steppedFeed struct {
 }
 
 // manualFeed returns a feed whose viewers are up to date.
-func manualFeed(t *testing.T, u *UI, viewers ...*viewer) steppedFeed {
-	f, w := u.hub.newFeed()
+func manualFeed(t *testing.T, h *Hub, viewers ...*viewer) steppedFeed {
+	f, w := h.newFeed()
 	t.Cleanup(w.Close)
-	u.hub.feed.Store(f)
+	h.feed.Store(f)
 	for _, v := range viewers {
 		f.attach(v, func(error) {})
 		v.sent = tickSent{onScreen: f.live.seq, offScreen: f.live.seq, cluster: f.tick.cluster}
@@ -91,6 +89,8 @@ func taskFrames(t *testing.T, frames [][]byte, id string) (kinds []string) {
 	return kinds
 }
 
+const planted = "hunter-7f3a9c"
+
 func numberedTask(n int) fleet.CreateTask {
 	id := fmt.Sprint("t-n", n)
 	return fleet.CreateTask{ID: id, RegionID: "dc1", TargetMAC: fmt.Sprintf("52:54:00:cc:00:%02x", n), PhoneToken: id,
@@ -99,12 +99,12 @@ func numberedTask(n int) fleet.CreateTask {
 
 func TestViewersShareFramesOnlyWithTheSameRights(t *testing.T) {
 	t.Parallel()
-	node, u := newUI(t)
+	node, h := openHub(t)
 	var viewers []*viewer
 	for i, role := range []people.Role{people.Admin, people.Viewer, people.Operator, people.Viewer} {
-		viewers = append(viewers, u.hub.newViewer(auth.Caller{Name: fmt.Sprint("user", i), Role: role}, nil))
+		viewers = append(viewers, h.newViewer(auth.Caller{Name: fmt.Sprint("user", i), Role: role}, nil))
 	}
-	f := manualFeed(t, u, viewers...)
+	f := manualFeed(t, h, viewers...)
 	propose(t, node, numberedTask(1))
 	node.Cluster.Progress("t-09", wire.Progress{Stage: wire.StageDownloading, Percentage: 50})
 	f.step()
@@ -127,9 +127,9 @@ func TestViewersShareFramesOnlyWithTheSameRights(t *testing.T) {
 
 func TestAViewerThatIsBehindGetsOnlyTheNewestState(t *testing.T) {
 	t.Parallel()
-	node, u := newUI(t)
-	quick, slow := u.hub.newViewer(apitest.Anna, nil), u.hub.newViewer(apitest.Anna, nil)
-	f := manualFeed(t, u, quick, slow)
+	node, h := openHub(t)
+	quick, slow := h.newViewer(apitest.Anna, nil), h.newViewer(apitest.Anna, nil)
+	f := manualFeed(t, h, quick, slow)
 	var frames [][]byte
 	for _, command := range []fleet.Body{numberedTask(1), fleet.CancelTask{TaskID: "t-n1", By: "me"}} {
 		propose(t, node, command)
@@ -151,15 +151,15 @@ func TestAViewerThatIsBehindGetsOnlyTheNewestState(t *testing.T) {
 
 func TestOldProgressDoesNotFollowANewerStatus(t *testing.T) {
 	t.Parallel()
-	node, u := newUI(t)
-	id := installing(t, node.Cluster, 1)[0]
-	v := u.hub.newViewer(apitest.Anna, nil)
-	f := manualFeed(t, u, v)
+	node, h := openHub(t)
+	const id = "t-09" // it is downloading
+	v := h.newViewer(apitest.Anna, nil)
+	f := manualFeed(t, h, v)
 	node.Cluster.Progress(id, wire.Progress{Stage: wire.StageDownloading, Percentage: 50})
 	f.step()
 	last := wire.Progress{Stage: wire.StageConfiguring, Percentage: 97}
 	propose(t, node, fleet.Advance{Items: []fleet.AdvanceItem{{TaskID: id, Generation: 1, Progress: last}}})
-	propose(t, node, fleet.FinishInstall{TaskID: id, Generation: 1, SessionHash: "s0"})
+	propose(t, node, fleet.FinishInstall{TaskID: id, Generation: 1, SessionHash: "s-9"})
 	events, err := f.watcher.Pending()
 	noError(t, err)
 	f.record(events...) // before the next tick
@@ -168,99 +168,18 @@ func TestOldProgressDoesNotFollowANewerStatus(t *testing.T) {
 	}
 }
 
-// Viewers resume from different indexes while the log grows.
-func TestAReconnectStormLosesAndRepeatsNothing(t *testing.T) {
-	t.Parallel()
-	node, _, c, _ := newNode(t, quick)
-	const tasks = 40
-	ctx := withPatience(t)
-	var viewers sync.WaitGroup
-	defer viewers.Wait()
-	for first := range tasks {
-		var since uint64
-		node.Cluster.View(func(s *fleet.State) { since = s.Index() })
-		viewers.Go(func() {
-			w, err := c.Watch(ctx, since)
-			if err != nil {
-				t.Error(err)
-				return
-			}
-			defer func() { _ = w.Close() }()
-			for next := first; next < tasks; {
-				got, err := w.Next(ctx)
-				if err != nil || got.Frame == nil {
-					t.Errorf("viewer %d got a snapshot or an error: %v", first, err)
-					return
-				}
-				if got.Frame.Type != "task_created" {
-					continue
-				}
-				if got.Frame.TaskID != numberedTask(next).ID {
-					t.Errorf("viewer %d got %s, want task %d", first, got.Frame.TaskID, next)
-					return
-				}
-				next++
-			}
-		})
-		if first%5 == 0 {
-			look(t, c, 0).snapshot() // gives the others time to connect
-		}
-		propose(t, node, numberedTask(first))
-	}
-}
-
-func TestTwoThousandViewersAreServedAndTheNextIsRefused(t *testing.T) {
-	t.Parallel()
-	testkit.Slow(t)
-	synctest.Test(t, func(t *testing.T) {
-		node, u := newUI(t, func(c *Config) { c.Limits.Viewers = MaxViewers })
-		c := consensustest.Serve(t, apitest.SignedIn(u)).Client()
-		var since string
-		node.Cluster.View(func(s *fleet.State) { since = fmt.Sprint("?since=", s.Index()) })
-		heard := make(chan struct{}, MaxViewers)
-		for i := range MaxViewers {
-			feed := openFeed(t, c, "http://localhost", []string{"/ws", "/api/v1/events"}[i%2]+since)
-			defer func() { _ = feed.Close() }()
-			go func() {
-				for r := bufio.NewReader(feed); ; {
-					field, err := r.ReadString(',')
-					if err != nil {
-						return
-					}
-					if strings.Contains(field, `"type":"machine_deleted"`) {
-						heard <- struct{}{}
-					}
-				}
-			}()
-		}
-		propose(t, node, fleet.DeleteMachine{MachineID: "m-02"})
-		synctest.Wait()
-		if len(heard) < 2000 || len(heard) != MaxViewers || node.Cluster.Watchers() != 1 {
-			t.Errorf("%d viewers got the change, through %d watchers", len(heard), node.Cluster.Watchers())
-		}
-		res, err := c.Get("http://localhost/api/v1/events")
-		noError(t, err)
-		defer func() { _ = res.Body.Close() }()
-		if res.StatusCode != http.StatusServiceUnavailable || res.Header.Get("Retry-After") == "" {
-			t.Fatalf("one more viewer got %s, %v", res.Status, res.Header)
-		}
-		if body := text(t, res); !strings.Contains(body, "at most 2048") {
-			t.Errorf("the refusal does not state the limit: %s", body)
-		}
-	})
-}
-
 func TestStalledSnapshotsDelayNobody(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		_, u := newUI(t)
-		u.hub.snapshots.encoders = make(chan struct{}, 1)
-		c := consensustest.Serve(t, apitest.SignedIn(u)).Client()
+		_, h := openHub(t)
+		h.snapshots.encoders = make(chan struct{}, 1)
+		c := consensustest.Serve(t, apitest.SignedIn(http.HandlerFunc(h.ServeEvents))).Client()
 		began := time.Now()
 		for range 3 {
-			feed := openFeed(t, c, "http://localhost", "/api/v1/events")
-			defer func() { _ = feed.Close() }()
-			_, err := io.CopyN(io.Discard, feed, 2000) // into the snapshot, and no further
+			feed, err := c.Get("http://localhost/api/v1/events")
+			noError(t, err)
+			defer func() { _ = feed.Body.Close() }()
+			_, err = io.CopyN(io.Discard, feed.Body, 2000) // into the snapshot, and no further
 			noError(t, err)
 		}
 		if waited := time.Since(began); waited > 0 {
@@ -332,10 +251,12 @@ func TestSharedFramesOfEveryLengthArriveIntact(t *testing.T) {
 	ctx := withPatience(t)
 	var frames []outgoing
 	for _, length := range []int{1, 125, 126, 127, 128, 65535, 65536, 300_000} {
-		frames = append(frames, outgoing{message: &message{text: fmt.Appendf(nil, "%x", randomBytes(length))[:length]}})
+		noise := make([]byte, length)
+		_, _ = rand.Read(noise)
+		frames = append(frames, outgoing{message: &message{text: fmt.Appendf(nil, "%x", noise)[:length]}})
 	}
 	srv := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		l := &feedSocket{socketLine: socketLine{timeout: testkit.Patience}, hub: new(hub)}
+		l := &feedSocket{socketLine: socketLine{timeout: testkit.Patience}, hub: new(Hub)}
 		if l.accept(w, r, &websocket.AcceptOptions{CompressionMode: websocket.CompressionNoContextTakeover}) == nil {
 			_ = l.sendAll(ctx, frames) // the client notices a failure
 			_, _, _ = l.conn.Read(ctx)
@@ -358,19 +279,19 @@ func TestSharedFramesOfEveryLengthArriveIntact(t *testing.T) {
 
 func TestALargeFleetIsCountedLessOften(t *testing.T) {
 	t.Parallel()
-	node, u := newUI(t)
+	node, h := openHub(t)
 	for _, c := range []struct {
 		after              time.Duration
 		changed, recounted bool
 	}{{10 * time.Second, false, false}, {16 * time.Second, false, true}, {3 * time.Second, true, true}} {
-		u.hub.lastCensus = nil
-		first := u.hub.census()
+		h.lastCensus = nil
+		first := h.census()
 		first.stats.Machines[types.PhaseInstalled] = 10_000
 		if c.changed {
 			propose(t, node, numberedTask(1))
 		}
 		node.Clock.Move(c.after)
-		if got := u.hub.census() != first; got != c.recounted {
+		if got := h.census() != first; got != c.recounted {
 			t.Errorf("%+v: recounted is %v", c, got)
 		}
 	}

@@ -1,4 +1,4 @@
-package ui
+package live
 
 import (
 	"bufio"
@@ -18,7 +18,7 @@ import (
 // everything else. Its control frames cannot land inside ours, since both are single writes.
 type feedSocket struct {
 	socketLine
-	hub      *hub
+	hub      *Hub
 	raw      net.Conn
 	compress bool
 }

@@ -1,4 +1,4 @@
-package ui
+package live
 
 import (
 	"bufio"
@@ -19,12 +19,17 @@ import (
 
 // consoleSockets serves GET /api/v1/machines/{id}/console: frames of JSON to the viewer, keys from it.
 type consoleSockets struct {
-	*hub
+	*Hub
 	places chan struct{} // one per open socket
 }
 
+// ConsoleHandler returns a handler of console sockets, with its own limit.
+func (h *Hub) ConsoleHandler() http.Handler {
+	return consoleSockets{h, make(chan struct{}, min(h.limits.Viewers, maxConsoleViewers))}
+}
+
 func (c consoleSockets) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	if !ourOrigin(r) {
+	if !auth.IsOwnOrigin(r) {
 		types.NewProblem(http.StatusForbidden, "cross-site WebSocket connections are not allowed").WriteTo(w)
 		return
 	}

@@ -1,4 +1,4 @@
-package ui
+package live
 
 import (
 	"bufio"
@@ -14,7 +14,7 @@ import (
 
 // viewer is one client of the feed. It has no queue, only positions in what the feed holds for everyone.
 type viewer struct {
-	hub    *hub
+	hub    *Hub
 	feed   *feed
 	caller auth.Caller
 	line
@@ -51,7 +51,7 @@ func (w wants) has(taskID, machineID string) bool {
 
 func (w wants) onScreen(machineID string) bool { return w.rows == nil || w.rows[machineID] }
 
-func (h *hub) newViewer(caller auth.Caller, to line) *viewer {
+func (h *Hub) newViewer(caller auth.Caller, to line) *viewer {
 	return &viewer{hub: h, caller: caller, line: to, wake: make(chan struct{}, 1)}
 }
 

@@ -1,4 +1,4 @@
-package ui
+package live
 
 import (
 	"cmp"
@@ -30,9 +30,9 @@ const (
 	minFrameCost       = 2 << 10
 )
 
-// socket is GET /ws: frames of JSON, one document each (RFC 6455).
-func (h *hub) socket(w http.ResponseWriter, r *http.Request) {
-	if !ourOrigin(r) {
+// ServeSocket is GET /ws: frames of JSON, one document each (RFC 6455).
+func (h *Hub) ServeSocket(w http.ResponseWriter, r *http.Request) {
+	if !auth.IsOwnOrigin(r) {
 		types.NewProblem(http.StatusForbidden, "cross-site WebSocket connections are not allowed").WriteTo(w)
 		return
 	}
