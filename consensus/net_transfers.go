@@ -43,17 +43,29 @@ func (b watchedBody) Read(p []byte) (int, error) {
 // large command takes longer than that, and so does a small one behind a backlog.
 func (n *Node) untilStalled(parent context.Context) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithTimeout(parent, longestPropose)
-	go func() {
-		defer cancel()
-		for wait := proposeTimeout; wait > 0 && plain.Sleep(ctx, wait) == nil; {
-			last := n.transfers.last.Load()
-			if last == nil || n.isClosing() {
-				return
-			}
-			wait = proposeTimeout - time.Since(*last)
+	// Nearly all commands finish sooner, so they need no goroutine of their own.
+	watch := time.AfterFunc(proposeTimeout, func() {
+		n.awaitStall(ctx)
+		cancel()
+	})
+	return ctx, func() {
+		watch.Stop()
+		cancel()
+	}
+}
+
+// awaitStall returns when no part of the log has moved for proposeTimeout, or when the context ends.
+func (n *Node) awaitStall(ctx context.Context) {
+	for {
+		last := n.transfers.last.Load()
+		if last == nil || n.isClosing() {
+			return
 		}
-	}()
-	return ctx, cancel
+		wait := proposeTimeout - time.Since(*last)
+		if wait <= 0 || plain.Sleep(ctx, wait) != nil {
+			return
+		}
+	}
 }
 
 func (n *Node) isClosing() bool {
