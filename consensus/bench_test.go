@@ -46,6 +46,9 @@ func BenchmarkProgress(b *testing.B) {
 	cfg.ProgressInterval = time.Second
 	n := consensustest.Open(b, cfg)
 	const machines = 1000
+	if _, err := n.Propose(b.Context(), consensustest.OneWord()); err != nil {
+		b.Fatal(err)
+	}
 	for i := range machines {
 		installing(b, n, i)
 	}
@@ -80,6 +83,9 @@ func BenchmarkProgress(b *testing.B) {
 func BenchmarkRestart(b *testing.B) {
 	cfg := consensustest.Config(b.TempDir())
 	n := consensustest.Open(b, cfg)
+	if _, err := n.Propose(b.Context(), consensustest.OneWord()); err != nil {
+		b.Fatal(err)
+	}
 	for i := range 1000 {
 		installing(b, n, i)
 	}

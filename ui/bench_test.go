@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/coder/websocket"
+	"github.com/coder/websocket/wsjson"
 	"golang.org/x/sync/errgroup"
 
 	"github.com/lpmos/lpmos/agent/wire"
@@ -52,6 +53,12 @@ func benchmarkHub(b *testing.B, machines, rows int) {
 	}
 	defer conn.CloseNow()
 	conn.SetReadLimit(-1)
+	// A value that is made earlier would come in the snapshot, and never in a batch.
+	for kind := ""; kind != types.FrameSnapshot; {
+		var f struct{ Type string }
+		noError(b, wsjson.Read(ctx, conn, &f))
+		kind = f.Type
+	}
 	if rows < machines {
 		sub := types.Subscribe{Type: "subscribe"}
 		for i := range rows {

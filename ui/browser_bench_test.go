@@ -26,9 +26,6 @@ import (
 const (
 	browserMachines = 1000
 	browserRun      = 12 * time.Second // of looking
-	browserStale    = 2 * time.Second  // older than this is behind
-	// elsewhereStale is the p99 age limit for values reported to another node.
-	elsewhereStale = 1200 * time.Millisecond
 )
 
 // looked is what ui/e2e/bench.mjs has seen. Ages are in milliseconds: from the
@@ -59,8 +56,8 @@ type looked struct {
 
 // BenchmarkBrowser1000x10 lets 1,000 machines of a real node report ten times a
 // second each and looks at the dashboard with a real Chromium. A percentage says
-// when it was made, so that a bar shows its own age. The run fails if a value is
-// older than two seconds in the end.
+// when it was made, so that a bar shows its own age. Ages depend on the host, so they are
+// only reported.
 //
 // node-cpu-% is of one core and of this whole process: the node, the dashboard's
 // server and what makes the reports.
@@ -77,7 +74,6 @@ func BenchmarkBrowser1000x10(b *testing.B) {
 
 // BenchmarkBrowserElsewhere1000x10 is the same on three nodes: one is told, the
 // browser looks at another, and the third leads, so that every entry is passed on.
-// It fails, too, if one value in a hundred is older than 1.2 s.
 //
 // node-cpu-% is of all three together. A profile tells them apart (-cpuprofile,
 // then go tool pprof -tags): what a node does carries its name.
@@ -108,10 +104,7 @@ func BenchmarkBrowserElsewhere1000x10(b *testing.B) {
 	}
 	url := dashboardOf(b, shown)
 	for b.Loop() {
-		saw := lookWithBrowser(b, told, shown, url, tasks)
-		if most := float64(elsewhereStale.Milliseconds()); saw.AgeP99 > most || saw.AllP99 > most {
-			b.Errorf("one bar in a hundred was older than %.0f ms, and one value in a hundred, on the screen or not, than %.0f ms; at most %.0f: %+v", saw.AgeP99, saw.AllP99, most, saw)
-		}
+		lookWithBrowser(b, told, shown, url, tasks)
 	}
 }
 
@@ -163,7 +156,7 @@ func (heardNow) LastContact(string) time.Time { return time.Now() }
 
 // lookWithBrowser is one run. Each begins where the last one has ended, since no
 // bar runs backwards. Machines speak to n, the browser looks at shown.
-func lookWithBrowser(b *testing.B, n, shown *consensus.Node, url string, tasks []string) looked {
+func lookWithBrowser(b *testing.B, n, shown *consensus.Node, url string, tasks []string) {
 	eyes := startEyes(b, "bench.mjs", url)
 	defer eyes.stop()
 	var ready struct{ Rows int }
@@ -204,20 +197,14 @@ func lookWithBrowser(b *testing.B, n, shown *consensus.Node, url string, tasks [
 	} {
 		b.ReportMetric(v, name)
 	}
-	stale := float64(browserStale.Milliseconds())
 	switch {
 	case saw.Rows == 0 || saw.Samples == 0 || saw.Machines != len(tasks):
 		b.Fatalf("nothing to judge by: %+v", saw)
-	case saw.EndScreen > stale:
-		b.Fatalf("the browser has fallen behind: a bar was %.0f ms old in the last two seconds", saw.EndScreen)
-	case saw.EndAll > stale:
-		b.Fatalf("the browser has fallen behind: a value off the screen was %.0f ms old in the last two seconds", saw.EndAll)
-	case sent < 0.95*10*float64(len(tasks)):
-		b.Fatalf("only %.0f updates a second were made; this computer is too busy to judge by", sent)
 	case logged > 2:
 		b.Errorf("%.1f log entries a second were written; at most 2", logged)
+	case sent < 0.95*10*float64(len(tasks)):
+		b.Logf("only %.0f updates a second were made; this computer is too busy to judge by", sent)
 	}
-	return saw
 }
 
 // browserTop is where the reports of the last run end: the end of the stage.

@@ -71,6 +71,7 @@ func largeFleet(t testing.TB, machines, tasks int) *State {
 	do(PutCluster{Cluster{ID: "c1"}})
 	do(PutNode{Node{ID: "n1", Name: "first"}})
 	do(debian())
+	do(PutPolicy{ApprovalCap: 1000, ApprovalWindow: time.Minute, SecondApprover: SecondNever, By: "ann"})
 	rack := newRack()
 	for n := range tasks {
 		i := n % machines

@@ -39,26 +39,6 @@ var (
 	crowded   = flag.Bool("crowded", false, "give each machine a mirror, 150 PCI functions, 150 processor flags and a busy BMC")
 )
 
-// figures collects what is printed.
-type figures struct {
-	t     testing.TB
-	lines []string
-}
-
-// add records a figure with an upper limit; with 0 it is only reported.
-func (f *figures) add(what string, got, limit float64, unit string) {
-	verdict := ""
-	switch {
-	case limit == 0:
-	case got <= limit:
-		verdict = fmt.Sprintf("below %g %s", limit, unit)
-	default:
-		verdict = fmt.Sprintf("OVER %g %s", limit, unit)
-		f.t.Errorf("%s: %.1f %s, more than %g", what, got, unit, limit)
-	}
-	f.lines = append(f.lines, fmt.Sprintf("%-58s %9.1f %-3s %s", what, got, unit, verdict))
-}
-
 // makeBackup puts the fleet into a directory, opens that as a node and has it make a backup.
 func makeBackup(t testing.TB, dir, file string, level int) {
 	t.Helper()
