@@ -42,7 +42,7 @@ LIST     := {{with .Module}}{{if .Main}}{{range $$.GoFiles}}{{$$.Dir}}/{{.}} {{e
 sources   = $(filter-out %_test.go $(ASSETS)/%,$(patsubst $(CURDIR)/%,%,$(shell cd $(CURDIR) && PATH="$(PATH)" $(GO) list -e -deps -f '$(LIST)' $(1) 2>/dev/null)))
 
 # Listing takes a second, so it is left out where nothing is built.
-ifneq ($(filter-out help run demo check lint test ci test-root test-system soak build/tools/mkroot clean,$(or $(MAKECMDGOALS),help)),)
+ifneq ($(filter-out help run demo check lint test ci test-root test-system soak record-release build/tools/mkroot clean,$(or $(MAKECMDGOALS),help)),)
 AGENT_FILES := $(call sources,./cmd/lpmos-agent)
 BOOT_FILES  := $(call sources,./images/bootimage/mkboot)
 NODE_FILES  := $(call sources,./cmd/lpmos)
@@ -55,7 +55,7 @@ PREPARE_FILES := $(call sources,./images/prepare)
 AGENT_VERSION := $(or $(shell git describe --tags --exact-match 2>/dev/null),$(shell git log -1 --abbrev=12 --format=%h -- $(AGENT_FILES) 2>/dev/null),$(VERSION))
 endif
 
-.PHONY: help run demo first-look node-packages sim check lint test ci test-root test-system soak look screenshots build agent boot-image images image-debian bench bench-raft bench-wan bench-scale bench-netboot bench-install bench-rack fuzz-long reproducible sbom vuln supply clients bmc-table packages release clean
+.PHONY: help run demo first-look node-packages sim check lint test ci test-root test-system soak look screenshots build agent boot-image images image-debian bench bench-raft bench-wan bench-scale bench-netboot bench-install bench-rack fuzz-long reproducible sbom vuln supply clients bmc-table packages release record-release clean
 
 help: ## list the available targets
 	@grep -hE '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | sort | awk -F ':.*## ' '{ printf "%-14s %s\n", $$1, $$2 }'
@@ -155,6 +155,9 @@ release: ## build the tagged commit's packages twice, compare them and write bui
 	rm -rf build/release && mv build/reproducible build/release
 	cd build/release && sha256sum -c SHA256SUMS
 	@$(SIGN) build/release
+
+record-release: ## record the released commit for the compatibility tests: logs, data directory, API, commands and Go client
+	@GO="$(GO)" .ci/record-release
 
 agent: bin/lpmos-agent bin/lpmos-agent-arm64 ## build bin/lpmos-agent and bin/lpmos-agent-arm64
 

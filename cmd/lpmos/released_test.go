@@ -2,22 +2,55 @@ package main
 
 import (
 	"errors"
+	"flag"
 	"io"
 	"os"
+	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"github.com/lpmos/lpmos/cmd/lpmos/cli"
 	"github.com/lpmos/lpmos/ui/api/client"
 	"github.com/lpmos/lpmos/ui/api/types"
 )
 
+var recordCommands = flag.String("record", "", "write all commands and flags to this file (make record-release)")
+
+// listCommands returns a line for the command and for each subcommand. "=" marks a flag that takes a value.
+func listCommands(cmd *cobra.Command) string {
+	line := cmd.CommandPath() + ":"
+	add := func(f *pflag.Flag) {
+		value := ""
+		if f.NoOptDefVal == "" {
+			value = "="
+		}
+		if f.Shorthand != "" {
+			line += " -" + f.Shorthand + value
+		}
+		line += " --" + f.Name + value
+	}
+	cmd.LocalFlags().VisitAll(add)
+	cmd.InheritedFlags().VisitAll(add)
+	line += "\n"
+	for _, sub := range cmd.Commands() {
+		line += listCommands(sub)
+	}
+	return line
+}
+
 // See appliance/e2e/released for the rest of what the last release promised.
 func TestReleasedCommandsAndFlagsRemain(t *testing.T) {
 	t.Parallel()
 	var text []byte
-	for _, release := range []string{"49fb182", "23ec394", "913f219e", "3afa03ff"} {
-		commands, err := os.ReadFile("../../appliance/e2e/released/testdata/" + release + "-commands.txt")
+	files, err := filepath.Glob("../../appliance/e2e/released/testdata/*-commands.txt")
+	if err != nil || len(files) == 0 {
+		t.Fatalf("found no lists of released commands (%v)", err)
+	}
+	for _, file := range files {
+		commands, err := os.ReadFile(file)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -25,6 +58,11 @@ func TestReleasedCommandsAndFlagsRemain(t *testing.T) {
 	}
 	root := rootCommand(io.Discard, io.Discard)
 	root.InitDefaultVersionFlag()
+	if *recordCommands != "" {
+		if err := os.WriteFile(*recordCommands, []byte(listCommands(root)), 0o644); err != nil {
+			t.Fatal(err)
+		}
+	}
 	for line := range strings.Lines(string(text)) {
 		path, flags, _ := strings.Cut(line, ":")
 		cmd, rest, err := root.Find(strings.Fields(path)[1:])

@@ -53,7 +53,7 @@ func TestACommandSaysWhoAskedForIt(t *testing.T) {
 func TestTheAuditTellsWhoAskedAndFromWhere(t *testing.T) {
 	r := at(t, wire.StatusPendingApproval)
 	c := r.from(Origin{Name: "oli", From: "192.0.2.7"}, r.approve("t1")) // which says: by ann
-	if _, _, err := r.s.Apply(r.index, c); err != nil {
+	if _, _, err := r.apply(c); err != nil {
 		t.Fatal(err)
 	}
 	a := r.s.Audit(1)[0]
@@ -95,7 +95,7 @@ func TestWhatAPersonDoesIsInTheAudit(t *testing.T) {
 		"another out": {func() *rig { return withPeople(t) }, func(*rig) Body { return EndSession{SecretHash: people.HashSecret("vic's session")} }, "ann ended a session of vic"},
 	} {
 		r := c.rig()
-		if _, _, err := r.s.Apply(r.index, r.from(ann, c.body(r))); err != nil {
+		if _, _, err := r.apply(r.from(ann, c.body(r))); err != nil {
 			t.Fatalf("%s: %v", name, err)
 		}
 		if a := r.s.Audit(1)[0]; a.What != c.want || a.From != "192.0.2.7" || a.By != "ann" {
@@ -220,7 +220,7 @@ func TestEvidenceOutlivesTaskAndAudit(t *testing.T) {
 	r.must(debian(), create("t1"), report("boot-1", withDebian(sda())))
 	approve := func(from string) {
 		t.Helper()
-		if _, _, err := r.s.Apply(r.index, r.from(Origin{Name: "ann", From: from}, r.approve("t1"))); err != nil {
+		if _, _, err := r.apply(r.from(Origin{Name: "ann", From: from}, r.approve("t1"))); err != nil {
 			t.Fatal(err)
 		}
 	}

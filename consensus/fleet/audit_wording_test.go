@@ -158,7 +158,7 @@ func TestAnInstallNamesBothApprovers(t *testing.T) {
 	r.must(RaiseLevel{LevelConsent}, debian(), create("t1"), report("boot-1"),
 		PutPolicy{ApprovalCap: 3, ApprovalWindow: maxWindow, SecondApprover: SecondAlways, By: "ann"})
 	for _, name := range []string{"ann", "bob"} {
-		if _, _, err := r.s.Apply(r.index, r.from(Origin{Name: name}, r.approve("t1"))); err != nil {
+		if _, _, err := r.apply(r.from(Origin{Name: name}, r.approve("t1"))); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -214,7 +214,7 @@ func TestTheCapIsLiftedForOneBatchOnly(t *testing.T) {
 	b.OverCap = true
 	byOperator := r.command(b)
 	byOperator.Actor, byOperator.ActorRole = "olga", people.Operator
-	if _, _, err := r.s.Apply(r.index, byOperator); ErrorCode(err) != Conflict {
+	if _, _, err := r.apply(byOperator); ErrorCode(err) != Conflict {
 		t.Fatalf("an operator gets %v", err)
 	}
 	r.must(b)

@@ -52,7 +52,7 @@ func (r *rig) preparedWith(lists quirks.Lists, b Body) Command {
 
 func (r *rig) applyPrepared(c Command) error {
 	r.index++
-	_, _, err := r.s.Apply(r.index, c)
+	_, _, err := r.apply(c)
 	return err
 }
 

@@ -62,13 +62,13 @@ func addAppliedCommands(t *testing.T, rt *rapid.T, applied map[string]bool) (add
 	for c := range commands {
 		name := commandType(c.Body)
 		if applied[name] {
-			_, _, _ = r.s.Apply(r.index, c)
+			_, _, _ = r.apply(c)
 			continue
 		}
 		// Applying any command may expire old records, which is not this command's effect.
 		idle := r.s.Clone()
 		_, _, _ = idle.Apply(r.index, Command{ID: c.ID, At: c.At, Body: Checkpoint{}})
-		_, _, err := r.s.Apply(r.index, c)
+		_, _, err := r.apply(c)
 		if err == nil && !c.Retry && content(t, r.s) != content(t, idle) {
 			applied[name] = true
 			added = append(added, name)

@@ -138,7 +138,7 @@ func TestABatchApprovesOnlyWhatWasReviewedAndAllowed(t *testing.T) {
 		r.must(rackStart()...)
 		for range 40 {
 			c, before := signed(rt, r.command(anyRackBody(rt, r))), r.s.Clone()
-			r.s.Apply(r.index, c) //nolint:errcheck // a refusal is a step like another
+			_, _, _ = r.apply(c) // a refusal is a step like another
 			left, _ := before.Allowance(c.At)
 			for _, task := range r.s.CurrentTasks() {
 				was := cmp.Or(before.Task(task.ID), &Task{})

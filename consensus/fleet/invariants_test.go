@@ -29,7 +29,7 @@ func checkAnySequence(t *testing.T, rt *rapid.T) {
 	for c := range commands {
 		b, before := c.Body, content(t, r.s)
 		was := erasingRequest(r.s, b)
-		result, events, err := r.s.Apply(r.index, c)
+		result, events, err := r.apply(c)
 		r.events = events
 		checkPlanned(rt, events, err)
 		if was != nil && err == nil && !c.Retry {

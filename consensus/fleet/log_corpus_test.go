@@ -15,8 +15,9 @@ import (
 	"github.com/klauspost/compress/zstd"
 )
 
-// The corpus is random logs that a release has applied, with what it made of each entry. The kept logs
-// show every command once; these reach the corners of the rules. testdata/corpus-*.txt wrote them.
+// The corpus is logs that a release has applied, with what it made of each entry. The kept logs show every
+// command once; these reach the corners of the rules, including their refusals. corpus_write_test.go records
+// them, and testdata/corpus-*.txt wrote the random logs of 0.2.0 to 0.4.0.
 // LPMOS_CORPUS names a folder with a larger corpus to replay instead.
 
 type corpusLog struct {
@@ -27,6 +28,7 @@ type corpusLog struct {
 
 type corpusEntry struct {
 	Entry    string
+	Index    uint64 `json:",omitempty"` // 0 means the next one
 	Refusals []Code // for each command; empty if it was accepted
 	Digest   string // how Snapshot.Digest began after the entry
 }
@@ -117,7 +119,7 @@ func (e corpusEntry) applyTo(t *testing.T, s *State) (refusals []Code, answers [
 	if err != nil {
 		t.Fatalf("%s: %v", e.Entry, err)
 	}
-	s.ApplyAll(s.Index()+1, cmds, func(_ Command, _ any, err error) {
+	s.ApplyAll(cmp.Or(e.Index, s.Index()+1), cmds, func(_ Command, _ any, err error) {
 		refusals = append(refusals, ErrorCode(err))
 		if err != nil {
 			answers = append(answers, err.Error())

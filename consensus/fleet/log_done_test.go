@@ -17,7 +17,7 @@ func (r *rig) again(c Command) (any, error) {
 	r.at = r.at.Add(1)
 	c.Retry, c.At = true, r.at
 	before := content(r.t, r.s)
-	result, events, err := r.s.Apply(r.index, c)
+	result, events, err := r.apply(c)
 	if len(events) > 0 || content(r.t, r.s) != before {
 		r.t.Errorf("%s was done twice: %v", commandType(c.Body), events)
 	}
@@ -61,7 +61,7 @@ func TestACommandIsDoneOnce(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			r := c.rig()
 			cmd := r.command(c.body(r))
-			result, _, err := r.s.Apply(r.index, cmd)
+			result, _, err := r.apply(cmd)
 			got, gotErr := r.again(cmd)
 			if c.same && got != result || !c.same && got != nil {
 				t.Errorf("again it gives %+v, it gave %+v", got, result)
@@ -87,7 +87,7 @@ func TestAResultThatIsGoneIsToldSo(t *testing.T) {
 	r := newRig(t)
 	r.must(debian())
 	cmd := r.command(create("t1"))
-	r.s.Apply(r.index, cmd) //nolint:errcheck // what it gives is in other tests
+	_, _, _ = r.apply(cmd) // what it gives is in other tests
 	r.must(DeleteTask{TaskID: "t1"})
 	if _, err := r.again(cmd); ErrorCode(err) != NotFound || !strings.Contains(err.Error(), "task t1 has since been deleted") {
 		t.Errorf("it gives %v", err)
@@ -98,8 +98,8 @@ func TestARepeatThatComesTooLateIsUncertain(t *testing.T) {
 	r := newRig(t)
 	r.must(PutNode{Node{ID: "n0"}})
 	first := r.command(PutNode{Node{ID: "n1"}})
-	since := r.index - 1      // what the node knew when it asked
-	r.s.Apply(r.index, first) //nolint:errcheck // it is taken
+	since := r.index - 1     // what the node knew when it asked
+	_, _, _ = r.apply(first) // it is taken
 	for i := range maxDone {
 		r.must(NoteLeader{NodeID: "n1", Term: uint64(i) + 1})
 		if i == maxDone-2 {
@@ -143,7 +143,7 @@ func TestAnIDIsNotKeptWithoutNeed(t *testing.T) {
 	c := Command{At: r.at, Body: PutNode{Node{ID: "n1"}}}
 	for range 2 {
 		r.index++
-		if _, events, err := r.s.Apply(r.index, c); err != nil || len(events) == 0 {
+		if _, events, err := r.apply(c); err != nil || len(events) == 0 {
 			t.Errorf("%+v gives %v (%v)", c, events, err)
 		}
 	}
@@ -155,7 +155,7 @@ func TestAnIDIsNotKeptWithoutNeed(t *testing.T) {
 func TestALongRefusalIsKeptShort(t *testing.T) {
 	r := newRig(t)
 	cmd := r.command(DeleteImage{Name: strings.Repeat("ü", 3000)})
-	if _, _, err := r.s.Apply(r.index, cmd); ErrorCode(err) != NotFound {
+	if _, _, err := r.apply(cmd); ErrorCode(err) != NotFound {
 		t.Fatal(err)
 	}
 	_, err := r.again(cmd)

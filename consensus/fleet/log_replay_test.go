@@ -19,7 +19,7 @@ import (
 	"github.com/lpmos/lpmos/consensus/fleet/people"
 )
 
-var update = flag.Bool("update", false, "write the newest log of testdata again; never do this to a released one")
+var update = flag.Bool("update", false, "write the newest log of testdata again, unless it has been released")
 
 // keptLogs are logs written by releases, each with its resulting state. A new kind goes into the
 // newest log, or into another one.
@@ -39,7 +39,7 @@ func writeLog(t *testing.T, name string) {
 			t.Fatal(err)
 		}
 		out.Write(append(raw, '\n'))
-		r.s.Apply(r.index, c) //nolint:errcheck // refusals belong to a log
+		_, _, _ = r.apply(c) // refusals belong to a log
 	}
 	do(debian())
 	declare := PutMachines{[]MachineEdit{
@@ -248,7 +248,11 @@ func meaning(t testing.TB, snapshot []byte) (lines []map[string]any) {
 
 func TestAnOldLogGivesTheStateItGaveThen(t *testing.T) {
 	if *update {
-		writeLog(t, keptLogs[len(keptLogs)-1])
+		newest := keptLogs[len(keptLogs)-1]
+		if isReleased(t, newest) {
+			t.Fatalf("%s has been released, so -update does not overwrite it.\n%s", newest, needsALevel)
+		}
+		writeLog(t, newest)
 	}
 	kinds := map[string]bool{}
 	for _, name := range keptLogs {

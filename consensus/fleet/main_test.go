@@ -2,6 +2,8 @@ package fleet
 
 import (
 	"flag"
+	"fmt"
+	"os"
 	"strconv"
 	"testing"
 )
@@ -13,5 +15,11 @@ func TestMain(m *testing.M) {
 	if err := flag.Set("rapid.checks", strconv.Itoa(sequences)); err != nil {
 		panic(err)
 	}
-	m.Run()
+	if m.Run() != 0 || *corpusFile == "" {
+		return
+	}
+	if err := writeCorpus(*corpusFile); err != nil {
+		fmt.Fprintln(os.Stderr, "record the corpus:", err)
+		os.Exit(1)
+	}
 }

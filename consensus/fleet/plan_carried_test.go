@@ -66,7 +66,7 @@ func (r *rig) overtaken(b, by Body, last bool) (any, error) {
 	r.must(by)
 	before := content(r.t, r.s)
 	r.index++
-	result, _, err := r.s.Apply(r.index, c)
+	result, _, err := r.apply(c)
 	if err != nil && content(r.t, r.s) != before {
 		r.t.Fatalf("%s was refused (%v) and changed the state", commandType(b), err)
 	}
@@ -231,7 +231,7 @@ func TestAnUnsoundPlanIsNotStored(t *testing.T) {
 		r.must(RaiseLevel{Level: Level}, imageWithFacts(), holding("boot-1", wire.Contents{}))
 		r.planner = changed{plan: spoil}
 		c := r.command(create("t1"))
-		_, _, err := r.s.Apply(r.index, c)
+		_, _, err := r.apply(c)
 		if task := r.task("t1"); err != nil || task.Plan != nil || task.Refusal.Kind != planUnsound {
 			t.Errorf("%s: %v, %s", name, err, plain.JSON(task))
 		}

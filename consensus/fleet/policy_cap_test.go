@@ -34,7 +34,7 @@ func TestAnAdminLiftsTheCapForOneApproval(t *testing.T) {
 			r.must(PutPolicy{ApprovalCap: 10, ApprovalWindow: time.Hour, SecondApprover: SecondOverCap})
 			c := r.command(approve)
 			c.ActorRole = people.Operator
-			if _, _, err := r.s.Apply(r.index, c); ErrorCode(err) != Conflict {
+			if _, _, err := r.apply(c); ErrorCode(err) != Conflict {
 				t.Fatalf("an operator gets %v", err)
 			}
 			r.must(approve)

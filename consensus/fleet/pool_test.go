@@ -32,7 +32,7 @@ func newPoolRig(t *testing.T, disks ...wire.Disk) poolRig {
 func (r poolRig) ask(by Origin, want Code, b Body) {
 	r.t.Helper()
 	c := r.command(b).AskedBy(by)
-	_, events, err := r.s.Apply(r.index, c)
+	_, events, err := r.apply(c)
 	if ErrorCode(err) != want || err != nil && len(events) > 0 {
 		r.t.Fatalf("%s by %s: %v with %d events, want %q", commandType(b), by.Name, err, len(events), want)
 	}

@@ -29,7 +29,7 @@ func wantReason(t testing.TB, what string, err error, reason string) {
 func (r *rig) answers(by Origin, b Body, reason string) {
 	r.t.Helper()
 	c := r.command(b).AskedBy(by)
-	_, events, err := r.s.Apply(r.index, c)
+	_, events, err := r.apply(c)
 	r.events = events
 	wantReason(r.t, commandType(b)+" by "+by.Name, err, reason)
 }

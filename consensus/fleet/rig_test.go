@@ -21,6 +21,7 @@ type rig struct {
 	at      time.Time
 	events  []Event // of the last command
 	planner Planner
+	log     *recordedLog // only while a corpus is recorded
 }
 
 func newRig(t testing.TB) *rig {
@@ -44,10 +45,16 @@ func (r *rig) command(b Body) Command {
 	return c
 }
 
+// apply applies a command at the rig's index.
+func (r *rig) apply(c Command) (any, []Event, error) {
+	r.record(c)
+	return r.s.Apply(r.index, c)
+}
+
 func (r *rig) do(b Body) (any, error) {
 	r.t.Helper()
 	c := r.command(b)
-	result, events, err := r.s.Apply(r.index, c)
+	result, events, err := r.apply(c)
 	r.events = events
 	checkPlanned(r.t, events, err)
 	return result, err

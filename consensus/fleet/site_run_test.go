@@ -19,7 +19,7 @@ func TestOnlyTheLatestRunOfASiteTakesSteps(t *testing.T) {
 	step := func(run uint64, name string, want Code) Command {
 		t.Helper()
 		c := r.command(PutExpectation{Expectation{Name: name}}).AskedBy(Origin{SiteRun: run})
-		_, _, err := r.s.Apply(r.index, asLogged(c))
+		_, _, err := r.apply(asLogged(c))
 		if ErrorCode(err) != want || (r.s.Expectation(name) != nil) != (want == "") {
 			t.Fatalf("step %s of run %d: %v, want %q", name, run, err, want)
 		}
@@ -37,7 +37,7 @@ func TestOnlyTheLatestRunOfASiteTakesSteps(t *testing.T) {
 		t.Fatal(err)
 	}
 	r.s = restored
-	_, _, err = r.s.Apply(r.index, first)
+	_, _, err = r.apply(first)
 	if run := r.s.SiteRun(); err != nil || run.Done != 1 || !run.Open() {
 		t.Fatalf("after a refusal and a repeat, the run is %+v (%v)", run, err)
 	}

@@ -125,7 +125,7 @@ func TestAnAdminOfTheProviderKeepsAWayIn(t *testing.T) {
 	}
 	byAda := func(b Body) error {
 		c := r.command(b).AskedBy(Origin{Name: "ada", ActorID: people.SubjectID(testIssuer, "ada"), ActorRole: people.Admin})
-		_, _, err := r.s.Apply(r.index, c)
+		_, _, err := r.apply(c)
 		return err
 	}
 	elsewhere, otherClaim, regrouped := company(), company(), company()

@@ -487,10 +487,10 @@ func TestASecondWordIsAnotherPersonsAndNoProgram(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			r := fleetOf(t, 1)
 			r.must(PutPolicy{ApprovalCap: 1, ApprovalWindow: time.Hour, SecondApprover: SecondAlways, By: "ann"})
-			if _, _, err := r.s.Apply(r.index, r.from(c.first, r.approve("t000"))); err != nil {
+			if _, _, err := r.apply(r.from(c.first, r.approve("t000"))); err != nil {
 				t.Fatal(err)
 			}
-			_, _, err := r.s.Apply(r.index, r.from(c.second, r.approve("t000")))
+			_, _, err := r.apply(r.from(c.second, r.approve("t000")))
 			if c.want == "" && err != nil || c.want != "" && (ErrorCode(err) != Conflict || !strings.Contains(err.Error(), c.want)) {
 				t.Fatalf("it says %v", err)
 			}

@@ -20,15 +20,25 @@ import (
 	"github.com/lpmos/lpmos/consensus/fleet"
 )
 
-// releases are the commits whose nodes run in one cluster with this build's.
-var releases = []string{"49fb182", "23ec394", "913f219e", "3afa03ff"}
+// releases returns the commits whose nodes run in one cluster with this build's, oldest first.
+func releases(t *testing.T) (commits []string) {
+	t.Helper()
+	list, err := os.ReadFile(filepath.Join(repository(t), "appliance/e2e/released/testdata/releases.txt"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for line := range strings.Lines(string(list)) {
+		commits = append(commits, strings.Fields(line)[0])
+	}
+	return commits
+}
 
 // A cluster of each release is upgraded node by node, under writes and installs and, if the release has
 // them, pool allocations and a rollout. On the way one node is killed and one goes back. LPMOS_UPGRADES
 // is the number of rounds; LPMOS_SEED repeats the choices of a round.
 func TestRollingUpgrade(t *testing.T) {
 	t.Parallel()
-	for _, release := range releases {
+	for _, release := range releases(t) {
 		t.Run(release, func(t *testing.T) {
 			t.Parallel()
 			upgradeRounds(t, release)
@@ -106,7 +116,7 @@ func upgradeOnce(t *testing.T, release, old string) {
 	killAfter := random.IntN(last)
 	var pool *busyPool
 	var rollout *slowRollout
-	if slices.Index(releases, release) >= slices.Index(releases, "3afa03ff") {
+	if all := releases(t); slices.Index(all, release) >= slices.Index(all, "3afa03ff") {
 		pool = l.newBusyPool()
 		rollout = l.newSlowRollout(len(steps))
 	}

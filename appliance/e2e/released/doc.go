@@ -1,8 +1,9 @@
-// Package released tests that this build works with what the releases left behind: 0.1.0 (49fb182),
-// 0.2.0 (23ec394), 0.3.0 (913f219e) and 0.4.0 (3afa03ff). It has no code of its own.
+// Package released tests that this build works with what the releases left behind. It has no code of its own.
+// testdata/releases.txt lists the releases, and make record-release adds one.
 //
-// testdata/COMMIT.tar.zst was written by that release (see testdata/generate-COMMIT.go.txt) and must
-// not be regenerated with newer code. Its keys belong to no real cluster. It holds:
+// testdata/COMMIT.tar.zst was written by that release, with record_data_test.go or, up to 0.4.0, with
+// testdata/generate-COMMIT.go.txt. It must not be regenerated with newer code. Its keys belong to no real
+// cluster. It holds:
 //
 //	data/           a data directory with a snapshot and later log entries
 //	state.backup    an encrypted backup of the same state
@@ -16,7 +17,8 @@
 //	openapi.json.zst  its /openapi.json, and the schemas that huma derives from its frame types
 //	config.yaml       its "lpmos config reference", without the prose
 //	leases.db.zst     its leases after twelve simulated machines had booted (49fb182 only)
-//	commands.txt      its commands and flags by --help; "=" marks a flag that takes a value
+//	fields.txt        the Go names of the stored fields that have a value in its state
+//	commands.txt      its commands and flags; "=" marks a flag that takes a value
 //
 // Package main cannot be imported, so commands and exit codes are tested in cmd/lpmos/released_test.go.
 // The folder goclient checks the API of the Go client.

@@ -5,12 +5,13 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"fmt"
 	"io"
 	"log/slog"
 	"os"
 	"path/filepath"
 	"regexp"
-	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -24,31 +25,27 @@ import (
 // release is a released commit, with what its test data holds.
 type release struct {
 	commit   string
+	version  string
 	level    int
-	machines int      // in its state
-	keys     int      // of its configuration
-	lacks    []string // stored fields that have no value in its state
+	machines int // in its state
+	keys     int // of its configuration
 }
 
-var releases = []release{
-	{commit: "49fb182", level: fleet.LevelFirst, machines: 9, keys: 23, // 0.1.0
-		lacks: slices.Concat(addedIn23ec394, addedIn913f219e, addedIn3afa03ff, newer)},
-	{commit: "23ec394", level: fleet.LevelRacks, machines: 24, keys: 27, // 0.2.0
-		lacks: slices.Concat(onlyAtLevelFirst, addedIn913f219e, addedIn3afa03ff, newer)},
-	{commit: "913f219e", level: fleet.LevelConsent, machines: 39, keys: 29, // 0.3.0
-		lacks: slices.Concat(onlyAtLevelFirst, unsetIn913f219e, addedIn3afa03ff, newer)},
-	{commit: "3afa03ff", level: fleet.LevelPlans, machines: 45, keys: 31, // 0.4.0
-		lacks: slices.Concat(onlyAtLevelFirst, unsetIn913f219e, unsetIn3afa03ff, newer)},
-}
+const releaseList = "testdata/releases.txt"
 
 func eachRelease(t *testing.T, test func(*testing.T, release)) {
-	for _, r := range releases {
+	for line := range strings.Lines(string(read(t, releaseList))) {
+		var r release
+		_, err := fmt.Sscanf(line, releaseFormat, &r.commit, &r.version, &r.level, &r.machines, &r.keys)
+		check(t, err)
 		t.Run(r.commit, func(t *testing.T) {
 			t.Parallel()
 			test(t, r)
 		})
 	}
 }
+
+const releaseFormat = "%s %s level %d machines %d keys %d\n"
 
 // file returns the path of one of the release's files.
 func (r release) file(suffix string) string { return "testdata/" + r.commit + suffix }
