@@ -1,12 +1,9 @@
 package fleet
 
 import (
-	"crypto/sha256"
-	"fmt"
 	"go/ast"
 	"go/build"
 	"go/parser"
-	"go/printer"
 	"go/token"
 	"go/types"
 	"os/exec"
@@ -34,7 +31,7 @@ type declaration struct {
 	name     string // "fleet.State.Apply"
 	file     string // from the top of the repository
 	node     ast.Node
-	isType   bool
+	object   types.Object
 	method   string
 	receiver types.Object
 	from     *declaration // what reached it first
@@ -47,9 +44,10 @@ func loadProgram(t *testing.T, folder string) *program {
 		t.Fatalf("go env GOROOT: %v", err)
 	}
 	p := &program{
-		files:     token.NewFileSet(),
-		context:   build.Default,
-		info:      types.Info{Defs: map[*ast.Ident]types.Object{}, Uses: map[*ast.Ident]types.Object{}},
+		files:   token.NewFileSet(),
+		context: build.Default,
+		info: types.Info{Defs: map[*ast.Ident]types.Object{}, Uses: map[*ast.Ident]types.Object{},
+			Types: map[ast.Expr]types.TypeAndValue{}},
 		packages:  map[string]*types.Package{"unsafe": types.Unsafe},
 		byObject:  map[types.Object]*declaration{},
 		importers: map[string][]string{},
@@ -104,8 +102,7 @@ func (p *program) Import(path string) (*types.Package, error) {
 func (p *program) addFile(name string, file *ast.File) {
 	add := func(id *ast.Ident, node ast.Node) {
 		object := p.info.Defs[id]
-		d := &declaration{name: file.Name.Name + "." + id.Name, file: name, node: node}
-		_, d.isType = object.(*types.TypeName)
+		d := &declaration{name: file.Name.Name + "." + id.Name, file: name, node: node, object: object}
 		if f, isFunc := object.(*types.Func); isFunc && f.Signature().Recv() != nil {
 			receiver := f.Signature().Recv().Type()
 			if pointer, isPointer := receiver.(*types.Pointer); isPointer {
@@ -155,7 +152,7 @@ func (p *program) reach(isEntry, stop func(*declaration) bool) (reached []*decla
 		}
 	}
 	// The standard library calls these.
-	dynamic := map[string]bool{"String": true, "Error": true, "IsZero": true, "Format": true,
+	dynamic := map[string]bool{"String": true, "Error": true, "IsZero": true, "Format": true, "Unwrap": true, "Is": true, "As": true,
 		"MarshalJSON": true, "UnmarshalJSON": true, "MarshalText": true, "UnmarshalText": true}
 	for next := 0; next < len(reached); {
 		for ; next < len(reached); next++ {
@@ -207,11 +204,4 @@ func (d *declaration) trail() string {
 	}
 	slices.Reverse(names)
 	return strings.Join(names, " → ")
-}
-
-// digest covers the code of the declaration, but neither its comments nor its layout.
-func (d *declaration) digest() string {
-	var code strings.Builder
-	_ = printer.Fprint(&code, token.NewFileSet(), d.node) // a Builder does not fail
-	return fmt.Sprintf("%.4x", sha256.Sum256([]byte(strings.Join(strings.Fields(code.String()), " "))))
 }

@@ -2,7 +2,6 @@ package fleet
 
 import (
 	"maps"
-	"os"
 	"path"
 	"slices"
 	"strings"
@@ -39,7 +38,11 @@ func matchesAny(patterns []string, file string) bool {
 }
 
 func isEntryOfTheRules(d *declaration) bool {
-	entries := []string{"fleet.State.Apply", "fleet.Restore", "fleet.DecodeEntry"}
+	entries := []string{"fleet.NewState", "fleet.State.Apply", "fleet.State.Clone", "fleet.State.Snapshot",
+		"fleet.Snapshot.Write", "fleet.Restore", "fleet.DecodeEntry"}
+	if strings.HasSuffix(d.name, ".init") { // it may change a table that a rule reads
+		return !matchesAny(beforeTheLog, d.file)
+	}
 	released := []string{"consensus/fleet/level*.go", "consensus/fleet/oldplanner/*"}
 	return slices.Contains(entries, d.name) || strings.HasSuffix(d.name, ".apply") || matchesAny(released, d.file)
 }
@@ -76,43 +79,9 @@ instead, and let the command carry the result (see hardware_prepare.go and hardw
 		}
 	})
 
-	// Code in agent/ does not look like a rule, and so it is pinned.
-	t.Run("the shared code that rules call does not change", func(t *testing.T) {
-		const list = "testdata/frozen.txt"
-		text, err := os.ReadFile(list)
-		if err != nil {
-			t.Fatal(err)
-		}
-		pinned := map[string]string{}
-		for line := range strings.Lines(string(text)) {
-			name, digest, _ := strings.Cut(strings.TrimSpace(line), " ")
-			pinned[name] = digest
-		}
-		for _, d := range reached {
-			if d.isType || !strings.HasPrefix(d.file, "agent/") || matchesAny(beforeTheLog, d.file) {
-				continue
-			}
-			got := d.digest()
-			want := pinned[d.name]
-			delete(pinned, d.name)
-			switch {
-			case got == want:
-			case want == "":
-				t.Errorf("a rule now uses %s, which freezes it. If that is intended, add this line to %s:\n%s %s",
-					d.name, list, d.name, got)
-			case d.file == "agent/wire/device.go":
-				t.Errorf("%s in %s has changed, but released logs depend on it. Undo the change, and make it in "+
-					"agent/quirks/lists.go instead. It needs no log level there.", d.name, d.file)
-			default:
-				t.Errorf(`%s in %s has changed, and it is part of the replicated state machine:
-	%s
-Leave it as it is, and write a new function for the new behaviour. Rules may call that only from a new level on
-(log_level.go). If its result is the same for every input, replace %s with %s in %s.`,
-					d.name, d.file, d.trail(), want, got, list)
-			}
-		}
-		for name := range pinned {
-			t.Errorf("no rule uses %s any more: remove it from %s", name, list)
-		}
+	t.Run("frozen code does not change by accident", func(t *testing.T) {
+		checkPins(t, code, slices.DeleteFunc(slices.Clone(reached), func(d *declaration) bool {
+			return matchesAny(beforeTheLog, d.file)
+		}))
 	})
 }
