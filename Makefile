@@ -267,9 +267,20 @@ supply: ## run supply chain checks: module checksums, reachable vulnerabilities,
 fuzz-long: ## run each fuzz target $(EXECS) times at low priority with one worker (several hours); resumes if interrupted
 	@GO="$(GO)" .ci/fuzz-long $(EXECS)
 
-ui/e2e/node_modules/.installed: ui/e2e/package.json
+# What the JavaScript tests and linters need: npm packages, and the API types that ui/static/types.d.ts exports.
+ui/e2e/node_modules/.installed: ui/e2e/node_modules/.packages build/clients/dashboard.ts
+	@touch $@
+
+ui/e2e/node_modules/.packages: ui/e2e/package.json
 	npm --prefix ui/e2e install --no-audit --no-fund --no-package-lock
 	@touch $@
+
+build/clients/lpmos.ts: ui/api/openapi.json ui/e2e/node_modules/.packages
+	ui/e2e/node_modules/.bin/openapi-typescript $< --default-non-nullable=false --root-types --root-types-no-schema-prefix --root-types-keep-casing -o $@
+
+# The document allows null for every Go slice, but handlers send an empty list or omit the field.
+build/clients/dashboard.ts: build/clients/lpmos.ts
+	sed 's/\[\] | null/[]/g' $< >$@
 
 build/tools/mkroot: $(wildcard images/debian/*.* images/debian/mkroot/*) | build/tools/.ready
 	$(GO) $(BUILD) -o $@ ./images/debian/mkroot

@@ -107,8 +107,13 @@ func TestEveryFileOfThePageIsEmbedded(t *testing.T) {
 		if name == "test" {
 			return fs.SkipDir
 		}
-		if _, missing := fs.Stat(Static(), name); missing != nil && name != "package.json" {
+		_, missing := fs.Stat(Static(), name)
+		isForTools := name == "package.json" || strings.HasSuffix(name, ".ts")
+		if missing != nil && !isForTools {
 			t.Errorf("static/%s is not embedded: name it in static.go", name)
+		}
+		if missing == nil && isForTools {
+			t.Errorf("static/%s is embedded, but no browser needs it", name)
 		}
 		return err
 	})

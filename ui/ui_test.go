@@ -221,8 +221,9 @@ func TestEmbeddedPageIsWhole(t *testing.T) {
 	}
 	names := regexp.MustCompile(`(?:src|href)="([^"#:]+)"`).FindAllStringSubmatch(string(page), -1)
 	relative := regexp.MustCompile(`(?:from|import|import\()\s*'(\.\.?/[^']+)'`)
+	typeImports := regexp.MustCompile(`/\*\* @import .* \*/`) // no browser loads these
 	for module, text := range scripts(t) {
-		for _, found := range relative.FindAllStringSubmatch(text, -1) {
+		for _, found := range relative.FindAllStringSubmatch(typeImports.ReplaceAllString(text, ""), -1) {
 			names = append(names, []string{found[0], path.Join(path.Dir(module), found[1])})
 		}
 	}

@@ -28,7 +28,8 @@ process.stdout.write(await (await eslint.loadFormatter()).format(results));
 const sources = results.map((r) => r.filePath).filter((file) => !tests.some((dir) => file.startsWith(root + dir)));
 const options = { allowJs: true, checkJs: true, strict: true, noEmit: true, types: [], target: ts.ScriptTarget.ES2023, module: ts.ModuleKind.Preserve };
 const program = ts.createProgram(sources, options);
-const typeErrors = sources.flatMap((file) => ts.getPreEmitDiagnostics(program, program.getSourceFile(file)));
+// If the generated types were missing, only types.d.ts would name the cause.
+const typeErrors = [`${root}ui/static/types.d.ts`, ...sources].flatMap((file) => ts.getPreEmitDiagnostics(program, program.getSourceFile(file)));
 process.stdout.write(ts.formatDiagnostics(typeErrors, ts.createCompilerHost(options)));
 
 const problems = results.flatMap((r) => r.messages).length + typeErrors.length;

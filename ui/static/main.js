@@ -10,6 +10,8 @@ import { announceNews } from './shell/news.js';
 import { Router } from './router.js';
 import { text } from './lib/text.js';
 
+/** @import * as API from './types.js' */
+
 const ranks = ['viewer', 'holder', 'operator', 'admin'];
 
 /** Actions that need more than a plain question. @type {Record<string, string>} */
@@ -17,7 +19,8 @@ const dialogOf = { retry: 'batch/actions', scan: 'batch/actions', install: 'inst
 
 /** What pages and dialogs may use. */
 export class App {
-  store = new Store();
+  store = /** @type {API.Store} */ (new Store());
+  /** @type {API.Socket} */
   socket = new Socket(this.store, {
     open: (path) => new WebSocket(location.origin.replace(/^http/, 'ws') + path),
     online: () => navigator.onLine,
@@ -35,7 +38,7 @@ export class App {
     /** @type {List} */ this.list = new List(this);
     /** @type {Router} */ this.router = new Router(this);
     setInterval(this.#tick, 1000);
-    this.store.addEventListener('frame', (/** @type {any} */ e) => {
+    this.store.addEventListener('frame', (e) => {
       // Painting every part of a large snapshot would delay the rest. After the first, the tick is enough.
       if (e.detail.type !== 'snapshot_part' || !this.list.lines.rows.length) this.dirty();
     });
@@ -55,8 +58,8 @@ export class App {
 
   /** No node that can be reached answers machines. */
   get servesNothing() {
-    const up = this.store.cluster?.members?.filter((/** @type {any} */ m) => m.reachable) ?? [];
-    return up.length > 0 && up.every((/** @type {any} */ m) => m.described?.no_network);
+    const up = this.store.cluster?.members?.filter((m) => m.reachable) ?? [];
+    return up.length > 0 && up.every((m) => m.described?.no_network);
   }
 
   /** Why the user cannot change anything now, or "". @param {string} need the least role */
@@ -68,7 +71,7 @@ export class App {
     return this.cutOff ? text.noMajority : '';
   };
 
-  /** The same about installing, erasing or switching one machine. @param {any} machine */
+  /** The same about installing, erasing or switching one machine. @param {API.Machine|null} machine */
   whyNotUse = (machine) => {
     const { who } = this.socket, pool = machine?.pool;
     if (!pool || pool.only_listed) return this.why();
@@ -77,9 +80,9 @@ export class App {
 
   /** Every change opens a dialog that says what will happen. @param {string} action @param {import('./list/row.js').Row|null} row */
   act = (action, row) => {
-    const module = action === 'approve' && row?.task.erase ? 'erase/erase' : dialogOf[action] ?? 'lib/dialogs';
+    const module = action === 'approve' && row?.task?.erase ? 'erase/erase' : dialogOf[action] ?? 'lib/dialogs';
     const inEmergency = this.emergency && ['boot', 'cancel_boot'].includes(action);
-    if (action === 'console') this.go(`#/console/${row?.machine.id}`);
+    if (action === 'console') this.go(`#/console/${row?.machine?.id}`);
     else if (inEmergency || !this.why('holder')) this.dialog(module, (m) => m.open(this, action, row));
   };
 

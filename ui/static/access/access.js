@@ -10,30 +10,37 @@ import { tokensCard } from '../settings/users.js';
 import { View } from '../settings/view.js';
 import { styles } from '../lib/styles.js';
 
+/** @import { App } from '../main.js' */
+/** @import * as API from '../types.js' */
+
+/** @typedef {{who: API.Who, noAccounts?: boolean, tokens?: API.APIToken[]}} Account */
+
 await styles('settings/settings.css');
 
+/** @extends {View<Account>} */
 export class Page extends View {
   title = 'Your account';
 
-  /** @param {HTMLElement} root @param {any} app */
+  /** @param {HTMLElement} root @param {App} app */
   constructor(root, app) {
     const actions = h('button', { type: 'button', data: { act: 'sign-out' }, onclick: signOut }, 'Sign out');
     const head = pageHead({ title: 'Your account', says: ['Your sign-in details and permissions. ', manual('access')], actions });
     const body = h('div.settings-tab');
     root.replaceChildren(h('article.sheet.settings', null, head, body));
-    super(body, app, { role: 'admin', subjects: ['user', 'token'], fetch: () => fetchAccount(app.socket.who), draw });
+    super(body, app, { role: 'admin', subjects: ['user', 'token'], fetch: () => fetchAccount(/** @type {API.Who} */ (app.socket.who)), draw });
   }
 }
 
-/** Only admins have tokens, and may ask whether anybody has an account. @param {any} who */
+/** Only admins have tokens, and may ask whether anybody has an account. @param {API.Who} who @returns {Promise<Account>} */
 async function fetchAccount(who) {
   if (who.role !== 'admin') return { who };
+  /** @type {[API.UserList, API.APITokenList]} */
   const [{ users }, { tokens }] = await Promise.all([api.users(), api.tokens()]);
   const owner = who.account ? who.name : '';
-  return { who, noAccounts: users.length === 0, tokens: tokens.filter((/** @type {any} */ token) => token.user === owner) };
+  return { who, noAccounts: users.length === 0, tokens: tokens.filter((token) => token.user === owner) };
 }
 
-/** @param {View} view */
+/** @param {View<Account>} view */
 function draw(view) {
   const { who, noAccounts, tokens } = view.data;
   const role = h('p', null, h('span.badge', null, roles[who.role].label), ' ', roles[who.role].may,

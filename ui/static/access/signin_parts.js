@@ -5,6 +5,8 @@ import { h } from '../lib/html.js';
 import { manual } from '../lib/manual.js';
 import { text } from '../lib/text.js';
 
+/** @import * as API from '../types.js' */
+
 /** An error as a sentence. @param {unknown} e */
 export function reason(e) {
   const says = e instanceof Error ? e.message : String(e);
@@ -32,6 +34,7 @@ export function providerButton(provider, wrong, purpose = {}) {
   const onclick = async () => {
     wrong.replaceChildren();
     try {
+      /** @type {API.SSOStarted} */
       const { url } = await call('POST', '/sso/start', purpose);
       sessionStorage.setItem(placeKey, location.hash);
       location.assign(url);

@@ -6,6 +6,8 @@ import { command } from '../lib/command.js';
 import { open } from './signin.js';
 import { frame, placeKey, providerButton, reason } from './signin_parts.js';
 
+/** @import * as API from '../types.js' */
+
 /** Takes the provider's answer, and says whether the dashboard can start. @param {string} query @returns {Promise<boolean>} */
 export async function finish(query) {
   const place = sessionStorage.getItem(placeKey) ?? '';
@@ -14,6 +16,7 @@ export async function finish(query) {
   const given = new URLSearchParams(query);
   const answer = Object.fromEntries(['state', 'code', 'iss', 'error', 'error_description'].map((name) => [name, given.get(name) ?? '']));
   try {
+    /** @type {API.SSOFinished} */
     const { name, code, test } = await call('POST', '/sso/finish', answer);
     if (test) showTest(test);
     else if (code) showCode(name, code);
@@ -29,6 +32,7 @@ export async function finish(query) {
 
 /** The page behind the link that lpmos login prints. @param {string} challenge @param {string} [failure] */
 export async function forTerminal(challenge, failure) {
+  /** @type {Partial<API.Who>} */
   const { provider } = await call('GET', '/session').catch(() => ({}));
   const wrong = h('div', { role: 'alert' }, failure && h('p.note.bad', null, failure));
   frame('Sign in to the CLI', h('div.inside-more', null,
@@ -47,6 +51,7 @@ function showCode(name, code) {
 
 /** The page behind the link that lpmos sso test prints. @param {string} test @param {string} [failure] */
 export async function forTest(test, failure) {
+  /** @type {Partial<API.Who>} */
   const { provider } = await call('GET', '/session').catch(() => ({}));
   const wrong = h('div', { role: 'alert' }, failure && h('p.note.bad', null, failure));
   frame('Test single sign-on', h('div.inside-more', null,

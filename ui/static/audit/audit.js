@@ -9,6 +9,9 @@ import { showHowTo } from '../lib/howto.js';
 import { manual } from '../lib/manual.js';
 import { stamp, text } from '../lib/text.js';
 
+/** @import * as API from '../types.js' */
+/** @import { App } from '../main.js' */
+
 const filters = [['by', 'User', 'username'], ['machine', 'Machine', 'name, MAC or serial'], ['q', 'Search', 'e.g. a serial number']];
 
 /** When a day begins in the viewer's time zone, or '' for no date. @param {string} date as 2026-03-01 @param {number} daysLater */
@@ -37,7 +40,7 @@ function showVerify() {
 export class Page {
   title = 'Audit log';
 
-  /** @param {HTMLElement} root @param {any} app */
+  /** @param {HTMLElement} root @param {App} app */
   constructor(root, app) {
     this.app = app;
     this.timer = 0;
@@ -67,6 +70,7 @@ export class Page {
   }
 
   async loadSummary() {
+    /** @type {API.AuditSummary} */
     const summary = await call('GET', '/audit/summary');
     this.kinds = summary.kinds;
     this.offerKinds(this.kind.value);

@@ -9,13 +9,14 @@ import { reloadOn } from '../client/reload.js';
 import { styles } from '../lib/styles.js';
 import { plural } from '../lib/text.js';
 
-await styles('audit/audit.css');
+/** @import { App } from '../main.js' */
+/** @import * as API from '../types.js' */
 
-/** @typedef {import('./rows.js').Entry} Entry */
+await styles('audit/audit.css');
 
 export class AuditList {
   /**
-   * @param {any} app @param {Record<string, string>} query of GET /audit
+   * @param {App} app @param {Record<string, string>} query of GET /audit
    * @param {{pageSize?: number, named?: boolean, empty?: string}} [options] named: say which machine an entry is about
    */
   constructor(app, query, { pageSize = 100, named = true, empty = 'No entries yet.' } = {}) {
@@ -25,7 +26,7 @@ export class AuditList {
     this.named = named;
     /** How many entries are shown at most. */
     this.wanted = pageSize;
-    /** @type {Entry[]} */ this.entries = [];
+    /** @type {API.AuditRecord[]} */ this.entries = [];
     /** Whether the node has older ones. */
     this.more = false;
     /** @type {Map<string|number, Line>} */ this.lines = new Map();
@@ -36,7 +37,7 @@ export class AuditList {
     this.problem = h('div');
     this.older = h('button.small', { type: 'button', hidden: true, onclick: () => { this.wanted += pageSize; this.loader.reload(); } }, 'Show older entries');
     this.element = h('div.audit-list', null, this.table, this.none, this.problem, this.older);
-    this.loader = reloadOn(app.store, (f) => f.type === 'audit' && this.mayShow(f.audit), () => this.load());
+    this.loader = reloadOn(app.store, (f) => f.type === 'audit' && f.audit !== undefined && this.mayShow(f.audit), () => this.load());
   }
 
   stop() {
@@ -44,13 +45,13 @@ export class AuditList {
     for (const line of this.lines.values()) line.inner?.stop();
   }
 
-  /** Saves a machine's page from asking again for every other machine. @param {Entry} e */
+  /** Saves a machine's page from asking again for every other machine. @param {API.AuditRecord} e */
   mayShow(e) { return !this.app.store.machines.has(this.query.machine) || e.machine === this.query.machine; }
 
-  /** @param {Entry} e */
-  key(e) { return (this.query.fold && e.batch) || e.seq; }
+  /** @param {API.AuditRecord} e */
+  key(e) { return (this.query.fold && e.batch) || (e.seq ?? 0); }
 
-  /** @param {number} before @returns {Promise<{audit: Entry[], next_before?: number}>} */
+  /** @param {number} before @returns {Promise<{audit: API.AuditRecord[], next_before?: number}>} */
   page(before) { return call('GET', `/audit?${new URLSearchParams({ ...this.query, limit: String(this.pageSize), before: String(before) })}`); }
 
   async load() {
@@ -58,11 +59,11 @@ export class AuditList {
       const { audit, next_before: next = 0 } = await this.page(0);
       // Older entries do not change, so they are kept if the newest page reaches them.
       const fresh = new Set(audit.map((e) => this.key(e)));
-      const kept = this.entries[0]?.seq >= next ? this.entries.filter((e) => e.seq < next && !fresh.has(this.key(e))) : [];
+      const kept = (this.entries[0]?.seq ?? -1) >= next ? this.entries.filter((e) => e.seq !== undefined && e.seq < next && !fresh.has(this.key(e))) : [];
       const entries = [...audit, ...kept];
       let more = kept.length ? this.more : next > 0;
       while (more && entries.length < this.wanted) {
-        const older = await this.page(entries[entries.length - 1].seq);
+        const older = await this.page(entries[entries.length - 1].seq ?? 0);
         entries.push(...older.audit);
         more = Boolean(older.next_before);
       }
@@ -83,7 +84,7 @@ export class AuditList {
     let next = this.head.nextSibling;
     for (const group of groups) {
       const oldest = group[group.length - 1], key = this.key(oldest); // new steps join a fold at its top
-      const line = this.lines.get(key) ?? new Line(this.app, key === oldest.batch ? oldest.batch : '', this.named);
+      const line = this.lines.get(key) ?? new Line(this.app, key === oldest.batch ? String(key) : '', this.named);
       this.lines.set(key, line);
       gone.delete(key);
       line.show(group);
@@ -104,21 +105,21 @@ export class AuditList {
 /** One row, and the rows that it unfolds to: the entries of a batch, or power steps. */
 class Line {
   /** @type {AuditList|null} */ inner = null;
-  /** Newest first. @type {Entry[]} */ entries = [];
+  /** Newest first. @type {API.AuditRecord[]} */ entries = [];
   /** @type {HTMLElement[]} */ unfolded = [];
   open = false;
   row = h('tr');
   element = h('tbody', null, this.row);
   toggle = h('button.quiet.unfold', { type: 'button', aria: { expanded: false }, onclick: () => this.setOpen(!this.open) });
 
-  /** @param {any} app @param {string} batch the one that the line stands for, or "" @param {boolean} named */
+  /** @param {App} app @param {string} batch the one that the line stands for, or "" @param {boolean} named */
   constructor(app, batch, named) {
     this.app = app;
     this.batch = batch;
     this.named = named;
   }
 
-  /** @param {Entry[]} entries one, or several power steps */
+  /** @param {API.AuditRecord[]} entries one, or several power steps */
   show(entries) {
     const { store } = this.app, [newest] = entries, grown = entries.length !== this.entries.length;
     this.entries = entries;

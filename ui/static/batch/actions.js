@@ -13,6 +13,10 @@ import { powerQuestion, restartChoice } from '../power/questions.js';
 import { styles } from '../lib/styles.js';
 import { plural } from '../lib/text.js';
 
+/** @import { Row } from '../list/row.js' */
+/** @import { App } from '../main.js' */
+/** @import * as API from '../types.js' */
+
 await styles('batch/batch.css');
 
 /** @typedef {Omit<import('../lib/dialogs.js').Question, 'run'> & {request?: () => object}} Question */
@@ -29,7 +33,7 @@ export const machines = (n) => plural(n, 'machine', 'machines');
 /** The first few of many names. @param {string[]} names */
 export const someOf = (names) => (names.length > 8 ? `${names.slice(0, 6).join(', ')} and ${names.length - 6} more` : names.join(', '));
 
-/** What cancelling means for these rows of the list. @param {any[]} rows */
+/** What cancelling means for these rows of the list. @param {Row[]} rows */
 export function cancelQuestion(rows) {
   const writing = rows.filter((r) => r.working).map((r) => r.name);
   if (rows.some((r) => r.task?.erase)) {
@@ -46,7 +50,7 @@ export function cancelQuestion(rows) {
   };
 }
 
-/** @type {Record<string, (which: string, rows: any[]) => Question|Promise<Question>>} */
+/** @type {Record<string, (which: string, rows: API.MachineRow[]) => Question|Promise<Question>>} */
 const questions = {
   cancel: (which, rows) => ({ title: `Cancel the ${rows.some((r) => r.task?.erase) ? 'tasks' : 'installs'} on ${which}?`, ...cancelQuestion(rows) }),
   retry(which, rows) {
@@ -69,6 +73,7 @@ const questions = {
   power_cycle: (which, rows) => powerQuestion('cycle', which, rows),
   async confirm_bmc(_, rows) {
     const open = rows.filter((r) => r.actions.includes('confirm_bmc')), shown = open.slice(0, mostClaims);
+    /** @type {API.MachineBMC[]} */
     const bmcs = await Promise.all(shown.map((r) => api.bmc(r.machine.id)));
     return {
       title: `Confirm the BMCs of ${machines(shown.length)}?`, button: 'Confirm',
@@ -79,8 +84,9 @@ const questions = {
   },
   async [createAccount](_, rows) {
     const open = rows.filter((r) => r.actions.includes(createAccount)), shown = open.slice(0, mostClaims);
+    /** @type {API.MachineBMC[]} */
     const bmcs = await Promise.all(shown.map((r) => api.bmc(r.machine.id)));
-    const question = accountQuestion(shown.map((r, i) => ({ id: r.machine.id, name: r.name, address: bmcs[i].claimed })));
+    const question = accountQuestion(shown.map((r, i) => ({ id: r.machine.id, name: r.name, address: bmcs[i].claimed ?? '' })));
     return { ...question, says: [...question.says, open.length > shown.length && `Repeat this for the other ${machines(open.length - shown.length)}.`] };
   },
   protect: (which) => ({ title: `Protect ${which}?`, button: 'Protect', says: 'A protected machine cannot be installed, erased or removed until an admin unprotects it. Pending approvals are canceled.' }),
@@ -98,7 +104,7 @@ const questions = {
   },
   async boot(which, rows) {
     const restart = restartChoice(rows);
-    /** @type {{profiles: any[]}} */
+    /** @type {API.ProfileList} */
     const { profiles } = await api.profiles();
     const choice = h('select', null, options(profiles.filter((p) => !p.erases && p.kind !== 'loader').map((p) => [p.name, [p.name, p.text].filter(Boolean).join(': ')])));
     return {
@@ -118,7 +124,7 @@ function parseLabels(text) {
   }));
 }
 
-/** Names the machines that a request left out, if any. @param {{name: string, problem?: string}[]} outcomes */
+/** Names the machines that a request left out, if any. @param {Pick<API.Outcome, 'name'|'problem'>[]} outcomes */
 export function showRefusals(outcomes) {
   const refused = outcomes.filter((o) => o.problem);
   if (!refused.length) return;
@@ -137,7 +143,7 @@ export function askAfterDryRun(action, ids, question) {
     preview: () => api.actOnMachines({ ...request(), dry_run: true }),
     async run(consent) {
       const answer = await api.actOnMachines({ ...request(), ...consent, machines: Object.keys(consent.shown) });
-      /** @type {import('../power/effects.js').Outcome[]} */
+      /** @type {API.Outcome[]} */
       const answered = answer.machines;
       const outcomes = answered.map((o) => ({ name: o.name, problem: o.problem || o.left_out || (o.effect ? '' : o.warnings?.[0]) }));
       if (ids.length === 1 && outcomes[0]?.problem) throw new Refused(0, { detail: outcomes[0].problem });
@@ -157,19 +163,19 @@ async function askToTrust(ids) {
   ask('trust_certificates', {
     ...question, danger: true, wide: true,
     run: () => api.actOnMachines(request),
-    done: (answer) => showRefusals(answer.machines.map((/** @type {import('../power/effects.js').Outcome} */ o) => ({ name: o.name, problem: o.problem || o.left_out }))),
+    done: (answer) => showRefusals(answer.machines.map((/** @type {API.Outcome} */ o) => ({ name: o.name, problem: o.problem || o.left_out }))),
   });
 }
 
-/** Retries or scans one row. @param {any} app @param {string} action @param {any} row */
+/** Retries or scans one row. @param {App} app @param {string} action @param {Row} row */
 export function open(app, action, row) {
   if (row.machine) run(app, action, [row.machine.id]);
   else askAboutTask(app, action, row);
 }
 
-/** @param {any} app @param {string} action a key of questions @param {string[]} ids */
+/** @param {App} app @param {string} action a key of questions @param {string[]} ids */
 export async function run(app, action, ids) {
-  const rows = ids.map((id) => app.store.find(id)).filter(Boolean);
+  const rows = /** @type {API.MachineRow[]} */ (ids.map((id) => app.store.find(id)).filter(Boolean));
   const named = switching.includes(action) && rows.length === 1;
   try {
     if (action === 'trust_certificates') {

@@ -17,12 +17,10 @@ import { styles } from '../lib/styles.js';
 import { stamp } from '../lib/text.js';
 import { consoleLink } from '../machine/timeline.js';
 
-await styles('batch/page.css');
+/** @import { App } from '../main.js' */
+/** @import * as API from '../types.js' */
 
-/**
- * @typedef {{machine_id: string, name: string, hostname?: string, task_id?: string, state: string, reason?: string, fast_boot_text?: string,
- *   display_state?: string, phase?: string, took_ms?: Record<string, number>}} Item
- */
+await styles('batch/page.css');
 
 /** The sign and the word of each state, in the order of the table. @type {Record<string, [string, string]>} */
 const looks = {
@@ -30,13 +28,13 @@ const looks = {
   running: ['installing', 'running'], written: ['installing', 'written'], up: ['installed', 'up'], erased: ['erased', 'erased'],
 };
 
-/** It has been silent since its fast boot, and somebody has to look at it. @param {Item} item */
+/** It has been silent since its fast boot, and somebody has to look at it. @param {API.BatchItem} item */
 const isSilent = (item) => Boolean(item.reason) && item.reason === item.fast_boot_text;
 
-/** The key of looks under which an item is counted. @param {Item} item */
+/** The key of looks under which an item is counted. @param {API.BatchItem} item */
 const tally = (item) => (item.display_state === 'queued' ? 'queued' : item.state);
 
-/** Machines that need no attention keep their places. @param {Item} item @param {{problems?: unknown[]}|null} row */
+/** Machines that need no attention keep their places. @param {API.BatchItem} item @param {{problems?: unknown[]}|null} row */
 function rank(item, row) {
   const needsAttention = isSilent(item) || tally(item) === 'waiting' || Boolean(row?.problems?.length);
   return [item.state === 'failed', item.state === 'left_out', needsAttention, true].indexOf(true);
@@ -44,11 +42,11 @@ function rank(item, row) {
 
 export class Page {
   title = 'Batch';
-  /** @type {any} */ batch = null;
-  /** @type {Item[]} */ items = [];
+  /** @type {API.Batch|null} */ batch = null;
+  /** @type {API.BatchItem[]} */ items = [];
   /** For each item, the cells that change. @type {HTMLElement[][]} */ cells = [];
 
-  /** @param {HTMLElement} root @param {any} app @param {string} id */
+  /** @param {HTMLElement} root @param {App} app @param {string} id */
   constructor(root, app, id) {
     this.app = app;
     this.id = id;
@@ -67,16 +65,18 @@ export class Page {
       pageHead({ crumb, title: this.heading, says: [this.says, manual('review#follow-the-batch', 'About batches')], actions: [this.main, this.more] }), this.wrong, this.summary, this.list, this.time));
     this.more.hidden = true;
     // What becomes of a fast boot changes only the machine.
-    const fastBooted = (/** @type {any} */ machine) => machine && this.items.some((item) => item.fast_boot_text && item.machine_id === machine.id);
-    this.leave = follow(app.store, (f) => (f.batch?.id ?? f.task?.batch_id ?? f.id) === id || fastBooted(f.machine), () => this.load()).stop;
+    const fastBooted = (/** @type {API.Machine|undefined} */ machine) => machine && this.items.some((item) => item.fast_boot_text && item.machine_id === machine.id);
+    this.leave = follow(app.store, (f) => (f.batch?.id ?? f.task?.batch_id ?? f.id) === id || Boolean(fastBooted(f.machine)), () => this.load()).stop;
   }
 
   async load() {
     try {
-      this.batch = await api.batch(this.id);
-      this.items = [...this.batch.machines ?? []].sort((a, b) => a.name.localeCompare(b.name, 'en', { numeric: true }));
-      this.heading.textContent = this.title = this.batch.erase
-        ? `Erase ${machines(this.batch.total)} (${this.batch.erase})` : `${this.batch.image} on ${machines(this.batch.total)}`;
+      /** @type {API.Batch} */
+      const batch = await api.batch(this.id);
+      this.batch = batch;
+      this.items = [...batch.machines ?? []].sort((a, b) => a.name.localeCompare(b.name, 'en', { numeric: true }));
+      this.heading.textContent = this.title = batch.erase
+        ? `Erase ${machines(batch.total)} (${batch.erase})` : `${batch.image} on ${machines(batch.total)}`;
       this.wrong.replaceChildren();
     } catch (e) {
       if (this.batch && e instanceof Refused && e.status === 404) this.batch.actions = [];
@@ -85,7 +85,7 @@ export class Page {
     this.paint(true);
   }
 
-  /** The list's row for an item, unless the machine has another task by now. @param {Item} item */
+  /** The list's row for an item, unless the machine has another task by now. @param {API.BatchItem} item */
   row(item) {
     const row = this.app.store.find(item.machine_id);
     return item.task_id && row?.task?.id === item.task_id ? row : null;
@@ -126,11 +126,11 @@ export class Page {
   nextSteps() {
     const { app, id } = this, why = app.why('holder'), steps = [];
     const failed = this.items.filter((item) => item.state === 'failed' && this.row(item)?.actions.includes('retry')).map((item) => item.machine_id);
-    if (this.batch.actions.includes('approve')) {
+    if (this.batch?.actions.includes('approve')) {
       steps.push({ label: 'Review…', act: 'approve', why, run: () => app.dialog('batch/review', (/** @type {any} */ review) => review.open(app, { batch: id })) });
     }
     if (failed.length) steps.push({ label: `Retry ${machines(failed.length)}…`, hint: 'Run the failed tasks again', act: 'retry', why, run: () => run(app, 'retry', failed) });
-    return [...steps, ...rollSteps({ id, actions: this.batch.actions }, why)];
+    return [...steps, ...rollSteps({ id, actions: this.batch?.actions ?? [] }, why)];
   }
 
   paintMain() {
@@ -141,12 +141,13 @@ export class Page {
 
   /** @returns {import('../lib/menu.js').Items} */
   menuItems() {
-    const { id, batch: { actions, erase } } = this, why = this.app.why('holder'), tasks = erase ? 'erases' : 'installs';
+    const { actions, erase } = /** @type {API.Batch} */ (this.batch);
+    const { id } = this, why = this.app.why('holder'), tasks = erase ? 'erases' : 'installs';
     const reject = () => ask('reject', {
       title: `Reject the ${tasks} awaiting approval?`, button: 'Reject', says: 'Nothing is written. You can retry the tasks later.', run: () => api.rejectBatch(id),
     });
     const cancel = () => ask('cancel', {
-      title: `Cancel the unfinished ${tasks} in this batch?`, ...cancelQuestion(this.items.map((item) => this.row(item)).filter(Boolean)), run: () => api.cancelBatch(id),
+      title: `Cancel the unfinished ${tasks} in this batch?`, ...cancelQuestion(this.items.map((item) => this.row(item)).filter((row) => row !== null)), run: () => api.cancelBatch(id),
     });
     return [
       ...this.nextSteps().filter((step, i) => !isButton(step, i)), rule,
@@ -168,12 +169,12 @@ function shares(counts) {
   }));
 }
 
-/** @param {string|undefined} says @param {Item} item */
+/** @param {string|undefined} says @param {API.BatchItem} item */
 function withFastBoot(says, { fast_boot_text: text }) {
   return !text || says?.includes(text) ? says : [says, text].filter(Boolean).join('; ');
 }
 
-/** @param {Item} item */
+/** @param {API.BatchItem} item */
 function nameCell({ machine_id, name, hostname }) {
   return [h('a', { href: `#/m/${machine_id}` }, name), hostname && hostname !== name && h('span.soft', null, ` → ${hostname}`)];
 }
@@ -181,7 +182,7 @@ function nameCell({ machine_id, name, hostname }) {
 /** Pause and Resume are never hidden in the menu. @param {import('../lib/menu.js').Item} step @param {number} i */
 const isButton = (step, i) => i === 0 || step.act === 'pause' || step.act === 'resume';
 
-/** The sign and the word for an item. @param {Item} item @param {string} [livePhase] from the socket */
+/** The sign and the word for an item. @param {API.BatchItem} item @param {string} [livePhase] from the socket */
 function lookOf(item, livePhase) {
   if (item.state === 'running' && livePhase) return [livePhase, livePhase];
   const word = isSilent(item) ? 'waiting' : item.display_state ?? item.state;

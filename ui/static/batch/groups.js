@@ -7,10 +7,11 @@ import { beforeAndAfter, lossHeadline } from '../review/picture.js';
 import { changesOf, countAtRisk, groupsOf, losses } from '../review/plans.js';
 import { canTick, hasConcern, isSafe } from './ticks.js';
 
+/** @import * as API from '../types.js' */
+
 /**
- * @typedef {import('./ticks.js').ReviewRow} ReviewRow
  * @typedef {import('../review/plans.js').Group} Group
- * @typedef {(which: (row: ReviewRow) => boolean, on: boolean) => void} Select
+ * @typedef {(which: (row: API.ReviewRow) => boolean, on: boolean) => void} Select
  */
 
 /** A review of up to this many machines starts with the serial numbers shown. */
@@ -19,10 +20,10 @@ const fewMachines = 3;
 /** How many names of a length fit in seven lines on a laptop. The rest are folded. @param {number} length */
 const roomFor = (length) => 7 * Math.max(1, Math.floor(125 / (length + 4)));
 
-/** @param {ReviewRow} row */
+/** @param {API.ReviewRow} row */
 const losesData = (row) => losses([row]).data > 0;
 
-/** @param {ReviewRow} row */
+/** @param {API.ReviewRow} row */
 const losesOnlyOS = (row) => row.has_data && !losesData(row);
 
 export class ReviewGroups {
@@ -40,7 +41,7 @@ export class ReviewGroups {
       ticks.set(which, on);
       onchange();
     };
-    const bulk = (/** @type {(row: ReviewRow) => boolean} */ loses) => h('button.small',
+    const bulk = (/** @type {(row: API.ReviewRow) => boolean} */ loses) => h('button.small',
       { type: 'button', onclick: () => this.select((row) => loses(row) && !hasConcern(row), true) });
     // There is no "select all", so that disks with data are never included by accident.
     this.bulk = [
@@ -69,7 +70,7 @@ export class ReviewGroups {
     this.#paintSummary(rows, selected);
   }
 
-  /** @param {ReviewRow[]} rows @param {ReviewRow[]} selected */
+  /** @param {API.ReviewRow[]} rows @param {API.ReviewRow[]} selected */
   #paintSummary(rows, selected) {
     const lost = losses(rows.filter((row) => row.plan_hash));
     const atRisk = countAtRisk(rows);
@@ -120,7 +121,7 @@ class GroupCard {
   paint({ rows, changes }, largest, turns) {
     const [first] = rows;
     this.#paintList(rows, turns);
-    const isSelected = (/** @type {ReviewRow} */ row) => this.owner.ticks.lines.get(row.machine_id)?.ticked;
+    const isSelected = (/** @type {API.ReviewRow} */ row) => this.owner.ticks.lines.get(row.machine_id)?.ticked;
     const advised = rows.filter((row) => !hasConcern(row)), doubtful = rows.length - advised.length;
     this.box.checked = advised.length > 0 && advised.every(isSelected);
     this.box.indeterminate = rows.some(isSelected) && !rows.every(isSelected);
@@ -136,7 +137,7 @@ class GroupCard {
     keep(this.picture, [changes, largest], () => drawChanges(changes, largest));
   }
 
-  /** @param {ReviewRow[]} rows @param {Map<string, number>} turns */
+  /** @param {API.ReviewRow[]} rows @param {Map<string, number>} turns */
   #paintList(rows, turns) {
     const longest = Math.max(...rows.map((row) => nameOf(row).length)) + (turns.size ? 4 : 0);
     const room = this.showsSerials ? Infinity : roomFor(longest);
@@ -153,7 +154,7 @@ class GroupCard {
     this.rest.textContent = this.showsAll ? 'Show fewer' : `Show all ${rows.length} machines`;
   }
 
-  /** @param {ReviewRow} row @param {number} [turn] its position in a rollout */
+  /** @param {API.ReviewRow} row @param {number} [turn] its position in a rollout */
   #paintMember(row, turn) {
     const member = this.members.get(row.machine_id) ?? this.#newMember(row.machine_id);
     const line = this.owner.ticks.lines.get(row.machine_id);
@@ -178,7 +179,7 @@ class GroupCard {
   }
 }
 
-/** @param {ReviewRow} row */
+/** @param {API.ReviewRow} row */
 const nameOf = ({ name, hostname }) => (hostname && hostname !== name ? `${name} → ${hostname}` : name);
 
 /** Replaces the children only if they differ, and keeps the focus. @param {HTMLElement} parent @param {HTMLElement[]} children */

@@ -4,6 +4,8 @@
 import { h } from '../lib/html.js';
 import { took } from './time.js';
 
+/** @import * as API from '../types.js' */
+
 /** @typedef {{id: string, label: string, parts: string[]}} Phase parts are the keys of took_ms that it covers */
 
 const boot = { id: 'boot', label: 'Network boot', parts: ['power', 'firmware', 'other', 'agent'] };
@@ -17,7 +19,7 @@ export function phasesOf(onlyErases) {
 /** @param {Phase[]} phases */
 export const phaseHeads = (phases) => h('div.phases', null, phases.map(({ id, label }) => h('span', { data: { part: id } }, `${label} `)));
 
-/** @param {Phase[]} phases @param {import('./batch.js').Item} item @param {number|null} percent of the write, while it runs */
+/** @param {Phase[]} phases @param {API.BatchItem} item @param {number|null} percent of the write, while it runs */
 export function phaseBar(phases, item, percent) {
   const current = currentPhase(phases, item, percent);
   // A written machine has a reason once no report of its first boot is expected.
@@ -38,7 +40,7 @@ export function phaseBar(phases, item, percent) {
   });
 }
 
-/** @param {Phase[]} phases @param {import('./batch.js').Item} item @param {number|null} percent */
+/** @param {Phase[]} phases @param {API.BatchItem} item @param {number|null} percent */
 function currentPhase(phases, item, percent) {
   if (item.state === 'up' || item.state === 'erased') return phases.length;
   if (item.phase === 'done') return phases.length - 1; // a rollout's readiness check has not passed

@@ -26,16 +26,14 @@ import { askForImage, split } from '../review/split.js';
 import { reviewSettings } from '../review/settings.js';
 import { plural, span, when } from '../lib/text.js';
 
-/**
- * @typedef {{machines?: string[], batch?: string, erase?: boolean}} Subject
- * @typedef {import('../review/layout.js').Layout & {machine_ids: string[]}} SharedLayout
- * @typedef {{image: string, erase?: string, roll?: object, roll_text?: string, preset?: string, machines: import('./ticks.js').ReviewRow[], warnings?: string[], settings?: import('../review/settings.js').Shown[],
- *   notices?: import('../review/topics.js').Notice[], image_waits?: string[], storage_layouts?: SharedLayout[], second: {after: number, recent: number, reason?: string, first?: string, refusal?: string, until?: string}}} Review
- */
+/** @import { App } from '../main.js' */
+/** @import * as API from '../types.js' */
+
+/** @typedef {{machines?: string[], batch?: string, erase?: boolean}} Subject */
 
 const typingPause = 300;
 
-/** @param {any} app @param {Subject} subject machines for a new batch, or a batch that waits */
+/** @param {App} app @param {Subject} subject machines for a new batch, or a batch that waits */
 export function open(app, subject) {
   if (document.querySelector('dialog[open]')) return;
   if (subject.batch || subject.erase || app.store.images.size) new ReviewDialog(app, subject);
@@ -46,9 +44,9 @@ class ReviewDialog {
   ticks = new Ticks();
   notices = new Notices();
   /** @type {BatchSettings|undefined} */ settings;
-  /** @type {Review|undefined} */ review;
+  /** @type {API.Review|undefined} */ review;
   /** The preset and settings that the review answers. @type {object|undefined} */ request;
-  /** @type {any} */ policy;
+  /** @type {API.ErasePolicy|undefined} */ policy;
   /** The table is out of date until the reader's last edit is answered. */
   edits = 1;
   answered = 0;
@@ -57,13 +55,13 @@ class ReviewDialog {
   /** An admin has lifted the cap for this batch. */
   overCap = false;
 
-  /** @param {any} app @param {Subject} subject */
+  /** @param {App} app @param {Subject} subject */
   constructor(app, subject) {
     this.app = app;
     this.ids = subject.machines ?? [];
     this.batch = subject.batch;
     this.erase = subject.erase ? new EraseForm(() => this.edited()) : undefined;
-    this.onlyErases = Boolean(this.erase ?? app.store.batches.get(this.batch)?.erase);
+    this.onlyErases = Boolean(this.erase ?? app.store.batches.get(this.batch ?? '')?.erase);
     this.roll = this.ids.length > 1 && !this.erase ? rollFields(() => this.edited()) : undefined;
     this.shown = h('div.split-shown', { id: 'shown' });
     this.layouts = h('div');
@@ -112,7 +110,7 @@ class ReviewDialog {
     return `Install ${machines(this.ids.length)}`;
   }
 
-  /** The audit tells of other people's approvals and of a changed policy. @param {any} frame */
+  /** The audit tells of other people's approvals and of a changed policy. @param {API.Frame} frame */
   concerns(frame) {
     const machine = frame.machine?.id ?? frame.task?.machine_id ?? frame.machine_id;
     return /^(preset|image|batch|audit)/.test(frame.type) || Boolean(machine && (!this.review || this.ticks.lines.has(machine)));
@@ -130,7 +128,7 @@ class ReviewDialog {
     this.paintFooter();
   }
 
-  /** @param {import('../install/settings_form.js').Preset[]} presets */
+  /** @param {API.Preset[]} presets */
   async addSettings(presets) {
     const { store } = this.app, known = this.ids.filter((id) => store.machines.has(id));
     const own = known.some((id) => hasOwnSettings(store.machines.get(id))) ? await api.ownSettings(known) : undefined;
@@ -148,7 +146,8 @@ class ReviewDialog {
       else if (list) await this.addSettings(list.presets);
       const request = this.erase ? { settings: this.erase.read() } : this.settings?.request();
       const known = this.ids.filter((id) => this.app.store.machines.has(id));
-      /** @type {Review} */
+      /** @type {API.Review} */
+      /** @type {API.Review} */
       const review = await (this.batch ? api.reviewBatch(this.batch) : api.planBatch({ ...request, machines: known, roll: this.roll?.read(), restart: true }));
       if (edits !== this.edits || this.busy) return;
       if (this.ticks.take(review.machines, edits !== this.answered, Boolean(this.batch && review.roll))) this.clearNumbers();
@@ -215,7 +214,7 @@ class ReviewDialog {
     const all = this.ticks.rows((line) => line.row.plan_hash).length;
     if (!reason || (ticked || all) <= after) return undefined;
     const admin = this.app.socket.who?.role === 'admin';
-    const mayLift = admin && this.policy.second_approver === 'cap';
+    const mayLift = admin && this.policy?.second_approver === 'cap';
     if (mayLift && this.overCap) return { headline: 'The approval cap is overridden for this batch only.', text: 'No second approval is required. The policy is unchanged.', lifted: true };
     if (!first) return { headline: 'Two approvals are required.', policy: reason, until, mayLift, waits: true };
     if (!refusal) return { headline: `${first} approved this.`, text: 'Erasing starts when you give the second approval.' };
@@ -235,7 +234,7 @@ class ReviewDialog {
         withOS && `, ${withOS} with an OS`, withData && h('b.refused', null, `, ${withData} with data`)] : idle));
     keep(this.shutdownsPrompt, shutdowns, () => ['Type ', h('b', null, shutdowns), ` to shut down ${running}`]);
     this.shutdownsField.hidden = shutdowns < 2 || both || Boolean(why);
-    this.reject.hidden = !this.app.store.batches.get(this.batch)?.actions?.includes('reject');
+    this.reject.hidden = !this.app.store.batches.get(this.batch ?? '')?.actions?.includes('reject');
     this.reject.disabled = Boolean(this.app.why('holder')) || this.busy;
     this.typed.hidden = !confirm || Boolean(second?.barred);
     this.groups.el.setAttribute('aria-busy', String(stale));
@@ -281,7 +280,8 @@ class ReviewDialog {
     const { waits, lifted } = this.secondPerson() ?? {};
     const approval = { ...this.ticks.approval(), over_cap: lifted };
     const restart = this.ticks.rows((line) => line.ticked && allowsRestart(line.row.start)).length > 0 || undefined;
-    /** @type {{id: string, machines?: import('./batch.js').Item[]}} */
+    /** @type {{id: string, machines?: API.BatchItem[]}} */
+    /** @type {API.Batch} */
     const batch = await (this.batch ? api.approveBatch(this.batch, approval) : api.createBatch({ ...this.request, ...approval, restart, roll: this.review?.roll }));
     this.dialog.close();
     this.app.clearSelection();
@@ -297,7 +297,7 @@ class ReviewDialog {
 
 /**
  * Each layout of a review once, with its machines unless all have it.
- * @param {SharedLayout[]} layouts @param {{machine_id: string, name: string}[]} rows
+ * @param {API.SharedLayout[]} layouts @param {{machine_id: string, name: string}[]} rows
  */
 function reviewLayouts(layouts, rows) {
   return layouts.map((layout) => {
@@ -307,7 +307,7 @@ function reviewLayouts(layouts, rows) {
   });
 }
 
-/** Each note once, with its machines unless it holds for all. @param {import('./ticks.js').ReviewRow[]} rows */
+/** Each note once, with its machines unless it holds for all. @param {API.ReviewRow[]} rows */
 function commonNotes(rows) {
   const noted = rows.filter((row) => row.notes);
   return [...new Set(noted.flatMap((row) => row.notes ?? []))].map((note) => {

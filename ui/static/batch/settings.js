@@ -8,22 +8,22 @@ import { describeNetwork } from '../install/network_form.js';
 import { ownChoice, ownSettingsNote } from '../install/own_settings.js';
 import { SettingsForm } from '../install/settings_form.js';
 
-/** @typedef {import('../install/settings_form.js').Preset} Preset */
+/** @import * as API from '../types.js' */
 
 export class BatchSettings {
   /** What the form has started from. @type {import('../install/settings_form.js').Settings} */
   #base = {};
 
   /**
-   * @param {any} store @param {string[]} ids the machines @param {Preset[]} presets
-   * @param {import('../install/own_settings.js').OwnSettings|undefined} own set if any of the machines has settings of its own
+   * @param {API.Store} store @param {string[]} ids the machines @param {API.Preset[]} presets
+   * @param {API.OwnSettings|undefined} own set if any of the machines has settings of its own
    * @param {{changed: () => void, failed: (error: unknown) => void}} on
    */
   constructor(store, ids, presets, own, on) {
     this.presets = presets;
     this.own = own;
-    this.ownNote = own && ownSettingsNote(own, ids.map((id) => store.machines.get(id)));
-    const newestFirst = (/** @type {Map<string, any>} */ all) => [...all.values()].sort((a, b) => Date.parse(b.created_at) - Date.parse(a.created_at));
+    this.ownNote = own && ownSettingsNote(own, ids.flatMap((id) => store.machines.get(id) ?? []));
+    const newestFirst = /** @template {{created_at: string}} T @param {Map<string, T>} all */ (all) => [...all.values()].sort((a, b) => Date.parse(b.created_at) - Date.parse(a.created_at));
     this.form = new SettingsForm(newestFirst(store.images).map((image) => [image.name, image.name]));
     this.form.reinstalls = ids.some((id) => store.machines.get(id)?.installed);
     this.lastImage = newestFirst(store.batches).find((batch) => store.images.has(batch.image))?.image;
@@ -53,7 +53,7 @@ export class BatchSettings {
     return { preset: this.preset?.name, own_settings: this.own && true, settings: this.form.differenceFrom(this.#base), without: this.form.switchedOff(this.#base) };
   }
 
-  /** Follows other people's changes of the presets, keeping what the reader has changed. @param {Preset[]} presets */
+  /** Follows other people's changes of the presets, keeping what the reader has changed. @param {API.Preset[]} presets */
   take(presets) {
     if (JSON.stringify(presets) === JSON.stringify(this.presets)) return;
     const { settings: own, without = [] } = this.request();

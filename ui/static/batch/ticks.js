@@ -4,38 +4,29 @@
 
 import { shownPower } from '../review/start.js';
 
-/**
- * @typedef {{machine_id: string, name: string, allocation?: import('../pools/words.js').Allocation, hostname: string, task_id?: string, plan_hash?: string, settings_hash?: string, problem?: string,
- *   erase?: import('../lib/text.js').Disk, contents?: string, has_data: boolean, old_system?: import('../lib/text.js').Disk[], other_data?: import('../lib/text.js').Disk[], restart?: boolean, warnings?: string[], start?: import('../review/start.js').Start,
- *   disks?: number, used?: Used[], emptied?: Emptied[], erasure?: {method: string, not_reached?: string[]}, notes?: string[], relabel?: Other[],
- *   untouched?: Other[], at_risk?: Other[], disk_contents?: (import('../lib/text.js').Disk & {role: string, text: string})[], network_config?: string,
- *   fast_boot?: boolean, fast_boot_text?: string, uplink_text?: string, network_lines?: string[], concerns?: string[],
- *   image?: string, notices?: import('../review/topics.js').Notice[]}} ReviewRow
- * @typedef {import('../lib/text.js').Disk & {command: string, contents_text: string}} Emptied
- * @typedef {import('../lib/text.js').Disk & {becomes: string, contents_text: string}} Used
- * @typedef {{id: string, model: string, size_bytes: number, contents_text: string, role?: string, kept_as?: string}} Other
- * @typedef {{row: ReviewRow, ticked: boolean, declined?: boolean, changed?: boolean}} Line
- */
+/** @import * as API from '../types.js' */
 
-/** A machine that has yet to netboot can join without a plan, and is approved later. @param {ReviewRow} row */
+/** @typedef {{row: API.ReviewRow, ticked: boolean, declined?: boolean, changed?: boolean}} Line */
+
+/** A machine that has yet to netboot can join without a plan, and is approved later. @param {API.ReviewRow} row */
 export const canTick = (row) => Boolean(row.plan_hash || row.restart);
 
-/** A running machine whose disks are unknown may have as much to lose as one with data. @param {ReviewRow} row */
+/** A running machine whose disks are unknown may have as much to lose as one with data. @param {API.ReviewRow} row */
 const atRisk = (row) => row.has_data || (!row.plan_hash && shutsDown(row));
 
-/** @param {ReviewRow} row */
+/** @param {API.ReviewRow} row */
 const shutsDown = (row) => row.start?.how === 'restart';
 
-/** Its install is likely to go wrong, so only its own box ticks it. @param {ReviewRow} row */
+/** Its install is likely to go wrong, so only its own box ticks it. @param {API.ReviewRow} row */
 export const hasConcern = (row) => Boolean(row.concerns?.length);
 
-/** @param {ReviewRow} row */
+/** @param {API.ReviewRow} row */
 export const isSafe = (row) => canTick(row) && !atRisk(row) && !hasConcern(row);
 
-/** @param {ReviewRow} row */
+/** @param {API.ReviewRow} row */
 const urgency = (row) => (row.has_data || hasConcern(row) ? 0 : row.plan_hash ? 2 : 1);
 
-/** What a row says is lost. @param {ReviewRow} row */
+/** What a row says is lost. @param {API.ReviewRow} row */
 const lost = (row) => JSON.stringify([row.erase, row.used, row.emptied]);
 
 /** How many disks the approval of a row erases. @param {{plan_hash?: string, disks?: number}} row */
@@ -47,7 +38,7 @@ export class Ticks {
 
   /**
    * Takes the node's newest answer.
-   * @param {ReviewRow[]} rows
+   * @param {API.ReviewRow[]} rows
    * @param {boolean} asked whether it answers new settings of the reader's, as the first one does
    * @param {boolean} [ordered] whether the rows have their order already, as in a roll
    * @returns {boolean} whether any plan differs
@@ -57,7 +48,7 @@ export class Ticks {
     const gone = [...this.lines.values()].filter(({ row }) => !here.has(row.machine_id))
       .map(({ row: { machine_id, name } }) => ({ machine_id, name, hostname: '', has_data: false, problem: 'the machine is no longer waiting for this approval' }));
     let differs = false;
-    for (const row of /** @type {ReviewRow[]} */ ([...rows, ...gone]).sort((a, b) => (ordered ? 0 : urgency(a) - urgency(b)))) {
+    for (const row of /** @type {API.ReviewRow[]} */ ([...rows, ...gone]).sort((a, b) => (ordered ? 0 : urgency(a) - urgency(b)))) {
       const old = this.lines.get(row.machine_id);
       const line = { ticked: false, ...old, row };
       this.lines.set(row.machine_id, line);
@@ -73,7 +64,7 @@ export class Ticks {
     return differs;
   }
 
-  /** @param {(row: ReviewRow) => boolean} which @param {boolean} ticked */
+  /** @param {(row: API.ReviewRow) => boolean} which @param {boolean} ticked */
   set(which, ticked) {
     for (const line of this.lines.values()) {
       if (canTick(line.row) && which(line.row)) Object.assign(line, { ticked, declined: !ticked, changed: false });

@@ -6,7 +6,7 @@ import { manual } from '../lib/manual.js';
 import { card } from '../lib/page.js';
 import { duration, plural } from '../lib/text.js';
 
-/** @typedef {{part: string, machines: number, median_ms: number, slowest_ms: number, slowest: string}} TimeSpent */
+/** @import * as API from '../types.js' */
 
 /** The name of each part, and what it covers. @type {Record<string, [string, string]>} */
 const parts = {
@@ -23,7 +23,7 @@ const parts = {
 /** @param {number} ms */
 export const took = (ms) => (ms < 9950 ? `${(ms / 1000).toFixed(1)} s` : duration(ms));
 
-/** @param {TimeSpent[]} spent the total comes last @param {import('./batch.js').Item[]} items */
+/** @param {API.TimeSpent[]} spent the total comes last @param {API.BatchItem[]} items */
 export function timeCard(spent, items) {
   const finished = spent[spent.length - 1].machines, several = finished > 1;
   const longest = Math.max(1, ...spent.slice(0, -1).map((p) => p.median_ms));

@@ -6,7 +6,8 @@ import { ask } from '../lib/dialogs.js';
 import { h } from '../lib/html.js';
 import { plural, text } from '../lib/text.js';
 
-/** @typedef {{status: string, expires?: string, problem?: string, hint?: string}} Account */
+/** @import * as API from '../types.js' */
+
 /** @typedef {{id: string, name: string, address: string}} Claim a machine, and the BMC address that it reports */
 
 export const createAccount = 'create_bmc_account';
@@ -31,6 +32,7 @@ export function askForAccount(claim) {
   ask(createAccount, {
     ...question,
     async run() {
+      /** @type {API.Outcome[]} */
       const [outcome] = (await api.actOnMachines({ action: createAccount, ...question.request() })).machines;
       const refusal = outcome.problem ?? outcome.warnings?.[0];
       if (refusal) throw new Refused(0, { detail: refusal });
@@ -38,7 +40,7 @@ export function askForAccount(claim) {
   });
 }
 
-/** What has become of the last request. @param {Account} [account] */
+/** What has become of the last request. @param {API.BMCAccount} [account] */
 export function accountNote(account) {
   switch (account?.status) {
     case 'waiting':

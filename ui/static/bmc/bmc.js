@@ -6,9 +6,8 @@ import { field, textInput } from '../lib/fields.js';
 import { h } from '../lib/html.js';
 import { facts, mono } from '../lib/sheet.js';
 
-/** @typedef {{address: string, user: string, has_password: boolean, pin?: string, seen_pin?: string, claimed?: string, says?: Identity, vouch?: string}} BMC */
-/** @typedef {{uuid?: string, serials?: string[], macs?: string[], model?: string}} Identity */
-/** @typedef {{id: string, name: string, actions?: string[], ids?: {serial?: string, uuid?: string, macs?: string[]}}} Machine */
+/** @import * as API from '../types.js' */
+/** @typedef {API.MachineBMC} BMC for machine/machine.js */
 
 export const claimWarning = 'Check this address, because a machine could report a false one. After you confirm, LPMOS logs in to it with the BMC network’s default password.';
 
@@ -28,7 +27,7 @@ export function credentialFields(stored, fallback) {
   };
 }
 
-/** @param {Machine} machine @param {BMC} bmc */
+/** @param {API.Machine} machine @param {API.MachineBMC} bmc */
 export function editBMC({ id, name }, bmc) {
   const fallback = 'BMC network default', credential = credentialFields(bmc, fallback);
   const address = textInput({ value: bmc.address, required: true });
@@ -41,12 +40,12 @@ export function editBMC({ id, name }, bmc) {
   });
 }
 
-/** @param {Machine} machine @param {string} address */
+/** @param {API.Machine} machine @param {string} address */
 export function confirmAddress({ id, name }, address) {
   ask('confirm_bmc', { title: `Use ${address} as the BMC address for ${name}?`, button: 'Confirm', says: claimWarning, run: () => api.putBMC(id, { address }) });
 }
 
-/** @param {Machine} machine @param {BMC} bmc */
+/** @param {API.Machine} machine @param {API.MachineBMC} bmc */
 export function trustCertificate({ id, name }, { pin, seen_pin }) {
   ask('trust', {
     title: `Trust the new BMC certificate for ${name}?`, button: 'Trust certificate', danger: true,
@@ -56,7 +55,7 @@ export function trustCertificate({ id, name }, { pin, seen_pin }) {
   });
 }
 
-/** @param {Machine} machine @param {BMC} bmc */
+/** @param {API.Machine} machine @param {API.MachineBMC} bmc */
 export function trustIdentity({ id, name, ids }, { address, seen_pin, says, vouch }) {
   const key = vouch ?? seen_pin;
   ask('trust', {
@@ -71,7 +70,7 @@ export function trustIdentity({ id, name, ids }, { address, seen_pin, says, vouc
   });
 }
 
-/** @param {Machine} machine */
+/** @param {API.Machine} machine */
 export function removeBMC({ id, name }) {
   ask('remove_bmc', {
     title: `Remove the BMC settings for ${name}?`, button: 'Remove', danger: true,

@@ -5,10 +5,7 @@ import { api } from '../client/api.js';
 import { h, table } from '../lib/html.js';
 import { plural } from '../lib/text.js';
 
-/**
- * @typedef {{address: string, pin: string, seen_pin: string}} Change
- * @typedef {{machine_id: string, name: string, left_out?: string, certificate?: Change}} Outcome
- */
+/** @import * as API from '../types.js' */
 
 /** So many certificates are shown, and trusted, at a time. */
 const mostCertificates = 500;
@@ -21,7 +18,7 @@ const fingerprint = (label, value) => h('span.mono', { data: { label } }, value)
  * @param {string[]} ids
  */
 export async function certificatesQuestion(ids) {
-  /** @type {{machines: Outcome[]}} */
+  /** @type {{machines: API.Outcome[]}} */
   const plan = await api.actOnMachines({ action: 'trust_certificates', machines: ids, dry_run: true });
   const changed = plan.machines.flatMap(({ machine_id: id, name, certificate }) => (certificate ? [{ id, name, certificate }] : []));
   const shown = changed.slice(0, mostCertificates), leftOut = plan.machines.filter((o) => o.left_out);

@@ -9,15 +9,9 @@ import { manual } from '../lib/manual.js';
 import { mono, stackingTable } from '../lib/sheet.js';
 import { styles } from '../lib/styles.js';
 
-await styles('network/network.css');
+/** @import * as API from '../types.js' */
 
-/** @typedef {{address: string, says: string, pin?: string, machine?: string, problem?: string}} Host */
-/** @typedef {{address: string, model?: string, serial?: string, macs?: string[], power?: string, action: string, machine?: string, note?: string}} Row */
-/**
- * @typedef {{id: string, network: string, state: string, done: number, total: number, rate: number, user?: string,
- *   node?: string, region?: string, problem?: string,
- *   hosts: Host[], bmcs: Row[], changes: number, adds_network?: boolean, labels?: Record<string, string>}} Discovery
- */
+await styles('network/network.css');
 
 const pollMilliseconds = 400;
 
@@ -133,7 +127,7 @@ class DiscoveryDialog {
 
   /**
    * Shows the progress until the step has ended, or the dialog is closed.
-   * @param {Discovery} d @returns {Promise<Discovery|undefined>}
+   * @param {API.BMCDiscovery} d @returns {Promise<API.BMCDiscovery|undefined>}
    */
   async #follow(d) {
     const says = h('p');
@@ -152,7 +146,7 @@ class DiscoveryDialog {
     return undefined;
   }
 
-  /** @param {Discovery} d */
+  /** @param {API.BMCDiscovery} d */
   #askAgreement(d) {
     if (d.problem) {
       this.#finish([h('p', null, `The scan of ${d.network} is incomplete: ${d.problem}.`)]);
@@ -192,7 +186,7 @@ class DiscoveryDialog {
     (d.user ? password : user).focus({ preventScroll: true });
   }
 
-  /** @param {Discovery} d */
+  /** @param {API.BMCDiscovery} d */
   #askConfirmation(d) {
     this.#begin(3);
     const added = d.bmcs.filter((row) => row.action === 'new').length;
@@ -226,7 +220,7 @@ function readLabels(text) {
   }));
 }
 
-/** @param {Row} row */
+/** @param {API.DiscoveredBMC} row */
 function cellsOf(row) {
   const [mac, ...more] = row.macs ?? [];
   /** @type {Record<string, any>} */

@@ -14,11 +14,11 @@ import { reloadOn } from '../client/reload.js';
 import { mono, stackingTable } from '../lib/sheet.js';
 import { text } from '../lib/text.js';
 
-/** @typedef {{network: string, user: string, has_password: boolean}} Network */
+/** @import * as API from '../types.js' */
 
 export class BMCNetworks {
   el = h('div.bmc-networks');
-  /** @type {Network[]|null} */ #networks = null;
+  /** @type {API.BMCNetwork[]|null} */ #networks = null;
   #problem = '';
 
   /** @param {import('../main.js').App} app */
@@ -41,7 +41,7 @@ export class BMCNetworks {
 
   paint() {
     const why = this.app.why('admin'), { who } = this.app.socket;
-    const mayNot = Boolean(who) && who.role !== 'admin';
+    const mayNot = Boolean(who) && who?.role !== 'admin';
     redraw(this.el, [this.#networks, this.#problem, why, mayNot], () => card({
       title: 'BMC networks', says: ['LPMOS only contacts BMCs in these networks. ', manual('power#discover-a-racks-bmcs')],
       actions: [button('button', 'Add a BMC network…', why, () => edit()), button('button.primary', 'Discover BMCs…', why, () => discoverBMCs(''))],
@@ -65,7 +65,7 @@ export class BMCNetworks {
 /** @param {string} tag @param {string} label @param {string} why it is disabled @param {() => void} onclick */
 const button = (tag, label, why, onclick) => h(tag, { type: 'button', disabled: Boolean(why), title: why, onclick }, label);
 
-/** @param {Network} [stored] absent to add one */
+/** @param {API.BMCNetwork} [stored] absent to add one */
 function edit(stored) {
   const network = textInput({ value: stored?.network, required: true, placeholder: '10.0.9.0/24' });
   const credential = credentialFields(stored ?? {}, 'none');
@@ -77,7 +77,7 @@ function edit(stored) {
   });
 }
 
-/** @param {Network} stored */
+/** @param {API.BMCNetwork} stored */
 function remove({ network }) {
   ask('remove_bmc_network', {
     title: `Remove ${network}?`, button: 'Remove', danger: true,

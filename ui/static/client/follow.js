@@ -1,13 +1,15 @@
 // @ts-check
 // Keeps something that the socket does not carry up to date, by fetching it again after frames.
 
+/** @import * as API from '../types.js' */
+
 const pause = 500;
 
 /**
  * Calls load now, and again after frames that concern it or a lost connection. Calls never overlap,
  * and a slow one lengthens the pause, so a thousand frames cost the node a few requests.
- * @param {EventTarget} store
- * @param {(frame: any) => boolean} concerns
+ * @param {API.Store} store
+ * @param {(frame: API.Frame) => boolean} concerns
  * @param {() => Promise<void>} load handles its own errors
  * @returns {{again: (delay?: number) => void, stop: () => void}}
  */
@@ -27,7 +29,7 @@ export function follow(store, concerns, load) {
     clearTimeout(timer);
     if (!running && !stopped) timer = setTimeout(run, delay);
   }
-  function onframe(/** @type {any} */ { detail: frame }) {
+  function onframe(/** @type {API.FrameEvent} */ { detail: frame }) {
     if (!wanted && (frame.type === 'snapshot' || frame.type === 'resumed' || concerns(frame))) again(Math.max(pause, took));
   }
   store.addEventListener('frame', onframe);

@@ -10,18 +10,19 @@ import { linked, manual } from '../lib/manual.js';
 import { card } from '../lib/page.js';
 import { plural } from '../lib/text.js';
 
-/** @typedef {{id: string, of?: string, depth: number, verdict: string, reason: string, fix?: string}} Check */
+/** @import { App } from '../main.js' */
+/** @import * as API from '../types.js' */
 
 /** A sign and a word, never just a colour. @type {Record<string, [string, string]>} */
 const looks = { ok: ['.good', '✔ ok'], warn: ['.warn', '! warning'], fail: ['.bad', '✘ failed'], skip: ['', '- skipped'] };
 
 export class Page {
   title = 'Diagnostics';
-  /** @type {Check[]|null} */ checks = null;
+  /** @type {API.Check[]|null} */ checks = null;
   problem = '';
   busy = false;
 
-  /** @param {HTMLElement} root @param {any} app */
+  /** @param {HTMLElement} root @param {App} app */
   constructor(root, app) {
     this.app = app;
     this.again = h('button.primary', { type: 'button', onclick: () => this.load() }, 'Check again');
@@ -61,7 +62,7 @@ export class Page {
   }
 }
 
-/** @param {Check[]} checks */
+/** @param {API.Check[]} checks */
 function verdict(checks) {
   const cause = checks.find((c) => c.verdict === 'fail');
   if (cause) return h('div.note.bad', null, h('p', null, h('b', null, `Root cause: ${title(cause)}: `), linked(cause.reason)), fix(cause));
@@ -70,17 +71,17 @@ function verdict(checks) {
   return h('p.note.good', null, 'All checks passed.');
 }
 
-/** @param {Check} c */
+/** @param {API.Check} c */
 const title = (c) => (c.of ? `${c.of} ${c.id}` : c.id);
 
-/** A fix is one command, or else advice in words. @param {Check} c */
+/** A fix is one command, or else advice in words. @param {API.Check} c */
 function fix(c) {
   if (!c.fix || c.verdict === 'ok') return null;
   const isCommand = /^(sudo|lpmos|ip|ls|df|diff|openssl|journalctl) /.test(c.fix) && !/[,;] | \(| (or|to|asks|prints|shows|says|lists|reports|prompts) /.test(c.fix);
   return h('div.fix', null, h('span.soft', null, 'Fix: '), isCommand ? command(c.fix) : h('span', null, linked(c.fix)));
 }
 
-/** @param {Check} c @param {number} _index @param {Check[]} all */
+/** @param {API.Check} c @param {number} _index @param {API.Check[]} all */
 function line(c, _index, all) {
   const [tone, word] = looks[c.verdict] ?? ['', c.verdict];
   const name = h('b', null, title(c));

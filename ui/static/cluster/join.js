@@ -7,18 +7,19 @@ import { command, quote } from '../lib/command.js';
 import { manual } from '../lib/manual.js';
 import { stamp } from '../lib/text.js';
 
-/** @typedef {{token: string, address: string, expires_at: string}} Token */
+/** @import { App } from '../main.js' */
+/** @import * as API from '../types.js' */
 
 /** @param {string} address with a port */
 const isLoopback = (address) => /^(127\.[\d.]+|\[::1\]|localhost):\d+$/.test(address);
 
-/** @param {any} app */
+/** @param {App} app */
 export async function addNode(app) {
   if (document.querySelector('dialog[open]')) return;
   const inside = h('div', { aria: { live: 'polite' } }, h('p.soft', null, 'Creating a join token…'));
   show({ title: 'Add a node', cancel: 'Close', body: [inside] });
   try {
-    /** @type {Token} */
+    /** @type {API.JoinToken} */
     const token = await api.token();
     const validity = `The join token works for one node and is valid until ${stamp(token.expires_at, app.store.now())}.`;
     inside.replaceChildren(...(isLoopback(token.address) ? fromLoopback(token, validity) : steps(token, validity)));
@@ -28,7 +29,7 @@ export async function addNode(app) {
   }
 }
 
-/** @param {Token} token @param {string} validity */
+/** @param {API.JoinToken} token @param {string} validity */
 function steps({ token, address }, validity) {
   return [
     h('ol.join-steps', null,
@@ -38,7 +39,7 @@ function steps({ token, address }, validity) {
     h('p.soft', null, 'For a node at another site, first set region in its /etc/lpmos/lpmos.yaml. ', manual('cluster#add-a-node'))];
 }
 
-/** @param {Token} token @param {string} validity */
+/** @param {API.JoinToken} token @param {string} validity */
 function fromLoopback({ token, address }, validity) {
   const line = `lpmos up --join ${quote(token)} ${quote(address)}`;
   const ownPlace = '--config= --data-dir "$(mktemp -d)" --listen 127.0.0.1:0 --cluster-listen 127.0.0.1:0';

@@ -13,24 +13,21 @@ import { reloadOn } from '../client/reload.js';
 import { wideTable } from '../lib/sheet.js';
 import { plural, stamp } from '../lib/text.js';
 
-/**
- * @typedef {{number: number, result: string, statement: string, ended_at: string, forgotten?: boolean, warning?: string,
- *   machine: {id: string, name: string, serial?: string}}} Summary
- * @typedef {{certificates: Summary[], next_before?: number, dropped: number, limit: number}} List
- */
+/** @import { App } from '../main.js' */
+/** @import * as API from '../types.js' */
 
 /** The sign and the words of each result. @type {Record<string, [string, string]>} */
 const looks = { sanitized: ['erased', 'sanitized'], partial: ['waiting', 'partially sanitized'], quick: ['discovered', 'not sanitized'], none: ['failed', 'not erased'] };
 
-/** @param {string} of @returns {Promise<List>} */
+/** @param {string} of @returns {Promise<API.CertificateList>} */
 const fetchList = (of) => call('GET', `/certificates?${new URLSearchParams(of ? { of } : {})}`);
 
 const causes = ['task.certified', 'task.started', 'boot.started', 'boot.every_time_set', 'machine.forgotten', 'cluster.epoch_started'];
 
-/** Whether a frame may bring a certificate, or a warning about one. Disks move, so it can be of any machine. @param {any} frame */
-const tellsOfOne = (frame) => frame.type === 'hardware' || causes.includes(frame.audit?.kind);
+/** Whether a frame may bring a certificate, or a warning about one. Disks move, so it can be of any machine. @param {API.Frame} frame */
+const tellsOfOne = (frame) => frame.type === 'hardware' || causes.includes(frame.audit?.kind ?? '');
 
-/** @param {Summary} c */
+/** @param {API.CertificateSummary} c */
 function cells(c) {
   const link = (/** @type {string} */ path, /** @type {string} */ label) =>
     h('a.button.small', { href: `/api/v1/certificates/${c.number}${path}`, download: '', aria: { label: `${label}, number ${c.number}` } }, label);
@@ -40,12 +37,12 @@ function cells(c) {
 
 export class CertificateCard {
   el = h('div', { hidden: true });
-  /** @type {Summary[]} */ #all = [];
+  /** @type {API.CertificateSummary[]} */ #all = [];
 
-  /** @param {any} app @param {string} id of the machine */
+  /** @param {App} app @param {string} id of the machine */
   constructor(app, id) {
     this.app = app;
-    const concerns = (/** @type {any} */ frame) => tellsOfOne(frame) && (this.#all.length > 0 || frame.audit?.machine === id);
+    const concerns = (/** @type {API.Frame} */ frame) => tellsOfOne(frame) && (this.#all.length > 0 || frame.audit?.machine === id);
     this.stop = reloadOn(app.store, concerns, async () => {
       this.#all = await fetchList(id).then((list) => list.certificates, () => this.#all); // the page says when the node does not answer
       app.dirty();
@@ -71,7 +68,7 @@ function showExport() {
 export class Page {
   title = 'Certificates';
 
-  /** @param {HTMLElement} root @param {any} app @param {string} word what to search for */
+  /** @param {HTMLElement} root @param {App} app @param {string} word what to search for */
   constructor(root, app, word) {
     this.app = app;
     this.search = textInput({ type: 'search', value: word, maxLength: 300, oninput: () => this.loader.reload() });
@@ -95,9 +92,9 @@ export class Page {
     }
   }
 
-  /** @param {List} list @param {string} word */
+  /** @param {API.CertificateList} list @param {string} word */
   #table({ certificates, next_before: more, dropped, limit }, word) {
-    const machine = (/** @type {Summary} */ { machine: m, forgotten }) => h('div', null,
+    const machine = (/** @type {API.CertificateSummary} */ { machine: m, forgotten }) => h('div', null,
       forgotten ? [h('b', null, m.name), h('span.soft', null, ' removed')] : h('a', { href: `#/m/${m.id}` }, m.name), h('p.mono.soft', null, m.serial));
     const rows = certificates.map((c) => [machine(c), stamp(c.ended_at, this.app.store.now()), ...cells(c)]);
     const none = word ? h('p.soft', null, `No certificates match “${word}”.`)

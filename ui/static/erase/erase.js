@@ -6,7 +6,10 @@ import { EraseForm } from './form.js';
 import { InstallDialog } from '../install/install.js';
 import { facts, openWith } from '../lib/sheet.js';
 
-/** @param {any} app @param {"erase"|"approve"} action @param {any} row */
+/** @import * as API from '../types.js' */
+/** @import { App } from '../main.js' */
+
+/** @param {App} app @param {"erase"|"approve"} action @param {import('../list/row.js').Row} row */
 export function open(app, action, row) {
   const needs = [row.machine && api.machine(row.machine.id), row.task && api.task(row.task.id)];
   return openWith(needs, ([machine, task]) => new EraseDialog(app, action, row, { machine, task, presets: [], own: undefined }));
@@ -32,7 +35,7 @@ class EraseDialog extends InstallDialog {
   withoutPlan() { return 'Select the disks to erase to see their contents here.'; }
 
   drawSettings() {
-    const code = this.full?.pairing_code;
+    const code = /** @type {API.Machine|null} */ (this.full)?.pairing_code;
     return [this.action === 'approve' && facts([['Method', this.plan.erasure.method], ['Pairing code', code && `${code} (should match the machine’s console)`]])];
   }
 }

@@ -8,6 +8,8 @@ import { styles } from '../lib/styles.js';
 import { reportedContents } from '../review/contents.js';
 import { diskName } from '../lib/text.js';
 
+/** @import * as API from '../types.js' */
+
 await styles('erase/erase.css');
 
 /** @typedef {import('../lib/text.js').Disk} Disk */
@@ -21,7 +23,7 @@ const radio = (name, value, checked) => h('input', { type: 'radio', name, value,
 export class EraseForm {
   /**
    * @param {() => void} changed
-   * @param {{inventory?: {disks: Disk[]}, summary?: {disks?: {external?: string}[]}}} [machine] the one whose disks can be ticked; without it, rules are typed
+   * @param {API.Machine} [machine] the one whose disks can be ticked; without it, rules are typed
    */
   constructor(changed, machine) {
     const disks = machine?.inventory?.disks?.filter((_, i) => machine.summary?.disks?.[i]?.external !== 'virtual_media');
@@ -33,7 +35,7 @@ export class EraseForm {
     this.boxes = distinct.map((d) => h('input', { type: 'checkbox', value: nameOf(d) }));
     this.rules = textArea(2);
     const choice = h('div.erase-disks', { hidden: true }, distinct.length
-      ? distinct.map((d, i) => h('label.check', null, this.boxes[i], h('span', null, `${diskName(d)} `, h('span.soft', null, `(${reportedContents(machine, d).text})`))))
+      ? distinct.map((d, i) => h('label.check', null, this.boxes[i], h('span', null, `${diskName(d)} `, h('span.soft', null, `(${reportedContents(/** @type {API.Machine} */ (machine), d).text})`))))
       : field('erase_disks', 'Disks', this.rules, 'One serial, WWN or rule per line: nvme, hdd, ssd <1TB, not model=BOSS'));
     /** @type {HTMLSelectElement} */
     this.command = h('select');

@@ -6,11 +6,11 @@ import { h, keep } from '../lib/html.js';
 import { styles } from '../lib/styles.js';
 import { bytes } from '../lib/text.js';
 
+/** @import * as API from '../types.js' */
+
 await styles('erase/erase.css');
 
-/** @typedef {{id: string, wwn?: string, size_bytes: number, command: string, state: string, text: string}} Emptying */
-
-/** @param {Emptying} d @param {boolean} running */
+/** @param {API.DiskProgress} d @param {boolean} running */
 function phaseOf(d, running) {
   if (d.state === 'done') return 'erased';
   return running && d.state !== 'failed' && d.state !== 'kept_data' ? 'erasing' : 'failed';
@@ -20,7 +20,7 @@ export class EraseProgress {
   el = h('div', { hidden: true });
   /** @type {ReturnType<typeof line>[]} */ #lines = [];
 
-  /** @param {{emptying?: Emptying[], status: string, progress: {disks: {percentage: number}[]}}|null} task */
+  /** @param {{emptying?: API.DiskProgress[], status: string, progress: {disks: {percentage: number}[]}}|null} task */
   paint(task) {
     const disks = task?.emptying ?? [];
     this.el.hidden = !disks.length;
@@ -40,7 +40,7 @@ export class EraseProgress {
   }
 }
 
-/** @param {Emptying} d @param {boolean} sharesSerial */
+/** @param {API.DiskProgress} d @param {boolean} sharesSerial */
 function line(d, sharesSerial) {
   const fill = h('i'), says = h('span');
   const track = h('div.track', { role: 'progressbar', aria: { label: `Disk ${d.id}` } }, fill);

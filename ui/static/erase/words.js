@@ -1,6 +1,8 @@
 // @ts-check
 // What the page says about erasing. No DOM.
 
+/** @import * as API from '../types.js' */
+
 /** The methods, weakest first: value, name and meaning. */
 export const methods = [
   ['quick', 'Quick', 'Removes partition tables and signatures so that Ceph or ZFS can reuse the disks. Takes seconds. Data remains recoverable.'],
@@ -17,8 +19,8 @@ const commands = {
 /** What is done to a disk. @param {string} command */
 export const commandText = (command) => commands[command] ?? command;
 
-/** What a plan does to a disk that it empties. @param {{command: string, fallback?: string}} d */
-export const howText = (d) => commandText(d.command) + (d.fallback ? `, falling back to ${commandText(d.fallback)}` : '');
+/** What a plan does to a disk that it empties. @param {Pick<API.PlanDisk, 'command'|'fallback'>} d */
+export const howText = (d) => commandText(d.command ?? '') + (d.fallback ? `, falling back to ${commandText(d.fallback)}` : '');
 
 /** The commands that a person can choose for a method: value and text. @param {string} [method] */
 export function choosable(method) {

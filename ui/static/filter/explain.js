@@ -2,8 +2,9 @@
 
 import { fields, hardwareFields, none, oneSlip, parse, quantities, wordsOf, shownValues } from './filter.js';
 
-/** @typedef {{machine: any, task: any}} Row */
-/** @typedef {import('./filter.js').Hardware} Hardware */
+/** @import * as API from '../types.js' */
+
+/** @typedef {import('./filter.js').Row} Row */
 /** @typedef {import('./filter.js').Scale} Scale */
 
 const mostListed = 8;
@@ -82,18 +83,18 @@ function sortedSet(values) {
 function textValues(key, { machine, task }) {
   const field = Object.hasOwn(fields, key) ? fields[key] : undefined;
   const own = field?.values(machine ?? none, task ?? none) ?? [];
-  if (field?.choices) return shownValues(key, own);
+  if (field?.choices) return shownValues(key, own.map((value) => value || ''));
   const labels = Object.entries(machine?.labels ?? none).filter(([name]) => name.toLowerCase() === key);
   return [...own, ...labels.map(([, value]) => value)];
 }
 
-/** @param {string} key @param {{hardware?: Hardware}} machine */
+/** @param {string} key @param {{hardware?: API.Hardware}} machine */
 function hardwareValues(key, machine) {
   if (Object.hasOwn(hardwareFields, key)) return hardwareFields[key].values(machine);
   return machine.hardware ? [describe(key, machine.hardware)] : [];
 }
 
-/** Says what a machine has, as a filter would write it. @param {string} key @param {Hardware} hardware */
+/** Says what a machine has, as a filter would write it. @param {string} key @param {API.Hardware} hardware */
 function describe(key, hardware) {
   const { scale, amount, gpus, kinds = [] } = quantities[key];
   if (gpus) return (hardware.gpus ?? []).map((g) => `${g.count}x${g.id}`).join(' and ') || 'none';

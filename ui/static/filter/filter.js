@@ -1,8 +1,14 @@
 // The filter language (docs/command-line.md#filters). It mirrors the Go package ui/filter, which explains the rules
 // and whose table of cases judges both. It reads the API's views in place and keeps nothing per row.
 
-/** @typedef {(machine: any, task: any) => boolean} Test */
-/** @typedef {{values: (m: any, t: any) => any[], bare?: number, whole?: boolean, choices?: string[], noLabel?: boolean}} Field */
+/** @import * as API from '../types.js' */
+
+/** @typedef {Partial<API.Machine>} Machine `none` if the row has only a task */
+/** @typedef {Partial<API.Task>} Task `none` if the row has no task */
+/** @typedef {(machine: Machine, task: Task) => boolean} Test */
+/** @typedef {{machine: API.Machine|null, task: API.Task|null}} Row */
+/** @typedef {string|false|undefined} Value */
+/** @typedef {{values: (m: Machine, t: Task) => Value[], bare?: number, whole?: boolean, choices?: string[], noLabel?: boolean}} Field */
 
 const opaque = 4;
 export const none = {};
@@ -11,22 +17,22 @@ const states = ['expected', 'discovered', 'waiting', 'queued', 'erasing', 'insta
 const synonyms = new Map([['state:declared', ['state', 'expected']], ['state:degraded', ['is', 'degraded']], ['needs:attention', ['needs', 'you']]]);
 const storageStates = ['degraded', 'rebuilding', 'unreported'];
 const poolStates = ['free', 'held', 'returning'];
-/** A task speaks for a machine that has not been seen. @type {(m: any, t: any) => any} */
+/** A task speaks for a machine that has not been seen. @type {(m: Machine, t: Task) => Machine|Task} */
 const either = (m, t) => m === none ? t : m;
-/** @param {any} m */
+/** @param {Machine} m */
 const addresses = (m) => [m.address?.split('/')[0], m.agent_ip, m.current_address, ...Object.values(m.assigned ?? none), ...Object.values(m.addresses ?? none)];
 
 /** @type {Record<string, Field>} */
 export const fields = {
   name: { bare: 1, values: (m, t) => [m.name || t.network_config?.hostname || t.target_mac] },
   state: { bare: opaque, whole: true, choices: states, values: (m, t) => [either(m, t).phase] },
-  label: { bare: 1, values: (m) => Object.keys(m.labels ?? none).map((k) => `${k}=${m.labels[k]}`) },
+  label: { bare: 1, values: (m) => Object.keys(m.labels ?? none).map((k) => `${k}=${m.labels?.[k]}`) },
   serial: { bare: opaque, values: (m) => [m.ids?.serial] },
   mac: { bare: opaque, values: (m, t) => m.ids?.macs ?? [t.target_mac] },
   ip: { bare: 1, values: addresses },
   address: { values: addresses },
   disk: { bare: opaque, values: disks },
-  image: { bare: 1, values: (m, t) => [['waiting', 'erasing', 'installing'].includes(m.phase) && t.image || m.installed?.image || t.image] },
+  image: { bare: 1, values: (m, t) => [['waiting', 'erasing', 'installing'].includes(m.phase ?? '') && t.image || m.installed?.image || t.image] },
   vendor: { bare: 1, values: (m) => [m.summary?.vendor, m.summary?.product] },
   firmware: { bare: opaque, whole: true, choices: ['bios', 'uefi'], values: (m) => [m.summary?.firmware] },
   power: { whole: true, choices: ['on', 'off', 'unknown'], values: (m) => [m.power?.state || 'unknown'] },
@@ -37,15 +43,15 @@ export const fields = {
   task: { bare: opaque, whole: true, values: (_, t) => [t.id] },
   batch: { whole: true, values: (_, t) => [t.batch_id] },
   region: { whole: true, values: (m, t) => [either(m, t).region_id] },
-  needs: { whole: true, choices: ['you'], values: (m, t) => [either(m, t).problems?.length > 0 && 'you'] },
+  needs: { whole: true, choices: ['you'], values: (m, t) => [Boolean(either(m, t).problems?.length) && 'you'] },
   is: {
     bare: opaque, whole: true, choices: ['stalled', 'protected', 'out-of-service', 'unseen', ...storageStates, ...poolStates],
     values: (m, t) => [either(m, t).stall && 'stalled', m.protected && 'protected', m.out_of_service && 'out-of-service', m.unseen_since && 'unseen',
-      storageStates.includes(m.storage?.state) && m.storage.state, poolStates.includes(m.pool?.state) && m.pool.state],
+      storageStates.includes(m.storage?.state ?? '') && m.storage?.state, poolStates.includes(m.pool?.state ?? '') && m.pool?.state],
   },
 };
 
-/** @param {any} m */
+/** @param {Machine} m */
 function disks(m) {
   const all = [];
   for (const d of m.summary?.disks ?? []) all.push(d.id, d.model);
@@ -55,10 +61,6 @@ function disks(m) {
 
 // The fields about hardware, as in ui/filter/hardware.go.
 
-/** @typedef {{kind: string, count: number, size: number}} Parts */
-/** @typedef {{count: number, maker?: string, id: string}} GPUs */
-/** @typedef {{memory_bytes: number, cores: number, arch?: string, gpus?: GPUs[], parts?: Parts[], switches?: string[], ports?: string[]}} Hardware */
-/** @typedef {{health?: string, hardware?: Hardware, pool?: any}} Machine */
 /** @typedef {{units: Record<string, number>, tolerance: number}} Scale */
 
 /** @type {Record<string, {values: (m: Machine) => string[], whole: boolean, noLabel: boolean, choices?: string[]}>} */
@@ -69,9 +71,9 @@ export const hardwareFields = {
   gpu: { noLabel: true, whole: true, values: (m) => (m.hardware?.gpus ?? []).flatMap((g) => [g.maker ?? '', g.id]) },
   arch: { noLabel: true, whole: true, choices: ['amd64', 'arm64'], values: (m) => [m.hardware?.arch ?? ''] },
   pool: { noLabel: true, whole: true, values: (m) => [m.pool?.pool ?? ''] },
-  holder: { noLabel: true, whole: true, values: (m) => [m.pool?.state === 'held' ? m.pool.allocation.holder.name : ''] },
+  holder: { noLabel: true, whole: true, values: (m) => [m.pool?.state === 'held' ? m.pool.allocation?.holder.name ?? '' : ''] },
   holdertype: { noLabel: true, whole: true, choices: ['user', 'group'],
-    values: (m) => m.pool?.state === 'held' ? [m.pool.allocation.holder.user_id ? 'user' : 'group'] : [''] },
+    values: (m) => m.pool?.state === 'held' ? [m.pool.allocation?.holder.user_id ? 'user' : 'group'] : [''] },
 };
 
 /** @type {Scale} */
@@ -83,7 +85,7 @@ const diskSizes = { units: { m: 1e6, g: 1e9, t: 1e12 }, tolerance: 0.03 };
 /** @type {Scale} */
 const linkSpeeds = { units: { m: 1, g: 1e3 }, tolerance: 0 };
 
-/** @type {Record<string, {scale: Scale, example: string, kinds?: string[], gpus?: boolean, amount?: (h: Hardware) => number}>} */
+/** @type {Record<string, {scale: Scale, example: string, kinds?: string[], gpus?: boolean, amount?: (h: API.Hardware) => number}>} */
 export const quantities = {
   cores: { scale: plain, example: '32', amount: (h) => h.cores },
   dimms: { scale: memorySizes, example: '16 or 16x32G', kinds: ['dimm'] },
@@ -97,7 +99,7 @@ export const quantities = {
   ssd: { scale: diskSizes, example: '2 or 2x960G', kinds: ['nvme', 'ssd'] },
 };
 
-/** @param {Hardware} hardware */
+/** @param {API.Hardware} hardware */
 function slowestLink(hardware) {
   const speeds = (hardware.parts ?? []).filter((p) => p.kind === 'link' && p.size > 0).map((p) => p.size);
   return speeds.length ? Math.min(...speeds) : 0;
@@ -121,7 +123,7 @@ function holds(scale, have, sign, want) {
 /**
  * Returns the comparison of a quantity with one value, or throws if that cannot be read.
  * @param {string} key @param {string} sign @param {string} text
- * @returns {(hardware: Hardware) => boolean}
+ * @returns {(hardware: API.Hardware) => boolean}
  */
 function quantityTest(key, sign, text) {
   const { scale, example, kinds = [], gpus, amount } = quantities[key];
@@ -134,12 +136,12 @@ function quantityTest(key, sign, text) {
   const [, count, sizeText] = text.match(/^(\d{1,9})(?:[x×](.+))?$/) ?? [];
   if (gpus) {
     if (!count || !/^(nvidia|amd|intel|[0-9a-f]{4}:[0-9a-f]{4})?$/.test(sizeText ?? '')) throw unreadable();
-    const isMeant = (/** @type {GPUs} */ g) => !sizeText || sizeText === g.id || sizeText === g.maker?.toLowerCase();
+    const isMeant = (/** @type {API.GPUs} */ g) => !sizeText || sizeText === g.id || sizeText === g.maker?.toLowerCase();
     return (h) => holds(plain, (h.gpus ?? []).filter(isMeant).reduce((sum, g) => sum + g.count, 0), sign, Number(count));
   }
   const size = sizeText ? read(scale, sizeText) : 0;
   if (!count || Number.isNaN(size)) throw unreadable();
-  const counts = (/** @type {Parts} */ p) => kinds.includes(p.kind) && (!sizeText || holds(scale, p.size, '=', size));
+  const counts = (/** @type {API.HardwareParts} */ p) => kinds.includes(p.kind) && (!sizeText || holds(scale, p.size, '=', size));
   return (h) => holds(plain, (h.parts ?? []).filter(counts).reduce((sum, p) => sum + p.count, 0), sign, Number(count));
 }
 
@@ -148,8 +150,8 @@ const quoted = /"[^"]*"|'[^']*'/g;
 /**
  * Reads a query. One with a problem matches nothing.
  * @param {string} query
- * @param {Iterable<{machine: any, task: any}>} rows The whole fleet, to catch a misspelled exclusion.
- * @returns {{match: Test, problem: string}}
+ * @param {Iterable<Row>} rows The whole fleet, to catch a misspelled exclusion.
+ * @returns {{match: (machine: Machine|null, task: Task|null) => boolean, problem: string}}
  */
 export function parse(query, rows = []) {
   try {
@@ -169,12 +171,12 @@ export function wordsOf(query) {
   return q.match(/(?:"[^"]*"|'[^']*'|\S)+/g) ?? [];
 }
 
-/** @param {string} word @param {{machine: any, task: any}[]} rows @returns {Test} */
+/** @param {string} word @param {Row[]} rows @returns {Test} */
 function anyTerm(word, rows) {
   const [, not, key = '', sign = '', rest] = word.match(/^(-?)([a-z]+)(>=|<=|>|<|=|:)(.*)$/) ?? [];
   const isQuantity = Object.hasOwn(quantities, key);
   const isText = Object.hasOwn(hardwareFields, key) && '=:'.includes(sign);
-  const hasLabel = (/** @type {any} */ row) => Object.keys(row.machine?.labels ?? none).some((k) => k.toLowerCase() === key);
+  const hasLabel = (/** @type {Row} */ row) => Object.keys(row.machine?.labels ?? none).some((k) => k.toLowerCase() === key);
   if (!isQuantity && !isText) return term(word, rows, fields);
   if (sign === '=' && rows.some(hasLabel)) return term(word, rows, fields);
   try {
@@ -187,7 +189,7 @@ function anyTerm(word, rows) {
   }
 }
 
-/** @param {string} word @param {{machine: any, task: any}[]} rows @param {Record<string, Field>} known @returns {Test} */
+/** @param {string} word @param {Row[]} rows @param {Record<string, Field>} known @returns {Test} */
 function term(word, rows, known) {
   if (/^(and|or|not|[-&|:!]*)$|^(!|--)|^[^"']*!=/.test(word)) throw new Error(`invalid term "${word}": use a space for AND, role=a,b for OR, and -role=a for NOT`);
   const not = word[0] === '-';
@@ -228,7 +230,7 @@ export function oneSlip(a, b) {
   return a.length <= 1 && b.length <= 1 || a.length === 2 && b === a[1] + a[0];
 }
 
-/** @param {string} key @param {Field|undefined} field @param {(s: string) => boolean} match @returns {Test} */
+/** @param {string} key @param {Field|undefined} field @param {(s: Value) => boolean} match @returns {Test} */
 function named(key, field, match) {
   return (m, t) => {
     if (!field?.choices && !field?.noLabel) for (const k in m.labels) if (k.toLowerCase() === key && match(m.labels[k])) return true;
@@ -256,7 +258,7 @@ function patterns(value) {
   return all;
 }
 
-/** @param {string[]} p @param {string} field @param {boolean} [whole] @returns {(s: string) => boolean} */
+/** @param {string[]} p @param {string} field @param {boolean} [whole] @returns {(s: Value) => boolean} */
 function matcher(p, field, whole) {
   if (field === 'mac') p = p.map(withColons);
   if (field === 'code') p = p.map((part) => part.replace(/^(\w{3})[- ](\w{3})$/, '$1$2'));
@@ -287,7 +289,7 @@ function withColons(s) {
 function orWWN(text, test) {
   const digits = wwnDigits(text);
   if (!digits) return test;
-  return (m, t) => test(m, t) || (m.summary?.disks ?? []).some((/** @type {any} */ d) => wwnDigits(d.wwn ?? '') === digits);
+  return (m, t) => test(m, t) || (m.summary?.disks ?? []).some((d) => wwnDigits(d.wwn ?? '') === digits);
 }
 
 /** As in consensus/fleet/wwn. @param {string} text */

@@ -3,7 +3,7 @@
 import { furtherFields } from '../client/record_fields.js';
 import { h } from '../lib/html.js';
 
-/** @typedef {{name: string, field?: string, example?: string, secret?: boolean}} Column */
+/** @import * as API from '../types.js' */
 
 const nothing = '-';
 /** What a column can be read as, by the word that --column takes. */
@@ -39,7 +39,7 @@ export class Columns {
     this.element.open = false;
   }
 
-  /** @param {Column[]} columns @param {boolean} needed whether they want a look */
+  /** @param {API.HostColumn[]} columns @param {boolean} needed whether they want a look */
   show(columns, needed) {
     if (needed && this.#shown.size === 0) this.element.open = true;
     // The boxes stay while the columns do, and with them the focus.
@@ -65,7 +65,7 @@ export class Columns {
     return { select, example, box: h('div', null, h('label', { htmlFor: id }, name), example, select) };
   }
 
-  /** @param {Column} column */
+  /** @param {API.HostColumn} column */
   #fill({ name, field = nothing, example, secret }) {
     const shown = this.#shown.get(name);
     if (!shown) return;

@@ -3,9 +3,9 @@
 import { h } from '../lib/html.js';
 import { plural } from '../lib/text.js';
 
-/** @typedef {{option: string, code?: number, old: string, new: string, hosts: number, examples: string[], fix: string}} Difference */
+/** @import * as API from '../types.js' */
 
-/** @param {Difference[]} differences @returns {HTMLElement} */
+/** @param {API.DHCPDifference[]} differences @returns {HTMLElement} */
 export function differenceTable(differences) {
   const options = new Set(differences.map((d) => d.option)).size;
   const heads = ['Option', 'Old server', 'LPMOS', 'Hosts', 'Next step'];
@@ -17,7 +17,7 @@ export function differenceTable(differences) {
         h('tbody', null, differences.map(row)))));
 }
 
-/** @param {Difference} d */
+/** @param {API.DHCPDifference} d */
 function row(d) {
   const more = d.hosts - d.examples.length;
   return h('tr', null,

@@ -12,23 +12,19 @@ import { linked, manual } from '../lib/manual.js';
 import { styles } from '../lib/styles.js';
 import { plural } from '../lib/text.js';
 
+/** @import { App } from '../main.js' */
+/** @import * as API from '../types.js' */
+
 await styles('hostlist/hostlist.css');
 
-/**
- * @typedef {import('./table.js').HostRow} HostRow
- * @typedef {{dry_run: boolean, added: number, changed: number, unchanged: number, refused: number,
- *   dhcp_differences?: import('./differences.js').Difference[],
- *   columns?: import('./columns.js').Column[], unknown_columns?: string[], warnings?: string[], rows: HostRow[]}} HostImport
- */
-
-/** @param {any} _app @param {File} [file] */
+/** @param {App} _app @param {File} [file] */
 export function open(_app, file) {
   if (!document.querySelector('dialog[open]')) new ImportDialog().choose(file);
 }
 
 class ImportDialog {
   /** @type {File|undefined} */ file;
-  /** @type {HostImport|undefined} */ preview;
+  /** @type {API.HostImport|undefined} */ preview;
   requests = 0;
 
   constructor() {
@@ -85,7 +81,7 @@ class ImportDialog {
     const query = [['dry_run', dryRun], ['unknown_as_labels', this.asLabels.checked], ['cells', true], ...this.columns.pairs().map((pair) => ['column', pair])];
     if (this.adopt.checked) query.push(['adopt', true]);
     try {
-      /** @type {HostImport} */
+      /** @type {API.HostImport} */
       const answer = await api.importHosts(file, query);
       if (request !== this.requests) return;
       // The dialog stays open only to name refusals that the dry run did not show.
@@ -115,7 +111,7 @@ class ImportDialog {
     this.command.replaceChildren(h('span.soft', null, 'CLI equivalent'), command(`lpmos machine import ${quote(path)} ${flags.join(' ')}`));
   }
 
-  /** @param {HostImport} answer */
+  /** @param {API.HostImport} answer */
   paint(answer) {
     this.preview = answer;
     const { added, changed, refused, unknown_columns: unknown } = answer;
@@ -145,22 +141,22 @@ function inPageWords(e) {
   return `${e.reason}; map the columns above`;
 }
 
-/** @param {HostImport} answer */
+/** @param {API.HostImport} answer */
 function adviceOn({ refused, rows, unknown_columns: unknown }) {
   if (refused === rows.length && unknown?.length) return ' Some columns were not recognized. Map them above.';
   return ' Rejected rows are skipped. Fix them and import the file again.';
 }
 
-/** One mistyped MAC is enough to rename a machine. @param {HostRow[]} rows */
+/** One mistyped MAC is enough to rename a machine. @param {API.HostRow[]} rows */
 function renameNote(rows) {
   return h('p.note', null, h('b', null, `This list renames ${plural(rows.length, 'existing machine', 'existing machines')}. `),
     'Rows are matched to existing machines by MAC address or serial number, even if the name differs.');
 }
 
-/** @param {HostImport} [answer] */
+/** @param {API.HostImport} [answer] */
 const refusedLines = (answer) => answer?.rows.filter((r) => r.problem).map((r) => r.line).join();
 
-/** @param {HostImport} answer */
+/** @param {API.HostImport} answer */
 function outcome({ dry_run: dryRun, added, changed, rows }) {
   if (rows.length === 0) return 'No hosts were found.';
   if (!dryRun) return 'Import complete.';

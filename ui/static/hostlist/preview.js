@@ -6,7 +6,7 @@ import { linked } from '../lib/manual.js';
 import { plural } from '../lib/text.js';
 import { hostTable, results } from './table.js';
 
-/** @typedef {import('./table.js').HostRow} HostRow */
+/** @import * as API from '../types.js' */
 
 const pageSize = 100;
 /** A warning of this many hosts is said once, above the table. */
@@ -15,7 +15,7 @@ const shared = 4;
 const mostShared = 3;
 
 export class Preview {
-  /** The rows that the pressed count stands for. @type {HostRow[]} */ #chosen;
+  /** The rows that the pressed count stands for. @type {API.HostRow[]} */ #chosen;
   #page = 0;
   #table = h('div.host-rows', { tabIndex: 0, role: 'region', aria: { label: 'Hosts' } });
   #range = h('span.soft', { role: 'status' });
@@ -27,11 +27,11 @@ export class Preview {
     onkeydown: (/** @type {KeyboardEvent} */ e) => { if (e.key === 'Enter') e.preventDefault(); }, // it would import
   });
 
-  /** @param {HostRow[]} rows */
+  /** @param {API.HostRow[]} rows */
   constructor(rows) {
     const common = commonWarnings(rows);
     this.saidOnce = new Set(common.map(([warning]) => warning));
-    const rank = (/** @type {HostRow} */ row) => {
+    const rank = (/** @type {API.HostRow} */ row) => {
       if (row.problem) return -2;
       if (row.renames) return -1;
       return row.warnings?.some((warning) => !this.saidOnce.has(warning)) ? 0 : Object.keys(results).indexOf(row.result);
@@ -44,11 +44,11 @@ export class Preview {
     this.#show(0);
   }
 
-  /** @param {HostRow[]} rows */
+  /** @param {API.HostRow[]} rows */
   #counts(rows) {
-    /** @type {[string, HostRow[]][]} */
+    /** @type {[string, API.HostRow[]][]} */
     const byResult = Object.entries(results).map(([result, { word }]) => [word, rows.filter((row) => row.result === result)]);
-    /** @type {[string, HostRow[]][]} */
+    /** @type {[string, API.HostRow[]][]} */
     const groups = [['total', rows], ...byResult, ['renamed', rows.filter((row) => row.renames)],
       ['with warnings', rows.filter((row) => row.warnings?.length)]];
     const buttons = groups.filter(([, group]) => group.length > 0).map(([word, group], index) => {
@@ -79,7 +79,7 @@ export class Preview {
   }
 }
 
-/** The warnings that many hosts have, with their counts. @param {HostRow[]} rows @returns {[string, number][]} */
+/** The warnings that many hosts have, with their counts. @param {API.HostRow[]} rows @returns {[string, number][]} */
 function commonWarnings(rows) {
   /** @type {Map<string, number>} */
   const counts = new Map();
@@ -87,7 +87,7 @@ function commonWarnings(rows) {
   return [...counts].filter(([, count]) => count >= shared).sort((a, b) => b[1] - a[1]).slice(0, mostShared);
 }
 
-/** @param {HostRow} row */
+/** @param {API.HostRow} row */
 function textOf(row) {
   return [row.name, row.problem, ...(row.cells ?? []).flatMap((cell) => [cell.value, cell.was])].join(' ').toLowerCase();
 }

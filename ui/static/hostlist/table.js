@@ -4,10 +4,7 @@ import { furtherFields } from '../client/record_fields.js';
 import { h } from '../lib/html.js';
 import { linked } from '../lib/manual.js';
 
-/**
- * @typedef {{field: string, label?: string, value?: string, was?: string, changed?: boolean}} Cell
- * @typedef {{line: number, column?: string, name: string, result: string, changes?: string[], warnings?: string[], problem?: string, renames?: string, cells?: Cell[]}} HostRow
- */
+/** @import * as API from '../types.js' */
 
 /** The titles of the fields, in the order of their columns. The name heads its row. */
 const fields = new Map([['macs', 'MAC'], ['serial', 'Serial'], ['address', 'IP address'], ['address_card', 'Assigned NIC'], ['gateway', 'Gateway'],
@@ -24,7 +21,7 @@ export const results = {
   added: { word: 'new', badge: 'span.badge.good' }, unchanged: { word: 'unchanged', badge: 'span.badge' },
 };
 
-/** @param {HostRow[]} rows @param {Set<string>} saidOnce warnings that stand above the table @returns {HTMLElement} */
+/** @param {API.HostRow[]} rows @param {Set<string>} saidOnce warnings that stand above the table @returns {HTMLElement} */
 export function hostTable(rows, saidOnce) {
   const all = rows.flatMap((row) => row.cells ?? []);
   const usedFields = [...fields.keys()].filter((field) => all.some((cell) => cell.field === field));
@@ -33,7 +30,7 @@ export function hostTable(rows, saidOnce) {
   const heads = [...usedFields.map((field) => fields.get(field)), ...labels.map((label) => h('span.tag', null, label)), hasOthers && 'Other labels'].filter(Boolean);
   if (heads.length === 0) heads.push('Details');
 
-  /** @param {HostRow} row */
+  /** @param {API.HostRow} row */
   const values = (row) => {
     const cells = row.cells ?? [];
     const others = cells.filter((cell) => cell.label && !labels.includes(cell.label));
@@ -45,7 +42,7 @@ export function hostTable(rows, saidOnce) {
   /** @param {any} words */
   const across = (words) => h('td.across', { colSpan: heads.length }, h('div', null, words));
 
-  /** @param {HostRow} row */
+  /** @param {API.HostRow} row */
   const body = (row) => {
     const name = row.cells?.find((cell) => cell.field === 'name');
     const { word, badge } = results[row.result];
@@ -58,20 +55,20 @@ export function hostTable(rows, saidOnce) {
   return h('table.plain', null, h('thead', null, h('tr', null, ['Line', 'Machine', 'Result', ...heads].map((head) => h('th', { scope: 'col' }, head)))), rows.map(body));
 }
 
-/** Its own warnings, and a change that no cell shows. @param {HostRow} row @param {Set<string>} saidOnce */
+/** Its own warnings, and a change that no cell shows. @param {API.HostRow} row @param {Set<string>} saidOnce */
 function notesOf(row, saidOnce) {
   const notes = (row.warnings ?? []).filter((warning) => !saidOnce.has(warning)).map((warning) => h('p.warn', null, linked(warning)));
   if (row.result === 'changed' && !row.cells?.some((cell) => cell.changed)) notes.push(h('p', null, row.changes?.join(' · ')));
   return notes;
 }
 
-/** @param {HostRow} row @param {Cell} [cell] */
+/** @param {API.HostRow} row @param {API.HostCell} [cell] */
 function valueCell(row, cell) {
   if (!cell) return h('td');
   return h('td', { data: { head: cell.label ?? fields.get(cell.field) } }, h(monospaced.has(cell.field) ? 'div.mono' : 'div', null, value(row, cell)));
 }
 
-/** Everything of a new machine is new, so only the changes of a known one are marked. @param {HostRow} row @param {Cell} cell */
+/** Everything of a new machine is new, so only the changes of a known one are marked. @param {API.HostRow} row @param {API.HostCell} cell */
 function value(row, { value: is, was, changed }) {
   if (row.result !== 'changed' || !changed) return is;
   return [was && h('del', null, h('span.vh', null, 'was '), was), ' ', h('ins', null, h('span.vh', null, 'becomes '), is ?? 'none')];

@@ -7,7 +7,10 @@ import { imageUsers } from '../install/settings_users.js';
 import { open as addImage } from './import.js';
 import { showPrepare } from './prepare.js';
 
-/** The items of its menu. @param {any} app @param {any} image */
+/** @import { App } from '../main.js' */
+/** @import * as API from '../types.js' */
+
+/** The items of its menu. @param {App} app @param {API.Image} image */
 export function imageItems(app, { name, facts }) {
   const why = app.why('admin'), refusals = facts?.preparation ?? {};
   return [
@@ -18,7 +21,7 @@ export function imageItems(app, { name, facts }) {
   ];
 }
 
-/** @param {any} app @param {string} name */
+/** @param {App} app @param {string} name */
 function remove(app, name) {
   ask('delete', {
     title: `Delete image ${name}?`, button: `Delete ${name}`, danger: true,

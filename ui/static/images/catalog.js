@@ -11,22 +11,19 @@ import { card } from '../lib/page.js';
 import { redraw } from '../lib/redraw.js';
 import { facts } from '../lib/sheet.js';
 
-/**
- * One system for one architecture, as GET /catalog has it.
- * @typedef {{name: string, system: string, title: string, os_version?: string, arch: string, variant?: string, note?: string,
- *   host: string, check: string, newest?: string, problem?: string, images?: {name: string, build: string, outdated?: boolean}[]}} Entry
- */
+/** @import { App } from '../main.js' */
+/** @import * as API from '../types.js' */
 
 export class Catalog {
-  /** @type {Entry[]} */ entries = [];
+  /** @type {API.CatalogEntry[]} */ entries = [];
   /** The architecture whose entries are shown. */
   arch = 'amd64';
-  /** The answers of the last check. @type {Map<string, Entry>} */ checked = new Map();
+  /** The answers of the last check. @type {Map<string, API.CatalogEntry>} */ checked = new Map();
   /** The imports that this page has asked for. @type {Set<string>} */ asked = new Set();
   /** What each shown entry offers, by its name. @type {Map<string, {el: HTMLElement, progress: Progress}>} */ cells = new Map();
   checking = false;
 
-  /** @param {any} app @param {import('./imports.js').Imports} imports */
+  /** @param {App} app @param {import('./imports.js').Imports} imports */
   constructor(app, imports) {
     this.app = app;
     this.runs = imports.runs;
@@ -50,7 +47,7 @@ export class Catalog {
     this.app.dirty();
   }
 
-  /** Whether the catalogue shows this import, so that the page need not. @param {import('./imports.js').Run} run */
+  /** Whether the catalogue shows this import, so that the page need not. @param {API.ImportProgress} run */
   tellsOf(run) {
     if (!run.error) return this.cells.has(run.name);
     return this.entries.some((e) => e.name === run.name);
@@ -76,7 +73,7 @@ export class Catalog {
     return archs.length > 1 && archs.map((arch) => h('button.small', { type: 'button', aria: { pressed: arch === this.arch }, onclick: () => choose(arch) }, arch));
   }
 
-  /** @param {string} title @param {Entry[]} entries its releases */
+  /** @param {string} title @param {API.CatalogEntry[]} entries its releases */
   tile(title, entries) {
     const [first] = entries;
     const releases = entries.map((entry) => {
@@ -89,7 +86,7 @@ export class Catalog {
       h('ul.releases', null, releases), h('p.soft', null, first.note), h('p.soft.verified', null, `Verified by: ${first.check}`));
   }
 
-  /** @param {Entry} entry */
+  /** @param {API.CatalogEntry} entry */
   paintCell(entry) {
     const cell = this.cells.get(entry.name), run = this.runs.get(entry.name);
     if (!cell) return;
@@ -100,26 +97,26 @@ export class Catalog {
     redraw(cell.el, shown, () => (busy ? cell.progress.el : this.offer(entry, image)));
   }
 
-  /** @param {Entry} entry @param {any} image the stored one of its name */
+  /** @param {API.CatalogEntry} entry @param {API.Image|undefined} image the stored one of its name */
   offer(entry, image) {
     const checked = this.checked.get(entry.name);
     if (!image) return this.button('Import', entry, () => this.fetch(entry, false));
     if (image.origin?.entry !== entry.name) return this.button('Replace…', entry, () => this.replace(entry));
-    const outdated = checked?.images?.some((i) => i.name === image.name && i.build === image.origin.build && i.outdated);
+    const outdated = checked?.images?.some((i) => i.name === image.name && i.build === image.origin?.build && i.outdated);
     if (outdated) return [h('span.warn', null, `${checked?.newest} available`), this.button('Update…', entry, () => this.replace(entry))];
     return state('installed', checked?.newest ? `${image.origin.build} (latest)` : 'imported');
   }
 
-  /** @param {string} word @param {Entry} entry @param {() => void} onclick */
+  /** @param {string} word @param {API.CatalogEntry} entry @param {() => void} onclick */
   button(word, entry, onclick) {
     const why = this.app.why('admin');
     return h('button.small', { type: 'button', disabled: Boolean(why), title: why, aria: { label: `${word.replace('…', '')} ${entry.name}` }, onclick }, word);
   }
 
-  /** Why its import or its check has failed, or "". @param {Entry} entry */
+  /** Why its import or its check has failed, or "". @param {API.CatalogEntry} entry */
   problemOf(entry) { return this.runs.get(entry.name)?.error ?? this.checked.get(entry.name)?.problem ?? ''; }
 
-  /** Says what went wrong, and what works without the publisher. @param {Entry} entry */
+  /** Says what went wrong, and what works without the publisher. @param {API.CatalogEntry} entry */
   failure(entry) {
     const problem = this.problemOf(entry).replace(/; [^;]*lpmos image import FILE\|URL .*/, ''); // the button does that
     const why = this.app.why('admin');
@@ -136,7 +133,7 @@ export class Catalog {
         h('button.small.quiet', { type: 'button', onclick: dismiss, aria: { label: `Dismiss ${entry.name}` } }, 'Dismiss')));
   }
 
-  /** @param {Entry} entry */
+  /** @param {API.CatalogEntry} entry */
   replace(entry) {
     ask('replace', {
       title: `Replace image ${entry.name}?`, button: `Replace ${entry.name}`, danger: true,
@@ -145,18 +142,19 @@ export class Catalog {
     });
   }
 
-  /** @param {Entry} entry @param {boolean} replace */
+  /** @param {API.CatalogEntry} entry @param {boolean} replace */
   async fetch(entry, replace) {
     this.asked.add(entry.name);
     this.runs.delete(entry.name);
     this.outcome.replaceChildren();
     this.app.dirty();
     try {
+      /** @type {API.CatalogImport} */
       const { image } = await call('POST', '/catalog/import', { entry: entry.name, replace });
       this.outcome.replaceChildren(imported(image));
     } catch (e) {
       const error = e instanceof Error ? e.message : String(e);
-      this.runs.set(entry.name, { name: entry.name, done: true, error });
+      this.runs.set(entry.name, { name: entry.name, bytes_read: 0, done: true, error });
       if (!this.el.isConnected) this.app.header.warn(error);
     }
     this.asked.delete(entry.name);
@@ -175,7 +173,7 @@ export class Catalog {
     this.outcome.replaceChildren(h('p.note.info', null, 'Checking for updates…'));
     this.outcome.parentElement.scrollIntoView({ block: 'nearest' });
     try {
-      /** @type {Entry[]} */
+      /** @type {API.CatalogEntry[]} */
       const entries = (await call('POST', '/catalog/check', {})).entries;
       this.checked = new Map(entries.map((e) => [e.name, e]));
       this.outcome.replaceChildren(h('p.note.info', null, summary(entries)));
@@ -187,9 +185,9 @@ export class Catalog {
   }
 }
 
-/** Groups the releases of each system under its title without the version. @param {Entry[]} entries @returns {[string, Entry[]][]} */
+/** Groups the releases of each system under its title without the version. @param {API.CatalogEntry[]} entries @returns {[string, API.CatalogEntry[]][]} */
 function families(entries) {
-  /** @type {Map<string, Entry[]>} */
+  /** @type {Map<string, API.CatalogEntry[]>} */
   const byTitle = new Map();
   for (const entry of entries) {
     const title = entry.title.replace(entry.os_version ?? '', '').trim() || entry.system;
@@ -198,13 +196,13 @@ function families(entries) {
   return [...byTitle];
 }
 
-/** @param {any} image */
+/** @param {API.Image} image */
 function imported({ name, login, origin }) {
   return h('div.note.good', null, h('p', null, h('b', null, `Imported ${name}.`), ' You can now choose it when you install a machine.'),
-    facts([['Build', origin.build], ['Default user', login], ['Verified', origin.verified], ['Not verified', origin.unverified]]));
+    facts([['Build', origin?.build], ['Default user', login], ['Verified', origin?.verified], ['Not verified', origin?.unverified]]));
 }
 
-/** What a check has found. @param {Entry[]} entries */
+/** What a check has found. @param {API.CatalogEntry[]} entries */
 function summary(entries) {
   const outdated = entries.flatMap((e) => e.images ?? []).filter((i) => i.outdated).map((i) => i.name);
   const unknown = entries.filter((e) => e.problem).map((e) => e.name);

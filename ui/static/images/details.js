@@ -13,12 +13,15 @@ import { Fits } from './fits.js';
 import { holds } from './progress.js';
 import { copyOn, firmware, isFresh, noCopyNote, systemName } from './words.js';
 
+/** @import { App } from '../main.js' */
+/** @import * as API from '../types.js' */
+
 export class Details {
   el = h('article.sheet.images');
   #use = h('span');
   #copies = h('div');
 
-  /** @param {any} app @param {string} name @param {import('./usage.js').Usage} usage */
+  /** @param {App} app @param {string} name @param {import('./usage.js').Usage} usage */
   constructor(app, name, usage) {
     this.app = app;
     this.name = name;
@@ -33,9 +36,9 @@ export class Details {
     this.fits.follow(image);
     const members = store.cluster?.members ?? [], now = store.now();
     redraw(this.#use, this.usage.of(image.name), () => this.usage.inWords(image.name));
-    redraw(this.#copies, members.map((/** @type {any} */ m) => [m.name, m.reachable, copyOn(m, image), isFresh(image, now)]), () => [
+    redraw(this.#copies, members.map((m) => [m.name, m.reachable, copyOn(m, image), isFresh(image, now)]), () => [
       noCopyNote(image, members, now),
-      facts(members.map((/** @type {any} */ m) => [m.name, [holds(copyOn(m, image)), !m.reachable && h('span.warn', null, ' unreachable')]]))]);
+      facts(members.map((m) => [m.name, [holds(copyOn(m, image)), !m.reachable && h('span.warn', null, ' unreachable')]]))]);
   }
 
   #missing() {
@@ -43,7 +46,7 @@ export class Details {
       h('section.card', null, empty('Image not found', 'It may have been deleted.', h('a.button', { href: '#/images' }, 'Show all images')))];
   }
 
-  /** @param {any} image */
+  /** @param {API.Image} image */
   #sections(image) {
     const { origin } = image;
     return [
@@ -51,12 +54,12 @@ export class Details {
       h('div.two', null,
         h('div.image-column', null,
           card({ title: 'Operating system', says: ['Detected when the image was imported. ', manual('image-checks')] }, facts([...systemFacts(image), ['Used by', this.#use]])),
-          image.facts?.partitions?.length > 0 && card({ title: 'Partitions' }, partitions(image.facts))),
+          image.facts && image.facts.partitions?.length > 0 && card({ title: 'Partitions' }, partitions(image.facts))),
         h('div.image-column', null,
           card({ title: 'Source' }, facts([
             ['Origin', image.source], ['Build', origin?.build], ['Verified', origin?.verified], ['Not verified', origin?.unverified],
             ['Imported', stamp(image.created_at, this.app.store.now())], ['Digest', command(image.digest)]])),
-          image.facts?.prepare_runs?.length > 0 && prepared(image.facts.prepare_runs),
+          image.facts?.prepare_runs && image.facts.prepare_runs.length > 0 && prepared(image.facts.prepare_runs),
           card({ title: 'Replicas', says: `The image is ${bytes(image.size_bytes)} and uses ${bytes(image.stored_bytes)} on each node.` }, this.#copies))),
       this.fits.el];
   }
@@ -64,8 +67,9 @@ export class Details {
 
 const crumb = () => h('a.crumb', { href: '#/images' }, '← Images');
 
-/** @param {any} image @returns {[string, any][]} */
+/** @param {API.Image} image @returns {[string, any][]} */
 function systemFacts(image) {
+  /** @type {Partial<API.ImageFacts>} */
   const f = image.facts ?? {};
   return [
     ['Default user', f.user ? h('b.mono', null, image.login) : image.login], ['Configured by', image.configured_by],
@@ -90,11 +94,11 @@ function prepared(runs) {
   return card({ title: 'Preparation', says: ['Changes made with lpmos image prepare. ', manual('golden-images')] }, facts(rows));
 }
 
-/** @param {any} f the facts of an image */
+/** @param {API.ImageFacts} f the facts of an image */
 function partitions(f) {
-  return wideTable(['Partition', 'Size', 'Type', 'Mount point'], f.partitions.map((/** @type {any} */ p) => {
+  return wideTable(['Partition', 'Size', 'Type', 'Mount point'], f.partitions.map((p) => {
     const grows = p.number === f.root || p.number === f.var;
-    const mounts = (f.mounts ?? []).filter((/** @type {any} */ m) => m.partition === p.number).map((/** @type {any} */ m) => m.path);
+    const mounts = (f.mounts ?? []).filter((m) => m.partition === p.number).map((m) => m.path);
     return [[p.number, ' ', h('span.soft', null, p.fs_label || p.label)], [bytes(p.size_bytes), grows && h('span.soft', null, ', grows to fill the disk')],
       p.filesystem || p.type, mono(mounts.join(', '))];
   }));

@@ -9,7 +9,7 @@ import { card } from '../lib/page.js';
 import { withCommand } from '../lib/prepare_command.js';
 import { wideTable } from '../lib/sheet.js';
 
-/** @typedef {{machine_id: string, name: string, verdict: string, why?: string}} Fit */
+/** @import * as API from '../types.js' */
 
 const mostNames = 12;
 /** @type {Record<string, string>} */
@@ -32,7 +32,7 @@ export class Fits {
       h('div.image-fits', null, h('form', { onsubmit }, this.#filter, h('button', { type: 'submit' }, 'Check')), this.#result));
   }
 
-  /** Compares again once the image has been replaced or looked at anew. @param {any} image */
+  /** Compares again once the image has been replaced or looked at anew. @param {API.Image} image */
   follow(image) {
     const version = `${image.digest} ${image.facts?.version}`;
     if (version === this.#compared) return;
@@ -48,10 +48,10 @@ export class Fits {
   }
 }
 
-/** Machines with the same answer share a row. @param {{machines: Fit[], why_none?: string}} fits */
+/** Machines with the same answer share a row. @param {{machines: API.ImageFit[], why_none?: string}} fits */
 function table({ machines, why_none }) {
   if (machines.length === 0) return h('p.soft', null, why_none || 'No machines to check.');
-  /** @type {Map<string, Fit[]>} */
+  /** @type {Map<string, API.ImageFit[]>} */
   const groups = new Map();
   for (const m of machines) {
     const key = `${m.verdict} ${m.why}`, group = groups.get(key) ?? [];
@@ -64,7 +64,7 @@ function table({ machines, why_none }) {
   }));
 }
 
-/** @param {Fit[]} group */
+/** @param {API.ImageFit[]} group */
 function names(group) {
   const links = group.slice(0, mostNames).map((m, i) => [i > 0 && ', ', h('a', { href: `#/m/${encodeURIComponent(m.machine_id)}` }, m.name)]);
   return [links, group.length > mostNames && ` and ${group.length - mostNames} more`];

@@ -17,8 +17,11 @@ import { redraw } from '../lib/redraw.js';
 import { wideTable } from '../lib/sheet.js';
 import { bytes, stamp } from '../lib/text.js';
 
+/** @import { App } from '../main.js' */
+/** @import * as API from '../types.js' */
+
 export class Page {
-  /** @param {HTMLElement} root @param {any} app @param {string} name of an image, or "" for all */
+  /** @param {HTMLElement} root @param {App} app @param {string} name of an image, or "" for all */
   constructor(root, app, name) {
     this.title = name || 'Images';
     this.usage = new Usage(app);
@@ -35,7 +38,7 @@ export class Page {
 }
 
 class AllImages {
-  /** @param {any} app @param {Usage} usage */
+  /** @param {App} app @param {Usage} usage */
   constructor(app, usage) {
     this.app = app;
     this.usage = usage;
@@ -69,14 +72,14 @@ class AllImages {
     this.add.classList.toggle('primary', images.length > 0); // until then the catalogue is the way to go
     this.stored.hidden = images.length === 0;
     const members = app.store.cluster?.members ?? [];
-    const copies = members.map((/** @type {any} */ m) => [m.name, m.described?.images, m.reachable]);
+    const copies = members.map((m) => [m.name, m.described?.images, m.reachable]);
     const uses = images.map((image) => [usage.of(image.name), isFresh(image, app.store.now())]);
     redraw(this.list, [images, copies, uses], () => images.length > 0 && this.table(images, members));
     this.catalog.paint();
     this.imports.paint((run) => !this.catalog.tellsOf(run));
   }
 
-  /** @param {any[]} images @param {any[]} members of the cluster */
+  /** @param {API.Image[]} images @param {API.Member[]} members of the cluster */
   table(images, members) {
     const { app } = this;
     return wideTable(['Image', 'Default user', 'Size', 'Used by', 'Nodes', 'Added', ''], images.map((image) => [

@@ -11,6 +11,9 @@ import { styles } from '../lib/styles.js';
 import { bytes } from '../lib/text.js';
 import { Progress } from './progress.js';
 
+/** @import { App } from '../main.js' */
+/** @import * as API from '../types.js' */
+
 await styles('images/images.css');
 
 /** The largest file that can be an image, in bytes; the node refuses others, too. */
@@ -19,14 +22,14 @@ const largest = 64 * 2 ** 30;
 /** The uploads of this browser tab that are under way, by the name of the image. @type {Map<string, AbortController>} */
 export const uploads = new Map();
 
-/** Opens the import of a file that was dropped or chosen. @param {any} app @param {File} file */
+/** Opens the import of a file that was dropped or chosen. @param {App} app @param {File} file */
 export function importFile(app, file) {
   const why = app.why('admin');
   if (why) app.header.warn(`${file.name} was not imported as an image. ${why}`);
   else if (!document.querySelector('dialog[open]')) new ImportDialog(app, '').choose(file);
 }
 
-/** @param {any} app @param {string} [name] of the image, if it is known already */
+/** @param {App} app @param {string} [name] of the image, if it is known already */
 export function open(app, name = '') {
   if (!document.querySelector('dialog[open]')) new ImportDialog(app, name);
 }
@@ -40,7 +43,7 @@ class ImportDialog {
   guessed = '';
   progress = new Progress('Import');
 
-  /** @param {any} app @param {string} name */
+  /** @param {App} app @param {string} name */
   constructor(app, name) {
     this.app = app;
     this.picker = h('input', { type: 'file', id: 'image-file', hidden: true, onchange: () => this.choose(this.picker.files[0]) });
@@ -158,8 +161,8 @@ class ImportDialog {
 
   /** @param {Record<string, string>} order */
   async download(order) {
-    const onframe = (/** @type {any} */ { detail: frame }) => {
-      if (frame.type === 'import' && frame.import.name === order.name) this.progress.show(frame.import.bytes_read, frame.import.bytes_total);
+    const onframe = (/** @type {API.FrameEvent} */ { detail: frame }) => {
+      if (frame.type === 'import' && frame.import?.name === order.name) this.progress.show(frame.import.bytes_read, frame.import.bytes_total);
     };
     this.progress.show(0, 0);
     this.app.store.addEventListener('frame', onframe);
@@ -170,7 +173,7 @@ class ImportDialog {
     }
   }
 
-  /** @param {any} image */
+  /** @param {API.Image} image */
   finish(image) {
     this.form.hidden = this.go.hidden = this.stop.hidden = true;
     this.close.textContent = 'Close';

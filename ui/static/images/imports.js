@@ -5,21 +5,22 @@ import { linked } from '../lib/manual.js';
 import { uploads } from './import.js';
 import { Progress } from './progress.js';
 
-/** @typedef {{name: string, bytes_read?: number, bytes_total?: number, done?: boolean, error?: string}} Run */
+/** @import { App } from '../main.js' */
+/** @import * as API from '../types.js' */
 
 export class Imports {
-  /** By the name of the image. One that has succeeded is gone. @type {Map<string, Run>} */
+  /** By the name of the image. One that has succeeded is gone. @type {Map<string, API.ImportProgress>} */
   runs = new Map();
   /** @type {Map<string, {el: HTMLElement, error?: string, progress?: Progress}>} */
   #lines = new Map();
   el = h('div.imports');
 
-  /** @param {any} app */
+  /** @param {App} app */
   constructor(app) {
     this.app = app;
-    const onframe = (/** @type {any} */ { detail: frame }) => {
+    const onframe = (/** @type {API.FrameEvent} */ { detail: frame }) => {
       if (frame.type === 'snapshot' || frame.type === 'resumed') this.#forgetRunning();
-      if (frame.type !== 'import') return;
+      if (frame.type !== 'import' || !frame.import) return;
       if (frame.import.done && !frame.import.error) this.runs.delete(frame.import.name);
       else this.runs.set(frame.import.name, frame.import);
     };
@@ -32,7 +33,7 @@ export class Imports {
     for (const run of this.runs.values()) if (!run.error) this.runs.delete(run.name);
   }
 
-  /** @param {(run: Run) => boolean} wanted */
+  /** @param {(run: API.ImportProgress) => boolean} wanted */
   paint(wanted) {
     for (const [name, line] of this.#lines) {
       const run = this.runs.get(name);
@@ -46,7 +47,7 @@ export class Imports {
     }
   }
 
-  /** @param {Run} run */
+  /** @param {API.ImportProgress} run */
   #add({ name, error }) {
     const button = (/** @type {string} */ label, /** @type {() => void} */ onclick) => h('button.small', { type: 'button', onclick, aria: { label: `${label} ${name}` } }, label);
     const dismiss = () => {

@@ -5,6 +5,8 @@ import { follow } from '../client/follow.js';
 import { h } from '../lib/html.js';
 import { plural } from '../lib/text.js';
 
+/** @import { App } from '../main.js' */
+
 /** @typedef {{machines: number, installs: number, presets: string[]}} Use */
 
 const openStatuses = new Set(['pending', 'ready', 'booting', 'pending_approval', 'needs_review', 'approved', 'installing']);
@@ -15,7 +17,7 @@ export class Usage {
   /** The store's shape when it was counted. */
   #shape = -1;
 
-  /** @param {any} app */
+  /** @param {App} app */
   constructor(app) {
     this.store = app.store;
     this.stop = follow(app.store, (frame) => frame.type.startsWith('preset'), async () => {

@@ -3,9 +3,10 @@
 
 import { h } from '../lib/html.js';
 
-/** @typedef {{settings: import('./settings_form.js').Settings, differing?: string[]}} OwnSettings */
+/** @import * as API from '../types.js' */
+/** @typedef {API.OwnSettings} OwnSettings for install/install.js */
 
-/** Whether LPMOS has installed the machine, or its record names a preset. @param {any} machine */
+/** Whether LPMOS has installed the machine, or its record names a preset. @param {API.Machine} [machine] */
 export const hasOwnSettings = (machine) => Boolean(machine?.installed || machine?.preset);
 
 /** The choice that stands in the list of presets for the machines' own settings. */
@@ -17,7 +18,7 @@ const names = {
   data: 'data disks', erase_others: 'other disks',
 };
 
-/** Says where the form's values come from. @param {OwnSettings} own @param {any[]} machines */
+/** Says where the form's values come from. @param {API.OwnSettings} own @param {API.Machine[]} machines */
 export function ownSettingsNote({ differing = [] }, machines) {
   const installed = machines.filter((m) => m?.installed).length;
   const own = [...new Set(differing.map((name) => names[name] ?? name))];

@@ -7,10 +7,11 @@ import { h } from '../lib/html.js';
 import { NetworkForm } from './network_form.js';
 import { DataForm } from './storage_form.js';
 
+/** @import * as API from '../types.js' */
+
 /**
  * @typedef {import('./network_form.js').NetworkSettings & import('./storage_form.js').DataSettings & {image?: string, disk?: string, mirror?: boolean,
  *   fast_boot?: boolean, keep_root_size?: boolean, erase_others?: string, ssh_keys?: string[], user_data?: string, names?: string}} Settings
- * @typedef {Settings & {name: string, default?: boolean}} Preset
  */
 
 /** @param {string} name @param {HTMLElement} box @param {string} label @param {string} hint */
@@ -110,7 +111,7 @@ export class SettingsForm {
 
   /**
    * Shows the settings that machines already have, with what the reader has typed over them.
-   * @param {import('./own_settings.js').OwnSettings} own @param {Settings} typed
+   * @param {API.OwnSettings} own @param {Settings} typed
    * @returns {Settings} what to pass to differenceFrom and switchedOff
    */
   writeOwn({ settings, differing = [] }, typed) {

@@ -5,6 +5,8 @@ import { h } from '../lib/html.js';
 import { styles } from '../lib/styles.js';
 import { plural, secondBar, stamp, when } from '../lib/text.js';
 
+/** @import * as API from '../types.js' */
+
 await styles('list/parts.css');
 
 const states = ['waiting', 'running', 'done'];
@@ -22,7 +24,7 @@ export class BatchLines {
     this.list = h('ul');
     this.more = h('button.small.quiet', { type: 'button', onclick: () => { this.#all = !this.#all; this.paint(true, false); } });
     $('batches').append(this.list, this.more);
-    app.store.addEventListener('frame', (/** @type {any} */ e) => { this.#stale ||= e.detail.type.startsWith('batch'); });
+    app.store.addEventListener('frame', (e) => { this.#stale ||= e.detail.type.startsWith('batch'); });
   }
 
   /** @param {boolean} tick a second has passed @param {boolean} held the rows below must not move */
@@ -32,10 +34,13 @@ export class BatchLines {
     const { batches } = this.app.store;
     if (!held) this.#arrange([...batches.values()]);
     if (tick && this.#lines.size) this.written = disksWritten(this.app.store.rows);
-    for (const [id, { update }] of this.#lines) if (batches.has(id)) update(batches.get(id), this.written?.get(id) ?? 0);
+    for (const [id, { update }] of this.#lines) {
+      const batch = batches.get(id);
+      if (batch) update(batch, this.written?.get(id) ?? 0);
+    }
   }
 
-  /** @param {any[]} all */
+  /** @param {API.Batch[]} all */
   #arrange(all) {
     all.sort((a, b) => states.indexOf(a.state) - states.indexOf(b.state) || when(b.finished_at ?? b.created_at) - when(a.finished_at ?? a.created_at));
     const limit = innerWidth > 720 ? mostLines : 1; // a phone needs its screen for the machines
@@ -58,7 +63,7 @@ function disksWritten(rows) {
   const sums = new Map();
   for (const row of rows.values()) {
     const id = row.task?.batch_id;
-    if (id) sums.set(id, (sums.get(id) ?? 0) + (row.task.status === 'completed' ? 1 : (row.bar ?? 0) / 100));
+    if (id) sums.set(id, (sums.get(id) ?? 0) + (row.task?.status === 'completed' ? 1 : (row.bar ?? 0) / 100));
   }
   return sums;
 }
@@ -69,7 +74,7 @@ function line(app, id) {
   const track = h('div.track', { role: 'progressbar', aria: { label: 'Batch progress' } }, fill);
   const review = h('button.small', { type: 'button', onclick: () => app.dialog('batch/review', (m) => m.open(app, { batch: id })) }, 'Review…');
   const li = h('li', { data: { batch: id } }, h('i.sign', { aria: { hidden: 'true' } }), link, track, about, review);
-  /** @param {any} b @param {number} written */
+  /** @param {API.Batch} b @param {number} written */
   const update = (b, written) => {
     const [running, done] = b.erase ? ['erasing', 'erased'] : ['installing', 'installed'];
     const phase = b.state === 'waiting' ? 'waiting' : b.state === 'running' ? running : b.failed ? 'failed' : done;

@@ -3,12 +3,13 @@
 import { h, keep } from '../lib/html.js';
 import { memory, rate, secondBar, span, text } from '../lib/text.js';
 
+/** @import * as API from '../types.js' */
 /** @typedef {import('./row.js').Row} Row */
 /**
  * @typedef {object} Context
  * @property {number} now The node's time in ms.
  * @property {string} why Why actions are disabled, or "".
- * @property {any} who The user.
+ * @property {API.Who|null} who The user.
  * @property {(row: Row) => string[]} foundDisks The IDs of the disks that the search has found.
  */
 
@@ -83,14 +84,16 @@ export const findColumn = (id) => allColumns([id.replace('label:', '')]).find((c
 
 /** @param {Row} row */
 export function hardware(row) {
-  const s = row.machine?.summary ?? {}, disks = s.disk_count;
+  /** @type {Partial<API.Summary>} */
+  const s = row.machine?.summary ?? {};
+  const disks = s.disk_count;
   return [s.threads && `${s.cores || s.threads} c`, memory(s.memory_bytes), disks && `${disks} ${disks > 1 ? 'disks' : 'disk'}`].filter(Boolean).join(' · ');
 }
 
 /** @param {Row} row */
 function holder(row) {
   const member = row.machine?.pool;
-  return member?.state === 'held' ? member.allocation.holder.name : '';
+  return member?.state === 'held' ? member.allocation?.holder.name ?? '' : '';
 }
 
 /** @param {Row} row */

@@ -2,6 +2,8 @@
 
 import { parse, wordsOf } from '../filter/filter.js';
 
+/** @import * as API from '../types.js' */
+
 /**
  * A word that also matches the machine without its disks, such as its name, is not a disk search.
  * @param {string} query
@@ -11,8 +13,8 @@ export function diskSearch(query) {
   const words = parse(query).problem ? [] : wordsOf(query).map((word) => parse(word).match);
   return ({ machine, task }) => {
     if (!machine || words.length === 0) return [];
-    /** @param {{id: string}[]} disks */
-    const withOnly = (disks) => ({
+    /** @param {(API.DiskSummary|API.LostDisk)[]} disks */
+    const withOnly = (disks) => /** @type {API.Machine} */ ({
       ...machine, summary: { ...machine.summary, disks }, storage: { ...machine.storage, lost: [] },
     });
     const diskWords = words.filter((matches) => !matches(withOnly([]), task));

@@ -22,7 +22,7 @@ function marks({ machine: m, stall, unseen }) {
 
 /** @param {Row} row */
 function memory({ machine }) {
-  const gib = machine?.hardware?.memory_bytes / 2 ** 30;
+  const gib = (machine?.hardware?.memory_bytes ?? NaN) / 2 ** 30;
   if (!gib) return [];
   if (Number.isInteger(gib)) return [`${gib}G`];
   return [Number.isInteger(gib * 1024) && `${gib * 1024}M`];
@@ -38,7 +38,7 @@ export const fieldFacets = [
   { title: 'Model', start: 'vendor=', values: (r) => [r.machine?.summary?.product] },
   { title: 'Memory', start: 'memory:', values: memory },
   { title: 'Cores', start: 'cores:', values: (r) => [String(r.machine?.hardware?.cores || '')] },
-  { title: 'GPU', start: 'gpu:', values: (r) => [...new Set((r.machine?.hardware?.gpus ?? []).map((/** @type {any} */ g) => g.maker ?? g.id))] },
+  { title: 'GPU', start: 'gpu:', values: (r) => [...new Set((r.machine?.hardware?.gpus ?? []).map((g) => g.maker ?? g.id))] },
   { title: 'Architecture', start: 'arch:', values: (r) => [r.machine?.hardware?.arch] },
   { title: 'Firmware', start: 'firmware:', values: (r) => [r.machine?.summary?.firmware] },
   { title: 'Switch', start: 'switch:', values: (r) => r.machine?.hardware?.switches ?? [] },

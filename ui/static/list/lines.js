@@ -5,6 +5,8 @@ import { findColumn, natural } from './columns.js';
 import { parse } from '../filter/filter.js';
 import { phases, Row } from './row.js';
 
+/** @import * as API from '../types.js' */
+
 /** @typedef {{key: string, title: string, rows: Row[]}} Heading */
 /**
  * @typedef {object} Look
@@ -37,7 +39,7 @@ export class Lines {
     this.label = group;
   }
 
-  /** @param {Map<string, Row>} all @param {boolean} complete the whole fleet has arrived @param {any} [who] the user */
+  /** @param {Map<string, Row>} all @param {boolean} complete the whole fleet has arrived @param {API.Who|null} [who] the user */
   update(all, complete = true, who) {
     if (this.query && !this.#checked) {
       // Whether an exclusion is misspelled depends on the fleet.

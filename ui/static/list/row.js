@@ -2,6 +2,8 @@
 
 import { secondBar, span, stamp, text, when } from '../lib/text.js';
 
+/** @import * as API from '../types.js' */
+
 export const phases = ['expected', 'discovered', 'waiting', 'queued', 'erasing', 'installing', 'installed', 'erased', 'failed', 'lost'];
 
 /** @type {Record<string, string>} */
@@ -20,8 +22,8 @@ export class Row {
   /** @param {string} key "m/ID" or "t/ID" */
   constructor(key) {
     this.key = key;
-    /** @type {any} */ this.machine = null;
-    /** @type {any} */ this.task = null;
+    /** @type {API.Machine|null} */ this.machine = null;
+    /** @type {API.Task|null} */ this.task = null;
     /** Rises with every change. */
     this.version = 0;
     /** Rises with every change but progress. */
@@ -41,7 +43,7 @@ export class Row {
     this.version++;
     this.revision = ++Row.revision;
     this.name = m?.name || t?.network_config?.hostname || text.newMachineName(this.mac);
-    this.phase = (m ?? t).phase;
+    this.phase = (m ?? t)?.phase ?? '';
     this.group = this.problems.length > 0 ? 'needs' : groupOf[this.phase] ?? 'rest';
   }
 
@@ -99,9 +101,9 @@ export class Row {
     return this.stall && this.actions.includes('console') ? 'console' : '';
   }
 
-  /** It needs a person, and this user can do something about it. @param {any} who */
+  /** It needs a person, and this user can do something about it. @param {API.Who|null} [who] */
   needs(who) {
-    const approved = this.phase === 'waiting' && secondBar(this.task?.first_word?.by, who);
+    const approved = this.phase === 'waiting' && secondBar(this.task?.first_word?.by, who ?? null);
     return this.group === 'needs' && who?.role !== 'viewer' && !approved;
   }
 
@@ -119,8 +121,8 @@ export class Row {
   /** The state in a sentence. @param {number} now the node's time in ms */
   status(now) {
     let { detail } = this;
-    if (this.state === 'not seen' && !this.machine.out_of_service) {
-      detail = detail.replace(this.says, `not seen for ${span(now - when(this.machine.unseen_since))}`);
+    if (this.state === 'not seen' && !this.machine?.out_of_service) {
+      detail = detail.replace(this.says, `not seen for ${span(now - when(this.machine?.unseen_since))}`);
     }
     return [detail, this.stillApproved(now)].filter(Boolean).join(' · ');
   }
@@ -138,8 +140,8 @@ export class Row {
   }
 }
 
-/** Whether the user holds a member of a pool. @param {any} who @param {any} member @returns {boolean} */
+/** Whether the user holds a member of a pool. @param {API.Who|null} who @param {API.PoolMember} member @returns {boolean} */
 export function holds(who, member) {
-  const holder = member?.state === 'held' && member.allocation.holder;
-  return Boolean(holder && who?.holders?.some((/** @type {any} */ own) => own.user_id === holder.user_id && (own.user_id || own.name === holder.name)));
+  const holder = member?.state === 'held' && member.allocation?.holder;
+  return Boolean(holder && who?.holders?.some((own) => own.user_id === holder.user_id && (own.user_id || own.name === holder.name)));
 }

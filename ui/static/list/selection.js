@@ -67,7 +67,7 @@ export class Selection {
 
   /** @param {string} action */
   run(action) {
-    const { app } = this, machines = this.shown().map((r) => r.machine.id);
+    const { app } = this, machines = this.shown().flatMap((r) => r.machine?.id ?? []);
     if (!app.why('holder') && machines.length) app.dialog('list/selection_bar', (m) => m.run(app, action, machines));
   }
 }

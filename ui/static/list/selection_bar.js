@@ -75,8 +75,8 @@ export class SelectionBar {
     const allowed = new Set(['erase', 'check', 'label']);
     for (const row of selection.shown()) {
       for (const action of row.actions) allowed.add(action);
-      allowed.add(row.machine.out_of_service ? 'in_service' : 'out_of_service');
-      if (!row.machine.pool) allowed.add('add_to_pool');
+      allowed.add(row.machine?.out_of_service ? 'in_service' : 'out_of_service');
+      if (!row.machine?.pool) allowed.add('add_to_pool');
     }
     if (allowed.has('boot')) allowed.add('rescue');
     return actions.map((item) => {

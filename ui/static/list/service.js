@@ -6,10 +6,11 @@ import { ask, pendingErases } from '../lib/dialogs.js';
 import { field, textInput } from '../lib/fields.js';
 import { h } from '../lib/html.js';
 
+/** @import * as API from '../types.js' */
 /** @typedef {import('../main.js').App} App */
 
-/** @param {App} app @param {string[]} ids @param {boolean} out @returns {any[]} those that are out of service, or those that are not */
-const those = (app, ids, out) => ids.map((id) => app.store.machines.get(id)).filter((m) => m && Boolean(m.out_of_service) === out);
+/** @param {App} app @param {string[]} ids @param {boolean} out @returns {API.Machine[]} those that are out of service, or those that are not */
+const those = (app, ids, out) => ids.flatMap((id) => app.store.machines.get(id) ?? []).filter((m) => Boolean(m.out_of_service) === out);
 
 /** @param {{id: string}[]} which @param {string} reason */
 const setReason = (which, reason) => api.actOnMachines({ action: 'edit', machines: which.map((m) => m.id), record: { out_of_service: reason } });

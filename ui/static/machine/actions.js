@@ -9,6 +9,7 @@ import { h, keep } from '../lib/html.js';
 import { menu, rule } from '../lib/menu.js';
 import { askToSwitch } from './power.js';
 
+/** @import * as API from '../types.js' */
 /** @typedef {import('../lib/menu.js').Item} Item */
 
 /** The label and the hint of each action that the node offers by name. @type {Record<string, [string, string]>} */
@@ -53,7 +54,7 @@ export class Actions {
   #more = menu('More', () => this.#items(moreMenu.filter((name) => name !== this.#mainName)), { name: 'More actions' });
   buttons = [this.#main, this.#power, this.#more];
 
-  /** @param {import('./machine.js').Page} page */
+  /** @param {API.MachinePage} page */
   constructor(page) {
     this.page = page;
     this.app = page.app;
@@ -121,7 +122,7 @@ export class Actions {
 
   /** @param {string} name @returns {Item|false} */
   #ofRecord(name) {
-    const { app } = this, { row, full } = this.page, { machine } = row;
+    const { app } = this, { row, full } = this.page, { machine } = /** @type {API.MachineRow} */ (row);
     switch (name) {
       case 'edit':
         return { label: 'Edit…', hint: 'Name, labels, note and addresses', run: () => app.dialog('machine/record', (/** @type {any} */ m) => m.open(app, machine)) };
@@ -142,12 +143,12 @@ export class Actions {
       case 'extend':
         return machine.pool?.state === 'held' && { label: 'Extend…', hint: 'Change when the allocation expires', run: () => app.dialog('pools/hold', (/** @type {any} */ m) => m.extend({ ...machine, ...machine.pool }, app.store)) };
       case 'reassign':
-        return Boolean(machine.pool) && !machine.pool.only_listed && {
+        return Boolean(machine.pool) && !machine.pool?.only_listed && {
           label: 'Reassign…', hint: 'Assign to a new holder without erasing', why: app.why('admin'),
           run: () => app.dialog('pools/hold', (/** @type {any} */ m) => m.reassign({ ...machine, ...machine.pool }, app.store)),
         };
       case 'return':
-        return Boolean(machine.pool) && !machine.pool.only_listed && {
+        return Boolean(machine.pool) && !machine.pool?.only_listed && {
           label: 'Return…', hint: 'Erase the machine and return it to the pool', risky: true,
           run: () => app.dialog('pools/hold', (/** @type {any} */ m) => m.handBack({ ...machine, ...machine.pool })),
         };
@@ -161,7 +162,7 @@ export class Actions {
 
   /** @param {string} name @returns {Item|false} */
   #ofPower(name) {
-    const { row } = this.page, { id, power } = row.machine;
+    const { row } = this.page, { id, power } = /** @type {API.Machine} */ (row.machine);
     const can = (/** @type {string} */ action) => row.actions.includes(action);
     const send = (/** @type {string} */ action) => api.power(id, { action }).catch((e) => show({ title: 'Action failed', narrow: true, cancel: 'Close', body: errorNote(e) }));
     if (switches[name]) {
@@ -192,7 +193,7 @@ export class Actions {
 
   /** Only admins know a machine's BMC. @param {string} name @returns {Item|false} */
   #ofBMC(name) {
-    const { row: { machine }, bmc } = this.page, kind = machine.power?.kind;
+    const { row, bmc } = this.page, { machine } = /** @type {API.MachineRow} */ (row), kind = machine.power?.kind;
     if (!bmc) return ['bmc', 'trust'].includes(name) && { label: 'Edit BMC…', why: this.app.why('admin') || 'Loading BMC settings…' };
     const claimed = bmc.claimed ?? '';
     switch (name) {

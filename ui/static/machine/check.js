@@ -10,27 +10,23 @@ import { wideTable } from '../lib/sheet.js';
 import { plural, stamp } from '../lib/text.js';
 import { askWithEffects } from '../power/effects.js';
 
-/**
- * @typedef {{result: string, memory: string, disks: string, cables: string, node_link: string, findings?: string[]}} Cells
- * @typedef {{machine_id: string, name: string, result: string, cells: Cells, read_at?: string, tested_at?: string, testing?: string, not_tested?: string,
- *   needs_boot?: boolean, faults?: string[], faults_accepted?: boolean, unmet?: string[], accepted?: {by: string}, lines?: {part: string, text: string, bad?: boolean, disk?: string, nic?: string}[]}} Checkup
- * @typedef {{machines: Checkup[], summary: string, tests?: string[]}} Table
- */
+/** @import { App } from '../main.js' */
+/** @import * as API from '../types.js' */
 
 /** The shape and colour of each result, worst first. @type {Record<string, string>} */
 const signs = { bad: 'failed', unexpected: 'waiting', differs: 'waiting', unknown: 'discovered', good: 'installed' };
 /** No frame tells when the node gives up on a machine. */
 const lookAgain = 5000;
 
-/** @param {Checkup} c */
+/** @param {API.Checkup} c */
 export const result = (c) => state(signs[c.result] ?? 'discovered', c.cells.result);
 
-/** @param {any} app @param {string[]} ids */
+/** @param {App} app @param {string[]} ids */
 export function open(app, ids) {
   if (!document.querySelector('dialog[open]')) new CheckDialog(app, ids);
 }
 
-/** Starts the machines that are not in the agent, and then tests all. @param {any} app @param {string[]} ids @param {string[]} away */
+/** Starts the machines that are not in the agent, and then tests all. @param {App} app @param {string[]} ids @param {string[]} away */
 function askToPowerOn(app, ids, away) {
   const request = { action: 'boot_for_check', machines: away, restart: true };
   askWithEffects('boot_for_check', {
@@ -46,11 +42,11 @@ function askToPowerOn(app, ids, away) {
 }
 
 class CheckDialog {
-  /** @type {Table|undefined} */ table;
+  /** @type {API.CheckTable|undefined} */ table;
   /** The tests that were started here. @type {string[]|undefined} */ tests;
   busy = false;
 
-  /** @param {any} app @param {string[]} ids */
+  /** @param {App} app @param {string[]} ids */
   constructor(app, ids) {
     this.app = app;
     this.ids = new Set(ids);
@@ -61,7 +57,7 @@ class CheckDialog {
     this.go = h('button.primary', { type: 'button', disabled: true, data: { do: 'test' }, onclick: () => this.attempt(() => this.start()) }, 'Run test');
     this.power = h('button', { type: 'button', hidden: true, data: { do: 'power-on' }, onclick: () => this.powerOn() }, 'Power on and check…');
     const csv = h('button', { type: 'button', data: { do: 'csv' }, onclick: () => this.attempt(() => download('/checks/csv', { body: this.query() })) }, 'Download CSV');
-    const follower = follow(app.store, (frame) => this.ids.has(frame.machine_id) || frame.type === 'audit', () => this.load());
+    const follower = follow(app.store, (frame) => this.ids.has(frame.machine_id ?? '') || frame.type === 'audit', () => this.load());
     const timer = setInterval(() => { if (this.testing()) follower.again(); }, lookAgain);
     this.follower = follower;
     this.dialog = show({
@@ -104,7 +100,7 @@ class CheckDialog {
     askToPowerOn(this.app, [...this.ids], this.away());
   }
 
-  /** @param {import('../power/effects.js').Outcome[]} outcomes */
+  /** @param {API.Outcome[]} outcomes */
   async startAfterPowerOn(outcomes) {
     await this.start();
     const refused = outcomes.filter((o) => o.problem || o.left_out).map((o) => `${o.name}: ${o.problem || o.left_out}`);
@@ -131,13 +127,13 @@ class CheckDialog {
     keep(this.summary, [table.summary, testing], () => [h('b', null, table.summary), testing > 0 && ` · waiting for test results from ${plural(testing, 'machine', 'machines')}…`]);
     const unfit = table.machines.some((c) => c.result === 'bad'), fit = table.machines.every((c) => c.result === 'good');
     this.summary.className = `note ${unfit ? 'bad' : fit ? 'good' : 'info'}`;
-    const rank = (/** @type {Checkup} */ c) => Object.keys(signs).indexOf(c.result);
+    const rank = (/** @type {API.Checkup} */ c) => Object.keys(signs).indexOf(c.result);
     keep(this.rows, table.machines, () => wideTable(['Machine', 'Result', 'Memory', 'Disks', 'Cables', 'Node link', 'Updated', 'Findings'],
       [...table.machines].sort((a, b) => rank(a) - rank(b)).map((c) => cells(c, this.app.store.now()))));
   }
 }
 
-/** @param {Checkup} c @param {number} now */
+/** @param {API.Checkup} c @param {number} now */
 function cells(c, now) {
   const waits = c.testing === 'running' ? 'Testing…' : 'Will be tested at the next network boot.';
   return [h('b', null, c.name), result(c), c.cells.memory, c.cells.disks, c.cells.cables.split(', ').map((cable) => h('p', null, cable)), c.cells.node_link,

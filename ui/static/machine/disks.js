@@ -6,29 +6,22 @@ import { bytes, diskID, partition, plural, stamp } from '../lib/text.js';
 import { isSameDisk, reportedContents } from '../review/contents.js';
 import { detail, deviceTable } from './table.js';
 
-/**
- * @typedef {{bay?: string, enclosure?: string, slot?: string}} Place
- * @typedef {{celsius?: number, power_on_hours?: number, percent_used?: number, media_errors?: number,
- *   bad_sectors?: number, place?: Place}} Reading
- * @typedef {{grade: string, reason?: string, bytes_per_second?: number}} ReadTest
- * @typedef {{name: string, grade: string, reason?: string, reading?: Reading, test?: ReadTest}} Checked
- * @typedef {{id: string, arrays: string[], place?: string}} Lost
- */
+/** @import * as API from '../types.js' */
 
 const heads = ['Disk', 'Bay', 'Size', 'Health', 'Wear', 'Errors', 'Contents'];
 /** Transports whose disks claim to rotate, whatever they are stored on. */
 const virtual = ['virtio', 'xen', 'hyperv'];
 
 /**
- * @param {any} m a machine with its inventory
- * @param {{erased: any[], found: string[], now: number}} view the disks that a plan erases, and those of a search
+ * @param {API.Machine} m a machine with its inventory
+ * @param {{erased: API.PlanDisk[], found: string[], now: number}} view the disks that a plan erases, and those of a search
  */
 export function disksCard(m, { erased, found, now }) {
-  /** @type {any[]} */
-  const devices = m.inventory.disks ?? [];
+  /** @type {API.Disk[]} */
+  const devices = m.inventory?.disks ?? [];
   const media = devices.filter((_, i) => m.summary.disks[i].external === 'virtual_media');
   const disks = devices.filter((d) => !media.includes(d));
-  /** @type {Lost[]} */
+  /** @type {API.LostDisk[]} */
   const lost = m.storage?.lost ?? [];
   const unlisted = lost.filter(({ id }) => !disks.some((d) => diskID(d) === id));
   const rows = [...unlisted.map((d) => lostRow(d, found)), ...disks.map((d) => diskRow(m, d, erased, found))];
@@ -38,13 +31,14 @@ export function disksCard(m, { erased, found, now }) {
     media.length > 0 && h('p.soft', null, `BMC virtual media: ${media.map((d) => d.model || d.name).join(', ')}.`));
 }
 
-/** @param {any} m @param {any} d @param {any[]} erased @param {string[]} found */
+/** @param {API.Machine} m @param {API.Disk} d @param {API.PlanDisk[]} erased @param {string[]} found */
 function diskRow(m, d, erased, found) {
-  /** @type {Checked|undefined} */
-  const checked = m.checkup?.disks?.find((/** @type {Checked} */ c) => c.name === d.name);
+  /** @type {API.CheckedDisk|undefined} */
+  const checked = m.checkup?.disks?.find((/** @type {API.CheckedDisk} */ c) => c.name === d.name);
+  /** @type {Partial<API.DiskHealth>} */
   const reading = checked?.reading ?? {};
   const id = diskID(d);
-  const lost = m.storage?.lost?.find((/** @type {Lost} */ l) => l.id === id);
+  const lost = m.storage?.lost?.find((/** @type {API.LostDisk} */ l) => l.id === id);
   const toErase = erased.some((other) => isSameDisk(d, other));
   return {
     marks: { drive: true, failing: lost || checked?.grade === 'bad', found: found.includes(id), 'to-erase': toErase },
@@ -60,7 +54,7 @@ function diskRow(m, d, erased, found) {
   };
 }
 
-/** An array member that the inventory does not list. @param {Lost} lost @param {string[]} found */
+/** An array member that the inventory does not list. @param {API.LostDisk} lost @param {string[]} found */
 function lostRow(lost, found) {
   return {
     marks: { drive: true, failing: true, found: found.includes(lost.id) },
@@ -71,22 +65,22 @@ function lostRow(lost, found) {
 /** @param {string} id @param {string[]} found */
 const serial = (id, found) => h('b.mono', null, found.includes(id) ? h('mark', null, id) : id);
 
-/** @param {Place} [place] */
+/** @param {API.DiskPlace} [place] */
 function bay(place = {}) {
   if (place.bay) return [`Bay ${place.bay}`, place.enclosure && h('small', { title: 'Enclosure' }, place.enclosure)];
   return place.slot && `PCIe slot ${place.slot}`;
 }
 
-/** @param {any} d */
+/** @param {API.Disk} d */
 function kind(d) {
-  return detail(d.transport, d.rotational && !virtual.includes(d.transport) && 'HDD',
+  return detail(d.transport, d.rotational && !virtual.includes(d.transport ?? '') && 'HDD',
     d.logical_sector > 512 && `${d.logical_sector} B sectors`, d.removable && 'removable', d.read_only && 'read-only');
 }
 
-/** @param {Lost} lost */
+/** @param {API.LostDisk} lost */
 const lostHealth = (lost) => [state('failed', 'Lost'), detail(`Missing from ${lost.arrays.join(', ')}`)];
 
-/** @param {Checked} [checked] */
+/** @param {API.CheckedDisk} [checked] */
 function health(checked) {
   const { grade, reason, reading, test } = checked ?? {};
   let sign = state('discovered', 'Unknown');
@@ -98,7 +92,7 @@ function health(checked) {
     test?.grade === 'unknown' && detail('Read test inconclusive', test.reason)];
 }
 
-/** @param {Reading} reading */
+/** @param {Partial<API.DiskHealth>} reading */
 function wear({ percent_used: used, power_on_hours: hours }) {
   const age = hours !== undefined && detail(`${plural(hours, 'hour', 'hours')} powered on`);
   if (used === undefined) return age;
@@ -112,7 +106,7 @@ function counter(n, noun) {
   return n !== undefined && h(n > 0 ? 'p.counter.warn' : 'p.counter.soft', null, plural(n, noun, `${noun}s`));
 }
 
-/** @param {any} m @param {any} d */
+/** @param {API.Machine} m @param {API.Disk} d */
 function contents(m, d) {
   const { role, text } = reportedContents(m, d);
   /** @type {any[]} */

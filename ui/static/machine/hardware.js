@@ -5,14 +5,17 @@ import { card } from '../lib/page.js';
 import { facts, mono, wideTable } from '../lib/sheet.js';
 import { memory, plural, stamp, when } from '../lib/text.js';
 
-/** @param {any} m a machine with its inventory @param {number} now */
+/** @import * as API from '../types.js' */
+
+/** @param {API.Machine} m a machine with its inventory @param {number} now */
 export function hardwareCard(m, now) {
-  const inv = m.inventory, s = inv.system ?? {}, f = inv.firmware ?? {}, c = inv.cpu ?? {};
+  const inv = /** @type {API.Inventory} */ (m.inventory);
+  const s = inv.system ?? {}, f = inv.firmware ?? {}, c = inv.cpu ?? {};
   return card({ title: 'Hardware' }, withoutDriver(inv.pci ?? []), facts([
     ['System', [s.vendor, s.product].filter(Boolean).join(' ')], ['Serial', mono(s.serial)], ['UUID', mono(m.ids.uuid || s.uuid)], ['Board', [s.board_vendor, s.board_product, s.board_serial].filter(Boolean).join(' ')],
     ['Chassis', mono(s.chassis_serial)], ['Asset tag', s.asset_tag],
-    ['CPU', c.model || c.name], ['', c.threads && [c.arch, plural(c.sockets, 'socket', 'sockets'), plural(c.cores, 'core', 'cores'), plural(c.threads, 'thread', 'threads'), c.numa_nodes > 1 && `${c.numa_nodes} NUMA nodes`, c.microcode && `microcode ${c.microcode}`].filter(Boolean).join(', ')],
-    ['GPUs', m.hardware?.gpus?.map((/** @type {any} */ g) => [g.count, '×', g.maker, g.id].filter(Boolean).join(' ')).join(', ')],
+    ['CPU', c.model || c.name], ['', c.threads && [c.arch, plural(c.sockets, 'socket', 'sockets'), plural(c.cores, 'core', 'cores'), plural(c.threads, 'thread', 'threads'), (c.numa_nodes ?? 0) > 1 && `${c.numa_nodes} NUMA nodes`, c.microcode && `microcode ${c.microcode}`].filter(Boolean).join(', ')],
+    ['GPUs', m.hardware?.gpus?.map((g) => [g.count, '×', g.maker, g.id].filter(Boolean).join(' ')).join(', ')],
     ['Memory', memory(inv.memory?.total_bytes)], ['Firmware', [f.mode?.toUpperCase(), f.vendor, f.version, f.date].filter(Boolean).join(' ') + (f.secure_boot ? ', Secure Boot on' : '')],
     ['BMC', inv.bmc && [inv.bmc.interface, inv.bmc.firmware, inv.bmc.ip].filter(Boolean).join(', ')], ['TPM', inv.tpm && `${inv.tpm.version} ${inv.tpm.description ?? ''}`],
     ['PCI', inv.pci?.length && plural(inv.pci.length + (inv.pci_left_out ?? 0), 'function', 'functions')], ['Virtualization', inv.virtualization],
@@ -21,7 +24,7 @@ export function hardwareCard(m, now) {
   ]), inv.truncated && h('p.note', null, 'The inventory exceeds the size limit, so some lists are truncated.'));
 }
 
-/** Names the storage and network controllers that the agent cannot use. @param {any[]} pci */
+/** Names the storage and network controllers that the agent cannot use. @param {API.PCIDevice[]} pci */
 function withoutDriver(pci) {
   const hidden = pci.filter((d) => !d.driver && /^0[12]/.test(d.class));
   const lines = hidden.map((d) => {
@@ -31,13 +34,13 @@ function withoutDriver(pci) {
   return lines.length > 0 ? h('div.note', null, lines) : null;
 }
 
-/** @param {any[]} modules */
+/** @param {API.DIMM[]} modules */
 export function memoryCard(modules) {
   return card({ title: 'Memory modules' }, wideTable(['Slot', 'Size', 'Type', 'Part'], modules.map((d) => [
     d.slot, memory(d.size_bytes) || 'unknown', [d.type, d.speed_mts && `${d.speed_mts} MT/s`].filter(Boolean).join(' '), [d.manufacturer, d.part].filter(Boolean).join(' ')])));
 }
 
-/** What its record says about the network. @param {any} m @param {HTMLElement|null} edit */
+/** What its record says about the network. @param {API.Machine} m @param {HTMLElement|null} edit */
 export function addressingCard(m, edit) {
   const options = Object.entries(m.dhcp ?? {}).map(([key, value]) => h('p.mono', null, `${key}=${value}`));
   const further = [
@@ -53,12 +56,12 @@ export function addressingCard(m, edit) {
 
 /**
  * The address that a card was last seen with, and the one it was given since.
- * @param {any} m @param {any} task its latest, or null @param {string} mac
+ * @param {API.Machine} m @param {API.Task|null} task its latest @param {string} mac
  * @returns {string}
  */
 export function addressText(m, task, mac) {
   const up = task?.target_mac === mac && when(task.came_up?.at) > when(m.reported_at) ? task.came_up.ip : '';
-  const seen = up || m.inventory?.nics?.find((/** @type {any} */ n) => n.mac === mac)?.ip;
+  const seen = up || m.inventory?.nics?.find((n) => n.mac === mac)?.ip;
   const given = m.assigned?.[mac];
   if (seen && given && seen.split('/')[0] !== given) return `${seen} (${given} after the next boot)`;
   return seen || given || m.addresses?.[mac] || '';

@@ -6,8 +6,7 @@ import { command, quote } from '../lib/command.js';
 import { addressText } from './hardware.js';
 import { memory, plural, stamp } from '../lib/text.js';
 
-/** @typedef {import('./machine.js').Page} Page */
-/** @typedef {{user?: string, address?: string, port?: number, text: string, no_ssh?: boolean, fingerprints?: string[]}} Login */
+/** @import * as API from '../types.js' */
 
 /** @type {Record<string, string>} */
 const switchedBy = { redfish: 'BMC (Redfish)', ipmi: 'BMC (IPMI)', bmc: 'BMC', webhook: 'webhook', wol: 'Wake-on-LAN', button: 'no BMC' };
@@ -19,7 +18,7 @@ export function headline(row, now) {
   return [h('span', null, row.name), sign, row.machine?.protected && h('span.badge.good', { title: 'Installs and erases are blocked.' }, 'protected')];
 }
 
-/** One sentence under the name, unless a note says it. @param {Page} page @param {number} now @returns {string} */
+/** One sentence under the name, unless a note says it. @param {API.MachinePage} page @param {number} now @returns {string} */
 export function situation({ row, task, full }, now) {
   const up = row.phase === 'installed' && task?.came_up;
   if (up) return row.unseen ? '' : `Booted from the local disk at ${stamp(up.at, now)}${up.hostname ? ` as ${up.hostname}` : ''}.`;
@@ -29,7 +28,7 @@ export function situation({ row, task, full }, now) {
   return inNotes.some((said) => said && row.says.includes(said)) ? '' : row.says;
 }
 
-/** @param {Page} page @param {number} now */
+/** @param {API.MachinePage} page @param {number} now */
 export function strip({ row, full: m, task }, now) {
   if (!m) return task && h('dl.card.strip', null, cell('MAC', h('span.mono', null, row.mac), 'not discovered yet'), cell('Image', task.image));
   const address = m.login?.address || row.ip || addressText(m, task, row.mac);
@@ -48,31 +47,31 @@ function cell(name, value, more) {
 /** @param {string} words */
 const none = (words) => h('span.soft', null, words);
 
-/** @param {import('./power.js').Power} [power] */
+/** @param {API.Power} [power] */
 function powerCell({ state: is, doing, driver } = { state: 'unknown', driver: 'button' }) {
-  const word = { on: 'On', off: 'Off' }[is];
+  const word = { on: 'On', off: 'Off', unknown: undefined }[is];
   return cell('Power', word ? [h('i.lamp', { data: { power: is } }), word] : none('Unknown'), doing || (switchedBy[driver] ?? driver));
 }
 
-/** @param {any} m @param {number} now */
+/** @param {API.Machine} m @param {number} now */
 function systemCell(m, now) {
   if (m.unfinished) return cell('OS', none('None'), 'install or erase incomplete');
   if (m.every_boot) return cell('OS', m.every_boot.profile, 'booted from the network');
   if (m.erased) return cell('OS', none('None'), 'disks erased');
   if (m.installed) return cell('OS', m.installed.image, m.login ? `installed ${stamp(m.installed.at, now)}` : 'possibly replaced by a boot profile');
-  const found = m.inventory?.disks?.find((/** @type {any} */ d) => d.contents?.os && reportedContents(m, d).role === 'os')?.contents.os;
+  const found = m.inventory?.disks?.find((d) => d.contents?.os && reportedContents(m, d).role === 'os')?.contents.os;
   if (found) return cell('OS', found, 'detected on disk');
   return cell('OS', none(m.inventory ? 'None found' : 'Unknown'));
 }
 
-/** @param {any} m */
+/** @param {API.Machine} m */
 function hardwareCell({ inventory, summary: s }) {
   if (!inventory) return cell('Hardware', none('Not reported yet'));
-  const parts = [s.cores && plural(s.cores, 'core', 'cores'), memory(s.memory_bytes), plural(s.disk_count, 'disk', 'disks')];
+  const parts = [s.cores && plural(s.cores, 'core', 'cores'), memory(s.memory_bytes), plural(s.disk_count ?? 0, 'disk', 'disks')];
   return cell('Hardware', [s.vendor, s.product].filter(Boolean).join(' ') || none('No model reported'), parts.filter(Boolean).join(' · '));
 }
 
-/** @param {Login} login */
+/** @param {API.Login} login */
 function loginCell({ user, address, port, text, no_ssh: noSSH, fingerprints }) {
   if (noSSH) return cell('Log in', none(text));
   if (!address) return cell('Log in', user ? `as ${user}` : none('Username unknown'), 'IP address unknown');

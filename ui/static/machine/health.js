@@ -8,15 +8,15 @@ import { card } from '../lib/page.js';
 import { facts } from '../lib/sheet.js';
 import { stamp } from '../lib/text.js';
 
-/** @typedef {import('./check.js').Checkup} Checkup */
+/** @import * as API from '../types.js' */
 
-/** The findings for the top of the page: faults and unmet expectations, which the node lists first. @param {Checkup} c */
+/** The findings for the top of the page: faults and unmet expectations, which the node lists first. @param {API.Checkup} c */
 function alarms(c) {
   if (c.result !== 'bad' && c.result !== 'unexpected') return [];
   return c.cells.findings?.slice(0, (c.faults?.length ?? 0) + (c.unmet?.length ?? 0)) ?? [];
 }
 
-/** @param {import('./machine.js').Page} page @param {Checkup} c */
+/** @param {API.MachinePage} page @param {API.Checkup} c */
 export function healthCard(page, c) {
   const { app } = page;
   const now = app.store.now(), why = app.why();
@@ -39,7 +39,7 @@ export function healthCard(page, c) {
 
 /**
  * What speaks against an install, for the top of the page.
- * @param {import('./machine.js').Page} page @param {Checkup} c @param {string} said what another note says already
+ * @param {API.MachinePage} page @param {API.Checkup} c @param {string} said what another note says already
  */
 export function healthNote(page, c, said = '') {
   const findings = alarms(c).filter((finding) => !said.includes(finding));
@@ -54,7 +54,7 @@ export function healthNote(page, c, said = '') {
     findings.length > 1 && h('ul', null, findings.map((finding) => h('li', null, finding))));
 }
 
-/** @param {Checkup} c */
+/** @param {API.Checkup} c */
 function askToAccept({ machine_id: id, name, unmet = [], faults = [] }) {
   ask('accept', {
     title: `Accept ${name} as is?`, button: 'Accept', says: [...faults, ...unmet, 'The machine can then be installed normally, unless a new problem is found.'],
@@ -62,7 +62,7 @@ function askToAccept({ machine_id: id, name, unmet = [], faults = [] }) {
   });
 }
 
-/** @param {Checkup} c */
+/** @param {API.Checkup} c */
 function askToEndAcceptance({ machine_id: id, name }) {
   ask('end-acceptance', {
     title: `Revoke the acceptance of ${name}?`, button: 'Revoke', says: 'New installs are blocked while the machine does not meet a hardware expectation. Failing hardware is listed under Needs attention again.',

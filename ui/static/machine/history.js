@@ -7,14 +7,17 @@ import { card } from '../lib/page.js';
 import { wideTable } from '../lib/sheet.js';
 import { diskID, stamp } from '../lib/text.js';
 
-/** @param {{at: string, text: string}[]|undefined} history @param {number} now */
+/** @import * as API from '../types.js' */
+/** @import { App } from '../main.js' */
+
+/** @param {API.PartChange[]|undefined} history @param {number} now */
 export function historyCard(history, now) {
   const rows = history?.toReversed().map(({ at, text }) => [stamp(at, now), text]);
   return card({ title: 'Changes' }, rows ? wideTable(['Detected', 'Change'], rows) : h('p.soft', null, 'No changes detected. Hardware is checked for changes each time the machine boots the agent.'));
 }
 
-/** @param {any} app @param {{id: string, missing_disks: import('../lib/text.js').Disk[]}} machine */
-export function missingNote(app, { id, missing_disks: disks }) {
+/** @param {App} app @param {API.Machine} machine */
+export function missingNote(app, { id, missing_disks: disks = [] }) {
   const names = disks.map(diskID).join(', '), why = app.why();
   const onclick = () => ask('accept-missing', {
     title: `Acknowledge the removal of ${names}?`, button: 'Acknowledge', says: 'Continue only if each missing disk is accounted for. Your acknowledgment is recorded in the audit log.',

@@ -5,9 +5,12 @@ import { errorNote, show } from '../lib/dialogs.js';
 import { h } from '../lib/html.js';
 import { mono, openWith, stackingTable } from '../lib/sheet.js';
 
-/** @param {any} _app @param {string} _action @param {{machine: {id: string}}} row */
+/** @import { App } from '../main.js' */
+/** @import * as API from '../types.js' */
+
+/** @param {App} _app @param {string} _action @param {{machine: {id: string}}} row */
 export function open(_app, _action, row) {
-  return openWith([api.machine(row.machine.id)], ([m]) => {
+  return openWith([api.machine(row.machine.id)], (/** @type {API.Machine[]} */ [m]) => {
     const sameCard = m.rival?.macs.some((/** @type {string} */ mac) => m.ids.macs.includes(mac));
     const problem = h('div');
     /** @param {boolean} same @param {string} label @param {string} outcome */
@@ -25,9 +28,11 @@ export function open(_app, _action, row) {
   });
 }
 
-/** @param {any} known @param {any} reported */
+/** @param {API.IDs} known @param {API.IDs} reported */
 function comparison(known, reported) {
-  return stackingTable(['ID', 'On record', 'Reported'], [['UUID', 'uuid'], ['Serial', 'serial'], ['MACs', 'macs']].map(([label, key]) => {
+  /** @type {[string, keyof API.IDs][]} */
+  const fields = [['UUID', 'uuid'], ['Serial', 'serial'], ['MACs', 'macs']];
+  return stackingTable(['ID', 'On record', 'Reported'], fields.map(([label, key]) => {
     const [was, is] = [known, reported].map((ids) => [ids[key]].flat().join(', ') || 'none');
     return [label, mono(was), was === is ? h('span.soft', null, 'unchanged') : h('b', null, mono(is))];
   }));

@@ -7,6 +7,8 @@ import { field, options, textInput } from '../lib/fields.js';
 import { h } from '../lib/html.js';
 import { manual } from '../lib/manual.js';
 
+/** @import * as API from '../types.js' */
+
 const bondModes = ['802.3ad', 'active-backup', 'balance-rr', 'balance-xor', 'balance-tlb', 'balance-alb', 'broadcast'];
 
 /** @param {HTMLInputElement} input */
@@ -23,10 +25,11 @@ export async function open({ id, name }) {
   }
 }
 
-/** @param {string} title @param {string} path @param {{uplink: Record<string, any>, arch: string, valid_seconds: number, warnings?: string[]}} draft */
+/** @param {string} title @param {string} path @param {Required<API.Medium>} draft */
 function showForm(title, path, draft) {
   const known = draft.uplink;
-  const [address, gateway, dns, vlan, cards] = ['address', 'gateway', 'dns', 'vlan', 'cards'].map((key) => textInput({ value: String(known[key] ?? '') }));
+  const [address, gateway, dns, vlan, cards] = [known.address, known.gateway, known.dns, known.vlan, known.cards]
+    .map((value) => textInput({ value: String(value ?? '') }));
   const bond = h('select', null, options([['', 'None'], ...bondModes.map((mode) => [mode, mode])]));
   const arch = h('select', null, options([['amd64', 'x86-64'], ['arm64', 'arm64']]));
   bond.value = known.bond ?? '';

@@ -7,20 +7,21 @@ import { mono } from '../lib/sheet.js';
 import { addressText } from './hardware.js';
 import { detail, deviceTable } from './table.js';
 
+/** @import * as API from '../types.js' */
+
 /**
- * @typedef {{switch: string, description?: string, vlan?: number, aggregated?: boolean}} Neighbour
- * @typedef {{mac: string, link: boolean, speed_mbps?: number, grade?: string, reason?: string, neighbour?: Neighbour,
+ * @typedef {{mac: string, link: boolean, speed_mbps?: number, grade?: string, reason?: string, neighbour?: API.Neighbour,
  *   no_neighbour?: string, port_name?: string}} Link
  */
 
 const heads = ['NIC', 'Position', 'MAC', 'Link', 'Speed', 'Switch', 'Port', 'Address'];
 
-/** @param {any} m a machine with its inventory @param {any} task its latest, or null */
+/** @param {API.Machine} m a machine with its inventory @param {API.Task|null} task its latest */
 export function nicsCard(m, task) {
   /** @type {Record<string, number>} */
   const positions = m.card_places ?? {};
-  /** @type {any[]} */
-  const all = m.inventory.nics;
+  /** @type {API.NIC[]} */
+  const all = m.inventory?.nics ?? [];
   const nics = all.filter((n) => positions[n.mac]).sort((a, b) => positions[a.mac] - positions[b.mac]);
   const notes = all.filter((n) => !positions[n.mac])
     .map((n) => h('p.soft', null, `${n.name} (${n.mac}) is the BMC's USB interface and is not counted as a NIC.`));
@@ -29,7 +30,7 @@ export function nicsCard(m, task) {
   return card({ title: 'NICs', says }, deviceTable(heads, nics.map((nic) => nicRow(m, task, nic))), notes);
 }
 
-/** @param {any} m @param {any} task @param {any} nic */
+/** @param {API.Machine} m @param {API.Task|null} task @param {API.NIC} nic */
 function nicRow(m, task, nic) {
   /** @type {Link} */
   const link = m.checkup?.cables?.find((/** @type {Link} */ cable) => cable.mac === nic.mac) ?? nic;
@@ -37,7 +38,7 @@ function nicRow(m, task, nic) {
     marks: { failing: link.grade === 'bad' },
     cells: [
       [h('b', null, nic.name), ' ', nic.mac === m.boot_mac && h('span.badge', null, 'boot NIC'), detail(nic.driver)],
-      m.card_places[nic.mac],
+      m.card_places?.[nic.mac],
       mono(nic.mac),
       status(link),
       speed(link),

@@ -16,24 +16,25 @@ import { diskName, localTimes, plural, stamp, text } from '../lib/text.js';
 import { consoleLink, stallNote } from './timeline.js';
 import { withButtons } from './advice.js';
 
-/** @typedef {import('./machine.js').Page} Page */
+/** @import { App } from '../main.js' */
+/** @import * as API from '../types.js' */
 
-/** The disks of a one-time boot. @param {{disk: string, disks?: string[]}} boot */
+/** The disks of a one-time boot. @param {API.NextBoot|API.LastBoot} boot */
 export const bootDisks = ({ disk, disks = [] }) => (disks.length > 1 ? `disks ${disks.join(', ')}` : `disk ${disk}`);
 
-/** The node's advice, with buttons for its commands and links into the manual. @param {Page} page @param {string} [advice] */
+/** The node's advice, with buttons for its commands and links into the manual. @param {API.MachinePage} page @param {string} [advice] */
 export function advise(page, advice) {
   const parts = withButtons(advice, (action) => page.actions.button(action, { small: true }));
   return parts.map((part) => (typeof part === 'string' ? linked(part) : part));
 }
 
-/** @param {Page} page @param {number} now */
+/** @param {API.MachinePage} page @param {number} now */
 export function notes(page, now) {
   const why = page.app.emergency ? '' : page.app.whyNotUse(page.row.machine); // each action then says why not
   return [page.problem && h('p.note.bad', null, page.problem), faults(page, now), poolNote(page, now), taskNotes(page, now), machineNotes(page, now), why && h('p.soft', null, why)];
 }
 
-/** @param {Page} page @param {number} now */
+/** @param {API.MachinePage} page @param {number} now */
 function faults(page, now) {
   const { app, row, full: m, task: t } = page, power = row.machine?.power, held = m?.held ?? t?.held;
   return [
@@ -52,16 +53,16 @@ function faults(page, now) {
   ];
 }
 
-/** @param {Page} page @param {number} now */
+/** @param {API.MachinePage} page @param {number} now */
 function poolNote({ full: m, actions }, now) {
   if (!m?.pool) return null;
   const { pool, state, problem, allocation } = m.pool, held = state === 'held';
-  const says = held ? heldText(allocation, now) : [sentence(state), problem].filter(Boolean).join(': ');
-  return h(problem || (held && (allocation.ending || allocation.suspended_until)) ? 'p.note' : 'p.note.info', null, h('a', { href: '#/pools' }, `Pool ${pool}`), `. ${says}. `,
+  const says = held && allocation ? heldText(allocation, now) : [sentence(state), problem].filter(Boolean).join(': ');
+  return h(problem || (held && (allocation?.ending || allocation?.suspended_until)) ? 'p.note' : 'p.note.info', null, h('a', { href: '#/pools' }, `Pool ${pool}`), `. ${says}. `,
     actions.button('extend', { small: true }), ' ', (held || problem) && actions.button('return', { small: true }));
 }
 
-/** @param {Page} page */
+/** @param {API.MachinePage} page */
 function failureNote({ full: m, task: t, actions }) {
   const left = t?.erase ? 'The erase did not finish. The machine will not boot and may still contain data.' : 'The install did not finish. The machine will not boot from its disk.';
   return h('div.note.bad', null,
@@ -71,11 +72,11 @@ function failureNote({ full: m, task: t, actions }) {
       h('p', null, 'To report this problem, record the hardware before the machine reboots. ', actions.button('recording', { small: true }))));
 }
 
-/** @param {Page} page @param {number} now */
+/** @param {API.MachinePage} page @param {number} now */
 function taskNotes({ row, task: t }, now) {
   const approved = row.stillApproved(now), refusal = t?.second?.refusal;
   return [
-    approved && h('p.note', null, `The ${row.work} is ${approved}. Booting this machine will erase ${row.machine.approved_install.disks.join(', ')}.`),
+    approved && h('p.note', null, `The ${row.work} is ${approved}. Booting this machine will erase ${row.machine?.approved_install?.disks.join(', ')}.`),
     t?.review && t.status === 'needs_review' && h('p.note.bad', null, h('b', null, 'Review required before anything is written: '), t.review),
     t?.plan && t.status === 'pending_approval' && h('div.note.waits', null,
       h('p', null, h('b', null, `This ${row.work} is waiting for approval.`), ` ${planText(t)}`),
@@ -86,20 +87,20 @@ function taskNotes({ row, task: t }, now) {
   ];
 }
 
-/** @param {any} task one with a plan */
+/** @param {API.Task} task one with a plan */
 function planText({ plan, erase, image }) {
   const all = erasedDisks(plan), which = all.length > 1 ? plural(all.length, 'disk', 'disks') : diskName(all[0]);
   return erase ? `If approved, it will erase ${which}.` : `If approved, it will erase ${which} and install ${image}.`;
 }
 
-/** @param {any} app @param {any} m */
+/** @param {App} app @param {API.Machine} m */
 function fastBootNote(app, m) {
-  const silent = m.installed.fast_boot.state === 'silent', toConsole = silent && consoleLink(app, m);
+  const silent = m.installed.fast_boot?.state === 'silent', toConsole = silent && consoleLink(app, m);
   return h(silent ? 'p.note.bad' : 'p.note.info', { id: 'fast-boot' }, h('b', null, 'Fast boot: '), `${m.name} ${m.fast_boot_text}. `,
     manual('installing#fast-boot-kexec', 'About fast boot'), toConsole && [' · ', toConsole]);
 }
 
-/** @param {Page} page @param {number} now */
+/** @param {API.MachinePage} page @param {number} now */
 function machineNotes({ app, row, full: m, actions }, now) {
   if (!m) return null;
   const { next_boot: once, every_boot: always } = m;

@@ -6,19 +6,22 @@ import { field, options, textInput } from '../lib/fields.js';
 import { h } from '../lib/html.js';
 import { manual } from '../lib/manual.js';
 
-/** @param {any} [machine] @returns {string} */
+/** @import { App } from '../main.js' */
+/** @import * as API from '../types.js' */
+
+/** @param {API.Machine} [machine] @returns {string} */
 function destinationOf(machine) {
   const [address] = (machine?.current_address || machine?.address || '').split('/');
   if (!address) return '';
   return address.includes(':') ? `root@[${address}]` : `root@${address}`;
 }
 
-/** @param {any} app @param {any} [machine] absent for a server that is not in the inventory */
+/** @param {App} app @param {API.Machine} [machine] absent for a server that is not in the inventory */
 export function open(app, machine) {
   const images = [...app.store.images.keys()].sort();
   const host = textInput({ value: destinationOf(machine), placeholder: 'root@192.0.2.10' });
   const image = h('select', null, options(images.map((name) => [name, name])));
-  if (images.includes(machine?.installed?.image)) image.value = machine.installed.image;
+  if (machine?.installed && images.includes(machine.installed.image)) image.value = machine.installed.image;
   const keys = textInput({ value: '~/.ssh/id_ed25519.pub' });
   const node = quote(location.origin);
 

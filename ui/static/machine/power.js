@@ -10,8 +10,8 @@ import { advise } from './notes.js';
 import { powerQuestion } from '../power/questions.js';
 import { facts, mono } from '../lib/sheet.js';
 
+/** @import * as API from '../types.js' */
 /** @typedef {import('../list/row.js').Row} Row */
-/** @typedef {{driver: string, state: string, doing?: string, problem?: string, hint?: string, kind?: string, light?: boolean, identity?: string, unverified?: boolean, critical?: boolean, account?: import('../bmc/account.js').Account}} Power */
 
 /** @type {Record<string, string>} */
 const drivers = {
@@ -19,22 +19,24 @@ const drivers = {
   webhook: 'Webhook', wol: 'Wake-on-LAN (power on only)', button: 'Manual (no BMC configured)',
 };
 
-/** @param {Power} power */
+/** @param {API.Power} power */
 function identityText({ identity, unverified }) {
   return unverified ? `not verified: cannot confirm that the server it controls (${identity}) is this machine` : identity;
 }
 
+/** @type {Record<string, API.Effect['power']>} */
 const effectOf = { on: 'power_on', off: 'power_off', cycle: 'restart' };
 
 /** @param {'on'|'off'|'cycle'} action @param {Row} row */
 export function askToSwitch(action, row) {
-  const { id } = row.machine, question = powerQuestion(action, row.name, [row]);
+  const { machine } = /** @type {API.MachineRow} */ (row), { id } = machine;
+  const question = powerQuestion(action, row.name, [row]);
   askWithEffects(`power_${action}`, {
     ...question,
     async preview() {
-      const install = action === 'off' ? undefined : row.machine.approved_install;
-      const unverified = action !== 'on' && row.machine.power?.unverified ? `the BMC is ${identityText(row.machine.power)}` : undefined;
-      return { machines: [{ machine_id: id, name: row.name, effect: { power: effectOf[action], install, unverified } }], shutdowns: action === 'on' ? 0 : 1 };
+      const install = action === 'off' ? undefined : machine.approved_install;
+      const unverified = action !== 'on' && machine.power?.unverified ? `the BMC is ${identityText(machine.power)}` : undefined;
+      return { machines: [{ machine_id: id, name: row.name, result: 'changed', effect: { power: effectOf[action], install, unverified } }], shutdowns: action === 'on' ? 0 : 1 };
     },
     run: ({ shown, shutdowns, cancel_install }) => api.power(id, { action, ...question.request(), erases: shown[id].install?.plan_hash ?? '', shutdowns, cancel_install }),
   });
@@ -49,13 +51,13 @@ export class PowerCards {
     card({ title: 'Power', says: ['Use the Power menu above to power on, power off or reboot. ', manual('power')] }, this.#state),
     card({ title: 'BMC', says: 'With a BMC or Wake-on-LAN, LPMOS powers on the machine automatically for installs.' }, this.#settings, this.#account, this.#buttons));
 
-  /** @param {import('./machine.js').Page} page */
+  /** @param {API.MachinePage} page */
   constructor(page) { this.page = page; }
 
   /** @param {Row} row */
   paint(row) {
     if (!row.machine) return;
-    /** @type {Power} */ const power = row.machine.power ?? { driver: 'button', state: 'unknown' };
+    /** @type {API.Power} */ const power = row.machine.power ?? { driver: 'button', state: 'unknown' };
     const { app, bmc, actions } = this.page, why = app.why('admin'), { account } = power;
     keep(this.#state, [power.state, power.doing, power.driver, power.light, power.identity, power.unverified, power.critical], () => facts([
       ['State', power.state !== 'unknown' ? h('b', null, power.state) : 'unknown'], ['In progress', power.doing],
@@ -68,7 +70,7 @@ export class PowerCards {
   }
 }
 
-/** @param {import('../bmc/bmc.js').BMC} bmc */
+/** @param {API.MachineBMC} bmc */
 function describe({ address, claimed, user, has_password: hasPassword, pin }) {
   if (!address) return h('p', null, claimed ? ['The machine reported a BMC at ', mono(claimed), '.'] : 'No BMC configured.');
   const signsIn = address !== 'wol';

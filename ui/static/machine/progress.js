@@ -3,6 +3,8 @@
 import { h, keep } from '../lib/html.js';
 import { bytes, duration, rate, when } from '../lib/text.js';
 
+/** @import * as API from '../types.js' */
+
 /** @type {Record<string, string>} */
 export const stages = { partitioning: 'erasing', downloading: 'downloading', installing: 'verifying', configuring: 'making bootable' };
 
@@ -13,7 +15,7 @@ export class Progress {
   #figures = h('p');
   el = h('div.card.way', { hidden: true }, this.#figures, this.#track, this.#steps);
 
-  /** @param {import('../list/row.js').Row} row @param {any} task with its byte counts, or null @param {number} now */
+  /** @param {import('../list/row.js').Row} row @param {API.Task|null} task with its byte counts @param {number} now */
   paint(row, task, now) {
     const percent = row.bar, erases = Boolean(row.task?.erase), stage = row.task?.progress?.stage;
     this.el.hidden = percent === null;
@@ -30,18 +32,18 @@ export class Progress {
   }
 }
 
-/** @param {import('../list/row.js').Row} row @param {any} task @param {number} now */
+/** @param {import('../list/row.js').Row} row @param {API.Task|null} task @param {number} now */
 function figures(row, task, now) {
-  const live = row.task?.progress ?? {}, percent = row.bar ?? 0;
+  const live = row.task?.progress, percent = row.bar ?? 0;
   // The task is fetched now and then, so its figures may be those of the stage before.
-  const fetched = task?.progress?.stage === live.stage ? task?.progress : undefined;
-  const { details = {}, message } = fetched ?? {};
+  const fetched = task?.progress?.stage === live?.stage ? task?.progress : undefined;
+  const { details, message } = fetched ?? {};
   const started = when(task?.started_at);
-  const predictable = percent > 5 && percent < 100 && started && !live.details?.queue;
+  const predictable = percent > 5 && percent < 100 && started && !live?.details?.queue;
   return [
-    row.working ? message !== live.stage && message : 'written',
-    details.bytes_total && `${bytes(details.bytes_downloaded)} of ${bytes(details.bytes_total)} downloaded`,
-    details.bytes_written && `${bytes(details.bytes_written)} written`,
+    row.working ? message !== live?.stage && message : 'written',
+    details?.bytes_total && `${bytes(details.bytes_downloaded)} of ${bytes(details.bytes_total)} downloaded`,
+    details?.bytes_written && `${bytes(details.bytes_written)} written`,
     rate(row.speed),
     predictable && now > started && `about ${duration((now - started) * (100 - percent) / percent)} left`,
   ].filter(Boolean).join(' · ');

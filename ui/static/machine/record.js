@@ -7,9 +7,12 @@ import { field, showError } from '../lib/fields.js';
 import { h } from '../lib/html.js';
 import { openWith } from '../lib/sheet.js';
 
-/** @param {any} app @param {{id: string}} [machine] absent to add one */
+/** @import { App } from '../main.js' */
+/** @import * as API from '../types.js' */
+
+/** @param {App} app @param {{id: string}} [machine] absent to add one */
 export function open(app, machine) {
-  return openWith([machine && api.machine(machine.id)], ([m]) => {
+  return openWith([machine && api.machine(machine.id)], (/** @type {(API.Machine|undefined)[]} */ [m]) => {
     const problem = h('div');
     const save = h('button.primary', { type: 'submit', data: { confirm: 'record' } }, m ? 'Save' : 'Add machine');
     const dialog = show({ title: m ? `Edit ${m.name}` : 'Add a machine', body: [form(m ?? {}), problem], buttons: [save] });
@@ -19,6 +22,7 @@ export function open(app, machine) {
       save.disabled = true;
       try {
         const record = changes(dialog, m ?? {});
+        /** @type {API.Machine} */
         const saved = await api.putMachine(m?.id ?? await newKey(record), record);
         dialog.close();
         if (!m) app.go(`#/m/${saved.id}`);
@@ -32,11 +36,11 @@ export function open(app, machine) {
   });
 }
 
-/** @param {any} m */
+/** @param {Partial<API.Machine>} m empty for a new machine */
 function form(m) {
   /** @param {string} name @param {string} label @param {string} [defaultValue] @param {string} [hint] */
   const entry = (name, label, defaultValue, hint, tag = 'input') => field(name, label, h(tag, { name, defaultValue, autocomplete: 'off', spellcheck: false }), hint);
-  const lines = (/** @type {Record<string, string>} */ pairs) => Object.entries(pairs ?? {}).map(([key, value]) => `${key}=${value}`).join('\n');
+  const lines = (/** @type {Record<string, string>|undefined} */ pairs) => Object.entries(pairs ?? {}).map(([key, value]) => `${key}=${value}`).join('\n');
   return [
     h('div.pair', null,
       entry('name', 'Name', m.name, 'Used as the hostname at the next install.'),
@@ -62,7 +66,7 @@ function form(m) {
 
 /**
  * Only what was edited, so that a colleague's changes to other fields and labels stay.
- * @param {HTMLElement} dialog @param {any} machine as it was
+ * @param {HTMLElement} dialog @param {Partial<API.Machine>} machine as it was
  */
 function changes(dialog, machine) {
   /** @type {Record<string, any>} */ const record = {};
@@ -79,9 +83,10 @@ function changes(dialog, machine) {
 /** The fields that hold key=value lines. @type {Record<string, string[]>} */
 const pairNouns = { labels: ['a valid label', 'labels'], dhcp: ['a valid option', 'options'], other_addresses: ['a MAC and IP address pair', 'addresses'] };
 
-/** @param {any} machine @param {string} name @returns {Record<string, string>} */
+/** @param {Partial<API.Machine>} machine @param {string} name @returns {Record<string, string>} */
 function pairsOf(machine, name) {
-  return name === 'other_addresses' ? { ...machine.other_addresses, ...machine.waiting_addresses } : machine[name] ?? {};
+  if (name === 'other_addresses') return { ...machine.other_addresses, ...machine.waiting_addresses };
+  return (name === 'labels' ? machine.labels : machine.dhcp) ?? {};
 }
 
 /** An empty value removes a key. @param {string} name @param {Record<string, string>} before @param {string} typed */
@@ -101,6 +106,7 @@ function pairChanges(name, before, typed) {
 async function newKey({ macs = [], serial, name }) {
   if (!macs.length && !serial) throw refusal('macs', 'Enter a MAC address or a serial number to identify the machine when it boots.');
   for (const [location, key] of [...macs.map((/** @type {string} */ mac) => ['macs', mac]), ['serial', serial], ['name', name]]) {
+    /** @type {API.Machine|''|undefined} */
     const known = key && await api.machine(key).catch((e) => { if (e.status !== 404) throw e; });
     if (known) throw refusal(location, `${key} already belongs to machine ${known.name}. Edit that machine instead.`);
   }

@@ -7,19 +7,12 @@ import { command } from '../lib/command.js';
 import { manual } from '../lib/manual.js';
 import { stamp } from '../lib/text.js';
 
-/**
- * @typedef {object} StorageHealth
- * @property {string} state
- * @property {string} text
- * @property {string} [hint]
- * @property {string} [check]
- * @property {string} [since]
- * @property {string[]} [faults]
- */
+/** @import { App } from '../main.js' */
+/** @import * as API from '../types.js' */
 
-/** @param {any} app @param {{id: string, name: string, storage: StorageHealth}} machine */
+/** @param {App} app @param {API.Machine} machine */
 export function storageNote(app, { id, name, storage }) {
-  if (storage.state === 'planned' || storage.state === 'whole') return null;
+  if (!storage || storage.state === 'planned' || storage.state === 'whole') return null;
   const says = `${storage.text[0].toUpperCase()}${storage.text.slice(1)}.`;
   if (storage.state !== 'degraded') return h('p.note.storage', null, says, ' ', storage.hint);
   const why = app.why(), { faults } = storage;

@@ -13,11 +13,12 @@ import { bytes, clock, diskID, diskName, duration, plural, stamp, text, when } f
 import { bootDisks } from './notes.js';
 import { stages } from './progress.js';
 
-/** @typedef {import('./machine.js').Page} Page */
+/** @import * as API from '../types.js' */
 /** @typedef {import('../lib/text.js').Disk} Disk */
 
-/** What people have said about the machine. Each label leads to the machines that share it. @param {Page} page @param {number} now */
-export function detailsCard({ full: m, actions }, now) {
+/** What people have said about the machine. Each label leads to the machines that share it. @param {API.MachinePage} page @param {number} now */
+export function detailsCard({ full, actions }, now) {
+  const m = /** @type {API.Machine} */ (full);
   const labels = Object.entries(m.labels ?? {}).map(([key, value]) => h('a', { href: `#/?q=${encodeURIComponent(labelFilter(key, value))}` }, `${key}=${value}`));
   const boot = m.last_boot;
   return card({ title: 'Details', actions: actions.button('edit', { small: true }) }, facts([
@@ -29,7 +30,7 @@ export function detailsCard({ full: m, actions }, now) {
   ]));
 }
 
-/** @param {Page} page @param {{id: string, text: string}|undefined} batch @param {number} now */
+/** @param {API.MachinePage} page @param {{id: string, text: string}|undefined} batch @param {number} now */
 export function taskCard({ task: t, full: m }, batch, now) {
   if (!t && m?.installed) return card({ title: 'Installed' }, facts([['Image', m.installed.image], ['Since', stamp(m.installed.at, now)]]));
   if (!t) {
@@ -50,7 +51,7 @@ export function taskCard({ task: t, full: m }, batch, now) {
   ]));
 }
 
-/** What a task does to each disk. @param {any} t @returns {[string, any][]} */
+/** What a task does to each disk. @param {API.Task} t @returns {[string, any][]} */
 function diskFacts(t) {
   const { plan, storage_layout: layout } = t;
   /** @type {Disk[]} */
@@ -59,7 +60,7 @@ function diskFacts(t) {
   const emptied = plan ? plural(erasedDisks(plan).length, 'disk', 'disks') : t.erase_disks?.join(', ') ?? 'all disks';
   return [
     ['Disk', !t.erase && !layout && (plan ? diskName(plan.erase) : t.disk_layout?.disk)],
-    ['Erases', layout && byPurpose(layout, erasedDisks(plan))], ['Keeps', kept.length > 0 && byPurpose(layout, kept)],
+    ['Erases', layout && byPurpose(layout, erasedDisks(plan))], ['Keeps', kept.length > 0 && layout && byPurpose(layout, kept)],
     ['Erase', t.erase && `${emptied} (${t.erase})`], ['Other disks', t.erase_others && `erased (${t.erase_others})`],
     ['Not erasable', plan?.erasure?.not_reached?.map((/** @type {string} */ place) => h('p', null, place))],
     ['Relabeled', plan?.relabel?.map((/** @type {Disk} */ d) => `old first-boot data on ${diskID(d)}`).join(', ')],
@@ -73,7 +74,7 @@ export function taskLog(logs) {
   return lines.length ? h('ol.lines', { tabIndex: 0, aria: { label: 'Task log' } }, lines) : h('p.soft', null, text.empty.log);
 }
 
-/** @param {any[]} tasks @param {number} now */
+/** @param {API.Task[]} tasks @param {number} now */
 export function earlierTasks(tasks, now) {
   const rows = tasks.map((t) => [state(t.phase, t.status.replaceAll('_', ' ')), t.erase ? `none (erase, ${t.erase})` : t.image, stamp(t.created_at, now), t.phase_text]);
   return card({ title: 'Task history' }, wideTable(['State', 'Image', 'Created', 'Details'], rows));

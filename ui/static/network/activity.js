@@ -14,16 +14,20 @@ import { changesNetworks, poll } from './poll.js';
 import { served } from './served.js';
 import { Subnets } from './subnets.js';
 
+/** @import { App } from '../main.js' */
+/** @import * as API from '../types.js' */
+
 export class Activity {
-  /** The answer to GET /network. @type {any} */ network = null;
-  /** @type {Map<string, any>} */ byMAC = new Map();
+  /** The answer to GET /network. @type {API.Network|null} */ network = null;
+  /** @type {API.Network|null} */ painted = null;
+  /** @type {Map<string, API.Machine>} */ byMAC = new Map();
   problem = h('div');
   interfaces = h('div.network-cards');
   clients = h('div.wide.tall', { tabIndex: 0, role: 'region', aria: { label: 'DHCP and PXE clients' } });
   events = h('ol.lines.macs', { tabIndex: 0, aria: { label: 'Boot events, newest first' } });
   counters = h('dl.counters');
 
-  /** @param {any} app */
+  /** @param {App} app */
   constructor(app) {
     this.app = app;
     this.clientsCard = card({ title: 'DHCP and PXE clients', says: 'Stalled clients are listed first.' }, this.clients);
@@ -66,15 +70,15 @@ export class Activity {
     this.painted = network;
     this.dropped.paint(network.dropped ?? []);
     const interfaces = network.interfaces ?? [], machines = network.machines ?? [], events = network.sightings ?? [];
-    const others = app.store.nodes.filter((/** @type {any} */ node) => node.id !== app.store.cluster?.node);
-    redraw(this.interfaces, [interfaces, others.map((/** @type {any} */ node) => [node.name, node.networks])], () => served(interfaces, others));
+    const others = app.store.nodes.filter((node) => node.id !== app.store.cluster?.node);
+    redraw(this.interfaces, [interfaces, others.map((node) => [node.name, node.networks])], () => served(interfaces, others));
 
     this.clientsCard.hidden = interfaces.length + machines.length === 0;
     redraw(this.clients, machines, () => (machines.length ? this.clientTable(machines) : h('p.soft', null, text.activity.none)));
     for (const age of this.clients.querySelectorAll('time')) age.textContent = span(app.store.now() - when(age.dateTime));
 
     this.eventsCard.hidden = events.length === 0;
-    redraw(this.events, [events, this.byMAC.size], () => events.toSorted((/** @type {any} */ a, /** @type {any} */ b) => when(b.at) - when(a.at)).map((/** @type {any} */ e) =>
+    redraw(this.events, [events, this.byMAC.size], () => events.toSorted((a, b) => when(b.at) - when(a.at)).map((e) =>
       h('li', null, h('time', { title: e.at }, clock(e.at)), this.who(e.mac), h('span.kind', null, e.kind),
         h('span', null, e.text, e.node && h('span.soft', null, ` (${e.node})`)))));
 
@@ -83,7 +87,7 @@ export class Activity {
     keep(this.counters, counters, () => counters.map(([name, n]) => h('div', null, h('dt.mono.soft', null, name), h('dd', null, Number(n).toLocaleString('en')))));
   }
 
-  /** Recently seen and stalled clients, known or not. @param {any[]} all */
+  /** Recently seen and stalled clients, known or not. @param {API.SeenClient[]} all */
   clientTable(all) {
     const machines = all.toSorted((a, b) => Number(Boolean(b.stall)) - Number(Boolean(a.stall)));
     const table = stackingTable(['Machine', 'IP address', 'Last event', 'Age'], machines.map((m) => [
@@ -93,12 +97,12 @@ export class Activity {
     return table;
   }
 
-  /** @param {any} client */
+  /** @param {API.SeenClient} client */
   lastEvent({ stall, text: said, node, machine_id: id }) {
     const seenBy = node && h('span.soft', null, ` (${node})`);
     if (!stall) return [said, seenBy];
     return [h('p', null, stalledSign(), ' ', stall.text, seenBy),
-      h('p.soft', null, `${text.whatToDo}: `, stall.hint, ' ', manual(`troubleshooting#${stall.id}`), ' ', consoleLink(this.app, this.app.store.machines.get(id)))];
+      h('p.soft', null, `${text.whatToDo}: `, stall.hint, ' ', manual(`troubleshooting#${stall.id}`), ' ', consoleLink(this.app, this.app.store.machines.get(id ?? '')))];
   }
 
   /** The machine's name where it is known, else its MAC. @param {string} mac */

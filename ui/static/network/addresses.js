@@ -11,14 +11,15 @@ import { redraw } from '../lib/redraw.js';
 import { mono, wideTable } from '../lib/sheet.js';
 import { plural, stamp } from '../lib/text.js';
 
-/** @typedef {{address: string, state: string, mac?: string, machine_id?: string, machine?: string, until?: string, why?: string}} Lease */
+/** @import { App } from '../main.js' */
+/** @import * as API from '../types.js' */
 
 const mostRows = 200;
 /** @type {Record<string, string>} */
 const states = { kept: 'assigned', lent: 'leased', ended: 'expired', resting: 'on hold' };
 
 export class Addresses {
-  /** @type {Lease[]|null} */ leases = null;
+  /** @type {API.Lease[]|null} */ leases = null;
   /** Counts the answers, so that a paint need not compare thousands of leases. */
   loads = 0;
   /** What the table was last drawn from. */
@@ -26,7 +27,7 @@ export class Addresses {
   problem = h('div');
   rows = h('div');
 
-  /** @param {any} app */
+  /** @param {App} app */
   constructor(app) {
     this.app = app;
     this.search = textInput({ type: 'search', placeholder: 'IP address, name or MAC', aria: { label: 'Search IP addresses' }, oninput: () => this.paint() });
@@ -65,7 +66,7 @@ export class Addresses {
     });
   }
 
-  /** @param {Lease} lease @param {string} why nothing can be changed */
+  /** @param {API.Lease} lease @param {string} why nothing can be changed */
   cells(lease, why) {
     const releasable = lease.state === 'lent' || lease.state === 'resting';
     return [mono(lease.address),
@@ -75,7 +76,7 @@ export class Addresses {
         h('button.small', { type: 'button', disabled: Boolean(why), title: why, aria: { label: `Release ${lease.address}` }, onclick: () => this.release(lease) }, 'Release…'))];
   }
 
-  /** @param {Lease} lease */
+  /** @param {API.Lease} lease */
   release({ address }) {
     ask('release', {
       title: `Release ${address}?`, button: 'Release', danger: true,

@@ -8,26 +8,7 @@ import { clock, plural, when } from '../lib/text.js';
 import { addSubnet, editSubnet } from './subnet_form.js';
 import { actionButton, pageOf } from './subnet_parts.js';
 
-/**
- * One reason on one node.
- * @typedef {object} Drop
- * @property {string} kind
- * @property {boolean} problem
- * @property {string} text
- * @property {string} [fix]
- * @property {number} count
- * @property {string} first
- * @property {string} last
- * @property {string} [node] absent for this node
- * @property {string} [interface]
- * @property {string} [interface_network]
- * @property {string} [network]
- * @property {string} [mac]
- * @property {string} [relay]
- * @property {string} [suggested_network]
- * @property {string} [suggested_router]
- * @property {string[]} [suggested_relays]
- */
+/** @import * as API from '../types.js' */
 
 const mostUnfolded = 5;
 
@@ -48,7 +29,7 @@ export class Dropped {
     this.routineCard.classList.add('card');
   }
 
-  /** @param {Drop[]} drops */
+  /** @param {API.DroppedRequests[]} drops */
   paint(drops) {
     const problems = byCause(drops.filter((drop) => drop.problem));
     const routine = byCause(drops.filter((drop) => !drop.problem));
@@ -59,14 +40,14 @@ export class Dropped {
     this.#paintFold(this.#routine, `Requests dropped in normal operation (${plural(routine.length, 'reason', 'reasons')})`, routine);
   }
 
-  /** @param {ReturnType<fold>} parts @param {string} title @param {Drop[][]} causes */
+  /** @param {ReturnType<fold>} parts @param {string} title @param {API.DroppedRequests[][]} causes */
   #paintFold({ el, summary, list }, title, causes) {
     el.hidden = causes.length === 0;
     summary.textContent = title;
     this.#paintList(list, causes);
   }
 
-  /** @param {HTMLElement} list @param {Drop[][]} causes */
+  /** @param {HTMLElement} list @param {API.DroppedRequests[][]} causes */
   #paintList(list, causes) {
     const why = this.app.why('admin');
     // Counts change with every request. They are drawn separately, so that a fix stays selected while it is copied.
@@ -77,7 +58,7 @@ export class Dropped {
     counts.forEach((el, i) => redraw(el, causes[i], () => this.#count(causes[i])));
   }
 
-  /** @param {Drop[]} drops of one cause @param {string} why nothing can be changed */
+  /** @param {API.DroppedRequests[]} drops of one cause @param {string} why nothing can be changed */
   #item(drops, why) {
     const [{ kind, problem, text, fix }] = drops;
     return h(problem ? 'li.note' : 'li', { data: { kind } },
@@ -85,16 +66,16 @@ export class Dropped {
       this.#action(drops, why));
   }
 
-  /** @param {Drop[]} drops of one cause */
+  /** @param {API.DroppedRequests[]} drops of one cause */
   #count(drops) {
     const { nodes, cluster } = this.app.store;
-    const here = nodes.find((/** @type {any} */ node) => node.id === cluster?.node)?.name ?? 'this node';
+    const here = nodes.find((node) => node.id === cluster?.node)?.name ?? 'this node';
     const counts = drops.map((drop) => `${plural(drop.count, 'request', 'requests')} on ${drop.node ?? here}`);
     const { last, mac } = drops.reduce((a, b) => (when(b.last) > when(a.last) ? b : a));
     return [`${counts.join(', ')}. Last at ${clock(last)}`, mac && [' from ', h('a.mono', { href: `#/w/${mac}` }, mac)], '.'];
   }
 
-  /** @param {Drop[]} drops of one cause @param {string} why nothing can be changed */
+  /** @param {API.DroppedRequests[]} drops of one cause @param {string} why nothing can be changed */
   #action(drops, why) {
     const [drop] = drops;
     const { network } = drop;
@@ -127,10 +108,10 @@ function fold() {
 /**
  * Merges the reports of several nodes about one cause. Causes are ordered by when they began, newest first,
  * so that a client's retries do not move the buttons.
- * @param {Drop[]} drops @returns {Drop[][]}
+ * @param {API.DroppedRequests[]} drops @returns {API.DroppedRequests[][]}
  */
 function byCause(drops) {
-  /** @type {Map<string, Drop[]>} */
+  /** @type {Map<string, API.DroppedRequests[]>} */
   const causes = new Map();
   for (const drop of drops.toSorted((a, b) => when(a.first) - when(b.first))) {
     const subject = drop.kind === 'unknown-relay' ? [drop.relay, drop.suggested_network] : [drop.network, drop.text, drop.fix];

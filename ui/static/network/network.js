@@ -10,6 +10,8 @@ import { Addresses } from './addresses.js';
 import { SubnetView } from './subnet.js';
 import { styles } from '../lib/styles.js';
 
+/** @import { App } from '../main.js' */
+
 await styles('network/network.css');
 
 const views = [
@@ -21,7 +23,7 @@ const views = [
 export class Page {
   title = 'Network';
 
-  /** @param {HTMLElement} root @param {any} app @param {string} tab a tab's id, or a network such as 10.9.0.0/24 */
+  /** @param {HTMLElement} root @param {App} app @param {string} tab a tab's id, or a network such as 10.9.0.0/24 */
   constructor(root, app, tab) {
     if (tab.includes('/')) {
       this.title = tab;

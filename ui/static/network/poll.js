@@ -2,16 +2,18 @@
 
 import { follow } from '../client/follow.js';
 
+/** @import * as API from '../types.js' */
+
 const shortestPause = 5000;
 const longestPause = 60_000;
 
-/** @param {any} frame */
+/** @param {API.Frame} frame */
 export const changesNetworks = (frame) => frame.type === 'audit' && Boolean(frame.audit?.kind?.startsWith('cluster.network_'));
 
 /**
  * Like follow, and also loads periodically while the tab is visible. A slow response lengthens the pause, so that
  * an open dashboard costs a node with thousands of networks little.
- * @param {EventTarget} store @param {(frame: any) => boolean} concerns @param {() => Promise<void>} load
+ * @param {API.Store} store @param {(frame: API.Frame) => boolean} concerns @param {() => Promise<void>} load
  * @returns {{again: () => void, stop: () => void}}
  */
 export function poll(store, concerns, load) {

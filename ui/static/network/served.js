@@ -6,29 +6,29 @@ import { manual } from '../lib/manual.js';
 import { card } from '../lib/page.js';
 import { mono, wideTable } from '../lib/sheet.js';
 
-/** @typedef {{name: string, mode: string, address?: string}} Interface */
+/** @import * as API from '../types.js' */
 
 /** @type {Record<string, string>} */
 const modes = { dhcp: 'assigns addresses and boots machines', proxy: 'boots machines alongside another DHCP server', direct: 'serves machines that start from a boot ISO or over SSH', observe: 'listens without responding', off: 'not in use' };
 
-/** @param {Interface} i */
+/** @param {API.Interface} i */
 const bootsMachines = (i) => ['dhcp', 'proxy', 'direct'].includes(i.mode);
 
-/** @param {Interface[]} interfaces @param {{name: string, networks?: string[]}[]} others the other nodes */
+/** @param {API.Interface[]} interfaces @param {{name: string, networks?: string[]}[]} others the other nodes */
 export function served(interfaces, others) {
   const serves = interfaces.some(bootsMachines);
   return [!serves && howToServe(interfaces, others), interfaces.length > 0
     && card({ title: 'Interfaces on this node', says: 'Interfaces and their modes are set in the configuration file.' }, table(interfaces))];
 }
 
-/** @param {Interface[]} interfaces */
+/** @param {API.Interface[]} interfaces */
 function table(interfaces) {
   return wideTable(['Interface', 'Mode', 'IP address'], interfaces.map((i) => [
     h('b.mono', null, i.name), [h(bootsMachines(i) ? 'span.badge.good' : 'span.badge', null, i.mode), ' ', h('span.soft', null, modes[i.mode])],
     mono(i.address)]));
 }
 
-/** @param {Interface[]} interfaces none of which boots machines @param {{name: string, networks?: string[]}[]} others */
+/** @param {API.Interface[]} interfaces none of which boots machines @param {{name: string, networks?: string[]}[]} others */
 function howToServe(interfaces, others) {
   const name = interfaces[0]?.name ?? 'eth1';
   const serving = others.filter((node) => node.networks?.length).map((node) => `${node.name} serves ${node.networks?.join(', ')}`);

@@ -12,10 +12,10 @@ import { changesNetworks, poll } from './poll.js';
 import { editSubnet, removeSubnet, resetSettings } from './subnet_form.js';
 import { actionButton, labelOf, nodeTable, pathOf, shownValue, sourceBadge, usageBar, warningNotes } from './subnet_parts.js';
 
-/** @typedef {import('./subnet_parts.js').Subnet} Subnet */
+/** @import * as API from '../types.js' */
 
 export class SubnetView {
-  /** @type {Subnet|null} */ #subnet = null;
+  /** @type {API.Subnet|null} */ #subnet = null;
   /** @type {unknown} */ #error = null;
   el = h('div.network-cards.subnet');
 
@@ -50,7 +50,7 @@ export class SubnetView {
       subnet && [warningNotes(subnet.warnings), usageCard(subnet), this.#settingsCard(subnet, why), nodesCard(subnet)]]);
   }
 
-  /** @param {Subnet} subnet @param {string} why it cannot be changed */
+  /** @param {API.Subnet} subnet @param {string} why it cannot be changed */
   #actions({ network, via, nodes, settings }, why) {
     const inNoFile = Boolean(via) || nodes.length === 0;
     return [
@@ -58,7 +58,7 @@ export class SubnetView {
       settings.length > 0 && actionButton('button.primary', 'Edit…', why, () => editSubnet(network, {}, this.poller.again))];
   }
 
-  /** @param {Subnet} subnet @param {string} why it cannot be changed */
+  /** @param {API.Subnet} subnet @param {string} why it cannot be changed */
   #settingsCard(subnet, why) {
     if (subnet.settings.length === 0) return null;
     const stored = subnet.settings.filter((s) => s.source === 'cluster').map((s) => s.key);
@@ -76,20 +76,20 @@ export class SubnetView {
   }
 }
 
-/** @param {Subnet} subnet */
+/** @param {API.Subnet} subnet */
 function summary({ mode, relayed, via }) {
   if (!mode) return 'No reachable node serves this network.';
   const origin = via ? `It is stored in the cluster, and served through ${via.join(', ')}.` : 'It is defined in the configuration file.';
   return `${relayed ? 'A relayed' : 'A directly connected'} network in ${mode} mode. ${origin}`;
 }
 
-/** @param {Subnet} subnet */
+/** @param {API.Subnet} subnet */
 function usageCard({ usage }) {
   if (!usage) return null;
   return card({ title: 'DHCP range usage', says: `${plural(usage.free, 'address is', 'addresses are')} free.` }, usageBar(usage));
 }
 
-/** @param {Subnet} subnet */
+/** @param {API.Subnet} subnet */
 function nodesCard({ nodes }) {
   if (nodes.length === 0) return null;
   return card({ title: 'Nodes' },

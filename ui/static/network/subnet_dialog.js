@@ -6,6 +6,8 @@ import { showError } from '../lib/fields.js';
 import { h } from '../lib/html.js';
 import { preview } from './subnet_preview.js';
 
+/** @import * as API from '../types.js' */
+
 /**
  * @typedef {object} Change
  * @property {string} title
@@ -15,7 +17,7 @@ import { preview } from './subnet_preview.js';
  * @property {HTMLElement} [form]
  * @property {HTMLElement} [focus] the field to begin with
  * @property {() => object} [read] the form's values
- * @property {(values: object, revision?: number) => Promise<import('./subnet_preview.js').Result>} send
+ * @property {(values: object, revision?: number) => Promise<API.SubnetResult>} send
  *   a dry run, unless it is given the revision that was previewed
  * @property {() => void} done
  */

@@ -7,10 +7,9 @@ import { openWith } from '../lib/sheet.js';
 import { changeDialog } from './subnet_dialog.js';
 import { labelOf, pathOf, settingWords, spaced } from './subnet_parts.js';
 
-/**
- * @typedef {import('./subnet_parts.js').Subnet} Subnet
- * @typedef {{key: string, input: HTMLInputElement|HTMLSelectElement, el: HTMLElement}} SettingField
- */
+/** @import * as API from '../types.js' */
+
+/** @typedef {{key: string, input: HTMLInputElement|HTMLSelectElement, el: HTMLElement}} SettingField */
 
 /** @type {Record<string, string>} */
 const sources = {
@@ -42,7 +41,7 @@ function patch(network, change, revision) {
 
 /** @param {string} network @param {Record<string, string>} suggested values to fill in @param {() => void} done */
 export function editSubnet(network, suggested, done) {
-  openWith([call('GET', pathOf(network))], (/** @type {Subnet[]} */ [subnet]) => {
+  openWith([call('GET', pathOf(network))], (/** @type {API.Subnet[]} */ [subnet]) => {
     const fields = subnet.settings.map((s) => settingField(s.key, suggested[s.key] ?? s.value, s.source));
     const storedVia = subnet.via?.join(', ') ?? '';
     const via = textInput({ value: suggested.via ?? storedVia, required: true });
@@ -61,7 +60,7 @@ export function editSubnet(network, suggested, done) {
 }
 
 /**
- * @param {Subnet[]} known
+ * @param {API.Subnet[]} known
  * @param {{network?: string, via?: string[], values?: Record<string, string>}} suggested from a relay's request
  * @param {() => void} done
  */

@@ -4,36 +4,8 @@ import { h } from '../lib/html.js';
 import { linked } from '../lib/manual.js';
 import { wideTable } from '../lib/sheet.js';
 
-/**
- * @typedef {import('../main.js').App} App
- * @typedef {{key: string, value: string, source: string, file_value: string}} Setting
- * @typedef {{size: number, used: number, free: number}} Usage
- */
-
-/**
- * @typedef {object} SubnetNode
- * @property {string} name
- * @property {string} region
- * @property {string} [interface]
- * @property {boolean} [unreachable]
- * @property {boolean} [pending]
- * @property {string} [problem]
- */
-
-/**
- * @typedef {object} Subnet
- * @property {string} network
- * @property {string} [mode]
- * @property {boolean} relayed
- * @property {string[]} [via] only if it is in no configuration file
- * @property {SubnetNode[]} nodes
- * @property {Setting[]} settings
- * @property {Usage} [usage]
- * @property {string[]} [warnings]
- * @property {number} revision
- * @property {string} [changed_by]
- * @property {string} [changed_at]
- */
+/** @import * as API from '../types.js' */
+/** @typedef {import('../main.js').App} App */
 
 /** The settings, in the order of the form. @type {Record<string, {label: string, hint: string}>} */
 export const settingWords = {
@@ -70,10 +42,10 @@ export function shownValue(key, value) {
 /** @param {string} source */
 export const sourceBadge = (source) => h('span.badge', { data: { source } }, source);
 
-/** @param {Usage} [usage] */
+/** @param {API.RangeUsage} [usage] */
 export const almostFull = (usage) => usage !== undefined && usage.used >= 0.9 * usage.size;
 
-/** @param {Usage} usage */
+/** @param {API.RangeUsage} usage */
 export function usageBar(usage) {
   const fill = h('i');
   fill.style.transform = `scaleX(${Math.min(1, usage.used / usage.size)})`;
@@ -86,9 +58,9 @@ export function usageBar(usage) {
 /** @param {string[]} [warnings] */
 export const warningNotes = (warnings = []) => warnings.map((warning) => h('p.note.sentence', null, linked(warning)));
 
-/** @param {SubnetNode[]} nodes @param {(node: SubnetNode) => any} healthy the status of a node without a problem */
+/** @param {API.SubnetNode[]} nodes @param {(node: API.SubnetNode) => any} healthy the status of a node without a problem */
 export function nodeTable(nodes, healthy) {
-  /** @param {SubnetNode} node */
+  /** @param {API.SubnetNode} node */
   const status = (node) => {
     if (node.problem) return [h('span.badge.bad', null, 'error'), ' ', node.problem];
     if (node.unreachable) return [h('span.badge.warn', null, 'unreachable'), ' Applies changes when it reconnects.'];

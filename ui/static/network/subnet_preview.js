@@ -5,24 +5,12 @@ import { mono, wideTable } from '../lib/sheet.js';
 import { plural } from '../lib/text.js';
 import { labelOf, nodeTable, shownValue, sourceBadge, warningNotes } from './subnet_parts.js';
 
-/**
- * @typedef {object} Result
- * @property {boolean} changed
- * @property {boolean} [removed]
- * @property {import('./subnet_parts.js').Subnet} network
- * @property {{key: string, from: string, to: string, source: string}[]} changes
- * @property {import('./subnet_parts.js').SubnetNode[]} nodes
- * @property {{address: string, machine?: string, mac?: string, effect: string, detail: string}[]} leases
- * @property {number} lease_count
- * @property {{machine: string, key: string, value: string}[]} overrides
- * @property {number} override_count
- * @property {string[]} [warnings]
- */
+/** @import * as API from '../types.js' */
 
 /** Longer lists are folded, so that they do not push the rest out of view. */
 const mostUnfolded = 8;
 
-/** @param {Result} result @param {boolean} adds the network is new @returns {HTMLElement[]} */
+/** @param {API.SubnetResult} result @param {boolean} adds the network is new @returns {HTMLElement[]} */
 export function preview(result, adds) {
   if (!result.changed) return [h('p', null, 'No changes. The network already has these settings.')];
   return [
@@ -40,7 +28,7 @@ export function preview(result, adds) {
 /** @param {string} title @param {...any} body */
 const section = (title, ...body) => h('section', null, h('h3', null, title), body);
 
-/** @param {Result} result */
+/** @param {API.SubnetResult} result */
 function lostAddresses(result) {
   const lost = result.leases.filter(({ effect }) => effect === 'moves' || effect === 'ends').length;
   if (lost === 0) return null;
@@ -48,19 +36,19 @@ function lostAddresses(result) {
   return h('p.note', null, mayBeMore && 'At least ', plural(lost, 'client will lose its IP address.', 'clients will lose their IP addresses.'));
 }
 
-/** @param {import('./subnet_parts.js').Subnet} subnet */
+/** @param {API.Subnet} subnet */
 function newSettings(subnet) {
   return section(`Settings for ${subnet.network}`,
     wideTable(['Setting', 'Value', 'Source'], subnet.settings.map((s) => [labelOf(s.key), shownValue(s.key, s.value), sourceBadge(s.source)])));
 }
 
-/** @param {Result} result */
+/** @param {API.SubnetResult} result */
 function changes(result) {
   return section('Changes', wideTable(['Setting', 'Current', 'New', 'New source'],
     result.changes.map(({ key, from, to, source }) => [labelOf(key), shownValue(key, from), shownValue(key, to), sourceBadge(source)])));
 }
 
-/** @param {Result} result */
+/** @param {API.SubnetResult} result */
 function leases(result) {
   const total = result.lease_count;
   if (total === 0) return h('p', null, 'No leases are affected.');
@@ -68,7 +56,7 @@ function leases(result) {
     result.leases.map((lease) => [mono(lease.address), lease.machine || mono(lease.mac), lease.detail]));
 }
 
-/** @param {Result} result */
+/** @param {API.SubnetResult} result */
 function overrides(result) {
   const total = result.override_count;
   if (total === 0) return null;

@@ -12,13 +12,13 @@ import { changesNetworks, poll } from './poll.js';
 import { addSubnet, editSubnet } from './subnet_form.js';
 import { actionButton, almostFull, pageOf, shownValue, sourceBadge, usageBar } from './subnet_parts.js';
 
-/** @typedef {import('./subnet_parts.js').Subnet} Subnet */
+/** @import * as API from '../types.js' */
 
 const pageSize = 10;
 
 export class Subnets {
-  /** Those that need attention come first. @type {Subnet[]} */ all = [];
-  /** @type {Subnet[]} */ #found = [];
+  /** Those that need attention come first. @type {API.Subnet[]} */ all = [];
+  /** @type {API.Subnet[]} */ #found = [];
   /** @type {string[]} */ #unreachable = [];
   #first = 0;
   #problem = h('div');
@@ -42,7 +42,8 @@ export class Subnets {
 
   async #load() {
     try {
-      /** @type {{networks: Subnet[], unreachable?: string[]}} */
+      /** @type {{networks: API.Subnet[], unreachable?: string[]}} */
+      /** @type {API.SubnetList} */
       const list = await call('GET', '/networks');
       this.all = list.networks.toSorted((a, b) => rank(a) - rank(b));
       this.#unreachable = list.unreachable ?? [];
@@ -76,7 +77,7 @@ export class Subnets {
       this.#found.length > pageSize && this.#pager()]);
   }
 
-  /** @param {Subnet} subnet @param {string} why it cannot be edited */
+  /** @param {API.Subnet} subnet @param {string} why it cannot be edited */
   #cells(subnet, why) {
     const { network, usage } = subnet;
     const warnings = warningCount(subnet);
@@ -100,24 +101,24 @@ export class Subnets {
   }
 }
 
-/** @param {Subnet} subnet @param {string} key */
+/** @param {API.Subnet} subnet @param {string} key */
 function settingCell(subnet, key) {
   const setting = subnet.settings.find((s) => s.key === key);
   if (!setting) return '';
   return [shownValue(key, setting.value), setting.source !== 'default' && [' ', sourceBadge(setting.source)]];
 }
 
-/** @param {Subnet} subnet */
+/** @param {API.Subnet} subnet */
 const warningCount = (subnet) => (subnet.warnings?.length ?? 0) + subnet.nodes.filter((node) => node.problem).length;
 
-/** @param {Subnet} subnet */
+/** @param {API.Subnet} subnet */
 function rank(subnet) {
   if (almostFull(subnet.usage)) return 0;
   if (warningCount(subnet) > 0) return 1;
   return subnet.relayed ? 3 : 2;
 }
 
-/** @param {Subnet} subnet @param {string} word in lower case */
+/** @param {API.Subnet} subnet @param {string} word in lower case */
 function matches(subnet, word) {
   const texts = [subnet.network, ...subnet.settings.map((s) => s.value), ...subnet.nodes.flatMap((n) => [n.name, n.region])];
   return contains(subnet.network, word) || texts.some((text) => text.toLowerCase().includes(word));

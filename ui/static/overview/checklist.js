@@ -9,6 +9,7 @@ import { plural } from '../lib/text.js';
 import { FirstImage } from './first_image.js';
 import { FirstKey } from './first_key.js';
 
+/** @import * as API from '../types.js' */
 /** @typedef {import('../main.js').App} App */
 /** @typedef {import('../list/row.js').Row} Row */
 
@@ -17,7 +18,7 @@ const rackRange = /^10\.(77|10[1-5])\.64\.0-10\.(77|10[1-5])\.127\.255$/;
 
 export class Checklist {
   /** @type {{name: string, mode: string, range?: string}[]} of this node */ #interfaces = [];
-  /** @type {any[]|null} */ #presets = null;
+  /** @type {API.Preset[]|null} */ #presets = null;
   #fleet = firstMachines([]);
   #looked = -1;
   /** Once it has been on the screen it stays, so that the last tick is seen. */
@@ -63,6 +64,7 @@ export class Checklist {
 
   async #load() {
     try {
+      /** @type {[API.PresetList, API.Network]} */
       const [presets, network] = await Promise.all([api.presets(), api.network()]);
       this.#presets = presets.presets;
       this.#interfaces = network.interfaces;
@@ -89,7 +91,7 @@ export class Checklist {
     const done = {
       network: servesNothing ? '' : served(this.#interfaces),
       image: [...store.images.keys()].slice(0, 3).join(', '),
-      key: keyed ? `${plural(keyed.ssh_keys.length, 'key', 'keys')} in preset ${keyed.name}` : '',
+      key: keyed ? `${plural(keyed.ssh_keys?.length ?? 0, 'key', 'keys')} in preset ${keyed.name}` : '',
       boot: reported ? `${reported.name} discovered` : '',
       install: installed ? `${installed.name} is running ${installed.image}` : '',
     };

@@ -4,10 +4,10 @@ import { call } from '../client/api.js';
 import { errorNote } from '../lib/dialogs.js';
 import { h, keep } from '../lib/html.js';
 
-/** @typedef {{name: string, title: string, arch: string, host: string, check: string}} Entry */
+/** @import * as API from '../types.js' */
 
 export class FirstImage {
-  /** @type {Entry[]} */ #entries = [];
+  /** @type {API.CatalogEntry[]} */ #entries = [];
   #asked = false;
   /** How far each import is, in percent. @type {Map<string, number>} */ #running = new Map();
 
@@ -24,9 +24,9 @@ export class FirstImage {
 
   leave() { this.app.store.removeEventListener('frame', this.#onFrame); }
 
-  /** @param {any} event */
+  /** @param {API.FrameEvent} event */
   #onFrame = ({ detail: frame }) => {
-    if (frame.type !== 'import') return;
+    if (frame.type !== 'import' || !frame.import) return;
     const run = frame.import;
     if (run.done) this.#running.delete(run.name);
     else this.#running.set(run.name, run.bytes_total ? Math.floor(100 * run.bytes_read / run.bytes_total) : 0);
@@ -35,7 +35,7 @@ export class FirstImage {
   async #load() {
     this.#asked = true;
     try {
-      /** @type {Entry[]} */
+      /** @type {API.CatalogEntry[]} */
       const entries = (await call('GET', '/catalog')).entries;
       this.#entries = entries.filter((e) => e.arch === 'amd64');
     } catch (e) {
@@ -57,13 +57,13 @@ export class FirstImage {
     });
   }
 
-  /** @param {Entry} entry */
+  /** @param {API.CatalogEntry} entry */
   #status(entry) {
     if (this.#running.has(entry.name)) return `downloading, ${this.#running.get(entry.name)} %`;
     return this.app.store.images.has(entry.name) ? 'imported' : entry.host;
   }
 
-  /** @param {Entry} entry */
+  /** @param {API.CatalogEntry} entry */
   async #fetch(entry) {
     if (this.#running.has(entry.name) || this.app.store.images.has(entry.name)) return;
     this.#running.set(entry.name, 0);

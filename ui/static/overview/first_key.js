@@ -6,6 +6,8 @@ import { field, textArea } from '../lib/fields.js';
 import { h } from '../lib/html.js';
 import { command } from '../lib/command.js';
 
+/** @import * as API from '../types.js' */
+
 export class FirstKey {
   /** @param {import('../main.js').App} app */
   constructor(app) {
@@ -34,7 +36,7 @@ export class FirstKey {
     }
     try {
       // PUT replaces, so it starts from what the node has now.
-      /** @type {any[]} */
+      /** @type {API.Preset[]} */
       const presets = (await api.presets()).presets;
       const preset = presets.find((p) => p.default) ?? presets.find((p) => p.name === 'default') ?? { name: 'default' };
       await api.putPreset({ ...preset, default: true, ssh_keys: [...new Set([...preset.ssh_keys ?? [], ...keys])] });

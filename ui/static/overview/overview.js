@@ -9,6 +9,8 @@ import { Checklist } from './checklist.js';
 import { count } from './counts.js';
 import { listOf, problemGroups } from './problems.js';
 
+/** @import * as API from '../types.js' */
+
 await styles('overview/overview.css');
 
 /** @typedef {import('../main.js').App} App */
@@ -121,7 +123,7 @@ function problemGroup({ kind, title, count: total, tone, href, lines }) {
 /** @param {string} href empty if there is no page to open @param {string} label */
 const link = (href, label) => (href ? h('a', { href }, label) : h('b', null, label));
 
-/** @param {any[]} recent @param {number} now */
+/** @param {API.Batch[]} recent @param {number} now */
 function batches(recent, now) {
   if (!recent.length) return h('p.soft', null, 'No batches yet. Select several machines in ', h('a', { href: '#/' }, 'the machine list'), ' to install them with one approval.');
   return h('ul.entries.batches', null, recent.map((b) => h('li', { data: { phase: batchPhase(b) } },
@@ -129,7 +131,7 @@ function batches(recent, now) {
     h('span.soft', null, `${b.erase ? `erase, ${b.erase}` : b.image} · ${b.by} · ${stamp(b.created_at, now)}`))));
 }
 
-/** @param {any} batch */
+/** @param {API.Batch} batch */
 function batchPhase(batch) {
   if (batch.state === 'waiting') return 'waiting';
   if (batch.state === 'running') return batch.erase ? 'erasing' : 'installing';
@@ -137,7 +139,7 @@ function batchPhase(batch) {
   return batch.erase ? 'erased' : 'installed';
 }
 
-/** @param {any} member */
+/** @param {API.Member} member */
 function nodeLine(member) {
   const role = member.leader ? 'leader' : member.voter ? 'voter' : 'standby';
   const free = member.reachable && member.described?.free_bytes;

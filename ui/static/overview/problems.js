@@ -1,7 +1,7 @@
 // The node's problem groups with their links, in the node's order. No DOM.
 
-/** @typedef {{name: string, text: string, machine_id?: string, task_id?: string, batch_id?: string}} Example */
-/** @typedef {{kind: string, severity: string, title: string, count: number, filter?: string, examples: Example[]}} Group */
+/** @import * as API from '../types.js' */
+/** @typedef {API.ProblemGroup} Group for client/feed.js */
 
 /** The phase whose colour each severity takes. @type {Record<string, string>} */
 const tones = { critical: 'failed', warning: 'waiting', notice: 'queued' };
@@ -9,7 +9,7 @@ const tones = { critical: 'failed', warning: 'waiting', notice: 'queued' };
 /** @param {string} filter */
 export const listOf = (filter) => `#/?${new URLSearchParams({ q: filter })}`;
 
-/** @param {{problems?: Group[]}} stats @param {boolean} isAdmin only admins can open the webhook settings */
+/** @param {{problems?: API.ProblemGroup[]}} stats @param {boolean} isAdmin only admins can open the webhook settings */
 export function problemGroups(stats, isAdmin) {
   return (stats.problems ?? []).map((group) => {
     const settings = group.kind === 'webhook' && isAdmin ? '#/settings/webhooks' : '';
@@ -24,7 +24,7 @@ export function problemGroups(stats, isAdmin) {
   });
 }
 
-/** @param {Example} example */
+/** @param {API.ProblemExample} example */
 function linkTo(example) {
   if (example.machine_id) return `#/m/${encodeURIComponent(example.machine_id)}`;
   if (example.task_id) return `#/t/${encodeURIComponent(example.task_id)}`;

@@ -10,18 +10,19 @@ import { openForm, refusal, replacing } from '../settings/parts.js';
 import { review } from './approve.js';
 import { poolFields } from './edit.js';
 
-await styles('settings/settings.css');
+/** @import { App } from '../main.js' */
+/** @import * as API from '../types.js' */
 
-/** @typedef {import('./words.js').Pool} Pool */
+await styles('settings/settings.css');
 
 const maxMembers = 1000;
 
-/** @param {any} app @param {string[]} ids */
+/** @param {App} app @param {string[]} ids */
 export function addToPool(app, ids) {
-  const selected = ids.map((id) => app.store.machines.get(id)).filter(Boolean);
+  const selected = ids.flatMap((id) => app.store.machines.get(id) ?? []);
   const added = selected.filter((m) => !m.pool);
-  const skipped = selected.filter((m) => m.pool).map((m) => `${m.name} (${m.pool.pool})`);
-  return openWith([call('GET', '/pools')], (/** @type {{pools: Pool[]}[]} */ [{ pools }]) => {
+  const skipped = selected.filter((m) => m.pool).map((m) => `${m.name} (${m.pool?.pool})`);
+  return openWith([call('GET', '/pools')], (/** @type {API.PoolList[]} */ [{ pools }]) => {
     const fields = poolFields();
     const newPool = h('fieldset.field-group', null, fields.name, fields.settings);
     const existing = pools.map((pool) => [pool.name, `${pool.name} (${machines(pool.machines.length)})`]);
@@ -42,12 +43,13 @@ export function addToPool(app, ids) {
       ],
       async save() {
         // PUT replaces the pool, so read its members now: they may have changed since the dialog opened.
+        /** @type {API.MachinePool} */
         const pool = await (choice.value ? call('GET', pathOf(choice.value)) : emptyPool(fields.read()));
         const members = [...new Set([...pool.machines, ...added].map((m) => m.id))];
         if (members.length > maxMembers) throw refusal('pool', `A pool can have at most ${machines(maxMembers)}.`);
         return call('PUT', pathOf(pool.name), { machines: members, erase: pool.erase, longest_hours: pool.longest_hours });
       },
-      done: (/** @type {Pool} */ pool) => review({ reload: () => app.clearSelection() }, pool.name),
+      done: (/** @type {API.MachinePool} */ pool) => review({ reload: () => app.clearSelection() }, pool.name),
     });
   });
 }
@@ -55,9 +57,10 @@ export function addToPool(app, ids) {
 /** @param {string} name */
 const pathOf = (name) => `/pools/${encodeURIComponent(name)}`;
 
-/** Refuses a name that is taken. @param {Omit<Pool, 'machines'>} settings @returns {Promise<Pool>} */
+/** Refuses a name that is taken. @param {Omit<API.MachinePool, 'machines'>} settings @returns {Promise<API.MachinePool>} */
 async function emptyPool(settings) {
-  /** @type {{pools: Pool[]}} */
+  /** @type {{pools: API.MachinePool[]}} */
+  /** @type {API.PoolList} */
   const { pools } = await call('GET', '/pools');
   const checkName = replacing('pool', undefined);
   checkName(settings.name, pools.find((pool) => pool.name === settings.name));

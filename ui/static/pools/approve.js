@@ -10,12 +10,14 @@ import { diskName, plural } from '../lib/text.js';
 import { policyText } from '../review/approval.js';
 import { option } from '../settings/parts.js';
 
+/** @import * as API from '../types.js' */
+
 /** @param {{reload: () => void}} view @param {string} name */
 export function review(view, name) {
   const path = `/pools/${encodeURIComponent(name)}`;
-  return openWith([call('GET', `${path}/review`)], (/** @type {any[]} */ [shown]) => {
-    /** @type {{row: any, box: HTMLInputElement}[]} */
-    const lines = shown.machines.map((/** @type {any} */ row) => ({ row, box: h('input', { type: 'checkbox', disabled: Boolean(row.problem), checked: !row.problem && !row.has_data }) }));
+  return openWith([call('GET', `${path}/review`)], (/** @type {API.Review[]} */ [shown]) => {
+    /** @type {{row: API.ReviewRow, box: HTMLInputElement}[]} */
+    const lines = shown.machines.map((row) => ({ row, box: h('input', { type: 'checkbox', disabled: Boolean(row.problem), checked: !row.problem && !row.has_data }) }));
     const ticked = () => lines.filter(({ box }) => box.checked).map(({ row }) => row);
     const typed = textInput({ id: 'count', inputMode: 'numeric' }), prompt = h('label', { htmlFor: 'count' }), alone = h('input', { type: 'checkbox' });
     const selectable = lines.map(({ box }) => box).filter((box) => !box.disabled);
@@ -39,7 +41,7 @@ export function review(view, name) {
         plans: ticked().map(({ machine_id, plan_hash, has_data, disks }) => ({ machine_id, plan_hash, has_data, disks })),
         confirm: Number(typed.value) || 0, shutdowns: ticked().filter((row) => row.start?.how === 'restart').length, over_cap: alone.checked,
       }),
-      done: (/** @type {import('./words.js').Pool} */ pool) => {
+      done: (/** @type {API.MachinePool} */ pool) => {
         view.reload();
         const waits = pool.machines.some((m) => m.unapproved && ticked().some((row) => row.machine_id === m.id));
         if (waits) show({ title: 'First approval recorded', narrow: true, cancel: 'Close', body: h('p', null, 'A second admin must also approve the disks in this pool.') });
@@ -48,9 +50,9 @@ export function review(view, name) {
   });
 }
 
-/** @param {{disks: number, has_data: boolean}[]} rows */
+/** @param {API.ReviewRow[]} rows */
 function promptFor(rows) {
-  const disks = rows.reduce((sum, row) => sum + row.disks, 0), atOnce = rows.filter((row) => row.has_data).length;
+  const disks = rows.reduce((sum, row) => sum + (row.disks ?? 0), 0), atOnce = rows.filter((row) => row.has_data).length;
   if (disks === 0) return 'No machines selected.';
   return `Type ${disks} to approve ${plural(disks, 'disk', 'disks')}${atOnce ? ` and erase ${plural(atOnce, 'machine', 'machines')} now` : ''}`;
 }
@@ -61,10 +63,10 @@ function secondNote({ reason, first, refusal, may_lift: mayLift }, alone) {
   return reason && h('div.note', null, h('p', null, says), mayLift && option(alone, 'Override the cap for this approval only', 'The policy is unchanged.'));
 }
 
-/** @param {{row: any, box: HTMLInputElement}} line */
+/** @param {{row: API.ReviewRow, box: HTMLInputElement}} line */
 function cells({ row, box }) {
-  const disks = row.emptied?.map((/** @type {any} */ d) => h('p', null, diskName(d), ' ', contentsOf(row, d).role === 'data' && h('b.warn', null, 'Data: '), h('span.soft', null, d.contents_text)));
-  const cautions = [...row.untouched?.map((/** @type {any} */ d) => `${d.id} is never erased`) ?? [], ...row.erasure?.not_reached ?? [], ...row.warnings ?? []];
+  const disks = row.emptied?.map((d) => h('p', null, diskName(d), ' ', contentsOf(row, d).role === 'data' && h('b.warn', null, 'Data: '), h('span.soft', null, d.contents_text)));
+  const cautions = [...row.untouched?.map((d) => `${d.id} is never erased`) ?? [], ...row.erasure?.not_reached ?? [], ...row.warnings ?? []];
   const now = row.has_data ? h('b.warn', null, `Erased immediately${row.start ? `. The machine ${row.start.text}` : ''}`) : 'Nothing is erased';
   return [h('label.check', null, box, h('b', null, row.name)), h('div', null, disks, cautions.map((caution) => h('p.warn', null, caution))), row.problem ?? now];
 }

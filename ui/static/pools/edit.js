@@ -7,22 +7,23 @@ import { h } from '../lib/html.js';
 import { openForm, refusal, replacing } from '../settings/parts.js';
 import { review } from './approve.js';
 
-/** @typedef {import('./words.js').Pool} Pool */
-/** @typedef {import('../settings/view.js').View} View */
+/** @import * as API from '../types.js' */
+/** @typedef {import('../settings/view.js').View<any>} View */
 
-/** @param {Pool} [pool] */
+/** @param {API.MachinePool} [pool] */
 const gist = (pool) => pool && [pool.erase, pool.longest_hours, pool.machines.map((m) => m.id)];
 
 /** The ids of the machines that a filter selects. @param {string} filter @returns {Promise<string[]>} */
 async function matching(filter) {
   if (!filter) return [];
+  /** @type {API.MachineList} */
   const found = await call('GET', `/machines?${new URLSearchParams({ select: filter, limit: '1000' })}`);
   if (found.next_cursor) throw refusal('select', 'A pool can have at most 1,000 machines.');
   if (found.machines.length === 0) throw refusal('select', found.why_none ?? 'No machines match this filter.');
   return found.machines.map((/** @type {{id: string}} */ m) => m.id);
 }
 
-/** The form fields for a pool's name and settings. @param {Pool} [old] */
+/** The form fields for a pool's name and settings. @param {API.MachinePool} [old] */
 export function poolFields(old) {
   const name = textInput({ value: old?.name, required: true, disabled: Boolean(old), autocapitalize: 'none', maxLength: 64 });
   const erase = h('select', null, options([['clear', 'Clear: works with every disk'], ['purge', 'Purge: requires disks that support sanitize']]));
@@ -36,7 +37,7 @@ export function poolFields(old) {
   };
 }
 
-/** @param {View} view @param {Pool} [old] */
+/** @param {View} view @param {API.MachinePool} [old] */
 export function edit(view, old) {
   const fields = poolFields(old);
   const names = textArea(3), select = textInput({ maxLength: 2000, placeholder: 'rack=r7' });
@@ -49,17 +50,18 @@ export function edit(view, old) {
       fields.settings],
     save: async () => {
       const { name: chosenName, ...settings } = fields.read();
+      /** @type {API.PoolList} */
       const { pools } = await call('GET', '/pools');
-      check(chosenName, gist(pools.find((/** @type {Pool} */ pool) => pool.name === chosenName)));
+      check(chosenName, gist(pools.find((/** @type {API.MachinePool} */ pool) => pool.name === chosenName)));
       const named = names.value.split(/[\s,]+/).filter(Boolean).map((/** @type {string} */ word) => old?.machines.find((m) => m.name === word)?.id ?? word);
       const machines = [...named, ...await matching(select.value.trim())];
       return call('PUT', `/pools/${encodeURIComponent(chosenName)}`, { machines, ...settings });
     },
-    done: (/** @type {Pool} */ pool) => pool.machines.some((m) => m.unapproved) && review(view, pool.name),
+    done: (/** @type {API.MachinePool} */ pool) => pool.machines.some((m) => m.unapproved) && review(view, pool.name),
   });
 }
 
-/** @param {View} view @param {Pool} pool */
+/** @param {View} view @param {API.MachinePool} pool */
 export function remove(view, pool) {
   ask('settings', {
     title: `Delete pool ${pool.name}?`, button: 'Delete pool', danger: true, says: 'The pool’s approval is revoked, and its machines become available to operators again.',

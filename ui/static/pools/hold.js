@@ -12,9 +12,10 @@ import { openForm, option } from '../settings/parts.js';
 import { durations } from './durations.js';
 import { expiryText, heldText } from './words.js';
 
-await styles('settings/settings.css');
+/** @import { App } from '../main.js' */
+/** @import * as API from '../types.js' */
 
-/** @typedef {import('./words.js').Member} Member */
+await styles('settings/settings.css');
 
 /** @param {string} label @param {string} chosen hours, or "" for the longest @param {number} [limit] the pool's, in hours */
 function timeField(label, chosen, limit) {
@@ -33,7 +34,7 @@ function timeField(label, chosen, limit) {
   };
 }
 
-/** @param {any} app @param {{name: string}[]} presets */
+/** @param {App} app @param {API.Preset[]} presets */
 function installFields(app, presets) {
   /** @type {{label: string, preset?: string, image?: string}[]} */
   const ways = [{ label: 'Install later' }, ...presets.map(({ name }) => ({ label: `Preset ${name}`, preset: name })),
@@ -49,16 +50,16 @@ function installFields(app, presets) {
   return { els: [field('preset', 'Install', choice), keysField], read };
 }
 
-/** @param {any} app @param {import('./words.js').Pool[]} pools */
+/** @param {App} app @param {API.MachinePool[]} pools */
 export function allocate(app, pools) {
-  return openWith([api.presets()], (/** @type {any[]} */ [{ presets }]) => {
+  return openWith([api.presets()], (/** @type {API.PresetList[]} */ [{ presets }]) => {
     const pool = h('select', null, options(pools.map((p) => [p.name, `${p.name} (${p.machines.filter((m) => m.state === 'free').length} free)`])));
     const count = textInput({ type: 'number', value: 1, min: 1, max: 1000, required: true }), select = textInput({ maxLength: 2000, placeholder: 'memory>=256G' });
     const purpose = textInput({ required: true, maxLength: 256 }), time = timeField('Duration', '', pools[0].longest_hours);
     const install = installFields(app, presets);
     pool.addEventListener('input', () => time.setLimit(pools[pool.selectedIndex].longest_hours));
-    /** @type {import('./words.js').Holder[]} */
-    const groups = app.socket.who.holders.slice(1);
+    /** @type {API.Holder[]} */
+    const groups = app.socket.who?.holders?.slice(1) ?? [];
     const group = h('select', null, options([['', 'Only me'], ...groups.map(({ name }) => [name, `Group ${name}`])]));
     openForm({
       title: 'Allocate machines', button: 'Allocate', done: showRemarks,
@@ -90,15 +91,17 @@ function showRemarks({ machines, earlier = 0, warnings = [], problem }) {
   });
 }
 
-/** @param {Member} m @param {{now: () => number}} clock */
+/** @param {API.PoolMachine} m @param {{now: () => number}} clock */
 export function extend(m, clock) {
+  /** @type {Promise<API.MachinePool>} */
   const request = call('GET', `/pools/${encodeURIComponent(m.pool)}`);
-  return openWith([request], ([pool]) => extendForm(m, clock, pool.longest_hours));
+  return openWith([request], (/** @type {API.MachinePool[]} */ [pool]) => extendForm(m, clock, pool.longest_hours));
 }
 
-/** @param {Member} m @param {{now: () => number}} clock @param {number} [limit] the pool's, in hours */
+/** @param {API.PoolMachine} m @param {{now: () => number}} clock @param {number} [limit] the pool's, in hours */
 function extendForm(m, clock, limit) {
-  const { until, suspended_until: suspended } = m.allocation;
+  const allocation = /** @type {API.Allocation} */ (m.allocation);
+  const { until, suspended_until: suspended } = allocation;
   const time = timeField('Duration from now', '72', limit), agreed = h('input', { type: 'checkbox' });
   const warning = h('div.note', null, option(agreed, 'Shorten the allocation', 'The machine will be erased earlier than currently scheduled.'));
   const check = () => {
@@ -112,23 +115,23 @@ function extendForm(m, clock, limit) {
   check();
   openForm({
     title: `Extend the allocation of ${m.name}`, button: 'Set expiry',
-    body: [h('p', null, 'Current expiry: ', h('b', null, expiryText(m.allocation, clock.now()))), time.el, warning],
+    body: [h('p', null, 'Current expiry: ', h('b', null, expiryText(allocation, clock.now()))), time.el, warning],
     // The node checks too, since a colleague may extend the allocation while this dialog is open.
     save: () => call('POST', `/machines/${m.id}/extend?only_later=${!agreed.checked && !suspended}`, { seconds: time.seconds() }),
-    done: (/** @type {{pool: Member}} */ { pool }) => {
-      if (pool.allocation.until !== until || pool.allocation.suspended_until !== suspended) return;
+    done: (/** @type {{pool: API.PoolMachine}} */ { pool }) => {
+      if (pool.allocation?.until !== until || pool.allocation?.suspended_until !== suspended) return;
       const why = suspended ? 'Choose a duration to set a new expiry.' : 'The pool does not allow a later expiry.';
       show({ title: 'Expiry unchanged', narrow: true, cancel: 'Close', body: h('p', null, why) });
     },
   });
 }
 
-/** @param {Member} m @param {number} now */
-const standing = (m, now) => (m.state === 'held' ? `${heldText(m.allocation, now)}.` : `This machine is not allocated (${m.state}).`);
+/** @param {API.PoolMachine} m @param {number} now */
+const standing = (m, now) => (m.state === 'held' && m.allocation ? `${heldText(m.allocation, now)}.` : `This machine is not allocated (${m.state}).`);
 
-/** @param {Member} m @param {{now: () => number}} clock */
+/** @param {API.PoolMachine} m @param {{now: () => number}} clock */
 export function reassign(m, clock) {
-  return openWith([call('GET', `/pools/${encodeURIComponent(m.pool)}`)], (/** @type {any[]} */ [pool]) => {
+  return openWith([call('GET', `/pools/${encodeURIComponent(m.pool)}`)], (/** @type {API.MachinePool[]} */ [pool]) => {
     const kind = h('select', null, options([['user', 'User'], ['group', 'Group or API token']]));
     const name = textInput({ required: true, maxLength: 256, autocapitalize: 'none' });
     const purpose = textInput({ required: true, maxLength: 256 }), time = timeField('Duration', '', pool.longest_hours), expiry = h('b');
@@ -151,7 +154,7 @@ export function reassign(m, clock) {
   });
 }
 
-/** @param {Member} m */
+/** @param {API.PoolMachine} m */
 export function handBack(m) {
   const typed = textInput({ autocapitalize: 'none' });
   ask('return', {
@@ -160,7 +163,7 @@ export function handBack(m) {
     body: [field('name', `Type ${m.name} to confirm`, typed)],
     run: () => {
       if (typed.value.trim() !== m.name) throw new Error(`The name does not match. Type ${m.name} to confirm.`);
-      return call('POST', `/machines/${m.id}/return`, { allocation_id: m.state === 'held' ? m.allocation.id : undefined });
+      return call('POST', `/machines/${m.id}/return`, { allocation_id: m.state === 'held' ? m.allocation?.id : undefined });
     },
   });
 }

@@ -14,14 +14,18 @@ import { edit, remove } from './edit.js';
 import { allocate, extend, handBack } from './hold.js';
 import { expiryText, heldText, holderName } from './words.js';
 
-/** @typedef {import('./words.js').Pool} Pool */
-/** @typedef {import('./words.js').Member} Member */
+/** @import { App } from '../main.js' */
+/** @import * as API from '../types.js' */
+
+/** @typedef {API.PoolMachine & {says?: string, shown?: unknown}} Member with its state in the machine list */
+/** @typedef {Omit<API.MachinePool, 'machines'> & {machines: Member[]}} Pool */
 
 /** @type {Record<string, string>} */
 const badges = { free: 'span.badge.good', held: 'span.badge', returning: 'span.badge.warn', unavailable: 'span.badge.warn' };
 
+/** @extends {View<Pool[]>} */
 export class Page extends View {
-  /** @param {HTMLElement} root @param {any} app */
+  /** @param {HTMLElement} root @param {App} app */
   constructor(root, app) {
     const fetch = async () => {
       /** @type {{pools: Pool[]}} */
@@ -30,7 +34,7 @@ export class Page extends View {
       for (const m of pools.flatMap((pool) => pool.machines)) {
         const row = app.store.find(m.id);
         m.says = row?.detail;
-        m.shown = row && [row.ip, row.state, row.image, row.machine.power?.state];
+        m.shown = row && [row.ip, row.state, row.image, row.machine?.power?.state];
       }
       return pools;
     };
@@ -40,9 +44,8 @@ export class Page extends View {
   }
 }
 
-/** @param {View} view */
+/** @param {View<Pool[]>} view */
 function draw(view) {
-  /** @type {Pool[]} */
   const pools = view.data, { app } = view;
   const add = isAdmin(view) && view.button(pools.length ? 'button' : 'button.primary', 'Add a pool', () => edit(view));
   const head = { title: 'Pools', says: ['Allocate machines for temporary use. They are erased when you return them. ', manual('pools')] };
@@ -54,16 +57,17 @@ function draw(view) {
   return [pageHead({ ...head, actions: [take, add] }), myMachines(view, mine), pools.map((pool) => poolCard(view, pool))];
 }
 
-/** @param {View} view */
-const isAdmin = (view) => view.app.socket.who.role === 'admin';
+/** @param {View<Pool[]>} view */
+const isAdmin = (view) => view.app.socket.who?.role === 'admin';
 /** @param {Member} m */
 const link = (m) => h('a', { href: `#/m/${m.id}` }, h('b', null, m.name));
 
-/** @param {View} view @param {Member[]} mine */
+/** @param {View<Pool[]>} view @param {Member[]} mine */
 function myMachines(view, mine) {
   const rows = mine.map((m) => {
-    const { holder, purpose, ending } = m.allocation;
-    const end = expiryText(m.allocation, view.app.store.now());
+    const allocation = /** @type {API.Allocation} */ (m.allocation);
+    const { holder, purpose, ending } = allocation;
+    const end = expiryText(allocation, view.app.store.now());
     return [link(m), ...liveCells(view.app.store.find(m.id)), holder.user_id ? purpose : `${purpose} (${holderName(holder)})`, ending ? h('span.badge.warn', null, `will be erased at ${end}`) : end,
       h('div.actions', null, view.button('button.small', 'Extend…', () => extend(m, view.app.store), m.name), view.button('button.small', 'Return…', () => handBack(m), m.name))];
   });
@@ -72,14 +76,14 @@ function myMachines(view, mine) {
   return card({ title: 'My machines' }, rows.length ? wideTable(heads, rows) : none);
 }
 
-/** Address, power, state and image. @param {import('../list/row.js').Row} [row] absent while the fleet is loading */
+/** Address, power, state and image. @param {import('../list/row.js').Row|null} row null while the fleet is loading */
 function liveCells(row) {
   if (!row) return ['', '', '', ''];
   return [mono(row.ip) || h('span.soft', null, 'None yet'), powerSign(row),
     [state(row.phase, row.state), h('p.soft', null, row.detail)], row.image || h('span.soft', null, 'None')];
 }
 
-/** @param {View} view @param {Pool} pool */
+/** @param {View<Pool[]>} view @param {Pool} pool */
 function poolCard(view, pool) {
   const { store } = view.app;
   const counts = Object.keys(badges).map((word) => `${pool.machines.filter((m) => m.state === word).length} ${word}`);
@@ -88,14 +92,17 @@ function poolCard(view, pool) {
   const actions = isAdmin(view) && [unapproved && view.button('button', 'Review disks…', () => review(view, pool.name), pool.name), view.menu(pool.name, [
     { label: 'Edit…', hint: 'Change the pool’s machines and settings', run: () => edit(view, pool) },
     { label: 'Delete…', hint: 'Delete the pool and keep its machines', risky: true, run: () => remove(view, pool) }])];
-  const rows = pool.machines.map((m) => [link(m), h(badges[m.state], null, m.state), h('span.soft', null, store.find(m.id) && hardware(store.find(m.id))), detail(m, store.now())]);
+  const rows = pool.machines.map((m) => {
+    const row = store.find(m.id);
+    return [link(m), h(badges[m.state], null, m.state), h('span.soft', null, row && hardware(row)), detail(m, store.now())];
+  });
   return card({ title: `Pool ${pool.name}`, says: `${counts.join(', ')}. Erase method: ${pool.erase}${longest}.`, actions },
     stackingTable(['Machine', 'State', 'Hardware', 'Details'], rows));
 }
 
 /** @param {Member} m @param {number} now */
 function detail(m, now) {
-  if (m.state === 'held') return heldText(m.allocation, now);
+  if (m.state === 'held' && m.allocation) return heldText(m.allocation, now);
   if (m.unapproved) return 'Waiting for an admin to approve the disks';
   return m.problem || (m.state === 'returning' ? m.says : '');
 }

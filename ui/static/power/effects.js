@@ -7,12 +7,10 @@ import { textInput } from '../lib/fields.js';
 import { h } from '../lib/html.js';
 import { plural } from '../lib/text.js';
 
+/** @import * as API from '../types.js' */
+
 /**
- * @typedef {{task_id: string, disks: string[], plan_hash: string, until?: string, erase?: string}} ApprovedInstall
- * @typedef {{power: string, install?: ApprovedInstall, unverified?: string}} Effect
- * @typedef {{machine_id: string, name: string, effect?: Effect, left_out?: string, problem?: string, warnings?: string[]}} Outcome
- * @typedef {{machines: Outcome[], shutdowns?: number}} Preview
- * @typedef {{shown: Record<string, Effect>, shutdowns: number, cancel_install?: boolean}} Consent
+ * @typedef {{shown: Record<string, API.Effect>, shutdowns: number, cancel_install?: boolean}} Consent
  * @typedef {object} Question
  * @property {string} title
  * @property {string} button
@@ -20,7 +18,7 @@ import { plural } from '../lib/text.js';
  * @property {any[]} [body] Choices; a change of one asks for a new preview.
  * @property {boolean} [danger]
  * @property {boolean} [mayCancelInstall]
- * @property {() => Promise<Preview>} preview
+ * @property {() => Promise<API.Outcomes>} preview
  * @property {(consent: Consent) => Promise<any>} run
  * @property {(answer: any) => void} [done]
  */
@@ -33,7 +31,7 @@ export function askWithEffects(action, question) {
 }
 
 class EffectsDialog {
-  /** Absent while the node is asked. @type {Preview|undefined} */ preview;
+  /** Absent while the node is asked. @type {API.Outcomes|undefined} */ preview;
   looks = 0;
   busy = false;
 
@@ -123,23 +121,23 @@ class EffectsDialog {
   }
 }
 
-/** What a start carries out: "install", "erase", or both. @param {Outcome[]} outcomes */
+/** What a start carries out: "install", "erase", or both. @param {API.Outcome[]} outcomes */
 function approvedWork(outcomes) {
   const approved = outcomes.flatMap((o) => o.effect?.install ?? []);
   return [...new Set(approved.map((a) => (a.erase ? 'erase' : 'install')))].sort().join(' or ');
 }
 
-/** @param {Outcome[]} outcomes */
+/** @param {API.Outcome[]} outcomes */
 function installNote(outcomes) {
   const waiting = outcomes.filter((o) => o.effect?.install);
   if (!waiting.length) return null;
-  const disks = (/** @type {Outcome} */ o) => o.effect?.install?.disks.join(', ');
+  const disks = (/** @type {API.Outcome} */ o) => o.effect?.install?.disks.join(', ');
   if (outcomes.length === 1) return h('p.note.bad', null, h('b', null, `An approved ${approvedWork(waiting)} is pending. This will erase ${disks(waiting[0])}.`));
   return h('div.note.bad', null, h('p', null, h('b', null, `An approved ${approvedWork(waiting)} is pending on ${plural(waiting.length, 'machine', 'machines')}:`)),
     h('ul', null, waiting.map((o) => h('li', null, `${o.name}: will erase ${disks(o)}`))));
 }
 
-/** @param {Outcome[]} outcomes */
+/** @param {API.Outcome[]} outcomes */
 function powerLines(outcomes) {
   return Object.entries(powerWords).map(([power, words]) => {
     const names = outcomes.filter((o) => o.effect?.power === power).map((o) => o.name);
@@ -147,14 +145,14 @@ function powerLines(outcomes) {
   });
 }
 
-/** @param {Outcome[]} outcomes */
+/** @param {API.Outcome[]} outcomes */
 function unverifiedNote(outcomes) {
   const doubtful = outcomes.filter((o) => o.effect?.unverified);
   return doubtful.length > 0 && h('div.note.bad.unverified', null, h('p', null, h('b', null, 'This could shut down the wrong machine:')),
     h('ul', null, doubtful.map((o) => h('li', null, `${o.name}: ${o.effect?.unverified}`))));
 }
 
-/** @param {Outcome[]} outcomes */
+/** @param {API.Outcome[]} outcomes */
 function leftOutNote(outcomes) {
   return outcomes.length > 0 && h('div.note.left-out', null, h('p', null, h('b', null, 'Skipped:')),
     h('ul', null, outcomes.map((o) => h('li', null, `${o.name}: ${o.left_out || o.problem || o.warnings?.[0] || 'no action needed'}`))));

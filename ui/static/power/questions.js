@@ -30,7 +30,7 @@ export function powerQuestion(action, which, rows) {
 /** The choice to restart running systems so that they netboot. It is left out if none can be restarted. @param {Row[]} rows */
 export function restartChoice(rows, ticked = false) {
   const { input, el } = checkbox('restart', rows.length > 1 ? 'Reboot machines that are running an OS' : 'Reboot the machine if it is running an OS');
-  const possible = rows.some((r) => r.actions.includes('power_cycle') && r.machine.power?.state !== 'off');
+  const possible = rows.some((r) => r.actions.includes('power_cycle') && r.machine?.power?.state !== 'off');
   input.checked = possible && ticked;
   return { el: possible && el, chosen: () => input.checked || undefined };
 }

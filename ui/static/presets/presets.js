@@ -18,15 +18,16 @@ import { describeData } from '../install/storage_form.js';
 import { styles } from '../lib/styles.js';
 import { plural } from '../lib/text.js';
 
-await styles('presets/presets.css');
+/** @import { App } from '../main.js' */
+/** @import * as API from '../types.js' */
 
-/** @typedef {import('../install/settings_form.js').Preset} Preset */
+await styles('presets/presets.css');
 
 export class Page {
   title = 'Presets';
-  /** @type {Preset[]|null} */ presets = null;
+  /** @type {API.Preset[]|null} */ presets = null;
 
-  /** @param {HTMLElement} root @param {any} app */
+  /** @param {HTMLElement} root @param {App} app */
   constructor(root, app) {
     this.app = app;
     this.add = h('button.primary', { type: 'button', disabled: true, onclick: () => edit(app, { name: '', default: !this.presets?.length }) }, 'New preset');
@@ -59,7 +60,7 @@ export class Page {
   }
 }
 
-/** @param {any} app @param {Preset} p */
+/** @param {App} app @param {API.Preset} p */
 function presetCard(app, p) {
   const why = app.why();
   const el = card({
@@ -87,14 +88,14 @@ function presetCard(app, p) {
 /** What applies where a preset says nothing. @param {string} words */
 const unset = (words) => h('span.soft', null, words);
 
-/** @param {any} store @param {Preset} p */
+/** @param {API.Store} store @param {API.Preset} p */
 function imageOf(store, { image }) {
   if (!image) return unset('chosen at each install');
   if (store.images.has(image)) return h('a', { href: `#/images/${encodeURIComponent(image)}` }, image);
   return [image, store.known && [' ', h('span.warn', null, 'is missing: ', h('a', { href: '#/images' }, 'add it'), ', or choose another')]];
 }
 
-/** @param {any} app @param {Preset} p */
+/** @param {App} app @param {API.Preset} p */
 function items(app, p) {
   const why = app.why();
   const remove = () => ask('delete', {
@@ -116,6 +117,7 @@ function makeDefault(name) {
     says: 'The default preset applies when an install specifies no preset. Presets without SSH keys inherit its keys.',
     async run() {
       // PUT replaces, so it has to send what is stored now.
+      /** @type {API.Preset} */
       const stored = await call('GET', `/presets/${encodeURIComponent(name)}`);
       await api.putPreset({ ...stored, default: true });
     },
@@ -125,7 +127,7 @@ function makeDefault(name) {
 /** A key's comment, or else its end. @param {string} key */
 const keyName = (key) => /\sAAAA\S+\s+(.+)/.exec(key)?.[1] ?? `…${key.slice(-8)}`;
 
-/** @param {any} app @param {Preset} preset a new one if it has no name */
+/** @param {App} app @param {API.Preset} preset a new one if it has no name */
 function edit(app, preset) {
   const form = new SettingsForm([['', 'Choose at each install'], ...[...app.store.images.keys()].map((image) => [image, image])]);
   form.write(preset);
@@ -146,12 +148,13 @@ function edit(app, preset) {
     try {
       const next = { ...form.read(), name: name.value.trim(), default: isDefault.checked };
       // PUT replaces, so look first at what it would replace.
-      const stored = (await api.presets()).presets.find((/** @type {Preset} */ p) => p.name === next.name);
+      const stored = (await api.presets()).presets.find((/** @type {API.Preset} */ p) => p.name === next.name);
       if (stored && !preset.name) throw new Refused(409, { errors: [{ location: 'name', message: `Preset ${next.name} already exists. Choose another name.` }] });
       if (stored && JSON.stringify(stored) !== JSON.stringify(known)) {
         known = stored;
         throw new Refused(409, { detail: 'Another user changed this preset after you opened it. Cancel to see their version, or save again to overwrite it.' });
       }
+      /** @type {API.Preset} */
       const saved = await api.putPreset(next);
       dialog.close();
       if (saved.warnings?.length) show({ title: `Saved ${saved.name}, with warnings`, narrow: true, cancel: 'Close', body: saved.warnings.map((/** @type {string} */ w) => h('p.note', null, w)) });

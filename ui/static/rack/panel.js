@@ -4,6 +4,7 @@ import { hardware, labelFilter, setAttrs, setText, showFlags } from '../list/col
 import { h, keep } from '../lib/html.js';
 import { secondBar, text } from '../lib/text.js';
 
+/** @import * as API from '../types.js' */
 /** @typedef {import('../list/row.js').Row} Row */
 
 /** @type {Record<string, string>} */
@@ -58,7 +59,7 @@ export class RackPanel {
     this.#details(row);
   }
 
-  /** @param {Row} row @param {string} why @param {any} who */
+  /** @param {Row} row @param {string} why @param {API.Who|null} who */
   #actions(row, why, who) {
     const action = row.button || (row.actions.includes('install') ? 'install' : '');
     const refusal = why || (action === 'approve' ? secondBar(row.task?.first_word?.by, who) : '');
@@ -74,11 +75,11 @@ export class RackPanel {
     const { list } = this.app, m = row.machine;
     const facts = [
       ['Matching disk', list.foundDisks(row).join(', '), 'mono'],
-      ['Next step', row.stall?.hint], ['Address', row.ip, 'mono'], row.working ? ['Image', row.image] : ['OS', row.system], ['Power', m.power?.state], ['Health', m.health],
-      ['Hardware', hardware(row)], ['Model', m.summary?.product], ['Serial', m.ids?.serial, 'mono'], ['MAC', row.mac, 'mono'], ['Note', m.note],
+      ['Next step', row.stall?.hint], ['Address', row.ip, 'mono'], row.working ? ['Image', row.image] : ['OS', row.system], ['Power', m?.power?.state], ['Health', m?.health],
+      ['Hardware', hardware(row)], ['Model', m?.summary?.product], ['Serial', m?.ids?.serial, 'mono'], ['MAC', row.mac, 'mono'], ['Note', m?.note],
     ].filter(([, value]) => value);
     keep(this.facts, facts, () => facts.map(([name, value, className]) => [h('dt', null, name), h('dd', { className }, value)]));
-    const labels = Object.entries(m.labels ?? {}).filter(([key]) => !['rack', 'unit', 'height'].includes(key));
+    const labels = Object.entries(m?.labels ?? {}).filter(([key]) => !['rack', 'unit', 'height'].includes(key));
     keep(this.labels, [labels, list.look], () => labels.map(([key, value]) =>
       h('a.tag', { href: list.hash({ q: list.narrowed(labelFilter(key, value)) }) }, `${key}=${value}`)));
   }

@@ -6,6 +6,8 @@ import { sentence } from '../erase/words.js';
 import { h, keep } from '../lib/html.js';
 import { diskID, diskIDKind, stamp } from '../lib/text.js';
 
+/** @import * as API from '../types.js' */
+
 /** The field for the end of a disk's serial, which a disk with data on it asks for. */
 export class Proof {
   /** @param {string} purpose begins the label @param {() => void} oninput @param {() => void} onenter */
@@ -20,7 +22,7 @@ export class Proof {
     this.element = h('div.field', { hidden: true }, this.label, this.input, this.hint);
   }
 
-  /** Shows the field if the node wants it for this plan. @param {import('./contents.js').Described & {plan: any, confirm?: string}|null} offer */
+  /** Shows the field if the node wants it for this plan. @param {import('./contents.js').Described & {plan: API.Plan, confirm?: string}|null} offer */
   ask(offer) {
     this.serials = [];
     this.element.hidden = !offer?.confirm;
@@ -53,8 +55,6 @@ export function changedNote(changed) {
     h('p', null, 'The plan changed, so nothing was started. Review the changes:'), h('ul', null, changed.map((c) => h('li', null, c))));
 }
 
-/** @typedef {{after: number, text?: string, reason?: string, first?: string, refusal?: string, until?: string, may_lift?: boolean}} Second */
-
 /** Tells in advance that it takes two people, and lets an admin lift the cap instead. */
 export class SecondPerson {
   askedToLift = false;
@@ -65,13 +65,13 @@ export class SecondPerson {
     this.onlift = onlift;
   }
 
-  /** @param {Second} [second] */
+  /** @param {API.Second} [second] */
   isLifted(second) { return this.askedToLift && Boolean(second?.may_lift); }
 
-  /** Why this user's approval would be refused, or "". @param {Second} [second] */
+  /** Why this user's approval would be refused, or "". @param {API.Second} [second] */
   refusal(second) { return this.isLifted(second) ? '' : second?.refusal ?? ''; }
 
-  /** @param {Second} [second] */
+  /** @param {API.Second} [second] */
   note(second) {
     if (second?.after !== 0) return null;
     if (this.isLifted(second)) {
@@ -105,9 +105,9 @@ export function policyText(reason) {
   return [`${sentence(reason)}.`, ' An admin can ', h('a', { href: '#/settings/policy', onclick: leave }, 'change the policy'), '.'];
 }
 
-/** Says that a machine has an open task, and whose it is, or returns "". @param {any} store @param {string} [machineID] */
+/** Says that a machine has an open task, and whose it is, or returns "". @param {API.Store} store @param {string} [machineID] */
 export function takenText(store, machineID) {
-  const t = store.tasks.get(store.machines.get(machineID)?.task_id);
+  const t = store.tasks.get(store.machines.get(machineID ?? '')?.task_id ?? '');
   if (!t?.actions?.includes('cancel')) return '';
   if (t.erase) return t.approval?.by ? `${t.approval.by} is already erasing this machine.` : 'This machine already has an erase task.';
   return t.approval?.by ? `${t.approval.by} is already installing ${t.image} on this machine.` : `This machine already has a task to install ${t.image}.`;

@@ -4,6 +4,7 @@
 import { h } from '../lib/html.js';
 import { diskID } from '../lib/text.js';
 
+/** @import * as API from '../types.js' */
 /** @typedef {import('../lib/text.js').Disk} Disk */
 /** @typedef {{role?: string, text: string, read_only?: boolean}} Contents */
 /** @typedef {{disk_contents?: (Disk & Contents)[], others_at_risk?: boolean}} Described */
@@ -16,9 +17,9 @@ export function contentsOf(described, disk) {
   return described.disk_contents?.find((d) => isSameDisk(d, disk)) ?? { text: '' };
 }
 
-/** The same for a disk of a machine's inventory, which its summary lists in the same order. @param {any} machine @param {Disk} disk @returns {Contents} */
+/** The same for a disk of a machine's inventory, which its summary lists in the same order. @param {API.Machine} machine @param {API.Disk} disk @returns {Contents} */
 export function reportedContents(machine, disk) {
-  const summary = machine.summary?.disks?.[machine.inventory.disks.indexOf(disk)];
+  const summary = machine.summary?.disks?.[machine.inventory?.disks.indexOf(disk) ?? -1];
   return { role: summary?.role, text: summary?.contents_text ?? '' };
 }
 

@@ -5,15 +5,10 @@ import { h, state } from '../lib/html.js';
 import { styles } from '../lib/styles.js';
 import { bytes, diskID } from '../lib/text.js';
 
-await styles('review/layout.css');
+/** @import * as API from '../types.js' */
+/** @typedef {API.StorageLayout} Layout for review/disks.js */
 
-/**
- * @typedef {{id?: string, wwn?: string, model?: string, size_bytes: number, state?: string}} Disk
- * @typedef {{path: string, filesystem?: string, size_bytes?: number}} Mount
- * @typedef {{name?: string, kind?: string, size_bytes?: number, state?: string, mounts?: Mount[]}} Device
- * @typedef {{role: string, kept?: boolean, purpose: string, redundancy: string, disks: Disk[], devices: Device[]}} Group
- * @typedef {{groups: Group[]}} Layout
- */
+await styles('review/layout.css');
 
 /** @type {Record<string, string>} */
 const roles = { system: 'OS', data: 'Data', added: 'Added after install' };
@@ -24,18 +19,18 @@ const phases = { in_sync: 'installed', whole: 'installed', spare: 'discovered', 
 /** More disks than this are drawn side by side. */
 const mostInColumn = 4;
 
-/** What a disk of a plan is for, or undefined. @param {Layout|undefined} layout @param {import('../lib/text.js').Disk} disk */
+/** What a disk of a plan is for, or undefined. @param {API.StorageLayout|undefined} layout @param {import('../lib/text.js').Disk} disk */
 export function purposeOf(layout, disk) {
   return layout?.groups.find((group) => group.disks.some((d) => d.id === diskID(disk) && d.wwn === disk.wwn))?.purpose;
 }
 
-/** A line for each purpose that some disks of a plan have. @param {Layout} layout @param {import('../lib/text.js').Disk[]} disks */
+/** A line for each purpose that some disks of a plan have. @param {API.StorageLayout} layout @param {import('../lib/text.js').Disk[]} disks */
 export function byPurpose(layout, disks) {
   const purposes = disks.map((d) => purposeOf(layout, d) ?? 'left empty');
   return [...new Set(purposes)].map((purpose) => h('p', null, h('span.mono', null, disks.filter((_, i) => purposes[i] === purpose).map(diskID).join(', ')), `: ${purpose}`));
 }
 
-/** @param {Layout} layout @returns {HTMLElement} */
+/** @param {API.StorageLayout} layout @returns {HTMLElement} */
 export function drawLayout({ groups }) {
   return h('div.layout', null, groups.map((group, i) => {
     // Disks that are mounted one by one share a title.
@@ -47,7 +42,7 @@ export function drawLayout({ groups }) {
   }));
 }
 
-/** @param {Group} group */
+/** @param {API.DiskGroup} group */
 function title(group) {
   // A kept array may lack a disk too.
   const isWhole = !group.kept && group.devices.every((d) => !d.state || d.state === 'whole');
@@ -58,14 +53,14 @@ function title(group) {
 /** @param {string|undefined} word */
 const stateOf = (word) => word && state(phases[word] ?? 'discovered', word.replace('_', ' '));
 
-/** @param {Disk} d */
+/** @param {API.LayoutDisk} d */
 function drawDisk(d) {
   return h('li', null, h('div.layout-box.layout-disk', { data: { health: d.state ?? '' } }, h('i.layout-drive', { aria: { hidden: 'true' } }),
     h('div', null, h('p', null, h('b', null, d.size_bytes ? bytes(d.size_bytes) : 'Disk'), ' ', h('span.soft', null, d.model)),
       (d.id || d.state) && h('p.layout-line', null, h('span.mono', null, d.id), ' ', stateOf(d.state)))));
 }
 
-/** @param {Device} d */
+/** @param {API.LayoutDevice} d */
 function drawDevice(d) {
   return h('li', null,
     d.kind ? h('div.layout-box.layout-array', { data: { health: d.state ?? '' } },
@@ -74,7 +69,7 @@ function drawDevice(d) {
     d.mounts && h('ul.layout-mounts.fan', { aria: { label: 'Mount points' } }, d.mounts.map(drawMount)));
 }
 
-/** @param {Mount} m */
+/** @param {API.LayoutMount} m */
 function drawMount(m) {
   return h('li', null, h('p.layout-mount', null, h('b.mono', null, m.path), ' ', h('span.soft', null, [m.filesystem, bytes(m.size_bytes)].filter(Boolean).join(' · '))));
 }

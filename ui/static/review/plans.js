@@ -6,8 +6,9 @@ import { howText, sentence } from '../erase/words.js';
 import { blank, diskID } from '../lib/text.js';
 import { atRisk, contentsOf, isSameDisk } from './contents.js';
 
+/** @import * as API from '../types.js' */
+
 /**
- * @typedef {import('../batch/ticks.js').ReviewRow} ReviewRow
  * @typedef {import('../lib/text.js').Disk} Disk
  * @typedef {{data: number, os: number, blank: number}} Losses how many disks to erase hold each
  * @typedef {object} Change what happens to one or more identical disks
@@ -18,17 +19,17 @@ import { atRisk, contentsOf, isSameDisk } from './contents.js';
  * @property {string} before
  * @property {string} after
  * @property {'written'|'emptied'|'at-risk'|'relabelled'|'stays'} fate
- * @typedef {{key: string, changes: Change[], rows: ReviewRow[]}} Group
+ * @typedef {{key: string, changes: Change[], rows: API.ReviewRow[]}} Group
  */
 
-/** In a reinstall, only the machine's own OS counts as an OS. @param {ReviewRow} row @param {Disk} d @returns {keyof Losses} */
+/** In a reinstall, only the machine's own OS counts as an OS. @param {API.ReviewRow} row @param {Disk} d @returns {keyof Losses} */
 function lossOf(row, d) {
   if (blank(d.contents)) return row.has_data && (row.disks ?? 1) === 1 ? 'data' : 'blank';
   if (row.old_system || row.other_data) return row.old_system?.some((old) => isSameDisk(old, d)) ? 'os' : 'data';
   return contentsOf(row, d).role === 'os' ? 'os' : 'data';
 }
 
-/** @param {ReviewRow} row @returns {Change[]} */
+/** @param {API.ReviewRow} row @returns {Change[]} */
 function erasures(row) {
   const { erase, used, emptied = [] } = row;
   /** @param {Disk} d @param {string} before @param {string} after @param {Change['fate']} fate @returns {Change} */
@@ -41,10 +42,10 @@ function erasures(row) {
 /** @param {Change} change */
 const gravity = ({ loss = 'blank' }) => ['blank', 'os', 'data'].indexOf(loss);
 
-/** Every disk of a machine, the worst loss first. @param {ReviewRow} row @returns {Change[]} */
+/** Every disk of a machine, the worst loss first. @param {API.ReviewRow} row @returns {Change[]} */
 export function changesOf(row) {
   const { relabel = [], untouched = [], at_risk: endangered = [] } = row;
-  /** @param {import('../batch/ticks.js').Other} d @param {string} after @param {Change['fate']} fate @returns {Change} */
+  /** @param {API.DiskSummary} d @param {string} after @param {Change['fate']} fate @returns {Change} */
   const change = (d, after, fate) => ({ ids: [d.id], size: d.size_bytes, model: d.model, before: d.contents_text, after, fate });
   return [
     ...erasures(row).sort((a, b) => gravity(b) - gravity(a)),
@@ -54,7 +55,7 @@ export function changesOf(row) {
   ];
 }
 
-/** @param {ReviewRow[]} rows @returns {Losses} */
+/** @param {API.ReviewRow[]} rows @returns {Losses} */
 export function losses(rows) {
   const sum = { data: 0, os: 0, blank: 0 };
   for (const { loss } of rows.flatMap(erasures)) {
@@ -63,20 +64,20 @@ export function losses(rows) {
   return sum;
 }
 
-/** How many disks that are not blank the user data may erase. @param {ReviewRow[]} rows */
+/** How many disks that are not blank the user data may erase. @param {API.ReviewRow[]} rows */
 export const countAtRisk = (rows) => rows.flatMap((row) => row.at_risk ?? []).filter((d) => d.role !== 'blank').length;
 
 /** Contents may differ only between disks that are safe, so a group never hides a loss. @param {Change} change */
 const keyOf = (change) => JSON.stringify({ ...change, ids: [], before: change.fate === 'stays' ? '' : change.before });
 
-/** Groups the machines that have no problem. Those that need a closer look come first. @param {ReviewRow[]} rows @returns {Group[]} */
+/** Groups the machines that have no problem. Those that need a closer look come first. @param {API.ReviewRow[]} rows @returns {Group[]} */
 export function groupsOf(rows) {
-  /** @type {Map<string, {rows: ReviewRow[], changes: Map<string, Change>}>} */
+  /** @type {Map<string, {rows: API.ReviewRow[], changes: Map<string, Change>}>} */
   const groups = new Map();
   for (const row of rows.filter((each) => !each.problem)) {
     const changes = changesOf(row);
     const key = JSON.stringify([row.image, Boolean(row.plan_hash), changes.map(keyOf).sort()]);
-    const group = groups.get(key) ?? { rows: /** @type {ReviewRow[]} */ ([]), changes: new Map() };
+    const group = groups.get(key) ?? { rows: /** @type {API.ReviewRow[]} */ ([]), changes: new Map() };
     for (const change of changes) {
       const shared = group.changes.get(keyOf(change)) ?? { ...change, ids: [] };
       if (!group.rows.length) shared.ids.push(...change.ids);

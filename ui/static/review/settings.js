@@ -4,15 +4,12 @@
 import { h } from '../lib/html.js';
 import { facts } from '../lib/sheet.js';
 
-/**
- * @typedef {{hash: string, preset?: string, image: string, erase_others?: string, data?: object[], fast_boot?: boolean, network_text: string, network_config?: string, user_data?: string,
- *   user_data_note?: string, login: string, notes?: string[], keys?: {comment: string, fingerprint: string, in_user_data?: boolean}[]}} Shown
- */
+/** @import * as API from '../types.js' */
 
 /** @param {string} summary @param {string} [text] */
 const folded = (summary, text) => text && h('details', null, h('summary', null, summary), h('pre', null, text));
 
-/** @param {Shown} s */
+/** @param {API.SettingsView} s */
 export function settingsFacts(s) {
   const keys = (s.keys ?? []).map((key) => h('div', null, `${key.comment} `, h('span.mono', null, key.fingerprint), key.in_user_data && ' (in the user data)'));
   return h('div', { data: { settings: s.hash } },
@@ -25,7 +22,7 @@ export function settingsFacts(s) {
 
 /**
  * Each set of settings once, with its machines if there are several sets.
- * @param {Shown[]} all @param {{name: string, settings_hash?: string}[]} rows
+ * @param {API.SettingsView[]} all @param {{name: string, settings_hash?: string}[]} rows
  */
 export function reviewSettings(all, rows) {
   return all.map((s) => {

@@ -4,14 +4,14 @@
 import { h } from '../lib/html.js';
 import { span, when } from '../lib/text.js';
 
-/** @typedef {{how: 'power_on'|'restart'|'by_hand', text: string, in_advance?: boolean, later?: string, reported_at?: string}} Start */
+/** @import * as API from '../types.js' */
 
 export const checkedAgain = 'Nothing is erased unless the agent confirms that the disk still matches this review.';
 
-/** @param {Start} start @param {number} now */
+/** @param {API.Start} start @param {number} now */
 const lastSeen = (start, now) => `The disks were last scanned ${span(now - when(start.reported_at))} ago.`;
 
-/** @param {string} name @param {Start} start @param {number} now */
+/** @param {string} name @param {API.Start} start @param {number} now */
 export function startNote(name, start, now) {
   return h('div.note.start', null, h('p', null, h('b', null, `${name} ${start.text}.`)),
     start.in_advance && h('p', null, `${lastSeen(start, now)} ${checkedAgain}`),
@@ -21,17 +21,17 @@ export function startNote(name, start, now) {
 /**
  * Whether the click allows a restart. A machine that was shown as off may be running by now, and only an
  * approval to erase it covers that.
- * @param {Start|undefined} start
+ * @param {API.Start|undefined} start
  */
 export const allowsRestart = (start) => start?.how === 'restart' || start?.in_advance;
 
-/** What a review has shown of the power, as the API takes it. @param {Start|undefined} start */
+/** What a review has shown of the power, as the API takes it. @param {API.Start|undefined} start */
 export const shownPower = (start) => (start?.how === 'power_on' || start?.how === 'restart' ? start.how : 'none');
 
-/** The same for one machine, whose shutdown the dialog's button confirms. @param {Start|undefined} start */
+/** The same for one machine, whose shutdown the dialog's button confirms. @param {API.Start|undefined} start */
 export const powerConsent = (start) => ({ power: shownPower(start), shutdowns: start?.how === 'restart' ? 1 : 0 });
 
-/** Begins a button's label with what its click does to the power. @param {Start|undefined} start @param {string} label */
+/** Begins a button's label with what its click does to the power. @param {API.Start|undefined} start @param {string} label */
 export function startLabel(start, label) {
   if (!start || start.how === 'by_hand') return label;
   return `${start.how === 'restart' ? 'Reboot' : 'Power on'}, ${label.charAt(0).toLowerCase()}${label.slice(1)}`;

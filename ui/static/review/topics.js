@@ -1,21 +1,20 @@
 // @ts-check
 // Groups the notices of a review by title, so that each appears once. No DOM, so that Node tests it.
 
-/**
- * @typedef {import('../batch/ticks.js').ReviewRow} ReviewRow
- * @typedef {{level: string, title?: string, text: string}} Notice
- * @typedef {{level: string, title: string, names: string[], details: {text: string, names: string[]}[]}} Topic
- */
+/** @import * as API from '../types.js' */
+
+/** @typedef {API.Notice} Notice for install/install.js */
+/** @typedef {{level: string, title: string, names: string[], details: {text: string, names: string[]}[]}} Topic */
 
 const levels = ['blocker', 'danger', 'warning', 'routine'];
 
-/** @param {string} level @param {string} title @param {(string|false|undefined)[]} [texts] @returns {Notice[]} */
+/** @param {API.Notice['level']} level @param {string} title @param {(string|false|undefined)[]} [texts] @returns {API.Notice[]} */
 export const noticesFrom = (level, title, texts = []) => texts.flatMap((text) => (text ? [{ level, title, text }] : []));
 
-/** An older node sends only warnings. @param {{notices?: Notice[], warnings?: string[]}} response */
+/** An older node sends only warnings. @param {{notices?: API.Notice[], warnings?: string[]}} response */
 const noticesIn = ({ notices, warnings }) => notices ?? noticesFrom('warning', '', warnings);
 
-/** @param {ReviewRow} row @param {Notice[]} common @param {string} refused the title of a problem that has none */
+/** @param {API.ReviewRow} row @param {API.Notice[]} common @param {string} refused the title of a problem that has none */
 export function noticesOfRow(row, common, refused) {
   if (row.problem) {
     const title = row.notices?.[0]?.title;
@@ -31,7 +30,7 @@ export function noticesOfRow(row, common, refused) {
   ];
 }
 
-/** The most severe first, then the rarest. @param {{name: string, notices: Notice[]}[]} machines @returns {Topic[]} */
+/** The most severe first, then the rarest. @param {{name: string, notices: API.Notice[]}[]} machines @returns {Topic[]} */
 export function topicsOf(machines) {
   /** @type {Map<string, {level: string, title: string, names: Set<string>, texts: Map<string, Set<string>>}>} */
   const topics = new Map();

@@ -11,17 +11,18 @@ import { bytes, span, stamp, when } from '../lib/text.js';
 import { openForm, refusal } from './parts.js';
 import { View } from './view.js';
 
-/** @typedef {{at: string, by: string, node: string, unconfirmed?: boolean}} Backup */
+/** @import { App } from '../main.js' */
+/** @import * as API from '../types.js' */
 
-/** @param {HTMLElement} root @param {any} app */
+/** @param {HTMLElement} root @param {App} app */
 export function open(root, app) {
   const result = h('div.download-result', { role: 'status' });
   const fetch = async () => ({ ...await call('GET', '/backup/status'), now: app.store.now() });
-  const draw = (/** @type {View} */ view) => [backupCard(view, result), restoreCard()];
+  const draw = (/** @type {View<API.BackupStatus & {now: number}>} */ view) => [backupCard(view, result), restoreCard()];
   return new View(root, app, { role: 'admin', subjects: ['cluster'], every: 60000, fetch, draw });
 }
 
-/** @param {View} view @param {HTMLElement} result */
+/** @param {View<API.BackupStatus & {now: number}>} view @param {HTMLElement} result */
 function backupCard(view, result) {
   return card({
     title: 'Backup',
@@ -30,7 +31,7 @@ function backupCard(view, result) {
   }, lastBackup(view.data), result);
 }
 
-/** @param {{last?: Backup, recorded: boolean, now: number}} status */
+/** @param {{last?: API.Backup, recorded: boolean, now: number}} status */
 function lastBackup({ last, recorded, now }) {
   if (!recorded) {
     return h('p.note', null, 'Downloads are available once every node is upgraded. Until then, ', manual('cluster#back-up', 'use the command line'), '.');

@@ -11,7 +11,8 @@ import { plural } from '../lib/text.js';
 import { named, openForm, replacing } from './parts.js';
 import { View } from './view.js';
 
-/** @typedef {{name: string, select: string, expect: string, machines: number, unmet_by?: string[]}} Expectation */
+/** @import { App } from '../main.js' */
+/** @import * as API from '../types.js' */
 
 const shownNames = 8;
 /** @param {string} name */
@@ -19,14 +20,14 @@ const pathOf = (name) => `/expectations/${encodeURIComponent(name)}`;
 /** @param {string} filter @param {any} words */
 const listLink = (filter, words) => h('a', { href: `#/?${new URLSearchParams({ q: filter })}` }, words);
 
-/** @param {HTMLElement} root @param {any} app */
+/** @param {HTMLElement} root @param {App} app */
 export function open(root, app) {
   return new View(root, app, { role: 'operator', subjects: ['expectation'], every: 15000, fetch: () => call('GET', '/expectations'), draw });
 }
 
-/** @param {View} view */
+/** @param {View<API.ExpectationList>} view */
 function draw(view) {
-  /** @type {Expectation[]} */
+  /** @type {API.Expectation[]} */
   const all = view.data.expectations;
   const head = { title: 'Expectations', says: ['Installs are blocked on machines that do not have the expected hardware, until you accept the difference. ', manual('checks#expectations')] };
   const add = view.button('button.primary', 'Add an expectation', () => edit(view));
@@ -41,8 +42,8 @@ function draw(view) {
   return card({ ...head, actions: add }, stackingTable(['Name', 'Machines', 'Conditions', 'Result', ''], rows));
 }
 
-/** @param {Expectation} expectation */
-function verdict({ machines, unmet_by: unmet = [] }) {
+/** @param {API.Expectation} expectation */
+function verdict({ machines = 0, unmet_by: unmet = [] }) {
   if (machines === 0) return h('span.soft', null, 'No matching machines discovered yet');
   if (unmet.length === 0) return h('span.badge.good', null, plural(machines, 'machine passes', 'machines pass'));
   const names = unmet.slice(0, shownNames).map((name) => listLink(`name=${name}`, name));
@@ -50,12 +51,12 @@ function verdict({ machines, unmet_by: unmet = [] }) {
     h('p.words', null, names, unmet.length > shownNames && h('span.soft', null, `and ${unmet.length - shownNames} more`))];
 }
 
-/** @param {View} view @param {Expectation} [old] */
+/** @param {View<API.ExpectationList>} view @param {API.Expectation} [old] */
 function edit(view, old) {
   const name = textInput({ value: old?.name, required: true, disabled: Boolean(old), autocapitalize: 'none', maxLength: 64 });
   const select = textInput({ value: old?.select, required: true, maxLength: 2000, placeholder: 'rack=r7 role=web' });
   const expect = textInput({ value: old?.expect, required: true, maxLength: 2000, placeholder: 'nvme=2 memory=256G links=2x25G' });
-  const filtersOf = (/** @type {Expectation|undefined} */ one) => one && [one.select, one.expect];
+  const filtersOf = (/** @type {API.Expectation|undefined} */ one) => one && [one.select, one.expect];
   const check = replacing('expectation', filtersOf(old));
   openForm({
     title: old ? `Edit expectation ${old.name}` : 'Add an expectation', button: 'Save expectation', wide: true, done: view.reload,
@@ -65,14 +66,15 @@ function edit(view, old) {
       h('p', null, manual('command-line#hardware', 'Hardware field reference'))],
     save: async () => {
       const chosenName = name.value.trim();
+      /** @type {API.ExpectationList} */
       const { expectations } = await call('GET', '/expectations');
-      check(chosenName, filtersOf(expectations.find((/** @type {Expectation} */ one) => one.name === chosenName)));
+      check(chosenName, filtersOf(expectations.find((/** @type {API.Expectation} */ one) => one.name === chosenName)));
       return call('PUT', pathOf(chosenName), { select: select.value, expect: expect.value });
     },
   });
 }
 
-/** @param {View} view @param {Expectation} one */
+/** @param {View<API.ExpectationList>} view @param {API.Expectation} one */
 function remove(view, one) {
   ask('settings', {
     title: `Delete expectation ${one.name}?`, button: 'Delete expectation', danger: true,

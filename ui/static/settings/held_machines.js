@@ -3,13 +3,12 @@
 import { call } from '../client/api.js';
 import { h } from '../lib/html.js';
 
-/** @typedef {{name: string, user_id?: string}} Holder */
-/** @typedef {{name: string, state: string, allocation?: {holder: Holder}}} Member */
+/** @import * as API from '../types.js' */
 
 const maxNames = 10;
 const nextStep = 'An admin can reassign or return each machine.';
 
-/** Returns a text such as "2 machines (a, b)", or "". @param {Member[]} members @param {(holder: Holder) => boolean} matches */
+/** Returns a text such as "2 machines (a, b)", or "". @param {API.PoolMachine[]} members @param {(holder: API.Holder) => boolean} matches */
 function heldBy(members, matches) {
   const names = members.filter((m) => m.state === 'held' && m.allocation && matches(m.allocation.holder)).map((m) => m.name).sort();
   if (names.length === 0) return '';
@@ -17,16 +16,16 @@ function heldBy(members, matches) {
   return `${names.length} ${names.length === 1 ? 'machine' : 'machines'} (${shown.join(', ')})`;
 }
 
-/** @param {Member[]} members @param {string} name */
+/** @param {API.PoolMachine[]} members @param {string} name */
 const heldByGroup = (members, name) => heldBy(members, (holder) => !holder.user_id && holder.name === name);
 
 /**
  * Fills in once the pools have loaded, so that revoking access never waits for them.
- * @param {(members: Member[]) => string[]} describe @param {HTMLElement[]} inputs that the notes depend on
+ * @param {(members: API.PoolMachine[]) => string[]} describe @param {HTMLElement[]} inputs that the notes depend on
  */
 function notes(describe, ...inputs) {
   const place = h('div', { aria: { live: 'polite' } });
-  call('GET', '/pools').then((/** @type {{pools: {machines?: Member[]}[]}} */ { pools }) => {
+  call('GET', '/pools').then((/** @type {API.PoolList} */ { pools }) => {
     const members = pools.flatMap((pool) => pool.machines ?? []);
     const draw = () => place.replaceChildren(...describe(members).filter(Boolean).map((text) => h('p.note', null, text)));
     for (const input of inputs) input.addEventListener('input', draw);
@@ -35,7 +34,7 @@ function notes(describe, ...inputs) {
   return place;
 }
 
-/** @param {Member[]} members @param {string} name */
+/** @param {API.PoolMachine[]} members @param {string} name */
 function revokedText(members, name) {
   const held = heldByGroup(members, name);
   return held && `Group ${name} still holds ${held}. A new token named ${name} inherits the machines and their user data. ${nextStep}`;

@@ -11,13 +11,16 @@ import { stamp } from '../lib/text.js';
 import { approvalFields, inWords, powerFields, weakens } from './policy_fields.js';
 import { isAbout } from './view.js';
 
-/** @param {HTMLElement} root @param {any} app */
+/** @import { App } from '../main.js' */
+/** @import * as API from '../types.js' */
+
+/** @param {HTMLElement} root @param {App} app */
 export const open = (root, app) => new PolicyForm(root, app);
 
 /** One field, with what is stored and what the user has made of it. */
 class Setting {
-  /** @type {any} */ stored;
-  /** What was stored when the user began to change it. @type {any} */ base;
+  /** @type {string|number|undefined} */ stored;
+  /** What was stored when the user began to change it. @type {string|number|undefined} */ base;
   /** Who has changed it since. */ rival = '';
 
   /** @param {import('./policy_fields.js').Field} field */
@@ -42,12 +45,12 @@ class Setting {
     return this.edited && this.base !== this.stored ? `${this.rival} changed this to ${inWords(this.field, this.stored)} while you were editing.` : '';
   }
 
-  /** @param {any} policy */
+  /** @param {API.ErasePolicy} policy */
   take(policy) {
     const wasEdited = this.edited, value = policy[this.field.name];
     if (value === this.stored) return;
     this.stored = value;
-    this.rival = policy.by;
+    this.rival = policy.by ?? '';
     if (!wasEdited || !this.edited) this.discard();
   }
 
@@ -61,11 +64,11 @@ class Setting {
 }
 
 class PolicyForm {
-  /** @type {any} */ policy;
+  /** @type {API.ErasePolicy|undefined} */ policy;
   #saving = false;
   #savedAt = '';
 
-  /** @param {HTMLElement} root @param {any} app */
+  /** @param {HTMLElement} root @param {App} app */
   constructor(root, app) {
     this.app = app;
     const approvals = approvalFields.map((f) => new Setting(f)), power = powerFields.map((f) => new Setting(f));
@@ -94,7 +97,7 @@ class PolicyForm {
     }
   }
 
-  /** @param {any} policy */
+  /** @param {API.ErasePolicy} policy */
   #take(policy) {
     this.policy = policy;
     for (const setting of this.settings) setting.take(policy);
@@ -118,7 +121,7 @@ class PolicyForm {
   }
 
   #lastChange() {
-    const { by, changed_at: at } = this.policy;
+    const { by, changed_at: at } = this.policy ?? {};
     if (!at) return 'These are the defaults.';
     return at === this.#savedAt ? 'Saved.' : `Last changed by ${by} at ${stamp(at, this.app.store.now())}.`;
   }
@@ -134,7 +137,7 @@ class PolicyForm {
   #submit(e) {
     e.preventDefault();
     const values = Object.fromEntries(this.settings.map((s) => [s.field.name, s.value]));
-    const seen = this.policy.changed_at ?? 'never';
+    const seen = this.policy?.changed_at ?? 'never';
     const doubtful = this.settings.filter((s) => s.edited && s.doubts.length > 0);
     if (doubtful.length === 0) {
       this.#put(values, seen);
@@ -157,7 +160,7 @@ class PolicyForm {
     this.paint();
     try {
       this.#take(await call('PUT', `/policy?if_changed_at=${encodeURIComponent(seen)}`, values));
-      this.#savedAt = this.policy.changed_at;
+      this.#savedAt = this.policy?.changed_at ?? '';
     } catch (e) {
       const overtaken = e instanceof Refused && e.status === 412;
       const again = 'Nothing was saved because another admin just changed the policy. The form now shows their changes and yours. Review them and save again.';

@@ -1,8 +1,10 @@
 // The fields of the policy: what each means, and which change of it gives up some safety.
 
+/** @import * as API from '../types.js' */
+
 /**
  * @typedef {object} Field
- * @property {string} name as the API calls it
+ * @property {keyof API.PolicyRequest} name
  * @property {string} label
  * @property {string} says
  * @property {[number, number]} [range] of a number

@@ -5,7 +5,7 @@ import { field } from '../lib/fields.js';
 import { h } from '../lib/html.js';
 import { bytes } from '../lib/text.js';
 
-/** @typedef {{name: string, size_bytes: number, digest?: string, signed_by?: string[]}} StoredFile */
+/** @import * as API from '../types.js' */
 
 /** The name under which the node keeps a file, as on the command line. @param {string} name */
 export function storedName(name) {
@@ -14,7 +14,7 @@ export function storedName(name) {
 
 /** A field for files. Those that are stored stay while they are ticked, or until a single one is replaced. */
 export class FilesField {
-  /** @param {string} name as the API calls it @param {string} label @param {{stored?: StoredFile|StoredFile[], multiple?: boolean, hint?: string}} options */
+  /** @param {string} name as the API calls it @param {string} label @param {{stored?: API.ProfileFile|API.ProfileFile[], multiple?: boolean, hint?: string}} options */
   constructor(name, label, { stored = [], multiple = false, hint = '' }) {
     /** @type {HTMLInputElement} */
     this.input = h('input', { type: 'file', multiple });
@@ -33,7 +33,7 @@ export class FilesField {
 
   #chosen() { return [...this.input.files ?? []]; }
 
-  /** Uploads what was chosen. @param {HTMLElement} status @param {AbortSignal} signal @returns {Promise<StoredFile[]>} */
+  /** Uploads what was chosen. @param {HTMLElement} status @param {AbortSignal} signal @returns {Promise<API.ProfileFile[]>} */
   async send(status, signal) {
     const files = this.kept.filter(({ tick }) => tick.checked).map(({ file }) => file);
     try {
@@ -47,7 +47,7 @@ export class FilesField {
     }
     // The order of initramfs files matters, so one that replaces another takes its place.
     const places = this.kept.map(({ file }) => file.name);
-    const placeOf = (/** @type {StoredFile} */ file) => (places.includes(file.name) ? places.indexOf(file.name) : places.length);
+    const placeOf = (/** @type {API.ProfileFile} */ file) => (places.includes(file.name) ? places.indexOf(file.name) : places.length);
     return files.sort((a, b) => placeOf(a) - placeOf(b));
   }
 }

@@ -7,16 +7,19 @@ import { manual } from '../lib/manual.js';
 import { openForm, option, replacing } from './parts.js';
 import { FilesField } from './profile_files.js';
 
+/** @import * as API from '../types.js' */
+
 /** @type {Record<string, string>} */
 export const kinds = { kernel: 'Kernel and initramfs', script: 'iPXE script', program: 'BIOS or UEFI program' };
 
-/** What tells two versions of a profile apart. @param {any} profile */
+/** What tells two versions of a profile apart. @param {API.Profile|undefined} profile */
 const versionOf = (profile) => profile && [profile.digest, profile.text];
 
 /** @param {string} name */
 async function stored(name) {
+  /** @type {API.ProfileList} */
   const { profiles } = await api.profiles();
-  return profiles.find((/** @type {any} */ profile) => profile.name === name);
+  return profiles.find((profile) => profile.name === name);
 }
 
 /** Templates that are filled in for each machine. @param {{name: string, text: string}[]} answers */
@@ -46,7 +49,7 @@ function answersField(answers) {
   return { el, read };
 }
 
-/** @param {any} old the whole profile, or undefined for a new one @param {() => void} done */
+/** @param {API.Profile|undefined} old the whole profile, or undefined for a new one @param {() => void} done */
 export function editProfile(old, done) {
   const name = textInput({ value: old?.name, required: true, disabled: Boolean(old), autocapitalize: 'none', maxLength: 64 });
   const kind = h('select', null, options(Object.entries(kinds)));
@@ -58,7 +61,7 @@ export function editProfile(old, done) {
   const answers = answersField(old?.answers ?? []);
   const status = h('div', { role: 'status' });
 
-  const filesPart = (/** @type {string} */ key, /** @type {string} */ label, multiple = false, hint = '') => {
+  const filesPart = (/** @type {'kernel'|'initrds'|'files'|'bios'|'uefi'} */ key, /** @type {string} */ label, multiple = false, hint = '') => {
     const files = new FilesField(key, label, { stored: old?.[key], multiple, hint });
     const read = async (/** @type {AbortSignal} */ signal) => {
       const sent = await files.send(status, signal);

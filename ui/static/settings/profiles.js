@@ -13,9 +13,10 @@ import { FilesField } from './profile_files.js';
 import { editProfile, kinds } from './profile_form.js';
 import { View } from './view.js';
 
-/** @typedef {import('./profile_files.js').StoredFile} StoredFile */
+/** @import { App } from '../main.js' */
+/** @import * as API from '../types.js' */
 
-/** @param {HTMLElement} root @param {any} app */
+/** @param {HTMLElement} root @param {App} app */
 export function open(root, app) {
   return new View(root, app, { role: 'admin', subjects: ['profile'], fetch: api.profiles, draw: (view) => [profilesCard(view), installersCard(), loadersCard(view)] });
 }
@@ -23,18 +24,18 @@ export function open(root, app) {
 /** @param {string} name */
 const pathOf = (name) => `/profiles/${encodeURIComponent(name)}`;
 
-/** @param {any} profile @returns {StoredFile[]} */
-const filesOf = (profile) => [profile.kernel, profile.bios, profile.uefi, profile.initrds, profile.files].flat().filter(Boolean);
+/** @param {API.Profile} profile @returns {API.ProfileFile[]} */
+const filesOf = (profile) => [profile.kernel, profile.bios, profile.uefi, profile.initrds, profile.files].flat().filter((file) => file !== undefined);
 
-/** @param {StoredFile} file */
+/** @param {API.ProfileFile} file */
 function fileLine(file) {
   const signed = file.signed_by?.length ? `, signed by ${file.signed_by.join(', ')}` : '';
   return h('p', null, mono(file.name), h('span.soft', null, ` ${bytes(file.size_bytes)}${signed}`));
 }
 
-/** @param {View} view */
+/** @param {View<API.ProfileList>} view */
 function profilesCard(view) {
-  const rows = view.data.profiles.filter((/** @type {any} */ p) => p.kind !== 'loader').map((/** @type {any} */ profile) => {
+  const rows = view.data.profiles.filter((p) => p.kind !== 'loader').map((profile) => {
     const size = filesOf(profile).reduce((sum, file) => sum + file.size_bytes, 0);
     return [
       named(profile.name, profile.text),
@@ -48,9 +49,9 @@ function profilesCard(view) {
     stackingTable(['Boot profile', 'Type', 'Disks', 'Size', ''], rows));
 }
 
-/** @param {View} view @param {any} profile */
+/** @param {View<API.ProfileList>} view @param {API.Profile} profile */
 function profileActions(view, { name }) {
-  const whole = (/** @type {(profile: any) => void} */ use) => openWith([call('GET', pathOf(name))], ([profile]) => use(profile));
+  const whole = (/** @type {(profile: API.Profile) => void} */ use) => openWith([call('GET', pathOf(name))], ([profile]) => use(profile));
   const remove = () => ask('settings', {
     title: `Remove boot profile ${name}?`, button: 'Remove boot profile', danger: true,
     says: 'The profile’s files are deleted from all nodes. Machines installed with it are not affected.', run: () => call('DELETE', pathOf(name)), done: view.reload,
@@ -62,7 +63,7 @@ function profileActions(view, { name }) {
       { label: 'Remove…', hint: 'Only if no machine is waiting to boot it', risky: true, run: remove }]));
 }
 
-/** @param {any} app @param {any} profile */
+/** @param {App} app @param {API.Profile} profile */
 function showDetails(app, profile) {
   const files = filesOf(profile);
   const templates = [{ name: 'Command line', text: profile.args }, { name: 'Script', text: profile.script }, ...profile.answers ?? []];
@@ -85,14 +86,14 @@ function installersCard() {
   return card({ title: 'Installers', says });
 }
 
-/** @param {View} view */
+/** @param {View<API.ProfileList>} view */
 function loadersCard(view) {
   const remove = (/** @type {string} */ arch) => ask('settings', {
     title: `Remove the bootloaders for ${arch}?`, button: 'Remove bootloaders', danger: true,
     says: 'Machines with Secure Boot revert to Debian’s shim and GRUB, which cannot run iPXE scripts.',
     run: () => call('DELETE', pathOf(`loader-${arch}`)), done: view.reload,
   });
-  const rows = view.data.profiles.filter((/** @type {any} */ p) => p.kind === 'loader').map((/** @type {any} */ loader) => {
+  const rows = view.data.profiles.filter((p) => p.kind === 'loader').map((loader) => {
     const arch = loader.name.replace('loader-', '');
     return [named(arch), filesOf(loader).map(fileLine), h('div.actions', null, view.button('button.small', 'Remove…', () => remove(arch), `the bootloaders for ${arch}`))];
   });

@@ -6,6 +6,8 @@ import { manual } from '../lib/manual.js';
 import { pageHead, tabs } from '../lib/page.js';
 import { styles } from '../lib/styles.js';
 
+/** @import { App } from '../main.js' */
+
 await styles('settings/settings.css');
 
 /** The id of a tab is also the name of its module. */
@@ -28,7 +30,7 @@ export class Page {
   #lookedForAccounts = false;
   #welcome = h('p.note.info', { hidden: true }, 'You signed in with a one-time link, and no accounts exist yet. ', h('a', { href: '#/settings/users' }, 'Create the first account'), ' so that you can sign in again.');
 
-  /** @param {HTMLElement} root @param {any} app @param {string} id */
+  /** @param {HTMLElement} root @param {App} app @param {string} id */
   constructor(root, app, id) {
     const entry = entries.find((e) => e.id === id || (id && e.formerly === id)) ?? entries[0];
     this.app = app;
@@ -42,7 +44,7 @@ export class Page {
     this.#open(app, entry.id, body);
   }
 
-  /** @param {any} app @param {string} id @param {HTMLElement} body */
+  /** @param {App} app @param {string} id @param {HTMLElement} body */
   async #open(app, id, body) {
     const module = await app.load(`settings/${id}`);
     if (!module || this.#left) return;

@@ -13,7 +13,10 @@ import { editProvider } from './sso_form.js';
 import { roles } from './user_forms.js';
 import { View } from './view.js';
 
-/** @param {HTMLElement} root @param {any} app */
+/** @import { App } from '../main.js' */
+/** @import * as API from '../types.js' */
+
+/** @param {HTMLElement} root @param {App} app */
 export function open(root, app) {
   return new View(root, app, {
     role: 'admin', adminsOnly: 'single sign-on settings', subjects: ['policy'],
@@ -22,10 +25,10 @@ export function open(root, app) {
   });
 }
 
-/** @param {any} sso */
+/** @param {API.SSOStatus} sso */
 const redirects = (sso) => howTo('Redirect URIs', 'Register these URIs with the identity provider, plus one for each additional hostname used to open the dashboard.', ...sso.redirect_urls);
 
-/** @param {View} view */
+/** @param {View<API.SSOStatus>} view */
 function noProvider(view) {
   return card({ title: 'Identity provider', says: ['Let users sign in with their company account using OpenID Connect. ', manual('access#single-sign-on')] },
     empty('No identity provider configured', 'Use an identity provider to assign roles by group, enforce MFA and revoke access when someone leaves the company.',
@@ -33,7 +36,7 @@ function noProvider(view) {
     redirects(view.data));
 }
 
-/** @param {View} view */
+/** @param {View<API.SSOStatus>} view */
 function edit(view) {
   editProvider(view.data, (saved) => {
     view.reload();
@@ -42,10 +45,11 @@ function edit(view) {
 }
 
 async function check() {
+  /** @type {Partial<API.SSOCheck>} */
   const found = await call('POST', '/sso/check').catch((/** @type {Error} */ e) => ({ problem: e.message }));
   show(found.problem ? { title: 'Connection check failed', cancel: 'Close', body: h('p.note.bad', null, found.problem) }
     : { title: `Node ${found.node} can reach the identity provider`, cancel: 'Close', narrow: true,
-      body: h('p', null, `Requested scopes: ${found.scopes.join(', ')}. To verify the client ID and secret, run a test sign-in.`) });
+      body: h('p', null, `Requested scopes: ${found.scopes?.join(', ')}. To verify the client ID and secret, run a test sign-in.`) });
 }
 
 async function test() {
@@ -59,7 +63,7 @@ async function test() {
 /** @param {number} count @param {string} unit */
 const counted = (count, unit) => `${count} ${unit}${count === 1 ? '' : 's'}`;
 
-/** @param {View} view */
+/** @param {View<API.SSOStatus>} view */
 function providerCard(view) {
   const sso = view.data;
   const remove = () => ask('settings', {
@@ -73,15 +77,16 @@ function providerCard(view) {
     { label: 'Remove…', hint: 'SSO users lose access', risky: true, why: view.why, run: remove },
   ], { name: 'More actions for the identity provider' });
   const client = [sso.has_secret ? 'with a secret' : 'without a secret', sso.ca && 'custom CA'].filter(Boolean).join(', ');
-  const every = sso.recheck_seconds % 60 === 0 ? counted(sso.recheck_seconds / 60, 'minute') : counted(sso.recheck_seconds, 'second');
-  const access = named(counted(sso.access_minutes, 'minute'), `from when the provider last confirmed the user; rechecked every ${every}`);
+  const { recheck_seconds: seconds = 0, access_minutes: minutes = 0 } = sso;
+  const every = seconds % 60 === 0 ? counted(seconds / 60, 'minute') : counted(seconds, 'second');
+  const access = named(counted(minutes, 'minute'), `from when the provider last confirmed the user; rechecked every ${every}`);
   return card({ title: 'Identity provider', says: ['Users sign in with their company account using OpenID Connect. ', manual('access#single-sign-on')], actions: [more, view.button('button.primary', 'Edit', () => edit(view))] },
     stackingTable(['Issuer', 'Client', 'Access expires after'], [[named(sso.issuer), named(sso.client_id, client), access]]), redirects(sso));
 }
 
-/** @param {any} sso */
+/** @param {API.SSOStatus} sso */
 function rolesCard(sso) {
-  const rows = ['admin', 'operator', 'holder', 'viewer'].map((role) => {
+  const rows = /** @type {const} */ (['admin', 'operator', 'holder', 'viewer']).map((role) => {
     const groups = sso[`${role}_groups`] ?? [];
     return [named(roles[role].label), groups.length > 0 ? groups.map((/** @type {string} */ group) => h('p', null, group)) : h('span.soft', null, 'none')];
   });
@@ -89,7 +94,7 @@ function rolesCard(sso) {
     stackingTable(['Role', 'Groups'], rows));
 }
 
-/** @param {View} view */
+/** @param {View<API.SSOStatus>} view */
 function localCard(view) {
   const on = view.data.local_accounts;
   const run = () => call('PUT', '/sso/local-accounts', { enabled: !on });

@@ -5,13 +5,15 @@ import { field, textInput } from '../lib/fields.js';
 import { h } from '../lib/html.js';
 import { openForm, option } from './parts.js';
 
+/** @import * as API from '../types.js' */
+
 /** @param {string} text @param {number} rows */
 const textArea = (text, rows) => h('textarea', { value: text, rows, wrap: 'off', spellcheck: false });
 
 /** @param {HTMLTextAreaElement} area */
 const linesOf = (area) => area.value.split('\n').map((line) => line.trim()).filter(Boolean);
 
-/** @param {any} sso @param {(saved: any) => void} done */
+/** @param {API.SSOStatus} sso @param {(saved: API.SSOStatus) => void} done */
 export function editProvider(sso, done) {
   const issuer = textInput({ value: sso.issuer, required: true, maxLength: 512, placeholder: 'https://id.example.com' });
   const client = textInput({ value: sso.client_id, required: true, maxLength: 512 });
@@ -45,7 +47,7 @@ export function editProvider(sso, done) {
   });
 }
 
-/** @param {any} user a local account @param {any[]} others the users of the provider @param {() => void} done */
+/** @param {API.User} user a local account @param {API.User[]} others the users of the provider @param {() => void} done */
 export function tieUser(user, others, done) {
   const to = h('select', null, h('option', { value: '' }, 'None'),
     others.map((other) => h('option', { value: other.id, selected: other.name === user.tied_to }, other.name)));

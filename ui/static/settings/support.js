@@ -8,7 +8,9 @@ import { card } from '../lib/page.js';
 import { facts } from '../lib/sheet.js';
 import { bytes } from '../lib/text.js';
 
-/** @param {HTMLElement} root @param {any} app */
+/** @import { App } from '../main.js' */
+
+/** @param {HTMLElement} root @param {App} app */
 export function open(root, app) {
   const result = h('div.download-result', { role: 'status' });
   let busy = false;

@@ -8,7 +8,10 @@ import { card } from '../lib/page.js';
 import { howTo, howToSignIn } from './parts.js';
 import { View } from './view.js';
 
-/** @param {HTMLElement} root @param {any} app */
+/** @import { App } from '../main.js' */
+/** @import * as API from '../types.js' */
+
+/** @param {HTMLElement} root @param {App} app */
 export function open(root, app) {
   const fetch = async () => {
     const [authority, firmware] = await Promise.all([ifThere('/cluster/authority'), ifThere('/cluster/firmware-ca')]);
@@ -32,7 +35,7 @@ function download(label, name, contents) {
   return h('button', { type: 'button', onclick: () => saveFile(name, contents) }, label);
 }
 
-/** @param {any} authority */
+/** @param {API.Authority & {absent?: string}} authority */
 function authorityCard({ absent, fingerprint, certificate }) {
   const head = { title: 'Cluster CA', says: ['The cluster CA signs each node’s certificate, unless you configure a custom certificate. ', manual('access#trust-a-node')] };
   if (absent) return card(head, h('p.soft', null, absent));
@@ -42,7 +45,7 @@ function authorityCard({ absent, fingerprint, certificate }) {
     h('p.soft.afterword', null, 'The nodes renew their own certificates. ', h('a', { href: '#/c' }, 'The Cluster page'), ' shows when they expire.'));
 }
 
-/** @param {any} firmware */
+/** @param {API.FirmwareCA & {absent?: string}} firmware */
 function firmwareCard({ absent, certificate }) {
   const head = { title: 'HTTPS boot', says: ['Machines that boot over HTTPS need this certificate in their firmware. ', manual('firmware#https-boot')] };
   if (absent) return card(head, h('p.soft', null, absent));

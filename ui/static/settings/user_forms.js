@@ -8,6 +8,8 @@ import { command } from '../lib/command.js';
 import { newTokenNotes, newUserNotes } from './held_machines.js';
 import { openForm, option } from './parts.js';
 
+/** @import * as API from '../types.js' */
+
 /** @type {Record<string, {label: string, may: string}>} */
 export const roles = {
   viewer: { label: 'Viewer', may: 'Read-only access to machines, images, the cluster and the audit log.' },
@@ -47,14 +49,14 @@ export function addUser(first, done) {
   });
 }
 
-/** @param {any} user @param {() => void} done */
+/** @param {API.User} user @param {() => void} done */
 export function changeRole(user, done) {
   const role = roleChoice(user.role);
   openForm({ title: `Change role for ${user.name}`, button: 'Change role', body: [role.el, h('p', null, signedOut)], done,
     save: () => api.changeUser(user.id, { role: role.read() }) });
 }
 
-/** @param {any} user @param {() => void} done */
+/** @param {API.User} user @param {() => void} done */
 export function setPassword(user, done) {
   const password = passwordInput('new-password');
   openForm({ title: `New password for ${user.name}`, button: 'Set password', done,

@@ -14,7 +14,10 @@ import { tieUser } from './sso_form.js';
 import { addToken, addUser, changeRole, roles, setPassword } from './user_forms.js';
 import { View } from './view.js';
 
-/** @param {HTMLElement} root @param {any} app */
+/** @import { App } from '../main.js' */
+/** @import * as API from '../types.js' */
+
+/** @param {HTMLElement} root @param {App} app */
 export function open(root, app) {
   return new View(root, app, {
     role: 'admin', adminsOnly: 'users and tokens', subjects: ['user', 'token', 'session', 'policy'],
@@ -29,18 +32,18 @@ const roleName = (role) => roles[role]?.label ?? role;
 const day = (at) => new Date(at).toLocaleDateString('en-CA');
 const ownMark = (/** @type {string} */ words) => [' ', h('span.badge', null, words)];
 
-/** @param {View} view */
+/** @param {View<API.UserList & API.APITokenList & API.SessionList>} view */
 function usersCard(view) {
   const { users } = view.data, { app } = view;
-  const how = users.some((/** @type {any} */ user) => user.sso) ? 'through the identity provider, or with a local account' : 'with a username and password';
+  const how = users.some((user) => user.sso) ? 'through the identity provider, or with a local account' : 'with a username and password';
   const head = { title: 'Users', says: [`Users sign in ${how}. Roles determine their permissions. `, manual('access#roles')] };
   if (users.length === 0) {
     return card(head, empty('No accounts yet',
       'A sign-in link works only once, and the audit log records you as “local”. Create an account to sign in under your own name.',
       view.button('button.primary', 'Create the first account', () => addUser(true, view.reload))));
   }
-  const rows = users.map((/** @type {any} */ user) => [
-    named([user.name, app.socket.who.account && user.name === app.socket.who.name && ownMark('you')], origin(user, app)),
+  const rows = users.map((user) => [
+    named([user.name, app.socket.who?.account && user.name === app.socket.who.name && ownMark('you')], origin(user, app)),
     roleName(user.role),
     stateOf(user),
     day(user.created_at),
@@ -49,24 +52,24 @@ function usersCard(view) {
     stackingTable(['Name', 'Role', 'State', 'Created', ''], rows));
 }
 
-/** What there is to say under a user's name. @param {any} user @param {any} app */
+/** What there is to say under a user's name. @param {API.User} user @param {App} app */
 function origin(user, app) {
   if (!user.sso) return user.tied_to && `linked to ${user.tied_to}`;
   return user.sso.rechecked || user.suspended ? 'single sign-on' : `single sign-on without a refresh token; access expires ${stamp(user.sso.access_ends, app.store.now())}`;
 }
 
-/** @param {any} user */
+/** @param {API.User} user */
 function stateOf(user) {
   if (user.disabled) return h('span.badge.warn', null, 'disabled');
   return user.suspended ? h('span.badge', null, 'suspended') : h('span.badge.good', null, 'enabled');
 }
 
-/** @param {View} view @param {any} user @returns {import('../lib/menu.js').Item[]} */
+/** @param {View<API.UserList & API.APITokenList & API.SessionList>} view @param {API.User} user @returns {import('../lib/menu.js').Item[]} */
 function userItems(view, user) {
   const done = view.reload, stop = 'The account’s sessions and API tokens stop working immediately, on every node.';
   const afterwards = user.sso ? 'The account is recreated at the next SSO sign-in. To block the user, disable the account instead.' : 'The user’s audit log entries are kept.';
   const why = user.sso ? 'Managed by the identity provider.' : '';
-  const others = view.data.users.filter((/** @type {any} */ other) => other.sso);
+  const others = view.data.users.filter((other) => other.sso);
   const tie = { label: 'Link SSO account…', hint: 'Count both accounts as one approver', run: () => tieUser(user, others, done) };
   const enable = () => ask('settings', { title: `Enable ${user.name}?`, button: 'Enable', says: 'The user can sign in again.', done, run: () => api.changeUser(user.id, { disabled: false }) });
   const disable = () => ask('settings', { title: `Disable ${user.name}?`, button: 'Disable', danger: true, says: stop, done, run: () => api.changeUser(user.id, { disabled: true }) });
@@ -82,13 +85,13 @@ function userItems(view, user) {
   ];
 }
 
-/** @param {View} view @param {string} title @param {any[]} tokens */
+/** @param {View<any>} view @param {string} title @param {API.APIToken[]} tokens */
 export function tokensCard(view, title, tokens) {
-  const revoke = (/** @type {any} */ token) => ask('settings', {
+  const revoke = (/** @type {API.APIToken} */ token) => ask('settings', {
     title: `Revoke API token ${token.name}?`, button: 'Revoke', danger: true, says: 'Clients that use this token lose access immediately.',
     body: revokedTokenNotes(token), run: () => api.removeToken(token.id), done: view.reload,
   });
-  const rows = tokens.map((/** @type {any} */ token) => [
+  const rows = tokens.map((token) => [
     named(token.name, token.suspended && 'suspended because its owner is suspended'), roleName(token.role), token.user || h('span.soft', null, 'local'), stamp(token.expires_at, view.app.store.now()),
     h('div.actions', null, view.button('button.small', 'Revoke…', () => revoke(token), token.name))]);
   const says = ['Scripts and monitoring tools use an API token instead of a password. ', manual('access#add-or-revoke-an-api-token')];
@@ -96,14 +99,14 @@ export function tokensCard(view, title, tokens) {
     rows.length > 0 ? stackingTable(['Name', 'Role', 'Owner', 'Expires', ''], rows) : h('p.soft', null, 'No API tokens yet.'));
 }
 
-/** @param {View} view */
+/** @param {View<API.UserList & API.APITokenList & API.SessionList>} view */
 function sessionsCard(view) {
-  const end = (/** @type {any} */ session) => ask('settings', {
+  const end = (/** @type {API.Session} */ session) => ask('settings', {
     title: `Revoke this session for ${session.user}?`, button: 'Revoke session', danger: true,
     says: session.own ? 'This is your current session, so you will have to sign in again.' : `The user at ${session.from} will have to sign in again.`,
     run: () => call('DELETE', `/sessions/${encodeURIComponent(session.id)}`), done: view.reload,
   });
-  const rows = view.data.sessions.map((/** @type {any} */ session) => [
+  const rows = view.data.sessions.map((session) => [
     named([session.user, session.own && ownMark('this browser')]), roleName(session.role), session.from, stamp(session.seen_at, view.app.store.now()),
     h('div.actions', null, view.button('button.small', 'Revoke…', () => end(session), `session ${session.id} of ${session.user}`))]);
   return rows.length > 0 && card({ title: 'Sessions', says: 'Active dashboard and CLI sessions.' },

@@ -6,10 +6,13 @@ import { h, keep } from '../lib/html.js';
 import { menu } from '../lib/menu.js';
 import { empty } from '../lib/page.js';
 
+/** @import { App } from '../main.js' */
+/** @import * as API from '../types.js' */
+
 /**
  * Whether a frame brings an audit record about one of the subjects. Records have no kind until
  * every node is upgraded.
- * @param {any} frame @param {string[]} subjects
+ * @param {API.Frame} frame @param {string[]} subjects
  */
 export function isAbout(frame, subjects) {
   if (!frame.audit) return false;
@@ -17,23 +20,26 @@ export function isAbout(frame, subjects) {
 }
 
 /**
+ * @template T
  * @typedef {object} Source
- * @property {() => Promise<any>} fetch
- * @property {(view: View) => any} draw
+ * @property {() => Promise<T>} fetch
+ * @property {(view: View<T>) => any} draw
  * @property {string[]} subjects of the audit records after which it is fetched again
  * @property {string} role the least that may change it
  * @property {string} [adminsOnly] what it is, if nobody else may see it
  * @property {number} [every] milliseconds between fetches, for what changes without a record
  */
 
+/** @template T the data that it shows */
 export class View {
-  /** @type {any} */ data;
+  /** Set before draw is first called. */
+  data = /** @type {T} */ (undefined);
   /** @type {unknown} */ #error;
   /** @type {ReturnType<typeof follow>|undefined} */ #following;
   #wrong = h('div');
   #body = h('div.settings-tab');
 
-  /** @param {HTMLElement} root @param {any} app @param {Source} source */
+  /** @param {HTMLElement} root @param {App} app @param {Source<T>} source */
   constructor(root, app, source) {
     this.app = app;
     this.source = source;

@@ -9,27 +9,27 @@ import { manual } from '../lib/manual.js';
 import { openWith } from '../lib/sheet.js';
 import { openForm, option, refusal, replacing } from './parts.js';
 
-/** @typedef {{name: string, host: string, waiting: number, missed: number, problem?: string, secret?: string, events?: string[]}} Webhook */
-/** @typedef {{name: string, text: string}} Group */
+/** @import * as API from '../types.js' */
 
 /** @param {string} name */
 export const pathOf = (name) => `/webhooks/${encodeURIComponent(name)}`;
 
-/** @param {string} name @returns {Promise<Webhook|undefined>} */
+/** @param {string} name @returns {Promise<API.Webhook|undefined>} */
 async function stored(name) {
+  /** @type {API.WebhookList} */
   const { webhooks } = await call('GET', '/webhooks');
-  return webhooks.find((/** @type {Webhook} */ hook) => hook.name === name);
+  return webhooks.find((/** @type {API.Webhook} */ hook) => hook.name === name);
 }
 
-/** @param {(groups: Group[]) => unknown} open */
-const withGroups = (open) => openWith([call('GET', '/webhook-events')], ([events]) => open(events.groups));
+/** @param {(groups: API.EventGroup[]) => unknown} open */
+const withGroups = (open) => openWith([call('GET', '/webhook-events')], (/** @type {API.WebhookEvents[]} */ [events]) => open(events.groups));
 
 function urlField() {
   const input = textInput({ type: 'url', required: true, maxLength: 2000, placeholder: 'https://bot.example.net/lpmos' });
   return { input, el: field('url', 'URL', input, 'After you save, only the hostname is shown.') };
 }
 
-/** @param {Group[]} groups @param {string[]} [chosen] none means everything */
+/** @param {API.EventGroup[]} groups @param {string[]} [chosen] none means everything */
 function eventsField(groups, chosen = []) {
   const all = h('input', { type: 'radio', name: 'scope', value: 'all', checked: chosen.length === 0 });
   const some = h('input', { type: 'radio', name: 'scope', value: 'some', checked: chosen.length > 0 });
@@ -68,7 +68,7 @@ export function addWebhook(done) {
   });
 }
 
-/** @param {Webhook} hook @param {() => void} done */
+/** @param {API.Webhook} hook @param {() => void} done */
 export function changeURL(hook, done) {
   const url = urlField();
   openForm({
@@ -79,7 +79,7 @@ export function changeURL(hook, done) {
   });
 }
 
-/** @param {Webhook} hook @param {() => void} done */
+/** @param {API.Webhook} hook @param {() => void} done */
 export function chooseEvents(hook, done) {
   withGroups((groups) => {
     const events = eventsField(groups, hook.events), check = replacing('webhook', hook.events ?? []);
@@ -94,7 +94,7 @@ export function chooseEvents(hook, done) {
   });
 }
 
-/** @param {Webhook} hook @param {() => void} done */
+/** @param {API.Webhook} hook @param {() => void} done */
 function showSecret(hook, done) {
   done();
   const test = tester(hook, 'Send a test');
@@ -104,14 +104,14 @@ function showSecret(hook, done) {
     command(hook.secret ?? ''), test.result] });
 }
 
-/** @param {Webhook} hook */
+/** @param {API.Webhook} hook */
 export function sendTest(hook) {
   const test = tester(hook, 'Send another');
   show({ title: `Test webhook ${hook.name}`, narrow: true, cancel: 'Close', buttons: [test.button], body: test.result });
   test.button.click();
 }
 
-/** A button that sends a test, and the place for what came of it. @param {Webhook} hook @param {string} label */
+/** A button that sends a test, and the place for what came of it. @param {API.Webhook} hook @param {string} label */
 function tester(hook, label) {
   const result = h('div', { role: 'status' });
   let running = false; // a disabled button would lose the focus

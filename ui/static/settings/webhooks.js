@@ -12,16 +12,17 @@ import { named } from './parts.js';
 import { View } from './view.js';
 import { addWebhook, changeURL, chooseEvents, pathOf, sendTest } from './webhook_forms.js';
 
-/** @typedef {import('./webhook_forms.js').Webhook} Webhook */
+/** @import { App } from '../main.js' */
+/** @import * as API from '../types.js' */
 
-/** @param {HTMLElement} root @param {any} app */
+/** @param {HTMLElement} root @param {App} app */
 export function open(root, app) {
   return new View(root, app, { role: 'admin', adminsOnly: 'webhooks', subjects: ['webhook'], every: 3000, fetch: () => call('GET', '/webhooks'), draw });
 }
 
-/** @param {View} view */
+/** @param {View<API.WebhookList>} view */
 function draw(view) {
-  /** @type {Webhook[]} */
+  /** @type {API.Webhook[]} */
   const hooks = view.data.webhooks;
   const head = { title: 'Webhooks', says: ['LPMOS sends each webhook a signed HTTP request for the events that you select. ', manual('api#webhooks')] };
   const add = view.button('button.primary', 'Add a webhook', () => addWebhook(view.reload));
@@ -36,7 +37,7 @@ function draw(view) {
   return card({ ...head, actions: add }, stackingTable(['Webhook', 'Events', 'Delivery', ''], rows));
 }
 
-/** @param {Webhook} hook */
+/** @param {API.Webhook} hook */
 function delivery(hook) {
   const waiting = plural(hook.waiting, 'pending delivery', 'pending deliveries');
   const missed = hook.missed > 0 && h('p.warn', null, `Up to ${plural(hook.missed, 'event was', 'events were')} dropped because the queue was full.`);
@@ -47,7 +48,7 @@ function delivery(hook) {
   return [h('span.badge.good', null, 'No pending deliveries'), missed];
 }
 
-/** @param {View} view @param {Webhook} hook */
+/** @param {View<API.WebhookList>} view @param {API.Webhook} hook */
 function items(view, hook) {
   const remove = () => ask('settings', {
     title: `Delete webhook ${hook.name}?`, button: 'Delete webhook', danger: true,

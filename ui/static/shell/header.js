@@ -5,6 +5,8 @@ import { $, setAttrs, setText } from '../list/columns.js';
 import { h, keep } from '../lib/html.js';
 import { clock, stamp, text } from '../lib/text.js';
 
+/** @import * as API from '../types.js' */
+
 const themes = ['', 'light', 'dark'];
 
 export class Header {
@@ -91,19 +93,19 @@ export class Header {
     const others = !socket.live && c && store.clock() - store.heard > 3000 ? elsewhere(c) : [];
     if (others.length) lines.push(text.elsewhere(socket.node));
     const offline = socket.live && socket.who?.offline;
-    const asOf = text.heardAt(Date.parse(c?.heard_at) > 0 ? stamp(c.heard_at, store.now()) : '');
+    const asOf = text.heardAt(c && Date.parse(c.heard_at) > 0 ? stamp(c.heard_at, store.now()) : '');
     const session = offline && `${asOf} ${this.app.emergency ? text.offline.emergency : text.offline.viewer}`;
     const causes = offline ? c?.problems ?? [] : [];
     if (socket.live && c) {
       // An election takes a moment and is not worth a banner.
-      if (!offline && (c.quorum || c.problem)) lines.push(...c.problems ?? [c.problem]);
+      if (!offline && (c.quorum || c.problem)) lines.push(...c.problems ?? [c.problem ?? '']);
       lines.push(cutOff && !offline && asOf, ...c.alarms ?? []);
     }
     lines.push(this.#ending);
     const says = lines.filter(Boolean).join('\n'), unserved = socket.live && this.app.servesNothing;
     document.body.classList.toggle('old', socket.live && cutOff);
     $('banner').toggleAttribute('hidden', !says && !unserved && !session);
-    const page = socket.live && (c?.problem ? '/manual/troubleshooting#cluster' : c?.alarms?.length > 0 && '/manual/troubleshooting#alarms');
+    const page = socket.live && (c?.problem ? '/manual/troubleshooting#cluster' : Boolean(c?.alarms?.length) && '/manual/troubleshooting#alarms');
     keep($('banner'), [says, others, unserved, session, causes], () => [session && offlineNote(session, causes),
       says, this.#ending && h('a', { href: '#/pools' }, 'Extend'), says && page && h('a', { href: page, target: 'manual' }, 'Read more'), others.map((o) => [' ', h('a', { href: o.url }, o.name)]),
       unserved && h('p', null, h('b', null, 'No network is configured,'), ' so no machine can boot from LPMOS.', h('a', { href: '#/network' }, 'Configure a network'))]);
@@ -114,7 +116,7 @@ export class Header {
     const { socket, store, cutOff } = this.app, alert = $('alert');
     if (this.#wasLive && !socket.live && socket.link !== 'catching' && socket.due) setText(alert, text.live.lostLink);
     if (socket.live && !this.#wasLive && alert.textContent === text.live.lostLink) setText(alert, text.live.gotLink);
-    if (cutOff !== this.#wasCutOff) setText(alert, cutOff ? store.cluster.problem : text.live.decides);
+    if (cutOff !== this.#wasCutOff) setText(alert, cutOff ? store.cluster?.problem ?? '' : text.live.decides);
     this.#wasLive = socket.live;
     this.#wasCutOff = cutOff;
   }
@@ -133,11 +135,11 @@ function applyTheme() {
   setAttrs($('theme'), { title: label, 'aria-label': label });
 }
 
-/** The dashboards of other nodes that a browser can go to from here. @param {any} c @returns {{name: string, url: string}[]} */
+/** The dashboards of other nodes that a browser can go to from here. @param {API.ClusterView} c @returns {{name: string, url: string}[]} */
 function elsewhere(c) {
   const local = (/** @type {string} */ host) => /^(localhost|127\.|\[::1\])/.test(host);
-  return c.members.filter((/** @type {any} */ m) => m.id !== c.node && m.reachable).flatMap((/** @type {any} */ m) => {
-    if (!/^https?:/.test(m.dashboard ?? '') || !URL.canParse(m.dashboard)) return [];
+  return c.members.filter((m) => m.id !== c.node && m.reachable).flatMap((m) => {
+    if (!m.dashboard || !/^https?:/.test(m.dashboard) || !URL.canParse(m.dashboard)) return [];
     const u = new URL(m.dashboard);
     // A loopback address is useless from another host.
     return u.origin === location.origin || (local(u.host) && !local(location.host)) ? [] : [{ name: m.name, url: u.href }];

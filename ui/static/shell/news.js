@@ -3,6 +3,8 @@
 import { $, setText } from '../list/columns.js';
 import { plural } from '../lib/text.js';
 
+/** @import * as API from '../types.js' */
+
 /** News is gathered for this many ms, so that a whole rack makes one sentence. */
 const gatherFor = 5000;
 
@@ -17,7 +19,7 @@ export class News {
   #was = new Map();
 
   /**
-   * @param {{rows: Map<string, Row>, batches: Map<string, any>, now: () => number}} store
+   * @param {{rows: Map<string, Row>, batches: Map<string, API.Batch>, now: () => number}} store
    * @returns {{says: string, hash?: string}[]} those with a hash deserve a notification
    */
   read(store) {
