@@ -2,6 +2,7 @@ package appliance
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 
@@ -50,7 +51,8 @@ func (c catalogAdapter) Newest(ctx context.Context, names []string) []api.Newest
 			found[i].Err = err
 			continue
 		}
-		found[i].Build, found[i].Err = finder.Newest(ctx, e)
+		found[i].Build, err = finder.Newest(ctx, e)
+		found[i].Err = markDownloadError(err)
 	}
 	return found
 }
@@ -67,5 +69,12 @@ func (c catalogAdapter) Import(ctx context.Context, name, build string, o api.Im
 		got, err = c.images.Import(ctx, image, o)
 		return err
 	})
-	return got, fleet.ImageOrigin{Entry: name, Build: build, Verified: proof.Verified, Unverified: proof.Unverified}, proof.URL, err
+	return got, fleet.ImageOrigin{Entry: name, Build: build, Verified: proof.Verified, Unverified: proof.Unverified}, proof.URL, markDownloadError(err)
+}
+
+func markDownloadError(err error) error {
+	if errors.Is(err, catalog.ErrDownload) {
+		return api.DownloadError{Err: err}
+	}
+	return err
 }

@@ -245,6 +245,8 @@ func (r *rack) control(q *http.Request, a rackArgs) any {
 		return r.Membership.Status()
 	case "publish":
 		r.Catalog.Build.Add(1)
+	case "publishers-unreachable":
+		r.Catalog.Unreachable.Store(true)
 	case "publishers-asked":
 		return r.Catalog.Asked.Load()
 	case "peer-down":

@@ -240,6 +240,10 @@ func TestWhatCannotBeVerifiedIsNotKept(t *testing.T) {
 			if kept != nil || !regexp.MustCompile(`^[^\n]*`+c.want+`[^\n]*$`).MatchString(fmt.Sprint(err)) {
 				t.Errorf("kept %d bytes with the error %v, want none and %q", len(kept), err, c.want)
 			}
+			want := strings.Contains(fmt.Sprint(err), "failed to download")
+			if got := errors.Is(err, catalog.ErrDownload); got != want {
+				t.Errorf("%v: is a download error: %t, want %t", err, got, want)
+			}
 		})
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"regexp"
@@ -90,9 +91,13 @@ func download(ctx context.Context, fetcher *images.Fetcher, what, address string
 	return text, nil
 }
 
+// ErrDownload is wrapped by every failure to download a file.
+var ErrDownload = errors.New("failed to download")
+
 func notFetched(what string, err error) error {
 	if images.LeftHost(err) {
-		return fmt.Errorf("failed to download %s (%w); if that host belongs to the distribution, add it to the recipe's redirects %s", what, err, inOwnCatalog)
+		return fmt.Errorf("%w %s (%w); if that host belongs to the distribution, add it to the recipe's redirects %s",
+			ErrDownload, what, err, inOwnCatalog)
 	}
-	return fmt.Errorf("failed to download %s (%w)", what, err)
+	return fmt.Errorf("%w %s (%w)", ErrDownload, what, err)
 }

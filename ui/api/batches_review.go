@@ -49,7 +49,8 @@ func (s *Server) reviewRow(st *fleet.State, row *draftRow) types.ReviewRow {
 	if row.err != nil {
 		v.Problem = row.err.Error()
 		v.Notices = []types.Notice{view.Blocker(m, v.Problem, row.refusal())}
-		v.PrepareFlags = prepareFlagsOfError(row.err)
+		v.ErrorInfo = row.errorInfo(st)
+		addPrepareAdvice(&v, findingsOfError(row.err)...)
 		return v
 	}
 	v.Hostname, v.Image, v.TaskID = cmp.Or(t.Spec.Hostname, m.Name), t.Spec.ImageName(), t.ID
@@ -72,14 +73,13 @@ func (s *Server) reviewRow(st *fleet.State, row *draftRow) types.ReviewRow {
 			plan = &likely
 		} else {
 			addWarnings(&v, view.Warnings("Likely to be refused after network boot", "based on the last inventory, "+err.Error()))
-			v.PrepareFlags = prepareFlagsOfError(err)
+			addPrepareAdvice(&v, findingsOfError(err)...)
 		}
 	}
 	if plan == nil {
 		return v
 	}
 	plan = finding.DisplayPlan(plan)
-	v.PrepareFlags = prepareFlags(plan.Findings...)
 	v.Concerns = slices.Concat(v.Concerns, finding.Concerns(plan))
 	v.PlanDisks = types.PlanDisks{DiskContents: view.PlanContents(m, plan), OthersAtRisk: row.formatsDisks}
 	v.Erase, v.Contents, v.HasData = &plan.Erase, v.ContentsOf(plan.Erase.DiskID).Text, plan.LosesData()
@@ -107,6 +107,7 @@ func (s *Server) reviewRow(st *fleet.State, row *draftRow) types.ReviewRow {
 		v.Notes = plan.Notes
 	}
 	addWarnings(&v, view.PlanNotices(plan))
+	addPrepareAdvice(&v, plan.Findings...)
 	for _, disk := range plan.Untouched {
 		summary := planDiskSummary(disk, v.PlanDisks)
 		summary.KeptAs = v.DrawnLayout.Purpose(disk.DiskID)

@@ -112,6 +112,7 @@ func (s *Server) checkCatalog(ctx context.Context, in *slowRequest[types.Catalog
 		e := &asked[i]
 		if newest.Err != nil {
 			e.Problem = newest.Err.Error()
+			e.ErrorInfo = catalogErrorInfo(e.Name, newest.Err)
 			continue
 		}
 		e.Newest = newest.Build

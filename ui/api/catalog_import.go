@@ -33,7 +33,9 @@ func (s *Server) importFromCatalog(ctx context.Context, in *slowRequest[types.Ca
 		newest = s.cfg.Catalog.Newest(ctx, []string{entry.Name})[0]
 	}
 	if newest.Err != nil {
-		return nil, notImported(order.Name, newest.Err)
+		err = notImported(order.Name, newest.Err)
+		s.importReport(order.Name).end(err) // dashboards show a failed import from its event
+		return nil, err
 	}
 	if kept != nil && (in.Body.Build != "" && in.Body.Build != kept.Origin.Build || order.Digest != "" && order.Digest != kept.Digest) {
 		return nil, types.NewProblem(http.StatusConflict, fmt.Sprintf("image %s already exists as build %s with digest %s; use --replace to overwrite it", kept.Name, kept.Origin.Build, kept.Digest))
@@ -118,6 +120,10 @@ func notImported(name string, why error) error {
 	case errors.As(why, &p), errors.Is(why, syscall.ENOSPC): // the node's fault, which another source would not mend
 		return importProblem(why)
 	}
-	return types.NewProblem(http.StatusBadRequest, fmt.Sprintf("failed to import %s: %v; "+
-		"an image that you trust can be imported with lpmos image import FILE|URL --name %s", name, why, name))
+	info := catalogErrorInfo(name, why)
+	reason := fmt.Sprintf("failed to import %s: %v", name, why)
+	p = types.NewProblem(http.StatusBadRequest, reason+"; an image that you trust can be imported with "+info.Command)
+	p.ErrorInfo = info
+	p.Reason = reason
+	return p
 }

@@ -1,6 +1,7 @@
 package api
 
 import (
+	"errors"
 	"sync"
 	"time"
 
@@ -36,6 +37,10 @@ func (r *importReport) end(err error) {
 	r.p.Done = true
 	if err != nil {
 		r.p.Error = err.Error()
+	}
+	if p, ok := errors.AsType[*types.Problem](err); ok {
+		r.p.ErrorInfo = p.ErrorInfo
+		r.p.Reason = p.Reason
 	}
 	if r.send != nil {
 		r.send(r.p)

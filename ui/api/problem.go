@@ -30,7 +30,9 @@ func (s *Server) problem(err error) *types.Problem {
 	case errors.As(err, &refused):
 		p = types.NewProblem(statusOf(refused.Code), refused.Message)
 		p.Changed = refused.Changed
-		p.PrepareFlags = prepareFlagsOfError(err)
+		p.ErrorInfo = findingErrorInfo(refused.Finding)
+		p.PrepareFlags = prepareFlags(findingsOfError(err)...)
+		p.Reason = withoutPrepareAdvice(p.Detail, findingsOfError(err)...)
 		if refused.Field != "" {
 			p.Errors = []types.FieldError{{Location: "body." + refused.Field, Message: refused.Message}}
 		}

@@ -1,6 +1,7 @@
 package installcmd
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"os"
@@ -48,29 +49,41 @@ func adaptPrepareAdvice(node *cli.Node, cmd *cobra.Command, c *client.Client, im
 		replacement = "the commands above"
 		cli.PrintCommands(cmd.ErrOrStderr(), "the image is missing components (see the warnings); "+purpose, prepare, install)
 	}
-	for _, text := range reviewTexts(review, failure) {
-		for _, flag := range flags {
-			*text = strings.ReplaceAll(*text, "lpmos image prepare "+image+" "+flag, replacement)
-		}
-	}
+	replaceAdvice(review, failure, "; prepare the image with "+replacement)
 }
 
-func reviewTexts(review *types.Review, failure error) (texts []*string) {
-	var refused *client.Error
-	if errors.As(failure, &refused) {
-		texts = append(texts, &refused.Detail)
+// replaceAdvice appends advice to the reason of each message that has one. The node sends a reason, which is the
+// message without its own advice, only if that advice is to prepare the image.
+func replaceAdvice(review *types.Review, failure error, advice string) {
+	refused, ok := errors.AsType[*client.Error](failure)
+	if ok && refused.Reason != "" {
+		refused.Detail = refused.Reason + advice
 	}
+
+	// Problems, warnings and concerns repeat the texts of the notices.
+	notices := [][]types.Notice{review.Notices}
 	lists := [][]string{review.Warnings}
-	for i, row := range review.Machines {
-		texts = append(texts, &review.Machines[i].Problem)
+	for _, row := range review.Machines {
+		notices = append(notices, row.Notices)
 		lists = append(lists, row.Warnings, row.Concerns)
 	}
-	for _, list := range lists {
-		for i := range list {
-			texts = append(texts, &list[i])
+	replaced := map[string]string{}
+	for _, list := range notices {
+		for i, n := range list {
+			if n.Reason != "" {
+				replaced[n.Text] = n.Reason + advice
+				list[i].Text = replaced[n.Text]
+			}
 		}
 	}
-	return texts
+	for _, list := range lists {
+		for i, text := range list {
+			list[i] = cmp.Or(replaced[text], text)
+		}
+	}
+	for i, row := range review.Machines {
+		review.Machines[i].Problem = cmp.Or(replaced[row.Problem], row.Problem)
+	}
 }
 
 // advisedFlags is for the one machine of a standalone install.

@@ -36,10 +36,13 @@ func TestPrepareAdviceNeedsNoNode(t *testing.T) {
 		cmd.Flags().String("ssh", "", "")
 		cmd.SetContext(ctx)
 		cmd.SetErr(&out)
+		const warning = "drivers are missing; add them with lpmos image prepare os --for-metal"
 		review := types.Review{Machines: []types.ReviewRow{{Problem: problem, PrepareFlags: strings.Fields(flags)}},
-			Warnings: []string{"add them with lpmos image prepare os --for-metal"}}
+			Warnings: []string{warning}, Notices: []types.Notice{{Text: warning, Reason: "drivers are missing"}}}
 		if problem == "" {
 			review.Machines[0].PlanHash = "approvable"
+		} else {
+			review.Machines[0].Notices = []types.Notice{{Text: problem, Reason: "os is not ready"}}
 		}
 		adaptPrepareAdvice(&cli.Node{Standalone: true}, cmd, c, "os", &review, nil)
 		if problem != "" { // after a mere warning, the end of the command would be too late
@@ -55,6 +58,19 @@ func TestPrepareAdviceNeedsNoNode(t *testing.T) {
 		}
 		if strings.Contains(review.Warnings[0]+review.Machines[0].Problem, "lpmos image") {
 			t.Errorf("the review still has a command that needs a node: %+v", review)
+		}
+	}
+}
+
+func TestAdviceIsReplacedOnlyIfTheNodeSendsAReason(t *testing.T) {
+	t.Parallel()
+	const detail = "os is not ready; prepare it with lpmos image prepare os --mirror"
+	for reason, want := range map[string]string{"os is not ready": "os is not ready; see below", "": detail} {
+		refused := &client.Error{Problem: types.Problem{Detail: detail, Reason: reason}}
+		review := types.Review{Warnings: []string{detail}, Notices: []types.Notice{{Text: detail, Reason: reason}}}
+		replaceAdvice(&review, refused, "; see below")
+		if refused.Detail != want || review.Warnings[0] != want {
+			t.Errorf("reason %q: got error %q and warning %q, want %q", reason, refused.Detail, review.Warnings[0], want)
 		}
 	}
 }

@@ -18,6 +18,8 @@ type Catalog struct {
 	Asked  atomic.Int32 // how often a publisher was asked
 	During func()       // if set, is called in the middle of an import
 
+	Unreachable atomic.Bool // looking up the newest build fails
+
 	images *Images
 }
 
@@ -40,6 +42,10 @@ func (c *Catalog) Entries() (all []types.CatalogEntry, _ error) {
 func (c *Catalog) Newest(_ context.Context, names []string) (all []api.NewestBuild) {
 	for range names {
 		c.Asked.Add(1)
+		if c.Unreachable.Load() {
+			all = append(all, api.NewestBuild{Err: api.DownloadError{Err: errors.New("no route to images.example.org")}})
+			continue
+		}
 		all = append(all, api.NewestBuild{Build: "v1." + strconv.Itoa(int(c.Build.Load()))})
 	}
 	return all

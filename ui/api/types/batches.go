@@ -93,6 +93,7 @@ type ReviewRow struct {
 	Restart      bool           `json:"restart,omitempty" doc:"Whether the machine must netboot before its plan can be approved"`
 	ReadingsDue  bool           `json:"readings_due,omitempty" doc:"Whether hardware health readings are still pending because the agent just started. Request the review again to get them"`
 	PlanDisks
+	ErrorInfo // of Problem
 
 	// Of its plan:
 	AllNotes    []string       `json:"-"`

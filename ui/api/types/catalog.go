@@ -18,6 +18,8 @@ type CatalogEntry struct {
 	Images    []CatalogImage `json:"images,omitempty" doc:"Images imported from this entry"`
 	Newest    string         `json:"newest,omitempty" doc:"Latest build. Only present after an update check"`
 	Problem   string         `json:"problem,omitempty" doc:"Why the update check failed"`
+
+	ErrorInfo // of Problem
 }
 
 // CatalogImage is an image that was imported from the catalogue.

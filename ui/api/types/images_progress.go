@@ -7,4 +7,7 @@ type ImportProgress struct {
 	BytesTotal uint64 `json:"bytes_total,omitempty"` // of the file; 0 if unknown
 	Done       bool   `json:"done"`
 	Error      string `json:"error,omitempty"`
+	Reason     string `json:"reason,omitempty" doc:"Error message without the suggested command. Only present with the command field"`
+
+	ErrorInfo // of Error
 }

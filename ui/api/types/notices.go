@@ -13,7 +13,8 @@ const (
 
 // Notice is a problem, warning or routine note in a review.
 type Notice struct {
-	Level NoticeLevel `json:"level" enum:"blocker,danger,warning,routine"`
-	Title string      `json:"title,omitempty" doc:"Short generic title for grouping similar notices. If omitted, display the text field instead"`
-	Text  string      `json:"text"`
+	Level  NoticeLevel `json:"level" enum:"blocker,danger,warning,routine"`
+	Title  string      `json:"title,omitempty" doc:"Short generic title for grouping similar notices. If omitted, display the text field instead"`
+	Text   string      `json:"text"`
+	Reason string      `json:"reason,omitempty" doc:"The text without its advice to run lpmos image prepare. Only present in a review, if the text includes that advice"`
 }

@@ -18,9 +18,11 @@ type Problem struct {
 	TaskID  string   `json:"task_id,omitempty" doc:"For 409 responses from POST /tasks, the ID of the machine's open task"`
 
 	Columns []HostColumn `json:"columns,omitempty" doc:"Host list columns. Included in a 400 response from POST /machines/import if a column mapping may fix the error"`
-	Reason  string       `json:"reason,omitempty" doc:"Error message for a host list import, without the hint about the --column CLI flag. Only returned if the detail field includes that hint"`
+	Reason  string       `json:"reason,omitempty" doc:"Error message without its advice for the CLI, such as the --column flag or the suggested command. Only returned for some errors whose detail field includes such advice"`
 
 	PrepareFlags []string `json:"prepare_flags,omitempty" doc:"Flags for lpmos image prepare that the error message recommends"`
+
+	ErrorInfo
 
 	Header http.Header `json:"-"` // sent with it; nil for none
 }

@@ -1,7 +1,7 @@
 // @ts-check
 // The systems that the node can fetch by name. Only a click makes it ask a publisher.
 
-import { call } from '../client/api.js';
+import { call, Refused } from '../client/api.js';
 import { ask, errorNote } from '../lib/dialogs.js';
 import { h, keep, state } from '../lib/html.js';
 import { open as addImage } from './import.js';
@@ -61,7 +61,7 @@ export class Catalog {
     });
     for (const entry of this.entries) this.paintCell(entry);
     const failed = this.entries.filter((e) => this.problemOf(e));
-    redraw(this.failures, failed.map((e) => this.problemOf(e)), () => failed.map((e) => this.failure(e)));
+    redraw(this.failures, failed.map((e) => [this.problemOf(e), this.runs.get(e.name)?.kind]), () => failed.map((e) => this.failure(e)));
   }
 
   archButtons() {
@@ -118,7 +118,9 @@ export class Catalog {
 
   /** Says what went wrong, and what works without the publisher. @param {API.CatalogEntry} entry */
   failure(entry) {
-    const problem = this.problemOf(entry).replace(/; [^;]*lpmos image import FILE\|URL .*/, ''); // the button does that
+    const run = this.runs.get(entry.name);
+    const kind = (run?.error ? run : this.checked.get(entry.name))?.kind;
+    const problem = run?.reason ?? this.problemOf(entry); // the button replaces the suggested command
     const why = this.app.why('admin');
     const dismiss = () => {
       this.runs.delete(entry.name);
@@ -126,7 +128,7 @@ export class Catalog {
       this.app.dirty();
     };
     return h('div.note.bad', { role: 'alert' }, h('p', null, !problem.startsWith(entry.name) && `${entry.name}: `, linked(problem)),
-      problem.includes('failed to download') && h('p', null, h('b', null, `If this node cannot reach ${entry.host}, `),
+      kind === 'download_failed' && h('p', null, h('b', null, `If this node cannot reach ${entry.host}, `),
         `download ${entry.title} on another computer and upload the file here, or configure `, manual('images#http-proxies-and-private-cas', 'a proxy'), ' or ', manual('images#your-own-mirror', 'a local mirror'), '.'),
       h('div.actions', null,
         h('button.small', { type: 'button', disabled: Boolean(why), title: why, onclick: () => addImage(this.app, entry.name) }, `Upload a file as ${entry.name}…`),
@@ -154,7 +156,9 @@ export class Catalog {
       this.outcome.replaceChildren(imported(image));
     } catch (e) {
       const error = e instanceof Error ? e.message : String(e);
-      this.runs.set(entry.name, { name: entry.name, bytes_read: 0, done: true, error });
+      const reason = e instanceof Refused ? e.reason : undefined;
+      // The import's last event, which may come before or after the response, also has the error's kind.
+      if (!this.runs.get(entry.name)?.error) this.runs.set(entry.name, { name: entry.name, bytes_read: 0, done: true, error, reason });
       if (!this.el.isConnected) this.app.header.warn(error);
     }
     this.asked.delete(entry.name);

@@ -24,8 +24,23 @@ export function situation({ row, task, full }, now) {
   if (up) return row.unseen ? '' : `Booted from the local disk at ${stamp(up.at, now)}${up.hostname ? ` as ${up.hostname}` : ''}.`;
   if (task?.plan && task.status === 'pending_approval' && !row.question) return '';
   if (row.stall && row.state === 'discovered') return ''; // it is not ready to install
-  const inNotes = [...full?.checkup?.faults ?? [], row.machine?.power?.problem, row.machine?.out_of_service, task?.error?.message, full?.fast_boot_text];
-  return inNotes.some((said) => said && row.says.includes(said)) ? '' : row.says;
+  return isInNotes(row, task, full) ? '' : row.says;
+}
+
+/**
+ * Whether the cause of the machine's phase has a note of its own.
+ * @param {import('../list/row.js').Row} row @param {API.Task|null} task @param {API.Machine|null} full
+ */
+function isInNotes({ phase, machine, question }, task, full) {
+  if (question) return false;
+  if (phase === 'failed') return Boolean(task?.error || machine?.power?.problem);
+  if (machine?.power?.doing) return false;
+  const fastBoot = full?.fast_boot_text && task?.status === 'completed' && full.installed?.fast_boot?.state;
+  if (phase === 'waiting') return fastBoot === 'silent';
+  if (phase === 'installed') return fastBoot === 'restarted' || Boolean(machine?.out_of_service);
+  if (phase !== 'discovered' && phase !== 'erased') return false;
+  const onlyFaults = Boolean(full?.verdict?.concerns) && !full?.verdict?.obstacles;
+  return onlyFaults || Boolean(machine?.out_of_service);
 }
 
 /** @param {API.MachinePage} page @param {number} now */

@@ -18,7 +18,7 @@ const noticesIn = ({ notices, warnings }) => notices ?? noticesFrom('warning', '
 export function noticesOfRow(row, common, refused) {
   if (row.problem) {
     const title = row.notices?.[0]?.title;
-    const text = row.problem.replace(/: lpmos machine unprotect \S+$/, ' on its page');
+    const text = row.kind === 'machine_protected' ? `machine ${row.name} is protected; an admin can unprotect it on its page` : row.problem;
     return noticesFrom('blocker', title ? `${refused}: ${title}` : refused, [text]);
   }
   return [

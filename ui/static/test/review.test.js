@@ -26,3 +26,10 @@ test('a title appears once and keeps every detail, after the problems', () => {
   assert.deepEqual(topics.map(({ title, details }) => [title, ...details.map(({ text }) => text)]),
     [['Refused', 'no disk fits'], ['', 'untitled'], ['No link', 'NIC of a', 'NIC of b']]);
 });
+
+test('a protected machine is known by the kind of its problem, and other problems keep their text', () => {
+  const problem = 'reworded: lpmos machine unprotect db';
+  const textOf = (more) => noticesOfRow(row('db', { problem, ...more }), [], 'Refused')[0].text;
+  assert.equal(textOf({ kind: 'machine_protected' }), 'machine db is protected; an admin can unprotect it on its page');
+  assert.equal(textOf({}), problem);
+});

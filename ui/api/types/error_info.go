@@ -1,0 +1,15 @@
+package types
+
+// ErrorInfo identifies an error for programs, so that they need not search its message. All fields are optional.
+type ErrorInfo struct {
+	Kind    string            `json:"kind,omitempty" doc:"Type of error, such as download_failed. Omitted for most errors. Future versions may add types"`
+	Args    map[string]string `json:"args,omitempty" doc:"Values that the error refers to, such as the machine or image name. The keys depend on the kind field"`
+	Command string            `json:"command,omitempty" doc:"Suggested command to fix the error. Uppercase words are placeholders"`
+}
+
+// Values of ErrorInfo.Kind. If the planner refuses an install, the kind is that of its finding.
+const (
+	ErrorMachineProtected = "machine_protected" // args: machine
+	ErrorDownloadFailed   = "download_failed"   // args: image
+	ErrorImportFailed     = "import_failed"     // args: image
+)
