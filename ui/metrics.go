@@ -11,6 +11,7 @@ import (
 	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/consensus/roster"
+	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/types"
 )
 
@@ -84,7 +85,8 @@ func (f figures) Describe(out chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{descBuild, descTerm, descLeads, descApplied, descCommitted, descQuorum,
 		descPeerLag, descPeerTrip, descPeerClock, descPeerThere, descCertEnd, descCAEnd, descCommit, descFsync, descProgress,
 		descWatchers, descFeedLag, descMachines, descTasks, descNetboot, descTransfers, descChunks,
-		descLagging, descSplit, descStorage, descDiskLost, descStorageFaults, descVerdicts, descNeedy, descBad} {
+		descLagging, descSplit, descStorage, descDiskLost, descStorageFaults, descVerdicts, descNeedy, descBad,
+		descServiceUp, descServiceAlarm} {
 		out <- d
 	}
 }
@@ -129,6 +131,7 @@ func (f figures) Collect(out chan<- prometheus.Metric) {
 	var machines []*fleet.Machine
 	cfg.Cluster.View(func(st *fleet.State) { machines = st.Machines() })
 	collectStorage(machines, gauge)
+	collectServices(api.ServiceHealth(cfg), gauge)
 	for event, n := range cfg.Sightings.Counters() {
 		count(descNetboot, n, event)
 	}

@@ -167,11 +167,3 @@ func (h *Host) leases(context.Context) Finding {
 	found.Advice = true
 	return found
 }
-
-// alarms reports the network problems that the node has seen since it started.
-func (h *Host) alarms(context.Context) Finding {
-	if h.node.view == nil || len(h.node.view.Alarms) == 0 {
-		return ok("no network problems detected")
-	}
-	return warn("lpmos status", "%s", strings.Join(h.node.view.Alarms, "; "))
-}

@@ -9,6 +9,20 @@ groups:
         annotations:
           summary: "Cannot scrape {{ $labels.instance }}. Check the service, and whether the token has expired."
 
+      - alert: LPMOSServiceDown
+        expr: lpmos_service_up == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "On {{ $labels.instance }}, {{ $labels.service }} {{ $labels.subject }} is down. Run lpmos status there for the fix."
+
+      - alert: LPMOSServiceAlarm
+        expr: lpmos_service_alarm == 1 and lpmos_service_up == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has a {{ $labels.service }} alarm. Run lpmos status there for the fix."
+
       - alert: LPMOSNoMajority
         expr: lpmos_raft_quorum == 0
         for: 2m

@@ -16,6 +16,30 @@ tests:
 
   - interval: 1m
     input_series:
+      - series: lpmos_service_up{instance="n1", service="network", subject="eno2"}
+        values: 1x20 0x20
+      - series: lpmos_service_alarm{instance="n1", service="network", subject="eno2"}
+        values: 0x20 1x20
+      - series: lpmos_service_up{instance="n1", service="disk"}
+        values: 1x40
+      - series: lpmos_service_alarm{instance="n1", service="disk"}
+        values: 0x20 1x20
+    alert_rule_test:
+      - {alertname: LPMOSServiceDown, eval_time: 20m, exp_alerts: []}
+      - {alertname: LPMOSServiceAlarm, eval_time: 20m, exp_alerts: []}
+      - alertname: LPMOSServiceDown
+        eval_time: 30m
+        exp_alerts:
+          - exp_labels: {severity: critical, instance: n1, service: network, subject: eno2}
+            exp_annotations: {summary: "On n1, network eno2 is down. Run lpmos status there for the fix."}
+      - alertname: LPMOSServiceAlarm
+        eval_time: 30m
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: n1, service: disk}
+            exp_annotations: {summary: "n1 has a disk alarm. Run lpmos status there for the fix."}
+
+  - interval: 1m
+    input_series:
       - series: lpmos_raft_quorum{job="lpmos", cluster="dc1", instance="n1"}
         values: 1x19 0 1 0x20
     alert_rule_test:

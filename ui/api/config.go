@@ -8,6 +8,7 @@ import (
 	"net/netip"
 	"time"
 
+	"github.com/lpmos/lpmos/agent/plain/service"
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/consensus/roster"
@@ -131,6 +132,9 @@ type Contact interface {
 
 // Config configures a Server. ImageData, Catalog, Membership, Leases, Networks, BMCs, Discoverer, Recorder, Doors, Emergency, OnImport, Logger and Examine are optional.
 type Config struct {
+	// Services returns the state of the node's services. It may be nil.
+	Services func() []service.Report
+
 	Cluster    Cluster
 	Images     Images
 	ImageData  http.Handler // serves /manifest/DIGEST and /chunk/DIGEST

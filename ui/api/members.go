@@ -46,7 +46,8 @@ func (s *Server) Cluster() *types.ClusterView {
 	if v.HeardAt.IsZero() && s.cfg.Emergency != nil { // it has had no leader since it started
 		v.HeardAt = s.cfg.Emergency.HeardAt()
 	}
-	v.Alarms = s.cfg.Sightings.Alarms()
+	v.Services = ServiceHealth(s.cfg)
+	v.Alarms = alarmsOf(v.Services)
 	v.Problems = v.Assess().Problems
 	return &v
 }

@@ -42,7 +42,7 @@ func StatusCommand(node *cli.Node) *cobra.Command {
 	return &cobra.Command{Use: "status", Short: "Show the status of the cluster, networks, machines and tasks", Args: cobra.NoArgs,
 		Long: "Shows the status of the cluster, networks, machines and tasks, as reported by a running node.\n\n" +
 			"The exit code is 1 if the node does not respond or a line starts with PROBLEM, and 0 otherwise. It\n" +
-			"reflects node health only. Network alarms, machines that need attention, failing webhooks and\n" +
+			"reflects node health only. Alarms, machines that need attention, failing webhooks and\n" +
 			"dropped audit records do not affect the exit code.",
 		RunE: node.With(func(cmd *cobra.Command, c *client.Client, _ []string) error {
 			var s nodeStatus

@@ -4,9 +4,11 @@ import (
 	"cmp"
 	"fmt"
 	"math"
+	"slices"
 	"strings"
 	"time"
 
+	"github.com/lpmos/lpmos/agent/plain/service"
 	"github.com/lpmos/lpmos/consensus/roster"
 )
 
@@ -84,13 +86,29 @@ func (v *ClusterView) Assess() Assessment {
 			a.add(warningsOf(m), needsAttention("Node "+m.Name))
 		}
 	}
-	if len(v.Alarms) > 0 {
-		a.Public = append(a.Public, needsAttention("A network"))
-	}
+	a.Public = append(a.Public, v.publicAlarms()...)
 	if a.Ready() && len(a.Problems)+len(v.Alarms) > 0 {
 		a.Status = HealthDegraded
 	}
 	return a
+}
+
+// publicAlarms names the kinds of alarm without their details.
+func (v *ClusterView) publicAlarms() (lines []string) {
+	networkAlarms := len(v.Alarms)
+	for _, s := range v.Services {
+		if s.State == service.OK || service.IsNetwork(s.Service) {
+			continue
+		}
+		networkAlarms--
+		if line := needsAttention("Service " + s.Service); !slices.Contains(lines, line) {
+			lines = append(lines, line)
+		}
+	}
+	if networkAlarms > 0 {
+		lines = append(lines, needsAttention("A network"))
+	}
+	return lines
 }
 
 func isReachable(m roster.Member) bool { return m.Reachable }

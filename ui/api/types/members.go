@@ -18,7 +18,9 @@ type ClusterView struct {
 	roster.Status
 	Summary string   `json:"summary" doc:"Short summary of the cluster status"`
 	Members []Member `json:"members" doc:"All nodes, including this one, sorted by name"`
-	Alarms  []string `json:"alarms,omitempty" doc:"Problems on the networks this node serves, such as another DHCP server"`
+	Alarms  []string `json:"alarms,omitempty" doc:"Problems with this node's services and networks, such as another DHCP server"`
+
+	Services []ServiceHealth `json:"services,omitempty" doc:"State of each service of this node"`
 
 	Problems []string `json:"problems,omitempty" doc:"Cluster and node problems, with suggested fixes"`
 }

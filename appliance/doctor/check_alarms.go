@@ -1,0 +1,38 @@
+package doctor
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/lpmos/lpmos/agent/plain/service"
+)
+
+// alarms shows the running node's own reports. It fails if a service is down.
+func (h *Host) alarms(context.Context) Finding {
+	view := h.node.view
+	if view == nil || len(view.Alarms) == 0 {
+		return ok("no network problems detected")
+	}
+	if len(view.Services) == 0 { // a node of 0.5.0 or earlier
+		return warn("lpmos status", "%s", strings.Join(view.Alarms, "; "))
+	}
+	verdict := warn
+	var problems, fixes []string
+	for _, s := range view.Services {
+		if s.State == service.OK {
+			continue
+		}
+		if s.State == service.Down {
+			verdict = fail
+		}
+		problems = append(problems, s.Problem)
+		if s.Fix != "" && !slices.Contains(fixes, s.Fix) {
+			fixes = append(fixes, s.Fix)
+		}
+	}
+	if len(fixes) == 0 {
+		fixes = []string{"lpmos status"}
+	}
+	return verdict(strings.Join(fixes, "; "), "%s", strings.Join(problems, "; "))
+}

@@ -1,0 +1,15 @@
+package appliance
+
+import (
+	"slices"
+
+	"github.com/lpmos/lpmos/agent/plain/service"
+)
+
+// services is the one source of the node's health. Every status request and metrics scrape calls it, so each part
+// returns what it last observed, and does no I/O that could block.
+func (n *node) services() []service.Report {
+	return slices.Concat(
+		[]service.Report{},
+	)
+}

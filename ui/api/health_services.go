@@ -1,0 +1,37 @@
+package api
+
+import (
+	"github.com/lpmos/lpmos/agent/plain/service"
+	"github.com/lpmos/lpmos/ui/api/types"
+)
+
+// ServiceHealth returns the state of each of this node's services, including the alarms of its boot networks.
+func ServiceHealth(cfg Config) (all []types.ServiceHealth) {
+	if cfg.Services != nil {
+		for _, report := range cfg.Services() {
+			all = append(all, types.ServiceHealth(report))
+		}
+	}
+	alarms := cfg.Sightings.Alarms()
+	if len(alarms) == 0 {
+		return append(all, types.ServiceHealth{Service: service.Netboot, State: service.OK})
+	}
+	for _, alarm := range alarms {
+		all = append(all, types.ServiceHealth{Service: service.Netboot, State: service.Warning, Problem: alarm})
+	}
+	return all
+}
+
+// alarmsOf returns one line for each service that is not OK. Released clients know only these lines.
+func alarmsOf(services []types.ServiceHealth) (alarms []string) {
+	for _, s := range services {
+		switch {
+		case s.State == service.OK:
+		case s.Fix == "":
+			alarms = append(alarms, s.Problem)
+		default:
+			alarms = append(alarms, s.Problem+". Fix: "+s.Fix)
+		}
+	}
+	return alarms
+}
