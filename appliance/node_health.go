@@ -10,6 +10,8 @@ import (
 // returns what it last observed, and does no I/O that could block.
 func (n *node) services() []service.Report {
 	return slices.Concat(
+		n.member.LogHealth(),
+		n.member.KeyHealth(n.cfg.DataDir),
 		[]service.Report{},
 	)
 }

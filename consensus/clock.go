@@ -66,19 +66,6 @@ func (c *clocks) noteLog(at time.Time) {
 	c.log = clockSample{shown: at.Round(0), at: c.monotonic()}
 }
 
-// noteReplay is noteLog at startup. A snapshot has no time, so the nodes' registrations stand in for it.
-func (c *clocks) noteReplay(r *replayed) {
-	newest := r.at
-	if newest.IsZero() {
-		for _, node := range r.state.Nodes() {
-			if node.SeenAt.After(newest) {
-				newest = node.SeenAt
-			}
-		}
-	}
-	c.noteLog(newest)
-}
-
 func (c *clocks) sampleOf(id string) (clockSample, bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

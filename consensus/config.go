@@ -66,7 +66,10 @@ type Config struct {
 	// snapshot takes its place. Defaults 8192 and 8 MiB.
 	SnapshotEntries uint64
 	SnapshotBytes   int64
-	// TrailingEntries are kept after a snapshot, or fewer if they exceed twice SnapshotBytes. Default 512.
+	// SnapshotInterval is the longest time between snapshots, if the log has grown. Default 1 h.
+	SnapshotInterval time.Duration
+	// TrailingEntries are kept after a snapshot, or fewer if they exceed twice SnapshotBytes. Default 512. The
+	// entries after the older snapshot are always kept.
 	TrailingEntries uint64
 
 	// Planner makes the plans of the commands that this node proposes. Default fleet.CurrentPlanner.
@@ -91,6 +94,7 @@ func (c Config) withDefaults() (Config, error) {
 	c.RingEvents = cmp.Or(c.RingEvents, 16384)
 	c.SnapshotEntries = cmp.Or(c.SnapshotEntries, 8192)
 	c.SnapshotBytes = cmp.Or(c.SnapshotBytes, 8<<20)
+	c.SnapshotInterval = cmp.Or(c.SnapshotInterval, time.Hour)
 	c.TrailingEntries = cmp.Or(c.TrailingEntries, 512)
 	if c.Planner == nil {
 		c.Planner = fleet.CurrentPlanner{}

@@ -13,6 +13,7 @@ import (
 
 	"go.etcd.io/bbolt"
 
+	"github.com/lpmos/lpmos/agent/plain/service"
 	"github.com/lpmos/lpmos/appliance/testkit"
 	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/consensustest"
@@ -59,7 +60,7 @@ func TestADirectoryOfAnotherVersionIsNotTouched(t *testing.T) {
 	}
 }
 
-// written is a directory with a state in it, closed, and with a snapshot if
+// written is a directory with a state in it, as a crash leaves it, and with a snapshot if
 // one is asked for.
 func written(t testing.TB, snapshot bool) (cfg consensus.Config, state string) {
 	t.Helper()
@@ -75,6 +76,7 @@ func written(t testing.TB, snapshot bool) (cfg consensus.Config, state string) {
 		testkit.Until(t, "a snapshot", func() bool { return n.Stats()["snapshot_index"] != nil })
 	}
 	state = content(t, n)
+	n.Crash()
 	if err := n.Close(); err != nil {
 		t.Fatal(err)
 	}
@@ -151,11 +153,11 @@ func TestAnOlderSnapshotServesWhileTheLogReachesBack(t *testing.T) {
 
 func olderSnapshotServes(t *testing.T) {
 	cfg := consensustest.Config(t.TempDir())
-	cfg.SnapshotBytes, cfg.TrailingEntries = 2048, 10000
+	cfg.SnapshotBytes, cfg.TrailingEntries = 2048, 1
 	n := consensustest.Open(t, cfg)
 	for i := range 60 {
 		consensustest.Propose[*fleet.Node](t, n, putNode(fmt.Sprint("node-", i)))
-		synctest.Wait() // writes during a slow snapshot could outgrow the tail that the log keeps
+		synctest.Wait()
 	}
 	testkit.Until(t, "two snapshots", func() bool {
 		found, err := filepath.Glob(filepath.Join(cfg.Dir, "snapshots", "*", "meta.json"))
@@ -183,6 +185,7 @@ func TestAFlippedByteIsToldOrHarmless(t *testing.T) {
 	t.Parallel()
 	testkit.Slow(t)
 	cfg, state := written(t, false)
+	intact := cfg.Dir
 	whole, err := os.ReadFile(filepath.Join(cfg.Dir, "raft.db"))
 	if err != nil {
 		t.Fatal(err)
@@ -194,6 +197,8 @@ func TestAFlippedByteIsToldOrHarmless(t *testing.T) {
 		at, change := 8192+(i/6)*4096+(i%6)*37, byte(1<<(i%8))
 		b := bytes.Clone(whole)
 		b[at] ^= change
+		cfg.Dir = t.TempDir() // a node that starts leaves a snapshot
+		noError(t, os.CopyFS(cfg.Dir, os.DirFS(intact)))
 		if err := os.WriteFile(filepath.Join(cfg.Dir, "raft.db"), b, 0o600); err != nil {
 			t.Fatal(err)
 		}
@@ -207,6 +212,9 @@ func TestAFlippedByteIsToldOrHarmless(t *testing.T) {
 		}
 		if err := n.Ready(t.Context()); err != nil {
 			t.Errorf("byte %d ^ %#x: it is not ready: %v", at, change, err)
+		}
+		if n.LogHealth()[0].State != service.OK {
+			told++
 		}
 		if got := content(t, n); got != state {
 			t.Errorf("byte %d ^ %#x: the state is\n%s\nit was\n%s", at, change, got, state)

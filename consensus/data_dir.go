@@ -79,7 +79,8 @@ func (d *dataDir) prepare(wantID string) error {
 		d.id = cmp.Or(wantID, newID())
 		return d.write(idFile, d.id)
 	case wantID != "" && wantID != d.id:
-		return fmt.Errorf("data directory %s belongs to node %s, not to %s", d.path, d.id, wantID)
+		return fmt.Errorf("data directory %s belongs to node %s, not to %s; if its files were not mixed up, %s is damaged and must contain %[3]s",
+			d.path, d.id, wantID, d.file(idFile))
 	}
 	return nil
 }
@@ -176,10 +177,11 @@ func readFormat(path string) (int, error) {
 	}
 	v, err := strconv.Atoi(strings.TrimSpace(string(b)))
 	if err != nil || v < 1 {
-		return 0, fmt.Errorf("%w: %s does not contain a version number", ErrCorrupt, name)
+		return 0, fmt.Errorf("%w: %s does not contain a version number (this version writes %d)", ErrCorrupt, name, format)
 	}
 	if v > format {
-		return 0, fmt.Errorf("data directory %s was %w (format %d); upgrade this node", path, ErrNewer, v)
+		return 0, fmt.Errorf("data directory %s was %w (format %d); upgrade this node. If no newer version has used it, %s is damaged and must contain %d",
+			path, ErrNewer, v, name, format)
 	}
 	if v < format {
 		return 0, fmt.Errorf("data directory %s was written by a pre-release lpmos (format %d); create a backup with that version, then restore it into a new directory with this version", path, v)

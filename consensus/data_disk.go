@@ -29,11 +29,12 @@ type disk struct {
 	// What verify found.
 	base    raft.SnapshotMeta // the newest readable snapshot, zero if there is none
 	last    uint64            // index of the newest entry
+	term    uint64
 	members raft.Configuration
+	damaged []damagedSnapshot
 }
 
-// keepSnapshots is 2 so that the older one can stand in for a damaged newer one, if the log still
-// reaches back to it.
+// keepSnapshots is 2 so that the older one can replace a damaged newer one (see fallbackLog).
 const keepSnapshots = 2
 
 // openDisk opens the log and the snapshots, and creates the log if there is none.
@@ -64,6 +65,13 @@ func openLog(d *dataDir, log *slog.Logger, readOnly bool) (*disk, error) {
 	if err := k.verify(); err != nil {
 		return nil, errors.Join(err, bolt.Close())
 	}
+	if readOnly || len(k.damaged) == 0 {
+		return k, nil
+	}
+	if err := snaps.setAside(k.damaged); err != nil {
+		return nil, errors.Join(fmt.Errorf("move a damaged snapshot aside: %w", err), bolt.Close())
+	}
+	log.Warn("a snapshot was damaged; the log replaces it without loss", "moved_to", snaps.aside.folder())
 	return k, nil
 }
 
@@ -171,9 +179,13 @@ func (k *disk) verify() (err error) {
 			k.members = raft.DecodeConfiguration(l.Data)
 		}
 	}
+	if err := k.checkFallback(); err != nil {
+		return err
+	}
 	// A term is stored before any of its entries.
 	promises := stableStore{BoltStore: k.bolt}
 	term, err := promises.GetUint64([]byte(boltcheck.KeyTerm))
+	k.term = term
 	if k.joining && last == 0 && (err == nil || errors.Is(err, raftboltdb.ErrKeyNotFound)) {
 		return nil
 	}
@@ -188,7 +200,7 @@ func (k *disk) verify() (err error) {
 		}
 	}
 	if last > base && (first == 0 || first > base+1) {
-		return fmt.Errorf("%w: the log begins at entry %d but the newest readable snapshot ends at %d", ErrCorrupt, first, base)
+		return fmt.Errorf("%w: %s begins at entry %d but the newest readable snapshot ends at %d", ErrCorrupt, k.path, first, base)
 	}
 	if last == 0 && base == 0 {
 		return fmt.Errorf("%w: %s is empty", ErrCorrupt, k.path)
@@ -197,22 +209,25 @@ func (k *disk) verify() (err error) {
 }
 
 // findBase finds the newest snapshot whose checksum is right.
-func (k *disk) findBase() error {
-	list, err := k.snaps.List()
+func (k *disk) findBase() (err error) {
+	k.base, k.damaged, err = k.snaps.examine()
 	if err != nil {
-		return fmt.Errorf("%w: list snapshots: %w", ErrCorrupt, err)
+		return unreadable(k.snaps.dir, err)
 	}
-	var bad error
-	for _, meta := range list {
-		_, r, err := k.snaps.Open(meta.ID)
-		if err == nil {
-			k.base = *meta
-			return r.Close()
+	return nil
+}
+
+// checkFallback verifies that the log has everything that the damaged snapshots had. An entry with a snapshot's index
+// and term proves that the entries before it are the committed ones.
+func (k *disk) checkFallback() error {
+	for _, snapshot := range k.damaged {
+		if snapshot.index <= k.base.Index {
+			continue
 		}
-		bad = err
-	}
-	if bad != nil {
-		return fmt.Errorf("%w: no snapshot can be read: %w", ErrCorrupt, bad)
+		var last raft.Log
+		if err := k.logs.GetLog(snapshot.index, &last); err != nil || last.Term != snapshot.term {
+			return fmt.Errorf("%w: snapshot %s is damaged, and the log does not have its entries", ErrCorrupt, snapshot.path)
+		}
 	}
 	return nil
 }

@@ -20,6 +20,7 @@ type past struct {
 	Peers    map[string]history.Mark `json:"peers"`
 	LogFile  string                  `json:"log_file"` // see fileIdentity
 	Outdated bool                    `json:"outdated,omitempty"`
+	LogEnd   logEnd                  `json:"log_end,omitzero"`
 	saved    string
 }
 
@@ -32,10 +33,23 @@ func (n *Node) openHistory() {
 	}
 	n.copied.Store(p.LogFile != fileIdentity(n.disk.path))
 	n.outdated.Store(p.Outdated)
+	p.LogEnd = newLogEnd(min(n.dir.logEnd().Index, max(n.disk.last, n.disk.base.Index)), false)
 	before := p.Own
 	if p.Own = before.Started(); n.saveHistory() != nil {
 		p.Own = before // a node with a full disk still starts, but must not claim a run that it will forget
 	}
+}
+
+// saveProgress adds the end of the log to the history. final means that Raft has stopped.
+func (n *Node) saveProgress(final bool) error {
+	n.past.mu.Lock()
+	index := max(n.past.LogEnd.Index, n.raft.CommitIndex())
+	if final {
+		index = n.raft.LastIndex()
+	}
+	n.past.LogEnd = newLogEnd(index, final)
+	n.past.mu.Unlock()
+	return n.saveHistory()
 }
 
 // saveHistory writes the history if it has changed. Only one goroutine calls it at a time.

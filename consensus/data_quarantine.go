@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/http"
 	"os"
+	"slices"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -26,18 +27,21 @@ const refillTime = 20 * time.Second
 
 // openOrRefill opens the log and the snapshots, or replaces damaged ones with an empty log.
 func (n *Node) openOrRefill() (*disk, error) {
-	cfg, others := n.cfg, n.rememberedMembers()
+	cfg, others := n.cfg, n.dir.rememberedPeers()
+	cfg.Join = cfg.Join || n.dir.has(joiningFile)
 	var damage error
-	if n.dir.has(divergedFile) {
+	switch {
+	case n.dir.has(divergedFile):
 		damage = ErrDiverged
-	} else if n.dir.has(dbFile) || n.dir.has(joiningFile) || len(others) == 0 {
-		cfg.Join = cfg.Join || n.dir.has(joiningFile)
+	case len(others) == 0:
+		return n.openOrRepair(cfg)
+	case n.dir.has(dbFile) || n.dir.has(joiningFile):
 		k, err := openDisk(n.dir, cfg)
-		if err == nil || !errors.Is(err, ErrCorrupt) {
+		if !errors.Is(err, ErrCorrupt) {
 			return k, err
 		}
 		damage = err
-	} else {
+	default:
 		damage = fmt.Errorf("%w: the Raft log is missing from %s", ErrCorrupt, n.dir.path)
 	}
 	if len(others) == 0 || n.caller == nil {
@@ -109,8 +113,9 @@ func (n *Node) rememberMembers(servers []raft.Server) {
 	}
 }
 
-func (n *Node) rememberedMembers() []raft.Server {
-	raw, err := os.ReadFile(n.dir.file(membersFile))
+// rememberedPeers returns the other members, as they were when the node last ran.
+func (d *dataDir) rememberedPeers() []raft.Server {
+	raw, err := os.ReadFile(d.file(membersFile))
 	if err != nil {
 		return nil
 	}
@@ -118,5 +123,5 @@ func (n *Node) rememberedMembers() []raft.Server {
 	if json.Unmarshal(raw, &all) != nil {
 		return nil
 	}
-	return n.others(all)
+	return slices.DeleteFunc(all, func(s raft.Server) bool { return string(s.ID) == d.id })
 }

@@ -97,7 +97,10 @@ func LockDir(path string) (release func() error, err error) {
 }
 
 // Save takes a snapshot now.
-func (n *Node) Save() { n.save() }
+func (n *Node) Save() { _ = n.save() }
+
+// Crash stops the node without the snapshot of a clean stop. Close it afterwards.
+func (n *Node) Crash() { n.stop() }
 
 // Barrier appends a non-command entry to the log.
 func (n *Node) Barrier() error { return n.raft.Barrier(time.Minute).Error() }
@@ -144,4 +147,21 @@ var (
 func (n *Node) ForwardFramed(ctx context.Context, to string, entry []byte) (status int, err error) {
 	err = n.forwardFramed(ctx, to, entry)
 	return statusOf(err), err
+}
+
+// DropLastEntry deletes the newest entry of a stopped node.
+func DropLastEntry(dir string) error {
+	bolt, err := openBolt(dir+"/"+dbFile, false)
+	if err != nil {
+		return err
+	}
+	logs := logStore{bolt: bolt}
+	last, err := logs.LastIndex()
+	return errors.Join(err, logs.DeleteRange(last, last), bolt.Close())
+}
+
+// NewestIntactEntry searches the bytes of a log file for entries.
+func NewestIntactEntry(file []byte) uint64 {
+	index, _ := findParts(file).newest()
+	return index
 }

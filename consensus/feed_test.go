@@ -179,6 +179,9 @@ func TestNextEndsWithItsContextItsWatcherAndItsNode(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	if err := n.Ready(t.Context()); err != nil { // so that the election's event does not come first
+		t.Fatal(err)
+	}
 	ctx, cancel := context.WithCancel(context.Background())
 	cancel()
 	a, b := n.SnapshotAndWatch(func(*fleet.State) {}), n.SnapshotAndWatch(func(*fleet.State) {})

@@ -41,6 +41,24 @@ func (k *disk) replay(d *dataDir) (*replayed, error) {
 	return r, nil
 }
 
+// newestTime returns the time of the newest command. A snapshot does not store it, so the audit log and the nodes'
+// registrations take its place.
+func (r *replayed) newestTime() time.Time {
+	if !r.at.IsZero() {
+		return r.at
+	}
+	var newest time.Time
+	for _, record := range r.state.Audit(1) {
+		newest = record.At
+	}
+	for _, node := range r.state.Nodes() {
+		if node.SeenAt.After(newest) {
+			newest = node.SeenAt
+		}
+	}
+	return newest
+}
+
 // Apply never skips an entry that it cannot apply: it ignores the rest, and Snapshot fails.
 func (r *replayed) Apply(l *raft.Log) any {
 	if l.Type != raft.LogCommand || r.err != nil {
@@ -81,12 +99,18 @@ func (r *replayed) Snapshot() (raft.FSMSnapshot, error) {
 // happen, and machines still need addresses and boot scripts. The preview may include uncommitted
 // entries. That is harmless: erasing a disk takes a compare-and-set in the log.
 func (n *Node) preview() (restored bool, err error) {
-	r, err := n.disk.replay(n.dir) // the state machine will meet r.err itself
-	if err != nil || r.state.Index() == 0 {
+	r, err := n.disk.replay(n.dir)
+	if err != nil {
 		return false, err
 	}
+	if r.err != nil && len(n.disk.members.Servers) == 1 {
+		return false, r.err // in a larger cluster, the entry may never be committed
+	}
+	if r.state.Index() == 0 {
+		return false, nil
+	}
 	n.state, n.next = r.state, r.base
-	n.clocks.noteReplay(r)
+	n.clocks.noteLog(r.newestTime())
 	n.feed.reset(r.state.Index())
 	snaps, err := n.disk.snaps.List()
 	return len(snaps) > 0 && snaps[0].ID == n.disk.base.ID, err

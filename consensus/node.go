@@ -44,6 +44,8 @@ type Node struct {
 	snapshotDue chan struct{}
 	tail        *tail
 
+	snapshotFailure atomic.Pointer[error] // of the last attempt
+
 	gate     sync.Mutex // guards closing and additions to inFlight
 	closing  bool
 	inFlight sync.WaitGroup
@@ -86,7 +88,8 @@ type Node struct {
 // once Ready returns; until then readers see the newest that this node has.
 //
 // ErrInUse, ErrNewer and ErrCorrupt say why a directory cannot be opened; it is then left unchanged. A
-// cluster member with a damaged log gets a new copy from the others (see data_quarantine.go).
+// cluster member with a damaged log gets a new copy from the others (see data_quarantine.go), and a cluster's only node
+// repairs damage that has cost no entry (see data_repair.go).
 func Open(cfg Config) (*Node, error) {
 	cfg, err := cfg.withDefaults()
 	if err != nil {
@@ -152,7 +155,7 @@ func (n *Node) start() (err error) {
 			n.becomeReady()
 		})
 		n.every(splitCheckEvery, n.lookForSplit)
-		n.every(time.Second, func() { _ = n.saveHistory() }) // a failing disk is reported by the log's own writes
+		n.every(time.Second, func() { _ = n.saveProgress(false) }) // a failing disk is reported by the log's own writes
 		n.every(checkpointEvery, n.proposeCheckpoint)
 		n.every(liveEvery, n.sendLive)
 		n.every(min(time.Second, n.cfg.SettleAfter/2+time.Millisecond), n.reconcileMembers)
@@ -171,10 +174,14 @@ func (n *Node) every(pause time.Duration, f func()) {
 
 // maintain takes snapshots when they are due, and stops Raft when the node stops.
 func (n *Node) maintain() {
+	timer := time.NewTimer(n.cfg.SnapshotInterval)
+	defer timer.Stop()
 	for {
 		select {
 		case <-n.snapshotDue:
-			n.save()
+			timer.Reset(n.saveAndSchedule())
+		case <-timer.C:
+			timer.Reset(n.saveAndSchedule())
 		case <-n.ctx.Done():
 			n.feed.close()
 			n.stopRaft()
@@ -280,46 +287,6 @@ func (n *Node) SnapshotAndWatch(f func(s *fleet.State)) *Watcher {
 // ID is the node's id, the same at every start.
 func (n *Node) ID() string { return n.dir.id }
 
-// logLimit is how many bytes of log make a snapshot due. It grows with the state, or a large one would be
-// written all the time. A start takes about twice as long over a byte of log as over one of a snapshot.
-func (n *Node) logLimit() int64 { return max(n.cfg.SnapshotBytes, n.lastSaved.Load()/3) }
-
-// grown counts what was applied since the last snapshot. Entries may be large
-// (a report, the progress of all installs), so their number alone does not
-// bound the disk.
-func (n *Node) grown(size int64) {
-	n.tail.add(size)
-	if n.unsaved.Add(size) < n.logLimit() {
-		return
-	}
-	select {
-	case n.snapshotDue <- struct{}{}:
-	default:
-	}
-}
-
-// save takes a snapshot and compacts the log.
-func (n *Node) save() {
-	// Enough to reach back to the snapshot before, should this one be damaged.
-	n.reconfigure(func(c *raft.ReloadableConfig) {
-		c.TrailingLogs = n.tail.within(2 * n.logLimit())
-	})
-	err := n.await(n.raft.Snapshot())
-	if err != nil && n.ctx.Err() == nil && !errors.Is(err, raft.ErrNothingNewToSnapshot) {
-		n.log.Error("could not compact the log", "error", err)
-		return
-	}
-	n.noteSnapshot()
-}
-
-// noteSnapshot remembers how large the newest snapshot is: the log may always
-// grow to as much, or a large fleet would do nothing but write snapshots.
-func (n *Node) noteSnapshot() {
-	if list, err := n.disk.snaps.List(); err == nil && len(list) > 0 {
-		n.lastSaved.Store(list[0].Size)
-	}
-}
-
 // Stats are figures for the health page and for tests of tuning.
 func (n *Node) Stats() map[string]any {
 	n.mu.RLock()
@@ -339,8 +306,8 @@ func (n *Node) Stats() map[string]any {
 	return stats
 }
 
-// Close stops the node. Everything acknowledged is on disk already, so it only saves the last second
-// of progress and unlocks the directory. It may be called again.
+// Close stops the node. Everything acknowledged is on disk already. It saves the last second of progress,
+// takes a snapshot and unlocks the directory. It may be called again.
 func (n *Node) Close() error {
 	return n.closeOnce()
 }
@@ -366,6 +333,7 @@ func (n *Node) close() error {
 			}
 		}
 	}
+	n.saveAtStop()
 	n.stop()
 	var err error
 	if n.cfg.Network != nil {
@@ -375,7 +343,7 @@ func (n *Node) close() error {
 	}
 	n.wg.Wait()
 	if n.cfg.Network != nil {
-		_ = n.saveHistory() // as in start
+		_ = n.saveProgress(n.failure() == nil) // as in start
 	}
 	// The lock goes last, so that the next process finds everything at rest.
 	if err := errors.Join(err, n.disk.bolt.Close(), n.dir.close()); err != nil {

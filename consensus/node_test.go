@@ -178,18 +178,11 @@ func TestAnEntryNobodyKnowsStopsTheNode(t *testing.T) {
 	if _, err := w.Next(context.Background()); !errors.Is(err, consensus.ErrClosed) {
 		t.Errorf("a watcher of it gets %v", err)
 	}
-	was := content(t, n)
 	if err := n.Close(); err != nil {
 		t.Fatal(err)
 	}
-	n, err := consensus.Open(cfg)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer n.Close()
-	stopped(t, n, fleet.ErrUnknownCommand)
-	if content(t, n) != was {
-		t.Error("it went on with another state")
+	if _, err := consensus.Open(cfg); !errors.Is(err, consensus.ErrApply) || !errors.Is(err, fleet.ErrUnknownCommand) {
+		t.Errorf("the next start gives %v, want it refused for the unknown command", err)
 	}
 }
 

@@ -53,7 +53,8 @@ func openDeferred(dir *dataDir) (*deferred, error) {
 		}
 		c, err := fleet.DecodeCommand([]byte(line))
 		if err != nil {
-			return nil, fmt.Errorf("%w: %s: %w", ErrCorrupt, dir.file(deferredFile), err)
+			return nil, fmt.Errorf("%w: %s: %w; to lose only the results of installs that finished without quorum, move that file aside",
+				ErrCorrupt, dir.file(deferredFile), err)
 		}
 		d.list = append(d.list, c)
 	}

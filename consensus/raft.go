@@ -14,7 +14,7 @@ import (
 
 func (n *Node) startRaft() error {
 	rc := n.cfg.raftConfig(n.dir.id)
-	logs, err := raft.NewLogCache(512, n.disk.logs)
+	logs, err := raft.NewLogCache(512, &fallbackLog{LogStore: n.disk.logs, snaps: n.disk.snaps})
 	if err != nil {
 		return fmt.Errorf("start raft: %w", err)
 	}
@@ -22,12 +22,10 @@ func (n *Node) startRaft() error {
 	if alone {
 		rc.HeartbeatTimeout, rc.ElectionTimeout = 2*rc.HeartbeatTimeout, 2*rc.ElectionTimeout // see below
 	}
-	// The only voter elects itself at once and needs no preview, unless it cannot store its vote.
-	if !alone || n.health.nearlyFull() {
-		rc.NoSnapshotRestoreOnStart, err = n.preview()
-		if err != nil {
-			return err
-		}
+	// Even the only voter needs the preview: on a slow host, it would otherwise serve a half-replayed log.
+	rc.NoSnapshotRestoreOnStart, err = n.preview()
+	if err != nil {
+		return err
 	}
 	var trans raft.Transport
 	started := make(chan struct{})

@@ -1,6 +1,7 @@
 package consensus
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -105,7 +106,7 @@ func (f fsm) Snapshot() (raft.FSMSnapshot, error) {
 		return nil, f.n.broken
 	}
 	f.n.unsaved.Store(0)
-	return stateSnapshot{f.n.machine().Snapshot()}, nil
+	return stoppableSnapshot{stateSnapshot{f.n.machine().Snapshot()}, f.n.ctx}, nil
 }
 
 // Restore puts the state of a snapshot in place of the present one.
@@ -144,3 +145,26 @@ func (p stateSnapshot) Persist(sink raft.SnapshotSink) error {
 
 // Release has nothing to free.
 func (stateSnapshot) Release() {}
+
+// stoppableSnapshot gives up when the node stops, because Raft's shutdown waits for it.
+type stoppableSnapshot struct {
+	stateSnapshot
+	running context.Context
+}
+
+// Persist writes the snapshot while the node runs.
+func (p stoppableSnapshot) Persist(sink raft.SnapshotSink) error {
+	return p.stateSnapshot.Persist(stoppableSink{sink, p.running})
+}
+
+type stoppableSink struct {
+	raft.SnapshotSink
+	running context.Context
+}
+
+func (s stoppableSink) Write(b []byte) (int, error) {
+	if err := s.running.Err(); err != nil {
+		return 0, err
+	}
+	return s.SnapshotSink.Write(b)
+}

@@ -77,7 +77,7 @@ func (s *Survivor) read() error {
 	if err = cmp.Or(err, r.err); err != nil {
 		return err
 	}
-	s.state, s.Snapshot, s.Last, s.LastAt = r.state, s.disk.base.Index, r.state.Index(), r.at
+	s.state, s.Snapshot, s.Last, s.LastAt = r.state, s.disk.base.Index, r.state.Index(), r.newestTime()
 	for _, server := range s.disk.members.Servers {
 		m := roster.Member{ID: string(server.ID), Address: string(server.Address), Voter: server.Suffrage == raft.Voter}
 		if node := s.state.Node(m.ID); node != nil {
@@ -123,8 +123,18 @@ func (s *Survivor) Recover(by, reason string) error {
 		return fmt.Errorf("recover: %w", err)
 	}
 	s.disk = writable
-	if err := raft.RecoverCluster(rc, &replayed{state: fleet.NewState()}, s.disk.logs, s.disk.bolt, s.disk.snaps, trans, alone); err != nil {
+	if err := raft.RecoverCluster(rc, &replayed{state: fleet.NewState()}, s.disk.logs, s.disk.bolt, nextSnapshot{s.disk.snaps}, trans, alone); err != nil {
 		return fmt.Errorf("recover: %w", err)
 	}
 	return nil
+}
+
+// nextSnapshot gives the recovered snapshot the next index. After a clean stop, the newest snapshot has the same index
+// as the log, and the library would choose between the two by their timestamps.
+type nextSnapshot struct{ *snapshots }
+
+// Create begins a snapshot.
+func (s nextSnapshot) Create(version raft.SnapshotVersion, index, term uint64, members raft.Configuration,
+	membersIndex uint64, trans raft.Transport) (raft.SnapshotSink, error) {
+	return s.snapshots.Create(version, index+1, term, members, membersIndex, trans)
 }

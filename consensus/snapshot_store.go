@@ -1,7 +1,7 @@
 package consensus
 
 import (
-	"encoding/json"
+	"cmp"
 	"errors"
 	"fmt"
 	"hash/crc32"
@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 
 	"github.com/hashicorp/raft"
 )
@@ -19,7 +20,8 @@ import (
 // leader.
 type snapshots struct {
 	*raft.FileSnapshotStore
-	dir string
+	dir   string
+	aside *asideFolder
 }
 
 const (
@@ -33,7 +35,7 @@ func openSnapshots(d *dataDir, log *slog.Logger) (*snapshots, error) {
 	if err != nil {
 		return nil, fmt.Errorf("open snapshots: %w", err)
 	}
-	return &snapshots{FileSnapshotStore: files, dir: d.file("snapshots")}, nil
+	return &snapshots{FileSnapshotStore: files, dir: d.file("snapshots"), aside: &asideFolder{parent: d.path}}, nil
 }
 
 // Create begins a snapshot.
@@ -48,29 +50,32 @@ func (s *snapshots) Create(version raft.SnapshotVersion, index, term uint64, mem
 // summedSink is a snapshot that is being written.
 type summedSink struct {
 	raft.SnapshotSink
-	of        *snapshots
-	cancelled bool
+	of    *snapshots
+	ended bool
 }
 
 func (s *summedSink) Cancel() error {
-	s.cancelled = true
+	s.ended = true
 	return s.SnapshotSink.Cancel()
 }
 
 // Close completes the snapshot and writes the checksum. After a crash in between, the snapshot is
 // accepted without one.
 func (s *summedSink) Close() error {
-	aside, err := s.of.setDamagedAside()
+	if s.ended { // the library closes it a second time
+		return nil
+	}
+	// The library is about to delete the oldest snapshot, which must not be the only intact one.
+	_, damaged, err := s.of.examine()
+	if err == nil {
+		err = s.of.setAside(damaged)
+	}
 	if err != nil {
 		return errors.Join(err, s.Cancel())
 	}
-	if err := s.SnapshotSink.Close(); err != nil || s.cancelled {
+	s.ended = true
+	if err := s.SnapshotSink.Close(); err != nil {
 		return err
-	}
-	for _, path := range aside {
-		if err := os.RemoveAll(path); err != nil {
-			return err
-		}
 	}
 	sum, err := s.of.sum(s.ID())
 	if err != nil {
@@ -80,33 +85,54 @@ func (s *summedSink) Close() error {
 	return d.write(sumFile, sum)
 }
 
-// setDamagedAside hides snapshots with damaged metadata. The library sorts by it, sends the first to
-// peers and deletes the last by the name that it reads there. An empty name would delete all
-// snapshots.
-func (s *snapshots) setDamagedAside() (aside []string, err error) {
+// damagedSnapshot is a snapshot that cannot be read. Its term and index come from the name of its folder.
+type damagedSnapshot struct {
+	path        string
+	term, index uint64
+}
+
+// examine reads every snapshot. It returns the newest intact one, or zero, and all damaged ones.
+func (s *snapshots) examine() (newest raft.SnapshotMeta, damaged []damagedSnapshot, err error) {
 	entries, err := os.ReadDir(s.dir)
 	if err != nil {
-		return nil, err
+		return newest, nil, err
 	}
 	for _, e := range entries {
-		if !e.IsDir() || strings.HasSuffix(e.Name(), hidden) {
+		found := damagedSnapshot{path: filepath.Join(s.dir, e.Name())}
+		_, err := fmt.Sscanf(e.Name(), "%d-%d-", &found.term, &found.index)
+		if err != nil || !e.IsDir() || strings.HasSuffix(e.Name(), hidden) {
 			continue
 		}
-		var meta raft.SnapshotMeta
-		b, err := os.ReadFile(filepath.Join(s.dir, e.Name(), metaFile))
-		if err != nil || json.Unmarshal(b, &meta) != nil {
-			continue // the library leaves out what it cannot read
+		meta, state, err := s.Open(e.Name())
+		if err == nil {
+			err = state.Close()
 		}
-		if meta.ID == e.Name() && s.checkSum(e.Name()) == nil {
-			continue
+		switch {
+		case errors.Is(err, os.ErrPermission), errors.Is(err, syscall.EMFILE):
+			return newest, nil, err
+		case err != nil, meta.ID != e.Name():
+			damaged = append(damaged, found)
+		case compareSnapshots(*meta, newest) > 0:
+			newest = *meta
 		}
-		path := filepath.Join(s.dir, e.Name()+".damaged"+hidden)
-		if err := os.Rename(filepath.Join(s.dir, e.Name()), path); err != nil {
-			return nil, err
-		}
-		aside = append(aside, path)
 	}
-	return aside, nil
+	return newest, damaged, nil
+}
+
+// compareSnapshots orders snapshots as the library does.
+func compareSnapshots(a, b raft.SnapshotMeta) int {
+	return cmp.Or(cmp.Compare(a.Term, b.Term), cmp.Compare(a.Index, b.Index), strings.Compare(a.ID, b.ID))
+}
+
+// setAside hides damaged snapshots from the library. It sorts by their metadata, sends the first to peers and deletes
+// the last by the name that it reads there. An empty name would delete all snapshots.
+func (s *snapshots) setAside(damaged []damagedSnapshot) error {
+	for _, snapshot := range damaged {
+		if err := s.aside.move(snapshot.path); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func (s *snapshots) sum(id string) (string, error) {

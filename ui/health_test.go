@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/lpmos/lpmos/agent/plain/service"
 	"github.com/lpmos/lpmos/consensus/roster"
 	"github.com/lpmos/lpmos/ui/api/apitest"
 )
@@ -69,6 +70,36 @@ func TestALaggingNodeSaysSoButNeedsNoRestart(t *testing.T) {
 		got := text(t, res)
 		if res.StatusCode != http.StatusOK || !strings.HasPrefix(got, status) || !strings.Contains(got, "This node is lagging") {
 			t.Errorf("%s answers %d %q, want 200, %q and the lag", path, res.StatusCode, got, status)
+		}
+	}
+}
+
+func TestAServiceThatIsDownShowsEverywhere(t *testing.T) {
+	t.Parallel()
+	_, u := newUI(t, func(c *Config) {
+		c.API.Services = func() []service.Report {
+			return []service.Report{
+				{Service: service.Network, Subject: "eno1", State: service.OK},
+				{Service: service.Network, Subject: "eno2", State: service.Down, Problem: "eno2 lacks 10.77.0.1", Fix: "add it"},
+				{Service: service.Network, Subject: "eno2", State: service.Warning, Problem: "eno2 is slow"},
+				{Service: service.Disk, State: service.Warning, Problem: "little space is left"},
+			}
+		}
+	})
+	res := get(u, "GET", "/readyz")
+	want := "degraded\nService disk needs attention; see lpmos status.\nA network needs attention; see lpmos status.\n"
+	if got := text(t, res); res.StatusCode != http.StatusOK || got != want {
+		t.Errorf("/readyz answers %d %q, want 200 %q", res.StatusCode, got, want)
+	}
+	view := u.api.Cluster()
+	if len(view.Alarms) != 3 || view.Alarms[0] != "eno2 lacks 10.77.0.1. Fix: add it" || len(view.Problems) > 0 {
+		t.Errorf("got the alarms %q and the problems %q, want three alarms and no problem", view.Alarms, view.Problems)
+	}
+	all := scrape(t, u)
+	for label, want := range map[string][2]float64{"subject=eno1": {1, 0}, "subject=eno2": {0, 1}, "service=disk": {1, 1}} {
+		got := [2]float64{value(t, all, "lpmos_service_up", label), value(t, all, "lpmos_service_alarm", label)}
+		if got != want {
+			t.Errorf("%s: service_up and service_alarm are %v, want %v", label, got, want)
 		}
 	}
 }

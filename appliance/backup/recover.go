@@ -14,14 +14,18 @@ import (
 	"github.com/lpmos/lpmos/consensus"
 )
 
-// Recover lets a node continue alone after its cluster has permanently lost its majority.
+// Recover lets a node continue alone after its cluster has permanently lost its majority, or after damage has cost a
+// cluster's only node some of its log.
 type Recover struct {
 	DataDir string
 	Force   bool // even if another node of the cluster answers
 	By      string
 	// Confirm is shown what will be lost, and returns an error to cancel.
 	Confirm func(s *consensus.Survivor) error
-	Log     *slog.Logger
+	// ConfirmDamage does the same for a damaged log, and MovedAside is told where the damaged files are now.
+	ConfirmDamage func(d *consensus.Damaged) error
+	MovedAside    func(folder string)
+	Log           *slog.Logger
 }
 
 // ErrAlone means that the node is the only member, so there is nothing to recover.
@@ -40,6 +44,13 @@ func (r Recover) Run(ctx context.Context) (nodeID string, index uint64, err erro
 	}
 	defer dir.Close()
 	defer func() { err = errors.Join(err, giveBack()) }()
+	damaged, err := consensus.OpenDamaged(datadir.Raft(r.DataDir), r.Log)
+	if err == nil {
+		return damaged.Node, damaged.Kept, errors.Join(r.recoverDamaged(damaged), damaged.Close())
+	}
+	if !errors.Is(err, consensus.ErrNothingLost) {
+		return "", 0, err
+	}
 	s, err := consensus.OpenSurvivor(datadir.Raft(r.DataDir), r.Log)
 	if err != nil {
 		return "", 0, err
@@ -59,4 +70,15 @@ func (r Recover) Run(ctx context.Context) (nodeID string, index uint64, err erro
 	}
 	err = s.Recover(r.By, fmt.Sprintf("quorum was lost, and node %s was recovered as a single-node cluster from log entry %d", s.Node, s.Last))
 	return s.Node, s.Last, err
+}
+
+func (r Recover) recoverDamaged(d *consensus.Damaged) error {
+	if err := r.ConfirmDamage(d); err != nil {
+		return err
+	}
+	folder, err := d.Recover(r.By)
+	if err == nil && folder != "" {
+		r.MovedAside(folder)
+	}
+	return err
 }

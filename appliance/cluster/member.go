@@ -77,6 +77,9 @@ func Open(ctx context.Context, cfg config.Config, inv Invitation, listener net.L
 	c.Join = m.Identity.Founding() == nil
 	c.Describe, c.Calls = m.withExpiry(c.Describe), m.withRenewal(c.Calls)
 	if m.Node, err = consensus.Open(c); err != nil {
+		if _, lostEntries := errors.AsType[*consensus.LostEntriesError](err); lostEntries {
+			err = fmt.Errorf("%w; %s", err, datadir.RecoverAdvice(cfg.DataDir))
+		}
 		return nil, errors.Join(err, m.network.Close())
 	}
 	close(m.opened)

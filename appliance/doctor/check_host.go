@@ -72,6 +72,7 @@ func Checks(h *Host) []Check {
 				{ID: "data-space", Look: h.dataSpace, Under: []Check{
 					{ID: "data-sync", Look: h.dataSync},
 				}},
+				{ID: "raft-log", Look: h.raftLog},
 				{ID: "images", Look: h.imageStore},
 				{ID: "certificates", Look: h.certificates},
 			}},

@@ -11,6 +11,8 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"github.com/lpmos/lpmos/agent/plain/service"
 )
 
 // Call is one run of the program. It keeps the command that a dry run offers, which has to come after any error.
@@ -127,15 +129,7 @@ func withoutSecrets(flag, value string) string {
 	return passwordInURL.ReplaceAllString(value, "${1}PASSWORD@")
 }
 
-var (
-	passwordInURL = regexp.MustCompile(`^(https?://[^/:]*:)[^/]*@`)
-	needsNoQuotes = regexp.MustCompile(`^[\w./-][\w.,:/@%+=-]*$`)
-)
+var passwordInURL = regexp.MustCompile(`^(https?://[^/:]*:)[^/]*@`)
 
 // ShellQuoted makes a text one word for a shell, with quotes only if it needs them.
-func ShellQuoted(text string) string {
-	if needsNoQuotes.MatchString(text) {
-		return text
-	}
-	return SingleQuoted(text)
-}
+func ShellQuoted(text string) string { return service.ShellWord(text) }

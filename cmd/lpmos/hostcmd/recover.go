@@ -17,11 +17,13 @@ import (
 func RecoverCommand(node *cli.Node) *cobra.Command {
 	r := backup.Recover{By: "operator (lpmos recover)"}
 	var yes bool
-	cmd := &cobra.Command{Use: "recover", Short: "Recover the cluster from one node after a permanent loss of quorum", Args: cobra.NoArgs,
+	cmd := &cobra.Command{Use: "recover", Short: "Recover the cluster from one node after a loss of quorum or damage to its log", Args: cobra.NoArgs,
 		Long: "Converts a stopped node into a single-node cluster, keeping its data. Use this command when most\n" +
 			"nodes are permanently lost. Changes that were not replicated to this node are lost.\n\n" +
 			"If the lost nodes started again, two clusters would manage the same machines. Keep those nodes\n" +
 			"stopped, clear their data directories, and then rejoin them.\n\n" +
+			"If a cluster's only node cannot start because damage has cost it log entries, this command keeps\n" +
+			"everything before the damage and moves the damaged files aside.\n\n" +
 			"Recovery invalidates all sessions, API tokens and unused approvals. It\n" +
 			"cannot be undone, so run lpmos backup before you stop the node. A backup does not need the other\n" +
 			"nodes.",
@@ -35,16 +37,30 @@ func RecoverCommand(node *cli.Node) *cobra.Command {
 			}
 			privateUmask()
 			r.Log = errorLog(cmd)
-			r.Confirm = func(s *consensus.Survivor) error { return confirmRecover(cmd, s, yes) }
+			r.Confirm = func(s *consensus.Survivor) error {
+				return confirmRecover(cmd, s.Node, func(w io.Writer) { showSurvivor(w, s) }, yes)
+			}
+			r.ConfirmDamage = func(d *consensus.Damaged) error {
+				return confirmRecover(cmd, d.Node, func(w io.Writer) { showDamage(w, d) }, yes)
+			}
+			var aside string
+			r.MovedAside = func(folder string) { aside = folder }
 			id, index, err := r.Run(cmd.Context())
-			if errors.Is(err, backup.ErrAlone) {
+			if errors.Is(err, backup.ErrAlone) || errors.Is(err, consensus.ErrRepairsItself) {
 				return &cli.Hinted{Err: &cli.ConflictError{Err: err}, Hint: "start the node with lpmos up"}
 			}
 			if err != nil {
 				return hintForce(err)
 			}
-			return node.Print(cmd.OutOrStdout(), map[string]any{"node_id": id, "index": index}, func(w io.Writer) {
+			result := map[string]any{"node_id": id, "index": index}
+			if aside != "" {
+				result["damaged_files"] = aside
+			}
+			return node.Print(cmd.OutOrStdout(), result, func(w io.Writer) {
 				cli.Row(w, "recovered", "node "+id+" is now a single-node cluster, at log entry "+fmt.Sprint(index))
+				if aside != "" {
+					cli.Row(w, "damaged files", aside)
+				}
 				cli.Row(w, "next", "lpmos up --data-dir "+r.DataDir+"; then run lpmos token add for each API client, and lpmos node token for each additional node")
 			})
 		}}
@@ -71,13 +87,13 @@ func showSurvivor(w io.Writer, s *consensus.Survivor) {
 }
 
 // confirmRecover shows what may be lost, and asks for confirmation unless yes is set.
-func confirmRecover(cmd *cobra.Command, s *consensus.Survivor, yes bool) error {
-	if err := cli.Table(cmd.ErrOrStderr(), func(w io.Writer) { showSurvivor(w, s) }); err != nil || yes {
+func confirmRecover(cmd *cobra.Command, nodeID string, show func(io.Writer), yes bool) error {
+	if err := cli.Table(cmd.ErrOrStderr(), show); err != nil || yes {
 		return err
 	}
 	if !cli.IsTerminal(cmd.InOrStdin()) {
 		return &cli.Hinted{Err: &cli.UsageError{Err: errors.New("standard input is not a terminal; nothing was changed")}, Hint: "use --yes to skip the confirmation prompt"}
 	}
-	prompt := fmt.Sprintf("\nType the ID of the surviving node to confirm (%s): ", s.Node)
-	return cli.Confirm(cmd, prompt, "ID", "nothing was changed", func(answer string) bool { return answer == s.Node })
+	prompt := fmt.Sprintf("\nType the ID of the surviving node to confirm (%s): ", nodeID)
+	return cli.Confirm(cmd, prompt, "ID", "nothing was changed", func(answer string) bool { return answer == nodeID })
 }

@@ -64,11 +64,16 @@ func RestoreCommand(node *cli.Node) *cobra.Command {
 	return cmd
 }
 
-// showEnded lists what does not survive a restore or a recovery; see fleet.RaiseEpoch.
-func showEnded(w io.Writer, newIdentity bool) {
+// showRevoked lists what a new epoch ends; see fleet.RaiseEpoch.
+func showRevoked(w io.Writer) {
 	cli.Row(w, "cancelled", "every unused approval and every pending boot into a boot profile")
 	cli.Row(w, "sessions", "all revoked: sign in again, or run lpmos login-link")
 	cli.Row(w, "API tokens", "all revoked: create new tokens for monitoring and scripts with lpmos token add")
+}
+
+// showEnded lists what does not survive a restore or the recovery of a quorum.
+func showEnded(w io.Writer, newIdentity bool) {
+	showRevoked(w)
 	if newIdentity {
 		cli.Row(w, "join tokens", "all revoked")
 	} else {
