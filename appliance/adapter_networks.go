@@ -7,7 +7,8 @@ import (
 
 // networkReports exchanges reports about networks with the other nodes.
 func (n *node) networkReports() netreport.Exchange {
-	return netreport.Exchange{Cluster: n.member.Node, Own: n.networkReport, Leases: netbootAdapter{server: n.boot}.Leases, Log: n.log}
+	return netreport.Exchange{Cluster: n.member.Node, Own: n.networkReport, Leases: netbootAdapter{server: n.boot}.Leases,
+		RouteWarnings: n.routeWarnings, Log: n.log}
 }
 
 // networksForAPI gives the API the networks of all nodes.

@@ -29,6 +29,7 @@ import (
 	"github.com/lpmos/lpmos/appliance/emergency"
 	"github.com/lpmos/lpmos/appliance/host/datadir"
 	"github.com/lpmos/lpmos/appliance/host/systemd"
+	"github.com/lpmos/lpmos/appliance/netcheck"
 	"github.com/lpmos/lpmos/appliance/power"
 	"github.com/lpmos/lpmos/appliance/power/console"
 	"github.com/lpmos/lpmos/appliance/power/discover"
@@ -97,6 +98,7 @@ type node struct {
 	agents   *agents.Server
 	recorder *recorder
 	boot     *netboot.Server
+	netcheck netcheck.Watcher
 	doors    *bootmedia.Service
 	events   *bootevents.Hub
 	hooks    *webhook.Sender
@@ -319,6 +321,7 @@ func (n *node) serve(ctx context.Context, manager systemd.Notifier, welcome Welc
 		return n.host().runNetboot(ctx, n.boot)
 	})
 	group.Go(func() error { return n.sharing.Run(ctx) })
+	group.Go(func() error { return n.checkHostNetwork(ctx) })
 	group.Go(func() error { return n.grants.run(ctx) })
 	group.Go(func() error { return followFeed(ctx, state, n.agents.Notify) })
 	group.Go(func() error {
@@ -417,6 +420,7 @@ func (n *node) netbootConfig() (c netboot.Config, err error) {
 		Fleet: withReleased{known, n.agents.Released}, Owners: known.owners, Record: known.record, Profiles: profileAdapter{state, n.replica, state.Now}, Journey: machineStates{state, n.agents}.of,
 		Now: state.Now, LeaseClock: n.host().monotonic, NodeID: state.ID(),
 		KernelArgs: cfg.KernelArgs, UEFILoader: netboot.UEFILoader(cfg.UEFILoader), NoRouterAdverts: cfg.QuietRouters, TFTPSinglePort: cfg.TFTPOnePort}
+	c.HostFault = n.netcheck.FaultFor
 	c.Fleet = rescueFleet{c.Fleet, n}
 	c.Profiles = rescueProfiles{c.Profiles, n}
 	if c.Reservations, err = cfg.NetbootReservations(); err != nil {

@@ -13,5 +13,6 @@ func (n *node) services() []service.Report {
 		n.member.LogHealth(),
 		n.member.KeyHealth(n.cfg.DataDir),
 		[]service.Report{},
+		n.netcheck.Reports(),
 	)
 }

@@ -284,7 +284,7 @@ func FuzzOverload(f *testing.F) {
 func (w *ethernet) router(address string) (pid string) {
 	w.t.Helper()
 	pid = w.host("u0", address)
-	w.run("nsenter", "-t", pid, "-n", "sh", "-c", "echo 1 > /proc/sys/net/ipv4/ip_forward")
+	w.run("nsenter", "-t", pid, "-n", "sh", "-c", "cd /proc/sys/net/ipv4; echo 1 > ip_forward; echo 1 > conf/all/arp_ignore")
 	own, _, _ := strings.Cut(address, "/")
 	w.run("ip", "route", "add", "10.79.0.0/24", "via", own, "dev", "br0")
 	return pid

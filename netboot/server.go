@@ -53,6 +53,9 @@ type Config struct {
 	// Record (optional) returns what the record of a known machine says about a card. It answers from memory.
 	Record func(mac string) Record
 
+	// HostFault (optional) returns the fault in this host's network that affects a machine. It answers from memory.
+	HostFault func(mac string, addr netip.Addr) (stall.HostFault, bool)
+
 	KernelArgs      string                              // optional: appended to the agent's kernel command line
 	UEFILoader      UEFILoader                          // optional: UEFILoaderAuto
 	HTTPSHost       func(netip.Addr) string             // optional: enables HTTPS boot; the host name for an address of this node, or "" if not ready

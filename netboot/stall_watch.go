@@ -37,7 +37,7 @@ type installers struct {
 // lookForStalls checks every machine that was recently active, is stalled or runs an installer.
 func (s *Server) lookForStalls() {
 	now, others := s.cfg.Now(), s.othersHeard()
-	var d stall.Detector
+	d := stall.Detector{HostFault: s.cfg.HostFault}
 	s.installers.mu.Lock()
 	defer s.installers.mu.Unlock()
 	watched := s.events.Watched(now)

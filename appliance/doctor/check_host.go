@@ -65,6 +65,7 @@ func Checks(h *Host) []Check {
 				h.attention(),
 			}},
 			{ID: "routers", Look: h.routers},
+			{ID: "arp-and-routes", Look: h.arpAndRoutes},
 			{ID: "privileges", Look: h.privileges},
 			{ID: "clock", Look: h.clock},
 			{ID: "data-dir", Look: h.dataDir, Under: []Check{

@@ -251,7 +251,7 @@ func (n *network) otherServers(ctx context.Context) Finding {
 
 func (n *network) heardByNode() Finding {
 	if n.h.node.view != nil {
-		for _, a := range n.h.node.view.Alarms {
+		for _, a := range netbootAlarms(n.h.node.view) {
 			if slices.Contains(strings.FieldsFunc(a, func(r rune) bool { return strings.ContainsRune(" :;,", r) }), n.Name) {
 				return fail(n.beside(), "%s", a)
 			}

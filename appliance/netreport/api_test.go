@@ -307,3 +307,13 @@ func TestReportsCrossTheWire(t *testing.T) {
 	r.has(got.Usage, "{10 1 9}")
 	r.has(got.Settings, "{only_listed false file false}")
 }
+
+func TestThePreviewWarnsOfAMissingRoute(t *testing.T) {
+	second := peer("n2", "10.77.0.2/24", netreporttest.Node().File[0])
+	second.RouteWarnings = map[string]string{"br0": "no route", "other0": "not its interface"}
+	r := newRig(t, netreporttest.Node(), second)
+	network := types.NewSubnet{Network: rack, Set: values{"range": "10.9.0.10-10.9.0.20", "router": "10.9.0.1", "dns": "10.9.0.53"}}
+	added, err := r.AddSubnet(t.Context(), network, true)
+	r.check(err)
+	r.has(added.Warnings, "[node n2: no route]")
+}

@@ -39,6 +39,8 @@ type Exchange struct {
 	Own     func() Report // without leases
 	Leases  func() []types.Lease
 	Log     *slog.Logger
+
+	RouteWarnings func(netip.Prefix) map[string]string // optional; see Report
 }
 
 // Reports is a Source. It asks all reachable peers at once.
@@ -71,6 +73,9 @@ func (e Exchange) report(leasesIn netip.Prefix) Report {
 	report.ID = e.Cluster.ID()
 	if !leasesIn.IsValid() {
 		return report
+	}
+	if e.RouteWarnings != nil && leasesIn.Bits() > 0 { // the request is about one network
+		report.RouteWarnings = e.RouteWarnings(leasesIn)
 	}
 	for _, lease := range e.Leases() {
 		if addr, err := netip.ParseAddr(lease.Address); err == nil && leasesIn.Contains(addr) {

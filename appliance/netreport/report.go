@@ -24,6 +24,9 @@ type Report struct {
 	Own          map[string][]netip.Prefix // addresses by interface
 	Reservations []api.FileReservation
 	Leases       []types.Lease
+
+	// RouteWarnings names the interfaces without a route to the network whose leases were requested.
+	RouteWarnings map[string]string
 }
 
 // Source returns the reports of the nodes that respond, this node's first. It implements api.Networks.
@@ -51,6 +54,7 @@ func (r Report) node() api.NetworkNode {
 	file := config.IndexNetworks(r.File, r.Own)
 	running := config.IndexNetworks(r.Running, r.Own)
 	node := api.NetworkNode{ID: r.ID, Name: r.Name, Region: r.Region, Subnets: file.Subnets(), Leases: r.Leases, Reservations: r.Reservations}
+	node.RouteWarnings = r.RouteWarnings
 	for _, addresses := range r.Own {
 		for _, address := range addresses {
 			node.Addresses = append(node.Addresses, address.Addr())

@@ -85,6 +85,8 @@ const (
 	EndHungUp    End = "hung up"    // it ended the transfer itself
 	EndSilent    End = "silent"     // it stopped acknowledging
 	EndUnheard   End = "unheard"    // it never acknowledged anything
+
+	EndWrongInterface End = "wrong interface" // its relay sent the request to an interface that does not serve it
 )
 
 // NoneSuffix follows pxe.LoaderNone in Event.File. Peers match on it, so it must not change.

@@ -1,6 +1,7 @@
 package stall
 
 import (
+	"net/netip"
 	"slices"
 	"strings"
 	"time"
@@ -16,6 +17,8 @@ type evidence struct {
 	state  MachineState
 	others OtherServers
 	now    time.Time
+
+	hostFault func(mac string, addr netip.Addr) (HostFault, bool) // may be nil
 }
 
 // own reports whether the event is a step by the machine itself.

@@ -2,6 +2,7 @@ package stall
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/lpmos/lpmos/netboot/event"
 	"github.com/lpmos/lpmos/netboot/pxe"
@@ -107,6 +108,52 @@ func (l evidence) behindNAT() (event.Stall, bool) {
 	return event.Stall{ID: "behind-nat", Since: first.At, Text: last.Text,
 		Hint: "a boot script is served only to the machine's own address: exempt traffic to this node from NAT, " +
 			"connect the networks with a VPN, or run a node in the machine's network"}, true
+}
+
+// wrongInterface finds a machine whose relay sends its requests to an interface that does not serve its network.
+func (l evidence) wrongInterface() (event.Stall, bool) {
+	if len(l.seen) == 0 || l.seen[len(l.seen)-1].End != event.EndWrongInterface {
+		return event.Stall{}, false
+	}
+	s := l.seen[len(l.seen)-1]
+	served, ok := l.lastOf(func(e event.Event) bool { return e.End != event.EndWrongInterface })
+	if ok && s.At.Sub(served.At) < missingTime { // another node has responded
+		return event.Stall{}, false
+	}
+	return event.Stall{ID: "wrong-interface", Since: s.At, Text: s.Text, Hint: s.Hint}, true
+}
+
+// blameHost replaces a stall that guesses why packets are lost, if the node has found the cause on its own host.
+func (l evidence) blameHost(s event.Stall) event.Stall {
+	needsDHCPFault := s.ID == "offer-not-taken" || s.ID == "proxy-alone"
+	switch s.ID {
+	case "offer-not-taken", "proxy-alone", "proxy-not-taken", "tftp-unheard", "tftp-block":
+	case "loader-not-asked":
+		if told, _ := l.dhcp(); told.Stage == pxe.StageHTTP { // any NIC accepts HTTP
+			return s
+		}
+	default:
+		return s
+	}
+	// After the fix, the last attempt has still failed for that reason.
+	for _, e := range slices.Backward(l.all) {
+		if own(e) {
+			break
+		}
+		if e.Step == event.StepStalled && e.Stall == "node-network" {
+			return event.Stall{ID: e.Stall, Since: s.Since, Text: e.Text, Hint: e.Hint}
+		}
+	}
+	if l.hostFault == nil {
+		return s
+	}
+	addressed, _ := l.lastOf(func(e event.Event) bool { return e.Addr.IsValid() })
+	fault, ok := l.hostFault(l.seen[0].MAC, addressed.Addr)
+	if !ok || (needsDHCPFault && !fault.BreaksDHCP) {
+		return s
+	}
+	return event.Stall{ID: "node-network", Since: s.Since, Text: "cannot boot because of the node's network settings: " + fault.Problem,
+		Hint: "on the node, run: " + fault.Fix}
 }
 
 func (l evidence) twoMachines() (event.Stall, bool) {

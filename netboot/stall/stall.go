@@ -6,6 +6,7 @@
 package stall
 
 import (
+	"net/netip"
 	"time"
 
 	"github.com/lpmos/lpmos/netboot/event"
@@ -25,6 +26,12 @@ type MachineState struct {
 	UpTook     time.Duration
 	IDConflict string     // a clash of ids that a person has to settle
 	Installer  *Installer // nil unless one was started on this card
+}
+
+// HostFault is a fault in the network settings of the node's own host.
+type HostFault struct {
+	Problem, Fix string
+	BreaksDHCP   bool // and not only TFTP
 }
 
 // How long a machine may be silent: longer than in a healthy boot, but mostly under a minute.
@@ -58,7 +65,7 @@ type OtherServers struct {
 
 // rules are tried in this order: a cause comes before its effects.
 var rules = []func(evidence) (event.Stall, bool){
-	evidence.twoMachines, evidence.behindNAT,
+	evidence.twoMachines, evidence.behindNAT, evidence.wrongInterface,
 	evidence.agentSilent, evidence.neverCameUp, evidence.loaderLoop, evidence.diskLoop, evidence.wrongPlatform, evidence.missing, evidence.stopped,
 	evidence.noAddress, evidence.noLoader, evidence.elsewhere, evidence.offerNotTaken, evidence.proxyNotTaken,
 	evidence.certificateRefused, evidence.loaderSilent, evidence.loaderNotAsked, evidence.scriptNotAsked, evidence.kernelNotAsked, evidence.agentNeverSpoke,
@@ -66,7 +73,12 @@ var rules = []func(evidence) (event.Stall, bool){
 }
 
 // Detector finds stalls, reusing its memory from one machine to the next. The zero value is ready.
-type Detector struct{ own []event.Event }
+type Detector struct {
+	// HostFault (optional) returns the fault that affects a machine. addr is invalid if its address is unknown.
+	HostFault func(mac string, addr netip.Addr) (HostFault, bool)
+
+	own []event.Event
+}
 
 // Find says why a machine is stuck, given its events, oldest first. It remembers nothing: a stall
 // ends when it is no longer found.
@@ -77,8 +89,10 @@ func (d *Detector) Find(events []event.Event, state MachineState, servers OtherS
 			d.own = append(d.own, s)
 		}
 	}
+	l := evidence{all: events, seen: d.own, state: state, others: servers, now: now, hostFault: d.HostFault}
 	for _, rule := range rules {
-		if s, ok := rule(evidence{all: events, seen: d.own, state: state, others: servers, now: now}); ok {
+		if s, ok := rule(l); ok {
+			s = l.blameHost(s)
 			s.At = now
 			return s, true
 		}

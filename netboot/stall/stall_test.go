@@ -46,6 +46,19 @@ func TestStalls(t *testing.T) {
 		s.File = "https://10.77.0.1/boot/" + pxe.LoaderNone + event.NoneSuffix + ": and why"
 	})
 	nat := event.Event{Kind: event.KindDHCP, Step: event.StepNAT, Text: "is behind NAT: it has the address 10.9.0.100, but its requests arrive from 10.0.0.1"}
+	stray := event.Event{Kind: event.KindDHCP, Step: event.StepDiscover, End: event.EndWrongInterface,
+		Text: "got no response: relay 10.9.0.1 sends the DHCP requests of 10.9.0.0/24 to 10.200.0.1 on eno1, but that network is served only on eno2",
+		Hint: "on relay 10.9.0.1, replace the DHCP server address 10.200.0.1 with 10.0.0.1, for example with ip helper-address 10.0.0.1"}
+	onHost := func(fault HostFault) Detector {
+		return Detector{HostFault: func(string, netip.Addr) (HostFault, bool) { return fault, true }}
+	}
+	secondNIC := onHost(HostFault{Problem: "this host also answers ARP for 10.0.0.1, the address of eno2, on eno1",
+		Fix: "sudo sysctl -w net.ipv4.conf.all.arp_ignore=1 net.ipv4.conf.all.arp_announce=2"})
+	noRoute := onHost(HostFault{Problem: "this host has no route to the relayed network 10.9.0.0/24 through eno2",
+		Fix: "sudo ip route add 10.9.0.0/24 via 10.0.0.254 dev eno2", BreaksDHCP: true})
+	blamed := event.Event{Kind: event.KindStall, Step: event.StepStalled, Stall: "node-network", Hint: "the fix"}
+	unheard := []seenAt{{0, pxeAck}, {1, stopped(0, 1468, event.EndUnheard)}}
+	offers := []seenAt{{0, pxeOffer}, {4, pxeOffer}, {12, pxeOffer}}
 	var found []event.Stall
 	whole := []seenAt{{0, pxeOffer}, {1, pxeAck}, {2, loaded}, {5, ipxeAck}, {6, agent}, {7, kernel}, {8, initrd}}
 	with := func(base []seenAt, more ...seenAt) []seenAt { return append(append([]seenAt(nil), base...), more...) }
@@ -59,6 +72,7 @@ func TestStalls(t *testing.T) {
 	for name, c := range map[string]struct {
 		seen   []seenAt
 		j      MachineState
+		d      Detector
 		others bool
 		boots  bool // and one of them says what to boot
 		now    int
@@ -68,6 +82,14 @@ func TestStalls(t *testing.T) {
 		"NAT, not a firewall":                    {seen: []seenAt{{0, pxeAck}, {1, nat}}, now: 60, id: "behind-nat", says: "is behind NAT"},
 		"NAT, not another DHCP server":           {seen: with(whole[:4], seenAt{6, nat}, seenAt{20, loaded}, seenAt{40, loaded}), now: 60, id: "behind-nat"},
 		"NAT that was removed":                   {seen: []seenAt{{0, nat}, {20, ipxeAck}, {21, agent}}, now: 22},
+		"a relay sends to the wrong NIC":         {seen: []seenAt{{0, stray}}, now: 1, id: "wrong-interface", says: "on eno1"},
+		"but another node responds":              {seen: []seenAt{{0, system}, {4, stray}}, now: 9},
+		"a second NIC, not a firewall":           {seen: unheard, d: secondNIC, now: 9, id: "node-network", says: "answers ARP"},
+		"a second NIC gets the request":          {seen: whole[:2], d: secondNIC, now: 40, id: "node-network"},
+		"a second NIC loses no offers":           {seen: offers, d: secondNIC, now: 13, id: "offer-not-taken"},
+		"a missing route does":                   {seen: offers, d: noRoute, now: 13, id: "node-network", says: "no route"},
+		"the host was fixed afterwards":          {seen: with(unheard, seenAt{9, blamed}), now: 20, id: "node-network"},
+		"and the next attempt fails too":         {seen: with([]seenAt{{0, blamed}}, unheard...), now: 20, id: "tftp-unheard"},
 		"nothing was seen":                       {now: 100},
 		"a boot that has just begun":             {seen: whole[:2], now: 5},
 		"a loader that may yet start":            {seen: whole[:3], now: 41},
@@ -201,7 +223,7 @@ func TestStalls(t *testing.T) {
 			s.Event.At = after(s.s)
 			trail = append(trail, s.Event, event.Event{At: after(s.s), Kind: event.KindRouter, Text: "and a word that is no step"})
 		}
-		got, _ := new(Detector).Find(trail, c.j, OtherServers{c.others || c.boots, c.boots}, after(c.now))
+		got, _ := c.d.Find(trail, c.j, OtherServers{c.others || c.boots, c.boots}, after(c.now))
 		if c.says != "" {
 			found = append(found, got)
 		}

@@ -26,6 +26,8 @@ type NetworkNode struct {
 	Addresses        []netip.Addr   // its own
 	Leases           []types.Lease
 	Reservations     []FileReservation
+	// RouteWarnings says, by interface, that the node has no route to the subnet that was asked about.
+	RouteWarnings map[string]string
 	// Serve returns how each of the node's interfaces would serve a network with these settings. It does no I/O.
 	Serve func(fleet.NetworkSettings) []NetworkService
 }

@@ -38,8 +38,18 @@ func (s *Server) previewSubnet(nodes *networkNodes, old, next fleet.NetworkSetti
 		}
 	}
 	nodes.previewLeases(&r, old, next)
-	r.Warnings = slices.Concat(r.Network.Warnings, changeWarnings(before, r), s.shareWarnings(nodes, before, after))
+	r.Warnings = slices.Concat(r.Network.Warnings, changeWarnings(before, r), s.shareWarnings(nodes, before, after), nodes.routeWarnings(next))
 	return r
+}
+
+// routeWarnings names the nodes whose responses would not reach a relayed network.
+func (n *networkNodes) routeWarnings(entry fleet.NetworkSettings) (warnings []string) {
+	for _, s := range n.services(entry) {
+		if warning := s.node.RouteWarnings[s.Interface]; s.Relayed && warning != "" {
+			warnings = append(warnings, "node "+s.node.Name+": "+warning)
+		}
+	}
+	return warnings
 }
 
 func subnetChanges(before, after types.Subnet) []types.SubnetSettingChange {

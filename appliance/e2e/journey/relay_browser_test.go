@@ -58,7 +58,7 @@ func newRelayedRack(w *dhcpWorld, upstream dhcpLAN, nodes ...*dhcpNode) relayedR
 	w.plug(r.router, upstream.Network, "core")
 	w.plug(r.router, r.lan.Network, "rack")
 	w.sh(r.router, "ip addr add %s.254/24 dev core; ip addr add 10.9.0.1/24 dev rack", upstream.net)
-	w.sh(r.router, "echo 1 >/proc/sys/net/ipv4/ip_forward")
+	w.sh(r.router, "cd /proc/sys/net/ipv4; echo 1 >ip_forward; echo 1 >conf/all/arp_ignore")
 	for _, node := range nodes {
 		w.sh(node.host, "ip route add 10.9.0.0/24 via %s.254", upstream.net)
 	}

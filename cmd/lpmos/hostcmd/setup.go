@@ -62,6 +62,7 @@ func SetupCommand() *cobra.Command {
 			}
 			if cfg, _, err := config.Load(cli.ConfigFile(cmd), serviceEnv, nil); err == nil {
 				noteOverrides(cmd, cfg)
+				warnOfHostNetwork(cmd, cfg)
 			}
 			_, _ = fmt.Fprint(cmd.OutOrStdout(), "The node is running and will start automatically at boot. Next steps:\n\n"+
 				"  sudo lpmos login-link         get a sign-in link for the dashboard\n"+
