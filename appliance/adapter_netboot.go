@@ -53,7 +53,7 @@ func (s netbootAdapter) Interfaces() []types.Interface {
 		}
 		for _, n := range networks {
 			one := types.Interface{Name: n.Name, Mode: string(n.Mode), Range: n.Range.String(), OnlyListed: n.OnlyListed}
-			if n.SeenClient && n.Addr.IsValid() {
+			if n.SeenClient && n.Addr.IsValid() && !i.IsSuspended() {
 				one.Address = n.Addr.String()
 			}
 			if n.Prefix.IsValid() {

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"log/slog"
 	"net/netip"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -22,20 +23,20 @@ import (
 // first wins.
 type httpsBoot struct {
 	member *cluster.Member
-	addrs  []netip.Addr   // at which machines reach this node
 	given  *dashboardCert // nil: the cluster's
 	log    *slog.Logger
 
 	mu    sync.Mutex
+	addrs []netip.Addr // at which machines reach this node
 	shown *tls.Certificate
 }
 
 // newHTTPSBoot returns nil if HTTPS boot is off.
-func newHTTPSBoot(cfg config.Config, m *cluster.Member, addrs []netip.Addr, log *slog.Logger) (*httpsBoot, error) {
+func newHTTPSBoot(cfg config.Config, m *cluster.Member, log *slog.Logger) (*httpsBoot, error) {
 	if cfg.HTTPSBoot == "off" || cfg.HTTPSBoot == "" {
 		return nil, nil
 	}
-	h := &httpsBoot{member: m, addrs: addrs, log: log}
+	h := &httpsBoot{member: m, log: log}
 	if cfg.HTTPSBoot != "tls_cert" {
 		return h, nil
 	}
@@ -66,6 +67,19 @@ func (h *httpsBoot) reload(cfg config.Config, cert *tls.Certificate) {
 	h.given.mu.Lock()
 	defer h.given.mu.Unlock()
 	h.given.certFile, h.given.keyFile, h.given.shown = cfg.TLSCert, cfg.TLSKey, cert
+}
+
+// setAddresses has the cluster's CA issue a new certificate if the addresses have changed. h may be nil.
+func (h *httpsBoot) setAddresses(addrs []netip.Addr) {
+	if h == nil {
+		return
+	}
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if !slices.Equal(addrs, h.addrs) {
+		h.addrs = addrs
+		h.shown = nil
+	}
 }
 
 // host returns the host for this address's boot URL, which firmware compares with the certificate. It

@@ -86,11 +86,8 @@ func (n *node) readCode(code string) (agents.Claim, error) {
 
 func (n *node) newDoors() *bootmedia.Service {
 	id := n.member.Identity
-	s := &bootmedia.Service{Cluster: n.member.Node, Key: id.Secret.Derive("lpmos ticket"), Pin: pin.Of(id.CA).String(), Others: n.peers.Nodes, AtSite: n.bootURLsAtSite, Files: n.boot.Agent}
-	for _, l := range n.bootPorts {
-		s.Own = append(s.Own, netip.MustParseAddrPort(l.Addr().String()))
-	}
-	return s
+	return &bootmedia.Service{Cluster: n.member.Node, Key: id.Secret.Derive("lpmos ticket"), Pin: pin.Of(id.CA).String(),
+		Own: n.bootPorts.addresses, Others: n.peers.Nodes, AtSite: n.bootURLsAtSite, Files: n.boot.Agent}
 }
 
 // bootTrust sets the values in boot scripts by which an agent recognises its cluster. cfg.Now has to be set.

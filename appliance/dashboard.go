@@ -74,7 +74,7 @@ func serveLocal(ctx context.Context, l net.Listener, page http.Handler, log *slo
 
 // dashboardTLS uses the configured certificate, or one issued by the cluster's CA.
 func dashboardTLS(cfg config.Config, m *cluster.Member, addr net.Addr, log *slog.Logger) (*tls.Config, error) {
-	shown := &dashboardCert{member: m, log: log, hosts: dashboardHosts(cfg, addr)}
+	shown := &dashboardCert{member: m, log: log, hosts: func() []string { return dashboardHosts(cfg, addr) }}
 	if cfg.TLSCert != "" {
 		shown.certFile, shown.keyFile = cfg.TLSCert, cfg.TLSKey
 		// Fail early if it is unusable. Expiry is no reason to stay down, though: machines and peers depend on
@@ -136,7 +136,7 @@ const certificateCheck = time.Minute
 // dashboardCert is what browsers are shown.
 type dashboardCert struct {
 	member            *cluster.Member
-	hosts             []string
+	hosts             func() []string
 	certFile, keyFile string // of the configuration; empty for the cluster's own
 	log               *slog.Logger
 
@@ -145,11 +145,11 @@ type dashboardCert struct {
 	checked time.Time
 }
 
-func (p *dashboardCert) get(*tls.ClientHelloInfo) (*tls.Certificate, error) {
+func (p *dashboardCert) get(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	now := time.Now()
-	if p.shown != nil && now.Sub(p.checked) < certificateCheck {
+	if p.shown != nil && now.Sub(p.checked) < p.checkInterval(hello) {
 		return p.shown, nil
 	}
 	fresh, err := p.read(now)
@@ -163,13 +163,25 @@ func (p *dashboardCert) get(*tls.ClientHelloInfo) (*tls.Certificate, error) {
 	return p.shown, err
 }
 
+// checkInterval is short if a client has connected to an address that the host got after the certificate was issued.
+func (p *dashboardCert) checkInterval(hello *tls.ClientHelloInfo) time.Duration {
+	if p.certFile != "" || hello == nil || hello.Conn == nil {
+		return certificateCheck
+	}
+	local, ok := hello.Conn.LocalAddr().(*net.TCPAddr)
+	if !ok || slices.ContainsFunc(p.shown.Leaf.IPAddresses, local.IP.Equal) {
+		return certificateCheck
+	}
+	return time.Second
+}
+
 func (p *dashboardCert) read(now time.Time) (*tls.Certificate, error) {
 	if p.certFile == "" {
 		record := cluster.Record(p.member.Node)
 		if record.ID == "" {
 			return nil, fmt.Errorf("%w: the cluster state is not loaded yet", consensus.ErrNotReady)
 		}
-		return p.member.Identity.ForPeople(record.CACert, record.Sealed, p.hosts, now)
+		return p.member.Identity.ForPeople(record.CACert, record.Sealed, p.hosts(), now)
 	}
 	cert, err := tls.LoadX509KeyPair(p.certFile, p.keyFile)
 	if errors.Is(err, fs.ErrPermission) {

@@ -47,19 +47,6 @@ func listen(key, addr string) (net.Listener, error) {
 	return l, nil
 }
 
-// listenMachines opens a port at this node's address on each network it serves, and nowhere else.
-func (n *node) listenMachines(key string, port int) (out []net.Listener, err error) {
-	for _, a := range n.addrs {
-		l, err := n.host().listen(key, net.JoinHostPort(a.String(), strconv.Itoa(port)))
-		if err != nil {
-			return nil, err
-		}
-		n.opened = append(n.opened, l)
-		out = append(out, n.limits.forMachines(l))
-	}
-	return out, nil
-}
-
 // locate finds a machine's network by its prefix, not by a lease: in mode proxy there is none.
 func (n *node) locate(addr netip.Addr) swarm.Place {
 	network, limited := n.chunks.Network(addr)

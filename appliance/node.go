@@ -3,7 +3,6 @@ package appliance
 import (
 	"context"
 	"crypto/rand"
-	"crypto/tls"
 	"encoding/hex"
 	"errors"
 	"fmt"
@@ -11,7 +10,6 @@ import (
 	"io/fs"
 	"log/slog"
 	"net"
-	"net/netip"
 	"os"
 	"strings"
 	"sync"
@@ -44,7 +42,6 @@ import (
 	"github.com/lpmos/lpmos/images"
 	"github.com/lpmos/lpmos/images/bootimage"
 	"github.com/lpmos/lpmos/netboot"
-	"github.com/lpmos/lpmos/netboot/pxe"
 	"github.com/lpmos/lpmos/ui"
 	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/types"
@@ -74,6 +71,8 @@ type node struct {
 	// bootFiles are hashed while the log is read, which leaves a core idle.
 	bootFiles func() (*netboot.Files, error)
 
+	watch hostWatch
+
 	// openStore
 	forPeers peerService
 	member   *cluster.Member
@@ -84,11 +83,10 @@ type node struct {
 	// openPorts
 	limits                *connLimits
 	chunks                traffic.Limits
-	dashboard             string // URL
+	dashboard             atomic.Pointer[string] // URL
 	dashboardPort, socket net.Listener
 	networks              *liveNetworks
-	addrs                 []netip.Addr // at which machines reach this node
-	bootPorts, httpsPorts []net.Listener
+	bootPorts             bootPorts
 	https                 *httpsBoot // nil if it is off
 
 	// openServers
@@ -126,6 +124,7 @@ func run(ctx context.Context, cfg config.Config, inv cluster.Invitation, version
 	n.bootFiles = sync.OnceValues(func() (*netboot.Files, error) { return netboot.LoadFiles(n.bootImage()) })
 	go n.bootFiles() //nolint:errcheck // openServers gets the same result
 
+	n.watch.used = n.host().recall(cfg, log)
 	if err := n.openStore(ctx, inv); err != nil {
 		if ctx.Err() != nil {
 			return nil // stopped while waiting for the cluster
@@ -152,7 +151,9 @@ func (n *node) openStore(ctx context.Context, inv cluster.Invitation) error {
 		return err
 	}
 	// Listen first, so that a port in use is noticed before a join token is spent.
-	l, err := n.host().listen("cluster_listen", n.cfg.ClusterListen)
+	l, err := n.listenOwn("cluster_listen", n.cfg.ClusterListen, func(address string) (net.Listener, error) {
+		return n.host().listen("cluster_listen", address)
+	})
 	if err != nil {
 		return err
 	}
@@ -176,7 +177,7 @@ func (n *node) openStore(ctx context.Context, inv cluster.Invitation) error {
 func (n *node) openPorts() error {
 	n.limits = newConnLimits(n.log)
 	n.chunks.SetTotal(n.cfg.SendLimit)
-	l, err := n.host().listenDashboard(n.cfg.Listen)
+	l, err := n.listenOwn("listen", n.cfg.Listen, n.host().listenDashboard)
 	if err != nil {
 		return err
 	}
@@ -185,7 +186,7 @@ func (n *node) openPorts() error {
 		return errors.Join(err, l.Close())
 	}
 	secure = n.reloadable(secure)
-	n.dashboard = dashboardURL(l.Addr(), n.cfg)
+	n.dashboard.Store(new(dashboardURL(l.Addr(), n.cfg)))
 	n.dashboardPort = n.limits.forDashboard(l, secure)
 	n.opened = append(n.opened, n.dashboardPort)
 	if n.socket, err = n.host().listenLocal(n.cfg.DataDir); err != nil {
@@ -196,14 +197,16 @@ func (n *node) openPorts() error {
 	if err := n.findNetworks(); err != nil {
 		return err
 	}
-	if n.bootPorts, err = n.listenMachines("boot_port", n.cfg.BootPort); err != nil {
+	if n.https, err = newHTTPSBoot(n.cfg, n.member, n.log); err != nil {
 		return err
 	}
-	if n.https, err = newHTTPSBoot(n.cfg, n.member, n.addrs, n.log); err != nil || n.https == nil {
-		return err
+	faults := n.openBootPorts()
+	for _, in := range n.cfg.Interfaces {
+		if faults[in.Name] != nil {
+			return faults[in.Name]
+		}
 	}
-	n.httpsPorts, err = n.listenMachines("https_boot", pxe.HTTPSPort)
-	return err
+	return nil
 }
 
 // openServers creates the servers for agents, firmware and users.
@@ -224,7 +227,7 @@ func (n *node) openServers(examine func(context.Context) types.DoctorReport) err
 
 		RelayScheduler: schedulerAdapter{images.NewScheduler(n.replica)},
 
-		Dashboard: n.dashboard, ReleaseAfter: cfg.ReleaseAfter, Now: state.Now, Logger: n.log})
+		Dashboard: *n.dashboard.Load(), ReleaseAfter: cfg.ReleaseAfter, Now: state.Now, Logger: n.log})
 	n.recorder = newRecorder(state, n.agents)
 
 	c, err := n.netbootConfig()
@@ -341,18 +344,7 @@ func (n *node) serve(ctx context.Context, manager systemd.Notifier, welcome Welc
 	fastBoots := presence.FastBootWatcher{Cluster: state, Quorum: func() bool { return state.Status().Quorum }, Topology: n.relay.Topology, Networks: n.watchedNetworks,
 		Contact: n.agents.LastContact, Asked: n.asked, Reach: n.boot.RollCall().Reach}
 	group.Go(func() error { return fastBoots.Run(ctx) })
-	links := make([]traffic.Link, len(n.addrs)) // each address has one port of either kind
-	for i, l := range n.bootPorts {
-		machines := n.limits.contain(n.machineHandler(&links[i]))
-		group.Go(func() error {
-			return serve(ctx, withOptionalTLS(l, n.member.Identity), machines, n.limits.watch, n.log)
-		})
-	}
-	for i, l := range n.httpsPorts {
-		firmware := n.limits.contain(links[i].Boot(n.boot.FirmwareHandler()))
-		l = tls.NewListener(l, n.boot.FirmwareTLS(n.https.certificate))
-		group.Go(func() error { return serve(ctx, l, firmware, n.limits.watch, n.log) })
-	}
+	group.Go(func() error { n.followHost(ctx); return nil })
 
 	// Users, their programs and systemd.
 	group.Go(func() error { return n.hooks.Run(ctx) })
@@ -364,8 +356,8 @@ func (n *node) serve(ctx context.Context, manager systemd.Notifier, welcome Welc
 	group.Go(func() error { return manager.Run(ctx, n.boot.Ready(), func() { state.View(func(*fleet.State) {}) }) })
 	select {
 	case <-n.boot.Ready():
-		printWelcome(ctx, n.member, n.page.Auth(), n.dashboard, welcome, n.log)
-		n.log.Info("node is ready", "dashboard", n.dashboard, "region", n.cfg.Region, "version", n.version, "after", time.Since(n.started).Round(time.Millisecond))
+		printWelcome(ctx, n.member, n.page.Auth(), *n.dashboard.Load(), welcome, n.log)
+		n.log.Info("node is ready", "dashboard", *n.dashboard.Load(), "region", n.cfg.Region, "version", n.version, "after", time.Since(n.started).Round(time.Millisecond))
 		if n.process.private() != nil {
 			n.process.Private.Ready()
 		}
@@ -380,6 +372,7 @@ func (n *node) close() error {
 	for _, l := range n.opened {
 		l.Close()
 	}
+	n.bootPorts.close()
 	if n.member == nil {
 		return nil
 	}
@@ -389,9 +382,9 @@ func (n *node) close() error {
 // record is what peers and their machines need to know about this node.
 func (n *node) record() fleet.Node {
 	r := fleet.Node{ID: n.member.ID(), Name: n.cfg.Name, RegionID: n.cfg.Region, Version: n.version, Level: fleet.Level,
-		Address: n.dashboard, ClusterAddress: n.member.Address()}
-	for _, l := range n.bootPorts {
-		r.BootURLs = append(r.BootURLs, "http://"+l.Addr().String())
+		Address: *n.dashboard.Load(), ClusterAddress: n.member.Address()}
+	for _, port := range n.bootPorts.addresses() {
+		r.BootURLs = append(r.BootURLs, "http://"+port.String())
 	}
 	for _, s := range n.networks.served() {
 		r.Networks = append(r.Networks, s.Prefix.String())

@@ -2,11 +2,15 @@ package appliance
 
 import (
 	"context"
+	"log/slog"
 	"net"
 	"net/netip"
 	"time"
 
+	"github.com/lpmos/lpmos/appliance/config"
+	"github.com/lpmos/lpmos/appliance/host/datadir"
 	"github.com/lpmos/lpmos/appliance/host/memory"
+	"github.com/lpmos/lpmos/appliance/hostnet"
 	"github.com/lpmos/lpmos/netboot"
 )
 
@@ -21,9 +25,11 @@ type host interface {
 	listenLocal(dataDir string) (net.Listener, error)
 	dial(ctx context.Context, network, address string) (net.Conn, error)
 
-	subnets() func() []netip.Prefix                // nil stands for the kernel's
-	addresses(name string) ([]netip.Prefix, error) // all IPv4 addresses of an interface
-	networks(netboot.Interface) ([]netboot.ServedNetwork, error)
+	subnets() func() []netip.Prefix // nil stands for the kernel's
+	nic(name string) (netboot.NIC, error)
+	hasAddress(netip.Addr) bool
+	// recall returns the interfaces and addresses that the node has used before.
+	recall(config.Config, *slog.Logger) hostnet.Used
 	// runNetboot serves the interfaces until ctx ends.
 	runNetboot(context.Context, *netboot.Server) error
 	limitMemory()
@@ -56,12 +62,11 @@ func (thisHost) dial(ctx context.Context, network, address string) (net.Conn, er
 
 func (thisHost) subnets() func() []netip.Prefix { return nil }
 
-func (thisHost) addresses(name string) ([]netip.Prefix, error) {
-	return netboot.InterfaceAddresses(name)
-}
+func (thisHost) nic(name string) (netboot.NIC, error) { return netboot.ReadNIC(name) }
+func (thisHost) hasAddress(addr netip.Addr) bool      { return hostnet.HasAddress(addr) }
 
-func (thisHost) networks(in netboot.Interface) ([]netboot.ServedNetwork, error) {
-	return netboot.ServedNetworks(in)
+func (thisHost) recall(cfg config.Config, log *slog.Logger) hostnet.Used {
+	return hostnet.Recall(cfg, datadir.Raft(cfg.DataDir), log)
 }
 
 func (thisHost) runNetboot(ctx context.Context, s *netboot.Server) error { return s.Run(ctx) }

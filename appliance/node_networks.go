@@ -3,6 +3,7 @@ package appliance
 import (
 	"context"
 	"fmt"
+	"maps"
 	"net/netip"
 	"slices"
 	"sync"
@@ -16,15 +17,17 @@ import (
 // liveNetworks holds the networks of a running node: those of its file, with the cluster's settings on top.
 type liveNetworks struct {
 	file    []config.Interface
-	own     map[string][]netip.Prefix // the node's addresses, by interface
 	current atomic.Pointer[networkTable]
 	changed chan struct{} // asks for the node's record to be announced again
 
 	applying sync.Mutex
+	nics     map[string]netboot.NIC // to be served, by name; guarded by applying, and replaced as a whole
 }
 
-// networkTable is one immutable version of the networks.
+// networkTable is one immutable version of the networks. It includes the last networks of a suspended interface,
+// so that the node keeps its share of their DHCP ranges, as a node that is down does.
 type networkTable struct {
+	nics       map[string]netboot.NIC
 	stored     []*fleet.NetworkSettings
 	effective  []config.Interface
 	interfaces []netboot.Interface
@@ -38,7 +41,25 @@ type networkTable struct {
 func (l *liveNetworks) File() []config.Interface { return l.file }
 
 // Own returns the node's addresses, by interface.
-func (l *liveNetworks) Own() map[string][]netip.Prefix { return l.own }
+func (l *liveNetworks) Own() map[string][]netip.Prefix { return l.addressesOf(l.current.Load().nics) }
+
+func (l *liveNetworks) addressesOf(nics map[string]netboot.NIC) map[string][]netip.Prefix {
+	own := map[string][]netip.Prefix{}
+	for _, in := range l.file {
+		if in.Answers() {
+			own[in.Name] = nics[in.Name].Addresses
+		}
+	}
+	return own
+}
+
+// announce asks for the node's record to be announced again, if it has changed.
+func (l *liveNetworks) announce() {
+	select {
+	case l.changed <- struct{}{}:
+	default:
+	}
+}
 
 // Effective returns the interfaces as they are served.
 func (l *liveNetworks) Effective() []config.Interface { return l.current.Load().effective }
@@ -62,37 +83,33 @@ func (l *liveNetworks) alarms() []string {
 // findNetworks asks the kernel for the networks of the file. The cluster's settings follow in refreshNetworks,
 // so that they can never keep a node from starting.
 func (n *node) findNetworks() error {
-	table, err := n.resolveNetworks(n.cfg.Interfaces)
+	if err := n.findInterfaces(); err != nil {
+		return err
+	}
+	nics := n.watch.nics()
+	table, err := resolveNetworks(n.cfg.Interfaces, nics)
 	if err != nil {
 		return err
 	}
-	n.networks = &liveNetworks{file: n.cfg.Interfaces, own: map[string][]netip.Prefix{}, changed: make(chan struct{}, 1)}
-	for _, s := range table.answered {
-		if s.SeenClient { // machines behind relays use the address of the interface
-			n.addrs = append(n.addrs, s.Addr)
-			n.networks.own[s.Name], err = n.host().addresses(s.Name)
-			if err != nil {
-				return err
-			}
-		}
-	}
+	n.networks = &liveNetworks{file: n.cfg.Interfaces, nics: nics, changed: make(chan struct{}, 1)}
 	n.networks.current.Store(table)
 	n.chunks.SetNetworks(table.uplinkLimits())
 	return nil
 }
 
-func (n *node) resolveNetworks(interfaces []config.Interface) (*networkTable, error) {
-	table := &networkTable{effective: interfaces}
+func resolveNetworks(interfaces []config.Interface, nics map[string]netboot.NIC) (*networkTable, error) {
+	table := &networkTable{effective: interfaces, nics: nics}
 	for _, c := range interfaces {
 		in, err := c.Netboot()
 		if err != nil {
 			return nil, err
 		}
+		in.NIC = new(nics[in.Name])
 		table.interfaces = append(table.interfaces, in)
-		if !c.Answers() {
+		if !c.Answers() || len(in.NIC.Addresses) == 0 {
 			continue
 		}
-		all, err := n.host().networks(in)
+		all, err := netboot.ServedNetworks(in)
 		if err != nil {
 			return nil, err
 		}
@@ -131,6 +148,14 @@ func (n *node) followNetworkSettings(ctx context.Context) error {
 	})
 }
 
+// setNICs switches to the host's current interfaces.
+func (n *node) setNICs(nics map[string]netboot.NIC) {
+	n.networks.applying.Lock()
+	n.networks.nics = nics
+	n.networks.applying.Unlock()
+	n.refreshNetworks()
+}
+
 // refreshNetworks applies the settings that this node's state has now. On failure the earlier ones stay in effect.
 func (n *node) refreshNetworks() {
 	n.networks.applying.Lock()
@@ -139,7 +164,7 @@ func (n *node) refreshNetworks() {
 	n.member.View(func(st *fleet.State) { stored = st.AllNetworkSettings() })
 	old := n.networks.current.Load()
 	unchanged := slices.Equal(stored, old.stored)
-	if unchanged && !old.retry {
+	if unchanged && !old.retry && maps.EqualFunc(old.nics, n.networks.nics, netboot.NIC.SameAs) {
 		return
 	}
 	table, err := n.applyNetworks(stored)
@@ -153,10 +178,7 @@ func (n *node) refreshNetworks() {
 	if len(table.problems) > 0 && !unchanged {
 		n.log.Warn("some stored network settings are not in effect", "count", len(table.problems), "first", table.problems[0])
 	}
-	select {
-	case n.networks.changed <- struct{}{}:
-	default:
-	}
+	n.networks.announce()
 }
 
 func (n *node) applyNetworks(stored []*fleet.NetworkSettings) (*networkTable, error) {
@@ -164,8 +186,8 @@ func (n *node) applyNetworks(stored []*fleet.NetworkSettings) (*networkTable, er
 	for i, s := range stored {
 		overrides[i] = config.StoredNetwork{Network: s.Network, Via: s.Via, Values: s.Values}
 	}
-	effective, problems := config.Effective(n.networks.file, n.networks.own, overrides)
-	table, err := n.resolveNetworks(effective)
+	effective, problems := config.Effective(n.networks.file, n.networks.addressesOf(n.networks.nics), overrides)
+	table, err := resolveNetworks(effective, n.networks.nics)
 	if err != nil {
 		return nil, err
 	}

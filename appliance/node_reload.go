@@ -126,8 +126,8 @@ func (n *node) reload(ctx context.Context) error {
 	if len(restart) > 0 {
 		n.logAlways(ctx, slog.LevelWarn, "some changes require a restart", "keys", strings.Join(restart, ","), "next", howToRestart)
 	}
-	if url := dashboardURL(n.dashboardPort.Addr(), cfg); url != n.dashboard {
-		n.logAlways(ctx, slog.LevelWarn, "dashboard links will use the old address until the node restarts", "old", n.dashboard, "new", url, "next", howToRestart)
+	if url := dashboardURL(n.dashboardPort.Addr(), cfg); url != *n.dashboard.Load() {
+		n.logAlways(ctx, slog.LevelWarn, "dashboard links will use the old address until the node restarts", "old", *n.dashboard.Load(), "new", url, "next", howToRestart)
 	}
 	attrs := []any{"changed", cmp.Or(strings.Join(changed, ","), "none"), "reservations", len(reservations), "certificate_until", cert.Leaf.NotAfter.Format(time.DateOnly)}
 	if names := overrides(from); len(names) > 0 {

@@ -2,10 +2,13 @@ package appliance
 
 import (
 	"context"
+	"log/slog"
 	"net"
 	"net/netip"
 	"time"
 
+	"github.com/lpmos/lpmos/appliance/config"
+	"github.com/lpmos/lpmos/appliance/hostnet"
 	"github.com/lpmos/lpmos/consensus/peernet"
 	"github.com/lpmos/lpmos/netboot"
 )
@@ -51,18 +54,13 @@ func (s *Simulation) subnets() func() []netip.Prefix {
 	return func() []netip.Prefix { return s.Subnets }
 }
 
-func (s *Simulation) addresses(string) ([]netip.Prefix, error) {
-	return []netip.Prefix{s.Wire.Addr}, nil
+func (s *Simulation) nic(string) (netboot.NIC, error) {
+	return netboot.NIC{Index: 1, MAC: s.Wire.MAC, Addresses: []netip.Prefix{s.Wire.Addr}, Up: true, Carrier: true}, nil
 }
 
-func (s *Simulation) networks(in netboot.Interface) ([]netboot.ServedNetwork, error) {
-	all := []netboot.ServedNetwork{{Interface: in, Addr: s.Wire.Addr.Addr(), Prefix: s.Wire.Addr.Masked(), SeenClient: true}}
-	for _, relayed := range in.Networks {
-		in.Range = relayed.Range
-		all = append(all, netboot.ServedNetwork{Interface: in, Addr: s.Wire.Addr.Addr(), Prefix: relayed.Prefix})
-	}
-	return all, nil
-}
+func (*Simulation) hasAddress(netip.Addr) bool { return true }
+
+func (*Simulation) recall(config.Config, *slog.Logger) hostnet.Used { return hostnet.Used{} }
 
 func (s *Simulation) runNetboot(ctx context.Context, server *netboot.Server) error {
 	return server.RunOn(ctx, s.Wire, s.Attached)

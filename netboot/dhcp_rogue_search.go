@@ -101,6 +101,8 @@ func (o *otherServers) seek(ctx context.Context, s *rawSocket) {
 func (o *otherServers) serve(ctx context.Context, s *rawSocket) error {
 	var seeking sync.WaitGroup
 	defer seeking.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel() // seek must also end if the socket fails
 	if o.link.Mode != ModeObserve {
 		seeking.Go(func() { o.seek(ctx, s) })
 	}

@@ -209,6 +209,15 @@ func (l *dropLog) current() []dropEntry {
 	return open
 }
 
+// forget removes the entries of an interface that is closed. They are about its old address.
+func (l *dropLog) forget(name string) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, origins := range l.entries {
+		maps.DeleteFunc(origins, func(origin event.Origin, _ *dropEntry) bool { return origin.Interface == name })
+	}
+}
+
 // describe words the reason for one origin.
 func (r *dropReason) describe(d dropped) event.Drop {
 	out := event.Drop{Kind: r.kind, Problem: r.problem, MAC: d.mac, Origin: d.origin}

@@ -43,7 +43,14 @@ type Interface struct {
 
 	Options  Options   // what else machines are told
 	Networks []Network // others that the interface leads to
+
+	// NIC is the device to serve, for a caller that follows the host's network. With index 0 the interface is
+	// suspended, and the addresses are the last ones that it had. With nil, the kernel is asked.
+	NIC *NIC
 }
+
+// IsSuspended reports whether the interface cannot be served at the moment.
+func (in Interface) IsSuspended() bool { return in.NIC != nil && in.NIC.Index == 0 }
 
 // link is an Interface as the kernel has it now.
 type link struct {
@@ -103,7 +110,7 @@ type ServedNetwork struct {
 	SeenClient bool         // and not behind relays
 }
 
-// ServedNetworks are all networks of an interface, its own first.
+// ServedNetworks are all networks of an interface, its own first. A suspended interface has those that it had last.
 func ServedNetworks(in Interface) ([]ServedNetwork, error) {
 	l, err := findLink(in)
 	if err != nil {
@@ -116,50 +123,34 @@ func ServedNetworks(in Interface) ([]ServedNetwork, error) {
 	return out, nil
 }
 
-// InterfaceAddresses returns all IPv4 addresses of an interface, in the kernel's order.
-func InterfaceAddresses(name string) ([]netip.Prefix, error) {
-	ifi, err := net.InterfaceByName(name)
-	if err != nil {
-		return nil, fmt.Errorf("interface %s: %w", name, err)
-	}
-	return addressesOf(ifi)
-}
-
-func addressesOf(ifi *net.Interface) (own []netip.Prefix, err error) {
-	addrs, err := ifi.Addrs()
-	if err != nil {
-		return nil, fmt.Errorf("interface %s: list addresses: %w", ifi.Name, err)
-	}
-	for _, a := range addrs {
-		if p, err := netip.ParsePrefix(a.String()); err == nil && p.Addr().Is4() {
-			own = append(own, p)
-		}
-	}
-	return own, nil
-}
-
-// findLink asks the kernel about an interface.
+// findLink checks an interface's settings against its NIC.
 func findLink(in Interface) (link, error) {
-	ifi, err := net.InterfaceByName(in.Name)
-	if err != nil {
-		return link{}, fmt.Errorf("interface %q does not exist; available: %s", in.Name, linkNames())
-	}
-	own, err := addressesOf(ifi)
-	if err != nil {
-		return link{}, err
-	}
-	if len(own) > 0 {
-		l, err := newLink(in, ifi.Index, ifi.HardwareAddr, own[0])
+	nic := in.NIC
+	if nic == nil {
+		found, err := ReadNIC(in.Name)
 		if err != nil {
 			return link{}, err
 		}
-		err = l.addNetworks(own)
-		return l, err
+		if found.Index == 0 {
+			return link{}, MissingInterface(in.Name)
+		}
+		nic = &found
 	}
-	if in.Mode == ModeObserve {
-		return link{Interface: in, index: ifi.Index, mac: ifi.HardwareAddr}, nil // observing needs no address
+	if len(nic.Addresses) == 0 && in.Mode == ModeObserve {
+		return link{Interface: in, index: nic.Index, mac: nic.MAC}, nil // observing needs no address
 	}
-	return link{}, fmt.Errorf("interface %s has no IPv4 address; assign one, for example: ip address add 10.77.0.1/24 dev %s", in.Name, in.Name)
+	own, err := PrimaryFirst(in, nic.Addresses)
+	if err != nil {
+		return link{}, err
+	}
+	l := link{Interface: in, index: nic.Index, mac: nic.MAC, addr: own[0].Addr(), subnet: own[0].Masked()}
+	err = l.addNetworks(own)
+	return l, err
+}
+
+// MissingInterface is the error for an interface that the host does not have.
+func MissingInterface(name string) error {
+	return fmt.Errorf("interface %q does not exist; available: %s", name, linkNames())
 }
 
 // newLink checks the configuration against the address the interface has.

@@ -110,6 +110,16 @@ func (r *RollCall) add(network netip.Prefix, send func(netip.Addr) error) {
 	r.networks[network] = send
 }
 
+// remove forgets the networks of an interface that is closed.
+func (r *RollCall) remove(l link) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, n := range l.attached() {
+		delete(r.networks, n.subnet)
+	}
+	delete(r.relayed, l.Name)
+}
+
 // setRelayed replaces the relayed networks of an interface, whose attached networks were added before.
 func (r *RollCall) setRelayed(networks *networkTable, ping func(netip.Addr) error) {
 	r.mu.Lock()

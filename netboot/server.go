@@ -15,8 +15,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
 	"github.com/lpmos/lpmos/netboot/event"
 	"github.com/lpmos/lpmos/netboot/lease"
 	"github.com/lpmos/lpmos/netboot/stall"
@@ -101,6 +99,7 @@ type Server struct {
 	settings    atomic.Pointer[interfaceSettings]
 	configuring sync.Mutex                // held while interfaces are opened or changed; taken before mu
 	running     map[string]*openInterface // by name; guarded by configuring
+	serving     context.Context           // that of Run, while it serves; guarded by configuring
 
 	mu        sync.Mutex
 	others    []*otherServers // one per link
@@ -285,116 +284,95 @@ func (s *Server) assignsIn(addr netip.Addr) bool {
 }
 
 // Run opens all ports before it answers any packet, then serves until ctx ends and returns nil. It can
-// be called once.
+// be called once. A socket that fails later stops only its own interface, until Reopen.
 func (s *Server) Run(ctx context.Context) (err error) {
 	defer func() { err = errors.Join(err, s.leases.Close()) }()
-	services, err := s.open(ctx)
-	if err != nil {
+	defer s.closeInterfaces()
+	if err := s.openInterfaces(ctx); err != nil {
 		return err
 	}
-	group, ctx := errgroup.WithContext(ctx)
-	for _, serve := range services {
-		group.Go(func() error { return serve(ctx) })
-	}
-	group.Go(func() error { return s.watchStalls(ctx) })
 	close(s.ready)
-	return group.Wait()
+	return s.watchStalls(ctx)
 }
 
-// open binds everything. On an error nothing stays open.
-func (s *Server) open(ctx context.Context) (services []func(context.Context) error, err error) {
-	s.configuring.Lock()
-	defer s.configuring.Unlock()
-	var opened []io.Closer
-	defer func() {
-		if err != nil {
-			for _, c := range opened {
-				c.Close()
-			}
-		}
-	}()
-	for _, in := range s.interfaces() {
-		if in.Mode == ModeOff || in.Mode == ModeDirect || in.Mode == "" {
-			continue
-		}
-		l, err := findLink(in)
-		if err != nil {
-			return nil, err
-		}
-		r := s.responder(l)
-		heard, err := openUDPTo(l, dhcpClientPort)
-		if err != nil {
-			return nil, err
-		}
-		opened = append(opened, heard)
-		others := s.watch(l)
-		others.look(s.cfg.look)
-		r.quiet = others.quiet
-		services = append(services, func(ctx context.Context) error { return others.serve(ctx, heard) })
-		if l.Mode == ModeObserve {
-			asked, err := openUDPTo(l, dhcpServerPort)
-			if err != nil {
-				return nil, err
-			}
-			opened = append(opened, asked)
-			o := &observer{link: l, events: s.events, stats: &s.stats, log: s.cfg.Log, now: s.cfg.Now}
-			others.also = o.answered
-			s.register(&openInterface{link: l, others: others})
-			services = append(services, func(ctx context.Context) error { return o.serve(ctx, asked) })
-			s.cfg.Log.Info("observing DHCP traffic without responding", "interface", l.Name, "network", l.subnet)
-			continue
-		}
-		open := &openInterface{link: l, responder: r, others: others}
-		if !l.NoProbe {
-			probes, err := s.openProbes(ctx, open, &opened)
-			if err != nil {
-				return nil, err
-			}
-			services = append(services, probes...)
-		}
-		hellos, err := s.openHellos(l, r, others, &opened)
-		if err != nil {
-			return nil, err
-		}
-		services = append(services, hellos...)
-		s.register(open)
-		for port, answer := range r.ports() {
-			p, err := openDHCPPort(ctx, r, port, answer)
-			if err != nil {
-				return nil, err
-			}
-			opened = append(opened, p)
-			services = append(services, p.serve)
-		}
-
-		for _, n := range l.attached() {
-			at := netip.IPv4Unspecified()
-			if len(r.networks.attached) > 1 {
-				at = n.addr // each network has its own
-			}
-			conn, err := listenUDPAt(ctx, l.Name, at, 69, false)
-			if err != nil {
-				return nil, err
-			}
-			opened = append(opened, conn)
-			files := s.tftp(n)
-			files.accepts = s.tftpSources(r, n)
-			t := files.server()
-			services = append(services, func(ctx context.Context) error { return t.Serve(ctx, conn) })
-		}
-
-		if !s.cfg.NoRouterAdverts {
-			raw, err := openRouter(l)
-			if err != nil {
-				return nil, err
-			}
-			opened = append(opened, raw)
-			ra := &routerServer{link: l, events: s.events, stats: &s.stats, log: s.cfg.Log, now: s.cfg.Now}
-			services = append(services, func(ctx context.Context) error { return ra.serve(ctx, raw) })
-		}
-		s.warnOfKernelLimits(l)
-		s.logNetworks(r.networks)
+// openSockets opens the sockets of an interface, and returns the services that read them. On an error, the caller
+// closes the interface.
+func (s *Server) openSockets(ctx context.Context, open *openInterface) (services []func(context.Context) error, err error) {
+	l := open.link
+	heard, err := openUDPTo(l, dhcpClientPort)
+	if err != nil {
+		return nil, err
 	}
+	open.sockets = append(open.sockets, heard)
+	open.isAttached = heard.isAttached
+	others := s.watch(l)
+	others.look(s.cfg.look)
+	open.others = others
+	services = append(services, func(ctx context.Context) error { return others.serve(ctx, heard) })
+	if l.Mode == ModeObserve {
+		asked, err := openUDPTo(l, dhcpServerPort)
+		if err != nil {
+			return nil, err
+		}
+		open.sockets = append(open.sockets, asked)
+		o := &observer{link: l, events: s.events, stats: &s.stats, log: s.cfg.Log, now: s.cfg.Now}
+		others.also = o.answered
+		s.register(open)
+		s.cfg.Log.Info("observing DHCP traffic without responding", "interface", l.Name, "network", l.subnet)
+		return append(services, func(ctx context.Context) error { return o.serve(ctx, asked) }), nil
+	}
+	r := s.responder(l)
+	r.quiet = others.quiet
+	open.responder = r
+	if !l.NoProbe {
+		probes, err := s.openProbes(ctx, open, &open.sockets)
+		if err != nil {
+			return nil, err
+		}
+		services = append(services, probes...)
+	}
+	hellos, err := s.openHellos(l, r, others, &open.sockets)
+	if err != nil {
+		return nil, err
+	}
+	services = append(services, hellos...)
+	s.register(open)
+	for port, answer := range r.ports() {
+		p, err := openDHCPPort(ctx, r, port, answer)
+		if err != nil {
+			return nil, err
+		}
+		open.sockets = append(open.sockets, p)
+		services = append(services, p.serve)
+	}
+
+	for _, n := range l.attached() {
+		at := netip.IPv4Unspecified()
+		if len(r.networks.attached) > 1 {
+			at = n.addr // each network has its own
+		}
+		conn, err := listenUDPAt(ctx, l.Name, at, 69, false)
+		if err != nil {
+			return nil, err
+		}
+		open.sockets = append(open.sockets, conn)
+		files := s.tftp(n)
+		files.accepts = s.tftpSources(r, n)
+		t := files.server()
+		services = append(services, func(ctx context.Context) error { return t.Serve(ctx, conn) })
+	}
+
+	if !s.cfg.NoRouterAdverts {
+		raw, err := openRouter(l)
+		if err != nil {
+			return nil, err
+		}
+		open.sockets = append(open.sockets, raw)
+		ra := &routerServer{link: l, events: s.events, stats: &s.stats, log: s.cfg.Log, now: s.cfg.Now}
+		services = append(services, func(ctx context.Context) error { return ra.serve(ctx, raw) })
+	}
+	s.warnOfKernelLimits(l)
+	s.logNetworks(r.networks)
 	return services, nil
 }
 

@@ -3,8 +3,10 @@ package netboot
 import (
 	"errors"
 	"fmt"
+	"io"
 	"net/netip"
 	"slices"
+	"sync/atomic"
 	"time"
 )
 
@@ -40,12 +42,23 @@ func (s *Server) settingsAt(addr netip.Addr) (found []Interface) {
 			found = append(found, in.settingsOf(n))
 			continue
 		}
-		own, err := s.cfg.network(in.Name)
-		if err == nil && own.Contains(addr) {
+		if s.primaryNetwork(in).Contains(addr) {
 			found = append(found, in)
 		}
 	}
 	return found
+}
+
+// primaryNetwork returns the zero Prefix if the interface has no address.
+func (s *Server) primaryNetwork(in Interface) netip.Prefix {
+	if in.NIC == nil {
+		own, _ := s.cfg.network(in.Name)
+		return own
+	}
+	if len(in.NIC.Addresses) == 0 {
+		return netip.Prefix{}
+	}
+	return in.NIC.Addresses[0]
 }
 
 // servedAt returns an address's network, once for each open interface that leads there.
@@ -76,6 +89,11 @@ type openInterface struct {
 	responder *responder             // nil in mode observe
 	others    *otherServers          // nil on a Wire
 	ping      func(netip.Addr) error // nil on a Wire and with NoProbe
+
+	sockets    []io.Closer
+	isAttached func() bool // reports whether the sockets' device still exists; nil on a Wire
+	stop       func()      // ends the services and waits for them; nil until they run
+	failed     atomic.Bool // a service has ended with an error
 }
 
 // register makes an interface follow SetInterfaces. s.configuring is held.
@@ -88,8 +106,9 @@ func (s *Server) register(open *openInterface) {
 	}
 }
 
-// SetInterfaces replaces the settings and the relayed networks of all interfaces, before or during Run. No socket is
-// reopened. Names, modes, NoProbe and the set of attached networks cannot change. On error nothing changes.
+// SetInterfaces replaces the settings and the relayed networks of all interfaces, before or during Run. Names,
+// modes and NoProbe cannot change, and the set of attached networks changes only with the NIC. An interface whose
+// sockets do not fit its new NIC is closed until Reopen. On error nothing changes.
 // The caller must not modify the interfaces afterwards.
 //
 // Once it has returned, no lease is granted or renewed outside the new ranges. An earlier grant is already in the
@@ -115,7 +134,11 @@ func (s *Server) SetInterfaces(all []Interface) error {
 	}
 	s.settings.Store(newInterfaceSettings(slices.Clone(all)))
 	for name, open := range s.running {
-		s.apply(open, links[name])
+		if open.link.hasSameSockets(links[name]) {
+			s.apply(open, links[name])
+		} else {
+			s.closeInterface(open)
+		}
 	}
 	// This takes the store's lock, and so also waits for a grant that has checked the old range.
 	s.leases.ResetSearch()
@@ -127,8 +150,11 @@ func (s *Server) changedLink(old, in Interface) (link, error) {
 	if in.Mode != old.Mode || in.NoProbe != old.NoProbe {
 		return link{}, fmt.Errorf("interface %s: mode and no_probe cannot change without a restart", in.Name)
 	}
-	if in.Mode == ModeOff || in.Mode == "" {
+	if in.Mode == ModeOff || in.Mode == "" || in.IsSuspended() {
 		return link{}, nil
+	}
+	if in.NIC != nil && (old.NIC == nil || !old.NIC.SameAs(*in.NIC)) {
+		return findLink(in)
 	}
 	var was link
 	if open := s.running[in.Name]; open != nil {

@@ -114,6 +114,17 @@ func openFiltered(l link, proto uint16, filter []bpf.Instruction) (*rawSocket, e
 // Close closes the socket and ends a receive.
 func (s *rawSocket) Close() error { return s.file.Close() }
 
+// isAttached reports whether the device of a receiving socket still exists. The kernel detaches packet sockets
+// for good, even if the device returns with the same index, as it can from another network namespace.
+func (s *rawSocket) isAttached() (attached bool) {
+	_ = s.raw.Control(func(fd uintptr) { // a closed socket is not attached
+		name, _ := unix.Getsockname(int(fd))
+		device, ok := name.(*unix.SockaddrLinklayer)
+		attached = ok && device.Ifindex == s.index
+	})
+	return attached
+}
+
 // send puts one packet on the wire for the card with address hw.
 func (s *rawSocket) send(packet []byte, hw net.HardwareAddr) error {
 	to := &unix.SockaddrLinklayer{Protocol: swap16(s.proto), Ifindex: s.index, Halen: uint8(len(hw))}

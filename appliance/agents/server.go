@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"net/netip"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/oklog/ulid/v2"
@@ -97,6 +98,7 @@ type Server struct {
 	checking chan struct{} // one per running leader check
 
 	recordings recordingRequests
+	dashboard  atomic.Pointer[string] // replaces Config.Dashboard
 }
 
 // New makes a Server. Notify has to be called with the events of the feed.
@@ -113,6 +115,11 @@ func New(cfg Config) *Server {
 		recordings: recordingRequests{open: map[string]*recordingRequest{}},
 		contacts:   contacts{here: map[string]time.Time{}, others: map[string]time.Time{}}}
 }
+
+// SetDashboard changes the address that people are sent to.
+func (s *Server) SetDashboard(url string) { s.dashboard.Store(&url) }
+
+func (s *Server) dashboardURL() string { return *cmp.Or(s.dashboard.Load(), &s.cfg.Dashboard) }
 
 // Handler serves /api/v1/agent/ and /up/ on the provisioning side.
 func (s *Server) Handler() http.Handler {

@@ -80,11 +80,11 @@ func (s *Server) orderForTask(r *http.Request, m *fleet.Machine, t *fleet.Task, 
 	case t.Status == wire.StatusApproved || continues:
 		return s.orderToInstall(r, m, t, cluster)
 	case t.Status == wire.StatusNeedsReview:
-		return waitFor(untilWoken, "task %s needs review before anything is written: %s; review it at %s", t.ID, t.Review, s.cfg.Dashboard)
+		return waitFor(untilWoken, "task %s needs review before anything is written: %s; review it at %s", t.ID, t.Review, s.dashboardURL())
 	case t.Problem != "":
 		return waitFor(untilWoken, "task %s cannot continue: %s", t.ID, t.Problem)
 	}
-	return waitFor(untilWoken, "task %s is waiting for approval; approve it at %s", t.ID, s.cfg.Dashboard)
+	return waitFor(untilWoken, "task %s is waiting for approval; approve it at %s", t.ID, s.dashboardURL())
 }
 
 // orderForDeferredEnd is for an install whose end this node could not record yet.
@@ -100,7 +100,7 @@ func orderForDeferredEnd(t *fleet.Task, failure *wire.TaskError) order {
 
 func (s *Server) orderToInstall(r *http.Request, m *fleet.Machine, t *fleet.Task, cluster fleet.Cluster) order {
 	if t.Lapsed(s.cfg.Now()) {
-		return waitFor(untilWoken, "the approval of task %s expired at %s; approve it again at %s", t.ID, t.Approval.ExpiresAt.UTC().Format("15:04 UTC"), s.cfg.Dashboard)
+		return waitFor(untilWoken, "the approval of task %s expired at %s; approve it again at %s", t.ID, t.Approval.ExpiresAt.UTC().Format("15:04 UTC"), s.dashboardURL())
 	}
 	if err := s.imageReady(r.Context(), t); err != nil {
 		return waitFor(imageAgain, "task %s is approved but cannot start yet (nothing was erased): %v", t.ID, err)
@@ -138,7 +138,7 @@ func (s *Server) orderToLeave(m *fleet.Machine, t *fleet.Task, boot fleet.BootDe
 		left := t.FinishedAt.Add(s.cfg.ReleaseAfter).Sub(s.cfg.Now())
 		if left > 0 {
 			return waitFor(left, "task %s failed (%s); booting from the local disk in %s unless you retry the task at %s",
-				t.ID, t.Error.Message, left.Round(time.Second), s.cfg.Dashboard)
+				t.ID, t.Error.Message, left.Round(time.Second), s.dashboardURL())
 		}
 	}
 	hasJustCome := m.CameByHand() && (t == nil || t.FinishedAt.Before(m.ReportedAt))
@@ -149,18 +149,18 @@ func (s *Server) orderToLeave(m *fleet.Machine, t *fleet.Task, boot fleet.BootDe
 	if left <= 0 {
 		return orderTo(wire.VerdictReboot, "no task was created for this machine")
 	}
-	return waitFor(left, "this machine has no task; booting from the local disk in %s unless you choose an image at %s", left.Round(time.Second), s.cfg.Dashboard)
+	return waitFor(left, "this machine has no task; booting from the local disk in %s unless you choose an image at %s", left.Round(time.Second), s.dashboardURL())
 }
 
 // orderToStay is for a machine that has nothing to boot. t is its last task, or nil.
 func (s *Server) orderToStay(t *fleet.Task) order {
 	switch {
 	case t == nil:
-		return waitFor(untilWoken, "this machine has no task; choose an image to install at %s", s.cfg.Dashboard)
+		return waitFor(untilWoken, "this machine has no task; choose an image to install at %s", s.dashboardURL())
 	case t.Spec.OnlyErases() && t.Status == wire.StatusCompleted:
-		return waitFor(untilWoken, "task %s erased the disks; power off the machine, or choose an image to install at %s", t.ID, s.cfg.Dashboard)
+		return waitFor(untilWoken, "task %s erased the disks; power off the machine, or choose an image to install at %s", t.ID, s.dashboardURL())
 	case t.Error != nil:
-		return waitFor(untilWoken, "task %s failed (%s); retry it at %s", t.ID, t.Error.Message, s.cfg.Dashboard)
+		return waitFor(untilWoken, "task %s failed (%s); retry it at %s", t.ID, t.Error.Message, s.dashboardURL())
 	}
-	return waitFor(untilWoken, "task %s was %s; retry it at %s", t.ID, t.Status, s.cfg.Dashboard)
+	return waitFor(untilWoken, "task %s was %s; retry it at %s", t.ID, t.Status, s.dashboardURL())
 }

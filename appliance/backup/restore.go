@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/lpmos/lpmos/appliance/host/datadir"
+	"github.com/lpmos/lpmos/appliance/hostnet"
 	"github.com/lpmos/lpmos/appliance/trust"
 	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/fleet"
@@ -103,7 +104,7 @@ func (r Restore) readBackup() (Info, *fleet.State, error) {
 // keepable lists what the directory may already contain. Images and boot files are named by their
 // hashes, leases belong to the network, the socket is stale, keys are checked separately, emergency
 // actions have yet to reach the audit log, and the rest is left from an earlier attempt.
-var keepable = []string{"emergency", "images", "leases.db", netboot.BootFilesDir, "lpmos.sock", datadir.NewSocket, "trust", "trust.joining", "trust.new", "raft", "raft.restoring"}
+var keepable = []string{"emergency", hostnet.File, hostnet.TempFile, "images", "leases.db", netboot.BootFilesDir, "lpmos.sock", datadir.NewSocket, "trust", "trust.joining", "trust.new", "raft", "raft.restoring"}
 
 // checkDir refuses a directory that is not a node's, or holds a state.
 func (r Restore) checkDir() error {

@@ -31,8 +31,8 @@ type Service struct {
 	Cluster Cluster
 	Key     [32]byte // the same on every node
 	Pin     string
-	// Own are this node's boot ports, and Others returns the base URLs of the other nodes, best first.
-	Own    []netip.AddrPort
+	// Own returns this node's boot ports, and Others the base URLs of the other nodes, best first.
+	Own    func() []netip.AddrPort
 	Others func(own netip.AddrPort) []string
 	// AtSite, if set, returns the base URLs of the nodes at a machine's site, unless this node is one of them.
 	AtSite func(machineID string) []string
@@ -64,13 +64,13 @@ func (s *Service) ReadCode(code string) (machineID, ticketID string, genuine boo
 func (s *Service) nodesFor(host netip.Addr) ([]string, error) {
 	var best netip.AddrPort
 	var nodes []string
-	if len(s.Own) > 0 {
-		source := sourceFor(host)
-		best = s.Own[max(0, slices.IndexFunc(s.Own, func(own netip.AddrPort) bool { return own.Addr() == source }))]
+	ports := s.Own()
+	if len(ports) > 0 {
+		best = portFor(host, ports)
 		nodes = []string{"https://" + best.String()}
 	}
 	nodes = append(nodes, s.Others(best)...)
-	for _, own := range s.Own {
+	for _, own := range ports {
 		if own != best {
 			nodes = append(nodes, "https://"+own.String())
 		}
@@ -83,11 +83,17 @@ func (s *Service) nodesFor(host netip.Addr) ([]string, error) {
 
 // BootURL returns the base URL at which a BMC reads media from this node, or "" if this node has no boot port.
 func (s *Service) BootURL(bmc netip.Addr) string {
-	if len(s.Own) == 0 {
+	ports := s.Own()
+	if len(ports) == 0 {
 		return ""
 	}
-	nodes, _ := s.nodesFor(bmc) // this node is the first
-	return wire.PlainURL(nodes[0])
+	return wire.PlainURL("https://" + portFor(bmc, ports).String())
+}
+
+// portFor returns the boot port on the route to a host, or else the first.
+func portFor(host netip.Addr, ports []netip.AddrPort) netip.AddrPort {
+	source := sourceFor(host)
+	return ports[max(0, slices.IndexFunc(ports, func(port netip.AddrPort) bool { return port.Addr() == source }))]
 }
 
 // sourceFor asks the routing table from which address this host reaches another. It sends nothing.

@@ -195,7 +195,7 @@ func (m *Member) Joins() (net.Listener, http.Handler) {
 }
 
 // Register records this node in the log, and raises the log's level once all nodes support it.
-// It announces the record again whenever changed signals that its networks are different, until ctx ends.
+// It announces the record again whenever changed signals that its networks or addresses are different, until ctx ends.
 func (m *Member) Register(ctx context.Context, record func() fleet.Node, changed <-chan struct{}) error {
 	self := record()
 	if err := announce(ctx, m.Node, self, m.log); err != nil {
@@ -215,7 +215,8 @@ func (m *Member) announceChanges(ctx context.Context, self fleet.Node, record fu
 		case <-changed:
 		}
 		next := record()
-		if slices.Equal(next.Networks, self.Networks) {
+		sameNetworks := slices.Equal(next.Networks, self.Networks) && slices.Equal(next.Unprobed, self.Unprobed)
+		if sameNetworks && slices.Equal(next.BootURLs, self.BootURLs) && next.Address == self.Address {
 			continue
 		}
 		self = next

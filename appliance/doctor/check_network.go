@@ -1,6 +1,7 @@
 package doctor
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -16,7 +17,9 @@ import (
 	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
 
+	"github.com/lpmos/lpmos/agent/plain/service"
 	"github.com/lpmos/lpmos/appliance/config"
+	"github.com/lpmos/lpmos/appliance/hostnet"
 	"github.com/lpmos/lpmos/netboot"
 	"github.com/lpmos/lpmos/netboot/lease"
 )
@@ -98,6 +101,8 @@ type network struct {
 
 	link netlink.Link // once it was found
 	own  netip.Prefix // once it was found
+
+	status hostnet.Status // as a node would see the interface; set with link
 }
 
 func (n *network) check(id string, look func(context.Context) Finding) Check {
@@ -120,6 +125,7 @@ func (n *network) exists(context.Context) Finding {
 	if n.Mode == string(netboot.ModeOff) {
 		return skip("disabled (mode is off)")
 	}
+	n.inspect()
 	link, err := netlink.LinkByName(n.Name)
 	if err != nil {
 		all, _ := net.Interfaces() // without them the sentence is shorter
@@ -127,17 +133,40 @@ func (n *network) exists(context.Context) Finding {
 		for _, i := range all {
 			names = append(names, i.Name)
 		}
-		return fail("correct the name in the interfaces setting; run ip link to list interfaces", "interface %q not found; available interfaces: %s", n.Name, strings.Join(names, ", "))
+		return fail(n.fixOr("correct the name in the interfaces setting; run ip link to list interfaces"),
+			"interface %q not found; available interfaces: %s", n.Name, strings.Join(names, ", "))
 	}
 	n.link = link
 	return ok("%s (%s), mode %s", n.Name, link.Attrs().HardwareAddr, n.Mode)
+}
+
+// inspect judges the interface as a node does, with the addresses at which it was last served.
+func (n *network) inspect() {
+	in, err := n.Netboot()
+	if err != nil {
+		return
+	}
+	nic, err := netboot.ReadNIC(n.Name)
+	if err != nil {
+		return
+	}
+	used, _ := hostnet.Load(n.h.Config.DataDir) // without it, the advice is less exact
+	n.status = used.Inspect(in, nic)
+}
+
+// fixOr returns the node's own fix if the host has changed under an interface that it has served.
+func (n *network) fixOr(general string) string {
+	if n.status.Err == nil || n.status.MayBeTypo {
+		return general
+	}
+	return n.status.Report.Fix
 }
 
 func (n *network) carrier(context.Context) Finding {
 	a := n.link.Attrs()
 	switch {
 	case a.Flags&net.FlagUp == 0:
-		return fail("sudo ip link set "+n.Name+" up", "the interface is down")
+		return fail(n.fixOr("sudo ip link set "+n.Name+" up"), "the interface is down")
 	case a.RawFlags&unix.IFF_LOWER_UP == 0:
 		return fail("check the cable and the switch port; ip link show "+n.Name+" should report LOWER_UP", "no carrier: the cable is unplugged or the switch port is down")
 	}
@@ -187,6 +216,9 @@ func readText(dir, name string) string {
 
 func (n *network) address(context.Context) Finding {
 	own, err := netboot.InterfaceNetwork(n.Name)
+	if err != nil && n.in.Mode == netboot.ModeObserve {
+		return skip("the interface has no IPv4 address, and observe mode needs none")
+	}
 	if err != nil {
 		example := "10.0.0.1/24"
 		if first := n.in.Range.First; first.IsValid() {
@@ -194,7 +226,10 @@ func (n *network) address(context.Context) Finding {
 			b[3] = 1
 			example = netip.PrefixFrom(netip.AddrFrom4(b), 24).String()
 		}
-		return fail("sudo ip address add "+example+" dev "+n.Name, "the interface has no IPv4 address")
+		return fail(n.fixOr("sudo ip address add "+example+" dev "+n.Name), "the interface has no IPv4 address")
+	}
+	if n.status.Err == nil && len(n.status.NIC.Addresses) > 0 {
+		own = n.status.NIC.Addresses[0] // the primary address need not be the kernel's first
 	}
 	n.own = own
 	if left, leased := leaseLeft(n.link, own.Addr()); leased {
@@ -221,8 +256,15 @@ func leaseLeft(link netlink.Link, addr netip.Addr) (left time.Duration, leased b
 
 // subnet runs the server's own validation of range, router and address.
 func (n *network) subnet(context.Context) Finding {
-	if err := netboot.CheckInterface(n.in); err != nil {
-		return fail(fmt.Sprintf("set a DHCP range within %s in the interfaces setting, or assign %s an address in the same subnet as the range", n.own.Masked(), n.Name), "%v", err)
+	if err := cmp.Or(n.status.Err, netboot.CheckInterface(n.in)); err != nil {
+		fix := fmt.Sprintf("set a DHCP range within %s in the interfaces setting, or assign %s an address in the same subnet as the range", n.own.Masked(), n.Name)
+		return fail(n.fixOr(fix), "%v", err)
+	}
+	if report, down := n.h.node.down(service.Network, n.Name); down {
+		return fail(report.Fix, "%s", report.Problem)
+	}
+	if report := n.status.Report; report.State == service.Warning {
+		return warn(report.Fix, "%s", report.Problem)
 	}
 	if n.in.Mode == netboot.ModeDHCP && n.Range == "" {
 		return ok("%s has no DHCP range, so only reservations and addresses in machine records are served", n.own.Masked())

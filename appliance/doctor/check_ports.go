@@ -11,12 +11,18 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/lpmos/lpmos/agent/plain/service"
 	"github.com/lpmos/lpmos/netboot"
 	"golang.org/x/sys/unix"
 )
 
+const notServed = "the running node does not serve this interface at the moment"
+
 func (n *network) udpPort(port int) func(context.Context) Finding {
 	return func(ctx context.Context) Finding {
+		if _, down := n.h.node.down(service.Network, n.Name); down {
+			return skip(notServed)
+		}
 		if n.h.has("udp", port) {
 			return n.h.port("udp", port, nil) // opening a shared port could steal a machine's packet
 		}
@@ -34,6 +40,9 @@ func (n *network) udpPort(port int) func(context.Context) Finding {
 }
 
 func (n *network) bootPort(ctx context.Context) Finding {
+	if _, down := n.h.node.down(service.Network, n.Name); down {
+		return skip(notServed)
+	}
 	return n.h.tcpPort(ctx, netip.AddrPortFrom(n.own.Addr(), uint16(n.h.Config.BootPort)).String(), "boot_port")
 }
 
@@ -50,6 +59,9 @@ func (h *Host) portCluster(ctx context.Context) Finding {
 
 // tcpPort opens an address and closes it.
 func (h *Host) tcpPort(ctx context.Context, address, key string) Finding {
+	if report, down := h.node.down(service.Listener, key); down {
+		return fail(report.Fix, "%s", report.Problem)
+	}
 	_, text, err := net.SplitHostPort(address)
 	if err != nil {
 		return fail("use HOST:PORT, such as 10.0.0.1:4747", "%s: %v", key, err)

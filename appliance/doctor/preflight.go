@@ -15,8 +15,8 @@ import (
 	"github.com/lpmos/lpmos/netboot"
 )
 
-// Preflight returns everything in a valid configuration that does not fit this host, so that a node
-// would not start. It sends no packets, and a running node does not affect it.
+// Preflight returns everything in a valid configuration that does not fit this host. It sends no packets, and a
+// running node does not affect it.
 func Preflight(cfg config.Config) error {
 	faults := []error{checkOwnAddress("listen", cfg.Listen), checkOwnAddress("cluster_listen", cfg.ClusterListen)}
 	for n, c := range cfg.Interfaces {

@@ -70,7 +70,7 @@ func readHost(interfaces []netboot.Interface) (*host, error) {
 		}
 	}
 	for _, in := range interfaces {
-		if link := running[in.Name]; link != nil && answersDHCP(in) {
+		if link := running[in.Name]; link != nil && answersDHCP(in) && !in.IsSuspended() {
 			h.addServed(in, link)
 		}
 	}

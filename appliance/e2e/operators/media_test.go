@@ -68,6 +68,7 @@ func newMedia(cluster bootmedia.Cluster, nodeID string) *bootmedia.Service {
 	file := func() *io.SectionReader { return io.NewSectionReader(strings.NewReader("boot"), 0, 4) }
 	return &bootmedia.Service{
 		Cluster: cluster,
+		Own:     func() []netip.AddrPort { return nil },
 		Others:  func(netip.AddrPort) []string { return []string{"https://" + nodeID + ".invalid:8443"} },
 		Files: func(string) (netboot.Agent, bool) {
 			return netboot.Agent{Kernel: file(), Initrd: file(), Shim: file(), GRUB: file()}, true

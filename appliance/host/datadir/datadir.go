@@ -13,6 +13,7 @@ import (
 	"syscall"
 
 	"github.com/lpmos/lpmos/appliance/host/confine"
+	"github.com/lpmos/lpmos/appliance/hostnet"
 	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/flock"
 	"github.com/lpmos/lpmos/netboot"
@@ -65,7 +66,7 @@ func Check(dir string) error {
 		switch name := f.Name(); {
 		case slices.Contains([]string{"raft", "raft.restoring", "trust", "trust.new", "trust.joining"}, name):
 			return nil // a node's, whatever else somebody keeps there
-		case !slices.Contains([]string{"emergency", "images", "leases.db", netboot.BootFilesDir, "lost+found"}, name):
+		case !slices.Contains([]string{"emergency", hostnet.File, hostnet.TempFile, "images", "leases.db", netboot.BootFilesDir, "lost+found"}, name):
 			foreign = name
 		}
 	}

@@ -15,6 +15,8 @@ import (
 
 	"github.com/lpmos/lpmos"
 	"github.com/lpmos/lpmos/appliance/config"
+	"github.com/lpmos/lpmos/appliance/host/datadir"
+	"github.com/lpmos/lpmos/appliance/hostnet"
 	"github.com/lpmos/lpmos/cmd/lpmos/cli"
 	"github.com/lpmos/lpmos/images/bootimage"
 	"github.com/lpmos/lpmos/images/bootimage/builder"
@@ -74,7 +76,8 @@ func nodeBootImage(ctx context.Context, cfg config.Config, log *slog.Logger) (fs
 		return bootimage.Files(), nil
 	}
 	if errors.Is(err, errNoBootImage) {
-		if err := checkServed(cfg); err != nil {
+		used := hostnet.Recall(cfg, datadir.Raft(cfg.DataDir), log)
+		if err := checkServed(used.WithoutAbsent(cfg)); err != nil {
 			return nil, err
 		}
 		log.Info("this node has no boot image yet; starting a one-time build from Debian packages, which takes a few minutes (to use a prebuilt boot image, run lpmos boot-image import FILE)")

@@ -14,6 +14,7 @@ import (
 
 	"github.com/lpmos/lpmos/appliance/config"
 	"github.com/lpmos/lpmos/appliance/doctor"
+	"github.com/lpmos/lpmos/appliance/hostnet"
 	"github.com/lpmos/lpmos/cmd/lpmos/cli"
 	"github.com/lpmos/lpmos/images/catalog"
 	"github.com/lpmos/lpmos/ui/api/types"
@@ -63,12 +64,21 @@ func configCheck(node *cli.Node) *cobra.Command {
 		}
 		if misfit != nil {
 			_, _ = fmt.Fprintln(cli.Notes(cmd), "warning:", misfit)
-			verdict += ", but a node would not start with it on this host"
+			verdict += ", but " + consequenceOfMisfit(cfg)
 		}
 		noteOverrides(cmd, cfg)
 		return node.Print(cmd.OutOrStdout(), map[string]bool{"valid": true, "fits_host": misfit == nil}, func(w io.Writer) { _, _ = fmt.Fprintln(w, verdict) })
 	}
 	return cmd
+}
+
+// consequenceOfMisfit says what a node would do with a configuration that does not fit this host.
+func consequenceOfMisfit(cfg config.Config) string {
+	used, _ := hostnet.Load(cfg.DataDir) // without it, nothing counts as used before
+	if doctor.Preflight(used.WithoutAbsent(cfg)) == nil {
+		return "a node would start with an alarm on this host"
+	}
+	return "a node would not start with it on this host"
 }
 
 // interfaceAddresses returns this host's addresses on the configured interfaces.
@@ -89,7 +99,7 @@ func interfaceAddresses(cfg config.Config) map[string][]netip.Prefix {
 	return own
 }
 
-// checkOnThisHost lists what would keep a node with this configuration from starting here.
+// checkOnThisHost lists what does not fit this host. That includes an absent interface that the node has used before.
 func checkOnThisHost(cfg config.Config) error {
 	if err := doctor.Preflight(cfg); err != nil {
 		return &config.Error{Where: "configuration", Text: strings.ReplaceAll("cannot be used on this host:\n"+err.Error(), "\n", "\n  ")}
