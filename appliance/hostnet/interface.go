@@ -84,7 +84,7 @@ func reportUnusable(in netboot.Interface, nic netboot.NIC, last []netip.Prefix) 
 		return InterfaceDown(in.Name, "it does not exist",
 			fix+"; if it was renamed or is no longer needed, edit interfaces in the configuration file and restart the node")
 	}
-	restore := "sudo ip address add ADDRESS/PREFIX dev " + in.Name
+	restore := "sudo ip address add ADDRESS/PREFIX dev " + service.ShellWord(in.Name)
 	if missing := without(last, nic.Addresses); len(missing) > 0 {
 		restore = addCommands(in.Name, missing)
 	}
@@ -108,7 +108,7 @@ func reportUsable(in netboot.Interface, nic netboot.NIC, lost []netip.Prefix) se
 		return InterfaceDown(in.Name, "it is down", upCommand(in.Name))
 	case !nic.Carrier:
 		return InterfaceDown(in.Name, "it has no carrier",
-			"check the cable and the switch port; ip link show "+in.Name+" should report LOWER_UP")
+			"check the cable and the switch port; ip link show "+service.ShellWord(in.Name)+" should report LOWER_UP")
 	case len(lost) > 0:
 		report.State = service.Warning
 		report.Problem = fmt.Sprintf("interface %s has lost its address %s, so %s is served only through DHCP relays",
@@ -123,12 +123,12 @@ func without(all, present []netip.Prefix) []netip.Prefix {
 	return slices.DeleteFunc(slices.Clone(all), func(p netip.Prefix) bool { return slices.Contains(present, p) })
 }
 
-func upCommand(name string) string { return "sudo ip link set " + name + " up" }
+func upCommand(name string) string { return "sudo ip link set " + service.ShellWord(name) + " up" }
 
 func addCommands(name string, addresses []netip.Prefix) string {
 	var commands []string
 	for _, address := range addresses {
-		commands = append(commands, fmt.Sprintf("sudo ip address add %s dev %s", address, name))
+		commands = append(commands, fmt.Sprintf("sudo ip address add %s dev %s", address, service.ShellWord(name)))
 	}
 	return strings.Join(commands, " && ")
 }
