@@ -12,6 +12,7 @@ func (n *node) services() []service.Report {
 	return slices.Concat(
 		n.member.LogHealth(),
 		n.member.KeyHealth(n.cfg.DataDir),
+		[]service.Report{n.boot.LeaseHealth(), n.member.DiskHealth()},
 		n.netcheck.Reports(),
 		n.watch.health(),
 	)

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io/fs"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 )
@@ -17,6 +18,9 @@ type diskHealth struct {
 	free     func(dir string) (uint64, error)
 	failed   func(error) // called when the disk has failed for good
 	stop     <-chan struct{}
+
+	lacks atomic.Int64              // the bytes that could not be reserved for the last entry, or 0 (data_reserve.go)
+	space atomic.Pointer[diskSpace] // as last measured
 
 	mu      sync.Mutex
 	problem error     // of the last write; nil when it went well
@@ -135,13 +139,17 @@ func (g *diskHealth) note(err error) error {
 func (g *diskHealth) state() error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	switch {
-	case g.problem == nil:
-		return nil
-	case full(g.problem):
+	if full(g.problem) || (g.problem == nil && g.lacks.Load() > 0) {
 		return ErrNoSpace
 	}
 	return g.problem
+}
+
+// lastWriteFull reports whether the last write failed for lack of space.
+func (g *diskHealth) lastWriteFull() bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return full(g.problem)
 }
 
 // nearlyFull reports whether the next write may find no room.
@@ -153,7 +161,7 @@ func (g *diskHealth) nearlyFull() bool {
 // room waits while the disk is full, because the node would win and lose elections endlessly. It
 // returns false if the node stops.
 func (g *diskHealth) room() bool {
-	for errors.Is(g.state(), ErrNoSpace) {
+	for g.lastWriteFull() {
 		g.mu.Lock()
 		waited := time.Since(g.at)
 		g.mu.Unlock()

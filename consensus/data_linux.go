@@ -6,12 +6,13 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-func freeBytes(dir string) (uint64, error) {
+func measureSpace(dir string) (diskSpace, error) {
 	var st unix.Statfs_t
 	if err := unix.Statfs(dir, &st); err != nil {
-		return 0, err
+		return diskSpace{}, err
 	}
-	return st.Bavail * uint64(st.Bsize), nil
+	block := uint64(st.Bsize)
+	return diskSpace{free: st.Bavail * block, total: st.Blocks * block, freeInodes: st.Ffree, inodes: st.Files}, nil
 }
 
 // fileIdentity differs between a file and its copies: its time of birth, or else its inode.

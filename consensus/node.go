@@ -144,6 +144,8 @@ func (n *Node) start() (err error) {
 	n.noteSnapshot()
 	n.wg.Go(n.maintain)
 	n.wg.Go(n.sendProposals)
+	n.watchSpace()
+	n.every(watchSpaceEvery, n.watchSpace)
 	n.every(n.cfg.ProgressInterval, n.flushProgress)
 	n.every(time.Second, n.proposeDeferred)
 	if n.cfg.Network != nil {

@@ -2,6 +2,7 @@ package consensus
 
 import (
 	"context"
+	"errors"
 	"runtime"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
@@ -52,10 +53,20 @@ func (n *Node) sendProposals() {
 			p := <-n.queue
 			batch, commands, size = append(batch, p), append(commands, p.command), size+len(p.command)
 		}
-		if err := n.forward(fleet.JoinEntry(commands)); err != nil {
-			for _, p := range batch {
-				p.failed <- err
-			}
+		n.sendBatch(batch, fleet.JoinEntry(commands))
+	}
+}
+
+func (n *Node) sendBatch(batch []proposal, entry []byte) {
+	err := n.forward(entry)
+	if err == nil {
+		return
+	}
+	for i, p := range batch {
+		if errors.Is(err, ErrNoSpace) && len(batch) > 1 {
+			n.sendBatch(batch[i:i+1], p.command) // some of them may be allowed to use the reserve
+			continue
 		}
+		p.failed <- err
 	}
 }

@@ -83,6 +83,9 @@ func (n *Node) append(entry []byte) error {
 	if n.epochDue.Load() || n.outdated.Load() {
 		return ErrNotReady
 	}
+	if err := n.admit(entry); err != nil {
+		return err
+	}
 	return appendOutcome(n.await(n.raft.Apply(entry, proposeTimeout)))
 }
 

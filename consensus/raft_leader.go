@@ -88,6 +88,9 @@ func (n *Node) retry(ctx context.Context, try func(leader raft.ServerID, address
 				return err
 			}
 		}
+		if errors.Is(err, ErrNoSpace) && n.voters() == 1 {
+			return err // no other node can take over
+		}
 		if why := n.unavailable(); why != nil {
 			return why
 		}

@@ -19,7 +19,7 @@ func (n *Node) problem(st roster.Status) string {
 		return n.wayOut()
 	case st.Role == "stopped":
 		return "This node has stopped. Known machines still boot, but nothing can be changed here."
-	case disk != nil && lost.IsZero():
+	case disk != nil && lost.IsZero() && st.Leader != n.dir.id:
 		return "This node cannot write its Raft log (" + disk.Error() + "). The other nodes are not affected."
 	case disk != nil:
 		return "Changes cannot be saved: " + disk.Error() + "."

@@ -36,6 +36,9 @@ func (s *Server) HandoverConflict(addr netip.Addr, macs, ids, leaving []string) 
 		if n.subnet.Contains(addr) && (!n.usable(addr) || n.names(addr)) {
 			return fmt.Sprintf("is in use by a gateway, DNS server, DHCP relay or this node on %s", n.subnet)
 		}
+		if s.mayBeLost(n, addr, slices.Concat(macs, leaving)) {
+			return "may still be leased, because this node lost its lease file (see lpmos status); use an address outside the DHCP range"
+		}
 	}
 	switch h := s.leases.InUseAt(addr); {
 	case h.State == lease.Resting:

@@ -127,6 +127,11 @@ func (n *modelNode) start() {
 		n.disk[l.MAC] = l
 		done(nil)
 	}, slices.Collect(maps.Values(n.disk))...)
+	n.startWith(book)
+}
+
+func (n *modelNode) startWith(book *lease.Store) {
+	clock := book.Now
 	n.heard = time.Time{}
 	n.server = &Server{
 		running: map[string]*openInterface{},

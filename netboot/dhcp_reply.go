@@ -9,6 +9,7 @@ import (
 
 	"github.com/insomniacslk/dhcp/dhcpv4"
 
+	"github.com/lpmos/lpmos/netboot/lease"
 	"github.com/lpmos/lpmos/netboot/pxe"
 )
 
@@ -17,7 +18,7 @@ const (
 	leaseBooting = 10 * time.Minute // to firmware and loaders, which never renew
 	LeaseUsual   = time.Hour        // to the agent and to systems, unless Options say otherwise
 	LeaseLeast   = time.Minute
-	LeaseMost    = 90 * time.Minute
+	LeaseMost    = lease.MaxTime
 )
 
 // reply is a packet and where it goes.

@@ -81,6 +81,10 @@ func (r *responder) awaitsShare() bool {
 
 // shortage explains what the addresses are used for.
 func (r *responder) shortage() string {
+	if r.leases.HoldLeft() > 0 {
+		return fmt.Sprintf("no free addresses for new machines on %s: this node lost its lease file, so any address in %s "+
+			"may still be leased; lpmos status shows when new machines are served again", r.link.Name, r.poolName())
+	}
 	terms := r.terms()
 	usable := slices.Concat(terms.From, terms.LastResort, terms.Spare)
 	limitation := r.limitation()

@@ -150,9 +150,12 @@ func New(cfg Config) (*Server, error) {
 	if cfg.network == nil {
 		cfg.network = InterfaceNetwork
 	}
-	leases, err := lease.Open(filepath.Join(cfg.DataDir, "leases.db"), cfg.LeaseClock)
+	leases, err := lease.Open(filepath.Join(cfg.DataDir, lease.FileName), cfg.LeaseClock)
 	if err != nil {
 		return nil, err
+	}
+	if damage := leases.Damage(); damage != nil {
+		cfg.Log.Error("replaced the lease file; new clients get no address for 90 minutes", "reason", damage)
 	}
 	reserved, err := reserve(cfg.Fleet, cfg.Reservations, cfg.Owners, leases, cfg.Now)
 	if err != nil {

@@ -61,11 +61,13 @@ func backupEnd(length int64, sum []byte) string {
 var backupEndBytes = int64(len(backupEnd(0, make([]byte, sha256.Size))))
 
 // Write writes a node's state to w, including everything acknowledged on any node before the call. A member
-// without a majority writes what it has, marked as Unconfirmed. After an error, the output is invalid.
+// that cannot confirm this, for lack of a majority or of disk space, writes what it has, marked as Unconfirmed. After
+// an error, the output is invalid.
 func Write(ctx context.Context, n *consensus.Node, w io.Writer) (Info, error) {
 	err := n.Verify(ctx)
 	st := n.Status()
-	unconfirmed := errors.Is(err, consensus.ErrCutOff) && st.Applied > 0 && !st.Removed
+	cannotCatchUp := errors.Is(err, consensus.ErrCutOff) || (err != nil && n.DiskFull())
+	unconfirmed := cannotCatchUp && st.Applied > 0 && !st.Removed
 	if err != nil && !unconfirmed {
 		return Info{}, err
 	}

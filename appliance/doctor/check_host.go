@@ -74,6 +74,7 @@ func Checks(h *Host) []Check {
 					{ID: "data-sync", Look: h.dataSync},
 				}},
 				{ID: "raft-log", Look: h.raftLog},
+				{ID: "lease-file", Look: h.leaseFile},
 				{ID: "images", Look: h.imageStore},
 				{ID: "certificates", Look: h.certificates},
 			}},

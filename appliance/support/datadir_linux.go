@@ -66,13 +66,13 @@ func storedLeases(dir string) ([]lease.Lease, error) {
 	if err := errors.Join(err, f.Close()); err != nil {
 		return nil, err
 	}
-	store, err := lease.Open(f.Name(), time.Now)
+	stored, err := lease.Read(f.Name())
 	if err != nil {
 		return nil, err
 	}
 	leases := []lease.Lease{}
-	for _, h := range store.Table() {
+	for _, h := range lease.New(time.Now, nil, stored.Leases...).Table() {
 		leases = append(leases, lease.Lease{MAC: h.MAC, Addr: h.Addr, Until: h.Until})
 	}
-	return leases, store.Close()
+	return leases, nil
 }

@@ -44,7 +44,7 @@ func CheckFile(path string, buckets ...string) error {
 	if err != nil || fi.Size() == 0 {
 		return err
 	}
-	c := &checker{f: f, reached: map[uint64]struct{}{}}
+	c := &checker{f: f, reached: map[uint64]struct{}{}, exactKeys: true}
 	root, err := c.meta(fi.Size())
 	if err == nil {
 		_, err = c.tree(root, nil, nil)
@@ -104,6 +104,9 @@ type checker struct {
 	end      uint64 // the first page never used
 	reached  map[uint64]struct{}
 	buckets  []string // their names; the last is the one that is being looked at
+	// exactKeys requires each page to begin with the key that its parent has for it. bbolt finds the parent's entry by
+	// that key when it rewrites the page, and otherwise leaves an entry that points to a free page.
+	exactKeys bool
 }
 
 // meta finds the newer of the two roots. Both must be readable: bbolt would silently fall back to the
@@ -203,6 +206,9 @@ func (c *checker) elements(b []byte, id uint64, min, end []byte) (greatest []byt
 			return nil, fmt.Errorf("entry %d of page %d is out of bounds", i, id)
 		}
 		keys[i], values[i] = b[from:from+keyLen], b[from+keyLen:from+keyLen+valueLen]
+	}
+	if c.exactKeys && min != nil && (count == 0 || !bytes.Equal(keys[0], min)) {
+		return nil, fmt.Errorf("page %d does not begin with the key that its parent has for it", id)
 	}
 	last := min
 	for i, key := range keys {

@@ -74,7 +74,7 @@ func (l *Store) Vacate(r Range) bool {
 	isLeased := func(a netip.Addr) bool { return now.Before(l.byMAC[l.byAddr[a]].Until) }
 	isPending := func(a netip.Addr) bool { return now.Before(l.offers[a].Until) || now.Before(l.doubted[a]) }
 	hasLease := !l.noneIn(r, isLeased)
-	isEmpty := !hasLease && l.noneIn(r, isPending)
+	isEmpty := !hasLease && l.noneIn(r, isPending) && l.HoldLeft() == 0
 	entry := closedRange{Range: r, vacated: l.closed.lastVacated(r)}
 	entry.occupied = hasLease && entry.vacated.IsZero()
 	if isEmpty {

@@ -9,13 +9,6 @@ import (
 	agentwire "github.com/lpmos/lpmos/agent/wire"
 )
 
-// ErrDamaged means that the lease file cannot be trusted: leases may be missing or wrong.
-var ErrDamaged = errors.New("the lease database is corrupt")
-
-func damaged(path string, err error) error {
-	return fmt.Errorf("%w: %s: %w; move the file aside, wait 90 minutes for its leases to expire, then start the node", ErrDamaged, path, err)
-}
-
 // sumLen is the length of a record's checksum: "#" and eight digits behind the JSON.
 const sumLen = 9
 

@@ -11,7 +11,7 @@ func (l *Store) resume() {
 	now := l.now()
 	var lastWrite time.Time
 	for _, lease := range l.byMAC {
-		if written := lease.Until.Add(-lease.length()); lease.Seconds > 0 && written.After(lastWrite) {
+		if written := lease.written(); lease.Seconds > 0 && written.After(lastWrite) {
 			lastWrite = written
 		}
 	}

@@ -11,9 +11,6 @@ import (
 	"time"
 
 	bolt "go.etcd.io/bbolt"
-	bolterrors "go.etcd.io/bbolt/errors"
-
-	"github.com/lpmos/lpmos/consensus/boltcheck"
 )
 
 const (
@@ -70,6 +67,8 @@ type Store struct {
 	writer *writer
 	put    func(lease Lease, previous string, done func(error)) // persists a lease, replacing the previous holder's
 	now    func() time.Time
+	lost   hold
+	damage error // see Damage
 
 	// changing is held until a change is queued for the disk, so that writes keep the order of memory.
 	changing sync.Mutex
@@ -90,54 +89,6 @@ type Store struct {
 
 	elsewhere      map[netip.Addr]foreignLease
 	elsewhereSwept time.Time
-}
-
-// Open opens or creates the store at path.
-func Open(path string, now func() time.Time) (*Store, error) {
-	if err := boltcheck.CheckFile(path, string(leaseBucket)); err != nil {
-		return nil, damaged(path, err)
-	}
-	db, err := bolt.Open(path, leaseFileMode, &bolt.Options{Timeout: leaseFileWait, NoFreelistSync: true, FreelistType: bolt.FreelistMapType})
-	if errors.Is(err, bolterrors.ErrTimeout) {
-		return nil, fmt.Errorf("lease database %s is locked by another process; check whether a node is already running", path)
-	}
-	if err != nil {
-		return nil, fmt.Errorf("lease database %s: %w", path, err)
-	}
-	l := New(now, nil)
-	l.db = db
-	isNew := false
-	err = db.View(func(tx *bolt.Tx) error { // an existing file is only read, as the disk may be full
-		b := tx.Bucket(leaseBucket)
-		if b == nil {
-			isNew = true
-			return nil
-		}
-		return b.ForEach(func(k, v []byte) error {
-			lease, err := readLease(k, v)
-			if err != nil {
-				return damaged(path, fmt.Errorf("lease of %.20q: %w", k, err))
-			}
-			l.load(lease)
-			return nil
-		})
-	})
-	if isNew {
-		err = db.Update(func(tx *bolt.Tx) error {
-			_, err := tx.CreateBucket(leaseBucket)
-			return err
-		})
-	}
-	if errors.Is(err, ErrDamaged) {
-		return nil, errors.Join(err, db.Close())
-	}
-	if err != nil {
-		return nil, errors.Join(fmt.Errorf("lease database %s: %w", path, err), db.Close())
-	}
-	l.resume()
-	l.writer = newWriter(db)
-	l.put = l.writer.put
-	return l, nil
 }
 
 // New returns a Store without a file that starts with the given leases and hands changes to put.
@@ -423,6 +374,8 @@ func (l *Store) assignable(addr netip.Addr, mac string, now time.Time, terms Ter
 		return ErrUnavailable
 	case wasAnothers && last.Until.After(terms.Heard):
 		return errJustEnded
+	case !l.lost.allows(mac, addr, last, terms, now):
+		return errOnHold
 	}
 	return nil
 }

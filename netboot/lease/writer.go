@@ -8,11 +8,19 @@ import (
 	"time"
 
 	bolt "go.etcd.io/bbolt"
+
+	"github.com/lpmos/lpmos/consensus/boltspace"
 )
 
 // commitEvery is the minimum time between writes. Batching saves most of the CPU under load, and
 // clients do not notice it. A single lease is written at once.
 const commitEvery = 5 * time.Millisecond
+
+// fileReserve is kept allocated at the end of the file. It holds about 10,000 new clients, and a renewal needs none.
+const fileReserve = 4 << 20
+
+// upkeepEvery is how often the writer saves the progress of a hold, or tries the disk again after a failed write.
+const upkeepEvery = 20 * time.Second
 
 var errLeasesClosed = errors.New("the lease database is closed")
 
@@ -30,6 +38,10 @@ type writer struct {
 	wake   chan struct{}
 	ended  chan struct{}
 
+	path      string
+	holdLeft  func() time.Duration
+	savedHold uint8 // in minutes
+
 	// unwritten maps the machines of failed writes to their address in memory, if any. A different address
 	// on disk must be deleted, or after a restart two machines could hold it.
 	unwritten map[string]netip.Addr
@@ -37,12 +49,26 @@ type writer struct {
 	mu     sync.Mutex
 	queue  []entry
 	closed bool
+	failed error // of the last write
 }
 
-func newWriter(db *bolt.DB) *writer {
-	w := &writer{update: db.Update, wake: make(chan struct{}, 1), ended: make(chan struct{}), unwritten: map[string]netip.Addr{}}
+func newWriter(db *bolt.DB, holdLeft func() time.Duration) *writer {
+	w := &writer{
+		update: db.Update, wake: make(chan struct{}, 1), ended: make(chan struct{}),
+		path: db.Path(), holdLeft: holdLeft, unwritten: map[string]netip.Addr{},
+	}
+	// This stamps the file of an older release. If it fails, known machines can still be served.
+	_ = w.write(nil)
+	_ = syncFiles(w.path) // see mark
 	go w.run()
 	return w
+}
+
+// failure is the error of the last write, or nil.
+func (w *writer) failure() error {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.failed
 }
 
 // put queues a lease and calls done after the write.
@@ -80,45 +106,61 @@ func (w *writer) close() {
 func (w *writer) run() {
 	defer close(w.ended)
 	interval := time.NewTimer(0)
-	for range w.wake {
-		<-interval.C
-		interval.Reset(commitEvery)
-		w.mu.Lock()
-		batch := w.queue
-		w.queue = nil
-		w.mu.Unlock()
-		err := w.write(batch)
-		for _, e := range batch {
-			e.done(err)
+	upkeep := time.NewTicker(upkeepEvery)
+	defer upkeep.Stop()
+	for {
+		select {
+		case <-upkeep.C:
+			w.keepUp()
+		case _, isOpen := <-w.wake:
+			if !isOpen {
+				w.keepUp()
+				return
+			}
+			<-interval.C
+			interval.Reset(commitEvery)
+			w.writeQueue()
 		}
+	}
+}
+
+func (w *writer) keepUp() {
+	if w.failure() != nil || minutesOf(w.holdLeft()) != w.savedHold {
+		_ = w.write(nil) // failure reports it
+	}
+}
+
+func (w *writer) writeQueue() {
+	w.mu.Lock()
+	batch := w.queue
+	w.queue = nil
+	w.mu.Unlock()
+	err := w.write(batch)
+	for _, e := range batch {
+		e.done(err)
 	}
 }
 
 // write writes all of them or none.
 func (w *writer) write(batch []entry) error {
+	boltspace.Reserve(w.path, fileReserve) // on a full disk, the write uses what was reserved earlier
+	holdMinutes := minutesOf(w.holdLeft())
+	var written mark
 	err := w.update(func(tx *bolt.Tx) error {
-		b := tx.Bucket(leaseBucket)
-		for mac, addr := range w.unwritten {
-			if there, err := readLease([]byte(mac), b.Get([]byte(mac))); err == nil && there.Addr == addr {
-				continue // a failed renewal: the old record is still valid
-			}
-			if err := b.Delete([]byte(mac)); err != nil {
-				return err
-			}
+		b := beginStamp(tx.Bucket(leaseBucket))
+		b.stamp.holdMinutes = holdMinutes
+		written = mark{txID: uint64(tx.ID()), generation: b.stamp.generation}
+		if err := w.apply(b, batch); err != nil {
+			return err
 		}
-		for _, e := range batch {
-			if e.previous != "" {
-				if err := b.Delete([]byte(e.previous)); err != nil {
-					return err
-				}
-			}
-			if err := b.Put([]byte(e.lease.MAC), e.value); err != nil {
-				return err
-			}
-		}
-		return nil
+		return b.finish()
 	})
+	w.mu.Lock()
+	w.failed = err
+	w.mu.Unlock()
 	if err == nil {
+		_ = written.write(w.path) // see mark
+		w.savedHold = holdMinutes
 		clear(w.unwritten)
 		return nil
 	}
@@ -129,4 +171,26 @@ func (w *writer) write(batch []entry) error {
 		}
 	}
 	return err
+}
+
+func (w *writer) apply(b *stampedBucket, batch []entry) error {
+	for mac, addr := range w.unwritten {
+		if there, err := readLease([]byte(mac), b.Get([]byte(mac))); err == nil && there.Addr == addr {
+			continue // a failed renewal: the old record is still valid
+		}
+		if err := b.delete(mac); err != nil {
+			return err
+		}
+	}
+	for _, e := range batch {
+		if e.previous != "" {
+			if err := b.delete(e.previous); err != nil {
+				return err
+			}
+		}
+		if err := b.put(e.lease.MAC, e.value); err != nil {
+			return err
+		}
+	}
+	return nil
 }

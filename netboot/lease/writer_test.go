@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"maps"
 	"net/netip"
-	"os"
 	"path/filepath"
 	"sync"
 	"testing"
@@ -75,10 +74,10 @@ func TestLeasesThatComeTogetherShareAWrite(t *testing.T) {
 // across a restart.
 func TestTheDiskHasWhatMemoryDidLast(t *testing.T) {
 	t.Parallel()
-	path := filepath.Join(t.TempDir(), "leases.db")
 	all := span("10.77.16.0", "10.77.23.255")
 	terms := Terms{From: []Range{all}, Usable: all.Contains}
 	for range 20 {
+		path := filepath.Join(t.TempDir(), "leases.db")
 		l, clock := openBook(t, path)
 		var wg sync.WaitGroup
 		for i := range 200 {
@@ -107,9 +106,6 @@ func TestTheDiskHasWhatMemoryDidLast(t *testing.T) {
 			}
 		}
 		if err := again.Close(); err != nil {
-			t.Fatal(err)
-		}
-		if err := os.Remove(path); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -17,6 +17,7 @@ import (
 	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/flock"
 	"github.com/lpmos/lpmos/netboot"
+	"github.com/lpmos/lpmos/netboot/lease"
 )
 
 // NewSocket is the subdirectory in which earlier releases created the local socket. A crash may have left it.
@@ -66,7 +67,7 @@ func Check(dir string) error {
 		switch name := f.Name(); {
 		case slices.Contains([]string{"raft", "raft.restoring", "trust", "trust.new", "trust.joining"}, name):
 			return nil // a node's, whatever else somebody keeps there
-		case !slices.Contains([]string{"emergency", hostnet.File, hostnet.TempFile, "images", "leases.db", netboot.BootFilesDir, "lost+found"}, name):
+		case !slices.Contains([]string{"emergency", hostnet.File, hostnet.TempFile, "images", netboot.BootFilesDir, "lost+found"}, name) && !lease.IsFile(name):
 			foreign = name
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"syscall"
 
 	"github.com/spf13/cobra"
 
@@ -95,6 +96,11 @@ func (b BackupFile) Fetch(ctx context.Context, c *client.Client) (info backup.In
 	case err != nil && !errors.Is(err, fs.ErrNotExist):
 		return info, fmt.Errorf("cannot write backup: %w", err)
 	}
+	defer func() {
+		if errors.Is(err, syscall.ENOSPC) {
+			err = &cli.Hinted{Err: err, Hint: "write the backup to another filesystem, such as /dev/shm, and copy it off this host"}
+		}
+	}()
 	pass, err := b.Passphrase()
 	if err != nil {
 		return info, err
