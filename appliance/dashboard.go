@@ -148,8 +148,8 @@ type dashboardCert struct {
 func (p *dashboardCert) get(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	now := time.Now()
-	if p.shown != nil && now.Sub(p.checked) < p.checkInterval(hello) {
+	now := time.Now().Round(0) // the wall clock, so that a correction takes effect at once
+	if p.shown != nil && now.Sub(p.checked).Abs() < p.checkInterval(hello) {
 		return p.shown, nil
 	}
 	fresh, err := p.read(now)

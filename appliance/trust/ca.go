@@ -43,9 +43,10 @@ func NewCA(now time.Time) (*CA, error) {
 	if err != nil {
 		return nil, err
 	}
+	notBefore, notAfter := lastingValidity(now)
 	template := &x509.Certificate{
 		Subject:   pkix.Name{CommonName: "LPMOS cluster " + cluster},
-		NotBefore: now.Add(-backdated), NotAfter: now.Add(caLife),
+		NotBefore: notBefore, NotAfter: notAfter,
 		KeyUsage: x509.KeyUsageCertSign, BasicConstraintsValid: true, IsCA: true, MaxPathLenZero: true}
 	cert, err := issue(template, template, &key.PublicKey, key)
 	if err != nil {

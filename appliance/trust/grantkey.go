@@ -35,10 +35,11 @@ func (c *CA) NewGrantKey(now time.Time) (*GrantKey, error) {
 	if err != nil {
 		return nil, fmt.Errorf("cannot create the grant signing key: %w", err)
 	}
+	notBefore, _ := lastingValidity(now)
 	template := &x509.Certificate{
 		Subject:   pkix.Name{CommonName: "LPMOS grants of cluster " + c.cluster},
 		DNSNames:  []string{grantName(c.cluster)},
-		NotBefore: now.Add(-backdated), NotAfter: c.cert.NotAfter,
+		NotBefore: notBefore, NotAfter: c.cert.NotAfter,
 		KeyUsage: x509.KeyUsageDigitalSignature, BasicConstraintsValid: true}
 	cert, err := issue(template, c.cert, pub, c.key)
 	if err != nil {
