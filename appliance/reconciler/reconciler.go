@@ -39,6 +39,8 @@ type Steward struct {
 	Log      *slog.Logger
 
 	asking sync.Map // the turns that a goroutine is at
+
+	leadingSince time.Time // zero while this node does not lead
 }
 
 // Run works until ctx ends.
@@ -55,9 +57,15 @@ func (s *Steward) Run(ctx context.Context) error {
 				})
 			}
 		}
-		if s.Cluster.Leads() {
-			s.proposeAll(ctx, s.due(s.Now()))
+		if !s.Cluster.Leads() {
+			s.leadingSince = time.Time{}
+			continue
 		}
+		if s.leadingSince.IsZero() {
+			s.leadingSince = time.Now()
+		}
+		s.extendAfterOutage(ctx, s.Now())
+		s.proposeAll(ctx, s.due(s.Now()))
 	}
 	return nil
 }
@@ -67,7 +75,7 @@ func (s *Steward) due(now time.Time) (commands []fleet.Body) {
 	s.Cluster.View(func(st *fleet.State) {
 		for _, p := range st.MachinePools() {
 			for _, m := range st.Members(p) {
-				if m.ExpiryIsDue(now) {
+				if m.ExpiryIsDue(now) && !s.expiredInOutage(m.Allocation(), now) {
 					commands = append(commands, fleet.ExpireAllocation{MachineID: m.ID})
 				}
 				if st.EraseIsDue(m) {
