@@ -7,6 +7,7 @@ import (
 
 	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/images"
 	"github.com/lpmos/lpmos/ui/api/view"
 )
 
@@ -17,11 +18,13 @@ const (
 	restartTime = 15 * time.Minute
 )
 
-// shutdownHold keeps a server running until the image for its reinstall is at its site.
+// shutdownHold keeps a server running until the image for its reinstall is at its site, and its only copy is
+// verified.
 type shutdownHold struct {
 	view   func(func(*fleet.State))
 	finder func() *view.CopyFinder
 	now    func() time.Time
+	images *intactImages
 
 	mu       sync.Mutex
 	copies   *view.CopyFinder
@@ -29,9 +32,10 @@ type shutdownHold struct {
 	held     map[string]time.Time // by task: the expiry of the approval that had to wait
 }
 
-func newShutdownHold(cluster *consensus.Node) *shutdownHold {
+func newShutdownHold(cluster *consensus.Node, replica *images.Replicator) *shutdownHold {
 	finder := func() *view.CopyFinder { return copyFinder(cluster) }
-	return &shutdownHold{view: cluster.View, finder: finder, now: cluster.Now, held: map[string]time.Time{}}
+	return &shutdownHold{view: cluster.View, finder: finder, now: cluster.Now, held: map[string]time.Time{},
+		images: &intactImages{ask: replica.Intact, answers: map[string]*intactAnswer{}}}
 }
 
 // holdsPower reports whether a machine's power request has to wait. Only a restart for a task does, before it has begun.
@@ -67,7 +71,11 @@ func (h *shutdownHold) holdsTask(id string) bool {
 		h.copies, h.lookedAt = h.finder(), time.Now()
 		maps.DeleteFunc(h.held, func(_ string, expiry time.Time) bool { return now.After(expiry.Add(time.Hour)) })
 	}
-	waits := h.copies.LocalWait(m, image) != ""
+	intact, known := h.images.lookUp(image.Digest)
+	waits := (known && !intact) || h.copies.LocalWait(m, image) != ""
+	if !known && !waits {
+		return true // only for a moment, which does not use up the approval
+	}
 	if t.Approval == nil {
 		return waits
 	}

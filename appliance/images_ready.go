@@ -23,7 +23,7 @@ func imageCheck(cluster *consensus.Node, replica *images.Replicator) func(contex
 	return func(ctx context.Context, m *fleet.Machine, c fleet.Content) error {
 		copies := copyFinder(cluster)
 		err := replica.Ready(ctx, c.Digest) // first, so that its timeout runs during the other waits
-		if err != nil {
+		if err != nil && !errors.Is(err, images.ErrVerifying) {
 			if problem := view.CopiesOf(copies.Status(), c).Problem; problem != "" {
 				return errors.New(problem)
 			}

@@ -103,7 +103,7 @@ func TestNoDiskIsErasedBeforeItsSiteHasTheImage(t *testing.T) {
 	t.Parallel()
 	consensustest.Bubble(t, func(t *testing.T) {
 		b := newBranch(t)
-		hold := newShutdownHold(b.c.Nodes[0])
+		hold := newShutdownHold(b.c.Nodes[0], b.replicas[0])
 		b.approve()
 		for range 2 { // also after the wait for a second copy has timed out
 			for at := range b.c.Nodes {
@@ -125,6 +125,25 @@ func TestNoDiskIsErasedBeforeItsSiteHasTheImage(t *testing.T) {
 		hold.now = func() time.Time { return time.Now().Add(50 * time.Minute) }
 		if !hold.holdsTask("t-1") {
 			t.Error("got a shutdown after a wait that used up the approval, want the server to keep running")
+		}
+	})
+}
+
+func TestAServerKeepsRunningUntilItsImageIsVerified(t *testing.T) {
+	t.Parallel()
+	consensustest.Bubble(t, func(t *testing.T) {
+		b := newBranch(t)
+		b.approve()
+		b.copy()
+		hold := newShutdownHold(b.c.Nodes[0], b.replicas[0])
+		b.c.Until("the server may be shut down", func() bool { return !hold.holdsTask("t-1") })
+		hold.images.ask = func(context.Context, string) error { return images.ErrVerifying }
+		time.Sleep(2 * intactAge)
+		for range 20 {
+			if !hold.holdsTask("t-1") {
+				t.Fatal("got a shutdown, want the server to keep running")
+			}
+			time.Sleep(intactAge / 4)
 		}
 	})
 }

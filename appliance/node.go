@@ -79,6 +79,7 @@ type node struct {
 	store    *images.Store
 	replica  *images.Replicator
 	hold     *shutdownHold
+	backups  *api.BackupHistory
 
 	// openPorts
 	limits                *connLimits
@@ -169,7 +170,8 @@ func (n *node) openStore(ctx context.Context, inv cluster.Invitation) error {
 		return err
 	}
 	n.replica = newReplicator(n.cfg, n.member.Node, n.store, n.log)
-	n.hold = newShutdownHold(n.member.Node)
+	n.hold = newShutdownHold(n.member.Node, n.replica)
+	n.openBackupHistory()
 	return nil
 }
 
@@ -271,6 +273,7 @@ func (n *node) openServers(examine func(context.Context) types.DoctorReport) err
 			Sightings: boot, Leases: boot, Contact: n.agents, Recorder: n.recorder, Doors: n.doors, Membership: memberAdapter{n.member}, Examine: examine,
 			Name: cfg.Name, Region: cfg.Region, Version: n.version, Holdings: state.Status, CheckDHCP: checkMachineOptions, Signer: n.grants.signer, Sealer: n.member.Identity.Secret,
 			EncryptBackup: encryptBackup, Defer: state.Defer, Services: n.services, SupportBundle: n.supportBundler(),
+			Backups: n.backups, ImageIntact: n.replica.Intact,
 			Now: state.Now, NewID: newTaskID, NewToken: newToken, Logger: n.log},
 		Static: static, Reload: reload, Manual: manual, Hosts: cfg.Hosts, Proxy: ui.Proxy{Public: cfg.Public(), Trusted: cfg.Proxies()}, Consoles: n.consoles, Figures: state.Figures, ChunkBytes: n.chunks.Sent,
 		ServeRelayed: n.serveRelayed})
@@ -306,6 +309,7 @@ func (n *node) serve(ctx context.Context, manager systemd.Notifier, welcome Welc
 	// People.
 	group.Go(func() error { n.page.Auth().KeepRechecking(ctx); return nil })
 	group.Go(func() error { return n.emergency.Run(ctx) })
+	group.Go(func() error { return n.followBackups(ctx) })
 
 	// Images.
 	group.Go(func() error { n.replica.Run(ctx); return nil })

@@ -15,5 +15,7 @@ func (n *node) services() []service.Report {
 		[]service.Report{n.boot.LeaseHealth(), n.member.DiskHealth()},
 		n.netcheck.Reports(),
 		n.watch.health(),
+		n.imageHealth(),
+		n.member.CAHealth(n.cfg.DataDir),
 	)
 }

@@ -16,13 +16,19 @@ const secondCopyWait = time.Minute
 var (
 	ErrNoCopy  = errors.New("no reachable node has a complete copy")
 	ErrOneCopy = errors.New("only one node has a complete copy so far")
+	// ErrVerifying ends by itself. If the copy is damaged, ErrNoCopy follows.
+	ErrVerifying = errors.New("its only copy is being verified")
 )
+
+// onlyVerified is the query that asks a peer whether its copy of an image is verified.
+const onlyVerified = "verified=1"
 
 // Ready returns nil if a disk may be erased for an image. That takes two complete copies on nodes that
 // answer now, so that the install survives the loss of either. One is enough if there is no other node,
 // or after secondCopyWait. Partial copies do not count: if they add up, their nodes soon complete them.
 func (r *Replicator) Ready(ctx context.Context, digest string) error {
-	copies := r.countCopies(ctx, digest, 2)
+	copies := r.countCopies(ctx, digest, 2, false)
+	unusable := r.checkCopies(ctx, digest, copies) // first, so that it is verified during the wait
 	others := slices.ContainsFunc(r.fleet.Peers(), func(p Peer) bool { return p.Reachable })
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -33,24 +39,45 @@ func (r *Replicator) Ready(ctx context.Context, digest string) error {
 		if r.now().Sub(r.single[digest]) < secondCopyWait {
 			return ErrOneCopy
 		}
-		return nil
+		return unusable
 	}
 	delete(r.single, digest)
-	if copies == 0 {
+	return unusable
+}
+
+// Intact returns nil if a server may be shut down for an image. It does not wait for a second copy, or for a
+// verification that it starts.
+func (r *Replicator) Intact(ctx context.Context, digest string) error {
+	return r.checkCopies(ctx, digest, r.countCopies(ctx, digest, 2, false))
+}
+
+// checkCopies requires that an only copy is verified. With two, a damaged chunk is fetched from the other.
+func (r *Replicator) checkCopies(ctx context.Context, digest string, copies int) error {
+	switch {
+	case copies == 0:
 		return ErrNoCopy
+	case copies == 1 && r.countCopies(ctx, digest, 1, true) == 0:
+		return ErrVerifying
 	}
 	return nil
 }
 
 // Available reports whether this node, or one that answers now, has all of an image or file.
 func (r *Replicator) Available(ctx context.Context, digest string) bool {
-	return r.countCopies(ctx, digest, 1) > 0
+	return r.countCopies(ctx, digest, 1, false) > 0
 }
 
 // countCopies counts complete copies until it has enough. It calls each holder, because a node that
 // has died still counts as reachable for a few seconds.
-func (r *Replicator) countCopies(ctx context.Context, digest string, enough int) (copies int) {
-	if h, known := r.store.Holdings()[digest]; known && h.Have == h.Total {
+func (r *Replicator) countCopies(ctx context.Context, digest string, enough int, verified bool) (copies int) {
+	h, known := r.store.Holdings()[digest]
+	isHere := known && h.Have == h.Total
+	path := "/x/manifest/" + digest
+	if verified {
+		isHere = r.store.verified(digest)
+		path += "?" + onlyVerified
+	}
+	if isHere {
 		copies++
 	}
 	if copies == enough {
@@ -63,7 +90,7 @@ func (r *Replicator) countCopies(ctx context.Context, digest string, enough int)
 			// A call that is no longer needed runs to its end: cancelling it would close its connection.
 			ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), offerWait)
 			defer cancel()
-			resp, err := r.send(ctx, http.MethodHead, p, "/x/manifest/"+digest)
+			resp, err := r.send(ctx, http.MethodHead, p, path)
 			if err == nil {
 				resp.Body.Close()
 			}

@@ -2,9 +2,11 @@ package images
 
 import (
 	"errors"
+	"os"
 	"testing"
 	"time"
 
+	"github.com/lpmos/lpmos/agent/plain/service"
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
@@ -63,4 +65,75 @@ func TestAHolderThatComesBackEndsThePause(t *testing.T) {
 	if !r.awaitSource(t.Context(), before, time.Second) {
 		t.Error("the pause went on")
 	}
+}
+
+// intactOnceVerified waits for the verification that Intact starts.
+func intactOnceVerified(t *testing.T, r *Replicator, digest string) error {
+	t.Helper()
+	for deadline := time.Now().Add(time.Minute); time.Now().Before(deadline); time.Sleep(time.Millisecond) {
+		if err := r.Intact(t.Context(), digest); !errors.Is(err, ErrVerifying) {
+			return err
+		}
+	}
+	return ErrVerifying
+}
+
+func TestADamagedOnlyCopyIsNotUsedUntilItIsImportedAgain(t *testing.T) {
+	t.Parallel()
+	raw := diskImage(1<<20, 1)
+	for name, damage := range map[string]func(t *testing.T, path string) error{
+		"flipped":   func(t *testing.T, path string) error { flip(t, path, 50); return nil },
+		"truncated": func(_ *testing.T, path string) error { return os.Truncate(path, 50) },
+		"missing":   func(_ *testing.T, path string) error { return os.Remove(path) },
+	} {
+		for asks, where := range []string{" here", " on a peer"} {
+			t.Run(name+where, func(t *testing.T) {
+				s := newSite(t, 3, nil)
+				m, digest := s.imported(0, raw)
+				s.nodes[2].pullAll()
+				s.nodes[2].setDown(true) // its copy does not count
+				holder, r := s.nodes[0], s.nodes[asks].replica
+				if err := r.Intact(t.Context(), digest); err != nil {
+					t.Fatalf("after the import: got %v, want nil", err)
+				}
+				time.Sleep(20 * time.Millisecond) // a file's ctime advances by kernel ticks
+				if err := damage(t, holder.store.chunkPath(m.Chunks[0])); err != nil {
+					t.Fatal(err)
+				}
+				if err := intactOnceVerified(t, r, digest); !errors.Is(err, ErrNoCopy) {
+					t.Errorf("after the damage: got %v, want %v", err, ErrNoCopy)
+				}
+				holder.pullAll()
+				describe := func(w Want) (title, fix string) { return w.Name, "import" }
+				health := func() service.Report { return holder.replica.Health(describe)[0] }
+				if got := health(); got.State != service.Warning || got.Fix != "import" {
+					t.Errorf("got %+v, want a warning with the fix", got)
+				}
+				mustImport(t, holder.store, raw)
+				if err := intactOnceVerified(t, r, digest); err != nil || health().State != service.OK {
+					t.Errorf("after the repair: got %v and %+v, want a usable image", err, health())
+				}
+			})
+		}
+	}
+}
+
+func TestAVerificationIsRememberedForHoursButNotAcrossARestart(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, 1, nil)
+	m, digest := s.imported(0, diskImage(1<<20, 1))
+	n := s.nodes[0]
+	verifiesOnce := func(when string) {
+		t.Helper()
+		if err := n.replica.Ready(t.Context(), digest); !errors.Is(err, ErrVerifying) {
+			t.Errorf("%s: got %v, want %v", when, err, ErrVerifying)
+		}
+		if err := errors.Join(intactOnceVerified(t, n.replica, digest), n.replica.Ready(t.Context(), digest)); err != nil {
+			t.Errorf("%s, once verified: got %v, want nil", when, err)
+		}
+	}
+	n.open()
+	verifiesOnce("after a restart")
+	n.store.chunks[m.Chunks[0]].verified.at = time.Now().Add(-verifiedFor - time.Second)
+	verifiesOnce("hours later")
 }

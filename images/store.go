@@ -55,6 +55,8 @@ type Store struct {
 	images map[string]*image // by digest of the manifest
 	stamps int               // the last given to an import
 	onLoss func()            // told when a chunk turns out to be gone or damaged
+
+	setAside map[string]bool // by digest: manifests that were found damaged
 }
 
 // OpenStore opens the store in dir, creating it if need be, and removes what a
@@ -111,7 +113,11 @@ func (s *Store) loadManifests() error {
 	if err != nil {
 		return err
 	}
+	s.setAside = map[string]bool{}
 	for _, e := range entries {
+		if digest, isBad := strings.CutSuffix(e.Name(), ".json.bad"); isBad {
+			s.setAside[digest] = true
+		}
 		digest, isManifest := strings.CutSuffix(e.Name(), ".json")
 		if !isManifest || !wire.IsDigest(digest) {
 			continue
@@ -123,6 +129,7 @@ func (s *Store) loadManifests() error {
 			if err := os.Rename(s.manifestPath(digest), s.manifestPath(digest)+".bad"); err != nil {
 				return err
 			}
+			s.setAside[digest] = true
 			continue
 		}
 		s.addImage(digest, m)

@@ -135,7 +135,11 @@ func (s *Store) putMember(name string, member []byte) error {
 	if err := s.writeFile(path, member); err != nil {
 		return fmt.Errorf("store chunk: %w", err)
 	}
-	s.put(name)
+	file, err := os.Stat(path)
+	if err != nil {
+		return fmt.Errorf("store chunk: %w", err)
+	}
+	s.put(name, file)
 	s.vouch(name, member) // or the first install would wait while it is inflated once more
 	return nil
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"slices"
+	"time"
 
 	"github.com/lpmos/lpmos/agent/wire"
 )
@@ -24,6 +25,8 @@ type chunk struct {
 	claims int         // imports and copies under way
 	images []*image    // that name it
 	pieces wire.Pieces // of its file, once this process has written it or a machine has asked for it
+
+	verified verification
 }
 
 // image is a manifest that is here, and how many of its chunks are.
@@ -38,6 +41,8 @@ type image struct {
 	// that was deleted.
 	stamp   int
 	settled bool
+
+	verifying bool // its chunks are being read
 }
 
 // here reports whether the chunk can be read, as far as is known.
@@ -47,6 +52,7 @@ func (c *chunk) here() bool { return c.state == unchecked || c.state == good }
 func (c *chunk) set(state chunkState) {
 	was := c.here()
 	c.state, c.pieces = state, nil
+	c.verified = verification{}
 	step := 0
 	switch is := c.here(); {
 	case is && !was:
@@ -59,12 +65,13 @@ func (c *chunk) set(state chunkState) {
 	}
 }
 
-// put notes that a good copy of a chunk is here, if anything references it.
-func (s *Store) put(name string) {
+// put notes that file is a good copy of a chunk, if anything references it.
+func (s *Store) put(name string, file os.FileInfo) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if c := s.chunks[name]; c != nil {
 		c.set(good)
+		c.verified = verification{file, time.Now()}
 	}
 }
 

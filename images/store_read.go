@@ -142,10 +142,14 @@ func (s *Store) VerifyChunk(digest string) error {
 		return err
 	}
 	defer f.Close()
+	file, err := f.Stat() // first, so that a change during the read is noticed later
+	if err != nil {
+		return err
+	}
 	err = verifyMember(f, digest)
 	switch {
 	case err == nil:
-		s.put(digest)
+		s.put(digest, file)
 	case errors.Is(err, ErrCorrupt):
 		s.lose(digest, f)
 	}

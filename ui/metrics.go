@@ -77,6 +77,7 @@ var (
 	descTasks     = describe("tasks", "Tasks by status.", "status")
 	descTransfers = describe("boot_transfers", "Running and queued kernel and initramfs transfers.", "state")
 	descChunks    = describe("chunk_sent_bytes_total", "Image bytes sent by this node to machines being installed.")
+	descBackup    = describe("last_backup_timestamp_seconds", "Time of the cluster's last successful backup, or 0 if there is none.")
 	descNetboot   = describe("netboot_events_total", "Requests and replies on this node's boot networks.", "event")
 )
 
@@ -86,7 +87,7 @@ func (f figures) Describe(out chan<- *prometheus.Desc) {
 		descPeerLag, descPeerTrip, descPeerClock, descPeerThere, descCertEnd, descCAEnd, descCommit, descFsync, descProgress,
 		descWatchers, descFeedLag, descMachines, descTasks, descNetboot, descTransfers, descChunks,
 		descLagging, descSplit, descStorage, descDiskLost, descStorageFaults, descVerdicts, descNeedy, descBad,
-		descServiceUp, descServiceAlarm} {
+		descServiceUp, descServiceAlarm, descBackup} {
 		out <- d
 	}
 }
@@ -131,6 +132,11 @@ func (f figures) Collect(out chan<- prometheus.Metric) {
 	var machines []*fleet.Machine
 	cfg.Cluster.View(func(st *fleet.State) { machines = st.Machines() })
 	collectStorage(machines, gauge)
+	backedUp := 0.0
+	if last := api.LastBackup(cfg); last != nil {
+		backedUp = float64(last.At.Unix())
+	}
+	gauge(descBackup, backedUp)
 	collectServices(api.ServiceHealth(cfg), gauge)
 	for event, n := range cfg.Sightings.Counters() {
 		count(descNetboot, n, event)

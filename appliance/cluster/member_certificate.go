@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/lpmos/lpmos/agent/plain/service"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/consensus/roster"
 )
@@ -36,6 +37,16 @@ func (m *Member) KeepCertificate(ctx context.Context) error {
 		case <-time.After(renewalCheck):
 		}
 	}
+}
+
+// CAHealth reports whether the cluster's CA is valid now.
+func (m *Member) CAHealth(dataDir string) []service.Report {
+	report := service.Report{Service: service.Certificates, State: service.OK}
+	report.Problem, report.Fix = m.Identity.CAProblem(dataDir, m.Now())
+	if report.Problem != "" {
+		report.State = service.Down
+	}
+	return []service.Report{report}
 }
 
 func (m *Member) renewIfDue(now time.Time) error {

@@ -16,6 +16,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/lpmos/lpmos/agent/plain/service"
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/appliance/host/confine"
 	"github.com/lpmos/lpmos/appliance/trust"
@@ -191,8 +192,16 @@ func shortTime(d time.Duration) string {
 	return d.Round(100 * time.Microsecond).String()
 }
 
-// imageStore reads every manifest as the node would, and changes none.
+// imageStore reads every manifest as the node would, and changes none. Only a running node knows of
+// damaged chunks.
 func (h *Host) imageStore(context.Context) Finding {
+	if h.node != nil && h.node.view != nil {
+		for _, s := range h.node.view.Services {
+			if s.Service == service.Images && s.State != service.OK {
+				return warn(s.Fix, "%s", s.Problem)
+			}
+		}
+	}
 	dir := filepath.Join(h.Config.DataDir, "images", "manifests")
 	entries, err := os.ReadDir(dir)
 	switch {
@@ -238,16 +247,17 @@ func (h *Host) certificates(context.Context) Finding {
 		return fail("restore "+filepath.Join(h.Config.DataDir, "trust")+" from a copy, or rejoin the cluster with an empty data directory", "%v", err)
 	}
 	now := h.Now()
-	if now.After(id.CA.NotAfter) {
-		return fail("check the system clock; if it is correct, run lpmos backup, then create a new cluster with lpmos restore", "the cluster CA expired on %s; machines and browsers no longer trust the nodes", day(id.CA.NotAfter))
+	if now.Before(trust.Earliest) {
+		return skip("cannot validate certificates while the system clock is wrong")
+	}
+	if problem, fix := id.CAProblem(h.Config.DataDir, now); problem != "" {
+		return fail(fix, "%s", problem)
 	}
 	if left := id.CA.NotAfter.Sub(now); left < 180*24*time.Hour {
 		return warn("plan a move to a new cluster with lpmos backup and lpmos restore", "the cluster CA expires on %s", day(id.CA.NotAfter))
 	}
 	ends := id.Certificate().Leaf.NotAfter
 	switch begins := id.Certificate().Leaf.NotBefore; {
-	case now.Before(id.CA.NotBefore):
-		return skip("cannot validate certificates while the system clock is wrong")
 	case now.Before(begins):
 		return warn("sudo lpmos up", "the node certificate is not valid until %s because it was issued while the clock was ahead; it will be renewed when the node starts", day(begins))
 	case now.After(ends):

@@ -62,6 +62,7 @@ func Checks(h *Host) []Check {
 				h.dropped(),
 				{ID: "shutdowns", Look: h.shutdowns},
 				{ID: "leases", Look: h.leases},
+				{ID: "backup", Look: h.backup},
 				h.attention(),
 			}},
 			{ID: "routers", Look: h.routers},
@@ -183,19 +184,11 @@ func effective(pid int) (set uint64, err error) {
 	return set, nil
 }
 
-// oldest is a date in the past: a clock before it is certainly wrong.
-var oldest = time.Date(2026, 11, 1, 0, 0, 0, 0, time.UTC)
-
 func (h *Host) clock(context.Context) Finding {
 	const set = "sudo timedatectl set-ntp true"
 	now := h.Now()
-	if now.Before(oldest) {
+	if now.Before(trust.Earliest) {
 		return fail(set, "the system time (%s) is earlier than the lpmos build date; certificates and approvals require a correct clock", now.UTC().Format("2006-01-02 15:04"))
-	}
-	if id, err := trust.Load(h.Config.DataDir); err == nil {
-		if begins := id.CA.NotBefore; now.Before(begins) {
-			return fail(set, "the system time (%s) is earlier than the cluster's creation date (%s)", now.UTC().Format("2006-01-02 15:04"), begins.UTC().Format("2006-01-02"))
-		}
 	}
 	for _, m := range h.node.others() {
 		switch off := m.ClockOff; {

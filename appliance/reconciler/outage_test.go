@@ -31,10 +31,7 @@ func newAllocated(t *testing.T) allocated {
 	}
 	id := consensustest.MachineID(0)
 	do(fleet.PutNode{Node: fleet.Node{ID: a.node.ID(), Name: "n1", RegionID: "dc1", Level: fleet.Level}})
-	cluster.Until("the log level has risen", func() (risen bool) {
-		a.node.View(func(st *fleet.State) { risen = st.Level() == fleet.Level })
-		return risen
-	})
+	do(fleet.RaiseLevel{Level: fleet.Level})
 	do(consensustest.OneWord())
 	consensustest.Server(0, func(b fleet.Body) any {
 		report := b.(fleet.ReportMachine)

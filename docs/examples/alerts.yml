@@ -91,6 +91,13 @@ groups:
         annotations:
           summary: "There are {{ $labels.phase }} machines. lpmos machine list says why."
 
+      - alert: LPMOSNoRecentBackup
+        expr: time() - max by (cluster) (lpmos_last_backup_timestamp_seconds) > 50 * 3600
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "Cluster {{ $labels.cluster }} has no backup from the last two days. Run lpmos doctor on a node."
+
       - alert: LPMOSDiskLost
         expr: max by (cluster, machine, serial) (lpmos_disk_lost) > 0
         labels: {severity: critical}

@@ -211,3 +211,20 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, cluster: dc1, machine: web-18}
             exp_annotations: {summary: "An array or mount of web-18 is not as planned. Run lpmos machine show web-18."}
+
+  # The test's clock starts at 0. In dc2, one node has not heard of the backup after 40 hours.
+  - interval: 5m
+    input_series:
+      - series: lpmos_last_backup_timestamp_seconds{cluster="dc1", instance="n1"}
+        values: 0x630
+      - series: lpmos_last_backup_timestamp_seconds{cluster="dc2", instance="n2"}
+        values: 0x630
+      - series: lpmos_last_backup_timestamp_seconds{cluster="dc2", instance="n3"}
+        values: 0x480 144000x150
+    alert_rule_test:
+      - {alertname: LPMOSNoRecentBackup, eval_time: 49h, exp_alerts: []}
+      - alertname: LPMOSNoRecentBackup
+        eval_time: 52h
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: dc1}
+            exp_annotations: {summary: "Cluster dc1 has no backup from the last two days. Run lpmos doctor on a node."}

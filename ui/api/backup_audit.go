@@ -2,15 +2,12 @@ package api
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
-	"slices"
 	"strings"
 	"time"
 
 	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/fleet"
-	"github.com/lpmos/lpmos/consensus/fleet/audit"
 	"github.com/lpmos/lpmos/ui/api/types"
 	"github.com/lpmos/lpmos/ui/auth"
 )
@@ -56,36 +53,9 @@ func (s *Server) recordsBackups() (records bool) {
 }
 
 func (s *Server) backupStatus(context.Context, *struct{}) (*struct{ Body types.BackupStatus }, error) {
-	var trail []*audit.Record
-	s.cfg.Cluster.View(func(st *fleet.State) { trail = st.AuditTrail() })
-	return &struct{ Body types.BackupStatus }{types.BackupStatus{Last: lastBackup(trail), Recorded: s.recordsBackups()}}, nil
-}
-
-// lastBackup returns the newest download that did not fail, or nil. Deferred records can be in any order.
-func lastBackup(trail []*audit.Record) *types.Backup {
-	type download struct {
-		ID, Node, By string
-		At           time.Time
-		Offline      bool
+	status := types.BackupStatus{Last: LastBackup(s.cfg), Recorded: s.recordsBackups()}
+	if status.Last != nil {
+		status.AgeSeconds = new(max(0, int64(s.cfg.Now().Sub(status.Last.At).Seconds())))
 	}
-	var downloads []download
-	failed := map[string]bool{}
-	for _, r := range slices.Backward(trail) {
-		d := download{By: r.By}
-		if !strings.HasPrefix(r.Kind, "cluster.backup_") || json.Unmarshal(r.Args, &d) != nil {
-			continue
-		}
-		switch r.Kind {
-		case "cluster.backup_downloaded":
-			downloads = append(downloads, d)
-		case "cluster.backup_failed":
-			failed[d.ID] = true
-		}
-	}
-	downloads = slices.DeleteFunc(downloads, func(d download) bool { return failed[d.ID] })
-	if len(downloads) == 0 {
-		return nil
-	}
-	last := slices.MaxFunc(downloads, func(a, b download) int { return a.At.Compare(b.At) })
-	return &types.Backup{At: last.At, By: last.By, Node: last.Node, Unconfirmed: last.Offline}
+	return &struct{ Body types.BackupStatus }{status}, nil
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"net/http"
+	"path/filepath"
 	"strconv"
 	"testing"
 	"time"
@@ -80,6 +81,37 @@ func TestAFailedBackupIsAuditedButDoesNotCount(t *testing.T) {
 			t.Errorf("got %+v, want the download and its failure", got)
 		}
 	})
+}
+
+func TestTheLastBackupOutlastsTheAuditLogAndARestart(t *testing.T) {
+	t.Parallel()
+	file := filepath.Join(t.TempDir(), "backups.json")
+	open := func() *api.BackupHistory {
+		history, err := api.OpenBackupHistory(file)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return history
+	}
+	node, history := apitest.NewNode(), open()
+	now := node.Clock.Now().Truncate(time.Second)
+	good := now.Add(-time.Hour)
+	for _, note := range []fleet.NoteBackup{
+		{ID: "good", At: good}, {ID: "wrong clock", At: now.AddDate(2, 0, 0)}, {ID: "bad", At: now}, {ID: "bad", Failed: true},
+	} {
+		_, err := node.Cluster.Propose(t.Context(), note)
+		if err == nil {
+			node.Cluster.View(func(st *fleet.State) { err = history.Update(st.AuditTrail()) })
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	cfg := apitest.NewNode().Config() // its audit log has none of them
+	cfg.Backups = open()
+	if last := lastBackupAt(t, backupServer(t, cfg)); last == nil || !last.At.Equal(good) {
+		t.Errorf("got %+v, want the backup at %s", last, good)
+	}
 }
 
 type clusterWithoutQuorum struct{ api.Cluster }

@@ -1,9 +1,11 @@
 package api
 
 import (
+	"context"
 	"fmt"
 	"strings"
 
+	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/api/view"
 )
@@ -34,6 +36,21 @@ func (s *Server) imageWaits(d *batchDraft) (texts []string) {
 		texts = append(texts, view.ReviewWait(firstNames(names[wait]), wait))
 	}
 	return texts
+}
+
+// intactImageWait says what a server waits for before it is shut down over SSH. It is empty if its image is usable.
+func (s *Server) intactImageWait(ctx context.Context, t *fleet.Task) string {
+	if s.cfg.ImageIntact == nil || !t.Plan.Installs() || t.Status == wire.StatusInstalling {
+		return ""
+	}
+	image := t.Plan.Image
+	if s.cfg.ImageIntact(ctx, image.Digest) == nil {
+		return ""
+	}
+	if copies := s.copies().OfImage(image.Name, image.Digest); copies != nil && copies.Problem != "" {
+		return "the image, because " + copies.Problem
+	}
+	return "image " + image.Name + " to be verified"
 }
 
 func firstNames(names []string) string {

@@ -134,6 +134,10 @@ type Contact interface {
 type Config struct {
 	// Services returns the state of the node's services. It may be nil.
 	Services func() []service.Report
+	// Backups adds the backups that the audit log has dropped. It may be nil.
+	Backups *BackupHistory
+	// ImageIntact returns nil if a server may be shut down for an image. It may be nil.
+	ImageIntact func(ctx context.Context, digest string) error
 
 	Cluster    Cluster
 	Images     Images

@@ -183,6 +183,9 @@ func (s *Server) startTakeover(ctx context.Context, in *struct {
 	if err := s.checkDoors(); err != nil {
 		return nil, err
 	}
+	if wait := s.intactImageWait(ctx, t); wait != "" {
+		return &takeoverOut{types.Takeover{Waits: wait}}, nil
+	}
 	node := in.Body.Node
 	isRelayed := m.RelayDestination() != ""
 	if isRelayed {

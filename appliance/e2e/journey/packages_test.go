@@ -59,7 +59,11 @@ func (d *debianRoot) lifeOfTheDeb() {
 		d.run(runningVersion, "v0.0.2")
 	})
 
+	d.run("test ! -e /etc/systemd/system/lpmos-backup.timer; lpmos status", "none; see lpmos backup")
+	d.run("lpmos setup --backup-dir /srv/backups; systemctl is-active lpmos-backup.timer; lpmos status", "minute ago")
+
 	d.run("apt remove -qy lpmos; test ! -e /usr/bin/lpmos")
+	d.run(`test -z "$(find /etc/systemd -name 'lpmos-backup*')"; rm /srv/backups/lpmos-*.age`)
 	d.run(notServing)
 	d.run("apt install -qy /mnt/next/*.deb; lpmos setup; sha256sum -c /root/sums")
 	d.installMachine(2, func() {})

@@ -12,6 +12,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/lpmos/lpmos/appliance/host/systemd"
 	"github.com/lpmos/lpmos/appliance/testkit"
 )
 
@@ -98,10 +99,10 @@ func (r *reader) enter(h *host, command, output string) {
 	case command == "systemctl start lpmos", command == "systemctl restart lpmos":
 		h.stop(syscall.SIGTERM)
 		h.start()
-	case command == "systemctl enable --now lpmos-backup.timer":
-		h.run("grep ^OnCalendar= etc/systemd/system/lpmos-backup.timer")
-	case command == "systemctl start lpmos-backup.service":
-		h.run(h.run("sed -n s/^ExecStart=//p etc/systemd/system/lpmos-backup.service"))
+	case strings.HasPrefix(command, "lpmos setup --backup-dir "):
+		r.must(systemd.BackupTimer{Program: thisBuild(r.T), Dir: h.root + "/mnt/backup",
+			Passphrase: h.root + "/etc/lpmos/passphrase", UnitDir: h.root + "/etc/systemd/system"}.Write())
+		h.run(strings.ReplaceAll(h.run("sed -n s/^ExecStart=//p etc/systemd/system/lpmos-backup.service"), "$$", "$"))
 	case strings.Contains(command, "systemctl"):
 		r.Fatalf("the test has no stand-in for %q", command)
 	default:

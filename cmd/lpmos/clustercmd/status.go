@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/cmd/lpmos/cli"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/api/client"
@@ -28,6 +29,8 @@ type nodeStatus struct {
 	Cluster *types.ClusterView `json:"cluster"`
 	// Audit is nil if the node is too old to tell.
 	Audit *fleet.AuditExtent `json:"audit,omitempty"`
+	// Backup is nil if the node is too old to tell.
+	Backup *types.BackupStatus `json:"backup,omitempty"`
 	// Degraded are the machines that have lost a disk, or whose storage has a fault.
 	Degraded []degradedMachine `json:"degraded,omitempty"`
 	// Bad are the machines with a hardware fault other than a lost disk.
@@ -68,6 +71,12 @@ func StatusCommand(node *cli.Node) *cobra.Command {
 			switch audit, err := c.AuditSummary(cmd.Context()); {
 			case err == nil:
 				s.Audit = &audit.AuditExtent
+			case client.StatusOf(err) != http.StatusNotFound:
+				return err
+			}
+			switch backup, err := c.BackupStatus(cmd.Context()); {
+			case err == nil:
+				s.Backup = &backup
 			case client.StatusOf(err) != http.StatusNotFound:
 				return err
 			}
@@ -122,6 +131,13 @@ func showStatus(w io.Writer, s nodeStatus, problems []string) {
 	showProblems(w, s.Stats.Problems)
 	cli.Row(w, "tasks", Counts(s.Stats.Tasks))
 	cli.Row(w, "images", s.Stats.Images)
+	switch {
+	case s.Backup == nil || !s.Backup.Recorded:
+	case s.Backup.Last == nil:
+		cli.Row(w, "last backup", "none; see lpmos backup --help")
+	default:
+		cli.Row(w, "last backup", plain.Roughly(h.Time.Sub(s.Backup.Last.At))+" ago")
+	}
 	if s.Audit != nil && s.Audit.Dropped > 0 {
 		cli.Row(w, "audit", fmt.Sprintf("old records were dropped (%d); the log is complete since %s; run lpmos audit export to save the remaining records", s.Audit.Dropped, cli.When(s.Audit.CompleteSince)))
 	}

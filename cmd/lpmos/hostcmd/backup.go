@@ -31,7 +31,8 @@ func BackupCommand(node *cli.Node) *cobra.Command {
 			"trust/secret in the data directory of any node. Keep a copy of it elsewhere, so that a restored\n" +
 			"cluster has the same identity.\n\n" +
 			"A node without quorum backs up its local copy of the state and marks the backup as\n" +
-			"unconfirmed.",
+			"unconfirmed.\n\n" +
+			"To schedule a daily backup, run lpmos setup --backup-dir DIR on a node.",
 		Example: "  lpmos backup lpmos.age\n" +
 			"  # In a nightly job, without prompts\n" +
 			"  lpmos backup /mnt/backup/lpmos.age --force --passphrase-file /etc/lpmos/passphrase",

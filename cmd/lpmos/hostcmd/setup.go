@@ -18,13 +18,17 @@ import (
 
 func SetupCommand() *cobra.Command {
 	join := &serviceJoin{systemctl: systemctl.Run}
+	var backupDir string
 	cmd := &cobra.Command{Use: "setup [--join TOKEN ADDRESS]", Short: "Set up a node and run it as a systemd service", Args: join.checkArgs,
 		Long: "Prompts for the network, mode and machines to serve, unless " + cli.DefaultConfig + " already sets them, and saves\n" +
 			"the settings to that file. It then enables and starts the lpmos systemd service.\n" +
-			"You also choose whether scripts must confirm the number of machines that they shut down.\n\n" +
+			"You also choose whether scripts must confirm the number of machines that they shut down, and\n" +
+			"whether to back up the cluster every day.\n\n" +
 			"By default, a new node creates a new cluster. Use --join to join an existing cluster instead;\n" +
 			"lpmos node token --setup prints the full command. If joining is interrupted, run the command again.",
 		Example: "  sudo lpmos setup\n" +
+			"  # Schedule daily backups, also on a node that is already set up\n" +
+			"  sudo lpmos setup --backup-dir /mnt/backup\n" +
 			"  # Join the cluster of the node at 10.0.0.1\n" +
 			"  sudo lpmos setup --join TOKEN 10.0.0.1:4747\n" +
 			"  # Join from a script, without prompts\n" +
@@ -37,10 +41,20 @@ func SetupCommand() *cobra.Command {
 			if err := checkService(cmd.Context(), cli.ConfigFile(cmd), joinArgs); err != nil {
 				return err
 			}
-			if len(args) > 0 {
-				return join.run(cmd, args[0])
+			if cmd.Flags().Changed("backup-dir") {
+				if err := checkBackupDir(cmd, backupDir); err != nil {
+					return &cli.UsageError{Err: err}
+				}
 			}
-			var answers serviceAnswers
+			if len(args) > 0 {
+				if err := join.run(cmd, args[0]); err != nil {
+					return err
+				}
+				return scheduleBackups(cmd, backupDir)
+			}
+			answers := serviceAnswers{backupDir: backupDir}
+			offered := backupTimerFor(defaultBackupDir)
+			answers.offerBackups = backupDir == "" && !offered.Exists() && offered.Check() == nil
 			asked, err := configureService(cmd, &answers)
 			if err != nil {
 				return err
@@ -64,6 +78,9 @@ func SetupCommand() *cobra.Command {
 				noteOverrides(cmd, cfg)
 				warnOfHostNetwork(cmd, cfg)
 			}
+			if err := scheduleBackups(cmd, answers.backupDir); err != nil {
+				return err
+			}
 			_, _ = fmt.Fprint(cmd.OutOrStdout(), "The node is running and will start automatically at boot. Next steps:\n\n"+
 				"  sudo lpmos login-link         get a sign-in link for the dashboard\n"+
 				"  sudo lpmos setup-code         get a code to create the first administrator\n"+
@@ -72,9 +89,14 @@ func SetupCommand() *cobra.Command {
 				_, _ = fmt.Fprint(cmd.OutOrStdout(), "  sudo lpmos policy set --confirm-shutdowns always\n"+
 					"                                require scripts to confirm shutdowns\n")
 			}
+			if !offered.Exists() {
+				_, _ = fmt.Fprint(cmd.OutOrStdout(), "  sudo lpmos setup --backup-dir "+defaultBackupDir+"\n"+
+					"                                schedule daily backups\n")
+			}
 			return nil
 		}}
 	join.addFlags(cmd)
+	cmd.Flags().StringVar(&backupDir, "backup-dir", "", "back up the cluster to this `DIR` every day, with a systemd timer")
 	return cmd
 }
 

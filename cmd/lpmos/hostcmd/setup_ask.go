@@ -13,6 +13,8 @@ import (
 // serviceAnswers are the answers to lpmos setup that take effect once the node runs.
 type serviceAnswers struct {
 	confirmShutdowns bool
+	offerBackups     bool   // whether to ask for backupDir
+	backupDir        string // empty for no scheduled backups
 }
 
 // askForService asks what only lpmos setup asks; in is nil if the node serves no network.
@@ -21,6 +23,23 @@ func (a asker) askForService(ctx context.Context, in *config.Interface) error {
 	if a.service == nil {
 		return nil
 	}
+	read, failed := a.read, false
+	a.read = func(ctx context.Context) (string, error) {
+		line, err := read(ctx)
+		failed = failed || err != nil
+		return line, err
+	}
+	if err := a.askAboutMachines(ctx, in); err != nil {
+		return err
+	}
+	if a.service.offerBackups && !failed && a.whetherToBackUp(ctx) {
+		a.service.backupDir = defaultBackupDir
+	}
+	return ctx.Err()
+}
+
+// askAboutMachines asks how machines are shut down, and which of them netboot.
+func (a asker) askAboutMachines(ctx context.Context, in *config.Interface) error {
 	inputEnded := false
 	if !a.joins { // the cluster already has its policy
 		a.service.confirmShutdowns, inputEnded = a.whetherToConfirmShutdowns(ctx)
@@ -43,8 +62,13 @@ func (a asker) askForService(ctx context.Context, in *config.Interface) error {
 // whetherToConfirmShutdowns takes Enter for yes, and the end of the input for no.
 func (a asker) whetherToConfirmShutdowns(ctx context.Context) (confirm, inputEnded bool) {
 	_, _ = fmt.Fprint(a.out, "\nBefore shutting down running machines, users must confirm how many are affected.\n")
+	return a.yesOrNo(ctx, "Require this for scripts and API clients too (recommended)?")
+}
+
+// yesOrNo takes Enter for yes, and the end of the input for no.
+func (a asker) yesOrNo(ctx context.Context, question string) (yes, inputEnded bool) {
 	for range tries {
-		_, _ = fmt.Fprint(a.out, "Require this for scripts and API clients too (recommended)? yes or no [yes]: ")
+		_, _ = fmt.Fprint(a.out, question+" yes or no [yes]: ")
 		answer, err := a.read(ctx)
 		if err != nil {
 			_, _ = fmt.Fprintln(a.out)

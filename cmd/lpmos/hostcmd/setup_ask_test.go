@@ -67,6 +67,20 @@ func TestSetupTakesAnswersInTheOrderThatScriptsGive(t *testing.T) {
 	}
 }
 
+func TestSetupSchedulesBackupsOnlyIfThatQuestionIsAnswered(t *testing.T) {
+	t.Parallel()
+	for typed, want := range map[string]string{
+		"eno1,dhcp": "", "eno1,dhcp,yes": "", "eno1,dhcp,yes,all": "", "eno1,dhcp,yes,all,no": "", "none,yes": "",
+		"eno1,dhcp,yes,all,": defaultBackupDir, "none,no,yes": defaultBackupDir,
+	} {
+		a := setupThatReads(t, strings.Split(typed, ","))
+		a.service.offerBackups = true
+		if _, _, err := a.ask(t.Context()); err != nil || a.service.backupDir != want {
+			t.Errorf("%s: got %q (%v), want %q", typed, a.service.backupDir, err, want)
+		}
+	}
+}
+
 func TestSetupMentionsSBATOnceHoweverFarItIsAnswered(t *testing.T) {
 	t.Parallel()
 	for typed, want := range map[string]int{"eno1,dhcp": 1, "eno1,proxy,no": 1, "eno1,proxy,no,all": 1, "none,yes": 0} {

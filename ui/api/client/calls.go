@@ -302,6 +302,11 @@ func (c *Client) AuditSummary(ctx context.Context) (types.AuditSummary, error) {
 	return call[types.AuditSummary](ctx, c, http.MethodGet, "audit/summary", nil, nil)
 }
 
+// BackupStatus says when the cluster was last backed up.
+func (c *Client) BackupStatus(ctx context.Context) (types.BackupStatus, error) {
+	return call[types.BackupStatus](ctx, c, http.MethodGet, "backup/status", nil, nil)
+}
+
 // Backup writes the cluster's state to w. After an error the output is unusable.
 func (c *Client) Backup(ctx context.Context, w io.Writer) error {
 	res, err := c.open(ctx, http.MethodGet, "backup", nil, "", nil)

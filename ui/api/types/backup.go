@@ -9,8 +9,10 @@ type BackupRequest struct {
 
 // BackupStatus says when the cluster was last backed up.
 type BackupStatus struct {
-	Last     *Backup `json:"last,omitempty" doc:"Most recent backup. Omitted if the audit log contains no backups"`
+	Last     *Backup `json:"last,omitempty" doc:"Most recent successful backup. Omitted if there is none"`
 	Recorded bool    `json:"recorded" doc:"Whether backups are recorded in the audit log. False until every node runs a version that supports this"`
+
+	AgeSeconds *int64 `json:"age_seconds,omitempty" doc:"Age of the last backup. Omitted if there is none"`
 }
 
 // Backup describes a backup that was downloaded from any node.

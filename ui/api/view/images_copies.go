@@ -45,9 +45,24 @@ func CopiesOf(st roster.Status, of fleet.Content) *types.Copies {
 		advice = "start " + strings.Join(start, " or ") + ", or " + advice
 	} else if len(c.Silent) > 0 { // one of them may have died before it could report its copy
 		advice = "start " + strings.Join(c.Silent, " and ") + ", or " + advice
+	} else if isDamaged(st, of.Digest) {
+		advice = "its stored data is damaged, so " + advice
 	}
 	c.Problem = fmt.Sprintf("no reachable node has a complete copy of %s: %s; %s", of.Title, c.Text, advice)
 	return c
+}
+
+// isDamaged reports whether every node answers and only parts of an image or file are left. An import is complete on
+// its node, so the rest was lost.
+func isDamaged(st roster.Status, digest string) bool {
+	hasPart := false
+	for _, m := range st.Members {
+		if !m.Reachable || Holds(m, digest) {
+			return false
+		}
+		hasPart = hasPart || m.Described.Images[digest].Total > 0
+	}
+	return hasPart
 }
 
 // CopyFinder finds copies for a Presenter, from one look at the cluster. A nil one finds nothing.
@@ -159,7 +174,11 @@ func (l Presenter) restartWait(m *fleet.Machine, t *fleet.Task) (types.Phase, st
 	if img == nil {
 		return "", ""
 	}
-	wait := l.Copies.LocalWait(m, fleet.ImageContent(img.Name, img.Digest))
+	image := fleet.ImageContent(img.Name, img.Digest)
+	if problem := CopiesOf(l.Copies.Status(), image).Problem; problem != "" {
+		return types.PhaseWaiting, "reboot postponed while " + problem
+	}
+	wait := l.Copies.LocalWait(m, image)
 	if wait == "" {
 		return "", ""
 	}

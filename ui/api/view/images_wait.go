@@ -88,6 +88,9 @@ func (f *CopyFinder) LocalWait(m *fleet.Machine, of fleet.Content) string {
 	if f == nil || m == nil {
 		return ""
 	}
+	if isDamaged(f.Status(), of.Digest) {
+		return "the damaged " + of.Title + " is repaired (" + of.Upload + ")"
+	}
 	nodes := f.LocalNodes(m)
 	if len(nodes) == 0 {
 		return ""

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"strings"
 )
 
 // Booted reports whether systemd manages this host, as sd_booted(3) does.
@@ -17,10 +18,13 @@ func Booted() bool {
 }
 
 // Run runs systemctl VERB lpmos.service and waits for it.
-func Run(ctx context.Context, verb string) error {
-	if out, err := exec.CommandContext(ctx, "systemctl", verb, "lpmos.service").CombinedOutput(); err != nil {
+func Run(ctx context.Context, verb string) error { return Command(ctx, verb, "lpmos.service") }
+
+// Command runs systemctl and waits for it.
+func Command(ctx context.Context, args ...string) error {
+	if out, err := exec.CommandContext(ctx, "systemctl", args...).CombinedOutput(); err != nil {
 		reason, _, _ := bytes.Cut(out, []byte("\n"))
-		return fmt.Errorf("systemctl %s lpmos: %w: %s", verb, err, reason)
+		return fmt.Errorf("systemctl %s: %w: %s", strings.TrimSuffix(strings.Join(args, " "), ".service"), err, reason)
 	}
 	return nil
 }

@@ -1,0 +1,131 @@
+package api
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/fleet/audit"
+	"github.com/lpmos/lpmos/ui/api/types"
+)
+
+// rememberedBackups is more than one, because the newest downloads may still fail.
+const rememberedBackups = 5
+
+// backupDownload has the arguments of the audit record of a backup.
+type backupDownload struct {
+	ID      string    `json:"id"`
+	Node    string    `json:"node"`
+	By      string    `json:"by"`
+	At      time.Time `json:"at"`
+	Offline bool      `json:"offline"`
+}
+
+// BackupHistory keeps the newest backups in a file on this node, because the audit log drops old records.
+type BackupHistory struct {
+	file string
+
+	mu        sync.Mutex
+	downloads []backupDownload
+}
+
+// OpenBackupHistory reads the file. The history is usable even with an error: it starts again from the audit log.
+func OpenBackupHistory(file string) (*BackupHistory, error) {
+	h := &BackupHistory{file: file}
+	data, err := os.ReadFile(file)
+	if errors.Is(err, fs.ErrNotExist) {
+		return h, nil
+	}
+	if err == nil {
+		err = json.Unmarshal(data, &h.downloads)
+	}
+	if err != nil {
+		return &BackupHistory{file: file}, fmt.Errorf("cannot read %s: %w", file, err)
+	}
+	return h, nil
+}
+
+// remembered may be called on a nil history.
+func (h *BackupHistory) remembered() []backupDownload {
+	if h == nil {
+		return nil
+	}
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return slices.Clone(h.downloads)
+}
+
+// Update saves the newest backups of the audit log. Calls must not overlap.
+func (h *BackupHistory) Update(trail []*audit.Record) error {
+	before := h.remembered()
+	downloads := successfulBackups(h.remembered(), trail)
+	downloads = downloads[:min(len(downloads), rememberedBackups)]
+	if slices.EqualFunc(before, downloads, func(a, b backupDownload) bool { return a.ID == b.ID }) {
+		return nil
+	}
+	h.mu.Lock()
+	h.downloads = downloads
+	h.mu.Unlock()
+	data, err := json.Marshal(downloads)
+	if err != nil {
+		return err
+	}
+	// No fsync: after a power cut, these records are still in the audit log.
+	if err := os.WriteFile(h.file+".new", data, 0o600); err != nil {
+		return err
+	}
+	return os.Rename(h.file+".new", h.file)
+}
+
+// successfulBackups adds the audit log's downloads to those that are known, and returns the ones that did not fail,
+// newest first. Deferred records can be in any order.
+func successfulBackups(downloads []backupDownload, trail []*audit.Record) []backupDownload {
+	failed := map[string]bool{}
+	for _, r := range trail {
+		d := backupDownload{By: r.By}
+		if !IsBackupRecord(r) || json.Unmarshal(r.Args, &d) != nil {
+			continue
+		}
+		switch r.Kind {
+		case "cluster.backup_downloaded":
+			downloads = append(downloads, d)
+		case "cluster.backup_failed":
+			failed[d.ID] = true
+		}
+	}
+	seen := map[string]bool{}
+	downloads = slices.DeleteFunc(downloads, func(d backupDownload) bool {
+		isRepeat := seen[d.ID]
+		seen[d.ID] = true
+		return isRepeat || failed[d.ID]
+	})
+	slices.Reverse(downloads) // of two in the same second, the later record wins
+	slices.SortStableFunc(downloads, func(a, b backupDownload) int { return b.At.Compare(a.At) })
+	return downloads
+}
+
+// IsBackupRecord reports whether an audit record, which may be nil, is about a backup.
+func IsBackupRecord(r *audit.Record) bool {
+	return r != nil && strings.HasPrefix(r.Kind, "cluster.backup_")
+}
+
+// LastBackup returns the newest backup that did not fail, or nil.
+func LastBackup(cfg Config) *types.Backup {
+	var trail []*audit.Record
+	cfg.Cluster.View(func(st *fleet.State) { trail = st.AuditTrail() })
+	// A backup from a time when the clock was ahead would hide that backups have stopped.
+	latest := cfg.Now().Add(time.Hour)
+	for _, d := range successfulBackups(cfg.Backups.remembered(), trail) {
+		if d.At.Before(latest) {
+			return &types.Backup{At: d.At, By: d.By, Node: d.Node, Unconfirmed: d.Offline}
+		}
+	}
+	return nil
+}
