@@ -14,6 +14,7 @@ import (
 	"golang.org/x/net/bpf"
 	"golang.org/x/sys/unix"
 
+	"github.com/lpmos/lpmos/agent/plain/service"
 	"github.com/lpmos/lpmos/netboot/stall"
 )
 
@@ -214,14 +215,14 @@ func (h *host) arpFault(in servedInterface, answering []suspect) stall.HostFault
 			names = append(names, other.Name)
 		}
 		if slices.Contains(h.addresses[s.other], s.addr) { // arp_ignore does not apply to a NIC's own address
-			commands = append(commands, fmt.Sprintf("sudo ip address flush dev %s to %s/32", shellWord(other.Name), s.addr))
+			commands = append(commands, fmt.Sprintf("sudo ip address flush dev %s to %s/32", service.ShellWord(other.Name), s.addr))
 		}
 	}
 	// Without arp_announce, the other NIC's own requests would still advertise the address.
 	settings := "sudo sysctl -w net.ipv4.conf.all.arp_ignore=1 net.ipv4.conf.all.arp_announce=2"
 	if h.filters(in.LinkAttrs, in.networks[0]) { // otherwise no NIC at all would answer
 		own := "net/ipv4/conf/" + in.Name // with slashes, a name may contain dots
-		settings += " net.ipv4.conf.all.arp_filter=0 " + shellWord(own+"/arp_filter=0") + " " + shellWord(own+"/rp_filter=2")
+		settings += " net.ipv4.conf.all.arp_filter=0 " + service.ShellWord(own+"/arp_filter=0") + " " + service.ShellWord(own+"/rp_filter=2")
 	}
 	return stall.HostFault{
 		Problem: fmt.Sprintf("this host also answers ARP for %s, the address of %s, on %s, which is connected to the "+

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"net/netip"
 	"os"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -162,14 +161,4 @@ func sysctl(link *netlink.LinkAttrs, key string) (value int) {
 func toAddr(ip []byte) netip.Addr {
 	addr, _ := netip.AddrFromSlice(ip)
 	return addr.Unmap()
-}
-
-var plainWord = regexp.MustCompile(`^[\w./=-]+$`)
-
-// shellWord quotes a word if necessary. Linux allows almost any character in an interface name.
-func shellWord(word string) string {
-	if plainWord.MatchString(word) {
-		return word
-	}
-	return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
 }

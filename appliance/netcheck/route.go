@@ -9,6 +9,7 @@ import (
 	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
 
+	"github.com/lpmos/lpmos/agent/plain/service"
 	"github.com/lpmos/lpmos/netboot"
 	"github.com/lpmos/lpmos/netboot/stall"
 )
@@ -114,7 +115,7 @@ func (r *routing) fault(n network, lastHop string) (stall.HostFault, bool) {
 		if i > 0 {
 			fault.Fix += " && "
 		}
-		fault.Fix += fmt.Sprintf("sudo ip route %s %s%s dev %s", r.verb(to), to, via, shellWord(r.in.Name))
+		fault.Fix += fmt.Sprintf("sudo ip route %s %s%s dev %s", r.verb(to), to, via, service.ShellWord(r.in.Name))
 	}
 	return fault, true
 }

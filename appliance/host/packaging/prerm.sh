@@ -11,7 +11,7 @@ if grep -qs '^# Written by lpmos setup' $backup.service && grep -q "'/usr/bin/lp
   fi
   systemctl -q disable lpmos-backup.timer 2>/dev/null || true
   rm -f $backup.service $backup.timer /var/lib/systemd/timers/stamp-lpmos-backup.timer
-  echo 'Scheduled backups were turned off. Existing backups were kept, and need the passphrase in /etc/lpmos/passphrase.'
+  echo 'Scheduled backups were turned off. Existing backups were kept, and need /etc/lpmos/passphrase, which a purge deletes.'
 fi
 
 if booted; then
