@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"reflect"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -32,7 +33,7 @@ type Server struct {
 	mux     *auth.Mux
 	auth    *auth.Authenticator
 	api     huma.API
-	openapi []byte
+	openapi func() []byte
 	plans   planMemory
 
 	compared comparison
@@ -98,11 +99,14 @@ func New(cfg Config) (*Server, error) {
 	s.peopleRoutes()
 	s.ssoRoutes()
 	describeEvents(s.api.OpenAPI())
-	doc, err := publish(*s.api.OpenAPI())
-	if err != nil {
-		return nil, fmt.Errorf("failed to generate the OpenAPI document: %w", err)
-	}
-	s.openapi = doc
+	// Few nodes are ever asked for the document, and it would take a third of a small node's start.
+	s.openapi = sync.OnceValue(func() []byte {
+		doc, err := publish(*s.api.OpenAPI())
+		if err != nil { // it depends only on the program
+			panic(fmt.Errorf("failed to generate the OpenAPI document: %w", err))
+		}
+		return doc
+	})
 	s.mux.Handle("GET /openapi.json", auth.Anyone, http.HandlerFunc(s.getOpenAPI))
 	s.mux.Handle("GET /healthz", auth.Anyone, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", "text/plain; charset=utf-8")
@@ -144,11 +148,11 @@ func Refuse(w http.ResponseWriter, r *http.Request, need auth.Need) {
 }
 
 // OpenAPI is the document served at /openapi.json.
-func (s *Server) OpenAPI() []byte { return s.openapi }
+func (s *Server) OpenAPI() []byte { return s.openapi() }
 
 func (s *Server) getOpenAPI(w http.ResponseWriter, _ *http.Request) {
 	w.Header().Set("Content-Type", "application/openapi+json")
-	_, _ = w.Write(s.openapi) // fails only if the client has gone
+	_, _ = w.Write(s.openapi()) // fails only if the client has gone
 }
 
 // ServeHTTP answers a request, with a problem if no route matches.
