@@ -11,6 +11,7 @@ import (
 func (n *node) services() []service.Report {
 	return slices.Concat(
 		n.member.LogHealth(),
+		n.emergency.Health(),
 		n.member.KeyHealth(n.cfg.DataDir),
 		[]service.Report{n.boot.LeaseHealth(), n.member.DiskHealth()},
 		n.netcheck.Reports(),

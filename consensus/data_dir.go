@@ -57,6 +57,36 @@ func openDir(path, wantID string) (*dataDir, error) {
 	return d, nil
 }
 
+// inspectDir opens a node's directory without writing to it, and keeps the node from starting meanwhile.
+func inspectDir(path string) (*dataDir, error) {
+	if err := unfinishedRestore(path); err != nil {
+		return nil, err
+	}
+	id, err := KeptID(path)
+	if err != nil {
+		return nil, err
+	}
+	d := &dataDir{path: path, id: id}
+	if d.has(dbFile) && !d.has(formatFile) {
+		return nil, fmt.Errorf("%w: %s contains a Raft log, but file %q is missing", ErrCorrupt, path, formatFile)
+	}
+	f, err := os.Open(d.file(lockFile))
+	if errors.Is(err, os.ErrNotExist) { // a copy may lack it, and then no node runs
+		return d, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	d.lock, err = flock.Lock(f)
+	if errors.Is(err, flock.ErrHeld) {
+		err = fmt.Errorf("%w (%s)", ErrInUse, path)
+	}
+	if err != nil {
+		return nil, errors.Join(err, f.Close())
+	}
+	return d, nil
+}
+
 // prepare writes what a new directory lacks. The format is read again: another
 // process may have raised it before the lock was ours.
 func (d *dataDir) prepare(wantID string) error {
@@ -148,7 +178,12 @@ func (d *dataDir) notUnderstood(err error) error {
 	return fmt.Errorf("%w: %w", ErrCorrupt, err)
 }
 
-func (d *dataDir) close() error { return d.lock.Close() }
+func (d *dataDir) close() error {
+	if d.lock == nil { // see inspectDir
+		return nil
+	}
+	return d.lock.Close()
+}
 
 func syncDir(path string) error {
 	f, err := os.Open(path)

@@ -48,10 +48,12 @@ func openDisk(d *dataDir, c Config) (*disk, error) {
 }
 
 // openLog opens and checks an existing log. Unless it is read-only, bbolt writes to it at once.
-func openLog(d *dataDir, log *slog.Logger, readOnly bool) (*disk, error) {
-	snaps, err := openSnapshots(d, log)
-	if err != nil {
-		return nil, err
+func openLog(d *dataDir, log *slog.Logger, readOnly bool) (_ *disk, err error) {
+	snaps := readOnlySnapshots(d)
+	if !readOnly {
+		if snaps, err = openSnapshots(d, log); err != nil {
+			return nil, err
+		}
 	}
 	path := d.file(dbFile)
 	if err := boltcheck.CheckLog(path); err != nil {

@@ -42,6 +42,7 @@ func (n *Node) openHistory() {
 
 // saveProgress adds the end of the log to the history. final means that Raft has stopped.
 func (n *Node) saveProgress(final bool) error {
+	final = final && n.isOnlyVoter() // otherwise, a leader may still replace the last entries
 	n.past.mu.Lock()
 	index := max(n.past.LogEnd.Index, n.raft.CommitIndex())
 	if final {

@@ -101,16 +101,20 @@ func (n *Node) putAside() error {
 
 // rememberMembers stores the addresses of the members.
 func (n *Node) rememberMembers(servers []raft.Server) {
-	raw, err := json.Marshal(servers)
-	if err != nil || len(servers) == 0 {
-		return
-	}
-	if had, err := os.ReadFile(n.dir.file(membersFile)); err == nil && string(had) == string(raw)+"\n" {
-		return
-	}
-	if err := n.dir.write(membersFile, string(raw)); err != nil {
+	if err := n.dir.storeMembers(servers); err != nil {
 		n.log.Warn("could not store the addresses of the other nodes", "error", err)
 	}
+}
+
+func (d *dataDir) storeMembers(servers []raft.Server) error {
+	raw, err := json.Marshal(servers)
+	if err != nil || len(servers) == 0 {
+		return err
+	}
+	if had, err := os.ReadFile(d.file(membersFile)); err == nil && string(had) == string(raw)+"\n" {
+		return nil
+	}
+	return d.write(membersFile, string(raw))
 }
 
 // rememberedPeers returns the other members, as they were when the node last ran.

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"log/slog"
 	"os"
-	"path/filepath"
 	"strings"
 	"time"
 
@@ -46,7 +45,7 @@ func (e *LostEntriesError) Error() string {
 // salvage is what can be read from a damaged directory.
 type salvage struct {
 	replayed *replayed
-	snaps    *snapshots
+	aside    *asideFolder // set by rebuild
 	members  raft.Configuration
 	loss     Loss
 	complete bool   // no entry is lost
@@ -75,12 +74,8 @@ func openAlone(d *dataDir, open func() (*disk, error)) (*disk, error) {
 
 // readSalvage reads the newest intact snapshot and the intact entries that follow it. It changes nothing. If that is of
 // no use, or the node has peers, it returns damage, which is the reason why the log could not be opened.
-func readSalvage(d *dataDir, log *slog.Logger, damage error) (*salvage, error) {
-	snaps, err := openSnapshots(d, log)
-	if err != nil {
-		return nil, err
-	}
-	k := &disk{path: d.file(dbFile), snaps: snaps}
+func readSalvage(d *dataDir, damage error) (*salvage, error) {
+	k := &disk{path: d.file(dbFile), snaps: readOnlySnapshots(d)}
 	if err := k.findBase(); err != nil {
 		return nil, err
 	}
@@ -89,18 +84,20 @@ func readSalvage(d *dataDir, log *slog.Logger, damage error) (*salvage, error) {
 		return nil, err
 	}
 	found := findParts(file)
-	s := &salvage{snaps: snaps, members: k.base.Configuration}
+	s := &salvage{members: k.base.Configuration}
 	s.index, s.term = found.newest()
 	end, isKnown := lastIndexOf(d, s.index)
 	if s.replayed, err = k.replay(d); err != nil { // only the snapshot, because k.last is 0
 		return nil, err
 	}
-	kept := k.base.Index
-	for !isKnown || kept < end { // an entry after a known end was never acknowledged
+	// The entries after a known end count too, as in relinkTail.
+	kept, term := k.base.Index, k.base.Term
+	for {
 		e, ok := found.entry(kept + 1)
-		if !ok {
+		if !ok || e.Term < term { // freed pages may hold an entry that a leader has replaced
 			break
 		}
+		term = e.Term
 		if e.Type == raft.LogConfiguration {
 			s.members = raft.DecodeConfiguration(e.Data)
 		}
@@ -124,6 +121,9 @@ func readSalvage(d *dataDir, log *slog.Logger, damage error) (*salvage, error) {
 		s.loss.Files = append(s.loss.Files, snapshot.path)
 	}
 	s.complete = isKnown && kept >= max(end, reached)
+	if !s.complete && s.replayed.state.Cluster() == nil {
+		return nil, damage // no node could start on what is left
+	}
 	s.index = max(s.index, reached)
 	s.loss.AtLeast = s.index - kept
 	if len(s.loss.Files) == 0 {
@@ -145,19 +145,33 @@ func lastIndexOf(d *dataDir, newestFound uint64) (index uint64, isKnown bool) {
 	if err != nil {
 		return 0, false
 	}
-	index, err = logStore{bolt: bolt}.LastIndex()
+	index, err = lastIndexInTree(logStore{bolt: bolt})
 	return index, errors.Join(err, bolt.Close()) == nil && index >= end.Index
+}
+
+func lastIndexInTree(logs logStore) (index uint64, err error) {
+	defer damaged(&err, dbFile)
+	return logs.LastIndex()
 }
 
 // rebuild stores the salvaged state as a snapshot with an empty log, and returns the folder that has the old log.
 // After a crash at any step, the directory can be salvaged again.
-func (s *salvage) rebuild(d *dataDir) (aside string, err error) {
+func (s *salvage) rebuild(d *dataDir, log *slog.Logger) (aside string, err error) {
+	snaps, err := openSnapshots(d, log)
+	if err != nil {
+		return "", err
+	}
+	s.aside = snaps.aside
 	_, trans := clusterOfOne(d.id, d.id)
-	sink, err := s.snaps.Create(1, s.index+1, s.term+1, s.members, 1, trans)
+	sink, err := snaps.Create(1, s.index+1, s.term+1, s.members, 1, trans)
 	if err != nil {
 		return "", err
 	}
 	if err := (stateSnapshot{s.replayed.state.Snapshot()}).Persist(sink); err != nil {
+		return "", err
+	}
+	// The old history belongs to the old log. The new one proves that nothing is lost while there is no log at all.
+	if err := d.startHistory(s.index + 1); err != nil {
 		return "", err
 	}
 	fresh := d.file(dbFile + ".new")
@@ -168,49 +182,53 @@ func (s *salvage) rebuild(d *dataDir) (aside string, err error) {
 		return "", err
 	}
 	if d.has(dbFile) {
-		if err := s.snaps.aside.move(d.file(dbFile)); err != nil {
+		if err := s.aside.move(d.file(dbFile)); err != nil {
 			return "", err
 		}
 	}
 	if err := os.Rename(fresh, d.file(dbFile)); err != nil {
 		return "", err
 	}
-	// The history belongs to the old log file.
-	return s.snaps.aside.folder(), d.remove(historyFile)
+	return s.aside.folder(), syncDir(d.path)
 }
 
 // openOrRepair opens the log of a node that knows no peers.
 func (n *Node) openOrRepair(cfg Config) (*disk, error) {
 	k, damage := openAlone(n.dir, func() (*disk, error) { return openDisk(n.dir, cfg) })
+	if damage == nil {
+		if err := n.relinkTail(k); err != nil {
+			return nil, errors.Join(err, k.bolt.Close())
+		}
+	}
 	if !errors.Is(damage, ErrCorrupt) {
 		return k, damage
 	}
-	s, err := readSalvage(n.dir, n.log, damage)
+	s, err := readSalvage(n.dir, damage)
 	if err != nil {
 		return nil, err
 	}
 	if !s.complete {
 		return nil, &LostEntriesError{s.loss}
 	}
-	aside, err := s.rebuild(n.dir)
+	aside, err := s.rebuild(n.dir, n.log)
 	if err != nil {
 		return nil, errors.Join(damage, fmt.Errorf("repair the Raft log: %w", err))
 	}
 	n.log.Warn("the Raft log was damaged, and has been repaired without loss", "damaged", s.loss.Files, "moved_to", aside)
 	k, err = openDisk(n.dir, cfg)
 	if err == nil && aside != "" {
-		k.snaps.aside = s.snaps.aside
+		k.snaps.aside = s.aside
 	}
 	return k, err
 }
 
-// CheckStopped reads the log and the snapshots of a stopped node as its next start would, and changes neither. It
+// ErrNeedsCopy means that a node's log is damaged or missing, and that it will ask its peers for a copy.
+var ErrNeedsCopy = errors.New("the Raft log or a snapshot is damaged or missing")
+
+// CheckStopped reads the log and the snapshots of a stopped node as its next start would, and writes nothing. It
 // returns the damaged files that the start will replace without loss, or the reason why it will fail.
 func CheckStopped(path string, log *slog.Logger) (repairable []string, err error) {
-	if _, err := os.Stat(filepath.Join(path, formatFile)); err != nil {
-		return nil, err
-	}
-	d, err := openDir(path, "")
+	d, err := inspectDir(path)
 	if err != nil {
 		return nil, err
 	}
@@ -233,11 +251,11 @@ func CheckStopped(path string, log *slog.Logger) (repairable []string, err error
 		}
 		return repairable, k.bolt.Close()
 	case hasPeers && (errors.Is(err, ErrCorrupt) || errors.Is(err, os.ErrNotExist)):
-		return []string{d.file(dbFile)}, nil // the other nodes refill it
+		return nil, ErrNeedsCopy
 	case !errors.Is(err, ErrCorrupt):
 		return nil, err
 	}
-	s, err := readSalvage(d, log, err)
+	s, err := readSalvage(d, err)
 	if err != nil {
 		return nil, err
 	}

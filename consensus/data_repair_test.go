@@ -193,6 +193,74 @@ func TestALogThatEndsTooEarlyIsNoticed(t *testing.T) {
 	})
 }
 
+func wantPresets(t *testing.T, n *consensus.Node, want int) {
+	t.Helper()
+	n.View(func(s *fleet.State) {
+		if got := len(s.Presets()); got != want {
+			t.Errorf("got %d presets, want %d", got, want)
+		}
+	})
+}
+
+func TestAnEntryThatTheTreeHidesIsKept(t *testing.T) {
+	t.Parallel()
+	consensustest.Bubble(t, func(t *testing.T) {
+		dir := storedAlone(t, true)
+		noError(t, consensus.DropLastEntry(dir))
+		noError(t, os.Remove(dir+"/history")) // it knows nothing of the last second before a crash
+		stored, err := consensus.StoredState(dir, quiet)
+		noError(t, err)
+		if got := len(stored.Presets()); got != storedPresets-1 {
+			t.Fatalf("the tree leads to %d presets, want all but one", got)
+		}
+		n, err := openAlone(t, dir)
+		noError(t, err)
+		wantPresets(t, n, storedPresets)
+	})
+}
+
+func TestARecoveryThatIsInterruptedWithoutALogIsCompleted(t *testing.T) {
+	t.Parallel()
+	consensustest.Bubble(t, func(t *testing.T) {
+		dir := storedAlone(t, true)
+		flipPreset(26)(t, dir)
+		damaged, err := consensus.OpenDamaged(dir, quiet)
+		noError(t, err)
+		_, err = damaged.Recover("ann")
+		noError(t, errors.Join(err, damaged.Close()))
+		noError(t, os.Rename(dir+"/raft.db", dir+"/raft.db.new"))
+		n, err := openAlone(t, dir)
+		noError(t, err)
+		wantPresets(t, n, 25)
+
+		time.Sleep(61 * time.Second)
+		synctest.Wait()
+		if got := n.Stats()["snapshot_index"].(uint64); got < damaged.Kept+damaged.AtLeast+4 {
+			t.Errorf("the newest snapshot is still that of the repair, at entry %d", got)
+		}
+	})
+}
+
+// Root runs the check, and the node's user could not use what root creates.
+func TestCheckingAStoppedNodeCreatesNothing(t *testing.T) {
+	t.Parallel()
+	consensustest.Bubble(t, func(t *testing.T) {
+		dir := storedAlone(t, true)
+		for _, names := range [][]string{{"lock", "snapshots"}, {"raft.db", "node-id", "members"}} {
+			for _, name := range names {
+				noError(t, os.RemoveAll(filepath.Join(dir, name)))
+			}
+			before, err := os.ReadDir(dir)
+			noError(t, err)
+			_, _ = consensus.CheckStopped(dir, quiet) // whatever it finds
+			after, err := os.ReadDir(dir)
+			if err != nil || len(after) != len(before) {
+				t.Errorf("the check has turned %v into %v (%v)", before, after, err)
+			}
+		}
+	})
+}
+
 func TestSnapshotsAreTakenByTimeAndAtAStop(t *testing.T) {
 	t.Parallel()
 	consensustest.Bubble(t, func(t *testing.T) {

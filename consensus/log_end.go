@@ -20,6 +20,15 @@ func newLogEnd(index uint64, final bool) logEnd {
 	return logEnd{Index: index, Final: final, Sum: crc32.Checksum(fmt.Append(nil, index, final), castagnoli)}
 }
 
+// startHistory replaces the history with one that says only where the log ends.
+func (d *dataDir) startHistory(lastIndex uint64) error {
+	b, err := json.Marshal(&past{LogEnd: newLogEnd(lastIndex, true)})
+	if err != nil {
+		return err
+	}
+	return d.write(historyFile, string(b))
+}
+
 // logEnd returns the stored record, or zero if there is no intact one.
 func (d *dataDir) logEnd() logEnd {
 	var stored past

@@ -176,7 +176,7 @@ func (n *Node) every(pause time.Duration, f func()) {
 
 // maintain takes snapshots when they are due, and stops Raft when the node stops.
 func (n *Node) maintain() {
-	timer := time.NewTimer(n.cfg.SnapshotInterval)
+	timer := time.NewTimer(n.untilFirstSnapshot())
 	defer timer.Stop()
 	for {
 		select {

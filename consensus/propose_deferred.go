@@ -1,6 +1,7 @@
 package consensus
 
 import (
+	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -9,10 +10,12 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/lpmos/lpmos/agent/plain/jsonsum"
 	"github.com/lpmos/lpmos/consensus/fleet"
 )
 
-// deferredFile holds machines' reports while the node cannot reach a majority, one command per line.
+// deferredFile holds machines' reports while the node cannot reach a majority, one command per line. Each has a
+// checksum, and an empty line ends the file, so that a truncation is noticed. Releases up to 0.5.0 write neither.
 const deferredFile = "deferred"
 
 // maxDeferred bounds it. The ends of installs have room beyond that, for two reports from every machine that a cluster
@@ -47,18 +50,33 @@ func openDeferred(dir *dataDir) (*deferred, error) {
 	if err != nil {
 		return nil, fmt.Errorf("read deferred reports: %w", err)
 	}
-	for line := range strings.Lines(string(b)) {
-		if line = strings.TrimSpace(line); line == "" {
-			continue
-		}
-		c, err := fleet.DecodeCommand([]byte(line))
-		if err != nil {
-			return nil, fmt.Errorf("%w: %s: %w; to lose only the results of installs that finished without quorum, move that file aside",
-				ErrCorrupt, dir.file(deferredFile), err)
-		}
-		d.list = append(d.list, c)
+	if d.list, err = parseDeferred(b); err != nil {
+		return nil, fmt.Errorf("%w: %s: %w; to lose only the results of installs that finished without quorum, move that file aside",
+			ErrCorrupt, dir.file(deferredFile), err)
 	}
 	return d, nil
+}
+
+func parseDeferred(text []byte) (list []fleet.Command, err error) {
+	hasChecksums := false
+	for line := range bytes.Lines(text) {
+		if line = bytes.TrimSpace(line); len(line) == 0 {
+			continue
+		}
+		if err := jsonsum.Check(line); err != nil {
+			return nil, err
+		}
+		c, err := fleet.DecodeCommand(line)
+		if err != nil {
+			return nil, err
+		}
+		list = append(list, c)
+		hasChecksums = hasChecksums || jsonsum.Has(line)
+	}
+	if len(list) == 0 || (hasChecksums && !bytes.HasSuffix(text, []byte("\n\n"))) {
+		return nil, errors.New("the file is truncated")
+	}
+	return list, nil
 }
 
 // save writes the list. d.mu is held.
@@ -72,10 +90,10 @@ func (d *deferred) save() error {
 		if err != nil {
 			return err
 		}
-		b.Write(raw)
+		b.Write(jsonsum.Add(raw))
 		b.WriteByte('\n')
 	}
-	return d.dir.write(deferredFile, strings.TrimSuffix(b.String(), "\n"))
+	return d.dir.write(deferredFile, b.String())
 }
 
 // Defer keeps a command on disk and proposes it as soon as a majority is in

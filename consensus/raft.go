@@ -67,6 +67,10 @@ func votesAlone(c raft.Configuration, id raft.ServerID) bool {
 	return len(c.Servers) > 0 && !slices.ContainsFunc(c.Servers, func(s raft.Server) bool { return s.Suffrage == raft.Voter && s.ID != id })
 }
 
+func (n *Node) isOnlyVoter() bool {
+	return votesAlone(raft.Configuration{Servers: n.servers()}, raft.ServerID(n.dir.id))
+}
+
 func (n *Node) reconfigure(change func(*raft.ReloadableConfig)) {
 	c := n.raft.ReloadableConfig()
 	change(&c)

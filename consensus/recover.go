@@ -126,6 +126,10 @@ func (s *Survivor) Recover(by, reason string) error {
 	if err := raft.RecoverCluster(rc, &replayed{state: fleet.NewState()}, s.disk.logs, s.disk.bolt, nextSnapshot{s.disk.snaps}, trans, alone); err != nil {
 		return fmt.Errorf("recover: %w", err)
 	}
+	// Otherwise the node would ask the lost nodes for a copy if its log were damaged.
+	if err := s.dir.storeMembers(alone.Servers); err != nil {
+		return fmt.Errorf("recover: %w", err)
+	}
 	return nil
 }
 

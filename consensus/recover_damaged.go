@@ -17,6 +17,7 @@ type Damaged struct {
 	Loss
 
 	dir     *dataDir
+	log     *slog.Logger
 	salvage *salvage
 }
 
@@ -33,7 +34,7 @@ func OpenDamaged(path string, log *slog.Logger) (*Damaged, error) {
 	if err != nil {
 		return nil, errors.Join(err, d.close())
 	}
-	return &Damaged{Node: d.id, Loss: s.loss, dir: d, salvage: s}, nil
+	return &Damaged{Node: d.id, Loss: s.loss, dir: d, log: log, salvage: s}, nil
 }
 
 func readLoss(d *dataDir, log *slog.Logger) (*salvage, error) {
@@ -47,7 +48,7 @@ func readLoss(d *dataDir, log *slog.Logger) (*salvage, error) {
 	if !errors.Is(damage, ErrCorrupt) {
 		return nil, damage
 	}
-	s, err := readSalvage(d, log, damage)
+	s, err := readSalvage(d, damage)
 	if err == nil && s.complete {
 		return nil, ErrRepairsItself
 	}
@@ -64,7 +65,7 @@ func (d *Damaged) Recover(by string) (aside string, err error) {
 	if err := d.dir.scheduleEpoch(newEpoch{By: by, Reason: reason}); err != nil {
 		return "", fmt.Errorf("recover: %w", err)
 	}
-	aside, err = d.salvage.rebuild(d.dir)
+	aside, err = d.salvage.rebuild(d.dir, d.log)
 	if err != nil {
 		return "", fmt.Errorf("recover: %w", err)
 	}

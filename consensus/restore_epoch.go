@@ -1,10 +1,9 @@
 package consensus
 
 import (
-	"encoding/json"
-	"fmt"
 	"os"
 
+	"github.com/lpmos/lpmos/agent/plain/jsonsum"
 	"github.com/lpmos/lpmos/consensus/fleet"
 )
 
@@ -22,12 +21,16 @@ type newEpoch struct {
 }
 
 func (d *dataDir) scheduleEpoch(a newEpoch) error {
-	b, err := json.Marshal(a)
+	b, err := jsonsum.Marshal(a)
 	if err != nil {
 		return err
 	}
 	return d.write(epochFile, string(b))
 }
+
+// AwaitsEpoch reports whether the only voter has yet to start the epoch that follows a restore or a recovery. Until
+// then, its state has tokens and approvals that may have been revoked or used.
+func (n *Node) AwaitsEpoch() bool { return n.epochDue.Load() && n.isOnlyVoter() }
 
 // raiseEpoch writes that entry if it is due; append takes nothing before it. If a
 // crash has it written twice, the epoch is raised twice, which does no harm.
@@ -40,8 +43,9 @@ func (n *Node) raiseEpoch() error {
 		return err
 	}
 	var e newEpoch
-	if err := json.Unmarshal(b, &e); err != nil {
-		return fmt.Errorf("%w: %s: %w", ErrCorrupt, n.dir.file(epochFile), err)
+	if err := jsonsum.Unmarshal(b, &e); err != nil {
+		// That the file exists is what counts. Only a node that has just created its keys may found a cluster.
+		e = newEpoch{Reason: "a restore or a recovery, whose details were in the damaged file " + epochFile, NewIdentity: !n.cfg.Join}
 	}
 	if err := n.rememberFormerMembers(); err != nil {
 		return err

@@ -28,6 +28,14 @@ func (n *Node) grown(size int64) {
 // snapshotRetry is the pause after a snapshot has failed.
 const snapshotRetry = time.Minute
 
+// untilFirstSnapshot is short after a restore or a repair, which leave a snapshot that nothing could replace.
+func (n *Node) untilFirstSnapshot() time.Duration {
+	if n.disk.last == 0 && n.disk.base.Index > 0 {
+		return min(n.cfg.SnapshotInterval, time.Minute)
+	}
+	return n.cfg.SnapshotInterval
+}
+
 // saveAndSchedule takes a snapshot, and returns the time until the next one.
 func (n *Node) saveAndSchedule() time.Duration {
 	err := n.save()

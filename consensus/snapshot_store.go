@@ -1,10 +1,13 @@
 package consensus
 
 import (
+	"bytes"
 	"cmp"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"hash/crc32"
+	"hash/crc64"
 	"io"
 	"log/slog"
 	"os"
@@ -19,15 +22,17 @@ import (
 // and the members. A flipped bit there would give this node wrong members, which it would spread as
 // leader.
 type snapshots struct {
-	*raft.FileSnapshotStore
+	*raft.FileSnapshotStore // nil if they are only read
+
 	dir   string
 	aside *asideFolder
 }
 
 const (
-	metaFile = "meta.json" // the library's
-	sumFile  = "meta.sum"
-	hidden   = ".tmp" // the library looks at no folder with this ending
+	metaFile  = "meta.json" // the library's
+	stateFile = "state.bin" // the library's
+	sumFile   = "meta.sum"
+	hidden    = ".tmp" // the library looks at no folder with this ending
 )
 
 func openSnapshots(d *dataDir, log *slog.Logger) (*snapshots, error) {
@@ -35,7 +40,15 @@ func openSnapshots(d *dataDir, log *slog.Logger) (*snapshots, error) {
 	if err != nil {
 		return nil, fmt.Errorf("open snapshots: %w", err)
 	}
-	return &snapshots{FileSnapshotStore: files, dir: d.file("snapshots"), aside: &asideFolder{parent: d.path}}, nil
+	s := readOnlySnapshots(d)
+	s.FileSnapshotStore = files
+	return s, nil
+}
+
+// readOnlySnapshots can be examined and opened. It does without the library's store, which creates a test file: root
+// must not do that in a directory of the node's user.
+func readOnlySnapshots(d *dataDir) *snapshots {
+	return &snapshots{dir: d.file("snapshots"), aside: &asideFolder{parent: d.path}}
 }
 
 // Create begins a snapshot.
@@ -94,7 +107,7 @@ type damagedSnapshot struct {
 // examine reads every snapshot. It returns the newest intact one, or zero, and all damaged ones.
 func (s *snapshots) examine() (newest raft.SnapshotMeta, damaged []damagedSnapshot, err error) {
 	entries, err := os.ReadDir(s.dir)
-	if err != nil {
+	if err != nil && !errors.Is(err, os.ErrNotExist) {
 		return newest, nil, err
 	}
 	for _, e := range entries {
@@ -162,10 +175,41 @@ func (s *snapshots) checkSum(id string) error {
 	return nil
 }
 
-// Open refuses a snapshot with damaged metadata.
+// Open refuses a snapshot whose metadata or state is damaged.
 func (s *snapshots) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
 	if err := s.checkSum(id); err != nil {
 		return nil, nil, err
 	}
-	return s.FileSnapshotStore.Open(id)
+	text, err := os.ReadFile(filepath.Join(s.dir, id, metaFile))
+	if err != nil {
+		return nil, nil, err
+	}
+	var meta struct {
+		raft.SnapshotMeta
+		CRC []byte
+	}
+	if err := json.Unmarshal(text, &meta); err != nil {
+		return nil, nil, err
+	}
+	state, err := os.Open(filepath.Join(s.dir, id, stateFile))
+	if err != nil {
+		return nil, nil, err
+	}
+	if err := checkState(state, meta.CRC); err != nil {
+		return nil, nil, errors.Join(fmt.Errorf("snapshot %s: %w", id, err), state.Close())
+	}
+	return &meta.SnapshotMeta, state, nil
+}
+
+// checkState compares a file with the library's checksum, and rewinds it.
+func checkState(state *os.File, want []byte) error {
+	sum := crc64.New(crc64.MakeTable(crc64.ECMA))
+	if _, err := io.Copy(sum, state); err != nil {
+		return err
+	}
+	if !bytes.Equal(sum.Sum(nil), want) {
+		return errors.New("checksum mismatch")
+	}
+	_, err := state.Seek(0, io.SeekStart)
+	return err
 }

@@ -140,6 +140,9 @@ func (m *Member) awaitState(ctx context.Context) error {
 			return fmt.Errorf("failed to load the Raft log: %w", err)
 		case known != "" && m.Status().Removed: // watch logs it
 			return nil
+		case m.AwaitsEpoch():
+			m.log.Info("waiting for the restore or recovery to revoke the old tokens and approvals", "problem", m.Status().Problem)
+			continue
 		case m.Status().Quorum && !m.HasCaughtUp():
 			m.log.Info("receiving the cluster state; this can take a while over a slow link", "entries", m.Status().Applied)
 			continue

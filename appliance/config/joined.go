@@ -1,13 +1,14 @@
 package config
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
 	"syscall"
+
+	"github.com/lpmos/lpmos/agent/plain/jsonsum"
 )
 
 // joinedFile is where in the data directory Joined is kept.
@@ -23,9 +24,14 @@ type Joined struct {
 // Save writes the file so that a crash leaves all of it or nothing.
 func (j Joined) Save(dataDir string) error {
 	path := filepath.Join(dataDir, joinedFile)
+	text, err := jsonsum.Marshal(j)
+	if err != nil {
+		return err
+	}
 	f, err := os.OpenFile(path+".tmp", os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
 	if err == nil {
-		err = errors.Join(json.NewEncoder(f).Encode(j), f.Sync(), f.Close())
+		_, err = f.Write(append(text, '\n'))
+		err = errors.Join(err, f.Sync(), f.Close())
 	}
 	if err == nil {
 		err = os.Rename(f.Name(), path)
@@ -46,7 +52,7 @@ func applyJoined(c *Config, from Origins) error {
 	}
 	var j Joined
 	if err == nil {
-		err = json.Unmarshal(text, &j)
+		err = jsonsum.Unmarshal(text, &j)
 	}
 	if err != nil {
 		return &Error{Where: path, Text: err.Error(), Hint: "run lpmos node list on another node, set name and cluster_listen to the values shown, and delete this file"}

@@ -23,6 +23,9 @@ func (h *Host) raftLog(ctx context.Context) Finding {
 	switch {
 	case lostEntries:
 		return fail(datadir.RecoverAdvice(h.Config.DataDir), "the node cannot start: %v", err)
+	case errors.Is(err, consensus.ErrNeedsCopy):
+		return warn("check the disk, and start the node; if the other nodes have no quorum, see docs/cluster.md#recover",
+			"%v; the node can start only if the other nodes have quorum without it, and then copies their state", err)
 	case errors.Is(err, consensus.ErrCorrupt):
 		return fail("see docs/runbook.md#a-damaged-data-directory", "the node cannot start: %v", err)
 	case errors.Is(err, fs.ErrNotExist):

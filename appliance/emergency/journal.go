@@ -3,7 +3,6 @@ package emergency
 import (
 	"cmp"
 	"crypto/rand"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -15,6 +14,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/lpmos/lpmos/agent/plain/jsonsum"
 	"github.com/lpmos/lpmos/consensus/fleet"
 )
 
@@ -33,6 +33,8 @@ type journal struct {
 	dir string
 	now func() time.Time
 	log *slog.Logger
+
+	unreadable []string // the files that were left out at the start
 
 	mu      sync.Mutex
 	actions map[string]fleet.OfflineAction // by ID. One with an outcome and no Seq has yet to be written
@@ -54,6 +56,7 @@ func openJournal(dir string, recorded uint64, now func() time.Time, log *slog.Lo
 		action, err := readAction(j.path(id), id)
 		if err != nil { // the node has to start regardless, or its site would be without DHCP
 			log.Error("cannot read a recorded emergency action; it will be missing from the audit log", "file", j.path(id), "err", err)
+			j.unreadable = append(j.unreadable, j.path(id))
 			continue
 		}
 		if action.Seq == 0 {
@@ -71,7 +74,7 @@ func readAction(path, id string) (action fleet.OfflineAction, err error) {
 	if err != nil {
 		return action, err
 	}
-	if err := json.Unmarshal(text, &action); err != nil {
+	if err := jsonsum.Unmarshal(text, &action); err != nil {
 		return action, err
 	}
 	if action.ID != id {
@@ -154,7 +157,7 @@ func (j *journal) store(action fleet.OfflineAction) error {
 		j.lastSeq = max(j.lastSeq+1, uint64(max(j.now().UnixMicro(), 0)))
 		action.Seq = j.lastSeq
 	}
-	text, err := json.Marshal(action)
+	text, err := jsonsum.Marshal(action)
 	if err != nil {
 		return err
 	}

@@ -83,7 +83,9 @@ func (d disk) parse(dir string) (*Identity, error) {
 		return nil, err
 	}
 	if err := id.take(der); err != nil {
-		return nil, fmt.Errorf("%s: %w", filepath.Join(dir, certFile), err)
+		// Any of the three may be the damaged one.
+		return nil, fmt.Errorf("%s cannot be used with %s and %s: %w",
+			filepath.Join(dir, certFile), filepath.Join(dir, keyFile), filepath.Join(dir, caFile), err)
 	}
 	if id.Cluster != cluster {
 		return nil, fmt.Errorf("%s specifies cluster %.80q, but the certificate is for cluster %s", filepath.Join(dir, clusterFile), cluster, id.Cluster)

@@ -193,6 +193,7 @@ func (c *checker) elements(b []byte, id uint64, min, end []byte) (greatest []byt
 		return nil, fmt.Errorf("page %d is too small for %d entries", id, count)
 	}
 	keys, values := make([][]byte, count), make([][]byte, count)
+	next := uint64(boltPageHeader + count*boltElement)
 	for i := range count {
 		at := boltPageHeader + i*boltElement
 		e := b[at : at+boltElement]
@@ -205,6 +206,10 @@ func (c *checker) elements(b []byte, id uint64, min, end []byte) (greatest []byt
 		if pos < boltElement || from+keyLen+valueLen > uint64(len(b)) {
 			return nil, fmt.Errorf("entry %d of page %d is out of bounds", i, id)
 		}
+		if from != next { // bbolt leaves no gaps, so this shows a wrong count or length
+			return nil, fmt.Errorf("entry %d of page %d is misplaced", i, id)
+		}
+		next = from + keyLen + valueLen
 		keys[i], values[i] = b[from:from+keyLen], b[from+keyLen:from+keyLen+valueLen]
 	}
 	if c.exactKeys && min != nil && (count == 0 || !bytes.Equal(keys[0], min)) {

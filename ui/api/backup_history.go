@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/lpmos/lpmos/agent/plain/jsonsum"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/consensus/fleet/audit"
 	"github.com/lpmos/lpmos/ui/api/types"
@@ -28,6 +29,10 @@ type backupDownload struct {
 	Offline bool      `json:"offline"`
 }
 
+type backupHistoryFile struct {
+	Downloads []backupDownload `json:"downloads"`
+}
+
 // BackupHistory keeps the newest backups in a file on this node, because the audit log drops old records.
 type BackupHistory struct {
 	file string
@@ -43,12 +48,14 @@ func OpenBackupHistory(file string) (*BackupHistory, error) {
 	if errors.Is(err, fs.ErrNotExist) {
 		return h, nil
 	}
+	var stored backupHistoryFile
 	if err == nil {
-		err = json.Unmarshal(data, &h.downloads)
+		err = jsonsum.Unmarshal(data, &stored)
 	}
 	if err != nil {
-		return &BackupHistory{file: file}, fmt.Errorf("cannot read %s: %w", file, err)
+		return h, fmt.Errorf("cannot read %s: %w", file, err)
 	}
+	h.downloads = stored.Downloads
 	return h, nil
 }
 
@@ -73,7 +80,7 @@ func (h *BackupHistory) Update(trail []*audit.Record) error {
 	h.mu.Lock()
 	h.downloads = downloads
 	h.mu.Unlock()
-	data, err := json.Marshal(downloads)
+	data, err := jsonsum.Marshal(backupHistoryFile{downloads})
 	if err != nil {
 		return err
 	}
