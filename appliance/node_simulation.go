@@ -60,7 +60,10 @@ func (s *Simulation) nic(string) (netboot.NIC, error) {
 
 func (*Simulation) hasAddress(netip.Addr) bool { return true }
 
-func (*Simulation) recall(config.Config, *slog.Logger) hostnet.Used { return hostnet.Used{} }
+func (*Simulation) recall(cfg config.Config, _ *slog.Logger) hostnet.Used {
+	used, _ := hostnet.Load(cfg.DataDir) // it is empty then, which does no harm where no interface is ever absent
+	return used
+}
 
 func (s *Simulation) runNetboot(ctx context.Context, server *netboot.Server) error {
 	return server.RunOn(ctx, s.Wire, s.Attached)
