@@ -17,7 +17,7 @@ func (n *node) checkHostNetwork(ctx context.Context) error {
 		return nil
 	}
 	add := func(e event.Event) {
-		e.At = n.member.Node.Now() // the clock of all other boot events
+		e.At = n.member.Now() // the clock of all other boot events
 		n.boot.Events().Add(e)
 	}
 	n.netcheck.Run(ctx, n.networks.interfaces, add, n.log)

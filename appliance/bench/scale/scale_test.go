@@ -7,6 +7,7 @@ package scale
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"flag"
 	"fmt"
 	"log/slog"
@@ -50,7 +51,7 @@ func makeBackup(t testing.TB, dir, file string, level int) {
 		t.Fatal(err)
 	}
 	n := consensustest.Open(t, consensustest.Config(dir))
-	defer n.Close()
+	defer func() { _ = n.Close() }() // the backup is complete by then
 	out, err := os.Create(file)
 	if err != nil {
 		t.Fatal(err)
@@ -63,6 +64,15 @@ func makeBackup(t testing.TB, dir, file string, level int) {
 	}
 }
 
+// crash stops a node and leaves its directory as it was before. A clean stop would take a snapshot.
+func crash(t testing.TB, n *consensus.Node, dir string) {
+	t.Helper()
+	image := dir + ".crashed"
+	if err := errors.Join(os.CopyFS(image, os.DirFS(dir)), n.Close(), os.RemoveAll(dir), os.Rename(image, dir)); err != nil {
+		t.Fatal(err)
+	}
+}
+
 // lengthen has machines report until the log is as long as a node lets it get
 // before it makes a snapshot (logLimit in package consensus).
 func lengthen(t testing.TB, dir string) {
@@ -70,7 +80,7 @@ func lengthen(t testing.TB, dir string) {
 	cfg := consensustest.Config(dir)
 	cfg.SnapshotEntries, cfg.SnapshotBytes = 1<<40, 1<<40
 	n := consensustest.Open(t, cfg)
-	defer n.Close()
+	defer crash(t, n, dir)
 	limit := int64(8 << 20)
 	if size, ok := n.Stats()["snapshot_bytes"].(int64); ok {
 		limit = max(limit, size/3)
