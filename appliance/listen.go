@@ -65,6 +65,8 @@ func portError(key, addr string, err error) error {
 		return fmt.Errorf("%s: %s is in use%s; stop that process, or use another port (%w)", key, addr, holder, syscall.EADDRINUSE)
 	case errors.Is(err, syscall.EACCES):
 		return fmt.Errorf("%s: cannot listen on %s: ports below 1024 require root or CAP_NET_BIND_SERVICE (%w)", key, addr, syscall.EACCES)
+	case errors.Is(err, syscall.EADDRNOTAVAIL):
+		return fmt.Errorf("%s: %w; use one of this host's addresses, which ip -br address lists", key, err)
 	}
 	return fmt.Errorf("%s: %w", key, err)
 }

@@ -65,7 +65,8 @@ func (r *faultRig) stopAndEdit(right, wrong string) {
 	r.must(r.node.configure(strings.Replace(r.config, right, wrong, 1)))
 }
 
-func (r *faultRig) correctTypo(string) {
+func (r *faultRig) correctTypo(advice string) {
+	r.find(advice, `available: .*lan0|ip -br address`)
 	r.must(r.node.configure(r.config))
 	r.start()
 }
