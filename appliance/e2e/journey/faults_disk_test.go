@@ -200,6 +200,7 @@ func (r *faultRig) recoverLog(advice string) {
 	if !bytes.Equal(kept, damaged) {
 		r.Error("the damaged log was not kept as it was")
 	}
+	r.find(oneLine(said), "start the node as usual")
 	r.start()
 	r.wantTokenRefused() // a lost entry may have revoked it
 }

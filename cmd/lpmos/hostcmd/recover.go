@@ -40,7 +40,10 @@ func RecoverCommand(node *cli.Node) *cobra.Command {
 			r.Confirm = func(s *consensus.Survivor) error {
 				return confirmRecover(cmd, s.Node, func(w io.Writer) { showSurvivor(w, s) }, yes)
 			}
+			next := "lpmos up --data-dir " + r.DataDir +
+				"; then run lpmos token add for each API client, and lpmos node token for each additional node"
 			r.ConfirmDamage = func(d *consensus.Damaged) error {
+				next = "start the node as usual, for example with sudo systemctl start lpmos; then run lpmos token add for each API client"
 				return confirmRecover(cmd, d.Node, func(w io.Writer) { showDamage(w, d) }, yes)
 			}
 			var aside string
@@ -61,7 +64,7 @@ func RecoverCommand(node *cli.Node) *cobra.Command {
 				if aside != "" {
 					cli.Row(w, "damaged files", aside)
 				}
-				cli.Row(w, "next", "lpmos up --data-dir "+r.DataDir+"; then run lpmos token add for each API client, and lpmos node token for each additional node")
+				cli.Row(w, "next", next)
 			})
 		}}
 	cmd.Flags().StringVar(&r.DataDir, "data-dir", "", "data directory (`DIR`) of the surviving node")
