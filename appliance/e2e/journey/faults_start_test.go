@@ -61,7 +61,7 @@ func (r *faultRig) wantTokenRefused() {
 // killAndStartSlowly puts a revocation and a reservation at the end of a long log, and uses both during its replay.
 func (r *faultRig) killAndStartSlowly() {
 	r.token = r.addToken("old")
-	for round := range 600 {
+	for round := range 1300 { // the replay has to outlast the rest of the start
 		list := "name,mac,note\n"
 		for i := range 40 {
 			list += fmt.Sprintf("m%d,52:54:00:00:07:%02x,round %d\n", i, i, round)

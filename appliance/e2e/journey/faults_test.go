@@ -152,6 +152,7 @@ func TestSingleNodeFaultsUnderSystemd(t *testing.T) {
 	isolated(t, func() {
 		d := bootDebian(t)
 		d.run("dpkg -i /mnt/last/*.deb")
+		d.must(shell("ip link del eth0")) // its other end is in lan0's subnet
 		for _, f := range nodeFaults {
 			if f.packaged {
 				t.Run(f.name, func(t *testing.T) { f.run(newFaultRig(t, newPackagedNode(t, d))) })
