@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"strconv"
 	"strings"
 	"syscall"
@@ -52,6 +53,9 @@ func bootDebian(t *testing.T) *debianRoot {
 	}
 	nspawn.Stderr = os.Stderr
 	nspawn.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGTERM}
+	// The signal is sent when the starting thread ends, and Network.Do ends any thread that it gets.
+	runtime.LockOSThread()
+	t.Cleanup(runtime.UnlockOSThread)
 	d.must(nspawn.Start())
 	t.Cleanup(func() {
 		if t.Failed() && d.init != "" {
