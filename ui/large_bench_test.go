@@ -31,14 +31,20 @@ const largeFleet = 10_000
 
 // BenchmarkLargeFleet looks at a real consensus node with 10,000 machines. 1,000 of them report progress
 // ten times a second, and five others a second go through a whole install. Memory and processor time are
-// of this process, so they include the simulated machines and viewers. The figures depend on the host, so it only
-// reports them.
+// of this process, so they include the simulated machines and viewers. Times depend on the host, so only memory
+// and traffic have limits.
 func BenchmarkLargeFleet(b *testing.B) {
 	needBrowser(b)
 	defer debug.SetGCPercent(debug.SetGCPercent(25)) // as every node does
 	url := dashboardOf(b, largeNode(b))
 	slowURL, carried := slowLine(b, url)
 	figure := func(what string, got float64) { fmt.Printf("%-66s %8.1f\n", what, got) }
+	limited := func(what string, got, limit float64) {
+		figure(what, got)
+		if got > limit {
+			b.Errorf("%s: %.1f; at most %g", what, got, limit)
+		}
+	}
 	for b.Loop() {
 		var saw struct{ First, Whole, Busy, P95, P99, Heap float64 }
 		eyes := startEyes(b, "large.mjs", url, slowURL)
@@ -50,7 +56,7 @@ func BenchmarkLargeFleet(b *testing.B) {
 		figure("frame p95, ms", saw.P95)
 		figure("frame p99, ms", saw.P99)
 		figure("    processor time of the page, ms a second", saw.Busy)
-		figure("JavaScript heap, MB", saw.Heap)
+		limited("JavaScript heap, MB", saw.Heap, 40)
 		eyes.read(b, &saw)
 		figure("1 Mbit/s: first rows, s", saw.First/1000)
 		figure("1 Mbit/s: all rows and live, s", saw.Whole/1000)
@@ -58,13 +64,13 @@ func BenchmarkLargeFleet(b *testing.B) {
 		time.Sleep(3 * time.Second) // for what changed while it was loading
 		carried.Store(0)
 		time.Sleep(4 * time.Second)
-		figure("1 Mbit/s: in use afterwards, kbit/s", float64(carried.Load())*8/4/1000)
+		limited("1 Mbit/s: in use afterwards, kbit/s", float64(carried.Load())*8/4/1000, 900)
 		eyes.stop()
 
 		for _, path := range []string{"/ws?view=list", "/ws"} {
 			debug.FreeOSMemory()
 			before, cpu := residentMB(b), processCPU(b)
-			figure(fmt.Sprintf("64 viewers of %s at once, MB on top of %.0f", path, before), crowd(b, url, path)-before)
+			limited(fmt.Sprintf("64 viewers of %s at once, MB on top of %.0f", path, before), crowd(b, url, path)-before, 300)
 			figure("    processor time, s", (processCPU(b) - cpu).Seconds())
 		}
 	}

@@ -50,7 +50,7 @@ func RecoverCommand(node *cli.Node) *cobra.Command {
 			r.MovedAside = func(folder string) { aside = folder }
 			id, index, err := r.Run(cmd.Context())
 			if errors.Is(err, backup.ErrAlone) || errors.Is(err, consensus.ErrRepairsItself) {
-				return &cli.Hinted{Err: &cli.ConflictError{Err: err}, Hint: "start the node with lpmos up"}
+				return &cli.Hinted{Err: &cli.ConflictError{Err: err}, Hint: "start the node with lpmos up, or sudo systemctl start lpmos"}
 			}
 			if err != nil {
 				return hintForce(err)

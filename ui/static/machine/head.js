@@ -31,9 +31,9 @@ export function situation({ row, task, full }, now) {
  * Whether the cause of the machine's phase has a note of its own.
  * @param {import('../list/row.js').Row} row @param {API.Task|null} task @param {API.Machine|null} full
  */
-function isInNotes({ phase, machine, question }, task, full) {
+function isInNotes({ phase, machine, question, says }, task, full) {
   if (question) return false;
-  if (phase === 'failed') return Boolean(task?.error || machine?.power?.problem);
+  if (phase === 'failed') return says === task?.error?.message || says === machine?.power?.problem;
   if (machine?.power?.doing) return false;
   const fastBoot = full?.fast_boot_text && task?.status === 'completed' && full.installed?.fast_boot?.state;
   if (phase === 'waiting') return fastBoot === 'silent';
