@@ -115,7 +115,18 @@ func recordData(t *testing.T, out, version string) {
 	dir, ctx, log := t.TempDir(), t.Context(), quiet
 	fine(os.Chmod(dir, 0o700))
 	at := time.Date(2026, 1, 15, 12, 0, 0, 0, time.UTC)
-	now, later := func() time.Time { return at }, at.Add(10*time.Minute)
+	later := at.Add(10 * time.Minute)
+	var clock sync.Mutex // the node's goroutines read at
+	now := func() time.Time {
+		clock.Lock()
+		defer clock.Unlock()
+		return at
+	}
+	moveClock := func(by time.Duration) {
+		clock.Lock()
+		defer clock.Unlock()
+		at = at.Add(by)
+	}
 	write := func(name string, b []byte) { fine(os.WriteFile(filepath.Join(out, name), b, 0o600)) }
 	id := need(trust.Found(dir, "", at))
 	var n *consensus.Node
@@ -349,9 +360,9 @@ func recordData(t *testing.T, out, version string) {
 	step(20, fleet.PowerStart, nil)
 	do(fleet.ServeBoot{MAC: macN(20)}, report(20, "b"))
 	begin("t20", "b20", wire.Progress{Stage: wire.StageConfiguring, Percentage: 95})
-	at = at.Add(time.Second)
+	moveClock(time.Second)
 	do(fleet.FinishInstall{TaskID: "t20", Generation: 1, SessionHash: "b20"}, fleet.ReportUp{PhoneToken: "up-t20", Hostname: "web-20"})
-	at = at.Add(-time.Second)
+	moveClock(-time.Second)
 	newBatch("running", 21, 22, 23, 24)
 	step(21, fleet.PowerShutDown, nil)
 	step(22, fleet.PowerStart, nil)
@@ -437,12 +448,12 @@ func recordData(t *testing.T, out, version string) {
 		order(task, i, fleet.Settings{Image: "lvm", FastBoot: true, Data: []fleet.DataDisks{{Disks: "C", Mount: "/srv"}}})
 		finish(task, i, fleet.FinishInstall{FastBoot: &result})
 	}
-	at = at.Add(-planning.FastBootSilence)
+	moveClock(-planning.FastBootSilence)
 	fast(70, "R1", wire.FastBootResult{Refused: "the kernel was not loaded"})
 	fast(71, "R1", wire.FastBootResult{})
 	fast(72, "R1", wire.FastBootResult{})
 	fast(73, "R1", wire.FastBootResult{})
-	at = at.Add(planning.FastBootSilence)
+	moveClock(planning.FastBootSilence)
 	do(fleet.NoteFastBoot{MachineID: "m71", TaskID: "t71", Found: fleet.FoundSilence}, fleet.NoteSystemBoot{Key: machine(71).FastBootKey, ThroughFirmware: true},
 		fleet.NoteFastBoot{MachineID: "m72", TaskID: "t72", Found: fleet.FoundSilence}, fleet.NoteFastBoot{MachineID: "m73", TaskID: "t73", Found: fleet.FoundFirmware})
 	step(72, fleet.PowerCut, nil)
@@ -494,9 +505,9 @@ func recordData(t *testing.T, out, version string) {
 	signIn := fleet.SignInBySSO{Issuer: sso.Issuer, ClientID: sso.ClientID, Subject: "s1", Name: "sam", Groups: sso.Admins, RefreshToken: "sealed", Attempt: "1",
 		Session: &people.CreateSession{SecretHash: hash("sam")}}
 	sam := people.SubjectID(sso.Issuer, "s1")
-	at = at.Add(-30 * time.Minute)
+	moveClock(-30 * time.Minute)
 	do(fleet.PutSSO{SSO: sso}, signIn, fleet.TieUser{ID: "u-bob", To: sam})
-	at = at.Add(30 * time.Minute)
+	moveClock(30 * time.Minute)
 	do(fleet.ClaimRecheck{UserID: sam, Token: hash("sealed")})
 
 	// Pools, rollouts, boot ISOs, installs over SSH, long leases and sites.
