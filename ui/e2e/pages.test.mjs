@@ -70,7 +70,7 @@ test('what uses an image is counted live, and its deletion names the preset', as
 test('without a way to the publisher, a file takes the name of the system', async (t) => {
   const node = await startNode({ noImages: true });
   const page = await visit(t, node, '#/images');
-  await node.step('publishers-unreachable', []);
+  await node.run('publishers-unreachable');
   await page.click('[aria-label="Import debian-13"]');
   await sees(page, '#catalog [role=alert]', 'download Debian 13 on another computer');
   assert.doesNotMatch(await page.innerText('main'), /Your images|lpmos image/);
