@@ -60,7 +60,8 @@ func openDeferred(dir *dataDir) (*deferred, error) {
 func parseDeferred(text []byte) (list []fleet.Command, err error) {
 	hasChecksums := false
 	for line := range bytes.Lines(text) {
-		if line = bytes.TrimSpace(line); len(line) == 0 {
+		line = bytes.TrimSpace(line)
+		if len(line) == 0 {
 			continue
 		}
 		if err := jsonsum.Check(line); err != nil {
