@@ -131,6 +131,13 @@ clients: ## test third-party DHCP, TFTP and HTTP clients against LPMOS and write
 bmc-table: ## test the BMC drivers and simulator against third-party software and update the table in docs/tested.md
 	@$(PREPARED) $(GO) generate -tags system ./appliance/power/bmc
 
+# The renderers' tests also run Debian 13's cloud-init. It is pure Python, so it works with Debian 12's libraries.
+build/cloud-init-13: | build/tools/mkroot
+	rm -rf $@.new
+	build/tools/mkroot trixie $@.new --variant=extract --include=cloud-init
+	mkdir $@.new/only && mv $@.new/usr/lib/python3/dist-packages/cloudinit $@.new/only
+	mv $@.new/only $@ && rm -rf $@.new
+
 build/test-packages/root.tar: appliance/host/packaging/testdata/mkroot | build/tools/mkroot
 	$< $(@D)
 
@@ -190,7 +197,7 @@ image-debian: build/images/debian-12.raw ## build a minimal Debian 12 image with
 build/images/debian-12-lvm.raw: appliance/e2e/journey/testdata/make-lvm-image build/images/debian-12.raw
 	$^ $@
 
-build/images/cloud.raw build/images/dracut.raw build/images/trixie.raw build/images/arm64.raw: build/images/%.raw: appliance/e2e/journey/testdata/make-cloud-image | build/tools/mkroot
+build/images/cloud.raw build/images/dracut.raw build/images/trixie.raw build/images/arm64.raw build/images/nm.raw: build/images/%.raw: appliance/e2e/journey/testdata/make-cloud-image | build/tools/mkroot
 	@mkdir -p $(@D)
 	$< $* $@
 
