@@ -32,6 +32,17 @@ func (s *Store) Examine(digest string, f func(image io.ReaderAt, size int64)) er
 	return budget.Err()
 }
 
+// LacksLogin reports whether an image is known to have no password or authorized key. That is not known of an image
+// whose chunks are not here.
+func (s *Store) LacksLogin(digest string) (lacks bool) {
+	m, err := s.Manifest(digest)
+	if err != nil {
+		return false
+	}
+	err = s.Examine(digest, func(image io.ReaderAt, size int64) { lacks = inspect.LacksLogin(image, size, m.SectorBytes) })
+	return err == nil && lacks
+}
+
 func (s *Store) factsOf(m wire.Manifest) (wire.ImageFacts, string, error) {
 	recent := new(recentChunks)
 	defer recent.drop()

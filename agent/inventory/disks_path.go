@@ -54,6 +54,9 @@ func (m machine) diskPath(name string) string {
 		case "platform":
 			found("platform-%s", name)
 			transport, parent = true, true
+		case "xen": // udev has this name too, but systemd's creates no link for it
+			found("xen-%s", name)
+			transport, parent = true, true
 		case "pci", "acpi":
 			found("%s-%s", bus, name)
 			parent = true

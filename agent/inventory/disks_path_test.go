@@ -41,6 +41,7 @@ func TestWhereDisksAreAttached(t *testing.T) {
 		{"Hyper-V", "LNXSYSTM:00=acpi/VMBUS:01=acpi/f8b3781a-1e82=vmbus/host0=scsi/target0:0:0=scsi/0:0:0:0=scsi/block/sda=block",
 			map[string]string{"sys/devices/LNXSYSTM:00/VMBUS:01/f8b3781a-1e82/device_id": "{f8b3781a-1e82}"}, "acpi-VMBUS:01-vmbus-f8b3781a1e82-lun-0"},
 		{"eMMC of a board", "platform/fe310000.mmc=platform/mmc_host/mmc0=mmc_host/mmc0:0001=mmc/block/mmcblk0=block", nil, "platform-fe310000.mmc"},
+		{"Xen", "vbd-51712=xen/block/xvda=block", nil, "xen-vbd-51712"},
 		{"a bus without places", "pci0000:00/0000:00:08.0=pci/what=rsxx/block/rsxx0=block", nil, ""},
 		{"no hardware", "virtual/block/vda=block", nil, ""},
 	} {

@@ -16,6 +16,7 @@ type Devices struct {
 	// NICs and Disks are keyed by kernel name. A device whose driver cannot be read has no entry.
 	NICs, Disks map[string]Driver
 	Hidden      []HiddenDevice
+	BareRoot    bool // as in wire.TakeoverAnswer
 }
 
 // Driver is the kernel module that drives a device in the running OS.
@@ -32,7 +33,7 @@ type HiddenDevice struct {
 }
 
 func (l linux) Devices(inv wire.Inventory) Devices {
-	found := Devices{NICs: map[string]Driver{}, Disks: map[string]Driver{}}
+	found := Devices{NICs: map[string]Driver{}, Disks: map[string]Driver{}, BareRoot: l.hasBareRoot(inv)}
 	for _, nic := range inv.NICs {
 		if driver, ok := l.driverAbove("sys/class/net/" + nic.Name + "/device"); ok {
 			found.NICs[nic.Name] = driver

@@ -15,7 +15,22 @@ import (
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
-const otherDoors = "reboot the host through its BMC (--restart instead of --ssh), or use a boot ISO (lpmos machine medium)"
+// kexecError says why the running OS cannot boot the agent. The next step depends on the request.
+type kexecError struct {
+	error
+	maySecureBoot bool // Secure Boot may be the cause
+}
+
+func (e kexecError) nextStep(relayed bool) string {
+	switch {
+	case !relayed:
+		return "reboot the host through its BMC (--restart instead of --ssh), or use a boot ISO (lpmos machine medium)"
+	case e.maySecureBoot:
+		return "turn Secure Boot off or boot a Debian rescue system, and run this command again"
+	}
+	// A netboot or a boot ISO would need a route to a node.
+	return "boot the provider's rescue system, or another Linux with systemd and kexec, and run this command again"
+}
 
 type linux struct {
 	probe  inventory.Probe
@@ -40,9 +55,9 @@ func (l linux) Check() error {
 	case l.probe.Exists("run/systemd/container"):
 		return errors.New("the SSH target is a container; connect to the host machine instead")
 	case !l.probe.Exists("run/systemd/system"):
-		return errors.New("the host does not run systemd, which is required for a clean shutdown; " + otherDoors)
+		return kexecError{error: errors.New("the host does not run systemd, which is required for a clean shutdown")}
 	case l.text("proc/sys/kernel/kexec_load_disabled") == "1":
-		return errors.New("kexec is disabled on the host (kernel.kexec_load_disabled); " + otherDoors)
+		return kexecError{error: errors.New("kexec is disabled on the host (kernel.kexec_load_disabled)")}
 	}
 	return l.checkKexecTools(systemdVersion())
 }
@@ -71,7 +86,7 @@ func (linux) StartKernel(kernel, initrd *os.File, args string) error {
 	endedByShutdown := shutdown.ProcessState != nil && !shutdown.ProcessState.Exited()
 	if err != nil && !endedByShutdown && !isStopping() {
 		kexec.Unload()
-		return fmt.Errorf("systemctl kexec failed (%w): %s", err, bytes.TrimSpace(said))
+		return kexecError{error: fmt.Errorf("systemctl kexec failed (%w): %s", err, bytes.TrimSpace(said))}
 	}
 	return nil
 }
@@ -85,11 +100,13 @@ func isStopping() bool {
 // explain words the answer of kexec_file_load (kernel/kexec_file.c).
 func explain(err error) error {
 	why := "the host failed to load the agent kernel"
+	maySecureBoot := false
 	switch err {
 	case syscall.EPERM, syscall.EKEYREJECTED, syscall.ENOKEY, syscall.ENODATA, syscall.EBADMSG:
+		maySecureBoot = true
 		why += ": Secure Boot or lockdown requires a signature that the running kernel trusts, and the agent kernel is signed by Debian"
 	case syscall.ENOSYS:
 		why = "the host kernel was built without kexec_file_load"
 	}
-	return fmt.Errorf("%s (%w); %s", why, err, otherDoors)
+	return kexecError{fmt.Errorf("%s (%w)", why, err), maySecureBoot}
 }

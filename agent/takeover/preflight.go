@@ -58,9 +58,9 @@ func driverProblem(driver Driver, image wire.BootDrivers) string {
 	patterns, hasModule := image[driver.Module]
 	switch {
 	case !hasModule:
-		return fmt.Sprintf("the boot image does not include the %s driver; to add it, run on the node: lpmos boot-image build --module %[1]s", driver.Module)
+		return fmt.Sprintf("the boot image does not include the %s driver; add it to the node's boot image with lpmos boot-image build --module %[1]s", driver.Module)
 	case isPCI(driver.Modalias) && slices.ContainsFunc(patterns, isPCI):
-		return fmt.Sprintf("the %s driver in the boot image does not support this device (%s); rebuild the boot image on the node with a newer kernel or module: "+
+		return fmt.Sprintf("the %s driver in the boot image does not support this device (%s); rebuild the node's boot image with a newer kernel or module: "+
 			"see lpmos boot-image build --help", driver.Module, driver.Modalias)
 	}
 	return ""

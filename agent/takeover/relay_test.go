@@ -10,6 +10,7 @@ import (
 	"net/netip"
 	"os"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -130,6 +131,27 @@ func TestAHostGetsOnlyTheBootImage(t *testing.T) {
 		err := tunnel.SendFile(t.Context(), io.Discard, nil, wire.TakeoverRequest{}, path)
 		if err == nil || !strings.Contains(err.Error(), "not part of the boot image") {
 			t.Errorf("%s: %v", path, err)
+		}
+	}
+}
+
+// refusingHost cannot boot the agent.
+type refusingHost struct {
+	linux
+	cause error
+}
+
+func (h refusingHost) Check() error { return explain(h.cause) }
+
+func TestARelayedRefusalNeedsNoRouteToANode(t *testing.T) {
+	for cause, want := range map[error]string{syscall.ENOSYS: "provider's rescue system", syscall.EKEYREJECTED: "turn Secure Boot off"} {
+		ask := playCLI(t, refusingHost{cause: cause}, http.NotFound)
+		relayed := ask(wire.TakeoverRequest{Relay: true}).Refusal
+		if !strings.Contains(relayed, want) || strings.Contains(relayed, "--restart") {
+			t.Errorf("%v: got %q, want %q and no --restart", cause, relayed, want)
+		}
+		if direct := ask(wire.TakeoverRequest{}).Refusal; !strings.Contains(direct, "--restart") {
+			t.Errorf("%v: got %q without the relay, want --restart", cause, direct)
 		}
 	}
 }

@@ -73,6 +73,9 @@ func Serve(system System, in io.Reader, out io.Writer) error {
 		if refusal != nil {
 			answer = wire.TakeoverAnswer{Refusal: refusal.Error(), Unreachable: errors.As(refusal, new(unreachableError))}
 		}
+		if cause, isKexec := errors.AsType[kexecError](refusal); isKexec {
+			answer.Refusal += "; " + cause.nextStep(req.Relay)
+		}
 		err = s.answers.Encode(answer)
 		if err != nil || refusal == nil && req.Start != nil {
 			return err
@@ -101,6 +104,7 @@ func (s *session) answer(req wire.TakeoverRequest) (a wire.TakeoverAnswer, err e
 	a.Inventory.Host = &wire.Host{Storage: s.system.HostStorage(a.Inventory), Network: network}
 	devices := s.system.Devices(a.Inventory)
 	a.Notes = hiddenNotes(devices.Hidden)
+	a.BareRoot = devices.BareRoot
 	if err := checkDrivers(&a, devices, s.drivers); err != nil {
 		return a, err
 	}

@@ -7,7 +7,6 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-	"syscall"
 	"testing"
 
 	"github.com/lpmos/lpmos/agent/inventory"
@@ -59,11 +58,5 @@ func TestTheNetworkIsCarriedOverOrRefused(t *testing.T) {
 		if got := fmt.Sprintln(strings.ReplaceAll(u.Args(), "lpmos.", ""), u.LeftBehind, err); !strings.Contains(got, c.want) {
 			t.Errorf("from %s to %s: %s, want %s", c.from, c.node, got, c.want)
 		}
-	}
-}
-
-func TestAKernelThatDistrustsOursOffersTheBMC(t *testing.T) {
-	if text := explain(syscall.EPERM).Error(); !strings.Contains(text, "Secure Boot") || !strings.Contains(text, "BMC") {
-		t.Error(text)
 	}
 }

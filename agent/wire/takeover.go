@@ -63,6 +63,9 @@ type TakeoverAnswer struct {
 	Inventory Inventory `json:"inventory"`
 	// Notes tell the user about hardware that the inventory leaves out.
 	Notes []string `json:"notes,omitempty"`
+	// BareRoot says that / is a whole disk with neither a partition table nor boot code, so something outside the
+	// disk boots this OS.
+	BareRoot bool `json:"bare_root,omitempty"`
 	// Unreachable comes with a Refusal: no node can be reached directly, but a relay would work.
 	Unreachable bool `json:"unreachable,omitempty"`
 	// Fetch, alone in a line, asks for a file below KexecPath. The answer follows once tunnel.SendFile has sent it.

@@ -119,7 +119,8 @@ func (s *playedServer) Install(ctx context.Context, _ wire.Grant, allowed func()
 	s.wiped.Store(true)
 	writes, _ := os.ReadFile("writes")
 	_ = os.WriteFile("writes", fmt.Appendln(writes, s.name), 0o600)
-	report(wire.Progress{Stage: wire.StageDownloading, Percentage: 30, Details: wire.ProgressDetails{BytesWritten: 1}})
+	report(wire.Progress{Stage: wire.StageDownloading, Percentage: 30,
+		Details: wire.ProgressDetails{BytesWritten: 1, BytesDownloaded: 60e6, BytesTotal: 200e6, SpeedMbps: 20}})
 	holdAt(ctx, "write")
 	if os.Remove("fail") == nil {
 		return errors.New("the disk says no")

@@ -82,6 +82,7 @@ func (h *playedHost) Devices(wire.Inventory) takeover.Devices {
 		NICs:  map[string]takeover.Driver{"eth0": {Module: "vendors_own", Modalias: "pci:v00008086d00001521sv00000000sd00000000bc02sc00i00"}},
 		Disks: map[string]takeover.Driver{"sda": {Module: "ahci"}},
 	}
+	devices.BareRoot = fileExists("bare-root")
 	if os.Remove("unknown-nic") == nil {
 		devices.NICs["eth0"] = takeover.Driver{Module: "exotic"}
 	}

@@ -124,6 +124,9 @@ func (s *Server) draftNew(req types.BatchRequest, plans []fleet.BatchPlan) (*bat
 		return nil, err
 	}
 	d.checkRows()
+	if len(req.Settings.SSHKeys) > 0 {
+		s.findIgnoredKeys(d)
+	}
 	s.checkHardware(d)
 	return d, nil
 }

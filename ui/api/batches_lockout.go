@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/consensus/fleet/finding"
 	"github.com/lpmos/lpmos/ui/api/types"
 	"github.com/lpmos/lpmos/ui/api/view"
@@ -29,7 +31,38 @@ func (row *draftRow) findLockouts(c firstBootCheck) []string {
 		own = append(own, noLogin+"; specify --ssh-keys, for example ~/.ssh/id_ed25519.pub")
 	}
 	row.warnings = append(row.warnings, view.Notices(types.NoticeDanger, "You may be locked out", own...)...)
-	return append(finding.Lockouts(plan), own...)
+	return slices.Concat(finding.Lockouts(plan), finding.Concerns(plan), own)
+}
+
+// findIgnoredKeys is for a request that has SSH keys of its own, so its sender expects to log in with them. Keys from
+// a preset or an earlier install say nothing about this image.
+func (s *Server) findIgnoredKeys(d *batchDraft) {
+	lacksLogin := map[string]bool{} // by digest
+	for _, row := range d.rows {
+		if s.cfg.ImageLacksLogin == nil || row.err != nil || !row.ignoresKeys(d.state) {
+			continue
+		}
+		image := row.task.Plan.Image
+		if _, isKnown := lacksLogin[image.Digest]; !isKnown {
+			lacksLogin[image.Digest] = s.cfg.ImageLacksLogin(image.Digest)
+		}
+		if lacksLogin[image.Digest] {
+			reason := "image " + image.Name + " cannot install the SSH keys, and has no password or authorized key of its own; " +
+				"use an image whose cloud-init reads NoCloud, such as the distribution's cloud image"
+			row.lockouts = append(row.lockouts, reason)
+			row.warnings = append(row.warnings, view.Notices(types.NoticeDanger, "You may be locked out", reason)...)
+		}
+	}
+}
+
+// ignoresKeys reports whether a machine that came in without PXE gets a Linux in which nothing installs SSH keys.
+func (row *draftRow) ignoresKeys(st *fleet.State) bool {
+	m, plan := row.machine, row.task.Plan
+	if plan == nil || !plan.Installs() || m.Inventory == nil || m.Inventory.Uplink == nil {
+		return false
+	}
+	system := st.Image(plan.Image.Name).System()
+	return system == wire.ConfigNone || (system == wire.ConfigCloudInit && plan.Layout.NoSeed)
 }
 
 // refuseLockouts leaves out the machines that an install over SSH would make unreachable. A client of any release

@@ -138,6 +138,8 @@ type Config struct {
 	Backups *BackupHistory
 	// ImageIntact returns nil if a server may be shut down for an image. It may be nil.
 	ImageIntact func(ctx context.Context, digest string) error
+	// ImageLacksLogin reports whether an image is known to have no password or authorized key. It may be nil.
+	ImageLacksLogin func(digest string) bool
 
 	Cluster    Cluster
 	Images     Images

@@ -92,10 +92,16 @@ func withStandaloneHint(err error) error {
 		return nil
 	}
 	advice := err.Error() + " " + HintOf(err)
+	withFlag := func(flag, group string) error {
+		return &Hinted{err, strings.TrimPrefix(HintOf(err)+"; add "+flag+" to lpmos "+group, "; ")}
+	}
+	dirs, noDirs := FindStandaloneDirs()
+	if noDirs == nil && strings.Contains(advice, "lpmos boot-image ") && !strings.Contains(advice, "--data-dir") {
+		return withFlag("--data-dir "+ShellQuoted(dirs.State), "boot-image")
+	}
 	for _, group := range StandaloneGroups {
 		if strings.Contains(advice, "lpmos "+group+" ") && !strings.Contains(advice, "--standalone") {
-			hint := HintOf(err) + "; add --standalone to lpmos " + group
-			return &Hinted{err, strings.TrimPrefix(hint, "; ")}
+			return withFlag("--standalone", group)
 		}
 	}
 	return err

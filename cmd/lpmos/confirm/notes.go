@@ -3,6 +3,7 @@ package confirm
 import (
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"github.com/lpmos/lpmos/cmd/lpmos/cli"
@@ -25,6 +26,11 @@ func (s *SharedNotes) Add(kind, text, machine string) {
 		s.Order = append(s.Order, n)
 	}
 	s.Machines[n] = append(s.Machines[n], machine)
+}
+
+// Drop removes the notes of a kind.
+func (s *SharedNotes) Drop(kind string) {
+	s.Order = slices.DeleteFunc(s.Order, func(n reviewNote) bool { return n.Kind == kind })
 }
 
 // Show prints the notes, and then the warnings that are about all machines.

@@ -206,7 +206,11 @@ func reportBatch(cmd *cobra.Command, node *cli.Node, b types.Batch, leftOut []ty
 	}
 	if b.State == "done" { // this goes with the progress, since scripts read the result
 		_ = cli.Table(cmd.ErrOrStderr(), func(w io.Writer) {
-			showTimeSpent(w, b.TimeSpent)
+			parts := b.TimeSpent
+			if node.Standalone && cli.ForPerson(w) {
+				parts = slices.DeleteFunc(slices.Clone(parts), isFleetTime)
+			}
+			showTimeSpent(w, parts)
 			showFastBoots(w, itemsIn(b, "up"))
 		})
 	}
@@ -245,6 +249,9 @@ func printBatch(cmd *cobra.Command, node *cli.Node, b types.Batch, bad, leftOut 
 		LeftOut []types.BatchItem `json:"left_out,omitempty"`
 	}{b, leftOut}
 	return node.Print(cmd.OutOrStdout(), result, func(w io.Writer) {
+		if node.Standalone && cli.ForPerson(w) && cmd.Flags().Changed("ssh") {
+			return // the login or the error follows
+		}
 		showItems(w, slices.Concat(bad, leftOut))
 		cli.Row(w, "batch "+b.ID+": "+b.Text)
 	})

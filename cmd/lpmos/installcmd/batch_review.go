@@ -199,7 +199,7 @@ func (r *reviewFlags) run(cmd *cobra.Command, node *cli.Node, c *client.Client, 
 		if len(ch.Plans) > 0 {
 			node.OfferCommand(cmd, ch.confirmation(cmd)...)
 		}
-		return cmp.Or(err, leftOutError(ch.leftOut))
+		return cmp.Or(err, r.soleRefusal(review), leftOutError(ch.leftOut))
 	}
 	if second := review.Second; second.Refusal != "" && !r.overCap {
 		return &cli.Hinted{Err: &cli.ConflictError{Err: errors.New(second.Refusal)}, Hint: second.Text}
@@ -209,7 +209,7 @@ func (r *reviewFlags) run(cmd *cobra.Command, node *cli.Node, c *client.Client, 
 		return err
 	}
 	if len(ch.Plans) == 0 {
-		return errors.New("every machine was left out; nothing was changed")
+		return cmp.Or(r.soleRefusal(review), errors.New("every machine was left out; nothing was changed"))
 	}
 	if err := ch.confirm(cmd, c); err != nil {
 		return err
@@ -239,6 +239,18 @@ func (r *reviewFlags) follow(cmd *cobra.Command, node *cli.Node, c *client.Clien
 		}
 	}
 	return reportBatch(cmd, node, b, leftOut)
+}
+
+// soleRefusal returns why the only server of an install over SSH is left out, or nil. JSON has that in its rows.
+func (r *reviewFlags) soleRefusal(review types.Review) error {
+	if r.ssh == nil || r.ssh.node.JSON || len(review.Machines) != 1 {
+		return nil
+	}
+	row := review.Machines[0]
+	if r.whyNot(row) == "" {
+		return nil
+	}
+	return fmt.Errorf("nothing was changed on %s: %s", row.Name, r.whyNot(row))
 }
 
 func leftOutError(leftOut []types.BatchItem) error {
@@ -308,6 +320,12 @@ func (r *reviewFlags) show(w io.Writer, review types.Review, ch choice) {
 			cli.Row(w, " ", " ", diskAction(action, m, d.PlanDisk), erasedName(m, d.PlanDisk), d.ContentsText+"; will be left empty ("+confirm.HowText(d.PlanDisk)+")", " ")
 		}
 		showOtherDisks(w, m)
+	}
+	if cli.ForPerson(w) && r.soleRefusal(review) != nil {
+		notes.Drop("LEFT OUT") // the error follows
+	}
+	if cli.ForPerson(w) && r.ssh != nil && r.ssh.standalone {
+		notes.Drop("NO PXE")
 	}
 	notes.Show(w, slices.Concat(review.Warnings, review.ImageWaits))
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/lpmos/lpmos/cmd/lpmos/cli"
+	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/api/types"
 )
 
@@ -26,6 +27,11 @@ func showTimeSpent(w io.Writer, parts []types.TimeSpent) {
 		}
 		cli.Row(w, strings.ReplaceAll(string(p.Part), "_", " ")+" time", text)
 	}
+}
+
+// isFleetTime reports whether a part is of interest only to someone who compares machines.
+func isFleetTime(p types.TimeSpent) bool {
+	return p.Part == fleet.TimeOther || p.Part == fleet.TimeAgent
 }
 
 func tookText(ms int64) string {

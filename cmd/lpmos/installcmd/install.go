@@ -149,12 +149,13 @@ func installing(node *cli.Node, reinstall bool, cmd *cobra.Command) *cobra.Comma
 		if len(review.Machines) == 0 {
 			return confirm.NoMatch(cmd.Context(), c, filter)
 		}
+		shown := review
 		if flags.ssh != nil {
 			flags.ssh.suggestMirror(node, req, review)
+			shown = flags.ssh.withBareRoots(review)
 		}
-		shown := review
 		if flags.ssh != nil && !allowLockout {
-			shown = withLockoutsLeftOut(review)
+			shown = withLockoutsLeftOut(shown)
 		}
 		return flags.run(cmd, node, c, shown, func(a types.BatchApproval) (types.Batch, error) {
 			if err := confirmLateReview(cmd, review, func() (types.Review, error) { return c.PlanBatch(cmd.Context(), req) }); err != nil {
@@ -171,7 +172,7 @@ func installing(node *cli.Node, reinstall bool, cmd *cobra.Command) *cobra.Comma
 	cmd.Flags().DurationVar(&patience, "wait-for-machines", 0, "how long to wait for declared machines to PXE boot before the review, such as 15m; add --restart to power them on")
 	cmd.Flags().StringVar(&host, "ssh", "", "boot the agent from the Linux OS running on `[USER@]HOST[:PORT]`, skipping PXE and POST; for multiple machines, use {address} or {name} as the host")
 	relay.add(cmd)
-	cmd.Flags().BoolVar(&allowLockout, "allow-lockout", false, "with --ssh, install even if the new OS would lock you out: a different IP address or SSH port, no route back to you, or no login credentials")
+	cmd.Flags().BoolVar(&allowLockout, "allow-lockout", false, "with --ssh, install even if the new OS would lock you out: a different IP address or SSH port, no route back to you, no login credentials, or an OS that will not boot")
 	cmd.MarkFlagsMutuallyExclusive("ssh", "restart")
 	cmd.MarkFlagsMutuallyExclusive("ssh", "wait-for-machines")
 	if !reinstall {

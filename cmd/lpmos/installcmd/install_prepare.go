@@ -26,6 +26,8 @@ func adaptPrepareAdvice(node *cli.Node, cmd *cobra.Command, c *client.Client, im
 	if len(flags) == 0 {
 		return
 	}
+	allowsLockout, _ := cmd.Flags().GetBool("allow-lockout")
+	isRefused = isRefused || (!allowsLockout && len(review.Machines[0].Lockout) > 0)
 	img, _, err := cachedImage(cmd.Context(), c, image)
 	dirs, noDirs := cli.FindStandaloneDirs()
 	program, noProgram := os.Executable() // sudo has a PATH of its own
@@ -60,12 +62,12 @@ func replaceAdvice(review *types.Review, failure error, advice string) {
 		refused.Detail = refused.Reason + advice
 	}
 
-	// Problems, warnings and concerns repeat the texts of the notices.
+	// Problems, warnings, concerns and lockouts repeat the texts of the notices.
 	notices := [][]types.Notice{review.Notices}
 	lists := [][]string{review.Warnings}
 	for _, row := range review.Machines {
 		notices = append(notices, row.Notices)
-		lists = append(lists, row.Warnings, row.Concerns)
+		lists = append(lists, row.Warnings, row.Concerns, row.Lockout)
 	}
 	replaced := map[string]string{}
 	for _, list := range notices {

@@ -6,7 +6,28 @@ import (
 	"github.com/lpmos/lpmos/ui/api/types"
 )
 
-// withLockoutsLeftOut returns a copy of the review that shows what the node would refuse when the batch is created.
+const bareRootLockout = "the running OS is on a whole disk with no partition table or boot code, so the provider boots " +
+	"it with its own kernel or bootloader, which will not start the new OS; set the server to boot directly from its disk " +
+	"(Direct Disk at Linode) and then use --allow-lockout"
+
+// withBareRoots returns a copy of the review with the one lockout that the node cannot find, because an inventory
+// does not include boot code.
+func (t *takeover) withBareRoots(review types.Review) types.Review {
+	review.Machines = slices.Clone(review.Machines)
+	for i := range review.Machines {
+		row := &review.Machines[i]
+		h := t.hosts[row.MachineID]
+		if h == nil || !h.bareRoot || row.Problem != "" {
+			continue
+		}
+		row.Lockout = append(row.Lockout, bareRootLockout)
+		row.Warnings = append(row.Warnings, bareRootLockout)
+		row.Notices = append(row.Notices, types.Notice{Level: types.NoticeDanger, Title: "You may be locked out", Text: bareRootLockout})
+	}
+	return review
+}
+
+// withLockoutsLeftOut returns a copy of the review in which a lockout is a problem, as it is when the batch is created.
 func withLockoutsLeftOut(review types.Review) types.Review {
 	review.Machines = slices.Clone(review.Machines)
 	for i := range review.Machines {

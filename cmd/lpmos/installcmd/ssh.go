@@ -56,6 +56,7 @@ type sshHost struct {
 	inventory     wire.Inventory // as its agent has read it
 	err           error
 	unreachable   bool // it has no route to a node
+	bareRoot      bool // as in wire.TakeoverAnswer
 
 	// With --relay:
 	path         sshPath
@@ -227,6 +228,7 @@ func (t *takeover) read(ctx context.Context, h *sshHost) error {
 	t.say(h, "collecting hardware and network details")
 	answer, line, err := t.look(ctx, h)
 	h.unreachable = answer.Unreachable
+	h.bareRoot = answer.BareRoot
 	if err != nil {
 		return err
 	}
@@ -318,7 +320,11 @@ func (t *takeover) amend(review *types.Review) {
 			continue
 		}
 		if row.PlanHash == "" {
-			row.Problem = cmp.Or(row.Problem, "the disks cannot be approved while the OS is running; use --restart")
+			next := "use --restart"
+			if t.relay {
+				next = "run the command again, from a rescue system if this repeats"
+			}
+			row.Problem = cmp.Or(row.Problem, "the disks cannot be approved while the OS is running; "+next)
 		}
 		row.Start = &types.Start{How: types.StartByHand, Text: types.StartOverSSHText}
 		if t.relay {

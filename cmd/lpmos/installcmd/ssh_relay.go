@@ -247,11 +247,18 @@ func (t *takeover) showProgress(ctx context.Context, batch string) (stop func())
 			}
 			// The node would advise restarting a queued machine, which this command does.
 			machines = slices.DeleteFunc(machines, func(m types.Machine) bool { return m.Phase == types.PhaseQueued })
+			upload := ""
+			if b.Total == 1 && len(machines) == 1 && cli.IsTerminal(p.out) {
+				upload = t.uploadStatus(ctx, machines[0])
+			}
+			if upload != "" {
+				machines[0].PhaseText = "uploading the image"
+			}
 			t.printing.Lock()
 			p.followDisks(ctx, t.client, b)
 			p.show(b, machines)
 			if b.Total == 1 && len(machines) == 1 {
-				p.status(t.statusOf(machines[0]))
+				p.status(t.statusOf(machines[0], upload))
 			} else if b.Total == 1 {
 				p.status("waiting for the agent")
 			}
@@ -268,11 +275,11 @@ func (t *takeover) showProgress(ctx context.Context, batch string) (stop func())
 }
 
 // statusOf does not repeat the node's last figures while the agent is away.
-func (t *takeover) statusOf(m types.Machine) string {
+func (t *takeover) statusOf(m types.Machine, upload string) string {
 	if h := t.hosts[m.ID]; h != nil && h.reconnecting.Load() {
 		return "reconnecting to the agent"
 	}
-	return m.PhaseText
+	return cmp.Or(upload, m.PhaseText)
 }
 
 // report ends the command. The usual hints do not apply to a relayed host that has failed, since nothing goes on
@@ -299,6 +306,9 @@ func (t *takeover) report(b types.Batch, leftOut []types.BatchItem) error {
 	}
 	if onlyReviews {
 		return &cli.ExitStatus{Code: cli.ExitWaiting}
+	}
+	if len(t.given) == 1 && !t.node.JSON { // %v, because the cause must not change the exit code
+		return fmt.Errorf("the install did not finish on %s: %v", failed[0], t.given[0].err)
 	}
 	return fmt.Errorf("the install did not finish on %s", strings.Join(failed, ", "))
 }

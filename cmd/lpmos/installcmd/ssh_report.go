@@ -74,9 +74,9 @@ func saveTemporary(pattern string, data []byte) (path string, err error) {
 	return file.Name(), nil
 }
 
-// offerHardwareReports follows a failure, unless that lies in the command line or the login.
+// offerHardwareReports follows the failure of an approved install. A refusal before that is not a bug.
 func (t *takeover) offerHardwareReports(failure error) {
-	if failure == nil || t.cmd.Context().Err() != nil || cli.FailureOf(failure).ExitCode == cli.ExitUsage {
+	if failure == nil || t.batch == "" || t.cmd.Context().Err() != nil {
 		return
 	}
 	w := t.cmd.ErrOrStderr()

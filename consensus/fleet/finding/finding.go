@@ -99,6 +99,10 @@ func waysOn(f wire.Finding, ways []string) []string {
 
 // template also has an answer for a kind of a newer planner: a warning must not get lost in an upgrade.
 func (w Wording) template(f wire.Finding) string {
+	if step := relayedSteps[f.Kind]; step != "" && f.Args[relayedArg] != "" {
+		what, _, _ := strings.Cut(current[f.Kind], "|")
+		return what + "|" + step
+	}
 	if template := cmp.Or(w[f.Kind], current[f.Kind]); template != "" {
 		return template
 	}

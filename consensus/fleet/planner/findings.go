@@ -53,6 +53,16 @@ func (r *refused) hint(hints ...*wire.Finding) {
 	}
 }
 
+// markRelayed keeps a plan, or the refusal in err, from advising a network boot.
+func markRelayed(p *wire.Plan, err error) {
+	if err != nil {
+		finding.MarkRelayed(asRefused(err).finding)
+	}
+	for i := range p.Findings {
+		finding.MarkRelayed(&p.Findings[i])
+	}
+}
+
 // asRefused also takes the refusals of package settings.
 func asRefused(err error) *refused {
 	if r, ok := errors.AsType[*refused](err); ok {

@@ -54,6 +54,9 @@ func Make(in planning.Input) (wire.Plan, error) {
 		return wire.Plan{}, refusalOf(err)
 	}
 	p, err := planOnSoundDisks(in)
+	if in.Advice.Relayed {
+		markRelayed(&p, err)
+	}
 	if err != nil {
 		return p, refusalOf(err)
 	}

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/consensus/fleet/planning"
 	"github.com/lpmos/lpmos/consensus/fleet/settings"
 )
 
@@ -65,4 +66,13 @@ func TestADiskThatStaysWithTheUUIDsOfTheNewSystem(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestARelayedInstallIsNotToldToEraseFirst(t *testing.T) {
+	t.Parallel()
+	img, inv := imageWithFacts(), twoDisks()
+	img.Facts.Version, img.Facts.UUIDs = wire.FactsVersion, imageUUIDs()
+	inv.Disks[1].Contents, inv.Disks[1].UUIDs = wire.Contents{Table: "gpt", OS: img.Facts.OS}, imageUUIDs()
+	_, err := Make(planning.Input{Machine: waitingMachine(inv), Image: img, Advice: planning.Advice{Relayed: true}})
+	wantError(t, err, "or add --erase-others")
 }
