@@ -91,6 +91,8 @@ type Config struct {
 	// LoadKernel prepares a fast boot of the system on a disk. Its error is a clause for people. nil: the
 	// machine always restarts.
 	LoadKernel func(wire.DiskID, wire.BootEntry) error
+	// HostKey, if set, returns the public SSH host key that the latest install has written, or "".
+	HostKey func() string
 
 	CreateBMCAccount func(context.Context, wire.BMCAccount) wire.BMCAccountResult // nil: the machine has no BMC
 

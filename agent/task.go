@@ -68,8 +68,12 @@ func (a *Agent) work(ctx context.Context, signed *wire.SignedGrant) (Outcome, er
 		return "", a.report(ctx)
 	}
 	fastBoot := a.loadKernel(&granted.Plan)
-	if err := a.node.status(ctx, wire.StatusRequest{TaskID: granted.TaskID, Generation: granted.Generation, Status: wire.StatusCompleted,
-		PlanHash: granted.PlanHash, Progress: &last, FastBoot: fastBoot}); err != nil {
+	completed := wire.StatusRequest{TaskID: granted.TaskID, Generation: granted.Generation, Status: wire.StatusCompleted,
+		PlanHash: granted.PlanHash, Progress: &last, FastBoot: fastBoot}
+	if a.cfg.HostKey != nil {
+		completed.HostKey = a.cfg.HostKey()
+	}
+	if err := a.node.status(ctx, completed); err != nil {
 		if ctx.Err() != nil {
 			return "", ctx.Err()
 		}

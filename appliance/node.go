@@ -45,6 +45,7 @@ import (
 	"github.com/lpmos/lpmos/ui"
 	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/types"
+	"github.com/lpmos/lpmos/ui/firstboot"
 )
 
 // Run runs a node until ctx ends. It returns nil after an orderly stop, even during startup. A new
@@ -226,6 +227,8 @@ func (n *node) openServers(examine func(context.Context) types.DoctorReport) err
 		Lines:  func(id string, lines []string) { n.consoles.AgentLines(id, lines) }, // consoles need power, which needs agents
 		Unseal: func(password people.Secret) (string, error) { return n.power.Unseal(password) },
 		Asked:  n.asked,
+
+		KeepsHostKey: firstboot.KeepsHostKey,
 
 		RelayScheduler: schedulerAdapter{images.NewScheduler(n.replica)},
 

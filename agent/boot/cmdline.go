@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"net/netip"
 	"strconv"
 	"strings"
 	"time"
@@ -29,6 +30,8 @@ type Cmdline struct {
 
 	RelayKey  string // lpmos.relay_key=: if set, the agent dials no node and waits for a relay
 	RelayPort int    // lpmos.relay_port=: where it waits
+	// RelayAddress, from lpmos.relay_address=, is the address that the old OS had leased. It may be zero.
+	RelayAddress netip.Addr
 
 	badPin error // why Pin is zero
 }
@@ -92,6 +95,8 @@ func ParseCmdline(line string) Cmdline {
 			c.RelayKey = value
 		case wire.RelayPortArg:
 			c.RelayPort, _ = strconv.Atoi(value)
+		case wire.RelayAddressArg:
+			c.RelayAddress, _ = netip.ParseAddr(value)
 		case "lpmos.patience":
 			seconds, _ := strconv.ParseUint(value, 10, 16)
 			c.Patience = time.Duration(seconds) * time.Second

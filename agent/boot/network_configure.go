@@ -167,6 +167,15 @@ func (n *Network) configure(l *Lease) error {
 	return nil
 }
 
+// AddAddress gives an interface a second IPv4 address, which uses the routes of the first.
+func AddAddress(iface string, a netip.Addr) error {
+	alias := iface + ":1"
+	if err := setAddress(alias, a); err != nil {
+		return err
+	}
+	return setInet(alias, syscall.SIOCSIFNETMASK, mask(32))
+}
+
 // mask is a subnet mask as an address.
 func mask(bits int) netip.Addr {
 	return netip.AddrFrom4([4]byte(net.CIDRMask(bits, 32)))

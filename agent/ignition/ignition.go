@@ -24,6 +24,8 @@ type Setup struct {
 	wire.FirstBoot
 	BootMAC string   // the card that gets DHCP if the plan has no network
 	Homes   []string // the URLs to report to
+	// HostKey and PublicHostKey are the files of an Ed25519 SSH host key, or empty.
+	HostKey, PublicHostKey string
 
 	// Storage is nil for a system on one disk. Its data partitions have their GUIDs.
 	Storage *wire.Storage
@@ -68,6 +70,10 @@ func (s Setup) config() string {
 	if len(s.Homes) > 0 {
 		files = append(files, file(reportScriptPath, 0o600, reportScript(s.Homes)))
 		units = append(units, object{"name": wire.ReportUnit, "enabled": true, "contents": reportUnit})
+	}
+	if s.HostKey != "" {
+		const path = "/etc/ssh/ssh_host_ed25519_key"
+		files = append(files, file(path, 0o600, s.HostKey), file(path+".pub", 0o644, s.PublicHostKey+"\n"))
 	}
 	if len(s.SSHPorts) > 0 {
 		files = append(files, file(sshPortScriptPath, 0o600, sshport.Script(s.SSHPorts)))

@@ -26,7 +26,7 @@ func reportScript(homes []string) string {
 		quoted = append(quoted, "'"+strings.ReplaceAll(home, "'", `'\''`)+"'")
 	}
 	return `tries=0
-while [ "$tries" -lt 120 ]; do
+while [ "$tries" -lt 200 ]; do
 	set --
 	for kind in ed25519 ecdsa rsa; do
 		key=/etc/ssh/ssh_host_${kind}_key.pub

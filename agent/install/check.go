@@ -35,11 +35,11 @@ func (in *installer) check(ctx context.Context) error {
 	if err := in.checkImage(ctx); err != nil {
 		return err
 	}
-	if err := in.checkIgnition(ctx); err != nil {
+	if err := in.checkEdited(ctx); err != nil {
 		return err
 	}
 	for _, t := range in.targets {
-		t.journal = journal{Marker: marker(in.Grant), PlanHash: in.Grant.PlanHash}
+		t.journal = journal{Marker: marker(in.Grant), PlanHash: in.Grant.PlanHash, HostKey: in.hostKey.public}
 	}
 	if _, err := in.journal.encode(); err != nil {
 		return fail(wire.CodeInternal, err, "cannot record the approval in the install journal")
@@ -190,7 +190,7 @@ func (in *installer) planBoot(t *target, first []byte, end io.ReaderAt) error {
 	if in.plan.Layout.NoSeed {
 		return nil
 	}
-	t.seed, err = seedVolume(in.Grant, in.BootMAC, t.table.seedOff, t.disk.Sector())
+	t.seed, err = seedVolume(in.Grant, in.seedFiles(), t.table.seedOff, t.disk.Sector())
 	if err != nil {
 		return fail(wire.CodeBootSetup, err, "failed to create the first-boot data partition")
 	}

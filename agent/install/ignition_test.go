@@ -51,7 +51,7 @@ func TestTheSeedHoldsOnlyWhatItsSystemReads(t *testing.T) {
 	} {
 		g := wire.Grant{Plan: wire.Plan{FirstBoot: wire.FirstBoot{System: c.system, UserData: c.userData, Values: map[string]string{"name": "web-1"}}}}
 		files := map[string]string{}
-		for _, f := range seedFilesFor(g, "") {
+		for _, f := range seedFilesFor(g, "", hostKey{}) {
 			files[f.Name] = string(f.Data)
 		}
 		if len(files) != c.files || files["user-data"] != c.gets || files[MarkerName] == "" {

@@ -62,6 +62,8 @@ type Options struct {
 	Logf func(format string, args ...any)
 	// Changed receives, on success, the ranges where the first disk differs from the image on purpose.
 	Changed func([]Range)
+	// HostKey receives the public SSH host key that is on the disk, or "": on success, and with ErrInstalled.
+	HostKey func(public string)
 
 	Now   func() time.Time                       // time.Now if nil
 	After func(d time.Duration) <-chan time.Time // time.After if nil
@@ -104,7 +106,8 @@ type installer struct {
 	fetch   *fetcher
 	// espNamed says that the image's files name the EFI system partition by its GUID.
 	espNamed atomic.Bool
-	ignition *mount.Volume // nil if the system takes no Ignition file
+	edited   *mount.Volume // the filesystem that gets first-boot data; nil if the seed is enough
+	hostKey  hostKey       // new in each run, which always writes the first-boot data again
 	meter    *meter
 	logf     func(string, ...any)
 	after    func(time.Duration) <-chan time.Time
@@ -151,6 +154,12 @@ func newInstaller(opt Options) *installer {
 	opt.Grant = withOwnStorage(opt.Grant)
 	in := &installer{Options: opt, plan: opt.Grant.Plan, target: target{buffers: new(chunkBuffers)}}
 	in.begun = len(opt.Grant.Erased) > 0
+	if opt.Grant.HostKey {
+		in.hostKey = newHostKey()
+	}
+	if in.HostKey == nil {
+		in.HostKey = func(string) {}
+	}
 	if in.StallTimeout <= 0 {
 		in.StallTimeout = 30 * time.Second
 	}
@@ -184,6 +193,9 @@ func (in *installer) run(ctx context.Context) error {
 	in.meter.stage(wire.StagePartitioning, "checking the disk")
 	switch err := in.check(ctx); {
 	case errors.Is(err, ErrInstalled):
+		if in.isMine(in.left) {
+			in.HostKey(in.left.HostKey)
+		}
 		return in.confirmEmptied(ctx)
 	case err != nil:
 		return err
@@ -219,16 +231,14 @@ func (in *installer) run(ctx context.Context) error {
 	in.renewESP()
 	in.bootEntry()
 	in.meter.stage(wire.StageConfiguring, "making the disk bootable")
-	if in.ignition != nil || in.mirrored() {
+	if in.edited != nil || in.mirrored() {
 		detach() // neighbours must not read chunks that are about to change
+	}
+	if err := in.writeFiles(); err != nil {
+		return err
 	}
 	if err := together(in.copies, (*target).writeArrays); err != nil {
 		return err
-	}
-	if in.ignition != nil {
-		if err := in.writeIgnition(); err != nil {
-			return err
-		}
 	}
 	if err := in.retireOldSeeds(); err != nil {
 		return err
@@ -237,6 +247,7 @@ func (in *installer) run(ctx context.Context) error {
 		return err
 	}
 	in.meter.message("installed")
+	in.HostKey(in.hostKey.public)
 	if in.Changed != nil {
 		in.Changed(in.changed())
 	}
@@ -346,8 +357,8 @@ func (in *installer) changed() []Range {
 	for _, p := range in.arrays {
 		list = append(list, Range{Offset: p.off, Length: int64(len(p.data)), Reason: "RAID bitmap and superblock"})
 	}
-	if in.ignition != nil {
-		list = append(list, Range{Offset: in.ignition.Start, Length: in.ignition.Size, Reason: "filesystem containing the Ignition file"})
+	if in.edited != nil {
+		list = append(list, Range{Offset: in.edited.Start, Length: in.edited.Size, Reason: "filesystem containing " + in.editedFile()})
 	}
 	return list
 }

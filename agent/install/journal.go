@@ -19,6 +19,8 @@ type journal struct {
 	State    journalState `json:"state"`
 	// Record is the SHA-256 of the boot record that the install ends with.
 	Record string `json:"record,omitempty"`
+	// HostKey is the public SSH host key in the first-boot data, for an agent that finds the install finished.
+	HostKey string `json:"host_key,omitempty"`
 }
 
 type journalState string

@@ -28,7 +28,7 @@ const MarkerName = "lpmos.json"
 //
 // What a person gave as user-data is passed on untouched. Whatever it could override is kept out of
 // its reach: the keys are in the meta-data, and the rest is done by scripts of the vendor data.
-func seedFiles(g wire.Grant, bootMAC string) []disk.File {
+func seedFiles(g wire.Grant, bootMAC string, key hostKey) []disk.File {
 	fb := g.Plan.FirstBoot
 	user := fb.UserData
 	if user == "" {
@@ -46,7 +46,7 @@ func seedFiles(g wire.Grant, bootMAC string) []disk.File {
 	return []disk.File{
 		{Name: "meta-data", Data: []byte(metaData(g))},
 		{Name: "user-data", Data: []byte(user)},
-		{Name: "vendor-data", Data: []byte(vendorData(g))},
+		{Name: "vendor-data", Data: []byte(vendorData(g, key))},
 		{Name: "network-config", Data: []byte(network)},
 		{Name: MarkerName, Data: append(mustJSON(marker(g)), '\n')},
 		{Name: PhoneHomeName, Data: []byte(strings.Join(homes(g), "\n") + "\n")},
@@ -83,7 +83,7 @@ func metaData(g wire.Grant) string {
 }
 
 // vendorData is a cloud-config, in an archive if there are scripts too.
-func vendorData(g wire.Grant) string {
+func vendorData(g wire.Grant, key hostKey) string {
 	fb, homes := g.Plan.FirstBoot, homes(g)
 	hasUserData := fb.UserData != ""
 	config := ""
@@ -106,6 +106,9 @@ func vendorData(g wire.Grant) string {
 	if g.Plan.Layout.KeepRoot { // not "mode: off", which would also stop the devices that the user data names
 		config += "growpart: {devices: []}\n"
 	}
+	if key.private != "" {
+		config += keepHostKeys
+	}
 	config = cloudConfig(config + keepOrder)
 
 	scripts := ""
@@ -113,6 +116,9 @@ func vendorData(g wire.Grant) string {
 		scripts += archivePart("text/cloud-boothook", "lpmos-boot", bootHook(homes))
 	}
 	scripts += ipv6OnlyPart(fb.NetworkConfig)
+	if key.private != "" {
+		scripts += archivePart("text/cloud-boothook", "lpmos-host-key", key.hook())
+	}
 	if len(fb.SSHPorts) > 0 {
 		scripts += sshPortParts(fb.SSHPorts)
 	}
@@ -125,7 +131,7 @@ func vendorData(g wire.Grant) string {
 	if hasUserData {
 		scripts += archivePart("text/cloud-boothook", "lpmos-merge", mergeHook(fb.SSHKeys))
 	}
-	if len(homes) > 1 || (len(homes) == 1 && hasUserData) {
+	if len(homes) > 0 {
 		scripts += archivePart("text/x-shellscript", "lpmos-up", upScript(instanceID(g), homes))
 	}
 	if scripts == "" {
@@ -197,10 +203,10 @@ func marker(g wire.Grant) wire.Marker {
 }
 
 // seedVolume is the seed partition, ready to be written at byte off of a disk.
-func seedVolume(g wire.Grant, bootMAC string, off int64, sector int) ([]byte, error) {
+func seedVolume(g wire.Grant, files []disk.File, off int64, sector int) ([]byte, error) {
 	id := newGUID("seed", marker(g))
 	return disk.MakeFAT(seedBytes, sector, uint32(off/int64(sector)), SeedLabel,
-		binary.LittleEndian.Uint32(id[:]), seedFilesFor(g, bootMAC))
+		binary.LittleEndian.Uint32(id[:]), files)
 }
 
 // quote makes a YAML scalar of any string.

@@ -23,7 +23,7 @@ import sys, time, urllib.request
 homes = ` + quoteAll(homes) + `
 boot, told = sys.argv[1:]
 direct = urllib.request.build_opener(urllib.request.ProxyHandler({}))
-for attempt in range(60):
+for attempt in range(` + reportRounds + `):
     for home in homes:
         try:
             direct.open(home + "` + wire.BootSuffix + `", ("` + wire.BootField + `=" + boot).encode(), timeout=5)

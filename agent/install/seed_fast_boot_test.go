@@ -44,8 +44,8 @@ func TestOnlyAFastBootBringsTheHook(t *testing.T) {
 	t.Parallel()
 	for _, entry := range []*wire.BootEntry{nil, {}} {
 		g := wire.Grant{PhoneHome: "http://node/up/token", Plan: wire.Plan{FastBoot: entry}}
-		if strings.Contains(vendorData(g), "lpmos-boot") != (entry != nil) {
-			t.Errorf("with the entry %v the vendor data is\n%s", entry, vendorData(g))
+		if strings.Contains(vendorData(g, hostKey{}), "lpmos-boot") != (entry != nil) {
+			t.Errorf("with the entry %v the vendor data is\n%s", entry, vendorData(g, hostKey{}))
 		}
 	}
 }

@@ -15,7 +15,7 @@ func TestOnlyAnIPv6OnlyNetworkGetsItsHook(t *testing.T) {
 	for config, want := range map[string]bool{wire.IPv6Only: true, "dhcp4: false": false} {
 		var g wire.Grant
 		g.Plan.FirstBoot.NetworkConfig = config
-		if got := strings.Contains(vendorData(g), "lpmos-ipv6-only"); got != want {
+		if got := strings.Contains(vendorData(g, hostKey{}), "lpmos-ipv6-only"); got != want {
 			t.Errorf("%s: has the hook: %v, want %v", config, got, want)
 		}
 	}

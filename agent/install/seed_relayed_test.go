@@ -18,7 +18,7 @@ func TestWithoutAReportAddressASystemIsSetUpButDoesNotReport(t *testing.T) {
 		g := wire.Grant{Plan: wire.Plan{FastBoot: &wire.BootEntry{}, Storage: &wire.Storage{Mirror: &wire.Mirror{}},
 			FirstBoot: wire.FirstBoot{System: system, Hostname: "web"}}}
 		var all strings.Builder
-		for _, f := range seedFilesFor(g, "") {
+		for _, f := range seedFilesFor(g, "", hostKey{}) {
 			all.Write(f.Data)
 		}
 		if system == wire.ConfigCoreOS || system == wire.ConfigFlatcar {

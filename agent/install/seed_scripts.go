@@ -100,32 +100,43 @@ esac
 touch $grown
 `
 
+// reportRounds, five seconds apart, outlast the 15 minutes for which LPMOS waits for a first boot.
+const reportRounds = "200"
+
 // upScript reports the first boot to whichever node answers first. cloud-init's phone_home takes only one
-// URL: that node may be gone, or the user data may have put its own there. Python is the one HTTP client on
-// every system with cloud-init. After one round it goes on in the background, so that the boot does not
+// URL and gives up after a minute: that node may be gone, or the user data may have put its own there. Python is the
+// one HTTP client on every system with cloud-init. It goes on in the background, so that the boot does not
 // wait on a network without nodes.
+//
+// With one node, phone_home reports when the user data has done its work. The script then waits for cloud-init to
+// finish, and repeats that report in case it was lost.
 func upScript(instance string, homes []string) string {
-	onlyIfNeeded := ""
-	if len(homes) == 1 { // phone_home comes later, when the user data has done its work
-		onlyIfNeeded = "grep -Eqs '^(phone_home|cloud_final_modules):' " + mergedUserData + " || exit 0\n"
+	when := "when=now\n"
+	if len(homes) == 1 {
+		when += "grep -Eqs '^(phone_home|cloud_final_modules):' " + mergedUserData + " || when=finished\n"
 	}
 	return `#!/bin/sh
 # Tells a node of LPMOS that this system has come up from its own disk.
-` + onlyIfNeeded + `python=$(command -v python3 || echo /usr/libexec/platform-python)
-"$python" - >/dev/null 2>&1 <<'EOF'
-import glob, os, socket, time, urllib.parse, urllib.request
+` + when + `python=$(command -v python3 || echo /usr/libexec/platform-python)
+"$python" - $when >/dev/null 2>&1 <<'EOF'
+import glob, http.client, os, socket, sys, time, urllib.parse, urllib.request
 homes = ` + quoteAll(homes) + `
+waits = sys.argv[1] == "finished"
+if waits and os.fork():
+    raise SystemExit
+while waits and not os.path.exists("/var/lib/cloud/instance/boot-finished"):
+    time.sleep(1)
 keys = {"pub_key_" + name.split("_")[2]: open(name, "rb").read() for name in glob.glob("/etc/ssh/ssh_host_*_key.pub") if os.access(name, os.R_OK)}
 word = urllib.parse.urlencode({"instance_id": ` + quote(instance) + `, "hostname": socket.gethostname(), "fqdn": socket.getfqdn(), **keys}).encode()
 direct = urllib.request.build_opener(urllib.request.ProxyHandler({}))
-for attempt in range(60):
+for attempt in range(` + reportRounds + `):
     for home in homes:
         try:
             direct.open(home, word, timeout=5)
             raise SystemExit
-        except OSError:
+        except (OSError, http.client.HTTPException):
             pass
-    if attempt == 0 and os.fork():
+    if attempt == 0 and not waits and os.fork():
         raise SystemExit
     time.sleep(5)
 EOF

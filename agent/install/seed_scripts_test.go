@@ -44,7 +44,8 @@ func (s system) write(name, text string) {
 // run runs a script of the vendor data with the system's files and programs.
 func (s system) run(script string) string {
 	s.t.Helper()
-	inRoot := strings.NewReplacer("/var/lib/cloud", s.root+"/var/lib/cloud", "/etc/cloud", s.root+"/etc/cloud")
+	inRoot := strings.NewReplacer("/var/lib/cloud", s.root+"/var/lib/cloud", "/etc/cloud", s.root+"/etc/cloud",
+		"/etc/ssh", s.root+"/etc/ssh")
 	return sh(s.t, "env", "PATH="+s.root+"/bin:/usr/bin:/bin", "sh", "-c", inRoot.Replace(script))
 }
 
@@ -81,17 +82,33 @@ func TestTheKeysGetAnAccountBesideTheUsersOfTheUserData(t *testing.T) {
 	}
 }
 
-func TestTheScriptReportsOnlyWherePhoneHomeDoesNot(t *testing.T) {
+func TestWithOneNodeTheScriptReportsAfterCloudInitAndRetries(t *testing.T) {
+	t.Parallel()
+	const finished = "/var/lib/cloud/instance/boot-finished"
+	s := newSystem(t, "runcmd: [x]\n")
+	var requests atomic.Int32
+	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		if _, err := os.Stat(s.root + finished); err != nil {
+			t.Error("got a report before cloud-init has finished")
+		}
+		if requests.Add(1) == 1 {
+			w.WriteHeader(http.StatusServiceUnavailable)
+		}
+	}))
+	defer node.Close()
+	s.run(strings.ReplaceAll(upScript("i", []string{node.URL}), "sleep(5)", "sleep(0.01)"))
+	s.write(finished, "")
+	testkit.Until(t, "the report is repeated", func() bool { return requests.Load() == 2 })
+}
+
+func TestTheScriptReportsAtOnceIfTheUserDataReplacesPhoneHome(t *testing.T) {
 	t.Parallel()
 	var reports atomic.Int32
 	node := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { reports.Add(1) }))
 	defer node.Close()
-	for userData, want := range map[string]int32{"phone_home:\n  url: u\n": 1, "runcmd: [x]\n": 0} {
-		reports.Store(0)
-		newSystem(t, userData).run(upScript("i", []string{node.URL}))
-		if got := reports.Load(); got != want {
-			t.Errorf("with %q it reports %d times", userData, got)
-		}
+	newSystem(t, "phone_home:\n  url: u\n").run(upScript("i", []string{node.URL}))
+	if got := reports.Load(); got != 1 {
+		t.Errorf("got %d reports, want 1", got)
 	}
 }
 

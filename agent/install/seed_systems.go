@@ -7,10 +7,12 @@ import (
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
+func (in *installer) seedFiles() []disk.File { return seedFilesFor(in.Grant, in.BootMAC, in.hostKey) }
+
 // seedFilesFor are the files of the seed for the system that the plan names. One that does not read the
 // seed gets only the marker there, and so no second copy of its secrets.
-func seedFilesFor(g wire.Grant, bootMAC string) []disk.File {
-	files := seedFiles(g, bootMAC)
+func seedFilesFor(g wire.Grant, bootMAC string, key hostKey) []disk.File {
+	files := seedFiles(g, bootMAC, key)
 	fb := g.Plan.FirstBoot
 	only := func(names ...string) []disk.File {
 		return slices.DeleteFunc(files, func(f disk.File) bool { return !slices.Contains(names, f.Name) })

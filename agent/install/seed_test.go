@@ -21,7 +21,7 @@ import (
 // documents are the seed's files, by name.
 func documents(g wire.Grant, mac string) map[string]string {
 	docs := map[string]string{}
-	for _, f := range seedFiles(g, mac) {
+	for _, f := range seedFiles(g, mac, hostKey{}) {
 		docs[f.Name] = string(f.Data)
 	}
 	return docs
@@ -33,13 +33,16 @@ func TestSeedDocuments(t *testing.T) {
 	for name, want := range map[string]string{
 		"meta-data":      "instance-id: \"task-1-3\"\nlocal-hostname: \"node1\"\npublic-keys: [\"ssh-ed25519 AAAA \\\"me\\\"\"]\n",
 		"user-data":      "#cloud-config\nhostname: \"node1\"\nssh_authorized_keys:\n  - \"ssh-ed25519 AAAA \\\"me\\\"\"\n",
-		"vendor-data":    "#cloud-config\nphone_home:\n  url: \"http://10.0.0.1/up/tok\"\n  post: [instance_id, hostname, pub_key_ed25519, pub_key_ecdsa, pub_key_rsa]\n  tries: 20\n" + keepOrder,
 		"network-config": "version: 2\nethernets:\n  lpmos:\n    match: {macaddress: \"52:54:00:aa:00:01\"}\n    dhcp4: true\n    dhcp-identifier: mac\n",
 		PhoneHomeName:    "http://10.0.0.1/up/tok\n",
 	} {
 		if docs[name] != want {
 			t.Errorf("%s is\n%s\nwant\n%s", name, docs[name], want)
 		}
+	}
+	const phoneHome = "#cloud-config\nphone_home:\n  url: \"http://10.0.0.1/up/tok\"\n  post: [instance_id, hostname, pub_key_ed25519, pub_key_ecdsa, pub_key_rsa]\n  tries: 20\n"
+	if parts := archive(t, docs["vendor-data"]); parts["text/cloud-config"] != phoneHome+keepOrder || parts["text/x-shellscript"] == "" {
+		t.Errorf("the vendor data is\n%s", docs["vendor-data"])
 	}
 	var m wire.Marker
 	if err := json.Unmarshal([]byte(docs[MarkerName]), &m); err != nil || m != marker(g) {
@@ -147,7 +150,7 @@ func TestSeedQuoting(t *testing.T) {
 		var vendor struct {
 			PhoneHome struct{ URL string } `yaml:"phone_home"`
 		}
-		for name, v := range map[string]any{"user-data": &user, "vendor-data": &vendor, "network-config": &map[string]any{}, "meta-data": &map[string]any{}} {
+		for name, v := range map[string]any{"user-data": &user, "network-config": &map[string]any{}, "meta-data": &map[string]any{}} {
 			if err := yaml.Unmarshal([]byte(docs[name]), v); err != nil {
 				t.Errorf("%q: %s: %v", s, name, err)
 			}

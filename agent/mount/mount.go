@@ -20,7 +20,7 @@ import (
 type Volume struct {
 	Disk        string // the path of a block device or a file
 	Start, Size int64  // bytes
-	Kind        string // "ext4" or "btrfs"
+	Kind        string // "ext4", "btrfs" or "xfs"
 }
 
 // File is a file that only root may read. Its path has no leading slash.

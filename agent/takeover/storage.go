@@ -12,6 +12,7 @@ func (l linux) HostStorage(inv wire.Inventory) *wire.HostStorage {
 	mounts := parseMountInfo(string(l.probe.Bytes("proc/self/mountinfo", maxMountInfo)))
 	blocks := newBlockDevices(l.probe, inv.Disks)
 	storage := &wire.HostStorage{Root: wire.RootUnknown, Mounts: blocks.listMounts(mounts)}
+	storage.ConfigDrives = l.configDrives(inv.Disks, identifyDevice)
 	root, isMounted := mountAt(mounts, "/")
 	if !isMounted {
 		return storage

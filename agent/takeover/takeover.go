@@ -118,6 +118,9 @@ func (s *session) answer(req wire.TakeoverRequest) (a wire.TakeoverAnswer, err e
 	if req.Relay {
 		args = fmt.Sprintf("%s=%d %s", wire.RelayPortArg, network.Session.Port, args)
 	}
+	if req.Relay && req.FollowsLease && a.Inventory.Uplink.Address == "" {
+		args = fmt.Sprintf("%s=%s %s", wire.RelayAddressArg, network.Session.Address, args)
+	}
 	return a, s.system.StartKernel(s.kernel, s.initrd, args)
 }
 

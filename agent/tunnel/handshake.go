@@ -9,6 +9,7 @@ import (
 	"crypto/x509"
 	"encoding/hex"
 	"errors"
+	"net"
 	"strings"
 	"time"
 )
@@ -45,14 +46,15 @@ func isToken(secret, token string) bool {
 	return hmac.Equal([]byte(token), []byte(tokenFor(secret, nonce)))
 }
 
-func tlsConfig(secret, role, peerRole string) (*tls.Config, error) {
+// tlsConfig puts the addresses into the certificate, where the peer finds them before any stream is opened.
+func tlsConfig(secret, role, peerRole string, addresses ...net.IP) (*tls.Config, error) {
 	if secret == "" {
 		return nil, errors.New("the relay key is empty")
 	}
 	key := ed25519.NewKeyFromSeed(derive(secret, role))
 	peer := ed25519.NewKeyFromSeed(derive(secret, peerRole)).Public().(ed25519.PublicKey)
-	blank := &x509.Certificate{}
-	cert, err := x509.CreateCertificate(rand.Reader, blank, blank, key.Public(), key)
+	template := &x509.Certificate{IPAddresses: addresses}
+	cert, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
 	if err != nil {
 		return nil, err
 	}

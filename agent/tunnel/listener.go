@@ -6,6 +6,7 @@ import (
 	"errors"
 	"io"
 	"net"
+	"net/netip"
 	"sync"
 	"time"
 
@@ -39,6 +40,7 @@ type Listener struct {
 	usedTokens map[string]bool // only holders of the secret can add to it
 	current    *session        // nil before the first relay; may have ended
 	connected  chan struct{}   // closed and replaced when current changes
+	newLease   []net.IP        // at most one
 }
 
 // Listen accepts relays on port until Close.
@@ -47,6 +49,13 @@ func Listen(port net.Listener, secret string) *Listener {
 	l.life, l.stop = context.WithCancel(context.Background())
 	l.running.Go(l.acceptLoop)
 	return l
+}
+
+// AnnounceLease tells the relays that connect from now on that DHCP has given the machine another address.
+func (l *Listener) AnnounceLease(address netip.Addr) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.newLease = []net.IP{address.AsSlice()}
 }
 
 // Close closes the port and all connections.
@@ -129,7 +138,9 @@ func (l *Listener) handshake(conn net.Conn) (*tls.Conn, error) {
 		}
 		l.strangers.remove(conn)
 		g.Writer = conn
-		return tlsConfig(l.secret, roleAgent, roleRelay)
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		return tlsConfig(l.secret, roleAgent, roleRelay, l.newLease...)
 	}
 	ctx, cancel := context.WithTimeout(l.life, handshakeTime)
 	defer cancel()

@@ -28,7 +28,7 @@ type Dialer = func(context.Context) (io.ReadWriteCloser, error)
 type Relay struct{ conn *tls.Conn }
 
 // Connect authenticates the agent at the other end of conn, whose Close has to interrupt reads and writes.
-// After an error, conn is closed. Otherwise the caller has to call Serve.
+// After an error, conn is closed. Otherwise the caller has to call Serve or Close.
 func Connect(ctx context.Context, conn io.ReadWriteCloser, secret string) (*Relay, error) {
 	config, err := tlsConfig(secret, roleRelay, roleAgent)
 	if err != nil {
@@ -55,6 +55,18 @@ func Connect(ctx context.Context, conn io.ReadWriteCloser, secret string) (*Rela
 	}
 	return nil, fmt.Errorf("%w: %w", ErrRejected, err)
 }
+
+// NewLease returns the address of Listener.AnnounceLease, or "".
+func (r *Relay) NewLease() string {
+	addresses := r.conn.ConnectionState().PeerCertificates[0].IPAddresses
+	if len(addresses) == 0 {
+		return ""
+	}
+	return addresses[0].String()
+}
+
+// Close ends a connection that is not served.
+func (r *Relay) Close() error { return r.conn.NetConn().Close() }
 
 // Serve connects each of the agent's streams to the node, until ctx ends or the connection fails. It always returns
 // an error, and has closed all connections by then. If dial fails, the stream is closed and the agent tries again.

@@ -20,7 +20,19 @@ type HostStorage struct {
 	// Dependents are other disks that share an array, a volume group or a file system with one of RootDisks.
 	Dependents []DiskID `json:"dependents,omitempty"`
 	Mounts     []Mount  `json:"mounts,omitempty"`
+	// ConfigDrives hold first-boot data that cloud-init would read, usually that of a hosting provider.
+	ConfigDrives []ConfigDrive `json:"config_drives,omitempty"`
 }
+
+// ConfigDrive is a disk or an optical drive with a volume that is labeled cidata or config-2.
+type ConfigDrive struct {
+	Name  string `json:"name"`          // in the running OS, such as sr0
+	Label string `json:"label"`         // in lower case
+	Disk  DiskID `json:"disk,omitzero"` // zero for an optical drive
+}
+
+// ConfigDriveLabel is the label of OpenStack's first-boot data, which cloud-init prefers to a NoCloud seed.
+const ConfigDriveLabel = "config-2"
 
 // RootLayout says how / is spread over disks.
 type RootLayout string

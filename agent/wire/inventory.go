@@ -38,13 +38,14 @@ type Inventory struct {
 	// Host is set if the machine was read over SSH. It is no part of the hash.
 	Host *Host `json:"host,omitempty"`
 	// Version says which plans the agent understands: 0 only those without Layout.Grow, 1 none with
-	// FirstBoot.Values or a field that is as new, 2 none with PlanDisk.Fallback, InventoryVersion all current ones.
+	// FirstBoot.Values or a field that is as new, 2 none with PlanDisk.Fallback, 3 none with FirstBoot.Root,
+	// InventoryVersion all current ones.
 	// An agent drops the fields that it does not know, so it would get another hash and refuse the plan.
 	Version int `json:"version,omitempty"`
 }
 
 // InventoryVersion is the version of agents of this build.
-const InventoryVersion = 3
+const InventoryVersion = 4
 
 // System identifies the computer as SMBIOS types 1, 2 and 3 give it.
 type System struct {

@@ -194,6 +194,8 @@ type StatusRequest struct {
 	Progress *Progress `json:"progress,omitempty"`
 	// FastBoot is absent if the agent has not tried one.
 	FastBoot *FastBootResult `json:"fast_boot,omitempty"`
+	// HostKey, with "completed", is the public half of the key that Grant.HostKey has asked for.
+	HostKey string `json:"host_key,omitempty"`
 	// Keep, with a final status, means that no known node could commit it. A node that is cut off then
 	// queues it for later.
 	Keep bool `json:"keep,omitempty"`

@@ -143,12 +143,18 @@ type FirstBoot struct {
 	Links []Link `json:"links,omitempty"`
 	// SSHPorts are where sshd is to listen, if that is not just port 22. They are carried over from a running OS.
 	SSHPorts []int `json:"ssh_ports,omitempty"`
+	// Root is set if cloud-init must ignore other drives. The agent then writes the first-boot data into this
+	// partition too. It needs an agent of VersionConfigDrives.
+	Root *IgnitionPlace `json:"root,omitempty"`
 }
+
+// VersionConfigDrives is the first Inventory.Version of agents that know FirstBoot.Root.
+const VersionConfigDrives = 4
 
 // IgnitionPlace is a partition of the image.
 type IgnitionPlace struct {
 	Partition  int    `json:"partition"`  // its number, from 1
-	Filesystem string `json:"filesystem"` // "ext4" or "btrfs"
+	Filesystem string `json:"filesystem"` // "ext4", "btrfs" or "xfs"
 }
 
 // Hash names the plan. Where the kernel put a disk is left out: the same disk
@@ -191,6 +197,9 @@ type Grant struct {
 	// PhoneAlso are those of other nodes, should that one be gone by then.
 	PhoneHome string   `json:"phone_home"`
 	PhoneAlso []string `json:"phone_also,omitempty"`
+
+	// HostKey asks the agent to give the new OS an SSH host key, and to report it in StatusRequest.HostKey.
+	HostKey bool `json:"host_key,omitempty"`
 
 	// Erased is how far an earlier boot came with emptying the plan's disks, under the same approval.
 	Erased []DiskErasure `json:"erased,omitempty"`

@@ -26,6 +26,8 @@ const SkipPCIArg = "lpmos.skip_pci"
 const (
 	RelayKeyArg  = "lpmos.relay_key"  // the secret that both ends prove; set by the node
 	RelayPortArg = "lpmos.relay_port" // where the agent listens; set by the takeover, to the SSH session's port
+	// RelayAddressArg is the leased address of the SSH session. The agent also listens there if it gets another lease.
+	RelayAddressArg = "lpmos.relay_address"
 	// RelayNode is the node's URL for such an agent. It is never resolved.
 	RelayNode = "https://relay.lpmos.internal"
 )
@@ -42,6 +44,8 @@ type TakeoverRequest struct {
 	// Relay says that the machine needs no route to a node. Nodes is ignored, the uplink is that of the SSH session,
 	// and the boot image comes through that session: see TakeoverAnswer.Fetch.
 	Relay bool `json:"relay,omitempty"`
+	// FollowsLease is added by a relay that can wait for the new OS at another address: see RelayAddressArg.
+	FollowsLease bool `json:"follows_lease,omitempty"`
 	// Start, if set, has it shut the system down and do so.
 	Start *TakeoverStart `json:"start,omitempty"`
 }

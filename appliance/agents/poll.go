@@ -112,6 +112,7 @@ func (s *Server) grant(r *http.Request, m *fleet.Machine, t *fleet.Task, c fleet
 		g.Erased = latest.Disks
 	}
 	if relayedFor(r) != nil {
+		g.HostKey = s.wantsHostKey(t.Plan)
 		return g // the new OS could not reach any address to report to
 	}
 	g.PhoneHome = wire.PlainURL(baseURL(r)) + "/up/" + t.PhoneToken
@@ -121,4 +122,16 @@ func (s *Server) grant(r *http.Request, m *fleet.Machine, t *fleet.Task, c fleet
 		}
 	}
 	return g
+}
+
+// wantsHostKey reports whether the new OS is known to present a host key from the agent, and the cluster can store it.
+func (s *Server) wantsHostKey(plan *wire.Plan) bool {
+	var facts *wire.ImageFacts
+	var level int
+	s.cfg.Cluster.View(func(st *fleet.State) { facts, level = st.FactsOf(plan.Image.Digest), st.Level() })
+	if facts == nil || level < fleet.LevelVerified || s.cfg.KeepsHostKey == nil {
+		return false
+	}
+	readsSeed := facts.Config == wire.ConfigCloudInit && !plan.Layout.NoSeed
+	return (readsSeed || facts.Config.Ignition()) && s.cfg.KeepsHostKey(plan.FirstBoot.UserData)
 }

@@ -59,6 +59,7 @@ func clean(req *wire.ReportRequest) {
 	if storage := inv.HostStorage(); storage != nil {
 		storage.RootDisks = storage.RootDisks[:cap(len(storage.RootDisks), maxDisks)]
 		storage.Dependents = storage.Dependents[:cap(len(storage.Dependents), maxDisks)]
+		storage.ConfigDrives = storage.ConfigDrives[:cap(len(storage.ConfigDrives), maxDisks)]
 		storage.Mounts = storage.Mounts[:cap(len(storage.Mounts), wire.MaxMounts)]
 	}
 	if inv.HostNetwork().Check() != nil { // the API has refused such a survey, and a report brings no Host

@@ -72,6 +72,8 @@ type Config struct {
 	SameNetwork func(a, b netip.Addr) bool
 	// Asked, if set, reports whether firmware, or an operating system, has used DHCP with a MAC since a time.
 	Asked func(mac string, since time.Time) (firmware, system bool)
+	// KeepsHostKey, if set, reports whether user data leaves an SSH host key from the agent in use.
+	KeepsHostKey func(userData string) bool
 	// Lines, if set, receives what an agent has printed on its console.
 	Lines func(machineID string, lines []string)
 	// Dashboard is the address people are sent to by the machine's console.

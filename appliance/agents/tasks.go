@@ -37,6 +37,9 @@ func (s *Server) status(w http.ResponseWriter, r *http.Request) {
 		if req.FastBoot != nil && t.Plan != nil && t.Plan.FastBoot != nil {
 			end.FastBoot = &wire.FastBootResult{Refused: cleanString(req.FastBoot.Refused)}
 		}
+		if keys := HostKeysIn(url.Values{"pub_key_ed25519": {req.HostKey}}); len(keys) > 0 {
+			end.HostKey = keys[0]
+		}
 		err = s.finish(r.Context(), t, end, req)
 	case wire.StatusFailed:
 		if req.Error == nil {

@@ -108,6 +108,20 @@ func listenForRelay(cmd boot.Cmdline, con *agent.Console) *tunnel.Listener {
 	}
 }
 
+// keepRelayAddress lets the relay find an agent that got another lease than the old OS. That happens on a DHCP pool if
+// the old OS identified itself by a DUID.
+func (d *door) keepRelayAddress(lease *boot.Lease) {
+	old := d.cmd.RelayAddress
+	if d.relay == nil || !old.Is4() || old == lease.Address.Addr() {
+		return
+	}
+	d.relay.AnnounceLease(lease.Address.Addr())
+	d.con.Printf("network: also using %s, the address of the old OS", old)
+	if err := boot.AddAddress(lease.Interface, old); err != nil {
+		d.con.Printf("network: cannot add %s to %s: %v", old, lease.Interface, err)
+	}
+}
+
 func (d *door) now() time.Time { return d.written().Add(time.Duration(d.age.Load())) }
 
 func (d *door) adapt(cfg *agent.Config) {

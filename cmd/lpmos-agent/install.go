@@ -28,6 +28,8 @@ type installer struct {
 	recorded *recording.Machine
 	// preloaded says that the latest install has already loaded the kernel for its fast boot.
 	preloaded bool
+	// hostKey is the public SSH host key of the latest install, if it has one.
+	hostKey string
 }
 
 // Install writes the image the grant names to the disk it names, and empties the disks that it says.
@@ -38,7 +40,8 @@ func (i *installer) Install(ctx context.Context, grant wire.Grant, allowed func(
 		Disks: i.candidates, Changed: i.tellChanged,
 		LoadDrivers: func(ctx context.Context, filesystem string) error { return loadDrivers(ctx, src, filesystem) },
 	}
-	i.preloaded = false
+	i.preloaded, i.hostKey = false, ""
+	opt.HostKey = func(public string) { i.hostKey = public }
 	opt.PreloadKernel = func(image io.ReaderAt) {
 		i.preloaded = kexec.Load(image, *grant.Plan.FastBoot) == nil // otherwise loadKernel tries again, and says why
 	}
@@ -68,7 +71,7 @@ func loadDrivers(ctx context.Context, src agent.Source, filesystem string) error
 		return err
 	}
 	return &wire.TaskError{Code: wire.CodeBootSetup, Details: err.Error(),
-		Message: "failed to load the " + filesystem + " drivers required to write the Ignition file; network boot the machine again, then retry"}
+		Message: "failed to load the " + filesystem + " drivers required to write the first-boot data; network boot the machine again, then retry"}
 }
 
 // tellChanged lists on the console where the disk differs from the image on purpose.

@@ -213,6 +213,9 @@ func live(l bootState) {
 		os.Exit(1)
 	}
 	con.Printf("network: %s", lease)
+	if entered != nil {
+		entered.keepRelayAddress(lease)
+	}
 	drives := new(inventory.Drives)
 	// After a takeover, the old OS has said which disks there are. If all are here, there is none to wait for.
 	if cmd.Inventory == "" || inventory.Collect(inventory.Options{Drives: drives}).Hash() != cmd.Inventory {
@@ -238,7 +241,7 @@ func live(l bootState) {
 			rescan()
 			return inventory.Collect(inventory.Options{BootMAC: mac, Drives: drives})
 		},
-		Installer: disks, LoadKernel: disks.loadKernel,
+		Installer: disks, LoadKernel: disks.loadKernel, HostKey: func() string { return disks.hostKey },
 		Listen: listen, CacheBytes: budget(),
 		Console: con, Rand: rand.Float64,
 		CreateBMCAccount: ipmi.CreateAccount,

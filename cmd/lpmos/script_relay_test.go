@@ -2,10 +2,12 @@ package main
 
 import (
 	"context"
+	"crypto/ed25519"
 	"errors"
 	"fmt"
 	"net"
 	"os"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -22,10 +24,12 @@ import (
 
 // playedServer is the SSH port of a playedHost: an sshd, and after a kexec the real agent, which writes to no disk.
 // At the steps kexec, write and boot it creates the file at-STEP, and waits while hold-STEP exists. The files fail,
-// fail-early, cut and retreat have that happen once.
+// fail-early, cut, retreat and rescue have that happen once.
 type playedServer struct {
 	playedHost
 	wiped atomic.Bool
+	// installedKey is the host key of the new OS, if the grant has asked for one.
+	installedKey ed25519.PrivateKey
 }
 
 func playServer(name string) error {
@@ -49,6 +53,9 @@ func playServer(name string) error {
 		}
 		holdAt(context.Background(), "boot")
 		hostKey = agent.NewKey()
+		if s.installedKey != nil && os.Remove("rescue") != nil {
+			hostKey = s.installedKey
+		}
 	}
 }
 
@@ -100,7 +107,7 @@ func (s *playedServer) runAgent(cmd boot.Cmdline) error {
 	}
 	a, err := agent.New(agent.Config{Nodes: cmd.Nodes, Trust: pin.NewVerifier(cmd.Pin, time.Now), Claim: cmd.Claim,
 		MAC: s.mac(), IP: "192.0.2." + s.name[len(s.name)-1:], Dial: l.Dial, Silence: tunnel.Silence,
-		Collect: collect, Installer: s, Console: agent.NewConsole(os.Stdout, time.Now),
+		Collect: collect, Installer: s, HostKey: s.publicHostKey, Console: agent.NewConsole(os.Stdout, time.Now),
 		Record: func(context.Context) ([]byte, error) { return []byte(`{"played":true}`), nil }})
 	if err != nil {
 		return err
@@ -109,7 +116,15 @@ func (s *playedServer) runAgent(cmd boot.Cmdline) error {
 	return err
 }
 
-func (s *playedServer) Install(ctx context.Context, _ wire.Grant, allowed func() error, _ agent.Source, report func(wire.Progress)) error {
+func (s *playedServer) publicHostKey() string {
+	if s.installedKey == nil {
+		return ""
+	}
+	key, _ := ssh.NewPublicKey(s.installedKey.Public())
+	return strings.TrimSpace(string(ssh.MarshalAuthorizedKey(key)))
+}
+
+func (s *playedServer) Install(ctx context.Context, grant wire.Grant, allowed func() error, _ agent.Source, report func(wire.Progress)) error {
 	if err := allowed(); err != nil {
 		return err
 	}
@@ -117,6 +132,10 @@ func (s *playedServer) Install(ctx context.Context, _ wire.Grant, allowed func()
 		return errors.New("the disk is read-only")
 	}
 	s.wiped.Store(true)
+	s.installedKey = nil
+	if grant.HostKey {
+		s.installedKey = agent.NewKey()
+	}
 	writes, _ := os.ReadFile("writes")
 	_ = os.WriteFile("writes", fmt.Appendln(writes, s.name), 0o600)
 	report(wire.Progress{Stage: wire.StageDownloading, Percentage: 30,
@@ -144,6 +163,11 @@ func (c cutConn) Read(p []byte) (int, error) {
 		_ = c.Close()
 	}
 	return c.Conn.Read(p)
+}
+
+// cloudImage is "cloud-image FILE": a Linux with cloud-init.
+func cloudImage(ts *testscript.TestScript, _ bool, args []string) {
+	ts.Check(os.WriteFile(ts.MkAbs(args[0]), imagetest.Ready(scriptT{ts: ts}, nil), 0o600))
 }
 
 // bareImage is "bare-image FILE": a Linux without cloud-init, in which no login can be set up.

@@ -79,6 +79,7 @@ func runScripts(t *testing.T, dir string) {
 			"receiver":    receiver,
 			"ready-image": readyImage,
 			"bare-image":  bareImage,
+			"cloud-image": cloudImage,
 
 			"backup": makeBackup,
 			"member": makeMember,

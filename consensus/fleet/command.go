@@ -166,6 +166,8 @@ type (
 		FastBoot    *wire.FastBootResult `json:",omitempty"`
 		// HeardAt is when the agent said so, if the command of a fast boot had to wait for a majority.
 		HeardAt time.Time `json:",omitzero"`
+		// HostKey is the SSH host key that a relayed agent has installed, as in Installed.HostKeys.
+		HostKey string `json:",omitempty"`
 	}
 
 	// ReportUp is sent by an installed system after booting from its disk. The result is a *Task.

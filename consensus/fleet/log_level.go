@@ -10,7 +10,7 @@ import (
 // Nodes reach the same state because they apply the same log with the same rules. A build that
 // changed a rule would diverge from nodes that still run the previous build. So each such change
 // belongs to a level, and the cluster uses the highest level that all of its nodes support. The
-// rules that only released logs still need stand in the files level0*.go to level5*.go, and in
+// rules that only released logs still need stand in the files level0*.go to level6*.go, and in
 // package oldplanner.
 
 // The levels. Their numbers are stored; 1 and 2 were never released.
@@ -28,9 +28,11 @@ const (
 	// LevelHosts has what a running OS knows about its disks and its network, and the SBAT data of bootloaders.
 	// It also has hardware and BMC identities that are classified before the log.
 	LevelHosts = 6
+	// LevelVerified has the SSH host key that an agent has installed, and the first-boot drives of hosting providers.
+	LevelVerified = 7
 
 	// Level is the highest level that this build supports.
-	Level = LevelHosts
+	Level = LevelVerified
 )
 
 // RaiseLevel moves the cluster to a level that all of its nodes support. It does nothing if the

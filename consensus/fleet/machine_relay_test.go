@@ -102,7 +102,8 @@ func anyRelayedBootBody(t *rapid.T, _ *rig, m *Machine) Body {
 func relayInLog(r *rig, do func(Body)) {
 	survey := surveyOf(relayedReport(120))
 	survey.Inventory.Uplink.Address = "192.0.2.120/24"
-	survey.Inventory.Host = &wire.Host{Relay: "rented:22"}
+	survey.Inventory.Host = &wire.Host{Relay: "rented:22",
+		Storage: &wire.HostStorage{Root: wire.RootOnNoDisk, ConfigDrives: []wire.ConfigDrive{{Name: "sr0", Label: "cidata"}}}}
 	do(survey)
 	do(PutPolicy{ApprovalCap: 100, ApprovalWindow: time.Hour, SecondApprover: SecondNever})
 	batch := CreateBatch{ID: "relayed", Settings: Settings{Image: "debian-12"}, Restart: true, OverSSH: true, Confirm: 1,
@@ -117,7 +118,9 @@ func relayInLog(r *rig, do func(Body)) {
 	do(relayedReport(120))
 	do(r.start("t120"))
 	do(r.advance("t120", wire.StageConfiguring, 95))
-	do(r.finish("t120", nil))
+	finish := r.finish("t120", nil)
+	finish.HostKey = "ssh-ed25519 installed"
+	do(finish)
 	do(NoteRelayedBoot{TaskID: "t120", Result: RelayedUp, HostKeys: []string{"key"}})
 	if r.task("t120").CameUp == nil {
 		r.t.Fatal("the relayed install has not come up")
@@ -147,5 +150,17 @@ func TestAHalfWrittenMachineKeepsItsRelayUntilItsTaskIsDeleted(t *testing.T) {
 		r.must(DeleteTask{TaskID: "t1"}, drop)
 
 		startWithRelayedInstall(t).must(drop)
+	}
+}
+
+func TestLevel6StoresNoConfigDrives(t *testing.T) {
+	survey := surveyOf(relayedReport(1))
+	survey.Inventory.Host = &wire.Host{Storage: &wire.HostStorage{ConfigDrives: []wire.ConfigDrive{{Name: "sr0"}}}}
+	report, _ := survey.asReport()
+	for level, want := range map[int]int{LevelHosts: 0, LevelVerified: 1} {
+		tidied, _ := report.tidied(level)
+		if got := len(tidied.Inventory.HostStorage().ConfigDrives); got != want {
+			t.Errorf("level %d stores %d drives, want %d", level, got, want)
+		}
 	}
 }

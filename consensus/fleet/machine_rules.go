@@ -96,6 +96,9 @@ func (b ReportMachine) tidied(level int) (ReportMachine, IDs) {
 		b.Inventory = withoutLevel6Facts(b.Inventory)
 		b.Classification = nil
 	}
+	if level < LevelVerified {
+		b.Inventory = withoutLevel7Facts(b.Inventory)
+	}
 	ids := b.Classification.ids(&b.Inventory)
 	if level < LevelPlans {
 		b.Inventory, ids = withoutDeviceFacts(b.Inventory), idsOfLevel4(b.Inventory)

@@ -12,7 +12,8 @@ import (
 // snapshotVersion is raised when an older node would misread a snapshot. A state that uses nothing
 // new is written in the older version, which allows a downgrade.
 const (
-	snapshotVersion    = 8
+	snapshotVersion    = 9
+	snapshotUnverified = 8 // has the rules below LevelVerified
 	snapshotNoHosts    = 7 // has the rules below LevelHosts
 	snapshotNoFindings = 6 // has only plans with sentences, and the rules below LevelPlans
 	snapshotNoKinds    = 5 // has only audit records with sentences, and the rules below LevelConsent
@@ -93,8 +94,10 @@ func (sn *Snapshot) level() int {
 // fields.
 func (sn *Snapshot) version() int {
 	switch level := sn.level(); {
-	case level >= LevelHosts:
+	case level >= LevelVerified:
 		return snapshotVersion
+	case level >= LevelHosts:
+		return snapshotUnverified
 	case level >= LevelPlans:
 		return snapshotNoHosts
 	case level >= LevelConsent:

@@ -227,6 +227,9 @@ func (b FinishInstall) apply(s *State, c Command) (any, error) {
 	default:
 		p := *t.Progress
 		s.complete(t, &changed, p, c.At)
+		if s.level >= LevelVerified && b.HostKey != "" {
+			changed.Installed.HostKeys = []string{b.HostKey}
+		}
 		t.log(c.At, "installed; the machine now boots from local disk")
 		changed.beginFastBoot(t, b, c.At)
 		s.setInventory(&changed, s.withInstall(withSeedsRetired(changed.Inventory, t.Plan), t))

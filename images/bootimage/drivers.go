@@ -7,7 +7,7 @@ import (
 
 // Filesystems are those that the agent can write into. Their drivers lie beside the initramfs, and it
 // fetches them when an install needs them.
-func Filesystems() []string { return []string{"ext4", "btrfs"} }
+func Filesystems() []string { return []string{"ext4", "btrfs", "xfs"} }
 
 // DriversName is the file with the drivers of a file system for an architecture.
 func DriversName(filesystem, arch string) string { return filesystem + "-" + arch + ".modules.gz" }

@@ -50,6 +50,22 @@ func (o Overrides) RestrictsVendorData() bool { return o.data != nil && o.data.v
 // DropsKeys reports whether the SSH keys of the settings would give no login.
 func (o Overrides) DropsKeys() bool { return o.data != nil && len(o.data.keyWarnings(false)) > 0 }
 
+// KeepsHostKeys reports whether the vendor data decides on the SSH host keys, and no script has one of the words.
+func (o Overrides) KeepsHostKeys(words []string) bool {
+	m := o.data
+	if m == nil {
+		return true
+	}
+	if m.unseen != "" || m.gaveUp || m.vendorDataOff() != "" {
+		return false
+	}
+	if slices.ContainsFunc([]string{"ssh_keys", "ssh_deletekeys", "ssh_genkeytypes"}, m.has) {
+		return false
+	}
+	scripts := strings.Join(m.texts, "\n")
+	return !slices.ContainsFunc(words, func(word string) bool { return strings.Contains(scripts, word) })
+}
+
 // ownName matches a template's ways to ask for the name that LPMOS gives.
 var ownName = regexp.MustCompile(`^\{\{\s*[\w.]*(lpmos\.name|local_hostname|meta_data\.hostname)\s*\}\}$`)
 

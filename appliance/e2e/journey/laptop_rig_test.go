@@ -24,12 +24,18 @@ type laptopRig struct {
 	machine lab.MachineState
 	key     sshKey
 	files   string // the laptop's /home and /etc/passwd
+	// newAddress is where the new OS is expected.
+	newAddress string
 }
 
 type laptopOptions struct {
 	firmware string
 	port     string // of the server's sshd
 	jumpHost bool
+	// drive is the label of the provider's first-boot data. The image then names no cloud-init datasource.
+	drive string
+	// pool has the old OS lease its address from ISC dhcpd, by a DUID.
+	pool bool
 }
 
 // newLaptopRig returns when the server's old OS is up.
@@ -37,11 +43,14 @@ func newLaptopRig(t *testing.T, o laptopOptions) *laptopRig {
 	testkit.NeedRoot(t)
 	testkit.Need(t, "nft", "tc", "ss", "setpriv", "mke2fs")
 	image := quickDebian(t)
-	l := &laptopRig{laptopOptions: o, key: newKey(t), files: t.TempDir()}
+	l := &laptopRig{laptopOptions: o, key: newKey(t), files: t.TempDir(), newAddress: hostedAddress}
 	l.rack = emptyRack(t, lab.Options{Firmware: []string{o.firmware}, MemoryMB: 1024, DiskBytes: 2 << 30})
 	l.silence = patience // the server is idle while the command imports the image
 	l.do(l.c.StopNode(l.ctx, l.Nodes()[0].Name))
 	l.machine = l.state().Machines[0]
+	if o.drive != "" {
+		l.addProvidersDrive(image)
+	}
 	l.createUser(image)
 	t.Cleanup(l.logNode)
 	if o.jumpHost {
@@ -51,6 +60,9 @@ func newLaptopRig(t *testing.T, o laptopOptions) *laptopRig {
 			ssh-keyscan -T 60 %[3]s >.ssh/known_hosts`, hostedAddress, o.port, jumpHostAddress)))
 	} else {
 		l.buildNetwork(homeRouterAddress)
+	}
+	if o.pool {
+		l.startPool()
 	}
 	l.writeOldOS(image)
 	if o.firmware == "bios" {
@@ -78,6 +90,9 @@ func (l *laptopRig) writeOldOS(image string) {
 		"[Match]", "MACAddress=" + l.machine.MAC,
 		"[Network]", "IPv6AcceptRA=no", "Address=" + hostedAddress + "/24", "Gateway=" + hostedGateway, "DNS=" + hostedGateway,
 	}, "\n")
+	if l.pool {
+		network = "[Match]\nMACAddress=" + l.machine.MAC + "\n[Network]\nIPv6AcceptRA=no\nDHCP=ipv4"
+	}
 	const script = `image=$1 disk=$2 key=$3 port=$4 network=$5
 		offset=$(($(partx -g -o START -n 3 "$image") * 512))
 		cp --sparse=always "$image" copy; mkdir root; mount -o loop,offset=$offset copy root; rm copy
@@ -158,6 +173,7 @@ func (l *laptopRig) printed(s *session, pattern string) string {
 // fingerprint, which ssh compares with the server's key.
 func (l *laptopRig) logIn(install *session) {
 	l.t.Helper()
+	l.printed(install, `\n +(verified): `)
 	l.run(l.typed(l.printed(install, `(ssh-keygen -R .*)`)))
 	login, _ := l.inTerminal(l.printed(install, `log in to \S+ +(ssh .*)`) +
 		` 'test ! -e /old-os && echo "$USER@$(hostname) $SSH_CONNECTION"'`)
@@ -170,7 +186,7 @@ func (l *laptopRig) logIn(install *session) {
 	if l.jumpHost {
 		client = jumpHostAddress
 	}
-	l.printed(login, fmt.Sprintf(`(debian@hosted %s \d+ %s %s)\n`, client, hostedAddress, l.port))
+	l.printed(login, fmt.Sprintf(`(debian@hosted %s \d+ %s %s)\n`, client, l.newAddress, l.port))
 }
 
 func (l *laptopRig) logNode() {

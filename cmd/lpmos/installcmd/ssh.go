@@ -66,6 +66,7 @@ type sshHost struct {
 	link         *agentLink // nil while it runs an OS
 	oldHostKey   string     // a fingerprint
 	oldRootDisks []wire.DiskID
+	installedKey string        // the fingerprint of the host key that the agent has installed, if it is known
 	newHostKey   ssh.PublicKey // nil until the new OS has answered
 	moved        bool          // the new OS has answered at another address or port
 	reconnecting atomic.Bool

@@ -26,6 +26,7 @@ type linkState struct {
 	since       time.Time // of connected
 	sshdAnswers int       // since the agent was last connected
 	replaced    bool      // another run has taken the agent over
+	refusal     error     // why the agent is not served
 	finishing   bool      // the OS is written, so the agent is expected to go away
 }
 
@@ -69,8 +70,11 @@ func (l *agentLink) close() {
 
 // findAgent waits for an answer on the host's SSH port. It fails with tunnel.ErrSSH if that comes from an sshd.
 func (h *sshHost) findAgent(ctx context.Context) (*tunnel.Relay, error) {
-	key := h.relayKey
-	return probe(ctx, h.path, func(conn net.Conn) (*tunnel.Relay, error) {
+	return findAgentAt(ctx, h.path, h.relayKey)
+}
+
+func findAgentAt(ctx context.Context, path sshPath, key string) (*tunnel.Relay, error) {
+	return probe(ctx, path, func(conn net.Conn) (*tunnel.Relay, error) {
 		return tunnel.Connect(context.WithoutCancel(ctx), conn, key) // probe closes conn to abandon it
 	})
 }
@@ -102,10 +106,15 @@ func (t *takeover) keepLinked(ctx context.Context, h *sshHost, relay *tunnel.Rel
 		if relay == nil {
 			return
 		}
+		checked, err := t.checkLease(ctx, h, relay)
+		if err != nil {
+			h.link.update(func(s *linkState) { s.refusal = err })
+			return
+		}
 		h.link.setConnected(true)
 		h.reconnecting.Store(false)
 		t.say(h, "connected to the agent")
-		err := relay.Serve(ctx, t.nodeDialer(h.machine))
+		err = checked.Serve(ctx, t.nodeDialer(h.machine))
 		relay = nil
 		h.link.setConnected(false)
 		if errors.Is(err, tunnel.ErrReplaced) {

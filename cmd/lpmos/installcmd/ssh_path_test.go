@@ -223,7 +223,9 @@ func TestTheOldOSIsNotTakenForTheNewOne(t *testing.T) {
 	onto := func(serial string) *wire.Plan {
 		return &wire.Plan{Erase: wire.PlanDisk{DiskID: wire.DiskID{Serial: serial}}}
 	}
-	key, err := awaitHostKey(t.Context(), path, h.survivingHostKey(onto("OTHER")))
+	key, err := awaitHostKey(t.Context(), path, func(key ssh.PublicKey) error {
+		return h.checkNewOS(ssh.FingerprintSHA256(key), onto("OTHER"))
+	})
 	if err != nil || ssh.FingerprintSHA256(key) != newKey {
 		t.Errorf("got another key than the new one, or error %v", err)
 	}

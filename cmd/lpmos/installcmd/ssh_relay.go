@@ -161,6 +161,8 @@ func whyStuck(task types.Task, link linkState, unchanged time.Duration) error {
 	switch {
 	case link.replaced:
 		return errReplaced
+	case link.refusal != nil:
+		return link.refusal
 	case task.Status == wire.StatusNeedsReview:
 		return fmt.Errorf("%w: %s", errNeedsAgain, cmp.Or(task.Review, task.Problem))
 	case task.Status == wire.StatusFailed && task.Error != nil:
@@ -194,12 +196,21 @@ func (t *takeover) outlook(ctx context.Context, h *sshHost, id string, cause err
 	if earlier != nil {
 		written = earlier.Written
 	}
+	if errors.Is(cause, errLeaseUnreachable) {
+		if cancelled, err := t.client.CancelTask(ctx, id); err == nil {
+			task = cancelled
+		}
+	}
 	if !errors.Is(cause, errNoAgent) {
 		return outlookOf(task, written)
 	}
 	_, _ = t.client.CancelTask(ctx, id) // otherwise the next run does
 	if written {
 		return "the server rebooted, and its disk may be partially written. Run the same command again to start over"
+	}
+	if uplink := h.inventory.Uplink; uplink != nil && uplink.Address == "" {
+		return "the server is running its old OS, and no disk was changed. The agent may have had no DHCP lease: " +
+			"it identifies itself by the MAC, where the old OS may use a DUID. Check the DHCP server, and run the same command again"
 	}
 	return "the server is running its old OS, and no disk was changed. Run the same command again to start over"
 }

@@ -201,13 +201,21 @@ func (t *takeover) locate(ctx context.Context, h *sshHost, now runNote) (err err
 		return err
 	}
 
+	if isWritten {
+		m, err := t.client.Machine(ctx, earlier.MachineID)
+		if err != nil {
+			return err
+		}
+		h.installedKey = installedKey(m, earlier.TaskID)
+	}
+
 	var relay *tunnel.Relay
 	switch {
 	case isWritten && len(changed) > 0:
 		t.say(h, "an earlier run wrote "+task.Image+" with different "+strings.Join(changed, ", ")+"; starting a new install")
 		return nil
-	case isWritten && h.runsOldOS(ctx, task.Plan):
-		t.say(h, "an earlier run wrote "+task.Image+", but the old OS is running; starting a new install")
+	case isWritten && h.runsOtherOS(ctx, task.Plan):
+		t.say(h, "an earlier run wrote "+task.Image+", but the old OS or a rescue system is running; starting a new install")
 		return nil
 	case isOpen(earlier.Status) && len(changed) > 0:
 		// Connecting to the agent would displace a first run that is still there.
@@ -215,7 +223,7 @@ func (t *takeover) locate(ctx context.Context, h *sshHost, now runNote) (err err
 			return nil
 		}
 		return t.refuseOtherSettings(task, changed)
-	case earlier.TimedOut:
+	case earlier.TimedOut && h.installedKey == "":
 		t.say(h, "an earlier run timed out waiting for the new OS. If a rescue system is running, it will be mistaken for the new OS; "+
 			"to install from a rescue system, run this command again afterward")
 	case !isWritten:
@@ -287,9 +295,13 @@ func (t *takeover) refuseOtherSettings(task types.Task, changed []string) error 
 		"to use the new settings, first run " + t.lpmos("task cancel "+task.ID)}
 }
 
-func (h *sshHost) runsOldOS(ctx context.Context, plan *wire.Plan) bool {
-	old := h.survivingHostKey(plan)
-	return old != "" && h.currentHostKey(ctx) == old
+// runsOtherOS reports whether an SSH server answers that is known not to be the new OS.
+func (h *sshHost) runsOtherOS(ctx context.Context, plan *wire.Plan) bool {
+	if h.installedKey == "" && h.survivingHostKey(plan) == "" {
+		return false
+	}
+	current := h.currentHostKey(ctx)
+	return current != "" && h.checkNewOS(current, plan) != nil
 }
 
 // currentHostKey returns a fingerprint, or "" if no sshd answers soon.

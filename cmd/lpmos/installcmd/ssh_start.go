@@ -116,6 +116,9 @@ func (t *takeover) sendStart(ctx, waiting context.Context, h *sshHost, task stri
 		}
 		request, err = t.awaitTurn(waiting, h, task)
 	}
+	if err == nil && t.relay {
+		request, err = followingLeases(request)
+	}
 	if err != nil {
 		return false, err
 	}

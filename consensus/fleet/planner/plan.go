@@ -93,6 +93,9 @@ func makePlan(in planning.Input, spec spec) (wire.Plan, error) {
 	}
 	warnOfErasedData(&p, m)
 	warnOfRunningOS(&p, m)
+	if storage := m.Inventory.HostStorage(); storage != nil && storage.Root == wire.RootOnNoDisk {
+		note(&p, found("running_rescue_system"))
+	}
 	if err := checkUUIDs(&p, in); err != nil {
 		return wire.Plan{}, err
 	}

@@ -24,6 +24,7 @@ func addOldSeeds(p *wire.Plan, m *planning.Machine, img *planning.Image) {
 		slices.SortStableFunc(disks, bySize)
 	}
 	var left []string
+	var warnings []*wire.Finding // of seeds that stay
 	for _, d := range disks {
 		if slices.ContainsFunc(p.Disks(), func(erased wire.PlanDisk) bool { return erased.DiskID == d.ID() }) {
 			continue
@@ -36,7 +37,7 @@ func addOldSeeds(p *wire.Plan, m *planning.Machine, img *planning.Image) {
 			continue
 		}
 		if why := whySeedStays(d, disks, m); why != nil {
-			warn(p, found("old_seed_stays", "name", d.Name, "disk", d.ID(), "partitions", seedPlaces(seeds), "because", why))
+			warnings = append(warnings, found("old_seed_stays", "name", d.Name, "disk", d.ID(), "partitions", seedPlaces(seeds), "because", why))
 			left = append(left, d.ID().String())
 			continue
 		}
@@ -48,9 +49,13 @@ func addOldSeeds(p *wire.Plan, m *planning.Machine, img *planning.Image) {
 		}
 	}
 	for _, drive := range m.Inventory.SeedDrives {
-		warn(p, found("seed_in_drive", "drive", drive))
+		warnings = append(warnings, found("seed_in_drive", "drive", drive))
 		left = append(left, drive)
 	}
+	if overrideConfigDrives(p, m, img) {
+		return
+	}
+	warn(p, warnings...)
 	if !m.OldAgentWaits {
 		p.SeedsLeft = left
 	}

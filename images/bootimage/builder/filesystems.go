@@ -18,7 +18,7 @@ func (b *build) addFilesystems(k *kernel, arch string) (list []byte, err error) 
 	sets := map[string]wire.DriverSet{}
 	for _, filesystem := range bootimage.Filesystems() {
 		if !k.modules.Has("loop") || !k.modules.Has(filesystem) {
-			b.log("warning: kernel %s lacks the loop or %s module, so the agent cannot write Ignition files to that filesystem", k.Version, filesystem)
+			b.log("warning: kernel %s lacks the loop or %s module, so the agent cannot write first-boot data to that filesystem", k.Version, filesystem)
 			continue
 		}
 		set, packed, err := packDrivers(k.modules, "loop", filesystem)

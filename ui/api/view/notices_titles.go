@@ -47,7 +47,7 @@ var findingHeadings = func() map[string]heading {
 	warning("Image may ignore the settings", "no_cloud_init", "windows_image", "cloud_init_limited",
 		"configuration_doubtful", "no_room_for_seed", "talos_metal", "network_not_applied", "network_parts_dropped")
 	warning("Old first-boot data may be used", "may_hold_old_seed", "old_seed_stays", "seed_in_drive",
-		"old_ignition_partition")
+		"old_ignition_partition", "config_drive_may_win")
 	warning("Old first-boot data will be relabeled", "old_seed_relabelled")
 	warning("Some hardware is not detected", "no_network_driver", "no_storage_driver", "unused_by_running_os",
 		"report_cut")
