@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -22,6 +23,9 @@ var (
 	hostPath     = regexp.MustCompile(` /(etc|mnt|usr|var)/`)
 	joinCommand  = regexp.MustCompile(`lpmos up --join (\S+) (\S+)`)
 )
+
+// singleNodeSections have no commands for three nodes. TestSingleNodeFaults covers them.
+var singleNodeSections = []string{"A full disk", "A damaged lease file", "A damaged data directory"}
 
 // The commands of docs/runbook.md run from top to bottom and print what the page shows. After each
 // section the cluster is whole, and it has lost nothing but what the page says.
@@ -47,6 +51,9 @@ func TestTheRunbook(t *testing.T) {
 
 		for section := range strings.SplitSeq(string(page), "\n## ") {
 			title, _, _ := strings.Cut(section, "\n")
+			if slices.Contains(singleNodeSections, title) {
+				continue
+			}
 			r.say("%s", title)
 			if title == "Restore" {
 				for _, h := range r.hosts {
