@@ -1,7 +1,9 @@
 package fleet
 
 import (
+	"fmt"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/lpmos/lpmos/agent/wire"
@@ -60,5 +62,45 @@ func TestAnUnboundProfileNeedsEverySerialAndClaimsNoDataDisk(t *testing.T) {
 	got := planner.RoleOf(r.machine("m1").ForPlanner(), disks[1])
 	if got != planner.RoleData {
 		t.Errorf("the spared disk has the role %q, want %q", got, planner.RoleData)
+	}
+}
+
+func TestAPreseedThatRemovesArraysNeedsEveryMemberApproved(t *testing.T) {
+	t.Parallel()
+	const bound = "d-i partman-auto/disk string {{disk}}\n"
+	const removes = bound + "d-i\tpartman-md/device_remove_md  boolean true\n"
+	member := func(serial string, arrays ...string) wire.Disk {
+		d := wire.Disk{Name: "vd" + strings.ToLower(serial), Serial: serial, WWN: fmt.Sprintf("naa.5000c500000000%x", serial), SizeBytes: 500 * gb}
+		d.Contents = wire.Contents{Table: "gpt", Partitions: []wire.Partition{{Number: 1, Filesystem: "md"}}}
+		for _, array := range arrays {
+			d.Arrays = append(d.Arrays, wire.ArrayPart{Kind: "md", Array: array, Member: serial, Members: 2})
+		}
+		return d
+	}
+	disks := []wire.Disk{sda(), member("A", "boot", "root"), member("B", "boot"), member("C", "root", "data"), member("D", "data")}
+	for name, c := range map[string]struct {
+		preseed, chosen string
+		more            []wire.Disk
+		erased          []string
+	}{
+		"a member of two arrays": {removes, "A", nil, []string{"A", "B", "C"}},
+		"no member":              {removes, "DISK-A", nil, []string{"DISK-A"}},
+		"an unidentified array":  {removes, "D", []wire.Disk{member("E")}, []string{"D", "C", "E"}},
+		"set by a script":        {bound + "d-i partman/early_command string debconf-set partman-md/device_remove_md true", "B", nil, []string{"B", "A"}},
+		"declined":               {bound + "d-i partman-md/device_remove_md boolean false\n", "A", nil, []string{"A"}},
+		"in a comment":           {bound + "#d-i partman-md/device_remove_md boolean true\n", "A", nil, []string{"A"}},
+	} {
+		profile := installer()
+		profile.Profile.Answers[0].Text = c.preseed
+		r := newRig(t)
+		r.must(RaiseLevel{Level: Level}, profile, currentReport("boot-1", slices.Concat(disks, c.more)...))
+		plan, err := r.s.ProfilePlan(r.machine("m1"), r.s.Profile("d-i"), c.chosen)
+		if err != nil {
+			t.Fatalf("%s: %v", name, err)
+		}
+		warns := slices.ContainsFunc(plan.Findings, func(f wire.Finding) bool { return f.Kind == "profile_removes_arrays" })
+		if !slices.Equal(plan.DiskNames(), c.erased) || warns != (len(c.erased) > 1) {
+			t.Errorf("%s: erases %v, want %v; warnings: %q", name, plan.DiskNames(), c.erased, plan.Warnings)
+		}
 	}
 }

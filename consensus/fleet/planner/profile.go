@@ -25,6 +25,9 @@ func planProfile(m *planning.Machine, spec spec, img *planning.Image, profile *p
 		warn(&plan, found("profile_may_erase_all", "profile", profile.Name, "because", bound.unbound))
 		return plan, nil
 	}
+	if bound.removesArrays {
+		addArrayMembers(&plan, m, profile)
+	}
 	if bound.wipesUnrecognized {
 		wiped := addEndangered(&plan, m, isUnrecognized)
 		if len(wiped) > 0 {
@@ -33,6 +36,20 @@ func planProfile(m *planning.Machine, spec spec, img *planning.Image, profile *p
 	}
 	warn(&plan, found("profile_writes", "profile", profile.Name))
 	return plan, nil
+}
+
+// addArrayMembers adds the other members of the RAID arrays on the chosen disks.
+func addArrayMembers(plan *wire.Plan, m *planning.Machine, profile *planning.Profile) {
+	chosen := slices.DeleteFunc(slices.Clone(m.Inventory.Disks), func(d wire.Disk) bool {
+		return !slices.ContainsFunc(plan.Disks(), func(planned wire.PlanDisk) bool { return planned.DiskID == d.ID() })
+	})
+	members := addEndangered(plan, m, func(d wire.Disk) bool {
+		return slices.ContainsFunc(chosen, func(other wire.Disk) bool { return mayShareRAID(other, d) })
+	})
+	if len(members) > 0 {
+		plan.Findings = slices.DeleteFunc(plan.Findings, func(f wire.Finding) bool { return f.Kind == "running_half_stays" })
+		warn(plan, found("profile_removes_arrays", "profile", profile.Name, "disks", plain.Disks(members)))
+	}
 }
 
 // impliesOthersStay reports whether a finding about the choice of a disk suggests that the other disks are safe.

@@ -18,6 +18,9 @@ type binding struct {
 	unbound *wire.Finding
 	// wipesUnrecognized is set by a kickstart's zerombr, which initializes each disk whose format is unknown.
 	wipesUnrecognized bool
+	// removesArrays is set by a preseed that lets partman-md zero the superblock of every member of each array on a
+	// chosen disk. partman-lvm has no such danger: it refuses a volume group that reaches another disk.
+	removesArrays bool
 }
 
 func bindingOf(p *planning.Profile) binding {
@@ -32,6 +35,7 @@ func bindingOf(p *planning.Profile) binding {
 		if setsFixedPreseedDisk(line) {
 			return binding{unbound: found("preseed_names_own_disk")}
 		}
+		b.removesArrays = b.removesArrays || confirmsArrayRemoval(line)
 		command, options := kickstartCommand(line)
 		switch command {
 		case "ignoredisk":
@@ -45,7 +49,7 @@ func bindingOf(p *planning.Profile) binding {
 		}
 	}
 	if hidesOtherDisks {
-		return binding{}
+		return binding{removesArrays: b.removesArrays}
 	}
 	return b
 }
@@ -73,6 +77,13 @@ func setsFixedPreseedDisk(line string) bool {
 		return false
 	}
 	return !areVariables(strings.Join(words[3:], " "))
+}
+
+// confirmsArrayRemoval finds the answer in a preseed file, after debconf-set, and as a kernel argument.
+func confirmsArrayRemoval(line string) bool {
+	_, rest, _ := strings.Cut(line, "partman-md/device_remove_md")
+	answer := strings.TrimPrefix(strings.TrimLeft(rest, " ?="), "boolean")
+	return strings.HasPrefix(strings.TrimLeft(answer, ` "'`), "true")
 }
 
 // kickstartCommand returns the line's command about other disks, if it has one. A kickstart may write its storage
@@ -124,4 +135,34 @@ func isUnrecognized(d wire.Disk) bool {
 	isUnknown := func(signature string) bool { return !slices.Contains(known, signature) }
 	c := d.Contents
 	return c.Unreadable != "" || c.NoHead || (c.Table == "" && slices.ContainsFunc(c.Signatures, isUnknown))
+}
+
+// mayShareRAID reports whether two disks may be members of one array that mdadm assembles. That is assumed if the
+// agent could not identify the arrays on one of them.
+func mayShareRAID(a, b wire.Disk) bool {
+	for _, kind := range planning.SpanningKinds(a) {
+		isRAID := kind == "md" || strings.HasSuffix(kind, "-raid")
+		if !isRAID || !slices.Contains(planning.SpanningKinds(b), kind) {
+			continue
+		}
+		arraysOfA, arraysOfB := arraysOn(a, kind), arraysOn(b, kind)
+		isShared := slices.ContainsFunc(arraysOfA, func(array string) bool { return slices.Contains(arraysOfB, array) })
+		if isShared || slices.Contains(arraysOfA, "") || slices.Contains(arraysOfB, "") {
+			return true
+		}
+	}
+	return false
+}
+
+// arraysOn returns the IDs of the disk's arrays of a kind that it is known to have. An unknown ID is "".
+func arraysOn(d wire.Disk, kind string) (ids []string) {
+	for _, part := range d.Arrays {
+		if part.Kind == kind {
+			ids = append(ids, part.Array)
+		}
+	}
+	if len(ids) == 0 {
+		return []string{""}
+	}
+	return ids
 }
