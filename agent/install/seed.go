@@ -115,7 +115,7 @@ func vendorData(g wire.Grant, key hostKey) string {
 	if g.Plan.FastBoot != nil && len(homes) > 0 { // first, because the other hooks can take minutes
 		scripts += archivePart("text/cloud-boothook", "lpmos-boot", bootHook(homes))
 	}
-	scripts += ipv6OnlyPart(fb.NetworkConfig)
+	scripts += networkRepairPart(fb.NetworkConfig)
 	if key.private != "" {
 		scripts += archivePart("text/cloud-boothook", "lpmos-host-key", key.hook())
 	}

@@ -106,6 +106,10 @@ const (
 	VersionIPv6     = 3
 )
 
+// VersionNetworkRepair is the first Inventory.Version of agents whose first-boot data restores the settings that
+// cloud-init loses under NetworkManager.
+const VersionNetworkRepair = 4
+
 // Growth is a partition that is made larger than it is in the image.
 type Growth struct {
 	Partition int    `json:"partition"` // its number, from 1

@@ -116,7 +116,7 @@ func (m *merged) reportWarnings(g Given) []string {
 	noScript := m.leavesOut("cloud_final_modules", "scripts_vendor")
 	switch off := m.vendorDataOff(); {
 	case off != "":
-		return []string{off + ": " + noReport + ", and an LVM root volume will not be expanded; remove that setting"}
+		return []string{off + ": " + noReport + ", an LVM root volume will not be expanded, and NetworkManager may lose network settings; remove that setting"}
 	case ownReport && g.OldAgent:
 		return []string{"phone_home: " + noReport + ", because " + oldAgent}
 	case ownReport && field(m.keys["vendor_data"], "prefix") != nil:

@@ -75,6 +75,11 @@ func (r *rack) trunk(m lab.MachineState, vlan byte) {
 		$ip add trunk up type bridge stp_state 0 forward_delay 0
 		for port in tagged "$2" "$2far"; do $ip set "$port" master trunk up; done
 		$ip set untagged master far0 up`, strconv.Itoa(pid), m.Tap))
+	relayVLAN(tagged, untagged, vlan)
+}
+
+// relayVLAN passes the frames of one VLAN between two taps until they are closed.
+func relayVLAN(tagged, untagged *os.File, vlan byte) {
 	tag := []byte{0x81, 0, 0, vlan}
 	relay := func(from, to *os.File, without, with []byte) {
 		for frame := make([]byte, 2048); ; {

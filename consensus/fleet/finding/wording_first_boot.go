@@ -2,6 +2,7 @@ package finding
 
 // aboutFirstBoot has the sentences about the network, user data and their variables.
 var aboutFirstBoot = Wording{
+	"agent_without_network_repair":         "the agent that last ran on machine {machine} is too old to restore the network settings that cloud-init loses under NetworkManager|; network boot the machine again",
 	"agent_without_ipv6":                   "the agent that last ran on machine {machine} is too old to configure IPv6 for this OS|; network boot the machine again",
 	"cannot_report_over_ipv6":              "the OS will have no IPv4 address, so it cannot report its first boot, SSH host keys or disk status to a node",
 	"address_on_two_networks":              "machine {machine} would have the address {address} on networks {network} and {other_network}|; correct its label {label}",

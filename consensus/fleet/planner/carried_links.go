@@ -38,7 +38,7 @@ func (c *carriedNetwork) plan(m *planning.Machine, img *planning.Image) (p plann
 	if !hasLeases && len(c.DNS) == 0 {
 		p.warnings = append(p.warnings, found("no_name_server"))
 	}
-	p.warnings = append(p.warnings, droppedParts(p.links, img)...)
+	p.warnings = append(p.warnings, droppedParts(p.links, m, img)...)
 	return p, nil
 }
 

@@ -3,18 +3,16 @@
 package planner
 
 import (
-	"os"
-	"os/exec"
 	"strings"
 	"testing"
 
 	"github.com/lpmos/lpmos/agent/wire"
-	"github.com/lpmos/lpmos/appliance/testkit"
 	"github.com/lpmos/lpmos/consensus/fleet/planning"
 )
 
-func TestRenderersTakeACarriedNetwork(t *testing.T) {
-	testkit.Need(t, "cloud-init", "/lib/netplan/generate")
+func TestRenderersTakeACarriedNetwork(t *testing.T) { withEachCloudInit(t, takesACarriedNetwork) }
+
+func takesACarriedNetwork(t *testing.T, c cloudInit) {
 	m := rentedServer()
 	links := m.Inventory.HostNetwork().Links
 	links[0].Addresses = append(links[0].Addresses, "2001:db8:2::2/128")
@@ -24,18 +22,9 @@ func TestRenderersTakeACarriedNetwork(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	dir := t.TempDir()
-	if err := os.WriteFile(dir+"/network-config", []byte(p.FirstBoot.NetworkConfig), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	out, err := exec.Command("/usr/bin/python3", "-B", "testdata/net_convert.py", dir).CombinedOutput()
-	if err != nil || strings.Contains(string(out), "WARNING") {
-		t.Fatalf("cloud-init: %v\n%s", err, out)
-	}
-	out, err = exec.Command("/lib/netplan/generate", "--root-dir", dir+"/netplan").CombinedOutput()
-	if err != nil || len(out) > 0 {
-		t.Fatalf("netplan: %v\n%s", err, out)
-	}
+	dir := c.render(t, p.FirstBoot.NetworkConfig)
+	readRendered(t, dir+"/network-manager").has(true, "cloud-init-nic1.nmconnection", "cloned-mac-address=02:00:00:00:00:aa")
+	readRendered(t, dir+"/sysconfig").has(true, "ifcfg-nic1", "MACADDR=02:00:00:00:00:aa")
 	netplan := readRendered(t, dir+"/netplan")
 	for link, lines := range map[string][]string{
 		"nic1": {"MACAddress=02:00:00:00:00:aa", "Address=203.0.113.20/32", "Gateway=fe80::1", "PreferredSource=203.0.113.10",

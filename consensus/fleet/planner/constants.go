@@ -17,4 +17,6 @@ var (
 	netplanSystems     = []string{"debian", "ubuntu"} // whose cloud images hand the network to netplan
 
 	systemsWithoutNetplan = []string{"rocky", "alma", "almalinux", "centos", "rhel", "oracle", "fedora", "opensuse", "sles", "amazon", "alpine"}
+	// The cloud images of these systems are known to use NetworkManager.
+	networkManagerSystems = []string{"rocky", "alma", "almalinux", "centos", "rhel", "oracle", "fedora"}
 )

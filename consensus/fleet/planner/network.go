@@ -105,7 +105,7 @@ func planNetwork(f *settings.NetworkForm, m *planning.Machine, img *planning.Ima
 	if (f.Static || f.OnlyIPv6()) && len(m.DNS)+len(f.DNS) == 0 && !slices.ContainsFunc(p.links, usesDHCP) {
 		p.warnings = append(p.warnings, found("no_name_server"))
 	}
-	p.warnings = append(p.warnings, droppedParts(p.links, img)...)
+	p.warnings = append(p.warnings, droppedParts(p.links, m, img)...)
 	return p, nil
 }
 
@@ -226,7 +226,7 @@ func linksWhere(links []wire.Link, is func(wire.Link) bool) []wire.Link {
 }
 
 func anyRoute(links []wire.Link, is func(wire.LinkRoute) bool) bool {
-	return slices.ContainsFunc(links, func(l wire.Link) bool { return slices.ContainsFunc(l.Routes, is) })
+	return slices.ContainsFunc(links, hasRoute(is))
 }
 
 func (p *plannedNetwork) hasDefaultRoute() bool {
@@ -392,37 +392,6 @@ func StaticAddresses(f *settings.NetworkForm, m *planning.Machine) (addresses []
 		}
 	}
 	return addresses
-}
-
-// droppedParts warns of what the image's system may not take from the links.
-func droppedParts(links []wire.Link, img *planning.Image) []*wire.Finding {
-	hasDHCPMetric := slices.ContainsFunc(links, func(l wire.Link) bool { return l.DHCPMetric != 0 })
-	switch {
-	case img.System() == wire.ConfigTalos && hasDHCPMetric:
-		return []*wire.Finding{found("talos_dhcp_metric")}
-	case img.System().Talos(), img.System().Ignition(), slices.Contains(netplanSystems, img.OSType):
-		return nil
-	}
-	var parts []string
-	if hasDHCPMetric || anyRoute(links, func(r wire.LinkRoute) bool { return r.Metric != 0 }) {
-		parts = append(parts, "route metrics")
-	}
-	if anyRoute(links, func(r wire.LinkRoute) bool { return r.OnLink }) {
-		parts = append(parts, "on-link routes")
-	}
-	if slices.ContainsFunc(links, func(l wire.Link) bool { return isBond(l) && l.Bond.LACPRate != "" }) {
-		parts = append(parts, "the LACP rate")
-	}
-	if slices.ContainsFunc(links, func(l wire.Link) bool { return !isCard(l) && l.MTU != 0 }) {
-		parts = append(parts, "the MTU of bonds and VLANs")
-	}
-	if slices.ContainsFunc(links, func(l wire.Link) bool { return l.SetMAC != "" }) {
-		parts = append(parts, "MAC address overrides")
-	}
-	if len(parts) == 0 {
-		return nil
-	}
-	return []*wire.Finding{found("network_parts_dropped", "image", img.Name, "parts", strings.Join(parts, ", "))}
 }
 
 // LinksOn returns the links that the form gives a machine, or nil if it gives it none. The form may be nil.

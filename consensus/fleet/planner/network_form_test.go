@@ -163,7 +163,7 @@ func TestWhatANetworkMeansForOneMachine(t *testing.T) {
 		{form: `{"static":true,"on_link":true}`, address: "203.0.113.7/24", os: "debian", want: "on-link: true"},
 		{form: `{"static":true}`, address: "203.0.113.7/32", want: `{to: 10.0.0.1/32, via: "0.0.0.0"}`},
 		{form: `{"static":true,"routes":[{"to":"10.2.0.0/16","via":"10.1.0.1"}]}`, want: "gateway 10.1.0.1 is outside"},
-		{form: `{"static":true,"metric":5}`, want: "cloud-init may ignore: route metrics"},
+		{form: `{"static":true,"metric":5}`, os: "alpine", want: "cloud-init may ignore: route metrics"},
 		{form: `{"vlan":5}`, system: wire.ConfigTalos, want: "link: bond0"},
 		{form: `{"more":[{"cards":["2"],"dhcp":true}]}`, system: wire.ConfigTalos, want: "Talos uses metric 1024 for DHCP routes"},
 	} {

@@ -94,10 +94,27 @@ func randomForm(r *rand.Rand, m *planning.Machine) *settings.NetworkForm {
 type rendered struct {
 	*testing.T
 	files map[string]string
+	links []wire.Link
+	// keepsMetrics says that this cloud-init passes on the metrics of static routes.
+	keepsMetrics bool
+}
+
+// isBareParent reports whether a link has no address and only carries VLANs.
+func (r rendered) isBareParent(l wire.Link) bool {
+	isChild := func(other wire.Link) bool { return isVLAN(other) && other.VLAN.Parent == l.Name }
+	return !hasIPv4(l) && slices.ContainsFunc(r.links, isChild)
+}
+
+// metricOf is the route's metric as a renderer writes it, or "" if it writes none.
+func (r rendered) metricOf(route wire.LinkRoute, prefix string) string {
+	if !r.keepsMetrics || route.Metric == 0 {
+		return ""
+	}
+	return fmt.Sprint(prefix, route.Metric)
 }
 
 func readRendered(t *testing.T, dir string) rendered {
-	out := rendered{t, map[string]string{}}
+	out := rendered{T: t, files: map[string]string{}}
 	err := filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error {
 		if err != nil || !entry.Type().IsRegular() {
 			return err
@@ -128,9 +145,32 @@ func (r rendered) drops(file, text string) {
 	}
 }
 
-// Debian's cloud-init converts random forms for each kind of system, and netplan takes what is meant for it.
-func TestRenderersTakeRandomForms(t *testing.T) {
+// cloudInit is a version of cloud-init. Without a pythonPath, it is the installed one.
+type cloudInit struct{ version, pythonPath string }
+
+// withEachCloudInit runs a test with the cloud-init of Debian 12, and with that of Debian 13.
+func withEachCloudInit(t *testing.T, test func(*testing.T, cloudInit)) {
 	testkit.Need(t, "cloud-init", "/lib/netplan/generate")
+	for _, c := range []cloudInit{{version: "22.4"}, {"25.1", testkit.Made(t, "build/cloud-init-13")}} {
+		t.Run(c.version, func(t *testing.T) { test(t, c) })
+	}
+}
+
+// convert runs each renderer, and then the agent's repair, on the network-config in each folder.
+func (c cloudInit) convert(t *testing.T, dirs ...string) {
+	t.Helper()
+	cmd := exec.Command("/usr/bin/python3", append([]string{"-B", "testdata/net_convert.py"}, dirs...)...)
+	cmd.Env = append(os.Environ(), "PYTHONPATH="+c.pythonPath)
+	out, err := cmd.CombinedOutput()
+	if err != nil || strings.Contains(string(out), "WARNING") || !strings.Contains(string(out), "cloud-init "+c.version) {
+		t.Fatalf("cloud-init %s: %v\n%s", c.version, err, out[max(0, len(out)-3000):])
+	}
+}
+
+// cloud-init converts random forms for each kind of system, and netplan takes what is meant for it.
+func TestRenderersTakeRandomForms(t *testing.T) { withEachCloudInit(t, takesRandomForms) }
+
+func takesRandomForms(t *testing.T, c cloudInit) {
 	const forms = 40
 	var dirs []string
 	var planned [][]wire.Link
@@ -150,10 +190,7 @@ func TestRenderersTakeRandomForms(t *testing.T) {
 		}
 		dirs, planned = append(dirs, dir), append(planned, p.links)
 	}
-	convert := exec.Command("/usr/bin/python3", append([]string{"-B", "testdata/net_convert.py"}, dirs...)...)
-	if out, err := convert.CombinedOutput(); err != nil || strings.Contains(string(out), "WARNING") {
-		t.Fatalf("cloud-init: %v\n%s", err, out[max(0, len(out)-3000):])
-	}
+	c.convert(t, dirs...)
 	for seed, dir := range dirs {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			// This is the program behind netplan generate, which would also tell the host's udev to reload.
@@ -165,6 +202,7 @@ func TestRenderersTakeRandomForms(t *testing.T) {
 				"netplan": checkNetplan, "eni": checkENI, "sysconfig": checkSysconfig, "network-manager": checkKeyfile, "networkd": checkNetworkd,
 			} {
 				files := readRendered(t, dir+"/"+renderer)
+				files.links, files.keepsMetrics = planned[seed], c.version != "22.4"
 				for _, l := range planned[seed] {
 					check(files, l)
 				}
@@ -213,7 +251,7 @@ func checkENI(r rendered, l wire.Link) {
 	r.has(l.DHCPMetric != 0, l.Name, "metric ", l.DHCPMetric)
 	r.has(len(l.Addresses) > 0, l.Name, "address ", strings.Join(l.Addresses, ""))
 	for _, route := range l.Routes {
-		r.has(true, l.Name, strings.Replace(route.To, settings.DefaultRoute, "default", 1), " gw ", route.Via, " || true")
+		r.has(true, l.Name, strings.Replace(route.To, settings.DefaultRoute, "default", 1), " gw ", route.Via, r.metricOf(route, " metric "), " || true")
 	}
 	r.drops(l.Name, "onlink")
 	if isVLAN(l) {
@@ -230,7 +268,10 @@ func checkSysconfig(r rendered, l wire.Link) {
 	file, routes := "ifcfg-"+l.Name, "route-"+l.Name
 	r.has(l.MTU != 0, file, "MTU=", l.MTU)
 	r.has(l.DHCP, file, "BOOTPROTO=dhcp")
-	r.has(l.DHCPMetric != 0, file, "METRIC=", l.DHCPMetric)
+	r.has(l.DHCPMetric != 0, file, "\nIPV4_ROUTE_METRIC=", l.DHCPMetric)
+	r.has(!l.DHCP, file, "BOOTPROTO=none")
+	r.has(r.isBareParent(l), file, "IPV6_DISABLED=yes")
+	r.has(isBondMember(l, r.links), file, "SLAVE=yes")
 	for _, address := range l.Addresses {
 		r.has(true, file, "IPADDR=", netip.MustParsePrefix(address).Addr())
 	}
@@ -240,12 +281,16 @@ func checkSysconfig(r rendered, l wire.Link) {
 		r.has(route.OnLink, routes, "ADDRESS0=", route.Via, "\nGATEWAY0=0.0.0.0")
 		break // the first gateway has number 0
 	}
-	r.drops(routes, "metric")
+	for _, route := range l.Routes {
+		r.has(isDefault4(route) && route.Metric != 0, file, "\nIPV4_ROUTE_METRIC=", route.Metric)
+		r.has(!isDefault4(route), routes, r.metricOf(route, "="))
+	}
 	if isVLAN(l) {
 		r.has(true, file, "PHYSDEV=", l.VLAN.Parent)
 	}
 	if isBond(l) {
 		r.has(true, file, "mode=", l.Bond.Mode)
+		r.has(true, file, "\nMACADDR=", l.MAC)
 		r.has(l.Bond.LACPRate != "", file, "lacp_rate=", l.Bond.LACPRate)
 		r.has(l.Bond.Hash != "", file, "xmit_hash_policy=", l.Bond.Hash)
 	}
@@ -253,50 +298,58 @@ func checkSysconfig(r rendered, l wire.Link) {
 
 func checkKeyfile(r rendered, l wire.Link) {
 	file := "cloud-init-" + l.Name + ".nmconnection"
-	r.has(l.MTU != 0 && isCard(l), file, "mtu=", l.MTU)
+	r.has(l.MTU != 0, file, "mtu=", l.MTU)
+	r.has(l.DHCPMetric != 0, file, "route-metric=", l.DHCPMetric)
+	r.has(isBondMember(l, r.links), file, "slave-type=bond")
+	r.has(!hasIPv4(l) && !isBondMember(l, r.links), file, "[ipv4]\nmethod=disabled")
+	r.has(r.isBareParent(l), file, "[ipv6]\nmethod=disabled")
 	r.has(l.DHCP, file, "method=auto")
 	r.has(len(l.Addresses) > 0, file, "address1=", strings.Join(l.Addresses, ""))
 	for _, route := range l.Routes {
-		r.has(true, file, "=", route.To, ",", route.Via, "\n")
+		r.has(isDefault4(route), file, "=", route.To, ",", route.Via, "\n")
+		r.has(isDefault4(route) && route.Metric != 0, file, "route-metric=", route.Metric)
+		r.has(!isDefault4(route), file, "=", route.To, ",", route.Via, r.metricOf(route, ","), "\n")
 		r.has(route.OnLink, file, "=", route.Via, "/32,0.0.0.0")
-	}
-	r.drops(file, "metric")
-	r.drops(file, "lacp")
-	if !isCard(l) {
-		r.drops(file, "mtu")
 	}
 	if isVLAN(l) {
 		r.has(true, file, "id=", l.VLAN.ID)
 	}
 	if isBond(l) {
 		r.has(true, file, "mode=", l.Bond.Mode)
+		r.has(true, file, "cloned-mac-address=", l.MAC)
+		r.has(l.Bond.LACPRate != "", file, "lacp_rate=", l.Bond.LACPRate)
 		r.has(l.Bond.Hash != "", file, "xmit_hash_policy=", l.Bond.Hash)
 	}
 }
 
 func checkNetworkd(r rendered, l wire.Link) {
 	file := "10-cloud-init-" + l.Name + ".network"
+	r.files[file] = strings.ReplaceAll(r.files[file], "\n\n", "\n") // 22.4 has a blank line after each key
 	r.has(l.MTU != 0, file, "MTUBytes=", l.MTU)
 	r.has(l.DHCP, file, "DHCP=ipv4")
 	r.has(len(l.Addresses) > 0, file, "Address=", strings.Join(l.Addresses, ""))
 	for _, route := range l.Routes {
-		r.has(true, file, "Destination=", route.To, "\n\nGateway=", route.Via)
-		r.has(route.OnLink, file, "Destination=", route.Via, "/32\n\nGateway=0.0.0.0")
+		r.has(true, file, "Destination=", route.To, "\nGateway=", route.Via, r.metricOf(route, "\nMetric="))
+		r.has(route.OnLink, file, "Destination=", route.Via, "/32\nGateway=0.0.0.0")
 	}
-	r.drops(file, "\nmetric")
+	if !r.keepsMetrics {
+		r.drops(file, "\nmetric")
+	}
 	r.drops(file, "bond=")
 	r.drops(file, "vlan=")
 }
 
-func TestRenderersTakeIPv6(t *testing.T) {
-	testkit.Need(t, "cloud-init", "/lib/netplan/generate")
+func TestRenderersTakeIPv6(t *testing.T) { withEachCloudInit(t, takesIPv6) }
+
+func takesIPv6(t *testing.T, c cloudInit) {
 	for _, ipv4 := range []string{"dhcp", "static", "none"} {
 		m := sixCards()
 		m.Address6, m.DNS = "2001:db8::5", []string{"2001:db8::53"}
 		form := &settings.NetworkForm{Static: ipv4 == "static"}
 		form.IPv6 = &settings.FormIPv6{Gateway: "fe80::1", Only: ipv4 == "none"}
 		form.Routes = []settings.FormRoute{{To: "fd00:9::/48", Via: "fd00:1::1", OnLink: true}}
-		dir := render(t, networkYAML(LinksOn(form, m), forNetplan))
+		dir := c.render(t, networkYAML(LinksOn(form, m), forNetplan))
+		readRendered(t, dir+"/network-manager").has(ipv4 == "none", "cloud-init-nic1.nmconnection", "[ipv4]\nmethod=disabled")
 		for _, renderer := range []string{"netplan/run", "eni", "sysconfig", "network-manager", "networkd"} {
 			written := fmt.Sprint(readRendered(t, dir+"/"+renderer).files)
 			for _, want := range []string{"2001:db8::5/64", "fe80::1", "fd00:9::/48", "2001:db8::53"} {
@@ -309,25 +362,26 @@ func TestRenderersTakeIPv6(t *testing.T) {
 }
 
 // render converts a network configuration with each of cloud-init's renderers, and with netplan.
-func render(t *testing.T, config string) (dir string) {
+func (c cloudInit) render(t *testing.T, config string) (dir string) {
 	t.Helper()
-	testkit.Need(t, "cloud-init", "/lib/netplan/generate")
 	dir = t.TempDir()
 	if err := os.WriteFile(dir+"/network-config", []byte(config), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	const script = `/usr/bin/python3 -B testdata/net_convert.py "$0"; /lib/netplan/generate --root-dir "$0/netplan"`
-	out, err := exec.Command("sh", "-ec", script, dir).CombinedOutput()
-	if err != nil || strings.Contains(string(out), "WARNING") {
+	c.convert(t, dir)
+	out, err := exec.Command("/lib/netplan/generate", "--root-dir", dir+"/netplan").CombinedOutput()
+	if err != nil || len(out) > 0 {
 		t.Fatalf("%v\n%s\n%s", err, out, config)
 	}
 	return dir
 }
 
-func TestRenderersTakeABridgeWithVariables(t *testing.T) {
+func TestRenderersTakeABridgeWithVariables(t *testing.T) { withEachCloudInit(t, takesABridge) }
+
+func takesABridge(t *testing.T, c cloudInit) {
 	m := kvmHost()
 	m.Address = "10.0.0.77/23"
-	dir := render(t, ReadNetworkTemplate(bridgeTemplate).For(m, ""))
+	dir := c.render(t, ReadNetworkTemplate(bridgeTemplate).For(m, ""))
 	for renderer, port := range map[string]string{
 		"netplan/run": "Bridge=br0", "eni": "bridge_ports nic1", "sysconfig": "BRIDGE=br0", "network-manager": "slave-type=bridge",
 	} {
@@ -341,11 +395,15 @@ func TestRenderersTakeABridgeWithVariables(t *testing.T) {
 }
 
 func TestRenderersLoseNothingWithoutNetplansKeys(t *testing.T) {
+	withEachCloudInit(t, losesNothingWithoutNetplansKeys)
+}
+
+func losesNothingWithoutNetplansKeys(t *testing.T, c cloudInit) {
 	m := sixCards()
 	m.Address = "203.0.113.7/32"
 	links := LinksOn(&settings.NetworkForm{Static: true, Cards: []string{"1", "2"}, Bond: "802.3ad"}, m)
-	full := render(t, networkYAML(links, forNetplan))
-	reduced := render(t, networkYAML(links, forCloudInit))
+	full := c.render(t, networkYAML(links, forNetplan))
+	reduced := c.render(t, networkYAML(links, forCloudInit))
 	for _, renderer := range []string{"/eni", "/sysconfig", "/network-manager", "/networkd"} {
 		got := fmt.Sprint(readRendered(t, reduced+renderer).files)
 		want := fmt.Sprint(readRendered(t, full+renderer).files)

@@ -60,7 +60,8 @@ var findingHeadings = func() map[string]heading {
 		"only_sanitize_reaches", "method_quick")
 	warning("Disk cannot be erased", "cannot_be_erased", "cannot_be_purged", "cannot_take_command", "disk_locked",
 		"disk_locked_by_tcg", "nothing_to_erase")
-	warning("Agent is out of date", "old_agent", "hidden_not_asked", "offers_unknown", "agent_without_ipv6")
+	warning("Agent is out of date", "old_agent", "hidden_not_asked", "offers_unknown", "agent_without_ipv6",
+		"agent_without_network_repair")
 	warning("No suitable disk", "no_disk_fits", "no_disk_matches", "no_disk_named", "no_matching_disk_fits",
 		"named_disk_unfit", "no_system_disk", "no_such_disk", "disk_unfit_for_system", "disk_unfit_for_data",
 		"no_disk_to_erase_matches")
