@@ -27,6 +27,10 @@ const (
 	FileStub      = "linuxx64.efi.stub"
 	FileAgent     = "agent.efi" // generated from stub, kernel and initramfs
 
+	// The iPXE of January 2019, for machines on which the current one fails.
+	LoaderBIOS2019 = "undionly-2019.kpxe"
+	LoaderUEFI2019 = "snponly-2019.efi"
+
 	// Debian has no iPXE for arm64, so its firmware gets GRUB.
 	LoaderShimARM64 = "shimaa64.efi"
 	LoaderGRUBARM64 = "grubaa64.efi"
@@ -72,6 +76,8 @@ func PlatformOfFile(file string) string {
 // IsOurs reports whether a boot file of that name belongs to a node.
 func IsOurs(file string) bool {
 	switch file {
+	case LoaderBIOS2019, LoaderUEFI2019:
+		return true
 	case LoaderBIOS, LoaderUEFI, LoaderUEFIAll, LoaderShim, LoaderGRUB, FileKernel, FileInitrd, LoaderShimARM64, LoaderGRUBARM64, FileKernelARM64, FileInitrdARM64:
 		return true
 	}
