@@ -133,6 +133,7 @@ func LoadFiles(fsys fs.FS) (*Files, error) {
 	var missing []string
 	required := []string{pxe.LoaderBIOS, pxe.LoaderUEFI, pxe.LoaderUEFIAll, pxe.LoaderShim, pxe.LoaderGRUB, pxe.FileKernel, pxe.FileInitrd}
 	optional := []string{pxe.LoaderShimARM64, pxe.LoaderGRUBARM64, pxe.FileKernelARM64, pxe.FileInitrdARM64, pxe.FileStub, pxe.FileRescue, pxe.FileRescueARM64, pxe.FileMemtestBIOS, pxe.FileMemtestUEFI}
+	optional = append(optional, pxe.LoaderBIOS2019, pxe.LoaderUEFI2019) // not in the boot image of an earlier release
 	for _, name := range slices.Concat(required, optional) {
 		switch opened, err := openFile(fsys, name); {
 		case err == nil:

@@ -3,6 +3,7 @@ package netboot
 import (
 	"bytes"
 	"io"
+	"net/netip"
 	"os"
 	"path/filepath"
 	"strings"
@@ -124,5 +125,27 @@ func TestBootFilesAreSentFromMemoryWhereNoneCanBeKept(t *testing.T) {
 	}
 	if b, onDisk := read(t, f, pxe.FileInitrd); onDisk || !bytes.Equal(b, long) {
 		t.Errorf("%d bytes, on the disk: %v", len(b), onDisk)
+	}
+}
+
+// The boot image of an earlier release lacks the iPXE of 2019, which is no error.
+func TestTheIPXEOf2019IsServedIfPresent(t *testing.T) {
+	t.Parallel()
+	for _, name := range []string{pxe.LoaderBIOS2019, pxe.LoaderUEFI2019} {
+		for _, present := range []bool{true, false} {
+			fsys := testFilesWithout(name)
+			if present {
+				fsys[name] = &fstest.MapFile{Data: []byte("iPXE")}
+			}
+			files, err := LoadFiles(fsys)
+			if err != nil {
+				t.Fatal(err)
+			}
+			_, overHTTP := files.find(pxe.BootPath + name)
+			_, _, overTFTP := (&tftpFiles{files: files}).find(name, netip.Addr{})
+			if overHTTP != present || overTFTP != present {
+				t.Errorf("%s: served over HTTP %v and over TFTP %v, want %v", name, overHTTP, overTFTP, present)
+			}
+		}
 	}
 }

@@ -130,6 +130,7 @@ func (t *tftpFiles) find(name string, from netip.Addr) (file *io.SectionReader, 
 	name = strings.TrimLeft(name, "/")
 	switch name {
 	case pxe.LoaderBIOS, pxe.LoaderUEFI, pxe.LoaderUEFIAll, pxe.LoaderShim, pxe.LoaderGRUB, pxe.LoaderShimARM64, pxe.LoaderGRUBARM64,
+		pxe.LoaderBIOS2019, pxe.LoaderUEFI2019,
 		pxe.FileKernel, pxe.FileInitrd, pxe.FileKernelARM64, pxe.FileInitrdARM64, pxe.FileRescue, pxe.FileRescueARM64, pxe.FileMemtestUEFI: // these for GRUB, which has no HTTP
 		f, ok := t.files.find(name)
 		if !ok {

@@ -70,7 +70,7 @@ func FuzzTFTPName(f *testing.F) {
 			return // says nothing of anybody
 		}
 		switch strings.TrimLeft(name, "/") {
-		case pxe.LoaderBIOS, pxe.LoaderUEFI, pxe.LoaderUEFIAll, pxe.LoaderShim, pxe.LoaderGRUB, pxe.FileAutoexec, pxe.FileKernel, pxe.FileInitrd, grubFirst, grubOther, grubBegin,
+		case pxe.LoaderBIOS, pxe.LoaderUEFI, pxe.LoaderUEFIAll, pxe.LoaderShim, pxe.LoaderGRUB, pxe.LoaderBIOS2019, pxe.LoaderUEFI2019, pxe.FileAutoexec, pxe.FileKernel, pxe.FileInitrd, grubFirst, grubOther, grubBegin,
 			pxe.LoaderShimARM64, pxe.LoaderGRUBARM64, pxe.FileKernelARM64, pxe.FileInitrdARM64, grubFirstARM64:
 		default:
 			t.Fatalf("%q was found", name)

@@ -4,8 +4,10 @@ import (
 	"bytes"
 	"crypto/sha256"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"testing"
 	"testing/fstest"
@@ -14,7 +16,7 @@ import (
 // exported is a small image, of whose files only the given ones have a digest.
 func exported(t testing.TB, recorded []string) []byte {
 	files := fstest.MapFS{}
-	for _, name := range append(Names(), NamesARM64()...) {
+	for _, name := range slices.Concat(Names(), NamesARM64(), recorded) {
 		files[name] = &fstest.MapFile{Data: []byte("this is " + name)}
 	}
 	var sources []Source
@@ -24,7 +26,7 @@ func exported(t testing.TB, recorded []string) []byte {
 	list, _ := json.Marshal(sources)
 	files[Sources] = &fstest.MapFile{Data: list}
 	var out bytes.Buffer
-	if err := (&Image{FS: files, Stamp: Stamp{"v1.2.3", "ab"}}).Export(&out); err != nil {
+	if err := (&Image{FS: files, Stamp: Stamp{"v1.2.3", "ab"}, Sources: sources}).Export(&out); err != nil {
 		t.Fatal(err)
 	}
 	return out.Bytes()
@@ -47,6 +49,29 @@ func TestAnArchiveIsServedInPlaceAndExportedUnchanged(t *testing.T) {
 	var again bytes.Buffer
 	if err := image.Export(&again); err != nil || !bytes.Equal(again.Bytes(), data) {
 		t.Errorf("the second export differs: %v", err)
+	}
+}
+
+// The boot image of an earlier release lacks the iPXE of 2019 under these names.
+func TestTheIPXEOf2019IsOptionalAndVerified(t *testing.T) {
+	t.Parallel()
+	earlier := append(Names(), NamesARM64()...)
+	current := slices.Concat(earlier, []string{Undionly2019, SNPOnly2019})
+	for _, names := range [][]string{earlier, current} {
+		data := exported(t, names)
+		image, err := readArchive(bytes.NewReader(data), int64(len(data)))
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, name := range []string{Undionly2019, SNPOnly2019} {
+			if _, err := image.Open(name); (err == nil) != slices.Contains(names, name) {
+				t.Errorf("opening %s of an image with %v: %v", name, names, err)
+			}
+		}
+	}
+	data := bytes.ReplaceAll(exported(t, current), []byte("this is "+SNPOnly2019), []byte("that is "+SNPOnly2019))
+	if _, err := readArchive(bytes.NewReader(data), int64(len(data))); !errors.Is(err, ErrDamaged) {
+		t.Errorf("got %v, want %v", err, ErrDamaged)
 	}
 }
 

@@ -30,6 +30,11 @@ const (
 	Initrd   = "initrd"
 	Sources  = "SOURCES.json"
 
+	// The iPXE of January 2019, for machines on which the current one fails. The boot image of an earlier
+	// release lacks these files.
+	Undionly2019 = "undionly-2019.kpxe"
+	SNPOnly2019  = "snponly-2019.efi"
+
 	// The same for arm64. Debian ships this kernel uncompressed, at four times the size, so it is
 	// compressed here.
 	ShimARM64   = "shimaa64.efi"

@@ -38,5 +38,6 @@ func driversAmong(sources []Source) []Source {
 
 // optionalAmong returns the files that a boot image has only if its list names them.
 func optionalAmong(sources []Source) []Source {
-	return append(driversAmong(sources), slices.DeleteFunc(slices.Clone(sources), func(s Source) bool { return s.File != RescueARM64 })...)
+	optional := append(DriversNames(), RescueARM64, Undionly2019, SNPOnly2019)
+	return slices.DeleteFunc(slices.Clone(sources), func(s Source) bool { return !slices.Contains(optional, s.File) })
 }

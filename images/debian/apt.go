@@ -60,10 +60,10 @@ Dir::Etc::trustedparts "%[1]s/keys";
 // listsLife is how long lists of packages are used. A mirror drops a version soon after it is replaced.
 const listsLife = 6 * time.Hour
 
-// ownApt returns an apt that knows Debian 12 and nothing else, whatever the host runs.
+// ownApt returns an apt that knows the cache's release and nothing else, whatever the host runs.
 func (c Cache) ownApt(ctx context.Context) (apt, error) {
 	// Asking the host's apt for its mirror can take a second, so that waits until the lists are old.
-	base, err := c.aptDir(Release)
+	base, err := c.aptDir(c.codename())
 	if err != nil {
 		return apt{}, err
 	}
@@ -74,7 +74,7 @@ func (c Cache) ownApt(ctx context.Context) (apt, error) {
 	if err != nil {
 		return apt{}, err
 	}
-	sources := m.sources(Release, "main non-free-firmware")
+	sources := m.sources(c.codename(), "main non-free-firmware")
 	err = errors.Join(writeKeys(filepath.Join(base, "keys")), os.WriteFile(filepath.Join(base, "sources.list"), []byte(sources), 0o600))
 	if err != nil {
 		return apt{}, fmt.Errorf("package cache: %w", err)
@@ -160,8 +160,8 @@ func isFresh(base string) bool {
 	return err == nil && string(text) == fetchedFor(base)
 }
 
-// hostIsRelease reports whether this host runs Debian 12.
-func hostIsRelease() bool {
+// hostRuns reports whether this host runs a release of Debian.
+func hostRuns(codename string) bool {
 	text, _ := os.ReadFile("/etc/os-release") // without it, it does not
-	return strings.Contains(string(text), "\nVERSION_CODENAME="+Release+"\n")
+	return strings.Contains(string(text), "\nVERSION_CODENAME="+codename+"\n")
 }

@@ -6,6 +6,7 @@ package debian
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"context"
 	"fmt"
 	"os"
@@ -30,6 +31,7 @@ type Cache struct {
 	Log  func(format string, args ...any) // logs progress; may be nil
 
 	hostFirst bool
+	release   string // empty: Release
 }
 
 func (c Cache) log(format string, args ...any) {
@@ -45,6 +47,14 @@ func (c Cache) HostFirst() Cache {
 	return c
 }
 
+// Debian13 returns a cache that takes packages from Debian 13, verified like those of Debian 12.
+func (c Cache) Debian13() Cache {
+	c.release = nextRelease
+	return c
+}
+
+func (c Cache) codename() string { return cmp.Or(c.release, Release) }
+
 // Lookup returns the version of a package that Unpack would take.
 func (c Cache) Lookup(ctx context.Context, name string) (Package, error) {
 	p, _, err := c.find(ctx, name)
@@ -59,8 +69,8 @@ func (c Cache) find(ctx context.Context, name string) (Package, apt, error) {
 		}
 	}
 	p, a, err := findIn(ctx, c.ownApt, name)
-	// The only mirror of a Debian 12 host may be one that its company has signed.
-	if err != nil && hostIsRelease() && !mirrorIsSet() {
+	// The only mirror of a host with the same release may be one that its company has signed.
+	if err != nil && hostRuns(c.codename()) && !mirrorIsSet() {
 		if p, a, err := findIn(ctx, c.hostApt, name); err == nil {
 			return p, a, nil
 		}

@@ -44,15 +44,14 @@ type arch struct {
 }
 
 var amd64 = arch{debian: "amd64", drivers: drivers.OfAgent("amd64"), kernel: bootimage.Kernel, initrd: bootimage.Initrd, rescue: bootimage.Rescue, limit: sizeLimit, loaders: []loader{
-	{bootimage.Undionly, "ipxe", "usr/lib/ipxe/undionly.kpxe"},
-	{bootimage.SNPOnly, "ipxe", "usr/lib/ipxe/snponly.efi"},
-	{bootimage.IPXE, "ipxe", "boot/ipxe.efi"}, // the one in usr/lib is an absolute link, into this host
+	{bootimage.Undionly2019, "ipxe", "usr/lib/ipxe/undionly.kpxe"},
+	{bootimage.SNPOnly2019, "ipxe", "usr/lib/ipxe/snponly.efi"},
 	{bootimage.Shim, "shim-signed", "usr/lib/shim/shimx64.efi.signed"},
 	{bootimage.GRUB, "grub-efi-amd64-signed", "usr/lib/grub/x86_64-efi-signed/grubnetx64.efi.signed"},
 	{bootimage.Stub, "systemd-boot-efi", "usr/lib/systemd/boot/efi/linuxx64.efi.stub"},
 }}
 
-// Debian has no iPXE for arm64. The kernel alone is 42 MiB.
+// Debian 12 has no iPXE for arm64. The kernel alone is 42 MiB.
 var arm64 = arch{debian: "arm64", drivers: drivers.OfAgent("arm64"), kernel: bootimage.KernelARM64, initrd: bootimage.InitrdARM64, rescue: bootimage.RescueARM64, packed: true, limit: 2 * sizeLimit, loaders: []loader{
 	{bootimage.ShimARM64, "shim-signed", "usr/lib/shim/shimaa64.efi.signed"},
 	{bootimage.GRUBARM64, "grub-efi-arm64-signed", "usr/lib/grub/arm64-efi-signed/grubnetaa64.efi.signed"},
@@ -91,7 +90,14 @@ func (b *build) run(ctx context.Context, out string) error {
 	if err := b.takeKernels(ctx); err != nil {
 		return err
 	}
-	if err := b.fetchFirmware(ctx); err != nil {
+	newer, err := b.chooseNewer(ctx)
+	if err != nil {
+		return err
+	}
+	if err := b.addIPXE(ctx, newer); err != nil {
+		return err
+	}
+	if err := b.fetchFirmware(ctx, newer); err != nil {
 		return err
 	}
 	if err := b.takeFirmware(ctx); err != nil {

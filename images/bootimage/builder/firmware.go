@@ -18,15 +18,6 @@ import (
 // firmwareLimit bounds the firmware files of an initramfs, in bytes: they stay in a machine's memory.
 const firmwareLimit = 64 << 20
 
-// debianFirmware is for the cards that do not start without it, or only in a safe mode. The packages have
-// far more: only what is in these folders, and what a driver asks for, is taken.
-var debianFirmware = []struct{ pkg, folder string }{
-	{"firmware-bnx2", "bnx2/"},
-	{"firmware-bnx2x", "bnx2x/"},
-	{"firmware-qlogic", "qed/"},
-	{"firmware-misc-nonfree", "intel/ice/"},
-}
-
 // iceLicense stands in for the paragraph that Debian 12's copyright file lacks. It is what the list of
 // linux-firmware, WHENCE, refers to.
 var iceLicense = debian.License{Name: "LICENSE.ice", Copyright: "Intel Corporation",
@@ -49,10 +40,19 @@ type firmwareFile struct {
 	license debian.License
 }
 
-// fetchFirmware gathers Debian's firmware.
-func (b *build) fetchFirmware(ctx context.Context) error {
-	for _, f := range debianFirmware {
-		p, tree, err := b.packages.Unpack(ctx, f.pkg)
+// fetchFirmware gathers Debian's firmware for the NICs that do not start without it, or only in a safe mode. The
+// packages have far more: only what is in these folders, and what a driver asks for, is taken.
+func (b *build) fetchFirmware(ctx context.Context, newer newerFiles) error {
+	for _, f := range []struct {
+		from        debian.Cache
+		pkg, folder string
+	}{
+		{b.packages, "firmware-bnx2", "bnx2/"},
+		{b.packages, "firmware-bnx2x", "bnx2x/"},
+		{b.packages, "firmware-qlogic", "qed/"},
+		{newer.packages, newer.icePackage, "intel/ice/"},
+	} {
+		p, tree, err := f.from.Unpack(ctx, f.pkg)
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}

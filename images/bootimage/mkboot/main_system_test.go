@@ -27,7 +27,7 @@ func TestSameInputSameBytes(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	names := append(bootimage.Names(), bootimage.Sources)
+	names := append(bootimage.Names(), bootimage.Sources, bootimage.Undionly2019, bootimage.SNPOnly2019)
 	if _, err := os.Stat(filepath.Join(first, bootimage.KernelARM64)); err == nil {
 		names = append(names, bootimage.NamesARM64()...)
 	}
