@@ -11,17 +11,18 @@ import (
 	"github.com/lpmos/lpmos/appliance/lab"
 )
 
-// networkState prints what the kernel has, not what NetworkManager was told. A bond that merely took the MAC of its
-// first member has the addr_assign_type 2, and one whose MAC was set has 3.
+// networkState prints what the kernel has, not what NetworkManager was told. A bond whose MAC was set, and not merely
+// taken from its first member, has the addr_assign_type 3.
 const networkState = `cloud-init status --wait | tail -n 1
 ip route show default | cut -d' ' -f1-5
 for link in nic1 nic2 bond0; do ip -o address show $link; done
 ip -o -4 address show scope global | awk '{print $2, $4}' | sort
 cd /sys/class/net/bond0
-cat address addr_assign_type mtu ../bond0.20/mtu bonding/slaves bonding/xmit_hash_policy bonding/lacp_rate`
+cat address addr_assign_type mtu ../bond0.20/mtu bonding/slaves bonding/xmit_hash_policy`
 
 // The boot NIC gets a static VLAN, while the node still offers it an untagged lease. The first boot is reported, and
-// SSH answers, through that VLAN's gateway. The other NIC is in a bond with a VLAN of its own, and has no LACP partner.
+// SSH answers, through that VLAN's gateway. The other NIC is in a bond with a VLAN of its own. That bond cannot use
+// 802.3ad, which needs a link speed that virtio does not report.
 func TestNetworkManagerGetsTheReviewedNetwork(t *testing.T) {
 	t.Parallel()
 	s, _ := newMirrored(t, lab.Options{Networks: []string{"rack+far"}}, builtImage(t, "nm"), 2<<30)
@@ -31,14 +32,14 @@ func TestNetworkManagerGetsTheReviewedNetwork(t *testing.T) {
 	bondMAC := strings.Replace(s.mac, ":77:", ":78:", 1)
 	id := s.approveBy("install", s.id, "--image", "debian", "--ssh-keys", s.key.file+".pub", "--confirm", "1",
 		"--vlan", "10", "--static", "--dns", remoteGateway,
-		"--network", "card="+bondMAC+" bond=802.3ad hash=layer3+4 lacp-rate=fast link-mtu=1480 vlan=20 mtu=1400 label=storage")
+		"--network", "card="+bondMAC+" bond=balance-xor hash=layer3+4 link-mtu=1480 vlan=20 mtu=1400 label=storage")
 	s.awaitFirstBoot(id)
 
 	want := strings.Join([]string{
 		"status: done",
 		"default via " + remoteGateway + " dev nic1.10",
 		"bond0.20 198.51.100.5/24", "nic1.10 " + remoteAddress + "/24",
-		bondMAC, "3", "1480", "1400", "nic2", "layer3+4 1", "fast 1",
+		bondMAC, "3", "1480", "1400", "nic2", "layer3+4 1",
 	}, "\n")
 	guest := sshTarget{pid: s.state().Nodes[0].PID, address: remoteAddress}
 	check := func(when string) {
