@@ -116,8 +116,8 @@ func (l *laptopRig) addProvidersDrive(image string) {
 		echo '{"uuid": "provider", "hostname": "provider"}' >data/openstack/latest/meta_data.json
 		printf 'instance-id: provider\nlocal-hostname: provider\n' >data/meta-data
 		echo '#cloud-config' | tee data/user-data >data/openstack/latest/user_data
-		genisoimage -quiet -V "$3" -J -r -o drive.iso data`, dir, image, l.drive))
-	drive := lab.Disk{Path: filepath.Join(dir, "drive.iso"), Bus: "virtio", Serial: "PROVIDER"}
+		genisoimage -quiet -V "$3" -J -r -o drive.iso data; truncate -s 1M drive.iso`, dir, image, l.drive))
+	drive := lab.Disk{Path: filepath.Join(dir, "drive.iso"), Bytes: 1 << 20, Bus: "virtio", Serial: "PROVIDER"}
 	if l.drive == "cidata" {
 		drive.Bus = "cd"
 	}
