@@ -42,7 +42,7 @@ LIST     := {{with .Module}}{{if .Main}}{{range $$.GoFiles}}{{$$.Dir}}/{{.}} {{e
 sources   = $(filter-out %_test.go $(ASSETS)/%,$(patsubst $(CURDIR)/%,%,$(shell cd $(CURDIR) && PATH="$(PATH)" $(GO) list -e -deps -f '$(LIST)' $(1) 2>/dev/null)))
 
 # Listing takes a second, so it is left out where nothing is built.
-ifneq ($(filter-out help run demo check lint test ci test-root test-system soak record-release build/tools/mkroot clean,$(or $(MAKECMDGOALS),help)),)
+ifneq ($(filter-out help run demo check lint test ci test-root test-system test-image soak record-release build/tools/mkroot clean,$(or $(MAKECMDGOALS),help)),)
 AGENT_FILES := $(call sources,./cmd/lpmos-agent)
 BOOT_FILES  := $(call sources,./images/bootimage/mkboot)
 NODE_FILES  := $(call sources,./cmd/lpmos)
@@ -55,7 +55,7 @@ PREPARE_FILES := $(call sources,./images/prepare)
 AGENT_VERSION := $(or $(shell git describe --tags --exact-match 2>/dev/null),$(shell git log -1 --abbrev=12 --format=%h -- $(AGENT_FILES) 2>/dev/null),$(VERSION))
 endif
 
-.PHONY: help run demo first-look node-packages sim check lint test ci test-root test-system soak look screenshots build agent boot-image images image-debian bench bench-raft bench-wan bench-scale bench-netboot bench-install bench-rack fuzz-long reproducible sbom vuln supply clients bmc-table packages release record-release clean
+.PHONY: help run demo first-look node-packages sim check lint test ci test-root test-system test-image soak look screenshots build agent boot-image images image-debian bench bench-raft bench-wan bench-scale bench-netboot bench-install bench-rack fuzz-long reproducible sbom vuln supply clients bmc-table packages release record-release clean
 
 help: ## list the available targets
 	@grep -hE '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | sort | awk -F ':.*## ' '{ printf "%-14s %s\n", $$1, $$2 }'
@@ -112,6 +112,15 @@ build/tools/tofu:
 
 test-system: build/tools/tofu ## run the tests that use browsers, QEMU and third-party software; RUN=Mirror selects tests; resumes if interrupted
 	@$(PREPARED) $(GO) run ./appliance/testkit/tier -run "$$RUN" system
+
+# The test's log has the result in its lines that start with "test-image| ".
+test-image: ## install IMAGE (a catalog name, URL or file) in QEMU, log in, reboot and log in again; FIRMWARE=bios replaces UEFI
+	@[[ -n "$${IMAGE:-}" && ! -d "$$IMAGE" ]] || { echo "error: specify a catalog name, URL or file, as in: make test-image IMAGE=ubuntu-24.04" >&2; exit 2; }
+	@$(IN_ROOT) make -s build
+	@[ ! -e "$$IMAGE" ] || IMAGE=$$(realpath -- "$$IMAGE"); \
+	LPMOS_TEST_IMAGE=$$IMAGE LPMOS_FIRMWARE=$(FIRMWARE) $(IN_ROOT) $(GO) test -v -vet=off -tags system -count=1 -timeout 3h \
+	  -run '^TestAnImageEndsInALogin$$' ./appliance/e2e/journey 2>&1 | tee build/test-image.log | sed -un 's/^test-image| //p' || \
+	  { echo "The test failed. Its full log is build/test-image.log." >&2; exit 1; }
 
 soak: ## run fault injection, crash, random operation and fuzz tests (several hours); SIZE=10 runs 10%, RUN=Fuzz selects tests
 	@$(PREPARED) $(GO) run ./appliance/testkit/tier -run "$$RUN" -size $(SIZE) soak

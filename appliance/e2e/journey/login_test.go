@@ -5,6 +5,7 @@ package journey
 import (
 	"fmt"
 	"net"
+	"os/exec"
 	"time"
 
 	"github.com/lpmos/lpmos/appliance/lab"
@@ -37,4 +38,10 @@ func (r *rack) awaitLogin(mac string, key sshKey) sshTarget {
 		return err == nil
 	})
 	return guest
+}
+
+// ssh runs ssh in the node's network namespace, with this key and without the user's configuration.
+func (r *rack) ssh(key sshKey, args ...string) *exec.Cmd {
+	return r.besideNode(append([]string{"ssh", "-F", "none", "-i", key.file, "-o", "IdentitiesOnly=yes", "-o", "IdentityAgent=none",
+		"-o", "BatchMode=yes", "-o", "LogLevel=ERROR", "-o", "ConnectTimeout=60", "-o", "ServerAliveInterval=60"}, args...)...)
 }
