@@ -210,6 +210,9 @@ build/images/cloud.raw build/images/dracut.raw build/images/trixie.raw build/ima
 	@mkdir -p $(@D)
 	$< $* $@
 
+build/images/fai/root.squashfs: appliance/e2e/journey/testdata/make-fai-root | build/tools/mkroot
+	$< $(@D)
+
 build/images/cloud-ready.raw build/images/dracut-ready.raw: %-ready.raw: %.raw $(PREPARE_FILES) | bin/lpmos
 	rm -f $@
 	bin/lpmos image prepare $< --mirror --out $@
