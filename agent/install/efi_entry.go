@@ -3,6 +3,7 @@ package install
 import (
 	"encoding/binary"
 	"slices"
+	"strings"
 	"unicode/utf16"
 
 	"github.com/lpmos/lpmos/agent/disk"
@@ -51,8 +52,10 @@ func ucs2(s string) []byte {
 // bootOption holds the relevant fields of an existing boot entry.
 type bootOption struct {
 	name    string
+	path    string // the encoded device path; empty if the entry is invalid
 	network bool
 	disk    bool // it is active, and names a partition
+	storage bool // it names a drive, a partition or a file
 }
 
 // parseLoadOption reads the description and device path of an EFI_LOAD_OPTION;
@@ -93,25 +96,65 @@ func parseLoadOption(b []byte) (o bootOption, ok bool) {
 		if isActive && path[0] == 4 && path[1] == 1 {
 			o.disk = true
 		}
+		o.storage = o.storage || isStorageNode(path[:n])
 		path = path[n:]
 	}
+	o.path = string(b[:pathLen])
 	return o, true
 }
+
+// isStorageNode reports whether a device path node is a drive or something on one (UEFI 2.10, section 10.3).
+func isStorageNode(node []byte) bool {
+	switch node[0] {
+	case 3: // ATAPI, SCSI, FC, USB (three kinds), LUN, SATA, iSCSI, FC Ex, SAS Ex, NVMe, UFS, SD, eMMC
+		return slices.Contains([]byte{1, 2, 3, 5, 15, 16, 17, 18, 19, 21, 22, 23, 25, 26, 29}, node[1])
+	case 4: // partition, CD-ROM, file
+		return slices.Contains([]byte{1, 2, 4}, node[1])
+	case 5: // a legacy BIOS device, of which type 6 is the network
+		return len(node) > 4 && node[4] != 6
+	}
+	return false
+}
+
+// markNetbootEntry marks the network entries that a netboot reveals, and returns the entry to put first. Dell's and
+// Lenovo's device paths are only a vendor GUID, which differs between models.
+func markNetbootEntry(options map[uint16]bootOption, order []uint16, current uint16) uint16 {
+	booted := options[current]
+	if booted.storage {
+		return current // such as iPXE on a USB stick
+	}
+	// For a one-time override, firmware may boot a temporary copy of the entry.
+	original := slices.IndexFunc(order, func(n uint16) bool { return booted.path != "" && options[n].path == booted.path })
+	if original >= 0 && !slices.Contains(order, current) {
+		current = order[original]
+	}
+	for n, o := range options {
+		// If no entry in the order has booted, the names are the only evidence.
+		isNamed := original < 0 && slices.ContainsFunc(strings.Fields(strings.ToUpper(o.name)), isNetworkWord)
+		if o.path != "" && !o.storage && (n == current || isNamed) {
+			o.network = true
+			options[n] = o
+		}
+	}
+	return current
+}
+
+func isNetworkWord(w string) bool { return w == "NETWORK" || w == "NIC" || w == "PXE" || w == "HTTP" }
 
 // bootOrder puts our entries after the entry that netbooted this machine, so that the node decides
 // every boot, and before everything else. A machine that was started in another way, such as from
 // a stick, keeps the network first if it was so.
 func bootOrder(order []uint16, current uint16, network func(uint16) bool, ours ...uint16) []uint16 {
 	order = slices.DeleteFunc(slices.Clone(order), func(n uint16) bool { return slices.Contains(ours, n) })
-	first := 0
 	if !slices.Contains(ours, current) && network(current) {
-		order = slices.DeleteFunc(order, func(n uint16) bool { return n == current })
-		order = slices.Insert(order, 0, current)
-		first = 1
-	} else {
-		for first < len(order) && network(order[first]) {
-			first++
+		if at := slices.Index(order, current); at >= 0 {
+			return slices.Concat([]uint16{current}, ours, order[:at], order[at+1:])
 		}
+		order = slices.Insert(order, 0, current) // it may be temporary, so the other network entries stay ahead too
+	}
+	first := 0
+	for first < len(order) && network(order[first]) {
+		first++
 	}
 	return slices.Insert(order, first, ours...)
 }

@@ -92,7 +92,11 @@ func (in *installer) bootEntry() {
 	} else {
 		starts = findLoader(fat)
 	}
-	entries, err := writeBootEntries(in.EFIVars, starts, in.esps()...)
+	write := writeBootEntries
+	if in.WithoutPXE {
+		write = writeBootEntriesWithoutPXE
+	}
+	entries, err := write(in.EFIVars, starts, in.esps()...)
 	if err != nil {
 		in.logf("boot entry not created: %v; relying on the firmware to find the bootloader", err)
 		return

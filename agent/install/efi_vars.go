@@ -32,10 +32,20 @@ const (
 	fsImmutable = 0x10
 )
 
-// writeBootEntries registers the installed system's one or two disks with the firmware, after the network
+// writeBootEntries is registerOS for a machine that has netbooted.
+func writeBootEntries(dir string, starts loader, esps ...disk.ESP) ([]string, error) {
+	return registerOS(dir, true, starts, esps)
+}
+
+// writeBootEntriesWithoutPXE is registerOS for a machine whose BootCurrent is the old OS or a boot ISO.
+func writeBootEntriesWithoutPXE(dir string, starts loader, esps ...disk.ESP) ([]string, error) {
+	return registerOS(dir, false, starts, esps)
+}
+
+// registerOS registers the installed system's one or two disks with the firmware, after the network
 // entry, and returns the entries' names. It reuses our own entries and skips unchanged variables. With one
 // disk, the second entry of an earlier mirror is removed.
-func writeBootEntries(dir string, starts loader, esps ...disk.ESP) (entries []string, err error) {
+func registerOS(dir string, netbooted bool, starts loader, esps []disk.ESP) (entries []string, err error) {
 	options, err := readBootOptions(dir)
 	if err != nil {
 		return nil, err
@@ -58,7 +68,7 @@ func writeBootEntries(dir string, starts loader, esps ...disk.ESP) (entries []st
 			stale = append(stale, n)
 		}
 	}
-	if err := writeBootOrder(dir, options, ours, stale); err != nil {
+	if err := writeBootOrder(dir, netbooted, options, ours, stale); err != nil {
 		return nil, err
 	}
 	for _, n := range stale {
@@ -86,7 +96,7 @@ func entryFor(options map[uint16]bootOption, name string) (uint16, error) {
 	return 0, errors.New("all boot entry numbers are in use")
 }
 
-func writeBootOrder(dir string, options map[uint16]bootOption, ours, stale []uint16) error {
+func writeBootOrder(dir string, netbooted bool, options map[uint16]bootOption, ours, stale []uint16) error {
 	b, err := readVar(dir, "BootOrder")
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
@@ -100,6 +110,9 @@ func writeBootOrder(dir string, options map[uint16]bootOption, ours, stale []uin
 	current := ours[0]
 	if b, err := readVar(dir, "BootCurrent"); err == nil && len(b) == 2 {
 		current = binary.LittleEndian.Uint16(b)
+	}
+	if netbooted {
+		current = markNetbootEntry(options, order, current)
 	}
 	var out []byte
 	for _, n := range bootOrder(order, current, func(n uint16) bool { return options[n].network }, ours...) {

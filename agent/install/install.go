@@ -43,6 +43,8 @@ type Options struct {
 	// EFIVars is the directory of the mounted efivarfs; empty on a machine
 	// that was started by a BIOS, and no boot entry is written.
 	EFIVars string
+	// WithoutPXE says that the agent was started over SSH or from a boot ISO.
+	WithoutPXE bool
 	// BootMAC is the interface the machine netbooted from. The installed
 	// system gets an address on it unless the plan says otherwise.
 	BootMAC string

@@ -47,6 +47,7 @@ func (i *installer) Install(ctx context.Context, grant wire.Grant, allowed func(
 	}
 	if _, err := os.Stat(efiVars); err == nil {
 		opt.EFIVars = efiVars
+		opt.WithoutPXE = commandLine().Door != ""
 	}
 	trace := follow(&opt)
 	err := outcome(install.Run(ctx, opt), report)
