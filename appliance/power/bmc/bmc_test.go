@@ -20,6 +20,7 @@ func TestEveryActionWorksDespiteQuirks(t *testing.T) {
 			"needs-etag", "etag-race", "needs-etag broken-etag", "boot-at-sd needs-etag needs-mode", "boot-at-settings needs-etag",
 			"reset-task", "reset-monitor", "mode-is-a-job", "insists-on-mode", "boot-next", "shows-continuous", "paged several-systems",
 			"gpu-board", "dpu", "no-location", "relative-location", "token-refused", "root-needs-login", "login-fails",
+			"power-unknown", "power-reset", "power-null", "dell-with-ami",
 		},
 		IPMI: {
 			"", "slow", "one-session", "suite-3-only", "suite-17-only", "operator", "needs-admin one-session",

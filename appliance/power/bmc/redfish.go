@@ -31,12 +31,9 @@ func (d *redfishDriver) Status(ctx context.Context) (Status, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	undone := d.followReset(ctx)
-	system, err := d.get(ctx, d.system)
+	system, err := d.settledSystem(ctx)
 	if err != nil {
 		return Status{}, d.explain(ctx, "report the power state", err)
-	}
-	if system.PowerState == "" || system.PowerState == "Unknown" {
-		return Status{}, &Error{Kind: KindBusy, Text: "the BMC reports an unknown power state", Hint: hintBusy}
 	}
 	return Status{
 		On:           system.PowerState != "Off",

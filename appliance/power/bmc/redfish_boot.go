@@ -1,6 +1,7 @@
 package bmc
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -19,7 +20,7 @@ func (d *redfishDriver) bootOnce(ctx context.Context, target string, known BootM
 	if err != nil {
 		return err
 	}
-	mode := modeFor(system, known)
+	mode := d.modeFor(system, known)
 	named := mode != system.Boot.Mode || d.forgetsMode(system)
 
 	err = d.setBoot(ctx, d.system, target, mode, named)
@@ -37,16 +38,23 @@ func (d *redfishDriver) bootOnce(ctx context.Context, target string, known BootM
 }
 
 // modeFor returns the mode in which the network boot has to be, or "" if the BMC must not be told one.
-func modeFor(system resource, known BootMode) string {
+func (d *redfishDriver) modeFor(system resource, known BootMode) string {
 	switch {
 	case system.Boot.Mode == "": // Supermicro X10 has no mode, and refuses a request that names one
 		return ""
-	case system.isDell(): // it shows the firmware's own mode, and naming one queues a job that changes that for good
+	case d.isIDRAC(system): // it shows the firmware's own mode, and naming one queues a job that changes that for good
 		return ""
 	case known == ModeUnknown:
 		return system.Boot.Mode
 	}
 	return string(known)
+}
+
+// isIDRAC lets the BMC's vendor decide before the system's, because some Dell servers have another BMC. An iDRAC
+// under another brand still has Dell's name for its system.
+func (d *redfishDriver) isIDRAC(system resource) bool {
+	controller := resource{Manufacturer: cmp.Or(d.root.Vendor, system.Manufacturer), Path: system.Path}
+	return controller.isDell() && !d.forgetsMode(system)
 }
 
 var modeForgetters = regexp.MustCompile(`(?i)super ?micro|\bAMI\b|American Megatrends|MegaRAC`)

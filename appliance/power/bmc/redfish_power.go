@@ -7,6 +7,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/lpmos/lpmos/agent/plain"
 )
 
 // powerButton is the one reset type that must not be repeated: it switches on as well as off.
@@ -20,8 +22,25 @@ type sentReset struct {
 	undone    *Error // why that task has failed
 }
 
+// settleRetries is how often a transient power state is read again, with a pause of two seconds.
+const settleRetries = 10
+
+// settledSystem reads the system once it has a power state. HPE Gen11 briefly reports Unknown, Reset or null,
+// which mean neither on nor off.
+func (d *redfishDriver) settledSystem(ctx context.Context) (resource, error) {
+	for retries := 0; ; retries++ {
+		system, err := d.get(ctx, d.system)
+		if err != nil || !slices.Contains([]string{"", "Unknown", "Reset"}, system.PowerState) {
+			return system, err
+		}
+		if retries == settleRetries || plain.Sleep(ctx, d.patience.pause) != nil {
+			return resource{}, &Error{Kind: KindBusy, Text: "the BMC reports an unknown power state", Hint: hintBusy}
+		}
+	}
+}
+
 func (d *redfishDriver) check(ctx context.Context, action Action) error {
-	system, err := d.get(ctx, d.system)
+	system, err := d.settledSystem(ctx)
 	if err != nil || reached(system.PowerState, action) {
 		return err
 	}
@@ -34,7 +53,7 @@ func (d *redfishDriver) check(ctx context.Context, action Action) error {
 
 func (d *redfishDriver) power(ctx context.Context, action Action) error {
 	d.sent = sentReset{}
-	system, err := d.get(ctx, d.system)
+	system, err := d.settledSystem(ctx)
 	if err != nil || reached(system.PowerState, action) {
 		return err
 	}

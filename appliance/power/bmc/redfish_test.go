@@ -27,6 +27,7 @@ func TestTheBootModeIsNamedOnlyWhereItHasToBe(t *testing.T) {
 		{"mode-is-a-job", false, ModeUEFI, 0},
 		{"insists-on-mode", true, ModeUEFI, 1},
 		{"insists-on-mode", false, ModeUnknown, 1},
+		{"dell-with-ami", true, ModeUEFI, 1},
 		{"needs-mode", true, ModeUnknown, 1},
 		{"read-only-mode", false, ModeUEFI, 0},
 	} {
@@ -43,6 +44,43 @@ func TestTheBootModeIsNamedOnlyWhereItHasToBe(t *testing.T) {
 		if named := r.State().ModesNamed; named != c.named || guessed {
 			t.Errorf("%+v: the mode was named %d times, and is %s", c, named, after.Boot.Mode)
 		}
+	}
+}
+
+func TestTheBMCsVendorDecidesWhetherItIsAnIDRAC(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		vendor, manufacturer, system string
+		want                         bool
+	}{
+		{"Dell", "Dell Inc.", "System.Embedded.1", true},
+		{"", "Dell Inc.", "1", true},
+		{"Reseller", "Reseller", "System.Embedded.1", true},
+		{"AMI", "Dell Inc.", "System_0", false},
+		{"AMI", "Dell Inc.", "System.Embedded.1", false},
+		{"", "Dell Inc.", "Self", false},
+		{"OpenBMC", "Dell Inc.", "system", false},
+	} {
+		d := &redfishDriver{}
+		d.root.Vendor, d.system = c.vendor, "/redfish/v1/Systems/"+c.system
+		if got := d.isIDRAC(resource{Manufacturer: c.manufacturer, Path: d.system}); got != c.want {
+			t.Errorf("%+v: got %v", c, got)
+		}
+	}
+}
+
+func TestAPowerStateThatNeverSettlesIsNeitherOnNorOff(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, Redfish, "power-stuck")
+	d := r.open(t)
+	_, statusErr := d.Status(t.Context())
+	for i, err := range []error{statusErr, d.Check(t.Context(), On), d.Power(t.Context(), On)} {
+		if KindOf(err) != KindBusy {
+			t.Errorf("call %d: got %v, want a busy BMC", i, err)
+		}
+	}
+	if r.IsOn() {
+		t.Error("the machine was powered on")
 	}
 }
 

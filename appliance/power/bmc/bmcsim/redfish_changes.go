@@ -71,7 +71,7 @@ func (b *BMC) patchBoot(path string, boot bootRequest) answer {
 		b.modesNamed++
 	}
 	b.setOverride(override{
-		futile:     (boot.Mode != "" && b.has("mode-is-a-job")) || (boot.Mode == "" && b.has("insists-on-mode")),
+		futile:     (boot.Mode != "" && b.has("mode-is-a-job")) || (boot.Mode == "" && (b.has("insists-on-mode") || b.has("dell-with-ami"))),
 		network:    boot.Target == "Pxe" && (boot.Enabled == "Once" || boot.Enabled == "Continuous"),
 		target:     either(strings.HasSuffix(boot.Target, "Cd") && boot.Enabled != "Disabled", boot.Target, ""),
 		persistent: boot.Enabled == "Continuous",

@@ -71,6 +71,7 @@ func (b *BMC) resource(at string) object {
 		return object{
 			"@odata.type":    "#ServiceRoot.v1_5_0.ServiceRoot",
 			"RedfishVersion": "1.6.0",
+			"Vendor":         either(b.has("dell-with-ami"), "AMI", ""),
 			"Systems":        b.link(rootPath + "/Systems"),
 			"Chassis":        b.link(rootPath + "/Chassis"),
 			"Managers":       b.link(rootPath + "/Managers"),
@@ -156,7 +157,12 @@ func (b *BMC) system() object {
 	if b.has("powering-off") && b.config.Host.IsOn() {
 		system["PowerState"] = "PoweringOff"
 	}
-	if b.has("mode-is-a-job") || b.has("media-dell") {
+	for fault, state := range map[string]any{"power-unknown": "Unknown", "power-reset": "Reset", "power-null": nil} {
+		if b.everyOther(fault) || b.has("power-stuck") {
+			system["PowerState"] = state
+		}
+	}
+	if b.has("mode-is-a-job") || b.has("media-dell") || b.has("dell-with-ami") {
 		system["Manufacturer"], system["SKU"] = "Dell Inc.", b.config.Serial
 	}
 	if b.has("insists-on-mode") || b.has("media-usb-cd") {
