@@ -50,7 +50,7 @@ func sendReport(args []string) error {
 	disk := f.String("disk", "DISK1", "serial of its disk")
 	wwn := f.String("wwn", "", "WWN of its disk")
 	system := f.String("os", "", "what lies on the disk")
-	undriven := f.Bool("undriven", false, "it also has a storage controller without a driver")
+	undriven := f.Bool("undriven", false, "it also has a storage controller without a driver, and an empty RAID controller")
 	if err := f.Parse(args[1:]); err != nil {
 		return err
 	}
@@ -70,6 +70,8 @@ func sendReport(args []string) error {
 	}}
 	if *undriven {
 		report.Inventory.PCI = []wire.PCIDevice{{Address: "0000:00:03.0", Vendor: "1000", Device: "0012", Class: "010000"}}
+		report.Inventory.Hidden = []wire.HiddenStorage{{Kind: wire.HiddenRAID, Name: "storage controller 1000:10e2 at 0000:18:00.0", Driver: "mpi3mr"}}
+		report.Inventory.Disks[0].Transport = "sata"
 	}
 	cmd, err := bootOf(*node, *mac)
 	if err != nil {

@@ -257,6 +257,9 @@ func showMachine(w io.Writer, m types.Machine) {
 		for _, d := range inv.WithoutDriver() {
 			cli.Row(w, "NO DRIVER", d.Name()+": the agent cannot detect attached devices")
 		}
+		for _, warning := range m.DiskWarnings {
+			cli.Row(w, "DISKS", warning)
+		}
 	}
 	showCheckup(w, m.Checkup)
 	showTimeline(w, m)

@@ -34,13 +34,16 @@ func withoutDriver(m *planning.Machine, devices []wire.PCIDevice) (findings []*w
 
 // withDriverHint explains why no disk was found, if a controller may hide the one that was meant.
 func withDriverHint(err error, m *planning.Machine) error {
-	if noDisk, ok := errors.AsType[*noDiskError](err); ok {
-		noDisk.hint(hiddenDisks(m)...)
+	r := asRefused(err)
+	_, foundNoDisk := errors.AsType[*noDiskError](err)
+	if foundNoDisk || slices.Contains([]string{"no_such_disk", "disk_choice_needed", "profile_lacks_disks"}, r.finding.Kind) {
+		r.hint(hiddenDisks(m)...)
 	}
 	return err
 }
 
-// hiddenDisks says so if the machine has storage controllers without a driver.
+// hiddenDisks says so if the machine has storage controllers that have no driver, or that hide their disks.
 func hiddenDisks(m *planning.Machine) []*wire.Finding {
-	return withoutDriver(m, slices.DeleteFunc(m.Inventory.WithoutDriver(), wire.PCIDevice.Network))
+	driverless := withoutDriver(m, slices.DeleteFunc(m.Inventory.WithoutDriver(), wire.PCIDevice.Network))
+	return append(driverless, hidingControllers(m.Inventory)...)
 }

@@ -47,12 +47,15 @@ func defaultUser(user string) *wire.Finding {
 // withSectorHint adds the way out to a refusal that names a disk whose sectors are not the image's.
 func withSectorHint(err error, img *planning.Image) error {
 	r, ok := errors.AsType[*refused](err)
-	switch {
-	case !ok || !finding.Includes(*r.finding, "other_sectors"):
-	case img.Sector == 4096:
-		r.hint(found("use_512_byte_image"))
-	default:
-		r.hint(found("use_4096_byte_image"))
+	if ok && finding.Includes(*r.finding, "other_sectors") {
+		r.hint(sectorHint(img))
 	}
 	return err
+}
+
+func sectorHint(img *planning.Image) *wire.Finding {
+	if img.Sector == 4096 {
+		return found("use_512_byte_image")
+	}
+	return found("use_4096_byte_image")
 }

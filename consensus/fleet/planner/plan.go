@@ -122,6 +122,7 @@ func planDisks(m *planning.Machine, spec spec, img *planning.Image) (wire.Plan, 
 		return p, withDriverHint(err, m)
 	}
 	warn(&p, withoutDriver(m, m.Inventory.WithoutDriver())...)
+	warn(&p, hidingControllers(m.Inventory)...)
 	if m.EveryBoot != "" {
 		warn(&p, found("every_boot_ends", "profile", m.EveryBoot))
 	}
@@ -168,6 +169,7 @@ func planInstall(m *planning.Machine, spec spec, img *planning.Image) (wire.Plan
 	})
 	note(&p, chosen.notes...)
 	warn(&p, chosen.warnings...)
+	warn(&p, sectorWarnings(m, spec, img, chosen)...)
 	chosen.addTo(&p)
 	layOut(&p, m, spec.Settings, img)
 	if spec.EraseOthers != "" {

@@ -15,7 +15,7 @@ func planProfile(m *planning.Machine, spec spec, img *planning.Image, profile *p
 		return wire.Plan{}, err
 	}
 	if err := addDisks(&plan, m, spec, img, profile); err != nil {
-		return wire.Plan{}, err
+		return wire.Plan{}, withDriverHint(err, m)
 	}
 	bound := bindingOf(profile)
 	if bound.unbound != nil {

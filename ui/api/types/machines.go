@@ -61,6 +61,8 @@ type Machine struct {
 	Timeline    []Moment        `json:"timeline,omitempty" doc:"Event history, oldest first. Only returned for a single machine"`
 	Stall       *Stall          `json:"stall,omitempty" doc:"Why the boot stalled"`
 
+	DiskWarnings []string `json:"disk_warnings,omitempty" doc:"Why disks are hidden or would be skipped by an install, each with its fix. Only returned for a single machine"`
+
 	CurrentAddress string `json:"current_address,omitempty" doc:"Current IP address, as used in the SSH command and exported inventories"`
 
 	State    string           `json:"state,omitempty" doc:"State for display: the value of the phase field, or declared, written, degraded, not seen or question (an ID conflict). Scripts should use the phase field"`

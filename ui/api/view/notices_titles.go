@@ -50,7 +50,8 @@ var findingHeadings = func() map[string]heading {
 		"old_ignition_partition", "config_drive_may_win")
 	warning("Old first-boot data will be relabeled", "old_seed_relabelled")
 	warning("Some hardware is not detected", "no_network_driver", "no_storage_driver", "unused_by_running_os",
-		"report_cut")
+		"report_cut", "raid_without_disks", "nvme_remapped")
+	warning("Disk skipped for its sector size", "skipped_for_sectors")
 	warning("Failing disk skipped", "bad_disk_passed_over")
 	warning("Disk has no serial number", "known_by_place")
 	warning("Erases a removable disk", "uses_removable", "erases_removable")

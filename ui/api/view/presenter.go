@@ -9,6 +9,7 @@ import (
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/consensus/fleet/finding"
+	"github.com/lpmos/lpmos/consensus/fleet/planner"
 	"github.com/lpmos/lpmos/ui/api/types"
 	"github.com/lpmos/lpmos/ui/checkup"
 )
@@ -235,6 +236,11 @@ func (l Presenter) FullMachine(m *fleet.Machine, t *fleet.Task, events []types.S
 	v := l.Machine(m, t)
 	v.Inventory, v.Sightings, v.Timeline = m.Inventory, events, Timeline(events, m, t)
 	v.Layout = layoutOfMachine(m)
+	if m.Inventory != nil {
+		for _, f := range planner.DiskWarnings(m.ForPlanner()) {
+			v.DiskWarnings = append(v.DiskWarnings, finding.Text(*f))
+		}
+	}
 	for _, h := range m.History {
 		v.History = append(v.History, types.PartChange{HardwareChange: h, Text: h.Sentence()})
 	}

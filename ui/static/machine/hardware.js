@@ -11,7 +11,8 @@ import { memory, plural, stamp, when } from '../lib/text.js';
 export function hardwareCard(m, now) {
   const inv = /** @type {API.Inventory} */ (m.inventory);
   const s = inv.system ?? {}, f = inv.firmware ?? {}, c = inv.cpu ?? {};
-  return card({ title: 'Hardware' }, withoutDriver(inv.pci ?? []), facts([
+  const warnings = m.disk_warnings?.map((text) => h('p', null, `${text[0].toUpperCase()}${text.slice(1)}.`));
+  return card({ title: 'Hardware' }, withoutDriver(inv.pci ?? []), warnings && h('div.note', null, warnings), facts([
     ['System', [s.vendor, s.product].filter(Boolean).join(' ')], ['Serial', mono(s.serial)], ['UUID', mono(m.ids.uuid || s.uuid)], ['Board', [s.board_vendor, s.board_product, s.board_serial].filter(Boolean).join(' ')],
     ['Chassis', mono(s.chassis_serial)], ['Asset tag', s.asset_tag],
     ['CPU', c.model || c.name], ['', c.threads && [c.arch, plural(c.sockets, 'socket', 'sockets'), plural(c.cores, 'core', 'cores'), plural(c.threads, 'thread', 'threads'), (c.numa_nodes ?? 0) > 1 && `${c.numa_nodes} NUMA nodes`, c.microcode && `microcode ${c.microcode}`].filter(Boolean).join(', ')],

@@ -179,7 +179,7 @@ export class Page {
     const found = this.app.router.params.getAll('disk');
     this.show('disks', [inv?.disks, dies, found, m?.summary, m?.checkup?.disks, m?.checkup?.read_at, m?.storage?.lost],
       () => (inv ? disksCard(m, { erased: dies ?? [], found, now }) : notReported('disks')));
-    this.show('hardware', [m?.reported_at, m?.ids], () => inv && hardwareCard(m, now));
+    this.show('hardware', [m?.reported_at, m?.ids, m?.disk_warnings], () => inv && hardwareCard(m, now));
     this.show('changes', [Boolean(inv), m?.history], () => inv && historyCard(m.history, now));
     this.show('noHardware', Boolean(inv), () => !inv && notReported('CPUs and memory'));
     this.show('health', [m?.checkup, why], () => m?.checkup && healthCard(this, m.checkup));
