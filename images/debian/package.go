@@ -49,7 +49,7 @@ func (c Cache) HostFirst() Cache {
 
 // Debian13 returns a cache that takes packages from Debian 13, verified like those of Debian 12.
 func (c Cache) Debian13() Cache {
-	c.release = nextRelease
+	c.release = "trixie"
 	return c
 }
 

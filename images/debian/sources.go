@@ -15,9 +15,6 @@ import (
 // Release is the Debian that boot images and system images are made of: Debian 12.
 const Release = "bookworm"
 
-// nextRelease is Debian 13, for the few files that are too old in Release.
-const nextRelease = "trixie"
-
 // archiveKeys are the public keys that sign Debian 12 and 13, from the package debian-archive-keyring.
 // Other distributions do not have them.
 //

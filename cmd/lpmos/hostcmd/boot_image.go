@@ -73,7 +73,7 @@ func bootImageBuild(dataDir *string, stored func(*cobra.Command, error) error) *
 			}
 			return stored(cmd, buildBootImage(cmd.Context(), *dataDir, more, linesTo(cmd.ErrOrStderr())))
 		}}
-	cmd.Flags().StringArrayVar(&more.Kernels, "kernel", nil, "use the kernel from this apt `PACKAGE` or .deb file; specify once per architecture")
+	cmd.Flags().StringArrayVar(&more.Kernels, "kernel", nil, "use the kernel from this apt `PACKAGE` or .deb file; repeat for each package of a split kernel, and for each architecture")
 	cmd.Flags().StringArrayVar(&more.Modules, "module", nil, "add a driver by kernel module `NAME` or from a .ko file; may be repeated")
 	cmd.Flags().StringArrayVar(&more.Firmware, "firmware", nil, "add the firmware that the drivers require from a `PACKAGE` or .deb file, or add a whole directory laid out like /lib/firmware; may be repeated")
 	cmd.Flags().StringArrayVar(&more.SBATLevels, "accept-sbat-level", nil, "accept a Debian shim that sets the SBAT level to this `DATE`, which may revoke more bootloaders; may be repeated")

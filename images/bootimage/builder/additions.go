@@ -13,7 +13,7 @@ import (
 
 // Additions are what an operator wants in the boot image.
 type Additions struct {
-	Kernels  []string // in place of Debian's: a package's name or file, for each architecture at most one
+	Kernels  []string // in place of Debian's: names or files of packages, which make at most one for each architecture
 	Modules  []string // the name of a module of the kernel, or a module's file
 	Firmware []string // a package's name or file, or a directory like /lib/firmware
 	// SBATLevels are the dates of levels that shim may set, besides bootimage.SBATLevel.
@@ -38,40 +38,43 @@ var packageName = regexp.MustCompile(`^[a-z0-9][a-z0-9+.-]+$`)
 
 func isDeb(value string) bool { return strings.HasSuffix(value, ".deb") }
 
-// takeKernels unpacks the kernels that were given.
+// takeKernels unpacks the kernels that were given. The packages of one architecture make one kernel.
 func (b *build) takeKernels(ctx context.Context) error {
 	b.kernels = map[string]debian.Kernel{}
+	packages, values := map[string][]debian.Unpacked{}, map[string][]string{}
 	for _, value := range b.more.Kernels {
-		k, err := b.fetchKernel(ctx, value)
+		unpacked, err := b.unpackKernel(ctx, value)
 		if err != nil {
 			return &AdditionError{"kernel", value, err}
 		}
-		arch := k.Package.Architecture
+		arch := unpacked[0].Architecture
 		if arch != amd64.debian && arch != arm64.debian {
 			return &AdditionError{"kernel", value, fmt.Errorf("unsupported architecture %s; the agent runs on amd64 and arm64", arch)}
 		}
-		if other, twice := b.kernels[arch]; twice {
-			return &AdditionError{"kernel", value, fmt.Errorf("%s is also for %s; specify only one kernel per architecture", other.Package.Name, arch)}
+		packages[arch] = append(packages[arch], unpacked...)
+		values[arch] = append(values[arch], value)
+	}
+	for arch, unpacked := range packages {
+		k, err := b.packages.KernelIn(ctx, unpacked)
+		if err != nil {
+			return &AdditionError{"kernel", strings.Join(values[arch], ", "), err}
 		}
 		b.kernels[arch] = k
 	}
 	return nil
 }
 
-func (b *build) fetchKernel(ctx context.Context, value string) (debian.Kernel, error) {
+func (b *build) unpackKernel(ctx context.Context, value string) ([]debian.Unpacked, error) {
 	switch {
 	case isDeb(value):
 		p, tree, err := b.packages.UnpackFile(ctx, value)
-		if err != nil {
-			return debian.Kernel{}, err
-		}
-		return b.packages.KernelIn(ctx, p, tree)
+		return []debian.Unpacked{{Package: p, Tree: tree}}, err
 	case !packageName.MatchString(value):
-		return debian.Kernel{}, errors.New("specify a package name, such as linux-image-amd64, or a .deb file")
+		return nil, errors.New("specify a package name, such as linux-image-amd64, or a .deb file")
 	case strings.Contains(value, arm64.debian):
-		return arm64.from(b.packages).HostFirst().Kernel(ctx, value)
+		return arm64.from(b.packages).HostFirst().UnpackKernel(ctx, value)
 	default:
-		return amd64.from(b.packages).HostFirst().Kernel(ctx, value)
+		return amd64.from(b.packages).HostFirst().UnpackKernel(ctx, value)
 	}
 }
 

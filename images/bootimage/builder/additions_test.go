@@ -11,6 +11,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -62,9 +63,13 @@ func writeTree(t *testing.T, dir string, files map[string]string) {
 
 // writeDeb makes NAME.deb in the working directory.
 func writeDeb(t *testing.T, name, arch string, files map[string]string) {
+	writeDebVersion(t, name, "1", arch, files)
+}
+
+func writeDebVersion(t *testing.T, name, version, arch string, files map[string]string) {
 	testkit.Need(t, "dpkg-deb")
 	dir := t.TempDir()
-	files["DEBIAN/control"] = fmt.Sprintf("Package: %s\nVersion: 1\nArchitecture: %s\nMaintainer: nobody\nDescription: test\n", name, arch)
+	files["DEBIAN/control"] = fmt.Sprintf("Package: %s\nVersion: %s\nArchitecture: %s\nMaintainer: nobody\nDescription: test\n", name, version, arch)
 	writeTree(t, dir, files)
 	must(t, os.Chmod(filepath.Join(dir, "DEBIAN"), 0o755))
 	if out, err := exec.Command("dpkg-deb", "-Znone", "--build", dir, name+".deb").CombinedOutput(); err != nil {
@@ -88,6 +93,21 @@ func writeAdditions(t *testing.T) {
 	writeDeb(t, "linux", "amd64", kernel)
 	writeDeb(t, "linux-riscv", "riscv64", kernel)
 	writeDeb(t, "linux-bare", "amd64", map[string]string{"boot/vmlinuz-7.0": "x"})
+	modules := map[string]string{}
+	for name, text := range kernel {
+		if strings.HasPrefix(name, "lib/") && !strings.HasSuffix(name, ".builtin") {
+			modules["usr/"+name] = text
+		}
+	}
+	writeDeb(t, "split-binary", "amd64", map[string]string{"usr/lib/modules/7.0/vmlinuz": unsignedKernel(t)})
+	writeDeb(t, "split-modules", "amd64", modules)
+	writeDeb(t, "split-base", "amd64", map[string]string{
+		"usr/lib/modules/7.0/modules.builtin": "",
+		"usr/lib/modules/7.0/config":          "\nCONFIG_MODULE_DECOMPRESS=y\nCONFIG_MODULE_COMPRESS_XZ=y\n",
+	})
+	writeDeb(t, "split-image", "amd64", map[string]string{})
+	writeDebVersion(t, "rebuilt-modules", "2", "amd64", modules)
+	writeDeb(t, "cloud-modules", "amd64", map[string]string{"usr/lib/modules/7.0-cloud/kernel/nvme.ko": ""})
 	writeDeb(t, "blobs", "all", map[string]string{
 		"lib/firmware/raid/a.fw": "a", "lib/firmware/raid/b1.fw": "b", "lib/firmware/sound.fw": "nobody asks",
 		"usr/share/doc/blobs/copyright": "Files: raid/*\nCopyright: Maker\nLicense: free\n Copy it.\n",
@@ -176,16 +196,40 @@ func TestAnotherKernelWithMoreModulesAndFirmware(t *testing.T) {
 	}
 }
 
+func TestASplitKernel(t *testing.T) {
+	writeAdditions(t)
+	// The second order finds the merged packages in the cache. A package may come twice, as a dependency of two others.
+	for _, debs := range [][]string{
+		{"split-base.deb", "split-image.deb", "split-modules.deb", "split-binary.deb", "split-base.deb"},
+		{"split-binary.deb", "split-modules.deb", "split-base.deb"},
+	} {
+		c, _, err := choose(t, Additions{Kernels: debs})
+		must(t, err)
+		k := c.kernel
+		if k.Version != "7.0" || k.Package.Name != "split-binary" || k.ModulesPackage.Name != "split-modules" {
+			t.Errorf("%v: got %+v", debs, k.Kernel)
+		}
+		if !k.UnpacksModules() || !slices.Contains(c.modules, "kernel/nvme.ko") {
+			t.Errorf("%v: unpacks modules: %v; modules: %v", debs, k.UnpacksModules(), c.modules)
+		}
+	}
+}
+
 func TestAdditionsThatCannotBeUsed(t *testing.T) {
 	writeAdditions(t)
 	linux := []string{"linux.deb"}
 	for want, more := range map[string]Additions{
 		`kernel "-o": specify a package name`:                         {Kernels: []string{"-o"}},
 		`absent.deb: no such file`:                                    {Kernels: []string{"absent.deb"}},
-		`package blobs contains no kernel`:                            {Kernels: []string{"blobs.deb"}},
+		`unsupported architecture all`:                                {Kernels: []string{"blobs.deb"}},
 		`without its modules`:                                         {Kernels: []string{"linux-bare.deb"}},
 		`unsupported architecture riscv64`:                            {Kernels: []string{"linux-riscv.deb"}},
-		`one kernel per architecture`:                                 {Kernels: []string{"linux.deb", "linux.deb"}},
+		`one kernel per architecture`:                                 {Kernels: []string{"linux.deb", "split-binary.deb"}},
+		`package split-image contains no kernel`:                      {Kernels: []string{"split-image.deb"}},
+		`also specify linux-modules-7.0`:                              {Kernels: []string{"split-binary.deb", "split-base.deb"}},
+		`also specify linux-base-7.0`:                                 {Kernels: []string{"split-binary.deb", "split-modules.deb"}},
+		`rebuilt-modules 2 does not belong to split-binary 1`:         {Kernels: []string{"split-binary.deb", "split-base.deb", "rebuilt-modules.deb"}},
+		`cloud-modules 1 does not belong`:                             {Kernels: []string{"split-binary.deb", "split-base.deb", "cloud-modules.deb"}},
 		`module "nvmee": module not found`:                            {Kernels: linux, Modules: []string{"nvmee"}},
 		`module "text.ko": not a kernel module`:                       {Kernels: linux, Modules: []string{"text.ko"}},
 		`built for kernel 6.1.0; rebuild it for 7.0`:                  {Kernels: linux, Modules: []string{"stale.ko"}},

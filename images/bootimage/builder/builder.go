@@ -225,7 +225,7 @@ func (b *build) addAgent(ctx context.Context, a arch, c contents) error {
 		}
 	}
 	b.set.add(a.kernel, vmlinuz, k.Package)
-	b.set.add(a.initrd, initrd, k.Package, parts...)
+	b.set.add(a.initrd, initrd, k.ModulesPackage, parts...)
 	return nil
 }
 

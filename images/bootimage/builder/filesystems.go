@@ -26,7 +26,7 @@ func (b *build) addFilesystems(k *kernel, arch string) (list []byte, err error) 
 			return nil, err
 		}
 		sets[filesystem] = set
-		b.set.add(bootimage.DriversName(filesystem, arch), packed, k.Package)
+		b.set.add(bootimage.DriversName(filesystem, arch), packed, k.ModulesPackage)
 	}
 	return json.Marshal(sets)
 }
