@@ -27,13 +27,13 @@ func (f fleetAdapter) Decide(_ context.Context, m netboot.Machine) netboot.Decis
 	var d fleet.BootDecision
 	var t *fleet.Task
 	var machine *fleet.Machine
-	var reported time.Time
+	var known *fleet.Machine
+	var keeps2019 bool
 	look := func() {
 		f.cluster.View(func(s *fleet.State) {
 			d = s.BootAt(m.MAC, f.now())
-			if known := s.Machine(d.MachineID); known != nil {
-				reported = known.ReportedAt
-			}
+			known = s.Machine(d.MachineID)
+			keeps2019 = known != nil && s.Keeps2019(known)
 			if t = s.TaskForMAC(m.MAC); t != nil {
 				machine = s.Machine(t.MachineID)
 			}
@@ -51,7 +51,11 @@ func (f fleetAdapter) Decide(_ context.Context, m netboot.Machine) netboot.Decis
 		}
 	}
 	out := netboot.Decision{Action: pxe.Action(d.Action), MachineID: d.MachineID, Name: d.Name,
-		Reason: d.Reason, LocalDrive: d.LocalDrive, OtherDrives: d.OtherDrives, SecureBoot: d.SecureBoot, ReportedAt: reported, Counted: d.MachineID != "" || t != nil}
+		Reason: d.Reason, LocalDrive: d.LocalDrive, OtherDrives: d.OtherDrives, SecureBoot: d.SecureBoot, Counted: d.MachineID != "" || t != nil}
+	if known != nil {
+		out.ReportedAt, out.Keeps2019 = known.ReportedAt, keeps2019
+		out.Loader, out.Learned = netboot.UEFILoader(known.Bootloader), learnedForNetboot(known.Learned)
+	}
 	if d.Once != nil {
 		out.BootRequest = &netboot.BootRequest{ID: d.Once.ID, Profile: d.Once.Profile}
 	}

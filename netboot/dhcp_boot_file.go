@@ -28,7 +28,8 @@ func (r *responder) bootFile(ctx context.Context, req request, addr netip.Addr) 
 	}
 	loader := r.loader(fw)
 	grubStarts := action == pxe.BootAgent || action == pxe.BootHold || action == pxe.BootProfile
-	signed := r.signedOnly(req, d, grubStarts && fw.Stage != pxe.StageHTTP)
+	choice := r.chooseLoader(req, d, grubStarts && fw.Stage != pxe.StageHTTP)
+	signed := choice == UEFILoaderShim && r.hasShimFor(fw)
 	if d.Reason == unknownClientTried && req.kind == dhcpv4.MessageTypeDiscover && (signed || loader == pxe.LoaderGRUBARM64) {
 		r.record(req, "is booting from the local disk: "+unknownClientTried)
 	}
@@ -47,11 +48,16 @@ func (r *responder) bootFile(ctx context.Context, req request, addr netip.Addr) 
 	case signed:
 		files, _ := agentFor(fw.CPU)
 		loader = files.shim
-	case loader == pxe.LoaderUEFI && r.uefiLoader == UEFILoaderDrivers:
+	case loader == pxe.LoaderUEFI && choice == UEFILoaderDrivers:
 		loader = pxe.LoaderUEFIAll
+	case loader == pxe.LoaderUEFI && choice == UEFILoaderIPXE2019 && r.files.has(pxe.LoaderUEFI2019):
+		loader = pxe.LoaderUEFI2019
+	case loader == pxe.LoaderBIOS && choice == UEFILoaderIPXE2019 && r.files.has(pxe.LoaderBIOS2019):
+		loader = pxe.LoaderBIOS2019
 	}
 	switch {
 	case fw.Stage == pxe.StageIPXE:
+		r.loaders.started(req.machine.MAC, true)
 		return bootURL(r.link.addr, r.bootPort, ipxe{}.name(r.paths.new(req.machine.MAC, addr))), ""
 	case loader == "":
 		r.stats.add("dhcp.no loader")
@@ -85,29 +91,27 @@ func (r *responder) where(req request, loader string) string {
 	return bootURL(r.link.addr, r.bootPort, loader)
 }
 
-// signedOnly reports whether the firmware only starts signed loaders.
-func (r *responder) signedOnly(req request, d Decision, shimBoots bool) bool {
-	fw := req.machine.Firmware
+func (r *responder) hasShimFor(fw pxe.Firmware) bool {
 	files, ok := agentFor(fw.CPU)
-	if !ok || fw.Platform != "uefi" || fw.Loader() == "" || !r.files.has(files.shim, files.grub) {
-		return false
+	return ok && fw.Platform == "uefi" && r.files.has(files.shim, files.grub)
+}
+
+// chooseLoader is empty for a client that needs none. shimBoots says whether shim could do what d says.
+func (r *responder) chooseLoader(req request, d Decision, shimBoots bool) UEFILoader {
+	fw := req.machine.Firmware
+	if fw.Loader() == "" {
+		return ""
 	}
-	switch r.uefiLoader {
-	case UEFILoaderShim:
-		return true
-	case UEFILoaderIPXE, UEFILoaderDrivers:
-		return false
+	if fixed := fixedLoader(d, r.uefiLoader, fw.Platform); fixed != "" {
+		return fixed
 	}
-	signed, notStarted := r.loaders.asks(req.machine.MAC, d, shimBoots, r.now())
-	if notStarted != "" {
+	learned, failed := r.loaders.asks(req.machine.MAC, d, r.now())
+	choice := learned.choose(d, fw.Platform == "uefi", shimBoots)
+	if failed != nil {
 		r.stats.add("dhcp.loader not started")
-		text := refused(notStarted)
-		if notStarted == pxe.LoaderUEFI && !signed {
-			text = "downloaded " + notStarted + " but did not run it, possibly because of a reset. The agent reported that Secure Boot is off, so the same file is offered again"
-		}
-		r.record(req, text)
+		r.record(req, failureText(*failed, choice))
 	}
-	return signed
+	return choice
 }
 
 // displayName is a boot file as shown in events, without the secret boot path.

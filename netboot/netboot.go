@@ -43,4 +43,8 @@ type Decision struct {
 	ReportedAt  time.Time    // when its agent last reported; zero if never
 	BootRequest *BootRequest // for BootProfile
 	Counted     bool         // the fleet counts how often the machine netboots; else netboot does
+
+	Loader    UEFILoader // what an operator has set for the machine, if anything
+	Learned   Learned
+	Keeps2019 bool // it booted its disk through the 2019 iPXE before an upgrade, and goes on doing so
 }

@@ -125,7 +125,10 @@ func (s *scripts) of(ctx context.Context, in language, ask scriptRequest) (scrip
 			what, script = "rebooting to the local disk", grubRestart(title(d))
 		}
 	}
-	s.loaders.runs(mac)
+	s.loaders.started(mac, true)
+	if d.Action != pxe.BootAgent { // the agent has yet to be fetched
+		s.loaders.worked(mac)
+	}
 	s.events.SetNetboot(mac, s.now())
 	s.events.SetAddr(mac, m.Addr)
 	s.events.Add(event.Event{At: s.now(), MAC: mac, Kind: event.KindScript, Addr: m.Addr, Text: "is " + what + because(d.Reason),
@@ -136,7 +139,7 @@ func (s *scripts) of(ctx context.Context, in language, ask scriptRequest) (scrip
 // shim is the URL of Debian's shim if the machine needs it to verify the kernel (Secure Boot).
 func (s *scripts) shim(m Machine, d Decision, node netip.AddrPort) string {
 	files, ok := agentFor(m.Firmware.CPU)
-	if !ok || m.GRUB || m.Firmware.Platform != "uefi" || !d.SecureBoot && !s.loaders.signed(m.MAC) {
+	if !ok || m.GRUB || m.Firmware.Platform != "uefi" || !s.loaders.signed(m.MAC, d) {
 		return ""
 	}
 	return "http://" + node.String() + pxe.BootPath + files.shim

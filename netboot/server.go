@@ -56,6 +56,7 @@ type Config struct {
 
 	KernelArgs      string                              // optional: appended to the agent's kernel command line
 	UEFILoader      UEFILoader                          // optional: UEFILoaderAuto
+	LoaderFleet     LoaderFleet                         // optional: without it, what is learned ends with the process
 	HTTPSHost       func(netip.Addr) string             // optional: enables HTTPS boot; the host name for an address of this node, or "" if not ready
 	NoRouterAdverts bool                                // optional: leave router solicitations unanswered
 	TFTPSinglePort  bool                                // optional: TFTP replies leave from port 69, for firewalls that let nothing else through
@@ -119,9 +120,9 @@ func New(cfg Config) (*Server, error) {
 		return nil, errors.New("netboot: Pin, Claim and PathKey are required")
 	}
 	switch cfg.UEFILoader {
-	case "", UEFILoaderAuto, UEFILoaderIPXE, UEFILoaderDrivers, UEFILoaderShim:
+	case "", UEFILoaderAuto, UEFILoaderIPXE, UEFILoaderIPXE2019, UEFILoaderDrivers, UEFILoaderShim:
 	default:
-		return nil, fmt.Errorf("invalid uefi_loader %q: must be auto, ipxe, ipxe-drivers or shim", cfg.UEFILoader)
+		return nil, fmt.Errorf("invalid uefi_loader %q: must be auto, ipxe, ipxe-2019, ipxe-drivers or shim", cfg.UEFILoader)
 	}
 	seen := make(map[string]bool)
 	for _, in := range cfg.Interfaces {
@@ -167,6 +168,7 @@ func New(cfg Config) (*Server, error) {
 		cfg:       cfg,
 		leases:    leases,
 		reserved:  reserved,
+		loaders:   loaders{elsewhere: cfg.Elsewhere, changed: make(chan struct{}, 1)},
 		queue:     transferQueue{places: turnPlaces},
 		newcomers: tokenBucket{burst: unknownClientsAtOnce, each: unknownClientsEach},
 		events:    event.NewLog(rememberedMachines, rememberedEvents, cfg.OnEvent),
@@ -295,6 +297,9 @@ func (s *Server) Run(ctx context.Context) (err error) {
 		return err
 	}
 	close(s.ready)
+	var watching sync.WaitGroup
+	defer watching.Wait()
+	watching.Go(func() { s.watchLoaders(ctx) })
 	return s.watchStalls(ctx)
 }
 

@@ -99,10 +99,10 @@ func (t *tftpFiles) report(r tftp.Report) {
 	case tftp.Sent:
 		e.Step = event.StepServed
 		if !inProfile { // a profile may have a shim of its own
-			t.loaders.fetched(e.MAC, r.File, e.At)
+			t.loaders.fetched(e.MAC, r.File, event.KindTFTP, e.At)
 		}
 		if t.overtaken(e.MAC) {
-			t.loaders.runs(e.MAC)
+			t.loaders.started(e.MAC, false)
 		}
 	case tftp.Probe:
 		t.log.Debug("TFTP size probe", about...)

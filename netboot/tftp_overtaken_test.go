@@ -23,7 +23,7 @@ func TestALoaderThatOvertakesItsTransferHasStarted(t *testing.T) {
 		}
 		transfer.End = tftp.Sent
 		files.report(transfer)
-		if shim, _ := files.loaders.asks(mac, Decision{}, true, time.Now()); shim == started {
+		if shim, _ := getsShim(files.loaders, mac, time.Now()); shim == started {
 			t.Errorf("iPXE started: %v, and the next boot gets shim: %v", started, shim)
 		}
 	}

@@ -78,7 +78,7 @@ var Keys = []Key{
 		Doc: "DHCP reservations for known or unknown machines. Identify a machine by MAC address (that NIC only), UUID or serial number (known machines only). Use the same list on every node that serves the network. A reservation never takes an address away from another machine. In addition to machine and address, an entry can override the interface's domain, search, ntp, routes, mtu, lease_time and options. Set next_server and boot_file to boot the machine from another server."},
 	{Name: "kernel_args",
 		Doc: "Extra kernel arguments for the agent. For example, console=ttyS1,115200 moves the console to the second serial port, which some BMCs (Supermicro) use."},
-	{Name: "uefi_loader", usual: "auto", choices: []string{"auto", "ipxe", "ipxe-drivers", "shim"},
+	{Name: "uefi_loader", usual: "auto", choices: []string{"auto", "ipxe", "ipxe-2019", "ipxe-drivers", "shim"},
 		Doc: "Bootloader for UEFI PXE clients: ipxe (fastest); ipxe-drivers (iPXE with native drivers, for NICs whose firmware driver does not work); shim (for Secure Boot: Debian's signed shim and GRUB, or the files from lpmos boot-file add); or auto (try ipxe, then fall back to shim). arm64 machines use GRUB instead of ipxe."},
 	{Name: "https_boot", usual: "off", choices: []string{"off", "cluster", "tls_cert"},
 		Doc: "Serve UEFI HTTP boot, including the entire agent, over HTTPS on port 443 of the configured interfaces. Set to cluster to use a cluster-issued certificate; lpmos firmware-ca prints the CA to enroll. Set to tls_cert to use that certificate (most firmware requires an RSA key); if it does not cover the interface address, its first hostname is used."},

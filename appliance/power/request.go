@@ -50,6 +50,9 @@ func (j *job) run(ctx context.Context, r fleet.PowerRequest) (outcome string, er
 	case fleet.PowerOff:
 		return "powered off", j.powerOff(ctx, r)
 	}
+	if r.Step == fleet.PowerCheck && !r.StuckSince.IsZero() && !j.isOn() {
+		return "not rebooted, because the machine was powered off meanwhile", nil
+	}
 	j.hasPlace = r.Step > fleet.PowerCheck || j.m.Power.Shutdown != fleet.NoShutdown
 	if r.Action == fleet.PowerOn && r.Step == fleet.PowerCheck {
 		if err := j.awaitShutdown(ctx); err != nil {
@@ -163,6 +166,9 @@ func (j *job) powerOn(ctx context.Context, r fleet.PowerRequest) error {
 	}
 	if err := j.step(ctx, max(r.Step, fleet.PowerQueue)); err != nil {
 		return err
+	}
+	if r.Netboot && !j.usesMedium(r) {
+		j.noteSecureBoot(ctx)
 	}
 	if err := j.insistOnOverride(ctx, r); err != nil {
 		return err

@@ -22,8 +22,14 @@ func (j *job) powerOff(ctx context.Context, r fleet.PowerRequest) error {
 	if err := j.checkNotShared(); err != nil {
 		return err
 	}
+	if j.hasBootedAnOS() {
+		return errBootedAnOS()
+	}
 	inAgent := j.m.RunsAgent() && j.heardFromAgent() && j.reading.Verified // else it may be another machine
 	limit := j.policy().SoftOff
+	if limit == 0 && !r.StuckSince.IsZero() { // an OS with a static address would have gone unnoticed
+		limit = j.waits.change
+	}
 	if r.Hard || inAgent || limit == 0 || r.Step > fleet.PowerShutDown {
 		return j.cut(ctx, fleet.CutReason{})
 	}
@@ -72,6 +78,9 @@ func (j *job) cut(ctx context.Context, why fleet.CutReason) error {
 		}
 		if err := j.check(ctx, bmc.Off); err != nil {
 			return err
+		}
+		if j.hasBootedAnOS() {
+			return errBootedAnOS()
 		}
 		if j.hasStirred() {
 			return errOvertaken // the node that watches it calls the restart off

@@ -41,6 +41,8 @@ type (
 		HasData   bool        `json:",omitempty"` // the person knows that the disk holds data
 		Disks     int         `json:",omitempty"` // how many the plan erases, if more than one or if it empties any
 		Power     PowerChange `json:",omitempty"` // as it was shown
+		// Retries says that the review has announced reboots for a bootloader that fails.
+		Retries bool `json:",omitempty"`
 		// Problem is a reason to leave the machine out that only the proposing node can see.
 		Problem string `json:",omitempty"`
 

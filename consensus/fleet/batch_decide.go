@@ -172,6 +172,9 @@ func (s *State) approveEntries(entries []*batchEntry, overCap bool, c Command) e
 		if e.err == nil {
 			e.err = s.approveEntry(e, whySecond, c)
 		}
+		if e.err == nil && e.Retries {
+			s.allowRetries(e.task, c.At)
+		}
 		if e.err != nil {
 			reasons = append(reasons, e.err.Error())
 		}

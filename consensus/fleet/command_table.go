@@ -169,6 +169,10 @@ var commandsOfLevel = map[int]map[string]Body{
 
 		"note_backup": NoteBackup{},
 	},
+	LevelVerified: {
+		"learn_bootloader": LearnBootloader{},
+		"retry_bootloader": RetryBootloader{},
+	},
 }
 
 // appliedAtAnyLevel are the commands that releases handed to their rules before the cluster had reached their

@@ -45,6 +45,8 @@ const (
 type PowerConsent struct {
 	Change PowerChange `json:"change"`
 	At     time.Time   `json:"at,omitzero"`
+	// Retries is how often the machine may still be rebooted because its bootloader has failed.
+	Retries int `json:"retries,omitempty"`
 }
 
 // allowed is the change that the audit names, or "" if there is none. p may be nil.

@@ -45,6 +45,7 @@ func topics() []topic {
 		{"people", switched, func(t *rapid.T, r *rig, _ *Machine) Body { return anyPersonBody(t, r) }},
 		{"nodes", startWithNodes, anyNodeBody},
 		{"backups", switched, anyBackupBody},
+		{"bootloaders", startWithFailedBootloader, anyBootloaderBody},
 	}
 }
 

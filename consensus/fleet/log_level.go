@@ -29,6 +29,7 @@ const (
 	// It also has hardware and BMC identities that are classified before the log.
 	LevelHosts = 6
 	// LevelVerified has the SSH host key that an agent has installed, and the first-boot drives of hosting providers.
+	// It also has each machine's bootloader.
 	LevelVerified = 7
 
 	// Level is the highest level that this build supports.
@@ -49,10 +50,14 @@ func (b RaiseLevel) apply(s *State, c Command) (any, error) {
 			s.adoptIDsOfLevel4()
 		}
 		reachesHosts := s.level < LevelHosts && b.Level >= LevelHosts
+		reachesVerified := s.level < LevelVerified && b.Level >= LevelVerified
 		s.level = b.Level
 		s.suspendExpiries(c)
 		if reachesHosts {
 			s.adoptWritesOfLevel5()
+		}
+		if reachesVerified {
+			s.adoptBootloadersOfLevel6()
 		}
 		if s.level >= LevelConsent {
 			s.moveAssignedIntoRecords()

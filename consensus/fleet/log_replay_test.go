@@ -192,6 +192,7 @@ func writeLog(t *testing.T, name string) {
 	bondInLog(do)
 	relayInLog(r, do)
 	backupInLog(do)
+	bootloaderInLog(r, do)
 	if err := errors.Join(os.WriteFile(name+".jsonl", out.Bytes(), 0o644), os.WriteFile(name+".snapshot", snapshotOf(t, r.s), 0o644)); err != nil {
 		t.Fatal(err)
 	}

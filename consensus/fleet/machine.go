@@ -85,6 +85,11 @@ type Machine struct {
 	// disk. Its session stays valid for retries, but it no longer waits for work.
 	AgentDone bool `json:"agent_done,omitempty"`
 
+	// Learned is what its boots and its BMC have shown about its bootloader.
+	Learned LearnedBootloader `json:"learned_bootloader,omitzero"`
+	// Keeps2019 says that it has booted its disk through the 2019 iPXE since before LevelVerified.
+	Keeps2019 bool `json:"keeps_2019,omitempty"`
+
 	// Ticket is the latest for an agent that is not netbooted.
 	Ticket *Ticket `json:"ticket,omitempty"`
 

@@ -29,7 +29,7 @@ type MachineEdit struct {
 	DHCP         map[string]string `json:",omitempty"` // likewise
 	DNS          *[]string         `json:",omitempty"`
 
-	Note, OutOfService, Address, Gateway, Disk, BMC, BMCUser, Preset, BootsBy, Address6, Gateway6, Region, BondMACs *string `json:",omitempty"`
+	Note, OutOfService, Address, Gateway, Disk, BMC, BMCUser, Preset, BootsBy, Address6, Gateway6, Region, BondMACs, Bootloader *string `json:",omitempty"`
 
 	OtherAddresses map[string]string `json:",omitempty"` // by MAC; an empty value removes one
 
@@ -164,6 +164,9 @@ func (s *State) planEdit(e MachineEdit, at time.Time) (r EditResult) {
 		if r.Refusal != nil {
 			return r
 		}
+	}
+	if m.Bootloader != old.Bootloader {
+		m.forgetBootloader()
 	}
 	s.followBMC(&m, old)
 	s.followRegionEdit(&m, old, e, &r)

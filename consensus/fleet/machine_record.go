@@ -22,6 +22,8 @@ type Record struct {
 	BootsBy      string            `json:"boots_by,omitempty"` // empty means by the network
 	Address6     string            `json:"address6,omitempty"` // 2001:db8::5, or 2001:db8::5/64
 	Gateway6     string            `json:"gateway6,omitempty"`
+	// Bootloader is what a network boot loads first. If it is empty or "auto", LPMOS finds one that works.
+	Bootloader string `json:"bootloader,omitempty"`
 	// Region is the region that somebody has set. Machine.RegionID is the one that applies.
 	Region string `json:"region,omitempty"`
 	// OtherAddresses are those of its further cards, by MAC.
@@ -60,6 +62,9 @@ var RecordFields = []RecordField{
 	{Key: "region", Name: "Region", Title: "Region", Help: "region `name`; if empty, the region is derived from the IP address", Level: LevelHosts, limit: maxRegion},
 	{Key: "bond_macs", Name: "BondMACs", Title: "Bonded NICs", Level: LevelHosts, limit: maxBondText,
 		Help: "`MACs` of NICs that share one DHCP address, separated by commas; a semicolon starts another bond"},
+	{Key: "bootloader", Name: "Bootloader", Title: "Bootloader", Level: LevelVerified,
+		Help:    "`bootloader` for network boots: auto, ipxe, ipxe-2019, ipxe-drivers or shim; overrides uefi_loader",
+		Choices: []string{"auto", "ipxe", "ipxe-2019", "ipxe-drivers", BootloaderShim}},
 }
 
 // RecordField describes one of RecordFields.

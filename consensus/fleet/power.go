@@ -44,6 +44,9 @@ type Power struct {
 	// Trusted says that an admin has seen Identity, and vouches for it where no id can.
 	Trusted bool `json:"trusted,omitempty"`
 
+	// StartedFor is the PowerRequest.For of the request that last powered it on. It is empty below LevelVerified.
+	StartedFor string `json:"started_for,omitempty"`
+
 	// Route says from where the BMC has answered. It is nil below LevelHosts.
 	Route *BMCRoute `json:"route,omitempty"`
 }
@@ -136,6 +139,8 @@ type PowerRequest struct {
 	OnTrust bool `json:"on_trust,omitempty"`
 	// AfterFastBoot says that it restarts a machine that has been silent since its fast boot.
 	AfterFastBoot bool `json:"after_fast_boot,omitempty"`
+	// StuckSince is set if it reboots a machine whose bootloader has failed: when that was downloaded.
+	StuckSince time.Time `json:"stuck_since,omitzero"`
 	// CutBarred says that the machine has been protected since a person asked. The request may finish what the
 	// system does by itself, but cuts no power, even if the protection is removed again.
 	CutBarred bool `json:"cut_barred,omitempty"`

@@ -144,6 +144,9 @@ func (s *State) stepPower(m *Machine, step PowerStep, c Command) {
 	}
 	if step == PowerStart && step != r.Step {
 		s.timePowerOn(m, c.At)
+		if s.level >= LevelVerified {
+			p.StartedFor = r.For
+		}
 	}
 	r.Step = step
 	if step >= PowerStart && r.StartedAt.IsZero() {

@@ -261,6 +261,7 @@ func (s *State) complete(t *Task, m *Machine, p wire.Progress, at time.Time) {
 	t.Progress = &p
 	m.Unfinished, m.Erasing, m.LastBoot = false, nil, nil
 	m.KeptSpec, m.Erased, m.Begun = nil, nil, nil
+	m.Keeps2019 = false
 	m.Installed = &Installed{TaskID: t.ID, Image: t.Plan.Image.Name, Digest: t.Plan.Image.Digest,
 		Disk: t.Plan.Erase.DiskID, Hostname: t.Plan.FirstBoot.Hostname, At: at}
 	s.noteSystem(t, m.Installed)

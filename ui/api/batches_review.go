@@ -65,6 +65,9 @@ func (s *Server) reviewRow(st *fleet.State, row *draftRow) types.ReviewRow {
 		v.SettingsHash = t.Spec.Hash()
 	}
 	v.Start, v.ReadingsDue = s.startOf(m, t.Restart), readingsAreDue(m, s.cfg.Now())
+	if v.Start.Change() != fleet.ChangeNone && t.Restart && st.MayRetryBootloader(m) {
+		v.Start.Text += "; if its bootloader fails, it is rebooted up to twice to try another one"
+	}
 	v.Notices = append(v.Notices, view.StartNotices(m, v.Start)...)
 	plan := t.Plan
 	if img := st.Image(v.Image); v.Restart && m.Inventory != nil && (img != nil || t.Spec.OnlyErases()) {

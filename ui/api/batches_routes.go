@@ -184,6 +184,8 @@ func (s *Server) confirmBatch(plans []fleet.BatchPlan, d *batchDraft, a types.Ba
 		if p.Power == fleet.ChangeRestart {
 			restart = true // the rule allows it only if it was asked for
 		}
+		isReviewed := p.Power != ""
+		p.Retries = isReviewed && restarts[p.MachineID] && d.state.MayRetryBootloader(d.state.Machine(p.MachineID))
 		p.Power = s.allowedPower(p.Power, d.state.Machine(p.MachineID), restart)
 		if p.Power == fleet.ChangeRestart {
 			shutdowns.add(d.state.Machine(p.MachineID))

@@ -49,6 +49,7 @@ type Host struct {
 	Gateway6     string            `json:"gateway6,omitempty"`
 	Region       string            `json:"region,omitempty"`
 	BondMACs     string            `json:"bond_macs,omitempty"`
+	Bootloader   string            `json:"bootloader,omitempty"`
 
 	DHCP           map[string]string `json:"dhcp_options,omitempty"`
 	OtherAddresses map[string]string `json:"other_addresses,omitempty"` // by MAC

@@ -198,7 +198,7 @@ func (Machine) Safeguards() safeguards[Machine] {
 		"preset": nil, "name": nil, "labels": nil, "dhcp": nil,
 
 		"address": nil, "gateway": nil, "dns": nil, "bmc_user": nil, "bmc_password": nil, "boots_by": nil, "address6": nil, "gateway6": nil, "region": nil, "note": nil,
-		"bond_macs": nil, "other_addresses": nil,
+		"bond_macs": nil, "bootloader": nil, "other_addresses": nil,
 	}
 }
 

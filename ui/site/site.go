@@ -157,6 +157,7 @@ type Machine struct {
 	Gateway6     string            `json:"gateway6,omitempty"`
 	Region       string            `json:"region,omitempty" doc:"Region. If empty, it is derived from the machine's IP address"`
 	BondMACs     string            `json:"bond_macs,omitempty" doc:"The MACs of NICs that share one DHCP address, separated by spaces or commas; a semicolon starts another bond"`
+	Bootloader   string            `json:"bootloader,omitempty" doc:"Bootloader for network boots: auto, ipxe, ipxe-2019, ipxe-drivers or shim"`
 	Note         string            `json:"note,omitempty"`
 
 	OtherAddresses map[string]string `json:"other_addresses,omitempty" doc:"IPv4 addresses of additional NICs, by MAC address. If none are listed, existing addresses are kept. An empty value removes an address"`

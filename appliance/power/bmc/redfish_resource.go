@@ -48,6 +48,9 @@ type resource struct {
 		Oem    map[string]action
 	}
 
+	SecureBoot       link  // of a ComputerSystem
+	SecureBootEnable *bool // of that resource
+
 	// VirtualMedia
 	MediaTypes       []string
 	Image, ImageName string

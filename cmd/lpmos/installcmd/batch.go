@@ -88,19 +88,7 @@ func batchApprove(node *cli.Node) *cobra.Command {
   # Skip the prompt if the batch erases exactly 40 disks
   lpmos batch approve b-01kd3v7q8w --confirm 40 --wait`,
 		RunE: withBatch(node, func(cmd *cobra.Command, c *client.Client, b types.Batch) error {
-			review, err := c.ReviewBatch(cmd.Context(), b.ID, flags.restart)
-			if err != nil {
-				return err
-			}
-			if len(review.Machines) == 0 {
-				return &cli.ConflictError{Err: fmt.Errorf("batch %s has nothing to approve: %s", b.ID, b.Text)}
-			}
-			return flags.run(cmd, node, c, review, func(a types.BatchApproval) (types.Batch, error) {
-				if err := confirmLateReview(cmd, review, func() (types.Review, error) { return c.ReviewBatch(cmd.Context(), b.ID, flags.restart) }); err != nil {
-					return types.Batch{}, err
-				}
-				return c.ApproveBatch(cmd.Context(), b.ID, a)
-			})
+			return flags.approveBatch(cmd, node, c, b)
 		})}
 	flags.add(cmd)
 	return cmd

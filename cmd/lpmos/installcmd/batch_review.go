@@ -26,6 +26,8 @@ type reviewFlags struct {
 	showUserData, eraseData, dryRun, wait, restart, overCap bool
 
 	ssh *takeover // nil without --ssh
+	// reviewsAgain says that somebody is at the terminal to approve the disks of machines that have yet to report them.
+	reviewsAgain bool
 }
 
 func (r *reviewFlags) add(cmd *cobra.Command) {
@@ -151,11 +153,14 @@ func (ch choice) confirm(cmd *cobra.Command, c *client.Client) error {
 // confirmation returns the flag that confirm takes. There is none if the real run waits for machines whose disks
 // nobody has seen yet.
 func (ch choice) confirmation(cmd *cobra.Command) []string {
-	unseen := slices.ContainsFunc(ch.Plans, func(p types.ApprovedPlan) bool { return p.PlanHash == "" })
-	if unseen && cmd.Flags().Changed("wait-for-machines") {
+	if ch.hasUnseenDisks() && cmd.Flags().Changed("wait-for-machines") {
 		return nil
 	}
 	return []string{"--confirm", strconv.Itoa(ch.Confirm + ch.unplanned)}
+}
+
+func (ch choice) hasUnseenDisks() bool {
+	return slices.ContainsFunc(ch.Plans, func(p types.ApprovedPlan) bool { return p.PlanHash == "" })
 }
 
 // action says what approving does, as in "erase 40 disks".
@@ -219,6 +224,8 @@ func (r *reviewFlags) run(cmd *cobra.Command, node *cli.Node, c *client.Client, 
 		return err
 	}
 	_, _ = fmt.Fprintln(cmd.ErrOrStderr())
+	isAttended := cli.IsTerminal(cmd.InOrStdin()) && !cmd.Flag("confirm").Changed && !node.JSON
+	r.reviewsAgain = isAttended && r.restart && r.wait && ch.hasUnseenDisks()
 	return r.follow(cmd, node, c, b, ch.leftOut)
 }
 
@@ -238,7 +245,29 @@ func (r *reviewFlags) follow(cmd *cobra.Command, node *cli.Node, c *client.Clien
 			return err
 		}
 	}
+	if r.reviewsAgain && b.Waiting > 0 && slices.Contains(b.Actions, "approve") {
+		r.restart = false
+		return cmp.Or(r.approveBatch(cmd, node, c, b), leftOutError(leftOut))
+	}
 	return reportBatch(cmd, node, b, leftOut)
+}
+
+// approveBatch reviews the plans of a batch that wait for approval.
+func (r *reviewFlags) approveBatch(cmd *cobra.Command, node *cli.Node, c *client.Client, b types.Batch) error {
+	current := func() (types.Review, error) { return c.ReviewBatch(cmd.Context(), b.ID, r.restart) }
+	review, err := current()
+	if err != nil {
+		return err
+	}
+	if len(review.Machines) == 0 {
+		return &cli.ConflictError{Err: fmt.Errorf("batch %s has nothing to approve: %s", b.ID, b.Text)}
+	}
+	return r.run(cmd, node, c, review, func(a types.BatchApproval) (types.Batch, error) {
+		if err := confirmLateReview(cmd, review, current); err != nil {
+			return types.Batch{}, err
+		}
+		return c.ApproveBatch(cmd.Context(), b.ID, a)
+	})
 }
 
 // soleRefusal returns why the only server of an install over SSH is left out, or nil. JSON has that in its rows.

@@ -221,6 +221,7 @@ func showRecord(w io.Writer, r types.Machine) {
 	for _, f := range fleet.FurtherRecordFields() {
 		cli.OptionalRows(w, strings.ToLower(f.Title), f.Get(&r.Record))
 	}
+	cli.OptionalRows(w, "chosen bootloader", r.AutoBootloader)
 	if with := r.InstalledWith; with != nil {
 		cli.OptionalRows(w, "installed from preset", with.Preset)
 		cli.Row(w, "installed network", with.NetworkText)

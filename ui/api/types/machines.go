@@ -72,6 +72,8 @@ type Machine struct {
 
 	Verdict InstallVerdict `json:"verdict,omitzero" required:"false" doc:"Why the machine cannot or should not be installed. Omitted if there are no issues"`
 
+	AutoBootloader string `json:"auto_bootloader,omitempty" doc:"The bootloader that LPMOS has chosen, and why. Omitted if the bootloader field names one"`
+
 	Revocation *Revocation `json:"revocation,omitempty" doc:"Installed bootloaders that Secure Boot rejects, with recovery steps"`
 
 	Health   wire.Grade       `json:"health" enum:"good,bad,unknown" doc:"Hardware health, based on the latest readings, hardware check, write failures and BMC status"`

@@ -27,6 +27,7 @@ type MachineRecord struct {
 	Gateway6     *string           `json:"gateway6,omitempty"`
 	Region       *string           `json:"region,omitempty" doc:"Machine region. If empty, it is derived from the IP address"`
 	BondMACs     *string           `json:"bond_macs,omitempty" doc:"The MACs of NICs that share one DHCP address, separated by spaces or commas; a semicolon starts another bond"`
+	Bootloader   *string           `json:"bootloader,omitempty" doc:"Bootloader for network boots: auto, ipxe, ipxe-2019, ipxe-drivers or shim"`
 
 	OtherAddresses map[string]string `json:"other_addresses,omitempty" doc:"IPv4 addresses to add or update for additional NICs, by MAC. An empty value removes the address"`
 

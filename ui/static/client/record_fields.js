@@ -7,4 +7,5 @@ export const furtherFields = /** @type {const} */ ([
   { key: 'gateway6', title: 'IPv6 gateway', hint: 'IPv6 gateway address, for presets with --ipv6.' },
   { key: 'region', title: 'Region', hint: 'Region name; if empty, the region is derived from the IP address.' },
   { key: 'bond_macs', title: 'Bonded NICs', hint: 'MACs of NICs that share one DHCP address, separated by commas; a semicolon starts another bond.' },
+  { key: 'bootloader', title: 'Bootloader', hint: 'Bootloader for network boots: auto, ipxe, ipxe-2019, ipxe-drivers or shim; overrides uefi_loader.' },
 ]);

@@ -18,6 +18,7 @@ export function hardwareCard(m, now) {
     ['CPU', c.model || c.name], ['', c.threads && [c.arch, plural(c.sockets, 'socket', 'sockets'), plural(c.cores, 'core', 'cores'), plural(c.threads, 'thread', 'threads'), (c.numa_nodes ?? 0) > 1 && `${c.numa_nodes} NUMA nodes`, c.microcode && `microcode ${c.microcode}`].filter(Boolean).join(', ')],
     ['GPUs', m.hardware?.gpus?.map((g) => [g.count, '×', g.maker, g.id].filter(Boolean).join(' ')).join(', ')],
     ['Memory', memory(inv.memory?.total_bytes)], ['Firmware', [f.mode?.toUpperCase(), f.vendor, f.version, f.date].filter(Boolean).join(' ') + (f.secure_boot ? ', Secure Boot on' : '')],
+    ['Chosen bootloader', m.auto_bootloader],
     ['BMC', inv.bmc && [inv.bmc.interface, inv.bmc.firmware, inv.bmc.ip].filter(Boolean).join(', ')], ['TPM', inv.tpm && `${inv.tpm.version} ${inv.tpm.description ?? ''}`],
     ['PCI', inv.pci?.length && plural(inv.pci.length + (inv.pci_left_out ?? 0), 'function', 'functions')], ['Virtualization', inv.virtualization],
     ['Trust', `tier ${m.trust_tier}${m.trust_tier === 0 ? ": relies on network security only" : ''}`],

@@ -8,9 +8,19 @@ import (
 	"testing"
 	"time"
 
+	"github.com/lpmos/lpmos/netboot/event"
 	"github.com/lpmos/lpmos/netboot/pxe"
 	"github.com/lpmos/lpmos/netboot/tftp"
 )
+
+// getsShim has UEFI firmware ask for a bootloader. It also returns the file that has failed, if any.
+func getsShim(l *loaders, mac string, now time.Time) (shim bool, failedFile string) {
+	learned, failed := l.asks(mac, Decision{}, now)
+	if failed != nil {
+		failedFile = failed.file
+	}
+	return learned.choose(Decision{}, true, true) == UEFILoaderShim, failedFile
+}
 
 func TestALoaderThatIsNotStartedIsKnownByItsSilence(t *testing.T) {
 	t.Parallel()
@@ -29,7 +39,7 @@ func TestALoaderThatIsNotStartedIsKnownByItsSilence(t *testing.T) {
 		{"it took iPXE and was without power for an hour", []string{"asks", pxe.LoaderUEFI, "an hour"}, false, ""},
 		{"it took shim, which ran", []string{pxe.LoaderUEFI, "asks", pxe.LoaderShim, "runs"}, true, ""},
 		{"it starts neither", []string{pxe.LoaderUEFI, "asks", pxe.LoaderShim}, false, pxe.LoaderShim},
-		{"it took what is no loader of UEFI's", []string{pxe.LoaderBIOS}, false, ""},
+		{"it took a loader for a BIOS", []string{pxe.LoaderBIOS}, false, pxe.LoaderBIOS},
 		{"it took GRUB, which is all there is for arm64", []string{"asks", pxe.LoaderGRUBARM64}, true, pxe.LoaderGRUBARM64},
 		{"it took GRUB, which ran", []string{"asks", pxe.LoaderGRUBARM64, "runs"}, false, ""},
 		{"it took shim for arm64, and shim took GRUB, which ran", []string{pxe.LoaderGRUBARM64, "asks", pxe.LoaderShimARM64, pxe.LoaderGRUBARM64, "runs"}, true, ""},
@@ -40,17 +50,18 @@ func TestALoaderThatIsNotStartedIsKnownByItsSilence(t *testing.T) {
 		for _, what := range c.story {
 			switch what {
 			case "asks":
-				l.asks(macA, Decision{}, true, now)
+				l.asks(macA, Decision{}, now)
 			case "runs":
-				l.runs(macA)
+				l.started(macA, true)
+				l.worked(macA)
 			case "an hour":
 				now = now.Add(time.Hour)
 			default:
-				l.fetched(macA, what, now)
+				l.fetched(macA, what, event.KindTFTP, now)
 			}
 			now = now.Add(time.Second)
 		}
-		if shim, notStarted := l.asks(macA, Decision{}, true, now); shim != c.shim || notStarted != c.vain {
+		if shim, notStarted := getsShim(&l, macA, now); shim != c.shim || notStarted != c.vain {
 			t.Errorf("%s: shim %v, in vain %q; want %v, %q", c.name, shim, notStarted, c.shim, c.vain)
 		}
 	}
@@ -60,7 +71,7 @@ func TestMadeUpMachinesDoNotFillTheMemoryOfLoaders(t *testing.T) {
 	t.Parallel()
 	var l loaders
 	for i := range maxLoaders + 100 {
-		l.fetched(fmt.Sprintf("02:00:00:00:%02x:%02x", i>>8, i&255), pxe.LoaderUEFI, time.Unix(1, 0))
+		l.fetched(fmt.Sprintf("02:00:00:00:%02x:%02x", i>>8, i&255), pxe.LoaderUEFI, event.KindTFTP, time.Unix(1, 0))
 	}
 	if len(l.byMAC) > maxLoaders {
 		t.Errorf("%d machines are remembered", len(l.byMAC))
@@ -111,7 +122,7 @@ func TestWhomSecureBootKeepsFromIPXEIsGivenShim(t *testing.T) {
 		s.cfg.UEFILoader = c.choice
 		s.fleet.boots(macA, Decision{Action: c.action, SecureBoot: c.secure})
 		if c.before != "" {
-			s.loaders.fetched(macA, c.before, s.cfg.Now())
+			s.loaders.fetched(macA, c.before, event.KindTFTP, s.cfg.Now())
 		}
 		reply, _ := s.ask(t, packet{kind: discover, opts: map[uint8][]byte{60: []byte(c.arch)}})
 		if got := reply.BootFileName; got != c.want {
@@ -175,7 +186,8 @@ func TestAShimOfAProfileIsNoLoader(t *testing.T) {
 		if got := s.loaders.tookLast(macA); got != want {
 			t.Errorf("after %s it has fetched the loader %q, want %q", name, got, want)
 		}
-		s.loaders.runs(macA)
+		s.loaders.started(macA, true)
+		s.loaders.worked(macA)
 	}
 }
 
@@ -184,7 +196,7 @@ func TestIPXEThatAnotherNodeAnswersHasStarted(t *testing.T) {
 	for _, mode := range []Mode{ModeDHCP, ModeProxy} {
 		s := newSetup(t, mode)
 		s.cfg.Peers = &beside{self: "a", alive: []string{"b"}}
-		s.loaders.fetched(macA, pxe.LoaderUEFI, s.cfg.Now())
+		s.loaders.fetched(macA, pxe.LoaderUEFI, event.KindTFTP, s.cfg.Now())
 		r := s.responder(s.link)
 		answer := r.decide
 		if mode == ModeProxy {
@@ -195,7 +207,7 @@ func TestIPXEThatAnotherNodeAnswersHasStarted(t *testing.T) {
 		if _, answered := answer(t.Context(), req); answered {
 			t.Fatalf("%s: the request was not left to the other node", mode)
 		}
-		if shim, _ := s.loaders.asks(macA, Decision{}, false, s.cfg.Now()); shim {
+		if shim, _ := getsShim(&s.loaders, macA, s.cfg.Now()); shim {
 			t.Errorf("%s: the next boot is taken for a refusal of iPXE", mode)
 		}
 	}
@@ -213,16 +225,18 @@ func TestAResetIsNotTakenForSecureBoot(t *testing.T) {
 			t.Errorf("%s, for %s: given %q, want %q", when, action, reply.BootFileName, want)
 		}
 	}
-	s.loaders.fetched(macA, pxe.LoaderUEFI, s.cfg.Now())
+	s.loaders.fetched(macA, pxe.LoaderUEFI, event.KindTFTP, s.cfg.Now())
 	expect("after one miss", pxe.BootLocal, pxe.LoaderUEFI)
 	expect("after one miss", pxe.BootAgent, pxe.LoaderShim)
-	reported = reported.Add(time.Minute)
+	s.pass(time.Minute)
+	reported = s.cfg.Now()
 	expect("after a new report", pxe.BootAgent, pxe.LoaderUEFI)
 
-	s.loaders.fetched(macA, pxe.LoaderUEFI, s.cfg.Now())
-	s.loaders.runs(macA)
-	s.loaders.fetched(macA, pxe.LoaderUEFI, s.cfg.Now())
+	s.loaders.fetched(macA, pxe.LoaderUEFI, event.KindTFTP, s.cfg.Now())
+	s.loaders.started(macA, true)
+	s.loaders.worked(macA)
+	s.loaders.fetched(macA, pxe.LoaderUEFI, event.KindTFTP, s.cfg.Now())
 	expect("after a start and another miss", pxe.BootLocal, pxe.LoaderUEFI)
-	s.loaders.fetched(macA, pxe.LoaderUEFI, s.cfg.Now())
+	s.loaders.fetched(macA, pxe.LoaderUEFI, event.KindTFTP, s.cfg.Now())
 	expect("after two misses in a row", pxe.BootLocal, pxe.LoaderNone)
 }

@@ -1,0 +1,46 @@
+package appliance
+
+import (
+	"context"
+	"time"
+
+	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/netboot"
+)
+
+// loaderFleet implements netboot.LoaderFleet.
+type loaderFleet struct{ n *node }
+
+func learnedForNetboot(l fleet.LearnedBootloader) netboot.Learned {
+	return netboot.Learned{Seq: l.Seq, Use: netboot.UEFILoader(l.Use), Failed: netboot.UEFILoader(l.Failed),
+		Hung: l.Hung, Misses: l.Misses, Reported: l.Reported}
+}
+
+func (f loaderFleet) SaveLoader(ctx context.Context, machineID string, l netboot.Learned) (err error) {
+	cluster := f.n.member.Node
+	cluster.View(func(s *fleet.State) { err = s.CheckLevel(fleet.LevelVerified, "save a bootloader") })
+	if err != nil {
+		return err
+	}
+	learned := fleet.LearnedBootloader{Seq: l.Seq, Use: string(l.Use), Failed: string(l.Failed),
+		Hung: l.Hung, Misses: l.Misses, Reported: l.Reported}
+	_, err = cluster.Propose(ctx, fleet.LearnBootloader{MachineID: machineID, Learned: learned})
+	return err
+}
+
+func (f loaderFleet) RetryLoader(ctx context.Context, machineID string, since time.Time) bool {
+	cluster := f.n.member.Node
+	var m *fleet.Machine
+	var err error
+	cluster.View(func(s *fleet.State) { m, err = s.Machine(machineID), s.CheckBootloaderRetry(machineID, cluster.Now()) })
+	if err != nil {
+		return false // without an entry in the log
+	}
+	for _, mac := range m.IDs.MACs {
+		if _, system := f.n.asked(mac, since); system {
+			return false
+		}
+	}
+	_, err = cluster.Propose(ctx, fleet.RetryBootloader{MachineID: machineID, Since: since})
+	return err == nil
+}

@@ -1,0 +1,162 @@
+package netboot
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/lpmos/lpmos/netboot/event"
+	"github.com/lpmos/lpmos/netboot/pxe"
+)
+
+const (
+	uefiPXE = "PXEClient:Arch:00007:UNDI:003016"
+	biosPXE = "PXEClient:Arch:00000:UNDI:002001"
+)
+
+// newLoaderSetup has both builds of iPXE.
+func newLoaderSetup(t *testing.T, d Decision) *setup {
+	s := newSetup(t, ModeDHCP)
+	s.cfg.Files.byName[pxe.LoaderUEFI2019] = s.cfg.Files.byName[pxe.LoaderUEFI]
+	s.cfg.Files.byName[pxe.LoaderBIOS2019] = s.cfg.Files.byName[pxe.LoaderBIOS]
+	s.fleet.boots(macA, d)
+	return s
+}
+
+// play lets firmware fetch what it is offered, and returns that file. Then the steps happen.
+func (s *setup) play(t *testing.T, firmware, steps string) string {
+	t.Helper()
+	reply, _ := s.ask(t, packet{kind: discover, opts: map[uint8][]byte{60: []byte(firmware)}})
+	s.loaders.fetched(macA, reply.BootFileName, event.KindTFTP, s.cfg.Now())
+	s.pass(time.Second)
+	for step := range strings.FieldsSeq(steps) {
+		switch step {
+		case "dhcp":
+			s.ask(t, packet{kind: discover, opts: map[uint8][]byte{60: []byte(firmware), 77: []byte("iPXE"), 175: {19, 1, 1}}})
+		case "initrd":
+			s.loaders.fetched(macA, pxe.FileInitrd, event.KindHTTP, s.cfg.Now())
+		case "outage":
+			s.loaders.excuseAll()
+		case "peer":
+			served := event.Event{At: s.cfg.Now(), Kind: event.KindHTTP, Step: event.StepServed}
+			s.loaders.elsewhere = func(string) []event.Event { return []event.Event{served} }
+		}
+	}
+	s.pass(time.Minute)
+	return reply.BootFileName
+}
+
+func TestAFailedBootloaderIsFollowedByAnother(t *testing.T) {
+	t.Parallel()
+	const uefi, old, shim, bios, oldBIOS = pxe.LoaderUEFI, pxe.LoaderUEFI2019, pxe.LoaderShim, pxe.LoaderBIOS, pxe.LoaderBIOS2019
+	agent, disk := Decision{Action: pxe.BootAgent}, Decision{Action: pxe.BootLocal, Keeps2019: true}
+	for name, c := range map[string]struct {
+		d        Decision
+		firmware string
+		boots    []string // what happens after each download
+		want     []string // the offers
+	}{
+		"it works":                 {agent, uefiPXE, []string{"dhcp initrd"}, []string{uefi, uefi}},
+		"it hangs":                 {agent, uefiPXE, []string{"dhcp", "dhcp initrd", "dhcp"}, []string{uefi, old, old, shim}},
+		"nothing starts":           {agent, uefiPXE, []string{"", "", "", ""}, []string{uefi, shim, old, shim, uefi}},
+		"a BIOS":                   {agent, biosPXE, []string{"", "dhcp", "dhcp"}, []string{bios, oldBIOS, bios, oldBIOS}},
+		"another node serves it":   {agent, uefiPXE, []string{"dhcp peer"}, []string{uefi, uefi}},
+		"this node's link is down": {agent, uefiPXE, []string{"dhcp outage"}, []string{uefi, uefi}},
+		"from before the upgrade":  {disk, uefiPXE, []string{""}, []string{old, pxe.LoaderNone}},
+		"the same under a BIOS":    {disk, biosPXE, []string{"dhcp"}, []string{oldBIOS, bios}},
+		"the same, for the agent":  {Decision{Action: pxe.BootAgent, Keeps2019: true}, uefiPXE, nil, []string{uefi}},
+		"an operator's choice":     {Decision{Action: pxe.BootAgent, Loader: UEFILoaderIPXE2019}, uefiPXE, []string{""}, []string{old, old}},
+		"saved by another node": {Decision{Action: pxe.BootAgent, Learned: Learned{Seq: 1, Use: UEFILoaderIPXE2019}},
+			biosPXE, nil, []string{oldBIOS}},
+		"the BMC reports Secure Boot": {Decision{Action: pxe.BootAgent, Learned: Learned{Seq: 1, Use: UEFILoaderShim}},
+			uefiPXE, nil, []string{shim}},
+		"the agent contradicts the BMC": {Decision{Action: pxe.BootAgent, ReportedAt: time.Unix(1, 0), Learned: Learned{Seq: 1, Use: UEFILoaderShim}},
+			uefiPXE, nil, []string{uefi}},
+	} {
+		s := newLoaderSetup(t, c.d)
+		var got []string
+		for _, steps := range append(c.boots, "") {
+			got = append(got, s.play(t, c.firmware, steps))
+		}
+		if strings.Join(got, " ") != strings.Join(c.want, " ") {
+			t.Errorf("%s: got %q, want %q", name, got, c.want)
+		}
+	}
+}
+
+// playedLoaderFleet has no quorum until it is told so.
+type playedLoaderFleet struct {
+	hasQuorum bool
+	saved     []Learned
+	retries   int
+}
+
+func (f *playedLoaderFleet) SaveLoader(_ context.Context, _ string, learned Learned) error {
+	if !f.hasQuorum {
+		return errors.New("no quorum")
+	}
+	f.saved = append(f.saved, learned)
+	return nil
+}
+
+func (f *playedLoaderFleet) RetryLoader(context.Context, string, time.Time) bool {
+	f.retries++
+	return true
+}
+
+func TestWhatIsLearnedIsSavedOnceTheMachineIsKnownAndThereIsQuorum(t *testing.T) {
+	t.Parallel()
+	s, fleet := newLoaderSetup(t, Decision{Action: pxe.BootAgent}), &playedLoaderFleet{hasQuorum: true}
+	s.cfg.LoaderFleet = fleet
+	s.play(t, uefiPXE, "dhcp")
+	s.play(t, uefiPXE, "dhcp initrd")
+	s.saveLoaders(t.Context())
+	if len(fleet.saved) > 0 {
+		t.Fatal("an unknown MAC was saved")
+	}
+	s.fleet.boots(macA, Decision{Action: pxe.BootAgent, MachineID: "m1"})
+	for _, fleet.hasQuorum = range []bool{false, true, true} {
+		s.saveLoaders(t.Context())
+	}
+	if len(fleet.saved) != 1 || fleet.saved[0].Use != UEFILoaderIPXE2019 {
+		t.Errorf("saved %+v, want the 2019 build once", fleet.saved)
+	}
+}
+
+func TestOnlyASilentMachineWithAnotherBootloaderToTryIsRebooted(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		loader  UEFILoader
+		steps   string
+		last    event.Step
+		retries int
+	}{
+		"refused":         {retries: 1},
+		"hung":            {steps: "dhcp", retries: 1},
+		"working":         {steps: "dhcp initrd"},
+		"a slow download": {steps: "dhcp", last: event.StepAsked},
+		"a fixed choice":  {loader: UEFILoaderIPXE},
+	} {
+		s, fleet := newLoaderSetup(t, Decision{Action: pxe.BootAgent, MachineID: "m1", Loader: c.loader}), &playedLoaderFleet{}
+		s.cfg.LoaderFleet = fleet
+		s.play(t, uefiPXE, c.steps)
+		s.events.Add(event.Event{At: s.cfg.Now(), MAC: macA, Kind: event.KindHTTP, Step: c.last, Text: name})
+		s.pass(loaderSilence - time.Second)
+		s.retryLoaders(t.Context())
+		if fleet.retries > 0 {
+			t.Errorf("%s: it was rebooted too early", name)
+		}
+		s.pass(time.Second)
+		s.retryLoaders(t.Context())
+		s.retryLoaders(t.Context())
+		if fleet.retries != c.retries {
+			t.Errorf("%s: got %d reboots, want %d", name, fleet.retries, c.retries)
+		}
+		s.pass(time.Hour)
+		if next := s.play(t, uefiPXE, ""); c.retries > 0 && next == pxe.LoaderUEFI {
+			t.Errorf("%s: after a long POST, it gets the same bootloader", name)
+		}
+	}
+}
