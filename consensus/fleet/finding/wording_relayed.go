@@ -11,6 +11,7 @@ const restartAgent = "; reboot the server into its old OS or a rescue system, an
 // a relayed install cannot reach a node.
 var relayedSteps = map[string]string{
 	"agent_without_ipv6":            restartAgent,
+	"agent_without_network_repair":  restartAgent,
 	"bios_may_start_other_disk":     "; do not reorder the disks in the BIOS; to erase the old OS too, add --erase-others",
 	"disk_locked":                   "; unlock it, or omit --erase-others",
 	"disk_locked_by_tcg":            "; unlock it, or omit --erase-others",
