@@ -39,8 +39,21 @@ const (
 chain --replace http://10.77.0.1:80/boot/PATH/script?mac=${netX/mac}&uuid=${uuid}&platform=${platform}&arch=${buildarch}&module=${smbios/17.12.2:hexraw} || exit 1
 `
 	goldenAutoexec = `#!ipxe
-dhcp || exit 1
-chain --replace http://10.77.0.1:80/boot/script || exit 1
+set lpmos-nic:int8 0
+:find
+isset ${net${lpmos-nic}/ip} && goto found ||
+inc lpmos-nic
+isset ${net${lpmos-nic}/mac} && goto find ||
+ifconf --configurator dhcp || exit 1
+goto configured
+:found
+set lpmos-given ${net${lpmos-nic}/filename}
+ifconf --configurator dhcp net${lpmos-nic} || exit 1
+:configured
+set lpmos-url ${filename}
+iseq ${netX/filename} ${lpmos-given} && set lpmos-url ${proxydhcp/filename} ||
+isset ${lpmos-url} || set lpmos-url http://10.77.0.1:80/boot/script
+chain --replace ${lpmos-url} || exit 1
 `
 	goldenAgent = `#!ipxe
 echo LPMOS: starting the agent. web1: a task waits

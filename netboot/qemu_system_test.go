@@ -60,6 +60,7 @@ type qemu struct {
 	trusts string // file with the certificates that it trusts over HTTPS
 	rom    bool   // keep QEMU's iPXE in the card; without it the firmware's own PXE asks
 	again  bool   // reboots when told to instead of exiting
+	second bool   // the card is the second one, after one without a network
 	card   string // QEMU's name of its model; virtio-net-pci when empty
 	at     string // process of the host whose bridge br0 it is on; empty: the node's
 	disk   string // raw image
@@ -139,6 +140,10 @@ func (w *ethernet) power(m qemu) (serial string, off func()) {
 		"-netdev", "tap,id=n,ifname=tap0,script=no,downscript=no", "-device", card,
 		"-object", "rng-random,filename=/dev/urandom,id=r", "-device", "virtio-rng-pci,rng=r",
 		"-drive", "if=none,id=d,format=raw,file=" + m.disk, "-device", "virtio-blk-pci,drive=d,bootindex=2",
+	}
+	if m.second {
+		args = append(args, "-netdev", "hubport,id=none,hubid=0", "-device", "virtio-net-pci,netdev=none,romfile=,addr=8")
+		args[slices.Index(args, card)] += ",addr=9"
 	}
 	if !m.again {
 		args = append(args, "-no-reboot")
@@ -251,7 +256,6 @@ func realFiles(t testing.TB, more ...string) *Files {
 	t.Helper()
 	fsys := fstest.MapFS{}
 	for name, path := range map[string]string{
-		pxe.LoaderBIOS: "/usr/lib/ipxe/undionly.kpxe", pxe.LoaderUEFI: "/usr/lib/ipxe/snponly.efi", pxe.LoaderUEFIAll: "/usr/lib/ipxe/ipxe.efi",
 		pxe.LoaderShim: filepath.Join(assets, pxe.LoaderShim), pxe.LoaderGRUB + packedSuffix: filepath.Join(assets, pxe.LoaderGRUB+packedSuffix),
 		pxe.FileStub: filepath.Join(assets, pxe.FileStub), pxe.FileKernel: filepath.Join(assets, pxe.FileKernel), pxe.FileInitrd: filepath.Join(assets, pxe.FileInitrd),
 		pxe.LoaderShimARM64: filepath.Join(assets, pxe.LoaderShimARM64), pxe.LoaderGRUBARM64 + packedSuffix: filepath.Join(assets, pxe.LoaderGRUBARM64+packedSuffix),
@@ -263,6 +267,7 @@ func realFiles(t testing.TB, more ...string) *Files {
 		}
 		fsys[name] = &fstest.MapFile{Data: b}
 	}
+	moreFiles(t, fsys, pxe.LoaderBIOS, pxe.LoaderUEFI, pxe.LoaderUEFIAll, pxe.LoaderBIOS2019, pxe.LoaderUEFI2019)
 	moreFiles(t, fsys, more...)
 	f, err := LoadFiles(fsys)
 	if err != nil {

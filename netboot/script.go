@@ -54,11 +54,29 @@ func megabytes(raw string) int {
 	return int(binary.LittleEndian.Uint16(b))
 }
 
-// autoexecScript replaces iPXE's default startup, so it has to run DHCP itself.
+// autoexecScript replaces the default startup of iPXE on UEFI, which waits 2 s for Ctrl-B, and again before it
+// leaves for the disk. Like that startup, it runs DHCP on the boot NIC and follows the boot file in the response,
+// which carries the machine's boot path and the choice of node.
+//
+// The boot NIC is the one that has inherited the firmware's address. A DHCP server that gives iPXE the same file as
+// the firmware would make iPXE load itself forever, so the proxy's file is taken instead, or else this node's stub.
 func autoexecScript(node netip.AddrPort) string {
 	return fmt.Sprintf(`#!ipxe
-dhcp || exit 1
-chain --replace http://%s%s%s || exit 1
+set lpmos-nic:int8 0
+:find
+isset ${net${lpmos-nic}/ip} && goto found ||
+inc lpmos-nic
+isset ${net${lpmos-nic}/mac} && goto find ||
+ifconf --configurator dhcp || exit 1
+goto configured
+:found
+set lpmos-given ${net${lpmos-nic}/filename}
+ifconf --configurator dhcp net${lpmos-nic} || exit 1
+:configured
+set lpmos-url ${filename}
+iseq ${netX/filename} ${lpmos-given} && set lpmos-url ${proxydhcp/filename} ||
+isset ${lpmos-url} || set lpmos-url http://%s%s%s
+chain --replace ${lpmos-url} || exit 1
 `, node, pxe.BootPath, scriptStub)
 }
 

@@ -51,6 +51,9 @@ func IsInitrd(file string) bool {
 	return file == FileInitrd || file == FileInitrdARM64 || file == FileAgent // which contains it
 }
 
+// IsAutoexec reports whether a file is the script that iPXE on UEFI requests as soon as it has started.
+func IsAutoexec(file string) bool { return path.Base(file) == FileAutoexec }
+
 // IsGRUB reports whether a file is GRUB, or shim, which starts GRUB.
 func IsGRUB(file string) bool { return file == LoaderGRUB || file == LoaderGRUBARM64 || IsShim(file) }
 

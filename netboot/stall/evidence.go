@@ -107,12 +107,15 @@ type loads struct {
 	n           int
 	first, last event.Event
 	ipxe        bool // iPXE showed up in between
+	started     bool // iPXE has at least fetched its autoexec script, which is no progress
 }
 
 func (l evidence) loads() (got loads) {
 	for _, s := range l.seen {
 		switch {
 		case !l.recent(s):
+		case pxe.IsAutoexec(s.File):
+			got.started = true
 		case s.Step == event.StepScript, s.Step == event.StepServed && !pxe.IsLoader(s.File), leavesToDisk(s):
 			got = loads{}
 		case s.Step == event.StepServed:

@@ -43,6 +43,18 @@ func (l evidence) loaderSilent() (event.Stall, bool) {
 	return event.Stall{ID: "loader-silent", Since: first.At, Text: text, Hint: hint}, true
 }
 
+const hintIPXEStops = "check the console and the NIC's link. If iPXE hangs or resets this machine, choose another bootloader"
+
+// ipxeSilent finds an iPXE that has started, and stops when it takes over the NIC from the firmware.
+func (l evidence) ipxeSilent() (event.Stall, bool) {
+	last, _ := l.lastOf(own)
+	if last.Step != event.StepServed || !pxe.IsAutoexec(last.File) || l.since(last) < loaderTime {
+		return event.Stall{}, false
+	}
+	text := "started iPXE, which has not requested an address after " + event.Duration(l.since(last))
+	return event.Stall{ID: "loader-silent", Since: last.At, Text: text, Hint: hintIPXEStops}, true
+}
+
 // loaderNotAsked finds firmware that never requests its boot file. It excuses machines that may have
 // followed another server's boot file, and those that should boot their disk anyway.
 func (l evidence) loaderNotAsked() (event.Stall, bool) {
@@ -134,6 +146,9 @@ func (l evidence) loaderLoop() (event.Stall, bool) {
 				hint = "DHCP server " + s.Server.String() + " also responds to iPXE; " + hint
 			}
 			return event.Stall{ID: "chainload-loop", Since: first.At, Text: text + "iPXE keeps loading itself", Hint: hint}, true
+		}
+		if got.started {
+			return event.Stall{ID: "loader-loop", Since: first.At, Text: text + "iPXE starts, but requests no address", Hint: hintIPXEStops}, true
 		}
 		return event.Stall{ID: "loader-loop", Since: first.At, Text: text + "the bootloader does not run on this machine", Hint: loaderHint(last.File)}, true
 	}

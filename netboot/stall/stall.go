@@ -68,7 +68,7 @@ var rules = []func(evidence) (event.Stall, bool){
 	evidence.twoMachines, evidence.behindNAT, evidence.wrongInterface,
 	evidence.agentSilent, evidence.neverCameUp, evidence.loaderLoop, evidence.diskLoop, evidence.wrongPlatform, evidence.missing, evidence.stopped,
 	evidence.noAddress, evidence.noLoader, evidence.elsewhere, evidence.offerNotTaken, evidence.proxyNotTaken,
-	evidence.certificateRefused, evidence.loaderSilent, evidence.loaderNotAsked, evidence.scriptNotAsked, evidence.kernelNotAsked, evidence.agentNeverSpoke,
+	evidence.certificateRefused, evidence.loaderSilent, evidence.ipxeSilent, evidence.loaderNotAsked, evidence.scriptNotAsked, evidence.kernelNotAsked, evidence.agentNeverSpoke,
 	evidence.answersNotAsked, evidence.installerSilent,
 }
 

@@ -59,6 +59,7 @@ func TestStalls(t *testing.T) {
 	blamed := event.Event{Kind: event.KindStall, Step: event.StepStalled, Stall: "node-network", Hint: "the fix"}
 	unheard := []seenAt{{0, pxeAck}, {1, stopped(0, 1468, event.EndUnheard)}}
 	offers := []seenAt{{0, pxeOffer}, {4, pxeOffer}, {12, pxeOffer}}
+	autoexec := but(loaded, ofFile(pxe.FileAutoexec))
 	var found []event.Stall
 	whole := []seenAt{{0, pxeOffer}, {1, pxeAck}, {2, loaded}, {5, ipxeAck}, {6, agent}, {7, kernel}, {8, initrd}}
 	with := func(base []seenAt, more ...seenAt) []seenAt { return append(append([]seenAt(nil), base...), more...) }
@@ -100,6 +101,11 @@ func TestStalls(t *testing.T) {
 		"three times is a loop":                  {seen: []seenAt{{0, pxeAck}, {1, loaded}, {20, pxeAck}, {21, loaded}, {40, pxeAck}, {41, loaded}}, now: 42, id: "loader-loop", says: "loaded snponly.efi 3 times in 40 s"},
 		"a loop that has ended in nothing":       {seen: []seenAt{{0, pxeAck}, {1, loaded}, {20, pxeAck}, {21, loaded}, {40, pxeAck}, {41, loaded}}, now: 3600, id: "loader-loop"},
 		"iPXE that loads itself":                 {seen: []seenAt{{0, pxeAck}, {1, loaded}, {3, but(taken, func(s *event.Event) { s.Stage = pxe.StageIPXE })}, {4, loaded}, {6, ipxeAck}, {7, loaded}}, now: 8, id: "chainload-loop", says: "iPXE keeps loading itself"},
+		"iPXE that may yet find its link":        {seen: with(whole[:3], seenAt{3, autoexec}), now: 42},
+		"iPXE that stops after autoexec":         {seen: with(whole[:3], seenAt{3, autoexec}), now: 43, id: "loader-silent", says: "started iPXE, which has not requested an address after 40 s"},
+		"iPXE that goes on after autoexec":       {seen: with(whole[:3], seenAt{3, autoexec}, seenAt{5, ipxeAck}), now: 60, id: "script-not-asked"},
+		"iPXE that resets after autoexec":        {seen: []seenAt{{1, loaded}, {2, autoexec}, {21, loaded}, {22, autoexec}, {41, loaded}, {42, autoexec}}, now: 43, id: "loader-loop", says: "iPXE starts, but requests no address"},
+		"autoexec does not hide a loop":          {seen: []seenAt{{1, loaded}, {2, autoexec}, {3, ipxeAck}, {4, loaded}, {5, autoexec}, {6, ipxeAck}, {7, loaded}}, now: 8, id: "chainload-loop"},
 		"loops of long ago":                      {seen: []seenAt{{0, pxeAck}, {1, loaded}, {900, pxeAck}, {901, loaded}, {1800, pxeAck}, {1801, loaded}}, now: 1805},
 		"a boot file that may yet be asked for":  {seen: whole[:2], now: 25},
 		"a boot file that is not":                {seen: whole[:2], now: 26, id: "loader-not-asked", says: "has an IP address and was offered snponly.efi, but has not requested the file after 25 s"},
