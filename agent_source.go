@@ -7,7 +7,7 @@ import "embed"
 // AgentSource holds everything that cmd/lpmos-agent imports from this module. embed cannot exclude files, so the
 // patterns spell out the names that do not end in _test.go. Each has to match a file, and a test says when one is missing.
 //
-//go:embed go.mod agent/storage/*.sh
+//go:embed go.mod agent/storage/*.sh agent/install/*.py
 //go:embed cmd/lpmos-agent/*[^t].go cmd/lpmos-agent/*[^s]t.go
 //go:embed agent/*[^t].go agent/*[^s]t.go
 //go:embed agent/*/*[^t].go agent/*/*[^s]t.go agent/*/*[^e]st.go agent/*/*[^t]est.go agent/*/*[^_]test.go
