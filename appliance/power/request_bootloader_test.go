@@ -16,10 +16,15 @@ func TestARebootForTheBootloaderIsGracefulAndSparesAnOS(t *testing.T) {
 		r := newRig(t, 3, func(c *Controller) {
 			c.Asked = func(string, time.Time) (firmware, system bool) { return true, hasOS.Load() }
 		})
-		h := r.add("ipmi", false)
-		r.do(fleet.LeaveAgent{SessionHash: r.machine(h).SessionHash})
+		h := r.newHost("ipmi", false)
+		r.do(fleet.DeleteMachine{MachineID: h.id})
+		h.id = "declared" // it has never netbooted
+		r.do(fleet.PutMachines{Edits: []fleet.MachineEdit{{NewID: h.id, MACs: []string{h.mac}}}})
+		r.do(fleet.PutBMC{MachineID: h.id, Address: &h.address})
+		r.want(h, "", "")
 		r.do(fleet.CreateBatch{ID: "b", Settings: fleet.Settings{Image: consensustest.Image().Image.Name}, Restart: true,
 			Plans: []fleet.BatchPlan{{MachineID: h.id, TaskID: "t", PhoneToken: "token", Power: fleet.ChangePowerOn, Retries: true}}})
+		r.Until("the machine is started", func() bool { return h.history() != "" })
 		r.want(h, "netboot", "")
 
 		hasOS.Store(bootsOS)

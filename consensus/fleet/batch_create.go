@@ -227,6 +227,7 @@ func (b CreateBatch) entries(s *State, c Command) ([]*batchEntry, error) {
 	var entries []*batchEntry
 	added := 0
 	for i, p := range b.Plans {
+		p.Retries = p.Retries && b.Restart
 		e := &batchEntry{BatchPlan: p, place: i}
 		entries = append(entries, e)
 		e.task, e.machine, e.err = s.Draft(b, p, c.At)

@@ -82,6 +82,7 @@ func (d DecideBatch) approve(s *State, b *Batch, c Command) (*Batch, error) {
 		if p.PlanHash == "" {
 			continue
 		}
+		p.Retries = p.Retries && d.Restart
 		e := &batchEntry{BatchPlan: p, place: place}
 		e.task = s.Approvable(b.Items[place], d.Restart)
 		if e.task != nil {

@@ -366,7 +366,7 @@ func TestASnapshotThatIsNotWholeIsRefused(t *testing.T) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
-	for name, b := range map[string]string{"version": `{"format":"lpmos-fleet","version":9,"records":0}`,
+	for name, b := range map[string]string{"version": `{"format":"lpmos-fleet","version":99,"records":0}`,
 		"record": oneRecord + `{"kind":"tunnel","value":{}}`} {
 		if _, err := Restore(strings.NewReader(b)); !errors.Is(err, ErrNewerSnapshot) {
 			t.Errorf("a newer %s gives %v", name, err)

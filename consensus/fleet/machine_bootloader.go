@@ -94,7 +94,7 @@ func (s *State) MayRetryBootloader(m *Machine) bool {
 // allowRetries extends the consent that the task has been given at this time, if that lets LPMOS start the machine.
 func (s *State) allowRetries(t *Task, at time.Time) {
 	isNew := t.Power.allowed() != "" && t.Power.At.Equal(at)
-	if isNew && t.Restart && s.MayRetryBootloader(s.machines[t.MachineID]) {
+	if isNew && s.MayRetryBootloader(s.machines[t.MachineID]) {
 		power := *t.Power
 		power.Retries = maxBootloaderRetries
 		t.Power = &power

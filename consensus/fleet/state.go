@@ -267,7 +267,11 @@ func (s *State) putTask(t *Task, event EventType) {
 	if !t.Open() {
 		t.ended()
 	}
-	s.load.replace(s.tasks[t.ID], t)
+	old := s.tasks[t.ID]
+	if old != nil && s.level >= LevelVerified && s.byTarget[old.TargetMAC] == t.ID {
+		delete(s.byTarget, old.TargetMAC) // the task may wait for another MAC now
+	}
+	s.load.replace(old, t)
 	s.tasks[t.ID] = t
 	s.indexTask(t)
 	s.settle(t.ID)

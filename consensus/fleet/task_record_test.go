@@ -67,3 +67,12 @@ func TestATaskForANewCardWaitsBehindABootRequest(t *testing.T) {
 		t.Errorf("the task is %s", r.task("t1").Status)
 	}
 }
+
+func TestATaskStopsWaitingForAMACThatItsMachineHasLost(t *testing.T) {
+	t.Parallel()
+	r := withDeclaredBMC(t)
+	r.must(batchWithRetries(), PutMachines{[]MachineEdit{{MachineID: "m1", MACs: []string{mac2}, OnlyTheseIDs: true}}})
+	if task := r.s.TaskForMAC(mac1); task != nil {
+		t.Errorf("task %s still waits for the old MAC", task.ID)
+	}
+}

@@ -34,9 +34,15 @@ type draftRow struct {
 	concerns []string
 	lockouts []string
 	err      error
+	restart  bool // it was asked for, even if the task has none because the machine is off
 
 	formatsDisks     bool     // its user data does
 	missingVariables []string // cloud-init discards a template without them
+}
+
+// retriesBootloader reports whether the row's review announces reboots for a bootloader that fails.
+func (r *draftRow) retriesBootloader(st *fleet.State) bool {
+	return r.restart && st.MayRetryBootloader(r.machine)
 }
 
 func (s *Server) newDraft() *batchDraft {
@@ -109,6 +115,7 @@ func (s *Server) draftNew(req types.BatchRequest, plans []fleet.BatchPlan) (*bat
 	batch := fleet.CreateBatch{Settings: d.settings, Preset: d.preset, Reinstall: d.reinstall, InstallNew: d.installNew, Without: d.without, Restart: req.Restart}
 	consensus.SideBySide(len(d.rows), func(i int) {
 		row := d.rows[i]
+		row.restart = req.Restart
 		if row.err == nil {
 			row.task, row.err = s.plans.draft(st, batch, *named[i], now)
 		}
@@ -233,7 +240,7 @@ func (s *Server) draftWaiting(id string, restart bool) (*batchDraft, error) {
 		if m == nil || t == nil {
 			continue
 		}
-		row := &draftRow{machine: m, task: t, err: cmp.Or(m.CheckIdentity(), d.state.CheckFree(m, t.Spec.Settings, s.cfg.Now()))}
+		row := &draftRow{machine: m, task: t, restart: restart, err: cmp.Or(m.CheckIdentity(), d.state.CheckFree(m, t.Spec.Settings, s.cfg.Now()))}
 		if row.task.Review != "" {
 			row.warnings = view.Warnings("Needs another review", row.task.Review)
 		}

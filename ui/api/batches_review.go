@@ -65,7 +65,7 @@ func (s *Server) reviewRow(st *fleet.State, row *draftRow) types.ReviewRow {
 		v.SettingsHash = t.Spec.Hash()
 	}
 	v.Start, v.ReadingsDue = s.startOf(m, t.Restart), readingsAreDue(m, s.cfg.Now())
-	if v.Start.Change() != fleet.ChangeNone && t.Restart && st.MayRetryBootloader(m) {
+	if v.Start.Change() != fleet.ChangeNone && row.retriesBootloader(st) {
 		v.Start.Text += "; if its bootloader fails, it is rebooted up to twice to try another one"
 	}
 	v.Notices = append(v.Notices, view.StartNotices(m, v.Start)...)

@@ -173,8 +173,9 @@ func (s *Server) confirmBatch(plans []fleet.BatchPlan, d *batchDraft, a types.Ba
 			return err
 		}
 	}
-	restarts := map[string]bool{}
+	restarts, retries := map[string]bool{}, map[string]bool{}
 	for _, row := range d.rows {
+		retries[row.machine.ID] = row.retriesBootloader(d.state)
 		restarts[row.machine.ID] = row.task != nil && row.task.Restart
 	}
 	var shutdowns shutdownCount
@@ -185,7 +186,7 @@ func (s *Server) confirmBatch(plans []fleet.BatchPlan, d *batchDraft, a types.Ba
 			restart = true // the rule allows it only if it was asked for
 		}
 		isReviewed := p.Power != ""
-		p.Retries = isReviewed && restarts[p.MachineID] && d.state.MayRetryBootloader(d.state.Machine(p.MachineID))
+		p.Retries = isReviewed && retries[p.MachineID]
 		p.Power = s.allowedPower(p.Power, d.state.Machine(p.MachineID), restart)
 		if p.Power == fleet.ChangeRestart {
 			shutdowns.add(d.state.Machine(p.MachineID))
