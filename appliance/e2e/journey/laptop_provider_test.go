@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"syscall"
 	"testing"
@@ -136,6 +137,9 @@ func (l *laptopRig) startPool() {
 	dhcpd := exec.Command("nsenter", "--net="+l.net.firewall, "dhcpd", "-d", "--no-pid", "-cf", dir+"/config", "-lf", dir+"/leases", l.machine.Tap)
 	var log strings.Builder
 	dhcpd.Stderr = &log
+	// The signal is sent when the starting thread ends, and netns.Do ends any thread that it gets.
+	runtime.LockOSThread()
+	l.t.Cleanup(runtime.UnlockOSThread)
 	dhcpd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	l.do(dhcpd.Start())
 	l.t.Cleanup(func() {
