@@ -27,7 +27,7 @@ var (
 	errStranger = errors.New("missing or invalid token")
 )
 
-// Listener is the agent's end of a tunnel. It uses the relay that has authenticated last.
+// Listener is the agent's end of a tunnel. Of the relays that have authenticated, it uses the one that connected last.
 type Listener struct {
 	port      net.Listener
 	secret    string
@@ -39,6 +39,7 @@ type Listener struct {
 	mu         sync.Mutex
 	usedTokens map[string]bool // only holders of the secret can add to it
 	current    *session        // nil before the first relay; may have ended
+	position   uint64          // of current, among all accepted connections
 	connected  chan struct{}   // closed and replaced when current changes
 	newLease   []net.IP        // at most one
 }
@@ -93,18 +94,18 @@ func (l *Listener) Dial(ctx context.Context, _, _ string) (net.Conn, error) {
 }
 
 func (l *Listener) acceptLoop() {
-	for l.life.Err() == nil {
+	for position := uint64(0); l.life.Err() == nil; position++ {
 		conn, err := l.port.Accept()
 		if err != nil { // such as a lack of memory; this port is the only way to the machine
 			_ = plain.Sleep(l.life, acceptPause)
 			continue
 		}
 		l.strangers.add(conn)
-		l.running.Go(func() { l.serve(conn) })
+		l.running.Go(func() { l.serve(conn, position) })
 	}
 }
 
-func (l *Listener) serve(conn net.Conn) {
+func (l *Listener) serve(conn net.Conn, position uint64) {
 	defer context.AfterFunc(l.life, func() { _ = conn.Close() })()
 	secure, err := l.handshake(conn)
 	if err != nil {
@@ -113,14 +114,24 @@ func (l *Listener) serve(conn net.Conn) {
 		return
 	}
 	s := newSession(secure, nil)
+	l.use(s, position)
+	_ = s.run(conn) // the streams report it
+}
+
+// use makes s the current session. A relay's handshake ends before the agent's does, so the relay may have
+// connected again meanwhile, and that connection stays.
+func (l *Listener) use(s *session, position uint64) {
 	l.mu.Lock()
+	defer l.mu.Unlock()
+	if position < l.position {
+		s.replace()
+		return
+	}
 	if l.current != nil {
 		l.current.replace()
 	}
 	close(l.connected)
-	l.current, l.connected = s, make(chan struct{})
-	l.mu.Unlock()
-	_ = s.run(conn) // the streams report it
+	l.current, l.position, l.connected = s, position, make(chan struct{})
 }
 
 // gate is a connection whose two directions are replaced as the handshake proceeds.

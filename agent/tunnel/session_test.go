@@ -158,6 +158,19 @@ func TestANewRelayReplacesTheOldOneAtOnce(t *testing.T) {
 	}
 }
 
+func TestALateHandshakeDoesNotReplaceANewerRelay(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l, port := listen(t)
+		earlier := port.dial(t, path{})
+		startRelay(t, port.dial(t, path{}))
+		stream := ask(t, l, askEcho)
+		if err := <-startRelay(t, earlier); !errors.Is(err, ErrReplaced) {
+			t.Errorf("the earlier relay got %v, want %v", err, ErrReplaced)
+		}
+		checkEcho(t, stream, 10)
+	})
+}
+
 func encode(frames ...frame) (b []byte) {
 	for _, f := range frames {
 		b = f.appendTo(b)
