@@ -26,8 +26,9 @@ type reviewFlags struct {
 	showUserData, eraseData, dryRun, wait, restart, overCap bool
 
 	ssh *takeover // nil without --ssh
-	// reviewsAgain says that somebody is at the terminal to approve the disks of machines that have yet to report them.
-	reviewsAgain bool
+	// reviewsLater has the machines that LPMOS starts before it knows their disks, if somebody is at the terminal to
+	// approve those.
+	reviewsLater map[string]bool
 }
 
 func (r *reviewFlags) add(cmd *cobra.Command) {
@@ -225,7 +226,13 @@ func (r *reviewFlags) run(cmd *cobra.Command, node *cli.Node, c *client.Client, 
 	}
 	_, _ = fmt.Fprintln(cmd.ErrOrStderr())
 	isAttended := cli.IsTerminal(cmd.InOrStdin()) && !cmd.Flag("confirm").Changed && !node.JSON
-	r.reviewsAgain = isAttended && r.restart && r.wait && ch.hasUnseenDisks()
+	r.reviewsLater = map[string]bool{}
+	for _, p := range ch.Plans {
+		isStarted := p.Power == fleet.ChangePowerOn || p.Power == fleet.ChangeRestart
+		if isAttended && r.restart && r.wait && isStarted && p.PlanHash == "" {
+			r.reviewsLater[p.MachineID] = true
+		}
+	}
 	return r.follow(cmd, node, c, b, ch.leftOut)
 }
 
@@ -241,15 +248,23 @@ func (r *reviewFlags) follow(cmd *cobra.Command, node *cli.Node, c *client.Clien
 		}
 	}
 	if r.wait {
-		if b, err = awaitBatch(cmd, c, b, needsPerson); err != nil {
+		if b, err = awaitBatch(cmd, c, b, r.needsPerson); err != nil {
 			return err
 		}
 	}
-	if r.reviewsAgain && b.Waiting > 0 && slices.Contains(b.Actions, "approve") {
+	if len(r.reviewsLater) > 0 && b.Waiting > 0 && slices.Contains(b.Actions, "approve") {
 		r.restart = false
 		return cmp.Or(r.approveBatch(cmd, node, c, b), leftOutError(leftOut))
 	}
 	return reportBatch(cmd, node, b, leftOut)
+}
+
+// needsPerson also waits for the reports of machines that are reviewed later.
+func (r *reviewFlags) needsPerson(b types.Batch) bool {
+	isBooting := func(m types.BatchItem) bool {
+		return r.reviewsLater[m.MachineID] && m.State == "waiting" && m.Phase == "boot"
+	}
+	return needsPerson(b) && !slices.ContainsFunc(b.Machines, isBooting)
 }
 
 // approveBatch reviews the plans of a batch that wait for approval.
