@@ -102,7 +102,7 @@ func (l *laptopRig) checkNewOS() {
 		test "$(hostname)" = hosted
 		test -s /etc/ssh/ssh_host_ecdsa_key
 		secret=$(sudo sed -n 4p /etc/ssh/ssh_host_ed25519_key)
-		sudo grep -rqF "$secret" /var/lib/cloud
+		echo "$secret" | sudo grep -rqF -f - /var/lib/cloud # sudo logs its arguments
 		test -z "$(grep -rlsF -D skip "$secret" /etc /run /var/lib/cloud /var/log /tmp)"`))
 }
 
