@@ -57,7 +57,7 @@ func TestNetworkManagerGetsTheReviewedNetwork(t *testing.T) {
 	}
 	check("after the first boot")
 	// The point of this image is that the profiles were already active when they were repaired.
-	out, err := guest.run(s.key, "sudo journalctl -b -u NetworkManager | grep -c 'op=.connection-activate.*result=.success'")
+	out, err := guest.run(s.key, "sudo journalctl -b -u NetworkManager 2>/dev/null | grep -c 'op=.connection-activate.*result=.success'")
 	if err != nil || out != "4" {
 		t.Errorf("%s profiles were activated again (%v), want 4: both VLANs and their parents", out, err)
 	}
