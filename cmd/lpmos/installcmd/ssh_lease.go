@@ -30,6 +30,7 @@ func followingLeases(request []byte) ([]byte, error) {
 // checkLease returns the connection to serve. After an error, it has closed relay.
 func (t *takeover) checkLease(ctx context.Context, h *sshHost, relay *tunnel.Relay) (*tunnel.Relay, error) {
 	lease := relay.NewLease()
+	h.link.update(func(s *linkState) { s.newLease = lease })
 	if isAllowed, _ := t.cmd.Flags().GetBool("allow-lockout"); lease == "" || isAllowed {
 		return relay, nil
 	}

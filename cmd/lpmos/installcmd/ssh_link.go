@@ -27,6 +27,7 @@ type linkState struct {
 	sshdAnswers int       // since the agent was last connected
 	replaced    bool      // another run has taken the agent over
 	refusal     error     // why the agent is not served
+	newLease    string    // the agent's address, if DHCP has given it another one than the old OS
 	finishing   bool      // the OS is written, so the agent is expected to go away
 }
 
