@@ -54,7 +54,7 @@ func (t *takeover) awaitFirstBoot(ctx context.Context, h *sshHost, task types.Ta
 
 	h.installedKey = installedKey(m, task.ID)
 	// The node only knows the address of the old OS.
-	path := h.pathToNewOS(login, task.Plan, cmp.Or(h.link.now().newLease, m.AgentIP))
+	path := h.pathToNewOS(login, task.Plan, cmp.Or(h.leaseOfNewOS(task.ID), m.AgentIP))
 	t.say(h, fmt.Sprintf("the new OS is written; waiting up to %s for SSH on %s", t.bootTimeout, path.address()))
 	limited, cancel := context.WithTimeout(ctx, t.bootTimeout)
 	defer cancel()

@@ -27,6 +27,18 @@ func followingLeases(request []byte) ([]byte, error) {
 	return json.Marshal(fields)
 }
 
+// leaseOfNewOS returns the address that DHCP has given the agent instead of the old one, or "". It saves the address,
+// because a run that resumes after the write has no agent to ask.
+func (h *sshHost) leaseOfNewOS(task string) string {
+	note := loadNote(task)
+	lease := h.link.now().newLease
+	if lease != "" {
+		note.NewLease = lease
+		note.save(task)
+	}
+	return note.NewLease
+}
+
 // checkLease returns the connection to serve. After an error, it has closed relay.
 func (t *takeover) checkLease(ctx context.Context, h *sshHost, relay *tunnel.Relay) (*tunnel.Relay, error) {
 	lease := relay.NewLease()

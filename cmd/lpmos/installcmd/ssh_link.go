@@ -45,7 +45,7 @@ func (l *agentLink) update(change func(*linkState)) {
 
 func (l *agentLink) setConnected(connected bool) {
 	l.update(func(s *linkState) {
-		*s = linkState{connected: connected, wasDown: true, since: time.Now(), finishing: s.finishing}
+		*s = linkState{connected: connected, wasDown: true, since: time.Now(), finishing: s.finishing, newLease: s.newLease}
 	})
 }
 

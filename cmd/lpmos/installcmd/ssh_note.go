@@ -25,6 +25,7 @@ type runNote struct {
 	Files        map[string]string `json:"files"` // digests of the files that they name, by flag
 	OldHostKey   string            `json:"old_host_key"`
 	OldRootDisks []wire.DiskID     `json:"old_root_disks"`
+	NewLease     string            `json:"new_lease,omitempty"` // the new OS's address, if DHCP has changed it
 }
 
 // notePath is empty if the user has no home directory.
@@ -44,8 +45,12 @@ func (t *takeover) saveNote(h *sshHost, task string) {
 	note := t.noteOfCommand()
 	note.OldHostKey = h.oldHostKey
 	note.OldRootDisks = h.oldRootDisks
+	note.save(task)
+}
+
+func (n runNote) save(task string) {
 	_ = os.MkdirAll(filepath.Dir(notePath(task)), 0o700)
-	_ = os.WriteFile(notePath(task), []byte(plain.JSON(note)), 0o600)
+	_ = os.WriteFile(notePath(task), []byte(plain.JSON(n)), 0o600)
 }
 
 func loadNote(task string) (note runNote) {
