@@ -69,6 +69,7 @@ type sshHost struct {
 	installedKey string        // the fingerprint of the host key that the agent has installed, if it is known
 	newHostKey   ssh.PublicKey // nil until the new OS has answered
 	moved        bool          // the new OS has answered at another address or port
+	newAddress   string        // where the new OS responded, if not at the old address
 	reconnecting atomic.Bool
 	reportFile   string
 }

@@ -78,6 +78,9 @@ func (t *takeover) awaitFirstBoot(ctx context.Context, h *sshHost, task types.Ta
 	}
 	h.newHostKey = key
 	h.moved = path.address() != h.path.address()
+	if path.host != h.path.host {
+		h.newAddress = path.host
+	}
 	t.say(h, "the new OS is responding on its SSH port")
 	line := strings.TrimSpace(string(ssh.MarshalAuthorizedKey(key)))
 	return report(types.FirstBootReport{Result: types.FirstBootUp, HostKeys: []string{line}, HostKeysVerified: h.installedKey != ""})

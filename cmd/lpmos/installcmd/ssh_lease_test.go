@@ -1,6 +1,27 @@
 package installcmd
 
-import "testing"
+import (
+	"crypto/ed25519"
+	"strings"
+	"testing"
+
+	"golang.org/x/crypto/ssh"
+
+	"github.com/lpmos/lpmos/ui/api/types"
+)
+
+func TestTheLoginNamesTheAddressWhereTheNewOSResponded(t *testing.T) {
+	key, err := ssh.NewPublicKey(make(ed25519.PublicKey, ed25519.PublicKeySize))
+	if err != nil {
+		t.Fatal(err)
+	}
+	h := &sshHost{destination: destination{host: "203.0.113.10"}, newHostKey: key, moved: true, newAddress: "203.0.113.11"}
+	var out strings.Builder
+	h.showRelayedLogin(t.Context(), &out, "web", &types.Login{User: "debian", Address: "203.0.113.10"})
+	if got := out.String(); !strings.Contains(got, "ssh debian@203.0.113.11") || strings.Contains(got, "203.0.113.10") {
+		t.Errorf("the login is:\n%s", got)
+	}
+}
 
 func TestTheNewLeaseOutlivesTheAgentAndTheCommand(t *testing.T) {
 	t.Setenv("HOME", t.TempDir())

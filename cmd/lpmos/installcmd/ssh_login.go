@@ -79,7 +79,7 @@ func (h *sshHost) showRelayedLogin(ctx context.Context, w io.Writer, name string
 	}
 	to := h.destination
 	if h.moved {
-		to = h.destinationFor(login)
+		to = h.destinationFor(&types.Login{Address: cmp.Or(h.newAddress, login.Address), Port: login.Port})
 	}
 	to.user = cmp.Or(login.User, "USER")
 	line := to.command()
