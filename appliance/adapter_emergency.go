@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/appliance/agents"
 	"github.com/lpmos/lpmos/appliance/emergency"
 	"github.com/lpmos/lpmos/consensus"
@@ -29,8 +30,16 @@ func (n *node) openEmergency() (err error) {
 	n.emergency, err = emergency.Open(emergency.Config{DataDir: n.cfg.DataDir, Node: state, Power: n.power,
 		Consoles: n.consoles, ConsoleSettings: consoleAdapter{n.power}.Settings,
 		Waiting: n.waitingAgents, RestartAgent: n.agents.Restart, NeighborWithQuorum: n.boot.NeighborWithQuorum,
-		Now: state.Now, Log: n.log})
+		Listening: n.boot.Listening, Unrecorded: n.agents.Unrecorded, Now: state.Now, Log: n.log})
 	return err
+}
+
+// signGrant signs no grant that a later outage would not know of.
+func (n *node) signGrant(grant wire.Grant) (wire.SignedGrant, error) {
+	if err := n.emergency.NoteServed(grant.TaskID); err != nil {
+		return wire.SignedGrant{}, err
+	}
+	return n.grants.sign(grant)
 }
 
 // isInEmergency reports whether a reachable node has yet to record an emergency action on the machine.
@@ -76,6 +85,16 @@ func (f rescueFleet) Decide(ctx context.Context, m netboot.Machine) netboot.Deci
 		d.BootRequest = &netboot.BootRequest{ID: boot.ID, Profile: boot.Profile}
 	}
 	return d
+}
+
+// BootServed notes on disk that a queued machine boots the agent, since the log may not learn of it.
+func (f rescueFleet) BootServed(ctx context.Context, m netboot.Machine, d netboot.Decision) (err error) {
+	var t *fleet.Task
+	f.n.member.View(func(s *fleet.State) { t = s.TaskForMAC(m.MAC) })
+	if d.Action == pxe.BootAgent && t != nil && t.WaitsForTurn {
+		err = f.n.emergency.NoteServed(t.ID)
+	}
+	return cmp.Or(err, f.Fleet.BootServed(ctx, m, d))
 }
 
 // rescueProfiles serves such a boot, and its SSH keys, without the log.

@@ -152,11 +152,18 @@ func (j machineStates) of(mac string) stall.MachineState {
 			before = s.Evidence(m.ID)
 		}
 	})
-	if m == nil {
-		return stall.MachineState{}
+	var out stall.MachineState
+	if m != nil {
+		out = machineStateOf(m, t, j.agents.LastContact(m.ID))
+		out.UpTook, out.ToDisk, out.Installer = upTook(before), toDisk, installer
 	}
-	out := machineStateOf(m, t, j.agents.LastContact(m.ID))
-	out.UpTook, out.ToDisk, out.Installer = upTook(before), toDisk, installer
+	if a, waits, rebooted := j.agents.Unrecorded(mac); m == nil || a.HeardAt.After(m.ReportedAt) {
+		out.AgentSpoke = a.HeardAt
+		out.AgentDue = out.AgentDue && !rebooted
+		if waits {
+			out.AgentWaits = a.Since
+		}
+	}
 	return out
 }
 

@@ -139,3 +139,22 @@ func TestHowLongASystemTookIsTheLongestThatIsKnown(t *testing.T) {
 		}
 	}
 }
+
+func TestEveryNodeServesTheCurrentAddressOfARegisteredBMC(t *testing.T) {
+	t.Parallel()
+	const mac, former, current = "52:54:00:00:0b:01", "10.9.0.105", "10.9.1.105"
+	node := consensustest.Node(t)
+	for _, body := range []fleet.Body{
+		fleet.RaiseLevel{Level: fleet.Level},
+		fleet.KeepBMCAddresses{MACs: map[string]string{former: mac}},
+		fleet.KeepBMCAddresses{MACs: map[string]string{former: "", current: mac}},
+	} {
+		consensustest.Propose[any](t, node, body)
+	}
+	for _, later := range []time.Duration{0, 365 * 24 * time.Hour} {
+		known := fleetAdapter{node, func() time.Time { return time.Now().Add(later) }}
+		if got, _ := known.Address(mac); got.String() != current || !known.Taken(got) {
+			t.Errorf("after %s: got %s, want %s and no other client with it", later, got, current)
+		}
+	}
+}

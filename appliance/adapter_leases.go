@@ -89,8 +89,8 @@ func (l *longLeases) propose(ctx context.Context, ip string, body fleet.Body) er
 }
 
 // addressOf is the address that DHCP gives a card, or "". A machine that was forgotten keeps its address while
-// its long lease lasts, unless a record asks for it.
-func addressOf(s *fleet.State, mac string, now time.Time) string {
+// its long lease lasts, unless a record asks for it. So does a registered BMC.
+func addressOf(s *fleet.State, mac string, now time.Time) (ip string) {
 	if m := s.MachineByMAC(mac); m != nil {
 		if s.LeaseOfAnother(m.AddressOf(mac), m, now) != nil {
 			return ""
@@ -98,9 +98,10 @@ func addressOf(s *fleet.State, mac string, now time.Time) string {
 		return s.ServedAddress(m, mac)
 	}
 	for _, kept := range s.LongLeasesOf(mac) {
-		if now.Before(kept.Until) && s.MachineByAddress(kept.Address) == nil {
-			return kept.Address
+		isFirstRunning := ip == "" && now.Before(kept.Until)
+		if (kept.BMC || isFirstRunning) && s.MachineByAddress(kept.Address) == nil {
+			ip = kept.Address
 		}
 	}
-	return ""
+	return ip
 }

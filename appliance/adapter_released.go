@@ -17,7 +17,7 @@ func (f withReleased) Decide(ctx context.Context, m netboot.Machine) netboot.Dec
 	d := f.Fleet.Decide(ctx, m)
 	if d.Action == pxe.BootAgent && f.released(m.MAC) {
 		d.Action = pxe.BootLocal
-		d.Reason = "the machine has data on its disks and no task, and this node could not save its inventory"
+		d.Reason = "the machine has data on its disks and no install to start, and this node could not save its inventory"
 	}
 	return d
 }

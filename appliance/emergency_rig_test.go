@@ -14,6 +14,7 @@ import (
 	"testing/fstest"
 	"time"
 
+	"github.com/lpmos/lpmos/appliance/agents"
 	"github.com/lpmos/lpmos/appliance/cluster"
 	"github.com/lpmos/lpmos/appliance/emergency"
 	"github.com/lpmos/lpmos/appliance/power"
@@ -25,6 +26,7 @@ import (
 	"github.com/lpmos/lpmos/consensus/fleet/audit"
 	"github.com/lpmos/lpmos/consensus/fleet/people"
 	"github.com/lpmos/lpmos/consensus/roster"
+	"github.com/lpmos/lpmos/netboot"
 	"github.com/lpmos/lpmos/ui"
 	"github.com/lpmos/lpmos/ui/api/apitest"
 	"github.com/lpmos/lpmos/ui/api/types"
@@ -97,6 +99,9 @@ type branchOffice struct {
 	stop    func()
 
 	neighbor string // the id of a node with quorum on the same network
+
+	listening  []netboot.Listening
+	agentWaits time.Duration // how long every agent has been repeating its report
 }
 
 const branchNode = 2
@@ -160,6 +165,18 @@ func (o *branchOffice) neighborWithQuorum() string {
 	return o.neighbor
 }
 
+func (o *branchOffice) listeningOn() []netboot.Listening {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return o.listening
+}
+
+func (o *branchOffice) unrecorded(string) (_ agents.WaitingAgent, waits, rebooted bool) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return agents.WaitingAgent{Since: time.Now().Add(-o.agentWaits), HeardAt: time.Now()}, o.agentWaits > 0, false
+}
+
 func (o *branchOffice) startBranch() {
 	state := o.Nodes[branchNode]
 	n := &node{member: &cluster.Member{Node: state}, power: o.controller(state)}
@@ -167,7 +184,7 @@ func (o *branchOffice) startBranch() {
 	n.emergency, err = emergency.Open(emergency.Config{DataDir: o.dataDir, Node: state, Power: n.power,
 		ConsoleSettings: func(string) string { return "" }, Waiting: o.waitingAgents,
 		RestartAgent: func(string, string) bool { return false }, NeighborWithQuorum: o.neighborWithQuorum,
-		Now: time.Now, Log: n.power.Log})
+		Listening: o.listeningOn, Unrecorded: o.unrecorded, Now: time.Now, Log: n.power.Log})
 	o.check(err)
 	cfg := apitest.NewNode().Config()
 	cfg.Cluster = shownCluster{clusterAdapter{state}, n.emergency}

@@ -171,11 +171,10 @@ func TestWhatEmergencyAccessRefuses(t *testing.T) {
 		o.do(fleet.DecideTask{TaskID: task.ID, Approved: true, PlanHash: task.PlanHash, By: "ada"})
 		o.cut()
 
-		o.ask(asRoot, "POST "+machinePath(1)+"/power", hardOff, 409, "protected")
 		o.ask(asRoot, "POST "+machinePath(1)+"/boot", `{"profile": "rescue", "restart": true, "power": "restart", "shutdowns": 1}`, 409, "protected")
 		o.ask(asRoot, "POST "+machinePath(2)+"/power", hardOff, 409, "may have started")
 		o.ask(asRoot, "POST "+machinePath(2)+"/boot", restartRescue, 409, "may have started")
-		o.ask(asRoot, "GET "+machinePath(1), "", 200, `"power_on":""`, `"power_off":"machine`)
+		o.ask(asRoot, "GET "+machinePath(2), "", 200, `"power_status":""`, `"power_off":"machine`)
 		o.ask(asRoot, "POST /machines/actions", `{"select": "*", "action": "power_on"}`, 409, "one machine at a time")
 		o.ask(asRoot, "POST "+machinePath(3)+"/boot", `{"profile": "memtest"}`, 503)
 

@@ -223,12 +223,13 @@ func (n *node) openServers(examine func(context.Context) types.DoctorReport) err
 	}
 	n.agents = agents.New(agents.Config{
 		Cluster: state, Scheduler: schedulerAdapter{scheduler}, Region: cfg.Region, NodeID: state.ID(), Nodes: n.peers.NodesOf,
-		Claim: n.readCode, SameNetwork: n.peers.SameNetwork, Sign: n.grants.sign, Ready: imageCheck(state, n.replica),
+		Claim: n.readCode, SameNetwork: n.peers.SameNetwork, Sign: n.signGrant, Ready: imageCheck(state, n.replica),
 		Lines:  func(id string, lines []string) { n.consoles.AgentLines(id, lines) }, // consoles need power, which needs agents
 		Unseal: func(password people.Secret) (string, error) { return n.power.Unseal(password) },
 		Asked:  n.asked,
 
 		KeepsHostKey: firstboot.KeepsHostKey,
+		CanWait:      func(m *fleet.Machine, t *fleet.Task, ip string) bool { return n.emergency.CanWait(m, t, ip) },
 
 		RelayScheduler: schedulerAdapter{images.NewScheduler(n.replica)},
 
@@ -328,6 +329,7 @@ func (n *node) serve(ctx context.Context, manager systemd.Notifier, welcome Welc
 		group.Go(func() error { return pools.Run(ctx) })
 		group.Go(func() error { return pools.ServeDeclared(ctx, n.boot.AddressConflict) })
 		group.Go(func() error { return pools.ShareReservations(ctx, n.reservationsByMAC, n.boot.AddressConflict) })
+		group.Go(func() error { return pools.KeepBMCAddresses(ctx, n.power.HostOf, n.boot.LeaseHolder) })
 		return n.host().runNetboot(ctx, n.boot)
 	})
 	group.Go(func() error { return n.sharing.Run(ctx) })

@@ -245,6 +245,15 @@ func (s *Server) LeaseTime() time.Time { return s.leases.Now() }
 // FreeLease ends a lease or unblocks an address, at an operator's request.
 func (s *Server) FreeLease(addr netip.Addr) (lease.Holding, error) { return s.leases.Free(addr) }
 
+// LeaseHolder returns the MAC whose lease of an address from this node outlasts a proposal, or "".
+func (s *Server) LeaseHolder(addr netip.Addr) (mac string) {
+	l, _ := s.leases.At(addr)
+	if l.Until.Sub(s.leases.Now()) < servedTime || s.leases.HeldByAnother(addr, l.MAC) {
+		return ""
+	}
+	return l.MAC
+}
+
 // Handler serves everything below BootPath. The caller listens with it at the
 // interfaces' addresses on Config.BootPort.
 func (s *Server) Handler() http.Handler {

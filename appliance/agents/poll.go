@@ -39,7 +39,7 @@ func (s *Server) approval(w http.ResponseWriter, r *http.Request) {
 		res, until := s.verdict(mac, session, r)
 		res = s.withRecording(res, m, r)
 		if res.Verdict == wire.VerdictWait && s.isCutOff(r.Context()) {
-			res = elsewhere()
+			res = s.orderWithoutQuorum(m)
 		}
 		if res.Verdict != wire.VerdictWait || res.Elsewhere {
 			res, ok := s.settle(r, m, mac, session, res)

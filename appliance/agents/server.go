@@ -3,6 +3,7 @@ package agents
 import (
 	"cmp"
 	"context"
+	"errors"
 	"log/slog"
 	"net"
 	"net/http"
@@ -74,6 +75,8 @@ type Config struct {
 	Asked func(mac string, since time.Time) (firmware, system bool)
 	// KeepsHostKey, if set, reports whether user data leaves an SSH host key from the agent in use.
 	KeepsHostKey func(userData string) bool
+	// CanWait, if set, reports whether a machine may leave the agent during an outage despite its open task.
+	CanWait func(m *fleet.Machine, t *fleet.Task, agentIP string) bool
 	// Lines, if set, receives what an agent has printed on its console.
 	Lines func(machineID string, lines []string)
 	// Dashboard is the address people are sent to by the machine's console.
@@ -190,6 +193,9 @@ func (s *Server) report(w http.ResponseWriter, r *http.Request) {
 		if notReady(err) {
 			report := unrecorded{session: sessionOf(r), mac: mac.String(), ip: ip, claim: claim, inventory: req.Inventory}
 			err = cmp.Or(s.keepWaiting(report), err)
+		}
+		if renew && errors.Is(err, errNotAccepted) { // it reboots
+			_ = s.cfg.Cluster.Defer(fleet.LeaveAgent{SessionHash: sessionOf(r)}) // or else the agent counts as lost
 		}
 		s.refuseReport(w, r, claim, err)
 	}

@@ -122,7 +122,7 @@ func (s *Server) keepWaiting(r unrecorded) error {
 		return err
 	}
 	now, connected := s.cfg.Now(), s.cfg.Cluster.Status().Quorum
-	m, mayLeave := s.mayLeave(bootMAC, connected)
+	m, mayLeave := s.mayLeave(bootMAC, r.ip, connected)
 
 	w := &s.waiting
 	w.mu.Lock()
@@ -160,7 +160,7 @@ func (s *Server) keepWaiting(r unrecorded) error {
 	return nil
 }
 
-const releasedWhy = "this node cannot save the inventory and the machine has no task, so it will boot from its local disk"
+const releasedWhy = "this node cannot save the inventory and no install can start, so the machine will boot from its local disk"
 
 // bootMACOf returns the MAC that an agent has proved to be its own, or "" if it has not, or was not netbooted.
 func (s *Server) bootMACOf(r unrecorded) string {
@@ -176,21 +176,33 @@ func (s *Server) bootMACOf(r unrecorded) string {
 }
 
 // mayLeave reports whether nothing in the state needs the machine with this MAC in the agent. m is nil if it is unknown.
-func (s *Server) mayLeave(mac string, connected bool) (m *fleet.Machine, may bool) {
-	s.cfg.Cluster.View(func(st *fleet.State) {
-		t := st.TaskForMAC(mac)
-		may = t == nil || t.WaitsForTurn
-		m = st.MachineByMAC(mac)
-		if m == nil {
-			return
-		}
-		// A request for a new hardware report is not worth keeping a server down through an outage.
-		bootRequested := m.NextBoot != nil && (connected || m.NextBoot.Erases)
-		if m.Unfinished || bootRequested {
-			may = false
-		}
-	})
-	return m, may
+func (s *Server) mayLeave(mac, ip string, connected bool) (m *fleet.Machine, may bool) {
+	var t *fleet.Task
+	s.cfg.Cluster.View(func(st *fleet.State) { m, t = st.MachineByMAC(mac), st.TaskForMAC(mac) })
+	// A request for a new hardware report is not worth keeping a server down through an outage.
+	bootRequested := m != nil && m.NextBoot != nil && (connected || m.NextBoot.Erases)
+	if bootRequested || (m != nil && m.Unfinished) {
+		return m, false
+	}
+	return m, t == nil || t.WaitsForTurn || (s.cfg.CanWait != nil && s.cfg.CanWait(m, t, ip))
+}
+
+// orderWithoutQuorum has an agent whose task can wait report again, which puts it among the waiting agents.
+func (s *Server) orderWithoutQuorum(m *fleet.Machine) wire.ApprovalResponse {
+	var t *fleet.Task
+	s.cfg.Cluster.View(func(st *fleet.State) { t = st.OpenTask(m) })
+	if t != nil && s.cfg.CanWait != nil && s.cfg.CanWait(m, t, m.AgentIP) {
+		return wire.ApprovalResponse{Verdict: wire.VerdictReport, Reason: cutOff}
+	}
+	return elsewhere()
+}
+
+// Unrecorded returns the last agent with this boot MAC whose report could not be recorded, and what became of it.
+func (s *Server) Unrecorded(mac string) (_ WaitingAgent, waits, rebooted bool) {
+	s.waiting.mu.Lock()
+	defer s.waiting.mu.Unlock()
+	a := cmp.Or(s.waiting.byMAC[mac], &waitingAgent{})
+	return a.WaitingAgent, a.isListed(s.cfg.Now()), a.rebooted
 }
 
 // Waiting lists the agents whose reports this node cannot record, oldest first.
@@ -241,7 +253,7 @@ func (s *Server) Released(mac string) bool {
 		return false
 	}
 	connected := s.cfg.Cluster.Status().Quorum
-	m, may := s.mayLeave(mac, connected)
+	m, may := s.mayLeave(mac, a.IP, connected)
 	recordedElsewhere := m != nil && m.ReportedAt.After(a.HeardAt)
 	if recordedElsewhere || (connected && now.Sub(a.HeardAt) > rebootTime) {
 		s.waiting.forget(mac)

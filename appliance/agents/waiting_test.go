@@ -3,6 +3,7 @@ package agents
 import (
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -168,5 +169,29 @@ func TestWaitingAgentsTakeBoundedMemory(t *testing.T) {
 	keep(maxWaiting)
 	if got := len(r.s.waiting.byMAC); got != 1 || r.s.waiting.bytes > 10_000 {
 		t.Errorf("after the others have gone: got %d agents with %d bytes, want 1", got, r.s.waiting.bytes)
+	}
+}
+
+func TestAServerWithAnUnapprovedTaskGoesBackToItsDiskIfTheTaskCanWait(t *testing.T) {
+	t.Parallel()
+	for _, canWait := range []bool{false, true} {
+		r := newRig(t)
+		r.s.cfg.CanWait = func(*fleet.Machine, *fleet.Task, string) bool { return canWait }
+		a := r.netboot(true)
+		a.reportAfter(0, http.StatusOK)
+		r.propose(fleet.CreateTask{ID: "t-1", TargetMAC: mac, Spec: fleet.Spec{Settings: fleet.Settings{Image: "tiny"}}, PhoneToken: "token-1"})
+		r.cut(true)
+		if got := r.poll(a.session); (got.Verdict == wire.VerdictReport) != canWait {
+			t.Errorf("can wait %t: got %+v", canWait, got)
+		}
+		a.reportAfter(0, http.StatusServiceUnavailable)
+		if _, waits, rebooted := r.s.Unrecorded(mac); !waits || rebooted {
+			t.Errorf("got waits %t and rebooted %t, want a waiting agent", waits, rebooted)
+		}
+		a.reportAfter(10*time.Minute, map[bool]int{false: http.StatusServiceUnavailable, true: http.StatusUnauthorized}[canWait])
+		r.wantReleased("after release_after", canWait)
+		if hasLeft := slices.Contains(r.c.deferred, fleet.Body(fleet.LeaveAgent{SessionHash: a.session})); hasLeft != canWait {
+			t.Errorf("can wait %t: got the deferred commands %v", canWait, r.c.deferred)
+		}
 	}
 }

@@ -23,7 +23,7 @@ func (a *Access) OpenConsole(ctx context.Context, req types.ConsoleRequest) (api
 	}
 	serial := !req.Agent && a.cfg.ConsoleSettings(m.ID) != ""
 	if serial && !req.Dump { // it takes keys
-		if err := a.checkNotWritten(m.ID); err != nil {
+		if err := a.checkNotWritten(m.ID, true); err != nil {
 			return nil, err
 		}
 	}

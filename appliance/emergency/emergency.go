@@ -11,13 +11,16 @@ import (
 	"log/slog"
 	"path/filepath"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/lpmos/lpmos/agent/plain"
+	"github.com/lpmos/lpmos/appliance/agents"
 	"github.com/lpmos/lpmos/appliance/power"
 	"github.com/lpmos/lpmos/appliance/power/console"
 	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/netboot"
 	"github.com/lpmos/lpmos/ui/api"
 )
 
@@ -25,6 +28,7 @@ const (
 	// Dir is the subdirectory of the data directory that holds the journal.
 	Dir = "emergency"
 
+	servedFile   = "served"
 	tickInterval = 500 * time.Millisecond
 	reportBatch  = 100 // actions in one command
 )
@@ -42,6 +46,8 @@ type Config struct {
 	RestartAgent func(mac, reason string) bool
 	// NeighborWithQuorum returns the id of a node that serves one of the same networks and has quorum, or "".
 	NeighborWithQuorum func() string
+	Listening          func() []netboot.Listening
+	Unrecorded         func(mac string) (_ agents.WaitingAgent, waits, rebooted bool)
 
 	Now func() time.Time
 	Log *slog.Logger
@@ -55,6 +61,8 @@ type Access struct {
 	local    *overlay
 	bmcs     *power.Emergency
 	consoles *console.Hub
+	served   atomic.Pointer[servedTasks]
+	servedMu sync.Mutex // held while served is written
 
 	ctx     context.Context // ends when Run returns
 	stop    context.CancelFunc
@@ -88,6 +96,7 @@ func Open(cfg Config) (*Access, error) {
 	a.consoles = console.New(soleNode{a}, localBMCs{a})
 	a.bmcs = cfg.Power.ForEmergency(localState{a}, a.consoles.RecordBoot, a.consoles.Yield)
 	a.restoreReadings()
+	a.served.Store(readServed(dir))
 	return a, nil
 }
 
@@ -115,6 +124,7 @@ func (a *Access) Run(ctx context.Context) error {
 		}
 		a.local.setWaiting(nil)
 		a.report(ctx)
+		a.completeServed(ctx)
 		a.local.dropSettled(a.journal.hasMachine, a.cfg.Now())
 	}
 	return nil

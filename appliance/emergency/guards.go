@@ -32,7 +32,7 @@ func conflict(format string, args ...any) error {
 }
 
 // checkNotWritten looks at the log's state, which moves on if quorum returns during an action.
-func (a *Access) checkNotWritten(machineID string) error {
+func (a *Access) checkNotWritten(machineID string, allowQueued bool) error {
 	var m *fleet.Machine
 	var t *fleet.Task
 	a.cfg.Node.View(func(s *fleet.State) {
@@ -51,6 +51,9 @@ func (a *Access) checkNotWritten(machineID string) error {
 		if end, ended := a.cfg.Node.DeferredFor(t.ID); ended && end.Generation == t.Generation {
 			t = nil // its agent has finished during the outage
 		}
+	}
+	if allowQueued && a.isOnlyQueued(m, t) {
+		t = nil
 	}
 	return m.CheckNotWritten(t, a.cfg.Now())
 }
@@ -72,19 +75,15 @@ func (a *Access) checkNoNeighborHasQuorum() error {
 
 // checkPower says why the machine refuses a power request, apart from the ordinary rule.
 func (a *Access) checkPower(m *fleet.Machine, ask fleet.AskPower) error {
-	cuts := ask.Action == fleet.PowerOff || ask.Action == fleet.PowerCycle
 	switch {
 	case !switches(ask):
 		return nil
 	case ask.CancelInstall:
 		return conflict("cannot cancel an install while this site is disconnected")
-	case cuts && m.Protected:
-		return conflict("machine %s is protected and cannot be powered off or power cycled with emergency access; "+
-			"an admin can do so after this site reconnects", m.Name)
 	case ask.Netboot && m.BootsByVirtualMedia():
 		return conflict("machine %s boots from virtual media, which requires quorum", m.Name)
 	}
-	return a.checkNotWritten(m.ID)
+	return a.checkNotWritten(m.ID, true)
 }
 
 func switches(ask fleet.AskPower) bool { return fleet.OfflineAction{Action: ask.Action}.TakesOver() }
@@ -106,7 +105,7 @@ func (a *Access) checkOneAtATime(m *fleet.Machine) error {
 
 // checkRescue says why the machine cannot boot the rescue system.
 func (a *Access) checkRescue(m *fleet.Machine) (err error) {
-	if err := a.checkNotWritten(m.ID); err != nil {
+	if err := a.checkNotWritten(m.ID, false); err != nil {
 		return err
 	}
 	if m.BootsByVirtualMedia() {

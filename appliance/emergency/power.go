@@ -7,6 +7,7 @@ import (
 
 	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/fleet/people"
 )
 
 // powerRun is a power request that is being carried out.
@@ -54,9 +55,9 @@ func (a *Access) tryPower(by fleet.Origin, m *fleet.Machine, ask fleet.AskPower)
 	return isNew, err
 }
 
-// command has no role, so that the rules give root none of an admin's exceptions.
+// command gives root an admin's role, which may power cycle a protected machine.
 func (a *Access) command(by fleet.Origin, body fleet.Body) fleet.Command {
-	return fleet.Command{At: a.cfg.Now(), Actor: by.Name, From: by.From, Body: body}
+	return fleet.Command{At: a.cfg.Now(), Actor: by.Name, ActorRole: people.Admin, From: by.From, Body: body}
 }
 
 // startPower replaces the machine's request with one that is in the journal. ended is called once, with a.mu held.
@@ -139,7 +140,7 @@ func (l localState) Propose(ctx context.Context, body fleet.Body) (any, error) {
 		return nil, ctx.Err()
 	}
 	if note.Step == fleet.PowerShutDown || note.Step == fleet.PowerCut {
-		if err := l.a.checkNotWritten(note.MachineID); err != nil {
+		if err := l.a.checkNotWritten(note.MachineID, true); err != nil {
 			note.Problem = &fleet.PowerProblem{Kind: fleet.ProblemRefused, Text: err.Error()}
 		}
 	}

@@ -33,6 +33,9 @@ func (a *Access) Rescue(ctx context.Context, machineID string, change fleet.Powe
 	if err := a.checkRescue(m); err != nil {
 		return err
 	}
+	if m.Protected && change == fleet.ChangeRestart {
+		return conflict("machine %s is protected; request the rescue system without --restart, then power cycle it", m.Name)
+	}
 	by := fleet.OriginOf(ctx)
 	ask := fleet.AskPower{MachineID: m.ID, Action: powerActionFor(m, change), Netboot: true}
 	needsRequest := false

@@ -72,6 +72,7 @@ func (c *Controller) Console(ctx context.Context, machineID string) (io.ReadWrit
 		_, err := j.identify(ctx, d)
 		return err
 	}
+	t.IsStale = c.isStale
 	var console io.ReadWriteCloser
 	err = j.tryNodes(ctx, t, func(t bmc.Target) (err error) {
 		console, err = bmc.OpenConsole(ctx, t, check)

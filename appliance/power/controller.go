@@ -68,7 +68,8 @@ type Controller struct {
 	lookup func(ctx context.Context, network, host string) ([]netip.Addr, error)
 	queues sync.Map // queueKey → chan struct{}, which is full while that BMC has a session
 
-	bootURLs func() []string // of the nodes that are up
+	bootURLs func() []string                   // of the nodes that are up
+	isStale  func(netip.AddrPort, uint32) bool // as in bmc.Target; nil except for emergency access
 
 	sessions chan struct{} // one per open session
 	refusals sync.Map      // machine ID → refusal

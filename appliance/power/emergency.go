@@ -26,6 +26,7 @@ func (c *Controller) ForEmergency(local Cluster, booting, crowded func(machineID
 	own.open = c.open
 	own.lookup = c.lookup
 	own.pinAt = nil
+	own.isStale = c.Relay.HasRelayed // the leader cannot use or close such a session any more
 	return &Emergency{own}
 }
 

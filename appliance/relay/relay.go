@@ -53,6 +53,7 @@ type Router struct {
 	server    *server // nil if localOnly
 
 	failedAt sync.Map // node ID → when a call to it last failed
+	relayed  sync.Map // ipmiSession → true
 }
 
 // New returns a Router. It relays for other nodes through ServeHTTP, and has to be Run.

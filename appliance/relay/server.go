@@ -202,14 +202,31 @@ func (s *server) relay(w http.ResponseWriter, req request) {
 		defer hangUp()
 		copyToPeer(peer, device, req.Network, active)
 	})
+	session := ipmiSession{bmc: req.To}
 	for data := range frames {
 		active()
+		if id := bmc.SessionOf(data); req.Network == "udp" && session.id == 0 && id != 0 {
+			session.id = id // a socket carries one session
+			s.router.relayed.Store(session, true)
+		}
 		if _, err := device.Write(data); err != nil {
 			break
 		}
 	}
+	time.AfterFunc(time.Minute, func() { s.router.relayed.Delete(session) }) // by then the BMC has dropped it
 	hangUp()
 	back.Wait()
+}
+
+type ipmiSession struct {
+	bmc netip.AddrPort
+	id  uint32
+}
+
+// HasRelayed reports whether this node has recently relayed an IPMI session for another node.
+func (r *Router) HasRelayed(to netip.AddrPort, session uint32) bool {
+	_, found := r.relayed.Load(ipmiSession{to, session})
+	return found
 }
 
 func readFrames(ctx context.Context, from io.Reader, frames chan<- []byte) {

@@ -230,3 +230,28 @@ func FuzzRequest(f *testing.F) {
 		}
 	})
 }
+
+func TestANodeRemembersTheIPMISessionsThatItRelays(t *testing.T) {
+	t.Parallel()
+	consensustest.Bubble(t, func(t *testing.T) {
+		r := newRig(t)
+		udp := r.open(t, "udp")
+		for _, session := range []byte{0, 7} { // a login begins outside any session
+			_, _ = udp.Write([]byte{6, 0, 0xff, 7, 6, 0, session, 0, 0, 0, 1, 0, 0, 0, 0, 0})
+			if _, err := udp.Read(make([]byte, 16)); err != nil {
+				t.Fatal(err)
+			}
+		}
+		site, at := r.routers[1].Load(), netip.MustParseAddrPort(echoing)
+		if site.HasRelayed(at, 0) || site.HasRelayed(at, 8) || site.HasRelayed(netip.MustParseAddrPort(silent), 7) {
+			t.Error("got a session that was not relayed")
+		}
+		_ = udp.Close()
+		for _, want := range []bool{true, false} {
+			time.Sleep(45 * time.Second)
+			if got := site.HasRelayed(at, 7); got != want {
+				t.Errorf("got relayed %t, want %t", got, want)
+			}
+		}
+	})
+}

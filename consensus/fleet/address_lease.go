@@ -1,6 +1,7 @@
 package fleet
 
 import (
+	"cmp"
 	"maps"
 	"net/netip"
 	"slices"
@@ -21,6 +22,7 @@ type LongLease struct {
 	Until   time.Time `json:"until"`
 	// Length is how far it was last extended.
 	Length time.Duration `json:"length"`
+	BMC    bool          `json:"bmc,omitempty"` // the address of a registered BMC, which is kept beyond Until
 }
 
 // FreeAt is when another machine may have the address. It allows for clocks that differ, and for an ordinary
@@ -60,7 +62,7 @@ func (b EndLease) apply(s *State, c Command) (any, error) {
 	if l == nil || l.MAC != b.MAC {
 		return nil, nil
 	}
-	if s.IsRenewed(l) {
+	if s.IsRenewed(l) || (l.BMC && b.ByHand) {
 		return nil, refuse(Conflict, "%s is still assigned to %s", l.Address, l.MAC)
 	}
 	s.dropLease(l)
@@ -79,10 +81,50 @@ func (b EndLease) apply(s *State, c Command) (any, error) {
 	return nil, nil
 }
 
+// KeepBMCAddresses reserves the leased addresses of registered BMCs, so that every node serves them.
+type KeepBMCAddresses struct {
+	// MACs has each address's client. An empty MAC ends the reservation, in a day, in case the BMC is registered again.
+	MACs map[string]string
+}
+
+func (b KeepBMCAddresses) apply(s *State, c Command) (any, error) {
+	for _, ip := range slices.Sorted(maps.Keys(b.MACs)) {
+		mac, old := b.MACs[ip], s.longLeases[ip]
+		l := *cmp.Or(old, &LongLease{Address: ip})
+		switch {
+		case mac == "" && l.BMC:
+			if end := c.At.Add(24 * time.Hour).UTC(); end.After(l.Until) {
+				l.Until = end
+			}
+		case mac != "" && s.MayKeepForBMC(ip, mac, c.At):
+			l.MAC = mac
+		default:
+			continue
+		}
+		l.BMC = mac != ""
+		if old != nil {
+			s.dropLease(old)
+		}
+		_ = s.putLease(&l) // it only refuses an invalid address
+	}
+	return nil, nil
+}
+
+// MayKeepForBMC reports whether an address can be newly reserved for a BMC with this MAC. An address that exists at
+// two sites cannot, because the other site's client would lose it.
+func (s *State) MayKeepForBMC(ip, mac string, now time.Time) bool {
+	addr, _ := netip.ParseAddr(ip) // an invalid one is in no subnet
+	isTwice := slices.ContainsFunc(s.Overlaps(), func(o Overlap) bool { return o.Subnet.Contains(addr) && o.OtherSubnet.Contains(addr) })
+	hasOne := slices.ContainsFunc(s.LongLeasesOf(mac), func(l *LongLease) bool { return l.BMC })
+	isOfMachine := s.MachineByAddress(ip) != nil || s.MachineByMAC(mac) != nil
+	l := s.LongLease(ip, now)
+	return !isTwice && !hasOne && !isOfMachine && (l == nil || l.MAC == mac)
+}
+
 // LongLease returns the long lease that may still last on an address, or nil.
 func (s *State) LongLease(ip string, now time.Time) *LongLease {
 	l := s.longLeases[ip]
-	if l == nil || !now.Before(l.FreeAt()) {
+	if l == nil || (!l.BMC && !now.Before(l.FreeAt())) {
 		return nil
 	}
 	return l
@@ -116,6 +158,9 @@ func (s *State) IsRenewed(l *LongLease) bool {
 
 // waitText says how an address becomes free.
 func (l *LongLease) waitText() string {
+	if l.BMC {
+		return l.Address + " is reserved for a registered BMC (" + l.MAC + "); choose another address"
+	}
 	return l.MAC + " has a lease on " + l.Address + " until " + l.FreeAt().Format("2006-01-02 15:04 MST") +
 		" or until it gets another address; if the address is no longer in use, run lpmos lease release " + l.Address
 }

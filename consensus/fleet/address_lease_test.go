@@ -25,7 +25,8 @@ func leaseBeforeForgetting() []Body {
 }
 
 func anyLeaseCommand(t *rapid.T) Body {
-	return rapid.SampledFrom([]Body{ExtendLease{leasedCard, leasedAddress, leaseEnd}, EndLease{MAC: leasedCard, Address: leasedAddress}}).Draw(t, "lease")
+	return rapid.SampledFrom([]Body{ExtendLease{leasedCard, leasedAddress, leaseEnd}, EndLease{MAC: leasedCard, Address: leasedAddress},
+		keepForBMC(leasedCard), keepForBMC("")}).Draw(t, "lease")
 }
 
 func leaseInLog(do func(Body)) {
@@ -36,6 +37,54 @@ func leaseInLog(do func(Body)) {
 	do(EndLease{leasedCard, leasedAddress, true})
 	do(ServeAddresses{"n9", []string{leasedAddress}})
 	do(ExtendLease{nextCard, leasedAddress, leaseEnd})
+	do(KeepBMCAddresses{map[string]string{"10.9.0.171": "52:54:00:09:01:71", "10.9.0.172": "52:54:00:09:01:72"}})
+	do(KeepBMCAddresses{map[string]string{"10.9.0.172": ""}})
+}
+
+func keepForBMC(mac string) KeepBMCAddresses {
+	return KeepBMCAddresses{map[string]string{leasedAddress: mac}}
+}
+
+func TestABMCsAddressIsKeptFromEverybodyElse(t *testing.T) {
+	r := newRig(t)
+	r.must(RaiseLevel{Level: Level})
+	r.must(leaseBeforeForgetting()[:2]...)
+	r.must(keepForBMC(leasedCard), keepForBMC(nextCard), KeepBMCAddresses{map[string]string{"10.9.0.6": leasedCard}})
+	if got := r.s.LongLeases(); len(got) != 1 || got[0].MAC != leasedCard || r.s.LongLease(leasedAddress, leaseEnd) == nil {
+		t.Fatalf("got %+v, want only the first reservation, without an end", got)
+	}
+	r.must(withLeasedAddress("m92", nextCard))
+	if m := r.s.MachineByAddress(leasedAddress); m != nil {
+		t.Errorf("machine %s got the BMC's address", m.ID)
+	}
+	r.refused(Conflict, EndLease{leasedCard, leasedAddress, true})
+
+	r.must(keepForBMC(""), keepForBMC(nextCard))
+	if got := r.s.LongLease(leasedAddress, r.at.Add(24*time.Hour)); got == nil || got.MAC != leasedCard || got.BMC {
+		t.Errorf("a day after its end: got %+v, want the BMC's ordinary long lease", got)
+	}
+	if got := r.s.LongLease(leasedAddress, r.at.Add(27*time.Hour)); got != nil {
+		t.Errorf("after that: got %+v, want none", got)
+	}
+}
+
+func TestNoBMCGetsTheAddressOfAMachineOrOfTwoSites(t *testing.T) {
+	const subnet = "10.9.0.0/24"
+	node := func(id string) Body {
+		return PutNode{Node: Node{ID: id, Name: id, Level: Level, Networks: []string{subnet}}}
+	}
+	for name, before := range map[string][]Body{
+		"a machine's address": {withLeasedAddress("m92", nextCard)},
+		"a machine's NIC":     {PutMachines{[]MachineEdit{{NewID: "m92", MACs: []string{leasedCard}}}}},
+		"two sites":           {node("a"), node("b"), NoteSharing{"a", subnet, "b", subnet, SharingSeparate}},
+	} {
+		r := newRig(t)
+		r.must(RaiseLevel{Level: Level})
+		r.must(append(before, keepForBMC(leasedCard))...)
+		if got := r.s.LongLeases(); len(got) != 0 {
+			t.Errorf("%s: got %+v, want no reservation", name, got[0])
+		}
+	}
 }
 
 func TestALongLeaseKeepsItsAddressFromOthers(t *testing.T) {

@@ -170,8 +170,9 @@ var commandsOfLevel = map[int]map[string]Body{
 		"note_backup": NoteBackup{},
 	},
 	LevelVerified: {
-		"learn_bootloader": LearnBootloader{},
-		"retry_bootloader": RetryBootloader{},
+		"learn_bootloader":   LearnBootloader{},
+		"retry_bootloader":   RetryBootloader{},
+		"keep_bmc_addresses": KeepBMCAddresses{},
 	},
 }
 

@@ -188,7 +188,7 @@ func anyLeaseBody(t *rapid.T, r *rig, m *Machine) Body {
 	mac := evenly(t, "NIC", leasedCard, nextCard)
 	return evenly[Body](t, "lease", withLeasedAddress(fmt.Sprint("m", r.index), mac), DeleteMachine{MachineID: m.ID},
 		ExtendLease{MAC: mac, Address: leasedAddress, Until: r.at.Add(48 * time.Hour)},
-		EndLease{MAC: mac, Address: leasedAddress, ByHand: true},
+		EndLease{MAC: mac, Address: leasedAddress, ByHand: true}, keepForBMC(mac), keepForBMC(""),
 		ServeAddresses{NodeID: "n9", Addresses: []string{leasedAddress}},
 		AssignAddress{MachineID: m.ID, Address: evenly(t, "address", leasedAddress, "10.9.0.6")})
 }

@@ -29,7 +29,7 @@ const (
 	// It also has hardware and BMC identities that are classified before the log.
 	LevelHosts = 6
 	// LevelVerified has the SSH host key that an agent has installed, and the first-boot drives of hosting providers.
-	// It also has each machine's bootloader.
+	// It also has each machine's bootloader, and the reserved addresses of BMCs.
 	LevelVerified = 7
 
 	// Level is the highest level that this build supports.

@@ -171,6 +171,9 @@ func (s *State) checkAddressIsFree(m *Machine, ip string) *Error {
 	if other := s.MachineByAddress(ip); other != nil && other.ID != m.ID {
 		return conflictIn("address", "%s is in use by machine %s; choose another address, or forget that machine if it no longer exists", ip, other.Name)
 	}
+	if l := s.LeaseOfAnother(ip, m, time.Time{}); l != nil && l.BMC {
+		return conflictIn("address", "%s", l.waitText())
+	}
 	addr := netip.MustParseAddr(ip)
 	if n := s.nodeAt(addr); n != nil {
 		return conflictIn("address", "%s belongs to node %s; choose another address", ip, n.Name)

@@ -91,6 +91,17 @@ func (l evidence) agentNeverSpoke() (event.Stall, bool) {
 		Hint: "check the console (lpmos machine console MACHINE, or a monitor) for a kernel panic, insufficient memory, a missing NIC driver or a link that is slow to come up"}, true
 }
 
+// agentWaits finds an agent whose report cannot be recorded.
+func (l evidence) agentWaits() (event.Stall, bool) {
+	since := l.state.AgentWaits
+	if since.IsZero() || l.now.Sub(since) < agentTime {
+		return event.Stall{}, false
+	}
+	return event.Stall{ID: "agent-waits", Since: since,
+		Text: "the agent is running, but this node has been unable to save its report for " + event.Duration(l.now.Sub(since)),
+		Hint: "run lpmos status: the site is disconnected, or the leader's disk is full. The machine is not at fault"}, true
+}
+
 // agentSilent finds an agent that stopped reporting.
 func (l evidence) agentSilent() (event.Stall, bool) {
 	quiet := l.now.Sub(l.state.AgentSpoke)

@@ -16,6 +16,7 @@ import (
 type MachineState struct {
 	AgentSpoke time.Time // when its agent last contacted any node
 	AgentDue   bool      // its agent should be talking now
+	AgentWaits time.Time // since when this node cannot record its agent's report
 	Relayed    bool      // only through an install command
 	ToDisk     bool      // it should boot its own disk
 	Installed  time.Time // when its last install was completed, if the disk is to be booted
@@ -66,7 +67,7 @@ type OtherServers struct {
 // rules are tried in this order: a cause comes before its effects.
 var rules = []func(evidence) (event.Stall, bool){
 	evidence.twoMachines, evidence.behindNAT, evidence.wrongInterface,
-	evidence.agentSilent, evidence.neverCameUp, evidence.loaderLoop, evidence.diskLoop, evidence.wrongPlatform, evidence.missing, evidence.stopped,
+	evidence.agentWaits, evidence.agentSilent, evidence.neverCameUp, evidence.loaderLoop, evidence.diskLoop, evidence.wrongPlatform, evidence.missing, evidence.stopped,
 	evidence.noAddress, evidence.noLoader, evidence.elsewhere, evidence.offerNotTaken, evidence.proxyNotTaken,
 	evidence.certificateRefused, evidence.loaderSilent, evidence.ipxeSilent, evidence.loaderNotAsked, evidence.scriptNotAsked, evidence.kernelNotAsked, evidence.agentNeverSpoke,
 	evidence.answersNotAsked, evidence.installerSilent,

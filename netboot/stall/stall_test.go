@@ -138,6 +138,8 @@ func TestStalls(t *testing.T) {
 		"an agent that never spoke":              {seen: whole, now: 58, id: "agent-never-spoke", says: "no activity for 50 s"},
 		"an agent without memory":                {seen: with(whole[:4], seenAt{6, small}, seenAt{7, kernel}, seenAt{8, initrd}), now: 58, id: "too-little-memory", says: "128 MB memory module"},
 		"an agent that had an address":           {seen: with(whole, seenAt{20, system}), now: 58, id: "agent-unheard", says: "has an IP address"},
+		"an agent that waits for quorum":         {seen: with(whole, seenAt{20, system}), j: MachineState{AgentSpoke: after(75), AgentWaits: after(25)}, now: 80, id: "agent-waits", says: "unable to save its report for 55 s"},
+		"an agent that has begun to wait":        {seen: with(whole, seenAt{20, system}), j: MachineState{AgentSpoke: after(55), AgentWaits: after(25)}, now: 58},
 		"an agent that spoke":                    {seen: whole, j: MachineState{AgentSpoke: after(30), AgentDue: true}, now: 58},
 		"an agent that spoke before this boot":   {seen: whole, j: MachineState{AgentSpoke: after(-300)}, now: 58, id: "agent-never-spoke"},
 		"an agent that spoke once":               {seen: whole, j: MachineState{AgentSpoke: after(30), AgentDue: true}, now: 85, id: "agent-silent", says: "has not responded for 55 s"},

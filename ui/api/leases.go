@@ -57,12 +57,14 @@ func (s *Server) listLeases(_ context.Context, in *listLeasesIn) (*struct{ Body 
 			}
 		}
 		for _, l := range st.LongLeases() {
-			if !st.IsRenewed(l) && s.cfg.Now().Before(l.FreeAt()) {
+			if !st.IsRenewed(l) && st.LongLease(l.Address, s.cfg.Now()) != nil {
 				list.Leases = append(list.Leases, restingLease(st, l))
 			}
 		}
 		for _, l := range lent {
-			if l.State == LeaseReserved && st.MachineByAddress(l.Address) != nil {
+			long := st.LongLease(l.Address, s.cfg.Now())
+			isOfBMC := long != nil && long.BMC && long.MAC == l.MAC
+			if isOfBMC || (l.State == LeaseReserved && st.MachineByAddress(l.Address) != nil) {
 				continue // already listed
 			}
 			if m := st.MachineByMAC(l.MAC); m != nil {
@@ -124,8 +126,11 @@ func (s *Server) releaseLease(ctx context.Context, in *leaseAddress) (*struct{ B
 	return &struct{ Body types.Lease }{was}, nil
 }
 
-// restingLease is a long lease of an address that its card is no longer meant to have.
+// restingLease is a long lease of an address that its card is no longer meant to have, or a BMC's reservation.
 func restingLease(st *fleet.State, l *fleet.LongLease) types.Lease {
+	if l.BMC {
+		return types.Lease{Address: l.Address, State: LeaseKept, MAC: l.MAC, Why: "registered BMC"}
+	}
 	row := types.Lease{Address: l.Address, State: LeaseResting, MAC: l.MAC, Until: l.FreeAt(), Why: "a previous long-term lease may still be in use"}
 	if m := st.MachineByMAC(l.MAC); m != nil {
 		row.MachineID, row.Machine = m.ID, m.Name

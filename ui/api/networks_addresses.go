@@ -55,7 +55,7 @@ func (s *Server) loadAddresses(nodes *networkNodes, subnet netip.Prefix) {
 			}
 		}
 		for _, long := range st.LongLeases() {
-			if !st.IsRenewed(long) && now.Before(long.FreeAt()) {
+			if !st.IsRenewed(long) && st.LongLease(long.Address, now) != nil {
 				add(restingLease(st, long), nil)
 			}
 		}

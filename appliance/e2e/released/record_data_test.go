@@ -547,6 +547,7 @@ func recordData(t *testing.T, out, version string) {
 	do(fleet.SurveyMachine{NewID: "m84", Hostname: "old-84", RegionID: "dc1", IP: "192.0.2.84", Inventory: surveyed},
 		fleet.IssueTicket{MachineID: "m84", ID: "code", Door: wire.DoorMedium, Arch: "amd64", Uplink: uplink, Nodes: []string{"https://192.0.2.2"}, Life: time.Hour},
 		fleet.ExtendLease{MAC: macN(67), Address: "192.0.2.67", Until: at.Add(7 * 24 * time.Hour)},
+		fleet.KeepBMCAddresses{MACs: map[string]string{"192.0.2.240": macN(240)}},
 		fleet.BeginSite{ID: "run", NodeID: id.Node, Steps: 2}, fleet.StopSite{Number: 1})
 	do(server(85, "a"), fleet.PutMachines{Edits: []fleet.MachineEdit{{MachineID: "m85", Address6: new("2001:db8::85/64"), Gateway6: new("2001:db8::1")}}})
 	order("t85", 85, fleet.Settings{Image: "tiny-1", Disk: "A", Network: &fleet.NetworkForm{Cards: []string{"1"},

@@ -32,6 +32,8 @@ type Target struct {
 	Broadcasts []netip.Addr
 	// Dial opens every connection to the target.
 	Dial Dialer
+	// IsStale, if set, reports whether an IPMI session may lose the console to a new one.
+	IsStale func(bmc netip.AddrPort, session uint32) bool
 
 	User, Password string
 

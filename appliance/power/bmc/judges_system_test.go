@@ -219,6 +219,9 @@ func checkConsole(t *testing.T, target Target) {
 		}
 		must(t, console.Close())
 	}
+	if target.Protocol == IPMI {
+		checkStaleConsole(t, target)
+	}
 }
 
 func ourClient(protocol string) func(*testing.T) checks {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/bougou/go-ipmi/pkg/command/app"
 	payload "github.com/bougou/go-ipmi/pkg/command/transport"
+	"github.com/bougou/go-ipmi/pkg/protocol"
 	"github.com/bougou/go-ipmi/pkg/types"
 
 	"github.com/lpmos/lpmos/agent/plain"
@@ -85,7 +86,11 @@ func openConsole(ctx context.Context, t Target, p patience, check func(Driver) e
 
 	var active payload.ActivatePayloadResponse
 	request := &payload.ActivatePayloadRequest{PayloadType: types.PayloadTypeSOL, PayloadInstance: 1, EnableEncryption: true, EnableAuthentication: true}
-	if err := d.send(ctx, request, &active); err != nil {
+	err = d.send(ctx, request, &active)
+	if code, _ := completionCode(err); code == codeAlreadyActive && endStaleConsole(ctx, d, t) {
+		err = d.send(ctx, request, &active)
+	}
+	if err != nil {
 		d.Close()
 		switch code, _ := completionCode(err); code {
 		case codeAlreadyActive:
@@ -108,6 +113,23 @@ func openConsole(ctx context.Context, t Target, p patience, check func(Driver) e
 	c.open, c.end = context.WithCancelCause(context.Background())
 	go c.run()
 	return c, nil
+}
+
+// endStaleConsole asks the BMC which session has the console, and reports whether it has taken it from a stale one.
+func endStaleConsole(ctx context.Context, d *ipmiDriver, t Target) bool {
+	var holder payload.GetPayloadInstanceInfoResponse
+	ask := &payload.GetPayloadInstanceInfoRequest{PayloadType: types.PayloadTypeSOL, PayloadInstance: 1}
+	if t.IsStale == nil || d.send(ctx, ask, &holder) != nil || !t.IsStale(t.addrPort(IPMI), holder.SessionID) {
+		return false
+	}
+	end := &payload.DeactivatePayloadRequest{PayloadType: types.PayloadTypeSOL, PayloadInstance: 1}
+	return d.send(ctx, end, &payload.DeactivatePayloadResponse{}) == nil
+}
+
+// SessionOf returns the BMC's ID of the IPMI session in which a packet is sent to it, or 0.
+func SessionOf(packet []byte) uint32 {
+	id, _, _, _, _, _ := protocol.ParseRMCPPlusHeader(packet)
+	return id
 }
 
 func (c *console) run() {

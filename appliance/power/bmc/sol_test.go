@@ -1,11 +1,14 @@
 package bmc
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
 	"net"
+	"net/netip"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/bougou/go-ipmi/pkg/types"
@@ -69,4 +72,47 @@ func TestRepeatedOutputIsDropped(t *testing.T) {
 			t.Errorf("packet %d gave %q, want %q", i, got, p.want)
 		}
 	}
+}
+
+// sessionSpy notes the session of the packets that are sent, as a relaying node does.
+type sessionSpy struct {
+	net.Conn
+	id *atomic.Uint32
+}
+
+func (s sessionSpy) Write(packet []byte) (int, error) {
+	s.id.CompareAndSwap(0, SessionOf(packet))
+	return s.Conn.Write(packet)
+}
+
+func TestOnlyAStaleSessionLosesTheConsole(t *testing.T) {
+	t.Parallel()
+	checkStaleConsole(t, newRig(t, IPMI, "").target)
+}
+
+func checkStaleConsole(t *testing.T, target Target) {
+	var held atomic.Uint32
+	spied := target
+	spied.Dial = func(ctx context.Context, network, address string) (net.Conn, error) {
+		conn, err := target.Dial.dial(ctx, network, netip.MustParseAddrPort(address))
+		return sessionSpy{conn, &held}, err
+	}
+	first, err := OpenConsole(t.Context(), spied, anyMachine)
+	must(t, err)
+	defer func() { _ = first.Close() }()
+
+	// With the second echo, the last sequence number is not 1. ipmi_sim would take the next session's for a repeat.
+	expectEcho(t, first, "mine")
+
+	stale, emergency := held.Load()+1, target
+	emergency.IsStale = func(_ netip.AddrPort, session uint32) bool { return session == stale }
+	_, err = OpenConsole(t.Context(), emergency, anyMachine)
+	expectError(t, err, KindBusy, "in use")
+	expectEcho(t, first, "still mine")
+
+	stale = held.Load()
+	second, err := OpenConsole(t.Context(), emergency, anyMachine)
+	must(t, err)
+	expectEcho(t, second, "mine now")
+	must(t, second.Close())
 }
