@@ -115,7 +115,7 @@ func TestTheManualListsEveryDropReason(t *testing.T) {
 	t.Parallel()
 	example := strings.NewReplacer("{interface}", "eno2", "{network}", "10.9.0.0/24", "{subnet}", "10.9.0.0/24",
 		"{source}", "10.8.0.1", "{relay}", "10.9.0.2", "{relays}", "10.9.0.1,10.9.0.2",
-		"{flags}", "--range FIRST-LAST --router IP")
+		"{flags}", "--range FIRST-LAST --gateway IP")
 	byKind := func(a, b *dropReason) int { return cmp.Compare(a.kind, b.kind) }
 	rows := map[bool]string{}
 	for _, r := range slices.SortedFunc(maps.Values(dropReasons), byKind) {

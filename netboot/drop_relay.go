@@ -70,7 +70,7 @@ func (r *responder) suggestNetwork(out *event.Drop, clientsAt netip.Addr) (flags
 			out.SuggestedRouter = clientsAt
 			router = clientsAt.String()
 		}
-		flags += " --range FIRST-LAST --router " + router
+		flags += " --range FIRST-LAST --gateway " + router
 	}
 	if !subnet.Contains(out.Relay) {
 		out.SuggestedRelays = []netip.Addr{out.Relay}

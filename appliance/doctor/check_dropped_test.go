@@ -28,7 +28,7 @@ func TestDropsAndMissingRoutersWarnWithoutChangingTheExitCode(t *testing.T) {
 	}
 	for _, want := range []string{
 		"warn eth0 dropped: relay 10.9.0.2", "on node n2", "fix: add it", "ok   dropped: a stranger", "set a range",
-		"warn routers: no router is set for 10.4.0.0/24;", "fix: lpmos network set 10.4.0.0/24 --router IP",
+		"warn routers: no router is set for 10.4.0.0/24;", "fix: lpmos network set 10.4.0.0/24 --gateway IP",
 	} {
 		if !strings.Contains(out.String(), want) {
 			t.Errorf("%q is missing from:\n%s", want, &out)

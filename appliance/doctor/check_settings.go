@@ -83,7 +83,7 @@ func (h *Host) routers(context.Context) Finding {
 	if len(missing) > maxNamedNetworks {
 		names += fmt.Sprintf(" and %d more", len(missing)-maxNamedNetworks)
 	}
-	found := warn("lpmos network set "+missing[0]+" --router IP, or set router in the configuration file",
+	found := warn("lpmos network set "+missing[0]+" --gateway IP, or set router in the configuration file",
 		"no router is set for %s; machines behind a DHCP relay need a gateway to download boot files from the node", names)
 	found.Advice = true
 	return found

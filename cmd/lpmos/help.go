@@ -5,9 +5,11 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"github.com/lpmos/lpmos/cmd/lpmos/cli"
 )
@@ -26,7 +28,7 @@ func printHelp(cmd *cobra.Command, _ []string) {
 	if showsOverview(cmd) {
 		render = overviewText
 	}
-	_, _ = fmt.Fprint(out, render(cmd, &helpPage{width: helpWidth(out), bold: cli.Colourful(out)}))
+	_, _ = fmt.Fprint(out, render(cmd, &helpPage{width: helpWidth(out), bold: cli.Colourful(out), brief: !wantsAll(cmd)}))
 	page := pageOfCommand(cmd)
 	if page != "" && cli.IsTerminal(out) {
 		if !showsOverview(cmd) { // the overview has no line to spare
@@ -50,7 +52,8 @@ func helpWidth(w io.Writer) int {
 
 // helpText is a command's page of help.
 func helpText(cmd *cobra.Command, p *helpPage) string {
-	p.prose(cmp.Or(cmd.Long, cmd.Short+"."))
+	brief := p.briefOf(cmd)
+	p.prose(firstParts(cmp.Or(cmd.Long, cmd.Short+"."), "\n\n", brief.paragraphs))
 
 	p.section("Usage")
 	for _, line := range usageLines(cmd) {
@@ -63,7 +66,7 @@ func helpText(cmd *cobra.Command, p *helpPage) string {
 	p.commands(cmd)
 	if cmd.HasExample() && cmd.HasParent() {
 		p.section("Examples")
-		p.examples(cmd.Example)
+		p.examples(firstParts(cmd.Example, "\n  #", brief.examples))
 	}
 	p.flags(cmd)
 	if !cmd.HasParent() {
@@ -76,6 +79,11 @@ func helpText(cmd *cobra.Command, p *helpPage) string {
 	if cmd.HasAvailableSubCommands() {
 		p.line("")
 		p.flow("", "", commandHelpHint(cmd))
+	}
+	if brief != (briefPage{}) {
+		p.line("")
+		p.flow("", "", brief.note)
+		p.flow("", "", "Run 'lpmos help --all "+cli.SubcommandPath(cmd)+"' for the full reference.")
 	}
 	return p.text.String()
 }
@@ -108,11 +116,12 @@ func (p *helpPage) commands(cmd *cobra.Command) {
 	}
 	p.section("Available Commands")
 	for _, group := range groupsOf(cmd) {
-		if group.title != "" {
+		listed := slices.DeleteFunc(group.commands, func(c *cobra.Command) bool { return c.Name() == p.briefOf(cmd).omitsCommand })
+		if group.title != "" && len(listed) > 0 {
 			p.line(" ")
 			p.line(" " + p.strong(group.title))
 		}
-		for _, sub := range group.commands {
+		for _, sub := range listed {
 			p.entry("  "+sub.Name(), nameWidth+4, sub.Short)
 		}
 	}
@@ -123,6 +132,10 @@ const widestFlag = 28
 
 func (p *helpPage) flags(cmd *cobra.Command) {
 	for _, section := range flagSections(cmd) {
+		section.flags = slices.DeleteFunc(section.flags, func(f *pflag.Flag) bool { return p.omitsFlag(cmd, f) })
+		if len(section.flags) == 0 {
+			continue
+		}
 		column := 0
 		for _, f := range section.flags {
 			if width := cli.TextWidth(cli.FlagLabel(f)); width <= widestFlag {
@@ -131,7 +144,7 @@ func (p *helpPage) flags(cmd *cobra.Command) {
 		}
 		p.section(section.title)
 		for _, f := range section.flags {
-			p.entry("  "+cli.FlagLabel(f), cmp.Or(column, widestFlag)+4, flagText(f))
+			p.entry("  "+cli.FlagLabel(f), cmp.Or(column, widestFlag)+4, flagText(f, p.brief))
 		}
 	}
 }

@@ -51,9 +51,12 @@ func flagTitle(cmd *cobra.Command, f *pflag.Flag) string {
 	return cli.OwnFlagsTitle
 }
 
-// flagText is what a flag does, with its default.
-func flagText(f *pflag.Flag) string {
+// flagText is what a flag does, with its default. Unless it is brief, it also has the flag's former name.
+func flagText(f *pflag.Flag, brief bool) string {
 	_, text := pflag.UnquoteUsage(f)
+	if former := f.Annotations[cli.FormerNameAnnotation]; former != nil && !brief {
+		text += " (also --" + former[0] + ")"
+	}
 	if f.NoOptDefVal != "" && cli.FlagValue(f) != "" {
 		text += " (without a value: " + f.NoOptDefVal + ")"
 	}

@@ -36,8 +36,8 @@ var commandGroups = map[string][]struct{ title, names string }{
 	},
 	"lpmos task": {
 		{"View", "list show"},
-		{"Manage", "approve reject retry cancel"},
-		{"Advanced", "create scan delete"},
+		{"Manage", "retry cancel"},
+		{"Advanced", "create scan approve reject delete"},
 	},
 	"lpmos node": {
 		{"View", "list status"},

@@ -13,6 +13,7 @@ type helpPage struct {
 	text  strings.Builder
 	width int
 	bold  bool
+	brief bool // see briefPages
 }
 
 func (p *helpPage) line(text string) { p.text.WriteString(text + "\n") }

@@ -115,8 +115,8 @@ func TestOwnFlagsComeFirst(t *testing.T) {
 		"doctor":  `\nFlags:\n  --listen-for DURATION .*\n.*\n\nConfiguration Flags:\n(?s:.*)--boot-port PORT (?s:.*)\nGlobal Flags:\n`,
 		"install": `(?s)\nFlags:\n.*--dry-run.*\nOS Flags:\n  --image .*\nDisk Flags:\n  --disk .*\nNetwork Flags:\n.*--vlan .*\nGlobal Flags:\n`,
 	} {
-		if got := helpOf(t, command); !regexp.MustCompile(want).MatchString(got) {
-			t.Errorf("lpmos %s --help is not like %s:\n%s", command, want, got)
+		if got := outputWithExit(t, "help --all "+command, cli.ExitOK); !regexp.MustCompile(want).MatchString(got) {
+			t.Errorf("lpmos help --all %s is not like %s:\n%s", command, want, got)
 		}
 	}
 }

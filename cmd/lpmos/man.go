@@ -77,7 +77,7 @@ func manFlags(flags []*pflag.Flag) string {
 		if f.Shorthand != "" {
 			name = "-" + f.Shorthand + ", " + name
 		}
-		fmt.Fprintf(&b, ".TP\n\\fB%s\\fR \\fI%s\\fR\n%s", roff(name), roff(cli.FlagValue(f)), manText(flagText(f)))
+		fmt.Fprintf(&b, ".TP\n\\fB%s\\fR \\fI%s\\fR\n%s", roff(name), roff(cli.FlagValue(f)), manText(flagText(f, false)))
 	}
 	return b.String()
 }

@@ -69,6 +69,8 @@ const gettingStarted = `  # 1. Start a node and choose a network. Continue in a 
   # 4. Install the OS. You review and confirm before any disk is erased.
   sudo lpmos install MACHINE --image debian-13 --ssh-keys ~/.ssh/id_ed25519.pub --wait
 
+  # To use the dashboard instead, open the link that this prints.
+  sudo lpmos login-link
   # No hardware? Try the same steps with simulated machines.
   lpmos lab --help`
 

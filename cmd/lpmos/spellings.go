@@ -1,12 +1,15 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"github.com/lpmos/lpmos/cmd/lpmos/cli"
 )
 
 // Each job has one spelling that is taught. The others, which releases had or people guess, keep working. Completion,
@@ -93,6 +96,7 @@ func addOtherFlags(cmd *cobra.Command) {
 		addOtherFlags(sub)
 	}
 	flags := cmd.Flags()
+	acceptFormerNames(flags)
 	for _, f := range otherFlags {
 		if flags.Lookup(f.other) != nil && flags.Lookup(f.beside) != nil {
 			flags.Lookup(f.other).Hidden = true
@@ -112,6 +116,20 @@ func addOtherFlags(cmd *cobra.Command) {
 			other.NoOptDefVal = alias.value
 		}
 		other.Hidden = true
+	}
+}
+
+func acceptFormerNames(flags *pflag.FlagSet) {
+	current := map[string]string{}
+	flags.VisitAll(func(f *pflag.Flag) {
+		for _, former := range f.Annotations[cli.FormerNameAnnotation] {
+			current[former] = f.Name
+		}
+	})
+	if len(current) > 0 {
+		flags.SetNormalizeFunc(func(_ *pflag.FlagSet, name string) pflag.NormalizedName {
+			return pflag.NormalizedName(cmp.Or(current[name], name))
+		})
 	}
 }
 

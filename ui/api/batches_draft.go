@@ -38,6 +38,8 @@ type draftRow struct {
 
 	formatsDisks     bool     // its user data does
 	missingVariables []string // cloud-init discards a template without them
+
+	addressing planner.Addressing // set by its review
 }
 
 // retriesBootloader reports whether the row's review announces reboots for a bootloader that fails.

@@ -36,6 +36,7 @@ func (s *Server) review(ctx context.Context, d *batchDraft) types.Review {
 	v.Warnings = append(takeCommonWarnings(v.Machines), d.warnings...)
 	v.ImageWaits = s.imageWaits(d)
 	showSettings(&v, d)
+	s.offerServedValues(ctx, &v, d)
 	v.Notices = takeCommonNotices(v.Machines)
 	showRoll(&v, d.roll)
 	v.Layouts = view.SharedLayouts(v.Machines)
@@ -79,6 +80,7 @@ func (s *Server) reviewRow(st *fleet.State, row *draftRow) types.ReviewRow {
 			addPrepareAdvice(&v, findingsOfError(err)...)
 		}
 	}
+	row.addressing = view.Addressing(st, m, t.Spec, plan)
 	if plan == nil {
 		return v
 	}
@@ -203,16 +205,14 @@ func notSecond(st *fleet.State, first *fleet.Approval, caller fleet.Command) str
 
 // showSettings adds the settings of the rows to a review, each once.
 func showSettings(v *types.Review, d *batchDraft) {
-	shown, keeping := map[string]bool{}, map[string][]bool{}
-	discards := map[string]bool{}
+	shown, discards := map[string]bool{}, map[string]bool{}
 	for i, row := range d.rows {
 		hash := v.Machines[i].SettingsHash
 		if hash == "" {
 			continue
 		}
 		sp := row.task.Spec
-		addWarnings(&v.Machines[i], view.LossNotices(d.state, row.machine, sp.Settings))
-		keeping[hash] = append(keeping[hash], view.KeepsNetwork(row.machine, sp.Settings))
+		addWarnings(&v.Machines[i], settingsNotices(d.state, row.machine, sp, d.preset != ""))
 		if len(row.missingVariables) > 0 {
 			discards[hash] = true
 		}
@@ -227,11 +227,6 @@ func showSettings(v *types.Review, d *batchDraft) {
 		if discards[v.Settings[i].Hash] {
 			v.Settings[i].Login += "; the template creates no login on machines where a variable is missing (see the warnings)"
 		}
-		switch keeps := keeping[v.Settings[i].Hash]; {
-		case !slices.Contains(keeps, false):
-			v.Settings[i].NetworkText = "current settings are kept, as listed for each machine"
-		case slices.Contains(keeps, true):
-			v.Settings[i].NetworkText += "; machines that were not PXE booted keep their current settings"
-		}
 	}
+	showAddressing(v, d)
 }

@@ -64,14 +64,17 @@ func (s *Server) chooseFromCatalog(ctx context.Context, in *struct{ Body types.I
 }
 
 // imagesMeant returns the stored images that an install could mean by a name.
-func (s *Server) imagesMeant(name string) []*fleet.Image {
-	if img := s.storedImage(name); img != nil {
+func (s *Server) imagesMeant(name string) (meant []*fleet.Image) {
+	s.cfg.Cluster.View(func(st *fleet.State) { meant = imagesMeantIn(st, name) })
+	return meant
+}
+
+func imagesMeantIn(st *fleet.State, name string) []*fleet.Image {
+	if img := st.Image(name); img != nil {
 		return []*fleet.Image{img}
 	}
-	var all []*fleet.Image
-	s.cfg.Cluster.View(func(st *fleet.State) { all = st.Images() })
 	sp := fleet.SpecOf(fleet.Settings{Image: name})
-	return fitting(all, strings.ToLower(sp.OSType()), strings.ToLower(sp.OSVersion))
+	return fitting(st.Images(), strings.ToLower(sp.OSType()), strings.ToLower(sp.OSVersion))
 }
 
 // architecturesOf leaves out the machines that have not reported.

@@ -52,6 +52,11 @@ func (s *Server) listImages(context.Context, *struct{}) (*struct{ Body types.Ima
 	for _, img := range p.Images {
 		v := view.Image(img, use[img.Name])
 		v.Copies = copies.OfImage(img.Name, img.Digest)
+		for _, m := range p.Machines {
+			if runsOlderBuild(m, img) {
+				v.OlderBuilds++
+			}
+		}
 		list.Images = append(list.Images, v)
 	}
 	return &struct{ Body types.ImageList }{list}, nil

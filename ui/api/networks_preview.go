@@ -8,7 +8,9 @@ import (
 	"strings"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/fleet/planner"
 	"github.com/lpmos/lpmos/ui/api/types"
+	"github.com/lpmos/lpmos/ui/api/view"
 )
 
 // maxPreviewRows limits the leases and the overrides that a preview lists.
@@ -37,7 +39,7 @@ func (s *Server) previewSubnet(nodes *networkNodes, old, next fleet.NetworkSetti
 			r.Nodes = append(r.Nodes, node)
 		}
 	}
-	nodes.previewLeases(&r, old, next)
+	nodes.previewLeases(&r, old, next, s.hasStaticIP)
 	r.Warnings = slices.Concat(r.Network.Warnings, changeWarnings(before, r), s.shareWarnings(nodes, before, after), nodes.routeWarnings(next))
 	return r
 }
@@ -83,7 +85,7 @@ func (n *networkNodes) leasingValues(entry fleet.NetworkSettings) map[string]map
 }
 
 // previewLeases adds the affected leases to r, and the machines that override a changed setting.
-func (n *networkNodes) previewLeases(r *types.SubnetResult, old, next fleet.NetworkSettings) {
+func (n *networkNodes) previewLeases(r *types.SubnetResult, old, next fleet.NetworkSettings, isStatic func(string, netip.Prefix) bool) {
 	subnet := storedSubnet(next.Network)
 	overridden := map[netip.Addr][]string{}
 	for _, o := range locatedIn(n.overrides, subnet) {
@@ -99,12 +101,12 @@ func (n *networkNodes) previewLeases(r *types.SubnetResult, old, next fleet.Netw
 		if before[lease.Node] == nil || lease.State == LeaseResting {
 			continue
 		}
-		effect, detail := leaseEffect(lease, before[lease.Node], after[lease.Node], overridden[l.addr])
+		effect, detail := leaseEffect(lease, before[lease.Node], after[lease.Node], overridden[l.addr], isStatic(lease.MachineID, subnet))
 		if effect != "" {
 			r.Leases = append(r.Leases, types.AffectedLease{Lease: lease, Effect: effect, Detail: detail})
 		}
 	}
-	order := []string{types.LeaseEnds, types.LeaseMoves, types.LeaseStays, types.LeaseUpdated}
+	order := []string{types.LeaseEnds, types.LeaseMoves, types.LeaseStatic, types.LeaseStays, types.LeaseUpdated}
 	slices.SortStableFunc(r.Leases, func(a, b types.AffectedLease) int {
 		return slices.Index(order, a.Effect) - slices.Index(order, b.Effect)
 	})
@@ -114,6 +116,20 @@ func (n *networkNodes) previewLeases(r *types.SubnetResult, old, next fleet.Netw
 	r.Overrides = r.Overrides[:min(r.OverrideCount, maxPreviewRows)]
 }
 
+// hasStaticIP reports whether a machine's OS ignores DHCP in a subnet. The ID may be empty.
+func (s *Server) hasStaticIP(machineID string, subnet netip.Prefix) bool {
+	var a planner.Addressing
+	s.cfg.Cluster.View(func(st *fleet.State) {
+		if m := st.Machine(machineID); m != nil && m.Installed != nil {
+			sp, _ := st.InstalledWith(m)
+			a = view.Addressing(st, m, sp, view.InstallPlan(st, m))
+		}
+	})
+	return slices.ContainsFunc(a.Addresses, func(address string) bool {
+		return !a.DHCP || subnet.Contains(storedSubnet(address).Addr())
+	})
+}
+
 // overridesSetting reports whether a machine's own option replaces a network's setting. A machine with its own
 // lease_time gets no long lease.
 func overridesSetting(option, setting string) bool {
@@ -121,7 +137,7 @@ func overridesSetting(option, setting string) bool {
 }
 
 // leaseEffect says what new settings do to a lease, or returns no effect. after is nil if the network is no longer served.
-func leaseEffect(lease types.Lease, before, after map[string]string, overridden []string) (effect, detail string) {
+func leaseEffect(lease types.Lease, before, after map[string]string, overridden []string, isStatic bool) (effect, detail string) {
 	addr := parsed(lease.Address)
 	isDynamic := lease.State == LeaseLent
 	leavesRange := leaseRangeOf(before["range"]).contains(addr) && !leaseRangeOf(after["range"]).contains(addr)
@@ -143,10 +159,10 @@ func leaseEffect(lease types.Lease, before, after map[string]string, overridden 
 	}
 
 	keys := []string{"router", "dns", "ntp", "domain"}
-	if isDynamic || after["permanent_lease_time"] == "" {
+	if !isStatic && (isDynamic || after["permanent_lease_time"] == "") {
 		keys = append(keys, "lease_time")
 	}
-	if !isDynamic {
+	if !isStatic && !isDynamic {
 		keys = append(keys, "permanent_lease_time")
 	}
 	keys = slices.DeleteFunc(keys, func(key string) bool {
@@ -156,6 +172,8 @@ func leaseEffect(lease types.Lease, before, after map[string]string, overridden 
 	const stays = "keeps its address outside the range"
 	update := "gets the new " + strings.Join(keys, ", ") + " when it renews"
 	switch {
+	case isStatic && len(keys) > 0:
+		return types.LeaseStatic, "not updated: has a static IP, so change " + strings.Join(keys, ", ") + " in its OS"
 	case leavesRange && len(keys) > 0:
 		return types.LeaseStays, stays + ", and " + update
 	case leavesRange:

@@ -19,7 +19,7 @@ func TestNoTwoMachinesOfABatchGetOneAddress(t *testing.T) {
 	r.ask("PUT /presets/ceph", storagePreset, 200)
 	review := r.ask("POST /batches/plan", `{"machines":["m0","m1","m2","m3","m4"]}`, 200,
 		"ser0 and ser1 would both get IP address 10.1.0.5", "ser1 and ser0 would both", "machine ser4 is missing label storage",
-		"DHCP, MTU 9000; label storage /24, VLAN 20, route 10.2.0.0/16 via 10.1.0.1")
+		"DHCP, MTU 9000; label storage, VLAN 20, route 10.2.0.0/16 via 10.1.0.1", `"network_lines":["IP 10.1.0.7/24"]`)
 	approval := r.tick(review)
 	if len(approval.Plans) != 2 {
 		t.Fatalf("the review leaves %d machines in, want 2", len(approval.Plans))

@@ -9,21 +9,17 @@ import (
 	"github.com/lpmos/lpmos/ui/site"
 )
 
-func (s *Server) drifted(st *fleet.State) []types.SiteDrift {
+func drifted(st *fleet.State) []types.SiteDrift {
 	all := []types.SiteDrift{}
-	images := map[string]*fleet.Image{} // by preset
-	for _, p := range st.Presets() {
-		if meant := s.imagesMeant(p.Image); p.Image != "" && len(meant) == 1 {
-			images[p.Name] = meant[0]
-		}
-	}
 	for _, m := range st.Machines() {
-		// A holder chooses what a machine runs, and a reinstall would erase the holder's data.
-		isHolders := m.PoolState() == fleet.PoolHeld || m.PoolState() == fleet.PoolReturning
-		if m.Installed == nil || isHolders {
+		if m.Installed == nil || isHolders(m) {
 			continue
 		}
-		if drift := driftOf(st, *m, images); len(drift.Fields) > 0 {
+		drift := driftOf(st, *m)
+		if image := imageOfPreset(st, st.Preset(drift.Preset)); runsOlderBuild(m, image) {
+			drift.Fields = append(drift.Fields, site.Difference{Field: "image", From: image.Name, To: "(different build)"})
+		}
+		if len(drift.Fields) > 0 {
 			all = append(all, drift)
 		}
 	}
@@ -31,8 +27,25 @@ func (s *Server) drifted(st *fleet.State) []types.SiteDrift {
 	return all
 }
 
+// isHolders reports whether a holder chooses what the machine runs. A reinstall would erase the holder's data.
+func isHolders(m *fleet.Machine) bool {
+	return m.PoolState() == fleet.PoolHeld || m.PoolState() == fleet.PoolReturning
+}
+
+// imageOfPreset returns nil unless the preset, which may be nil, names exactly one stored image.
+func imageOfPreset(st *fleet.State, p *fleet.Preset) *fleet.Image {
+	if p == nil || p.Image == "" {
+		return nil
+	}
+	meant := imagesMeantIn(st, p.Image)
+	if len(meant) != 1 {
+		return nil
+	}
+	return meant[0]
+}
+
 // driftOf compares with the preset in the machine's record, or else with the one that it was installed from.
-func driftOf(st *fleet.State, m fleet.Machine, images map[string]*fleet.Image) types.SiteDrift {
+func driftOf(st *fleet.State, m fleet.Machine) types.SiteDrift {
 	was, isKnown := st.InstalledWith(&m)
 	drift := types.SiteDrift{Machine: m.Name, Preset: cmp.Or(m.Preset, was.Preset), Command: "lpmos reinstall " + m.Name}
 	preset := st.Preset(drift.Preset)
@@ -43,7 +56,7 @@ func driftOf(st *fleet.State, m fleet.Machine, images map[string]*fleet.Image) t
 		m.Preset = preset.Name
 		drift.Command = "lpmos machine set " + m.Name + " --preset " + preset.Name + " && " + drift.Command
 	}
-	image := images[preset.Name]
+	image := imageOfPreset(st, preset)
 	installed := was.Settings
 	installed.Image = m.Installed.Image
 	wanted := st.ReinstallSettings(&m)
@@ -60,8 +73,5 @@ func driftOf(st *fleet.State, m fleet.Machine, images map[string]*fleet.Image) t
 	// These say how an install goes, not what it leaves.
 	wanted.Names, wanted.EraseOthers, wanted.OldData = installed.Names, installed.EraseOthers, installed.OldData
 	drift.Fields = site.Compare(site.Preset{Settings: installed}, site.Preset{Settings: wanted})
-	if image != nil && image.Name == m.Installed.Image && image.Digest != m.Installed.Digest {
-		drift.Fields = append(drift.Fields, site.Difference{Field: "image", From: image.Name, To: "(different build)"})
-	}
 	return drift
 }

@@ -107,7 +107,7 @@ func (p *sitePlan) make() error {
 		p.note("these secrets were not provided and remain unchanged: %s", someOf(p.keptSecrets))
 	}
 	p.noteInterruption()
-	p.report.Drifted = p.server.drifted(p.trial.state)
+	p.report.Drifted = drifted(p.trial.state)
 	return nil
 }
 

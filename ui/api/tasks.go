@@ -11,6 +11,7 @@ import (
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/consensus/fleet/finding"
+	"github.com/lpmos/lpmos/consensus/fleet/planner"
 	"github.com/lpmos/lpmos/ui/api/types"
 	"github.com/lpmos/lpmos/ui/api/view"
 	"github.com/lpmos/lpmos/ui/auth"
@@ -133,8 +134,12 @@ func (s *Server) taskOut(ctx context.Context, t *fleet.Task, m *fleet.Machine) *
 	out := &taskOut{ETag: etag(t), Body: present.FullTask(t, m)}
 	var img *fleet.Image
 	var lost []types.Notice
-	s.cfg.Cluster.View(func(st *fleet.State) { img, lost = st.Image(t.Spec.Image), view.LossNotices(st, m, t.Spec.Settings) })
-	out.Body.Settings = view.InstallSettings(t.Spec, img, m, t.Plan)
+	var addressing planner.Addressing
+	s.cfg.Cluster.View(func(st *fleet.State) {
+		img, lost = st.Image(t.Spec.Image), settingsNotices(st, m, t.Spec, false)
+		addressing = view.Addressing(st, m, t.Spec, t.Plan)
+	})
+	out.Body.Settings = view.InstallSettings(t.Spec, img, m, t.Plan, addressing)
 	out.Body.OthersAtRisk = len(firstboot.DiskKeys(t.Spec.UserData)) > 0
 	if t.Open() {
 		// The machine may have reported since, and a task of an earlier release may hold what is refused now.
@@ -273,8 +278,10 @@ func (s *Server) preview(ctx context.Context, in *taskIn) (*struct{ Body types.P
 	}
 	warnings := firstBootNotices(found)
 	var img *fleet.Image
+	var addressing planner.Addressing
 	s.cfg.Cluster.View(func(st *fleet.State) {
-		img, warnings = st.Image(cmd.Spec.Image), append(warnings, view.LossNotices(st, m, cmd.Spec.Settings)...)
+		img, warnings = st.Image(cmd.Spec.Image), append(warnings, settingsNotices(st, m, cmd.Spec, in.Body.Preset != "")...)
+		addressing = view.Addressing(st, m, cmd.Spec, p.Plan)
 		near, _ := st.CheckRoom(1, cmd.Spec) // a limit that is reached is the plan's problem
 		warnings = append(warnings, view.Warnings(nearLimitTitle, near...)...)
 		p.Second = s.secondForTasks(ctx, st, &fleet.Task{Consent: fleet.Consent{Plan: p.Plan}})
@@ -284,7 +291,7 @@ func (s *Server) preview(ctx context.Context, in *taskIn) (*struct{ Body types.P
 	p.Notices = slices.Concat(warnings, view.TroubleNotices(m), view.PlanNotices(p.Plan))
 	p.PlanDisks = types.PlanDisks{DiskContents: view.PlanContents(m, p.Plan), OthersAtRisk: check.formatsDisks}
 	p.Start = s.startOf(m, cmd.Restart)
-	p.Settings = view.InstallSettings(cmd.Spec, img, m, p.Plan)
+	p.Settings = view.InstallSettings(cmd.Spec, img, m, p.Plan, addressing)
 	p.Restart = m == nil || !m.RunsAgent() && (p.Start == nil || !p.Start.InAdvance)
 	return &struct{ Body types.Preview }{p}, nil
 }

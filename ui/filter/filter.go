@@ -208,6 +208,9 @@ func named(key string, f field, p pattern, whole bool) func(*Machine) bool {
 		if f.values != nil && slices.ContainsFunc(f.values(m), p.match) {
 			return true
 		}
+		if f.later != nil && slices.ContainsFunc(f.later(m), p.match) {
+			return true
+		}
 		for k, v := range m.Labels {
 			if f.choices == nil && !f.noLabel && strings.ToLower(k) == key && p.match(v) {
 				return true

@@ -25,6 +25,7 @@ type Machine struct {
 	Hardware                  *Hardware // nil until it has reported
 
 	NeedsYou, Stalled, Protected, Unseen bool
+	OldImage, Drifted                    bool
 }
 
 // field is something that a term can name.
@@ -35,6 +36,8 @@ type field struct {
 	whole   bool     // field:text compares like field=text
 	bare    int      // the length from which a bare word is looked for here; 0 for never
 	noLabel bool     // a label of its name does not count
+	// later are further values, which bare words skip so that they select what they always have.
+	later func(*Machine) []string
 }
 
 // opaque keeps a short word such as "db" from matching random identifiers.
@@ -63,7 +66,8 @@ var fields = []field{
 	{name: "batch", whole: true, values: func(m *Machine) []string { return []string{m.Batch} }},
 	{name: "region", whole: true, values: func(m *Machine) []string { return []string{m.Region} }},
 	{name: "needs", whole: true, choices: []string{"you"}, values: func(m *Machine) []string { return []string{flag(m.NeedsYou, "you")} }},
-	{name: "is", bare: opaque, whole: true, choices: []string{"stalled", "protected", "out-of-service", "unseen", "degraded", "rebuilding", "unreported", "free", "held", "returning"}, values: flags},
+	{name: "is", bare: opaque, whole: true, choices: []string{"stalled", "protected", "out-of-service", "unseen", "degraded", "rebuilding", "unreported", "free", "held", "returning", "old-image", "drifted"},
+		values: flags, later: laterFlags},
 }
 
 // hardwareFields are the fields about hardware that hold text. Those with numbers are the quantities.
@@ -107,6 +111,10 @@ func labels(m *Machine) (out []string) {
 func flags(m *Machine) []string {
 	return []string{flag(m.Stalled, "stalled"), flag(m.Protected, "protected"), flag(m.OutOfService != "", "out-of-service"), flag(m.Unseen, "unseen"),
 		flag(m.Storage != "planned" && m.Storage != "whole", m.Storage), flag(m.PoolState != "unavailable", m.PoolState)}
+}
+
+func laterFlags(m *Machine) []string {
+	return []string{flag(m.OldImage, "old-image"), flag(m.Drifted, "drifted")}
 }
 
 func flag(set bool, name string) string {

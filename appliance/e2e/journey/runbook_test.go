@@ -21,7 +21,7 @@ var (
 	consoleBlock = regexp.MustCompile("(?s)```console\n(.*?)```")
 	prompt       = regexp.MustCompile(`(?m)^n([123])# (.*<<'EOF'\n(?s:.*?)\nEOF|.*)\n`)
 	hostPath     = regexp.MustCompile(` /(etc|mnt|usr|var)/`)
-	joinCommand  = regexp.MustCompile(`lpmos up --join (\S+) (\S+)`)
+	joinCommand  = regexp.MustCompile(`lpmos setup --join (\S+) (\S+)`)
 )
 
 // singleNodeSections have no commands for three nodes. TestSingleNodeFaults covers them.
@@ -95,12 +95,13 @@ func (r *reader) follow(section string) {
 	}
 }
 
-// enter runs one command, and stands in for systemd and for Ctrl-C.
+// enter runs one command, and stands in for systemd, which lpmos setup needs too.
 func (r *reader) enter(h *host, command, output string) {
 	switch join := joinCommand.FindStringSubmatch(command); {
 	case join != nil:
 		h.start("--join", r.token, join[2])
 		h.stop(syscall.SIGINT)
+		h.start()
 	case command == "systemctl stop lpmos":
 		h.stop(syscall.SIGTERM)
 	case command == "systemctl start lpmos", command == "systemctl restart lpmos":

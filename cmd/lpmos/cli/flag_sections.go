@@ -11,6 +11,8 @@ import (
 const (
 	SectionAnnotation = "lpmos-section" // the title under which the help lists the flag
 	ValueAnnotation   = "lpmos-value"   // what the help calls its value
+
+	FormerNameAnnotation = "lpmos-former-name" // its name in earlier releases, which keeps working
 )
 
 // The titles of flags, in the order of a page: a command's own come first.

@@ -83,7 +83,6 @@ func SetupCommand() *cobra.Command {
 			}
 			_, _ = fmt.Fprint(cmd.OutOrStdout(), "The node is running and will start automatically at boot. Next steps:\n\n"+
 				"  sudo lpmos login-link         get a sign-in link for the dashboard\n"+
-				"  sudo lpmos setup-code         get a code to create the first administrator\n"+
 				"  sudo lpmos image catalog      list the OS images that you can import by name\n")
 			if !demanded {
 				_, _ = fmt.Fprint(cmd.OutOrStdout(), "  sudo lpmos policy set --confirm-shutdowns always\n"+

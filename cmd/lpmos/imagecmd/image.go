@@ -27,7 +27,12 @@ func ImageCommand(node *cli.Node) *cobra.Command {
 	list := cli.ListCommand(node, "List images", (*client.Client).Images, func(w io.Writer, all []types.Image) {
 		cli.Header(w, "NAME", "SYSTEM", "SIZE", "ARCH", "BOOTS ON", "USED BY", "IMPORTED", "COPIES")
 		for _, i := range all {
-			cli.Row(w, i.Name, i.System(), cli.Size(i.SizeBytes), i.Arch, firmwareOf(i), i.UsedBy, cli.When(i.CreatedAt), cmp.Or(i.Copies, &types.Copies{}).Text)
+			used := usedBy(i)
+			if i.OlderBuilds > 0 && !cli.ForPerson(w) { // programs read a number there
+				used = fmt.Sprint(i.UsedBy)
+				_, _ = fmt.Fprintf(cli.Notes(cmd), "image %s is used by %s; see lpmos machine list is:old-image\n", i.Name, usedBy(i))
+			}
+			cli.Row(w, i.Name, i.System(), cli.Size(i.SizeBytes), i.Arch, firmwareOf(i), used, cli.When(i.CreatedAt), cmp.Or(i.Copies, &types.Copies{}).Text)
 		}
 		for _, i := range all {
 			if i.Copies != nil && i.Copies.Problem != "" {
@@ -170,7 +175,7 @@ func showImage(w io.Writer, i types.Image) {
 	cli.OptionalRows(w, "lacks firmware", strings.Join(i.LacksFirmware, ", "))
 	cli.OptionalRows(w, "processor", i.Processor)
 	ShowCopies(w, i.Copies)
-	cli.Row(w, "used by", i.UsedBy)
+	cli.Row(w, "used by", usedBy(i))
 	cli.Row(w, "source", i.Source)
 	ShowOrigin(w, i.Origin)
 	cli.Row(w, "imported", cli.When(i.CreatedAt))
@@ -248,4 +253,11 @@ func deleteImage(n *cli.Node, cmd *cobra.Command, c *client.Client, args []strin
 		cli.Row(cmd.ErrOrStderr(), "WARNING: these machines were installed from this image, so reinstalling them requires --image: "+strings.Join(installed, ", "))
 	}
 	return n.Done(cmd.OutOrStdout(), "deleted", name)
+}
+
+func usedBy(i types.Image) string {
+	if i.OlderBuilds == 0 {
+		return fmt.Sprint(i.UsedBy)
+	}
+	return fmt.Sprintf("%d (%d on an older build)", i.UsedBy, i.OlderBuilds)
 }

@@ -30,6 +30,9 @@ func InstallCommand(node *cli.Node) *cobra.Command {
   lpmos install web-01 --image debian-13 --ssh-keys ~/.ssh/id_ed25519.pub --wait
   # Install all workers using a preset
   lpmos install --select role=worker --preset web --wait
+  # Erase and install a server over SSH, without a node
+  lpmos install --standalone --ssh root@203.0.113.10 --image debian-13 \
+    --ssh-keys ~/.ssh/id_ed25519.pub --erase-data
   # Skip the prompt if exactly two disks will be erased
   lpmos install db-1 db-2 --preset db --confirm 2
   # Mirror the OS and create a second mirror for data
@@ -38,9 +41,6 @@ func InstallCommand(node *cli.Node) *cobra.Command {
   lpmos install web-2 --fast-boot --wait
   # Reboot a running machine and replace its OS
   lpmos install web-3 --restart --erase-data --wait
-  # Erase and install a server over SSH, without a node
-  lpmos install --standalone --ssh root@203.0.113.10 --image debian-13 \
-    --ssh-keys ~/.ssh/id_ed25519.pub --erase-data
   # Reimage a Linux server over SSH; add --relay if it cannot reach the node
   lpmos install --ssh root@192.0.2.10 --image debian-13 --erase-data \
     --ssh-keys ~/.ssh/id_ed25519.pub --wait`})
@@ -57,11 +57,13 @@ func ReinstallCommand(node *cli.Node) *cobra.Command {
 			confirm.FilterHelp,
 		Example: `  # Reboot a machine and reinstall it with its previous settings
   lpmos reinstall db-1 --restart --erase-data --wait
-  # Reinstall over SSH with kexec (skips POST, no BMC required)
-  lpmos reinstall db-1 --ssh debian@{address} --fast-boot --erase-data --wait
+  # Use the preset's current settings, such as a new SSH key
+  lpmos reinstall db-1 --preset db --restart --erase-data --wait
   # Reinstall two at a time, waiting for port 443 before continuing
   lpmos reinstall --select role=web --restart --erase-data \
     --at-a-time 2 --ready 443
+  # Reinstall over SSH with kexec (skips POST, no BMC required)
+  lpmos reinstall db-1 --ssh debian@{address} --fast-boot --erase-data --wait
   # Preview reinstalling all database servers with a newer OS
   lpmos reinstall --select role=db --image debian-13 --dry-run`})
 }

@@ -24,7 +24,8 @@ type networkFlags struct {
 
 func (n *networkFlags) add(cmd *cobra.Command) {
 	f := cmd.Flags()
-	f.StringSliceVar(&n.form.Cards, "card", nil, "`NICs` to configure, each as a position (starting at 1), a MAC address, or boot for the boot NIC")
+	f.StringSliceVar(&n.form.Cards, "nic", nil, "`NICs` to configure, each as a position (starting at 1), a MAC address, or boot for the boot NIC")
+	cli.AnnotateFlag(cmd, "nic", cli.FormerNameAnnotation, "card")
 	f.StringVar(&n.form.Bond, "bond", "", "bond the NICs in this `mode`, such as 802.3ad or active-backup")
 	f.StringVar(&n.form.LACPRate, "lacp-rate", "", "LACP `rate` of an 802.3ad bond: slow or fast")
 	f.StringVar(&n.form.Hash, "hash", "", "transmit hash `policy` of the bond, such as layer3+4")
@@ -43,16 +44,16 @@ func (n *networkFlags) add(cmd *cobra.Command) {
 	f.StringVar(&n.ipv6.Gateway, "ipv6-gateway", "", "IPv6 default gateway `address`")
 	f.StringSliceVar(&n.form.DNS, "dns", nil, "DNS server `addresses`")
 	f.StringArrayVar(&n.routes, "route", nil, "static `route`, such as '10.2.0.0/16 via 10.0.0.254 metric 50'; may be repeated")
-	f.StringArrayVar(&n.more, "network", nil, "additional `network`, such as 'card=3,4 bond=802.3ad vlan=20 label=storage-ip prefix=24'; may be repeated.\n"+
+	f.StringArrayVar(&n.more, "network", nil, "additional `network`, such as 'nic=3,4 bond=802.3ad vlan=20 label=storage-ip prefix=24'; may be repeated.\n"+
 		"Use label= for the label that contains each machine's IP address on this network, or dhcp for DHCP. "+
-		"Without card=, the previous network's NICs are used.\n"+
+		"Without nic=, the previous network's NICs are used.\n"+
 		"Options: "+networkWords)
 }
 
-const networkWords = "card, bond, lacp-rate, hash, vlan, mtu, link-mtu, label, dhcp, prefix, gateway, on-link, metric, route=TO,via=ROUTER, " +
+const networkWords = "nic, bond, lacp-rate, hash, vlan, mtu, link-mtu, label, dhcp, prefix, gateway, on-link, metric, route=TO,via=ROUTER, " +
 	"ipv6, ipv6-label, ipv6-prefix, ipv6-gateway"
 
-var networkFormFlags = []string{"card", "bond", "lacp-rate", "hash", "vlan", "mtu", "link-mtu", "static", "prefix", "gateway", "on-link", "metric",
+var networkFormFlags = []string{"nic", "bond", "lacp-rate", "hash", "vlan", "mtu", "link-mtu", "static", "prefix", "gateway", "on-link", "metric",
 	"dns", "route", "network", "ipv6", "ipv6-only", "ipv6-label", "ipv6-prefix", "ipv6-gateway"}
 
 func networkFormGiven(cmd *cobra.Command) bool {
@@ -69,7 +70,7 @@ func (n *networkFlags) apply(cmd *cobra.Command, to *fleet.NetworkForm) error {
 	if err != nil {
 		return err
 	}
-	setIfGiven(cmd, "card", &to.Cards, n.form.Cards)
+	setIfGiven(cmd, "nic", &to.Cards, n.form.Cards)
 	setIfGiven(cmd, "bond", &to.Bond, n.form.Bond)
 	setIfGiven(cmd, "lacp-rate", &to.LACPRate, n.form.LACPRate)
 	setIfGiven(cmd, "hash", &to.Hash, n.form.Hash)
@@ -166,10 +167,10 @@ func parseNetwork(text string) (n fleet.FormNetwork, err error) {
 	for word := range strings.FieldsSeq(text) {
 		key, value, hasValue := strings.Cut(word, "=")
 		key = strings.ReplaceAll(key, "_", "-") // as in JSON
-		if key == "cards" {
-			key = "card"
+		if key == "card" || key == "cards" {
+			key = "nic"
 		}
-		takesValue := texts[key] != nil || numbers[key] != nil || key == "card" || key == "route"
+		takesValue := texts[key] != nil || numbers[key] != nil || key == "nic" || key == "route"
 		switch {
 		case key == "address" || key == "static":
 			return n, errors.New("IP addresses are set per machine: use label=KEY to read the address from a label, or use dhcp")
@@ -187,7 +188,7 @@ func parseNetwork(text string) (n fleet.FormNetwork, err error) {
 			return n, fmt.Errorf("%s is specified twice; use a separate --network for each network", key)
 		case strings.Contains(value, "="):
 			return n, errors.New("separate options with spaces, as in 'vlan=20 label=storage-ip'")
-		case key == "card":
+		case key == "nic":
 			n.Cards = strings.Split(value, ",")
 		case texts[key] != nil:
 			*texts[key] = value

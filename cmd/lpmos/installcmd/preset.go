@@ -22,11 +22,11 @@ func PresetCommand(node *cli.Node) *cobra.Command {
 	add := presetSave(node, true, &cobra.Command{Use: "add NAME", Short: "Create a preset; the first one becomes the default",
 		Example: "  lpmos preset add web --image debian-13 --ssh-keys team.pub --names 'web-{01..40}'\n" +
 			"  # Use an NVMe disk, a bond, a VLAN and each machine's static IP\n" +
-			"  lpmos preset add db --image debian-13 --disk nvme --card 1,2 --bond 802.3ad --vlan 20 --static\n" +
+			"  lpmos preset add db --image debian-13 --disk nvme --nic 1,2 --bond 802.3ad --vlan 20 --static\n" +
 			"  # Mirror the OS on two SSDs and create a RAID 6 from the hard disks\n" +
 			"  lpmos preset add files --image debian-13 --mirror --disk ssd --data 'disks=hdd raid=6 mount=/srv'\n" +
 			"  # Add a second network, with IP addresses from the storage-ip label\n" +
-			"  lpmos preset add ceph --static --network 'card=3,4 bond=802.3ad mtu=9000 label=storage-ip'",
+			"  lpmos preset add ceph --static --network 'nic=3,4 bond=802.3ad mtu=9000 label=storage-ip'",
 		Long: "Saves install settings for use with lpmos install --preset. The first preset becomes\n" +
 			"the default, which applies when no preset is specified."})
 	set := presetSave(node, false, &cobra.Command{Use: "set NAME", Short: "Change a preset",

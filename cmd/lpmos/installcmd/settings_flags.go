@@ -42,7 +42,7 @@ func (s *settingsFlags) add(cmd *cobra.Command) {
 	f.StringVar(&s.given.Image, "image", "", "`name` of the image to install")
 	f.StringVar(&s.given.Image, "os", "", "alias for --image: an image `name`, with or without the version")
 	f.StringVar(&s.osVersion, "os-version", "", "`version` of the image")
-	f.StringVar(&s.given.Disk, "disk", "", "`rule` that selects the disk to erase, such as 'ssd <1TB'; see lpmos install --help for the syntax")
+	f.StringVar(&s.given.Disk, "disk", "", "`rule` that selects the disk to erase, such as 'ssd <1TB'; see lpmos help --all install for the syntax")
 	s.storage.add(cmd)
 	f.BoolVar(&s.given.KeepRoot, "keep-root-size", false, "do not grow the root partition")
 	f.StringVar(&s.others, "erase-others", "", "also erase the machine's other disks with this `method`: quick, clear, purge, or none to disable")
@@ -89,7 +89,7 @@ func (s *settingsFlags) apply(cmd *cobra.Command, to *fleet.Settings) error {
 		return nil
 	}
 	if to.NetworkConfig != "" {
-		return &cli.Hinted{Err: &cli.UsageError{Err: errors.New("a network configuration file cannot be combined with network flags such as --card or --vlan")},
+		return &cli.Hinted{Err: &cli.UsageError{Err: errors.New("a network configuration file cannot be combined with network flags such as --nic or --vlan")},
 			Hint: "use --network-config '' to remove the file from the settings"}
 	}
 	if to.Network == nil {

@@ -147,7 +147,10 @@ func showDHCPDifferences(w io.Writer, differences []types.DHCPDifference) {
 
 func machineExport(node *cli.Node) *cobra.Command {
 	var o client.ExportOptions
-	cmd := &cobra.Command{Use: "export [FILTER…]", Short: "Print machines as a host list, a hosts file or DNS records", Args: cobra.ArbitraryArgs,
+	cmd := &cobra.Command{Use: "export [FILTER…]", Short: "Print machines as a host list, a hosts file or DNS records",
+		Long: "Prints machines as a host list, a hosts file or DNS records. For a dynamic Ansible inventory, use lpmos inventory.\n\n" +
+			"--format ansible prints the same as lpmos inventory --list.",
+		Args:    cobra.ArbitraryArgs,
 		Example: "  lpmos machine export > hosts.csv\n  lpmos machine export --format zone --domain example.org rack=r7",
 		RunE: node.With(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			o.Select = cli.JoinWords(append(args, o.Select)...)
@@ -169,7 +172,7 @@ func machineExport(node *cli.Node) *cobra.Command {
 			_, err = cmd.OutOrStdout().Write(list)
 			return err
 		})}
-	cmd.Flags().StringVar(&o.Format, "format", "csv", "output format: csv, yaml, json, dnsmasq, isc, kea, hosts, zone, ansible-yaml (static inventory) or ansible (dynamic inventory)")
+	cmd.Flags().StringVar(&o.Format, "format", "csv", "output format: csv, yaml, json, dnsmasq, isc, kea, hosts, zone or ansible-yaml")
 	cmd.Flags().StringVar(&o.Domain, "domain", "", "DNS domain for the hosts and zone formats")
 	confirm.SelectFlag(cmd, &o.Select)
 	return cmd

@@ -226,6 +226,8 @@ func showRecord(w io.Writer, r types.Machine) {
 		cli.OptionalRows(w, "installed from preset", with.Preset)
 		cli.Row(w, "installed network", with.NetworkText)
 	}
+	cli.OptionalRows(w, "drifted", r.Drift)
+	cli.OptionalRows(w, "old image", r.OldImage)
 	cli.OptionalRows(w, "bmc", r.BMC)
 	cli.OptionalRows(w, "bmc user", r.BMCUser)
 }

@@ -92,9 +92,9 @@ func addCommand(node *cli.Node) *cobra.Command {
 		Long: "Adds a relayed network to the cluster. Every node with an interface in the subnet of --via serves it, in that " +
 			"interface's mode. You can omit --via if the nodes serve only one subnet directly.\n\n" +
 			"Without --range, only reservations and the addresses in machine records are served.",
-		Example: "  lpmos network add 10.9.0.0/24 --range 10.9.0.100-10.9.0.199 --router 10.9.0.1\n" +
+		Example: "  lpmos network add 10.9.0.0/24 --range 10.9.0.100-10.9.0.199 --gateway 10.9.0.1\n" +
 			"  # Only known machines, and only through one relay\n" +
-			"  lpmos network add 10.8.0.0/24 --via eno2 --router 10.8.0.1 --relays 10.8.0.1"}
+			"  lpmos network add 10.8.0.0/24 --via eno2 --gateway 10.8.0.1 --relays 10.8.0.1"}
 	addSettingFlags(cmd)
 	via := cmd.Flags().StringSlice("via", nil, "the `interfaces` that the relay forwards to, by subnet, address or name")
 	review := newReview(node, cmd, "added")

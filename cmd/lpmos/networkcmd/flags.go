@@ -14,15 +14,18 @@ import (
 	"github.com/lpmos/lpmos/ui/api/client"
 )
 
-// Keys are the settings that the cluster can store. Each has a flag of its name.
+// Keys are the settings that the cluster can store. Each has a flag.
 var Keys = []string{"range", "router", "dns", "ntp", "domain", "lease_time", "permanent_lease_time", "only_listed", "relays"}
 
-func flagName(key string) string { return strings.ReplaceAll(key, "_", "-") }
+func flagName(key string) string {
+	return strings.NewReplacer("_", "-", "router", "gateway").Replace(key)
+}
 
 func addSettingFlags(cmd *cobra.Command) {
 	f := cmd.Flags()
 	f.String("range", "", "DHCP range for unknown clients, as `FIRST-LAST`, or none to serve only known machines")
-	f.StringArray("router", nil, "`address` of the default gateway, or none")
+	f.StringArray("gateway", nil, "`address` of the default gateway, or none")
+	cli.AnnotateFlag(cmd, "gateway", cli.FormerNameAnnotation, "router")
 	f.StringArray("dns", nil, "`addresses` of the DNS servers, separated by commas, or none")
 	f.StringArray("ntp", nil, "`addresses` of the NTP servers, separated by commas, or none")
 	f.String("domain", "", "the machines' domain `name`, or none")
@@ -62,7 +65,7 @@ func givenSettings(cmd *cobra.Command) (map[string]string, error) {
 func parseKeys(words []string) (keys []string, err error) {
 	for _, word := range words {
 		for name := range strings.SplitSeq(word, ",") {
-			key := strings.ReplaceAll(strings.ToLower(name), "-", "_")
+			key := strings.NewReplacer("-", "_", "gateway", "router").Replace(strings.ToLower(name))
 			if !slices.Contains(Keys, key) {
 				return nil, &cli.UsageError{Err: fmt.Errorf("unknown setting %.40q; use %s", name, cli.Alternatives(Keys))}
 			}

@@ -385,7 +385,7 @@ func StaticAddresses(f *settings.NetworkForm, m *planning.Machine) (addresses []
 		}
 		return addresses
 	}
-	for place, n := range f.Networks() {
+	for place, n := range WithPrefixes(f, m, anyLength).Networks() {
 		own, _ := addressesOn(n, place, m)
 		for _, address := range own {
 			addresses = append(addresses, address.Addr().String())
@@ -394,12 +394,13 @@ func StaticAddresses(f *settings.NetworkForm, m *planning.Machine) (addresses []
 	return addresses
 }
 
-// LinksOn returns the links that the form gives a machine, or nil if it gives it none. The form may be nil.
+// LinksOn returns the links that the form gives a machine, or nil if it gives it none. An address without a prefix
+// length counts as a /32. The form may be nil.
 func LinksOn(f *settings.NetworkForm, m *planning.Machine) []wire.Link {
 	if f == nil || m.Inventory == nil {
 		return nil
 	}
-	p, err := networkFor(settings.Settings{Network: f}, m, &planning.Image{})
+	p, err := networkFor(settings.Settings{Network: WithPrefixes(f, m, anyLength)}, m, &planning.Image{})
 	if err != nil {
 		return nil
 	}

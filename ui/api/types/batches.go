@@ -87,7 +87,7 @@ type ReviewRow struct {
 	FastBoot     bool           `json:"fast_boot,omitempty" doc:"Whether the machine will use fast boot (kexec)"`
 	FastBootText string         `json:"fast_boot_text,omitempty" doc:"Description of the requested fast boot, or why it is unavailable"`
 	UplinkText   string         `json:"uplink_text,omitempty" doc:"For a machine that was not PXE booted, the boot method and network settings of the new OS"`
-	NetworkLines []string       `json:"network_lines,omitempty" doc:"For a machine that was not PXE booted, the interfaces, DNS servers and SSH ports of the new OS"`
+	NetworkLines []string       `json:"network_lines,omitempty" doc:"IP addresses, gateways and DNS servers of the new OS that are not in the network_text of its settings. For a machine that was not PXE booted, also its interfaces and SSH ports"`
 	Lockout      []string       `json:"lockout,omitempty" doc:"Reasons you could be locked out of the new OS, also listed in the warnings field. An install over SSH skips the machine unless the request sets allow_lockout"`
 	Start        *Start         `json:"start,omitempty" doc:"How the machine will be booted. Omitted if the agent is already running"`
 	Restart      bool           `json:"restart,omitempty" doc:"Whether the machine must netboot before its plan can be approved"`

@@ -25,6 +25,7 @@ type Image struct {
 	Source      string    `json:"source"`
 	CreatedAt   time.Time `json:"created_at"`
 	UsedBy      int       `json:"used_by" doc:"Number of open tasks and installed machines that use the image"`
+	OlderBuilds int       `json:"older_builds,omitempty" doc:"Number of those machines that run an older build of the image. Only returned by GET /images"`
 
 	SectorBytes int              `json:"sector_bytes,omitempty" doc:"Logical sector size that the image was built for"`
 	Arch        string           `json:"arch,omitempty" doc:"CPU architecture as a GOARCH value, such as amd64. Omitted if unknown"`

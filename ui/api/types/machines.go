@@ -96,6 +96,8 @@ type Machine struct {
 	History      []PartChange  `json:"history,omitempty" doc:"Hardware changes, oldest first. Only returned for a single machine"`
 	MissingDisks []wire.DiskID `json:"missing_disks,omitempty" doc:"Disks that were removed without being erased and are not yet acknowledged"`
 
+	Outdated
+
 	fleet.Record
 	Power           Power            `json:"power"`
 	ApprovedInstall *ApprovedInstall `json:"approved_install,omitempty" doc:"Approved install or erase that will run when the machine boots"`

@@ -103,12 +103,13 @@ const (
 	LeaseEnds    = "ends"    // it is not renewed
 	LeaseStays   = "stays"   // a machine keeps its address, which is now outside the range
 	LeaseUpdated = "updated" // the client gets the new settings when it renews
+	LeaseStatic  = "static"  // the machine has a static IP, and does not get the new settings
 )
 
 // AffectedLease is a lease that a change of its network affects.
 type AffectedLease struct {
 	Lease
-	Effect string `json:"effect" enum:"moves,ends,stays,updated"`
+	Effect string `json:"effect" enum:"moves,ends,stays,updated,static"`
 	Detail string `json:"detail" doc:"Human-readable description of the effect"`
 }
 

@@ -37,3 +37,9 @@ type InstalledWith struct {
 	Preset      string `json:"preset,omitempty"`
 	NetworkText string `json:"network_text"`
 }
+
+// Outdated says how a machine's OS lags behind its image and its preset.
+type Outdated struct {
+	OldImage string `json:"old_image,omitempty" doc:"Message that the installed image has been replaced by a newer build. Omitted otherwise"`
+	Drift    string `json:"drift,omitempty" doc:"Message that names the installed settings that differ from the preset. Omitted if there are none"`
+}

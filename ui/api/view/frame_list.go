@@ -67,6 +67,7 @@ type listMachine struct {
 	Verdict    types.InstallVerdict `json:"verdict,omitzero"` // only if it needs a person or is not as expected
 	Unfinished bool                 `json:"unfinished,omitempty"`
 	Pool       *types.PoolMember    `json:"pool,omitempty"`
+	types.Outdated
 
 	State    string        `json:"state,omitempty"`    // unless it is Phase
 	Detail   string        `json:"detail,omitempty"`   // unless it is PhaseText
@@ -187,6 +188,7 @@ func MachineForList(m types.Machine) *listMachine {
 	}
 	out.Hardware, out.Unfinished, out.Pool = m.Hardware, m.Unfinished, m.Pool
 	out.Problems = problemsForList(m.Problems)
+	out.Outdated = m.Outdated
 	out.Summary.DiskCount = s.DiskCount
 	if m.State != string(m.Phase) {
 		out.State = m.State

@@ -32,6 +32,8 @@ type Presenter struct {
 	Waiting func(machineID string) bool
 	// FindTask, if set, returns a task or nil.
 	FindTask func(id string) *fleet.Task
+	// Outdated, if set, compares a machine's OS with its image and its preset.
+	Outdated func(*fleet.Machine) types.Outdated
 	// Standards, if set, are part of every verdict.
 	Standards Standards
 	// SkipHardware leaves out Machine.Health and Machine.Hardware, which are costly and which few filters read.
@@ -144,6 +146,9 @@ func (l Presenter) Machine(m *fleet.Machine, t *fleet.Task) types.Machine {
 	}
 	v.Verdict = l.Verdict(m, t)
 	v.CurrentAddress = l.Address(m, t)
+	if l.Outdated != nil {
+		v.Outdated = l.Outdated(m)
+	}
 	v.Revocation = revocationOf(m)
 	v.AutoBootloader = autoBootloader(m)
 	v.Pool, v.MissingDisks = l.Member(m, t, v.Verdict), m.MissingDisks

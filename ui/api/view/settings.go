@@ -35,7 +35,7 @@ func SettingsView(sp fleet.Spec, img *fleet.Image) types.SettingsView {
 }
 
 // InstallSettings is settingsView, or nil for a spec that installs nothing. m and p may be nil.
-func InstallSettings(sp fleet.Spec, img *fleet.Image, m *fleet.Machine, p *wire.Plan) *types.SettingsView {
+func InstallSettings(sp fleet.Spec, img *fleet.Image, m *fleet.Machine, p *wire.Plan, a planner.Addressing) *types.SettingsView {
 	if sp.OnlyErases() {
 		return nil
 	}
@@ -44,9 +44,11 @@ func InstallSettings(sp fleet.Spec, img *fleet.Image, m *fleet.Machine, p *wire.
 		v.Login = loginText(sp, img, cloudinit.RequiredBy(sp.UserData).MissingFrom(p.FirstBoot.Values)...)
 	}
 	switch {
+	case m == nil: // no record can override the settings yet
 	case !KeepsNetwork(m, sp.Settings):
+		v.NetworkText = ResolvedNetworkText(sp.Settings, AddressingParts(a))
 	case sp.Network == nil && m.Inventory.HostNetwork() == nil:
-		v.NetworkText = "same as now: " + m.Inventory.Uplink.String()
+		v.NetworkText = withParts("same as now: "+m.Inventory.Uplink.String(), AddressingParts(planner.Addressing{DNS: a.DNS}))
 	default:
 		v.NetworkText = "current settings are kept (see the plan notes)"
 	}
@@ -124,14 +126,6 @@ func wordList(words []string) string {
 		return strings.Join(words, "")
 	}
 	return strings.Join(words[:len(words)-1], ", ") + " and " + words[len(words)-1]
-}
-
-func InstalledWith(st *fleet.State, m *fleet.Machine) *types.InstalledWith {
-	sp, known := st.InstalledWith(m)
-	if !known {
-		return nil
-	}
-	return &types.InstalledWith{Preset: sp.Preset, NetworkText: NetworkText(sp.Settings)}
 }
 
 // maxKeyText is how many bytes of the text of keys are shown.

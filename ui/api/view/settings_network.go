@@ -46,7 +46,10 @@ func NetworkText(s fleet.Settings) string {
 }
 
 // NetworkLines describes each network of a form, which may be nil.
-func NetworkLines(form *fleet.NetworkForm) (lines []string) {
+func NetworkLines(form *fleet.NetworkForm) []string { return networkLines(form, true) }
+
+// networkLines has prefix lengths, gateways and DNS servers only if withValues is set.
+func networkLines(form *fleet.NetworkForm, withValues bool) (lines []string) {
 	form = cmp.Or(form, &fleet.NetworkForm{})
 	for place, n := range form.Networks() {
 		var text string
@@ -67,7 +70,7 @@ func NetworkLines(form *fleet.NetworkForm) (lines []string) {
 				text += fmt.Sprint(part...)
 			}
 		}
-		add(n.Prefix != 0, " /", n.Prefix)
+		add(withValues && n.Prefix != 0, " /", n.Prefix)
 		add(len(n.Cards) > 0, ", NIC ", strings.Join(n.Cards, "+"))
 		add(n.Bond != "", ", bond ", n.Bond)
 		add(n.LACPRate != "", ", LACP ", n.LACPRate)
@@ -75,21 +78,22 @@ func NetworkLines(form *fleet.NetworkForm) (lines []string) {
 		add(n.LinkMTU != 0, ", link MTU ", n.LinkMTU)
 		add(n.VLAN != 0, ", VLAN ", n.VLAN)
 		add(n.MTU != 0, ", MTU ", n.MTU)
-		add(n.Gateway != "" || n.OnLink, ", gateway ", cmp.Or(n.Gateway, "from the machine record"))
+		add(withValues && (n.Gateway != "" || n.OnLink), ", gateway ", cmp.Or(n.Gateway, "from the machine record"))
+		add(!withValues && n.OnLink, ", gateway")
 		add(n.OnLink, " on-link")
 		add(n.Metric != 0, ", metric ", n.Metric)
 		if n.IPv6 != nil {
 			add(n.IPv6.Label == "", ", static IPv6")
 			add(n.IPv6.Label != "", ", IPv6 from label ", n.IPv6.Label)
-			add(n.IPv6.Prefix != 0, " /", n.IPv6.Prefix)
-			add(n.IPv6.Gateway != "", ", gateway ", n.IPv6.Gateway)
+			add(withValues && n.IPv6.Prefix != 0, " /", n.IPv6.Prefix)
+			add(withValues && n.IPv6.Gateway != "", ", gateway ", n.IPv6.Gateway)
 		}
 		for _, r := range n.Routes {
 			add(true, ", route ", r.To, " via ", r.Via)
 			add(r.Metric != 0, " metric ", r.Metric)
 			add(r.OnLink, " on-link")
 		}
-		add(place == 0 && len(form.DNS) > 0, ", DNS ", strings.Join(form.DNS, " "))
+		add(withValues && place == 0 && len(form.DNS) > 0, ", DNS ", strings.Join(form.DNS, " "))
 		lines = append(lines, text)
 	}
 	return lines

@@ -204,6 +204,10 @@ func (h *Hub) lost(p *view.Picture) map[string]string {
 		if v := present.Verdict(m, p.Task(m.TaskID)); v.Has(types.ObstacleUnexpected) || v.Has(types.ObstaclePolicy) {
 			lost[m.ID] += "; " + v.Text
 		}
+		// A new image or preset makes a machine outdated without one too.
+		if outdated := present.Outdated(m); outdated != (types.Outdated{}) {
+			lost[m.ID] += "; " + outdated.OldImage + outdated.Drift
+		}
 		if stall := present.StallOf(m.IDs.MACs...); stall != nil {
 			lost[m.ID] += "; " + stall.ID + " since " + stall.At.String()
 		}

@@ -8,7 +8,8 @@
 /** @typedef {(machine: Machine, task: Task) => boolean} Test */
 /** @typedef {{machine: API.Machine|null, task: API.Task|null}} Row */
 /** @typedef {string|false|undefined} Value */
-/** @typedef {{values: (m: Machine, t: Task) => Value[], bare?: number, whole?: boolean, choices?: string[], noLabel?: boolean}} Field */
+/** @typedef {{values: (m: Machine, t: Task) => Value[], bare?: number, whole?: boolean, choices?: string[], noLabel?: boolean,
+ *   later?: (m: Machine) => Value[]}} Field */
 
 const opaque = 4;
 export const none = {};
@@ -45,7 +46,8 @@ export const fields = {
   region: { whole: true, values: (m, t) => [either(m, t).region_id] },
   needs: { whole: true, choices: ['you'], values: (m, t) => [Boolean(either(m, t).problems?.length) && 'you'] },
   is: {
-    bare: opaque, whole: true, choices: ['stalled', 'protected', 'out-of-service', 'unseen', ...storageStates, ...poolStates],
+    bare: opaque, whole: true, choices: ['stalled', 'protected', 'out-of-service', 'unseen', ...storageStates, ...poolStates, 'old-image', 'drifted'],
+    later: (m) => [m.old_image && 'old-image', m.drift && 'drifted'],
     values: (m, t) => [either(m, t).stall && 'stalled', m.protected && 'protected', m.out_of_service && 'out-of-service', m.unseen_since && 'unseen',
       storageStates.includes(m.storage?.state ?? '') && m.storage?.state, poolStates.includes(m.pool?.state ?? '') && m.pool?.state],
   },
@@ -234,7 +236,7 @@ export function oneSlip(a, b) {
 function named(key, field, match) {
   return (m, t) => {
     if (!field?.choices && !field?.noLabel) for (const k in m.labels) if (k.toLowerCase() === key && match(m.labels[k])) return true;
-    return field?.values(m, t).some(match) ?? false;
+    return Boolean(field?.values(m, t).some(match) || field?.later?.(m).some(match));
   };
 }
 

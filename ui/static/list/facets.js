@@ -17,7 +17,8 @@ import { phases } from './row.js';
 /** @param {Row} row */
 function marks({ machine: m, stall, unseen }) {
   const storage = ['degraded', 'rebuilding', 'unreported'].find((state) => state === m?.storage?.state);
-  return [stall && 'stalled', m?.protected && 'protected', m?.out_of_service && 'out-of-service', unseen && 'unseen', storage];
+  return [stall && 'stalled', m?.protected && 'protected', m?.out_of_service && 'out-of-service', unseen && 'unseen', storage,
+    m?.old_image && 'old-image', m?.drift && 'drifted'];
 }
 
 /** @param {Row} row */

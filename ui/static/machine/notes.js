@@ -112,6 +112,7 @@ function machineNotes({ app, row, full: m, actions }, now) {
       `requested by ${once.by || 'an unknown user'}; ${once.waits}. Expires at ${stamp(once.expires, now)}.`, once.erases && ` The profile may erase ${bootDisks(once)}.`),
     always && h('p.note.info', null, h('b', null, `Boots ${always.profile} every time: `),
       `set by ${always.by || 'an unknown user'} at ${stamp(always.at, now)}. A one-time boot takes precedence, and an install clears this setting.`),
+    [m.drift, m.old_image].map((outdated) => outdated && h('p.note.info', null, `${sentence(outdated)}.`)),
     m.fast_boot_text && fastBootNote(app, m),
     m.hung_model && h('div.note.info', null, h('p', null, `Fast boot hung on this machine, so it is disabled for all ${m.hung_model} machines. To enable it again:`),
       command(`lpmos machine resolve ${quote(m.name)} fast-boot`)),

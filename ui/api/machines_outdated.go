@@ -1,0 +1,96 @@
+package api
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/lpmos/lpmos/agent/plain"
+	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/ui/api/types"
+	"github.com/lpmos/lpmos/ui/api/view"
+	"github.com/lpmos/lpmos/ui/site"
+)
+
+// outdated says how a machine's OS lags behind its image and its preset. It names settings without their values,
+// which could be mistaken for those that are installed.
+func (s *Server) outdated(m *fleet.Machine) (o types.Outdated) {
+	if m.Installed == nil {
+		return o
+	}
+	var drift types.SiteDrift
+	s.cfg.Cluster.View(func(st *fleet.State) {
+		if runsOlderBuild(m, st.Image(m.Installed.Image)) {
+			o.OldImage = "image " + m.Installed.Image + " has a newer build; reinstall to use it"
+		}
+		if !isHolders(m) {
+			drift = driftOf(st, *m)
+		}
+	})
+	var names []string
+	for _, d := range drift.Fields {
+		name, _, _ := strings.Cut(strings.ReplaceAll(d.Field, "[", "."), ".")
+		names = append(names, name)
+	}
+	if len(names) > 0 {
+		o.Drift = fmt.Sprintf("the installed settings differ from preset %s in %s; %s",
+			drift.Preset, strings.Join(slices.Compact(names), ", "), usePreset(drift.Preset))
+	}
+	return o
+}
+
+// runsOlderBuild reports whether an image, which may be nil, was replaced since the machine was installed with it.
+func runsOlderBuild(m *fleet.Machine, img *fleet.Image) bool {
+	return m.Installed != nil && img != nil && img.Name == m.Installed.Image && img.Digest != m.Installed.Digest
+}
+
+func usePreset(name string) string {
+	return "to use the preset's current settings, reinstall with --preset " + name
+}
+
+// settingsNotices are what a review says about the settings of an install. m may be nil.
+func settingsNotices(st *fleet.State, m *fleet.Machine, sp fleet.Spec, presetIsNamed bool) (notices []types.Notice) {
+	if m != nil && sp.Reinstall != nil {
+		if !presetIsNamed && m.Preset == "" {
+			notices = savedSettingsNotices(st, m, sp)
+		}
+		if runsOlderBuild(m, st.Image(sp.Image)) {
+			text := "this reinstall uses a newer build of image " + sp.Image + " than the installed one"
+			notices = append(notices, view.Notices(types.NoticeRoutine, "Image has a newer build", text)...)
+		}
+	}
+	return slices.Concat(notices, view.OverrideNotices(m, sp.Network), view.LossNotices(st, m, sp.Settings))
+}
+
+// savedSettingsNotices compares the saved settings that a reinstall uses with the preset that they came from.
+func savedSettingsNotices(st *fleet.State, m *fleet.Machine, sp fleet.Spec) (notices []types.Notice) {
+	const title, maxText = "Saved settings differ from the preset", 1000
+	saved, _ := st.InstalledWith(m)
+	switch {
+	case sp.Preset == "" || sp.Preset != saved.Preset:
+		return nil
+	case st.Preset(sp.Preset) == nil:
+		return view.Warnings(title, "preset "+sp.Preset+" was deleted; this reinstall uses the settings saved at the last install")
+	}
+	requested := site.Compare(site.Preset{Settings: saved.Settings}, site.Preset{Settings: sp.Settings})
+	var others []string
+	for _, d := range driftOf(st, *m).Fields {
+		switch {
+		case slices.ContainsFunc(requested, func(r site.Difference) bool { return r.Field == d.Field }):
+		case d.Field == "ssh_keys" && d.To == "":
+			text := fmt.Sprintf("this reinstall restores SSH key %s, which is not in preset %s; %s", d.From, sp.Preset, usePreset(sp.Preset))
+			notices = append(notices, view.Warnings("Restores an SSH key that is not in the preset", text)...)
+		case d.Field == "ssh_keys" && d.From == "":
+			others = append(others, "SSH key "+d.To+" is missing")
+		default:
+			others = append(others, fmt.Sprintf("%s is %s instead of %s", d.Field, cmp.Or(d.From, "unset"), cmp.Or(d.To, "unset")))
+		}
+	}
+	if len(others) == 0 {
+		return notices
+	}
+	text := fmt.Sprintf("this reinstall uses the saved settings, which differ from preset %s: %s; %s",
+		sp.Preset, plain.Clip(strings.Join(others, "; "), maxText), usePreset(sp.Preset))
+	return append(notices, view.Warnings(title, text)...)
+}

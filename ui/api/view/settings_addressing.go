@@ -1,0 +1,118 @@
+package view
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/fleet/planner"
+	"github.com/lpmos/lpmos/ui/api/types"
+)
+
+// A machine's record takes precedence over the network settings. So views of an install take addresses, gateways and
+// DNS servers from the configuration that is written, and only the interfaces from the settings.
+
+// Addressing returns what an install gives the machine: by its plan or, if p is nil, by the machine's record.
+func Addressing(st *fleet.State, m *fleet.Machine, sp fleet.Spec, p *wire.Plan) planner.Addressing {
+	if p != nil {
+		return planner.AddressingIn(p.FirstBoot.NetworkConfig)
+	}
+	if m == nil {
+		return planner.Addressing{}
+	}
+	record := m.ForPlanner()
+	return planner.ExpectedAddressing(st.WithServedPrefixes(sp.Settings, record), record, sp.Hostname)
+}
+
+// AddressingParts returns phrases such as "IP 10.0.0.5/24" and "gateway 10.0.0.1".
+func AddressingParts(a planner.Addressing) (parts []string) {
+	add := func(name string, values []string) {
+		if len(values) > 0 {
+			parts = append(parts, name+" "+strings.Join(values, " "))
+		}
+	}
+	add("IP", a.Addresses)
+	add("gateway", a.Gateways)
+	add("DNS", a.DNS)
+	return parts
+}
+
+// ResolvedNetworkText is NetworkText with AddressingParts in place of the settings' own values.
+func ResolvedNetworkText(s fleet.Settings, parts []string) string {
+	lines := networkLines(s.Network, false)
+	if s.NetworkConfig != "" {
+		lines = []string{NetworkText(s)}
+	}
+	return withParts(strings.Join(lines, "; "), parts)
+}
+
+func withParts(text string, parts []string) string {
+	return strings.Join(slices.Concat([]string{text}, parts), ", ")
+}
+
+// InstallPlan returns the plan that installed the machine's OS, or nil if its task was deleted.
+func InstallPlan(st *fleet.State, m *fleet.Machine) *wire.Plan {
+	t := st.Task(m.Installed.TaskID)
+	if t == nil {
+		return nil
+	}
+	return t.Plan
+}
+
+// InstalledWith returns nil if the settings of the machine's install are not known.
+func InstalledWith(st *fleet.State, m *fleet.Machine) *types.InstalledWith {
+	sp, known := st.InstalledWith(m)
+	if !known {
+		return nil
+	}
+	plan := InstallPlan(st, m)
+	parts := AddressingParts(Addressing(st, m, sp, plan))
+	text := ResolvedNetworkText(sp.Settings, parts)
+	switch {
+	case plan == nil && len(parts) > 0:
+		text += " (going by the current machine record, because the install task was deleted)"
+	case len(parts) > 0 && KeepsNetwork(m, sp.Settings):
+		text = withParts("carried over", parts)
+	}
+	return &types.InstalledWith{Preset: sp.Preset, NetworkText: text}
+}
+
+// OverrideNotices warns of the values in a form that lose to the machine's own. Either may be nil.
+func OverrideNotices(m *fleet.Machine, form *fleet.NetworkForm) []types.Notice {
+	if m == nil || form == nil {
+		return nil
+	}
+	var texts []string
+	compare := func(what, given, own, flag string) {
+		if given != "" && own != "" && given != own {
+			const text = "%s %s is not used, because the machine record has %s; change the record with lpmos machine set --%s"
+			texts = append(texts, fmt.Sprintf(text, what, given, own, flag))
+		}
+	}
+	comparePrefix := func(given int, address, flag string) {
+		_, own, _ := strings.Cut(address, "/")
+		if given != 0 {
+			compare("prefix length", strconv.Itoa(given), own, flag)
+		}
+	}
+	if form.Static {
+		comparePrefix(form.Prefix, m.Address, "address")
+		compare("gateway", form.Gateway, m.Gateway, "gateway")
+	}
+	compare("DNS", strings.Join(form.DNS, " "), strings.Join(m.DNS, " "), "dns")
+	for _, n := range form.Networks() {
+		comparePrefix(n.Prefix, m.Labels[n.Label], "label")
+		switch {
+		case n.IPv6 == nil:
+		case n.IPv6.Label != "":
+			comparePrefix(n.IPv6.Prefix, m.Labels[n.IPv6.Label], "label")
+		default:
+			comparePrefix(n.IPv6.Prefix, m.Address6, "address6")
+			compare("IPv6 gateway", n.IPv6.Gateway, m.Gateway6, "gateway6")
+		}
+	}
+	return Warnings("Machine record overrides a setting", texts...)
+}
