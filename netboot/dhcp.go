@@ -163,6 +163,9 @@ func (r *responder) request(ctx context.Context, req request) (reply, bool) {
 		return r.renew(ctx, req, have)
 
 	case req.client.IsValid(): // renewing (unicast) or rebinding (broadcast)
+		if !r.neighbors.isStarting(r.link.subnet) { // by then, the neighbors have listed their leases
+			r.leases.Revive(mac, req.client)
+		}
 		if r.mustMove(mac, req.client) {
 			return r.nak(req, outOfRange), true
 		}

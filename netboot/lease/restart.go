@@ -1,6 +1,9 @@
 package lease
 
-import "time"
+import (
+	"net/netip"
+	"time"
+)
 
 // resume makes the leases from the disk independent of the wall clock, which may have been wrong then or be wrong now.
 // From here on they are measured like new leases, by the monotonic clock.
@@ -11,7 +14,8 @@ func (l *Store) resume() {
 	now := l.now()
 	var lastWrite time.Time
 	for _, lease := range l.byMAC {
-		if written := lease.written(); lease.Seconds > 0 && written.After(lastWrite) {
+		// A lease from the future says nothing about when the others were written.
+		if written := lease.written(); lease.Seconds > 0 && written.After(lastWrite) && !written.After(now) {
 			lastWrite = written
 		}
 	}
@@ -25,6 +29,20 @@ func (l *Store) resume() {
 		}
 		lease.Until = now.Add(left)
 		l.byMAC[mac] = lease
+	}
+}
+
+// Revive makes such a lease active again, because its client still uses the address. So it can be renewed even
+// outside the node's share. It does nothing if another node has leased the address since.
+func (l *Store) Revive(mac string, addr netip.Addr) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	now, lease := l.now(), l.byMAC[mac]
+	seemsExpired := lease.Addr == addr && !now.Before(lease.Until)
+	if seemsExpired && now.Before(l.doubted[addr]) && !now.Before(l.elsewhere[addr].Until) {
+		lease.Until = l.doubted[addr]
+		l.byMAC[mac] = lease
+		l.changed(addr)
 	}
 }
 

@@ -33,3 +33,29 @@ func TestALeaseOutlastsARestartWithAWrongClock(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyALeaseThatMayStillRunIsRevived(t *testing.T) {
+	t.Parallel()
+	addr, other := netip.MustParseAddr("10.0.0.5"), netip.MustParseAddr("10.0.0.6")
+	now := time.Unix(1700000000, 0)
+	ending := func(mac string, addr netip.Addr, in time.Duration) Lease {
+		return Lease{MAC: mac, Addr: addr, Until: now.Add(in), Seconds: 3600}
+	}
+	for name, test := range map[string]struct {
+		stored, elsewhere Lease // macB's
+		want              bool
+	}{
+		"active at the last write":       {stored: ending(macB, other, -2*time.Hour), want: true},
+		"beside a lease from the future": {stored: ending(macB, other, 400*time.Hour), want: true},
+		"expired before the last write":  {stored: ending(macB, other, -time.Minute)},
+		"leased by another node since":   {stored: ending(macB, other, -2*time.Hour), elsewhere: ending(macB, addr, time.Minute)},
+	} {
+		l := New(func() time.Time { return now }, nil, ending(macA, addr, -2*time.Hour), test.stored)
+		l.NoteElsewhere("n2", test.elsewhere)
+		l.Revive(macB, addr)
+		l.Revive(macA, addr)
+		if got := l.HeldByAnother(addr, macB); got != test.want {
+			t.Errorf("%s: got an active lease %t, want %t", name, got, test.want)
+		}
+	}
+}
