@@ -148,8 +148,9 @@ func (j *job) checkProof(seen fleet.BMCIdentity, verdict fleet.Verdict) error {
 		Kind: fleet.ProblemIdentity,
 		Text: "a BMC responded to node " + node.Name + " in region " + node.Region +
 			", but it could not be matched to this machine and may belong to another site (" + seen.String() + ")",
-		Hint: "Set the machine's region: lpmos machine set " + j.m.Name + " --region REGION. If this is the correct BMC, accept its identity with --trust.",
-		Pin:  j.seen.Key(),
+		Hint: "Give each site its own region, and set the machine's region: lpmos machine set " + j.m.Name +
+			" --region REGION. If this is the correct BMC, accept its identity with --trust.",
+		Pin: j.seen.Key(),
 	}
 }
 

@@ -241,6 +241,45 @@ func TestTheLeaderStandsInForANodeThatIsDown(t *testing.T) {
 	s.want(h, "disk", "")
 }
 
+// A BMC without IDs contradicts nothing that is known, so only the demand for proof protects its twin.
+func TestASubstituteNodeDoesNotSwitchAnUnverifiedBMC(t *testing.T) {
+	for _, trusted := range []bool{false, true} {
+		t.Run(fmt.Sprint("trusted=", trusted), func(t *testing.T) {
+			s := newSiteRig(t, 2)
+			h := s.plug(branch, "10.2.0.9", "")
+			stranger := s.plug(headOffice, "10.2.0.9", "")
+			s.declare(h, fleet.MachineEdit{}, "ipmi://10.2.0.9")
+			s.want(h, "", "")
+			if trusted {
+				s.do(fleet.PutBMC{MachineID: h.id, Pin: new(s.machine(h).Power.Identity.Key())})
+				s.want(h, "", "")
+			}
+			if verified := s.machine(h).Power.Verified; verified != trusted {
+				t.Fatalf("got verified %t, want %t", verified, trusted)
+			}
+			s.check(s.Stop(branch))
+			s.ask(h, fleet.PowerOn)
+			s.want(h, "", string(kindDisconnected))
+			if logins := stranger.State().Logins; logins == 0 || stranger.IsOn() {
+				t.Errorf("the other BMC got %d logins and did %q, want it identified and left off", logins, stranger.history())
+			}
+		})
+	}
+}
+
+func TestAnUnverifiedBMCIsRefusedWhileASiteWithItsSubnetHasNoNode(t *testing.T) {
+	s := newSiteRig(t, 1)
+	s.do(fleet.NoteSharing{NodeID: "n1", Subnet: "10.1.0.0/24", OtherID: "n2", OtherSubnet: "10.1.0.0/24", Sharing: fleet.SharingSeparate})
+	s.do(fleet.RemoveNode{ID: "n2"})
+	h := s.plug(headOffice, "10.9.0.5", "")
+	s.declare(h, fleet.MachineEdit{Address: new("10.1.0.50")}, "ipmi://10.9.0.5")
+	s.ask(h, fleet.PowerOn)
+	p := s.want(h, "", fleet.ProblemIdentity)
+	s.do(fleet.PutBMC{MachineID: h.id, Pin: &p.Seen})
+	s.ask(h, fleet.PowerOn)
+	s.want(h, "disk", "")
+}
+
 func TestTheLeaderCallsAReceiverThatOnlyItReaches(t *testing.T) {
 	s := newSiteRig(t, 2)
 	receiver := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {

@@ -58,6 +58,9 @@ func (t *Topology) Choose(m *fleet.Machine, addr netip.Addr) (Plan, error) {
 	default:
 		err = p.firstContact(m)
 	}
+	if via == nil && !t.isRouted(addr) && t.mayBeAtVacantSite(m, addr) {
+		p.demandProof()
+	}
 	return p.Plan, err
 }
 
@@ -200,14 +203,17 @@ func (p *planner) firstContact(m *fleet.Machine) error {
 		site = slices.Concat(known, h.nodes)
 	}
 	p.fallBack(site)
-
-	// While its own site has no node, nothing would show that the site uses the same subnet.
-	if p.siteLacksNode(m) && !p.legacy {
-		for i := range p.Steps {
-			p.Steps[i].NeedsProof = true
-		}
+	if p.siteLacksNode(m) || p.mayBeTwoNetworks(h, p.addr) {
+		p.demandProof()
 	}
 	return nil
+}
+
+// demandProof lets only a verified BMC be used, unless every node is expected to reach the same one.
+func (p *planner) demandProof() {
+	for i := range p.Steps {
+		p.Steps[i].NeedsProof = p.Steps[i].NeedsProof || !p.legacy
+	}
 }
 
 // acrossSites plans for an address on a network that none of the machine's own nodes has. The machine's site may

@@ -60,7 +60,7 @@ func topology(nodes ...string) *Topology {
 //
 //	region=R  it was declared at a node of R    set=R  somebody has set its region
 //	address=IP   booted=IP   to=NODE   the node that took its report
-//	via=NODE/REGION  its BMC has answered through that node    legacy   scanned
+//	via=NODE/REGION  its BMC has answered through that node    legacy   scanned   unbound
 func machine(text string) *fleet.Machine {
 	m := &fleet.Machine{Name: "m"}
 	for word := range strings.FieldsSeq(text) {
@@ -83,6 +83,8 @@ func machine(text string) *fleet.Machine {
 			m.Power.Route = &fleet.BMCRoute{NodeID: name, NodeName: name, Region: region, Bound: true}
 		case "replaced":
 			m.Power.Route.NodeID = "gone"
+		case "unbound":
+			m.Power.Route.Bound = false
 		case "scanned":
 			m.Power.Route.ByScan = true
 		case "legacy":
@@ -215,6 +217,13 @@ func TestChoose(t *testing.T) {
 		{"dc1 BMC twins", "region=dc1 booted=10.2.0.50", "10.9.0.5", "n2"},
 		{"dc1 BMC twins", "region=dc1", "10.9.0.5", "refused"},
 		{"dc1 BMC VLAN", "region=dc1 booted=10.2.0.50", "10.9.0.5", "n2 > n1?!"},
+		{"dc1 BMC VLAN", "region=dc1", "10.9.0.5", "n1,n2!"},
+		{"dc1 BMC VLAN", "region=dc1 legacy", "10.9.0.5", "n1,n2"},
+		{"dc1 BMC VLAN", "region=dc1 via=n2/dc1", "10.9.0.5", "n2 > n1?!"},
+		{"dc1 BMC VLAN", "region=dc1 booted=10.2.0.50 to=gone", "10.9.0.5", "n2 > n1?!"},
+		{"sites in dc1", "region=dc1 booted=10.3.0.50 to=gone", "10.9.0.5", "n1,n2!"},
+		{"sites in dc1", "region=dc1 address=10.3.0.50 via=gone unbound", "10.9.0.5", "n1,n2!"},
+		{"sites in dc1", "region=dc1 address=10.2.0.50 via=gone unbound", "10.9.0.5", "n2 > n1"},
 		{"routed twins", "booted=10.2.0.50", "10.9.0.5", "n2"},
 		{"half attached", "booted=10.2.0.50", "10.9.0.5", "n2 > n1!"},
 		{"half attached", "booted=10.2.0.50 via=n2/r2", "10.9.0.5", "n2"},
@@ -363,6 +372,39 @@ func TestASiteWithoutANodeKeepsItsOwnCopyOfAnAddress(t *testing.T) {
 	for text, want := range map[string]bool{"via=n2/r2": true, "via=n2/r1": false, "via=n2": false} {
 		if got := left.IsOtherDevice(machine(text), netip.MustParseAddr("10.9.0.50"), left.Own()); got != want {
 			t.Errorf("%s, which has been removed: got %t, want %t", text, got, want)
+		}
+	}
+}
+
+func TestAnAddressThatASiteWithoutANodeMayHaveNeedsProof(t *testing.T) {
+	t.Parallel()
+	boot, bmcs := netip.MustParsePrefix("10.4.0.0/24"), netip.MustParsePrefix("10.9.0.0/24")
+	route := func(name, region string) []*fleet.BMCRoute {
+		return []*fleet.BMCRoute{{NodeID: "gone", NodeName: name, Region: region, Subnet: bmcs, Bound: true}}
+	}
+	for _, test := range []struct {
+		vacant        []VacantNetwork
+		bound         []*fleet.BMCRoute
+		machine, want string
+	}{
+		{nil, nil, "address=10.4.0.50", "n1"},
+		{[]VacantNetwork{{boot, "r1"}}, nil, "address=10.4.0.50", "n1!"},
+		{[]VacantNetwork{{boot, "r1"}}, nil, "set=r1 address=10.4.0.50", "n1!"},
+		{[]VacantNetwork{{boot, "r1"}}, nil, "booted=10.4.0.50 to=gone region=r1", "n1!"},
+		{[]VacantNetwork{{boot, "r1"}}, nil, "booted=10.4.0.50 to=n1", "n1"},
+		{[]VacantNetwork{{boot, "r1"}}, nil, "address=10.4.0.50 via=n1", "n1"},
+		{[]VacantNetwork{{boot, "r2"}}, nil, "set=r1 address=10.4.0.50", "n1"},
+		{nil, route("n2", "r2"), "region=r1", "n1!"},
+		{nil, route("n2", "r2"), "set=r1", "n1"},
+		{nil, route("n2", ""), "set=r1", "n1!"},
+		{nil, route("n1", ""), "region=r1", "n1"},
+	} {
+		const n1 = "n1 r1 serves=10.4.0.1/24 has=10.9.0.1/24"
+		for _, left := range []*Topology{topology(n1), topology(n1, "n3 r3 serves=10.3.0.1/24")} {
+			left.Vacant, left.Bound = test.vacant, test.bound
+			if got := describe(left.Choose(machine(test.machine), netip.MustParseAddr("10.9.0.5"))); got != test.want {
+				t.Errorf("%d nodes, %+v: got %s", len(left.Nodes), test, got)
+			}
 		}
 	}
 }

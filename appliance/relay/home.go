@@ -87,12 +87,6 @@ func (t *Topology) hasSetRegion(m *fleet.Machine) bool {
 	return m.Region != "" && len(t.inRegion(t.Nodes, m.Region)) > 0
 }
 
-// siteLacksNode reports whether the machine is known to be in a region whose node has yet to join, or has been removed.
-func (t *Topology) siteLacksNode(m *fleet.Machine) bool {
-	lostItsNode := m.ReportedTo != "" && t.node(m.ReportedTo) == nil
-	return (m.Region != "" || lostItsNode) && len(t.inRegion(t.Nodes, m.RegionID)) == 0
-}
-
 // routeOf returns the route to the machine's BMC, or nil if there is none or it is outdated.
 func (t *Topology) routeOf(m *fleet.Machine) *fleet.BMCRoute {
 	route := m.Power.Route

@@ -22,6 +22,7 @@ type snapshots struct {
 	links   map[[2]string][]Link
 
 	reached   map[netip.Prefix][]string
+	bound     []*fleet.BMCRoute
 	reachedAt time.Time
 }
 
@@ -58,8 +59,8 @@ func (c *snapshots) fill(t *Topology, s *fleet.State) {
 		}
 		c.links = linksOf(s, c.nodes)
 	}
-	if len(records) > 1 && time.Since(c.reachedAt) >= reachedLife {
-		c.reached = reachedSubnets(s)
+	if time.Since(c.reachedAt) >= reachedLife {
+		c.reached, c.bound = reachedSubnets(s)
 		c.reachedAt = time.Now()
 	}
 	for _, n := range c.nodes {
@@ -67,6 +68,8 @@ func (c *snapshots) fill(t *Topology, s *fleet.State) {
 	}
 	t.Links = c.links
 	t.Reached = c.reached
+	t.Bound = c.bound
+	t.Vacant = vacantNetworks(records)
 }
 
 func nodeOf(record *fleet.Node) Node {
@@ -135,13 +138,17 @@ func subnetsInside(inner, outer []netip.Prefix) (inside []netip.Prefix) {
 	return inside
 }
 
-func reachedSubnets(s *fleet.State) map[netip.Prefix][]string {
-	reached := map[netip.Prefix][]string{}
+func reachedSubnets(s *fleet.State) (reached map[netip.Prefix][]string, bound []*fleet.BMCRoute) {
+	reached = map[netip.Prefix][]string{}
 	for _, m := range s.SwitchedMachines() {
 		route := m.Power.Route
-		if route != nil && !slices.Contains(reached[route.Subnet], route.NodeID) {
-			reached[route.Subnet] = append(reached[route.Subnet], route.NodeID)
+		if route == nil || slices.Contains(reached[route.Subnet], route.NodeID) {
+			continue
+		}
+		reached[route.Subnet] = append(reached[route.Subnet], route.NodeID)
+		if route.Bound {
+			bound = append(bound, route)
 		}
 	}
-	return reached
+	return reached, bound
 }

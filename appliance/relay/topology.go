@@ -34,6 +34,10 @@ type Topology struct {
 	Links map[[2]string][]Link
 	// Reached lists, by BMCRoute.Subnet, the IDs of the nodes through which BMCs have answered.
 	Reached map[netip.Prefix][]string
+	// Bound has a route for each entry of Reached that is bound to its site.
+	Bound []*fleet.BMCRoute
+	// Vacant lists the boot subnets that also exist at a site whose node has been removed.
+	Vacant []VacantNetwork
 	// LocalOnly makes every choice this node.
 	LocalOnly bool
 }

@@ -427,3 +427,65 @@ func TestARolloutDoesNotBlameAnImageThatWasApprovedSince(t *testing.T) {
 	r.must(ProtectMachine{MachineID: "m0", Protected: true}, ProtectMachine{MachineID: "m0"})
 	r.expect(StopUnapproved)
 }
+
+func TestARestartThatIsTriedAgainWaitsWhileAnotherMemberIsDown(t *testing.T) {
+	t.Parallel()
+	retry := RetryTask{TaskID: "b-0", Restart: true, PhoneToken: "again"}
+	for name, again := range map[string]Body{"retry": retry, "new BMC settings": PutBMC{MachineID: "m0", User: new("root")}} {
+		t.Run(name, func(t *testing.T) {
+			r := newRollout(t, Level, RollPlan{AtATime: 1})
+			r.expect("", 0)
+			r.failBMC(0)
+			r.must(r.bmc(2, 0, PowerOff), again, steerRollout(BatchResume))
+			r.must(r.bmc(0, PowerShutDown, PowerOn))
+			if p := r.member(0).Power; p.Request != nil || p.OwesStart() || p.Failure() != nil {
+				t.Fatalf("got %+v, want the machine left running", p)
+			}
+			r.expect("", 2)
+			r.reinstall(2)
+			r.expect("", 0)
+			r.must(r.bmc(0, PowerShutDown, PowerOn))
+			wantSame(t, "shut down in its next turn", r.member(0).Power.OwesStart(), true)
+		})
+	}
+}
+
+func TestOnlyAShutdownThatAddsTooManyDownMembersIsPostponed(t *testing.T) {
+	t.Parallel()
+	for name, test := range map[string]struct {
+		level, atATime int
+		off            []int
+		change         func(rolloutRig)
+		want           bool
+	}{
+		"nobody is down":      {Level, 1, nil, nil, false},
+		"a whole group":       {Level, 2, nil, nil, false},
+		"one too many":        {Level, 2, []int{3}, nil, true},
+		"the released rule":   {LevelHosts, 1, []int{3}, nil, false},
+		"it has no OS anyway": {Level, 1, []int{3}, func(r rolloutRig) { r.member(0).Unfinished = true }, false},
+		"the other is skipped": {Level, 1, []int{3}, func(r rolloutRig) {
+			r.s.Batch("b").Roll.Turns[3] = Turn{Stage: TurnOver, Skipped: true}
+		}, false},
+	} {
+		r := newRollout(t, test.level, RollPlan{AtATime: test.atATime})
+		r.must(BeginRound{"b"})
+		for _, i := range test.off {
+			r.must(r.bmc(i, 0, PowerOff))
+		}
+		if test.change != nil {
+			test.change(r)
+		}
+		wantSame(t, name, r.s.exceedsAtATime(r.member(0), PowerCut), test.want)
+	}
+}
+
+func TestAnUnapprovedMemberIsNotShutDownWhileAnotherIsDown(t *testing.T) {
+	t.Parallel()
+	r := newRollout(t, Level, RollPlan{AtATime: 1})
+	r.expect("", 0)
+	r.must(r.bmc(2, 0, PowerOff))
+	r.task("b-0").Status = wire.StatusReady
+	r.must(r.bmc(0, PowerShutDown, PowerOn))
+	wantSame(t, "refused", r.member(0).Power.Problem.Is(ProblemRefused), true)
+	r.expect(StopNotShutDown, 0)
+}

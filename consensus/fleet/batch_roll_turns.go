@@ -120,6 +120,48 @@ func (s *State) takeDown(b *Batch, place int, c Command) {
 	s.putTask(t, EventStatus)
 }
 
+// exceedsAtATime reports whether the step would shut down a rollout's member while AtATime others are down. A turn
+// alone does not rule that out: a failed restart can be tried again hours later, by a retry or by new BMC settings.
+func (s *State) exceedsAtATime(m *Machine, step PowerStep) bool {
+	r, t := m.Power.Request, s.tasks[m.TaskID]
+	if s.level < LevelVerified || (step != PowerShutDown && step != PowerCut) {
+		return false
+	}
+	if r.For == "" || r.Step != PowerCheck || !s.rolls(t) || !t.WantsBoot() {
+		return false
+	}
+	before := *m
+	before.Power.Request = nil
+	if s.whyDown(&before) != "" {
+		return false
+	}
+	b, down := s.batches[t.BatchID], 0
+	for i, item := range b.Items {
+		if item.MachineID == m.ID || b.Steps[i] == StepLeftOut || b.isSkipped(i) {
+			continue
+		}
+		if b.Roll.isAt(i) || s.whyDown(s.machines[item.MachineID]) != "" {
+			down++
+		}
+	}
+	return down >= b.Roll.AtATime
+}
+
+// postponeTurn leaves a copy of a member running. It keeps its approval, and waits for another turn.
+func (s *State) postponeTurn(m *Machine, c Command) {
+	t := s.tasks[m.TaskID].clone()
+	if t.Status != wire.StatusApproved { // it cannot be approved before its restart, so it would never get a turn
+		s.failPower(m, PowerProblem{Kind: ProblemRefused, Text: "it was left running, because too many machines of its rollout are down",
+			Hint: "Bring those machines back up, then retry the task."}, false, c)
+		return
+	}
+	m.Power.setRequest(nil)
+	m.Power.Served = NeedKey{}
+	t.WaitsForTurn = true
+	t.log(c.At, "left running until its next turn, because other machines of the rollout are down")
+	s.putTask(t, EventStatus)
+}
+
 // AwaitsAnswer reports whether the webhook or the new system is to be asked about the machine at that place.
 func (s *State) AwaitsAnswer(b *Batch, place int, at time.Time) bool {
 	turn := b.Roll.Turns[place]

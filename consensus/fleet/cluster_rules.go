@@ -172,6 +172,7 @@ func (b RemoveNode) apply(s *State, c Command) (any, error) {
 	}
 	s.freePools(n.ID, freed)
 	s.handOverMachines(n)
+	s.keepSeparateNetworks(n)
 	s.pruneNeighbors()
 	s.record(c, audit.Record{By: b.By, Node: n.ID}, audit.Fact{Kind: "cluster.node_removed", Args: audit.Args{"node": name}})
 	return nil, nil

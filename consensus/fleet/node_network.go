@@ -24,6 +24,8 @@ type Neighbor struct {
 	OtherID     string  `json:"other_id"`
 	OtherSubnet string  `json:"other_subnet"`
 	Sharing     Sharing `json:"sharing"`
+	// RemovedFrom is the other node's region, if that node has been removed and its separate network has no other.
+	RemovedFrom string `json:"removed_from,omitempty"`
 }
 
 // NoteSharing records in both nodes' records whether their overlapping subnets are one network.
@@ -50,6 +52,9 @@ func (b NoteSharing) apply(s *State, _ Command) (any, error) {
 	}
 	s.putNeighbor(b.NodeID, Neighbor{Subnet: b.Subnet, OtherID: b.OtherID, OtherSubnet: b.OtherSubnet, Sharing: b.Sharing})
 	s.putNeighbor(b.OtherID, Neighbor{Subnet: b.OtherSubnet, OtherID: b.NodeID, OtherSubnet: b.Subnet, Sharing: b.Sharing})
+	if s.level >= LevelVerified {
+		s.pruneNeighbors()
+	}
 	return nil, nil
 }
 
@@ -75,11 +80,31 @@ func (s *State) setNeighbors(old *Node, neighbors []Neighbor) {
 	s.events = append(s.events, Event{Type: EventNode, ID: n.ID, Name: n.Name, Node: &n})
 }
 
-// pruneNeighbors drops what is known about removed nodes, and about subnets that a node no longer serves.
+// keepSeparateNetworks lets the other nodes remember a removed node's copy of their subnet. Its machines are still
+// there, and would otherwise seem to be at the remaining site.
+func (s *State) keepSeparateNetworks(removed *Node) {
+	for _, n := range removed.Neighbors {
+		if s.level >= LevelVerified && n.Sharing == SharingSeparate && s.nodes[n.OtherID] != nil {
+			s.putNeighbor(n.OtherID, Neighbor{Subnet: n.OtherSubnet, OtherID: removed.ID, OtherSubnet: n.Subnet,
+				Sharing: SharingSeparate, RemovedFrom: removed.RegionID})
+		}
+	}
+}
+
+// pruneNeighbors drops what is known about removed nodes, and about subnets that a node no longer serves. A removed
+// node's separate network is kept until another member shows that the subnet exists twice.
 func (s *State) pruneNeighbors() {
 	for _, node := range s.Nodes() {
 		kept := slices.DeleteFunc(slices.Clone(node.Neighbors), func(n Neighbor) bool {
-			return !s.nodeServes(node.ID, n.Subnet) || !s.nodeServes(n.OtherID, n.OtherSubnet)
+			if !s.nodeServes(node.ID, n.Subnet) {
+				return true
+			}
+			if n.RemovedFrom == "" {
+				return !s.nodeServes(n.OtherID, n.OtherSubnet)
+			}
+			return slices.ContainsFunc(node.Neighbors, func(next Neighbor) bool {
+				return next.Subnet == n.Subnet && next.Sharing == SharingSeparate && s.nodeServes(next.OtherID, next.OtherSubnet)
+			})
 		})
 		if len(kept) != len(node.Neighbors) {
 			s.setNeighbors(node, kept)

@@ -53,3 +53,22 @@ func TestWhichNodesShareANetwork(t *testing.T) {
 		}
 	}
 }
+
+func TestARemovedNodesSeparateNetworkIsRememberedUntilItHasASuccessor(t *testing.T) {
+	t.Parallel()
+	const subnet = "10.4.0.0/24"
+	put := func(id string) Body {
+		return PutNode{Node{ID: id, RegionID: "dc1", Level: Level, Networks: []string{subnet}}}
+	}
+	kept := []Neighbor{{Subnet: subnet, OtherID: "b", OtherSubnet: subnet, Sharing: SharingSeparate, RemovedFrom: "dc1"}}
+	for level, want := range map[int][]Neighbor{LevelHosts: nil, Level: kept} {
+		r := newRig(t)
+		r.must(RaiseLevel{Level: level}, put("a"), put("b"), NoteSharing{"a", subnet, "b", subnet, SharingSeparate})
+		r.must(RemoveNode{ID: "b"}, put("a"), put("c"))
+		r.reloadSnapshot()
+		wantSame(t, "neighbors after the removal", r.s.Node("a").Neighbors, want)
+		wantSame(t, "overlaps", len(r.s.Overlaps()), 0)
+		r.must(NoteSharing{"a", subnet, "c", subnet, SharingSeparate})
+		wantSame(t, "neighbors with a successor", len(r.s.Node("a").Neighbors), 1)
+	}
+}

@@ -120,6 +120,22 @@ func (p *Power) barCut() {
 	p.Request.CutBarred = true
 }
 
+// endBootRestart follows the protecting of a machine too. Its one-time boot may still power it on, but no longer
+// shuts it down, even if the protection is removed again.
+func (m *Machine) endBootRestart() {
+	if m.NextBoot == nil || m.NextBoot.Power.allowed() != ChangeRestart {
+		return
+	}
+	boot := *m.NextBoot
+	boot.Restart = false
+	boot.Power = &PowerConsent{Change: ChangePowerOn, At: boot.Power.At}
+	m.NextBoot = &boot
+	if r := m.Power.Request; r != nil && r.For == boot.ID && r.cuts() {
+		m.Power.Request = new(*r)
+		m.Power.Request.CutBarred = true
+	}
+}
+
 // handOver keeps what a person's request inherits from the one before it.
 func (p *Power) handOver(r *PowerRequest) {
 	p.setProblemAside()

@@ -77,3 +77,27 @@ func TestProtectionEndsAnOperatorsCutForGood(t *testing.T) {
 	r.must(r.powerStep(PowerCut))
 	r.wantPower(PowerOff)
 }
+
+func TestProtectionEndsTheRestartOfAOneTimeBootForGood(t *testing.T) {
+	t.Parallel()
+	restarting := func() *rig {
+		r, boot := switched(t), ask(agentProfile)
+		boot.Restart, boot.Power = true, ChangeRestart
+		r.must(LeaveAgent{SessionHash: r.machine("m1").SessionHash}, boot)
+		r.wantPower(PowerCycle)
+		return r
+	}
+	protect, unprotect := ProtectMachine{MachineID: "m1", Protected: true}, ProtectMachine{MachineID: "m1"}
+
+	r := restarting()
+	r.must(r.powerStep(PowerShutDown), protect, unprotect)
+	r.must(r.powerStep(PowerCut))
+	if !r.power().Problem.Is(ProblemRefused) {
+		t.Errorf("got the problem %+v, want the forced power-off refused", r.power().Problem)
+	}
+
+	r = restarting()
+	r.failPower(ProblemPassword)
+	r.must(protect, unprotect, PutBMC{MachineID: "m1", User: new("root")})
+	r.wantPower(PowerOn)
+}

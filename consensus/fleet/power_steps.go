@@ -40,6 +40,8 @@ func (b NotePower) apply(s *State, c Command) (any, error) {
 		m.withdrawRestart()
 	case problem != nil:
 		s.failPower(m, *problem, b.Problem != nil, c)
+	case s.exceedsAtATime(m, b.Step):
+		s.postponeTurn(m, c)
 	case b.Step == PowerDone:
 		p.finish(b.Outcome, c.At)
 	default:

@@ -188,6 +188,9 @@ func (b ProtectMachine) apply(s *State, c Command) (any, error) {
 		m.Power.barCut()
 		m.forgetWarning()
 	}
+	if b.Protected && s.level >= LevelVerified {
+		m.endBootRestart()
+	}
 	s.putMachine(&m, EventMachine)
 	did := audit.Fact{Kind: "protection.removed"}
 	if b.Protected {

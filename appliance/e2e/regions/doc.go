@@ -8,7 +8,8 @@
 //  2. No client loses its lease while its node runs. The only node on a LAN is every client's node.
 //  3. No power request, Wake-on-LAN packet or health check arrives at another site than its machine's.
 //     In one layout the nodes cannot know that their BMC networks are separate (layout.hidesSites). There, a node
-//     may read a decoy's identity, but do nothing else with it.
+//     may read a decoy's identity, but do nothing else with it. After a site's node was removed, that also goes for
+//     a machine whose site nothing tells, and its Wake-on-LAN packet may go astray (machine.isSiteHidden).
 //  4. No disk is written without a valid approval, or while its machine is allocated.
 //
 // Whatever has to work in spite of a fault is checked too: the only node on a LAN leases addresses, power works at

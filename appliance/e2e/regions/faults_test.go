@@ -197,6 +197,9 @@ func (w *world) join(s *site, name string) *node {
 
 func (w *world) remove(gone *node) {
 	w.say("%s is removed from the cluster", gone)
+	if gone.site != w.sites[2] {
+		w.twinRemoved.Store(true)
+	}
 	w.askMember("the removal of "+gone.name, gone, func(n *node) error {
 		if n.site.cut.Load() {
 			return fmt.Errorf("%s is disconnected", n)

@@ -101,6 +101,9 @@ func (m *machine) checkSite(at *site, what string) bool {
 	return m.site == at
 }
 
+// isSiteHidden reports whether nothing tells the machine's site, and the nodes may not show that there are two.
+func (m *machine) isSiteHidden() bool { return !m.isLocatable() && m.twinRemoved.Load() }
+
 // approval is an operator's consent to one install.
 type approval struct {
 	expires time.Time

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/consensus/fleet/audit"
 	"github.com/lpmos/lpmos/ui/api/client"
 	"github.com/lpmos/lpmos/ui/api/types"
@@ -113,15 +115,15 @@ func (w *world) checkEverythingWorks() {
 	}
 	s := pick(w, w.sites)
 	w.awaitAgentOrOS(s.server)
-	var batch types.Batch
-	w.await("a reinstall to be accepted", 2*time.Minute, func() (err error) {
-		w.cancelBatches()
-		batch, err = w.tryReinstall(s.server, w.someRunningMember())
-		return err
-	})
+	batch := w.awaitReinstall(s.server)
 	w.giveBack(s.pooled, w.someRunningMember())
+	mayAskAgain := w.hasUnrecordedInstall(s.server)
 	w.await("the rollout to finish", 3*time.Minute, func() error {
 		shown, err := w.nodes[0].api.Batch(w.ctx, batch.ID)
+		if err == nil && mayAskAgain && shown.Roll.Cause == string(fleet.StopUnapproved) {
+			mayAskAgain = false
+			batch = w.awaitReinstall(s.server)
+		}
 		if err != nil || shown.Up != 1 || shown.State != "done" {
 			return errors.Join(err, fmt.Errorf("it is %s: %s", shown.State, shown.Text))
 		}
@@ -134,6 +136,28 @@ func (w *world) checkEverythingWorks() {
 		}
 		return nil
 	})
+}
+
+func (w *world) awaitReinstall(m *machine) (batch types.Batch) {
+	w.await("a reinstall to be accepted", 2*time.Minute, func() (err error) {
+		w.cancelBatches()
+		batch, err = w.tryReinstall(m, w.someRunningMember())
+		return err
+	})
+	return batch
+}
+
+// hasUnrecordedInstall reports whether the disk holds an install whose end never reached the cluster. Then the disk
+// differs from the plan that was approved in advance, and LPMOS rightly asks again.
+func (w *world) hasUnrecordedInstall(m *machine) bool {
+	var marker *wire.Marker
+	w.locked(func() { marker = m.disk.Marker })
+	if marker == nil {
+		return false
+	}
+	task, err := w.nodes[0].api.Task(w.ctx, marker.TaskID)
+	w.must("show the last install of "+m.name, err)
+	return task.Status != wire.StatusCompleted
 }
 
 // awaitAgentOrOS cancels the machine's task, and waits until the cluster knows what it runs. An agent does not find a
@@ -201,6 +225,7 @@ func (w *world) checkOverlapAlert() {
 		}
 		return nil
 	})
+	w.twinRemoved.Store(false)
 }
 
 // checkAudit waits until every node has the same audit log, with all that was done without quorum exactly once.

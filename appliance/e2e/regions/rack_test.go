@@ -56,7 +56,7 @@ func (w *world) answerPower(s *site, rw http.ResponseWriter, r *http.Request) {
 		return // the connection broke
 	}
 	m := w.machineWhere(func(m *machine) bool { return slices.Contains(request.Machine.MACs, m.mac.String()) })
-	if m != nil && m.site != s && request.Action == "status" && w.layout.hidesSites() {
+	if m != nil && m.site != s && request.Action == "status" && (w.layout.hidesSites() || m.isSiteHidden()) {
 		w.count(decoyIdentified)
 		answerSigned(rw, r, map[string]string{"result": "ok", "power": onOff(m.isOn()), "serial": "SN-decoy"})
 		return
@@ -120,6 +120,9 @@ func (c wakeConn) Write(packet []byte) (int, error) {
 		return 0, syscall.ENETDOWN
 	}
 	m := c.p.machineWhere(func(m *machine) bool { return bytes.HasSuffix(packet, m.mac) })
+	if m != nil && m.site != c.p.site && m.isSiteHidden() {
+		return len(packet), nil // it names the machine's MAC, so it wakes no other
+	}
 	if m != nil && m.checkSite(c.p.site, "a Wake-on-LAN packet") && !m.isOn() {
 		m.switchPower(true)
 		m.count(woken)

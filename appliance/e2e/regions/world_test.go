@@ -31,6 +31,7 @@ type world struct {
 	tempDir         func() string
 	began           time.Time
 	skipped         atomic.Int64 // the sum of all jumps
+	twinRemoved     atomic.Bool  // a node of site a or b, and the cluster has yet to report their overlap again
 	layout          layout
 	sites           []*site
 	machines        []*machine
