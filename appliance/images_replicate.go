@@ -24,7 +24,7 @@ func (s replicaAdapter) Peers() []images.Peer {
 			continue
 		}
 		client, base, err := s.Call(m.ID)
-		out = append(out, images.Peer{ID: m.ID, Reachable: m.Reachable && err == nil, Client: client, Base: base,
+		out = append(out, images.Peer{ID: m.ID, Region: m.Region, Reachable: m.Reachable && err == nil, Client: client, Base: base,
 			Holds: func(digest string) images.Holding { return images.Holding(m.Described.Images[digest]) }})
 	}
 	return out
@@ -70,7 +70,7 @@ func (s replicaAdapter) Confirm(ctx context.Context) error { return s.Verify(ctx
 func newReplicator(cfg config.Config, cluster *consensus.Node, store *images.Store, log *slog.Logger) *images.Replicator {
 	limit := cmp.Or(cfg.CopyLimit*1_000_000, -1) // -1: unlimited
 	return images.NewReplicator(images.ReplicatorOptions{
-		Store: store, Fleet: replicaAdapter{cluster}, Self: cluster.ID(), BytesPerSecond: limit, Log: log})
+		Store: store, Fleet: replicaAdapter{cluster}, Self: cluster.ID(), Region: cfg.Region, BytesPerSecond: limit, Log: log})
 }
 
 // feedReplicator wakes the replicator when the fleet's images or profiles change, or the order of copying does.

@@ -47,7 +47,8 @@ func newCaller(network peernet.Network) *http.Client {
 			}
 			return c, nil
 		},
-		MaxIdleConnsPerHost: 16, IdleConnTimeout: callIdle / 2, DisableCompression: true,
+		MaxIdleConnsPerHost: 48, // an image may be copied over 32
+		IdleConnTimeout:     callIdle / 2, DisableCompression: true,
 	}}
 }
 

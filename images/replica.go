@@ -25,6 +25,7 @@ const (
 // Peer is another node of the cluster, as far as images go.
 type Peer struct {
 	ID        string
+	Region    string
 	Reachable bool         // it answered recently; the others are not asked
 	Client    *http.Client // speaks to this node and no other
 	Base      string       // what its PeerHandler's paths, /x/chunk/… and /x/manifest/…, are appended to
@@ -76,6 +77,8 @@ type ReplicatorOptions struct {
 	// Self is the id of this node. Nodes that begin to copy together begin at
 	// different places, so that they have something for each other.
 	Self string
+	// Region is this node's. Peers in other regions are asked last, and over more connections (replica_parts.go).
+	Region string
 	// BytesPerSecond bounds copying in the background; 0 means
 	// DefaultBytesPerSecond, less than 0 no bound. What a machine waits for is
 	// never slowed down.

@@ -58,7 +58,7 @@ func (r *Replicator) offers(ctx context.Context, digest string, names []string) 
 	for _, name := range ask {
 		for _, p := range reachable {
 			probes.Go(func() error {
-				resp, err := r.send(ctx, http.MethodHead, p, "/x/chunk/"+name)
+				resp, err := r.send(ctx, http.MethodHead, p, "/x/chunk/"+name, "")
 				if err == nil {
 					resp.Body.Close()
 				}

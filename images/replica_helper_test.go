@@ -29,13 +29,14 @@ type site struct {
 
 // siteNode is one of them.
 type siteNode struct {
-	site  *site
-	id    string
-	dir   string
-	opts  ReplicatorOptions
-	space uint64 // free on its disk
-	log   *captured
-	srv   *httptest.Server // what peers reach
+	site   *site
+	id     string
+	dir    string
+	region string // as its peers see it
+	opts   ReplicatorOptions
+	space  uint64 // free on its disk
+	log    *captured
+	srv    *httptest.Server // what peers reach
 
 	store   *Store
 	replica *Replicator
@@ -137,7 +138,7 @@ func (n *siteNode) Peers() (out []Peer) {
 		other.mu.Lock()
 		store, down := other.store, other.down
 		other.mu.Unlock()
-		out = append(out, Peer{ID: other.id, Reachable: !down, Client: other.srv.Client(), Base: other.srv.URL,
+		out = append(out, Peer{ID: other.id, Region: other.region, Reachable: !down, Client: other.srv.Client(), Base: other.srv.URL,
 			Holds: func(digest string) Holding { return store.Holdings()[digest] }})
 	}
 	return out

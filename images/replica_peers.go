@@ -31,6 +31,7 @@ type peerState struct {
 	underway int // requests
 	fails    int // in a row
 	last     time.Time
+	link     wanLink
 }
 
 // penalty is how long a peer comes last after it failed.
@@ -90,7 +91,7 @@ func (r *Replicator) absent(name string) *absence {
 // findManifest asks peers for a manifest.
 func (r *Replicator) findManifest(digest string) ([]byte, error) {
 	data, err := r.search(digest, func(p Peer) ([]byte, error) {
-		data, err := r.get(r.unthrottled(), p, "/x/manifest/"+digest, maxManifest)
+		data, err := r.get(r.unthrottled(), p, "/x/manifest/"+digest, "", maxManifest)
 		if err == nil {
 			_, err = parseNamed(digest, data)
 		}
@@ -141,8 +142,8 @@ func (r *Replicator) search(digest string, ask func(Peer) ([]byte, error)) ([]by
 	return nil, a
 }
 
-// choose picks the next peer, preferring one without recent failures, then one with few of our
-// requests and much of the image. Equal peers take turns.
+// choose picks the next peer, preferring one without recent failures, then one in this region, then one with
+// few of our requests and much of the image. Equal peers take turns.
 func (r *Replicator) choose(peers []Peer, digest string, not []string) (best Peer, ok bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -164,6 +165,9 @@ func (r *Replicator) choose(peers []Peer, digest string, not []string) (best Pee
 		if p.Holds != nil {
 			h := p.Holds(digest)
 			cost += 2 * (1 - float64(h.Have)/float64(max(h.Total, 1)))
+		}
+		if p.Region != r.opts.Region {
+			cost += 100 // a neighbor is asked even if it has reported nothing: it may have the chunk by now
 		}
 		if r.now().Sub(state.last) < state.penalty() {
 			cost += 1000
@@ -203,10 +207,14 @@ func (r *Replicator) answered(p Peer, err error) {
 }
 
 // askChunk asks one peer for a chunk and checks what it sends.
-func (r *Replicator) askChunk(throttle context.Context, p Peer, name string) ([]byte, error) {
+func (r *Replicator) askChunk(throttle context.Context, p Peer, name string) (member []byte, err error) {
 	path := "/x/chunk/" + name
 	for suspect := false; ; suspect = true {
-		member, err := r.get(throttle, p, path, maxMember)
+		if p.Region != r.opts.Region && !suspect {
+			member, err = r.getInParts(throttle, p, path)
+		} else {
+			member, err = r.get(throttle, p, path, "", maxMember)
+		}
 		if err != nil {
 			return nil, err
 		}
@@ -231,13 +239,14 @@ func (r *Replicator) unthrottled() context.Context {
 	return ctx
 }
 
-// get reads a peer's reply into memory, rate-limited until throttle is cancelled.
-func (r *Replicator) get(throttle context.Context, p Peer, path string, limit int64) ([]byte, error) {
+// get reads a peer's reply into memory, rate-limited until throttle is cancelled. A byteRange beyond the end of the
+// file gives no data.
+func (r *Replicator) get(throttle context.Context, p Peer, path, byteRange string, limit int64) ([]byte, error) {
 	ctx, cancel := context.WithCancelCause(r.life)
 	defer cancel(nil)
 	timer := time.AfterFunc(r.opts.Stall, func() { cancel(errSlow) })
 	defer timer.Stop()
-	resp, err := r.send(ctx, http.MethodGet, p, path)
+	resp, err := r.send(ctx, http.MethodGet, p, path, byteRange)
 	if err != nil {
 		return nil, causeOf(ctx, err)
 	}
@@ -251,17 +260,23 @@ func (r *Replicator) get(throttle context.Context, p Peer, path string, limit in
 	if err != nil {
 		return nil, causeOf(ctx, err)
 	}
+	if resp.StatusCode == http.StatusRequestedRangeNotSatisfiable {
+		return nil, nil
+	}
 	return data, nil
 }
 
-// send sends one request. Any answer but a 200 is an error, ErrNotFound for a 404.
-func (r *Replicator) send(ctx context.Context, method string, p Peer, path string) (*http.Response, error) {
+// send sends one request. byteRange is its Range header, if any. A 404 is returned as ErrNotFound.
+func (r *Replicator) send(ctx context.Context, method string, p Peer, path, byteRange string) (*http.Response, error) {
 	req, err := http.NewRequestWithContext(ctx, method, p.Base+path, nil)
 	if err != nil {
 		return nil, err
 	}
 	// Ask for the bytes as stored.
 	req.Header.Set("Accept-Encoding", "identity")
+	if byteRange != "" {
+		req.Header.Set("Range", byteRange)
+	}
 	// Use a copy of the client: nodes do not redirect, and an overall timeout would count the
 	// limiter's pauses.
 	client := *p.Client
@@ -272,7 +287,7 @@ func (r *Replicator) send(ctx context.Context, method string, p Peer, path strin
 		return nil, err
 	}
 	switch resp.StatusCode {
-	case http.StatusOK:
+	case http.StatusOK, http.StatusPartialContent, http.StatusRequestedRangeNotSatisfiable:
 		return resp, nil
 	case http.StatusNotFound:
 		err = ErrNotFound

@@ -90,7 +90,7 @@ func (r *Replicator) countCopies(ctx context.Context, digest string, enough int,
 			// A call that is no longer needed runs to its end: cancelling it would close its connection.
 			ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), offerWait)
 			defer cancel()
-			resp, err := r.send(ctx, http.MethodHead, p, path)
+			resp, err := r.send(ctx, http.MethodHead, p, path, "")
 			if err == nil {
 				resp.Body.Close()
 			}

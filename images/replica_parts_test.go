@@ -1,0 +1,106 @@
+package images
+
+import (
+	"crypto/rand"
+	"net/http"
+	"net/http/httptest"
+	"slices"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/lpmos/lpmos/agent/transport/transporttest"
+	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/appliance/testkit"
+)
+
+func TestChunksComeFromTheOwnRegionFirst(t *testing.T) {
+	s := newSite(t, 3, nil)
+	remote, neighbor, joiner := s.nodes[0], s.nodes[1], s.nodes[2]
+	remote.region = "ams"
+	raw := diskImage(12*wire.ChunkBytes, 1)
+	m, digest := s.imported(0, raw)
+	mustImport(t, neighbor.store, raw)
+	flip(t, neighbor.store.chunkPath(m.Chunks[5]), 1000)
+	if whole, _ := joiner.pullAll(); !whole {
+		t.Fatalf("waits: %v", joiner.replica.Waiting())
+	}
+	joiner.has(digest, raw)
+	if all, lacking := remote.timesAsked("/x/"), remote.timesAsked("/x/chunk/"+m.Chunks[5]); all != 1 || lacking != 1 {
+		t.Errorf("the other region got requests %v, want one for the chunk that the neighbor lacks", remote.asked)
+	}
+}
+
+// modelLink limits the rate of each response, and of all responses together.
+type modelLink struct {
+	each, total int // bytes a second
+
+	mu         sync.Mutex
+	open, most int
+}
+
+func (l *modelLink) count(change int) int {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.open += change
+	l.most = max(l.most, l.open)
+	return l.open
+}
+
+type modelWriter struct {
+	http.ResponseWriter
+	link *modelLink
+}
+
+func (w modelWriter) Write(b []byte) (int, error) {
+	for piece := range slices.Chunk(b, 16<<10) {
+		speed := min(w.link.each, w.link.total/w.link.count(0))
+		time.Sleep(time.Duration(len(piece)) * time.Second / time.Duration(speed))
+		if _, err := w.ResponseWriter.Write(piece); err != nil {
+			return 0, err
+		}
+	}
+	return len(b), nil
+}
+
+func TestConnectionsToAnotherRegionAreAddedOnlyWhileTheyStayFast(t *testing.T) {
+	testkit.Slow(t)
+	raw := diskImage(6*wire.ChunkBytes, 1)
+	for i := 2; i < 6; i++ {
+		_, _ = rand.Read(raw[i*wire.ChunkBytes:][:(i-1)*wire.ChunkBytes/4]) // it never fails
+	}
+	for name, tt := range map[string]struct{ each, total, atLeast, atMost int }{
+		"packet loss": {each: 100_000, total: 6_000_000, atLeast: 24, atMost: maxConnections + 4},
+		"a thin link": {each: 100_000, total: 125_000, atLeast: 4, atMost: 5},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				var network transporttest.Network
+				limiter := &meter{}
+				inMemory := func(h http.Handler) *httptest.Server { return network.Server(h) }
+				s := newSiteOn(t, inMemory, 2, func(o *ReplicatorOptions) { o.Limiter = limiter })
+				from, to := s.nodes[0], s.nodes[1]
+				from.region = "ams"
+				link := &modelLink{each: tt.each, total: tt.total}
+				from.fault = func(w http.ResponseWriter, r *http.Request) bool {
+					link.count(1)
+					defer link.count(-1)
+					from.store.PeerHandler().ServeHTTP(modelWriter{w, link}, r)
+					return true
+				}
+				_, digest := s.imported(0, raw)
+				if whole, _ := to.pullAll(); !whole {
+					t.Fatalf("waits: %v", to.replica.Waiting())
+				}
+				to.has(digest, raw)
+				if link.most < tt.atLeast || link.most > tt.atMost {
+					t.Errorf("%d connections were used at once, want %d to %d", link.most, tt.atLeast, tt.atMost)
+				}
+				if stored := int(s.wants[0].StoredBytes); limiter.passed < stored {
+					t.Errorf("the bandwidth limit saw %d bytes, want all %d", limiter.passed, stored)
+				}
+			})
+		})
+	}
+}
