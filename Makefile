@@ -239,7 +239,7 @@ bench: ## benchmark individual components, and dashboard updates from 1,000 mach
 bench-raft: ## compare a three-node cluster with three-node etcd on the same disk: updates per second, latency, CPU time
 	@$(IN_SYSTEM) $(GO) run -C appliance/bench/raft .
 
-bench-wan: build ## benchmark a cluster over a WAN: idle traffic, failover, 10 MB at 1 Mbit/s (30 minutes); OLD=BINARY compares with an earlier release; ARGS=-h lists options
+bench-wan: build ## benchmark a cluster over a WAN: idle traffic, failover, 10 MB at 1 Mbit/s, an image at 170 ms with packet loss (40 minutes); OLD=BINARY compares with an earlier release; ARGS=-h lists options
 	$(GO) build -o build/bench-wan ./appliance/bench/wan
 	@$(IN_SYSTEM) build/bench-wan -old "$(OLD)" $(ARGS)
 

@@ -15,7 +15,10 @@ import (
 	"syscall"
 	"time"
 
+	"golang.org/x/sys/unix"
+
 	"github.com/lpmos/lpmos/agent/plain"
+	"github.com/lpmos/lpmos/appliance/bench/internal/wanlink"
 	"github.com/lpmos/lpmos/appliance/lab/netns"
 	"github.com/lpmos/lpmos/ui/api/client"
 	"github.com/lpmos/lpmos/ui/api/types"
@@ -28,6 +31,8 @@ type cluster struct {
 	wan    *os.File
 	nodes  []*node
 	writes int
+
+	devices []*os.File // of the distant link
 }
 
 // node is one site. Its port on the bridge has its name.
@@ -73,6 +78,9 @@ func (c *cluster) close() {
 		n.kill()
 		_ = n.ns.Close()
 	}
+	for _, device := range c.devices {
+		_ = device.Close()
+	}
 	_ = c.wan.Close()
 	if c.keep {
 		fmt.Println("the nodes' logs are in", c.dir)
@@ -89,10 +97,15 @@ func (c *cluster) add(ctx context.Context, b build) (err error) {
 		return err
 	}
 	c.nodes = append(c.nodes, n)
-	err = configure(c.wan,
-		fmt.Sprintf("ip link add %s type veth peer name wan netns /proc/%d/fd/%d", n.name, os.Getpid(), n.ns.Fd()),
-		"ip link set "+n.name+" master wan up")
+	if number == c.distantNode {
+		err = c.addDistantLink(n)
+	} else {
+		err = configure(c.wan, fmt.Sprintf("ip link add %s type veth peer name wan netns /proc/%d/fd/%d", n.name, os.Getpid(), n.ns.Fd()))
+	}
 	if err != nil {
+		return err
+	}
+	if err := configure(c.wan, "ip link set "+n.name+" master wan up"); err != nil {
 		return err
 	}
 	// Without large segments, the interface counts the headers of every packet, as a real link would.
@@ -114,6 +127,18 @@ func (c *cluster) add(ctx context.Context, b build) (err error) {
 		return err
 	}
 	return n.start(ctx, strings.Fields(regexp.MustCompile(`--join .*`).FindString(invitation))...)
+}
+
+// addDistantLink is like a veth pair with delay and packet loss.
+func (c *cluster) addDistantLink(n *node) error {
+	port, errPort := wanlink.Open(c.wan, n.name, unix.IFF_TAP)
+	nic, errNIC := wanlink.Open(n.ns, "wan", unix.IFF_TAP)
+	c.devices = append(c.devices, port, nic)
+	if err := errors.Join(errPort, errNIC); err != nil {
+		return err
+	}
+	wanlink.Connect(port, nic, c.roundTrip, c.lossPercent/100)
+	return nil
 }
 
 // awaitHealthy waits until every node has a leader, all voters, and peers that have all entries.
