@@ -1,10 +1,12 @@
 package consensus
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"log/slog"
+	"math"
 	"net/http"
 	"time"
 
@@ -33,6 +35,8 @@ const (
 	opPromote  = "promote"
 	opDemote   = "demote"
 	opTransfer = "transfer" // of leadership, to ID or to anybody
+	opStay     = "stay"     // after a transfer: the new leader does not hand over to a promoted node
+	opClear    = "clear"    // a promotion
 )
 
 // Admit adds a node as a standby, or records the new address of a member.
@@ -45,9 +49,17 @@ func (n *Node) Remove(ctx context.Context, id, by string) error {
 	return n.change(ctx, change{Op: opRemove, ID: id, By: by})
 }
 
-// Promote makes a standby a voter.
+// Promote makes a node a voter. The promotion is remembered, unless it only undoes a demotion.
 func (n *Node) Promote(ctx context.Context, id, by string) error {
 	return n.change(ctx, change{Op: opPromote, ID: id, By: by})
+}
+
+// ClearPromotion lets the cluster decide again whether a node votes.
+func (n *Node) ClearPromotion(ctx context.Context, id, by string) error {
+	if err := n.checkPromotions(); err != nil {
+		return err
+	}
+	return n.change(ctx, change{Op: opClear, ID: id, By: by})
 }
 
 // Demote makes a voter a standby, which has the whole state and serves clients but does not vote.
@@ -55,9 +67,14 @@ func (n *Node) Demote(ctx context.Context, id, by string) error {
 	return n.change(ctx, change{Op: opDemote, ID: id, By: by})
 }
 
-// TransferLeadership makes another voter the leader: the named one, or the one with the longest log.
+// TransferLeadership makes another voter the leader: the named one, a promoted one, or the one with the longest
+// log. It stays the leader until the next election or promotion.
 func (n *Node) TransferLeadership(ctx context.Context, id, by string) error {
-	return n.change(ctx, change{Op: opTransfer, ID: id, By: by})
+	err := n.change(ctx, change{Op: opTransfer, ID: id, By: by})
+	if err != nil || n.checkPromotions() != nil { // older leaders do not know opStay
+		return err
+	}
+	return n.change(ctx, change{Op: opStay, ID: id})
 }
 
 // change asks the leader, whoever that is, for as long as the context allows.
@@ -166,7 +183,7 @@ func (n *Node) changeHere(ctx context.Context, c change) error {
 		f = n.raft.RemoveServer(s.ID, 0, memberTime)
 	case opPromote:
 		if voter {
-			return n.record(ctx, fleet.SeatNode{ID: c.ID, By: c.By})
+			return n.recordPromotion(ctx, c)
 		}
 		if !n.peers.get(c.ID).up {
 			return refused("%s is unreachable; promoting it to voter would put quorum at risk", name)
@@ -178,6 +195,14 @@ func (n *Node) changeHere(ctx context.Context, c change) error {
 			return refused("%s is lagging; promote it when lpmos node list shows that it has caught up", name)
 		}
 		f = n.raft.AddVoter(s.ID, s.Address, 0, memberTime)
+	case opClear:
+		if n.recordOf(c.ID).Promoted {
+			return n.record(ctx, fleet.SeatNode{ID: c.ID, By: c.By})
+		}
+	case opStay:
+		if c.ID == "" || c.ID == n.dir.id {
+			n.stayFor(math.MaxInt64)
+		}
 	case opDemote:
 		// Record the choice first, or reconcileMembers would promote the node again.
 		if err := n.record(ctx, fleet.SeatNode{ID: c.ID, StandsBy: true, By: c.By}); err != nil {
@@ -197,7 +222,7 @@ func (n *Node) changeHere(ctx context.Context, c change) error {
 		case n.stillLags(c.ID): // Raft would take no command until it has caught up
 			return refused("%s is lagging; it can become leader when lpmos node list shows that it has caught up", name)
 		}
-		if err := n.handOver(c.ID); err != nil {
+		if err := n.handOver(cmp.Or(c.ID, n.preferredVoter())); err != nil {
 			return refused("could not transfer leadership: %v", err)
 		}
 		return nil
@@ -211,12 +236,21 @@ func (n *Node) changeHere(ctx context.Context, c change) error {
 		n.log.Info("cluster membership changed", slog.String("change", c.Op), slog.String("node", name))
 	}
 	if c.Op == opPromote {
-		if err := n.record(ctx, fleet.SeatNode{ID: c.ID, By: c.By}); err != nil {
+		if err := n.recordPromotion(ctx, c); err != nil {
 			return err
 		}
 		return n.makeRoom(c.ID)
 	}
 	return nil
+}
+
+// recordPromotion clears a node's demotion, or else remembers its promotion, which overrides an earlier transfer.
+func (n *Node) recordPromotion(ctx context.Context, c change) error {
+	promoted := !n.recordOf(c.ID).StandsBy
+	if promoted {
+		n.stayFor(0)
+	}
+	return n.record(ctx, fleet.SeatNode{ID: c.ID, Promoted: promoted, By: c.By})
 }
 
 // record changes the record of a node, if it has one: a member that never came up has none.

@@ -42,7 +42,21 @@ func (n *Node) carryOut(s step) error {
 	case demote:
 		return n.await(n.raft.DemoteVoter(at.ID, 0, memberTime))
 	}
+	n.stayFor(6 * n.cfg.SettleAfter) // an attempt pauses writes, so one that fails is not repeated at once
 	return n.handOver(s.id)
+}
+
+// stayFor keeps this leader from handing over to a promoted node for a while, at most until its term ends.
+func (n *Node) stayFor(d time.Duration) { n.staysUntil.Store(new(time.Now().Add(d))) }
+
+// preferredVoter is a promoted voter that could take over from this leader, or "".
+func (n *Node) preferredVoter() string {
+	for _, x := range n.voterStates() {
+		if x.voter && x.up && x.preferred {
+			return x.id
+		}
+	}
+	return ""
 }
 
 // voterStates are the members as the rules see them.
@@ -53,9 +67,14 @@ func (n *Node) voterStates() []voterState {
 		x := voterState{id: string(s.ID), voter: s.Suffrage == raft.Voter}
 		record, p := n.recordOf(x.id), n.peers.get(x.id)
 		x.region, x.standsBy = record.RegionID, record.StandsBy
+		x.promoted = record.Promoted
 		if x.id == n.dir.id {
 			x.leader, x.up = true, true
+			x.stays = time.Now().Before(*n.staysUntil.Load())
 		} else {
+			// A node that reaches fewer members than this one would leave some without a leader.
+			healthy := p.err == nil && p.status.Problem == ""
+			x.preferred = x.promoted && healthy && len(p.status.Reaches) >= len(n.ownStatus().Reaches)
 			x.up, x.since, x.filling, x.behind = p.up, p.since, p.status.Filling, goal-min(goal, p.status.LastLog)
 			if l := n.peers.lagOf(x.id); p.up {
 				x.up = !l.lagging

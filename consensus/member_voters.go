@@ -15,7 +15,8 @@ import (
 //   - A node votes once it has been in reach for a while and has caught up. A
 //     voter that is out of reach or lagging is replaced when there is somebody to replace it.
 //   - No node is ever removed: its site may only be disconnected.
-//   - A person's choice overrides these rules.
+//   - A person's choice overrides these rules. A demoted node does not vote. A healthy promoted node takes the vote of
+//     one that is not promoted, and the leadership too. A promotion does not change the number of voters.
 
 // voterState is a member as the rules see it.
 type voterState struct {
@@ -27,6 +28,9 @@ type voterState struct {
 	behind     uint64    // entries its log lacks
 	filling    bool      // it is catching up and refuses to vote
 	standsBy   bool      // a person wants it not to vote
+	promoted   bool      // a person wants it to vote
+	preferred  bool      // it is promoted, and nothing is known that would keep it from leading
+	stays      bool      // it leads, and does not hand over to a preferred node for now
 }
 
 type stepKind string
@@ -47,6 +51,8 @@ const (
 	maxVoters = 5
 	// caughtUpWithin is how many entries a node may lack and still be made a voter.
 	caughtUpWithin = 512
+	// maxSteps is more than the rules need to put any members in order.
+	maxSteps = 25
 )
 
 // votersFor is how many of n nodes are to vote.
@@ -63,6 +69,9 @@ func votersFor(n int) int {
 // nextStep is what to do now; ok is false when the members are in order.
 func nextStep(now time.Time, members []voterState, settle time.Duration) (s step, ok bool) {
 	var voters, candidates []voterState
+	isReady := func(x voterState) bool {
+		return x.up && now.Sub(x.since) >= settle && x.behind <= caughtUpWithin && !x.filling
+	}
 	willing := 0
 	for _, x := range members {
 		if x.voter {
@@ -72,7 +81,7 @@ func nextStep(now time.Time, members []voterState, settle time.Duration) (s step
 			continue
 		}
 		willing++
-		if !x.voter && x.up && now.Sub(x.since) >= settle && x.behind <= caughtUpWithin && !x.filling {
+		if !x.voter && isReady(x) {
 			candidates = append(candidates, x)
 		}
 	}
@@ -86,6 +95,13 @@ func nextStep(now time.Time, members []voterState, settle time.Duration) (s step
 			}
 		}
 	}
+	if slices.ContainsFunc(voters, func(v voterState) bool { return v.leader && v.givesWay() }) {
+		for _, v := range voters {
+			if v.preferred && isReady(v) {
+				return step{yield, v.id, "it was promoted, and the leader was not"}, true
+			}
+		}
+	}
 	switch {
 	case len(voters) > want || len(voters) > 1 && len(voters)%2 == 0 && len(candidates) == 0:
 		if x, ok := leastNeeded(voters, in); ok && enough(voters, x.id) {
@@ -94,13 +110,15 @@ func nextStep(now time.Time, members []voterState, settle time.Duration) (s step
 	case len(candidates) == 0:
 	case len(voters) < want && (len(voters)%2 == 0 || len(candidates) > 1):
 		return step{promote, mostNeeded(candidates, in).id, "it has caught up"}, true
+	case mostNeeded(candidates, in).preferred && slices.ContainsFunc(voters, voterState.givesWay):
+		return step{promote, mostNeeded(candidates, in).id, "it was promoted"}, true
 	case len(voters) == want:
 		best := mostNeeded(candidates, in)
 		for _, v := range voters {
 			switch {
 			case !v.up && now.Sub(v.since) >= settle:
 				return step{promote, best.id, "it replaces a voter that is unreachable or lagging"}, true
-			case in[v.region]-in[best.region] >= 2:
+			case in[v.region]-in[best.region] >= 2 && !v.promoted && !v.leader:
 				return step{promote, best.id, "its region has fewer voters"}, true
 			case v.standsBy:
 				return step{promote, best.id, "it replaces a voter that was demoted to standby"}, true
@@ -109,6 +127,9 @@ func nextStep(now time.Time, members []voterState, settle time.Duration) (s step
 	}
 	return step{}, false
 }
+
+// givesWay reports whether a voter gives up its vote or the leadership to a preferred node.
+func (x voterState) givesWay() bool { return !x.promoted && !x.stays }
 
 func byRegion(voters []voterState) map[string]int {
 	in := map[string]int{}
@@ -134,7 +155,7 @@ func enough(voters []voterState, without string) bool {
 }
 
 // leastNeeded is the voter to demote: an unreachable one, one chosen as a standby, or one in the most
-// crowded region. It is never the leader.
+// crowded region. Promoted voters go last, unless they are unreachable. It is never the leader.
 func leastNeeded(voters []voterState, in map[string]int) (voterState, bool) {
 	var others []voterState
 	for _, v := range voters {
@@ -146,14 +167,15 @@ func leastNeeded(voters []voterState, in map[string]int) (voterState, bool) {
 		return voterState{}, false
 	}
 	return slices.MinFunc(others, func(a, b voterState) int {
-		return cmp.Or(compareBool(a.up, b.up), compareBool(b.standsBy, a.standsBy), -cmp.Compare(in[a.region], in[b.region]), -cmp.Compare(a.id, b.id))
+		return cmp.Or(compareBool(a.up, b.up), compareBool(b.standsBy, a.standsBy), compareBool(a.promoted, b.promoted),
+			-cmp.Compare(in[a.region], in[b.region]), -cmp.Compare(a.id, b.id))
 	}), true
 }
 
-// mostNeeded is the candidate whose region has the fewest voters.
+// mostNeeded is a preferred candidate, or else the one whose region has the fewest voters.
 func mostNeeded(candidates []voterState, in map[string]int) voterState {
 	return slices.MinFunc(candidates, func(a, b voterState) int {
-		return cmp.Or(cmp.Compare(in[a.region], in[b.region]), cmp.Compare(a.id, b.id))
+		return cmp.Or(compareBool(b.preferred, a.preferred), cmp.Compare(in[a.region], in[b.region]), cmp.Compare(a.id, b.id))
 	})
 }
 

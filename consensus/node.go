@@ -57,6 +57,8 @@ type Node struct {
 	followers   followers    // who accepts this node as leader (verify_voters.go)
 	handingOver atomic.Int32 // transfers of the leadership that are under way
 
+	staysUntil atomic.Pointer[time.Time] // see stayFor; set whenever this node begins to lead
+
 	leader   *leaderView
 	joining  atomic.Bool   // the node is still catching up and must not vote
 	copied   atomic.Bool   // its directory is a copy, of unknown age so far (data_history.go)

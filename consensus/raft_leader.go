@@ -141,6 +141,7 @@ func (n *Node) beginTerm(term uint64) {
 			return
 		}
 	}
+	n.stayFor(n.cfg.SettleAfter) // its predecessor may be shutting down, or opStay may be on its way
 	n.leading.Store(term)
 	n.caughtUp()
 	n.log.Info("this node is now the cluster leader", "term", term)

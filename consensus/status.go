@@ -60,7 +60,7 @@ func (n *Node) member(s raft.Server, st roster.Status, newest uint64) roster.Mem
 		Name: cmp.Or(record.Name, id), Region: record.RegionID, Version: record.Version, Dashboard: record.Address,
 		Reachable: p.up, SeenAt: p.at, RoundTrip: p.trip.Seconds() * 1000, ClockOff: p.offset.Seconds(),
 		Applied: p.status.Applied, Lag: newest - min(newest, p.status.Applied),
-		Problem: p.status.Problem, Described: p.status.Described,
+		Problem: p.status.Problem, Described: p.status.Described, Promoted: record.Promoted,
 	}
 	switch {
 	case !st.Quorum || !p.up:

@@ -24,6 +24,13 @@ import (
 // elect a leader first.
 const joinTime = time.Minute
 
+// A TLS handshake has stalled if it breaks off after handshakeStall, or is unfinished after handshakeTime. The other
+// node gives up between the two, but its FIN may be stuck behind the packets that are being lost.
+const (
+	handshakeStall = 3 * time.Second
+	handshakeTime  = 15 * time.Second
+)
+
 // join is a node that asks to be let in.
 type join struct {
 	cfg      config.Config
@@ -35,6 +42,7 @@ type join struct {
 	log      *slog.Logger
 
 	anyName, anyAddress bool // see Invitation
+	notes               io.Writer
 }
 
 // run joins and saves the answer on disk. If interrupted, it can be repeated with the same token,
@@ -70,6 +78,10 @@ func (j join) run(ctx context.Context) (id *trust.Identity, name string, err err
 		return nil, "", err
 	}
 	j.log.Info("joined a cluster", "cluster", id.Cluster, "node", id.Node, "name", name, "address", address, "nodes", answer.Nodes)
+	if answer.Warning != "" {
+		j.log.Warn(answer.Warning)
+		_, _ = fmt.Fprintln(cmp.Or(j.notes, io.Discard), "warning:", answer.Warning)
+	}
 	return id, name, nil
 }
 
@@ -157,6 +169,9 @@ func (j join) dial(ctx context.Context, _, address string) (net.Conn, error) {
 			_, err := j.token.Prove(cs.PeerCertificates, j.now())
 			return err
 		}})
+	ctx, cancel := context.WithTimeout(ctx, handshakeTime)
+	defer cancel()
+	began := time.Now()
 	err = conn.HandshakeContext(ctx)
 	if err == nil {
 		return conn, nil
@@ -165,6 +180,10 @@ func (j join) dial(ctx context.Context, _, address string) (net.Conn, error) {
 	var noTLS tls.RecordHeaderError
 	if errors.As(err, &noTLS) {
 		return nil, errors.New("the server does not use TLS; check that this is a node's cluster address (see lpmos node list)")
+	}
+	if time.Since(began) >= handshakeStall {
+		return nil, fmt.Errorf("TCP connected, but the TLS handshake stalled (%w). Large packets may be getting lost, so check "+
+			"the MTU of the VPN or tunnel: allow ICMP \"fragmentation needed\", clamp the TCP MSS, or lower the MTU on both nodes", err)
 	}
 	return nil, err
 }

@@ -35,8 +35,9 @@ type joinAnswer struct {
 	CA          []byte   `json:"ca"`   // DER
 	Certificate []byte   `json:"cert"` // DER
 	Secret      string   `json:"secret"`
-	Nodes       []string `json:"nodes"`          // cluster addresses of those that are in already
-	Name        string   `json:"name,omitempty"` // of the new node
+	Nodes       []string `json:"nodes"`             // cluster addresses of those that are in already
+	Name        string   `json:"name,omitempty"`    // of the new node
+	Warning     string   `json:"warning,omitempty"` // for the person who adds it
 }
 
 // String keeps the secret out of logs and messages; so do the others.

@@ -36,6 +36,7 @@ type membership interface {
 	Verify(context.Context) error
 	Propose(context.Context, fleet.Body) (any, error)
 	Admit(ctx context.Context, id, address string) error
+	JoinWarning(id, name, region string) string
 }
 
 // joinServer admits nodes that present a token.
@@ -156,6 +157,7 @@ func (d *joinServer) admit(ctx context.Context, n joiningNode, from netip.Addr) 
 		return joinAnswer{}, err
 	}
 	d.log.Info("a node joined the cluster", "node", n.request.Node, "name", answer.Name, "region", n.Region, "address", n.Address, "token", n.Token)
+	answer.Warning = d.cluster.JoinWarning(n.request.Node, answer.Name, n.Region)
 	return answer, nil
 }
 

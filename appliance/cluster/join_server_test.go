@@ -65,6 +65,8 @@ func (g *gate) Admit(_ context.Context, id, address string) error {
 	return nil
 }
 
+func (*gate) JoinWarning(_, _, _ string) string { return "" }
+
 // joinFixture is a join server with a clock and a token.
 type joinFixture struct {
 	*joinServer

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"net"
 	"time"
@@ -22,6 +23,9 @@ type Invitation struct {
 
 	// AnyName and AnyAddress say that nobody has set name or cluster_listen, so that the node may choose.
 	AnyName, AnyAddress bool
+
+	// Notes receives the cluster's warning about the join, if it has one. With nil, the warning is only logged.
+	Notes io.Writer
 }
 
 // String keeps the token out of logs and messages.
@@ -66,7 +70,7 @@ func identify(ctx context.Context, cfg *config.Config, inv Invitation, listener 
 			return nil, fmt.Errorf("%s contains the Raft log of a standalone node; use another data directory, or delete this one if you no longer need its data", cfg.DataDir)
 		}
 		j := join{cfg: *cfg, token: token, to: inv.Address, anyName: inv.AnyName, anyAddress: inv.AnyAddress,
-			version: c.Version, listener: listener, now: now, log: c.Logger}
+			version: c.Version, listener: listener, now: now, log: c.Logger, notes: inv.Notes}
 		id, cfg.Name, err = j.run(ctx)
 		return id, err
 	}

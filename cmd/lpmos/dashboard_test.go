@@ -84,6 +84,7 @@ var doneByThePage = map[string][2]string{
 
 	"node demote":              {"cluster/cluster.js", "api.demote("},
 	"node promote":             {"cluster/cluster.js", "api.promote("},
+	"node unpromote":           {"cluster/cluster.js", "/promote`"},
 	"node remove":              {"cluster/cluster.js", "api.removeNode("},
 	"node renew":               {"cluster/cluster.js", "/renew`"},
 	"node token":               {"cluster/join.js", "api.token("},

@@ -42,7 +42,7 @@ var commandGroups = map[string][]struct{ title, names string }{
 	"lpmos node": {
 		{"View", "list status"},
 		{"Membership", "token remove introduce"},
-		{"Roles", "promote demote transfer-leadership"},
+		{"Roles", "promote unpromote demote transfer-leadership"},
 		{"Certificates", "authority certificates renew"},
 	},
 	"lpmos lab": {

@@ -76,6 +76,8 @@ type Node struct {
 
 	// StandsBy says that a person made it a standby. Only SeatNode changes it.
 	StandsBy bool `json:"stands_by,omitempty"`
+	// Promoted says that a person wants it to vote and lead. Only SeatNode changes it, from LevelVerified on.
+	Promoted bool `json:"promoted,omitempty"`
 	// Neighbors are the nodes whose subnets overlap this node's. Only NoteSharing adds to them.
 	Neighbors []Neighbor `json:"neighbors,omitempty"`
 }

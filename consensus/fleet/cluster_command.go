@@ -35,10 +35,11 @@ type (
 		NodeID     string
 	}
 
-	// SeatNode records whether a person wants a node to be a standby. The result is a *Node.
+	// SeatNode records whether a person wants a node to be a standby, a voter, or neither. The result is a *Node.
 	SeatNode struct {
 		ID       string
 		StandsBy bool
+		Promoted bool `json:",omitempty"`
 		By       string
 	}
 

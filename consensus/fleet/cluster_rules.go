@@ -184,16 +184,20 @@ func (b SeatNode) apply(s *State, c Command) (any, error) {
 	if old == nil {
 		return nil, refuse(NotFound, "node %s not found", b.ID)
 	}
-	if old.StandsBy == b.StandsBy {
+	promoted := b.Promoted && !b.StandsBy && s.level >= LevelVerified
+	if old.StandsBy == b.StandsBy && old.Promoted == promoted {
 		return old, nil
 	}
 	n := *old
 	n.StandsBy = b.StandsBy
+	n.Promoted = promoted
 	s.nodes[n.ID] = &n
 	s.events = append(s.events, Event{Type: EventNode, ID: n.ID, Name: n.Name, Node: &n})
 	seated := audit.Fact{Kind: "cluster.voter_made", Args: audit.Args{"node": s.nodeName(n.ID)}}
 	if b.StandsBy {
-		seated = audit.Fact{Kind: "cluster.standby_made", Args: audit.Args{"node": s.nodeName(n.ID)}}
+		seated.Kind = "cluster.standby_made"
+	} else if old.Promoted {
+		seated.Kind = "cluster.promotion_cleared"
 	}
 	s.record(c, audit.Record{By: b.By, Node: n.ID}, seated)
 	return &n, nil
@@ -223,6 +227,7 @@ func (b PutNode) apply(s *State, c Command) (any, error) {
 	old := s.nodes[n.ID]
 	known := old != nil
 	n.StandsBy = known && old.StandsBy
+	n.Promoted = known && old.Promoted
 	n.Neighbors = nil
 	if known {
 		n.Neighbors = old.Neighbors

@@ -232,3 +232,28 @@ func TestTheAuditKeepsTheNewestTenThousand(t *testing.T) {
 		t.Errorf("a long sentence is kept as %d bytes: %s", len(what), what)
 	}
 }
+
+func TestAPromotionIsRememberedFromLevel7(t *testing.T) {
+	s := NewState()
+	for i, step := range []struct {
+		body Body
+		want bool
+	}{
+		{PutNode{Node: Node{ID: "n1", Promoted: true}}, false},
+		{RaiseLevel{Level: LevelHosts}, false},
+		{SeatNode{ID: "n1", Promoted: true}, false},
+		{RaiseLevel{Level: LevelVerified}, false},
+		{SeatNode{ID: "n1", Promoted: true}, true},
+		{PutNode{Node: Node{ID: "n1"}}, true}, // a restart
+		{SeatNode{ID: "n1"}, false},
+		{SeatNode{ID: "n1", Promoted: true}, true},
+		{SeatNode{ID: "n1", StandsBy: true}, false},
+	} {
+		if _, _, err := s.Apply(s.Index()+1, Command{At: time.Unix(1e9, 0), Body: step.body}); err != nil {
+			t.Fatal(err)
+		}
+		if got := s.Node("n1").Promoted; got != step.want {
+			t.Errorf("step %d, %+v: promoted is %t, want %t", i, step.body, got, step.want)
+		}
+	}
+}

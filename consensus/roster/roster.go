@@ -51,6 +51,7 @@ type Member struct {
 
 	Lagging  bool `json:"lagging,omitempty"`   // it has lacked committed entries for several seconds
 	NoLeader bool `json:"no_leader,omitempty"` // it answers this node, but does not hear from the leader
+	Promoted bool `json:"promoted,omitempty"`  // a person wants it to vote, and prefers it as the leader
 }
 
 // InSync reports whether the node can be counted on to acknowledge the next change.

@@ -25,6 +25,8 @@ type Membership interface {
 	// Promote gives a node a vote, Demote takes it away.
 	Promote(ctx context.Context, id, by string) error
 	Demote(ctx context.Context, id, by string) error
+	// ClearPromotion lets the cluster decide again whether a node votes.
+	ClearPromotion(ctx context.Context, id, by string) error
 	// Renew makes a node renew its certificate, and returns when the new one expires.
 	Renew(ctx context.Context, id, by string) (time.Time, error)
 	// IntroduceTo tells the member at an address where this node is.
@@ -72,6 +74,7 @@ func viewCluster(st roster.Status) types.ClusterView {
 	for _, m := range st.Members {
 		v.Members = append(v.Members, types.Member{Member: m, Warnings: warnings(m), Actions: memberActions(m, voters)})
 	}
+	v.Sites = sitesSummary(st, voters)
 	v.Status.Members = nil // v.Members has them, with their actions
 	return v
 }
@@ -113,6 +116,28 @@ func clusterSummary(st roster.Status) string {
 		text += ". The cluster can tolerate the loss of " + plain.Count(spare, "voter") + "."
 	}
 	return text
+}
+
+// sitesSummary says which site has quorum on its own.
+func sitesSummary(st roster.Status, voters int) string {
+	votes := map[string]int{}
+	for _, m := range st.Members {
+		count := votes[m.Region]
+		// A disconnected node cannot tell which of the other nodes are up.
+		if m.Voter && (m.Reachable || !st.Quorum) {
+			count++
+		}
+		votes[m.Region] = count
+	}
+	if len(votes) < 2 {
+		return ""
+	}
+	for region, count := range votes {
+		if count > voters/2 {
+			return fmt.Sprintf("Only %s keeps working alone during a WAN outage: it has %d of %s.", region, count, plain.Count(voters, "voter"))
+		}
+	}
+	return "No site keeps working alone during a WAN outage: none has enough healthy voters for quorum."
 }
 
 func warnings(m roster.Member) []string {
@@ -163,6 +188,7 @@ func (s *Server) memberRoutes() {
 	route(s, http.MethodGet, "/cluster/firmware-ca", 200, auth.Viewer, "Get the certificate that firmware must trust for HTTPS boot", s.getFirmwareCA)
 	route(s, http.MethodPost, "/cluster/tokens", 201, auth.Admin, "Create a join token", s.newToken)
 	route(s, http.MethodPost, "/cluster/nodes/{id}/promote", 204, auth.Admin, "Promote a node to voter", s.changeMember(Membership.Promote))
+	route(s, http.MethodDelete, "/cluster/nodes/{id}/promote", 204, auth.Admin, "Clear a node's promotion", s.changeMember(Membership.ClearPromotion))
 	route(s, http.MethodPost, "/cluster/nodes/{id}/demote", 204, auth.Admin, "Demote a node to standby", s.changeMember(Membership.Demote))
 	route(s, http.MethodDelete, "/cluster/nodes/{id}", 204, auth.Admin, "Remove a node from the cluster", s.changeMember(Membership.Remove))
 	route(s, http.MethodPost, "/cluster/transfer", 204, auth.Admin, "Transfer leadership", s.transfer)

@@ -86,6 +86,27 @@ func TestClusterInOneSentence(t *testing.T) {
 	}
 }
 
+func TestClusterSaysWhichSiteWorksAlone(t *testing.T) {
+	for name, c := range map[string]struct {
+		set  func(*roster.Status)
+		want string
+	}{
+		"two of three voters": {func(*roster.Status) {}, "Only dc1 keeps working alone during a WAN outage"},
+		"one region":          {func(s *roster.Status) { s.Members[2].Region = "dc1" }, ""},
+		"three regions":       {func(s *roster.Status) { s.Members[1].Region = "dc3" }, "No site keeps working alone during a WAN outage"},
+		"one of the two down": {func(s *roster.Status) { s.Members[1].Reachable = false }, "No site keeps working alone during a WAN outage"},
+		"seen from a disconnected branch": {func(s *roster.Status) {
+			s.Quorum, s.Members[0].Reachable, s.Members[1].Reachable = false, false, false
+		}, "Only dc1 keeps working alone during a WAN outage"},
+	} {
+		node, s := newGallery(t)
+		node.Membership.Set(c.set)
+		if got, _, _ := strings.Cut(s.Cluster().Sites, ":"); got != c.want {
+			t.Errorf("%s: got %q, want %q", name, got, c.want)
+		}
+	}
+}
+
 func TestMembersChange(t *testing.T) {
 	node, s := newGallery(t)
 	token := answer(t, s, "POST", "/api/v1/cluster/tokens", "", 201)

@@ -171,7 +171,7 @@ func TestEveryRouteTakesItsMethodsAlone(t *testing.T) {
 		"/api/v1/cluster/authority":                  "GET HEAD",
 		"/api/v1/cluster/transfer":                   "POST",
 		"/api/v1/cluster/nodes/n-99":                 "DELETE",
-		"/api/v1/cluster/nodes/n-99/promote":         "POST",
+		"/api/v1/cluster/nodes/n-99/promote":         "POST DELETE",
 		"/api/v1/cluster/nodes/n-99/demote":          "POST",
 		"/api/v1/backup/encrypted":                   "POST",
 		"/api/v1/backup/status":                      "GET HEAD",

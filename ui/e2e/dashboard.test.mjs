@@ -440,6 +440,13 @@ test('the cluster is changed after a question, by the event', async (t) => {
   await onNode(page, 'n-3', 'promote');
   await page.click('dialog [data-confirm=promote]');
   await page.waitForSelector(`${nodeRow('n-3')} [data-role=voter]`);
+  await page.waitForSelector('.cluster-sites:has-text("Only dc1 keeps working alone")');
+  await onNode(page, 'n-3', 'promote');
+  await page.click('dialog [data-confirm=promote]');
+  await page.waitForSelector(`${nodeRow('n-3')} :text-is("promoted")`);
+  await onNode(page, 'n-3', 'clear');
+  await page.click('dialog [data-confirm=clear]');
+  await page.waitForSelector(`${nodeRow('n-3')} :text-is("promoted")`, { state: 'detached' });
   await onNode(page, 'n-2', 'transfer');
   await page.click('dialog [data-confirm=transfer]');
   await page.waitForSelector(`${nodeRow('n-2')} [data-role=leader]`);

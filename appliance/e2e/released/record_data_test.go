@@ -175,6 +175,7 @@ func recordData(t *testing.T, out, version string) {
 			ClusterAddress: "127.0.0.1:0", BootURLs: []string{"http://127.0.0.1:0"}, Networks: []string{lan}}},
 		fleet.CreateToken{ID: "j1", SecretHash: "hash", ExpiresAt: later}, fleet.RedeemToken{ID: "j1", SecretHash: "hash", NodeID: "n2"},
 		fleet.PutNode{Node: fleet.Node{ID: "n2", Name: "n2", Level: fleet.Level}}, fleet.SeatNode{ID: "n2", StandsBy: true},
+		fleet.SeatNode{ID: id.Node, Promoted: true},
 		fleet.ClaimPool{NodeID: id.Node, Network: lan, First: "192.0.2.100", Last: "192.0.2.104"},
 		fleet.ClaimPool{NodeID: id.Node, Network: lan, First: "192.0.2.100", Last: "192.0.2.103"},
 		fleet.ClaimPool{NodeID: "n2", Network: lan, First: "192.0.2.100", Last: "192.0.2.103"},

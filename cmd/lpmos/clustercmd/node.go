@@ -24,8 +24,13 @@ func NodeCommand(node *cli.Node) *cobra.Command {
 		Long: "A node is a host that runs lpmos up. All nodes in a cluster share the same state. Voters elect a\n" +
 			"leader, and every change requires a quorum of voters. A standby does not vote, but serves machines\n" +
 			"and users like any other node."}
-	cmd.AddCommand(nodeToken(node), nodeList(node), nodeShow(node),
-		nodeVerb(node, "promote", "Promote a node to voter", "promoted", "Promote n3 to voter", (*client.Client).Promote),
+	promote := nodeVerb(node, "promote", "Promote a node to voter", "promoted", "Promote n3 to voter", (*client.Client).Promote)
+	promote.Long = `Makes a node a voter, and remembers that until you run lpmos node unpromote. A promoted node keeps
+its vote when other nodes join, regains it after a failure, and is preferred as the leader. If you
+demoted the node, this only clears the demotion; run the command again to promote it.`
+	cmd.AddCommand(nodeToken(node), nodeList(node), nodeShow(node), promote,
+		nodeVerb(node, "unpromote", "Clear a node's promotion without demoting it", "unpromoted",
+			"Let the cluster decide whether n3 votes", (*client.Client).ClearPromotion),
 		nodeVerb(node, "demote", "Demote a node to standby; it still serves machines and users", "demoted", "Demote n3 to standby", (*client.Client).Demote),
 		nodeTransfer(node), nodeRemove(node), nodeIntroduce(node), nodeAuthority(node), nodeCertificates(node), nodeRenew(node))
 	return cmd
@@ -148,6 +153,9 @@ func nodeShow(node *cli.Node) *cobra.Command {
 func showCluster(w io.Writer, v types.ClusterView, images []types.Image) {
 	cli.Row(w, "node", fmt.Sprintf("%s (%s)", nameOf(v, v.Node), v.Role))
 	cli.Row(w, "cluster", v.Summary)
+	if v.Sites != "" {
+		cli.Row(w, "sites", v.Sites)
+	}
 	cli.Row(w, "term", v.Term)
 	cli.Row(w, "index", fmt.Sprintf("%d applied here, %d committed", v.Applied, v.Committed))
 	if v.Problem != "" {
@@ -159,6 +167,9 @@ func showCluster(w io.Writer, v types.ClusterView, images []types.Image) {
 	for _, m := range v.Members {
 		_, _ = fmt.Fprintln(w)
 		cli.Row(w, m.Name, fmt.Sprintf("%s in %s, %s", memberRole(m), m.Region, m.ID))
+		if m.Promoted {
+			cli.Row(w, "  promoted", "yes")
+		}
 		cli.Row(w, "  reachable", reached(m, v.Node))
 		if m.ID != v.Node {
 			cli.Row(w, "  behind", cli.Quantity(w, m.Lag, "entry", "entries"))

@@ -118,7 +118,9 @@ func (j *serviceJoin) enroll(cmd *cobra.Command, address string, cfg config.Conf
 		}
 	}
 	_, _ = fmt.Fprintf(cli.Notes(cmd), "Joining the cluster at %s …\n", address)
-	joined, err := cluster.Enroll(cmd.Context(), cfg, invitationTo(address, token, cfg, from), cli.Version)
+	invitation := invitationTo(address, token, cfg, from)
+	invitation.Notes = cmd.ErrOrStderr()
+	joined, err := cluster.Enroll(cmd.Context(), cfg, invitation, cli.Version)
 	if err != nil {
 		return &cli.Hinted{Err: err, Hint: "the service was not changed. Fix this and run the command again; " +
 			"it reads name, cluster_listen and data_dir from " + cli.DefaultConfig}

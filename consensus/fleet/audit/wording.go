@@ -21,6 +21,8 @@ var CurrentWording = Wording{
 		"pool.yielded":          "node {node} transferred {blocks} of {total} DHCP address blocks in {network} to node {to}",
 		"pool.taken_over":       "node {node} took over {blocks} of {total} DHCP address blocks in {network} that node {from} no longer uses",
 
+		"cluster.promotion_cleared": "{by} cleared the promotion of node {node}",
+
 		"cluster.network_added":   "{by} added relayed network {network}: {set}",
 		"cluster.network_changed": "{by} changed network {network}[set|: {set}][reset|; reset to the configuration file: {reset}]",
 		"cluster.network_removed": "{by} removed relayed network {network}",

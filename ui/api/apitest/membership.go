@@ -141,7 +141,16 @@ func (m *Membership) lastVoter(i int) error {
 // Promote gives a vote.
 func (m *Membership) Promote(_ context.Context, id, _ string) error {
 	return m.change(id, func(i int) error {
+		m.status.Members[i].Promoted = m.status.Members[i].Voter // its standbys were all demoted by hand
 		m.status.Members[i].Voter = true
+		return nil
+	})
+}
+
+// ClearPromotion leaves the vote as it is.
+func (m *Membership) ClearPromotion(_ context.Context, id, _ string) error {
+	return m.change(id, func(i int) error {
+		m.status.Members[i].Promoted = false
 		return nil
 	})
 }

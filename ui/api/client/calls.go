@@ -251,6 +251,11 @@ func (c *Client) Promote(ctx context.Context, id string) error {
 	return c.request(ctx, http.MethodPost, segment("cluster", "nodes", id, "promote"), nil, nil, nil)
 }
 
+// ClearPromotion lets the cluster decide again whether a node votes.
+func (c *Client) ClearPromotion(ctx context.Context, id string) error {
+	return c.request(ctx, http.MethodDelete, segment("cluster", "nodes", id, "promote"), nil, nil, nil)
+}
+
 // Demote takes a node's vote away.
 func (c *Client) Demote(ctx context.Context, id string) error {
 	return c.request(ctx, http.MethodPost, segment("cluster", "nodes", id, "demote"), nil, nil, nil)

@@ -20,6 +20,8 @@ type ClusterView struct {
 	Members []Member `json:"members" doc:"All nodes, including this one, sorted by name"`
 	Alarms  []string `json:"alarms,omitempty" doc:"Problems with this node's services and networks, such as another DHCP server"`
 
+	Sites string `json:"sites,omitempty" doc:"Which site, if any, keeps working while it is disconnected; omitted if all nodes are in one region"`
+
 	Services []ServiceHealth `json:"services,omitempty" doc:"State of each service of this node"`
 
 	Problems []string `json:"problems,omitempty" doc:"Cluster and node problems, with suggested fixes"`

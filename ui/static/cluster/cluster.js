@@ -39,6 +39,7 @@ export class Page {
     this.app = app;
     /** @type {Map<string, any>} */ this.rows = new Map();
     this.says = h('span.cluster-summary');
+    this.sites = h('p.soft.cluster-sites');
     this.add = h('button.primary', { type: 'button', onclick: () => addNode(app) }, 'Add a node');
     this.body = h('tbody', { role: 'rowgroup' });
     this.held = h('div.wide', { tabIndex: 0, role: 'region', aria: { label: 'Image replication' } });
@@ -48,6 +49,7 @@ export class Page {
     root.replaceChildren(h('article.sheet.cluster', null,
       clusterHead('nodes', [menu('More', clusterItems), this.add]),
       card({ title: 'Nodes', says: this.says },
+        this.sites,
         h('div.wide', { tabIndex: 0, role: 'region', aria: { label: 'Nodes' } }, h('table.plain.nodes.cards', { role: 'table' }, h('thead', { role: 'rowgroup' }, head), this.body)),
         h('dl.roles', null, Object.keys(words.role).map((r) => h('div', null, h('dt', null, roleSign(r)), h('dd', null, words.roleMeans[r]))))),
       h('div.two', null,
@@ -63,6 +65,7 @@ export class Page {
     this.add.disabled = Boolean(why) || !v;
     this.add.title = why;
     setText(this.says, v ? v.summary : this.app.store.known ? words.noCluster : '');
+    setText(this.sites, v?.sites ?? '');
     const members = v?.members ?? [];
     for (const [id, row] of this.rows) {
       if (members.some((/** @type {any} */ m) => m.id === id)) continue;
@@ -98,7 +101,7 @@ export class Page {
     keep(name, [m.name, m.id, link && m.dashboard, m.address], () => [
       h('b', { title: m.id }, link ? h('a', { href: m.dashboard }, m.name) : m.name), h('div.soft.mono', null, m.address)]);
     setText(region, m.region);
-    keep(role, roleOf(m), () => roleSign(roleOf(m)));
+    keep(role, [roleOf(m), m.promoted], () => [roleSign(roleOf(m)), m.promoted && h('div.soft', null, 'promoted')]);
     const trouble = (silent && since) || (m.lagging && 'lagging') || (m.no_leader && 'disconnected');
     keep(reached, [here, trouble, m.warnings], () => [
       trouble ? state('lost', trouble) : state('installed', here ? words.here : words.reached),
@@ -120,6 +123,8 @@ export class Page {
       return { label: `${words.action[word] ?? act}…`, hint: hints[word], act, why, run: () => this.ask(act, m) };
     });
     return [...changes,
+      m.voter && !m.promoted && { label: 'Keep as voter…', hint: 'Also prefers it as the leader', act: 'promote', why, run: () => this.ask('promote', m) },
+      m.promoted && { label: 'Clear promotion…', hint: 'The cluster decides whether it votes', act: 'clear', why, run: () => this.ask('clear', m) },
       { label: 'Renew certificate…', hint: 'Before the automatic renewal', act: 'renew', why, run: () => this.ask('renew', m) },
       rule,
       m.actions.includes('remove') && { label: words.action.remove, hint: 'Permanently remove it from the cluster', act: 'remove', risky: true, why, run: () => this.ask('remove', m) }];
@@ -145,7 +150,10 @@ export class Page {
   ask(action, m) {
     const here = m.id === this.view.node;
     const q = {
-      promote: { title: `Make ${m.name} a voter?`, button: `Make ${m.name} a voter`, says: ['The node will vote in leader elections and count toward quorum.', words.odd], run: () => api.promote(m.id) },
+      promote: { title: `Promote ${m.name}?`, button: `Promote ${m.name}`, run: () => api.promote(m.id), says: [
+        'The node counts toward quorum, keeps its vote when other nodes join, and is preferred as the leader. If you made it a standby, this only undoes that.', words.odd] },
+      clear: { title: `Clear the promotion of ${m.name}?`, button: 'Clear promotion', says: ['The node may lose its vote to a node in another region.'],
+        run: () => call('DELETE', `/cluster/nodes/${encodeURIComponent(m.id)}/promote`) },
       demote: { title: `Make ${m.name} a standby?`, button: 'Make standby', says: ['The node keeps all its data and still serves machines and users, but no longer votes.', words.odd], run: () => api.demote(m.id) },
       transfer: m.leader
         ? { title: `Transfer leadership away from ${m.name}?`, button: 'Step down', says: ['Another voter becomes the leader. No data is lost. Requests pause briefly during the handover.'], run: () => api.transfer('') }
