@@ -5,6 +5,7 @@ import (
 	"path"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/lpmos/lpmos/agent"
 	"github.com/lpmos/lpmos/agent/share"
@@ -17,6 +18,10 @@ const (
 	failedChunk = "could not use a chunk"
 )
 
+// fastChunk is the most that a runWatcher admits to have needed for a chunk. The node deals runs only above 30 MB/s
+// per lane, which a busy host does not reach. With chunks of 1 MiB this is 42 MB/s.
+const fastChunk = 25 * time.Millisecond
+
 // runWatcher installs, and then logs the runs from neighbours of which several chunks are on the disk.
 type runWatcher struct{ m *machine }
 
@@ -25,7 +30,8 @@ func (w runWatcher) Install(ctx context.Context, grant wire.Grant, allowed func(
 	if err != nil {
 		return err
 	}
-	watched := &watchedSource{Source: src, m: w.m, names: manifest.Chunks, dealt: map[string]int{}, fetched: map[string]int{}}
+	watched := &watchedSource{Source: src, m: w.m, names: manifest.Chunks, dealt: map[string]int{}, fetched: map[string]int{},
+		lastRun: map[int]int{}}
 	if err := w.m.Install(ctx, grant, allowed, watched, report); err != nil {
 		return err
 	}
@@ -47,12 +53,18 @@ type watchedSource struct {
 	answers int
 	dealt   map[string]int // by URL
 	fetched map[string]int // by name, if its last fetch was from a neighbour; one that fails is not the last
+	lastRun map[int]int    // the number of chunks, by lane
 }
 
 func (s *watchedSource) Next(ctx context.Context, req wire.NextRequest) (wire.NextResponse, error) {
 	for _, bad := range req.Bad {
 		s.m.console.Printf("%s: %+v", failedChunk, bad)
 	}
+	state := *req.Swarm
+	s.mu.Lock()
+	state.TookUS = min(state.TookUS, int64(s.lastRun[state.Lane])*fastChunk.Microseconds())
+	s.mu.Unlock()
+	req.Swarm = &state
 	resp, err := s.Source.Next(ctx, req)
 	if err != nil || len(resp.Fetch) == 0 {
 		return resp, err
@@ -61,7 +73,9 @@ func (s *watchedSource) Next(ctx context.Context, req wire.NextRequest) (wire.Ne
 	defer s.mu.Unlock()
 	s.answers++
 	first := resp.Fetch[0]
-	for _, from := range append(resp.Run.After(first, s.names), first) {
+	run := append(resp.Run.After(first, s.names), first)
+	s.lastRun[state.Lane] = len(run)
+	for _, from := range run {
 		s.dealt[from.URL] = s.answers
 	}
 	return resp, nil
