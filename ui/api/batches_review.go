@@ -84,7 +84,7 @@ func (s *Server) reviewRow(st *fleet.State, row *draftRow) types.ReviewRow {
 	if plan == nil {
 		return v
 	}
-	plan = finding.DisplayPlan(plan)
+	plan = view.DisplayPlan(m, plan)
 	v.Concerns = slices.Concat(v.Concerns, finding.Concerns(plan))
 	v.PlanDisks = types.PlanDisks{DiskContents: view.PlanContents(m, plan), OthersAtRisk: row.formatsDisks}
 	v.Erase, v.Contents, v.HasData = &plan.Erase, v.ContentsOf(plan.Erase.DiskID).Text, plan.LosesData()
@@ -116,6 +116,7 @@ func (s *Server) reviewRow(st *fleet.State, row *draftRow) types.ReviewRow {
 	for _, disk := range plan.Untouched {
 		summary := planDiskSummary(disk, v.PlanDisks)
 		summary.KeptAs = v.DrawnLayout.Purpose(disk.DiskID)
+		summary.External = view.ExternalKind(m, disk.DiskID)
 		if v.IsAtRisk(disk.DiskID) {
 			v.AtRisk = append(v.AtRisk, summary)
 		} else {

@@ -156,6 +156,7 @@ func (s *Server) reviewPool(ctx context.Context, in *poolName) (*reviewOut, erro
 		}
 	}
 	v.Warnings = takeCommonWarnings(v.Machines)
+	v.Notices = takeCommonNotices(v.Machines)
 	v.Second = s.second(ctx, st, max(len(consents), st.AwaitingSecond(p, s.cfg.Now())), consents...)
 	return &reviewOut{v}, nil
 }
@@ -166,19 +167,21 @@ func (s *Server) memberRow(st *fleet.State, m *fleet.Machine, t *fleet.Task) typ
 		draft.err = errors.New(t.Problem)
 	}
 	row := s.reviewRow(st, draft)
-	row.Notices = nil // they describe an erase that starts now
 	row.HasData, row.Notes = draft.err == nil && st.IsErasedOnApproval(m), nil
-	if !row.HasData {
+	if !row.HasData { // nothing is erased now, so the machine is not started
+		start := view.StartNotices(m, row.Start)
+		row.Notices = slices.DeleteFunc(row.Notices, func(n types.Notice) bool { return slices.Contains(start, n) })
 		row.Start = nil
 	}
 	if m.Allocation() != nil {
-		row.Warnings = append(row.Warnings, view.HolderWarnings(m, s.cfg.Now())...)
+		addWarnings(&row, view.Warnings("Holder keeps the machine", view.HolderWarnings(m, s.cfg.Now())...))
 	}
 	if !m.HasBMC() {
-		row.Warnings = append(row.Warnings, "no BMC is configured, so the machine must be rebooted manually each time it is returned")
+		const text = "no BMC is configured, so the machine must be rebooted manually each time it is returned"
+		addWarnings(&row, view.Warnings("No BMC", text))
 	}
 	if doubt := view.UnverifiedText(m); doubt != "" {
-		row.Warnings = append(row.Warnings, doubt)
+		addWarnings(&row, view.Warnings("BMC may belong to another machine", doubt))
 	}
 	return row
 }

@@ -150,7 +150,7 @@ func (s *Server) taskOut(ctx context.Context, t *fleet.Task, m *fleet.Machine) *
 		}
 		warnings = slices.Concat(warnings, lost, s.judge(m, t.Spec.Settings).warnings)
 		out.Body.Warnings = view.NoticeTexts(warnings)
-		out.Body.Notices = slices.Concat(warnings, view.TroubleNotices(m), view.PlanNotices(t.Plan))
+		out.Body.Notices = slices.Concat(warnings, view.TroubleNotices(m), view.PlanNotices(out.Body.Plan))
 		if t.Status != wire.StatusBooting && t.Approval == nil {
 			out.Body.Start = s.startOf(m, t.Restart)
 		}
@@ -318,7 +318,7 @@ func (s *Server) planFor(cmd fleet.CreateTask, m *fleet.Machine) (types.Preview,
 	case m == nil:
 		return types.Preview{Problem: "machine " + cmd.TargetMAC + " has not been seen yet; the plan is created when it netboots"}, nil
 	}
-	p := types.Preview{Plan: finding.DisplayPlan(&plan), Layout: view.LayoutOfPlan(&plan), PlanHash: plan.Hash(), Confirm: fleet.Confirm(&plan)}
+	p := types.Preview{Plan: view.DisplayPlan(m, &plan), Layout: view.LayoutOfPlan(&plan), PlanHash: plan.Hash(), Confirm: fleet.Confirm(&plan)}
 	if plan.Installs() {
 		p.Copies = s.copies().OfPlan(m, &plan)
 	}

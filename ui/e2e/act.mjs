@@ -1,4 +1,4 @@
-// Works the page of a machine or a batch, whose actions are a button or an item of a menu.
+// Works the page of a machine or a batch, whose actions are a button or an item of a menu, and the review.
 
 /** Chooses an action wherever it is, and waits for it to be offered. */
 export async function act(page, action) {
@@ -20,4 +20,13 @@ export async function act(page, action) {
 export async function openTab(page, tab) {
   await page.click(`#page .tabs [data-tab=${tab}]`);
   await page.waitForSelector(`[data-panel=${tab}]`);
+}
+
+/** Types what an up-to-date review asks for, and approves it. */
+export async function approveReview(page) {
+  await page.waitForSelector('dialog .review-rows[aria-busy=false]');
+  const asked = await page.textContent('.review-count b');
+  await page.fill('.review-count input', asked.split(', ').map((each) => each.slice(-4)).join(','));
+  await page.click('dialog [data-confirm]');
+  await page.waitForSelector('dialog.review', { state: 'detached' });
 }

@@ -99,7 +99,7 @@ describe('many machines', { concurrency: 2 }, () => {
     await sees(page, '#page', '190 MB from peers, 10.0 MB from a node, 500 MB already on the disk');
   });
 
-  test('the dialog of one machine says when the cap ends, and lifts it', async (t) => {
+  test('the review of one machine says when the cap ends, and lifts it', async (t) => {
     const node = await startNode({ machines: 2, phase: 'discovered' });
     await setCap(node, 1);
     const first = { machine_id: 'm-1', settings: { image: 'debian-12' } };
@@ -109,8 +109,7 @@ describe('many machines', { concurrency: 2 }, () => {
     await sees(page, 'dialog .second', /After .*, only one approval is required/);
     await page.click('[data-do=over-cap]');
     await sees(page, 'dialog .second', 'overridden for this approval only');
-    await page.click('dialog [data-confirm=erase]');
-    await page.waitForSelector('dialog[open]', { state: 'detached' });
+    await approve(page, '1');
     assert.equal((await node.taskOf('m-2')).status, 'approved');
   });
 
@@ -131,7 +130,7 @@ describe('many machines', { concurrency: 2 }, () => {
     await inspect(page, 'review');
 
     await page.click('[data-do=over-cap]');
-    await sees(page, '#second', 'overridden for this batch only');
+    await sees(page, '#second', 'overridden for this approval only');
     await page.fill('#f-ssh_keys', 'ssh-rsa oops');
     await page.waitForSelector('#f-ssh_keys[aria-invalid=true]');
     await page.fill('#count', '5');
@@ -152,7 +151,7 @@ describe('many machines', { concurrency: 2 }, () => {
     await page.fill('#count', '5');
     assert.ok(await page.isDisabled(erase), 'four are ticked');
     await approve(page, '4');
-    await page.waitForSelector('tr[data-key="m/m-6"][data-phase=queued]');
+    await page.waitForSelector('.batch-rows tr:has([href="#/m/m-6"]) [data-phase=queued]');
     const { machines } = await node.api('machines');
     assert.deepEqual(machines.filter((m) => m.phase === 'queued').map((m) => m.id).sort(), ['m-1', 'm-2', 'm-3', 'm-6']);
     assert.equal((await node.api('policy')).approval_cap, 2);
@@ -174,7 +173,7 @@ describe('many machines', { concurrency: 2 }, () => {
 
     const olga = await visit(t, node, hash, { 'X-Test-User': 'olga' });
     await olga.click('#page >> text=Review…');
-    await sees(olga, '#second', 'when you give the second approval');
+    await sees(olga, '#second', 'until you give the second approval');
     await approve(olga, '3');
     await node.step('progress', ['m-1', 'm-2'], { percent: 40 });
     await node.step('fail', ['m-2']);
@@ -228,7 +227,7 @@ describe('many machines', { concurrency: 2 }, () => {
     for (const id of ['m-1', 'm-2']) await page.check(`[data-machine=${id}] input`);
     assert.ok(await page.isDisabled(erase));
     await inspect(page, 'reinstall');
-    await page.fill('#shutdowns', '2');
+    await page.fill('#count', '2');
     await page.keyboard.press('Enter');
     await page.waitForSelector('dialog', { state: 'detached' });
     assert.deepEqual(await switched(node), ['m-1', 'm-2']);
@@ -241,7 +240,7 @@ describe('many machines', { concurrency: 2 }, () => {
     await node.step('bmc-answers', ['m-1']);
     const page = await visit(t, node, '#/m/m-1');
     await page.click('#page [data-act=install]');
-    await sees(page, erase, 'Reboot, erase');
+    await sees(page, erase, 'reboots 1 machine');
     await page.fill('#proof', '1-D1');
     await page.click(erase);
     await page.waitForSelector('dialog', { state: 'detached' });

@@ -39,7 +39,7 @@ test('a rack is checked, and a review follows the readings', async () => {
   await sees('.devices tr', /25 Gbit\/s.*leaf-7.*Ethernet3/);
 
   await page.click('[data-act=install]');
-  await sees('dialog', 'Will be erased');
+  await sees('dialog', 'New OS');
   await read(node, 'm-3', 'bad');
   await sees('dialog #problems', 'is failing: it is <b>worn</b> out');
   await page.keyboard.press('Escape');

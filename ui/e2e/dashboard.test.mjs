@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
 import { createRequire } from 'node:module';
 import { after, before, test } from 'node:test';
-import { act, openTab } from './act.mjs';
+import { act, approveReview, openTab } from './act.mjs';
 import { launch } from './browser.mjs';
 import { startNode, unknown } from './node.mjs';
 
@@ -91,7 +91,7 @@ test('a reconnect keeps search, scroll, focus and typed text', async (t) => {
   const where = () => page.evaluate(() => ({ y: scrollY, focus: document.activeElement.closest('tr')?.dataset.key, hash: location.hash }));
   const there = await where();
   assert.ok(there.y > 0 && there.focus, JSON.stringify(there));
-  await page.keyboard.press('n'); // a click would scroll to the button
+  await page.keyboard.press('n');
   await page.fill('#f-target_mac', '52:54:00:aa');
   const again = page.waitForSelector('body:not([data-link=live])', { state: 'attached' });
   await node.run('offline');
@@ -116,10 +116,11 @@ test('approving names every disk and wants the serial where something would be l
   await node.run('report', { machine: 7, contents: disk('Debian 12', 'ext4', 'root') });
   await page.click(`${row(id)} button`);
   const erase = page.locator('button[data-confirm=erase]');
-  await erase.waitFor();
-  assert.equal(await erase.textContent(), `Erase 480 GB MZ7LH480HAHQ0D3 LAB-7-D1 and install debian-12`);
-  const dies = await page.textContent('.disk.dies'), stays = await page.textContent('.disk.stays');
-  for (const want of ['Will be erased', '480 GB', 'MZ7LH480HAHQ0D3', 'LAB-7-D1', 'Debian 12', 'ext4', 'root']) assert.ok(dies.includes(want), `${want} in ${dies}`);
+  await page.selectOption('#f-image', 'debian-12');
+  await page.waitForSelector('dialog:has([aria-busy=false]) .review-count:has-text("serial number LAB-7-D1 to erase 1 disk")');
+  assert.equal(await erase.textContent(), 'Erase and install debian-12');
+  const dies = await page.textContent('.plan-disk.dies'), stays = await page.textContent('.plan-disk.stays');
+  for (const want of ['New OS', '480 GB', 'MZ7LH480HAHQ0D3', 'LAB-7-D1', 'Debian 12', 'ext4', 'root']) assert.ok(dies.includes(want), `${want} in ${dies}`);
   for (const want of ['Unchanged', 'LAB-7-D2', 'keep-me']) assert.ok(stays.includes(want), `${want} in ${stays}`);
   assert.ok(await erase.isDisabled());
   await page.fill('#proof', '7-D2');
@@ -134,7 +135,8 @@ test('approving names every disk and wants the serial where something would be l
   const made = await node.taskOf(id);
   assert.equal(made.machine_id, id);
   assert.equal(made.status, 'approved');
-  await page.waitForSelector(`${row(id)}[data-phase=queued]`);
+  await page.waitForURL(`**/#/b/${made.batch_id}`);
+  await page.waitForSelector('.batch-rows [data-phase=queued]');
 });
 
 test('a machine is booted once into what is chosen, and what erases wants the serial', async (t) => {
@@ -150,7 +152,7 @@ test('a machine is booted once into what is chosen, and what erases wants the se
   await page.waitForSelector('text=This profile does not erase disks');
   assert.equal(await go.textContent(), 'Boot once');
   await page.selectOption('#f-profile', 'd-i');
-  await page.waitForSelector('dialog .disk.dies');
+  await page.waitForSelector('dialog .plan-disk.dies');
   assert.equal(await go.textContent(), 'Allow d-i to erase 480 GB MZ7LH480HAHQ0D3 LAB-7-D1');
   const warning = (await node.api(`machines/${id}/boot?profile=d-i`)).plan.warnings.find((w) => w.includes('LPMOS'));
   assert.ok((await page.textContent('dialog')).includes(warning), 'the warning that a profile is not supervised');
@@ -193,14 +195,15 @@ test('a profile that erases nothing is booted every time, until that is stopped'
   assert.equal((await node.api(`machines/${id}`)).every_boot, undefined);
 });
 
-test('a blank disk is approved with one click', async (t) => {
+test('a blank disk is approved by its count, from the keyboard', async (t) => {
   const { node, page } = await visit(t, { machines: 12 });
   const id = machineIn.waiting;
   await page.focus(`${row(id)} a`);
   await page.keyboard.press('a');
-  await page.waitForSelector('dialog [data-confirm=erase]:enabled:focus');
+  await page.waitForSelector('#count:focus');
+  await page.keyboard.type('1');
   await page.keyboard.press('Enter');
-  await page.waitForSelector(`${row(id)}[data-phase=queued]`);
+  await page.waitForSelector('#page .headline [data-phase=queued]');
 });
 
 test('a plan that changed is shown and has to be read again', async (t) => {
@@ -208,7 +211,7 @@ test('a plan that changed is shown and has to be read again', async (t) => {
   const { node, page } = await visit(t, { machines: 12, setup: (_, p) => intercept(p, async (frame) => { await held; return frame; }) });
   const id = machineIn.waiting;
   await page.click(`${row(id)} button`);
-  await page.waitForSelector('[data-confirm=erase]:enabled');
+  await page.fill('#count', '1');
   // The node's plan differs from the page's, as when an event is in flight.
   held = new Promise((resolve) => { release = resolve; });
   await node.run('report', { machine: 4, contents: disk('Debian 11', 'ext4', 'PAYROLL') });
@@ -216,25 +219,36 @@ test('a plan that changed is shown and has to be read again', async (t) => {
   assert.match(changed.join(), /LAB-4-D1/);
   for (const line of changed) await page.locator('dialog').getByText(line).waitFor();
   assert.equal((await node.taskOf(id)).status, 'pending_approval');
-  assert.ok((await page.textContent('.disk.dies')).includes('PAYROLL'));
+  await page.waitForSelector('.plan-disk.dies:has-text("PAYROLL")');
+  await page.check(`[data-machine=${id}] input`);
   assert.ok(await page.isDisabled('[data-confirm=erase]'));
   await page.fill('#proof', '4-D1');
   await page.click('[data-confirm=erase]');
   release();
-  await page.waitForSelector(`${row(id)}[data-phase=queued]`);
+  await page.waitForSelector('#page .headline [data-phase=queued]');
 });
 
-test('a refusal is shown at its field', async (t) => {
-  const { page } = await visit(t);
-  await page.click('#new-task');
-  await page.fill('#f-target_mac', '52:54:00:12:34:56');
-  await page.fill('[id="f-network_config.hostname"]', 'not a name');
+test('New install takes an unknown MAC address, and shows a refusal at its field', async (t) => {
+  const { node, page } = await visit(t);
+  await page.click('#more');
+  await page.click('.menu [data-act=create]');
+  await page.fill('#f-target_mac', '52:54:0:12:34:56');
+  await page.keyboard.press('Enter');
+  await page.fill('#f-names', 'not a name');
+  await page.waitForSelector('#f-names[aria-invalid=true]');
+  await page.fill('#f-names', 'good');
+  await page.waitForSelector('[aria-busy=false] [data-machine]:has-text("good")');
   await page.click('text=Create task');
-  await page.waitForSelector('[id="f-network_config.hostname"][aria-invalid=true]');
-  assert.match(await page.textContent('[id="w-network_config.hostname"]'), /letters, digits/);
-  await page.fill('[id="f-network_config.hostname"]', 'good');
-  await page.click('text=Create task');
-  await page.waitForSelector('tr[data-key^="t/"] >> text=good');
+  await page.waitForSelector('.batch-rows >> text=good');
+  assert.equal((await node.taskOf('52:54:00:12:34:56')).network_config.hostname, 'good');
+});
+
+test('a failed install is retried in its review', async (t) => {
+  const { node, page } = await visit(t, { machines: 12 });
+  await page.click(`${row(machineIn.failed)} [data-act=retry]`);
+  await page.waitForSelector('dialog.review');
+  await approveReview(page);
+  assert.equal((await node.taskOf(machineIn.failed)).status, 'approved');
 });
 
 test('every action asks first and says what it does', async (t) => {
@@ -245,7 +259,8 @@ test('every action asks first and says what it does', async (t) => {
   await page.click('dialog [data-confirm=reject]');
   await page.waitForSelector('#page [data-act=retry]');
   await act(page, 'retry');
-  await page.click('dialog [data-confirm=retry]');
+  await page.waitForSelector('dialog.review .plan-disk.dies');
+  await page.keyboard.press('Escape');
   await act(page, 'cancel');
   await page.click('dialog [data-confirm=cancel]');
   await act(page, 'delete');
@@ -350,8 +365,8 @@ test('what machines say is text and never markup', async (t) => {
     assert.equal(await page.$('img, main script'), null, hash);
   }
   await page.click(`${row('m-4')} button`);
-  await page.waitForSelector('.disk.dies');
-  assert.ok((await page.textContent('.disk.dies')).includes(evil));
+  await page.waitForSelector('.plan-disk.dies');
+  assert.ok((await page.textContent('.plan-disk.dies')).includes(evil));
   assert.equal(await page.evaluate(() => window.ran), undefined);
   assert.equal(await page.$$eval('img, main script, dialog script', (l) => l.length), 0);
   assert.deepEqual(dialogs, []);
@@ -494,7 +509,7 @@ test('a node that is cut off says what it cannot do, on every page', async (t) =
   await page.keyboard.press('a');
   assert.equal(await page.$('dialog[open]'), null, 'nor by a key');
   const base = page.url().split('#')[0];
-  for (const [hash, button] of [[`#/m/${id}`, '#page [data-act=approve]'], ['#/images', '#add-image'], ['#/c', '#page button.primary'], ['#/', '#new-task']]) {
+  for (const [hash, button] of [[`#/m/${id}`, '#page [data-act=approve]'], ['#/images', '#add-image'], ['#/c', '#page button.primary']]) {
     await page.goto(base + hash);
     await off(button);
     assert.ok(await page.isVisible('#banner'), hash);
@@ -506,7 +521,7 @@ test('a node that is cut off says what it cannot do, on every page', async (t) =
   await page.goto(`${base}#/`);
   await node.run('status', { status: healthy });
   await page.waitForSelector('#banner', { state: 'hidden' });
-  await page.waitForSelector('#new-task:enabled');
+  await page.waitForSelector(`${row(id)} button:enabled`);
 });
 
 test('an unreachable node is named on every page', async (t) => {
@@ -556,7 +571,7 @@ for (const scheme of ['light', 'dark']) {
     }
     await page.goto(`${base}#/`);
     await page.click(`${row(machineIn.discovered)} button`);
-    await page.waitForSelector('.disk.dies');
+    await page.waitForSelector('.plan-disk.dies');
     await check('install dialog');
     await page.keyboard.press('Escape');
     await page.keyboard.press('?');

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
 import { createRequire } from 'node:module';
 import { after, test } from 'node:test';
-import { act, openTab } from './act.mjs';
+import { act, approveReview, openTab } from './act.mjs';
 import { launch } from './browser.mjs';
 import { startNode } from './node.mjs';
 import { actOnSelection } from './selection.mjs';
@@ -14,6 +14,9 @@ const browser = await launch();
 after(() => browser.close());
 
 /** @typedef {import('playwright-core').Page} Page */
+
+/** The prompt of an up-to-date review. @param {number} disks */
+const erases = (disks) => `dialog:has([aria-busy=false]) .review-count:has-text("to erase ${disks} disk")`;
 
 /** @param {import('node:test').TestContext} t @param {string} url */
 async function visit(t, url) {
@@ -48,23 +51,24 @@ test('a machine is erased, and its certificate outlives it', async (t) => {
   const page = await visit(t, `${node.url}#/m/m-1`);
   await act(page, 'erase');
   const go = 'dialog [data-confirm]';
-  await page.waitForSelector(`${go}:text-is("Erase ${disks.length} disks")`);
+  await page.waitForSelector(erases(disks.length));
 
   await page.check('dialog input[value=some]');
-  await page.waitForSelector(go, { state: 'hidden' }); // no tick must never mean all disks
+  await page.waitForSelector('.review-count:has-text("Select the disks")');
+  assert.ok(await page.isDisabled(go), 'an empty selection must never mean all disks');
   await page.check(`dialog input[value="${disks[1].wwn}"]`);
-  await page.waitForSelector(`${go}:has-text("${disks[1].serial}")`);
+  await page.waitForSelector(`${erases(1)}:has-text("${disks[1].serial}")`);
   await shoot(page, 'some');
   await page.check('dialog input[value=all]');
-  await page.waitForSelector(`${go}:text-is("Erase ${disks.length} disks")`);
-  assert.equal(await page.locator('dialog .verdict:text-is("Will be erased by overwriting")').count(), disks.length);
+  await page.waitForSelector(erases(disks.length));
+  assert.equal(await page.locator('dialog .verdict:text-is("Erased by overwriting")').count(), disks.length);
   assert.ok(await page.isDisabled(go), 'a disk holds data');
   await assertAccessible(page, 'dialog');
 
   await page.selectOption('#f-erase_command', 'sanitize_crypto');
   await page.waitForSelector('dialog :text("with sanitize_crypto:")');
   await page.selectOption('#f-erase_command', 'overwrite');
-  await page.waitForSelector(`${go}:text-is("Erase ${disks.length} disks")`);
+  await page.waitForSelector(erases(disks.length));
   await page.fill('#proof', disks[1].serial.slice(-4));
   await shoot(page, 'review');
   await page.click(go);
@@ -115,6 +119,8 @@ test('a selection is erased by one count of disks, and a disk that lied is named
 
   await node.step('erase-finish', ['m-1']);
   await node.step('erase-lie', ['m-2']);
+  await page.waitForSelector('.batch-rows [data-phase=erased]');
+  await page.click('.crumb');
   await page.waitForSelector('tr[data-key="m/m-1"][data-phase=erased]');
   await page.waitForSelector('tr[data-key="m/m-2"][data-phase=failed]');
   await shoot(page, 'list');
@@ -129,10 +135,10 @@ test('an install empties the other disks only when that is chosen', async (t) =>
   const { inventory: { disks } } = await node.api('machines/m-1');
   const page = await visit(t, `${node.url}#/m/m-1`);
   await page.click('[data-act=install]');
-  await page.waitForSelector('dialog .verdict:has-text("Will be erased to install")');
+  await page.waitForSelector('dialog .verdict:has-text("New OS")');
   await page.click('dialog summary:has-text("More settings")');
   await page.selectOption('#f-erase_others', 'quick');
-  await page.waitForSelector(`dialog [data-confirm]:has-text("Erase ${disks.length} disks and install")`);
+  await page.waitForSelector(erases(disks.length));
   await page.fill('#proof', disks[1].serial.slice(-4));
   await shoot(page, 'others');
   await page.click('dialog [data-confirm]');
@@ -147,7 +153,7 @@ test('an erase that waits is reviewed as an erase', async (t) => {
   const page = await visit(t, node.url);
   await page.click('tr[data-key="m/m-1"] [data-act=approve]');
   await page.waitForSelector('dialog h2:has-text("Approve erasing")');
-  await page.click('dialog [data-confirm]:has-text("LAB-1-D1")');
-  await page.waitForSelector('dialog', { state: 'detached' });
+  await page.waitForSelector('dialog .plan-disk.dies:has-text("LAB-1-D1")');
+  await approveReview(page);
   assert.equal((await node.taskOf('m-1')).status, 'approved');
 });

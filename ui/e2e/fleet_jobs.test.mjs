@@ -65,7 +65,8 @@ test('adding to a pool keeps its members and settings, even those changed meanwh
   await page.selectOption('#f-pool', 'ci');
   await page.click('dialog [data-confirm]');
   await sees('dialog', 'Type 1 to approve 1 disk');
-  await page.getByLabel('Select all 2').check();
+  await sees('dialog', 'This is a standing approval');
+  await page.check('.plan:has-text("Erased now") [data-machine] input');
   await sees('dialog', 'and erase 1 machine now');
   const pool = await node.api('pools/ci');
   assert.deepEqual(pool.machines.map((m) => m.id).sort(), ['m-1', 'm-2', 'm-3', 'm-4', 'm-7']);
@@ -80,7 +81,7 @@ test('a machine starts a new pool from its own page', async (t) => {
   await page.click('dialog [data-confirm]');
   await page.fill('#count', '1');
   await page.click('dialog [data-confirm=pool]');
-  await sees('.notes', 'Pool gpu. Free');
+  await sees('.card:has(h2:text-is("Pool gpu"))', '1 free');
   assert.deepEqual((await node.api('pools/gpu')).machines.map((m) => m.id), ['m-5']);
 });
 

@@ -1,7 +1,7 @@
-// The Install dialog on machines that are already installed, and what it promises about other disks.
+// The review of machines that are already installed, and what it promises about other disks.
 import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
-import { act } from './act.mjs';
+import { act, approveReview } from './act.mjs';
 import { launch } from './browser.mjs';
 import { key, startMixedRack } from './mixed_rack.mjs';
 import { actOnSelection } from './selection.mjs';
@@ -10,6 +10,9 @@ const browser = await launch();
 after(() => browser.close());
 
 const go = 'dialog [data-confirm=erase]';
+
+/** @param {string} disk @param {string} image */
+const plans = (disk, image) => `[aria-busy=false] .plan-disk.dies:has-text("${disk}"):has-text("New OS: ${image}")`;
 
 /** @param {import('node:test').TestContext} t @param {string} place */
 async function visit(t, place) {
@@ -32,13 +35,13 @@ async function installOf(node, id) {
 test('an installed machine moves to another image with its settings, on its OS disk', async (t) => {
   const { node, page } = await visit(t, '#/m/m-2');
   await act(page, 'install');
-  await page.waitForSelector(`${go}:has-text("OS-2 and install debian-13")`);
+  await page.waitForSelector(plans('OS-2', 'debian-13'));
   assert.equal(await page.inputValue('#f-ssh_keys'), key);
   assert.match(await page.inputValue('#f-user_data'), /role-2/);
   await page.selectOption('#f-image', 'debian-12');
-  await page.waitForSelector(`${go}:has-text("OS-2 and install debian-12")`);
-  assert.match(await page.innerText('dialog .disk.dies'), /Old OS: debian-13, installed by LPMOS/);
-  assert.match(await page.innerText('dialog .disk.stays:has-text("DATA-2")'), /ext4 "archive"/);
+  await page.waitForSelector(plans('OS-2', 'debian-12'));
+  assert.match(await page.innerText('dialog .plan-disk.dies'), /Old OS: debian-13, installed by LPMOS/);
+  assert.match(await page.innerText('dialog .plan-disk.stays:has-text("DATA-2")'), /ext4 "archive"/);
   assert.doesNotMatch(await page.innerText('dialog'), /unknown Linux|Data will be lost|Reinstall/);
   await page.fill('#proof', 'OS-2');
   await page.click(go);
@@ -50,11 +53,12 @@ test('a preset replaces the settings, but the OS stays on its disk, also in New 
   const { page } = await visit(t, '#/');
   await page.keyboard.press('n');
   await page.fill('#f-target_mac', 'LAB-3');
-  await page.waitForSelector(`${go}:has-text("OS-3 and install debian-13")`);
+  await page.keyboard.press('Enter');
+  await page.waitForSelector(plans('OS-3', 'debian-13'));
   assert.match(await page.inputValue('#f-user_data'), /role-3/);
   await page.selectOption('#f-preset', 'base');
   await page.selectOption('#f-image', 'debian-12');
-  await page.waitForSelector(`${go}:has-text("OS-3 and install debian-12")`);
+  await page.waitForSelector(plans('OS-3', 'debian-12'));
   assert.equal(await page.inputValue('#f-user_data'), '');
 });
 
@@ -79,14 +83,44 @@ test('a selection of installed and new machines is one review', async (t) => {
   assert.deepEqual(await Promise.all(['m-2', 'm-3'].map(async (id) => Boolean((await node.taskOf(id)).disk_layout.keep_root_size))), [true, false]);
 });
 
+test('a chosen disk wins over the disk in the machine’s record', async (t) => {
+  const { node, page } = await visit(t, '#/m/m-4');
+  await node.api('machines/m-4', { disk: 'SPARE-4' }, 'PUT');
+  await act(page, 'install');
+  await page.selectOption('#f-image', 'debian-12');
+  await page.waitForSelector(plans('SPARE-4', 'debian-12'));
+  await page.selectOption('#f-disk', 'DATA-4');
+  await page.waitForSelector(plans('DATA-4', 'debian-12'));
+  await approveReview(page);
+  assert.deepEqual((await installOf(node, 'm-4')).slice(0, 3), ['approved', 'debian-12', 'DATA-4']);
+});
+
+test('an install is created without an approval, and approved later by serial number', async (t) => {
+  const { node, page } = await visit(t, '#/m/m-2');
+  await act(page, 'install');
+  await page.click('dialog [data-do=later]');
+  await act(page, 'approve');
+  await page.waitForSelector('#proof');
+  assert.equal((await node.taskOf('m-2')).status, 'pending_approval');
+  await approveReview(page);
+  assert.equal((await node.taskOf('m-2')).status, 'approved');
+});
+
+test('a machine that is out of service says why it cannot be erased', async (t) => {
+  const { node, page } = await visit(t, '#/m/m-4');
+  await node.api('machines/m-4', { out_of_service: 'fan' }, 'PUT');
+  await page.getByRole('button', { name: 'More actions' }).click();
+  await page.waitForSelector('.menu [data-act=erase]:disabled:has-text("out of service")');
+});
+
 test('an installer that is not bound to a disk keeps none', async (t) => {
   const { node, page } = await visit(t, '#/m/m-4');
   await node.api('profiles', { name: 'wipe', kind: 'script', script: '#!ipxe\nexit\n' });
   await act(page, 'boot');
   await page.selectOption('#f-profile', 'wipe');
   await page.waitForSelector('dialog .note:has-text("may erase every disk")');
-  assert.equal(await page.locator('dialog .disk.dies').count(), 3);
-  assert.equal(await page.locator('dialog .disk.stays, #f-disk2').count(), 0);
+  assert.equal(await page.locator('dialog .plan-disk.dies').count(), 3);
+  assert.equal(await page.locator('dialog .plan-disk.stays, #f-disk2').count(), 0);
   await page.fill('#proof', 'TA-4');
   await page.click('dialog [data-confirm=boot]');
   await page.waitForSelector('dialog', { state: 'detached' });
@@ -97,10 +131,10 @@ test('erasing data stands out, and user data that formats disks ends the promise
   const { page } = await visit(t, '#/m/m-4');
   await act(page, 'install');
   await page.selectOption('#f-disk', 'DATA-4');
-  await page.waitForSelector('dialog .loses-data:has-text(\'Data will be lost: ext4 "archive"\')');
+  await page.waitForSelector('dialog [data-loss=data]:has-text(\'Data will be lost: ext4 "archive"\')');
   await page.click('dialog summary:has-text("More settings")');
   await page.fill('#f-user_data', '#cloud-config\nfs_setup: [{device: /dev/sdb}]\n');
   await page.waitForSelector('dialog .notice:has-text("fs_setup")');
-  assert.equal(await page.locator('dialog .disk.at-risk').count(), 2);
+  assert.equal(await page.locator('dialog .plan-disk.at-risk').count(), 2);
   assert.doesNotMatch(await page.innerText('dialog'), /Unchanged|are unchanged/);
 });

@@ -51,25 +51,23 @@ async function journey() {
   await page.click(`${row} button[data-act=install]`);
   await page.waitForSelector('dialog[open]');
   await page.selectOption('#f-image', image);
-  if (hostname) await page.fill('[id="f-network_config.hostname"]', hostname);
+  if (hostname) await page.fill('#f-names', hostname);
   const erase = page.locator('button[data-confirm=erase]');
-  await page.waitForFunction(([i, h]) => {
-    const text = document.querySelector('button[data-confirm=erase]:not([hidden])')?.textContent ?? '';
-    return text.endsWith(` and install ${i}`) && (!h || document.querySelector('[id="f-network_config.hostname"]').value === h);
-  }, [image, hostname]);
+  await page.waitForSelector(`dialog:has([aria-busy=false]) [data-confirm=erase]:text-is("Erase and install ${image}")`);
   const says = await erase.textContent();
-  const dies = await page.$$eval('dialog .disk.dies', (l) => l.map((d) => ({ id: d.querySelector('.mono')?.textContent ?? '', text: d.textContent })));
-  const stays = await page.$$eval('dialog .disk.stays', (l) => l.map((d) => d.querySelector('.mono')?.textContent ?? ''));
+  const dies = await page.$$eval('dialog .plan-disk.dies', (l) => l.map((d) => ({ id: d.querySelector('.mono')?.textContent ?? '', text: d.textContent })));
+  const stays = await page.$$eval('dialog .plan-disk.stays', (l) => l.map((d) => d.querySelector('.mono')?.textContent ?? ''));
   demand(dies.length === 1 && dies[0].id, 'the dialog does not name the one disk that is erased');
-  demand(says.includes(dies[0].id), `the button does not name the disk: ${says}`);
-  const known = await page.evaluate(async (id) => (await (await fetch(`/api/v1/machines/${encodeURIComponent(id)}`)).json()).inventory.disks.map((d) => d.serial || d.wwn), key.slice(2));
+  const known = await page.evaluate(async (id) => (await (await fetch(`/api/v1/machines/${encodeURIComponent(id)}`)).json()).summary.disks.filter((d) => d.external !== 'virtual_media').map((d) => d.id), key.slice(2));
   const shown = [dies[0].id, ...stays].sort();
   demand(JSON.stringify(shown) === JSON.stringify([...known].sort()), `the machine has the disks ${known}, the dialog shows ${shown}`);
   step(`the dialog names the disks: ${dies[0].id} will be erased, ${stays.length ? `${stays.join(', ')} stays` : 'there is no other'}`);
+  demand(await erase.isDisabled(), 'a disk may be erased without a confirmation');
   if (await page.isVisible('#proof')) {
-    demand(await erase.isDisabled(), 'a disk with something on it may be erased without its serial');
     await page.fill('#proof', dies[0].id.slice(-4));
     step(`typed ${dies[0].id.slice(-4)}, because something lies on it`);
+  } else {
+    await page.fill('#count', '1');
   }
   await picture('2-dialog');
 
@@ -86,7 +84,8 @@ async function journey() {
     new MutationObserver(look).observe(document.querySelector('#table tbody'), { subtree: true, childList: true, attributes: true });
   }, row);
   await erase.click();
-  await page.waitForSelector('dialog', { state: 'detached' });
+  await page.waitForSelector(`.batch-rows a[href="#/${key}"]`);
+  await page.click('.crumb');
   await page.fill('#q', '');
   await page.fill('#q', wanted || key.slice(2));
   step(`clicked "${says}"`);

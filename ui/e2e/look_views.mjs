@@ -111,13 +111,13 @@ export const views = {
   'machine-failed': page('#/m/m-9'),
   ...Object.fromEntries(['disks', 'hardware', 'network', 'power', 'timeline', 'history', 'console'].map((tab) => [`machine-${tab}`, page(`#/m/m-1/${tab}`, `[data-panel=${tab}] .card`, running)])),
   unknown: page(`#/w/${unknown.mac}`),
-  install: dialog(page('#/m/m-31'), (p) => act(p, 'install'), 'dialog .disk'),
-  erase: dialog(page('#/m/m-31'), (p) => act(p, 'erase'), 'dialog .disk'),
+  install: dialog(page('#/m/m-31'), (p) => act(p, 'install'), 'dialog .plan-disk.dies'),
+  erase: dialog(page('#/m/m-31'), (p) => act(p, 'erase'), 'dialog .plan-disk.dies'),
   review: dialog(page('#/', rows, running), async (p) => { await selectAll(p); await actOnSelection(p, 'install'); }, 'dialog .plan'),
   'review-40': dialog(page('#/', rows, startAlikeRack), async (p) => { await selectAll(p); await actOnSelection(p, 'install'); }, 'dialog .plan'),
   'review-erase': dialog(page('#/', rows, mixed), async (p) => { await selectAll(p); await actOnSelection(p, 'erase'); }, 'dialog .plan'),
-  'install-again': dialog(page('#/m/m-2', '#page .card', mixed), (p) => act(p, 'install'), 'dialog .disk'),
-  'install-on-data': dialog(page('#/m/m-4', '#page .card', mixed), async (p) => { await act(p, 'install'); await p.selectOption('#f-disk', 'DATA-4'); }, 'dialog .loses-data'),
+  'install-again': dialog(page('#/m/m-2', '#page .card', mixed), (p) => act(p, 'install'), 'dialog .plan-disk.dies'),
+  'install-on-data': dialog(page('#/m/m-4', '#page .card', mixed), async (p) => { await act(p, 'install'); await p.selectOption('#f-disk', 'DATA-4'); }, 'dialog [data-loss=data]'),
   'review-mixed': dialog(page('#/', rows, mixed), async (p) => {
     for (const id of ['m-2', 'm-3', 'm-4']) await p.check(`tr[data-key="m/${id}"] input`);
     await actOnSelection(p, 'install');

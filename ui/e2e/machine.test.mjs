@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
 import { createRequire } from 'node:module';
 import { after, afterEach, before, test } from 'node:test';
-import { act as actOn, openTab } from './act.mjs';
+import { act as actOn, approveReview, openTab } from './act.mjs';
 import { launch } from './browser.mjs';
 import { startNode } from './node.mjs';
 import { actOnSelection } from './selection.mjs';
@@ -118,8 +118,8 @@ test('a system that stops answering says for how long', async () => {
 test('a machine whose partitions are not on record has to netboot before any serial is asked for', async () => {
   await openMachine(23, 'installed');
   await act('install');
-  await sees('dialog .start', /web-23 .* powered on manually.*Approve the plan after the machine boots/);
-  assert.ok(await page.isHidden('#proof') && await page.isHidden(erase));
+  await sees('dialog #warnings', /powered on manually.*Approve the plan after the machine boots/);
+  assert.ok(await page.isHidden('.review-count input'));
   await page.click('dialog .primary');
   await closed();
   assert.equal((await node.taskOf('m-23')).status, 'ready');
@@ -129,7 +129,8 @@ test('a running machine is announced, approved and restarted with one click', as
   await openMachine(33, 'installed');
   await node.step('report', ['m-33'], { contents: { table: 'gpt', os: 'Ubuntu 24.04' } });
   const start = { how: 'restart', text: 'is running and will be rebooted', in_advance: true, reported_at: '2020-01-01T00:00:00Z' };
-  await page.route(/\/(plan$|boot\?)/, async (route) => route.fulfill({ json: { ...await (await route.fetch()).json(), start } }));
+  await page.route(/\/boot\?/, async (route) => route.fulfill({ json: { ...await (await route.fetch()).json(), start } }));
+  await alter('batches/plan', ({ machines }) => { machines[0].start = start; });
   await act('boot');
   await sees('dialog [data-confirm=boot]', 'Reboot, boot once');
   await page.getByLabel('Reboot now').uncheck();
@@ -139,8 +140,8 @@ test('a running machine is announced, approved and restarted with one click', as
   await node.api('machines/m-33/boot', undefined, 'DELETE');
 
   await act('install');
-  await sees('dialog .start', /web-33 is running and will be rebooted.*last scanned \d+ d ago/);
-  await sees(`${erase}:disabled`, 'Reboot, erase');
+  await sees('dialog .review-age', /last reported, up to \d+ d ago/);
+  await sees(`${erase}:disabled`, 'reboots 1 machine');
   await looksRight('restart');
   await page.fill('#proof', '3-D1');
   await page.click(erase);
@@ -157,7 +158,8 @@ test('an install warns that nobody could log in, and refuses broken settings at 
   for (const [name, value] of [['network_config', 'ethernets: [oops'], ['ssh_keys', 'ssh-rsa oops']]) {
     await fill(name, value);
     await sees(`[id="w-${name}"]`, /./);
-    assert.ok(await page.isHidden(erase), name);
+    await page.fill('#count', '1');
+    assert.ok(await page.isDisabled(erase), name);
     await fill(name, '');
   }
 });
@@ -169,8 +171,7 @@ test('one machine is installed with the network form', async () => {
   await fill('network.vlan', '20');
   await sees('dialog [data-settings]', 'VLAN 20');
   await looksRight('install-network');
-  await page.click(erase);
-  await closed();
+  await approveReview(page);
   assert.match((await node.taskOf('m-34')).settings.network_text, /VLAN 20/);
 });
 
@@ -181,7 +182,7 @@ test('a profile that takes two disks shows both as erased, and asks for both ser
   await act('boot');
   await page.selectOption('#f-profile', 'mirror');
   await sees('dialog [data-confirm=boot]', /LAB-35-D1 and .*LAB-35-D2/);
-  assert.equal(await page.locator('dialog .disk.dies').count(), 2);
+  assert.equal(await page.locator('dialog .plan-disk.dies').count(), 2);
   assert.equal(await page.inputValue('#f-disk2'), 'LAB-35-D2');
   await page.fill('#proof', '5-D1');
   assert.ok(await page.isDisabled('dialog [data-confirm=boot]'));
@@ -193,20 +194,19 @@ test('a profile that takes two disks shows both as erased, and asks for both ser
 test('an open install dialog notices a colleague’s install', async () => {
   await openMachine(2);
   await act('install');
-  await page.waitForSelector(`${erase}:enabled`);
+  await page.fill('#count', '1');
   const wish = { machine_id: 'm-2', os_type: 'tiny' };
   const task = await node.api('tasks', { ...wish, approve: { plan_hash: (await node.api('plan', wish)).plan_hash } });
-  await sees('dialog [role=alert]', 'anna is already installing tiny');
-  assert.deepEqual(await page.locator('dialog footer button:enabled').allTextContents(), ['Close']);
+  await sees('dialog #problems', 'already installing');
+  assert.deepEqual(await page.locator('dialog footer button:enabled:visible').allTextContents(), ['Close']);
   await node.api(`tasks/${task.id}/cancel`, {});
+  await page.check('[data-machine=m-2] input');
+  await page.fill('#count', '1');
   await page.waitForSelector(`${erase}:enabled`);
 });
 
 test('a disk whose old first-boot data is relabelled is not shown as untouched', async () => {
-  await alter('plan', ({ plan }) => {
-    const partitions = [{ number: 1, start_bytes: 1 << 20, size_bytes: 4 << 20, filesystem: 'vfat', fs_label: 'cidata' }];
-    plan.relabel = [{ ...plan.untouched.pop(), contents: { table: 'gpt', partitions }, seeds: [1] }];
-  });
+  await alter('batches/plan', ({ machines: [row] }) => { row.relabel = [row.untouched.pop()]; });
   await openMachine(3);
   await act('install');
   await sees('dialog .relabelled', '(cidata) will be relabeled');
@@ -217,13 +217,12 @@ test('a disk whose old first-boot data is relabelled is not shown as untouched',
 test('with 30 disks the serial field is in view, and the default preset gives image and keys', async () => {
   await node.api('presets/web', { name: 'web', image: 'tiny', ssh_keys: [key] }, 'PUT');
   await node.run('report', { machine: 3, contents: { signatures: ['ext4'], os: 'Debian 11' } });
-  await alter('plan', ({ plan }) => { plan.untouched = Array(29).fill(plan.untouched[0]); });
+  await alter('batches/plan', ({ machines: [row] }) => { row.untouched = Array(29).fill(row.untouched[0]); });
   await openMachine(3);
   await act('install');
   await sees('dialog summary', '29 other disks are unchanged');
   assert.ok(await page.$eval('.inside', (el) => el.scrollHeight <= el.clientHeight), 'nothing to scroll');
   assert.doesNotMatch(await page.textContent('dialog'), /log in/);
-  assert.equal(await page.$('.dies .free'), null, 'a file system on the whole disk is not drawn as free space');
   await looksRight('install');
   await page.fill('#proof', '3-D1');
   await page.keyboard.press('Enter');
@@ -239,7 +238,8 @@ test('a second approver is announced, and the review is offered only to those wh
   await openMachine(4);
   await act('install');
   await sees('dialog .second', /Two approvals are required.*change the policy/);
-  await page.click(`${erase}:has-text("first approval")`);
+  await sees(erase, 'first approval');
+  await approveReview(page);
   await sees('#page .note', /cannot give the second approval: anna already approved/);
   assert.ok(await page.isDisabled('#page [data-act=approve]'));
 });
@@ -422,8 +422,6 @@ test('a reported BMC is confirmed on its page or for a selection, and a stall le
   await sees('.power dd', '10.77.1.21');
   await sees('.stall a[href="#/m/m-51/console"]', 'Console');
   await act('retry');
-  await page.check('dialog [name=restart]');
-  await page.waitForSelector('dialog [data-confirm]:enabled');
-  const { action, restart, shown } = (await confirm()).request().postDataJSON();
-  assert.deepEqual([action, restart, Object.keys(shown)], ['retry', true, ['m-51']]);
+  await sees('dialog.review', 'Approve the install of');
+  assert.equal((await node.taskOf('m-51')).restart, true);
 });

@@ -140,13 +140,13 @@ test('a failed BMC offers a button where the node names a command', async () => 
   assert.doesNotMatch(await page.textContent('.power-problem'), /lpmos/);
 });
 
-test('the install dialog begins with what is erased, and without an image leads to the images', async () => {
+test('the review begins with the outcome, and without an image leads to the images', async () => {
   const rack = await startNode({ machines: 1, phase: 'discovered' });
   await page.setViewportSize({ width: 390, height: 700 });
   await page.goto(`${rack.url}#/m/m-1`);
   await act(page, 'install');
-  await page.waitForSelector('dialog .disk.dies');
-  const [inside, disk] = await Promise.all(['.inside', '.loss-headline'].map((part) => page.locator(`dialog ${part}`).boundingBox()));
+  await page.waitForSelector('dialog .plan-disk.dies');
+  const [inside, disk] = await Promise.all(['.inside', '.split-main > :visible >> nth=0'].map((part) => page.locator(`dialog ${part}`).boundingBox()));
   assert.ok(disk.y >= inside.y && disk.y < inside.y + 30, `the disk is at ${disk.y - inside.y} px`);
   await page.keyboard.press('Escape');
 

@@ -1,6 +1,7 @@
 // The first-run checklist, the banner of a cluster that serves no network, the overview, and menus.
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
+import { approveReview } from './act.mjs';
 import { launch } from './browser.mjs';
 import { furnish } from './furnish.mjs';
 import { startNode } from './node.mjs';
@@ -56,8 +57,7 @@ test('an empty node opens on a checklist that ticks itself, up to an installed m
   assert.deepEqual(await ticked(page), ['network', 'image', 'key'], 'a machine on paper has not booted');
   await node.run('add', { machine: 1, phase: 'discovered' });
   await page.click('[data-step=install] [open] button:text("Install lab-1")');
-  await page.click('dialog[open] footer .danger:enabled');
-  await page.waitForSelector('dialog', { state: 'detached' });
+  await approveReview(page);
   await node.step('progress', ['m-1'], { percent: 40 });
   await page.waitForSelector('[data-step=install] :text("40 %")');
   await node.step('finish', ['m-1']);

@@ -100,7 +100,7 @@ try {
   await sees(admin, 'Type 3 to approve 3 disks');
   await look(admin, 'approval');
   await admin.fill('#count', '3');
-  await press(admin, 'Approve');
+  await press(admin, 'Give standing approval');
 
   await sees(holder, '3 free, 0 held');
   await press(holder, 'Allocate machines…');

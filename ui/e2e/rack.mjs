@@ -91,14 +91,14 @@ async function review() {
 }
 
 async function watch() {
-  const done = '#batches li[data-state=done]';
-  await page.waitForSelector(`tr[data-phase=installing], ${done}`);
+  const done = '#page .page-head:has-text("finished at")';
+  await page.waitForSelector(`.batch-rows [data-phase=installing], ${done}`);
   await picture('6-installing');
   await page.waitForSelector(done);
   const { batches: [batch] } = await get('batches');
   assert.equal(batch.up, Number(count), batch.text);
   assert.match(batch.text, /machines? in \d/);
-  await page.locator(done, { hasText: batch.text }).waitFor();
+  await page.locator('.batch-summary', { hasText: batch.text }).waitFor();
   await picture('7-done');
   step(batch.text);
 }

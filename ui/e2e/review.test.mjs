@@ -34,7 +34,7 @@ test('40 alike machines fit 1440 × 900, with the one problem first', async (t) 
   const node = await startAlikeRack();
   await node.api('policy', { approval_cap: 10, approval_window_minutes: 10, second_approver: 'cap' }, 'PUT');
   const page = await reviewAll(t, node);
-  assert.match(await page.innerText('.split-main'), /^Failing memory\s+worker-r07-u27\s.*ECC errors\s+40 disks to erase/);
+  assert.match(await page.innerText('.split-main'), /^Failing memory\s+worker-r07-u27\s.*ECC errors\s+\d+ of 40 machines selected/);
   assert.equal(await page.$eval('dialog .inside', (el) => el.scrollHeight - el.clientHeight), 0, 'pixels to scroll');
   assert.equal(await page.locator('[data-machine]:visible').count(), 40);
   assert.match(await page.innerText('#warnings'), /^No SSH key.*\s+40 machines$/);
@@ -50,6 +50,20 @@ test('40 alike machines fit 1440 × 900, with the one problem first', async (t) 
   await page.waitForSelector('dialog', { state: 'detached' });
   const { machines } = await node.api('machines');
   assert.deepEqual(machines.filter((m) => !m.task_id).map((m) => m.id).sort(), ['m-27', 'm-3']);
+});
+
+test('the confirmation of an erase is in view, and its count is the only one', async (t) => {
+  const node = await startNode({ machines: 1, phase: 'discovered' });
+  await node.run('file-servers', { machine: 4 });
+  await node.api('policy', { approval_cap: 1, approval_window_minutes: 10, second_approver: 'cap' }, 'PUT');
+  const page = await visit(t, `${node.url}#/?q=disks>2`);
+  await page.waitForSelector('tr[data-key]');
+  await page.check('th.c-pick input');
+  await actOnSelection(page, 'erase');
+  await page.uncheck('[data-machine=m-4] input');
+  assert.deepEqual((await page.innerText('dialog')).match(/\d+ (disks|approvals)/g), ['16 disks']);
+  const { y, height } = await page.locator('#count').boundingBox();
+  assert.ok(y + height < 900, `the field ends at ${y + height} px`);
 });
 
 test('long names are folded, and still fit', async (t) => {

@@ -21,17 +21,20 @@ async function startRackToCheck() {
   return node;
 }
 
+async function chooseDebian(page) {
+  await page.selectOption('#f-image', 'debian-12');
+  await page.waitForSelector('dialog [aria-busy=false] >> text=New OS: debian-12');
+}
+
 const views = {
   ...sharedViews,
   'first-image': { node: () => startNode({ noImages: true }), at: '', ready: '[data-step] [open] button' },
   'pool-in-use': { ...sharedViews.allocated, then: undefined },
-  'review-debian': { ...sharedViews['review-40'], each: async (page) => {
-    await page.selectOption('#f-image', 'debian-12');
-    await page.waitForSelector('dialog [aria-busy=false] >> text=New OS: debian-12');
-  } },
+  'install-debian': { ...sharedViews.install, each: chooseDebian },
+  'review-debian': { ...sharedViews['review-40'], each: chooseDebian },
   'erase-data': { ...sharedViews['install-on-data'], then: async (page) => {
     await act(page, 'erase');
-    await page.waitForSelector('dialog .disk');
+    await page.waitForSelector('dialog .plan-disk.dies');
   } },
   check: { node: startRackToCheck, at: '#/', ready: 'tr[data-key]', then: async (page) => {
     await page.check('th.c-pick input');
@@ -43,7 +46,7 @@ const views = {
 /** For each docs/NAME.png: its view, the window size, and the element to crop to. */
 const screenshots = {
   'first-run': { view: 'first-image', height: 680 },
-  install: { view: 'install', height: 1000, crop: 'dialog[open]' },
+  install: { view: 'install-debian', height: 1000, crop: 'dialog[open]' },
   review: { view: 'review-debian', height: 1100, crop: 'dialog[open]' },
   batch: { view: 'rollout', height: 764 },
   dashboard: { view: 'machines-lab', width: 1440, height: 860 },

@@ -42,17 +42,11 @@ async function openMachine() {
 async function install(hostname, overwrites) {
   await act(page, 'install');
   await page.selectOption('#f-image', 'tiny');
-  const planned = page.waitForResponse((r) => r.url().endsWith('/plan') && r.request().postData().includes(hostname));
-  await page.fill('[id="f-network_config.hostname"]', hostname);
-  await planned;
+  await page.fill('#f-names', hostname);
+  await sees('dialog [aria-busy=false] [data-machine]', hostname);
   await sees('dialog [data-confirm=erase]', 'install tiny');
-  if (overwrites) {
-    // A new plan empties the field, and may arrive after the first attempt.
-    const serial = await page.textContent('dialog .disk.dies .mono');
-    for (let attempt = 0; attempt < 100 && await page.isDisabled('dialog [data-confirm=erase]'); attempt++) {
-      await page.fill('#proof', serial.slice(-4));
-    }
-  }
+  if (overwrites) await page.fill('#proof', (await page.textContent('dialog .plan-disk.dies .mono')).slice(-4));
+  else await page.fill('#count', '1');
   await reached(`review-${hostname}`);
   await confirm('erase');
   await page.locator('#page .page-head', { hasText: 'Booted from the local disk' }).waitFor({ state: 'detached' });

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
 import { createRequire } from 'node:module';
 import { after, test } from 'node:test';
-import { openTab } from './act.mjs';
+import { approveReview, openTab } from './act.mjs';
 import { launch } from './browser.mjs';
 import { startNode } from './node.mjs';
 
@@ -58,12 +58,11 @@ test('a machine gets a mirror and data disks, loses a disk, and keeps its data',
   await page.getByLabel('Volume 2 mount point').fill('/var/lib/docker');
   await page.getByRole('group', { name: 'Volume 2' }).getByLabel('Size').fill('500GB');
   await page.waitForSelector('dialog .layout-mount:has-text("/var/lib/docker ext4 · 500 GB")');
-  assert.equal(await page.locator('dialog .verdict:has-text("Will be erased and used as")').count(), 6);
-  assert.match(await page.innerText('dialog #fast-boot'), /^Fast boot: .*reboot it manually/);
+  assert.equal(await page.locator('dialog .plan-disk.dies').count(), 6);
+  assert.match(await page.textContent('dialog #routine'), /Fast boot: .*reboot it manually/);
   await inspect(page, 'dialog', 'install');
-  assert.match(await page.innerText('dialog .split-main'), /^6 disks to erase\s+6 blank\s+No SSH key/, 'six disks do not push the warnings down');
-  await page.click(`${go}:has-text("Erase 6 disks")`);
-  await page.waitForSelector('dialog', { state: 'detached' });
+  assert.match(await page.innerText('dialog .split-main'), /^No SSH key/, 'six disks do not push the warnings down');
+  await approveReview(page);
   assert.equal((await node.taskOf('m-2')).plan.erase.serial, 'SSD-2-2');
 
   await openTab(page, 'disks');
@@ -80,19 +79,20 @@ test('a machine gets a mirror and data disks, loses a disk, and keeps its data',
   await node.step('through-firmware', ['m-2']);
   await page.waitForSelector('#fast-boot', { state: 'detached' });
 
-  const asked = page.waitForRequest('**/api/v1/plan');
+  const asked = page.waitForRequest('**/api/v1/batches/plan');
   await page.click('[data-act=install]');
   await page.waitForSelector('dialog .verdict:has-text("Kept as part of LVM on RAID 10")');
   // Data disks that a request names may be erased, so the form must not send back what it only shows.
-  assert.deepEqual((await asked).postDataJSON().settings, { image: 'debian-13' });
-  await page.waitForSelector(`${go}:has-text("erase 2 disks")`);
-  assert.equal(await page.locator('dialog .loses-data').count(), 0);
+  assert.deepEqual((await asked).postDataJSON().settings, {});
+  await page.check('.not-advised input'); // it has lost a disk
+  await page.waitForSelector('.review-count:has-text("erase 2 disks")');
+  assert.equal(await page.locator('dialog [data-loss=data]').count(), 0);
   await inspect(page, 'dialog', 'reinstall');
   await page.click('dialog summary:has-text("More settings")');
   assert.ok(await page.isChecked('#f-mirror'));
   await page.selectOption('#f-old_data', 'erase');
   await page.waitForSelector('dialog :text("Kept as")', { state: 'detached' });
-  assert.equal(await page.locator('dialog .loses-data').count(), 4);
+  assert.equal(await page.locator('dialog [data-loss=data]').count(), 4);
 });
 
 test('a preset keeps its disks through the editor, and a batch draws them once', async (t) => {
@@ -127,13 +127,12 @@ test('one install does without the mirror and the data disks of its preset', asy
   const { node, page } = await visit(t, 2, '#/m/m-2');
   await node.api('presets/files', { image: 'debian-13', mirror: true, data: [{ mount: '/data/{n}' }], default: true }, 'PUT');
   await page.click('[data-act=install]');
-  await page.waitForSelector(`${go}:has-text("Erase 8 disks")`);
+  await page.waitForSelector('.review-count:has-text("erase 8 disks")');
   await page.click('dialog summary:has-text("More settings")');
   await page.uncheck('#f-mirror');
   await page.click('.data-set button:text-is("Remove")');
   await page.waitForSelector('dialog .layout', { state: 'detached' });
-  await page.click(go);
-  await page.waitForSelector('dialog', { state: 'detached' });
+  await approveReview(page);
   assert.equal((await node.taskOf('m-2')).plan.also_erase, undefined);
 });
 

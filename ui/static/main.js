@@ -15,7 +15,7 @@ import { text } from './lib/text.js';
 const ranks = ['viewer', 'holder', 'operator', 'admin'];
 
 /** Actions that need more than a plain question. @type {Record<string, string>} */
-const dialogOf = { retry: 'batch/actions', scan: 'batch/actions', install: 'install/install', approve: 'install/install', create: 'install/install', erase: 'erase/erase', boot: 'machine/boot', resolve: 'machine/identity', settle: 'machine/identity' };
+const dialogOf = { retry: 'batch/actions', scan: 'batch/actions', install: 'install/install', approve: 'install/install', create: 'install/install', erase: 'install/install', boot: 'machine/boot', resolve: 'machine/identity', settle: 'machine/identity' };
 
 /** What pages and dialogs may use. */
 export class App {
@@ -80,7 +80,7 @@ export class App {
 
   /** Every change opens a dialog that says what will happen. @param {string} action @param {import('./list/row.js').Row|null} row */
   act = (action, row) => {
-    const module = action === 'approve' && row?.task?.erase ? 'erase/erase' : dialogOf[action] ?? 'lib/dialogs';
+    const module = dialogOf[action] ?? 'lib/dialogs';
     const inEmergency = this.emergency && ['boot', 'cancel_boot'].includes(action);
     if (action === 'console') this.go(`#/console/${row?.machine?.id}`);
     else if (inEmergency || !this.why('holder')) this.dialog(module, (m) => m.open(this, action, row));

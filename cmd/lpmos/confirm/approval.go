@@ -173,7 +173,11 @@ func ShowPlan(w io.Writer, p *wire.Plan, disks types.PlanDisks, hash string) {
 		cli.Row(w, "BOOT", fastBoot)
 	}
 	for _, warning := range p.Warnings {
-		cli.Row(w, "WARNING", warning)
+		label := "WARNING"
+		if view.IsRoutine(p, warning) {
+			label = "NOTE"
+		}
+		cli.Row(w, label, warning)
 	}
 	cli.Row(w, "plan", hash)
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/lpmos/lpmos/cmd/lpmos/cli"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 // SharedNotes collects notes on machines, so that one that forty of them share is printed once.
@@ -28,19 +29,35 @@ func (s *SharedNotes) Add(kind, text, machine string) {
 	s.Machines[n] = append(s.Machines[n], machine)
 }
 
+// AddWarnings adds the warnings of a machine in a review.
+func (s *SharedNotes) AddWarnings(m types.ReviewRow) {
+	for _, warning := range m.Warnings {
+		s.Add(warningLabel(warning, m.Notices), warning, m.Name)
+	}
+}
+
+// warningLabel tells routine notes from real warnings. The API lists both as warnings, with their levels in notices.
+func warningLabel(warning string, notices []types.Notice) string {
+	isRoutine := func(n types.Notice) bool { return n.Text == warning && n.Level == types.NoticeRoutine }
+	if slices.ContainsFunc(notices, isRoutine) {
+		return "NOTE"
+	}
+	return "WARNING"
+}
+
 // Drop removes the notes of a kind.
 func (s *SharedNotes) Drop(kind string) {
 	s.Order = slices.DeleteFunc(s.Order, func(n reviewNote) bool { return n.Kind == kind })
 }
 
-// Show prints the notes, and then the warnings that are about all machines.
-func (s *SharedNotes) Show(w io.Writer, warnings []string) {
+// Show prints the notes, and then the warnings that are about all machines. notices has their levels.
+func (s *SharedNotes) Show(w io.Writer, warnings []string, notices ...types.Notice) {
 	if len(s.Order)+len(warnings) > 0 {
 		_, _ = fmt.Fprintln(w)
 	}
 	s.showRows(w)
 	for _, warning := range warnings {
-		cli.Row(w, "WARNING", warning)
+		cli.Row(w, warningLabel(warning, notices), warning)
 	}
 }
 

@@ -7,7 +7,6 @@ import (
 	"io"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -333,23 +332,12 @@ func (r *reviewFlags) show(w io.Writer, review types.Review, ch choice) {
 	showReviewSettings(w, review, r.showUserData)
 	confirm.ShowReviewLayouts(w, review)
 	_, _ = fmt.Fprintln(w)
-	cli.Header(w, "MACHINE", "HOSTNAME", "ACTION", "DISK", "CONTENTS", "UNTOUCHED")
+	cli.Header(w, "MACHINE", "HOSTNAME", "ACTION", "DISK", "CONTENTS")
 	var notes confirm.SharedNotes
 	for _, m := range review.Machines {
 		action, erased := r.noteRow(&notes, m), ""
 		if d := m.Erase; d != nil {
 			erased = cli.JoinWords(d.String(), cli.Size(d.SizeBytes), d.Model)
-		}
-		var kept []string
-		for _, d := range m.Relabel {
-			if !m.OthersAtRisk {
-				kept = append(kept, d.ID+" "+cli.Size(d.SizeBytes)+" (except its cidata label)")
-			}
-		}
-		for _, d := range confirm.KeptDisks(m) {
-			if d.KeptAs == "" {
-				kept = append(kept, d.ID+" "+cli.Size(d.SizeBytes))
-			}
 		}
 		seen := ""
 		if r.whyNot(m) == "" {
@@ -358,10 +346,10 @@ func (r *reviewFlags) show(w io.Writer, review types.Review, ch choice) {
 		if m.Used != nil {
 			seen += "; becomes " + m.Used[0].Becomes
 		}
-		cli.Row(w, m.Name, m.Hostname, imageDiskAction(action, m), erased, m.Contents+seen, strings.Join(kept, ", "))
+		cli.Row(w, m.Name, m.Hostname, imageDiskAction(action, m), erased, m.Contents+seen)
 		showFurtherDisks(w, m, action)
 		for _, d := range m.Emptied {
-			cli.Row(w, " ", " ", diskAction(action, m, d.PlanDisk), erasedName(m, d.PlanDisk), d.ContentsText+"; will be left empty ("+confirm.HowText(d.PlanDisk)+")", " ")
+			cli.Row(w, " ", " ", diskAction(action, m, d.PlanDisk), erasedName(m, d.PlanDisk), d.ContentsText+"; will be left empty ("+confirm.HowText(d.PlanDisk)+")")
 		}
 		showOtherDisks(w, m)
 	}
@@ -371,14 +359,14 @@ func (r *reviewFlags) show(w io.Writer, review types.Review, ch choice) {
 	if cli.ForPerson(w) && r.ssh != nil && r.ssh.standalone {
 		notes.Drop("NO PXE")
 	}
-	notes.Show(w, slices.Concat(review.Warnings, review.ImageWaits))
+	notes.Show(w, slices.Concat(review.Warnings, review.ImageWaits), review.Notices...)
 }
 
 // showFurtherDisks has a line for the second disk of a mirror, and for each data disk.
 func showFurtherDisks(w io.Writer, m types.ReviewRow, action string) {
 	for i, d := range m.Used {
 		if i > 0 {
-			cli.Row(w, " ", " ", diskAction(action, m, d.PlanDisk), erasedName(m, d.PlanDisk), d.ContentsText+"; becomes "+d.Becomes, " ")
+			cli.Row(w, " ", " ", diskAction(action, m, d.PlanDisk), erasedName(m, d.PlanDisk), d.ContentsText+"; becomes "+d.Becomes)
 		}
 	}
 }
@@ -386,7 +374,7 @@ func showFurtherDisks(w io.Writer, m types.ReviewRow, action string) {
 // showOtherDisks has a line for each disk that LPMOS does not erase, so that the reader sees what is where.
 func showOtherDisks(w io.Writer, m types.ReviewRow) {
 	row := func(action string, d types.DiskSummary, contents string) {
-		cli.Row(w, " ", " ", action, cli.JoinWords(d.ID, cli.Size(d.SizeBytes), d.Model), contents, " ")
+		cli.Row(w, " ", " ", action, cli.JoinWords(d.ID, cli.Size(d.SizeBytes), d.Model), contents)
 	}
 	for _, d := range m.Relabel {
 		row("relabel", d, d.ContentsText)
@@ -441,9 +429,7 @@ func (r *reviewFlags) noteRow(notes *confirm.SharedNotes, m types.ReviewRow) (ac
 	if m.FastBootText != "" && r.whyNot(m) == "" {
 		notes.Add("BOOT", m.FastBootText, m.Name)
 	}
-	for _, warning := range m.Warnings {
-		notes.Add("WARNING", warning, m.Name)
-	}
+	notes.AddWarnings(m)
 	return action
 }
 

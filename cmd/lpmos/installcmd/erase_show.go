@@ -46,7 +46,7 @@ func (r *reviewFlags) showErase(w io.Writer, review types.Review) {
 			notes.Add("NOTE", note, m.Name)
 		}
 	}
-	notes.Show(w, review.Warnings)
+	notes.Show(w, review.Warnings, review.Notices...)
 }
 
 // erasedName adds the WWN where the serial is not enough, as for the namespaces of one NVMe device.

@@ -126,11 +126,9 @@ func (f *approveFlags) show(w io.Writer, review types.Review, chosen int) {
 		for _, d := range confirm.KeptDisks(m) {
 			cli.Row(w, m.Name, "NEVER ERASED", cli.JoinWords(d.ID, cli.Size(d.SizeBytes), d.Model), d.ContentsText, "")
 		}
-		for _, warning := range m.Warnings {
-			notes.Add("WARNING", warning, m.Name)
-		}
+		notes.AddWarnings(m)
 	}
-	notes.Show(w, review.Warnings)
+	notes.Show(w, review.Warnings, review.Notices...)
 }
 
 // lostContents tells data from an OS, since the action is the same for all disks of a machine.

@@ -81,7 +81,7 @@ type ReviewRow struct {
 	AtRisk       []DiskSummary  `json:"at_risk,omitempty" doc:"Disks that LPMOS does not write to, but that the user data may erase at first boot. Returned instead of the untouched field"`
 	Network      string         `json:"network_config,omitempty" doc:"Network configuration for the machine, as YAML"`
 	Warnings     []string       `json:"warnings,omitempty"`
-	Notices      []Notice       `json:"notices,omitempty" doc:"Messages to display for the machine, each with a severity level and title: its problem, its warnings and how it will be booted. Omitted in pool reviews"`
+	Notices      []Notice       `json:"notices,omitempty" doc:"Messages to display for the machine, each with a severity level and title: its problem, its warnings and how it will be booted"`
 	Concerns     []string       `json:"concerns,omitempty" doc:"Reasons this install is likely to fail, also listed in warnings. The dashboard leaves these machines unselected"`
 	PrepareFlags []string       `json:"prepare_flags,omitempty" doc:"Suggested flags for lpmos image prepare, to fix the image problems reported for this machine"`
 	FastBoot     bool           `json:"fast_boot,omitempty" doc:"Whether the machine will use fast boot (kexec)"`

@@ -138,7 +138,7 @@ type DiskSummary struct {
 	Role         DiskRole `json:"role,omitempty" enum:"blank,os,data"`
 	KeptAs       string   `json:"kept_as,omitempty" doc:"In a review, the role of a data disk that is kept and remounted"`
 
-	External ExternalDisk `json:"external,omitempty" enum:"virtual_media,removable,network" doc:"In a machine summary, the type of external disk. External disks are excluded from the disk count"`
+	External ExternalDisk `json:"external,omitempty" enum:"virtual_media,removable,network" doc:"In a machine summary, or for a disk that a review leaves untouched, the type of external disk. External disks are excluded from the disk count"`
 }
 
 // Erased is the last erase of a machine; see fleet.Erased.

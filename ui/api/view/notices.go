@@ -48,6 +48,13 @@ func PlanNotices(p *wire.Plan) (notices []types.Notice) {
 	return notices
 }
 
+// IsRoutine reports whether a warning of a worded plan needs no attention.
+func IsRoutine(p *wire.Plan, warning string) bool {
+	return slices.ContainsFunc(p.Findings, func(f wire.Finding) bool {
+		return f.Text == warning && findingHeadings[f.Kind].level == types.NoticeRoutine
+	})
+}
+
 // Blocker explains why a machine has no plan. refusal is nil unless the planner refused.
 func Blocker(m *fleet.Machine, problem string, refusal *wire.Finding) types.Notice {
 	n := types.Notice{Level: types.NoticeBlocker, Text: problem}

@@ -5,7 +5,6 @@ import (
 
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet"
-	"github.com/lpmos/lpmos/consensus/fleet/finding"
 	"github.com/lpmos/lpmos/consensus/fleet/people"
 )
 
@@ -53,11 +52,11 @@ func (l Presenter) spec(t *fleet.Task) fleet.Spec {
 
 // plan is what the reader may see of a task's plan. Its hash still covers the files. Nobody gets the user data
 // here, and everybody a network that was made from the form.
-func (l Presenter) plan(t *fleet.Task) *wire.Plan {
+func (l Presenter) plan(t *fleet.Task, m *fleet.Machine) *wire.Plan {
 	if t.Plan == nil {
 		return nil
 	}
-	shown := *finding.DisplayPlan(t.Plan)
+	shown := *DisplayPlan(m, t.Plan)
 	shown.FirstBoot.UserData = withheld(shown.FirstBoot.UserData)
 	if !l.ShowsSecretsOf(t) && t.Spec.Network == nil {
 		shown.FirstBoot.NetworkConfig = withheld(shown.FirstBoot.NetworkConfig)

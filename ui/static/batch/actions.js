@@ -167,6 +167,27 @@ async function askToTrust(ids) {
   });
 }
 
+/**
+ * A retry that only makes new plans needs no question, because their review follows. One that changes the power or
+ * repeats an approved start does.
+ * @param {App} app @param {API.MachineRow[]} rows @returns {Promise<boolean>} false if nothing was retried
+ */
+async function retryAndReview(app, rows) {
+  const tasks = rows.flatMap((row) => (row.task && row.actions.includes('retry') ? row.task : []));
+  const batch = tasks[0]?.batch_id;
+  if (tasks.length !== 1 && !(batch && tasks.every((task) => task.batch_id === batch))) return false;
+  const request = { action: 'retry', machines: tasks.map((task) => task.machine_id), restart: true };
+  /** @type {API.Outcomes} */
+  const preview = await api.actOnMachines({ ...request, dry_run: true });
+  if (preview.machines.some((o) => o.problem || o.effect?.power !== 'none' || o.effect.install)) return false;
+  const shown = Object.fromEntries(preview.machines.map((o) => [o.machine_id, o.effect]));
+  /** @type {API.Outcomes} */
+  const answer = await api.actOnMachines({ ...request, shown, shutdowns: 0 });
+  showRefusals(answer.machines.map((o) => ({ name: o.name, problem: o.problem || o.left_out })));
+  await app.dialog('batch/review', (m) => m.open(app, tasks.length > 1 ? { batch } : { task: tasks[0].id }));
+  return true;
+}
+
 /** Retries or scans one row. @param {App} app @param {string} action @param {Row} row */
 export function open(app, action, row) {
   if (row.machine) run(app, action, [row.machine.id]);
@@ -182,6 +203,7 @@ export async function run(app, action, ids) {
       await askToTrust(ids);
       return;
     }
+    if (action === 'retry' && await retryAndReview(app, rows)) return;
     const question = await questions[action](named ? rows[0].name : machines(ids.length), rows);
     const says = [!named && h('b', null, someOf(rows.map((r) => r.name))), question.says].flat();
     if (switching.includes(action)) {

@@ -3,7 +3,7 @@
 
 import { h, keep } from '../lib/html.js';
 import { bytes, plural } from '../lib/text.js';
-import { beforeAndAfter, lossHeadline } from '../review/picture.js';
+import { drawGroup, drawMachine } from '../review/picture.js';
 import { changesOf, countAtRisk, groupsOf, losses } from '../review/plans.js';
 import { canTick, hasConcern, isSafe } from './ticks.js';
 
@@ -24,16 +24,16 @@ const roomFor = (length) => 7 * Math.max(1, Math.floor(125 / (length + 4)));
 const losesData = (row) => losses([row]).data > 0;
 
 /** @param {API.ReviewRow} row */
-const losesOnlyOS = (row) => row.has_data && !losesData(row);
+const losesOnlyOS = (row) => row.has_data && !losesData(row) && losses([row]).os > 0;
 
 export class ReviewGroups {
   /** @type {Map<string, GroupCard>} */ cards = new Map();
-  headline = h('div');
-  counts = h('p.soft');
+  counts = h('h3');
   el = h('div.review-rows', { hidden: true });
 
-  /** @param {import('./ticks.js').Ticks} ticks @param {() => void} onchange */
-  constructor(ticks, onchange) {
+  /** @param {import('./ticks.js').Ticks} ticks @param {boolean} isOneMachine @param {() => void} onchange */
+  constructor(ticks, isOneMachine, onchange) {
+    this.isOneMachine = isOneMachine;
     this.ticks = ticks;
     this.onchange = onchange;
     /** @type {Select} */
@@ -49,8 +49,7 @@ export class ReviewGroups {
       { loses: losesOnlyOS, what: 'an OS', button: bulk(losesOnlyOS) },
       { loses: losesData, what: 'data', button: bulk(losesData) },
     ];
-    this.summary = h('div.review-summary', { hidden: true }, this.headline,
-      h('div.actions', null, this.counts, this.bulk.map(({ button }) => button)));
+    this.summary = h('div.review-summary', { hidden: true }, this.counts, h('div.actions', null, this.bulk.map(({ button }) => button)));
   }
 
   /** @param {boolean} isRollout whether the order of the machines matters */
@@ -60,21 +59,18 @@ export class ReviewGroups {
     const largest = Math.max(1, ...groups.map(({ changes }) => Math.max(...changes.map((change) => change.size))));
     const turns = new Map(isRollout ? selected.map((row, i) => [row.machine_id, i + 1]) : []);
     this.cards = new Map(groups.map((group) => {
-      const card = this.cards.get(group.key) ?? new GroupCard(this, rows.length <= fewMachines);
+      const card = this.cards.get(group.key) ?? new GroupCard(this, rows.length <= fewMachines && !this.isOneMachine);
       card.paint(group, largest, turns);
       return [group.key, card];
     }));
     setChildren(this.el, [...this.cards.values()].map((card) => card.el));
     this.el.hidden = !groups.length;
-    this.summary.hidden = !groups.length;
+    this.summary.hidden = !groups.length || this.isOneMachine;
     this.#paintSummary(rows, selected);
   }
 
   /** @param {API.ReviewRow[]} rows @param {API.ReviewRow[]} selected */
   #paintSummary(rows, selected) {
-    const lost = losses(rows.filter((row) => row.plan_hash));
-    const atRisk = countAtRisk(rows);
-    keep(this.headline, [lost, atRisk], () => lossHeadline(lost, atRisk));
     this.counts.textContent = `${selected.length} of ${plural(rows.length, 'machine', 'machines')} selected`;
     for (const { loses, what, button } of this.bulk) {
       const left = this.ticks.rows(({ row, ticked }) => !ticked && loses(row) && !hasConcern(row)).length;
@@ -104,7 +100,8 @@ class GroupCard {
       owner.onchange();
     };
     this.fold = h('button.small.quiet', { type: 'button', data: { do: 'serials' }, onclick: toggle }, 'Serial numbers');
-    this.el = h('section.plan', null, h('div.plan-head', null, h('label.check', null, this.box, this.title), this.fold), this.picture, this.list, this.rest);
+    const head = h('div.plan-head', null, h('label.check', null, this.box, this.title), this.fold);
+    this.el = h('section.plan', null, owner.isOneMachine ? [this.list, this.picture] : [head, this.picture, this.list, this.rest]);
   }
 
   /** Machines that are likely to fail are only selected one by one. @param {boolean} on */
@@ -134,7 +131,7 @@ class GroupCard {
       first.used && h('span.soft', null, first.image), ' ',
       doubtful > 0 && h('span.badge.bad', null, `${doubtful} not recommended`), ' ',
       !first.plan_hash && h('span.soft', null, 'This only creates tasks. Approve each plan after the machine boots from the network.')]);
-    keep(this.picture, [changes, largest], () => drawChanges(changes, largest));
+    keep(this.picture, [changes, largest, changesOf(first)], () => (this.owner.isOneMachine ? drawMachine(first) : drawGroup(changes, largest)));
   }
 
   /** @param {API.ReviewRow[]} rows @param {Map<string, number>} turns */
@@ -188,18 +185,4 @@ function setChildren(parent, children) {
   const focused = document.activeElement;
   parent.replaceChildren(...children);
   if (focused instanceof HTMLElement && parent.contains(focused)) focused.focus({ preventScroll: true });
-}
-
-/** @param {import('../review/plans.js').Change[]} changes @param {number} largest */
-function drawChanges(changes, largest) {
-  if (!changes.length) return h('p.soft', null, 'No disk inventory yet.');
-  const heads = h('div.plan-disk.plan-columns', { aria: { hidden: 'true' } }, h('span', null, 'Disk'),
-    h('div.change', null, h('span', null, 'Before'), h('span'), h('span', null, 'After')));
-  return [heads, changes.map((change) => {
-    const capacity = h('i.plan-capacity');
-    capacity.style.width = `${100 * change.size / largest}%`;
-    const count = change.ids.length > 1 && `${change.ids.length} × `;
-    return h('div.plan-disk', null,
-      h('div', null, h('b', null, count, bytes(change.size)), ' ', h('span.soft', null, change.model), capacity), beforeAndAfter(change));
-  })];
 }

@@ -15,18 +15,20 @@ export class BatchSettings {
   #base = {};
 
   /**
-   * @param {API.Store} store @param {string[]} ids the machines @param {API.Preset[]} presets
-   * @param {API.OwnSettings|undefined} own set if any of the machines has settings of its own
-   * @param {{changed: () => void, failed: (error: unknown) => void}} on
+   * @param {API.Store} store @param {string[]} ids the machines
+   * @param {{presets: API.Preset[], own?: API.OwnSettings, machine?: API.Machine, lastTask?: API.Task}} known
+   *   own is set if any of the machines has settings of its own, and the last two if there is only one
+   * @param {import('../review/subjects.js').Listeners} on
    */
-  constructor(store, ids, presets, own, on) {
+  constructor(store, ids, { presets, own, machine, lastTask }, on) {
+    this.earlierKeys = lastTask?.network_config?.ssh_keys;
     this.presets = presets;
     this.own = own;
     this.ownNote = own && ownSettingsNote(own, ids.flatMap((id) => store.machines.get(id) ?? []));
     const newestFirst = /** @template {{created_at: string}} T @param {Map<string, T>} all */ (all) => [...all.values()].sort((a, b) => Date.parse(b.created_at) - Date.parse(a.created_at));
-    this.form = new SettingsForm(newestFirst(store.images).map((image) => [image.name, image.name]));
+    this.form = new SettingsForm(newestFirst(store.images).map((image) => [image.name, image.name]), machine);
     this.form.reinstalls = ids.some((id) => store.machines.get(id)?.installed);
-    this.lastImage = newestFirst(store.batches).find((batch) => store.images.has(batch.image))?.image;
+    this.lastImage = [lastTask, ...newestFirst(store.batches)].find((work) => store.images.has(work?.image ?? ''))?.image;
     this.choice = h('select', { oninput: () => this.#fill() });
     this.choiceField = field('preset', 'Preset', this.choice);
     this.save = h('button.small', { type: 'button', onclick: () => this.#saveKeys().then(on.changed, on.failed) });
@@ -36,12 +38,16 @@ export class BatchSettings {
       this.#paint();
       on.changed();
     };
-    this.main = h('div.review-settings', { oninput }, this.choiceField, this.ownNote, this.form.imageField, this.form.keysField);
+    this.main = h('div.review-settings', { oninput }, this.choiceField, this.ownNote, this.form.imageField, this.form.keysField,
+      machine && [this.form.namesField, this.form.diskField]);
     this.more = h('details', { oninput }, h('summary', null, 'More settings', this.gist), h('div.inside-more', null, this.form.switchFields, this.form.otherFields()));
     this.#list(this.#usualChoice);
     // Tasks that already wait can join a batch only with their own image.
     const tasks = ids.map((id) => store.find(id)?.task);
-    this.#fill(tasks.every((task) => task?.actions.includes('approve')) ? { image: tasks[0]?.image } : {});
+    const image = tasks.every((task) => task?.actions.includes('approve')) && tasks[0]?.image;
+    // A finished install has named the machine, which may have been renamed since.
+    const names = lastTask?.status !== 'completed' && lastTask?.network_config?.hostname;
+    this.#fill({ ...image && { image }, ...names && { names } });
   }
 
   get preset() { return this.presets.find((p) => p.name === this.choice.value); }
@@ -73,14 +79,17 @@ export class BatchSettings {
 
   /** @param {import('../install/settings_form.js').Settings} [typed] */
   #fill(typed = {}) {
-    const { preset } = this;
-    if (this.own && !preset) {
-      this.#base = this.form.writeOwn(this.own, typed);
+    const { preset, own, form: { machine } } = this;
+    // A list of disks cannot show a rule, so the rule is its first entry, and a chosen disk is always sent.
+    const noRule = machine?.inventory && { disk: undefined };
+    if (own && !preset) {
+      this.#base = this.form.writeOwn({ ...own, settings: { ...own.settings, ...noRule } }, typed);
+      if (noRule) this.form.fallBackTo({ disk: machine.disk || (machine.installed ? undefined : own.settings.disk) });
     } else {
       // With own_settings, data disks are erased only if this request says so.
-      this.#base = { ...preset, ...this.own && { old_data: undefined } };
-      this.form.write({ image: this.form.image.value || this.lastImage, ...this.#base, ...typed });
-      this.form.fallBackTo({ ssh_keys: this.presets.find((p) => p.default)?.ssh_keys, ...this.#base });
+      this.#base = { ...preset, ...own && { old_data: undefined }, ...noRule };
+      this.form.write({ image: this.form.image.value || this.lastImage, ssh_keys: this.earlierKeys, ...this.#base, ...typed });
+      this.form.fallBackTo({ ssh_keys: this.presets.find((p) => p.default)?.ssh_keys, ...this.#base, disk: machine?.disk || preset?.disk });
     }
     if (this.ownNote) this.ownNote.hidden = Boolean(preset);
     this.#paint();
@@ -90,7 +99,8 @@ export class BatchSettings {
     const { preset } = this, s = this.form.read();
     this.save.hidden = !s.ssh_keys || String(s.ssh_keys) === String(this.#base.ssh_keys) || Boolean(this.own && !preset);
     this.save.textContent = preset ? `Save keys to preset ${preset.name}` : 'Save keys as the default preset';
-    this.gist.textContent = [s.names ?? preset?.names, `disk: ${s.disk ?? this.form.disk.placeholder}`, s.erase_others && 'erases the other disks',
+    const namesAndDisk = this.form.machine ? [] : [s.names ?? preset?.names, `disk: ${s.disk ?? this.form.disk.placeholder}`];
+    this.gist.textContent = [...namesAndDisk, s.erase_others && 'erases the other disks',
       s.mirror && 'mirror', s.data && 'data disks', !this.form.keepsOwnNetworks && describeNetwork(s), (s.user_data ?? preset?.user_data) && 'user data', s.fast_boot && 'fast boot'].filter(Boolean).join(' · ');
   }
 

@@ -36,6 +36,11 @@ export class Ticks {
   /** By machine id. Rows that need a look come first, and keep their order. @type {Map<string, Line>} */
   lines = new Map();
 
+  /** @param {boolean} [isOneMachine] the user has chosen it already, and confirms the loss of data by serial number */
+  constructor(isOneMachine) {
+    this.preselects = isOneMachine ? (/** @type {API.ReviewRow} */ row) => canTick(row) && !hasConcern(row) : isSafe;
+  }
+
   /**
    * Takes the node's newest answer.
    * @param {API.ReviewRow[]} rows
@@ -59,7 +64,7 @@ export class Ticks {
       differs = true;
       // A row that had a problem showed no power state, so its shutdown is not news.
       if (!asked || (newShutdown && canTick(old.row))) Object.assign(line, { ticked: false, changed: true });
-      else if (!sameDisk) line.ticked = isSafe(row) && !line.declined && !line.changed;
+      else if (!sameDisk) line.ticked = this.preselects(row) && !line.declined && !line.changed;
     }
     return differs;
   }

@@ -120,10 +120,10 @@ export class Store extends EventTarget {
     this.shape++;
   }
 
-  /** A task whose machine has not been seen is a row of its own. A machine that was erased and forgotten has left for good. */
+  /** A task whose machine has not been seen is a row of its own. The finished tasks of a forgotten machine are not. */
   #lone(t) {
     const key = `t/${t.id}`;
-    const hasLeft = t.erase && t.status === 'completed';
+    const hasLeft = t.status === 'completed' || (t.machine_id && !t.actions?.includes('cancel'));
     if (hasLeft || this.machines.has(t.machine_id)) {
       if (this.rows.delete(key)) this.shape++;
     } else {

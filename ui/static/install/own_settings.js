@@ -1,10 +1,9 @@
 // @ts-check
-// The Install dialog starts from the settings that a machine already has, so that a new image lands on its OS disk.
+// An install starts from the settings that a machine already has, so that a new image lands on its OS disk.
 
 import { h } from '../lib/html.js';
 
 /** @import * as API from '../types.js' */
-/** @typedef {API.OwnSettings} OwnSettings for install/install.js */
 
 /** Whether LPMOS has installed the machine, or its record names a preset. @param {API.Machine} [machine] */
 export const hasOwnSettings = (machine) => Boolean(machine?.installed || machine?.preset);

@@ -1,9 +1,10 @@
 // @ts-check
-// The fields of install settings, shared by the preset editor, the install dialog and the review of a batch.
+// The fields of install settings, shared by the preset editor and the review.
 
 import { methods } from '../erase/words.js';
 import { field, options, textArea, textInput } from '../lib/fields.js';
 import { h } from '../lib/html.js';
+import { bytes } from '../lib/text.js';
 import { NetworkForm } from './network_form.js';
 import { DataForm } from './storage_form.js';
 
@@ -30,9 +31,12 @@ export class SettingsForm {
 
   /**
    * @param {string[][]} images the choices: value and text
-   * @param {string[][]} [disks] the same for the disks of one machine; without them a rule is typed
+   * @param {API.Machine} [machine] the only one to install, whose disks can be chosen; otherwise a rule is typed
    */
-  constructor(images, disks) {
+  constructor(images, machine) {
+    const disks = machine?.inventory && machine.summary?.disks?.filter((d) => d.external !== 'virtual_media')
+      .map((d) => [d.id, [bytes(d.size_bytes), d.model, d.id, d.contents_text && `(${d.contents_text})`].filter(Boolean).join(' ')]);
+    this.machine = machine;
     this.images = images;
     this.image = h('select');
     this.keys = textArea(2);
@@ -49,7 +53,8 @@ export class SettingsForm {
     this.network = new NetworkForm();
     this.imageField = field('image', 'Image', this.image);
     this.keysField = field('ssh_keys', 'SSH keys', this.keys);
-    this.namesField = field('names', 'Hostnames', this.names, 'web-{01..40}, or from labels: {role}-{rack}-{unit}');
+    this.namesField = machine ? field('names', 'Hostname', this.names)
+      : field('names', 'Hostnames', this.names, 'web-{01..40}, or from labels: {role}-{rack}-{unit}');
     this.diskField = field('disk', 'Disk', this.disk, disks ? '' : 'A serial, a WWN or a rule: largest, nvme, ssd <1TB, model=BOSS, not usb');
     this.secondField = field('second_disk', 'Second disk', this.second);
     this.switchFields = [switchField('fast_boot', this.fastBoot, 'Fast boot', 'with kexec (skips POST)'),
@@ -63,13 +68,16 @@ export class SettingsForm {
     this.fallBackTo({});
   }
 
-  /** All fields but those of the image, the keys and the switches. */
-  otherFields() { return [h('div.pair', null, this.namesField, this.diskField), this.data.el, this.othersField, this.firstBootFields]; }
+  /** All fields but those of the image, the keys and the switches, and the hostname and disk of one machine. */
+  otherFields() {
+    const first = this.machine ? this.secondField : h('div.pair', null, this.namesField, this.diskField);
+    return [first, this.data.el, this.othersField, this.firstBootFields];
+  }
 
   /** Shows in each empty field what applies then. @param {Settings} s */
   fallBackTo(s) {
     this.keys.placeholder = s.ssh_keys?.join('\n') ?? 'ssh-ed25519 AAAA… one per line';
-    this.names.placeholder = s.names ?? 'each machine’s name';
+    this.names.placeholder = s.names ?? this.machine?.name ?? 'each machine’s name';
     const rule = s.disk ?? (this.reinstalls ? 'the current OS disk' : 'chosen automatically');
     if (this.disk.options) this.disk.options[0].text = rule;
     else this.disk.placeholder = rule;

@@ -25,6 +25,7 @@ function moreItems(app) {
   return [
     { act: 'import', label: 'Import a host list…', hint: 'From a spreadsheet, CSV, YAML or a DHCP server', why, run: () => $('import').click() },
     { act: 'add', label: 'Add machine…', hint: 'By MAC address or serial number', why, run: () => $('add').click() },
+    { act: 'create', label: 'New install…', hint: 'By name or MAC address, even before the first boot', why, run: () => $('new-task').click() },
     { act: 'ssh', label: 'Install over SSH…', hint: 'Replace a running Linux OS without PXE', run: () => app.dialog('machine/over_ssh', (m) => m.open(app)) },
     { act: 'discover', label: 'Discover BMCs…', hint: 'Find machines by scanning a network for BMCs', why: app.why('admin'), run: () => app.dialog('bmc/discovery', (m) => m.discoverBMCs('')) },
     rule,

@@ -92,7 +92,6 @@ export class SelectionBar {
     if (state === this.#painted) return;
     this.#painted = state;
     $('selection').hidden = !selection.size;
-    $('new-task').classList.toggle('primary', !selection.size); // the main action is now the selection's
     if (!selection.size) return;
     const shown = selection.shown().length, hidden = selection.size - shown;
     const matching = list.lines.rows.filter((r) => r.machine).length;

@@ -48,6 +48,12 @@ const powerMenu = ['power_on', 'power_off', 'power_cycle', '-', 'boot', 'cancel_
 const moreMenu = ['release', 'resolve', 'settle', 'approve', 'retry', 'scan', 'install', 'rescue', '-', 'reject', 'cancel', 'delete', '-',
   'edit', 'medium', 'ssh', 'recording', 'service', 'protect', 'unprotect', '-', 'add_to_pool', 'extend', 'reassign', 'return', 'erase', 'forget'];
 
+/** Why a machine cannot be installed or erased, if somebody has decided that. @param {API.Machine|null} machine */
+function whyBlocked(machine) {
+  if (machine?.protected) return 'The machine is protected. An admin must unprotect it first.';
+  return machine?.out_of_service && 'The machine is out of service. Return it to service first.';
+}
+
 export class Actions {
   #main = h('span.main-action');
   #power = menu('Power', () => this.#items(powerMenu));
@@ -114,9 +120,10 @@ export class Actions {
     // The same rules allow an install and an erase.
     const offered = row.actions.includes(name === 'erase' ? 'install' : name);
     const isRescue = name === 'boot' && this.app.emergency && Boolean(row.machine); // also with an open task, which cannot be cancelled now
-    if (!words[name] || !(offered || isRescue)) return false;
+    const blocked = ['install', 'erase'].includes(name) && !offered && whyBlocked(row.machine);
+    if (!words[name] || !(offered || isRescue || blocked)) return false;
     const [label, hint] = words[name];
-    const why = name === 'approve' ? task?.second?.refusal : '';
+    const why = name === 'approve' ? task?.second?.refusal : blocked || '';
     return { label, hint: isRescue ? 'Boot the rescue system' : hint, why, risky: risky.includes(name), run: () => this.app.act(name, row) };
   }
 

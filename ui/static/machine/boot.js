@@ -3,8 +3,11 @@
 // shows which disk would be erased, and asks for the serial as for an install.
 
 import { api, Refused } from '../client/api.js';
-import { changedNote, Proof, SecondPerson, takenText } from '../review/approval.js';
-import { erasedDisks, planDisks, planHeadline } from '../review/disks.js';
+import { changedNote, SecondPerson, takenText } from '../review/approval.js';
+import { Confirmation } from '../review/confirmation.js';
+import { erasedDisks } from '../review/contents.js';
+import { rowOf } from '../review/offer.js';
+import { drawMachine } from '../review/picture.js';
 import { errorNote, show } from '../lib/dialogs.js';
 import { field } from '../lib/fields.js';
 import { h, keep } from '../lib/html.js';
@@ -44,15 +47,18 @@ class BootDialog {
     this.everyTimeField = h('div', { hidden: true }, h('label.check', null, this.everyTime, 'Use on every boot (persistent), for machines that run from memory'));
     this.when = h('p.soft');
     this.notice = h('div');
-    this.second = new SecondPerson(() => app.store.now(), () => this.paint());
-    this.proof = new Proof('To allow the profile to erase the disk', () => this.buttons(), () => this.go.click());
+    this.second = new SecondPerson(() => app.store.now(), () => {
+      this.paint();
+      this.choice.focus();
+    });
+    this.proof = new Confirmation(() => this.buttons(), () => this.go.click());
     this.go = h('button.primary', { type: 'button', disabled: true, data: { confirm: 'boot' }, onclick: () => this.send() }, 'Boot once');
     const follow = () => this.buttons();
     app.socket.addEventListener('link', follow);
     app.store.addEventListener('frame', follow);
     this.dialog = show({
-      title: `Boot ${machine.name} into…`, cancel: 'Close', buttons: [this.go],
-      body: split([this.notice, this.place, this.proof.element, this.wrong],
+      title: `Boot ${machine.name} into…`, cancel: 'Close', buttons: [this.proof.el, this.go],
+      body: split([this.notice, this.place, this.wrong],
         [h('div.field', null, h('label', { htmlFor: 'f-profile' }, 'Boot profile'), this.choice), this.diskField, this.furtherDisks, this.everyTimeField, this.restartField, this.when]),
       closed: () => {
         app.socket.removeEventListener('link', follow);
@@ -89,7 +95,7 @@ class BootDialog {
     const asked = this.asked = {};
     this.offer = null;
     this.changed = changed;
-    this.proof.input.value = '';
+    this.proof.clear();
     this.busy = false;
     this.wrong.replaceChildren();
     this.paint();
@@ -125,7 +131,7 @@ class BootDialog {
   }
 
   paint() {
-    const o = this.offer, { start } = this;
+    const o = this.offer, { start } = this, row = o?.plan && rowOf(o, this.machine);
     this.when.textContent = this.whenText;
     this.everyTimeField.hidden = !this.mayRepeat;
     this.restartField.hidden = this.repeats || o?.start?.how !== 'restart';
@@ -133,7 +139,7 @@ class BootDialog {
     this.offerFurtherDisks(o?.plan ? erasedDisks(o.plan).slice(1, o.chosen_disks) : []);
     keep(this.place, [o, this.changed, start, this.second.askedToLift], () => [
       changedNote(this.changed),
-      o?.plan && [planHeadline(o), planDisks(o), this.second.note(o.second)],
+      row && [h('div.review-rows', null, h('div.plan.plan-picture', null, drawMachine(row))), this.second.note(o.second)],
       o?.profile.text && !o.plan && h('p', null, h('b', null, `${o.profile.name}: `), o.profile.text),
       o && !o.profile.erases && h('p.note.info', null, 'This profile does not erase disks, but anyone with console access has full control of the machine.'),
       o?.problem && h('p.note', null, o.problem),
@@ -141,7 +147,7 @@ class BootDialog {
       o?.warnings?.length && h('div.note', null, o.warnings.map((/** @type {string} */ w) => h('p', null, w))),
       o?.plan?.warnings?.length && h('div.note', null, o.plan.warnings.map((/** @type {string} */ w) => h('p', null, w))),
     ]);
-    this.proof.ask(o);
+    if (!row || !this.proof.askForSerials(row, 'allow the profile to erase data')) this.proof.say('');
     const erased = o?.plan ? erasedDisks(o.plan) : [];
     const disks = erased.length > 2 ? `${erased.length} disks` : erased.map(diskName).join(' and ');
     this.go.textContent = startLabel(start, o?.plan ? `Allow ${o.profile.name} to erase ${disks}` : 'Boot once');
@@ -155,8 +161,8 @@ class BootDialog {
     const taken = emergency ? '' : takenText(this.app.store, this.machine.id);
     const ready = o && (o.plan || !o.profile.erases);
     keep(this.notice, taken, () => taken && h('p.note.bad', { role: 'alert' }, taken));
-    this.go.title = (emergency ? '' : this.app.whyNotUse(this.machine)) || taken || this.second.refusal(o?.second) || this.proof.missing;
-    this.go.disabled = Boolean(this.go.title) || this.busy || !ready;
+    this.go.title = (emergency ? '' : this.app.whyNotUse(this.machine)) || taken || this.second.refusal(o?.second);
+    this.go.disabled = Boolean(this.go.title) || this.busy || !ready || !this.proof.isGiven;
   }
 
   async send() {
@@ -169,7 +175,7 @@ class BootDialog {
         await api.setEveryBoot(this.machine.id, { profile: o.profile.name, digest: o.profile.digest });
       } else {
         const restart = allowsRestart(this.start);
-        await api.boot(this.machine.id, { restart, ...powerConsent(this.start), profile: o.profile.name, digest: o.profile.digest, disk: this.disk.value || undefined, also_disks: this.alsoDisks, plan_hash: o.plan_hash || undefined, confirm_serial: this.proof.typed,
+        await api.boot(this.machine.id, { restart, ...powerConsent(this.start), profile: o.profile.name, digest: o.profile.digest, disk: this.disk.value || undefined, also_disks: this.alsoDisks, plan_hash: o.plan_hash || undefined, confirm_serial: this.proof.serials,
           over_cap: this.second.isLifted(o.second) || undefined });
       }
       this.dialog.close();

@@ -5,7 +5,7 @@
 import { api } from '../client/api.js';
 import { furtherFields } from '../client/record_fields.js';
 import { AuditList } from '../audit/list.js';
-import { erasedDisks } from '../review/disks.js';
+import { erasedDisks } from '../review/contents.js';
 import { CertificateCard } from '../erase/certificates.js';
 import { EraseProgress } from '../erase/progress.js';
 import { h, keep } from '../lib/html.js';

@@ -1,7 +1,7 @@
 // What needs a person, or is about to happen to a machine. It stands above the tabs.
 
 import { notYours } from '../review/approval.js';
-import { erasedDisks } from '../review/disks.js';
+import { erasedDisks } from '../review/contents.js';
 import { sentence } from '../erase/words.js';
 import { h } from '../lib/html.js';
 import { command, quote } from '../lib/command.js';

@@ -2,7 +2,7 @@
 
 import { furtherFields } from '../client/record_fields.js';
 import { labelFilter } from '../list/columns.js';
-import { erasedDisks } from '../review/disks.js';
+import { erasedDisks } from '../review/contents.js';
 import { h, state } from '../lib/html.js';
 import { byPurpose, purposeOf } from '../review/layout.js';
 import { manual } from '../lib/manual.js';

@@ -1,13 +1,13 @@
 // Adds the selected machines to a pool, and opens the review of their disks.
 
 import { machines, someOf } from '../batch/actions.js';
+import { open as review } from '../batch/review.js';
 import { call } from '../client/api.js';
 import { field, options } from '../lib/fields.js';
 import { h } from '../lib/html.js';
 import { openWith } from '../lib/sheet.js';
 import { styles } from '../lib/styles.js';
 import { openForm, refusal, replacing } from '../settings/parts.js';
-import { review } from './approve.js';
 import { poolFields } from './edit.js';
 
 /** @import { App } from '../main.js' */
@@ -49,7 +49,7 @@ export function addToPool(app, ids) {
         if (members.length > maxMembers) throw refusal('pool', `A pool can have at most ${machines(maxMembers)}.`);
         return call('PUT', pathOf(pool.name), { machines: members, erase: pool.erase, longest_hours: pool.longest_hours });
       },
-      done: (/** @type {API.MachinePool} */ pool) => review({ reload: () => app.clearSelection() }, pool.name),
+      done: (/** @type {API.MachinePool} */ pool) => review(app, { pool: pool.name }),
     });
   });
 }

@@ -5,7 +5,6 @@ import { ask } from '../lib/dialogs.js';
 import { field, options, textArea, textInput } from '../lib/fields.js';
 import { h } from '../lib/html.js';
 import { openForm, refusal, replacing } from '../settings/parts.js';
-import { review } from './approve.js';
 
 /** @import * as API from '../types.js' */
 /** @typedef {import('../settings/view.js').View<any>} View */
@@ -60,6 +59,9 @@ export function edit(view, old) {
     done: (/** @type {API.MachinePool} */ pool) => pool.machines.some((m) => m.unapproved) && review(view, pool.name),
   });
 }
+
+/** @param {View} view @param {string} pool its name */
+export const review = ({ app }, pool) => app.dialog('batch/review', (m) => m.open(app, { pool }));
 
 /** @param {View} view @param {API.MachinePool} pool */
 export function remove(view, pool) {

@@ -9,8 +9,7 @@ import { plural } from '../lib/text.js';
 import { hardware, powerSign } from '../list/columns.js';
 import { holds } from '../list/row.js';
 import { View } from '../settings/view.js';
-import { review } from './approve.js';
-import { edit, remove } from './edit.js';
+import { edit, remove, review } from './edit.js';
 import { allocate, extend, handBack } from './hold.js';
 import { expiryText, heldText, holderName } from './words.js';
 

@@ -1,53 +1,9 @@
-// The parts that the install and boot dialogs share: what a person is told and asked before a disk is erased.
+// What the review and the boot dialog say about second approvers, changed plans and other people's tasks.
 
-import { contentsOf } from './contents.js';
-import { erasedDisks } from './disks.js';
-import { sentence } from '../erase/words.js';
-import { h, keep } from '../lib/html.js';
-import { diskID, diskIDKind, stamp } from '../lib/text.js';
+import { h } from '../lib/html.js';
+import { stamp } from '../lib/text.js';
 
 /** @import * as API from '../types.js' */
-
-/** The field for the end of a disk's serial, which a disk with data on it asks for. */
-export class Proof {
-  /** @param {string} purpose begins the label @param {() => void} oninput @param {() => void} onenter */
-  constructor(purpose, oninput, onenter) {
-    this.purpose = purpose;
-    /** @type {string[]} */ this.serials = [];
-    this.kind = '';
-    this.input = h('input', { type: 'text', autocomplete: 'off', spellcheck: false, id: 'proof', oninput, aria: { describedby: 'proof-hint' },
-      onkeydown: (/** @type {KeyboardEvent} */ e) => { if (e.key === 'Enter' && !e.isComposing) onenter(); } });
-    this.label = h('label', { htmlFor: 'proof' });
-    this.hint = h('span.hint', { id: 'proof-hint' });
-    this.element = h('div.field', { hidden: true }, this.label, this.input, this.hint);
-  }
-
-  /** Shows the field if the node wants it for this plan. @param {import('./contents.js').Described & {plan: API.Plan, confirm?: string}|null} offer */
-  ask(offer) {
-    this.serials = [];
-    this.element.hidden = !offer?.confirm;
-    if (!offer?.confirm) return;
-    const erased = erasedDisks(offer.plan);
-    this.serials = erased.length > 1 ? offer.confirm.split(',') : [offer.confirm];
-    const disks = this.serials.map((serial) => erased.find((d) => diskID(d) === serial) ?? erased[0]);
-    this.kind = diskIDKind(disks[0]);
-    const which = disks.length > 1 ? `each ${this.kind}, separated by commas` : `its ${this.kind}`;
-    // Of a plan that empties disks, one stands for all. In one with storage, the others may be blank.
-    const label = (offer.plan.erasure || offer.plan.storage) && erased.length > 1 && disks.length === 1
-      ? `To erase the ${erased.length} disks, type the last 4 characters of this disk’s ${this.kind}` : `${offer.plan.storage && erased.length > 1 ? `To erase the ${erased.length} disks` : this.purpose}, type the last 4 characters of ${which}`;
-    keep(this.label, label, () => label);
-    keep(this.hint, disks, () => disks.map((d, i) => h('div', null, `Disk contents: ${contentsOf(offer, d).text}. ${sentence(diskIDKind(d))}: ${this.serials[i]}`)));
-  }
-
-  /** @returns {string|undefined} */
-  get typed() { return this.serials.length ? this.input.value.trim().replace(/\s*,\s*/g, ',') : undefined; }
-
-  /** What is still to be typed, as a sentence, or "". */
-  get missing() {
-    const wanted = this.serials.map((serial) => serial.slice(-4)).join(',').toLowerCase();
-    return !wanted || this.typed?.toLowerCase() === wanted ? '' : `Type the last 4 characters of the ${this.kind} first.`;
-  }
-}
 
 /** @param {string[]} changed how the plan differs from the one that was read */
 export function changedNote(changed) {
@@ -59,7 +15,7 @@ export function changedNote(changed) {
 export class SecondPerson {
   askedToLift = false;
 
-  /** @param {() => number} now @param {() => void} onlift */
+  /** @param {() => number} now @param {() => void} onlift must move the focus, because the button disappears */
   constructor(now, onlift) {
     this.now = now;
     this.onlift = onlift;
@@ -74,36 +30,29 @@ export class SecondPerson {
   /** @param {API.Second} [second] */
   note(second) {
     if (second?.after !== 0) return null;
-    if (this.isLifted(second)) {
-      return h('div.note.second', { tabIndex: -1 }, h('p', null, h('b', null, 'The approval cap is overridden for this approval only.'), ' The policy is unchanged.'));
-    }
-    const lead = second.first ? `${second.first} approved this.` : 'Two approvals are required.';
+    const lift = () => {
+      this.askedToLift = true;
+      this.onlift();
+    };
     const isSecond = second.first && !second.refusal;
-    return h('div.note.second', null, h('p', null, h('b', null, lead)),
-      h('p', null, second.refusal ? notYours(second.refusal) : policyText(second.reason ?? ''), capEnds(second.until, this.now())),
-      second.may_lift && !isSecond && h('p', null,
-        h('button.small', { type: 'button', data: { do: 'over-cap' }, onclick: () => this.#lift() }, 'Override the cap for this approval only')));
+    return h('div.note.second', null, h('p', null, this.#says(second)), second.may_lift && !isSecond && !this.askedToLift
+      && h('button.small', { type: 'button', data: { do: 'over-cap' }, onclick: lift }, 'Override the cap for this approval only'));
   }
 
-  /** The focus goes to the note and not to the main button, so that a second Enter erases nothing. */
-  #lift() {
-    this.askedToLift = true;
-    this.onlift();
-    /** @type {HTMLElement|null} */ (document.querySelector('dialog[open] .second'))?.focus();
+  /** The node's reason is not shown, because its number includes machines that are not selected. @param {API.Second} second */
+  #says(second) {
+    const { first, refusal, until } = second;
+    if (this.isLifted(second)) return [h('b', null, 'The approval cap is overridden for this approval only.'), ' The policy is unchanged.'];
+    if (first) return [h('b', null, `${first} approved this.`), ' ', refusal ? notYours(refusal) : 'Nothing is erased until you give the second approval.'];
+    const leave = (/** @type {any} */ e) => e.target.closest('dialog')?.close();
+    return [h('b', null, 'Two approvals are required.'), (second.may_lift || until) && ' This approval exceeds the policy’s cap.',
+      ' An admin can give the second approval or ', h('a', { href: '#/settings/policy', onclick: leave }, 'change the policy'), '.',
+      until && ` After ${stamp(until, this.now())}, only one approval is required.`];
   }
 }
-
-/** @param {string|undefined} until @param {number} now */
-export const capEnds = (until, now) => until && ` After ${stamp(until, now)}, only one approval is required.`;
 
 /** @param {string} refusal the node's reason */
 export const notYours = (refusal) => `You cannot give the second approval: ${refusal}.`;
-
-/** Why it takes two people, with a link in place of the command that changes the policy. @param {string} reason */
-export function policyText(reason) {
-  const leave = (/** @type {any} */ e) => e.target.closest('dialog')?.close();
-  return [`${sentence(reason)}.`, ' An admin can ', h('a', { href: '#/settings/policy', onclick: leave }, 'change the policy'), '.'];
-}
 
 /** Says that a machine has an open task, and whose it is, or returns "". @param {API.Store} store @param {string} [machineID] */
 export function takenText(store, machineID) {

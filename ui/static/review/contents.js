@@ -1,7 +1,6 @@
 // @ts-check
-// What a disk holds. The node describes it; this finds the description, and labels what erasing it would lose.
+// What a disk holds. The node describes it, and this finds the description.
 
-import { h } from '../lib/html.js';
 import { diskID } from '../lib/text.js';
 
 /** @import * as API from '../types.js' */
@@ -23,8 +22,5 @@ export function reportedContents(machine, disk) {
   return { role: summary?.role, text: summary?.contents_text ?? '' };
 }
 
-/** What stands before the contents of a disk that is erased. @param {boolean} isOS */
-export const lossLabel = (isOS) => (isOS ? 'Old OS: ' : h('strong.data-loss', null, 'Data will be lost: '));
-
-/** The fate of a disk that LPMOS leaves alone, if the user data formats disks. */
-export const atRisk = 'May be erased by the user data';
+/** Every disk that a plan erases. @param {API.Plan} plan @returns {API.PlanDisk[]} */
+export const erasedDisks = (plan) => [plan.erase, ...plan.also_erase ?? []];

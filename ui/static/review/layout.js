@@ -6,7 +6,6 @@ import { styles } from '../lib/styles.js';
 import { bytes, diskID } from '../lib/text.js';
 
 /** @import * as API from '../types.js' */
-/** @typedef {API.StorageLayout} Layout for review/disks.js */
 
 await styles('review/layout.css');
 

@@ -1,31 +1,54 @@
 // @ts-check
-// The parts that reviews of one and of many machines share: what is destroyed, and a disk before and after.
+// Disks before and after a plan, with their capacities drawn to scale.
 
 import { h } from '../lib/html.js';
-import { plural } from '../lib/text.js';
-import { lossLabel } from './contents.js';
+import { bytes, partition } from '../lib/text.js';
+import { changesOf } from './plans.js';
 
-/** @typedef {import('./plans.js').Losses} Losses */
+/** @typedef {import('./plans.js').Change} Change */
 
-/** @param {Losses} lost @param {number} atRisk further disks, not blank, that the user data may erase */
-export function lossHeadline(lost, atRisk) {
-  const total = lost.data + lost.os + lost.blank;
-  /** @param {keyof Losses} what @param {string} tag @param {string} words */
-  const badge = (what, tag, words) => lost[what] > 0 && [' ', h(tag, null, `${lost[what]} ${words}`)];
-  const text = total ? `${plural(total, 'disk', 'disks')} to erase` : 'Nothing is erased yet';
-  return h('div.loss-headline', null, h('h3', null, text),
-    badge('data', 'span.badge.bad', 'with data'), badge('os', 'span.badge.warn', 'with an OS'), badge('blank', 'span.badge', 'blank'),
-    atRisk > 0 && [' ', h('span.badge.bad', null, `${atRisk} more with data at risk`)]);
+/** More unchanged disks than this are folded. */
+const mostUnfolded = 3;
+
+/** The disks that a group of machines has in common. @param {Change[]} changes @param {number} largest the scale */
+export const drawGroup = (changes, largest) => withHeads(changes.map((change) => drawChange(change, largest)));
+
+/** Every disk of one machine, with its identifiers and partitions. @param {import('./plans.js').Row} row */
+export function drawMachine(row) {
+  const changes = changesOf(row), largest = Math.max(...changes.map((change) => change.size));
+  const unchanged = changes.filter((change) => change.isUnused);
+  const folded = unchanged.length > mostUnfolded ? unchanged : [];
+  const draw = (/** @type {Change} */ change) => {
+    const { ids: [id], disk: d } = change;
+    const sectors = d && d.logical_sector > 512 && `${d.logical_sector} B sectors`;
+    const facts = [d?.wwn !== id && d?.wwn, d?.transport, sectors, d?.name].filter(Boolean).join(' · ');
+    const parts = d?.contents?.partitions?.map((p) => h('li', null, partition(p)));
+    return drawChange(change, largest, h('p', null, h('span.mono', null, id), ' ', h('span.soft', null, facts)),
+      parts && h('ul.parts', null, parts));
+  };
+  return [withHeads(changes.filter((change) => !folded.includes(change)).map(draw)), folded.length > 0
+    && h('details', null, h('summary', null, `${folded.length} other disks are unchanged`), folded.map(draw))];
+}
+
+/** @param {HTMLElement[]} disks */
+function withHeads(disks) {
+  if (!disks.length) return h('p.soft', null, 'No disk inventory yet.');
+  return [h('div.plan-disk.plan-columns', { aria: { hidden: 'true' } }, h('span', null, 'Disk'),
+    h('div.change', null, h('span', null, 'Before'), h('span'), h('span', null, 'After'))), disks];
 }
 
 /**
- * @param {{loss?: string, before: string, after: string, fate: string}} change
- * @param {...unknown} more about the present contents
+ * @param {Change} change @param {number} largest @param {HTMLElement} [identity] @param {HTMLElement} [partitions]
+ * @returns {HTMLElement}
  */
-export function beforeAndAfter({ loss, before, after, fate }, ...more) {
-  const label = (loss === 'os' || loss === 'data') && lossLabel(loss === 'os');
-  return h('div.change', { data: { fate, loss: loss ?? 'none' } },
-    h('div.change-before', null, h('div', null, label, before), more),
-    h('i.change-arrow', { role: 'img', aria: { label: 'becomes' } }),
-    h('div.change-after', null, h('span.verdict', null, after)));
+function drawChange({ ids, size, model, loss, before, after, fate }, largest, identity, partitions) {
+  const capacity = h('i.plan-capacity');
+  capacity.style.width = `${100 * size / largest}%`;
+  const label = loss === 'data' ? h('strong.data-loss', null, 'Data will be lost: ') : loss === 'os' && 'Old OS: ';
+  return h(`div.plan-disk.${loss ? 'dies' : fate}`, null,
+    h('div', null, h('b', null, ids.length > 1 && `${ids.length} × `, bytes(size)), ' ', h('span.soft', null, model), identity, capacity),
+    h('div.change', { data: { fate, loss: loss ?? 'none' } },
+      h('div.change-before', null, h('div', null, label, before), partitions),
+      h('i.change-arrow', { role: 'img', aria: { label: 'becomes' } }),
+      h('div.change-after', null, h('span.verdict', null, after))));
 }

@@ -3,19 +3,22 @@
 
 import { hasConcern } from '../batch/ticks.js';
 import { howText, sentence } from '../erase/words.js';
-import { blank, diskID } from '../lib/text.js';
-import { atRisk, contentsOf, isSameDisk } from './contents.js';
+import { blank, diskID, diskIDKind } from '../lib/text.js';
+import { contentsOf, isSameDisk } from './contents.js';
 
 /** @import * as API from '../types.js' */
 
 /**
  * @typedef {import('../lib/text.js').Disk} Disk
+ * @typedef {API.ReviewRow & {confirm?: string, inPool?: boolean}} Row confirm has the serial numbers that the node asks for
  * @typedef {{data: number, os: number, blank: number}} Losses how many disks to erase hold each
  * @typedef {object} Change what happens to one or more identical disks
  * @property {string[]} ids
  * @property {number} size
  * @property {string} [model]
  * @property {keyof Losses} [loss] set if they are erased
+ * @property {API.PlanDisk} [disk] the first of them, if they are erased
+ * @property {boolean} [isUnused] neither changed nor mounted
  * @property {string} before
  * @property {string} after
  * @property {'written'|'emptied'|'at-risk'|'relabelled'|'stays'} fate
@@ -29,29 +32,41 @@ function lossOf(row, d) {
   return contentsOf(row, d).role === 'os' ? 'os' : 'data';
 }
 
-/** @param {API.ReviewRow} row @returns {Change[]} */
+/** @param {Row} row @returns {Change[]} */
 function erasures(row) {
   const { erase, used, emptied = [] } = row;
-  /** @param {Disk} d @param {string} before @param {string} after @param {Change['fate']} fate @returns {Change} */
-  const change = (d, before, after, fate) => ({ ids: [diskID(d)], size: d.size_bytes, model: d.model, loss: lossOf(row, d), before, after, fate });
+  /** @param {API.PlanDisk} d @param {string} before @param {string} after @param {Change['fate']} fate @returns {Change} */
+  const change = (d, before, after, fate) => ({ ids: [diskID(d)], size: d.size_bytes, model: d.model, disk: d, loss: lossOf(row, d), before, after, fate });
   const written = used?.map((d) => change(d, d.contents_text, sentence(d.becomes), 'written')) ?? [];
   if (erase && !used && row.disks !== emptied.length) written.push(change(erase, row.contents ?? '', `New OS: ${row.image}`, 'written'));
-  return [...written, ...emptied.map((d) => change(d, d.contents_text, `Erased by ${howText(d)}`, 'emptied'))];
+  const inPool = row.has_data ? 'Erased now' : 'On return, erased';
+  const erased = row.inPool ? inPool : 'Erased';
+  return [...written, ...emptied.map((d) => change(d, d.contents_text, `${erased} by ${howText(d)}`, 'emptied'))];
+}
+
+/** The IDs that confirm the loss of a machine's data. As on the node, one emptied disk stands for all. @param {Row} row */
+export function serialsToType(row) {
+  const erased = erasures(row), lost = erased.filter(({ loss }) => loss !== 'blank');
+  const kind = diskIDKind(lost[0]?.disk ?? { size_bytes: 0 });
+  if (row.confirm) return { kind, serials: erased.length > 1 ? row.confirm.split(',') : [row.confirm] };
+  return { kind, serials: lost.filter(({ fate }, i) => fate !== 'emptied' || i === 0).flatMap(({ ids }) => ids) };
 }
 
 /** @param {Change} change */
 const gravity = ({ loss = 'blank' }) => ['blank', 'os', 'data'].indexOf(loss);
 
-/** Every disk of a machine, the worst loss first. @param {API.ReviewRow} row @returns {Change[]} */
+/** Every disk of a machine, the worst loss first. A BMC's virtual media is no disk. @param {Row} row @returns {Change[]} */
 export function changesOf(row) {
   const { relabel = [], untouched = [], at_risk: endangered = [] } = row;
+  const unchanged = row.inPool ? 'Never erased' : 'Unchanged';
   /** @param {API.DiskSummary} d @param {string} after @param {Change['fate']} fate @returns {Change} */
   const change = (d, after, fate) => ({ ids: [d.id], size: d.size_bytes, model: d.model, before: d.contents_text, after, fate });
   return [
     ...erasures(row).sort((a, b) => gravity(b) - gravity(a)),
-    ...endangered.map((d) => change(d, atRisk, 'at-risk')),
+    ...endangered.map((d) => change(d, 'May be erased by the user data', 'at-risk')),
     ...relabel.map((d) => change(d, 'The old cloud-init volume (cidata) will be relabeled', 'relabelled')),
-    ...untouched.map((d) => change(d, d.kept_as ? `Kept as ${d.kept_as}` : 'Unchanged', 'stays')),
+    ...untouched.filter((d) => d.external !== 'virtual_media')
+      .map((d) => ({ ...change(d, d.kept_as ? `Kept as ${d.kept_as}` : unchanged, 'stays'), isUnused: !d.kept_as })),
   ];
 }
 
@@ -68,7 +83,7 @@ export function losses(rows) {
 export const countAtRisk = (rows) => rows.flatMap((row) => row.at_risk ?? []).filter((d) => d.role !== 'blank').length;
 
 /** Contents may differ only between disks that are safe, so a group never hides a loss. @param {Change} change */
-const keyOf = (change) => JSON.stringify({ ...change, ids: [], before: change.fate === 'stays' ? '' : change.before });
+const keyOf = (change) => JSON.stringify({ ...change, ids: [], disk: undefined, before: change.fate === 'stays' ? '' : change.before });
 
 /** Groups the machines that have no problem. Those that need a closer look come first. @param {API.ReviewRow[]} rows @returns {Group[]} */
 export function groupsOf(rows) {

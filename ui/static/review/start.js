@@ -25,7 +25,7 @@ export function startNote(name, start, now) {
  */
 export const allowsRestart = (start) => start?.how === 'restart' || start?.in_advance;
 
-/** What a review has shown of the power, as the API takes it. @param {API.Start|undefined} start */
+/** What a review has shown of the power, as the API takes it. @param {API.Start|undefined} start @returns {'none'|'power_on'|'restart'} */
 export const shownPower = (start) => (start?.how === 'power_on' || start?.how === 'restart' ? start.how : 'none');
 
 /** The same for one machine, whose shutdown the dialog's button confirms. @param {API.Start|undefined} start */

@@ -3,7 +3,6 @@
 
 /** @import * as API from '../types.js' */
 
-/** @typedef {API.Notice} Notice for install/install.js */
 /** @typedef {{level: string, title: string, names: string[], details: {text: string, names: string[]}[]}} Topic */
 
 const levels = ['blocker', 'danger', 'warning', 'routine'];
@@ -21,10 +20,12 @@ export function noticesOfRow(row, common, refused) {
     const text = row.kind === 'machine_protected' ? `machine ${row.name} is protected; an admin can unprotect it on its page` : row.problem;
     return noticesFrom('blocker', title ? `${refused}: ${title}` : refused, [text]);
   }
+  const later = !row.plan_hash && row.start?.later;
   return [
     ...noticesFrom('danger', 'Data may remain in areas that cannot be erased', row.erasure?.not_reached),
     ...noticesIn(row),
     ...common,
+    ...noticesFrom('warning', 'Plan must be approved later', [later && `approve the plan after the machine boots from the network, because ${later}`]),
     ...noticesFrom(row.fast_boot ? 'routine' : 'warning', row.fast_boot ? 'Fast boot' : 'Fast boot is unavailable', [row.fast_boot_text]),
     ...noticesFrom('routine', 'OS network configuration', [row.uplink_text, ...row.network_lines ?? []]),
   ];

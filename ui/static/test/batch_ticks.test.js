@@ -21,6 +21,15 @@ test('disks with data start unticked, and a task without a plan counts as no dis
   assert.equal(ticks.approval().confirm, 2);
 });
 
+test('the only machine starts selected despite its data, but not with a concern or after a change', () => {
+  const [data, worn] = [new Ticks(true), new Ticks(true)];
+  data.take([row('db', { has_data: true })], true);
+  worn.take([row('db', { concerns: ['worn'] })], true);
+  assert.deepEqual([ticked(data), ticked(worn)], ['db', '']);
+  data.take([row('db', { has_data: true, plan_hash: 'second' })], false);
+  assert.equal(ticked(data), '');
+});
+
 test('what changes, goes or arrives while the table is read is not ticked', () => {
   const ticks = review(row('same'), row('changed'), row('gone'), row('mended', noPlan));
   const next = [row('same'), row('changed', { plan_hash: 'second' }), row('mended'), row('new')];

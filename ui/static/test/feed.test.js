@@ -235,6 +235,15 @@ test('batches come and go', () => {
   assert.deepEqual([...s.batches.keys()], ['b-2']);
 });
 
+test('the finished tasks of a forgotten machine get no rows', () => {
+  const snap = fixture('snapshot'), s = new Store(() => 0);
+  const { machine_id: id, ...task } = snap.tasks.find((t) => t.status === 'completed');
+  snap.machines = snap.machines.filter((m) => m.id !== id);
+  for (const status of ['failed', 'cancelled']) snap.tasks.push({ ...task, id: status, machine_id: id, status, actions: ['retry', 'delete'] });
+  s.take(snap);
+  assert.equal(s.rows.size, filled().rows.size - 1);
+});
+
 test('a machine that was erased and forgotten leaves no row', () => {
   const snap = fixture('snapshot'), s = new Store(() => 0);
   const lone = snap.tasks.find((t) => !t.machine_id);

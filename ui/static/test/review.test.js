@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { groupsOf } from '../review/plans.js';
+import { changesOf, groupsOf, serialsToType } from '../review/plans.js';
 import { noticesOfRow, topicsOf } from '../review/topics.js';
 
 const row = (name, more) => ({ name, plan_hash: name, image: 'debian', disks: 1, erase: { serial: name, size_bytes: 1e9 }, contents: 'blank', ...more });
@@ -17,6 +17,19 @@ test('machines that lose different things never share a group, and data comes fi
 test('untouched disks may differ within a group, which says so', () => {
   const groups = groupsOf([row('a', { untouched: other('db') }), row('b', { untouched: other('mail') })]);
   assert.deepEqual(groups.map(({ changes }) => changes.map(({ before }) => before)), [['blank', 'contents vary']]);
+});
+
+test('virtual media is not drawn as a disk, but a USB stick is', () => {
+  const untouched = [{ id: 'CD', external: 'virtual_media' }, { id: 'STICK', external: 'removable' }];
+  assert.deepEqual(changesOf(row('a', { untouched })).flatMap(({ ids }) => ids), ['a', 'STICK']);
+});
+
+test('each used disk with data is confirmed by its serial number, and one emptied disk stands for all', () => {
+  const disk = (serial) => ({ serial, becomes: 'a mirror', contents: { table: 'gpt' } });
+  const asked = (more) => serialsToType(row('a', more)).serials;
+  assert.deepEqual(asked({}), []);
+  assert.deepEqual(asked({ used: [disk('A'), disk('B')], emptied: [disk('C')], disks: 3 }), ['A', 'B']);
+  assert.deepEqual(asked({ emptied: [disk('C'), disk('D')], disks: 2 }), ['C']);
 });
 
 test('a title appears once and keeps every detail, after the problems', () => {

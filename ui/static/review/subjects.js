@@ -1,0 +1,146 @@
+// @ts-check
+// What a review can be about: selected machines, a waiting batch or task, or a pool. Each has its own API routes.
+
+import { machines } from '../batch/actions.js';
+import { rollFields } from '../batch/roll.js';
+import { BatchSettings } from '../batch/settings.js';
+import { api, call } from '../client/api.js';
+import { EraseForm } from '../erase/form.js';
+import { hasOwnSettings } from '../install/own_settings.js';
+import { reviewOf } from './offer.js';
+
+/** @import * as API from '../types.js' */
+
+/**
+ * @typedef {API.Review & {facts?: [string, unknown][], request?: object, isTask?: boolean}} Review
+ * @typedef {{place: string, batch?: API.Batch, notice?: string}} Result place is the page that shows the progress
+ * @typedef {{changed: () => void, failed: (error: unknown) => void}} Listeners
+ * @typedef {object} Subject
+ * @property {string} title
+ * @property {'install'|'erase'|'pool'} kind
+ * @property {boolean} [isOneMachine]
+ * @property {unknown[]} [form] the settings, if the review creates the tasks
+ * @property {() => string|false} [missing] what the form lacks
+ * @property {() => Promise<Review>} load
+ * @property {(approval: API.BatchApproval, review: Review, serials?: string) => Promise<Result>} approve
+ * @property {() => Promise<unknown>} [reject]
+ */
+
+/** @param {API.Batch} batch @returns {Result} */
+const batchResult = (batch) => ({ place: `#/b/${batch.id}`, batch });
+
+/** @param {API.Task} task @returns {Result} */
+const taskResult = (task) => ({ place: task.batch_id ? `#/b/${task.batch_id}` : `#/m/${task.machine_id}` });
+
+/** @param {Review} review @param {string} text why it may be empty @returns {Review} */
+const orElse = (review, text) => (review.machines.length ? review : { ...review, warnings: [text] });
+
+/** An approval as the routes for one task take it. @param {API.BatchApproval} approval @param {string} [serials] */
+const decisionOf = ({ plans, confirm, over_cap }, serials) => ({
+  plan_hash: plans[0].plan_hash, confirm_serial: serials, disks: confirm, over_cap,
+});
+
+/**
+ * @param {API.Store} store @param {string[]} ids @param {boolean} erases @param {Listeners} on
+ * @returns {Promise<Subject>}
+ */
+export async function selection(store, ids, erases, on) {
+  /** @type {API.Machine|undefined} */
+  const machine = ids.length === 1 ? await api.machine(ids[0]) : undefined;
+  const known = () => (machine ? ids : ids.filter((id) => store.machines.has(id)));
+  const erase = erases ? new EraseForm(on.changed, machine) : undefined;
+  const settings = erases ? undefined : await installSettings(store, known(), machine, on);
+  const roll = machine || erases ? undefined : rollFields(on.changed);
+  return {
+    title: `${erases ? 'Erase' : 'Install'} ${machine?.name ?? machines(ids.length)}`,
+    kind: erases ? 'erase' : 'install', isOneMachine: Boolean(machine),
+    form: [erase?.el, settings?.main, settings?.more, roll?.el],
+    missing: () => erase?.complete === false && 'Select the disks to erase.',
+    async load() {
+      settings?.take((await api.presets()).presets);
+      const request = settings?.request() ?? { settings: erase?.read() };
+      // A batch prefers the disk in a machine's record to a chosen one. A single task does not.
+      const isTask = Boolean(machine?.inventory && machine.disk && settings?.request().settings.disk);
+      /** @type {Review} */
+      const review = await (machine && isTask ? planTask(request, machine)
+        : api.planBatch({ ...request, machines: known(), roll: roll?.read(), restart: true }));
+      settings?.form.network.preview(review.machines.find((row) => row.network_config)?.network_config);
+      return { ...review, request, isTask };
+    },
+    async approve(approval, { request, roll, isTask }, serials) {
+      if (!isTask) return batchResult(await api.createBatch({ ...request, ...approval, roll }));
+      const { plans: [{ machine_id, power, plan_hash }], restart, shutdowns } = approval;
+      const approve = plan_hash ? decisionOf(approval, serials) : undefined;
+      return taskResult(await api.create({ ...request, machine_id, restart, power, shutdowns, approve }));
+    },
+  };
+}
+
+/** @param {API.Store} store @param {string[]} ids @param {API.Machine|undefined} machine @param {Listeners} on */
+async function installSettings(store, ids, machine, on) {
+  const hasOwn = ids.some((id) => hasOwnSettings(machine ?? store.machines.get(id)));
+  const [{ presets }, own, lastTask] = await Promise.all([api.presets(), hasOwn ? api.ownSettings(ids) : undefined,
+    machine && store.tasks.has(machine.task_id) ? api.task(machine.task_id) : undefined]);
+  return new BatchSettings(store, ids, { presets, own, machine, lastTask }, on);
+}
+
+/** @param {object} request @param {API.Machine} machine */
+async function planTask(request, machine) {
+  /** @type {API.Preview} */
+  const preview = await api.plan({ ...request, machine_id: machine.id, restart: true });
+  // The plan of a machine that must netboot first cannot be approved yet.
+  return reviewOf(preview.restart ? { ...preview, plan_hash: '' } : preview, machine);
+}
+
+/** @param {API.Store} store @param {string} id @returns {Subject} */
+export function waitingBatch(store, id) {
+  const batch = store.batches.get(id);
+  return {
+    title: `Approve these ${batch?.erase ? 'erases' : 'installs'}?`,
+    kind: batch?.erase ? 'erase' : 'install', isOneMachine: batch?.total === 1,
+    load: async () => orElse(await api.reviewBatch(id), 'nothing in this batch is waiting for approval.'),
+    approve: async (approval) => batchResult(await api.approveBatch(id, approval)),
+    reject: () => api.rejectBatch(id),
+  };
+}
+
+/** @param {string} id @returns {Promise<Subject>} */
+export async function waitingTask(id) {
+  /** @type {API.Task} */
+  let task = await api.task(id);
+  return {
+    title: `Approve ${task.erase ? 'erasing' : 'the install of'} ${task.machine_name}?`,
+    kind: task.erase ? 'erase' : 'install', isOneMachine: true,
+    async load() {
+      task = await api.task(id);
+      if (task.actions.includes('approve')) return reviewOf(task, await api.machine(task.machine_id));
+      const warnings = [`this task is not waiting for approval: ${task.phase_text}.`];
+      return { image: task.image, machines: [], second: { after: -1, recent: 0 }, warnings };
+    },
+    async approve(approval, _, serials) {
+      const { plans: [{ power }], shutdowns } = approval;
+      return taskResult(await api.decide(id, { approved: true, ...decisionOf(approval, serials), power, shutdowns }));
+    },
+    reject: () => api.decide(id, { approved: false, plan_hash: task.plan_hash }),
+  };
+}
+
+/** @param {string} name @returns {Subject} */
+export function pool(name) {
+  const path = `/pools/${encodeURIComponent(name)}`;
+  return {
+    title: `Approve the disks in pool ${name}?`, kind: 'pool',
+    async load() {
+      /** @type {API.Review} */
+      const review = await call('GET', `${path}/review`);
+      const rows = review.machines.map((row) => ({ ...row, inPool: true }));
+      return orElse({ ...review, machines: rows }, 'all disks in this pool are approved.');
+    },
+    async approve({ plans, confirm, shutdowns, over_cap }) {
+      /** @type {API.MachinePool} */
+      const saved = await call('POST', `${path}/approve`, { plans, confirm, shutdowns, over_cap });
+      const waits = saved.machines.some((m) => m.unapproved && plans.some((plan) => plan.machine_id === m.id));
+      return { place: '#/pools', notice: waits ? 'A second admin must also approve the disks in this pool.' : '' };
+    },
+  };
+}
