@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/appliance/agents"
 	"github.com/lpmos/lpmos/consensus"
@@ -220,4 +221,18 @@ func machineStateOf(m *fleet.Machine, t *fleet.Task, contact time.Time) stall.Ma
 		}
 	}
 	return out
+}
+
+// endDiskLoops records the boot loops of machines without an OS, which then boot the agent and stay there.
+func (n *node) endDiskLoops(ctx context.Context) error {
+	for plain.Sleep(ctx, 5*time.Second) == nil {
+		for _, stalled := range n.boot.Stalls() {
+			var note fleet.Body
+			n.member.Node.View(func(s *fleet.State) { note = s.DiskLoopToNote(stalled.MAC) })
+			if note != nil && stalled.ID == "disk-loop" {
+				_, _ = n.member.Node.Propose(ctx, note) // the next round finds the same stall
+			}
+		}
+	}
+	return nil
 }

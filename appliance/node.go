@@ -335,6 +335,7 @@ func (n *node) serve(ctx context.Context, manager systemd.Notifier, welcome Welc
 	group.Go(func() error { return n.sharing.Run(ctx) })
 	group.Go(func() error { return n.checkHostNetwork(ctx) })
 	group.Go(func() error { return n.grants.run(ctx) })
+	group.Go(func() error { return n.endDiskLoops(ctx) })
 	group.Go(func() error { return followFeed(ctx, state, n.agents.Notify) })
 	group.Go(func() error {
 		return followFeed(ctx, state, func(events []fleet.Event) { forgetConsoles(state, n.consoles, events) })

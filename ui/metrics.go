@@ -13,6 +13,7 @@ import (
 	"github.com/lpmos/lpmos/consensus/roster"
 	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/types"
+	"github.com/lpmos/lpmos/ui/api/view"
 )
 
 // scrapes limits concurrent scrapes.
@@ -74,6 +75,7 @@ var (
 	descVerdicts  = describe("install_verdict_machines", "Machines by install readiness: ready, concern, or the reason that installs are blocked.", "verdict")
 	descNeedy     = describe("machines_needing_person", "Machines that need attention.")
 	descBad       = describe("machines_bad", "Machines with failing hardware, including accepted faults.")
+	descProblems  = describe("problems", "Machines, rollouts and webhooks that need attention, by problem kind.", "kind")
 	descTasks     = describe("tasks", "Tasks by status.", "status")
 	descTransfers = describe("boot_transfers", "Running and queued kernel and initramfs transfers.", "state")
 	descChunks    = describe("chunk_sent_bytes_total", "Image bytes sent by this node to machines being installed.")
@@ -86,7 +88,7 @@ func (f figures) Describe(out chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{descBuild, descTerm, descLeads, descApplied, descCommitted, descQuorum,
 		descPeerLag, descPeerTrip, descPeerClock, descPeerThere, descCertEnd, descCAEnd, descCommit, descFsync, descProgress,
 		descWatchers, descFeedLag, descMachines, descTasks, descNetboot, descTransfers, descChunks,
-		descLagging, descSplit, descStorage, descDiskLost, descStorageFaults, descVerdicts, descNeedy, descBad,
+		descLagging, descSplit, descStorage, descDiskLost, descStorageFaults, descVerdicts, descNeedy, descBad, descProblems,
 		descServiceUp, descServiceAlarm, descBackup} {
 		out <- d
 	}
@@ -120,6 +122,9 @@ func (f figures) Collect(out chan<- prometheus.Metric) {
 	stats := f.feed.Stats()
 	gauge(descNeedy, float64(stats.NeedsYou))
 	gauge(descBad, float64(stats.Bad))
+	for kind, n := range view.ProblemCounts(stats) {
+		gauge(descProblems, float64(n), string(kind))
+	}
 	for verdict, n := range stats.Verdicts {
 		gauge(descVerdicts, float64(n), verdict)
 	}

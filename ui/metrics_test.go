@@ -120,6 +120,15 @@ func TestMetricsTellHowTheNodeIs(t *testing.T) {
 	}
 }
 
+func TestEveryKindOfProblemHasAMetricEvenWithoutAProblem(t *testing.T) {
+	t.Parallel()
+	_, u := newUI(t, func(c *Config) { c.Figures = figuresOfTest })
+	all := scrape(t, u)
+	for _, kind := range []string{"unreachable", "bmc", "bad"} {
+		value(t, all, "lpmos_problems", "kind="+kind)
+	}
+}
+
 // TestMetricsReadAsPrometheusWants runs promtool's check.
 func TestMetricsReadAsPrometheusWants(t *testing.T) {
 	_, u := newUI(t, func(c *Config) { c.Figures = figuresOfTest })

@@ -35,6 +35,7 @@ func (s *Server) readings(w http.ResponseWriter, r *http.Request) {
 		w.WriteHeader(http.StatusNoContent)
 		return
 	}
+	gradeUnreadable(got.Disks, m)
 	s.cfg.Cluster.View(func(st *fleet.State) { got = st.KeptReadings(got) })
 	if !needsFreshReadings(m) {
 		if reflect.DeepEqual(m.Readings.Readings, got) {

@@ -141,3 +141,30 @@ func TestACheckIsOrderedUntilItIsAnswered(t *testing.T) {
 		t.Errorf("afterwards: %+v", res)
 	}
 }
+
+func TestAnUnreadableDiskIsBad(t *testing.T) {
+	const failure = "sector 0 cannot be read"
+	unreadable := wire.Disk{Serial: "D1", Contents: wire.Contents{Unreadable: failure}}
+	stick := unreadable
+	stick.Removable = true
+	for name, c := range map[string]struct {
+		disks  []wire.Disk
+		reason string // of the agent
+		want   wire.Grade
+	}{
+		"unreadable":      {disks: []wire.Disk{unreadable}, want: wire.GradeBad},
+		"a passive path":  {disks: []wire.Disk{unreadable, {Serial: "D1"}}, want: wire.GradeUnknown},
+		"removable":       {disks: []wire.Disk{stick}, want: wire.GradeUnknown},
+		"being sanitized": {disks: []wire.Disk{unreadable}, reason: failure, want: wire.GradeUnknown},
+	} {
+		r, req := newRig(t), machineReport()
+		r.propose(fleet.RaiseLevel{Level: fleet.Level})
+		req.Inventory.Version, req.Inventory.Disks = wire.InventoryVersion, c.disks
+		sent := wire.Readings{Disks: []wire.DiskHealth{{Disk: unreadable.ID(), Reason: c.reason}}}
+		r.post(r.report(req), "/api/v1/agent/readings", sent)
+		m := r.theMachine()
+		if got := m.Readings.Disks[0].Grade; got != c.want || (len(m.Faults()) > 0) != (c.want == wire.GradeBad) {
+			t.Errorf("%s: the grade is %s with faults %v, want %s", name, got, m.Faults(), c.want)
+		}
+	}
+}

@@ -45,6 +45,8 @@ func (s *Server) verdict(mac, session string, r *http.Request) (wire.ApprovalRes
 	switch {
 	case m == nil:
 		o = orderTo(wire.VerdictReport, "unknown agent session")
+	case boot.Expired && t != nil && t.Undecided() && !t.InAdvance:
+		o = s.orderAfterExpiry(m, t, boot)
 	case t != nil && t.Open():
 		o = s.orderForTask(r, m, t, cluster)
 	case boot.Action == fleet.BootOnce:
@@ -85,6 +87,16 @@ func (s *Server) orderForTask(r *http.Request, m *fleet.Machine, t *fleet.Task, 
 		return waitFor(untilWoken, "task %s cannot continue: %s", t.ID, t.Problem)
 	}
 	return waitFor(untilWoken, "task %s is waiting for approval; approve it at %s", t.ID, s.dashboardURL())
+}
+
+// orderAfterExpiry gives people time to approve the task again, and then lets the machine boot its OS.
+func (s *Server) orderAfterExpiry(m *fleet.Machine, t *fleet.Task, boot fleet.BootDecision) order {
+	left := s.cfg.ReleaseAfter - min(s.cfg.Now().Sub(t.ExpiredAt), s.cfg.Now().Sub(m.ReportedAt))
+	if left <= 0 {
+		return orderTo(wire.VerdictReboot, boot.Reason)
+	}
+	return waitFor(left, "%s; booting from the local disk in %s unless you approve it again at %s",
+		boot.Reason, left.Round(time.Second), s.dashboardURL())
 }
 
 // orderForDeferredEnd is for an install whose end this node could not record yet.

@@ -189,14 +189,19 @@ func (s *State) putBatch(b *Batch, c Command) {
 		b.FinishedAt = time.Time{}
 	} else if b.FinishedAt.IsZero() {
 		b.FinishedAt = c.At
-		s.record(c, audit.Record{Batch: b.ID, Result: "finished"}, b.outcome(s.level))
+		_, approvedUntil := s.ApprovedFailures(b)
+		s.record(c, audit.Record{Batch: b.ID, Result: "finished"}, b.outcome(s.level, approvedUntil))
 	}
 	s.batches[b.ID] = b
 	s.events = append(s.events, Event{Type: EventBatch, ID: b.ID, Batch: b})
 }
 
-// outcome says how a finished batch has ended.
-func (b *Batch) outcome(level int) audit.Fact {
+// outcome says how a finished batch has ended. approvedUntil is zero unless a failed task is still approved.
+func (b *Batch) outcome(level int, approvedUntil time.Time) audit.Fact {
+	var until, toCancel any
+	if level >= LevelVerified && !approvedUntil.IsZero() {
+		until, toCancel = approvedUntil.UTC(), b.ID
+	}
 	only := ""
 	if level >= LevelPlans && len(b.Items) == 1 {
 		only = b.Items[0].Name
@@ -213,7 +218,8 @@ func (b *Batch) outcome(level int) audit.Fact {
 	add(audit.Phrase{Kind: "machines_left_out", Args: audit.Args{"count": b.Count(StepLeftOut)}})
 	done := b.Count(StepUp, StepSilent, StepErased)
 	return audit.Fact{Kind: "batch.finished", Args: audit.Args{"machines": len(b.Items), "done": done, "not_done": len(b.Items) - done,
-		"took": b.LastAt.Sub(b.StartedAt), "several": done > 1, "slowest": b.Slowest, "erase": b.Erase != "", "rest": rest, "only": only}}
+		"took": b.LastAt.Sub(b.StartedAt), "several": done > 1, "slowest": b.Slowest, "erase": b.Erase != "", "rest": rest, "only": only,
+		"approved_until": until, "to_cancel": toCancel}}
 }
 
 // Title says what the batch does, and to whom if that is one machine.

@@ -70,7 +70,7 @@ func (p BatchPlan) diskCount() int {
 
 // CheckJoin reports why the machine cannot be part of a new batch.
 func (s *State) CheckJoin(m *Machine, set Settings, at time.Time) error {
-	switch t := s.OpenTask(m); {
+	switch t := s.TaskForBatch(m); {
 	case m.IDConflict != "":
 		return m.CheckIdentity()
 	case t == nil:
@@ -96,7 +96,7 @@ func (s *State) Draft(b CreateBatch, p BatchPlan, at time.Time) (*Task, *Machine
 	if m.IsOff() && s.NotInAdvance(m) != "" {
 		b.Restart = false // it was shown as off and nothing is approved: leave it alone if it is running by now
 	}
-	if t := s.OpenTask(m); t != nil {
+	if t := s.TaskForBatch(m); t != nil {
 		if t.Spec.Erase != b.Settings.Erase {
 			return nil, nil, errBusy(m.Name, t)
 		}
@@ -116,7 +116,11 @@ func (s *State) Draft(b CreateBatch, p BatchPlan, at time.Time) (*Task, *Machine
 	}
 	t := newTask(CreateTask{ID: p.TaskID, RegionID: cmp.Or(m.RegionID, b.RegionID), TargetMAC: m.TargetMAC(), Spec: spec, PhoneToken: p.PhoneToken, Restart: b.Restart}, at)
 	t.OverSSH = b.OverSSH && s.level >= LevelPlans
-	return t, s.attach(t, m), nil
+	attached := s.attach(t, m)
+	if s.FailedStart(m) != nil {
+		attached.startOver()
+	}
+	return t, attached, nil
 }
 
 // DraftSpec returns what Draft would have a new task of the machine install.

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/lpmos/lpmos/agent/plain"
+	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet/audit"
 )
 
@@ -73,4 +74,49 @@ func (s *State) OverdueBatches(at time.Time) (commands []Body) {
 		}
 	}
 	return commands
+}
+
+// FailedStart returns the open task that a new batch replaces because it could not boot its machine, or nil. That is
+// how repeating a command retries it. Rollouts and pools have their own ways to retry.
+func (s *State) FailedStart(m *Machine) *Task {
+	t := s.OpenTask(m)
+	switch {
+	case s.level < LevelVerified || t == nil || !t.NotStarted || t.MachineID != m.ID:
+		return nil
+	case s.rolls(t) || m.isReturnErase(t):
+		return nil
+	case !t.underWay() && s.batches[t.BatchID] == nil: // a batch takes this task over with its settings
+		return nil
+	}
+	return t
+}
+
+// TaskForBatch returns the open task that a new batch has to take over or leave alone, or nil.
+func (s *State) TaskForBatch(m *Machine) *Task {
+	if s.FailedStart(m) != nil {
+		return nil
+	}
+	return s.OpenTask(m)
+}
+
+func (m *Machine) isReturnErase(t *Task) bool {
+	return m.Membership != nil && m.Membership.EraseTask == t.ID
+}
+
+// ApprovedFailures counts the batch's failed tasks that can still erase a disk, and returns their latest expiry.
+func (s *State) ApprovedFailures(b *Batch) (count int, until time.Time) {
+	for i, step := range b.Steps {
+		if step != StepFailed {
+			continue
+		}
+		t := s.tasks[b.Items[i].TaskID]
+		if t == nil || t.Status != wire.StatusApproved || t.Approval == nil {
+			continue
+		}
+		count++
+		if t.Approval.ExpiresAt.After(until) {
+			until = t.Approval.ExpiresAt
+		}
+	}
+	return count, until
 }

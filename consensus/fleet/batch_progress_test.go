@@ -50,9 +50,9 @@ func TestBatchTitlesAndSummaries(t *testing.T) {
 		wantSame(t, "batch", b.Title()+", "+b.Summary(), want)
 	}
 	b := Batch{Items: one, Steps: []Step{StepErased}, Erase: wire.EraseClear}
-	args := b.outcome(Level).Args
+	args := b.outcome(Level, time.Time{}).Args
 	wantSame(t, "outcome", []any{args["only"], args["several"], args["erase"]}, []any{"a", false, true})
-	wantSame(t, "name at an older level", b.outcome(LevelConsent).Args["only"], "")
+	wantSame(t, "name at an older level", b.outcome(LevelConsent, time.Time{}).Args["only"], "")
 }
 
 func TestTheSlowestMachineIsTimedFromWhenItCouldBegin(t *testing.T) {

@@ -173,6 +173,7 @@ var commandsOfLevel = map[int]map[string]Body{
 		"learn_bootloader":   LearnBootloader{},
 		"retry_bootloader":   RetryBootloader{},
 		"keep_bmc_addresses": KeepBMCAddresses{},
+		"note_disk_loop":     NoteDiskLoop{},
 	},
 }
 

@@ -24,6 +24,8 @@ type Consent struct {
 	// FirstApproval waits for a second person's, which then becomes the Approval.
 	FirstApproval *Approval `json:"first_word,omitempty"`
 	Approval      *Approval `json:"approval,omitempty"`
+	// ExpiredAt is set from when a task's approval expires unused until it gets another. It is zero below LevelVerified.
+	ExpiredAt time.Time `json:"expired_at,omitzero"`
 
 	// Restart says that a person has asked for a restart, so that reviews offer one.
 	Restart bool `json:"restart,omitempty"`

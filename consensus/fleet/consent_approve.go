@@ -2,6 +2,7 @@ package fleet
 
 import (
 	"fmt"
+	"time"
 
 	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/wire"
@@ -64,7 +65,7 @@ func (s *State) sign(a *candidate, whySecond string, c Command) error {
 	if whySecond != "" {
 		first := consent.ValidFirstApproval(c.At)
 		if first == nil {
-			consent.FirstApproval = approval
+			consent.FirstApproval, consent.ExpiredAt = approval, time.Time{}
 			return nil
 		}
 		c.Actor = approval.By
@@ -74,6 +75,7 @@ func (s *State) sign(a *candidate, whySecond string, c Command) error {
 		approval.First = first.By
 	}
 	consent.FirstApproval, consent.Approval = nil, approval
+	consent.ExpiredAt = time.Time{}
 	s.allowPower(consent, d.Power, c.At)
 	return nil
 }

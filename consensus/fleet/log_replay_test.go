@@ -193,6 +193,7 @@ func writeLog(t *testing.T, name string) {
 	relayInLog(r, do)
 	backupInLog(do)
 	bootloaderInLog(r, do)
+	do(NoteDiskLoop{MachineID: "m130"})
 	if err := errors.Join(os.WriteFile(name+".jsonl", out.Bytes(), 0o644), os.WriteFile(name+".snapshot", snapshotOf(t, r.s), 0o644)); err != nil {
 		t.Fatal(err)
 	}

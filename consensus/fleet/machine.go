@@ -144,6 +144,8 @@ type Machine struct {
 	// Netboots counts boots into the agent since the last report; Held is set after too many.
 	Netboots int   `json:"netboots,omitempty"`
 	Held     *Held `json:"held,omitempty"`
+	// DiskLoop says that the machine was in a boot loop while no OS was found on its disks.
+	DiskLoop bool `json:"disk_loop,omitempty"`
 
 	// IDConflict describes an id conflict that a person has to resolve.
 	IDConflict string `json:"question,omitempty"`

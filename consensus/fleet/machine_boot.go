@@ -36,6 +36,8 @@ type BootDecision struct {
 	Once *NextBoot
 	// Every is what it is set to boot, for BootEveryTime.
 	Every *EveryBoot
+	// Expired says that it boots its OS although it has an open task, because the task's approval has expired.
+	Expired bool
 }
 
 // Boot decides what the machine with this hardware address boots. It changes
@@ -44,7 +46,7 @@ type BootDecision struct {
 // A machine boots the agent if it has never reported, has a task, has an unfinished install (its disk does
 // not boot), or has only empty disks. Otherwise it boots its own disk. A profile that it boots every
 // time yields to tasks and one-time boots only. After too many boots without a report, it is held
-// instead of booting the agent.
+// instead of booting the agent. A task whose approval has expired does not keep a machine from its OS.
 func (s *State) Boot(mac string) BootDecision { return s.BootAt(mac, time.Time{}) }
 
 // BootAt is like Boot but ignores boot requests that have expired by now. With the zero time, a
@@ -65,8 +67,9 @@ func (s *State) BootAt(mac string, now time.Time) BootDecision {
 	if len(drives) > 0 {
 		d.LocalDrive, d.OtherDrives = drives[0], drives[1:]
 	}
+	expired := m.approvalExpired(t, now) && m.mayHaveOS()
 	switch {
-	case t != nil && !t.WaitsForTurn:
+	case t != nil && !t.WaitsForTurn && !expired:
 		d.Action, d.Reason = BootAgent, "task "+t.ID+" is "+string(t.Status)
 	case m.asked(now) && !m.NextBoot.Ready(now):
 		d.Action, d.Reason = BootAgent, "verifying the disks before profile "+m.NextBoot.Profile+" is allowed to erase them"
@@ -94,8 +97,13 @@ func (s *State) BootAt(mac string, now time.Time) BootDecision {
 		d.Action, d.Reason = BootAgent, "declared machine, inventory only (disks are not modified)"
 	case planning.AllBlank(m.Inventory.Disks):
 		d.Action, d.Reason = BootAgent, "the machine has blank disks and no open task"
+	case m.DiskLoop && !m.mayHaveOS():
+		d.Action, d.Reason = BootAgent, "the local disks failed to boot, and no OS was found on them"
 	default:
 		d.Action, d.Reason = BootLocal, "the machine has no open task"
+	}
+	if expired && d.Action != BootAgent {
+		d.Expired, d.Reason = true, "the approval of task "+t.ID+" expired"
 	}
 	if d.Action == BootAgent && m.Netboots >= maxNetboots {
 		d.Action, d.Reason = BootHold, holdText
@@ -107,6 +115,14 @@ func (s *State) BootAt(mac string, now time.Time) BootDecision {
 		}
 	}
 	return d
+}
+
+// approvalExpired is about the open task, which may be nil. The expiry may not be in the log yet.
+func (m *Machine) approvalExpired(t *Task, now time.Time) bool {
+	if t == nil || m.isReturnErase(t) {
+		return false
+	}
+	return !t.ExpiredAt.IsZero() || (!now.IsZero() && t.Lapsed(now))
 }
 
 func (d *BootDecision) everyTime(e *EveryBoot) {
@@ -153,4 +169,34 @@ func localDrive(m *Machine) int {
 		n++
 	}
 	return 0
+}
+
+// NoteDiskLoop records that a machine keeps returning to the network when it is sent to its disks.
+type NoteDiskLoop struct{ MachineID string }
+
+func (b NoteDiskLoop) apply(s *State, _ Command) (any, error) {
+	old := s.machines[b.MachineID]
+	if old == nil || old.DiskLoop {
+		return nil, nil
+	}
+	m := *old
+	m.DiskLoop = true
+	s.putMachine(&m, EventMachine)
+	return nil, nil
+}
+
+// DiskLoopToNote returns the command that ends the boot loop of the machine with this MAC, or nil if there is none.
+func (s *State) DiskLoopToNote(mac string) Body {
+	m := s.MachineByMAC(mac)
+	if s.level < LevelVerified || m == nil || m.DiskLoop || m.mayHaveOS() {
+		return nil
+	}
+	return NoteDiskLoop{MachineID: m.ID}
+}
+
+// mayHaveOS is false only if neither the machine's record nor any of its disks suggests an OS.
+func (m *Machine) mayHaveOS() bool {
+	wasInstalled := m.Installed != nil || m.WrittenBy != "" || (m.LastBoot != nil && m.LastBoot.Erases)
+	isInUse := m.Protected || m.BootsBy == bootsByDisk || m.EveryBoot != nil
+	return wasInstalled || isInUse || m.Inventory == nil || disksMayHoldOS(m)
 }

@@ -40,6 +40,9 @@ func (CurrentPlanner) Make(in planning.Input) (wire.Plan, error) {
 	return planner.Make(in)
 }
 
+// disksMayHoldOS is for boot decisions, which no rule makes.
+func disksMayHoldOS(m *Machine) bool { return planner.MayHoldOS(m.ForPlanner()) }
+
 // planner returns what answers the rules, or a reader who asks what a rule would do.
 func (s *State) planner() Planner {
 	switch {

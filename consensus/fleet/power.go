@@ -26,6 +26,8 @@ type Power struct {
 	PowerReading
 	CheckedAt time.Time `json:"checked_at,omitzero"`
 	Light     bool      `json:"light,omitempty"`
+	// WasOff says that the machine was off when its BMC stopped reporting a state. It is false below LevelVerified.
+	WasOff bool `json:"was_off,omitempty"`
 
 	Request *PowerRequest `json:"request,omitempty"`
 	Problem *PowerProblem `json:"problem,omitempty"`

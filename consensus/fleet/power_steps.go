@@ -23,6 +23,9 @@ func (b NotePower) apply(s *State, c Command) (any, error) {
 	if s.level < LevelConsent {
 		b = b.withoutIdentity()
 	}
+	if s.level >= LevelVerified {
+		p.WasOff = b.Reading.State == "" && (m.IsOff() || p.WasOff)
+	}
 	p.takeReading(b.Reading)
 	p.Identity = cmp.Or(b.Identity, p.Identity)
 	p.CheckedAt = c.At

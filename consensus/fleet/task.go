@@ -38,6 +38,8 @@ type Task struct {
 	Refusal *wire.Finding `json:"refusal,omitempty"`
 	// FormerPlan is the previous plan, kept to tell someone who approves it what has changed.
 	FormerPlan *wire.Plan `json:"former_plan,omitempty"`
+	// FormerDisks are the disks in the plan of the run before a retry. They are not kept below LevelVerified.
+	FormerDisks []string `json:"former_disks,omitempty"`
 
 	// Review says why a person has to look again at a task that needs review.
 	Review   string          `json:"review,omitempty"`
@@ -155,7 +157,7 @@ func (t *Task) Actions() []string {
 
 // ended drops the fields that only an open task needs.
 func (t *Task) ended() {
-	t.ApprovedImage = nil
+	t.ApprovedImage, t.FormerDisks, t.ExpiredAt = nil, nil, time.Time{}
 	t.FormerPlan, t.FirstApproval, t.Power, t.Held = nil, nil, nil, nil
 	t.InAdvance, t.NotStarted, t.WaitsForTurn, t.OverSSH = false, false, false, false
 }

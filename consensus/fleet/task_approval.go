@@ -108,6 +108,10 @@ func (s *State) lapsedApproval(t *Task, at time.Time) *Approval {
 func (s *State) lapse(t *Task, c Command) {
 	said := s.lapsedApproval(t, c.At)
 	s.reopen(t)
+	// A pool approves its erase again when the agent reports, so that machine must keep booting the agent.
+	if m := s.machines[t.MachineID]; s.level >= LevelVerified && m != nil && !m.isReturnErase(t) {
+		t.ExpiredAt = c.At
+	}
 	t.log(c.At, "the approval by "+said.People()+" expired "+plain.Minutes(said.life())+" after it was given; approve it again")
 	s.putTask(t, EventStatus)
 	s.recordTask(c, t, "", audit.Fact{Kind: "task.approval_expired", Args: audit.Args{"approvers": said.approvers()}})

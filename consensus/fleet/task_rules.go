@@ -260,6 +260,9 @@ func (b RetryTask) apply(s *State, c Command) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	if s.level >= LevelVerified && t.Plan != nil {
+		t.FormerDisks = t.Plan.DiskNames()
+	}
 	t.Generation++
 	t.PhoneToken, t.Consent = b.PhoneToken, Consent{Restart: b.Restart && s.level >= LevelRacks}
 	t.Error, t.Progress, t.CameUp, t.Silent = nil, nil, nil, false

@@ -3,6 +3,7 @@ package fleet
 import (
 	"cmp"
 	"strings"
+	"time"
 
 	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/consensus/fleet/planning"
@@ -60,8 +61,12 @@ func (s *State) OpenTask(m *Machine) *Task {
 	return s.taskWaitingFor(m.IDs.MACs)
 }
 
-// errBusy never advises cancelling an install that somebody has approved.
+// errBusy never advises cancelling an approved install that is making progress.
 func errBusy(machine string, open *Task) error {
+	if open.NotStarted && open.Approval != nil {
+		return refuse(Conflict, "task %s could not boot machine %s, but is still approved until %s UTC; run lpmos task retry %[1]s or lpmos task cancel %[1]s",
+			open.ID, machine, open.Approval.ExpiresAt.UTC().Format(time.DateTime))
+	}
 	if open.underWay() && open.Approval != nil && open.Spec.OnlyErases() {
 		return refuse(Conflict, "%s is already erasing machine %s; wait until task %s has finished", plain.Who(open.Approval.By), machine, open.ID)
 	}

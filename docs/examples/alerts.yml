@@ -91,6 +91,27 @@ groups:
         annotations:
           summary: "There are {{ $labels.phase }} machines. lpmos machine list says why."
 
+      - alert: LPMOSMachinesNotResponding
+        expr: max by (cluster) (lpmos_problems{kind="unreachable"}) > 0
+        for: 15m
+        labels: {severity: critical}
+        annotations:
+          summary: "Installed machines have stopped responding. Run lpmos machine list is:unseen."
+
+      - alert: LPMOSBMCProblem
+        expr: max by (cluster) (lpmos_problems{kind="bmc"}) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "A BMC is not responding, rejects its password or has a new certificate. Run lpmos status."
+
+      - alert: LPMOSFailingHardware
+        expr: max by (cluster) (lpmos_problems{kind="bad"}) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "A machine has an unreadable disk or other failing hardware. Run lpmos status."
+
       - alert: LPMOSNoRecentBackup
         expr: time() - max by (cluster) (lpmos_last_backup_timestamp_seconds) > 50 * 3600
         for: 1h

@@ -228,3 +228,32 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, cluster: dc1}
             exp_annotations: {summary: "Cluster dc1 has no backup from the last two days. Run lpmos doctor on a node."}
+
+  # The BMC recovers before its alert is due.
+  - interval: 1m
+    input_series:
+      - series: lpmos_problems{cluster="dc1", instance="n1", kind="unreachable"}
+        values: 5x30
+      - series: lpmos_problems{cluster="dc1", instance="n1", kind="bad"}
+        values: 1x30
+      - series: lpmos_problems{cluster="dc1", instance="n1", kind="bmc"}
+        values: 1x5 0x25
+      - series: lpmos_problems{cluster="dc2", instance="n2", kind="bmc"}
+        values: 1x30
+    alert_rule_test:
+      - {alertname: LPMOSMachinesNotResponding, eval_time: 10m, exp_alerts: []}
+      - alertname: LPMOSMachinesNotResponding
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {severity: critical, cluster: dc1}
+            exp_annotations: {summary: "Installed machines have stopped responding. Run lpmos machine list is:unseen."}
+      - alertname: LPMOSBMCProblem
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: dc2}
+            exp_annotations: {summary: "A BMC is not responding, rejects its password or has a new certificate. Run lpmos status."}
+      - alertname: LPMOSFailingHardware
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: dc1}
+            exp_annotations: {summary: "A machine has an unreadable disk or other failing hardware. Run lpmos status."}

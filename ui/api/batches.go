@@ -9,9 +9,9 @@ import (
 )
 
 // BatchView is the view of a batch in lists.
-func BatchView(b *fleet.Batch) types.Batch {
+func BatchView(st *fleet.State, b *fleet.Batch) types.Batch {
 	undecided := b.Count(fleet.StepReview, fleet.StepSecond)
-	v := types.Batch{ID: b.ID, Image: b.Image, Erase: b.Erase, By: b.By, Title: b.Title(), Text: b.Summary(), FirstBy: b.FirstBy, CreatedAt: b.CreatedAt, FinishedAt: b.FinishedAt,
+	v := types.Batch{ID: b.ID, Image: b.Image, Erase: b.Erase, By: b.By, Title: b.Title(), Text: view.BatchSummary(st, b), FirstBy: b.FirstBy, CreatedAt: b.CreatedAt, FinishedAt: b.FinishedAt,
 		Total: len(b.Items), Up: b.Count(fleet.StepUp), Erased: b.Count(fleet.StepErased), Waiting: undecided + b.Count(fleet.StepNetboot),
 		Failed: b.Count(fleet.StepFailed, fleet.StepCancelled, fleet.StepLeftOut)}
 	switch {
@@ -70,6 +70,9 @@ func batchItem(st *fleet.State, b *fleet.Batch, i int) types.BatchItem {
 	view.AddPower(&v, st)
 	view.AddFastBoot(&v, st.Machine(item.MachineID))
 	addTurn(&v, b, i)
+	if v.State == "failed" {
+		v.Reason = view.WithApproval(v.Reason, nil, st.Task(item.TaskID))
+	}
 	v.DisplayState = view.BatchItemState(&v, st)
 	return v
 }

@@ -97,7 +97,7 @@ func (s *Server) draftNew(req types.BatchRequest, plans []fleet.BatchPlan) (*bat
 		}
 		row := &draftRow{machine: m, err: st.CheckJoin(m, d.settings, now)}
 		d.rows, named = append(d.rows, row), append(named, p)
-		switch waiting := st.OpenTask(m); {
+		switch waiting := st.TaskForBatch(m); {
 		case row.err != nil:
 		case waiting != nil && !satisfies(waiting.Spec, asked, d.without):
 			row.err = fmt.Errorf("machine %s already has task %s, which %s with different settings; approve or cancel that task", m.Name, waiting.ID, waiting.Spec.Purpose())
@@ -156,7 +156,7 @@ func (s *Server) chooseSettings(d *batchDraft, preset string, asked fleet.Settin
 	}
 	needsTask := func(p fleet.BatchPlan) bool {
 		m := st.Machine(p.MachineID)
-		return m != nil && st.OpenTask(m) == nil
+		return m != nil && st.TaskForBatch(m) == nil
 	}
 	if asked.Image != "" || slices.ContainsFunc(plans, needsTask) {
 		if d.settings.Image, err = s.imageNamed(d.settings.Image); err != nil {

@@ -57,6 +57,7 @@ func (s *Server) reviewRow(st *fleet.State, row *draftRow) types.ReviewRow {
 	v.Hostname, v.Image, v.TaskID = cmp.Or(t.Spec.Hostname, m.Name), t.Spec.ImageName(), t.ID
 	v.PlanHash, v.Restart = t.PlanHash, !t.Undecided()
 	addWarnings(&v, row.warnings)
+	addWarnings(&v, view.RetryNotices(st, m, t))
 	addWarnings(&v, view.TroubleNotices(m))
 	if err := m.CheckMissingDisks(); err != nil {
 		addWarnings(&v, view.Warnings("Disk is missing", err.Error()))

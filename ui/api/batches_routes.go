@@ -42,7 +42,7 @@ func (s *Server) listBatches(context.Context, *nothing) (*struct{ Body types.Bat
 	list := types.BatchList{Batches: []types.Batch{}}
 	s.cfg.Cluster.View(func(st *fleet.State) {
 		for _, b := range slices.Backward(st.Batches()) {
-			list.Batches = append(list.Batches, BatchView(b))
+			list.Batches = append(list.Batches, BatchView(st, b))
 		}
 	})
 	return &struct{ Body types.BatchList }{list}, nil
@@ -52,7 +52,7 @@ func (s *Server) getBatch(_ context.Context, in *batchID) (out *batchOut, _ erro
 	var completed fleet.TaskPage
 	s.cfg.Cluster.View(func(st *fleet.State) {
 		if b := st.Batch(in.ID); b != nil {
-			out, completed = &batchOut{BatchView(b)}, st.CompletedTasks(b)
+			out, completed = &batchOut{BatchView(st, b)}, st.CompletedTasks(b)
 			if len(out.Body.Actions) == 0 && st.Cancellable(b) {
 				out.Body.Actions = []string{"cancel"}
 			}

@@ -17,7 +17,7 @@ func (s *Server) SnapshotHead(p *view.Picture) types.Snapshot {
 	snap := types.Snapshot{Type: types.FrameSnapshot, Index: p.Index, Time: s.cfg.Now(), Images: []types.Image{}, Nodes: p.Nodes, Stats: s.Count(p), Cluster: s.Cluster()}
 	s.cfg.Cluster.View(func(st *fleet.State) {
 		for _, b := range st.Batches() {
-			snap.Batches = append(snap.Batches, BatchView(b))
+			snap.Batches = append(snap.Batches, BatchView(st, b))
 		}
 	})
 	use := p.ImageUse()

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/api/types"
@@ -75,7 +76,7 @@ func filterSubject(m types.Machine, t *fleet.Task) filter.Machine {
 		OldImage: m.OldImage != "", Drifted: m.Drift != "",
 	}
 	f.Health, f.Hardware = cmp.Or(string(m.Health), "unknown"), m.Hardware
-	f.NeedsYou = view.Attention{Phase: m.Phase, Verdict: m.Verdict, InConflict: m.IDConflict != "", Stalled: f.Stalled, Degraded: m.Storage.Degraded()}.Needed()
+	f.NeedsYou = len(m.Problems) > 0
 	if m.Storage != nil {
 		f.Storage = string(m.Storage.State)
 		for _, d := range m.Storage.Lost { // a replacement is in no inventory
@@ -102,7 +103,10 @@ func filterSubject(m types.Machine, t *fleet.Task) filter.Machine {
 		f.Image = m.Installed.Image
 	}
 	if t != nil {
-		f.Task, f.Batch, f.Image = t.ID, t.BatchID, cmp.Or(f.Image, t.Spec.ImageName())
+		f.Task, f.Batch = t.ID, t.BatchID
+		if t.Status != wire.StatusCancelled && t.Status != wire.StatusRejected {
+			f.Image = cmp.Or(f.Image, t.Spec.ImageName())
+		}
 		if m.Phase == types.PhaseWaiting || m.Phase == types.PhaseErasing || m.Phase == types.PhaseInstalling {
 			f.Image = t.Spec.ImageName()
 		}

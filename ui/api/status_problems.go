@@ -34,7 +34,7 @@ func countStoppedRollouts(stats *types.Stats, st *fleet.State) {
 		if b.Roll == nil || !b.FinishedAt.IsZero() {
 			continue
 		}
-		if v := BatchView(b); v.Roll.Paused {
+		if v := BatchView(st, b); v.Roll.Paused {
 			view.AddStoppedRollout(stats, v)
 		}
 	}

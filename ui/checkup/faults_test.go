@@ -18,7 +18,7 @@ func TestAFindingSaysWhereItsDiskIs(t *testing.T) {
 	members := []fleet.ArrayMember{{Disk: a.Disk, State: wire.MemberInSync}, {Disk: b.Disk, State: wire.MemberMissing}}
 	m.Installed = &fleet.Installed{Storage: &fleet.Storage{Arrays: []fleet.Array{{Name: "root", Members: members}}}}
 	want := []string{
-		"disk b is missing or has failed: root is running on one disk (the disk is in bay 0 of enclosure 0x5a)",
+		"disk b in bay 0 of enclosure 0x5a is missing or has failed: root is running on one disk",
 		"disk a is failing: it is worn out, and a read failed (the disk is in PCIe slot 7)",
 	}
 	if got := Faults(m); !slices.Equal(got, want) {

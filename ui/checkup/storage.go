@@ -19,16 +19,21 @@ func LostDisks(m *fleet.Machine) (sentences []string) {
 
 // lostText says what the loss of a disk means for the arrays. m may be nil.
 func lostText(m *fleet.Machine, disk wire.DiskID) string {
-	text := diskName(disk) + " is missing or has failed"
+	const lost = " is missing or has failed"
 	if m == nil || m.Storage() == nil {
-		return text
+		return diskName(disk) + lost
+	}
+	// The place follows the disk's name. At the end, it would seem to be that of the disk that is left.
+	text := diskName(disk) + lost
+	if place := m.PlaceOf(disk).String(); place != "" {
+		text = diskName(disk) + " in " + place + lost
 	}
 	for _, d := range m.Storage().Lost() {
 		if d.Disk == disk {
 			text += ": " + whatIsLeft(m.Storage(), d.Arrays)
 		}
 	}
-	return text + whereToFind(m, disk)
+	return text
 }
 
 // Rebuilds has a sentence for each disk that the arrays of a system are filling.

@@ -25,6 +25,7 @@
 //  14. A boot medium admits one agent, on its own machine, until it expires or is replaced, the machine is
 //     allocated, or a backup is restored. A BMC's ISO survives a change of leader, and is ejected in the end.
 //  15. No machine gets an address while another's long lease on it lasts.
+//  16. No view shows a task as over while it can still erase a disk, unless it warns of that.
 //
 // A sequence of operators has a rush, in which people get in each other's way, and a routine, in which they
 // finish one job after the other while disks and records change in between. The other kinds of sequence are

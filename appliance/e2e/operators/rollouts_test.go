@@ -64,6 +64,7 @@ func (w *world) rollOut() {
 	}
 	for step := 0; step < 14 && w.failure == "" && !r.isDone(); step++ {
 		w.wait(w.pauseInRollout())
+		w.judgeViews()
 		pick(w, moves)()
 		r.refresh()
 	}

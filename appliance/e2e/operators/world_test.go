@@ -196,6 +196,7 @@ func (w *world) rush() {
 			pick(w, moves)(w)
 		}
 		w.wait(w.pause())
+		w.judgeViews()
 		if w.failure != "" {
 			return
 		}

@@ -162,6 +162,9 @@ func ActOnMachines(n *cli.Node, cmd *cobra.Command, c *client.Client, action typ
 			cli.Row(w, o.Name, o.Result, OutcomeDetail(o))
 		}
 	})
+	if action.Action == "retry" {
+		_, _ = fmt.Fprintln(cli.Notes(cmd), "hint: a task that had ended needs a new approval: lpmos batch approve MACHINE")
+	}
 	refused := 0
 	for _, o := range outcomes {
 		if o.Result == "refused" {

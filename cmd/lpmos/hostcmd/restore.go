@@ -22,7 +22,7 @@ func RestoreCommand(node *cli.Node) *cobra.Command {
 			"other nodes must rejoin with empty data directories. Restoring invalidates all sessions, API tokens\n" +
 			"and unused approvals.\n\n" +
 			"With --secret, the cluster keeps its identity. Otherwise, the node generates a new identity on first\n" +
-			"startup, which also invalidates join tokens.\n\n" +
+			"startup, which invalidates join tokens and loses the stored BMC passwords, webhooks and SSO client secret.\n\n" +
 			"Backups do not include images. Import them again, or first copy the images directory from the old\n" +
 			"data directory into the new one.",
 		Example: "  sudo lpmos restore lpmos.age --data-dir /var/lib/lpmos --secret secret",
@@ -46,6 +46,7 @@ func RestoreCommand(node *cli.Node) *cobra.Command {
 				cli.Row(w, "node", done.NodeID+", in a single-node cluster")
 				if done.NewIdentity {
 					cli.Row(w, "identity", "new: the cluster gets a new CA")
+					cli.Row(w, "lost", "BMC passwords, webhooks and the SSO client secret (set them again, or restore with --secret)")
 					if done.NewFirmwareCA {
 						cli.Row(w, "firmware", "machines that boot over HTTPS need the new certificate: lpmos firmware-ca")
 					}

@@ -2,10 +2,12 @@ package installcmd
 
 import (
 	"cmp"
+	"fmt"
 	"io"
 
 	"github.com/spf13/cobra"
 
+	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/cmd/lpmos/cli"
 	"github.com/lpmos/lpmos/cmd/lpmos/confirm"
 	"github.com/lpmos/lpmos/consensus/fleet"
@@ -73,11 +75,25 @@ func startingTask(node *cli.Node, choice cli.TaskChoice, verb, short string) *co
 			if err != nil {
 				return err
 			}
-			return node.Print(cmd.OutOrStdout(), t, func(w io.Writer) { cli.Row(w, t.ID, t.Status, t.PhaseText) })
+			err = node.Print(cmd.OutOrStdout(), t, func(w io.Writer) { cli.Row(w, t.ID, t.Status, t.PhaseText) })
+			_, _ = fmt.Fprintln(cli.Notes(cmd), "hint:", nextStep(t))
+			return err
 		})}
 	restartFlag(cmd, &restart)
 	confirm.ConfirmFlag(cmd, confirm.ShutDownMachines)
 	return cmd
+}
+
+// nextStep names the command that follows a retry or a rescan.
+func nextStep(t types.Task) string {
+	const approve = "nothing is erased until you review and approve the new plan: "
+	switch {
+	case t.Status == wire.StatusApproved:
+		return "to follow progress, run lpmos watch " + t.ID
+	case t.BatchID != "":
+		return approve + "lpmos batch approve " + t.BatchID
+	}
+	return approve + "lpmos task approve " + t.ID
 }
 
 // confirmStart shows what an action does to a task's machine, and has a shutdown confirmed.

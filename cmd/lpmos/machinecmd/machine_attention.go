@@ -28,7 +28,7 @@ func showAttention(w io.Writer, m types.Machine) {
 // showReasons adds to the troubles what the state and the health say further down.
 func showReasons(w io.Writer, m types.Machine) {
 	for _, p := range view.WithFacts(m).Problems {
-		if string(p.Kind) == string(m.Phase) { // the other kinds have longer explanations below
+		if string(p.Kind) == string(m.Phase) || p.Kind == types.ProblemUnreachable { // the other kinds have longer explanations below
 			cli.Row(w, strings.ToUpper(string(p.Kind)), p.Text)
 		}
 	}

@@ -167,7 +167,7 @@ var CurrentWording = Wording{
 		"batch.created":   "{by} created a batch to [!method|install {image} on {machines:#machine}][method|erase {machines:#machine} with method {method}][over_cap|; the approval cap was overridden][left_out|; {left_out} skipped]",
 		"batch.approved":  "{by} approved erasing {disks:#disk} [!method|and installing {image}][method|with method {method}][needs_second|; a second approver is required][over_cap|; the approval cap was overridden][left_out|; {left_out} skipped]",
 		"batch.cancelled": "{by} cancelled batch {batch}",
-		"batch.finished":  "[only|the [erase|erase][!erase|install] of {only} ended; ][done|[not_done|{done} of ]]{machines:#machine}[done|[erase| erased] in {took:elapsed}][several|, slowest {slowest}][rest|[done|;][!done|:] {rest}]",
+		"batch.finished":  "[only|the [erase|erase][!erase|install] of {only} [approved_until|could not start][!approved_until|ended]; ][done|[not_done|{done} of ]]{machines:#machine}[done|[erase| erased] in {took:elapsed}][several|, slowest {slowest}][rest|[done|;][!done|:] {rest}][approved_until|; tasks that could not start are still approved until {approved_until} (to cancel, run lpmos batch cancel {to_cancel})]",
 
 		"boot.requested":            "{by} requested a one-time boot into profile {profile}[!disks|, which does not erase disks][disks| and approved erasing {disks:disks}[needs_second|; a second approver is required][!needs_second| ({approvers:and})]][over_cap|; the approval cap was overridden][power|; {power:word}]",
 		"boot.approval_confirmed":   "the agent verified {disks:disks} against the advance approval (plan {shown:short})",

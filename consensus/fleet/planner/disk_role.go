@@ -92,3 +92,30 @@ func isOSDirectory(path string) bool {
 	own := []string{"/", "/boot", "/efi", "/sysroot", "/usr", "/tmp", "/var/tmp", "/var/log", "/var/log/audit"}
 	return slices.Contains(own, path) || strings.HasPrefix(path, "/boot/")
 }
+
+// MayHoldOS reports whether any disk of the machine might hold an OS, including disks that the agent cannot see.
+// Unlike RoleOf, it answers yes when in doubt.
+func MayHoldOS(m *planning.Machine) bool {
+	if len(hidingControllers(m.Inventory)) > 0 || slices.ContainsFunc(m.Inventory.WithoutDriver(), wire.PCIDevice.Storage) {
+		return true
+	}
+	return slices.ContainsFunc(m.Inventory.Disks, func(d wire.Disk) bool {
+		isVirtualMedia := d.Removable && planning.OfferOf(d).Remote
+		return !isVirtualMedia && diskMayHoldOS(m, d)
+	})
+}
+
+func diskMayHoldOS(m *planning.Machine, d wire.Disk) bool {
+	c := d.Contents
+	hasMBR := c.Table == "mbr" && len(c.Partitions) > 0 // its bootloader needs no partition
+	if hasMBR || c.Unreadable != "" || c.Marker != nil || RoleOf(m, d) == RoleOS {
+		return true
+	}
+	partitionMayHideOS := func(p wire.Partition) bool { return mayHideOS(p.Filesystem) }
+	return slices.ContainsFunc(c.Signatures, mayHideOS) || slices.ContainsFunc(c.Partitions, partitionMayHideOS)
+}
+
+// mayHideOS is true of containers such as LUKS, LVM and RAID, and of the file systems that firmware boots from.
+func mayHideOS(format string) bool {
+	return !slices.Contains([]string{"", wire.UnknownData, "ext2", "ext3", "ext4", "xfs", "btrfs", "ntfs", "swap"}, format)
+}

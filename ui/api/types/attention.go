@@ -5,18 +5,20 @@ type ProblemKind string
 
 // The kinds of problem, worst first. All but ProblemStopped and ProblemWebhook are about machines.
 const (
-	ProblemFailed    ProblemKind = "failed"
-	ProblemLost      ProblemKind = "lost"
-	ProblemDegraded  ProblemKind = "degraded"
-	ProblemBad       ProblemKind = "bad"
-	ProblemStopped   ProblemKind = "stopped" // a rollout
-	ProblemRevoked   ProblemKind = "revoked"
-	ProblemConflict  ProblemKind = "conflict"
-	ProblemHeld      ProblemKind = "held"
-	ProblemStalled   ProblemKind = "stalled"
-	ProblemUnsettled ProblemKind = "unsettled"
-	ProblemWebhook   ProblemKind = "webhook"
-	ProblemWaiting   ProblemKind = "waiting"
+	ProblemFailed      ProblemKind = "failed"
+	ProblemLost        ProblemKind = "lost"
+	ProblemUnreachable ProblemKind = "unreachable" // the installed OS
+	ProblemDegraded    ProblemKind = "degraded"
+	ProblemBad         ProblemKind = "bad"
+	ProblemBMC         ProblemKind = "bmc"
+	ProblemStopped     ProblemKind = "stopped" // a rollout
+	ProblemRevoked     ProblemKind = "revoked"
+	ProblemConflict    ProblemKind = "conflict"
+	ProblemHeld        ProblemKind = "held"
+	ProblemStalled     ProblemKind = "stalled"
+	ProblemUnsettled   ProblemKind = "unsettled"
+	ProblemWebhook     ProblemKind = "webhook"
+	ProblemWaiting     ProblemKind = "waiting"
 )
 
 // Severity is how urgent a problem is.
@@ -31,7 +33,7 @@ const (
 
 // MachineProblem is one reason why a machine needs attention.
 type MachineProblem struct {
-	Kind     ProblemKind `json:"kind" doc:"Problem type: failed, lost, degraded, bad, revoked, conflict, held, stalled, unsettled or waiting. More may be added"`
+	Kind     ProblemKind `json:"kind" doc:"Problem type: failed, lost, unreachable, degraded, bad, bmc, revoked, conflict, held, stalled, unsettled or waiting. More may be added"`
 	Severity Severity    `json:"severity" enum:"critical,warning,notice"`
 	Rank     int         `json:"rank" doc:"Sort order, where 1 is the most severe. Values may change between versions"`
 	Text     string      `json:"text"`

@@ -17,7 +17,7 @@ import (
 func addFacts(v *types.Machine, m *fleet.Machine, t *fleet.Task) {
 	isInstalled := t != nil && t.Status == wire.StatusCompleted && !t.Spec.OnlyErases()
 	v.State = stateOf(v, isInstalled && t.CameUp == nil && m.EveryBoot == nil)
-	v.Problems = problemsOf(v)
+	v.Problems = problemsOf(v, outageOf(m, v.Phase))
 	v.Detail = detailOf(v)
 	v.BootMAC = bootMAC(m, v)
 }
@@ -28,7 +28,7 @@ func addTaskFacts(v *types.Task) {
 		return
 	}
 	m := types.Machine{Phase: v.Phase, PhaseText: v.PhaseText, Stall: v.Stall}
-	m.Problems = problemsOf(&m)
+	m.Problems = problemsOf(&m, outage{})
 	if len(m.Problems) > 0 {
 		v.Problems = m.Problems
 		v.Detail = detailOf(&m)
@@ -41,7 +41,7 @@ func WithFacts(m types.Machine) types.Machine {
 		return m
 	}
 	m.State = stateOf(&m, false)
-	m.Problems = problemsOf(&m)
+	m.Problems = problemsOf(&m, outage{})
 	m.Detail = detailOf(&m)
 	if len(m.IDs.MACs) > 0 {
 		hasAddress := func(mac string) bool { return m.Assigned[mac] != "" || m.Addresses[mac] != "" }

@@ -42,6 +42,9 @@ func TaskPhase(t *fleet.Task, p *wire.Progress) (types.Phase, string) {
 		if w := t.FirstApproval; w != nil {
 			return types.PhaseWaiting, "approved by " + w.By + "; waiting for a second approval"
 		}
+		if !t.ExpiredAt.IsZero() {
+			return types.PhaseWaiting, "waiting for approval; the previous approval expired"
+		}
 		return types.PhaseWaiting, "waiting for approval"
 	case wire.StatusNeedsReview:
 		if t.Problem != "" {
@@ -146,8 +149,8 @@ func bootPhase(n *fleet.NextBoot) (types.Phase, string) {
 	return types.PhaseQueued, "will boot profile " + n.Profile + " once, " + n.Waits()
 }
 
-// MachinePhase returns a machine's phase and its description. That holds no time of day, which only
-// the reader's own clock can show.
+// MachinePhase returns a machine's phase and its description. The only time of day in it is the expiry of an
+// approval, in UTC.
 func MachinePhase(m *fleet.Machine, t *fleet.Task, p *wire.Progress, v types.InstallVerdict) (types.Phase, string) {
 	phase, text := workPhase(m, t, p, v)
 	idle := phase == types.PhaseDiscovered || phase == types.PhaseInstalled || phase == types.PhaseErased
@@ -157,13 +160,16 @@ func MachinePhase(m *fleet.Machine, t *fleet.Task, p *wire.Progress, v types.Ins
 	case phase == types.PhaseDiscovered && m.Expected():
 		phase, text = types.PhaseExpected, "waiting for first network boot"
 	case phase == types.PhaseInstalled && !m.UnseenSince().IsZero():
-		text = "not seen on the network"
+		text = unseenText
 	}
 	if idle && m.OutOfService != "" {
 		text = "out of service: " + m.OutOfService
 	}
 	phase, text = withFastBoot(m, phase, text)
 	phase, text = withPower(m, t, phase, text)
+	if phase == types.PhaseFailed {
+		text = WithApproval(text, m, t)
+	}
 	return phase, withAccount(m, text)
 }
 

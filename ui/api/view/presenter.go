@@ -72,6 +72,9 @@ func (l Presenter) Task(t *fleet.Task, m *fleet.Machine) types.Task {
 		if t.Open() {
 			v.Phase, v.PhaseText = withPower(m, t, v.Phase, v.PhaseText)
 		}
+		if v.Phase == types.PhaseFailed {
+			v.PhaseText = WithApproval(v.PhaseText, nil, t)
+		}
 		if phase, text := l.ImageWait(m, t); text != "" && t.Open() {
 			v.Phase, v.PhaseText = phase, text
 		}
@@ -154,7 +157,7 @@ func (l Presenter) Machine(m *fleet.Machine, t *fleet.Task) types.Machine {
 	v.Pool, v.MissingDisks = l.Member(m, t, v.Verdict), m.MissingDisks
 	v.Phase, v.PhaseText = l.phase(m, t, v.Verdict)
 	v.ApprovedInstall = ApprovedInstall(m, t, l.Now)
-	v.Stall = l.StallOf(m.IDs.MACs...)
+	v.Stall = l.machineStall(m)
 	addFacts(&v, m, t)
 	if fleet.IsUnrecorded(m.ID) {
 		v.Unrecorded = true

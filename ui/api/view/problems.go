@@ -13,8 +13,10 @@ import (
 var problemKinds = [...]types.ProblemGroup{
 	{Kind: types.ProblemFailed, Severity: types.SeverityCritical, Title: "Failed", Filter: "state:failed"},
 	{Kind: types.ProblemLost, Severity: types.SeverityCritical, Title: "Agent not responding", Filter: "state:lost"},
+	{Kind: types.ProblemUnreachable, Severity: types.SeverityCritical, Title: "Not responding", Filter: "is:unseen needs:attention"},
 	{Kind: types.ProblemDegraded, Severity: types.SeverityCritical, Title: "Degraded storage", Filter: "is:degraded"},
 	{Kind: types.ProblemBad, Severity: types.SeverityCritical, Title: "Failing hardware", Filter: "health:bad needs:attention"},
+	{Kind: types.ProblemBMC, Severity: types.SeverityWarning, Title: "BMC problem", Filter: "needs:attention"},
 	{Kind: types.ProblemStopped, Severity: types.SeverityWarning, Title: "Stopped rollouts", Command: "lpmos batch list"},
 	{Kind: types.ProblemRevoked, Severity: types.SeverityWarning, Title: "Revoked bootloader", Filter: "needs:attention"},
 	{Kind: types.ProblemConflict, Severity: types.SeverityWarning, Title: "ID conflict", Filter: "needs:attention"},
@@ -30,7 +32,7 @@ func kindIndex(kind types.ProblemKind) int {
 }
 
 // problemsOf lists every reason for which Attention.Needed is true, worst first.
-func problemsOf(v *types.Machine) (problems []types.MachineProblem) {
+func problemsOf(v *types.Machine, down outage) (problems []types.MachineProblem) {
 	add := func(kind types.ProblemKind, text string) {
 		i := kindIndex(kind)
 		problems = append(problems, types.MachineProblem{Kind: kind, Severity: problemKinds[i].Severity, Rank: i + 1, Text: text})
@@ -44,6 +46,12 @@ func problemsOf(v *types.Machine) (problems []types.MachineProblem) {
 		add(types.ProblemHeld, v.Held.Reason)
 	case v.Phase == types.PhaseWaiting && v.IDConflict == "":
 		add(types.ProblemWaiting, v.PhaseText)
+	}
+	if down.os {
+		add(types.ProblemUnreachable, unseenText)
+	}
+	if down.bmc != "" {
+		add(types.ProblemBMC, down.bmc)
 	}
 	if v.Storage.Degraded() {
 		add(types.ProblemDegraded, v.Storage.Text)
@@ -79,8 +87,19 @@ func hardwareFaults(v *types.Machine) []string {
 	return slices.DeleteFunc(slices.Clone(v.Verdict.Concerns), isRepeated)
 }
 
+// ProblemCounts returns the number of problems of every kind, including the kinds that have none.
+func ProblemCounts(st types.Stats) map[types.ProblemKind]int {
+	counts := map[types.ProblemKind]int{}
+	for _, group := range slices.Concat(problemKinds[:], st.Problems) {
+		counts[group.Kind] += group.Count
+	}
+	return counts
+}
+
 // maxExamples limits each kind separately, so that many problems of one kind never hide another kind.
 const maxExamples = 20
+
+const unseenText = "not seen on the network"
 
 // AddProblem counts a problem in its group, and keeps the groups sorted. It calls example only if the group has room.
 func AddProblem(st *types.Stats, kind types.ProblemKind, example func() types.ProblemExample) {
@@ -120,7 +139,7 @@ func AddMachineProblems(st *types.Stats, m types.Machine) {
 
 func machineExample(id, name string, p types.MachineProblem) types.ProblemExample {
 	example := types.ProblemExample{Name: name, MachineID: id, Text: p.Text}
-	if p.Kind == types.ProblemRevoked {
+	if p.Kind == types.ProblemRevoked || p.Kind == types.ProblemBMC {
 		example.Fix = "see lpmos machine show " + id
 	}
 	return example
@@ -135,7 +154,7 @@ func (l Presenter) countProblems(st *types.Stats, m *fleet.Machine, t *fleet.Tas
 	if a.Degraded {
 		v.Storage = StorageOf(m)
 	}
-	for _, p := range problemsOf(&v) {
+	for _, p := range problemsOf(&v, a.outage) {
 		AddProblem(st, p.Kind, func() types.ProblemExample {
 			if p.Text == "" { // the phase is the problem
 				_, p.Text = l.phase(m, t, a.Verdict)
@@ -161,4 +180,40 @@ func (l Presenter) countStalledTasks(st *types.Stats, tasks []*fleet.Task) {
 			})
 		}
 	}
+}
+
+// outage is what LPMOS can no longer reach of a machine. Silence is expected of one that is out of service.
+type outage struct {
+	os  bool
+	bmc string // the BMC's problem
+}
+
+func outageOf(m *fleet.Machine, phase types.Phase) outage {
+	return outage{os: phase == types.PhaseInstalled && osIsDown(m), bmc: bmcProblem(m)}
+}
+
+// osIsDown relies on package presence, which calls a system unseen only on a network where it would get a response.
+func osIsDown(m *fleet.Machine) bool {
+	isIntended := m.IsOff() || m.Power.WasOff || m.Power.Request.Switches() || m.OutOfService != ""
+	isUnread := m.HasBMC() && m.Power.State == "" && m.Power.Problem == nil // as after a restore; it may be off
+	return !m.UnseenSince().IsZero() && !isIntended && !isUnread
+}
+
+// bmcProblem leaves out BMCs that have never responded, that have no credentials, or whose site is disconnected.
+func bmcProblem(m *fleet.Machine) string {
+	problem := m.Power.Problem
+	wentSilent := problem.Is(fleet.ProblemUnreachable) && m.Power.Protocol != "" && m.OutOfService == ""
+	needsAdmin := problem.Is(fleet.ProblemPassword) || problem.Is(fleet.ProblemCertificate) || problem.Is(fleet.ProblemIdentity)
+	if wentSilent || needsAdmin {
+		return fleet.DisplayText(problem.Text)
+	}
+	return ""
+}
+
+// machineStall leaves out the last stall of a machine that has since been shelved.
+func (l Presenter) machineStall(m *fleet.Machine) *types.Stall {
+	if m.IsOff() && m.OutOfService != "" {
+		return nil
+	}
+	return l.StallOf(m.IDs.MACs...)
 }

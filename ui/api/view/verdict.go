@@ -96,17 +96,19 @@ type Attention struct {
 	Phase                         types.Phase
 	Verdict                       types.InstallVerdict
 	InConflict, Stalled, Degraded bool
+	outage                        outage
 }
 
-// Needed decides for the count, the filter and the order of the list.
+// Needed decides for the count and the order of the list.
 func (a Attention) Needed() bool {
 	stuck := a.Phase == types.PhaseWaiting || a.Phase == types.PhaseFailed || a.Phase == types.PhaseLost
-	return stuck || a.Stalled || a.Degraded || a.Verdict.NeedsPerson || a.InConflict
+	return stuck || a.Stalled || a.Degraded || a.Verdict.NeedsPerson || a.InConflict || a.outage != outage{}
 }
 
 func (l Presenter) attention(m *fleet.Machine, t *fleet.Task) Attention {
-	a := Attention{Verdict: l.Verdict(m, t), InConflict: m.IDConflict != "", Stalled: l.StallOf(m.IDs.MACs...) != nil, Degraded: m.Storage().Degraded()}
+	a := Attention{Verdict: l.Verdict(m, t), InConflict: m.IDConflict != "", Stalled: l.machineStall(m) != nil, Degraded: m.Storage().Degraded()}
 	l.Latest = nil // the log knows every change of stage, and phases need no more
 	a.Phase, _ = l.phase(m, t, a.Verdict)
+	a.outage = outageOf(m, a.Phase)
 	return a
 }

@@ -110,7 +110,7 @@ func frameOf(present view.Presenter, e fleet.Event, d *pair) (types.Frame, bool)
 	case fleet.EventNodeDeleted, fleet.EventBatchDeleted:
 		f.ID = e.ID
 	case fleet.EventBatch:
-		f.Batch = new(api.BatchView(e.Batch))
+		f.Batch = d.batch
 	case fleet.EventAudit:
 		f.Audit = new(e.Audit.Worded())
 	case fleet.EventImage:
@@ -140,11 +140,16 @@ type pair struct {
 	machine *fleet.Machine
 	latest  *fleet.Task // the machine's
 	used    int
+	batch   *types.Batch
 }
 
 func pairOf(s *fleet.State, e fleet.Event) (p pair) {
 	if e.Type == fleet.EventImage {
 		p.used = view.PictureOf(s).ImageUse()[e.Name]
+		return p
+	}
+	if e.Type == fleet.EventBatch {
+		p.batch = new(api.BatchView(s, e.Batch))
 		return p
 	}
 	p.task, p.machine = s.Task(e.TaskID), s.Machine(e.MachineID)

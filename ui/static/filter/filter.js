@@ -33,7 +33,7 @@ export const fields = {
   ip: { bare: 1, values: addresses },
   address: { values: addresses },
   disk: { bare: opaque, values: disks },
-  image: { bare: 1, values: (m, t) => [['waiting', 'erasing', 'installing'].includes(m.phase ?? '') && t.image || m.installed?.image || t.image] },
+  image: { bare: 1, values: (m, t) => [['waiting', 'erasing', 'installing'].includes(m.phase ?? '') && t.image || m.installed?.image || !['cancelled', 'rejected'].includes(t.status ?? '') && t.image] },
   vendor: { bare: 1, values: (m) => [m.summary?.vendor, m.summary?.product] },
   firmware: { bare: opaque, whole: true, choices: ['bios', 'uefi'], values: (m) => [m.summary?.firmware] },
   power: { whole: true, choices: ['on', 'off', 'unknown'], values: (m) => [m.power?.state || 'unknown'] },

@@ -1,6 +1,6 @@
 // One entry of the machine list, and what follows from the node's views of it. No DOM.
 
-import { secondBar, span, stamp, text, when } from '../lib/text.js';
+import { localTimes, secondBar, span, stamp, text, when } from '../lib/text.js';
 
 /** @import * as API from '../types.js' */
 
@@ -65,7 +65,10 @@ export class Row {
     return m?.current_address || m?.agent_ip || '';
   }
   /** @returns {string} */
-  get image() { return (this.working || this.task?.phase === 'waiting' ? this.task?.image : '') || this.machine?.installed?.image || this.task?.image || ''; }
+  get image() {
+    const planned = ['cancelled', 'rejected'].includes(this.task?.status ?? '') ? '' : this.task?.image;
+    return (this.working || this.task?.phase === 'waiting' ? planned : '') || this.machine?.installed?.image || planned || '';
+  }
   get working() { return this.phase === 'installing' || this.phase === 'erasing'; }
   /** The disk is complete, but its system has not come up yet. */
   get written() { return this.state === 'written'; }
@@ -124,6 +127,7 @@ export class Row {
     if (this.state === 'not seen' && !this.machine?.out_of_service) {
       detail = detail.replace(this.says, `not seen for ${span(now - when(this.machine?.unseen_since))}`);
     }
+    if (this.phase === 'failed') return localTimes(detail, now); // the node's text has the approval
     return [detail, this.stillApproved(now)].filter(Boolean).join(' · ');
   }
 

@@ -116,3 +116,13 @@ test('the page preloads exactly the modules that it starts with', () => {
   for (const file of needed) for (const next of named(file, /^(?:import|export) .* from '(.*)'/gm)) needed.add(posix.join(file, '..', next));
   assert.deepEqual(named('index.html', /"([\w/]+\.js)"/g).sort(), [...needed].sort());
 });
+
+test('a machine does not show the image of a cancelled task', () => {
+  assert.equal(row('a', { phase: 'erased' }, { status: 'cancelled', image: 'os' }).image, '');
+  assert.equal(row('a', { phase: 'queued' }, { status: 'approved', image: 'os' }).image, 'os');
+});
+
+test('a failed machine says once that it is still approved', () => {
+  const machine = { phase: 'failed', phase_text: 'still approved until 2026-07-01 22:30:00 UTC', approved_install: { until: '2026-07-01T22:30:00Z' } };
+  assert.equal(row('a', machine).status(0).match(/still approved/g).length, 1);
+});
