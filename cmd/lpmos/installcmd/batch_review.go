@@ -7,6 +7,7 @@ import (
 	"io"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -332,7 +333,7 @@ func (r *reviewFlags) show(w io.Writer, review types.Review, ch choice) {
 	showReviewSettings(w, review, r.showUserData)
 	confirm.ShowReviewLayouts(w, review)
 	_, _ = fmt.Fprintln(w)
-	cli.Header(w, "MACHINE", "HOSTNAME", "ACTION", "DISK", "CONTENTS")
+	cli.Header(w, withUntouched(w, "UNTOUCHED", "MACHINE", "HOSTNAME", "ACTION", "DISK", "CONTENTS")...)
 	var notes confirm.SharedNotes
 	for _, m := range review.Machines {
 		action, erased := r.noteRow(&notes, m), ""
@@ -346,10 +347,10 @@ func (r *reviewFlags) show(w io.Writer, review types.Review, ch choice) {
 		if m.Used != nil {
 			seen += "; becomes " + m.Used[0].Becomes
 		}
-		cli.Row(w, m.Name, m.Hostname, imageDiskAction(action, m), erased, m.Contents+seen)
+		cli.Row(w, withUntouched(w, untouchedDisks(m), m.Name, m.Hostname, imageDiskAction(action, m), erased, m.Contents+seen)...)
 		showFurtherDisks(w, m, action)
 		for _, d := range m.Emptied {
-			cli.Row(w, " ", " ", diskAction(action, m, d.PlanDisk), erasedName(m, d.PlanDisk), d.ContentsText+"; will be left empty ("+confirm.HowText(d.PlanDisk)+")")
+			diskRow(w, diskAction(action, m, d.PlanDisk), erasedName(m, d.PlanDisk), d.ContentsText+"; will be left empty ("+confirm.HowText(d.PlanDisk)+")")
 		}
 		showOtherDisks(w, m)
 	}
@@ -362,11 +363,40 @@ func (r *reviewFlags) show(w io.Writer, review types.Review, ch choice) {
 	notes.Show(w, slices.Concat(review.Warnings, review.ImageWaits), review.Notices...)
 }
 
+// withUntouched returns the cells of a review's row. Scripts rely on the last column, UNTOUCHED. A terminal leaves it
+// out, because each kept disk has its own line.
+func withUntouched(w io.Writer, untouched string, cells ...any) []any {
+	if cli.ForPerson(w) {
+		return cells
+	}
+	return append(cells, untouched)
+}
+
+func untouchedDisks(m types.ReviewRow) string {
+	var kept []string
+	for _, d := range m.Relabel {
+		if !m.OthersAtRisk {
+			kept = append(kept, d.ID+" "+cli.Size(d.SizeBytes)+" (except its cidata label)")
+		}
+	}
+	for _, d := range confirm.KeptDisks(m) {
+		if d.KeptAs == "" {
+			kept = append(kept, d.ID+" "+cli.Size(d.SizeBytes))
+		}
+	}
+	return strings.Join(kept, ", ")
+}
+
+// diskRow is a line for another disk of the machine above it.
+func diskRow(w io.Writer, action, disk, contents string) {
+	cli.Row(w, withUntouched(w, " ", " ", " ", action, disk, contents)...)
+}
+
 // showFurtherDisks has a line for the second disk of a mirror, and for each data disk.
 func showFurtherDisks(w io.Writer, m types.ReviewRow, action string) {
 	for i, d := range m.Used {
 		if i > 0 {
-			cli.Row(w, " ", " ", diskAction(action, m, d.PlanDisk), erasedName(m, d.PlanDisk), d.ContentsText+"; becomes "+d.Becomes)
+			diskRow(w, diskAction(action, m, d.PlanDisk), erasedName(m, d.PlanDisk), d.ContentsText+"; becomes "+d.Becomes)
 		}
 	}
 }
@@ -374,7 +404,7 @@ func showFurtherDisks(w io.Writer, m types.ReviewRow, action string) {
 // showOtherDisks has a line for each disk that LPMOS does not erase, so that the reader sees what is where.
 func showOtherDisks(w io.Writer, m types.ReviewRow) {
 	row := func(action string, d types.DiskSummary, contents string) {
-		cli.Row(w, " ", " ", action, cli.JoinWords(d.ID, cli.Size(d.SizeBytes), d.Model), contents)
+		diskRow(w, action, cli.JoinWords(d.ID, cli.Size(d.SizeBytes), d.Model), contents)
 	}
 	for _, d := range m.Relabel {
 		row("relabel", d, d.ContentsText)
