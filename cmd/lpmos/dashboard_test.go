@@ -21,10 +21,10 @@ import (
 
 // doneByThePage names the module of ui/static that does what a command does, and a piece of it that shows so.
 var doneByThePage = map[string][2]string{
-	"install":   {"batch/review.js", "api.createBatch("},
+	"install":   {"review/subjects.js", "api.createBatch("},
 	"reinstall": {"batch/settings.js", "own_settings"},
 
-	"batch approve": {"batch/review.js", "api.approveBatch("},
+	"batch approve": {"review/subjects.js", "api.approveBatch("},
 	"batch cancel":  {"batch/batch.js", "api.cancelBatch("},
 	"batch reject":  {"batch/batch.js", "api.rejectBatch("},
 
@@ -34,15 +34,15 @@ var doneByThePage = map[string][2]string{
 	"pool add":         {"pools/edit.js", "call('PUT'"},
 	"pool set":         {"pools/edit.js", "call('PUT'"},
 	"pool delete":      {"pools/edit.js", "call('DELETE'"},
-	"pool approve":     {"pools/approve.js", "/approve`"},
+	"pool approve":     {"review/subjects.js", "/approve`"},
 	"machine allocate": {"pools/hold.js", "/allocate`"},
 	"machine extend":   {"pools/hold.js", "/extend?"},
 	"machine reassign": {"pools/hold.js", "/reassign`"},
 	"machine return":   {"pools/hold.js", "/return`"},
 
-	"task approve": {"install/install.js", "api.decide("},
+	"task approve": {"review/subjects.js", "api.decide("},
 	"task cancel":  {"lib/dialogs.js", "api.cancel("},
-	"task create":  {"install/install.js", "api.create("},
+	"task create":  {"review/subjects.js", "api.create("},
 	"task delete":  {"lib/dialogs.js", "api.remove("},
 	"task reject":  {"lib/dialogs.js", "approved: false"},
 	"task retry":   {"batch/actions.js", "'retry'"},

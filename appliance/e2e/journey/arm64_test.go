@@ -5,6 +5,7 @@ package journey
 import (
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strconv"
 	"strings"
@@ -119,6 +120,9 @@ func (r *rack) startARM64(m lab.MachineState, vars, iso string) (powerOff func()
 	}
 	qemu := exec.Command("nsenter", slices.Concat(enterRack, args)...)
 	qemu.Stderr = testWriter{r.t}
+	// The signal is sent when the starting thread ends, and netns.Do ends any thread that it gets.
+	runtime.LockOSThread()
+	r.t.Cleanup(runtime.UnlockOSThread)
 	qemu.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	r.do(qemu.Start())
 	powerOff = sync.OnceFunc(func() {

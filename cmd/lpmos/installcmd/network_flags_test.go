@@ -24,7 +24,7 @@ func TestNetworkFlags(t *testing.T) {
 		"--network|vlan=5,label=ip":  "with spaces",
 		"--network|dhcp=false":       "does not accept a value",
 		"--network|address=10.0.0.5": "use label=KEY",
-		"--network|speed=10":         "valid options: card, bond",
+		"--network|speed=10":         "valid options: nic, bond",
 	} {
 		var flags settingsFlags
 		cmd := &cobra.Command{}
