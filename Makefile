@@ -137,7 +137,7 @@ screenshots: ## regenerate the manual's screenshots in docs; NAMES=review,batch 
 clients: ## test third-party DHCP, TFTP and HTTP clients against LPMOS and write netboot/CLIENTS.md
 	@$(PREPARED) $(GO) generate -tags system ./netboot
 
-bmc-table: ## test the BMC drivers and simulator against third-party software and update the table in docs/tested.md
+bmc-table: ## test the BMC drivers and simulator against third-party software and update the table in docs/development/coverage.md
 	@$(PREPARED) $(GO) generate -tags system ./appliance/power/bmc
 
 # The renderers' tests also run Debian 13's cloud-init. It is pure Python, so it works with Debian 12's libraries.

@@ -14,7 +14,7 @@ type dropReason struct {
 // dropReasons has every reason, by the name that the code drops a request with. In mode dhcp, most names are
 // also the end of a released counter ("dhcp.drop.NAME"), so they must not change.
 //
-// After a change, go test ./netboot -run DropReason -update-drops rewrites docs/troubleshooting.md.
+// After a change, go test ./netboot -run DropReason -update-drops rewrites docs/reference/drops.md.
 var dropReasons = map[string]*dropReason{
 	// Networks and relays.
 	"unknown relay": {

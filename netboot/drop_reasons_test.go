@@ -16,7 +16,7 @@ import (
 	"testing"
 )
 
-var updateDrops = flag.Bool("update-drops", false, "rewrite the tables of dropped requests in docs/troubleshooting.md")
+var updateDrops = flag.Bool("update-drops", false, "rewrite the tables of dropped requests in docs/reference/drops.md")
 
 // inspectSource visits every node of the package's functions, without tests.
 func inspectSource(t *testing.T, visit func(file, function string, n ast.Node)) {
@@ -122,10 +122,10 @@ func TestTheManualListsEveryDropReason(t *testing.T) {
 		rows[r.problem] += example.Replace(fmt.Sprintf("| `%s` | %s | %s |\n", r.kind, r.text, cmp.Or(r.fix, "nothing")))
 	}
 	const header = "\n\n| kind | example message | what to do |\n|---|---|---|\n"
-	want := "\n### Drops that are problems" + header + rows[true] + "\n### Routine drops" + header + rows[false]
+	want := "\n## Drops that are problems" + header + rows[true] + "\n## Routine drops" + header + rows[false]
 
 	const (
-		path    = "../docs/troubleshooting.md"
+		path    = "../docs/reference/drops.md"
 		command = "go test ./netboot -run DropReason -update-drops"
 		begin   = "<!-- generated: " + command + " -->\n"
 		end     = "\n<!-- end of generated drops -->"

@@ -11,7 +11,7 @@ import (
 // The command line and the dashboard link to a check's heading by its id.
 func TestTheManualExplainsEveryCheck(t *testing.T) {
 	t.Parallel()
-	page, err := os.ReadFile("../../docs/troubleshooting.md")
+	page, err := os.ReadFile("../../docs/reference/doctor.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -21,7 +21,7 @@ func TestTheManualExplainsEveryCheck(t *testing.T) {
 		c := checks[0]
 		checks = append(checks[1:], c.Under...)
 		if !strings.Contains(string(page), "\n### `"+c.ID+"`\n") {
-			t.Errorf("docs/troubleshooting.md has no heading for the check %s", c.ID)
+			t.Errorf("docs/reference/doctor.md has no heading for the check %s", c.ID)
 		}
 	}
 }

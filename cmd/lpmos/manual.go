@@ -64,7 +64,7 @@ var commandPages = map[string]string{
 	"lpmos machine power":       "docs/power.md",
 	"lpmos machine medium":      "docs/without-pxe.md#boot-from-an-iso",
 	"lpmos machine record":      "docs/troubleshooting.md#record-a-machines-hardware",
-	"lpmos network":             "docs/network-settings.md",
+	"lpmos network":             "docs/network.md#change-network-settings",
 	"lpmos node":                "docs/cluster.md",
 	"lpmos policy":              "docs/safeguards.md",
 	"lpmos preset":              "docs/installing.md#presets",

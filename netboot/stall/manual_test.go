@@ -14,7 +14,7 @@ import (
 	"github.com/lpmos/lpmos/netboot/event"
 )
 
-var update = flag.Bool("update", false, "rewrite the tables in docs/troubleshooting.md")
+var update = flag.Bool("update", false, "rewrite the tables in docs/reference/stalls.md")
 
 // checkManual compares the manual's tables with what the rules say: a section for each rules_*.go,
 // a heading for each stall, to which messages link, and a row for each distinct hint.
@@ -53,7 +53,7 @@ func checkManual(t *testing.T, found []event.Stall) {
 		}
 	}
 
-	const path, begin, end = "../../docs/troubleshooting.md", "<!-- generated: go test ./netboot/stall -update -->\n", "\n<!-- end of generated tables -->"
+	const path, begin, end = "../../docs/reference/stalls.md", "<!-- generated: go test ./netboot/stall -update -->\n", "\n<!-- end of generated tables -->"
 	head, rest, _ := strings.Cut(read(path), begin)
 	have, tail, ok := strings.Cut(rest, end)
 	switch {

@@ -2,7 +2,7 @@
 // did last, and what should have followed, nearly always shows the cause.
 //
 // To add a stall, write a rule in the rules_*.go of its boot stage, list it in rules, and add a row
-// to TestStalls. Then go test ./netboot/stall -update rewrites docs/troubleshooting.md.
+// to TestStalls. Then go test ./netboot/stall -update rewrites docs/reference/stalls.md.
 package stall
 
 import (

@@ -33,7 +33,7 @@ test('a question leads to its section, and so does a former address', async () =
   await page.waitForSelector('h2:target:text("Run without internet")');
   for (const [former, now] of [
     ['sso', 'access#single-sign-on'],
-    ['not-booting#loader-silent', 'troubleshooting#loader-silent'],
+    ['not-booting#loader-silent', 'reference/stalls#loader-silent'],
     ['machines#what-protects-data', 'safeguards'],
     ['install#ports', 'before-you-deploy#ports-to-open'],
     ['power#no-such-heading', 'power'],

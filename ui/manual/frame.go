@@ -51,7 +51,11 @@ const frameHTML = `<!doctype html>
 </html>
 `
 
+// contributorsGroup is the group of the index that only the contents page shows.
+const contributorsGroup = "For contributors"
+
 func (f frame) html() []byte {
+	f.groups = slices.DeleteFunc(slices.Clone(f.groups), func(g group) bool { return g.title == contributorsGroup })
 	title := "LPMOS manual"
 	if f.address != Root && len(f.headings) > 0 {
 		title = f.headings[0].words + " · " + title
@@ -65,7 +69,7 @@ func (f frame) html() []byte {
 
 func (f frame) isHere(e entry) bool { return e.address == f.address }
 
-// pages lists the whole manual. The first group and that of this page are unfolded.
+// pages lists the manual for users. The first group and that of this page are unfolded.
 func (f frame) pages() string {
 	var out strings.Builder
 	for i, g := range f.groups {

@@ -90,6 +90,18 @@ func (x *Index) add(s section) {
 	x.sections = append(x.sections, s)
 }
 
+// answersOperators says whether a page ranks high in a search. The command reference does not, because
+// it mentions every subject many times.
+func answersOperators(source string) bool {
+	switch path.Dir(source) {
+	case "docs":
+		return true
+	case "docs/reference":
+		return path.Base(source) != "commands.md"
+	}
+	return source == "SECURITY.md"
+}
+
 func (d *document) sections(source string) []section {
 	texts := make([]strings.Builder, len(d.headings)+1) // the first is what stands before any heading
 	at := 0
@@ -111,7 +123,7 @@ func (d *document) sections(source string) []section {
 	for i, h := range d.headings {
 		s := section{address: Address(source), page: d.headings[0].words, heading: h.words}
 		s.text = strings.Join(strings.Fields(texts[i+1].String()), " ")
-		s.forOperators = path.Dir(source) == "docs" || source == "SECURITY.md"
+		s.forOperators = answersOperators(source)
 		if i > 0 {
 			s.address += "#" + h.anchor
 		}

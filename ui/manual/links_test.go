@@ -132,7 +132,7 @@ func TestNoHeadingHasAnIDOfTheDashboard(t *testing.T) {
 // The ways in which the dashboard and messages name a page. The groups are its name and its anchor.
 var (
 	namedInText   = regexp.MustCompile(`\bdocs/([a-z/-]+)\.md(#[\w-]+)?`)
-	namedInScript = regexp.MustCompile("(?:\\bmanual\\(['`]|['\"`]/manual/)([a-z-]*)(#[\\w-]+)?")
+	namedInScript = regexp.MustCompile("(?:\\bmanual\\(['`]|['\"`]/manual/)([a-z/-]*)(#[\\w-]+)?")
 )
 
 func TestTheProductNamesPagesThatExist(t *testing.T) {

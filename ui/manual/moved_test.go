@@ -46,9 +46,12 @@ func TestEveryLineOfTheTableIsFollowed(t *testing.T) {
 func TestAddressesThatReleasesPrintKeepTheirSubjects(t *testing.T) {
 	t.Parallel()
 	for former, want := range map[string]string{
-		"not-booting#loader-silent":          "troubleshooting#loader-silent",
-		"not-booting#address":                "troubleshooting#stalls-address",
-		"doctor#address":                     "troubleshooting#address",
+		"not-booting#loader-silent":          "reference/stalls#loader-silent",
+		"not-booting#address":                "reference/stalls#stalls-address",
+		"doctor#address":                     "reference/doctor#address",
+		"troubleshooting#loader-silent":      "reference/stalls#loader-silent",
+		"troubleshooting#alarms":             "reference/doctor#alarms",
+		"standalone#resuming":                "without-pxe#resuming",
 		"doctor.md":                          "troubleshooting#check-the-node",
 		"machines#what-protects-data":        "safeguards",
 		"machine-records#one-machine-or-two": "inventory#resolve-an-id-conflict",
@@ -56,7 +59,7 @@ func TestAddressesThatReleasesPrintKeepTheirSubjects(t *testing.T) {
 		"command-line#calling-the-api":       "api#calling-the-api",
 		"access#roles":                       "access#roles",
 		"access#no-such-heading":             "access",
-		"project/SECURITY#bmcs":              "project/SECURITY#bmcs",
+		"project/SECURITY#bmcs":              "development/threats#bmcs",
 	} {
 		page, anchor, _ := strings.Cut(former, "#")
 		address, _ := shippedIndex(t).Locate(Root+page, anchor)

@@ -20,7 +20,7 @@ import (
 	"github.com/lpmos/lpmos/appliance/testkit"
 )
 
-//go:generate env LPMOS_BMC_TABLE=../../../docs/tested.md go test -count=1 -tags system -v -run TestJudges .
+//go:generate env LPMOS_BMC_TABLE=../../../docs/development/coverage.md go test -count=1 -tags system -v -run TestJudges .
 
 // checks has a test for each action that a client and a BMC have in common. Each begins with a machine that is off.
 type checks map[string]func()

@@ -11,7 +11,7 @@ import (
 	"github.com/lpmos/lpmos/ui/api/types"
 )
 
-func PageOfStall(id string) string { return "docs/troubleshooting.md#" + id }
+func PageOfStall(id string) string { return "docs/reference/stalls.md#" + id }
 
 // PageOfMachine returns the page that explains what is wrong with a machine, or "".
 func PageOfMachine(m types.Machine) string {
@@ -32,9 +32,9 @@ func PageOfMachine(m types.Machine) string {
 func PageOfStatus(problems []string, cluster *types.ClusterView) string {
 	switch {
 	case len(problems) > 0:
-		return "docs/troubleshooting.md#cluster"
+		return "docs/reference/doctor.md#cluster"
 	case cluster != nil && len(cluster.Alarms) > 0:
-		return "docs/troubleshooting.md#alarms"
+		return "docs/reference/doctor.md#alarms"
 	}
 	return ""
 }

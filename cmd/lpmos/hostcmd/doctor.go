@@ -96,5 +96,5 @@ func pageOfReport(r doctor.Report) string {
 	if r.Cause == nil {
 		return "docs/troubleshooting.md#check-the-node"
 	}
-	return "docs/troubleshooting.md#" + r.Cause.ID
+	return "docs/reference/doctor.md#" + r.Cause.ID
 }

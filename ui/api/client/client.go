@@ -3,7 +3,7 @@
 //
 // This package is stable, together with ui/api/types and every type that the two expose: a program that compiles
 // against one release compiles against the next. All other packages of this module are internal. See
-// docs/compatibility.md.
+// docs/upgrade.md.
 package client
 
 import (

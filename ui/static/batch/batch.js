@@ -62,7 +62,7 @@ export class Page {
     this.list = h('div.card.batch-rows', { hidden: true });
     const crumb = h('a.crumb', { href: app.listHash }, '← Machines');
     root.replaceChildren(h('article.sheet.many', null,
-      pageHead({ crumb, title: this.heading, says: [this.says, manual('review#follow-the-batch', 'About batches')], actions: [this.main, this.more] }), this.wrong, this.summary, this.list, this.time));
+      pageHead({ crumb, title: this.heading, says: [this.says, manual('installing#follow-stop-or-retry', 'About batches')], actions: [this.main, this.more] }), this.wrong, this.summary, this.list, this.time));
     this.more.hidden = true;
     // What becomes of a fast boot changes only the machine.
     const fastBooted = (/** @type {API.Machine|undefined} */ machine) => machine && this.items.some((item) => item.fast_boot_text && item.machine_id === machine.id);

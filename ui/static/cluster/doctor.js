@@ -88,5 +88,5 @@ function line(c, _index, all) {
   name.style.setProperty('--depth', Math.min(c.depth, 4));
   const isFault = c.verdict === 'warn' || c.verdict === 'fail';
   const isCause = c === all.find((other) => other.verdict === 'fail'); // its fix is at the top
-  return h('li', { data: { verdict: c.verdict } }, h(`span.badge${tone}`, null, word), name, h('div', null, linked(c.reason), ' ', isFault && manual(`troubleshooting#${c.id}`), !isCause && fix(c)));
+  return h('li', { data: { verdict: c.verdict } }, h(`span.badge${tone}`, null, word), name, h('div', null, linked(c.reason), ' ', isFault && manual(`reference/doctor#${c.id}`), !isCause && fix(c)));
 }

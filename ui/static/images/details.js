@@ -91,7 +91,7 @@ function prepared(runs) {
     rows.push([runs.length > 1 ? `Run ${i + 1}` : 'Flags', h('div', null, ...flags.map((flag) => h('div.mono', null, flag)))]);
     rows.push(['Script SHA-256', run.script_sha256 && command(run.script_sha256)]);
   }
-  return card({ title: 'Preparation', says: ['Changes made with lpmos image prepare. ', manual('golden-images')] }, facts(rows));
+  return card({ title: 'Preparation', says: ['Changes made with lpmos image prepare. ', manual('images#golden-images')] }, facts(rows));
 }
 
 /** @param {API.ImageFacts} f the facts of an image */

@@ -20,7 +20,7 @@ export function consoleLink(app, machine) {
 /** Why it is stalled and what to do. @param {any} s @param {number} now @param {any} [link] to its console */
 export function stallNote(s, now, link) {
   return h('div.note.bad.stall', { role: 'alert' }, h('p', null, stalledSign(), ' ', h('b', null, s.text)), h('p', null, h('b', null, `${text.whatToDo}: `), s.hint, ' ', link),
-    h('p.soft', null, text.stalledSince(stamp(s.since, now)), s.node && ` Seen by node ${s.node}.`, ' ', manual(`troubleshooting#${s.id}`)));
+    h('p.soft', null, text.stalledSince(stamp(s.since, now)), s.node && ` Seen by node ${s.node}.`, ' ', manual(`reference/stalls#${s.id}`)));
 }
 
 /** The newest boot as a line of milestones; all that was seen, and the boots before, on demand. @param {any[]} all oldest first */

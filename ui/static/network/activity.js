@@ -102,7 +102,7 @@ export class Activity {
     const seenBy = node && h('span.soft', null, ` (${node})`);
     if (!stall) return [said, seenBy];
     return [h('p', null, stalledSign(), ' ', stall.text, seenBy),
-      h('p.soft', null, `${text.whatToDo}: `, stall.hint, ' ', manual(`troubleshooting#${stall.id}`), ' ', consoleLink(this.app, this.app.store.machines.get(id ?? '')))];
+      h('p.soft', null, `${text.whatToDo}: `, stall.hint, ' ', manual(`reference/stalls#${stall.id}`), ' ', consoleLink(this.app, this.app.store.machines.get(id ?? '')))];
   }
 
   /** The machine's name where it is known, else its MAC. @param {string} mac */

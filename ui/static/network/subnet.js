@@ -69,7 +69,7 @@ export class SubnetView {
       source === 'cluster' && h('div.actions', null, actionButton('button.small', 'Reset…', why, reset([key]), `Reset ${labelOf(key)}`))]);
     return card({
       title: 'Settings',
-      says: ['A value stored in the cluster overrides the configuration file until you reset it. ', manual('dashboard#networks')],
+      says: ['A value stored in the cluster overrides the configuration file until you reset it. ', manual('network#change-network-settings')],
       actions: stored.length > 1 && !subnet.via && actionButton('button.small', 'Reset all…', why, reset(stored)),
     }, wideTable(['Setting', 'Value', 'Source', 'Value after reset', ''], rows),
     subnet.changed_by && h('p.soft', null, `Last changed by ${subnet.changed_by} at ${stamp(subnet.changed_at, this.app.store.now())}.`));

@@ -63,7 +63,7 @@ function edit(view, old) {
     body: [field('name', 'Name', name, 'Use a–z, digits, dots and dashes.'),
       field('select', 'Machines', select, 'A machine filter. Use a stable attribute such as a label, or * for all machines.'),
       field('expect', 'Conditions', expect, 'For example, memory=256G, dimms=16x16G, cores>=32, nvme=2x3.84T, hdd=0, links=2x25G or health:good.'),
-      h('p', null, manual('command-line#hardware', 'Hardware field reference'))],
+      h('p', null, manual('reference/filters#hardware', 'Hardware field reference'))],
     save: async () => {
       const chosenName = name.value.trim();
       /** @type {API.ExpectationList} */

@@ -105,7 +105,7 @@ export class Header {
     const says = lines.filter(Boolean).join('\n'), unserved = socket.live && this.app.servesNothing;
     document.body.classList.toggle('old', socket.live && cutOff);
     $('banner').toggleAttribute('hidden', !says && !unserved && !session);
-    const page = socket.live && (c?.problem ? '/manual/troubleshooting#cluster' : Boolean(c?.alarms?.length) && '/manual/troubleshooting#alarms');
+    const page = socket.live && (c?.problem ? '/manual/reference/doctor#cluster' : Boolean(c?.alarms?.length) && '/manual/reference/doctor#alarms');
     keep($('banner'), [says, others, unserved, session, causes], () => [session && offlineNote(session, causes),
       says, this.#ending && h('a', { href: '#/pools' }, 'Extend'), says && page && h('a', { href: page, target: 'manual' }, 'Read more'), others.map((o) => [' ', h('a', { href: o.url }, o.name)]),
       unserved && h('p', null, h('b', null, 'No network is configured,'), ' so no machine can boot from LPMOS.', h('a', { href: '#/network' }, 'Configure a network'))]);
@@ -124,7 +124,7 @@ export class Header {
 
 /** The banner of a disconnected site. @param {string} session what the user can do @param {string[]} causes */
 function offlineNote(session, causes) {
-  const more = h('a', { href: '/manual/access#at-a-disconnected-site', target: 'manual' }, 'Read more');
+  const more = h('a', { href: '/manual/regions#what-works-while-a-site-is-disconnected', target: 'manual' }, 'Read more');
   return h('div', { id: 'offline' }, h('p', null, h('b', null, text.offline.title), ' ', session, more),
     causes.length > 0 && h('details', null, h('summary', null, 'Details'), causes.join('\n')));
 }
