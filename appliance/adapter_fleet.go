@@ -228,9 +228,9 @@ func (n *node) endDiskLoops(ctx context.Context) error {
 	for plain.Sleep(ctx, 5*time.Second) == nil {
 		for _, stalled := range n.boot.Stalls() {
 			var note fleet.Body
-			n.member.Node.View(func(s *fleet.State) { note = s.DiskLoopToNote(stalled.MAC) })
+			n.member.View(func(s *fleet.State) { note = s.DiskLoopToNote(stalled.MAC) })
 			if note != nil && stalled.ID == "disk-loop" {
-				_, _ = n.member.Node.Propose(ctx, note) // the next round finds the same stall
+				_, _ = n.member.Propose(ctx, note) // the next round finds the same stall
 			}
 		}
 	}

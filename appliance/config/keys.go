@@ -79,7 +79,7 @@ var Keys = []Key{
 	{Name: "kernel_args",
 		Doc: "Extra kernel arguments for the agent. For example, console=ttyS1,115200 moves the console to the second serial port, which some BMCs (Supermicro) use."},
 	{Name: "uefi_loader", usual: "auto", choices: []string{"auto", "ipxe", "ipxe-2019", "ipxe-drivers", "shim"},
-		Doc: "Bootloader for UEFI PXE clients: ipxe (fastest); ipxe-drivers (iPXE with native drivers, for NICs whose firmware driver does not work); shim (for Secure Boot: Debian's signed shim and GRUB, or the files from lpmos boot-file add); or auto (try ipxe, then fall back to shim). arm64 machines use GRUB instead of ipxe."},
+		Doc: "Bootloader for UEFI PXE clients: ipxe (fastest); ipxe-2019 (the build of earlier releases); ipxe-drivers (iPXE with native drivers, for NICs whose firmware driver does not work); shim (for Secure Boot: Debian's signed shim and GRUB, or the files from lpmos boot-file add); or auto (try ipxe, then fall back to shim). arm64 machines use GRUB instead of ipxe."},
 	{Name: "https_boot", usual: "off", choices: []string{"off", "cluster", "tls_cert"},
 		Doc: "Serve UEFI HTTP boot, including the entire agent, over HTTPS on port 443 of the configured interfaces. Set to cluster to use a cluster-issued certificate; lpmos firmware-ca prints the CA to enroll. Set to tls_cert to use that certificate (most firmware requires an RSA key); if it does not cover the interface address, its first hostname is used."},
 	{Name: "release_after", usual: "10m",

@@ -107,7 +107,7 @@ func checkStaleConsole(t *testing.T, target Target) {
 	stale, emergency := held.Load()+1, target
 	emergency.IsStale = func(_ netip.AddrPort, session uint32) bool { return session == stale }
 	_, err = OpenConsole(t.Context(), emergency, anyMachine)
-	expectError(t, err, KindBusy, "in use")
+	_ = expectError(t, err, KindBusy, "in use")
 	expectEcho(t, first, "still mine")
 
 	stale = held.Load()
