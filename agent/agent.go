@@ -45,6 +45,8 @@ type Source interface {
 	Cache() *share.Cache
 	// Drivers fetches a wire.DriverSet's file.
 	Drivers(ctx context.Context, sha256 string) ([]byte, error)
+	// RecoveryKey returns the key that the cluster has committed for an encrypted install.
+	RecoveryKey(ctx context.Context, taskID string, generation uint64) (string, error)
 }
 
 // Installer writes an image to a disk as a grant allows. It calls allowed right before the first

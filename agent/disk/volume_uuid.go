@@ -3,6 +3,7 @@ package disk
 import (
 	"encoding/binary"
 	"fmt"
+	"strings"
 )
 
 // UUID returns what UUID= finds the volume by, in lower case. It is empty if there is none, or it is not
@@ -12,6 +13,8 @@ func (v *Volume) UUID(kind string) string {
 	switch kind {
 	case "vfat":
 		return v.fatSerial()
+	case "luks":
+		return strings.ToLower(fixedLabel(168, 40)(v))
 	case "ext2", "ext3", "ext4":
 		b = v.at(1024+104, 16)
 	case "swap":

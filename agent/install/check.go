@@ -163,6 +163,9 @@ func (in *installer) checkImage(ctx context.Context) error {
 	for _, n := range in.table.Notes {
 		in.logf("%s", n)
 	}
+	if err := in.planEncryption(); err != nil {
+		return err
+	}
 	if in.mirrored() {
 		return in.planMirror(in.early)
 	}
@@ -187,10 +190,10 @@ func (in *installer) planBoot(t *target, first []byte, end io.ReaderAt) error {
 	default:
 		return fail(wire.CodeImageError, err, "cannot make the image bootable on %s", diskName(t.cand))
 	}
-	if in.plan.Layout.NoSeed {
+	if in.plan.Layout.NoSeed || in.plan.Encryption != nil { // see encryptSeed
 		return nil
 	}
-	t.seed, err = seedVolume(in.Grant, in.seedFiles(), t.table.seedOff, t.disk.Sector())
+	t.seed, err = seedVolume(in.Grant, in.seedFiles(), seedBytes, t.table.seedOff, t.disk.Sector())
 	if err != nil {
 		return fail(wire.CodeBootSetup, err, "failed to create the first-boot data partition")
 	}

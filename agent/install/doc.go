@@ -18,6 +18,8 @@
 // partitions (mirror.go). A new data disk gets one blank partition (data_disks.go). Every such disk has its
 // own journal, and all lose their first sectors before anything else and get them back last (commit.go).
 //
+// An image may ask for encryption. Its chunks are then encrypted on their way to the disk (encryption.go).
+//
 // A plan may also empty disks, beside the install or in its place. They are claimed and compared in the
 // same way (empty.go), and package erase does the rest.
 //

@@ -10,6 +10,7 @@ import (
 
 	"github.com/lpmos/lpmos/agent/erase"
 	"github.com/lpmos/lpmos/agent/grant"
+	"github.com/lpmos/lpmos/agent/luks"
 	"github.com/lpmos/lpmos/agent/mount"
 	"github.com/lpmos/lpmos/agent/share"
 	"github.com/lpmos/lpmos/agent/wire"
@@ -39,6 +40,11 @@ type Options struct {
 	// PreloadKernel runs while the image is written, if the plan has a fast boot and memory allows. Its reads wait
 	// until the disk has those bytes. The install may still fail afterwards. It may be nil.
 	PreloadKernel func(image io.ReaderAt)
+
+	// TPMSlot returns a keyslot that the machine's TPM unlocks, and RecoveryKey the key that the cluster has committed
+	// for this grant. Only an encrypted install calls them, and it is refused if either is nil.
+	TPMSlot     func() (luks.Slot, error)
+	RecoveryKey func(ctx context.Context) (string, error)
 
 	// EFIVars is the directory of the mounted efivarfs; empty on a machine
 	// that was started by a BIOS, and no boot entry is written.
@@ -113,6 +119,8 @@ type installer struct {
 	meter    *meter
 	logf     func(string, ...any)
 	after    func(time.Duration) <-chan time.Time
+
+	encrypted encryptedVolumes
 }
 
 // Run installs and erases what the grant says. The caller has already moved the task to
@@ -202,6 +210,9 @@ func (in *installer) run(ctx context.Context) error {
 	case err != nil:
 		return err
 	}
+	if err := in.makeHeaders(ctx); err != nil {
+		return err
+	}
 	// Signatures that are the image's own are not wiped.
 	kept := new(keptChunks)
 	for _, t := range in.copies {
@@ -233,13 +244,13 @@ func (in *installer) run(ctx context.Context) error {
 	in.renewESP()
 	in.bootEntry()
 	in.meter.stage(wire.StageConfiguring, "making the disk bootable")
-	if in.edited != nil || in.mirrored() {
+	if in.edited != nil || len(in.patches) > 0 {
 		detach() // neighbours must not read chunks that are about to change
 	}
 	if err := in.writeFiles(); err != nil {
 		return err
 	}
-	if err := together(in.copies, (*target).writeArrays); err != nil {
+	if err := together(in.copies, (*target).writePatches); err != nil {
 		return err
 	}
 	if err := in.retireOldSeeds(); err != nil {
@@ -356,8 +367,11 @@ func (in *installer) changed() []Range {
 	if in.seed != nil {
 		list = append(list, Range{Offset: in.table.seedOff, Length: int64(len(in.seed)), Reason: "first-boot seed"})
 	}
-	for _, p := range in.arrays {
-		list = append(list, Range{Offset: p.off, Length: int64(len(p.data)), Reason: "RAID bitmap and superblock"})
+	for _, p := range in.patches {
+		list = append(list, Range{Offset: p.off, Length: int64(len(p.data)), Reason: p.what})
+	}
+	for _, v := range in.encrypted {
+		list = append(list, Range{Offset: v.data.off, Length: v.data.n, Reason: "encrypted"})
 	}
 	if in.edited != nil {
 		list = append(list, Range{Offset: in.edited.Start, Length: in.edited.Size, Reason: "filesystem containing " + in.editedFile()})

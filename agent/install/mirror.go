@@ -14,6 +14,7 @@ import (
 type patch struct {
 	off  int64
 	data []byte
+	what string
 }
 
 // mirrored reports whether the agent makes the arrays of a mirror.
@@ -65,9 +66,10 @@ func (in *installer) planArray(a wire.SystemArray, image io.ReaderAt) error {
 	case p.Size != other.Size:
 		return fail(wire.CodePlanMismatch, nil, "partition %d would differ in size between the two disks; create a new plan", a.Partition)
 	}
-	m := disk.Mirror{Name: a.Name, ID: in.arrayID(a), Created: in.Grant.Issued, Partition: p.Size, Equal: original.Size}
-	if original.Size > m.Size() {
-		if err := in.checkRoom(image, original, m); err != nil {
+	header := original.Start - p.Start // of an encrypted volume
+	m := disk.Mirror{Name: a.Name, ID: in.arrayID(a), Created: in.Grant.Issued, Partition: p.Size, Equal: header + original.Size}
+	if m.Equal > m.Size() {
+		if err := in.checkRoom(image, original, a.Name, max(m.Size()-header, 0)); err != nil {
 			return err
 		}
 	}
@@ -76,26 +78,26 @@ func (in *installer) planArray(a wire.SystemArray, image io.ReaderAt) error {
 		if err != nil {
 			return fail(wire.CodeImageError, err, "cannot mirror partition %d of the image", a.Partition)
 		}
-		t.arrays = append(t.arrays, patch{p.Start + off, data})
+		t.patches = append(t.patches, patch{p.Start + off, data, "RAID bitmap and superblock"})
 	}
 	return nil
 }
 
 // checkRoom makes sure that a file system ends before the metadata, as far as its kind is known here.
-func (in *installer) checkRoom(image io.ReaderAt, p disk.Partition, m disk.Mirror) error {
+func (in *installer) checkRoom(image io.ReaderAt, p disk.Partition, array string, room int64) error {
 	volume := disk.Open(image, p.Start, p.Size)
 	size := volume.FilesystemBytes()
-	if size <= uint64(m.Size()) {
+	if size <= uint64(room) {
 		return volume.Err()
 	}
 	return fail(wire.CodeImageError, nil, "the filesystem in image partition %d is %d bytes, but array %s holds only %d; run: lpmos image prepare %s --mirror",
-		p.Number, size, m.Name, m.Size(), cmp.Or(in.plan.Image.Name, "NAME"))
+		p.Number, size, array, room, cmp.Or(in.plan.Image.Name, "NAME"))
 }
 
-// writeArrays puts the metadata over the image, which is on the disk and verified. If the install is
+// writePatches puts the metadata over the image, which is on the disk and verified. If the install is
 // interrupted from here on, the next run finds that these chunks are not the image's, and writes them again.
-func (t *target) writeArrays() error {
-	for _, p := range t.arrays {
+func (t *target) writePatches() error {
+	for _, p := range t.patches {
 		if p.off < int64(len(t.table.Head)) { // which is still in memory
 			copy(t.table.Head[p.off:], p.data)
 		}

@@ -38,7 +38,9 @@ func (in *installer) findKept(ctx context.Context, kept *keptChunks) error {
 
 // search compares chunks with what is at their places, each only once.
 func (in *installer) search(ctx context.Context, kept *keptChunks, chunks []int) error {
-	chunks = slices.DeleteFunc(slices.Clone(chunks), kept.compared.Contains)
+	chunks = slices.DeleteFunc(slices.Clone(chunks), func(i int) bool {
+		return kept.compared.Contains(i) || in.isEncrypted(i) // under this run's keys, no disk has those yet
+	})
 	if len(chunks) == 0 || slices.ContainsFunc(in.copies, (*target).holdsNoImage) {
 		return nil
 	}

@@ -203,9 +203,9 @@ func marker(g wire.Grant) wire.Marker {
 }
 
 // seedVolume is the seed partition, ready to be written at byte off of a disk.
-func seedVolume(g wire.Grant, files []disk.File, off int64, sector int) ([]byte, error) {
+func seedVolume(g wire.Grant, files []disk.File, size int, off int64, sector int) ([]byte, error) {
 	id := newGUID("seed", marker(g))
-	return disk.MakeFAT(seedBytes, sector, uint32(off/int64(sector)), SeedLabel,
+	return disk.MakeFAT(size, sector, uint32(off/int64(sector)), SeedLabel,
 		binary.LittleEndian.Uint32(id[:]), files)
 }
 

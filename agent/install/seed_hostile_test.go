@@ -73,7 +73,7 @@ func TestTheSeedHasABound(t *testing.T) {
 		g.Plan.FirstBoot.SSHKeys = append(g.Plan.FirstBoot.SSHKeys, "ssh-rsa "+strings.Repeat("A", 8000))
 	}
 	for _, sector := range []int{512, 4096} {
-		image, err := seedVolume(g, seedFilesFor(g, "52:54:00:00:00:01", hostKey{}), 1<<20, sector)
+		image, err := seedVolume(g, seedFilesFor(g, "52:54:00:00:00:01", hostKey{}), seedBytes, 1<<20, sector)
 		if err != nil {
 			t.Fatalf("the largest seed with sectors of %d: %v", sector, err)
 		}
@@ -82,7 +82,7 @@ func TestTheSeedHasABound(t *testing.T) {
 		}
 	}
 	g.Plan.FirstBoot.UserData = strings.Repeat("a", seedBytes)
-	if _, err := seedVolume(g, seedFilesFor(g, "", hostKey{}), 1<<20, 512); err == nil {
+	if _, err := seedVolume(g, seedFilesFor(g, "", hostKey{}), seedBytes, 1<<20, 512); err == nil {
 		t.Error("a seed that does not fit was made all the same")
 	}
 }

@@ -24,7 +24,7 @@ type target struct {
 	journal journal
 	table   table // empty if it is only wiped
 	seed    []byte
-	arrays  []patch // the metadata of its halves of a mirror
+	patches []patch // the metadata of its halves of a mirror, and the headers of encrypted volumes
 }
 
 // listTargets gives each disk that is erased and not emptied its part in the install.

@@ -185,12 +185,19 @@ func (in *installer) chunkAt(place int) span {
 	return span{int64(place) * chunkBytes, int64(in.man.ChunkLen(place))}
 }
 
-// readChunk passes what the first disk holds at a chunk's place to use, which must not keep it.
+// isEncrypted reports whether the chunk at a place is encrypted, wholly or in part.
+func (in *installer) isEncrypted(place int) bool { return in.encrypted.overlap(in.chunkAt(place)) }
+
+// readChunk passes what the first disk holds at a chunk's place to use, decrypted. use must not keep it.
 func (in *installer) readChunk(place int, use func(raw []byte) error) error {
-	return in.read(in.chunkAt(place), use)
+	chunk := in.chunkAt(place)
+	return in.read(chunk, func(raw []byte) error {
+		in.encrypted.decrypt(raw, chunk.off)
+		return use(raw)
+	})
 }
 
-// read is readChunk for any span that is no longer than a chunk.
+// read passes the bytes of a span that is no longer than a chunk to use, which must not keep them.
 func (t *target) read(s span, use func(raw []byte) error) error {
 	raw := t.buffers.get(int(s.n))
 	defer t.buffers.put(raw)

@@ -31,6 +31,7 @@ func (in *installer) write(ctx context.Context, kept *keptChunks) error {
 			check(in.zero(ctx, v))
 		})
 	}
+	zeroing.Go(func() { check(in.writeEncryptedZeros(ctx, verifiers)) })
 	// The head of a spinning disk would jump between the zeros and the data.
 	if slices.ContainsFunc(in.copies, func(t *target) bool { return t.cand.Rotational }) {
 		zeroing.Wait()
@@ -78,7 +79,7 @@ func (in *installer) download(ctx context.Context, kept wire.ChunkSet, verifiers
 			if err := ctx.Err(); err != nil {
 				return 0, err
 			}
-			if err := together(verifiers, func(v *verifier) error { return v.write(in.chunkAt(place).off, raw, sum) }); err != nil {
+			if err := in.writeChunk(verifiers, place, raw, sum); err != nil {
 				return 0, err
 			}
 			image.wrote(place)
@@ -103,6 +104,48 @@ func (in *installer) download(ctx context.Context, kept wire.ChunkSet, verifiers
 	return in.fetch.run(ctx, slices.Collect(maps.Keys(places)), store)
 }
 
+// writeChunk puts a chunk of the image on each disk. sum is its CRC-32.
+func (in *installer) writeChunk(verifiers []*verifier, place int, raw []byte, sum uint32) error {
+	if !in.isEncrypted(place) {
+		return together(verifiers, func(v *verifier) error { return v.write(in.chunkAt(place).off, raw, sum) })
+	}
+	buf := in.buffers.get(len(raw))
+	defer in.buffers.put(buf)
+	copy(buf, raw)
+	return in.writeEncrypted(verifiers, place, buf)
+}
+
+// writeEncrypted encrypts a chunk in place, once for all disks. Reading back compares the encrypted bytes.
+func (in *installer) writeEncrypted(verifiers []*verifier, place int, buf []byte) error {
+	off := in.chunkAt(place).off
+	in.encrypted.encrypt(buf, off)
+	sum := checksum.CRC(buf)
+	return together(verifiers, func(v *verifier) error { return v.write(off, buf, sum) })
+}
+
+// writeEncryptedZeros writes the zero chunks of encrypted volumes. Files contain such chunks too, and they would decrypt
+// to noise if the disk held zeros.
+func (in *installer) writeEncryptedZeros(ctx context.Context, verifiers []*verifier) error {
+	var places []int
+	for place, name := range in.man.Chunks {
+		if name == "" && in.isEncrypted(place) {
+			places = append(places, place)
+		}
+	}
+	var done atomic.Int64
+	return each(ctx, places, func(place int) error {
+		buf := in.buffers.get(in.man.ChunkLen(place))
+		defer in.buffers.put(buf)
+		clear(buf)
+		if err := in.writeEncrypted(verifiers, place, buf); err != nil {
+			return err
+		}
+		in.meter.wrote(len(buf))
+		in.meter.progressOf(wire.StagePartitioning, 0.5+0.5*float64(done.Add(1))/float64(len(places)))
+		return nil
+	})
+}
+
 // writeSeed writes the seed like a chunk. On a disk with a faked size it can land in the image, which only
 // reading both back shows.
 func (v *verifier) writeSeed() error {
@@ -119,7 +162,7 @@ func (v *verifier) writeSeed() error {
 // whole device for each call, which holds up reading back.
 func (in *installer) zero(ctx context.Context, v *verifier) error {
 	for i := 1; i < len(in.man.Chunks) && ctx.Err() == nil; i++ {
-		if in.man.Chunks[i] != "" {
+		if in.man.Chunks[i] != "" || in.isEncrypted(i) {
 			continue
 		}
 		s := in.chunkAt(i)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/lpmos/lpmos/agent/disk"
 	"github.com/lpmos/lpmos/agent/install"
+	"github.com/lpmos/lpmos/agent/luks"
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
@@ -45,6 +46,8 @@ type look struct {
 	size int64
 
 	members map[string][]*disk.Volume // of storage that may reach beyond the disk, by its kind
+	// ownEncrypted counts the LUKS volumes that LPMOS has made. Others may hide a part of an array or a volume group.
+	ownEncrypted int
 }
 
 // whole scans the table, the partitions and then the disk itself, so that on a failing disk the
@@ -96,6 +99,9 @@ func (l *look) whole(sector int) {
 			l.Local = append(l.Local, kind)
 		}
 	}
+	if l.ownEncrypted > 0 && l.ownEncrypted == len(l.members["luks"]) {
+		l.Local = append(l.Local, "luks")
+	}
 }
 
 // table takes the partitions that begin on the disk.
@@ -127,7 +133,22 @@ func (l *look) partition(t *disk.Table, p *wire.Partition, os *guess) {
 	if member := entry.Member(); member != "" {
 		p.Filesystem, p.FSLabel = member, ""
 	}
+	if p.Filesystem == "luks" {
+		l.encrypted(entry)
+	}
 	l.members[p.Filesystem] = append(l.members[p.Filesystem], v)
+}
+
+// encrypted looks for the marker in a LUKS header, where an install puts it because its seed is encrypted.
+func (l *look) encrypted(p disk.Partition) {
+	var m wire.Marker
+	if json.Unmarshal(luks.ReadNote(l.r, p.Start), &m) != nil {
+		return
+	}
+	l.ownEncrypted++
+	if l.Marker == nil && p.Label == disk.SeedName {
+		l.mark(&m)
+	}
 }
 
 // mark keeps what an LPMOS install has left.

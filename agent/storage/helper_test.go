@@ -42,7 +42,7 @@ func newMachine(t *testing.T, plan wire.Storage, homes ...string) *machine {
 	m.do(err)
 	_, err = os.Stat(fake) // so that go test notices a change of it
 	m.do(err)
-	for _, name := range strings.Fields("mdadm udevadm mount umount sleep sync efibootmgr") {
+	for _, name := range strings.Fields("mdadm udevadm mount umount sleep sync efibootmgr cryptsetup") {
 		m.do(os.Symlink(fake, m.path("bin/"+name)))
 	}
 	for _, name := range strings.Fields("curl python3 cat cp dd flock head iconv ls mkdir mv readlink rm sed sort tail tee tr uname wc") {

@@ -1153,9 +1153,10 @@ need_idle() {
 }
 
 # need_unused: stale are the arrays that consist of nothing but the new disk, as when an old one has come back.
+# has_seed says that the encrypted first-boot data is open on it. Each disk of a mirror has a copy of that.
 need_unused() {
 	local node holder member
-	stale=
+	stale='' has_seed=false
 	get "$block/$new/ro"
 	[ "$value" != 1 ] || die "$new_name is read-only"
 	partitions_of "$new"
@@ -1164,6 +1165,11 @@ need_unused() {
 		holders_of "$node"
 		for holder in $holders; do
 			! among "$holder" "$group_arrays" || continue
+			get "$block/$holder/dm/name"
+			if [ "$value" = lpmos-seed ]; then
+				has_seed=true
+				continue
+			fi
 			[ -d "$block/$holder/md" ] || die "$new_name is in use by $dev/$holder; if that is an old volume, deactivate it with vgchange -an"
 			look_at "$holder"
 			for member in $members; do
@@ -1456,6 +1462,7 @@ replace() {
 	for one in $stale; do
 		must mdadm --stop "$dev/$one"
 	done
+	[ $has_seed = false ] || must cryptsetup close lpmos-seed
 	drop_members
 	[ $resumed = true ] || write_table
 	# The ESP comes last, because firmware would start a loader whose system is not there yet.

@@ -211,3 +211,15 @@ func TestARefusedReplacementChangesNothing(t *testing.T) {
 		}
 	}
 }
+
+// A disk that has dropped out of its arrays may still be the one whose copy of the first-boot data the OS has opened.
+func TestAReplacementClosesTheEncryptedFirstBootData(t *testing.T) {
+	t.Parallel()
+	m := withLostDisk(t, mirror, "gpt")
+	m.write("sys/block/new/holders/dm-1", "")
+	m.write("sys/block/dm-1/dm/name", "lpmos-seed\n")
+	m.run("replace", "new")
+	if log := m.read("log"); !strings.Contains(log, "cryptsetup close lpmos-seed\n") || !m.hasBootCode() {
+		t.Errorf("the volume is still open, or the disk does not boot:\n%s", log)
+	}
+}

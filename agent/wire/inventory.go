@@ -38,8 +38,8 @@ type Inventory struct {
 	// Host is set if the machine was read over SSH. It is no part of the hash.
 	Host *Host `json:"host,omitempty"`
 	// Version says which plans the agent understands: 0 only those without Layout.Grow, 1 none with
-	// FirstBoot.Values or a field that is as new, 2 none with PlanDisk.Fallback, 3 none with FirstBoot.Root,
-	// InventoryVersion all current ones.
+	// FirstBoot.Values or a field that is as new, 2 none with PlanDisk.Fallback, 3 none with FirstBoot.Root
+	// or Encryption, InventoryVersion all current ones.
 	// An agent drops the fields that it does not know, so it would get another hash and refuse the plan.
 	Version int `json:"version,omitempty"`
 }
@@ -169,7 +169,7 @@ type Contents struct {
 	OS         string      `json:"os,omitempty"`         // best guess, in words: "Debian 12", "Windows", "unknown Linux"
 	Marker     *Marker     `json:"marker,omitempty"`     // left by an earlier LPMOS install
 	// Local are the kinds among the signatures and file systems ("lvm2", "md", "zfs") whose volume is
-	// entirely on this disk: erasing it harms no other disk.
+	// entirely on this disk: erasing it harms no other disk. "luks" is among them if LPMOS has made those volumes.
 	Local []string `json:"local,omitempty"`
 	// NoHead says that there is a table though the first sector is all zeros: an
 	// install of ours wipes that first, and a GPT is found without it.

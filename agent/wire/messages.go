@@ -115,6 +115,7 @@ const (
 	CodeImageError   = "image_error"
 	CodeVerifyFailed = "verify_failed" // the disk does not hold what was written
 	CodeBootSetup    = "boot_setup"    // partitions, seed or boot entry could not be written
+	CodeTPM          = "tpm_error"     // the TPM cannot unlock an encrypted disk
 	CodeInternal     = "internal"
 )
 

@@ -30,6 +30,9 @@ type Plan struct {
 
 	// RestartIfSilent lets the node restart the machine once through its BMC if nothing is heard after FastBoot.
 	RestartIfSilent bool `json:"restart_if_silent,omitempty"`
+
+	// Encryption is set if, and only if, the image asks for it.
+	Encryption *Encryption `json:"encryption,omitempty"`
 }
 
 // PlanDisk is a disk with what is on it when the plan was made.

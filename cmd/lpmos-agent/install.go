@@ -11,8 +11,10 @@ import (
 	"github.com/lpmos/lpmos/agent/install"
 	"github.com/lpmos/lpmos/agent/inventory"
 	"github.com/lpmos/lpmos/agent/kexec"
+	"github.com/lpmos/lpmos/agent/luks"
 	"github.com/lpmos/lpmos/agent/mount"
 	"github.com/lpmos/lpmos/agent/recording"
+	"github.com/lpmos/lpmos/agent/tpm"
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
@@ -39,6 +41,8 @@ func (i *installer) Install(ctx context.Context, grant wire.Grant, allowed func(
 		Grant:      grant, Allowed: allowed, Source: src, BootMAC: i.mac, Report: report, Logf: i.logf,
 		Disks: i.candidates, Changed: i.tellChanged,
 		LoadDrivers: func(ctx context.Context, filesystem string) error { return loadDrivers(ctx, src, filesystem) },
+		TPMSlot:     tpmSlot,
+		RecoveryKey: func(ctx context.Context) (string, error) { return src.RecoveryKey(ctx, grant.TaskID, grant.Generation) },
 	}
 	i.preloaded, i.hostKey = false, ""
 	opt.HostKey = func(public string) { i.hostKey = public }
@@ -62,6 +66,16 @@ func (i *installer) Install(ctx context.Context, grant wire.Grant, allowed func(
 		boot.SetHardwareClock(i.logf) // only now: a machine that is merely looked at is left as it is
 	}
 	return nil
+}
+
+// tpmSlot is the agent's only use of the TPM.
+func tpmSlot() (luks.Slot, error) {
+	device, err := tpm.Open(tpm.Device)
+	if err != nil {
+		return luks.Slot{}, err
+	}
+	defer func() { _ = device.Close() }()
+	return tpm.NewSlot(device)
 }
 
 // loadDrivers fetches the drivers of a file system from a node, and gives them to the kernel.

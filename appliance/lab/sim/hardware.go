@@ -10,6 +10,7 @@ import (
 
 	"github.com/lpmos/lpmos/agent"
 	"github.com/lpmos/lpmos/agent/install"
+	"github.com/lpmos/lpmos/agent/luks"
 	"github.com/lpmos/lpmos/agent/quirks"
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/netboot/pxeclient"
@@ -143,6 +144,9 @@ func (h *hardware) install(ctx context.Context, grant wire.Grant, allowed func()
 				"the simulation must run as root, on a kernel that supports loop devices and " + filesystem}
 		},
 		Disks: h.candidates,
+		// A simulated machine starts no OS, so nothing needs to open its TPM's keyslot.
+		TPMSlot:     func() (luks.Slot, error) { return luks.Slot{Passphrase: luks.NewRecoveryKey()}, nil },
+		RecoveryKey: func(ctx context.Context) (string, error) { return src.RecoveryKey(ctx, grant.TaskID, grant.Generation) },
 	}
 	if h.recorded != nil {
 		h.keepSparse(&opt)
