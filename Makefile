@@ -224,6 +224,14 @@ build/images/trixie-ready.raw: build/images/trixie.raw appliance/e2e/journey/tes
 		--split /var/log=200MB,nodev,nosuid --split /var/log/audit=64MB,nodev,nosuid,noexec \
 		--split /var/tmp=64MB,nodev,nosuid,noexec --split /home=64MB,nodev,nosuid
 
+build/images/debian-12-encrypted.raw build/images/dracut-encrypted.raw: %-encrypted.raw: %.raw $(PREPARE_FILES) | bin/lpmos
+	rm -f $@
+	bin/lpmos image prepare $< --encrypt --out $@
+
+build/images/trixie-encrypted.raw: build/images/trixie.raw $(PREPARE_FILES) | bin/lpmos
+	rm -f $@
+	bin/lpmos image prepare $< --encrypt --mirror --split /home=64MB --out $@
+
 # Only root can make the files of other users.
 build/images/debian-12.raw: $(IMAGE_FILES) | bin/lpmos
 	@mkdir -p $(@D)

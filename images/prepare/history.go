@@ -17,6 +17,7 @@ func (o Options) record() wire.PrepareRun {
 	}
 	add(o.ForMetal, "--for-metal")
 	add(o.Mirror, "--mirror")
+	add(o.Encrypt, "--encrypt")
 	add(o.Data, "--data")
 	add(o.Var, "--var")
 	if o.RootBytes%1e9 == 0 {

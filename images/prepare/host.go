@@ -36,7 +36,8 @@ func checkHost(sys *examine.System, lay *layout, o Options, work string) error {
 	if sys.Arch != runtime.GOARCH && !emulates(sys.Arch) {
 		return fmt.Errorf("the image is for %s; use a host with that architecture, or install qemu-user-static", sys.Arch)
 	}
-	if (o.Mirror || len(o.KernelArgs) > 0) && len(sys.MenusOnESP()) > 0 && !onHost("mcopy") {
+	editsWholeMenu := (o.Mirror || len(o.KernelArgs) > 0) && len(sys.MenusOnESP()) > 0
+	if (editsWholeMenu || len(changedOnESP(sys, lay, o)) > 0) && !onHost("mcopy") {
 		return errors.New("mcopy is required to edit the GRUB menu on the EFI system partition; install the mtools package")
 	}
 	need := int64(workBytes)

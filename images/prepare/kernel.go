@@ -92,12 +92,22 @@ func renewInitramfs(c *chroot, sys *examine.System, o Options) error {
 	return nil
 }
 
+func usesDracut(sys *examine.System) bool {
+	return sys.Family != examine.Debian || (sys.Has("dracut") && !sys.Has("mkinitramfs"))
+}
+
+func initramfsFile(sys *examine.System, release string) string {
+	return fmt.Sprintf(map[examine.Family]string{
+		examine.Debian: "/boot/initrd.img-%s", examine.RedHat: "/boot/initramfs-%s.img", examine.SUSE: "/boot/initrd-%s",
+	}[sys.Family], release)
+}
+
 // makeInitramfs makes the file for one kernel. For a mirror, it checks that this can start an array.
 func makeInitramfs(c *chroot, sys *examine.System, o Options, release string) error {
 	o.Log("building the initramfs for %s", release)
-	file := fmt.Sprintf(map[examine.Family]string{examine.Debian: "/boot/initrd.img-%s", examine.RedHat: "/boot/initramfs-%s.img", examine.SUSE: "/boot/initrd-%s"}[sys.Family], release)
+	file := initramfsFile(sys, release)
 	build, list := []string{"update-initramfs", "-c", "-k", release}, "lsinitramfs"
-	if sys.Family != examine.Debian || sys.Has("dracut") && !sys.Has("mkinitramfs") {
+	if usesDracut(sys) {
 		build, list = []string{"dracut", "--force", "--no-hostonly", file, release}, "lsinitrd"
 	}
 	err := c.run(build...)

@@ -159,8 +159,8 @@ func applyKernelArgsToESP(c *chroot, sys *examine.System, lay *layout, o Options
 	for _, menu := range sys.MenusOnESP() {
 		for _, name := range []string{menu, path.Dir(menu) + "/grubenv"} {
 			text := examine.Text(sys.ESP().Files, name)
-			if o.Mirror && name == menu { // the text is the original image's
-				text = fixRedHatMenu(text, sys.Root.FS.UUID)
+			if name == menu {
+				text = menuOnESP(sys, lay, o, name)
 			}
 			text, err = o.KernelArgs.addToFile(name, text)
 			if err == nil && o.KernelArgs.inMenu(text) {

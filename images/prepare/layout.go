@@ -26,9 +26,10 @@ const (
 // placed is a partition of the prepared image.
 type placed struct {
 	examine.Volume
-	old     disk.Partition // where it was; empty for a new one
-	fsBytes int64          // what its file system is to have
-	options []string       // to add to its line in fstab
+	old     disk.Partition  // where it was; empty for a new one
+	fsBytes int64           // what its file system is to have
+	options []string        // to add to its line in fstab
+	header  *disk.Partition // the placeholder before a partition to encrypt
 }
 
 func (p *placed) isNew() bool { return p.old.Size == 0 }
@@ -37,10 +38,17 @@ func (p *placed) grows() bool { return !p.isNew() && p.fsBytes > p.FS.Bytes }
 
 // layout is the disk of the prepared image.
 type layout struct {
-	table *disk.Table // the original's
-	size  int64
-	parts []*placed // in the order in which they lie
-	root  *placed
+	table   *disk.Table // the original's
+	size    int64
+	parts   []*placed // in the order in which they lie
+	root    *placed
+	newBoot *placed // a /boot that this run splits off
+}
+
+func (l *layout) usesNumber(number int) bool {
+	return slices.ContainsFunc(l.parts, func(p *placed) bool {
+		return p.Number == number || (p.header != nil && p.header.Number == number)
+	})
 }
 
 func (l *layout) last() *placed { return l.parts[len(l.parts)-1] }
@@ -60,21 +68,40 @@ func (l *layout) belowRoot() []*placed {
 // arrange enlarges the partitions that need it, and moves those behind them.
 func arrange(sys *examine.System, o Options) (*layout, error) {
 	lay := &layout{table: sys.Table}
+	var header *disk.Partition
 	for _, old := range sys.Parts {
-		p := &placed{Volume: *old, old: old.Partition, fsBytes: old.BytesWithRoom(o.mayChangeKernel())}
+		if old.Label == wire.HeaderLabel {
+			header = new(old.Partition)
+			continue
+		}
+		p := &placed{Volume: *old, old: old.Partition, fsBytes: old.BytesWithRoom(o.mayChangeKernel()), header: header}
+		header = nil
 		if old == sys.Root {
 			lay.root = p
 		}
 		lay.parts = append(lay.parts, p)
 	}
+	if o.Encrypt {
+		err := lay.addBoot(sys)
+		if err != nil {
+			return nil, err
+		}
+	}
 	err := lay.addSplits(sys, o)
 	if err != nil {
 		return nil, err
 	}
-	end := int64(0)
+	if o.Encrypt {
+		lay.addHeaders()
+	}
+	end := sys.Parts[0].Start
 	for _, p := range lay.parts {
 		if p.Mount != "" && p.Size < p.fsBytes+wire.MirrorRoom {
 			p.Size = roundUp(p.fsBytes, mib) + room
+		}
+		if p.header != nil {
+			p.header.Start = max(p.Start-p.header.Size, roundUp(end, mib))
+			p.Start = p.header.End()
 		}
 		if p.Start < end {
 			p.Start = roundUp(end, mib)
@@ -94,7 +121,7 @@ func arrange(sys *examine.System, o Options) (*layout, error) {
 
 // write copies the image into an empty file, in this layout.
 func (l *layout) write(ctx context.Context, f *os.File, src *Disk) error {
-	err := errors.Join(f.Truncate(l.size), src.copyTo(ctx, f, 0, 0, l.parts[0].Start))
+	err := errors.Join(f.Truncate(l.size), src.copyTo(ctx, f, 0, 0, l.table.Partitions[0].Start))
 	if err != nil {
 		return err
 	}
@@ -104,7 +131,12 @@ func (l *layout) write(ctx context.Context, f *os.File, src *Disk) error {
 	}
 	var entries []disk.Partition
 	for _, p := range l.parts {
-		entries = append(entries, p.Partition)
+		entry := p.Partition
+		entry.Number = l.entryNumber(p)
+		entries = append(entries, entry)
+		if p.header != nil {
+			entries = append(entries, *p.header)
+		}
 		n := p.old.Size
 		if p.Mount != "" {
 			n = p.FS.Bytes // what lies behind it could look like an array's superblock
@@ -117,7 +149,11 @@ func (l *layout) write(ctx context.Context, f *os.File, src *Disk) error {
 			return err
 		}
 	}
-	return l.table.Rearrange(f, first, l.size, entries)
+	err = l.table.Rearrange(f, first, l.size, entries)
+	if err != nil || l.newBoot == nil {
+		return err
+	}
+	return l.swapEntries(f, l.root.Number, l.newBoot.Number)
 }
 
 // followGRUB corrects the sector numbers by which GRUB for BIOS finds itself in a partition that has

@@ -67,15 +67,8 @@ func (l *layout) addPartition(sys *examine.System, s Split, o Options) error {
 		return err
 	}
 	root := l.root.FS
-	p := &placed{options: s.Options}
-	p.Number = 1
-	for slices.ContainsFunc(l.parts, func(other *placed) bool { return other.Number == p.Number }) {
-		p.Number++
-	}
-	p.Kind = disk.TypeLinux
-	p.Unique = disk.MakeGUID("partition of " + s.Path + " beside " + root.UUID)
-	p.Mount = s.Path
-	p.FS = examine.Filesystem{Kind: root.Kind, UUID: disk.MakeGUID(s.Path + " beside " + root.UUID).String()}
+	p := l.newPartition(s.Path)
+	p.options = s.Options
 	p.enlarge(cmp.Or(s.Bytes, max(minVar, roundUp(root.Bytes-root.Free, gib)+gib)+room))
 
 	// Only the last partition grows at the install, so that place stays with /var or the root.
@@ -91,6 +84,21 @@ func (l *layout) addPartition(sys *examine.System, s Split, o Options) error {
 	}
 	l.parts = slices.Insert(l.parts, at, p)
 	return nil
+}
+
+// newPartition returns a partition with the first free number, but without a place or a size.
+func (l *layout) newPartition(mount string) *placed {
+	root := l.root.FS
+	p := &placed{}
+	p.Number = 1
+	for l.usesNumber(p.Number) {
+		p.Number++
+	}
+	p.Kind = disk.TypeLinux
+	p.Unique = disk.MakeGUID("partition of " + mount + " beside " + root.UUID)
+	p.Mount = mount
+	p.FS = examine.Filesystem{Kind: root.Kind, UUID: disk.MakeGUID(mount + " beside " + root.UUID).String()}
+	return p
 }
 
 func (l *layout) checkNewPartition(sys *examine.System, s Split) error {

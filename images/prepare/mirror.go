@@ -60,12 +60,13 @@ func makeMirrorReady(c *chroot, sys *examine.System, lay *layout, o Options) err
 // rootArgument matches the root in a kernel's command line.
 var rootArgument = regexp.MustCompile(`([\s"'=]|^)root=((?:PARTUUID=|PARTLABEL=|/dev/)[^\s"']+)`)
 
-// checkRoot refuses a boot menu that names the root by its partition, which is one half of the mirror.
+// checkRoot refuses a boot menu that names the root by its partition, which is one half of a mirror, or holds LUKS.
 func checkRoot(name, menu string) error {
 	for line := range strings.Lines(menu) {
 		match := rootArgument.FindStringSubmatch(line)
 		if match != nil && !strings.HasPrefix(strings.TrimSpace(line), "#") {
-			return fmt.Errorf("%s boots the kernel with %q, which would use only one disk of a mirror; remove that argument from the image's GRUB settings",
+			return fmt.Errorf("%s boots the kernel with %q, which would use only one disk of a mirror, and cannot mount an "+
+				"encrypted root; remove that argument from the image's GRUB settings",
 				name, "root="+match[2])
 		}
 	}

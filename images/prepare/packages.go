@@ -35,6 +35,9 @@ func missingPackages(s *examine.System, o Options) (packages []string) {
 		need("mkfs.xfs", "xfsprogs", "xfsprogs")
 		need("mkfs.ext4", "e2fsprogs", "e2fsprogs")
 	}
+	if o.Encrypt {
+		packages = append(packages, encryptionPackages(s)...)
+	}
 	if o.ForMetal {
 		packages = append(packages, metalPackages(s, o)...)
 	}

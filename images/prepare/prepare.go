@@ -1,5 +1,5 @@
-// Package prepare makes a disk image ready for servers, a mirror and data disks. It reads the image without
-// mounting it and refuses what it cannot do. It then copies the image into a new layout, and runs the
+// Package prepare makes a disk image ready for servers, a mirror, encryption and data disks. It reads the image
+// without mounting it and refuses what it cannot do. It then copies the image into a new layout, and runs the
 // image's own package manager and tools in that copy. The original is only read.
 package prepare
 
@@ -30,6 +30,8 @@ type Options struct {
 	Mirror bool
 	Data   bool // add the tools for data disks
 	Var    bool // make /var the last partition
+	// Encrypt makes the agent install the image encrypted. An image that asks for that already keeps doing so.
+	Encrypt bool
 	// ForMetal adds what the system's recipe says that a server needs. Recipes come before the built-in ones.
 	ForMetal bool
 	Recipes  []catalog.Entry
@@ -66,6 +68,7 @@ func Run(ctx context.Context, src *Disk, work string, o Options) (string, error)
 	if err != nil {
 		return "", err
 	}
+	o.Encrypt = o.Encrypt || asksForEncryption(sys)
 	lay, err := arrange(sys, o)
 	if err != nil {
 		return "", err
@@ -96,6 +99,9 @@ func Run(ctx context.Context, src *Disk, work string, o Options) (string, error)
 	if err == nil {
 		err = inChroot(ctx, work, file, lay, func(c *chroot) error { return change(c, sys, lay, o) })
 	}
+	if err == nil && o.Encrypt {
+		err = checkBootsEncrypted(file, src, lay)
+	}
 	if ctx.Err() != nil {
 		err = ctx.Err()
 	}
@@ -111,6 +117,12 @@ func inspect(src *Disk, o Options) (*examine.System, error) {
 	sys, err := examine.Find(io.NewSectionReader(src, 0, src.Size))
 	if err != nil {
 		return nil, err
+	}
+	if o.Encrypt || asksForEncryption(sys) {
+		err = checkEncryptable(sys, o)
+		if err != nil {
+			return nil, err
+		}
 	}
 	return sys, sys.Check(examine.Purpose{Mirror: o.Mirror, ForMetal: o.ForMetal,
 		Split: len(o.splits()) > 0, KernelArgs: len(o.KernelArgs) > 0})
@@ -130,7 +142,13 @@ func change(c *chroot, sys *examine.System, lay *layout, o Options) error {
 	if err != nil {
 		return err
 	}
-	if o.Mirror || len(o.splits()) > 0 {
+	if lay.newBoot != nil {
+		err := linkNewBoot(c, sys)
+		if err != nil {
+			return err
+		}
+	}
+	if o.Mirror || o.Encrypt || len(o.splits()) > 0 {
 		err := c.write("etc/fstab", rewriteFstab(sys.Fstab, lay), 0o644)
 		if err != nil {
 			return err
@@ -164,14 +182,20 @@ func change(c *chroot, sys *examine.System, lay *layout, o Options) error {
 // setUpBoot brings the initramfs and the boot menu up to date with all other changes.
 func setUpBoot(c *chroot, sys *examine.System, lay *layout, o Options) error {
 	err := saveKernelArgs(c, sys, o.KernelArgs)
+	if err == nil && o.Encrypt {
+		err = setUpUnlocking(c, sys, lay)
+	}
 	switch {
 	case err != nil:
 	case o.Mirror:
 		err = makeMirrorReady(c, sys, lay, o)
-	case o.mayChangeKernel() && sys.HasGRUB():
+	case o.Encrypt, o.mayChangeKernel() && sys.HasGRUB():
 		err = renewBoot(c, sys, lay, o)
 	case len(o.KernelArgs) > 0:
 		err = renewMenu(c, sys, lay, o)
+	}
+	if err == nil && o.Encrypt {
+		err = finishEncryption(c, sys, lay, o)
 	}
 	if err != nil {
 		return err

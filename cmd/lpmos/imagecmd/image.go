@@ -167,6 +167,9 @@ func showImage(w io.Writer, i types.Image) {
 	cli.OptionalRows(w, "configured by", i.Setup)
 	cli.OptionalRows(w, "log in as", i.Login)
 	cli.OptionalRows(w, "mirror", i.Mirror)
+	if wire.AsksForEncryption(i.Facts) {
+		cli.Row(w, "encryption", "installs encrypted (LUKS2), and requires a TPM 2.0")
+	}
 	cli.OptionalRows(w, "data tools", toolsOf(i))
 	cli.OptionalRows(w, "fast boot", i.FastBoot)
 	if i.Facts != nil {

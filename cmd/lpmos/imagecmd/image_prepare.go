@@ -37,10 +37,12 @@ type preparing struct {
 
 func ImagePrepare(node *cli.Node) *cobra.Command {
 	var p preparing
-	cmd := &cobra.Command{Use: "prepare NAME|FILE", Short: "Customize an image for bare metal, mirrored OS disks or data disks", Args: cli.Exactly(1, "an image name, or a file and --output"),
+	cmd := &cobra.Command{Use: "prepare NAME|FILE", Short: "Customize an image for bare metal, mirrored or encrypted OS disks, or data disks", Args: cli.Exactly(1, "an image name, or a file and --output"),
 		Long: "Adds the packages and settings that an image needs to run on bare metal, boot from a two-disk mirror\n" +
 			"or use data disks. Supports Debian-based and Red Hat-based distributions, and SUSE (except --mirror).\n" +
 			"The prepared image can still be installed on a single disk.\n\n" +
+			"With --encrypt, every install of the image is encrypted with LUKS2 and requires a TPM 2.0. The stored\n" +
+			"image itself is not encrypted. SUSE is not supported.\n\n" +
 			"To build a golden image, use --run to run a setup script, --kernel-args to set kernel arguments, and\n" +
 			"--split to move a directory to its own partition. All flags can be combined in one run.\n\n" +
 			"A copy of the image is prepared on this host, and then imported under the same name. With --output, a\n" +
@@ -88,6 +90,7 @@ func ImagePrepare(node *cli.Node) *cobra.Command {
 	f.BoolVar(&p.ForMetal, "for-metal", false, "add bare-metal support: the full kernel, firmware and microcode")
 	f.StringSliceVar(&p.Packages, "package", nil, "install the package with this `name`; may be repeated")
 	f.BoolVar(&p.Mirror, "mirror", false, "add support for booting from a two-disk mirror (RAID 1)")
+	f.BoolVar(&p.Encrypt, "encrypt", false, "encrypt the OS disk of each machine that installs the image; the machine's TPM unlocks it")
 	f.BoolVar(&p.Data, "data", false, "add the tools for data disks: mdadm, lvm2, xfsprogs and e2fsprogs")
 	f.BoolVar(&p.Var, "var", false, "move /var to its own partition, which is expanded during the install instead of the root partition")
 	f.StringArrayVar(&p.splits, "split", nil, "give a directory its own partition, as `path=size,options`, such as /var/log=8GB,nodev,nosuid; may be repeated")
@@ -117,11 +120,11 @@ func outlastTerminal(ctx context.Context) (context.Context, func()) {
 
 func (p *preparing) readFlags() error {
 	takesRootSize := p.Var || len(p.splits) > 0 || len(p.scripts) > 0 || len(p.Packages) > 0
-	hasWork := takesRootSize || p.Mirror || p.Data || p.ForMetal || len(p.kernelArgs) > 0
+	hasWork := takesRootSize || p.Mirror || p.Encrypt || p.Data || p.ForMetal || len(p.kernelArgs) > 0
 	switch {
 	case !hasWork:
 		return &cli.UsageError{Err: errors.New("specify at least one of " +
-			"--run, --kernel-args, --split, --for-metal, --package, --mirror, --data or --var")}
+			"--run, --kernel-args, --split, --for-metal, --package, --mirror, --encrypt, --data or --var")}
 	case len(p.scripts) > 1:
 		return &cli.UsageError{Err: errors.New("--run accepts only one script; combine the scripts, or run this command once per script")}
 	case p.out != "" && p.as != "":
