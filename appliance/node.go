@@ -1,6 +1,7 @@
 package appliance
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/hex"
@@ -227,6 +228,8 @@ func (n *node) openServers(examine func(context.Context) types.DoctorReport) err
 		Lines:  func(id string, lines []string) { n.consoles.AgentLines(id, lines) }, // consoles need power, which needs agents
 		Unseal: func(password people.Secret) (string, error) { return n.power.Unseal(password) },
 		Asked:  n.asked,
+
+		Sealer: n.member.Identity.Secret, ShowRecoveryKey: cmp.Or(n.process.private(), &Private{}).ShowRecoveryKey,
 
 		KeepsHostKey: firstboot.KeepsHostKey,
 		CanWait:      func(m *fleet.Machine, t *fleet.Task, ip string) bool { return n.emergency.CanWait(m, t, ip) },

@@ -16,6 +16,8 @@ import (
 type Private struct {
 	ImageDir string // replaces the image store in the data directory
 	Ready    func() // called once the node serves requests
+	// ShowRecoveryKey is as in agents.Config.
+	ShowRecoveryKey func(machine, key string) error
 }
 
 // private returns nil for an ordinary node. p may be nil.

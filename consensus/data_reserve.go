@@ -23,7 +23,7 @@ func reserveAfter(body fleet.Body) int64 {
 	switch body.(type) {
 	case fleet.DeleteImage, fleet.CreateCode, fleet.RedeemLogin:
 		return 0 // the admin's way out of a full disk
-	case fleet.NoteLeader, fleet.PutNode, fleet.ClaimPool, fleet.TakePool, fleet.NoteBackup,
+	case fleet.NoteLeader, fleet.PutNode, fleet.ClaimPool, fleet.TakePool, fleet.NoteBackup, fleet.NoteRecoveryKeyRead,
 		fleet.CreateSession, fleet.TouchSession, fleet.EndSession:
 		return logReserve / 2 // needed to start, lease and sign in, but they recur without an admin
 	}

@@ -66,6 +66,10 @@ type Config struct {
 	Sign func(wire.Grant) (wire.SignedGrant, error)
 	// Unseal decrypts the password of a BMC account.
 	Unseal func(people.Secret) (string, error)
+	// Sealer encrypts recovery keys.
+	Sealer Sealer
+	// ShowRecoveryKey, if set, gets a committed key before the agent does. After an error, the agent does not get it.
+	ShowRecoveryKey func(machine, key string) error
 	// Claim parses a claim code and checks that the cluster issued it. If nil, no session can start.
 	Claim func(code string) (Claim, error)
 	// SameNetwork reports whether two addresses are on the same served network. If nil, a machine must use
@@ -139,6 +143,7 @@ func (s *Server) Handler() http.Handler {
 	agents.HandleFunc("POST /api/v1/agent/readings", s.readings)
 	agents.HandleFunc("POST /api/v1/agent/check", s.checkResult)
 	agents.HandleFunc("POST "+wire.RecordingPath, s.recording)
+	agents.HandleFunc("POST "+wire.RecoveryKeyPath, s.recoveryKey)
 	agents.HandleFunc(CheckBytesRoute, s.checkBytes)
 	mux := http.NewServeMux()
 	mux.Handle("/api/v1/agent/", OverTLS(Alive(s.signed(agents))))

@@ -17,6 +17,13 @@ import (
 // ErrUnencrypted refuses a plain backup that the user has not explicitly allowed.
 var ErrUnencrypted = errors.New("the backup uses an older, unencrypted format, so anyone with access to the file could have modified it")
 
+// countKeys fills in RecoveryKeys.
+func (i *Info) countKeys(s *fleet.State) {
+	for _, ring := range s.KeyRings() {
+		i.RecoveryKeys += len(ring.Keys)
+	}
+}
+
 // Read reads a file written by lpmos backup. It asks for the passphrase only if the file is encrypted.
 // The size and digest returned are those of the file, not of the plaintext.
 func Read(f *os.File, passphrase func() (Passphrase, error), allowPlain bool) (Info, *fleet.State, error) {
@@ -35,6 +42,7 @@ func Read(f *os.File, passphrase func() (Passphrase, error), allowPlain bool) (I
 		case !allowPlain:
 			return fail(ErrUnencrypted)
 		}
+		info.countKeys(state)
 		return info, state, nil
 	}
 	p, err := passphrase()
@@ -54,6 +62,7 @@ func Read(f *os.File, passphrase func() (Passphrase, error), allowPlain bool) (I
 	if err != nil {
 		return fail(err)
 	}
+	info.countKeys(state)
 	info.Bytes, info.SHA256 = size, fmt.Sprintf("%x", sum.Sum(nil))
 	return info, state, nil
 }

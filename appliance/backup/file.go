@@ -42,6 +42,8 @@ type Info struct {
 	Bytes       int64  `json:"bytes,omitempty"`
 	SHA256      string `json:"sha256,omitempty"`       // of the file, as sha256sum prints it
 	StateSHA256 string `json:"state_sha256,omitempty"` // of the state, as it was before it was packed
+	// RecoveryKeys counts the keys of encrypted machines, which are sealed with the cluster secret.
+	RecoveryKeys int `json:"recovery_keys,omitempty"`
 }
 
 const (

@@ -43,7 +43,7 @@ var fields = map[string]string{
 		phase phase_text power checked_at critical doing driver kind problem state unverified protected question region_id reported_at rival
 		boot_mac summary cores cpu disks disk_count external contents_text model size_bytes firmware memory_bytes nics product threads vendor
 		planned mirror second by_system partition data kept parts raid volumes filesystem
-		fast_boot_text hung_model troubles trust_tier erased method runs_nothing storage arrays members absent stopped level faults unfinished unseen_since` + stallFields,
+		encrypted fast_boot_text hung_model troubles trust_tier erased method runs_nothing storage arrays members absent stopped level faults unfinished unseen_since` + stallFields,
 	"tasks": `actions approval approved expires_at batch_id came_up hostname ip created_at disk_layout disk keep_root_size error code
 		message untouched finished_at generation held reason image logs machine_id machine_name network_config os_type os_version
 		fast_boot erase erase_others emptying command state text phase phase_text progress percentage stage region_id reported_at started_at status target_mac updated_at` + stallFields,

@@ -174,6 +174,9 @@ var commandsOfLevel = map[int]map[string]Body{
 		"retry_bootloader":   RetryBootloader{},
 		"keep_bmc_addresses": KeepBMCAddresses{},
 		"note_disk_loop":     NoteDiskLoop{},
+
+		"put_recovery_key":       PutRecoveryKey{},
+		"note_recovery_key_read": NoteRecoveryKeyRead{},
 	},
 }
 

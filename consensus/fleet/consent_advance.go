@@ -64,7 +64,8 @@ func (s *State) changesSince(shown wire.Plan, fresh *wire.Plan, m *Machine) []au
 		if s.level >= LevelConsent && unseenByAgent(found[i].Contents) {
 			expected.OS = found[i].Contents.OS
 		}
-		if sameInstall(expected, found[i].Contents, m) || sameDataDisk(disks[i], found[i].Contents, m) {
+		sameOS := sameInstall(expected, found[i].Contents, m) || s.sameEncryptedInstall(expected, found[i].Contents, m)
+		if sameOS || sameDataDisk(disks[i], found[i].Contents, m) {
 			disks[i].Contents = found[i].Contents
 		}
 	}

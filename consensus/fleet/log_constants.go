@@ -190,3 +190,8 @@ const (
 	MaxCertificates = 20_000 // of erases
 	packSize        = 8      // past tasks compressed together, to a third of their separate size
 )
+
+const (
+	maxRecoveryKeys = 64 // of one machine
+	maxKeyDisks     = 32 // that one recovery key lists
+)

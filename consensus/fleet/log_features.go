@@ -42,6 +42,9 @@ func (s *State) CheckFeatures(b Body) error {
 		return s.CheckLevel(LevelPlans, "override the approval cap outside a batch")
 	}
 	set := settingsIn(b)
+	if set.AllowUnencrypted {
+		return s.CheckLevel(LevelVerified, "use --allow-unencrypted")
+	}
 	if set.EraseCommand != "" {
 		return s.CheckLevel(LevelPlans, "choose an erase command")
 	}

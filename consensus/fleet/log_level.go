@@ -30,7 +30,7 @@ const (
 	LevelHosts = 6
 	// LevelVerified has the SSH host key that an agent has installed, and the first-boot drives of hosting providers.
 	// It also has each machine's bootloader, and the reserved addresses of BMCs.
-	// Promotions of nodes are remembered.
+	// Promotions of nodes are remembered. Installs can be encrypted, and their recovery keys are stored.
 	LevelVerified = 7
 
 	// Level is the highest level that this build supports.

@@ -183,6 +183,8 @@ type Installed struct {
 	Storage *Storage `json:"storage,omitempty"`
 	// FastBoot is nil unless the plan had one.
 	FastBoot *FastBoot `json:"fast_boot,omitempty"`
+	// Encrypted says that its plan had encryption.
+	Encrypted bool `json:"encrypted,omitempty"`
 	// Relayed is set if it was installed through a relay, and so reports to no node.
 	Relayed RelayedBoot `json:"relayed,omitempty" enum:"awaited,up,verified,timeout,skipped"`
 }

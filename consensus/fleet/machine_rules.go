@@ -311,6 +311,7 @@ func (b DeleteMachine) apply(s *State, c Command) (any, error) {
 	}
 	s.dropHolderSecrets(m.ID)
 	s.keepOpenLoss(m)
+	s.keepKeyRing(m)
 	s.unindexMachine(m)
 	delete(s.machines, m.ID)
 	s.removeFromOrder(m.ID)

@@ -15,6 +15,8 @@ const (
 	OfflinePower   OfflineKind = "power"
 	OfflineConsole OfflineKind = "console"
 	OfflineRescue  OfflineKind = "rescue"
+	// OfflineRecoveryKey is a read of recovery keys, which exist only from LevelVerified on.
+	OfflineRecoveryKey OfflineKind = "recovery_key"
 )
 
 // OfflineOutcome is how an OfflineAction has ended. The values are stored.
@@ -130,6 +132,8 @@ func (a OfflineAction) fact(node string) audit.Fact {
 		return audit.Fact{Kind: "session.offline_signed_in", Args: audit.Args{"node": node, "user": a.By, "link": a.ByLink}}
 	case OfflineConsole:
 		return audit.Fact{Kind: "emergency.console", Args: audit.Args{"node": node}}
+	case OfflineRecoveryKey:
+		return audit.Fact{Kind: "emergency.recovery_key", Args: audit.Args{"node": node}}
 	case OfflineRescue:
 		return audit.Fact{Kind: "emergency.rescue", Args: audit.Args{"node": node, "restart": a.Action == PowerCycle,
 			"outcome": outcome, "problem": a.Problem}}

@@ -55,6 +55,8 @@ type Choice struct {
 	FastBoot        *wire.BootEntry `json:"fast_boot,omitempty"`
 	RestartIfSilent bool            `json:"restart_if_silent,omitempty"`
 	Findings        []wire.Finding  `json:"findings,omitempty"`
+	// Encryption is nil below LevelVerified.
+	Encryption *wire.Encryption `json:"encryption,omitempty"`
 	// Only a plan that was approved below LevelPlans has sentences.
 	Notes    []string `json:"notes,omitempty"`
 	Warnings []string `json:"warnings,omitempty"`
@@ -216,6 +218,7 @@ func (c *Choice) plan(in planning.Input) wire.Plan {
 	p := wire.Plan{MachineID: m.ID, SystemUUID: m.UUID, SystemSerial: m.Serial, MACs: m.MACs, InventoryHash: m.InventoryHash,
 		Untouched: []wire.PlanDisk{}, SeedsLeft: c.SeedsLeft, Erasure: c.Erasure, Storage: c.Storage, Layout: c.Layout, FirstBoot: c.FirstBoot,
 		FastBoot: c.FastBoot, RestartIfSilent: c.RestartIfSilent, Findings: slices.Clone(c.Findings), Notes: c.Notes, Warnings: c.Warnings}
+	p.Encryption = c.Encryption
 	for i, chosen := range c.Erase {
 		d := planning.PlanDisk(disks[chosen.Place])
 		d.Emptied, d.Command, d.Fallback = chosen.Command != "", chosen.Command, chosen.Fallback

@@ -32,6 +32,7 @@ func (s *State) planInput(m *Machine, spec Spec, img *Image) planning.Input {
 		in.Advice.Reach = s.reachOf(m)
 		in.Advice.HungOn, in.Advice.HungModel = s.hangOfModel(m)
 	}
+	in.Advice.CannotStoreKeys = s.level < LevelVerified
 	return in
 }
 
@@ -50,6 +51,7 @@ func (m *Machine) ForPlanner() *planning.Machine {
 		Inventory: m.Inventory, InventoryHash: m.InventoryHash, InventoryRevision: m.InventoryRevision, AgentMAC: m.AgentMAC, OldAgentWaits: m.OldAgentWaits(),
 		Disk: m.Disk, Labels: m.Labels, Address: cmp.Or(m.Address, m.assignedTo(card)), Gateway: m.Gateway, DNS: m.DNS, AddressCard: card, Leased: m.Addresses[card],
 		Address6: m.Address6, Gateway6: m.Gateway6, Installed: m.Installed.forPlanner(), Unfinished: m.Unfinished, Begun: m.Begun, Erased: m.Erased != nil}
+	p.Encrypted = IsEncrypted(m)
 	if m.LastBoot != nil && m.LastBoot.Disk != nil {
 		// A data disk that the installer has spared must not pass for the old OS.
 		disks := m.LastBoot.Disks()
@@ -81,7 +83,7 @@ func (in *Installed) forPlanner() *planning.Installed {
 }
 
 func (s *State) adviceOn(m *Machine) planning.Advice {
-	a := planning.Advice{UsableBMC: m.hasUsableBMC(), BadDisks: m.badDisks(), Relayed: m.UsesRelay()}
+	a := planning.Advice{UsableBMC: m.hasUsableBMC(), BadDisks: m.badDisks(), Relayed: m.UsesRelay(), AgentWaits: m.RunsAgent()}
 	if m.Address != "" {
 		pool, _ := s.poolOf(m.IP())
 		a.AddressUnserved = pool == nil

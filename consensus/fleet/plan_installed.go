@@ -24,6 +24,9 @@ func (s *State) written(t *Task) wire.Contents {
 			c.Partitions[i].SizeBytes = grow.ToBytes
 		}
 	}
+	if t.Plan.Encryption != nil {
+		return asEncrypted(c, t.Plan.Encryption)
+	}
 	return c
 }
 

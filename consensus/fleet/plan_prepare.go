@@ -28,6 +28,9 @@ func (CurrentPlanner) Check(in planning.Input) error { return planner.Check(in) 
 func (CurrentPlanner) Make(in planning.Input) (wire.Plan, error) {
 	hasIPv6 := in.Settings.Network != nil && in.Settings.Network.HasIPv6() // that planner would drop it, where this one refuses
 	if in.Machine.OldAgentWaits && in.Machine.Inventory.Version < 1 && !hasIPv6 {
+		if err := planner.CheckEncryption(in); err != nil { // the old planner would install any image unencrypted
+			return wire.Plan{}, err
+		}
 		m, inv := *in.Machine, *in.Machine.Inventory
 		inv.NICs = quirks.NICs(&inv) // that planner would count a BMC's
 		m.Inventory, in.Machine = &inv, &m
@@ -39,6 +42,12 @@ func (CurrentPlanner) Make(in planning.Input) (wire.Plan, error) {
 		return p, planner.CheckLosses(in, &p)
 	}
 	return planner.Make(in)
+}
+
+// CheckEncryption refuses a new task for what is already known about encryption, so that no machine is powered on in
+// vain. m may be nil.
+func (s *State) CheckEncryption(m *Machine, spec Spec) error {
+	return planner.CheckEncryption(s.planInput(m, spec, s.images[spec.ImageName()]))
 }
 
 // disksMayHoldOS is for boot decisions, which no rule makes.
@@ -188,6 +197,7 @@ func choiceIn(p *wire.Plan, in planning.Input) *Choice {
 	}
 	c := &Choice{SeedsLeft: p.SeedsLeft, Erasure: p.Erasure, Storage: p.Storage, Layout: p.Layout, FirstBoot: p.FirstBoot,
 		FastBoot: p.FastBoot, RestartIfSilent: p.RestartIfSilent, Findings: p.Findings, Notes: p.Notes, Warnings: p.Warnings}
+	c.Encryption = p.Encryption
 	for _, d := range p.Disks() {
 		c.Erase = append(c.Erase, ChosenDisk{Place: placeOf(d), Command: d.Command, Fallback: d.Fallback})
 	}

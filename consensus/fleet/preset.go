@@ -42,6 +42,9 @@ func (b PutPreset) apply(s *State, c Command) (any, error) {
 	if p.OnlyErases() {
 		return nil, invalid("erase", "presets apply only to installs; to erase the other disks during an install, use erase_others")
 	}
+	if p.AllowUnencrypted {
+		return nil, invalid("allow_unencrypted", "a preset cannot allow unencrypted installs on encrypted machines; confirm each install with --allow-unencrypted")
+	}
 	if err := p.Check(); err != nil {
 		return nil, err
 	}

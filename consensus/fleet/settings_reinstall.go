@@ -20,7 +20,13 @@ func (s *State) InstalledWith(m *Machine) (Spec, bool) {
 	if t == nil || s.isOfEndedAllocation(t) {
 		return Spec{}, false
 	}
-	return t.Spec, true
+	return t.Spec.saved(), true
+}
+
+// saved returns the spec without the confirmation that held only for its own task.
+func (sp Spec) saved() Spec {
+	sp.AllowUnencrypted = false
+	return sp
 }
 
 // keepSpec leaves the settings of a task that is being deleted with the machine that it installed.
@@ -33,7 +39,7 @@ func (s *State) keepSpec(t *Task) {
 		return
 	}
 	m := *old
-	m.KeptSpec = &Spec{Settings: t.Spec.Settings, Preset: t.Spec.Preset}
+	m.KeptSpec = &Spec{Settings: t.Spec.saved().Settings, Preset: t.Spec.Preset}
 	s.shared.spec(m.KeptSpec)
 	s.putMachine(&m, EventMachine)
 }

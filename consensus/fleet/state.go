@@ -59,6 +59,8 @@ type State struct {
 	writtenDisks map[string]*writtenDisk // by diskKey
 	openLosses   map[string]*openLoss    // by MAC
 
+	keyRings map[string]*KeyRing // by machine
+
 	evidence []*Evidence // of tasks that are forgotten, oldest first
 
 	people.Directory
@@ -118,6 +120,7 @@ func (s *State) ApplyAll(index uint64, cmds []Command, answer func(c Command, re
 		s.followWrites(c, s.events[before:])
 		s.followCaveats(c, s.events[before:])
 		s.followErasures(c, s.events[before:])
+		s.followRecoveryKeys(c, s.events[before:])
 		s.followBMCAccounts(c, s.events[before:])
 		s.followFastBoots(c, s.events[before:])
 		s.followPower(c, s.events[before:])

@@ -52,6 +52,7 @@ var collections = []collection{
 	inMap("caveat", func(s *State) *map[string]*Caveat { return &s.caveats }, (*State).restoreCaveat),
 	byName("written_disk", func(s *State) *map[string]*writtenDisk { return &s.writtenDisks }, func(v *writtenDisk) string { return v.Key }),
 	byName("open_loss", func(s *State) *map[string]*openLoss { return &s.openLosses }, func(v *openLoss) string { return v.MAC }),
+	byName("key_ring", func(s *State) *map[string]*KeyRing { return &s.keyRings }, func(v *KeyRing) string { return v.MachineID }),
 	inRecords("audit", (*State).AuditTrail, (*State).restoreAuditRecord).detachedBy((*State).detachAudit),
 	inRecords("guard", (*State).policyRecords, (*State).restorePolicy).detachedBy((*State).detachApprovals),
 	inRecords("done", (*State).doneRecords, (*State).restoreDone).detachedBy((*State).detachDone).

@@ -247,6 +247,9 @@ func (b FinishInstall) apply(s *State, c Command) (any, error) {
 		s.recordTask(c, t, "", audit.Fact{Kind: "task.installed", Args: audit.Args{"image": t.Plan.Image.Name}})
 	}
 	s.endEmptying(t, c)
+	if b.Error == nil {
+		s.retireRecoveryKeys(t, c)
+	}
 	return t, nil
 }
 
@@ -263,7 +266,7 @@ func (s *State) complete(t *Task, m *Machine, p wire.Progress, at time.Time) {
 	m.KeptSpec, m.Erased, m.Begun = nil, nil, nil
 	m.Keeps2019 = false
 	m.Installed = &Installed{TaskID: t.ID, Image: t.Plan.Image.Name, Digest: t.Plan.Image.Digest,
-		Disk: t.Plan.Erase.DiskID, Hostname: t.Plan.FirstBoot.Hostname, At: at}
+		Disk: t.Plan.Erase.DiskID, Hostname: t.Plan.FirstBoot.Hostname, At: at, Encrypted: t.Plan.Encryption != nil}
 	s.noteSystem(t, m.Installed)
 	if m.CameByRelay() {
 		m.Installed.Relayed = RelayedAwaited

@@ -27,6 +27,7 @@ func (s *State) reportToTask(old *Task, m *Machine, newBoot bool, c Command) *Ma
 		s.putMachine(&done, EventMachine)
 		s.recordTask(c, t, "", audit.Fact{Kind: "task.found_installed"})
 		s.endEmptying(t, c)
+		s.retireRecoveryKeys(t, c)
 		return &done
 	}
 	if t.IsErasing() && (newBoot || t.Restored) {

@@ -50,6 +50,7 @@ func (s *Server) encryptedBackup(ctx context.Context, in *struct{ Body types.Bac
 	}
 	defer done()
 
+	began := s.cfg.Now() // a recovery key that is stored from now on may be missing
 	var file bytes.Buffer
 	encrypter, err := s.cfg.EncryptBackup(&file, passphrase)
 	if err != nil {
@@ -59,7 +60,7 @@ func (s *Server) encryptedBackup(ctx context.Context, in *struct{ Body types.Bac
 		return nil, err
 	}
 	// Only now, so that a crash while the file is built does not count as a backup.
-	recordFailure, err := s.recordBackup(ctx, true)
+	recordFailure, err := s.recordBackup(ctx, began, true)
 	if err != nil {
 		return nil, types.NewProblem(http.StatusConflict,
 			"the download cannot be recorded in the audit log: "+err.Error()+". Use lpmos backup instead")
@@ -84,7 +85,7 @@ func (s *Server) backup(w http.ResponseWriter, r *http.Request) {
 	recordFailure := func() {}
 	if r.Method != http.MethodHead {
 		var err error
-		recordFailure, err = s.recordBackup(r.Context(), false)
+		recordFailure, err = s.recordBackup(r.Context(), s.cfg.Now(), false)
 		if err != nil { // a full disk or an unfinished upgrade is when a backup is needed most
 			s.log.Warn("failed to record a backup in the audit log", "by", who(r.Context()), "reason", err)
 		}

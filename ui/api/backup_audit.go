@@ -17,10 +17,10 @@ const backupAuditTimeout = 5 * time.Second
 
 // recordBackup audits a download before it begins, so that aborting it does not hide it. recordFailure, which is
 // never nil, keeps it from counting as the last backup.
-func (s *Server) recordBackup(ctx context.Context, encrypted bool) (recordFailure func(), err error) {
+func (s *Server) recordBackup(ctx context.Context, began time.Time, encrypted bool) (recordFailure func(), err error) {
 	caller := auth.CallerOf(ctx)
 	note := fleet.NoteBackup{ID: strings.TrimPrefix(s.cfg.NewID(), "t-"), NodeID: s.cfg.Cluster.ID(),
-		By: caller.Name, From: caller.From, At: s.cfg.Now(), Encrypted: encrypted}
+		By: caller.Name, From: caller.From, At: began, Encrypted: encrypted}
 	if err := s.proposeBackupNote(ctx, note); err != nil {
 		return func() {}, err
 	}
@@ -53,7 +53,7 @@ func (s *Server) recordsBackups() (records bool) {
 }
 
 func (s *Server) backupStatus(context.Context, *struct{}) (*struct{ Body types.BackupStatus }, error) {
-	status := types.BackupStatus{Last: LastBackup(s.cfg), Recorded: s.recordsBackups()}
+	status := types.BackupStatus{Last: LastBackup(s.cfg), Recorded: s.recordsBackups(), NewRecoveryKeys: s.keysWithoutBackup()}
 	if status.Last != nil {
 		status.AgeSeconds = new(max(0, int64(s.cfg.Now().Sub(status.Last.At).Seconds())))
 	}

@@ -123,16 +123,21 @@ func IsBackupRecord(r *audit.Record) bool {
 	return r != nil && strings.HasPrefix(r.Kind, "cluster.backup_")
 }
 
-// LastBackup returns the newest backup that did not fail, or nil.
-func LastBackup(cfg Config) *types.Backup {
-	var trail []*audit.Record
+// pastBackups returns the backups that did not fail, newest first, and the audit log that it has read.
+func pastBackups(cfg Config) (downloads []backupDownload, trail []*audit.Record) {
 	cfg.Cluster.View(func(st *fleet.State) { trail = st.AuditTrail() })
 	// A backup from a time when the clock was ahead would hide that backups have stopped.
 	latest := cfg.Now().Add(time.Hour)
-	for _, d := range successfulBackups(cfg.Backups.remembered(), trail) {
-		if d.At.Before(latest) {
-			return &types.Backup{At: d.At, By: d.By, Node: d.Node, Unconfirmed: d.Offline}
-		}
+	isInFuture := func(d backupDownload) bool { return !d.At.Before(latest) }
+	return slices.DeleteFunc(successfulBackups(cfg.Backups.remembered(), trail), isInFuture), trail
+}
+
+// LastBackup returns the newest backup that did not fail, or nil.
+func LastBackup(cfg Config) *types.Backup {
+	downloads, _ := pastBackups(cfg)
+	if len(downloads) == 0 {
+		return nil
 	}
-	return nil
+	d := downloads[0]
+	return &types.Backup{At: d.At, By: d.By, Node: d.Node, Unconfirmed: d.Offline}
 }

@@ -71,6 +71,7 @@ func (s *Server) catalogOrder(o types.CatalogOrder) (entry types.CatalogEntry, o
 	}
 	entry = entries[at]
 	order = types.ImageOrder{Name: cmp.Or(o.Name, entry.Name), OSType: cmp.Or(o.OSType, entry.OSType), OSVersion: cmp.Or(o.OSVersion, entry.OSVersion), Digest: strings.ToLower(o.Digest)}
+	order.AllowUnencrypted = o.AllowUnencrypted
 	if o.Build != "" && !buildName.MatchString(o.Build) {
 		return entry, order, fieldProblem("build", "invalid build; use the format shown by lpmos image show")
 	}
@@ -104,7 +105,7 @@ func (s *Server) fetchBuild(ctx context.Context, entry types.CatalogEntry, build
 	}
 	img := imageOfOrder(&order, got, sourceOf(url))
 	img.Arch, img.Origin = entry.Arch, &origin
-	return s.register(ctx, img, before)
+	return s.register(ctx, img, before, order.AllowUnencrypted)
 }
 
 func cameFrom(img *fleet.Image, entry types.CatalogEntry) bool {

@@ -159,7 +159,7 @@ type Config struct {
 	// Signer returns the key that signs the certificates of erases.
 	Signer func() (certificate.Signer, error)
 
-	// Sealer encrypts what a sign-in through an identity provider has to keep.
+	// Sealer encrypts what a sign-in through an identity provider has to keep, and opens recovery keys.
 	Sealer auth.Sealer
 
 	Name    string // of this node

@@ -32,6 +32,7 @@ type Emergency interface {
 	Rescue(ctx context.Context, machineID string, change fleet.PowerChange) error
 	CancelRescue(ctx context.Context, machineID string) (hadRequest bool)
 	OpenConsole(ctx context.Context, req types.ConsoleRequest) (Consoles, error)
+	NoteRecoveryKeyRead(ctx context.Context, machineID, name string) error
 }
 
 // The actions whose guards differ. They have the names that a machine's actions have.

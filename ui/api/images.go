@@ -36,6 +36,7 @@ func (s *Server) imageRoutes() {
 			{Name: "name", In: "query", Schema: text}, {Name: "os_type", In: "query", Schema: text},
 			{Name: "os_version", In: "query", Schema: text}, {Name: "sha256", In: "query", Schema: text}, {Name: "sha512", In: "query", Schema: text},
 			{Name: "digest", In: "query", Schema: text},
+			{Name: "allow_unencrypted", In: "query", Schema: &huma.Schema{Type: huma.TypeBoolean}},
 		},
 		RequestBody: &huma.RequestBody{Required: true, Content: map[string]*huma.MediaType{
 			"application/octet-stream": {Schema: &huma.Schema{Type: huma.TypeString, Format: "binary"}},
@@ -139,7 +140,7 @@ func (s *Server) importImage(w http.ResponseWriter, r *http.Request) (*types.Ima
 		report.end(err)
 		return nil, importProblem(err)
 	}
-	img, err := s.register(r.Context(), imageOfOrder(&order, got, source), before)
+	img, err := s.register(r.Context(), imageOfOrder(&order, got, source), before, order.AllowUnencrypted)
 	report.end(err)
 	return img, err
 }
@@ -161,11 +162,16 @@ func imageOfOrder(o *types.ImageOrder, got ImportedImage, source string) fleet.I
 }
 
 // register gives an imported image its name, and releases the one with the digest before, which had it.
-func (s *Server) register(ctx context.Context, img fleet.Image, before string) (*types.Image, error) {
+func (s *Server) register(ctx context.Context, img fleet.Image, before string, allowUnencrypted bool) (*types.Image, error) {
 	// An import can take hours, and the caller may have lost access since it began.
 	if !s.auth.StillValid(auth.CallerOf(ctx)) {
 		err := types.NewProblem(http.StatusUnauthorized, "your session or token is no longer valid; the image was not saved")
 		return nil, errors.Join(err, s.release(img.Digest))
+	}
+	var refused error
+	s.cfg.Cluster.View(func(st *fleet.State) { refused = checkImageEncryption(st, img, allowUnencrypted) })
+	if refused != nil {
+		return nil, errors.Join(refused, s.release(img.Digest))
 	}
 	result, err := s.cfg.Cluster.Propose(ctx, fleet.PutImage{Image: img})
 	if errors.Is(err, consensus.ErrUncertain) {

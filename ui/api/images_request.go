@@ -52,6 +52,7 @@ func imageOrder(w http.ResponseWriter, r *http.Request) (o types.ImageOrder, upl
 	case "", "application/octet-stream", "application/gzip", "application/x-xz", "application/zstd":
 		q := r.URL.Query()
 		o = types.ImageOrder{Name: q.Get("name"), OSType: q.Get("os_type"), OSVersion: q.Get("os_version"), SHA256: q.Get("sha256"), SHA512: q.Get("sha512"), Digest: q.Get("digest")}
+		o.AllowUnencrypted = q.Get("allow_unencrypted") == "true"
 		upload = r.Body
 	default:
 		return o, nil, types.NewProblem(http.StatusUnsupportedMediaType, "send the image as application/octet-stream, or send JSON with a URL")

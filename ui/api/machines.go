@@ -39,6 +39,8 @@ func (s *Server) machineRoutes() {
 	route(s, http.MethodPost, "/machines/actions", 200, auth.Holder, "Run an action on multiple machines", s.actOnMachines)
 	route(s, http.MethodDelete, "/machines/{id}", 204, auth.Operator, "Forget a machine", s.deleteMachine)
 	route(s, http.MethodPost, "/machines/{id}/settle", 200, auth.Operator, "Resolve an ID conflict", s.settle)
+	route(s, http.MethodPost, "/machines/{id}/recovery-keys", 200, auth.Admin,
+		"Read the recovery keys of a machine, a forgotten machine or a disk; each read is audited", s.readRecoveryKeys)
 }
 
 // inRange reports whether a machine comes after the cursor, and is in the requested region.
@@ -99,9 +101,11 @@ func (s *Server) getMachine(ctx context.Context, in *machineID) (_ *struct{ Body
 	var t *fleet.Task
 	var with *types.InstalledWith
 	var login *loginSource
+	var keys []fleet.RecoveryKey
 	s.cfg.Cluster.View(func(st *fleet.State) {
 		if m, err = findMachine(st, in.ID); err == nil {
 			t, with, login = st.Task(m.TaskID), view.InstalledWith(st, m), loginSourceOf(st, m)
+			keys, _ = st.RecoveryKeysOf(m)
 		}
 	})
 	if err != nil {
@@ -110,6 +114,7 @@ func (s *Server) getMachine(ctx context.Context, in *machineID) (_ *struct{ Body
 	events := s.events(m.IDs.MACs)
 	v := withBMC(ctx, s.Presenter().FullMachine(m, t, events), m)
 	v.InstalledWith, v.Login, v.Rescue = with, login.login(m), rescueLogin(m, events)
+	v.RecoveryKeys = len(keys)
 	v.Emergency = s.emergencyOffers(ctx, m.ID)
 	if inv := m.Inventory; inv != nil {
 		v.CardPlaces, v.Modules = cardPlaces(inv), quirks.Modules(inv.Memory)

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/api/types"
 	"github.com/lpmos/lpmos/ui/site"
@@ -73,7 +74,11 @@ func (p *sitePlan) putImage(path string, want site.Image) {
 	p.pretendImage(want, order)
 	is := p.server.siteImage(p.trial.state.Image(want.Name))
 	is.Digest = cmp.Or(order.Digest, "(known after the import)")
-	noteChange(p, imageKind, path, want.Name, was, is, p.plannedWithImage(old)...)
+	cautions := p.plannedWithImage(old)
+	if old != nil && wire.AsksForEncryption(old.Facts) {
+		cautions = append(cautions, "the current image encrypts the OS disk; replacing it with one that does not requires --allow-unencrypted")
+	}
+	noteChange(p, imageKind, path, want.Name, was, is, cautions...)
 }
 
 // orderFor checks an image of a site as its import would.

@@ -187,7 +187,9 @@ func (s *Server) createTask(ctx context.Context, in *taskIn) (*taskOut, error) {
 		return nil, err
 	}
 	s.cfg.Cluster.View(func(st *fleet.State) { _, err = st.CheckRoom(1, cmd.Spec) })
-	if err := cmp.Or(err, s.checkRestart(cmd.Restart)); err != nil {
+	var notEncrypted error
+	s.cfg.Cluster.View(func(st *fleet.State) { notEncrypted = st.CheckEncryption(m, cmd.Spec) })
+	if err := cmp.Or(err, notEncrypted, s.checkRestart(cmd.Restart)); err != nil {
 		return nil, err // before it takes room in the log
 	}
 	if cmd.Power, err = s.powerOfNewTask(in.Body.ShownPower, m, cmd.Restart, in.Body.Approve != nil); err != nil {

@@ -33,7 +33,9 @@ type Node struct {
 
 	// Standalone is --standalone. RunStandalone runs its private node around use, and is nil where no node can run.
 	Standalone    bool
-	RunStandalone func(ctx context.Context, installs bool, use func(context.Context, *client.Client) error) error
+	RunStandalone func(ctx context.Context, run StandaloneRun) error
+	// ShowRecoveryKey is set by an install before any agent can reach the private node.
+	ShowRecoveryKey func(machine, key string) error
 
 	needsSocket bool // no session or token can run the command
 }

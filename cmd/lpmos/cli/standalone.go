@@ -50,6 +50,14 @@ func standaloneDir(variable, inHome, name string) (string, error) {
 	return filepath.Abs(filepath.Join(base, "lpmos", name))
 }
 
+// StandaloneRun is a command that uses the private node.
+type StandaloneRun struct {
+	Installs bool
+	Use      func(context.Context, *client.Client) error
+	// ShowRecoveryKey has to succeed before an agent gets the key.
+	ShowRecoveryKey func(machine, key string) error
+}
+
 // StandaloneGroups are the groups of commands that take --standalone.
 var StandaloneGroups = []string{"image", "machine", "task", "batch"}
 
@@ -79,10 +87,18 @@ func (n *Node) withStandalone(cmd *cobra.Command, f func(*client.Client) error) 
 	}
 	parent := cmd.Context()
 	defer cmd.SetContext(parent)
-	installs := cmd.Flags().Changed("ssh")
-	return n.RunStandalone(parent, installs, func(ctx context.Context, c *client.Client) error {
-		cmd.SetContext(ctx)
-		return withStandaloneHint(f(c.Pinned()))
+	return n.RunStandalone(parent, StandaloneRun{
+		Installs: cmd.Flags().Changed("ssh"),
+		Use: func(ctx context.Context, c *client.Client) error {
+			cmd.SetContext(ctx)
+			return withStandaloneHint(f(c.Pinned()))
+		},
+		ShowRecoveryKey: func(machine, key string) error {
+			if n.ShowRecoveryKey == nil {
+				return errors.New("only lpmos install --standalone can print the recovery key")
+			}
+			return n.ShowRecoveryKey(machine, key)
+		},
 	})
 }
 

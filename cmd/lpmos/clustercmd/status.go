@@ -138,6 +138,9 @@ func showStatus(w io.Writer, s nodeStatus, problems []string) {
 	default:
 		cli.Row(w, "last backup", plain.Roughly(h.Time.Sub(s.Backup.Last.At))+" ago")
 	}
+	if s.Backup != nil && s.Backup.NewRecoveryKeys > 0 {
+		cli.Row(w, "not backed up", plain.Count(s.Backup.NewRecoveryKeys, "recovery key")+"; run lpmos backup")
+	}
 	if s.Audit != nil && s.Audit.Dropped > 0 {
 		cli.Row(w, "audit", fmt.Sprintf("old records were dropped (%d); the log is complete since %s; run lpmos audit export to save the remaining records", s.Audit.Dropped, cli.When(s.Audit.CompleteSince)))
 	}

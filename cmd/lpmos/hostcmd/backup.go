@@ -29,7 +29,7 @@ func BackupCommand(node *cli.Node) *cobra.Command {
 			"are prompted for the passphrase unless you set --passphrase-file or LPMOS_PASSPHRASE_FILE.\n\n" +
 			"The backup does not include image data or the cluster secret. The secret is the file\n" +
 			"trust/secret in the data directory of any node. Keep a copy of it elsewhere, so that a restored\n" +
-			"cluster has the same identity.\n\n" +
+			"cluster has the same identity and can read the recovery keys of encrypted machines.\n\n" +
 			"A node without quorum backs up its local copy of the state and marks the backup as\n" +
 			"unconfirmed.\n\n" +
 			"To schedule a daily backup, run lpmos setup --backup-dir DIR on a node.",
@@ -49,6 +49,10 @@ func BackupCommand(node *cli.Node) *cobra.Command {
 			return node.Print(cmd.OutOrStdout(), info, func(w io.Writer) {
 				cli.Row(w, "backup", args[0], cli.Size(uint64(info.Bytes)))
 				ShowBackup(w, info)
+				if info.RecoveryKeys > 0 {
+					cli.Row(w, "recovery keys", fmt.Sprintf("%d, sealed: reading them needs the cluster secret, which is not in the backup; "+
+						"keep a copy of trust/secret from a node's data directory", info.RecoveryKeys))
+				}
 				cli.Row(w, "sha256", info.SHA256)
 			})
 		})}

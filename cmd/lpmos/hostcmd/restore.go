@@ -4,6 +4,7 @@ package hostcmd
 
 import (
 	"errors"
+	"fmt"
 	"io"
 	"log/slog"
 	"syscall"
@@ -22,7 +23,8 @@ func RestoreCommand(node *cli.Node) *cobra.Command {
 			"other nodes must rejoin with empty data directories. Restoring invalidates all sessions, API tokens\n" +
 			"and unused approvals.\n\n" +
 			"With --secret, the cluster keeps its identity. Otherwise, the node generates a new identity on first\n" +
-			"startup, which invalidates join tokens and loses the stored BMC passwords, webhooks and SSO client secret.\n\n" +
+			"startup, which invalidates join tokens and loses the stored BMC passwords, webhooks and SSO client secret.\n" +
+			"Recovery keys are kept, but reading them still needs the old secret.\n\n" +
 			"Backups do not include images. Import them again, or first copy the images directory from the old\n" +
 			"data directory into the new one.",
 		Example: "  sudo lpmos restore lpmos.age --data-dir /var/lib/lpmos --secret secret",
@@ -40,6 +42,9 @@ func RestoreCommand(node *cli.Node) *cobra.Command {
 			if err != nil {
 				return hintForce(err)
 			}
+			if node.JSON && done.NewIdentity && done.RecoveryKeys > 0 {
+				_, _ = fmt.Fprintln(cli.Notes(cmd), "warning: the recovery keys are kept, but reading them needs the old cluster secret")
+			}
 			return node.Print(cmd.OutOrStdout(), done, func(w io.Writer) {
 				cli.Row(w, "restored", r.DataDir)
 				ShowBackup(w, done.Info)
@@ -47,6 +52,10 @@ func RestoreCommand(node *cli.Node) *cobra.Command {
 				if done.NewIdentity {
 					cli.Row(w, "identity", "new: the cluster gets a new CA")
 					cli.Row(w, "lost", "BMC passwords, webhooks and the SSO client secret (set them again, or restore with --secret)")
+					if done.RecoveryKeys > 0 {
+						cli.Row(w, "recovery keys", fmt.Sprintf("%d kept, but sealed: reading them needs the old cluster secret; "+
+							"restore with --secret, or run lpmos machine recovery-key MACHINE --secret FILE", done.RecoveryKeys))
+					}
 					if done.NewFirmwareCA {
 						cli.Row(w, "firmware", "machines that boot over HTTPS need the new certificate: lpmos firmware-ca")
 					}

@@ -29,19 +29,19 @@ var standaloneVariables = []string{
 	"LPMOS_CATALOG", "LPMOS_CATALOG_MIRROR", "LPMOS_FETCH_FROM", "LPMOS_KERNEL_ARGS", "LPMOS_LOG_LEVEL",
 }
 
-// RunStandalone runs the user's private node for as long as use runs. If another command is running that node, it is
+// RunStandalone runs the user's private node for as long as run.Use runs. If another command is running that node, it is
 // shared, but never for an install: it would stop in the middle, when the other command ends.
-func RunStandalone(ctx context.Context, installs bool, use func(context.Context, *client.Client) error) error {
+func RunStandalone(ctx context.Context, run cli.StandaloneRun) error {
 	dirs, err := cli.FindStandaloneDirs()
 	if err != nil {
 		return err
 	}
 	lock, err := lockStandalone(dirs)
-	if errors.Is(err, flock.ErrHeld) && !installs {
+	if errors.Is(err, flock.ErrHeld) && !run.Installs {
 		running := client.AtTheNode(dirs.State)
 		_, unreachable := running.WhoAmI(ctx)
 		if unreachable == nil {
-			return use(ctx, running)
+			return run.Use(ctx, running)
 		}
 	}
 	if err != nil {
@@ -50,7 +50,7 @@ func RunStandalone(ctx context.Context, installs bool, use func(context.Context,
 	defer func() { _ = lock.Close() }()
 
 	var process appliance.Process
-	if installs {
+	if run.Installs {
 		process.BootFiles, _, err = openBootImage(dirs.State)
 	}
 	if errors.Is(err, errNoBootImage) {
@@ -60,11 +60,10 @@ func RunStandalone(ctx context.Context, installs bool, use func(context.Context,
 	if err != nil {
 		return err
 	}
-	return runPrivateNode(ctx, dirs, &process, use)
+	return runPrivateNode(ctx, dirs, &process, run)
 }
 
-func runPrivateNode(ctx context.Context, dirs cli.StandaloneDirs, process *appliance.Process,
-	use func(context.Context, *client.Client) error) error {
+func runPrivateNode(ctx context.Context, dirs cli.StandaloneDirs, process *appliance.Process, run cli.StandaloneRun) error {
 	cfg, err := standaloneConfig(dirs)
 	if err != nil {
 		return err
@@ -81,14 +80,14 @@ func runPrivateNode(ctx context.Context, dirs cli.StandaloneDirs, process *appli
 	ctx, stopCommand := context.WithCancel(ctx)
 	ready := make(chan struct{})
 	ended := make(chan error, 1)
-	process.Private = &appliance.Private{ImageDir: dirs.Images(), Ready: func() { close(ready) }}
+	process.Private = &appliance.Private{ImageDir: dirs.Images(), Ready: func() { close(ready) }, ShowRecoveryKey: run.ShowRecoveryKey}
 	go func() {
 		ended <- appliance.Run(nodeCtx, cfg, cli.Version, log, process, appliance.Welcome{})
 		stopCommand()
 	}()
 	select {
 	case <-ready:
-		err = use(ctx, client.AtTheNode(dirs.State))
+		err = run.Use(ctx, client.AtTheNode(dirs.State))
 	case <-ctx.Done():
 		err = ctx.Err()
 	}

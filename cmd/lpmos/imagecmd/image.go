@@ -108,6 +108,7 @@ func imageImport(node *cli.Node) *cobra.Command {
 	f.StringVar(&in.Order.SHA512, "sha512", "", "expected SHA-512 `checksum` of the file")
 	f.StringVar(&in.arch, "arch", "", "architecture of a catalog image: amd64 (the default) or arm64")
 	f.BoolVar(&in.replace, "replace", false, "replace an existing image when importing from the catalog")
+	f.BoolVar(&in.Order.AllowUnencrypted, "allow-unencrypted", false, AllowUnencryptedHelp)
 	f.BoolVar(&wait, "wait", false, "wait until every reachable node has a copy")
 	f.StringVar(&in.sums, "sums", "", "verify the file against this checksum `list`: a file, an https URL, or auto for the list next to the image")
 	return cmd

@@ -192,7 +192,8 @@ func (in *Importing) FromCatalog(ctx context.Context, c *client.Client, e types.
 	}
 	defer in.showFetching(ctx, c)()
 	done, err := c.ImportFromCatalog(ctx, types.CatalogOrder{Entry: e.Name, Name: in.Order.Name,
-		OSType: in.Order.OSType, OSVersion: in.Order.OSVersion, Build: in.build, Replace: in.replace})
+		OSType: in.Order.OSType, OSVersion: in.Order.OSVersion, Build: in.build, Replace: in.replace,
+		AllowUnencrypted: in.Order.AllowUnencrypted})
 	in.upToDate = !done.Fetched
 	return done.Image, err
 }

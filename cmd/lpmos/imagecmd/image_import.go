@@ -20,6 +20,9 @@ import (
 	"github.com/lpmos/lpmos/ui/api/types"
 )
 
+// AllowUnencryptedHelp describes --allow-unencrypted for the commands that replace images.
+const AllowUnencryptedHelp = "confirm that an image that encrypts the OS disk is replaced with one that does not"
+
 // Importing is one "lpmos image import".
 type Importing struct {
 	Order    types.ImageOrder

@@ -29,6 +29,8 @@ type imageSource struct {
 	dirs   cli.StandaloneDirs
 	notes  io.Writer
 
+	allowUnencrypted bool
+
 	given   string
 	name    string               // of the image, unless it comes from the catalogue
 	version string               // of a file or URL; it differs once a file has changed
@@ -42,6 +44,7 @@ func findImageSource(node *cli.Node, cmd *cobra.Command, c *client.Client, given
 		return nil, err
 	}
 	s := &imageSource{client: c, dirs: dirs, notes: cmd.ErrOrStderr(), given: given, name: cmp.Or(api.ImageName(given), "image")}
+	s.allowUnencrypted, _ = cmd.Flags().GetBool("allow-unencrypted") // every install has the flag
 	if node.JSON {
 		s.notes = io.Discard
 	}
@@ -171,6 +174,7 @@ func (s *imageSource) sayCached(img types.Image) {
 // importImage replaces the image of the same name. An empty build means the entry's newest.
 func (s *imageSource) importImage(ctx context.Context, entry types.CatalogEntry, build string) (err error) {
 	in := imagecmd.Importing{Progress: cli.Terminal(s.notes)}
+	in.Order.AllowUnencrypted = s.allowUnencrypted
 	var img types.Image
 	if entry.Name != "" {
 		cli.Row(s.notes, fmt.Sprintf("downloading %s for %s from %s", entry.Title, entry.Arch, entry.Host))

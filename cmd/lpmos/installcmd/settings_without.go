@@ -14,7 +14,8 @@ import (
 // addWithout is for commands whose settings are laid over those of a preset or an earlier install.
 func (s *settingsFlags) addWithout(cmd *cobra.Command) {
 	cmd.Flags().StringSliceVar(&s.without, "without", nil, "`settings` to omit from the preset or previous install: "+optionalFlags())
-	cli.ListFlagsUnder(cmd, cli.SystemFlagsTitle, "without")
+	cmd.Flags().BoolVar(&s.given.AllowUnencrypted, "allow-unencrypted", false, "confirm that encrypted machines get an unencrypted OS")
+	cli.ListFlagsUnder(cmd, cli.SystemFlagsTitle, "without", "allow-unencrypted")
 }
 
 func optionalFlags() string {

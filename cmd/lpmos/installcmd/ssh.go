@@ -45,6 +45,8 @@ type takeover struct {
 
 	login    sync.Mutex // ssh may ask at the terminal
 	printing sync.Mutex
+	// printedKey is the last recovery key that was printed. printing guards it.
+	printedKey string
 }
 
 // sshHost is one running system.
@@ -80,6 +82,7 @@ func newTakeover(cmd *cobra.Command, node *cli.Node, c *client.Client, relay rel
 	for _, arch := range []string{"amd64", "arm64"} {
 		t.agents[arch] = sync.OnceValues(func() ([]byte, error) { return c.TakeoverAgent(cmd.Context(), arch) })
 	}
+	node.ShowRecoveryKey = t.printRecoveryKey
 	return t
 }
 

@@ -97,6 +97,9 @@ func (t *takeover) resume(flags *reviewFlags) (done bool, err error) {
 		switch {
 		case h.stage == stageResumed || isQueued:
 			t.hosts[h.earlier.MachineID] = h
+			if err := t.reprintRecoveryKey(ctx, h); err != nil {
+				return true, err
+			}
 		case !isUp(h):
 			others = append(others, types.BatchItem{MachineID: h.machine, Name: h.name, State: "left_out",
 				Reason: "this run only resumes unfinished installs; install this machine afterward"})

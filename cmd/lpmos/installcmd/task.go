@@ -134,6 +134,9 @@ func showTask(w io.Writer, t types.Task, wholeUserData bool) {
 		if t.Error.Code == wire.CodeDiskError && !t.Error.Replace {
 			cli.Row(w, cli.Label(w, "next step"), "replace the disk or choose another one, then retry")
 		}
+		if t.Error.Code == wire.CodeTPM {
+			cli.Row(w, cli.Label(w, "next step"), "fix or clear the TPM in the firmware setup (LPMOS never clears it), then retry")
+		}
 		showTrace(w, t)
 	}
 	for _, warning := range t.Warnings {

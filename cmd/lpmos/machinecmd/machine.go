@@ -77,6 +77,7 @@ func MachineCommand(node *cli.Node) *cobra.Command {
 		confirm.WithSelect(node, machineForget(node), "forget %s"), confirm.WithSelect(node, protect, ""), confirm.WithSelect(node, unprotect, "unprotect %s"),
 		machineResolve(node), powercmd.MachinePower(node), powercmd.MachineBMC(node), machineCheck(node), machineAccept(node))
 	cmd.AddCommand(machineCertificate(node), machineAcceptStorage(node), machineRecording(node), machineMedium(node), machineHistory(node))
+	cmd.AddCommand(machineRecoveryKey(node))
 	cmd.AddCommand(poolcmd.MachineAllocate(node), poolcmd.MachineExtend(node), poolcmd.MachineReturn(node), poolcmd.MachineReassign(node))
 	return cmd
 }
@@ -92,18 +93,19 @@ func machineForget(node *cli.Node) *cobra.Command {
 	return &cobra.Command{Use: "forget MACHINE", Short: "Remove a machine from the inventory", Args: cli.Exactly(1, "a machine ID, name, MAC address or serial number"),
 		Long: "Removes a machine's record, IP addresses and BMC settings. The machine must have no open task. " +
 			"Its disks are not changed; to wipe them, use lpmos erase. If " +
-			"the machine PXE boots again, it appears as a new machine.\n\n" +
+			"the machine PXE boots again, it appears as a new machine. " +
+			"The recovery keys of an encrypted machine are kept; see lpmos machine recovery-key.\n\n" +
 			"Confirmation is required with --select, and when you remove an installed machine from a terminal.",
 		Example: `  lpmos machine forget web-01
   # Remove a whole rack, skipping the prompt if exactly 40 machines match
   lpmos machine forget --select rack=r7 --confirm 40`,
 		RunE: node.WithMachine(func(cmd *cobra.Command, c *client.Client, id string) error {
 			shown := id
+			m, err := c.Machine(cmd.Context(), id)
+			if err != nil {
+				return err
+			}
 			if cli.IsTerminal(cmd.OutOrStdout()) && !node.JSON {
-				m, err := c.Machine(cmd.Context(), id)
-				if err != nil {
-					return err
-				}
 				shown = fmt.Sprintf("%s (%s)", strings.Map(cli.Harmless, m.Name), id)
 				isInstalled := m.Installed != nil || m.Phase == types.PhaseInstalled
 				if isInstalled && cli.IsTerminal(cmd.InOrStdin()) {
@@ -115,6 +117,9 @@ func machineForget(node *cli.Node) *cobra.Command {
 			}
 			if err := c.DeleteMachine(cmd.Context(), id); err != nil {
 				return err
+			}
+			if m.RecoveryKeys > 0 {
+				_, _ = fmt.Fprintln(cli.Notes(cmd), "its recovery key is kept until its disks are overwritten: lpmos machine recovery-key", id)
 			}
 			return node.Done(cmd.OutOrStdout(), "forgotten", shown)
 		})}
@@ -206,6 +211,7 @@ func showMachine(w io.Writer, m types.Machine) {
 		}
 		cli.Row(w, "installed", fmt.Sprintf("%s on %s at %s, first boot %s", i.Image, on, cli.When(i.At), cli.When(i.CameUp)))
 	}
+	showEncryption(w, m)
 	cli.OptionalRows(w, "fast boot", m.FastBootText)
 	if m.HungModel != "" {
 		cli.Row(w, "no fast boot", "a fast boot hung on this machine, so it is disabled for all "+m.HungModel+" machines; to re-enable it, run lpmos machine resolve "+m.Name+" fast-boot")

@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lpmos/lpmos/cmd/lpmos/cli"
+	"github.com/lpmos/lpmos/cmd/lpmos/imagecmd"
 	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
 	"github.com/lpmos/lpmos/ui/api/types"
@@ -22,6 +23,7 @@ import (
 type applying struct {
 	paths                   []string
 	dryRun, prune, exitCode bool
+	allowUnencrypted        bool
 
 	cmd    *cobra.Command
 	client *client.Client
@@ -77,6 +79,7 @@ func ApplyCommand(node *cli.Node) *cobra.Command {
 	flags.BoolVar(&a.dryRun, "dry-run", false, "show the differences without applying them")
 	flags.BoolVar(&a.exitCode, "exit-code", false, "exit with code 7 if there are differences")
 	flags.BoolVar(&a.prune, "prune", false, "remove objects that are not in the site files; affects only object kinds that appear in the files")
+	flags.BoolVar(&a.allowUnencrypted, "allow-unencrypted", false, imagecmd.AllowUnencryptedHelp)
 	return cmd
 }
 

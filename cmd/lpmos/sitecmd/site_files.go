@@ -134,8 +134,12 @@ func (a *applying) bring(need types.SiteNeed) (err error) {
 		return a.uploadFile(need.Path)
 	}
 	_, _ = fmt.Fprintf(a.cmd.ErrOrStderr(), "importing image %s\n", name)
+	if need.Image != nil {
+		need.Image.AllowUnencrypted = a.allowUnencrypted
+	}
 	switch {
 	case need.Catalog != nil:
+		need.Catalog.AllowUnencrypted = a.allowUnencrypted
 		_, err = a.client.ImportFromCatalog(ctx, *need.Catalog)
 	case need.Image.URL != "":
 		_, err = a.client.FetchImage(ctx, *need.Image)

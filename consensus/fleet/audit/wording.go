@@ -199,6 +199,11 @@ var CurrentWording = Wording{
 		"emergency.rescue":  "{by} used emergency access on node {node} to [restart|re]boot into the rescue system: {outcome:word}[problem|; {problem}]",
 		"emergency.console": "{by} used emergency access on node {node} to open the console",
 
+		"emergency.recovery_key":       "{by} used emergency access on node {node} to read the recovery key",
+		"cluster.recovery_key_read":    "{by} read the recovery key",
+		"task.recovery_key_stored":     "the recovery key was stored",
+		"machine.recovery_key_dropped": "the recovery key from task {of_task} was deleted because [over_limit|the machine has too many keys][!over_limit|all of its disks were overwritten or erased]",
+
 		"session.offline_signed_in": "{user} signed in[link| with a login link] on node {node} while it was disconnected",
 
 		"bmc.account_approved": "{by} authorized the agent to create a BMC account[enable_ipmi| and to enable IPMI over LAN if needed]",

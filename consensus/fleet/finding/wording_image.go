@@ -57,7 +57,7 @@ var aboutImage = Wording{
 	"secure_boot_refuses":        "{because}, so the OS will not boot|; disable Secure Boot in the firmware setup, or use an image with a signed shim",
 	"config_drive_ignored":       "drive {drive} holds other first-boot data ({label}); it is not modified, and the new OS is configured to ignore it",
 	"config_drive_may_win":       "drive {drive} holds other first-boot data ({label}), which the new OS may use instead of these SSH keys and settings|; detach the drive, or add your key to it through your provider",
-	"config_drive_wins":          "the new OS would use the first-boot data on drive {drive} ({label}) instead of these SSH keys and settings, because the agent cannot write to the root filesystem of image {image}|; use an image with its root on an ext4, XFS or btrfs partition, or detach the drive",
+	"config_drive_wins":          "the new OS would use the first-boot data on drive {drive} ({label}) instead of these SSH keys and settings, because the agent cannot write to the root filesystem of image {image}|; use an image with an unencrypted root on an ext4, XFS or btrfs partition, or detach the drive",
 	"seed_disk_has_twin":         "the disk cannot be distinguished from another disk|; remove the disk or change its cidata label before the first boot",
 	"seed_disk_networked":        "the disk is network storage that other machines may be using|; remove the disk or change its cidata label before the first boot",
 	"seed_disk_read_only":        "the disk is read-only|; remove the disk or change its cidata label before the first boot",

@@ -17,6 +17,7 @@ var relayedSteps = map[string]string{
 	"disk_locked_by_tcg":            "; unlock it, or omit --erase-others",
 	"erase_first":                   "select a disk with --disk, or wipe the disks from a rescue system first",
 	"no_ignition_partition":         "; use the distribution's bare-metal image",
+	"no_tpm":                        "; enable TPM 2.0 in the firmware setup and run the command again, or use an image without encryption",
 	"old_agent":                     restartAgent,
 	"offer_unknown":                 restartAgent,
 	"old_half_stays":                "; add --erase-others to erase all other disks too",

@@ -19,7 +19,8 @@ func overrideConfigDrives(p *wire.Plan, m *planning.Machine, img *planning.Image
 		return false
 	}
 	isCloudInit := img.System() == wire.ConfigCloudInit && !p.Layout.NoSeed
-	if isCloudInit && m.Inventory.Version >= wire.VersionConfigDrives {
+	// The agent cannot edit an encrypted root.
+	if isCloudInit && m.Inventory.Version >= wire.VersionConfigDrives && p.Encryption == nil {
 		p.FirstBoot.Root = writableRoot(img.Facts)
 	}
 	for _, d := range drives {

@@ -102,7 +102,7 @@ func holdsSomeSystem(d wire.Disk) bool {
 	isNamed := !slices.Contains([]string{"", "unknown Linux", "Windows", "VMware ESXi", "FreeBSD"}, c.OS)
 	// Without a seed, the marker is that of the install's journal. That is bound to the first sector, which on
 	// a GPT stays the same when somebody makes new partitions.
-	isMarked := c.Marker != nil && (len(planning.SeedsOf(d)) > 0 || c.Table == "mbr")
+	isMarked := c.Marker != nil && (len(planning.SeedsOf(d)) > 0 || c.Table == "mbr" || planning.IsEncrypted(c))
 	return isMarked || isNamed || slices.ContainsFunc(c.Partitions, isForLoader)
 }
 

@@ -43,6 +43,9 @@ func Fits(m *planning.Machine, img *planning.Image) *wire.Finding {
 	case img.Facts == nil:
 		return found("could_not_tell", "because", found("loader_not_examined", "image", img.Name))
 	}
+	if why := missingTPM(m, img); why != nil {
+		return found("will_not_come_back", "because", why)
+	}
 	p, err := planInstall(m, spec{}, img)
 	if err == nil {
 		return outlookOf(m, settings.Settings{}, img, disksInUse(&p)).verdict()

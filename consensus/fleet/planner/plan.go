@@ -33,7 +33,7 @@ func specOf(in planning.Input) spec {
 
 // Check refuses what cannot be installed whatever the machine's disks are. Without a machine, it judges the
 // settings against the image. With one, it also judges that machine's addresses, and there may be no image.
-func Check(in planning.Input) error { return refusalOf(check(in)) }
+func Check(in planning.Input) error { return cmp.Or(CheckEncryption(in), refusalOf(check(in))) }
 
 func check(in planning.Input) error {
 	if in.Machine == nil {
@@ -66,7 +66,14 @@ func Make(in planning.Input) (wire.Plan, error) {
 func makePlan(in planning.Input, spec spec) (wire.Plan, error) {
 	m, img := in.Machine, in.Image
 	if in.Profile != nil {
-		return planProfile(m, spec, img, in.Profile)
+		p, err := planProfile(m, spec, img, in.Profile)
+		if err == nil && m.Encrypted {
+			warn(&p, found("profile_loses_encryption", "profile", in.Profile.Name))
+		}
+		return p, err
+	}
+	if err := checkEncryption(in); err != nil {
+		return wire.Plan{}, err
 	}
 	if spec.EmptiesDisks() && m.OldAgentWaits {
 		return wire.Plan{}, errOldAgent(m, found("emptying_disks"))
@@ -81,6 +88,9 @@ func makePlan(in planning.Input, spec spec) (wire.Plan, error) {
 	m = withUplink(m, spec.Settings)
 	if err != nil {
 		return p, withEraseOthersHint(withSectorHint(err, img), m)
+	}
+	if err := planEncryption(&p, in); err != nil {
+		return wire.Plan{}, err
 	}
 	explainImage(&p, img)
 	planSSH(&p, m, img)

@@ -70,10 +70,10 @@ func isOneSeedlikeVolume(c wire.Contents) bool {
 }
 
 // hasUnlistedSeed reports whether the contents are the record of an install (see written), which has the
-// image's partitions only.
+// image's partitions only. An encrypted seed does not count, since no other OS can read it.
 func hasUnlistedSeed(c wire.Contents) bool {
 	retired := func(p wire.Partition) bool { return strings.EqualFold(p.FSLabel, "cidata-old") }
-	return c.Marker != nil && c.Marker.Issued == 0 && !slices.ContainsFunc(c.Partitions, retired)
+	return c.Marker != nil && c.Marker.Issued == 0 && !slices.ContainsFunc(c.Partitions, retired) && !planning.IsEncrypted(c)
 }
 
 func seedPlaces(seeds []int) string {

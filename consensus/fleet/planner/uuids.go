@@ -61,9 +61,12 @@ func sharedUUID(d wire.Disk, f *wire.ImageFacts) (shared string) {
 		}
 		hasUUID := slices.ContainsFunc(d.UUIDs, func(other wire.VolumeUUIDs) bool { return other.UUID == own.UUID })
 		hasPartUUID := slices.ContainsFunc(d.UUIDs, func(other wire.VolumeUUIDs) bool { return other.PartUUID == own.PartUUID })
+		hasVolume := slices.ContainsFunc(d.UUIDs, func(other wire.VolumeUUIDs) bool { return other.UUID == own.PartUUID })
 		switch {
 		case own.UUID != "" && hasUUID:
 			shared = "UUID=" + own.UUID
+		case own.PartUUID != "" && hasVolume: // a placeholder's PARTUUID becomes the UUID of its LUKS volume
+			shared = "UUID=" + own.PartUUID
 		case own.PartUUID != "" && hasPartUUID && mayUsePartUUID(f, own.Partition):
 			shared = "PARTUUID=" + own.PartUUID
 		}

@@ -62,6 +62,9 @@ func SpanningKinds(d wire.Disk) (found []string) {
 	return found
 }
 
+// IsEncrypted reports whether a disk holds an install that LPMOS has encrypted.
+func IsEncrypted(c wire.Contents) bool { return slices.Contains(c.Local, "luks") }
+
 // ShareArray reports whether two disks are members of one array, volume group or pool.
 func ShareArray(a, b wire.Disk) bool {
 	return slices.ContainsFunc(a.Arrays, func(part wire.ArrayPart) bool {

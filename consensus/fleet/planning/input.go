@@ -82,6 +82,8 @@ type Machine struct {
 	EveryBoot   string `json:"every_boot,omitempty"` // the profile that it boots in place of its disk
 
 	Installed *Installed `json:"installed,omitempty"`
+	// Encrypted says that LPMOS has encrypted its OS. That follows from the install and from the inventory.
+	Encrypted bool `json:"-"`
 	// ProfileDisks are those that a profile was given to install on since. They come with a new InventoryRevision.
 	ProfileDisks []wire.DiskID `json:"-"`
 	// Unfinished says that an install or an erase has left it unable to boot. Begun are the disks that it may
@@ -142,6 +144,10 @@ type Advice struct {
 	AddressUnserved bool
 	// Relayed says that the install goes through a relay, so the new OS reports to no node.
 	Relayed bool
+	// AgentWaits says that the agent that has reported the inventory would carry out the plan.
+	AgentWaits bool
+	// CannotStoreKeys says that the cluster's level has no recovery keys.
+	CannotStoreKeys bool
 	// Reach is set for a fast boot, if it is known.
 	Reach *Reach
 	// For a fast boot, HungOn names the machine of the same model on which one has hung, and HungModel that model.

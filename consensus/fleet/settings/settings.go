@@ -40,6 +40,8 @@ type Settings struct {
 	OldData OldData `json:"old_data,omitempty" enum:"keep,erase" doc:"Whether to keep or erase data disks from an earlier install. By default, only a reinstall keeps them"`
 	// FastBoot has the agent start the new system by kexec, where the plan finds that possible.
 	FastBoot bool `json:"fast_boot,omitempty" doc:"Boot the new OS with kexec (skips POST) where possible"`
+	// AllowUnencrypted confirms one request. No preset has it, and no reinstall inherits it.
+	AllowUnencrypted bool `json:"allow_unencrypted,omitempty" doc:"Confirm that an encrypted machine gets an unencrypted OS. Applies to one request, and is not allowed in a preset"`
 
 	// Erase is the method of a task that installs nothing. It excludes all settings above.
 	Erase wire.EraseMethod `json:"erase,omitempty"`

@@ -109,6 +109,11 @@ func (c *Client) DeleteMachine(ctx context.Context, id string) error {
 	return c.request(ctx, http.MethodDelete, segment("machines", id), nil, nil, nil)
 }
 
+// RecoveryKeys returns at least one key of a machine, a forgotten machine or a disk. The read is audited.
+func (c *Client) RecoveryKeys(ctx context.Context, machine string) (types.RecoveryKeyList, error) {
+	return call[types.RecoveryKeyList](ctx, c, http.MethodPost, segment("machines", machine, "recovery-keys"), nil, nil)
+}
+
 // Settle resolves an ID conflict.
 func (c *Client) Settle(ctx context.Context, id string, accept bool) (types.Machine, error) {
 	return call[types.Machine](ctx, c, http.MethodPost, segment("machines", id, "settle"), nil, types.Answer{Accept: accept})
@@ -179,6 +184,9 @@ func (c *Client) Images(ctx context.Context) ([]types.Image, error) {
 // UploadImage sends an image, a file from its beginning or any reader to its end.
 func (c *Client) UploadImage(ctx context.Context, o types.ImageOrder, image io.Reader) (img types.Image, err error) {
 	q := nonEmpty(map[string]string{"name": o.Name, "os_type": o.OSType, "os_version": o.OSVersion, "sha256": o.SHA256, "sha512": o.SHA512, "digest": o.Digest})
+	if o.AllowUnencrypted {
+		q.Set("allow_unencrypted", "true")
+	}
 	err = c.send(ctx, http.MethodPost, "images", q, "application/octet-stream", image, &img)
 	return img, err
 }

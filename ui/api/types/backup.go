@@ -13,6 +13,8 @@ type BackupStatus struct {
 	Recorded bool    `json:"recorded" doc:"Whether backups are recorded in the audit log. False until every node runs a version that supports this"`
 
 	AgeSeconds *int64 `json:"age_seconds,omitempty" doc:"Age of the last backup. Omitted if there is none"`
+
+	NewRecoveryKeys int `json:"new_recovery_keys,omitempty" doc:"Number of recovery keys that are newer than the last backup made with quorum"`
 }
 
 // Backup describes a backup that was downloaded from any node.

@@ -9,6 +9,8 @@ type CatalogOrder struct {
 	Build     string `json:"build,omitempty" maxLength:"64" doc:"Build to import. Defaults to the latest"`
 	Digest    string `json:"digest,omitempty" maxLength:"64" doc:"Expected image digest, as returned by a previous import"`
 	Replace   bool   `json:"replace,omitempty" doc:"Download the image and replace any existing image with the same name"`
+
+	AllowUnencrypted bool `json:"allow_unencrypted,omitempty" doc:"Confirm that an image that encrypts the OS disk is replaced with one that does not"`
 }
 
 // CatalogImport is the outcome of an import from the catalogue.

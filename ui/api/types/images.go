@@ -36,6 +36,8 @@ type Image struct {
 	FastBoot    string           `json:"fast_boot,omitempty" doc:"Text that explains whether the image supports fast boot (kexec)"`
 	Copies      *Copies          `json:"copies,omitempty" doc:"Nodes that have a copy of the image. Omitted in the event stream, where cluster frames carry this information"`
 
+	Encrypts bool `json:"encrypts,omitempty" doc:"Whether installs of this image encrypt the OS disk"`
+
 	LacksFirmware []string `json:"lacks_firmware,omitempty" doc:"Drivers in the image that are missing required firmware files"`
 	Processor     string   `json:"processor,omitempty" doc:"Required CPU level, such as x86-64-v3. Omitted if there is no requirement"`
 

@@ -11,6 +11,8 @@ type ImageOrder struct {
 	Digest    string `json:"digest,omitempty" maxLength:"64" doc:"Expected image digest, as returned by a previous import"`
 	URL       string `json:"url,omitempty" maxLength:"2048" doc:"HTTP or HTTPS URL to download the image from"`
 	Sums      string `json:"sums,omitempty" maxLength:"2048" doc:"HTTPS URL of a checksum list that includes the file, or auto to use the list in the same directory"`
+
+	AllowUnencrypted bool `json:"allow_unencrypted,omitempty" doc:"Confirm that an image that encrypts the OS disk is replaced with one that does not"`
 }
 
 // Stated reports whether the expected digest is known.

@@ -82,6 +82,10 @@ type Machine struct {
 
 	Storage *StorageHealth `json:"storage,omitempty" doc:"Storage health. Present if the OS has a mirror or data disks"`
 
+	Encrypted      bool   `json:"encrypted,omitempty" doc:"Whether LPMOS has encrypted the OS disk"`
+	EncryptionText string `json:"encryption_text,omitempty" doc:"What the encryption does and does not protect. Only returned for a single encrypted machine"`
+	RecoveryKeys   int    `json:"recovery_keys,omitempty" doc:"Number of recovery keys stored for the machine's disks. Only returned for a single machine"`
+
 	FastBootText string `json:"fast_boot_text,omitempty" doc:"Description of the fast boot (kexec) result"`
 	// HungModel outlasts the install.
 	HungModel string `json:"hung_model,omitempty" doc:"Hardware model, if fast boot (kexec) hung on this machine. Fast boot stays disabled for that model until you call POST /machines/{id}/release for this machine"`

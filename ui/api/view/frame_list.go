@@ -43,6 +43,7 @@ type listMachine struct {
 	OutOfService    string                 `json:"out_of_service,omitempty"`
 	Preset          string                 `json:"preset,omitempty"`
 	Protected       bool                   `json:"protected,omitempty"`
+	Encrypted       bool                   `json:"encrypted,omitempty"`
 	Phase           types.Phase            `json:"phase"`
 	PhaseText       string                 `json:"phase_text"`
 	Actions         []string               `json:"actions"`
@@ -189,6 +190,7 @@ func MachineForList(m types.Machine) *listMachine {
 	out.Hardware, out.Unfinished, out.Pool = m.Hardware, m.Unfinished, m.Pool
 	out.Problems = problemsForList(m.Problems)
 	out.Outdated = m.Outdated
+	out.Encrypted = m.Encrypted
 	out.Summary.DiskCount = s.DiskCount
 	if m.State != string(m.Phase) {
 		out.State = m.State

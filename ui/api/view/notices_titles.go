@@ -29,6 +29,7 @@ var findingHeadings = func() map[string]heading {
 	danger := adder(types.NoticeDanger)
 	danger("New OS will not boot or will have no network", "will_not_come_back")
 	danger("You may be locked out", "lockout")
+	danger("New OS will not be encrypted", "loses_encryption", "would_lose_encryption", "profile_loses_encryption")
 	danger("Erases more than the old OS", "erases_other_data", "erases_old_data", "erases_mounts")
 	danger("Data on other disks may be lost", "breaks_volumes", "erases_part_of_storage", "uses_spanning",
 		"detached_erased")
@@ -43,6 +44,7 @@ var findingHeadings = func() map[string]heading {
 		"old_half_outlasts_reinstall", "running_os_stays", "running_half_stays")
 	warning("Image lacks a driver or firmware", "behind_vmd", "image_lacks_card_driver", "image_lacks_disk_driver",
 		"image_lacks_network", "no_driver", "no_firmware", "driver_too_old", "safe_mode", "kernel_refuses_device")
+	warning("Cannot encrypt the OS disk", "no_tpm", "cannot_encrypt_image", "encryption_needs_upgrade")
 	warning("Image is for another architecture", "other_architecture")
 	warning("Image may ignore the settings", "no_cloud_init", "windows_image", "cloud_init_limited",
 		"configuration_doubtful", "no_room_for_seed", "talos_metal", "network_not_applied", "network_parts_dropped")

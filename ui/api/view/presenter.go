@@ -143,6 +143,7 @@ func (l Presenter) Machine(m *fleet.Machine, t *fleet.Task) types.Machine {
 		v.Health, v.Hardware = checkup.Health(m), checkup.Hardware(m)
 	}
 	v.EveryBoot, v.Storage = everyBoot(m.EveryBoot), StorageOf(m)
+	v.Encrypted = fleet.IsEncrypted(m)
 	v.FastBootText = fastBootOf(m).Sentence()
 	if m.Hung != nil {
 		v.HungModel = m.Hung.String()
@@ -245,6 +246,9 @@ func (l Presenter) FullMachine(m *fleet.Machine, t *fleet.Task, events []types.S
 	v := l.Machine(m, t)
 	v.Inventory, v.Sightings, v.Timeline = m.Inventory, events, Timeline(events, m, t)
 	v.Layout = layoutOfMachine(m)
+	if v.Encrypted {
+		v.EncryptionText = "LUKS2, unlocked by the TPM. " + finding.EncryptionPromise
+	}
 	if m.Inventory != nil {
 		for _, f := range planner.DiskWarnings(m.ForPlanner()) {
 			v.DiskWarnings = append(v.DiskWarnings, finding.Text(*f))
@@ -261,7 +265,8 @@ func Image(img *fleet.Image, usedBy int) types.Image {
 	return types.Image{Name: img.Name, OSType: img.OSType, OSVersion: img.OSVersion, Digest: img.Digest,
 		SizeBytes: img.SizeBytes, StoredBytes: img.Stored, Source: img.Source, CreatedAt: img.CreatedAt, UsedBy: usedBy,
 		SectorBytes: img.Sector, Arch: img.Arch, Origin: img.Origin, Facts: img.Facts.Summary(), Setup: setupText(img.Facts), Login: imageLogin(img.Facts), Mirror: mirrorText(img.Facts),
-		FastBoot: imageFastBoot(img.Facts), LacksFirmware: lacksFirmware(img.Facts), Processor: processorText(img.Facts)}
+		FastBoot: imageFastBoot(img.Facts), LacksFirmware: lacksFirmware(img.Facts), Processor: processorText(img.Facts),
+		Encrypts: wire.AsksForEncryption(img.Facts)}
 }
 
 func (l Presenter) summary(m *fleet.Machine) types.Summary {

@@ -38,8 +38,11 @@ export class BatchSettings {
       this.#paint();
       on.changed();
     };
+    this.allowUnencrypted = h('input', { type: 'checkbox', id: 'f-allow_unencrypted' });
+    const confirmation = ids.some((id) => store.machines.get(id)?.encrypted)
+      && h('label.check', null, this.allowUnencrypted, 'Allow an unencrypted OS on machines that are encrypted now');
     this.main = h('div.review-settings', { oninput }, this.choiceField, this.ownNote, this.form.imageField, this.form.keysField,
-      machine && [this.form.namesField, this.form.diskField]);
+      machine && [this.form.namesField, this.form.diskField], confirmation);
     this.more = h('details', { oninput }, h('summary', null, 'More settings', this.gist), h('div.inside-more', null, this.form.switchFields, this.form.otherFields()));
     this.#list(this.#usualChoice);
     // Tasks that already wait can join a batch only with their own image.
@@ -56,7 +59,8 @@ export class BatchSettings {
 
   /** The preset's name, and the settings that differ from what the form has started from. */
   request() {
-    return { preset: this.preset?.name, own_settings: this.own && true, settings: this.form.differenceFrom(this.#base), without: this.form.switchedOff(this.#base) };
+    const settings = { ...this.form.differenceFrom(this.#base), ...this.allowUnencrypted.checked && { allow_unencrypted: true } };
+    return { preset: this.preset?.name, own_settings: this.own && true, settings, without: this.form.switchedOff(this.#base) };
   }
 
   /** Follows other people's changes of the presets, keeping what the reader has changed. @param {API.Preset[]} presets */

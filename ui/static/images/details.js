@@ -77,6 +77,7 @@ function systemFacts(image) {
     ['Missing drivers', f.lacks?.length && h('span.warn', null, f.lacks.join(', '))], ['Drivers not checked', f.unchecked],
     ['Missing firmware', image.lacks_firmware && h('span.warn', null, image.lacks_firmware.join(', '))], ['Required CPU', image.processor],
     ['Built for', image.sector_bytes && `disks with ${image.sector_bytes}-byte sectors`], ['Not resizable', f.fixed], ['No first-boot config', f.no_seed],
+    ['Encryption', image.encrypts && 'installs encrypted (LUKS2), and requires a TPM 2.0'],
     ['Mirror support', image.mirror], ['Data disk tools', f.tools?.join(', ')], ['Fast boot', image.fast_boot],
   ];
 }

@@ -68,7 +68,7 @@ const questions = {
     title: `Delete the task for ${r.name}?`, button: 'Delete task', says: 'The task and its log are permanently deleted, so you cannot retry the task. The machine, its disks and the audit log are not affected.', run: () => api.remove(r.task.id),
   }),
   forget: (r) => ({
-    title: `Forget ${r.name}?`, button: 'Forget machine', says: 'This deletes the machine record and its IP reservation. Disks and erase certificates are not affected. If the machine boots from the network again, it appears as a new machine.',
+    title: `Forget ${r.name}?`, button: 'Forget machine', says: 'This deletes the machine record and its IP reservation. Disks, recovery keys and erase certificates are not affected. If the machine boots from the network again, it appears as a new machine.',
     run: () => api.forget(r.machine.id),
   }),
   release: (r) => ({

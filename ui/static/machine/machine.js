@@ -19,6 +19,7 @@ import { detailsCard, earlierTasks, rawData, taskCard, taskLog } from './summary
 import { historyCard } from './history.js';
 import { addressingCard, hardwareCard, memoryCard } from './hardware.js';
 import { disksCard } from './disks.js';
+import { encryptionCard } from './encryption.js';
 import { nicsCard } from './nics.js';
 import { healthCard } from './health.js';
 import { PowerCards } from './power.js';
@@ -61,7 +62,7 @@ export class Page {
     const part = (/** @type {string} */ name, tag = 'div') => (this.part[name] = h(tag, { hidden: true }));
     this.log = h('details.card', null, h('summary', null, 'Task log'), part('log'));
     const panels = {
-      summary: [h('div.two', null, part('task'), part('record')), this.certificates.el],
+      summary: [h('div.two', null, part('task'), part('record')), part('encryption'), this.certificates.el],
       disks: [part('disks'), part('layout')],
       hardware: [h('div.two', null, part('hardware'), h('div.stack', null, part('health', 'div.health'), part('changes'), part('memory'))), part('noHardware')],
       network: [part('nics'), part('addressing')],
@@ -173,6 +174,8 @@ export class Page {
     const moments = (m ?? this.activity)?.timeline ?? [];
     this.show('task', [t?.id, t?.status, t?.updated_at, sources(t?.progress?.details), m?.installed, batch?.text, row.phase], () => taskCard(this, batch, now));
     this.show('record', m && [m.labels, m.note, m.disk, m.preset, furtherFields.map(({ key }) => m[key]), m.ids, m.last_boot, m.pairing_code, m.first_seen, why], () => m && detailsCard(this, now));
+    const isAdmin = this.app.socket.who?.role === 'admin';
+    this.show('encryption', m && [m.encrypted, m.recovery_keys, m.installed?.task_id, isAdmin], () => m && encryptionCard(m, isAdmin));
     this.certificates.paint();
     this.show('layout', [m?.storage_layout, planned], () => [m?.storage_layout && card({ title: 'Layout' }, drawLayout(m.storage_layout)),
       planned && card({ title: 'Planned layout' }, drawLayout(planned))]);
