@@ -44,6 +44,8 @@ func TestRescueOverSSH(t *testing.T) {
 		mdadm --create /dev/md0 --run --assume-clean -l 1 -n 2 /dev/vda /dev/vdb
 		lvm vgcreate data /dev/md0; lvm lvcreate -L 8M -n srv data; vgchange -an; mdadm --stop /dev/md0
 		mdadm --assemble --scan; vgchange -ay; test -b /dev/data/srv
+		echo key | cryptsetup luksFormat -q --pbkdf pbkdf2 --pbkdf-force-iterations 1000 --offset 8192 /dev/data/srv
+		echo key | cryptsetup open /dev/data/srv srv; test -b /dev/mapper/srv
 		e2fsck -fn /dev/vdc; xfs_repair /dev/vdd
 		for disk in vdc vdd; do mount /dev/$disk /mnt; umount /mnt; done`), 0, fingerprint)
 }

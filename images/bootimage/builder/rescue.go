@@ -46,7 +46,10 @@ func addMemtests(ctx context.Context, packages debian.Cache, set *fileSet) error
 }
 
 // rescueModules are what its tools and mount need beside the agent's drivers.
-var rescueModules = []string{"dm_mod", "dm_snapshot", "dm_raid", "raid0", "raid1", "raid10", "raid456", "ext4", "xfs"}
+var rescueModules = []string{
+	"dm_mod", "dm_snapshot", "dm_raid", "raid0", "raid1", "raid10", "raid456", "ext4", "xfs",
+	"dm_crypt", "ecb", "xts", "aes_generic", "aesni_intel", "aes_ce_blk",
+}
 
 // addRescue adds what is laid over the agent's initramfs, whose drivers it uses.
 func (b *build) addRescue(ctx context.Context, a arch, k *kernel) error {

@@ -34,7 +34,7 @@ for name in pvs vgs lvs pvscan vgscan lvscan vgchange lvchange; do
 done
 ln -s e2fsck /sbin/fsck.ext4
 ln -s /proc/mounts /etc/mtab
-mkdir -p /etc/lvm /etc/dropbear /root/.ssh /run/lock /mnt
+mkdir -p /etc/lvm /etc/dropbear /root/.ssh /run/lock /run/cryptsetup /mnt
 echo 'activation { udev_sync = 0 udev_rules = 0 monitoring = 0 }' >/etc/lvm/lvm.conf
 echo 'root:*:0:0:root:/root:/bin/sh' >/etc/passwd
 echo 'root:x:0:' >/etc/group
@@ -87,7 +87,7 @@ for tty in $(cat /sys/class/tty/console/active); do
     echo
     echo "LPMOS rescue: running from RAM. No disks are mounted, and nothing was written."
     echo "Run \"ip address\" to show the network, \"lsscsi\" or \"ls /sys/block\" to list disks, and \"reboot\" to boot the local disk."
-    echo "Available tools: mdadm, lvm, e2fsck and xfs_repair."
+    echo "Available tools: mdadm, lvm, cryptsetup, e2fsck and xfs_repair."
   } >"/dev/$tty"
   console "$tty" &
 done

@@ -17,13 +17,14 @@ import (
 )
 
 // rescueTools are the programs of the rescue system beside BusyBox.
-var rescueTools = []string{"dropbear", "dropbearkey", "mdadm", "lvm", "e2fsck", "xfs_repair"}
+var rescueTools = []string{"dropbear", "dropbearkey", "mdadm", "lvm", "cryptsetup", "e2fsck", "xfs_repair"}
 
 // rescuePackages hold them and their libraries. Only the files that they link are taken.
 var rescuePackages = []string{
 	"dropbear-bin", "libtomcrypt1", "libtommath1", "libgmp10", "zlib1g", "libcrypt1", "libc6", "libgcc-s1",
 	"mdadm", "libudev1",
 	"e2fsprogs", "libext2fs2", "libcom-err2", "libblkid1", "libuuid1",
+	"cryptsetup-bin", "libcryptsetup12", "libpopt0", "libssl3", "libargon2-1", "libjson-c5",
 	"xfsprogs", "liburcu8",
 	"lvm2", "libdevmapper-event1.02.1", "libdevmapper1.02.1", "libaio1", "libedit2", "libtinfo6", "libbsd0", "libmd0", "libselinux1", "libpcre2-8-0",
 	"libelogind0", "libcap2", // it provides libsystemd0, without a megabyte of further libraries
