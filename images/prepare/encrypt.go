@@ -8,15 +8,17 @@ import (
 	"strings"
 
 	"github.com/lpmos/lpmos/agent/disk"
-	"github.com/lpmos/lpmos/consensus/fleet/settings"
 	"github.com/lpmos/lpmos/images/examine"
 )
 
 // The image stays plain, and the agent encrypts it while it writes. So preparing only makes the OS ready to find
 // LUKS2 volumes under its filesystems, and to unlock them with the distribution's cryptsetup and clevis.
 
-// seedName is the mapper name of the first-boot data, which lpmos-disks knows too.
-const seedName = "lpmos-seed"
+// These are mapper names. Other volumes are named after their mount points.
+const (
+	rootName = "lpmos-root"
+	seedName = "lpmos-seed" // the first-boot data; lpmos-disks knows this name too
+)
 
 // encryptedVolume is a line of crypttab.
 type encryptedVolume struct {
@@ -27,11 +29,11 @@ type encryptedVolume struct {
 // encryptedVolumes lists the volumes in the order in which they are unlocked, from the root to the first-boot data.
 func (l *layout) encryptedVolumes() []encryptedVolume {
 	encrypted := slices.DeleteFunc(slices.Clone(l.parts), func(p *placed) bool { return p.header == nil })
-	volumes := []encryptedVolume{{"lpmos-root", l.root.header.Unique}}
+	volumes := []encryptedVolume{{rootName, l.root.header.Unique}}
 	for _, p := range encrypted {
-		name := "lpmos-" + settings.StorageName(p.Mount)
-		if name == seedName {
-			name += "_directory" // no other name has an underscore
+		name := "lpmos" + strings.ReplaceAll(p.Mount, "/", "-")
+		if name == rootName || name == seedName {
+			name += "_directory"
 		}
 		if p != l.root {
 			volumes = append(volumes, encryptedVolume{name, p.header.Unique})
