@@ -55,7 +55,7 @@ PREPARE_FILES := $(call sources,./images/prepare)
 AGENT_VERSION := $(or $(shell git describe --tags --exact-match 2>/dev/null),$(shell git log -1 --abbrev=12 --format=%h -- $(AGENT_FILES) 2>/dev/null),$(VERSION))
 endif
 
-.PHONY: help run demo first-look node-packages sim check lint test ci test-root test-system test-image soak look screenshots build agent boot-image images image-debian bench bench-raft bench-wan bench-scale bench-netboot bench-install bench-rack fuzz-long reproducible sbom vuln supply clients bmc-table packages release record-release clean
+.PHONY: help run demo first-look node-packages sim check lint test ci test-root test-system test-image soak look screenshots build agent boot-image images image-debian bench bench-raft bench-wan bench-scale bench-images bench-netboot bench-install bench-rack fuzz-long reproducible sbom vuln supply clients bmc-table packages release record-release clean
 
 help: ## list the available targets
 	@grep -hE '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | sort | awk -F ':.*## ' '{ printf "%-14s %s\n", $$1, $$2 }'
@@ -266,7 +266,10 @@ bench-install: ## compare an install in QEMU with dd and the Debian installer, a
 
 bench-scale: build ## benchmark a node with 10,000 machines and 100,000 finished tasks: startup, memory, lists, an idle browser tab, large imports, 1,000 viewers; OLD=BINARY compares with an earlier release
 	$(GO) test -run '^$$' -benchtime 1x -bench '^BenchmarkViewers' ./ui
-	$(GO) test -timeout 1h -tags system -v -run '^$$' -benchtime 1x -bench . ./appliance/bench/scale -old "$(abspath $(OLD))" $(ARGS)
+	$(GO) test -timeout 1h -tags system -v -run '^$$' -benchtime 1x -bench 'Scale|Lists' ./appliance/bench/scale -old "$(abspath $(OLD))" $(ARGS)
+
+bench-images: ## measure the CPU time to import and to prepare Debian 12 (10 minutes); OLD=BINARY is the 0.5.0 release to compare with
+	@$(PREPARED) $(GO) test -timeout 1h -tags system -v -run '^$$' -benchtime 1x -bench Images ./appliance/bench/scale -old "$(abspath $(OLD))" $(ARGS)
 
 reproducible: build/tools/.ready ## build twice in different directories without a cache and verify that the results are identical
 	@tmp=$$(mktemp -d); trap 'chmod -R u+w "$$tmp"; rm -rf "$$tmp"' EXIT; \

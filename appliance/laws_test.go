@@ -51,7 +51,7 @@ var readPackages = sync.OnceValues(func() (map[string]*build.Package, error) {
 // room is the part of the house a package belongs to.
 func room(pkg string) string {
 	for _, r := range []string{".", "cmd/lpmos-agent", "cmd", "appliance/agents", "appliance/testkit", "appliance", "netboot", "agent/plain", "agent/quirks", "agent/wire", "agent/disk",
-		"agent/pefile", "agent/sbat", "agent/efikeys", "agent", "images", "ui", "consensus/consensustest", "consensus/fleet", "consensus"} {
+		"agent/pefile", "agent/sbat", "agent/efikeys", "agent/inflate", "agent/checksum", "agent", "images", "ui", "consensus/consensustest", "consensus/fleet", "consensus"} {
 		if pkg == r || strings.HasPrefix(pkg, r+"/") {
 			return r
 		}
@@ -66,19 +66,21 @@ var arrows = map[string][]string{
 	"appliance":               {"netboot", "appliance/agents", "images", "ui", "consensus", "consensus/fleet", "agent/quirks", "agent/wire", "agent/disk", "agent/pefile", "agent/sbat", "agent"},
 	"netboot":                 {"consensus", "consensus/fleet", "agent/wire"},
 	"appliance/agents":        {"consensus", "consensus/fleet", "agent/quirks", "agent/wire"},
-	"images":                  {"consensus", "consensus/fleet", "agent/wire", "agent/disk", "agent/pefile", "agent/sbat", "agent/efikeys"},
+	"images":                  {"consensus", "consensus/fleet", "agent/wire", "agent/disk", "agent/pefile", "agent/sbat", "agent/efikeys", "agent/inflate"},
 	"ui":                      {"consensus", "consensus/fleet", "agent/quirks", "agent/wire"},
 	"consensus/consensustest": {"consensus", "consensus/fleet", "agent/wire"},
 	"appliance/testkit":       {"appliance"},
 	"consensus":               {"consensus/fleet", "agent/wire"},
 	"consensus/fleet":         {"agent/quirks", "agent/sbat", "agent/wire"},
 	"cmd/lpmos-agent":         {"agent", "agent/quirks", "agent/wire", "agent/disk"},
-	"agent":                   {"agent/quirks", "agent/wire", "agent/disk", "agent/pefile", "agent/sbat", "agent/efikeys"},
+	"agent":                   {"agent/quirks", "agent/wire", "agent/disk", "agent/pefile", "agent/sbat", "agent/efikeys", "agent/inflate", "agent/checksum"},
 	"agent/quirks":            {"agent/wire"},
 	"agent/disk":              {},
 	"agent/pefile":            {},
 	"agent/sbat":              {"agent/pefile", "agent/wire"},
 	"agent/efikeys":           {"agent/disk", "agent/wire"},
+	"agent/inflate":           {"agent/checksum"},
+	"agent/checksum":          {},
 	"agent/plain":             {},
 	"agent/wire":              {},
 }

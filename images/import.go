@@ -149,7 +149,7 @@ func (imp *importing) inspect(first []byte) (inspect.Geometry, error) {
 // buffers are chunks as they are read.
 var buffers = sync.Pool{New: func() any { return new([wire.ChunkBytes]byte) }}
 
-// maxWorkers limits the chunks in progress: each needs about 8 MiB.
+// maxWorkers limits the chunks in progress: each needs about 12 MiB.
 const maxWorkers = 16
 
 // cut takes the disk chunk by chunk; several are unpacked, named and packed at once.

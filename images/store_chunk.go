@@ -13,6 +13,7 @@ import (
 
 	"github.com/klauspost/compress/gzip"
 
+	"github.com/lpmos/lpmos/agent/inflate"
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
@@ -107,6 +108,27 @@ func verifyMember(r io.Reader, name string) error {
 	return nil
 }
 
+var inflaters = sync.Pool{New: func() any { return new(inflate.Decoder) }}
+
+// verifyNewMember is a faster verifyMember that needs memory for the whole chunk. It hashes the result, because
+// a comparison with the source would miss a bit that flipped there after the chunk was named.
+func verifyNewMember(member []byte, size int, name string) error {
+	decoder := inflaters.Get().(*inflate.Decoder)
+	defer inflaters.Put(decoder)
+	buf := buffers.Get().(*[wire.ChunkBytes]byte)
+	defer buffers.Put(buf)
+	err := decoder.Gunzip(buf[:size], member)
+	if err != nil {
+		return fmt.Errorf("chunk %s: %w: %w", name, ErrCorrupt, err)
+	}
+	sum := sha256.Sum256(buf[:size])
+	got := hex.EncodeToString(sum[:])
+	if got != name {
+		return fmt.Errorf("chunk %s: %w: actual checksum is %s", name, ErrCorrupt, got)
+	}
+	return nil
+}
+
 // putChunk stores the raw bytes of that name unless a good copy is there already. The caller
 // holds a claim on the name and calls syncDir on its directory before a manifest references it.
 func (s *Store) putChunk(name string, raw []byte) error {
@@ -119,7 +141,7 @@ func (s *Store) putChunk(name string, raw []byte) error {
 	}
 	// What is about to be kept for years is inflated once before it counts:
 	// this catches bad memory as well as a bad compressor.
-	if err := verifyMember(bytes.NewReader(member), name); err != nil {
+	if err := verifyNewMember(member, len(raw), name); err != nil {
 		return fmt.Errorf("compress chunk: %w", err)
 	}
 	return s.putMember(name, member)

@@ -62,7 +62,7 @@ func (s *Store) hashPieces(name string) {
 	s.vouch(name, member)
 }
 
-// vouch notes the pieces of a member that verifyMember has accepted.
+// vouch notes the pieces of a member that has been verified.
 func (s *Store) vouch(name string, member []byte) {
 	pieces := wire.PiecesOf(member)
 	s.mu.Lock()

@@ -165,6 +165,27 @@ func TestVerifyRefusesBytesBehindTheMember(t *testing.T) {
 	}
 }
 
+// Bad memory can change a chunk after it was named. Such a chunk compresses and inflates without an error.
+func TestABitThatFlipsAfterHashingIsNotStored(t *testing.T) {
+	t.Parallel()
+	s := openStore(t, t.TempDir())
+	raw := diskImage(wire.ChunkBytes, 1)
+	name := chunkName(raw)
+	s.claim(name)
+	err := s.putChunk(name, flipped(raw, len(raw)/2))
+	if !errors.Is(err, ErrCorrupt) {
+		t.Errorf("storing the changed chunk: got %v, want ErrCorrupt", err)
+	}
+	err = s.VerifyChunk(name)
+	if !errors.Is(err, ErrNotFound) {
+		t.Errorf("looking for the changed chunk: got %v, want ErrNotFound", err)
+	}
+	err = errors.Join(s.putChunk(name, raw), s.VerifyChunk(name))
+	if err != nil {
+		t.Errorf("the unchanged chunk: %v", err)
+	}
+}
+
 // Imports that share chunks, fail and are deleted at the same time must leave
 // exactly what the surviving images need.
 func TestConcurrentImportsShareChunks(t *testing.T) {

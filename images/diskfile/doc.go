@@ -1,6 +1,6 @@
-// Package diskfile reads virtual disk formats. It reads on demand from any io.ReaderAt, and never
-// opens another file that a header names. A new format is a layout in a file of its own, with a
-// case in Detect and in Open.
+// Package diskfile reads virtual disk formats, and writes qcow2. It reads on demand from any
+// io.ReaderAt, and never opens another file that a header names. A new format is a layout in a
+// file of its own, with a case in Detect and in Open.
 //
 // An import accepts these formats, nested up to five deep (such as a qcow2 in an xz):
 //

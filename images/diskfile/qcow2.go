@@ -40,7 +40,7 @@ func openQcow2(f file) (layout, int64, error) {
 	}
 	be := binary.BigEndian
 	version := be.Uint32(h[4:])
-	q := &qcow2{file: f, bits: uint(be.Uint32(h[20:])), l1: int64(be.Uint64(h[40:])), inflate: inflate}
+	q := &qcow2{file: f, bits: uint(be.Uint32(h[20:])), l1: int64(be.Uint64(h[40:])), inflate: undeflate}
 	var features uint64
 	compression := byte(0)
 	switch version {

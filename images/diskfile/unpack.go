@@ -10,12 +10,15 @@ import (
 
 	"github.com/klauspost/compress/flate"
 	"github.com/klauspost/compress/zstd"
+
+	"github.com/lpmos/lpmos/agent/inflate"
 )
 
-// inflaters and unzstders are reused: creating a decoder costs more than unpacking a cluster.
+// Decoders are reused: creating one costs more than unpacking a cluster.
 var (
-	inflaters = sync.Pool{New: func() any { return flate.NewReader(nil) }}
-	unzstders = sync.Pool{New: func() any {
+	fastInflaters = sync.Pool{New: func() any { return new(inflate.Decoder) }}
+	inflaters     = sync.Pool{New: func() any { return flate.NewReader(nil) }}
+	unzstders     = sync.Pool{New: func() any {
 		// A frame that wants a larger window than a cluster could need is damaged.
 		d, err := zstd.NewReader(nil, zstd.WithDecoderConcurrency(1), zstd.WithDecoderLowmem(true), zstd.WithDecoderMaxWindow(8<<20))
 		if err != nil {
@@ -25,9 +28,15 @@ var (
 	}}
 )
 
-// inflate fills block from DEFLATE data without a header (RFC 1951); what follows them
+// undeflate fills block from DEFLATE data without a header (RFC 1951); what follows them
 // is left alone.
-func inflate(packed, block []byte) error {
+func undeflate(packed, block []byte) error {
+	fast := fastInflaters.Get().(*inflate.Decoder)
+	defer fastInflaters.Put(fast)
+	if fast.Inflate(block, packed) == nil {
+		return nil
+	}
+	// The fast decoder requires the stream to end with the block. QEMU does not, so neither does this decoder.
 	r := inflaters.Get().(io.ReadCloser)
 	defer inflaters.Put(r)
 	if err := r.(flate.Resetter).Reset(bytes.NewReader(packed), nil); err != nil {

@@ -1,6 +1,7 @@
 //go:build system
 
-// Package scale measures a node with 10,000 machines and 100,000 past tasks, for `make bench-scale`.
+// Package scale measures a node with 10,000 machines and 100,000 past tasks, for `make bench-scale`,
+// and the import and preparation of images, for `make bench-images`.
 // It runs the real program, so it measures what people run.
 package scale
 

@@ -5,12 +5,9 @@ package imagecmd
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"os"
-
-	"github.com/klauspost/compress/zstd"
 
 	"github.com/lpmos/lpmos/cmd/lpmos/cli"
 	"github.com/lpmos/lpmos/images"
@@ -53,7 +50,7 @@ func (p *preparing) stored(ctx context.Context, c *client.Client, name string) (
 		} else {
 			p.Log("importing the result as %s", order.Name)
 		}
-		prepared, err = uploadSparse(ctx, c, order, result)
+		prepared, err = p.upload(ctx, c, order, result)
 		return err
 	}
 	// /tmp is often in memory.
@@ -68,24 +65,4 @@ func recipesOf(ctx context.Context, c *client.Client) (recipes []catalog.Entry, 
 		recipes = append(recipes, catalog.Entry{OS: e.OSType, Version: e.OSVersion, Arch: e.Arch, Metal: e.Metal})
 	}
 	return recipes, err
-}
-
-// uploadSparse compresses a disk on its way, because most of it is zeros.
-func uploadSparse(ctx context.Context, c *client.Client, order types.ImageOrder, name string) (types.Image, error) {
-	f, err := os.Open(name)
-	if err != nil {
-		return types.Image{}, err
-	}
-	defer func() { _ = f.Close() }()
-	r, w := io.Pipe()
-	defer func() { _ = r.Close() }()
-	packer, err := zstd.NewWriter(w, zstd.WithEncoderLevel(zstd.SpeedFastest))
-	if err != nil {
-		return types.Image{}, err
-	}
-	go func() {
-		_, err := io.Copy(packer, f)
-		w.CloseWithError(errors.Join(err, packer.Close()))
-	}()
-	return c.UploadImage(ctx, order, r)
 }
