@@ -228,14 +228,14 @@ func (imp *importing) first(buf []byte, load func() (bool, error), accept func([
 
 // keep names a chunk and stores it, unless this import has done so already.
 func (imp *importing) keep(index int, raw []byte) error {
-	name := chunkName(raw)
-	if name == "" {
+	chunk := newRawChunk(raw)
+	if chunk.name == "" {
 		return nil
 	}
-	if first := imp.claim(index, name); !first {
+	if first := imp.claim(index, chunk.name); !first {
 		return nil
 	}
-	return imp.store.putChunk(name, raw)
+	return imp.store.putChunk(chunk)
 }
 
 // add makes room for the name of one more chunk; it stays empty for zeros.

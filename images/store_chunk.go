@@ -6,6 +6,7 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"fmt"
+	"hash/crc32"
 	"io"
 	"os"
 	"path/filepath"
@@ -110,41 +111,77 @@ func verifyMember(r io.Reader, name string) error {
 
 var inflaters = sync.Pool{New: func() any { return new(inflate.Decoder) }}
 
-// verifyNewMember is a faster verifyMember that needs memory for the whole chunk. It hashes the result, because
-// a comparison with the source would miss a bit that flipped there after the chunk was named.
-func verifyNewMember(member []byte, size int, name string) error {
+// rawChunk is the bytes of a chunk that is being imported.
+type rawChunk struct {
+	bytes []byte
+	name  string // empty for zeros
+	// crc is taken before the name, and shows a bit that flips in memory afterwards. A second SHA-256 would cost more
+	// than everything else but the compression.
+	crc uint32
+}
+
+func newRawChunk(raw []byte) rawChunk {
+	if isZero(raw) {
+		return rawChunk{}
+	}
+	crc := crc32.ChecksumIEEE(raw)
+	return rawChunk{bytes: raw, name: chunkName(raw), crc: crc}
+}
+
+// check is a faster verifyMember, for a chunk whose bytes are at hand.
+func (c rawChunk) check(member []byte) error {
 	decoder := inflaters.Get().(*inflate.Decoder)
 	defer inflaters.Put(decoder)
 	buf := buffers.Get().(*[wire.ChunkBytes]byte)
 	defer buffers.Put(buf)
-	err := decoder.Gunzip(buf[:size], member)
+	inflated := buf[:len(c.bytes)]
+	err := decoder.Gunzip(inflated, member)
 	if err != nil {
-		return fmt.Errorf("chunk %s: %w: %w", name, ErrCorrupt, err)
+		return fmt.Errorf("chunk %s: %w: %w", c.name, ErrCorrupt, err)
 	}
-	sum := sha256.Sum256(buf[:size])
-	got := hex.EncodeToString(sum[:])
-	if got != name {
-		return fmt.Errorf("chunk %s: %w: actual checksum is %s", name, ErrCorrupt, got)
+	if decoder.CRC() != c.crc || !bytes.Equal(inflated, c.bytes) {
+		return fmt.Errorf("chunk %s: %w: the data changed in memory", c.name, ErrCorrupt)
 	}
 	return nil
 }
 
-// putChunk stores the raw bytes of that name unless a good copy is there already. The caller
+// hasGoodCopy reports whether the store holds the chunk. Only a copy that fails the quick check gets the slow one,
+// which also notes the damage.
+func (s *Store) hasGoodCopy(c rawChunk) bool {
+	f, err := s.openFile(c.name)
+	if err != nil {
+		return false
+	}
+	defer func() { _ = f.Close() }()
+	file, err := f.Stat() // first, so that a change during the read is noticed later
+	if err != nil {
+		return false
+	}
+	member := make([]byte, min(file.Size(), 2*wire.ChunkBytes))
+	_, err = io.ReadFull(f, member)
+	if err != nil || c.check(member) != nil {
+		return s.VerifyChunk(c.name) == nil
+	}
+	s.put(c.name, file)
+	return true
+}
+
+// putChunk stores a chunk unless a good copy is there already. The caller
 // holds a claim on the name and calls syncDir on its directory before a manifest references it.
-func (s *Store) putChunk(name string, raw []byte) error {
-	if err := s.VerifyChunk(name); err == nil {
+func (s *Store) putChunk(c rawChunk) error {
+	if s.hasGoodCopy(c) {
 		return nil
 	}
-	member, err := compressMember(raw)
+	member, err := compressMember(c.bytes)
 	if err != nil {
 		return fmt.Errorf("compress chunk: %w", err)
 	}
 	// What is about to be kept for years is inflated once before it counts:
 	// this catches bad memory as well as a bad compressor.
-	if err := verifyNewMember(member, len(raw), name); err != nil {
+	if err := c.check(member); err != nil {
 		return fmt.Errorf("compress chunk: %w", err)
 	}
-	return s.putMember(name, member)
+	return s.putMember(c.name, member)
 }
 
 // putMember stores a verified gzip member in place of whatever is there. The

@@ -170,9 +170,11 @@ func TestABitThatFlipsAfterHashingIsNotStored(t *testing.T) {
 	t.Parallel()
 	s := openStore(t, t.TempDir())
 	raw := diskImage(wire.ChunkBytes, 1)
-	name := chunkName(raw)
+	chunk := newRawChunk(raw)
+	name := chunk.name
 	s.claim(name)
-	err := s.putChunk(name, flipped(raw, len(raw)/2))
+	chunk.bytes = flipped(raw, len(raw)/2)
+	err := s.putChunk(chunk)
 	if !errors.Is(err, ErrCorrupt) {
 		t.Errorf("storing the changed chunk: got %v, want ErrCorrupt", err)
 	}
@@ -180,7 +182,7 @@ func TestABitThatFlipsAfterHashingIsNotStored(t *testing.T) {
 	if !errors.Is(err, ErrNotFound) {
 		t.Errorf("looking for the changed chunk: got %v, want ErrNotFound", err)
 	}
-	err = errors.Join(s.putChunk(name, raw), s.VerifyChunk(name))
+	err = errors.Join(s.putChunk(newRawChunk(raw)), s.VerifyChunk(name))
 	if err != nil {
 		t.Errorf("the unchanged chunk: %v", err)
 	}
