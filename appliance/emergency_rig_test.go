@@ -190,6 +190,7 @@ func (o *branchOffice) startBranch() {
 	cfg.Cluster = shownCluster{clusterAdapter{state}, n.emergency}
 	cfg.Membership = memberAdapter{n.member}
 	cfg.Emergency = n.emergency
+	cfg.Sealer = o.secret
 	cfg.Now = time.Now
 	n.page, err = ui.New(ui.Config{API: cfg, Static: fstest.MapFS{"index.html": {}}})
 	o.check(err)

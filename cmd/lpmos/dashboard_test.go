@@ -119,6 +119,8 @@ var doneByThePage = map[string][2]string{
 	"webhook set":        {"settings/webhook_forms.js", "call('PATCH'"},
 	"webhook test":       {"settings/webhook_forms.js", "/test`"},
 
+	"machine recovery-key": {"machine/encryption.js", "/recovery-keys`"},
+
 	"setup-code": {"lib/text.js", "run lpmos setup-code"}, // the sign-in page asks for it
 
 	// The dashboard links to the manual for these.

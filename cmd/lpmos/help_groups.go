@@ -30,7 +30,7 @@ var commandGroups = map[string][]struct{ title, names string }{
 		{"Pools", "allocate extend return reassign"},
 		{"Inventory", "add import export known-hosts set rename forget"},
 		{"Power and boot", "power boot medium bmc"},
-		{"Data protection", "protect unprotect certificate"},
+		{"Data protection", "protect unprotect certificate recovery-key"},
 		{"Warnings", "resolve"},
 		{"Advanced", "address"},
 	},

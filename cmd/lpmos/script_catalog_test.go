@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"strconv"
 	"strings"
 
@@ -75,12 +76,13 @@ func simulateCommand(ts *testscript.TestScript, _ bool, args []string) {
 	machine.Stderr = os.Stderr
 	ts.Check(netns.Start(ns, machine, func(error) { close(gone) }))
 	ts.Defer(func() {
-		_ = machine.Process.Kill() // fails if it has come up and ended
+		_ = machine.Process.Kill() // fails if it has ended
 		<-gone
 	})
 }
 
-// simulateMachine is "agent simulate DIR DISKS PLANT". Without a plant, it ends when the machine has been installed and has come up.
+// simulateMachine is "agent simulate DIR DISKS PLANT". Without a plant, the machine stops when it has been
+// installed and has come up. The file power-cycle makes it boot again.
 func simulateMachine(dir, diskList, plant string) error {
 	disks, err := sim.ParseDisks(diskList)
 	if err != nil {
@@ -90,9 +92,14 @@ func simulateMachine(dir, diskList, plant string) error {
 	if err != nil {
 		return err
 	}
-	_, err = sim.Run(context.Background(), sim.Options{Device: "eth0", Dir: dir, Disks: disks, Plants: plants, Machines: 1, Install: 1, Servers: 1,
-		Shapes: []pxeclient.Shape{pxeclient.BIOS}, Short: 1 << 16})
-	return err
+	for {
+		_, err = sim.Run(context.Background(), sim.Options{Device: "eth0", Dir: dir, Disks: disks, Plants: plants, Machines: 1, Install: 1, Servers: 1,
+			Shapes: []pxeclient.Shape{pxeclient.BIOS}, Short: 1 << 16})
+		if err != nil {
+			return err
+		}
+		pollUntil(func() bool { return os.Remove(filepath.Join(filepath.Dir(dir), "power-cycle")) == nil })
+	}
 }
 
 // linkRack creates the interface rack0, and returns the network namespace at its other end.

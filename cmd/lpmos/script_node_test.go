@@ -3,6 +3,7 @@ package main
 import (
 	"bufio"
 	"bytes"
+	"os"
 	"os/exec"
 	"regexp"
 	"strings"
@@ -60,6 +61,7 @@ func up(ts *testscript.TestScript, neg bool, args []string) {
 		ts.Fatalf("a node that has to fail: exits 1 lpmos up FLAGS…")
 	case len(args) == 1 && args[0] == "stop":
 		n.stop(ts)
+		ts.Check(os.WriteFile(ts.MkAbs("node-output"), n.log.Bytes(), 0o600))
 	case n.cmd != nil:
 		ts.Fatalf("the node runs already")
 	default:

@@ -124,9 +124,16 @@ func (s *playedServer) publicHostKey() string {
 	return strings.TrimSpace(string(ssh.MarshalAuthorizedKey(key)))
 }
 
-func (s *playedServer) Install(ctx context.Context, grant wire.Grant, allowed func() error, _ agent.Source, report func(wire.Progress)) error {
+func (s *playedServer) Install(ctx context.Context, grant wire.Grant, allowed func() error, src agent.Source, report func(wire.Progress)) error {
 	if err := allowed(); err != nil {
 		return err
+	}
+	if grant.Plan.Encryption != nil {
+		key, err := src.RecoveryKey(ctx, grant.TaskID, grant.Generation)
+		if err != nil {
+			return err
+		}
+		_ = os.WriteFile("recovery-key", []byte(key), 0o600)
 	}
 	if os.Remove("fail-early") == nil {
 		return errors.New("the disk is read-only")

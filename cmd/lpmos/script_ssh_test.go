@@ -73,7 +73,11 @@ func (h *playedHost) Inventory() wire.Inventory {
 		disk.Serial += "-B"
 		disks = append(disks, disk)
 	}
-	return wire.Inventory{Version: wire.InventoryVersion, System: wire.System{Serial: "SN-" + h.name}, CPU: wire.CPU{Arch: "amd64"},
+	var tpm *wire.TPM
+	if fileExists("tpm") {
+		tpm = &wire.TPM{Version: "2.0"}
+	}
+	return wire.Inventory{Version: wire.InventoryVersion, TPM: tpm, System: wire.System{Serial: "SN-" + h.name}, CPU: wire.CPU{Arch: "amd64"},
 		NICs: []wire.NIC{{Name: "eth0", MAC: h.mac(), Link: true}}, Disks: disks}
 }
 

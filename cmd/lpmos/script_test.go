@@ -26,7 +26,7 @@ import (
 // testscript's own commands they have:
 //
 //	up FLAGS…         start a node; go on when it is ready
-//	up stop              stop it; it must exit cleanly
+//	up stop              stop it; it must exit cleanly, and its log is left in the file node-output
 //	exits CODE PROG …    run a program that has to end with this code
 //	carry-out CODE       give a shell the command that a dry run has ended with; it has to end with this code
 //	disk FILE [SEED]     make a disk image with a partition table
@@ -46,6 +46,7 @@ import (
 //	dhcp …               a DHCP client behind the interface rack0 (script_dhcp_test.go)
 //	publisher …          the publishers of the catalogue (script_catalog_test.go)
 //	ready-image FILE     make a disk image that is ready for a mirror (script_storage_test.go)
+//	encrypting-image FILE the same, but it asks for encryption (script_encryption_test.go)
 //	receiver FILE        take webhooks (script_storage_test.go)
 //	simulate [DISKS [PLANT]] a simulated machine behind the interface rack0 (script_catalog_test.go)
 //	agent ssh …          be ssh and the Linux behind it (script_ssh_test.go)
@@ -80,6 +81,8 @@ func runScripts(t *testing.T, dir string) {
 			"ready-image": readyImage,
 			"bare-image":  bareImage,
 			"cloud-image": cloudImage,
+
+			"encrypting-image": encryptingImage,
 
 			"backup": makeBackup,
 			"member": makeMember,

@@ -46,6 +46,7 @@ func topics() []topic {
 		{"nodes", startWithNodes, anyNodeBody},
 		{"backups", switched, anyBackupBody},
 		{"bootloaders", startWithFailedBootloader, anyBootloaderBody},
+		{"recovery keys", startEncrypting, anyRecoveryKeyBody},
 	}
 }
 

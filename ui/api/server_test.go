@@ -129,6 +129,7 @@ func TestEveryRouteTakesItsMethodsAlone(t *testing.T) {
 		"/api/v1/bmc-networks":                       "GET HEAD PUT DELETE",
 		"/api/v1/machines/m-99/bmc":                  "GET HEAD PUT DELETE",
 		"/api/v1/machines/m-99/power":                "POST",
+		"/api/v1/machines/m-99/recovery-keys":        "POST",
 		"/api/v1/sso":                                "GET HEAD PUT DELETE",
 		"/api/v1/sso/tests":                          "POST",
 		"/api/v1/sso/tests/none":                     "GET HEAD",

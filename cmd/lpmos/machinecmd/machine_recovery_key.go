@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -24,7 +25,7 @@ func machineRecoveryKey(node *cli.Node) *cobra.Command {
 		Long: "Shows the key that unlocks a machine's encrypted OS disk without its TPM. Only admins can read it, and " +
 			"each read is audited. The keys of a forgotten machine are found by its name, ID or serial number, and " +
 			"those of a removed disk by its serial number.\n\n" +
-			"If the output is piped, it has only the current key. A terminal and -o json also get the keys of " +
+			"If the output is piped, it has only the current key. A terminal and --json also get the keys of " +
 			"earlier installs that may still be on a disk.",
 		Example: `  lpmos machine recovery-key web-01
   # After a restore without --secret, use the old cluster's secret
@@ -88,7 +89,7 @@ func printRecoveryKeys(node *cli.Node, cmd *cobra.Command, list types.RecoveryKe
 	case first.Key != "":
 		_, err = fmt.Fprintln(out, first.Key)
 		if !first.Current || len(list.Keys) > 1 {
-			_, _ = fmt.Fprintf(cli.Notes(cmd), "this key is for %s; -o json lists all keys with their disks\n", disksOfKey(first))
+			_, _ = fmt.Fprintf(cli.Notes(cmd), "this key is for %s; --json lists all keys with their disks\n", disksOfKey(first))
 		}
 	}
 	if err != nil || first.Key != "" {
@@ -121,7 +122,8 @@ func disksOfKey(key types.RecoveryKey) string {
 	for _, disk := range key.Disks {
 		names = append(names, disk.String())
 	}
-	text := plain.Disks(names) + " of " + key.MachineName
+	slices.Sort(names) // an OS and an agent may have described one disk differently
+	text := plain.Disks(slices.Compact(names)) + " of " + key.MachineName
 	if !key.Completed {
 		text += " (unfinished install)"
 	}
