@@ -70,7 +70,7 @@ func missingTPM(m *planning.Machine, img *planning.Image) *wire.Finding {
 	case !encrypts(img):
 		return nil
 	case tpm == nil:
-		return found("no_tpm", "machine", m.Name, "image", img.Name)
+		return found("no_tpm", "machine", m.Name, "image", img.Name, "version", "")
 	case tpm.Version == "" && m.Inventory.Host != nil:
 		return nil // Linux before 5.6 does not tell over SSH, and the agent tests the TPM before it writes
 	case tpm.Version != "2.0":
