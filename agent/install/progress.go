@@ -67,6 +67,16 @@ func (m *meter) message(s string) {
 	m.report(m.current)
 }
 
+// messageOf is message for work that spans stages, and is named in only one of them.
+func (m *meter) messageOf(s wire.Stage, text string) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.current.Stage == s {
+		m.current.Message = text
+		m.report(m.current)
+	}
+}
+
 // recovered clears the error message.
 func (m *meter) recovered() { m.message(m.doing) }
 

@@ -132,6 +132,9 @@ func (in *installer) writeEncryptedZeros(ctx context.Context, verifiers []*verif
 			places = append(places, place)
 		}
 	}
+	if len(places) > 0 {
+		in.meter.messageOf(wire.StagePartitioning, "encrypting the image's free space")
+	}
 	var done atomic.Int64
 	return each(ctx, places, func(place int) error {
 		buf := in.buffers.get(in.man.ChunkLen(place))
