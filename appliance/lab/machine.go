@@ -34,6 +34,7 @@ type Machine struct {
 
 	Site            Site `json:"site,omitempty"`
 	SecureBoot      bool `json:"secure_boot,omitempty"`
+	TPM             bool `json:"tpm,omitempty"`
 	SelfTestSeconds int  `json:"self_test_seconds,omitempty"`
 }
 
@@ -111,6 +112,7 @@ func machines(o Options) []Machine {
 			m.USBMAC = fmt.Sprintf("52:54:00:79:00:%02x", n)
 		}
 		m.SelfTestSeconds = o.SelfTestSeconds
+		m.TPM = o.TPM
 		m.HTTPSBoot = o.HTTPSBoot && m.Firmware == "uefi"
 		m.SecureBoot = o.SecureBoot && m.Firmware == "uefi"
 		m.NativePXE = (o.NativePXE || o.HTTPSBoot || o.SecureBoot) && m.Firmware == "uefi"

@@ -102,14 +102,25 @@ func (g *guest) startQEMU(m Machine, netboot bool) (*qemuRun, error) {
 	run := &qemuRun{cmd: exec.Command(qemuProgram, args...), gone: make(chan struct{})}
 	run.cmd.Stdout, run.cmd.Stderr = io.MultiWriter(g.console, &g.taps), log
 	run.cmd.ExtraFiles = []*os.File{theirs} // becomes qmpFD
+	var tpm *tpmRun
+	if m.TPM {
+		tpm, err = startTPM(m, log)
+		if err != nil {
+			_ = ours.Close()
+			return nil, fmt.Errorf("cannot start the TPM: %w", err)
+		}
+		run.cmd.ExtraFiles = append(run.cmd.ExtraFiles, tpm.conn) // becomes tpmFD
+	}
 	run.cmd.SysProcAttr = dieWithParent()
 	// An emulating QEMU spends a fifth of its time in one large hash table, and less with huge pages.
 	run.cmd.Env = append([]string{"GLIBC_TUNABLES=glibc.malloc.hugetlb=1"}, os.Environ()...)
 	if run.keyboard, err = run.cmd.StdinPipe(); err != nil {
+		tpm.stop()
 		ours.Close()
 		return nil, err
 	}
 	if err := startChild(run.cmd); err != nil {
+		tpm.stop()
 		ours.Close()
 		return nil, err
 	}
@@ -117,6 +128,7 @@ func (g *guest) startQEMU(m Machine, netboot bool) (*qemuRun, error) {
 	theirs.Close()
 	go func() {
 		run.err = run.cmd.Wait()
+		tpm.stop()
 		close(run.gone)
 	}()
 	if run.qmp, err = newQMP(ours, g.event); err != nil {

@@ -102,6 +102,9 @@ func qemuArgs(m Machine, accel string) []string {
 	} else if m.BMC {
 		a = append(a, "-device", "ipmi-bmc-sim,id=bmc0", "-device", "isa-ipmi-kcs,bmc=bmc0,ioport=0xca2")
 	}
+	if m.TPM {
+		a = append(a, tpmArgs()...)
+	}
 	a = append(a, nicArgs(m)...)
 	return append(a, diskArgs(m)...)
 }

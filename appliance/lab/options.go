@@ -73,6 +73,8 @@ type Options struct {
 
 	// SecureBoot has UEFI machines start only what Microsoft has signed, and so not the iPXE in the card's ROM.
 	SecureBoot bool
+	// TPM gives each machine a TPM 2.0, which swtpm emulates.
+	TPM bool
 	// SelfTestSeconds pass at every power-on and reset before the firmware goes on; 0 to 3600.
 	SelfTestSeconds int
 

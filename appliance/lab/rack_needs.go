@@ -46,6 +46,9 @@ func needs(o Options) []need {
 			list = append(list, need{ovmfCode, "ovmf"}, need{ovmfVars, "ovmf"})
 		}
 	}
+	if o.TPM {
+		list = append(list, need{tpmProgram, "swtpm"})
+	}
 	if o.ExternalDHCP || hasFar(machines(o)) {
 		list = append(list, need{"dnsmasq", "dnsmasq-base"})
 	}

@@ -19,6 +19,12 @@ type TPM struct {
 // NewTPM starts a TPM that has never been used. It lasts as long as the test.
 func NewTPM(t testing.TB) *TPM {
 	t.Helper()
+	return CopyTPM(t, t.TempDir())
+}
+
+// CopyTPM starts a TPM from a copy of swtpm's state in a folder.
+func CopyTPM(t testing.TB, state string) *TPM {
+	t.Helper()
 	Need(t, "swtpm", "tpm2")
 	dir, err := os.MkdirTemp("", "tpm") // a test's own folder may be too long for a socket
 	if err != nil {
@@ -29,6 +35,10 @@ func NewTPM(t testing.TB) *TPM {
 		tpm.stop()
 		_ = os.RemoveAll(dir)
 	})
+	err = os.CopyFS(dir, os.DirFS(state))
+	if err != nil {
+		t.Fatal(err)
+	}
 	tpm.start()
 	return tpm
 }

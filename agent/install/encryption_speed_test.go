@@ -1,0 +1,120 @@
+package install
+
+import (
+	"compress/gzip"
+	"io"
+	"os"
+	"runtime"
+	"runtime/metrics"
+	"slices"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/lpmos/lpmos/agent/disk"
+	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/appliance/testkit"
+)
+
+// storedImage is a raw image as a node serves it, and what the planner would encrypt of it.
+type storedImage struct {
+	src        *memSource
+	encryption *wire.Encryption
+}
+
+func readImage(b *testing.B, path string) storedImage {
+	f, err := os.Open(path)
+	must(b, err)
+	defer func() { _ = f.Close() }()
+	size, err := f.Seek(0, io.SeekEnd)
+	must(b, err)
+	src := &memSource{man: wire.Manifest{Version: 1, SizeBytes: uint64(size), ChunkBytes: chunkBytes, SectorBytes: 512}, members: map[int][]byte{}}
+	buf := make([]byte, chunkBytes)
+	for off := int64(0); off < size; off += chunkBytes {
+		chunk, name := buf[:min(chunkBytes, size-off)], ""
+		_, err = f.ReadAt(chunk, off)
+		must(b, err)
+		if !allZero(chunk) {
+			name = digest(chunk)
+			src.members[len(src.man.Chunks)] = slices.Clone(gzLevel(b, chunk, gzip.DefaultCompression))
+		}
+		src.man.Chunks = append(src.man.Chunks, name)
+	}
+	table, err := disk.ReadTable(f, size, 512)
+	must(b, err)
+	numbers, err := partitionsToEncrypt(table.Partitions)
+	must(b, err)
+	if numbers == nil {
+		return storedImage{src: src}
+	}
+	return storedImage{src, &wire.Encryption{Partitions: numbers}}
+}
+
+// heapBytes is what is allocated and not yet collected.
+func heapBytes() uint64 {
+	sample := []metrics.Sample{{Name: "/memory/classes/heap/objects:bytes"}}
+	metrics.Read(sample)
+	return sample[0].Value.Uint64()
+}
+
+// install returns the seconds that it took, and the most megabytes that the install held at once.
+func (image storedImage) install(b *testing.B, mbit int) (seconds, megabytes float64) {
+	s, src := newServer(b, 512, int64(image.src.man.SizeBytes)+1024*mib), image.src.again()
+	defer func() { must(b, os.Truncate(s.disks[0].file.Name(), 0)) }()
+	g := s.plain(src)
+	g.Plan.Encryption = image.encryption
+	opt := withKeys(s.direct(g, cappedLink{src, &pipe{mbit: mbit}}))
+	syscall.Sync()
+	runtime.GC()
+	before, most := heapBytes(), uint64(0)
+	began, done := time.Now(), make(chan error)
+	go func() { done <- Run(b.Context(), opt) }()
+	for {
+		select {
+		case err := <-done:
+			must(b, err)
+			return time.Since(began).Seconds(), float64(most) / 1e6
+		case <-time.After(time.Second):
+			runtime.GC()
+			most = max(most, max(heapBytes(), before)-before)
+		}
+	}
+}
+
+// BenchmarkEncryptedBesidePlain installs debian-12 and its encrypting version by turns at 100 Mbit/s, and reports the
+// medians. The link is simulated, and the disk is a file in TMPDIR. The TPM takes no time.
+func BenchmarkEncryptedBesidePlain(b *testing.B) {
+	plain := readImage(b, testkit.Made(b, "build/images/debian-12.raw"))
+	encrypting := readImage(b, testkit.Made(b, "build/images/debian-12-encrypted.raw"))
+	var plainSeconds, encryptedSeconds []float64
+	for b.Loop() {
+		seconds, _ := plain.install(b, 100)
+		plainSeconds = append(plainSeconds, seconds)
+		seconds, _ = encrypting.install(b, 100)
+		encryptedSeconds = append(encryptedSeconds, seconds)
+	}
+	slices.Sort(plainSeconds)
+	slices.Sort(encryptedSeconds)
+	middle := len(plainSeconds) / 2
+	b.ReportMetric(0, "ns/op")
+	b.ReportMetric(plainSeconds[middle], "s-plain")
+	b.ReportMetric(encryptedSeconds[middle], "s-encrypted")
+	b.ReportMetric(encryptedSeconds[middle]/plainSeconds[middle], "ratio")
+}
+
+// BenchmarkEncryptedMemory reports the live heap of an install, sampled every second, for two sizes of image.
+func BenchmarkEncryptedMemory(b *testing.B) {
+	for _, name := range []string{"debian-12-encrypted", "trixie-encrypted"} {
+		b.Run(name, func(b *testing.B) {
+			image := readImage(b, testkit.Made(b, "build/images/"+name+".raw"))
+			most := 0.0
+			for b.Loop() {
+				_, megabytes := image.install(b, 100)
+				most = max(most, megabytes)
+			}
+			b.ReportMetric(0, "ns/op")
+			b.ReportMetric(float64(image.src.man.SizeBytes)/1e6, "MB-image")
+			b.ReportMetric(most, "MB-heap")
+		})
+	}
+}
