@@ -31,6 +31,7 @@ type preparing struct {
 	prepare.Options
 	rootSize, sources string
 	out, as           string
+	allowUnencrypted  bool
 
 	scripts, kernelArgs, splits []string
 }
@@ -98,6 +99,7 @@ func ImagePrepare(node *cli.Node) *cobra.Command {
 	f.StringArrayVar(&p.kernelArgs, "kernel-args", nil, "add these `arguments` to the kernel command line; they replace the image's arguments of the same name")
 	f.StringVar(&p.rootSize, "root-size", "", "`size` of the root partition, to make room for a script or packages (default 16GB with --var)")
 	f.StringVar(&p.as, "as", "", "import the result under this `name`, and keep the original")
+	f.BoolVar(&p.allowUnencrypted, "allow-unencrypted", false, AllowUnencryptedHelp)
 	f.StringVarP(&p.out, "output", "o", "", "prepare a local image file, and write the resulting raw disk image to this new `file`")
 	f.StringVar(&p.sources, "sources", "", "use the package repositories in this `file` (sources.list or .repo) instead of the image's repositories")
 	return cmd

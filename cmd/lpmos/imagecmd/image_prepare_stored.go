@@ -38,7 +38,8 @@ func (p *preparing) stored(ctx context.Context, c *client.Client, name string) (
 			return types.Image{}, err
 		}
 	}
-	order := types.ImageOrder{Name: cmp.Or(p.as, name), OSType: original.OSType, OSVersion: original.OSVersion}
+	order := types.ImageOrder{Name: cmp.Or(p.as, name), OSType: original.OSType, OSVersion: original.OSVersion,
+		AllowUnencrypted: p.allowUnencrypted}
 	var prepared types.Image
 	keep := func(result string) error {
 		now, err := findImage(ctx, c, order.Name)
