@@ -51,7 +51,7 @@ var readPackages = sync.OnceValues(func() (map[string]*build.Package, error) {
 // room is the part of the house a package belongs to.
 func room(pkg string) string {
 	for _, r := range []string{".", "cmd/lpmos-agent", "cmd", "appliance/agents", "appliance/testkit", "appliance", "netboot", "agent/plain", "agent/quirks", "agent/wire", "agent/disk",
-		"agent/pefile", "agent/sbat", "agent/efikeys", "agent/inflate", "agent/checksum", "agent", "images", "ui", "consensus/consensustest", "consensus/fleet", "consensus"} {
+		"agent/pefile", "agent/sbat", "agent/efikeys", "agent/inflate", "agent/checksum", "agent/luks", "agent", "images", "ui", "consensus/consensustest", "consensus/fleet", "consensus"} {
 		if pkg == r || strings.HasPrefix(pkg, r+"/") {
 			return r
 		}
@@ -63,17 +63,17 @@ func room(pkg string) string {
 // and rooms on one floor do not know each other.
 var arrows = map[string][]string{
 	"cmd":                     {"appliance", "netboot", "appliance/agents", "images", "ui", "consensus", "consensus/fleet", "agent/quirks", "agent/wire", "agent/disk", "agent"},
-	"appliance":               {"netboot", "appliance/agents", "images", "ui", "consensus", "consensus/fleet", "agent/quirks", "agent/wire", "agent/disk", "agent/pefile", "agent/sbat", "agent"},
+	"appliance":               {"netboot", "appliance/agents", "images", "ui", "consensus", "consensus/fleet", "agent/quirks", "agent/wire", "agent/disk", "agent/pefile", "agent/sbat", "agent/luks", "agent"},
 	"netboot":                 {"consensus", "consensus/fleet", "agent/wire"},
-	"appliance/agents":        {"consensus", "consensus/fleet", "agent/quirks", "agent/wire"},
+	"appliance/agents":        {"consensus", "consensus/fleet", "agent/quirks", "agent/wire", "agent/luks"},
 	"images":                  {"consensus", "consensus/fleet", "agent/wire", "agent/disk", "agent/pefile", "agent/sbat", "agent/efikeys", "agent/inflate"},
 	"ui":                      {"consensus", "consensus/fleet", "agent/quirks", "agent/wire"},
 	"consensus/consensustest": {"consensus", "consensus/fleet", "agent/wire"},
 	"appliance/testkit":       {"appliance"},
 	"consensus":               {"consensus/fleet", "agent/wire"},
 	"consensus/fleet":         {"agent/quirks", "agent/sbat", "agent/wire"},
-	"cmd/lpmos-agent":         {"agent", "agent/quirks", "agent/wire", "agent/disk"},
-	"agent":                   {"agent/quirks", "agent/wire", "agent/disk", "agent/pefile", "agent/sbat", "agent/efikeys", "agent/inflate", "agent/checksum"},
+	"cmd/lpmos-agent":         {"agent", "agent/quirks", "agent/wire", "agent/disk", "agent/luks"},
+	"agent":                   {"agent/quirks", "agent/wire", "agent/disk", "agent/pefile", "agent/sbat", "agent/efikeys", "agent/inflate", "agent/checksum", "agent/luks"},
 	"agent/quirks":            {"agent/wire"},
 	"agent/disk":              {},
 	"agent/pefile":            {},
@@ -81,6 +81,7 @@ var arrows = map[string][]string{
 	"agent/efikeys":           {"agent/disk", "agent/wire"},
 	"agent/inflate":           {"agent/checksum"},
 	"agent/checksum":          {},
+	"agent/luks":              {},
 	"agent/plain":             {},
 	"agent/wire":              {},
 }

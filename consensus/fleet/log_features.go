@@ -17,6 +17,9 @@ func (s *State) CheckFeatures(b Body) error {
 			return refuse(Conflict, "to use presets and batches, first upgrade these nodes: %s", strings.Join(s.Behind(LevelRacks), ", "))
 		}
 	}
+	if settingsIn(b).AllowUnencrypted { // first, because each check returns, and this level is the highest
+		return s.CheckLevel(LevelVerified, "use --allow-unencrypted")
+	}
 	if p, ok := b.(PutPolicy); ok && p.Power != nil && s.level < LevelRacks {
 		return refuse(Conflict, "to change the power policy, first finish upgrading the nodes")
 	}
@@ -42,9 +45,6 @@ func (s *State) CheckFeatures(b Body) error {
 		return s.CheckLevel(LevelPlans, "override the approval cap outside a batch")
 	}
 	set := settingsIn(b)
-	if set.AllowUnencrypted {
-		return s.CheckLevel(LevelVerified, "use --allow-unencrypted")
-	}
 	if set.EraseCommand != "" {
 		return s.CheckLevel(LevelPlans, "choose an erase command")
 	}

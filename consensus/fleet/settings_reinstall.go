@@ -208,6 +208,9 @@ func (s *State) checkReinstall(entries []*batchEntry, added int) error {
 
 // settingsAtLevel drops what the nodes of a lower level do not read.
 func (b CreateBatch) settingsAtLevel(level int) CreateBatch {
+	if level < LevelVerified {
+		b.Settings.AllowUnencrypted = false
+	}
 	if level < LevelHosts {
 		b.InstallNew = false
 	}

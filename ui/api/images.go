@@ -69,11 +69,16 @@ type imageName struct {
 
 func (s *Server) deleteImage(ctx context.Context, in *imageName) (*nothing, error) {
 	var digest string
+	var refused error
 	s.cfg.Cluster.View(func(st *fleet.State) {
 		if img := st.Image(in.Name); img != nil {
 			digest = img.Digest
 		}
+		refused = checkImageDeletion(st, in.Name)
 	})
+	if refused != nil {
+		return nil, refused
+	}
 	if _, err := s.cfg.Cluster.Propose(ctx, fleet.DeleteImage{Name: in.Name}); err != nil {
 		return nil, err
 	}

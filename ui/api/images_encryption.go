@@ -13,10 +13,34 @@ func checkImageEncryption(st *fleet.State, img fleet.Image, allowUnencrypted boo
 	if wire.AsksForEncryption(img.Facts) {
 		return st.CheckLevel(fleet.LevelVerified, "import an image that encrypts the OS disk")
 	}
-	old := st.Image(img.Name)
-	if old == nil || !wire.AsksForEncryption(old.Facts) || allowUnencrypted {
+	if !encrypts(st, img.Name) || allowUnencrypted {
 		return nil
 	}
 	return types.NewProblem(http.StatusConflict, "image "+img.Name+" was not replaced: it encrypts the OS disk, "+
 		"and the new image does not; import it under another name, or confirm with --allow-unencrypted")
+}
+
+// checkImageDeletion keeps an encrypting image that a preset uses. A plain image could take its name unnoticed.
+func checkImageDeletion(st *fleet.State, name string) error {
+	for _, p := range st.Presets() {
+		if p.Image == name && encrypts(st, name) {
+			return types.NewProblem(http.StatusConflict, "image "+name+" was not deleted: preset "+p.Name+
+				" uses it to encrypt the OS disk; give the preset another image first")
+		}
+	}
+	return nil
+}
+
+// presetLosesEncryption reports whether a preset's encrypting image would give way to a plain one.
+func (s *Server) presetLosesEncryption(name, image string) (loses bool) {
+	s.cfg.Cluster.View(func(st *fleet.State) {
+		old := st.Preset(name)
+		loses = old != nil && encrypts(st, old.Image) && !encrypts(st, image)
+	})
+	return loses
+}
+
+func encrypts(st *fleet.State, image string) bool {
+	img := st.Image(image)
+	return img != nil && wire.AsksForEncryption(img.Facts)
 }

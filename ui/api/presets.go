@@ -85,6 +85,7 @@ func (s *Server) putPreset(ctx context.Context, in *presetIn) (*presetOut, error
 	if reflect.ValueOf(set).IsZero() { // it would blank an existing one
 		return nil, types.NewProblem(http.StatusBadRequest, "preset "+in.Name+" would be empty; specify all of its settings, such as an image or SSH keys")
 	}
+	losesEncryption := s.presetLosesEncryption(in.Name, set.Image)
 	if _, err := s.cfg.Cluster.Propose(ctx, fleet.PutPreset{Preset: fleet.Preset{Name: in.Name, Default: in.Body.Default, Settings: set}}); err != nil {
 		return nil, err
 	}
@@ -94,6 +95,9 @@ func (s *Server) putPreset(ctx context.Context, in *presetIn) (*presetOut, error
 	}
 	warnings, err := s.presetWarnings(set)
 	out.Body.Warnings = warningTexts(warnings)
+	if losesEncryption {
+		out.Body.Warnings = append(out.Body.Warnings, "installs with preset "+in.Name+" are no longer encrypted")
+	}
 	return out, err
 }
 

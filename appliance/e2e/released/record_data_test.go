@@ -289,6 +289,19 @@ func recordData(t *testing.T, out, version string) {
 	do(boot(6), report(6, "b"), fleet.TakeBoot{MAC: macN(6), ID: "b-m6"}, fleet.ReportUp{PhoneToken: "up-m6", Hostname: "web6", IP: "192.0.2.16"},
 		fleet.AskBoot{ID: "b", MachineID: "m6", Profile: "rescue", Token: "rescue"}, fleet.CancelBoot{MachineID: "m6"})
 
+	// An encrypted install and its recovery key.
+	encrypting := facts
+	encrypting.Partitions = []wire.Partition{{Number: 1, StartBytes: 5 << 20, SizeBytes: 2048, Filesystem: "ext4"},
+		{Number: 128, StartBytes: 1 << 20, SizeBytes: wire.HeaderBytes, Label: wire.HeaderLabel}}
+	withTPM, encrypted := report(90, "a"), create("t90", 90)
+	withTPM.Inventory.TPM.Version, encrypted.Spec.Image, encrypted.Spec.AllowUnencrypted = "2.0", "luks-1", true
+	do(fleet.PutImage{Image: fleet.Image{Name: "luks-1", Facts: &encrypting, OSType: "luks", OSVersion: "1", Digest: digest, SizeBytes: size, Sector: 512}},
+		withTPM, encrypted)
+	do(approve("t90"), fleet.StartInstall{TaskID: "t90", Generation: 1, PlanHash: state().Task("t90").PlanHash, SessionHash: withTPM.SessionHash},
+		fleet.PutRecoveryKey{TaskID: "t90", Generation: 1, SessionHash: withTPM.SessionHash,
+			Sealed: id.Secret.Seal(fleet.RecoveryKeyPurpose("m90", "t90", 1), []byte("recovery key"))},
+		fleet.FinishInstall{TaskID: "t90", Generation: 1, SessionHash: withTPM.SessionHash})
+
 	// Records, BMCs, presets, batches and power.
 	bmcs, secret := netip.MustParsePrefix("198.51.100.0/24"), new(people.Secret("sealed"))
 	form := &fleet.NetworkForm{Cards: []string{"1"}, Bond: "802.3ad", VLAN: 20, Static: true, Prefix: 24, Gateway: "192.0.2.1", DNS: []string{"192.0.2.53"}}

@@ -9,6 +9,7 @@ import (
 	"io"
 	"os"
 
+	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/cmd/lpmos/cli"
 	"github.com/lpmos/lpmos/images"
 	"github.com/lpmos/lpmos/images/catalog"
@@ -40,6 +41,10 @@ func (p *preparing) stored(ctx context.Context, c *client.Client, name string) (
 	}
 	order := types.ImageOrder{Name: cmp.Or(p.as, name), OSType: original.OSType, OSVersion: original.OSVersion,
 		AllowUnencrypted: p.allowUnencrypted}
+	if p.losesEncryption(ctx, c, original) { // the node would refuse it too, but only after all the work
+		return types.Image{}, &cli.ConflictError{Err: fmt.Errorf("image %s encrypts the OS disk, and its replacement would not; "+
+			"add --encrypt, or confirm with --allow-unencrypted", p.as)}
+	}
 	var prepared types.Image
 	keep := func(result string) error {
 		now, err := findImage(ctx, c, order.Name)
@@ -57,6 +62,15 @@ func (p *preparing) stored(ctx context.Context, c *client.Client, name string) (
 	// /tmp is often in memory.
 	err = p.run(ctx, name, &prepare.Disk{Size: remote.Size(), Read: remote.Read}, cmp.Or(os.Getenv("TMPDIR"), "/var/tmp"), keep)
 	return prepared, err
+}
+
+// losesEncryption reports whether --as would replace an encrypting image with a plain one, without confirmation.
+func (p *preparing) losesEncryption(ctx context.Context, c *client.Client, original types.Image) bool {
+	if p.as == "" || p.Encrypt || p.allowUnencrypted || wire.AsksForEncryption(original.Facts) {
+		return false
+	}
+	replaced, err := findImage(ctx, c, p.as)
+	return err == nil && wire.AsksForEncryption(replaced.Facts)
 }
 
 // recipesOf returns what the node's catalogue, which may be the site's own, says that servers need.

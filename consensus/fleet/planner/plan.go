@@ -65,12 +65,11 @@ func Make(in planning.Input) (wire.Plan, error) {
 
 func makePlan(in planning.Input, spec spec) (wire.Plan, error) {
 	m, img := in.Machine, in.Image
+	if in.Profile != nil && m.Encrypted {
+		return wire.Plan{}, conflict(found("profile_loses_encryption", "machine", m.Name, "profile", in.Profile.Name))
+	}
 	if in.Profile != nil {
-		p, err := planProfile(m, spec, img, in.Profile)
-		if err == nil && m.Encrypted {
-			warn(&p, found("profile_loses_encryption", "profile", in.Profile.Name))
-		}
-		return p, err
+		return planProfile(m, spec, img, in.Profile)
 	}
 	if err := checkEncryption(in); err != nil {
 		return wire.Plan{}, err
