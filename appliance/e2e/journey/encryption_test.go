@@ -28,7 +28,7 @@ func withTPM(o lab.Options) lab.Options {
 }
 
 // The Makefile prepares the image with --encrypt, --mirror and one --split.
-func TestAnEncryptedMirrorBootsWithoutInputAndIsRecovered(t *testing.T) {
+func TestAnEncryptedMirrorBootsWithoutInput(t *testing.T) {
 	t.Parallel()
 	image := builtImage(t, "trixie-encrypted")
 	s, disks := newMirrored(t, withTPM(secureBoot), image, 5<<30, 5<<30)
@@ -64,15 +64,9 @@ func TestAnEncryptedMirrorBootsWithoutInputAndIsRecovered(t *testing.T) {
 	s.checkEncrypted("/", "/home")
 	s.awaitStorage(types.StorageDegraded, disks[0].Serial)
 	s.booted("five power cuts, and one disk removed")
-
-	s.shutDown()
-	s.recoverWithNewTPM(s.keyFromBackup(), 3)
-	s.startWith(disks[1])
-	s.checkEncrypted("/", "/home")
-	s.booted("with the new TPM")
 }
 
-func TestAnEncryptedDracutImageBootsAndOpensInTheRescueSystem(t *testing.T) {
+func TestAnEncryptedDracutImageBoots(t *testing.T) {
 	t.Parallel()
 	image := builtImage(t, "dracut-encrypted")
 	s, disks := newMirrored(t, withTPM(lab.Options{}), image, 3<<30)
@@ -81,23 +75,31 @@ func TestAnEncryptedDracutImageBootsAndOpensInTheRescueSystem(t *testing.T) {
 	s.expect("[ $(findmnt -bno SIZE /) -gt 2000000000 ] || df /", "")
 	s.shutDown()
 	s.checkSecretsHidden(image, disks...)
+}
+
+// debian-12 has a fixed boot menu, and a BIOS finds /boot by its partition number.
+func TestAnEncryptedServerIsRecoveredWithItsKey(t *testing.T) {
+	t.Parallel()
+	s, disks := newMirrored(t, withTPM(lab.Options{}), builtImage(t, "debian-12-encrypted"), 3<<30)
+	s.installEncrypted("--confirm", "1")
+	s.checkEncrypted("/")
+	s.shutDown()
+	s.booted("the first boot")
+
+	s.recoverWithNewTPM(s.keyFromBackup(), 2)
+	s.startWith(disks...)
+	s.checkEncrypted("/")
+	s.shutDown()
+	s.booted("with the new TPM")
 
 	s.run(s.lpmos("machine", "boot", s.id, "rescue"))
 	line := s.lines(s.name)
 	s.powerOn(s.name)
 	s.waitSerial(s.name, `rescue:.*#`, line)
-	s.do(s.c.Type(s.ctx, s.name, "cryptsetup open $(blkid | grep LUKS | grep -o /dev/vda4) root && mount -o ro /dev/mapper/root /mnt && head -n 1 /mnt/etc/os-release\n"))
+	s.do(s.c.Type(s.ctx, s.name, "cryptsetup open /dev/vda4 root && mount /dev/mapper/root /mnt && cat /mnt/etc/secret\n"))
 	s.waitSerial(s.name, `Enter passphrase`, line)
 	s.do(s.c.Type(s.ctx, s.name, s.recoveryKey()+"\n"))
-	s.waitSerial(s.name, `PRETTY_NAME="Debian`, line)
-}
-
-// debian-12 has a fixed boot menu, and a BIOS finds /boot by its partition number.
-func TestTheBuiltInDebianBootsEncryptedWithBIOS(t *testing.T) {
-	t.Parallel()
-	s, _ := newMirrored(t, withTPM(lab.Options{}), builtImage(t, "debian-12-encrypted"), 3<<30)
-	s.installEncrypted("--confirm", "1")
-	s.checkEncrypted("/")
+	s.waitSerial(s.name, secretInUserData, line)
 }
 
 // installEncrypted returns when the OS has reported its first boot.
@@ -171,7 +173,9 @@ func (s *mirrored) keyFromBackup() string {
 	s.run(s.lpmos("backup", backup, "--passphrase-file", passphrase))
 	s.do(s.c.KillNode(s.ctx, node.Name, false))
 	s.do(shell(`cp "$1/trust/secret" "$2"; rm -r "$1"`, data, secret))
-	s.run(exec.CommandContext(s.ctx, thisBuild(s.t), "restore", backup, "--data-dir", data, "--passphrase-file", passphrase, "--secret", secret))
+	// This command runs outside the rack's network, and without --force it would dial the old node's address there.
+	s.run(exec.CommandContext(s.ctx, thisBuild(s.t), "restore", backup, "--force",
+		"--data-dir", data, "--passphrase-file", passphrase, "--secret", secret))
 	s.do(s.c.StartNode(s.ctx, node.Name))
 	s.await("the restored node answers", func() bool { return s.lpmos("machine", "show", s.id).Run() == nil })
 	return s.recoveryKey()

@@ -293,13 +293,14 @@ func recordData(t *testing.T, out, version string) {
 	encrypting := facts
 	encrypting.Partitions = []wire.Partition{{Number: 1, StartBytes: 5 << 20, SizeBytes: 2048, Filesystem: "ext4"},
 		{Number: 128, StartBytes: 1 << 20, SizeBytes: wire.HeaderBytes, Label: wire.HeaderLabel}}
-	withTPM, encrypted := report(90, "a"), create("t90", 90)
-	withTPM.Inventory.TPM.Version, encrypted.Spec.Image, encrypted.Spec.AllowUnencrypted = "2.0", "luks-1", true
+	withTPM, luksTask := report(90, "a"), create("t90", 90)
+	withTPM.Inventory.TPM.Version, luksTask.Spec.Image, luksTask.Spec.AllowUnencrypted = "2.0", "luks-1", true
 	do(fleet.PutImage{Image: fleet.Image{Name: "luks-1", Facts: &encrypting, OSType: "luks", OSVersion: "1", Digest: digest, SizeBytes: size, Sector: 512}},
-		withTPM, encrypted)
+		withTPM, luksTask)
 	do(approve("t90"), fleet.StartInstall{TaskID: "t90", Generation: 1, PlanHash: state().Task("t90").PlanHash, SessionHash: withTPM.SessionHash},
 		fleet.PutRecoveryKey{TaskID: "t90", Generation: 1, SessionHash: withTPM.SessionHash,
 			Sealed: id.Secret.Seal(fleet.RecoveryKeyPurpose("m90", "t90", 1), []byte("recovery key"))},
+		fleet.Advance{Items: []fleet.AdvanceItem{{TaskID: "t90", Generation: 1, Progress: wire.Progress{Stage: wire.StageConfiguring, Percentage: 95}}}},
 		fleet.FinishInstall{TaskID: "t90", Generation: 1, SessionHash: withTPM.SessionHash})
 
 	// Records, BMCs, presets, batches and power.
