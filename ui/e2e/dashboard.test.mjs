@@ -569,8 +569,8 @@ for (const scheme of ['light', 'dark']) {
       await page.waitForSelector(ready);
       await check(hash);
     }
-    await page.goto(`${base}#/`);
-    await page.click(`${row(machineIn.discovered)} button`);
+    await page.goto(`${base}#/m/${machineIn.discovered}`); // the list draws only the rows in view
+    await act(page, 'install');
     await page.waitForSelector('.plan-disk.dies');
     await check('install dialog');
     await page.keyboard.press('Escape');

@@ -80,7 +80,7 @@ func TestAnEncryptedDracutImageBoots(t *testing.T) {
 // debian-12 has a fixed boot menu, and a BIOS finds /boot by its partition number.
 func TestAnEncryptedServerIsRecoveredWithItsKey(t *testing.T) {
 	t.Parallel()
-	s, disks := newMirrored(t, withTPM(lab.Options{}), builtImage(t, "debian-12-encrypted"), 3<<30)
+	s, disks := newMirrored(t, withTPM(lab.Options{}), quickImage(t, "debian-12-encrypted", "4"), 3<<30)
 	s.installEncrypted("--confirm", "1")
 	s.checkEncrypted("/")
 	s.shutDown()

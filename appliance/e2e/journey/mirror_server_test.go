@@ -36,15 +36,20 @@ func newMirrored(t *testing.T, o lab.Options, image string, sizes ...int64) (*mi
 }
 
 // quickDebian is debian-12 with norandmaps and a longer wait for devices, for the reasons given in make-cloud-image.
-func quickDebian(t *testing.T) string {
+func quickDebian(t *testing.T) string { return quickImage(t, "debian-12", "3") }
+
+// quickImage is quickDebian for a version of debian-12 whose root has this number. The boot menu is in partition 3.
+func quickImage(t *testing.T, name, root string) string {
 	image := filepath.Join(t.TempDir(), "debian.raw")
 	err := shell(`cp --sparse=always "$1" "$2"
-root="$2?offset=$(($(partx -g -o START -n 3 "$2") * 512))"
-debugfs -R 'cat /boot/grub/grub.cfg' "$root" | sed 's/ ro / ro norandmaps /' >"$2.cfg"
+boot="$2?offset=$(($(partx -g -o START -n 3 "$2") * 512))"
+root="$2?offset=$(($(partx -g -o START -n "$3" "$2") * 512))"
+debugfs -R 'cat /boot/grub/grub.cfg' "$boot" | sed 's/ ro / ro norandmaps /' >"$2.cfg"
 printf '[Manager]\nDefaultDeviceTimeoutSec=600\n' >"$2.conf"
-printf '%s\n' 'cd /boot/grub' 'rm grub.cfg' "write $2.cfg grub.cfg" 'cd /etc/systemd' 'rm system.conf' "write $2.conf system.conf" | debugfs -w -f - "$root"
+printf '%s\n' 'cd /boot/grub' 'rm grub.cfg' "write $2.cfg grub.cfg" | debugfs -w -f - "$boot"
+printf '%s\n' 'cd /etc/systemd' 'rm system.conf' "write $2.conf system.conf" | debugfs -w -f - "$root"
 debugfs -R 'cat /etc/systemd/system.conf' "$root" | grep -q ^DefaultDevice
-debugfs -R 'cat /boot/grub/grub.cfg' "$root" | grep -q norandmaps`, builtImage(t, "debian-12"), image)
+debugfs -R 'cat /boot/grub/grub.cfg' "$boot" | grep -q norandmaps`, builtImage(t, name), image, root)
 	if err != nil {
 		t.Fatal(err)
 	}
