@@ -2,6 +2,7 @@ package install
 
 import (
 	"compress/gzip"
+	"fmt"
 	"io"
 	"os"
 	"runtime"
@@ -102,18 +103,36 @@ func BenchmarkEncryptedBesidePlain(b *testing.B) {
 	b.ReportMetric(encryptedSeconds[middle]/plainSeconds[middle], "ratio")
 }
 
-// BenchmarkEncryptedMemory reports the live heap of an install, sampled every second, for two sizes of image.
+// uniformImage has one encrypted partition, in which every fourth chunk holds the same amount of different data.
+func uniformImage(b *testing.B, size int64) storedImage {
+	f, err := os.OpenFile(sparse(b, size), os.O_RDWR, 0)
+	must(b, err)
+	defer func() { _ = f.Close() }()
+	const rootStart = 2 * chunkBytes
+	must(b, disk.WriteGPT(f, size, 512, disk.MakeGUID("image"), []byte("boot code"), []disk.Partition{
+		{Kind: disk.TypeLinux, Unique: disk.MakeGUID("root"), Start: rootStart, Size: size - rootStart - mib},
+		{Kind: disk.TypeHeaderPlaceholder, Unique: disk.MakeGUID("volume"), Label: wire.HeaderLabel, Start: chunkBytes, Size: wire.HeaderBytes},
+	}))
+	data := make([]byte, mib)
+	for off := int64(rootStart); off < size-chunkBytes; off += 4 * chunkBytes {
+		noise(data, uint64(off/chunkBytes))
+		_, err = f.WriteAt(data, off)
+		must(b, err)
+	}
+	return readImage(b, f.Name())
+}
+
+// BenchmarkEncryptedMemory reports the live heap of an install, sampled every second. The images differ only in their
+// size, because the fixed number of chunks in flight takes more memory if they compress less.
 func BenchmarkEncryptedMemory(b *testing.B) {
-	for _, name := range []string{"debian-12-encrypted", "trixie-encrypted"} {
-		b.Run(name, func(b *testing.B) {
-			image := readImage(b, testkit.Made(b, "build/images/"+name+".raw"))
-			most := 0.0
+	for _, gib := range []int64{1, 4, 12} {
+		b.Run(fmt.Sprintf("%dGiB", gib), func(b *testing.B) {
+			image, most := uniformImage(b, gib<<30), 0.0
 			for b.Loop() {
 				_, megabytes := image.install(b, 100)
 				most = max(most, megabytes)
 			}
 			b.ReportMetric(0, "ns/op")
-			b.ReportMetric(float64(image.src.man.SizeBytes)/1e6, "MB-image")
 			b.ReportMetric(most, "MB-heap")
 		})
 	}
