@@ -217,7 +217,7 @@ test('a disk whose old first-boot data is relabelled is not shown as untouched',
 test('with 30 disks the serial field is in view, and the default preset gives image and keys', async () => {
   await node.api('presets/web', { name: 'web', image: 'tiny', ssh_keys: [key] }, 'PUT');
   await node.run('report', { machine: 3, contents: { signatures: ['ext4'], os: 'Debian 11' } });
-  await alter('batches/plan', ({ machines: [row] }) => { row.untouched = Array(29).fill(row.untouched[0]); });
+  await alter('batches/plan', ({ machines: [row] }) => { row.untouched &&= Array(29).fill(row.untouched[0]); });
   await openMachine(3);
   await act('install');
   await sees('dialog summary', '29 other disks are unchanged');
@@ -334,8 +334,8 @@ test('the audit folds a batch, filters, and goes back in time', async () => {
   assert.equal(await page.locator('.deeds tbody tr').count(), (await node.api('audit?machine=m-8')).audit.length);
 
   await go('#/a?by=anna');
-  const fold = page.locator('.deeds .unfold'), nine = '.deeds a[href="#/m/m-9"]';
-  await fold.waitFor(); // fails if there are several
+  const fold = page.locator('.deeds .unfold').first(), nine = '.deeds a[href="#/m/m-9"]'; // earlier tests have made batches too
+  await fold.waitFor();
   assert.equal(await page.$(nine), null);
   await fold.click();
   await page.waitForSelector(nine);
