@@ -199,6 +199,7 @@ func (s *mirrored) recoverWithNewTPM(key string, volumes int) {
 	s.awaitLogin(s.mac, s.key)
 	s.booted("the recovery key")
 
+	testkit.ReadsManual(s.t)
 	page, err := os.ReadFile(filepath.Join(repository(s.t), "docs/encryption.md"))
 	s.do(err)
 	_, steps, _ := strings.Cut(string(page), "```bash\n")
