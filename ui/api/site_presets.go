@@ -39,8 +39,20 @@ func (p *sitePlan) putPresets() {
 			p.failed(path, err)
 			p.warn(path, withholdWarnings(want.UserDataFrom, warnings)...)
 		}
-		noteChange(p, presetKind, path, want.Name, was, is, p.takesDefault(is)...)
+		noteChange(p, presetKind, path, want.Name, was, is, append(p.losesEncryption(was, is), p.takesDefault(is)...)...)
 	}
+}
+
+// losesEncryption is the weakening that depends on the images, which site.Weakenings does not see. was may be nil.
+// An image that is replaced under its name has a caution of its own.
+func (p *sitePlan) losesEncryption(was, is *site.Preset) []string {
+	switch {
+	case was == nil || was.Image == is.Image || !encrypts(p.before, was.Image) || encrypts(p.trial.state, is.Image):
+		return nil
+	case p.isPretended(is.Image):
+		return []string{"installs are no longer encrypted, unless image " + is.Image + " was prepared with --encrypt"}
+	}
+	return []string{"installs are no longer encrypted"}
 }
 
 // takesDefault names the former default preset, which changes even if the site does not have it.
@@ -50,7 +62,8 @@ func (p *sitePlan) takesDefault(is *site.Preset) []string {
 		return nil
 	}
 	cautions := []string{"replaces " + former.Name + " as the default preset: installs without SSH keys will use the keys from " + is.Name}
-	for _, effect := range site.Weakenings(sitePreset(former), is) {
+	was := sitePreset(former)
+	for _, effect := range append(site.Weakenings(was, is), p.losesEncryption(was, is)...) {
 		cautions = append(cautions, "when no preset is specified, "+effect)
 	}
 	return cautions
@@ -91,7 +104,7 @@ func (p *sitePlan) changesPreset(old, m *fleet.Machine) (cautions []string) {
 		return nil
 	}
 	was, is := site.Preset{Settings: p.before.ReinstallSettings(old)}, site.Preset{Settings: p.trial.state.ReinstallSettings(m)}
-	for _, effect := range site.Weakenings(&was, &is) {
+	for _, effect := range append(site.Weakenings(&was, &is), p.losesEncryption(&was, &is)...) {
 		cautions = append(cautions, "because its preset changes, "+effect)
 	}
 	return cautions
