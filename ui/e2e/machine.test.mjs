@@ -334,8 +334,13 @@ test('the audit folds a batch, filters, and goes back in time', async () => {
   assert.equal(await page.locator('.deeds tbody tr').count(), (await node.api('audit?machine=m-8')).audit.length);
 
   await go('#/a?by=anna');
-  const fold = page.locator('.deeds .unfold').first(), nine = '.deeds a[href="#/m/m-9"]'; // earlier tests have made batches too
-  await fold.waitFor();
+  // Earlier tests have made batches too. A row's title is its entry's full sentence, which names the batch or the task.
+  const fold = page.locator(`.deeds td.what[title$="(batch ${batch.id})"] .unfold`), nine = '.deeds a[href="#/m/m-9"]';
+  await fold.waitFor(); // fails if there are several
+  const ofBatch = (await node.api(`audit?batch=${batch.id}`)).audit.map((entry) => entry.what);
+  assert.ok(ofBatch.length > 1, 'the batch has several entries to fold');
+  const shown = await page.locator('.deeds td.what').evaluateAll((cells) => cells.map((cell) => cell.title));
+  assert.equal(shown.filter((what) => ofBatch.includes(what)).length, 1, 'the fold is the only row of the batch');
   assert.equal(await page.$(nine), null);
   await fold.click();
   await page.waitForSelector(nine);
