@@ -58,8 +58,16 @@ func heapBytes() uint64 {
 	return sample[0].Value.Uint64()
 }
 
-// install returns the seconds that it took, and the most megabytes that the install held at once.
-func (image storedImage) install(b *testing.B, mbit int) (seconds, megabytes float64) {
+// liveBytes is what the last collection found reachable. Unlike heapBytes, it leaves out what is allocated while
+// runtime.GC sweeps. The install goes on meanwhile, and the sweep takes longer the more chunks the source holds.
+func liveBytes() uint64 {
+	sample := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
+	metrics.Read(sample)
+	return sample[0].Value.Uint64()
+}
+
+// install returns the seconds that it took, and how far heapBytes and liveBytes rose at most, in megabytes.
+func (image storedImage) install(b *testing.B, mbit int) (seconds, megabytes, liveMegabytes float64) {
 	s, src := newServer(b, 512, int64(image.src.man.SizeBytes)+1024*mib), image.src.again()
 	defer func() { must(b, os.Truncate(s.disks[0].file.Name(), 0)) }()
 	g := s.plain(src)
@@ -68,16 +76,18 @@ func (image storedImage) install(b *testing.B, mbit int) (seconds, megabytes flo
 	syscall.Sync()
 	runtime.GC()
 	before, most := heapBytes(), uint64(0)
+	liveBefore, mostLive := liveBytes(), uint64(0)
 	began, done := time.Now(), make(chan error)
 	go func() { done <- Run(b.Context(), opt) }()
 	for {
 		select {
 		case err := <-done:
 			must(b, err)
-			return time.Since(began).Seconds(), float64(most) / 1e6
+			return time.Since(began).Seconds(), float64(most) / 1e6, float64(mostLive) / 1e6
 		case <-time.After(time.Second):
 			runtime.GC()
 			most = max(most, max(heapBytes(), before)-before)
+			mostLive = max(mostLive, max(liveBytes(), liveBefore)-liveBefore)
 		}
 	}
 }
@@ -89,9 +99,9 @@ func BenchmarkEncryptedBesidePlain(b *testing.B) {
 	encrypting := readImage(b, testkit.Made(b, "build/images/debian-12-encrypted.raw"))
 	var plainSeconds, encryptedSeconds []float64
 	for b.Loop() {
-		seconds, _ := plain.install(b, 100)
+		seconds, _, _ := plain.install(b, 100)
 		plainSeconds = append(plainSeconds, seconds)
-		seconds, _ = encrypting.install(b, 100)
+		seconds, _, _ = encrypting.install(b, 100)
 		encryptedSeconds = append(encryptedSeconds, seconds)
 	}
 	slices.Sort(plainSeconds)
@@ -122,18 +132,21 @@ func uniformImage(b *testing.B, size int64) storedImage {
 	return readImage(b, f.Name())
 }
 
-// BenchmarkEncryptedMemory reports the live heap of an install, sampled every second. The images differ only in their
-// size, because the fixed number of chunks in flight takes more memory if they compress less.
+// BenchmarkEncryptedMemory reports the heap of an install and its reachable part, sampled every second. The images differ
+// only in their size, because the fixed number of chunks in flight takes more memory if they compress less.
 func BenchmarkEncryptedMemory(b *testing.B) {
 	for _, gib := range []int64{1, 4, 12} {
 		b.Run(fmt.Sprintf("%dGiB", gib), func(b *testing.B) {
 			image, most := uniformImage(b, gib<<30), 0.0
+			mostLive := 0.0
 			for b.Loop() {
-				_, megabytes := image.install(b, 100)
+				_, megabytes, live := image.install(b, 100)
 				most = max(most, megabytes)
+				mostLive = max(mostLive, live)
 			}
 			b.ReportMetric(0, "ns/op")
 			b.ReportMetric(most, "MB-heap")
+			b.ReportMetric(mostLive, "MB-live")
 		})
 	}
 }
