@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/http"
@@ -40,11 +41,10 @@ func (s *Server) readRecoveryKeys(ctx context.Context, in *machineID) (*struct{ 
 // findRecoveryKeys returns the sealed keys of a machine. Failing that, the word may mean a forgotten machine or a disk.
 func (s *Server) findRecoveryKeys(st *fleet.State, word string) ([]types.RecoveryKey, error) {
 	var stored []fleet.RecoveryKey
-	var hasCurrent bool
 	m, err := findMachine(st, word)
 	switch {
 	case err == nil:
-		stored, hasCurrent = st.RecoveryKeysOf(m)
+		stored, _ = st.RecoveryKeysOf(m)
 	case s.problem(err).Status != http.StatusNotFound:
 		return nil, err
 	}
@@ -56,16 +56,25 @@ func (s *Server) findRecoveryKeys(st *fleet.State, word string) ([]types.Recover
 			"; specify an encrypted machine (lpmos machine list is:encrypted), a forgotten one, or the serial number of its disk")
 	}
 	var keys []types.RecoveryKey
-	for i, key := range stored {
-		name := st.KeyRing(key.MachineID).Name
-		if owner := st.Machine(key.MachineID); owner != nil {
+	for _, key := range stored {
+		name, owner := st.KeyRing(key.MachineID).Name, st.Machine(key.MachineID)
+		if owner != nil {
 			name = owner.Name
 		}
-		keys = append(keys, types.RecoveryKey{Sealed: key.Sealed, Current: hasCurrent && i == 0,
+		keys = append(keys, types.RecoveryKey{Sealed: key.Sealed, Current: isCurrentKey(st, cmp.Or(m, owner), key),
 			MachineID: key.MachineID, MachineName: name, TaskID: key.TaskID, Generation: key.Generation,
 			CreatedAt: key.CreatedAt, Completed: key.Completed, Disks: key.Disks})
 	}
 	return keys, nil
+}
+
+// isCurrentKey says whether the key opens the machine's OS. m is nil for a forgotten machine.
+func isCurrentKey(st *fleet.State, m *fleet.Machine, key fleet.RecoveryKey) bool {
+	if m == nil {
+		return false
+	}
+	keys, hasCurrent := st.RecoveryKeysOf(m)
+	return hasCurrent && keys[0].TaskID == key.TaskID && keys[0].Generation == key.Generation
 }
 
 func (s *Server) auditKeyRead(ctx context.Context, key types.RecoveryKey) error {
