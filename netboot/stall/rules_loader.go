@@ -14,6 +14,11 @@ func (l evidence) loaderSilent() (event.Stall, bool) {
 	if !ok || last.Step != event.StepServed || !pxe.IsLoader(last.File) {
 		return event.Stall{}, false
 	}
+	// Over a slow link, shim needs minutes to download GRUB, and a transfer has no events between its start and its end.
+	newest := l.seen[l.lastAt(event.StepAsked, event.StepServed)]
+	if newest.File != last.File {
+		return event.Stall{}, false
+	}
 	again, first := 0, last
 	if got := l.loads(); got.n > 0 {
 		again, first = got.n, got.first

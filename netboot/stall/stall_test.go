@@ -209,6 +209,7 @@ func TestStalls(t *testing.T) {
 		"a Raspberry Pi":                         {seen: []seenAt{{0, but(arm, func(s *event.Event) { s.Firmware = pxe.RaspberryPi })}}, now: 1, id: "no-loader", says: "Raspberry Pi"},
 		"no certificate is enrolled":             {seen: []seenAt{{0, but(httpAck, ofFile("https://10.77.0.1/boot/agent.efi"))}}, now: 25, id: "loader-not-asked", says: "https://"},
 		"shim does not start":                    {seen: []seenAt{{0, pxeAck}, {1, but(loaded, ofFile(pxe.LoaderShim))}}, now: 41, id: "loader-silent", says: "shimx64.efi"},
+		"shim still downloads GRUB":              {seen: []seenAt{{0, pxeAck}, {1, but(loaded, ofFile(pxe.LoaderShim))}, {3, event.Event{Kind: event.KindTFTP, Step: event.StepAsked, File: pxe.LoaderGRUB}}}, now: 120},
 		"no loader":                              {seen: []seenAt{{0, arm}}, now: 1, id: "no-loader", says: "this node has no bootloader for UEFI arm64 PXE firmware"},
 		"GRUB beside another server":             {seen: []seenAt{{0, but(proxied, ofGRUB)}, {1, but(loaded, ofGRUB)}}, others: true, now: 42, id: "loader-silent", says: "downloaded grubaa64.efi, then showed no activity for 41 s: the bootloader requests its next file from the other DHCP server"},
 		"GRUB that does not start":               {seen: []seenAt{{0, but(pxeAck, ofGRUB)}, {1, but(loaded, ofGRUB)}}, now: 42, id: "loader-silent", says: "Secure Boot may have blocked"},
