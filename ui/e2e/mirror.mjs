@@ -11,7 +11,7 @@ page.setDefaultTimeout(120_000);
 
 /** @param {string} view */
 async function namesTheDisk(view) {
-  await page.getByText(new RegExp(`disk ${serial} .*is missing or has failed`)).locator('visible=true').first().waitFor();
+  await page.getByText(new RegExp(`[Dd]isk ${serial} .*is missing or has failed`)).locator('visible=true').first().waitFor();
   await page.screenshot({ path: `${shots}/lost-disk-${view}.png` });
 }
 
