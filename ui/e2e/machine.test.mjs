@@ -22,7 +22,7 @@ before(async () => {
 });
 afterEach(async () => {
   await page.evaluate(() => document.querySelector('dialog')?.close());
-  await page.unrouteAll();
+  await page.unrouteAll({ behavior: 'wait' }); // otherwise a handler in progress fails to answer its request
   assert.deepEqual(errors.splice(0), []);
 });
 after(() => browser.close());

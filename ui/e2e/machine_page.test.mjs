@@ -16,7 +16,7 @@ page.on('pageerror', (e) => errors.push(String(e)));
 await page.addInitScript(axe);
 afterEach(async () => {
   await page.evaluate(() => document.querySelector('dialog')?.close());
-  await page.unrouteAll();
+  await page.unrouteAll({ behavior: 'wait' }); // otherwise a handler in progress fails to answer its request
   await page.setViewportSize({ width: 1440, height: 800 });
   assert.deepEqual(errors.splice(0), []);
 });

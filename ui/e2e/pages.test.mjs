@@ -17,6 +17,7 @@ async function visit(t, node, hash, changes = {}) {
   const errors = [];
   page.on('pageerror', (e) => errors.push(e.stack));
   t.after(async () => {
+    await page.unrouteAll({ behavior: 'wait' });
     await page.close();
     assert.deepEqual(errors, []);
   });
