@@ -101,6 +101,7 @@ test('a waiting task has one main action, and a menu that tells the others apart
 
 test('a machine is taken out of service and put back, and gets DHCP options', async () => {
   await page.goto(`${node.url}#/m/m-7/network`);
+  await page.waitForSelector('[data-panel=network]'); // until then, the actions are those of the previous machine
   await act(page, 'service');
   await page.fill('#f-out_of_service', 'fan 2');
   await page.keyboard.press('Enter');
