@@ -512,8 +512,20 @@ func (r *rack) start(cmd *exec.Cmd) (wait func()) {
 	if err := cmd.Start(); err != nil {
 		r.t.Fatal(err)
 	}
+	waited := false
+	r.t.Cleanup(func() {
+		if waited || !r.t.Failed() {
+			return
+		}
+		// If the command ended early, its error is the reason for the failure.
+		_ = cmd.Process.Kill()
+		cmd.WaitDelay = time.Second
+		err := cmd.Wait()
+		r.t.Logf("%q: %v\n%s", cmd.Args, err, &out)
+	})
 	return func() {
 		r.t.Helper()
+		waited = true
 		err := cmd.Wait()
 		if r.t.Log(out.String()); err != nil {
 			r.t.Fatalf("%q: %v", cmd.Args, err)
