@@ -45,11 +45,11 @@ func (r *rack) simulate(w http.ResponseWriter, req *http.Request) {
 	case !r.Simulated:
 		reply(w, nil, fmt.Errorf("%w: the network has only 100 addresses; let lpmos lab sim create its own rack", errFleet))
 		return
-	case !r.fleets[site].TryLock():
+	case !r.fleets[site].acquire(req.Context()):
 		reply(w, nil, fmt.Errorf("%w: another fleet is already running", errFleet))
 		return
 	}
-	defer r.fleets[site].Unlock()
+	defer r.fleets[site].release()
 	port := site.device("fleet")
 	cable, err := site.plug(port, fleetPrefix)
 	if err != nil {

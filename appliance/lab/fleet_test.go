@@ -13,6 +13,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 )
 
 // fleetForTest is "lab fleet": it prints its arguments and where it runs, and exits as instructed.
@@ -37,6 +38,7 @@ func fleetForTest() error {
 		ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
 		defer stop()
 		<-ctx.Done()
+		time.Sleep(200 * time.Millisecond) // a real fleet takes a while to stop
 	}
 	return nil
 }
@@ -70,7 +72,9 @@ func TestAFleetRunsOnTheRacksWire(t *testing.T) {
 	if err := <-ended; !errors.Is(err, context.Canceled) {
 		t.Errorf("a fleet that nobody wants any more: %v", err)
 	}
-	untilNil(t, "its place is free again", func() error { return c.Simulate(patience(t), []byte("hello"), io.Discard) })
+	if err := c.Simulate(patience(t), []byte("hello"), io.Discard); err != nil {
+		t.Errorf("a fleet right after Ctrl-C on the previous one: %v", err)
+	}
 }
 
 func TestAFleetNeedsARackOfItsOwn(t *testing.T) {

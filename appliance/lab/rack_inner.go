@@ -45,7 +45,7 @@ type rack struct {
 	guests []*guest
 	stop   context.CancelFunc
 
-	fleets   [maxNodes + 1]sync.Mutex // by site, held by its one simulated fleet
+	fleets   [maxNodes + 1]fleetSlot // by site
 	printing sync.Mutex
 	out      io.Writer
 }
