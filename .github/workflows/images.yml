@@ -1,4 +1,4 @@
-name: Official images
+name: Official images and the latest Go
 
 on:
   schedule:
@@ -9,6 +9,19 @@ permissions:
   contents: read
 
 jobs:
+  latest-go:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - uses: actions/setup-go@v5
+        with:
+          go-version: stable
+      - run: make test
+      - run: make build agent-size
+
   test-image:
     runs-on: ubuntu-24.04
     timeout-minutes: 120
