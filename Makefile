@@ -9,7 +9,7 @@ export PATH := $(CURDIR)/build/go/bin:$(PATH)
 VERSION  := $(shell appliance/host/packaging/describe)
 LDFLAGS  := -s -w -X github.com/lpmos/lpmos/cmd/lpmos/cli.Version=$(VERSION)
 # The same source gives the same bytes, wherever it is built.
-BUILD    := build -buildvcs=false
+PORTABLE_GO := appliance/host/packaging/portable-go
 # For every command, so that builds, linters and tests share compiled packages. The linker drops debug
 # information from all of them, so the compiler need not write it.
 export GOFLAGS += -trimpath -gcflags=all=-dwarf=false
@@ -28,6 +28,9 @@ LAB_CPU  ?= x86-64-v2
 LISTEN   ?= 127.0.0.1:8080
 MACHINES ?= 1000
 AGENT_ARM64 ?= bin/lpmos-agent-arm64
+# The agent must stay under 10 MB. make ci enforces less, which leaves room for other versions of Go.
+AGENT_MAX_BYTES ?= 9999999
+AGENT_BUDGET    := 9500000
 export RUN GO
 
 # These run a command in the tests' own Debian.
@@ -55,7 +58,7 @@ PREPARE_FILES := $(call sources,./images/prepare)
 AGENT_VERSION := $(or $(shell git describe --tags --exact-match 2>/dev/null),$(shell git log -1 --abbrev=12 --format=%h -- $(AGENT_FILES) 2>/dev/null),$(VERSION))
 endif
 
-.PHONY: help run demo first-look node-packages sim check lint test ci test-root test-system test-image soak look screenshots build agent boot-image images image-debian bench bench-raft bench-wan bench-scale bench-images bench-netboot bench-install bench-rack fuzz-long reproducible sbom vuln supply clients bmc-table packages release record-release clean
+.PHONY: help run demo first-look node-packages sim check lint test ci test-root test-system test-image soak look screenshots build agent agent-size boot-image images image-debian bench bench-raft bench-wan bench-scale bench-images bench-netboot bench-install bench-rack fuzz-long reproducible sbom vuln supply clients bmc-table packages release record-release clean
 
 help: ## list the available targets
 	@grep -hE '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | sort | awk -F ':.*## ' '{ printf "%-14s %s\n", $$1, $$2 }'
@@ -80,7 +83,7 @@ first-look:
 
 # Most of the node can be compiled while the boot image is made.
 node-packages: | bin/lpmos-agent
-	$(GO) $(BUILD) ./ui ./netboot ./images
+	$(PORTABLE_GO) native build ./ui ./netboot ./images
 
 sim: build ## boot $(MACHINES) simulated machines simultaneously against one node, then against three nodes with one killed halfway
 	bin/lpmos lab sim --dir build/sim --machines $(MACHINES)
@@ -98,7 +101,8 @@ test: ## run the quick tests (no root required): rules, planner, packets, API, C
 ci: ## run all required checks: make test, linters, the race detector, browser tests, and BIOS and UEFI installs
 	@./build-deps ci
 	@$(MAKE) --no-print-directory -j2 test-root test
-	@$(IN_ROOT) .ci/full
+	@$(MAKE) -s agent-size AGENT_MAX_BYTES=$(AGENT_BUDGET)
+	@$(IN_ROOT) env LPMOS_BUDGETS=1 .ci/full
 
 # Making the tests' Debian mostly waits for downloads, so make ci runs the quick tests meanwhile.
 test-root:
@@ -166,8 +170,9 @@ release: ## build the tagged commit's packages twice, compare them and write bui
 	@test -z "$$(git status --porcelain)" || { echo "error: there are uncommitted changes; commit or remove them" >&2; exit 1; }
 	@git tag --points-at HEAD 'v[0-9]*.[0-9]*.[0-9]*' | grep -qxF '$(VERSION)' || { echo "error: this commit has no version tag; create one with: git tag -a v1.2.3" >&2; exit 1; }
 	@[[ '$(VERSION)' == *-* ]] || grep -qxF 'const Release = "$(VERSION:v%=%)"' cmd/lpmos/cli/version.go || { echo "error: cmd/lpmos/cli/version.go does not match release $(VERSION); see docs/development/release.md" >&2; exit 1; }
+	@test -z "$(ACCEPT_SBAT_LEVEL)" || { echo "error: a release cannot use ACCEPT_SBAT_LEVEL; see SBATLevel in images/bootimage/sbat.go" >&2; exit 1; }
 	@$(GO) run ./appliance/testkit/tier -check system
-	$(MAKE) --no-print-directory reproducible
+	$(MAKE) --no-print-directory agent-size reproducible
 	rm -rf build/release && mv build/reproducible build/release
 	cd build/release && sha256sum -c SHA256SUMS
 	@$(SIGN) build/release
@@ -177,15 +182,21 @@ record-release: ## record the released commit for the compatibility tests: logs,
 
 agent: bin/lpmos-agent bin/lpmos-agent-arm64 ## build bin/lpmos-agent and bin/lpmos-agent-arm64
 
-build/agent/lpmos-agent-arm64: export GOARCH := arm64
-build/agent/lpmos-agent build/agent/lpmos-agent-arm64: $(AGENT_FILES) go.mod | build/tools/.ready
-	$(GO) $(BUILD) -tags nethttpomithttp2 -ldflags "-s -w -X main.version=$(AGENT_VERSION)" -o $@ ./cmd/lpmos-agent
-	@size=$$(stat -c %s $@); echo "$@: $$size bytes"; test $$size -le 9500000 || { echo "the agent exceeds the size limit of 9500000 bytes" >&2; exit 1; }
+build/agent/lpmos-agent: override PLATFORM := linux/amd64
+build/agent/lpmos-agent-arm64: override PLATFORM := linux/arm64
+build/agent/lpmos-agent build/agent/lpmos-agent-arm64: $(AGENT_FILES) go.mod $(PORTABLE_GO) | build/tools/.ready
+	$(PORTABLE_GO) --agent $(PLATFORM) build -tags nethttpomithttp2 -ldflags "-s -w -X main.version=$(AGENT_VERSION)" -o $@ ./cmd/lpmos-agent
+
+agent-size: bin/lpmos-agent bin/lpmos-agent-arm64 ## check that both agents are under 10 MB
+	@for agent in $^; do \
+	  size=$$(stat -c %s $$agent); echo "$$agent: $$size bytes"; \
+	  [ $$size -le $(AGENT_MAX_BYTES) ] || { echo "error: $$agent exceeds $(AGENT_MAX_BYTES) bytes; look for a new import" >&2; exit 1; }; \
+	done
 
 # With the planner, which says on a running Linux what a node would choose. No size limit holds, since it is not booted.
 .PHONY: bin/lpmos-agent-preview
 bin/lpmos-agent-preview: | build/tools/.ready
-	$(GO) $(BUILD) -tags nethttpomithttp2,preview -ldflags "-s -w -X main.version=$(VERSION)" -o $@ ./cmd/lpmos-agent
+	$(PORTABLE_GO) --agent native build -tags nethttpomithttp2,preview -ldflags "-s -w -X main.version=$(VERSION)" -o $@ ./cmd/lpmos-agent
 
 # An agent that came out with the same bytes leaves the old one in place, and so the boot image.
 bin/lpmos-agent bin/lpmos-agent-arm64: bin/%: build/agent/%
@@ -194,10 +205,11 @@ bin/lpmos-agent bin/lpmos-agent-arm64: bin/%: build/agent/%
 boot-image: $(ASSETS)/SOURCES.json ## build the agent kernel, initramfs and bootloaders from Debian packages (amd64, arm64)
 
 $(ASSETS)/SOURCES.json: bin/lpmos-agent $(AGENT_ARM64) $(BOOT_FILES)
-	$(GO) run ./images/bootimage/mkboot -agent bin/lpmos-agent -agent-arm64 "$(AGENT_ARM64)" -out $(ASSETS)
+	$(PORTABLE_GO) native run ./images/bootimage/mkboot -agent bin/lpmos-agent -agent-arm64 "$(AGENT_ARM64)" \
+	  -accept-sbat-level "$(ACCEPT_SBAT_LEVEL)" -out $(ASSETS)
 
 bin/lpmos: $(ASSETS)/SOURCES.json $(NODE_FILES) go.mod go.sum
-	$(GO) $(BUILD) -ldflags "$(LDFLAGS)" -o $@ ./cmd/lpmos
+	$(PORTABLE_GO) native build -ldflags "$(LDFLAGS)" -o $@ ./cmd/lpmos
 
 images: build/images/tiny.raw ## build the tiny bootable image used by the tests
 
@@ -286,6 +298,7 @@ sbom: build ## write a CycloneDX SBOM for bin/lpmos to build/sbom.json
 
 vuln: build ## scan the source and linked dependencies for known vulnerabilities (contacts vuln.go.dev)
 	$(GO) run golang.org/x/vuln/cmd/govulncheck@v1.9.0 ./...
+	$(GO) run golang.org/x/vuln/cmd/govulncheck@v1.9.0 -C cmd/terraform-provider-lpmos ./...
 	$(GO) run golang.org/x/vuln/cmd/govulncheck@v1.9.0 -mode=binary bin/lpmos
 	$(GO) run golang.org/x/vuln/cmd/govulncheck@v1.9.0 -mode=binary bin/lpmos-agent
 
@@ -313,7 +326,7 @@ build/clients/dashboard.ts: build/clients/lpmos.ts
 	sed 's/\[\] | null/[]/g' $< >$@
 
 build/tools/mkroot: $(wildcard images/debian/*.* images/debian/mkroot/*) | build/tools/.ready
-	$(GO) $(BUILD) -o $@ ./images/debian/mkroot
+	$(PORTABLE_GO) native build -o $@ ./images/debian/mkroot
 
 build/tools/.ready: build-deps go.mod
 	@./build-deps build

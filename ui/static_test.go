@@ -8,6 +8,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/lpmos/lpmos/appliance/testkit"
 )
 
 // What a browser may load before the fleet is on the screen.
@@ -44,12 +46,15 @@ func TestFirstLoadIsSmall(t *testing.T) {
 			t.Errorf("the walk has not met %s, so it does not see what a browser loads", must)
 		}
 	}
-	if total > firstLoadBytes {
-		t.Errorf("the first load is %d bytes; at most %d", total, firstLoadBytes)
-	}
-	if len(loaded) > firstLoadRequests {
-		t.Errorf("the first load is %d requests; at most %d", len(loaded), firstLoadRequests)
-	}
+	t.Run("budget", func(t *testing.T) {
+		testkit.Budget(t)
+		if total > firstLoadBytes {
+			t.Errorf("the first load is %d bytes; at most %d", total, firstLoadBytes)
+		}
+		if len(loaded) > firstLoadRequests {
+			t.Errorf("the first load is %d requests; at most %d", len(loaded), firstLoadRequests)
+		}
+	})
 }
 
 // load asks for a path and for all it names that a browser fetches with it.

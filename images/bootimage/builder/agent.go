@@ -59,6 +59,7 @@ func Compiler(ctx context.Context, source fs.FS, agentVersion, dir string, log f
 	}
 	userCache, _ := os.UserCacheDir() // a service has none
 	cache := cmp.Or(os.Getenv("GOCACHE"), filepath.Join(cmp.Or(userCache, dir), "go-build"))
+	experiment := smallJSON(ctx, tool, cache)
 	return func(ctx context.Context, arch string) ([]byte, error) {
 		log("compiling the agent for %s with %s", arch, tool)
 		out := filepath.Join(dir, "agent-"+arch)
@@ -67,11 +68,24 @@ func Compiler(ctx context.Context, source fs.FS, agentVersion, dir string, log f
 			"-ldflags", "-s -w -X main.version="+agentVersion, "-o", out, "./cmd/lpmos-agent")
 		cmd.Dir = dir
 		cmd.Env = append(cmd.Env, "GOARCH="+arch, "GOCACHE="+cache, "GOPATH="+filepath.Join(dir, "gopath"), "GOTMPDIR="+filepath.Dir(dir))
+		cmd.Env = append(cmd.Env, "GOAMD64=v1", "GOARM64=v8.0", "GOEXPERIMENT="+experiment)
 		if said, err := cmd.CombinedOutput(); err != nil {
 			return nil, fmt.Errorf("failed to compile the agent for %s: %w: %s", arch, err, bytes.TrimSpace(said))
 		}
 		return os.ReadFile(out)
 	}, nil
+}
+
+// smallJSON returns the experiment that keeps Go 1.27's larger JSON engine out of the agent, or "" if this
+// toolchain has no such switch.
+func smallJSON(ctx context.Context, tool, cache string) string {
+	const experiment = "nojsonv2"
+	cmd := goCommand(ctx, tool, "list", "-C", "/", "unsafe")
+	cmd.Env = append(cmd.Env, "GOCACHE="+cache, "GOEXPERIMENT="+experiment)
+	if cmd.Run() != nil {
+		return ""
+	}
+	return experiment
 }
 
 // goCommand ignores the user's settings: GOAMD64=v3, for one, gives an agent that older machines cannot run.

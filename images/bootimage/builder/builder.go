@@ -80,8 +80,8 @@ func Build(ctx context.Context, packages debian.Cache, agent Agent, more Additio
 }
 
 // BuildX86 is Build without arm64, in half the time.
-func BuildX86(ctx context.Context, packages debian.Cache, agent Agent, out string) error {
-	b := &build{packages: packages, log: packages.Log, agent: agent, x86Only: true}
+func BuildX86(ctx context.Context, packages debian.Cache, agent Agent, more Additions, out string) error {
+	b := &build{packages: packages, log: packages.Log, agent: agent, more: more, x86Only: true}
 	return b.run(ctx, out)
 }
 
@@ -193,6 +193,9 @@ func (b *build) fetch(ctx context.Context, a arch) (*kernel, error) {
 func (b *build) addAgent(ctx context.Context, a arch, c contents) error {
 	agent, err := b.agent(ctx, a.debian)
 	if err != nil {
+		return err
+	}
+	if err := checkAgent(agent, a.debian); err != nil {
 		return err
 	}
 	b.log("packing the agent and its drivers for %s", a.debian)

@@ -8,33 +8,41 @@ import (
 	"fmt"
 	"os"
 	"os/signal"
+	"strings"
 
 	"github.com/lpmos/lpmos/images/bootimage/builder"
 	"github.com/lpmos/lpmos/images/debian"
 )
+
+const sbatAdvice = `The build stopped because an OS with a revoked bootloader would stop booting, even without an install.
+If your machines do not use Secure Boot, or their bootloaders meet that level, repeat the make command with:
+  ACCEPT_SBAT_LEVEL=%s
+See docs/secure-boot.md.
+`
 
 func main() {
 	agent := flag.String("agent", "bin/lpmos-agent", "the agent's static binary, which becomes /init")
 	agentARM64 := flag.String("agent-arm64", "", "static agent binary for arm64; without it, the image boots only x86-64 machines")
 	out := flag.String("out", "images/bootimage/assets", "output directory")
 	cache := flag.String("cache", "build/cache", "cache directory for downloaded packages")
+	levels := flag.String("accept-sbat-level", "", "SBAT levels that shim may set besides the expected one, separated by commas")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
 	defer stop()
 	packages := debian.Cache{Dir: *cache, Log: func(format string, args ...any) {
 		fmt.Fprintf(os.Stderr, format+"\n", args...)
 	}}
-	if err := run(ctx, packages, *agent, *agentARM64, *out); err != nil {
+	more := builder.Additions{SBATLevels: strings.FieldsFunc(*levels, func(r rune) bool { return r == ',' })}
+	if err := run(ctx, packages, more, *agent, *agentARM64, *out); err != nil {
 		fmt.Fprintln(os.Stderr, "error:", err)
-		if _, changed := errors.AsType[*builder.SBATLevelError](err); changed {
-			fmt.Fprintln(os.Stderr, "Decide whether LPMOS may revoke those bootloaders on its users' servers. If so, change SBATLevel "+
-				"in images/bootimage/sbat.go and update docs/secure-boot.md. If not, build from a mirror that has the earlier shim-signed.")
+		if changed, ok := errors.AsType[*builder.SBATLevelError](err); ok {
+			fmt.Fprintf(os.Stderr, sbatAdvice, strings.Join(append(more.SBATLevels, changed.Level.Date), ","))
 		}
 		os.Exit(1)
 	}
 }
 
-func run(ctx context.Context, packages debian.Cache, agent, agentARM64, out string) (err error) {
+func run(ctx context.Context, packages debian.Cache, more builder.Additions, agent, agentARM64, out string) (err error) {
 	agents := map[string][]byte{}
 	for arch, path := range map[string]string{"amd64": agent, "arm64": agentARM64} {
 		if path == "" {
@@ -46,7 +54,7 @@ func run(ctx context.Context, packages debian.Cache, agent, agentARM64, out stri
 	}
 	built := func(_ context.Context, arch string) ([]byte, error) { return agents[arch], nil }
 	if agentARM64 == "" {
-		return builder.BuildX86(ctx, packages, built, out)
+		return builder.BuildX86(ctx, packages, built, more, out)
 	}
-	return builder.Build(ctx, packages, built, builder.Additions{}, out)
+	return builder.Build(ctx, packages, built, more, out)
 }

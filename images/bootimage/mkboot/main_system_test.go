@@ -10,6 +10,7 @@ import (
 
 	"github.com/lpmos/lpmos/appliance/testkit"
 	"github.com/lpmos/lpmos/images/bootimage"
+	"github.com/lpmos/lpmos/images/bootimage/builder"
 	"github.com/lpmos/lpmos/images/debian"
 )
 
@@ -17,13 +18,11 @@ import (
 func TestSameInputSameBytes(t *testing.T) {
 	testkit.Slow(t)
 	cache := debian.Cache{Dir: filepath.Join(testkit.Repository(t), "build", "cache"), Log: t.Logf}
-	agent := filepath.Join(t.TempDir(), "agent")
-	if err := os.WriteFile(agent, []byte("the agent"), 0o755); err != nil {
-		t.Fatal(err)
-	}
+	agent := testkit.Made(t, "bin/lpmos-agent")
+	agentARM64 := testkit.Made(t, "bin/lpmos-agent-arm64")
 	first, second := t.TempDir(), t.TempDir()
 	for _, out := range []string{first, second} {
-		if err := run(t.Context(), cache, agent, agent, out); err != nil {
+		if err := run(t.Context(), cache, builder.Additions{}, agent, agentARM64, out); err != nil {
 			t.Fatal(err)
 		}
 	}

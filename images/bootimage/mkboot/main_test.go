@@ -5,11 +5,12 @@ import (
 	"path/filepath"
 	"testing"
 
+	"github.com/lpmos/lpmos/images/bootimage/builder"
 	"github.com/lpmos/lpmos/images/debian"
 )
 
 func TestMissingAgentIsNamed(t *testing.T) {
-	err := run(t.Context(), debian.Cache{}, filepath.Join(t.TempDir(), "nothing"), "", t.TempDir())
+	err := run(t.Context(), debian.Cache{}, builder.Additions{}, filepath.Join(t.TempDir(), "nothing"), "", t.TempDir())
 	if err == nil || !bytes.Contains([]byte(err.Error()), []byte("make agent")) {
 		t.Errorf("got %v", err)
 	}
