@@ -32,9 +32,11 @@ const (
 	// It also has each machine's bootloader, and the reserved addresses of BMCs.
 	// Promotions of nodes are remembered. Installs can be encrypted, and their recovery keys are stored.
 	LevelVerified = 7
+	// LevelObserved has what is observed of a machine after its install, such as the result of its first boot.
+	LevelObserved = 8
 
 	// Level is the highest level that this build supports.
-	Level = LevelVerified
+	Level = LevelObserved
 )
 
 // RaiseLevel moves the cluster to a level that all of its nodes support. It does nothing if the

@@ -12,7 +12,8 @@ import (
 // snapshotVersion is raised when an older node would misread a snapshot. A state that uses nothing
 // new is written in the older version, which allows a downgrade.
 const (
-	snapshotVersion    = 9
+	snapshotVersion    = 10
+	snapshotUnobserved = 9 // has the rules below LevelObserved
 	snapshotUnverified = 8 // has the rules below LevelVerified
 	snapshotNoHosts    = 7 // has the rules below LevelHosts
 	snapshotNoFindings = 6 // has only plans with sentences, and the rules below LevelPlans
@@ -94,8 +95,10 @@ func (sn *Snapshot) level() int {
 // fields.
 func (sn *Snapshot) version() int {
 	switch level := sn.level(); {
-	case level >= LevelVerified:
+	case level >= LevelObserved:
 		return snapshotVersion
+	case level >= LevelVerified:
+		return snapshotUnobserved
 	case level >= LevelHosts:
 		return snapshotUnverified
 	case level >= LevelPlans:
