@@ -4,6 +4,8 @@
 //
 //	go run ./appliance/e2e/released/goclient VERSION CHECKOUT
 //
+// The file omits the checks that an earlier record already has.
+//
 // If a release_*_test.go file no longer compiles, your change breaks such programs. Do not edit that file. Put the old
 // name back as an alias or a wrapper in the deprecated.go of its package. docs/development/release.md says when to add
 // a file.
@@ -13,9 +15,12 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
 	"regexp"
 	"strings"
 )
+
+const recordPrefix = "appliance/e2e/released/goclient/release_"
 
 var versionFormat = regexp.MustCompile(`^\d+\.\d+\.\d+$`)
 
@@ -39,12 +44,35 @@ func run(version, checkout string) error {
 	if err != nil {
 		return fmt.Errorf("record the API of %s: %w", version, err)
 	}
+	known, err := recordedChecks()
+	if err != nil {
+		return err
+	}
+	source, err = known.add(string(source))
+	if err != nil {
+		return fmt.Errorf("remove the repeated checks of %s: %w", version, err)
+	}
 	// The record of a release never changes, so an existing file is an error.
-	name := "appliance/e2e/released/goclient/release_" + strings.ReplaceAll(version, ".", "_") + "_test.go"
+	name := recordPrefix + strings.ReplaceAll(version, ".", "_") + "_test.go"
 	file, err := os.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o644)
 	if err != nil {
 		return err
 	}
 	_, err = file.Write(source)
 	return errors.Join(err, file.Close())
+}
+
+func recordedChecks() (checks, error) {
+	known := checks{}
+	files, _ := filepath.Glob(recordPrefix + "*_test.go") // the pattern is valid
+	for _, file := range files {
+		source, err := os.ReadFile(file)
+		if err != nil {
+			return nil, err
+		}
+		if _, err := known.add(string(source)); err != nil {
+			return nil, fmt.Errorf("%s: %w", file, err)
+		}
+	}
+	return known, nil
 }

@@ -14,42 +14,9 @@ import (
 	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
 	"io"
-	"net"
-	"net/http"
 	"testing"
 	"time"
 )
-
-func _(v *api.APIToken) {
-	_ = &api.APIToken{
-		ID:        is[string](v.ID),
-		Name:      is[string](v.Name),
-		Role:      is[fleet.Role](v.Role),
-		By:        is[string](v.By),
-		User:      is[string](v.User),
-		CreatedAt: is[time.Time](v.CreatedAt),
-		ExpiresAt: is[time.Time](v.ExpiresAt),
-	}
-}
-
-func _(v *api.APITokenList) {
-	_ = &api.APITokenList{
-		Tokens: is[[]api.APIToken](v.Tokens),
-	}
-}
-
-func _(v *api.AddressWish) {
-	_ = &api.AddressWish{
-		Address: is[string](v.Address),
-		MAC:     is[string](v.MAC),
-	}
-}
-
-func _(v *api.Answer) {
-	_ = &api.Answer{
-		Accept: is[bool](v.Accept),
-	}
-}
 
 func _(v *api.ApprovedPlan) {
 	_ = &api.ApprovedPlan{
@@ -71,7 +38,6 @@ func _(p0 api.Assessment) bool { return (api.Assessment).Ready(p0) }
 
 func _(v *api.AuditList) {
 	_ = &api.AuditList{
-		Audit:      is[[]fleet.AuditRecord](v.Audit),
 		NextBefore: is[uint64](v.NextBefore),
 	}
 }
@@ -166,42 +132,14 @@ func _(v *api.BatchRequest) {
 	}
 }
 
-func _(v *api.BootPreview) {
-	_ = &api.BootPreview{
-		Profile: is[api.Profile](v.Profile),
-		Preview: is[api.Preview](v.Preview),
-	}
-}
-
 func _(v *api.BootWish) {
 	_ = &api.BootWish{
-		Profile:       is[string](v.Profile),
-		Digest:        is[string](v.Digest),
-		Disk:          is[string](v.Disk),
-		PlanHash:      is[string](v.PlanHash),
-		ConfirmSerial: is[string](v.ConfirmSerial),
-		Notes:         is[string](v.Notes),
-		Restart:       is[bool](v.Restart),
-	}
-}
-
-func _(v *api.Check) {
-	_ = &api.Check{
-		ID:      is[string](v.ID),
-		Of:      is[string](v.Of),
-		Depth:   is[int](v.Depth),
-		Verdict: is[string](v.Verdict),
-		Reason:  is[string](v.Reason),
-		Fix:     is[string](v.Fix),
+		Restart: is[bool](v.Restart),
 	}
 }
 
 func _(v *api.ClusterView) {
 	_ = &api.ClusterView{
-		Status:   is[consensus.Status](v.Status),
-		Summary:  is[string](v.Summary),
-		Members:  is[[]api.Member](v.Members),
-		Alarms:   is[[]string](v.Alarms),
 		Problems: is[[]string](v.Problems),
 	}
 }
@@ -244,53 +182,15 @@ func _(v *api.Copies) {
 
 func _(v *api.Decision) {
 	_ = &api.Decision{
-		Approved:      is[bool](v.Approved),
-		Notes:         is[string](v.Notes),
-		PlanHash:      is[string](v.PlanHash),
-		ConfirmSerial: is[string](v.ConfirmSerial),
-		Restart:       is[bool](v.Restart),
-	}
-}
-
-func _(v *api.DiskSummary) {
-	_ = &api.DiskSummary{
-		ID:           is[string](v.ID),
-		Model:        is[string](v.Model),
-		SizeBytes:    is[uint64](v.SizeBytes),
-		ContentsText: is[string](v.ContentsText),
-	}
-}
-
-func _(v *api.ErasePolicy) {
-	_ = &api.ErasePolicy{
-		By:        is[string](v.By),
-		ChangedAt: is[time.Time](v.ChangedAt),
+		Restart: is[bool](v.Restart),
 	}
 }
 
 func _(v *api.ErasePolicyWish) {
 	_ = &api.ErasePolicyWish{
-		ApprovalCap:           is[int](v.ApprovalCap),
-		ApprovalWindowMinutes: is[int](v.ApprovalWindowMinutes),
-		SecondApprover:        is[string](v.SecondApprover),
-		ApprovalLifeMinutes:   is[int](v.ApprovalLifeMinutes),
-		PowerGapSeconds:       is[*int](v.PowerGapSeconds),
-		SoftOffSeconds:        is[*int](v.SoftOffSeconds),
-	}
-}
-
-func _(v *api.Examination) {
-	_ = &api.Examination{
-		Verdict: is[string](v.Verdict),
-		Checks:  is[[]api.Check](v.Checks),
-	}
-}
-
-func _(v *api.FieldError) {
-	_ = &api.FieldError{
-		Location: is[string](v.Location),
-		Message:  is[string](v.Message),
-		Value:    is[any](v.Value),
+		ApprovalLifeMinutes: is[int](v.ApprovalLifeMinutes),
+		PowerGapSeconds:     is[*int](v.PowerGapSeconds),
+		SoftOffSeconds:      is[*int](v.SoftOffSeconds),
 	}
 }
 
@@ -302,56 +202,13 @@ func _(v *api.FirmwareCA) {
 
 func _(v *api.Frame) {
 	_ = &api.Frame{
-		Type:      is[string](v.Type),
-		Index:     is[uint64](v.Index),
-		Time:      is[time.Time](v.Time),
-		TaskID:    is[string](v.TaskID),
-		MachineID: is[string](v.MachineID),
-		Name:      is[string](v.Name),
-		ID:        is[string](v.ID),
-		Task:      is[*api.Task](v.Task),
-		Machine:   is[*api.Machine](v.Machine),
-		Image:     is[*api.Image](v.Image),
-		Batch:     is[*api.Batch](v.Batch),
-		Node:      is[any](v.Node),
-		Stats:     is[*api.Stats](v.Stats),
-		Progress:  is[*wire.Progress](v.Progress),
-		Phase:     is[api.Phase](v.Phase),
-		PhaseText: is[string](v.PhaseText),
-		Items:     is[[]api.ProgressItem](v.Items),
-		Version:   is[string](v.Version),
-		Who:       is[*api.Who](v.Who),
-		At:        is[time.Time](v.At),
-		MAC:       is[string](v.MAC),
-		Kind:      is[string](v.Kind),
-		Text:      is[string](v.Text),
-		Step:      is[string](v.Step),
-		Stall:     is[string](v.Stall),
-		Hint:      is[string](v.Hint),
-		Seen:      is[string](v.Seen),
-		Import:    is[*api.ImportProgress](v.Import),
-		Cluster:   is[*api.ClusterView](v.Cluster),
-		Audit:     is[*fleet.AuditRecord](v.Audit),
-	}
-}
-
-func _(v *api.Handover) {
-	_ = &api.Handover{
-		To: is[string](v.To),
+		Batch: is[*api.Batch](v.Batch),
 	}
 }
 
 func _(v *api.Health) {
 	_ = &api.Health{
-		Status:        is[string](v.Status),
-		Problems:      is[[]string](v.Problems),
-		Node:          is[string](v.Node),
-		Region:        is[string](v.Region),
-		Version:       is[string](v.Version),
-		Leader:        is[string](v.Leader),
-		Index:         is[uint64](v.Index),
-		UptimeSeconds: is[int64](v.UptimeSeconds),
-		Time:          is[time.Time](v.Time),
+		Problems: is[[]string](v.Problems),
 	}
 }
 
@@ -379,15 +236,6 @@ func _(v *api.HostRow) {
 
 func _(v *api.Image) {
 	_ = &api.Image{
-		Name:        is[string](v.Name),
-		OSType:      is[string](v.OSType),
-		OSVersion:   is[string](v.OSVersion),
-		Digest:      is[string](v.Digest),
-		SizeBytes:   is[uint64](v.SizeBytes),
-		StoredBytes: is[uint64](v.StoredBytes),
-		Source:      is[string](v.Source),
-		CreatedAt:   is[time.Time](v.CreatedAt),
-		UsedBy:      is[int](v.UsedBy),
 		SectorBytes: is[int](v.SectorBytes),
 		Arch:        is[string](v.Arch),
 		Facts:       is[*wire.ImageFacts](v.Facts),
@@ -397,41 +245,16 @@ func _(v *api.Image) {
 
 func _(p0 api.Image) string { return (api.Image).System(p0) }
 
-func _(v *api.ImageList) {
-	_ = &api.ImageList{
-		Images: is[[]api.Image](v.Images),
-	}
-}
-
 func _(v *api.ImageOrder) {
 	_ = &api.ImageOrder{
-		Name:      is[string](v.Name),
-		OSType:    is[string](v.OSType),
-		OSVersion: is[string](v.OSVersion),
-		SHA256:    is[string](v.SHA256),
-		SHA512:    is[string](v.SHA512),
-		URL:       is[string](v.URL),
-		Sums:      is[string](v.Sums),
+		SHA512: is[string](v.SHA512),
+		Sums:   is[string](v.Sums),
 	}
 }
 
 func _(v *api.ImportProgress) {
 	_ = &api.ImportProgress{
-		Name:       is[string](v.Name),
-		BytesRead:  is[uint64](v.BytesRead),
 		BytesTotal: is[uint64](v.BytesTotal),
-		Done:       is[bool](v.Done),
-		Error:      is[string](v.Error),
-	}
-}
-
-func _(v *api.Interface) {
-	_ = &api.Interface{
-		Name:         is[string](v.Name),
-		Mode:         is[string](v.Mode),
-		Address:      is[string](v.Address),
-		Range:        is[string](v.Range),
-		BehindRelays: is[string](v.BehindRelays),
 	}
 }
 
@@ -441,84 +264,8 @@ func _(v *api.Introduction) {
 	}
 }
 
-func _(v *api.JoinToken) {
-	_ = &api.JoinToken{
-		Token:     is[string](v.Token),
-		ExpiresAt: is[time.Time](v.ExpiresAt),
-		Address:   is[string](v.Address),
-	}
-}
-
-func _(v *api.LastBoot) {
-	_ = &api.LastBoot{
-		Profile: is[string](v.Profile),
-		Erases:  is[bool](v.Erases),
-		By:      is[string](v.By),
-		At:      is[time.Time](v.At),
-		Disk:    is[string](v.Disk),
-		CameUp:  is[*fleet.CameUp](v.CameUp),
-	}
-}
-
-func _(v *api.Lease) {
-	_ = &api.Lease{
-		Address:   is[string](v.Address),
-		State:     is[string](v.State),
-		MAC:       is[string](v.MAC),
-		MachineID: is[string](v.MachineID),
-		Machine:   is[string](v.Machine),
-		Until:     is[time.Time](v.Until),
-		Node:      is[string](v.Node),
-		Why:       is[string](v.Why),
-	}
-}
-
-func _(v *api.LeaseList) {
-	_ = &api.LeaseList{
-		Leases: is[[]api.Lease](v.Leases),
-	}
-}
-
-func _(v *api.LinkFor) {
-	_ = &api.LinkFor{
-		User: is[string](v.User),
-	}
-}
-
 func _(v *api.Machine) {
 	_ = &api.Machine{
-		ID:          is[string](v.ID),
-		Name:        is[string](v.Name),
-		RegionID:    is[string](v.RegionID),
-		IDs:         is[fleet.IDs](v.IDs),
-		Addresses:   is[map[string]string](v.Addresses),
-		Assigned:    is[map[string]string](v.Assigned),
-		Phase:       is[api.Phase](v.Phase),
-		PhaseText:   is[string](v.PhaseText),
-		Actions:     is[[]string](v.Actions),
-		TaskID:      is[string](v.TaskID),
-		Installed:   is[*fleet.Installed](v.Installed),
-		Protected:   is[bool](v.Protected),
-		Held:        is[*fleet.Held](v.Held),
-		Unfinished:  is[bool](v.Unfinished),
-		Question:    is[string](v.Question),
-		Rival:       is[*fleet.IDs](v.Rival),
-		FirstSeen:   is[time.Time](v.FirstSeen),
-		ReportedAt:  is[time.Time](v.ReportedAt),
-		AgentIP:     is[string](v.AgentIP),
-		TrustTier:   is[int](v.TrustTier),
-		PairingCode: is[string](v.PairingCode),
-		Troubles:    is[[]string](v.Troubles),
-		ContactAt:   is[time.Time](v.ContactAt),
-		Lost:        is[bool](v.Lost),
-		NextBoot:    is[*api.NextBoot](v.NextBoot),
-		NotBooted:   is[*fleet.Held](v.NotBooted),
-		LastBoot:    is[*api.LastBoot](v.LastBoot),
-		Summary:     is[api.Summary](v.Summary),
-		Inventory:   is[*wire.Inventory](v.Inventory),
-		Sightings:   is[[]api.Sighting](v.Sightings),
-		Timeline:    is[[]api.Moment](v.Timeline),
-		Stall:       is[*api.Stall](v.Stall),
 		Record:      is[fleet.Record](v.Record),
 		Power:       is[api.Power](v.Power),
 		BMC:         is[string](v.BMC),
@@ -536,13 +283,6 @@ func _(v *api.MachineBMC) {
 		Pin:         is[string](v.Pin),
 		SeenPin:     is[string](v.SeenPin),
 		Claimed:     is[string](v.Claimed),
-	}
-}
-
-func _(v *api.MachineList) {
-	_ = &api.MachineList{
-		Machines:   is[[]api.Machine](v.Machines),
-		NextCursor: is[string](v.NextCursor),
 	}
 }
 
@@ -576,56 +316,6 @@ func _(v *api.MachinesAction) {
 	}
 }
 
-func _(v *api.MadeAPIToken) {
-	_ = &api.MadeAPIToken{
-		APIToken: is[api.APIToken](v.APIToken),
-		Key:      is[string](v.Key),
-	}
-}
-
-func _(v *api.Member) {
-	_ = &api.Member{
-		Member:   is[consensus.Member](v.Member),
-		Warnings: is[[]string](v.Warnings),
-		Actions:  is[[]string](v.Actions),
-	}
-}
-
-func _(v *api.Moment) {
-	_ = &api.Moment{
-		At:        is[time.Time](v.At),
-		Source:    is[string](v.Source),
-		Text:      is[string](v.Text),
-		Hint:      is[string](v.Hint),
-		Stall:     is[string](v.Stall),
-		Step:      is[string](v.Step),
-		Node:      is[string](v.Node),
-		Milestone: is[string](v.Milestone),
-		TookMS:    is[int64](v.TookMS),
-		Begins:    is[bool](v.Begins),
-		Waited:    is[bool](v.Waited),
-		Slowest:   is[bool](v.Slowest),
-	}
-}
-
-func _(v *api.Network) {
-	_ = &api.Network{
-		Interfaces: is[[]api.Interface](v.Interfaces),
-		Counters:   is[map[string]uint64](v.Counters),
-		Transfers:  is[api.Transfers](v.Transfers),
-		Sightings:  is[[]api.Sighting](v.Sightings),
-		Machines:   is[[]api.OnWire](v.Machines),
-	}
-}
-
-func _(v *api.NewAPIToken) {
-	_ = &api.NewAPIToken{
-		Name: is[string](v.Name),
-		Role: is[string](v.Role),
-		Days: is[int](v.Days),
-	}
-}
-
 func _(v *api.NewBatch) {
 	_ = &api.NewBatch{
 		Preset:        is[string](v.Preset),
@@ -634,55 +324,9 @@ func _(v *api.NewBatch) {
 	}
 }
 
-func _(v *api.NewPassword) {
-	_ = &api.NewPassword{
-		Old: is[string](v.Old),
-		New: is[string](v.New),
-	}
-}
-
-func _(v *api.NewUser) {
-	_ = &api.NewUser{
-		Name:     is[string](v.Name),
-		Role:     is[string](v.Role),
-		Password: is[string](v.Password),
-	}
-}
-
 func _(v *api.NextBoot) {
 	_ = &api.NextBoot{
-		Profile:   is[string](v.Profile),
-		Erases:    is[bool](v.Erases),
-		By:        is[string](v.By),
-		At:        is[time.Time](v.At),
-		Expires:   is[time.Time](v.Expires),
-		Restart:   is[bool](v.Restart),
-		Waits:     is[string](v.Waits),
-		Disk:      is[string](v.Disk),
-		PlanHash:  is[string](v.PlanHash),
-		FirstWord: is[*fleet.Approval](v.FirstWord),
-		Approval:  is[*fleet.Approval](v.Approval),
-		CheckedAt: is[time.Time](v.CheckedAt),
-	}
-}
-
-func _(v *api.OnWire) {
-	_ = &api.OnWire{
-		MAC:       is[string](v.MAC),
-		Address:   is[string](v.Address),
-		MachineID: is[string](v.MachineID),
-		Name:      is[string](v.Name),
-		At:        is[time.Time](v.At),
-		Text:      is[string](v.Text),
-		Stall:     is[*api.Stall](v.Stall),
-		Node:      is[string](v.Node),
-	}
-}
-
-func _(v *api.OneCode) {
-	_ = &api.OneCode{
-		Code:      is[string](v.Code),
-		ExpiresAt: is[time.Time](v.ExpiresAt),
+		Restart: is[bool](v.Restart),
 	}
 }
 
@@ -703,8 +347,6 @@ func _(v *api.Outcomes) {
 		Machines: is[[]api.Outcome](v.Machines),
 	}
 }
-
-var _ = (*string)(new(api.Phase))
 
 func _(v *api.Power) {
 	_ = &api.Power{
@@ -733,10 +375,6 @@ func _(v *api.PresetList) {
 
 func _(v *api.Preview) {
 	_ = &api.Preview{
-		Plan:     is[*wire.Plan](v.Plan),
-		PlanHash: is[string](v.PlanHash),
-		Problem:  is[string](v.Problem),
-		Confirm:  is[string](v.Confirm),
 		Warnings: is[[]string](v.Warnings),
 		Copies:   is[*api.Copies](v.Copies),
 		Second:   is[api.Second](v.Second),
@@ -747,94 +385,13 @@ func _(v *api.Preview) {
 
 func _(v *api.Problem) {
 	_ = &api.Problem{
-		Type:    is[string](v.Type),
-		Title:   is[string](v.Title),
-		Status:  is[int](v.Status),
-		Detail:  is[string](v.Detail),
-		Errors:  is[[]api.FieldError](v.Errors),
-		Changed: is[[]string](v.Changed),
-		TaskID:  is[string](v.TaskID),
-	}
-}
-
-func _(p0 *api.Problem) string { return (*api.Problem).Error(p0) }
-
-func _(p0 *api.Problem) int { return (*api.Problem).GetStatus(p0) }
-
-func _(p0 *api.Problem, p1 string) string { return (*api.Problem).ContentType(p0, p1) }
-
-func _(p0 *api.Problem) http.Header { return (*api.Problem).GetHeaders(p0) }
-
-func _(p0 *api.Problem, p1 http.ResponseWriter) { (*api.Problem).WriteTo(p0, p1) }
-
-func _(v *api.Profile) {
-	_ = &api.Profile{
-		Name:      is[string](v.Name),
-		Kind:      is[fleet.ProfileKind](v.Kind),
-		Text:      is[string](v.Text),
-		BuiltIn:   is[bool](v.BuiltIn),
-		Erases:    is[bool](v.Erases),
-		Kernel:    is[*fleet.ProfileFile](v.Kernel),
-		Initrds:   is[[]fleet.ProfileFile](v.Initrds),
-		Args:      is[string](v.Args),
-		Script:    is[string](v.Script),
-		BIOS:      is[*fleet.ProfileFile](v.BIOS),
-		UEFI:      is[*fleet.ProfileFile](v.UEFI),
-		Files:     is[[]fleet.ProfileFile](v.Files),
-		Answers:   is[[]fleet.AnswerFile](v.Answers),
-		Digest:    is[string](v.Digest),
-		By:        is[string](v.By),
-		CreatedAt: is[time.Time](v.CreatedAt),
-	}
-}
-
-func _(v *api.ProfileList) {
-	_ = &api.ProfileList{
-		Profiles: is[[]api.Profile](v.Profiles),
-	}
-}
-
-func _(v *api.ProfileWish) {
-	_ = &api.ProfileWish{
-		Name:    is[string](v.Name),
-		Kind:    is[fleet.ProfileKind](v.Kind),
-		Text:    is[string](v.Text),
-		Kernel:  is[*fleet.ProfileFile](v.Kernel),
-		Initrds: is[[]fleet.ProfileFile](v.Initrds),
-		Args:    is[string](v.Args),
-		Script:  is[string](v.Script),
-		BIOS:    is[*fleet.ProfileFile](v.BIOS),
-		UEFI:    is[*fleet.ProfileFile](v.UEFI),
-		Files:   is[[]fleet.ProfileFile](v.Files),
-		Answers: is[[]fleet.AnswerFile](v.Answers),
-		Erases:  is[*bool](v.Erases),
+		TaskID: is[string](v.TaskID),
 	}
 }
 
 func _(v *api.ProgressItem) {
 	_ = &api.ProgressItem{
-		TaskID:    is[string](v.TaskID),
-		MachineID: is[string](v.MachineID),
-		Progress:  is[*wire.Progress](v.Progress),
-		Phase:     is[api.Phase](v.Phase),
-		PhaseText: is[string](v.PhaseText),
-		At:        is[time.Time](v.At),
-	}
-}
-
-func _(v *api.Region) {
-	_ = &api.Region{
-		ID:       is[string](v.ID),
-		Name:     is[string](v.Name),
-		Nodes:    is[int](v.Nodes),
-		Machines: is[int](v.Machines),
-		Tasks:    is[int](v.Tasks),
-	}
-}
-
-func _(v *api.RegionList) {
-	_ = &api.RegionList{
-		Regions: is[[]api.Region](v.Regions),
+		At: is[time.Time](v.At),
 	}
 }
 
@@ -891,79 +448,9 @@ func _(v *api.Selection) {
 	}
 }
 
-func _(v *api.Session) {
-	_ = &api.Session{
-		ID:        is[string](v.ID),
-		User:      is[string](v.User),
-		Role:      is[fleet.Role](v.Role),
-		From:      is[string](v.From),
-		Own:       is[bool](v.Own),
-		CreatedAt: is[time.Time](v.CreatedAt),
-		SeenAt:    is[time.Time](v.SeenAt),
-		ExpiresAt: is[time.Time](v.ExpiresAt),
-	}
-}
-
-func _(v *api.SessionList) {
-	_ = &api.SessionList{
-		Sessions: is[[]api.Session](v.Sessions),
-	}
-}
-
-func _(v *api.SetUp) {
-	_ = &api.SetUp{
-		Code:     is[string](v.Code),
-		Name:     is[string](v.Name),
-		Password: is[string](v.Password),
-	}
-}
-
-func _(v *api.Sighting) {
-	_ = &api.Sighting{
-		At:    is[time.Time](v.At),
-		MAC:   is[string](v.MAC),
-		Kind:  is[string](v.Kind),
-		Text:  is[string](v.Text),
-		Step:  is[string](v.Step),
-		Stage: is[string](v.Stage),
-		File:  is[string](v.File),
-		Stall: is[string](v.Stall),
-		Hint:  is[string](v.Hint),
-		Node:  is[string](v.Node),
-	}
-}
-
-func _(v *api.SignIn) {
-	_ = &api.SignIn{
-		Name:     is[string](v.Name),
-		Password: is[string](v.Password),
-		Code:     is[string](v.Code),
-	}
-}
-
 func _(v *api.Snapshot) {
 	_ = &api.Snapshot{
-		Type:     is[string](v.Type),
-		Index:    is[uint64](v.Index),
-		Time:     is[time.Time](v.Time),
-		Machines: is[[]api.Machine](v.Machines),
-		Tasks:    is[[]api.Task](v.Tasks),
-		Images:   is[[]api.Image](v.Images),
-		Batches:  is[[]api.Batch](v.Batches),
-		Nodes:    is[[]*fleet.Node](v.Nodes),
-		Stats:    is[api.Stats](v.Stats),
-		Cluster:  is[*api.ClusterView](v.Cluster),
-	}
-}
-
-func _(v *api.Stall) {
-	_ = &api.Stall{
-		ID:    is[string](v.ID),
-		Text:  is[string](v.Text),
-		Hint:  is[string](v.Hint),
-		Since: is[time.Time](v.Since),
-		At:    is[time.Time](v.At),
-		Node:  is[string](v.Node),
+		Batches: is[[]api.Batch](v.Batches),
 	}
 }
 
@@ -977,128 +464,15 @@ func _(v *api.Start) {
 	}
 }
 
-func _(v *api.Stats) {
-	_ = &api.Stats{
-		Machines: is[map[api.Phase]int](v.Machines),
-		Tasks:    is[map[wire.Status]int](v.Tasks),
-		NeedsYou: is[int](v.NeedsYou),
-		Images:   is[int](v.Images),
-		Index:    is[uint64](v.Index),
-		Node:     is[string](v.Node),
-		Region:   is[string](v.Region),
-	}
-}
-
-func _(v *api.Subscribe) {
-	_ = &api.Subscribe{
-		Type:     is[string](v.Type),
-		Since:    is[*uint64](v.Since),
-		Tasks:    is[[]string](v.Tasks),
-		Machines: is[[]string](v.Machines),
-		Rows:     is[[]string](v.Rows),
-	}
-}
-
-func _(v *api.Summary) {
-	_ = &api.Summary{
-		Vendor:      is[string](v.Vendor),
-		Product:     is[string](v.Product),
-		CPU:         is[string](v.CPU),
-		Cores:       is[int](v.Cores),
-		Threads:     is[int](v.Threads),
-		MemoryBytes: is[uint64](v.MemoryBytes),
-		Disks:       is[[]api.DiskSummary](v.Disks),
-		NICs:        is[int](v.NICs),
-		Firmware:    is[string](v.Firmware),
-	}
-}
-
 func _(v *api.Task) {
 	_ = &api.Task{
-		ID:            is[string](v.ID),
-		Generation:    is[uint64](v.Generation),
-		RegionID:      is[string](v.RegionID),
-		TargetMAC:     is[string](v.TargetMAC),
-		MachineID:     is[string](v.MachineID),
-		MachineName:   is[string](v.MachineName),
-		BatchID:       is[string](v.BatchID),
-		OSType:        is[string](v.OSType),
-		OSVersion:     is[string](v.OSVersion),
-		Image:         is[string](v.Image),
-		DiskLayout:    is[fleet.DiskLayout](v.DiskLayout),
-		NetworkConfig: is[fleet.NetworkConfig](v.NetworkConfig),
-		UserData:      is[string](v.UserData),
-		Tags:          is[map[string]string](v.Tags),
-		Status:        is[wire.Status](v.Status),
-		Phase:         is[api.Phase](v.Phase),
-		PhaseText:     is[string](v.PhaseText),
-		Actions:       is[[]string](v.Actions),
-		Restart:       is[bool](v.Restart),
-		InAdvance:     is[bool](v.InAdvance),
-		Start:         is[*api.Start](v.Start),
-		Plan:          is[*wire.Plan](v.Plan),
-		PlanHash:      is[string](v.PlanHash),
-		Problem:       is[string](v.Problem),
-		Confirm:       is[string](v.Confirm),
-		Warnings:      is[[]string](v.Warnings),
-		Copies:        is[*api.Copies](v.Copies),
-		Review:        is[string](v.Review),
-		Held:          is[*fleet.Held](v.Held),
-		FirstWord:     is[*fleet.Approval](v.FirstWord),
-		Second:        is[*api.Second](v.Second),
-		Approval:      is[*fleet.Approval](v.Approval),
-		Progress:      is[*wire.Progress](v.Progress),
-		Logs:          is[[]fleet.LogLine](v.Logs),
-		Error:         is[*wire.TaskError](v.Error),
-		CameUp:        is[*fleet.CameUp](v.CameUp),
-		Stall:         is[*api.Stall](v.Stall),
-		Hardware:      is[*wire.Inventory](v.Hardware),
-		CreatedAt:     is[time.Time](v.CreatedAt),
-		UpdatedAt:     is[time.Time](v.UpdatedAt),
-		ReportedAt:    is[time.Time](v.ReportedAt),
-		StartedAt:     is[time.Time](v.StartedAt),
-		FinishedAt:    is[time.Time](v.FinishedAt),
-	}
-}
-
-func _(v *api.TaskPage) {
-	_ = &api.TaskPage{
-		Tasks:      is[[]api.Task](v.Tasks),
-		NextCursor: is[string](v.NextCursor),
-	}
-}
-
-func _(v *api.Transfers) {
-	_ = &api.Transfers{
-		Places:  is[int](v.Places),
-		Running: is[int](v.Running),
-		Waiting: is[int](v.Waiting),
-	}
-}
-
-func _(v *api.User) {
-	_ = &api.User{
-		ID:        is[string](v.ID),
-		Name:      is[string](v.Name),
-		Role:      is[fleet.Role](v.Role),
-		Disabled:  is[bool](v.Disabled),
-		CreatedAt: is[time.Time](v.CreatedAt),
-		ChangedAt: is[time.Time](v.ChangedAt),
-		Sessions:  is[int](v.Sessions),
-	}
-}
-
-func _(v *api.UserChange) {
-	_ = &api.UserChange{
-		Role:     is[*string](v.Role),
-		Disabled: is[*bool](v.Disabled),
-		Password: is[*string](v.Password),
-	}
-}
-
-func _(v *api.UserList) {
-	_ = &api.UserList{
-		Users: is[[]api.User](v.Users),
+		BatchID:   is[string](v.BatchID),
+		Restart:   is[bool](v.Restart),
+		InAdvance: is[bool](v.InAdvance),
+		Start:     is[*api.Start](v.Start),
+		Warnings:  is[[]string](v.Warnings),
+		Copies:    is[*api.Copies](v.Copies),
+		Second:    is[*api.Second](v.Second),
 	}
 }
 
@@ -1125,48 +499,12 @@ func _(v *api.WebhookTarget) {
 	}
 }
 
-func _(v *api.Who) {
-	_ = &api.Who{
-		Name:    is[string](v.Name),
-		Role:    is[fleet.Role](v.Role),
-		Account: is[bool](v.Account),
-		Setup:   is[bool](v.Setup),
-	}
-}
-
-func _(v *api.Wire) {
-	_ = &api.Wire{
-		OnWire:   is[api.OnWire](v.OnWire),
-		Timeline: is[[]api.Moment](v.Timeline),
-	}
-}
-
 func _(v *api.Wish) {
 	_ = &api.Wish{
-		RegionID:      is[string](v.RegionID),
-		TargetMAC:     is[string](v.TargetMAC),
-		MachineID:     is[string](v.MachineID),
-		Preset:        is[string](v.Preset),
-		OSType:        is[string](v.OSType),
-		OSVersion:     is[string](v.OSVersion),
-		DiskLayout:    is[*fleet.DiskLayout](v.DiskLayout),
-		NetworkConfig: is[*fleet.NetworkConfig](v.NetworkConfig),
-		UserData:      is[string](v.UserData),
-		Tags:          is[map[string]string](v.Tags),
-		Restart:       is[bool](v.Restart),
-		Approve:       is[*api.WishApproval](v.Approve),
+		Preset:  is[string](v.Preset),
+		Restart: is[bool](v.Restart),
 	}
 }
-
-func _(v *api.WishApproval) {
-	_ = &api.WishApproval{
-		PlanHash:      is[string](v.PlanHash),
-		ConfirmSerial: is[string](v.ConfirmSerial),
-		Notes:         is[string](v.Notes),
-	}
-}
-
-func _(p0 string) *client.Client { return client.AtTheNode(p0) }
 
 func _(v *client.AuditFilter) {
 	_ = &client.AuditFilter{
@@ -1177,10 +515,6 @@ func _(v *client.AuditFilter) {
 		Before:  is[uint64](v.Before),
 		Limit:   is[int](v.Limit),
 	}
-}
-
-func _(v *client.Client) {
-	_ = &client.Client{}
 }
 
 func _(p0 *client.Client, p1 context.Context) (api.Authority, error) {
@@ -1219,187 +553,21 @@ func _(p0 *client.Client, p1 context.Context, p2 string) (api.Batch, error) {
 	return (*client.Client).CancelBatch(p0, p1, p2)
 }
 
-func _(p0 *client.Client, p1 context.Context, p2 client.TaskFilter) ([]api.Task, error) {
-	return (*client.Client).Tasks(p0, p1, p2)
-}
-
-func _(p0 *client.Client, p1 context.Context, p2 string) (api.Task, error) {
-	return (*client.Client).Task(p0, p1, p2)
-}
-
-func _(p0 *client.Client, p1 context.Context, p2 api.Wish) (api.Task, error) {
-	return (*client.Client).CreateTask(p0, p1, p2)
-}
-
-func _(p0 *client.Client, p1 context.Context, p2 api.Wish) (api.Preview, error) {
-	return (*client.Client).Plan(p0, p1, p2)
-}
-
-func _(p0 *client.Client, p1 context.Context, p2 string, p3 api.Decision) (api.Task, error) {
-	return (*client.Client).Decide(p0, p1, p2, p3)
-}
-
-func _(p0 *client.Client, p1 context.Context, p2 string) (api.Task, error) {
-	return (*client.Client).CancelTask(p0, p1, p2)
-}
-
-func _(p0 *client.Client, p1 context.Context, p2 string) (api.Task, error) {
-	return (*client.Client).RetryTask(p0, p1, p2)
-}
-
-func _(p0 *client.Client, p1 context.Context, p2 string) error {
-	return (*client.Client).DeleteTask(p0, p1, p2)
-}
-
-func _(p0 *client.Client, p1 context.Context) ([]api.Machine, error) {
-	return (*client.Client).Machines(p0, p1)
-}
-
 func _(p0 *client.Client, p1 context.Context, p2 string) ([]api.Machine, error) {
 	return (*client.Client).SelectMachines(p0, p1, p2)
-}
-
-func _(p0 *client.Client, p1 context.Context, p2 string) (api.Machine, error) {
-	return (*client.Client).Machine(p0, p1, p2)
-}
-
-func _(p0 *client.Client, p1 context.Context, p2 string) (api.Wire, error) {
-	return (*client.Client).Wire(p0, p1, p2)
-}
-
-func _(p0 *client.Client, p1 context.Context, p2 string) error {
-	return (*client.Client).DeleteMachine(p0, p1, p2)
-}
-
-func _(p0 *client.Client, p1 context.Context, p2 string, p3 bool) (api.Machine, error) {
-	return (*client.Client).Settle(p0, p1, p2, p3)
-}
-
-func _(p0 *client.Client, p1 context.Context, p2 string, p3 bool) (api.Machine, error) {
-	return (*client.Client).Protect(p0, p1, p2, p3)
-}
-
-func _(p0 *client.Client, p1 context.Context, p2 string, p3 api.AddressWish) (api.Machine, error) {
-	return (*client.Client).AssignAddress(p0, p1, p2, p3)
-}
-
-func _(p0 *client.Client, p1 context.Context, p2 string, p3 string) (api.Machine, error) {
-	return (*client.Client).ClearAddress(p0, p1, p2, p3)
-}
-
-func _(p0 *client.Client, p1 context.Context, p2 string) (api.Machine, error) {
-	return (*client.Client).Release(p0, p1, p2)
-}
-
-func _(p0 *client.Client, p1 context.Context, p2 string) (api.Task, error) {
-	return (*client.Client).ReleaseTask(p0, p1, p2)
-}
-
-func _(p0 *client.Client, p1 context.Context) (api.ErasePolicy, error) {
-	return (*client.Client).Policy(p0, p1)
-}
-
-func _(p0 *client.Client, p1 context.Context, p2 api.ErasePolicyWish) (api.ErasePolicy, error) {
-	return (*client.Client).SetPolicy(p0, p1, p2)
-}
-
-func _(p0 *client.Client, p1 context.Context) ([]api.Image, error) {
-	return (*client.Client).Images(p0, p1)
-}
-
-func _(p0 *client.Client, p1 context.Context, p2 api.ImageOrder, p3 io.Reader) (api.Image, error) {
-	return (*client.Client).UploadImage(p0, p1, p2, p3)
-}
-
-func _(p0 *client.Client, p1 context.Context, p2 api.ImageOrder) (api.Image, error) {
-	return (*client.Client).FetchImage(p0, p1, p2)
-}
-
-func _(p0 *client.Client, p1 context.Context, p2 string) error {
-	return (*client.Client).DeleteImage(p0, p1, p2)
-}
-
-func _(p0 *client.Client, p1 context.Context) ([]api.Region, error) {
-	return (*client.Client).Regions(p0, p1)
-}
-
-func _(p0 *client.Client, p1 context.Context) (api.Stats, error) {
-	return (*client.Client).Stats(p0, p1)
-}
-
-func _(p0 *client.Client, p1 context.Context) (api.Health, error) {
-	return (*client.Client).Health(p0, p1)
-}
-
-func _(p0 *client.Client, p1 context.Context) (api.Examination, error) {
-	return (*client.Client).Examine(p0, p1)
-}
-
-func _(p0 *client.Client, p1 context.Context) (api.Network, error) {
-	return (*client.Client).Network(p0, p1)
-}
-
-func _(p0 *client.Client, p1 context.Context, p2 bool) ([]api.Lease, error) {
-	return (*client.Client).Leases(p0, p1, p2)
-}
-
-func _(p0 *client.Client, p1 context.Context, p2 string) (api.Lease, error) {
-	return (*client.Client).ReleaseLease(p0, p1, p2)
-}
-
-func _(p0 *client.Client, p1 context.Context) (api.ClusterView, error) {
-	return (*client.Client).Cluster(p0, p1)
 }
 
 func _(p0 *client.Client, p1 context.Context) (api.FirmwareCA, error) {
 	return (*client.Client).FirmwareCA(p0, p1)
 }
 
-func _(p0 *client.Client, p1 context.Context) (api.JoinToken, error) {
-	return (*client.Client).NewToken(p0, p1)
-}
-
-func _(p0 *client.Client, p1 context.Context, p2 string) error {
-	return (*client.Client).Promote(p0, p1, p2)
-}
-
-func _(p0 *client.Client, p1 context.Context, p2 string) error {
-	return (*client.Client).Demote(p0, p1, p2)
-}
-
-func _(p0 *client.Client, p1 context.Context, p2 string) error {
-	return (*client.Client).RemoveNode(p0, p1, p2)
-}
-
-func _(p0 *client.Client, p1 context.Context, p2 string) error {
-	return (*client.Client).Transfer(p0, p1, p2)
-}
-
-func _(p0 *client.Client, p1 context.Context, p2 int) ([]fleet.AuditRecord, error) {
-	return (*client.Client).Audit(p0, p1, p2)
-}
-
 func _(p0 *client.Client, p1 context.Context, p2 client.AuditFilter) ([]fleet.AuditRecord, error) {
 	return (*client.Client).SearchAudit(p0, p1, p2)
 }
 
-func _(p0 *client.Client, p1 context.Context, p2 io.Writer) error {
-	return (*client.Client).Backup(p0, p1, p2)
-}
-
-func _(p0 *client.Client) string { return (*client.Client).Name(p0) }
-
-func _(p0 *client.Client) string { return (*client.Client).Address(p0) }
-
 func _(p0 *client.Client, p1 context.Context, p2 api.ConsoleRequest) (*client.Console, error) {
 	return (*client.Client).Console(p0, p1, p2)
 }
-
-func _(p0 *client.Client) bool { return (*client.Client).Local(p0) }
-
-func _(p0 *client.Client, p1 client.Key) *client.Client { return (*client.Client).With(p0, p1) }
-
-func _(p0 *client.Client, p1 string) (*client.Client, error) { return (*client.Client).At(p0, p1) }
 
 func _(p0 *client.Client, p1 context.Context, p2 string) (api.Renewal, error) {
 	return (*client.Client).RenewCertificate(p0, p1, p2)
@@ -1407,72 +575,6 @@ func _(p0 *client.Client, p1 context.Context, p2 string) (api.Renewal, error) {
 
 func _(p0 *client.Client, p1 context.Context, p2 string) error {
 	return (*client.Client).Introduce(p0, p1, p2)
-}
-
-func _(p0 *client.Client, p1 context.Context, p2 api.SignIn) (api.Who, client.Key, error) {
-	return (*client.Client).SignIn(p0, p1, p2)
-}
-
-func _(p0 *client.Client, p1 context.Context, p2 api.SetUp) (api.Who, client.Key, error) {
-	return (*client.Client).SetUp(p0, p1, p2)
-}
-
-func _(p0 *client.Client, p1 context.Context) error { return (*client.Client).SignOut(p0, p1) }
-
-func _(p0 *client.Client, p1 context.Context) (api.Who, error) {
-	return (*client.Client).WhoAmI(p0, p1)
-}
-
-func _(p0 *client.Client, p1 context.Context, p2 string) (api.OneCode, error) {
-	return (*client.Client).NewLoginCode(p0, p1, p2)
-}
-
-func _(p0 *client.Client, p1 context.Context) (api.OneCode, error) {
-	return (*client.Client).NewSetupCode(p0, p1)
-}
-
-func _(p0 *client.Client, p1 context.Context) ([]api.User, error) {
-	return (*client.Client).Users(p0, p1)
-}
-
-func _(p0 *client.Client, p1 context.Context, p2 api.NewUser) (api.User, error) {
-	return (*client.Client).CreateUser(p0, p1, p2)
-}
-
-func _(p0 *client.Client, p1 context.Context, p2 string, p3 api.UserChange) (api.User, error) {
-	return (*client.Client).ChangeUser(p0, p1, p2, p3)
-}
-
-func _(p0 *client.Client, p1 context.Context, p2 api.NewPassword) error {
-	return (*client.Client).ChangePassword(p0, p1, p2)
-}
-
-func _(p0 *client.Client, p1 context.Context, p2 string) error {
-	return (*client.Client).DeleteUser(p0, p1, p2)
-}
-
-func _(p0 *client.Client, p1 context.Context) ([]api.APIToken, error) {
-	return (*client.Client).APITokens(p0, p1)
-}
-
-func _(p0 *client.Client, p1 context.Context, p2 api.NewAPIToken) (api.MadeAPIToken, error) {
-	return (*client.Client).CreateAPIToken(p0, p1, p2)
-}
-
-func _(p0 *client.Client, p1 context.Context, p2 string) error {
-	return (*client.Client).RevokeAPIToken(p0, p1, p2)
-}
-
-func _(p0 *client.Client, p1 context.Context) ([]api.Session, error) {
-	return (*client.Client).Sessions(p0, p1)
-}
-
-func _(p0 *client.Client, p1 context.Context, p2 string) error {
-	return (*client.Client).EndSession(p0, p1, p2)
-}
-
-func _(p0 *client.Client, p1 context.Context, p2 io.Writer) error {
-	return (*client.Client).ExportAudit(p0, p1, p2)
 }
 
 func _(p0 *client.Client, p1 context.Context, p2 string, p3 api.PowerRequest) (api.Machine, error) {
@@ -1503,38 +605,6 @@ func _(p0 *client.Client, p1 context.Context, p2 string) error {
 	return (*client.Client).DeleteBMCNetwork(p0, p1, p2)
 }
 
-func _(p0 *client.Client, p1 context.Context) ([]api.Profile, error) {
-	return (*client.Client).Profiles(p0, p1)
-}
-
-func _(p0 *client.Client, p1 context.Context, p2 string) (api.Profile, error) {
-	return (*client.Client).Profile(p0, p1, p2)
-}
-
-func _(p0 *client.Client, p1 context.Context, p2 string, p3 io.Reader) (fleet.ProfileFile, error) {
-	return (*client.Client).UploadProfileFile(p0, p1, p2, p3)
-}
-
-func _(p0 *client.Client, p1 context.Context, p2 api.ProfileWish) (api.Profile, error) {
-	return (*client.Client).PutProfile(p0, p1, p2)
-}
-
-func _(p0 *client.Client, p1 context.Context, p2 string) error {
-	return (*client.Client).DeleteProfile(p0, p1, p2)
-}
-
-func _(p0 *client.Client, p1 context.Context, p2 string, p3 string, p4 string) (api.BootPreview, error) {
-	return (*client.Client).PreviewBoot(p0, p1, p2, p3, p4)
-}
-
-func _(p0 *client.Client, p1 context.Context, p2 string, p3 api.BootWish) (api.Machine, error) {
-	return (*client.Client).AskBoot(p0, p1, p2, p3)
-}
-
-func _(p0 *client.Client, p1 context.Context, p2 string) (api.Machine, error) {
-	return (*client.Client).CancelBoot(p0, p1, p2)
-}
-
 func _(p0 *client.Client, p1 context.Context, p2 string, p3 api.MachineRecord) (api.Machine, error) {
 	return (*client.Client).PutMachine(p0, p1, p2, p3)
 }
@@ -1557,10 +627,6 @@ func _(p0 *client.Client, p1 context.Context, p2 string, p3 bool) (api.Task, err
 
 func _(p0 *client.Client, p1 context.Context, p2 string) (api.Task, error) {
 	return (*client.Client).RetryWithRestart(p0, p1, p2)
-}
-
-func _(p0 *client.Client, p1 context.Context, p2 uint64) (*client.Watch, error) {
-	return (*client.Client).Watch(p0, p1, p2)
 }
 
 func _(p0 *client.Client, p1 context.Context) ([]api.Webhook, error) {
@@ -1589,18 +655,6 @@ func _(p0 *client.Console, p1 context.Context, p2 []byte) error {
 
 func _(p0 *client.Console) error { return (*client.Console).Close(p0) }
 
-func _(p0 string) func(ctx context.Context, network string, address string) (net.Conn, error) {
-	return client.DialAtTheNode(p0)
-}
-
-func _(v *client.Error) {
-	_ = &client.Error{
-		Problem: is[api.Problem](v.Problem),
-	}
-}
-
-func _(p0 *client.Error) string { return (*client.Error).Error(p0) }
-
 func _(v *client.ExportOptions) {
 	_ = &client.ExportOptions{
 		Format: is[string](v.Format),
@@ -1616,215 +670,34 @@ func _(v *client.ImportOptions) {
 	}
 }
 
-func _(v *client.Key) {
-	_ = &client.Key{
-		Token:  is[string](v.Token),
-		Cookie: is[*http.Cookie](v.Cookie),
-	}
-}
-
-func _(p0 string, p1 string) string { return client.LoginLink(p0, p1) }
-
-func _(p0 string, p1 *http.Client) (*client.Client, error) { return client.New(p0, p1) }
-
-func _(p0 string) (string, func(), error) { return client.ShortPath(p0) }
-
-func _(p0 string) string { return client.SocketIn(p0) }
-
-func _(p0 error) int { return client.StatusOf(p0) }
-
-func _(v *client.TaskFilter) {
-	_ = &client.TaskFilter{
-		Status:    is[string](v.Status),
-		RegionID:  is[string](v.RegionID),
-		MachineID: is[string](v.MachineID),
-	}
-}
-
-func _(v *client.Update) {
-	_ = &client.Update{
-		Frame:    is[*api.Frame](v.Frame),
-		Snapshot: is[*api.Snapshot](v.Snapshot),
-	}
-}
-
-func _(v *client.Watch) {
-	_ = &client.Watch{}
-}
-
-func _(p0 *client.Watch, p1 context.Context, p2 api.Subscribe) error {
-	return (*client.Watch).Subscribe(p0, p1, p2)
-}
-
-func _(p0 *client.Watch, p1 context.Context, p2 []byte) error {
-	return (*client.Watch).Send(p0, p1, p2)
-}
-
-func _(p0 *client.Watch, p1 context.Context) (client.Update, error) {
-	return (*client.Watch).Next(p0, p1)
-}
-
-func _(p0 *client.Watch) error { return (*client.Watch).Close(p0) }
-
 func _(v *consensus.Described) {
 	_ = &consensus.Described{
-		FreeBytes:          is[uint64](v.FreeBytes),
-		Images:             is[map[string]consensus.Hold](v.Images),
 		CertificateExpires: is[time.Time](v.CertificateExpires),
 		AuthorityExpires:   is[time.Time](v.AuthorityExpires),
 	}
 }
 
-func _(v *consensus.Hold) {
-	_ = &consensus.Hold{
-		Have:  is[int](v.Have),
-		Total: is[int](v.Total),
-	}
-}
-
-func _(v *consensus.Member) {
-	_ = &consensus.Member{
-		ID:        is[string](v.ID),
-		Name:      is[string](v.Name),
-		Region:    is[string](v.Region),
-		Version:   is[string](v.Version),
-		Address:   is[string](v.Address),
-		Dashboard: is[string](v.Dashboard),
-		Voter:     is[bool](v.Voter),
-		Leader:    is[bool](v.Leader),
-		Reachable: is[bool](v.Reachable),
-		SeenAt:    is[time.Time](v.SeenAt),
-		Applied:   is[uint64](v.Applied),
-		Lag:       is[uint64](v.Lag),
-		RoundTrip: is[float64](v.RoundTrip),
-		ClockOff:  is[float64](v.ClockOff),
-		Problem:   is[string](v.Problem),
-		Described: is[consensus.Described](v.Described),
-	}
-}
-
 func _(v *consensus.Status) {
 	_ = &consensus.Status{
-		Node:      is[string](v.Node),
-		Role:      is[string](v.Role),
-		Leader:    is[string](v.Leader),
-		Term:      is[uint64](v.Term),
-		Applied:   is[uint64](v.Applied),
-		Committed: is[uint64](v.Committed),
-		Quorum:    is[bool](v.Quorum),
-		HeardAt:   is[time.Time](v.HeardAt),
-		Problem:   is[string](v.Problem),
-		Removed:   is[bool](v.Removed),
-		Members:   is[[]consensus.Member](v.Members),
+		Removed: is[bool](v.Removed),
 	}
 }
-
-func _(v *fleet.AnswerFile) {
-	_ = &fleet.AnswerFile{
-		Name: is[string](v.Name),
-		Text: is[string](v.Text),
-	}
-}
-
-func _(p0 fleet.AnswerFile) string { return (fleet.AnswerFile).String(p0) }
-
-func _(p0 fleet.AnswerFile) string { return (fleet.AnswerFile).GoString(p0) }
 
 func _(v *fleet.Approval) {
 	_ = &fleet.Approval{
-		Approved:  is[bool](v.Approved),
-		By:        is[string](v.By),
-		Notes:     is[string](v.Notes),
-		PlanHash:  is[string](v.PlanHash),
-		At:        is[time.Time](v.At),
-		From:      is[string](v.From),
-		ByID:      is[string](v.ByID),
-		ExpiresAt: is[time.Time](v.ExpiresAt),
-		First:     is[string](v.First),
-		Shown:     is[string](v.Shown),
+		Shown: is[string](v.Shown),
 	}
 }
-
-func _(p0 *fleet.Approval, p1 time.Time) bool { return (*fleet.Approval).Lapsed(p0, p1) }
 
 func _(v *fleet.AuditRecord) {
 	_ = &fleet.AuditRecord{
-		Index:    is[uint64](v.Index),
-		At:       is[time.Time](v.At),
-		By:       is[string](v.By),
-		What:     is[string](v.What),
-		Node:     is[string](v.Node),
-		Machine:  is[string](v.Machine),
-		Task:     is[string](v.Task),
-		Seq:      is[uint64](v.Seq),
-		From:     is[string](v.From),
-		User:     is[string](v.User),
-		Serial:   is[string](v.Serial),
-		Disks:    is[[]string](v.Disks),
-		PlanHash: is[string](v.PlanHash),
-		Image:    is[string](v.Image),
-		Result:   is[string](v.Result),
-		Batch:    is[string](v.Batch),
-		Prev:     is[string](v.Prev),
-		Hash:     is[string](v.Hash),
-	}
-}
-
-func _(v *fleet.CameUp) {
-	_ = &fleet.CameUp{
-		At:       is[time.Time](v.At),
-		Hostname: is[string](v.Hostname),
-		IP:       is[string](v.IP),
-	}
-}
-
-func _(v *fleet.DiskLayout) {
-	_ = &fleet.DiskLayout{
-		Disk:     is[string](v.Disk),
-		KeepRoot: is[bool](v.KeepRoot),
-	}
-}
-
-func _(v *fleet.Held) {
-	_ = &fleet.Held{
-		Reason: is[string](v.Reason),
-		Since:  is[time.Time](v.Since),
-	}
-}
-
-func _(v *fleet.IDs) {
-	_ = &fleet.IDs{
-		UUID:   is[string](v.UUID),
-		Serial: is[string](v.Serial),
-		MACs:   is[[]string](v.MACs),
+		Batch: is[string](v.Batch),
 	}
 }
 
 func _(v *fleet.Installed) {
 	_ = &fleet.Installed{
-		TaskID:      is[string](v.TaskID),
-		Image:       is[string](v.Image),
-		Digest:      is[string](v.Digest),
-		Disk:        is[wire.DiskID](v.Disk),
-		Hostname:    is[string](v.Hostname),
-		At:          is[time.Time](v.At),
-		CameUp:      is[time.Time](v.CameUp),
 		UnseenSince: is[time.Time](v.UnseenSince),
-	}
-}
-
-func _(v *fleet.LogLine) {
-	_ = &fleet.LogLine{
-		At:   is[time.Time](v.At),
-		Text: is[string](v.Text),
-	}
-}
-
-func _(v *fleet.NetworkConfig) {
-	_ = &fleet.NetworkConfig{
-		Hostname: is[string](v.Hostname),
-		SSHKeys:  is[[]string](v.SSHKeys),
-		Config:   is[string](v.Config),
 	}
 }
 
@@ -1842,30 +715,15 @@ func _(v *fleet.NetworkForm) {
 
 func _(v *fleet.Node) {
 	_ = &fleet.Node{
-		ID:             is[string](v.ID),
-		Name:           is[string](v.Name),
-		RegionID:       is[string](v.RegionID),
-		Address:        is[string](v.Address),
-		Version:        is[string](v.Version),
-		Level:          is[int](v.Level),
-		SeenAt:         is[time.Time](v.SeenAt),
-		ClusterAddress: is[string](v.ClusterAddress),
-		BootURLs:       is[[]string](v.BootURLs),
-		Networks:       is[[]string](v.Networks),
-		StandsBy:       is[bool](v.StandsBy),
+		Level: is[int](v.Level),
 	}
 }
 
 func _(v *fleet.ProfileFile) {
 	_ = &fleet.ProfileFile{
-		Name:      is[string](v.Name),
-		Digest:    is[string](v.Digest),
-		SizeBytes: is[uint64](v.SizeBytes),
-		SignedBy:  is[[]string](v.SignedBy),
+		SignedBy: is[[]string](v.SignedBy),
 	}
 }
-
-var _ = (*string)(new(fleet.ProfileKind))
 
 func _(v *fleet.Record) {
 	_ = &fleet.Record{
@@ -1880,12 +738,6 @@ func _(v *fleet.Record) {
 }
 
 func _(p0 fleet.Record) string { return (fleet.Record).IP(p0) }
-
-var _ = (*string)(new(fleet.Role))
-
-func _(p0 fleet.Role) bool { return (fleet.Role).Valid(p0) }
-
-func _(p0 fleet.Role, p1 fleet.Role) bool { return (fleet.Role).AtLeast(p0, p1) }
 
 func _(v *fleet.Settings) {
 	_ = &fleet.Settings{
@@ -1908,107 +760,21 @@ func _(p0 fleet.Settings, p1 fleet.Settings) fleet.Settings { return (fleet.Sett
 
 func _(p0 fleet.Settings) error { return (fleet.Settings).Check(p0) }
 
-func _(v *wire.BMC) {
-	_ = &wire.BMC{
-		Interface: is[string](v.Interface),
-		Firmware:  is[string](v.Firmware),
-		IP:        is[string](v.IP),
-		MAC:       is[string](v.MAC),
-	}
-}
-
-func _(v *wire.CPU) {
-	_ = &wire.CPU{
-		Model:     is[string](v.Model),
-		Arch:      is[string](v.Arch),
-		Sockets:   is[int](v.Sockets),
-		Cores:     is[int](v.Cores),
-		Threads:   is[int](v.Threads),
-		MHz:       is[int](v.MHz),
-		Microcode: is[string](v.Microcode),
-		NUMANodes: is[int](v.NUMANodes),
-		Flags:     is[[]string](v.Flags),
-	}
-}
-
 func _(v *wire.Contents) {
 	_ = &wire.Contents{
-		Table:      is[string](v.Table),
-		Partitions: is[[]wire.Partition](v.Partitions),
-		Signatures: is[[]string](v.Signatures),
-		OS:         is[string](v.OS),
-		Marker:     is[*wire.Marker](v.Marker),
-		Local:      is[[]string](v.Local),
-		NoHead:     is[bool](v.NoHead),
-		Unreadable: is[string](v.Unreadable),
-	}
-}
-
-func _(p0 wire.Contents) bool { return (wire.Contents).Blank(p0) }
-
-func _(v *wire.DIMM) {
-	_ = &wire.DIMM{
-		Slot:         is[string](v.Slot),
-		SizeBytes:    is[uint64](v.SizeBytes),
-		Type:         is[string](v.Type),
-		SpeedMTs:     is[int](v.SpeedMTs),
-		Manufacturer: is[string](v.Manufacturer),
-		Serial:       is[string](v.Serial),
-		Part:         is[string](v.Part),
+		Local: is[[]string](v.Local),
 	}
 }
 
 func _(v *wire.Disk) {
 	_ = &wire.Disk{
-		Name:           is[string](v.Name),
-		Model:          is[string](v.Model),
-		Vendor:         is[string](v.Vendor),
-		Serial:         is[string](v.Serial),
-		WWN:            is[string](v.WWN),
-		Firmware:       is[string](v.Firmware),
-		Transport:      is[string](v.Transport),
-		Path:           is[string](v.Path),
-		SizeBytes:      is[uint64](v.SizeBytes),
-		LogicalSector:  is[int](v.LogicalSector),
-		PhysicalSector: is[int](v.PhysicalSector),
-		Rotational:     is[bool](v.Rotational),
-		Removable:      is[bool](v.Removable),
-		ReadOnly:       is[bool](v.ReadOnly),
-		Contents:       is[wire.Contents](v.Contents),
+		Path: is[string](v.Path),
 	}
 }
-
-func _(p0 wire.Disk) wire.DiskID { return (wire.Disk).ID(p0) }
 
 func _(v *wire.DiskID) {
 	_ = &wire.DiskID{
-		WWN:       is[string](v.WWN),
-		Serial:    is[string](v.Serial),
-		Path:      is[string](v.Path),
-		SizeBytes: is[uint64](v.SizeBytes),
-	}
-}
-
-func _(p0 wire.DiskID) bool { return (wire.DiskID).Known(p0) }
-
-func _(p0 wire.DiskID) string { return (wire.DiskID).String(p0) }
-
-func _(v *wire.Firmware) {
-	_ = &wire.Firmware{
-		Mode:       is[string](v.Mode),
-		Vendor:     is[string](v.Vendor),
-		Version:    is[string](v.Version),
-		Date:       is[string](v.Date),
-		SecureBoot: is[bool](v.SecureBoot),
-	}
-}
-
-func _(v *wire.FirstBoot) {
-	_ = &wire.FirstBoot{
-		Hostname:      is[string](v.Hostname),
-		SSHKeys:       is[[]string](v.SSHKeys),
-		NetworkConfig: is[string](v.NetworkConfig),
-		UserData:      is[string](v.UserData),
+		Path: is[string](v.Path),
 	}
 }
 
@@ -2037,183 +803,31 @@ func _(v *wire.ImageFacts) {
 
 func _(v *wire.Inventory) {
 	_ = &wire.Inventory{
-		System:         is[wire.System](v.System),
-		Firmware:       is[wire.Firmware](v.Firmware),
-		CPU:            is[wire.CPU](v.CPU),
-		Memory:         is[wire.Memory](v.Memory),
-		Disks:          is[[]wire.Disk](v.Disks),
-		NICs:           is[[]wire.NIC](v.NICs),
-		PCI:            is[[]wire.PCIDevice](v.PCI),
-		BMC:            is[*wire.BMC](v.BMC),
-		TPM:            is[*wire.TPM](v.TPM),
-		Virtualization: is[string](v.Virtualization),
-		BootKeys:       is[[]string](v.BootKeys),
-		Truncated:      is[bool](v.Truncated),
-		Version:        is[int](v.Version),
+		BootKeys: is[[]string](v.BootKeys),
+		Version:  is[int](v.Version),
 	}
 }
-
-func _(p0 wire.Inventory) string { return (wire.Inventory).Hash(p0) }
-
-func _(p0 wire.Inventory) []string { return (wire.Inventory).MACs(p0) }
 
 func _(v *wire.Layout) {
 	_ = &wire.Layout{
-		GrowRoot: is[bool](v.GrowRoot),
-		Grow:     is[*wire.Growth](v.Grow),
-		NoSeed:   is[bool](v.NoSeed),
-	}
-}
-
-func _(v *wire.Marker) {
-	_ = &wire.Marker{
-		MachineID:  is[string](v.MachineID),
-		TaskID:     is[string](v.TaskID),
-		Generation: is[uint64](v.Generation),
-		Image:      is[string](v.Image),
-		Issued:     is[int64](v.Issued),
-	}
-}
-
-func _(v *wire.Memory) {
-	_ = &wire.Memory{
-		TotalBytes: is[uint64](v.TotalBytes),
-		DIMMs:      is[[]wire.DIMM](v.DIMMs),
-	}
-}
-
-func _(v *wire.NIC) {
-	_ = &wire.NIC{
-		Name:      is[string](v.Name),
-		MAC:       is[string](v.MAC),
-		Driver:    is[string](v.Driver),
-		Firmware:  is[string](v.Firmware),
-		Bus:       is[string](v.Bus),
-		SpeedMbps: is[int](v.SpeedMbps),
-		Link:      is[bool](v.Link),
-		IP:        is[string](v.IP),
-		Boot:      is[bool](v.Boot),
-	}
-}
-
-func _(v *wire.PCIDevice) {
-	_ = &wire.PCIDevice{
-		Address: is[string](v.Address),
-		Vendor:  is[string](v.Vendor),
-		Device:  is[string](v.Device),
-		Class:   is[string](v.Class),
-		Driver:  is[string](v.Driver),
-	}
-}
-
-func _(v *wire.Partition) {
-	_ = &wire.Partition{
-		Number:     is[int](v.Number),
-		StartBytes: is[uint64](v.StartBytes),
-		SizeBytes:  is[uint64](v.SizeBytes),
-		Type:       is[string](v.Type),
-		Label:      is[string](v.Label),
-		Filesystem: is[string](v.Filesystem),
-		FSLabel:    is[string](v.FSLabel),
+		Grow:   is[*wire.Growth](v.Grow),
+		NoSeed: is[bool](v.NoSeed),
 	}
 }
 
 func _(v *wire.Plan) {
 	_ = &wire.Plan{
-		MachineID:     is[string](v.MachineID),
-		SystemUUID:    is[string](v.SystemUUID),
-		SystemSerial:  is[string](v.SystemSerial),
-		MACs:          is[[]string](v.MACs),
-		InventoryHash: is[string](v.InventoryHash),
-		Erase:         is[wire.PlanDisk](v.Erase),
-		Untouched:     is[[]wire.PlanDisk](v.Untouched),
-		Image:         is[wire.PlanImage](v.Image),
-		Layout:        is[wire.Layout](v.Layout),
-		FirstBoot:     is[wire.FirstBoot](v.FirstBoot),
-		Notes:         is[[]string](v.Notes),
-		Warnings:      is[[]string](v.Warnings),
-	}
-}
-
-func _(p0 wire.Plan) string { return (wire.Plan).Hash(p0) }
-
-func _(v *wire.PlanDisk) {
-	_ = &wire.PlanDisk{
-		DiskID:        is[wire.DiskID](v.DiskID),
-		Name:          is[string](v.Name),
-		Model:         is[string](v.Model),
-		Transport:     is[string](v.Transport),
-		LogicalSector: is[int](v.LogicalSector),
-		Contents:      is[wire.Contents](v.Contents),
-	}
-}
-
-func _(v *wire.PlanImage) {
-	_ = &wire.PlanImage{
-		Name:      is[string](v.Name),
-		Digest:    is[string](v.Digest),
-		SizeBytes: is[uint64](v.SizeBytes),
-	}
-}
-
-func _(v *wire.Progress) {
-	_ = &wire.Progress{
-		Stage:      is[wire.Stage](v.Stage),
-		Percentage: is[float64](v.Percentage),
-		Message:    is[string](v.Message),
-		Details:    is[wire.ProgressDetails](v.Details),
+		Notes: is[[]string](v.Notes),
 	}
 }
 
 func _(v *wire.ProgressDetails) {
 	_ = &wire.ProgressDetails{
-		BytesDownloaded:     is[uint64](v.BytesDownloaded),
-		BytesTotal:          is[uint64](v.BytesTotal),
-		BytesWritten:        is[uint64](v.BytesWritten),
-		SpeedMbps:           is[float64](v.SpeedMbps),
 		BytesFromNeighbours: is[uint64](v.BytesFromNeighbours),
 		BytesKept:           is[uint64](v.BytesKept),
 		Queue:               is[int](v.Queue),
 	}
 }
-
-var _ = (*string)(new(wire.Stage))
-
-func _(p0 wire.Stage) (float64, float64, bool) { return (wire.Stage).Span(p0) }
-
-var _ = (*string)(new(wire.Status))
-
-func _(v *wire.System) {
-	_ = &wire.System{
-		Vendor:        is[string](v.Vendor),
-		Product:       is[string](v.Product),
-		Serial:        is[string](v.Serial),
-		UUID:          is[string](v.UUID),
-		BoardVendor:   is[string](v.BoardVendor),
-		BoardProduct:  is[string](v.BoardProduct),
-		BoardSerial:   is[string](v.BoardSerial),
-		ChassisSerial: is[string](v.ChassisSerial),
-		AssetTag:      is[string](v.AssetTag),
-	}
-}
-
-func _(v *wire.TPM) {
-	_ = &wire.TPM{
-		Version:     is[string](v.Version),
-		Description: is[string](v.Description),
-	}
-}
-
-func _(v *wire.TaskError) {
-	_ = &wire.TaskError{
-		Code:      is[string](v.Code),
-		Message:   is[string](v.Message),
-		Details:   is[string](v.Details),
-		Untouched: is[bool](v.Untouched),
-	}
-}
-
-func _(p0 *wire.TaskError) string { return (*wire.TaskError).Error(p0) }
 
 func TestConstantsOfRelease0_2_0(t *testing.T) {
 	keepsValue[string](t, "api.BesideImage", api.BesideImage, "auto")
@@ -2222,50 +836,20 @@ func TestConstantsOfRelease0_2_0(t *testing.T) {
 	keepsValue[string](t, "api.ConsoleLive", api.ConsoleLive, "live")
 	keepsValue[string](t, "api.ConsoleSerial", api.ConsoleSerial, "serial")
 	keepsValue[string](t, "api.ConsoleWaiting", api.ConsoleWaiting, "waiting")
-	keepsValue[string](t, "api.FrameCluster", api.FrameCluster, "cluster")
-	keepsValue[string](t, "api.FrameError", api.FrameError, "error")
-	keepsValue[string](t, "api.FrameHello", api.FrameHello, "hello")
-	keepsValue[string](t, "api.FrameImport", api.FrameImport, "import")
-	keepsValue[string](t, "api.FramePong", api.FramePong, "pong")
-	keepsValue[string](t, "api.FrameProgressBatch", api.FrameProgressBatch, "progress_batch")
-	keepsValue[string](t, "api.FrameResumed", api.FrameResumed, "resumed")
-	keepsValue[string](t, "api.FrameSighting", api.FrameSighting, "sighting")
-	keepsValue[string](t, "api.FrameSnapshot", api.FrameSnapshot, "snapshot")
 	keepsValue[string](t, "api.FrameSnapshotPart", api.FrameSnapshotPart, "snapshot_part")
-	keepsValue[string](t, "api.FrameStats", api.FrameStats, "stats")
 	keepsValue[string](t, "api.HealthDegraded", api.HealthDegraded, "degraded")
 	keepsValue[string](t, "api.HealthNoLeader", api.HealthNoLeader, "no_leader")
 	keepsValue[string](t, "api.HealthNoMajority", api.HealthNoMajority, "no_majority")
 	keepsValue[string](t, "api.HealthOK", api.HealthOK, "ok")
 	keepsValue[string](t, "api.HealthRemoved", api.HealthRemoved, "removed")
-	keepsValue[string](t, "api.LeaseEnded", api.LeaseEnded, "ended")
-	keepsValue[string](t, "api.LeaseKept", api.LeaseKept, "kept")
-	keepsValue[string](t, "api.LeaseLent", api.LeaseLent, "lent")
-	keepsValue[string](t, "api.LeaseReserved", api.LeaseReserved, "reserved")
-	keepsValue[string](t, "api.LeaseResting", api.LeaseResting, "resting")
 	keepsValue[int](t, "api.MaxConsoleKeys", api.MaxConsoleKeys, 4096)
-	keepsValue[api.Phase](t, "api.PhaseDiscovered", api.PhaseDiscovered, "discovered")
-	keepsValue[api.Phase](t, "api.PhaseErasing", api.PhaseErasing, "erasing")
 	keepsValue[api.Phase](t, "api.PhaseExpected", api.PhaseExpected, "expected")
-	keepsValue[api.Phase](t, "api.PhaseFailed", api.PhaseFailed, "failed")
-	keepsValue[api.Phase](t, "api.PhaseInstalled", api.PhaseInstalled, "installed")
-	keepsValue[api.Phase](t, "api.PhaseInstalling", api.PhaseInstalling, "installing")
-	keepsValue[api.Phase](t, "api.PhaseLost", api.PhaseLost, "lost")
-	keepsValue[api.Phase](t, "api.PhaseQueued", api.PhaseQueued, "queued")
-	keepsValue[api.Phase](t, "api.PhaseWaiting", api.PhaseWaiting, "waiting")
 	keepsValue[string](t, "api.StartByHand", api.StartByHand, "by_hand")
 	keepsValue[string](t, "api.StartPowerOn", api.StartPowerOn, "power_on")
 	keepsValue[string](t, "api.StartRestart", api.StartRestart, "restart")
-	keepsValue[fleet.Role](t, "fleet.Admin", fleet.Admin, "admin")
-	keepsValue[string](t, "fleet.AnswerPath", fleet.AnswerPath, "/boot/answer/")
 	keepsValue[string](t, "fleet.BatchApprove", fleet.BatchApprove, "approve")
 	keepsValue[string](t, "fleet.BatchCancel", fleet.BatchCancel, "cancel")
-	keepsValue[string](t, "fleet.CodeLogin", fleet.CodeLogin, "login")
-	keepsValue[string](t, "fleet.CodeSetup", fleet.CodeSetup, "setup")
-	keepsValue[string](t, "fleet.FilePath", fleet.FilePath, "/boot/file/")
-	keepsValue[string](t, "fleet.LocalName", fleet.LocalName, "local")
 	keepsValue[string](t, "fleet.NetbootBegun", fleet.NetbootBegun, "the network boot has begun")
-	keepsValue[fleet.Role](t, "fleet.Operator", fleet.Operator, "operator")
 	keepsValue[string](t, "fleet.PowerCycle", fleet.PowerCycle, "cycle")
 	keepsValue[string](t, "fleet.PowerIdentify", fleet.PowerIdentify, "identify")
 	keepsValue[string](t, "fleet.PowerIdentifyOff", fleet.PowerIdentifyOff, "identify_off")
@@ -2278,42 +862,7 @@ func TestConstantsOfRelease0_2_0(t *testing.T) {
 	keepsValue[string](t, "fleet.ProblemRefused", fleet.ProblemRefused, "refused")
 	keepsValue[string](t, "fleet.ProblemSetup", fleet.ProblemSetup, "setup")
 	keepsValue[string](t, "fleet.ProblemTimeout", fleet.ProblemTimeout, "timeout")
-	keepsValue[fleet.ProfileKind](t, "fleet.ProfileAgent", fleet.ProfileAgent, "agent")
-	keepsValue[fleet.ProfileKind](t, "fleet.ProfileKernel", fleet.ProfileKernel, "kernel")
 	keepsValue[fleet.ProfileKind](t, "fleet.ProfileLoader", fleet.ProfileLoader, "loader")
-	keepsValue[fleet.ProfileKind](t, "fleet.ProfileMemtest", fleet.ProfileMemtest, "memtest")
-	keepsValue[fleet.ProfileKind](t, "fleet.ProfileProgram", fleet.ProfileProgram, "program")
-	keepsValue[fleet.ProfileKind](t, "fleet.ProfileRescue", fleet.ProfileRescue, "rescue")
-	keepsValue[fleet.ProfileKind](t, "fleet.ProfileScript", fleet.ProfileScript, "script")
-	keepsValue[wire.Status](t, "fleet.ResultHandedOver", fleet.ResultHandedOver, "handed_over")
-	keepsValue[string](t, "fleet.SecondAlways", fleet.SecondAlways, "always")
-	keepsValue[string](t, "fleet.SecondNever", fleet.SecondNever, "never")
-	keepsValue[string](t, "fleet.SecondOverCap", fleet.SecondOverCap, "cap")
 	keepsValue[string](t, "fleet.TreePath", fleet.TreePath, "/boot/tree/")
-	keepsValue[fleet.Role](t, "fleet.Viewer", fleet.Viewer, "viewer")
 	keepsValue[string](t, "fleet.WakeOnLAN", fleet.WakeOnLAN, "wol")
-	keepsValue[string](t, "wire.CodeBootSetup", wire.CodeBootSetup, "boot_setup")
-	keepsValue[string](t, "wire.CodeDiskBusy", wire.CodeDiskBusy, "disk_busy")
-	keepsValue[string](t, "wire.CodeDiskError", wire.CodeDiskError, "disk_error")
-	keepsValue[string](t, "wire.CodeDiskTooSmall", wire.CodeDiskTooSmall, "disk_too_small")
-	keepsValue[string](t, "wire.CodeImageError", wire.CodeImageError, "image_error")
-	keepsValue[string](t, "wire.CodeInternal", wire.CodeInternal, "internal")
-	keepsValue[string](t, "wire.CodePlanMismatch", wire.CodePlanMismatch, "plan_mismatch")
-	keepsValue[string](t, "wire.CodeVerifyFailed", wire.CodeVerifyFailed, "verify_failed")
-	keepsValue[wire.Stage](t, "wire.StageConfiguring", wire.StageConfiguring, "configuring")
-	keepsValue[wire.Stage](t, "wire.StageDownloading", wire.StageDownloading, "downloading")
-	keepsValue[wire.Stage](t, "wire.StageInstalling", wire.StageInstalling, "installing")
-	keepsValue[wire.Stage](t, "wire.StagePartitioning", wire.StagePartitioning, "partitioning")
-	keepsValue[wire.Status](t, "wire.StatusApproved", wire.StatusApproved, "approved")
-	keepsValue[wire.Status](t, "wire.StatusBooting", wire.StatusBooting, "booting")
-	keepsValue[wire.Status](t, "wire.StatusCancelled", wire.StatusCancelled, "cancelled")
-	keepsValue[wire.Status](t, "wire.StatusCompleted", wire.StatusCompleted, "completed")
-	keepsValue[wire.Status](t, "wire.StatusFailed", wire.StatusFailed, "failed")
-	keepsValue[wire.Status](t, "wire.StatusInstalling", wire.StatusInstalling, "installing")
-	keepsValue[wire.Status](t, "wire.StatusInterrupted", wire.StatusInterrupted, "interrupted")
-	keepsValue[wire.Status](t, "wire.StatusNeedsReview", wire.StatusNeedsReview, "needs_review")
-	keepsValue[wire.Status](t, "wire.StatusPending", wire.StatusPending, "pending")
-	keepsValue[wire.Status](t, "wire.StatusPendingApproval", wire.StatusPendingApproval, "pending_approval")
-	keepsValue[wire.Status](t, "wire.StatusReady", wire.StatusReady, "ready")
-	keepsValue[wire.Status](t, "wire.StatusRejected", wire.StatusRejected, "rejected")
 }

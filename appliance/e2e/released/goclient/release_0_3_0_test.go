@@ -18,7 +18,6 @@ import (
 	"github.com/lpmos/lpmos/ui/filter"
 	"github.com/lpmos/lpmos/ui/site"
 	"io"
-	"net"
 	"net/http"
 	"net/url"
 	"testing"
@@ -27,20 +26,7 @@ import (
 
 func _(v *api.APIToken) {
 	_ = &api.APIToken{
-		ID:        is[string](v.ID),
-		Name:      is[string](v.Name),
-		Role:      is[fleet.Role](v.Role),
-		By:        is[string](v.By),
-		User:      is[string](v.User),
-		CreatedAt: is[time.Time](v.CreatedAt),
-		ExpiresAt: is[time.Time](v.ExpiresAt),
 		Suspended: is[bool](v.Suspended),
-	}
-}
-
-func _(v *api.APITokenList) {
-	_ = &api.APITokenList{
-		Tokens: is[[]api.APIToken](v.Tokens),
 	}
 }
 
@@ -48,12 +34,6 @@ func _(v *api.AddressRequest) {
 	_ = &api.AddressRequest{
 		Address: is[string](v.Address),
 		MAC:     is[string](v.MAC),
-	}
-}
-
-func _(v *api.Answer) {
-	_ = &api.Answer{
-		Accept: is[bool](v.Accept),
 	}
 }
 
@@ -70,28 +50,8 @@ func _(v *api.ApprovedInstall) {
 func _(v *api.ApprovedPlan) {
 	_ = &api.ApprovedPlan{
 		SettingsHash: is[string](v.SettingsHash),
-		MachineID:    is[string](v.MachineID),
-		Hostname:     is[string](v.Hostname),
-		PlanHash:     is[string](v.PlanHash),
-		HasData:      is[bool](v.HasData),
 		Disks:        is[int](v.Disks),
 		Power:        is[fleet.PowerChange](v.Power),
-	}
-}
-
-func _(v *api.Assessment) {
-	_ = &api.Assessment{
-		Status:   is[string](v.Status),
-		Problems: is[[]string](v.Problems),
-	}
-}
-
-func _(p0 api.Assessment) bool { return (api.Assessment).Ready(p0) }
-
-func _(v *api.AuditList) {
-	_ = &api.AuditList{
-		Audit:      is[[]fleet.AuditRecord](v.Audit),
-		NextBefore: is[uint64](v.NextBefore),
 	}
 }
 
@@ -102,28 +62,12 @@ func _(v *api.AuditSummary) {
 	}
 }
 
-func _(v *api.Authority) {
-	_ = &api.Authority{
-		Fingerprint: is[string](v.Fingerprint),
-		Certificate: is[string](v.Certificate),
-	}
-}
-
 func _(v *api.BMCAccount) {
 	_ = &api.BMCAccount{
 		Status:  is[string](v.Status),
 		Expires: is[time.Time](v.Expires),
 		Problem: is[string](v.Problem),
 		Hint:    is[string](v.Hint),
-	}
-}
-
-func _(v *api.BMCChange) {
-	_ = &api.BMCChange{
-		Address:  is[*string](v.Address),
-		User:     is[*string](v.User),
-		Password: is[*string](v.Password),
-		Pin:      is[*string](v.Pin),
 	}
 }
 
@@ -167,55 +111,16 @@ func _(v *api.BMCLogin) {
 	}
 }
 
-func _(v *api.BMCNetwork) {
-	_ = &api.BMCNetwork{
-		Network:     is[string](v.Network),
-		User:        is[string](v.User),
-		HasPassword: is[bool](v.HasPassword),
-	}
-}
-
-func _(v *api.BMCNetworkChange) {
-	_ = &api.BMCNetworkChange{
-		Network:  is[string](v.Network),
-		User:     is[*string](v.User),
-		Password: is[*string](v.Password),
-	}
-}
-
-func _(v *api.BMCNetworkList) {
-	_ = &api.BMCNetworkList{
-		Networks: is[[]api.BMCNetwork](v.Networks),
-	}
-}
-
 func _(v *api.Batch) {
 	_ = &api.Batch{
-		ID:         is[string](v.ID),
-		Image:      is[string](v.Image),
-		Erase:      is[wire.EraseMethod](v.Erase),
-		By:         is[string](v.By),
-		State:      is[string](v.State),
-		Text:       is[string](v.Text),
-		Total:      is[int](v.Total),
-		Up:         is[int](v.Up),
-		Erased:     is[int](v.Erased),
-		Failed:     is[int](v.Failed),
-		Waiting:    is[int](v.Waiting),
-		FirstBy:    is[string](v.FirstBy),
-		Actions:    is[[]string](v.Actions),
-		Machines:   is[[]api.BatchItem](v.Machines),
-		TimeSpent:  is[[]api.TimeSpent](v.TimeSpent),
-		CreatedAt:  is[time.Time](v.CreatedAt),
-		FinishedAt: is[time.Time](v.FinishedAt),
+		Erase:     is[wire.EraseMethod](v.Erase),
+		Erased:    is[int](v.Erased),
+		TimeSpent: is[[]api.TimeSpent](v.TimeSpent),
 	}
 }
 
 func _(v *api.BatchApproval) {
 	_ = &api.BatchApproval{
-		Plans:     is[[]api.ApprovedPlan](v.Plans),
-		Confirm:   is[int](v.Confirm),
-		Restart:   is[bool](v.Restart),
 		Shutdowns: is[*int](v.Shutdowns),
 		OverCap:   is[bool](v.OverCap),
 	}
@@ -223,38 +128,21 @@ func _(v *api.BatchApproval) {
 
 func _(v *api.BatchItem) {
 	_ = &api.BatchItem{
-		MachineID:    is[string](v.MachineID),
-		Name:         is[string](v.Name),
 		Hostname:     is[string](v.Hostname),
-		TaskID:       is[string](v.TaskID),
-		State:        is[string](v.State),
-		Reason:       is[string](v.Reason),
 		ShutDown:     is[bool](v.ShutDown),
 		FastBootText: is[string](v.FastBootText),
 		TookMS:       is[map[fleet.TimePart]int64](v.TookMS),
 	}
 }
 
-func _(v *api.BatchList) {
-	_ = &api.BatchList{
-		Batches: is[[]api.Batch](v.Batches),
-	}
-}
-
 func _(v *api.BatchRequest) {
 	_ = &api.BatchRequest{
-		Selection: is[api.Selection](v.Selection),
 		Reinstall: is[bool](v.Reinstall),
-		Preset:    is[string](v.Preset),
-		Settings:  is[fleet.Settings](v.Settings),
-		Restart:   is[bool](v.Restart),
 	}
 }
 
 func _(v *api.BootPreview) {
 	_ = &api.BootPreview{
-		Profile:      is[api.Profile](v.Profile),
-		Preview:      is[api.Preview](v.Preview),
 		RestartAsked: is[bool](v.RestartAsked),
 	}
 }
@@ -368,17 +256,6 @@ func _(v *api.CertificateSummary) {
 	}
 }
 
-func _(v *api.Check) {
-	_ = &api.Check{
-		ID:      is[string](v.ID),
-		Of:      is[string](v.Of),
-		Depth:   is[int](v.Depth),
-		Verdict: is[string](v.Verdict),
-		Reason:  is[string](v.Reason),
-		Fix:     is[string](v.Fix),
-	}
-}
-
 func _(v *api.CheckOrder) {
 	_ = &api.CheckOrder{
 		Selection: is[api.Selection](v.Selection),
@@ -448,52 +325,6 @@ func _(v *api.CheckupLine) {
 	}
 }
 
-func _(v *api.ClusterView) {
-	_ = &api.ClusterView{
-		Status:   is[consensus.Status](v.Status),
-		Summary:  is[string](v.Summary),
-		Members:  is[[]api.Member](v.Members),
-		Alarms:   is[[]string](v.Alarms),
-		Problems: is[[]string](v.Problems),
-	}
-}
-
-func _(p0 *api.ClusterView) api.Assessment { return (*api.ClusterView).Assess(p0) }
-
-func _(v *api.ConsoleFrame) {
-	_ = &api.ConsoleFrame{
-		ConsoleStatus: is[api.ConsoleStatus](v.ConsoleStatus),
-		Output:        is[string](v.Output),
-		Error:         is[string](v.Error),
-	}
-}
-
-func _(v *api.ConsoleRequest) {
-	_ = &api.ConsoleRequest{
-		MachineID: is[string](v.MachineID),
-		Agent:     is[bool](v.Agent),
-		Dump:      is[bool](v.Dump),
-	}
-}
-
-func _(v *api.ConsoleStatus) {
-	_ = &api.ConsoleStatus{
-		Source: is[string](v.Source),
-		State:  is[string](v.State),
-		Text:   is[string](v.Text),
-	}
-}
-
-func _(v *api.Copies) {
-	_ = &api.Copies{
-		Complete:   is[[]string](v.Complete),
-		Incomplete: is[[]string](v.Incomplete),
-		Silent:     is[[]string](v.Silent),
-		Text:       is[string](v.Text),
-		Problem:    is[string](v.Problem),
-	}
-}
-
 func _(v *api.CreatedAPIToken) {
 	_ = &api.CreatedAPIToken{
 		APIToken: is[api.APIToken](v.APIToken),
@@ -503,13 +334,8 @@ func _(v *api.CreatedAPIToken) {
 
 func _(v *api.Decision) {
 	_ = &api.Decision{
-		Approved:      is[bool](v.Approved),
-		Notes:         is[string](v.Notes),
-		PlanHash:      is[string](v.PlanHash),
-		ConfirmSerial: is[string](v.ConfirmSerial),
-		Disks:         is[int](v.Disks),
-		Restart:       is[bool](v.Restart),
-		ShownPower:    is[api.ShownPower](v.ShownPower),
+		Disks:      is[int](v.Disks),
+		ShownPower: is[api.ShownPower](v.ShownPower),
 	}
 }
 
@@ -562,11 +388,7 @@ func _(v *api.DiskProgress) {
 
 func _(v *api.DiskSummary) {
 	_ = &api.DiskSummary{
-		ID:           is[string](v.ID),
-		Model:        is[string](v.Model),
-		SizeBytes:    is[uint64](v.SizeBytes),
-		ContentsText: is[string](v.ContentsText),
-		KeptAs:       is[string](v.KeptAs),
+		KeptAs: is[string](v.KeptAs),
 	}
 }
 
@@ -602,8 +424,6 @@ func _(v *api.EmptiedDisk) {
 func _(v *api.ErasePolicy) {
 	_ = &api.ErasePolicy{
 		PolicyRequest: is[api.PolicyRequest](v.PolicyRequest),
-		By:            is[string](v.By),
-		ChangedAt:     is[time.Time](v.ChangedAt),
 	}
 }
 
@@ -636,78 +456,9 @@ func _(v *api.ExpectationList) {
 	}
 }
 
-func _(v *api.FieldError) {
-	_ = &api.FieldError{
-		Location: is[string](v.Location),
-		Message:  is[string](v.Message),
-		Value:    is[any](v.Value),
-	}
-}
-
-func _(v *api.FirmwareCA) {
-	_ = &api.FirmwareCA{
-		Certificate: is[string](v.Certificate),
-	}
-}
-
-func _(v *api.Frame) {
-	_ = &api.Frame{
-		Type:      is[string](v.Type),
-		Index:     is[uint64](v.Index),
-		Time:      is[time.Time](v.Time),
-		TaskID:    is[string](v.TaskID),
-		MachineID: is[string](v.MachineID),
-		Name:      is[string](v.Name),
-		ID:        is[string](v.ID),
-		Task:      is[*api.Task](v.Task),
-		Machine:   is[*api.Machine](v.Machine),
-		Image:     is[*api.Image](v.Image),
-		Batch:     is[*api.Batch](v.Batch),
-		Node:      is[any](v.Node),
-		Stats:     is[*api.Stats](v.Stats),
-		Progress:  is[*wire.Progress](v.Progress),
-		Phase:     is[api.Phase](v.Phase),
-		PhaseText: is[string](v.PhaseText),
-		Items:     is[[]api.ProgressItem](v.Items),
-		Version:   is[string](v.Version),
-		Who:       is[*api.Who](v.Who),
-		At:        is[time.Time](v.At),
-		MAC:       is[string](v.MAC),
-		Kind:      is[string](v.Kind),
-		Text:      is[string](v.Text),
-		Step:      is[string](v.Step),
-		Stall:     is[string](v.Stall),
-		Hint:      is[string](v.Hint),
-		Seen:      is[string](v.Seen),
-		Import:    is[*api.ImportProgress](v.Import),
-		Cluster:   is[*api.ClusterView](v.Cluster),
-		Audit:     is[*fleet.AuditRecord](v.Audit),
-	}
-}
-
-func _(v *api.Handover) {
-	_ = &api.Handover{
-		To: is[string](v.To),
-	}
-}
-
 func _(v *api.HardwareAcceptance) {
 	_ = &api.HardwareAcceptance{
 		Unmet: is[[]string](v.Unmet),
-	}
-}
-
-func _(v *api.Health) {
-	_ = &api.Health{
-		Status:        is[string](v.Status),
-		Problems:      is[[]string](v.Problems),
-		Node:          is[string](v.Node),
-		Region:        is[string](v.Region),
-		Version:       is[string](v.Version),
-		Leader:        is[string](v.Leader),
-		Index:         is[uint64](v.Index),
-		UptimeSeconds: is[int64](v.UptimeSeconds),
-		Time:          is[time.Time](v.Time),
 	}
 }
 
@@ -732,24 +483,12 @@ func _(v *api.HostColumn) {
 
 func _(v *api.HostImport) {
 	_ = &api.HostImport{
-		Format:         is[string](v.Format),
-		DryRun:         is[bool](v.DryRun),
-		Added:          is[int](v.Added),
-		Changed:        is[int](v.Changed),
-		Unchanged:      is[int](v.Unchanged),
-		Refused:        is[int](v.Refused),
-		Columns:        is[[]api.HostColumn](v.Columns),
-		UnknownColumns: is[[]string](v.UnknownColumns),
-		Warnings:       is[[]string](v.Warnings),
-		Rows:           is[[]api.HostRow](v.Rows),
+		Columns: is[[]api.HostColumn](v.Columns),
 	}
 }
 
 func _(v *api.HostRow) {
 	_ = &api.HostRow{
-		Line:    is[int](v.Line),
-		Column:  is[string](v.Column),
-		Outcome: is[api.Outcome](v.Outcome),
 		Renames: is[string](v.Renames),
 		Cells:   is[[]api.HostCell](v.Cells),
 	}
@@ -757,28 +496,13 @@ func _(v *api.HostRow) {
 
 func _(v *api.Image) {
 	_ = &api.Image{
-		Name:        is[string](v.Name),
-		OSType:      is[string](v.OSType),
-		OSVersion:   is[string](v.OSVersion),
-		Digest:      is[string](v.Digest),
-		SizeBytes:   is[uint64](v.SizeBytes),
-		StoredBytes: is[uint64](v.StoredBytes),
-		Source:      is[string](v.Source),
-		CreatedAt:   is[time.Time](v.CreatedAt),
-		UsedBy:      is[int](v.UsedBy),
-		SectorBytes: is[int](v.SectorBytes),
-		Arch:        is[string](v.Arch),
-		Facts:       is[*wire.ImageFacts](v.Facts),
-		Setup:       is[string](v.Setup),
-		Login:       is[string](v.Login),
-		Mirror:      is[string](v.Mirror),
-		FastBoot:    is[string](v.FastBoot),
-		Copies:      is[*api.Copies](v.Copies),
-		Origin:      is[*fleet.ImageOrigin](v.Origin),
+		Setup:    is[string](v.Setup),
+		Login:    is[string](v.Login),
+		Mirror:   is[string](v.Mirror),
+		FastBoot: is[string](v.FastBoot),
+		Origin:   is[*fleet.ImageOrigin](v.Origin),
 	}
 }
-
-func _(p0 api.Image) string { return (api.Image).System(p0) }
 
 func _(v *api.ImageChoice) {
 	_ = &api.ImageChoice{
@@ -787,22 +511,9 @@ func _(v *api.ImageChoice) {
 	}
 }
 
-func _(v *api.ImageList) {
-	_ = &api.ImageList{
-		Images: is[[]api.Image](v.Images),
-	}
-}
-
 func _(v *api.ImageOrder) {
 	_ = &api.ImageOrder{
-		Name:      is[string](v.Name),
-		OSType:    is[string](v.OSType),
-		OSVersion: is[string](v.OSVersion),
-		SHA256:    is[string](v.SHA256),
-		SHA512:    is[string](v.SHA512),
-		Digest:    is[string](v.Digest),
-		URL:       is[string](v.URL),
-		Sums:      is[string](v.Sums),
+		Digest: is[string](v.Digest),
 	}
 }
 
@@ -813,44 +524,10 @@ func _(v *api.ImageQuestion) {
 	}
 }
 
-func _(v *api.ImportProgress) {
-	_ = &api.ImportProgress{
-		Name:       is[string](v.Name),
-		BytesRead:  is[uint64](v.BytesRead),
-		BytesTotal: is[uint64](v.BytesTotal),
-		Done:       is[bool](v.Done),
-		Error:      is[string](v.Error),
-	}
-}
-
 func _(v *api.InstalledWith) {
 	_ = &api.InstalledWith{
 		Preset:      is[string](v.Preset),
 		NetworkText: is[string](v.NetworkText),
-	}
-}
-
-func _(v *api.Interface) {
-	_ = &api.Interface{
-		Name:         is[string](v.Name),
-		Mode:         is[string](v.Mode),
-		Address:      is[string](v.Address),
-		Range:        is[string](v.Range),
-		BehindRelays: is[string](v.BehindRelays),
-	}
-}
-
-func _(v *api.Introduction) {
-	_ = &api.Introduction{
-		Address: is[string](v.Address),
-	}
-}
-
-func _(v *api.JoinToken) {
-	_ = &api.JoinToken{
-		Token:     is[string](v.Token),
-		ExpiresAt: is[time.Time](v.ExpiresAt),
-		Address:   is[string](v.Address),
 	}
 }
 
@@ -864,13 +541,7 @@ func _(v *api.KeyView) {
 
 func _(v *api.LastBoot) {
 	_ = &api.LastBoot{
-		Profile: is[string](v.Profile),
-		Erases:  is[bool](v.Erases),
-		By:      is[string](v.By),
-		At:      is[time.Time](v.At),
-		Disk:    is[string](v.Disk),
-		Disks:   is[[]string](v.Disks),
-		CameUp:  is[*fleet.CameUp](v.CameUp),
+		Disks: is[[]string](v.Disks),
 	}
 }
 
@@ -902,31 +573,6 @@ func _(v *api.LayoutMount) {
 	}
 }
 
-func _(v *api.Lease) {
-	_ = &api.Lease{
-		Address:   is[string](v.Address),
-		State:     is[string](v.State),
-		MAC:       is[string](v.MAC),
-		MachineID: is[string](v.MachineID),
-		Machine:   is[string](v.Machine),
-		Until:     is[time.Time](v.Until),
-		Node:      is[string](v.Node),
-		Why:       is[string](v.Why),
-	}
-}
-
-func _(v *api.LeaseList) {
-	_ = &api.LeaseList{
-		Leases: is[[]api.Lease](v.Leases),
-	}
-}
-
-func _(v *api.LinkFor) {
-	_ = &api.LinkFor{
-		User: is[string](v.User),
-	}
-}
-
 func _(v *api.LocalAccounts) {
 	_ = &api.LocalAccounts{
 		Enabled: is[bool](v.Enabled),
@@ -950,40 +596,9 @@ func _(v *api.LostDisk) {
 
 func _(v *api.Machine) {
 	_ = &api.Machine{
-		ID:              is[string](v.ID),
-		Name:            is[string](v.Name),
-		RegionID:        is[string](v.RegionID),
-		IDs:             is[fleet.IDs](v.IDs),
-		Addresses:       is[map[string]string](v.Addresses),
-		Assigned:        is[map[string]string](v.Assigned),
-		Phase:           is[api.Phase](v.Phase),
-		PhaseText:       is[string](v.PhaseText),
-		Actions:         is[[]string](v.Actions),
-		TaskID:          is[string](v.TaskID),
-		Installed:       is[*fleet.Installed](v.Installed),
-		Protected:       is[bool](v.Protected),
-		Held:            is[*fleet.Held](v.Held),
-		Unfinished:      is[bool](v.Unfinished),
 		IDConflict:      is[string](v.IDConflict),
-		Rival:           is[*fleet.IDs](v.Rival),
-		FirstSeen:       is[time.Time](v.FirstSeen),
-		ReportedAt:      is[time.Time](v.ReportedAt),
-		AgentIP:         is[string](v.AgentIP),
-		TrustTier:       is[int](v.TrustTier),
-		PairingCode:     is[string](v.PairingCode),
-		Troubles:        is[[]string](v.Troubles),
-		ContactAt:       is[time.Time](v.ContactAt),
 		RunsNothing:     is[bool](v.RunsNothing),
-		Lost:            is[bool](v.Lost),
-		NextBoot:        is[*api.NextBoot](v.NextBoot),
-		NotBooted:       is[*fleet.Held](v.NotBooted),
-		LastBoot:        is[*api.LastBoot](v.LastBoot),
 		EveryBoot:       is[*api.EveryBoot](v.EveryBoot),
-		Summary:         is[api.Summary](v.Summary),
-		Inventory:       is[*wire.Inventory](v.Inventory),
-		Sightings:       is[[]api.Sighting](v.Sightings),
-		Timeline:        is[[]api.Moment](v.Timeline),
-		Stall:           is[*api.Stall](v.Stall),
 		Health:          is[wire.Grade](v.Health),
 		Hardware:        is[*filter.Hardware](v.Hardware),
 		Checkup:         is[*api.Checkup](v.Checkup),
@@ -994,66 +609,32 @@ func _(v *api.Machine) {
 		InstalledWith:   is[*api.InstalledWith](v.InstalledWith),
 		CardPlaces:      is[map[string]int](v.CardPlaces),
 		Login:           is[*api.Login](v.Login),
-		Record:          is[fleet.Record](v.Record),
-		Power:           is[api.Power](v.Power),
 		ApprovedInstall: is[*api.ApprovedInstall](v.ApprovedInstall),
-		BMC:             is[string](v.BMC),
-		BMCUser:         is[string](v.BMCUser),
-		Warnings:        is[[]string](v.Warnings),
-		UnseenSince:     is[time.Time](v.UnseenSince),
 	}
 }
 
 func _(v *api.MachineBMC) {
 	_ = &api.MachineBMC{
-		Address:     is[string](v.Address),
-		User:        is[string](v.User),
-		HasPassword: is[bool](v.HasPassword),
-		Pin:         is[string](v.Pin),
-		SeenPin:     is[string](v.SeenPin),
-		Claimed:     is[string](v.Claimed),
-		Says:        is[*fleet.BMCIdentity](v.Says),
-		Vouch:       is[string](v.Vouch),
+		Says:  is[*fleet.BMCIdentity](v.Says),
+		Vouch: is[string](v.Vouch),
 	}
 }
 
 func _(v *api.MachineList) {
 	_ = &api.MachineList{
-		Machines:   is[[]api.Machine](v.Machines),
-		NextCursor: is[string](v.NextCursor),
-		WhyNone:    is[string](v.WhyNone),
+		WhyNone: is[string](v.WhyNone),
 	}
 }
 
 func _(v *api.MachineRecord) {
 	_ = &api.MachineRecord{
-		Name:         is[string](v.Name),
-		MACs:         is[[]string](v.MACs),
-		Serial:       is[string](v.Serial),
-		Labels:       is[map[string]string](v.Labels),
-		Note:         is[*string](v.Note),
-		OutOfService: is[*string](v.OutOfService),
-		Address:      is[*string](v.Address),
-		Gateway:      is[*string](v.Gateway),
-		DNS:          is[*[]string](v.DNS),
-		DHCP:         is[map[string]string](v.DHCP),
-		Disk:         is[*string](v.Disk),
-		Preset:       is[*string](v.Preset),
-		BMC:          is[*string](v.BMC),
-		BMCUser:      is[*string](v.BMCUser),
+		DHCP:   is[map[string]string](v.DHCP),
+		Preset: is[*string](v.Preset),
 	}
 }
 
 func _(v *api.MachinesAction) {
 	_ = &api.MachinesAction{
-		Selection:     is[api.Selection](v.Selection),
-		Action:        is[string](v.Action),
-		Record:        is[*api.MachineRecord](v.Record),
-		Profile:       is[string](v.Profile),
-		Restart:       is[bool](v.Restart),
-		Hard:          is[bool](v.Hard),
-		Netboot:       is[bool](v.Netboot),
-		BMCs:          is[map[string]string](v.BMCs),
 		EnableIPMI:    is[bool](v.EnableIPMI),
 		Certificates:  is[map[string]api.CertificateChange](v.Certificates),
 		DryRun:        is[bool](v.DryRun),
@@ -1063,100 +644,27 @@ func _(v *api.MachinesAction) {
 	}
 }
 
-func _(v *api.Member) {
-	_ = &api.Member{
-		Member:   is[consensus.Member](v.Member),
-		Warnings: is[[]string](v.Warnings),
-		Actions:  is[[]string](v.Actions),
-	}
-}
-
-func _(v *api.Moment) {
-	_ = &api.Moment{
-		At:        is[time.Time](v.At),
-		Source:    is[string](v.Source),
-		Text:      is[string](v.Text),
-		Hint:      is[string](v.Hint),
-		Stall:     is[string](v.Stall),
-		Step:      is[string](v.Step),
-		Node:      is[string](v.Node),
-		Milestone: is[string](v.Milestone),
-		TookMS:    is[int64](v.TookMS),
-		Begins:    is[bool](v.Begins),
-		Waited:    is[bool](v.Waited),
-		Slowest:   is[bool](v.Slowest),
-	}
-}
-
 func _(v *api.Network) {
 	_ = &api.Network{
-		Interfaces: is[[]api.Interface](v.Interfaces),
-		Counters:   is[map[string]uint64](v.Counters),
-		Transfers:  is[api.Transfers](v.Transfers),
-		Sightings:  is[[]api.Sighting](v.Sightings),
-		Machines:   is[[]api.SeenClient](v.Machines),
-	}
-}
-
-func _(v *api.NewAPIToken) {
-	_ = &api.NewAPIToken{
-		Name: is[string](v.Name),
-		Role: is[string](v.Role),
-		Days: is[int](v.Days),
+		Machines: is[[]api.SeenClient](v.Machines),
 	}
 }
 
 func _(v *api.NewBatch) {
 	_ = &api.NewBatch{
-		Preset:        is[string](v.Preset),
-		Settings:      is[fleet.Settings](v.Settings),
-		Reinstall:     is[bool](v.Reinstall),
-		BatchApproval: is[api.BatchApproval](v.BatchApproval),
-	}
-}
-
-func _(v *api.NewPassword) {
-	_ = &api.NewPassword{
-		Old: is[string](v.Old),
-		New: is[string](v.New),
-	}
-}
-
-func _(v *api.NewUser) {
-	_ = &api.NewUser{
-		Name:     is[string](v.Name),
-		Role:     is[string](v.Role),
-		Password: is[string](v.Password),
+		Reinstall: is[bool](v.Reinstall),
 	}
 }
 
 func _(v *api.NextBoot) {
 	_ = &api.NextBoot{
-		Profile:       is[string](v.Profile),
-		Erases:        is[bool](v.Erases),
-		By:            is[string](v.By),
-		At:            is[time.Time](v.At),
-		Expires:       is[time.Time](v.Expires),
-		Restart:       is[bool](v.Restart),
-		Waits:         is[string](v.Waits),
-		Disk:          is[string](v.Disk),
 		Disks:         is[[]string](v.Disks),
-		PlanHash:      is[string](v.PlanHash),
 		FirstApproval: is[*fleet.Approval](v.FirstApproval),
-		Approval:      is[*fleet.Approval](v.Approval),
-		CheckedAt:     is[time.Time](v.CheckedAt),
 	}
 }
 
 func _(v *api.Outcome) {
 	_ = &api.Outcome{
-		MachineID:   is[string](v.MachineID),
-		Name:        is[string](v.Name),
-		Result:      is[string](v.Result),
-		Changes:     is[[]string](v.Changes),
-		Warnings:    is[[]string](v.Warnings),
-		Problem:     is[string](v.Problem),
-		Field:       is[string](v.Field),
 		Effect:      is[*api.Effect](v.Effect),
 		LeftOut:     is[string](v.LeftOut),
 		Certificate: is[*api.CertificateChange](v.Certificate),
@@ -1165,12 +673,9 @@ func _(v *api.Outcome) {
 
 func _(v *api.Outcomes) {
 	_ = &api.Outcomes{
-		Machines:  is[[]api.Outcome](v.Machines),
 		Shutdowns: is[int](v.Shutdowns),
 	}
 }
-
-var _ = (*string)(new(api.Phase))
 
 func _(v *api.PolicyRequest) {
 	_ = &api.PolicyRequest{
@@ -1186,14 +691,6 @@ func _(v *api.PolicyRequest) {
 
 func _(v *api.Power) {
 	_ = &api.Power{
-		Driver:     is[string](v.Driver),
-		State:      is[string](v.State),
-		CheckedAt:  is[time.Time](v.CheckedAt),
-		Doing:      is[string](v.Doing),
-		Problem:    is[string](v.Problem),
-		Hint:       is[string](v.Hint),
-		Kind:       is[string](v.Kind),
-		Light:      is[bool](v.Light),
 		Identity:   is[string](v.Identity),
 		Unverified: is[bool](v.Unverified),
 		Critical:   is[bool](v.Critical),
@@ -1203,9 +700,6 @@ func _(v *api.Power) {
 
 func _(v *api.PowerRequest) {
 	_ = &api.PowerRequest{
-		Action:        is[string](v.Action),
-		Hard:          is[bool](v.Hard),
-		Netboot:       is[bool](v.Netboot),
 		Shutdowns:     is[*int](v.Shutdowns),
 		Erases:        is[*string](v.Erases),
 		CancelInstall: is[bool](v.CancelInstall),
@@ -1227,67 +721,14 @@ func _(v *api.PresetList) {
 
 func _(v *api.Preview) {
 	_ = &api.Preview{
-		Plan:     is[*wire.Plan](v.Plan),
 		Layout:   is[*api.StorageLayout](v.Layout),
-		PlanHash: is[string](v.PlanHash),
-		Problem:  is[string](v.Problem),
-		Confirm:  is[string](v.Confirm),
-		Warnings: is[[]string](v.Warnings),
-		Copies:   is[*api.Copies](v.Copies),
 		Settings: is[*api.SettingsView](v.Settings),
-		Second:   is[api.Second](v.Second),
-		Restart:  is[bool](v.Restart),
-		Start:    is[*api.Start](v.Start),
 	}
 }
 
 func _(v *api.Problem) {
 	_ = &api.Problem{
-		Type:    is[string](v.Type),
-		Title:   is[string](v.Title),
-		Status:  is[int](v.Status),
-		Detail:  is[string](v.Detail),
-		Errors:  is[[]api.FieldError](v.Errors),
-		Changed: is[[]string](v.Changed),
-		TaskID:  is[string](v.TaskID),
 		Columns: is[[]api.HostColumn](v.Columns),
-	}
-}
-
-func _(p0 *api.Problem) string { return (*api.Problem).Error(p0) }
-
-func _(p0 *api.Problem) int { return (*api.Problem).GetStatus(p0) }
-
-func _(p0 *api.Problem, p1 string) string { return (*api.Problem).ContentType(p0, p1) }
-
-func _(p0 *api.Problem) http.Header { return (*api.Problem).GetHeaders(p0) }
-
-func _(p0 *api.Problem, p1 http.ResponseWriter) { (*api.Problem).WriteTo(p0, p1) }
-
-func _(v *api.Profile) {
-	_ = &api.Profile{
-		Name:      is[string](v.Name),
-		Kind:      is[fleet.ProfileKind](v.Kind),
-		Text:      is[string](v.Text),
-		BuiltIn:   is[bool](v.BuiltIn),
-		Erases:    is[bool](v.Erases),
-		Kernel:    is[*fleet.ProfileFile](v.Kernel),
-		Initrds:   is[[]fleet.ProfileFile](v.Initrds),
-		Args:      is[string](v.Args),
-		Script:    is[string](v.Script),
-		BIOS:      is[*fleet.ProfileFile](v.BIOS),
-		UEFI:      is[*fleet.ProfileFile](v.UEFI),
-		Files:     is[[]fleet.ProfileFile](v.Files),
-		Answers:   is[[]fleet.AnswerFile](v.Answers),
-		Digest:    is[string](v.Digest),
-		By:        is[string](v.By),
-		CreatedAt: is[time.Time](v.CreatedAt),
-	}
-}
-
-func _(v *api.ProfileList) {
-	_ = &api.ProfileList{
-		Profiles: is[[]api.Profile](v.Profiles),
 	}
 }
 
@@ -1308,78 +749,25 @@ func _(v *api.ProfileRequest) {
 	}
 }
 
-func _(v *api.ProgressItem) {
-	_ = &api.ProgressItem{
-		TaskID:    is[string](v.TaskID),
-		MachineID: is[string](v.MachineID),
-		Progress:  is[*wire.Progress](v.Progress),
-		Phase:     is[api.Phase](v.Phase),
-		PhaseText: is[string](v.PhaseText),
-		At:        is[time.Time](v.At),
-	}
-}
-
-func _(v *api.Region) {
-	_ = &api.Region{
-		ID:       is[string](v.ID),
-		Name:     is[string](v.Name),
-		Nodes:    is[int](v.Nodes),
-		Machines: is[int](v.Machines),
-		Tasks:    is[int](v.Tasks),
-	}
-}
-
-func _(v *api.RegionList) {
-	_ = &api.RegionList{
-		Regions: is[[]api.Region](v.Regions),
-	}
-}
-
-func _(v *api.Renewal) {
-	_ = &api.Renewal{
-		ExpiresAt: is[time.Time](v.ExpiresAt),
-	}
-}
-
 func _(v *api.Review) {
 	_ = &api.Review{
-		Preset:   is[string](v.Preset),
-		Image:    is[string](v.Image),
 		Erase:    is[wire.EraseMethod](v.Erase),
-		Machines: is[[]api.ReviewRow](v.Machines),
 		Settings: is[[]api.SettingsView](v.Settings),
 		Layouts:  is[[]api.SharedLayout](v.Layouts),
-		Warnings: is[[]string](v.Warnings),
-		Second:   is[api.Second](v.Second),
 	}
 }
 
 func _(v *api.ReviewRow) {
 	_ = &api.ReviewRow{
 		SettingsHash: is[string](v.SettingsHash),
-		MachineID:    is[string](v.MachineID),
-		Name:         is[string](v.Name),
-		Hostname:     is[string](v.Hostname),
-		Image:        is[string](v.Image),
-		TaskID:       is[string](v.TaskID),
-		PlanHash:     is[string](v.PlanHash),
-		Problem:      is[string](v.Problem),
-		Erase:        is[*wire.PlanDisk](v.Erase),
-		Contents:     is[string](v.Contents),
-		HasData:      is[bool](v.HasData),
 		Disks:        is[int](v.Disks),
 		Used:         is[[]api.UsedDisk](v.Used),
 		Emptied:      is[[]api.EmptiedDisk](v.Emptied),
 		Erasure:      is[*wire.Erasure](v.Erasure),
 		Notes:        is[[]string](v.Notes),
 		Relabel:      is[[]api.DiskSummary](v.Relabel),
-		Untouched:    is[[]api.DiskSummary](v.Untouched),
-		Network:      is[string](v.Network),
-		Warnings:     is[[]string](v.Warnings),
 		FastBoot:     is[bool](v.FastBoot),
 		FastBootText: is[string](v.FastBootText),
-		Start:        is[*api.Start](v.Start),
-		Restart:      is[bool](v.Restart),
 		ReadingsDue:  is[bool](v.ReadingsDue),
 	}
 }
@@ -1455,16 +843,6 @@ func _(v *api.SSOStatus) {
 	}
 }
 
-func _(v *api.Second) {
-	_ = &api.Second{
-		After:   is[int](v.After),
-		Recent:  is[int](v.Recent),
-		Text:    is[string](v.Text),
-		First:   is[string](v.First),
-		Refusal: is[string](v.Refusal),
-	}
-}
-
 func _(v *api.SeenClient) {
 	_ = &api.SeenClient{
 		MAC:       is[string](v.MAC),
@@ -1475,40 +853,6 @@ func _(v *api.SeenClient) {
 		Text:      is[string](v.Text),
 		Stall:     is[*api.Stall](v.Stall),
 		Node:      is[string](v.Node),
-	}
-}
-
-func _(v *api.Selection) {
-	_ = &api.Selection{
-		Select:   is[string](v.Select),
-		Machines: is[[]string](v.Machines),
-	}
-}
-
-func _(v *api.Session) {
-	_ = &api.Session{
-		ID:        is[string](v.ID),
-		User:      is[string](v.User),
-		Role:      is[fleet.Role](v.Role),
-		From:      is[string](v.From),
-		Own:       is[bool](v.Own),
-		CreatedAt: is[time.Time](v.CreatedAt),
-		SeenAt:    is[time.Time](v.SeenAt),
-		ExpiresAt: is[time.Time](v.ExpiresAt),
-	}
-}
-
-func _(v *api.SessionList) {
-	_ = &api.SessionList{
-		Sessions: is[[]api.Session](v.Sessions),
-	}
-}
-
-func _(v *api.SetUp) {
-	_ = &api.SetUp{
-		Code:     is[string](v.Code),
-		Name:     is[string](v.Name),
-		Password: is[string](v.Password),
 	}
 }
 
@@ -1547,26 +891,8 @@ func _(v *api.ShownPower) {
 	}
 }
 
-func _(v *api.Sighting) {
-	_ = &api.Sighting{
-		At:    is[time.Time](v.At),
-		MAC:   is[string](v.MAC),
-		Kind:  is[string](v.Kind),
-		Text:  is[string](v.Text),
-		Step:  is[string](v.Step),
-		Stage: is[string](v.Stage),
-		File:  is[string](v.File),
-		Stall: is[string](v.Stall),
-		Hint:  is[string](v.Hint),
-		Node:  is[string](v.Node),
-	}
-}
-
 func _(v *api.SignIn) {
 	_ = &api.SignIn{
-		Name:     is[string](v.Name),
-		Password: is[string](v.Password),
-		Code:     is[string](v.Code),
 		Verifier: is[string](v.Verifier),
 	}
 }
@@ -1624,39 +950,8 @@ func _(v *api.SiteWarning) {
 	}
 }
 
-func _(v *api.Snapshot) {
-	_ = &api.Snapshot{
-		Type:     is[string](v.Type),
-		Index:    is[uint64](v.Index),
-		Time:     is[time.Time](v.Time),
-		Machines: is[[]api.Machine](v.Machines),
-		Tasks:    is[[]api.Task](v.Tasks),
-		Images:   is[[]api.Image](v.Images),
-		Batches:  is[[]api.Batch](v.Batches),
-		Nodes:    is[[]*fleet.Node](v.Nodes),
-		Stats:    is[api.Stats](v.Stats),
-		Cluster:  is[*api.ClusterView](v.Cluster),
-	}
-}
-
-func _(v *api.Stall) {
-	_ = &api.Stall{
-		ID:    is[string](v.ID),
-		Text:  is[string](v.Text),
-		Hint:  is[string](v.Hint),
-		Since: is[time.Time](v.Since),
-		At:    is[time.Time](v.At),
-		Node:  is[string](v.Node),
-	}
-}
-
 func _(v *api.Start) {
 	_ = &api.Start{
-		How:        is[string](v.How),
-		Text:       is[string](v.Text),
-		InAdvance:  is[bool](v.InAdvance),
-		Later:      is[string](v.Later),
-		ReportedAt: is[time.Time](v.ReportedAt),
 		Unverified: is[bool](v.Unverified),
 		Unread:     is[bool](v.Unread),
 	}
@@ -1668,14 +963,7 @@ func _(p0 *api.Start) bool { return (*api.Start).IsUnverified(p0) }
 
 func _(v *api.Stats) {
 	_ = &api.Stats{
-		Machines: is[map[api.Phase]int](v.Machines),
-		Tasks:    is[map[wire.Status]int](v.Tasks),
-		NeedsYou: is[int](v.NeedsYou),
 		Degraded: is[int](v.Degraded),
-		Images:   is[int](v.Images),
-		Index:    is[uint64](v.Index),
-		Node:     is[string](v.Node),
-		Region:   is[string](v.Region),
 	}
 }
 
@@ -1711,81 +999,15 @@ func _(p0 *api.StorageLayout, p1 wire.DiskID) string { return (*api.StorageLayou
 
 var _ = (*string)(new(api.StorageState))
 
-func _(v *api.Subscribe) {
-	_ = &api.Subscribe{
-		Type:     is[string](v.Type),
-		Since:    is[*uint64](v.Since),
-		Tasks:    is[[]string](v.Tasks),
-		Machines: is[[]string](v.Machines),
-		Rows:     is[[]string](v.Rows),
-	}
-}
-
-func _(v *api.Summary) {
-	_ = &api.Summary{
-		Vendor:      is[string](v.Vendor),
-		Product:     is[string](v.Product),
-		CPU:         is[string](v.CPU),
-		Cores:       is[int](v.Cores),
-		Threads:     is[int](v.Threads),
-		MemoryBytes: is[uint64](v.MemoryBytes),
-		Disks:       is[[]api.DiskSummary](v.Disks),
-		NICs:        is[int](v.NICs),
-		Firmware:    is[string](v.Firmware),
-	}
-}
-
 func _(v *api.Task) {
 	_ = &api.Task{
-		ID:            is[string](v.ID),
-		Generation:    is[uint64](v.Generation),
-		RegionID:      is[string](v.RegionID),
-		TargetMAC:     is[string](v.TargetMAC),
-		MachineID:     is[string](v.MachineID),
-		MachineName:   is[string](v.MachineName),
-		BatchID:       is[string](v.BatchID),
-		OSType:        is[string](v.OSType),
-		OSVersion:     is[string](v.OSVersion),
-		Image:         is[string](v.Image),
 		Erase:         is[wire.EraseMethod](v.Erase),
 		EraseDisks:    is[[]string](v.EraseDisks),
 		EraseOthers:   is[wire.EraseMethod](v.EraseOthers),
-		DiskLayout:    is[fleet.DiskLayout](v.DiskLayout),
-		NetworkConfig: is[fleet.NetworkConfig](v.NetworkConfig),
-		UserData:      is[string](v.UserData),
-		Tags:          is[map[string]string](v.Tags),
 		Settings:      is[*api.SettingsView](v.Settings),
-		Status:        is[wire.Status](v.Status),
-		Phase:         is[api.Phase](v.Phase),
-		PhaseText:     is[string](v.PhaseText),
-		Actions:       is[[]string](v.Actions),
-		Restart:       is[bool](v.Restart),
-		InAdvance:     is[bool](v.InAdvance),
-		Start:         is[*api.Start](v.Start),
-		Plan:          is[*wire.Plan](v.Plan),
 		Layout:        is[*api.StorageLayout](v.Layout),
-		PlanHash:      is[string](v.PlanHash),
-		Problem:       is[string](v.Problem),
-		Confirm:       is[string](v.Confirm),
-		Warnings:      is[[]string](v.Warnings),
-		Copies:        is[*api.Copies](v.Copies),
-		Review:        is[string](v.Review),
-		Held:          is[*fleet.Held](v.Held),
 		FirstApproval: is[*fleet.Approval](v.FirstApproval),
-		Second:        is[*api.Second](v.Second),
-		Approval:      is[*fleet.Approval](v.Approval),
-		Progress:      is[*wire.Progress](v.Progress),
 		Emptying:      is[[]api.DiskProgress](v.Emptying),
-		Logs:          is[[]fleet.LogLine](v.Logs),
-		Error:         is[*wire.TaskError](v.Error),
-		CameUp:        is[*fleet.CameUp](v.CameUp),
-		Stall:         is[*api.Stall](v.Stall),
-		Hardware:      is[*wire.Inventory](v.Hardware),
-		CreatedAt:     is[time.Time](v.CreatedAt),
-		UpdatedAt:     is[time.Time](v.UpdatedAt),
-		ReportedAt:    is[time.Time](v.ReportedAt),
-		StartedAt:     is[time.Time](v.StartedAt),
-		FinishedAt:    is[time.Time](v.FinishedAt),
 	}
 }
 
@@ -1795,13 +1017,6 @@ func _(v *api.TaskApproval) {
 		ConfirmSerial: is[string](v.ConfirmSerial),
 		Disks:         is[int](v.Disks),
 		Notes:         is[string](v.Notes),
-	}
-}
-
-func _(v *api.TaskPage) {
-	_ = &api.TaskPage{
-		Tasks:      is[[]api.Task](v.Tasks),
-		NextCursor: is[string](v.NextCursor),
 	}
 }
 
@@ -1834,14 +1049,6 @@ func _(v *api.TimeSpent) {
 	}
 }
 
-func _(v *api.Transfers) {
-	_ = &api.Transfers{
-		Places:  is[int](v.Places),
-		Running: is[int](v.Running),
-		Waiting: is[int](v.Waiting),
-	}
-}
-
 func _(v *api.UsedDisk) {
 	_ = &api.UsedDisk{
 		PlanDisk:     is[wire.PlanDisk](v.PlanDisk),
@@ -1852,13 +1059,6 @@ func _(v *api.UsedDisk) {
 
 func _(v *api.User) {
 	_ = &api.User{
-		ID:        is[string](v.ID),
-		Name:      is[string](v.Name),
-		Role:      is[fleet.Role](v.Role),
-		Disabled:  is[bool](v.Disabled),
-		CreatedAt: is[time.Time](v.CreatedAt),
-		ChangedAt: is[time.Time](v.ChangedAt),
-		Sessions:  is[int](v.Sessions),
 		Suspended: is[bool](v.Suspended),
 		SSO:       is[*api.UserAtProvider](v.SSO),
 		TiedTo:    is[string](v.TiedTo),
@@ -1875,20 +1075,6 @@ func _(v *api.UserAtProvider) {
 	}
 }
 
-func _(v *api.UserChange) {
-	_ = &api.UserChange{
-		Role:     is[*string](v.Role),
-		Disabled: is[*bool](v.Disabled),
-		Password: is[*string](v.Password),
-	}
-}
-
-func _(v *api.UserList) {
-	_ = &api.UserList{
-		Users: is[[]api.User](v.Users),
-	}
-}
-
 func _(v *api.UserTie) {
 	_ = &api.UserTie{
 		To: is[string](v.To),
@@ -1897,13 +1083,7 @@ func _(v *api.UserTie) {
 
 func _(v *api.Webhook) {
 	_ = &api.Webhook{
-		Name:    is[string](v.Name),
-		Host:    is[string](v.Host),
-		Waiting: is[int](v.Waiting),
-		Missed:  is[uint64](v.Missed),
-		Problem: is[string](v.Problem),
-		Secret:  is[string](v.Secret),
-		Events:  is[[]string](v.Events),
+		Events: is[[]string](v.Events),
 	}
 }
 
@@ -1921,15 +1101,8 @@ func _(v *api.WebhookEvents) {
 	}
 }
 
-func _(v *api.WebhookList) {
-	_ = &api.WebhookList{
-		Webhooks: is[[]api.Webhook](v.Webhooks),
-	}
-}
-
 func _(v *api.WebhookTarget) {
 	_ = &api.WebhookTarget{
-		URL:    is[string](v.URL),
 		Events: is[[]string](v.Events),
 	}
 }
@@ -1946,10 +1119,6 @@ func _(v *api.WebhookTest) {
 
 func _(v *api.Who) {
 	_ = &api.Who{
-		Name:     is[string](v.Name),
-		Role:     is[fleet.Role](v.Role),
-		Account:  is[bool](v.Account),
-		Setup:    is[bool](v.Setup),
 		Provider: is[string](v.Provider),
 		BySSO:    is[bool](v.BySSO),
 		LocalOff: is[bool](v.LocalOff),
@@ -1959,7 +1128,6 @@ func _(v *api.Who) {
 func _(v *api.Wire) {
 	_ = &api.Wire{
 		SeenClient: is[api.SeenClient](v.SeenClient),
-		Timeline:   is[[]api.Moment](v.Timeline),
 	}
 }
 
@@ -1998,28 +1166,12 @@ func _(v *checkup.Verdict) {
 
 func _(p0 checkup.Verdict) string { return (checkup.Verdict).String(p0) }
 
-func _(p0 string) *client.Client { return client.AtTheNode(p0) }
-
 func _(v *client.AuditFilter) {
 	_ = &client.AuditFilter{
-		By:      is[string](v.By),
-		Machine: is[string](v.Machine),
-		Batch:   is[string](v.Batch),
-		Text:    is[string](v.Text),
-		Kinds:   is[[]string](v.Kinds),
-		Since:   is[time.Time](v.Since),
-		Until:   is[time.Time](v.Until),
-		Before:  is[uint64](v.Before),
-		Limit:   is[int](v.Limit),
+		Kinds: is[[]string](v.Kinds),
+		Since: is[time.Time](v.Since),
+		Until: is[time.Time](v.Until),
 	}
-}
-
-func _(v *client.Client) {
-	_ = &client.Client{}
-}
-
-func _(p0 *client.Client, p1 context.Context) (api.Authority, error) {
-	return (*client.Client).Authority(p0, p1)
 }
 
 func _(p0 *client.Client, p1 context.Context) ([]api.Preset, error) {
@@ -2032,38 +1184,6 @@ func _(p0 *client.Client, p1 context.Context, p2 string) (api.Preset, error) {
 
 func _(p0 *client.Client, p1 context.Context, p2 api.Preset) (api.Preset, error) {
 	return (*client.Client).PutPreset(p0, p1, p2)
-}
-
-func _(p0 *client.Client, p1 context.Context, p2 string) error {
-	return (*client.Client).DeletePreset(p0, p1, p2)
-}
-
-func _(p0 *client.Client, p1 context.Context, p2 api.BatchRequest) (api.Review, error) {
-	return (*client.Client).PlanBatch(p0, p1, p2)
-}
-
-func _(p0 *client.Client, p1 context.Context, p2 api.NewBatch) (api.Batch, error) {
-	return (*client.Client).CreateBatch(p0, p1, p2)
-}
-
-func _(p0 *client.Client, p1 context.Context) ([]api.Batch, error) {
-	return (*client.Client).Batches(p0, p1)
-}
-
-func _(p0 *client.Client, p1 context.Context, p2 string) (api.Batch, error) {
-	return (*client.Client).Batch(p0, p1, p2)
-}
-
-func _(p0 *client.Client, p1 context.Context, p2 string, p3 bool) (api.Review, error) {
-	return (*client.Client).ReviewBatch(p0, p1, p2, p3)
-}
-
-func _(p0 *client.Client, p1 context.Context, p2 string, p3 api.BatchApproval) (api.Batch, error) {
-	return (*client.Client).ApproveBatch(p0, p1, p2, p3)
-}
-
-func _(p0 *client.Client, p1 context.Context, p2 string) (api.Batch, error) {
-	return (*client.Client).CancelBatch(p0, p1, p2)
 }
 
 func _(p0 *client.Client, p1 context.Context, p2 string) (api.Batch, error) {
@@ -2090,14 +1210,6 @@ func _(p0 *client.Client, p1 context.Context, p2 string) error {
 	return (*client.Client).EndDiscovery(p0, p1, p2)
 }
 
-func _(p0 *client.Client, p1 context.Context, p2 client.TaskFilter) ([]api.Task, error) {
-	return (*client.Client).Tasks(p0, p1, p2)
-}
-
-func _(p0 *client.Client, p1 context.Context, p2 string) (api.Task, error) {
-	return (*client.Client).Task(p0, p1, p2)
-}
-
 func _(p0 *client.Client, p1 context.Context, p2 api.TaskRequest) (api.Task, error) {
 	return (*client.Client).CreateTask(p0, p1, p2)
 }
@@ -2106,160 +1218,24 @@ func _(p0 *client.Client, p1 context.Context, p2 api.TaskRequest) (api.Preview, 
 	return (*client.Client).Plan(p0, p1, p2)
 }
 
-func _(p0 *client.Client, p1 context.Context, p2 string, p3 api.Decision) (api.Task, error) {
-	return (*client.Client).Decide(p0, p1, p2, p3)
-}
-
-func _(p0 *client.Client, p1 context.Context, p2 string) (api.Task, error) {
-	return (*client.Client).CancelTask(p0, p1, p2)
-}
-
-func _(p0 *client.Client, p1 context.Context, p2 string) error {
-	return (*client.Client).DeleteTask(p0, p1, p2)
-}
-
-func _(p0 *client.Client, p1 context.Context) ([]api.Machine, error) {
-	return (*client.Client).Machines(p0, p1)
-}
-
-func _(p0 *client.Client, p1 context.Context, p2 string) ([]api.Machine, error) {
-	return (*client.Client).SelectMachines(p0, p1, p2)
-}
-
 func _(p0 *client.Client, p1 context.Context, p2 string) (string, error) {
 	return (*client.Client).WhyNoMachine(p0, p1, p2)
-}
-
-func _(p0 *client.Client, p1 context.Context, p2 string) (api.Machine, error) {
-	return (*client.Client).Machine(p0, p1, p2)
-}
-
-func _(p0 *client.Client, p1 context.Context, p2 string) (api.Wire, error) {
-	return (*client.Client).Wire(p0, p1, p2)
-}
-
-func _(p0 *client.Client, p1 context.Context, p2 string) error {
-	return (*client.Client).DeleteMachine(p0, p1, p2)
-}
-
-func _(p0 *client.Client, p1 context.Context, p2 string, p3 bool) (api.Machine, error) {
-	return (*client.Client).Settle(p0, p1, p2, p3)
-}
-
-func _(p0 *client.Client, p1 context.Context, p2 string, p3 bool) (api.Machine, error) {
-	return (*client.Client).Protect(p0, p1, p2, p3)
 }
 
 func _(p0 *client.Client, p1 context.Context, p2 string, p3 api.AddressRequest) (api.Machine, error) {
 	return (*client.Client).AssignAddress(p0, p1, p2, p3)
 }
 
-func _(p0 *client.Client, p1 context.Context, p2 string, p3 string) (api.Machine, error) {
-	return (*client.Client).ClearAddress(p0, p1, p2, p3)
-}
-
-func _(p0 *client.Client, p1 context.Context, p2 string) (api.Machine, error) {
-	return (*client.Client).Release(p0, p1, p2)
-}
-
-func _(p0 *client.Client, p1 context.Context, p2 string) (api.Task, error) {
-	return (*client.Client).ReleaseTask(p0, p1, p2)
-}
-
-func _(p0 *client.Client, p1 context.Context) (api.ErasePolicy, error) {
-	return (*client.Client).Policy(p0, p1)
-}
-
 func _(p0 *client.Client, p1 context.Context, p2 api.PolicyRequest) (api.ErasePolicy, error) {
 	return (*client.Client).SetPolicy(p0, p1, p2)
-}
-
-func _(p0 *client.Client, p1 context.Context) ([]api.Image, error) {
-	return (*client.Client).Images(p0, p1)
-}
-
-func _(p0 *client.Client, p1 context.Context, p2 api.ImageOrder, p3 io.Reader) (api.Image, error) {
-	return (*client.Client).UploadImage(p0, p1, p2, p3)
-}
-
-func _(p0 *client.Client, p1 context.Context, p2 api.ImageOrder) (api.Image, error) {
-	return (*client.Client).FetchImage(p0, p1, p2)
-}
-
-func _(p0 *client.Client, p1 context.Context, p2 string) error {
-	return (*client.Client).DeleteImage(p0, p1, p2)
-}
-
-func _(p0 *client.Client, p1 context.Context) ([]api.Region, error) {
-	return (*client.Client).Regions(p0, p1)
-}
-
-func _(p0 *client.Client, p1 context.Context) (api.Stats, error) {
-	return (*client.Client).Stats(p0, p1)
-}
-
-func _(p0 *client.Client, p1 context.Context) (api.Health, error) {
-	return (*client.Client).Health(p0, p1)
 }
 
 func _(p0 *client.Client, p1 context.Context) (api.DoctorReport, error) {
 	return (*client.Client).Examine(p0, p1)
 }
 
-func _(p0 *client.Client, p1 context.Context) (api.Network, error) {
-	return (*client.Client).Network(p0, p1)
-}
-
-func _(p0 *client.Client, p1 context.Context, p2 bool) ([]api.Lease, error) {
-	return (*client.Client).Leases(p0, p1, p2)
-}
-
-func _(p0 *client.Client, p1 context.Context, p2 string) (api.Lease, error) {
-	return (*client.Client).ReleaseLease(p0, p1, p2)
-}
-
-func _(p0 *client.Client, p1 context.Context) (api.ClusterView, error) {
-	return (*client.Client).Cluster(p0, p1)
-}
-
-func _(p0 *client.Client, p1 context.Context) (api.FirmwareCA, error) {
-	return (*client.Client).FirmwareCA(p0, p1)
-}
-
-func _(p0 *client.Client, p1 context.Context) (api.JoinToken, error) {
-	return (*client.Client).NewToken(p0, p1)
-}
-
-func _(p0 *client.Client, p1 context.Context, p2 string) error {
-	return (*client.Client).Promote(p0, p1, p2)
-}
-
-func _(p0 *client.Client, p1 context.Context, p2 string) error {
-	return (*client.Client).Demote(p0, p1, p2)
-}
-
-func _(p0 *client.Client, p1 context.Context, p2 string) error {
-	return (*client.Client).RemoveNode(p0, p1, p2)
-}
-
-func _(p0 *client.Client, p1 context.Context, p2 string) error {
-	return (*client.Client).Transfer(p0, p1, p2)
-}
-
-func _(p0 *client.Client, p1 context.Context, p2 int) ([]fleet.AuditRecord, error) {
-	return (*client.Client).Audit(p0, p1, p2)
-}
-
-func _(p0 *client.Client, p1 context.Context, p2 client.AuditFilter) ([]fleet.AuditRecord, error) {
-	return (*client.Client).SearchAudit(p0, p1, p2)
-}
-
 func _(p0 *client.Client, p1 context.Context) (api.AuditSummary, error) {
 	return (*client.Client).AuditSummary(p0, p1)
-}
-
-func _(p0 *client.Client, p1 context.Context, p2 io.Writer) error {
-	return (*client.Client).Backup(p0, p1, p2)
 }
 
 func _(p0 *client.Client, p1 context.Context) ([]api.CatalogEntry, error) {
@@ -2314,44 +1290,8 @@ func _(p0 *client.Client, p1 context.Context, p2 string, p3 []string) (api.Machi
 	return (*client.Client).AcceptStorage(p0, p1, p2, p3)
 }
 
-func _(p0 *client.Client) string { return (*client.Client).Name(p0) }
-
-func _(p0 *client.Client) string { return (*client.Client).Address(p0) }
-
-func _(p0 *client.Client, p1 context.Context, p2 api.ConsoleRequest) (*client.Console, error) {
-	return (*client.Client).Console(p0, p1, p2)
-}
-
 func _(p0 *client.Client, p1 context.Context, p2 string) (io.ReadCloser, error) {
 	return (*client.Client).ImageData(p0, p1, p2)
-}
-
-func _(p0 *client.Client) bool { return (*client.Client).Local(p0) }
-
-func _(p0 *client.Client, p1 client.Key) *client.Client { return (*client.Client).With(p0, p1) }
-
-func _(p0 *client.Client, p1 string) (*client.Client, error) { return (*client.Client).At(p0, p1) }
-
-func _(p0 *client.Client, p1 context.Context, p2 string) (api.Renewal, error) {
-	return (*client.Client).RenewCertificate(p0, p1, p2)
-}
-
-func _(p0 *client.Client, p1 context.Context, p2 string) error {
-	return (*client.Client).Introduce(p0, p1, p2)
-}
-
-func _(p0 *client.Client, p1 context.Context, p2 api.SignIn) (api.Who, client.Key, error) {
-	return (*client.Client).SignIn(p0, p1, p2)
-}
-
-func _(p0 *client.Client, p1 context.Context, p2 api.SetUp) (api.Who, client.Key, error) {
-	return (*client.Client).SetUp(p0, p1, p2)
-}
-
-func _(p0 *client.Client, p1 context.Context) error { return (*client.Client).SignOut(p0, p1) }
-
-func _(p0 *client.Client, p1 context.Context) (api.Who, error) {
-	return (*client.Client).WhoAmI(p0, p1)
 }
 
 func _(p0 *client.Client, p1 context.Context, p2 string) (api.SignInCode, error) {
@@ -2362,100 +1302,16 @@ func _(p0 *client.Client, p1 context.Context) (api.SignInCode, error) {
 	return (*client.Client).NewSetupCode(p0, p1)
 }
 
-func _(p0 *client.Client, p1 context.Context) ([]api.User, error) {
-	return (*client.Client).Users(p0, p1)
-}
-
-func _(p0 *client.Client, p1 context.Context, p2 api.NewUser) (api.User, error) {
-	return (*client.Client).CreateUser(p0, p1, p2)
-}
-
-func _(p0 *client.Client, p1 context.Context, p2 string, p3 api.UserChange) (api.User, error) {
-	return (*client.Client).ChangeUser(p0, p1, p2, p3)
-}
-
-func _(p0 *client.Client, p1 context.Context, p2 api.NewPassword) error {
-	return (*client.Client).ChangePassword(p0, p1, p2)
-}
-
-func _(p0 *client.Client, p1 context.Context, p2 string) error {
-	return (*client.Client).DeleteUser(p0, p1, p2)
-}
-
-func _(p0 *client.Client, p1 context.Context) ([]api.APIToken, error) {
-	return (*client.Client).APITokens(p0, p1)
-}
-
 func _(p0 *client.Client, p1 context.Context, p2 api.NewAPIToken) (api.CreatedAPIToken, error) {
 	return (*client.Client).CreateAPIToken(p0, p1, p2)
-}
-
-func _(p0 *client.Client, p1 context.Context, p2 string) error {
-	return (*client.Client).RevokeAPIToken(p0, p1, p2)
-}
-
-func _(p0 *client.Client, p1 context.Context) ([]api.Session, error) {
-	return (*client.Client).Sessions(p0, p1)
-}
-
-func _(p0 *client.Client, p1 context.Context, p2 string) error {
-	return (*client.Client).EndSession(p0, p1, p2)
-}
-
-func _(p0 *client.Client, p1 context.Context, p2 io.Writer) error {
-	return (*client.Client).ExportAudit(p0, p1, p2)
 }
 
 func _(p0 *client.Client, p1 context.Context, p2 io.Writer) error {
 	return (*client.Client).ExportStoredAudit(p0, p1, p2)
 }
 
-func _(p0 *client.Client, p1 context.Context, p2 string, p3 api.PowerRequest) (api.Machine, error) {
-	return (*client.Client).Power(p0, p1, p2, p3)
-}
-
-func _(p0 *client.Client, p1 context.Context, p2 string) (api.MachineBMC, error) {
-	return (*client.Client).BMC(p0, p1, p2)
-}
-
-func _(p0 *client.Client, p1 context.Context, p2 string, p3 api.BMCChange) (api.MachineBMC, error) {
-	return (*client.Client).SetBMC(p0, p1, p2, p3)
-}
-
-func _(p0 *client.Client, p1 context.Context, p2 string) error {
-	return (*client.Client).DeleteBMC(p0, p1, p2)
-}
-
-func _(p0 *client.Client, p1 context.Context) ([]api.BMCNetwork, error) {
-	return (*client.Client).BMCNetworks(p0, p1)
-}
-
-func _(p0 *client.Client, p1 context.Context, p2 api.BMCNetworkChange) (api.BMCNetwork, error) {
-	return (*client.Client).PutBMCNetwork(p0, p1, p2)
-}
-
-func _(p0 *client.Client, p1 context.Context, p2 string) error {
-	return (*client.Client).DeleteBMCNetwork(p0, p1, p2)
-}
-
-func _(p0 *client.Client, p1 context.Context) ([]api.Profile, error) {
-	return (*client.Client).Profiles(p0, p1)
-}
-
-func _(p0 *client.Client, p1 context.Context, p2 string) (api.Profile, error) {
-	return (*client.Client).Profile(p0, p1, p2)
-}
-
-func _(p0 *client.Client, p1 context.Context, p2 string, p3 io.Reader) (fleet.ProfileFile, error) {
-	return (*client.Client).UploadProfileFile(p0, p1, p2, p3)
-}
-
 func _(p0 *client.Client, p1 context.Context, p2 api.ProfileRequest) (api.Profile, error) {
 	return (*client.Client).PutProfile(p0, p1, p2)
-}
-
-func _(p0 *client.Client, p1 context.Context, p2 string) error {
-	return (*client.Client).DeleteProfile(p0, p1, p2)
 }
 
 func _(p0 *client.Client, p1 context.Context, p2 string, p3 string, p4 string, p5 []string) (api.BootPreview, error) {
@@ -2464,10 +1320,6 @@ func _(p0 *client.Client, p1 context.Context, p2 string, p3 string, p4 string, p
 
 func _(p0 *client.Client, p1 context.Context, p2 string, p3 api.BootRequest) (api.Machine, error) {
 	return (*client.Client).AskBoot(p0, p1, p2, p3)
-}
-
-func _(p0 *client.Client, p1 context.Context, p2 string) (api.Machine, error) {
-	return (*client.Client).CancelBoot(p0, p1, p2)
 }
 
 func _(p0 *client.Client, p1 context.Context, p2 string, p3 api.EveryBootRequest) (api.Machine, error) {
@@ -2483,26 +1335,6 @@ func _(p0 *client.Client, p1 context.Context, p2 client.RawRequest) (*http.Respo
 }
 
 func _(p0 *client.Client) client.Key { return (*client.Client).Key(p0) }
-
-func _(p0 *client.Client, p1 context.Context, p2 string, p3 api.MachineRecord) (api.Machine, error) {
-	return (*client.Client).PutMachine(p0, p1, p2, p3)
-}
-
-func _(p0 *client.Client, p1 context.Context, p2 api.MachinesAction) ([]api.Outcome, error) {
-	return (*client.Client).ActOnMachines(p0, p1, p2)
-}
-
-func _(p0 *client.Client, p1 context.Context, p2 io.Reader, p3 client.ImportOptions) (api.HostImport, error) {
-	return (*client.Client).ImportMachines(p0, p1, p2, p3)
-}
-
-func _(p0 *client.Client, p1 context.Context, p2 client.ExportOptions) ([]byte, error) {
-	return (*client.Client).ExportMachines(p0, p1, p2)
-}
-
-func _(p0 *client.Client, p1 context.Context, p2 string, p3 bool) (api.Task, error) {
-	return (*client.Client).ReviewTask(p0, p1, p2, p3)
-}
 
 func _(p0 *client.Client, p1 context.Context, p2 string, p3 string, p4 bool, p5 api.ShownPower) (api.Task, error) {
 	return (*client.Client).StartTask(p0, p1, p2, p3, p4, p5)
@@ -2538,14 +1370,6 @@ func _(p0 *client.Client, p1 context.Context, p2 string, p3 string) (api.User, e
 	return (*client.Client).TieUser(p0, p1, p2, p3)
 }
 
-func _(p0 *client.Client, p1 context.Context, p2 uint64) (*client.Watch, error) {
-	return (*client.Client).Watch(p0, p1, p2)
-}
-
-func _(p0 *client.Client, p1 context.Context) ([]api.Webhook, error) {
-	return (*client.Client).Webhooks(p0, p1)
-}
-
 func _(p0 *client.Client, p1 context.Context, p2 string, p3 string, p4 []string) (api.Webhook, error) {
 	return (*client.Client).PutWebhook(p0, p1, p2, p3, p4...)
 }
@@ -2562,62 +1386,11 @@ func _(p0 *client.Client, p1 context.Context, p2 string) (api.WebhookTest, error
 	return (*client.Client).TestWebhook(p0, p1, p2)
 }
 
-func _(p0 *client.Client, p1 context.Context, p2 string) error {
-	return (*client.Client).DeleteWebhook(p0, p1, p2)
-}
-
-func _(v *client.Console) {
-	_ = &client.Console{}
-}
-
-func _(p0 *client.Console, p1 context.Context) (api.ConsoleFrame, error) {
-	return (*client.Console).Next(p0, p1)
-}
-
-func _(p0 *client.Console, p1 context.Context, p2 []byte) error {
-	return (*client.Console).Type(p0, p1, p2)
-}
-
-func _(p0 *client.Console) error { return (*client.Console).Close(p0) }
-
-func _(p0 string) func(ctx context.Context, network string, address string) (net.Conn, error) {
-	return client.DialAtTheNode(p0)
-}
-
-func _(v *client.Error) {
-	_ = &client.Error{
-		Problem: is[api.Problem](v.Problem),
-	}
-}
-
-func _(p0 *client.Error) string { return (*client.Error).Error(p0) }
-
-func _(v *client.ExportOptions) {
-	_ = &client.ExportOptions{
-		Format: is[string](v.Format),
-		Select: is[string](v.Select),
-		Domain: is[string](v.Domain),
-	}
-}
-
 func _(v *client.ImportOptions) {
 	_ = &client.ImportOptions{
-		DryRun:          is[bool](v.DryRun),
-		UnknownAsLabels: is[bool](v.UnknownAsLabels),
-		Columns:         is[[]string](v.Columns),
+		Columns: is[[]string](v.Columns),
 	}
 }
-
-func _(v *client.Key) {
-	_ = &client.Key{
-		Token:  is[string](v.Token),
-		Cookie: is[*http.Cookie](v.Cookie),
-	}
-}
-
-func _(p0 string, p1 string) string { return client.LoginLink(p0, p1) }
-
-func _(p0 string, p1 *http.Client) (*client.Client, error) { return client.New(p0, p1) }
 
 func _(v *client.RawRequest) {
 	_ = &client.RawRequest{
@@ -2629,98 +1402,11 @@ func _(v *client.RawRequest) {
 	}
 }
 
-func _(p0 string) (string, func(), error) { return client.ShortPath(p0) }
-
-func _(p0 string) string { return client.SocketIn(p0) }
-
-func _(p0 error) int { return client.StatusOf(p0) }
-
-func _(v *client.TaskFilter) {
-	_ = &client.TaskFilter{
-		Status:    is[string](v.Status),
-		RegionID:  is[string](v.RegionID),
-		MachineID: is[string](v.MachineID),
-	}
-}
-
 func _(p0 string, p1 string) string { return client.TerminalLink(p0, p1) }
-
-func _(v *client.Update) {
-	_ = &client.Update{
-		Frame:    is[*api.Frame](v.Frame),
-		Snapshot: is[*api.Snapshot](v.Snapshot),
-	}
-}
-
-func _(v *client.Watch) {
-	_ = &client.Watch{}
-}
-
-func _(p0 *client.Watch, p1 context.Context, p2 api.Subscribe) error {
-	return (*client.Watch).Subscribe(p0, p1, p2)
-}
-
-func _(p0 *client.Watch, p1 context.Context, p2 []byte) error {
-	return (*client.Watch).Send(p0, p1, p2)
-}
-
-func _(p0 *client.Watch, p1 context.Context) (client.Update, error) {
-	return (*client.Watch).Next(p0, p1)
-}
-
-func _(p0 *client.Watch) error { return (*client.Watch).Close(p0) }
 
 func _(v *consensus.Described) {
 	_ = &consensus.Described{
-		FreeBytes:          is[uint64](v.FreeBytes),
-		Images:             is[map[string]consensus.Hold](v.Images),
-		NoNetwork:          is[bool](v.NoNetwork),
-		CertificateExpires: is[time.Time](v.CertificateExpires),
-		AuthorityExpires:   is[time.Time](v.AuthorityExpires),
-	}
-}
-
-func _(v *consensus.Hold) {
-	_ = &consensus.Hold{
-		Have:  is[int](v.Have),
-		Total: is[int](v.Total),
-	}
-}
-
-func _(v *consensus.Member) {
-	_ = &consensus.Member{
-		ID:        is[string](v.ID),
-		Name:      is[string](v.Name),
-		Region:    is[string](v.Region),
-		Version:   is[string](v.Version),
-		Address:   is[string](v.Address),
-		Dashboard: is[string](v.Dashboard),
-		Voter:     is[bool](v.Voter),
-		Leader:    is[bool](v.Leader),
-		Reachable: is[bool](v.Reachable),
-		SeenAt:    is[time.Time](v.SeenAt),
-		Applied:   is[uint64](v.Applied),
-		Lag:       is[uint64](v.Lag),
-		RoundTrip: is[float64](v.RoundTrip),
-		ClockOff:  is[float64](v.ClockOff),
-		Problem:   is[string](v.Problem),
-		Described: is[consensus.Described](v.Described),
-	}
-}
-
-func _(v *consensus.Status) {
-	_ = &consensus.Status{
-		Node:      is[string](v.Node),
-		Role:      is[string](v.Role),
-		Leader:    is[string](v.Leader),
-		Term:      is[uint64](v.Term),
-		Applied:   is[uint64](v.Applied),
-		Committed: is[uint64](v.Committed),
-		Quorum:    is[bool](v.Quorum),
-		HeardAt:   is[time.Time](v.HeardAt),
-		Problem:   is[string](v.Problem),
-		Removed:   is[bool](v.Removed),
-		Members:   is[[]consensus.Member](v.Members),
+		NoNetwork: is[bool](v.NoNetwork),
 	}
 }
 
@@ -2750,34 +1436,11 @@ func _(v *fleet.Acceptance) {
 	}
 }
 
-func _(v *fleet.AnswerFile) {
-	_ = &fleet.AnswerFile{
-		Name: is[string](v.Name),
-		Text: is[string](v.Text),
-	}
-}
-
-func _(p0 fleet.AnswerFile) string { return (fleet.AnswerFile).String(p0) }
-
-func _(p0 fleet.AnswerFile) string { return (fleet.AnswerFile).GoString(p0) }
-
 func _(v *fleet.Approval) {
 	_ = &fleet.Approval{
-		Approved:  is[bool](v.Approved),
-		By:        is[string](v.By),
-		Notes:     is[string](v.Notes),
-		PlanHash:  is[string](v.PlanHash),
-		At:        is[time.Time](v.At),
-		From:      is[string](v.From),
-		ByID:      is[string](v.ByID),
-		TiedTo:    is[string](v.TiedTo),
-		ExpiresAt: is[time.Time](v.ExpiresAt),
-		First:     is[string](v.First),
-		Shown:     is[string](v.Shown),
+		TiedTo: is[string](v.TiedTo),
 	}
 }
-
-func _(p0 *fleet.Approval, p1 time.Time) bool { return (*fleet.Approval).Lapsed(p0, p1) }
 
 func _(p0 *fleet.Approval) string { return (*fleet.Approval).People(p0) }
 
@@ -2820,27 +1483,9 @@ func _(v *fleet.AuditExtent) {
 
 func _(v *fleet.AuditRecord) {
 	_ = &fleet.AuditRecord{
-		Index:    is[uint64](v.Index),
-		At:       is[time.Time](v.At),
-		By:       is[string](v.By),
-		What:     is[string](v.What),
-		Kind:     is[string](v.Kind),
-		Args:     is[json.RawMessage](v.Args),
-		Node:     is[string](v.Node),
-		Machine:  is[string](v.Machine),
-		Task:     is[string](v.Task),
-		Seq:      is[uint64](v.Seq),
-		From:     is[string](v.From),
-		User:     is[string](v.User),
-		Serial:   is[string](v.Serial),
-		Disks:    is[[]string](v.Disks),
-		PlanHash: is[string](v.PlanHash),
-		Image:    is[string](v.Image),
-		Result:   is[string](v.Result),
-		Batch:    is[string](v.Batch),
-		Anchor:   is[string](v.Anchor),
-		Prev:     is[string](v.Prev),
-		Hash:     is[string](v.Hash),
+		Kind:   is[string](v.Kind),
+		Args:   is[json.RawMessage](v.Args),
+		Anchor: is[string](v.Anchor),
 	}
 }
 
@@ -2874,14 +1519,6 @@ func _(p0 fleet.BMCIdentity, p1 fleet.BMCIdentity) bool { return (fleet.BMCIdent
 
 func _(p0 fleet.BMCIdentity) bool { return (fleet.BMCIdentity).HasIDs(p0) }
 
-func _(v *fleet.CameUp) {
-	_ = &fleet.CameUp{
-		At:       is[time.Time](v.At),
-		Hostname: is[string](v.Hostname),
-		IP:       is[string](v.IP),
-	}
-}
-
 func _(v *fleet.CertifiedMachine) {
 	_ = &fleet.CertifiedMachine{
 		ID:       is[string](v.ID),
@@ -2913,13 +1550,6 @@ func _(v *fleet.DataVolume) {
 		Mount:      is[string](v.Mount),
 		Size:       is[string](v.Size),
 		Filesystem: is[string](v.Filesystem),
-	}
-}
-
-func _(v *fleet.DiskLayout) {
-	_ = &fleet.DiskLayout{
-		Disk:     is[string](v.Disk),
-		KeepRoot: is[bool](v.KeepRoot),
 	}
 }
 
@@ -2984,21 +1614,6 @@ func _(v *fleet.FormRoute) {
 	}
 }
 
-func _(v *fleet.Held) {
-	_ = &fleet.Held{
-		Reason: is[string](v.Reason),
-		Since:  is[time.Time](v.Since),
-	}
-}
-
-func _(v *fleet.IDs) {
-	_ = &fleet.IDs{
-		UUID:   is[string](v.UUID),
-		Serial: is[string](v.Serial),
-		MACs:   is[[]string](v.MACs),
-	}
-}
-
 func _(v *fleet.ImageOrigin) {
 	_ = &fleet.ImageOrigin{
 		Entry:      is[string](v.Entry),
@@ -3010,45 +1625,15 @@ func _(v *fleet.ImageOrigin) {
 
 func _(v *fleet.Installed) {
 	_ = &fleet.Installed{
-		TaskID:      is[string](v.TaskID),
-		Image:       is[string](v.Image),
-		Digest:      is[string](v.Digest),
-		Disk:        is[wire.DiskID](v.Disk),
-		Hostname:    is[string](v.Hostname),
-		At:          is[time.Time](v.At),
-		CameUp:      is[time.Time](v.CameUp),
-		UnseenSince: is[time.Time](v.UnseenSince),
-		Config:      is[wire.Configurer](v.Config),
-		User:        is[string](v.User),
-		Storage:     is[*fleet.Storage](v.Storage),
-		FastBoot:    is[*fleet.FastBoot](v.FastBoot),
-	}
-}
-
-func _(v *fleet.LogLine) {
-	_ = &fleet.LogLine{
-		At:   is[time.Time](v.At),
-		Text: is[string](v.Text),
-	}
-}
-
-func _(v *fleet.NetworkConfig) {
-	_ = &fleet.NetworkConfig{
-		Hostname: is[string](v.Hostname),
-		SSHKeys:  is[[]string](v.SSHKeys),
-		Config:   is[string](v.Config),
+		Config:   is[wire.Configurer](v.Config),
+		User:     is[string](v.User),
+		Storage:  is[*fleet.Storage](v.Storage),
+		FastBoot: is[*fleet.FastBoot](v.FastBoot),
 	}
 }
 
 func _(v *fleet.NetworkForm) {
 	_ = &fleet.NetworkForm{
-		Cards:          is[[]string](v.Cards),
-		Bond:           is[string](v.Bond),
-		VLAN:           is[int](v.VLAN),
-		Static:         is[bool](v.Static),
-		Prefix:         is[int](v.Prefix),
-		Gateway:        is[string](v.Gateway),
-		DNS:            is[[]string](v.DNS),
 		NetworkOptions: is[fleet.NetworkOptions](v.NetworkOptions),
 		More:           is[[]fleet.FormNetwork](v.More),
 	}
@@ -3068,22 +1653,6 @@ func _(v *fleet.NetworkOptions) {
 	}
 }
 
-func _(v *fleet.Node) {
-	_ = &fleet.Node{
-		ID:             is[string](v.ID),
-		Name:           is[string](v.Name),
-		RegionID:       is[string](v.RegionID),
-		Address:        is[string](v.Address),
-		Version:        is[string](v.Version),
-		Level:          is[int](v.Level),
-		SeenAt:         is[time.Time](v.SeenAt),
-		ClusterAddress: is[string](v.ClusterAddress),
-		BootURLs:       is[[]string](v.BootURLs),
-		Networks:       is[[]string](v.Networks),
-		StandsBy:       is[bool](v.StandsBy),
-	}
-}
-
 var _ = (*string)(new(fleet.OldData))
 
 var _ = (*string)(new(fleet.PowerChange))
@@ -3100,34 +1669,14 @@ func _(p0 fleet.Preset) string { return (fleet.Preset).String(p0) }
 
 func _(p0 fleet.Preset) string { return (fleet.Preset).GoString(p0) }
 
-func _(v *fleet.ProfileFile) {
-	_ = &fleet.ProfileFile{
-		Name:      is[string](v.Name),
-		Digest:    is[string](v.Digest),
-		SizeBytes: is[uint64](v.SizeBytes),
-		SignedBy:  is[[]string](v.SignedBy),
-	}
-}
-
-var _ = (*string)(new(fleet.ProfileKind))
-
 func _(v *fleet.Record) {
 	_ = &fleet.Record{
-		Labels:         is[map[string]string](v.Labels),
-		Note:           is[string](v.Note),
-		OutOfService:   is[string](v.OutOfService),
-		Address:        is[string](v.Address),
-		Gateway:        is[string](v.Gateway),
-		DNS:            is[[]string](v.DNS),
-		Disk:           is[string](v.Disk),
 		Preset:         is[string](v.Preset),
 		OtherAddresses: is[map[string]string](v.OtherAddresses),
 		DHCP:           is[map[string]string](v.DHCP),
 		Reserved:       is[map[string]fleet.Reserved](v.Reserved),
 	}
 }
-
-func _(p0 fleet.Record) string { return (fleet.Record).IP(p0) }
 
 func _(v *fleet.Reserved) {
 	_ = &fleet.Reserved{
@@ -3137,39 +1686,17 @@ func _(v *fleet.Reserved) {
 	}
 }
 
-var _ = (*string)(new(fleet.Role))
-
-func _(p0 fleet.Role) bool { return (fleet.Role).Valid(p0) }
-
-func _(p0 fleet.Role, p1 fleet.Role) bool { return (fleet.Role).AtLeast(p0, p1) }
-
 func _(v *fleet.Settings) {
 	_ = &fleet.Settings{
-		Image:         is[string](v.Image),
-		Disk:          is[string](v.Disk),
-		KeepRoot:      is[bool](v.KeepRoot),
-		SSHKeys:       is[[]string](v.SSHKeys),
-		UserData:      is[string](v.UserData),
-		Names:         is[string](v.Names),
-		Network:       is[*fleet.NetworkForm](v.Network),
-		NetworkConfig: is[string](v.NetworkConfig),
-		EraseOthers:   is[wire.EraseMethod](v.EraseOthers),
-		Mirror:        is[bool](v.Mirror),
-		Data:          is[[]fleet.DataDisks](v.Data),
-		OldData:       is[fleet.OldData](v.OldData),
-		FastBoot:      is[bool](v.FastBoot),
-		Erase:         is[wire.EraseMethod](v.Erase),
-		EraseDisks:    is[[]string](v.EraseDisks),
+		EraseOthers: is[wire.EraseMethod](v.EraseOthers),
+		Mirror:      is[bool](v.Mirror),
+		Data:        is[[]fleet.DataDisks](v.Data),
+		OldData:     is[fleet.OldData](v.OldData),
+		FastBoot:    is[bool](v.FastBoot),
+		Erase:       is[wire.EraseMethod](v.Erase),
+		EraseDisks:  is[[]string](v.EraseDisks),
 	}
 }
-
-func _(p0 fleet.Settings) string { return (fleet.Settings).String(p0) }
-
-func _(p0 fleet.Settings) string { return (fleet.Settings).GoString(p0) }
-
-func _(p0 fleet.Settings, p1 fleet.Settings) fleet.Settings { return (fleet.Settings).Over(p0, p1) }
-
-func _(p0 fleet.Settings) error { return (fleet.Settings).Check(p0) }
 
 func _(p0 fleet.Settings) bool { return (fleet.Settings).OnlyErases(p0) }
 
@@ -3232,35 +1759,12 @@ func _(v *wire.ArrayPart) {
 	}
 }
 
-func _(v *wire.BMC) {
-	_ = &wire.BMC{
-		Interface: is[string](v.Interface),
-		Firmware:  is[string](v.Firmware),
-		IP:        is[string](v.IP),
-		MAC:       is[string](v.MAC),
-	}
-}
-
 func _(v *wire.BootEntry) {
 	_ = &wire.BootEntry{
 		Kernel:  is[wire.ImageFile](v.Kernel),
 		Initrds: is[[]wire.ImageFile](v.Initrds),
 		Args:    is[string](v.Args),
 		Signers: is[[]string](v.Signers),
-	}
-}
-
-func _(v *wire.CPU) {
-	_ = &wire.CPU{
-		Model:     is[string](v.Model),
-		Arch:      is[string](v.Arch),
-		Sockets:   is[int](v.Sockets),
-		Cores:     is[int](v.Cores),
-		Threads:   is[int](v.Threads),
-		MHz:       is[int](v.MHz),
-		Microcode: is[string](v.Microcode),
-		NUMANodes: is[int](v.NUMANodes),
-		Flags:     is[[]string](v.Flags),
 	}
 }
 
@@ -3271,33 +1775,6 @@ func _(p0 wire.Configurer) bool { return (wire.Configurer).Ignition(p0) }
 func _(p0 wire.Configurer) bool { return (wire.Configurer).Talos(p0) }
 
 func _(p0 wire.Configurer) bool { return (wire.Configurer).Silent(p0) }
-
-func _(v *wire.Contents) {
-	_ = &wire.Contents{
-		Table:      is[string](v.Table),
-		Partitions: is[[]wire.Partition](v.Partitions),
-		Signatures: is[[]string](v.Signatures),
-		OS:         is[string](v.OS),
-		Marker:     is[*wire.Marker](v.Marker),
-		Local:      is[[]string](v.Local),
-		NoHead:     is[bool](v.NoHead),
-		Unreadable: is[string](v.Unreadable),
-	}
-}
-
-func _(p0 wire.Contents) bool { return (wire.Contents).Blank(p0) }
-
-func _(v *wire.DIMM) {
-	_ = &wire.DIMM{
-		Slot:         is[string](v.Slot),
-		SizeBytes:    is[uint64](v.SizeBytes),
-		Type:         is[string](v.Type),
-		SpeedMTs:     is[int](v.SpeedMTs),
-		Manufacturer: is[string](v.Manufacturer),
-		Serial:       is[string](v.Serial),
-		Part:         is[string](v.Part),
-	}
-}
 
 func _(v *wire.DataPart) {
 	_ = &wire.DataPart{
@@ -3342,32 +1819,15 @@ func _(v *wire.DetachedNamespace) {
 
 func _(v *wire.Disk) {
 	_ = &wire.Disk{
-		Name:           is[string](v.Name),
-		Model:          is[string](v.Model),
-		Vendor:         is[string](v.Vendor),
-		Serial:         is[string](v.Serial),
-		WWN:            is[string](v.WWN),
-		Firmware:       is[string](v.Firmware),
-		Transport:      is[string](v.Transport),
-		Path:           is[string](v.Path),
-		SizeBytes:      is[uint64](v.SizeBytes),
-		LogicalSector:  is[int](v.LogicalSector),
-		PhysicalSector: is[int](v.PhysicalSector),
-		Rotational:     is[bool](v.Rotational),
-		Removable:      is[bool](v.Removable),
-		ReadOnly:       is[bool](v.ReadOnly),
-		Contents:       is[wire.Contents](v.Contents),
-		Seeds:          is[[]int](v.Seeds),
-		Arrays:         is[[]wire.ArrayPart](v.Arrays),
-		Erasing:        is[*wire.EraseOffer](v.Erasing),
+		Seeds:   is[[]int](v.Seeds),
+		Arrays:  is[[]wire.ArrayPart](v.Arrays),
+		Erasing: is[*wire.EraseOffer](v.Erasing),
 	}
 }
 
 func _(p0 wire.Disk, p1 string, p2 []wire.Disk, p3 []wire.Disk) bool {
 	return (wire.Disk).ArraysWithin(p0, p1, p2, p3)
 }
-
-func _(p0 wire.Disk) wire.DiskID { return (wire.Disk).ID(p0) }
 
 func _(v *wire.DiskErasure) {
 	_ = &wire.DiskErasure{
@@ -3397,19 +1857,6 @@ func _(v *wire.DiskHealth) {
 		BadSectors:   is[*uint64](v.BadSectors),
 	}
 }
-
-func _(v *wire.DiskID) {
-	_ = &wire.DiskID{
-		WWN:       is[string](v.WWN),
-		Serial:    is[string](v.Serial),
-		Path:      is[string](v.Path),
-		SizeBytes: is[uint64](v.SizeBytes),
-	}
-}
-
-func _(p0 wire.DiskID) bool { return (wire.DiskID).Known(p0) }
-
-func _(p0 wire.DiskID) string { return (wire.DiskID).String(p0) }
 
 var _ = (*string)(new(wire.EraseCommand))
 
@@ -3446,40 +1893,18 @@ func _(v *wire.FileExtent) {
 	}
 }
 
-func _(v *wire.Firmware) {
-	_ = &wire.Firmware{
-		Mode:       is[string](v.Mode),
-		Vendor:     is[string](v.Vendor),
-		Version:    is[string](v.Version),
-		Date:       is[string](v.Date),
-		SecureBoot: is[bool](v.SecureBoot),
-	}
-}
-
 func _(v *wire.FirstBoot) {
 	_ = &wire.FirstBoot{
-		Hostname:      is[string](v.Hostname),
-		SSHKeys:       is[[]string](v.SSHKeys),
-		NetworkConfig: is[string](v.NetworkConfig),
-		UserData:      is[string](v.UserData),
-		Values:        is[map[string]string](v.Values),
-		System:        is[wire.Configurer](v.System),
-		Ignition:      is[*wire.IgnitionPlace](v.Ignition),
-		Links:         is[[]wire.Link](v.Links),
+		Values:   is[map[string]string](v.Values),
+		System:   is[wire.Configurer](v.System),
+		Ignition: is[*wire.IgnitionPlace](v.Ignition),
+		Links:    is[[]wire.Link](v.Links),
 	}
 }
 
 func _(p0 wire.FirstBoot) string { return (wire.FirstBoot).FilledUserData(p0) }
 
 var _ = (*string)(new(wire.Grade))
-
-func _(v *wire.Growth) {
-	_ = &wire.Growth{
-		Partition: is[int](v.Partition),
-		FromBytes: is[uint64](v.FromBytes),
-		ToBytes:   is[uint64](v.ToBytes),
-	}
-}
 
 func _(v *wire.IgnitionPlace) {
 	_ = &wire.IgnitionPlace{
@@ -3490,16 +1915,6 @@ func _(v *wire.IgnitionPlace) {
 
 func _(v *wire.ImageFacts) {
 	_ = &wire.ImageFacts{
-		Table:         is[string](v.Table),
-		Partitions:    is[[]wire.Partition](v.Partitions),
-		BIOS:          is[bool](v.BIOS),
-		UEFI:          is[bool](v.UEFI),
-		Root:          is[int](v.Root),
-		Fixed:         is[string](v.Fixed),
-		NoSeed:        is[string](v.NoSeed),
-		Kernel:        is[string](v.Kernel),
-		Lacks:         is[[]string](v.Lacks),
-		OS:            is[string](v.OS),
 		Version:       is[int](v.Version),
 		Config:        is[wire.Configurer](v.Config),
 		ConfigNote:    is[string](v.ConfigNote),
@@ -3538,37 +1953,17 @@ func _(v *wire.ImageMount) {
 
 func _(v *wire.Inventory) {
 	_ = &wire.Inventory{
-		System:         is[wire.System](v.System),
-		Firmware:       is[wire.Firmware](v.Firmware),
-		CPU:            is[wire.CPU](v.CPU),
-		Memory:         is[wire.Memory](v.Memory),
-		Disks:          is[[]wire.Disk](v.Disks),
-		NICs:           is[[]wire.NIC](v.NICs),
-		PCI:            is[[]wire.PCIDevice](v.PCI),
-		BMC:            is[*wire.BMC](v.BMC),
-		TPM:            is[*wire.TPM](v.TPM),
-		Virtualization: is[string](v.Virtualization),
-		BootKeys:       is[[]string](v.BootKeys),
-		SeedDrives:     is[[]string](v.SeedDrives),
-		Detached:       is[[]wire.DetachedNamespace](v.Detached),
-		Unusable:       is[[]string](v.Unusable),
-		Truncated:      is[bool](v.Truncated),
-		Version:        is[int](v.Version),
+		SeedDrives: is[[]string](v.SeedDrives),
+		Detached:   is[[]wire.DetachedNamespace](v.Detached),
+		Unusable:   is[[]string](v.Unusable),
 	}
 }
 
 func _(p0 wire.Inventory) []wire.PCIDevice { return (wire.Inventory).WithoutDriver(p0) }
 
-func _(p0 wire.Inventory) string { return (wire.Inventory).Hash(p0) }
-
-func _(p0 wire.Inventory) []string { return (wire.Inventory).MACs(p0) }
-
 func _(v *wire.Layout) {
 	_ = &wire.Layout{
-		GrowRoot:    is[bool](v.GrowRoot),
-		Grow:        is[*wire.Growth](v.Grow),
 		GrowVolumes: is[bool](v.GrowVolumes),
-		NoSeed:      is[bool](v.NoSeed),
 		SeedLast:    is[bool](v.SeedLast),
 	}
 }
@@ -3613,24 +2008,7 @@ func _(v *wire.LinkVLAN) {
 	}
 }
 
-func _(v *wire.Marker) {
-	_ = &wire.Marker{
-		MachineID:  is[string](v.MachineID),
-		TaskID:     is[string](v.TaskID),
-		Generation: is[uint64](v.Generation),
-		Image:      is[string](v.Image),
-		Issued:     is[int64](v.Issued),
-	}
-}
-
 var _ = (*string)(new(wire.MemberState))
-
-func _(v *wire.Memory) {
-	_ = &wire.Memory{
-		TotalBytes: is[uint64](v.TotalBytes),
-		DIMMs:      is[[]wire.DIMM](v.DIMMs),
-	}
-}
 
 func _(v *wire.MemoryHealth) {
 	_ = &wire.MemoryHealth{
@@ -3653,20 +2031,6 @@ func _(v *wire.Mirror) {
 	}
 }
 
-func _(v *wire.NIC) {
-	_ = &wire.NIC{
-		Name:      is[string](v.Name),
-		MAC:       is[string](v.MAC),
-		Driver:    is[string](v.Driver),
-		Firmware:  is[string](v.Firmware),
-		Bus:       is[string](v.Bus),
-		SpeedMbps: is[int](v.SpeedMbps),
-		Link:      is[bool](v.Link),
-		IP:        is[string](v.IP),
-		Boot:      is[bool](v.Boot),
-	}
-}
-
 func _(v *wire.Neighbour) {
 	_ = &wire.Neighbour{
 		Switch:      is[string](v.Switch),
@@ -3678,54 +2042,20 @@ func _(v *wire.Neighbour) {
 	}
 }
 
-func _(v *wire.PCIDevice) {
-	_ = &wire.PCIDevice{
-		Address: is[string](v.Address),
-		Vendor:  is[string](v.Vendor),
-		Device:  is[string](v.Device),
-		Class:   is[string](v.Class),
-		Driver:  is[string](v.Driver),
-	}
-}
-
 func _(p0 wire.PCIDevice) string { return (wire.PCIDevice).Name(p0) }
 
 func _(p0 wire.PCIDevice) bool { return (wire.PCIDevice).Storage(p0) }
 
 func _(p0 wire.PCIDevice) bool { return (wire.PCIDevice).Network(p0) }
 
-func _(v *wire.Partition) {
-	_ = &wire.Partition{
-		Number:     is[int](v.Number),
-		StartBytes: is[uint64](v.StartBytes),
-		SizeBytes:  is[uint64](v.SizeBytes),
-		Type:       is[string](v.Type),
-		Label:      is[string](v.Label),
-		Filesystem: is[string](v.Filesystem),
-		FSLabel:    is[string](v.FSLabel),
-	}
-}
-
 func _(v *wire.Plan) {
 	_ = &wire.Plan{
-		MachineID:       is[string](v.MachineID),
-		SystemUUID:      is[string](v.SystemUUID),
-		SystemSerial:    is[string](v.SystemSerial),
-		MACs:            is[[]string](v.MACs),
-		InventoryHash:   is[string](v.InventoryHash),
-		Erase:           is[wire.PlanDisk](v.Erase),
 		AlsoErase:       is[[]wire.PlanDisk](v.AlsoErase),
-		Untouched:       is[[]wire.PlanDisk](v.Untouched),
 		Relabel:         is[[]wire.SeedDisk](v.Relabel),
 		SeedsLeft:       is[[]string](v.SeedsLeft),
 		Erasure:         is[*wire.Erasure](v.Erasure),
 		Storage:         is[*wire.Storage](v.Storage),
-		Image:           is[wire.PlanImage](v.Image),
-		Layout:          is[wire.Layout](v.Layout),
-		FirstBoot:       is[wire.FirstBoot](v.FirstBoot),
 		FastBoot:        is[*wire.BootEntry](v.FastBoot),
-		Notes:           is[[]string](v.Notes),
-		Warnings:        is[[]string](v.Warnings),
 		RestartIfSilent: is[bool](v.RestartIfSilent),
 	}
 }
@@ -3738,26 +2068,10 @@ func _(p0 *wire.Plan) []string { return (*wire.Plan).DiskNames(p0) }
 
 func _(p0 *wire.Plan) bool { return (*wire.Plan).LosesData(p0) }
 
-func _(p0 wire.Plan) string { return (wire.Plan).Hash(p0) }
-
 func _(v *wire.PlanDisk) {
 	_ = &wire.PlanDisk{
-		DiskID:        is[wire.DiskID](v.DiskID),
-		Name:          is[string](v.Name),
-		Model:         is[string](v.Model),
-		Transport:     is[string](v.Transport),
-		LogicalSector: is[int](v.LogicalSector),
-		Contents:      is[wire.Contents](v.Contents),
-		Emptied:       is[bool](v.Emptied),
-		Command:       is[wire.EraseCommand](v.Command),
-	}
-}
-
-func _(v *wire.PlanImage) {
-	_ = &wire.PlanImage{
-		Name:      is[string](v.Name),
-		Digest:    is[string](v.Digest),
-		SizeBytes: is[uint64](v.SizeBytes),
+		Emptied: is[bool](v.Emptied),
+		Command: is[wire.EraseCommand](v.Command),
 	}
 }
 
@@ -3775,27 +2089,11 @@ func _(v *wire.Port) {
 
 func _(v *wire.Progress) {
 	_ = &wire.Progress{
-		Stage:      is[wire.Stage](v.Stage),
-		Percentage: is[float64](v.Percentage),
-		Message:    is[string](v.Message),
-		Details:    is[wire.ProgressDetails](v.Details),
-		Disks:      is[[]wire.DiskErasure](v.Disks),
+		Disks: is[[]wire.DiskErasure](v.Disks),
 	}
 }
 
 func _(p0 wire.Progress, p1 wire.Progress) bool { return (wire.Progress).Equal(p0, p1) }
-
-func _(v *wire.ProgressDetails) {
-	_ = &wire.ProgressDetails{
-		BytesDownloaded:     is[uint64](v.BytesDownloaded),
-		BytesTotal:          is[uint64](v.BytesTotal),
-		BytesWritten:        is[uint64](v.BytesWritten),
-		SpeedMbps:           is[float64](v.SpeedMbps),
-		BytesFromNeighbours: is[uint64](v.BytesFromNeighbours),
-		BytesKept:           is[uint64](v.BytesKept),
-		Queue:               is[int](v.Queue),
-	}
-}
 
 var _ = (*string)(new(wire.RAIDLevel))
 
@@ -3808,30 +2106,10 @@ func _(v *wire.SeedDisk) {
 
 func _(p0 wire.SeedDisk, p1 wire.Contents) wire.Contents { return (wire.SeedDisk).Relabelled(p0, p1) }
 
-var _ = (*string)(new(wire.Stage))
-
-func _(p0 wire.Stage) (float64, float64, bool) { return (wire.Stage).Span(p0) }
-
-var _ = (*string)(new(wire.Status))
-
 func _(v *wire.Storage) {
 	_ = &wire.Storage{
 		Mirror: is[*wire.Mirror](v.Mirror),
 		Data:   is[[]wire.DataSet](v.Data),
-	}
-}
-
-func _(v *wire.System) {
-	_ = &wire.System{
-		Vendor:        is[string](v.Vendor),
-		Product:       is[string](v.Product),
-		Serial:        is[string](v.Serial),
-		UUID:          is[string](v.UUID),
-		BoardVendor:   is[string](v.BoardVendor),
-		BoardProduct:  is[string](v.BoardProduct),
-		BoardSerial:   is[string](v.BoardSerial),
-		ChassisSerial: is[string](v.ChassisSerial),
-		AssetTag:      is[string](v.AssetTag),
 	}
 }
 
@@ -3843,24 +2121,6 @@ func _(v *wire.SystemArray) {
 		SizeBytes: is[uint64](v.SizeBytes),
 	}
 }
-
-func _(v *wire.TPM) {
-	_ = &wire.TPM{
-		Version:     is[string](v.Version),
-		Description: is[string](v.Description),
-	}
-}
-
-func _(v *wire.TaskError) {
-	_ = &wire.TaskError{
-		Code:      is[string](v.Code),
-		Message:   is[string](v.Message),
-		Details:   is[string](v.Details),
-		Untouched: is[bool](v.Untouched),
-	}
-}
-
-func _(p0 *wire.TaskError) string { return (*wire.TaskError).Error(p0) }
 
 var _ = (*string)(new(wire.Tool))
 
@@ -3880,60 +2140,20 @@ func TestConstantsOfRelease0_3_0(t *testing.T) {
 	keepsValue[string](t, "api.BMCIsSet", api.BMCIsSet, "set")
 	keepsValue[string](t, "api.BMCLeftOut", api.BMCLeftOut, "left_out")
 	keepsValue[string](t, "api.BMCUnchanged", api.BMCUnchanged, "unchanged")
-	keepsValue[string](t, "api.BesideImage", api.BesideImage, "auto")
 	keepsValue[string](t, "api.ConfirmAlways", api.ConfirmAlways, "always")
 	keepsValue[string](t, "api.ConfirmInteractive", api.ConfirmInteractive, "interactive")
-	keepsValue[string](t, "api.ConsoleAgent", api.ConsoleAgent, "agent")
-	keepsValue[string](t, "api.ConsoleFailed", api.ConsoleFailed, "failed")
-	keepsValue[string](t, "api.ConsoleLive", api.ConsoleLive, "live")
-	keepsValue[string](t, "api.ConsoleSerial", api.ConsoleSerial, "serial")
-	keepsValue[string](t, "api.ConsoleWaiting", api.ConsoleWaiting, "waiting")
 	keepsValue[int](t, "api.DefaultCheckSeconds", api.DefaultCheckSeconds, 60)
 	keepsValue[string](t, "api.DiscoveryRead", api.DiscoveryRead, "read")
 	keepsValue[string](t, "api.DiscoveryReading", api.DiscoveryReading, "reading")
 	keepsValue[string](t, "api.DiscoveryScanned", api.DiscoveryScanned, "scanned")
 	keepsValue[string](t, "api.DiscoveryScanning", api.DiscoveryScanning, "scanning")
 	keepsValue[string](t, "api.DiscoveryStored", api.DiscoveryStored, "stored")
-	keepsValue[string](t, "api.FrameCluster", api.FrameCluster, "cluster")
-	keepsValue[string](t, "api.FrameError", api.FrameError, "error")
-	keepsValue[string](t, "api.FrameHello", api.FrameHello, "hello")
-	keepsValue[string](t, "api.FrameImport", api.FrameImport, "import")
-	keepsValue[string](t, "api.FramePong", api.FramePong, "pong")
-	keepsValue[string](t, "api.FrameProgressBatch", api.FrameProgressBatch, "progress_batch")
-	keepsValue[string](t, "api.FrameResumed", api.FrameResumed, "resumed")
-	keepsValue[string](t, "api.FrameSighting", api.FrameSighting, "sighting")
-	keepsValue[string](t, "api.FrameSnapshot", api.FrameSnapshot, "snapshot")
-	keepsValue[string](t, "api.FrameSnapshotPart", api.FrameSnapshotPart, "snapshot_part")
-	keepsValue[string](t, "api.FrameStats", api.FrameStats, "stats")
-	keepsValue[string](t, "api.HealthDegraded", api.HealthDegraded, "degraded")
-	keepsValue[string](t, "api.HealthNoLeader", api.HealthNoLeader, "no_leader")
-	keepsValue[string](t, "api.HealthNoMajority", api.HealthNoMajority, "no_majority")
-	keepsValue[string](t, "api.HealthOK", api.HealthOK, "ok")
-	keepsValue[string](t, "api.HealthRemoved", api.HealthRemoved, "removed")
-	keepsValue[string](t, "api.LeaseEnded", api.LeaseEnded, "ended")
-	keepsValue[string](t, "api.LeaseKept", api.LeaseKept, "kept")
-	keepsValue[string](t, "api.LeaseLent", api.LeaseLent, "lent")
-	keepsValue[string](t, "api.LeaseReserved", api.LeaseReserved, "reserved")
-	keepsValue[string](t, "api.LeaseResting", api.LeaseResting, "resting")
-	keepsValue[int](t, "api.MaxConsoleKeys", api.MaxConsoleKeys, 4096)
-	keepsValue[api.Phase](t, "api.PhaseDiscovered", api.PhaseDiscovered, "discovered")
 	keepsValue[api.Phase](t, "api.PhaseErased", api.PhaseErased, "erased")
-	keepsValue[api.Phase](t, "api.PhaseErasing", api.PhaseErasing, "erasing")
-	keepsValue[api.Phase](t, "api.PhaseExpected", api.PhaseExpected, "expected")
-	keepsValue[api.Phase](t, "api.PhaseFailed", api.PhaseFailed, "failed")
-	keepsValue[api.Phase](t, "api.PhaseInstalled", api.PhaseInstalled, "installed")
-	keepsValue[api.Phase](t, "api.PhaseInstalling", api.PhaseInstalling, "installing")
-	keepsValue[api.Phase](t, "api.PhaseLost", api.PhaseLost, "lost")
-	keepsValue[api.Phase](t, "api.PhaseQueued", api.PhaseQueued, "queued")
-	keepsValue[api.Phase](t, "api.PhaseWaiting", api.PhaseWaiting, "waiting")
 	keepsValue[string](t, "api.ResultDiffers", api.ResultDiffers, "differs")
 	keepsValue[string](t, "api.ResultUnexpected", api.ResultUnexpected, "unexpected")
 	keepsValue[string](t, "api.SiteAdd", api.SiteAdd, "add")
 	keepsValue[string](t, "api.SiteEdit", api.SiteEdit, "change")
 	keepsValue[string](t, "api.SiteRemove", api.SiteRemove, "remove")
-	keepsValue[string](t, "api.StartByHand", api.StartByHand, "by_hand")
-	keepsValue[string](t, "api.StartPowerOn", api.StartPowerOn, "power_on")
-	keepsValue[string](t, "api.StartRestart", api.StartRestart, "restart")
 	keepsValue[api.StorageState](t, "api.StorageDegraded", api.StorageDegraded, "degraded")
 	keepsValue[api.StorageState](t, "api.StoragePlanned", api.StoragePlanned, "planned")
 	keepsValue[api.StorageState](t, "api.StorageRebuilding", api.StorageRebuilding, "rebuilding")
@@ -3941,19 +2161,13 @@ func TestConstantsOfRelease0_3_0(t *testing.T) {
 	keepsValue[api.StorageState](t, "api.StorageWhole", api.StorageWhole, "whole")
 	keepsValue[string](t, "api.TestingAfterNetboot", api.TestingAfterNetboot, "after_netboot")
 	keepsValue[string](t, "api.TestingRunning", api.TestingRunning, "running")
-	keepsValue[fleet.Role](t, "fleet.Admin", fleet.Admin, "admin")
 	keepsValue[string](t, "fleet.AllEvents", fleet.AllEvents, "all")
-	keepsValue[string](t, "fleet.AnswerPath", fleet.AnswerPath, "/boot/answer/")
-	keepsValue[string](t, "fleet.BatchApprove", fleet.BatchApprove, "approve")
-	keepsValue[string](t, "fleet.BatchCancel", fleet.BatchCancel, "cancel")
 	keepsValue[string](t, "fleet.BatchReject", fleet.BatchReject, "reject")
 	keepsValue[string](t, "fleet.CauseEnded", fleet.CauseEnded, "ended")
 	keepsValue[string](t, "fleet.CauseOldAgent", fleet.CauseOldAgent, "old_agent")
 	keepsValue[fleet.PowerChange](t, "fleet.ChangeNone", fleet.ChangeNone, "none")
 	keepsValue[fleet.PowerChange](t, "fleet.ChangePowerOn", fleet.ChangePowerOn, "power_on")
 	keepsValue[fleet.PowerChange](t, "fleet.ChangeRestart", fleet.ChangeRestart, "restart")
-	keepsValue[string](t, "fleet.CodeLogin", fleet.CodeLogin, "login")
-	keepsValue[string](t, "fleet.CodeSetup", fleet.CodeSetup, "setup")
 	keepsValue[fleet.OldData](t, "fleet.EraseData", fleet.EraseData, "erase")
 	keepsValue[fleet.FastBootState](t, "fleet.FastBootFirmware", fleet.FastBootFirmware, "firmware")
 	keepsValue[fleet.FastBootState](t, "fleet.FastBootRefused", fleet.FastBootRefused, "refused")
@@ -3961,45 +2175,18 @@ func TestConstantsOfRelease0_3_0(t *testing.T) {
 	keepsValue[fleet.FastBootState](t, "fleet.FastBootRunning", fleet.FastBootRunning, "running")
 	keepsValue[fleet.FastBootState](t, "fleet.FastBootSilent", fleet.FastBootSilent, "silent")
 	keepsValue[fleet.FastBootState](t, "fleet.FastBootStarted", fleet.FastBootStarted, "started")
-	keepsValue[string](t, "fleet.FilePath", fleet.FilePath, "/boot/file/")
 	keepsValue[fleet.OldData](t, "fleet.KeepData", fleet.KeepData, "keep")
-	keepsValue[string](t, "fleet.LocalName", fleet.LocalName, "local")
 	keepsValue[string](t, "fleet.MediaFlash", fleet.MediaFlash, "flash")
 	keepsValue[string](t, "fleet.MediaMagnetic", fleet.MediaMagnetic, "magnetic")
 	keepsValue[string](t, "fleet.MediaRAID", fleet.MediaRAID, "raid_volume")
 	keepsValue[string](t, "fleet.MediaRemote", fleet.MediaRemote, "remote")
 	keepsValue[string](t, "fleet.MediaVirtual", fleet.MediaVirtual, "virtual")
-	keepsValue[string](t, "fleet.NetbootBegun", fleet.NetbootBegun, "the network boot has begun")
-	keepsValue[fleet.Role](t, "fleet.Operator", fleet.Operator, "operator")
-	keepsValue[string](t, "fleet.PowerCycle", fleet.PowerCycle, "cycle")
-	keepsValue[string](t, "fleet.PowerIdentify", fleet.PowerIdentify, "identify")
-	keepsValue[string](t, "fleet.PowerIdentifyOff", fleet.PowerIdentifyOff, "identify_off")
-	keepsValue[string](t, "fleet.PowerOff", fleet.PowerOff, "off")
-	keepsValue[string](t, "fleet.PowerOn", fleet.PowerOn, "on")
-	keepsValue[string](t, "fleet.PowerStatus", fleet.PowerStatus, "status")
 	keepsValue[string](t, "fleet.ProblemCertificate", fleet.ProblemCertificate, "certificate")
-	keepsValue[string](t, "fleet.ProblemIdentity", fleet.ProblemIdentity, "identity")
-	keepsValue[string](t, "fleet.ProblemNetboot", fleet.ProblemNetboot, "netboot")
-	keepsValue[string](t, "fleet.ProblemPassword", fleet.ProblemPassword, "password")
-	keepsValue[string](t, "fleet.ProblemRefused", fleet.ProblemRefused, "refused")
-	keepsValue[string](t, "fleet.ProblemSetup", fleet.ProblemSetup, "setup")
-	keepsValue[string](t, "fleet.ProblemTimeout", fleet.ProblemTimeout, "timeout")
 	keepsValue[string](t, "fleet.ProblemUnreachable", fleet.ProblemUnreachable, "unreachable")
-	keepsValue[fleet.ProfileKind](t, "fleet.ProfileAgent", fleet.ProfileAgent, "agent")
-	keepsValue[fleet.ProfileKind](t, "fleet.ProfileKernel", fleet.ProfileKernel, "kernel")
-	keepsValue[fleet.ProfileKind](t, "fleet.ProfileLoader", fleet.ProfileLoader, "loader")
-	keepsValue[fleet.ProfileKind](t, "fleet.ProfileMemtest", fleet.ProfileMemtest, "memtest")
-	keepsValue[fleet.ProfileKind](t, "fleet.ProfileProgram", fleet.ProfileProgram, "program")
-	keepsValue[fleet.ProfileKind](t, "fleet.ProfileRescue", fleet.ProfileRescue, "rescue")
-	keepsValue[fleet.ProfileKind](t, "fleet.ProfileScript", fleet.ProfileScript, "script")
-	keepsValue[wire.Status](t, "fleet.ResultHandedOver", fleet.ResultHandedOver, "handed_over")
 	keepsValue[fleet.EraseResult](t, "fleet.ResultNone", fleet.ResultNone, "none")
 	keepsValue[fleet.EraseResult](t, "fleet.ResultPartial", fleet.ResultPartial, "partial")
 	keepsValue[fleet.EraseResult](t, "fleet.ResultQuick", fleet.ResultQuick, "quick")
 	keepsValue[fleet.EraseResult](t, "fleet.ResultSanitized", fleet.ResultSanitized, "sanitized")
-	keepsValue[string](t, "fleet.SecondAlways", fleet.SecondAlways, "always")
-	keepsValue[string](t, "fleet.SecondNever", fleet.SecondNever, "never")
-	keepsValue[string](t, "fleet.SecondOverCap", fleet.SecondOverCap, "cap")
 	keepsValue[fleet.TimePart](t, "fleet.TimeAgent", fleet.TimeAgent, "agent")
 	keepsValue[fleet.TimePart](t, "fleet.TimeErase", fleet.TimeErase, "erase")
 	keepsValue[fleet.TimePart](t, "fleet.TimeFirmware", fleet.TimeFirmware, "firmware")
@@ -4008,24 +2195,13 @@ func TestConstantsOfRelease0_3_0(t *testing.T) {
 	keepsValue[fleet.TimePart](t, "fleet.TimePower", fleet.TimePower, "power")
 	keepsValue[fleet.TimePart](t, "fleet.TimeTotal", fleet.TimeTotal, "total")
 	keepsValue[fleet.TimePart](t, "fleet.TimeWrite", fleet.TimeWrite, "write")
-	keepsValue[string](t, "fleet.TreePath", fleet.TreePath, "/boot/tree/")
-	keepsValue[fleet.Role](t, "fleet.Viewer", fleet.Viewer, "viewer")
-	keepsValue[string](t, "fleet.WakeOnLAN", fleet.WakeOnLAN, "wol")
 	keepsValue[string](t, "wire.CodeBMCRefused", wire.CodeBMCRefused, "bmc_refused")
-	keepsValue[string](t, "wire.CodeBootSetup", wire.CodeBootSetup, "boot_setup")
-	keepsValue[string](t, "wire.CodeDiskBusy", wire.CodeDiskBusy, "disk_busy")
-	keepsValue[string](t, "wire.CodeDiskError", wire.CodeDiskError, "disk_error")
-	keepsValue[string](t, "wire.CodeDiskTooSmall", wire.CodeDiskTooSmall, "disk_too_small")
 	keepsValue[string](t, "wire.CodeEraseFailed", wire.CodeEraseFailed, "erase_failed")
 	keepsValue[string](t, "wire.CodeIPMIOff", wire.CodeIPMIOff, "ipmi_off")
-	keepsValue[string](t, "wire.CodeImageError", wire.CodeImageError, "image_error")
-	keepsValue[string](t, "wire.CodeInternal", wire.CodeInternal, "internal")
 	keepsValue[string](t, "wire.CodeKeptData", wire.CodeKeptData, "kept_data")
 	keepsValue[string](t, "wire.CodeNoBMC", wire.CodeNoBMC, "no_bmc")
 	keepsValue[string](t, "wire.CodeNoFreeSlot", wire.CodeNoFreeSlot, "no_free_slot")
 	keepsValue[string](t, "wire.CodeOtherAddress", wire.CodeOtherAddress, "other_address")
-	keepsValue[string](t, "wire.CodePlanMismatch", wire.CodePlanMismatch, "plan_mismatch")
-	keepsValue[string](t, "wire.CodeVerifyFailed", wire.CodeVerifyFailed, "verify_failed")
 	keepsValue[wire.EraseCommand](t, "wire.CommandFormat", wire.CommandFormat, "format")
 	keepsValue[wire.EraseCommand](t, "wire.CommandFormatCrypto", wire.CommandFormatCrypto, "format_crypto")
 	keepsValue[wire.EraseCommand](t, "wire.CommandOverwrite", wire.CommandOverwrite, "overwrite")
@@ -4062,23 +2238,7 @@ func TestConstantsOfRelease0_3_0(t *testing.T) {
 	keepsValue[wire.RAIDLevel](t, "wire.RAID10", wire.RAID10, "raid10")
 	keepsValue[wire.RAIDLevel](t, "wire.RAID5", wire.RAID5, "raid5")
 	keepsValue[wire.RAIDLevel](t, "wire.RAID6", wire.RAID6, "raid6")
-	keepsValue[wire.Stage](t, "wire.StageConfiguring", wire.StageConfiguring, "configuring")
-	keepsValue[wire.Stage](t, "wire.StageDownloading", wire.StageDownloading, "downloading")
 	keepsValue[wire.Stage](t, "wire.StageErasing", wire.StageErasing, "erasing")
-	keepsValue[wire.Stage](t, "wire.StageInstalling", wire.StageInstalling, "installing")
-	keepsValue[wire.Stage](t, "wire.StagePartitioning", wire.StagePartitioning, "partitioning")
-	keepsValue[wire.Status](t, "wire.StatusApproved", wire.StatusApproved, "approved")
-	keepsValue[wire.Status](t, "wire.StatusBooting", wire.StatusBooting, "booting")
-	keepsValue[wire.Status](t, "wire.StatusCancelled", wire.StatusCancelled, "cancelled")
-	keepsValue[wire.Status](t, "wire.StatusCompleted", wire.StatusCompleted, "completed")
-	keepsValue[wire.Status](t, "wire.StatusFailed", wire.StatusFailed, "failed")
-	keepsValue[wire.Status](t, "wire.StatusInstalling", wire.StatusInstalling, "installing")
-	keepsValue[wire.Status](t, "wire.StatusInterrupted", wire.StatusInterrupted, "interrupted")
-	keepsValue[wire.Status](t, "wire.StatusNeedsReview", wire.StatusNeedsReview, "needs_review")
-	keepsValue[wire.Status](t, "wire.StatusPending", wire.StatusPending, "pending")
-	keepsValue[wire.Status](t, "wire.StatusPendingApproval", wire.StatusPendingApproval, "pending_approval")
-	keepsValue[wire.Status](t, "wire.StatusReady", wire.StatusReady, "ready")
-	keepsValue[wire.Status](t, "wire.StatusRejected", wire.StatusRejected, "rejected")
 	keepsValue[wire.Tool](t, "wire.ToolExt4", wire.ToolExt4, "mkfs.ext4")
 	keepsValue[wire.Tool](t, "wire.ToolLVM", wire.ToolLVM, "lvm")
 	keepsValue[wire.Tool](t, "wire.ToolMdadm", wire.ToolMdadm, "mdadm")

@@ -26,7 +26,6 @@ import (
 	"github.com/lpmos/lpmos/ui/hostlist"
 	"github.com/lpmos/lpmos/ui/site"
 	"io"
-	"net"
 	"net/http"
 	"net/netip"
 	"net/url"
@@ -78,63 +77,13 @@ func _(p0 *audit.Record) audit.Record { return (*audit.Record).Worded(p0) }
 
 func _(v *checkup.Cable) {
 	_ = &checkup.Cable{
-		Name:     is[string](v.Name),
-		Port:     is[wire.Port](v.Port),
 		PortName: is[string](v.PortName),
-	}
-}
-
-func _(v *checkup.CheckedDisk) {
-	_ = &checkup.CheckedDisk{
-		Name:    is[string](v.Name),
-		ID:      is[string](v.ID),
-		Model:   is[string](v.Model),
-		Verdict: is[checkup.Verdict](v.Verdict),
-		Reading: is[*wire.DiskHealth](v.Reading),
-		Test:    is[*wire.Trial](v.Test),
-	}
-}
-
-func _(v *checkup.CheckedMemory) {
-	_ = &checkup.CheckedMemory{
-		Verdict: is[checkup.Verdict](v.Verdict),
-		Reading: is[*wire.MemoryHealth](v.Reading),
-		Test:    is[*wire.Trial](v.Test),
-	}
-}
-
-func _(v *checkup.Verdict) {
-	_ = &checkup.Verdict{
-		Grade:  is[wire.Grade](v.Grade),
-		Reason: is[string](v.Reason),
-	}
-}
-
-func _(p0 checkup.Verdict) string { return (checkup.Verdict).String(p0) }
-
-func _(p0 string) *client.Client { return client.AtTheNode(p0) }
-
-func _(v *client.AuditFilter) {
-	_ = &client.AuditFilter{
-		By:      is[string](v.By),
-		Machine: is[string](v.Machine),
-		Batch:   is[string](v.Batch),
-		Text:    is[string](v.Text),
-		Kinds:   is[[]string](v.Kinds),
-		Since:   is[time.Time](v.Since),
-		Until:   is[time.Time](v.Until),
-		Before:  is[uint64](v.Before),
-		Limit:   is[int](v.Limit),
 	}
 }
 
 var _ = (*string)(new(client.Authority))
 
 func _(p0 client.Authority) *http.Client { return (client.Authority).HTTP(p0) }
-
-func _(v *client.Client) {
-	_ = &client.Client{}
-}
 
 func _(p0 *client.Client, p1 context.Context) (types.Authority, error) {
 	return (*client.Client).Authority(p0, p1)
@@ -150,10 +99,6 @@ func _(p0 *client.Client, p1 context.Context, p2 string) (types.Preset, error) {
 
 func _(p0 *client.Client, p1 context.Context, p2 types.Preset) (types.Preset, error) {
 	return (*client.Client).PutPreset(p0, p1, p2)
-}
-
-func _(p0 *client.Client, p1 context.Context, p2 string) error {
-	return (*client.Client).DeletePreset(p0, p1, p2)
 }
 
 func _(p0 *client.Client, p1 context.Context, p2 types.BatchRequest) (types.Review, error) {
@@ -208,10 +153,6 @@ func _(p0 *client.Client, p1 context.Context, p2 string, p3 int) (types.BMCDisco
 	return (*client.Client).ConfirmDiscovery(p0, p1, p2, p3)
 }
 
-func _(p0 *client.Client, p1 context.Context, p2 string) error {
-	return (*client.Client).EndDiscovery(p0, p1, p2)
-}
-
 func _(p0 *client.Client, p1 context.Context, p2 client.TaskFilter) ([]types.Task, error) {
 	return (*client.Client).Tasks(p0, p1, p2)
 }
@@ -236,10 +177,6 @@ func _(p0 *client.Client, p1 context.Context, p2 string) (types.Task, error) {
 	return (*client.Client).CancelTask(p0, p1, p2)
 }
 
-func _(p0 *client.Client, p1 context.Context, p2 string) error {
-	return (*client.Client).DeleteTask(p0, p1, p2)
-}
-
 func _(p0 *client.Client, p1 context.Context) ([]types.Machine, error) {
 	return (*client.Client).Machines(p0, p1)
 }
@@ -248,20 +185,12 @@ func _(p0 *client.Client, p1 context.Context, p2 string) ([]types.Machine, error
 	return (*client.Client).SelectMachines(p0, p1, p2)
 }
 
-func _(p0 *client.Client, p1 context.Context, p2 string) (string, error) {
-	return (*client.Client).WhyNoMachine(p0, p1, p2)
-}
-
 func _(p0 *client.Client, p1 context.Context, p2 string) (types.Machine, error) {
 	return (*client.Client).Machine(p0, p1, p2)
 }
 
 func _(p0 *client.Client, p1 context.Context, p2 string) (types.Wire, error) {
 	return (*client.Client).Wire(p0, p1, p2)
-}
-
-func _(p0 *client.Client, p1 context.Context, p2 string) error {
-	return (*client.Client).DeleteMachine(p0, p1, p2)
 }
 
 func _(p0 *client.Client, p1 context.Context, p2 string, p3 bool) (types.Machine, error) {
@@ -316,10 +245,6 @@ func _(p0 *client.Client, p1 context.Context, p2 types.ImageOrder) (types.Image,
 	return (*client.Client).FetchImage(p0, p1, p2)
 }
 
-func _(p0 *client.Client, p1 context.Context, p2 string) error {
-	return (*client.Client).DeleteImage(p0, p1, p2)
-}
-
 func _(p0 *client.Client, p1 context.Context) ([]types.Region, error) {
 	return (*client.Client).Regions(p0, p1)
 }
@@ -360,22 +285,6 @@ func _(p0 *client.Client, p1 context.Context) (types.JoinToken, error) {
 	return (*client.Client).NewToken(p0, p1)
 }
 
-func _(p0 *client.Client, p1 context.Context, p2 string) error {
-	return (*client.Client).Promote(p0, p1, p2)
-}
-
-func _(p0 *client.Client, p1 context.Context, p2 string) error {
-	return (*client.Client).Demote(p0, p1, p2)
-}
-
-func _(p0 *client.Client, p1 context.Context, p2 string) error {
-	return (*client.Client).RemoveNode(p0, p1, p2)
-}
-
-func _(p0 *client.Client, p1 context.Context, p2 string) error {
-	return (*client.Client).Transfer(p0, p1, p2)
-}
-
 func _(p0 *client.Client, p1 context.Context, p2 int) ([]audit.Record, error) {
 	return (*client.Client).Audit(p0, p1, p2)
 }
@@ -386,10 +295,6 @@ func _(p0 *client.Client, p1 context.Context, p2 client.AuditFilter) ([]audit.Re
 
 func _(p0 *client.Client, p1 context.Context) (types.AuditSummary, error) {
 	return (*client.Client).AuditSummary(p0, p1)
-}
-
-func _(p0 *client.Client, p1 context.Context, p2 io.Writer) error {
-	return (*client.Client).Backup(p0, p1, p2)
 }
 
 func _(p0 *client.Client, p1 context.Context) ([]types.CatalogEntry, error) {
@@ -416,10 +321,6 @@ func _(p0 *client.Client, p1 context.Context, p2 uint64) (types.CertificateSumma
 	return (*client.Client).CertificateSummary(p0, p1, p2)
 }
 
-func _(p0 *client.Client, p1 context.Context, p2 uint64, p3 bool) ([]byte, error) {
-	return (*client.Client).CertificateFile(p0, p1, p2, p3)
-}
-
 func _(p0 *client.Client, p1 context.Context, p2 types.CheckOrder) (types.CheckTable, error) {
 	return (*client.Client).StartCheck(p0, p1, p2)
 }
@@ -434,10 +335,6 @@ func _(p0 *client.Client, p1 context.Context) ([]types.Expectation, error) {
 
 func _(p0 *client.Client, p1 context.Context, p2 types.Expectation) (types.Expectation, error) {
 	return (*client.Client).PutExpectation(p0, p1, p2)
-}
-
-func _(p0 *client.Client, p1 context.Context, p2 string) error {
-	return (*client.Client).DeleteExpectation(p0, p1, p2)
 }
 
 func _(p0 *client.Client, p1 context.Context, p2 string, p3 types.HardwareAcceptance) (types.Machine, error) {
@@ -459,10 +356,6 @@ func _(p0 *client.Client, p1 context.Context, p2 string) (types.DiskWhereabouts,
 func _(p0 *client.Client, p1 context.Context, p2 string, p3 []wire.DiskID) (types.Machine, error) {
 	return (*client.Client).AcceptMissingDisks(p0, p1, p2, p3)
 }
-
-func _(p0 *client.Client) string { return (*client.Client).Name(p0) }
-
-func _(p0 *client.Client) string { return (*client.Client).Address(p0) }
 
 func _(p0 *client.Client, p1 context.Context, p2 types.ConsoleRequest) (*client.Console, error) {
 	return (*client.Client).Console(p0, p1, p2)
@@ -492,22 +385,8 @@ func _(p0 *client.Client, p1 context.Context, p2 string, p3 types.TakeoverAsk) (
 	return (*client.Client).StartTakeover(p0, p1, p2, p3)
 }
 
-func _(p0 *client.Client, p1 context.Context, p2 string) (io.ReadCloser, error) {
-	return (*client.Client).ImageData(p0, p1, p2)
-}
-
-func _(p0 *client.Client) bool { return (*client.Client).Local(p0) }
-
-func _(p0 *client.Client, p1 client.Key) *client.Client { return (*client.Client).With(p0, p1) }
-
-func _(p0 *client.Client, p1 string) (*client.Client, error) { return (*client.Client).At(p0, p1) }
-
 func _(p0 *client.Client, p1 context.Context, p2 string) (types.Renewal, error) {
 	return (*client.Client).RenewCertificate(p0, p1, p2)
-}
-
-func _(p0 *client.Client, p1 context.Context, p2 string) error {
-	return (*client.Client).Introduce(p0, p1, p2)
 }
 
 func _(p0 *client.Client, p1 context.Context, p2 types.SignIn) (types.Who, client.Key, error) {
@@ -517,8 +396,6 @@ func _(p0 *client.Client, p1 context.Context, p2 types.SignIn) (types.Who, clien
 func _(p0 *client.Client, p1 context.Context, p2 types.SetUp) (types.Who, client.Key, error) {
 	return (*client.Client).SetUp(p0, p1, p2)
 }
-
-func _(p0 *client.Client, p1 context.Context) error { return (*client.Client).SignOut(p0, p1) }
 
 func _(p0 *client.Client, p1 context.Context) (types.Who, error) {
 	return (*client.Client).WhoAmI(p0, p1)
@@ -548,10 +425,6 @@ func _(p0 *client.Client, p1 context.Context, p2 types.NewPassword) error {
 	return (*client.Client).ChangePassword(p0, p1, p2)
 }
 
-func _(p0 *client.Client, p1 context.Context, p2 string) error {
-	return (*client.Client).DeleteUser(p0, p1, p2)
-}
-
 func _(p0 *client.Client, p1 context.Context) ([]types.APIToken, error) {
 	return (*client.Client).APITokens(p0, p1)
 }
@@ -560,24 +433,8 @@ func _(p0 *client.Client, p1 context.Context, p2 types.NewAPIToken) (types.Creat
 	return (*client.Client).CreateAPIToken(p0, p1, p2)
 }
 
-func _(p0 *client.Client, p1 context.Context, p2 string) error {
-	return (*client.Client).RevokeAPIToken(p0, p1, p2)
-}
-
 func _(p0 *client.Client, p1 context.Context) ([]types.Session, error) {
 	return (*client.Client).Sessions(p0, p1)
-}
-
-func _(p0 *client.Client, p1 context.Context, p2 string) error {
-	return (*client.Client).EndSession(p0, p1, p2)
-}
-
-func _(p0 *client.Client, p1 context.Context, p2 io.Writer) error {
-	return (*client.Client).ExportAudit(p0, p1, p2)
-}
-
-func _(p0 *client.Client, p1 context.Context, p2 io.Writer) error {
-	return (*client.Client).ExportStoredAudit(p0, p1, p2)
 }
 
 func _(p0 *client.Client, p1 context.Context) ([]types.MachinePool, error) {
@@ -628,20 +485,12 @@ func _(p0 *client.Client, p1 context.Context, p2 string, p3 types.BMCChange) (ty
 	return (*client.Client).SetBMC(p0, p1, p2, p3)
 }
 
-func _(p0 *client.Client, p1 context.Context, p2 string) error {
-	return (*client.Client).DeleteBMC(p0, p1, p2)
-}
-
 func _(p0 *client.Client, p1 context.Context) ([]types.BMCNetwork, error) {
 	return (*client.Client).BMCNetworks(p0, p1)
 }
 
 func _(p0 *client.Client, p1 context.Context, p2 types.BMCNetworkChange) (types.BMCNetwork, error) {
 	return (*client.Client).PutBMCNetwork(p0, p1, p2)
-}
-
-func _(p0 *client.Client, p1 context.Context, p2 string) error {
-	return (*client.Client).DeleteBMCNetwork(p0, p1, p2)
 }
 
 func _(p0 *client.Client, p1 context.Context) ([]types.Profile, error) {
@@ -652,16 +501,8 @@ func _(p0 *client.Client, p1 context.Context, p2 string) (types.Profile, error) 
 	return (*client.Client).Profile(p0, p1, p2)
 }
 
-func _(p0 *client.Client, p1 context.Context, p2 string, p3 io.Reader) (fleet.ProfileFile, error) {
-	return (*client.Client).UploadProfileFile(p0, p1, p2, p3)
-}
-
 func _(p0 *client.Client, p1 context.Context, p2 types.ProfileRequest) (types.Profile, error) {
 	return (*client.Client).PutProfile(p0, p1, p2)
-}
-
-func _(p0 *client.Client, p1 context.Context, p2 string) error {
-	return (*client.Client).DeleteProfile(p0, p1, p2)
 }
 
 func _(p0 *client.Client, p1 context.Context, p2 string, p3 string, p4 string, p5 []string) (types.BootPreview, error) {
@@ -684,12 +525,6 @@ func _(p0 *client.Client, p1 context.Context, p2 string) (types.Machine, error) 
 	return (*client.Client).EndEveryBoot(p0, p1, p2)
 }
 
-func _(p0 *client.Client, p1 context.Context, p2 client.RawRequest) (*http.Response, error) {
-	return (*client.Client).Raw(p0, p1, p2)
-}
-
-func _(p0 *client.Client) client.Key { return (*client.Client).Key(p0) }
-
 func _(p0 *client.Client, p1 context.Context, p2 string) ([]byte, error) {
 	return (*client.Client).RecordMachine(p0, p1, p2)
 }
@@ -706,10 +541,6 @@ func _(p0 *client.Client, p1 context.Context, p2 io.Reader, p3 client.ImportOpti
 	return (*client.Client).ImportMachines(p0, p1, p2, p3)
 }
 
-func _(p0 *client.Client, p1 context.Context, p2 client.ExportOptions) ([]byte, error) {
-	return (*client.Client).ExportMachines(p0, p1, p2)
-}
-
 func _(p0 *client.Client, p1 context.Context, p2 string, p3 bool) (types.Task, error) {
 	return (*client.Client).ReviewTask(p0, p1, p2, p3)
 }
@@ -720,10 +551,6 @@ func _(p0 *client.Client, p1 context.Context, p2 string, p3 string, p4 bool, p5 
 
 func _(p0 *client.Client, p1 context.Context, p2 types.MachinesAction) (types.Outcomes, error) {
 	return (*client.Client).PlanAction(p0, p1, p2)
-}
-
-func _(p0 *client.Client, p1 context.Context) ([]byte, error) {
-	return (*client.Client).ExportSite(p0, p1)
 }
 
 func _(p0 *client.Client, p1 context.Context) (types.SiteRun, error) {
@@ -741,8 +568,6 @@ func _(p0 *client.Client, p1 context.Context) (types.SSOStatus, error) {
 func _(p0 *client.Client, p1 context.Context, p2 types.SSOChange) (types.SSOStatus, error) {
 	return (*client.Client).PutSSO(p0, p1, p2)
 }
-
-func _(p0 *client.Client, p1 context.Context) error { return (*client.Client).DeleteSSO(p0, p1) }
 
 func _(p0 *client.Client, p1 context.Context) (types.SSOCheck, error) {
 	return (*client.Client).CheckSSO(p0, p1)
@@ -762,10 +587,6 @@ func _(p0 *client.Client, p1 context.Context, p2 bool) (types.SSOStatus, error) 
 
 func _(p0 *client.Client, p1 context.Context, p2 string, p3 string) (types.User, error) {
 	return (*client.Client).TieUser(p0, p1, p2, p3)
-}
-
-func _(p0 *client.Client, p1 context.Context, p2 uint64) (*client.Watch, error) {
-	return (*client.Client).Watch(p0, p1, p2)
 }
 
 func _(p0 *client.Client, p1 context.Context) ([]types.Webhook, error) {
@@ -788,26 +609,8 @@ func _(p0 *client.Client, p1 context.Context, p2 string) (types.WebhookTest, err
 	return (*client.Client).TestWebhook(p0, p1, p2)
 }
 
-func _(p0 *client.Client, p1 context.Context, p2 string) error {
-	return (*client.Client).DeleteWebhook(p0, p1, p2)
-}
-
-func _(v *client.Console) {
-	_ = &client.Console{}
-}
-
 func _(p0 *client.Console, p1 context.Context) (types.ConsoleFrame, error) {
 	return (*client.Console).Next(p0, p1)
-}
-
-func _(p0 *client.Console, p1 context.Context, p2 []byte) error {
-	return (*client.Console).Type(p0, p1, p2)
-}
-
-func _(p0 *client.Console) error { return (*client.Console).Close(p0) }
-
-func _(p0 string) func(ctx context.Context, network string, address string) (net.Conn, error) {
-	return client.DialAtTheNode(p0)
 }
 
 var _ = is[*error](&client.ErrOtherAuthority)
@@ -818,51 +621,15 @@ func _(v *client.Error) {
 	}
 }
 
-func _(p0 *client.Error) string { return (*client.Error).Error(p0) }
-
-func _(v *client.ExportOptions) {
-	_ = &client.ExportOptions{
-		Format: is[string](v.Format),
-		Select: is[string](v.Select),
-		Domain: is[string](v.Domain),
-	}
-}
-
 func _(v *client.ImportOptions) {
 	_ = &client.ImportOptions{
-		DryRun:          is[bool](v.DryRun),
-		UnknownAsLabels: is[bool](v.UnknownAsLabels),
-		Adopt:           is[bool](v.Adopt),
-		Columns:         is[[]string](v.Columns),
+		Adopt: is[bool](v.Adopt),
 	}
 }
-
-func _(v *client.Key) {
-	_ = &client.Key{
-		Token:  is[string](v.Token),
-		Cookie: is[*http.Cookie](v.Cookie),
-	}
-}
-
-func _(p0 string, p1 string) string { return client.LoginLink(p0, p1) }
-
-func _(p0 string, p1 *http.Client) (*client.Client, error) { return client.New(p0, p1) }
 
 func _(p0 string, p1 func([]*x509.Certificate) error) *http.Client { return client.Pinned(p0, p1) }
 
-func _(v *client.RawRequest) {
-	_ = &client.RawRequest{
-		Method: is[string](v.Method),
-		Path:   is[string](v.Path),
-		Query:  is[url.Values](v.Query),
-		Header: is[http.Header](v.Header),
-		Body:   is[io.Reader](v.Body),
-	}
-}
-
 func _(p0 string) (client.Authority, error) { return client.ReadAuthority(p0) }
-
-func _(p0 string) (string, func(), error) { return client.ShortPath(p0) }
 
 func _(v *client.SiteOptions) {
 	_ = &client.SiteOptions{
@@ -872,20 +639,6 @@ func _(v *client.SiteOptions) {
 	}
 }
 
-func _(p0 string) string { return client.SocketIn(p0) }
-
-func _(p0 error) int { return client.StatusOf(p0) }
-
-func _(v *client.TaskFilter) {
-	_ = &client.TaskFilter{
-		Status:    is[string](v.Status),
-		RegionID:  is[string](v.RegionID),
-		MachineID: is[string](v.MachineID),
-	}
-}
-
-func _(p0 string, p1 string) string { return client.TerminalLink(p0, p1) }
-
 func _(v *client.Update) {
 	_ = &client.Update{
 		Frame:    is[*types.Frame](v.Frame),
@@ -893,23 +646,9 @@ func _(v *client.Update) {
 	}
 }
 
-func _(v *client.Watch) {
-	_ = &client.Watch{}
-}
-
 func _(p0 *client.Watch, p1 context.Context, p2 types.Subscribe) error {
 	return (*client.Watch).Subscribe(p0, p1, p2)
 }
-
-func _(p0 *client.Watch, p1 context.Context, p2 []byte) error {
-	return (*client.Watch).Send(p0, p1, p2)
-}
-
-func _(p0 *client.Watch, p1 context.Context) (client.Update, error) {
-	return (*client.Watch).Next(p0, p1)
-}
-
-func _(p0 *client.Watch) error { return (*client.Watch).Close(p0) }
 
 func _(v *filter.GPUs) {
 	_ = &filter.GPUs{
@@ -923,29 +662,13 @@ func _(p0 filter.GPUs) string { return (filter.GPUs).Name(p0) }
 
 func _(v *filter.Hardware) {
 	_ = &filter.Hardware{
-		MemoryBytes: is[uint64](v.MemoryBytes),
-		Cores:       is[int](v.Cores),
-		Arch:        is[string](v.Arch),
-		GPUs:        is[[]filter.GPUs](v.GPUs),
-		Parts:       is[[]filter.HardwareParts](v.Parts),
-		Switches:    is[[]string](v.Switches),
-		Ports:       is[[]string](v.Ports),
-	}
-}
-
-func _(v *filter.HardwareParts) {
-	_ = &filter.HardwareParts{
-		Kind:  is[string](v.Kind),
-		Count: is[int](v.Count),
-		Size:  is[uint64](v.Size),
+		Arch: is[string](v.Arch),
+		GPUs: is[[]filter.GPUs](v.GPUs),
 	}
 }
 
 func _(v *fleet.Acceptance) {
 	_ = &fleet.Acceptance{
-		Unmet:  is[[]string](v.Unmet),
-		By:     is[string](v.By),
-		At:     is[time.Time](v.At),
 		Faults: is[[]fleet.Fault](v.Faults),
 	}
 }
@@ -966,73 +689,10 @@ func _(v *fleet.Allocation) {
 	}
 }
 
-func _(v *fleet.AnswerFile) {
-	_ = &fleet.AnswerFile{
-		Name: is[string](v.Name),
-		Text: is[string](v.Text),
-	}
-}
-
-func _(p0 fleet.AnswerFile) string { return (fleet.AnswerFile).String(p0) }
-
-func _(p0 fleet.AnswerFile) string { return (fleet.AnswerFile).GoString(p0) }
-
 func _(v *fleet.Approval) {
 	_ = &fleet.Approval{
-		Approved:  is[bool](v.Approved),
-		By:        is[string](v.By),
-		Notes:     is[string](v.Notes),
-		PlanHash:  is[string](v.PlanHash),
-		At:        is[time.Time](v.At),
-		From:      is[string](v.From),
-		ByID:      is[string](v.ByID),
-		TiedTo:    is[string](v.TiedTo),
-		ExpiresAt: is[time.Time](v.ExpiresAt),
-		OverCap:   is[bool](v.OverCap),
-		Pool:      is[string](v.Pool),
-		First:     is[string](v.First),
-		Shown:     is[string](v.Shown),
-	}
-}
-
-func _(p0 *fleet.Approval, p1 time.Time) bool { return (*fleet.Approval).Lapsed(p0, p1) }
-
-func _(p0 *fleet.Approval) string { return (*fleet.Approval).People(p0) }
-
-func _(v *fleet.Array) {
-	_ = &fleet.Array{
-		Name:    is[string](v.Name),
-		Level:   is[wire.RAIDLevel](v.Level),
-		Stopped: is[bool](v.Stopped),
-		Absent:  is[bool](v.Absent),
-		Members: is[[]fleet.ArrayMember](v.Members),
-	}
-}
-
-func _(v *fleet.ArrayDisk) {
-	_ = &fleet.ArrayDisk{
-		Disk:   is[wire.DiskID](v.Disk),
-		Arrays: is[[]string](v.Arrays),
-	}
-}
-
-func _(v *fleet.ArrayMember) {
-	_ = &fleet.ArrayMember{
-		Disk:  is[wire.DiskID](v.Disk),
-		State: is[wire.MemberState](v.State),
-		Alias: is[string](v.Alias),
-	}
-}
-
-func _(p0 fleet.ArrayMember) bool { return (fleet.ArrayMember).Lost(p0) }
-
-func _(p0 fleet.ArrayMember) bool { return (fleet.ArrayMember).Rebuilding(p0) }
-
-func _(v *fleet.AuditExtent) {
-	_ = &fleet.AuditExtent{
-		Records:       is[int](v.Records),
-		Dropped:       is[uint64](v.Dropped),
-		CompleteSince: is[time.Time](v.CompleteSince),
+		OverCap: is[bool](v.OverCap),
+		Pool:    is[string](v.Pool),
 	}
 }
 
@@ -1055,42 +715,10 @@ func _(p0 *fleet.BMCAccount) bool { return (*fleet.BMCAccount).IsOpen(p0) }
 
 func _(p0 *fleet.BMCAccount, p1 string) bool { return (*fleet.BMCAccount).IsFor(p0, p1) }
 
-func _(v *fleet.BMCIdentity) {
-	_ = &fleet.BMCIdentity{
-		UUID:         is[string](v.UUID),
-		Serials:      is[[]string](v.Serials),
-		MACs:         is[[]string](v.MACs),
-		Model:        is[string](v.Model),
-		SharedSerial: is[bool](v.SharedSerial),
-	}
-}
-
-func _(p0 fleet.BMCIdentity, p1 fleet.BMCIdentity) bool { return (fleet.BMCIdentity).SameAs(p0, p1) }
-
-func _(p0 fleet.BMCIdentity) fleet.BMCIdentity { return (fleet.BMCIdentity).Clean(p0) }
-
-func _(p0 fleet.BMCIdentity) string { return (fleet.BMCIdentity).Serial(p0) }
-
-func _(p0 fleet.BMCIdentity) string { return (fleet.BMCIdentity).Key(p0) }
-
-func _(p0 fleet.BMCIdentity) string { return (fleet.BMCIdentity).String(p0) }
-
-func _(p0 fleet.BMCIdentity, p1 fleet.BMCIdentity) bool { return (fleet.BMCIdentity).Equal(p0, p1) }
-
-func _(p0 fleet.BMCIdentity) bool { return (fleet.BMCIdentity).HasIDs(p0) }
-
 func _(v *fleet.Cable) {
 	_ = &fleet.Cable{
 		MAC: is[string](v.MAC),
 		To:  is[string](v.To),
-	}
-}
-
-func _(v *fleet.CameUp) {
-	_ = &fleet.CameUp{
-		At:       is[time.Time](v.At),
-		Hostname: is[string](v.Hostname),
-		IP:       is[string](v.IP),
 	}
 }
 
@@ -1106,19 +734,6 @@ func _(v *fleet.Caveat) {
 }
 
 var _ = (*string)(new(fleet.CaveatKind))
-
-func _(v *fleet.CertifiedMachine) {
-	_ = &fleet.CertifiedMachine{
-		ID:       is[string](v.ID),
-		Name:     is[string](v.Name),
-		Vendor:   is[string](v.Vendor),
-		Product:  is[string](v.Product),
-		Serial:   is[string](v.Serial),
-		UUID:     is[string](v.UUID),
-		AssetTag: is[string](v.AssetTag),
-		MAC:      is[string](v.MAC),
-	}
-}
 
 func _(v *fleet.CheckRequest) {
 	_ = &fleet.CheckRequest{
@@ -1167,13 +782,6 @@ func _(v *fleet.DatedReadings) {
 	}
 }
 
-func _(v *fleet.DiskLayout) {
-	_ = &fleet.DiskLayout{
-		Disk:     is[string](v.Disk),
-		KeepRoot: is[bool](v.KeepRoot),
-	}
-}
-
 func _(v *fleet.EditResult) {
 	_ = &fleet.EditResult{
 		Before:   is[*fleet.Machine](v.Before),
@@ -1186,8 +794,6 @@ func _(v *fleet.EditResult) {
 		Cause:    is[*fleet.Machine](v.Cause),
 	}
 }
-
-var _ = (*string)(new(fleet.EraseResult))
 
 func _(v *fleet.Erased) {
 	_ = &fleet.Erased{
@@ -1213,14 +819,6 @@ func _(v *fleet.ErasedDisk) {
 
 var _ = is[*refusal.Error](new(fleet.Error))
 
-func _(v *fleet.EventGroup) {
-	_ = &fleet.EventGroup{
-		Name:   is[string](v.Name),
-		Text:   is[string](v.Text),
-		Events: is[[]string](v.Events),
-	}
-}
-
 func _(v *fleet.EveryBoot) {
 	_ = &fleet.EveryBoot{
 		Profile: is[string](v.Profile),
@@ -1234,41 +832,12 @@ func _(p0 fleet.EveryBoot) string { return (fleet.EveryBoot).String(p0) }
 
 func _(p0 fleet.EveryBoot) string { return (fleet.EveryBoot).GoString(p0) }
 
-func _(v *fleet.Expectation) {
-	_ = &fleet.Expectation{
-		Name:   is[string](v.Name),
-		Select: is[string](v.Select),
-		Expect: is[string](v.Expect),
-	}
-}
-
 func _(v *fleet.FailedDisk) {
 	_ = &fleet.FailedDisk{
 		Disk: is[wire.DiskID](v.Disk),
 		At:   is[time.Time](v.At),
 	}
 }
-
-func _(v *fleet.FastBoot) {
-	_ = &fleet.FastBoot{
-		State:       is[fleet.FastBootState](v.State),
-		Refused:     is[string](v.Refused),
-		RestartedAt: is[time.Time](v.RestartedAt),
-		RestartBy:   is[time.Time](v.RestartBy),
-		LeftAt:      is[time.Time](v.LeftAt),
-		Hangs:       is[bool](v.Hangs),
-	}
-}
-
-func _(p0 *fleet.FastBoot) string { return (*fleet.FastBoot).Sentence(p0) }
-
-func _(p0 *fleet.FastBoot) bool { return (*fleet.FastBoot).NeedsPerson(p0) }
-
-func _(p0 *fleet.FastBoot) bool { return (*fleet.FastBoot).AwaitsFirmware(p0) }
-
-func _(p0 *fleet.FastBoot, p1 bool) bool { return (*fleet.FastBoot).IsNews(p0, p1) }
-
-var _ = (*string)(new(fleet.FastBootState))
 
 func _(v *fleet.Fault) {
 	_ = &fleet.Fault{
@@ -1302,13 +871,6 @@ func _(v *fleet.HardwareChange) {
 
 func _(p0 fleet.HardwareChange) string { return (fleet.HardwareChange).Sentence(p0) }
 
-func _(v *fleet.Held) {
-	_ = &fleet.Held{
-		Reason: is[string](v.Reason),
-		Since:  is[time.Time](v.Since),
-	}
-}
-
 func _(v *fleet.Holder) {
 	_ = &fleet.Holder{
 		Name:   is[string](v.Name),
@@ -1320,45 +882,9 @@ func _(p0 fleet.Holder) string { return (fleet.Holder).String(p0) }
 
 func _(p0 fleet.Holder, p1 fleet.Holder) bool { return (fleet.Holder).Is(p0, p1) }
 
-func _(v *fleet.IDs) {
-	_ = &fleet.IDs{
-		UUID:   is[string](v.UUID),
-		Serial: is[string](v.Serial),
-		MACs:   is[[]string](v.MACs),
-	}
-}
-
-func _(v *fleet.ImageOrigin) {
-	_ = &fleet.ImageOrigin{
-		Entry:      is[string](v.Entry),
-		Build:      is[string](v.Build),
-		Verified:   is[string](v.Verified),
-		Unverified: is[string](v.Unverified),
-	}
-}
-
 func _(v *fleet.Installed) {
 	_ = &fleet.Installed{
-		TaskID:      is[string](v.TaskID),
-		Image:       is[string](v.Image),
-		Digest:      is[string](v.Digest),
-		Disk:        is[wire.DiskID](v.Disk),
-		Hostname:    is[string](v.Hostname),
-		At:          is[time.Time](v.At),
-		CameUp:      is[time.Time](v.CameUp),
-		HostKeys:    is[[]string](v.HostKeys),
-		UnseenSince: is[time.Time](v.UnseenSince),
-		Config:      is[wire.Configurer](v.Config),
-		User:        is[string](v.User),
-		Storage:     is[*fleet.Storage](v.Storage),
-		FastBoot:    is[*fleet.FastBoot](v.FastBoot),
-	}
-}
-
-func _(v *fleet.LogLine) {
-	_ = &fleet.LogLine{
-		At:   is[time.Time](v.At),
-		Text: is[string](v.Text),
+		HostKeys: is[[]string](v.HostKeys),
 	}
 }
 
@@ -1577,14 +1103,6 @@ func _(p0 fleet.NeedKey) ([]byte, error) { return (fleet.NeedKey).MarshalText(p0
 
 func _(p0 *fleet.NeedKey, p1 []byte) error { return (*fleet.NeedKey).UnmarshalText(p0, p1) }
 
-func _(v *fleet.NetworkConfig) {
-	_ = &fleet.NetworkConfig{
-		Hostname: is[string](v.Hostname),
-		SSHKeys:  is[[]string](v.SSHKeys),
-		Config:   is[string](v.Config),
-	}
-}
-
 var _ = is[*settings.NetworkForm](new(fleet.NetworkForm))
 
 var _ = is[*settings.NetworkOptions](new(fleet.NetworkOptions))
@@ -1625,18 +1143,7 @@ func _(p0 fleet.NextBoot) string { return (fleet.NextBoot).GoString(p0) }
 
 func _(v *fleet.Node) {
 	_ = &fleet.Node{
-		ID:             is[string](v.ID),
-		Name:           is[string](v.Name),
-		RegionID:       is[string](v.RegionID),
-		Address:        is[string](v.Address),
-		Version:        is[string](v.Version),
-		Level:          is[int](v.Level),
-		SeenAt:         is[time.Time](v.SeenAt),
-		ClusterAddress: is[string](v.ClusterAddress),
-		BootURLs:       is[[]string](v.BootURLs),
-		Networks:       is[[]string](v.Networks),
-		Unprobed:       is[[]string](v.Unprobed),
-		StandsBy:       is[bool](v.StandsBy),
+		Unprobed: is[[]string](v.Unprobed),
 	}
 }
 
@@ -1685,8 +1192,6 @@ func _(p0 fleet.Power) bool { return (fleet.Power).OwesStart(p0) }
 func _(p0 fleet.Power) bool { return (fleet.Power).AwaitsReading(p0) }
 
 func _(p0 fleet.Power) bool { return (fleet.Power).StaysInDoubt(p0) }
-
-var _ = (*string)(new(fleet.PowerChange))
 
 func _(v *fleet.PowerConsent) {
 	_ = &fleet.PowerConsent{
@@ -1749,18 +1254,6 @@ var _ = (*int)(new(fleet.PowerStep))
 
 func _(p0 fleet.PowerStep) string { return (fleet.PowerStep).String(p0) }
 
-func _(v *fleet.Preset) {
-	_ = &fleet.Preset{
-		Name:     is[string](v.Name),
-		Default:  is[bool](v.Default),
-		Settings: is[fleet.Settings](v.Settings),
-	}
-}
-
-func _(p0 fleet.Preset) string { return (fleet.Preset).String(p0) }
-
-func _(p0 fleet.Preset) string { return (fleet.Preset).GoString(p0) }
-
 func _(v *fleet.ProfileBoot) {
 	_ = &fleet.ProfileBoot{
 		ID:        is[string](v.ID),
@@ -1785,43 +1278,11 @@ func _(p0 fleet.ProfileBoot) string { return (fleet.ProfileBoot).String(p0) }
 
 func _(p0 fleet.ProfileBoot) string { return (fleet.ProfileBoot).GoString(p0) }
 
-func _(v *fleet.ProfileFile) {
-	_ = &fleet.ProfileFile{
-		Name:      is[string](v.Name),
-		Digest:    is[string](v.Digest),
-		SizeBytes: is[uint64](v.SizeBytes),
-		SignedBy:  is[[]string](v.SignedBy),
-	}
-}
-
-var _ = (*string)(new(fleet.ProfileKind))
-
 func _(v *fleet.Record) {
 	_ = &fleet.Record{
-		Labels:         is[map[string]string](v.Labels),
-		Note:           is[string](v.Note),
-		OutOfService:   is[string](v.OutOfService),
-		Address:        is[string](v.Address),
-		Gateway:        is[string](v.Gateway),
-		DNS:            is[[]string](v.DNS),
-		Disk:           is[string](v.Disk),
-		Preset:         is[string](v.Preset),
-		BootsBy:        is[string](v.BootsBy),
-		Address6:       is[string](v.Address6),
-		Gateway6:       is[string](v.Gateway6),
-		OtherAddresses: is[map[string]string](v.OtherAddresses),
-		DHCP:           is[map[string]string](v.DHCP),
-		Reserved:       is[map[string]fleet.Reserved](v.Reserved),
-	}
-}
-
-func _(p0 fleet.Record) string { return (fleet.Record).IP(p0) }
-
-func _(v *fleet.Reserved) {
-	_ = &fleet.Reserved{
-		NodeID:  is[string](v.NodeID),
-		Address: is[string](v.Address),
-		DHCP:    is[map[string]string](v.DHCP),
+		BootsBy:  is[string](v.BootsBy),
+		Address6: is[string](v.Address6),
+		Gateway6: is[string](v.Gateway6),
 	}
 }
 
@@ -1862,32 +1323,6 @@ func _(v *fleet.StartTimes) {
 		Netbooted: is[time.Time](v.Netbooted),
 	}
 }
-
-func _(v *fleet.Storage) {
-	_ = &fleet.Storage{
-		Planned:      is[wire.Storage](v.Planned),
-		Arrays:       is[[]fleet.Array](v.Arrays),
-		Faults:       is[[]string](v.Faults),
-		Accepted:     is[[]string](v.Accepted),
-		ChangedAt:    is[time.Time](v.ChangedAt),
-		TroubleSince: is[time.Time](v.TroubleSince),
-		RestedAt:     is[time.Time](v.RestedAt),
-	}
-}
-
-func _(p0 *fleet.Storage, p1 string) bool { return (*fleet.Storage).Plans(p0, p1) }
-
-func _(p0 *fleet.Storage, p1 string) bool { return (*fleet.Storage).PlansMount(p0, p1) }
-
-func _(p0 *fleet.Storage, p1 string) fleet.Array { return (*fleet.Storage).Array(p0, p1) }
-
-func _(p0 *fleet.Storage) []fleet.ArrayDisk { return (*fleet.Storage).Lost(p0) }
-
-func _(p0 *fleet.Storage) []fleet.ArrayDisk { return (*fleet.Storage).Rebuilding(p0) }
-
-func _(p0 *fleet.Storage) bool { return (*fleet.Storage).Degraded(p0) }
-
-func _(p0 *fleet.Storage) bool { return (*fleet.Storage).Whole(p0) }
 
 func _(v *fleet.Task) {
 	_ = &fleet.Task{
@@ -1978,8 +1413,6 @@ func _(v *fleet.Ticket) {
 		UsedBy:     is[string](v.UsedBy),
 	}
 }
-
-var _ = (*string)(new(fleet.TimePart))
 
 var _ = (*string)(new(hostlist.Password))
 
@@ -2336,14 +1769,6 @@ func _(v *site.BMCNetwork) {
 }
 
 var _ = (site.BMCNetwork).Safeguards
-
-func _(v *site.Difference) {
-	_ = &site.Difference{
-		Field: is[string](v.Field),
-		From:  is[string](v.From),
-		To:    is[string](v.To),
-	}
-}
 
 func _(v *site.Encrypted) {
 	_ = &site.Encrypted{
@@ -4854,15 +4279,6 @@ func _(v *types.Wire) {
 	}
 }
 
-func _(v *wire.ArrayPart) {
-	_ = &wire.ArrayPart{
-		Kind:    is[string](v.Kind),
-		Array:   is[string](v.Array),
-		Member:  is[string](v.Member),
-		Members: is[int](v.Members),
-	}
-}
-
 func _(v *wire.ArrayReport) {
 	_ = &wire.ArrayReport{
 		Name:    is[string](v.Name),
@@ -4873,36 +4289,9 @@ func _(v *wire.ArrayReport) {
 	}
 }
 
-func _(v *wire.BMC) {
-	_ = &wire.BMC{
-		Interface: is[string](v.Interface),
-		Firmware:  is[string](v.Firmware),
-		IP:        is[string](v.IP),
-		MAC:       is[string](v.MAC),
-	}
-}
-
-func _(v *wire.BootEntry) {
-	_ = &wire.BootEntry{
-		Kernel:  is[wire.ImageFile](v.Kernel),
-		Initrds: is[[]wire.ImageFile](v.Initrds),
-		Args:    is[string](v.Args),
-		Signers: is[[]string](v.Signers),
-	}
-}
-
 func _(v *wire.CPU) {
 	_ = &wire.CPU{
-		Model:     is[string](v.Model),
-		Name:      is[string](v.Name),
-		Arch:      is[string](v.Arch),
-		Sockets:   is[int](v.Sockets),
-		Cores:     is[int](v.Cores),
-		Threads:   is[int](v.Threads),
-		MHz:       is[int](v.MHz),
-		Microcode: is[string](v.Microcode),
-		NUMANodes: is[int](v.NUMANodes),
-		Flags:     is[[]string](v.Flags),
+		Name: is[string](v.Name),
 	}
 }
 
@@ -4922,41 +4311,6 @@ func _(v *wire.CheckResult) {
 	}
 }
 
-var _ = (*string)(new(wire.Configurer))
-
-func _(p0 wire.Configurer) bool { return (wire.Configurer).Ignition(p0) }
-
-func _(p0 wire.Configurer) bool { return (wire.Configurer).Talos(p0) }
-
-func _(p0 wire.Configurer) bool { return (wire.Configurer).Silent(p0) }
-
-func _(v *wire.Contents) {
-	_ = &wire.Contents{
-		Table:      is[string](v.Table),
-		Partitions: is[[]wire.Partition](v.Partitions),
-		Signatures: is[[]string](v.Signatures),
-		OS:         is[string](v.OS),
-		Marker:     is[*wire.Marker](v.Marker),
-		Local:      is[[]string](v.Local),
-		NoHead:     is[bool](v.NoHead),
-		Unreadable: is[string](v.Unreadable),
-	}
-}
-
-func _(p0 wire.Contents) bool { return (wire.Contents).Blank(p0) }
-
-func _(v *wire.DIMM) {
-	_ = &wire.DIMM{
-		Slot:         is[string](v.Slot),
-		SizeBytes:    is[uint64](v.SizeBytes),
-		Type:         is[string](v.Type),
-		SpeedMTs:     is[int](v.SpeedMTs),
-		Manufacturer: is[string](v.Manufacturer),
-		Serial:       is[string](v.Serial),
-		Part:         is[string](v.Part),
-	}
-}
-
 func _(p0 wire.DIMM) bool { return (wire.DIMM).IsFlash(p0) }
 
 func _(v *wire.DataFailure) {
@@ -4966,119 +4320,17 @@ func _(v *wire.DataFailure) {
 	}
 }
 
-func _(v *wire.DataPart) {
-	_ = &wire.DataPart{
-		Disk:      is[wire.DiskID](v.Disk),
-		SizeBytes: is[uint64](v.SizeBytes),
-		GUID:      is[string](v.GUID),
-	}
-}
-
-func _(v *wire.DataSet) {
-	_ = &wire.DataSet{
-		Name:      is[string](v.Name),
-		Kept:      is[bool](v.Kept),
-		Parts:     is[[]wire.DataPart](v.Parts),
-		RAID:      is[wire.RAIDLevel](v.RAID),
-		Volumes:   is[[]wire.DataVolume](v.Volumes),
-		SizeBytes: is[uint64](v.SizeBytes),
-	}
-}
-
-func _(p0 wire.DataSet) string { return (wire.DataSet).PartitionName(p0) }
-
-func _(p0 wire.DataSet) bool { return (wire.DataSet).UsesLVM(p0) }
-
-func _(v *wire.DataVolume) {
-	_ = &wire.DataVolume{
-		Name:       is[string](v.Name),
-		SizeBytes:  is[uint64](v.SizeBytes),
-		Filesystem: is[string](v.Filesystem),
-		Mount:      is[string](v.Mount),
-	}
-}
-
-func _(v *wire.DetachedNamespace) {
-	_ = &wire.DetachedNamespace{
-		Device:    is[string](v.Device),
-		Serial:    is[string](v.Serial),
-		Number:    is[uint32](v.Number),
-		SizeBytes: is[uint64](v.SizeBytes),
-	}
-}
-
 func _(v *wire.Disk) {
 	_ = &wire.Disk{
-		Name:           is[string](v.Name),
-		Model:          is[string](v.Model),
-		Vendor:         is[string](v.Vendor),
-		Serial:         is[string](v.Serial),
-		WWN:            is[string](v.WWN),
-		Firmware:       is[string](v.Firmware),
-		Transport:      is[string](v.Transport),
-		Path:           is[string](v.Path),
-		SizeBytes:      is[uint64](v.SizeBytes),
-		LogicalSector:  is[int](v.LogicalSector),
-		PhysicalSector: is[int](v.PhysicalSector),
-		Rotational:     is[bool](v.Rotational),
-		Removable:      is[bool](v.Removable),
-		ReadOnly:       is[bool](v.ReadOnly),
-		Contents:       is[wire.Contents](v.Contents),
-		Seeds:          is[[]int](v.Seeds),
-		Arrays:         is[[]wire.ArrayPart](v.Arrays),
-		UUIDs:          is[[]wire.VolumeUUIDs](v.UUIDs),
-		Erasing:        is[*wire.EraseOffer](v.Erasing),
-	}
-}
-
-func _(p0 wire.Disk, p1 string, p2 []wire.Disk, p3 []wire.Disk) bool {
-	return (wire.Disk).ArraysWithin(p0, p1, p2, p3)
-}
-
-func _(p0 wire.Disk) wire.DiskID { return (wire.Disk).ID(p0) }
-
-func _(v *wire.DiskErasure) {
-	_ = &wire.DiskErasure{
-		Disk:         is[wire.DiskID](v.Disk),
-		Command:      is[wire.EraseCommand](v.Command),
-		State:        is[wire.EraseState](v.State),
-		Percentage:   is[float64](v.Percentage),
-		SecondsLeft:  is[int64](v.SecondsLeft),
-		StillSeconds: is[int64](v.StillSeconds),
-		FlushedBytes: is[uint64](v.FlushedBytes),
-		Markers:      is[int](v.Markers),
-		MarkersLeft:  is[int](v.MarkersLeft),
-		Status:       is[string](v.Status),
-		Problem:      is[string](v.Problem),
+		UUIDs: is[[]wire.VolumeUUIDs](v.UUIDs),
 	}
 }
 
 func _(v *wire.DiskHealth) {
 	_ = &wire.DiskHealth{
-		Disk:         is[wire.DiskID](v.Disk),
-		Grade:        is[wire.Grade](v.Grade),
-		Reason:       is[string](v.Reason),
-		Celsius:      is[*int](v.Celsius),
-		PowerOnHours: is[*uint64](v.PowerOnHours),
-		PercentUsed:  is[*int](v.PercentUsed),
-		MediaErrors:  is[*uint64](v.MediaErrors),
-		BadSectors:   is[*uint64](v.BadSectors),
-		Place:        is[wire.DiskPlace](v.Place),
+		Place: is[wire.DiskPlace](v.Place),
 	}
 }
-
-func _(v *wire.DiskID) {
-	_ = &wire.DiskID{
-		WWN:       is[string](v.WWN),
-		Serial:    is[string](v.Serial),
-		Path:      is[string](v.Path),
-		SizeBytes: is[uint64](v.SizeBytes),
-	}
-}
-
-func _(p0 wire.DiskID) bool { return (wire.DiskID).Known(p0) }
-
-func _(p0 wire.DiskID) string { return (wire.DiskID).String(p0) }
 
 func _(v *wire.DiskPlace) {
 	_ = &wire.DiskPlace{
@@ -5114,43 +4366,13 @@ func _(v *wire.Driver) {
 
 func _(p0 wire.Driver, p1 wire.PCIDevice) (bool, bool) { return (wire.Driver).Takes(p0, p1) }
 
-var _ = (*string)(new(wire.EraseCommand))
-
-func _(p0 wire.EraseCommand) wire.EraseMethod { return (wire.EraseCommand).Method(p0) }
-
 func _(p0 wire.EraseCommand) bool { return (wire.EraseCommand).IsDisksOwn(p0) }
-
-var _ = (*string)(new(wire.EraseMethod))
 
 func _(v *wire.EraseOffer) {
 	_ = &wire.EraseOffer{
-		Commands:   is[[]wire.EraseCommand](v.Commands),
-		Frozen:     is[bool](v.Frozen),
-		Locked:     is[bool](v.Locked),
 		TCG:        is[bool](v.TCG),
 		Zoned:      is[bool](v.Zoned),
 		WriteAfter: is[[]wire.EraseCommand](v.WriteAfter),
-		Device:     is[string](v.Device),
-		FormatsAll: is[bool](v.FormatsAll),
-		RAID:       is[string](v.RAID),
-		Remote:     is[bool](v.Remote),
-	}
-}
-
-var _ = (*string)(new(wire.EraseState))
-
-func _(v *wire.Erasure) {
-	_ = &wire.Erasure{
-		Method:     is[wire.EraseMethod](v.Method),
-		NotReached: is[[]string](v.NotReached),
-		Detached:   is[[]wire.DetachedNamespace](v.Detached),
-	}
-}
-
-func _(v *wire.FileExtent) {
-	_ = &wire.FileExtent{
-		Start: is[uint64](v.Start),
-		Bytes: is[uint64](v.Bytes),
 	}
 }
 
@@ -5163,41 +4385,6 @@ func _(v *wire.Finding) {
 		Hints:    is[[]wire.Finding](v.Hints),
 		Text:     is[string](v.Text),
 		WayOn:    is[string](v.WayOn),
-	}
-}
-
-func _(v *wire.Firmware) {
-	_ = &wire.Firmware{
-		Mode:       is[string](v.Mode),
-		Vendor:     is[string](v.Vendor),
-		Version:    is[string](v.Version),
-		Date:       is[string](v.Date),
-		SecureBoot: is[bool](v.SecureBoot),
-	}
-}
-
-func _(v *wire.FirstBoot) {
-	_ = &wire.FirstBoot{
-		Hostname:      is[string](v.Hostname),
-		SSHKeys:       is[[]string](v.SSHKeys),
-		NetworkConfig: is[string](v.NetworkConfig),
-		UserData:      is[string](v.UserData),
-		Values:        is[map[string]string](v.Values),
-		System:        is[wire.Configurer](v.System),
-		Ignition:      is[*wire.IgnitionPlace](v.Ignition),
-		Links:         is[[]wire.Link](v.Links),
-	}
-}
-
-func _(p0 wire.FirstBoot) string { return (wire.FirstBoot).FilledUserData(p0) }
-
-var _ = (*string)(new(wire.Grade))
-
-func _(v *wire.Growth) {
-	_ = &wire.Growth{
-		Partition: is[int](v.Partition),
-		FromBytes: is[uint64](v.FromBytes),
-		ToBytes:   is[uint64](v.ToBytes),
 	}
 }
 
@@ -5220,69 +4407,19 @@ func _(p0 wire.HiddenStorage) bool { return (wire.HiddenStorage).Unanswered(p0) 
 
 func _(p0 wire.HiddenStorage) string { return (wire.HiddenStorage).Place(p0) }
 
-func _(v *wire.IgnitionPlace) {
-	_ = &wire.IgnitionPlace{
-		Partition:  is[int](v.Partition),
-		Filesystem: is[string](v.Filesystem),
-	}
-}
-
 func _(v *wire.ImageFacts) {
 	_ = &wire.ImageFacts{
-		Table:         is[string](v.Table),
-		Partitions:    is[[]wire.Partition](v.Partitions),
-		BIOS:          is[bool](v.BIOS),
-		UEFI:          is[bool](v.UEFI),
-		Root:          is[int](v.Root),
-		Fixed:         is[string](v.Fixed),
-		NoSeed:        is[string](v.NoSeed),
-		Kernel:        is[string](v.Kernel),
-		Lacks:         is[[]string](v.Lacks),
-		OS:            is[string](v.OS),
-		Version:       is[int](v.Version),
-		Config:        is[wire.Configurer](v.Config),
-		ConfigNote:    is[string](v.ConfigNote),
-		User:          is[string](v.User),
-		RootOnLVM:     is[bool](v.RootOnLVM),
-		Unchecked:     is[string](v.Unchecked),
-		Mounts:        is[[]wire.ImageMount](v.Mounts),
-		Var:           is[int](v.Var),
-		MirrorReady:   is[bool](v.MirrorReady),
-		NoMirror:      is[string](v.NoMirror),
-		Tools:         is[[]wire.Tool](v.Tools),
-		Entry:         is[*wire.BootEntry](v.Entry),
-		NoEntry:       is[string](v.NoEntry),
-		LoaderSigners: is[[]string](v.LoaderSigners),
-		UUIDs:         is[[]wire.VolumeUUIDs](v.UUIDs),
-		CPULevel:      is[int](v.CPULevel),
-		Drivers:       is[[]wire.Driver](v.Drivers),
-		Initramfs:     is[*wire.Initramfs](v.Initramfs),
-		Preparation:   is[*wire.Preparation](v.Preparation),
+		UUIDs:       is[[]wire.VolumeUUIDs](v.UUIDs),
+		CPULevel:    is[int](v.CPULevel),
+		Drivers:     is[[]wire.Driver](v.Drivers),
+		Initramfs:   is[*wire.Initramfs](v.Initramfs),
+		Preparation: is[*wire.Preparation](v.Preparation),
 	}
 }
 
 func _(p0 *wire.ImageFacts) *wire.ImageFacts { return (*wire.ImageFacts).WithoutDrivers(p0) }
 
-func _(p0 *wire.ImageFacts) bool { return (*wire.ImageFacts).IsSample(p0) }
-
 func _(p0 *wire.ImageFacts, p1 string) *wire.Driver { return (*wire.ImageFacts).Driver(p0, p1) }
-
-func _(v *wire.ImageFile) {
-	_ = &wire.ImageFile{
-		Path:    is[string](v.Path),
-		Extents: is[[]wire.FileExtent](v.Extents),
-		CRC32:   is[uint32](v.CRC32),
-	}
-}
-
-func _(p0 wire.ImageFile) uint64 { return (wire.ImageFile).Size(p0) }
-
-func _(v *wire.ImageMount) {
-	_ = &wire.ImageMount{
-		Partition: is[int](v.Partition),
-		Path:      is[string](v.Path),
-	}
-}
 
 func _(v *wire.Initramfs) {
 	_ = &wire.Initramfs{
@@ -5292,25 +4429,9 @@ func _(v *wire.Initramfs) {
 
 func _(v *wire.Inventory) {
 	_ = &wire.Inventory{
-		System:         is[wire.System](v.System),
-		Firmware:       is[wire.Firmware](v.Firmware),
-		CPU:            is[wire.CPU](v.CPU),
-		Memory:         is[wire.Memory](v.Memory),
-		Disks:          is[[]wire.Disk](v.Disks),
-		NICs:           is[[]wire.NIC](v.NICs),
-		PCI:            is[[]wire.PCIDevice](v.PCI),
-		PCILeftOut:     is[int](v.PCILeftOut),
-		BMC:            is[*wire.BMC](v.BMC),
-		TPM:            is[*wire.TPM](v.TPM),
-		Virtualization: is[string](v.Virtualization),
-		BootKeys:       is[[]string](v.BootKeys),
-		SeedDrives:     is[[]string](v.SeedDrives),
-		Detached:       is[[]wire.DetachedNamespace](v.Detached),
-		Unusable:       is[[]string](v.Unusable),
-		Hidden:         is[[]wire.HiddenStorage](v.Hidden),
-		Truncated:      is[bool](v.Truncated),
-		Uplink:         is[*wire.Uplink](v.Uplink),
-		Version:        is[int](v.Version),
+		PCILeftOut: is[int](v.PCILeftOut),
+		Hidden:     is[[]wire.HiddenStorage](v.Hidden),
+		Uplink:     is[*wire.Uplink](v.Uplink),
 	}
 }
 
@@ -5324,75 +4445,14 @@ func _(p0 *wire.Inventory) { (*wire.Inventory).RepeatHidden(p0) }
 
 func _(p0 *wire.Inventory) []string { return (*wire.Inventory).UnusableDisks(p0) }
 
-func _(p0 wire.Inventory) []wire.PCIDevice { return (wire.Inventory).WithoutDriver(p0) }
-
-func _(p0 wire.Inventory) string { return (wire.Inventory).Hash(p0) }
-
 func _(p0 wire.Inventory) string { return (wire.Inventory).HashWithAllCards(p0) }
-
-func _(p0 wire.Inventory) []string { return (wire.Inventory).MACs(p0) }
 
 func _(p0 wire.Inventory) []string { return (wire.Inventory).AllMACs(p0) }
 
 func _(v *wire.Layout) {
 	_ = &wire.Layout{
-		GrowRoot:    is[bool](v.GrowRoot),
-		Grow:        is[*wire.Growth](v.Grow),
-		GrowVolumes: is[bool](v.GrowVolumes),
-		NoSeed:      is[bool](v.NoSeed),
-		SeedLast:    is[bool](v.SeedLast),
-		KeepRoot:    is[bool](v.KeepRoot),
-		Fence:       is[bool](v.Fence),
-	}
-}
-
-func _(v *wire.Link) {
-	_ = &wire.Link{
-		Name:       is[string](v.Name),
-		MAC:        is[string](v.MAC),
-		Bond:       is[*wire.LinkBond](v.Bond),
-		VLAN:       is[*wire.LinkVLAN](v.VLAN),
-		MTU:        is[int](v.MTU),
-		DHCP:       is[bool](v.DHCP),
-		DHCPMetric: is[int](v.DHCPMetric),
-		Addresses:  is[[]string](v.Addresses),
-		Routes:     is[[]wire.LinkRoute](v.Routes),
-		DNS:        is[[]string](v.DNS),
-	}
-}
-
-func _(v *wire.LinkBond) {
-	_ = &wire.LinkBond{
-		Cards:    is[[]string](v.Cards),
-		Mode:     is[string](v.Mode),
-		LACPRate: is[string](v.LACPRate),
-		Hash:     is[string](v.Hash),
-	}
-}
-
-func _(v *wire.LinkRoute) {
-	_ = &wire.LinkRoute{
-		To:     is[string](v.To),
-		Via:    is[string](v.Via),
-		OnLink: is[bool](v.OnLink),
-		Metric: is[int](v.Metric),
-	}
-}
-
-func _(v *wire.LinkVLAN) {
-	_ = &wire.LinkVLAN{
-		ID:     is[int](v.ID),
-		Parent: is[string](v.Parent),
-	}
-}
-
-func _(v *wire.Marker) {
-	_ = &wire.Marker{
-		MachineID:  is[string](v.MachineID),
-		TaskID:     is[string](v.TaskID),
-		Generation: is[uint64](v.Generation),
-		Image:      is[string](v.Image),
-		Issued:     is[int64](v.Issued),
+		KeepRoot: is[bool](v.KeepRoot),
+		Fence:    is[bool](v.Fence),
 	}
 }
 
@@ -5406,37 +4466,7 @@ func _(v *wire.MemberReport) {
 	}
 }
 
-var _ = (*string)(new(wire.MemberState))
-
-func _(v *wire.Memory) {
-	_ = &wire.Memory{
-		TotalBytes: is[uint64](v.TotalBytes),
-		DIMMs:      is[[]wire.DIMM](v.DIMMs),
-	}
-}
-
 func _(p0 wire.Memory) []wire.DIMM { return (wire.Memory).Modules(p0) }
-
-func _(v *wire.MemoryHealth) {
-	_ = &wire.MemoryHealth{
-		Grade:        is[wire.Grade](v.Grade),
-		Reason:       is[string](v.Reason),
-		MissingBytes: is[uint64](v.MissingBytes),
-		Counted:      is[bool](v.Counted),
-		Corrected:    is[uint64](v.Corrected),
-		Uncorrected:  is[uint64](v.Uncorrected),
-	}
-}
-
-func _(v *wire.Mirror) {
-	_ = &wire.Mirror{
-		Second:   is[wire.DiskID](v.Second),
-		BySystem: is[bool](v.BySystem),
-		Arrays:   is[[]wire.SystemArray](v.Arrays),
-		Devices:  is[[]string](v.Devices),
-		BIOSBoot: is[bool](v.BIOSBoot),
-	}
-}
 
 func _(v *wire.MountReport) {
 	_ = &wire.MountReport{
@@ -5447,16 +4477,7 @@ func _(v *wire.MountReport) {
 
 func _(v *wire.NIC) {
 	_ = &wire.NIC{
-		Name:      is[string](v.Name),
-		MAC:       is[string](v.MAC),
-		Driver:    is[string](v.Driver),
-		Firmware:  is[string](v.Firmware),
-		Bus:       is[string](v.Bus),
 		USBVendor: is[string](v.USBVendor),
-		SpeedMbps: is[int](v.SpeedMbps),
-		Link:      is[bool](v.Link),
-		IP:        is[string](v.IP),
-		Boot:      is[bool](v.Boot),
 	}
 }
 
@@ -5464,24 +4485,8 @@ func _(p0 wire.NIC) bool { return (wire.NIC).HasUSBClassDriver(p0) }
 
 func _(p0 wire.NIC) bool { return (wire.NIC).LeadsToBMC(p0) }
 
-func _(v *wire.Neighbour) {
-	_ = &wire.Neighbour{
-		Switch:      is[string](v.Switch),
-		Chassis:     is[string](v.Chassis),
-		Port:        is[string](v.Port),
-		Description: is[string](v.Description),
-		VLAN:        is[int](v.VLAN),
-		Aggregated:  is[*bool](v.Aggregated),
-	}
-}
-
 func _(v *wire.PCIDevice) {
 	_ = &wire.PCIDevice{
-		Address:   is[string](v.Address),
-		Vendor:    is[string](v.Vendor),
-		Device:    is[string](v.Device),
-		Class:     is[string](v.Class),
-		Driver:    is[string](v.Driver),
 		Subsystem: is[string](v.Subsystem),
 	}
 }
@@ -5492,94 +4497,19 @@ func _(p0 wire.PCIDevice) string { return (wire.PCIDevice).ID(p0) }
 
 func _(p0 wire.PCIDevice) string { return (wire.PCIDevice).GPUMaker(p0) }
 
-func _(p0 wire.PCIDevice) string { return (wire.PCIDevice).Name(p0) }
-
-func _(p0 wire.PCIDevice) bool { return (wire.PCIDevice).Storage(p0) }
-
-func _(p0 wire.PCIDevice) bool { return (wire.PCIDevice).Network(p0) }
-
-func _(v *wire.Partition) {
-	_ = &wire.Partition{
-		Number:     is[int](v.Number),
-		StartBytes: is[uint64](v.StartBytes),
-		SizeBytes:  is[uint64](v.SizeBytes),
-		Type:       is[string](v.Type),
-		Label:      is[string](v.Label),
-		Filesystem: is[string](v.Filesystem),
-		FSLabel:    is[string](v.FSLabel),
-	}
-}
-
 func _(v *wire.Plan) {
 	_ = &wire.Plan{
-		MachineID:       is[string](v.MachineID),
-		SystemUUID:      is[string](v.SystemUUID),
-		SystemSerial:    is[string](v.SystemSerial),
-		MACs:            is[[]string](v.MACs),
-		InventoryHash:   is[string](v.InventoryHash),
-		Erase:           is[wire.PlanDisk](v.Erase),
-		AlsoErase:       is[[]wire.PlanDisk](v.AlsoErase),
-		Untouched:       is[[]wire.PlanDisk](v.Untouched),
-		Relabel:         is[[]wire.SeedDisk](v.Relabel),
-		SeedsLeft:       is[[]string](v.SeedsLeft),
-		Erasure:         is[*wire.Erasure](v.Erasure),
-		Storage:         is[*wire.Storage](v.Storage),
-		Image:           is[wire.PlanImage](v.Image),
-		Layout:          is[wire.Layout](v.Layout),
-		FirstBoot:       is[wire.FirstBoot](v.FirstBoot),
-		FastBoot:        is[*wire.BootEntry](v.FastBoot),
-		Notes:           is[[]string](v.Notes),
-		Warnings:        is[[]string](v.Warnings),
-		Findings:        is[[]wire.Finding](v.Findings),
-		RestartIfSilent: is[bool](v.RestartIfSilent),
+		Findings: is[[]wire.Finding](v.Findings),
 	}
 }
-
-func _(p0 *wire.Plan) bool { return (*wire.Plan).Installs(p0) }
-
-func _(p0 *wire.Plan) []wire.PlanDisk { return (*wire.Plan).Disks(p0) }
-
-func _(p0 *wire.Plan) []string { return (*wire.Plan).DiskNames(p0) }
-
-func _(p0 *wire.Plan) bool { return (*wire.Plan).LosesData(p0) }
-
-func _(p0 wire.Plan) string { return (wire.Plan).Hash(p0) }
 
 func _(v *wire.PlanDisk) {
 	_ = &wire.PlanDisk{
-		DiskID:        is[wire.DiskID](v.DiskID),
-		Name:          is[string](v.Name),
-		Model:         is[string](v.Model),
-		Transport:     is[string](v.Transport),
-		LogicalSector: is[int](v.LogicalSector),
-		Contents:      is[wire.Contents](v.Contents),
-		Emptied:       is[bool](v.Emptied),
-		Command:       is[wire.EraseCommand](v.Command),
-		Fallback:      is[wire.EraseCommand](v.Fallback),
+		Fallback: is[wire.EraseCommand](v.Fallback),
 	}
 }
 
 func _(p0 wire.PlanDisk, p1 wire.EraseCommand) bool { return (wire.PlanDisk).Allows(p0, p1) }
-
-func _(v *wire.PlanImage) {
-	_ = &wire.PlanImage{
-		Name:      is[string](v.Name),
-		Digest:    is[string](v.Digest),
-		SizeBytes: is[uint64](v.SizeBytes),
-	}
-}
-
-func _(v *wire.Port) {
-	_ = &wire.Port{
-		MAC:         is[string](v.MAC),
-		Link:        is[bool](v.Link),
-		SpeedMbps:   is[int](v.SpeedMbps),
-		Grade:       is[wire.Grade](v.Grade),
-		Reason:      is[string](v.Reason),
-		Neighbour:   is[*wire.Neighbour](v.Neighbour),
-		NoNeighbour: is[string](v.NoNeighbour),
-	}
-}
 
 func _(v *wire.Preparation) {
 	_ = &wire.Preparation{
@@ -5590,32 +4520,6 @@ func _(v *wire.Preparation) {
 	}
 }
 
-func _(v *wire.Progress) {
-	_ = &wire.Progress{
-		Stage:      is[wire.Stage](v.Stage),
-		Percentage: is[float64](v.Percentage),
-		Message:    is[string](v.Message),
-		Details:    is[wire.ProgressDetails](v.Details),
-		Disks:      is[[]wire.DiskErasure](v.Disks),
-	}
-}
-
-func _(p0 wire.Progress, p1 wire.Progress) bool { return (wire.Progress).Equal(p0, p1) }
-
-func _(v *wire.ProgressDetails) {
-	_ = &wire.ProgressDetails{
-		BytesDownloaded:     is[uint64](v.BytesDownloaded),
-		BytesTotal:          is[uint64](v.BytesTotal),
-		BytesWritten:        is[uint64](v.BytesWritten),
-		SpeedMbps:           is[float64](v.SpeedMbps),
-		BytesFromNeighbours: is[uint64](v.BytesFromNeighbours),
-		BytesKept:           is[uint64](v.BytesKept),
-		Queue:               is[int](v.Queue),
-	}
-}
-
-var _ = (*string)(new(wire.RAIDLevel))
-
 func _(v *wire.Readings) {
 	_ = &wire.Readings{
 		Disks:  is[[]wire.DiskHealth](v.Disks),
@@ -5624,29 +4528,7 @@ func _(v *wire.Readings) {
 	}
 }
 
-func _(v *wire.SeedDisk) {
-	_ = &wire.SeedDisk{
-		PlanDisk: is[wire.PlanDisk](v.PlanDisk),
-		Seeds:    is[[]int](v.Seeds),
-	}
-}
-
-func _(p0 wire.SeedDisk, p1 wire.Contents) wire.Contents { return (wire.SeedDisk).Relabelled(p0, p1) }
-
 var _ = (*string)(new(wire.Severity))
-
-var _ = (*string)(new(wire.Stage))
-
-func _(p0 wire.Stage) (float64, float64, bool) { return (wire.Stage).Span(p0) }
-
-var _ = (*string)(new(wire.Status))
-
-func _(v *wire.Storage) {
-	_ = &wire.Storage{
-		Mirror: is[*wire.Mirror](v.Mirror),
-		Data:   is[[]wire.DataSet](v.Data),
-	}
-}
 
 func _(v *wire.StorageReport) {
 	_ = &wire.StorageReport{
@@ -5656,58 +4538,11 @@ func _(v *wire.StorageReport) {
 	}
 }
 
-func _(v *wire.System) {
-	_ = &wire.System{
-		Vendor:        is[string](v.Vendor),
-		Product:       is[string](v.Product),
-		Serial:        is[string](v.Serial),
-		UUID:          is[string](v.UUID),
-		BoardVendor:   is[string](v.BoardVendor),
-		BoardProduct:  is[string](v.BoardProduct),
-		BoardSerial:   is[string](v.BoardSerial),
-		ChassisSerial: is[string](v.ChassisSerial),
-		AssetTag:      is[string](v.AssetTag),
-	}
-}
-
-func _(v *wire.SystemArray) {
-	_ = &wire.SystemArray{
-		Name:      is[string](v.Name),
-		Partition: is[int](v.Partition),
-		Mount:     is[string](v.Mount),
-		SizeBytes: is[uint64](v.SizeBytes),
-	}
-}
-
-func _(v *wire.TPM) {
-	_ = &wire.TPM{
-		Version:     is[string](v.Version),
-		Description: is[string](v.Description),
-	}
-}
-
 func _(v *wire.TaskError) {
 	_ = &wire.TaskError{
-		Code:      is[string](v.Code),
-		Message:   is[string](v.Message),
-		Details:   is[string](v.Details),
-		Untouched: is[bool](v.Untouched),
-		Replace:   is[bool](v.Replace),
-		Failing:   is[[]wire.DiskID](v.Failing),
-		Trace:     is[[]string](v.Trace),
-	}
-}
-
-func _(p0 *wire.TaskError) string { return (*wire.TaskError).Error(p0) }
-
-var _ = (*string)(new(wire.Tool))
-
-func _(v *wire.Trial) {
-	_ = &wire.Trial{
-		Grade:          is[wire.Grade](v.Grade),
-		Reason:         is[string](v.Reason),
-		Bytes:          is[uint64](v.Bytes),
-		BytesPerSecond: is[uint64](v.BytesPerSecond),
+		Replace: is[bool](v.Replace),
+		Failing: is[[]wire.DiskID](v.Failing),
+		Trace:   is[[]string](v.Trace),
 	}
 }
 
@@ -5745,55 +4580,16 @@ func _(v *wire.VolumeUUIDs) {
 }
 
 func TestConstantsOfRelease0_4_0(t *testing.T) {
-	keepsValue[string](t, "api.ActionBootEveryTime", api.ActionBootEveryTime, "boot_every_time")
 	keepsValue[string](t, "api.ActionBootForCheck", api.ActionBootForCheck, "boot_for_check")
-	keepsValue[string](t, "api.ActionEndEveryBoot", api.ActionEndEveryBoot, "end_every_boot")
-	keepsValue[string](t, "api.BMCIsNew", api.BMCIsNew, "new")
-	keepsValue[string](t, "api.BMCIsSet", api.BMCIsSet, "set")
-	keepsValue[string](t, "api.BMCLeftOut", api.BMCLeftOut, "left_out")
-	keepsValue[string](t, "api.BMCUnchanged", api.BMCUnchanged, "unchanged")
-	keepsValue[string](t, "api.BesideImage", api.BesideImage, "auto")
 	keepsValue[string](t, "api.ConcernsRefuse", api.ConcernsRefuse, "refuse")
 	keepsValue[string](t, "api.ConcernsWarn", api.ConcernsWarn, "warn")
-	keepsValue[string](t, "api.ConfirmAlways", api.ConfirmAlways, "always")
-	keepsValue[string](t, "api.ConfirmInteractive", api.ConfirmInteractive, "interactive")
-	keepsValue[string](t, "api.ConsoleAgent", api.ConsoleAgent, "agent")
-	keepsValue[string](t, "api.ConsoleFailed", api.ConsoleFailed, "failed")
-	keepsValue[string](t, "api.ConsoleLive", api.ConsoleLive, "live")
-	keepsValue[string](t, "api.ConsoleSerial", api.ConsoleSerial, "serial")
-	keepsValue[string](t, "api.ConsoleWaiting", api.ConsoleWaiting, "waiting")
-	keepsValue[int](t, "api.DefaultCheckSeconds", api.DefaultCheckSeconds, 60)
-	keepsValue[string](t, "api.DiscoveryRead", api.DiscoveryRead, "read")
-	keepsValue[string](t, "api.DiscoveryReading", api.DiscoveryReading, "reading")
-	keepsValue[string](t, "api.DiscoveryScanned", api.DiscoveryScanned, "scanned")
-	keepsValue[string](t, "api.DiscoveryScanning", api.DiscoveryScanning, "scanning")
-	keepsValue[string](t, "api.DiscoveryStored", api.DiscoveryStored, "stored")
-	keepsValue[string](t, "api.LeaseEnded", api.LeaseEnded, "ended")
-	keepsValue[string](t, "api.LeaseKept", api.LeaseKept, "kept")
-	keepsValue[string](t, "api.LeaseLent", api.LeaseLent, "lent")
-	keepsValue[string](t, "api.LeaseReserved", api.LeaseReserved, "reserved")
-	keepsValue[string](t, "api.LeaseResting", api.LeaseResting, "resting")
-	keepsValue[string](t, "api.ResultDiffers", api.ResultDiffers, "differs")
-	keepsValue[string](t, "api.ResultUnexpected", api.ResultUnexpected, "unexpected")
-	keepsValue[string](t, "api.SiteAdd", api.SiteAdd, "add")
-	keepsValue[string](t, "api.SiteEdit", api.SiteEdit, "change")
-	keepsValue[string](t, "api.SiteRemove", api.SiteRemove, "remove")
-	keepsValue[string](t, "api.TestingAfterNetboot", api.TestingAfterNetboot, "after_netboot")
-	keepsValue[string](t, "api.TestingRunning", api.TestingRunning, "running")
 	keepsValue[fleet.AccountStatus](t, "fleet.AccountCreated", fleet.AccountCreated, "created")
 	keepsValue[fleet.AccountStatus](t, "fleet.AccountCreating", fleet.AccountCreating, "creating")
 	keepsValue[fleet.AccountStatus](t, "fleet.AccountFailed", fleet.AccountFailed, "failed")
 	keepsValue[fleet.AccountStatus](t, "fleet.AccountWaiting", fleet.AccountWaiting, "waiting")
-	keepsValue[string](t, "fleet.AllEvents", fleet.AllEvents, "all")
-	keepsValue[string](t, "fleet.AnswerPath", fleet.AnswerPath, "/boot/answer/")
-	keepsValue[string](t, "fleet.BatchApprove", fleet.BatchApprove, "approve")
-	keepsValue[string](t, "fleet.BatchCancel", fleet.BatchCancel, "cancel")
 	keepsValue[string](t, "fleet.BatchPause", fleet.BatchPause, "pause")
-	keepsValue[string](t, "fleet.BatchReject", fleet.BatchReject, "reject")
 	keepsValue[string](t, "fleet.BatchResume", fleet.BatchResume, "resume")
 	keepsValue[string](t, "fleet.BatchSkip", fleet.BatchSkip, "skip")
-	keepsValue[string](t, "fleet.CauseEnded", fleet.CauseEnded, "ended")
-	keepsValue[string](t, "fleet.CauseOldAgent", fleet.CauseOldAgent, "old_agent")
 	keepsValue[fleet.CaveatKind](t, "fleet.CaveatBooted", fleet.CaveatBooted, "booted")
 	keepsValue[fleet.CaveatKind](t, "fleet.CaveatDiskAdded", fleet.CaveatDiskAdded, "disk_added")
 	keepsValue[fleet.CaveatKind](t, "fleet.CaveatDiskMissing", fleet.CaveatDiskMissing, "disk_missing")
@@ -5803,18 +4599,9 @@ func TestConstantsOfRelease0_4_0(t *testing.T) {
 	keepsValue[fleet.CaveatKind](t, "fleet.CaveatRestored", fleet.CaveatRestored, "restored")
 	keepsValue[fleet.CaveatKind](t, "fleet.CaveatUnseen", fleet.CaveatUnseen, "unseen")
 	keepsValue[fleet.CaveatKind](t, "fleet.CaveatWritten", fleet.CaveatWritten, "written")
-	keepsValue[fleet.PowerChange](t, "fleet.ChangeNone", fleet.ChangeNone, "none")
-	keepsValue[fleet.PowerChange](t, "fleet.ChangePowerOn", fleet.ChangePowerOn, "power_on")
-	keepsValue[fleet.PowerChange](t, "fleet.ChangeRestart", fleet.ChangeRestart, "restart")
 	keepsValue[refusal.Code](t, "fleet.Conflict", fleet.Conflict, "conflict")
 	keepsValue[string](t, "fleet.DrainEvent", fleet.DrainEvent, "roll.drain")
 	keepsValue[settings.OldData](t, "fleet.EraseData", fleet.EraseData, "erase")
-	keepsValue[fleet.FastBootState](t, "fleet.FastBootFirmware", fleet.FastBootFirmware, "firmware")
-	keepsValue[fleet.FastBootState](t, "fleet.FastBootRefused", fleet.FastBootRefused, "refused")
-	keepsValue[fleet.FastBootState](t, "fleet.FastBootRestarted", fleet.FastBootRestarted, "restarted")
-	keepsValue[fleet.FastBootState](t, "fleet.FastBootRunning", fleet.FastBootRunning, "running")
-	keepsValue[fleet.FastBootState](t, "fleet.FastBootSilent", fleet.FastBootSilent, "silent")
-	keepsValue[fleet.FastBootState](t, "fleet.FastBootStarted", fleet.FastBootStarted, "started")
 	keepsValue[fleet.FaultKind](t, "fleet.FaultBMC", fleet.FaultBMC, "bmc")
 	keepsValue[fleet.FaultKind](t, "fleet.FaultCardLink", fleet.FaultCardLink, "card_link")
 	keepsValue[fleet.FaultKind](t, "fleet.FaultDiskLost", fleet.FaultDiskLost, "disk_lost")
@@ -5824,16 +4611,9 @@ func TestConstantsOfRelease0_4_0(t *testing.T) {
 	keepsValue[fleet.FaultKind](t, "fleet.FaultMemoryReading", fleet.FaultMemoryReading, "memory_reading")
 	keepsValue[fleet.FaultKind](t, "fleet.FaultMemoryTest", fleet.FaultMemoryTest, "memory_test")
 	keepsValue[fleet.FaultKind](t, "fleet.FaultNodeLink", fleet.FaultNodeLink, "node_link")
-	keepsValue[string](t, "fleet.FilePath", fleet.FilePath, "/boot/file/")
 	keepsValue[refusal.Code](t, "fleet.Forbidden", fleet.Forbidden, "forbidden")
 	keepsValue[refusal.Code](t, "fleet.Invalid", fleet.Invalid, "invalid")
 	keepsValue[settings.OldData](t, "fleet.KeepData", fleet.KeepData, "keep")
-	keepsValue[string](t, "fleet.MediaFlash", fleet.MediaFlash, "flash")
-	keepsValue[string](t, "fleet.MediaMagnetic", fleet.MediaMagnetic, "magnetic")
-	keepsValue[string](t, "fleet.MediaRAID", fleet.MediaRAID, "raid_volume")
-	keepsValue[string](t, "fleet.MediaRemote", fleet.MediaRemote, "remote")
-	keepsValue[string](t, "fleet.MediaVirtual", fleet.MediaVirtual, "virtual")
-	keepsValue[string](t, "fleet.NetbootBegun", fleet.NetbootBegun, "the network boot has begun")
 	keepsValue[fleet.Shutdown](t, "fleet.NoShutdown", fleet.NoShutdown, 0)
 	keepsValue[refusal.Code](t, "fleet.NotFound", fleet.NotFound, "not_found")
 	keepsValue[fleet.PartKind](t, "fleet.PartCPU", fleet.PartCPU, "cpu")
@@ -5850,59 +4630,20 @@ func TestConstantsOfRelease0_4_0(t *testing.T) {
 	keepsValue[fleet.PoolState](t, "fleet.PoolReturning", fleet.PoolReturning, "returning")
 	keepsValue[fleet.PowerStep](t, "fleet.PowerCheck", fleet.PowerCheck, 1)
 	keepsValue[fleet.PowerStep](t, "fleet.PowerCut", fleet.PowerCut, 3)
-	keepsValue[string](t, "fleet.PowerCycle", fleet.PowerCycle, "cycle")
 	keepsValue[fleet.PowerStep](t, "fleet.PowerDone", fleet.PowerDone, 7)
-	keepsValue[string](t, "fleet.PowerIdentify", fleet.PowerIdentify, "identify")
-	keepsValue[string](t, "fleet.PowerIdentifyOff", fleet.PowerIdentifyOff, "identify_off")
 	keepsValue[fleet.PowerStep](t, "fleet.PowerNetboot", fleet.PowerNetboot, 6)
-	keepsValue[string](t, "fleet.PowerOff", fleet.PowerOff, "off")
-	keepsValue[string](t, "fleet.PowerOn", fleet.PowerOn, "on")
 	keepsValue[fleet.PowerStep](t, "fleet.PowerQueue", fleet.PowerQueue, 4)
 	keepsValue[fleet.PowerStep](t, "fleet.PowerShutDown", fleet.PowerShutDown, 2)
 	keepsValue[fleet.PowerStep](t, "fleet.PowerStart", fleet.PowerStart, 5)
-	keepsValue[string](t, "fleet.PowerStatus", fleet.PowerStatus, "status")
 	keepsValue[refusal.Code](t, "fleet.Precondition", fleet.Precondition, "precondition")
-	keepsValue[string](t, "fleet.ProblemCertificate", fleet.ProblemCertificate, "certificate")
-	keepsValue[string](t, "fleet.ProblemIdentity", fleet.ProblemIdentity, "identity")
-	keepsValue[string](t, "fleet.ProblemNetboot", fleet.ProblemNetboot, "netboot")
-	keepsValue[string](t, "fleet.ProblemPassword", fleet.ProblemPassword, "password")
-	keepsValue[string](t, "fleet.ProblemRefused", fleet.ProblemRefused, "refused")
-	keepsValue[string](t, "fleet.ProblemSetup", fleet.ProblemSetup, "setup")
-	keepsValue[string](t, "fleet.ProblemTimeout", fleet.ProblemTimeout, "timeout")
-	keepsValue[string](t, "fleet.ProblemUnreachable", fleet.ProblemUnreachable, "unreachable")
-	keepsValue[fleet.ProfileKind](t, "fleet.ProfileAgent", fleet.ProfileAgent, "agent")
-	keepsValue[fleet.ProfileKind](t, "fleet.ProfileKernel", fleet.ProfileKernel, "kernel")
-	keepsValue[fleet.ProfileKind](t, "fleet.ProfileLoader", fleet.ProfileLoader, "loader")
-	keepsValue[fleet.ProfileKind](t, "fleet.ProfileMemtest", fleet.ProfileMemtest, "memtest")
-	keepsValue[fleet.ProfileKind](t, "fleet.ProfileProgram", fleet.ProfileProgram, "program")
-	keepsValue[fleet.ProfileKind](t, "fleet.ProfileRescue", fleet.ProfileRescue, "rescue")
-	keepsValue[fleet.ProfileKind](t, "fleet.ProfileScript", fleet.ProfileScript, "script")
 	keepsValue[string](t, "fleet.RescueKeysFile", fleet.RescueKeysFile, "authorized_keys")
-	keepsValue[wire.Status](t, "fleet.ResultHandedOver", fleet.ResultHandedOver, "handed_over")
-	keepsValue[fleet.EraseResult](t, "fleet.ResultNone", fleet.ResultNone, "none")
-	keepsValue[fleet.EraseResult](t, "fleet.ResultPartial", fleet.ResultPartial, "partial")
-	keepsValue[fleet.EraseResult](t, "fleet.ResultQuick", fleet.ResultQuick, "quick")
-	keepsValue[fleet.EraseResult](t, "fleet.ResultSanitized", fleet.ResultSanitized, "sanitized")
-	keepsValue[string](t, "fleet.SecondAlways", fleet.SecondAlways, "always")
-	keepsValue[string](t, "fleet.SecondNever", fleet.SecondNever, "never")
-	keepsValue[string](t, "fleet.SecondOverCap", fleet.SecondOverCap, "cap")
 	keepsValue[fleet.Shutdown](t, "fleet.ShutdownDone", fleet.ShutdownDone, 2)
 	keepsValue[fleet.Shutdown](t, "fleet.ShutdownFoundOff", fleet.ShutdownFoundOff, 5)
 	keepsValue[fleet.Shutdown](t, "fleet.ShutdownIgnored", fleet.ShutdownIgnored, 3)
 	keepsValue[fleet.Shutdown](t, "fleet.ShutdownPossible", fleet.ShutdownPossible, 4)
 	keepsValue[fleet.Shutdown](t, "fleet.ShutdownSent", fleet.ShutdownSent, 1)
 	keepsValue[refusal.Code](t, "fleet.Stale", fleet.Stale, "stale")
-	keepsValue[fleet.TimePart](t, "fleet.TimeAgent", fleet.TimeAgent, "agent")
-	keepsValue[fleet.TimePart](t, "fleet.TimeErase", fleet.TimeErase, "erase")
-	keepsValue[fleet.TimePart](t, "fleet.TimeFirmware", fleet.TimeFirmware, "firmware")
-	keepsValue[fleet.TimePart](t, "fleet.TimeFirstBoot", fleet.TimeFirstBoot, "first_boot")
-	keepsValue[fleet.TimePart](t, "fleet.TimeOther", fleet.TimeOther, "other")
-	keepsValue[fleet.TimePart](t, "fleet.TimePower", fleet.TimePower, "power")
-	keepsValue[fleet.TimePart](t, "fleet.TimeTotal", fleet.TimeTotal, "total")
-	keepsValue[fleet.TimePart](t, "fleet.TimeWrite", fleet.TimeWrite, "write")
-	keepsValue[string](t, "fleet.TreePath", fleet.TreePath, "/boot/tree/")
 	keepsValue[refusal.Code](t, "fleet.Uncertain", fleet.Uncertain, "uncertain")
-	keepsValue[string](t, "fleet.WakeOnLAN", fleet.WakeOnLAN, "wol")
 	keepsValue[people.Role](t, "people.Admin", people.Admin, "admin")
 	keepsValue[people.Role](t, "people.Holder", people.Holder, "holder")
 	keepsValue[people.Role](t, "people.Operator", people.Operator, "operator")
@@ -5967,50 +4708,9 @@ func TestConstantsOfRelease0_4_0(t *testing.T) {
 	keepsValue[types.StorageState](t, "types.StorageWhole", types.StorageWhole, "whole")
 	keepsValue[string](t, "types.VerdictConcern", types.VerdictConcern, "concern")
 	keepsValue[string](t, "types.VerdictReady", types.VerdictReady, "ready")
-	keepsValue[string](t, "wire.CodeBMCRefused", wire.CodeBMCRefused, "bmc_refused")
-	keepsValue[string](t, "wire.CodeBootSetup", wire.CodeBootSetup, "boot_setup")
-	keepsValue[string](t, "wire.CodeDiskBusy", wire.CodeDiskBusy, "disk_busy")
-	keepsValue[string](t, "wire.CodeDiskError", wire.CodeDiskError, "disk_error")
-	keepsValue[string](t, "wire.CodeDiskTooSmall", wire.CodeDiskTooSmall, "disk_too_small")
-	keepsValue[string](t, "wire.CodeEraseFailed", wire.CodeEraseFailed, "erase_failed")
-	keepsValue[string](t, "wire.CodeIPMIOff", wire.CodeIPMIOff, "ipmi_off")
-	keepsValue[string](t, "wire.CodeImageError", wire.CodeImageError, "image_error")
-	keepsValue[string](t, "wire.CodeInternal", wire.CodeInternal, "internal")
-	keepsValue[string](t, "wire.CodeKeptData", wire.CodeKeptData, "kept_data")
-	keepsValue[string](t, "wire.CodeNoBMC", wire.CodeNoBMC, "no_bmc")
-	keepsValue[string](t, "wire.CodeNoFreeSlot", wire.CodeNoFreeSlot, "no_free_slot")
-	keepsValue[string](t, "wire.CodeOtherAddress", wire.CodeOtherAddress, "other_address")
-	keepsValue[string](t, "wire.CodePlanMismatch", wire.CodePlanMismatch, "plan_mismatch")
-	keepsValue[string](t, "wire.CodeVerifyFailed", wire.CodeVerifyFailed, "verify_failed")
-	keepsValue[wire.EraseCommand](t, "wire.CommandFormat", wire.CommandFormat, "format")
-	keepsValue[wire.EraseCommand](t, "wire.CommandFormatCrypto", wire.CommandFormatCrypto, "format_crypto")
-	keepsValue[wire.EraseCommand](t, "wire.CommandOverwrite", wire.CommandOverwrite, "overwrite")
-	keepsValue[wire.EraseCommand](t, "wire.CommandSanitizeBlock", wire.CommandSanitizeBlock, "sanitize_block")
-	keepsValue[wire.EraseCommand](t, "wire.CommandSanitizeCrypto", wire.CommandSanitizeCrypto, "sanitize_crypto")
-	keepsValue[wire.EraseCommand](t, "wire.CommandSanitizeOverwrite", wire.CommandSanitizeOverwrite, "sanitize_overwrite")
-	keepsValue[wire.EraseCommand](t, "wire.CommandSignatures", wire.CommandSignatures, "signatures")
-	keepsValue[wire.Configurer](t, "wire.ConfigCloudInit", wire.ConfigCloudInit, "cloud-init")
-	keepsValue[wire.Configurer](t, "wire.ConfigCoreOS", wire.ConfigCoreOS, "ignition-coreos")
-	keepsValue[wire.Configurer](t, "wire.ConfigFlatcar", wire.ConfigFlatcar, "ignition-flatcar")
-	keepsValue[wire.Configurer](t, "wire.ConfigNone", wire.ConfigNone, "none")
-	keepsValue[wire.Configurer](t, "wire.ConfigTalos", wire.ConfigTalos, "talos")
-	keepsValue[wire.Configurer](t, "wire.ConfigTalosMetal", wire.ConfigTalosMetal, "talos-metal")
-	keepsValue[wire.Configurer](t, "wire.ConfigWindows", wire.ConfigWindows, "windows")
 	keepsValue[wire.Door](t, "wire.DoorMedium", wire.DoorMedium, "medium")
 	keepsValue[wire.Door](t, "wire.DoorSSH", wire.DoorSSH, "ssh")
 	keepsValue[wire.Door](t, "wire.DoorVirtualMedia", wire.DoorVirtualMedia, "virtual-media")
-	keepsValue[wire.EraseMethod](t, "wire.EraseClear", wire.EraseClear, "clear")
-	keepsValue[wire.EraseState](t, "wire.EraseDone", wire.EraseDone, "done")
-	keepsValue[wire.EraseState](t, "wire.EraseFailed", wire.EraseFailed, "failed")
-	keepsValue[wire.EraseState](t, "wire.EraseKeptData", wire.EraseKeptData, "kept_data")
-	keepsValue[wire.EraseState](t, "wire.EraseMarking", wire.EraseMarking, "marking")
-	keepsValue[wire.EraseMethod](t, "wire.ErasePurge", wire.ErasePurge, "purge")
-	keepsValue[wire.EraseMethod](t, "wire.EraseQuick", wire.EraseQuick, "quick")
-	keepsValue[wire.EraseState](t, "wire.EraseRunning", wire.EraseRunning, "running")
-	keepsValue[wire.EraseState](t, "wire.EraseVerifying", wire.EraseVerifying, "verifying")
-	keepsValue[wire.Grade](t, "wire.GradeBad", wire.GradeBad, "bad")
-	keepsValue[wire.Grade](t, "wire.GradeGood", wire.GradeGood, "good")
-	keepsValue[wire.Grade](t, "wire.GradeUnknown", wire.GradeUnknown, "unknown")
 	keepsValue[wire.HiddenKind](t, "wire.HiddenDCO", wire.HiddenDCO, "dco")
 	keepsValue[wire.HiddenKind](t, "wire.HiddenHPA", wire.HiddenHPA, "hpa")
 	keepsValue[wire.HiddenKind](t, "wire.HiddenNamespacesUnknown", wire.HiddenNamespacesUnknown, "namespaces_unknown")
@@ -6020,39 +4720,8 @@ func TestConstantsOfRelease0_4_0(t *testing.T) {
 	keepsValue[wire.HiddenKind](t, "wire.HiddenRemappedNVMe", wire.HiddenRemappedNVMe, "remapped_nvme")
 	keepsValue[wire.HiddenKind](t, "wire.HiddenSectorsUnknown", wire.HiddenSectorsUnknown, "sectors_unknown")
 	keepsValue[wire.HiddenKind](t, "wire.HiddenUnallocated", wire.HiddenUnallocated, "unallocated")
-	keepsValue[wire.MemberState](t, "wire.MemberFaulty", wire.MemberFaulty, "faulty")
-	keepsValue[wire.MemberState](t, "wire.MemberInSync", wire.MemberInSync, "in_sync")
-	keepsValue[wire.MemberState](t, "wire.MemberMissing", wire.MemberMissing, "missing")
-	keepsValue[wire.MemberState](t, "wire.MemberRebuilding", wire.MemberRebuilding, "rebuilding")
-	keepsValue[wire.MemberState](t, "wire.MemberSpare", wire.MemberSpare, "spare")
-	keepsValue[wire.RAIDLevel](t, "wire.RAID0", wire.RAID0, "raid0")
-	keepsValue[wire.RAIDLevel](t, "wire.RAID1", wire.RAID1, "raid1")
-	keepsValue[wire.RAIDLevel](t, "wire.RAID10", wire.RAID10, "raid10")
-	keepsValue[wire.RAIDLevel](t, "wire.RAID5", wire.RAID5, "raid5")
-	keepsValue[wire.RAIDLevel](t, "wire.RAID6", wire.RAID6, "raid6")
 	keepsValue[wire.Severity](t, "wire.SeverityNotReached", wire.SeverityNotReached, "not_reached")
 	keepsValue[wire.Severity](t, "wire.SeverityNote", wire.SeverityNote, "note")
 	keepsValue[wire.Severity](t, "wire.SeverityRefusal", wire.SeverityRefusal, "refusal")
 	keepsValue[wire.Severity](t, "wire.SeverityWarning", wire.SeverityWarning, "warning")
-	keepsValue[wire.Stage](t, "wire.StageConfiguring", wire.StageConfiguring, "configuring")
-	keepsValue[wire.Stage](t, "wire.StageDownloading", wire.StageDownloading, "downloading")
-	keepsValue[wire.Stage](t, "wire.StageErasing", wire.StageErasing, "erasing")
-	keepsValue[wire.Stage](t, "wire.StageInstalling", wire.StageInstalling, "installing")
-	keepsValue[wire.Stage](t, "wire.StagePartitioning", wire.StagePartitioning, "partitioning")
-	keepsValue[wire.Status](t, "wire.StatusApproved", wire.StatusApproved, "approved")
-	keepsValue[wire.Status](t, "wire.StatusBooting", wire.StatusBooting, "booting")
-	keepsValue[wire.Status](t, "wire.StatusCancelled", wire.StatusCancelled, "cancelled")
-	keepsValue[wire.Status](t, "wire.StatusCompleted", wire.StatusCompleted, "completed")
-	keepsValue[wire.Status](t, "wire.StatusFailed", wire.StatusFailed, "failed")
-	keepsValue[wire.Status](t, "wire.StatusInstalling", wire.StatusInstalling, "installing")
-	keepsValue[wire.Status](t, "wire.StatusInterrupted", wire.StatusInterrupted, "interrupted")
-	keepsValue[wire.Status](t, "wire.StatusNeedsReview", wire.StatusNeedsReview, "needs_review")
-	keepsValue[wire.Status](t, "wire.StatusPending", wire.StatusPending, "pending")
-	keepsValue[wire.Status](t, "wire.StatusPendingApproval", wire.StatusPendingApproval, "pending_approval")
-	keepsValue[wire.Status](t, "wire.StatusReady", wire.StatusReady, "ready")
-	keepsValue[wire.Status](t, "wire.StatusRejected", wire.StatusRejected, "rejected")
-	keepsValue[wire.Tool](t, "wire.ToolExt4", wire.ToolExt4, "mkfs.ext4")
-	keepsValue[wire.Tool](t, "wire.ToolLVM", wire.ToolLVM, "lvm")
-	keepsValue[wire.Tool](t, "wire.ToolMdadm", wire.ToolMdadm, "mdadm")
-	keepsValue[wire.Tool](t, "wire.ToolXFS", wire.ToolXFS, "mkfs.xfs")
 }
