@@ -39,27 +39,49 @@ func TestRandomLogsOfAReleaseMeanWhatTheyMeantThen(t *testing.T) {
 	if err != nil || len(files) == 0 {
 		t.Fatalf("found no corpus (%v)", err)
 	}
-	const maxFailures = 3 // one changed rule shows in many logs
-	logs, entries, failures := 0, 0, 0
+	if testing.Short() && os.Getenv("LPMOS_CORPUS") == "" {
+		files = []string{newestCorpus(t)}
+	}
 	for _, file := range files {
-		for _, log := range readCorpus(t, file) {
-			logs++
-			entries += len(log.Entries)
-			difference := log.replay(t)
-			if difference == "" {
-				continue
-			}
-			t.Errorf("%s, %s: %s", file, log.Name, difference)
-			failures++
-			if failures == maxFailures {
-				t.Fatal(needsALevel)
-			}
+		t.Run(filepath.Base(file), func(t *testing.T) {
+			t.Parallel()
+			replayCorpus(t, file)
+		})
+	}
+}
+
+// newestCorpus returns the corpus of the last recorded release. The files are named by commit, so their order is no help.
+func newestCorpus(t *testing.T) string {
+	t.Helper()
+	list, err := os.ReadFile("../../appliance/e2e/released/testdata/releases.txt")
+	if err != nil {
+		t.Fatal(err)
+	}
+	releases := strings.Split(strings.TrimSpace(string(list)), "\n")
+	commit, _, _ := strings.Cut(releases[len(releases)-1], " ")
+	return filepath.Join("testdata", "corpus-"+commit+".jsonl.zst")
+}
+
+func replayCorpus(t *testing.T, file string) {
+	const maxFailures = 3 // one changed rule shows in many logs
+	logs := readCorpus(t, file)
+	entries, failures := 0, 0
+	for _, log := range logs {
+		entries += len(log.Entries)
+		difference := log.replay(t)
+		if difference == "" {
+			continue
+		}
+		t.Errorf("%s: %s", log.Name, difference)
+		failures++
+		if failures == maxFailures {
+			break
 		}
 	}
 	if failures > 0 {
 		t.Fatal(needsALevel)
 	}
-	t.Logf("replayed %d logs with %d entries", logs, entries)
+	t.Logf("replayed %d logs with %d entries", len(logs), entries)
 }
 
 func readCorpus(t *testing.T, file string) (logs []corpusLog) {
