@@ -39,6 +39,7 @@ func TestImagesBoot(t *testing.T) {
 	}
 }
 
+//tier:full-debian
 func TestDebianImageBoots(t *testing.T) {
 	path := testkit.Made(t, "build/images/debian-12.raw")
 	for _, firmware := range []string{"bios", "uefi", secureBoot} {

@@ -27,6 +27,8 @@ const (
 
 // An arm64 server is installed over PXE, and then reinstalled from a boot ISO under Secure Boot. Features that
 // cannot work on arm64 say so beforehand, and leave the OS running.
+//
+//tier:full-debian
 func TestInstallOnARM64(t *testing.T) {
 	t.Parallel()
 	testkit.Need(t, "qemu-system-aarch64", aavmfCode, aavmfVars, aavmfSecureVars)

@@ -11,6 +11,8 @@ import (
 )
 
 // IPMI cannot report Secure Boot, so the firmware refuses iPXE, and its one network boot is spent.
+//
+//tier:full-debian
 func TestOneCommandInstallsANewMachineWithSecureBootAndIPMI(t *testing.T) {
 	t.Parallel()
 	image := quickDebian(t) // its bootloader is signed

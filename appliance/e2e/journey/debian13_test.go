@@ -17,6 +17,8 @@ import (
 
 // What a plan promises holds for an image that is made as its publisher makes it: after a fast boot, and after
 // a boot through the firmware.
+//
+//tier:full-debian
 func TestDebian13KeepsThePromisesOfItsPlan(t *testing.T) {
 	t.Parallel()
 	s, disks := newMirrored(t, lab.Options{}, builtImage(t, "trixie"), 8<<30)
@@ -59,6 +61,8 @@ func TestDebian13KeepsThePromisesOfItsPlan(t *testing.T) {
 
 // One run of image prepare has made a golden image: for servers and a mirror, with a package, a script, kernel
 // arguments and the partitions of CIS. The Makefile has the command.
+//
+//tier:full-debian
 func TestDebian13OnAMirrorWithSecureBoot(t *testing.T) {
 	t.Parallel()
 	s, disks := newMirrored(t, secureBoot, builtImage(t, "trixie-ready"), 7<<30, 7<<30)

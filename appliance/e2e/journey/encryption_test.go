@@ -28,6 +28,8 @@ func withTPM(o lab.Options) lab.Options {
 }
 
 // The Makefile prepares the image with --encrypt, --mirror and one --split.
+//
+//tier:full-debian
 func TestAnEncryptedMirrorBootsWithoutInput(t *testing.T) {
 	t.Parallel()
 	image := builtImage(t, "trixie-encrypted")
@@ -66,6 +68,7 @@ func TestAnEncryptedMirrorBootsWithoutInput(t *testing.T) {
 	s.booted("five power cuts, and one disk removed")
 }
 
+//tier:full-debian
 func TestAnEncryptedDracutImageBoots(t *testing.T) {
 	t.Parallel()
 	image := builtImage(t, "dracut-encrypted")
@@ -78,6 +81,8 @@ func TestAnEncryptedDracutImageBoots(t *testing.T) {
 }
 
 // debian-12 has a fixed boot menu, and a BIOS finds /boot by its partition number.
+//
+//tier:full-debian
 func TestAnEncryptedServerIsRecoveredWithItsKey(t *testing.T) {
 	t.Parallel()
 	s, disks := newMirrored(t, withTPM(lab.Options{}), quickImage(t, "debian-12-encrypted", "4"), 3<<30)

@@ -70,6 +70,8 @@ in-target efibootmgr --create --disk $(readlink -f {{disk}}) --part 1 --label FA
 
 // A real installer runs to its end on the approved disk. The machine then boots from the network first, is sent
 // to that disk, reports its first boot and accepts the SSH key.
+//
+//tier:full-debian
 func TestFAIAsABootProfileEndsInALogin(t *testing.T) {
 	t.Parallel()
 	live := filepath.Dir(testkit.Made(t, "build/images/fai/root.squashfs"))

@@ -11,10 +11,12 @@ import (
 	"github.com/lpmos/lpmos/consensus/fleet"
 )
 
+//tier:full-debian
 func TestFastBootOfDebianOnAMirror(t *testing.T) {
 	fastBootOfDebian(t, lab.Options{Disks: 2}, `findmnt -no SOURCE / | grep ^/dev/md && ! grep _ /proc/mdstat`)
 }
 
+//tier:full-debian
 func TestFastBootOfDebianWithSecureBoot(t *testing.T) {
 	fastBootOfDebian(t, secureBoot, `grep '\[integrity\]' /sys/kernel/security/lockdown && efibootmgr`)
 }

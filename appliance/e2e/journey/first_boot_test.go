@@ -34,6 +34,8 @@ write_files:
 // A machine that was installed on its second disk gets a real Debian with its root on LVM on the first,
 // from a preset whose user data has users, keys and a report of its own. One boot shows it all, because
 // it takes minutes when the machine is emulated.
+//
+//tier:full-debian
 func TestFirstBoot(t *testing.T) {
 	const diskBytes = 4 << 30
 	image := builtImage(t, "debian-12-lvm")

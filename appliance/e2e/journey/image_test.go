@@ -21,6 +21,8 @@ import (
 // An image is imported and installed with the manual's commands, and accepts a login before and after a reboot.
 // make test-image runs this test with the user's image. Otherwise, it gets the Debian 13 test image as debian-13
 // from a local catalog.
+//
+//tier:full-debian
 func TestAnImageEndsInALogin(t *testing.T) {
 	t.Parallel()
 	check := imageCheck{image: os.Getenv("LPMOS_TEST_IMAGE"), report: os.Stdout}

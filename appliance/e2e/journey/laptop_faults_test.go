@@ -17,6 +17,8 @@ const agentTimeout = 90 * time.Second
 
 // One server meets all six faults in turn, because each boot takes minutes. Every run is the same command. A jump host
 // makes it harder: the command has to log in there again after each cut.
+//
+//tier:full-debian
 func TestALaptopInstallSurvivesKillsAndCutLinks(t *testing.T) {
 	t.Parallel()
 	l := newLaptopRig(t, laptopOptions{firmware: "bios", port: "22", jumpHost: true})

@@ -17,6 +17,8 @@ import (
 )
 
 // The server first returns to a rescue system, which must not count as the new OS.
+//
+//tier:full-debian
 func TestALaptopInstallWinsOverAConfigDriveAndKnowsARescueSystem(t *testing.T) {
 	t.Parallel()
 	l := newLaptopRig(t, laptopOptions{firmware: "bios", port: "22", drive: "config-2"})
@@ -52,6 +54,7 @@ func TestALaptopInstallWinsOverAConfigDriveAndKnowsARescueSystem(t *testing.T) {
 	}
 }
 
+//tier:full-debian
 func TestALaptopInstallFollowsADHCPPoolAndWinsOverACidataCD(t *testing.T) {
 	t.Parallel()
 	l := newLaptopRig(t, laptopOptions{firmware: "bios", port: "22", drive: "cidata", pool: true})

@@ -9,11 +9,13 @@ const (
 	eraseQuestion   = "Type 1 to "
 )
 
+//tier:full-debian
 func TestALaptopBehindNATReinstallsAServer(t *testing.T) {
 	t.Parallel()
 	newLaptopRig(t, laptopOptions{firmware: "bios", port: "22"}).installWithOneCommand("")
 }
 
+//tier:full-debian
 func TestALaptopReinstallsAServerThroughAJumpHost(t *testing.T) {
 	t.Parallel()
 	newLaptopRig(t, laptopOptions{firmware: "uefi", port: "2222", jumpHost: true}).installWithOneCommand(" --fast-boot")

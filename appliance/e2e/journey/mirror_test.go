@@ -22,14 +22,17 @@ dpkg --triggers-only --pending`
 
 var cloudMounts = map[string]string{"/": "root", "/boot/efi": "esp"}
 
+//tier:full-debian
 func TestMirrorOutlivesEitherDiskWithBIOS(t *testing.T) {
 	mirrorOutlivesEitherDisk(t, lab.Options{}, "cloud-ready", "update-initramfs -u", cloudMounts)
 }
 
+//tier:full-debian
 func TestMirrorOutlivesEitherDiskWithSecureBoot(t *testing.T) {
 	mirrorOutlivesEitherDisk(t, secureBoot, "cloud-ready", "update-initramfs -u", cloudMounts)
 }
 
+//tier:full-debian
 func TestMirrorOutlivesEitherDiskWithDracutAndXFS(t *testing.T) {
 	mounts := map[string]string{"/": "root", "/boot": "boot", "/boot/efi": "esp"}
 	mirrorOutlivesEitherDisk(t, lab.Options{}, "dracut-ready", "dpkg-reconfigure -fnoninteractive dracut", mounts)
@@ -97,6 +100,8 @@ func mirrorOutlivesEitherDisk(t *testing.T, o lab.Options, image, updateInitramf
 
 // Two small and two large disks become two mirrors, although the power is cut again and again. A file on
 // the second outlives a reinstall.
+//
+//tier:full-debian
 func TestMirrorAndDataDisks(t *testing.T) {
 	t.Parallel()
 	s, disks := newMirrored(t, lab.Options{}, quickDebian(t), 3<<30, 2<<30, 3<<30, 2<<30)

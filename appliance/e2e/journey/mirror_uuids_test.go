@@ -12,6 +12,8 @@ import (
 
 // Preparing an image changes its digest and keeps its UUIDs, so an install of the original on a third disk would
 // start in place of the mirror. The agent boots three times, and Debian once.
+//
+//tier:full-debian
 func TestMirrorBesideAnOldInstallOfItsImage(t *testing.T) {
 	t.Parallel()
 	s, disks := newMirrored(t, lab.Options{Firmware: []string{"uefi"}}, builtImage(t, "cloud-ready"), 3<<30, 2<<30, 2<<30)

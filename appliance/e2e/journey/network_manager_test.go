@@ -23,6 +23,8 @@ cat address addr_assign_type mtu ../bond0.20/mtu bonding/slaves bonding/xmit_has
 // The boot NIC gets a static VLAN, while the node still offers it an untagged lease. The first boot is reported, and
 // SSH answers, through that VLAN's gateway. The other NIC is in a bond with a VLAN of its own. That bond cannot use
 // 802.3ad, which needs a link speed that virtio does not report.
+//
+//tier:full-debian
 func TestNetworkManagerGetsTheReviewedNetwork(t *testing.T) {
 	t.Parallel()
 	s, _ := newMirrored(t, lab.Options{Networks: []string{"rack+far"}}, builtImage(t, "nm"), 2<<30)

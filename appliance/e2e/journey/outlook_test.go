@@ -62,6 +62,7 @@ func changedCloud(t *testing.T, script string) string {
 	return image
 }
 
+//tier:full-debian
 func TestVerdictOnACardWithoutADriver(t *testing.T) {
 	t.Parallel()
 	s, _ := newMirrored(t, lab.Options{NIC: "e1000e"}, builtImage(t, "cloud"), 4<<30)
@@ -74,6 +75,8 @@ func TestVerdictOnACardWithoutADriver(t *testing.T) {
 }
 
 // TestDebian13OnAMirrorWithSecureBoot has the loader that is signed.
+//
+//tier:full-debian
 func TestVerdictOnAnUnsignedLoader(t *testing.T) {
 	t.Parallel()
 	image := changedCloud(t, `printf '%s\n' 'search --file --set=root /boot/grub/grub.cfg' 'set prefix=($root)/boot/grub' >early.cfg
@@ -91,12 +94,14 @@ gcc -march=x86-64-v3 -Wl,-z,x86-64-v3 -o init init.c
 printf '%s\n' 'cd /usr/sbin' 'rm init' 'write init init' | debugfs -w -f - "$image?offset=$((128 << 20))"`)
 }
 
+//tier:full-debian
 func TestVerdictOnAProcessorThatIsTooOld(t *testing.T) {
 	t.Parallel()
 	s, _ := newMirrored(t, lab.Options{}, needsLevel3(t), 2<<30)
 	s.failsToComeBack("requires an x86-64-v3 CPU, and this CPU lacks", "CPU ISA level is lower than required")
 }
 
+//tier:full-debian
 func TestVerdictOnAProcessorThatIsNewEnough(t *testing.T) {
 	t.Parallel()
 	s, _ := newMirrored(t, lab.Options{CPUModel: "max"}, needsLevel3(t), 2<<30)

@@ -30,6 +30,8 @@ import (
 
 // One guest with NVMe, SATA, SCSI behind a MegaRAID, a USB network card, a BMC and a switch is recorded three
 // times: in the agent, under Debian, and after a failed erase. Debian gets a fourth disk.
+//
+//tier:full-debian
 func TestAGuestIsRecorded(t *testing.T) {
 	testkit.Need(t, "lldpd")
 	image, agent, key := quickDebian(t), testkit.Made(t, "bin/lpmos-agent"), newKey(t)

@@ -9,6 +9,7 @@ import (
 	"testing"
 )
 
+//tier:full-debian
 func TestARentedServerWithAMirroredRootIsReplacedOverSSH(t *testing.T) {
 	t.Parallel()
 	s := newRentedServer(t, "md", "22")
@@ -30,6 +31,8 @@ func TestARentedServerWithAMirroredRootIsReplacedOverSSH(t *testing.T) {
 }
 
 // The owner logs in over IPv6 and uses sudo. The server also has an NVMe drive that is passed through to a guest.
+//
+//tier:full-debian
 func TestARentedServerWithLVMOnLUKSAndAnotherPortIsReplacedOverSSH(t *testing.T) {
 	t.Parallel()
 	s := newRentedServer(t, "luks", "2222")

@@ -30,6 +30,7 @@ func (r *rack) awaitSystem(m lab.MachineState, key sshKey) {
 	r.inGuest(m.MAC, key, "systemctl is-system-running --wait; sudo dmesg | grep -i 'secure boot enabled'")
 }
 
+//tier:full-debian
 func TestWithoutPXEFromACDAndThenOverSSHOnATaggedBond(t *testing.T) {
 	t.Parallel()
 	r := remoteRack(t, 1)
@@ -53,6 +54,7 @@ func TestWithoutPXEFromACDAndThenOverSSHOnATaggedBond(t *testing.T) {
 	r.inGuest(m.MAC, key, "test -e new-system && test ! -e old-system")
 }
 
+//tier:full-debian
 func TestWithoutPXEFromAStickAndThenOverSSHThroughTrouble(t *testing.T) {
 	t.Parallel()
 	r := remoteRack(t, 1)

@@ -13,7 +13,10 @@ import (
 	"github.com/lpmos/lpmos/appliance/testkit"
 )
 
+//tier:full-debian
 func TestMakeRunOnDebian12(t *testing.T) { makeRun(t, "bookworm") }
+
+//tier:full-debian
 func TestMakeRunOnDebian13(t *testing.T) { makeRun(t, "trixie") }
 
 // untouched prints what a guest has to leave alone. D-Bus starts some of systemd's own services on demand.

@@ -33,7 +33,15 @@ type program struct {
 // job is what runs in one process, and passes or fails as a whole.
 type job struct {
 	program
-	name string
+	name       string
+	fullDebian bool
+}
+
+// fullDebianMark is the comment line above a test that boots a full Debian in QEMU, which takes many minutes.
+const fullDebianMark = "//tier:full-debian"
+
+func bootsFullDebian(f *ast.FuncDecl) bool {
+	return f.Doc != nil && slices.ContainsFunc(f.Doc.List, func(c *ast.Comment) bool { return c.Text == fullDebianMark })
 }
 
 func (j job) String() string { return j.dir + " " + j.name }
@@ -70,7 +78,7 @@ func racedJobs() ([]job, error) {
 	files, err := testFiles(patterns...)
 	var jobs []job
 	for _, file := range slices.Sorted(maps.Keys(files)) {
-		j := job{program{filepath.Dir(file), raced}, "race-detector"}
+		j := job{program: program{filepath.Dir(file), raced}, name: "race-detector"}
 		if !slices.Contains(jobs, j) {
 			jobs = append(jobs, j)
 		}
@@ -107,14 +115,14 @@ func testFiles(args ...string) (map[string]bool, error) {
 // functions makes a job of each function with this prefix.
 func functions(files map[string]bool, prefix string, k kind) (jobs []job, err error) {
 	for _, file := range slices.Sorted(maps.Keys(files)) {
-		parsed, err := parser.ParseFile(token.NewFileSet(), file, nil, parser.SkipObjectResolution)
+		parsed, err := parser.ParseFile(token.NewFileSet(), file, nil, parser.ParseComments|parser.SkipObjectResolution)
 		if err != nil {
 			return nil, err
 		}
 		for _, declaration := range parsed.Decls {
 			f, ok := declaration.(*ast.FuncDecl)
 			if ok && f.Recv == nil && strings.HasPrefix(f.Name.Name, prefix) && f.Name.Name != "TestMain" {
-				jobs = append(jobs, job{program{filepath.Dir(file), k}, f.Name.Name})
+				jobs = append(jobs, job{program{filepath.Dir(file), k}, f.Name.Name, bootsFullDebian(f)})
 			}
 		}
 	}

@@ -1,6 +1,6 @@
 // Command tier runs the tests of the tier system or soak: those that only its build tag brings in. It
-// remembers what has passed on this source, so that a run can be ended and begun again. Run it through
-// "make test-system" or "make soak".
+// remembers what has passed on this source, so that a run can be ended and begun again. The tests run in a
+// copy of the source, so that work can continue. Run it through "make test-system", "make test-status" or "make soak".
 package main
 
 import (
@@ -30,6 +30,10 @@ type options struct {
 	subject string // a regular expression for the package or the name; case does not matter
 	size    int    // of a soak, in percent
 	check   bool   // run nothing, and fail unless all has passed
+	list    bool   // run nothing, and list what has not passed
+
+	fullDebian string // "only" or "skip" selects by fullDebianMark
+	targets    string // for make to build before the tests
 }
 
 func main() {
@@ -37,6 +41,9 @@ func main() {
 	flag.StringVar(&o.subject, "run", "", "run only the tests whose package or name matches")
 	flag.IntVar(&o.size, "size", 100, "size of a soak, in percent")
 	flag.BoolVar(&o.check, "check", false, "run nothing, and fail unless every test has passed on this source")
+	flag.BoolVar(&o.list, "list", false, "run nothing, and list the tests that have not passed on this source")
+	flag.StringVar(&o.fullDebian, "full-debian", "", "\"only\" or \"skip\" the tests that boot a full Debian")
+	flag.StringVar(&o.targets, "make", "", "make targets to build before the tests")
 	flag.Parse()
 	o.tier = flag.Arg(0)
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
@@ -50,11 +57,25 @@ func main() {
 
 func run(ctx context.Context, o options, out io.Writer) error {
 	if o.tier != system && o.tier != soak || o.size < 1 {
-		return errors.New("usage: tier [-run SUBJECT] [-size PERCENT] [-check] system|soak")
+		return errors.New("usage: tier [-run SUBJECT] [-full-debian only|skip] [-size PERCENT] [-make TARGETS] [-check|-list] system|soak")
 	}
 	subject, err := regexp.Compile("(?i)" + o.subject)
 	if err != nil {
 		return fmt.Errorf("RUN: %w", err)
+	}
+	if !slices.Contains([]string{"", "only", "skip"}, o.fullDebian) {
+		return fmt.Errorf("FULL_DEBIAN is %q; use only or skip", o.fullDebian)
+	}
+	tree, err := readWorkTree()
+	if err != nil {
+		return err
+	}
+	if !o.check && !o.list {
+		leave, err := enterCopy(tree, o.tier)
+		if err != nil {
+			return err
+		}
+		defer leave()
 	}
 	all, err := findJobs(o.tier)
 	if err != nil {
@@ -64,7 +85,14 @@ func run(ctx context.Context, o options, out io.Writer) error {
 	if len(chosen) == 0 {
 		return fmt.Errorf("none of the %d tests of the tier %s matches %q", len(all), o.tier, o.subject)
 	}
-	rec, err := openRecord(o)
+	if o.fullDebian != "" {
+		wanted := o.fullDebian == "only"
+		chosen = slices.DeleteFunc(chosen, func(j job) bool { return j.fullDebian != wanted })
+		if len(chosen) == 0 {
+			return fmt.Errorf("FULL_DEBIAN=%s excludes every test that matches %q", o.fullDebian, o.subject)
+		}
+	}
+	rec, err := openRecord(o, tree)
 	if err != nil {
 		return err
 	}
@@ -75,13 +103,31 @@ func run(ctx context.Context, o options, out io.Writer) error {
 		}
 		return nil
 	}
+	if o.list {
+		printDue(out, rec, chosen)
+		return nil
+	}
+	return runAndReport(ctx, &runner{options: o, record: rec, out: out}, all, chosen)
+}
+
+func runAndReport(ctx context.Context, r *runner, all, chosen []job) error {
+	rec, out := r.record, r.out
+	due := rec.due(chosen)
 	_, _ = fmt.Fprintf(out, "%d tests to run on %s; %d have passed there before\n", len(due), rec.source, len(chosen)-len(due))
-	err = (&runner{options: o, record: rec, out: out}).runAll(ctx, due)
+	_, _ = fmt.Fprintf(out, "They run in a copy of %s in build/tier/%s, so you can edit the work tree now.\n", rec.tree.commit, r.tier)
+	if err := r.prepare(); err != nil {
+		return err
+	}
+	err := r.runAll(ctx, due)
 	printTable(out, rec, chosen)
 	_, _ = fmt.Fprintf(out, "%d of the tier's %d tests have passed on %s\n", len(all)-len(rec.due(all)), len(all), rec.source)
+	now, readErr := readSource(rec.tree.dir)
+	if readErr == nil && now != rec.source {
+		_, _ = fmt.Fprintln(out, "The work tree has changed since this run began. These results do not cover the changes.")
+	}
 	left := len(rec.due(chosen))
 	if err == nil && left > 0 {
-		return fmt.Errorf("%d tests have not passed; make %s goes on with them", left, o.target())
+		return fmt.Errorf("%d tests have not passed; make %s goes on with them", left, r.target())
 	}
 	return err
 }

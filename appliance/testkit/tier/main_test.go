@@ -16,6 +16,7 @@ package p
 
 import ("os"; "testing")
 
+` + fullDebianMark + `
 func TestMirror(t *testing.T) {}
 
 func TestMoody(t *testing.T) {
@@ -29,7 +30,7 @@ func TestMoody(t *testing.T) {
 	case "exit":
 		os.Exit(0)
 	case "edit":
-		os.WriteFile("new.txt", nil, 0o644)
+		os.WriteFile(os.Getenv("EDITED"), nil, 0o644)
 	}
 }
 `
@@ -50,7 +51,7 @@ func commit(t *testing.T) {
 // enterProject makes a committed module with tests of every tier.
 func enterProject(t *testing.T) {
 	testkit.Slow(t)
-	testkit.Need(t, "git", "go")
+	testkit.Need(t, "git", "go", "make")
 	t.Chdir(t.TempDir())
 	for name, text := range map[string]string{
 		"go.mod": "module m\ngo 1.26\n", ".gitignore": "/build\n", ".ci/no-race": "# why\n./p\n",
@@ -122,10 +123,12 @@ func TestWhatIsDocumentation(t *testing.T) {
 func TestAChangedSourceEarnsNothingForTheCommit(t *testing.T) {
 	enterProject(t)
 	t.Setenv("MOOD", "edit")
+	t.Setenv("EDITED", "new.txt") // in the copy
 	expect(t, options{subject: "Moody"}, false, "the source has changed")
-	expect(t, options{}, true, `2 of the tier's 2 tests have passed on source \w{12}\n`)
-	must(t, os.Remove("p/new.txt"))
 	expect(t, options{check: true}, false, "2 of 2 tests have not passed")
+	t.Setenv("MOOD", "")
+	expect(t, options{}, true, `2 of the tier's 2 tests have passed on source \w{12}\n$`)
+	expect(t, options{check: true}, true, "^$")
 }
 
 func TestASoakHasItsTestsTheFuzzTargetsAndTheRaceDetector(t *testing.T) {

@@ -15,6 +15,7 @@ import (
 
 // record is the folder with the results and logs of one tier on one state of the code.
 type record struct {
+	tree   workTree
 	source source
 	dir    string
 }
@@ -25,10 +26,12 @@ type result struct {
 	Failures int
 	Took     time.Duration // in its last run, with the wait for cores
 	Manual   string        // the hash of the documentation that it has passed with, if it reads that
+	Commit   string        // for display only: the hashes decide whether a pass counts
+	Ended    time.Time
 }
 
-func openRecord(o options) (record, error) {
-	source, err := readSource()
+func openRecord(o options, tree workTree) (record, error) {
+	source, err := readSource(".")
 	if err != nil {
 		return record{}, err
 	}
@@ -36,8 +39,7 @@ func openRecord(o options) (record, error) {
 	if tier == soak {
 		tier += fmt.Sprint("-", o.size)
 	}
-	r := record{source, filepath.Join("build", "test-results", tier, source.code)}
-	return r, os.MkdirAll(r.dir, 0o755)
+	return record{tree, source, filepath.Join(tree.dir, "build", "test-results", tier, source.code)}, nil
 }
 
 func (r record) file(j job, ending string) string {
@@ -47,12 +49,18 @@ func (r record) file(j job, ending string) string {
 func (r record) log(j job) string        { return r.file(j, ".log") }
 func (r record) failureLog(j job) string { return r.file(j, ".failed.log") }
 
-// result counts a file that is missing or cut short as a job that has not run.
-func (r record) result(j job) (res result) {
+// stored counts a file that is missing or cut short as a job that has not run.
+func (r record) stored(j job) (res result) {
 	text, err := os.ReadFile(r.file(j, ".json"))
 	if err != nil || json.Unmarshal(text, &res) != nil {
 		return result{}
 	}
+	return res
+}
+
+// result returns what counts for the current source.
+func (r record) result(j job) result {
+	res := r.stored(j)
 	if res.Passed && res.Manual != "" && res.Manual != r.source.manual {
 		return result{} // it has passed with other documentation
 	}
@@ -68,6 +76,7 @@ func (r record) due(jobs []job) []job {
 func (r record) note(j job, passed bool, took time.Duration) error {
 	res := r.result(j)
 	res.Passed, res.Took = passed, took
+	res.Commit, res.Ended = r.tree.commit, time.Now()
 	if passed {
 		log, err := os.ReadFile(r.log(j))
 		if err != nil {

@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"runtime"
 	"strconv"
+	"strings"
 	"sync"
 	"time"
 
@@ -34,8 +35,25 @@ type runner struct {
 	out      io.Writer
 }
 
+// prepare builds what all tests need.
+func (r *runner) prepare() error {
+	if r.targets == "" {
+		return nil
+	}
+	// Ctrl-C reaches make directly. If it were killed instead, it would leave half-written targets.
+	cmd := exec.Command("make", append([]string{"-s"}, strings.Fields(r.targets)...)...)
+	cmd.Stdout, cmd.Stderr = r.out, r.out
+	if err := cmd.Run(); err != nil {
+		return fmt.Errorf("make %s: %w", r.targets, err)
+	}
+	return nil
+}
+
 // runAll returns an error only if it cannot go on. Failed tests are in the record.
 func (r *runner) runAll(ctx context.Context, jobs []job) error {
+	if err := os.MkdirAll(r.record.dir, 0o755); err != nil {
+		return err
+	}
 	dir, err := os.MkdirTemp("", "lpmos-tier-")
 	if err != nil {
 		return err
@@ -87,6 +105,11 @@ func (r *runner) runOne(ctx context.Context, j job, built func() (string, error)
 		failure = r.execute(ctx, j, path, log)
 	}
 	took := time.Since(began)
+	if j.kind == fuzzing {
+		if err := saveFuzzInputs(j, r.record.tree); err != nil {
+			return err
+		}
+	}
 	if ctx.Err() != nil {
 		return nil // it was ended, and has not failed
 	}
@@ -130,7 +153,7 @@ func (r *runner) arguments(j job) ([]string, error) {
 	only := "^" + j.name + "$"
 	switch j.kind {
 	case fuzzing:
-		corpus, err := filepath.Abs(filepath.Join("build", "fuzz", j.dir))
+		corpus, err := filepath.Abs(filepath.Join(r.record.tree.dir, "build", "fuzz", j.dir))
 		return []string{"-test.run=^$", "-test.fuzz=" + only, "-test.fuzzcachedir=" + corpus, "-test.parallel=1", "-test.fuzzminimizetime=1s",
 			fmt.Sprint("-test.fuzztime=", fuzzTime*time.Duration(r.size)/100)}, err
 	case raced:
