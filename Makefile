@@ -37,7 +37,10 @@ export RUN GO
 IN_ROOT   := .ci/in-root
 IN_SYSTEM := .ci/in-root --system
 # Before they do, they build the node and fetch the browser's driver.
-PREPARED  := $(IN_SYSTEM) make -s build ui/e2e/node_modules/.installed && $(IN_SYSTEM)
+TEST_INPUTS := build ui/e2e/node_modules/.installed
+PREPARED  := $(IN_SYSTEM) make -s $(TEST_INPUTS) && $(IN_SYSTEM)
+# A tier builds them in its own copy of the source, in build/tier.
+TIER       = $(GO) run ./appliance/testkit/tier -run "$$RUN"
 
 # $(call sources,PACKAGE) are the files a program is made of: the Go files of its packages in this
 # module, for every architecture, and what they embed. Tests and the boot image are not among them.
@@ -45,7 +48,7 @@ LIST     := {{with .Module}}{{if .Main}}{{range $$.GoFiles}}{{$$.Dir}}/{{.}} {{e
 sources   = $(filter-out %_test.go $(ASSETS)/%,$(patsubst $(CURDIR)/%,%,$(shell cd $(CURDIR) && PATH="$(PATH)" $(GO) list -e -deps -f '$(LIST)' $(1) 2>/dev/null)))
 
 # Listing takes a second, so it is left out where nothing is built.
-ifneq ($(filter-out help run demo check lint test ci test-root test-system test-image soak record-release build/tools/mkroot clean,$(or $(MAKECMDGOALS),help)),)
+ifneq ($(filter-out help run demo check lint test ci test-root test-system test-status test-image soak record-release build/tools/mkroot clean,$(or $(MAKECMDGOALS),help)),)
 AGENT_FILES := $(call sources,./cmd/lpmos-agent)
 BOOT_FILES  := $(call sources,./images/bootimage/mkboot)
 NODE_FILES  := $(call sources,./cmd/lpmos)
@@ -58,7 +61,7 @@ PREPARE_FILES := $(call sources,./images/prepare)
 AGENT_VERSION := $(or $(shell git describe --tags --exact-match 2>/dev/null),$(shell git log -1 --abbrev=12 --format=%h -- $(AGENT_FILES) 2>/dev/null),$(VERSION))
 endif
 
-.PHONY: help run demo first-look node-packages sim check lint test ci test-root test-system test-image soak look screenshots build agent agent-size boot-image images image-debian bench bench-raft bench-wan bench-scale bench-images bench-netboot bench-install bench-rack fuzz-long reproducible sbom vuln supply clients bmc-table packages release record-release clean
+.PHONY: help run demo first-look node-packages sim check lint test ci test-root test-system test-status test-image soak look screenshots build agent agent-size boot-image images image-debian bench bench-raft bench-wan bench-scale bench-images bench-netboot bench-install bench-rack fuzz-long reproducible sbom vuln supply clients bmc-table packages release record-release clean
 
 help: ## list the available targets
 	@grep -hE '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | sort | awk -F ':.*## ' '{ printf "%-14s %s\n", $$1, $$2 }'
@@ -114,8 +117,11 @@ build/tools/tofu:
 	@if command -v tofu >/dev/null; then cp -L "$$(command -v tofu)" $@; \
 	elif command -v micromamba >/dev/null; then micromamba create -qy -p $(CURDIR)/$@.env -c conda-forge opentofu && cp $@.env/bin/tofu $@; fi
 
-test-system: build/tools/tofu ## run the tests that use browsers, QEMU and third-party software; RUN=Mirror selects tests; resumes if interrupted
-	@$(PREPARED) $(GO) run ./appliance/testkit/tier -run "$$RUN" system
+test-system: build/tools/tofu ## run the tests that use browsers, QEMU and third-party software; RUN=Mirror or FULL_DEBIAN=skip|only selects tests; resumes if interrupted
+	@$(IN_SYSTEM) $(TIER) -make "$(TEST_INPUTS)" -full-debian "$(FULL_DEBIAN)" system
+
+test-status: ## list the system tests that have no pass on the current source (no root required); RUN and FULL_DEBIAN select tests
+	@$(TIER) -list -full-debian "$(FULL_DEBIAN)" system
 
 # The test's log has the result in its lines that start with "test-image| ".
 test-image: ## install IMAGE (a catalog name, URL or file) in QEMU, log in, reboot and log in again; FIRMWARE=bios replaces UEFI
@@ -127,7 +133,7 @@ test-image: ## install IMAGE (a catalog name, URL or file) in QEMU, log in, rebo
 	  { echo "The test failed. Its full log is build/test-image.log." >&2; exit 1; }
 
 soak: ## run fault injection, crash, random operation and fuzz tests (several hours); SIZE=10 runs 10%, RUN=Fuzz selects tests
-	@$(PREPARED) $(GO) run ./appliance/testkit/tier -run "$$RUN" -size $(SIZE) soak
+	@$(IN_SYSTEM) $(TIER) -make "$(TEST_INPUTS)" -size $(SIZE) soak
 
 lint: ## run gofmt, vet and staticcheck, golangci-lint on new Go, and ESLint and tsc on new JavaScript; check generated API clients and alert rules
 	@$(IN_ROOT) .ci/lint
@@ -333,5 +339,5 @@ build/tools/.ready: build-deps go.mod
 	@mkdir -p $(@D) && touch $@
 
 clean: ## remove build output
-	[ ! -d build/root ] || .ci/as-root build rm -rf --one-file-system build/root
+	[ ! -d build/root ] || .ci/as-root build rm -rf --one-file-system build/root build/tier
 	rm -rf bin build ui/e2e/node_modules $(ASSETS)/vmlinuz* $(ASSETS)/initrd* $(ASSETS)/*.kpxe $(ASSETS)/*.efi $(ASSETS)/*.modules.gz $(ASSETS)/SOURCES.json
