@@ -3,10 +3,11 @@ package disk
 import (
 	"errors"
 	"io"
-	"strconv"
 	"strings"
 	"time"
 	"unicode/utf8"
+
+	"github.com/lpmos/lpmos/agent/plain"
 )
 
 // Volume is a range of a disk that may hold a file system: a partition, or all of it.
@@ -170,7 +171,7 @@ func Clean(s string) string {
 	var b strings.Builder
 	space := false
 	for _, r := range s {
-		if r == ' ' || r == utf8.RuneError || !strconv.IsPrint(r) {
+		if r == ' ' || r == utf8.RuneError || !plain.IsPrint(r) {
 			space = true
 			continue
 		}

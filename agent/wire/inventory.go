@@ -7,6 +7,8 @@ import (
 	"encoding/json"
 	"slices"
 	"strings"
+
+	"github.com/lpmos/lpmos/agent/plain"
 )
 
 // Inventory is what an agent found on a machine. Strings come from firmware
@@ -296,7 +298,7 @@ func (inv Inventory) hashWith(macs []string) string {
 		CPU    string
 	}
 	id := identity{
-		UUID:   strings.ToLower(inv.System.UUID),
+		UUID:   plain.ToLower(inv.System.UUID),
 		Serial: inv.System.Serial,
 		Board:  inv.System.BoardSerial,
 		MACs:   macs,

@@ -3,6 +3,8 @@ package wire
 import (
 	"strconv"
 	"strings"
+
+	"github.com/lpmos/lpmos/agent/plain"
 )
 
 // yamlFiller fills in a YAML text. It reads only as much of the language as it takes to know in which
@@ -36,7 +38,7 @@ func (f *yamlFiller) token() {
 		f.copy(lineLength(rest))
 	case first == '"':
 		f.quoted(func(value string) string {
-			inQuotes := strconv.Quote(value)
+			inQuotes := plain.Quote(value)
 			return inQuotes[1 : len(inQuotes)-1]
 		})
 	case first == '\'':
@@ -113,7 +115,7 @@ func (f *yamlFiller) plain() {
 	text := strings.TrimRight(rest[:end], " \t")
 	filled := fillText(text, false, f.lookup, asItIs)
 	if filled != text && !isNumber(filled) {
-		filled = strconv.Quote(filled)
+		filled = plain.Quote(filled)
 	}
 	f.scalar(len(text), filled)
 }

@@ -3,9 +3,9 @@ package agents
 import (
 	"reflect"
 	"strings"
-	"unicode"
 	"unicode/utf8"
 
+	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/quirks"
 	"github.com/lpmos/lpmos/agent/wire"
 )
@@ -115,7 +115,7 @@ func cleanStrings(v reflect.Value) (cut bool) {
 // overrides, broken UTF-8) and cuts at maxString bytes.
 func cleanString(s string) string {
 	s = strings.Map(func(r rune) rune {
-		if r == utf8.RuneError || !unicode.IsPrint(r) {
+		if r == utf8.RuneError || !plain.IsPrint(r) {
 			return -1
 		}
 		return r

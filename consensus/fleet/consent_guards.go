@@ -215,7 +215,7 @@ func CheckConfirm(p *wire.Plan, typed string) error {
 		tail := serial[max(0, len(serial)-confirmChars):]
 		confirms := func(answer string) bool {
 			answer = strings.TrimSpace(answer)
-			return strings.EqualFold(answer, tail) || strings.EqualFold(answer, serial)
+			return plain.EqualFold(answer, tail) || plain.EqualFold(answer, serial)
 		}
 		if !slices.ContainsFunc(answers, confirms) {
 			return invalid("confirm_serial", "the data on disk %s would be lost; to confirm, set confirm_serial to the last %d characters of its serial number", serial, len(tail))

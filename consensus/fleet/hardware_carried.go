@@ -50,7 +50,7 @@ func (c *Classification) ids(inv *wire.Inventory) IDs {
 	}
 	ids := IDs{MACs: c.ownMACs(inv)}
 	if !c.PlaceholderUUID {
-		ids.UUID = strings.ToLower(inv.System.UUID)
+		ids.UUID = plain.ToLower(inv.System.UUID)
 	}
 	if !c.PlaceholderSerial {
 		ids.Serial = inv.System.Serial
@@ -96,10 +96,10 @@ func (b ReportMachine) withoutIgnoredIDs(known *Machine, seen IDs) *Machine {
 		return known
 	}
 	m := *known
-	if c.PlaceholderUUID && strings.EqualFold(m.IDs.UUID, b.Inventory.System.UUID) {
+	if c.PlaceholderUUID && plain.EqualFold(m.IDs.UUID, b.Inventory.System.UUID) {
 		m.IDs.UUID = ""
 	}
-	if c.PlaceholderSerial && strings.EqualFold(m.IDs.Serial, b.Inventory.System.Serial) {
+	if c.PlaceholderSerial && plain.EqualFold(m.IDs.Serial, b.Inventory.System.Serial) {
 		m.IDs.Serial = ""
 	}
 	m.IDs.MACs = slices.DeleteFunc(slices.Clone(m.IDs.MACs), func(mac string) bool {

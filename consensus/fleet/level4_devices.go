@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
@@ -80,7 +81,7 @@ func (s *State) adoptIDsOfLevel4() {
 // that has an address may be an adapter, which released agents do not tell from a BMC's, so it stays.
 func (m *Machine) voidIDs() (void []string) {
 	if level5Lists.Placeholder(m.IDs.Serial) {
-		void = append(void, strings.ToLower(m.IDs.Serial))
+		void = append(void, plain.ToLower(m.IDs.Serial))
 	}
 	if m.Inventory == nil {
 		return void
@@ -96,7 +97,7 @@ func (m *Machine) voidIDs() (void []string) {
 }
 
 func (ids IDs) without(void []string) IDs {
-	if slices.Contains(void, strings.ToLower(ids.Serial)) {
+	if slices.Contains(void, plain.ToLower(ids.Serial)) {
 		ids.Serial = ""
 	}
 	ids.MACs = slices.DeleteFunc(slices.Clone(ids.MACs), func(mac string) bool { return slices.Contains(void, mac) })

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/lpmos/lpmos/agent/plain"
 )
 
 // Below LevelHosts, every node matches BMCs with machines while it applies the log. This is a frozen copy of
@@ -181,7 +183,7 @@ func (id BMCIdentity) isSiblingOfAtLevel5(other BMCIdentity) bool {
 	hasMore := func(a, b []string) bool {
 		return slices.ContainsFunc(a, func(serial string) bool { return !hasSerial(b, serial) })
 	}
-	return strings.EqualFold(id.Serial(), other.Serial()) && hasMore(id.Serials, other.Serials) && hasMore(other.Serials, id.Serials)
+	return plain.EqualFold(id.Serial(), other.Serial()) && hasMore(id.Serials, other.Serials) && hasMore(other.Serials, id.Serials)
 }
 
 func (m *Machine) serialsAtLevel5() []string {

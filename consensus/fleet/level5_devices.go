@@ -1,8 +1,7 @@
 package fleet
 
 import (
-	"strings"
-
+	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
@@ -18,7 +17,7 @@ func idsAtLevel5(inv *wire.Inventory) IDs {
 }
 
 func cleanIDsAtLevel5(uuid, serial string) IDs {
-	ids := IDs{UUID: strings.ToLower(uuid), Serial: serial}
+	ids := IDs{UUID: plain.ToLower(uuid), Serial: serial}
 	if level5Lists.PlaceholderUUID(ids.UUID) {
 		ids.UUID = ""
 	}

@@ -248,7 +248,7 @@ func (s *State) editTarget(e MachineEdit) (*Machine, *Error) {
 	case m != nil:
 		return m, nil
 	case byName != nil && e.Serial == "" && len(e.MACs) == 0,
-		byName != nil && e.Serial != "" && strings.EqualFold(byName.IDs.Serial, e.Serial):
+		byName != nil && e.Serial != "" && plain.EqualFold(byName.IDs.Serial, e.Serial):
 		return byName, nil
 	case bySerial != nil && (len(e.MACs) == 0 || len(bySerial.IDs.MACs) == 0):
 		return bySerial, nil
@@ -298,7 +298,7 @@ func (s *State) setIDs(m *Machine, e MachineEdit, r *EditResult) *Error {
 		m.moveAddresses(e.MACs[0])
 	}
 	switch other := s.only(keySerial, e.Serial); {
-	case e.Serial == "" || strings.EqualFold(e.Serial, m.IDs.Serial):
+	case e.Serial == "" || plain.EqualFold(e.Serial, m.IDs.Serial):
 	case !m.Expected() && m.IDs.Serial == "":
 		r.warn("serial number %.60q was ignored because the machine did not report a serial number", e.Serial)
 	case !m.Expected():

@@ -70,7 +70,7 @@ func questionAbout(m *Machine, seen IDs, b ReportMachine) string {
 		switch {
 		case !sameCard && len(known.MACs) > 0:
 			return "a machine reported with the serial declared for this one, but with other cards (" + cards + "). Is it this machine, or another?"
-		case known.Serial != "" && !strings.EqualFold(known.Serial, seen.Serial):
+		case known.Serial != "" && !plain.EqualFold(known.Serial, seen.Serial):
 			return "a machine reported with a MAC declared for this one, but its serial is " + plain.QuoteOrNone(seen.Serial) + ", not " + plain.QuoteOrNone(known.Serial) + ". Is it this machine, or another?"
 		}
 		return ""
@@ -123,7 +123,7 @@ func (ids IDs) has(mac string) bool { return slices.Contains(ids.MACs, mac) }
 
 // all lists the ids in lower case.
 func (ids IDs) all() []string {
-	return without(append([]string{ids.UUID, strings.ToLower(ids.Serial)}, ids.MACs...), "")
+	return without(append([]string{ids.UUID, plain.ToLower(ids.Serial)}, ids.MACs...), "")
 }
 
 func (s *State) isShared(id string) bool { return len(s.byKey[keyOf(keyShared, id)]) > 0 }

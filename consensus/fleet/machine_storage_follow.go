@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
@@ -211,7 +212,7 @@ func (m ArrayMember) mayBe(said wire.MemberReport) bool {
 
 // sameSpelling ignores case, and the spaces that udev turns into underscores.
 func sameSpelling(a, b string) bool {
-	return a != "" && len(a) == len(b) && strings.EqualFold(strings.ReplaceAll(a, "_", " "), strings.ReplaceAll(b, "_", " "))
+	return a != "" && len(a) == len(b) && plain.EqualFold(strings.ReplaceAll(a, "_", " "), strings.ReplaceAll(b, "_", " "))
 }
 
 // bareWWN drops the prefix, in which the kernel and udev differ.

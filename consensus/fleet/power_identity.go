@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"slices"
 	"strings"
+
+	"github.com/lpmos/lpmos/agent/plain"
 )
 
 // An address says nothing about whose BMC answers there: rows get swapped, and DHCP hands addresses on.
@@ -103,7 +105,7 @@ func (m *Machine) BMCUnverified() bool { return m.Power.Identity != nil && !m.Po
 func (m *Machine) isNot(other *Machine) bool { return other.ID != m.ID }
 
 func hasSerial(serials []string, serial string) bool {
-	return slices.ContainsFunc(serials, func(s string) bool { return strings.EqualFold(s, serial) })
+	return slices.ContainsFunc(serials, func(s string) bool { return plain.EqualFold(s, serial) })
 }
 
 func shareSerial(a, b []string) bool {

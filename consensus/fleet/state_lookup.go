@@ -3,6 +3,8 @@ package fleet
 import (
 	"slices"
 	"strings"
+
+	"github.com/lpmos/lpmos/agent/plain"
 )
 
 // lookupKey finds machines by something that several of them can have.
@@ -26,7 +28,7 @@ const (
 	keySwitched   // without a value: it has a BMC or Wake-on-LAN
 )
 
-func keyOf(kind keyKind, value string) lookupKey { return lookupKey{kind, strings.ToLower(value)} }
+func keyOf(kind keyKind, value string) lookupKey { return lookupKey{kind, plain.ToLower(value)} }
 
 func (m *Machine) lookupKeys() []lookupKey {
 	keys := []lookupKey{keyOf(keyName, m.Name)}

@@ -156,7 +156,7 @@ func (w *Wording) format(value any, name, format string) string {
 	case "word": // one of a few values, whose wording is the phrase name.value
 		return cmp.Or(w.Phrases[name+"."+text], text)
 	case "quoted":
-		return strconv.Quote(text)
+		return plain.Quote(text)
 	case "quoted or none":
 		return plain.QuoteOrNone(text)
 	case "bytes":

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
@@ -151,6 +152,9 @@ func (w Wording) fillPart(template string, f wire.Finding) (text string, whole b
 		whole = whole && value != ""
 		if format != "" {
 			value = fmt.Sprintf("%"+format, value)
+			if strings.HasSuffix(format, "q") {
+				value = plain.EscapeUnprintable(value)
+			}
 		}
 		text, template = text+value, rest
 	}

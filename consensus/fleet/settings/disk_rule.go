@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/consensus/fleet/refusal"
 )
 
@@ -129,7 +130,7 @@ func ruleWords(s string) (words []string, err error) {
 
 // condition reads one word. It returns nil if rules have no such word.
 func (r *DiskRule) condition(word string, not bool) (*DiskCondition, error) {
-	lower := strings.ToLower(word)
+	lower := plain.ToLower(word)
 	if key, value, ok := strings.Cut(lower, "="); ok && key != "" && !strings.ContainsAny(key, "<>") {
 		switch key {
 		case "model":

@@ -77,13 +77,13 @@ func checkDiskList(want string) error {
 		switch {
 		case name == "":
 			return fmt.Errorf("disk list %.70q has an empty entry", want)
-		case seen[strings.ToLower(name)]:
+		case seen[plain.ToLower(name)]:
 			return fmt.Errorf("disk %.70q is listed twice", name)
 		}
 		if err := CheckDisk(name); err != nil {
 			return err
 		}
-		seen[strings.ToLower(name)] = true
+		seen[plain.ToLower(name)] = true
 	}
 	return nil
 }
