@@ -91,7 +91,7 @@ func (p *peerService) contacted(machineID string, at time.Time) {
 func (n *node) watchedNetworks() (watched []presence.Network) {
 	for _, network := range n.networks.served() {
 		if self, alive := n.peers.Answering(network.Prefix, network.Mode); len(alive) > 0 && alive[0] == self {
-			watched = append(watched, presence.Network{Prefix: network.Prefix, Pinged: !network.SeenClient})
+			watched = append(watched, presence.Network{Prefix: network.Prefix, Pinged: !network.SeenClient, NoProbe: network.NoProbe})
 		}
 	}
 	return watched

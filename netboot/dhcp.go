@@ -49,6 +49,7 @@ type responder struct {
 	probe          func(ctx context.Context, addr netip.Addr) (card string) // finds who uses an address; nil: no probing
 	echo           func(ctx context.Context, addr netip.Addr) (who string)  // the same behind relays
 	waiting        *arpWaiting                                              // DISCOVERs that wait for a probe
+	rollCall       *RollCall                                                // may be nil
 	events         *event.Log
 	stats          *counters
 	log            *slog.Logger

@@ -1,6 +1,7 @@
 package netboot
 
 import (
+	"cmp"
 	"context"
 	"net/netip"
 	"strings"
@@ -14,6 +15,9 @@ import (
 // 2.2).
 func (r *responder) proxyOffer(ctx context.Context, req request) (reply, bool) {
 	r.loaders.saw(req.machine)
+	if r.rollCall != nil && req.kind == dhcpv4.MessageTypeRequest {
+		r.rollCall.hearDHCP(req.machine.MAC, cmp.Or(req.requested, req.client))
+	}
 	r, known := r.forRequest(req)
 	if known && req.kind == dhcpv4.MessageTypeRequest && req.machine.Firmware.Netboots() && r.link.subnet.Contains(req.requested) {
 		// A broadcast REQUEST to the other server. Without a recent DISCOVER it is probably forged.

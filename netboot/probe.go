@@ -17,6 +17,7 @@ func (s *Server) openProbes(ctx context.Context, open *openInterface, opened *[]
 	*opened = append(*opened, raw)
 	arp := newARPProber(l, raw.send, &s.stats, s.cfg.Log, s.cfg.Now)
 	r.probe, arp.heard = arp.ask, s.rollCall.hear
+	arp.heardARP = s.rollCall.hearARP
 	services = append(services, func(ctx context.Context) error { return arp.serve(ctx, raw) })
 
 	for _, n := range l.attached() {

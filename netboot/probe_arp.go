@@ -54,6 +54,8 @@ type prober struct {
 	log   *slog.Logger
 	now   func() time.Time
 
+	heardARP func(sender arpSender, isReply bool) // if set, is told of every ARP packet from another host
+
 	mu     sync.Mutex
 	rate   rateLimit
 	asking map[netip.Addr]*arpQuestion
@@ -160,8 +162,12 @@ func (p *prober) answer(addr netip.Addr, card string) {
 // hear takes an ARP packet off the wire. Its sender has the address it names.
 func (p *prober) hear(b []byte) {
 	card, addr, ok := parseARP(b)
-	if ok && card != p.link.mac.String() {
-		p.answer(addr, card)
+	if !ok || card == p.link.mac.String() {
+		return
+	}
+	p.answer(addr, card)
+	if p.heardARP != nil {
+		p.heardARP(arpSender{card, addr}, binary.BigEndian.Uint16(b[6:]) == arpReply)
 	}
 }
 

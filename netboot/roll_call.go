@@ -15,6 +15,9 @@ type RollCall struct {
 	relayed  map[string]pingedNetworks               // by interface
 	answered map[netip.Addr]bool                     // has a key for every address that was asked
 	awaited  map[chan struct{}]netip.Addr            // by Reach
+
+	hints   map[string][]netip.Addr // has a key for every tracked MAC
+	replies map[arpSender]int       // of tracked MACs, for the addresses in answered
 }
 
 type pingedNetworks struct {
@@ -29,7 +32,7 @@ func (s *Server) RollCall() *RollCall { return &s.rollCall }
 func (r *RollCall) Ask(addr netip.Addr) (sent bool) {
 	r.mu.Lock()
 	send := r.senderTo(addr)
-	if send != nil {
+	if send != nil && !r.answered[addr] {
 		r.answered[addr] = false
 	}
 	r.mu.Unlock()
@@ -83,6 +86,7 @@ func (r *RollCall) Answers() map[netip.Addr]bool {
 	defer r.mu.Unlock()
 	answers := r.answered
 	r.answered = map[netip.Addr]bool{}
+	clear(r.replies)
 	return answers
 }
 

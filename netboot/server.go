@@ -441,7 +441,7 @@ func (s *Server) responder(l link) *responder {
 		leases: s.leases, fleet: unknownClientFleet{s.cfg.Fleet, &s.unknownClients, s.cfg.Now}, reserved: s.reserved, peers: s.cfg.Peers,
 		files: s.cfg.Files, profiles: s.cfg.Profiles, loaders: &s.loaders, uefiLoader: s.cfg.UEFILoader, httpsHost: s.cfg.HTTPSHost,
 		tries: &s.tries, unknownClients: &s.newcomers, waiting: &s.waiting, warnings: &s.dhcpWarnings,
-		shortages: &s.shortages, noMAC: &s.noMAC, long: s.cfg.LongLeases, drops: s.drops,
+		shortages: &s.shortages, noMAC: &s.noMAC, long: s.cfg.LongLeases, drops: s.drops, rollCall: &s.rollCall,
 		events: s.events, stats: &s.stats, log: s.cfg.Log, now: s.cfg.Now,
 	}
 	r.latest.Store(r)

@@ -1,4 +1,5 @@
-// Package presence notices installed systems that stop answering on the network, and their return.
+// Package presence notices installed systems that stop answering on the network, their return, and
+// changes of their addresses.
 package presence
 
 import (
@@ -29,6 +30,8 @@ type Watcher struct {
 		Ask(netip.Addr) (sent bool)
 		Answers() map[netip.Addr]bool
 	}
+	// ARP tells the machines' own replies to RollCall from those of other hosts. Without it, no address is followed.
+	ARP ARP
 	// Networks returns those that this node watches now. Only one node watches each, or two with
 	// different views would keep contradicting each other.
 	Networks func() []Network
@@ -40,8 +43,9 @@ type Watcher struct {
 
 // Network is a watched network.
 type Network struct {
-	Prefix netip.Prefix
-	Pinged bool // so silence may only mean a firewall
+	Prefix  netip.Prefix
+	Pinged  bool // so silence may only mean a firewall
+	NoProbe bool
 }
 
 type system struct {
@@ -57,6 +61,7 @@ func (w *Watcher) Run(ctx context.Context) error {
 	limit := rate.NewLimiter(perSecond, 1)
 	for {
 		w.list()
+		w.trackMACs()
 		began := time.Now()
 		for task, s := range w.systems {
 			sent := false
@@ -67,14 +72,22 @@ func (w *Watcher) Run(ctx context.Context) error {
 				delete(w.systems, task)
 			}
 		}
+		roundOver := time.After(interval)
+		if w.ARP != nil {
+			w.follow(ctx, limit)
+		}
 		select {
 		case <-ctx.Done():
 			return nil
-		case <-time.After(interval):
+		case <-roundOver:
 		}
-		for changes := range slices.Chunk(w.judge(w.RollCall.Answers(), began), 500) {
-			_, _ = w.Cluster.Propose(ctx, fleet.NotePresence{Systems: changes}) // the next round finds the same difference
-		}
+		w.propose(ctx, w.judge(w.RollCall.Answers(), began))
+	}
+}
+
+func (w *Watcher) propose(ctx context.Context, all []fleet.Presence) {
+	for changes := range slices.Chunk(all, 500) {
+		_, _ = w.Cluster.Propose(ctx, fleet.NotePresence{Systems: changes}) // the next round finds the same difference
 	}
 }
 
@@ -89,6 +102,9 @@ func (w *Watcher) list() {
 				continue
 			}
 			addrs := addresses(m, st.Task(m.Installed.TaskID))
+			if observed, err := netip.ParseAddr(m.Installed.Address); err == nil {
+				addrs = distinct(append([]netip.Addr{observed}, addresses(m, nil)...)) // its first lease may be another host's now
+			}
 			i := slices.IndexFunc(networks, func(n Network) bool { return len(addrs) > 0 && n.Prefix.Contains(addrs[0]) })
 			if i < 0 || !topology.MayProbe(m, addrs[0]) {
 				continue

@@ -93,6 +93,9 @@ func (w *TalosWatcher) list(now time.Time, withStale bool) (systems []awaited) {
 			if fresh && len(addrs) == 0 {
 				addrs = append(addrs, installedAt)
 			}
+			if observed, err := netip.ParseAddr(m.Installed.Address); err == nil {
+				addrs = distinct(append([]netip.Addr{observed}, addrs...))
+			}
 			if fresh || withStale {
 				systems = append(systems, awaited{t.PhoneToken, addrs})
 			}

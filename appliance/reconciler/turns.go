@@ -117,8 +117,11 @@ func probedAddress(ready string, m *fleet.Machine, t *fleet.Task) netip.Addr {
 	return addr
 }
 
-// addressOf is where the new system has reported from or, if it does not report, where it should be.
+// addressOf is where the new system answers or has reported from or, if it does not report, where it should be.
 func addressOf(m *fleet.Machine, t *fleet.Task) string {
+	if m.Installed != nil && m.Installed.TaskID == t.ID && m.Installed.Address != "" {
+		return m.Installed.Address
+	}
 	if t.CameUp != nil && t.CameUp.IP != "" {
 		return t.CameUp.IP
 	}

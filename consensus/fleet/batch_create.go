@@ -17,6 +17,8 @@ type (
 		RegionID string // for machines that have none
 		Settings Settings
 		Preset   string `json:",omitempty"` // where Settings came from
+		// Overrides are the Spec.Overrides of its new tasks, by machine ID.
+		Overrides map[string][]string `json:",omitempty"`
 		// Reinstall gives each machine its own settings, or those of Preset. Settings override them, and those
 		// that Without names are switched off.
 		Reinstall bool     `json:",omitempty"`
@@ -134,6 +136,9 @@ func (s *State) DraftSpec(b CreateBatch, p BatchPlan, m *Machine) (Spec, error) 
 	}
 	if p.Hostname != m.Name && !spec.OnlyErases() {
 		spec.Hostname = p.Hostname
+	}
+	if s.level >= LevelObserved {
+		spec.Overrides = b.Overrides[m.ID]
 	}
 	// This much can be said before the machine has reported.
 	return spec, s.planner().Check(s.planInput(m, spec, s.images[spec.Image]))

@@ -174,6 +174,8 @@ type Installed struct {
 	HostKeys []string `json:"host_keys,omitempty"`
 	// UnseenSince is when the system last answered on the network, if it has stopped answering.
 	UnseenSince time.Time `json:"unseen_since,omitzero"`
+	// Address is where one of the machine's own MACs last replied to ARP, from LevelObserved on.
+	Address string `json:"address,omitempty"`
 	// Config and User are those of the image's facts.
 	Config wire.Configurer `json:"config,omitempty"`
 	User   string          `json:"user,omitempty"`

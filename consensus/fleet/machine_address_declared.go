@@ -92,7 +92,8 @@ func (s *State) whyNotServed(m *Machine, ip string, at time.Time) string {
 	if ip == "" || len(s.pools) == 0 {
 		return ""
 	}
-	if pool, _ := s.poolOf(ip); pool == nil {
+	pool, _ := s.poolOf(ip)
+	if pool == nil || (s.level >= LevelObserved && DHCPStopped(s, ip)) {
 		return "the address is saved but not served, because no node serves DHCP on its subnet"
 	}
 	if l := s.LeaseOfAnother(ip, m, at); l != nil {
@@ -103,6 +104,23 @@ func (s *State) whyNotServed(m *Machine, ip string, at time.Time) string {
 			other.Left[ip].Add(leaseGrace).UTC().Format("15:04 MST") + " or until you forget that machine"
 	}
 	return ""
+}
+
+// DHCPStopped reports whether the nodes have given up the DHCP range of an address's network, as they do when an
+// interface changes to proxy mode. The blocks of a removed node prove nothing, because its successor waits for them.
+func DHCPStopped(s *State, ip string) bool {
+	pool, _ := s.poolOf(ip)
+	if pool == nil || pool.First == "" {
+		return false
+	}
+	givenUp := false
+	for _, b := range pool.Blocks {
+		if b.FreedAt.IsZero() {
+			return false
+		}
+		givenUp = givenUp || s.nodes[b.Owner] != nil
+	}
+	return givenUp
 }
 
 // poolOf returns the pool of an address's network and the block that holds it. Either may be nil.

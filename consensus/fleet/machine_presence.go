@@ -12,10 +12,16 @@ type Presence struct {
 	UnseenSince       time.Time `json:",omitzero"` // zero if it answers
 	// PowerSeq is Power.Seq if the system answered while a network boot was awaited.
 	PowerSeq uint64 `json:",omitempty"`
+	// Address, if set, replaces Installed.Address, and nothing else changes. It needs LevelObserved.
+	Address *string `json:",omitempty"`
 }
 
 func (b NotePresence) apply(s *State, c Command) (any, error) {
 	for _, p := range b.Systems {
+		if s.level >= LevelObserved && p.Address != nil {
+			s.noteAddress(p)
+			continue
+		}
 		if old := s.machines[p.MachineID]; old != nil && old.Power.AwaitsNetboot() && old.Power.Seq == p.PowerSeq {
 			m := *old
 			s.failPower(&m, BootedFromDisk(), false, c)
@@ -30,6 +36,17 @@ func (b NotePresence) apply(s *State, c Command) (any, error) {
 		s.putMachine(&m, EventMachine)
 	}
 	return nil, nil
+}
+
+func (s *State) noteAddress(p Presence) {
+	old := s.machines[p.MachineID]
+	if old == nil || old.Installed == nil || old.Installed.TaskID != p.TaskID || old.Installed.Address == *p.Address {
+		return
+	}
+	m, installed := *old, *old.Installed
+	installed.Address = *p.Address
+	m.Installed = &installed
+	s.putMachine(&m, EventMachine)
 }
 
 // RunsSystem reports whether the machine was last known to be running what was installed on it.

@@ -86,7 +86,7 @@ func (s *State) adviceOn(m *Machine) planning.Advice {
 	a := planning.Advice{UsableBMC: m.hasUsableBMC(), BadDisks: m.badDisks(), Relayed: m.UsesRelay(), AgentWaits: m.RunsAgent()}
 	if m.Address != "" {
 		pool, _ := s.poolOf(m.IP())
-		a.AddressUnserved = pool == nil
+		a.AddressUnserved = pool == nil || (s.level >= LevelObserved && DHCPStopped(s, m.IP()))
 	}
 	if m.Readings != nil {
 		a.Readings = &m.Readings.Readings

@@ -39,7 +39,7 @@ func (s *State) keepSpec(t *Task) {
 		return
 	}
 	m := *old
-	m.KeptSpec = &Spec{Settings: t.Spec.saved().Settings, Preset: t.Spec.Preset}
+	m.KeptSpec = &Spec{Settings: t.Spec.saved().Settings, Preset: t.Spec.Preset, Overrides: t.Spec.Overrides}
 	s.shared.spec(m.KeptSpec)
 	s.putMachine(&m, EventMachine)
 }

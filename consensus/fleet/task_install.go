@@ -372,6 +372,9 @@ func (b ReportUp) apply(s *State, c Command) (any, error) {
 		changed := *m
 		in := *m.Installed
 		in.CameUp = c.At
+		if in.Address != b.IP {
+			in.Address = "" // the report is newer, and the ARP reply may have come from the firmware
+		}
 		if s.level >= LevelPlans {
 			in.HostKeys = b.HostKeys
 		}

@@ -17,6 +17,9 @@ type Spec struct {
 	Tags     map[string]string
 	// Preset names the preset that the settings came from, if any.
 	Preset string
+	// Overrides names the settings that differ from the preset on purpose, such as image or network.vlan. The node
+	// that takes the request works them out, and no rule reads them. They need LevelObserved.
+	Overrides []string
 	// OSVersion is the end of the image's name, if it was asked for apart: 12 for debian-12.
 	OSVersion string
 	// Reinstall is set if the task may lose only the machine's old system.

@@ -23,6 +23,7 @@ type storedSpec struct {
 	Settings Settings `json:"settings,omitzero"`
 
 	Reinstall *planning.Reinstall `json:"reinstall,omitempty"`
+	Overrides []string            `json:"overrides,omitempty"`
 }
 
 // DiskLayout holds the settings of the disk, as the JSON of a task groups them.
@@ -67,6 +68,7 @@ func (sp Spec) stored() storedSpec {
 	rest.Image, rest.Disk, rest.KeepRoot, rest.UserData = "", "", false, ""
 	rest.SSHKeys, rest.Network, rest.NetworkConfig = nil, nil, ""
 	st.Settings, st.Reinstall = rest, sp.Reinstall
+	st.Overrides = sp.Overrides
 	return st
 }
 
@@ -75,6 +77,7 @@ func (st storedSpec) spec() Spec {
 	sp.Image, sp.UserData = ImageName(st.OSType, st.OSVersion), st.UserData
 	sp.Disk, sp.KeepRoot = st.DiskLayout.Disk, st.DiskLayout.KeepRoot
 	sp.SSHKeys, sp.Network, sp.NetworkConfig = st.NetworkConfig.SSHKeys, st.Network, st.NetworkConfig.Config
+	sp.Overrides = st.Overrides
 	return sp
 }
 
@@ -99,6 +102,9 @@ func (sp Spec) atLevel(level int) Spec {
 	sp.Network = networkAtLevel(sp.Network, level)
 	if level < LevelVerified {
 		sp.AllowUnencrypted = false
+	}
+	if level < LevelObserved {
+		sp.Overrides = nil
 	}
 	if level < LevelHosts && sp.Reinstall != nil {
 		known := *sp.Reinstall

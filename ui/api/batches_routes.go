@@ -121,7 +121,8 @@ func (s *Server) createBatch(ctx context.Context, in *struct{ Body types.NewBatc
 		plans[i].TaskID, plans[i].PhoneToken = s.cfg.NewID(), s.cfg.NewToken()
 	}
 	return s.proposeBatch(ctx, id, fleet.CreateBatch{ID: id, RegionID: s.cfg.Region, Settings: d.settings, Preset: d.preset, Reinstall: d.reinstall, InstallNew: d.installNew,
-		OverSSH: in.Body.OverSSH, Roll: d.roll, Without: d.without, Plans: plans, Confirm: in.Body.Confirm, Restart: in.Body.Restart, OverCap: in.Body.OverCap})
+		OverSSH: in.Body.OverSSH, Roll: d.roll, Without: d.without, Overrides: d.overrides(),
+		Plans: plans, Confirm: in.Body.Confirm, Restart: in.Body.Restart, OverCap: in.Body.OverCap})
 }
 
 func (s *Server) reviewBatch(ctx context.Context, in *restartIn) (*reviewOut, error) {

@@ -43,7 +43,7 @@ func (src *loginSource) keysAreUnverified(m *fleet.Machine) bool {
 // hosts are what ssh may call the system. The name in its own report is not among them, or it could claim another's.
 func (src *loginSource) hosts(m *fleet.Machine) (hosts []string) {
 	all := slices.DeleteFunc([]string{m.Name, m.Installed.Hostname}, fleet.LooksLikeAddress)
-	all = append(all, view.CurrentAddress(m, src.task))
+	all = append(all, view.CurrentAddress(m, src.task, src.dhcpStopped))
 	if src.task != nil && src.task.Plan != nil {
 		for _, addr := range planner.AddressesOf(src.task.Plan, nil, "").Static {
 			all = append(all, addr.WithZone("").String())

@@ -24,6 +24,8 @@ type loginSource struct {
 	sample   bool
 	hostKeys []string
 	port     int // of sshd; 0 is the usual one
+
+	dhcpStopped bool
 }
 
 // loginSourceOf returns nil unless the machine's disk holds the system that LPMOS installed.
@@ -34,6 +36,7 @@ func loginSourceOf(st *fleet.State, m *fleet.Machine) *loginSource {
 	}
 	src := &loginSource{config: in.Config, user: in.User, hostKeys: in.HostKeys, port: in.SSHPort, task: st.Task(in.TaskID)}
 	src.spec, _ = st.InstalledWith(m)
+	src.dhcpStopped = fleet.DHCPStopped(st, m.IP())
 	if f := st.FactsOf(in.Digest); f != nil && in.Config == "" {
 		src.sample = f.IsSample()
 		src.config, src.user, src.earlier = f.Config, f.User, f.Config != ""
@@ -48,7 +51,7 @@ func (src *loginSource) login(m *fleet.Machine) *types.Login {
 	if src == nil {
 		return nil
 	}
-	l := &types.Login{Address: view.CurrentAddress(m, src.task), Text: view.OwnLogin(src.config), Fingerprints: fingerprints(src.hostKeys)}
+	l := &types.Login{Address: view.CurrentAddress(m, src.task, src.dhcpStopped), Text: view.OwnLogin(src.config), Fingerprints: fingerprints(src.hostKeys)}
 	l.KeysUnverified = src.keysAreUnverified(m)
 	if src.sample {
 		l.Text = view.SampleLogin

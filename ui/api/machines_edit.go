@@ -56,7 +56,7 @@ func getsAddressAsName(r fleet.EditResult) bool {
 	return r.Before == nil || r.Before.Name != r.After.Name
 }
 
-const keptNetwork = "exports and inventories are updated immediately, but the installed OS keeps its static network settings; " +
+const keptNetwork = "the record is updated, but the installed OS keeps its static network settings; " +
 	"change the settings in the OS too, or reinstall the machine"
 
 // systemKeepsNetwork reports whether an edit changes what a system has written on its own disk.

@@ -30,12 +30,11 @@ func (s *Server) outdated(m *fleet.Machine) (o types.Outdated) {
 	})
 	var names []string
 	for _, d := range drift.Fields {
-		name, _, _ := strings.Cut(strings.ReplaceAll(d.Field, "[", "."), ".")
-		names = append(names, name)
+		names = append(names, topSetting(d.Field))
 	}
 	if len(names) > 0 {
 		o.Drift = fmt.Sprintf("the installed settings differ from preset %s in %s; %s",
-			drift.Preset, strings.Join(slices.Compact(names), ", "), usePreset(drift.Preset))
+			drift.Preset, strings.Join(slices.Compact(names), ", "), driftAdvice(drift))
 	}
 	return o
 }
@@ -45,8 +44,17 @@ func runsOlderBuild(m *fleet.Machine, img *fleet.Image) bool {
 	return m.Installed != nil && img != nil && img.Name == m.Installed.Image && img.Digest != m.Installed.Digest
 }
 
-func usePreset(name string) string {
-	return "to use the preset's current settings, reinstall with --preset " + name
+// driftAdvice recommends --preset only if that loses nothing that was given on purpose.
+func driftAdvice(drift types.SiteDrift) string {
+	if len(drift.Overrides) == 0 {
+		return "to use the preset's current settings, reinstall with --preset " + drift.Preset
+	}
+	how := "only the changed settings"
+	if !slices.ContainsFunc(drift.Fields, func(d site.Difference) bool { return d.Field != "ssh_keys" }) {
+		how = "the preset's keys in --ssh-keys"
+	}
+	return fmt.Sprintf("reinstall with %s, because the whole preset would replace the machine's own %s",
+		how, strings.Join(drift.Overrides, ", "))
 }
 
 // settingsNotices are what a review says about the settings of an install. m may be nil.
@@ -59,6 +67,9 @@ func settingsNotices(st *fleet.State, m *fleet.Machine, sp fleet.Spec, presetIsN
 			text := "this reinstall uses a newer build of image " + sp.Image + " than the installed one"
 			notices = append(notices, view.Notices(types.NoticeRoutine, "Image has a newer build", text)...)
 		}
+	}
+	if m != nil && !sp.OnlyErases() {
+		notices = slices.Concat(ignoredPresetNotices(st, m, sp), replacedByPresetNotices(st, m, sp), notices)
 	}
 	return slices.Concat(notices, view.OverrideNotices(m, sp.Network), view.LossNotices(st, m, sp.Settings))
 }
@@ -73,13 +84,14 @@ func savedSettingsNotices(st *fleet.State, m *fleet.Machine, sp fleet.Spec) (not
 	case st.Preset(sp.Preset) == nil:
 		return view.Warnings(title, "preset "+sp.Preset+" was deleted; this reinstall uses the settings saved at the last install")
 	}
-	requested := site.Compare(site.Preset{Settings: saved.Settings}, site.Preset{Settings: sp.Settings})
+	requested := compareSettings(saved.Settings, sp.Settings)
+	drift := driftOf(st, *m)
 	var others []string
-	for _, d := range driftOf(st, *m).Fields {
+	for _, d := range drift.Fields {
 		switch {
 		case slices.ContainsFunc(requested, func(r site.Difference) bool { return r.Field == d.Field }):
 		case d.Field == "ssh_keys" && d.To == "":
-			text := fmt.Sprintf("this reinstall restores SSH key %s, which is not in preset %s; %s", d.From, sp.Preset, usePreset(sp.Preset))
+			text := fmt.Sprintf("this reinstall restores SSH key %s, which is not in preset %s; %s", d.From, sp.Preset, driftAdvice(drift))
 			notices = append(notices, view.Warnings("Restores an SSH key that is not in the preset", text)...)
 		case d.Field == "ssh_keys" && d.From == "":
 			others = append(others, "SSH key "+d.To+" is missing")
@@ -91,6 +103,6 @@ func savedSettingsNotices(st *fleet.State, m *fleet.Machine, sp fleet.Spec) (not
 		return notices
 	}
 	text := fmt.Sprintf("this reinstall uses the saved settings, which differ from preset %s: %s; %s",
-		sp.Preset, plain.Clip(strings.Join(others, "; "), maxText), usePreset(sp.Preset))
+		sp.Preset, plain.Clip(strings.Join(others, "; "), maxText), driftAdvice(drift))
 	return append(notices, view.Warnings(title, text)...)
 }

@@ -211,7 +211,12 @@ func who(ctx context.Context) string { return auth.CallerOf(ctx).Name }
 func (s *Server) Presenter() view.Presenter {
 	return view.Presenter{Now: s.cfg.Now(), Started: s.started, Contact: s.cfg.Contact.LastContact,
 		Latest: s.cfg.Cluster.Latest, Stall: s.cfg.Sightings.Stall, Plan: s.plans.remember, Copies: s.copies(), BMCs: s.cfg.BMCs, Standards: s.standards(),
-		Waiting: s.isWaiting, FindTask: s.taskOrNil, Outdated: s.outdated}
+		Waiting: s.isWaiting, FindTask: s.taskOrNil, Outdated: s.outdated, DHCPStopped: s.dhcpStopped}
+}
+
+func (s *Server) dhcpStopped(ip string) (stopped bool) {
+	s.cfg.Cluster.View(func(st *fleet.State) { stopped = fleet.DHCPStopped(st, ip) })
+	return stopped
 }
 
 func (s *Server) taskOrNil(id string) (t *fleet.Task) {

@@ -52,7 +52,9 @@ func driftOf(st *fleet.State, m fleet.Machine) types.SiteDrift {
 	if preset == nil {
 		return drift
 	}
+	var overrides []string // an assigned preset applies in full
 	if m.Preset == "" {
+		overrides = was.Overrides
 		m.Preset = preset.Name
 		drift.Command = "lpmos machine set " + m.Name + " --preset " + preset.Name + " && " + drift.Command
 	}
@@ -72,6 +74,6 @@ func driftOf(st *fleet.State, m fleet.Machine) types.SiteDrift {
 	}
 	// These say how an install goes, not what it leaves.
 	wanted.Names, wanted.EraseOthers, wanted.OldData = installed.Names, installed.EraseOthers, installed.OldData
-	drift.Fields = site.Compare(site.Preset{Settings: installed}, site.Preset{Settings: wanted})
+	drift.Fields, drift.Overrides = splitOverrides(compareSettings(installed, wanted), overrides)
 	return drift
 }

@@ -47,6 +47,9 @@ func (s *Server) order(w types.TaskRequest) (cmd fleet.CreateTask, m *fleet.Mach
 	if err != nil {
 		return cmd, nil, err
 	}
+	s.cfg.Cluster.View(func(st *fleet.State) {
+		spec.Overrides = overridesOf(st, known, spec, w.OwnSettings && w.Preset == "")
+	})
 	cmd.RegionID, cmd.Spec, cmd.Restart = cmp.Or(w.RegionID, known.RegionID, s.cfg.Region), spec, w.Restart
 	return cmd, m, spec.Check()
 }

@@ -26,10 +26,12 @@
 //     allocated, or a backup is restored. A BMC's ISO survives a change of leader, and is ejected in the end.
 //  15. No machine gets an address while another's long lease on it lasts.
 //  16. No view shows a task as over while it can still erase a disk, unless it warns of that.
+//  18. Within a minute, views show the address at which an installed machine answers. They never move to an
+//     address that it has not answered at, or away from one that it still answers at.
 //
 // A sequence of operators has a rush, in which people get in each other's way, and a routine, in which they
 // finish one job after the other while disks and records change in between. The other kinds of sequence are
-// about holders who share a pool, rollouts, boot media, and leases.
+// about holders who share a pool, rollouts, boot media, leases, and changing addresses.
 //
 // LPMOS_SEQUENCES is the number of sequences to play, and LPMOS_SEED the seed of the first.
 package operators

@@ -17,3 +17,5 @@ func TestManyRandomRollouts(t *testing.T) { playRollouts(t, testkit.Scaled(t, 10
 func TestManyRandomBootMedia(t *testing.T) { playMedia(t, testkit.Scaled(t, 10_000)) }
 
 func TestManyRandomLeases(t *testing.T) { playLeases(t, testkit.Scaled(t, 10_000)) }
+
+func TestManyRandomAddresses(t *testing.T) { playAddresses(t, testkit.Scaled(t, 10_000)) }

@@ -224,7 +224,7 @@ func recordData(t *testing.T, out, version string) {
 		return r
 	}
 	create := func(task string, i int) fleet.CreateTask {
-		return fleet.CreateTask{ID: task, RegionID: "dc1", TargetMAC: macN(i), PhoneToken: "up-" + task, Spec: fleet.Spec{OSVersion: "1",
+		return fleet.CreateTask{ID: task, RegionID: "dc1", TargetMAC: macN(i), PhoneToken: "up-" + task, Spec: fleet.Spec{OSVersion: "1", Overrides: []string{"user_data"},
 			Hostname: fmt.Sprint("web", i), Tags: map[string]string{"rack": "a1"}, Preset: "yaml", Settings: fleet.Settings{Image: "tiny-1", Disk: "DISK", KeepRoot: i == 1,
 				UserData: "## template: jinja\n#cloud-config\nfqdn: {{ lpmos.serial }}\n", SSHKeys: []string{"ssh-ed25519 AAAA"}, NetworkConfig: "version: 2\n"}}}
 	}
@@ -310,7 +310,8 @@ func recordData(t *testing.T, out, version string) {
 	do(fleet.PutBMCNetwork{Network: bmcs, User: new("root"), Password: secret},
 		fleet.PutPreset{Preset: fleet.Preset{Name: "web", Default: true, Settings: settings}},
 		fleet.PutPreset{Preset: fleet.Preset{Name: "yaml", Settings: fleet.Settings{NetworkConfig: "version: 2\n", EraseOthers: wire.EraseQuick}}},
-		fleet.NotePresence{Systems: []fleet.Presence{{MachineID: "m1", TaskID: "t1", UnseenSince: at}}})
+		fleet.NotePresence{Systems: []fleet.Presence{{MachineID: "m1", TaskID: "t1", UnseenSince: at},
+			{MachineID: "m1", TaskID: "t1", Address: new("192.0.2.99")}}})
 	machine := func(i int) *fleet.Machine { return state().Machine(fmt.Sprint("m", i)) }
 	step := func(i int, step fleet.PowerStep, problem *fleet.PowerProblem) {
 		do(fleet.NotePower{MachineID: machine(i).ID, Seq: machine(i).Power.Seq, Term: state().Leader().Term, Step: step, Problem: problem,

@@ -204,7 +204,9 @@ func showRecord(w io.Writer, r types.Machine) {
 	for _, mac := range slices.Sorted(maps.Keys(r.WaitingAddresses)) {
 		cli.Row(w, "other address", r.WaitingAddresses[mac]+" ("+mac+"), not served yet")
 	}
-	if r.Address != "" && r.CurrentAddress != r.IP() {
+	isListed := slices.Contains(slices.Collect(maps.Values(r.Addresses)), r.CurrentAddress)
+	hasMoved := r.Installed != nil && r.Installed.Address != "" && !isListed
+	if (r.Address != "" || hasMoved) && r.CurrentAddress != r.IP() {
 		cli.OptionalRows(w, "current address", r.CurrentAddress)
 	}
 	cli.OptionalRows(w, "gateway", r.Gateway)

@@ -37,6 +37,9 @@ func siteReportText(report types.SiteReport) string {
 		lines = append(lines, fmt.Sprintf("drifted: machine %s differs from preset %s", d.Machine, d.Preset))
 		lines = append(lines, differenceLines(d.Fields)...)
 		lines = append(lines, "    to erase and reinstall the machine: "+d.Command)
+		if len(d.Overrides) > 0 {
+			lines = append(lines, "    ! that command also replaces the machine's own "+strings.Join(d.Overrides, ", "))
+		}
 	}
 	for _, note := range report.Notes {
 		lines = append(lines, "note: "+note)

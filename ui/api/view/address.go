@@ -12,10 +12,24 @@ import (
 
 // CurrentAddress is where a machine can be reached, or "". Lists, the ssh line, known hosts, inventories and DNS
 // exports all use it. install is the task that installed the machine's OS, or nil if there is none any more.
-func CurrentAddress(m *fleet.Machine, install *fleet.Task) string {
+// dhcpStopped is fleet.DHCPStopped for the address in the machine's record.
+func CurrentAddress(m *fleet.Machine, install *fleet.Task, dhcpStopped bool) string {
+	if HasInstalledOS(m) && m.Installed.Address != "" {
+		return m.Installed.Address
+	}
+	return ExpectedAddress(m, install, dhcpStopped)
+}
+
+// HasInstalledOS reports whether the machine's disk still holds the OS that LPMOS installed.
+func HasInstalledOS(m *fleet.Machine) bool {
+	return m.Installed != nil && !m.Unfinished && m.WrittenBy == ""
+}
+
+// ExpectedAddress is CurrentAddress by the machine's record and reports alone, without ARP replies.
+func ExpectedAddress(m *fleet.Machine, install *fleet.Task, dhcpStopped bool) string {
 	var static, reported string
 	switch {
-	case m.Installed != nil && !m.Unfinished && m.WrittenBy == "":
+	case HasInstalledOS(m):
 		if install != nil && install.CameUp != nil {
 			reported = install.CameUp.IP
 		}
@@ -31,6 +45,9 @@ func CurrentAddress(m *fleet.Machine, install *fleet.Task) string {
 		served = cmp.Or(served, m.AssignedAddresses()[port])
 	}
 	found := cmp.Or(static, served, reported, m.AddressOf(nic), m.AddressOf(m.AgentMAC), m.AgentIP, m.IP())
+	if dhcpStopped {
+		found = cmp.Or(static, reported, m.AgentIP, found)
+	}
 	for _, mac := range m.IDs.MACs {
 		found = cmp.Or(found, m.AddressOf(mac))
 	}
@@ -87,12 +104,13 @@ func addressInConfig(m *fleet.Machine, plan *wire.Plan, reported string) string 
 
 // Address is CurrentAddress for a machine whose open or last task is t, which may be nil.
 func (l Presenter) Address(m *fleet.Machine, t *fleet.Task) string {
+	stopped := m.Address != "" && l.DHCPStopped != nil && l.DHCPStopped(m.IP())
 	switch {
 	case m.Installed == nil:
 	case t != nil && t.ID == m.Installed.TaskID:
-		return CurrentAddress(m, t)
+		return CurrentAddress(m, t, stopped)
 	case l.FindTask != nil:
-		return CurrentAddress(m, l.FindTask(m.Installed.TaskID))
+		return CurrentAddress(m, l.FindTask(m.Installed.TaskID), stopped)
 	}
-	return CurrentAddress(m, nil)
+	return CurrentAddress(m, nil, stopped)
 }

@@ -32,6 +32,8 @@ type Presenter struct {
 	Waiting func(machineID string) bool
 	// FindTask, if set, returns a task or nil.
 	FindTask func(id string) *fleet.Task
+	// DHCPStopped, if set, is fleet.DHCPStopped.
+	DHCPStopped func(ip string) bool
 	// Outdated, if set, compares a machine's OS with its image and its preset.
 	Outdated func(*fleet.Machine) types.Outdated
 	// Standards, if set, are part of every verdict.

@@ -63,7 +63,8 @@ export function addressingCard(m, edit) {
  */
 export function addressText(m, task, mac) {
   const up = task?.target_mac === mac && when(task.came_up?.at) > when(m.reported_at) ? task.came_up.ip : '';
-  const seen = up || m.inventory?.nics?.find((n) => n.mac === mac)?.ip;
+  const observed = mac === m.boot_mac && m.installed?.address === m.current_address ? m.installed?.address : '';
+  const seen = observed || up || m.inventory?.nics?.find((n) => n.mac === mac)?.ip;
   const given = m.assigned?.[mac];
   if (seen && given && seen.split('/')[0] !== given) return `${seen} (${given} after the next boot)`;
   return seen || given || m.addresses?.[mac] || '';

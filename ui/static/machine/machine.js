@@ -187,7 +187,7 @@ export class Page {
     this.show('noHardware', Boolean(inv), () => !inv && notReported('CPUs and memory'));
     this.show('health', [m?.checkup, why], () => m?.checkup && healthCard(this, m.checkup));
     this.show('memory', m?.memory_modules, () => m?.memory_modules?.length && memoryCard(m.memory_modules));
-    this.show('nics', [inv?.nics, m?.checkup?.cables, m?.boot_mac, m?.card_places, m?.assigned, m?.addresses, t?.came_up], () => (inv?.nics?.length ? nicsCard(m, t) : notReported('NICs')));
+    this.show('nics', [inv?.nics, m?.checkup?.cables, m?.boot_mac, m?.card_places, m?.assigned, m?.addresses, m?.current_address, t?.came_up], () => (inv?.nics?.length ? nicsCard(m, t) : notReported('NICs')));
     this.show('addressing', m && [m.name, m.address, m.gateway, m.dns, m.dhcp, m.other_addresses, m.waiting_addresses, m.installed_with, m.ids, why], () => m && addressingCard(m, this.actions.button('edit', { small: true })));
     this.power.paint(row);
     this.show('timeline', moments, () => card({ title: 'Latest boot' }, timeline(moments)));

@@ -1,0 +1,70 @@
+package netboot
+
+import (
+	"net/netip"
+	"slices"
+)
+
+// maxHints limits the addresses remembered for one MAC, because any host can claim to have it.
+const maxHints = 6
+
+// arpSender is the source that an ARP packet names.
+type arpSender struct {
+	mac  string
+	addr netip.Addr
+}
+
+// Track sets the MACs for which hints and replies are kept.
+func (r *RollCall) Track(macs []string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	hints := make(map[string][]netip.Addr, len(macs))
+	for _, mac := range macs {
+		hints[mac] = r.hints[mac]
+	}
+	r.hints = hints
+	if r.replies == nil {
+		r.replies = map[arpSender]int{}
+	}
+}
+
+// Hints returns the unverified addresses that a MAC was overheard with, starting with its newest DHCP request.
+func (r *RollCall) Hints(mac string) []netip.Addr {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return slices.Clone(r.hints[mac])
+}
+
+// Replies counts a MAC's ARP replies for an address that was asked since the last call of Answers.
+func (r *RollCall) Replies(mac string, addr netip.Addr) int {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.replies[arpSender{mac, addr}]
+}
+
+func (r *RollCall) hearARP(sender arpSender, isReply bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	hints, tracked := r.hints[sender.mac]
+	if !tracked {
+		return
+	}
+	if _, asked := r.answered[sender.addr]; asked && isReply {
+		r.replies[sender]++
+	}
+	// A host with many floating addresses must not push out its lease, so only the last place is reused.
+	if !slices.Contains(hints, sender.addr) && r.senderTo(sender.addr) != nil {
+		r.hints[sender.mac] = append(hints[:min(len(hints), maxHints-1)], sender.addr)
+	}
+}
+
+func (r *RollCall) hearDHCP(mac string, requested netip.Addr) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	hints, tracked := r.hints[mac]
+	if !tracked || !requested.IsValid() {
+		return
+	}
+	hints = slices.DeleteFunc(hints, func(a netip.Addr) bool { return a == requested })
+	r.hints[mac] = slices.Insert(hints[:min(len(hints), maxHints-1)], 0, requested)
+}

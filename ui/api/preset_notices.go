@@ -1,0 +1,60 @@
+package api
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/ui/api/types"
+	"github.com/lpmos/lpmos/ui/api/view"
+)
+
+// ignoredPresetNotices warns if an install does not use the preset in the machine's record.
+func ignoredPresetNotices(st *fleet.State, m *fleet.Machine, sp fleet.Spec) []types.Notice {
+	if m.Preset == "" || m.Preset == sp.Preset {
+		return nil
+	}
+	title := "Assigned preset " + m.Preset + " is ignored"
+	text := "this install ignores the machine's assigned preset " + m.Preset
+	assigned := st.Preset(m.Preset)
+	if assigned == nil {
+		return view.Warnings(title, text+", which does not exist")
+	}
+	if assigned.Image != "" && encrypts(st, assigned.Image) && !encrypts(st, sp.Image) {
+		title += ", so the OS will not be encrypted"
+		text += " and its disk encryption, so the OS will not be encrypted"
+	}
+	return view.Warnings(title, text+"; to use that preset, specify --preset "+m.Preset)
+}
+
+// replacedByPresetNotices warns if a preset changes the machine's OS, or replaces overrides of the last install.
+// What the request itself overrides needs no warning.
+func replacedByPresetNotices(st *fleet.State, m *fleet.Machine, sp fleet.Spec) (notices []types.Notice) {
+	if m.Installed == nil || st.Preset(sp.Preset) == nil {
+		return nil
+	}
+	requested := differingFromPreset(st, m, sp)
+	if sp.Image != m.Installed.Image && !slices.Contains(requested, "image") {
+		text := fmt.Sprintf("this install changes the OS from image %s to %s, which preset %s uses; to keep the OS, specify --image %[1]s",
+			m.Installed.Image, sp.Image, sp.Preset)
+		notices = view.Warnings("OS will change to "+sp.Image, text)
+	}
+	saved, _ := st.InstalledWith(m)
+	var replaced []string
+	for _, d := range compareSettings(saved.Settings, sp.Settings) {
+		name := overrideName(d.Field)
+		switch {
+		case name == "image", name == "disk" && sp.Disk == "": // the plan shows the disk
+		case name == "user_data" && sp.UserData == "", name == "ssh_keys" && len(saved.SSHKeys) > 0: // view.Losses has these
+		case includesSetting(saved.Overrides, name) && !includesSetting(requested, name):
+			replaced = append(replaced, name)
+		}
+	}
+	if len(replaced) == 0 {
+		return notices
+	}
+	text := fmt.Sprintf("preset %s replaces the machine's own %s; specify these settings again to keep them",
+		sp.Preset, strings.Join(slices.Compact(replaced), ", "))
+	return append(notices, view.Warnings("Preset replaces the machine's own settings", text)...)
+}
