@@ -218,6 +218,8 @@ func machineStateOf(m *fleet.Machine, t *fleet.Task, contact time.Time) stall.Ma
 		out.Installed, out.Silent, out.HasStorage = t.FinishedAt, t.Silent, m.Storage() != nil
 		if t.CameUp != nil {
 			out.CameUp = t.CameUp.At
+		} else if t.FirstBoot != nil { // slow user data is not a stalled boot
+			out.CameUp = t.FirstBoot.StartedAt
 		}
 	}
 	return out

@@ -96,6 +96,8 @@ func (r *rack) step(key string, a rackArgs) {
 		if a.Step == "up" {
 			r.do(fleet.ReportUp{PhoneToken: t.PhoneToken, Hostname: t.Spec.Hostname, IP: m.AgentIP})
 		}
+	case "user-data-failed":
+		r.do(fleet.ReportUp{PhoneToken: t.PhoneToken, Result: fleet.UserDataFailed, FailedModules: []string{"scripts_user"}})
 	case "silent":
 		r.do(r.SilenceAfterFastBoot(m))
 	case "through-firmware":

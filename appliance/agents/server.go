@@ -148,6 +148,7 @@ func (s *Server) Handler() http.Handler {
 	mux := http.NewServeMux()
 	mux.Handle("/api/v1/agent/", OverTLS(Alive(s.signed(agents))))
 	mux.HandleFunc("POST /up/{token}", s.up)
+	mux.HandleFunc("POST /up/{token}"+wire.StartedSuffix, s.started)
 	mux.HandleFunc("POST /up/{token}"+wire.StorageSuffix, s.storage)
 	mux.HandleFunc("POST /up/{token}"+wire.BootSuffix, s.boot)
 	return mux

@@ -2,6 +2,7 @@ package agents
 
 import (
 	"context"
+	"errors"
 	"net"
 	"net/http"
 	"net/netip"
@@ -195,17 +196,16 @@ func (s *Server) leaveSwarm(t *fleet.Task) {
 	}
 }
 
-// up receives the installed system's first-boot report, as sent by cloud-init's phone_home. Only the
-// token matters; the body is optional.
+// up receives the final report of a first boot, in the format of cloud-init's phone_home. The body is optional.
 func (s *Server) up(w http.ResponseWriter, r *http.Request) {
-	hostname := ""
-	var hostKeys []string
-	if body, err := s.body(w, r, maxSmall); err == nil {
-		if form, err := url.ParseQuery(string(body)); err == nil {
-			hostname, _, _ = strings.Cut(form.Get("hostname"), ".") // some systems send their FQDN
-			hostKeys = HostKeysIn(form)
-		}
+	body, bodyErr := s.body(w, r, maxSmall)
+	_, isTooLarge := errors.AsType[*http.MaxBytesError](bodyErr)
+	if bodyErr != nil && !isTooLarge { // the part that is missing may report a failure
+		problem(w, http.StatusServiceUnavailable, "the boot report is incomplete; send it again")
+		return
 	}
+	form, _ := url.ParseQuery(string(body))                  // it keeps the fields that are valid
+	hostname, _, _ := strings.Cut(form.Get("hostname"), ".") // some systems send their FQDN
 	if !plain.ValidHostname(hostname) {
 		hostname = ""
 	}
@@ -236,23 +236,16 @@ func (s *Server) up(w http.ResponseWriter, r *http.Request) {
 	if s.hasNetbooted(fastBooted) { // a system without cloud-init does not say which boot this is
 		_ = s.noteBoot(r.Context(), fastBooted, true) // the report matters more, and meets the same error
 	}
-	word := fleet.ReportUp{PhoneToken: token, Hostname: hostname, IP: ip, HostKeys: hostKeys}
-	res, err := s.cfg.Cluster.Propose(r.Context(), word)
-	// Commit it later, like the install result before it.
-	if waiting != nil {
-		if _, kept := s.cfg.Cluster.DeferredFor(waiting.ID); notReady(err) || kept && fleet.ErrorCode(err) == fleet.Conflict {
-			err = s.cfg.Cluster.Defer(word)
-		}
-	} else if notReady(err) {
-		err = s.cfg.Cluster.Defer(word)
-	}
+	report := fleet.ReportUp{PhoneToken: token, Hostname: hostname, IP: ip, HostKeys: HostKeysIn(form)}
+	report.Result, report.FailedModules = resultIn(form)
+	res, err := s.recordBootReport(r.Context(), waiting, report)
 	if err != nil {
 		s.refused(w, r, "up", ip, err)
 		return
 	}
 	if t, ok := res.(*fleet.Task); ok && t.CameUp != nil {
 		s.contacts.touch(t.MachineID, s.cfg.Now())
-		s.log.Info("installed OS booted", "task", t.ID, "hostname", hostname, "ip", ip)
+		s.log.Info("installed OS booted", "task", t.ID, "hostname", hostname, "ip", ip, "result", report.Result)
 	}
 	if booted != nil {
 		s.log.Info("OS booted from a boot profile", "machine", booted.Name, "profile", booted.LastBoot.Profile, "hostname", hostname, "ip", ip)

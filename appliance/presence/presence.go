@@ -126,9 +126,7 @@ func addresses(m *fleet.Machine, t *fleet.Task) (addrs []netip.Addr) {
 			addrs = append(addrs, a)
 		}
 	}
-	if t != nil && t.CameUp != nil {
-		add(t.CameUp.IP)
-	}
+	add(fleet.ReportedIP(t))
 	for _, mac := range m.IDs.MACs {
 		add(m.AddressOf(mac))
 	}

@@ -122,10 +122,7 @@ func addressOf(m *fleet.Machine, t *fleet.Task) string {
 	if m.Installed != nil && m.Installed.TaskID == t.ID && m.Installed.Address != "" {
 		return m.Installed.Address
 	}
-	if t.CameUp != nil && t.CameUp.IP != "" {
-		return t.CameUp.IP
-	}
-	return cmp.Or(m.IP(), m.AgentIP)
+	return cmp.Or(fleet.ReportedIP(t), m.IP(), m.AgentIP)
 }
 
 func (s *Steward) ask(ctx context.Context, q question) {

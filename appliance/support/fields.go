@@ -39,12 +39,12 @@ var fields = map[string]string{
 	"leases":        "address mac machine machine_id node state until why",
 	"stored_leases": "addr mac until",
 	"machines": `actions address addresses/* agent_ip assigned/* contact_at disk dns first_seen gateway held reason ids macs serial uuid
-		installed came_up hostname ip image task_id path wwn every_boot last_boot next_boot profile erases expires waits lost name not_booted
+		installed came_up first_boot result failed_modules hostname ip image task_id path wwn every_boot last_boot next_boot profile erases expires waits lost name not_booted
 		phase phase_text power checked_at critical doing driver kind problem state unverified protected question region_id reported_at rival
 		boot_mac summary cores cpu disks disk_count external contents_text model size_bytes firmware memory_bytes nics product threads vendor
 		planned mirror second by_system partition data kept parts raid volumes filesystem
 		encrypted fast_boot_text hung_model troubles trust_tier erased method runs_nothing storage arrays members absent stopped level faults unfinished unseen_since` + stallFields,
-	"tasks": `actions approval approved expires_at batch_id came_up hostname ip created_at disk_layout disk keep_root_size error code
+	"tasks": `actions approval approved expires_at batch_id came_up first_boot result failed_modules hostname ip created_at disk_layout disk keep_root_size error code
 		message untouched finished_at generation held reason image logs machine_id machine_name network_config os_type os_version
 		fast_boot erase erase_others emptying command state text phase phase_text progress percentage stage region_id reported_at started_at status target_mac updated_at` + stallFields,
 	"batches": "actions created_at erase erased failed finished_at id image machines machine_id name state task_id text total up waiting",

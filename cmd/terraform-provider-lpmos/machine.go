@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"strings"
 
@@ -77,13 +76,17 @@ func (r *machineResource) Create(ctx context.Context, req resource.CreateRequest
 	for _, warning := range got.Warnings {
 		resp.Diagnostics.AddWarning("Install warning for "+name, warning)
 	}
-	m, err := r.awaitSystem(waiting, got)
+	m, err := r.awaitSystem(waiting, got, plan.StrictUserData.ValueBool())
 	if err != nil {
 		resp.Diagnostics.AddError("Machine "+name+" did not boot", err.Error())
+	} else {
+		reportUserData(plan, m, &resp.Diagnostics)
 	}
 	allocation := got.Machines[0].Pool.Held()
-	if err == nil && allocation.Creation == fleet.CreationProvisional {
-		err = r.cluster.complete(waiting, m.ID, allocation.ID)
+	if !resp.Diagnostics.HasError() && allocation.Creation == fleet.CreationProvisional {
+		completing, cancel := plan.withTimeout(ctx, "create") // the user data may have used up the first timeout
+		defer cancel()
+		err = r.cluster.complete(completing, m.ID, allocation.ID)
 		if err != nil {
 			resp.Diagnostics.AddError("Machine "+name+" could not be recorded as created", err.Error())
 		}
@@ -91,27 +94,6 @@ func (r *machineResource) Create(ctx context.Context, req resource.CreateRequest
 	// It is stored after an error too, as tainted, so that the next apply or destroy returns it.
 	plan.results, plan.Imported = resultsOf(m, allocation.ID), tf.BoolValue(false)
 	resp.Diagnostics.Append(resp.State.Set(ctx, plan)...)
-}
-
-func (r *machineResource) awaitSystem(ctx context.Context, got types.Allocated) (types.Machine, error) {
-	if got.Problem != "" {
-		return got.Machines[0], errors.New(got.Problem)
-	}
-	return r.cluster.await(ctx, got.Machines[0], func(m types.Machine) (bool, error) {
-		if m.Login != nil && m.Installed.HasBooted() {
-			return true, nil
-		}
-		if len(got.Batches) == 0 {
-			return false, fmt.Errorf("machine %s: %s", m.Name, m.PhaseText)
-		}
-		b, err := ask(ctx, r.cluster, func(ctx context.Context, node *client.Client) (types.Batch, error) {
-			return node.Batch(ctx, got.Batches[0])
-		})
-		if err == nil && b.State != "running" && b.Up < b.Total {
-			err = fmt.Errorf("%s; run lpmos machine show %s for details", cmp.Or(b.Machines[0].Reason, b.Text), m.Name)
-		}
-		return false, err
-	})
 }
 
 func (r *machineResource) Update(ctx context.Context, req resource.UpdateRequest, resp *resource.UpdateResponse) {

@@ -34,6 +34,8 @@ type machine struct {
 	Without  tf.List   `tfsdk:"without"`
 	Timeouts tf.Object `tfsdk:"timeouts"`
 	Imported tf.Bool   `tfsdk:"imported"`
+
+	StrictUserData tf.Bool `tfsdk:"strict_user_data"`
 	results
 }
 
@@ -48,6 +50,8 @@ type results struct {
 	HostKeys     tf.List   `tfsdk:"host_keys"`
 	ExpiresAt    tf.String `tfsdk:"expires_at"`
 	Erased       tf.Bool   `tfsdk:"erased"`
+
+	FirstBootResult tf.String `tfsdk:"first_boot_result"`
 }
 
 func (*machineResource) Schema(_ context.Context, _ resource.SchemaRequest, resp *resource.SchemaResponse) {
@@ -69,6 +73,9 @@ func (*machineResource) Schema(_ context.Context, _ resource.SchemaRequest, resp
 		"mirror":    schema.BoolAttribute{Optional: true, Description: "Install the OS on a two-disk mirror (RAID 1). For a new machine, false overrides the preset."},
 		"fast_boot": schema.BoolAttribute{Optional: true, Description: "Boot the installed OS with kexec (skips POST)."},
 		"without":   schema.ListAttribute{Optional: true, ElementType: tf.StringType, Description: "Preset settings to exclude, such as user_data."},
+
+		"strict_user_data":  schema.BoolAttribute{Optional: true, Description: "Wait for the user data until the create timeout, and fail if it does not succeed. This taints the machine, so the next apply erases it."},
+		"first_boot_result": result("The result of the user data: ok, warnings, failed or running. Empty if the OS reports no result."),
 
 		"imported":      schema.BoolAttribute{Computed: true, Description: "True after an import until the next apply, which records the settings without reinstalling the machine."},
 		"id":            result("The machine ID."),
@@ -121,7 +128,7 @@ func resultsOf(m types.Machine, allocationID string) results {
 	login, system := cmp.Or(m.Login, &types.Login{}), cmp.Or(m.Installed, &fleet.Installed{})
 	return results{ID: tf.StringValue(m.ID), AllocationID: tf.StringValue(allocationID), TaskID: tf.StringValue(system.TaskID),
 		Address: tf.StringValue(login.Address), Addresses: listOf(addressesOf(m)), User: tf.StringValue(login.User), HostKeys: listOf(system.HostKeys),
-		ExpiresAt: expiryOf(m), Erased: tf.BoolValue(wasErased(m))}
+		ExpiresAt: expiryOf(m), Erased: tf.BoolValue(wasErased(m)), FirstBootResult: tf.StringValue(string(fleet.UserDataResult(m.Installed)))}
 }
 
 func expiryOf(m types.Machine) tf.String {

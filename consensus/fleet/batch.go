@@ -23,6 +23,8 @@ type Batch struct {
 	Items []BatchItem      `json:"items"`
 	// Steps has one Step per item. It is kept apart from them so that a change copies little.
 	Steps []Step `json:"steps"`
+	// Results has one first-boot result per item. It is empty until a machine reports one.
+	Results []FirstBootResult `json:"results,omitempty"`
 	// Roll is nil unless it takes a few machines at a time.
 	Roll    *Roll  `json:"roll,omitempty"`
 	FirstBy string `json:"first_by,omitempty"` // who has approved, while a second person is needed
@@ -110,6 +112,8 @@ func (b *Batch) stepOf(t *Task) Step {
 		return StepErased
 	case t.CameUp != nil:
 		return StepUp
+	case t.FirstBoot != nil && b.Steps[t.BatchPlace] == StepUp: // its rollout has already continued
+		return StepUp
 	case t.Silent:
 		return StepSilent
 	case t.Plan.Layout.NoSeed && b.Roll == nil || b.Steps[t.BatchPlace] == StepSilent: // without a seed it cannot know where to report
@@ -124,13 +128,14 @@ func (b *Batch) isCurrent(t *Task) bool {
 	if step == StepSecond && t.FirstApproval.By != b.FirstBy {
 		return false
 	}
-	return step == b.Steps[t.BatchPlace]
+	return step == b.Steps[t.BatchPlace] && t.FirstBoot.result() == BatchResult(b, t.BatchPlace)
 }
 
 // follow records a change of one of the batch's tasks.
 func (b *Batch) follow(t *Task, at time.Time, level int) {
 	step := b.stepOf(t)
 	b.Steps[t.BatchPlace] = step
+	b.setResult(t.BatchPlace, t.FirstBoot.result())
 	switch {
 	case step == StepSecond:
 		b.FirstBy = t.FirstApproval.By
@@ -212,7 +217,9 @@ func (b *Batch) outcome(level int, approvedUntil time.Time) audit.Fact {
 			rest = append(rest, p)
 		}
 	}
-	add(audit.Phrase{Kind: "machines_silent", Args: audit.Args{"count": b.Count(StepSilent)}})
+	add(audit.Phrase{Kind: "machines_silent", Args: audit.Args{"count": b.countUnheard()}})
+	add(audit.Phrase{Kind: "user_data_running", Args: audit.Args{"count": b.countResults(UserDataRunning, StepSilent, StepUp)}})
+	add(audit.Phrase{Kind: "user_data_failed", Args: audit.Args{"count": b.countResults(UserDataFailed, StepUp)}})
 	add(audit.Phrase{Kind: "machines_failed", Args: audit.Args{"count": b.Count(StepFailed)}})
 	add(audit.Phrase{Kind: "machines_cancelled", Args: audit.Args{"count": b.Count(StepCancelled)}})
 	add(audit.Phrase{Kind: "machines_left_out", Args: audit.Args{"count": b.Count(StepLeftOut)}})
@@ -237,11 +244,12 @@ func (b *Batch) Title() string {
 // Summary describes the batch in one line.
 func (b *Batch) Summary() string {
 	var parts []string
-	add := func(step Step, text string) {
-		if n := b.Count(step); n > 0 {
+	addCount := func(n int, text string) {
+		if n > 0 {
 			parts = append(parts, fmt.Sprint(n, " ", text))
 		}
 	}
+	add := func(step Step, text string) { addCount(b.Count(step), text) }
 	head, join := plain.Count(len(b.Items), "machine"), ": "
 	if done := b.Count(StepUp, StepSilent, StepErased); done > 0 && !b.FinishedAt.IsZero() {
 		if done < len(b.Items) {
@@ -268,9 +276,11 @@ func (b *Batch) Summary() string {
 		}
 		add(StepErased, "erased")
 		add(StepWritten, "starting")
-		add(StepUp, "up")
+		addCount(b.Count(StepUp)-b.countResults(UserDataFailed, StepUp)-b.countResults(UserDataRunning, StepUp), "up")
 	}
-	add(StepSilent, "installed but no first boot reported")
+	addCount(b.countUnheard(), "installed but no first boot reported")
+	addCount(b.countResults(UserDataRunning, StepSilent, StepUp), "still running user data")
+	addCount(b.countResults(UserDataFailed, StepUp), "with failed user data")
 	add(StepFailed, "failed")
 	add(StepCancelled, "cancelled")
 	add(StepLeftOut, "skipped")
@@ -300,6 +310,9 @@ func (b *Batch) rollingParts() (parts []string) {
 func (s *State) restoreBatch(b *Batch) error {
 	if len(b.Steps) != len(b.Items) || b.Roll != nil && len(b.Roll.Turns) != len(b.Items) || len(s.batches) == maxBatches {
 		return fmt.Errorf("batch %.64q is incomplete or exceeds the limit", b.ID)
+	}
+	if len(b.Results) != 0 && len(b.Results) != len(b.Items) {
+		return fmt.Errorf("batch %.64q has an incomplete list of first-boot results", b.ID)
 	}
 	if b.Roll != nil && b.Roll.Stop != nil && (b.Roll.Stop.Place < 0 || b.Roll.Stop.Place >= len(b.Items)) {
 		return fmt.Errorf("batch %.64q is stopped at a machine that is not in the batch", b.ID)

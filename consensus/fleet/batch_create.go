@@ -186,6 +186,10 @@ func (b CreateBatch) apply(s *State, c Command) (any, error) {
 	batch := &Batch{ID: b.ID, Erase: b.Settings.Erase, By: c.Actor, CreatedAt: c.At, Steps: slices.Repeat([]Step{StepLeftOut}, len(entries))}
 	if b.Roll != nil {
 		batch.Roll = &Roll{RollPlan: *b.Roll, Turns: slices.Repeat([]Turn{{Stage: TurnWaiting}}, len(entries))}
+		if s.level < LevelObserved {
+			batch.Roll.UserDataTimeout = 0
+			batch.Roll.IgnoreUserDataErrors = false
+		}
 	}
 	var images []string
 	for _, e := range entries {

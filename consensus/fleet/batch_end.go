@@ -63,7 +63,7 @@ func (s *State) giveUp(b *Batch, c Command) *Batch {
 }
 
 func (b *Batch) overdue(at time.Time) bool {
-	return b.Count(StepWritten) > 0 && at.Sub(b.LastAt) >= firstBootWait
+	return b.Count(StepWritten) > 0 && at.Sub(b.LastAt) >= b.firstBootTimeout()
 }
 
 // OverdueBatches returns the commands that end the wait for systems that have not reported in time.

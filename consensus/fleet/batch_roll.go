@@ -22,6 +22,10 @@ type RollPlan struct {
 	// Patience is how long each of those two may take, and Life is how long the approvals last.
 	Patience time.Duration `json:"patience"`
 	Life     time.Duration `json:"life"`
+	// UserDataTimeout replaces firstBootWait, unless it is zero.
+	UserDataTimeout time.Duration `json:"user_data_timeout,omitempty"`
+	// IgnoreUserDataErrors continues after user data that has failed, or is still running at the timeout.
+	IgnoreUserDataErrors bool `json:"ignore_user_data_errors,omitempty"`
 }
 
 // Roll is how far a rolling batch has come.
@@ -88,6 +92,7 @@ func (s *State) followRoll(b *Batch, c Command) (isProbing bool) {
 		if s.isRepaired(b, i) {
 			step = StepUp
 			b.Steps[i] = StepUp
+			b.setResult(i, "") // that was the result of the replaced OS
 		}
 		switch {
 		case s.waitsForTurn(b.Items[i]) && r.Turns[i].Stage != TurnDraining && s.level >= LevelHosts:
@@ -95,7 +100,7 @@ func (s *State) followRoll(b *Batch, c Command) (isProbing bool) {
 		case r.Turns[i].Stage != TurnDown:
 		case r.Ready != "" && (step == StepUp || step == StepSilent):
 			r.Turns[i] = Turn{Stage: TurnProbing, Since: c.At}
-		case step == StepUp:
+		case b.passesFirstBoot(i):
 			s.endTurn(b, i, c)
 		}
 		isProbing = isProbing || r.Turns[i].Stage == TurnProbing

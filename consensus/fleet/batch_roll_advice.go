@@ -51,6 +51,8 @@ func (b *Batch) FixCommands(stop *RollStop) (commands []string) {
 		commands = []string{retry, approve}
 	case StopOff:
 		commands = []string{"lpmos machine power " + stop.Machine + " on"}
+	case StopUserDataFailed:
+		commands = []string{"lpmos machine resolve " + stop.Machine + " user-data"}
 	case StopNotDrained, StopNotReady:
 	default:
 		return nil
@@ -68,6 +70,13 @@ func (b *Batch) SkipCommand() string { return "lpmos batch resume " + b.ID + " -
 func (b *Batch) Advice(stop *RollStop) string {
 	skip := "to skip the machine: " + b.SkipCommand()
 	commands := b.FixCommands(stop)
+	switch stop.Cause {
+	case StopUserDataFailed: // the next machines would probably fail too, so continuing is not the first choice
+		return "if the user data is wrong, run lpmos batch cancel " + b.ID + " and reinstall with corrected user data; " +
+			"to continue with the same user data: " + strings.Join(commands, ", then ")
+	case StopUserDataRunning:
+		return "wait for the user data to finish, then run lpmos batch resume " + b.ID + "; " + skip
+	}
 	if len(commands) == 0 {
 		return "fix that machine and resume the batch, or " + skip
 	}

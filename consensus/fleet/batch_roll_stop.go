@@ -45,6 +45,9 @@ const (
 	StopSilent      StopCause = "silent"
 	StopNotReady    StopCause = "not_ready"
 
+	StopUserDataFailed  StopCause = "user_data_failed"
+	StopUserDataRunning StopCause = "user_data_running"
+
 	StopOverdue StopCause = "overdue"
 	StopStalled StopCause = "stalled"
 
@@ -193,6 +196,10 @@ func (b *Batch) turnFailure(place int) (cause StopCause, detail string) {
 		return StopFailed, ""
 	case step == StepCancelled:
 		return StopCancelled, ""
+	case BatchResult(b, place) == UserDataFailed:
+		return StopUserDataFailed, ""
+	case BatchResult(b, place) == UserDataRunning:
+		return StopUserDataRunning, ""
 	case step == StepSilent:
 		return StopSilent, ""
 	}
@@ -278,6 +285,10 @@ func (s *State) isRepaired(b *Batch, place int) bool {
 	case m == nil || m.Installed == nil || (t != nil && t.Open()):
 		return false
 	case m.Installed.TaskID == item.TaskID || !m.Installed.At.After(b.CreatedAt):
+		return false
+	case UserDataResult(m.Installed) == UserDataRunning:
+		return false
+	case HasUserDataFailure(m.Installed) && b.Roll.Ready == "" && !b.Roll.IgnoreUserDataErrors:
 		return false
 	}
 	return s.whyDown(m) == "" && (b.Roll.Ready != "" || !m.Installed.CameUp.IsZero())

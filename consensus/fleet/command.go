@@ -176,6 +176,9 @@ type (
 		Hostname   string
 		IP         string
 		HostKeys   []string `json:",omitempty"` // as in Installed
+		// Result is empty if the OS reports none. Below LevelObserved, both fields are ignored.
+		Result        FirstBootResult `json:",omitempty"`
+		FailedModules []string        `json:",omitempty"`
 	}
 
 	// CancelTask stops a task; an install that runs leaves its disk unfinished.

@@ -178,6 +178,10 @@ var commandsOfLevel = map[int]map[string]Body{
 		"put_recovery_key":       PutRecoveryKey{},
 		"note_recovery_key_read": NoteRecoveryKeyRead{},
 	},
+	LevelObserved: {
+		"report_started":   ReportStarted{},
+		"accept_user_data": AcceptUserData{},
+	},
 }
 
 // appliedAtAnyLevel are the commands that releases handed to their rules before the cluster had reached their

@@ -140,7 +140,7 @@ func anyBody(t *rapid.T, r *rig) Body {
 		return b
 	case 11:
 		if tk := r.s.Task(task); tk != nil {
-			return ReportUp{PhoneToken: tk.PhoneToken}
+			return anyFirstBootBody(t, r, tk)
 		}
 		return ReportUp{}
 	case 12:

@@ -17,7 +17,10 @@ func (s *State) CheckFeatures(b Body) error {
 			return refuse(Conflict, "to use presets and batches, first upgrade these nodes: %s", strings.Join(s.Behind(LevelRacks), ", "))
 		}
 	}
-	if settingsIn(b).AllowUnencrypted { // first, because each check returns, and this level is the highest
+	if hasUserDataOptions(b) {
+		return s.CheckLevel(LevelObserved, "use --user-data-timeout or --ignore-user-data-errors")
+	}
+	if settingsIn(b).AllowUnencrypted { // higher levels come first, because each check returns
 		return s.CheckLevel(LevelVerified, "use --allow-unencrypted")
 	}
 	if p, ok := b.(PutPolicy); ok && p.Power != nil && s.level < LevelRacks {
@@ -65,6 +68,11 @@ func (s *State) CheckFeatures(b Body) error {
 		return nil
 	}
 	return refuse(Conflict, "to use %s, first upgrade these nodes: %s", feature, strings.Join(behind, ", "))
+}
+
+func hasUserDataOptions(b Body) bool {
+	batch, _ := b.(CreateBatch)
+	return batch.Roll != nil && (batch.Roll.UserDataTimeout != 0 || batch.Roll.IgnoreUserDataErrors)
 }
 
 func liftsCap(b Body) bool {

@@ -168,8 +168,10 @@ type Installed struct {
 	Disk     wire.DiskID `json:"disk"`
 	Hostname string      `json:"hostname,omitempty"`
 	At       time.Time   `json:"at"`
-	CameUp   time.Time   `json:"came_up,omitzero"` // when it first reported from its own disk
-	// HostKeys are the SSH host keys of that report, each as its type and its base64. Until a relayed install
+	CameUp   time.Time   `json:"came_up,omitzero"` // when it reported the end of its first boot
+	// FirstBoot is nil until the OS reports on its user data.
+	FirstBoot *FirstBootStatus `json:"first_boot,omitempty"`
+	// HostKeys are the SSH host keys that it reported, each as its type and its base64. Until a relayed install
 	// has come up, they have only the key that its agent has installed, if any.
 	HostKeys []string `json:"host_keys,omitempty"`
 	// UnseenSince is when the system last answered on the network, if it has stopped answering.

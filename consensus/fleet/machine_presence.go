@@ -51,7 +51,7 @@ func (s *State) noteAddress(p Presence) {
 
 // RunsSystem reports whether the machine was last known to be running what was installed on it.
 func (m *Machine) RunsSystem() bool {
-	return m.Installed != nil && !m.Installed.CameUp.IsZero() && m.AgentDone && !m.Unfinished
+	return m.Installed != nil && m.Installed.hasStarted() && m.AgentDone && !m.Unfinished
 }
 
 // UnseenSince is when the installed system last answered, if it should be running and does not answer.

@@ -69,7 +69,7 @@ func (in *Installed) forPlanner() *planning.Installed {
 	if in == nil {
 		return nil
 	}
-	p := &planning.Installed{TaskID: in.TaskID, Disk: in.Disk, CameUp: !in.CameUp.IsZero()}
+	p := &planning.Installed{TaskID: in.TaskID, Disk: in.Disk, CameUp: in.hasStarted()}
 	if in.Storage == nil {
 		return p
 	}

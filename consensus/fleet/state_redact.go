@@ -30,6 +30,10 @@ func (c RetryTask) String() string { return "retry task " + c.TaskID }
 // String says who came up.
 func (c ReportUp) String() string { return fmt.Sprintf("%q at %s came up", c.Hostname, c.IP) }
 
+// String leaves out the token.
+func (c ReportStarted) String() string   { return "the OS at " + c.IP + " started" }
+func (c ReportStarted) GoString() string { return c.String() }
+
 // String names the task.
 func (p pastTask) String() string { return "past task " + p.ID }
 

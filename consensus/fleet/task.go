@@ -69,6 +69,8 @@ type Task struct {
 	// PhoneToken is the secret of the URL the installed system reports to.
 	PhoneToken string  `json:"phone_token"`
 	CameUp     *CameUp `json:"came_up,omitempty"`
+	// FirstBoot is nil until the OS reports on its user data.
+	FirstBoot *FirstBootStatus `json:"first_boot,omitempty"`
 	// Silent says that the installed system is not expected to report.
 	Silent bool `json:"silent,omitempty"`
 

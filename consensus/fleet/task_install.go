@@ -367,6 +367,7 @@ func (b ReportUp) apply(s *State, c Command) (any, error) {
 	} else {
 		t.log(c.At, "the installed OS booted from local disk as "+plain.QuoteOrNone(b.Hostname))
 	}
+	s.endUserData(t, b, c)
 	s.putTask(t, EventStatus)
 	if m := s.machines[t.MachineID]; m != nil && m.Installed != nil && m.Installed.TaskID == t.ID {
 		changed := *m
@@ -375,9 +376,14 @@ func (b ReportUp) apply(s *State, c Command) (any, error) {
 		if in.Address != b.IP {
 			in.Address = "" // the report is newer, and the ARP reply may have come from the firmware
 		}
-		if s.level >= LevelPlans {
+		keepsEarlyKeys := in.FirstBoot != nil && len(b.HostKeys) == 0
+		if s.level >= LevelPlans && !keepsEarlyKeys {
 			in.HostKeys = b.HostKeys
 		}
+		if in.FirstBoot != nil {
+			in.UnseenSince = time.Time{} // the user data may have rebooted the machine
+		}
+		in.FirstBoot = t.FirstBoot
 		changed.Installed = &in
 		s.putMachine(&changed, EventMachine)
 	}

@@ -266,6 +266,7 @@ func (b RetryTask) apply(s *State, c Command) (any, error) {
 	t.Generation++
 	t.PhoneToken, t.Consent = b.PhoneToken, Consent{Restart: b.Restart && s.level >= LevelRacks}
 	t.Error, t.Progress, t.CameUp, t.Silent = nil, nil, nil, false
+	t.FirstBoot = nil
 	t.Review, t.Netboots, t.Held = "", 0, nil
 	t.FormerPlan, t.Problem, t.Refusal, t.InstallBootID = nil, "", nil, ""
 	t.ReportedAt, t.WasUnfinished = time.Time{}, false

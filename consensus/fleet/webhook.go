@@ -185,6 +185,8 @@ func (s *State) changeOf(e Event, c Command) Change {
 		out.Erase = e.Task.Spec.Erase
 		if e.Task.CameUp != nil {
 			out.Type = "task.came_up"
+		} else if e.Task.FirstBoot != nil {
+			out.Type = "" // the early report must not repeat task.completed
 		}
 	case EventBatch:
 		out.Erase = e.Batch.Erase

@@ -36,10 +36,10 @@ type EventGroup struct {
 // once and has a sentence.
 func EventGroups() []EventGroup {
 	return []EventGroup{
-		{"failures", "An install, erase or power action fails, a disk is lost, or an alarm is raised",
+		{"failures", "An install, its user data, an erase or a power action fails, a disk is lost, or an alarm is raised",
 			[]string{"audit:task.failed", "task.interrupted", "audit:task.held", "audit:machine.held", "audit:power.failed",
 				"audit:bmc.account_failed", "audit:machine.disk_lost", "audit:machine.storage_fault", "audit:machine.alarm",
-				"audit:machine.disk_left", "audit:batch.stopped", "audit:allocation.not_freed"}},
+				"audit:machine.disk_left", "audit:batch.stopped", "audit:allocation.not_freed", "audit:task.user_data_failed"}},
 		{"finished", "An install or erase finishes (one request per machine)",
 			[]string{"audit:task.installed", "audit:task.found_installed", "audit:task.erased", "audit:boot.came_up"}},
 		{"batches", "A batch finishes (one request per batch)",

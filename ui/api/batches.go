@@ -24,6 +24,7 @@ func BatchView(st *fleet.State, b *fleet.Batch) types.Batch {
 	default:
 		v.State, v.Actions = "waiting", []string{"cancel"}
 	}
+	countFirstBoots(&v, b)
 	addRollState(&v, b)
 	return v
 }
@@ -67,6 +68,7 @@ func batchItem(st *fleet.State, b *fleet.Batch, i int) types.BatchItem {
 		v.State, v.Reason = "left_out", item.Reason
 	}
 	v.Phase = batchPhase(st, b, i)
+	addFirstBoot(&v, st, b, i)
 	view.AddPower(&v, st)
 	view.AddFastBoot(&v, st.Machine(item.MachineID))
 	addTurn(&v, b, i)

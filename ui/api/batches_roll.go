@@ -39,7 +39,9 @@ func (d *batchDraft) addRoll(ctx context.Context, asked *types.Roll) error {
 	}
 	d.roll = &fleet.RollPlan{AtATime: asked.AtATime, Drain: asked.Drain, Ready: strings.TrimSpace(asked.Ready),
 		Patience: cmp.Or(time.Duration(asked.PatienceSeconds)*time.Second, defaultPatience)}
-	round := roundTime
+	d.roll.UserDataTimeout = time.Duration(asked.UserDataTimeoutSeconds) * time.Second
+	d.roll.IgnoreUserDataErrors = asked.IgnoreUserDataErrors
+	round := roundTime + d.roll.UserDataTimeout
 	for _, wait := range []string{d.roll.Drain, d.roll.Ready} {
 		if wait != "" {
 			round += d.roll.Patience
@@ -92,6 +94,8 @@ func showRoll(v *types.Review, p *fleet.RollPlan) {
 		return
 	}
 	v.Roll = &types.Roll{AtATime: p.AtATime, Ready: p.Ready, Drain: p.Drain, PatienceSeconds: int(p.Patience.Seconds()), WithinSeconds: int(p.Life.Seconds())}
+	v.Roll.UserDataTimeoutSeconds = int(p.UserDataTimeout.Seconds())
+	v.Roll.IgnoreUserDataErrors = p.IgnoreUserDataErrors
 	v.RollText = plain.Count(p.AtATime, "machine") + " at a time, in the order shown. Machines that are already down go first. "
 	if p.Drain != "" {
 		v.RollText += "Each machine is shut down after webhook " + p.Drain + " confirms that it is drained. "
@@ -102,8 +106,11 @@ func showRoll(v *types.Review, p *fleet.RollPlan) {
 	} else if p.Ready != "" {
 		v.RollText += " and responding on port " + p.Ready
 	}
-	life := strings.TrimSuffix(strings.TrimSuffix(plain.Elapsed(p.Life), " 0 s"), " 0 min")
-	v.RollText += ". The rollout stops at the first failure. The approval expires after " + life + "."
+	v.RollText += ". The rollout stops at the first failure." + userDataRollText(p) + " The approval expires after " + spanText(p.Life) + "."
+}
+
+func spanText(d time.Duration) string {
+	return strings.TrimSuffix(strings.TrimSuffix(plain.Elapsed(d), " 0 s"), " 0 min")
 }
 
 // addRollState says in the view of a batch whether it rolls on.

@@ -75,6 +75,7 @@ func New(cfg Config) (*Server, error) {
 	s.doorRoutes()
 	s.expectationRoutes()
 	s.storageRoutes()
+	s.userDataRoutes()
 	s.batchRoutes()
 	s.rollRoutes()
 	s.poolRoutes()

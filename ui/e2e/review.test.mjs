@@ -99,6 +99,27 @@ test('a rollout opens on its page, with Pause', async (t) => {
   await page.waitForSelector('.main-action [data-act=resume]');
 });
 
+test('failed user data stops a rollout until the machine is accepted', async (t) => {
+  const node = await startNode({ machines: 2, phase: 'discovered' });
+  const page = await reviewAll(t, node);
+  await page.fill('[id="f-roll.at_a_time"]', '1');
+  await page.selectOption('[id="f-roll.user_data_timeout_seconds"]', '3600');
+  await page.getByText('User data may take 1 h.').waitFor({ state: 'attached' });
+  await page.fill('#count', '2');
+  await page.keyboard.press('Enter');
+  await page.waitForSelector('.main-action [data-act=pause]');
+  for (const step of ['next-round', 'finish', 'user-data-failed']) await node.step(step, ['m-1']);
+  await page.waitForSelector('.batch-stop:has-text("its user data failed")');
+  await page.click('.batch-rows [href="#/m/m-1"]');
+  await page.waitForSelector('.note.bad.first-boot:has-text("scripts_user; see /var/log/cloud-init-output.log")');
+  await page.click('[data-do=accept-user-data]');
+  await page.click('[data-confirm=accept-user-data]');
+  await page.waitForSelector('.note.info.first-boot:has-text("accepted")');
+  await page.goBack();
+  await page.waitForSelector('.main-action [data-act=resume]');
+  assert.equal(await page.locator('.batch-stop').count(), 0);
+});
+
 test('a batch shows the phases of each machine, failures first', async (t) => {
   const node = await startRollout();
   const page = await visit(t, `${node.url}#/b/${node.batch.id}`);

@@ -211,6 +211,7 @@ func (h *host) endWrite(t *fleet.Task) {
 		h.sanitize(t.Plan)
 		h.writeInstall(t)
 		h.phone = t.PhoneToken
+		h.planFirstBoot(t)
 		if h.finish(t, nil) {
 			h.count(installed)
 			if t.Plan.Erasure != nil {

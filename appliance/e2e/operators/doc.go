@@ -28,6 +28,9 @@
 //  16. No view shows a task as over while it can still erase a disk, unless it warns of that.
 //  18. Within a minute, views show the address at which an installed machine answers. They never move to an
 //     address that it has not answered at, or away from one that it still answers at.
+//  19. A machine shows the host keys and the result that its OS has reported. It has not come up while its user data
+//     runs, and failed user data needs attention.
+//  20. For 12, a member is down until its user data has succeeded, unless an option or a person says otherwise.
 //
 // A sequence of operators has a rush, in which people get in each other's way, and a routine, in which they
 // finish one job after the other while disks and records change in between. The other kinds of sequence are

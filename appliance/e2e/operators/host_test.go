@@ -51,6 +51,7 @@ type host struct {
 
 	firmwareAsked, systemAsked time.Time // when it last used DHCP
 	agent                      agent
+	firstBoot                  *firstBoot
 }
 
 func (w *world) newHost(n int) *host {
@@ -147,6 +148,10 @@ func (h *host) comeUp() {
 }
 
 func (h *host) reportUp() {
+	if f := h.firstBoot; f != nil && h.phone == f.token {
+		h.runUserData(f)
+		return
+	}
 	if h.phone != "" {
 		_, _ = h.propose(fleet.ReportUp{PhoneToken: h.phone}) // a system reports once, whatever the answer
 		h.phone = ""

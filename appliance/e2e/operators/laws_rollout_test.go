@@ -37,12 +37,12 @@ func (h *host) judgeMemberShutdown() {
 	}
 	down := []string{h.name}
 	for _, other := range h.hosts {
-		if other.isKnownDown() {
+		if other.isKnownDown() || (other != h && other.lacksItsService()) {
 			down = append(down, other.name)
 		}
 	}
 	if len(down) > r.atATime {
-		h.fail("law 12: %v are down together, with --at-a-time %d", down, r.atATime)
+		h.fail("law 12 or 20: %v are down together, with --at-a-time %d", down, r.atATime)
 	}
 	m.takenDown, m.disturbed = true, false
 }

@@ -25,6 +25,7 @@ var approvalWarning = regexp.MustCompile(`still approved until \d{4}-\d\d-\d\d.\
 
 // judgeViews may be called at any time, and changes nothing.
 func (w *world) judgeViews() {
+	w.judgeFirstBoots()
 	var armed []*fleet.Task
 	w.leader().View(func(s *fleet.State) {
 		for _, t := range s.CurrentTasks() {

@@ -66,7 +66,7 @@ var leastPercent = map[milestone]int{
 	erased: 10, eraseResumed: 2, othersEmptied: 3, storageBuilt: 3, fastBooted: 10, resetAfterHang: 2,
 	outOfServiceInCycle: 4, putAsideInErase: 2, cameUpLate: 2, reinstalled: 30, reinstallTyped: 30, setKept: 15, grownSetKept: 2, setErased: 2,
 	otherDataSpared: 10, otherDataNamed: 2, otherDataEmptied: 2, siteApplied: 20, certificateTrue: 10, certificateOutdated: 10, certificatesExported: 3,
-	shownAsFailedButApproved: 3,
+	shownAsFailedButApproved: 3, userDataSeenRunning: 3, userDataSeenFailed: 2,
 }
 
 // usual is a number of sequences that is enough to reach every milestone.
@@ -174,6 +174,7 @@ func (s *site) play(t *testing.T, seed int, story func(*world)) *world {
 		s.world = w
 		w.mu.Lock()
 		w.disksFail = func(h *host) bool { return h.chance(10) }
+		w.userDataOf = randomUserData
 		story(w)
 		stop()
 		w.mu.Unlock()

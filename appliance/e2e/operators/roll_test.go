@@ -36,6 +36,7 @@ func playRoll(t *testing.T, story func(*roll)) {
 // newRoll installs the old systems.
 func (w *world) newRoll(machines int) *roll {
 	w.hasSteward, w.disksFail = true, func(*host) bool { return false }
+	w.userDataOf = quickUserData
 	for n := range machines {
 		w.hosts = append(w.hosts, w.newHost(n+1))
 	}

@@ -32,6 +32,7 @@ const stallTime = time.Hour
 type rollout struct {
 	*roll
 	atATime   int
+	plan      *types.Roll
 	cutsPower bool   // of members, while they write their disks
 	digest    string // of the current image
 }
@@ -41,7 +42,7 @@ func TestRandomRollouts(t *testing.T) { playRollouts(t, sequencesOf(t, usual/5))
 func playRollouts(t *testing.T, sequences int) {
 	playAll(t, sequences, usual/5, (*world).rollOut, map[milestone]int{
 		replacedWhileWaiting: 15, replacedWhileDown: 10, waitingProtected: 10, waitingSwitchedOff: 10, finishedSwitchedOff: 5,
-		memberDied: 2, stopFixed: 30, stopSkipped: 5, rolloutRestored: 3, rolloutComplete: 30})
+		memberDied: 2, stopFixed: 30, stopSkipped: 5, rolloutRestored: 3, rolloutComplete: 30, userDataAccepted: 3, userDataTimedOut: 3})
 }
 
 func (w *world) rollOut() {
@@ -54,6 +55,10 @@ func (w *world) rollOut() {
 		w.mustPropose(fleet.PutWebhook{Name: "k8s", Events: []string{fleet.DrainEvent}})
 		plan.Drain, w.undrained = "k8s", pick(w, w.hosts).name
 	}
+	plan.UserDataTimeoutSeconds = pick(w, []int{0, 0, 1800})
+	plan.IgnoreUserDataErrors = w.chance(15)
+	r.plan = plan
+	w.userDataOf = randomUserData
 	r.approve(plan)
 	w.disksFail = func(h *host) bool { return h.chance(8) }
 	moves := []func(){r.followAdvice, r.followAdvice, r.approveAgain, r.mendAll}
@@ -180,6 +185,12 @@ func (r *rollout) typeCommand(line string) error {
 		h.startAsked = h.startAsked || line == "lpmos machine power "+h.name+" on"
 	}
 	out := r.lpmosConfirming(anna, strings.Fields(line)[1:], nil)
+	for _, h := range r.hosts {
+		if out.err == nil && line == "lpmos machine resolve "+h.name+" user-data" {
+			h.firstBoot.accepted = true
+			r.count(userDataAccepted)
+		}
+	}
 	var review types.Review
 	if out.answers["POST /batches/"+r.batch.ID+"/approve"] != nil && out.received("GET /batches/"+r.batch.ID+"/review", &review) {
 		for _, row := range review.Machines {
@@ -201,6 +212,9 @@ func (r *rollout) followAdvice() {
 	stop := *r.batch.Roll
 	r.say("the rollout says: %s", r.batch.Text)
 	r.judgeReason(stop)
+	if stop.Cause == string(fleet.StopUserDataRunning) {
+		r.count(userDataTimedOut)
+	}
 	if stop.FixCommand == "" || (stop.SkipCommand != "" && r.chance(15)) {
 		r.skip(stop)
 		return
@@ -236,7 +250,8 @@ func (r *rollout) skip(stop types.RollState) {
 	for _, item := range r.batch.Machines {
 		h := r.hostOf[item.MachineID]
 		isInstalled := item.State == "up" || item.State == "written"
-		if item.State == "failed" || (isInstalled && h.member.switchedOff) || strings.HasPrefix(stop.Failure, h.name+":") {
+		hasTimedOut := item.State == "written" && item.Reason != ""
+		if item.State == "failed" || hasTimedOut || (isInstalled && h.member.switchedOff) || strings.HasPrefix(stop.Failure, h.name+":") {
 			h.member.skipped = true
 		}
 	}
@@ -253,6 +268,9 @@ func (r *rollout) judgeReason(stop types.RollState) {
 			"out_of_service": h.record().OutOfService != "",
 			"image_replaced": h.member.approved != r.digest,
 			"off":            h.stage != inSystem || h.member.switchedOff || !h.brokeAt.IsZero(),
+
+			"user_data_failed":  h.firstBoot.reported == fleet.UserDataFailed,
+			"user_data_running": h.firstBoot.reported == fleet.UserDataRunning,
 		}[stop.Cause]
 		if isJudged && !isTrue {
 			r.fail("law 13: the rollout gives a false reason: %s", stop.Failure)

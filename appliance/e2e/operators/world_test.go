@@ -65,6 +65,7 @@ type world struct {
 	twoPeople    bool
 	withScripts  bool
 	hasSteward   bool
+	userDataOf   func(*host) userData
 	disksFail    func(*host) bool
 	// The machines for which the webhook and the service of a roll say no.
 	undrained, unready string

@@ -377,7 +377,8 @@ func recordData(t *testing.T, out, version string) {
 	do(fleet.ServeBoot{MAC: macN(20)}, report(20, "b"))
 	begin("t20", "b20", wire.Progress{Stage: wire.StageConfiguring, Percentage: 95})
 	moveClock(time.Second)
-	do(fleet.FinishInstall{TaskID: "t20", Generation: 1, SessionHash: "b20"}, fleet.ReportUp{PhoneToken: "up-t20", Hostname: "web-20"})
+	do(fleet.FinishInstall{TaskID: "t20", Generation: 1, SessionHash: "b20"}, fleet.ReportStarted{PhoneToken: "up-t20", IP: "192.0.2.20"},
+		fleet.ReportUp{PhoneToken: "up-t20", Hostname: "web-20", Result: fleet.UserDataFailed, FailedModules: []string{"scripts_user"}})
 	moveClock(-time.Second)
 	newBatch("running", 21, 22, 23, 24)
 	step(21, fleet.PowerShutDown, nil)
@@ -439,7 +440,9 @@ func recordData(t *testing.T, out, version string) {
 	do(server(62, "a"))
 	order("t62", 62, stored)
 	finish("t62", 62, fleet.FinishInstall{})
-	do(fleet.ReportUp{PhoneToken: "up-t62"})
+	do(fleet.ReportStarted{PhoneToken: "up-t62", IP: "192.0.2.62"})
+	do(fleet.ReportUp{PhoneToken: "up-t62", Result: fleet.UserDataFailed, FailedModules: []string{"scripts_user"}})
+	do(fleet.AcceptUserData{MachineID: "m62", TaskID: "t62"})
 	says := wire.StorageReport{Mounts: []wire.MountReport{{Path: "/", Array: "root"}}, Arrays: []wire.ArrayReport{{Name: "root", Level: wire.RAID1, Disks: 2, Running: true,
 		Members: []wire.MemberReport{{Slot: 0, State: wire.MemberInSync, Serial: "XA", SizeBytes: 1e11}, {Slot: 1, State: wire.MemberInSync, Serial: "B", SizeBytes: 1e11}}}}}
 	do(fleet.NoteStorage{Key: machine(62).StorageKey, Report: says})
@@ -552,7 +555,7 @@ func recordData(t *testing.T, out, version string) {
 		fleet.ReturnMachine{MachineID: "m81"}, fleet.EraseReturned{MachineID: "m81", TaskID: "e81"})
 	withBMC(report(82, "a"), 82)
 	withBMC(report(83, "a"), 83)
-	roll = &fleet.RollPlan{AtATime: 1, Ready: "tcp:22", Patience: time.Minute, Life: 24 * time.Hour}
+	roll = &fleet.RollPlan{AtATime: 1, Ready: "tcp:22", Patience: time.Minute, Life: 24 * time.Hour, UserDataTimeout: time.Hour, IgnoreUserDataErrors: true}
 	newBatch("rolling", 82, 83)
 	roll = nil
 	do(fleet.BeginRound{BatchID: "rolling"})

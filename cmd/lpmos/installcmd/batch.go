@@ -91,6 +91,7 @@ func batchApprove(node *cli.Node) *cobra.Command {
 			return flags.approveBatch(cmd, node, c, b)
 		})}
 	flags.add(cmd)
+	StrictUserDataFlag(cmd)
 	return cmd
 }
 
@@ -203,6 +204,7 @@ func reportBatch(cmd *cobra.Command, node *cli.Node, b types.Batch, leftOut []ty
 		})
 	}
 	err := printBatch(cmd, node, b, bad, leftOut)
+	userDataErr := ReportUserData(cmd, itemsIn(b, "up"))
 	switch {
 	case err != nil:
 		return err
@@ -228,7 +230,7 @@ func reportBatch(cmd *cobra.Command, node *cli.Node, b types.Batch, leftOut []ty
 	if len(bad) > 0 {
 		return fmt.Errorf("%d of %s did not boot", len(bad), plain.Count(b.Total, "machine"))
 	}
-	return leftOutError(leftOut)
+	return cmp.Or(userDataErr, leftOutError(leftOut))
 }
 
 func printBatch(cmd *cobra.Command, node *cli.Node, b types.Batch, bad, leftOut []types.BatchItem) error {

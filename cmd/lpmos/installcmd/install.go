@@ -171,6 +171,7 @@ func installing(node *cli.Node, reinstall bool, cmd *cobra.Command) *cobra.Comma
 	confirm.SelectFlag(cmd, &filter)
 	cmd.Flags().StringVar(&req.Preset, "preset", "", "`name` of the preset to use")
 	flags.add(cmd)
+	StrictUserDataFlag(cmd)
 	cmd.Flags().DurationVar(&patience, "wait-for-machines", 0, "how long to wait for declared machines to PXE boot before the review, such as 15m; add --restart to power them on")
 	cmd.Flags().StringVar(&host, "ssh", "", "boot the agent from the Linux OS running on `[USER@]HOST[:PORT]`, skipping PXE and POST; for multiple machines, use {address} or {name} as the host")
 	relay.add(cmd)

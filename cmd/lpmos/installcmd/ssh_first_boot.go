@@ -82,6 +82,9 @@ func (t *takeover) awaitFirstBoot(ctx context.Context, h *sshHost, task types.Ta
 		h.newAddress = path.host
 	}
 	t.say(h, "the new OS is responding on its SSH port")
+	if task.UserData != "" {
+		t.say(h, "the user data may still be running; a relayed install cannot report its result")
+	}
 	line := strings.TrimSpace(string(ssh.MarshalAuthorizedKey(key)))
 	return report(types.FirstBootReport{Result: types.FirstBootUp, HostKeys: []string{line}, HostKeysVerified: h.installedKey != ""})
 }

@@ -56,6 +56,8 @@ func (r *relayFlags) check(cmd *cobra.Command) error {
 		return &cli.UsageError{Err: errors.New("--boot-timeout requires --relay")}
 	case r.bootTimeout <= 0:
 		return &cli.UsageError{Err: errors.New("--boot-timeout must be positive, such as 30m")}
+	case r.relay:
+		return refuseUserDataFlags(cmd)
 	}
 	return nil
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/api/client"
 	"github.com/lpmos/lpmos/ui/api/types"
+	"github.com/lpmos/lpmos/ui/api/view"
 )
 
 func TaskCommand(node *cli.Node) *cobra.Command {
@@ -157,6 +158,7 @@ func showTask(w io.Writer, t types.Task, wholeUserData bool) {
 	if t.CameUp != nil {
 		cli.Row(w, cli.Label(w, "first boot"), cli.JoinWords(cli.When(t.CameUp.At), "as", t.CameUp.Hostname, t.CameUp.IP))
 	}
+	cli.OptionalRows(w, "cloud-init", view.FirstBootText(t.FirstBoot))
 	ShowStart(w, t.MachineName, t.Start)
 	if len(t.Actions) > 0 {
 		cli.Row(w, cli.Label(w, "actions"), strings.Join(t.Actions, ", "))

@@ -211,6 +211,7 @@ func showMachine(w io.Writer, m types.Machine) {
 		}
 		cli.Row(w, "installed", fmt.Sprintf("%s on %s at %s, first boot %s", i.Image, on, cli.When(i.At), cli.When(i.CameUp)))
 	}
+	cli.OptionalRows(w, "cloud-init", m.FirstBootText)
 	showEncryption(w, m)
 	cli.OptionalRows(w, "fast boot", m.FastBootText)
 	if m.HungModel != "" {

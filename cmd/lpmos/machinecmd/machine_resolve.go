@@ -10,12 +10,13 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lpmos/lpmos/cmd/lpmos/cli"
+	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/api/client"
 	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 // WarningKinds are what machine resolve answers.
-var WarningKinds = []string{"id-conflict", "hold", "fast-boot", "hardware", "storage", "missing-disks"}
+var WarningKinds = []string{"id-conflict", "hold", "fast-boot", "hardware", "storage", "missing-disks", "user-data"}
 
 // warning is something about a machine that a person can answer.
 type warning struct {
@@ -50,7 +51,18 @@ func warningsOf(m types.Machine, same bool) (all []warning) {
 	if len(m.MissingDisks) > 0 {
 		all = append(all, warning{"missing-disks", m.Verdict.Unsettled, "confirm that the missing disks are accounted for", acceptMissingDisks})
 	}
+	if fleet.HasUserDataFailure(m.Installed) && m.FirstBootText != "" {
+		all = append(all, warning{"user-data", m.FirstBootText, "accept the machine as it is", acceptUserData})
+	}
 	return all
+}
+
+func acceptUserData(cmd *cobra.Command, node *cli.Node, c *client.Client, m types.Machine) error {
+	m, err := c.AcceptUserData(cmd.Context(), m.ID, m.Installed.TaskID)
+	if err != nil {
+		return err
+	}
+	return node.Print(cmd.OutOrStdout(), m, func(w io.Writer) { cli.Row(w, "accepted", m.Name, "failed user data") })
 }
 
 // unaccepted lists what is bad or not as expected.
@@ -71,7 +83,8 @@ func machineResolve(node *cli.Node) *cobra.Command {
 			"  fast-boot      re-enable fast boot for this model after a hang\n" +
 			"  hardware       accept failing or unexpected hardware; disk rules still skip failing disks\n" +
 			"  storage        accept a missing array or mount; a lost disk cannot be accepted\n" +
-			"  missing-disks  confirm that disks removed without being erased are accounted for\n\n" +
+			"  missing-disks  confirm that disks removed without being erased are accounted for\n" +
+			"  user-data      accept a machine whose user data failed\n\n" +
 			"Only current problems are resolved. In scripts, always specify WARNING. The exit code is 5 if " +
 			"no warning matches, or if more than one matches.",
 		Example: `  lpmos machine resolve web-17

@@ -14,6 +14,7 @@ import (
 	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/cmd/lpmos/cli"
 	"github.com/lpmos/lpmos/cmd/lpmos/installcmd"
+	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/api/client"
 	"github.com/lpmos/lpmos/ui/api/types"
 )
@@ -65,6 +66,7 @@ func MachineAllocate(node *cli.Node) *cobra.Command {
 		}
 		return report(cmd, node, c, got, wait && req.Install != nil)
 	})
+	installcmd.StrictUserDataFlag(cmd)
 	return cmd
 }
 
@@ -137,20 +139,25 @@ func awaitLogins(cmd *cobra.Command, c *client.Client, got *types.Allocated) err
 		}
 	}
 	var missing []string
+	var booted []types.BatchItem
 	for i, old := range got.Machines {
 		m, err := c.Machine(cmd.Context(), old.ID)
 		if err != nil {
 			return err
 		}
 		got.Machines[i] = m
-		if m.Login == nil || m.Installed.CameUp.IsZero() {
+		result := fleet.UserDataResult(m.Installed)
+		if m.Login == nil || (m.Installed.CameUp.IsZero() && result == "") {
 			missing = append(missing, m.Name)
+			continue
 		}
+		booted = append(booted, types.BatchItem{Name: m.Name, FirstBootResult: result, Reason: m.FirstBootText})
 	}
+	userDataErr := installcmd.ReportUserData(cmd, booted)
 	if len(missing) > 0 {
 		return fmt.Errorf("%s did not boot, but your allocation is still active; for details, use lpmos machine show", strings.Join(missing, ", "))
 	}
-	return nil
+	return userDataErr
 }
 
 func showHeld(w io.Writer, machines []types.Machine) {

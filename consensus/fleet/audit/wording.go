@@ -116,6 +116,8 @@ var CurrentWording = Wording{
 		"machine.storage_accepted": "{by} accepted the storage faults on machine {machine}: {faults:;}",
 		"machine.storage_whole":    "storage on machine {machine} is healthy again",
 
+		"machine.user_data_accepted": "the user data failure on machine {machine} was accepted",
+
 		"machine.fast_boot_silent":  "machine {machine} has not responded since its fast boot[restart| and is being rebooted through its BMC, as planned in task {task}]",
 		"machine.fast_boot_hung":    "fast boot hung on machine {machine} and is now disabled for this model: {model}",
 		"machine.fast_boot_allowed": "{by} re-enabled fast boot for the model of machine {machine}: {model}",
@@ -149,6 +151,7 @@ var CurrentWording = Wording{
 		"task.needs_review":       "the task needs review: {reason}",
 		"task.started":            "the agent was authorized to start erasing {disks:disks} ({size:bytes}[several| total])[image| and installing {image}][method|[image|, erasing the other disks] with method {method}], as approved by {approvers:people}",
 		"task.relabelled":         "the old first-boot data on disk {disk} was relabeled cidata-old",
+		"task.user_data_failed":   "the user data failed on machine {machine}[modules| in {modules}]; see /var/log/cloud-init-output.log on the machine",
 		"task.installed":          "{image} was installed",
 		"task.found_installed":    "the disk already contains the completed install",
 		"task.failed":             "the [erase|erase][!erase|install] failed: {error}",
@@ -300,12 +303,17 @@ var CurrentWording = Wording{
 		"stop.unreachable":    "its OS no longer responds on the network",
 		"stop.no_os":          "it is rebooting or not running its OS",
 
+		"stop.user_data_failed":  "its user data failed (see /var/log/cloud-init-output.log on the machine)",
+		"stop.user_data_running": "its user data is still running (see /var/log/cloud-init-output.log on the machine)",
+
 		"account_refused":    "{message}",
 		"account_expired":    "the request expired before the agent responded",
 		"account_agent_gone": "the agent exited or the machine rebooted before the agent responded",
 		"account_replaced":   "an admin changed the BMC settings in the meantime",
 		"account_restored":   "the cluster started a new epoch",
 
+		"user_data_running":  "{count} still running user data",
+		"user_data_failed":   "{count} with failed user data",
 		"machines_silent":    "{count} installed but no first boot reported",
 		"machines_failed":    "{count} failed",
 		"machines_cancelled": "{count} cancelled",

@@ -51,6 +51,11 @@ func (c *Client) AcceptStorage(ctx context.Context, id string, faults []string) 
 	return call[types.Machine](ctx, c, http.MethodPost, segment("machines", id, "accept-storage"), nil, types.StorageAcceptance{Faults: append([]string{}, faults...)})
 }
 
+// AcceptUserData says that the failed user data of the task that installed a machine no longer needs attention.
+func (c *Client) AcceptUserData(ctx context.Context, id, taskID string) (types.Machine, error) {
+	return call[types.Machine](ctx, c, http.MethodPost, segment("machines", id, "accept-user-data"), nil, types.UserDataAcceptance{TaskID: taskID})
+}
+
 // FindDisk says where the disk with a serial number or WWN is, and where it has been.
 func (c *Client) FindDisk(ctx context.Context, id string) (types.DiskWhereabouts, error) {
 	return call[types.DiskWhereabouts](ctx, c, http.MethodGet, "disks", url.Values{"id": {id}}, nil)

@@ -10,6 +10,7 @@ const (
 	ProblemUnreachable ProblemKind = "unreachable" // the installed OS
 	ProblemDegraded    ProblemKind = "degraded"
 	ProblemBad         ProblemKind = "bad"
+	ProblemUserData    ProblemKind = "user_data"
 	ProblemBMC         ProblemKind = "bmc"
 	ProblemStopped     ProblemKind = "stopped" // a rollout
 	ProblemRevoked     ProblemKind = "revoked"
@@ -33,7 +34,7 @@ const (
 
 // MachineProblem is one reason why a machine needs attention.
 type MachineProblem struct {
-	Kind     ProblemKind `json:"kind" doc:"Problem type: failed, lost, unreachable, degraded, bad, bmc, revoked, conflict, held, stalled, unsettled or waiting. More may be added"`
+	Kind     ProblemKind `json:"kind" doc:"Problem type: failed, lost, unreachable, degraded, bad, user_data, bmc, revoked, conflict, held, stalled, unsettled or waiting. More may be added"`
 	Severity Severity    `json:"severity" enum:"critical,warning,notice"`
 	Rank     int         `json:"rank" doc:"Sort order, where 1 is the most severe. Values may change between versions"`
 	Text     string      `json:"text"`

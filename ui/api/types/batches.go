@@ -184,6 +184,8 @@ type BatchItem struct {
 
 	FastBootText string `json:"fast_boot_text,omitempty" doc:"Description of the machine's fast boot (kexec) result"`
 
+	FirstBootResult fleet.FirstBootResult `json:"first_boot_result,omitempty" enum:"running,ok,warnings,failed" doc:"Result of the user data. Outside a rollout, a machine is up even if its user data has failed, or is still running after 15 minutes"`
+
 	Phase string `json:"phase,omitempty" enum:"boot,write,first_boot,done" doc:"Current phase, or the phase that failed. The write phase includes erasing. Omitted while waiting for approval"`
 
 	TookMS map[fleet.TimePart]int64 `json:"took_ms,omitempty" doc:"Milliseconds that this machine spent in each completed stage, and in total. Present once writing or erasing has finished"`

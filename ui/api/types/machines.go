@@ -86,6 +86,8 @@ type Machine struct {
 	EncryptionText string `json:"encryption_text,omitempty" doc:"What the encryption does and does not protect. Only returned for a single encrypted machine"`
 	RecoveryKeys   int    `json:"recovery_keys,omitempty" doc:"Number of recovery keys stored for the machine's disks. Only returned for a single machine"`
 
+	FirstBootText string `json:"first_boot_text,omitempty" doc:"Description of user data that is still running, has failed or had warnings, with the log to read"`
+
 	FastBootText string `json:"fast_boot_text,omitempty" doc:"Description of the fast boot (kexec) result"`
 	// HungModel outlasts the install.
 	HungModel string `json:"hung_model,omitempty" doc:"Hardware model, if fast boot (kexec) hung on this machine. Fast boot stays disabled for that model until you call POST /machines/{id}/release for this machine"`

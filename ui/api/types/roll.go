@@ -15,6 +15,9 @@ type Roll struct {
 	Drain           string `json:"drain,omitempty" maxLength:"64" doc:"Name of a webhook to call before each machine is shut down. The rollout waits for the call to succeed. The webhook must subscribe to the roll.drain event"`
 	PatienceSeconds int    `json:"patience_seconds,omitempty" minimum:"0" maximum:"86400" doc:"Timeout in seconds for each call to the drain webhook and each readiness check. Defaults to 900"`
 	WithinSeconds   int    `json:"within_seconds,omitempty" minimum:"0" maximum:"604800" doc:"Seconds until the approval expires. Use the value returned by the review"`
+
+	UserDataTimeoutSeconds int  `json:"user_data_timeout_seconds,omitempty" minimum:"0" maximum:"86400" doc:"Seconds to wait for the result of the user data. Defaults to 900"`
+	IgnoreUserDataErrors   bool `json:"ignore_user_data_errors,omitempty" doc:"Continue if the user data fails, or is still running at the timeout. A readiness check must still pass"`
 }
 
 // RollState is how far a rolling batch has come.

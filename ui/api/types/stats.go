@@ -6,7 +6,7 @@ import "github.com/lpmos/lpmos/agent/wire"
 type Stats struct {
 	Machines map[Phase]int       `json:"machines" doc:"Number of machines by phase"`
 	Tasks    map[wire.Status]int `json:"tasks" doc:"Number of tasks by status"`
-	NeedsYou int                 `json:"needs_you" doc:"Number of machines that need attention: waiting for a user, failed, lost, not responding, stalled, degraded, or with a BMC problem or unaccepted hardware faults"`
+	NeedsYou int                 `json:"needs_you" doc:"Number of machines that need attention: waiting for a user, failed, lost, not responding, stalled, degraded, or with failed user data, a BMC problem or unaccepted hardware faults"`
 	Degraded int                 `json:"degraded,omitempty" doc:"Number of machines with a failed disk or another storage fault"`
 	Bad      int                 `json:"bad,omitempty" doc:"Number of machines with failing hardware, including accepted faults"`
 	Revoked  int                 `json:"revoked,omitempty" doc:"Number of machines with a revoked bootloader that needs attention"`

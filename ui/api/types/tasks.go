@@ -122,7 +122,7 @@ type Task struct {
 	Emptying      []DiskProgress  `json:"emptying,omitempty" doc:"Erase progress for each disk, or each disk's final state after the task ends"`
 	Logs          []fleet.LogLine `json:"logs"`
 	Error         *wire.TaskError `json:"error"`
-	CameUp        *fleet.CameUp   `json:"came_up" doc:"First-boot report from the installed OS"`
+	CameUp        *fleet.CameUp   `json:"came_up" doc:"First-boot report from the installed OS, sent when its user data has ended"`
 	Stall         *Stall          `json:"stall,omitempty" doc:"Why the boot stalled. Only for machines not yet discovered"`
 
 	Detail   string           `json:"detail,omitempty" doc:"Status text for display: the current phase and a description of each problem. Omitted if there are no problems"`
@@ -139,4 +139,6 @@ type Task struct {
 
 	// Deprecated: Use FirstApproval. Only the Go client sets this copy.
 	FirstWord *fleet.Approval `json:"-"`
+
+	FirstBoot *fleet.FirstBootStatus `json:"first_boot,omitempty" doc:"Result of the user data. Omitted if the OS has not reported on it"`
 }

@@ -30,9 +30,7 @@ func ExpectedAddress(m *fleet.Machine, install *fleet.Task, dhcpStopped bool) st
 	var static, reported string
 	switch {
 	case HasInstalledOS(m):
-		if install != nil && install.CameUp != nil {
-			reported = install.CameUp.IP
-		}
+		reported = fleet.ReportedIP(install)
 		static = installedAddress(m, install, reported)
 	case m.LastBoot != nil && m.LastBoot.CameUp != nil && m.LastBoot.At.After(m.ReportedAt):
 		reported = m.LastBoot.CameUp.IP

@@ -127,6 +127,8 @@ func InstalledText(t *fleet.Task) string {
 	switch {
 	case t.CameUp != nil:
 		return cameUpText(t.CameUp)
+	case t.FirstBoot != nil:
+		return "OS started, user data is still running"
 	case t.Silent:
 		return "written; this OS does not report its first boot"
 	}

@@ -67,6 +67,7 @@ func (l Presenter) Task(t *fleet.Task, m *fleet.Machine) types.Task {
 	v.DiskLayout, v.NetworkConfig = l.spec(t).Groups()
 	v.Erase, v.EraseDisks, v.EraseOthers = t.Spec.Erase, t.Spec.EraseDisks, t.Spec.EraseOthers
 	v.EraseCommand = t.Spec.EraseCommand
+	v.FirstBoot = t.FirstBoot
 	v.Emptying = diskProgress(t, v.Progress)
 	v.Phase, v.PhaseText = TaskPhase(t, v.Progress)
 	if m != nil {
@@ -147,6 +148,7 @@ func (l Presenter) Machine(m *fleet.Machine, t *fleet.Task) types.Machine {
 	v.EveryBoot, v.Storage = everyBoot(m.EveryBoot), StorageOf(m)
 	v.Encrypted = fleet.IsEncrypted(m)
 	v.FastBootText = fastBootOf(m).Sentence()
+	v.FirstBootText = machineFirstBootText(m)
 	if m.Hung != nil {
 		v.HungModel = m.Hung.String()
 	}

@@ -16,6 +16,7 @@ var problemKinds = [...]types.ProblemGroup{
 	{Kind: types.ProblemUnreachable, Severity: types.SeverityCritical, Title: "Not responding", Filter: "is:unseen needs:attention"},
 	{Kind: types.ProblemDegraded, Severity: types.SeverityCritical, Title: "Degraded storage", Filter: "is:degraded"},
 	{Kind: types.ProblemBad, Severity: types.SeverityCritical, Title: "Failing hardware", Filter: "health:bad needs:attention"},
+	{Kind: types.ProblemUserData, Severity: types.SeverityWarning, Title: "Failed user data", Filter: "needs:attention"},
 	{Kind: types.ProblemBMC, Severity: types.SeverityWarning, Title: "BMC problem", Filter: "needs:attention"},
 	{Kind: types.ProblemStopped, Severity: types.SeverityWarning, Title: "Stopped rollouts", Command: "lpmos batch list"},
 	{Kind: types.ProblemRevoked, Severity: types.SeverityWarning, Title: "Revoked bootloader", Filter: "needs:attention"},
@@ -49,6 +50,9 @@ func problemsOf(v *types.Machine, down outage) (problems []types.MachineProblem)
 	}
 	if down.os {
 		add(types.ProblemUnreachable, unseenText)
+	}
+	if down.userData != "" {
+		add(types.ProblemUserData, down.userData)
 	}
 	if down.bmc != "" {
 		add(types.ProblemBMC, down.bmc)
@@ -142,6 +146,9 @@ func machineExample(id, name string, p types.MachineProblem) types.ProblemExampl
 	if p.Kind == types.ProblemRevoked || p.Kind == types.ProblemBMC {
 		example.Fix = "see lpmos machine show " + id
 	}
+	if p.Kind == types.ProblemUserData {
+		example.Fix = "reinstall it, or fix it and run lpmos machine resolve " + id + " user-data"
+	}
 	return example
 }
 
@@ -182,14 +189,15 @@ func (l Presenter) countStalledTasks(st *types.Stats, tasks []*fleet.Task) {
 	}
 }
 
-// outage is what LPMOS can no longer reach of a machine. Silence is expected of one that is out of service.
+// outage is what does not work on a machine that is in use. That is expected of one that is out of service.
 type outage struct {
-	os  bool
-	bmc string // the BMC's problem
+	os       bool
+	bmc      string // the BMC's problem
+	userData string // the failure of its first boot
 }
 
 func outageOf(m *fleet.Machine, phase types.Phase) outage {
-	return outage{os: phase == types.PhaseInstalled && osIsDown(m), bmc: bmcProblem(m)}
+	return outage{os: phase == types.PhaseInstalled && osIsDown(m), bmc: bmcProblem(m), userData: userDataProblem(m, phase)}
 }
 
 // osIsDown relies on package presence, which calls a system unseen only on a network where it would get a response.

@@ -6,6 +6,7 @@ import { sentence } from '../erase/words.js';
 import { h } from '../lib/html.js';
 import { command, quote } from '../lib/command.js';
 import { linked, manual } from '../lib/manual.js';
+import { firstBootNote } from './first_boot.js';
 import { healthNote } from './health.js';
 import { missingNote } from './history.js';
 import { revocationNote } from './revocation.js';
@@ -43,6 +44,7 @@ function faults(page, now) {
       h('p.soft', null, manual('power#when-power-control-fails'))),
     m?.missing_disks && missingNote(app, m),
     m?.verdict?.revoked && m.revocation && revocationNote(m.verdict.revoked, m.revocation),
+    m && firstBootNote(app, m),
     m?.storage && storageNote(app, m),
     m?.checkup && healthNote(page, m.checkup, m.storage?.text),
     row.stall && stallNote({ ...row.stall, hint: advise(page, row.stall.hint) }, now, consoleLink(app, row.machine)),

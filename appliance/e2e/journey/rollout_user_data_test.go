@@ -1,0 +1,98 @@
+//go:build system
+
+package journey
+
+import (
+	"os"
+	"path/filepath"
+	"strconv"
+	"testing"
+
+	"github.com/lpmos/lpmos/appliance/lab"
+	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/images/imagetest"
+	"github.com/lpmos/lpmos/ui/api/types"
+)
+
+// simulatedUserData tells a simulated OS what to do at its first boot.
+func simulatedUserData(behavior string) string {
+	return "#cloud-config\n# lpmos-sim: " + behavior + "\ntimezone: UTC\n"
+}
+
+func (r *rack) userDataFile(behavior string) string {
+	name := filepath.Join(r.t.TempDir(), "user-data")
+	r.do(os.WriteFile(name, []byte(simulatedUserData(behavior)), 0o600))
+	return name
+}
+
+func TestARolloutFollowsUserData(t *testing.T) {
+	t.Parallel()
+	for name, layout := range map[string]lab.Options{"one node": oneNode, "three nodes": {Nodes: 3}} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			r := lendingRack(t, layout, 3)
+			image := filepath.Join(t.TempDir(), "ready.raw")
+			r.do(os.WriteFile(image, imagetest.Ready(t, nil), 0o600))
+			r.importImage("ready", image)
+			r.run(r.lpmos("policy", "set", "--cap", "100", "--power-gap", "0"))
+			r.run(r.lpmos("install", "--select", "*", "--image", "ready", "--confirm", "3", "--wait"))
+			rollOut := func(behavior string, code int, texts ...string) {
+				r.expect(r.lpmos("reinstall", "--select", "*", "--user-data", r.userDataFile(behavior),
+					"--restart", "--erase-data", "--at-a-time", "1", "--confirm", "3", "--wait"), code, texts...)
+			}
+
+			rollOut("slow=15s,warn", 0)
+			var slow types.Batch
+			r.mustCall("GET", "/api/v1/batches/"+r.newestBatch().ID, nil, &slow)
+			r.wantOneAfterTheOther(slow)
+
+			rollOut("fail", 1, "its user data failed", "/var/log/cloud-init-output.log")
+			r.awaitStop(string(fleet.StopUserDataFailed))
+			r.expect(r.lpmos("status"), 0, "USER_DATA", "user data failed in ")
+			for _, item := range slow.Machines[1:] {
+				m := r.machineNamed(item.MachineID)
+				if m.Installed.TaskID != item.TaskID || m.Unfinished || m.Power.State != fleet.PowerOn {
+					t.Errorf("%s no longer runs its OS: %s", m.Name, m.PhaseText)
+				}
+			}
+		})
+	}
+}
+
+// wantOneAfterTheOther checks that no turn began before the user data of the previous machine had ended.
+func (r *rack) wantOneAfterTheOther(b types.Batch) {
+	var previous *fleet.CameUp
+	for _, item := range b.Machines {
+		var task types.Task
+		r.mustCall("GET", "/api/v1/tasks/"+item.TaskID, nil, &task)
+		if task.CameUp == nil || task.FirstBoot == nil || task.FirstBoot.Result != fleet.UserDataWarnings {
+			r.t.Fatalf("%s has first boot %+v, want one that ended with warnings", item.Name, task.FirstBoot)
+		}
+		for _, line := range task.Logs {
+			if previous != nil && line.At.After(b.CreatedAt) && line.At.Before(previous.At) {
+				r.t.Errorf("%s logged %q at %v, before the previous result at %v", item.Name, line.Text, line.At, previous.At)
+			}
+		}
+		previous = task.CameUp
+	}
+}
+
+func TestOpenTofuAndAllocateReportUserData(t *testing.T) {
+	t.Parallel()
+	r, token := tofuRack(t, oneNode, 3)
+	failing := "image = \"ready\"\nuser_data = " + strconv.Quote(simulatedUserData("slow=3s,fail"))
+	const strict, output = "strict_user_data = true", "output \"result\" { value = lpmos_machine.db.first_boot_result }\n"
+	c := r.newTofuConfig(openTofu(r, token), output+tofuMachine("db", failing))
+	c.expect(tofuApply, 0, "Warning: The user data of machine db failed", "cloud-init-output.log", `result = "failed"`)
+	c.expect(tofuPlan, 0)
+	before := r.machineNamed("db")
+	c.write(tofuMachine("db", failing, strict) + tofuMachine("web", failing, strict))
+	c.expect(tofuApply, 1, "Error: The user data of machine web failed")
+	r.wantUntouched(before)
+
+	allocate := []string{"machine", "allocate", "--for", "tests", "--image", "ready", "--user-data", r.userDataFile("fail"), "--wait"}
+	r.expect(r.lpmosAs(token, allocate...), 0, "user data failed")
+	r.expect(r.lpmosAs(token, append(allocate, "--strict-user-data")...), 1, "did not succeed")
+	r.expect(r.lpmosAs(token, "machine", "resolve", "db", "user-data"), 0, "accepted")
+	r.awaitMatches("needs:attention", 2)
+}

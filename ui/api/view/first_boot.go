@@ -1,0 +1,50 @@
+package view
+
+import (
+	"strings"
+
+	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/ui/api/types"
+)
+
+const seeOutputLog = "; see /var/log/cloud-init-output.log on the machine"
+
+// FirstBootText describes user data that has not simply succeeded, and is "" otherwise. f may be nil.
+func FirstBootText(f *fleet.FirstBootStatus) string {
+	if f == nil {
+		return ""
+	}
+	switch f.Result {
+	case fleet.UserDataRunning:
+		return "user data is still running" + seeOutputLog
+	case fleet.UserDataWarnings:
+		return "cloud-init finished with warnings; see /var/log/cloud-init.log on the machine"
+	case fleet.UserDataFailed:
+		text := "user data failed"
+		if len(f.FailedModules) > 0 {
+			text += " in " + strings.Join(f.FailedModules, ", ")
+		}
+		if f.Accepted {
+			return text + " (accepted)"
+		}
+		return text + seeOutputLog
+	}
+	return ""
+}
+
+// machineFirstBootText is "" once the OS is being replaced.
+func machineFirstBootText(m *fleet.Machine) string {
+	if !HasInstalledOS(m) {
+		return ""
+	}
+	return FirstBootText(m.Installed.FirstBoot)
+}
+
+// userDataProblem returns the failure that needs attention, or "".
+func userDataProblem(m *fleet.Machine, phase types.Phase) string {
+	isInUse := phase == types.PhaseInstalled && m.OutOfService == "" && m.EveryBoot == nil
+	if !isInUse || !fleet.HasUserDataFailure(m.Installed) {
+		return ""
+	}
+	return machineFirstBootText(m)
+}
