@@ -123,7 +123,7 @@ func (r *leaseRack) hears(client, words string) (said string) {
 func TestAMachineKeepsItsAddressThroughThreeDaysWithoutANode(t *testing.T) {
 	t.Parallel()
 	testkit.Slow(t)
-	testkit.Need(t, "dhclient", "faketime")
+	testkit.Need(t, "dhclient", "faketime", "ip", "nsenter", "/etc/debian_version") // for the path of libfaketime
 	if testkit.RanApart(t) {
 		return
 	}

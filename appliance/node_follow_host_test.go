@@ -167,6 +167,7 @@ func (h *cabledHost) stored() *fleet.Node {
 func TestANodeFollowsItsInterfaces(t *testing.T) {
 	testkit.Slow(t)
 	t.Parallel()
+	testkit.Need(t, "ip", "nsenter")
 	if testkit.RanApart(t) {
 		return
 	}
@@ -202,6 +203,7 @@ func TestANodeFollowsItsInterfaces(t *testing.T) {
 
 func TestANodeStartsWithoutWhatItHasUsed(t *testing.T) {
 	testkit.Slow(t)
+	testkit.Need(t, "ip", "nsenter")
 	for name, change := range map[string]func(file string) error{
 		"with its file":    func(string) error { return nil },
 		"after an upgrade": os.Remove,

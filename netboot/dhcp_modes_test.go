@@ -124,6 +124,7 @@ func (w *ethernet) lease(t *testing.T, more ...string) string {
 // leaseOn does so on a card.
 func (w *ethernet) leaseOn(t *testing.T, card string, more ...string) string {
 	t.Helper()
+	testkit.Need(t, "udhcpc")
 	script := filepath.Join(t.TempDir(), "script")
 	if err := os.WriteFile(script, []byte("#!/bin/sh\n[ -z \"$ip\" ] || echo \"$ip\" > "+script+".out\n"), 0o700); err != nil {
 		t.Fatal(err)
@@ -144,7 +145,7 @@ func TestBesideDnsmasq(t *testing.T) {
 	if ranIsolated(t) {
 		return
 	}
-	testkit.Need(t, "dnsmasq")
+	testkit.Need(t, "dnsmasq", "udhcpc")
 	w := newEthernet(t)
 	stop := startDnsmasq(t, w, "dnsmasq")
 	s := newSetup(t, ModeDHCP)
@@ -177,7 +178,7 @@ func TestBesideDnsmasqWhenToldTo(t *testing.T) {
 	if ranIsolated(t) {
 		return
 	}
-	testkit.Need(t, "dnsmasq")
+	testkit.Need(t, "dnsmasq", "udhcpc")
 	w := newEthernet(t)
 	startDnsmasq(t, w, "dnsmasq")
 	in := testInterface(ModeDHCP)
@@ -207,7 +208,7 @@ func TestObserve(t *testing.T) {
 	if ranIsolated(t) {
 		return
 	}
-	testkit.Need(t, "dnsmasq")
+	testkit.Need(t, "dnsmasq", "udhcpc")
 	w := newEthernet(t)
 	startDnsmasq(t, w, "dnsmasq")
 	s := newSetup(t, ModeObserve)

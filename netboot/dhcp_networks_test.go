@@ -321,6 +321,7 @@ func (w *ethernet) relay(router, link string) (said *bytes.Buffer) {
 // and takes the answers back; the machine renews directly through the router.
 func TestBehindARealRelay(t *testing.T) {
 	testkit.Slow(t)
+	testkit.Need(t, "udhcpc", "busybox")
 	if ranIsolated(t) {
 		return
 	}
@@ -384,7 +385,7 @@ func TestNobodyBehindARelayIsOfferedWhatSomebodyUses(t *testing.T) {
 // Two networks on one wire: a machine that asks for an address of the second gets it
 // by this node's address there, and its loader too.
 func TestTwoNetworksOnOneWire(t *testing.T) {
-	testkit.Need(t, "udhcpc")
+	testkit.Need(t, "udhcpc", "busybox")
 	if ranIsolated(t) {
 		return
 	}

@@ -33,6 +33,7 @@ type ethernet struct {
 
 func newEthernet(t testing.TB) *ethernet {
 	t.Helper()
+	testkit.Need(t, "ip", "nsenter")
 	testkit.NeedApart(t)
 	w := &ethernet{t: t, far: testkit.NewNetwork(t)}
 	t.Cleanup(func() {

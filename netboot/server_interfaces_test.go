@@ -312,7 +312,7 @@ func manyNetworks(count int) (all []Network) {
 func TestARunningServerTakesOnANetworkBehindARealRelay(t *testing.T) {
 	testkit.Slow(t)
 	testkit.Need(t, "dhcrelay")
-	testkit.Need(t, "udhcpc")
+	testkit.Need(t, "udhcpc", "busybox")
 	if ranIsolated(t) {
 		return
 	}

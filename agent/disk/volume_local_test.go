@@ -15,6 +15,7 @@ import (
 // loops attaches files as devices; the tools of LVM take nothing else.
 func loops(t *testing.T, names ...string) (devices []string) {
 	t.Helper()
+	testkit.Need(t, "/dev/loop-control")
 	testkit.NeedRoot(t)
 	for _, name := range names {
 		dev := strings.TrimSpace(run(t, "losetup", "-f", "--show", name))

@@ -20,6 +20,7 @@ import (
 // loop makes a real block device of a sparse file; sector is 512 or 4096.
 func loop(t testing.TB, size int64, sector string) (dev, file string) {
 	t.Helper()
+	testkit.Need(t, "/dev/loop-control")
 	testkit.NeedRoot(t)
 	losetup := tool(t, "losetup")
 	file = sparse(t, size)

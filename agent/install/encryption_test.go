@@ -285,6 +285,7 @@ func TestTheHalvesOfAnEncryptedMirrorAreEqual(t *testing.T) {
 func TestClevisUnlocksAnInstall(t *testing.T) {
 	t.Parallel()
 	testkit.Slow(t)
+	testkit.Need(t, "cryptsetup", "clevis-luks-pass", "clevis-decrypt-tpm2")
 	device := testkit.NewTPM(t)
 	src, s := newSource(t, encryptingImage(t, 512, true), 512), newServer(t, 512, 56*mib)
 	opt := withKeys(s.options(s.encrypting(src), src))

@@ -21,6 +21,7 @@ type system struct {
 }
 
 func newSystem(t *testing.T, userData string) system {
+	testkit.Need(t, "/usr/bin/python3", "/usr/lib/python3/dist-packages/yaml")
 	s := system{t, t.TempDir()}
 	s.write(mergedUserData, userData)
 	s.write("/etc/cloud/cloud.cfg", "system_info: {default_user: {name: debian}}")

@@ -52,7 +52,7 @@ func TestTheScriptMovesSSHDOnce(t *testing.T) {
 		inRoot := strings.NewReplacer("/etc/", root+"/etc/", "/run/", root+"/run/", "/usr/lib/", root+"/usr/lib/", "firewall-", "no-firewall-")
 		for range 2 {
 			sh := exec.Command("sh", "-c", inRoot.Replace(Script([]int{2222, 22})))
-			sh.Env = []string{"PATH=" + root + "/bin:/usr/bin:/bin", "ROOT=" + root, c.env}
+			sh.Env = []string{"PATH=" + root + "/bin:" + os.Getenv("PATH"), "ROOT=" + root, c.env}
 			if out, err := sh.CombinedOutput(); err != nil || len(out) > 0 {
 				t.Fatalf("%s: %v: %s", name, err, out)
 			}

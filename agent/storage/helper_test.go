@@ -29,6 +29,7 @@ type machine struct {
 }
 
 func newMachine(t *testing.T, plan wire.Storage, homes ...string) *machine {
+	testkit.Need(t, "/sbin/blkid", "/sbin/blockdev", "/sbin/mkfs.ext4", "/sbin/sfdisk", "/sbin/wipefs") // the script searches /sbin
 	m := &machine{t: t, root: t.TempDir(), shell: "dash"}
 	for _, f := range Files(plan, homes, "") {
 		m.write(f.Path, f.Data)

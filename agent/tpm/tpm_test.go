@@ -23,7 +23,7 @@ func newSlotOn(device *testkit.TPM) (luks.Slot, error) {
 // opens reports whether clevis gets the slot's passphrase from this TPM.
 func opens(t *testing.T, device *testkit.TPM, slot luks.Slot) bool {
 	t.Helper()
-	testkit.Need(t, "clevis")
+	testkit.Need(t, "clevis", "clevis-decrypt-tpm2")
 	var jwe map[string]string
 	if err := json.Unmarshal(slot.Clevis, &jwe); err != nil {
 		t.Fatal(err)

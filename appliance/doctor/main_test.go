@@ -57,6 +57,7 @@ type office struct {
 
 func newOffice(t *testing.T) *office {
 	t.Helper()
+	testkit.Need(t, "ip", "nsenter", "mount", "umount")
 	testkit.NeedApart(t)
 	o := &office{t: t, far: testkit.NewNetwork(t), dir: t.TempDir()}
 	t.Cleanup(func() { o.run("ip", "link", "del", "eth0") })

@@ -75,6 +75,7 @@ func testRack(t *testing.T, o Options) *Rack {
 func needRack(t *testing.T, o Options) {
 	t.Helper()
 	testkit.Slow(t)
+	testkit.NeedNamespaces(t)
 	o, err := o.withDefaults()
 	if err != nil {
 		t.Fatal(err)

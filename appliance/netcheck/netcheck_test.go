@@ -47,6 +47,7 @@ plug() {
 `
 
 func newSite(t *testing.T) *site {
+	testkit.Need(t, "ip", "nsenter")
 	testkit.NeedApart(t)
 	testkit.Slow(t)
 	s := &site{T: t, router: testkit.NewNetwork(t), now: time.Now(),

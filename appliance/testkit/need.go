@@ -4,11 +4,13 @@ package testkit
 
 import (
 	"errors"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strconv"
 	"sync"
+	"syscall"
 	"testing"
 )
 
@@ -32,10 +34,30 @@ func NeedRoot(t testing.TB) {
 	if os.Geteuid() != 0 {
 		lacks(t, "root")
 	}
+	NeedNamespaces(t)
 }
 
+// NeedNamespaces says that the test creates network or mount namespaces, as root or in a user namespace.
+func NeedNamespaces(t testing.TB) {
+	t.Helper()
+	if !canMakeNamespaces() {
+		lacks(t, "the permission to create namespaces")
+	}
+}
+
+// canMakeNamespaces is false in an unprivileged container, and where user namespaces are restricted.
+var canMakeNamespaces = sync.OnceValue(func() bool {
+	probe := exec.Command("true")
+	probe.SysProcAttr = &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWNET, Unshareflags: syscall.CLONE_NEWNS}
+	if os.Geteuid() != 0 {
+		probe.SysProcAttr.Cloneflags |= syscall.CLONE_NEWUSER
+		probe.SysProcAttr.UidMappings = []syscall.SysProcIDMap{{HostID: os.Geteuid(), Size: 1}}
+	}
+	return probe.Run() == nil
+})
+
 // Need says which programs (by name) and files (by absolute path) the test uses. Their packages are
-// listed in .ci/packages.
+// listed in .ci/packages. A test may assume go, sh, bash, coreutils, grep and sed.
 func Need(t testing.TB, names ...string) {
 	t.Helper()
 	for _, name := range names {
@@ -66,28 +88,57 @@ func Repository(t testing.TB) string {
 	return ""
 }
 
-// made holds the targets that this process has brought up to date.
+// chrootVariable is set in the test chroot, which can build every target.
+const chrootVariable = "LPMOS_TEST_CHROOT"
+
+var errHostCannotMake = errors.New("this host cannot build what the test needs; run it with .ci/in-root go test")
+
+// made holds the result of runMake for each target that this process has asked for.
 var made sync.Map
 
 // Made brings a target of the Makefile up to date, such as build/images/tiny.raw, and returns its path.
+// Most targets need Debian's tools and mirrors, so a failure outside the test chroot skips the test.
 func Made(t testing.TB, target string) string {
 	t.Helper()
 	Slow(t)
+	Need(t, "make")
 	top := Repository(t)
-	path := filepath.Join(top, target)
-	if _, ok := made.Load(target); ok {
-		return path
+	result, known := made.Load(target)
+	if !known {
+		result = runMake(t, top, target)
+		made.Store(target, result)
 	}
+	err, _ := result.(error)
+	if errors.Is(err, errHostCannotMake) {
+		t.Skip(err)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	return filepath.Join(top, target)
+}
+
+func runMake(t testing.TB, top, target string) error {
 	// Two runs of make must not write one file, but a target that is ready need not wait for another.
-	if exec.Command("make", "-C", top, "--question", target).Run() != nil {
-		turn := lock(t, filepath.Join(top, "build", "make.lock"))
-		out, err := exec.Command("make", "-C", top, target).CombinedOutput()
-		if err := errors.Join(err, turn.Close()); err != nil {
-			t.Fatalf("make %s: %v\n%s", target, err, out)
-		}
+	if exec.Command("make", "-C", top, "--question", target).Run() == nil {
+		return nil
 	}
-	made.Store(target, true)
-	return path
+	turn := lock(t, filepath.Join(top, "build", "make.lock"))
+	defer func() { _ = turn.Close() }()
+	out, err := exec.Command("make", "-C", top, target).CombinedOutput()
+	if err == nil {
+		return nil
+	}
+	failure := fmt.Errorf("make %s: %w\n%s", target, err, out)
+	if os.Getenv(chrootVariable) != "" {
+		return failure
+	}
+	// A compile error is not the host's fault.
+	out, err = exec.Command("go", "build", "-C", top, "-buildvcs=false", "./...").CombinedOutput()
+	if err != nil {
+		return fmt.Errorf("go build: %w\n%s", err, out)
+	}
+	return fmt.Errorf("%w\n%w", errHostCannotMake, failure)
 }
 
 // ManualMark is what ReadsManual writes into a test's log, where the command tier looks for it.

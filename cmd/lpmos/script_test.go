@@ -60,7 +60,7 @@ func TestDoctorScript(t *testing.T) { runScripts(t, "testdata/doctor") }
 func runScripts(t *testing.T, dir string) {
 	testscript.Run(t, testscript.Params{
 		Dir:   dir,
-		Setup: setUp,
+		Setup: setUpOrSkip(dir),
 		Cmds: map[string]func(*testscript.TestScript, bool, []string){
 			"up":        up,
 			"exits":     exits,

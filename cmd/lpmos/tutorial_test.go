@@ -23,6 +23,8 @@ import (
 //   - A block that follows the words "as `FILE`:" is saved as that file.
 func TestTheTutorial(t *testing.T) {
 	testkit.Slow(t)
+	testkit.Need(t, "ip", "ssh-keygen")
+	testkit.NeedRoot(t) // of a user namespace, see TestMain
 	if bootimage.Check() != nil {
 		t.Skip("it needs the boot image: make build")
 	}

@@ -19,7 +19,7 @@ func onEach(t *testing.T, test func(t *testing.T, kind string)) {
 		t.Run(kind, func(t *testing.T) {
 			t.Parallel()
 			if kind == "ext4" {
-				testkit.Need(t, "/dev/loop-control", "mkfs.ext4")
+				testkit.Need(t, "/dev/loop-control", "mkfs.ext4", "mount")
 			}
 			if !testkit.RanApart(t) {
 				test(t, kind)

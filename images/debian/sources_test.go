@@ -56,7 +56,7 @@ func TestAMirrorThatIsNoURLIsRefused(t *testing.T) {
 
 func TestAMirrorThatDebianHasNotSignedIsRefused(t *testing.T) {
 	testkit.Slow(t)
-	testkit.Need(t, "apt-get")
+	testkit.Need(t, "apt-get", "dpkg-deb")
 	stranger, err := openpgp.NewEntity("stranger", "", "", nil)
 	if err != nil {
 		t.Fatal(err)

@@ -34,7 +34,7 @@ func LinkedFor(t testing.TB, level string) []byte {
 	said, _ := gcc.CombinedOutput()
 	content, err := os.ReadFile(program)
 	if err != nil {
-		t.Fatalf("%v: %s", err, said)
+		t.Skipf("needs a gcc that can link programs for x86-64: %s", said)
 	}
 	return content
 }

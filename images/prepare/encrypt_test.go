@@ -169,7 +169,7 @@ func TestTheInitramfsWaitsUntilMdadmHasStartedEveryVolume(t *testing.T) {
 		"sleep":    "#!/bin/sh\n",
 	}.writeTo(t, dir)
 	cmd := exec.Command("sh", "wait")
-	cmd.Dir, cmd.Env = dir, []string{"PATH=" + dir + ":" + searchPath}
+	cmd.Dir, cmd.Env = dir, []string{"PATH=" + dir + ":" + os.Getenv("PATH")}
 	out, err := cmd.CombinedOutput()
 	runs, _ := os.ReadFile(dir + "/runs")
 	if err != nil || string(runs) != "xxx" {

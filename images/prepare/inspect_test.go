@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/lpmos/lpmos/appliance/testkit"
 	"github.com/lpmos/lpmos/images/examine"
 )
 
@@ -45,6 +46,7 @@ func TestWhatCannotBePreparedIsRefusedByName(t *testing.T) {
 	must(t, os.WriteFile(name, bytes.Repeat([]byte("packed"), mib), 0o644))
 	_, err := inspect(openDisk(t, name), Options{})
 	wantError(t, err, "extract it")
+	testkit.Need(t, "sfdisk")
 	tool(t, "sh", "-c", `echo , | sfdisk -q --no-tell-kernel --label dos "$0"`, name)
 	_, err = inspect(openDisk(t, name), Options{})
 	wantError(t, err, "table is MBR")

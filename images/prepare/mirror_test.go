@@ -39,7 +39,7 @@ func TestGRUBIsInstalledOnEveryWorkingDisk(t *testing.T) {
 		{"8:1", "--target=i386-pc /dev/sda", "none", "--target=i386-pc /dev/sda\n", 0},
 	} {
 		cmd := exec.Command("sh", append([]string{dir + "/grub-install"}, strings.Fields(c.args)...)...)
-		cmd.Env = []string{"PATH=" + dir + ":" + searchPath, "BOOT=" + c.boot, "BROKEN=" + c.broken}
+		cmd.Env = []string{"PATH=" + dir + ":" + os.Getenv("PATH"), "BOOT=" + c.boot, "BROKEN=" + c.broken}
 		out, _ := cmd.Output()
 		if string(out) != c.want || cmd.ProcessState.ExitCode() != c.status {
 			t.Errorf("%+v: it ran\n%sand ended with %v", c, out, cmd.ProcessState)

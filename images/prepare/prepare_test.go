@@ -2,6 +2,7 @@ package prepare
 
 import (
 	"context"
+	"debug/elf"
 	"errors"
 	"fmt"
 	"os"
@@ -36,6 +37,15 @@ for program in mdadm sfdisk efibootmgr; do echo >/usr/bin/$program; done`
 func runnable(t *testing.T, files contents, ofHost ...string) string {
 	t.Helper()
 	testkit.NeedRoot(t)
+	testkit.Need(t, loopControl, "/bin/busybox", "/bin/dash", "mcopy", "resize2fs", "e2fsck")
+	testkit.Need(t, ofHost...)
+	busybox, err := elf.Open("/bin/busybox")
+	must(t, err)
+	isDynamic := busybox.Section(".interp") != nil
+	must(t, busybox.Close())
+	if isDynamic {
+		t.Skip("needs a statically linked /bin/busybox")
+	}
 	dir := files.with(contents{"bin/sh": "", "bin/": "-", "boot/": "-", "dev/": "-", "proc/": "-", "run/": "-", "sys/": "-", "tmp/": "-", "var/": "-",
 		"etc/machine-id": "uninitialized\n"}).writeTo(t, t.TempDir())
 	tool(t, "busybox", "cp", "/bin/busybox", dir+"/bin")

@@ -11,7 +11,6 @@ import (
 	"net"
 	"net/netip"
 	"os"
-	"os/exec"
 	"slices"
 	"strings"
 	"sync"
@@ -19,14 +18,16 @@ import (
 	"testing"
 	"time"
 
+	"github.com/vishvananda/netlink"
+
 	"github.com/lpmos/lpmos/appliance/testkit"
 )
 
 // As root the tests run in a network namespace of their own, where they may change the loopback interface.
 func TestMain(m *testing.M) {
 	if testkit.IsApart() {
-		if out, err := exec.Command("ip", "link", "set", "lo", "up").CombinedOutput(); err != nil {
-			log.Fatalf("%v: %s", err, out)
+		if err := netlink.LinkSetUp(&netlink.Device{LinkAttrs: netlink.LinkAttrs{Name: "lo"}}); err != nil {
+			log.Fatal(err)
 		}
 	}
 	os.Exit(testkit.RunApart(m))

@@ -318,6 +318,7 @@ func TestClientThatIsGone(t *testing.T) {
 // one.
 func TestBlockByBlock(t *testing.T) {
 	testkit.NeedApart(t)
+	testkit.Need(t, "ip")
 	mtu := func(n string) {
 		t.Helper()
 		if out, err := exec.Command("ip", "link", "set", "lo", "mtu", n).CombinedOutput(); err != nil {

@@ -30,6 +30,10 @@ func judge(t *testing.T, program string, texts []string) (answers []answer) {
 	t.Helper()
 	testkit.Slow(t)
 	testkit.Need(t, "unshare", "/usr/bin/python3", "/usr/lib/python3/dist-packages/yaml")
+	testkit.NeedNamespaces(t)
+	if program == "netplan" {
+		testkit.Need(t, "/usr/libexec/netplan/generate", "mount")
+	}
 	input, err := json.Marshal(texts)
 	if err != nil {
 		t.Fatal(err)

@@ -75,10 +75,12 @@ func newRack(t testing.TB, o lab.Options) *rack {
 // the test says otherwise, a guest has one, of the model that is quickest to emulate.
 func emptyRack(t testing.TB, o lab.Options) *rack {
 	t.Helper()
+	testkit.NeedNamespaces(t)
+	testkit.Need(t, "ip")
 	o.Binary = cmp.Or(o.Binary, thisBuild(t))
 	o.CPUs, o.CPUModel = cmp.Or(o.CPUs, 1), cmp.Or(o.CPUModel, lab.QuickCPU)
 	if !o.Simulated {
-		testkit.Need(t, "qemu-system-x86_64")
+		testkit.Need(t, "qemu-system-x86_64", "dnsmasq", "/usr/share/OVMF/OVMF_CODE_4M.fd", "/dev/net/tun")
 		testkit.Guests(t, max(o.Machines, 1)*o.CPUs)
 	}
 	dir, err := os.MkdirTemp("", "lpmos-rack-") // short: the control socket's name has a limit

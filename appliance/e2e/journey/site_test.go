@@ -46,6 +46,7 @@ type host struct {
 // isolated runs the test again in a process with its own network, and calls f there. Simulated
 // machines need that network on every thread.
 func isolated(t *testing.T, f func()) {
+	testkit.Need(t, "ip", "nsenter")
 	// The first process makes these, because the second reaches no mirror.
 	thisBuild(t)
 	tinyImage(t)

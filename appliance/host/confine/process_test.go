@@ -519,6 +519,7 @@ func execveat() error {
 }
 
 func TestNothingCanBeStarted(t *testing.T) {
+	testkit.Need(t, "/bin/true")
 	cmd := exec.Command(os.Args[0])
 	cmd.Env = append(os.Environ(), asChild+"=forbid")
 	out, err := cmd.Output()

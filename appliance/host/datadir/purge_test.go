@@ -5,11 +5,14 @@ import (
 	"os/exec"
 	"strings"
 	"testing"
+
+	"github.com/lpmos/lpmos/appliance/testkit"
 )
 
 // The package's script relies on the way that Lock locks.
 func TestPurgeSparesARunningNode(t *testing.T) {
 	t.Parallel()
+	testkit.Need(t, "flock")
 	root := t.TempDir()
 	script := "rm() { echo deleted; }; getent() { false; }; userdel() { :; }; groupdel() { :; }; systemctl() { :; }\n"
 	for _, part := range []string{"common.sh", "postrm.sh"} {

@@ -7,10 +7,13 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/lpmos/lpmos/appliance/testkit"
 )
 
 func TestTheBackupTimerKeepsTheNewestBackupsAndOtherFiles(t *testing.T) {
 	t.Parallel()
+	testkit.Need(t, "/bin/true")
 	check := func(err error) {
 		t.Helper()
 		if err != nil {

@@ -1,0 +1,32 @@
+package testkit
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"testing"
+)
+
+func TestOnlyTheHostsLimitsExcuseAFailedTarget(t *testing.T) {
+	Need(t, "make")
+	for name, c := range map[string]struct {
+		source, chroot string
+		wantSkip       bool
+	}{
+		"on a host":            {"package a", "", true},
+		"in the test chroot":   {"package a", "1", false},
+		"with a compile error": {"package a; var _ = missing", "", false},
+	} {
+		t.Setenv(chrootVariable, c.chroot)
+		top := t.TempDir()
+		for file, text := range map[string]string{"Makefile": "image:; false\n", "go.mod": "module a\n", "a.go": c.source} {
+			if err := os.WriteFile(filepath.Join(top, file), []byte(text), 0o600); err != nil {
+				t.Fatal(err)
+			}
+		}
+		err := runMake(t, top, "image")
+		if err == nil || errors.Is(err, errHostCannotMake) != c.wantSkip {
+			t.Errorf("%s: got %v, want an error that skips the test: %t", name, err, c.wantSkip)
+		}
+	}
+}
