@@ -22,6 +22,8 @@ type State struct {
 	PID     int       `json:"pid"`   // of the inner process, for nsenter -t PID -n
 	Accel   string    `json:"accel"` // "tcg" or "kvm"
 	Started time.Time `json:"started"`
+	// ExternalDHCP says that dnsmasq assigns the addresses.
+	ExternalDHCP bool `json:"external_dhcp,omitempty"`
 	// Simulated says that the rack is one for Client.Simulate.
 	Simulated bool           `json:"simulated,omitempty"`
 	Nodes     []NodeState    `json:"nodes"`
@@ -244,7 +246,7 @@ func reply(w http.ResponseWriter, answer any, err error) {
 }
 
 func (r *rack) state() State {
-	s := State{Dir: r.Dir, PID: os.Getpid(), Accel: r.Accel, Started: r.Start, Simulated: r.Simulated}
+	s := State{Dir: r.Dir, PID: os.Getpid(), Accel: r.Accel, Started: r.Start, Simulated: r.Simulated, ExternalDHCP: r.ExternalDHCP}
 	for _, n := range r.nodes {
 		now := n.state()
 		s.Nodes = append(s.Nodes, now)

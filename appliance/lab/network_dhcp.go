@@ -5,6 +5,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 )
 
 // externalRange is what dnsmasq assigns; it contains no node's address.
@@ -13,10 +14,14 @@ const externalRange = "10.77.0.50-10.77.0.99"
 // externalPrefix is dnsmasq's own address, after those of the nodes.
 const externalPrefix = "10.77.0.9/24"
 
+// externalFleetPrefix replaces externalPrefix on the larger network of a simulated fleet.
+const externalFleetPrefix = "10.77.0.9/16"
+
 // rackArgs configure a plain DHCP server without netboot, like the one a site already has.
-func rackArgs(dir string, s Site) []string {
+func rackArgs(dir string, s Site, pool string) []string {
 	return append(dnsmasqArgs(dir, s.file("dnsmasq")), "--interface="+cableEnd,
-		s.renumber("--dhcp-range=10.77.0.50,10.77.0.99,1h"), "--dhcp-option=option:router", "--dhcp-option=option:dns-server")
+		"--dhcp-range="+strings.Replace(s.renumber(pool), "-", ",", 1)+",1h", "--dhcp-lease-max=16384",
+		"--dhcp-option=option:router", "--dhcp-option=option:dns-server")
 }
 
 // dnsmasqArgs are those of any DHCP server in the rack.
@@ -39,13 +44,13 @@ type externalDHCP struct {
 func dnsmasqLog(dir, name string) string { return filepath.Join(dir, name+".log") }
 
 // startDHCP runs dnsmasq on a site's boot network and calls ended when it exits.
-func startDHCP(dir string, s Site, ended func(error)) (*externalDHCP, error) {
-	cable, err := s.plug(s.device("dhcp"), externalPrefix)
+func startDHCP(dir string, s Site, prefix, pool string, ended func(error)) (*externalDHCP, error) {
+	cable, err := s.plug(s.device("dhcp"), prefix)
 	if err != nil {
 		return nil, fmt.Errorf("cannot start dnsmasq: %w", err)
 	}
 	defer cable.ns.Close() // dnsmasq holds it
-	return runDNSMasq(cable, dnsmasqLog(dir, s.file("dnsmasq")), rackArgs(dir, s), ended)
+	return runDNSMasq(cable, dnsmasqLog(dir, s.file("dnsmasq")), rackArgs(dir, s, pool), ended)
 }
 
 func runDNSMasq(cable *cable, logFile string, args []string, ended func(error)) (*externalDHCP, error) {

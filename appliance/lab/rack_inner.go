@@ -99,13 +99,17 @@ func (r *rack) serve(ctx context.Context, fail context.CancelCauseFunc, ready *o
 		return err
 	}
 	if r.ExternalDHCP {
+		prefix, pool := externalPrefix, externalRange
+		if r.Simulated {
+			prefix, pool = externalFleetPrefix, fleetRange
+		}
 		for _, site := range sites {
-			dhcp, err := startDHCP(r.Dir, site, fail)
+			dhcp, err := startDHCP(r.Dir, site, prefix, pool, fail)
 			if err != nil {
 				return err
 			}
 			defer dhcp.close()
-			r.say("dhcp", "dnsmasq is serving DHCP range %s", site.renumber(externalRange))
+			r.say("dhcp", "dnsmasq is serving DHCP range %s", site.renumber(pool))
 		}
 	}
 	if hasFar(r.Machines) {

@@ -232,8 +232,8 @@ type card struct {
 	sent  time.Time // the packet that was sent last
 	came  time.Time // the answer that was taken last
 	late  func(time.Duration)
-	addr  netip.Addr
-	short int64 // bytes of kernel and initramfs that are fetched; 0: all
+	addr  atomic.Value // a netip.Addr, which can change while the OS is dialing
+	short int64        // bytes of kernel and initramfs that are fetched; 0: all
 	http  http.Client
 	bytes *atomic.Int64 // of boot files received
 }
@@ -248,11 +248,16 @@ func (w *ethernet) newCard(mac net.HardwareAddr, short int64, bytes *atomic.Int6
 	return c
 }
 
+func (c *card) address() netip.Addr {
+	addr, _ := c.addr.Load().(netip.Addr)
+	return addr
+}
+
 // dial connects from the machine's own address.
 func (c *card) dial(ctx context.Context, network, to string) (net.Conn, error) {
 	d := net.Dialer{Timeout: 20 * time.Second}
-	if c.addr.IsValid() {
-		d.LocalAddr = &net.TCPAddr{IP: c.addr.AsSlice()}
+	if c.address().IsValid() {
+		d.LocalAddr = &net.TCPAddr{IP: c.address().AsSlice()}
 	}
 	return d.DialContext(ctx, network, to)
 }
@@ -263,8 +268,8 @@ func (c *card) off() { c.http.CloseIdleConnections() }
 // SendDHCP implements pxeclient.Network.
 func (c *card) SendDHCP(_ context.Context, packet []byte, to netip.AddrPort) error {
 	from := netip.AddrPortFrom(netip.IPv4Unspecified(), 68)
-	if c.addr.IsValid() && to.Addr() != netip.AddrFrom4([4]byte{255, 255, 255, 255}) {
-		from = netip.AddrPortFrom(c.addr, 68)
+	if c.address().IsValid() && to.Addr() != netip.AddrFrom4([4]byte{255, 255, 255, 255}) {
+		from = netip.AddrPortFrom(c.address(), 68)
 	}
 	var err error
 	c.sent, err = c.ether.send(c.mac, from, to, packet)
@@ -291,19 +296,15 @@ func (c *card) Came() time.Time { return c.came }
 
 // Configure implements pxeclient.Network by adding the address to the shared card.
 func (c *card) Configure(_ context.Context, addr netip.Prefix) error {
-	if c.addr == addr.Addr() {
+	if c.address() == addr.Addr() {
 		return nil
 	}
 	one := &netlink.Addr{IPNet: &net.IPNet{IP: addr.Addr().AsSlice(), Mask: net.CIDRMask(32, 32)}, Flags: unix.IFA_F_NOPREFIXROUTE}
-	if c.addr.IsValid() {
-		c.http.CloseIdleConnections()
-		old := &netlink.Addr{IPNet: &net.IPNet{IP: c.addr.AsSlice(), Mask: net.CIDRMask(32, 32)}}
-		_ = netlink.AddrDel(c.ether.link, old) // it may be another machine's by now
-	}
+	c.dropAddress()
 	if err := netlink.AddrAdd(c.ether.link, one); err != nil && !errors.Is(err, unix.EEXIST) {
 		return err
 	}
-	c.addr = addr.Addr()
+	c.addr.Store(addr.Addr())
 	return nil
 }
 
@@ -313,7 +314,7 @@ func (c *card) TFTP(_ context.Context, server netip.Addr, name string) ([]byte, 
 	if err != nil {
 		return nil, err
 	}
-	if err := client.SetLocalAddr(c.addr.String()); err != nil {
+	if err := client.SetLocalAddr(c.address().String()); err != nil {
 		return nil, err
 	}
 	client.SetBlockSize(1468)

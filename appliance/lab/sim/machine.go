@@ -48,11 +48,11 @@ type machine struct {
 	install bool
 	powered time.Time
 	cameUp  bool // the system on its disk has reported
+	hostKey string
 
 	mu       sync.Mutex
 	at       string // the step it is at
 	approved time.Time
-	hostname string
 	plan     wire.Plan // that was installed
 	homes    []string  // where an installed system says that it is up
 }
@@ -347,7 +347,7 @@ func (m *machine) Install(ctx context.Context, grant wire.Grant, allowed func() 
 	m.mu.Lock()
 	m.homes = append([]string{grant.PhoneHome}, grant.PhoneAlso...)
 	m.plan = grant.Plan
-	m.hostname = grant.Plan.FirstBoot.Hostname
+	m.hostKey = newHostKey()
 	if m.r.Approve == nil || !m.install || m.cameUp { // a person has approved
 		m.approved = time.Now()
 	}

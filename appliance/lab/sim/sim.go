@@ -29,6 +29,7 @@ type Options struct {
 	Disks    []Disk            // of each machine; default one SSD of 5 GB
 	GPUs     int               // of each machine
 	Plants   []Plant           // what is wrong with some of them
+	OS       OSBehavior        // of every install whose user data asks for no other
 	Shapes   []pxeclient.Shape // assigned in turn; default bios, uefi
 	Stagger  time.Duration     // the period over which they power on; 0: all at once
 	Loss     float64           // of DHCP packets, each way

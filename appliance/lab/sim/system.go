@@ -6,9 +6,9 @@ import (
 	"net/http"
 	"net/url"
 	"strings"
+	"sync"
 	"time"
 
-	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/netboot/pxeclient"
 )
@@ -16,13 +16,14 @@ import (
 // disk boots the machine's own disk. At its first start, the installed system reports that it is up.
 func (m *machine) disk(ctx context.Context, script string) error {
 	m.mu.Lock()
-	homes, hostname, plan := m.homes, m.hostname, m.plan
+	homes, plan := m.homes, m.plan
 	m.mu.Unlock()
 	if len(homes) == 0 {
 		return fmt.Errorf("the node requested a local boot, but the disk is empty: %s", said(script))
 	}
 	m.enter("local boot")
-	if _, err := m.firmware(pxeclient.System).DHCP(ctx); err != nil {
+	lease, err := m.firmware(pxeclient.System).DHCP(ctx)
+	if err != nil {
 		return fmt.Errorf("installed OS: %w", err)
 	}
 	if plan.Storage != nil && !m.cameUp {
@@ -34,21 +35,26 @@ func (m *machine) disk(ctx context.Context, script string) error {
 	if plan.FastBoot != nil {
 		m.reportBoot(ctx, homes)
 	}
-	form := url.Values{"hostname": {hostname}}
-	for try := 0; !m.cameUp; try++ { // try each node: the one that installed it may be gone
-		err := m.post(ctx, homes[try%len(homes)], "application/x-www-form-urlencoded", form.Encode())
-		if err == nil {
-			m.cameUp = true
-			m.r.fig.add(stepUp, time.Since(m.approvedAt()), 0, nil)
-			break
+	var behavior OSBehavior
+	if !m.cameUp {
+		behavior = m.behavior(plan)
+		if err := m.firstBoot(ctx, plan, behavior, homes); err != nil {
+			return err
 		}
-		if plain.Sleep(ctx, time.Second) != nil {
-			return nil
-		}
+		m.cameUp = true
+		m.r.fig.add(stepUp, time.Since(m.approvedAt()), 0, nil)
 	}
 	m.r.note(m.r.up, m.mac.String())
+	var services sync.WaitGroup
+	defer services.Wait()
 	if plan.Storage != nil {
-		m.watchStorage(ctx, plan, homes)
+		services.Go(func() { m.watchStorage(ctx, plan, homes) })
+	}
+	if behavior.NewLease > 0 {
+		err := m.moveAfter(ctx, behavior.NewLease, lease)
+		if ctx.Err() == nil {
+			m.r.Say("%s cannot change its lease: %v", m.name(), err)
+		}
 	}
 	<-ctx.Done()
 	return nil
@@ -60,11 +66,7 @@ func (m *machine) reportBoot(ctx context.Context, homes []string) {
 	if m.cameUp {
 		form.Set(wire.BootField, wire.BootLater)
 	}
-	for _, home := range homes {
-		if m.post(ctx, home+wire.BootSuffix, "application/x-www-form-urlencoded", form.Encode()) == nil {
-			return
-		}
-	}
+	m.postToAny(ctx, homes, wire.BootSuffix, form)
 }
 
 func (m *machine) post(ctx context.Context, home, contentType, body string) error {

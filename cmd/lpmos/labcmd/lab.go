@@ -95,8 +95,8 @@ func labUp(dir *string) *cobra.Command {
 			}
 			o.Dir, o.Out, o.DiskBytes, o.Reset = *dir, cmd.OutOrStdout(), diskGB<<30, true
 			if o.Simulated {
-				if cmd.Flags().Changed("machines") || o.ExternalDHCP {
-					return &cli.UsageError{Err: fmt.Errorf("--fleet builds a rack for lpmos lab sim and cannot be combined with --machines or --external-dhcp")}
+				if cmd.Flags().Changed("machines") {
+					return &cli.UsageError{Err: fmt.Errorf("--fleet builds a rack for lpmos lab sim and cannot be combined with --machines")}
 				}
 				o.Machines = 0
 				s.Next = simulateNext(cmd)

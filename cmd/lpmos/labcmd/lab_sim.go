@@ -42,6 +42,8 @@ type fleetPlan struct {
 	Disks    []sim.Disk        `json:"disks"`
 	GPUs     int               `json:"gpus"`
 	Plants   []sim.Plant       `json:"plants"`
+	OS       sim.OSBehavior    `json:"os"`
+	Proxy    bool              `json:"proxy"` // the rack has an external DHCP server
 	Models   []sim.Model       `json:"models"`
 	Image    string            `json:"image"`
 	Shapes   []pxeclient.Shape `json:"shapes"`
@@ -68,7 +70,7 @@ type fleetLine struct {
 func labSim(node *cli.Node, dir *string) *cobra.Command {
 	p := fleetPlan{}
 	var nodes int
-	var kill, image, disks, site string
+	var kill, image, disks, site, behavior string
 	var shapes, plants, recordings []string
 	var shortMB float64
 	var expected bool
@@ -100,6 +102,10 @@ func labSim(node *cli.Node, dir *string) *cobra.Command {
 			if err != nil {
 				return &cli.UsageError{Err: fmt.Errorf("--disks %s: %w", disks, err)}
 			}
+			p.OS, err = sim.ParseOSBehavior(behavior)
+			if err != nil {
+				return &cli.UsageError{Err: fmt.Errorf("--os: %w", err)}
+			}
 			for _, path := range recordings {
 				model, err := sim.ReadModel(path)
 				if err != nil {
@@ -116,6 +122,7 @@ func labSim(node *cli.Node, dir *string) *cobra.Command {
 			running, err := lab.NewClient(*dir).State(cmd.Context())
 			if err == nil {
 				nodes = len(running.Nodes)
+				p.Proxy = running.ExternalDHCP
 			} else if cmd.Flags().Changed("site") {
 				return &cli.Hinted{Err: err, Hint: "--site needs a running rack: run lpmos lab up --fleet --sites 3 in another terminal, in this directory"}
 			} else if len(recordings) > 0 && p.BMC {
@@ -159,6 +166,7 @@ func labSim(node *cli.Node, dir *string) *cobra.Command {
 	f.StringVar(&disks, "disks", "1", "`disks` per machine: a count, or a list such as nvme:480GB,ssd:64M:used,hdd:64M; with --bmc you can erase them")
 	f.IntVar(&p.GPUs, "gpus", 0, "number of GPUs in each machine")
 	f.StringSliceVar(&plants, "plant", nil, "inject a hardware fault into a machine, as `NUMBER=FAULT`; implies --bmc. Machines are numbered from 0. Available faults: "+strings.Join(sim.PlantNames(), ", "))
+	f.StringVar(&behavior, "os", "", "what each installed OS does in its first boot, as a comma-separated `list` of: "+sim.OSBehaviorNames)
 	f.StringArrayVar(&recordings, "from", nil, "simulate the machine recorded in this `file` (use --machines for multiple copies); implies --bmc unless --install is set; may be repeated")
 	f.BoolVar(&expected, "expected", false, "simulate the machines already declared in the running lab, and power them on for you to install")
 	f.BoolVar(&p.BMC, "bmc", false, "give the simulated machines BMCs, and keep the machines in the running lab until you press Ctrl-C")
@@ -175,7 +183,7 @@ func labSim(node *cli.Node, dir *string) *cobra.Command {
 	f.Uint64Var(&p.Seed, "seed", 1, "random seed")
 	f.DurationVar(&p.Limit, "limit", 10*time.Minute, "timeout for the run; with --bmc, there is no timeout unless you set this flag")
 	cli.ListFlagsUnder(cmd, cli.MachineFlagsTitle, "from", "disks", "gpus", "firmware", "short", "quick")
-	cli.ListFlagsUnder(cmd, cli.FaultFlagsTitle, "plant", "loss", "kill-node")
+	cli.ListFlagsUnder(cmd, cli.FaultFlagsTitle, "plant", "os", "loss", "kill-node")
 	cmd.MarkFlagsMutuallyExclusive("expected", "machines")
 	cmd.MarkFlagsMutuallyExclusive("expected", "install", "unknown")
 	for _, invented := range []string{"disks", "gpus", "firmware", "plant"} {
@@ -414,9 +422,13 @@ func labFleet() *cobra.Command {
 			Approve: func(ctx context.Context, mac, hostname string) error { return o.Approve(ctx, p.Image, mac, hostname) },
 			Say:     func(format string, args ...any) { emit(fleetLine{Say: fmt.Sprintf(format, args...)}) },
 			Piped:   p.Piped,
+			OS:      p.OS,
 		}
 		if err := p.place(&options); err != nil {
 			return err
+		}
+		if p.Proxy {
+			options.Servers = 1 // nodes in proxy mode answer only PXE firmware
 		}
 		if p.IDs != nil {
 			options.IDs, options.Approve = p.IDs, nil

@@ -1,0 +1,57 @@
+package sim
+
+import (
+	"fmt"
+	"strings"
+	"time"
+)
+
+// OSBehavior is what a simulated OS does in its first boot. The zero value succeeds at once and changes nothing.
+type OSBehavior struct {
+	Slow          time.Duration `json:"slow"` // how long the user data runs
+	Fail          bool          `json:"fail"`
+	Warn          bool          `json:"warn"`
+	AddPartitions bool          `json:"add_partitions"`
+	FormatDisks   bool          `json:"format_disks"`
+	NewLease      time.Duration `json:"new_lease"` // the delay after the user data; 0 keeps the lease
+}
+
+// OSBehaviorNames lists the words that ParseOSBehavior accepts.
+const OSBehaviorNames = "slow=DURATION, fail, warn, add-partitions, format-disks, new-lease=DELAY"
+
+// behaviorComment starts a line of user data that sets the behavior of one install.
+const behaviorComment = "# lpmos-sim:"
+
+// ParseOSBehavior reads a list such as "slow=45s,fail".
+func ParseOSBehavior(text string) (OSBehavior, error) {
+	var b OSBehavior
+	switches := map[string]*bool{"fail": &b.Fail, "warn": &b.Warn, "add-partitions": &b.AddPartitions, "format-disks": &b.FormatDisks}
+	durations := map[string]*time.Duration{"slow": &b.Slow, "new-lease": &b.NewLease}
+	for word := range strings.FieldsSeq(strings.ReplaceAll(text, ",", " ")) {
+		name, value, _ := strings.Cut(word, "=")
+		switch {
+		case switches[word] != nil:
+			*switches[word] = true
+		case durations[name] != nil:
+			d, err := time.ParseDuration(value)
+			if err != nil || d <= 0 {
+				return OSBehavior{}, fmt.Errorf("%q needs a positive duration, such as %s=45s", word, name)
+			}
+			*durations[name] = d
+		default:
+			return OSBehavior{}, fmt.Errorf("unknown behavior %q; use %s", word, OSBehaviorNames)
+		}
+	}
+	return b, nil
+}
+
+// forUserData returns the behavior that a comment in the user data asks for, or else b.
+func (b OSBehavior) forUserData(userData string) (OSBehavior, error) {
+	for line := range strings.Lines(userData) {
+		list, found := strings.CutPrefix(strings.TrimSpace(line), behaviorComment)
+		if found {
+			return ParseOSBehavior(list)
+		}
+	}
+	return b, nil
+}
