@@ -157,6 +157,14 @@ build/cloud-init-13: | build/tools/mkroot
 	mkdir $@.new/only && mv $@.new/usr/lib/python3/dist-packages/cloudinit $@.new/only
 	mv $@.new/only $@ && rm -rf $@.new
 
+# Containers that boot a Debian release with its own systemd and cloud-init. Their setuid programs get no updates.
+build/first-boot/%: | build/tools/mkroot
+	install -d -m 700 $(@D)
+	rm -rf $@.new
+	build/tools/mkroot $* $@.new --format=directory --variant=apt --dpkgopt=force-unsafe-io \
+	  --include=systemd-sysv,dbus,cloud-init,iproute2,openssh-server,sudo
+	mv $@.new $@
+
 build/test-packages/root.tar: appliance/host/packaging/testdata/mkroot | build/tools/mkroot
 	$< $(@D)
 

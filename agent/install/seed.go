@@ -90,16 +90,6 @@ func vendorData(g wire.Grant, key hostKey) string {
 	if hasUserData {
 		config = identity(fb)
 	}
-	if len(homes) > 0 {
-		tries := 20
-		if len(homes) > 1 {
-			tries = 3 // the boot waits for them, and the script tells the others
-		}
-		config += "phone_home:\n" +
-			"  url: " + quote(homes[0]) + "\n" +
-			"  post: [instance_id, hostname, pub_key_ed25519, pub_key_ecdsa, pub_key_rsa]\n" +
-			"  tries: " + fmt.Sprint(tries) + "\n"
-	}
 	if strings.Contains(fb.Hostname, ".") { // in the Debian family, only /etc/hosts knows the domain
 		config += "manage_etc_hosts: localhost\n"
 	}
@@ -128,11 +118,11 @@ func vendorData(g wire.Grant, key hostKey) string {
 	if g.Plan.Storage != nil {
 		scripts += archivePart("text/cloud-boothook", "lpmos-disks", storageHook(*g.Plan.Storage, homes))
 	}
-	if hasUserData {
+	if hasUserData && len(fb.SSHKeys) > 0 {
 		scripts += archivePart("text/cloud-boothook", "lpmos-merge", mergeHook(fb.SSHKeys))
 	}
 	if len(homes) > 0 {
-		scripts += archivePart("text/x-shellscript", "lpmos-up", upScript(instanceID(g), homes))
+		scripts += reportParts(instanceID(g), homes)
 	}
 	if scripts == "" {
 		return config

@@ -49,7 +49,7 @@ func TestTemplateInjection(t *testing.T) {
 		}
 		for name := range vendor {
 			switch name {
-			case "hostname", "fqdn", "manage_etc_hosts", "ssh_authorized_keys", "phone_home", "apt":
+			case "hostname", "fqdn", "manage_etc_hosts", "ssh_authorized_keys", "apt":
 			default:
 				t.Errorf("%.40q brought %q into the vendor data", text, name)
 			}

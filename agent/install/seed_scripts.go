@@ -6,16 +6,14 @@ package install
 // all parts, which is before it reads the vendor data. Its top-level keys begin their lines.
 const mergedUserData = "/var/lib/cloud/instance/cloud-config.txt"
 
-// mergeHook adds to cloud-init's working copy of the user data what plain merging gets wrong:
-//
-//   - A list of users replaces the image's default user, who is to get the keys. The key "user" brings it
-//     back. An account of the same name in the list is left as it is described, and gets the keys.
-//   - A phone_home of the user's would inherit the fields of ours, and post less than it asks for.
+// mergeHook corrects cloud-init's working copy of the user data. A list of users replaces the image's default user,
+// who is to get the keys. The key "user" brings it back. An account of the same name in the list is left as it is
+// described, and gets the keys.
 func mergeHook(keys []string) string {
 	return `#cloud-boothook
 #!/bin/sh
 # Keeps the SSH keys of LPMOS working beside the users of the user data.
-grep -Eqs '^(users|phone_home):' ` + mergedUserData + ` || exit 0
+grep -qs '^users:' ` + mergedUserData + ` || exit 0
 python=$(sed -n '1s/^#! *//p' "$(command -v cloud-init)")
 exec $python - <<'EOF'
 import glob, json, yaml
@@ -62,9 +60,6 @@ def keep_login():
 config = load(path)
 if keys and "users" in config:
     keep_login()
-if isinstance(config.get("phone_home"), dict):
-    config["phone_home"].setdefault("post", "all")
-    config["phone_home"].setdefault("tries", 10)
 with open(path, "w") as f:
     f.write("#cloud-config\n" + yaml.safe_dump(config, default_flow_style=False))
 EOF
@@ -102,44 +97,3 @@ touch $grown
 
 // reportRounds, five seconds apart, outlast the 15 minutes for which LPMOS waits for a first boot.
 const reportRounds = "200"
-
-// upScript reports the first boot to whichever node answers first. cloud-init's phone_home takes only one
-// URL and gives up after a minute: that node may be gone, or the user data may have put its own there. Python is the
-// one HTTP client on every system with cloud-init. It goes on in the background, so that the boot does not
-// wait on a network without nodes.
-//
-// With one node, phone_home reports when the user data has done its work. The script then waits for cloud-init to
-// finish, and repeats that report in case it was lost.
-func upScript(instance string, homes []string) string {
-	when := "when=now\n"
-	if len(homes) == 1 {
-		when += "grep -Eqs '^(phone_home|cloud_final_modules):' " + mergedUserData + " || when=finished\n"
-	}
-	return `#!/bin/sh
-# Tells a node of LPMOS that this system has come up from its own disk.
-` + when + `python=$(command -v python3 || echo /usr/libexec/platform-python)
-"$python" - $when >/dev/null 2>&1 <<'EOF'
-import glob, http.client, os, socket, sys, time, urllib.parse, urllib.request
-homes = ` + quoteAll(homes) + `
-waits = sys.argv[1] == "finished"
-if waits and os.fork():
-    raise SystemExit
-while waits and not os.path.exists("/var/lib/cloud/instance/boot-finished"):
-    time.sleep(1)
-keys = {"pub_key_" + name.split("_")[2]: open(name, "rb").read() for name in glob.glob("/etc/ssh/ssh_host_*_key.pub") if os.access(name, os.R_OK)}
-word = urllib.parse.urlencode({"instance_id": ` + quote(instance) + `, "hostname": socket.gethostname(), "fqdn": socket.getfqdn(), **keys}).encode()
-direct = urllib.request.build_opener(urllib.request.ProxyHandler({}))
-for attempt in range(` + reportRounds + `):
-    for home in homes:
-        try:
-            direct.open(home, word, timeout=5)
-            raise SystemExit
-        except (OSError, http.client.HTTPException):
-            pass
-    if attempt == 0 and not waits and os.fork():
-        raise SystemExit
-    time.sleep(5)
-EOF
-exit 0
-`
-}

@@ -2,12 +2,9 @@ package install
 
 import (
 	"encoding/json"
-	"net/http"
-	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"strings"
-	"sync/atomic"
 	"testing"
 
 	"github.com/lpmos/lpmos/agent/wire"
@@ -67,8 +64,7 @@ func TestTheKeysGetAnAccountBesideTheUsersOfTheUserData(t *testing.T) {
 		"users: {default: false}": `{"user": {"name": "admin"}, "users": {"default": false}}`,
 		"user: bob\nusers: [ops]": `{"user": "bob", "users": ["ops"]}`,
 		"users: [{name: admin, lock_passwd: false, ssh-authorized-keys: own}]": `{"users": [{"lock_passwd": false, "name": "admin", "ssh-authorized-keys": ["own", "k \"$(x)\" \u00fc"]}]}`,
-		"phone_home: {url: u, tries: 2}":                                       `{"phone_home": {"post": "all", "tries": 2, "url": "u"}}`,
-		"runcmd: [x]":                                                          `{"runcmd": ["x"]}`,
+		"runcmd: [x]": `{"runcmd": ["x"]}`,
 	} {
 		s := newSystem(t, "#cloud-config\n"+given+"\n")
 		s.run(mergeHook([]string{`k "$(x)" ü`}))
@@ -80,36 +76,6 @@ func TestTheKeysGetAnAccountBesideTheUsersOfTheUserData(t *testing.T) {
 	s.run(mergeHook(nil))
 	if got := s.byPyYAML(mergedUserData); got != `{"users": ["ops"]}` {
 		t.Errorf("without keys, the users become %s", got)
-	}
-}
-
-func TestWithOneNodeTheScriptReportsAfterCloudInitAndRetries(t *testing.T) {
-	t.Parallel()
-	const finished = "/var/lib/cloud/instance/boot-finished"
-	s := newSystem(t, "runcmd: [x]\n")
-	var requests atomic.Int32
-	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		if _, err := os.Stat(s.root + finished); err != nil {
-			t.Error("got a report before cloud-init has finished")
-		}
-		if requests.Add(1) == 1 {
-			w.WriteHeader(http.StatusServiceUnavailable)
-		}
-	}))
-	defer node.Close()
-	s.run(strings.ReplaceAll(upScript("i", []string{node.URL}), "sleep(5)", "sleep(0.01)"))
-	s.write(finished, "")
-	testkit.Until(t, "the report is repeated", func() bool { return requests.Load() == 2 })
-}
-
-func TestTheScriptReportsAtOnceIfTheUserDataReplacesPhoneHome(t *testing.T) {
-	t.Parallel()
-	var reports atomic.Int32
-	node := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { reports.Add(1) }))
-	defer node.Close()
-	newSystem(t, "phone_home:\n  url: u\n").run(upScript("i", []string{node.URL}))
-	if got := reports.Load(); got != 1 {
-		t.Errorf("got %d reports, want 1", got)
 	}
 }
 

@@ -18,7 +18,7 @@ func TestTheSeedInstallsTheProgramForDisksOnce(t *testing.T) {
 	s := newSystem(t, "")
 	s.write("vendor-data", documents(g, "")["vendor-data"])
 	var parts []struct{ Type, Content string }
-	if err := json.Unmarshal([]byte(s.byPyYAML("vendor-data")), &parts); err != nil || len(parts) != 3 || parts[1].Type != "text/cloud-boothook" {
+	if err := json.Unmarshal([]byte(s.byPyYAML("vendor-data")), &parts); err != nil || len(parts) != 4 || parts[1].Type != "text/cloud-boothook" {
 		t.Fatalf("the vendor data has %d parts: %v", len(parts), err)
 	}
 	s.write("/bin/systemctl", "#!/bin/sh\necho \"$@\"")

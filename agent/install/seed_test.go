@@ -2,20 +2,13 @@ package install
 
 import (
 	"encoding/json"
-	"io"
-	"net/http"
-	"net/http/httptest"
-	"os"
-	"path/filepath"
 	"reflect"
 	"strings"
 	"testing"
-	"time"
 
 	"go.yaml.in/yaml/v4"
 
 	"github.com/lpmos/lpmos/agent/wire"
-	"github.com/lpmos/lpmos/appliance/testkit"
 )
 
 // documents are the seed's files, by name.
@@ -40,8 +33,7 @@ func TestSeedDocuments(t *testing.T) {
 			t.Errorf("%s is\n%s\nwant\n%s", name, docs[name], want)
 		}
 	}
-	const phoneHome = "#cloud-config\nphone_home:\n  url: \"http://10.0.0.1/up/tok\"\n  post: [instance_id, hostname, pub_key_ed25519, pub_key_ecdsa, pub_key_rsa]\n  tries: 20\n"
-	if parts := archive(t, docs["vendor-data"]); parts["text/cloud-config"] != phoneHome+keepOrder || parts["text/x-shellscript"] == "" {
+	if parts := archive(t, docs["vendor-data"]); parts["text/cloud-config"] != cloudConfig(keepOrder) || parts["text/x-shellscript"] == "" {
 		t.Errorf("the vendor data is\n%s", docs["vendor-data"])
 	}
 	var m wire.Marker
@@ -56,7 +48,7 @@ func TestSeedDocuments(t *testing.T) {
 	if docs["user-data"] != g.Plan.FirstBoot.UserData || docs["network-config"] != g.Plan.FirstBoot.NetworkConfig {
 		t.Error("what was given is not passed on as it is")
 	}
-	for _, want := range []string{"hostname: \"a\"\n", "fqdn: \"a.example.org\"\n", "ssh_authorized_keys:\n", "phone_home:\n"} {
+	for _, want := range []string{"hostname: \"a\"\n", "fqdn: \"a.example.org\"\n", "ssh_authorized_keys:\n"} {
 		if !strings.Contains(archive(t, docs["vendor-data"])["text/cloud-config"], want) {
 			t.Errorf("no %q in the vendor data:\n%s", want, docs["vendor-data"])
 		}
@@ -92,48 +84,6 @@ func archive(t *testing.T, vendor string) map[string]string {
 	return out
 }
 
-// The node that installed a system may be gone at first boot. The system reports to any other that
-// answers.
-func TestTheInstalledSystemTellsAnyNode(t *testing.T) {
-	told := make(chan string, 10)
-	alive := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		body, _ := io.ReadAll(r.Body)
-		told <- r.Method + " " + r.URL.Path + " " + string(body)
-		w.WriteHeader(http.StatusNoContent)
-	}))
-	defer alive.Close()
-	dead := httptest.NewServer(http.NotFoundHandler())
-	dead.Close()
-
-	g := grantFor(wire.Manifest{SizeBytes: 1}, 1, wire.Contents{})
-	g.Plan.FirstBoot.UserData = "#!/bin/sh\necho mine\n"
-	g.PhoneHome, g.PhoneAlso = dead.URL+"/up/tok", []string{dead.URL + "/up/tok", alive.URL + "/up/tok"}
-	docs := documents(g, "")
-	if want := dead.URL + "/up/tok\n" + dead.URL + "/up/tok\n" + alive.URL + "/up/tok\n"; docs[PhoneHomeName] != want {
-		t.Errorf("%s is\n%s", PhoneHomeName, docs[PhoneHomeName])
-	}
-	parts := archive(t, docs["vendor-data"])
-	for _, want := range []string{"#cloud-config\n", "hostname: \"node1\"\n", "phone_home:\n  url: \"" + dead.URL + "/up/tok\"\n", "  tries: 3\n"} {
-		if !strings.Contains(parts["text/cloud-config"], want) {
-			t.Errorf("no %q in\n%s", want, parts["text/cloud-config"])
-		}
-	}
-	script := filepath.Join(t.TempDir(), "part-001")
-	if err := os.WriteFile(script, []byte(parts["text/x-shellscript"]), 0o700); err != nil {
-		t.Fatal(err)
-	}
-	tool(t, "python3")
-	sh(t, script) // as cloud-init runs it
-	select {
-	case got := <-told:
-		if !strings.HasPrefix(got, "POST /up/tok ") || !strings.Contains(got, "instance_id=task-1-3&hostname=") {
-			t.Errorf("told %q", got)
-		}
-	case <-time.After(testkit.Patience):
-		t.Fatal("no node was told")
-	}
-}
-
 // Whatever people type, a YAML reader gets it back and nothing besides.
 func TestSeedQuoting(t *testing.T) {
 	for _, s := range []string{"plain", "yes", "1e3", `"quoted" \ 'and' more`, "a: b # c", "{x}", "line\nbreak: yes", "\ttab\x01\u2028", "Grüße 世界", "&a *b !c", "<>&"} {
@@ -147,21 +97,15 @@ func TestSeedQuoting(t *testing.T) {
 			Hostname string
 			Keys     []string `yaml:"ssh_authorized_keys"`
 		}
-		var vendor struct {
-			PhoneHome struct{ URL string } `yaml:"phone_home"`
-		}
 		for name, v := range map[string]any{"user-data": &user, "network-config": &map[string]any{}, "meta-data": &map[string]any{}} {
 			if err := yaml.Unmarshal([]byte(docs[name]), v); err != nil {
 				t.Errorf("%q: %s: %v", s, name, err)
 			}
 		}
 		g.PhoneAlso = []string{s}
-		parts := archive(t, documents(g, s)["vendor-data"])
-		if err := yaml.Unmarshal([]byte(parts["text/cloud-config"]), &vendor); err != nil || vendor.PhoneHome.URL != s {
-			t.Errorf("%q becomes %+v in an archive (%v)", s, vendor, err)
-		}
-		if user.Hostname != s || !reflect.DeepEqual(user.Keys, []string{s, s}) || vendor.PhoneHome.URL != s {
-			t.Errorf("%q becomes %+v, %+v", s, user, vendor)
+		archive(t, documents(g, s)["vendor-data"])
+		if user.Hostname != s || !reflect.DeepEqual(user.Keys, []string{s, s}) {
+			t.Errorf("%q becomes %+v", s, user)
 		}
 	}
 }

@@ -11,7 +11,7 @@ package wire
 const (
 	StartedSuffix = "/started"
 	ResultField   = "result"
-	// FailedField is repeated for each cloud-init module that failed, or stage if no module is to blame. A name
+	// FailedField is repeated for each cloud-init module that failed, and is absent if no module is to blame. A name
 	// consists of A-Z, a-z, 0-9, "_", "." and "-".
 	FailedField = "failed"
 

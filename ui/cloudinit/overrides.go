@@ -120,9 +120,9 @@ func (m *merged) reportWarnings(g Given) []string {
 	case ownReport && g.OldAgent:
 		return []string{"phone_home: " + noReport + ", because " + oldAgent}
 	case ownReport && field(m.keys["vendor_data"], "prefix") != nil:
-		return []string{"vendor_data sets a prefix: because you also set phone_home, the OS reports its first boot only if the prefix command runs the script passed to it"}
+		return []string{"vendor_data sets a prefix: because you also set phone_home, the OS may not report its first boot unless the prefix command runs the script passed to it"}
 	case noScript && (ownReport || m.leavesOut("cloud_final_modules", "phone_home")):
-		return []string{"cloud_final_modules omits scripts_vendor: " + noReport + "; add that module"}
+		return []string{"cloud_final_modules omits scripts_vendor: the OS may not report its first boot; add that module"}
 	}
 	return nil
 }

@@ -17,7 +17,7 @@ import (
 	"github.com/lpmos/lpmos/appliance/testkit"
 )
 
-// ownUserData replaces every key of a cloud-config that LPMOS has a use for, and reads a label.
+// ownUserData replaces every key of a cloud-config that LPMOS has a use for, reads a label, and fails at the end.
 const ownUserData = `## template: jinja
 #cloud-config
 users:
@@ -26,6 +26,7 @@ users:
 ssh_authorized_keys: [%q]
 phone_home: {url: "http://127.0.0.1:9/up", tries: 1}
 bootcmd: [[touch, /run/own-bootcmd]]
+runcmd: [no-such-command]
 write_files:
   - path: /etc/place
     content: {{ (ds.meta_data.lpmos.serial ~ " " ~ ds.meta_data.lpmos.labels.rack) | tojson }}
@@ -76,6 +77,14 @@ func TestFirstBoot(t *testing.T) {
 		}
 		return out
 	}
+	t.Run("machine show names the failed module and the log", func(t *testing.T) {
+		shown := r.run(r.lpmos("machine", "show", id))
+		for _, want := range []string{"scripts_user", "/var/log/cloud-init"} {
+			if !strings.Contains(shown, want) {
+				t.Errorf("want %q in\n%s", want, shown)
+			}
+		}
+	})
 	t.Run("the keys of the preset give a login beside the users of the user data", func(t *testing.T) {
 		if got := run(t, "sudo id -un 2>/dev/null; id -un ops; ls /run/own-bootcmd"); got != "root\nops\n/run/own-bootcmd" {
 			t.Errorf("the system says %q", got)
