@@ -104,7 +104,7 @@ func labSim(node *cli.Node, dir *string) *cobra.Command {
 			}
 			p.OS, err = sim.ParseOSBehavior(behavior)
 			if err != nil {
-				return &cli.UsageError{Err: fmt.Errorf("--os: %w", err)}
+				return &cli.UsageError{Err: fmt.Errorf("--first-boot: %w", err)}
 			}
 			for _, path := range recordings {
 				model, err := sim.ReadModel(path)
@@ -166,7 +166,7 @@ func labSim(node *cli.Node, dir *string) *cobra.Command {
 	f.StringVar(&disks, "disks", "1", "`disks` per machine: a count, or a list such as nvme:480GB,ssd:64M:used,hdd:64M; with --bmc you can erase them")
 	f.IntVar(&p.GPUs, "gpus", 0, "number of GPUs in each machine")
 	f.StringSliceVar(&plants, "plant", nil, "inject a hardware fault into a machine, as `NUMBER=FAULT`; implies --bmc. Machines are numbered from 0. Available faults: "+strings.Join(sim.PlantNames(), ", "))
-	f.StringVar(&behavior, "os", "", "what each installed OS does in its first boot, as a comma-separated `list` of: "+sim.OSBehaviorNames)
+	f.StringVar(&behavior, "first-boot", "", "what each installed OS does in its first boot, as a comma-separated `list` of: "+sim.OSBehaviorNames)
 	f.StringArrayVar(&recordings, "from", nil, "simulate the machine recorded in this `file` (use --machines for multiple copies); implies --bmc unless --install is set; may be repeated")
 	f.BoolVar(&expected, "expected", false, "simulate the machines already declared in the running lab, and power them on for you to install")
 	f.BoolVar(&p.BMC, "bmc", false, "give the simulated machines BMCs, and keep the machines in the running lab until you press Ctrl-C")
@@ -183,7 +183,7 @@ func labSim(node *cli.Node, dir *string) *cobra.Command {
 	f.Uint64Var(&p.Seed, "seed", 1, "random seed")
 	f.DurationVar(&p.Limit, "limit", 10*time.Minute, "timeout for the run; with --bmc, there is no timeout unless you set this flag")
 	cli.ListFlagsUnder(cmd, cli.MachineFlagsTitle, "from", "disks", "gpus", "firmware", "short", "quick")
-	cli.ListFlagsUnder(cmd, cli.FaultFlagsTitle, "plant", "os", "loss", "kill-node")
+	cli.ListFlagsUnder(cmd, cli.FaultFlagsTitle, "plant", "first-boot", "loss", "kill-node")
 	cmd.MarkFlagsMutuallyExclusive("expected", "machines")
 	cmd.MarkFlagsMutuallyExclusive("expected", "install", "unknown")
 	for _, invented := range []string{"disks", "gpus", "firmware", "plant"} {
