@@ -110,7 +110,11 @@ func (c *container) wantResult(want string) {
 	})
 }
 
-const packageReboot = "bootcmd: [touch /run/reboot-required]\npackage_upgrade: true\npackage_reboot_if_required: true\n"
+// packageReboot is user data whose upgrade requires a reboot. The program replaces apt-get.
+func packageReboot(program string) string {
+	return "bootcmd: [touch /run/reboot-required, ln -sf " + program + " /usr/bin/apt-get]\n" +
+		"package_upgrade: true\npackage_reboot_if_required: true\n"
+}
 
 var firstBootCases = []struct {
 	name, userData, want string
@@ -126,8 +130,8 @@ var firstBootCases = []struct {
 	{name: "reboots in runcmd", userData: "runcmd: [reboot, exec sleep 600]", reboots: true, want: "ok"},
 	{name: "reboots in bootcmd", reboots: true, want: "ok",
 		userData: "bootcmd: ['test ! -e /once || exit 0', touch /once, reboot, exec sleep 600]"},
-	{name: "reboots for packages", userData: packageReboot + "apt_get_command: ['true']", reboots: true, want: "ok"},
-	{name: "reboots after packages fail", userData: packageReboot + "apt_get_command: ['false']", reboots: true,
+	{name: "reboots for packages", userData: packageReboot("true"), reboots: true, want: "ok"},
+	{name: "reboots after packages fail", userData: packageReboot("false"), reboots: true,
 		want: "failed package_update_upgrade_install"},
 	{name: "fails and reboots in one stage", reboots: true, want: "failed write_files_deferred",
 		userData: "write_files: [{path: /x, owner: SECRET, defer: true}]\nruncmd: [reboot, exec sleep 600]"},
