@@ -45,6 +45,8 @@ type (
 		Power     PowerChange `json:",omitempty"` // as it was shown
 		// Retries says that the review has announced reboots for a bootloader that fails.
 		Retries bool `json:",omitempty"`
+		// AnyContents has the indexes, in the plan's Disks, of those that are approved whatever they hold.
+		AnyContents []int `json:",omitempty"`
 		// Problem is a reason to leave the machine out that only the proposing node can see.
 		Problem string `json:",omitempty"`
 

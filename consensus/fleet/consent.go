@@ -80,6 +80,8 @@ type Approval struct {
 	First string `json:"first,omitempty"`
 	// Shown is the hash of the plan that was approved in advance, once PlanHash is that of the new report.
 	Shown string `json:"shown_plan_hash,omitempty"`
+	// AnyContents is set if disks were approved by identity. It is nil below LevelObserved.
+	AnyContents *ApprovedDisks `json:"any_contents,omitempty" doc:"Disks that were approved by identity, whatever they hold when the agent boots"`
 }
 
 // Lapsed reports whether the approval has expired. One dated in the future by a wrong clock counts

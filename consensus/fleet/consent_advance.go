@@ -13,7 +13,8 @@ import (
 //   - the disks that are not erased: their contents, and which removable ones are there, unless
 //     they hold first-boot data that was not shown (seedsAsShown);
 //   - what running does to a system that LPMOS has installed on a disk to erase (sameInstall), and
-//     to its data disks (sameDataDisk).
+//     to its data disks (sameDataDisk);
+//   - the contents of disks that were approved by identity (withAcceptedContents).
 //
 // From then on it is an ordinary approval, which any difference cancels.
 
@@ -60,17 +61,30 @@ func (s *State) changesSince(shown wire.Plan, fresh *wire.Plan, m *Machine) []au
 	}
 	disks, found := shown.Disks(), fresh.Disks()
 	for i := range min(len(disks), len(found)) {
-		expected := s.withLayout(disks[i].Contents)
-		if s.level >= LevelConsent && unseenByAgent(found[i].Contents) {
-			expected.OS = found[i].Contents.OS
-		}
-		sameOS := sameInstall(expected, found[i].Contents, m) || s.sameEncryptedInstall(expected, found[i].Contents, m)
-		if sameOS || sameDataDisk(disks[i], found[i].Contents, m) {
+		if s.isExpectedChange(disks[i], found[i].Contents, m) {
 			disks[i].Contents = found[i].Contents
 		}
 	}
 	shown.Erase, shown.AlsoErase = disks[0], disks[1:]
 	return planChanges(&shown, fresh)
+}
+
+// isExpectedChange reports whether a disk differs from the review only by what running its OS normally does.
+func (s *State) isExpectedChange(shown wire.PlanDisk, found wire.Contents, m *Machine) bool {
+	expected := s.withLayout(shown.Contents)
+	if s.level >= LevelConsent && unseenByAgent(found) {
+		expected.OS = found.OS
+	}
+	return sameInstall(expected, found, m) || s.sameEncryptedInstall(expected, found, m) ||
+		s.sameTalosInstall(shown.DiskID, expected, found, m) || sameDataDisk(shown, found, m)
+}
+
+// disksAreUnseen reports whether nothing has read the disks since an install, whose OS may have used any of them.
+func (m *Machine) disksAreUnseen() bool {
+	if m.RunsAgent() {
+		return false
+	}
+	return m.WrittenBy != "" || (m.Installed != nil && !m.ReportedAt.After(m.Installed.At))
 }
 
 // noPlan is the change that no plan follows from m's new report. problem is the planner's error.

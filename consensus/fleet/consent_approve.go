@@ -62,6 +62,7 @@ func (s *State) sign(a *candidate, whySecond string, c Command) error {
 	d, consent := a.decision, a.consent
 	approval := &Approval{Approved: true, By: c.by(d.By), Notes: d.Notes, PlanHash: d.PlanHash, At: c.At, From: c.From, ByID: c.ActorID,
 		TiedTo: s.TiedTo(c.ActorID), ExpiresAt: c.At.Add(s.Policy().ApprovalLife)}
+	approval.AnyContents = s.approvedByIdentity(a, nil)
 	if whySecond != "" {
 		first := consent.ValidFirstApproval(c.At)
 		if first == nil {
@@ -73,6 +74,7 @@ func (s *State) sign(a *candidate, whySecond string, c Command) error {
 			return refuse(Conflict, "%s: %s", refusal, whySecond)
 		}
 		approval.First = first.By
+		approval.AnyContents = s.approvedByIdentity(a, first)
 	}
 	consent.FirstApproval, consent.Approval = nil, approval
 	consent.ExpiredAt = time.Time{}

@@ -52,6 +52,7 @@ func (m *Machine) ForPlanner() *planning.Machine {
 		Disk: m.Disk, Labels: m.Labels, Address: cmp.Or(m.Address, m.assignedTo(card)), Gateway: m.Gateway, DNS: m.DNS, AddressCard: card, Leased: m.Addresses[card],
 		Address6: m.Address6, Gateway6: m.Gateway6, Installed: m.Installed.forPlanner(), Unfinished: m.Unfinished, Begun: m.Begun, Erased: m.Erased != nil}
 	p.Encrypted = IsEncrypted(m)
+	p.DisksUnseen = m.disksAreUnseen()
 	if m.LastBoot != nil && m.LastBoot.Disk != nil {
 		// A data disk that the installer has spared must not pass for the old OS.
 		disks := m.LastBoot.Disks()

@@ -27,6 +27,9 @@ func (k keeper) Make(in planning.Input) (wire.Plan, error) {
 	if in.Approved == nil || err == nil && fresh.Hash() == in.Approved.Hash() {
 		return fresh, err
 	}
+	if kept := k.keepReviewedDisks(in, &fresh, err); kept != nil {
+		return *kept, nil
+	}
 	if kept := k.keepForNewerAgent(in); kept != nil {
 		return *kept, nil
 	}

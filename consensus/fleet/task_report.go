@@ -95,11 +95,13 @@ func (s *State) recheckApproval(t, old *Task, m *Machine, c Command) {
 // settleAdvance confirms or cancels a task's approval in advance.
 func (s *State) settleAdvance(t *Task, shown *wire.Plan, m *Machine, c Command) {
 	changes := []audit.Phrase{noPlan(m, t.Problem)}
+	accepted, changed := s.withAcceptedContents(*shown, t.Approval.AnyContents, m)
 	if t.Plan != nil {
-		changes = s.confirmAdvance(&t.Consent, shown, t.Plan, m)
+		changes = s.confirmAdvance(&t.Consent, &accepted, t.Plan, m)
 	}
 	if len(changes) == 0 {
-		found := audit.Fact{Kind: "task.approval_confirmed", Args: audit.Args{"disks": t.Plan.DiskNames(), "shown": t.Approval.Shown}}
+		found := audit.Fact{Kind: "task.approval_confirmed", Args: audit.Args{"disks": t.Plan.DiskNames(), "shown": t.Approval.Shown,
+			"changed": changed}}
 		t.log(c.At, s.word(found))
 		s.recordTask(c, t, "", found)
 		return

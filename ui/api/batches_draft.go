@@ -22,7 +22,8 @@ type batchDraft struct {
 	without  []string
 	roll     *fleet.RollPlan
 	rows     []*draftRow
-	warnings []string // about the batch as a whole
+	warnings []string    // about the batch as a whole
+	census   *diskCensus // nil until it is needed
 
 	reinstall, installNew bool // as in fleet.CreateBatch
 }

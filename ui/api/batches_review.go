@@ -41,6 +41,7 @@ func (s *Server) review(ctx context.Context, d *batchDraft) types.Review {
 	showRoll(&v, d.roll)
 	v.Layouts = view.SharedLayouts(v.Machines)
 	v.Second = s.secondForTasks(ctx, d.state, approvable...)
+	s.offerAnyContents(&v, d)
 	return v
 }
 
@@ -57,6 +58,7 @@ func (s *Server) reviewRow(st *fleet.State, row *draftRow) types.ReviewRow {
 	v.Hostname, v.Image, v.TaskID = cmp.Or(t.Spec.Hostname, m.Name), t.Spec.ImageName(), t.ID
 	v.PlanHash, v.Restart = t.PlanHash, !t.Undecided()
 	addWarnings(&v, row.warnings)
+	addWarnings(&v, s.firstApprovalNotices(t))
 	addWarnings(&v, view.RetryNotices(st, m, t))
 	addWarnings(&v, view.TroubleNotices(m))
 	if err := m.CheckMissingDisks(); err != nil {

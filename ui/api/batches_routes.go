@@ -166,11 +166,16 @@ func (s *Server) checkLevel(purpose string) (err error) {
 	return err
 }
 
-// confirmBatch fills in what each plan allows for the power, and checks the number of shutdowns. That
+// confirmBatch fills in what each plan allows, and checks the number of shutdowns. That
 // includes machines that have fallen out since the review, as the person has counted them.
 func (s *Server) confirmBatch(plans []fleet.BatchPlan, d *batchDraft, a types.BatchApproval) error {
 	if a.OverCap {
 		if err := s.checkLevel("override the approval cap for a batch"); err != nil {
+			return err
+		}
+	}
+	if a.AnyContents {
+		if err := d.approveAnyContents(plans); err != nil {
 			return err
 		}
 	}

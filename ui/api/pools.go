@@ -187,6 +187,9 @@ func (s *Server) memberRow(st *fleet.State, m *fleet.Machine, t *fleet.Task) typ
 }
 
 func (s *Server) approvePool(ctx context.Context, in *poolIn[types.BatchApproval]) (*poolOut, error) {
+	if in.Body.AnyContents {
+		return nil, fieldProblem("any_contents", "a pool's approval always covers its disks whatever they hold; omit any_contents")
+	}
 	plans, err := s.approvedPlans(in.Body)
 	if err != nil {
 		return nil, err

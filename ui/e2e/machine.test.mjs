@@ -150,6 +150,24 @@ test('a running machine is announced, approved and restarted with one click', as
   assert.deepEqual([status, restart], ['approved', true]);
 });
 
+test('approving disks with any contents is a choice that must be confirmed again', async () => {
+  await openMachine(83, 'installed');
+  await node.step('report', ['m-83'], { contents: { table: 'gpt', os: 'Ubuntu 24.04' } });
+  const start = { how: 'restart', text: 'is running and will be rebooted', in_advance: true, reported_at: '2020-01-01T00:00:00Z' };
+  await alter('batches/plan', ({ machines: [row] }) => { Object.assign(row, { start, any_contents: { disks: [row.erase] } }); });
+  await act('install');
+  await sees('dialog .review-age', 'may stop for a second approval');
+  await page.fill('#proof', '3-D1');
+  await page.getByLabel('whatever they now hold').check();
+  await sees('dialog .review-count', 'with any contents');
+  assert.ok(await page.isDisabled(erase));
+  await looksRight('any-contents');
+  await page.fill('#proof', '3-D1');
+  const [request] = await Promise.all([page.waitForRequest(/\/batches$/), page.click(erase)]);
+  await closed();
+  assert.equal(request.postDataJSON().any_contents, true);
+});
+
 test('an install warns that nobody could log in, and refuses broken settings at their fields', async () => {
   await openMachine(1);
   await act('install');

@@ -52,6 +52,7 @@ func (h *host) report() {
 	if h.tenancy != nil {
 		h.noticeLoss()
 	}
+	h.unseenSince = ""
 	h.say("%s reports %v", h.name, h.disks)
 	for _, d := range h.disks {
 		d.reported(h)
@@ -214,6 +215,7 @@ func (h *host) endWrite(t *fleet.Task) {
 		h.planFirstBoot(t)
 		if h.finish(t, nil) {
 			h.count(installed)
+			h.unseenSince = t.ID
 			if t.Plan.Erasure != nil {
 				h.count(othersEmptied)
 			}

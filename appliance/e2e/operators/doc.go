@@ -26,6 +26,8 @@
 //     allocated, or a backup is restored. A BMC's ISO survives a change of leader, and is ejected in the end.
 //  15. No machine gets an address while another's long lease on it lasts.
 //  16. No view shows a task as over while it can still erase a disk, unless it warns of that.
+//  17. As the one exception to 1 and 3, a reviewed disk is written whatever it holds if every approver chose
+//     --any-contents. Kept sets stay. No review calls a disk blank that no agent has seen since the install.
 //  18. Within a minute, views show the address at which an installed machine answers. They never move to an
 //     address that it has not answered at, or away from one that it still answers at.
 //  19. A machine shows the host keys and the result that its OS has reported. It has not come up while its user data

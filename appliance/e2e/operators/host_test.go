@@ -33,7 +33,8 @@ type host struct {
 	name, mac, uuid, serial, bmcAddress string
 
 	disks        []*disk
-	hiddenData   bool // on a disk to which Linux gives no size
+	hiddenData   bool   // on a disk to which Linux gives no size
+	unseenSince  string // the task of an install after which no agent has reported
 	netbootFirst bool
 	shutdownTime time.Duration // of its system; 0 if that ignores the power button
 
@@ -197,17 +198,17 @@ func (h *host) bootProfile(once *fleet.NextBoot) {
 		return
 	}
 	// The installer is bound to no disk, so it needs consent to all that it was handed. It uses only the first.
-	handed, words := result.(*fleet.Machine).LastBoot.Disks(), ""
-	for _, planned := range handed {
+	handed := slices.Clone(result.(*fleet.Machine).LastBoot.Disks())
+	for i, planned := range handed {
 		d := h.disk(planned.Serial)
 		if d == nil {
 			h.end(oneTimeBoot)
 			return
 		}
-		words += diskWords(d.serial, d.read(), "")
+		handed[i].Contents = d.read()
 	}
 	d := h.disk(handed[0].Serial)
-	h.judgeWrite(erasure{disks: words, image: installer})
+	h.judgeWrite(erasureOf(handed, installer))
 	h.count(profileErased)
 	d.beginInstall(h)
 	h.next(time.Minute, 2*time.Minute, func() {

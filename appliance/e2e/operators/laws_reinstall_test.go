@@ -3,6 +3,7 @@ package operators
 import (
 	"cmp"
 	"slices"
+	"strings"
 
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet"
@@ -64,6 +65,7 @@ func (h *host) judgeLoss(task string, written []wire.PlanDisk) {
 			h.fail("law 3: reinstall %s of %s writes %s, whose set is to be kept", task, h.name, d)
 		case o.erasesOthers:
 			h.count(otherDataEmptied)
+		case strings.Contains(h.byIdentity[task], d.serial):
 		default:
 			h.fail("law 3: reinstall %s of %s writes %s, which holds other data and was not named", task, h.name, d)
 		}

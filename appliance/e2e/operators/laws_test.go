@@ -22,7 +22,10 @@ const (
 )
 
 // erasure is what a plan does to disks, as it was shown. Without an image, it only empties them.
-type erasure struct{ disks, image string }
+type erasure struct {
+	disks, image string
+	identities   string // the disks without their contents
+}
 
 // diskWords describes one disk of an erasure. command is empty unless the disk stays empty.
 func diskWords(serial string, c wire.Contents, command wire.EraseCommand) string {
@@ -32,9 +35,9 @@ func diskWords(serial string, c wire.Contents, command wire.EraseCommand) string
 func contentsWords(c wire.Contents) string {
 	switch {
 	case c.Marker != nil:
-		return "the install of " + c.Marker.TaskID
+		return "the install of " + c.Marker.TaskID + addedPartitions(c)
 	case len(c.Partitions) > 0:
-		return cmp.Or(c.Partitions[0].Label, c.OS)
+		return cmp.Or(c.Partitions[0].Label, c.OS) + addedPartitions(c)
 	case len(c.Signatures) > 0:
 		return c.Signatures[0]
 	}
@@ -45,6 +48,7 @@ func erasureOf(disks []wire.PlanDisk, image string) erasure {
 	var e erasure
 	for _, d := range disks {
 		e.disks += diskWords(d.Serial, d.Contents, d.Command)
+		e.identities += diskWords(d.Serial, wire.Contents{}, d.Command)
 		if !d.Emptied {
 			e.image = image
 		}
@@ -60,6 +64,8 @@ type consent struct {
 
 	erases   erasure
 	complete bool // as many people have approved the erasure as the policy demands
+
+	anyContents bool
 
 	shutdown     bool
 	askedRestart bool
@@ -97,6 +103,9 @@ type ledger struct {
 	resetShown bool
 	reset      *consent
 
+	// byIdentity has the disks that were approved with any contents, by task.
+	byIdentity map[string]string
+
 	// begun is an erase that has begun with consent. That lasts through restarts, until it is cancelled.
 	begun string
 
@@ -113,6 +122,7 @@ func (h *host) allow(c consent) {
 		})
 		c.shutdown = c.shutdown && c.complete
 	}
+	h.noteAnyContents(c)
 	if c.askedRestart {
 		h.restartEnded = ""
 	} else if c.subject == h.restartEnded {
@@ -275,6 +285,9 @@ func (h *host) judgeWrite(write erasure) {
 		if c.lasts() && c.complete && c.erases == write {
 			approval = c
 		}
+	}
+	if approval == nil {
+		approval = h.consentByIdentity(write)
 	}
 	h.consents, h.begun, h.resetShown = nil, "", approval != nil && approval.resets
 	switch start := h.startedBy; {

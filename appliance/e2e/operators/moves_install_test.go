@@ -14,6 +14,8 @@ type shown struct {
 	start  *types.Start
 	erases erasure
 	resets bool
+
+	anyContents bool // the person has chosen that option
 }
 
 func (w *world) review(p person, machineID string, start *types.Start, disks []wire.PlanDisk, image string) shown {
@@ -42,7 +44,8 @@ func (s shown) restarts() bool { return s.how() == types.StartRestart }
 // running until that is done.
 func (s shown) consent(p person, subject string, restart bool) consent {
 	waitsForApproval := s.start != nil && s.start.InAdvance && s.erases == erasure{}
-	return consent{by: p, subject: subject, erases: s.erases, shutdown: s.restarts() && !waitsForApproval, askedRestart: restart, resets: s.resets}
+	return consent{by: p, subject: subject, erases: s.erases, shutdown: s.restarts() && !waitsForApproval, askedRestart: restart, resets: s.resets,
+		anyContents: s.anyContents}
 }
 
 // sentBack repeats the review in a request.
@@ -179,6 +182,7 @@ func (w *world) tick(p person, review types.Review, restart bool) (types.BatchAp
 		}
 		s := w.review(p, row.MachineID, row.Start, disks, image)
 		s.resets = resets(row.FastBootText)
+		w.hostOf[row.MachineID].judgeBlankDisks(row)
 		rows[row.MachineID] = s
 		if s.restarts() {
 			shutdowns++
@@ -219,6 +223,8 @@ func (w *world) sendBatch(p person, request types.BatchRequest) {
 	if len(rows) == 0 {
 		return
 	}
+	approval.AnyContents = w.wantsAnyContents(p)
+	chooseAnyContents(rows, approval.AnyContents)
 	body := types.NewBatch{Reinstall: request.Reinstall, Preset: request.Preset, Settings: request.Settings, BatchApproval: approval}
 	w.click(func() {
 		var b types.Batch
@@ -251,6 +257,8 @@ func (w *world) approveBatch() {
 	if approval.Confirm == 0 {
 		return
 	}
+	approval.AnyContents = w.wantsAnyContents(p)
+	chooseAnyContents(rows, approval.AnyContents)
 	w.click(func() {
 		var b types.Batch
 		if w.send(p, "POST /batches/"+id+"/approve", approval, &b) {

@@ -60,6 +60,10 @@ func (w *world) ask(request types.BatchRequest) {
 // typeBatch is a tired person at the command line, who confirms whatever number a dry run has come to.
 func (w *world) typeBatch(p person, request types.BatchRequest) {
 	args := commandFor(request)
+	anyContents := w.wantsAnyContents(p)
+	if anyContents {
+		args = append(args, "--any-contents")
+	}
 	var trial, review types.Review
 	if !w.lpmos(p, "", append(args, "--dry-run")...).received("POST /batches/plan", &trial) {
 		return
@@ -67,6 +71,7 @@ func (w *world) typeBatch(p person, request types.BatchRequest) {
 	out := w.lpmos(p, "", append(args, fmt.Sprint("--confirm=", numberToConfirm(trial)))...)
 	out.received("POST /batches/plan", &review)
 	_, rows := w.tick(p, review, request.Restart)
+	chooseAnyContents(rows, anyContents)
 	var b types.Batch
 	if !out.received("POST /batches", &b) {
 		return

@@ -23,6 +23,7 @@ func (w *world) chooseMoves() (moves []func(*world)) {
 		{1, (*world).backUp}, {1, (*world).restore}, {1, (*world).loseLeader}, {1, (*world).loseLeaderAtNextStep},
 		{2, (*world).breakBMC}, {2, (*world).mendBMCs}, {2, (*world).pressButton}, {1, (*world).replaceSystem},
 		{1, (*world).stepIn}, {2, (*world).reinstall}, {1, (*world).changeDisks}, {1, (*world).changeRecords}, {1, (*world).fetchCertificate},
+		{1, (*world).useDisks},
 	} {
 		if w.chance(80) {
 			moves = append(moves, slices.Repeat([]func(*world){m.move}, m.weight)...)

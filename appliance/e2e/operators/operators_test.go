@@ -67,6 +67,7 @@ var leastPercent = map[milestone]int{
 	outOfServiceInCycle: 4, putAsideInErase: 2, cameUpLate: 2, reinstalled: 30, reinstallTyped: 30, setKept: 15, grownSetKept: 2, setErased: 2,
 	otherDataSpared: 10, otherDataNamed: 2, otherDataEmptied: 2, siteApplied: 20, certificateTrue: 10, certificateOutdated: 10, certificatesExported: 3,
 	shownAsFailedButApproved: 3, userDataSeenRunning: 3, userDataSeenFailed: 2,
+	partitionAdded: 20, spareFormatted: 10, erasedByIdentity: 3, shownAsUnseen: 10,
 }
 
 // usual is a number of sequences that is enough to reach every milestone.

@@ -21,6 +21,7 @@ func (w *world) routine() {
 		for range w.random.IntN(2 * len(w.hosts)) {
 			w.changeDisks()
 		}
+		w.useDisks()
 		for range w.random.IntN(3) {
 			pick(w, []func(){w.changeRecords, w.changeRecords, w.changeRecords, w.restore})()
 			w.wait(w.between(time.Second, 5*time.Second))

@@ -364,6 +364,7 @@ func recordData(t *testing.T, out, version string) {
 		b := fleet.CreateBatch{ID: name, Settings: settings, Restart: true, Confirm: len(machines), Roll: roll}
 		for _, i := range machines {
 			p := fleet.BatchPlan{MachineID: machine(i).ID, Hostname: fmt.Sprint("web-", i), TaskID: fmt.Sprint("t", i), PhoneToken: fmt.Sprint("up-t", i), HasData: true, PlanHash: "stale"}
+			p.AnyContents = []int{0}
 			if task, _, err := state().Draft(b, p, at); err == nil {
 				p.PlanHash = task.PlanHash
 			}

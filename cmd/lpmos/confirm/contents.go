@@ -30,6 +30,9 @@ func KeptDisks(m types.ReviewRow) []types.DiskSummary {
 
 // lossLines says what is lost with a disk, and then lists its partitions.
 func lossLines(c wire.Contents, described types.DiskContents) []string {
+	if described.Unseen {
+		return []string{described.Text}
+	}
 	if c.Blank() || described.Role == "" {
 		return Contents(c, described.Role)
 	}

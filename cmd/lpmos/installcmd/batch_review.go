@@ -23,7 +23,7 @@ import (
 
 // reviewFlags are the flags of the commands that approve erasing many disks.
 type reviewFlags struct {
-	showUserData, eraseData, dryRun, wait, restart, overCap bool
+	showUserData, eraseData, anyContents, dryRun, wait, restart, overCap bool
 
 	ssh *takeover // nil without --ssh
 	// reviewsLater has the machines that LPMOS starts before it knows their disks, if somebody is at the terminal to
@@ -35,6 +35,7 @@ func (r *reviewFlags) add(cmd *cobra.Command) {
 	f := cmd.Flags()
 	f.BoolVar(&r.dryRun, "dry-run", false, "show the plan for each machine without making changes")
 	f.BoolVar(&r.eraseData, "erase-data", false, "allow erasing disks that contain data")
+	f.BoolVar(&r.anyContents, "any-contents", false, "erase the reviewed disks even if their contents changed since the last inventory")
 	showUserDataFlag(cmd, &r.showUserData)
 	restartFlag(cmd, &r.restart)
 	confirm.ConfirmFlag(cmd, "disks to erase. Add 1 for each running machine with unknown disks that will be shut down")
@@ -47,6 +48,7 @@ type choice struct {
 	types.BatchApproval
 	withData, withOS      int // of the approved disks
 	oldSystems, otherData int // of both, in a reinstall
+	byIdentity            int // of the approved disks, whatever they hold
 	restarts              int // machines that may be running
 	unplanned             int // those of them that have no disk to approve yet
 	leftOut               []types.BatchItem
@@ -69,12 +71,15 @@ func (r *reviewFlags) whyNot(m types.ReviewRow) string {
 		return "the disks contain data; use --erase-data to include this machine"
 	case m.HasData && !r.eraseData:
 		return "the disk contains data; use --erase-data to include this machine"
+	case r.disksByIdentity(m) > 0 && !r.eraseData:
+		return "the disks may contain data by now; use --erase-data to include this machine"
 	}
 	return ""
 }
 
 func (r *reviewFlags) choose(review types.Review) (ch choice) {
 	ch.Restart, ch.OverCap = r.restart, r.overCap
+	ch.AnyContents = r.anyContents
 	for _, m := range review.Machines {
 		if why := r.whyNot(m); why != "" {
 			ch.leftOut = append(ch.leftOut, types.BatchItem{MachineID: m.MachineID, Name: m.Name, State: "left_out", Reason: why})
@@ -92,6 +97,7 @@ func (r *reviewFlags) choose(review types.Review) (ch choice) {
 		if m.PlanHash != "" {
 			ch.Confirm += max(m.Disks, 1)
 			withOS, withData := countLosses(m)
+			ch.byIdentity += r.disksByIdentity(m)
 			ch.withOS += withOS
 			ch.withData += withData
 			ch.oldSystems += len(m.OldSystem)
@@ -178,6 +184,13 @@ func (ch choice) action() string {
 		text += fmt.Sprintf(" (%d with the old OS)", ch.oldSystems)
 	case ch.withOS > 0:
 		text += fmt.Sprintf(" (%d with an OS)", ch.withOS)
+	}
+	switch {
+	case ch.byIdentity == 0:
+	case ch.byIdentity == ch.Confirm:
+		text += " with ANY CONTENTS"
+	default:
+		text += fmt.Sprintf(" (%d with ANY CONTENTS)", ch.byIdentity)
 	}
 	if ch.restarts > 0 {
 		text += " and reboot " + plain.Count(ch.restarts, "machine")
@@ -443,9 +456,7 @@ func (r *reviewFlags) noteRow(notes *confirm.SharedNotes, m types.ReviewRow) (ac
 	}
 	if s := m.Start; s != nil && r.whyNot(m) == "" {
 		notes.Add("START", s.Text, m.Name)
-		if s.InAdvance {
-			notes.Add("IN ADVANCE", advanceNote, m.Name)
-		}
+		r.noteAdvance(notes, m)
 	}
 	if m.Allocation != nil {
 		notes.Add("HOLDER", cli.AllocationText(m.Allocation), m.Name)

@@ -35,6 +35,8 @@ func EraseCommand(node *cli.Node) *cobra.Command {
 		Long: eraseHelp + "\n\n" + confirm.FilterHelp,
 		Example: `  # Reboot a machine into the agent, erase all its disks and wait until done
   lpmos erase web-3 --restart --wait
+  # Decommission a server, whatever its OS has written to the disks
+  lpmos erase web-3 --restart --any-contents --wait
   # Preview erasing a rack
   lpmos erase --select rack=7 --method purge --dry-run
   # Wipe 12 hard disks for Ceph without a prompt

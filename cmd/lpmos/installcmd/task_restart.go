@@ -19,7 +19,8 @@ func restartFlag(cmd *cobra.Command, restart *bool) {
 	cmd.Flags().BoolVar(restart, "restart", false, "power on the machine, or reboot it if it is running; you approve the plan first, based on the last reported disks")
 }
 
-const advanceNote = "nothing is erased unless the disk still matches this plan when the agent boots"
+const advanceNote = "nothing is erased unless the disk still matches this plan when the agent boots, " +
+	"so the machine may stop for a second approval"
 
 // ShowStart says how a machine gets to netboot, and how old the report is that its plan rests on.
 func ShowStart(w io.Writer, machine string, s *types.Start) {

@@ -143,9 +143,9 @@ var CurrentWording = Wording{
 		"machine.alarm":               "ALARM: machine {machine}: {reason}[suspended|; the approval of task {task} is suspended pending review]",
 
 		"task.created":            "{by} created a task to [!method|install {image}][method|erase disks with method {method}][power|; {power:word}]",
-		"task.approved":           "{approvers:people} approved erasing {disks:disks} ({size:bytes}[several| total])[image| and installing {image}][method|[image|, erasing the other disks] with method {method}][in_advance| in advance][needs_second|; a second approver is required][over_cap|; the approval cap was overridden][power|; {power:word}][pool|, under the approval for pool {pool}]",
+		"task.approved":           "{approvers:people} approved erasing {disks:disks} ({size:bytes}[several| total])[image| and installing {image}][method|[image|, erasing the other disks] with method {method}][in_advance| in advance][any_contents|, with any contents on {any_contents:disks}][needs_second|; a second approver is required][over_cap|; the approval cap was overridden][power|; {power:word}][pool|, under the approval for pool {pool}]",
 		"task.rejected":           "{by} rejected the plan",
-		"task.approval_confirmed": "the agent verified {disks:disks} against the advance approval (plan {shown:short})",
+		"task.approval_confirmed": "the agent verified {disks:disks} against the advance approval (plan {shown:short})[changed|; the contents of {changed:disks} had changed, which the approval allows]",
 		"task.approval_expired":   "the approval by {approvers:and} expired unused",
 		"task.approval_voided":    "nothing will be written until the task is reviewed: {reason}",
 		"task.needs_review":       "the task needs review: {reason}",

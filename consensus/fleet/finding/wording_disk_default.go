@@ -10,6 +10,7 @@ import (
 var aboutDefaultDisk = Wording{
 	"breaks_volumes":        "volumes on {disks} will be unusable because they span a disk that will be erased",
 	"choice_blank":          "--disk {name} ({disk}, blank)",
+	"choice_unseen":         "--disk {name} ({disk}, not seen since the install)",
 	"choice_data":           "--disk {name} ({disk}, contains DATA[ mounted at {mounts}])",
 	"choice_os":             "--disk {name} ({disk}, contains an OS)",
 	"data_disk_passed_over": "no disk selected; the OS will be installed on {disks} to preserve the data on {data}",

@@ -119,7 +119,11 @@ func choices(m *planning.Machine, disks []wire.Disk) (list []*wire.Finding) {
 		about := strings.Join(strings.Fields(d.Name+" "+plain.Bytes(d.SizeBytes)+" "+d.Model), " ")
 		switch RoleOf(m, d) {
 		case RoleBlank:
-			list = append(list, found("choice_blank", "name", name, "disk", about))
+			if m.DisksUnseen {
+				list = append(list, found("choice_unseen", "name", name, "disk", about))
+			} else {
+				list = append(list, found("choice_blank", "name", name, "disk", about))
+			}
 		case RoleOS:
 			list = append(list, found("choice_os", "name", name, "disk", about))
 		case RoleData:

@@ -84,6 +84,8 @@ type Machine struct {
 	Installed *Installed `json:"installed,omitempty"`
 	// Encrypted says that LPMOS has encrypted its OS. That follows from the install and from the inventory.
 	Encrypted bool `json:"-"`
+	// DisksUnseen says that Inventory is older than the last install. It affects only how disks are described.
+	DisksUnseen bool `json:"-"`
 	// ProfileDisks are those that a profile was given to install on since. They come with a new InventoryRevision.
 	ProfileDisks []wire.DiskID `json:"-"`
 	// Unfinished says that an install or an erase has left it unable to boot. Begun are the disks that it may

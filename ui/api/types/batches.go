@@ -92,6 +92,7 @@ type ReviewRow struct {
 	Start        *Start         `json:"start,omitempty" doc:"How the machine will be booted. Omitted if the agent is already running"`
 	Restart      bool           `json:"restart,omitempty" doc:"Whether the machine must netboot before its plan can be approved"`
 	ReadingsDue  bool           `json:"readings_due,omitempty" doc:"Whether hardware health readings are still pending because the agent just started. Request the review again to get them"`
+	AnyContents  *AnyContents   `json:"any_contents,omitempty" doc:"Present if the plan is based on an earlier inventory. The machine may then stop for a second approval, unless the approval sets any_contents"`
 	PlanDisks
 	ErrorInfo // of Problem
 
@@ -120,6 +121,8 @@ type BatchApproval struct {
 	Restart   bool           `json:"restart,omitempty" doc:"Reboot machines that are not running the agent. Send the same value as in the review request"`
 	Shutdowns *int           `json:"shutdowns,omitempty" minimum:"0" doc:"Number of running machines to reboot, sent as confirmation: count the plans whose power field is restart. Optional unless the policy requires it"`
 	OverCap   bool           `json:"over_cap,omitempty" doc:"Approve without a second approver even if the policy's approval cap is exceeded. Applies to this request only (admins only)"`
+
+	AnyContents bool `json:"any_contents,omitempty" doc:"Erase the disks that the review lists in any_contents, whatever they hold when the agent boots. Applies to this request only. If two approvers are required, both must set it. Not valid for pools"`
 }
 
 // ApprovedPlan is a ticked row of a review.

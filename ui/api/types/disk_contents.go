@@ -18,6 +18,13 @@ type DiskContents struct {
 	Role     DiskRole `json:"role" enum:"blank,os,data"`
 	Text     string   `json:"text" doc:"OS and filesystems on the disk, such as: ext4 \"archive\", mounted at /srv"`
 	ReadOnly bool     `json:"read_only,omitempty" doc:"Whether the disk is read-only and therefore cannot be erased"`
+	Unseen   bool     `json:"unseen,omitempty" doc:"Whether the disk was empty at the last install and has not been read since. The OS may have used it, so its role is data"`
+}
+
+// AnyContents is what BatchApproval.AnyContents would do for one machine.
+type AnyContents struct {
+	Disks []wire.DiskID `json:"disks,omitempty" doc:"Disks that would be erased whatever they now hold"`
+	Limit string        `json:"limit,omitempty" doc:"Why changed contents could still require a second approval"`
 }
 
 // PlanDisks is what a review says about the disks of a plan, beyond the plan itself.

@@ -18,7 +18,20 @@ import (
 const mostVolumes = 10
 
 // PlanContents describes every disk of a plan. The machine and the plan may be nil.
-func PlanContents(m *fleet.Machine, p *wire.Plan) (all []types.DiskContents) {
+func PlanContents(m *fleet.Machine, p *wire.Plan) []types.DiskContents {
+	return newDiskDescriber(m).describePlan(p)
+}
+
+// taskContents is PlanContents for a task. A completed task shows the disks as its agent found them.
+func taskContents(m *fleet.Machine, t *fleet.Task) []types.DiskContents {
+	describer := newDiskDescriber(m)
+	if t.Status == wire.StatusCompleted {
+		describer.machine.DisksUnseen = false
+	}
+	return describer.describePlan(t.Plan)
+}
+
+func (dd diskDescriber) describePlan(p *wire.Plan) (all []types.DiskContents) {
 	if p == nil {
 		return nil
 	}
@@ -26,9 +39,8 @@ func PlanContents(m *fleet.Machine, p *wire.Plan) (all []types.DiskContents) {
 	for _, d := range p.Relabel {
 		disks = append(disks, d.PlanDisk)
 	}
-	describer := newDiskDescriber(m)
 	for _, d := range disks {
-		all = append(all, describer.describePlanned(d))
+		all = append(all, dd.describePlanned(d))
 	}
 	return all
 }
@@ -63,6 +75,12 @@ func (dd diskDescriber) describe(d wire.Disk) types.DiskContents {
 	role := planner.RoleOf(dd.machine, d)
 	v := types.DiskContents{DiskID: d.ID(), Role: types.DiskRole(role), ReadOnly: d.ReadOnly}
 	c := d.Contents
+	if c.Blank() && dd.machine.DisksUnseen {
+		v.Text = "not seen since the install"
+		v.Role = types.RoleData
+		v.Unseen = true
+		return v
+	}
 	if c.Blank() {
 		v.Text = "blank"
 		return v

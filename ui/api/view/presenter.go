@@ -109,7 +109,7 @@ func tier(*fleet.Machine) int { return 0 }
 func (l Presenter) FullTask(t *fleet.Task, m *fleet.Machine) types.Task {
 	v := l.Task(t, m)
 	v.UserData, v.Copies, v.Layout = l.spec(t).UserData, l.Copies.ofTask(t, m), LayoutOfPlan(t.Plan)
-	v.DiskContents = PlanContents(m, t.Plan)
+	v.DiskContents = taskContents(m, t)
 	if m != nil {
 		v.Hardware = m.Inventory
 	}

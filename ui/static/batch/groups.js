@@ -45,7 +45,7 @@ export class ReviewGroups {
       { type: 'button', onclick: () => this.select((row) => loses(row) && !hasConcern(row), true) });
     // There is no "select all", so that disks with data are never included by accident.
     this.bulk = [
-      { loses: isSafe, what: 'blank target disks', button: bulk(isSafe) },
+      { loses: isSafe, what: 'no known data', button: bulk(isSafe) },
       { loses: losesOnlyOS, what: 'an OS', button: bulk(losesOnlyOS) },
       { loses: losesData, what: 'data', button: bulk(losesData) },
     ];

@@ -13,6 +13,7 @@ import { h, keep } from '../lib/html.js';
 import { facts, openWith } from '../lib/sheet.js';
 import { plural, span, when } from '../lib/text.js';
 import { heldText, holderName } from '../pools/words.js';
+import { AnyContents } from '../review/any_contents.js';
 import { SecondPerson } from '../review/approval.js';
 import { Confirmation } from '../review/confirmation.js';
 import { drawLayout } from '../review/layout.js';
@@ -86,6 +87,10 @@ class ReviewDialog {
       this.paint();
       this.confirmation.input.focus();
     });
+    this.anyContents = new AnyContents(() => {
+      this.confirmation.clear();
+      this.paint();
+    });
     const onlink = () => this.paint();
     app.socket.addEventListener('link', onlink);
     this.follower = follow(app.store, (frame) => this.concerns(frame), () => this.load());
@@ -93,7 +98,8 @@ class ReviewDialog {
     this.dialog = show({
       title: subject.title, cancel: 'Close',
       body: split([this.wrong, this.refusal, standing, this.notices.problems, this.groups.summary, this.notices.warnings,
-        this.secondNote, this.about, this.groups.el, this.layouts, this.notices.routine, this.age], [subject.form, this.shown]),
+        this.secondNote, this.about, this.groups.el, this.layouts, this.notices.routine, this.age, this.anyContents.el],
+      [subject.form, this.shown]),
       buttons: [this.reject, this.later, this.confirmation.el, this.go],
       closed: () => {
         this.follower.stop();
@@ -174,7 +180,9 @@ class ReviewDialog {
       review?.image_waits?.map((text) => h('p.note', null, text)),
       review?.roll_text && h('p.note.info', null, review.roll_text)]);
     const reports = rows.filter((row) => row.start?.in_advance).map((row) => when(row.start?.reported_at));
-    keep(this.age, reports, () => reports.length > 0 && `Disks are shown as last reported, up to ${span(now - Math.min(...reports))} ago. ${checkedAgain}`);
+    this.anyContents.paint(rows);
+    const ifChanged = this.anyContents.count(rows) ? 'Data that is not shown here will be erased too.' : checkedAgain;
+    keep(this.age, [reports, ifChanged], () => reports.length > 0 && `Disks are shown as last reported, up to ${span(now - Math.min(...reports))} ago. ${ifChanged}`);
   }
 
   /** Set if the selected machines need a second approver. @returns {API.Second|undefined} */
@@ -231,7 +239,8 @@ class ReviewDialog {
     const some = (/** @type {number} */ n, /** @type {string} */ what) => (n ? `${n < disks ? `, ${n}` : ''} with ${what}` : '');
     const purpose = [unknown && `shut down ${machines(unknown)} with unknown disks`,
       disks && `erase ${plural(disks, 'disk', 'disks')}${some(os, 'an OS')}`].filter(Boolean).join(' and ');
-    const danger = some(data, 'data') + (atRisk ? ` (${atRisk} more with data at risk)` : '');
+    const danger = some(data, 'data') + some(this.anyContents.count(planned), 'any contents')
+      + (atRisk ? ` (${atRisk} more with data at risk)` : '');
     if (this.subject.isOneMachine && disks && confirmation.askForSerials(planned[0], purpose, danger)) return;
     if (purpose) confirmation.askForCount(disks + unknown, purpose, danger);
     else confirmation.say('Nothing is erased yet.');
@@ -271,8 +280,9 @@ class ReviewDialog {
     if (!review) return;
     const over_cap = this.secondPerson.isLifted(this.second) || undefined;
     const restart = ticks.rows((line) => line.ticked && allowsRestart(line.row.start)).length > 0 || undefined;
+    const any_contents = this.anyContents.count(ticks.rows((line) => line.ticked)) > 0 || undefined;
     const mayWait = this.isFirstApproval || review.roll || !approval.confirm;
-    const { place, batch, notice } = await this.subject.approve({ ...approval, over_cap, restart }, review, this.confirmation.serials);
+    const { place, batch, notice } = await this.subject.approve({ ...approval, over_cap, restart, any_contents }, review, this.confirmation.serials);
     this.dialog.close();
     this.app.clearSelection();
     if (!this.stays) this.app.go(place);

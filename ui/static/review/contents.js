@@ -5,7 +5,7 @@ import { diskID } from '../lib/text.js';
 
 /** @import * as API from '../types.js' */
 /** @typedef {import('../lib/text.js').Disk} Disk */
-/** @typedef {{role?: string, text: string, read_only?: boolean}} Contents */
+/** @typedef {{role?: string, text: string, read_only?: boolean, unseen?: boolean}} Contents */
 /** @typedef {{disk_contents?: (Disk & Contents)[], others_at_risk?: boolean}} Described */
 
 /** @param {Disk} a @param {Disk} b */

@@ -43,7 +43,7 @@ export function rowOf(offer, machine) {
   /** @param {API.PlanDisk} d @returns {API.DiskSummary} */
   const summary = (d) => ({
     id: diskID(d), model: d.model ?? '', size_bytes: d.size_bytes, contents_text: contentsOf(offer, d).text,
-    role: blank(d.contents) ? 'blank' : 'data', kept_as: purposeOf(layout, d),
+    role: blank(d.contents) && !contentsOf(offer, d).unseen ? 'blank' : 'data', kept_as: purposeOf(layout, d),
     external: machine.summary?.disks?.find(({ id }) => id === diskID(d))?.external,
   });
   const isAtRisk = (/** @type {API.PlanDisk} */ d) => offer.others_at_risk && !contentsOf(offer, d).read_only;

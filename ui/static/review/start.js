@@ -6,7 +6,8 @@ import { span, when } from '../lib/text.js';
 
 /** @import * as API from '../types.js' */
 
-export const checkedAgain = 'Nothing is erased unless the agent confirms that the disk still matches this review.';
+export const checkedAgain = 'Nothing is erased unless the agent confirms that the disk still matches this review, '
+  + 'so a machine may stop for a second approval.';
 
 /** @param {API.Start} start @param {number} now */
 const lastSeen = (start, now) => `The disks were last scanned ${span(now - when(start.reported_at))} ago.`;

@@ -1,0 +1,122 @@
+package api
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/lpmos/lpmos/agent/plain"
+	"github.com/lpmos/lpmos/agent/quirks"
+	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/ui/api/types"
+	"github.com/lpmos/lpmos/ui/api/view"
+)
+
+// This file decides which disks can be approved by identity. That takes vendor knowledge, which the rules do not have.
+
+// diskCensus counts how many disks in the fleet have each serial number and WWN.
+type diskCensus struct{ serials, wwns map[string]int }
+
+func countDisks(st *fleet.State) *diskCensus {
+	c := &diskCensus{serials: map[string]int{}, wwns: map[string]int{}}
+	for _, m := range st.Machines() {
+		if m.Inventory == nil {
+			continue
+		}
+		for _, d := range m.Inventory.Disks {
+			c.serials[d.Serial]++
+			c.wwns[d.WWN]++
+		}
+	}
+	return c
+}
+
+func (c *diskCensus) isUnique(id wire.DiskID) bool {
+	hasOwnSerial := c.serials[id.Serial] == 1 && !quirks.Placeholder(id.Serial)
+	hasOwnWWN := c.wwns[id.WWN] == 1 && isAssignedWWN(id.WWN)
+	return hasOwnSerial || hasOwnWWN
+}
+
+// isAssignedWWN rejects placeholders such as 0x5000000000000001, and IDs that merely repeat the model and serial number.
+func isAssignedWWN(wwn string) bool {
+	for _, prefix := range []string{"0x", "naa.", "eui.", "uuid."} {
+		digits, hasPrefix := strings.CutPrefix(strings.ToLower(wwn), prefix)
+		if hasPrefix {
+			significant := len(digits) - strings.Count(digits, "0") - strings.Count(digits, "-")
+			return significant > 2 && !quirks.Placeholder(digits)
+		}
+	}
+	return false
+}
+
+// anyContentsOffer says what an approval by identity would cover. It is nil unless the row is approved in advance.
+func (d *batchDraft) anyContentsOffer(row *draftRow) *types.AnyContents {
+	if d.state.Level() < fleet.LevelObserved || row.err != nil || !row.task.InAdvance || row.task.Plan == nil {
+		return nil
+	}
+	if d.census == nil {
+		d.census = countDisks(d.state)
+	}
+	offer := &types.AnyContents{}
+	var excluded []string
+	for _, disk := range row.task.Plan.Disks() {
+		if fleet.IsFixedLocalDisk(row.machine, disk.DiskID) && d.census.isUnique(disk.DiskID) {
+			offer.Disks = append(offer.Disks, disk.DiskID)
+		} else {
+			excluded = append(excluded, disk.String())
+		}
+	}
+	if len(excluded) > 0 {
+		offer.Limit = "the machine still stops for a second approval if the contents of " + plain.Disks(excluded) +
+			" changed, because only fixed local disks with a unique serial number or WWN can be approved by identity"
+	}
+	return offer
+}
+
+// offerAnyContents completes a review whose Second is set.
+func (s *Server) offerAnyContents(v *types.Review, d *batchDraft) {
+	for i, row := range d.rows {
+		offer := d.anyContentsOffer(row)
+		v.Machines[i].AnyContents = offer
+		if offer == nil || v.Second.First == "" {
+			continue
+		}
+		first := row.task.ValidFirstApproval(s.cfg.Now())
+		if first != nil && first.AnyContents == nil {
+			offer.Limit = "this has no effect in a second approval, because " + first.By + " approved only the contents shown"
+		}
+	}
+}
+
+// firstApprovalNotices tells a second approver that the first has approved disks by identity.
+func (s *Server) firstApprovalNotices(t *fleet.Task) []types.Notice {
+	first := t.ValidFirstApproval(s.cfg.Now())
+	if first == nil || first.AnyContents == nil || !t.InAdvance {
+		return nil
+	}
+	return view.Warnings("First approval covers any contents", first.By+" approved erasing the disks whatever they "+
+		"now hold; this applies only if you also choose that option when you approve the batch (--any-contents)")
+}
+
+// approveAnyContents adds the disks that the review has offered to each plan.
+func (d *batchDraft) approveAnyContents(plans []fleet.BatchPlan) error {
+	if err := d.state.CheckLevel(fleet.LevelObserved, "approve disks with any contents"); err != nil {
+		return err
+	}
+	places := map[string][]int{} // by plan hash, which also names the machine
+	for _, row := range d.rows {
+		offer := d.anyContentsOffer(row)
+		if offer == nil {
+			continue
+		}
+		for i, disk := range row.task.Plan.Disks() {
+			if slices.Contains(offer.Disks, disk.DiskID) {
+				places[row.task.PlanHash] = append(places[row.task.PlanHash], i)
+			}
+		}
+	}
+	for i := range plans {
+		plans[i].AnyContents = places[plans[i].PlanHash]
+	}
+	return nil
+}
