@@ -37,6 +37,7 @@ func (r *machineResource) Read(ctx context.Context, req resource.ReadRequest, re
 	}
 	r.protect(waiting, m)
 	warnOfDrift(state, m, &resp.Diagnostics)
+	warnOfManualChanges(state, r.exactImage(waiting, state, m), m, &resp.Diagnostics)
 	state.results = state.keepingSystem(resultsOf(m, state.AllocationID.ValueString()))
 	resp.Diagnostics.Append(resp.State.Set(ctx, state)...)
 }

@@ -76,7 +76,7 @@ func (r batchRack) ask(route string, body any, status int, texts ...string) []by
 	method, path, _ := strings.Cut(route, " ")
 	request, w := httptest.NewRequest(method, "/api/v1"+path, bytes.NewReader(raw)), httptest.NewRecorder()
 	request.Header.Set("Content-Type", "application/json")
-	auth.As(r.caller, r.server).ServeHTTP(w, request)
+	serveChecked(auth.As(r.caller, r.server), w, request)
 	if w.Code != status {
 		r.Fatalf("%s answered %d, want %d: %.2000s", route, w.Code, status, w.Body)
 	}

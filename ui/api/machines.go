@@ -115,6 +115,7 @@ func (s *Server) getMachine(ctx context.Context, in *machineID) (_ *struct{ Body
 	v := withBMC(ctx, s.Presenter().FullMachine(m, t, events), m)
 	v.InstalledWith, v.Login, v.Rescue = with, login.login(m), rescueLogin(m, events)
 	v.RecoveryKeys = len(keys)
+	warnOfReplacedNIC(&v, login)
 	v.Emergency = s.emergencyOffers(ctx, m.ID)
 	if inv := m.Inventory; inv != nil {
 		v.CardPlaces, v.Modules = cardPlaces(inv), quirks.Modules(inv.Memory)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/api/types"
+	"github.com/lpmos/lpmos/ui/api/view"
 	"github.com/lpmos/lpmos/ui/auth"
 	"github.com/lpmos/lpmos/ui/hostlist"
 )
@@ -32,6 +33,7 @@ func (s *Server) exportHosts(ctx context.Context, in *exportHostsIn) (*exportHos
 	p, present := s.Picture(), s.Presenter()
 	isAdmin := auth.Admin.Met(auth.CallerOf(ctx))
 	hosts := make([]hostlist.Host, len(machines))
+	users := sshUsers{}
 	for i, m := range machines {
 		t := p.Task(m.TaskID)
 		phase, _ := present.Phase(m, t)
@@ -44,6 +46,10 @@ func (s *Server) exportHosts(ctx context.Context, in *exportHostsIn) (*exportHos
 			}
 		}
 		hosts[i].BondMACs = fleet.JoinBonds(m.Bonds())
+		if in.Format == "ansible" || in.Format == "ansible-yaml" {
+			hosts[i].Ansible = s.ansibleFacts(m, users)
+			hosts[i].Ansible.Booted = view.Booted(m, t, phase)
+		}
 	}
 	file, err := hostlist.Write(in.Format, hosts, in.Domain)
 	if err != nil {

@@ -73,7 +73,7 @@ func filterSubject(m types.Machine, t *fleet.Task) filter.Machine {
 		Vendor:    m.Summary.Vendor, Product: m.Summary.Product, Firmware: m.Summary.Firmware,
 		Power: cmp.Or(m.Power.State, "unknown"), Labels: m.Labels, Note: m.Note, OutOfService: m.OutOfService,
 		Stalled: m.Stall != nil, Protected: m.Protected, Unseen: !m.UnseenSince.IsZero(),
-		OldImage: m.OldImage != "", Drifted: m.Drift != "", Encrypted: m.Encrypted,
+		OldImage: m.OldImage != "", Drifted: m.Drift != "", Encrypted: m.Encrypted, Booted: m.Booted,
 	}
 	f.Health, f.Hardware = cmp.Or(string(m.Health), "unknown"), m.Hardware
 	f.NeedsYou = len(m.Problems) > 0

@@ -123,7 +123,7 @@ func publish(doc huma.OpenAPI) ([]byte, error) {
 	schemas := newRegistry()
 	for name, schema := range doc.Components.Schemas.Map() {
 		if name != "ErrorModel" && name != "ErrorDetail" { // huma's, which asProblem replaces
-			schemas.Map()[name] = new(*schema)
+			schemas.Map()[name] = withNulls(*schema, doc.Components.Schemas.TypeFromRef("#/components/schemas/"+name))
 		}
 	}
 	doc.Components = &huma.Components{Schemas: schemas, SecuritySchemes: doc.Components.SecuritySchemes}

@@ -194,7 +194,7 @@ func (p *accounts) ask(who, method, path, body string, header ...string) *httpte
 		r.AddCookie(&http.Cookie{Name: p.s.Auth().CookieName(r), Value: secretOf(who)})
 	}
 	w := httptest.NewRecorder()
-	p.s.Auth().Middleware(p.s).ServeHTTP(w, r)
+	serveChecked(p.s.Auth().Middleware(p.s), w, r)
 	return w
 }
 

@@ -269,6 +269,7 @@ func (s *Server) bootPlan(machine, profile, disk string, alsoDisks []string) (*f
 	v := types.Preview{Plan: finding.DisplayPlan(&plan), PlanHash: plan.Hash(), Confirm: fleet.Confirm(&plan)}
 	v.DiskContents = view.PlanContents(m, &plan)
 	v.Warnings = view.NoticeTexts(s.judge(m, fleet.Settings{}).warnings)
+	s.cfg.Cluster.View(func(st *fleet.State) { v.Warnings = append(v.Warnings, unusedSettings(st, m, p)...) })
 	s.plans.remember(v.PlanHash, v.Plan)
 	return p, v, nil
 }

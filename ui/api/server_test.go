@@ -28,7 +28,7 @@ func call(s http.Handler, method, path, body string, header ...string) *httptest
 		r.Header.Set(header[i], header[i+1])
 	}
 	w := httptest.NewRecorder()
-	apitest.SignedIn(s).ServeHTTP(w, r)
+	serveChecked(apitest.SignedIn(s), w, r)
 	return w
 }
 

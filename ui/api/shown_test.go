@@ -33,7 +33,7 @@ func TestARequestAppliesToTheRevisionThatWasShown(t *testing.T) {
 		request.Header.Set("Content-Type", "application/json")
 		request.Header.Set(types.ShownHeader, shown)
 		w := httptest.NewRecorder()
-		auth.As(r.caller, r.server).ServeHTTP(w, request)
+		serveChecked(auth.As(r.caller, r.server), w, request)
 		if w.Code != want {
 			t.Fatalf("%s with revision %q: got %d, want %d: %.500s", path, shown, w.Code, want, w.Body)
 		}

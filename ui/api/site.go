@@ -17,10 +17,12 @@ import (
 )
 
 type applySiteIn struct {
-	DryRun  bool   `query:"dry_run" doc:"Preview the changes without applying them"`
-	Prune   bool   `query:"prune" doc:"Remove objects that are not in the site configuration. Only affects object types that the configuration includes"`
-	RunID   string `query:"run_id" maxLength:"64" doc:"Caller-defined ID that identifies this run in GET /site/run"`
-	RawBody []byte `contentType:"application/octet-stream"`
+	DryRun      bool   `query:"dry_run" doc:"Preview the changes without applying them"`
+	Prune       bool   `query:"prune" doc:"Remove objects that are not in the site configuration. Only affects object types that the configuration includes"`
+	RunID       string `query:"run_id" maxLength:"64" doc:"Caller-defined ID that identifies this run in GET /site/run"`
+	Partial     bool   `query:"partial" doc:"With dry_run, skip BMC settings and webhooks, and preview changes that only an admin can apply"`
+	RefuseRisky bool   `query:"refuse_risky" doc:"Fail with status 409 and change nothing if any change has cautions"`
+	RawBody     []byte `contentType:"application/octet-stream"`
 }
 
 // Resolve lifts the time limits: thousands of machines take longer than other requests.
@@ -70,6 +72,9 @@ func (s *Server) applySite(ctx context.Context, in *applySiteIn) (types.SiteRepo
 	if reflect.ValueOf(want).IsZero() {
 		return types.SiteReport{}, types.NewProblem(http.StatusBadRequest, "the site configuration is empty; use GET /site to export a starting point")
 	}
+	if in.Partial && !in.DryRun {
+		return types.SiteReport{}, types.NewProblem(http.StatusBadRequest, "partial requires dry_run")
+	}
 	if err := s.checkLevel("apply a site configuration"); err != nil {
 		return types.SiteReport{}, err
 	}
@@ -78,7 +83,7 @@ func (s *Server) applySite(ctx context.Context, in *applySiteIn) (types.SiteRepo
 		if err != nil {
 			return types.SiteReport{}, err
 		}
-		plan := s.newSitePlan(ctx, before, &want, in.Prune)
+		plan := s.newSitePlan(ctx, before, &want, in)
 		if err := plan.make(); err != nil {
 			return types.SiteReport{}, err
 		}

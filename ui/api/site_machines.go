@@ -224,6 +224,9 @@ func replacing(was, want map[string]string) map[string]string {
 
 // machineBMC puts what changes about the BMC into the record, and returns the password if it has to be stored.
 func (p *sitePlan) machineBMC(path string, want site.Machine, old *fleet.Machine, record *types.MachineRecord) *people.Secret {
+	if p.partial {
+		return nil
+	}
 	moves := strings.TrimSpace(want.BMC) != old.BMC
 	if hasMadeAccount(old) && want.BMCUser == "" && want.BMCPassword == nil {
 		if moves && p.isAdmin() {

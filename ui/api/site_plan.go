@@ -21,6 +21,8 @@ type sitePlan struct {
 	prune  bool
 	before *fleet.State
 
+	dryRun, partial, refuseRisky bool
+
 	server *Server // on trial
 	trial  *trial
 	needs  map[string]auth.Need // by route
@@ -29,8 +31,9 @@ type sitePlan struct {
 
 	report      types.SiteReport
 	mistakes    []types.FieldError
-	forbidden   bool     // one of the mistakes is that the caller may not do something
-	keptSecrets []string // the references that were not at hand
+	risks       []types.FieldError // the cautions of the changes
+	forbidden   bool               // one of the mistakes is that the caller may not do something
+	keptSecrets []string           // the references that were not at hand
 }
 
 // siteKind is a kind of object. Whoever may use its routes may change it through a site.
@@ -56,8 +59,9 @@ const (
 	SiteRemove = "remove"
 )
 
-func (s *Server) newSitePlan(ctx context.Context, before *fleet.State, want *site.Site, prune bool) *sitePlan {
-	p := &sitePlan{ctx: ctx, before: before, want: want, prune: prune, needs: s.Routes(), report: types.SiteReport{Changes: []types.SiteChange{}}}
+func (s *Server) newSitePlan(ctx context.Context, before *fleet.State, want *site.Site, in *applySiteIn) *sitePlan {
+	p := &sitePlan{ctx: ctx, before: before, want: want, prune: in.Prune, dryRun: in.DryRun, partial: in.Partial, refuseRisky: in.RefuseRisky,
+		needs: s.Routes(), report: types.SiteReport{Changes: []types.SiteChange{}}}
 	p.server, p.trial = s.onTrial(p.before)
 	return p
 }
@@ -73,6 +77,9 @@ func (p *sitePlan) make() error {
 	}
 	if len(p.want.Machines) > fleet.MaxMachines {
 		p.refuse(machineKind.key, "%s", site.TooManyMachines(len(p.want.Machines)))
+	}
+	if p.partial {
+		p.skipAdminsParts()
 	}
 	p.checkAdminsParts()
 	if len(p.mistakes) > 0 {
@@ -102,6 +109,9 @@ func (p *sitePlan) make() error {
 	p.checkPower()
 	if len(p.mistakes) > 0 {
 		return p.refusal()
+	}
+	if p.refuseRisky && len(p.risks) > 0 {
+		return p.riskRefusal()
 	}
 	if len(p.keptSecrets) > 0 {
 		p.note("these secrets were not provided and remain unchanged: %s", someOf(p.keptSecrets))
@@ -169,6 +179,9 @@ func (p *sitePlan) propose(body fleet.Body) error {
 }
 
 func (p *sitePlan) refusal() *types.Problem {
+	for _, secret := range p.report.MissingSecrets { // an apply starts with a dry run, and lists all obstacles at once
+		p.refuse(secret.Path, "%s", secret.Text)
+	}
 	status, first := http.StatusBadRequest, p.mistakes[0]
 	if p.forbidden {
 		status = http.StatusForbidden
@@ -203,13 +216,20 @@ func noteChange[T site.Object[T]](p *sitePlan, kind siteKind, path, name string,
 }
 
 func (p *sitePlan) add(change types.SiteChange, path, route string) {
+	what := strings.TrimSpace(change.Action + " " + change.Kind + " " + change.Name)
 	if !p.mayUse(route) {
-		p.forbid(path, strings.TrimSpace(change.Action+" "+change.Kind+" "+change.Name))
+		p.forbid(path, what)
+	}
+	for _, caution := range change.Cautions {
+		p.risks = append(p.risks, types.FieldError{Location: "body." + path, Message: "it is risky to " + what + ": " + caution})
 	}
 	p.report.Changes = append(p.report.Changes, change)
 }
 
 func (p *sitePlan) mayUse(route string) bool {
+	if p.partial {
+		return true // it is a dry run of what an admin will apply
+	}
 	need, exists := p.needs[strings.Replace(route, " ", " /api/v1", 1)]
 	return exists && need.Met(auth.CallerOf(p.ctx))
 }
@@ -234,12 +254,13 @@ func someOf(names []string) string {
 }
 
 // secret returns the value of a reference, or else the one that the cluster has, which may be empty.
-func (p *sitePlan) secret(path string, r *site.Reference, stored string) string {
+// If there is neither, a dry run continues with the placeholder.
+func (p *sitePlan) secret(path string, r *site.Reference, stored, placeholder string) string {
 	switch {
 	case r.Value != "":
 		return r.Value
 	case stored == "":
-		p.refuse(path, "%s is missing or empty, and the cluster has no stored value; provide the secret", clip(r.String()))
+		return p.missingSecret(path, r, placeholder)
 	default:
 		p.keptSecrets = append(p.keptSecrets, clip(r.File+r.Env))
 	}
@@ -254,7 +275,7 @@ func (p *sitePlan) password(path string, r *site.Reference, stored people.Secret
 	case r == nil:
 		return ""
 	case r.Value == "":
-		return people.Secret(p.secret(path, r, string(stored)))
+		return people.Secret(p.secret(path, r, string(stored), placeholderText))
 	case len(r.Value) > maxPassword || strings.ContainsAny(r.Value, "\r\n"):
 		p.refuse(path, "%s must contain only the password, as a single line of at most %d bytes", clip(r.String()), maxPassword)
 	case bmcs == nil:

@@ -34,7 +34,7 @@ func (p *sitePlan) putPresets() {
 		if is == nil || was != nil && len(site.Compare(was, is)) == 0 {
 			continue
 		}
-		if !p.isPretended(is.Image) {
+		if !p.isPretended(is.Image) && !p.lacksSecret(path+".user_data_from") {
 			warnings, err := p.server.presetWarnings(is.Settings)
 			p.failed(path, err)
 			p.warn(path, withholdWarnings(want.UserDataFrom, warnings)...)
@@ -75,7 +75,7 @@ func (p *sitePlan) putPreset(path string, want site.Preset) {
 		if want.UserData != "" {
 			p.refuse(path+".user_data_from", "specify either user_data or user_data_from, not both")
 		}
-		want.UserData, want.UserDataFrom = p.secret(path+".user_data_from", from, cmp.Or(old, &fleet.Preset{}).UserData), nil
+		want.UserData, want.UserDataFrom = p.secret(path+".user_data_from", from, cmp.Or(old, &fleet.Preset{}).UserData, placeholderUserData), nil
 	}
 	want.Settings = want.WithTidyDisks()
 	if old != nil && len(site.Compare(sitePreset(old), &want)) == 0 {

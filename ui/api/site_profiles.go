@@ -103,7 +103,7 @@ func (p *sitePlan) profileOf(path string, want *site.Profile) fleet.Profile {
 			if j := slices.IndexFunc(stored, func(old fleet.AnswerFile) bool { return old.Name == a.Name }); j >= 0 {
 				storedText = stored[j].Text
 			}
-			a.Text = p.secret(at, a.TextFrom, storedText)
+			a.Text = p.secret(at, a.TextFrom, storedText, placeholderText)
 		}
 		out.Answers = append(out.Answers, fleet.AnswerFile{Name: a.Name, Text: a.Text})
 	}

@@ -55,7 +55,7 @@ func (r *siteRig) send(text, query string) (status int, report types.SiteReport,
 	_ = source.Resolve(func(name string) string { return name })
 	body, _ := json.Marshal(source.Site)
 	w := httptest.NewRecorder()
-	auth.As(auth.Caller{Name: "anna", Role: r.role}, r.server).ServeHTTP(w, httptest.NewRequest(http.MethodPost, "/api/v1/site/apply?"+query, bytes.NewReader(body)))
+	serveChecked(auth.As(auth.Caller{Name: "anna", Role: r.role}, r.server), w, httptest.NewRequest(http.MethodPost, "/api/v1/site/apply?"+query, bytes.NewReader(body)))
 	if w.Code == http.StatusOK {
 		_ = json.Unmarshal(w.Body.Bytes(), &report)
 		return w.Code, report, ""
@@ -325,7 +325,7 @@ func TestSiteQuotesNoTextThatItRefersTo(t *testing.T) {
 		body, _ := json.Marshal(source.Site)
 		body = regexp.MustCompile(`"env":"(\\.|[^"\\])*"`).ReplaceAll(body, []byte(`"env":"TEXT"`))
 		w := httptest.NewRecorder()
-		auth.As(auth.Caller{Name: "anna", Role: r.role}, r.server).ServeHTTP(w, httptest.NewRequest(http.MethodPost, "/api/v1/site/apply", bytes.NewReader(body)))
+		serveChecked(auth.As(auth.Caller{Name: "anna", Role: r.role}, r.server), w, httptest.NewRequest(http.MethodPost, "/api/v1/site/apply", bytes.NewReader(body)))
 		r.has(w.Body, "the variable TEXT", want)
 		if strings.Contains(w.Body.String(), "hunter") {
 			t.Errorf("the answer quotes the text: %s", w.Body)

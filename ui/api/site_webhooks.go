@@ -39,7 +39,7 @@ func (p *sitePlan) putWebhooks() {
 		p.failed(path, p.propose(fleet.ChooseEvents{Name: want.Name, Events: want.Events}))
 		is := p.trial.state.Webhook(want.Name)
 		var cautions []string
-		if old != nil && old.Host != is.Host {
+		if old != nil && old.Host != is.Host && !p.lacksSecret(path+".url") {
 			cautions = append(cautions, "events will be sent to "+is.Host+" instead of "+old.Host)
 		}
 		noteChange(p, webhookKind, path, want.Name, p.server.siteWebhook(old), p.server.siteWebhook(is), cautions...)
@@ -54,9 +54,9 @@ func (p *sitePlan) putWebhookTarget(path string, want site.Webhook, old *fleet.W
 	}
 	mistakes := len(p.mistakes)
 	oldURL, oldSecret := p.server.openWebhook(old)
-	address, secret := p.secret(path+".url", cmp.Or(want.URL, &site.Reference{}), oldURL), oldSecret
+	address, secret := p.secret(path+".url", cmp.Or(want.URL, &site.Reference{}), oldURL, placeholderURL), oldSecret
 	if want.Secret != nil {
-		secret = strings.TrimSpace(p.secret(path+".secret", want.Secret, oldSecret))
+		secret = strings.TrimSpace(p.secret(path+".secret", want.Secret, oldSecret, placeholderWebhookSecret))
 	}
 	if len(p.mistakes) > mistakes || address == "" {
 		return false
@@ -77,8 +77,10 @@ func (p *sitePlan) putWebhookTarget(path string, want site.Webhook, old *fleet.W
 		p.refuse(path+".secret", "%v", err)
 		return false
 	}
-	if refusal := hooks.Refuses(p.ctx, u); refusal != nil {
-		p.warn(path+".url", refusal.Error())
+	if !p.lacksSecret(path + ".url") {
+		if refusal := hooks.Refuses(p.ctx, u); refusal != nil {
+			p.warn(path+".url", refusal.Error())
+		}
 	}
 	return !p.failed(path, p.propose(fleet.PutWebhook{Name: want.Name, Host: u.Host, Sealed: sealed, Events: want.Events}))
 }

@@ -129,3 +129,20 @@ test('a batch shows the phases of each machine, failures first', async (t) => {
   const wanted = { 'm-1': 'done done done', 'm-3': 'done done running', 'm-4': 'done running pending', 'm-10': 'pending pending pending' };
   for (const [id, want] of Object.entries(wanted)) assert.equal(await phases(`tr:has([href="#/m/${id}"])`), want, id);
 });
+
+test('one machine gets its static IP in the review', async (t) => {
+  const node = await startNode({ machines: 1, phase: 'discovered' });
+  const page = await visit(t, `${node.url}#/m/m-1`);
+  await page.click('[data-act=install]');
+  await page.click('summary:has-text("More settings")');
+  assert.equal(await page.isVisible('#f-address'), false);
+  await page.selectOption('[id="f-network.static"]', 'static');
+  await page.fill('#f-address', '192.0.2.999');
+  await page.click('[data-do=save-address]');
+  await page.waitForSelector('#f-address[aria-invalid=true]');
+  await page.fill('#f-address', '192.0.2.9/24');
+  await page.waitForSelector('dialog footer:has-text("Save the static IP")');
+  await page.press('#f-address', 'Enter');
+  await page.waitForSelector('#shown:has-text("192.0.2.9")');
+  assert.equal((await node.api('machines/m-1')).address, '192.0.2.9/24');
+});

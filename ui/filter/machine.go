@@ -25,7 +25,7 @@ type Machine struct {
 	Hardware                  *Hardware // nil until it has reported
 
 	NeedsYou, Stalled, Protected, Unseen bool
-	OldImage, Drifted, Encrypted         bool
+	OldImage, Drifted, Encrypted, Booted bool
 }
 
 // field is something that a term can name.
@@ -66,7 +66,7 @@ var fields = []field{
 	{name: "batch", whole: true, values: func(m *Machine) []string { return []string{m.Batch} }},
 	{name: "region", whole: true, values: func(m *Machine) []string { return []string{m.Region} }},
 	{name: "needs", whole: true, choices: []string{"you"}, values: func(m *Machine) []string { return []string{flag(m.NeedsYou, "you")} }},
-	{name: "is", bare: opaque, whole: true, choices: []string{"stalled", "protected", "out-of-service", "unseen", "degraded", "rebuilding", "unreported", "free", "held", "returning", "old-image", "drifted", "encrypted"},
+	{name: "is", bare: opaque, whole: true, choices: []string{"stalled", "protected", "out-of-service", "unseen", "degraded", "rebuilding", "unreported", "free", "held", "returning", "old-image", "drifted", "encrypted", "booted"},
 		values: flags, later: laterFlags},
 }
 
@@ -114,7 +114,7 @@ func flags(m *Machine) []string {
 }
 
 func laterFlags(m *Machine) []string {
-	return []string{flag(m.OldImage, "old-image"), flag(m.Drifted, "drifted"), flag(m.Encrypted, "encrypted")}
+	return []string{flag(m.OldImage, "old-image"), flag(m.Drifted, "drifted"), flag(m.Encrypted, "encrypted"), flag(m.Booted, "booted")}
 }
 
 func flag(set bool, name string) string {

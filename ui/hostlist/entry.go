@@ -247,6 +247,9 @@ func (w *walker) first(field string) string {
 // LPMOS exports, it may be a lease, which an import must not make permanent.
 func (w *walker) useAnsibleHost() {
 	isExport := slices.ContainsFunc(w.leaves, func(l leaf) bool { return l.name == "lpmos_id" })
+	if isExport {
+		w.leaves = slices.DeleteFunc(w.leaves, func(l leaf) bool { return slices.Contains(loginVars, l.name) })
+	}
 	hasAddress := w.first("address") != ""
 	for i := range w.leaves {
 		l := &w.leaves[i]

@@ -13,6 +13,20 @@ import (
 
 var notInGroup = regexp.MustCompile(`[^\pL\pN_]`)
 
+// AnsibleFacts are what only an Ansible inventory says about a host.
+type AnsibleFacts struct {
+	User     string
+	Port     int // 0 if the host has no known SSH server
+	HostKeys []string
+	Booted   bool
+
+	Pool, Holder, Preset string
+}
+
+// loginVars describe the installed OS, so an import ignores them. They are not named ansible_user and
+// ansible_port, which would override the user's own -u and remote_user.
+var loginVars = []string{"lpmos_user", "lpmos_port", "lpmos_host_keys"}
+
 // inventoryHost is a host with what Ansible is told about it.
 type inventoryHost struct {
 	Host
@@ -22,7 +36,8 @@ type inventoryHost struct {
 // textVars are the variables that are text, without the empty ones.
 func (h inventoryHost) textVars() []cell {
 	all := []cell{{"ansible_host", h.Reachable}, {"lpmos_id", h.ID}, {"lpmos_state", h.State},
-		{"lpmos_serial", h.Serial}, {"lpmos_note", h.Note}, {"lpmos_bmc", h.BMC}, {"lpmos_bmc_user", h.BMCUser}}
+		{"lpmos_serial", h.Serial}, {"lpmos_note", h.Note}, {"lpmos_bmc", h.BMC}, {"lpmos_bmc_user", h.BMCUser},
+		{"lpmos_user", h.Ansible.User}}
 	return slices.DeleteFunc(all, func(c cell) bool { return c.value == "" })
 }
 
@@ -43,6 +58,14 @@ func (w *writer) inventory() (hosts []inventoryHost, groups map[string][]string)
 		in := map[string]bool{"lpmos": true, "lpmos_" + h.State: true}
 		if h.OutOfService != "" {
 			in["lpmos_out_of_service"] = true
+		}
+		if h.Ansible.Booted {
+			in["lpmos_booted"] = true
+		}
+		for _, c := range []cell{{"pool", h.Ansible.Pool}, {"holder", h.Ansible.Holder}, {"preset", h.Ansible.Preset}} {
+			if c.value != "" {
+				in[groupName("lpmos_"+c.name, c.value)] = true
+			}
 		}
 		for key, value := range h.Labels {
 			in[groupName(key, value)] = true
@@ -67,6 +90,14 @@ func (w *writer) ansible() {
 		vars := map[string]any{"lpmos_labels": labels, "lpmos_macs": append([]string{}, h.MACs...)}
 		for _, v := range h.textVars() {
 			vars[v.name] = notJinja(v.value)
+		}
+		if h.Ansible.Port != 0 {
+			keys := []any{}
+			for _, key := range h.Ansible.HostKeys {
+				keys = append(keys, notJinja(key))
+			}
+			vars["lpmos_port"] = h.Ansible.Port
+			vars["lpmos_host_keys"] = keys
 		}
 		hostvars[h.alias] = vars
 	}
@@ -94,6 +125,13 @@ func (w *writer) ansibleYAML() {
 			_, _ = fmt.Fprintf(w, "      %s: %s\n", v.name, notJinjaYAML(v.value))
 		}
 		_, _ = fmt.Fprintf(w, "      lpmos_macs: [%s]\n", yamlText(h.MACs...))
+		if h.Ansible.Port != 0 {
+			var keys []string
+			for _, key := range h.Ansible.HostKeys {
+				keys = append(keys, notJinjaYAML(key))
+			}
+			_, _ = fmt.Fprintf(w, "      lpmos_port: %d\n      lpmos_host_keys: [%s]\n", h.Ansible.Port, strings.Join(keys, ", "))
+		}
 		if len(h.Labels) == 0 {
 			w.WriteString("      lpmos_labels: {}\n")
 			continue

@@ -55,7 +55,8 @@ type Host struct {
 	OtherAddresses map[string]string `json:"other_addresses,omitempty"` // by MAC
 
 	// These are only written, and only to the formats that cannot be read.
-	ID, State, Reachable string `json:"-"`
+	ID, State, Reachable string       `json:"-"`
+	Ansible              AnsibleFacts `json:"-"`
 }
 
 // IP is the address without its prefix length.

@@ -41,6 +41,7 @@ type schema struct {
 	Required   []string
 	Properties map[string]*schema
 	Items      *schema
+	AnyOf      []*schema
 }
 
 // parameters describes an operation's parameters as the fields of one object.
@@ -56,6 +57,10 @@ func (op operation) parameters() *schema {
 }
 
 func (d *document) resolve(s *schema) *schema {
+	// Releases up to 0.6 sent null for these objects too, but did not declare it.
+	if s != nil && len(s.AnyOf) == 2 && s.AnyOf[1].Type == "null" {
+		s = s.AnyOf[0]
+	}
 	if s != nil && s.Ref != "" {
 		return d.Components.Schemas[path.Base(s.Ref)]
 	}

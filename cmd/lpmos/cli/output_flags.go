@@ -98,7 +98,10 @@ func checkOutputFlags(cmd *cobra.Command, node *Node, list *listView) error {
 		if len(list.Columns) == 0 {
 			return errors.New("--columns requires at least one column name")
 		}
-		forms = append(forms, "--columns")
+		choosesCSVColumns := SubcommandPath(cmd) == "machine list" && cmd.Flag("format").Value.String() == "csv"
+		if !choosesCSVColumns {
+			forms = append(forms, "--columns")
+		}
 	}
 	if list != nil && list.Quiet {
 		forms = append(forms, "--quiet")

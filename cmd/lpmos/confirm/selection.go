@@ -28,7 +28,7 @@ const FilterHelp = `A filter is a list of terms. A machine must match every term
   -rack=r7      excludes machines that match the term
   state=failed  also declared, discovered, waiting, installing, installed, degraded and more
   is:protected  also is:stalled, is:unseen, is:out-of-service and needs:attention
-  is:drifted    differs from its preset; also is:old-image and is:encrypted
+  is:drifted    differs from its preset; also is:old-image, is:encrypted and is:booted
   is:free       also is:held, is:returning, pool=lab and holder=anna
   power=off     also power=on and power=unknown
   memory>128G   also cores>=32, disks=4, nvme=2x960G, links=2x25G, health:bad, switch=leaf-7`

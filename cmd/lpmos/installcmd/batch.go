@@ -56,6 +56,7 @@ func WatchBatch(node *cli.Node) func(*cobra.Command, []string) error {
 		if err != nil {
 			return err
 		}
+		defer showBatchLogins(cmd, c, b)
 		return reportBatch(cmd, node, b, nil)
 	})
 }

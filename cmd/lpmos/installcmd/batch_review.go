@@ -269,6 +269,9 @@ func (r *reviewFlags) follow(cmd *cobra.Command, node *cli.Node, c *client.Clien
 		r.restart = false
 		return cmp.Or(r.approveBatch(cmd, node, c, b), leftOutError(leftOut))
 	}
+	if r.wait && r.ssh == nil { // --ssh prints its own logins
+		defer showBatchLogins(cmd, c, b)
+	}
 	return reportBatch(cmd, node, b, leftOut)
 }
 

@@ -2,6 +2,7 @@ package machinecmd
 
 import (
 	"cmp"
+	"errors"
 	"io"
 	"maps"
 	"slices"
@@ -18,7 +19,7 @@ import (
 )
 
 func machineList(node *cli.Node) *cobra.Command {
-	var filter string
+	var filter, format string
 	cmd := &cobra.Command{Use: "list [FILTER…]", Short: "List machines, with an optional filter",
 		Long: "Lists machines. In a terminal, less important columns are hidden to fit the window.\n\n" +
 			"--columns accepts " + strings.Join(cli.MachineFieldNames(), ", ") + ", pool, holder, purpose, until, and any label key. " +
@@ -26,18 +27,25 @@ func machineList(node *cli.Node) *cobra.Command {
 		Example: `  lpmos machine list role=worker state=discovered
   # Select columns (rack is a label)
   lpmos machine list --columns name,rack,memory,disks
+  # Save a hardware spreadsheet
+  lpmos machine list --format csv > hardware.csv
   # Print only names, for use in another command
   lpmos machine list -q power=off
   # Use --select for a filter that starts with a minus sign
   lpmos machine list --select '-rack=r7 note:"bad fan"'`,
 		RunE: node.With(func(cmd *cobra.Command, c *client.Client, args []string) error {
-			return listMachines(cmd, node, c, cli.JoinWords(append(args, filter)...))
+			if format != "table" && format != "csv" {
+				return &cli.UsageError{Err: errors.New("--format must be table or csv; for JSON, use --json")}
+			}
+			return listMachines(cmd, node, c, cli.JoinWords(append(args, filter)...), format == "csv")
 		})}
 	confirm.SelectFlag(cmd, &filter)
+	cmd.Flags().StringVar(&format, "format", "table", "output format: `table or csv`")
+	_ = cmd.RegisterFlagCompletionFunc("format", cobra.FixedCompletions([]string{"table", "csv"}, cobra.ShellCompDirectiveNoFileComp)) // the flag exists
 	return cmd
 }
 
-func listMachines(cmd *cobra.Command, node *cli.Node, c *client.Client, filter string) error {
+func listMachines(cmd *cobra.Command, node *cli.Node, c *client.Client, filter string, asCSV bool) error {
 	ctx, view := cmd.Context(), node.List
 	matched, err := c.SelectMachines(ctx, filter)
 	if err != nil {
@@ -57,6 +65,9 @@ func listMachines(cmd *cobra.Command, node *cli.Node, c *client.Client, filter s
 	}
 	if view.Quiet {
 		return cli.WriteLines(cmd.OutOrStdout(), MachineHandles(api.SortedByName(matched), all))
+	}
+	if asCSV {
+		return writeMachineCSV(cmd.OutOrStdout(), view.Columns, matched, all)
 	}
 	if len(view.Columns) == 0 {
 		return node.Print(cmd.OutOrStdout(), matched, func(w io.Writer) { cli.ShowMachines(w, matched) })

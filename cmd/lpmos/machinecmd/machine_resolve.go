@@ -171,6 +171,9 @@ func chooseWarning(cmd *cobra.Command, m types.Machine, kind string, same bool) 
 
 func settleAs(same bool) answer {
 	return func(cmd *cobra.Command, node *cli.Node, c *client.Client, m types.Machine) error {
+		if same {
+			cli.OptionalRows(cmd.ErrOrStderr(), "WARNING", m.SameMachineWarning)
+		}
 		m, err := c.Settle(cmd.Context(), m.ID, same)
 		if err != nil {
 			return err

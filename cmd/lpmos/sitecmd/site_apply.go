@@ -24,6 +24,7 @@ type applying struct {
 	paths                   []string
 	dryRun, prune, exitCode bool
 	allowUnencrypted        bool
+	partial, refuseRisky    bool
 
 	cmd    *cobra.Command
 	client *client.Client
@@ -49,6 +50,9 @@ func ApplyCommand(node *cli.Node) *cobra.Command {
 			if len(args) > 0 || len(a.paths) == 0 {
 				return &cli.UsageError{Err: errors.New("specify each site file or directory with -f")}
 			}
+			if a.partial && !a.dryRun {
+				return &cli.UsageError{Err: errors.New("--partial requires --dry-run")}
+			}
 			return nil
 		},
 		RunE: node.With(func(cmd *cobra.Command, c *client.Client, _ []string) error {
@@ -66,7 +70,7 @@ func ApplyCommand(node *cli.Node) *cobra.Command {
 				showSiteWarnings(cmd.ErrOrStderr(), a.source, report)
 				_, err = io.WriteString(cli.Folded(cmd.OutOrStdout()), siteReportText(report))
 			}
-			if a.dryRun && len(report.Changes) > 0 {
+			if a.dryRun && !a.partial && len(report.Changes) > 0 {
 				node.OfferCommand(cmd)
 			}
 			if err == nil && a.exitCode && len(report.Changes) > 0 {
@@ -79,6 +83,8 @@ func ApplyCommand(node *cli.Node) *cobra.Command {
 	flags.BoolVar(&a.dryRun, "dry-run", false, "show the differences without applying them")
 	flags.BoolVar(&a.exitCode, "exit-code", false, "exit with code 7 if there are differences")
 	flags.BoolVar(&a.prune, "prune", false, "remove objects that are not in the site files; affects only object kinds that appear in the files")
+	flags.BoolVar(&a.partial, "partial", false, "with --dry-run, skip BMC settings and webhooks, so that the operator role is enough")
+	flags.BoolVar(&a.refuseRisky, "refuse-risky", false, "change nothing and exit with code 5 if any change would be marked with !")
 	flags.BoolVar(&a.allowUnencrypted, "allow-unencrypted", false, imagecmd.AllowUnencryptedHelp)
 	return cmd
 }
@@ -106,11 +112,18 @@ func (a *applying) run() (report types.SiteReport, err error) {
 
 // check is the dry run.
 func (a *applying) check() (types.SiteReport, error) {
-	checked, err := a.client.ApplySite(a.cmd.Context(), &a.source.Site, client.SiteOptions{DryRun: true, Prune: a.prune})
+	options := client.SiteOptions{DryRun: true, Prune: a.prune, Partial: a.partial, RefuseRisky: a.refuseRisky}
+	checked, err := a.client.ApplySite(a.cmd.Context(), &a.source.Site, options)
 	if err != nil {
 		return checked, a.placed(err, nothingChanged)
 	}
-	if mistakes := a.checkUploads(checked.Needs); len(mistakes) > 0 {
+	mistakes := a.checkUploads(checked.Needs)
+	if !a.dryRun { // fail before any image is imported
+		for _, secret := range checked.MissingSecrets {
+			mistakes = append(mistakes, site.Mistake{Place: a.source.PlaceOf(secret.Path), Text: strings.Map(cli.Harmless, secret.Text)})
+		}
+	}
+	if len(mistakes) > 0 {
 		return checked, &cli.Hinted{Err: &cli.UsageError{Err: mistakes}, Hint: nothingChanged}
 	}
 	removed := slices.IndexFunc(checked.Changes, func(c types.SiteChange) bool { return c.Action == api.SiteRemove })
@@ -187,5 +200,8 @@ func (a *applying) placed(err error, hint string) error {
 		mistakes = append(mistakes, site.Mistake{Place: a.source.PlaceOf(strings.TrimPrefix(e.Location, "body.")), Text: strings.Map(cli.Harmless, e.Message)})
 	}
 	refusal.Detail = mistakes.Error()
+	if a.refuseRisky && client.StatusOf(err) == http.StatusConflict {
+		hint += "; update the site files or, if these changes are intended, apply without --refuse-risky"
+	}
 	return &cli.Hinted{Err: refusal, Hint: hint}
 }

@@ -41,6 +41,9 @@ func siteReportText(report types.SiteReport) string {
 			lines = append(lines, "    ! that command also replaces the machine's own "+strings.Join(d.Overrides, ", "))
 		}
 	}
+	for _, secret := range report.MissingSecrets {
+		lines = append(lines, "note: "+secret.Text+" when you apply")
+	}
 	for _, note := range report.Notes {
 		lines = append(lines, "note: "+note)
 	}

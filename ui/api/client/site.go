@@ -31,6 +31,8 @@ func (c *Client) SiteRun(ctx context.Context) (types.SiteRun, error) {
 type SiteOptions struct {
 	DryRun, Prune bool
 	RunID         string
+
+	Partial, RefuseRisky bool // nodes before 0.7 reject these
 }
 
 // ApplySite makes the cluster as a site says, or tells what that would change.
@@ -40,6 +42,12 @@ func (c *Client) ApplySite(ctx context.Context, s *site.Site, o SiteOptions) (re
 		return report, fmt.Errorf("failed to encode the site configuration: %w", err)
 	}
 	query := nonEmpty(map[string]string{"dry_run": strconv.FormatBool(o.DryRun), "prune": strconv.FormatBool(o.Prune), "run_id": o.RunID})
+	if o.Partial {
+		query.Set("partial", "true")
+	}
+	if o.RefuseRisky {
+		query.Set("refuse_risky", "true")
+	}
 	err = c.send(ctx, http.MethodPost, "site/apply", query, "application/octet-stream", bytes.NewReader(body), &report)
 	return report, err
 }

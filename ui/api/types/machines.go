@@ -72,6 +72,10 @@ type Machine struct {
 
 	Verdict InstallVerdict `json:"verdict,omitzero" required:"false" doc:"Why the machine cannot or should not be installed. Omitted if there are no issues"`
 
+	Booted bool `json:"booted,omitempty" doc:"Whether the phase is installed and the OS has finished its first boot, even if its user data failed"`
+
+	SameMachineWarning string `json:"same_machine_warning,omitempty" doc:"What to know before resolving the ID conflict as the same machine. Only returned for a single machine"`
+
 	AutoBootloader string `json:"auto_bootloader,omitempty" doc:"The bootloader that LPMOS has chosen, and why. Omitted if the bootloader field names one"`
 
 	Revocation *Revocation `json:"revocation,omitempty" doc:"Installed bootloaders that Secure Boot rejects, with recovery steps"`

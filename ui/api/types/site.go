@@ -14,6 +14,8 @@ type SiteReport struct {
 	Warnings []SiteWarning `json:"warnings,omitempty"`
 	Notes    []string      `json:"notes,omitempty" doc:"Notes about items that were left unchanged"`
 	Needs    []SiteNeed    `json:"needs,omitempty" doc:"Items that must be imported or uploaded before the configuration can be applied"`
+
+	MissingSecrets []SiteWarning `json:"missing_secrets,omitempty" doc:"New secrets that a dry run did not get. Applying the configuration requires them"`
 }
 
 // SiteChange is what happens to one object.

@@ -20,6 +20,7 @@ func addFacts(v *types.Machine, m *fleet.Machine, t *fleet.Task) {
 	v.Problems = problemsOf(v, outageOf(m, v.Phase))
 	v.Detail = detailOf(v)
 	v.BootMAC = bootMAC(m, v)
+	v.Booted = Booted(m, t, v.Phase)
 }
 
 // addTaskFacts lets a task stand in for a machine that has never reported.

@@ -44,6 +44,7 @@ type listMachine struct {
 	Preset          string                 `json:"preset,omitempty"`
 	Protected       bool                   `json:"protected,omitempty"`
 	Encrypted       bool                   `json:"encrypted,omitempty"`
+	Booted          bool                   `json:"booted,omitempty"`
 	Phase           types.Phase            `json:"phase"`
 	PhaseText       string                 `json:"phase_text"`
 	Actions         []string               `json:"actions"`
@@ -191,6 +192,7 @@ func MachineForList(m types.Machine) *listMachine {
 	out.Problems = problemsForList(m.Problems)
 	out.Outdated = m.Outdated
 	out.Encrypted = m.Encrypted
+	out.Booted = m.Booted
 	out.Summary.DiskCount = s.DiskCount
 	if m.State != string(m.Phase) {
 		out.State = m.State

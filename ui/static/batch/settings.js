@@ -7,6 +7,7 @@ import { h } from '../lib/html.js';
 import { describeNetwork } from '../install/network_form.js';
 import { ownChoice, ownSettingsNote } from '../install/own_settings.js';
 import { SettingsForm } from '../install/settings_form.js';
+import { StaticAddress } from '../install/static_address.js';
 
 /** @import * as API from '../types.js' */
 
@@ -33,6 +34,8 @@ export class BatchSettings {
     this.choiceField = field('preset', 'Preset', this.choice);
     this.save = h('button.small', { type: 'button', onclick: () => this.#saveKeys().then(on.changed, on.failed) });
     this.form.keysField.append(this.save);
+    this.address = machine && new StaticAddress(machine, on);
+    if (this.address) this.form.network.address.parentElement.after(this.address.el);
     this.gist = h('span.soft');
     const oninput = () => {
       this.#paint();
@@ -54,6 +57,9 @@ export class BatchSettings {
   }
 
   get preset() { return this.presets.find((p) => p.name === this.choice.value); }
+
+  /** Why the review cannot be approved yet. */
+  missing() { return this.address?.isUnsaved ? 'Save the static IP to continue.' : ''; }
 
   get #usualChoice() { return this.own ? '' : this.presets.find((p) => p.default)?.name ?? ''; }
 
@@ -101,6 +107,7 @@ export class BatchSettings {
 
   #paint() {
     const { preset } = this, s = this.form.read();
+    this.address?.paint(Boolean(s.network?.static));
     this.save.hidden = !s.ssh_keys || String(s.ssh_keys) === String(this.#base.ssh_keys) || Boolean(this.own && !preset);
     this.save.textContent = preset ? `Save keys to preset ${preset.name}` : 'Save keys as the default preset';
     const namesAndDisk = this.form.machine ? [] : [s.names ?? preset?.names, `disk: ${s.disk ?? this.form.disk.placeholder}`];

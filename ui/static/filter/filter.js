@@ -46,8 +46,8 @@ export const fields = {
   region: { whole: true, values: (m, t) => [either(m, t).region_id] },
   needs: { whole: true, choices: ['you'], values: (m, t) => [Boolean(either(m, t).problems?.length) && 'you'] },
   is: {
-    bare: opaque, whole: true, choices: ['stalled', 'protected', 'out-of-service', 'unseen', ...storageStates, ...poolStates, 'old-image', 'drifted', 'encrypted'],
-    later: (m) => [m.old_image && 'old-image', m.drift && 'drifted', m.encrypted && 'encrypted'],
+    bare: opaque, whole: true, choices: ['stalled', 'protected', 'out-of-service', 'unseen', ...storageStates, ...poolStates, 'old-image', 'drifted', 'encrypted', 'booted'],
+    later: (m) => [m.old_image && 'old-image', m.drift && 'drifted', m.encrypted && 'encrypted', m.booted && 'booted'],
     values: (m, t) => [either(m, t).stall && 'stalled', m.protected && 'protected', m.out_of_service && 'out-of-service', m.unseen_since && 'unseen',
       storageStates.includes(m.storage?.state ?? '') && m.storage?.state, poolStates.includes(m.pool?.state ?? '') && m.pool?.state],
   },

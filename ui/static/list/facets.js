@@ -18,7 +18,7 @@ import { phases } from './row.js';
 function marks({ machine: m, stall, unseen }) {
   const storage = ['degraded', 'rebuilding', 'unreported'].find((state) => state === m?.storage?.state);
   return [stall && 'stalled', m?.protected && 'protected', m?.out_of_service && 'out-of-service', unseen && 'unseen', storage,
-    m?.old_image && 'old-image', m?.drift && 'drifted', m?.encrypted && 'encrypted'];
+    m?.old_image && 'old-image', m?.drift && 'drifted', m?.encrypted && 'encrypted', m?.booted && 'booted'];
 }
 
 /** @param {Row} row */

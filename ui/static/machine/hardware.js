@@ -62,7 +62,7 @@ export function addressingCard(m, edit) {
  * @returns {string}
  */
 export function addressText(m, task, mac) {
-  const up = task?.target_mac === mac && when(task.came_up?.at) > when(m.reported_at) ? task.came_up.ip : '';
+  const up = task?.target_mac === mac && when(task.came_up?.at) > when(m.reported_at) ? task.came_up?.ip : '';
   const observed = mac === m.boot_mac && m.installed?.address === m.current_address ? m.installed?.address : '';
   const seen = observed || up || m.inventory?.nics?.find((n) => n.mac === mac)?.ip;
   const given = m.assigned?.[mac];

@@ -19,9 +19,10 @@ export function open(_app, _action, row) {
     }, h('b', null, label), h('span.soft', null, outcome));
     // The focus begins on the text, so that a stray Enter answers nothing.
     const question = h('p', { tabIndex: -1, autofocus: true }, m.question ? m.question[0].toUpperCase() + m.question.slice(1) : 'This conflict is already resolved.');
+    const warning = m.same_machine_warning && h('p.note', null, `If this is the same machine: ${m.same_machine_warning}.`);
     const dialog = show({
       title: `Identity conflict: ${m.name}`, cancel: 'Decide later',
-      body: [question, m.rival && comparison(m.ids, m.rival), m.question && h('div.pair', null,
+      body: [question, m.rival && comparison(m.ids, m.rival), warning, m.question && h('div.pair', null,
         answer(true, m.inventory ? 'Same machine, parts replaced' : 'Same machine, incorrect record', `${m.name} gets the new IDs and keeps its name, labels and history.`),
         answer(false, 'Two machines', `${m.name} is unchanged, and a separate machine is added${sameCard ? ' when it boots from a NIC that the two do not share' : ''}.`)), problem],
     });

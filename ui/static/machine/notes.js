@@ -91,13 +91,14 @@ function taskNotes({ row, task: t }, now) {
 
 /** @param {API.Task} task one with a plan */
 function planText({ plan, erase, image }) {
+  if (!plan) return '';
   const all = erasedDisks(plan), which = all.length > 1 ? plural(all.length, 'disk', 'disks') : diskName(all[0]);
   return erase ? `If approved, it will erase ${which}.` : `If approved, it will erase ${which} and install ${image}.`;
 }
 
 /** @param {App} app @param {API.Machine} m */
 function fastBootNote(app, m) {
-  const silent = m.installed.fast_boot?.state === 'silent', toConsole = silent && consoleLink(app, m);
+  const silent = m.installed?.fast_boot?.state === 'silent', toConsole = silent && consoleLink(app, m);
   return h(silent ? 'p.note.bad' : 'p.note.info', { id: 'fast-boot' }, h('b', null, 'Fast boot: '), `${m.name} ${m.fast_boot_text}. `,
     manual('installing#fast-boot-kexec', 'About fast boot'), toConsole && [' · ', toConsole]);
 }

@@ -60,7 +60,7 @@ function diskFacts(t) {
   const emptied = plan ? plural(erasedDisks(plan).length, 'disk', 'disks') : t.erase_disks?.join(', ') ?? 'all disks';
   return [
     ['Disk', !t.erase && !layout && (plan ? diskName(plan.erase) : t.disk_layout?.disk)],
-    ['Erases', layout && byPurpose(layout, erasedDisks(plan))], ['Keeps', kept.length > 0 && layout && byPurpose(layout, kept)],
+    ['Erases', plan && layout && byPurpose(layout, erasedDisks(plan))], ['Keeps', kept.length > 0 && layout && byPurpose(layout, kept)],
     ['Erase', t.erase && `${emptied} (${t.erase})`], ['Other disks', t.erase_others && `erased (${t.erase_others})`],
     ['Not erasable', plan?.erasure?.not_reached?.map((/** @type {string} */ place) => h('p', null, place))],
     ['Relabeled', plan?.relabel?.map((/** @type {Disk} */ d) => `old first-boot data on ${diskID(d)}`).join(', ')],

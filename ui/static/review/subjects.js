@@ -55,7 +55,7 @@ export async function selection(store, ids, erases, on) {
     title: `${erases ? 'Erase' : 'Install'} ${machine?.name ?? machines(ids.length)}`,
     kind: erases ? 'erase' : 'install', isOneMachine: Boolean(machine),
     form: [erase?.el, settings?.main, settings?.more, roll?.el],
-    missing: () => erase?.complete === false && 'Select the disks to erase.',
+    missing: () => settings?.missing() || (erase?.complete === false && 'Select the disks to erase.'),
     async load() {
       settings?.take((await api.presets()).presets);
       const request = settings?.request() ?? { settings: erase?.read() };
