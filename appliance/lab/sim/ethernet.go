@@ -30,6 +30,8 @@ type ethernet struct {
 	conn  syscall.RawConn
 	loss  float64 // of DHCP packets, each way
 
+	runningOS sync.Map // the *card of each machine that runs its installed OS
+
 	mu       sync.Mutex
 	rand     *rand.Rand
 	machines map[[6]byte]chan answer

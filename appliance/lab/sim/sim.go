@@ -150,6 +150,11 @@ func Run(ctx context.Context, o Options) (Result, error) {
 		return Result{}, err
 	}
 	defer w.Close()
+	arp, err := w.serveARP()
+	if err != nil {
+		return Result{}, err
+	}
+	defer func() { _ = arp.Close() }()
 	if o.Install > 0 || o.allHaveFiles() {
 		if err := os.MkdirAll(o.Dir, 0o755); err != nil {
 			return Result{}, err

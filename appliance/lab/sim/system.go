@@ -26,6 +26,8 @@ func (m *machine) disk(ctx context.Context, script string) error {
 	if err != nil {
 		return fmt.Errorf("installed OS: %w", err)
 	}
+	m.card.ether.runningOS.Store(m.card, nil)
+	defer m.card.ether.runningOS.Delete(m.card)
 	if plan.Storage != nil && !m.cameUp {
 		err := m.hw.makeDataMirrors(plan)
 		if err != nil {
@@ -52,7 +54,7 @@ func (m *machine) disk(ctx context.Context, script string) error {
 	}
 	if behavior.NewLease > 0 {
 		err := m.moveAfter(ctx, behavior.NewLease, lease)
-		if ctx.Err() == nil {
+		if err != nil && ctx.Err() == nil {
 			m.r.Say("%s cannot change its lease: %v", m.name(), err)
 		}
 	}
