@@ -17,6 +17,7 @@ type RollCall struct {
 	awaited  map[chan struct{}]netip.Addr            // by Reach
 
 	hints   map[string][]netip.Addr // has a key for every tracked MAC
+	spare   int                     // how many unknown MACs may still be added to hints
 	replies map[arpSender]int       // of tracked MACs, for the addresses in answered
 }
 

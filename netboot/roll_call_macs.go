@@ -8,6 +8,9 @@ import (
 // maxHints limits the addresses remembered for one MAC, because any host can claim to have it.
 const maxHints = 6
 
+// spareMACs is how many unknown MACs are tracked until the next call of Track. They may belong to new machines.
+const spareMACs = 4096
+
 // arpSender is the source that an ARP packet names.
 type arpSender struct {
 	mac  string
@@ -23,6 +26,7 @@ func (r *RollCall) Track(macs []string) {
 		hints[mac] = r.hints[mac]
 	}
 	r.hints = hints
+	r.spare = spareMACs
 	if r.replies == nil {
 		r.replies = map[arpSender]int{}
 	}
@@ -42,10 +46,21 @@ func (r *RollCall) Replies(mac string, addr netip.Addr) int {
 	return r.replies[arpSender{mac, addr}]
 }
 
+// admit returns a MAC's hints, and starts tracking it if there is room. r.mu is held.
+func (r *RollCall) admit(mac string) (hints []netip.Addr, tracked bool) {
+	hints, tracked = r.hints[mac]
+	if tracked || r.spare == 0 {
+		return hints, tracked
+	}
+	r.spare--
+	r.hints[mac] = nil
+	return nil, true
+}
+
 func (r *RollCall) hearARP(sender arpSender, isReply bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	hints, tracked := r.hints[sender.mac]
+	hints, tracked := r.admit(sender.mac)
 	if !tracked {
 		return
 	}
@@ -61,7 +76,7 @@ func (r *RollCall) hearARP(sender arpSender, isReply bool) {
 func (r *RollCall) hearDHCP(mac string, requested netip.Addr) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	hints, tracked := r.hints[mac]
+	hints, tracked := r.admit(mac)
 	if !tracked || !requested.IsValid() {
 		return
 	}

@@ -3,6 +3,7 @@ package netboot
 import (
 	"net"
 	"net/netip"
+	"strconv"
 	"testing"
 	"time"
 )
@@ -44,7 +45,13 @@ func TestRollCallCountsOnlyRequestedRepliesOfTrackedMACs(t *testing.T) {
 	if len(got) != maxHints || got[0] != leased || got[maxHints-1] != addr {
 		t.Errorf("got hints %v, want %d from %s to %s", got, maxHints, leased, addr)
 	}
-	if got := call.Hints(other.String()); len(got) > 0 {
-		t.Errorf("got hints %v from before the MAC was tracked, want none", got)
+	if got := call.Hints(other.String()); len(got) == 0 || got[0] != leased {
+		t.Errorf("got hints %v for a new machine, want %s first", got, leased)
+	}
+	for i := range 2 * spareMACs {
+		call.hearDHCP(strconv.Itoa(i), leased)
+	}
+	if got, want := len(call.hints), spareMACs+2; got != want {
+		t.Errorf("got %d MACs after a flood, want %d", got, want)
 	}
 }
