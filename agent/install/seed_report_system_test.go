@@ -162,17 +162,20 @@ func testFirstBootReports(t *testing.T, release string) {
 	}
 	t.Run("is slow and has its own phone_home", func(t *testing.T) {
 		c := newContainer(t, release, "runcmd: ['until test -e /finish; do echo >>/rounds; sleep 1; done']\n"+
-			"phone_home: {url: 'http://"+containerNode+"/own'}")
+			"phone_home: {url: 'http://"+containerNode+"/own', post: [fqdn], tries: 1}")
 		c.boot()
 		c.node.await(t, earlyPath)
 		testkit.Until(t, "the user data has run for a while", func() bool { return len(c.read("/rounds")) > 5 })
 		if got := c.node.received(finalPath); len(got) > 0 {
 			t.Fatalf("got %v while the user data is running, want no result yet", got)
 		}
+		for _, kind := range []string{"dsa", "ecdsa", "rsa"} { // phone_home warns about missing key files
+			c.write("/etc/ssh/ssh_host_"+kind+"_key.pub", "")
+		}
 		c.write("/finish", "")
 		c.wantResult("ok")
 		if got := c.node.await(t, "/own"); !got.Has("fqdn") {
-			t.Errorf("the user's phone_home sent %v, want all of its default fields", got)
+			t.Errorf("the user's phone_home sent %v, want the field that it asked for", got)
 		}
 	})
 }
