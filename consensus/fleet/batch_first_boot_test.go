@@ -129,6 +129,14 @@ func TestUserDataStopLastsUntilAPersonResumes(t *testing.T) {
 	r.expect("", 1)
 }
 
+func TestUserDataFailuresGoFirstInTheNextRollout(t *testing.T) {
+	r := newRollout(t, LevelObserved, RollPlan{AtATime: 1})
+	r.member(2).Installed = &Installed{FirstBoot: &FirstBootStatus{Result: UserDataFailed}}
+	if got := r.s.NextRound(r.s.Batch("b"), r.at); !slices.Equal(got, []int{2}) {
+		t.Errorf("the rollout begins with %v, want the member whose user data has failed", got)
+	}
+}
+
 func TestUserDataReportsSendEachEventOnce(t *testing.T) {
 	r := withFirstWritten(t, LevelObserved, RollPlan{})
 	r.must(PutWebhook{Name: "chat"})

@@ -27,7 +27,7 @@ func (r *rack) userDataFile(behavior string) string {
 
 func TestARolloutFollowsUserData(t *testing.T) {
 	t.Parallel()
-	for name, layout := range map[string]lab.Options{"one node": oneNode, "three nodes": {Nodes: 3}} {
+	for name, layout := range map[string]lab.Options{"one node": oneNode, "three nodes": oneNetwork} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			r := lendingRack(t, layout, 3)
