@@ -347,5 +347,5 @@ build/tools/.ready: build-deps go.mod
 	@mkdir -p $(@D) && touch $@
 
 clean: ## remove build output
-	[ ! -d build/root ] || .ci/as-root build rm -rf --one-file-system build/root build/tier
+	[ ! -d build/root ] || .ci/as-root build rm -rf --one-file-system build/root build/tier build/first-boot
 	rm -rf bin build ui/e2e/node_modules $(ASSETS)/vmlinuz* $(ASSETS)/initrd* $(ASSETS)/*.kpxe $(ASSETS)/*.efi $(ASSETS)/*.modules.gz $(ASSETS)/SOURCES.json
