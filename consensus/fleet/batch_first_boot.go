@@ -62,6 +62,27 @@ func (b *Batch) passesFirstBoot(place int) bool {
 	return b.Steps[place] == StepUp
 }
 
+// awaitsFirstBoot reports whether the OS is running its user data, or its batch still expects it to report.
+func (s *State) awaitsFirstBoot(in *Installed) bool {
+	if UserDataResult(in) == UserDataRunning {
+		return true
+	}
+	t := s.tasks[in.TaskID]
+	if s.level < LevelObserved || t == nil {
+		return false
+	}
+	b := s.batches[t.BatchID]
+	return b != nil && b.Steps[t.BatchPlace] == StepWritten
+}
+
+// mayLackService reports whether the machine, which may be nil, has failed or unfinished user data.
+func (m *Machine) mayLackService() bool {
+	if m == nil {
+		return false
+	}
+	return HasUserDataFailure(m.Installed) || UserDataResult(m.Installed) == UserDataRunning
+}
+
 // endAcceptedTurn unblocks the rollout that the task's failed user data has stopped, if any. The rollout stays
 // paused. t may be nil.
 func (s *State) endAcceptedTurn(t *Task, c Command) {

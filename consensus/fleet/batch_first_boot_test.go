@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"pgregory.net/rapid"
+
+	"github.com/lpmos/lpmos/agent/wire"
 )
 
 func firstBootInLog(r *rig, do func(Body)) {
@@ -114,6 +116,37 @@ func TestUserDataEndsBeforeTheReadinessCheck(t *testing.T) {
 	}
 }
 
+func TestUserDataOfARepairEndsBeforeTheReadinessCheck(t *testing.T) {
+	for _, reports := range []bool{true, false} {
+		r := newRollout(t, LevelObserved, RollPlan{AtATime: 1, Ready: "22"})
+		r.expect("", 0)
+		r.netboot(0)
+		r.writeDisk("b-0", &wire.TaskError{Message: "no space"})
+		r.netboot(0)
+		repair := CreateBatch{ID: "repair", Settings: Settings{Image: "debian-12"}, Confirm: 1}
+		plan := BatchPlan{MachineID: "m0", TaskID: "repair-0", PhoneToken: "repair"}
+		draft, _, err := r.s.Draft(repair, plan, r.at)
+		if err != nil {
+			t.Fatal(err)
+		}
+		plan.PlanHash = draft.PlanHash
+		plan.HasData = true
+		repair.Plans = []BatchPlan{plan}
+		r.must(repair)
+		r.writeDisk("repair-0", nil)
+		r.refused(Conflict, steerRollout(BatchResume))
+		if reports {
+			r.must(ReportStarted{PhoneToken: "repair"})
+			r.refused(Conflict, steerRollout(BatchResume))
+			r.must(ReportUp{PhoneToken: "repair", Result: UserDataOK})
+		} else {
+			r.waitForReports(16 * time.Minute)
+		}
+		r.must(steerRollout(BatchResume), NoteTurn{BatchID: "b", Stage: TurnProbing})
+		r.expect("", 1)
+	}
+}
+
 func TestUserDataStopLastsUntilAPersonResumes(t *testing.T) {
 	r := withFirstWritten(t, LevelObserved, RollPlan{})
 	r.must(earlyReport())
@@ -130,10 +163,11 @@ func TestUserDataStopLastsUntilAPersonResumes(t *testing.T) {
 }
 
 func TestUserDataFailuresGoFirstInTheNextRollout(t *testing.T) {
-	r := newRollout(t, LevelObserved, RollPlan{AtATime: 1})
+	r := newRollout(t, LevelObserved, RollPlan{AtATime: 2})
+	r.member(3).Installed = &Installed{FirstBoot: &FirstBootStatus{Result: UserDataRunning}}
 	r.member(2).Installed = &Installed{FirstBoot: &FirstBootStatus{Result: UserDataFailed}}
-	if got := r.s.NextRound(r.s.Batch("b"), r.at); !slices.Equal(got, []int{2}) {
-		t.Errorf("the rollout begins with %v, want the member whose user data has failed", got)
+	if got := r.s.NextRound(r.s.Batch("b"), r.at); !slices.Equal(got, []int{2, 3}) {
+		t.Errorf("the rollout begins with %v, want the members with failed or unfinished user data", got)
 	}
 }
 

@@ -286,7 +286,7 @@ func (s *State) isRepaired(b *Batch, place int) bool {
 		return false
 	case m.Installed.TaskID == item.TaskID || !m.Installed.At.After(b.CreatedAt):
 		return false
-	case UserDataResult(m.Installed) == UserDataRunning:
+	case s.awaitsFirstBoot(m.Installed): // a readiness check could pass before the user data has ended
 		return false
 	case HasUserDataFailure(m.Installed) && b.Roll.Ready == "" && !b.Roll.IgnoreUserDataErrors:
 		return false

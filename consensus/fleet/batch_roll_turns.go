@@ -56,7 +56,7 @@ func (s *State) awaitsPowerReadings(b *Batch, at time.Time) bool {
 // nextGroup returns the members that are next, once the current group is done. Those that are already down go
 // first, so that they count toward AtATime.
 func (s *State) nextGroup(b *Batch) []int {
-	var down, failed, running []int
+	var down, unready, running []int
 	for i, item := range b.Items {
 		switch {
 		case b.Roll.isAt(i):
@@ -64,13 +64,13 @@ func (s *State) nextGroup(b *Batch) []int {
 		case !s.waitsForTurn(item):
 		case s.level >= LevelHosts && s.whyDown(s.machines[item.MachineID]) != "":
 			down = append(down, i)
-		case s.machines[item.MachineID] != nil && HasUserDataFailure(s.machines[item.MachineID].Installed):
-			failed = append(failed, i) // its service is probably down too
+		case s.machines[item.MachineID].mayLackService():
+			unready = append(unready, i)
 		default:
 			running = append(running, i)
 		}
 	}
-	places := slices.Concat(down, failed, running)
+	places := slices.Concat(down, unready, running)
 	return places[:min(len(places), b.Roll.AtATime)]
 }
 

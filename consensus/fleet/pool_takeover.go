@@ -75,7 +75,8 @@ func (b Allocate) mayTakeOver(m *Machine) bool {
 	if a.Creation != "" {
 		return a.Creation == CreationProvisional
 	}
-	if !m.Installed.HasBooted() {
+	// A wait also succeeds while the user data is still running, so such a machine may be in use.
+	if !m.Installed.HasBooted() && UserDataResult(m.Installed) != UserDataRunning {
 		return true
 	}
 	// The client does not report when it finishes, and it may have. Its own retry after a kill has to keep working,

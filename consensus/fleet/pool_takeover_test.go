@@ -40,6 +40,7 @@ func TestARestoreDoesNotReopenAnAllocationToTakeover(t *testing.T) {
 func TestTakeoverStopsAtAFinishedMachine(t *testing.T) {
 	written := &Installed{}
 	booted := &Installed{CameUp: time.Unix(1, 0)}
+	running := &Installed{FirstBoot: &FirstBootStatus{Result: UserDataRunning}}
 	silent := &Installed{Config: wire.ConfigNone}
 	for name, c := range map[string]struct {
 		first       Creation
@@ -57,6 +58,7 @@ func TestTakeoverStopsAtAFinishedMachine(t *testing.T) {
 		"an old client's, not booted":       {"", written, "staging", true, ""},
 		"an old client's, booted":           {"", booted, "production", true, Precondition},
 		"an old client's, unable to report": {"", silent, "production", true, Precondition},
+		"an old client's, in user data":     {"", running, "production", true, Precondition},
 		"an old client's retry":             {"", booted, "production", false, ""},
 		"another old client":                {"", booted, "staging", false, Precondition},
 	} {
