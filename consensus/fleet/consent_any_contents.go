@@ -86,10 +86,10 @@ func (s *State) withAcceptedContents(shown wire.Plan, approved *ApprovedDisks, m
 	return shown, changed
 }
 
-// sharesArrayBeyond reports whether erasing d would damage an array or volume group on a disk that the plan keeps.
+// sharesArrayBeyond reports whether erasing d may damage an array or volume group on a disk that the plan keeps.
 func sharesArrayBeyond(p *wire.Plan, d wire.Disk, m *Machine) bool {
 	erased := diskIDsOf(p.Disks())
 	return slices.ContainsFunc(m.Inventory.Disks, func(other wire.Disk) bool {
-		return !slices.Contains(erased, other.ID()) && planning.ShareArray(d, other)
+		return !slices.Contains(erased, other.ID()) && planning.MayShareStorage(d, other)
 	})
 }

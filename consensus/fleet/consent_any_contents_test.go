@@ -54,6 +54,7 @@ func TestAnyContentsCoversOnlyTheReviewedDisks(t *testing.T) {
 	eraseD := Settings{Erase: wire.EraseQuick, EraseDisks: []string{"D"}}
 	const groupOnC = `{"disks":"C","volumes":[{"mount":"/srv"}]}`
 	ceph := func(d *wire.Disk) { d.Contents.Signatures = []string{"ceph"} }
+	firmwareRAID := func(d *wire.Disk) { d.Contents.Signatures = []string{"intel-raid"} }
 	over := func(transport string) diskChange { return altered("D", func(d *wire.Disk) { d.Transport = transport }) }
 	becomesDataSet := func(d *wire.Disk) {
 		set := wire.DataSet{Name: "db", Volumes: []wire.DataVolume{{Filesystem: "xfs"}}}
@@ -86,6 +87,8 @@ func TestAnyContentsCoversOnlyTheReviewedDisks(t *testing.T) {
 		"joined a kept set":    {data: groupOnC, request: others, change: altered("CD", joinsVolumeGroup)},
 		"became a data set":    {request: others, change: altered("D", becomesDataSet)},
 		"volume group beyond":  {request: eraseD, change: altered("CD", joinsVolumeGroup)},
+		"firmware RAID beyond": {request: eraseD, change: altered("CD", firmwareRAID)},
+		"firmware RAID within": {request: erase, change: altered("CD", firmwareRAID), erases: "ABCD"},
 		"unreadable OS disk":   {change: altered("A", cannotBeRead)},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -165,6 +168,26 @@ func TestAnyContentsIsAudited(t *testing.T) {
 	r.must(ProtectMachine{MachineID: "m1"}, b, currentReport("boot-1", changedDisks(disks, "C", ownersFiles)...))
 	r.wantAuditArgs("task.approved", audit.Args{"any_contents": []string{"A", "B", "C", "D"}})
 	r.wantAuditArgs("task.approval_confirmed", audit.Args{"changed": []string{"C"}})
+}
+
+func TestEncryptedTalosBesideAnEncryptedDiskNeedsOneApproval(t *testing.T) {
+	t.Parallel()
+	r, img := newRig(t), imageWithFacts()
+	img.Image.Facts.Config = wire.ConfigTalos
+	spare := disk("SPARE", 9000)
+	first := holding("boot-0", wire.Contents{})
+	first.Inventory.Disks = append(first.Inventory.Disks, spare)
+	r.must(RaiseLevel{Level: LevelObserved}, img, create("t0"), first)
+	r.install("t0")
+	b := r.anyContentsBatch(Settings{})
+	b.Plans[0].AnyContents = nil
+
+	spare.Contents.Signatures = []string{"luks"}
+	found := holding("boot-1", afterRunning())
+	found.Inventory.Disks = append(found.Inventory.Disks, spare)
+	gainsPartition("STATE", "luks")(&found.Inventory.Disks[0])
+	r.must(b, found)
+	r.wantMayStart("t1", true)
 }
 
 func TestTalosVolumesAndAnyContentsByLevel(t *testing.T) {

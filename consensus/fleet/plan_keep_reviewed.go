@@ -26,12 +26,16 @@ func (k keeper) keepReviewedDisks(in planning.Input, fresh *wire.Plan, refused e
 		return nil
 	}
 
+	erased := diskIDsOf(in.Approved.Disks())
 	inventory := *now.Inventory
 	inventory.Disks = slices.Clone(inventory.Disks)
 	for i, d := range inventory.Disks {
 		was, isKnown := pathTo(planning.PlanDisk(d), old.Inventory.Disks)
-		mayDiffer := t.Approval.AnyContents.has(d.ID()) || old.hasTalosOn(d.ID())
-		if isKnown && mayDiffer && mayIgnoreContents(in, d) {
+		if !isKnown || !slices.Contains(erased, d.ID()) || d.Contents.Unreadable != "" {
+			continue
+		}
+		byIdentity := t.Approval.AnyContents.has(d.ID()) && !sharesArrayBeyond(in.Approved, d, &now)
+		if byIdentity || old.hasTalosOn(d.ID()) {
 			d.Contents = was.Contents
 			d.Arrays = was.Arrays
 			d.Seeds = was.Seeds

@@ -53,9 +53,7 @@ func (s *State) CheckEncryption(m *Machine, spec Spec) error {
 // disksMayHoldOS is for boot decisions, which no rule makes.
 func disksMayHoldOS(m *Machine) bool { return planner.MayHoldOS(m.ForPlanner()) }
 
-// mayIgnoreContents and erasesKeptDisk are for the keeper, which runs before the log.
-func mayIgnoreContents(in planning.Input, d wire.Disk) bool { return planner.MayIgnoreContents(in, d) }
-
+// erasesKeptDisk is for the keeper, which runs before the log.
 func erasesKeptDisk(in planning.Input, p *wire.Plan) bool { return planner.ErasesKeptDisk(in, p) }
 
 // planner returns what answers the rules, or a reader who asks what a rule would do.

@@ -86,18 +86,7 @@ func isOneOS(m *planning.Machine, set spec, disks []wire.Disk) bool {
 		return false
 	}
 	return !slices.ContainsFunc(otherDisks(m.Inventory.Disks, disks), func(other wire.Disk) bool {
-		return slices.ContainsFunc(disks, func(d wire.Disk) bool { return mayShareStorage(d, other) })
-	})
-}
-
-// mayShareStorage also holds for two disks with a container whose inside the agent cannot see, such as LUKS.
-func mayShareStorage(a, b wire.Disk) bool {
-	if planning.ShareArray(a, b) {
-		return true
-	}
-	return slices.ContainsFunc(planning.SpanningKinds(a), func(kind string) bool {
-		areBothKnown := planning.ShareOf(a, kind).Array != "" && planning.ShareOf(b, kind).Array != ""
-		return slices.Contains(planning.SpanningKinds(b), kind) && !areBothKnown
+		return slices.ContainsFunc(disks, func(d wire.Disk) bool { return planning.MayShareStorage(d, other) })
 	})
 }
 

@@ -73,6 +73,17 @@ func ShareArray(a, b wire.Disk) bool {
 	})
 }
 
+// MayShareStorage is ShareArray, but also holds if the agent cannot tell, as with firmware RAID or LUKS.
+func MayShareStorage(a, b wire.Disk) bool {
+	if ShareArray(a, b) {
+		return true
+	}
+	return slices.ContainsFunc(SpanningKinds(a), func(kind string) bool {
+		areBothKnown := ShareOf(a, kind).Array != "" && ShareOf(b, kind).Array != ""
+		return slices.Contains(SpanningKinds(b), kind) && !areBothKnown
+	})
+}
+
 // ShareOf returns the disk's share in an array of the kind. It is empty if that is not known.
 func ShareOf(d wire.Disk, kind string) wire.ArrayPart {
 	for _, part := range d.Arrays {
