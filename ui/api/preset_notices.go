@@ -41,6 +41,9 @@ func replacedByPresetNotices(st *fleet.State, m *fleet.Machine, sp fleet.Spec) (
 		notices = view.Warnings("OS will change to "+sp.Image, text)
 	}
 	saved, _ := st.InstalledWith(m)
+	if saved.Preset == "" { // then every setting was given on purpose
+		saved.Overrides = differingSettings(fleet.Settings{}, saved.Settings)
+	}
 	var replaced []string
 	for _, d := range compareSettings(saved.Settings, sp.Settings) {
 		name := overrideName(d.Field)

@@ -30,9 +30,6 @@ func KeptDisks(m types.ReviewRow) []types.DiskSummary {
 
 // lossLines says what is lost with a disk, and then lists its partitions.
 func lossLines(c wire.Contents, described types.DiskContents) []string {
-	if described.Unseen {
-		return []string{described.Text}
-	}
 	if c.Blank() || described.Role == "" {
 		return Contents(c, described.Role)
 	}
@@ -55,6 +52,9 @@ func showContents(w io.Writer, described types.DiskContents) {
 
 // Contents lists what is on a disk. The role is empty if the node is too old to tell.
 func Contents(c wire.Contents, role types.DiskRole) []string {
+	if c.Blank() && role == types.RoleData {
+		return []string{"not seen since the install"}
+	}
 	if c.Blank() {
 		return []string{"empty"}
 	}
