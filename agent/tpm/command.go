@@ -38,6 +38,10 @@ const (
 	codeTesting = 0x90a
 	codeLockout = 0x921
 	codeRetry   = 0x922
+
+	// Resetting the lockout counter writes to the TPM's flash memory, which may be rate limited or in use.
+	codeNVRate        = 0x920
+	codeNVUnavailable = 0x923
 )
 
 const (
@@ -84,7 +88,7 @@ func send(tpm io.ReadWriter, tag uint16, c command, body []byte) (*response, err
 		if code == 0 {
 			return &response{rest: b[headerBytes:]}, nil
 		}
-		busy := code == codeRetry || code == codeYielded || code == codeTesting
+		busy := code == codeRetry || code == codeYielded || code == codeTesting || code == codeNVRate || code == codeNVUnavailable
 		if !busy || attempt == attempts {
 			return nil, &responseError{c, code}
 		}

@@ -11,6 +11,7 @@ import (
 const seedName = "LPMOS-SEED"
 
 // IsEncrypted reports whether LPMOS has encrypted the machine's OS. Without a record of an install, its disks tell.
+// Safeguards use it, so that no report can lift them. Views use AppearsEncrypted.
 func IsEncrypted(m *Machine) bool {
 	if m.Installed != nil {
 		return m.Installed.Encrypted

@@ -11,7 +11,6 @@ import (
 // a new mainboard. current says that the first is the key of the machine's OS. The others follow, newest first.
 func (s *State) RecoveryKeysOf(m *Machine) (keys []RecoveryKey, current bool) {
 	keys = s.ownKeys(m.ID)
-	task := ""
 	for _, d := range m.localDisks() {
 		marker := d.Contents.Marker
 		if marker == nil || marker.MachineID == m.ID {
@@ -21,22 +20,32 @@ func (s *State) RecoveryKeysOf(m *Machine) (keys []RecoveryKey, current bool) {
 			isListed := func(other RecoveryKey) bool { return other.TaskID == key.TaskID && other.Generation == key.Generation }
 			if key.isMarkedOn(d.Contents) && !slices.ContainsFunc(keys, isListed) {
 				keys = append(keys, key)
-				task = key.TaskID
 			}
 		}
 	}
-	switch {
-	case m.Unfinished: // the install may have finished while this node was disconnected
-		task = m.TaskID
-	case m.Installed != nil:
-		task = m.Installed.TaskID
+	system := observeOS(m)
+	if s.awaitsReport(m) { // the install may have finished while this node was disconnected
+		system = observedOS{encrypted: true, taskID: m.TaskID}
 	}
 	sortNewestFirst(keys)
-	at := slices.IndexFunc(keys, func(key RecoveryKey) bool { return key.TaskID == task })
+	at := slices.IndexFunc(keys, system.isOpenedBy)
 	if at < 0 {
 		return keys, false
 	}
 	return slices.Concat(keys[at:at+1], keys[:at], keys[at+1:]), true
+}
+
+// NeededRecoveryKey reports whether a machine has an encrypted OS, and returns its key, or nil if that is missing.
+func (s *State) NeededRecoveryKey(machineID string) (key *RecoveryKey, isNeeded bool) {
+	m := s.machines[machineID]
+	if m == nil || s.awaitsReport(m) || !AppearsEncrypted(m) {
+		return nil, false
+	}
+	keys, hasCurrent := s.RecoveryKeysOf(m)
+	if !hasCurrent {
+		return nil, true
+	}
+	return &keys[0], true
 }
 
 // FindRecoveryKeys returns the keys of the forgotten machines with this ID, name or serial, and the keys of the disk

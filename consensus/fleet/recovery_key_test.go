@@ -110,7 +110,7 @@ func TestAKeyStaysUntilAllOfItsDisksAreOverwritten(t *testing.T) {
 
 	r.rebootWith(disksBySerial("A")...)
 	r.runInstall(taskWith("t2", Settings{Image: "encrypting"}), &wire.TaskError{Code: wire.CodeDiskBusy, Message: "busy"})
-	r.wantKeys("t1[A B N]* t2[A]")
+	r.wantKeys("t2[A] t1[A B N]") // the disk was reported blank
 	r.runInstall(taskWith("t3", Settings{Image: "encrypting"}), nil)
 	r.wantKeys("t3[A]* t1[B N]")
 

@@ -55,5 +55,6 @@ var agentARM64 = []string{
 	"genet", "sdhci_iproc", "pcie_brcmstb", "reset_raspberrypi", // Raspberry Pi 4
 	"dwmac_rk", "dwmac_sun8i", "dw_mmc_rockchip", "sdhci_of_arasan", "macb", "netsec", "ahci_platform",
 	"i2c_designware_platform", "i2c_thunderx", "i2c_xlp9xx", "i2c_tegra", // the buses on which ipmi_ssif finds the BMC
+	"tpm_tis*", "spi_bcm2835", "spi_fsl_dspi", "spi_rockchip", "spi_thunderx", "spi_xlp", // TPMs, and the SPI buses that they are on
 	"sbsa_gwdt", "*_edac",
 }

@@ -76,7 +76,8 @@ func checkInitramfsUnlocks(c *chroot, sys *examine.System, lay *layout, release 
 		"libtss2-tcti-device.so", "rules.d/70-lpmos-tpm.rules"}
 	if usesDracut(sys) {
 		unpack = `lsinitrd --unpack "$1"`
-		needed = append(needed, "systemd-cryptsetup-generator", "clevis-luks-askpass.path")
+		needed = append(needed, "systemd-cryptsetup-generator", "system/clevis-luks-askpass.path",
+			"cryptsetup.target.wants/clevis-luks-askpass.path")
 	} else {
 		needed = append(needed, "local-top/cryptroot", "local-top/clevis", "local-top/lpmos-encrypt")
 	}

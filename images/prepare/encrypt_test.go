@@ -160,8 +160,10 @@ func TestTheInitramfsWaitsUntilMdadmHasStartedEveryVolume(t *testing.T) {
 	script, err := files.ReadFile("files/encrypt-initramfs-wait.sh")
 	must(t, err)
 	dir := t.TempDir()
+	local := strings.NewReplacer("/cryptroot/", "./", "/scripts/local-block/", "./", "/sys/class/tty/console/", "./", "/dev/kmsg", "kmsg")
 	contents{
-		"wait":     strings.NewReplacer("/cryptroot/", "./", "/scripts/local-block/", "./").Replace(string(script)),
+		"wait":     local.Replace(string(script)),
+		"active":   "tty0 ttyS0\n",
 		"crypttab": "lpmos-root UUID=a none luks\nother UUID=z none luks\nlpmos-home UUID=b none luks\n",
 		"blkid":    "#!/bin/sh\ngrep -qx \"$3\" found\n",
 		"found":    "UUID=a\n",
@@ -174,5 +176,24 @@ func TestTheInitramfsWaitsUntilMdadmHasStartedEveryVolume(t *testing.T) {
 	runs, _ := os.ReadFile(dir + "/runs")
 	if err != nil || string(runs) != "xxx" {
 		t.Errorf("mdadm ran %d times, want 3; the script ended with %v and printed %q", len(runs), err, out)
+	}
+	logged, _ := os.ReadFile(dir + "/kmsg")
+	if !strings.HasSuffix(string(logged), "console ttyS0\n") {
+		t.Errorf("the kernel log got %q, want the name of the last console", logged)
+	}
+}
+
+func TestTheDracutModuleStartsClevis(t *testing.T) {
+	script, err := files.ReadFile("files/encrypt-dracut-module.sh")
+	must(t, err)
+	cmd := exec.Command("bash", "-ec", strings.ReplaceAll(string(script), "</etc/crypttab", "</dev/null")+`
+		inst_multiple() { :; }; inst_simple() { :; }
+		initdir=$PWD systemdsystemunitdir=/units
+		mkdir units; touch units/clevis-luks-askpass.path
+		install
+		test -f units/cryptsetup.target.wants/clevis-luks-askpass.path`)
+	cmd.Dir = t.TempDir()
+	if out, err := cmd.CombinedOutput(); err != nil {
+		t.Errorf("cryptsetup.target does not want clevis: %v\n%s", err, out)
 	}
 }

@@ -51,6 +51,10 @@ func (s *Server) findRecoveryKeys(st *fleet.State, word string) ([]types.Recover
 	if len(stored) == 0 {
 		stored = st.FindRecoveryKeys(word)
 	}
+	if len(stored) == 0 && m != nil && fleet.AppearsEncrypted(m) {
+		return nil, types.NewProblem(http.StatusNotFound, "machine "+m.Name+" is encrypted, but this cluster has no recovery key for it; "+
+			"save a passphrase while its TPM still works, as described in docs/encryption.md")
+	}
 	if len(stored) == 0 {
 		return nil, types.NewProblem(http.StatusNotFound, "no recovery key found for "+clip(word)+
 			"; specify an encrypted machine (lpmos machine list is:encrypted), a forgotten one, or the serial number of its disk")

@@ -39,6 +39,8 @@ type Server struct {
 	compared comparison
 	expected atomic.Pointer[expectations]
 
+	readableKeys sync.Map // machine ID → a sealed recovery key that this node can open
+
 	examining chan struct{} // allows one examination at a time
 	building  chan struct{} // allows one encrypted backup or support bundle to be built at a time
 }
@@ -212,7 +214,7 @@ func who(ctx context.Context) string { return auth.CallerOf(ctx).Name }
 func (s *Server) Presenter() view.Presenter {
 	return view.Presenter{Now: s.cfg.Now(), Started: s.started, Contact: s.cfg.Contact.LastContact,
 		Latest: s.cfg.Cluster.Latest, Stall: s.cfg.Sightings.Stall, Plan: s.plans.remember, Copies: s.copies(), BMCs: s.cfg.BMCs, Standards: s.standards(),
-		Waiting: s.isWaiting, FindTask: s.taskOrNil, Outdated: s.outdated, DHCPStopped: s.dhcpStopped}
+		Waiting: s.isWaiting, FindTask: s.taskOrNil, MissingKey: s.missingKey, Outdated: s.outdated, DHCPStopped: s.dhcpStopped}
 }
 
 func (s *Server) dhcpStopped(ip string) (stopped bool) {

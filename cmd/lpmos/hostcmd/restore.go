@@ -62,6 +62,7 @@ func RestoreCommand(node *cli.Node) *cobra.Command {
 				} else {
 					cli.Row(w, "identity", "kept: cluster "+done.Cluster)
 				}
+				cli.Row(w, "encryption", "the recovery keys of installs after this backup are lost; see docs/encryption.md")
 				showEnded(w, done.NewIdentity)
 				cli.Row(w, "next", "lpmos up --data-dir "+r.DataDir)
 			})

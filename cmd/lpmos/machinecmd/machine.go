@@ -242,6 +242,7 @@ func showMachine(w io.Writer, m types.Machine) {
 		modules := cli.Quantity(w, len(quirks.Modules(inv.Memory)), "module", "modules")
 		cli.Row(w, "memory", fmt.Sprintf("%s in %s", checkup.MemorySize(inv.Memory.TotalBytes), modules))
 		cli.OptionalRows(w, "arch", inv.CPU.Arch)
+		cli.Row(w, "tpm", tpmText(inv.TPM))
 		if m.Hardware != nil {
 			for _, g := range m.Hardware.GPUs {
 				cli.Row(w, "gpu", fmt.Sprintf("%d x %s", g.Count, g.Name()))

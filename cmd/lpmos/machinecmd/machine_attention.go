@@ -58,6 +58,11 @@ func showTroubles(w io.Writer, m types.Machine) {
 		cli.Row(w, "TROUBLE", t)
 	}
 	showRevocation(w, m)
+	if m.Verdict.NoKey != "" {
+		cli.Row(w, "NO KEY", m.Verdict.NoKey)
+		cli.Row(w, cli.Label(w, "next step"), "While the TPM still works, save the passphrase of each volume: "+
+			"run clevis luks pass -d DEVICE -s 1 on the machine. See docs/encryption.md.")
+	}
 	if m.Stall != nil {
 		cli.Row(w, "STALLED", m.Stall.Text+", since "+cli.When(m.Stall.Since))
 		cli.Row(w, cli.Label(w, "next step"), m.Stall.Hint)

@@ -1,6 +1,7 @@
 package machinecmd
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -11,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lpmos/lpmos/agent/plain"
+	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/appliance/trust"
 	"github.com/lpmos/lpmos/cmd/lpmos/cli"
 	"github.com/lpmos/lpmos/consensus/fleet"
@@ -88,6 +90,9 @@ func printRecoveryKeys(node *cli.Node, cmd *cobra.Command, list types.RecoveryKe
 		err = node.Print(out, list, func(w io.Writer) { showRecoveryKeys(w, list.Keys) })
 	case first.Key != "":
 		_, err = fmt.Fprintln(out, first.Key)
+		if !first.Current {
+			_, _ = fmt.Fprintln(cli.Notes(cmd), "warning: this key is not known to open the machine's current OS")
+		}
 		if !first.Current || len(list.Keys) > 1 {
 			_, _ = fmt.Fprintf(cli.Notes(cmd), "this key is for %s; --json lists all keys with their disks\n", disksOfKey(first))
 		}
@@ -128,6 +133,13 @@ func disksOfKey(key types.RecoveryKey) string {
 		text += " (unfinished install)"
 	}
 	return strings.Map(cli.Harmless, text)
+}
+
+func tpmText(tpm *wire.TPM) string {
+	if tpm == nil {
+		return "none found"
+	}
+	return cli.JoinWords(cmp.Or(tpm.Version, "unknown version"), tpm.Description)
 }
 
 func showEncryption(w io.Writer, m types.Machine) {

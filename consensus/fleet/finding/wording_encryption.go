@@ -16,6 +16,7 @@ var aboutEncryption = Wording{
 	"encryption_needs_upgrade":    "image {image} encrypts the OS disk, which not every node supports yet|; upgrade all nodes first (see lpmos node list)",
 	"loses_encryption":            "the machine's OS is encrypted now, but image {image} installs an unencrypted OS",
 	"no_tpm":                      "image {image} encrypts the OS disk, but machine {machine} has no TPM 2.0[ (it has TPM {version})]|; enable TPM 2.0 in the firmware setup, then install with --ssh or update the inventory with lpmos machine check {machine} --restart; or use an image without encryption",
+	"old_data_stays_readable":     "disk {disk} holds unencrypted data, most of which stays readable after this install|; to remove it, run lpmos erase {machine} --disk {disk} --method clear first, and then lpmos install",
 	"profile_loses_encryption":    "machine {machine} is encrypted, but LPMOS does not encrypt what profile {profile} installs|; erase the machine first with lpmos machine erase {machine}",
 	"recovery_key_sealed":         "a recovery key is stored before the first write. Backups hold it sealed, so reading it from a backup needs the cluster secret|; keep a copy of trust/secret from a node's data directory",
 	"would_lose_encryption":       "machine {machine} is encrypted, but image {image} would install an unencrypted OS|; use an image prepared with --encrypt, or confirm with --allow-unencrypted",

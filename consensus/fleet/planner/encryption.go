@@ -83,6 +83,12 @@ func errLosesEncryption(m *planning.Machine, img *planning.Image) error {
 	return conflict(found("would_lose_encryption", "machine", m.Name, "image", img.Name))
 }
 
+// holdsPlainData ignores unrecognized bytes, which is what a cryptographic erase leaves.
+func holdsPlainData(c wire.Contents) bool {
+	isPlain := func(signature string) bool { return signature != wire.UnknownData && signature != "luks" }
+	return !planning.IsEncrypted(c) && (c.Table != "" || slices.ContainsFunc(c.Signatures, isPlain))
+}
+
 // planEncryption completes a plan that has passed checkEncryption and names all of its disks.
 func planEncryption(p *wire.Plan, in planning.Input) error {
 	m, img := in.Machine, in.Image
@@ -90,6 +96,11 @@ func planEncryption(p *wire.Plan, in planning.Input) error {
 		numbers, _ := wire.EncryptedPartitions(img.Facts.Partitions) // checkEncryption has refused an error
 		p.Encryption = &wire.Encryption{Partitions: numbers}
 		note(p, found("encrypted"), found("recovery_key_sealed"))
+		for _, d := range planning.SystemDisksOf(p) {
+			if holdsPlainData(d.Contents) {
+				warn(p, found("old_data_stays_readable", "machine", m.Name, "disk", d.DiskID.String()))
+			}
+		}
 		return nil
 	}
 	// The record may be older than the disk, as after a restore.

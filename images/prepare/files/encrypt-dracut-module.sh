@@ -1,6 +1,6 @@
 #!/bin/bash
 # From lpmos image prepare: unlock every lpmos- volume of /etc/crypttab before the OS starts.
-# shellcheck disable=SC2154 # dracut sets initdir
+# shellcheck disable=SC2154 # dracut sets initdir and systemdsystemunitdir
 
 check() { return 255; }
 
@@ -10,6 +10,9 @@ install() {
 	local name source key options uuid
 	inst_multiple tpm2_dictionarylockout
 	inst_simple /etc/lpmos/tpm.rules /etc/udev/rules.d/70-lpmos-tpm.rules
+	# clevis cannot enable its own unit if dracut installs cryptsetup.target after it, as dracut 110 does.
+	mkdir -p "$initdir/$systemdsystemunitdir/cryptsetup.target.wants"
+	ln -sf ../clevis-luks-askpass.path "$initdir/$systemdsystemunitdir/cryptsetup.target.wants/"
 	mkdir -p "$initdir/etc/cmdline.d"
 	while read -r name source key options; do
 		[[ $name == lpmos-* ]] || continue

@@ -21,4 +21,10 @@ while [ $seconds -lt 180 ] && find_missing; do
 	seconds=$((seconds + 1))
 	[ ! -x /scripts/local-block/mdadm ] || /scripts/local-block/mdadm
 done
+
+# cryptroot prompts only on the last console, but the kernel log reaches all of them. "quiet" hides all but errors.
+level=5
+[ "${quiet:-}" != y ] || level=3
+read -r consoles </sys/class/tty/console/active
+echo "<$level>lpmos: unlocking the disk; if the boot stops here, type the recovery key on console ${consoles##* }" >/dev/kmsg
 exit 0

@@ -14,6 +14,7 @@ const (
 	ProblemBMC         ProblemKind = "bmc"
 	ProblemStopped     ProblemKind = "stopped" // a rollout
 	ProblemRevoked     ProblemKind = "revoked"
+	ProblemNoKey       ProblemKind = "no_key" // no recovery key opens the encrypted OS
 	ProblemConflict    ProblemKind = "conflict"
 	ProblemHeld        ProblemKind = "held"
 	ProblemStalled     ProblemKind = "stalled"
@@ -34,7 +35,7 @@ const (
 
 // MachineProblem is one reason why a machine needs attention.
 type MachineProblem struct {
-	Kind     ProblemKind `json:"kind" doc:"Problem type: failed, lost, unreachable, degraded, bad, user_data, bmc, revoked, conflict, held, stalled, unsettled or waiting. More may be added"`
+	Kind     ProblemKind `json:"kind" doc:"Problem type: failed, lost, unreachable, degraded, bad, user_data, bmc, revoked, no_key, conflict, held, stalled, unsettled or waiting. More may be added"`
 	Severity Severity    `json:"severity" enum:"critical,warning,notice"`
 	Rank     int         `json:"rank" doc:"Sort order, where 1 is the most severe. Values may change between versions"`
 	Text     string      `json:"text"`

@@ -9,6 +9,7 @@ type InstallVerdict struct {
 	Concerns    []string   `json:"concerns,omitempty" doc:"Reasons an install is likely to fail. These only block the install if the policy requires it"`
 	Text        string     `json:"text,omitempty" doc:"Description of the first reason an install is blocked or, if it is not blocked, of the reasons it is likely to fail"`
 	Unsettled   string     `json:"unsettled,omitempty" doc:"Other issue that needs attention but does not block installs, such as a disk removed without an erase or a blocked pool operation"`
+	NoKey       string     `json:"no_key,omitempty" doc:"Warning that this cluster has no readable recovery key for the encrypted OS. Needs attention but does not block installs"`
 	Revoked     string     `json:"revoked,omitempty" doc:"Warning that the machine's Secure Boot revocation level (SBAT) rejects an installed bootloader. Needs attention but does not block installs"`
 	NeedsPerson bool       `json:"needs_person,omitempty" doc:"Whether an operator must repair the machine, accept its hardware as it is, or take it out of service"`
 }

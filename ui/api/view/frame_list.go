@@ -59,7 +59,8 @@ type listMachine struct {
 	ContactAt       time.Time              `json:"contact_at,omitzero"`
 	ReportedAt      time.Time              `json:"reported_at,omitzero"`
 	Installed       struct {
-		Image string `json:"image"`
+		Image     string `json:"image"`
+		Encrypted bool   `json:"encrypted,omitempty"` // only if the disks no longer show it
 	} `json:"installed,omitzero"`
 	Summary  listSummary          `json:"summary"`
 	Health   wire.Grade           `json:"health,omitempty"` // absent if unknown
@@ -226,6 +227,7 @@ func MachineForList(m types.Machine) *listMachine {
 	}
 	if m.Installed != nil {
 		out.Installed.Image = m.Installed.Image
+		out.Installed.Encrypted = m.Installed.Encrypted && !m.Encrypted
 	}
 	return out
 }

@@ -36,6 +36,7 @@ var findingHeadings = func() map[string]heading {
 	danger("Erases a disk that other machines may use", "erases_remote", "uses_networked")
 
 	warning := adder(types.NoticeWarning)
+	warning("Old data stays unencrypted", "old_data_stays_readable")
 	warning("New OS may not boot", "could_not_tell", "architecture_unknown", "bios_with_nvme", "no_bios_loader",
 		"no_uefi_loader", "secure_boot_refuses", "sample_image")
 	warning("Old OS may boot instead of the new one", "bios_may_start_old_system", "bios_may_start_other_disk",

@@ -36,6 +36,8 @@ type Presenter struct {
 	DHCPStopped func(ip string) bool
 	// Outdated, if set, compares a machine's OS with its image and its preset.
 	Outdated func(*fleet.Machine) types.Outdated
+	// MissingKey, if set, explains why no recovery key opens a machine's encrypted OS.
+	MissingKey func(*fleet.Machine) string
 	// Standards, if set, are part of every verdict.
 	Standards Standards
 	// SkipHardware leaves out Machine.Health and Machine.Hardware, which are costly and which few filters read.
@@ -146,7 +148,7 @@ func (l Presenter) Machine(m *fleet.Machine, t *fleet.Task) types.Machine {
 		v.Health, v.Hardware = checkup.Health(m), checkup.Hardware(m)
 	}
 	v.EveryBoot, v.Storage = everyBoot(m.EveryBoot), StorageOf(m)
-	v.Encrypted = fleet.IsEncrypted(m)
+	v.Encrypted = fleet.AppearsEncrypted(m)
 	v.FastBootText = fastBootOf(m).Sentence()
 	v.FirstBootText = machineFirstBootText(m)
 	if m.Hung != nil {

@@ -20,6 +20,7 @@ var problemKinds = [...]types.ProblemGroup{
 	{Kind: types.ProblemBMC, Severity: types.SeverityWarning, Title: "BMC problem", Filter: "needs:attention"},
 	{Kind: types.ProblemStopped, Severity: types.SeverityWarning, Title: "Stopped rollouts", Command: "lpmos batch list"},
 	{Kind: types.ProblemRevoked, Severity: types.SeverityWarning, Title: "Revoked bootloader", Filter: "needs:attention"},
+	{Kind: types.ProblemNoKey, Severity: types.SeverityWarning, Title: "No recovery key", Filter: "is:encrypted needs:attention"},
 	{Kind: types.ProblemConflict, Severity: types.SeverityWarning, Title: "ID conflict", Filter: "needs:attention"},
 	{Kind: types.ProblemHeld, Severity: types.SeverityWarning, Title: "Netboot on hold", Filter: "state:waiting"},
 	{Kind: types.ProblemStalled, Severity: types.SeverityWarning, Title: "Stalled boot", Filter: "is:stalled"},
@@ -65,6 +66,9 @@ func problemsOf(v *types.Machine, down outage) (problems []types.MachineProblem)
 	}
 	if v.Verdict.Revoked != "" {
 		add(types.ProblemRevoked, v.Verdict.Revoked)
+	}
+	if v.Verdict.NoKey != "" {
+		add(types.ProblemNoKey, v.Verdict.NoKey)
 	}
 	if v.IDConflict != "" {
 		add(types.ProblemConflict, v.IDConflict)
@@ -143,7 +147,7 @@ func AddMachineProblems(st *types.Stats, m types.Machine) {
 
 func machineExample(id, name string, p types.MachineProblem) types.ProblemExample {
 	example := types.ProblemExample{Name: name, MachineID: id, Text: p.Text}
-	if p.Kind == types.ProblemRevoked || p.Kind == types.ProblemBMC {
+	if p.Kind == types.ProblemRevoked || p.Kind == types.ProblemBMC || p.Kind == types.ProblemNoKey {
 		example.Fix = "see lpmos machine show " + id
 	}
 	if p.Kind == types.ProblemUserData {

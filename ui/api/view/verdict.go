@@ -59,8 +59,11 @@ func (l Presenter) Verdict(m *fleet.Machine, t *fleet.Task) (v types.InstallVerd
 	}
 	v.Unsettled = l.unsettled(m, t)
 	v.Revoked = revokedText(m, t)
+	if l.MissingKey != nil {
+		v.NoKey = l.MissingKey(m)
+	}
 	v.Text = cmp.Or(v.Text, concerns, v.Unsettled, v.Revoked)
-	v.NeedsPerson = v.NeedsPerson || v.Unsettled != "" || v.Revoked != ""
+	v.NeedsPerson = v.NeedsPerson || v.Unsettled != "" || v.Revoked != "" || v.NoKey != ""
 	return v
 }
 

@@ -42,7 +42,7 @@ export class BatchSettings {
       on.changed();
     };
     this.allowUnencrypted = h('input', { type: 'checkbox', id: 'f-allow_unencrypted' });
-    const confirmation = ids.some((id) => store.machines.get(id)?.encrypted)
+    const confirmation = ids.map((id) => store.machines.get(id)).some((m) => m?.encrypted || m?.installed?.encrypted)
       && h('label.check', null, this.allowUnencrypted, 'Allow an unencrypted OS on machines that are encrypted now');
     this.main = h('div.review-settings', { oninput }, this.choiceField, this.ownNote, this.form.imageField, this.form.keysField,
       machine && [this.form.namesField, this.form.diskField], confirmation);

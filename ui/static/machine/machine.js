@@ -175,7 +175,7 @@ export class Page {
     this.show('task', [t?.id, t?.status, t?.updated_at, sources(t?.progress?.details), m?.installed, batch?.text, row.phase], () => taskCard(this, batch, now));
     this.show('record', m && [m.labels, m.note, m.disk, m.preset, furtherFields.map(({ key }) => m[key]), m.ids, m.last_boot, m.pairing_code, m.first_seen, why], () => m && detailsCard(this, now));
     const isAdmin = this.app.socket.who?.role === 'admin';
-    this.show('encryption', m && [m.encrypted, m.recovery_keys, m.installed?.task_id, isAdmin], () => m && encryptionCard(m, isAdmin));
+    this.show('encryption', m && [m.encrypted, m.recovery_keys, m.verdict?.no_key, m.installed?.task_id, isAdmin], () => m && encryptionCard(m, isAdmin));
     this.certificates.paint();
     this.show('layout', [m?.storage_layout, planned], () => [m?.storage_layout && card({ title: 'Layout' }, drawLayout(m.storage_layout)),
       planned && card({ title: 'Planned layout' }, drawLayout(planned))]);

@@ -45,6 +45,8 @@ function faults(page, now) {
     m?.missing_disks && missingNote(app, m),
     m?.verdict?.revoked && m.revocation && revocationNote(m.verdict.revoked, m.revocation),
     m && firstBootNote(app, m),
+    m?.verdict?.no_key && h('p.note.bad', { role: 'alert' }, h('b', null, 'No recovery key: '), `${m.verdict.no_key}. `,
+      manual('encryption#a-missing-key', 'Save a passphrase while the TPM still works')),
     m?.storage && storageNote(app, m),
     m?.checkup && healthNote(page, m.checkup, m.storage?.text),
     row.stall && stallNote({ ...row.stall, hint: advise(page, row.stall.hint) }, now, consoleLink(app, row.machine)),
