@@ -27,6 +27,7 @@ import (
 	"github.com/lpmos/lpmos/appliance/config"
 	"github.com/lpmos/lpmos/appliance/emergency"
 	"github.com/lpmos/lpmos/appliance/host/datadir"
+	"github.com/lpmos/lpmos/appliance/host/memory"
 	"github.com/lpmos/lpmos/appliance/host/systemd"
 	"github.com/lpmos/lpmos/appliance/netcheck"
 	"github.com/lpmos/lpmos/appliance/power"
@@ -73,7 +74,8 @@ type node struct {
 	// bootFiles are hashed while the log is read, which leaves a core idle.
 	bootFiles func() (*netboot.Files, error)
 
-	watch hostWatch
+	watch  hostWatch
+	memory memory.Watcher
 
 	// openStore
 	forPeers peerService
@@ -358,6 +360,7 @@ func (n *node) serve(ctx context.Context, manager systemd.Notifier, welcome Welc
 		Contact: n.agents.LastContact, Asked: n.asked, Reach: n.boot.RollCall().Reach}
 	group.Go(func() error { return fastBoots.Run(ctx) })
 	group.Go(func() error { n.followHost(ctx); return nil })
+	group.Go(func() error { n.memory.Run(ctx); return nil })
 
 	// Users, their programs and systemd.
 	group.Go(func() error { return n.hooks.Run(ctx) })

@@ -13,7 +13,7 @@ func (n *node) services() []service.Report {
 		n.member.LogHealth(),
 		n.emergency.Health(),
 		n.member.KeyHealth(n.cfg.DataDir),
-		[]service.Report{n.boot.LeaseHealth(), n.member.DiskHealth()},
+		[]service.Report{n.boot.LeaseHealth(), n.member.DiskHealth(), n.memory.Health()},
 		n.netcheck.Reports(),
 		n.watch.health(),
 		n.imageHealth(),

@@ -32,7 +32,8 @@ func completeValues(root *cobra.Command, node *cli.Node) {
 		return m.ID
 	})
 	tasks := namesAt(node, func(c *client.Client, ctx context.Context) ([]types.Task, error) {
-		return c.Tasks(ctx, client.TaskFilter{})
+		newest, err := c.TaskPage(ctx, client.TaskFilter{}, "", 1000)
+		return newest.Tasks, err
 	}, func(t types.Task) string { return t.ID })
 	tasksAndMachines := func(ctx context.Context) []string { return append(tasks(ctx), machines(ctx)...) }
 	nodes := namesAt(node, func(c *client.Client, ctx context.Context) ([]types.Member, error) {

@@ -30,7 +30,7 @@ func (s *State) followErasures(c Command, events []Event) {
 
 // certified reports whether this end of the task has its certificate.
 func (s *State) certified(t *Task) bool {
-	return slices.ContainsFunc(s.certificates, func(e *EraseCertificate) bool {
+	return slices.ContainsFunc(s.byCertified[t.MachineID], func(e *EraseCertificate) bool {
 		return e.TaskID == t.ID && e.EndedAt.Equal(t.FinishedAt)
 	})
 }
@@ -74,9 +74,9 @@ func (t *Task) lastHeard() time.Time {
 	return t.StartedAt
 }
 
-// dropCertificate makes room. Records that certify nothing go first.
+// dropCertificate makes room.
 func (s *State) dropCertificate(c Command) {
-	i := max(0, slices.IndexFunc(s.certificates, func(e *EraseCertificate) bool { return !e.Sanitizes() }))
+	i := s.certificateToDrop()
 	e := s.certificates[i]
 	s.certificates = slices.Delete(s.certificates, i, i+1)
 	s.unindexCertificate(e)

@@ -175,6 +175,12 @@ const (
 	maxNetworkValue = 1024
 )
 
+// Retention of tasks, per machine.
+const (
+	maxKeepTasks   = 1000
+	maxKeepExactly = 32 // with a higher limit, tasks are deleted a pack at a time
+)
+
 // Join tokens.
 const (
 	maxJoinTokens      = 1000

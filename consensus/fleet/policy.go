@@ -36,6 +36,8 @@ type Policy struct {
 	// RefuseConcerns refuses an install that is known to be likely to go wrong, such as one on a bad machine, where
 	// there would only be a warning. The API enforces it.
 	RefuseConcerns bool `json:"refuse_concerns,omitempty"`
+	// KeepTasks is how many past tasks each machine keeps, or 0 for all; see task_retention.go.
+	KeepTasks int `json:"keep_tasks,omitempty"`
 
 	By        string    `json:"by,omitempty"` // who changed it last
 	ChangedAt time.Time `json:"changed_at,omitzero"`
@@ -61,6 +63,7 @@ type PutPolicy struct {
 	Power            *PowerPolicy  `json:",omitempty"` // nil keeps the current values
 	ConfirmShutdowns *bool         `json:",omitempty"` // nil keeps the current value
 	RefuseConcerns   *bool         `json:",omitempty"` // nil keeps the current value
+	KeepTasks        *int          `json:",omitempty"` // nil keeps the current value
 	By               string
 	// IfChangedAt, if set, is the ChangedAt of the policy that the change was made from.
 	IfChangedAt *time.Time `json:",omitempty"`
@@ -128,7 +131,14 @@ func (b PutPolicy) apply(s *State, c Command) (any, error) {
 		}
 		life = b.ApprovalLife
 	}
-	s.policy = &Policy{ApprovalCap: b.ApprovalCap, ApprovalWindow: b.ApprovalWindow, SecondApprover: b.SecondApprover,
+	keepTasks, err := s.keepTasksAfter(b)
+	if err != nil {
+		return nil, err
+	}
+	if keepTasks != s.Policy().KeepTasks {
+		s.recordRetention(c, b.By, keepTasks)
+	}
+	s.policy = &Policy{ApprovalCap: b.ApprovalCap, ApprovalWindow: b.ApprovalWindow, SecondApprover: b.SecondApprover, KeepTasks: keepTasks,
 		ApprovalLife: life, Power: cmp.Or(b.Power, s.Policy().Power), ConfirmShutdowns: confirmShutdowns, RefuseConcerns: refuseConcerns, By: b.By, ChangedAt: c.At}
 	p := s.Policy()
 	s.events = append(s.events, Event{Type: EventPolicy, Policy: &p})

@@ -64,10 +64,11 @@ func (p *pastTasks) dropUnpackedSecrets(machineID string) (changed []*Task) {
 
 // dropPackedSecrets repacks at most once, however many tasks change.
 func (p *pastTasks) dropPackedSecrets(machineID string) (changed []*Task) {
-	tasks, lines := contents(p.of[machineID])
+	skipped := p.redacted[machineID]
+	tasks, lines := contents(p.of[machineID][skipped:])
 	first := len(tasks)
 	for i, line := range lines {
-		// Decoding the machine's whole history at every return would be slow.
+		// The first return after a restart reads the machine's whole history, and decoding it would be slow.
 		if !bytes.Contains(line, []byte(`"holder":{`)) || bytes.Contains(line, []byte(`"redacted":true`)) {
 			continue
 		}
@@ -78,8 +79,9 @@ func (p *pastTasks) dropPackedSecrets(machineID string) (changed []*Task) {
 		first = min(first, packStart)
 	}
 	if len(changed) > 0 {
-		p.put(p.repack(machineID, first/packSize, tasks[first:], lines[first:]))
+		p.put(p.repack(machineID, skipped+first/packSize, tasks[first:], lines[first:]))
 	}
+	p.redacted[machineID] = len(p.of[machineID])
 	return changed
 }
 

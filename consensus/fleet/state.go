@@ -126,6 +126,7 @@ func (s *State) ApplyAll(index uint64, cmds []Command, answer func(c Command, re
 		s.followPower(c, s.events[before:])
 		s.followBatches(c, s.events[before:])
 		s.queueChanges(c, s.events[before:])
+		s.followRetention(s.events[before:]) // after queueChanges, so that webhooks are not flooded
 		for i := before; i < len(s.events); i++ {
 			s.events[i].Index, s.events[i].At = index, c.At
 		}

@@ -32,6 +32,7 @@ func (s *State) detachTasks() {
 	s.tasks = ownMap(s.tasks)
 	s.past.list, s.past.of = slices.Clone(s.past.list), ownLists(s.past.of)
 	s.past.counts = ownMap(s.past.counts)
+	s.past.redacted = ownMap(s.past.redacted)
 }
 
 func (s *State) detachAudit() {

@@ -76,15 +76,63 @@ func (p *pastTasks) remove(id string) {
 		return
 	}
 	t := p.list[i]
-	p.counts[t.Status]--
-	if p.counts[t.Status] == 0 {
-		delete(p.counts, t.Status)
-	}
+	p.uncount(t)
 	if t.pack != nil {
 		p.put(p.packs.remove(t))
 	}
 	p.list = slices.Delete(p.list, i, i+1)
 	p.tidy(len(p.list) - p.unpacked)
+}
+
+func (p *pastTasks) uncount(t *pastTask) {
+	p.counts[t.Status]--
+	if p.counts[t.Status] == 0 {
+		delete(p.counts, t.Status)
+	}
+}
+
+// newest returns the tasks that are not packed.
+func (p *pastTasks) newest() []*pastTask { return p.list[max(0, len(p.list)-p.unpacked):] }
+
+// ofMachine yields a machine's tasks, newest first.
+func (p *pastTasks) ofMachine(id string) func(yield func(*pastTask) bool) {
+	return func(yield func(*pastTask) bool) {
+		for _, t := range slices.Backward(p.newest()) {
+			if t.MachineID == id && !yield(t) {
+				return
+			}
+		}
+		for _, k := range slices.Backward(p.of[id]) {
+			for _, t := range slices.Backward(k.Tasks) {
+				if !yield(t) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// candidates returns a sorted list that includes the query's page and the match after it.
+func (p *pastTasks) candidates(q TaskQuery) (found []*pastTask) {
+	switch {
+	case q.Status != "" && p.counts[q.Status] == 0:
+		return nil
+	case q.MachineID == "" && q.Before == "":
+		return p.list
+	case q.MachineID == "":
+		end, _ := p.place(q.Before)
+		return p.list[:end]
+	}
+	for t := range p.ofMachine(q.MachineID) {
+		if q.matches(t) {
+			found = append(found, t)
+		}
+		if len(found) > q.Limit {
+			break
+		}
+	}
+	slices.Reverse(found)
+	return found
 }
 
 // tidy packs or unpacks the task at an index, as its position requires.
@@ -159,7 +207,7 @@ func (s *State) RecentTasks() []*Task { return sorted(s.RecentTasksByID()) }
 // RecentTasksByID is RecentTasks without the cost of sorting. The caller owns the map.
 func (s *State) RecentTasksByID() map[string]*Task {
 	tasks := maps.Clone(s.tasks)
-	for _, t := range s.past.list[max(0, len(s.past.list)-s.past.unpacked):] {
+	for _, t := range s.past.newest() {
 		tasks[t.ID] = t.full()
 	}
 	return tasks
@@ -202,6 +250,11 @@ type TaskQuery struct {
 	Limit     int
 }
 
+func (q TaskQuery) matches(t *pastTask) bool {
+	return (q.Before == "" || t.ID < q.Before) && (q.Status == "" || t.Status == q.Status) &&
+		(q.RegionID == "" || t.RegionID == q.RegionID) && (q.MachineID == "" || t.MachineID == q.MachineID)
+}
+
 // TaskPage is a part of the list of tasks, newest first.
 type TaskPage struct {
 	More  bool // there are older ones
@@ -222,7 +275,7 @@ func (p TaskPage) MachineIDs() []string {
 
 // TaskPage returns the newest tasks the query asks for.
 func (s *State) TaskPage(q TaskQuery) (page TaskPage) {
-	current, past := s.CurrentTasks(), s.past.list
+	current, past := s.CurrentTasks(), s.past.candidates(q)
 	for len(current)+len(past) > 0 {
 		var t *pastTask
 		if n, m := len(current)-1, len(past)-1; m < 0 || n >= 0 && current[n].ID > past[m].ID {
@@ -230,8 +283,7 @@ func (s *State) TaskPage(q TaskQuery) (page TaskPage) {
 		} else {
 			t, past = past[m], past[:m]
 		}
-		if q.Before != "" && t.ID >= q.Before || q.Status != "" && t.Status != q.Status ||
-			q.RegionID != "" && t.RegionID != q.RegionID || q.MachineID != "" && t.MachineID != q.MachineID {
+		if !q.matches(t) {
 			continue
 		}
 		if len(page.tasks) == q.Limit {

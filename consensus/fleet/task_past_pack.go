@@ -83,6 +83,16 @@ func unpack(past []*pastTask) []*Task {
 type packs struct {
 	of     map[string][]*pack
 	packer *flate.Writer // created on first use
+	// redacted counts, by machine, the leading packs that are known to hold no secrets of a holder. It only saves
+	// work, so it is not stored.
+	redacted map[string]int
+}
+
+// limitRedacted has the packs from an index on checked again.
+func (p *packs) limitRedacted(machineID string, from int) {
+	if from < p.redacted[machineID] {
+		p.redacted[machineID] = max(0, from)
+	}
 }
 
 // all are the packs in a fixed order.
@@ -96,9 +106,9 @@ func (p *packs) all() (out []*pack) {
 // add packs a task and returns all tasks that were repacked.
 func (p *packs) add(t *pastTask) (changed []*pastTask) {
 	of := p.of[t.MachineID]
-	at := slices.IndexFunc(of, func(k *pack) bool { return len(k.Tasks) < packSize || t.ID < k.Tasks[len(k.Tasks)-1].ID })
-	if at < 0 {
-		at = len(of)
+	at := len(of)
+	for at > 0 && (len(of[at-1].Tasks) < packSize || t.ID < of[at-1].Tasks[packSize-1].ID) {
+		at--
 	}
 	tasks, lines := contents(of[at:])
 	i, _ := slices.BinarySearchFunc(tasks, t.ID, func(o *pastTask, id string) int { return strings.Compare(o.ID, id) })
@@ -124,6 +134,7 @@ func contents(of []*pack) (tasks []*pastTask, lines [][]byte) {
 // repack replaces a machine's packs from an index on.
 func (p *packs) repack(machine string, at int, tasks []*pastTask, lines [][]byte) (changed []*pastTask) {
 	of := p.of[machine][:at]
+	p.limitRedacted(machine, at)
 	for from := 0; from < len(tasks); from += packSize {
 		end := min(from+packSize, len(tasks))
 		k := &pack{MachineID: machine, Packed: p.deflate(lines[from:end])}

@@ -72,6 +72,7 @@ func (s *Server) getPolicy(context.Context, *nothing) (*policyOut, error) {
 		PowerGapSeconds: new(int(power.Gap.Seconds())), SoftOffSeconds: new(int(power.SoftOff.Seconds())),
 		ConfirmShutdowns:    confirmShutdownsOf(p),
 		Concerns:            concernsOf(p),
+		KeepTasks:           &p.KeepTasks,
 		ApprovalLifeMinutes: int(p.ApprovalLife.Minutes())}, By: p.By, ChangedAt: p.ChangedAt}}, nil
 }
 
@@ -98,8 +99,13 @@ func (s *Server) putPolicy(ctx context.Context, in *policyIn) (*policyOut, error
 	if err != nil {
 		return nil, err
 	}
+	keepTasks, err := s.changedKeepTasks(in.Body.KeepTasks)
+	if err != nil {
+		return nil, err
+	}
 	_, err = s.cfg.Cluster.Propose(ctx, fleet.PutPolicy{IfChangedAt: seen, ConfirmShutdowns: confirm, ApprovalLife: life, Power: s.changedPower(in.Body), ApprovalCap: in.Body.ApprovalCap,
-		ApprovalWindow: time.Duration(in.Body.ApprovalWindowMinutes) * time.Minute, SecondApprover: in.Body.SecondApprover, RefuseConcerns: refuseConcerns, By: who(ctx)})
+		ApprovalWindow: time.Duration(in.Body.ApprovalWindowMinutes) * time.Minute, SecondApprover: in.Body.SecondApprover, RefuseConcerns: refuseConcerns,
+		KeepTasks: keepTasks, By: who(ctx)})
 	if err != nil {
 		return nil, err
 	}
@@ -149,6 +155,15 @@ func (s *Server) changedConcerns(asked string) (refuse *bool, err error) {
 	}
 	s.cfg.Cluster.View(func(st *fleet.State) { err = st.CheckLevel(fleet.LevelPlans, "block installs that are likely to fail") })
 	return new(asked == ConcernsRefuse), err
+}
+
+// changedKeepTasks returns nil unless the value changes, as changedPower does.
+func (s *Server) changedKeepTasks(asked *int) (keep *int, err error) {
+	if asked == nil || *asked == s.currentPolicy().KeepTasks {
+		return nil, nil
+	}
+	s.cfg.Cluster.View(func(st *fleet.State) { err = st.CheckLevel(fleet.LevelObserved, "limit the number of finished tasks") })
+	return asked, err
 }
 
 // changedPower returns nil unless a value changes: clients send back what they have read, also during an upgrade.

@@ -14,11 +14,11 @@ func sitePolicy(st *fleet.State) *site.Policy {
 	p, power := st.Policy(), st.PowerPolicy()
 	return &site.Policy{SecondApprover: p.SecondApprover, ApprovalCap: new(p.ApprovalCap), ConfirmShutdowns: confirmShutdownsOf(p), Concerns: concernsOf(p),
 		ApprovalWindowMinutes: new(int(p.ApprovalWindow / time.Minute)), ApprovalLifeMinutes: new(int(p.ApprovalLife / time.Minute)),
-		PowerGapSeconds: new(int(power.Gap / time.Second)), SoftOffSeconds: new(int(power.SoftOff / time.Second))}
+		PowerGapSeconds: new(int(power.Gap / time.Second)), SoftOffSeconds: new(int(power.SoftOff / time.Second)), KeepTasks: new(p.KeepTasks)}
 }
 
 func policyNumbers(p *site.Policy) []**int {
-	return []**int{&p.ApprovalCap, &p.ApprovalWindowMinutes, &p.ApprovalLifeMinutes, &p.PowerGapSeconds, &p.SoftOffSeconds}
+	return []**int{&p.ApprovalCap, &p.ApprovalWindowMinutes, &p.ApprovalLifeMinutes, &p.PowerGapSeconds, &p.SoftOffSeconds, &p.KeepTasks}
 }
 
 func withoutDefaults(p *site.Policy) *site.Policy {
@@ -63,7 +63,7 @@ func (p *sitePlan) putPolicy() {
 	// To the handler, 0 means that the value stays.
 	life := cmp.Or(*want.ApprovalLifeMinutes, -1)
 	_, err := p.server.putPolicy(p.ctx, &policyIn{IfChangedAt: p.before.Policy().ChangedAt.Format(time.RFC3339Nano), Body: types.PolicyRequest{
-		ApprovalCap: *want.ApprovalCap, ApprovalWindowMinutes: *want.ApprovalWindowMinutes, SecondApprover: want.SecondApprover,
+		ApprovalCap: *want.ApprovalCap, ApprovalWindowMinutes: *want.ApprovalWindowMinutes, SecondApprover: want.SecondApprover, KeepTasks: want.KeepTasks,
 		ApprovalLifeMinutes: life, PowerGapSeconds: want.PowerGapSeconds, SoftOffSeconds: want.SoftOffSeconds, ConfirmShutdowns: want.ConfirmShutdowns, Concerns: want.Concerns}})
 	if refusal, is := err.(*fleet.Error); is && (refusal.Field == "approval_window" || refusal.Field == "approval_life") {
 		refusal.Field += "_minutes"

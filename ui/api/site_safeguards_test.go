@@ -33,6 +33,8 @@ func TestSiteMarksWhatWeakensASafeguardAndNotTheWayBack(t *testing.T) {
 		{policy, "approval_life_minutes: 10", "", "last longer"},
 		{policy, "", "second_approver: never", "second approver"},
 		{policy, "confirm_shutdowns: always", "", "no longer have to confirm"},
+		{policy, "", "keep_tasks: 100", "deletes older"},
+		{policy, "keep_tasks: 100", "keep_tasks: 10", "deletes older"},
 		{policy, "concerns: refuse", "", "no longer blocked"},
 		{preset, "old_data: keep", "old_data: erase", "erase the data disks"},
 		{preset, "old_data: keep", "", "erase the data disks"},

@@ -60,6 +60,10 @@ func (Policy) Safeguards() safeguards[Policy] {
 		"soft_off_seconds": func(was, is *Policy) string {
 			return when(*is.SoftOffSeconds < *was.SoftOffSeconds, "weakens the policy: machines have less time to shut down before a forced power-off")
 		},
+		"keep_tasks": func(was, is *Policy) string {
+			isLower := *was.KeepTasks == 0 || *is.KeepTasks < *was.KeepTasks
+			return when(*is.KeepTasks != 0 && isLower, "permanently deletes older finished tasks")
+		},
 		"concerns": func(was, _ *Policy) string {
 			return when(was.Concerns == "refuse", "weakens the policy: installs that are likely to fail are no longer blocked")
 		},

@@ -11,6 +11,7 @@ const (
 	Netboot      = "netboot"      // other problems on the boot networks, such as a rogue DHCP server
 	Leases       = "leases"       // the lease file
 	Disk         = "disk"         // space in the data directory
+	Memory       = "memory"       // room below the memory limit
 	Log          = "log"          // the stored Raft log and its snapshots
 	Images       = "images"       // the image store
 	Certificates = "certificates" // the cluster's CA and this node's certificate

@@ -600,7 +600,7 @@ func recordData(t *testing.T, out, version string) {
 	order("e66", 66, fleet.Settings{Erase: wire.EraseQuick})
 	try(slices.Repeat([]fleet.Body{fleet.ServeBoot{MAC: macN(3)}, fleet.ServeBoot{MAC: macN(98)}}, 6)...)
 	do(fleet.PutPolicy{ApprovalCap: 3, ApprovalWindow: time.Hour, SecondApprover: fleet.SecondAlways,
-		ApprovalLife: 2 * time.Hour, ConfirmShutdowns: new(true), Power: &fleet.PowerPolicy{Gap: 5 * time.Second, SoftOff: time.Minute}}, approve("t4"), boot(7), boot(8))
+		ApprovalLife: 2 * time.Hour, ConfirmShutdowns: new(true), KeepTasks: new(1000), Power: &fleet.PowerPolicy{Gap: 5 * time.Second, SoftOff: time.Minute}}, approve("t4"), boot(7), boot(8))
 	newBatch("waiting", 29, 30)
 	need(as("bob", boot(7)))
 	do(report(7, "b"))

@@ -169,28 +169,70 @@ func TaskID(ctx context.Context, c *client.Client, word string, choice TaskChoic
 // searchTasks returns "" if the word is neither a MAC with a task nor the beginning of a task's id.
 func searchTasks(ctx context.Context, c *client.Client, word string, choice TaskChoice) (string, error) {
 	mac, notMAC := wire.ParseMAC(word)
-	if notMAC != nil && !IsIDPrefix(word, TaskIDs) {
+	if notMAC == nil {
+		return taskOfMAC(ctx, c, mac, word, choice)
+	}
+	if !IsIDPrefix(word, TaskIDs) {
 		return "", nil
 	}
-	all, err := c.Tasks(ctx, client.TaskFilter{})
-	if err != nil {
-		return "", err
-	}
-	if notMAC == nil {
-		own := slices.DeleteFunc(all, func(t types.Task) bool { return t.TargetMAC != mac })
-		return chooseTask(own, word, choice)
-	}
+	// A page has the IDs below its cursor, and "~" sorts after every character of an ID.
+	prefix := strings.ToLower(word)
 	var ids []identified
-	for _, t := range all {
-		ids = append(ids, identified{t.ID, TaskMachine(t) + ", " + string(t.Status)})
+	for cursor := prefix + "~"; strings.HasPrefix(cursor, prefix); {
+		page, err := c.TaskPage(ctx, client.TaskFilter{}, cursor, searchPage)
+		if err != nil {
+			return "", err
+		}
+		for _, t := range page.Tasks {
+			ids = append(ids, identified{t.ID, TaskMachine(t) + ", " + string(t.Status)})
+		}
+		cursor = page.NextCursor
 	}
 	return byPrefix(word, "tasks", ids)
 }
 
+// searchPage is how many tasks a search fetches at a time.
+const searchPage = 200
+
+// taskOfMAC serves a MAC address that no machine has. It looks at waiting tasks first, and stops at the first match.
+func taskOfMAC(ctx context.Context, c *client.Client, mac, word string, choice TaskChoice) (string, error) {
+	for _, status := range []wire.Status{wire.StatusPending, wire.StatusBooting, ""} {
+		cursor := ""
+		for {
+			page, err := c.TaskPage(ctx, client.TaskFilter{Status: string(status)}, cursor, searchPage)
+			if err != nil {
+				return "", err
+			}
+			own := slices.DeleteFunc(page.Tasks, func(t types.Task) bool { return t.TargetMAC != mac })
+			if len(own) > 0 {
+				return chooseTask(own, word, choice)
+			}
+			if page.NextCursor == "" {
+				break
+			}
+			cursor = page.NextCursor
+		}
+	}
+	return chooseTask(nil, word, choice)
+}
+
+// taskOfMachine fetches the newest task and the machine's current task, which is an older one after a retry.
 func taskOfMachine(ctx context.Context, c *client.Client, machine, word string, choice TaskChoice) (string, error) {
-	own, err := c.Tasks(ctx, client.TaskFilter{MachineID: machine})
+	page, err := c.TaskPage(ctx, client.TaskFilter{MachineID: machine}, "", 1)
 	if err != nil {
 		return "", err
+	}
+	m, err := c.Machine(ctx, machine)
+	if err != nil {
+		return "", err
+	}
+	own := page.Tasks
+	if len(own) > 0 && m.TaskID != "" && m.TaskID != own[0].ID {
+		current, err := c.Task(ctx, m.TaskID)
+		if err != nil {
+			return "", err
+		}
+		own = append(own, current)
 	}
 	return chooseTask(own, word, choice)
 }

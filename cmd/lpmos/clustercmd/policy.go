@@ -2,6 +2,7 @@ package clustercmd
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"io"
 
@@ -22,7 +23,7 @@ func PolicyCommand(node *cli.Node) *cobra.Command {
 			}
 			return node.Print(cmd.OutOrStdout(), p, func(w io.Writer) { showPolicy(w, p) })
 		})}
-	var limit, window, life, gap, softOff int
+	var limit, window, life, gap, softOff, keepTasks int
 	var second, confirmShutdowns, concerns string
 	set := &cobra.Command{Use: "set", Short: "Change policy settings", Args: cobra.NoArgs,
 		Long: "Changes only the settings that you specify. The defaults shown below apply to a new\n" +
@@ -59,6 +60,14 @@ func PolicyCommand(node *cli.Node) *cobra.Command {
 			if cmd.Flags().Changed("soft-off") {
 				p.SoftOffSeconds = &softOff
 			}
+			switch {
+			case !cmd.Flags().Changed("keep-tasks"):
+				p.KeepTasks = nil
+			case p.KeepTasks == nil:
+				return errors.New("this node is too old for --keep-tasks; upgrade all nodes first")
+			default:
+				p.KeepTasks = &keepTasks
+			}
 			p.ConfirmShutdowns, p.Concerns = confirmShutdowns, concerns
 			if p, err = c.SetPolicy(cmd.Context(), p.PolicyRequest); err != nil {
 				return err
@@ -73,6 +82,7 @@ func PolicyCommand(node *cli.Node) *cobra.Command {
 	set.Flags().IntVar(&softOff, "soft-off", 120, "`seconds` to wait for a graceful shutdown before forcing the power off (0 to 1800)")
 	set.Flags().StringVar(&confirmShutdowns, "confirm-shutdowns", "", "`who` must confirm the number of running machines to shut down: interactive (interactive users only) or always (scripts too)")
 	set.Flags().StringVar(&concerns, "concerns", "", "`action` to take when an install is likely to fail, for example on failing hardware: warn or refuse")
+	set.Flags().IntVar(&keepTasks, "keep-tasks", 0, "`number` of finished tasks to keep per machine (up to 1000), or 0 for all; older tasks are permanently deleted")
 	cmd.AddCommand(show, set)
 	return cmd
 }
@@ -89,6 +99,13 @@ func showPolicy(w io.Writer, p types.ErasePolicy) {
 	}
 	cli.OptionalRows(w, "confirm shutdowns", p.ConfirmShutdowns)
 	cli.OptionalRows(w, "concerns", p.Concerns)
+	switch {
+	case p.KeepTasks == nil: // older nodes do not report it
+	case *p.KeepTasks == 0:
+		cli.Row(w, "keep tasks", "all")
+	default:
+		cli.Row(w, "keep tasks", fmt.Sprintf("%d per machine", *p.KeepTasks))
+	}
 	if p.By != "" {
 		cli.Row(w, "changed", fmt.Sprintf("by %s at %s", p.By, cli.When(p.ChangedAt)))
 	}

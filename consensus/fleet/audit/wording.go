@@ -85,7 +85,11 @@ var CurrentWording = Wording{
 		"machine.disk_left":           "disk {disk} was removed from machine {machine} without being erased",
 		"machine.disks_accounted_for": "{by} acknowledged the removal of {disks:disks} from machine {machine}",
 
-		"policy.changed":      "{by} changed the policy: approval cap of {cap} in {window:minutes}; second approver: {second_approver}; approvals expire after {approval_life:minutes}[power_gap|; {power_gap:elapsed} between power-ons; shutdown timeout {soft_off:elapsed}][confirm_shutdowns|; API clients must confirm shutdowns][refuse_concerns|; installs that raise a concern are rejected]",
+		"policy.changed": "{by} changed the policy: approval cap of {cap} in {window:minutes}; second approver: {second_approver}; approvals expire after {approval_life:minutes}[power_gap|; {power_gap:elapsed} between power-ons; shutdown timeout {soft_off:elapsed}][confirm_shutdowns|; API clients must confirm shutdowns][refuse_concerns|; installs that raise a concern are rejected]",
+
+		"policy.retention_set":     "{by} set the task retention to {keep} per machine",
+		"policy.retention_removed": "{by} turned off the deletion of old tasks",
+
 		"protection.set":      "{by} protected machine {machine}",
 		"protection.removed":  "{by} unprotected machine {machine}",
 		"webhook.set":         "{by} saved webhook {webhook}, which sends events to {host}",

@@ -21,19 +21,26 @@ type TaskFilter struct {
 
 // Tasks lists tasks, newest first, following the pages to the end.
 func (c *Client) Tasks(ctx context.Context, f TaskFilter) ([]types.Task, error) {
-	q := nonEmpty(map[string]string{"limit": "1000", "status": f.Status, "region_id": f.RegionID, "machine_id": f.MachineID})
 	var all []types.Task
+	cursor := ""
 	for {
-		var page types.TaskPage
-		if err := c.request(ctx, http.MethodGet, "tasks", q, nil, &page); err != nil {
+		page, err := c.TaskPage(ctx, f, cursor, 1000)
+		if err != nil {
 			return nil, err
 		}
 		all = append(all, page.Tasks...)
 		if page.NextCursor == "" {
 			return all, nil
 		}
-		q.Set("cursor", page.NextCursor)
+		cursor = page.NextCursor
 	}
+}
+
+// TaskPage lists up to limit tasks, newest first. The cursor is empty, or the NextCursor of the previous page.
+func (c *Client) TaskPage(ctx context.Context, f TaskFilter, cursor string, limit int) (types.TaskPage, error) {
+	q := nonEmpty(map[string]string{"limit": strconv.Itoa(limit), "cursor": cursor,
+		"status": f.Status, "region_id": f.RegionID, "machine_id": f.MachineID})
+	return call[types.TaskPage](ctx, c, http.MethodGet, "tasks", q, nil)
 }
 
 // Task is one task with its hardware and user data.

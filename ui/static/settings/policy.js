@@ -8,7 +8,7 @@ import { h, keep } from '../lib/html.js';
 import { manual } from '../lib/manual.js';
 import { card } from '../lib/page.js';
 import { stamp } from '../lib/text.js';
-import { approvalFields, inWords, powerFields, weakens } from './policy_fields.js';
+import { approvalFields, historyFields, inWords, powerFields, weakens } from './policy_fields.js';
 import { isAbout } from './view.js';
 
 /** @import { App } from '../main.js' */
@@ -72,7 +72,8 @@ class PolicyForm {
   constructor(root, app) {
     this.app = app;
     const approvals = approvalFields.map((f) => new Setting(f)), power = powerFields.map((f) => new Setting(f));
-    this.settings = [...approvals, ...power];
+    const retention = historyFields.map((f) => new Setting(f));
+    this.settings = [...approvals, ...power, ...retention];
     this.unread = h('div');
     this.wrong = h('div');
     this.status = h('p.soft', { role: 'status' });
@@ -82,7 +83,8 @@ class PolicyForm {
     this.form = h('form.settings-tab', { hidden: true, oninput: () => this.paint(), onsubmit: (/** @type {Event} */ e) => this.#submit(e) },
       h('div.two', null,
         card({ title: 'Approvals', says: ['No disk is erased without approval. ', manual('safeguards')] }, approvals.map((s) => s.el)),
-        card({ title: 'Power', says: ['How LPMOS powers machines on and off through their BMCs. ', manual('power')] }, power.map((s) => s.el))),
+        card({ title: 'Power', says: ['How LPMOS powers machines on and off through their BMCs. ', manual('power')] }, power.map((s) => s.el)),
+        card({ title: 'History', says: ['Every node holds all tasks in memory. ', manual('monitoring#memory-and-task-retention')] }, retention.map((s) => s.el))),
       this.wrong, this.bar);
     root.append(this.unread, this.form);
     this.leave = follow(app.store, (frame) => isAbout(frame, ['policy']), () => this.#load()).stop;

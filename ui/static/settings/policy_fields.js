@@ -11,6 +11,7 @@
  * @property {string} [unit]
  * @property {Record<string, string>} [choices] from the weakest to the strictest
  * @property {boolean} [lowerIsSafer]
+ * @property {boolean} [zeroIsAll]
  * @property {string} risk what follows if it is weakened
  */
 
@@ -46,10 +47,18 @@ export const powerFields = [
     risk: 'More machines draw inrush current at the same time.' },
 ];
 
+/** @type {Field[]} */
+export const historyFields = [
+  { name: 'keep_tasks', label: 'Task retention', range: [0, 1000], unit: 'tasks', zeroIsAll: true,
+    says: 'How many finished tasks to keep per machine, or 0 to keep all. Tasks that are still needed, such as for a reinstall, are always kept.',
+    risk: 'Older tasks are permanently deleted, with their plans and logs.' },
+];
+
 /** @param {Field} field @param {any} from @param {any} to */
 export function weakens(field, from, to) {
   const strictness = (/** @type {any} */ value) => {
     if (field.choices) return Object.keys(field.choices).indexOf(value);
+    if (field.zeroIsAll && value === 0) return Infinity;
     return field.lowerIsSafer ? -value : value;
   };
   return strictness(to) < strictness(from);
@@ -58,5 +67,6 @@ export function weakens(field, from, to) {
 /** @param {Field} field @param {any} value */
 export function inWords(field, value) {
   if (field.choices) return `“${field.choices[value] ?? value}”`;
+  if (field.zeroIsAll && value === 0) return `all ${field.unit}`;
   return `${value} ${value === 1 ? field.unit?.slice(0, -1) : field.unit}`;
 }
