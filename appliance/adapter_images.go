@@ -51,15 +51,24 @@ func (i imageAdapter) Import(ctx context.Context, r io.Reader, o api.ImportOptio
 	if o.Progress != nil {
 		opts.Progress = func(p images.ImportProgress) { o.Progress(p.FileRead, p.FileBytes) }
 	}
-	m, digest, err := i.store.Import(ctx, r, opts)
+	_, digest, err := i.store.Import(ctx, r, opts)
 	if err != nil {
 		return api.ImportedImage{}, imageError(err)
 	}
-	info, err := i.store.Info(digest)
+	return describeStored(i.store, digest)
+}
+
+// describeStored returns what the record of a stored image needs.
+func describeStored(store *images.Store, digest string) (api.ImportedImage, error) {
+	m, err := store.Manifest(digest)
 	if err != nil {
 		return api.ImportedImage{}, err
 	}
-	facts, arch, err := imageFacts(i.store, digest)
+	info, err := store.Info(digest)
+	if err != nil {
+		return api.ImportedImage{}, err
+	}
+	facts, arch, err := imageFacts(store, digest)
 	if err != nil {
 		return api.ImportedImage{}, err
 	}

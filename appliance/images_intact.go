@@ -47,7 +47,7 @@ func (c *intactImages) lookUp(digest string) (intact, known bool) {
 	return false, false
 }
 
-// imageHealth reports the damaged images and boot profile files.
+// imageHealth reports the missing or damaged images and boot profile files.
 func (n *node) imageHealth() []service.Report {
 	return n.replica.Health(func(w images.Want) (title, fix string) {
 		content := fleet.ImageContent(w.Name, w.Digest)

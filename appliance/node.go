@@ -174,6 +174,10 @@ func (n *node) openStore(ctx context.Context, inv cluster.Invitation) error {
 		return err
 	}
 	n.replica = newReplicator(n.cfg, n.member.Node, n.store, n.log)
+	if n.process.private() == nil { // a private node's store is only a cache
+		record := cluster.Record(n.member.Node)
+		n.replica.KeepUnknown(datadir.KnownImages(n.cfg.DataDir), fmt.Sprintf("%s/%d", record.ID, record.Epoch))
+	}
 	n.hold = newShutdownHold(n.member.Node, n.replica)
 	n.openBackupHistory()
 	return nil
@@ -282,7 +286,8 @@ func (n *node) openServers(examine func(context.Context) types.DoctorReport) err
 			Sightings: boot, Leases: boot, Contact: n.agents, Recorder: n.recorder, Doors: n.doors, Membership: memberAdapter{n.member}, Examine: examine,
 			Name: cfg.Name, Region: cfg.Region, Version: n.version, Holdings: state.Status, CheckDHCP: checkMachineOptions, Signer: n.grants.signer, Sealer: n.member.Identity.Secret,
 			EncryptBackup: encryptBackup, Defer: state.Defer, Services: n.services, SupportBundle: n.supportBundler(),
-			Backups: n.backups, ImageIntact: n.replica.Intact, ImageLacksLogin: n.store.LacksLogin,
+			Unregistered: unregisteredAdapter{n.store},
+			Backups:      n.backups, ImageIntact: n.replica.Intact, ImageLacksLogin: n.store.LacksLogin,
 			Now: state.Now, NewID: newTaskID, NewToken: newToken, Logger: n.log},
 		Static: static, Reload: reload, Manual: manual, Hosts: cfg.Hosts, Proxy: ui.Proxy{Public: cfg.Public(), Trusted: cfg.Proxies()}, Consoles: n.consoles, Figures: state.Figures, ChunkBytes: n.chunks.Sent,
 		ServeRelayed: n.serveRelayed})

@@ -133,6 +133,11 @@ func (s *Survivor) Recover(by, reason string) error {
 	return nil
 }
 
+// ScheduleEpoch makes a cluster's only node begin a new epoch at its next start, as after a restore.
+func (s *Survivor) ScheduleEpoch(by, reason string) error {
+	return s.dir.scheduleEpoch(newEpoch{By: by, Reason: reason})
+}
+
 // nextSnapshot gives the recovered snapshot the next index. After a clean stop, the newest snapshot has the same index
 // as the log, and the library would choose between the two by their timestamps.
 type nextSnapshot struct{ *snapshots }

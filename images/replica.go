@@ -56,7 +56,7 @@ type Fleet interface {
 	// Peers are all other nodes, including unreachable ones.
 	Peers() []Peer
 	// Wanted are the images of the fleet's state, and those its open tasks
-	// install. Whatever else a store holds is deleted.
+	// install. Whatever else a store holds is deleted, unless it is unregistered.
 	Wanted() []Want
 	// Confirm returns nil when Wanted reflects everything the cluster had agreed on when Confirm was
 	// called. A node that has just started, or is cut off, may have an old state in which new images
@@ -112,6 +112,7 @@ type Replicator struct {
 	end                  context.CancelFunc
 	slots                chan struct{} // of maxThrough
 	recent               recentChunks
+	ledger               *ledger // nil until KeepUnknown
 
 	mu       sync.Mutex
 	flights  map[string]*flight    // by what is fetched
@@ -173,6 +174,7 @@ func (r *Replicator) Run(ctx context.Context) {
 	loops.Go(func() { r.forgetLoop(ctx) })
 	r.pullLoop(ctx)
 	loops.Wait()
+	r.settle() // so that an abandoned upload is still deleted after a restart
 	r.mu.Lock()
 	r.end() // under the lock: no flight begins after it
 	r.mu.Unlock()
@@ -265,6 +267,9 @@ func (r *Replicator) pullAll(ctx context.Context) (whole, moved bool) {
 		r.explain(w, err)
 		whole = whole && err == nil
 	}
+	if moved {
+		r.settle() // saves the names of the new copies
+	}
 	return whole, moved
 }
 
@@ -275,6 +280,7 @@ func (r *Replicator) settle() []Want {
 	for _, w := range wanted {
 		r.store.settle(w.Digest, before[w.Digest].stamp)
 	}
+	r.remember(wanted)
 	return wanted
 }
 

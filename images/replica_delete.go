@@ -2,6 +2,7 @@ package images
 
 import (
 	"context"
+	"maps"
 	"time"
 )
 
@@ -74,6 +75,7 @@ func (r *Replicator) surplus() map[string]imported {
 	// In this order: what was wanted once, and is not in a state read later, was
 	// deleted in between.
 	out := r.store.stamped()
+	maps.DeleteFunc(out, func(_ string, img imported) bool { return img.unregistered })
 	for _, w := range r.fleet.Wanted() {
 		delete(out, w.Digest)
 	}

@@ -6,7 +6,7 @@ import (
 	"github.com/lpmos/lpmos/agent/plain/service"
 )
 
-// Health reports the images that are damaged on this node and that no reachable node can repair. describe returns
+// Health reports the images that are missing or damaged on this node and that no reachable node can repair. describe returns
 // what users call an image, and the step that repairs it.
 func (r *Replicator) Health(describe func(Want) (title, fix string)) (reports []service.Report) {
 	waiting := r.Waiting()
@@ -27,7 +27,7 @@ func (r *Replicator) Health(describe func(Want) (title, fix string)) (reports []
 	return reports
 }
 
-// damageOf says what is wrong with an image. It is empty if the image is complete or was never here, as after a restore.
+// damageOf says what is wrong with an image. It is empty if the image is complete.
 func (s *Store) damageOf(digest string) string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -35,7 +35,9 @@ func (s *Store) damageOf(digest string) string {
 	switch {
 	case img == nil && s.setAside[digest]:
 		return "its manifest is damaged"
-	case img == nil || img.have == img.total:
+	case img == nil:
+		return "it is missing from this node"
+	case img.have == img.total:
 		return ""
 	}
 	return fmt.Sprintf("it has damaged or missing chunks (%d of %d)", img.total-img.have, img.total)

@@ -39,6 +39,7 @@ type StoreOptions struct {
 //
 //	chunks/ab/<digest>        one gzip member
 //	manifests/<digest>.json   the JSON whose SHA-256 is the digest
+//	manifests/<digest>.name   what the image was last called
 //	tmp/                      files being written; emptied by OpenStore
 //
 // A chunk file lives as long as a manifest, or an import or a copy under way,

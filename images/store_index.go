@@ -41,6 +41,8 @@ type image struct {
 	// that was deleted.
 	stamp   int
 	settled bool
+	// unregistered means that it was found on disk, and the log has never known it. Only an admin deletes it.
+	unregistered bool
 
 	verifying bool // its chunks are being read
 }
@@ -186,10 +188,13 @@ func (s *Store) dropUncounted(name string, c *chunk) error {
 }
 
 // Delete removes an image and every chunk that no other image, and no import or
-// copy under way, references.
+// copy under way, references. It leaves an unregistered image alone.
 func (s *Store) Delete(digest string) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if img := s.images[digest]; img != nil && img.unregistered {
+		return nil
+	}
 	return s.deleteLocked(digest)
 }
 
@@ -217,6 +222,7 @@ func (s *Store) deleteLocked(digest string) error {
 	if err := syncDir(s.path("manifests")); err != nil {
 		return fmt.Errorf("delete image: %w", err)
 	}
+	_ = os.Remove(s.namePath(digest)) // there may be none
 	delete(s.images, digest)
 	var first error
 	for name := range chunkSet(img.manifest) {
@@ -231,8 +237,9 @@ func (s *Store) deleteLocked(digest string) error {
 
 // imported is which import brought an image, and whether the fleet knows of it.
 type imported struct {
-	stamp   int
-	settled bool
+	stamp        int
+	settled      bool
+	unregistered bool
 }
 
 // stamped are all images with their stamps, by digest.
@@ -241,7 +248,7 @@ func (s *Store) stamped() map[string]imported {
 	defer s.mu.Unlock()
 	out := make(map[string]imported, len(s.images))
 	for digest, img := range s.images {
-		out[digest] = imported{img.stamp, img.settled}
+		out[digest] = imported{img.stamp, img.settled, img.unregistered}
 	}
 	return out
 }
@@ -253,5 +260,6 @@ func (s *Store) settle(digest string, stamp int) {
 	defer s.mu.Unlock()
 	if img := s.images[digest]; img != nil && img.stamp == stamp {
 		img.settled = true
+		img.unregistered = false
 	}
 }

@@ -15,10 +15,11 @@ import (
 )
 
 // Recover lets a node continue alone after its cluster has permanently lost its majority, or after damage has cost a
-// cluster's only node some of its log.
+// cluster's only node some of its log. With Force, it also applies the rules of a restore to an only node that was
+// rolled back.
 type Recover struct {
 	DataDir string
-	Force   bool // even if another node of the cluster answers
+	Force   bool // even if another node of the cluster answers, or there is no other node
 	By      string
 	// Confirm is shown what will be lost, and returns an error to cancel.
 	Confirm func(s *consensus.Survivor) error
@@ -56,7 +57,8 @@ func (r Recover) Run(ctx context.Context) (nodeID string, index uint64, err erro
 		return "", 0, err
 	}
 	defer func() { err = errors.Join(err, s.Close()) }()
-	if len(s.Others()) == 0 {
+	isAlone := len(s.Others()) == 0
+	if isAlone && !r.Force {
 		return "", 0, fmt.Errorf("node %s %w", s.Node, ErrAlone)
 	}
 	if !r.Force {
@@ -68,12 +70,20 @@ func (r Recover) Run(ctx context.Context) (nodeID string, index uint64, err erro
 	if err := r.Confirm(s); err != nil {
 		return "", 0, err
 	}
+	if isAlone {
+		reason := "the node was rolled back to its state of " + s.LastAt.UTC().Format("2006-01-02 15:04:05 MST")
+		return s.Node, s.Last, s.ScheduleEpoch(r.By, reason)
+	}
 	err = s.Recover(r.By, fmt.Sprintf("quorum was lost, and node %s was recovered as a single-node cluster from log entry %d", s.Node, s.Last))
 	return s.Node, s.Last, err
 }
 
 func (r Recover) recoverDamaged(d *consensus.Damaged) error {
 	if err := r.ConfirmDamage(d); err != nil {
+		return err
+	}
+	// The lost entries may have added images. They may also have raised the epoch, whose number is then used again.
+	if err := os.RemoveAll(datadir.KnownImages(r.DataDir)); err != nil {
 		return err
 	}
 	folder, err := d.Recover(r.By)

@@ -11,19 +11,15 @@ import (
 	"log/slog"
 	"net"
 	"os"
-	"slices"
 	"strings"
 	"sync"
 	"time"
 
 	"github.com/lpmos/lpmos/appliance/host/datadir"
-	"github.com/lpmos/lpmos/appliance/hostnet"
 	"github.com/lpmos/lpmos/appliance/trust"
 	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/consensus/roster"
-	"github.com/lpmos/lpmos/netboot"
-	"github.com/lpmos/lpmos/netboot/lease"
 )
 
 // Restore turns a backup into the state of a node.
@@ -102,11 +98,6 @@ func (r Restore) readBackup() (Info, *fleet.State, error) {
 	return Read(f, r.Passphrase, r.Unsealed)
 }
 
-// keepable lists what the directory may already contain. Images and boot files are named by their
-// hashes, leases belong to the network, the socket is stale, keys are checked separately, emergency
-// actions have yet to reach the audit log, and the rest is left from an earlier attempt.
-var keepable = []string{"emergency", hostnet.File, hostnet.TempFile, "images", netboot.BootFilesDir, "lpmos.sock", datadir.NewSocket, "trust", "trust.joining", "trust.new", "raft", "raft.restoring"}
-
 // checkDir refuses a directory that is not a node's, or holds a state.
 func (r Restore) checkDir() error {
 	found, err := os.ReadDir(r.DataDir)
@@ -114,7 +105,7 @@ func (r Restore) checkDir() error {
 		return fmt.Errorf("data directory: %w", err)
 	}
 	for _, f := range found {
-		if !slices.Contains(keepable, f.Name()) && !lease.IsFile(f.Name()) {
+		if !datadir.MayContain(f.Name()) {
 			return fmt.Errorf("%s is not empty and is not an LPMOS data directory (it contains %q); restore into a dedicated directory", r.DataDir, f.Name())
 		}
 	}

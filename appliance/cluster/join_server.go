@@ -194,7 +194,7 @@ func (d *joinServer) token(ctx context.Context, n joiningNode) (*fleet.Token, er
 	if t := known(); t != nil {
 		return t, nil
 	}
-	return nil, refuse(http.StatusForbidden, "unknown join token; create a new one with lpmos node token")
+	return nil, refuse(http.StatusForbidden, "unknown join token; create a new one with lpmos node token (a join token is revoked with the user or API token that created it)")
 }
 
 // checkNode rejects a node that would make a bad member. It has a valid token.

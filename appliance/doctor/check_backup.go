@@ -19,6 +19,10 @@ func (h *Host) backup(ctx context.Context) Finding {
 	if err != nil || !status.Recorded {
 		return skip("the node does not report its backups")
 	}
+	if status.ScheduleProblem != "" {
+		return Finding{Verdict: Warn, Advice: true, Reason: "the scheduled backup needs attention: " + status.ScheduleProblem,
+			Fix: "fix the cause, and run sudo systemctl start lpmos-backup"}
+	}
 	if status.Last == nil {
 		return Finding{Verdict: Warn, Advice: true, Reason: "the cluster has no backup",
 			Fix: "sudo lpmos setup --backup-dir /var/backups/lpmos, or without systemd, lpmos backup FILE"}

@@ -134,6 +134,9 @@ var doneByThePage = map[string][2]string{
 	"recover":           {"settings/support.js", "manual('cluster#recover'"},
 	"restore":           {"settings/backup.js", "manual('runbook#restore'"},
 
+	"image register":     {"images/unregistered.js", "call('POST'"},
+	"image unregistered": {"images/unregistered.js", "'/unregistered-images'"},
+
 	// These only save a file.
 	"backup":              {"settings/backup.js", "'/backup/encrypted'"},
 	"support":             {"settings/support.js", "'/support'"},

@@ -34,6 +34,11 @@ var commandGroups = map[string][]struct{ title, names string }{
 		{"Warnings", "resolve"},
 		{"Advanced", "address"},
 	},
+	"lpmos image": {
+		{"View", "list show fits catalog"},
+		{"Manage", "import build prepare delete"},
+		{"After a restore", "unregistered register"},
+	},
 	"lpmos task": {
 		{"View", "list show"},
 		{"Manage", "retry cancel"},

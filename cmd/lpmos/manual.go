@@ -45,6 +45,8 @@ var commandPages = map[string]string{
 	"lpmos image catalog":        "docs/images.md#from-the-catalog",
 	"lpmos image fits":           "docs/images.md#check-that-an-image-will-boot",
 	"lpmos image prepare":        "docs/images.md#prepare-an-image",
+	"lpmos image register":       "docs/cluster.md#unregistered-images",
+	"lpmos image unregistered":   "docs/cluster.md#unregistered-images",
 	"lpmos install":              "docs/installing.md",
 	"lpmos inventory":            "docs/inventory.md#ansible",
 	"lpmos lab":                  "docs/lab.md",

@@ -32,6 +32,10 @@ type Token struct {
 	CreatedAt  time.Time `json:"created_at"`
 	UsedBy     string    `json:"used_by,omitempty"` // id of the node
 	UsedAt     time.Time `json:"used_at,omitzero"`
+
+	// UserID and APITokenID are the account and the API token that created it, if any. Revoking either ends it.
+	UserID     string `json:"user_id,omitempty"`
+	APITokenID string `json:"api_token_id,omitempty"`
 }
 
 // Open reports whether a node could join with the token at that time.

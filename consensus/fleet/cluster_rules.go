@@ -103,6 +103,10 @@ func (b CreateToken) apply(s *State, c Command) (any, error) {
 	case !c.At.Before(b.ExpiresAt):
 		return nil, invalid("expires_at", "a join token must expire in the future")
 	}
+	t := &Token{ID: b.ID, SecretHash: b.SecretHash, ExpiresAt: b.ExpiresAt.UTC(), By: b.By, CreatedAt: c.At}
+	if !s.bindToCreator(t, c) {
+		return nil, refuse(Precondition, "%s no longer has admin access, so no join token was created", b.By)
+	}
 	var old []*Token
 	for _, t := range s.Tokens() {
 		if gone := c.At.Add(-joinTokenRetention); t.ExpiresAt.Before(gone) || t.UsedBy != "" && t.UsedAt.Before(gone) {
@@ -116,7 +120,6 @@ func (b CreateToken) apply(s *State, c Command) (any, error) {
 		delete(s.tokens, t.ID)
 		s.events = append(s.events, Event{Type: EventTokenDeleted, ID: t.ID})
 	}
-	t := &Token{ID: b.ID, SecretHash: b.SecretHash, ExpiresAt: b.ExpiresAt.UTC(), By: b.By, CreatedAt: c.At}
 	s.putToken(t)
 	s.record(c, audit.Record{By: b.By}, audit.Fact{Kind: "token.join_created", Args: audit.Args{"id": t.ID, "expires": t.ExpiresAt}})
 	return t, nil

@@ -119,6 +119,7 @@ func (j peopleJournal) Stored(value any) {
 	switch v := value.(type) {
 	case *people.User:
 		j.publish(Event{Type: EventUser, ID: v.ID, Name: v.Name, User: v})
+		j.s.revokeJoinTokens(j.c)
 	case *people.Session:
 		j.publish(Event{Type: EventSession, ID: v.ID, Session: v})
 	case *people.APIToken:
@@ -127,6 +128,7 @@ func (j peopleJournal) Stored(value any) {
 		j.publish(Event{Type: EventCode, ID: v.ID, Code: v})
 	case *people.SSO:
 		j.publish(Event{Type: EventSSO, SSO: v})
+		j.s.revokeJoinTokens(j.c)
 	}
 }
 
@@ -134,10 +136,12 @@ func (j peopleJournal) Dropped(value any) {
 	switch v := value.(type) {
 	case *people.User:
 		j.publish(Event{Type: EventUserDeleted, ID: v.ID, Name: v.Name})
+		j.s.revokeJoinTokens(j.c)
 	case *people.Session:
 		j.publish(Event{Type: EventSessionEnded, ID: v.ID})
 	case *people.APIToken:
 		j.publish(Event{Type: EventAPITokenDeleted, ID: v.ID, Name: v.Name})
+		j.s.revokeJoinTokens(j.c)
 	case *people.OneUseCode:
 		j.publish(Event{Type: EventCodeDeleted, ID: v.ID})
 	}

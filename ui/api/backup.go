@@ -31,6 +31,8 @@ func (s *Server) backupRoutes() {
 	route(s, http.MethodPost, "/backup/encrypted", 200, auth.Admin, "Download a backup, encrypted with a passphrase", s.encryptedBackup)
 	s.api.OpenAPI().Paths["/api/v1/backup/encrypted"].Post.Responses["200"] = fileResponse()
 	route(s, http.MethodGet, "/backup/status", 200, auth.Viewer, "Get the time of the last backup", s.backupStatus)
+	route(s, http.MethodPost, "/backup/failures", 204, auth.Admin, "Report that a downloaded backup was not saved", s.reportFailedBackup)
+	route(s, http.MethodPost, "/backup/scheduled", 204, auth.Admin, "Report the result of a scheduled backup", s.reportScheduledBackup)
 }
 
 // encryptedBackup builds the whole file in memory. The response then has a length, by which a client notices a
@@ -60,7 +62,7 @@ func (s *Server) encryptedBackup(ctx context.Context, in *struct{ Body types.Bac
 		return nil, err
 	}
 	// Only now, so that a crash while the file is built does not count as a backup.
-	recordFailure, err := s.recordBackup(ctx, began, true)
+	recordFailure, err := s.recordBackup(ctx, s.newBackupID(), began, true)
 	if err != nil {
 		return nil, types.NewProblem(http.StatusConflict,
 			"the download cannot be recorded in the audit log: "+err.Error()+". Use lpmos backup instead")
@@ -85,9 +87,12 @@ func (s *Server) backup(w http.ResponseWriter, r *http.Request) {
 	recordFailure := func() {}
 	if r.Method != http.MethodHead {
 		var err error
-		recordFailure, err = s.recordBackup(r.Context(), s.cfg.Now(), false)
+		id := s.newBackupID()
+		recordFailure, err = s.recordBackup(r.Context(), id, s.cfg.Now(), false)
 		if err != nil { // a full disk or an unfinished upgrade is when a backup is needed most
 			s.log.Warn("failed to record a backup in the audit log", "by", who(r.Context()), "reason", err)
+		} else {
+			w.Header().Set(types.BackupIDHeader, id)
 		}
 	}
 	err := s.cfg.Membership.Backup(r.Context(), out)

@@ -15,11 +15,13 @@ import (
 // backupAuditTimeout is how long a backup waits for its audit record to commit before the record is deferred.
 const backupAuditTimeout = 5 * time.Second
 
+func (s *Server) newBackupID() string { return strings.TrimPrefix(s.cfg.NewID(), "t-") }
+
 // recordBackup audits a download before it begins, so that aborting it does not hide it. recordFailure, which is
 // never nil, keeps it from counting as the last backup.
-func (s *Server) recordBackup(ctx context.Context, began time.Time, encrypted bool) (recordFailure func(), err error) {
+func (s *Server) recordBackup(ctx context.Context, id string, began time.Time, encrypted bool) (recordFailure func(), err error) {
 	caller := auth.CallerOf(ctx)
-	note := fleet.NoteBackup{ID: strings.TrimPrefix(s.cfg.NewID(), "t-"), NodeID: s.cfg.Cluster.ID(),
+	note := fleet.NoteBackup{ID: id, NodeID: s.cfg.Cluster.ID(),
 		By: caller.Name, From: caller.From, At: began, Encrypted: encrypted}
 	if err := s.proposeBackupNote(ctx, note); err != nil {
 		return func() {}, err
@@ -30,6 +32,19 @@ func (s *Server) recordBackup(ctx context.Context, began time.Time, encrypted bo
 			s.log.Warn("could not record a failed backup in the audit log", "by", note.By, "reason", err)
 		}
 	}, nil
+}
+
+// reportFailedBackup does not look the download up, because its own record may still be waiting for quorum.
+func (s *Server) reportFailedBackup(ctx context.Context, in *struct{ Body types.BackupFailure }) (*nothing, error) {
+	if s.cfg.Membership == nil {
+		return nil, errNoCluster()
+	}
+	if !s.recordsBackups() {
+		return nil, nil
+	}
+	caller := auth.CallerOf(ctx)
+	return nil, s.proposeBackupNote(ctx, fleet.NoteBackup{ID: in.Body.ID, NodeID: s.cfg.Cluster.ID(),
+		By: caller.Name, From: caller.From, At: s.cfg.Now(), Failed: true})
 }
 
 // proposeBackupNote commits the note, or stores it until the node has quorum again.
@@ -54,6 +69,8 @@ func (s *Server) recordsBackups() (records bool) {
 
 func (s *Server) backupStatus(context.Context, *struct{}) (*struct{ Body types.BackupStatus }, error) {
 	status := types.BackupStatus{Last: LastBackup(s.cfg), Recorded: s.recordsBackups(), NewRecoveryKeys: s.keysWithoutBackup()}
+	status.ScheduleProblem = s.scheduled.current(s.cfg.Now())
+	status.LostChanges = s.lostChanges()
 	if status.Last != nil {
 		status.AgeSeconds = new(max(0, int64(s.cfg.Now().Sub(status.Last.At).Seconds())))
 	}

@@ -27,6 +27,9 @@ func (s *Server) imageWaits(d *batchDraft) (texts []string) {
 		if wait == "" {
 			continue
 		}
+		if found := copies.OfImage(img.Name, img.Digest); len(found.Complete)+len(found.Silent) == 0 {
+			wait = "a node has the image (" + found.Problem + ")" // no copy can arrive by itself
+		}
 		if names[wait] == nil {
 			waits = append(waits, wait)
 		}

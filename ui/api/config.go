@@ -136,6 +136,8 @@ type Config struct {
 	Services func() []service.Report
 	// Backups adds the backups that the audit log has dropped. It may be nil.
 	Backups *BackupHistory
+	// Unregistered may be nil.
+	Unregistered UnregisteredImages
 	// ImageIntact returns nil if a server may be shut down for an image. It may be nil.
 	ImageIntact func(ctx context.Context, digest string) error
 	// ImageLacksLogin reports whether an image is known to have no password or authorized key. It may be nil.

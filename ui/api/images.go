@@ -25,6 +25,7 @@ func (s *Server) imageRoutes() {
 	route(s, http.MethodDelete, "/images/{name}", 204, auth.Admin, "Delete an image", s.deleteImage)
 	route(s, http.MethodGet, "/images/{name}/fits", 200, auth.Viewer, "Check which machines an image will boot on", s.imageFits)
 	s.imageDataRoutes()
+	s.unregisteredImageRoutes()
 
 	reg := s.api.OpenAPI().Components.Schemas
 	text := &huma.Schema{Type: huma.TypeString}
@@ -85,9 +86,8 @@ func (s *Server) deleteImage(ctx context.Context, in *imageName) (*nothing, erro
 	return nil, s.release(digest)
 }
 
-// release deletes the bytes of an image that nothing refers to any more.
-func (s *Server) release(digest string) error {
-	used := digest == ""
+// isReferenced reports whether an image, a profile or an open task refers to stored data.
+func (s *Server) isReferenced(digest string) (used bool) {
 	s.cfg.Cluster.View(func(st *fleet.State) {
 		for _, img := range st.Images() {
 			used = used || img.Digest == digest
@@ -101,7 +101,12 @@ func (s *Server) release(digest string) error {
 			used = used || t.Open() && t.Plan != nil && t.Plan.Image.Digest == digest
 		}
 	})
-	if used {
+	return used
+}
+
+// release deletes the bytes of an image that nothing refers to any more.
+func (s *Server) release(digest string) error {
+	if digest == "" || s.isReferenced(digest) {
 		return nil
 	}
 	if err := s.cfg.Images.Delete(digest); err != nil {

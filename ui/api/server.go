@@ -42,6 +42,7 @@ type Server struct {
 	readableKeys sync.Map // machine ID → a sealed recovery key that this node can open
 
 	examining chan struct{} // allows one examination at a time
+	scheduled scheduleReport
 	building  chan struct{} // allows one encrypted backup or support bundle to be built at a time
 }
 

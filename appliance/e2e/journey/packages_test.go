@@ -55,12 +55,14 @@ func (d *debianRoot) lifeOfTheDeb() {
 	d.useOwnKey()
 	d.run("systemctl reload lpmos; sha256sum /etc/lpmos/* >/root/sums")
 	d.installMachine(1, func() {
-		d.run("apt install -qy /mnt/next/*.deb")
+		d.run("apt install -qy /mnt/next/*.deb 2>&1", "no backup was made")
 		d.run(runningVersion, "v0.0.2")
 	})
 
 	d.run("test ! -e /etc/systemd/system/lpmos-backup.timer; lpmos status", "none; see lpmos backup")
 	d.run("lpmos setup --backup-dir /srv/backups; systemctl is-active lpmos-backup.timer; lpmos status", "minute ago")
+	d.run("mv /srv/backups /srv/away; dpkg -i /mnt/next/*.deb 2>&1; mv /srv/away /srv/backups", "no backup was made")
+	d.run("dpkg -i /mnt/next/*.deb; systemctl start lpmos-backup; rm /srv/backups/before-upgrade-*.age")
 
 	d.run("apt remove -qy lpmos; test ! -e /usr/bin/lpmos")
 	d.run(`test -z "$(find /etc/systemd -name 'lpmos-backup*')"; rm /srv/backups/lpmos-*.age`)

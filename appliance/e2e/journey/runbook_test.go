@@ -24,8 +24,8 @@ var (
 	joinCommand  = regexp.MustCompile(`lpmos setup --join (\S+) (\S+)`)
 )
 
-// singleNodeSections have no commands for three nodes. TestSingleNodeFaults covers them.
-var singleNodeSections = []string{"A full disk", "A damaged lease file", "A damaged data directory"}
+// singleNodeSections have no commands for three nodes. TestSingleNodeFaults covers the faults.
+var singleNodeSections = []string{"A full disk", "A damaged lease file", "A damaged data directory", "A retired or stolen node"}
 
 // The commands of docs/runbook.md run from top to bottom and print what the page shows. After each
 // section the cluster is whole, and it has lost nothing but what the page says.

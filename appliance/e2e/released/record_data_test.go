@@ -173,7 +173,6 @@ func recordData(t *testing.T, out, version string) {
 		fleet.PutPolicy{ApprovalCap: 100, ApprovalWindow: time.Hour, SecondApprover: fleet.SecondNever},
 		fleet.PutNode{Node: fleet.Node{ID: id.Node, Level: fleet.Level, Name: "n1", RegionID: "dc1", Address: "http://127.0.0.1:0", Version: version,
 			ClusterAddress: "127.0.0.1:0", BootURLs: []string{"http://127.0.0.1:0"}, Networks: []string{lan}}},
-		fleet.CreateToken{ID: "j1", SecretHash: "hash", ExpiresAt: later}, fleet.RedeemToken{ID: "j1", SecretHash: "hash", NodeID: "n2"},
 		fleet.PutNode{Node: fleet.Node{ID: "n2", Name: "n2", Level: fleet.Level}}, fleet.SeatNode{ID: "n2", StandsBy: true},
 		fleet.SeatNode{ID: id.Node, Promoted: true},
 		fleet.ClaimPool{NodeID: id.Node, Network: lan, First: "192.0.2.100", Last: "192.0.2.104"},
@@ -182,6 +181,10 @@ func recordData(t *testing.T, out, version string) {
 		fleet.PutUser{ID: "u-ann", Name: "ann", Role: people.Admin, PasswordHash: password},
 		fleet.PutUser{ID: "u-bob", Name: "bob", Role: people.Admin, PasswordHash: password},
 		fleet.PutUser{ID: "u-vic", Name: "vic", Role: people.Viewer}, fleet.ChangeUser{ID: "u-vic", Disabled: new(true)})
+	do(fleet.CreateAPIToken{ID: "k0", Name: "joins", SecretHash: people.HashSecret("joins"), Role: people.Admin, UserID: "u-ann", ExpiresAt: later})
+	byToken := fleet.WithOrigin(ctx, fleet.Origin{Name: "token joins", ActorID: "u-ann", ActorRole: people.Admin, ByToken: true, TokenName: "joins"})
+	need(n.Propose(byToken, fleet.CreateToken{ID: "j1", SecretHash: "hash", ExpiresAt: later}))
+	do(fleet.RedeemToken{ID: "j1", SecretHash: "hash", NodeID: "n2"}, fleet.DeleteAPIToken{ID: "k0"})
 	fine(id.Founded())
 	store := need(images.OpenStore(dir+"/images", images.StoreOptions{Log: log}))
 	digest, size, err := store.ImportFile(ctx, strings.NewReader(strings.Repeat("disk", 1024)), images.ImportOptions{})

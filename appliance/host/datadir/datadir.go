@@ -26,6 +26,10 @@ const NewSocket = "socket.new"
 // Raft returns the subdirectory of the replicated log.
 func Raft(dataDir string) string { return filepath.Join(dataDir, "raft") }
 
+// KnownImages returns the file that lists the images which the log has known. It is kept with the log, so that it is
+// lost or rolled back together with it.
+func KnownImages(dataDir string) string { return filepath.Join(Raft(dataDir), "images.json") }
+
 // Lock creates the data directory and locks it, so that two processes cannot both initialise it. The
 // lock is on the directory itself and writes nothing: a directory of a newer version is refused
 // unchanged.
@@ -55,6 +59,17 @@ func Lock(path string) (io.Closer, error) {
 	return nil, fmt.Errorf("%w by %s (%s); stop that process, or use another data directory", consensus.ErrInUse, holder, path)
 }
 
+// holdsState reports whether an entry of the data directory has a node's log or keys.
+func holdsState(name string) bool {
+	return slices.Contains([]string{"raft", "raft.restoring", "trust", "trust.new", "trust.joining"}, name)
+}
+
+// MayContain reports whether a node or its filesystem creates an entry with this name in the data directory.
+func MayContain(name string) bool {
+	others := []string{"emergency", hostnet.File, hostnet.TempFile, "images", netboot.BootFilesDir, "lpmos.sock", NewSocket, "lost+found"}
+	return holdsState(name) || slices.Contains(others, name) || lease.IsFile(name)
+}
+
 // Check refuses a directory that is not a node's. If data_dir is mistyped, HandOver would give
 // everything in it to another user.
 func Check(dir string) error {
@@ -65,9 +80,9 @@ func Check(dir string) error {
 	foreign := ""
 	for _, f := range found {
 		switch name := f.Name(); {
-		case slices.Contains([]string{"raft", "raft.restoring", "trust", "trust.new", "trust.joining"}, name):
+		case holdsState(name):
 			return nil // a node's, whatever else somebody keeps there
-		case !slices.Contains([]string{"emergency", hostnet.File, hostnet.TempFile, "images", netboot.BootFilesDir, "lost+found"}, name) && !lease.IsFile(name):
+		case !MayContain(name):
 			foreign = name
 		}
 	}

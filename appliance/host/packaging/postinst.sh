@@ -20,6 +20,10 @@ END
   exit 0
 fi
 
+# The old version is still running, and only its backup allows a rollback. This also updates the backup timer.
+timeout -k 20 300 /usr/bin/lpmos setup --upgrade ||
+  echo 'Warning: lpmos setup --upgrade failed, so there may be no backup from just before this upgrade. Continuing.' >&2
+
 if booted; then
   systemctl daemon-reload || true
   # A node may wait for its peers for ever, and the package manager must not.

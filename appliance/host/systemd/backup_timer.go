@@ -34,8 +34,10 @@ RequiresMountsFor=%[2]s
 Type=oneshot
 TimeoutStartSec=1h
 UMask=0077
-ExecStart=/bin/sh -c '%[1]s backup %[2]s/lpmos-$$(date -I).age --force --passphrase-file %[3]s'
-ExecStart=/bin/sh -c 'rm -f $$(ls %[2]s/lpmos-[0-9][0-9][0-9][0-9]-[0-9][0-9]-[0-9][0-9].age | head -n -%[4]d)'
+` + backupCommand
+
+// backupCommand passes --keep in the environment, so that backups continue after a downgrade to a version without it.
+const backupCommand = `ExecStart=/usr/bin/env LPMOS_BACKUP_KEEP=%[4]v /bin/sh -c '%[1]s backup %[2]s/lpmos-$$(date -I).age --force --passphrase-file %[3]s'
 `
 
 const backupTimer = backupMark + ` Use systemctl edit to change it.

@@ -1,6 +1,7 @@
 package systemd
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -11,7 +12,7 @@ import (
 	"github.com/lpmos/lpmos/appliance/testkit"
 )
 
-func TestTheBackupTimerKeepsTheNewestBackupsAndOtherFiles(t *testing.T) {
+func TestTheBackupTimerIsWrittenAndUpgraded(t *testing.T) {
 	t.Parallel()
 	testkit.Need(t, "/bin/true")
 	check := func(err error) {
@@ -26,25 +27,42 @@ func TestTheBackupTimerKeepsTheNewestBackupsAndOtherFiles(t *testing.T) {
 		return string(text)
 	}
 	root := t.TempDir()
-	timer := BackupTimer{Program: "/bin/true", Dir: root + "/backups", Passphrase: root + "/passphrase", UnitDir: root}
+	timer := BackupTimer{Program: root + "/lpmos", Dir: root + "/backups", Passphrase: root + "/passphrase", UnitDir: root}
 	check(timer.Write())
 	passphrase := read(timer.Passphrase)
 	check(timer.Write())
 	if read(timer.Passphrase) != passphrase {
 		t.Error("got a new passphrase, want the one that opens the older backups")
 	}
-	check(os.WriteFile(timer.Dir+"/lpmos-0-by-hand.age", nil, 0o600))
-	for day := 1; day <= BackupsKept+2; day++ {
-		check(os.WriteFile(fmt.Sprintf("%s/lpmos-2027-01-%02d.age", timer.Dir, day), nil, 0o600))
+	unit := filepath.Join(root, BackupServiceUnit)
+	head, command, _ := strings.Cut(read(unit), "ExecStart=")
+	check(os.Symlink("/bin/sh", timer.Program))
+	check(os.WriteFile(root+"/backup", []byte(`echo "$LPMOS_BACKUP_KEEP" "$@"`), 0o600))
+	run := exec.CommandContext(t.Context(), "sh", "-c", strings.ReplaceAll(command, "$$", "$"))
+	run.Dir = root
+	out, err := run.Output()
+	if want := "14 " + timer.Dir + "/lpmos-2"; err != nil || !strings.HasPrefix(string(out), want) {
+		t.Errorf("got %q (%v), want it to start with %q", out, err, want)
 	}
-	for line := range strings.Lines(read(filepath.Join(root, BackupServiceUnit))) {
-		if command, is := strings.CutPrefix(line, "ExecStart="); is {
-			check(exec.CommandContext(t.Context(), "sh", "-c", strings.ReplaceAll(command, "$$", "$")).Run())
+
+	// The unit of version 0.6, with an admin's edits.
+	const released = `ExecStart=/bin/sh -c '%[1]s backup %[2]s/lpmos-$$(date -I).age --force --passphrase-file %[3]s'
+ExecStart=/bin/sh -c 'rm -f $$(ls %[2]s/lpmos-[0-9][0-9][0-9][0-9]-[0-9][0-9]-[0-9][0-9].age | head -n -30)'
+Nice=10
+`
+	check(os.WriteFile(unit, fmt.Appendf([]byte(head), released, timer.Program, timer.Dir, timer.Passphrase), 0o600))
+	want := head + "ExecStart=" + strings.Replace(command, "KEEP=14", "KEEP=30", 1) + "Nice=10\n"
+	for range 2 {
+		found, err := ReadBackupTimer(root)
+		check(err)
+		check(found.Upgrade())
+		if found != timer || read(unit) != want {
+			t.Fatalf("got %+v and\n%s\nwant %+v and\n%s", found, read(unit), timer, want)
 		}
 	}
-	left, err := os.ReadDir(timer.Dir)
-	if err != nil || len(left) != BackupsKept+1 || left[1].Name() != "lpmos-2027-01-03.age" {
-		t.Errorf("got %v (%v), want the other file and the backups from January 3", left, err)
+	check(os.WriteFile(unit, []byte("[Service]\nExecStart="+command), 0o600))
+	if _, err := ReadBackupTimer(root); !errors.Is(err, ErrNoBackupTimer) {
+		t.Errorf("got %v for an admin's unit, want ErrNoBackupTimer", err)
 	}
 }
 

@@ -62,6 +62,7 @@ var Listings = map[string]listing{
 		key:   "name",
 		Empty: "No images yet. List available images with lpmos image catalog, then download one with lpmos image import.",
 	},
+	"image unregistered": {key: "digest", Empty: "This node has no unregistered images."},
 	"image catalog": {
 		spare: []string{"variant", "verified-by", "arch"},
 		key:   "name",

@@ -351,6 +351,10 @@ func nodeRemove(node *cli.Node) *cobra.Command {
 			if err := c.RemoveNode(cmd.Context(), m.ID); err != nil {
 				return err
 			}
+			if !node.JSON {
+				_, _ = fmt.Fprintf(cli.Notes(cmd), "hint: the disk of %s still holds the cluster secret, BMC passwords and recovery keys; "+
+					"if the node is retired or stolen, see %s\n", m.Name, cli.ManualAddress(cmd, "docs/runbook.md#a-retired-or-stolen-node"))
+			}
 			return node.Done(cmd.OutOrStdout(), "removed", m.Name)
 		})}
 	cmd.Flags().BoolVar(&yes, "yes", false, "do not ask for confirmation")

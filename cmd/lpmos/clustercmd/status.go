@@ -31,6 +31,8 @@ type nodeStatus struct {
 	Audit *fleet.AuditExtent `json:"audit,omitempty"`
 	// Backup is nil if the node is too old to tell.
 	Backup *types.BackupStatus `json:"backup,omitempty"`
+	// UnregisteredImages are on this node, and unknown to the cluster's records.
+	UnregisteredImages []types.UnregisteredImage `json:"unregistered_images,omitempty"`
 	// Degraded are the machines that have lost a disk, or whose storage has a fault.
 	Degraded []degradedMachine `json:"degraded,omitempty"`
 	// Bad are the machines with a hardware fault other than a lost disk.
@@ -78,6 +80,10 @@ func StatusCommand(node *cli.Node) *cobra.Command {
 			case err == nil:
 				s.Backup = &backup
 			case client.StatusOf(err) != http.StatusNotFound:
+				return err
+			}
+			s.UnregisteredImages, err = c.UnregisteredImages(cmd.Context())
+			if err != nil && client.StatusOf(err) != http.StatusNotFound {
 				return err
 			}
 			if err := s.readProblems(cmd.Context(), c); err != nil {
@@ -131,6 +137,10 @@ func showStatus(w io.Writer, s nodeStatus, problems []string) {
 	showProblems(w, s.Stats.Problems)
 	cli.Row(w, "tasks", Counts(s.Stats.Tasks))
 	cli.Row(w, "images", s.Stats.Images)
+	if len(s.UnregisteredImages) > 0 {
+		cli.Row(w, "unregistered", plain.Count(len(s.UnregisteredImages), "image")+" to register or delete; see lpmos image unregistered")
+		needsYou++
+	}
 	switch {
 	case s.Backup == nil || !s.Backup.Recorded:
 	case s.Backup.Last == nil:
@@ -140,6 +150,14 @@ func showStatus(w io.Writer, s nodeStatus, problems []string) {
 	}
 	if s.Backup != nil && s.Backup.NewRecoveryKeys > 0 {
 		cli.Row(w, "not backed up", plain.Count(s.Backup.NewRecoveryKeys, "recovery key")+"; run lpmos backup")
+	}
+	if s.Backup != nil && s.Backup.ScheduleProblem != "" {
+		cli.Row(w, "backup timer", s.Backup.ScheduleProblem)
+		needsYou++
+	}
+	if s.Backup != nil && s.Backup.LostChanges != nil {
+		lost := s.Backup.LostChanges
+		cli.Row(w, "lost changes", fmt.Sprintf("%s ago: %s; repeat any later changes", plain.Roughly(h.Time.Sub(lost.At)), lost.Reason))
 	}
 	if s.Audit != nil && s.Audit.Dropped > 0 {
 		cli.Row(w, "audit", fmt.Sprintf("old records were dropped (%d); the log is complete since %s; run lpmos audit export to save the remaining records", s.Audit.Dropped, cli.When(s.Audit.CompleteSince)))

@@ -1,6 +1,7 @@
 package hostcmd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"syscall"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -22,6 +24,7 @@ var BackupWork = backup.Work
 
 func BackupCommand(node *cli.Node) *cobra.Command {
 	var force bool
+	var keep string
 	pass := &PassphraseFlag{}
 	cmd := &cobra.Command{Use: "backup FILE", Short: "Back up the cluster state to a file", Args: cli.Exactly(1, "an output file"),
 		Long: "Saves machines, tasks, image metadata, nodes and the audit log to a single file.\n\n" +
@@ -39,7 +42,7 @@ func BackupCommand(node *cli.Node) *cobra.Command {
 		RunE: node.With(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			b := BackupFile{File: args[0], Force: force, Work: BackupWork,
 				Passphrase: func() (backup.Passphrase, error) { return pass.Choose(cmd) }}
-			info, err := b.Fetch(cmd.Context(), c)
+			info, err := b.fetchAndRotate(cmd, c, cmp.Or(keep, os.Getenv("LPMOS_BACKUP_KEEP")))
 			if err != nil {
 				return err
 			}
@@ -57,6 +60,8 @@ func BackupCommand(node *cli.Node) *cobra.Command {
 			})
 		})}
 	cmd.Flags().BoolVar(&force, "force", false, "overwrite the file if it exists")
+	cmd.Flags().StringVar(&keep, "keep", "", "keep this cluster's newest `N` files named lpmos-YYYY-MM-DD.age in the directory, "+
+		"and never overwrite or delete another cluster's (or set LPMOS_BACKUP_KEEP)")
 	pass.add(cmd)
 	return cmd
 }
@@ -88,6 +93,22 @@ type BackupFile struct {
 	Force      bool
 	Work       int // cost of one passphrase attempt; see backup.Work
 	Passphrase func() (backup.Passphrase, error)
+
+	beforeRename func(backup.Info) error // may be nil
+}
+
+// reportTimeout limits a report to the node, which is also sent after Ctrl-C.
+const reportTimeout = 15 * time.Second
+
+// reportFailure keeps a download from counting as the last backup.
+func reportFailure(ctx context.Context, c *client.Client, id string) error {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), reportTimeout)
+	defer cancel()
+	if err := c.ReportFailedBackup(ctx, id); err != nil {
+		// Not wrapped: the exit code is that of the first failure.
+		return fmt.Errorf("lpmos status may still count this backup: %v", err)
+	}
+	return nil
 }
 
 // Fetch writes the backup under a temporary name, reads it as a restore would, and only then renames
@@ -114,17 +135,22 @@ func (b BackupFile) Fetch(ctx context.Context, c *client.Client) (info backup.In
 	if err != nil {
 		return info, fmt.Errorf("cannot write backup: %w", err)
 	}
+	var id string
 	defer func() {
 		_ = part.Close() // already closed on success
 		if err != nil {
 			err = errors.Join(err, os.Remove(part.Name()))
+		}
+		if err != nil && id != "" {
+			err = errors.Join(err, reportFailure(ctx, c, id))
 		}
 	}()
 	out, err := backup.Encrypt(part, pass, b.Work)
 	if err != nil {
 		return info, fmt.Errorf("cannot write backup: %w", err)
 	}
-	if err := c.Backup(ctx, out); err != nil {
+	id, err = c.DownloadBackup(ctx, out)
+	if err != nil {
 		return info, err
 	}
 	if err := out.Close(); err != nil {
@@ -135,6 +161,11 @@ func (b BackupFile) Fetch(ctx context.Context, c *client.Client) (info backup.In
 	}
 	if err := errors.Join(part.Sync(), part.Close()); err != nil {
 		return info, fmt.Errorf("cannot write backup: %w", err)
+	}
+	if b.beforeRename != nil {
+		if err := b.beforeRename(info); err != nil {
+			return info, err
+		}
 	}
 	if err := os.Rename(part.Name(), b.File); err != nil {
 		return info, fmt.Errorf("cannot write backup: %w", err)

@@ -24,6 +24,7 @@ func RecoverCommand(node *cli.Node) *cobra.Command {
 			"stopped, clear their data directories, and then rejoin them.\n\n" +
 			"If a cluster's only node cannot start because damage has cost it log entries, this command keeps\n" +
 			"everything before the damage and moves the damaged files aside.\n\n" +
+			"After a cluster's only node was rolled back to a VM snapshot, use --force before the node starts.\n\n" +
 			"Recovery invalidates all sessions, API tokens and unused approvals. It\n" +
 			"cannot be undone, so run lpmos backup before you stop the node. A backup does not need the other\n" +
 			"nodes.",
@@ -49,7 +50,11 @@ func RecoverCommand(node *cli.Node) *cobra.Command {
 			var aside string
 			r.MovedAside = func(folder string) { aside = folder }
 			id, index, err := r.Run(cmd.Context())
-			if errors.Is(err, backup.ErrAlone) || errors.Is(err, consensus.ErrRepairsItself) {
+			if errors.Is(err, backup.ErrAlone) {
+				return &cli.Hinted{Err: &cli.ConflictError{Err: err},
+					Hint: "start the node with lpmos up, or sudo systemctl start lpmos; if it was rolled back to a VM snapshot, use --force first"}
+			}
+			if errors.Is(err, consensus.ErrRepairsItself) {
 				return &cli.Hinted{Err: &cli.ConflictError{Err: err}, Hint: "start the node with lpmos up, or sudo systemctl start lpmos"}
 			}
 			if err != nil {
@@ -69,11 +74,17 @@ func RecoverCommand(node *cli.Node) *cobra.Command {
 		}}
 	cmd.Flags().StringVar(&r.DataDir, "data-dir", "", "data directory (`DIR`) of the surviving node")
 	cmd.Flags().BoolVar(&yes, "yes", false, "do not ask for confirmation")
-	cmd.Flags().BoolVar(&r.Force, "force", false, "recover even if another node of the cluster is still running")
+	cmd.Flags().BoolVar(&r.Force, "force", false, "recover even if another node of the cluster is still running, or if this is the only node")
 	return cmd
 }
 
 func showSurvivor(w io.Writer, s *consensus.Survivor) {
+	if len(s.Others()) == 0 {
+		cli.Row(w, "node", s.Node+" starts a new epoch, as after a restore")
+		cli.Row(w, "last entry", fmt.Sprintf("%d, from %s", s.Last, cli.When(s.LastAt)))
+		showRevoked(w)
+		return
+	}
 	cli.Row(w, "node", s.Node+" becomes a single-node cluster with a new epoch")
 	for _, m := range s.Others() {
 		cli.Row(w, "removed", cli.JoinWords("node", m.ID, m.Name, m.Region, m.Address))

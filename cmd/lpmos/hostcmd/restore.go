@@ -26,7 +26,8 @@ func RestoreCommand(node *cli.Node) *cobra.Command {
 			"startup, which invalidates join tokens and loses the stored BMC passwords, webhooks and SSO client secret.\n" +
 			"Recovery keys are kept, but reading them still needs the old secret.\n\n" +
 			"Backups do not include images. Import them again, or first copy the images directory from the old\n" +
-			"data directory into the new one.",
+			"data directory into the new one. Images that the backup does not know are kept; see\n" +
+			"lpmos image unregistered.",
 		Example: "  sudo lpmos restore lpmos.age --data-dir /var/lib/lpmos --secret secret",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if r.DataDir == "" {
@@ -78,6 +79,7 @@ func RestoreCommand(node *cli.Node) *cobra.Command {
 // showRevoked lists what a new epoch ends; see fleet.RaiseEpoch.
 func showRevoked(w io.Writer) {
 	cli.Row(w, "cancelled", "every unused approval and every pending boot into a boot profile")
+	cli.Row(w, "pools", "must be approved again, and the expiry of every allocation is suspended")
 	cli.Row(w, "sessions", "all revoked: sign in again, or run lpmos login-link")
 	cli.Row(w, "API tokens", "all revoked: create new tokens for monitoring and scripts with lpmos token add")
 }
@@ -88,7 +90,7 @@ func showEnded(w io.Writer, newIdentity bool) {
 	if newIdentity {
 		cli.Row(w, "join tokens", "all revoked")
 	} else {
-		cli.Row(w, "join tokens", "unused tokens remain valid until they expire")
+		cli.Row(w, "join tokens", "unused tokens remain valid until they expire, unless an API token created them")
 	}
 	cli.Row(w, "other nodes", "must rejoin with empty data directories: run lpmos node token here for each node")
 }

@@ -19,6 +19,7 @@ import (
 func SetupCommand() *cobra.Command {
 	join := &serviceJoin{systemctl: systemctl.Run}
 	var backupDir string
+	var upgrade bool
 	cmd := &cobra.Command{Use: "setup [--join TOKEN ADDRESS]", Short: "Set up a node and run it as a systemd service", Args: join.checkArgs,
 		Long: "Prompts for the network, mode and machines to serve, unless " + cli.DefaultConfig + " already sets them, and saves\n" +
 			"the settings to that file. It then enables and starts the lpmos systemd service.\n" +
@@ -34,6 +35,12 @@ func SetupCommand() *cobra.Command {
 			"  # Join from a script, without prompts\n" +
 			"  sudo lpmos setup --interface eth1,mode=proxy --join - 10.0.0.1:4747 < token.txt",
 		RunE: func(cmd *cobra.Command, args []string) error {
+			if upgrade && (len(args) > 0 || backupDir != "") {
+				return &cli.UsageError{Err: errors.New("--upgrade cannot be combined with --join or --backup-dir")}
+			}
+			if upgrade {
+				return prepareUpgrade(cmd)
+			}
 			joinArgs := ""
 			if len(args) > 0 {
 				joinArgs = " --join TOKEN " + args[0]
@@ -96,6 +103,7 @@ func SetupCommand() *cobra.Command {
 		}}
 	join.addFlags(cmd)
 	cmd.Flags().StringVar(&backupDir, "backup-dir", "", "back up the cluster to this `DIR` every day, with a systemd timer")
+	cmd.Flags().BoolVar(&upgrade, "upgrade", false, "only update the backup timer and make a backup, before you restart an upgraded node")
 	return cmd
 }
 

@@ -15,14 +15,18 @@ import (
 	"github.com/lpmos/lpmos/appliance/host/systemd"
 	"github.com/lpmos/lpmos/appliance/host/systemd/systemctl"
 	"github.com/lpmos/lpmos/cmd/lpmos/cli"
+	"github.com/lpmos/lpmos/ui/api/client"
 )
 
-const defaultBackupDir = "/var/backups/lpmos"
+const (
+	defaultBackupDir = "/var/backups/lpmos"
+	unitDir          = "/etc/systemd/system"
+)
 
 // backupTimerFor returns the timer that writes to dir.
 func backupTimerFor(dir string) systemd.BackupTimer {
 	program, _ := os.Executable() // Check refuses an empty path
-	return systemd.BackupTimer{Program: program, Dir: filepath.Clean(dir), UnitDir: "/etc/systemd/system",
+	return systemd.BackupTimer{Program: program, Dir: filepath.Clean(dir), UnitDir: unitDir,
 		Passphrase: filepath.Join(filepath.Dir(cli.DefaultConfig), "passphrase")}
 }
 
@@ -56,15 +60,21 @@ func scheduleBackups(cmd *cobra.Command, dir string) error {
 		return &cli.Hinted{Err: fmt.Errorf("the node is running, but backups are not scheduled: %w", err),
 			Hint: "fix this and run sudo lpmos setup --backup-dir " + dir}
 	}
+	dataDir, err := config.DataDir(cli.ConfigFile(cmd), serviceEnv)
+	if err != nil {
+		return err
+	}
+	defer func() { // the timer's own output goes to the journal
+		status, err := client.AtTheNode(dataDir).BackupStatus(cmd.Context())
+		if err == nil && status.ScheduleProblem != "" {
+			_, _ = fmt.Fprintln(cli.Notes(cmd), "warning: backup timer:", status.ScheduleProblem)
+		}
+	}()
 	for _, args := range [][]string{{"daemon-reload"}, {"enable", "--now", systemd.BackupTimerUnit}, {"start", systemd.BackupServiceUnit}} {
 		if err := systemctl.Command(cmd.Context(), args...); err != nil {
 			return &cli.Hinted{Err: fmt.Errorf("the node is running, but the first backup failed: %w", err),
 				Hint: "see journalctl -u lpmos-backup for details"}
 		}
-	}
-	dataDir, err := config.DataDir(cli.ConfigFile(cmd), serviceEnv)
-	if err != nil {
-		return err
 	}
 	_, _ = fmt.Fprintf(cmd.OutOrStdout(), "The first backup is in %s.\n"+
 		"A backup is made every day, and the newest %d are kept. Unless that directory is\n"+

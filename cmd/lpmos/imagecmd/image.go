@@ -24,7 +24,14 @@ func ImageCommand(node *cli.Node) *cobra.Command {
 		Example: "  # Browse the image catalog and import an image\n" +
 			"  lpmos image catalog\n" +
 			"  lpmos image import debian-13"}
-	list := cli.ListCommand(node, "List images", (*client.Client).Images, func(w io.Writer, all []types.Image) {
+	fetch := func(c *client.Client, ctx context.Context) ([]types.Image, error) {
+		all, err := c.Images(ctx)
+		if err == nil && !node.JSON {
+			noteUnregistered(ctx, cmd, c)
+		}
+		return all, err
+	}
+	list := cli.ListCommand(node, "List images", fetch, func(w io.Writer, all []types.Image) {
 		cli.Header(w, "NAME", "SYSTEM", "SIZE", "ARCH", "BOOTS ON", "USED BY", "IMPORTED", "COPIES")
 		for _, i := range all {
 			used := usedBy(i)
@@ -48,12 +55,20 @@ func ImageCommand(node *cli.Node) *cobra.Command {
 			}
 			return node.Print(cmd.OutOrStdout(), img, func(w io.Writer) { showImage(w, img) })
 		})}
+	var unregistered bool
 	remove := &cobra.Command{Use: "delete NAME", Short: "Delete an image, unless an open task uses it", Args: cli.Exactly(1, "an image name"),
 		Example: "  lpmos image delete debian-12",
 		RunE: node.With(func(cmd *cobra.Command, c *client.Client, args []string) error {
-			return deleteImage(node, cmd, c, args)
+			if !unregistered {
+				return deleteImage(node, cmd, c, args)
+			}
+			if err := c.DeleteUnregisteredImage(cmd.Context(), args[0]); err != nil {
+				return err
+			}
+			return node.Done(cmd.OutOrStdout(), "deleted", args[0])
 		})}
-	cmd.AddCommand(list, show, imageFits(node), imageCatalog(node), imageImport(node), remove)
+	remove.Flags().BoolVar(&unregistered, "unregistered", false, "delete an unregistered image, specified by its digest")
+	cmd.AddCommand(list, show, imageFits(node), imageCatalog(node), imageImport(node), remove, imageUnregistered(node), imageRegister(node))
 	return cmd
 }
 

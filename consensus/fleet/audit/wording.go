@@ -56,6 +56,7 @@ var CurrentWording = Wording{
 		"token.setup_code_created":  "{by} created a setup code, valid until {expires}",
 		"token.login_link_created":  "{by} created a login link for {user}, valid until {expires}",
 		"token.join_created":        "{by} created join token {id}, valid until {expires}",
+		"token.join_revoked":        "join token {id} was revoked because {creator} lost admin access",
 		"token.join_used":           "node {node} used join token {id}",
 
 		"allocation.taken_over": "{by} took over machine {machine}, which [group|group ]{holder} had allocated for {former_purpose:quoted}",

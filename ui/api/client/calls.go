@@ -329,15 +329,33 @@ func (c *Client) BackupStatus(ctx context.Context) (types.BackupStatus, error) {
 
 // Backup writes the cluster's state to w. After an error the output is unusable.
 func (c *Client) Backup(ctx context.Context, w io.Writer) error {
+	_, err := c.DownloadBackup(ctx, w)
+	return err
+}
+
+// DownloadBackup is Backup, and also returns the ID for ReportFailedBackup, even with an error. The ID is empty if the
+// node has sent none.
+func (c *Client) DownloadBackup(ctx context.Context, w io.Writer) (id string, err error) {
 	res, err := c.open(ctx, http.MethodGet, "backup", nil, "", nil)
 	if err != nil {
-		return err
+		return "", err
 	}
-	defer res.Body.Close()
+	defer func() { _ = res.Body.Close() }()
+	id = res.Header.Get(types.BackupIDHeader)
 	if _, err := io.Copy(w, res.Body); err != nil {
-		return fmt.Errorf("failed to read the backup from node %s: %w", c.name, err)
+		return id, fmt.Errorf("failed to read the backup from node %s: %w", c.name, err)
 	}
-	return nil
+	return id, nil
+}
+
+// ReportFailedBackup keeps a download that could not be saved from counting as the last backup.
+func (c *Client) ReportFailedBackup(ctx context.Context, id string) error {
+	return c.request(ctx, http.MethodPost, "backup/failures", nil, types.BackupFailure{ID: id}, nil)
+}
+
+// ReportScheduledBackup sets or clears BackupStatus.ScheduleProblem.
+func (c *Client) ReportScheduledBackup(ctx context.Context, result types.ScheduledBackup) error {
+	return c.request(ctx, http.MethodPost, "backup/scheduled", nil, result, nil)
 }
 
 // sinceQuery names where to resume.

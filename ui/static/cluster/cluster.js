@@ -163,6 +163,7 @@ export class Page {
         here && 'You are connected to this node. After removing it, open the dashboard on another node.',
         `The node stops receiving cluster data. Machines on networks that only ${m.name} serves cannot PXE boot, and their running installs continue only if they can reach another node.`,
         'To add the node back, join it again with an empty data directory.',
+        h('span', null, 'Its disk still holds the cluster’s secrets. ', manual('runbook#a-retired-or-stolen-node', 'Retired or stolen nodes')),
         m.voter && words.odd] },
     }[action];
     if (q) ask(action, q);

@@ -7,6 +7,7 @@ import { imageItems } from './actions.js';
 import { Details } from './details.js';
 import { open as addImage } from './import.js';
 import { Imports } from './imports.js';
+import { Unregistered } from './unregistered.js';
 import { Usage } from './usage.js';
 import { holders, isFresh, system } from './words.js';
 import { showHowTo } from '../lib/howto.js';
@@ -33,7 +34,10 @@ export class Page {
 
   leave() {
     this.usage.stop();
-    if (this.view instanceof AllImages) this.view.imports.stop();
+    if (this.view instanceof AllImages) {
+      this.view.imports.stop();
+      this.view.unregistered.stop();
+    }
   }
 }
 
@@ -43,6 +47,7 @@ class AllImages {
     this.app = app;
     this.usage = usage;
     this.imports = new Imports(app);
+    this.unregistered = new Unregistered(app);
     this.catalog = new Catalog(app, this.imports);
     this.add = h('button', { type: 'button', id: 'add-image', onclick: () => addImage(app) }, 'Add your own image…');
     this.list = h('div.stored-images');
@@ -54,7 +59,7 @@ class AllImages {
         says: ['Disk images with a preinstalled OS, ready to be written to your machines. ', manual('images')],
         actions: [menu('More', () => this.moreItems()), this.add],
       }),
-      this.imports.el, this.stored, this.catalog.el);
+      this.imports.el, this.stored, this.unregistered.el, this.catalog.el);
   }
 
   moreItems() {
@@ -75,6 +80,7 @@ class AllImages {
     const copies = members.map((m) => [m.name, m.described?.images, m.reachable]);
     const uses = images.map((image) => [usage.of(image.name), isFresh(image, app.store.now())]);
     redraw(this.list, [images, copies, uses], () => images.length > 0 && this.table(images, members));
+    this.unregistered.paint();
     this.catalog.paint();
     this.imports.paint((run) => !this.catalog.tellsOf(run));
   }

@@ -28,7 +28,16 @@ function backupCard(view, result) {
     title: 'Backup',
     says: ['One encrypted file with the machines, tasks, users, settings and audit log. ', manual('runbook#schedule-backups', 'Schedule a daily backup')],
     actions: view.data.recorded && view.button('button.primary', 'Download backup…', () => askForPassphrase(result)),
-  }, lastBackup(view.data), result);
+  }, notices(view.data), lastBackup(view.data), result);
+}
+
+/** @param {API.BackupStatus & {now: number}} status */
+function notices({ schedule_problem: problem, lost_changes: lost, now }) {
+  return [
+    problem && h('p.note.bad', null, `Backup timer: ${problem}.`),
+    lost && h('p.note', null, `Changes may have been lost (${stamp(lost.at, now)}): ${lost.reason}. `,
+      manual('cluster#after-a-restore-or-a-recovery', 'Follow-up steps')),
+  ];
 }
 
 /** @param {{last?: API.Backup, recorded: boolean, now: number}} status */
