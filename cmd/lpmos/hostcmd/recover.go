@@ -21,7 +21,7 @@ func RecoverCommand(node *cli.Node) *cobra.Command {
 		Long: "Converts a stopped node into a single-node cluster, keeping its data. Use this command when most\n" +
 			"nodes are permanently lost. Changes that were not replicated to this node are lost.\n\n" +
 			"If the lost nodes started again, two clusters would manage the same machines. Keep those nodes\n" +
-			"stopped, clear their data directories, and then rejoin them.\n\n" +
+			"stopped, move their data directories aside, and then rejoin them.\n\n" +
 			"If a cluster's only node cannot start because damage has cost it log entries, this command keeps\n" +
 			"everything before the damage and moves the damaged files aside.\n\n" +
 			"After a cluster's only node was rolled back to a VM snapshot, use --force before the node starts.\n\n" +
