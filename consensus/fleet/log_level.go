@@ -33,6 +33,7 @@ const (
 	// Promotions of nodes are remembered. Installs can be encrypted, and their recovery keys are stored.
 	LevelVerified = 7
 	// LevelObserved has what is observed of a machine after its install, such as the result of its first boot.
+	// It also has approvals by disk identity, the creators of join tokens, and a retention policy for tasks.
 	LevelObserved = 8
 
 	// Level is the highest level that this build supports.
