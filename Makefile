@@ -31,6 +31,8 @@ AGENT_ARM64 ?= bin/lpmos-agent-arm64
 # The agent must stay under 10 MB. make ci enforces less, which leaves room for other versions of Go.
 AGENT_MAX_BYTES ?= 9999999
 AGENT_BUDGET    := 9500000
+# RUN is a regular expression, so make must not expand a $ in it.
+override RUN := $(value RUN)
 export RUN GO
 
 # These run a command in the tests' own Debian.
@@ -186,7 +188,7 @@ release: ## build the tagged commit's packages twice, compare them and write bui
 	@[[ '$(VERSION)' == *-* ]] || grep -qxF 'const Release = "$(VERSION:v%=%)"' cmd/lpmos/cli/version.go || { echo "error: cmd/lpmos/cli/version.go does not match release $(VERSION); see docs/development/release.md" >&2; exit 1; }
 	@test -z "$(ACCEPT_SBAT_LEVEL)" || { echo "error: a release cannot use ACCEPT_SBAT_LEVEL; see SBATLevel in images/bootimage/sbat.go" >&2; exit 1; }
 	@$(GO) run ./appliance/testkit/tier -check system
-	$(MAKE) --no-print-directory agent-size reproducible
+	$(MAKE) --no-print-directory agent-size reproducible AGENT_MAX_BYTES=$(AGENT_BUDGET)
 	rm -rf build/release && mv build/reproducible build/release
 	cd build/release && sha256sum -c SHA256SUMS
 	@$(SIGN) build/release
