@@ -25,6 +25,13 @@ func anyFirstBootBody(t *rapid.T, r *rig, task *Task) Body {
 		ReportUp{PhoneToken: task.PhoneToken, Result: UserDataFailed}, AcceptUserData{MachineID: task.MachineID, TaskID: task.ID})
 }
 
+func startBeforeFirstBoot(t *testing.T) *rig { return withFirstWritten(t, Level, RollPlan{}).rig }
+
+func anyUserDataBody(t *rapid.T, _ *rig, _ *Machine) Body {
+	return evenly[Body](t, "user data", earlyReport(), finalReport(UserDataFailed), finalReport(UserDataOK),
+		AcceptUserData{MachineID: "m0", TaskID: "b-0"}, steerRollout(BatchResume))
+}
+
 // withFirstWritten returns a rollout, one at a time, whose first member is about to boot its new OS.
 func withFirstWritten(t *testing.T, level int, plan RollPlan) rolloutRig {
 	plan.AtATime = 1

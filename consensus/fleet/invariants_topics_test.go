@@ -47,6 +47,7 @@ func topics() []topic {
 		{"backups", switched, anyBackupBody},
 		{"bootloaders", startWithFailedBootloader, anyBootloaderBody},
 		{"recovery keys", startEncrypting, anyRecoveryKeyBody},
+		{"user data", startBeforeFirstBoot, anyUserDataBody},
 	}
 }
 
