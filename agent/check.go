@@ -38,7 +38,7 @@ func (a *Agent) runCheck(ctx context.Context, order *wire.Check) error {
 	run := a.checking
 	select {
 	case <-run.told:
-		// The result was lost or refused, or this node has not heard of it yet.
+		// The result was lost or rejected, or it has not reached this node yet.
 		if err := a.cfg.Sleep(ctx, checkPoll); err != nil {
 			return err
 		}

@@ -44,7 +44,7 @@ func newReadings(cfg Config, node *client) *readings {
 	return &readings{read: cfg.Read, every: cmp.Or(cfg.ReadEvery, readEvery), node: node, woken: make(chan struct{}, 1), interrupt: func() {}}
 }
 
-// saw records the latest inventory. Names of disks and cards can change without a new report.
+// saw records the latest inventory, because disk and NIC names can change without a new report.
 func (r *readings) saw(inv wire.Inventory) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

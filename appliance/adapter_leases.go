@@ -14,7 +14,7 @@ import (
 	"github.com/lpmos/lpmos/netboot/lease"
 )
 
-// endLeaseTime bounds the proposal that ends a lease. If it fails, the card's next renewal makes another.
+// endLeaseTime is the timeout for the proposal that ends a lease. A failed proposal is retried at the NIC's next renewal.
 const endLeaseTime = 5 * time.Second
 
 // longLeases keeps netboot's leases of days in the log.
@@ -52,7 +52,7 @@ func (l *longLeases) Took(mac string, addr netip.Prefix) {
 	l.cluster.View(func(s *fleet.State) {
 		for _, port := range bondOf(s, mac) {
 			for _, kept := range s.LongLeasesOf(port) {
-				// A card's VLANs have its MAC, so an address in another network may still be in use.
+				// VLAN interfaces share their NIC's MAC, so an address in another network may still be in use.
 				was, _ := netip.ParseAddr(kept.Address) // the rules have checked it
 				if was != addr.Addr() && addr.Contains(was) && !s.IsRenewed(kept) {
 					former = append(former, kept)
@@ -74,7 +74,7 @@ func bondOf(s *fleet.State, mac string) []string {
 }
 
 func (l *longLeases) end(mac, ip string) {
-	// A node that is cut off has the old record, and could give the card its old address again.
+	// A disconnected node still has the old record, and could lease the old address to the NIC again.
 	if slices.ContainsFunc(l.cluster.Status().Members, func(m roster.Member) bool { return !m.Reachable }) {
 		return
 	}
@@ -88,8 +88,8 @@ func (l *longLeases) propose(ctx context.Context, ip string, body fleet.Body) er
 	return err
 }
 
-// addressOf is the address that DHCP gives a card, or "". A machine that was forgotten keeps its address while
-// its long lease lasts, unless a record asks for it. So does a registered BMC.
+// addressOf returns the address that DHCP assigns to a NIC, or "". A forgotten machine keeps its address until its long
+// lease expires, unless another record claims the address. The same applies to a registered BMC.
 func addressOf(s *fleet.State, mac string, now time.Time) (ip string) {
 	if m := s.MachineByMAC(mac); m != nil {
 		if s.LeaseOfAnother(m.AddressOf(mac), m, now) != nil {

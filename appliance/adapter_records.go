@@ -67,7 +67,8 @@ func checkMachineOptions(values map[string]string) error {
 	return err
 }
 
-// reservationsByMAC returns the current reservations that name a MAC. As in netboot, the last one for a card counts.
+// reservationsByMAC returns the current reservations that specify a MAC. If a MAC has several reservations, the last one
+// wins, as in package netboot.
 func (n *node) reservationsByMAC() map[string]fleet.Reservation {
 	byMAC := map[string]fleet.Reservation{}
 	for _, r := range n.live.Load().cfg.Reservations {

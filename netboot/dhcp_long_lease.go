@@ -26,7 +26,7 @@ const (
 
 // LongLeases is the cluster's record of leases that are longer than LeaseMost.
 type LongLeases interface {
-	// Until says, from memory, how long the address is kept for the card. It is zero if there is no such lease.
+	// Until returns when the NIC's long lease on addr expires, or zero if there is no such lease. It reads only memory.
 	Until(mac string, addr netip.Addr) time.Time
 	// Extend asks the cluster to keep a known machine's address for longer, and waits for the answer.
 	Extend(ctx context.Context, l lease.Lease) error

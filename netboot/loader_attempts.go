@@ -9,8 +9,7 @@ import (
 	"github.com/lpmos/lpmos/netboot/pxe"
 )
 
-// loaderStarts is the time within which firmware that asks again is assumed to have refused its
-// loader.
+// loaderStarts is how long after a bootloader download a new firmware request counts as a rejection of that bootloader.
 const loaderStarts = 15 * time.Minute
 
 // maxLoaders bounds what made-up machines can make a node remember.
@@ -171,7 +170,7 @@ func (l *loaders) matching(matches func(loading) bool) (macs []string) {
 	return macs
 }
 
-// signed reports whether a machine is known to start only signed loaders.
+// signed reports whether a machine is known to run only signed bootloaders.
 func (l *loaders) signed(mac string, d Decision) bool {
 	learned := l.of(mac).learned
 	if d.Learned.Seq >= learned.Seq {

@@ -100,9 +100,10 @@ func (l Learned) choose(d Decision, isUEFI, shimBoots bool) UEFILoader {
 	return cmp.Or(l.Use, usual)
 }
 
-// triesIPXEAgain reports whether the agent has reported Secure Boot to be off, against the word of a BMC or against a
-// single miss, which a reset explains as well. It may have been switched on since, so after a miss shim comes first
-// where it can start the agent, whose next report decides.
+// triesIPXEAgain reports whether to retry iPXE because the agent has reported that Secure Boot is off. That report
+// overrides a BMC's claim, or a single failed boot, which a reset could also explain. Secure Boot may have been enabled
+// since the report, so after a failed boot shim is tried first if it can start the agent. The agent's next report then
+// decides.
 func (l Learned) triesIPXEAgain(d Decision, shimBoots bool) bool {
 	if d.ReportedAt.IsZero() || d.SecureBoot {
 		return false

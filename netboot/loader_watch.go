@@ -85,7 +85,7 @@ func (s *Server) retryLoaders(ctx context.Context) {
 	}
 }
 
-// isSilent reports whether no node has heard from the machine for loaderSilence, and no download is under way.
+// isSilent reports whether no node has seen traffic from the machine for loaderSilence, and no download is in progress.
 func (s *Server) isSilent(mac string, now time.Time) bool {
 	seen := s.events.Of(mac)
 	if s.cfg.Elsewhere != nil {

@@ -14,9 +14,9 @@ import (
 	"github.com/lpmos/lpmos/netboot/lease"
 )
 
-// The log cannot tell a disconnected node who else leases addresses on its network, so nodes also find each other
-// on the wire. This file keeps what a node has heard. neighbor_announce.go has what it sends, and
-// neighbor_unsigned.go how it notices nodes that send no hello of this cluster.
+// A disconnected node cannot learn from the replicated log which other nodes lease addresses on its network, so nodes
+// also discover each other with hello packets. This file tracks the hellos received. neighbor_announce.go sends hellos,
+// and neighbor_unsigned.go detects nodes that send no valid hello for this cluster.
 
 const (
 	listenFirst  = time.Second     // after a start, before any new lease: neighbors list theirs meanwhile
@@ -107,7 +107,7 @@ func hasCarrier(index int) bool {
 	return err == nil && ifi.Flags&net.FlagRunning != 0
 }
 
-// hear takes an IPv4 packet off the wire.
+// hear processes the hellos in a received IPv4 packet, and ignores other packets.
 func (n *neighbors) hear(packet []byte) {
 	payload, _, ok := udpPayload(packet, helloPort)
 	if !ok {
@@ -279,12 +279,12 @@ func (n *neighbors) alarms() (out []string) {
 	return slices.Compact(out)
 }
 
-// Listening is what this node has heard on one of its networks.
+// Listening describes the neighbors that this node has detected on one of its networks.
 type Listening struct {
 	Subnet    netip.Prefix
-	Relayed   bool          // other nodes can serve it without being heard
+	Relayed   bool          // other nodes can serve this network without being detected
 	For       time.Duration // since the start or since the carrier came back; 0 without a carrier
-	Neighbors []Neighbor    // with an overlapping subnet, heard at any time since the start
+	Neighbors []Neighbor    // all nodes with an overlapping subnet that were seen since startup
 }
 
 // Neighbor is another node on the same wire.
@@ -294,7 +294,7 @@ type Neighbor struct {
 	Present bool
 }
 
-// Listening returns the networks on which this node sends and hears hellos.
+// Listening returns the networks on which this node sends and receives hellos.
 func (s *Server) Listening() (all []Listening) {
 	now := s.leases.Now()
 	for _, n := range s.allNeighbors() {

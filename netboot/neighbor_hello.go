@@ -31,7 +31,7 @@ const (
 	helloFresh                    // its claims were confirmed by the cluster within lease.MaxIsolation
 	helloQuery                    // every node is to answer
 	helloWantsLeases              // and to list all its leases
-	helloQuorum                   // it has heard from the leader within quorumWithin
+	helloQuorum                   // the sender had contact with the leader within quorumWithin
 	helloReadsBundles             // see neighbor_bundle.go
 )
 

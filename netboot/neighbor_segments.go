@@ -56,8 +56,8 @@ func (n *neighbors) segment(subnet netip.Prefix) *segment {
 	return seg
 }
 
-// concernedBy returns the segments that record a hello about a subnet. Attached segments record every sender.
-// A relayed segment does not, since the sender may lease there through another interface without being heard.
+// concernedBy returns the segments that record a hello about a subnet. Attached segments record every sender. Relayed
+// segments do not, because the sender may lease addresses there undetected, through another interface.
 func (t *segmentTable) concernedBy(subnet netip.Prefix, signed bool) []*segment {
 	concerned := append([]*segment(nil), t.attached...)
 	overlapping := t.subnets.overlapping(subnet)

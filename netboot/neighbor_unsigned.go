@@ -14,10 +14,10 @@ import (
 	"github.com/lpmos/lpmos/netboot/lease"
 )
 
-// Some nodes send no hello that this node can hear and verify: older versions, nodes of another cluster, and nodes
-// that reach a relayed network by another way. They give themselves away by their DHCP traffic. While one is present,
-// this node keeps to its share, and grants no new leases at all if that share is stale. Such traffic can be forged,
-// like that of any other DHCP server, so it never stops a renewal.
+// Some nodes send no hello that this node can receive and verify: older versions, nodes of another cluster, and nodes
+// that reach a relayed network by another route. They are detected by their DHCP traffic. While such a node is present,
+// this node leases only from its own share of the pool, and grants no new leases if that share is stale. The traffic can
+// be forged, like that of any other DHCP server, so it never stops a renewal.
 
 const (
 	// probesMissed is how long a node counts as present after it has answered. It probes, and so is

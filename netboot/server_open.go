@@ -126,7 +126,8 @@ func (s *Server) closeInterfaces() {
 	}
 }
 
-// closeInterface stops serving an interface, and forgets what was heard on it. s.configuring is held.
+// closeInterface stops serving an interface, and discards the state learned from its traffic. The caller holds
+// s.configuring.
 func (s *Server) closeInterface(open *openInterface) {
 	if open.stop != nil {
 		open.stop()

@@ -13,7 +13,7 @@ func devices(sys string) []string {
 	list := readAll(sys, "bus/*/devices/*/modalias")
 	// The drivers of memory controllers (EDAC) go by the model of the processor.
 	list = append(list, readAll(sys, "devices/system/cpu/modalias")...)
-	// A card may leave its ports to a second driver, as ConnectX-3 does.
+	// Some NICs, such as ConnectX-3, need a second driver for their ports.
 	for _, event := range readAll(sys, "bus/auxiliary/devices/*/uevent") {
 		_, rest, _ := strings.Cut(event, "MODALIAS=")
 		modalias, _, _ := strings.Cut(rest, "\n")

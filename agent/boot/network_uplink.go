@@ -18,8 +18,8 @@ import (
 // bondName is the bond that its driver makes when it is loaded.
 const bondName = "bond0"
 
-// uplinks returns the interfaces that may get the address, and makes them if they are not there yet. It runs in
-// every round, since cards may come late, and again after a crash of the agent.
+// uplinks returns the interfaces that may get the address, and creates any that are missing. It runs in every round,
+// because NICs can appear late, and it runs again after the agent has crashed.
 func (n *Network) uplinks(cards []net.Interface) (tops []net.Interface) {
 	u := n.Uplink
 	if len(u.Cards) > 0 {
@@ -53,7 +53,7 @@ func (n *Network) uplinks(cards []net.Interface) (tops []net.Interface) {
 	return tops
 }
 
-// withMACs returns the cards that show these MACs, in their order.
+// withMACs returns the NICs that currently have the given MACs, in the order of macs.
 func withMACs(cards []net.Interface, macs []string) (found []net.Interface) {
 	for _, mac := range macs {
 		for _, c := range cards {
@@ -65,8 +65,8 @@ func withMACs(cards []net.Interface, macs []string) (found []net.Interface) {
 	return found
 }
 
-// makeBond follows Documentation/networking/bonding.rst, 3.4. The mode can be set only while the bond is empty,
-// and a card can join only while it is down.
+// makeBond bonds the NICs as described in Documentation/networking/bonding.rst, 3.4. The mode can be set only while the
+// bond is empty, and a NIC can be added only while it is down.
 func (n *Network) makeBond(cards []net.Interface) (*net.Interface, error) {
 	const dir = "/sys/class/net/" + bondName + "/bonding/"
 	set := func(option, value string) error { return os.WriteFile(dir+option, []byte(value), 0) }

@@ -21,8 +21,8 @@ func LoaderSuffix(arch string) string {
 	return "x64"
 }
 
-// UsualLoader is the name under which firmware looks for a loader on a disk it knows
-// nothing about, and so where images have one.
+// UsualLoader returns the default UEFI bootloader path. Firmware looks there on a disk that has no boot entry, so images
+// put a bootloader there.
 func UsualLoader(arch string) Loader {
 	return Loader{Path: `\EFI\BOOT\BOOT` + strings.ToUpper(LoaderSuffix(arch)) + `.EFI`}
 }
@@ -32,12 +32,12 @@ const (
 	maxBootCSV = 4 << 10 // bytes of a list; a line has some 150
 )
 
-// Loader returns the boot loader of the system whose EFI system partition this is.
+// Loader returns the bootloader of the OS that owns this EFI system partition.
 //
-// Many distributions have shim under the usual name, and its fallback loader beside it. The
-// fallback creates its own boot entry and puts it first: the machine never asks a node again. The
-// loader in the distribution's own directory leaves the order alone, and the list beside it, made for
-// the fallback, names it (rhboot/shim, fallback.c). As in shim, the first entry wins.
+// Many distributions put shim at the default path, next to shim's fallback program. The fallback creates its own boot
+// entry and puts it first, so the machine would never netboot again. The bootloader in the distribution's own directory
+// does not change the boot order. Its name is in the list that this directory holds for the fallback (rhboot/shim,
+// fallback.c). As in shim, the first entry wins.
 func (f *FAT) Loader(arch string) Loader {
 	entries, err := f.List("EFI")
 	if err != nil {
@@ -65,7 +65,7 @@ func (f *FAT) Loader(arch string) Loader {
 	if f.isProgram("EFI/BOOT/BOOT" + LoaderSuffix(arch) + ".EFI") {
 		return UsualLoader(arch)
 	}
-	// An image taken from a running machine may have its loader only in the vendor's directory.
+	// An image captured from a running machine may have a bootloader only in the vendor's directory.
 	for _, vendor := range vendors {
 		for _, name := range []string{"shim" + LoaderSuffix(arch) + ".efi", "grub" + LoaderSuffix(arch) + ".efi", "systemd-boot" + LoaderSuffix(arch) + ".efi"} {
 			if f.isProgram("EFI/" + vendor + "/" + name) {

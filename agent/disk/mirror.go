@@ -6,8 +6,8 @@ import (
 	"math"
 )
 
-// Mirror is a Linux RAID 1 over two partitions of the same size. Its metadata has version 1.0 and lies at
-// their ends, so that firmware and boot loaders can read either half as a plain file system.
+// Mirror is a Linux RAID 1 over two partitions of the same size. It uses metadata version 1.0, which is stored at the end
+// of each partition, so that firmware and bootloaders can read either half as a plain file system.
 type Mirror struct {
 	Name      string // under /dev/md
 	ID        GUID

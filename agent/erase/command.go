@@ -154,8 +154,8 @@ func (c *command) issue(ctx context.Context) error {
 	return nil
 }
 
-// follow asks the disk until no sanitize runs, for as long as that takes. patience is how many ticks it
-// waits for one to show.
+// follow polls the disk until no sanitize operation is running, however long that takes. The patience argument is the
+// number of ticks to wait for an operation to appear in the disk's status.
 func (c *command) follow(ctx context.Context, patience int) (sanitizeStatus, error) {
 	ticker := time.NewTicker(c.opt.Tick)
 	defer ticker.Stop()

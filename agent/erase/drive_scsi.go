@@ -65,7 +65,8 @@ func (s scsi) supports(action byte) bool {
 	return err == nil && n >= 2 && answer[1]&7 == asInTheStandard
 }
 
-// writeAfter reads WABEREQ and WACEREQ in the page of block device characteristics. From 2 on, reads fail.
+// writeAfter returns the erase commands after which blocks must be written before they can be read. It checks WABEREQ and
+// WACEREQ in the Block Device Characteristics VPD page, where 2 or more means that reads fail.
 func (s scsi) writeAfter() (commands []wire.EraseCommand) {
 	const inquiry, vital, characteristics = 0x12, 1, 0xb1
 	page := make([]byte, 64)

@@ -1,4 +1,4 @@
-// Package erase empties disks, all at once, each with the command that its plan names, or with the plan's fallback.
+// Package erase erases disks in parallel. Each disk gets the erase command from its plan, or the plan's fallback.
 //
 // It trusts no status. It writes markers all over a disk, reads them back, carries out the command, and
 // reads them again. Nothing can be kept on a disk that is being erased, so the markers derive from the
@@ -22,9 +22,9 @@ import (
 type Device interface {
 	io.ReaderAt
 	io.WriterAt
-	// Sync returns once everything written is on the medium.
+	// Sync returns once all writes have reached stable storage.
 	Sync() error
-	// DropCache makes later reads come from the medium.
+	// DropCache discards cached data, so that later reads come from the disk.
 	DropCache()
 	// Reread has the kernel read the partition table again.
 	Reread() error
@@ -61,8 +61,8 @@ type Options struct {
 	Tick time.Duration
 }
 
-// Run empties the disks. A disk that fails does not stop the others. The last report has the result of
-// each. The error is a *wire.TaskError, or the context's if that ended first.
+// Run erases the disks. A failure on one disk does not stop the others. The last report contains every disk's result. The
+// error is a *wire.TaskError, or the context's error if the context ended first.
 func Run(ctx context.Context, opt Options) error {
 	if opt.Now == nil {
 		opt.Now = time.Now

@@ -11,7 +11,7 @@ import (
 // What a disk advertises is not what it does. If it does not carry out its own command, it is overwritten,
 // provided that the plan says so. A disk that has lied, or that is locked, gets no such second way.
 
-// useOverwrite is the way on for a disk whose own command does not work.
+// useOverwrite is the fix to suggest when a disk's built-in erase command does not work.
 const useOverwrite = "overwrite it (lpmos erase --command overwrite)"
 
 // refusedError says that a disk has not carried out its own command.

@@ -6,8 +6,8 @@ import (
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
-// Marked reports whether the disk begins with this task's marker: an earlier boot has begun to erase
-// it, even if the cluster has not heard of that.
+// Marked reports whether the disk begins with this task's marker. If it does, an earlier boot started to erase the disk,
+// even if the cluster has no record of that.
 func (d Disk) Marked(taskID string) bool {
 	block := aligned(blockBytes, blockBytes)
 	if _, err := d.Device.ReadAt(block, 0); err != nil {

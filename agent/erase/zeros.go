@@ -50,7 +50,7 @@ func (j *job) zero(s span) error {
 	return nil
 }
 
-// flush puts what was written on the medium, and makes the next read come from there.
+// flush commits all writes to the disk and drops the cache, so that the next read comes from the disk.
 func (j *job) flush() error {
 	if err := j.Device.Sync(); err != nil {
 		return mediumError{fmt.Errorf("cannot flush its cache (%w); check its cable and retry, or destroy it", err)}

@@ -2,7 +2,7 @@ package ethtool
 
 import "net"
 
-// PermanentAddress returns the MAC that a card was made with, or nil if its driver does not tell.
+// PermanentAddress returns a NIC's factory MAC, or nil if the driver does not report it.
 func PermanentAddress(card string) net.HardwareAddr {
 	const getPermanentAddress, header, longest = 0x20, 8, 32
 	data := make([]byte, header+longest) // struct ethtool_perm_addr

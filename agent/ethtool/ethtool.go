@@ -1,4 +1,4 @@
-// Package ethtool asks the driver of a network card what is not in /sys (linux/ethtool.h).
+// Package ethtool queries NIC drivers for information that is not available in /sys (linux/ethtool.h).
 package ethtool
 
 import (
@@ -48,13 +48,13 @@ func ask(card string, command uint32, data []byte) error {
 	return nil
 }
 
-// DriverInfo is what a driver says of its card. The strings are untrusted.
+// DriverInfo is what a driver reports about itself and its NIC. The strings are untrusted.
 type DriverInfo struct {
 	Name, Firmware, Bus string
 	privateFlags        int
 }
 
-// Driver asks the driver of a card who it is.
+// Driver returns a NIC's driver name, firmware version and bus address.
 func Driver(card string) (DriverInfo, error) {
 	data := make([]byte, 196)
 	if err := ask(card, getDriverInfo, data); err != nil {

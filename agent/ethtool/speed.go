@@ -10,8 +10,8 @@ var linkModes = []struct{ first, last, mbps int }{
 	{69, 73, 400_000}, {75, 79, 100_000}, {80, 84, 200_000}, {85, 89, 400_000},
 }
 
-// CommonSpeed returns the highest speed in Mbit/s that both the card and the other end of its cable
-// offer, or 0 if the driver does not tell. Most drivers of fibre cards do not.
+// CommonSpeed returns the highest speed in Mbit/s that both the NIC and its link partner advertise, or 0 if the driver
+// does not report it. Most drivers for fibre NICs do not.
 func CommonSpeed(card string) int {
 	const header, wordsAt, mostWords = 48, 15, 128
 	data := make([]byte, header+3*4*mostWords)
@@ -28,7 +28,7 @@ func CommonSpeed(card string) int {
 		return 0
 	}
 	size := 4 * words
-	sets := data[header:] // what the card can do, what it offers, and what the other end offers
+	sets := data[header:] // link modes: supported, advertised, and advertised by the link partner
 	return fastestOfBoth(sets[size:2*size], sets[2*size:3*size])
 }
 

@@ -40,7 +40,7 @@ func (q *question) isDone() bool {
 	}
 }
 
-// Forget makes the next Read ask the disks anew.
+// Forget expires the cached results, so that the next Read queries the disks again.
 func (r *Reader) Forget() {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -152,7 +152,7 @@ func (d ataDisk) reconcile(id byte, attribute, statistic *uint64, e *evidence) *
 }
 
 func (d ataDisk) judgeWear(e *evidence) {
-	if !d.flash { // Toshiba's MG03 fills the page for SSDs from its age
+	if !d.flash { // Toshiba's MG03 hard disk fills in the SSD statistics page based on its age
 		return
 	}
 	// The standard makes 255 stand for any greater wear, but the Intel 330 and 520 say so from their first day.

@@ -23,8 +23,8 @@ const (
 	pageFactory      = 0x3e // Seagate's and Hitachi's own
 )
 
-// scsiHealth takes the disk's own verdict from the page "Informational Exceptions", and figures from
-// the other pages that it has and from its list of grown defects.
+// scsiHealth reads the disk's own health status from the Informational Exceptions log page. The counters come from the
+// other log pages that the disk supports, and from its grown defect list.
 func scsiHealth(d diskcmd.SCSI, disk wire.Disk) wire.DiskHealth {
 	listed, err := logSense(d, pageList)
 	if err != nil {

@@ -1,5 +1,5 @@
-// Package health grades a machine's disks, memory and links as good, bad or "could not tell". It
-// changes nothing: a disk whose SMART is switched off stays so.
+// Package health grades a machine's disks, memory and links as good, bad or "could not tell". It changes no settings: if
+// SMART is disabled on a disk, it stays disabled.
 //
 // "Bad" always rests on something that the hardware has said. An answer that is missing, refused or
 // garbled is "could not tell".
@@ -72,8 +72,8 @@ func (r *Reader) files() sysfs.Files {
 	return sysfs.Dir(r.root)
 }
 
-// Read grades what the inventory lists, with one port for each card, in their order. It may be called
-// every few seconds. Once ctx has ended, no more commands go to disks.
+// Read grades the hardware in the inventory. The result has one port per NIC, in inventory order. Read may be called
+// every few seconds. It sends no more commands to disks once ctx has ended.
 func (r *Reader) Read(ctx context.Context, inv wire.Inventory) wire.Readings {
 	readings := wire.Readings{Disks: r.disks(ctx, inv.Disks), Memory: gradeMemory(inv.Memory, inv.PCI, CountErrors(r.files()))}
 	for _, card := range quirks.NICs(&inv) {

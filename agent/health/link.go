@@ -14,7 +14,7 @@ const (
 	framesPerDamaged = 1_000_000
 )
 
-// port grades a card's link as it is now; the inventory's may be older.
+// port grades the current state of a NIC's link, because the state in the inventory may be out of date.
 func (r *Reader) port(card wire.NIC) wire.Port {
 	dir := folder{r.files(), "sys/class/net/" + card.Name}
 	p := wire.Port{MAC: card.MAC, Link: text(dir, "carrier") == "1", Grade: wire.GradeUnknown}

@@ -130,7 +130,7 @@ func mostForGraphics(mem wire.Memory, pci []wire.PCIDevice) uint64 {
 		if !strings.HasPrefix(d.Class, "03") {
 			continue
 		}
-		// A card is behind a bridge, and shares its address with no part of the processor.
+		// A discrete GPU is behind a bridge, and does not share its PCI device address with any part of the CPU.
 		device, _, _ := strings.Cut(d.Address, ".")
 		onRootBus := strings.HasPrefix(device, "0000:00:")
 		besideProcessor := slices.ContainsFunc(pci, func(other wire.PCIDevice) bool {

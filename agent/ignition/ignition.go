@@ -22,15 +22,15 @@ const version = "3.0.0"
 // Setup is what one system is told.
 type Setup struct {
 	wire.FirstBoot
-	BootMAC string   // the card that gets DHCP if the plan has no network
+	BootMAC string   // the NIC that uses DHCP if the plan has no network configuration
 	Homes   []string // the URLs to report to
 	// HostKey and PublicHostKey are the files of an Ed25519 SSH host key, or empty.
 	HostKey, PublicHostKey string
 
 	// Storage is nil for a system on one disk. Its data partitions have their GUIDs.
 	Storage *wire.Storage
-	// A system that mirrors itself partitions both disks anew. ESPs are the GUIDs by which the agent's boot
-	// entries find them afterwards, and SeedStart is where the partition with the marker lies on the first.
+	// An OS that sets up its own mirror repartitions both disks. ESPs are the partition GUIDs that the agent's boot
+	// entries use to find the disks afterwards. SeedStart is where the marker's partition starts on the first disk.
 	ESPs      [2]disk.GUID
 	SeedStart uint64
 }

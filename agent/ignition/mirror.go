@@ -7,8 +7,8 @@ import (
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
-// The layout is that of Butane's boot_device.mirror. CoreOS notices that its root, /boot, ESP and BIOS boot
-// partition are made anew, keeps their contents in memory meanwhile, and copies them to the new ones.
+// The layout matches Butane's boot_device.mirror. CoreOS detects that its root, /boot, ESP and BIOS boot partitions are
+// being recreated, saves their contents in memory, and copies them to the new partitions.
 
 const mib = 1 << 20
 

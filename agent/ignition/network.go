@@ -45,7 +45,7 @@ func (s Setup) networkFiles() []object {
 	return files
 }
 
-// bondOf returns the name of the bond that a card belongs to, or "".
+// bondOf returns the name of the bond that a NIC belongs to, or "" if there is none.
 func bondOf(card wire.Link, links []wire.Link) string {
 	for _, l := range links {
 		if l.Bond != nil && slices.Contains(l.Bond.Cards, card.Name) {

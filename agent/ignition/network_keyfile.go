@@ -104,7 +104,7 @@ func keyfileAddresses(f *networkFile, l wire.Link) {
 	keyfileFamily(f, v6)
 }
 
-// ofFamily returns a link's addresses, routes and name servers of one version of IP.
+// ofFamily returns a link's addresses, routes and DNS servers for either IPv4 or IPv6.
 func ofFamily(l wire.Link, ipv6 bool) wire.Link {
 	isOther := func(address string) bool { return strings.Contains(address, ":") != ipv6 }
 	return wire.Link{Search: l.Search, Addresses: slices.DeleteFunc(slices.Clone(l.Addresses), isOther), DNS: slices.DeleteFunc(slices.Clone(l.DNS), isOther),

@@ -4,8 +4,8 @@ import "strings"
 
 const reportScriptPath = "/etc/lpmos/report-up"
 
-// reportUnit does not wait for network-online.target, which a card without a cable holds up for minutes.
-// Nor does the boot wait for it.
+// reportUnit does not wait for network-online.target, because an unplugged NIC delays that target for minutes. The unit
+// does not block the boot either.
 const reportUnit = `[Unit]
 Description=Report the first boot to LPMOS
 ConditionPathExists=` + reportScriptPath + `

@@ -7,8 +7,8 @@ import (
 	"slices"
 )
 
-// SkipMediumOnce has the firmware pass over the medium that it has booted, at the next start. Some firmware
-// prefers a medium whatever its boot order says, and the machine would never get to its system.
+// SkipMediumOnce makes the firmware skip the currently booted ISO at the next boot. Some firmware prefers removable media
+// regardless of the boot order, so the machine would otherwise never boot its OS.
 func SkipMediumOnce(dir string) error {
 	options, optionsErr := readBootOptions(dir)
 	list, orderErr := readVar(dir, "BootOrder")
@@ -21,8 +21,8 @@ func SkipMediumOnce(dir string) error {
 			return writeVar(dir, "BootNext", entry)
 		}
 	}
-	// A system without an entry of its own is started by one for its whole disk. The firmware would go on to it
-	// if the medium failed.
+	// An OS without its own boot entry boots through the entry for its whole disk. Select the next entry in the boot
+	// order, which the firmware would try if the ISO failed to boot.
 	for at := 0; at+4 <= len(list); at += 2 {
 		if bytes.Equal(list[at:at+2], current) {
 			return writeVar(dir, "BootNext", list[at+2:at+4])

@@ -10,7 +10,7 @@ import (
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
-// emptied is a disk that the plan empties.
+// emptied is a disk that the plan wipes.
 type emptied struct {
 	erase.Disk
 	cand  Candidate
@@ -47,8 +47,8 @@ func (in *installer) emptiedDisks() (disks []erase.Disk) {
 	return disks
 }
 
-// emptyBeside empties the other disks while the image is written. wait returns their result; stop ends
-// the work where it is.
+// emptyBeside wipes the other disks in the background while the image is written. Call wait to get the result, or stop to
+// abort the wipe.
 func (in *installer) emptyBeside(ctx context.Context) (wait func() error, stop func()) {
 	if len(in.emptied) == 0 {
 		return func() error { return nil }, func() {}
@@ -91,7 +91,7 @@ func (in *installer) confirmEmptied(ctx context.Context) error {
 	return ErrInstalled
 }
 
-// checkEmptied claims the disks that the plan empties, and compares them with it. It writes nothing.
+// checkEmptied claims the disks that are to be wiped, and checks that they match the plan. It writes nothing.
 func (in *installer) checkEmptied() error {
 	wanted := slices.DeleteFunc(in.plan.Disks(), func(d wire.PlanDisk) bool { return !d.Emptied })
 	if len(wanted) == 0 {
@@ -205,8 +205,8 @@ func brokenBecause(c Candidate, failed *wire.TaskError) string {
 	return "cannot open the disk (" + failed.Details + "); check its cable and retry, or destroy the disk"
 }
 
-// openAnyPath prefers a path by which the disk can be read, but takes one without: a disk in the middle
-// of a sanitize refuses every read, and an overwrite may mend a bad first sector.
+// openAnyPath opens a disk through a readable path if there is one, and otherwise through an unreadable path. A disk
+// rejects every read during a sanitize operation, and an overwrite may repair a bad first sector.
 func (in *installer) openAnyPath(paths []Candidate) (Candidate, Device, error) {
 	c := paths[0]
 	for _, other := range paths[1:] {

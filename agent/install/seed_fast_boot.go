@@ -2,9 +2,9 @@ package install
 
 import "github.com/lpmos/lpmos/agent/wire"
 
-// bootHook tells a node that the kernel lives, long before the user data has done its work and the system
-// reports that it is up: a node restarts a machine that stays silent after a fast boot. In a later boot it
-// tells that the firmware and the loader work too, and then never runs again. The boot does not wait for it.
+// bootHook tells a node that the kernel is running, because a node restarts a machine that stays silent after a fast
+// boot. The OS's own report comes much later, when the user data has finished. On a later boot, the hook reports that the
+// firmware and bootloader also work, and then never runs again. It does not block the boot.
 //
 // Byte 528 of the boot parameters is type_of_loader, where kexec writes 0xd0 (Documentation/arch/x86/boot.rst).
 func bootHook(homes []string) string {

@@ -27,8 +27,8 @@ func (m machine) hidesDisks(d wire.PCIDevice) bool {
 
 const marvell = "1b4b"
 
-// isBootMirror recognises the cards that mirror two M.2 disks, such as BOSS and NS204i. Their SATA chip is on plain
-// cards too, so it counts only under the name of Dell, Lenovo, Cisco or HPE.
+// isBootMirror recognises controllers that mirror two M.2 disks, such as BOSS and NS204i. Ordinary adapters use the same
+// SATA chip, so that chip counts only if the subsystem vendor is Dell, Lenovo, Cisco or HPE.
 func (m machine) isBootMirror(d wire.PCIDevice) bool {
 	if d.Vendor != marvell {
 		return false

@@ -24,7 +24,7 @@ func UUIDs(r io.ReaderAt, d wire.Disk) (all []wire.VolumeUUIDs) {
 		}
 		add(ids)
 	}
-	// Without the first sector, neither a loader nor a kernel sees the partitions.
+	// If the first sector is missing, the partitions are invisible to both bootloaders and kernels.
 	if len(d.Contents.Partitions) == 0 || d.Contents.NoHead {
 		return all
 	}

@@ -20,17 +20,17 @@ type Probe interface {
 	sysfs.Files
 	// Arch is the processor's architecture, as Go names it.
 	Arch() string
-	// Card asks the kernel about a network card.
+	// Card queries the kernel for the details of the named NIC.
 	Card(name string) Card
 	// BMC opens the way to the management controller.
 	BMC() (bmc ipmi.BMC, done func(), err error)
 	// Stored reads what is on a disk.
 	Stored(d wire.Disk) Stored
-	// HoldsSeed reports whether the medium in an optical drive has first-boot data.
+	// HoldsSeed reports whether the disc in an optical drive contains first-boot data.
 	HoldsSeed(drive string, size int64) bool
 }
 
-// Card is what the kernel knows of a network card and does not show in /sys. The strings are untrusted.
+// Card holds the details of a NIC that the kernel does not expose in /sys. The strings are untrusted.
 type Card struct {
 	Driver   string `json:"driver,omitempty"`
 	Firmware string `json:"firmware,omitempty"`
@@ -66,7 +66,7 @@ func (l Linux) Card(name string) Card {
 	return Card{Driver: info.Name, Firmware: info.Firmware, Bus: info.Bus, IP: addressOf(name)}
 }
 
-// addressOf returns a card's first IPv4 address.
+// addressOf returns a NIC's first IPv4 address.
 func addressOf(card string) string {
 	ifc, err := net.InterfaceByName(card)
 	if err != nil {
@@ -108,7 +108,7 @@ func (l Linux) Stored(d wire.Disk) Stored {
 
 // HoldsSeed implements Probe.
 func (l Linux) HoldsSeed(drive string, size int64) bool {
-	// Without O_NONBLOCK, the kernel would close the tray and wait for a medium.
+	// Without O_NONBLOCK, the kernel would close the tray and wait for a disc.
 	f, err := os.OpenFile(l.Path("dev/"+drive), os.O_RDONLY|syscall.O_NONBLOCK, 0)
 	if err != nil {
 		return false

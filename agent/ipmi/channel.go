@@ -55,8 +55,8 @@ type lanChannel struct {
 	address string
 }
 
-// lanChannels asks for the medium first, since a BMC may give its address whichever channel it is asked about.
-// The error is that of a channel which did not answer, and may be missing from the list.
+// lanChannels lists the BMC's LAN channels. It checks each channel's type first, because some BMCs return their address
+// for any channel. An error means that a channel did not respond and may be missing from the list.
 func lanChannels(ctx context.Context, b BMC) (found []lanChannel, unanswered error) {
 	for channel := byte(firstChannel); channel <= lastChannel; channel++ {
 		addr, err := addressIfLAN(ctx, b, channel)

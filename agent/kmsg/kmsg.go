@@ -1,4 +1,4 @@
-// Package kmsg reads the kernel's log, where a driver says why it has given up.
+// Package kmsg reads the kernel log, where drivers report why they failed.
 package kmsg
 
 import (

@@ -18,13 +18,13 @@ const (
 
 const firmwareKeeps = "the NIC firmware intercepts LLDP frames"
 
-// firmwareCause returns why a card that has been silent cannot hear, or "" if it can.
+// firmwareCause explains why a NIC that has seen no LLDP frames cannot receive them. It returns "" if the NIC can.
 func (l *Listener) firmwareCause(card wire.NIC, p *port, idle bool) string {
 	switch card.Driver {
 	case "i40e":
 		return l.stopI40EAgent(card.Name, p, idle)
 	case "ice":
-		// This card would store the change, and a machine that is merely looked at is left as it is.
+		// This NIC would persist a change to the flag, and inspecting a machine must not modify it.
 		on, err := l.cards.flag(card.Name, iceAgentOn)
 		if errors.Is(err, ethtool.ErrNoFlag) {
 			return "the NIC is in safe mode and drops LLDP frames because its driver did not load intel/ice/ddp/ice.pkg"

@@ -5,8 +5,8 @@ import (
 	"syscall"
 )
 
-// ListenOnly is Listen for a machine that is in use. Its listener cannot change a card's firmware, and tells the
-// members of a bond apart.
+// ListenOnly is like Listen, but for a machine that is in use. The listener cannot change NIC firmware settings, and it
+// distinguishes between the members of a bond.
 func ListenOnly() *Listener {
 	const originalDevice = 9 // PACKET_ORIGDEV; without it, frames arrive on the bond
 	l := Listen()
@@ -18,7 +18,7 @@ func ListenOnly() *Listener {
 	return l
 }
 
-// untouched are cards that are left as they are.
+// untouched wraps access to the NICs so that their firmware settings cannot be changed.
 type untouched struct{ cards }
 
 func (untouched) setFlag(string, string, bool) error { return errors.ErrUnsupported }

@@ -19,17 +19,17 @@ const (
 	maxSenders = 16
 )
 
-// cards is the kernel's side of the network cards, which go by their names.
+// cards is the kernel's interface to the NICs, which are identified by name.
 type cards interface {
-	// join lets the card's announcements through.
+	// join makes the NIC accept LLDP multicast frames.
 	join(card string) error
-	// plugged changes whenever the card's link comes or goes.
+	// plugged returns a value that changes whenever the NIC's link goes up or down.
 	plugged(card string) string
 	flag(card, name string) (bool, error)
 	setFlag(card, name string, on bool) error
 }
 
-// Listener keeps what is announced on all cards. It is safe for concurrent use.
+// Listener collects the LLDP announcements that arrive on all NICs. It is safe for concurrent use.
 type Listener struct {
 	cards cards
 	close func()
@@ -38,7 +38,7 @@ type Listener struct {
 	ports map[string]*port
 }
 
-// port is what is known about one card's cable.
+// port holds the LLDP state of one NIC.
 type port struct {
 	heard   map[string]heard // by sender
 	plugged string
@@ -62,7 +62,7 @@ func (l *Listener) port(card string) *port {
 	return l.ports[card]
 }
 
-// hear takes a frame that has arrived on a card.
+// hear processes a frame that was received on a NIC.
 func (l *Listener) hear(card string, frame []byte) {
 	a, err := parse(frame)
 	if err != nil {
@@ -78,7 +78,7 @@ func (l *Listener) hear(card string, frame []byte) {
 	}
 }
 
-// forget drops what has outlived its time to live, and what was heard before the given time.
+// forget drops announcements whose TTL has expired or that were received before the given time.
 func (p *port) forget(before time.Time) {
 	for sender, h := range p.heard {
 		if time.Since(h.at) >= h.life || h.at.Before(before) {
@@ -87,13 +87,13 @@ func (p *port) forget(before time.Time) {
 	}
 }
 
-// Describe returns the neighbour of a card, or why it has none though it has a link. It is to be called
-// every few seconds. If idle, it may reset a card to get at its announcements.
+// Describe returns a NIC's neighbour. If the NIC has a link but no neighbour, it returns the reason instead. Call it
+// every few seconds. If idle is true, it may reset the NIC in order to receive announcements.
 func (l *Listener) Describe(card wire.NIC, idle bool) (*wire.Neighbour, string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	p := l.port(card.Name)
-	joinErr := l.cards.join(card.Name) // again, since cards come late and drivers are reloaded
+	joinErr := l.cards.join(card.Name) // repeated, because NICs can appear late and drivers can be reloaded
 	p.follow(card.Link, l.cards.plugged(card.Name))
 	if !card.Link {
 		return nil, ""
@@ -135,8 +135,8 @@ func (p *port) follow(link bool, plugged string) {
 	}
 }
 
-// candidates returns the switches that were heard or, without any, the other devices. The card's own
-// firmware is neither.
+// candidates returns the switches that have announced themselves or, if there are none, the other devices that have. It
+// ignores announcements from the NIC's own firmware.
 func (p *port) candidates(ownMAC string) []wire.Neighbour {
 	var switches, others []wire.Neighbour
 	for _, h := range p.heard {
@@ -154,7 +154,7 @@ func (p *port) candidates(ownMAC string) []wire.Neighbour {
 	return others
 }
 
-// Close ends the listening, and leaves the cards' firmware as it was found.
+// Close stops listening and restores the NICs' original firmware settings.
 func (l *Listener) Close() {
 	l.close()
 	l.restartFirmwareAgents()

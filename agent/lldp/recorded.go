@@ -2,7 +2,7 @@ package lldp
 
 import "github.com/lpmos/lpmos/agent/wire"
 
-// Frames returns the last frame of each sender that is heard on a card.
+// Frames returns the last frame that a NIC received from each sender.
 func (l *Listener) Frames(card string) [][]byte {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -13,7 +13,7 @@ func (l *Listener) Frames(card string) [][]byte {
 	return frames
 }
 
-// NeighbourIn returns the neighbour that a card has if it hears these frames, or nil.
+// NeighbourIn returns the neighbour that a NIC would report after receiving these frames, or nil.
 func NeighbourIn(frames [][]byte, card wire.NIC) *wire.Neighbour {
 	l := &Listener{ports: map[string]*port{}}
 	for _, frame := range frames {

@@ -15,8 +15,8 @@ import (
 // floodPause keeps a flood of frames from taking the processor. The kernel drops what does not fit.
 const floodPause = 5 * time.Millisecond
 
-// Listen starts listening on all cards, also on those that are still down: many switches announce
-// themselves as soon as a link comes up. If it cannot, Describe says so.
+// Listen starts listening on all NICs. That includes NICs that are still down, because many switches announce themselves
+// as soon as a link comes up. If listening fails, Describe reports the error.
 func Listen() *Listener {
 	s := openSocket()
 	l := &Listener{cards: s, ports: map[string]*port{}, close: func() {}}
@@ -34,7 +34,7 @@ func Listen() *Listener {
 	return l
 }
 
-// socket receives the LLDP frames of all cards.
+// socket receives LLDP frames from all NICs.
 type socket struct {
 	file *os.File
 	conn syscall.RawConn
@@ -55,7 +55,7 @@ func openSocket() *socket {
 	return s
 }
 
-// join adds the multicast address to the card's filter. Nothing arrives without that.
+// join adds the LLDP multicast address to the NIC's filter, which would otherwise drop the frames.
 func (s *socket) join(name string) error {
 	if s.err != nil {
 		return s.err

@@ -45,7 +45,7 @@ func (d Drivers) Provide(kind string) error {
 		if _, err := io.ReadFull(modules, module); err != nil {
 			return fmt.Errorf("unpack driver %s: %w", m.Name, err)
 		}
-		// A network card may have needed it already, and a checksum's driver may be for another processor.
+		// The module may already be loaded for a NIC (EEXIST), or be a checksum driver for another CPU (ENODEV).
 		err := d.Load(module)
 		if err != nil && !errors.Is(err, syscall.EEXIST) && !errors.Is(err, syscall.ENODEV) {
 			return fmt.Errorf("load driver %s: %w", m.Name, err)

@@ -1,7 +1,7 @@
 // Package mount writes files into a file system on a disk, with the kernel's drivers.
 //
-// It goes through a loop device, so the disk needs no partition table yet. The mount is attached to no
-// directory and ends with the process, and the kernel never hears of other disks with the same UUID.
+// It uses a loop device, so the disk does not need a partition table yet. The mount is not attached to a directory and
+// disappears when the process exits. The kernel is never told about other disks with the same UUID.
 package mount
 
 import (

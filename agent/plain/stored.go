@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// Who begins a sentence about what a person did.
+// Who returns the subject for a sentence about a user's action: the given name, or "somebody" if it is empty.
 func Who(by string) string { return cmp.Or(by, "somebody") }
 
 // Elapsed is such as "40 s" or "2 min 5 s".
@@ -23,7 +23,7 @@ func Elapsed(d time.Duration) string {
 	return fmt.Sprintf("%d h %d min", s/3600, s/60%60)
 }
 
-// MaxSentence is how many bytes of text the state stores where it may quote a person or machine.
+// MaxSentence is the size limit, in bytes, for stored text that may quote a user or a machine.
 const MaxSentence = 1000
 
 // Cut truncates text that will be stored.

@@ -1,5 +1,5 @@
-// Package plain has the small things that many packages need: sizes and counts in words, the grammars of names,
-// and sleeping. The rules of the log use most of them, so what a function accepts or returns must not change.
+// Package plain provides small shared helpers that format sizes and counts, validate names, and sleep. The replicated
+// state machine uses most of them, so what a function accepts or returns must not change.
 package plain
 
 import (

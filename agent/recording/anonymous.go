@@ -9,8 +9,8 @@ import (
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
-// Anonymous returns the file, with stand-ins for all that identifies the machine or its owner. It refuses if an
-// original is left. The recording itself stays as it is.
+// Anonymous returns the recording as a file in which every value that identifies the machine or its owner is replaced by
+// a fake. It fails if an original value remains. It does not modify the recording.
 //
 // The places that are known to hold an identity are visited twice: to learn the originals, and to replace them.
 // Then the originals are replaced wherever else they turn up.

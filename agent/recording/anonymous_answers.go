@@ -183,7 +183,7 @@ func (s *standIns) ataIdentity(sector []byte) {
 		inPlace(plain[2*10:2*20], s.serial)
 		s.binaryID(plain[2*108 : 2*112])
 		clear(plain[2*129 : 2*160])           // vendor specific
-		inPlace(plain[2*176:2*196], s.serial) // of the medium
+		inPlace(plain[2*176:2*196], s.serial) // the media serial number
 	})
 }
 

@@ -58,7 +58,7 @@ const (
 	firmwareExtensions = "|fw|bin|pkg|ucode|"
 )
 
-// isVersion judges a number by the text on both sides of it.
+// isVersion reports whether a number is a version, based on the text before and after it.
 func isVersion(before, after string) bool {
 	hasPort := strings.HasPrefix(after, ":") && leading(after[1:], digits) != ""
 	if hasPort {

@@ -8,8 +8,8 @@ import (
 	"strconv"
 )
 
-// Data is any bytes. In the file, text stays text, so that a person can read and search it. Another byte is
-// written as %1f, and a run of zeros as %{12}.
+// Data holds arbitrary bytes. Text is written to the file as text, so that users can read and search it. Other bytes are
+// escaped as in %1f, and a run of zeros as in %{12}.
 type Data []byte
 
 // longestRun bounds how much memory a small file can ask for.

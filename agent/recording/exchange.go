@@ -108,7 +108,7 @@ func newExchange(c Command, data []byte, err error) Exchange {
 	return e
 }
 
-// Err returns the error that the command ended with. Sense data is parsed anew.
+// Err returns the error of the recorded command. It parses the raw sense data again.
 func (e Exchange) Err() error {
 	switch s := e.SCSIStatus; {
 	case e.NVMeStatus != 0:

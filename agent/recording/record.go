@@ -21,7 +21,7 @@ import (
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
-// patience is how long the disks have for their answers. A recording is in less of a hurry than a report.
+// patience is the timeout for the disks' responses. A recording can afford to wait longer than a report.
 const patience = 10 * time.Second
 
 // Machine is all that a recording asks. ThisMachine returns the real one.
@@ -230,7 +230,7 @@ func (r *recorder) neighbour(card wire.NIC) (*wire.Neighbour, string) {
 	if cables == nil {
 		return nil, ""
 	}
-	neighbour, why := cables.Describe(card, false) // if idle, it might reset the card
+	neighbour, why := cables.Describe(card, false) // passing idle=true could reset the NIC
 	frames := cables.Frames(card.Name)
 	r.note(func(a *Answers) {
 		c := a.card(card.Name)

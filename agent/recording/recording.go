@@ -1,5 +1,5 @@
-// Package recording notes all that the agent reads of a machine, in one text file without the machine's
-// identity, and gives those answers to the parsers again. So a machine that only a user has can become a test.
+// Package recording saves everything that the agent reads from a machine in one anonymized text file, and replays that
+// data to the parsers. This turns hardware that only a user has into a test case.
 package recording
 
 import (
@@ -46,8 +46,8 @@ type Recording struct {
 	KernelLog []string `json:"kernel_log,omitempty"`
 }
 
-// Answers are what the machine said. Files go by the name that was asked for, and cards and disks by the
-// kernel's names. What was not there is left out.
+// Answers holds the data that was read from the machine. Files are keyed by the requested path, and NICs and disks by
+// their kernel names. Anything that did not exist is omitted.
 type Answers struct {
 	Arch    string `json:"arch"`
 	BootMAC string `json:"boot_mac,omitempty"`
@@ -64,7 +64,7 @@ type Answers struct {
 	BMC []Exchange `json:"bmc,omitempty"`
 }
 
-// Card is what a network card's driver said, and what came in by its cable.
+// Card holds the information from a NIC's driver, and the LLDP frames that the NIC received.
 type Card struct {
 	inventory.Card
 	CommonSpeed int    `json:"common_speed,omitempty"`

@@ -11,8 +11,8 @@ import (
 	"github.com/lpmos/lpmos/agent/quirks"
 )
 
-// search is the last look at a finished file. It trusts nothing that the stand-ins have learned or done: it takes
-// the originals from what the agent concluded, and reads the file as its receiver would.
+// search is the final check for identifying values in an anonymized file. It does not rely on the replacement code: it
+// takes the original values from the agent's parsed results, and reads the file as a recipient would.
 func search(file []byte, original *Recording, private Private) error {
 	h := haystackOf(file)
 	for _, n := range needlesOf(original, private) {

@@ -13,9 +13,9 @@ import (
 	"github.com/lpmos/lpmos/agent/quirks"
 )
 
-// standIns chooses what takes the place of each original. Until draw is called, its methods learn the originals
-// and return them as they are. After that they return the stand-ins, which are random and no function of
-// the originals, so that nothing leads back.
+// standIns chooses a fake value to replace each identifying value. Before draw is called, its methods collect the
+// originals and return them unchanged. Afterwards they return the fakes. These are random rather than derived from the
+// originals, so the originals cannot be recovered.
 type standIns struct {
 	systemUUID string // the original
 	vendor     string // of the machine
@@ -140,7 +140,7 @@ func (s *standIns) host(name string) string {
 	return s.replace(name, kindName, reachOf(name, everywhere, inProse))
 }
 
-// word takes what a person has written, such as a label.
+// word anonymizes text that a user wrote, such as a label.
 func (s *standIns) word(text string) string {
 	return s.replace(text, kindName, reachOf(text, inProse, inItsPlace))
 }
@@ -148,7 +148,7 @@ func (s *standIns) word(text string) string {
 func unpadded(text string) string { return strings.Trim(text, " \t\n\x00") }
 
 func (s *standIns) replace(text string, k kind, r reach) string {
-	const shortest = 3 // less identifies nothing, and leaves no room for stand-ins
+	const shortest = 3 // a shorter value identifies nothing, and has too few possible replacements
 	e := essence(text)
 	if s.drawn {
 		if o := s.originals[e]; o != nil {
@@ -189,10 +189,10 @@ func respell(text, standIn string) string {
 	return string(out)
 }
 
-// mostDraws ends the search for stand-ins where nearly all values of a form are originals.
+// mostDraws limits the attempts to find replacements, in case nearly all values of a format occur as originals.
 const mostDraws = 100
 
-// draw chooses the stand-ins.
+// draw chooses a random replacement for every original that was collected.
 func (s *standIns) draw() {
 	var byKind [kindID + 1][]string
 	for e, o := range s.originals {
@@ -217,8 +217,8 @@ func (s *standIns) isPoorlyDrawn(essence string) bool {
 	return s.originals[standIn] != nil || quirks.Placeholder(standIn)
 }
 
-// drawFrom continues the stand-ins of sorted values that agree so far. Where they part, they get different
-// characters in the same order. So disks and cards sort as before, and the planner chooses as before.
+// drawFrom extends the replacements for sorted values that share a prefix. Where the values differ, they get different
+// characters in the same order. Disks and NICs thus sort as before, and the planner makes the same choices.
 func (s *standIns) drawFrom(k kind, sorted []string, begun string) {
 	at := len(begun)
 	var next []byte
@@ -240,7 +240,7 @@ func (s *standIns) drawFrom(k kind, sorted []string, begun string) {
 	}
 }
 
-// drawCharacters returns a stand-in for each of the sorted characters, sorted too.
+// drawCharacters returns a replacement for each of the sorted characters. The result is also sorted.
 func drawCharacters(k kind, at int, originals []byte) (drawn []byte) {
 	alphabets := []string{digits, "abcdef", "ghijklmnopqrstuvwxyz"}
 	if k == kindID {

@@ -1,5 +1,4 @@
-// Package selftest tries a machine's memory and reads its disks, for `lpmos machine check`. It writes
-// to no disk: they are opened for reading only.
+// Package selftest runs the memory test and the disk read test of `lpmos machine check`. It opens disks read-only.
 package selftest
 
 import (

@@ -1,5 +1,5 @@
-// Package storage is what an installed system needs for its mirror and its data disks: the program
-// lpmos-disks, the file that tells it the plan, and its units.
+// Package storage provides the files that an installed OS needs for its mirror and data disks: the lpmos-disks program,
+// its configuration file with the disk plan, and its systemd units.
 package storage
 
 import (
@@ -68,8 +68,8 @@ StandardOutput=journal+console
 WantedBy=sysinit.target
 `
 
-// reportUnit comes after the ESP's mount, which nothing else waits for: a report during boot or shutdown
-// would miss it. It does not wait for network-online.target, which a card without a cable holds up.
+// reportUnit is ordered after the ESP's mount. Nothing else waits for that mount, so a report during boot or shutdown
+// would otherwise miss it. The unit does not wait for network-online.target, which an unplugged NIC delays.
 const reportUnit = `[Unit]
 Description=Report RAID array and data disk status to LPMOS
 After=network.target boot-efi.mount efi.mount ` + MountUnit + `

@@ -1,5 +1,5 @@
-// Package survey shows what LPMOS would make of a machine that runs another Linux, and records it. It is safe on a
-// server in production: disks and BMC get only questions, no driver is loaded, and no link is changed.
+// Package survey shows and records what LPMOS would detect on a machine that runs another Linux. It is safe on a
+// production server: it sends only read-only commands to disks and the BMC, loads no driver, and changes no link.
 package survey
 
 import (
@@ -33,7 +33,7 @@ type Survey struct {
 // Preview prints what a node would do with the machine.
 type Preview func(w io.Writer, inv wire.Inventory, readings wire.Readings, devices []Device)
 
-// Device is a controller of disks or a network card, with the kernel module that drives it here, if any.
+// Device is a storage controller or a NIC, with the kernel module that drives it in the running OS, if any.
 type Device struct{ Name, Module string }
 
 // ThisMachine returns the machine as the boot image would find it.
@@ -57,8 +57,8 @@ func aboutHardware(records []kmsg.Record) []kmsg.Record {
 // announceEvery is how often switches send LLDP unless told otherwise, and a little more.
 const announceEvery = 35 * time.Second
 
-// Listen waits until a switch has been heard on every card with a link, or until all should have been. The caller
-// closes the listener, which is nil if the machine cannot listen.
+// Listen waits until every NIC with a link has received an LLDP frame, or until every switch should have sent one. The
+// caller must close the listener. The listener is nil if the machine cannot listen.
 func Listen(ctx context.Context, probe inventory.Probe, progress io.Writer) *lldp.Listener {
 	if !probe.Exists("proc/net/packet") { // the socket would load a module
 		return nil

@@ -35,7 +35,7 @@ func (u unconfigured) List(dir string) []string {
 	})
 }
 
-// Bytes gives a card's own MAC. The members of a bond all show one.
+// Bytes reads a file, but returns the factory MAC for a NIC's address file, because bond members all show the same MAC.
 func (u unconfigured) Bytes(name string, limit int) []byte {
 	entry, isAddress := strings.CutSuffix(name, "/address")
 	card, isCard := strings.CutPrefix(entry, "sys/class/net/")
@@ -49,8 +49,8 @@ func (u unconfigured) Bytes(name string, limit int) []byte {
 
 func (u unconfigured) isVirtualFunction(device string) bool { return u.Link(device+"/physfn") != "" }
 
-// isCard is false of bonds, VLANs and bridges, of virtual functions, and of the ports that stand for those in a
-// card's own switch, which are called as in "pf0vf3".
+// isCard reports whether an interface is a physical NIC. That excludes bonds, VLANs, bridges and virtual functions. It
+// also excludes the representor ports of a NIC's embedded switch, which have names such as "pf0vf3".
 func (u unconfigured) isCard(entry string) bool {
 	isRepresentor := strings.Contains(text(u, entry+"/phys_port_name"), "pf")
 	return u.Exists(entry+"/device") && !u.isVirtualFunction(entry+"/device") && !isRepresentor

@@ -1,5 +1,5 @@
-// Package sysfs reads the files in which Linux describes a machine. The inventory and the health readings
-// get every such file through Files, so that a recording can note the answers and give them again.
+// Package sysfs reads the files in which Linux describes a machine. The inventory and health code read all such files
+// through Files, so that their contents can be recorded and replayed.
 package sysfs
 
 import (

@@ -42,7 +42,7 @@ func (l linux) configDrives(disks []wire.Disk, identify func(name string, size i
 }
 
 func identifyDevice(name string, size int64) (kind, label string) {
-	// Without O_NONBLOCK, the kernel would close an optical drive's tray and wait for a medium.
+	// Without O_NONBLOCK, the kernel would close an optical drive's tray and wait for a disc.
 	f, err := os.OpenFile("/dev/"+name, os.O_RDONLY|syscall.O_NONBLOCK, 0)
 	if err != nil {
 		return "", ""

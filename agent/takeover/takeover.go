@@ -1,5 +1,5 @@
-// Package takeover has a running Linux hand its machine to the boot image, by a clean shutdown and kexec. All that
-// can be checked is checked before that. It writes to no disk: the agent that comes up asks for a grant like any other.
+// Package takeover switches a machine from a running Linux to the boot image, with a clean shutdown and kexec. It runs
+// every possible check first. It writes to no disk: the new agent must request permission to write, as any agent does.
 package takeover
 
 import (

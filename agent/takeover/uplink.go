@@ -83,8 +83,8 @@ func bestRoute(routes []route, to netip.Addr) (best route) {
 	return best
 }
 
-// descend notes what lies beneath a link, down to its cards. A bridge is left out, since it serves guests that the
-// new system does not have.
+// descend records the interfaces underneath a link in u, down to the physical NICs. It omits bridges, because they serve
+// guests that the new OS does not have.
 func (l linux) descend(link string, u *wire.Uplink) error {
 	dir, lower := netDir+link+"/", l.beneath(link)
 	_, vlan, isVLAN := strings.Cut(l.text("proc/net/vlan/"+link), "VID:")
@@ -92,7 +92,7 @@ func (l linux) descend(link string, u *wire.Uplink) error {
 	case l.isCard(link):
 		u.Cards = append(u.Cards, l.text(dir+"address"))
 		return nil
-	case u.Bond != "": // only cards can be in one
+	case u.Bond != "": // only physical NICs are supported as bond members
 	case isVLAN && u.VLAN == 0 && len(lower) == 1:
 		_, err := fmt.Sscan(vlan, &u.VLAN)
 		return cmp.Or(err, l.descend(lower[0], u))

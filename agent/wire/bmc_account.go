@@ -29,7 +29,7 @@ type BMCAccountResult struct {
 	Message string `json:"message,omitempty"`
 
 	Slot        int  `json:"slot,omitempty"`
-	EnabledIPMI bool `json:"enabled_ipmi,omitempty"` // IPMI over LAN was switched on
+	EnabledIPMI bool `json:"enabled_ipmi,omitempty"` // the agent enabled IPMI over LAN
 	NoConsole   bool `json:"no_console,omitempty"`   // the BMC did not allow the account serial over LAN
 }
 
@@ -37,7 +37,7 @@ type BMCAccountResult struct {
 const (
 	CodeNoBMC        = "no_bmc"        // the machine's system cannot talk to a BMC
 	CodeOtherAddress = "other_address" // no LAN channel has the address
-	CodeIPMIOff      = "ipmi_off"      // IPMI over LAN is switched off
+	CodeIPMIOff      = "ipmi_off"      // IPMI over LAN is disabled
 	CodeNoFreeSlot   = "no_free_slot"
 	CodeBMCRefused   = "bmc_refused" // or did not answer
 )

@@ -60,7 +60,7 @@ type EraseOffer struct {
 	FormatsAll bool `json:"formats_all,omitempty"`
 	// RAID names the driver of the controller, if this is a volume that hides its disks.
 	RAID string `json:"raid,omitempty"`
-	// Remote says that the disk is not in the machine: a volume of a SAN, or a BMC's virtual medium.
+	// Remote is true if the disk is outside the machine, such as a SAN volume or a BMC's virtual media.
 	Remote bool `json:"remote,omitempty"`
 }
 
@@ -94,8 +94,8 @@ const (
 	EraseKeptData  EraseState = "kept_data" // the disk said "done", and a marker is still there
 )
 
-// DiskErasure is the progress, and at last the result, of emptying one disk. The cluster keeps it,
-// since nothing can be kept on a disk that is being erased.
+// DiskErasure holds the progress of erasing one disk, and eventually the result. The cluster stores it, because nothing
+// can be stored on a disk that is being erased.
 type DiskErasure struct {
 	Disk        DiskID       `json:"disk"`
 	Command     EraseCommand `json:"command"` // the plan's, or its fallback
@@ -121,5 +121,5 @@ const (
 // StageErasing is the only stage of a plan that installs nothing.
 const StageErasing Stage = "erasing"
 
-// Installs reports whether the plan writes an image. If not, it only empties disks.
+// Installs reports whether the plan writes an image. Otherwise the plan only erases disks.
 func (p *Plan) Installs() bool { return !p.Erase.Emptied }

@@ -1,10 +1,10 @@
 package wire
 
-// BootEntry is what an image's loader starts when nobody touches its menu. The import finds it, so
-// the agent needs to know neither loaders nor file systems to start it by kexec.
+// BootEntry is the default entry in an image's bootloader menu. It is extracted when the image is imported, so the agent
+// can boot it with kexec without understanding bootloaders or file systems.
 type BootEntry struct {
 	Kernel  ImageFile   `json:"kernel"`
-	Initrds []ImageFile `json:"initrds,omitempty"` // in the order in which the loader joins them
+	Initrds []ImageFile `json:"initrds,omitempty"` // in the order in which the bootloader concatenates them
 	Args    string      `json:"args"`              // the whole kernel command line
 	// Signers are the common names in the certificates of the kernel's signatures, and those of their
 	// issuers. An unsigned kernel has none.
@@ -13,7 +13,7 @@ type BootEntry struct {
 
 // ImageFile says where the bytes of a file lie in an image, and so on a disk that the image was written to.
 type ImageFile struct {
-	Path    string       `json:"path"` // as the loader names it; for people only
+	Path    string       `json:"path"` // the path that the bootloader uses; for display only
 	Extents []FileExtent `json:"extents"`
 	CRC32   uint32       `json:"crc32"` // IEEE, of the whole file
 }

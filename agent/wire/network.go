@@ -2,11 +2,11 @@ package wire
 
 import "strconv"
 
-// Link is one interface of the installed system: a card, a bond or a VLAN.
+// Link is a network interface of the installed OS: a NIC, a bond or a VLAN.
 type Link struct {
-	// Name is how other links refer to it. Bonds and VLANs are given this name; cards keep their own.
+	// Name is how other links refer to this link. Bonds and VLANs are created with this name, but NICs are not renamed.
 	Name string `json:"name"`
-	// MAC finds a card. A bond takes it as its address.
+	// MAC identifies a NIC. For a bond, it sets the bond's address.
 	MAC  string    `json:"mac,omitempty"`
 	Bond *LinkBond `json:"bond,omitempty"`
 	VLAN *LinkVLAN `json:"vlan,omitempty"`
@@ -19,14 +19,14 @@ type Link struct {
 	DNS        []string    `json:"dns,omitempty"`
 
 	// Only a network that is carried over from a running OS has these. Agents that cannot read such an OS lack them.
-	SetMAC   string   `json:"set_mac,omitempty"` // replaces the address of a card or a VLAN
+	SetMAC   string   `json:"set_mac,omitempty"` // overrides the MAC of a NIC or a VLAN
 	DHCP6    bool     `json:"dhcp6,omitempty"`
 	RA       bool     `json:"ra,omitempty"` // accept router advertisements
 	Search   []string `json:"search,omitempty"`
 	Optional bool     `json:"optional,omitempty"` // the boot does not wait for it
 }
 
-// LinkBond joins cards. Its values are those of the kernel's bonding driver.
+// LinkBond describes a bond of NICs. Its settings use the values of the kernel's bonding driver.
 type LinkBond struct {
 	Cards    []string `json:"cards"` // names of links
 	Mode     string   `json:"mode"`
@@ -34,7 +34,7 @@ type LinkBond struct {
 	Hash     string   `json:"hash,omitempty"`
 }
 
-// LinkVLAN is a VLAN on a card or a bond.
+// LinkVLAN describes a VLAN on a NIC or a bond.
 type LinkVLAN struct {
 	ID     int    `json:"id"`
 	Parent string `json:"parent"` // the name of a link

@@ -65,7 +65,7 @@ type MemoryHealth struct {
 	Uncorrected uint64 `json:"uncorrected,omitempty"`
 }
 
-// Port is the link of a network card, and what is at the other end of its cable.
+// Port describes a NIC's link and the device at the other end of the cable.
 type Port struct {
 	MAC       string     `json:"mac"`
 	Link      bool       `json:"link"`

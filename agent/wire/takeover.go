@@ -1,12 +1,12 @@
 package wire
 
-// Door is a way into the agent that needs no netboot. Its values are stored, and stand on command lines.
+// Door is a way to start the agent without netboot. Its values are stored, and appear on command lines.
 type Door string
 
-// The doors.
+// The ways to start the agent without netboot.
 const (
-	DoorMedium       Door = "medium"        // a person has inserted it
-	DoorVirtualMedia Door = "virtual-media" // the BMC has
+	DoorMedium       Door = "medium"        // a user has inserted the boot ISO
+	DoorVirtualMedia Door = "virtual-media" // the BMC has attached the boot ISO
 	DoorSSH          Door = "ssh"           // the running system has started the agent by kexec
 )
 

@@ -9,8 +9,8 @@ import (
 	"strings"
 )
 
-// Uplink is the network by which an agent that was not netbooted reaches its node. The zero value is DHCP on
-// whichever card leads there.
+// Uplink is the network configuration that an agent uses to reach its node when it was not netbooted. The zero value
+// means DHCP on any NIC that can reach the node.
 type Uplink struct {
 	Cards   []string `json:"cards,omitempty"` // the MACs that they were made with; a bond takes the first
 	Bond    string   `json:"bond,omitempty"`  // the mode

@@ -1,7 +1,7 @@
 package wire
 
-// VolumeUUIDs are the names by which a loader and a kernel search all disks for a volume. They are in lower
-// case, and empty if there is none or it is not known.
+// VolumeUUIDs are the identifiers that bootloaders and kernels use to search all disks for a volume. They are in lower
+// case. An identifier that is missing or unknown is empty.
 type VolumeUUIDs struct {
 	Partition int    `json:"partition"`      // its number; 0 is the whole disk
 	UUID      string `json:"uuid,omitempty"` // of the file system, also of one inside a member of a Linux RAID

@@ -35,7 +35,7 @@ func (s *Server) boot(w http.ResponseWriter, r *http.Request) {
 		err = s.noteBoot(r.Context(), m, word.ThroughFirmware)
 	case t != nil && s.holdsEndOf(t):
 		err = s.cfg.Cluster.Defer(word)
-	case t != nil && t.Status == wire.StatusInstalling: // a node that was cut off may hold its end
+	case t != nil && t.Status == wire.StatusInstalling: // a disconnected node may not have committed the result yet
 		problem(w, http.StatusServiceUnavailable, "the install result is not recorded yet; try again later")
 		return
 	case err == nil:
@@ -49,7 +49,7 @@ func (s *Server) boot(w http.ResponseWriter, r *http.Request) {
 	w.WriteHeader(http.StatusNoContent)
 }
 
-// holdsEndOf reports whether the end of a task with a fast boot waits here for a majority.
+// holdsEndOf reports whether this node is holding the result of a fast-boot task until quorum returns.
 func (s *Server) holdsEndOf(t *fleet.Task) bool {
 	end, held := s.cfg.Cluster.DeferredFor(t.ID)
 	return held && end.FastBoot != nil
@@ -69,7 +69,7 @@ func (s *Server) noteBoot(ctx context.Context, m *fleet.Machine, throughFirmware
 	return err
 }
 
-// hasNetbooted reports whether a node has heard the machine's firmware since a fast boot. m may be nil.
+// hasNetbooted reports whether a node has received a request from the machine's firmware since a fast boot. m may be nil.
 func (s *Server) hasNetbooted(m *fleet.Machine) bool {
 	if !m.FastBoot().AwaitsFirmware() || s.cfg.Asked == nil {
 		return false

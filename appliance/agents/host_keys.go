@@ -10,8 +10,8 @@ import (
 // maxHostKey is enough for RSA with 8,192 bits.
 const maxHostKey = 2048
 
-// HostKeysIn returns the keys of a first boot's report. They are written anew, so that nothing but a key reaches a
-// known_hosts file. cloud-init sends "N/A" for one that the system lacks.
+// HostKeysIn returns the SSH host keys in a first-boot report. It parses and re-encodes each key, so that no other text
+// can reach a known_hosts file. cloud-init sends "N/A" for a key type that the OS lacks.
 func HostKeysIn(form url.Values) (keys []string) {
 	for _, kind := range []string{"ed25519", "ecdsa", "rsa"} {
 		text := form.Get("pub_key_" + kind)

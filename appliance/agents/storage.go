@@ -24,7 +24,7 @@ func (s *Server) storage(w http.ResponseWriter, r *http.Request) {
 	if !s.read(w, r, maxReport, &report) {
 		return
 	}
-	// A node that is behind would take news for a repeat, and nobody would hear of it.
+	// A node with stale state could mistake a changed report for a duplicate, and the change would go unnoticed.
 	if err := s.verify(r.Context()); err != nil {
 		problem(w, http.StatusServiceUnavailable, "this node cannot reach the rest of the cluster; use another node or try again later")
 		return
@@ -34,7 +34,7 @@ func (s *Server) storage(w http.ResponseWriter, r *http.Request) {
 	var m *fleet.Machine
 	var t *fleet.Task
 	s.cfg.Cluster.View(func(st *fleet.State) { m, t = st.MachineByStorageKey(key), st.TaskByPhoneToken(token) })
-	if m == nil && t != nil && t.Status == wire.StatusInstalling { // a node that was cut off may hold its end
+	if m == nil && t != nil && t.Status == wire.StatusInstalling { // a disconnected node may hold the task's result
 		problem(w, http.StatusServiceUnavailable, "the install result is not recorded yet; try again later")
 		return
 	}

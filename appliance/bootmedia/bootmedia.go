@@ -1,5 +1,5 @@
-// Package bootmedia starts the agent on machines that do not netboot. It issues their tickets, and makes of a ticket a
-// code, a kernel's command line and a medium. The rules are in package fleet.
+// Package bootmedia starts the agent on machines that do not netboot. It issues a ticket that admits the machine's agent,
+// and derives a code, a kernel command line and a boot ISO from it. The rules for tickets are in package fleet.
 package bootmedia
 
 import (

@@ -12,7 +12,7 @@ import (
 // mediumLife leaves time to write a stick and carry it there, or for a slow BMC.
 const mediumLife = 6 * time.Hour
 
-// Draft works out the ticket of a medium from what is known of a machine, which may be nil.
+// Draft builds the command that issues a boot ISO's ticket, based on the machine's record. It fails if m is nil.
 func (*Service) Draft(st *fleet.State, m *fleet.Machine, door wire.Door) (fleet.IssueTicket, error) {
 	if m == nil {
 		return fleet.IssueTicket{}, refuse("the machine was removed")

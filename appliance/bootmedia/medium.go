@@ -84,7 +84,7 @@ func (s *Service) loaderVolume(arch string, files netboot.Agent) ([]byte, error)
 	return volume, nil
 }
 
-// VirtualMedium returns the URL at which a BMC finds the machine's medium. A new leader gets the same ticket.
+// VirtualMedium returns the URL from which a BMC can read the machine's boot ISO. A new leader reuses the same ticket.
 func (s *Service) VirtualMedium(ctx context.Context, machineID string, at netip.Addr) (url string, err error) {
 	var m *fleet.Machine
 	var wanted fleet.IssueTicket
@@ -104,7 +104,7 @@ func (s *Service) VirtualMedium(ctx context.Context, machineID string, at netip.
 	if err != nil {
 		return "", err
 	}
-	// BMCs do not know the cluster's authority. Supermicro's X12 wants the extension, and no query.
+	// BMCs do not trust the cluster's CA, so use HTTP. Supermicro's X12 requires the extension and no query string.
 	return wire.PlainURL(nodes[0]) + MediumPath + bmc.MediumPrefix + s.code(m.ID, m.Ticket.ID) + ".iso", nil
 }
 

@@ -36,7 +36,7 @@ func (k *PoolKeeper) bmcAddressChanges(hostOf func(string) string, holder func(n
 			registered[addr.String()] = holder(addr)
 		}
 	}
-	// A node that is cut off would continue to serve a reservation that has ended.
+	// A disconnected node would keep serving a reservation after it has ended.
 	mayEnd := !slices.ContainsFunc(k.cluster.Status().Members, func(m roster.Member) bool { return !m.Reachable })
 	changes := map[string]string{}
 	k.cluster.View(func(st *fleet.State) {

@@ -22,8 +22,8 @@ const ListeningPath = "/x/listening"
 const (
 	// separateAfter is how long two nodes must both have listened without hearing each other. Each asks six times.
 	separateAfter = 4 * time.Second
-	// movedAfter is the same for nodes that once shared the network. A broken switch is likelier than a move, so
-	// only a node that has not heard the other since its own start concludes that.
+	// movedAfter replaces separateAfter for nodes that once shared the network. A broken switch is more likely than a
+	// move, so a node assumes a move only if it has received no hello from the other node since it started.
 	movedAfter       = 10 * time.Minute
 	recheckEvery     = 30 * time.Second // for peers that gave no verdict, and so that an idle cluster stays quiet
 	recheckSoonFor   = time.Minute      // after either node's start

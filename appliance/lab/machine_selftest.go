@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// selfTest holds the machine still for as long as a server's firmware tests the hardware, which QEMU's
-// firmware does not do. A reset during the test begins it anew.
+// selfTest pauses the machine to simulate the duration of a server's POST, because QEMU's firmware does not test the
+// hardware. A reset during the POST restarts the delay.
 func (g *guest) selfTest(run *qemuRun) {
 	g.mu.Lock()
 	length := time.Duration(g.m.SelfTestSeconds) * time.Second

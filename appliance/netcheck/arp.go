@@ -21,9 +21,9 @@ import (
 // By default, Linux answers ARP for all of its addresses on every NIC. A machine that keeps the response of a second
 // NIC sends its packets there, where the node's sockets do not receive them.
 //
-// The host's settings tell which NICs would answer, but only packets tell which are on the same switch. So the node
-// probes for its own address, and also watches where the machines' requests arrive. The latter works with no_probe,
-// and for a macvlan on the served NIC, which does not hear that NIC's broadcasts.
+// The host's settings show which NICs would respond, but only packets show which NICs are on the same switch. The node
+// therefore probes for its own address, and also watches where the machines' requests arrive. Watching works even with
+// no_probe, and for a macvlan on the served NIC, which does not receive that NIC's broadcasts.
 
 const (
 	probeWait  = 300 * time.Millisecond
@@ -58,7 +58,7 @@ type arpPacket struct {
 	addr   netip.Addr
 }
 
-// arpTraffic is what one round has heard.
+// arpTraffic holds the ARP packets that were received during one round.
 type arpTraffic struct {
 	requests  map[arpPacket][]int // the interfaces on which it arrived
 	responses map[arpPacket]bool

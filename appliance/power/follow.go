@@ -24,7 +24,7 @@ const (
 	moveTimeout = 30 * time.Second
 )
 
-// sighting is a machine's BMC at an address that is not the one on record.
+// sighting records that a machine's BMC was seen at an address other than its stored address.
 type sighting struct {
 	m    *fleet.Machine
 	addr netip.Addr

@@ -51,7 +51,8 @@ func wasFoundBySerial(m *fleet.Machine) bool {
 	return !sameMAC && strings.EqualFold(known.Serial(), m.IDs.Serial)
 }
 
-// knowsCards spares a BMC the many requests for its cards, where its UUID shows that they were read before.
+// knowsCards reports whether the UUID shows that this BMC's NIC list was read before. Reading the list again would take
+// many requests.
 func (j *job) knowsCards(status bmc.Status) bool {
 	p := j.m.Power
 	return p.Verified && p.Identity != nil && len(j.m.Shared) == 0 && fleet.SameUUID(p.Identity.UUID, status.UUID)
@@ -76,7 +77,7 @@ func (j *job) newIdentity() *fleet.BMCIdentity {
 	if j.reading.State == "" || j.seen == nil || (kept != nil && kept.Equal(*j.seen)) {
 		return nil
 	}
-	if kept != nil && kept.HasIDs() && !j.seen.HasIDs() { // it lists only cards, and those only while the machine is on
+	if kept != nil && kept.HasIDs() && !j.seen.HasIDs() { // the BMC lists only NICs, and only while the machine is on
 		return nil
 	}
 	return j.seen

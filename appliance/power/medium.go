@@ -10,8 +10,8 @@ import (
 	"github.com/lpmos/lpmos/consensus/fleet"
 )
 
-// Where a machine's record says so, a medium takes the place of the network boot. The agent's report ends the
-// request, and the poll after that ejects the medium, as it does after a failure.
+// A machine can be configured to boot from virtual media instead of the network. The agent's report completes the power
+// request, and the next poll ejects the ISO. The poll also ejects it after a failure.
 
 func (j *job) usesMedium(r fleet.PowerRequest) bool { return r.Netboot && j.m.BootsByVirtualMedia() }
 
@@ -61,8 +61,8 @@ func (j *job) preferInserted(ctx context.Context, wanted string) string {
 	return wanted
 }
 
-// atBMCsSite makes a medium's URL name the node that reaches the BMC. Any node serves any medium, once it has
-// applied the ticket.
+// atBMCsSite rewrites a boot ISO's URL to point to the node that can reach the BMC. Any node can serve the ISO once it
+// has applied the log entry with the ticket.
 func (j *job) atBMCsSite(ctx context.Context, medium string) (string, error) {
 	if j.via.path == nil || j.via.path.IsLocal() {
 		return medium, nil

@@ -104,7 +104,8 @@ func (j *job) hasStirred() bool {
 	})
 }
 
-// check asks the BMC what speaks against an action. Only a person's own --hard overrules any of it.
+// check queries the BMC for reasons not to perform an action. Only an explicit --hard from a user overrides an advisory
+// reason.
 func (j *job) check(ctx context.Context, action bmc.Action) error {
 	err := j.driver.Check(ctx, action)
 	e, ok := errors.AsType[*bmc.Error](err)

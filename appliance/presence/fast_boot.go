@@ -14,16 +14,16 @@ import (
 	"github.com/lpmos/lpmos/consensus/fleet/planning"
 )
 
-// FastBootWatcher looks for signs of life of machines that have yet to be heard after a fast boot. The
-// node on a machine's network does that, since no other could tell a hang from a broken link between them.
-// What follows from a finding is up to the fleet's rules.
+// FastBootWatcher looks for signs of life from machines that have been silent since a fast boot. The node on the
+// machine's network does this, because other nodes could not distinguish a hang from a broken link to the machine. The
+// fleet's rules decide what to do about each finding.
 type FastBootWatcher struct {
 	Cluster interface {
 		Leads() bool
 		View(func(*fleet.State))
 		Propose(context.Context, fleet.Body) (any, error)
 	}
-	// Quorum reports whether this node can reach a majority.
+	// Quorum reports whether this node can reach a quorum of the cluster.
 	Quorum func() bool
 	// Networks are as in Watcher. A machine on a network that no node serves is watched by one node of its site,
 	// or else by the leader.
@@ -35,8 +35,8 @@ type FastBootWatcher struct {
 	// Reach reports whether an address answers before ctx ends.
 	Reach func(ctx context.Context, addr netip.Addr) (asked, answered bool)
 
-	started   time.Time // before that, this node has heard nothing
-	listening time.Time // since when it has had a majority without a break
+	started   time.Time // this node has no observations from before this time
+	listening time.Time // this node has had quorum continuously since this time
 }
 
 // unheard is a machine that this node watches.
@@ -119,7 +119,7 @@ func (w *FastBootWatcher) find(ctx context.Context, m unheard) fleet.Finding {
 	if found != "" && !hasLeft {
 		return found
 	}
-	// A node that could not listen, or not record what it heard, gives the machine its time anew.
+	// The timeout restarts if this node was unable to listen, or to record what it received.
 	due := latest(m.SilentAt(), latest(since, w.listening).Add(planning.FastBootSilence))
 	switch {
 	case time.Now().Before(due):

@@ -1,6 +1,6 @@
-// Package reconciler does what pools and rolling batches need done while nobody asks: it ends allocations, starts the
-// erase of returned machines, and gives the machines of a roll their turns. It keeps nothing that is not in the log,
-// and the rules check each of its commands again, so a new leader simply goes on.
+// Package reconciler does the background work for pools and rollouts. It expires allocations, starts erasing returned
+// machines, and starts each machine of a rollout in turn. All its state is in the replicated log, and the fleet's rules
+// validate each of its commands, so a new leader can continue where the previous leader stopped.
 package reconciler
 
 import (

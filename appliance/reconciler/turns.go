@@ -22,7 +22,7 @@ const siteGrace = 3 * askAgain
 
 var errSiteSilent = errors.New("no node at the machine's site reported a result; run lpmos status to check whether the site is disconnected")
 
-// question is what a roll waits to hear about one machine.
+// question is a check on one machine whose result a rollout is waiting for.
 type question struct {
 	note     fleet.NoteTurn
 	deadline time.Time

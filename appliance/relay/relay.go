@@ -1,4 +1,4 @@
-// Package relay decides which node touches a rack, and carries connections through that node.
+// Package relay chooses the node that contacts a rack's machines and BMCs, and forwards connections through that node.
 //
 // The leader decides and records every power step, but it may have no route to another site's BMCs, or it may have
 // other devices at the same addresses. Topology.Choose names the nodes to use, as a pure function. A Path dials

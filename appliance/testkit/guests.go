@@ -22,7 +22,8 @@ func Guests(t testing.TB, n int) {
 	host{dir, runtime.NumCPU(), idleTime}.admit(t, n)
 }
 
-// host has two seats for each core. They are locks on files, which the kernel gives back however a test ends.
+// host limits concurrent guests with two slots per core. The slots are file locks, so the kernel releases them no matter
+// how a test exits.
 type host struct {
 	dir   string
 	cores int
@@ -34,7 +35,7 @@ const idleWindow = 5 * time.Second
 
 func (h host) admit(t testing.TB, guests int) {
 	t.Helper()
-	// One test looks for seats at a time, so small ones cannot overtake a large one for ever.
+	// Only one test at a time waits for slots, so that small tests cannot starve a large test.
 	queue := lock(t, filepath.Join(h.dir, "queue"))
 	defer func() { _ = queue.Close() }()
 	wanted := min(guests, h.cores)
@@ -52,7 +53,7 @@ func (h host) admit(t testing.TB, guests int) {
 	}
 }
 
-// take takes the wanted seats if that leaves the spare ones free, and otherwise none.
+// take acquires the wanted number of slots if at least spare slots would remain free. Otherwise it acquires none.
 func (h host) take(t testing.TB, wanted, spare int) bool {
 	t.Helper()
 	var free []*os.File

@@ -1,5 +1,5 @@
-// Package testkit has what the tests of all packages share: they say what they need, wait for conditions,
-// get namespaces of their own, and take turns at starting guests. No program that is shipped links it.
+// Package testkit provides shared test helpers that declare prerequisites, wait for conditions, create private
+// namespaces, and limit how many VMs run at once. No shipped program links it.
 package testkit
 
 import (

@@ -20,7 +20,7 @@ func (k *GrantKey) SignCertificate(content []byte) []byte {
 // CheckCertificate checks the signature of the certificate of an erase, and returns the cluster that has
 // made it. Anybody can found a cluster: the caller has to compare the fingerprint with one that it trusts.
 //
-// No clock is asked, since the certificate has to outlast the cluster and its authority.
+// The current time is ignored, because the certificate must stay verifiable after the cluster and its CA are gone.
 func CheckCertificate(content, signature, keyDER, caDER []byte) (cluster string, authority Fingerprint, err error) {
 	cert, err := x509.ParseCertificate(keyDER)
 	if err != nil {

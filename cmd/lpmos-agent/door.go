@@ -28,7 +28,7 @@ const (
 	stayFile = "/run/lpmos-stays"
 )
 
-// retreat leaves the agent when no node has been heard for a while, until it is called off.
+// retreat is a timer that leaves the agent if no node responds within a timeout. It can be cancelled with callOff.
 type retreat struct {
 	patience time.Duration
 	marker   string
@@ -72,7 +72,7 @@ func (i stayingInstaller) Install(ctx context.Context, grant wire.Grant, allowed
 	return i.Installer.Install(ctx, grant, beforeWriting, src, report)
 }
 
-// door is what differs for an agent that was not netbooted.
+// door holds the extra state of an agent that was started from a boot ISO or over SSH instead of by netboot.
 type door struct {
 	cmd     boot.Cmdline
 	con     *agent.Console
@@ -144,7 +144,7 @@ func (d *door) adapt(cfg *agent.Config) {
 		cfg.Dial, cfg.Silence = d.relay.Dial, tunnel.Silence
 		cfg.Listen = nil // peers would get chunks without TLS, and this machine may be on the internet
 	}
-	if d.cmd.Door == wire.DoorMedium { // its code is spent, and a person would have to bring another
+	if d.cmd.Door == wire.DoorMedium { // the ISO's code is used up, so a user would have to bring a new ISO
 		cfg.Reported = func(string) { _ = d.retreat.callOff() }
 	}
 }

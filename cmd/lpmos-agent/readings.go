@@ -24,7 +24,7 @@ func newInstruments() instruments {
 func (i instruments) read(ctx context.Context, inv wire.Inventory) wire.Readings {
 	idle := inv.Disks != nil
 	for _, card := range quirks.NICs(&inv) {
-		_ = boot.LinkUp(card.Name) // for cards that came late; one that stays down has no link
+		_ = boot.LinkUp(card.Name) // for NICs that appeared late; a NIC that stays down reports no link
 	}
 	readings := i.health.Read(ctx, inv)
 	for n, card := range quirks.NICs(&inv) {

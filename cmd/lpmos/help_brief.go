@@ -55,7 +55,7 @@ func (p *helpPage) omitsFlag(cmd *cobra.Command, f *pflag.Flag) bool {
 	switch {
 	case !p.brief || slices.Contains(strings.Fields(page.flags), f.Name):
 		return false
-	case f.Name == "standalone" && cmd.InheritedFlags().Lookup(f.Name) != nil: // the page of its group has it
+	case f.Name == "standalone" && cmd.InheritedFlags().Lookup(f.Name) != nil: // the parent command's help lists it
 		return true
 	case page.omitsSection != "":
 		return flagTitle(cmd, f) == page.omitsSection

@@ -18,7 +18,7 @@ const clientGettingStarted = `  # 1. Sign in to a node, using its dashboard addr
   # 4. Install the OS. You review and confirm before any disk is erased.
   lpmos install MACHINE --image debian-13 --ssh-keys id_ed25519.pub --wait`
 
-// addHostCommands adds their stand-ins, and takes the node on this host out of the help.
+// addHostCommands adds placeholders for the Linux-only commands, and removes mentions of a local node from the help.
 func addHostCommands(root *cobra.Command, _ *cli.Node) {
 	addStandIns(root)
 	root.Long = "LPMOS installs operating systems on bare-metal machines over the network. This client manages\n" +

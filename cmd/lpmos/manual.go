@@ -93,7 +93,8 @@ var commandPages = map[string]string{
 	"lpmos whoami":               "docs/access.md",
 }
 
-// pageOfCommand returns the page of a command or of its group, or "". The tutorial is only the root's.
+// pageOfCommand returns the manual page for a command or its group, or "". Subcommands do not inherit the root command's
+// page, which is the tutorial.
 func pageOfCommand(cmd *cobra.Command) string {
 	page := commandPages[cmd.CommandPath()]
 	if page == "" && cmd.HasParent() && cmd.Parent().HasParent() {
@@ -102,7 +103,8 @@ func pageOfCommand(cmd *cobra.Command) string {
 	return page
 }
 
-// pageOfError returns the page that an error names or, if the node has refused, that of the command.
+// pageOfError returns the manual page that an error mentions. If it mentions none and the node rejected the request, the
+// page is chosen from the response and the command.
 func pageOfError(cmd *cobra.Command, err error) string {
 	named := pageInMessage.FindString(err.Error() + " " + cli.HintOf(err))
 	var refusal *client.Error

@@ -1,5 +1,5 @@
-// Package erasetest is a fake disk that formats and sanitizes itself, well or badly. It takes the commands
-// of NVMe, ATA and SCSI as bytes, and refuses those that are not as the standards have them.
+// Package erasetest provides a fake disk whose format and sanitize commands can work correctly or misbehave. It parses
+// raw NVMe, ATA and SCSI commands, and rejects commands that violate the standards.
 package erasetest
 
 import (
@@ -172,7 +172,7 @@ func (n *Namespace) erase(noise bool) {
 	}
 }
 
-// Bytes returns a copy of the medium.
+// Bytes returns a copy of the data stored in the namespace.
 func (n *Namespace) Bytes() []byte {
 	n.disk.mu.Lock()
 	defer n.disk.mu.Unlock()

@@ -19,7 +19,7 @@ type Wait struct {
 	Explain  func() string // adds to the message of a failure
 }
 
-// extensions bounds what progress can add to the patience: a machine that boots in a loop looks busy too.
+// extensions limits how far progress can extend the timeout, because a machine in a boot loop also looks busy.
 const extensions = 5
 
 // Until returns once a condition holds, and ends the test if that never happens.

@@ -1,5 +1,5 @@
-// Package yamlfile parses the YAML that people write, and says in the same words for every kind of file
-// where and why it is not valid. It yields syntax trees, in which a value is still the text that was typed.
+// Package yamlfile parses user-written YAML, and reports the position and cause of errors in the same way for every kind
+// of file. It returns syntax trees, in which each value keeps its original text.
 package yamlfile
 
 import (

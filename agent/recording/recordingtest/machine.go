@@ -1,5 +1,5 @@
-// Package recordingtest makes up machines to record: a tree as Linux 6.12 lays out sysfs, with fake disks, a fake BMC
-// and a fake switch.
+// Package recordingtest builds fake machines to record. Each has a sysfs tree in the layout of Linux 6.12, fake disks, a
+// fake BMC and a fake switch.
 package recordingtest
 
 import (
@@ -26,7 +26,7 @@ type Machine struct {
 	Disks     map[string]*Disk
 	Cards     map[string]inventory.Card
 	Contents  map[string]inventory.Stored // a disk without an entry is empty
-	LLDP      map[string][]byte           // the frame that a card hears
+	LLDP      map[string][]byte           // the frame that each NIC receives
 	KernelLog []string
 	// BMCAddress and BMCMAC are as the BMC sends them. Without a MAC, there is no BMC.
 	BMCAddress, BMCMAC string
@@ -115,7 +115,7 @@ func (m *Machine) Interface(name, device, mac string) string {
 	return dir
 }
 
-// USBCard adds the card of a BMC below a USB controller.
+// USBCard adds a BMC's virtual NIC under a USB controller.
 func (m *Machine) USBCard(name, controller, mac string) {
 	usb := controller + "/usb1/1-4"
 	m.Write(usb, "idVendor", "046b\n")

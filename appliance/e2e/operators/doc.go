@@ -1,12 +1,12 @@
-// Package operators plays random operators against simulated machines. It has no code of its own.
+// Package operators tests random sequences of operator actions against simulated machines. It contains only tests.
 //
-// The command line, the API, the fleet's rules and the power controller are the real ones, on a simulated
-// clock. Operators know only what they are shown. These laws are judged from the side of the hardware:
+// The CLI, the API, the fleet's rules and the power controller are real, and run on a simulated clock. Operators know
+// only what they are shown. The tests check these invariants against the simulated hardware:
 //
-//  1. No disk is written and no running machine loses power unless the person who asked was shown just
-//     that, and that consent has not ended. A machine that is out of service starts only if a person asks.
-//  2. No machine that LPMOS switched off stays off, unless a person asked for that or the API lists it
-//     as needing a person.
+//  1. No disk is written and no running machine loses power unless the requesting user was shown exactly
+//     that, and the approval is still valid. A machine that is out of service boots only at a user's request.
+//  2. No machine that LPMOS powered off stays off, unless a user requested that or the API lists it
+//     as needing attention.
 //  3. A reinstall writes only disks that hold the machine's old system, are blank, were named, or belong to
 //     no kept set and are asked for by --erase-others.
 //  4. A certificate that is handed out without a warning is true of the disks now, as far as any agent
@@ -22,7 +22,7 @@
 //  11. A rollout shuts a machine down only with an approval for the current image, and then installs that.
 //  12. A rollout shuts no machine down while --at-a-time members are known to be down.
 //  13. A rollout that makes no progress shows a stop with a true reason, and its commands finish the rollout.
-//  14. A boot medium admits one agent, on its own machine, until it expires or is replaced, the machine is
+//  14. A boot ISO admits one agent, on its own machine, until it expires or is replaced, the machine is
 //     allocated, or a backup is restored. A BMC's ISO survives a change of leader, and is ejected in the end.
 //  15. No machine gets an address while another's long lease on it lasts.
 //  16. No view shows a task as over while it can still erase a disk, unless it warns of that.
@@ -32,7 +32,7 @@
 //     address that it has not answered at, or away from one that it still answers at.
 //  19. A machine shows the host keys and the result that its OS has reported. It has not come up while its user data
 //     runs, and failed user data needs attention.
-//  20. For 12, a member is down until its user data has succeeded, unless an option or a person says otherwise.
+//  20. For 12, a member is down until its user data has succeeded, unless an option or a user overrides that.
 //
 // A sequence of operators has a rush, in which people get in each other's way, and a routine, in which they
 // finish one job after the other while disks and records change in between. The other kinds of sequence are

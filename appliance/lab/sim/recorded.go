@@ -16,7 +16,7 @@ import (
 	"github.com/lpmos/lpmos/netboot/pxeclient"
 )
 
-// Limits of a recorded machine. A node keeps no more cards and disks, and ext4 has no larger files.
+// Limits for a recorded machine. They match the number of NICs and disks that a node stores, and ext4's largest file.
 const (
 	maxRecordedCards = 64
 	maxRecordedDisks = 256
@@ -100,7 +100,7 @@ func unlessPlaceholder(recorded, own string) string {
 	return own
 }
 
-// renameCards gives mac to the card that the machine boots from, and unique addresses to the others.
+// renameCards assigns mac to the machine's boot NIC, and unique MACs to its other NICs.
 func (h *hardware) renameCards(n int, mac net.HardwareAddr) {
 	cards := quirks.NICs(&h.inv)
 	boot := slices.IndexFunc(cards, func(c wire.NIC) bool { return c.Boot })

@@ -115,7 +115,7 @@ func canLose(level wire.RAIDLevel, disks int) int {
 	return map[wire.RAIDLevel]int{wire.RAID1: disks - 1, wire.RAID5: 1, wire.RAID6: 2, wire.RAID10: 1}[level]
 }
 
-// watchStorage reports at once and then whenever the report changes, until the machine is switched off.
+// watchStorage sends a storage report immediately and after every change, until the machine is powered off.
 func (m *machine) watchStorage(ctx context.Context, p wire.Plan, homes []string) {
 	lastMissing := map[string]time.Time{}
 	var sent []byte

@@ -143,7 +143,7 @@ func isTooMuch(err error) bool {
 	return code == types.CodeRequestDataLengthInvalid || code == types.CodeRequestDataLengthLimitExceeded || code == types.CodeCannotReturnRequestedDataBytes
 }
 
-// ask has little patience: the power must not wait for a FRU that hangs.
+// ask sends a FRU command with a short timeout, so that a hung FRU device does not delay power control.
 func (f *fruDevice) ask(ctx context.Context, command types.Command, data ...byte) ([]byte, error) {
 	const tries = 3
 	for try := 1; ; try++ {

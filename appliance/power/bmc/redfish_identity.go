@@ -56,7 +56,8 @@ func (d *redfishDriver) MACs(ctx context.Context) ([]string, error) {
 	return macs, d.explain(ctx, "list the NICs", err)
 }
 
-// macsOf leaves out what the BMC refuses to show: many know the cards only while the machine is on.
+// macsOf returns the system's MACs. It skips NICs that the BMC refuses to show, because many BMCs know the NICs only
+// while the machine is powered on.
 func (d *redfishDriver) macsOf(ctx context.Context, system resource) (macs []string, err error) {
 	if system.EthernetInterfaces.Path == "" {
 		return nil, nil

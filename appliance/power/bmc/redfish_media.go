@@ -12,16 +12,16 @@ import (
 	"github.com/lpmos/lpmos/agent/plain"
 )
 
-// MediumPrefix begins the file name of every medium of ours. Any other is left alone.
+// MediumPrefix starts the file name of every LPMOS boot ISO. Virtual media with other names are left alone.
 const MediumPrefix = "lpmos-medium-"
 
 // VirtualMedia is a Driver whose BMC may be able to insert an ISO.
 type VirtualMedia interface {
-	// Insert does nothing if that medium is there already.
+	// Insert attaches the ISO at url as virtual media. It does nothing if that ISO is already attached.
 	Insert(ctx context.Context, url string) error
-	// BootMediumOnce is NetbootOnce for the medium.
+	// BootMediumOnce is like NetbootOnce, but boots from virtual media.
 	BootMediumOnce(ctx context.Context) error
-	// Eject takes out any medium of ours.
+	// Eject detaches any LPMOS boot ISO.
 	Eject(ctx context.Context) error
 }
 

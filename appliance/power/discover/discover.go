@@ -1,6 +1,6 @@
-// Package discover finds the BMCs of a network and matches them to machines, in three steps that an admin
-// starts one by one: a scan that sends no credentials, one login at each host that the admin has agreed to,
-// and storing the table that came of it. Until then, a discovery lives in this node's memory alone.
+// Package discover finds the BMCs on a network and matches them to machines. An admin starts each of its three steps:
+// scanning without credentials, logging in once to each approved host, and saving the results. Until it is saved, a
+// discovery exists only in this node's memory.
 package discover
 
 import (

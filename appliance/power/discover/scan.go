@@ -144,7 +144,8 @@ func (s *Service) sweep(d *discovery, path *relay.Path, probes []bmc.Place, oneE
 	return found
 }
 
-// addHost prefers Redfish where a BMC speaks both protocols: it can be pinned, and lists the network cards.
+// addHost records a scanned host. If a BMC supports both protocols, it prefers Redfish, which has a certificate that can
+// be pinned and lists the NICs.
 func (d *discovery) addHost(h host, oneEach bool) {
 	twin := slices.IndexFunc(d.hosts, func(other host) bool { return other.place.At.Addr() == h.place.At.Addr() })
 	switch {

@@ -45,7 +45,7 @@ func chooseScanners(topology *relay.Topology, network netip.Prefix, region strin
 	return scanners, nil
 }
 
-// scanFrom begins the scan anew at a node. The caller holds the Service's lock.
+// scanFrom restarts the scan from node n. The caller holds the Service's lock.
 func (d *discovery) scanFrom(topology *relay.Topology, n *relay.Node) {
 	d.from = n
 	d.Done = 0

@@ -140,7 +140,7 @@ func (r *row) match(st *fleet.State, onRecord records) {
 			return
 		}
 	}
-	for _, m := range here { // a list may have named an add-in card, and then it is no new machine
+	for _, m := range here { // the machine may already have been imported under an add-in NIC's MAC
 		if verdict := st.WeighBMC(m, id); verdict.Match == fleet.MatchOtherCards {
 			r.leaveOut("machine %s has this address, but %s; see lpmos machine bmc %[1]s", m.Name, verdict.Why)
 		}

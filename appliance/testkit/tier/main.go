@@ -1,6 +1,6 @@
-// Command tier runs the tests of the tier system or soak: those that only its build tag brings in. It
-// remembers what has passed on this source, so that a run can be ended and begun again. The tests run in a
-// copy of the source, so that work can continue. Run it through "make test-system", "make test-status" or "make soak".
+// Command tier runs the system or soak tests, which are the tests that only the tier's build tag enables. It records
+// which tests have passed on the current source, so that an interrupted run can resume. The tests run in a copy of the
+// source, so that you can keep editing. Run it through "make test-system", "make test-status" or "make soak".
 package main
 
 import (

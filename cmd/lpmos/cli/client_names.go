@@ -37,7 +37,7 @@ func IsIDPrefix(word, kind string) bool {
 	return isKind && idStart.MatchString(rest)
 }
 
-// identified is something with an id, and what a person knows it by.
+// identified pairs an object's ID with a description that users can recognise.
 type identified struct{ id, about string }
 
 // byPrefix returns the one id that begins with the word, or "" if there is none.
@@ -397,8 +397,8 @@ func searchMachines(ctx context.Context, c *client.Client, name string) (string,
 	return "", withPrefixHint(NotFound("machine %s not found", name), name, MachineIDs)
 }
 
-// Selection takes machines by name or by filter. An empty filter is refused, because it is more
-// likely an unset shell variable than a wish to change every machine.
+// Selection selects machines by name or by filter. It rejects an empty filter, which is more likely to come from an unset
+// shell variable than to mean every machine.
 func Selection(names []string, filter string) (types.Selection, error) {
 	filter = strings.TrimSpace(filter)
 	if (len(names) == 0) == (filter == "") {

@@ -21,7 +21,7 @@ const (
 	exitNotFound = 3
 	exitDenied   = 4
 	ExitConflict = 5
-	ExitWaiting  = 6 // nothing went wrong, but a person still has to approve
+	ExitWaiting  = 6 // nothing failed, but the action still needs approval
 	ExitDiffers  = 7 // apply --exit-code has found differences
 )
 

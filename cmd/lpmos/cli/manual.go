@@ -13,7 +13,7 @@ import (
 
 func PageOfStall(id string) string { return "docs/reference/stalls.md#" + id }
 
-// PageOfMachine returns the page that explains what is wrong with a machine, or "".
+// PageOfMachine returns the manual page that explains a machine's problem, or "".
 func PageOfMachine(m types.Machine) string {
 	switch {
 	case m.IDConflict != "":
@@ -28,7 +28,7 @@ func PageOfMachine(m types.Machine) string {
 	return ""
 }
 
-// PageOfStatus returns the page that explains what is wrong with the nodes or their networks, or "".
+// PageOfStatus returns the manual page that explains a problem with the nodes or their networks, or "".
 func PageOfStatus(problems []string, cluster *types.ClusterView) string {
 	switch {
 	case len(problems) > 0:
@@ -46,7 +46,7 @@ func (n *Node) PointTo(cmd *cobra.Command, page string) {
 	}
 }
 
-// PointToManual tells a person at a terminal where to read a page. Programs' output stays as it is.
+// PointToManual prints the address of a manual page if w is a terminal. Output that programs read is unchanged.
 func PointToManual(cmd *cobra.Command, w io.Writer, page string) {
 	standalone, _ := cmd.Flags().GetBool("standalone") // no dashboard serves the manual then
 	if page != "" && IsTerminal(w) && !standalone {

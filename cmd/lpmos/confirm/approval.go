@@ -222,7 +222,7 @@ func TaskNoun(erase wire.EraseMethod) string {
 	return "install"
 }
 
-// HowText says what a plan does to a disk that it empties.
+// HowText describes how a plan erases a disk: the erase command, and its fallback if there is one.
 func HowText(d wire.PlanDisk) string {
 	if d.Fallback == "" {
 		return CommandText(d.Command)

@@ -1,2 +1,2 @@
-// Package confirm shows what an action would erase or shut down, and asks whether it may.
+// Package confirm shows what an action would erase or shut down, and asks the user for confirmation.
 package confirm

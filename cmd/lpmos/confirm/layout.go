@@ -109,7 +109,7 @@ func withSize(text string, bytes uint64) string {
 	return text + ", " + cli.Size(bytes)
 }
 
-// stateSuffix writes in capitals what needs a person.
+// stateSuffix formats a state as a suffix. States that need attention are in upper case.
 func stateSuffix(state string) string {
 	switch state {
 	case "":

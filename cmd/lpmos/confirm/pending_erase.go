@@ -8,7 +8,7 @@ import (
 	"github.com/lpmos/lpmos/ui/api/types"
 )
 
-// IsInteractive reports whether a person would see a prompt and could answer it.
+// IsInteractive reports whether stdin and stderr are terminals, so that a user can see a prompt and answer it.
 func IsInteractive(cmd *cobra.Command) bool {
 	return cli.IsTerminal(cmd.InOrStdin()) && cli.IsTerminal(cmd.ErrOrStderr())
 }

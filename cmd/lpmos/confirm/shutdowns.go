@@ -133,8 +133,8 @@ func reviewAction(cmd *cobra.Command, c *client.Client, action *types.MachinesAc
 	return ConfirmThroughBMCs(cmd, c, plan.Shutdowns, "reboot "+plain.Count(plan.Shutdowns, "machine"), unverified)
 }
 
-// AskAboutInstalls lets a person at a terminal choose between starting approved installs and cancelling them.
-// onlyErases says that none of them installs anything.
+// AskAboutInstalls asks the user at a terminal whether to start the approved installs or cancel them. onlyErases is true
+// if all the tasks only erase disks.
 func AskAboutInstalls(cmd *cobra.Command, onlyErases bool) (cancel bool, err error) {
 	if !cli.IsTerminal(cmd.InOrStdin()) || cmd.Flag("confirm").Changed {
 		_, err = fmt.Fprintln(cmd.ErrOrStderr(), "hint: use --cancel-install to boot a machine without erasing it")

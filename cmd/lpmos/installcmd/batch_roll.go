@@ -97,7 +97,7 @@ func steer(node *cli.Node, action func() string) func(*cobra.Command, []string) 
 	})
 }
 
-// pausedError ends a command that has followed a roll up to a pause.
+// pausedError returns the error that a command exits with when the rollout that it follows has paused.
 func pausedError(cmd *cobra.Command, b types.Batch) error {
 	advice := cmp.Or(b.Roll.Advice, "to continue: lpmos batch resume "+b.ID) // an older node gives none
 	if b.Roll.Failure != "" && !b.Roll.AwaitsApproval {

@@ -118,7 +118,8 @@ func (s *imageSource) provide(ctx context.Context, req *types.BatchRequest) erro
 		s.sayCached(img)
 		return nil
 	}
-	// Other mistakes should not take a download to come to light. An outdated image of this name must not be judged.
+	// Check the request for other mistakes before the download. The placeholder keeps the node from validating an
+	// outdated image that has the same name.
 	probe := *req
 	probe.Settings.Image = "not-imported-yet"
 	_, err = s.client.PlanBatch(ctx, probe)

@@ -67,7 +67,7 @@ func beginStandalone(node *cli.Node, cmd *cobra.Command, c *client.Client, setti
 	}
 	given := cmd.Flags().Changed
 	mayLogIn := given("ssh-keys") || given("user-data") || given("allow-lockout")
-	// A publisher's image has no login of its own, and the review would say so only after the download.
+	// Distribution images have no default login, and the review would point that out only after the download.
 	if !mayLogIn && len(source.entries) > 0 && source.entries[0].OSType != "talos" {
 		return &cli.UsageError{Err: errors.New("the new OS would have no login credentials; specify --ssh-keys, such as ~/.ssh/id_ed25519.pub")}
 	}

@@ -53,8 +53,8 @@ func warningsOf(review types.Review) (all []string) {
 	return all
 }
 
-// confirmLateWarnings asks once more if warnings have come up while a person was reading, as they do when a
-// switch takes half a minute to announce itself.
+// confirmLateWarnings asks for confirmation again if new warnings appeared while the user was reading the review. That
+// happens when a switch takes half a minute to announce itself, for example.
 func confirmLateWarnings(cmd *cobra.Command, shown, now []string) error {
 	late := slices.DeleteFunc(slices.Clone(now), func(warning string) bool { return slices.Contains(shown, warning) })
 	if len(late) == 0 {

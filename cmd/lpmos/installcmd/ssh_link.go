@@ -61,7 +61,7 @@ func (l *agentLink) awaitHangUp(ctx context.Context) bool {
 	return false
 }
 
-// close does nothing to nil. Once it has returned, the agent hears no more from the node.
+// close stops the link. After it returns, nothing from the node reaches the agent. It does nothing if l is nil.
 func (l *agentLink) close() {
 	if l != nil {
 		l.stop()

@@ -185,7 +185,8 @@ func isAbandoned(status wire.Status) bool {
 	return status == wire.StatusFailed || status == wire.StatusCancelled || status == wire.StatusRejected
 }
 
-// outlook says what becomes of a host that this command no longer relays. It also works after Ctrl-C.
+// outlook describes what will happen to a host now that this command has stopped relaying its traffic. It also works
+// after Ctrl-C.
 func (t *takeover) outlook(ctx context.Context, h *sshHost, id string, cause error) string {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cli.Silence)
 	defer cancel()

@@ -34,7 +34,7 @@ func (t *takeover) start(b types.Batch) (types.Batch, error) {
 	ctx, stop := signal.NotifyContext(t.cmd.Context(), syscall.SIGHUP) // a terminal that is closed
 	defer stop()
 	t.batch = b.ID
-	// A roll stops at a failure, and nothing would start the machines that wait.
+	// A rollout stops at a failure, so the remaining machines would wait forever unless their wait is cancelled.
 	waiting, giveUp := context.WithCancelCause(ctx)
 	defer giveUp(nil)
 	if t.relay {

@@ -10,7 +10,7 @@ import (
 	"github.com/lpmos/lpmos/ui/api/view"
 )
 
-// showAttention begins machine show with all that a person has to see to. It prints nothing if all is well.
+// showAttention prints the "Needs attention" section at the top of machine show. It prints nothing if all is well.
 func showAttention(w io.Writer, m types.Machine) {
 	var rows strings.Builder
 	showReasons(&rows, m)

@@ -111,7 +111,7 @@ func verifyCertificate(file []byte) (verifiedCertificate, error) {
 	return verifiedCertificate{Cluster: cluster, Authority: hex.EncodeToString(sum[:]), Certificate: read.File.Certificate}, nil
 }
 
-// authorityIncludes reports whether the authority is the fingerprint, or has a certificate with it.
+// authorityIncludes reports whether the CA setting is the given fingerprint, or contains a certificate that has it.
 func authorityIncludes(a cli.Authority, fingerprint string) bool {
 	for block, rest := pem.Decode([]byte(a)); block != nil; block, rest = pem.Decode(rest) {
 		cert, err := x509.ParseCertificate(block.Bytes)

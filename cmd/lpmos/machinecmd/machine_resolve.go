@@ -18,7 +18,7 @@ import (
 // WarningKinds are what machine resolve answers.
 var WarningKinds = []string{"id-conflict", "hold", "fast-boot", "hardware", "storage", "missing-disks", "user-data"}
 
-// warning is something about a machine that a person can answer.
+// warning is a warning about a machine that a user can resolve.
 type warning struct {
 	kind, text string
 	effect     string // of the answer, as in "let it netboot again"

@@ -131,7 +131,7 @@ func report(cmd *cobra.Command, node *cli.Node, c *client.Client, got types.Allo
 	return cmp.Or(err, failure)
 }
 
-// awaitLogins follows the installs, and reads the machines anew.
+// awaitLogins waits for the installs to finish, and then fetches the machines again.
 func awaitLogins(cmd *cobra.Command, c *client.Client, got *types.Allocated) error {
 	for _, id := range got.Batches {
 		if err := installcmd.FollowBatch(cmd, c, id); err != nil {

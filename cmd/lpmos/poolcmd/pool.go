@@ -1,5 +1,4 @@
-// Package poolcmd has the commands that make pools of machines, and those by which people take machines from
-// them and hand them back.
+// Package poolcmd has the commands that create machine pools, allocate machines from them, and release machines.
 package poolcmd
 
 import (

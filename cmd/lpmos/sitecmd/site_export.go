@@ -39,7 +39,7 @@ func ExportCommand(node *cli.Node) *cobra.Command {
 			return err
 		}
 		exported, err := site.Parse(site.Input{Name: filepath.Join(dir, siteFileName), Data: text})
-		if err != nil && dir == "" && !node.JSON { // it can still be split or mended by hand
+		if err != nil && dir == "" && !node.JSON { // the export can still be split or fixed by hand
 			_, _ = fmt.Fprintf(cli.Notes(cmd), "warning: lpmos apply will reject this export: %v\n", err)
 			_, err = cmd.OutOrStdout().Write(text)
 			return err

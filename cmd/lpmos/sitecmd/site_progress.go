@@ -51,8 +51,8 @@ func (a *applying) follow(ctx context.Context, id string) (last types.SiteRun) {
 	}
 }
 
-// unanswered says what is known of a run whose end was not heard. It does not wrap the cause, or the usual words
-// for that would take the place of these.
+// unanswered returns an error with what is known about a run whose result never arrived. It does not wrap the cause,
+// because the CLI would then print its standard message for that cause instead.
 func (a *applying) unanswered(cause error, run types.SiteRun) error {
 	what := cli.Unreachable(a.client, cause).Error()
 	if a.cmd.Context().Err() != nil {

@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// medium is an ISO on a web server. Like a real BMC, this one keeps no copy, and asks for each piece when the
+// medium is an ISO on a web server. Like a real BMC, the simulator keeps no copy, and requests each range when the
 // machine reads it.
 type medium struct {
 	url, etag string

@@ -122,7 +122,7 @@ func (b *BMC) importSettings(xml string) answer {
 	return done()
 }
 
-// discFor returns the medium that the firmware boots after this override, or nil.
+// discFor returns the ISO that the firmware boots with this boot override, or nil.
 func (b *BMC) discFor(o override) *io.SectionReader {
 	disc := b.slots[0]
 	if !b.has("media-slot-1") {
