@@ -78,7 +78,7 @@ func (c *clocks) read() (peers []time.Time, earliest time.Time) {
 	at := c.monotonic()
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	peers = make([]time.Time, 0, len(c.peers)+1) // with room for this node's clock, which is judged for every command
+	peers = make([]time.Time, 0, len(c.peers)+1) // with room for this node's clock, which is checked for every command
 	for _, sample := range c.peers {
 		peers = append(peers, sample.advancedTo(at))
 	}

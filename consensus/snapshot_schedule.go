@@ -79,8 +79,8 @@ func (n *Node) noteSnapshot() {
 // stopSnapshotTimeout leaves room for the rest of a stop within the 30 seconds that the systemd unit allows.
 const stopSnapshotTimeout = 10 * time.Second
 
-// saveAtStop takes a last snapshot, so that the next version does not judge this version's commands again. The log
-// has everything, so nothing is lost if the snapshot is skipped or abandoned.
+// saveAtStop takes a final snapshot, so that the next version does not replay this version's commands. The log has
+// everything, so nothing is lost if the snapshot is skipped or abandoned.
 func (n *Node) saveAtStop() {
 	if n.ctx.Err() != nil || n.health.state() != nil {
 		return

@@ -97,7 +97,7 @@ func (m *manualFiles) servePage(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// render returns the file at an address, or the page that says that there is none.
+// render returns the file at an address, or the "not found" page.
 func (m *manualFiles) render(address string) (*file, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -15,7 +15,7 @@ import (
 // a node gives it, and no node gives one that ends later. It keeps its address from other machines whatever
 // becomes of the record, of the machine, or of that node.
 
-// LongLease says how long a card may go on using an address without asking again.
+// LongLease records how long a NIC may use an address without renewing its DHCP lease.
 type LongLease struct {
 	Address string    `json:"address"`
 	MAC     string    `json:"mac"`
@@ -29,7 +29,7 @@ type LongLease struct {
 // lease that was given at the last moment.
 func (l *LongLease) FreeAt() time.Time { return l.Until.Add(leaseGrace) }
 
-// ExtendLease lets nodes lease a card's permanent address until a time.
+// ExtendLease allows nodes to lease a NIC's reserved address until the given time.
 type ExtendLease struct {
 	MAC, Address string
 	Until        time.Time
@@ -50,8 +50,8 @@ func (b ExtendLease) apply(s *State, c Command) (any, error) {
 	return nil, s.putLease(l)
 }
 
-// EndLease frees an address before its long lease has run out. Either the card has taken another address, or a
-// person says that it no longer uses this one.
+// EndLease frees an address before its long lease expires. Either the NIC has taken another address, or a user has
+// confirmed that the NIC no longer uses this address.
 type EndLease struct {
 	MAC, Address string
 	ByHand       bool `json:",omitempty"`
@@ -142,7 +142,7 @@ func (s *State) LeaseOfAnother(ip string, m *Machine, now time.Time) *LongLease 
 // LongLeases returns all of them, with those that have run out in the last hour.
 func (s *State) LongLeases() []*LongLease { return sorted(s.longLeases) }
 
-// LongLeasesOf returns those of one card.
+// LongLeasesOf returns the long leases of the NIC with this MAC.
 func (s *State) LongLeasesOf(mac string) (all []*LongLease) {
 	for _, ip := range s.leasedTo[mac] {
 		all = append(all, s.longLeases[ip])
@@ -150,7 +150,7 @@ func (s *State) LongLeasesOf(mac string) (all []*LongLease) {
 	return all
 }
 
-// IsRenewed reports whether the lease is of the address that its card is meant to have.
+// IsRenewed reports whether the leased address is still assigned to the NIC that holds the lease.
 func (s *State) IsRenewed(l *LongLease) bool {
 	m := s.MachineByMAC(l.MAC)
 	return m != nil && m.AddressOf(l.MAC) == l.Address
@@ -192,7 +192,8 @@ func (s *State) dropExpiredLeases(now time.Time) {
 	}
 }
 
-// dropLeasesOfReplacedCards follows a person's word that the machine now has these ids.
+// dropLeasesOfReplacedCards drops the leases of NICs that are missing from ids, which a user has confirmed as the
+// machine's new identifiers.
 func (s *State) dropLeasesOfReplacedCards(m *Machine, ids IDs) {
 	for _, mac := range m.IDs.MACs {
 		for _, l := range s.LongLeasesOf(mac) {

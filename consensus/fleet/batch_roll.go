@@ -32,13 +32,13 @@ type RollPlan struct {
 type Roll struct {
 	RollPlan
 	Turns []Turn `json:"turns"` // one for each item
-	// Paused is set by a person or by a failure. No further machine is shut down until a person resumes.
+	// Paused is set by a user or by a failure. No further machine is shut down until a user resumes the rollout.
 	Paused bool `json:"paused,omitempty"`
 	// Stop is what blocks it. It is nil below LevelHosts.
 	Stop *RollStop `json:"stop,omitempty"`
 }
 
-// Turn is one machine's part in a roll.
+// Turn is one machine's progress in a rollout.
 type Turn struct {
 	Stage TurnStage `json:"stage"`
 	Since time.Time `json:"since,omitzero"`
@@ -76,7 +76,7 @@ func (p RollPlan) Check(set Settings) error {
 	return nil
 }
 
-// isAt reports whether the machine at that place is out of use for the roll, which may be nil.
+// isAt reports whether the rollout currently has the machine at that index out of service. r may be nil.
 func (r *Roll) isAt(place int) bool {
 	return r != nil && r.Turns[place].Stage != TurnWaiting && r.Turns[place].Stage != TurnOver
 }
@@ -120,7 +120,7 @@ func (s *State) recordTurn(b *Batch, place int, c Command, f audit.Fact) {
 	s.record(c, audit.Record{Batch: b.ID, Machine: item.MachineID}, f.With("machine", item.Name))
 }
 
-// CheckRolls refuses a roll a machine that would be shut down only to wait for a person.
+// CheckRolls rejects a machine that a rollout would shut down only to leave it waiting for a user.
 func (s *State) CheckRolls(m *Machine, t *Task) error {
 	if t.Undecided() {
 		return nil

@@ -83,7 +83,7 @@ func (s *State) whyDown(m *Machine) StopCause {
 	return ""
 }
 
-// isSkipped reports whether a person has chosen to continue without the member.
+// isSkipped reports whether a user has chosen to continue the rollout without the machine at that index.
 func (b *Batch) isSkipped(place int) bool {
 	turn := b.Roll.Turns[place]
 	// Below LevelHosts, a skip left no other trace than a turn that ended badly.
@@ -249,8 +249,8 @@ func (b *Batch) firstStop(blockers []RollStop) *RollStop {
 	return new(blockers[0])
 }
 
-// followStop records what blocks the rollout. After a failure or an outage, a person has to resume it. If the next
-// group only lacks an approval, giving that is enough.
+// followStop records what blocks the rollout. After a failure or an outage, a user has to resume the rollout. If the
+// next group only lacks an approval, approving it is enough.
 func (s *State) followStop(b *Batch, c Command) {
 	r, stop := b.Roll, b.firstStop(s.blockers(b, c.At))
 	isNew := !r.Paused

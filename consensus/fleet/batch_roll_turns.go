@@ -8,13 +8,13 @@ import (
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
-// The commands by which nodes move a roll on. Each does nothing unless it is due, so repeats do no harm.
+// Nodes advance a rollout with these commands. Each does nothing unless it is due, so it is safe to repeat.
 type (
 	// BeginRound gives the next machines their turn, or records what blocks them.
 	BeginRound struct{ BatchID string }
 
-	// NoteTurn says that the webhook has agreed or the new system has answered. With a Problem, it says that
-	// this has not happened within the roll's patience.
+	// NoteTurn records that the drain webhook has agreed or the new OS has responded. If Problem is set, it records
+	// that this did not happen within the rollout's timeout.
 	NoteTurn struct {
 		BatchID string
 		Place   int

@@ -175,7 +175,8 @@ func mediaOf(d wire.Disk) string {
 	return MediaFlash
 }
 
-// judge takes what the agent last said of the disk. It certifies only the approved command or its fallback, checked by markers.
+// judge sets the disk's result from the agent's last progress report. It certifies an erase only if the approved
+// command or its fallback was used and the markers were checked.
 func (d *CertifiedDisk) judge(planned wire.PlanDisk, p *wire.Progress) {
 	if !planned.Emptied {
 		d.Why = WhyInstalled

@@ -27,7 +27,7 @@ type Consent struct {
 	// ExpiredAt is set from when a task's approval expires unused until it gets another. It is zero below LevelVerified.
 	ExpiredAt time.Time `json:"expired_at,omitzero"`
 
-	// Restart says that a person has asked for a restart, so that reviews offer one.
+	// Restart records that a user has requested a reboot, so that reviews offer one.
 	Restart bool `json:"restart,omitempty"`
 	// Power is what LPMOS may do to get the machine to netboot. Without it, nothing is switched.
 	Power *PowerConsent `json:"power,omitempty"`
@@ -59,7 +59,7 @@ func (p *PowerConsent) allowed() PowerChange {
 	return p.Change
 }
 
-// Approval is a person's decision on one plan.
+// Approval is a user's decision to approve or reject one plan.
 type Approval struct {
 	Approved bool      `json:"approved"`
 	By       string    `json:"by"`
@@ -129,7 +129,7 @@ func (c *Consent) approvedPlan() *wire.Plan {
 // coversPlan reports whether there is an approval, and it is of the current plan.
 func (c *Consent) coversPlan() bool { return c.Approval != nil && c.Approval.PlanHash == c.PlanHash }
 
-// allowPower records the change that a person was shown. A restart also has to have been asked for.
+// allowPower records the power change that the approver was shown. A reboot must also have been requested.
 func (s *State) allowPower(c *Consent, shown PowerChange, at time.Time) {
 	if s.level < LevelConsent {
 		return
@@ -161,8 +161,8 @@ func (s *State) withdraw(c *Consent) {
 	}
 }
 
-// ApprovedErase returns the consent by which the machine's disks are erased at its next network boot,
-// or nil. t is its latest task.
+// ApprovedErase returns the Consent that allows the machine's disks to be erased at its next network boot, or nil. t is
+// the machine's latest task.
 func (m *Machine) ApprovedErase(t *Task, at time.Time) *Consent {
 	var c *Consent
 	switch {

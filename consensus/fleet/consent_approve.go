@@ -9,8 +9,8 @@ import (
 	"github.com/lpmos/lpmos/consensus/fleet/people"
 )
 
-// candidate is one machine on its way through an approval. Its consent is part of a copy, which the
-// caller stores unless there is a refusal.
+// candidate is one machine that is being approved. Its *Consent points into a copy, which the caller stores unless the
+// approval is refused.
 type candidate struct {
 	subject  string // in messages: "task t-1"
 	machine  *Machine
@@ -56,8 +56,8 @@ func (a *Approval) pool() string {
 	return a.Pool
 }
 
-// sign adds a person's approval to a consent that has passed the guards. If it takes two people, the
-// first approval is kept until the second arrives.
+// sign adds a user's approval to a candidate that has passed the guards. If two approvers are required, the first
+// approval is kept until the second arrives.
 func (s *State) sign(a *candidate, whySecond string, c Command) error {
 	d, consent := a.decision, a.consent
 	approval := &Approval{Approved: true, By: c.by(d.By), Notes: d.Notes, PlanHash: d.PlanHash, At: c.At, From: c.From, ByID: c.ActorID,

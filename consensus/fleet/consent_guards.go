@@ -92,8 +92,8 @@ func lossIsConfirmed(_ *State, a *candidate) error {
 	return nil
 }
 
-// identityIsCertain refuses a machine with an id conflict, whose agent may be on the wrong hardware. A
-// person who reviews just this machine and its fresh report sees the conflict, and may judge for themselves.
+// identityIsCertain refuses a machine with an ID conflict, whose agent may be on the wrong hardware. A user who reviews
+// only this machine and its fresh report sees the conflict, and so is allowed to decide.
 func identityIsCertain(_ *State, a *candidate) error {
 	if a.row == nil && !a.consent.InAdvance {
 		return nil

@@ -16,13 +16,13 @@ type Expectation struct {
 	Expect string `json:"expect" maxLength:"2000" doc:"Filter that every selected machine must match, such as: nvme=2 memory=256G links@25G=2"`
 }
 
-// Acceptance is a person's decision to use a machine that is bad, or not as expected.
+// Acceptance is a user's decision to use a machine whose hardware is failing or does not meet expectations.
 type Acceptance struct {
 	// Unmet are the shortfalls that were shown. Any other is not accepted.
 	Unmet []string  `json:"unmet"`
 	By    string    `json:"by"`
 	At    time.Time `json:"at"`
-	// Faults are those that were shown, until they are mended.
+	// Faults are the faults that the user was shown. Each stays listed until it is fixed.
 	Faults []Fault `json:"faults,omitempty"`
 }
 
@@ -99,7 +99,7 @@ func (b AcceptHardware) apply(s *State, c Command) (any, error) {
 	return nil, nil
 }
 
-// AcceptedShortfalls are those that a person has accepted for the machine.
+// AcceptedShortfalls returns the unmet expectations that a user has accepted for the machine.
 func (m *Machine) AcceptedShortfalls() []string {
 	if m.Accepted == nil {
 		return nil

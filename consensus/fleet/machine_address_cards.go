@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// The addresses that people set are in the machine's record and nowhere else: Address, which is served
-// on the card ServedOn, and OtherAddresses. What a card is assigned is derived from them.
+// Addresses that users set are stored only in the machine's record: in Address, which is served to the NIC named by
+// ServedOn, and in OtherAddresses. Each NIC's assigned address is derived from these fields.
 
 // AssignedAddresses returns the addresses that people set and that are served, by MAC. The map must not be changed.
 func (m *Machine) AssignedAddresses() map[string]string {
@@ -31,7 +31,7 @@ func (m *Machine) assignedTo(mac string) string {
 	return cmp.Or(m.OtherAddresses[mac], m.Assigned[mac])
 }
 
-// servedCard finds the card that is assigned the record's Address, among those that the machine still has.
+// servedCard returns the MAC of the NIC that is assigned the record's Address, if the machine still has that NIC.
 func (m *Machine) servedCard() string {
 	for _, mac := range m.IDs.MACs {
 		if m.Address != "" && m.assignedTo(mac) == m.IP() {
@@ -41,7 +41,7 @@ func (m *Machine) servedCard() string {
 	return ""
 }
 
-// recordAddresses is the inverse of AssignedAddresses. No two cards may have the same address.
+// recordAddresses is the inverse of AssignedAddresses. No two NICs may share an address.
 func (m *Machine) recordAddresses(assigned map[string]string) {
 	m.ServedOn = ""
 	for mac, ip := range assigned {
@@ -53,7 +53,7 @@ func (m *Machine) recordAddresses(assigned map[string]string) {
 	m.dropOverriddenAddresses()
 }
 
-// setCardAddress puts a card's address into the record, and serves it at once.
+// setCardAddress stores a NIC's address in the record. The address is served immediately.
 func (m *Machine) setCardAddress(mac, ip string, at time.Time) {
 	old := *m
 	if !m.isFurtherCard(mac, ip) {
@@ -63,7 +63,7 @@ func (m *Machine) setCardAddress(mac, ip string, at time.Time) {
 	m.leave(&old, at)
 }
 
-// isFurtherCard reports whether giving a card an address leaves the record's Address alone.
+// isFurtherCard reports whether assigning ip to this NIC leaves the record's Address unchanged.
 func (m *Machine) isFurtherCard(mac, ip string) bool {
 	return m.Address != "" && m.IP() != ip && mac != m.AddressCard()
 }
@@ -77,7 +77,7 @@ func (m *Machine) withPrefixLength(ip string) string {
 	return ip + m.Address[len(m.IP()):]
 }
 
-// assign serves an address on one card alone.
+// assign gives an address to one NIC and removes it from the machine's other NICs.
 func (s *State) assign(m *Machine, mac, ip string, at time.Time) {
 	if s.level < LevelConsent {
 		m.level3Assign(mac, ip, at)
@@ -100,7 +100,7 @@ func (s *State) stopServing(m *Machine, former string, at time.Time) {
 	m.leave(&old, at)
 }
 
-// withAddress returns a copy in which one card alone has the address or, with "", none has.
+// withAddress returns a copy of addresses in which only mac has ip. If mac is "", no NIC has ip.
 func withAddress(addresses map[string]string, mac, ip string) map[string]string {
 	out := map[string]string{}
 	maps.Copy(out, addresses)

@@ -91,7 +91,8 @@ func (s *State) MayRetryBootloader(m *Machine) bool {
 	return s.level >= LevelVerified && m.HasBMC() && !m.BootsByVirtualMedia()
 }
 
-// allowRetries extends the consent that the task has been given at this time, if that lets LPMOS start the machine.
+// allowRetries adds bootloader retries to a power permission that the task was granted at the given time, if that
+// permission lets LPMOS boot the machine.
 func (s *State) allowRetries(t *Task, at time.Time) {
 	isNew := t.Power.allowed() != "" && t.Power.At.Equal(at)
 	if isNew && s.MayRetryBootloader(s.machines[t.MachineID]) {

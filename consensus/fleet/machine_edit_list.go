@@ -7,9 +7,8 @@ import (
 	"time"
 )
 
-// A list is judged by its end state: a row may have the name or the address of a machine that another
-// row gives a different one. If that other row is refused, its machine keeps what it has, and so the
-// row that counted on it is refused too.
+// A list of edits is validated against its end state, so one row may take a name or address that another row frees. If
+// that other row is refused, its machine keeps the name or address, and the row that depended on it is refused too.
 
 // listPlan is the work of PlanList. Rows are indexes into edits.
 type listPlan struct {
@@ -78,8 +77,8 @@ func (e MachineEdit) givesUpName(m *Machine) bool {
 	return e.Name != "" && !strings.EqualFold(e.Name, m.Name)
 }
 
-// givesUpAddress reports whether an edit of m replaces an address: that in its record, or the one
-// that the card has kept from a lease. Those of its other cards stay.
+// givesUpAddress reports whether the edit replaces ip, which is either the address in m's record or the address that
+// the same NIC has kept from a lease. The addresses of m's other NICs are kept.
 func (e MachineEdit) givesUpAddress(m *Machine, ip string) bool {
 	if e.Address == nil || e.ip() == ip || slices.Contains(slices.Collect(maps.Values(m.OtherAddresses)), ip) {
 		return false

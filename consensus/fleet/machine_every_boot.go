@@ -7,10 +7,10 @@ import (
 	"github.com/lpmos/lpmos/consensus/fleet/audit"
 )
 
-// A machine that runs from memory boots a profile every time. Its boots cost no log entry, so it also
-// starts while the cluster has no majority, and they do not count towards a hold: it has no agent that
-// could report. Tasks and one-time boots go first. Handing its disk to an install ends the setting,
-// because the installed system would otherwise never run.
+// A machine that runs from memory boots a profile every time. These boots write no log entry, so they also work while
+// the cluster has no quorum. They do not count towards a hold, because the machine runs no agent that could report.
+// Tasks and one-time boots take precedence. Installing to the machine's disk clears the setting, because the installed
+// OS would otherwise never run.
 
 // EveryBoot is the profile that a machine boots in place of its disk.
 type EveryBoot struct {
@@ -142,7 +142,7 @@ func (s *State) EveryBootFor(mac string, uuids []string) (p *Profile, token stri
 	return p, m.EveryBoot.tokenFor(mac), nil
 }
 
-// tokenFor adds the boot card to the token. Answer files name that card, and no node has recorded it.
+// tokenFor appends the boot NIC's MAC to the token. Answer files refer to that NIC, and no node has recorded it.
 func (e *EveryBoot) tokenFor(mac string) string {
 	return e.Token + "." + strings.ReplaceAll(strings.ToLower(mac), ":", "")
 }

@@ -14,7 +14,7 @@ type FastBoot struct {
 	// RestartedAt is when the machine was restarted through its BMC because it was silent. It stays in
 	// later states.
 	RestartedAt time.Time `json:"restarted_at,omitzero"`
-	// RestartBy is when the consent to that restart expires. It is zero if there is none, or no longer.
+	// RestartBy is when the permission for that reboot expires. It is zero if none was given or it has ended.
 	RestartBy time.Time `json:"restart_by,omitzero"`
 	// LeftAt is when the machine was found to be off or in its firmware. The next report comes from a
 	// boot through the firmware.
@@ -29,10 +29,10 @@ type FastBootState string
 // The values are stored.
 const (
 	FastBootRefused   FastBootState = "refused"   // the agent could not load the kernel, and restarted as usual
-	FastBootStarted   FastBootState = "started"   // the agent has started the kernel, which has yet to be heard
+	FastBootStarted   FastBootState = "started"   // the agent has started the kernel, which has not made contact yet
 	FastBootRunning   FastBootState = "running"   // the system runs, and has not yet booted through its firmware
-	FastBootSilent    FastBootState = "silent"    // nothing was heard in time, and a person has to restart it
-	FastBootRestarted FastBootState = "restarted" // nothing was heard in time, so its BMC restarts it
+	FastBootSilent    FastBootState = "silent"    // no contact in time; a user has to reboot the machine
+	FastBootRestarted FastBootState = "restarted" // no contact in time, so the BMC reboots the machine
 	FastBootFirmware  FastBootState = "firmware"  // the system has booted through its firmware since
 )
 
@@ -61,7 +61,7 @@ func (f *FastBoot) Sentence() string {
 // NeedsPerson reports whether somebody has to look at the machine. f may be nil.
 func (f *FastBoot) NeedsPerson() bool { return f != nil && f.State == FastBootSilent }
 
-// AwaitsFirmware reports whether the system has yet to be heard from a boot through the firmware. f may be nil.
+// AwaitsFirmware reports whether the OS has not yet been seen to boot through the firmware. f may be nil.
 func (f *FastBoot) AwaitsFirmware() bool {
 	return f != nil && f.State != FastBootRefused && f.State != FastBootFirmware
 }
@@ -79,7 +79,7 @@ func (m *Machine) setFastBoot(f FastBoot) {
 	in.FastBoot, m.Installed = &f, &in
 }
 
-// isUnheard reports whether the system should be on its way up after a fast boot, and has yet to be heard.
+// isUnheard reports whether the OS should be starting after a fast boot but has not made contact yet.
 func (m *Machine) isUnheard() bool {
 	f := m.FastBoot()
 	if f == nil || !m.AgentDone || m.Unfinished || m.IsOff() {
@@ -91,7 +91,8 @@ func (m *Machine) isUnheard() bool {
 // UnheardMachines returns the machines of which a sign of life is awaited after a fast boot.
 func (s *State) UnheardMachines() []*Machine { return s.lookUp(keyUnheard, "") }
 
-// SilentAt is when an unheard machine counts as silent. A self-test can take much longer than a fast boot.
+// SilentAt returns when a machine that has not made contact counts as silent. It allows for POST, which can take much
+// longer than a fast boot.
 func (m *Machine) SilentAt() time.Time {
 	left := m.FastBoot().LeftAt
 	switch {

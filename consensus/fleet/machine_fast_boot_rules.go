@@ -49,7 +49,7 @@ func (m *Machine) beginFastBoot(t *Task, b FinishInstall, at time.Time) {
 	if t.Plan.RestartIfSilent {
 		f.RestartBy = cmp.Or(b.HeardAt, at).Add(fastBootWatch)
 	}
-	if m.Installed.Relayed == "" { // otherwise no node can hear it, and its silence would mean nothing
+	if m.Installed.Relayed == "" { // otherwise it cannot reach a node, so its silence would mean nothing
 		m.setFastBoot(f)
 	}
 	t.log(at, "fast boot: the agent is booting the installed kernel")

@@ -124,7 +124,7 @@ func (m *Machine) badDisks() (disks []wire.DiskID) {
 	return slices.Compact(disks)
 }
 
-// AcceptedFaults are those that a person has accepted for the machine.
+// AcceptedFaults returns the hardware faults that a user has accepted for the machine.
 func (m *Machine) AcceptedFaults() []Fault {
 	if m.Accepted == nil {
 		return nil

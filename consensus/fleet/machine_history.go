@@ -36,7 +36,7 @@ const (
 	PartFirmware PartKind = "firmware"
 )
 
-// AcceptMissingDisks says that a person knows what has become of disks that left a machine with data.
+// AcceptMissingDisks records that a user has accounted for disks that were removed while they still held data.
 type AcceptMissingDisks struct {
 	MachineID string
 	Disks     []wire.DiskID

@@ -11,7 +11,7 @@ import (
 // At every boot, links take seconds to come up, and a switch announces itself only twice a minute (IEEE 802.1AB,
 // msgTxInterval). So a cable that is missing from readings is only unheard at first, and gone if that lasts.
 
-// Cable is the link of a card, with the switch and port at its other end if they are known.
+// Cable describes a NIC's link, including the switch and port at the other end if they are known.
 type Cable struct {
 	MAC string `json:"mac"`
 	To  string `json:"to,omitempty"`
@@ -29,7 +29,7 @@ func cableOf(p wire.Port) Cable {
 
 func (c Cable) text() string { return cmp.Or(c.To, "link") }
 
-// lastCable returns the cable that a card was last known to have, or nil, and whether the card was read at all.
+// lastCable returns a NIC's last known cable, or nil, and whether there is any reading for that NIC.
 func (m *Machine) lastCable(mac string) (cable *Cable, wasRead bool) {
 	for _, c := range m.UnheardCables {
 		if c.MAC == mac {

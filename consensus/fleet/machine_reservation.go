@@ -8,15 +8,15 @@ import (
 	"github.com/lpmos/lpmos/consensus/fleet/audit"
 )
 
-// A node copies the reservations of its configuration into the records of known machines, so that every
-// node serves them. The record notes what came from which node, and that node keeps it in step with its
-// file. What a person has set is never touched. If two nodes reserve for one card, the first keeps it.
+// A node copies the reservations in its configuration into the records of known machines, so that every node serves
+// them. The record notes which node each value came from, and that node keeps the value in sync with its file. Values
+// that a user has set are never changed. If two nodes have a reservation for the same NIC, the first node wins.
 
-// Reserved is what a node's configuration has put into a record for one card.
+// Reserved holds the values that a node's configuration has added to a machine's record for one NIC.
 type Reserved struct {
 	NodeID  string            `json:"node_id"`
-	Address string            `json:"address,omitempty"` // empty if the record did not take it, or a person has set it too
-	DHCP    map[string]string `json:"dhcp,omitempty"`    // for this card; Record.DHCP overrides them
+	Address string            `json:"address,omitempty"` // empty if the record did not take it, or a user has also set it
+	DHCP    map[string]string `json:"dhcp,omitempty"`    // options for this NIC; Record.DHCP overrides them
 }
 
 func (r Reserved) equal(other Reserved) bool {
@@ -109,7 +109,7 @@ func (s *State) planReservation(node string, entry Reservation, at time.Time) *M
 	return &m
 }
 
-// mayReserve reports whether a node may change what is reserved for a card now.
+// mayReserve reports whether a node may change a NIC's reservation now.
 func (s *State) mayReserve(node string, m *Machine, mac string) bool {
 	if t := s.OpenTask(m); t != nil && t.Spec.Network != nil {
 		return false // its plan is made from the record, and a file must not cancel an approval
@@ -118,7 +118,8 @@ func (s *State) mayReserve(node string, m *Machine, mac string) bool {
 	return s.nodes[node] != nil && (owner == node || s.nodes[owner] == nil)
 }
 
-// takeReserved puts an entry's address into the record, unless the card has one there or cannot have this one.
+// takeReserved copies a reservation's address into the record, unless the NIC already has an address there or cannot
+// use this address.
 func (s *State) takeReserved(m *Machine, entry Reservation, at time.Time) bool {
 	mac, ip := entry.MAC, entry.Address
 	isMain := mac == m.AddressCard()
@@ -145,7 +146,7 @@ func (s *State) takeReserved(m *Machine, entry Reservation, at time.Time) bool {
 	return true
 }
 
-// recordHas reports whether the record has an address, for any card.
+// recordHas reports whether the record lists ip for any NIC.
 func (m *Machine) recordHas(ip string) bool {
 	return ip != "" && (ip == m.IP() || nicWith(m.OtherAddresses, ip) != "" || nicWith(m.WaitingAddresses, ip) != "")
 }
@@ -163,7 +164,7 @@ func (m *Machine) dropAddress(ip string, at time.Time) {
 	m.leave(&old, at)
 }
 
-// setReserved replaces what is reserved for a card. Without a node, it removes it.
+// setReserved replaces a NIC's reservation, or removes it if r has no NodeID.
 func (m *Machine) setReserved(mac string, r Reserved) {
 	all := map[string]Reserved{}
 	maps.Copy(all, m.Reserved)
@@ -187,7 +188,7 @@ func (m *Machine) isReserved(ip string) bool {
 	return false
 }
 
-// adopt notes that a person has set an address, which therefore outlasts its reservation.
+// adopt marks an address as set by a user, so that it is kept when its reservation is removed.
 func (m *Machine) adopt(ip string) {
 	for mac, r := range m.Reserved {
 		if ip != "" && r.Address == ip {

@@ -17,7 +17,7 @@ type Storage struct {
 	Arrays []Array `json:"arrays,omitempty"`
 	// Faults are sentences about what is not as planned, other than an array's members.
 	Faults []string `json:"faults,omitempty"`
-	// Accepted are faults that a person has said are meant. They are not among Faults.
+	// Accepted lists the faults that a user has marked as intended. They are left out of Faults.
 	Accepted []string `json:"accepted,omitempty"`
 	// ChangedAt is when a report last said something new. It is zero before the first.
 	ChangedAt time.Time `json:"changed_at,omitzero"`

@@ -38,8 +38,8 @@ func mirrorDrives(m *Machine) []int {
 	if len(drives) == 1 { // the agent has seen it without the other, which may since have been put in before it
 		return []int{drives[0], drives[0] + 1}
 	}
-	// The loader on a disk that has dropped out is stale. The other goes first, unless its number could by
-	// now be that of a third disk.
+	// A disk that has dropped out of the mirror has a stale bootloader. Try the other disk first, unless its drive
+	// number could now belong to a third disk.
 	firstIsOut := len(members) > 0 && (members[0].Lost() || members[0].Rebuilding())
 	if firstIsOut && (drives[1] < drives[0] || drives[1] == len(fixed)-1) {
 		slices.Reverse(drives)

@@ -8,12 +8,12 @@ import (
 	"github.com/lpmos/lpmos/consensus/fleet/audit"
 )
 
-// MaxTicketLife stays below the day by which the certificates of nodes are backdated. A medium judges them by the
-// time at which it was made.
+// MaxTicketLife is shorter than the one day by which node certificates are backdated, because a boot ISO validates
+// those certificates against its own creation time.
 const MaxTicketLife = 20 * time.Hour
 
-// Ticket lets one agent that was not netbooted report as a machine. It holds no secret: its code is derived from
-// its ID with the cluster's. It has all that a medium is made of, so that its bytes stay the same.
+// Ticket lets one agent that was not netbooted report as a machine. It holds no secret: its code is derived from its ID
+// and the cluster's secret. It stores every input of the boot ISO, so that the ISO's bytes stay the same.
 type Ticket struct {
 	ID      string      `json:"id"`
 	Door    wire.Door   `json:"door"`
@@ -39,7 +39,7 @@ type (
 		Life          time.Duration
 	}
 
-	// EndTicket says that a BMC no longer has the ticket's medium.
+	// EndTicket records that a BMC no longer has the ticket's boot ISO mounted.
 	EndTicket struct{ MachineID, ID string }
 )
 
@@ -55,7 +55,7 @@ func (b IssueTicket) apply(s *State, c Command) (any, error) {
 	case b.Door != wire.DoorVirtualMedia && old.HasVirtualMedium() && old.Power.Request != nil:
 		return nil, refuse(Conflict, "machine %s is booting from virtual media; wait for the boot to finish, or cancel it", old.Name)
 	}
-	if b.Door == wire.DoorMedium { // the other doors replace the agent too
+	if b.Door == wire.DoorMedium { // the other boot methods replace the agent too
 		if err := s.checkRelayUnneeded(old); err != nil {
 			return nil, err
 		}
@@ -95,10 +95,10 @@ func (s *State) AwaitsTakeover(m *Machine, at time.Time) bool {
 	return t.mayGoDown(at) && t.OverSSH && !t.WaitsForTurn && !m.IsPutAside() && !m.Power.Request.Switches()
 }
 
-// BootsByVirtualMedia reports whether its record has the BMC insert a medium in place of a netboot.
+// BootsByVirtualMedia reports whether the machine is set to boot from BMC virtual media instead of the network.
 func (m *Machine) BootsByVirtualMedia() bool { return m.BootsBy == string(wire.DoorVirtualMedia) }
 
-// HasVirtualMedium reports whether its BMC may hold a medium of ours.
+// HasVirtualMedium reports whether the machine's BMC may have an LPMOS boot ISO mounted.
 func (m *Machine) HasVirtualMedium() bool {
 	return m.Ticket != nil && m.Ticket.Door == wire.DoorVirtualMedia
 }
@@ -145,14 +145,14 @@ func (m *Machine) useTicket(id string) {
 	}
 }
 
-// CameByHand reports whether a person has booted its agent from a medium.
+// CameByHand reports whether a user started the machine's current agent from a boot ISO.
 func (m *Machine) CameByHand() bool {
 	return m.Ticket != nil && m.Ticket.Door == wire.DoorMedium && m.BootID != "" && m.Ticket.UsedBy == m.BootID
 }
 
-// surveyAfter returns the uplink that counts after a report, and what a survey has read from the running OS. An
-// approval in advance has shown the plan that follows from them, which stays by whichever way LPMOS brings the agent
-// up. Only a person's medium says something newer. A report never brings a Host of its own.
+// surveyAfter returns the uplink to use after a report, and the data that a survey read from the running OS. An advance
+// approval showed a plan based on both, so they are kept however LPMOS boots the agent. Only an ISO that a user booted
+// supplies newer settings. The Host is never taken from the report.
 func (s *State) surveyAfter(known *Machine, b ReportMachine) (*wire.Uplink, *wire.Host) {
 	if known == nil || known.Expected() || b.Ticket != "" && known.Ticket != nil && known.Ticket.Door == wire.DoorMedium {
 		return b.Inventory.Uplink, nil

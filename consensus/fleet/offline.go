@@ -30,7 +30,7 @@ const (
 	OfflineUnknown   OfflineOutcome = "unknown" // the node stopped while the action was running
 )
 
-// OfflineAction is something that a person did at a node without quorum.
+// OfflineAction is an action that a user took on a node that had no quorum.
 type OfflineAction struct {
 	ID string `json:"id"`
 	// Seq orders the actions of one node by their end. It is 0 while the action is running.

@@ -14,7 +14,7 @@ type Origin struct {
 
 	ActorID   string      `json:"actor_id,omitempty"`   // of the user, or LocalName; a token's is its owner's
 	ActorRole people.Role `json:"actor_role,omitempty"` // at the time
-	ByToken   bool        `json:"by_token,omitempty"`   // a program asked, not a person
+	ByToken   bool        `json:"by_token,omitempty"`   // the request was made with an API token
 	TokenName string      `json:"token_name,omitempty"` // which is the group that it holds machines for
 
 	SiteRun uint64   `json:"-"` // as in Command

@@ -38,9 +38,9 @@ type Refusal struct {
 	Finding wire.Finding `json:"finding"`
 }
 
-// Choice is what a planner has decided. The rules fill in the rest of the plan from the state: the machine, the
-// image, the keys, the user data, and what each disk is and holds. So a batch does not repeat these, and the
-// guards judge what the agent has reported, whatever the planner has made of it.
+// Choice holds the planner's decisions. The rules fill in the rest of the plan from the state: the machine, the image,
+// the keys, the user data, and each disk's identity and contents. A batch therefore does not repeat this data, and the
+// guards check the agent's report rather than the planner's reading of it.
 type Choice struct {
 	Erase     []ChosenDisk `json:"erase"`
 	Relabel   []ChosenDisk `json:"relabel,omitempty"`

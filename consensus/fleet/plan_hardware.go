@@ -8,9 +8,9 @@ import (
 	"github.com/lpmos/lpmos/consensus/fleet/planning"
 )
 
-// A plan names the machine's hardware by a hash, which the agent works out again before it writes. Released nodes
-// and agents count a BMC's USB card in that hash, and later ones do not. So the same hardware can have several
-// hashes, and this file keeps an approval valid from one to the next.
+// A plan identifies the machine's hardware by a hash, which the agent recomputes before it writes. Older nodes and
+// agents include a BMC's USB NIC in that hash, and later ones do not. The same hardware can therefore have several
+// hashes, and this file keeps an approval valid across them.
 
 // hashOf returns a hash that the agent of the machine's last report will accept in a grant, whatever its vendor
 // lists are. Agents from version 3 on accept both Hash and HashWithAllCards.
@@ -28,8 +28,8 @@ func (s *State) hashOf(m *Machine) string {
 	return inv.Hash()
 }
 
-// plan asks the planner. While the hardware has the hash that was approved, it keeps the ids that were shown with
-// it: a node with other lists may have taken a placeholder or a BMC's card for one.
+// plan calls the planner. While the hardware hash matches the approved plan, it keeps the IDs shown in that plan,
+// because a node with different quirk lists may have treated a placeholder or a BMC's NIC as an ID.
 func (s *State) plan(in planning.Input) (wire.Plan, error) {
 	p, err := s.planner().Make(in)
 	shown := in.Approved

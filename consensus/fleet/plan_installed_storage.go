@@ -30,7 +30,7 @@ func (s *State) withInstall(inv *wire.Inventory, t *Task) *wire.Inventory {
 func (s *State) writtenUUIDs(p *wire.Plan) []wire.VolumeUUIDs {
 	mirror := planning.PlannedMirror(p)
 	if mirror != nil && mirror.BySystem {
-		return nil // it makes its partitions and file systems anew
+		return nil // it recreates its partitions and file systems
 	}
 	for _, img := range s.Images() {
 		if img.Digest != p.Image.Digest || img.Facts == nil || len(img.Facts.UUIDs) == 0 {

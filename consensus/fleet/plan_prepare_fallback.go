@@ -10,8 +10,9 @@ import (
 // Plans have a fallback from LevelPlans on, and only for agents that know of it. This file bridges the upgrade. It
 // runs before the log, so it can change without a level.
 
-// withoutRefusedCommands has a disk offer no commands if it has just failed to clear itself. Below LevelPlans a retry
-// would otherwise get the same plan for ever. This way it gets an overwrite, which a person approves like any plan.
+// withoutRefusedCommands hides the erase commands of a disk whose built-in erase has just failed. Below LevelPlans,
+// every retry would otherwise get the same plan. The retry now gets an overwrite, which a user approves like any other
+// plan.
 func (s *State) withoutRefusedCommands(b ReportMachine) ReportMachine {
 	if len(s.certificates) == 0 {
 		return b

@@ -227,7 +227,8 @@ func (b ExpireAllocation) apply(s *State, c Command) (any, error) {
 	return nil, nil
 }
 
-// forgetWarning changes a copy of a machine that stops expiring, so that its holder is warned anew when that ends.
+// forgetWarning clears the expiry warning on a copy of a machine whose expiry is suspended, so that the holder is
+// warned again when expiry resumes.
 func (m *Machine) forgetWarning() {
 	if m.Allocation() != nil {
 		m.Membership = m.memberCopy().Membership

@@ -8,8 +8,8 @@ import (
 	"github.com/lpmos/lpmos/consensus/fleet/people"
 )
 
-// Holder is a person, or a group. A group has the people to whom the identity provider gives it, and the API
-// token of its name. So a team keeps its machines when its token is replaced, whichever admin makes the new one.
+// Holder is a user or a group. A group consists of its members at the identity provider and the API token with the
+// group's name. A team therefore keeps its machines when its token is replaced, whichever admin creates the new token.
 type Holder struct {
 	Name   string `json:"name"`
 	UserID string `json:"user_id,omitempty" doc:"User ID. Omitted if the holder is a group"`

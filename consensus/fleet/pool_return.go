@@ -7,8 +7,8 @@ import (
 	"github.com/lpmos/lpmos/consensus/fleet/audit"
 )
 
-// A returned machine gets an ordinary erase. The pool's approval is put to its plan only when the agent has
-// reported anew, since the holder may have changed anything, and its certificate frees the machine.
+// A returned machine gets an ordinary erase task. The pool's approval is applied to the plan only after a fresh agent
+// report, because the holder may have changed anything. The erase certificate then frees the machine.
 
 type (
 	// ReturnMachine takes a machine from its holder. An admin can also have a member erased that nobody holds.
@@ -118,8 +118,8 @@ func (b EraseReturned) apply(s *State, c Command) (any, error) {
 	return nil, nil
 }
 
-// approveReturn puts the pool's approval to a task that has just got its plan, if it is the erase of a return. A plan
-// with other disks waits for a person, like any other.
+// approveReturn applies the pool's approval to a newly planned task that erases a returned machine. A plan with disks
+// that the approval does not cover waits for a user's approval as usual.
 func (s *State) approveReturn(t *Task, m *Machine, c Command) {
 	in := m.Membership
 	if in == nil || in.EraseTask != t.ID || t.Status != wire.StatusPendingApproval || !in.covers(t.Plan) {

@@ -7,8 +7,8 @@ import (
 	"github.com/lpmos/lpmos/consensus/fleet/audit"
 )
 
-// A request that has failed needs a person, until the machine is switched after all or nothing waits
-// for it any more. Reading the power, or new settings for the BMC, do not hide it.
+// A failed power request needs attention until the power change happens after all or nothing waits for it any more.
+// Reading the power state or changing the BMC settings does not hide the failure.
 
 // PowerProblem is why a request or poll failed. Text and Hint hold no address or password.
 type PowerProblem struct {
@@ -20,7 +20,7 @@ type PowerProblem struct {
 	// Identity is what the BMC has said, with ProblemIdentity.
 	Identity *BMCIdentity `json:"identity,omitempty"`
 
-	// Stopped is the request that it ended, if a person has to deal with that.
+	// Stopped is the request that this problem ended, if that failure needs attention.
 	Stopped *PowerRequest `json:"stopped,omitempty"`
 }
 
@@ -34,7 +34,7 @@ const (
 	ProblemNetboot  = "netboot" // the machine was started, and did not boot from the network
 )
 
-// BootedFromDisk is the problem of a machine whose system was heard from while a network boot was awaited.
+// BootedFromDisk returns the problem to report when the installed OS makes contact while a network boot is expected.
 func BootedFromDisk() PowerProblem {
 	return PowerProblem{Kind: ProblemNetboot, Text: "the machine started its installed system instead of booting from the network",
 		Hint: "Enable network boot for its card and put it first in the boot order, then restart the machine."}
@@ -51,7 +51,7 @@ func (p *PowerProblem) stopped() *PowerRequest {
 	return p.Stopped
 }
 
-// Failure returns the problem that needs a person, or nil. There is none while another attempt runs.
+// Failure returns the problem that needs attention, or nil. There is none while another attempt is running.
 func (p Power) Failure() *PowerProblem {
 	if p.Problem.stopped() != nil {
 		return p.Problem
@@ -62,7 +62,7 @@ func (p Power) Failure() *PowerProblem {
 	return p.Earlier
 }
 
-// Failed returns the request whose failure needs a person, or nil.
+// Failed returns the failed request that needs attention, or nil.
 func (p Power) Failed() *PowerRequest { return p.Failure().stopped() }
 
 // lastFailed is Failed, even while another attempt runs.
@@ -95,8 +95,8 @@ func (p *Power) dismiss() {
 	p.Problem.Stopped = nil
 }
 
-// tryAgain follows new settings for the BMC. A start that failed before the machine was switched gets a
-// new request, if its consent still holds.
+// tryAgain is called after the BMC settings change. A boot that failed before any power change gets a new request, if
+// it is still approved.
 func (s *State) tryAgain(p *Power) {
 	failed := p.Failed()
 	if failed != nil && failed.For != "" && failed.Step == PowerCheck {
@@ -109,8 +109,8 @@ func (s *State) tryAgain(p *Power) {
 	p.Seq++
 }
 
-// notePoll keeps the reason for a failed request until a person has dealt with it. Only a problem that
-// has to stop the polls or the console replaces it.
+// notePoll keeps the cause of a failed request until a user has dealt with it. Only a problem that must stop polling or
+// the console replaces that cause.
 func (s *State) notePoll(p *Power, problem *PowerProblem) {
 	failed := p.Problem.stopped()
 	stopsConsole := problem.Is(ProblemIdentity) && s.level >= LevelConsent
@@ -133,7 +133,8 @@ func (p *Power) noteRunning() {
 	}
 }
 
-// name puts a machine before a person that is, or may be, off because of LPMOS. Its BMC has no problem.
+// name flags a machine as needing attention because LPMOS has, or may have, left it powered off. The BMC itself has no
+// problem.
 func (m *Machine) name(text string, at time.Time) {
 	m.Power.log(at, text)
 	m.Power.Earlier = &PowerProblem{Kind: ProblemRefused, Text: text, Stopped: &PowerRequest{Action: PowerOn, Step: PowerCheck, Expires: at}}

@@ -2,8 +2,8 @@ package fleet
 
 import "time"
 
-// The plan of a fast boot may allow one restart of a machine that stays silent. This file ends that
-// consent: with a sign of life, with anything else that happens to the machine, or with the restart itself.
+// A fast boot plan may allow one reboot of a machine that stays silent. This file ends that permission when the machine
+// shows a sign of life, when anything else happens to it, or when it is rebooted.
 
 func (r *PowerRequest) isAfterFastBoot() bool { return r != nil && r.AfterFastBoot }
 
@@ -76,8 +76,8 @@ func (m *Machine) noteLeft(at time.Time) {
 	m.setFastBoot(f)
 }
 
-// callOffRestart ends the consent to the restart, and its request unless the machine is already off. If
-// the BMC may have been told, the machine is brought back as after any other restart that was called off.
+// callOffRestart revokes the permission to reboot, and cancels the request unless the machine is already off. If the
+// BMC may have received the command, the machine is powered on again, as after any other canceled reboot.
 func (m *Machine) callOffRestart(why string, at time.Time) {
 	f, r := *m.FastBoot(), m.Power.Request
 	f.RestartBy = time.Time{}
@@ -117,7 +117,8 @@ func (m *Machine) isRestartOutdated(at time.Time) bool {
 	return m.awaitsCut() && (m.IsOff() || at.Sub(m.FastBoot().RestartedAt) > silenceLife)
 }
 
-// withdrawRestart keeps the consent, so that the machine is restarted if it is found silent again.
+// withdrawRestart cancels the reboot request but keeps the permission, so that the machine is rebooted if it is found
+// silent again.
 func (m *Machine) withdrawRestart() {
 	f := *m.FastBoot()
 	f.State, f.RestartedAt = FastBootStarted, time.Time{}

@@ -47,7 +47,7 @@ func clipID(text string) string {
 	return string(runes[:min(len(runes), maxBMCIDLength)])
 }
 
-// isCardMAC is false for what BMCs list for a card that they cannot read yet.
+// isCardMAC rejects malformed MACs and the placeholders that BMCs list for a NIC that they cannot read yet.
 func isCardMAC(mac string) bool {
 	digits := strings.ReplaceAll(mac, ":", "")
 	wellFormed := len(mac) == 17 && len(digits) == 12 && strings.Trim(digits, "0123456789abcdef") == ""
@@ -71,7 +71,7 @@ func (id BMCIdentity) Key() string {
 	return cmp.Or(key, "no-ids")
 }
 
-// String is what a person can compare with the machine's label.
+// String returns a description that a user can compare with the label on the machine.
 func (id BMCIdentity) String() string {
 	var parts []string
 	if id.Model != "" {

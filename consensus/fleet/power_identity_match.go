@@ -30,8 +30,8 @@ func (id BMCIdentity) Clean() BMCIdentity {
 	return out
 }
 
-// CompleteIdentity adds to what a BMC says now what it has said before, if it is still the same BMC. Many
-// list the cards only while the machine is on.
+// CompleteIdentity fills gaps in a BMC's current identity with values that it reported earlier, if it is still the same
+// BMC. Many BMCs list NICs only while the machine is powered on.
 func (p Power) CompleteIdentity(seen BMCIdentity) BMCIdentity {
 	first := p.withoutPlaceholders().Identity
 	namesItself := seen.UUID != "" || len(seen.Serials) > 0

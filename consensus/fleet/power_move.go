@@ -68,8 +68,8 @@ func (s *State) goOnAfterMove(m *Machine, at time.Time) {
 	}
 }
 
-// mayResume reports whether powering on is all that a failed request has left to do. Nobody expects a
-// shutdown long after being told that it has failed, so only a consent repeats one: see tryAgain.
+// mayResume reports whether powering on is all that a failed request has left to do. Nobody expects a shutdown long
+// after it was reported as failed, so a shutdown is repeated only under an approval: see tryAgain.
 func (r *PowerRequest) mayResume(at time.Time) bool {
 	if !r.starts() || !at.Before(r.Expires) {
 		return false

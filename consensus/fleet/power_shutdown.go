@@ -2,8 +2,8 @@ package fleet
 
 import "time"
 
-// No machine that LPMOS has switched off for a restart stays off in silence. Whatever ends the restart
-// half-way, the machine is started again, or named as needing a person.
+// A machine that LPMOS has powered off for a reboot never stays off unnoticed. If anything interrupts the reboot, the
+// machine is either powered on again or flagged as needing attention.
 
 // Shutdown is how far LPMOS has taken a machine down that is to run again.
 type Shutdown int
@@ -21,7 +21,7 @@ const (
 // OwesStart reports whether LPMOS has shut the machine down, and has yet to see it run again.
 func (p Power) OwesStart() bool { return p.Shutdown == ShutdownSent || p.Shutdown == ShutdownDone }
 
-// isAttended reports whether the machine is being switched, or is listed as needing a person.
+// isAttended reports whether a power change is in progress or the machine is flagged as needing attention.
 func (p Power) isAttended() bool { return p.Request.Switches() || p.Failure() != nil }
 
 // AwaitsReading reports whether a reading matters after a restore, even if it is the same as the last.
@@ -29,8 +29,8 @@ func (p Power) AwaitsReading() bool {
 	return p.Shutdown == ShutdownPossible && p.State == PowerOn
 }
 
-// StaysInDoubt reports whether the reading that a restore calls for will not come without a person,
-// because a refused password is not tried again.
+// StaysInDoubt reports whether the power reading needed after a restore is blocked until a user acts, because a
+// rejected BMC password is not retried.
 func (p Power) StaysInDoubt() bool {
 	return p.Shutdown == ShutdownPossible && p.Problem.Is(ProblemPassword)
 }
@@ -56,7 +56,7 @@ func (m *Machine) noteReading(at time.Time) {
 // bringBack starts a machine again that LPMOS has shut down, if nothing else is going to.
 func (m *Machine) bringBack(at time.Time) {
 	p := &m.Power
-	if p.Shutdown == ShutdownFoundOff && !p.isAttended() { // it may be off on purpose, so a person decides
+	if p.Shutdown == ShutdownFoundOff && !p.isAttended() { // it may be off on purpose, so a user decides
 		m.name("it is off, and may have been shut down after the backup that the cluster was restored from", at)
 		p.Seq++
 		return
@@ -107,7 +107,7 @@ func (s *State) dropPowerRequests(c Command) {
 	}
 }
 
-// forgetReading drops what a backup knew of the machine's power. Nothing is switched on its word.
+// forgetReading discards the power state restored from a backup, so that no power change is based on it.
 func (m *Machine) forgetReading(then Power, at time.Time) {
 	p := &m.Power
 	p.State, p.CheckedAt, p.Shutdown = "", time.Time{}, ShutdownPossible

@@ -122,7 +122,7 @@ func (s *State) stepProblem(m *Machine, step PowerStep, at time.Time) *PowerProb
 	if step < PowerShutDown || step > PowerStart {
 		return nil
 	}
-	// A long queue must not leave machines off that a person has asked to cycle.
+	// A long queue must not leave a machine off after a user has requested a power cycle.
 	r := m.Power.Request
 	itsTurn := r.For == "" && r.Step == PowerQueue && step == PowerStart
 	if !at.Before(r.Expires) && !itsTurn {

@@ -11,9 +11,9 @@ import (
 	"github.com/lpmos/lpmos/consensus/fleet/audit"
 )
 
-// A task that empties disks takes the same steps as any other. This file has what it adds to them.
+// A task that erases disks goes through the same steps as any other task. This file holds the erase-specific parts.
 
-// methodOf is the method by which the plan empties disks, or "". p may be nil.
+// methodOf returns the plan's erase method, or "" if it has none. p may be nil.
 func methodOf(p *wire.Plan) wire.EraseMethod {
 	if p == nil || p.Erasure == nil {
 		return ""
@@ -29,7 +29,7 @@ func workOf(p *wire.Plan) string {
 	return "erase"
 }
 
-// DiskErasures returns how far each disk that the task empties has come. It is nil before the start.
+// DiskErasures returns the progress of each disk that the task erases. It returns nil before the task starts.
 func (t *Task) DiskErasures() []wire.DiskErasure {
 	if t.Progress == nil {
 		return nil

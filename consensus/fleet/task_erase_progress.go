@@ -63,7 +63,7 @@ func (t *Task) logStuckDisks(former []wire.DiskErasure, at time.Time) {
 	}
 }
 
-// hearDisks dates what the agent has just said of the disks that the task empties.
+// hearDisks records when the agent last reported the erase progress of the task's disks.
 func (s *State) hearDisks(t *Task, at time.Time) {
 	if s.level >= LevelPlans && len(t.DiskErasures()) > 0 {
 		t.DisksHeardAt = at

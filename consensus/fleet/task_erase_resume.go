@@ -51,8 +51,8 @@ func (s *State) markRestored(old *Task, at time.Time) {
 	s.putTask(t, EventStatus)
 }
 
-// whyNotResumed says why the approval of a started erase does not cover the machine as it has just
-// reported, or "". The agent judges what the disks hold once more, since it can read the markers.
+// whyNotResumed returns why the approval of a started erase does not cover the machine's latest report, or "". The
+// agent checks the disk contents again, because it can read the markers.
 func (s *State) whyNotResumed(t *Task, m *Machine, at time.Time) string {
 	for _, planned := range t.Plan.Disks() {
 		if !slices.ContainsFunc(m.Inventory.Disks, func(d wire.Disk) bool { return d.ID() == planned.DiskID }) {
@@ -80,7 +80,7 @@ func (s *State) whyNotResumed(t *Task, m *Machine, at time.Time) string {
 	return t.whyStale(m, at)
 }
 
-// whyStale says why the machine may have been put to use since the erase was last heard of, or "".
+// whyStale returns why the machine may have been used since the erase last reported progress, or "".
 func (t *Task) whyStale(m *Machine, at time.Time) string {
 	for _, d := range t.DiskErasures() {
 		if m.hasRewritten(d) {

@@ -14,7 +14,7 @@ func (s *State) reportToTask(old *Task, m *Machine, newBoot bool, c Command) *Ma
 	t.MachineID, t.ReportedAt = m.ID, at
 	t.TargetMAC = cmp.Or(t.TargetMAC, m.AgentMAC) // a machine declared by its serial had none
 	t.Netboots, t.Held, t.InAdvance = 0, nil, false
-	t.Restart, t.Power, t.OverSSH = false, nil, false // the machine is there, and a later restart needs a new consent
+	t.Restart, t.Power, t.OverSSH = false, nil, false // the agent is running, and a later reboot needs a new approval
 	if newBoot && !t.IsErasing() {
 		t.noteRewritten(m) // an install does not outlast a restart
 	}
@@ -63,7 +63,7 @@ func (s *State) reportToTask(old *Task, m *Machine, newBoot bool, c Command) *Ma
 		s.recheckApproval(t, old, m, c)
 		return m
 	}
-	if t.Status != wire.StatusNeedsReview { // which lasts until a person has reviewed it
+	if t.Status != wire.StatusNeedsReview { // that status lasts until a user reviews the task
 		if t.Status != wire.StatusPendingApproval || old.InAdvance {
 			t.log(at, "the agent reported from "+m.AgentIP)
 		}

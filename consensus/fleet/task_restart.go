@@ -18,7 +18,7 @@ func (s *State) CheckRestart() error {
 	return s.CheckLevel(LevelRacks, "reboot machines automatically")
 }
 
-// WithRestart returns a copy of an unapproved task as it is once a person asks for a restart.
+// WithRestart returns a copy of an unapproved task as it would be after a user requested a reboot.
 func (s *State) WithRestart(old *Task) *Task {
 	t := old.clone()
 	if s.level >= LevelRacks && t.Open() && !t.underWay() {

@@ -16,7 +16,8 @@ import (
 const (
 	// AllEvents is the choice of a webhook that is sent every change.
 	AllEvents = "all"
-	// DrainEvent is no change but the question of a roll. Only a webhook that names it is asked.
+	// DrainEvent does not report a change: a rollout sends it to ask for a machine to be drained. Only webhooks that
+	// list it by name receive it.
 	DrainEvent = "roll.drain"
 	// MaxEventWords is how many words a choice may have.
 	MaxEventWords = 64

@@ -1,5 +1,5 @@
-// Package roster says how the nodes of a cluster are, as one of them sees it. It is apart from package consensus so
-// that clients of the API link no Raft.
+// Package roster describes the status of a cluster's nodes as one node sees it. It is separate from package consensus
+// so that API clients do not link Raft.
 package roster
 
 import "time"
@@ -11,8 +11,7 @@ const (
 		"still work; new installs, erases and other changes have to wait."
 )
 
-// Status is how the cluster looks from one node. It is local knowledge, so a node that is cut off
-// still answers.
+// Status is one node's view of the cluster. It uses only local data, so a disconnected node can still report it.
 type Status struct {
 	Node      string    `json:"node"`             // id of the node that tells this
 	Role      string    `json:"role"`             // "leader", "follower", "candidate", "starting" or "stopped"
@@ -20,8 +19,8 @@ type Status struct {
 	Term      uint64    `json:"term"`
 	Applied   uint64    `json:"applied"`   // index of the state people see here
 	Committed uint64    `json:"committed"` // highest index known to be agreed on
-	Quorum    bool      `json:"quorum"`    // a majority is in reach, as far as is known here
-	HeardAt   time.Time `json:"heard_at"`  // when the leader was last heard; now, on the leader
+	Quorum    bool      `json:"quorum"`    // a quorum is reachable, as far as this node knows
+	HeardAt   time.Time `json:"heard_at"`  // the last contact with the leader; the current time on the leader
 	// Problem is one plain sentence on what this node cannot do now, and why;
 	// empty when all is well.
 	Problem string   `json:"problem,omitempty"`
@@ -50,8 +49,8 @@ type Member struct {
 	Described Described `json:"described,omitzero"` // what it says of itself
 
 	Lagging  bool `json:"lagging,omitempty"`   // it has lacked committed entries for several seconds
-	NoLeader bool `json:"no_leader,omitempty"` // it answers this node, but does not hear from the leader
-	Promoted bool `json:"promoted,omitempty"`  // a person wants it to vote, and prefers it as the leader
+	NoLeader bool `json:"no_leader,omitempty"` // it responds to this node but has no contact with the leader
+	Promoted bool `json:"promoted,omitempty"`  // a user chose it as a voter and preferred leader
 }
 
 // InSync reports whether the node can be counted on to acknowledge the next change.

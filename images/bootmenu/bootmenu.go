@@ -1,6 +1,6 @@
-// Package bootmenu finds out what the loader of an image starts when nobody touches its menu. It knows
-// GRUB 2 and systemd-boot. A wrong kernel line is far worse than none, so whatever is in doubt is an
-// error. Errors are clauses about the image, such as "its menu waits for a key".
+// Package bootmenu determines what an image's bootloader boots by default. It supports GRUB 2 and systemd-boot. A wrong
+// kernel command line is far worse than none, so any ambiguity is an error. Errors are clauses about the image, such as
+// "its menu waits for a key".
 package bootmenu
 
 import (
@@ -37,7 +37,7 @@ type Volume struct {
 	Unread bool
 }
 
-// Image is a disk as a loader sees it.
+// Image is a disk image as a bootloader sees it.
 type Image struct {
 	Arch    string // GOARCH
 	Bytes   io.ReaderAt

@@ -100,7 +100,7 @@ func (r *run) showMenu() error {
 	enter := func() error {
 		r.export("chosen", chosen)
 		r.vars["default"] = below
-		r.vars["initrdfail"] = "1" // Ubuntu tries without an initramfs first, and only its loader could fall back
+		r.vars["initrdfail"] = "1" // Ubuntu first tries without an initramfs, and only its bootloader could fall back
 		if err := r.withParams(e.params, e.run); err != nil {
 			return err
 		}

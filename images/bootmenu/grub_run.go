@@ -88,7 +88,7 @@ type run struct {
 	loaded *Entry
 }
 
-// scope is what configfile and submenu begin anew.
+// scope is the GRUB state that each configfile or submenu command creates afresh.
 type scope struct {
 	vars     map[string]string
 	exported map[string]bool

@@ -54,7 +54,7 @@ func firstMatch(entries []entryFile, pattern, suffix string) int {
 	})
 }
 
-// bootCounter ends the name of an entry that the loader renames at each try.
+// bootCounter matches the suffix of an entry that systemd-boot renames on each boot attempt.
 var bootCounter = regexp.MustCompile(`\+\d+(-\d+)?$`)
 
 // systemdEntries returns the entries of a partition that the menu shows.
@@ -109,7 +109,8 @@ func compareEntries(a, b entryFile) int {
 		compareVersions(b.value("version"), a.value("version")), byName)
 }
 
-// systemdEntry leaves out the initrd= that the loader adds to the options, which only the kernel's EFI stub reads.
+// systemdEntry converts an entry file to an Entry. It omits the initrd= option that systemd-boot adds, which only the
+// kernel's EFI stub reads.
 func systemdEntry(e entryFile) (Entry, error) {
 	var options []string
 	for _, value := range e.values["options"] {

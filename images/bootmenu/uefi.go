@@ -13,10 +13,10 @@ import (
 	"github.com/lpmos/lpmos/agent/pefile"
 )
 
-// maxLoader is how many bytes of a loader are read. GRUB with all its modules has about 4 MiB.
+// maxLoader limits how many bytes of a bootloader are read. GRUB with all its modules is about 4 MiB.
 const maxLoader = 16 << 20
 
-// OnUEFI returns what this loader on the EFI system partition starts.
+// OnUEFI returns the default entry of the given bootloader on the EFI system partition.
 func OnUEFI(img Image, esp *Volume, loader disk.Loader) (Entry, error) {
 	if strings.TrimSpace(loader.Args) != "" {
 		return Entry{}, errors.New("the UEFI bootloader is started with arguments")

@@ -1,5 +1,5 @@
-// Package catalog knows operating systems by name: where their publishers list the builds, and how a
-// build is verified. It holds recipes and no digests, because dated builds vanish.
+// Package catalog maps operating system names to recipes, which say where a distribution lists its builds and how to
+// verify a build. It stores no digests, because distributions delete dated builds.
 package catalog
 
 import (

@@ -137,7 +137,7 @@ func (f *fetch) fetchDigest(ctx context.Context) error {
 			return err
 		}
 	}
-	// Only the exact name counts: the publisher has signed the lists of its other images, too.
+	// Require the exact file name, because the distribution also signs the checksum lists of its other images.
 	sums := slices.DeleteFunc(images.ParseSums(list), func(s images.Sum) bool { return path.Base(s.Name) != file })
 	f.digest, err = sums.Find(file)
 	if err != nil {

@@ -76,8 +76,8 @@ func compareNumbers(a, b string) int {
 	return cmp.Or(cmp.Compare(len(a), len(b)), cmp.Compare(a, b))
 }
 
-// download reads a small file. One that is checked afterwards may come from a mirror, and any other only
-// from the publisher's ownHosts.
+// download fetches a small file. A file that is verified afterwards may come from a mirror. Any other file must come
+// from ownHosts, the distribution's own servers.
 func download(ctx context.Context, fetcher *images.Fetcher, what, address string, maxBytes uint64, checked bool, ownHosts ...string) ([]byte, error) {
 	body, _, err := fetcher.Open(ctx, address, maxBytes, checked, ownHosts...)
 	if err != nil {

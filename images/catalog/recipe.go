@@ -75,7 +75,7 @@ func (r *reader) entries(recipe fields) (all []Entry) {
 	return all
 }
 
-// entry fills in a recipe. word is the publisher's for the architecture.
+// entry builds a catalog entry from a recipe. word is the distribution's name for the architecture.
 func (r *reader) entry(recipe, release fields, arch, word string) Entry {
 	values := map[string]string{"{arch}": word, "{version}": r.text(release.values["version"]), "{codename}": r.text(release.values["codename"])}
 	fill := func(key string) string { return r.fill(recipe, key, values) }

@@ -21,8 +21,8 @@ import (
 // brokenHashes let somebody make two files with one signature.
 var brokenHashes = []crypto.Hash{crypto.MD5, crypto.SHA1, crypto.RIPEMD160}
 
-// pinnedKeys returns those keys of a file that have one of the fingerprints. Keys are fetched anew each
-// time, because publishers renew and revoke their subkeys.
+// pinnedKeys returns the keys in a file that match one of the fingerprints. Keys are downloaded every time, because
+// distributions renew and revoke their subkeys.
 func pinnedKeys(file []byte, fingerprints []string) (pinned openpgp.EntityList) {
 	for _, block := range packetsOf(file) {
 		keys, _ := openpgp.ReadKeyRing(bytes.NewReader(block)) // a damaged block has no keys
@@ -67,7 +67,7 @@ func splitInline(file []byte) (text, signature []byte, ok bool) {
 	return block.Bytes, signature, err == nil
 }
 
-// inOwnCatalog ends the advice for a publisher who has changed something since this build was made.
+// inOwnCatalog ends the advice shown when a distribution has changed something since LPMOS was built.
 const inOwnCatalog = "in a custom catalog (docs/formats.md#catalog-recipes)"
 
 const ifNewKey = "if the distribution announced a new key, add it to the recipe's keys and fingerprints " + inOwnCatalog

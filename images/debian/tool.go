@@ -9,8 +9,8 @@ import (
 	"strings"
 )
 
-// tool is a program of Debian 12 that runs from its unpacked package. Installed, it would change the
-// host's boot loader or initramfs, and the host's own version would make other bytes.
+// tool is a Debian 12 program that runs from its unpacked package. Installing it would change the host's bootloader or
+// initramfs, and the host's own version would produce different output.
 type tool struct {
 	path      string
 	pkg       string

@@ -1,5 +1,5 @@
-// Package examine finds the system in a disk image, and says what it can be prepared for. It only reads, so a node
-// can ask it too, whereas package prepare runs the programs of an image.
+// Package examine finds the OS in a disk image and reports which features it can be prepared for. It only reads the
+// image, so nodes can use it too, unlike package prepare, which runs the image's programs.
 package examine
 
 import (

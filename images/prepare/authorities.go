@@ -9,12 +9,12 @@ import (
 // bundles are where the Debian family, the Red Hat family and SUSE keep the certificates that they trust.
 var bundles = []string{"/etc/ssl/certs/ca-certificates.crt", "/etc/pki/ca-trust/extracted/pem/tls-ca-bundle.pem", "/etc/ssl/ca-bundle.pem"}
 
-// lentBundle lies in /run, so it never reaches the disk. The image's own bundle is not replaced, because a
-// package may write that anew.
+// lentBundle is a temporary CA bundle. It is in /run, so it never reaches the disk. The image's own bundle is not
+// replaced, because a package may regenerate it.
 const lentBundle = "run/lpmos/authorities.pem"
 
-// lendAuthorities writes lentBundle: what the image trusts and what this host does, such as the authority of a
-// proxy that opens HTTPS. It writes nothing if the host trusts none.
+// lendAuthorities writes lentBundle with the CAs that the image or this host trusts, such as the CA of a proxy that
+// intercepts HTTPS. It writes nothing if the host trusts no CA.
 func lendAuthorities(c *chroot, sys *examine.System, ofHost string) error {
 	if ofHost == "" {
 		return nil

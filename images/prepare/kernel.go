@@ -125,7 +125,7 @@ func makeInitramfs(c *chroot, sys *examine.System, o Options, release string) er
 	return nil
 }
 
-// entryArguments are those of the first boot loader entry, or "".
+// entryArguments returns the kernel arguments of the first bootloader entry, or "".
 func (c *chroot) entryArguments() string {
 	entries, _ := fs.Glob(c.files.FS(), "boot/loader/entries/*.conf")
 	for _, name := range entries {

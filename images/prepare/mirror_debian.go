@@ -18,7 +18,7 @@ func mirrorDebian(c *chroot, sys *examine.System, o Options) error {
 	if err := renewInitramfs(c, sys, o); err != nil {
 		return err
 	}
-	// LPMOS's own debian-12 has a fixed menu, and no package that would update the loader.
+	// LPMOS's own debian-12 image has a fixed menu, and no package that would update the bootloader.
 	if sys.Has("grub-mkconfig") {
 		o.Log("setting up GRUB")
 		err := setUpDebianGRUB(c)

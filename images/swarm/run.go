@@ -20,7 +20,7 @@ const (
 	longestRun = 600 * time.Millisecond
 )
 
-// patience is how long a request may be passed over, because what it could get now would hold others up.
+// patience is how long a request may be deferred because serving it now would delay other machines.
 const patience = runTime / 2
 
 // blockBytes is the size of the blocks in which a network gets the image, or 0 if it gets single chunks. Runs end

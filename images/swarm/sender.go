@@ -70,9 +70,9 @@ func (t *transfer) judgeSender(speed float64) {
 	t.to.late, t.to.speed = 0, usual
 }
 
-// givesWay reports whether a machine leaves what its network lacks to others, because it does not pass on what it
-// gets. At the head of the chains it would hold everyone to its speed, and no receiver would have a faster source
-// to judge it by.
+// givesWay reports whether a machine should let others fetch the chunks that its network lacks, because it does not
+// forward what it receives. At the head of the chains it would limit everyone to its speed, and no receiver would have
+// a faster source to compare it with.
 func (s *swarm) givesWay(m *member, now time.Time) bool {
 	if m.load.prompt < slots || !exists(m.wants.Select(m.wants, m.net.stock.covered)) {
 		return false

@@ -88,7 +88,7 @@ func checkDrain(ctx context.Context, st *fleet.State, name string) error {
 	return nil
 }
 
-// showRoll adds a roll, which may be nil, to a review.
+// showRoll adds a rollout plan to a review. p may be nil.
 func showRoll(v *types.Review, p *fleet.RollPlan) {
 	if p == nil {
 		return

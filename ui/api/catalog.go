@@ -19,7 +19,7 @@ import (
 type Catalog interface {
 	// Entries fetches nothing.
 	Entries() ([]types.CatalogEntry, error)
-	// Newest asks the publishers of the named entries, and answers in the same order.
+	// Newest looks up the latest upstream build of each named entry, and returns the results in the same order.
 	Newest(ctx context.Context, names []string) []NewestBuild
 	// Newer reports whether build a is newer than b.
 	Newer(a, b string) bool
@@ -27,7 +27,7 @@ type Catalog interface {
 	Import(ctx context.Context, name, build string, opts ImportOptions) (img ImportedImage, origin fleet.ImageOrigin, url string, err error)
 }
 
-// NewestBuild is the answer of a publisher's index.
+// NewestBuild is the result of looking up the latest build in a distribution's index.
 type NewestBuild struct {
 	Build string
 	Err   error

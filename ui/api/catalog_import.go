@@ -56,7 +56,7 @@ func (s *Server) importFromCatalog(ctx context.Context, in *slowRequest[types.Ca
 	return &struct{ Body types.CatalogImport }{types.CatalogImport{Image: *img, Fetched: true}}, nil
 }
 
-// buildName is strict, because a build becomes part of a publisher's URL.
+// buildName is strict because the name of a build becomes part of an upstream URL.
 var buildName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._+~-]{0,63}$`)
 
 // catalogOrder checks an order, and fills in what its entry says.
@@ -118,7 +118,7 @@ func notImported(name string, why error) error {
 	switch {
 	case errors.Is(why, context.Canceled):
 		return why
-	case errors.As(why, &p), errors.Is(why, syscall.ENOSPC): // the node's fault, which another source would not mend
+	case errors.As(why, &p), errors.Is(why, syscall.ENOSPC): // a problem on this node, which another source would not fix
 		return importProblem(why)
 	}
 	info := catalogErrorInfo(name, why)

@@ -27,7 +27,7 @@ type judgement struct {
 	refusal error
 }
 
-// judge is judgeWith for a single machine, which may be nil. Call it outside Cluster.View.
+// judge calls judgeWith for a single machine, which may be nil. Call it outside Cluster.View.
 func (s *Server) judge(m *fleet.Machine, set fleet.Settings) judgement {
 	if m == nil {
 		return judgement{}
@@ -119,8 +119,8 @@ func (s *Server) refuseNewTask(cmd fleet.CreateTask, m *fleet.Machine) error {
 	return refuseByOutlook(present, m, preview.Plan)
 }
 
-// checkHardware leaves out the machines of a batch that their verdict refuses, and warns of the others. One that
-// has to report again first stays, since it may have been mended.
+// checkHardware excludes from a batch the machines whose hardware verdict blocks an install, and warns about the
+// others. A machine that has to report again first is kept, because it may have been repaired.
 func (s *Server) checkHardware(d *batchDraft) {
 	present := s.Presenter()
 	for _, row := range d.rows {

@@ -21,7 +21,7 @@ import (
 
 // Doors start the agent on machines that do not netboot.
 type Doors interface {
-	// Draft says what a medium for the machine would have.
+	// Draft returns the settings that a boot ISO for the machine would contain.
 	Draft(st *fleet.State, m *fleet.Machine, door wire.Door) (fleet.IssueTicket, error)
 	// Issue returns the machine with its new ticket, of which Medium and Args make an ISO and a kernel's command line.
 	Issue(ctx context.Context, b fleet.IssueTicket) (*fleet.Machine, error)

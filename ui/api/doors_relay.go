@@ -117,7 +117,7 @@ func (s *Server) reportRelayedBoot(ctx context.Context, in *struct {
 	return &struct{ Body types.Task }{task.Body}, nil
 }
 
-// cleanHostKeys encodes the keys anew, so that nothing but a key reaches a known_hosts file.
+// cleanHostKeys parses and re-encodes the keys, so that nothing but a key reaches a known_hosts file.
 func cleanHostKeys(given []string) (keys []string, err error) {
 	for i, text := range given {
 		key, _, _, _, err := ssh.ParseAuthorizedKey([]byte(text))

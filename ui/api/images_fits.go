@@ -17,7 +17,7 @@ type imageFitsIn struct {
 	Select string `query:"select" maxLength:"2000" doc:"Machine filter. Defaults to all machines"`
 }
 
-// fitOrder puts first what needs a person.
+// fitOrder lists the results that need attention first.
 var fitOrder = []string{finding.WillNotComeBack, finding.CouldNotTell, finding.WillComeBack}
 
 func (s *Server) imageFits(_ context.Context, in *imageFitsIn) (*struct{ Body types.ImageFits }, error) {

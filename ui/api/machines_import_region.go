@@ -8,8 +8,8 @@ import (
 	"github.com/lpmos/lpmos/ui/hostlist"
 )
 
-// dropForeignRegions empties the region cells that name no node's region, unless the caller has assigned the column.
-// Other tools' lists use that heading for values such as EMEA, which would cut a machine off from its node.
+// dropForeignRegions clears region cells that match no node's region, unless the caller mapped the column explicitly.
+// Other tools use that heading for values such as EMEA, which would separate a machine from its node.
 func (s *Server) dropForeignRegions(columns []hostlist.Column, rows []hostlist.Row) (warnings []string) {
 	if slices.ContainsFunc(columns, func(c hostlist.Column) bool { return c.Field == "region" && c.Mapped }) {
 		return nil

@@ -168,7 +168,8 @@ func (s *Server) explainShortage(pool string, req types.AllocationRequest, wante
 	return types.NewProblem(http.StatusConflict, strings.Join(append(parts, o.outlook(s.cfg.Now())...), "; "))
 }
 
-// outlook has a phrase for each reason why matching machines are not to be had, those that come free soonest first.
+// outlook returns a phrase for each reason why matching machines are unavailable, starting with the machines that will
+// be free soonest.
 func (o offer) outlook(now time.Time) (phrases []string) {
 	const most = 6
 	soonest := slices.SortedStableFunc(slices.Values(o.matching), func(a, b types.PoolMachine) int { return cmp.Compare(waitFor(a, now), waitFor(b, now)) })

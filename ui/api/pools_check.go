@@ -11,8 +11,8 @@ import (
 	"github.com/lpmos/lpmos/ui/api/view"
 )
 
-// checkAllocation judges a request as if all members were free. A client that replaces a machine returns the old one
-// first, so it has to know beforehand, while the pool may be full.
+// checkAllocation validates a request as if all pool members were free. A client that replaces a machine returns the
+// old machine first, so it needs the result beforehand, while the pool may still be full.
 func (s *Server) checkAllocation(ctx context.Context, in *poolIn[types.AllocationCheck]) (*struct{ Body types.AllocationChecked }, error) {
 	req := in.Body
 	cmd, err := s.allocation(in.Name, req.AllocationRequest)

@@ -82,7 +82,7 @@ func (s *Server) workOn(held []*fleet.Machine) (untouched, batches []string) {
 	return untouched, batches
 }
 
-// installAsReviewed takes the steps that a person would.
+// installAsReviewed starts an install through the same review and approval steps that a user would take.
 func (s *Server) installAsReviewed(ctx context.Context, install types.AllocationInstall, ids []string) (warnings []string, _ error) {
 	req := types.BatchRequest{Selection: types.Selection{Machines: ids}, Preset: install.Preset, Settings: install.Settings, Without: install.Without, Restart: true}
 	review, err := s.planBatch(ctx, &struct{ Body types.BatchRequest }{req})

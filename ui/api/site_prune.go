@@ -12,8 +12,9 @@ import (
 	"github.com/lpmos/lpmos/ui/api/view"
 )
 
-// An object's own command removes much that is in use, because a person has named it. A site only fails to
-// mention it, so pruning asks more. Uses are judged by the state that the rest of the site leaves.
+// An object's own remove command often deletes it even while it is in use, because the user named it. A site file
+// merely omits the object, so pruning is stricter. Whether an object is in use is checked against the state after the
+// rest of the site has been applied.
 
 // removal is an object that only the cluster has.
 type removal struct {

@@ -7,8 +7,8 @@ import (
 	"github.com/lpmos/lpmos/consensus/fleet"
 )
 
-// trial stands in for the cluster, so that the real handlers and rules can judge a site without
-// changing anything. It notes what they would have done.
+// trial is a dry-run cluster that lets the real handlers and rules validate a site without changing anything. It
+// records what they would have done.
 type trial struct {
 	Cluster
 	state *fleet.State
@@ -49,7 +49,7 @@ func (i trialImages) Delete(digest string) error {
 	return nil
 }
 
-// SignedBy takes a file that is not here yet for signed. It is judged again once it is uploaded.
+// SignedBy assumes that a file that has not been uploaded yet is signed. The file is checked again after upload.
 func (i trialImages) SignedBy(ctx context.Context, digest string, size uint64, arch string) []string {
 	if i.trial.awaited[digest] {
 		return []string{"not known yet"}

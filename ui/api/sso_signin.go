@@ -46,8 +46,8 @@ func (s *Server) finishSSO(ctx context.Context, in *struct{ Body types.SSOAnswer
 	return &ssoFinishedOut{cookies, types.SSOFinished{Name: admitted.User.Name, Code: admitted.Code}}, nil
 }
 
-// ServeCallback hands the provider's answer to the page. This request comes from another site, so it has
-// no SameSite=Strict cookie and does nothing; the page's own request, to /sso/finish, has them.
+// ServeCallback passes the identity provider's response to the dashboard. This request is cross-site, so it carries no
+// SameSite=Strict cookies and changes nothing. The dashboard's own request to /sso/finish carries the cookies.
 func ServeCallback(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Cache-Control", "no-store")
 	w.Header().Set("Location", "/#sso="+r.URL.Query().Encode())

@@ -111,7 +111,8 @@ func (s *Server) expectationSubject(m *fleet.Machine, t *fleet.Task) filter.Mach
 	return filterSubject(present.Machine(m, t), t)
 }
 
-// unmetBy says where a machine is not as expected. One that has never reported cannot be judged. The result is shared.
+// unmetBy returns the expectations that a machine does not meet. A machine that has never reported cannot be checked.
+// The result is shared between callers.
 func (e *expectations) unmetBy(m *fleet.Machine, t *fleet.Task) []string {
 	if len(e.all) == 0 || m.Inventory == nil {
 		return nil

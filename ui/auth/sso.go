@@ -23,7 +23,7 @@ import (
 const (
 	// CallbackPath is where the provider sends browsers back to.
 	CallbackPath = "/sso/callback"
-	// attemptLife is how long a person has at the provider.
+	// attemptLife is how long a user has to sign in at the identity provider.
 	attemptLife = 15 * time.Minute
 	// ssoPerMinute limits the steps of sign-ins from one address, each of which calls the provider.
 	ssoPerMinute = 60
@@ -216,7 +216,7 @@ func (a *Authenticator) FinishSSO(ctx context.Context, r *http.Request, answer A
 	return a.admit(ctx, from, settings, begun, who, refreshToken)
 }
 
-// admit lets the cluster decide about a person that the provider has vouched for.
+// admit asks the cluster whether to sign in a user whom the identity provider has authenticated.
 func (a *Authenticator) admit(ctx context.Context, from string, settings people.SSO, begun attempt, who provider.Person, refreshToken string) (Admission, error) {
 	var admitted Admission
 	signIn := fleet.SignInBySSO{Issuer: settings.Issuer, ClientID: settings.ClientID, Subject: who.Subject, Name: who.Name,

@@ -17,7 +17,7 @@ import (
 //go:embed page.css
 var style string
 
-// line is a row of a table on the page.
+// line is a table row in the printable certificate.
 type line struct{ Name, Value string }
 
 // htmlWriter builds a page. LPMOS links no template engine.

@@ -39,7 +39,7 @@ func BondsOf(links []wire.Link) (bonds []Bond) {
 // Misfits says why the machine's cables do not fit the bond. What a switch does not announce is no misfit.
 func (b Bond) Misfits(m *fleet.Machine) (misfits []string) {
 	if m.Readings == nil {
-		return nil // the plan says which cards had no link at the report
+		return nil // the plan already lists the NICs that had no link in the report
 	}
 	add := func(format string, args ...any) {
 		misfits = append(misfits, "bond "+b.Name+" "+fmt.Sprintf(format, args...))

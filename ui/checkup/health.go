@@ -1,6 +1,6 @@
-// Package checkup judges machines by their inventories, readings and tests: what is bad, what differs from
-// their siblings, and whether the cables fit a bond (docs/checks.md). It is pure, and no rule of the
-// fleet depends on it.
+// Package checkup assesses machines from their inventories, readings and tests. It finds failing hardware, differences
+// from similar machines, and cabling that does not fit a bond (docs/checks.md). It has no side effects, and no rule of
+// the fleet state machine depends on it.
 package checkup
 
 import (
@@ -58,7 +58,7 @@ type CheckedMemory struct {
 	Test    *wire.Trial        `json:"test,omitempty"`
 }
 
-// Cable is a network card of the inventory with its link and what is at the other end.
+// Cable describes a NIC from the inventory, its link, and the device at the other end.
 type Cable struct {
 	Name string `json:"name"`
 	wire.Port
@@ -136,7 +136,8 @@ func Memory(m *fleet.Machine) CheckedMemory {
 	return c
 }
 
-// Cables returns the machine's cards. One without a reading has the link that the inventory gives it.
+// Cables returns a Cable for each of the machine's NICs. A NIC without a reading gets its link state from the
+// inventory.
 func Cables(m *fleet.Machine) (cables []Cable) {
 	if m.Inventory == nil {
 		return nil

@@ -10,8 +10,8 @@ import (
 type Bond struct {
 	Name string
 	Mode string
-	// MACs are those of its cards that the configuration finds by MAC. Names such as eno1 are given by the
-	// installed system, so nobody can tell yet which cards they mean.
+	// MACs lists the bond members that the configuration matches by MAC. Names such as eno1 are assigned by the
+	// installed OS, so they cannot be mapped to NICs yet.
 	MACs []string
 }
 

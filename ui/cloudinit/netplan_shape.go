@@ -56,7 +56,7 @@ func (v *verdict) fit(n *pyyaml.Node, s *shape, in spot) {
 	}
 }
 
-// fitPlain judges what netplan gets, which is what cloud-init has read and written again.
+// fitPlain validates a value as netplan receives it, after cloud-init has parsed and rewritten it.
 func (v *verdict) fitPlain(n *pyyaml.Node, s *shape, name string) {
 	isMisread := n.Kind == pyyaml.IsText && n.Read != n.Text
 	found := fmt.Sprintf(", not %.60q", n.Text)

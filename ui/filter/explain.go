@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// ui/static/filter/explain.js says the same in the page.
+// ui/static/filter/explain.js gives the same explanations in the dashboard.
 
 const (
 	mostListed   = 8

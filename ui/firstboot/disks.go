@@ -41,7 +41,7 @@ func ignitionDiskKeys(storage types.Storage) (keys []string) {
 		}
 	}
 	own = append(own, "/dev/disk/by-partlabel/root", "/dev/disk/by-label/root", "/dev/disk/by-label/ROOT")
-	// What is under /dev/mapper and /dev/md is judged by the devices that it is made of.
+	// Devices under /dev/mapper and /dev/md are checked through their underlying devices.
 	isOther := func(device string) bool {
 		isVirtual := strings.HasPrefix(device, "/dev/mapper/") || strings.HasPrefix(device, "/dev/md/")
 		return !isVirtual && !slices.Contains(own, device)

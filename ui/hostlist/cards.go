@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// A machine has the MACs of all its cards, but one address, which belongs to the first MAC. A card that is
-// the BMC's gives the BMC's address and nothing else.
+// A machine gets the MACs of all its NICs but only one address, which belongs to the first MAC. A BMC's NIC supplies
+// only the BMC address.
 
 var (
 	cardKey = regexp.MustCompile(`^((network|net|ethernet|host)?(interface|nic|port|card|adapter)(s|set|list)?|net(work)?(s|ing|config|devices|devs)?|ethernets|(eth|eno|ens|em|nic|lom)\d+|enp\d\w+)$`)
@@ -15,7 +15,7 @@ var (
 	ibCard  = regexp.MustCompile(`^(infiniband|ipoib|ib\d*)$`)
 	netmask = regexp.MustCompile(`^[\d./]+$`)
 
-	// These keys of a card lead to its own addresses, unlike "vlan" or "lldp".
+	// These keys hold a NIC's own addresses, unlike "vlan" or "lldp".
 	partsOfCard  = []string{"dhcp", "ip", "ip4", "ipv4", "address", "addresses", "match", "nameservers", "dns"}
 	namesOfCard  = []string{"name", "ifname", "interface", "device", "type", "kind", "role", "network", "label"}
 	marksOfFirst = []string{"primary", "default", "boot", "pxe", "pxeenabled", "bootable", "provision"}
@@ -52,7 +52,7 @@ func (c card) first(field string) string {
 	return ""
 }
 
-// addCards reads one card, a list of cards, or a mapping from their names to them.
+// addCards reads a single NIC, a list of NICs, or a mapping from names to NICs.
 func (w *walker) addCards(n node, path string) {
 	describesCard := func(c node) bool {
 		field := w.fieldOfCard(c.key, c.text)
@@ -103,7 +103,7 @@ func (w *walker) addCard(n node, path string) {
 	w.cards = append(w.cards, c)
 }
 
-// walkCard collects the leaves of a card. They have a meaning as long as isOwn holds.
+// walkCard collects a NIC's leaf values. They are mapped to fields only while isOwn is true.
 func (w *walker) walkCard(c *card, n node, path, key string, isOwn bool) {
 	if !w.spend(len(path)) {
 		return
@@ -153,7 +153,7 @@ func (w *walker) fieldOfCard(key, value string) string {
 	return ""
 }
 
-// useCards adds the leaves of the cards to the host's own.
+// useCards adds the NICs' leaf values to the host's leaf values.
 func (w *walker) useCards() {
 	if len(w.cards) == 0 {
 		return
@@ -173,7 +173,7 @@ func (w *walker) useCards() {
 			w.warn("a management interface was treated as a host NIC; if it belongs to the BMC, rename it to bmc")
 		}
 		for _, l := range c.leaves {
-			// Under other keys, a host that names its boot card lists all that it has, even those of containers.
+			// Under other keys, a host that names its boot NIC lists all its interfaces, even container interfaces.
 			isPlainList := strings.HasPrefix(l.name, "interfaces.") || strings.HasPrefix(l.name, "nics.")
 			isRead := false
 			switch {
@@ -200,7 +200,7 @@ func (w *walker) useCards() {
 	}
 }
 
-// mainCard returns the card whose MAC comes first and whose address is the host's, or -1.
+// mainCard returns the index of the NIC that supplies the host's first MAC and its address, or -1.
 func (w *walker) mainCard() int {
 	ownMAC, _ := parseMAC(w.first("macs")) // what is no MAC is refused with its row
 	ownIP := Host{Address: w.first("address")}.IP()

@@ -7,9 +7,9 @@ import (
 	"strings"
 )
 
-// A nested host becomes a row whose columns are the paths of its keys. What a path means follows from the
-// kind of key that it leads through: a wrapper adds nothing, a BMC's key makes an address the BMC's, and
-// cards have rules of their own (cards.go). Only MAAS's links need more than that (maas.go).
+// A nested host becomes a row whose columns are its key paths. The meaning of a path depends on the keys along it: a
+// wrapper key adds nothing, a BMC key makes an address the BMC address, and NICs have their own rules (cards.go). Only
+// MAAS links need further handling (maas.go).
 
 var (
 	wrapperKeys = []string{"spec", "metadata", "fields", "attributes", "properties", "hardware", "instance"}
@@ -88,7 +88,7 @@ func (c column) provesHost() bool { return c.identifies() && (c.field != "name" 
 type traits struct {
 	isNamed    bool
 	hasOwnID   bool // a MAC or a serial among its own keys
-	hasID      bool // there, or in its cards or wrappers
+	hasID      bool // there, or in its NICs or wrappers
 	hasField   bool
 	hasAddress bool
 }

@@ -9,8 +9,8 @@ import (
 	"strings"
 )
 
-// Hosts are found in a document of any shape by one rule: a host is a mapping that has a MAC or a serial,
-// by itself or in its cards (entry.go), and so are the other entries of its list.
+// One rule finds the hosts in a document of any shape. A mapping is a host if it has a MAC or a serial number, either
+// directly or in its NICs (entry.go). The other entries in the same list are hosts too.
 
 // listKeys name lists of hosts, even if their entries have only names.
 var listKeys = []string{"machines", "hosts", "nodes", "servers", "devices", "results", "reservations"}
@@ -188,7 +188,7 @@ func (f *finder) finish(n node, path string, rest []node, isByName bool) {
 		case isByName && !isOther && (c.fault != "" || isMACs(c.text) || f.traitsOf(c).hasField):
 			f.take(c, "")
 		case c.isList && (key == "network" || key == "networking") && slices.ContainsFunc(c.children, f.isNamedHost):
-			f.searchList(c, joinPath(path, c.key), false) // a role, for once, and not the cards of a host
+			f.searchList(c, joinPath(path, c.key), false) // here the key names a role, not a host's NICs
 		default:
 			sections = append(sections, c)
 		}

@@ -1,6 +1,5 @@
-// Package site is the file in which people keep a cluster's machines, presets, images and the rest:
-// its types, how it is read and written, and its JSON Schema. What a site may say is judged by the
-// node, in ui/api.
+// Package site defines the site file, which declares a cluster's machines, presets, images and other objects. It has
+// the file's types, reader, writer and JSON Schema. The node validates the contents, in ui/api.
 package site
 
 import (

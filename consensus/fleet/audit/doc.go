@@ -1,3 +1,3 @@
-// Package audit has the records of who did what: the facts that rules tell it, their wordings, and the chain of
-// hashes that shows whether a record was changed. Package fleet decides what is recorded, and keeps the records.
+// Package audit defines audit records: the facts that the state machine's rules supply, their wording, and the hash
+// chain that reveals a changed record. Package fleet decides what is recorded, and stores the records.
 package audit

@@ -14,7 +14,7 @@ import (
 type Record struct {
 	Index   uint64          `json:"index"`
 	At      time.Time       `json:"at"`
-	By      string          `json:"by,omitempty"` // a person; empty when a node or machine did it
+	By      string          `json:"by,omitempty"` // the user; empty when a node or machine did it
 	What    string          `json:"what,omitempty" required:"true" doc:"Human-readable description. If the record has a kind, the wording may change in later versions"`
 	Kind    string          `json:"kind,omitempty" doc:"Event kind, such as user.created. Omitted in records written by older versions"`
 	Args    json.RawMessage `json:"args,omitempty" doc:"Named arguments of the event, which depend on its kind"`

@@ -1,5 +1,6 @@
-// Package finding words what a planner has found, for the page and the command line alike. Plans and refusals
-// hold only kinds and arguments, so a better sentence needs no level, and no code has to search one.
+// Package finding turns the planner's findings into sentences for the dashboard and the CLI. Plans and refusals store
+// only kinds and arguments, so rewording a sentence needs no new cluster level, and no code has to match on message
+// text.
 package finding
 
 import (
@@ -68,7 +69,7 @@ func Includes(f wire.Finding, kind string) bool {
 	return f.Kind == kind || slices.ContainsFunc(f.Because, func(reason wire.Finding) bool { return Includes(reason, kind) })
 }
 
-// Text is the whole sentence, with the way on.
+// Text returns the full message for a finding, including the suggested fix.
 func Text(f wire.Finding) string { return current.Text(f) }
 
 // Text words a finding by these templates, and by the current ones where it has none.

@@ -1,4 +1,4 @@
-// Package people says who may sign in: users, sessions, API tokens, one-use codes and the identity provider, with the
-// commands that change them. Like all rules of the log, its rules have no I/O and no clock. Package fleet keeps
-// the Directory, and hands it to a command's Apply.
+// Package people holds the sign-in state (users, sessions, API tokens, single-use codes and the identity provider) and
+// the commands that change it. Like the rest of the state machine, it does no I/O and reads no clock. Package fleet
+// stores the Directory and passes it to each command's Apply.
 package people

@@ -27,7 +27,7 @@ type SSO struct {
 	Holders     []string `json:"holders,omitempty"`
 	Viewers     []string `json:"viewers,omitempty"`
 
-	// AccessLife is how long a person has access after the provider last confirmed them.
+	// AccessLife is how long a user keeps access after the identity provider last confirmed the account.
 	AccessLife time.Duration `json:"access_life,omitempty"`
 	// LocalOff refuses passwords, and the API tokens of local accounts.
 	LocalOff bool `json:"local_off,omitempty"`
@@ -39,7 +39,7 @@ func (d *Directory) SSO() SSO { return *cmp.Or(d.sso, &SSO{}) }
 // Groups returns every group that gives a role.
 func (p SSO) Groups() []string { return slices.Concat(p.Viewers, p.Holders, p.Operators, p.Admins) }
 
-// Matching returns those of a person's groups that give a role, sorted.
+// Matching returns the given groups that grant a role, sorted.
 func (p SSO) Matching(groups []string) (matching []string) {
 	for _, group := range p.Groups() {
 		if slices.Contains(groups, group) {
@@ -66,7 +66,7 @@ func (p SSO) RoleOf(groups []string) Role {
 	return ""
 }
 
-// RecheckEvery is how often the provider is asked about a person who has a session or a token.
+// RecheckEvery returns how often a user who has a session or a token is rechecked with the identity provider.
 func (p SSO) RecheckEvery() time.Duration { return min(p.AccessLife/rechecksPerLife, MaxRecheckPause) }
 
 // Commands about the provider.

@@ -37,8 +37,8 @@ func (d *Directory) AccessEnds(u *User) time.Time {
 	return u.Identity.ConfirmedAt.Add(d.SSO().AccessLife)
 }
 
-// HasAccess reports whether the provider's word for a user still holds, or for a local account whether
-// those are switched on.
+// HasAccess reports whether the identity provider's last confirmation of a user is still valid. For a local account, it
+// reports whether local accounts are enabled.
 func (d *Directory) HasAccess(u *User, at time.Time) bool {
 	if u.Identity == nil {
 		return !d.SSO().LocalOff
@@ -192,8 +192,8 @@ func (c *Change) regroup(old *User, groups []string) {
 	c.lowerTokensOf(u)
 }
 
-// withdrawAccess ends a user's access until their next sign-in. Their API tokens are kept but refused: a
-// provider says the same of a person who was removed and of one whose session there has run out.
+// withdrawAccess revokes a user's access until their next sign-in. Their API tokens are refused but not deleted,
+// because a provider responds the same way for a removed user as for an expired provider session.
 func (c *Change) withdrawAccess(old *User, why audit.Phrase) {
 	u := old.edited()
 	u.RefreshToken, u.Identity.Groups, u.ChangedAt = "", nil, c.At

@@ -12,7 +12,7 @@ import (
 // SystemAddresses says where a plan's system will be on the network.
 type SystemAddresses struct {
 	Static []netip.Addr
-	// AsAgent says that it uses DHCP on the card and the network on which the agent did.
+	// AsAgent means that the OS uses DHCP on the same NIC and network as the agent did.
 	AsAgent bool
 }
 
@@ -22,7 +22,8 @@ func AddressesOf(p *wire.Plan, cards []wire.NIC, agentMAC string) (found SystemA
 	if p.FirstBoot.NetworkConfig == "" {
 		return SystemAddresses{AsAgent: true}
 	}
-	// The system's names for cards are not known, so one without a MAC is the agent's only if no other has a link.
+	// The OS's interface names are unknown, so a NIC configured without a MAC counts as the agent's NIC only if no
+	// other NIC has a link.
 	hasOtherLink := slices.ContainsFunc(cards, func(n wire.NIC) bool { return n.Link && n.MAC != agentMAC && !quirks.LeadsToBMC(n) })
 	onAgentsCard := map[string]bool{}
 	for _, d := range readDevices(p.FirstBoot.NetworkConfig) {

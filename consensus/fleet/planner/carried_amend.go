@@ -61,7 +61,7 @@ func (c *carriedNetwork) findOrAdd(l wire.HostLink) int {
 	return len(c.Links) - 1
 }
 
-// mtuOfCards is the largest MTU of the links on these cards, or 0 if there are none.
+// mtuOfCards returns the largest MTU of the links on these NICs, or 0 if there are no such links.
 func (c *carriedNetwork) mtuOfCards(cards []string) (mtu int) {
 	for _, l := range c.Links {
 		if sameCards(l.Cards, cards) {
@@ -71,8 +71,8 @@ func (c *carriedNetwork) mtuOfCards(cards []string) (mtu int) {
 	return mtu
 }
 
-// amendDevice puts a link on the cards, and gives it the network's bond, VLAN and MTU. Links that cannot exist beside
-// it are removed, so it returns its new place.
+// amendDevice moves a link to the given NICs and applies the network's bond, VLAN and MTU. It removes conflicting
+// links, and so returns the link's new index.
 func (c *carriedNetwork) amendDevice(at int, n settings.FormNetwork, cards []string) int {
 	was := c.Links[at]
 	device := wire.HostLink{Cards: cards}
@@ -108,7 +108,7 @@ func (c *carriedNetwork) amendDevice(at int, n settings.FormNetwork, cards []str
 	return c.removeRivals(at)
 }
 
-// removeRivals removes the links that use one of a link's cards in another way, and returns the link's new place.
+// removeRivals removes the links that make conflicting use of a link's NICs, and returns the link's new index.
 func (c *carriedNetwork) removeRivals(at int) (place int) {
 	winner := c.Links[at]
 	var kept []wire.HostLink

@@ -42,7 +42,7 @@ func (c *carriedNetwork) plan(m *planning.Machine, img *planning.Image) (p plann
 	return p, nil
 }
 
-// addTrunk adds a card or a bond, and the links on it.
+// addTrunk adds a NIC or a bond to the planned network, along with the links that it carries.
 func (c *carriedNetwork) addTrunk(p *plannedNetwork, places []int, addressing []wire.Link, m *planning.Machine, img *planning.Image) error {
 	first := c.Links[places[0]]
 	nics, err := findCards(m, first.Cards)

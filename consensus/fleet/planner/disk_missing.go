@@ -42,7 +42,7 @@ func mayBeBehind(d wire.Disk, controller wire.HiddenStorage) bool {
 		_, address, _ := strings.Cut(controller.Name, " at ") // see wire.PCIDevice.Name
 		return strings.Contains(d.Path, "pci-"+address+"-")
 	}
-	passesThrough := controller.Driver != "nvme" && controller.Driver != "ahci" // a boot mirror card does not
+	passesThrough := controller.Driver != "nvme" && controller.Driver != "ahci" // a boot RAID adapter does not
 	isSCSI := d.Transport == "scsi" || d.Transport == "sas"
 	return planning.OfferOf(d).RAID == controller.Driver || (passesThrough && isSCSI)
 }

@@ -13,8 +13,8 @@ import (
 	"github.com/lpmos/lpmos/consensus/fleet/settings"
 )
 
-// This file chooses the disks that a plan empties. erase_command.go chooses how, and
-// erase_notes.go and erase_hidden.go tell the approver what that achieves.
+// This file chooses the disks that a plan erases. erase_command.go chooses the erase command, and erase_notes.go and
+// erase_hidden.go tell the approver what the erase achieves.
 
 // planErase makes the plan of a task that installs nothing.
 func planErase(m *planning.Machine, set settings.Settings) (wire.Plan, error) {
@@ -78,13 +78,13 @@ func othersOf(m *planning.Machine, method wire.EraseMethod, installedOn, kept []
 	return e
 }
 
-// emptying is the choice of the disks that a plan empties.
+// emptying holds the working state for choosing which disks a plan erases.
 type emptying struct {
 	machine     *planning.Machine
 	method      wire.EraseMethod
-	command     wire.EraseCommand // if a person has chosen one
+	command     wire.EraseCommand // set if the user chose a command
 	all         []wire.Disk       // of the machine, each once
-	named       bool              // a person has said which
+	named       bool              // the user named the disks
 	installedOn []wire.Disk       // get the image or become data disks, if there is an install
 
 	chosen      []wire.Disk
@@ -250,8 +250,8 @@ func diskLabel(d wire.Disk) string {
 	return strings.TrimSpace(fmt.Sprintf("%s (%s)", d.ID(), strings.TrimSpace(d.Model+" "+plain.Bytes(d.SizeBytes))))
 }
 
-// withEraseOthersHint adds the way on to the refusal of an install for which only disks would do that are
-// part of larger storage.
+// withEraseOthersHint adds a suggested fix to the error when the only suitable install disks are part of storage that
+// spans several disks.
 func withEraseOthersHint(err error, m *planning.Machine) error {
 	noDisk, ok := errors.AsType[*noDiskError](err)
 	switch {
@@ -264,8 +264,8 @@ func withEraseOthersHint(err error, m *planning.Machine) error {
 	return err
 }
 
-// takenWholeBy returns the takenWhole of chooseDisk for an install that empties the other disks by the
-// method, which may be "".
+// takenWholeBy returns chooseDisk's takenWhole function for an install that erases the other disks with method, which
+// may be "".
 func takenWholeBy(m *planning.Machine, method wire.EraseMethod) func(wire.Disk) bool {
 	return func(d wire.Disk) bool {
 		if method == "" || spans(d) == "" {

@@ -60,7 +60,7 @@ func (e *emptying) fallbackFor(command wire.EraseCommand) wire.EraseCommand {
 	return wire.CommandOverwrite
 }
 
-// whyNotChosen says why the disk cannot get the command that a person has chosen, or nil.
+// whyNotChosen returns why the erase command that the user chose cannot be used on the disk, or nil.
 func (e *emptying) whyNotChosen(d wire.Disk) *wire.Finding {
 	offer, kept := planning.OfferOf(d), e.keptNamespaces(d)
 	offered := []string{string(wire.CommandOverwrite)}

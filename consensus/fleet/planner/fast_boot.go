@@ -14,7 +14,7 @@ import (
 // model or BMC since an approval changes nothing, since the approval would be void.
 func planFastBoot(p *wire.Plan, in planning.Input) {
 	m, img, approved := in.Machine, in.Image, in.Approved
-	// A system whose loader is refused would run once, and never start again.
+	// If the firmware rejects the bootloader, the OS would run once and never boot again.
 	why := cmp.Or(bootChainRefused(m.Inventory, img), imageBarsFastBoot(p, img), machineBarsFastBoot(m, img))
 	if why == nil && (approved == nil || approved.FastBoot == nil) {
 		why = modelBarsFastBoot(in.Advice)

@@ -27,7 +27,7 @@ type ignitionStorage struct {
 // Ignition would merge it over the mirror, and the result would not be what the plan says.
 func checkIgnitionStorage(p *wire.Plan, m *planning.Machine) error {
 	var file struct{ Storage ignitionStorage }
-	_ = json.Unmarshal([]byte(p.FirstBoot.FilledUserData()), &file) // Ignition's own parser has judged it
+	_ = json.Unmarshal([]byte(p.FirstBoot.FilledUserData()), &file) // Ignition's own parser has already validated it
 	ownLayout := func(what, name string) error {
 		return invalid("user_data", found("ignition_describes_mirror", "what", what, "name", name))
 	}

@@ -12,7 +12,7 @@ import (
 	"github.com/lpmos/lpmos/consensus/fleet/settings"
 )
 
-// networkDevice is what a network configuration says of a card, a bond, a bridge or a VLAN.
+// networkDevice is a NIC, bond, bridge or VLAN as a network configuration describes it.
 type networkDevice struct {
 	// HostLink has the device's own settings. Cards is empty.
 	wire.HostLink
@@ -100,7 +100,7 @@ func withNetmask(address string, o *outline) string {
 	return address + "/" + mask
 }
 
-// devicesOfVersion2 lists cards before what is built on them.
+// devicesOfVersion2 returns the devices of a version 2 configuration, with NICs before the devices built on them.
 func devicesOfVersion2(file *outline) (all []networkDevice) {
 	for _, kind := range []string{"ethernets", "bonds", "bridges", "vlans"} {
 		for _, o := range file.get(kind).below {
@@ -150,9 +150,9 @@ func numberIn(o *outline) int {
 	return number
 }
 
-// networkOfConfig describes a network configuration like the network of a running OS. A link has no Cards if the
-// configuration names one of them in a way that only the new OS can resolve. present may lend names to cards, and
-// what DHCP and router advertisements have given it.
+// networkOfConfig converts a network configuration to the form used for a running OS. A link has no Cards if the
+// configuration names one of its NICs in a way that only the new OS can resolve. present may supply NIC names, and
+// values learned from DHCP and router advertisements.
 func networkOfConfig(config string, present *carriedNetwork) (n wire.HostNetwork) {
 	devices := readDevices(config)
 	for _, d := range devices {
@@ -180,8 +180,8 @@ func networkOfConfig(config string, present *carriedNetwork) (n wire.HostNetwork
 	return n
 }
 
-// descend gives l the cards, the bond, the VLAN and the MAC of d and of what is beneath it. It reports whether all
-// cards are known.
+// descend copies the NICs, bond, VLAN and MAC of d and its underlying devices into l. It reports whether every NIC
+// could be identified.
 func descend(l *wire.HostLink, d networkDevice, all []networkDevice, present *carriedNetwork, depth int) (isKnown bool) {
 	const deepest = 4 // a file may have a loop
 	l.Bond, l.VLAN, l.MAC = cmp.Or(l.Bond, d.Bond), cmp.Or(l.VLAN, d.VLAN), cmp.Or(l.MAC, d.MAC)

@@ -41,7 +41,7 @@ func networkYAML(links []wire.Link, d dialect) string {
 	config := "version: 2\nethernets:\n"
 	for _, l := range linksWhere(links, isCard) {
 		config += fmt.Sprintf("  %s:\n    match: {macaddress: %q}\n", l.Name, l.MAC)
-		if len(links) > 1 { // without netplan, bonds and VLANs find their cards by the real name
+		if len(links) > 1 { // without netplan, bonds and VLANs refer to NICs by their real names
 			config += "    set-name: " + l.Name + "\n"
 		}
 		config += addressingYAML(l, d)
@@ -74,7 +74,7 @@ func networkYAML(links []wire.Link, d dialect) string {
 	return config
 }
 
-// addressingYAML writes the keys that cards, bonds and VLANs have in common.
+// addressingYAML returns the YAML keys that NICs, bonds and VLANs have in common.
 func addressingYAML(l wire.Link, d dialect) (config string) {
 	if l.SetMAC != "" {
 		config += fmt.Sprintf("    macaddress: %q\n", l.SetMAC)

@@ -63,7 +63,7 @@ func showsOldSystem(m *planning.Machine, d wire.Disk) bool {
 	case planning.DataSetOn(c) != "":
 		return false
 	case c.Marker == nil && m.Installed == nil: // a profile's installer leaves none
-		return isRecorded && (holdsSomeSystem(d) || c.Table == "mbr") // the loader of an MBR needs no partition
+		return isRecorded && (holdsSomeSystem(d) || c.Table == "mbr") // an MBR bootloader needs no partition
 	case c.Marker == nil:
 		return isRecorded && partitionsItself(m, d)
 	case c.Marker.MachineID != m.ID:

@@ -8,8 +8,8 @@ import (
 	"github.com/lpmos/lpmos/consensus/fleet/settings"
 )
 
-// outlook says whether an image's system will come back on a machine. That the agent runs there proves little:
-// it has its own loader, kernel and firmware files.
+// outlook predicts whether an image's OS will boot and reach the network on a machine. A running agent proves little,
+// because the agent has its own bootloader, kernel and firmware files.
 type outlook struct {
 	m   *planning.Machine
 	img *planning.Image

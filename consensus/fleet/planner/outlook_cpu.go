@@ -14,8 +14,8 @@ var levelFlags = [][]string{
 	4: {"avx512f", "avx512bw", "avx512cd", "avx512dq", "avx512vl"},
 }
 
-// CPULevelOf is the level of x86-64 that a system needs. Not every publisher marks its programs, so what they have
-// announced counts too.
+// CPULevelOf returns the x86-64 level that an OS needs. Not every distribution marks its binaries with the level, so
+// announced requirements count too.
 func CPULevelOf(f *wire.ImageFacts) int {
 	announced, release := 1, enterpriseRelease(f.Kernel)
 	switch {

@@ -9,7 +9,8 @@ import (
 	"github.com/lpmos/lpmos/consensus/fleet/settings"
 )
 
-// Which disks and cards a system needs to come back, and what each of them needs of the kernel.
+// This file determines which disks and NICs an OS needs to boot and reach the network, and which kernel support each of
+// them requires.
 
 // checkDisks asks for one disk with the root, since a mirror starts from either half.
 func (o *outlook) checkDisks(disks []diskInUse) {
@@ -32,7 +33,8 @@ func (o *outlook) checkDisks(disks []diskInUse) {
 	o.needOneOf(ofRoot)
 }
 
-// checkCards asks for one card of the system's first network. Of a network file it is not known which those are.
+// checkCards requires one supported NIC on the OS's first network. With a network configuration file, it is not known
+// which NICs belong to that network.
 func (o *outlook) checkCards(set settings.Settings) {
 	cards, first := quirks.NICs(o.m.Inventory), o.firstCards(set)
 	var needed []support
@@ -101,7 +103,7 @@ func (o *outlook) warnOf(s support) {
 	}
 }
 
-// route is what lies between the kernel and a disk or a card.
+// route lists the controllers and drivers that the kernel needs to reach a disk or a NIC.
 type route struct {
 	controllers []wire.PCIDevice
 	drivers     []string // beyond those of the controllers

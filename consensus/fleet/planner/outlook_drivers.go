@@ -41,7 +41,7 @@ func (o *outlook) supportOf(r route, device string) support {
 	return slices.MaxFunc(parts, byGrade)
 }
 
-// driverCheck looks for the drivers of one disk or card.
+// driverCheck searches an image for the drivers of one disk or NIC.
 type driverCheck struct {
 	img        *planning.Image
 	device     string // as findings call it
@@ -108,7 +108,7 @@ func (c driverCheck) byName(name string) support {
 	case len(f.Drivers) > 0 || slices.Contains(f.Lacks, wire.ModuleName(name)):
 		return c.noDriver(name, "")
 	}
-	return support{} // the outlook has said that drivers are not checked
+	return support{} // another finding already says that drivers are not checked
 }
 
 // usable grades a driver that takes the device.
@@ -117,7 +117,7 @@ func (c driverCheck) usable(d wire.Driver) support {
 	switch {
 	case d.LacksFirmware != "" && d.Name == "ice":
 		return support{limited, found("safe_mode", "image", c.img.Name, "device", c.device, "driver", d.Name, "file", d.LacksFirmware)}.with(cure(c.img))
-	case d.LacksFirmware != "" && d.Name == "nfp", d.FirmwareUnchecked: // an nfp card may have its own in flash
+	case d.LacksFirmware != "" && d.Name == "nfp", d.FirmwareUnchecked: // an nfp NIC may have firmware in flash
 		return support{uncertain, found("firmware_unchecked", "image", c.img.Name, "device", c.device, "driver", d.Name)}
 	case d.LacksFirmware != "":
 		return support{unsupported, found("no_firmware", "image", c.img.Name, "device", c.device, "driver", d.Name, "file", d.LacksFirmware)}.with(cure(c.img))

@@ -1,6 +1,6 @@
-// Package planner works out what an install or an erase would destroy and write. It is a pure function of a
-// planning.Input, and runs before the log, which carries its results. So it may choose and say otherwise in
-// any build, without a level, as long as agents can carry out its plans.
+// Package planner computes what an install or an erase would destroy and write. It is a pure function of a
+// planning.Input and runs outside the state machine; the Raft log carries its results. Its decisions and messages may
+// therefore change without a new cluster level, as long as agents can carry out its plans.
 package planner
 
 import (
@@ -31,8 +31,8 @@ func specOf(in planning.Input) spec {
 	return spec{Settings: in.Settings, Hostname: in.Hostname, reinstall: in.Reinstall, isProfile: in.Profile != nil}
 }
 
-// Check refuses what cannot be installed whatever the machine's disks are. Without a machine, it judges the
-// settings against the image. With one, it also judges that machine's addresses, and there may be no image.
+// Check rejects an install that cannot work regardless of the machine's disks. Without a machine, it validates the
+// settings against the image. With a machine, it also validates the machine's addresses, and the image is optional.
 func Check(in planning.Input) error { return cmp.Or(CheckEncryption(in), refusalOf(check(in))) }
 
 func check(in planning.Input) error {

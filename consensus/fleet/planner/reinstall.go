@@ -63,7 +63,7 @@ func (l *layout) whyNotLost(d wire.Disk) *wire.Finding {
 	return found("holds_other_data_than_system", "disk", soleName(l.machine, d))
 }
 
-// orEmptyFirst adds the way on that erases these disks and no others.
+// orEmptyFirst adds to a finding the suggestion to erase exactly these disks first.
 func orEmptyFirst(f *wire.Finding, m *planning.Machine, disks ...wire.Disk) *wire.Finding {
 	if m.Installed != nil && (m.Unfinished || !m.HasInstalledDisk()) {
 		return f // the machine would then count as erased, and lose the record of its settings and sets

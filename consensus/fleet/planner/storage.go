@@ -27,7 +27,7 @@ type layout struct {
 
 	system []wire.Disk // one, or the two of a mirror
 	data   []wire.Disk // that are erased for data
-	named  []wire.Disk // of those two, the ones that a person has named
+	named  []wire.Disk // the disks in those two lists that the user named
 	sets   []wire.DataSet
 
 	notes, warnings []*wire.Finding

@@ -32,8 +32,8 @@ func withUplink(m *planning.Machine, set settings.Settings) *planning.Machine {
 	return &own
 }
 
-// UplinkFor returns the network for a machine's medium: the one that has worked before, or else the first of the
-// form, which may be nil. An address in its record goes before both, if its prefix is known.
+// UplinkFor returns the network settings for a machine's boot ISO: the settings that worked before, or else the first
+// network of f, which may be nil. An address in the machine's record overrides both if its prefix is known.
 func UplinkFor(m *planning.Machine, f *settings.NetworkForm) (u wire.Uplink) {
 	address, gateway := m.Address, m.Gateway
 	switch {
@@ -74,7 +74,7 @@ func cardsOf(m *planning.Machine, f *settings.NetworkForm) (macs []string) {
 		}
 	}
 	if len(macs) == 0 && f.Bond != "" && m.AddressCard != "" {
-		return []string{m.AddressCard} // a bond of one card speaks LACP too
+		return []string{m.AddressCard} // a bond with a single NIC still speaks LACP
 	}
 	return macs
 }

@@ -8,8 +8,8 @@ import (
 	"github.com/lpmos/lpmos/consensus/fleet/planning"
 )
 
-// A loader and a kernel search all disks for a UUID, and take the first that has it. Every install of an image has
-// the same ones, so an old install that stays may start in place of the new one, whatever the boot order is.
+// Bootloaders and kernels search all disks for a UUID and use the first match. Every install of an image has the same
+// UUIDs, so an old install on another disk may boot instead of the new install, regardless of boot order.
 
 // checkUUIDs refuses a plan that leaves a disk with a UUID of the new system. If that disk cannot be emptied, it
 // warns. The plan has to name all disks that it erases.

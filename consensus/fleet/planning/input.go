@@ -1,6 +1,6 @@
-// Package planning is the input of a planner, and what both the planners and the rules of the log have to know of
-// disks. Since the rules use these functions, changing one needs a new level. A planner that knows better
-// gets a function of its own.
+// Package planning defines a planner's input, and the disk logic that planners share with the state machine. Because
+// the state machine calls these functions, changing one needs a new cluster level. A planner that needs different
+// behavior gets its own function.
 package planning
 
 import (
@@ -76,7 +76,7 @@ type Machine struct {
 	// Address6 and Gateway6 are the same for IPv6.
 	Address6 string `json:"address6,omitempty"`
 	Gateway6 string `json:"gateway6,omitempty"`
-	// AddressCard is the MAC that Address belongs to, and Leased the address that this card keeps from a lease.
+	// AddressCard is the MAC of the NIC that has Address. Leased is the address that this NIC keeps from a lease.
 	AddressCard string `json:"address_card,omitempty"`
 	Leased      string `json:"leased,omitempty"`
 	EveryBoot   string `json:"every_boot,omitempty"` // the profile that it boots in place of its disk

@@ -160,7 +160,7 @@ func (m *Machine) KeepsSystem(p *wire.Plan) bool {
 	})
 }
 
-// mightBoot adds the disks whose loader needs no partition, and whose system the agent cannot read.
+// mightBoot extends mayBoot to MBR disks, whose bootloader needs no partition and whose OS the agent cannot read.
 func mightBoot(c wire.Contents) bool { return mayBoot(c) || c.Table == "mbr" }
 
 // HasInstalledDisk reports whether the disk of the earlier install is still there.

@@ -1,4 +1,5 @@
-// Package refusal is the error with which the rules, the checks of settings and the planner say no.
+// Package refusal defines the error that the state machine, settings validation and the planner return when they reject
+// a request.
 package refusal
 
 import (

@@ -11,7 +11,7 @@ const (
 	MaxLabelKey      = 63
 	maxEraseDisks    = 256 // names and rules of one erase
 	maxSetting       = 256 // bytes of a disk rule or a name pattern
-	maxFormList      = 8   // cards or DNS servers in a network form
+	maxFormList      = 8   // NICs or DNS servers in a network form
 )
 
 // The network form.

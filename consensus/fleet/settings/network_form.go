@@ -13,11 +13,11 @@ import (
 	"github.com/lpmos/lpmos/consensus/fleet/refusal"
 )
 
-// NetworkForm describes a network setup without naming one machine's cards or address. Its own fields
-// are the first network, whose address is in the machine's record.
+// NetworkForm describes a network setup independently of any one machine's NICs or address. Its top-level fields
+// describe the first network, whose address comes from the machine's record.
 type NetworkForm struct {
 	Cards  []string `json:"cards,omitempty"`  // "boot", a place counted from "1", or a MAC
-	Bond   string   `json:"bond,omitempty"`   // the mode, for several cards
+	Bond   string   `json:"bond,omitempty"`   // the bond mode, if there are several NICs
 	VLAN   int      `json:"vlan,omitempty"`   // 0 for none
 	Static bool     `json:"static,omitempty"` // use the address in the machine's record, not DHCP
 	// Prefix, Gateway and DNS serve machines whose record has none.
@@ -113,7 +113,7 @@ func (f *NetworkForm) Check() error {
 	if !f.HasOptions() {
 		return nil
 	}
-	// Rules that differ may still mean one card. That shows when a machine's plan is made.
+	// Different rules may still select the same NIC. That is detected when a machine's plan is made.
 	cards := make([][]string, len(networks))
 	for place, n := range networks {
 		for _, rule := range n.Cards {
@@ -132,7 +132,7 @@ func (f *NetworkForm) Check() error {
 }
 
 func (n FormNetwork) checkBond(place int) error {
-	// A further network may repeat the cards of an earlier bond without its mode.
+	// An additional network may list the NICs of an earlier bond without repeating the bond mode.
 	needsMode := n.Bond != "" || (len(n.Cards) > 1 && place == 0)
 	switch {
 	case needsMode && !slices.Contains(bondModes, n.Bond):
@@ -204,7 +204,8 @@ func (n FormNetwork) checkCards(place int) error {
 	return nil
 }
 
-// CardPlace returns the place that a card is named by, or 0. A MAC may be all digits too.
+// CardPlace returns the 1-based position that a NIC rule names, or 0 if the rule is not a position. The length is
+// limited because a MAC may also be all digits.
 func CardPlace(card string) int {
 	if n, err := strconv.Atoi(card); err == nil && n > 0 && len(card) <= 3 {
 		return n
@@ -212,7 +213,7 @@ func CardPlace(card string) int {
 	return 0
 }
 
-// plainCard gives all spellings of a card's rule the same text.
+// plainCard normalizes a rule that selects a NIC, so that different spellings compare equal.
 func plainCard(rule string) string {
 	if place := CardPlace(rule); place > 0 {
 		return strconv.Itoa(place)

@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// Trunk is a card or a bond, with the networks that it carries. The first of them says how it is set up.
+// Trunk is a NIC or a bond, with the networks that it carries. The first network determines its settings.
 type Trunk struct {
 	Cards                []string
 	Bond, LACPRate, Hash string
@@ -14,8 +14,8 @@ type Trunk struct {
 	Places               []int // of its networks
 }
 
-// FindTrunks groups networks by their cards, which are rules for a form and MACs for a machine, and
-// refuses what contradicts itself. A network without cards has those of the one before it.
+// FindTrunks groups networks by their NICs and rejects contradictory settings. NICs are given as rules for a form and
+// as MACs for a machine. A network that lists no NICs uses the previous network's NICs.
 func FindTrunks(networks []FormNetwork, cards [][]string) ([]*Trunk, error) {
 	var trunks []*Trunk
 	var current *Trunk
@@ -39,7 +39,7 @@ func FindTrunks(networks []FormNetwork, cards [][]string) ([]*Trunk, error) {
 	return trunks, nil
 }
 
-// trunkWith returns the trunk of exactly these cards, or nil if none of them is in use.
+// trunkWith returns the trunk that consists of exactly these NICs, or nil if none of them is in use.
 func trunkWith(trunks []*Trunk, place int, cards []string) (*Trunk, error) {
 	for _, t := range trunks {
 		shared := slices.DeleteFunc(slices.Clone(cards), func(card string) bool { return !slices.Contains(t.Cards, card) })

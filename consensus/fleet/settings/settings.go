@@ -1,5 +1,5 @@
-// Package settings is what people can ask of an install or an erase, and the checks that hold whatever the
-// machine. The rules of the log run these checks, so accepting more or less needs a new level.
+// Package settings defines the options of an install or an erase, and the validation that does not depend on the
+// machine. The state machine runs this validation, so changing what it accepts needs a new cluster level.
 package settings
 
 import (
@@ -29,7 +29,7 @@ type Settings struct {
 	// Network and NetworkConfig, cloud-init's YAML, exclude each other. Without either, DHCP is used.
 	Network       *NetworkForm `json:"network,omitempty"`
 	NetworkConfig string       `json:"network_config,omitempty"`
-	// EraseOthers is the method by which an install empties the machine's other disks.
+	// EraseOthers is the method that an install uses to erase the machine's other disks.
 	EraseOthers wire.EraseMethod `json:"erase_others,omitempty"`
 	// Mirror puts the system on two disks. Disk then picks the pair.
 	Mirror bool `json:"mirror,omitempty" doc:"Mirror the OS on two disks. The disk field selects the pair"`

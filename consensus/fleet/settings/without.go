@@ -11,7 +11,7 @@ import (
 // A setting that is not set is taken from a preset or from the earlier install. So a request names those that
 // it wants to do without.
 
-// Optional returns the JSON names of the settings that can be switched off.
+// Optional returns the JSON names of the settings that can be disabled.
 func Optional() (names []string) {
 	for field := range reflect.TypeFor[Settings]().Fields() {
 		switch name := jsonName(field); name {

@@ -1,11 +1,11 @@
-// Package wwn recognises a disk's World Wide Name, which every tool spells in its own way. It is for what people
-// type: the rules of the log and the agent compare a WWN exactly as it was reported.
+// Package wwn parses a disk's World Wide Name, which every tool formats differently. It is meant for user input: the
+// state machine and the agent compare a WWN exactly as it was reported.
 package wwn
 
 import "strings"
 
-// Digits returns the hexadecimal digits of a WWN in lower case, or "" if the text is not a whole WWN.
-// ui/static/filter/filter.js does the same for the page.
+// Digits returns the hexadecimal digits of a WWN in lower case, or "" if the text is not a complete WWN.
+// ui/static/filter/filter.js does the same for the dashboard.
 func Digits(text string) string {
 	digits, _ := strip(text)
 	hasType := len(digits)%2 == 1 && (digits[0] == '2' || digits[0] == '3') // from scsi_id and multipath: EUI or NAA

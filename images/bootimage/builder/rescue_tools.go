@@ -53,7 +53,7 @@ func addTools(ctx context.Context, packages debian.Cache, archive *initramfs.Arc
 			return nil, err
 		}
 	}
-	archive.Link("lib64", "lib")           // x86-64 has its loader there
+	archive.Link("lib64", "lib")           // x86-64 programs expect the dynamic linker there
 	err := t.add("/lib/", "libgcc_s.so.1") // glibc opens it when a thread exits
 	return slices.DeleteFunc(t.parts, func(p bootimage.Part) bool { return len(p.Files) == 0 }), err
 }

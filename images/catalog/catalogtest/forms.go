@@ -23,15 +23,15 @@ const TalosImages = "factory.talos.dev/image/376567988ad370138ad8b2698212367b8ed
 
 type object = map[string]any
 
-// platform is one architecture of all publishers.
+// platform publishes the files of every distribution for one architecture.
 type platform struct {
 	*Publisher
 	arch, machine string // amd64 and x86_64
 	disk          func(system string) []byte
 }
 
-// publishAll writes each publisher's files in the form that it documents. Nothing here is derived from
-// the recipes, which it is there to check.
+// publishAll writes each distribution's files in the format that the distribution documents. Nothing here is derived
+// from the recipes, because these files exist to test the recipes.
 func (p *Publisher) publishAll(disk func(name string) []byte) {
 	ubuntu, coreOS := object{}, object{}
 	var fedora []object

@@ -1,4 +1,4 @@
-// Package catalogtest stands in for the publishers of the built-in catalogue, as a mirror of them all.
+// Package catalogtest provides a fake mirror of all distributions in the built-in catalog.
 package catalogtest
 
 import (
@@ -38,7 +38,7 @@ func New(key *Key, disk func(name string) []byte) *Publisher {
 	return p
 }
 
-// Catalog is the built-in file with this publisher's key in place of the real ones.
+// Catalog returns the built-in catalog with the fake mirror's signing key in place of the real keys.
 func (p *Publisher) Catalog() []byte {
 	return regexp.MustCompile(`[0-9A-F]{40}`).ReplaceAll([]byte(catalog.Builtin), []byte(p.Key.Fingerprint()))
 }

@@ -9,17 +9,17 @@ import (
 	"github.com/lpmos/lpmos/agent/disk"
 )
 
-// loaders holds the processors (GOARCH) that an image has UEFI loaders for.
+// loaders lists the architectures (GOARCH) for which an image has UEFI bootloaders.
 type loaders struct {
 	fallback []string // in \EFI\BOOT, where firmware looks by itself
 	vendor   []string // in the other folders of \EFI
 	windows  bool
 }
 
-// loaderEndings are how the names of loaders end, by processor (UEFI 2.10, table 3.4).
+// loaderEndings maps bootloader file name suffixes to architectures (UEFI 2.10, table 3.4).
 var loaderEndings = map[string]string{"X64.EFI": "amd64", "AA64.EFI": "arm64", "RISCV64.EFI": "riscv64", "LOONGARCH64.EFI": "loong64"}
 
-// readLoaders looks for UEFI loaders on a partition. Firmware finds them on any FAT volume.
+// readLoaders looks for UEFI bootloaders on a partition. Firmware finds them on any FAT volume.
 func (l *inspector) readLoaders(p disk.Partition, v *disk.Volume) {
 	f, err := v.FAT()
 	if err != nil {

@@ -43,7 +43,7 @@ func talos(platform string) (config wire.Configurer, note string) {
 	return wire.ConfigNone, "this Talos image is for the " + platform + " platform, not nocloud"
 }
 
-// windows reports whether the image has the loader of Windows, or its file system and none of Linux.
+// windows reports whether the image has the Windows bootloader, or a Windows file system and no Linux file system.
 func (l *inspector) windows() bool {
 	ntfs := slices.ContainsFunc(l.facts.Partitions, func(p wire.Partition) bool {
 		return p.Filesystem == "ntfs" || p.Filesystem == "bitlocker"

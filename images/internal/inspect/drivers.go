@@ -56,7 +56,7 @@ func (l *inspector) readKernel(tree fileTree) {
 	}
 }
 
-// followKernel turns to the kernel that the loader starts, which need not be the newest.
+// followKernel switches the inspection to the kernel that the bootloader boots, which need not be the newest.
 func (l *inspector) followKernel(kernel bootmenu.File) {
 	if l.modules == nil {
 		return
@@ -145,7 +145,7 @@ func newer(a, b string) bool {
 	return len(a) > len(b)
 }
 
-// lacks are the drivers of servers' disks and network cards that are not among the modules.
+// lacks returns the server disk and NIC drivers that are missing from modules.
 func lacks(modules map[string]module) (out []string) {
 	for _, d := range slices.Concat(drivers.Disks, drivers.Cards, drivers.OnlyAMD64) {
 		if modules[d].path == "" {

@@ -14,7 +14,7 @@ import (
 	"github.com/lpmos/lpmos/images/rootfs"
 )
 
-// bootEntry notes what the image's loader starts, and the drivers of that. Its error is one of the store.
+// bootEntry records the image's default boot entry and that entry's drivers. It returns only image store errors.
 func (l *inspector) bootEntry(arch string) error {
 	// This has a budget of its own, so that a system with many files does not use it up beforehand.
 	budget := &rootfs.Budget{R: l.r}
@@ -62,7 +62,7 @@ func (l *inspector) defaultEntry(img bootmenu.Image, esp *bootmenu.Volume, loade
 	return entry, err
 }
 
-// needsItsLoader says why a system cannot be started without its loader, whatever its menu has.
+// needsItsLoader returns why the OS cannot boot without its bootloader, regardless of the boot menu, or nil.
 func (l *inspector) needsItsLoader() error {
 	bsd := slices.ContainsFunc(l.facts.Partitions, func(p wire.Partition) bool { return strings.Contains(p.Type, "BSD") })
 	switch {
@@ -78,7 +78,8 @@ func (l *inspector) needsItsLoader() error {
 	return nil
 }
 
-// uefiLoader returns the loader that the agent's boot entry names, and its partition; nil if there is none.
+// uefiLoader returns the partition and the bootloader that the agent's UEFI boot entry points to. The partition is nil
+// if there is none.
 func uefiLoader(img bootmenu.Image) (*bootmenu.Volume, disk.Loader) {
 	i := slices.IndexFunc(img.Volumes, func(v *bootmenu.Volume) bool { return v.ESP })
 	if i < 0 {

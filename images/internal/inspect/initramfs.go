@@ -23,7 +23,7 @@ const (
 
 var errInitramfs = errors.New("not a readable initramfs")
 
-// findInitramfs is readInitramfs for an image whose loader could not be followed.
+// findInitramfs replaces readInitramfs for an image whose default boot entry could not be determined.
 func (l *inspector) findInitramfs(volumes []*bootmenu.Volume) map[string]bool {
 	if l.modules == nil {
 		return nil

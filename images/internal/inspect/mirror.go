@@ -24,8 +24,9 @@ func (l *inspector) tools() (found []wire.Tool) {
 	return found
 }
 
-// whyNoMirror is a clause that says why the system would not start from the arrays that the agent writes,
-// or would use one half of them alone. It is empty if the image is ready. What preparing cannot mend comes first.
+// whyNoMirror returns a clause that says why the OS would not boot from the RAID arrays that the agent writes, or would
+// use only one half of them. It returns "" if the image is ready. Problems that preparing the image cannot fix are
+// reported first.
 func (l *inspector) whyNoMirror() string {
 	f := l.facts
 	switch {
@@ -69,7 +70,7 @@ func (l *inspector) whyNoArray(p disk.Partition) string {
 	mount, size := l.mountOf(p.Number), l.filesystems[p.Number].bytes
 	switch {
 	case mount == "" && (p.ESP() || p.Type == "Linux extended boot"):
-		// systemd would find it by its type, and updates of the loader would reach one disk at most.
+		// systemd would find the partition by its type, and bootloader updates would reach one disk at most.
 		return fmt.Sprintf("/etc/fstab does not mount boot partition %d", p.Number)
 	case mount == "":
 		return ""

@@ -15,7 +15,7 @@ import (
 // Catalog has debian-13, talos and flatcar, whose signature is always wrong. It fetches from nowhere.
 type Catalog struct {
 	Build  atomic.Int32 // the newest of every entry
-	Asked  atomic.Int32 // how often a publisher was asked
+	Asked  atomic.Int32 // the number of upstream lookups
 	During func()       // if set, is called in the middle of an import
 
 	Unreachable atomic.Bool // looking up the newest build fails

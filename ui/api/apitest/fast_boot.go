@@ -11,7 +11,8 @@ func bootEntry() *wire.BootEntry {
 		Kernel: wire.ImageFile{Path: "/boot/vmlinuz-6.12.0-1-amd64", Extents: []wire.FileExtent{{Start: 600 << 20, Bytes: 8 << 20}}}}
 }
 
-// SilenceAfterFastBoot lets a machine's time to be heard run out, and returns what a node then finds.
+// SilenceAfterFastBoot advances the clock by the fast boot timeout, and returns the command with which a node would
+// then report the machine as silent.
 func (n *Node) SilenceAfterFastBoot(m *fleet.Machine) fleet.NoteFastBoot {
 	n.Clock.Move(planning.FastBootSilence)
 	return fleet.NoteFastBoot{MachineID: m.ID, TaskID: m.TaskID, Found: fleet.FoundSilence}

@@ -9,7 +9,7 @@ import (
 	"github.com/lpmos/lpmos/ui/certificate"
 )
 
-// signer signs certificates with a key that is its own authority, so nothing that it signs verifies.
+// signer signs certificates with a key that acts as its own CA, so nothing that it signs passes verification.
 type signer struct {
 	key  ed25519.PrivateKey
 	cert []byte

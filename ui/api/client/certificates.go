@@ -33,7 +33,7 @@ func (c *Client) CertificateSummary(ctx context.Context, number uint64) (types.C
 	return page.Certificates[0], nil
 }
 
-// CertificateFile returns a signed certificate byte for byte: the page to print, or else JSON.
+// CertificateFile returns the exact bytes of a signed certificate: printable HTML if asPage is set, or else JSON.
 func (c *Client) CertificateFile(ctx context.Context, number uint64, asPage bool) ([]byte, error) {
 	path := "certificates/" + strconv.FormatUint(number, 10)
 	if asPage {

@@ -11,7 +11,7 @@ import (
 	"github.com/lpmos/lpmos/ui/api/types"
 )
 
-// DraftMedium says what a machine's medium would be made of.
+// DraftMedium returns the settings that a machine's boot ISO would be built with.
 func (c *Client) DraftMedium(ctx context.Context, machine string) (types.Medium, error) {
 	return get[types.Medium](ctx, c, segment("machines", machine, "medium"))
 }

@@ -48,7 +48,7 @@ func (c *Client) TieUser(ctx context.Context, local, to string) (types.User, err
 	return call[types.User](ctx, c, http.MethodPut, segment("users", local)+"/tie", nil, types.UserTie{To: to})
 }
 
-// TerminalLink is the page on which a browser signs a terminal in through the identity provider.
+// TerminalLink returns the URL to open in a browser to sign a terminal in through the identity provider.
 func TerminalLink(dashboard, challenge string) string {
 	return strings.TrimSuffix(dashboard, "/") + "/#terminal=" + challenge
 }

@@ -58,7 +58,7 @@ func readCertificates(path string) (Authority, error) {
 	return Authority(certs), nil
 }
 
-// HTTP returns a client that trusts only this authority.
+// HTTP returns a client that trusts only this CA.
 func (a Authority) HTTP() *http.Client {
 	if a == "" {
 		return http.DefaultClient
@@ -75,8 +75,8 @@ func httpWith(config *tls.Config) *http.Client {
 	return &http.Client{Transport: transport}
 }
 
-// Pinned trusts only the certificate authority with this fingerprint. seen, if set, gets the node's chain
-// before it is verified.
+// Pinned returns a client that trusts only the CA with this fingerprint. If seen is set, it receives the node's
+// certificate chain before verification.
 func Pinned(fingerprint string, seen func([]*x509.Certificate) error) *http.Client {
 	return httpWith(&tls.Config{
 		MinVersion: tls.VersionTLS13,
@@ -96,7 +96,7 @@ func Pinned(fingerprint string, seen func([]*x509.Certificate) error) *http.Clie
 	})
 }
 
-// verifyChain checks that a chain ends at the authority and is for this name.
+// verifyChain checks that a certificate chain is valid for name and ends at the CA with this fingerprint.
 func verifyChain(chain []*x509.Certificate, name, fingerprint string) error {
 	roots, between := x509.NewCertPool(), x509.NewCertPool()
 	found := false

@@ -30,7 +30,7 @@ type Severity string
 const (
 	SeverityCritical Severity = "critical"
 	SeverityWarning  Severity = "warning"
-	SeverityNotice   Severity = "notice" // nothing is broken, but work waits for a person
+	SeverityNotice   Severity = "notice" // nothing is broken, but work is waiting for a user
 )
 
 // MachineProblem is one reason why a machine needs attention.

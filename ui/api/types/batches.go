@@ -25,7 +25,7 @@ type OwnSettings struct {
 	Differing []string       `json:"differing,omitempty" doc:"Names of the settings that differ between the machines"`
 }
 
-// Review is the table that a person checks before approving a batch.
+// Review is the table that a user checks before approving a batch.
 type Review struct {
 	Preset   string           `json:"preset,omitempty"`
 	Image    string           `json:"image"`

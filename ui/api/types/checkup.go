@@ -40,7 +40,7 @@ func (c Checkup) Named() bool {
 	return c.Result != string(wire.GradeGood) && c.Result != string(wire.GradeUnknown)
 }
 
-// CheckupCells are the same on the page, on the command line and in CSV.
+// CheckupCells holds the hardware check table cells that the dashboard, the CLI and CSV output share.
 type CheckupCells struct {
 	Result   string   `json:"result"`
 	Memory   string   `json:"memory"`

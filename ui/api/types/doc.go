@@ -1,3 +1,3 @@
-// Package types has the requests and answers of the API, and the frames of its sockets. Clients need nothing else of
-// the server. Type names are schema names in the OpenAPI document: renaming one breaks generated clients.
+// Package types defines the API's requests, responses and WebSocket frames. Clients need no other server package. Type
+// names are schema names in the OpenAPI document, so renaming one breaks generated clients.
 package types

@@ -2,7 +2,7 @@ package types
 
 import "github.com/lpmos/lpmos/agent/wire"
 
-// Medium is what a machine's medium is made of.
+// Medium holds the settings that a machine's boot ISO is built with.
 type Medium struct {
 	Uplink       *wire.Uplink `json:"uplink,omitempty" doc:"Network settings for the agent. By default, derived from the machine's record, last inventory and preset"`
 	Arch         string       `json:"arch,omitempty" enum:"amd64,arm64"`

@@ -2,7 +2,7 @@ package types
 
 import "github.com/lpmos/lpmos/agent/wire"
 
-// DiskProgress is one disk that a task empties.
+// DiskProgress is the progress of one disk that a task erases.
 type DiskProgress struct {
 	ID        string            `json:"id" doc:"Disk serial number, falling back to the WWN or path"`
 	WWN       string            `json:"wwn,omitempty" doc:"Disk WWN, which distinguishes namespaces on the same NVMe device"`

@@ -49,9 +49,9 @@ func (a *Assessment) add(problem, public string) {
 	a.Problems, a.Public = append(a.Problems, problem), append(a.Public, public)
 }
 
-// Assess decides the cluster's health for the dashboard, the API, /readyz, lpmos status and lpmos
-// doctor. The commands call it themselves, so that they can judge a node of an older version too.
-// A nil view, of a node without a cluster, is healthy.
+// Assess determines the cluster's health for the dashboard, the API, /readyz, lpmos status and lpmos doctor. The
+// commands call it themselves, so that they also work with older nodes. A node without a cluster has a nil view, which
+// is healthy.
 func (v *ClusterView) Assess() Assessment {
 	a := Assessment{Status: HealthOK}
 	if v == nil {

@@ -6,7 +6,7 @@ import (
 	"github.com/lpmos/lpmos/consensus/fleet/people"
 )
 
-// User is a person with an account. The hash of the password is not part of it.
+// User describes a user account. It does not include the password hash.
 type User struct {
 	ID        string      `json:"id"`
 	Name      string      `json:"name"`

@@ -7,7 +7,7 @@ type Phase string
 const (
 	PhaseExpected   Phase = "expected"   // declared, and not seen yet
 	PhaseDiscovered Phase = "discovered" // seen, with no task
-	PhaseWaiting    Phase = "waiting"    // for a person
+	PhaseWaiting    Phase = "waiting"    // for a user to act
 	PhaseQueued     Phase = "queued"     // for the machine
 	PhaseErasing    Phase = "erasing"    // cannot be undone
 	PhaseInstalling Phase = "installing"

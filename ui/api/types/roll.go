@@ -32,7 +32,7 @@ type RollState struct {
 	Advice         string `json:"advice,omitempty" doc:"One-line instructions for resuming the rollout or skipping the machines that block it"`
 }
 
-// ReadyCheck is the Ready of a roll for one machine.
+// ReadyCheck is a rollout's Ready check, resolved for one machine.
 type ReadyCheck struct {
 	URL       *url.URL // with the scheme tcp for a port
 	AtMachine bool

@@ -34,7 +34,7 @@ type LostDisk struct {
 	Place  string   `json:"place,omitempty" doc:"Bay or slot where the agent last detected the disk"`
 }
 
-// Degraded reports whether the storage needs a person. It may be nil.
+// Degraded reports whether the storage needs attention. h may be nil.
 func (h *StorageHealth) Degraded() bool { return h != nil && h.State == StorageDegraded }
 
 // Notable reports whether a list of machines should mention the storage. It may be nil.

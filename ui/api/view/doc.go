@@ -1,3 +1,3 @@
-// Package view turns the state into what people are shown. The Presenter builds the views that REST answers and the
-// dashboard's socket share, including the actions allowed, so that no client has to know a rule.
+// Package view converts cluster state into the views that users see. The Presenter builds them for both REST responses
+// and the dashboard's WebSocket. Views list the allowed actions, so that no client has to duplicate a rule.
 package view

@@ -41,7 +41,7 @@ func erasePhase(t *fleet.Task, p *wire.Progress) (types.Phase, string) {
 	return "", ""
 }
 
-// othersText follows the phase of an install for as long as it is emptying other disks. p may be nil.
+// othersText returns the text to append to an install's phase while other disks are being erased. p may be nil.
 func othersText(p *wire.Progress) string {
 	if p == nil || disksLeft(p.Disks) == 0 {
 		return ""
@@ -49,7 +49,7 @@ func othersText(p *wire.Progress) string {
 	return "; emptying " + plain.Count(disksLeft(p.Disks), "other disk") + outlook(p.Disks)
 }
 
-// outlook follows a percentage, and names a disk that is stuck or has failed, or else the time left.
+// outlook returns the text to append to a percentage: a stuck or failed disk, or else the time remaining.
 func outlook(disks []wire.DiskErasure) string {
 	var longest int64
 	for _, d := range disks {

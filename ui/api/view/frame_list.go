@@ -67,7 +67,7 @@ type listMachine struct {
 	Hardware *filter.Hardware     `json:"hardware,omitempty"`
 	Storage  *types.StorageHealth `json:"storage,omitempty"` // only if it is worth a mention
 
-	Verdict    types.InstallVerdict `json:"verdict,omitzero"` // only if it needs a person or is not as expected
+	Verdict    types.InstallVerdict `json:"verdict,omitzero"` // set only if the machine needs attention or is not as expected
 	Unfinished bool                 `json:"unfinished,omitempty"`
 	Pool       *types.PoolMember    `json:"pool,omitempty"`
 	types.Outdated

@@ -10,7 +10,7 @@ import (
 	"github.com/lpmos/lpmos/ui/api/types"
 )
 
-// startWait is how long a returned machine may take to reach the agent before it needs a person.
+// startWait is how long a returned machine may take to boot the agent before it needs attention.
 const startWait = time.Hour
 
 // Member is nil outside pools. t is the machine's open or last task, or nil.
@@ -89,7 +89,7 @@ func (l Presenter) returnProblem(m *fleet.Machine, t *fleet.Task) string {
 	return ""
 }
 
-// unsettled says what a person has to see to, though it stops no install, or "".
+// unsettled describes a problem that needs attention but does not block an install, or returns "".
 func (l Presenter) unsettled(m *fleet.Machine, t *fleet.Task) string {
 	state := m.PoolState()
 	switch {

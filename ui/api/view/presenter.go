@@ -20,7 +20,7 @@ type Presenter struct {
 	Now     time.Time
 	Started time.Time // of this node; agents get time to reach it before they count as lost
 	Reader
-	// Contact returns when a machine's agent was last heard from.
+	// Contact returns the time of the last contact with a machine's agent.
 	Contact func(machineID string) time.Time
 	// Latest gives the newest progress of a task, ahead of the log.
 	Latest func(taskID string) (wire.Progress, bool)

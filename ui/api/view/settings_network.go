@@ -10,8 +10,8 @@ import (
 	"github.com/lpmos/lpmos/consensus/fleet"
 )
 
-// WithFullMACs completes the MACs among a form's cards that lack leading zeros, which the rules refuse.
-// Other notations stay as typed, so that settings that are sent again equal the stored ones.
+// WithFullMACs restores missing leading zeros in the MACs of a form's NICs, because the rules reject such MACs. Other
+// notations stay as typed, so that resubmitted settings equal the stored settings.
 func WithFullMACs(form *fleet.NetworkForm) *fleet.NetworkForm {
 	if form == nil {
 		return nil
@@ -119,7 +119,7 @@ func networkParts(set fleet.Settings) (parts []string) {
 		return []string{"a network configuration from a file"}
 	}
 	form := cmp.Or(set.Network, &fleet.NetworkForm{})
-	var bonds []string // each by its cards
+	var bonds []string // each bond is identified by its NICs
 	for place, n := range form.Networks() {
 		where := "" // the network that an option belongs to
 		cards := strings.Join(slices.Sorted(slices.Values(n.Cards)), "+")

@@ -67,7 +67,7 @@ func (l Presenter) Verdict(m *fleet.Machine, t *fleet.Task) (v types.InstallVerd
 	return v
 }
 
-// ShortfallsAccepted reports whether a person has accepted each of them.
+// ShortfallsAccepted reports whether a user has accepted every expectation in unmet.
 func ShortfallsAccepted(m *fleet.Machine, unmet []string) bool {
 	isNew := func(one string) bool { return !slices.Contains(m.AcceptedShortfalls(), one) }
 	return !slices.ContainsFunc(filter.StoredUnmet(unmet), isNew)
@@ -94,7 +94,7 @@ func withVerdict(text string, v types.InstallVerdict) string {
 	return text + "; " + v.Text
 }
 
-// Attention is all that can make a machine need a person.
+// Attention holds every condition that can make a machine need attention.
 type Attention struct {
 	Phase                         types.Phase
 	Verdict                       types.InstallVerdict

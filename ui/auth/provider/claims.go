@@ -17,7 +17,7 @@ type Person struct {
 	Subject string
 	Name    string // in the letters of a user's name; may be empty
 	Groups  []string
-	// HasClaim tells a person without groups from a provider that sends none.
+	// HasClaim distinguishes a user without groups from a provider that sends no groups claim.
 	HasClaim bool
 	// TooManyGroups says that the provider left the groups out, as Entra ID does beyond 200.
 	TooManyGroups bool

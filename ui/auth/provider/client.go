@@ -145,7 +145,7 @@ func (g guarded) RoundTrip(r *http.Request) (*http.Response, error) {
 	return res, nil
 }
 
-// checkDial judges the address after the name has been resolved.
+// checkDial validates the target address after DNS resolution.
 func (g guarded) checkDial(_, address string, _ syscall.RawConn) error {
 	target, err := netip.ParseAddrPort(address)
 	if err != nil {

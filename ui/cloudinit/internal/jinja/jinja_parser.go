@@ -1,4 +1,5 @@
-// Package jinja finds what keeps cloud-init from rendering a Jinja template, and what the output may look like.
+// Package jinja finds errors that would stop cloud-init from rendering a Jinja template, and predicts what the output
+// may look like.
 package jinja
 
 import (
