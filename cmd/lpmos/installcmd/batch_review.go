@@ -185,9 +185,9 @@ func (ch choice) action() string {
 	case ch.withOS > 0:
 		text += fmt.Sprintf(" (%d with an OS)", ch.withOS)
 	}
-	switch {
-	case ch.byIdentity == 0:
-	case ch.byIdentity == ch.Confirm:
+	switch ch.byIdentity {
+	case 0:
+	case ch.Confirm:
 		text += " with ANY CONTENTS"
 	default:
 		text += fmt.Sprintf(" (%d with ANY CONTENTS)", ch.byIdentity)

@@ -98,7 +98,7 @@ func planEncryption(p *wire.Plan, in planning.Input) error {
 		note(p, found("encrypted"), found("recovery_key_sealed"))
 		for _, d := range planning.SystemDisksOf(p) {
 			if holdsPlainData(d.Contents) {
-				warn(p, found("old_data_stays_readable", "machine", m.Name, "disk", d.DiskID.String()))
+				warn(p, found("old_data_stays_readable", "machine", m.Name, "disk", d.String()))
 			}
 		}
 		return nil
