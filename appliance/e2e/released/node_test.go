@@ -5,6 +5,7 @@ import (
 	"io"
 	"os"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -35,6 +36,8 @@ func TestANodeStartsWithItsMachinesAndLeases(t *testing.T) {
 			if err == nil {
 				leases, err = client.AtTheNode(dir).Leases(ctx, true)
 			}
+			// Only the lease file's network counts. The recorded long leases change state as the real date passes.
+			leases = slices.DeleteFunc(leases, func(l types.Lease) bool { return !strings.HasPrefix(l.Address, "10.77.") })
 			// Ended leases rest, without their time, until the node knows that it is up to date.
 			resting := slices.ContainsFunc(leases, func(l types.Lease) bool { return l.State == api.LeaseResting })
 			if err == nil && len(machines) == r.machines && !resting {
