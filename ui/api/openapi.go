@@ -121,9 +121,12 @@ var renamedSchemas = map[string]string{
 // schemas, because requests are validated against the originals.
 func publish(doc huma.OpenAPI) ([]byte, error) {
 	schemas := newRegistry()
-	for name, schema := range doc.Components.Schemas.Map() {
+	originals := doc.Components.Schemas
+	for name, schema := range originals.Map() {
 		if name != "ErrorModel" && name != "ErrorDetail" { // huma's, which asProblem replaces
-			schemas.Map()[name] = withNulls(*schema, doc.Components.Schemas.TypeFromRef("#/components/schemas/"+name))
+			copied := *schema
+			copied.Properties = maps.Clone(schema.Properties)
+			schemas.Map()[name] = &copied
 		}
 	}
 	doc.Components = &huma.Components{Schemas: schemas, SecuritySchemes: doc.Components.SecuritySchemes}
@@ -139,6 +142,7 @@ func publish(doc huma.OpenAPI) ([]byte, error) {
 			}
 		}
 	}
+	declareNulls(schemas, originals)
 	for released, name := range renamedSchemas {
 		schemas.Map()[released] = &huma.Schema{Ref: "#/components/schemas/" + name, Deprecated: true, Description: "Deprecated alias for " + name}
 	}

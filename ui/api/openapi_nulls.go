@@ -9,22 +9,29 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 )
 
-// withNulls returns a copy of a struct's schema that allows null for the pointers to objects that are sent even
-// when nil. huma does that only for scalars and slices.
-func withNulls(schema huma.Schema, t reflect.Type) *huma.Schema {
-	if t == nil || t.Kind() != reflect.Struct {
-		return &schema
-	}
-	schema.Properties = maps.Clone(schema.Properties)
-	for _, field := range reflect.VisibleFields(t) {
-		name, options, _ := strings.Cut(field.Tag.Get("json"), ",")
-		name = cmp.Or(name, field.Name)
-		property := schema.Properties[name]
-		sendsNull := field.Type.Kind() == reflect.Pointer && !strings.Contains(options, "omit")
-		if sendsNull && property != nil && property.Ref != "" {
-			schema.Properties[name] = &huma.Schema{Description: property.Description, Deprecated: property.Deprecated,
-				AnyOf: []*huma.Schema{{Ref: property.Ref}, {Type: "null"}}}
+// declareNulls allows null for the pointers to objects that are sent even when nil. huma does that only for scalars
+// and slices. Such a field refers to a nullable copy of its schema, because tools that follow only $ref would lose
+// its properties behind an anyOf. The schemas in published must not share their properties with the originals.
+func declareNulls(published, original huma.Registry) {
+	const prefix, suffix = "#/components/schemas/", "OrNull"
+	for name, schema := range maps.Clone(published.Map()) {
+		t := original.TypeFromRef(prefix + name)
+		if t == nil || t.Kind() != reflect.Struct {
+			continue
+		}
+		for _, field := range reflect.VisibleFields(t) {
+			key, options, _ := strings.Cut(field.Tag.Get("json"), ",")
+			key = cmp.Or(key, field.Name)
+			property := schema.Properties[key]
+			sendsNull := field.Type.Kind() == reflect.Pointer && !strings.Contains(options, "omit")
+			if !sendsNull || property == nil || property.Ref == "" {
+				continue
+			}
+			nullable := *published.SchemaFromRef(property.Ref)
+			nullable.Nullable = true
+			ref := property.Ref + suffix
+			published.Map()[strings.TrimPrefix(ref, prefix)] = &nullable
+			schema.Properties[key] = &huma.Schema{Ref: ref, Description: property.Description, Deprecated: property.Deprecated}
 		}
 	}
-	return &schema
 }

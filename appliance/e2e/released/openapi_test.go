@@ -5,6 +5,7 @@ import (
 	"path"
 	"reflect"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/danielgtaylor/huma/v2"
@@ -41,7 +42,6 @@ type schema struct {
 	Required   []string
 	Properties map[string]*schema
 	Items      *schema
-	AnyOf      []*schema
 }
 
 // parameters describes an operation's parameters as the fields of one object.
@@ -57,12 +57,9 @@ func (op operation) parameters() *schema {
 }
 
 func (d *document) resolve(s *schema) *schema {
-	// Releases up to 0.6 sent null for these objects too, but did not declare it.
-	if s != nil && len(s.AnyOf) == 2 && s.AnyOf[1].Type == "null" {
-		s = s.AnyOf[0]
-	}
 	if s != nil && s.Ref != "" {
-		return d.Components.Schemas[path.Base(s.Ref)]
+		// Releases up to 0.6 sent null for these objects too, but did not declare it.
+		return d.Components.Schemas[strings.TrimSuffix(path.Base(s.Ref), "OrNull")]
 	}
 	return s
 }

@@ -36,7 +36,7 @@ type BackupFailure struct {
 
 // ScheduledBackup is the result of a scheduled backup.
 type ScheduledBackup struct {
-	Problem string `json:"problem,omitempty" maxLength:"2000" doc:"What needs attention. Omitted if all is well"`
+	Problem string `json:"problem" maxLength:"2000" doc:"What needs attention. Empty if all is well"`
 }
 
 // Backup describes a backup that was downloaded from any node.
