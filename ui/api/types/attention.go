@@ -52,7 +52,7 @@ type ProblemGroup struct {
 	Examples []ProblemExample `json:"examples" doc:"First 20 problems, or the first 3 in the event stream"`
 }
 
-// ProblemExample is a machine, task, rollout or webhook that has a problem.
+// ProblemExample is one item that has a problem, such as a machine or a node.
 type ProblemExample struct {
 	Name      string `json:"name"`
 	Text      string `json:"text"`
@@ -60,6 +60,12 @@ type ProblemExample struct {
 	MachineID string `json:"machine_id,omitempty"`
 	TaskID    string `json:"task_id,omitempty" doc:"Task ID, if the task's machine has not been discovered yet"`
 	BatchID   string `json:"batch_id,omitempty"`
+	NodeID    string `json:"node_id,omitempty" doc:"Node that has the problem"`
+
+	// AdminName replaces Name for admins. It is only set on the node.
+	AdminName string `json:"-"`
+	// Key tells apart the problems of one kind that have the same name and IDs. It is only set on the node.
+	Key string `json:"-"`
 }
 
 // ExternalDisk says why a block device is not counted as one of a machine's disks.
