@@ -43,6 +43,13 @@ type Config struct {
 	// BootMedium, if set, gives the BMC virtual media. It takes the place of Host.PowerOn for a start from them.
 	BootMedium func(*io.SectionReader) error
 	Elsewhere  string // HOST:PORT for the faults "redirects-away" and "links-away"
+
+	// Vendor, if set, is one of Vendors. The BMC then identifies itself like that vendor's, and locks its account.
+	Vendor             string
+	BMCMAC             string
+	MustChangePassword bool          // Redfish shows nothing until Password has been replaced
+	PasswordDelay      time.Duration // until a new password works
+	IPMIOff            bool          // until it is enabled over Redfish
 }
 
 // BMC is one machine's controller. Both protocols show the same state.
@@ -53,8 +60,10 @@ type BMC struct {
 	oldKey   func() (*rsa.PrivateKey, error)
 	logins   atomic.Int64
 	requests atomic.Int64 // Redfish requests in progress
+	ipmiOff  atomic.Bool
 
 	mu         sync.Mutex
+	account    account
 	override   override
 	light      bool
 	slots      [2]medium
@@ -85,6 +94,8 @@ func New(config Config) *BMC {
 		struck:   map[string]bool{},
 		sessions: map[string]*session{},
 	}
+	b.account = account{password: config.Password, mustChange: config.MustChangePassword, lacksIPMI: config.IPMIOff && config.Vendor == Lenovo}
+	b.ipmiOff.Store(config.IPMIOff)
 	b.ipmi = newIPMI(config)
 	b.SetFaults()
 	return b
@@ -98,6 +109,11 @@ type State struct {
 	Inserted   bool // a medium is in one of its drives
 	Inserts    int  // media inserted so far
 	ModesNamed int  // Redfish overrides that have named a boot mode
+
+	FailedLogins    int // over Redfish
+	Locked          bool
+	PasswordChanges int
+	IPMIEnabled     bool
 }
 
 // State returns the current state.
@@ -105,14 +121,15 @@ func (b *BMC) State() State {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return State{Light: b.light, Inserted: b.slots != [2]medium{}, Sessions: len(b.sessions) + b.ipmi.Sessions.Count(), Logins: int(b.logins.Load()), ModesNamed: b.modesNamed,
-		Inserts: b.inserts}
+		Inserts: b.inserts, FailedLogins: b.account.failures, Locked: time.Now().Before(b.account.lockedUntil),
+		PasswordChanges: b.account.changes, IPMIEnabled: !b.ipmiOff.Load()}
 }
 
 func (b *BMC) password() string {
 	if b.has("wrong-password") {
-		return "not " + b.config.Password
+		return "not " + b.account.password
 	}
-	return b.config.Password
+	return b.account.password
 }
 
 func (b *BMC) delay(ctx context.Context) {

@@ -47,14 +47,17 @@ func (b *BMC) configureIPMI() {
 	if b.has("has-kg") {
 		ipmi.WithKG([]byte("a key of twenty byte"))(b.ipmi)
 	}
+	b.configureIPMIUser()
+}
 
+func (b *BMC) configureIPMIUser() {
 	access := ipmi.UserChannelAccess{MaxPrivilege: ipmi.PrivilegeLevelAdministrator, Enabled: true}
 	if b.has("operator") {
 		access.MaxPrivilege = ipmi.PrivilegeLevelOperator
 	}
 	const firstUser, lanChannel = 2, 1
 	b.ipmi.Users.Upsert(firstUser, func(u *ipmi.User) error {
-		u.Name, u.Enabled = b.config.User, true
+		u.Name, u.Enabled = b.config.User, !b.account.mustChange && !b.account.lacksIPMI
 		u.SetPassword([]byte(b.password()))
 		u.ChannelAccess[lanChannel] = access
 		return nil
@@ -204,7 +207,8 @@ type faultyConn struct {
 func (c faultyConn) ReadFrom(packet []byte) (int, net.Addr, error) {
 	for {
 		n, from, err := c.PacketConn.ReadFrom(packet)
-		if err != nil || !c.bmc.has("silent") && c.admit(packet[:n], from) {
+		listens := !c.bmc.has("silent") && !c.bmc.ipmiOff.Load()
+		if err != nil || (listens && c.admit(packet[:n], from)) {
 			return n, from, err
 		}
 	}

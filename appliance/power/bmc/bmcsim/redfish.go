@@ -37,6 +37,8 @@ type request struct {
 	LocationIndicatorActive *bool
 	Boot                    *bootRequest
 	Image, ImportBuffer     string
+	AccountTypes            []string
+	IPMI                    *struct{ ProtocolEnabled bool }
 
 	all object // nil without a body
 }
@@ -142,6 +144,8 @@ func (b *BMC) route(header http.Header, r *http.Request, body request) answer {
 		return b.login(header, body)
 	case !b.authorized(r):
 		return refuse(http.StatusUnauthorized, "NoValidSession", "There is no valid session.")
+	case b.account.mustChange && r.Method != http.MethodDelete:
+		return b.routeUntilChanged(r, path, body)
 	case r.Method == http.MethodGet && b.everyOther("flaky"):
 		return refuse(http.StatusInternalServerError, "InternalError", "The request failed due to an internal error.")
 	case r.Method == http.MethodGet:
@@ -187,11 +191,6 @@ func (b *BMC) login(header http.Header, body request) answer {
 		header.Set("Location", b.url(s.path))
 	}
 	return answer{http.StatusCreated, object{"@odata.id": s.path, "Id": id, "Name": "Session", "UserName": body.UserName}}
-}
-
-func (b *BMC) checkPassword(user, password string) bool {
-	b.logins.Add(1)
-	return user == b.config.User && password == b.password()
 }
 
 func (b *BMC) authorized(r *http.Request) bool {

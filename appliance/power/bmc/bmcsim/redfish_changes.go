@@ -21,6 +21,10 @@ func (b *BMC) patch(path, ifMatch string, body request) answer {
 		return refuse(http.StatusPreconditionRequired, "PreconditionRequired", "The request needs an If-Match header.")
 	case ifMatch != "" && ifMatch != "*" && ifMatch != b.etag():
 		return refuse(http.StatusPreconditionFailed, "PreconditionFailed", "The ETag does not match.")
+	case path == accountPath:
+		return b.patchAccount(ifMatch, body)
+	case path == protocolsPath && body.IPMI != nil:
+		b.ipmiOff.Store(!body.IPMI.ProtocolEnabled)
 	case body.Boot != nil:
 		return b.patchBoot(path, *body.Boot)
 	case body.IndicatorLED == "Blinking" && b.has("plain-light"):

@@ -20,6 +20,7 @@ func (b *BMC) get(header http.Header, at, query string) answer {
 	if body == nil {
 		return notFound()
 	}
+	b.addVendor(at, body)
 	b.addMedia(at, body)
 	body["@odata.id"], body["Id"] = at, path.Base(at)
 	if body["Name"] == nil {
@@ -77,10 +78,21 @@ func (b *BMC) resource(at string) object {
 			"Managers":       b.link(rootPath + "/Managers"),
 			"Tasks":          b.link(rootPath + "/TaskService"),
 			"SessionService": b.link(rootPath + "/SessionService"),
+			"AccountService": b.link(accountServicePath),
 			"Links":          object{"Sessions": object{"@odata.id": sessionsPath}},
 		}
 	case rootPath + "/SessionService":
 		return object{"Sessions": b.link(sessionsPath)}
+	case accountServicePath:
+		return object{"Accounts": b.link(accountsPath)}
+	case accountsPath:
+		return b.collection(accountsPath+"/1", accountPath)
+	case accountsPath + "/1":
+		return object{"UserName": ""}
+	case accountPath:
+		return b.accountResource()
+	case usbLinkPath:
+		return b.usbLink()
 	case rootPath + "/Systems":
 		return b.collection(b.systemPaths()...)
 	case neighbourPath, boardPath, dpuPath:
@@ -107,9 +119,9 @@ func (b *BMC) resource(at string) object {
 	case rootPath + "/Managers":
 		return b.collection(managerPath)
 	case managerPath:
-		return object{"ManagerType": "BMC", "NetworkProtocol": b.link(managerPath + "/NetworkProtocol")}
-	case managerPath + "/NetworkProtocol":
-		return object{"IPMI": object{"ProtocolEnabled": b.ipmiPort != 0, "Port": b.ipmiPort}}
+		return object{"ManagerType": "BMC", "NetworkProtocol": b.link(protocolsPath)}
+	case protocolsPath:
+		return object{"IPMI": object{"ProtocolEnabled": b.ipmiPort != 0 && !b.ipmiOff.Load(), "Port": b.ipmiPort}}
 	case rootPath + "/TaskService":
 		return object{"Tasks": b.link(tasksPath)}
 	case tasksPath:
