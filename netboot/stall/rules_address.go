@@ -164,7 +164,7 @@ func (l evidence) twoMachines() (event.Stall, bool) {
 			at = l.all[len(l.all)-1].At
 		}
 		return event.Stall{ID: "two-machines", Text: "possible identity conflict: " + l.state.IDConflict, Since: at,
-			Hint: "check both machines, then resolve the conflict on the machine's page or with lpmos machine resolve"}, true
+			Hint: "check both machines, then resolve the ID conflict"}, true
 	}
 	uuid := map[pxe.Stage]event.Event{}
 	for _, s := range l.all {

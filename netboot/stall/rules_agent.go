@@ -76,7 +76,7 @@ func (l evidence) agentNeverSpoke() (event.Stall, bool) {
 	}
 	if system {
 		return event.Stall{ID: "agent-unheard", Since: l.seen[i].At, Text: fmt.Sprintf("booted and has an IP address, but the agent has not connected after %s", event.Duration(l.since(l.seen[i]))),
-			Hint: "check the console (lpmos machine console MACHINE) for the cause: TLS to the boot port may be blocked, or the agent may have another cluster's CA pin"}, true
+			Hint: "check the console for the cause: TLS to the boot port may be blocked, or the agent may have another cluster's CA pin"}, true
 	}
 	quiet := event.Duration(l.since(l.seen[i]))
 	if s, ok := l.last(event.StepScript); ok && s.Memory > 0 && s.Memory < agentMemory {
@@ -88,7 +88,7 @@ func (l evidence) agentNeverSpoke() (event.Stall, bool) {
 			Hint: "check the console. The agent is not signed for HTTPS boot: disable Secure Boot, or boot over PXE"}, true
 	}
 	return event.Stall{ID: "agent-never-spoke", Since: l.seen[i].At, Text: fmt.Sprintf("no activity for %s after loading the agent: possible causes are a kernel hang, less than 512 MB of memory or a missing NIC driver", quiet),
-		Hint: "check the console (lpmos machine console MACHINE, or a monitor) for a kernel panic, insufficient memory, a missing NIC driver or a link that is slow to come up"}, true
+		Hint: "check the console or a monitor for a kernel panic, insufficient memory, a missing NIC driver or a link that is slow to come up"}, true
 }
 
 // agentWaits finds an agent whose report cannot be recorded.
@@ -118,5 +118,5 @@ func (l evidence) agentSilent() (event.Stall, bool) {
 			Hint: "run the same lpmos install --ssh command again to resume. Do not reboot the machine: its disk may be partially written"}, true
 	}
 	return event.Stall{ID: "agent-silent", Since: l.state.AgentSpoke, Text: "the agent has not responded for " + event.Duration(quiet),
-		Hint: "check the console (lpmos machine console MACHINE): the machine lost power or its network link, or the agent stopped. The agent resumes automatically at the next network boot"}, true
+		Hint: "check the console: the machine lost power or its network link, or the agent stopped. The agent resumes automatically at the next network boot"}, true
 }

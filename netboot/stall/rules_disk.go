@@ -104,10 +104,10 @@ func (l evidence) neverCameUp() (event.Stall, bool) {
 	switch {
 	case ok && toDisk && told.At.After(l.state.Installed) && l.since(told) >= limit:
 		return event.Stall{ID: "never-came-up", Since: told.At, Text: fmt.Sprintf("was installed and started booting from the local disk, but the new OS has not reported its first boot after %s; %s", event.Duration(l.since(told)), before),
-			Hint: "use the console (lpmos machine console MACHINE) to check that the firmware finds the disk (boot order, RAID or NVMe driver, UEFI or BIOS) and that the OS boots and gets an IP address"}, true
+			Hint: "use the console to check that the firmware finds the disk (boot order, RAID or NVMe driver, UEFI or BIOS) and that the OS boots and gets an IP address"}, true
 	case !ok && l.now.Sub(l.state.Installed) >= rebootTime && slices.ContainsFunc(l.all, netboots):
 		return event.Stall{ID: "never-came-up", Since: l.state.Installed, Text: fmt.Sprintf("was installed %s ago, with no network activity from the firmware or the new OS since", event.Duration(l.now.Sub(l.state.Installed))),
-			Hint: "check the console (lpmos machine console MACHINE): the machine may be powered off, waiting for a keypress, or running without a network connection"}, true
+			Hint: "check the console: the machine may be powered off, waiting for a keypress, or running without a network connection"}, true
 	}
 	return event.Stall{}, false
 }

@@ -53,7 +53,7 @@ func (l evidence) answersNotAsked() (event.Stall, bool) {
 	}
 	return event.Stall{ID: "answers-not-asked", Since: last.At,
 		Text: fmt.Sprintf("the installer from boot profile %s has not downloaded its answer file after %s", installer.Profile, event.Duration(l.since(last))),
-		Hint: "check the console (lpmos machine console MACHINE): the installer may be using the wrong NIC, missing a driver, out of memory or waiting for input. To start over, run lpmos machine boot MACHINE agent and reboot the machine"}, true
+		Hint: "check the console: the installer may be using the wrong NIC, missing a driver, out of memory or waiting for input. To start over, boot the machine into the agent"}, true
 }
 
 // installerSilent finds an installer whose system should have reported by now.
@@ -68,11 +68,11 @@ func (l evidence) installerSilent() (event.Stall, bool) {
 	case restarted && l.since(told) >= diskMost:
 		return event.Stall{ID: "installer-silent", Since: told.At,
 			Text: fmt.Sprintf("rebooted to the local disk after running the installer from boot profile %s, but the OS has not reported its first boot after %s", installer.Profile, event.Duration(l.since(told))),
-			Hint: "check the console (lpmos machine console MACHINE): the installer may not have finished, the firmware may not detect the disk, or the OS may have no network connection"}, true
+			Hint: "check the console: the installer may not have finished, the firmware may not detect the disk, or the OS may have no network connection"}, true
 	case !restarted && l.now.Sub(installer.Since) >= installerTime:
 		return event.Stall{ID: "installer-silent", Since: installer.Since,
 			Text: fmt.Sprintf("the installer from boot profile %s started %s ago, but the OS has not reported its first boot", installer.Profile, event.Duration(l.now.Sub(installer.Since))),
-			Hint: "check the console (lpmos machine console MACHINE): the installer may be waiting for input, or unable to reach its package mirror or find the approved disk. To start over, run lpmos machine boot MACHINE agent and reboot the machine"}, true
+			Hint: "check the console: the installer may be waiting for input, or unable to reach its package mirror or find the approved disk. To start over, boot the machine into the agent"}, true
 	}
 	return event.Stall{}, false
 }

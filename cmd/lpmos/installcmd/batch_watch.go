@@ -145,7 +145,7 @@ func (p *batchProgress) show(b types.Batch, machines []types.Machine) {
 	for _, m := range machines {
 		phases[m.Phase]++
 		if m.Stall != nil {
-			p.once(m.ID, m.Stall.ID, m.Name+": STALLED: "+m.Stall.Text+"; next step: "+m.Stall.Hint)
+			p.once(m.ID, m.Stall.ID, m.Name+": STALLED: "+m.Stall.Text+"; next step: "+cli.StallHint(m.Stall.ID, m.Stall.Hint, m.Name))
 			if cli.IsTerminal(p.out) && p.printed[m.Stall.ID] == "" { // once for all machines with this stall
 				p.once(m.Stall.ID, "explained", "manual: "+cli.ManualAddress(p.cmd, cli.PageOfStall(m.Stall.ID)))
 			}

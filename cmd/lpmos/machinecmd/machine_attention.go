@@ -65,7 +65,7 @@ func showTroubles(w io.Writer, m types.Machine) {
 	}
 	if m.Stall != nil {
 		cli.Row(w, "STALLED", m.Stall.Text+", since "+cli.When(m.Stall.Since))
-		cli.Row(w, cli.Label(w, "next step"), m.Stall.Hint)
+		cli.Row(w, cli.Label(w, "next step"), cli.StallHint(m.Stall.ID, m.Stall.Hint, m.Name))
 	}
 	if m.Held != nil {
 		cli.Row(w, "HELD", m.Held.Reason+", since "+cli.When(m.Held.Since))

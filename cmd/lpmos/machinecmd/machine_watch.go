@@ -145,7 +145,7 @@ func (w *machineWatch) print(m types.Moment) error {
 		return err
 	}
 	if m.Hint != "" {
-		if _, err := fmt.Fprintf(cli.Folded(w.out), "%18s  next step: %s\n", "", m.Hint); err != nil {
+		if _, err := fmt.Fprintf(cli.Folded(w.out), "%18s  next step: %s\n", "", cli.StallHint(m.Stall, m.Hint, "MACHINE")); err != nil {
 			return err
 		}
 	}
