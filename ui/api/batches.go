@@ -24,6 +24,8 @@ func BatchView(st *fleet.State, b *fleet.Batch) types.Batch {
 	default:
 		v.State, v.Actions = "waiting", []string{"cancel"}
 	}
+	v.Summary = b.Summary()
+	v.ApprovedFailures, _ = st.ApprovedFailures(b)
 	countFirstBoots(&v, b)
 	addRollState(&v, b)
 	return v
@@ -73,6 +75,7 @@ func batchItem(st *fleet.State, b *fleet.Batch, i int) types.BatchItem {
 	view.AddFastBoot(&v, st.Machine(item.MachineID))
 	addTurn(&v, b, i)
 	if v.State == "failed" {
+		v.Cause = cmp.Or(v.Cause, v.Reason)
 		v.Reason = view.WithApproval(v.Reason, nil, st.Task(item.TaskID))
 	}
 	v.DisplayState = view.BatchItemState(&v, st)

@@ -130,6 +130,7 @@ func addRollState(v *types.Batch, b *fleet.Batch) {
 	case stop != nil:
 		v.Roll.Paused, v.Roll.Failure = true, stop.Machine+": "+stop.Reason()
 		v.Roll.Cause = string(stop.Cause)
+		v.Roll.MachineID = b.Items[stop.Place].MachineID
 		v.Roll.AwaitsApproval = !b.Roll.Paused
 		v.Roll.FixCommand = strings.Join(b.FixCommands(stop), "; ")
 		v.Roll.SkipCommand = b.SkipCommand()

@@ -11,6 +11,7 @@ import (
 // last is made. Each machine comes with its latest task, and all other tasks come last.
 func (s *Server) ListParts(p *view.Picture) (parts []func() view.SnapshotPart) {
 	present := s.Presenter()
+	present.Brief = true
 	present.Plan = nil // the list shows no plans
 	sent := 0
 	for machines := range slices.Chunk(present.UrgentFirst(p), view.PartRows) {

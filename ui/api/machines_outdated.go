@@ -15,7 +15,7 @@ import (
 
 // outdated says how a machine's OS lags behind its image and its preset. It names settings without their values,
 // which could be mistaken for those that are installed.
-func (s *Server) outdated(m *fleet.Machine) (o types.Outdated) {
+func (s *Server) outdated(m *fleet.Machine, brief bool) (o types.Outdated) {
 	if m.Installed == nil {
 		return o
 	}
@@ -33,8 +33,10 @@ func (s *Server) outdated(m *fleet.Machine) (o types.Outdated) {
 		names = append(names, topSetting(d.Field))
 	}
 	if len(names) > 0 {
-		o.Drift = fmt.Sprintf("the installed settings differ from preset %s in %s; %s",
-			drift.Preset, strings.Join(slices.Compact(names), ", "), driftAdvice(drift))
+		o.Drift = fmt.Sprintf("the installed settings differ from preset %s in %s", drift.Preset, strings.Join(slices.Compact(names), ", "))
+		if !brief {
+			o.Drift += "; " + driftAdvice(drift)
+		}
 	}
 	return o
 }

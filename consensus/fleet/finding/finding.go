@@ -82,6 +82,12 @@ func (w Wording) Text(f wire.Finding) string {
 	return text
 }
 
+// Cause is the part of Text that says what is wrong.
+func Cause(f wire.Finding) string {
+	what, _, _ := strings.Cut(current.template(f), "|")
+	return current.fill(what, f)
+}
+
 // WayOn is the part of Text that says what to do. It may be empty.
 func WayOn(f wire.Finding) string { return strings.Join(waysOn(f, nil), "; ") }
 

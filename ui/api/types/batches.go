@@ -152,25 +152,27 @@ type NewBatch struct {
 
 // Batch is a batch as people and scripts see it.
 type Batch struct {
-	ID         string           `json:"id"`
-	Image      string           `json:"image"`
-	Erase      wire.EraseMethod `json:"erase,omitempty" doc:"Erase method, for an erase-only batch"`
-	By         string           `json:"by"`
-	State      string           `json:"state" enum:"waiting,running,done" doc:"Batch state. waiting means that user action is required"`
-	Text       string           `json:"text" doc:"Summary, such as: 40 machines in 6 min 12 s, slowest web-17"`
-	Title      string           `json:"title,omitempty" doc:"Display title: Install or Erase, followed by the machine name if the batch has only one machine"`
-	Total      int              `json:"total"`
-	Up         int              `json:"up"`
-	Erased     int              `json:"erased,omitempty"`
-	Failed     int              `json:"failed" doc:"Number of failed, cancelled or skipped machines"`
-	Waiting    int              `json:"waiting" doc:"Number of machines waiting for approval or a network boot"`
-	FirstBy    string           `json:"first_by,omitempty" doc:"First approver, while a second approval is pending"`
-	Actions    []string         `json:"actions" doc:"Available actions: approve, reject and cancel, plus pause, resume and skip for a rollout"`
-	Roll       *RollState       `json:"roll,omitempty"`
-	Machines   []BatchItem      `json:"machines,omitempty" doc:"Machines in the batch. Omitted in lists and the event stream"`
-	TimeSpent  []TimeSpent      `json:"time_spent,omitempty" doc:"Time spent in each stage by the machines that finished writing or erasing, in stage order, with the total last. Omitted in lists and the event stream"`
-	CreatedAt  time.Time        `json:"created_at"`
-	FinishedAt time.Time        `json:"finished_at,omitzero"`
+	ID               string           `json:"id"`
+	Image            string           `json:"image"`
+	Erase            wire.EraseMethod `json:"erase,omitempty" doc:"Erase method, for an erase-only batch"`
+	By               string           `json:"by"`
+	State            string           `json:"state" enum:"waiting,running,done" doc:"Batch state. waiting means that user action is required"`
+	Text             string           `json:"text" doc:"Summary, such as: 40 machines in 6 min 12 s, slowest web-17"`
+	Summary          string           `json:"summary,omitempty" doc:"The counts and times of text, without warnings, causes or commands"`
+	ApprovedFailures int              `json:"approved_failures,omitempty" doc:"Number of failed tasks that are still approved, so that a network boot would erase disks"`
+	Title            string           `json:"title,omitempty" doc:"Display title: Install or Erase, followed by the machine name if the batch has only one machine"`
+	Total            int              `json:"total"`
+	Up               int              `json:"up"`
+	Erased           int              `json:"erased,omitempty"`
+	Failed           int              `json:"failed" doc:"Number of failed, cancelled or skipped machines"`
+	Waiting          int              `json:"waiting" doc:"Number of machines waiting for approval or a network boot"`
+	FirstBy          string           `json:"first_by,omitempty" doc:"First approver, while a second approval is pending"`
+	Actions          []string         `json:"actions" doc:"Available actions: approve, reject and cancel, plus pause, resume and skip for a rollout"`
+	Roll             *RollState       `json:"roll,omitempty"`
+	Machines         []BatchItem      `json:"machines,omitempty" doc:"Machines in the batch. Omitted in lists and the event stream"`
+	TimeSpent        []TimeSpent      `json:"time_spent,omitempty" doc:"Time spent in each stage by the machines that finished writing or erasing, in stage order, with the total last. Omitted in lists and the event stream"`
+	CreatedAt        time.Time        `json:"created_at"`
+	FinishedAt       time.Time        `json:"finished_at,omitzero"`
 }
 
 // BatchItem is one machine of a batch.
@@ -182,6 +184,8 @@ type BatchItem struct {
 	State     string `json:"state" enum:"waiting,running,written,up,erased,failed,left_out"`
 	Reason    string `json:"reason,omitempty"`
 	ShutDown  bool   `json:"shut_down,omitempty" doc:"Whether the machine is still down after being shut down for a task that was then cancelled"`
+
+	Cause string `json:"cause,omitempty" doc:"Why the machine failed: the reason without warnings or commands"`
 
 	DisplayState string `json:"display_state,omitempty" doc:"State for display. While the task is open, this is the machine's phase"`
 

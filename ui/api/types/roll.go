@@ -26,6 +26,7 @@ type RollState struct {
 	Paused         bool   `json:"paused,omitempty" doc:"Whether the rollout is paused. No more machines are shut down until it is resumed"`
 	Failure        string `json:"failure,omitempty" doc:"Failure that stopped the rollout"`
 	Cause          string `json:"cause,omitempty" doc:"The kind of failure, such as protected, image_replaced or off. More may be added"`
+	MachineID      string `json:"machine_id,omitempty" doc:"Machine that stopped the rollout"`
 	AwaitsApproval bool   `json:"awaits_approval,omitempty" doc:"Whether the rollout resumes automatically once the next machines are approved"`
 	FixCommand     string `json:"fix_command,omitempty" doc:"Shell command that resumes the rollout"`
 	SkipCommand    string `json:"skip_command,omitempty" doc:"Shell command that skips the blocking machines and resumes the rollout"`

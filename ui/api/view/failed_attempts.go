@@ -8,8 +8,29 @@ import (
 	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/fleet/finding"
 	"github.com/lpmos/lpmos/ui/api/types"
 )
+
+// statusText words the description of a phase for the CLI or for the dashboard. m and t may be nil.
+func (l Presenter) statusText(phase types.Phase, text string, m *fleet.Machine, t *fleet.Task) string {
+	isRefusal := t != nil && t.Refusal != nil && text == t.Problem
+	switch {
+	case l.Brief && isRefusal:
+		return finding.Cause(*t.Refusal)
+	case !l.Brief && phase == types.PhaseFailed:
+		return WithApproval(text, m, t)
+	}
+	return text
+}
+
+// forCLI returns advice that names a command, or "" for the dashboard.
+func (l Presenter) forCLI(advice string) string {
+	if l.Brief {
+		return ""
+	}
+	return advice
+}
 
 // WithApproval adds a warning to the text of a failure that has not ended the approval. m and t may be nil.
 func WithApproval(failure string, m *fleet.Machine, t *fleet.Task) string {

@@ -151,8 +151,7 @@ func bootPhase(n *fleet.NextBoot) (types.Phase, string) {
 	return types.PhaseQueued, "will boot profile " + n.Profile + " once, " + n.Waits()
 }
 
-// MachinePhase returns a machine's phase and its description. The only time of day in it is the expiry of an
-// approval, in UTC.
+// MachinePhase returns a machine's phase and its description.
 func MachinePhase(m *fleet.Machine, t *fleet.Task, p *wire.Progress, v types.InstallVerdict) (types.Phase, string) {
 	phase, text := workPhase(m, t, p, v)
 	idle := phase == types.PhaseDiscovered || phase == types.PhaseInstalled || phase == types.PhaseErased
@@ -168,11 +167,7 @@ func MachinePhase(m *fleet.Machine, t *fleet.Task, p *wire.Progress, v types.Ins
 		text = "out of service: " + m.OutOfService
 	}
 	phase, text = withFastBoot(m, phase, text)
-	phase, text = withPower(m, t, phase, text)
-	if phase == types.PhaseFailed {
-		text = WithApproval(text, m, t)
-	}
-	return phase, withAccount(m, text)
+	return withPower(m, t, phase, text)
 }
 
 // workPhase derives a machine's phase from its task or, failing that, from its disk.

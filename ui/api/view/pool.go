@@ -27,7 +27,7 @@ func (l Presenter) Member(m *fleet.Machine, t *fleet.Task, verdict types.Install
 	case fleet.PoolReturning:
 		v.State, v.Problem = types.MemberReturning, l.returnProblem(m, t)
 	default:
-		v.State, v.Problem = types.MemberFree, whyUnavailable(m, t, verdict)
+		v.State, v.Problem = types.MemberFree, l.whyUnavailable(m, t, verdict)
 		if v.Problem != "" {
 			v.State = types.MemberUnavailable
 		}
@@ -46,13 +46,14 @@ func Allocation(a *fleet.Allocation) *types.Allocation {
 }
 
 // whyUnavailable adds to the rule's reasons those that only a node can see. Nobody is handed a bad machine.
-func whyUnavailable(m *fleet.Machine, t *fleet.Task, verdict types.InstallVerdict) string {
-	if err := m.CheckHandOut(t); err != nil {
-		return cmp.Or(m.CheckMissingDisks(), err).Error()
+func (l Presenter) whyUnavailable(m *fleet.Machine, t *fleet.Task, verdict types.InstallVerdict) string {
+	if m.CheckHandOut(t) != nil {
+		return l.handOutProblem(m, t)
 	}
 	needsBMC := m.IsOff() || !m.RunsAgent()
 	if needsBMC && m.Power.Problem != nil {
-		return "cannot power on: " + fleet.DisplayText(m.Power.Problem.Text) + "; fix the problem, then run lpmos machine power " + m.Name + " status"
+		return "cannot power on: " + fleet.DisplayText(m.Power.Problem.Text) +
+			l.forCLI("; fix the problem, then run lpmos machine power "+m.Name+" status")
 	}
 	if verdict.Summary() != types.VerdictReady {
 		return verdict.Text
@@ -60,27 +61,41 @@ func whyUnavailable(m *fleet.Machine, t *fleet.Task, verdict types.InstallVerdic
 	return ""
 }
 
+// handOutProblem describes a member that has missing disks or fails CheckHandOut.
+func (l Presenter) handOutProblem(m *fleet.Machine, t *fleet.Task) string {
+	isBusy := (t != nil && t.Open()) || m.NextBoot != nil || m.EveryBoot != nil
+	switch {
+	case !l.Brief:
+	case len(m.MissingDisks) > 0:
+		return l.unsettled(m, t)
+	case m.NeedsPoolApproval():
+		return "its disks require admin approval"
+	case !m.IsPutAside() && m.IDConflict == "" && !isBusy:
+		return "its disks may have been written to"
+	}
+	return cmp.Or(m.CheckMissingDisks(), m.CheckHandOut(t)).Error()
+}
+
 // returnProblem says why a returning machine will not come free by itself, or "".
 func (l Presenter) returnProblem(m *fleet.Machine, t *fleet.Task) string {
 	in := m.Membership
-	again := "; an admin can retry with lpmos machine return " + m.Name
+	again := l.forCLI("; an admin can retry with lpmos machine return " + m.Name)
 	switch {
 	case t.IsErasing() && (m.IsOff() || l.Lost(m, t)):
 		return "the machine stopped responding during the erase; reboot it to resume erasing"
 	case t.IsErasing():
 		return ""
-	case len(m.MissingDisks) > 0:
-		return m.CheckMissingDisks().Error()
-	case m.NeedsPoolApproval() || m.IsPutAside() || m.IDConflict != "":
-		return m.CheckHandOut(t).Error()
+	case len(m.MissingDisks) > 0 || m.NeedsPoolApproval() || m.IsPutAside() || m.IDConflict != "":
+		return l.handOutProblem(m, t)
 	case in.EraseTask == "":
 		return ""
 	case t != nil && t.Status == wire.StatusCompleted && t.Spec.OnlyErases():
-		return "the erase certificate has a warning or does not cover all approved disks; review it with lpmos machine certificate " + m.Name + ", then run lpmos pool approve " + in.Pool
+		return "the erase certificate has a warning or does not cover all approved disks" +
+			l.forCLI("; review it with lpmos machine certificate "+m.Name+", then run lpmos pool approve "+in.Pool)
 	case t == nil || !t.Open():
 		return "the erase did not finish" + again
 	case t.Undecided():
-		return "the erase is waiting for admin approval; see lpmos task show " + t.ID
+		return "the erase is waiting for admin approval" + l.forCLI("; see lpmos task show "+t.ID)
 	case t.NotStarted || m.Held != nil || l.Now.Sub(t.UpdatedAt) > startWait:
 		return "the machine did not boot into the agent to be erased" + again
 	case !m.HasBMC() && m.NeedsNetboot(t):
@@ -104,7 +119,7 @@ func (l Presenter) unsettled(m *fleet.Machine, t *fleet.Task) string {
 	case state == fleet.PoolReturning:
 		return l.returnProblem(m, t)
 	case m.NeedsPoolApproval() || state == fleet.PoolFree && m.HoldersData:
-		return m.CheckHandOut(t).Error()
+		return l.handOutProblem(m, t)
 	}
 	return ""
 }

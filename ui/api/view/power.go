@@ -167,6 +167,7 @@ func AddPower(v *types.BatchItem, st *fleet.State) {
 	_, v.Reason = withPower(m, t, types.PhaseQueued, v.Reason)
 	switch {
 	case m.Power.Failed() != nil:
+		v.Cause = v.Reason
 		v.State, v.Reason = "failed", strings.TrimSpace(v.Reason+". "+failureHint(m, t))
 	case m.Power.Request.Switches() || m.Power.Netbooting():
 		v.State = "running"

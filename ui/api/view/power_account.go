@@ -25,6 +25,7 @@ func accountView(m *fleet.Machine) *types.BMCAccount {
 	case fleet.AccountWaiting:
 		v.Hint = "The machine is not running the agent. Run lpmos machine boot " + m.Name + " agent, then boot the machine from the network."
 	case fleet.AccountFailed:
+		v.Cause = a.Cause
 		v.Hint = accountHint(a.Cause, m.Name)
 	}
 	return v

@@ -35,7 +35,7 @@ type Presenter struct {
 	// DHCPStopped, if set, is fleet.DHCPStopped.
 	DHCPStopped func(ip string) bool
 	// Outdated, if set, compares a machine's OS with its image and its preset.
-	Outdated func(*fleet.Machine) types.Outdated
+	Outdated func(m *fleet.Machine, brief bool) types.Outdated
 	// MissingKey, if set, explains why no recovery key opens a machine's encrypted OS.
 	MissingKey func(*fleet.Machine) string
 	// Standards, if set, are part of every verdict.
@@ -44,6 +44,8 @@ type Presenter struct {
 	SkipHardware bool
 	// SkipDetails leaves out the costly parts of Machine.Summary that no filter reads: disk contents and the NIC count.
 	SkipDetails bool
+	// Brief leaves the CLI's advice out of status texts. The dashboard has buttons, and its own warning of an approval.
+	Brief bool
 
 	Copies *CopyFinder
 	BMCs   interface {
@@ -77,9 +79,7 @@ func (l Presenter) Task(t *fleet.Task, m *fleet.Machine) types.Task {
 		if t.Open() {
 			v.Phase, v.PhaseText = withPower(m, t, v.Phase, v.PhaseText)
 		}
-		if v.Phase == types.PhaseFailed {
-			v.PhaseText = WithApproval(v.PhaseText, nil, t)
-		}
+		v.PhaseText = l.statusText(v.Phase, v.PhaseText, nil, t)
 		if phase, text := l.ImageWait(m, t); text != "" && t.Open() {
 			v.Phase, v.PhaseText = phase, text
 		}
@@ -157,7 +157,7 @@ func (l Presenter) Machine(m *fleet.Machine, t *fleet.Task) types.Machine {
 	v.Verdict = l.Verdict(m, t)
 	v.CurrentAddress = l.Address(m, t)
 	if l.Outdated != nil {
-		v.Outdated = l.Outdated(m)
+		v.Outdated = l.Outdated(m, l.Brief)
 	}
 	v.Revocation = revocationOf(m)
 	v.AutoBootloader = autoBootloader(m)
@@ -244,7 +244,8 @@ func (l Presenter) phase(m *fleet.Machine, t *fleet.Task, v types.InstallVerdict
 	if t != nil {
 		p = l.Progress(t)
 	}
-	return MachinePhase(m, t, p, v)
+	phase, text := MachinePhase(m, t, p, v)
+	return phase, withAccount(m, l.statusText(phase, text, m, t))
 }
 
 // FullMachine is the view of one machine with its boot events.

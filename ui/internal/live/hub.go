@@ -205,7 +205,7 @@ func (h *Hub) lost(p *view.Picture) map[string]string {
 			lost[m.ID] += "; " + v.Text
 		}
 		// A new image or preset makes a machine outdated without one too.
-		if outdated := present.Outdated(m); outdated != (types.Outdated{}) {
+		if outdated := present.Outdated(m, false); outdated != (types.Outdated{}) {
 			lost[m.ID] += "; " + outdated.OldImage + outdated.Drift
 		}
 		if stall := present.StallOf(m.IDs.MACs...); stall != nil {

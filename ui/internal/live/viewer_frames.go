@@ -79,6 +79,7 @@ func (v *viewer) messageOf(u *change, p *pair, kind fleet.EventType, index uint6
 		// The presenter is made from the key and not from the caller, so nothing else of one viewer's
 		// rights can reach another.
 		present := v.hub.api.Presenter()
+		present.Brief = key.list
 		if key.secrets {
 			present.Role = people.Admin
 		}
