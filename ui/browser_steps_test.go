@@ -128,6 +128,10 @@ func (r *rack) askBMC(m *fleet.Machine, step string) {
 		note.Problem = &fleet.PowerProblem{Kind: fleet.ProblemCertificate, Text: "the BMC's certificate has changed", Seen: string(people.HashSecret("m-1"))}
 	case "bmc-fails":
 		note.Step, note.Problem = fleet.PowerCheck, &fleet.PowerProblem{Text: "its BMC refuses the password"}
+	case "bmc-wrong-password":
+		note.Problem = &fleet.PowerProblem{Kind: fleet.ProblemPassword,
+			Text: `the BMC rejected the username or password: "Invalid username or password" (HTTP 401)`,
+			Hint: "Correct the password. As an admin, run: lpmos machine bmc " + m.Name + " --user USER --ask-password"}
 	}
 	r.do(note)
 }

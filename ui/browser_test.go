@@ -117,6 +117,7 @@ type rackArgs struct {
 	Members      map[string]wire.MemberState // by serial
 	Status       *roster.Status
 	DoctorReport *types.DoctorReport
+	Unregistered []types.UnregisteredImage
 }
 
 func command(run func(*http.Request, rackArgs) any) http.HandlerFunc {
@@ -155,6 +156,7 @@ func startRack(t *testing.T, a rackArgs) string {
 	}})
 	cfg := Config{API: netreporttest.With(r.Config()), Static: os.DirFS("static"), Reload: true, Manual: os.DirFS(".."), Limits: Limits{Slow: 300 * time.Millisecond}}
 	cfg.API.Contact = r
+	cfg.API.Unregistered = &storedImages{images: a.Unregistered}
 	cfg.API.Examine = func(context.Context) types.DoctorReport { return *r.examination.Load() }
 	u, err := New(cfg)
 	if err != nil {

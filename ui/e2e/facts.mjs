@@ -14,6 +14,6 @@ for (const row of store.rows.values()) {
   const status = row.status(store.now(), { role: 'admin' });
   console.log([row.name, row.state, row.mac, row.machine.summary.disk_count ?? 0, ...needs, status].join(' '));
 }
-for (const group of problemGroups(store.stats, true)) {
+for (const group of problemGroups(store, true)) {
   console.log(`${group.title} (${group.count}). ${group.lines[0].name}: ${group.lines[0].text}`);
 }

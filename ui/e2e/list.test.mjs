@@ -210,7 +210,7 @@ test('a batch is one line, and its end a notification for those who asked', asyn
   await page.click('#notify');
   await node.step('up', ['m-1', 'm-2']);
   const { text } = await node.api(`batches/${id}`);
-  await see(`#batches [data-state=done] :text-is("${text}")`);
+  await page.waitForSelector('#batches', { state: 'hidden' });
   await page.clock.fastForward(5000);
   assert.deepEqual(await page.evaluate(() => window.told), [`Batch finished: ${text}.`]);
 });

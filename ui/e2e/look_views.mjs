@@ -1,5 +1,6 @@
 // The views of which look.mjs takes pictures, and the nodes that they need.
 import { act } from './act.mjs';
+import { startIncidents, startRestored } from './failure_racks.mjs';
 import { edit, furnish } from './furnish.mjs';
 import { labViews } from './look_lab.mjs';
 import { startNode, unknown } from './node.mjs';
@@ -71,6 +72,8 @@ const pooled = once(async () => {
   return node;
 });
 
+const incidents = once(startIncidents);
+
 const rows = 'tr[data-key]';
 const page = (at, ready = '#page .card', node = busy) => ({ node, at, ready });
 const selectAll = (p) => p.check('th.c-pick input');
@@ -82,6 +85,10 @@ const menu = (base, button) => ({ ...base, each: async (p) => {
   if (await p.isHidden(button)) return; // a phone has no columns to choose
   await p.click(button);
   await p.waitForSelector(':popover-open');
+} });
+const batchPage = (start) => ({ ...page('#/', rows, start), then: async (p, node) => {
+  await p.goto(`${node.url}#/b/${node.batch.id}`);
+  await p.waitForSelector('.phases');
 } });
 const list = page('#/', rows);
 const network = page('#/network', '.subnets table');
@@ -124,9 +131,15 @@ export const views = {
     await p.selectOption('#f-image', 'debian-12');
   }, 'dialog [aria-busy=false] [data-machine=m-4]'),
   batch: { ...page('#/overview', '[data-part=batches] a'), then: async (p) => { await p.click('[data-part=batches] a'); await p.waitForSelector('#page table'); } },
-  rollout: { ...page('#/', rows, startRollout), then: async (p, node) => { await p.goto(`${node.url}#/b/${node.batch.id}`); await p.waitForSelector('.phases'); } },
+  rollout: batchPage(startRollout),
+  'failed-overview': page('#/overview', '[data-kind=stalled]', incidents),
+  'failed-list': page('#/', rows, incidents),
+  'failed-batch': batchPage(incidents),
+  'failed-rollout': batchPage(() => startIncidents({ at_a_time: 2 })),
+  ...Object.fromEntries(['reinstall', 'os', 'certificate', 'plan', 'boot'].map((name, i) => [`failed-${name}`, page(`#/m/m-${i + 1}`, '.notes .note', incidents)])),
   pools: page('#/pools', '#page table', pooled),
   images: page('#/images', '#catalog button'),
+  'images-unregistered': { ...page('#/images', '.unregistered-images td', startRestored), each: (p) => p.locator('.unregistered-images').scrollIntoViewIfNeeded() },
   presets: page('#/presets', '[data-preset]'),
   network,
   'network-large': dialog(network, async (p) => {

@@ -126,21 +126,6 @@ test('a task without a machine has the same page', async () => {
   await sees('[data-panel=summary] .state', 'cancelled');
 });
 
-test('a failed BMC offers a button where the node names a command', async () => {
-  const rack = await startRunning(1);
-  await rack.api('machines/m-1/power', { action: 'cycle', shutdowns: 1 });
-  await rack.step('bmc-fails', ['m-1']);
-  // A node in memory has no driver that would give this advice.
-  const advise = (_, value) => (value?.problem && value.driver ? { ...value, hint: 'As an admin: lpmos machine bmc web-1 --ask-password' } : value);
-  await page.routeWebSocket(`${rack.url.replace('http', 'ws')}**`, (ws) => {
-    ws.connectToServer().onMessage((frame) => ws.send(JSON.stringify(JSON.parse(frame, advise))));
-  });
-  await page.goto(`${rack.url}#/m/m-1`);
-  await page.click('.power-problem [data-act=bmc]');
-  await sees('dialog h2', 'BMC settings for k8s-worker');
-  assert.doesNotMatch(await page.textContent('.power-problem'), /lpmos/);
-});
-
 test('the review begins with the outcome, and without an image leads to the images', async () => {
   const rack = await startNode({ machines: 1, phase: 'discovered' });
   await page.setViewportSize({ width: 390, height: 700 });

@@ -110,7 +110,7 @@ test('a concurrent change is previewed again, and its other settings are kept', 
 test('a relayed network is added from its notice, allows another relay, and is removed', async (t) => {
   const drops = [unknownRelay, { ...unknownRelay, node: 'n2' }, unlistedRelay, routineDrop];
   const { node, page } = await visit(t, (p) => mockDrops(p, drops));
-  await sees(page, '[data-kind=unknown-relay]', /Fix: lpmos network add.*4 requests on n1, 4 requests on n2/);
+  await sees(page, '[data-kind=unknown-relay]', /^(?!.*lpmos network).*4 requests on n1, 4 requests on n2/);
   assert.ok(await page.isHidden('[data-kind=malformed]'));
   await page.click('summary:has-text("normal operation")');
   await sees(page, '[data-kind=malformed]', '<b>malformed</b>');

@@ -13,8 +13,8 @@ async function call(url, body, method = body && 'POST') {
 export const unknown = { machine: 4080, mac: '52:54:00:00:0f:f0', address: '10.77.40.180' };
 
 /** Starts a node with machines m-1, m-2, …: all in one phase, or else in every phase by turns. With noImages it has nothing at all. */
-export async function startNode({ machines, phase, noImages }) {
-  const url = await call(starter, { machines, phase, noImages });
+export async function startNode({ machines, phase, noImages, unregistered }) {
+  const url = await call(starter, { machines, phase, noImages, unregistered });
   const run = (command, args = {}) => call(`${url}test/${command}`, args);
   const api = (path, body, method) => call(`${url}api/v1/${path}`, body, method);
   return {

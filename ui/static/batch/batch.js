@@ -2,7 +2,7 @@
 // The page of one batch: how far it is, and what became of each machine.
 
 import { api, Refused } from '../client/api.js';
-import { cancelQuestion, machines, run } from './actions.js';
+import { cancelQuestion, machines, run, someOf } from './actions.js';
 import { ask, errorNote } from '../lib/dialogs.js';
 import { follow } from '../client/follow.js';
 import { h, keep, state, table } from '../lib/html.js';
@@ -14,7 +14,7 @@ import { rollAdvice, rollSteps } from './roll.js';
 import { timeCard } from './time.js';
 import { downloads } from '../install/sources.js';
 import { styles } from '../lib/styles.js';
-import { stamp } from '../lib/text.js';
+import { plural, stamp } from '../lib/text.js';
 import { consoleLink } from '../machine/timeline.js';
 
 /** @import { App } from '../main.js' */
@@ -57,12 +57,13 @@ export class Page {
     this.main = h('span.main-action.actions');
     this.more = menu('More', () => this.menuItems(), { name: 'More actions' });
     this.wrong = h('div');
+    this.approved = h('p.note.approved', { hidden: true });
     this.summary = h('div.card.batch-summary', { hidden: true }, this.about, this.downloads);
     this.time = h('div.batch-time');
     this.list = h('div.card.batch-rows', { hidden: true });
     const crumb = h('a.crumb', { href: app.listHash }, '← Machines');
     root.replaceChildren(h('article.sheet.many', null,
-      pageHead({ crumb, title: this.heading, says: [this.says, manual('installing#follow-stop-or-retry', 'About batches')], actions: [this.main, this.more] }), this.wrong, this.summary, this.list, this.time));
+      pageHead({ crumb, title: this.heading, says: [this.says, manual('installing#follow-stop-or-retry', 'About batches')], actions: [this.main, this.more] }), this.wrong, this.summary, this.approved, this.list, this.time));
     this.more.hidden = true;
     // What becomes of a fast boot changes only the machine.
     const fastBooted = (/** @type {API.Machine|undefined} */ machine) => machine && this.items.some((item) => item.fast_boot_text && item.machine_id === machine.id);
@@ -99,7 +100,12 @@ export class Page {
     this.summary.hidden = this.list.hidden = this.more.hidden = false;
     keep(this.says, b.finished_at, () => [`Started by ${b.by} at ${stamp(b.created_at, store.now())}`, b.finished_at && `, finished at ${stamp(b.finished_at, store.now())}`, '. ']);
     const counts = Object.keys(looks).map((name) => ({ name, count: items.filter((item) => tally(item) === name).length })).filter(({ count }) => count);
-    keep(this.about, [b.text, b.roll, counts], () => [rollAdvice(b.roll) ?? h('h2', null, b.text), shares(counts),
+    const why = this.app.why('holder'), stopActions = b.roll?.cause === 'user_data_failed' ? ['cancel'] : ['skip'];
+    const approved = items.filter((item) => item.state === 'failed' && this.row(item)?.task?.status === 'approved');
+    keep(this.approved, [approved, why], () => approved.length > 0 && approvedNote(this.app, approved, why));
+    this.approved.hidden = approved.length === 0;
+    keep(this.about, [b.summary, b.roll, counts, why], () => [
+      b.roll?.failure ? rollAdvice(b.roll, this.menuButtons(stopActions)) : h('h2', null, b.summary, b.roll?.paused && '; paused'), shares(counts),
       b.roll?.failure && h('p.batch-legend', null, counts.toReversed().map(({ name, count }) => state(looks[name][0], `${count} ${looks[name][1]}`)))]);
     keep(this.time, [b.time_spent], () => b.time_spent && timeCard(b.time_spent, items));
     this.paintMain();
@@ -114,7 +120,9 @@ export class Page {
     items.forEach((item, i) => {
       const row = this.row(item), [sign, bar, doing] = this.cells[i];
       const [phase, word] = lookOf(item, row?.phase);
-      const percent = row?.working ? Math.round(row.percent) : null, says = row?.stall?.text || item.reason || withFastBoot(row?.says, item);
+      const percent = row?.working ? Math.round(row.percent) : null;
+      const cause = item.cause || item.reason, isInNote = item.machine_id === b.roll?.machine_id && cause && b.roll.failure?.endsWith(cause);
+      const says = row?.stall?.text || (isInNote ? 'stopped the rollout' : cause) || withFastBoot(row?.says, item);
       keep(sign, word, () => state(phase, word));
       sign.closest('tr')?.classList.toggle('has-failed', item.state === 'failed');
       keep(bar, [item.state, item.phase, item.reason, item.took_ms, percent], () => phaseBar(phases, item, percent));
@@ -139,6 +147,13 @@ export class Page {
       { type: 'button', disabled: Boolean(step.why), title: step.why, data: { act: step.act }, onclick: () => this.nextSteps().find(({ act }) => act === step.act)?.run?.() }, step.label)));
   }
 
+  /** Buttons for those of the actions that are in the menu. @param {string[]} actions @returns {HTMLElement[]} */
+  menuButtons(actions) {
+    const find = (/** @type {string} */ act) => /** @type {import('../lib/menu.js').Item[]} */ (this.menuItems()).find((item) => item?.act === act);
+    return actions.flatMap((act) => find(act) ?? []).map(({ act = '', label, why }) => h('button.small',
+      { type: 'button', disabled: Boolean(why), title: why, onclick: () => find(act)?.run?.() }, label));
+  }
+
   /** @returns {import('../lib/menu.js').Items} */
   menuItems() {
     const { actions, erase } = /** @type {API.Batch} */ (this.batch);
@@ -158,6 +173,13 @@ export class Page {
       actions.includes('cancel') && { label: 'Cancel remaining tasks…', hint: 'Stop all unfinished tasks, even during a disk write', act: 'cancel', why, risky: true, run: cancel },
     ];
   }
+}
+
+/** The button cancels only these tasks, so running installs continue. @param {App} app @param {API.BatchItem[]} items @param {string} why */
+function approvedNote(app, items, why) {
+  const onclick = () => run(app, 'cancel', items.map((item) => item.machine_id));
+  return [`${plural(items.length, 'failed task is', 'failed tasks are')} still approved. Booting ${someOf(items.map((item) => item.name))} will erase data. `,
+    h('button.small', { type: 'button', disabled: Boolean(why), title: why, onclick }, `Cancel ${plural(items.length, 'task', 'tasks')}…`)];
 }
 
 /** The machines by state, as one bar that fills from the left. The heading says the same in words. @param {{name: string, count: number}[]} counts */

@@ -40,16 +40,24 @@ export function rollSteps({ id, actions }, why) {
   }));
 }
 
-/**
- * Why a rollout has stopped, and how to continue it.
- * @param {{failure?: string, cause?: string, fix_command?: string, skip_command?: string}} [roll]
- */
-export function rollAdvice(roll) {
-  if (!roll?.failure) return null;
-  return h('div.note.bad.batch-stop', null, h('h2', null, 'Rollout stopped'), h('p', null, roll.failure),
-    roll.cause === 'user_data_failed' && h('p', null, 'If the user data is wrong, cancel the batch. Otherwise, fix the machine and accept it on its page.'),
-    h('details', null, h('summary', null, 'How to continue'),
-      h('p', null, 'Fix the cause and choose Resume, or choose More > Skip and continue. On the command line:'),
-      roll.fix_command && h('p', null, 'To continue: ', h('code', null, roll.fix_command)),
-      h('p', null, 'To skip: ', h('code', null, roll.skip_command))));
+const approveAgain = 'Review and approve the remaining machines.';
+
+/** The next step for each cause of a stop. @type {Record<string, string>} */
+const stopAdvice = {
+  protected: 'Unprotect the machine and approve it again, or skip it.',
+  out_of_service: 'Return the machine to service and approve it again, or skip it.',
+  unapproved: approveAgain,
+  image_replaced: approveAgain,
+  needs_second: 'Another admin must review and approve the batch.',
+  off: 'Power on the machine and resume the rollout, or skip it.',
+  user_data_failed: 'If the user data is wrong, cancel the batch. Otherwise, fix the machine and accept it on its page.',
+  user_data_running: 'Wait for the user data to finish, then resume the rollout.',
+};
+
+/** Why a rollout has stopped, and how to continue it. @param {import('../types.js').RollState} roll @param {HTMLElement[]} buttons */
+export function rollAdvice({ failure, cause = '', machine_id: id }, buttons) {
+  const retry = ['failed', 'not_started', 'not_shut_down'].includes(cause) ? ', retry the machine' : '';
+  return h('div.note.bad.batch-stop', null, h('h2', null, 'Rollout stopped'), h('p', null, `${failure}.`),
+    h('p', null, h('b', null, 'What to do: '), stopAdvice[cause] ?? `Fix the cause${retry} and resume the rollout, or skip the machine.`),
+    h('div.actions', null, h('a.button.small', { href: `#/m/${id}` }, 'Open machine'), buttons));
 }

@@ -60,7 +60,7 @@ export const api = {
   addUser: (/** @type {any} */ body) => call('POST', '/users', body),
   changeUser: (/** @type {string} */ u, /** @type {any} */ change) => call('PATCH', `/users/${id(u)}`, change),
   removeUser: (/** @type {string} */ u) => call('DELETE', `/users/${id(u)}`),
-  tokens: () => call('GET', '/tokens'),
+  tokens: () => call('GET', '/tokens?expired=true'),
   addToken: (/** @type {any} */ body) => call('POST', '/tokens', body),
   removeToken: (/** @type {string} */ t) => call('DELETE', `/tokens/${id(t)}`),
   network: () => call('GET', '/network'),

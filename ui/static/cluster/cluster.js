@@ -102,7 +102,8 @@ export class Page {
       h('b', { title: m.id }, link ? h('a', { href: m.dashboard }, m.name) : m.name), h('div.soft.mono', null, m.address)]);
     setText(region, m.region);
     keep(role, [roleOf(m), m.promoted], () => [roleSign(roleOf(m)), m.promoted && h('div.soft', null, 'promoted')]);
-    const trouble = (silent && since) || (m.lagging && 'lagging') || (m.no_leader && 'disconnected');
+    const hasAlarm = m.described?.problems?.some((p) => p.kind === 'alarm'); // the banner has its text
+    const trouble = (silent && since) || (m.lagging && 'lagging') || (m.no_leader && 'disconnected') || (hasAlarm && 'alarm');
     keep(reached, [here, trouble, m.warnings], () => [
       trouble ? state('lost', trouble) : state('installed', here ? words.here : words.reached),
       m.warnings.map((/** @type {string} */ w) => h('div.warn', null, w))]);

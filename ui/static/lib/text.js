@@ -160,6 +160,10 @@ export function localTimes(sentence, now) {
   return sentence.replace(/(\d{4}-\d\d-\d\d) (\d\d:\d\d:\d\d) UTC/g, (all, day, time) => stamp(`${day}T${time}Z`, now) || all);
 }
 
+/** @param {import('../types.js').Batch} b */
+export const batchText = (b) => [b.summary, b.roll?.paused && (b.roll.failure ? 'stopped' : 'paused'),
+  b.approved_failures && `${b.approved_failures} still approved`].filter(Boolean).join('; ');
+
 /**
  * Why this user cannot give the second approval, or "".
  * @param {string|undefined} firstBy @param {{name: string, role: string}|null} who

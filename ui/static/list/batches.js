@@ -1,15 +1,15 @@
-// Batches, one line each above the list: the open ones, and the one that finished last.
+// The open batches, one line each above the list. The Overview has the finished ones.
 
 import { $, setAttrs, setText } from './columns.js';
 import { h } from '../lib/html.js';
 import { styles } from '../lib/styles.js';
-import { plural, secondBar, stamp, when } from '../lib/text.js';
+import { batchText, plural, secondBar, stamp, when } from '../lib/text.js';
 
 /** @import * as API from '../types.js' */
 
 await styles('list/parts.css');
 
-const states = ['waiting', 'running', 'done'];
+const states = ['waiting', 'running'];
 /** Further lines are shown on request. */
 const mostLines = 4;
 
@@ -32,7 +32,7 @@ export class BatchLines {
     if (!tick && !this.#stale) return;
     this.#stale = false;
     const { batches } = this.app.store;
-    if (!held) this.#arrange([...batches.values()]);
+    if (!held) this.#arrange([...batches.values()].filter((b) => b.state !== 'done'));
     if (tick && this.#lines.size) this.written = disksWritten(this.app.store.rows);
     for (const [id, { update }] of this.#lines) {
       const batch = batches.get(id);
@@ -42,9 +42,8 @@ export class BatchLines {
 
   /** @param {API.Batch[]} all */
   #arrange(all) {
-    all.sort((a, b) => states.indexOf(a.state) - states.indexOf(b.state) || when(b.finished_at ?? b.created_at) - when(a.finished_at ?? a.created_at));
-    const limit = innerWidth > 720 ? mostLines : 1; // a phone needs its screen for the machines
-    const few = Math.min(limit, all.filter((b) => b.state !== 'done').length + 1);
+    all.sort((a, b) => states.indexOf(a.state) - states.indexOf(b.state) || when(b.created_at) - when(a.created_at));
+    const few = innerWidth > 720 ? mostLines : 1; // a phone needs its screen for the machines
     const ids = (this.#all ? all : all.slice(0, few)).map((b) => b.id);
     $('batches').hidden = !all.length;
     this.more.hidden = all.length <= few;
@@ -79,7 +78,7 @@ function line(app, id) {
     const [running, done] = b.erase ? ['erasing', 'erased'] : ['installing', 'installed'];
     const phase = b.state === 'waiting' ? 'waiting' : b.state === 'running' ? running : b.failed ? 'failed' : done;
     setAttrs(li, { 'data-state': b.state, 'data-phase': phase });
-    setText(link, b.text);
+    setText(link, `${b.title} · ${batchText(b)}`);
     setText(about, `${b.erase ? `erase, ${b.erase}` : b.image} · ${b.by} · ${stamp(b.created_at, app.store.now())}`);
     const share = Math.min(1, Math.max(written, b.up, b.erased ?? 0) / Math.max(1, b.total - b.failed));
     setAttrs(track, { 'aria-valuenow': String(Math.round(share * 100)) }).hidden = b.state === 'done' || b.waiting === b.total;

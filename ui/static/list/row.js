@@ -1,6 +1,6 @@
 // One entry of the machine list, and what follows from the node's views of it. No DOM.
 
-import { localTimes, secondBar, span, stamp, text, when } from '../lib/text.js';
+import { secondBar, span, stamp, text, when } from '../lib/text.js';
 
 /** @import * as API from '../types.js' */
 
@@ -55,7 +55,7 @@ export class Row {
   get problems() { return (this.machine ?? this.task)?.problems ?? []; }
   /** @returns {string} */
   get question() { return this.machine?.question ?? ''; }
-  /** @returns {{text: string, hint: string}|null} */
+  /** @returns {API.Stall|null} */
   get stall() { return (this.machine ?? this.task)?.stall ?? null; }
   /** @returns {string} */
   get mac() { return this.machine?.boot_mac || this.machine?.ids?.macs?.[0] || this.task?.target_mac || ''; }
@@ -116,8 +116,9 @@ export class Row {
   /** Says for how long a start would erase the machine, or "". @param {number} now */
   stillApproved(now) {
     const install = this.machine?.approved_install;
-    if (!install || this.working) return '';
-    const until = stamp(install.until, now).slice(0, -3); // without the seconds
+    const mayStart = install || (this.phase === 'failed' && this.task?.status === 'approved');
+    if (!mayStart || this.working) return '';
+    const until = stamp(install?.until, now).slice(0, -3); // without the seconds
     return until ? `still approved until ${until}` : 'still approved';
   }
 
@@ -127,8 +128,13 @@ export class Row {
     if (this.state === 'not seen' && !this.machine?.out_of_service) {
       detail = detail.replace(this.says, `not seen for ${span(now - when(this.machine?.unseen_since))}`);
     }
-    if (this.phase === 'failed') return localTimes(detail, now); // the node's text has the approval
-    return [detail, this.stillApproved(now)].filter(Boolean).join(' · ');
+    return this.withApproval(detail, now);
+  }
+
+  /** @param {string} says @param {number} now */
+  withApproval(says, now) {
+    const approved = this.stillApproved(now);
+    return approved ? `${says} · ${approved}${this.phase === 'failed' ? ', so booting erases data' : ''}` : says;
   }
 
   /** The address of its page. @param {string[]} disks the IDs of the disks to highlight */

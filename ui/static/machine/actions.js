@@ -185,7 +185,9 @@ export class Actions {
       case 'set_up_power':
         return { label: 'Power settings', hint: (power?.driver ?? 'button') === 'button' ? 'Set up a BMC to control power' : 'BMC settings and status', href: this.page.href('power') };
       case 'console':
-        return { label: 'Open console', href: this.page.href('console') };
+        return can(name) && { label: 'Open console', href: this.page.href('console') };
+      case 'bmc_networks':
+        return { label: 'BMC networks', href: '#/network/bmcs', why: this.app.why('admin') };
       case 'rescue':
         return this.#offered('boot') && {
           label: 'Rescue…', hint: 'Boot a rescue system with SSH',
@@ -201,7 +203,7 @@ export class Actions {
   /** Only admins know a machine's BMC. @param {string} name @returns {Item|false} */
   #ofBMC(name) {
     const { row, bmc } = this.page, { machine } = /** @type {API.MachineRow} */ (row), kind = machine.power?.kind;
-    if (!bmc) return ['bmc', 'trust'].includes(name) && { label: 'Edit BMC…', why: this.app.why('admin') || 'Loading BMC settings…' };
+    if (!bmc) return ['bmc', 'trust'].includes(name) && { label: name === 'bmc' ? 'Edit BMC…' : 'Verify BMC…', why: this.app.why('admin') || 'Loading BMC settings…' };
     const claimed = bmc.claimed ?? '';
     switch (name) {
       case 'bmc':

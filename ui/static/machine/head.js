@@ -33,7 +33,9 @@ export function situation({ row, task, full }, now) {
  */
 function isInNotes({ phase, machine, question, says }, task, full) {
   if (question) return false;
-  if (phase === 'failed') return says === task?.error?.message || says === machine?.power?.problem;
+  const causes = [task?.error?.message, machine?.power?.problem, (full ?? task)?.held?.reason, task?.review, machine?.verdict?.unsettled];
+  if (causes.some((cause) => cause && says.endsWith(cause)) || task?.problem?.startsWith(says)) return true;
+  if (phase === 'failed') return false;
   if (machine?.power?.doing) return false;
   const fastBoot = full?.fast_boot_text && task?.status === 'completed' && full.installed?.fast_boot?.state;
   if (phase === 'waiting') return fastBoot === 'silent';

@@ -11,11 +11,12 @@ import { healthNote } from './health.js';
 import { missingNote } from './history.js';
 import { revocationNote } from './revocation.js';
 import { heldText } from '../pools/words.js';
+import { acceptSilenceButton } from './silence.js';
 import { storageNote } from './storage.js';
 import { withCommand } from '../lib/prepare_command.js';
 import { diskName, localTimes, plural, stamp, text } from '../lib/text.js';
 import { consoleLink, stallNote } from './timeline.js';
-import { withButtons } from './advice.js';
+import { powerAdvice, refusalAdvice, stallAdvice } from './advice.js';
 
 /** @import { App } from '../main.js' */
 /** @import * as API from '../types.js' */
@@ -23,11 +24,16 @@ import { withButtons } from './advice.js';
 /** The disks of a one-time boot. @param {API.NextBoot|API.LastBoot} boot */
 export const bootDisks = ({ disk, disks = [] }) => (disks.length > 1 ? `disks ${disks.join(', ')}` : `disk ${disk}`);
 
-/** The node's advice, with buttons for its commands and links into the manual. @param {API.MachinePage} page @param {string} [advice] */
-export function advise(page, advice) {
-  const parts = withButtons(advice, (action) => page.actions.button(action, { small: true }));
-  return parts.map((part) => (typeof part === 'string' ? linked(part) : part));
+/** The buttons for those actions that are possible now. @param {API.MachinePage} page @param {string[]} names */
+const buttons = ({ actions }, names) => names.map((name) => actions.button(name, { small: true })).map((button) => button && [' ', button]);
+
+/** @param {API.MachinePage} page @param {import('./advice.js').Advice} advice */
+export function advise(page, { says, actions }) {
+  return [withCommand(says).map((part) => (typeof part === 'string' ? linked(part) : part)), buttons(page, actions)];
 }
+
+/** @param {API.MachinePage} page @param {import('./advice.js').Advice} advice */
+const nextStep = (page, advice) => h('p', null, h('b', null, `${text.whatToDo}: `), advise(page, advice));
 
 /** @param {API.MachinePage} page @param {number} now */
 export function notes(page, now) {
@@ -40,7 +46,7 @@ function faults(page, now) {
   const { app, row, full: m, task: t } = page, power = row.machine?.power, held = m?.held ?? t?.held;
   return [
     power?.problem && h('div.note.bad.power-problem', { role: 'alert' }, h('p', null, h('b', null, power.problem)),
-      power.hint && h('p', null, h('b', null, `${text.whatToDo}: `), advise(page, power.hint)),
+      nextStep(page, powerAdvice(power)),
       h('p.soft', null, manual('power#when-power-control-fails'))),
     m?.missing_disks && missingNote(app, m),
     m?.verdict?.revoked && m.revocation && revocationNote(m.verdict.revoked, m.revocation),
@@ -49,20 +55,25 @@ function faults(page, now) {
       manual('encryption#a-missing-key', 'Save a passphrase while the TPM still works')),
     m?.storage && storageNote(app, m),
     m?.checkup && healthNote(page, m.checkup, m.storage?.text),
-    row.stall && stallNote({ ...row.stall, hint: advise(page, row.stall.hint) }, now, consoleLink(app, row.machine)),
-    m?.unseen_since && power?.state !== 'off' && h('p.note.bad', null, `The OS last responded on the network at ${stamp(m.unseen_since, now)}. Check the machine’s power, cabling and console.`),
+    row.stall && stallNote({ ...row.stall, hint: advise(page, stallAdvice(row.stall)) }, now,
+      [consoleLink(app, row.machine), ' ', acceptSilenceButton(app, m)]),
+    m?.unseen_since && power?.state !== 'off' && h('p.note.bad', null, `The OS last responded on the network at ${stamp(m.unseen_since, now)}. Check the machine’s power, cabling and console.`,
+      buttons(page, ['console', 'power_cycle'])),
     (t?.error || (m?.unfinished && !row.working)) && failureNote(page),
     held && h('div.note.bad', { role: 'alert' }, h('p', null, h('b', null, 'On hold: '), `${held.reason}.`),
-      h('p', null, `The machine has been on hold since ${stamp(held.since, now)}. Check its console, then choose Release.`)),
+      h('p', null, `The machine has been on hold since ${stamp(held.since, now)}. Check its console, then choose Release.`, buttons(page, ['console']))),
   ];
 }
 
 /** @param {API.MachinePage} page @param {number} now */
-function poolNote({ full: m, actions }, now) {
-  if (!m?.pool) return null;
-  const { pool, state, problem, allocation } = m.pool, held = state === 'held';
+function poolNote({ row, full: m, actions }, now) {
+  if (!row.machine?.pool) return null;
+  const { pool, state, allocation, unapproved } = row.machine.pool, held = state === 'held';
+  const hasOwnNote = m?.missing_disks || (state === 'unavailable' && !unapproved && row.machine.power?.problem);
+  const problem = !hasOwnNote && row.machine.pool.problem;
   const says = held && allocation ? heldText(allocation, now) : [sentence(state), problem].filter(Boolean).join(': ');
   return h(problem || (held && (allocation?.ending || allocation?.suspended_until)) ? 'p.note' : 'p.note.info', null, h('a', { href: '#/pools' }, `Pool ${pool}`), `. ${says}. `,
+    unapproved && [h('a.button.small', { href: '#/pools' }, 'Review in Pools'), ' '],
     actions.button('extend', { small: true }), ' ', (held || problem) && actions.button('return', { small: true }));
 }
 
@@ -77,17 +88,32 @@ function failureNote({ full: m, task: t, actions }) {
 }
 
 /** @param {API.MachinePage} page @param {number} now */
-function taskNotes({ row, task: t }, now) {
-  const approved = row.stillApproved(now), refusal = t?.second?.refusal;
+function approvalNote(page, now) {
+  const { row } = page, approved = row.stillApproved(now), install = row.machine?.approved_install;
+  const isProfile = install && !install.task_id;
+  return approved && h('p.note.approved', null, `The ${isProfile ? 'one-time boot' : row.work} is ${approved}.`,
+    install && ` Booting this machine will erase ${install.disks.join(', ')}.`, buttons(page, [isProfile ? 'cancel_boot' : 'cancel']));
+}
+
+/** Why a task has no plan. @param {API.MachinePage} page @param {API.Task} t */
+function refusalNote(page, t) {
+  const { says } = page.row;
+  if (!t.refusal || !t.problem?.startsWith(says)) return h('p.note', null, withCommand(t.problem));
+  return h('div.note', null, h('p', null, h('b', null, `${sentence(says)}.`)), nextStep(page, refusalAdvice(t.refusal)));
+}
+
+/** @param {API.MachinePage} page @param {number} now */
+function taskNotes(page, now) {
+  const { row, task: t } = page, refusal = t?.second?.refusal;
   return [
-    approved && h('p.note', null, `The ${row.work} is ${approved}. Booting this machine will erase ${row.machine?.approved_install?.disks.join(', ')}.`),
+    approvalNote(page, now),
     t?.review && t.status === 'needs_review' && h('p.note.bad', null, h('b', null, 'Review required before anything is written: '), t.review),
     t?.plan && t.status === 'pending_approval' && h('div.note.waits', null,
       h('p', null, h('b', null, `This ${row.work} is waiting for approval.`), ` ${planText(t)}`),
       t.first_word && h('p', null, `${t.first_word.by || 'An unknown user'} approved it at ${stamp(t.first_word.at, now)}. `,
         refusal ? notYours(refusal) : 'A second approval is required.')),
     t?.first_word && t.status !== 'pending_approval' && h('p.note', null, `${t.first_word.by || 'An unknown user'} approved this plan at ${stamp(t.first_word.at, now)}. A second approval is required.`),
-    t?.problem && t.problem !== row.says && h('p.note', null, withCommand(t.problem)),
+    t?.problem && refusalNote(page, t),
   ];
 }
 
@@ -117,7 +143,7 @@ function machineNotes({ app, row, full: m, actions }, now) {
       `requested by ${once.by || 'an unknown user'}; ${once.waits}. Expires at ${stamp(once.expires, now)}.`, once.erases && ` The profile may erase ${bootDisks(once)}.`),
     always && h('p.note.info', null, h('b', null, `Boots ${always.profile} every time: `),
       `set by ${always.by || 'an unknown user'} at ${stamp(always.at, now)}. A one-time boot takes precedence, and an install clears this setting.`),
-    [m.drift, m.old_image].map((outdated) => outdated && h('p.note.info', null, `${sentence(outdated)}.`)),
+    [row.machine?.drift, m.old_image].map((outdated) => outdated && h('p.note.info', null, `${sentence(outdated)}.`)),
     m.fast_boot_text && fastBootNote(app, m),
     m.hung_model && h('div.note.info', null, h('p', null, `Fast boot hung on this machine, so it is disabled for all ${m.hung_model} machines. To enable it again:`),
       command(`lpmos machine resolve ${quote(m.name)} fast-boot`)),

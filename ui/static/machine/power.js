@@ -6,6 +6,7 @@ import { askWithEffects } from '../power/effects.js';
 import { h, keep } from '../lib/html.js';
 import { manual } from '../lib/manual.js';
 import { card } from '../lib/page.js';
+import { accountAdvice } from './advice.js';
 import { advise } from './notes.js';
 import { powerQuestion } from '../power/questions.js';
 import { facts, mono } from '../lib/sheet.js';
@@ -64,7 +65,7 @@ export class PowerCards {
       ['Power control', drivers[power.driver] ?? power.driver], ['Identify LED', power.light && 'on'],
       ['BMC identity', power.unverified ? h('span.warn', null, identityText(power)) : power.identity], ['Health', power.critical && h('b.warn', null, 'Critical (reported by the BMC)')],
     ]));
-    keep(this.#account, [account, row.actions, bmc, why], () => accountNote(account && { ...account, hint: /** @type {any} */ (advise(this.page, account.hint)) }));
+    keep(this.#account, [account, row.actions, bmc, why], () => accountNote(account && { ...account, hint: /** @type {any} */ (advise(this.page, accountAdvice(account))) }));
     keep(this.#settings, [bmc, why], () => (bmc ? describe(bmc) : h('p.soft', null, 'Only admins can view and edit the BMC address and credentials.')));
     keep(this.#buttons, [bmc, power.kind, row.actions, why], () => bmc && ['trust', 'confirm_bmc', createAccount, 'bmc', 'remove_bmc'].map((name) => actions.button(name)));
   }

@@ -6,15 +6,17 @@ import { h } from '../lib/html.js';
 import { command } from '../lib/command.js';
 import { manual } from '../lib/manual.js';
 import { stamp } from '../lib/text.js';
+import { acceptSilenceButton } from './silence.js';
 
 /** @import { App } from '../main.js' */
 /** @import * as API from '../types.js' */
 
 /** @param {App} app @param {API.Machine} machine */
-export function storageNote(app, { id, name, storage }) {
+export function storageNote(app, machine) {
+  const { id, name, storage } = machine;
   if (!storage || storage.state === 'planned' || storage.state === 'whole') return null;
   const says = `${storage.text[0].toUpperCase()}${storage.text.slice(1)}.`;
-  if (storage.state !== 'degraded') return h('p.note.storage', null, says, ' ', storage.hint);
+  if (storage.state !== 'degraded') return h('p.note.storage', null, says, ' ', storage.check ?? storage.hint, ' ', acceptSilenceButton(app, machine));
   const why = app.why(), { faults } = storage;
   const hint = storage.check ?? storage.hint; // the button accepts the faults
   return h('div.note.bad.storage', { role: 'alert' },

@@ -30,7 +30,7 @@ export function detailsCard({ full, actions }, now) {
   ]));
 }
 
-/** @param {API.MachinePage} page @param {{id: string, text: string}|undefined} batch @param {number} now */
+/** @param {API.MachinePage} page @param {API.Batch|undefined} batch @param {number} now */
 export function taskCard({ task: t, full: m }, batch, now) {
   if (!t && m?.installed) return card({ title: 'Installed' }, facts([['Image', m.installed.image], ['Since', stamp(m.installed.at, now)]]));
   if (!t) {
@@ -41,14 +41,19 @@ export function taskCard({ task: t, full: m }, batch, now) {
   const took = when(t.finished_at) - when(t.started_at);
   const approvers = approval && [approval.first, approval.by || 'operator'].filter(Boolean).join(' and ');
   const times = [['created', t.created_at], ['started', t.started_at], ['finished', t.finished_at]].filter(([, at]) => when(at)).map(([what, at]) => `${what} ${stamp(at, now)}`);
-  return card({ title: t.erase ? 'Erase task' : 'Install task', actions: state(t.phase, t.status.replaceAll('_', ' ')) }, facts([
+  return card({ title: t.erase ? 'Erase task' : 'Install task', actions: taskState(t) }, facts([
     ['Image', t.image], ...diskFacts(t), ['Sources', sources(t.progress?.details)],
-    ['Batch', batch && h('a', { href: `#/b/${batch.id}` }, batch.text)],
+    ['Batch', batch && h('a', { href: `#/b/${batch.id}` }, plural(batch.total, 'machine', 'machines'))],
     ['Hostname', firstBoot.hostname], ['SSH keys', firstBoot.ssh_keys?.length && plural(firstBoot.ssh_keys.length, 'key', 'keys')],
     [approval?.approved ? 'Approved' : 'Rejected', approval && `by ${approvers} at ${stamp(approval.at, now)}${approval.notes ? `: ${approval.notes}` : ''}`],
     ['Timing', times.join(', ') + (took > 0 ? ` (${duration(took)})` : '')],
     ['Task', [mono(t.id), t.generation > 1 && h('span.soft', null, `, attempt ${t.generation}`)]],
   ]));
+}
+
+/** A task stays approved when its machine fails to start. @param {API.Task} t */
+function taskState({ phase, status }) {
+  return state(phase, phase === 'failed' && status !== 'interrupted' ? 'failed' : status.replaceAll('_', ' '));
 }
 
 /** What a task does to each disk. @param {API.Task} t @returns {[string, any][]} */
@@ -76,7 +81,7 @@ export function taskLog(logs) {
 
 /** @param {API.Task[]} tasks @param {number} now */
 export function earlierTasks(tasks, now) {
-  const rows = tasks.map((t) => [state(t.phase, t.status.replaceAll('_', ' ')), t.erase ? `none (erase, ${t.erase})` : t.image, stamp(t.created_at, now), t.phase_text]);
+  const rows = tasks.map((t) => [taskState(t), t.erase ? `none (erase, ${t.erase})` : t.image, stamp(t.created_at, now), t.phase_text]);
   return card({ title: 'Task history' }, wideTable(['State', 'Image', 'Created', 'Details'], rows));
 }
 

@@ -61,9 +61,10 @@ export class Dropped {
   /** @param {API.DroppedRequests[]} drops of one cause @param {string} why nothing can be changed */
   #item(drops, why) {
     const [{ kind, problem, text, fix }] = drops;
+    const action = this.#action(drops, why), isFixedByButton = action && ['unknown-relay', 'relay-not-listed'].includes(kind);
     return h(problem ? 'li.note' : 'li', { data: { kind } },
-      h('div', null, h('p.sentence', null, h('b', null, text)), fix && h('p', null, 'Fix: ', linked(fix)), h('p.soft.drop-count')),
-      this.#action(drops, why));
+      h('div', null, h('p.sentence', null, h('b', null, text)), fix && !isFixedByButton && h('p', null, 'Fix: ', linked(fix)), h('p.soft.drop-count')),
+      action);
   }
 
   /** @param {API.DroppedRequests[]} drops of one cause */

@@ -4,7 +4,7 @@ import { h, keep, state } from '../lib/html.js';
 import { linked } from '../lib/manual.js';
 import { card, pageHead } from '../lib/page.js';
 import { styles } from '../lib/styles.js';
-import { bytes, plural, stamp, when } from '../lib/text.js';
+import { batchText, bytes, plural, stamp, when } from '../lib/text.js';
 import { Checklist } from './checklist.js';
 import { count } from './counts.js';
 import { listOf, problemGroups } from './problems.js';
@@ -28,7 +28,7 @@ export class Page {
   constructor(root, app) {
     this.app = app;
     this.checklist = new Checklist(app);
-    this.install = h('button.primary', { type: 'button', onclick: () => app.act('create', null) }, 'New install');
+    this.install = h('a.button', { href: '#/' }, 'Select machines to install');
     /** @type {Record<string, HTMLElement>} */
     const parts = this.parts = Object.fromEntries(['states', 'needs', 'batches', 'nodes', 'images', 'power', 'health'].map((name) => [name, h('div', { data: { part: name } })]));
     this.fleet = h('div.overview', null,
@@ -41,11 +41,14 @@ export class Page {
     root.replaceChildren(h('article.sheet', null, pageHead({ title: 'Overview', actions: this.install }), this.checklist.el, this.fleet));
   }
 
+  /** The banner need not repeat the problems of the nodes. */
+  get listsProblems() { return !this.fleet.hidden; }
+
   leave() { this.checklist.leave(); }
 
   /** @param {boolean} tick a second has passed */
   paint(tick) {
-    const { store, why } = this.app;
+    const { store } = this.app;
     // Counting visits every row, so a busy fleet is counted once a second.
     const due = tick || this.#counted < 0;
     if (store.known && due && this.#counted !== store.shape) {
@@ -54,7 +57,7 @@ export class Page {
     }
     this.checklist.paint(this.#counted);
     const none = this.#counts.total === 0;
-    Object.assign(this.install, { disabled: Boolean(why()), title: why(), hidden: this.checklist.shown });
+    this.install.hidden = this.checklist.shown || Boolean(this.app.why());
     this.fleet.hidden = !store.known || (none && this.checklist.shown);
     if (!this.fleet.hidden) this.#paintFleet();
   }
@@ -67,9 +70,8 @@ export class Page {
     keep(parts.health, [counts.health, counts.degraded, counts.unexpected], () => [shares(counts.health),
       counts.unexpected > 0 && h('p.note', null, plural(counts.unexpected, 'machine does', 'machines do'), ' not meet hardware expectations and cannot be installed'),
       counts.degraded > 0 && h('p.note.bad', null, h('a', { href: listOf('is:degraded') }, plural(counts.degraded, 'machine has', 'machines have'), ' lost a disk or an array'))]);
-    const ofCluster = [...store.cluster?.problems ?? [], ...store.cluster?.alarms ?? []];
-    const groups = problemGroups(store.stats, app.socket.who?.role === 'admin');
-    keep(parts.needs, [ofCluster, groups], () => needs(ofCluster, groups));
+    const groups = problemGroups(store, app.socket.who?.role === 'admin');
+    keep(parts.needs, [groups, app.why()], () => needs(app, groups));
     const recent = [...store.batches.values()].sort((a, b) => when(b.created_at) - when(a.created_at)).slice(0, mostLines);
     keep(parts.batches, recent, () => batches(recent, store.now()));
     const members = (store.cluster?.members ?? []).map(nodeLine);
@@ -104,20 +106,34 @@ function shares(all) {
     h(s.filter && s.count ? 'a' : 'span', { href: s.filter && s.count ? listOf(s.filter) : null }, h('span', null, s.label), h('b', null, number(s.count))))))];
 }
 
-/** @param {string[]} ofCluster @param {ReturnType<typeof problemGroups>} groups */
-function needs(ofCluster, groups) {
-  if (!ofCluster.length && !groups.length) return h('p.calm', null, state('installed', 'All clear.'), ' No pending approvals or failures.');
-  return [ofCluster.map((says) => h('p.note', null, linked(says))), h('ul.entries.problem-groups', null, groups.map(problemGroup))];
+/** @typedef {ReturnType<typeof problemGroups>[number]} Group */
+
+/** @param {App} app @param {Group[]} groups */
+function needs(app, groups) {
+  if (!groups.length) return h('p.calm', null, state('installed', 'All clear.'), ' No pending approvals or failures.');
+  return h('ul.entries.problem-groups', null, groups.map((group) => problemGroup(app, group)));
 }
 
-/** @param {ReturnType<typeof problemGroups>[number]} group */
-function problemGroup({ kind, title, count: total, tone, href, lines }) {
+/** @param {App} app @param {Group} group */
+function problemGroup(app, { kind, title, count: total, tone, href, lines }) {
   const more = total - lines.length;
   return h('li', { data: { kind } },
     state(tone, `${title} (${number(total)})`),
     h('div', null,
-      lines.map((line) => h('p', null, link(line.href, line.name), ' ', h('span.soft', null, line.text))),
+      lines.map((line) => h('div.problem', null,
+        h('p', null, link(line.href, line.name), ' ', h('span.soft', null, linked(line.text), line.fix && [h('br'), 'Fix: ', linked(line.fix)])),
+        nextStep(app, line))),
       more > 0 && h('p.more', null, link(href, `${number(more)} more`))));
+}
+
+/** @type {Record<string, string>} */
+const actionLabels = { cancel: 'Cancel task…', cancel_boot: 'Cancel boot…', approve: 'Review…', retry: 'Retry…' };
+
+/** The obvious action, or else the page that has the advice. @param {App} app @param {Group['lines'][number]} line */
+function nextStep(app, { id = '', action = '', href, label }) {
+  const row = app.store.find(id);
+  if (!row || !actionLabels[action] || app.whyNotUse(row.machine)) return href && h('a.button.small', { href }, label || 'Open');
+  return h('button.small', { type: 'button', data: { act: action }, onclick: () => app.act(action, app.store.find(id)) }, actionLabels[action]);
 }
 
 /** @param {string} href empty if there is no page to open @param {string} label */
@@ -127,7 +143,7 @@ const link = (href, label) => (href ? h('a', { href }, label) : h('b', null, lab
 function batches(recent, now) {
   if (!recent.length) return h('p.soft', null, 'No batches yet. Select several machines in ', h('a', { href: '#/' }, 'the machine list'), ' to install them with one approval.');
   return h('ul.entries.batches', null, recent.map((b) => h('li', { data: { phase: batchPhase(b) } },
-    h('i.sign', { aria: { hidden: 'true' } }), h('a', { href: `#/b/${encodeURIComponent(b.id)}` }, `${b.title} · ${b.text}`),
+    h('i.sign', { aria: { hidden: 'true' } }), h('a', { href: `#/b/${encodeURIComponent(b.id)}` }, `${b.title} · ${batchText(b)}`),
     h('span.soft', null, `${b.erase ? `erase, ${b.erase}` : b.image} · ${b.by} · ${stamp(b.created_at, now)}`))));
 }
 
@@ -145,6 +161,7 @@ function nodeLine(member) {
   const free = member.reachable && member.described?.free_bytes;
   const about = [role, member.region, member.described?.no_network && 'no network configured', free && `${bytes(free)} free`].filter(Boolean).join(' · ');
   if (!member.reachable) return { name: member.name, phase: 'failed', word: 'unreachable', about };
+  if (member.described?.problems?.some((p) => p.kind === 'alarm')) return { name: member.name, phase: 'failed', word: 'alarm', about };
   if (member.warnings?.length) return { name: member.name, phase: 'waiting', word: 'warning', about };
   return { name: member.name, phase: 'installed', word: 'running', about };
 }

@@ -32,7 +32,8 @@ export class Page extends View {
       // What a machine is doing belongs to the data, so that the page is drawn again when that changes.
       for (const m of pools.flatMap((pool) => pool.machines)) {
         const row = app.store.find(m.id);
-        m.says = row?.detail;
+        m.says = row?.status(app.store.now());
+        m.problem &&= row?.withApproval(row.machine?.pool?.problem ?? '', app.store.now()); // the list's text names no commands
         m.shown = row && [row.ip, row.state, row.image, row.machine?.power?.state];
       }
       return pools;
@@ -79,7 +80,7 @@ function myMachines(view, mine) {
 function liveCells(row) {
   if (!row) return ['', '', '', ''];
   return [mono(row.ip) || h('span.soft', null, 'None yet'), powerSign(row),
-    [state(row.phase, row.state), h('p.soft', null, row.detail)], row.image || h('span.soft', null, 'None')];
+    [state(row.phase, row.state), h('p.soft', null, row.status(Date.now()))], row.image || h('span.soft', null, 'None')];
 }
 
 /** @param {View<Pool[]>} view @param {Pool} pool */

@@ -88,11 +88,12 @@ function userItems(view, user) {
 /** @param {View<any>} view @param {string} title @param {API.APIToken[]} tokens */
 export function tokensCard(view, title, tokens) {
   const revoke = (/** @type {API.APIToken} */ token) => ask('settings', {
-    title: `Revoke API token ${token.name}?`, button: 'Revoke', danger: true, says: 'Clients that use this token lose access immediately.',
+    title: `Revoke API token ${token.name}?`, button: 'Revoke', danger: true,
+    says: token.expired ? 'The token has expired. Revoking it clears the warning.' : 'Clients that use this token lose access immediately.',
     body: revokedTokenNotes(token), run: () => api.removeToken(token.id), done: view.reload,
   });
   const rows = tokens.map((token) => [
-    named(token.name, token.suspended && 'suspended because its owner is suspended'), roleName(token.role), token.user || h('span.soft', null, 'local'), stamp(token.expires_at, view.app.store.now()),
+    named(token.name, token.expired ? 'expired' : token.suspended && 'suspended because its owner is suspended'), roleName(token.role), token.user || h('span.soft', null, 'local'), stamp(token.expires_at, view.app.store.now()),
     h('div.actions', null, view.button('button.small', 'Revoke…', () => revoke(token), token.name))]);
   const says = ['Scripts and monitoring tools use an API token instead of a password. ', manual('access#add-or-revoke-an-api-token')];
   return card({ title, says, actions: view.button('button', 'Create an API token', () => addToken(view.reload)) },

@@ -58,9 +58,9 @@ export class Header {
   }
 
   #tab() {
-    const { store: { cluster, stats }, list, router } = this.app;
-    const rolloutsAndWebhooks = (stats.problems ?? []).reduce((sum, group) => sum + (group.filter ? 0 : group.count), 0);
-    const needs = list.tally.counts.needs + rolloutsAndWebhooks + (cluster?.problems?.length ?? 0) + (cluster?.alarms?.length ?? 0);
+    const { store: { stats }, list, router } = this.app;
+    const others = (stats.problems ?? []).reduce((sum, group) => sum + (group.filter || group.kind === 'lost_changes' ? 0 : group.count), 0);
+    const needs = list.tally.counts.needs + others;
     setText($('needs'), list.tally.counts.needs.toLocaleString('en'));
     setAttrs($('needs'), { title: `${list.tally.counts.needs} need attention` }).hidden = !list.tally.counts.needs;
     const title = `${needs ? `(${needs}) ` : ''}${router.title} – ${text.title}`;
@@ -96,7 +96,8 @@ export class Header {
     const asOf = text.heardAt(c && Date.parse(c.heard_at) > 0 ? stamp(c.heard_at, store.now()) : '');
     const session = offline && `${asOf} ${this.app.emergency ? text.offline.emergency : text.offline.viewer}`;
     const causes = offline ? c?.problems ?? [] : [];
-    if (socket.live && c) {
+    const isListed = this.app.page?.listsProblems && !cutOff;
+    if (socket.live && c && !isListed) {
       // An election takes a moment and is not worth a banner.
       if (!offline && (c.quorum || c.problem)) lines.push(...c.problems ?? [c.problem ?? '']);
       lines.push(cutOff && !offline && asOf, ...c.alarms ?? []);

@@ -1,7 +1,7 @@
 // Tells people who are not looking: screen readers always, and by a notification those who asked for it.
 
 import { $, setText } from '../list/columns.js';
-import { plural } from '../lib/text.js';
+import { batchText, plural } from '../lib/text.js';
 
 /** @import * as API from '../types.js' */
 
@@ -27,7 +27,7 @@ export class News {
     for (const b of store.batches.values()) {
       is.set(b.id, b.state);
       if (b.state === 'running' || b.state === this.#was.get(b.id)) continue;
-      news.push({ says: `${b.state === 'done' ? 'Batch finished' : 'Batch needs review'}: ${b.text}.`, hash: `#/b/${b.id}` });
+      news.push({ says: `${b.state === 'done' ? 'Batch finished' : 'Batch needs review'}: ${batchText(b)}.`, hash: `#/b/${b.id}` });
     }
     for (const row of store.rows.values()) {
       const state = stateOf(row), was = this.#was.get(row.key);

@@ -102,7 +102,7 @@ test('whatever the labels say, a rack loses no machine and draws none over anoth
 
 test('news is told once, and a waiting batch speaks for its machines', () => {
   const rows = ['a', 'b', 'c'].map((name) => row(name, { phase: 'waiting', problems: [{ kind: 'waiting' }] }, { batch_id: 'b-1' }));
-  const store = { rows: fleet(...rows), batches: new Map([['b-1', { id: 'b-1', state: 'waiting', text: '3 wait' }]]), now: Date.now };
+  const store = { rows: fleet(...rows), batches: new Map([['b-1', { id: 'b-1', state: 'waiting', summary: '3 wait' }]]), now: Date.now };
   const news = new News(), told = () => news.read(store).map((n) => n.says);
   assert.deepEqual(told(), ['Batch needs review: 3 wait.']);
   for (const r of rows) change(r, { phase: 'failed', problems: [{ kind: 'failed' }] });
@@ -123,6 +123,6 @@ test('a machine does not show the image of a cancelled task', () => {
 });
 
 test('a failed machine says once that it is still approved', () => {
-  const machine = { phase: 'failed', phase_text: 'still approved until 2026-07-01 22:30:00 UTC', approved_install: { until: '2026-07-01T22:30:00Z' } };
+  const machine = { phase: 'failed', phase_text: 'the BMC is not responding', approved_install: { until: '2026-07-01T22:30:00Z' } };
   assert.equal(row('a', machine).status(0).match(/still approved/g).length, 1);
 });

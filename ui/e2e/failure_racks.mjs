@@ -1,0 +1,34 @@
+// Nodes with failures, for failures.test.mjs and look.mjs.
+import { startNode } from './node.mjs';
+
+/**
+ * The reinstall of m-1 could not start and is still approved. m-2 is unreachable, the BMC of m-3 has a new
+ * certificate, no disk of m-4 fits its task, and m-5 has stalled.
+ */
+export async function startIncidents(roll) {
+  const node = await startNode({ machines: 3, phase: 'installed' });
+  await node.api('bmc-networks', { network: '127.0.0.0/24', user: 'root', password: 'secret' }, 'PUT');
+  for (const i of [1, 2, 3]) {
+    await node.api(`machines/m-${i}/bmc`, { address: `127.0.0.${i}` }, 'PUT');
+    await node.step('bmc-pinned', [`m-${i}`]);
+  }
+  for (const step of ['report', 'bmc-off', 'bmc-answers']) await node.step(step, ['m-1']);
+  for (const machine of [4, 5, 6]) await node.run('add', { machine, phase: 'discovered' });
+  const request = { settings: { image: 'debian-12' }, restart: true };
+  const review = await node.api('batches/plan', { ...request, machines: roll ? ['m-1', 'm-6'] : ['m-1'], roll });
+  const plans = review.machines.map(({ machine_id, hostname, plan_hash }) => ({ machine_id, hostname, plan_hash }));
+  const batch = await node.api('batches', { ...request, plans, roll: review.roll, confirm: plans.length, shutdowns: 1 });
+  if (roll) await node.step('next-round', ['m-1']);
+  await node.step('bmc-wrong-password', ['m-1']);
+  await node.step('unseen', ['m-2']);
+  await node.step('bmc-new-certificate', ['m-3']);
+  await node.api('tasks', { machine_id: 'm-4', settings: { image: 'tiny', disk: 'model=NONE' } });
+  await node.run('stall', { machine: 5 });
+  return { ...node, batch };
+}
+
+/** A node that stores images which its records do not know, as after a restore. */
+export function startRestored() {
+  const image = (digit, more) => ({ digest: digit.repeat(64), size_bytes: 2e9, stored_bytes: 3e8, stored_at: '2026-01-05T10:00:00Z', ...more });
+  return startNode({ machines: 1, unregistered: [image('a', { former_name: 'tiny' }), image('b', { incomplete: true })] });
+}
