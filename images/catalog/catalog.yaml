@@ -54,8 +54,8 @@ recipes:
     index: https://dl.rockylinux.org/pub/rocky/{version}/images/{arch}/
     build: 'Rocky-{version}-GenericCloud-Base-(\d[\d.]*-[\d.]+)\.{arch}\.qcow2'
     image: Rocky-{version}-GenericCloud-Base-{build}.{arch}.qcow2
-    sums: Rocky-{version}-GenericCloud-Base-{build}.{arch}.qcow2.CHECKSUM
-    signature: Rocky-{version}-GenericCloud-Base-{build}.{arch}.qcow2.CHECKSUM.asc
+    sums: CHECKSUM
+    signature: CHECKSUM.asc
     keys: https://dl.rockylinux.org/pub/rocky/RPM-GPG-KEY-Rocky-{version}
 
   - name: alma-{version}

@@ -138,7 +138,7 @@ const (
 	fedoraSums   = "dl.fedoraproject.org/pub/fedora/linux/releases/44/Cloud/x86_64/images/Fedora-Cloud-44-1.10-x86_64-CHECKSUM"
 	flatcarDisk  = "stable.release.flatcar-linux.net/amd64-usr/4593.2.1/flatcar_production_image.bin.bz2"
 	flatcarKey   = "www.flatcar.org/security/image-signing-key/Flatcar_Image_Signing_Key.asc"
-	rockySums    = "dl.rockylinux.org/pub/rocky/9/images/x86_64/Rocky-9-GenericCloud-Base-9.10-20261125.0.x86_64.qcow2.CHECKSUM"
+	rockySums    = "dl.rockylinux.org/pub/rocky/9/images/x86_64/CHECKSUM"
 	flatcarIndex = "stable.release.flatcar-linux.net/amd64-usr/current/version.txt"
 	suseSums     = "download.opensuse.org/distribution/leap/16.0/appliances/Leap-16.0-Minimal-VM.x86_64-Cloud-Build18.101.qcow2.sha256"
 	suseKey      = "download.opensuse.org/distribution/leap/16.0/repo/oss/repodata/repomd.xml.key"
@@ -223,8 +223,8 @@ func TestWhatCannotBeVerifiedIsNotKept(t *testing.T) {
 		}, "expired key.*keys field.*in a custom catalog"},
 		"the signed list of another image": {"rocky-9", func(s *site) {
 			other := strings.ReplaceAll(rockySums, "x86_64", "aarch64")
-			for _, suffix := range []string{".CHECKSUM", ".CHECKSUM.asc", ""} {
-				s.Put(strings.TrimSuffix(rockySums, ".CHECKSUM")+suffix, s.File(strings.TrimSuffix(other, ".CHECKSUM")+suffix))
+			for _, suffix := range []string{"", ".asc"} {
+				s.Put(rockySums+suffix, s.File(other+suffix))
 			}
 		}, "does not contain a unique SHA-256"},
 		"a digest outside the signed text": {"fedora-44", func(s *site) {

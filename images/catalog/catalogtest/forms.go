@@ -131,7 +131,8 @@ func (p platform) rocky(version string) {
 	}
 	p.Put(folder, []byte("<html><pre>"+listing.String()+"</pre></html>"))
 	p.Put(folder+file, disk)
-	p.putSigned(folder+file+".CHECKSUM", ".asc", bsdSums(file, disk))
+	list := append(bsdSums(name("LVM-9.11-20270101.0"), nil), bsdSums(file, disk)...)
+	p.putSigned(folder+"CHECKSUM", ".asc", append(list, bsdSums(name("Base.latest"), disk)...))
 }
 
 func (p platform) alma(version string) {
