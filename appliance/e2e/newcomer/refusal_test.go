@@ -72,3 +72,13 @@ func TestTheQuickTestsNeedOnlyARecentGo(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyTheMissingPackagesAreInstalled(t *testing.T) {
+	out, err := buildDeps(t, "run", map[string]string{
+		"apt-get": "true", "getconf": "echo glibc 2.36", "uname": "echo x86_64", "id": "echo 0", "go": "echo go1.99",
+		"env": `echo "$@"`, "dpkg-query": `case $4 in ovmf | iproute2) ;; *) echo installed ;; esac`,
+	})
+	if want := "--no-remove iproute2 ovmf\n"; err != nil || !strings.HasSuffix(out, want) {
+		t.Errorf("got %v and\n%s\nwant it to end with %q", err, out, want)
+	}
+}
