@@ -82,7 +82,7 @@ func metaData(g wire.Grant) string {
 	return meta + "lpmos: " + asYAML(values) + "\n"
 }
 
-// vendorData is a cloud-config, in an archive if there are scripts too.
+// vendorData is a cloud-config, in an archive with the scripts.
 func vendorData(g wire.Grant, key hostKey) string {
 	fb, homes := g.Plan.FirstBoot, homes(g)
 	hasUserData := fb.UserData != ""
@@ -123,9 +123,6 @@ func vendorData(g wire.Grant, key hostKey) string {
 	}
 	if len(homes) > 0 {
 		scripts += reportParts(instanceID(g), homes)
-	}
-	if scripts == "" {
-		return config
 	}
 	return "#cloud-config-archive\n" + archivePart("text/cloud-config", "lpmos-config", config) + scripts
 }

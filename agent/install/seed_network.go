@@ -6,14 +6,17 @@ import _ "embed" // for the script
 var networkRepair string
 
 // networkRepairPart is the part of the vendor data that restores the settings which cloud-init loses when it converts
-// the network configuration for NetworkManager. It is "" for plain DHCP, which loses nothing.
+// the network configuration for NetworkManager. Plain DHCP needs it only if the NIC appeared too late for cloud-init,
+// which then names the ifcfg file after the ID in seedFiles.
 func networkRepairPart(networkConfig string) string {
+	isNeeded := "[ -d /etc/NetworkManager ]"
 	if networkConfig == "" {
-		return ""
+		isNeeded += " && [ -e /etc/sysconfig/network-scripts/ifcfg-lpmos ]"
+		networkConfig = "ethernets: {lpmos: {dhcp4: true}}"
 	}
 	return archivePart("text/cloud-boothook", "lpmos-network", `#cloud-boothook
 #!/bin/sh
-[ -d /etc/NetworkManager ] || exit 0
+`+isNeeded+` || exit 0
 python=$(sed -n '1s/^#! *//p' "$(command -v cloud-init)")
 exec $python - <<'EOF'
 `+networkRepair+"\nrepair("+quote(networkConfig)+")\nEOF\n")

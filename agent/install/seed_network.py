@@ -72,6 +72,13 @@ def complete_ifcfg(text, settings, has_ports):
     return text + "".join(key + "=" + shlex.quote(value) + "\n" for key, value in missing.items())
 
 
+def without_absent_device(text, name):
+    """If a NIC appears late, cloud-init takes its ID for the device name. HWADDR alone matches it under any name."""
+    if "\nHWADDR=" not in text or os.path.exists("/sys/class/net/" + name):
+        return text
+    return text.replace("\nDEVICE=" + name + "\n", "\n")
+
+
 def links_of(config):
     """Returns the links of a version 2 configuration by ID, each after those that it is usually built on."""
     config = config.get("network", config)
@@ -110,9 +117,10 @@ def repair(network_config):
             continue
         complete = complete_keyfile if path.startswith(KEYFILES) else complete_ifcfg
         completed = complete(text, settings_of(link, "metric:" in network_config), "interfaces" in link)
+        completed = without_absent_device(completed or text, name)
         with open(path, "w", encoding="utf-8") as f:
-            f.write((completed or text) + MARK)
-        if completed or link.get("link") in stale:  # a VLAN goes down with its parent
+            f.write(completed + MARK)
+        if completed != text or link.get("link") in stale:  # a VLAN goes down with its parent
             stale[name] = path
     # Where cloud-init runs before NetworkManager has started, loading fails, and nothing needs to be activated.
     if stale and nmcli("connection", "load", *stale.values()):

@@ -18,12 +18,12 @@ func TestTheSeedInstallsTheProgramForDisksOnce(t *testing.T) {
 	s := newSystem(t, "")
 	s.write("vendor-data", documents(g, "")["vendor-data"])
 	var parts []struct{ Type, Content string }
-	if err := json.Unmarshal([]byte(s.byPyYAML("vendor-data")), &parts); err != nil || len(parts) != 4 || parts[1].Type != "text/cloud-boothook" {
+	if err := json.Unmarshal([]byte(s.byPyYAML("vendor-data")), &parts); err != nil || len(parts) != 5 || parts[2].Type != "text/cloud-boothook" {
 		t.Fatalf("the vendor data has %d parts: %v", len(parts), err)
 	}
 	s.write("/bin/systemctl", "#!/bin/sh\necho \"$@\"")
 	s.write("/bin/sync", "#!/bin/sh\n")
-	s.write("hook", strings.NewReplacer(" /etc/", " "+s.root+"/etc/", " /usr/", " "+s.root+"/usr/", "=/var/", "="+s.root+"/var/").Replace(parts[1].Content))
+	s.write("hook", strings.NewReplacer(" /etc/", " "+s.root+"/etc/", " /usr/", " "+s.root+"/usr/", "=/var/", "="+s.root+"/var/").Replace(parts[2].Content))
 	hook := ". " + s.root + "/hook"
 
 	if got := s.run(hook); !strings.Contains(got, "enable "+storage.MountUnit+" "+storage.ReportUnit) {

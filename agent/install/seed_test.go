@@ -57,6 +57,7 @@ func TestSeedDocuments(t *testing.T) {
 	g.Plan.FirstBoot = wire.FirstBoot{}
 	g.PhoneHome = ""
 	docs = documents(g, "")
+	docs["vendor-data"] = archive(t, docs["vendor-data"])["text/cloud-config"]
 	for name, want := range map[string]string{"user-data": "{}\n", "vendor-data": keepOrder} {
 		if docs[name] != "#cloud-config\n"+want {
 			t.Errorf("%s with nothing to say is %q", name, docs[name])
