@@ -1,6 +1,7 @@
 package install
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -64,6 +65,11 @@ func (in *installer) checkPlan() error {
 		}
 		seen = append(seen, d.DiskID)
 	}
+	for _, kept := range in.keptDisks() {
+		if slices.Contains(seen, kept.data.Disk) {
+			return fail(wire.CodePlanMismatch, nil, "the plan both keeps and erases disk %s; create a new plan", kept.data.Disk)
+		}
+	}
 	return nil
 }
 
@@ -75,31 +81,40 @@ func (in *installer) listDisks() ([]Candidate, error) {
 	return disks, nil
 }
 
-// paths lists where the approved disk is now.
-func (in *installer) paths(t *target) ([]Candidate, error) {
-	disks, err := in.listDisks()
-	if err != nil {
-		return nil, err
-	}
-	return Find(disks, t.approved.DiskID)
-}
-
-// openDisk finds the approved disk and claims it, so that it cannot change
-// between being looked at and being written.
-func (in *installer) openDisk(t *target) error {
-	paths, err := in.paths(t)
-	if err != nil {
-		return err
-	}
-	if err := in.claim(t, paths); err != nil {
-		return err
-	}
+// openDisks finds the approved disks and claims them, so that they cannot change between being checked and being
+// written. It returns how many precede the first that is refused. The caller closes them all, also after an error.
+func (in *installer) openDisks(targets []*target) (int, error) {
+	claimed, claimErr := in.withPaths(targets, in.claim)
 	// A disk may have been swapped between listing and claiming it. The claim pins the name, so this
 	// second check is final.
-	paths, err = in.paths(t)
-	if err != nil {
-		return err
+	confirmed, err := in.withPaths(targets[:claimed], (*target).confirmClaim)
+	return confirmed, cmp.Or(err, claimErr)
+}
+
+// withPaths calls step with the current paths of each target until one fails, and returns how many succeeded.
+// It lists the disks only once, because a listing reads from every disk.
+func (in *installer) withPaths(targets []*target, step func(*target, []Candidate) error) (int, error) {
+	if len(targets) == 0 {
+		return 0, nil
 	}
+	disks, err := in.listDisks()
+	if err != nil {
+		return 0, err
+	}
+	for i, t := range targets {
+		paths, err := Find(disks, t.approved.DiskID)
+		if err != nil {
+			return i, err
+		}
+		if err := step(t, paths); err != nil {
+			return i, err
+		}
+	}
+	return len(targets), nil
+}
+
+// confirmClaim checks that the claimed device is among the approved disk's paths.
+func (t *target) confirmClaim(paths []Candidate) error {
 	at := slices.IndexFunc(paths, func(c Candidate) bool { return c.Path == t.cand.Path })
 	if at < 0 {
 		return fail(wire.CodePlanMismatch, nil, "the disks changed during the check: %s is now %s, but was %s", describe(paths[0].ID()), paths[0].Path, t.cand.Path)

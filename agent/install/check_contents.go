@@ -10,16 +10,20 @@ import (
 )
 
 // checkTargets claims the disks that are written, and compares what is on each with the plan, unless it is
-// this very grant that has begun to overwrite it.
+// this very grant that has begun to overwrite it. It also reads the data disks that are kept.
 func (in *installer) checkTargets() error {
-	for _, t := range in.targets {
-		if err := in.openDisk(t); err != nil {
-			return err
-		}
+	kept := in.keptDisks()
+	defer closeDisks(kept)
+	opened, refusal := in.openDisks(slices.Concat(in.targets, kept))
+	// Even a refusal has to say whether this grant has written.
+	for _, t := range in.targets[:min(opened, len(in.targets))] {
 		if err := t.readTraces(); err != nil {
 			return err
 		}
 		in.begun = in.begun || in.hasBegun(t)
+	}
+	if opened < len(in.targets) {
+		return refusal
 	}
 	err := in.checkFirst()
 	if errors.Is(err, ErrInstalled) && in.mirrored() {
@@ -30,6 +34,14 @@ func (in *installer) checkTargets() error {
 	}
 	for _, t := range in.targets[1:] {
 		if err := in.checkOther(t); err != nil {
+			return err
+		}
+	}
+	if refusal != nil { // of a kept disk, which would not have mattered to a finished install
+		return refusal
+	}
+	for _, t := range kept {
+		if err := t.readKept(); err != nil {
 			return err
 		}
 	}

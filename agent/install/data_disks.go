@@ -43,21 +43,13 @@ func (in *installer) dataParts() (parts []dataPart) {
 	return parts
 }
 
-// planData makes the tables of the new data disks, and gives every data partition of the grant its GUID.
+// planData makes the tables of the new data disks, and puts their partitions' GUIDs into the grant.
 func (in *installer) planData() error {
 	for _, t := range in.targets {
 		if t.data == nil {
 			continue
 		}
 		if err := t.planDataTable(); err != nil {
-			return err
-		}
-	}
-	for _, part := range in.dataParts() {
-		if !part.set.Kept {
-			continue
-		}
-		if err := in.readKept(part); err != nil {
 			return err
 		}
 	}
@@ -86,29 +78,28 @@ func (t *target) planDataTable() error {
 	return nil
 }
 
-// readKept finds the partition on a data disk that stays as it is.
-func (in *installer) readKept(part dataPart) error {
-	if slices.ContainsFunc(in.plan.Disks(), func(d wire.PlanDisk) bool { return d.DiskID == part.Disk }) {
-		return fail(wire.CodePlanMismatch, nil, "the plan both keeps and erases disk %s; create a new plan", part.Disk)
+// keptDisks returns the data disks that stay as they are.
+func (in *installer) keptDisks() (kept []*target) {
+	for _, part := range in.dataParts() {
+		if part.set.Kept {
+			kept = append(kept, &target{approved: wire.PlanDisk{DiskID: part.Disk}, data: &part})
+		}
 	}
-	kept := &target{approved: wire.PlanDisk{DiskID: part.Disk}}
-	err := in.openDisk(kept)
-	if kept.disk != nil {
-		defer func() { _ = kept.disk.Close() }()
-	}
+	return kept
+}
+
+// readKept finds the partition on a kept data disk, and puts its GUID into the grant.
+func (t *target) readKept() error {
+	found, err := t.readTable()
 	if err != nil {
 		return err
 	}
-	found, err := kept.readTable()
-	if err != nil {
-		return err
-	}
-	name := part.set.PartitionName()
+	name := t.data.set.PartitionName()
 	at := slices.IndexFunc(found, func(p disk.Partition) bool { return p.Label == name })
 	if at < 0 {
-		return fail(wire.CodePlanMismatch, nil, "the plan keeps the data on %s, but partition %s no longer exists; create a new plan", diskName(kept.cand), name)
+		return fail(wire.CodePlanMismatch, nil, "the plan keeps the data on %s, but partition %s no longer exists; create a new plan", diskName(t.cand), name)
 	}
-	part.GUID = found[at].Unique.String()
+	t.data.GUID = found[at].Unique.String()
 	return nil
 }
 

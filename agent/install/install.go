@@ -136,7 +136,7 @@ func Run(ctx context.Context, opt Options) error {
 		if in.fetch != nil {
 			in.fetch.stop()
 		}
-		in.releaseTargets()
+		closeDisks(in.targets)
 		in.releaseEmptied()
 	}()
 	err := in.run(ctx)

@@ -16,21 +16,21 @@ import (
 
 // checkOldSeeds makes sure that each disk to relabel is as it was approved. It writes nothing.
 func (in *installer) checkOldSeeds() error {
-	for _, want := range in.plan.Relabel {
-		dev, err := in.claimSeedDisk(want)
-		if err != nil {
-			return err
-		}
-		_ = dev.Close()
-	}
-	return nil
+	claimed, err := in.claimSeedDisks()
+	closeDisks(claimed)
+	return err
 }
 
 // retireOldSeeds checks the disks again, since writing the image took time, and changes the labels.
 func (in *installer) retireOldSeeds() error {
-	for _, want := range in.plan.Relabel {
-		if err := in.retireSeedsOf(want); err != nil {
-			// Not with the cause's own code, which may say that nothing was written.
+	claimed, err := in.claimSeedDisks()
+	defer closeDisks(claimed)
+	if err != nil {
+		// Not with the cause's own code, which may say that nothing was written.
+		return fail(wire.CodeBootSetup, err, "failed to relabel the old first-boot data on another disk, so the new OS would use it; retry the task or remove the disk")
+	}
+	for i, want := range in.plan.Relabel {
+		if err := retireSeeds(claimed[i].disk, want); err != nil {
 			return fail(wire.CodeBootSetup, err, "failed to relabel the old first-boot data on disk %s, so the new OS would use it; retry the task or remove the disk", want)
 		}
 		in.logf("relabeled the old first-boot data on disk %s as %s", want, disk.RetiredLabel)
@@ -38,12 +38,7 @@ func (in *installer) retireOldSeeds() error {
 	return nil
 }
 
-func (in *installer) retireSeedsOf(want wire.SeedDisk) error {
-	dev, err := in.claimSeedDisk(want)
-	if err != nil {
-		return err
-	}
-	defer func() { _ = dev.Close() }()
+func retireSeeds(dev Device, want wire.SeedDisk) error {
 	for _, number := range want.Seeds {
 		start, size := int64(0), dev.Size()
 		for _, p := range want.Contents.Partitions {
@@ -90,38 +85,41 @@ func applyPatch(dev Device, patch disk.Patch) error {
 	return nil
 }
 
-// claimSeedDisk opens the disk exclusively, if it is the one that was approved and holds what it did.
-func (in *installer) claimSeedDisk(want wire.SeedDisk) (Device, error) {
-	c, err := in.findSeedDisk(want)
+// claimSeedDisks opens the disks to relabel exclusively, if they are as they were approved. The caller closes them,
+// also after an error.
+func (in *installer) claimSeedDisks() (disks []*target, err error) {
+	wanted := map[*target]wire.SeedDisk{}
+	for _, want := range in.plan.Relabel {
+		t := &target{approved: want.PlanDisk}
+		disks = append(disks, t)
+		wanted[t] = want
+	}
+	_, err = in.withPaths(disks, func(t *target, paths []Candidate) error {
+		c, err := in.findSeedDisk(paths, wanted[t])
+		if err != nil {
+			return err
+		}
+		return in.claim(t, []Candidate{c})
+	})
 	if err != nil {
-		return nil, err
+		return disks, err
 	}
-	dev, err := in.Open(c)
-	if err != nil {
-		return nil, openFailed(c, err)
-	}
-	// The claim pins the name, so this second look is final.
-	again, err := in.findSeedDisk(want)
-	if err == nil && (again.Path != c.Path || uint64(dev.Size()) != want.SizeBytes) {
-		err = fail(wire.CodePlanMismatch, nil, "the attached disks changed while checking %s", diskName(c))
-	}
-	if err != nil {
-		_ = dev.Close()
-		return nil, err
-	}
-	return dev, nil
+	// The claims pin the names, so this second check is final.
+	_, err = in.withPaths(disks, func(t *target, paths []Candidate) error {
+		c, err := in.findSeedDisk(paths, wanted[t])
+		if err != nil {
+			return err
+		}
+		if c.Path != t.cand.Path || uint64(t.disk.Size()) != t.approved.SizeBytes {
+			return fail(wire.CodePlanMismatch, nil, "the attached disks changed while checking %s", diskName(t.cand))
+		}
+		return nil
+	})
+	return disks, err
 }
 
 // findSeedDisk returns the first path by which the disk can be written and reads as approved.
-func (in *installer) findSeedDisk(want wire.SeedDisk) (Candidate, error) {
-	disks, err := in.Disks()
-	if err != nil {
-		return Candidate{}, fail(wire.CodeInternal, err, "failed to list disks")
-	}
-	paths, err := Find(disks, want.DiskID)
-	if err != nil {
-		return Candidate{}, err
-	}
+func (in *installer) findSeedDisk(paths []Candidate, want wire.SeedDisk) (Candidate, error) {
 	var first error
 	for _, c := range paths {
 		err := in.checkSeedDisk(c, want)

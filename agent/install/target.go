@@ -8,7 +8,8 @@ import (
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
-// target is a disk that the install writes to: one for the system, or a new data disk.
+// target is a disk that the install writes to: one for the system, or a new data disk. Other disks
+// are claimed as targets too, but are not among the installer's.
 type target struct {
 	approved wire.PlanDisk
 	data     *dataPart // nil unless it is a data disk
@@ -71,8 +72,8 @@ func (in *installer) storage() wire.Storage {
 	return *in.plan.Storage
 }
 
-func (in *installer) releaseTargets() {
-	for _, t := range in.targets {
+func closeDisks(targets []*target) {
+	for _, t := range targets {
 		if t.disk != nil {
 			_ = t.disk.Close()
 		}

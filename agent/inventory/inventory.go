@@ -39,6 +39,9 @@ type Options struct {
 	Drives *Drives
 	// Probe takes the place of what is below Root, if it is not nil.
 	Probe Probe
+	// OnlyDisks skips the BMC and the NICs, which can take seconds. The rest is still read, because its size decides
+	// how much of the disks' contents is reported.
+	OnlyDisks bool
 }
 
 // Collect looks at the machine. What cannot be read is left empty.
@@ -56,10 +59,12 @@ func Collect(o Options) wire.Inventory {
 		BootKeys: m.bootKeys(),
 		CPU:      m.cpu(tables),
 		Memory:   m.memory(tables),
-		NICs:     m.nics(o.BootMAC),
 		PCI:      m.pci(),
-		BMC:      m.bmc(tables),
 		TPM:      m.tpm(),
+	}
+	if !o.OnlyDisks {
+		inv.NICs = m.nics(o.BootMAC)
+		inv.BMC = m.bmc(tables)
 	}
 	disks, answers := m.disks(o.Drives)
 	inv.Disks, inv.Detached = disks, m.detached(answers)

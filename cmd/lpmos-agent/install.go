@@ -109,7 +109,7 @@ func outcome(err error, report func(wire.Progress)) error {
 // candidates looks at the disks as they are now.
 func (i *installer) candidates() ([]install.Candidate, error) {
 	var list []install.Candidate
-	for _, d := range inventory.Collect(inventory.Options{Drives: i.drives}).Disks {
+	for _, d := range inventory.Collect(inventory.Options{Drives: i.drives, OnlyDisks: true}).Disks {
 		list = append(list, install.Candidate{Disk: d, Path: "/dev/" + d.Name})
 	}
 	return list, nil
