@@ -49,6 +49,7 @@ var aboutOutlook = Wording{
 	"processor_too_old":     "image {image} requires an x86-64-v{level} CPU, and this CPU lacks {flags}|; use an OS that supports older CPUs[, such as {instead}]",
 	"processor_unknown":     "image {image} requires an x86-64-v{level} CPU, and this machine's CPU features are unknown",
 	"safe_mode":             "image {image} is missing firmware for {device} ({driver} requires {file}), so the device will run in safe mode with a single queue",
+	"safe_mode_with_lacp":   "{because} and cannot join an 802.3ad (LACP) bond",
 	"subsystem_unknown":     "the {driver} driver in image {image} supports only some boards that use the chip in {device} ({id})|; network boot the machine to detect the exact board",
 	"switch_vmd_off":        "the disk is behind Intel VMD|; you can disable VMD in the firmware setup",
 	"use_metal_image":       "|use a bare-metal image (often called generic or metal), or run the distribution's installer with a boot profile",

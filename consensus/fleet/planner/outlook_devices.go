@@ -40,6 +40,10 @@ func (o *outlook) checkCards(set settings.Settings) {
 	var needed []support
 	for _, card := range cards {
 		s := o.supportOf(o.routeToCard(card), "NIC "+card.Name)
+		// In safe mode, the driver cannot subscribe to LACP's multicast address.
+		if s.grade == limited && s.why.Kind == "safe_mode" && o.mayUseLACP(set, card) {
+			s = support{unsupported, hintsLast(found("safe_mode_with_lacp", "because", s.why))}
+		}
 		switch {
 		case slices.Contains(first, card), len(first) == 0 && card.Link:
 			needed = append(needed, s)

@@ -44,7 +44,8 @@ var findingHeadings = func() map[string]heading {
 		"uuids_unknown", "old_mirror_stays", "old_half_stays", "old_half_stays_without_mirror",
 		"old_half_outlasts_reinstall", "running_os_stays", "running_half_stays")
 	warning("Image lacks a driver or firmware", "behind_vmd", "image_lacks_card_driver", "image_lacks_disk_driver",
-		"image_lacks_network", "no_driver", "no_firmware", "driver_too_old", "safe_mode", "kernel_refuses_device")
+		"image_lacks_network", "no_driver", "no_firmware", "driver_too_old", "safe_mode", "safe_mode_with_lacp",
+		"kernel_refuses_device")
 	warning("Cannot encrypt the OS disk", "no_tpm", "cannot_encrypt_image", "encryption_needs_upgrade")
 	warning("Image is for another architecture", "other_architecture")
 	warning("Image may ignore the settings", "no_cloud_init", "windows_image", "cloud_init_limited",
