@@ -117,7 +117,7 @@ func (c Config) raftConfig(id string) *raft.Config {
 	// An isolated leader cannot acknowledge anything, so its lease may be as long as the followers'
 	// timeout. A shorter one only makes it step down over pauses that they would not notice.
 	rc.LeaderLeaseTimeout = c.Heartbeat
-	// In a quiet cluster, a follower learns of a commit after one to two of these.
+	// In a quiet cluster, a follower learns of a commit after one to two of these, unless it waits (raft_commit.go).
 	rc.CommitTimeout = min(25*time.Millisecond, c.Heartbeat/4)
 	// Commands that wait together share one write to the disk.
 	rc.BatchApplyCh = true

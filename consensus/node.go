@@ -54,6 +54,7 @@ type Node struct {
 	deferred *deferred
 	clocks   *clocks
 
+	transport   transport    // unset without a network
 	followers   followers    // who accepts this node as leader (verify_voters.go)
 	handingOver atomic.Int32 // transfers of the leadership that are under way
 

@@ -68,6 +68,7 @@ func (n *Node) appendForPeer(peer string, entry []byte) (status int, reason stri
 	}
 	switch err := n.append(entry); {
 	case err == nil:
+		n.transport.expediteCommit(raft.ServerID(peer))
 		return http.StatusOK, ""
 	case errors.Is(err, ErrUncertain):
 		return http.StatusGatewayTimeout, err.Error()

@@ -30,7 +30,8 @@ func (n *Node) startRaft() error {
 	var trans raft.Transport
 	started := make(chan struct{})
 	if n.cfg.Network != nil {
-		trans = newTransport(n, rc, started)
+		n.transport = newTransport(n, rc, started)
+		trans = n.transport
 	} else {
 		_, trans = raft.NewInmemTransport(raft.ServerAddress(n.dir.id))
 	}

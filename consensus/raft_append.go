@@ -114,6 +114,7 @@ func (t transport) send(id raft.ServerID, to raft.ServerAddress, req *raft.Appen
 	default:
 		t.n.followers.note(id, acceptance{term: req.Term, sent: sent})
 		t.told.note(id, req)
+		t.announceCommit(id)
 	}
 	return err
 }
@@ -147,6 +148,9 @@ type accepted struct {
 	at       time.Time
 	answered time.Time // any call, heartbeats too
 
+	awaited uint64                    // the commit index that its callers wait for (raft_commit.go)
+	next    raft.AppendEntriesRequest // an empty request after position, with the last commit index that was sent
+
 	missed   int    // heartbeats in a row
 	missedIn uint64 // term
 }
@@ -159,6 +163,7 @@ func (t *told) note(id raft.ServerID, req *raft.AppendEntriesRequest) {
 	a.missed = 0
 	if !isHeartbeat(req) {
 		a.position = positionOf(req)
+		a.next = emptyAfter(*req)
 		a.at = a.answered
 	}
 	t.byID[id] = a

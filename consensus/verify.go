@@ -64,11 +64,12 @@ func (n *Node) verifyHere() (readIndex, error) {
 	return readIndex{n.appliedIndex()}, nil
 }
 
-func (n *Node) answerVerify(w http.ResponseWriter, _ *http.Request) {
+func (n *Node) answerVerify(w http.ResponseWriter, r *http.Request) {
 	at, err := n.verifyHere()
 	if err != nil {
 		http.Error(w, err.Error(), http.StatusConflict)
 		return
 	}
+	n.transport.expediteCommit(raft.ServerID(peerOf(r)))
 	reply(w, at)
 }
