@@ -15,6 +15,9 @@ func firstBootInLog(r *rig, do func(Body)) {
 	do(ReportStarted{PhoneToken: token, IP: "192.0.2.140", HostKeys: []string{"ssh-ed25519 AAAA"}})
 	do(ReportUp{PhoneToken: token, Result: UserDataFailed, FailedModules: []string{"scripts_user"}})
 	do(AcceptUserData{MachineID: "m140", TaskID: "t141"})
+	do(PutWebhook{Name: "problems"})
+	do(problemReport(0, false))
+	do(problemReport(1, true))
 }
 
 func anyFirstBootBody(t *rapid.T, r *rig, task *Task) Body {

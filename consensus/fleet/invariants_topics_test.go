@@ -329,5 +329,5 @@ func anyBootLoopBody(t *rapid.T, r *rig, m *Machine) Body {
 
 func anyWebhookOrSiteBody(t *rapid.T, r *rig, _ *Machine) Body {
 	return evenly[Body](t, "command", PutWebhook{Name: "a"}, NoteDelivery{Name: "a", Delivered: r.index}, DeleteWebhook{"a"},
-		ChooseEvents{"a", []string{"failures"}}, anySiteBody(t), anySiteBody(t))
+		ChooseEvents{"a", []string{"failures"}}, problemReport(0, false), problemReport(1, true), anySiteBody(t), anySiteBody(t))
 }

@@ -17,6 +17,9 @@ type MoveBMC struct {
 // ProblemUnreachable is the kind of problem of a BMC that does not answer.
 const ProblemUnreachable = "unreachable"
 
+// ProblemDisconnected is the problem of a BMC whose site has no node that can be asked.
+const ProblemDisconnected = "disconnected"
+
 // MayBeAMove reports whether there is a problem that a new address would explain.
 func (p *PowerProblem) MayBeAMove() bool {
 	return p.Is(ProblemUnreachable) || p.Is(ProblemCertificate) || p.Is(ProblemIdentity)

@@ -40,6 +40,8 @@ type State struct {
 	webhooks map[string]*Webhook
 	changes  []*Change // that a webhook has yet to receive, oldest first
 
+	reportedProblems map[string]*ReportedProblem // by kind
+
 	bmcNetworks map[string]*BMCNetwork
 
 	expectations map[string]*Expectation

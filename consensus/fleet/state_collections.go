@@ -39,6 +39,7 @@ var collections = []collection{
 	byName("webhook", func(s *State) *map[string]*Webhook { return &s.webhooks }, func(v *Webhook) string { return v.Name }),
 	inList("change", func(s *State) *[]*Change { return &s.changes }, (*State).restoreChange).
 		excusing("Text"),
+	byName("reported_problem", func(s *State) *map[string]*ReportedProblem { return &s.reportedProblems }, func(v *ReportedProblem) string { return v.Summary.Kind }),
 	byName("bmc_net", func(s *State) *map[string]*BMCNetwork { return &s.bmcNetworks }, func(v *BMCNetwork) string { return v.Network.String() }),
 	byName("expect", func(s *State) *map[string]*Expectation { return &s.expectations }, func(v *Expectation) string { return v.Name }),
 	inMap("machine_pool", func(s *State) *map[string]*MachinePool { return &s.machinePools }, (*State).restoreMachinePool),

@@ -41,7 +41,9 @@ type Change struct {
 	// Erase is the method of a task or batch that installs nothing.
 	Erase wire.EraseMethod `json:"erase,omitempty"`
 
-	// Of an audit record.
+	Problem *ProblemSummary `json:"problem,omitempty"`
+
+	// Of an audit record. A problem has a Text too.
 	Text string          `json:"text,omitempty"`
 	Kind string          `json:"kind,omitempty"`
 	Args json.RawMessage `json:"args,omitempty"`
@@ -108,6 +110,9 @@ func (b DeleteWebhook) apply(s *State, c Command) (any, error) {
 		return nil, refuse(NotFound, "webhook %.70s not found", b.Name)
 	}
 	delete(s.webhooks, b.Name)
+	if len(s.webhooks) == 0 {
+		clear(s.reportedProblems) // the next webhook has been told nothing
+	}
 	s.dropDelivered()
 	s.events = append(s.events, Event{Type: EventWebhook, Name: b.Name})
 	s.record(c, audit.Record{}, audit.Fact{Kind: "webhook.deleted", Args: audit.Args{"webhook": b.Name}})

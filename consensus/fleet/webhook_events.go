@@ -37,10 +37,11 @@ type EventGroup struct {
 // once and has a sentence.
 func EventGroups() []EventGroup {
 	return []EventGroup{
-		{"failures", "An install, its user data, an erase or a power action fails, a disk is lost, or an alarm is raised",
+		{"failures", "A task or a power action fails, or a problem with a machine or node appears or clears",
 			[]string{"audit:task.failed", "task.interrupted", "audit:task.held", "audit:machine.held", "audit:power.failed",
 				"audit:bmc.account_failed", "audit:machine.disk_lost", "audit:machine.storage_fault", "audit:machine.alarm",
-				"audit:machine.disk_left", "audit:batch.stopped", "audit:allocation.not_freed", "audit:task.user_data_failed"}},
+				"audit:machine.disk_left", "audit:batch.stopped", "audit:allocation.not_freed", "audit:task.user_data_failed",
+				ProblemRaisedEvent, ProblemClearedEvent}},
 		{"finished", "An install or erase finishes (one request per machine)",
 			[]string{"audit:task.installed", "audit:task.found_installed", "audit:task.erased", "audit:boot.came_up"}},
 		{"batches", "A batch finishes (one request per batch)",
@@ -60,7 +61,7 @@ func EventGroups() []EventGroup {
 
 // ChangeTypes lists the types that a Change can have.
 func ChangeTypes() []string {
-	types := slices.AppendSeq([]string{"task.came_up", "batch.finished", DrainEvent}, maps.Values(changeTypes))
+	types := slices.AppendSeq([]string{"task.came_up", "batch.finished", DrainEvent, ProblemRaisedEvent, ProblemClearedEvent}, maps.Values(changeTypes))
 	for _, status := range []wire.Status{wire.StatusPending, wire.StatusReady, wire.StatusBooting, wire.StatusPendingApproval,
 		wire.StatusNeedsReview, wire.StatusApproved, wire.StatusInstalling, wire.StatusCompleted, wire.StatusFailed,
 		wire.StatusRejected, wire.StatusCancelled, wire.StatusInterrupted} {

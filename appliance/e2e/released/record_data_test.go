@@ -598,6 +598,11 @@ func recordData(t *testing.T, out, version string) {
 	start(dir)
 	do(fleet.PutWebhook{Name: "chat", Host: "chat.example", Sealed: []byte{1}}, fleet.PutWebhook{Name: "pager", Host: "pager.example", Sealed: []byte{2}, Events: []string{"failures"}})
 	do(fleet.NoteDelivery{Name: "chat", Delivered: 1, Problem: "it answered 503"})
+	silentBMC := fleet.ReportedProblem{Keys: []string{"m3/"}, Spread: 1, Flaps: 1,
+		Summary: fleet.ProblemSummary{Kind: "bmc", Severity: "warning", Title: "BMC problem", Count: 1, Names: []string{"m3"}}}
+	do(fleet.ReportProblem{Problem: silentBMC, Text: "BMC problem: m3"})
+	silentBMC.Revision, silentBMC.Cleared = 1, true
+	do(fleet.ReportProblem{Problem: silentBMC, Text: "Resolved: BMC problem: m3"})
 	install("t3", 3, broken)
 	do(create("t98", 98), server(66, "a"))
 	order("e66", 66, fleet.Settings{Erase: wire.EraseQuick})
