@@ -311,6 +311,7 @@ func (n *node) serve(ctx context.Context, manager systemd.Notifier, welcome Welc
 	group.Go(func() error { return n.member.Register(ctx, n.record, n.networks.changed) })
 	group.Go(func() error { return n.member.KeepCertificate(ctx) })
 	group.Go(func() error { return n.events.PollPeers(ctx, state) })
+	group.Go(func() error { n.forPeers.shareProblems(ctx, n.page.API().LocalProblems); return nil })
 	group.Go(func() error {
 		select {
 		case err := <-state.Failed():
@@ -369,6 +370,8 @@ func (n *node) serve(ctx context.Context, manager systemd.Notifier, welcome Welc
 
 	// Users, their programs and systemd.
 	group.Go(func() error { return n.hooks.Run(ctx) })
+	problems := webhook.ProblemReporter{Cluster: state, List: n.page.API().Problems, Now: state.Now, Log: n.log}
+	group.Go(func() error { return problems.Run(ctx) })
 	group.Go(func() error { n.reloadOnRequest(ctx); return nil })
 	group.Go(func() error {
 		return serve(ctx, n.dashboardPort, n.limits.limitBodyTime(n.page), ui.LimitUnsent, n.log)

@@ -1,11 +1,13 @@
 package appliance
 
 import (
+	"context"
 	"net/http"
 	"strings"
 	"sync/atomic"
 	"time"
 
+	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/appliance/bootevents"
 	"github.com/lpmos/lpmos/appliance/cluster"
 	"github.com/lpmos/lpmos/appliance/netreport"
@@ -18,7 +20,8 @@ import (
 // peerService answers other nodes. They connect as soon as the log is open, which is before the
 // rest of the node can be opened.
 type peerService struct {
-	node atomic.Pointer[node] // nil while it starts
+	node     atomic.Pointer[node] // nil while it starts
+	problems atomic.Pointer[[]roster.NodeProblem]
 }
 
 // ServeHTTP serves boot events, consoles, recordings and image chunks. A starting node answers 503, because
@@ -44,7 +47,15 @@ func (p *peerService) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// describe reports this node's images and free space, and whether it serves a network.
+// shareProblems collects this node's problems in the background, so that a service that hangs cannot delay the
+// response to a peer's poll.
+func (p *peerService) shareProblems(ctx context.Context, collect func() []roster.NodeProblem) {
+	for plain.Sleep(ctx, 2*time.Second) == nil {
+		p.problems.Store(new(collect()))
+	}
+}
+
+// describe reports this node's problems, images and free space, and whether it serves a network.
 func (p *peerService) describe() (d roster.Described) {
 	n := p.node.Load()
 	if n == nil {
@@ -53,6 +64,9 @@ func (p *peerService) describe() (d roster.Described) {
 	d.NoNetwork = !n.cfg.ServesNetwork()
 	if n.emergency != nil { // a node that is put together for a test may have only an image store
 		d.InEmergency = n.emergency.Unreported()
+	}
+	if problems := p.problems.Load(); problems != nil {
+		d.Problems = *problems
 	}
 	d.Images = map[string]roster.Hold{}
 	for digest, h := range n.store.Holdings() {

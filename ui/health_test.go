@@ -103,3 +103,34 @@ func TestAServiceThatIsDownShowsEverywhere(t *testing.T) {
 		}
 	}
 }
+
+func TestAnotherNodesAlarmIsAnAlarmHere(t *testing.T) {
+	t.Parallel()
+	node, u := newUI(t)
+	report := func(p roster.NodeProblem) {
+		node.Membership.Set(func(s *roster.Status) {
+			s.Members[1].Described.Problems = []roster.NodeProblem{p, {Kind: "of a later version"}}
+			s.Members[2].Described.Problems = []roster.NodeProblem{p}
+		})
+	}
+	report(roster.NodeProblem{Kind: "backup", Text: "failed"})
+	if got := text(t, get(u, "GET", "/readyz")); got != "ok\n" {
+		t.Errorf("with a failed backup, /readyz answers %q, want ok", got)
+	}
+	report(roster.NodeProblem{Kind: "alarm", Service: service.Network, Text: "eno2 lacks 10.77.0.1", Fix: "add it"})
+	res := get(u, "GET", "/readyz")
+	got := text(t, res)
+	if res.StatusCode != http.StatusOK || !strings.HasPrefix(got, "degraded\nA service of node n2") || strings.Contains(got, "10.77.") {
+		t.Errorf("/readyz answers %d %q, want 200, degraded and n2 without its address", res.StatusCode, got)
+	}
+	view := u.api.Cluster()
+	if got, want := strings.Join(view.Alarms, "|"), "on n2, n3: eno2 lacks 10.77.0.1. Fix: add it"; got != want {
+		t.Errorf("got the alarms %q, want %q", got, want)
+	}
+	if len(view.Problems)+len(view.Members[1].Warnings) > 0 {
+		t.Errorf("got the problems %q and the warnings %q, want none", view.Problems, view.Members[1].Warnings)
+	}
+	if got := value(t, scrape(t, u), "lpmos_problems", "kind=alarm"); got != 2 {
+		t.Errorf("the metrics count %v alarms, want 2", got)
+	}
+}

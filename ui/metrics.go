@@ -75,7 +75,7 @@ var (
 	descVerdicts  = describe("install_verdict_machines", "Machines by install readiness: ready, concern, or the reason that installs are blocked.", "verdict")
 	descNeedy     = describe("machines_needing_person", "Machines that need attention.")
 	descBad       = describe("machines_bad", "Machines with failing hardware, including accepted faults.")
-	descProblems  = describe("problems", "Machines, rollouts and webhooks that need attention, by problem kind.", "kind")
+	descProblems  = describe("problems", "Problems that need attention anywhere in the cluster, by kind.", "kind")
 	descTasks     = describe("tasks", "Tasks by status.", "status")
 	descTransfers = describe("boot_transfers", "Running and queued kernel and initramfs transfers.", "state")
 	descChunks    = describe("chunk_sent_bytes_total", "Image bytes sent by this node to machines being installed.")

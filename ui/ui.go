@@ -115,6 +115,9 @@ func (u *UI) Routes() map[string]auth.Need {
 	return all
 }
 
+// API returns the server of the REST API.
+func (u *UI) API() *api.Server { return u.api }
+
 // Auth returns the authenticator.
 func (u *UI) Auth() *auth.Authenticator { return u.auth }
 

@@ -31,6 +31,9 @@ func (h *Host) alarms(context.Context) Finding {
 			fixes = append(fixes, s.Fix)
 		}
 	}
+	if len(problems) == 0 { // the alarms are on other nodes, so they do not change the exit code
+		return Finding{Verdict: Warn, Advice: true, Reason: strings.Join(view.Alarms, "; "), Fix: "run lpmos doctor on that node"}
+	}
 	if len(fixes) == 0 {
 		fixes = []string{"lpmos status"}
 	}

@@ -15,7 +15,7 @@ import (
 // The leader runs every driver itself, and dials through the nodes that package relay chooses.
 
 // kindDisconnected is the problem of a BMC whose site has no node that can be asked.
-const kindDisconnected bmc.Kind = "disconnected"
+const kindDisconnected bmc.Kind = fleet.ProblemDisconnected
 
 // siteAddr is an address that may exist at several sites. See Topology.SiteKey.
 type siteAddr struct {

@@ -32,6 +32,8 @@ type handlerKey struct{}
 //	facts compare            machine list, status and doctor
 //	facts compare-older      machine list and status, when the node sends no derived fields
 //	facts compare-dashboard  the dashboard's store, rows, filter and overview, run by Node.js
+//	facts plant-every-kind   let another node report a problem of each kind
+//	facts compare-every-kind status and the metrics
 func factsCommand(ts *testscript.TestScript, _ bool, args []string) {
 	if args[0] == "plant" {
 		plantProblems(ts, ts.Value(fleetKey{}).(*apitest.Node))
@@ -41,6 +43,10 @@ func factsCommand(ts *testscript.TestScript, _ bool, args []string) {
 	f.get("/api/v1/machines", &f.MachineList)
 	f.get("/api/v1/stats", &f.stats)
 	switch args[0] {
+	case "plant-every-kind":
+		ts.Value(fleetKey{}).(*apitest.Node).Membership.ReportEveryProblem()
+	case "compare-every-kind":
+		f.compareEveryKind()
 	case "compare":
 		f.checkAPI()
 		f.compareList(true)
@@ -208,6 +214,20 @@ func (f *apiFacts) compareStatus() {
 	f.expect(append(rows, fmt.Sprintf("needs you %d\n", total))...)
 }
 
+// compareEveryKind leaves webhooks to TestEveryKindOfProblemReachesAWebhook.
+func (f *apiFacts) compareEveryKind() {
+	_ = f.ts.Exec("lpmos", "status") // it exits with 1 for the node's problem
+	metrics := httptest.NewRecorder()
+	f.handler.ServeHTTP(metrics, httptest.NewRequest(http.MethodGet, "http://127.0.0.1:8080/metrics", nil))
+	for kind, count := range view.ProblemCounts(f.stats) {
+		f.expect("an example of " + string(kind))
+		want := fmt.Sprintf("lpmos_problems{kind=%q} %d\n", kind, count)
+		if count == 0 || !strings.Contains(metrics.Body.String(), want) {
+			f.ts.Fatalf("%s: the list has %d, want more than 0, and the same in the metrics", kind, count)
+		}
+	}
+}
+
 func (f *apiFacts) headlines() (lines []string) {
 	for _, g := range f.stats.Problems {
 		lines = append(lines, fmt.Sprintf("%s (%d). %s: %s", g.Title, g.Count, g.Examples[0].Name, g.Examples[0].Text))
@@ -241,7 +261,6 @@ func (f *apiFacts) compareDashboard() {
 		needs := len(m.Problems) > 0
 		f.expect(fmt.Sprintf("%s %s %s %d %t %t %s", m.Name, m.State, m.BootMAC, m.Summary.DiskCount, needs, needs, m.Detail))
 	}
-	f.expect("odd discovered 52:54:00:00:09:02 1 ")
 	f.expect(f.headlines()...)
 }
 

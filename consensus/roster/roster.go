@@ -63,11 +63,23 @@ type Described struct {
 	// NoNetwork says that no machine can boot from it. Older versions do not say, and are taken to serve one.
 	NoNetwork bool `json:"no_network,omitempty"`
 
+	// Problems are those that only this node can observe. Unlike Member.Problem, they do not affect voting.
+	Problems []NodeProblem `json:"problems,omitempty"`
+
 	// InEmergency has the IDs of machines whose emergency actions are not in the log yet. The leader leaves them alone.
 	InEmergency []string `json:"in_emergency,omitempty"`
 
 	CertificateExpires time.Time `json:"certificate_expires,omitzero"` // older versions report neither
 	AuthorityExpires   time.Time `json:"authority_expires,omitzero"`
+}
+
+// NodeProblem is something on a node that needs attention.
+type NodeProblem struct {
+	Kind    string `json:"kind"`
+	Service string `json:"service,omitempty"` // of an alarm
+	Subject string `json:"subject,omitempty"`
+	Text    string `json:"text"`
+	Fix     string `json:"fix,omitempty"`
 }
 
 // Hold is how much of an image a node has.

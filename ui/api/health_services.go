@@ -21,17 +21,3 @@ func ServiceHealth(cfg Config) (all []types.ServiceHealth) {
 	}
 	return all
 }
-
-// alarmsOf returns one line for each service that is not OK. Released clients know only these lines.
-func alarmsOf(services []types.ServiceHealth) (alarms []string) {
-	for _, s := range services {
-		switch {
-		case s.State == service.OK:
-		case s.Fix == "":
-			alarms = append(alarms, s.Problem)
-		default:
-			alarms = append(alarms, s.Problem+". Fix: "+s.Fix)
-		}
-	}
-	return alarms
-}

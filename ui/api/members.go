@@ -49,7 +49,7 @@ func (s *Server) Cluster() *types.ClusterView {
 		v.HeardAt = s.cfg.Emergency.HeardAt()
 	}
 	v.Services = ServiceHealth(s.cfg)
-	v.Alarms = alarmsOf(v.Services)
+	v.Alarms = alarmLines(&v)
 	v.Problems = v.Assess().Problems
 	return &v
 }
@@ -72,6 +72,9 @@ func viewCluster(st roster.Status) types.ClusterView {
 		}
 	}
 	for _, m := range st.Members {
+		if !m.Reachable {
+			m.Described.Problems = nil // they may be long over
+		}
 		v.Members = append(v.Members, types.Member{Member: m, Warnings: warnings(m), Actions: memberActions(m, voters)})
 	}
 	v.Sites = sitesSummary(st, voters)

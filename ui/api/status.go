@@ -36,8 +36,9 @@ func (s *Server) listRegions(context.Context, *struct{}) (*struct{ Body types.Re
 	return &struct{ Body types.RegionList }{list}, nil
 }
 
-func (s *Server) getStats(context.Context, *struct{}) (*struct{ Body types.Stats }, error) {
-	return &struct{ Body types.Stats }{s.fullCount(s.Picture())}, nil
+func (s *Server) getStats(ctx context.Context, _ *struct{}) (*struct{ Body types.Stats }, error) {
+	stats := view.WithExamples(s.fullCount(s.Picture()), view.MaxExamples)
+	return &struct{ Body types.Stats }{view.StatsFor(auth.CallerOf(ctx).Role, stats)}, nil
 }
 
 func (s *Server) getNetwork(context.Context, *struct{}) (*struct{ Body types.Network }, error) {

@@ -12,21 +12,47 @@ const feedExamples = 3
 
 // Count is the fleet in numbers as this node sees it, for the event feed.
 func (s *Server) Count(p *view.Picture) types.Stats {
-	stats := s.fullCount(p)
-	for i, group := range stats.Problems {
-		stats.Problems[i].Examples = group.Examples[:min(len(group.Examples), feedExamples)]
-	}
-	return stats
+	return view.WithExamples(s.fullCount(p), feedExamples)
 }
 
+// Problems returns the whole list, and the IDs of the nodes and machines whose problems cannot be observed now.
+func (s *Server) Problems() (groups []types.ProblemGroup, unobserved map[string]bool) {
+	p := s.Picture()
+	groups = s.fullCount(p).Problems
+	unobserved = map[string]bool{}
+	for _, m := range p.Machines {
+		if m.Power.Problem.Is(fleet.ProblemDisconnected) {
+			unobserved[m.ID] = true
+		}
+	}
+	if s.cfg.Membership != nil {
+		for _, m := range s.cfg.Membership.Status().Members {
+			unobserved[m.ID] = !m.Reachable
+		}
+	}
+	return groups, unobserved
+}
+
+// fullCount builds the one list of problems, which lpmos status, the Overview, the metrics and webhooks read.
 func (s *Server) fullCount(p *view.Picture) types.Stats {
 	stats := s.Presenter().Count(p)
 	stats.Node, stats.Region = s.cfg.Name, s.cfg.Region
+	s.countNodeProblems(&stats)
+	s.countLostChanges(&stats)
 	s.cfg.Cluster.View(func(st *fleet.State) {
 		countStoppedRollouts(&stats, st)
 		countFailingWebhooks(&stats, st)
 	})
 	return stats
+}
+
+func (s *Server) countLostChanges(stats *types.Stats) {
+	if lost := s.lostChanges(); lost != nil {
+		view.AddProblem(stats, types.ProblemLostChanges, func() types.ProblemExample {
+			text := lost.Reason + " (" + plain.Roughly(s.cfg.Now().Sub(lost.At)) + " ago); repeat any later changes"
+			return types.ProblemExample{Name: "cluster", Text: text}
+		})
+	}
 }
 
 func countStoppedRollouts(stats *types.Stats, st *fleet.State) {

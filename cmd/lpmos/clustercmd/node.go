@@ -96,8 +96,12 @@ func nodeList(node *cli.Node) *cobra.Command {
 			return node.Print(cmd.OutOrStdout(), v.Members, func(w io.Writer) {
 				cli.Header(w, "NAME", "ID", "REGION", "ROLE", "REACHABLE", "BEHIND", "ROUND TRIP", "VERSION", "FREE", "ADDRESS", "DETAIL")
 				for _, m := range v.Members {
+					details := slices.Clone(m.Warnings)
+					for _, alarm := range types.AlarmsOf(m) {
+						details = append(details, "alarm: "+alarm.Text)
+					}
 					cli.Row(w, m.Name, m.ID, m.Region, memberRole(m), reached(m, v.Node), m.Lag, roundTrip(m, v.Node), m.Version,
-						cli.Size(m.Described.FreeBytes), m.Address, strings.Join(m.Warnings, "; "))
+						cli.Size(m.Described.FreeBytes), m.Address, strings.Join(details, "; "))
 				}
 			})
 		})}
@@ -185,6 +189,9 @@ func showCluster(w io.Writer, v types.ClusterView, images []types.Image) {
 		}
 		for _, text := range m.Warnings {
 			cli.Row(w, "  WARNING", text)
+		}
+		for _, alarm := range types.AlarmsOf(m) {
+			cli.Row(w, "  ALARM", alarm.Text)
 		}
 	}
 }

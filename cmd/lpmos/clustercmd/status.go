@@ -106,7 +106,9 @@ func showStatus(w io.Writer, s nodeStatus, problems []string) {
 	cli.Row(w, "running for", time.Duration(h.UptimeSeconds)*time.Second)
 	if s.Cluster != nil {
 		cli.Row(w, "cluster", s.Cluster.Summary)
-		needsYou += len(problems) + len(s.Cluster.Alarms)
+		if !slices.ContainsFunc(s.Stats.Problems, isHealth) { // an older node leaves them out of the list
+			needsYou += len(problems) + len(s.Cluster.Alarms)
+		}
 		for _, p := range problems {
 			cli.Row(w, "PROBLEM", p)
 		}
@@ -137,10 +139,6 @@ func showStatus(w io.Writer, s nodeStatus, problems []string) {
 	showProblems(w, s.Stats.Problems)
 	cli.Row(w, "tasks", Counts(s.Stats.Tasks))
 	cli.Row(w, "images", s.Stats.Images)
-	if len(s.UnregisteredImages) > 0 {
-		cli.Row(w, "unregistered", plain.Count(len(s.UnregisteredImages), "image")+" to register or delete; see lpmos image unregistered")
-		needsYou++
-	}
 	switch {
 	case s.Backup == nil || !s.Backup.Recorded:
 	case s.Backup.Last == nil:
@@ -150,14 +148,6 @@ func showStatus(w io.Writer, s nodeStatus, problems []string) {
 	}
 	if s.Backup != nil && s.Backup.NewRecoveryKeys > 0 {
 		cli.Row(w, "not backed up", plain.Count(s.Backup.NewRecoveryKeys, "recovery key")+"; run lpmos backup")
-	}
-	if s.Backup != nil && s.Backup.ScheduleProblem != "" {
-		cli.Row(w, "backup timer", s.Backup.ScheduleProblem)
-		needsYou++
-	}
-	if s.Backup != nil && s.Backup.LostChanges != nil {
-		lost := s.Backup.LostChanges
-		cli.Row(w, "lost changes", fmt.Sprintf("%s ago: %s; repeat any later changes", plain.Roughly(h.Time.Sub(lost.At)), lost.Reason))
 	}
 	if s.Audit != nil && s.Audit.Dropped > 0 {
 		cli.Row(w, "audit", fmt.Sprintf("old records were dropped (%d); the log is complete since %s; run lpmos audit export to save the remaining records", s.Audit.Dropped, cli.When(s.Audit.CompleteSince)))

@@ -58,6 +58,7 @@ func (s *nodeStatus) readProblems(ctx context.Context, c *client.Client) error {
 		for _, b := range s.StoppedRollouts {
 			view.AddStoppedRollout(&s.Stats, b)
 		}
+		s.Stats = view.WithExamples(s.Stats, view.MaxExamples)
 	}
 	return nil
 }
@@ -78,8 +79,16 @@ func (s *nodeStatus) addToLists(m types.Machine) {
 // shownNotices keeps a batch that awaits approval from pushing real problems off the screen.
 const shownNotices = 3
 
+// isHealth reports whether a group is shown in full as the PROBLEM or ALARM lines, which scripts rely on.
+func isHealth(group types.ProblemGroup) bool {
+	return group.Kind == types.ProblemNode || group.Kind == types.ProblemAlarm
+}
+
 func showProblems(w io.Writer, groups []types.ProblemGroup) {
 	for _, group := range groups {
+		if isHealth(group) {
+			continue
+		}
 		label := strings.ToUpper(string(group.Kind))
 		shown := group.Examples
 		if group.Severity == types.SeverityNotice {
@@ -101,7 +110,7 @@ func showProblems(w io.Writer, groups []types.ProblemGroup) {
 // otherProblems counts the problems that are not about machines, and so are not in Stats.NeedsYou.
 func otherProblems(groups []types.ProblemGroup) (count int) {
 	for _, group := range groups {
-		if group.Filter == "" {
+		if group.Filter == "" && group.Kind != types.ProblemLostChanges { // no action would clear it
 			count += group.Count
 		}
 	}

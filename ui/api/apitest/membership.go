@@ -11,6 +11,7 @@ import (
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/consensus/roster"
 	"github.com/lpmos/lpmos/ui/api/types"
+	"github.com/lpmos/lpmos/ui/api/view"
 )
 
 // Membership is a cluster of three nodes in memory. It refuses what the real one
@@ -252,4 +253,19 @@ func (m *Membership) Backup(_ context.Context, w io.Writer) error {
 	}
 	_, err := io.WriteString(w, "a backup")
 	return err
+}
+
+// ReportEveryProblem gives n2 one problem of every kind, with the text "an example of KIND".
+func (m *Membership) ReportEveryProblem() {
+	m.Set(func(s *roster.Status) {
+		n2 := &s.Members[1]
+		for kind := range view.ProblemCounts(types.Stats{}) {
+			text := "an example of " + string(kind)
+			if kind == types.ProblemNode {
+				n2.Problem = text
+			} else {
+				n2.Described.Problems = append(n2.Described.Problems, roster.NodeProblem{Kind: string(kind), Text: text})
+			}
+		}
+	})
 }

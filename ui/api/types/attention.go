@@ -23,6 +23,15 @@ const (
 	ProblemWaiting     ProblemKind = "waiting"
 )
 
+// The kinds of problem that are about nodes. Only the first two degrade the cluster's health.
+const (
+	ProblemNode         ProblemKind = "node"  // as in ClusterView.Problems
+	ProblemAlarm        ProblemKind = "alarm" // as in ClusterView.Alarms
+	ProblemBackup       ProblemKind = "backup"
+	ProblemUnregistered ProblemKind = "unregistered"
+	ProblemLostChanges  ProblemKind = "lost_changes"
+)
+
 // Severity is how urgent a problem is.
 type Severity string
 
@@ -43,7 +52,7 @@ type MachineProblem struct {
 
 // ProblemGroup is all problems of one kind. A machine with several problems is in several groups.
 type ProblemGroup struct {
-	Kind     ProblemKind      `json:"kind" doc:"Problem type shared by the group: a machine problem type such as failed, or stopped for a stopped rollout, or webhook for a failing webhook"`
+	Kind     ProblemKind      `json:"kind" doc:"Problem type shared by the group: a machine problem type such as failed, or another type such as node, alarm, backup, stopped (a rollout) or webhook. More may be added"`
 	Severity Severity         `json:"severity" enum:"critical,warning,notice"`
 	Title    string           `json:"title"`
 	Count    int              `json:"count"`
@@ -66,6 +75,8 @@ type ProblemExample struct {
 	AdminName string `json:"-"`
 	// Key tells apart the problems of one kind that have the same name and IDs. It is only set on the node.
 	Key string `json:"-"`
+	// NoEvent keeps the problem from being reported to webhooks. It is only set on the node.
+	NoEvent bool `json:"-"`
 }
 
 // ExternalDisk says why a block device is not counted as one of a machine's disks.

@@ -38,6 +38,7 @@ type Health struct {
 type Assessment struct {
 	Status   string
 	Problems []string // of the nodes, with what to do; network alarms are in ClusterView.Alarms
+	NodeIDs  []string // the node that each of Problems is about
 	// Public is what anybody may read. It never quotes a node, whose words can hold addresses and paths.
 	Public []string
 }
@@ -45,7 +46,8 @@ type Assessment struct {
 // Ready reports whether changes can be made.
 func (a Assessment) Ready() bool { return a.Status == HealthOK || a.Status == HealthDegraded }
 
-func (a *Assessment) add(problem, public string) {
+func (a *Assessment) add(nodeID, problem, public string) {
+	a.NodeIDs = append(a.NodeIDs, nodeID)
 	a.Problems, a.Public = append(a.Problems, problem), append(a.Public, public)
 }
 
@@ -59,7 +61,7 @@ func (v *ClusterView) Assess() Assessment {
 	}
 	stuck := func(status, why string) {
 		a.Status = status
-		a.add(cmp.Or(v.Problem, why), why)
+		a.add(v.Node, cmp.Or(v.Problem, why), why)
 	}
 	switch {
 	case v.Removed:
@@ -71,19 +73,19 @@ func (v *ClusterView) Assess() Assessment {
 	case !v.Quorum:
 		stuck(HealthNoLeader, "The cluster has no leader and cannot accept changes.")
 	case v.Problem != "":
-		a.add(v.Problem, needsAttention("This node"))
+		a.add(v.Node, v.Problem, needsAttention("This node"))
 	}
 	for _, m := range v.Members {
 		switch {
 		case !m.Reachable:
-			a.add(unreachableSince(m)+v.unreachableAdvice(m), unreachableSince(m))
+			a.add(m.ID, unreachableSince(m)+v.unreachableAdvice(m), unreachableSince(m))
 		case m.ID == v.Node && m.Lagging && v.Problem != "":
 			a.Public = append(a.Public, "This node is lagging.")
 		case m.ID == v.Node && m.Problem != "" && v.Problem != "": // already listed
 		case m.Lagging:
-			a.add(warningsOf(m), "Node "+m.Name+" is lagging.")
+			a.add(m.ID, warningsOf(m), "Node "+m.Name+" is lagging.")
 		case len(m.Warnings) > 0:
-			a.add(warningsOf(m), needsAttention("Node "+m.Name))
+			a.add(m.ID, warningsOf(m), needsAttention("Node "+m.Name))
 		}
 	}
 	a.Public = append(a.Public, v.publicAlarms()...)
@@ -95,20 +97,34 @@ func (v *ClusterView) Assess() Assessment {
 
 // publicAlarms names the kinds of alarm without their details.
 func (v *ClusterView) publicAlarms() (lines []string) {
-	networkAlarms := len(v.Alarms)
+	hasNetworkAlarm := false
 	for _, s := range v.Services {
-		if s.State == service.OK || service.IsNetwork(s.Service) {
+		if s.State == service.OK {
 			continue
 		}
-		networkAlarms--
+		if service.IsNetwork(s.Service) {
+			hasNetworkAlarm = true
+			continue
+		}
 		if line := needsAttention("Service " + s.Service); !slices.Contains(lines, line) {
 			lines = append(lines, line)
 		}
 	}
-	if networkAlarms > 0 {
+	if hasNetworkAlarm {
 		lines = append(lines, needsAttention("A network"))
 	}
+	for _, m := range v.Members {
+		if m.ID != v.Node && len(AlarmsOf(m)) > 0 {
+			lines = append(lines, needsAttention("A service of node "+m.Name))
+		}
+	}
 	return lines
+}
+
+// AlarmsOf returns the alarms that a node has reported.
+func AlarmsOf(m Member) []roster.NodeProblem {
+	isOther := func(p roster.NodeProblem) bool { return p.Kind != string(ProblemAlarm) }
+	return slices.DeleteFunc(slices.Clone(m.Described.Problems), isOther)
 }
 
 func isReachable(m roster.Member) bool { return m.Reachable }

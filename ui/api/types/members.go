@@ -18,7 +18,7 @@ type ClusterView struct {
 	roster.Status
 	Summary string   `json:"summary" doc:"Short summary of the cluster status"`
 	Members []Member `json:"members" doc:"All nodes, including this one, sorted by name"`
-	Alarms  []string `json:"alarms,omitempty" doc:"Problems with this node's services and networks, such as another DHCP server"`
+	Alarms  []string `json:"alarms,omitempty" doc:"Problems with the services and networks of any reachable node, such as another DHCP server"`
 
 	Sites string `json:"sites,omitempty" doc:"Which site, if any, keeps working while it is disconnected; omitted if all nodes are in one region"`
 

@@ -16,7 +16,7 @@ type Stats struct {
 	Node     string              `json:"node" doc:"Node that produced the statistics"`
 	Region   string              `json:"region"`
 
-	Problems []ProblemGroup `json:"problems,omitempty" doc:"Problems that need attention, grouped by kind, most severe first. For node problems, see GET /cluster"`
+	Problems []ProblemGroup `json:"problems,omitempty" doc:"Everything that needs attention on any node or machine, grouped by kind, most severe first"`
 }
 
 // Region is a place with nodes and machines.

@@ -6,11 +6,14 @@ import (
 	"strings"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/fleet/people"
 	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 // problemKinds is the order of problems everywhere, worst first.
 var problemKinds = [...]types.ProblemGroup{
+	{Kind: types.ProblemNode, Severity: types.SeverityCritical, Title: "Node problem", Command: "lpmos node list"},
+	{Kind: types.ProblemAlarm, Severity: types.SeverityCritical, Title: "Service alarm", Command: "lpmos status"},
 	{Kind: types.ProblemFailed, Severity: types.SeverityCritical, Title: "Failed", Filter: "state:failed"},
 	{Kind: types.ProblemLost, Severity: types.SeverityCritical, Title: "Agent not responding", Filter: "state:lost"},
 	{Kind: types.ProblemUnreachable, Severity: types.SeverityCritical, Title: "Not responding", Filter: "is:unseen needs:attention"},
@@ -25,8 +28,11 @@ var problemKinds = [...]types.ProblemGroup{
 	{Kind: types.ProblemHeld, Severity: types.SeverityWarning, Title: "Netboot on hold", Filter: "state:waiting"},
 	{Kind: types.ProblemStalled, Severity: types.SeverityWarning, Title: "Stalled boot", Filter: "is:stalled"},
 	{Kind: types.ProblemUnsettled, Severity: types.SeverityWarning, Title: "Missing disk or pool problem", Filter: "needs:attention"},
+	{Kind: types.ProblemBackup, Severity: types.SeverityWarning, Title: "Scheduled backup problem", Command: "lpmos status"},
 	{Kind: types.ProblemWebhook, Severity: types.SeverityWarning, Title: "Failing webhooks", Command: "lpmos webhook list"},
 	{Kind: types.ProblemWaiting, Severity: types.SeverityNotice, Title: "Waiting for an operator", Filter: "state:waiting"},
+	{Kind: types.ProblemUnregistered, Severity: types.SeverityNotice, Title: "Unregistered images", Command: "lpmos image unregistered"},
+	{Kind: types.ProblemLostChanges, Severity: types.SeverityNotice, Title: "Lost changes", Command: "lpmos status"},
 }
 
 func kindIndex(kind types.ProblemKind) int {
@@ -104,14 +110,18 @@ func ProblemCounts(st types.Stats) map[types.ProblemKind]int {
 	return counts
 }
 
-// maxExamples limits each kind separately, so that many problems of one kind never hide another kind.
-const maxExamples = 20
+// MaxExamples limits each kind separately, so that many problems of one kind never hide another kind.
+const MaxExamples = 20
 
 const unseenText = "not seen on the network"
 
-// AddProblem counts a problem in its group, and keeps the groups sorted. It calls example only if the group has room.
+// AddProblem counts a problem in its group, and keeps the groups sorted. Webhooks need every example, except
+// those of notices.
 func AddProblem(st *types.Stats, kind types.ProblemKind, example func() types.ProblemExample) {
 	index := kindIndex(kind)
+	if index < 0 { // from a newer node
+		return
+	}
 	at, found := slices.BinarySearchFunc(st.Problems, index, func(g types.ProblemGroup, index int) int {
 		return kindIndex(g.Kind) - index
 	})
@@ -122,9 +132,36 @@ func AddProblem(st *types.Stats, kind types.ProblemKind, example func() types.Pr
 	}
 	group := &st.Problems[at]
 	group.Count++
-	if len(group.Examples) < maxExamples {
-		group.Examples = append(group.Examples, example())
+	isNotice := group.Severity == types.SeverityNotice
+	if isNotice && len(group.Examples) == MaxExamples {
+		return
 	}
+	e := example()
+	e.NoEvent = e.NoEvent || isNotice
+	group.Examples = append(group.Examples, e)
+}
+
+// WithExamples returns a copy of st with at most limit examples of each kind.
+func WithExamples(st types.Stats, limit int) types.Stats {
+	st.Problems = slices.Clone(st.Problems)
+	for i, group := range st.Problems {
+		st.Problems[i].Examples = slices.Clone(group.Examples[:min(len(group.Examples), limit)])
+	}
+	return st
+}
+
+// StatsFor returns st with the names that a role may see. It does not change st, which viewers share.
+func StatsFor(role people.Role, st types.Stats) types.Stats {
+	if role != people.Admin {
+		return st
+	}
+	st = WithExamples(st, MaxExamples)
+	for _, group := range st.Problems {
+		for i, e := range group.Examples {
+			group.Examples[i].Name = cmp.Or(e.AdminName, e.Name)
+		}
+	}
+	return st
 }
 
 // AddStoppedRollout counts a batch whose rollout is paused or blocked.
@@ -134,7 +171,8 @@ func AddStoppedRollout(st *types.Stats, b types.Batch) {
 		if b.Roll.Failure != "" {
 			text = "stopped at " + b.Roll.Failure
 		}
-		return types.ProblemExample{Name: "rollout " + b.ID, BatchID: b.ID, Text: text, Fix: b.Roll.Advice}
+		// A pause is deliberate, and a stop has its own event.
+		return types.ProblemExample{NoEvent: true, Name: "rollout " + b.ID, BatchID: b.ID, Text: text, Fix: b.Roll.Advice}
 	})
 }
 
@@ -170,7 +208,9 @@ func (l Presenter) countProblems(st *types.Stats, m *fleet.Machine, t *fleet.Tas
 			if p.Text == "" { // the phase is the problem
 				_, p.Text = l.phase(m, t, a.Verdict)
 			}
-			return machineExample(m.ID, m.Name, p)
+			example := machineExample(m.ID, m.Name, p)
+			example.NoEvent = l.needsNoEvent(p.Kind, m, t)
+			return example
 		})
 	}
 }
@@ -187,7 +227,7 @@ func (l Presenter) countStalledTasks(st *types.Stats, tasks []*fleet.Task) {
 	for _, t := range unseen {
 		if stall := l.StallOf(t.TargetMAC); stall != nil {
 			AddProblem(st, types.ProblemStalled, func() types.ProblemExample {
-				return types.ProblemExample{Name: cmp.Or(t.Spec.Hostname, t.TargetMAC), TaskID: t.ID, Text: stall.Text}
+				return types.ProblemExample{Name: cmp.Or(t.Spec.Hostname, t.TargetMAC), TaskID: t.ID, Text: stall.Text, NoEvent: t.Held != nil}
 			})
 		}
 	}

@@ -71,6 +71,7 @@ func (v *viewer) sendSnapshot(ctx context.Context) error {
 			}
 			s, p := v.feed.takeSnapshot()
 			v.startFrom(s)
+			s.head.Stats = view.StatsFor(v.caller.Role, s.head.Stats)
 			w := bufio.NewWriterSize(pieces(func(piece []byte) error {
 				limit.endEncoding()
 				defer limit.beginEncoding()
@@ -98,6 +99,7 @@ func (v *viewer) sendList(ctx context.Context) error {
 		}
 	}
 	head := list.head
+	head.Stats = view.StatsFor(v.caller.Role, head.Stats)
 	head.Time = v.hub.cfg.API.Now() // the page sets its clock by it
 	v.startFrom(list.snapshot)
 	if err := v.queue(ctx, encode(head)); err != nil {

@@ -6,7 +6,9 @@ import (
 	"strings"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/fleet/people"
 	"github.com/lpmos/lpmos/ui/api/types"
+	"github.com/lpmos/lpmos/ui/api/view"
 )
 
 // tickSent is how much of the feed's ticks a viewer has sent.
@@ -36,8 +38,12 @@ func (v *viewer) queueTick(ctx context.Context, t tick) error {
 	before := v.sent.census
 	recounted := t.census.newerThan(before)
 	if recounted && (before == nil || !sameCounts(before.stats, t.census.stats)) {
-		frame := types.Frame{Type: types.FrameStats, Index: v.complete, Stats: &t.census.stats}
-		if err := v.queueShared(ctx, t.census, frame); err != nil {
+		type source struct {
+			census *census
+			role   people.Role
+		}
+		frame := types.Frame{Type: types.FrameStats, Index: v.complete, Stats: new(view.StatsFor(v.caller.Role, t.census.stats))}
+		if err := v.queueShared(ctx, source{t.census, v.caller.Role}, frame); err != nil {
 			return err
 		}
 	}
@@ -60,7 +66,7 @@ func sameCounts(a, b types.Stats) bool {
 	return reflect.DeepEqual(a, b)
 }
 
-// queueShared queues a frame that is the same for every role and view. source is what it was made from.
+// queueShared queues a frame that depends only on source, which is what it was made from.
 func (v *viewer) queueShared(ctx context.Context, source any, f types.Frame) error {
 	return v.queue(ctx, v.feed.frames.get(frameKey{source: source, index: f.Index}, func() *message {
 		f.Time = v.hub.cfg.API.Now()

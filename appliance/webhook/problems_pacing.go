@@ -1,0 +1,175 @@
+package webhook
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/lpmos/lpmos/agent/plain"
+	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/ui/api/types"
+)
+
+const (
+	checkEvery = 3 * time.Second
+	// settleTime is how long a problem must last, or be gone. A node gets nodeSettleTime, so that it can restart.
+	settleTime     = 12 * time.Second
+	nodeSettleTime = 21 * time.Second
+	// redetectTime is how long a node may need to find a problem again after a restart or a WAN outage.
+	redetectTime = 2 * time.Minute
+	// forgetTime is how long an item must be healthy, while others are not, before its next failure is news.
+	forgetTime = 5 * time.Minute
+	// calmTime without an event resets the pauses.
+	calmTime = 30 * time.Minute
+
+	namesPerEvent = 5
+)
+
+// pause returns the extra wait for a value of ReportedProblem.Spread or Flaps.
+func pause(score int) time.Duration {
+	switch {
+	case score < 3:
+		return 0
+	case score < 6:
+		return 2 * time.Minute
+	}
+	return 10 * time.Minute
+}
+
+// tracker decides when one kind of problem is worth an event. It counts checks instead of reading a clock, so that a
+// stalled process or a clock change settles nothing.
+type tracker struct {
+	items map[string]itemAge // by keyOf
+}
+
+type itemAge struct {
+	present  time.Duration // in total, so that a link that flaps quickly is reported too
+	absent   time.Duration // negative while its absence proves nothing
+	reported bool
+}
+
+func newTracker(last fleet.ReportedProblem, uptime time.Duration) *tracker {
+	t := &tracker{items: map[string]itemAge{}}
+	for _, key := range openKeys(last) {
+		t.items[key] = itemAge{absent: min(0, uptime-redetectTime)}
+	}
+	return t
+}
+
+func openKeys(p fleet.ReportedProblem) []string {
+	if p.Cleared {
+		return nil
+	}
+	return p.Keys
+}
+
+// keyOf identifies an item, whatever its text says. The part before the slash is the ID of its machine or node.
+func keyOf(e types.ProblemExample) string {
+	return cmp.Or(e.MachineID, e.NodeID, e.TaskID, e.BatchID, e.Name) + "/" + e.Key
+}
+
+// observe ages the items by one check.
+func (t *tracker) observe(last fleet.ReportedProblem, group types.ProblemGroup, unobserved map[string]bool) {
+	items := map[string]itemAge{}
+	for key, age := range t.items {
+		if !age.reported && age.absent < settleTime {
+			items[key] = itemAge{present: age.present, absent: age.absent + checkEvery}
+		}
+	}
+	for _, key := range openKeys(last) {
+		age := itemAge{absent: t.items[key].absent + checkEvery, reported: true}
+		if id, _, _ := strings.Cut(key, "/"); unobserved[id] {
+			age.absent = -redetectTime
+		}
+		items[key] = age
+	}
+	for _, e := range group.Examples {
+		key := keyOf(e)
+		if age := items[key]; age.reported || !e.NoEvent {
+			items[key] = itemAge{present: age.present + checkEvery, reported: age.reported}
+		}
+	}
+	t.items = items
+}
+
+// next returns the command that is due, or nil.
+func (t *tracker) next(last fleet.ReportedProblem, group types.ProblemGroup, now time.Time) *fleet.ReportProblem {
+	settle := settleTime
+	if group.Kind == types.ProblemNode {
+		settle = nodeSettleTime
+	}
+	var added, known []types.ProblemExample
+	isSettled := false
+	for _, e := range group.Examples {
+		age := t.items[keyOf(e)]
+		switch {
+		case age.reported:
+			known = append(known, e)
+		case !e.NoEvent:
+			added = append(added, e)
+			isSettled = isSettled || age.present >= settle
+		}
+	}
+	sinceEvent := now.Sub(last.SentAt).Abs()
+	last.SentAt = time.Time{}
+	if isSettled && sinceEvent >= pause(last.Spread) {
+		if sinceEvent > calmTime {
+			last = fleet.ReportedProblem{Revision: last.Revision, Keys: openKeys(last)}
+		}
+		return raise(last, group, added, known)
+	}
+
+	open := openKeys(last)
+	seenWithin := func(d time.Duration) []string {
+		return slices.DeleteFunc(slices.Clone(open), func(key string) bool { return t.items[key].absent > d })
+	}
+	switch {
+	case len(open) == 0:
+	// Flapping delays the good news and never the bad, so that a problem is not left reported as resolved.
+	case len(added) == 0 && len(seenWithin(settleTime+pause(last.Flaps))) == 0:
+		last.Cleared = true
+		last.Spread = 0
+		return &fleet.ReportProblem{Problem: last, Text: "Resolved: " + last.Summary.Title + ": " + namesOf(last.Summary)}
+	case len(known) > 0 && len(seenWithin(forgetTime)) < len(open):
+		last.Keys = seenWithin(forgetTime / 2) // one command for the machines that returned together
+		return &fleet.ReportProblem{Problem: last}
+	}
+	return nil
+}
+
+// raise reports that a problem has appeared or spread. It names the added items first.
+func raise(last fleet.ReportedProblem, group types.ProblemGroup, added, known []types.ProblemExample) *fleet.ReportProblem {
+	next := last
+	next.Cleared = false
+	next.Spread += min(len(added), 2) // several at once suggest that more will follow
+	if last.Cleared {
+		next.Flaps++
+		if slices.Contains(last.Keys, keyOf(added[0])) {
+			next.Flaps += 2
+		}
+	}
+	next.Keys = slices.Clone(openKeys(last))
+	for _, e := range added {
+		next.Keys = append(next.Keys, keyOf(e))
+	}
+	all := slices.Concat(added, known)
+	next.Summary = fleet.ProblemSummary{Kind: string(group.Kind), Severity: string(group.Severity), Title: group.Title, Count: len(all)}
+	for _, e := range all[:min(len(all), namesPerEvent)] {
+		next.Summary.Names = append(next.Summary.Names, e.Name)
+	}
+	text := group.Title + ": "
+	if len(all) > 1 {
+		text = fmt.Sprintf("%s (%d): %s. ", group.Title, len(all), namesOf(next.Summary))
+	}
+	return &fleet.ReportProblem{Problem: next, Text: plain.Cut(text + all[0].Name + ": " + all[0].Text)}
+}
+
+func namesOf(s fleet.ProblemSummary) string {
+	names := strings.Join(slices.Compact(slices.Clone(s.Names)), ", ") // a node can have several alarms
+	if more := s.Count - len(s.Names); more > 0 {
+		return fmt.Sprintf("%s and %d more", names, more)
+	}
+	return names
+}
