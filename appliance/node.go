@@ -438,6 +438,7 @@ func (n *node) netbootConfig() (c netboot.Config, err error) {
 		Now: state.Now, LeaseClock: n.host().monotonic, NodeID: state.ID(),
 		KernelArgs: cfg.KernelArgs, UEFILoader: netboot.UEFILoader(cfg.UEFILoader), NoRouterAdverts: cfg.QuietRouters, TFTPSinglePort: cfg.TFTPOnePort}
 	c.HostFault = n.netcheck.FaultFor
+	c.OnHandled = n.netcheck.Handled
 	c.LoaderFleet = loaderFleet{n}
 	c.Fleet = rescueFleet{c.Fleet, n}
 	c.Profiles = rescueProfiles{c.Profiles, n}

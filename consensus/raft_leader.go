@@ -109,6 +109,8 @@ func (n *Node) unavailable() error {
 		return nil
 	case errors.Is(n.health.state(), ErrNoSpace):
 		return ErrNoSpace
+	case errors.Is(n.health.state(), errHangs):
+		return CutOffError{"The disk that holds this node's data directory is not responding. Look for disk errors with sudo dmesg."}
 	}
 	return CutOffError{cmp.Or(n.wayOut(), "The voters have not elected a leader yet. "+electionAdvice+" "+roster.StillWorks)}
 }

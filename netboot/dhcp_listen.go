@@ -60,6 +60,8 @@ type dhcpPort struct {
 	r      *responder
 	answer answerFunc
 	leaves map[netip.Addr][]byte // the control message for each source address
+
+	onHandled func(RequestPath) // may be nil
 }
 
 // openDHCPPort listens; answer handles what comes in.
@@ -125,7 +127,9 @@ func (d *dhcpPort) serve(ctx context.Context) error {
 // read answers one packet, now or later.
 func (d *dhcpPort) read(ctx context.Context, m ipv4.Message, places slots, wg *sync.WaitGroup) {
 	req, ok := d.take(m)
+	req.path = PathOf(d.r.link.index, m.Buffers[0][:m.N])
 	if !ok {
+		d.handled(req)
 		return
 	}
 	leave, ok := places.take(req.kind)
@@ -193,6 +197,7 @@ func (d *dhcpPort) handle(ctx context.Context, req request, done func()) {
 // reply sends the reply to a request, if there is one.
 func (d *dhcpPort) reply(req request, out reply, ok bool) {
 	if !ok {
+		d.handled(req)
 		return
 	}
 	d.r.drops.answered(req)
@@ -200,7 +205,9 @@ func (d *dhcpPort) reply(req request, out reply, ok bool) {
 		d.r.stats.add("dhcp.send failed")
 		d.r.explain(req, "send failed", "")
 		d.r.warn(req, "failed to send a DHCP reply", "to", out.to.addr, "err", err)
+		return
 	}
+	d.handled(req)
 }
 
 func (d *dhcpPort) send(out reply) error {

@@ -61,6 +61,7 @@ type request struct {
 	client    netip.Addr // ciaddr; invalid when 0
 	relay     netip.Addr // giaddr; invalid when 0
 	from      netip.AddrPort
+	path      RequestPath
 	unicast   bool // sent to our address, not broadcast
 }
 

@@ -61,6 +61,7 @@ type Config struct {
 	NoRouterAdverts bool                                // optional: leave router solicitations unanswered
 	TFTPSinglePort  bool                                // optional: TFTP replies leave from port 69, for firewalls that let nothing else through
 	OnEvent         func(event.Event)                   // optional: called with every event, must not block
+	OnHandled       func(RequestPath)                   // optional: called when a request to port 67 is answered or dropped on purpose, must not block
 	Journey         func(mac string) stall.MachineState // optional: what the fleet knows about a machine, from memory
 	Elsewhere       func(mac string) []event.Event      // optional: what other nodes have seen of a machine
 	Now             func() time.Time                    // optional: time.Now
@@ -358,6 +359,9 @@ func (s *Server) openSockets(ctx context.Context, open *openInterface) (services
 		p, err := openDHCPPort(ctx, r, port, answer)
 		if err != nil {
 			return nil, err
+		}
+		if port == dhcpServerPort {
+			p.onHandled = s.cfg.OnHandled
 		}
 		open.sockets = append(open.sockets, p)
 		services = append(services, p.serve)

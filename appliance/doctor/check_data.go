@@ -136,6 +136,13 @@ func mountOf(dir string) string {
 
 // dataSync measures fsync latency on an unnamed file, so that nothing is ever left behind.
 func (h *Host) dataSync(ctx context.Context) Finding {
+	if h.node != nil && h.node.view != nil {
+		for _, s := range h.node.view.Services {
+			if s.Service == service.Leases && s.State == service.Down { // a write to a hung disk cannot be interrupted
+				return skip("the node cannot write to this disk; see the alarms check")
+			}
+		}
+	}
 	dir := h.existing()
 	f, err := nameless(dir)
 	if errors.Is(err, fs.ErrPermission) {

@@ -13,9 +13,24 @@ import (
 	"strings"
 	"time"
 
+	"github.com/lpmos/lpmos/appliance/config"
 	"github.com/lpmos/lpmos/netboot"
 	"github.com/lpmos/lpmos/netboot/pxe"
 )
+
+// CheckFirewall runs the firewall check for each interface that serves machines.
+func CheckFirewall(ctx context.Context, cfg config.Config) (findings []Finding) {
+	for _, i := range cfg.Interfaces {
+		n := &network{h: &Host{Config: cfg}, Interface: i, in: netbootInterface(i)}
+		if n.in.Mode == netboot.ModeOff || n.in.Mode == netboot.ModeObserve {
+			continue
+		}
+		found := n.firewall(ctx)
+		found.Reason = "on " + i.Name + ", " + found.Reason
+		findings = append(findings, found)
+	}
+	return findings
+}
 
 // firewall reads the rules from nft, which include those of iptables-nft, and evaluates them for a
 // machine's first packets.

@@ -28,6 +28,7 @@ type host struct {
 type servedInterface struct {
 	*netlink.LinkAttrs
 	noProbe  bool
+	isProxy  bool
 	networks []network // its own first
 }
 
@@ -85,7 +86,7 @@ func (h *host) addServed(in netboot.Interface, link *netlink.LinkAttrs) {
 	for _, n := range in.Networks {
 		relays[n.Prefix.Masked()] = n.Relays
 	}
-	served := servedInterface{LinkAttrs: link, noProbe: in.NoProbe}
+	served := servedInterface{LinkAttrs: link, noProbe: in.NoProbe, isProxy: in.Mode == netboot.ModeProxy}
 	for _, s := range networks {
 		n := network{prefix: s.Prefix, link: link, node: s.Addr, router: s.Router, relayed: !s.SeenClient, relays: relays[s.Prefix]}
 		served.networks = append(served.networks, n)

@@ -1,6 +1,7 @@
 // Package netcheck finds faults in the host's own network that keep machines from booting although every port is
-// open: a second NIC that answers ARP for a boot address, a relayed network without a route, and a relay that sends
-// to an interface that does not serve it. It needs CAP_NET_RAW only, and changes no setting of the host.
+// open: a second NIC that answers ARP for a boot address, a relayed network without a route, a relay that sends
+// to an interface that does not serve it, and DHCP requests that go unanswered.
+// It needs CAP_NET_RAW only, and changes no setting of the host.
 package netcheck
 
 import (
@@ -29,12 +30,14 @@ const (
 
 // Watcher checks the host every few seconds. The zero value is ready, and reports nothing until Run is called.
 type Watcher struct {
-	latest atomic.Pointer[findings]
+	latest  atomic.Pointer[findings]
+	answers answerWatch
 
 	// Only the goroutine that runs the rounds uses these.
-	arp    arpWatch
-	relays relayWatch
-	routes routeWatch
+	arp       arpWatch
+	relays    relayWatch
+	routes    routeWatch
+	hasServer bool // a DHCP server calls Handled
 }
 
 // findings is the result of one round. It is immutable.
@@ -50,6 +53,7 @@ type findings struct {
 // wrong interface, because the DHCP server never sees those.
 func (w *Watcher) Run(ctx context.Context, interfaces func() []netboot.Interface, add func(event.Event), log *slog.Logger) {
 	defer w.close()
+	w.hasServer = true
 	tick := time.NewTicker(roundEvery)
 	defer tick.Stop()
 	failing := false
@@ -130,8 +134,13 @@ func (w *Watcher) round(interfaces []netboot.Interface, now time.Time, add func(
 		}
 	}
 	found.reports = append(found.reports, relayReports(h, found.unrouted, w.relays.faults(h, now, add))...)
+	var answers []service.Report
+	if w.hasServer {
+		answers, err = w.answers.check(h, found.unrouted, now)
+	}
+	found.reports = append(found.reports, answers...)
 	w.latest.Store(found)
-	return errors.Join(arpErr, relayErr)
+	return errors.Join(arpErr, relayErr, err)
 }
 
 // relayReports has one report for each faulty network, up to the limit.
@@ -170,4 +179,5 @@ func report(name, subject, state string, fault stall.HostFault) service.Report {
 func (w *Watcher) close() {
 	w.arp.socket.close()
 	w.relays.socket.close()
+	w.answers.socket.close()
 }

@@ -67,14 +67,18 @@ type relayedRequest struct {
 	selected  netip.Addr // an address in the machine's network
 }
 
-// parseRelayed reads an IPv4 packet that has passed relayFilter.
+func udpPayload(packet []byte) []byte {
+	start := int(packet[0]&0x0f)*4 + udpHeaderSize
+	return packet[min(start, len(packet)):]
+}
+
+// parseRelayed reads an IPv4 packet that has passed relayFilter or requestFilter.
 func parseRelayed(packet []byte) (relayedRequest, bool) {
 	const minIPHeaderSize = 20
 	if len(packet) < minIPHeaderSize {
 		return relayedRequest{}, false
 	}
-	start := int(packet[0]&0x0f)*4 + udpHeaderSize
-	message, err := dhcpv4.FromBytes(packet[min(start, len(packet)):])
+	message, err := dhcpv4.FromBytes(udpPayload(packet))
 	if err != nil || message.OpCode != dhcpv4.OpcodeBootRequest || len(message.ClientHWAddr) != 6 {
 		return relayedRequest{}, false
 	}

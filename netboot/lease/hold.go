@@ -113,7 +113,7 @@ func (l *Store) MayBeLost(addr netip.Addr, macs []string) bool {
 // minutesOf rounds up, so that a restart never shortens a hold.
 func minutesOf(d time.Duration) uint8 { return uint8(math.Ceil(min(d, MaxTime).Minutes())) }
 
-// Health reports failed writes and a hold.
+// Health reports hung or failed writes, and a hold.
 func (l *Store) Health() service.Report {
 	r := service.Report{Service: service.Leases, State: service.OK}
 	if l.writer == nil {
@@ -121,6 +121,10 @@ func (l *Store) Health() service.Report {
 	}
 	path, left := l.writer.path, l.HoldLeft()
 	switch err := l.writer.failure(); {
+	case l.writer.isHung():
+		r.State = service.Down
+		r.Problem = fmt.Sprintf("the disk that holds %s is not responding, so only known machines get an address", path)
+		r.Fix = "look for disk errors with sudo dmesg, and check whether a snapshot or backup has left the filesystem frozen"
 	case err != nil:
 		r.State = service.Down
 		r.Problem = fmt.Sprintf("cannot save leases in %s, so only known machines get an address: %v", path, err)

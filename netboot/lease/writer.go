@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/netip"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	bolt "go.etcd.io/bbolt"
@@ -21,6 +22,9 @@ const fileReserve = 4 << 20
 
 // upkeepEvery is how often the writer saves the progress of a hold, or tries the disk again after a failed write.
 const upkeepEvery = 20 * time.Second
+
+// hungAfter is how long a write may take before the disk counts as hung. Most clients have given up by then.
+const hungAfter = 10 * time.Second
 
 var errLeasesClosed = errors.New("the lease database is closed")
 
@@ -46,6 +50,8 @@ type writer struct {
 	// on disk must be deleted, or after a restart two machines could hold it.
 	unwritten map[string]netip.Addr
 
+	writingSince atomic.Pointer[time.Time] // nil between writes
+
 	mu     sync.Mutex
 	queue  []entry
 	closed bool
@@ -69,6 +75,11 @@ func (w *writer) failure() error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.failed
+}
+
+func (w *writer) isHung() bool {
+	since := w.writingSince.Load()
+	return since != nil && time.Since(*since) > hungAfter
 }
 
 // put queues a lease and calls done after the write.
@@ -143,6 +154,8 @@ func (w *writer) writeQueue() {
 
 // write writes all of them or none.
 func (w *writer) write(batch []entry) error {
+	w.writingSince.Store(new(time.Now()))
+	defer w.writingSince.Store(nil)
 	boltspace.Reserve(w.path, fileReserve) // on a full disk, the write uses what was reserved earlier
 	holdMinutes := minutesOf(w.holdLeft())
 	var written mark

@@ -7,6 +7,7 @@ const (
 	Network      = "network"      // DHCP, TFTP and HTTP on the interface that Subject names
 	Listener     = "listener"     // the listen address of the configuration key that Subject names
 	ARP          = "arp"          // only the interface that Subject names answers ARP for its address
+	DHCP         = "dhcp"         // the requests that arrive on the interface that Subject names are answered
 	Relay        = "relay"        // the relayed network that Subject names
 	Netboot      = "netboot"      // other problems on the boot networks, such as a rogue DHCP server
 	Leases       = "leases"       // the lease file
@@ -14,7 +15,7 @@ const (
 	Memory       = "memory"       // room below the memory limit
 	Log          = "log"          // the stored Raft log and its snapshots
 	Images       = "images"       // the image store
-	Certificates = "certificates" // the cluster's CA and this node's certificate
+	Certificates = "certificates" // the cluster's CA, or the certificate that Subject names
 )
 
 // The states of a service.
@@ -37,7 +38,7 @@ type Report struct {
 // IsNetwork reports whether a problem with the named service is a network alarm.
 func IsNetwork(name string) bool {
 	switch name {
-	case Network, Listener, ARP, Relay, Netboot:
+	case Network, Listener, ARP, DHCP, Relay, Netboot:
 		return true
 	}
 	return false

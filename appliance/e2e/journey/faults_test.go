@@ -21,9 +21,10 @@ type nodeFault struct {
 	apply   func(*faultRig)
 
 	// With neither an alarm nor a refusal, the node has to serve everything and stay healthy.
-	alarm    wantedAlarm
-	refusal  string // the node does not start, and its error and doctor both contain this
-	unserved bool   // lan0 cannot be served until the advice is followed
+	alarm     wantedAlarm
+	refusal   string // the node does not start, and its error and doctor both contain this
+	unserved  bool   // lan0 cannot be served until the advice is followed
+	onlyKnown bool   // until then, only machines with a record are served
 
 	follow  func(r *faultRig, advice string)
 	lasting bool // the alarm outlasts the test
@@ -96,7 +97,23 @@ var nodeFaults = []nodeFault{
 		},
 		alarm:  wantedAlarm{service.Relay, "10.9.0.0/24", service.Down, "192.168.7.5 on office"},
 		follow: (*faultRig).redirectRelay},
+	{name: "firewall drops requests", unserved: true,
+		apply:  func(r *faultRig) { r.addFirewall("input", "iifname lan0") },
+		alarm:  wantedAlarm{service.DHCP, "lan0", service.Down, "are not answered"},
+		follow: (*faultRig).openFirewall},
+	{name: "firewall drops responses", packaged: true, unserved: true,
+		apply: func(r *faultRig) { r.addFirewall("output", "oifname lan0") },
+		alarm: wantedAlarm{service.DHCP, "lan0", service.Down, "are not answered"},
+		follow: func(r *faultRig, advice string) {
+			r.find(advice, "allow UDP port 67 in and out")
+			r.sh("nft insert rule inet host rules udp sport 67 accept")
+		}},
 
+	{name: "hung disk", apart: true, onlyKnown: true,
+		prepare: (*faultRig).mountFreezableDisk,
+		apply:   (*faultRig).freezeDisk,
+		alarm:   wantedAlarm{service.Leases, "", service.Down, "is not responding"},
+		follow:  (*faultRig).thawDisk},
 	{name: "full disk", apart: true,
 		prepare: (*faultRig).mountSmallDisk,
 		apply:   (*faultRig).fillDisk,
@@ -175,8 +192,13 @@ func (f nodeFault) run(r *faultRig) {
 	case f.alarm != wantedAlarm{}:
 		advice := r.awaitAlarm(f.alarm)
 		r.wantDoctorToName(f.alarm, advice)
-		r.wantServed(r.lan1)
-		if !f.unserved {
+		switch {
+		case f.onlyKnown:
+			r.awaitLease(r.discover(r.lan0.known))
+		case f.unserved:
+			r.wantServed(r.lan1)
+		default:
+			r.wantServed(r.lan1)
 			r.wantServed(r.lan0)
 		}
 		f.follow(r, advice)

@@ -13,7 +13,9 @@ import (
 
 // warnOfHostNetwork prints what the administrator has to change on the host, because the service may not.
 func warnOfHostNetwork(cmd *cobra.Command, cfg config.Config) {
-	if found := doctor.CheckARPAndRoutes(cfg.Interfaces); found.Verdict == doctor.Warn {
-		_, _ = fmt.Fprintf(cmd.ErrOrStderr(), "warning: %s\nfix: %s\n\n", found.Reason, found.Fix)
+	for _, found := range append(doctor.CheckFirewall(cmd.Context(), cfg), doctor.CheckARPAndRoutes(cfg.Interfaces)) {
+		if found.Verdict == doctor.Warn || found.Verdict == doctor.Fail {
+			_, _ = fmt.Fprintf(cmd.ErrOrStderr(), "warning: %s\nfix: %s\n\n", found.Reason, found.Fix)
+		}
 	}
 }
