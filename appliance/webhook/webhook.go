@@ -9,7 +9,6 @@ import (
 	"crypto/rand"
 	"crypto/sha256"
 	"encoding/base64"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -133,6 +132,7 @@ func (s *Sender) drain(ctx context.Context, name string, sealed []byte) {
 		}
 		note := fleet.NoteDelivery{Name: name, Delivered: w.Delivered}
 		var err error
+		var retryAfter time.Duration
 		sent, choice := 0, w.Choice()
 		for _, c := range changes {
 			if !choice.Wants(c) {
@@ -145,7 +145,13 @@ func (s *Sender) drain(ctx context.Context, name string, sealed []byte) {
 			sent++
 			err = s.send(ctx, sealed, c)
 			if err != nil {
-				note.Problem = err.Error()
+				limit, isLimited := errors.AsType[rateLimited](err)
+				retryAfter = limit.retryAfter
+				if !isLimited || backoff >= maxRateLimit {
+					note.Problem = err.Error()
+				} else if sent == 1 {
+					note.Problem = w.Problem // nothing has shown that it is over
+				}
 				break
 			}
 			note.Delivered, backoff = c.Seq, 0
@@ -158,7 +164,7 @@ func (s *Sender) drain(ctx context.Context, name string, sealed []byte) {
 			err = errors.Join(err, unrecorded)
 		}
 		if err != nil && ctx.Err() == nil {
-			backoff = min(max(2*backoff, time.Second), maxBackoff)
+			backoff = min(max(2*backoff, time.Second, retryAfter), maxBackoff)
 			s.Log.Warn("webhook delivery failed", "webhook", name, "retry_in", backoff, "err", err)
 		}
 	}
@@ -183,7 +189,7 @@ func (s *Sender) post(ctx context.Context, sealed []byte, id string, c *fleet.Ch
 	if err != nil || len(plain) < keyBytes {
 		return 0, errors.New("the webhook URL was encrypted with a cluster secret that is no longer available; add the webhook again")
 	}
-	body, err := json.Marshal(map[string]any{"id": id, "type": c.Type, "timestamp": c.At, "data": c})
+	body, err := bodyOf(string(plain[keyBytes:]), id, c)
 	if err != nil {
 		return 0, err
 	}
@@ -210,11 +216,22 @@ func (s *Sender) post(ctx context.Context, sealed []byte, id string, c *fleet.Ch
 	}
 	defer resp.Body.Close()
 	_, _ = io.CopyN(io.Discard, resp.Body, 64<<10) // only the status counts
+	if resp.StatusCode == http.StatusTooManyRequests {
+		wait, _ := time.ParseDuration(resp.Header.Get("Retry-After") + "s") // without it, the usual backoff applies
+		return resp.StatusCode, rateLimited{wait}
+	}
 	if resp.StatusCode/100 != 2 {
 		return resp.StatusCode, fmt.Errorf("the receiver returned %d %s", resp.StatusCode, http.StatusText(resp.StatusCode))
 	}
 	return resp.StatusCode, nil
 }
+
+// maxRateLimit is the backoff at which a rate limit counts as a failure. Chat services slow down every burst.
+const maxRateLimit = 30 * time.Second
+
+type rateLimited struct{ retryAfter time.Duration }
+
+func (rateLimited) Error() string { return "the receiver returned 429 Too Many Requests" }
 
 // withoutURL keeps the URL, which may hold a token, out of an error.
 func withoutURL(err error) error {
