@@ -365,6 +365,8 @@ func (n *node) serve(ctx context.Context, manager systemd.Notifier, welcome Welc
 	fastBoots := presence.FastBootWatcher{Cluster: state, Quorum: func() bool { return state.Status().Quorum }, Topology: n.relay.Topology, Networks: n.watchedNetworks,
 		Contact: n.agents.LastContact, Asked: n.asked, Reach: n.boot.RollCall().Reach}
 	group.Go(func() error { return fastBoots.Run(ctx) })
+	storage := presence.StorageWatcher{Cluster: state, Quorum: fastBoots.Quorum, LastReport: n.agents.LastStorageReport}
+	group.Go(func() error { return storage.Run(ctx) })
 	group.Go(func() error { n.followHost(ctx); return nil })
 	group.Go(func() error { n.memory.Run(ctx); return nil })
 

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"net/http"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -136,6 +137,9 @@ func (n *Node) answerLive(w http.ResponseWriter, r *http.Request) {
 func (n *Node) ofMachines(contacts map[string]time.Duration) map[string]time.Duration {
 	n.mu.RLock()
 	defer n.mu.RUnlock()
-	maps.DeleteFunc(contacts, func(id string, _ time.Duration) bool { return n.state.Machine(id) == nil })
+	maps.DeleteFunc(contacts, func(key string, _ time.Duration) bool {
+		id, _, _ := strings.Cut(key, "/") // a suffix marks a contact that is not the agent's
+		return n.state.Machine(id) == nil
+	})
 	return contacts
 }

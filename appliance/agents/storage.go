@@ -17,6 +17,14 @@ const (
 	maxMembers = 512 // of all arrays together
 )
 
+// storageContact follows a machine's ID in the contacts, which nodes share. Older nodes ignore such a key.
+const storageContact = "/storage"
+
+// LastStorageReport returns when a machine's OS last reported to any node, as far as this node has heard since it started.
+func (s *Server) LastStorageReport(machineID string) time.Time {
+	return s.contacts.last(machineID + storageContact)
+}
+
 // storage takes an installed system's report of its arrays and mounts. After any answer but 204, the system
 // sends its newest report again later.
 func (s *Server) storage(w http.ResponseWriter, r *http.Request) {
@@ -42,6 +50,7 @@ func (s *Server) storage(w http.ResponseWriter, r *http.Request) {
 		problem(w, http.StatusNotFound, "no installed machine matches this storage report")
 		return
 	}
+	s.contacts.touch(m.ID+storageContact, s.cfg.Now())
 	cleanStorage(&report, m.Storage())
 	isNew, wait := m.WeighStorage(report, s.cfg.Now())
 	if wait > 0 {

@@ -59,7 +59,11 @@ func TestOnlyNewsOfStorageCostsAnEntry(t *testing.T) {
 	r.wantStorage("token-1", bothDisks, http.StatusServiceUnavailable, 0)
 	r.propose(end)
 	r.wantStorage("token-1", bothDisks, http.StatusNoContent, 1)
+	r.c.now = r.c.now.Add(time.Hour)
 	r.wantStorage("token-1", strings.Replace(bothDisks, `"mounts":[`, `"mounts":[{"path":"/mnt"},`, 1), http.StatusNoContent, 0)
+	if got := r.s.LastStorageReport("m-1"); !got.Equal(r.c.now) || r.s.LastContact("m-1").Equal(got) {
+		t.Errorf("the last report was at %s, want %s and no contact with the agent", got, r.c.now)
+	}
 	r.wantStorage("token-2", firstDisk, http.StatusNotFound, 0)
 	r.wantStorage(fleet.StorageKey("token-1"), firstDisk, http.StatusNotFound, 0)
 	r.wantStorage("token-1", "arrays", http.StatusBadRequest, 0)

@@ -25,14 +25,15 @@ func anyFirstBootBody(t *rapid.T, r *rig, task *Task) Body {
 		return ReportUp{PhoneToken: task.PhoneToken}
 	}
 	return oneOf[Body](t, "first boot", ReportUp{PhoneToken: task.PhoneToken}, ReportStarted{PhoneToken: task.PhoneToken},
-		ReportUp{PhoneToken: task.PhoneToken, Result: UserDataFailed}, AcceptUserData{MachineID: task.MachineID, TaskID: task.ID})
+		ReportUp{PhoneToken: task.PhoneToken, Result: UserDataFailed}, AcceptUserData{MachineID: task.MachineID, TaskID: task.ID},
+		AcceptSilence{MachineID: task.MachineID, TaskID: task.ID})
 }
 
 func startBeforeFirstBoot(t *testing.T) *rig { return withFirstWritten(t, Level, RollPlan{}).rig }
 
 func anyUserDataBody(t *rapid.T, _ *rig, _ *Machine) Body {
 	return evenly[Body](t, "user data", earlyReport(), finalReport(UserDataFailed), finalReport(UserDataOK),
-		AcceptUserData{MachineID: "m0", TaskID: "b-0"}, steerRollout(BatchResume))
+		AcceptUserData{MachineID: "m0", TaskID: "b-0"}, AcceptSilence{MachineID: "m0", TaskID: "b-0"}, steerRollout(BatchResume))
 }
 
 // withFirstWritten returns a rollout, one at a time, whose first member is about to boot its new OS.

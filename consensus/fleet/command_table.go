@@ -183,6 +183,7 @@ var commandsOfLevel = map[int]map[string]Body{
 
 		"report_started":   ReportStarted{},
 		"accept_user_data": AcceptUserData{},
+		"accept_silence":   AcceptSilence{},
 	},
 }
 

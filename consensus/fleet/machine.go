@@ -185,6 +185,10 @@ type Installed struct {
 	SSHPort int `json:"ssh_port,omitempty"`
 	// Storage is nil for a system on one disk, without data disks.
 	Storage *Storage `json:"storage,omitempty"`
+	// StorageOverdue says that the OS has stopped sending its hourly storage report. It needs LevelObserved.
+	StorageOverdue bool `json:"storage_overdue,omitempty"`
+	// SilenceAccepted is set by AcceptSilence, until StorageOverdue changes.
+	SilenceAccepted bool `json:"silence_accepted,omitempty"`
 	// FastBoot is nil unless the plan had one.
 	FastBoot *FastBoot `json:"fast_boot,omitempty"`
 	// Encrypted says that its plan had encryption.

@@ -14,12 +14,18 @@ type Presence struct {
 	PowerSeq uint64 `json:",omitempty"`
 	// Address, if set, replaces Installed.Address, and nothing else changes. It needs LevelObserved.
 	Address *string `json:",omitempty"`
+	// StorageOverdue is the same for Installed.StorageOverdue.
+	StorageOverdue *bool `json:",omitempty"`
 }
 
 func (b NotePresence) apply(s *State, c Command) (any, error) {
 	for _, p := range b.Systems {
 		if s.level >= LevelObserved && p.Address != nil {
 			s.noteAddress(p)
+			continue
+		}
+		if s.level >= LevelObserved && p.StorageOverdue != nil {
+			s.noteStorageOverdue(p)
 			continue
 		}
 		if old := s.machines[p.MachineID]; old != nil && old.Power.AwaitsNetboot() && old.Power.Seq == p.PowerSeq {

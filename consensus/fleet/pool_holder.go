@@ -126,6 +126,8 @@ func (s *State) checkActor(c Command) error {
 		return task(b.TaskID)
 	case AcceptUserData:
 		return machine(b.MachineID)
+	case AcceptSilence:
+		return machine(b.MachineID)
 	case AskPower:
 		return machine(b.MachineID)
 	case OpenConsole:

@@ -447,6 +447,8 @@ func recordData(t *testing.T, out, version string) {
 	do(fleet.ReportStarted{PhoneToken: "up-t62", IP: "192.0.2.62"})
 	do(fleet.ReportUp{PhoneToken: "up-t62", Result: fleet.UserDataFailed, FailedModules: []string{"scripts_user"}})
 	do(fleet.AcceptUserData{MachineID: "m62", TaskID: "t62"})
+	do(fleet.NotePresence{Systems: []fleet.Presence{{MachineID: "m62", TaskID: "t62", StorageOverdue: new(true)}}},
+		fleet.AcceptSilence{MachineID: "m62", TaskID: "t62"})
 	says := wire.StorageReport{Mounts: []wire.MountReport{{Path: "/", Array: "root"}}, Arrays: []wire.ArrayReport{{Name: "root", Level: wire.RAID1, Disks: 2, Running: true,
 		Members: []wire.MemberReport{{Slot: 0, State: wire.MemberInSync, Serial: "XA", SizeBytes: 1e11}, {Slot: 1, State: wire.MemberInSync, Serial: "B", SizeBytes: 1e11}}}}}
 	do(fleet.NoteStorage{Key: machine(62).StorageKey, Report: says})

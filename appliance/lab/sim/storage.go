@@ -115,14 +115,17 @@ func canLose(level wire.RAIDLevel, disks int) int {
 	return map[wire.RAIDLevel]int{wire.RAID1: disks - 1, wire.RAID5: 1, wire.RAID6: 2, wire.RAID10: 1}[level]
 }
 
-// watchStorage sends a storage report immediately and after every change, until the machine is powered off.
+// watchStorage sends a storage report immediately, after every change and every hour, until the machine is powered off.
 func (m *machine) watchStorage(ctx context.Context, p wire.Plan, homes []string) {
 	lastMissing := map[string]time.Time{}
 	var sent []byte
+	var sentAt time.Time
 	for try := 0; ; try++ {
 		report, _ := json.Marshal(storageReport(p, m.hw.memberStates(lastMissing))) // plain structs
-		if !bytes.Equal(report, sent) && m.post(ctx, homes[try%len(homes)]+wire.StorageSuffix, "application/json", string(report)) == nil {
+		isDue := !bytes.Equal(report, sent) || time.Since(sentAt) >= time.Hour
+		if isDue && m.post(ctx, homes[try%len(homes)]+wire.StorageSuffix, "application/json", string(report)) == nil {
 			sent = report
+			sentAt = time.Now()
 			m.loseDisk(p)
 		}
 		if plain.Sleep(ctx, time.Second) != nil {

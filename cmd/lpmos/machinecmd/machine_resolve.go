@@ -16,7 +16,7 @@ import (
 )
 
 // WarningKinds are what machine resolve answers.
-var WarningKinds = []string{"id-conflict", "hold", "fast-boot", "hardware", "storage", "missing-disks", "user-data"}
+var WarningKinds = []string{"id-conflict", "hold", "fast-boot", "hardware", "storage", "missing-disks", "user-data", "silence"}
 
 // warning is a warning about a machine that a user can resolve.
 type warning struct {
@@ -54,7 +54,18 @@ func warningsOf(m types.Machine, same bool) (all []warning) {
 	if fleet.HasUserDataFailure(m.Installed) && m.FirstBootText != "" {
 		all = append(all, warning{"user-data", m.FirstBootText, "accept the machine as it is", acceptUserData})
 	}
+	if m.Silent && m.Installed != nil {
+		all = append(all, warning{"silence", "the installed OS does not report to LPMOS", "stop expecting its reports", acceptSilence})
+	}
 	return all
+}
+
+func acceptSilence(cmd *cobra.Command, node *cli.Node, c *client.Client, m types.Machine) error {
+	m, err := c.AcceptSilence(cmd.Context(), m.ID, m.Installed.TaskID)
+	if err != nil {
+		return err
+	}
+	return node.Print(cmd.OutOrStdout(), m, func(w io.Writer) { cli.Row(w, "accepted", m.Name, "missing reports") })
 }
 
 func acceptUserData(cmd *cobra.Command, node *cli.Node, c *client.Client, m types.Machine) error {
@@ -84,7 +95,8 @@ func machineResolve(node *cli.Node) *cobra.Command {
 			"  hardware       accept failing or unexpected hardware; disk rules still skip failing disks\n" +
 			"  storage        accept a missing array or mount; a lost disk cannot be accepted\n" +
 			"  missing-disks  confirm that disks removed without being erased are accounted for\n" +
-			"  user-data      accept a machine whose user data failed\n\n" +
+			"  user-data      accept a machine whose user data failed\n" +
+			"  silence        accept that the OS does not report its first boot or its disks\n\n" +
 			"Only current problems are resolved. In scripts, always specify WARNING. The exit code is 5 if " +
 			"no warning matches, or if more than one matches.",
 		Example: `  lpmos machine resolve web-17

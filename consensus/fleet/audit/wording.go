@@ -122,6 +122,7 @@ var CurrentWording = Wording{
 		"machine.storage_whole":    "storage on machine {machine} is healthy again",
 
 		"machine.user_data_accepted": "the user data failure on machine {machine} was accepted",
+		"machine.silence_accepted":   "the missing reports from machine {machine} were accepted",
 
 		"machine.fast_boot_silent":  "machine {machine} has not responded since its fast boot[restart| and is being rebooted through its BMC, as planned in task {task}]",
 		"machine.fast_boot_hung":    "fast boot hung on machine {machine} and is now disabled for this model: {model}",

@@ -65,3 +65,8 @@ func (c *Client) FindDisk(ctx context.Context, id string) (types.DiskWhereabouts
 func (c *Client) AcceptMissingDisks(ctx context.Context, machine string, disks []wire.DiskID) (types.Machine, error) {
 	return call[types.Machine](ctx, c, http.MethodPost, segment("machines", machine, "accept-missing-disks"), nil, types.MissingDisks{Disks: disks})
 }
+
+// AcceptSilence says that the OS that a task installed is not expected to report its first boot or its disks.
+func (c *Client) AcceptSilence(ctx context.Context, id, taskID string) (types.Machine, error) {
+	return call[types.Machine](ctx, c, http.MethodPost, segment("machines", id, "accept-silence"), nil, types.UserDataAcceptance{TaskID: taskID})
+}

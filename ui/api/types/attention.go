@@ -11,6 +11,7 @@ const (
 	ProblemDegraded    ProblemKind = "degraded"
 	ProblemBad         ProblemKind = "bad"
 	ProblemUserData    ProblemKind = "user_data"
+	ProblemUnreported  ProblemKind = "unreported" // the storage report is overdue
 	ProblemBMC         ProblemKind = "bmc"
 	ProblemStopped     ProblemKind = "stopped" // a rollout
 	ProblemRevoked     ProblemKind = "revoked"
@@ -44,7 +45,7 @@ const (
 
 // MachineProblem is one reason why a machine needs attention.
 type MachineProblem struct {
-	Kind     ProblemKind `json:"kind" doc:"Problem type: failed, lost, unreachable, degraded, bad, user_data, bmc, revoked, no_key, conflict, held, stalled, unsettled or waiting. More may be added"`
+	Kind     ProblemKind `json:"kind" doc:"Problem type: failed, lost, unreachable, degraded, bad, user_data, unreported, bmc, revoked, no_key, conflict, held, stalled, unsettled or waiting. More may be added"`
 	Severity Severity    `json:"severity" enum:"critical,warning,notice"`
 	Rank     int         `json:"rank" doc:"Sort order, where 1 is the most severe. Values may change between versions"`
 	Text     string      `json:"text"`

@@ -8,7 +8,7 @@ type StorageState string
 // The values of StorageState.
 const (
 	StoragePlanned    StorageState = "planned"    // the system has not come up yet
-	StorageUnreported StorageState = "unreported" // it has come up and said nothing of them, or never will
+	StorageUnreported StorageState = "unreported" // it has come up and said nothing of them lately, or never will
 	StorageWhole      StorageState = "whole"
 	StorageRebuilding StorageState = "rebuilding"
 	StorageDegraded   StorageState = "degraded" // a disk is lost, or there is a fault
@@ -21,6 +21,7 @@ type StorageHealth struct {
 	Text     string       `json:"text" doc:"One-line summary of the storage status"`
 	Hint     string       `json:"hint,omitempty" doc:"Suggested fix"`
 	Check    string       `json:"check,omitempty" doc:"Suggested fix from the hint field, without the CLI command that accepts the faults. Omitted if the hint has no such command"`
+	Overdue  bool         `json:"overdue,omitempty" doc:"Whether the state is unreported because the OS has missed three hourly reports"`
 	Lost     []LostDisk   `json:"lost,omitempty"`
 	Faults   []string     `json:"faults,omitempty" doc:"Other differences from the planned storage layout"`
 	Accepted []string     `json:"accepted,omitempty" doc:"Faults that were accepted as intentional"`

@@ -164,7 +164,8 @@ func (l Presenter) Machine(m *fleet.Machine, t *fleet.Task) types.Machine {
 	v.Pool, v.MissingDisks = l.Member(m, t, v.Verdict), m.MissingDisks
 	v.Phase, v.PhaseText = l.phase(m, t, v.Verdict)
 	v.ApprovedInstall = ApprovedInstall(m, t, l.Now)
-	v.Stall = l.machineStall(m)
+	v.Stall = l.MachineStall(m, t)
+	v.Silent = isNeverBooted(v.Stall) || storageIsSilent(m)
 	addFacts(&v, m, t)
 	if fleet.IsUnrecorded(m.ID) {
 		v.Unrecorded = true

@@ -20,6 +20,7 @@ var problemKinds = [...]types.ProblemGroup{
 	{Kind: types.ProblemDegraded, Severity: types.SeverityCritical, Title: "Degraded storage", Filter: "is:degraded"},
 	{Kind: types.ProblemBad, Severity: types.SeverityCritical, Title: "Failing hardware", Filter: "health:bad needs:attention"},
 	{Kind: types.ProblemUserData, Severity: types.SeverityWarning, Title: "Failed user data", Filter: "needs:attention"},
+	{Kind: types.ProblemUnreported, Severity: types.SeverityWarning, Title: "Overdue disk report", Filter: "needs:attention"},
 	{Kind: types.ProblemBMC, Severity: types.SeverityWarning, Title: "BMC problem", Filter: "needs:attention"},
 	{Kind: types.ProblemStopped, Severity: types.SeverityWarning, Title: "Stopped rollouts", Command: "lpmos batch list"},
 	{Kind: types.ProblemRevoked, Severity: types.SeverityWarning, Title: "Revoked bootloader", Filter: "needs:attention"},
@@ -60,6 +61,9 @@ func problemsOf(v *types.Machine, down outage) (problems []types.MachineProblem)
 	}
 	if down.userData != "" {
 		add(types.ProblemUserData, down.userData)
+	}
+	if down.storageReports {
+		add(types.ProblemUnreported, overdueText)
 	}
 	if down.bmc != "" {
 		add(types.ProblemBMC, down.bmc)
@@ -185,7 +189,7 @@ func AddMachineProblems(st *types.Stats, m types.Machine) {
 
 func machineExample(id, name string, p types.MachineProblem) types.ProblemExample {
 	example := types.ProblemExample{Name: name, MachineID: id, Text: p.Text}
-	if p.Kind == types.ProblemRevoked || p.Kind == types.ProblemBMC || p.Kind == types.ProblemNoKey {
+	if p.Kind == types.ProblemRevoked || p.Kind == types.ProblemBMC || p.Kind == types.ProblemNoKey || p.Kind == types.ProblemUnreported {
 		example.Fix = "see lpmos machine show " + id
 	}
 	if p.Kind == types.ProblemUserData {
@@ -198,7 +202,7 @@ func machineExample(id, name string, p types.MachineProblem) types.ProblemExampl
 func (l Presenter) countProblems(st *types.Stats, m *fleet.Machine, t *fleet.Task, a Attention) {
 	v := types.Machine{Phase: a.Phase, Verdict: a.Verdict, IDConflict: fleet.DisplayText(m.IDConflict), Held: displayHeld(m.Held), Record: m.Record}
 	if a.Stalled {
-		v.Stall = l.StallOf(m.IDs.MACs...)
+		v.Stall = l.MachineStall(m, t)
 	}
 	if a.Degraded {
 		v.Storage = StorageOf(m)
@@ -238,10 +242,13 @@ type outage struct {
 	os       bool
 	bmc      string // the BMC's problem
 	userData string // the failure of its first boot
+
+	storageReports bool
 }
 
 func outageOf(m *fleet.Machine, phase types.Phase) outage {
-	return outage{os: phase == types.PhaseInstalled && osIsDown(m), bmc: bmcProblem(m), userData: userDataProblem(m, phase)}
+	return outage{os: phase == types.PhaseInstalled && osIsDown(m), bmc: bmcProblem(m), userData: userDataProblem(m, phase),
+		storageReports: storageIsSilent(m)}
 }
 
 // osIsDown relies on package presence, which calls a system unseen only on a network where it would get a response.
@@ -260,12 +267,4 @@ func bmcProblem(m *fleet.Machine) string {
 		return fleet.DisplayText(problem.Text)
 	}
 	return ""
-}
-
-// machineStall leaves out the last stall of a machine that has since been shelved.
-func (l Presenter) machineStall(m *fleet.Machine) *types.Stall {
-	if m.IsOff() && m.OutOfService != "" {
-		return nil
-	}
-	return l.StallOf(m.IDs.MACs...)
 }

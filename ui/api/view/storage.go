@@ -14,6 +14,14 @@ var StorageStates = []types.StorageState{types.StoragePlanned, types.StorageUnre
 
 // StorageOf returns nil for a machine whose system has neither a mirror nor data disks.
 func StorageOf(m *fleet.Machine) *types.StorageHealth {
+	h := lastReportedStorage(m)
+	if h != nil && m.Installed.StorageOverdue && !h.Degraded() { // old bad news is still true
+		return &types.StorageHealth{State: types.StorageUnreported, Text: overdueText, Hint: overdueHint, Overdue: true}
+	}
+	return h
+}
+
+func lastReportedStorage(m *fleet.Machine) *types.StorageHealth {
 	st := m.Storage()
 	if st == nil {
 		return nil
@@ -61,5 +69,5 @@ func storageMoments(m *fleet.Machine) []types.Moment {
 	if m == nil || m.Storage() == nil || m.Storage().ChangedAt.IsZero() {
 		return nil
 	}
-	return []types.Moment{{At: m.Storage().ChangedAt, Source: "machine", Text: "the installed OS reported: " + StorageOf(m).Text}}
+	return []types.Moment{{At: m.Storage().ChangedAt, Source: "machine", Text: "the installed OS reported: " + lastReportedStorage(m).Text}}
 }

@@ -208,7 +208,7 @@ func (h *Hub) lost(p *view.Picture) map[string]string {
 		if outdated := present.Outdated(m, false); outdated != (types.Outdated{}) {
 			lost[m.ID] += "; " + outdated.OldImage + outdated.Drift
 		}
-		if stall := present.StallOf(m.IDs.MACs...); stall != nil {
+		if stall := present.MachineStall(m, p.Task(m.TaskID)); stall != nil {
 			lost[m.ID] += "; " + stall.ID + " since " + stall.At.String()
 		}
 	}

@@ -1,0 +1,46 @@
+package fleet
+
+import "github.com/lpmos/lpmos/consensus/fleet/audit"
+
+// AcceptSilence says that the OS of a task is not expected to report, for example because its network cannot reach a
+// node. The result is a *Machine.
+type AcceptSilence struct{ MachineID, TaskID string }
+
+func (b AcceptSilence) apply(s *State, c Command) (any, error) {
+	old := s.machines[b.MachineID]
+	switch {
+	case old == nil:
+		return nil, refuse(NotFound, "machine %.70s not found", b.MachineID)
+	case old.Installed == nil, old.Installed.hasStarted() && !old.Installed.StorageOverdue:
+		return nil, refuse(Conflict, "machine %s has no missing report to accept", old.Name)
+	case old.Installed.TaskID != b.TaskID:
+		return nil, refuse(Precondition, "machine %s was reinstalled since you reviewed it; review it again", old.Name)
+	}
+	m := *old
+	m.Installed = new(*old.Installed)
+	m.Installed.SilenceAccepted = true
+	s.putMachine(&m, EventMachine)
+	s.recordMachine(c, &m, audit.Fact{Kind: "machine.silence_accepted"})
+	return &m, nil
+}
+
+func (s *State) noteStorageOverdue(p Presence) {
+	old := s.machines[p.MachineID]
+	if old == nil || old.Storage() == nil || old.Installed.TaskID != p.TaskID || old.Installed.StorageOverdue == *p.StorageOverdue {
+		return
+	}
+	m := *old
+	m.Installed = new(*old.Installed)
+	m.Installed.StorageOverdue = *p.StorageOverdue
+	m.Installed.SilenceAccepted = false
+	s.putMachine(&m, EventMachine)
+}
+
+// ShouldReportStorage reports whether the machine is believed to be running an OS that sends storage reports.
+func ShouldReportStorage(m *Machine) bool {
+	if m.Storage() == nil || m.Installed.Config.Silent() || m.Installed.Relayed != "" {
+		return false
+	}
+	isDown := m.IsOff() || m.Power.WasOff || !m.UnseenSince().IsZero()
+	return m.RunsSystem() && m.WrittenBy == "" && m.EveryBoot == nil && !isDown
+}
