@@ -81,7 +81,7 @@ func dashboardTLS(cfg config.Config, m *cluster.Member, addr net.Addr, log *slog
 		// this node.
 		if _, err := shown.get(nil); errors.Is(err, errCertificateExpired) {
 			log.Error("falling back to a dashboard certificate issued by the cluster CA", "err", err)
-			shown.certFile, shown.keyFile = "", ""
+			shown.fallsBack = true
 		} else if err != nil {
 			return nil, err
 		}
@@ -140,9 +140,10 @@ type dashboardCert struct {
 	certFile, keyFile string // of the configuration; empty for the cluster's own
 	log               *slog.Logger
 
-	mu      sync.Mutex
-	shown   *tls.Certificate
-	checked time.Time
+	mu        sync.Mutex
+	shown     *tls.Certificate
+	checked   time.Time
+	fallsBack bool // to the cluster's own, until the files are renewed
 }
 
 func (p *dashboardCert) get(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
@@ -153,6 +154,10 @@ func (p *dashboardCert) get(hello *tls.ClientHelloInfo) (*tls.Certificate, error
 		return p.shown, nil
 	}
 	fresh, err := p.read(now)
+	p.fallsBack = p.fallsBack && err != nil
+	if p.fallsBack {
+		fresh, err = p.issue(now)
+	}
 	p.checked = now
 	if err == nil {
 		p.shown = fresh
@@ -163,8 +168,12 @@ func (p *dashboardCert) get(hello *tls.ClientHelloInfo) (*tls.Certificate, error
 	return p.shown, err
 }
 
-// checkInterval is short if a client has connected to an address that the host got after the certificate was issued.
+// checkInterval is short if a client has connected to an address that the host got after the certificate was issued,
+// or if the configured certificate is waiting to be renewed.
 func (p *dashboardCert) checkInterval(hello *tls.ClientHelloInfo) time.Duration {
+	if p.fallsBack {
+		return time.Second
+	}
 	if p.certFile != "" || hello == nil || hello.Conn == nil {
 		return certificateCheck
 	}
@@ -175,13 +184,17 @@ func (p *dashboardCert) checkInterval(hello *tls.ClientHelloInfo) time.Duration 
 	return time.Second
 }
 
+func (p *dashboardCert) issue(now time.Time) (*tls.Certificate, error) {
+	record := cluster.Record(p.member.Node)
+	if record.ID == "" {
+		return nil, fmt.Errorf("%w: the cluster state is not loaded yet", consensus.ErrNotReady)
+	}
+	return p.member.Identity.ForPeople(record.CACert, record.Sealed, p.hosts(), now)
+}
+
 func (p *dashboardCert) read(now time.Time) (*tls.Certificate, error) {
 	if p.certFile == "" {
-		record := cluster.Record(p.member.Node)
-		if record.ID == "" {
-			return nil, fmt.Errorf("%w: the cluster state is not loaded yet", consensus.ErrNotReady)
-		}
-		return p.member.Identity.ForPeople(record.CACert, record.Sealed, p.hosts(), now)
+		return p.issue(now)
 	}
 	cert, err := tls.LoadX509KeyPair(p.certFile, p.keyFile)
 	if errors.Is(err, fs.ErrPermission) {

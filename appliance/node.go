@@ -102,6 +102,7 @@ type node struct {
 	recorder *recorder
 	boot     *netboot.Server
 	netcheck netcheck.Watcher
+	tlsCert  tlsCertWatch
 	doors    *bootmedia.Service
 	events   *bootevents.Hub
 	hooks    *webhook.Sender
@@ -374,6 +375,7 @@ func (n *node) serve(ctx context.Context, manager systemd.Notifier, welcome Welc
 	group.Go(func() error { return n.hooks.Run(ctx) })
 	problems := webhook.ProblemReporter{Cluster: state, List: n.page.API().Problems, Now: state.Now, Log: n.log}
 	group.Go(func() error { return problems.Run(ctx) })
+	group.Go(func() error { n.watchTLSCert(ctx); return nil })
 	group.Go(func() error { n.reloadOnRequest(ctx); return nil })
 	group.Go(func() error {
 		return serve(ctx, n.dashboardPort, n.limits.limitBodyTime(n.page), ui.LimitUnsent, n.log)

@@ -18,5 +18,6 @@ func (n *node) services() []service.Report {
 		n.watch.health(),
 		n.imageHealth(),
 		n.member.CAHealth(n.cfg.DataDir),
+		n.tlsCert.health(n.member.Now()),
 	)
 }

@@ -68,6 +68,7 @@ func (p *peerService) describe() (d roster.Described) {
 	if problems := p.problems.Load(); problems != nil {
 		d.Problems = *problems
 	}
+	d.TLSCertExpires = n.tlsCert.expiry()
 	d.Images = map[string]roster.Hold{}
 	for digest, h := range n.store.Holdings() {
 		d.Images[digest] = roster.Hold(h)

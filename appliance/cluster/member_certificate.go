@@ -39,10 +39,15 @@ func (m *Member) KeepCertificate(ctx context.Context) error {
 	}
 }
 
-// CAHealth reports whether the cluster's CA is valid now.
+// CAHealth reports whether the cluster's CA and this node's certificate are valid now.
 func (m *Member) CAHealth(dataDir string) []service.Report {
 	report := service.Report{Service: service.Certificates, State: service.OK}
 	report.Problem, report.Fix = m.Identity.CAProblem(dataDir, m.Now())
+	expires := m.Identity.Certificate().Leaf.NotAfter
+	if report.Problem == "" && m.Now().After(expires) {
+		report.Problem = "the node certificate expired on " + expires.UTC().Format(time.DateOnly) + " and has not been renewed"
+		report.Fix = "run sudo lpmos node renew on the node, which renews it or says why it cannot"
+	}
 	if report.Problem != "" {
 		report.State = service.Down
 	}

@@ -71,6 +71,7 @@ type Described struct {
 
 	CertificateExpires time.Time `json:"certificate_expires,omitzero"` // older versions report neither
 	AuthorityExpires   time.Time `json:"authority_expires,omitzero"`
+	TLSCertExpires     time.Time `json:"tls_cert_expires,omitzero"` // of the file in tls_cert, if any
 }
 
 // NodeProblem is something on a node that needs attention.

@@ -84,6 +84,13 @@ groups:
         annotations:
           summary: "{{ $labels.name }} has not renewed its certificate. Run lpmos node renew {{ $labels.name }}."
 
+      - alert: LPMOSCredentialExpires
+        expr: max by (cluster, kind) (lpmos_problems{kind=~"token|certificate"}) > 0
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "A {{ $labels.kind }} expires soon or has expired. Run lpmos status as an admin."
+
       - alert: LPMOSMachinesNeedHelp
         expr: max by (cluster, phase) (lpmos_machines{phase=~"failed|lost"}) > 0
         for: 15m

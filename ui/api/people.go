@@ -197,17 +197,24 @@ func (s *Server) endSession(ctx context.Context, in *userID) (*nothing, error) {
 
 func (s *Server) viewToken(st *fleet.State, t *people.APIToken) types.APIToken {
 	v := types.APIToken{ID: t.ID, Name: t.Name, Role: t.Role, By: t.By, CreatedAt: t.CreatedAt, ExpiresAt: t.ExpiresAt, Suspended: st.Suspended(t, s.cfg.Now())}
+	v.Expired = !t.Open(s.cfg.Now())
 	if u := st.User(t.UserID); u != nil {
 		v.User = u.Name
 	}
 	return v
 }
 
-func (s *Server) listTokens(context.Context, *struct{}) (*struct{ Body types.APITokenList }, error) {
+type listTokensIn struct {
+	Expired bool `query:"expired" doc:"Include expired tokens"`
+}
+
+func (s *Server) listTokens(_ context.Context, in *listTokensIn) (*struct{ Body types.APITokenList }, error) {
 	list := types.APITokenList{Tokens: []types.APIToken{}}
 	s.cfg.Cluster.View(func(st *fleet.State) {
-		for _, t := range st.APITokens(s.cfg.Now()) {
-			list.Tokens = append(list.Tokens, s.viewToken(st, t))
+		for _, t := range st.APITokens(time.Time{}) {
+			if in.Expired || t.Open(s.cfg.Now()) {
+				list.Tokens = append(list.Tokens, s.viewToken(st, t))
+			}
 		}
 	})
 	return &struct{ Body types.APITokenList }{list}, nil
@@ -243,7 +250,7 @@ func (s *Server) deleteToken(ctx context.Context, in *userID) (*nothing, error) 
 	var exact bool
 	var named []string
 	s.cfg.Cluster.View(func(st *fleet.State) {
-		for _, t := range st.APITokens(s.cfg.Now()) {
+		for _, t := range st.APITokens(time.Time{}) {
 			exact = exact || t.ID == in.ID
 			if t.Name == in.ID {
 				named = append(named, t.ID)

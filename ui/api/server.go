@@ -135,6 +135,9 @@ func Refuse(w http.ResponseWriter, r *http.Request, need auth.Need) {
 	switch {
 	case !c.SignedIn():
 		p := types.NewProblem(http.StatusUnauthorized, "sign in first")
+		if !c.TokenExpires.IsZero() {
+			p.Detail = "this API token expired on " + expiryTime(c.TokenExpires) + "; an admin can create a new one with lpmos token add"
+		}
 		if c.Suspended {
 			p = types.NewProblem(http.StatusUnauthorized, "this API token is suspended: either its owner must sign in through the identity provider again, or the owner has a local account and local accounts are disabled")
 		}

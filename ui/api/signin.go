@@ -54,7 +54,7 @@ func (s *Server) WhoIs(c auth.Caller) types.Who {
 	offline := s.auth.Offline()
 	return types.Who{Name: c.Name, Role: c.Role, Account: c.HasAccount(), Setup: !s.auth.HasUsers(),
 		Provider: auth.ProviderName(sso.Issuer), BySSO: c.BySSO, LocalOff: sso.LocalOff, Holders: s.holdersOf(c),
-		Offline: offline, Emergency: offline && c.IsRoot()}
+		Offline: offline, Emergency: offline && c.IsRoot(), TokenExpiresAt: c.TokenExpires}
 }
 
 func (s *Server) whoAmI(ctx context.Context, _ *struct{}) (*struct{ Body types.Who }, error) {

@@ -39,6 +39,7 @@ func (s *Server) fullCount(p *view.Picture) types.Stats {
 	stats.Node, stats.Region = s.cfg.Name, s.cfg.Region
 	s.countNodeProblems(&stats)
 	s.countLostChanges(&stats)
+	s.countExpiries(&stats)
 	s.cfg.Cluster.View(func(st *fleet.State) {
 		countStoppedRollouts(&stats, st)
 		countFailingWebhooks(&stats, st)

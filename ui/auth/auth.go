@@ -120,13 +120,16 @@ func (a *Authenticator) byToken(hash people.Secret, from string) Caller {
 	c := Caller{From: from}
 	a.cfg.Cluster.View(func(s *fleet.State) {
 		now := a.cfg.Now()
-		t := s.APITokenByHash(hash, now)
+		t := s.APITokenByHash(hash, time.Time{}) // even if it has expired
 		switch {
 		case t == nil:
+		case !t.Open(now):
+			c.TokenExpires = t.ExpiresAt
 		case s.Suspended(t, now):
 			c.Suspended = true
 		default:
 			c = Caller{Name: "token " + t.Name, Role: t.Role, From: from, UserID: t.UserID, Token: t.ID, TokenName: t.Name, secret: hash}
+			c.TokenExpires = t.ExpiresAt
 		}
 	})
 	return c

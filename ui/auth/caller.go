@@ -4,6 +4,7 @@ import (
 	"context"
 	"net"
 	"net/http"
+	"time"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/consensus/fleet/people"
@@ -24,6 +25,8 @@ type Caller struct {
 	Offline   bool // has a session at a disconnected node
 
 	Suspended bool // is not signed in, because the owner of its token has no access now
+	// TokenExpires is set if a known token was used. If the caller is not signed in, that token has expired.
+	TokenExpires time.Time
 
 	secret people.Secret // hash of the credential
 }

@@ -184,22 +184,32 @@ func TokenCommand(node *cli.Node) *cobra.Command {
 		})}
 	create.Flags().StringVar(&role, "role", "viewer", "role of the token: viewer, holder, operator or admin")
 	create.Flags().IntVar(&days, "days", 90, "number of days the token is valid")
-	cmd.AddCommand(create,
-		cli.ListCommand(node, "List API tokens", (*client.Client).APITokens, func(w io.Writer, all []types.APIToken) {
-			columns := []any{"NAME", "ID", "ROLE", "USER", "CREATED", "EXPIRES"}
-			if slices.ContainsFunc(all, func(t types.APIToken) bool { return t.Suspended }) {
-				columns = append(columns, "STATE")
+	var withExpired bool
+	fetch := func(c *client.Client, ctx context.Context) ([]types.APIToken, error) {
+		if withExpired {
+			return c.APITokensWithExpired(ctx)
+		}
+		return c.APITokens(ctx)
+	}
+	list := cli.ListCommand(node, "List API tokens", fetch, func(w io.Writer, all []types.APIToken) {
+		columns := []any{"NAME", "ID", "ROLE", "USER", "CREATED", "EXPIRES"}
+		if slices.ContainsFunc(all, func(t types.APIToken) bool { return t.Suspended || t.Expired }) {
+			columns = append(columns, "STATE")
+		}
+		cli.Header(w, columns...)
+		for _, t := range all {
+			state := "valid"
+			if t.Expired {
+				state = "expired"
+			} else if t.Suspended {
+				state = "suspended"
 			}
-			cli.Header(w, columns...)
-			for _, t := range all {
-				state := "valid"
-				if t.Suspended {
-					state = "suspended"
-				}
-				cells := []any{t.Name, t.ID, t.Role, t.User, cli.When(t.CreatedAt), cli.When(t.ExpiresAt), state}
-				cli.Row(w, cells[:len(columns)]...)
-			}
-		}),
+			cells := []any{t.Name, t.ID, t.Role, t.User, cli.When(t.CreatedAt), cli.When(t.ExpiresAt), state}
+			cli.Row(w, cells[:len(columns)]...)
+		}
+	})
+	list.Flags().BoolVar(&withExpired, "expired", false, "include expired tokens")
+	cmd.AddCommand(create, list,
 		&cobra.Command{Use: "revoke TOKEN", Short: "Revoke an API token", Args: cli.Exactly(1, "a token ID or name"),
 			Example: "  lpmos token revoke ci",
 			RunE:    revokeToken(node)})

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -17,9 +18,10 @@ import (
 type caller struct {
 	Name       string      `json:"name"`
 	Role       people.Role `json:"role"`
-	Node       string      `json:"node"`       // its name
-	Address    string      `json:"address"`    // or the path of its socket
-	Credential string      `json:"credential"` // socket, token or session
+	Node       string      `json:"node"`                // its name
+	Address    string      `json:"address"`             // or the path of its socket
+	Credential string      `json:"credential"`          // socket, token or session
+	ExpiresAt  time.Time   `json:"expires_at,omitzero"` // of a token
 }
 
 func WhoamiCommand(node *cli.Node) *cobra.Command {
@@ -34,14 +36,14 @@ func WhoamiCommand(node *cli.Node) *cobra.Command {
 				return err
 			}
 			credential, source := credentialOf(c)
-			if who.Name == "" {
+			if who.Name == "" && who.TokenExpiresAt.IsZero() { // the next request explains an expired token
 				return notSignedIn(c, source)
 			}
 			cluster, err := c.Cluster(cmd.Context())
 			if err != nil {
 				return err
 			}
-			me := caller{Name: who.Name, Role: who.Role, Node: cluster.Node, Address: c.Address(), Credential: credential}
+			me := caller{Name: who.Name, Role: who.Role, Node: cluster.Node, Address: c.Address(), Credential: credential, ExpiresAt: who.TokenExpiresAt}
 			if c.Local() {
 				me.Address = c.Name()
 			}
@@ -55,6 +57,9 @@ func WhoamiCommand(node *cli.Node) *cobra.Command {
 				cli.Row(w, "role", me.Role)
 				cli.Row(w, "node", me.Node+" at "+me.Address)
 				cli.Row(w, "credential", source)
+				if !me.ExpiresAt.IsZero() {
+					cli.Row(w, "expires", cli.When(me.ExpiresAt))
+				}
 			})
 		})}
 }

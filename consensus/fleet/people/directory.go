@@ -39,6 +39,8 @@ type Change struct {
 
 	At             time.Time // the only clock that the rules know
 	Actor, ActorID string    // the authenticated caller, if any
+
+	KeepsExpired bool // expired API tokens stay for a while; it depends on the log level
 }
 
 // Journal learns what a rule does, in the order in which it happens.

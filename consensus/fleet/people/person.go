@@ -94,6 +94,9 @@ func (v *Session) Open(at time.Time) bool {
 	return at.Before(v.ExpiresAt) && at.Before(v.SeenAt.Add(SessionIdle))
 }
 
+// expiredTokenKept is how long a program can still be told that its token has expired.
+const expiredTokenKept = 90 * 24 * time.Hour
+
 // APIToken lets a program in.
 type APIToken struct {
 	ID         string `json:"id"`

@@ -36,7 +36,9 @@ func (b CreateAPIToken) Apply(c *Change) (any, error) {
 		return nil, refusal.New(refusal.Conflict, "the limit of %d API tokens has been reached; revoke unused tokens", MaxAPITokens)
 	}
 	for _, old := range inOrder(c.apiTokens) {
-		if !old.Open(c.At) {
+		isInTheWay := old.Name == b.Name || len(c.apiTokens) >= MaxAPITokens
+		isKept := c.KeepsExpired && !isInTheWay && old.Open(c.At.Add(-expiredTokenKept))
+		if !old.Open(c.At) && !isKept {
 			c.dropAPIToken(old)
 		}
 	}

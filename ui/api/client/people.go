@@ -102,6 +102,12 @@ func (c *Client) APITokens(ctx context.Context) ([]types.APIToken, error) {
 	return l.Tokens, err
 }
 
+// APITokensWithExpired also lists the expired tokens that the cluster still knows.
+func (c *Client) APITokensWithExpired(ctx context.Context) ([]types.APIToken, error) {
+	l, err := call[types.APITokenList](ctx, c, http.MethodGet, "tokens", map[string][]string{"expired": {"true"}}, nil)
+	return l.Tokens, err
+}
+
 // CreateAPIToken creates an API token.
 func (c *Client) CreateAPIToken(ctx context.Context, n types.NewAPIToken) (types.CreatedAPIToken, error) {
 	return call[types.CreatedAPIToken](ctx, c, http.MethodPost, "tokens", nil, n)

@@ -20,6 +20,8 @@ const (
 	ProblemHeld        ProblemKind = "held"
 	ProblemStalled     ProblemKind = "stalled"
 	ProblemUnsettled   ProblemKind = "unsettled"
+	ProblemCertificate ProblemKind = "certificate" // expires soon or has expired
+	ProblemToken       ProblemKind = "token"       // the same for an API token
 	ProblemWebhook     ProblemKind = "webhook"
 	ProblemWaiting     ProblemKind = "waiting"
 )

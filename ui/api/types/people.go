@@ -59,6 +59,7 @@ type APIToken struct {
 	CreatedAt time.Time   `json:"created_at"`
 	ExpiresAt time.Time   `json:"expires_at"`
 	Suspended bool        `json:"suspended,omitempty" doc:"Whether the token is rejected because its owner is suspended"`
+	Expired   bool        `json:"expired,omitempty"`
 }
 
 // APITokenList is every valid API token, by name.

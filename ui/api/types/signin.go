@@ -16,6 +16,8 @@ type Who struct {
 	Holders []fleet.Holder `json:"holders,omitempty" doc:"User and groups whose allocated machines the caller can use"`
 	Setup   bool           `json:"setup" doc:"Whether initial setup is required. Use the setup code to create the first account"`
 
+	TokenExpiresAt time.Time `json:"token_expires_at,omitzero" doc:"Expiry of the API token that was sent, even if it has passed"`
+
 	Provider string `json:"provider,omitempty" doc:"Identity provider hostname, if SSO is configured"`
 	BySSO    bool   `json:"by_sso,omitempty" doc:"Whether the account is managed by the identity provider and has no local password"`
 	LocalOff bool   `json:"local_off,omitempty" doc:"Whether password sign-in is disabled"`

@@ -30,6 +30,8 @@ var problemKinds = [...]types.ProblemGroup{
 	{Kind: types.ProblemStalled, Severity: types.SeverityWarning, Title: "Stalled boot", Filter: "is:stalled"},
 	{Kind: types.ProblemUnsettled, Severity: types.SeverityWarning, Title: "Missing disk or pool problem", Filter: "needs:attention"},
 	{Kind: types.ProblemBackup, Severity: types.SeverityWarning, Title: "Scheduled backup problem", Command: "lpmos status"},
+	{Kind: types.ProblemCertificate, Severity: types.SeverityWarning, Title: "Certificate expiry", Command: "lpmos status"},
+	{Kind: types.ProblemToken, Severity: types.SeverityWarning, Title: "API token expiry", Command: "lpmos token list --expired"},
 	{Kind: types.ProblemWebhook, Severity: types.SeverityWarning, Title: "Failing webhooks", Command: "lpmos webhook list"},
 	{Kind: types.ProblemWaiting, Severity: types.SeverityNotice, Title: "Waiting for an operator", Filter: "state:waiting"},
 	{Kind: types.ProblemUnregistered, Severity: types.SeverityNotice, Title: "Unregistered images", Command: "lpmos image unregistered"},
