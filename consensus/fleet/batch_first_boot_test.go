@@ -12,6 +12,7 @@ import (
 
 func firstBootInLog(r *rig, do func(Body)) {
 	token := r.task("t141").PhoneToken
+	do(AcceptSilence{MachineID: "m140", TaskID: "t141"})
 	do(ReportStarted{PhoneToken: token, IP: "192.0.2.140", HostKeys: []string{"ssh-ed25519 AAAA"}})
 	do(ReportUp{PhoneToken: token, Result: UserDataFailed, FailedModules: []string{"scripts_user"}})
 	do(AcceptUserData{MachineID: "m140", TaskID: "t141"})

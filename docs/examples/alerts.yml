@@ -86,7 +86,7 @@ groups:
 
       - alert: LPMOSCredentialExpires
         expr: max by (cluster, kind) (lpmos_problems{kind=~"token|certificate"}) > 0
-        for: 1h
+        for: 15m
         labels: {severity: warning}
         annotations:
           summary: "A {{ $labels.kind }} expires soon or has expired. Run lpmos status as an admin."

@@ -240,6 +240,8 @@ tests:
         values: 1x5 0x25
       - series: lpmos_problems{cluster="dc2", instance="n2", kind="bmc"}
         values: 1x30
+      - series: lpmos_problems{cluster="dc2", instance="n2", kind="token"}
+        values: 1x30
     alert_rule_test:
       - {alertname: LPMOSMachinesNotResponding, eval_time: 10m, exp_alerts: []}
       - alertname: LPMOSMachinesNotResponding
@@ -247,6 +249,11 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, cluster: dc1}
             exp_annotations: {summary: "Installed machines have stopped responding. Run lpmos machine list is:unseen."}
+      - alertname: LPMOSCredentialExpires
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: dc2, kind: token}
+            exp_annotations: {summary: "A token expires soon or has expired. Run lpmos status as an admin."}
       - alertname: LPMOSBMCProblem
         eval_time: 20m
         exp_alerts:

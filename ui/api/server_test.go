@@ -111,6 +111,7 @@ func TestEveryRouteTakesItsMethodsAlone(t *testing.T) {
 		"/api/v1/expectations":                       "GET HEAD",
 		"/api/v1/expectations/none":                  "PUT DELETE",
 		"/api/v1/machines/m-99/accept-user-data":     "POST",
+		"/api/v1/machines/m-99/accept-silence":       "POST",
 		"/api/v1/machines/m-99/accept-storage":       "POST",
 		"/api/v1/machines/m-99/medium":               "GET HEAD POST",
 		"/api/v1/takeover":                           "GET HEAD",
