@@ -155,17 +155,20 @@ func (s *Server) chooseSettings(d *batchDraft, preset string, asked fleet.Settin
 	if p := st.Preset(preset); p != nil && !p.Default {
 		asked = asked.Over(p.Without(d.without))
 	}
-	needsTask := func(p fleet.BatchPlan) bool {
+	var withoutTask []*fleet.Machine
+	for _, p := range plans {
 		m := st.Machine(p.MachineID)
-		return m != nil && st.TaskForBatch(m) == nil
+		if m != nil && st.TaskForBatch(m) == nil {
+			withoutTask = append(withoutTask, m)
+		}
 	}
-	if asked.Image != "" || slices.ContainsFunc(plans, needsTask) {
+	if asked.Image != "" || len(withoutTask) > 0 {
 		if d.settings.Image, err = s.imageNamed(d.settings.Image); err != nil {
 			return asked, s.inSettings("body.settings.", err)
 		}
 	}
-	if img := st.Image(d.settings.Image); img != nil && slices.ContainsFunc(plans, needsTask) {
-		if err := planner.CheckStorageImage(d.settings, img.ForPlanner()); err != nil { // or every row would say it
+	if len(withoutTask) > 0 {
+		if err := checkStorageImage(st, d.settings, withoutTask...); err != nil { // or every row would say it
 			return asked, s.inSettings("body.settings.", err)
 		}
 	}

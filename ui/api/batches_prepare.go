@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"errors"
 	"slices"
 	"strings"
@@ -8,6 +9,8 @@ import (
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/consensus/fleet/finding"
+	"github.com/lpmos/lpmos/consensus/fleet/planner"
+	"github.com/lpmos/lpmos/consensus/fleet/planning"
 	"github.com/lpmos/lpmos/ui/api/types"
 )
 
@@ -75,4 +78,19 @@ func findingsOfError(err error) []wire.Finding {
 		return nil
 	}
 	return []wire.Finding{*refused.Finding}
+}
+
+// checkStorageImage is planner.CheckStorageImage for the image of the settings, if it exists.
+func checkStorageImage(st *fleet.State, set fleet.Settings, machines ...*fleet.Machine) error {
+	img := st.Image(set.Image)
+	if img == nil || planner.CheckStorageImage(set, img.ForPlanner()) == nil {
+		return nil
+	}
+	var each []planning.Input
+	for _, m := range machines {
+		in := planning.Input{Machine: m.ForPlanner(), Settings: set, Image: img.ForPlanner()}
+		in.Settings.Disk = cmp.Or(m.Disk, set.Disk)
+		each = append(each, in)
+	}
+	return planner.CheckStorageImage(set, img.ForPlanner(), each...)
 }

@@ -52,7 +52,9 @@ func (s *Server) reviewRow(st *fleet.State, row *draftRow) types.ReviewRow {
 		v.Problem = row.err.Error()
 		v.Notices = []types.Notice{view.Blocker(m, v.Problem, row.refusal())}
 		v.ErrorInfo = row.errorInfo(st)
-		addPrepareAdvice(&v, findingsOfError(row.err)...)
+		if refusal := row.refusal(); refusal != nil {
+			addPrepareAdvice(&v, *refusal)
+		}
 		return v
 	}
 	v.Hostname, v.Image, v.TaskID = cmp.Or(t.Spec.Hostname, m.Name), t.Spec.ImageName(), t.ID
@@ -89,6 +91,7 @@ func (s *Server) reviewRow(st *fleet.State, row *draftRow) types.ReviewRow {
 	}
 	plan = view.DisplayPlan(m, plan)
 	v.Concerns = slices.Concat(v.Concerns, finding.Concerns(plan))
+	v.WillNotBoot = len(finding.Concerns(plan)) > 0
 	v.PlanDisks = types.PlanDisks{DiskContents: view.PlanContents(m, plan), OthersAtRisk: row.formatsDisks}
 	v.Erase, v.Contents, v.HasData = &plan.Erase, v.ContentsOf(plan.Erase.DiskID).Text, plan.LosesData()
 	v.Network, v.FastBoot = plan.FirstBoot.NetworkConfig, plan.FastBoot != nil

@@ -49,9 +49,12 @@ func (s *Server) order(w types.TaskRequest) (cmd fleet.CreateTask, m *fleet.Mach
 	}
 	s.cfg.Cluster.View(func(st *fleet.State) {
 		spec.Overrides = overridesOf(st, known, spec, w.OwnSettings && w.Preset == "")
+		if m != nil && spec.Check() == nil { // the rule's own check does not know the machine's drivers
+			err = checkStorageImage(st, spec.Settings, m)
+		}
 	})
 	cmd.RegionID, cmd.Spec, cmd.Restart = cmp.Or(w.RegionID, known.RegionID, s.cfg.Region), spec, w.Restart
-	return cmd, m, spec.Check()
+	return cmd, m, cmp.Or(spec.Check(), err)
 }
 
 // completeInstall fills in what a request for an install leaves out.

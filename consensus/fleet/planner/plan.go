@@ -33,7 +33,9 @@ func specOf(in planning.Input) spec {
 
 // Check rejects an install that cannot work regardless of the machine's disks. Without a machine, it validates the
 // settings against the image. With a machine, it also validates the machine's addresses, and the image is optional.
-func Check(in planning.Input) error { return cmp.Or(CheckEncryption(in), refusalOf(check(in))) }
+func Check(in planning.Input) error {
+	return cmp.Or(CheckEncryption(in), refusalOf(withLaterObstacles(check(in), in)))
+}
 
 func check(in planning.Input) error {
 	if in.Machine == nil {
@@ -54,6 +56,7 @@ func Make(in planning.Input) (wire.Plan, error) {
 		return wire.Plan{}, refusalOf(err)
 	}
 	p, err := planOnSoundDisks(in)
+	err = withLaterObstacles(err, in)
 	if in.Advice.Relayed {
 		markRelayed(&p, err)
 	}

@@ -277,11 +277,6 @@ func (l *layout) warnOfUnlike(array string, disks []wire.Disk) {
 	}
 }
 
-// CheckStorageImage refuses an image that cannot give any machine the mirror or the data disks.
-func CheckStorageImage(set settings.Settings, img *planning.Image) error {
-	return refusalOf(checkStorageImage(set, img))
-}
-
 func checkStorageImage(set settings.Settings, img *planning.Image) error {
 	if set.Mirror {
 		if err := checkMirrorImage(img); err != nil {

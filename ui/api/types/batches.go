@@ -83,6 +83,7 @@ type ReviewRow struct {
 	Warnings     []string       `json:"warnings,omitempty"`
 	Notices      []Notice       `json:"notices,omitempty" doc:"Messages to display for the machine, each with a severity level and title: its problem, its warnings and how it will be booted"`
 	Concerns     []string       `json:"concerns,omitempty" doc:"Reasons this install is likely to fail, also listed in warnings. The dashboard leaves these machines unselected"`
+	WillNotBoot  bool           `json:"will_not_boot,omitempty" doc:"Whether the boot check found that the OS will not boot or have no network. The reason is in the concerns field"`
 	PrepareFlags []string       `json:"prepare_flags,omitempty" doc:"Suggested flags for lpmos image prepare, to fix the image problems reported for this machine"`
 	FastBoot     bool           `json:"fast_boot,omitempty" doc:"Whether the machine will use fast boot (kexec)"`
 	FastBootText string         `json:"fast_boot_text,omitempty" doc:"Description of the requested fast boot, or why it is unavailable"`
