@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/lpmos/lpmos/consensus/fleet/planning"
+	"github.com/lpmos/lpmos/consensus/fleet/settings"
 )
 
 // InstalledWith returns how the machine's system was installed, if that is known. The task says so
@@ -75,7 +76,29 @@ func (s *State) ownSpec(m *Machine, asked string) (Spec, error) {
 		return Spec{}, refuse(Conflict, "machine %s uses preset %s, which does not exist; add the preset, or assign another: lpmos machine set %[1]s --preset NAME", m.Name, m.Preset)
 	}
 	fallback := Settings{Image: was.Image, SSHKeys: cmp.Or(s.DefaultPreset(), p).SSHKeys}
-	return Spec{Settings: p.Over(fallback), Preset: p.Name}, nil
+	spec := Spec{Settings: p.Over(fallback), Preset: p.Name}
+	spec.Image = s.keepPreparedCopy(m, spec.Image)
+	return spec, nil
+}
+
+// keepPreparedCopy returns the machine's image if that is a prepared copy of a preset's image, which may lack the
+// machine's drivers. Otherwise it returns the preset's image.
+func (s *State) keepPreparedCopy(m *Machine, image string) string {
+	if s.level < LevelObserved {
+		return image
+	}
+	var used string
+	task := s.Task(m.TaskID)
+	switch {
+	case m.Installed != nil:
+		used = m.Installed.Image
+	case task != nil: // a failed reinstall leaves no installed OS
+		used = task.Spec.Image
+	}
+	if s.images[used] != nil && settings.IsCopyOf(used, image) {
+		return used
+	}
+	return image
 }
 
 // ReinstallSettings are those of ownSpec with the machine's own disk. They are empty if there are none.
@@ -137,6 +160,9 @@ func (s *State) SpecFor(b CreateBatch, m *Machine) (Spec, error) {
 	}
 	base.OldData = "" // only this request can have data erased
 	spec := SpecOf(b.Settings.Over(base.Without(b.Without)))
+	if b.Preset != "" { // the batch has that preset's image in its own settings
+		spec.Image = s.keepPreparedCopy(m, spec.Image)
+	}
 	if s.level >= LevelPlans && b.reinstalls(m) {
 		spec.Reinstall = b.reinstall()
 		spec.Reinstall.AnyOS = b.InstallNew && s.level >= LevelHosts

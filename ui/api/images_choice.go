@@ -52,7 +52,7 @@ func fitting(all []*fleet.Image, osType, osVersion string) (fit []*fleet.Image) 
 			asked = append(asked, known)
 		}
 	}
-	for _, img := range all {
+	for _, img := range withoutPreparedCopies(all) {
 		has := []osname.KnownSystem{{Name: img.OSType, Version: img.OSVersion}}
 		if fleet.ImageName(img.OSType, img.OSVersion) == img.Name { // no system was given at import
 			if known, ok := osname.RecogniseSystem(img.Name); ok {

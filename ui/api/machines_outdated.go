@@ -21,6 +21,7 @@ func (s *Server) outdated(m *fleet.Machine, brief bool) (o types.Outdated) {
 	}
 	var drift types.SiteDrift
 	s.cfg.Cluster.View(func(st *fleet.State) {
+		o.OldImage = outdatedCopy(st, m.Installed.Image)
 		if runsOlderBuild(m, st.Image(m.Installed.Image)) {
 			o.OldImage = "image " + m.Installed.Image + " has a newer build; reinstall to use it"
 		}
@@ -64,6 +65,9 @@ func settingsNotices(st *fleet.State, m *fleet.Machine, sp fleet.Spec, presetIsN
 	if m != nil && sp.Reinstall != nil {
 		if !presetIsNamed && m.Preset == "" {
 			notices = savedSettingsNotices(st, m, sp)
+		}
+		if text := outdatedCopy(st, sp.Image); text != "" {
+			notices = append(notices, view.Warnings("Prepared image is outdated", text)...)
 		}
 		if runsOlderBuild(m, st.Image(sp.Image)) {
 			text := "this reinstall uses a newer build of image " + sp.Image + " than the installed one"

@@ -35,7 +35,7 @@ func replacedByPresetNotices(st *fleet.State, m *fleet.Machine, sp fleet.Spec) (
 		return nil
 	}
 	requested := differingFromPreset(st, m, sp)
-	if sp.Image != m.Installed.Image && !slices.Contains(requested, "image") {
+	if sourceImage(st, sp.Image) != sourceImage(st, m.Installed.Image) && !slices.Contains(requested, "image") {
 		text := fmt.Sprintf("this install changes the OS from image %s to %s, which preset %s uses; to keep the OS, specify --image %[1]s",
 			m.Installed.Image, sp.Image, sp.Preset)
 		notices = view.Warnings("OS will change to "+sp.Image, text)

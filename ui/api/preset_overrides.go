@@ -57,9 +57,9 @@ func differingFromPreset(st *fleet.State, m *fleet.Machine, sp fleet.Spec) []str
 // selectsImage reports whether a preset, which may have a short image name or none, leads to an image.
 func selectsImage(st *fleet.State, preset *fleet.Preset, image string) bool {
 	if preset.Image == "" {
-		return len(st.Images()) == 1
+		return len(withoutPreparedCopies(st.Images())) == 1
 	}
-	return slices.Contains(imagesMeantIn(st, preset.Image), st.Image(image))
+	return preset.Image == image || slices.Contains(imagesMeantIn(st, preset.Image), st.Image(sourceImage(st, image)))
 }
 
 // differingSettings leaves out the settings that say how an install goes, and not what it leaves.

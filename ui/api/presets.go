@@ -166,7 +166,7 @@ func (s *Server) withPreset(set fleet.Settings, name string, without []string) (
 		if p := st.DefaultPreset(); p != nil {
 			set = set.Over(fleet.Settings{SSHKeys: p.SSHKeys}.Without(without))
 		}
-		if images := st.Images(); len(images) == 1 {
+		if images := withoutPreparedCopies(st.Images()); len(images) == 1 {
 			set.Image = cmp.Or(set.Image, images[0].Name)
 		}
 	})

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/fleet/settings"
 	"github.com/lpmos/lpmos/ui/api/types"
 	"github.com/lpmos/lpmos/ui/site"
 )
@@ -18,6 +19,9 @@ func drifted(st *fleet.State) []types.SiteDrift {
 		drift := driftOf(st, *m)
 		if image := imageOfPreset(st, st.Preset(drift.Preset)); runsOlderBuild(m, image) {
 			drift.Fields = append(drift.Fields, site.Difference{Field: "image", From: image.Name, To: "(different build)"})
+		} else if image != nil && settings.IsOutdatedCopy(m.Installed.Image, image.Name, image.Digest) {
+			drift.Fields = append(drift.Fields, site.Difference{Field: "image", From: image.Name, To: "(different build)"})
+			drift.Command += " --prepare"
 		}
 		if len(drift.Fields) > 0 {
 			all = append(all, drift)
@@ -63,7 +67,7 @@ func driftOf(st *fleet.State, m fleet.Machine) types.SiteDrift {
 	installed.Image = m.Installed.Image
 	wanted := st.ReinstallSettings(&m)
 	wanted.Image = installed.Image
-	if image != nil {
+	if image != nil && !settings.IsCopyOf(installed.Image, image.Name) {
 		wanted.Image = image.Name
 	}
 	if !isKnown {
