@@ -2,6 +2,7 @@ package main
 
 import (
 	"os"
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -56,7 +57,7 @@ func TestAStandInSaysOneSentenceWhateverFollows(t *testing.T) {
 		}
 		got := cli.FailureOf(cli.WithUsageHint(cmd, err))
 		want := cli.Failure{Error: "lpmos " + c.path + " works only on Linux: run it on " + c.where, ExitCode: cli.ExitUsage}
-		if got != want {
+		if !reflect.DeepEqual(got, want) {
 			t.Errorf("got %+v, want %+v", got, want)
 		}
 	}

@@ -20,7 +20,7 @@ var (
 
 	// commandNeeds lists the programs that our own script commands run.
 	commandNeeds = map[string][]string{
-		"simulate": {"ip"}, "dhcp": {"ip"},
+		"simulate": {"ip"}, "dhcp": {"ip"}, "unprepared-image": imageTools,
 		"ready-image": imageTools, "bare-image": imageTools, "cloud-image": imageTools, "encrypting-image": imageTools,
 	}
 )

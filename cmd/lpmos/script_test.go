@@ -83,6 +83,7 @@ func runScripts(t *testing.T, dir string) {
 			"cloud-image": cloudImage,
 
 			"encrypting-image": encryptingImage,
+			"unprepared-image": unpreparedImage,
 
 			"backup": makeBackup,
 			"member": makeMember,

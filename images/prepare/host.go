@@ -1,6 +1,7 @@
 package prepare
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -19,8 +20,8 @@ import (
 // workBytes is about what package lists, packages and an unpacked initramfs take.
 const workBytes = 2 * gib
 
-// checkHost says what this host lacks to prepare the system.
-func checkHost(sys *examine.System, lay *layout, o Options, work string) error {
+// CheckRoot says why this process could not mount any image.
+func CheckRoot() error {
 	if os.Geteuid() != 0 {
 		return errors.New("only root can mount the image and run programs in it; run the command with sudo")
 	}
@@ -33,8 +34,22 @@ func checkHost(sys *examine.System, lay *layout, o Options, work string) error {
 		return fmt.Errorf("this host has no loop devices (%w); run modprobe loop, or run the command outside the container", err)
 	}
 	_ = control.Close() // nothing was written
-	if sys.Arch != runtime.GOARCH && !emulates(sys.Arch) {
-		return fmt.Errorf("the image is for %s; use a host with that architecture, or install qemu-user-static", sys.Arch)
+	return nil
+}
+
+// CheckArch says why this host cannot run the programs of an image for that architecture.
+func CheckArch(arch string) error {
+	if arch != runtime.GOARCH && !emulates(arch) {
+		return fmt.Errorf("the image is for %s; use a host with that architecture, or install qemu-user-static", arch)
+	}
+	return nil
+}
+
+// checkHost says what this host lacks to prepare the system.
+func checkHost(sys *examine.System, lay *layout, o Options, work string) error {
+	err := cmp.Or(CheckRoot(), CheckArch(sys.Arch))
+	if err != nil {
+		return err
 	}
 	editsWholeMenu := (o.Mirror || len(o.KernelArgs) > 0) && len(sys.MenusOnESP()) > 0
 	if (editsWholeMenu || len(changedOnESP(sys, lay, o)) > 0) && !onHost("mcopy") {

@@ -70,6 +70,15 @@ func (d *Disk) ReadAt(p []byte, off int64) (int, error) {
 	return n, nil
 }
 
+// Save writes the disk to a new sparse raw file.
+func (d *Disk) Save(ctx context.Context, name string) error {
+	f, err := os.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	if err != nil {
+		return err
+	}
+	return errors.Join(f.Truncate(d.Size), d.copyTo(ctx, f, 0, 0, d.Size), f.Close())
+}
+
 // copyTo copies n bytes to a part of w that holds nothing yet. Zeros stay holes.
 func (d *Disk) copyTo(ctx context.Context, w io.WriterAt, to, from, n int64) error {
 	buf, zeros := make([]byte, mib), make([]byte, mib)

@@ -38,6 +38,15 @@ func (c *Call) PrintOffer(w io.Writer) {
 	PrintCommands(w, c.purpose, c.offered...)
 }
 
+// PrintOfferNow prints the offered command, if there is one, instead of leaving it for the end of the program.
+func PrintOfferNow(cmd *cobra.Command) {
+	call, _ := cmd.Context().Value(callKey{}).(*Call)
+	if call != nil {
+		call.PrintOffer(cmd.ErrOrStderr())
+		call.offered = nil
+	}
+}
+
 // PrintCommands prints commands, whose words are quoted for a shell, so that they can be copied.
 func PrintCommands(w io.Writer, purpose string, commands ...[]string) {
 	if slices.Contains(slices.Concat(commands...), "-") {

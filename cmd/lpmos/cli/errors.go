@@ -56,6 +56,8 @@ type Failure struct {
 	Error    string `json:"error"` // empty if the command has said everything itself
 	Hint     string `json:"hint,omitempty"`
 	ExitCode int    `json:"exit_code"`
+
+	PrepareFlags []string `json:"prepare_flags,omitempty"`
 }
 
 // Report prints "error:" with what failed and, if known, "hint:" with what to do. It returns the exit
@@ -88,7 +90,11 @@ func FailureOf(err error) Failure {
 	case errors.As(err, &status):
 		return Failure{ExitCode: status.Code}
 	}
-	return Failure{strings.TrimSpace(err.Error()), HintOf(err), exitCodeOf(err)}
+	f := Failure{Error: strings.TrimSpace(err.Error()), Hint: HintOf(err), ExitCode: exitCodeOf(err)}
+	if refused, ok := errors.AsType[*client.Error](err); ok {
+		f.PrepareFlags = refused.PrepareFlags
+	}
+	return f
 }
 
 func HintOf(err error) string {

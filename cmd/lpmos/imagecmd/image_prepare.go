@@ -102,6 +102,7 @@ func ImagePrepare(node *cli.Node) *cobra.Command {
 	f.BoolVar(&p.allowUnencrypted, "allow-unencrypted", false, AllowUnencryptedHelp)
 	f.StringVarP(&p.out, "output", "o", "", "prepare a local image file, and write the resulting raw disk image to this new `file`")
 	f.StringVar(&p.sources, "sources", "", "use the package repositories in this `file` (sources.list or .repo) instead of the image's repositories")
+	p.addChildMode(cmd)
 	return cmd
 }
 

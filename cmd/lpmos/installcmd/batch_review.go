@@ -53,12 +53,15 @@ type choice struct {
 	unplanned             int // those of them that have no disk to approve yet
 	leftOut               []types.BatchItem
 	// unverified says that one of the restarts could reach another machine.
-	unverified bool
+	unverified  bool
+	willNotBoot bool // true of at least one approved plan
 }
 
 // whyNot returns the reason to leave a machine out, if there is one.
 func (r *reviewFlags) whyNot(m types.ReviewRow) string {
 	switch {
+	case m.Problem != "" && r.lacksEraseData(m):
+		return m.Problem + "; " + alsoEraseData
 	case m.Problem != "":
 		return m.Problem
 	case m.Erase != nil && m.Erase.Emptied: // an erase, whose purpose is the data
@@ -77,6 +80,21 @@ func (r *reviewFlags) whyNot(m types.ReviewRow) string {
 	return ""
 }
 
+const alsoEraseData = "the install also needs --erase-data, because the disks are not empty"
+
+// lacksEraseData reports whether a refused machine would be left out next for its data.
+func (r *reviewFlags) lacksEraseData(m types.ReviewRow) bool {
+	hasData := (m.HasData && len(m.Lockout) > 0) || m.Args["has_data"] != ""
+	return hasData && !r.eraseData
+}
+
+func (r *reviewFlags) withEraseDataHint(failure error) error {
+	if slices.ContainsFunc(rowsOf(types.Review{}, failure), r.lacksEraseData) {
+		return &cli.Hinted{Err: failure, Hint: alsoEraseData}
+	}
+	return failure
+}
+
 func (r *reviewFlags) choose(review types.Review) (ch choice) {
 	ch.Restart, ch.OverCap = r.restart, r.overCap
 	ch.AnyContents = r.anyContents
@@ -87,6 +105,7 @@ func (r *reviewFlags) choose(review types.Review) (ch choice) {
 		}
 		ch.Plans = append(ch.Plans, types.ApprovedPlan{MachineID: m.MachineID, Hostname: m.Hostname, SettingsHash: m.SettingsHash, PlanHash: m.PlanHash, HasData: m.HasData,
 			Disks: shownDisks(m), Power: m.Start.Change()})
+		ch.willNotBoot = ch.willNotBoot || m.WillNotBoot
 		if m.Start.Change() == fleet.ChangeRestart {
 			ch.restarts++
 			ch.unverified = ch.unverified || m.Start.Unverified
@@ -215,7 +234,8 @@ func (r *reviewFlags) run(cmd *cobra.Command, node *cli.Node, c *client.Client, 
 			cli.Row(w)
 			cli.Row(w, "dry run: this would "+ch.action())
 		})
-		if len(ch.Plans) > 0 {
+		needsPreparing := func(m types.ReviewRow) bool { return m.PlanHash == "" && len(m.PrepareFlags) > 0 }
+		if len(ch.Plans) > 0 && !ch.willNotBoot && !slices.ContainsFunc(review.Machines, needsPreparing) {
 			node.OfferCommand(cmd, ch.confirmation(cmd)...)
 		}
 		return cmp.Or(err, r.soleRefusal(review), leftOutError(ch.leftOut))
@@ -229,6 +249,9 @@ func (r *reviewFlags) run(cmd *cobra.Command, node *cli.Node, c *client.Client, 
 	}
 	if len(ch.Plans) == 0 {
 		return cmp.Or(r.soleRefusal(review), errors.New("every machine was left out; nothing was changed"))
+	}
+	if cmd.Flag("confirm").Changed || cli.IsTerminal(cmd.InOrStdin()) {
+		cli.PrintOfferNow(cmd) // the install can go ahead, so a better command has to come before the question
 	}
 	if err := ch.confirm(cmd, c); err != nil {
 		return err

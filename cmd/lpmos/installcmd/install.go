@@ -72,7 +72,7 @@ func ReinstallCommand(node *cli.Node) *cobra.Command {
 func installing(node *cli.Node, reinstall bool, cmd *cobra.Command) *cobra.Command {
 	var req types.BatchRequest
 	var filter, host string
-	var allowLockout bool
+	var allowLockout, prepares bool
 	var patience time.Duration
 	var settings settingsFlags
 	var flags reviewFlags
@@ -90,6 +90,10 @@ func installing(node *cli.Node, reinstall bool, cmd *cobra.Command) *cobra.Comma
 		}
 		req.Roll, err = rolling.read(cmd)
 		if err != nil {
+			return err
+		}
+		prepare := &preparer{node: node, cmd: cmd, client: c, enabled: prepares, dryRun: flags.dryRun}
+		if err := prepare.checkUser(); err != nil {
 			return err
 		}
 		err = beginStandalone(node, cmd, c, &settings)
@@ -125,12 +129,19 @@ func installing(node *cli.Node, reinstall bool, cmd *cobra.Command) *cobra.Comma
 		}
 		req.Restart = flags.restart
 		named := req.Settings.Image
-		wouldFetch, err := provideImage(node, cmd, c, named, &req, flags.dryRun)
+		wouldFetch, err := provideImage(node, cmd, c, named, &req, prepare)
 		if err != nil || wouldFetch {
 			return err
 		}
 		review, err := planWithBMCs(cmd.Context(), c, req)
-		adaptPrepareAdvice(node, cmd, c, req.Settings.Image, &review, err)
+		var wouldPrepare bool
+		if err != nil && patience > 0 { // without a review, there are no machines to wait for
+			review, wouldPrepare, err = prepare.provide(&req, review, err)
+			if wouldPrepare || (err != nil && prepares) {
+				return err
+			}
+			named = req.Settings.Image
+		}
 		if err == nil && patience > 0 && flags.restart && !flags.dryRun {
 			err = powerOnDeclared(cmd, c, review.Machines)
 		}
@@ -139,28 +150,41 @@ func installing(node *cli.Node, reinstall bool, cmd *cobra.Command) *cobra.Comma
 				return err
 			}
 			// Their architecture is known only now.
-			wouldFetch, err = provideImage(node, cmd, c, named, &req, flags.dryRun)
+			wouldFetch, err = provideImage(node, cmd, c, named, &req, prepare)
 			if err != nil || wouldFetch {
 				return err
 			}
 			review, err = planWithReadings(cmd.Context(), c, req)
 		}
-		if err != nil {
+		review, wouldPrepare, err = prepare.provide(&req, review, err)
+		if wouldPrepare {
 			return err
+		}
+		var alsoNeeded []string
+		if flags.ssh != nil && len(review.Machines) > 0 && flags.ssh.suggestMirror(node, req, review) {
+			alsoNeeded = []string{"--mirror"}
+		}
+		prepare.recommend(&review, err, alsoNeeded...)
+		if err != nil {
+			return flags.withEraseDataHint(err)
 		}
 		if len(review.Machines) == 0 {
 			return confirm.NoMatch(cmd.Context(), c, filter)
 		}
 		shown := review
 		if flags.ssh != nil {
-			flags.ssh.suggestMirror(node, req, review)
 			shown = flags.ssh.withBareRoots(review)
 		}
 		if flags.ssh != nil && !allowLockout {
 			shown = withLockoutsLeftOut(shown)
 		}
 		return flags.run(cmd, node, c, shown, func(a types.BatchApproval) (types.Batch, error) {
-			if err := confirmLateReview(cmd, review, func() (types.Review, error) { return c.PlanBatch(cmd.Context(), req) }); err != nil {
+			current := func() (types.Review, error) {
+				now, err := c.PlanBatch(cmd.Context(), req)
+				replaceAdvice(&now, nil, prepare.advice)
+				return now, err
+			}
+			if err := confirmLateReview(cmd, review, current); err != nil {
 				return types.Batch{}, err
 			}
 			return c.CreateBatch(cmd.Context(), types.NewBatch{Preset: review.Preset, Reinstall: req.Reinstall, Settings: req.Settings, Roll: review.Roll, Without: req.Without,
@@ -171,6 +195,7 @@ func installing(node *cli.Node, reinstall bool, cmd *cobra.Command) *cobra.Comma
 	confirm.SelectFlag(cmd, &filter)
 	cmd.Flags().StringVar(&req.Preset, "preset", "", "`name` of the preset to use")
 	flags.add(cmd)
+	cmd.Flags().BoolVar(&prepares, "prepare", false, "add missing drivers, firmware and RAID support to a copy of the image (admins on Linux; uses sudo)")
 	StrictUserDataFlag(cmd)
 	cmd.Flags().DurationVar(&patience, "wait-for-machines", 0, "how long to wait for declared machines to PXE boot before the review, such as 15m; add --restart to power them on")
 	cmd.Flags().StringVar(&host, "ssh", "", "boot the agent from the Linux OS running on `[USER@]HOST[:PORT]`, skipping PXE and POST; for multiple machines, use {address} or {name} as the host")

@@ -17,23 +17,26 @@ import (
 
 // provideImage puts the image that a name means into the request, and fetches it if the node lacks it.
 // A dry run only says that it would, and has to end there.
-func provideImage(n *cli.Node, cmd *cobra.Command, c *client.Client, name string, req *types.BatchRequest, dryRun bool) (wouldFetch bool, err error) {
+func provideImage(n *cli.Node, cmd *cobra.Command, c *client.Client, name string, req *types.BatchRequest, prepare *preparer) (wouldFetch bool, err error) {
 	if n.Standalone {
 		source, err := findImageSource(n, cmd, c, name)
 		if err != nil {
 			return false, err
 		}
-		return false, source.provide(cmd.Context(), req)
+		return false, source.provide(cmd.Context(), req, prepare.checkHost)
 	}
 	choice, err := chooseImage(cmd, c, name, *req)
 	if err != nil {
 		return false, err
 	}
 	req.Settings.Image = choice.Image
-	switch {
-	case choice.Fetch == nil:
+	if choice.Fetch == nil {
 		return false, nil
-	case dryRun:
+	}
+	if err := prepare.checkHost(choice.Fetch.Arch); err != nil {
+		return false, err
+	}
+	if prepare.dryRun {
 		n.OfferCommand(cmd) // no disk was shown, so it has to ask
 		return true, sayWouldFetch(n, cmd, choice)
 	}

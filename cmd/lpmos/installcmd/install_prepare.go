@@ -4,111 +4,169 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"os"
+	"io"
+	"net/http"
 	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/lpmos/lpmos/cmd/lpmos/cli"
-	"github.com/lpmos/lpmos/images"
+	"github.com/lpmos/lpmos/cmd/lpmos/imagecmd"
+	"github.com/lpmos/lpmos/consensus/fleet/people"
+	"github.com/lpmos/lpmos/consensus/fleet/settings"
 	"github.com/lpmos/lpmos/ui/api/client"
 	"github.com/lpmos/lpmos/ui/api/types"
 )
 
-// adaptPrepareAdvice replaces the advice to prepare an image, in a review or in its error, with commands that
-// work without a node: root reads the image from the user's cache and writes a file, which the user then installs.
-func adaptPrepareAdvice(node *cli.Node, cmd *cobra.Command, c *client.Client, image string, review *types.Review, failure error) {
-	if !node.Standalone {
-		return
-	}
-	flags, isRefused := advisedFlags(review, failure)
-	if len(flags) == 0 {
-		return
-	}
-	allowsLockout, _ := cmd.Flags().GetBool("allow-lockout")
-	isRefused = isRefused || (!allowsLockout && len(review.Machines[0].Lockout) > 0)
-	img, _, err := cachedImage(cmd.Context(), c, image)
-	dirs, noDirs := cli.FindStandaloneDirs()
-	program, noProgram := os.Executable() // sudo has a PATH of its own
-	if errors.Join(err, noDirs, noProgram) != nil {
-		return
-	}
-	output := unusedFile(image + "-prepared")
-	prepare := slices.Concat([]string{"sudo", cli.ShellQuoted(program), "image", "prepare",
-		cli.ShellQuoted(images.ManifestFile(dirs.Images(), img.Digest))}, flags, []string{"--output", output})
-	install := cli.SameCommand(cmd, []string{"--image", "--os", "--os-version", "--confirm"}, "--image", output)
+// preparer carries out --prepare, or recommends it.
+type preparer struct {
+	node   *cli.Node
+	cmd    *cobra.Command
+	client *client.Client
 
-	const purpose = "to prepare the image on this computer and then install it"
-	var replacement string
+	enabled, dryRun bool
+	hostChecked     bool
+	advice          string // replaces the node's advice to prepare the image, if it is set
+}
+
+const askAnAdmin = "to prepare the image and install it, have an admin run this on Linux"
+
+// checkUser refuses --prepare for a user or an OS that cannot use it.
+func (p *preparer) checkUser() error {
+	if !p.enabled {
+		return nil
+	}
+	who, err := p.client.WhoAmI(p.cmd.Context())
 	switch {
-	case node.JSON:
-		replacement = strings.Join(prepare, " ") + " && " + strings.Join(install, " ")
-	case isRefused:
-		replacement = "the commands below"
-		cli.OfferCommands(cmd, purpose, prepare, install)
-	default: // the install can go ahead, so they have to come before the question
-		replacement = "the commands above"
-		cli.PrintCommands(cmd.ErrOrStderr(), "the image is missing components (see the warnings); "+purpose, prepare, install)
+	case cli.ClientOnly:
+		err = &cli.Hinted{Err: &cli.UsageError{Err: errors.New("--prepare works only on Linux")}}
+	case err != nil || who.Role == people.Admin || who.Role == "": // the next request says how to sign in
+		return err
+	default:
+		err = &client.Error{Problem: *types.NewProblem(http.StatusForbidden, "--prepare imports an image, which requires the admin role")}
 	}
-	replaceAdvice(review, failure, "; prepare the image with "+replacement)
+	if !p.node.JSON {
+		cli.OfferCommands(p.cmd, askAnAdmin, p.command())
+	}
+	return err
 }
 
-// replaceAdvice appends advice to the reason of each message that has one. The node sends a reason, which is the
-// message without its own advice, only if that advice is to prepare the image.
-func replaceAdvice(review *types.Review, failure error, advice string) {
-	refused, ok := errors.AsType[*client.Error](failure)
-	if ok && refused.Reason != "" {
-		refused.Detail = refused.Reason + advice
+// checkHost must pass before an image for arch is downloaded.
+func (p *preparer) checkHost(arch string) error {
+	if !p.enabled {
+		return nil
 	}
-
-	// Problems, warnings, concerns and lockouts repeat the texts of the notices.
-	notices := [][]types.Notice{review.Notices}
-	lists := [][]string{review.Warnings}
-	for _, row := range review.Machines {
-		notices = append(notices, row.Notices)
-		lists = append(lists, row.Warnings, row.Concerns, row.Lockout)
-	}
-	replaced := map[string]string{}
-	for _, list := range notices {
-		for i, n := range list {
-			if n.Reason != "" {
-				replaced[n.Text] = n.Reason + advice
-				list[i].Text = replaced[n.Text]
-			}
-		}
-	}
-	for _, list := range lists {
-		for i, text := range list {
-			list[i] = cmp.Or(replaced[text], text)
-		}
-	}
-	for i, row := range review.Machines {
-		review.Machines[i].Problem = cmp.Or(replaced[row.Problem], row.Problem)
-	}
+	skipsRoot := p.dryRun || p.hostChecked
+	p.hostChecked = true
+	return imagecmd.CheckPrepareHost(p.cmd.Context(), p.cmd.ErrOrStderr(), arch, skipsRoot)
 }
 
-// advisedFlags is for the one machine of a standalone install.
-func advisedFlags(review *types.Review, failure error) (flags []string, isRefused bool) {
-	var refused *client.Error
-	if errors.As(failure, &refused) {
-		return refused.PrepareFlags, true
+// provide takes the response to req, and points req at a prepared copy if the machines need one. It returns the review
+// of that copy. A dry run is done if the copy does not exist yet.
+func (p *preparer) provide(req *types.BatchRequest, review types.Review, failure error) (_ types.Review, done bool, _ error) {
+	ctx := p.cmd.Context()
+	if failure != nil && len(cli.FailureOf(failure).PrepareFlags) == 0 {
+		return review, false, failure
 	}
-	if len(review.Machines) == 0 {
-		return nil, false
-	}
-	row := review.Machines[0]
-	return row.PrepareFlags, row.PlanHash == ""
-}
-
-// unusedFile names a raw image in the current directory. lpmos image prepare overwrites nothing.
-func unusedFile(base string) string {
-	name := "./" + base + ".raw"
-	for n := 2; ; n++ {
-		_, err := os.Lstat(name)
+	// An older node names one obstacle at a time. Each round adds a flag, so there are at most three.
+	for p.enabled {
+		source, flags, err := p.neededCopy(*req, review, failure)
 		if err != nil {
-			return name
+			return types.Review{}, false, err
 		}
-		name = fmt.Sprintf("./%s-%d.raw", base, n)
+		name := settings.CopyName(source.Name, source.Digest, flags)
+		if len(flags) == 0 || name == req.Settings.Image {
+			break
+		}
+		_, exists, err := cachedImage(ctx, p.client, name)
+		what := fmt.Sprintf("image %s with %s as %s", source.Name, strings.Join(flags, " "), name)
+		switch {
+		case err != nil:
+		case exists:
+			if !p.node.JSON {
+				cli.Row(p.cmd.ErrOrStderr(), "using the prepared image "+name)
+			}
+		default:
+			err = p.checkHost(source.Arch)
+			if err != nil {
+				break
+			}
+			if p.dryRun {
+				p.node.OfferCommand(p.cmd) // no disk was shown, so it has to ask
+				result := map[string]any{"image": name, "source": source.Name, "prepare_flags": flags}
+				return review, true, p.node.Print(p.cmd.OutOrStdout(), result, func(w io.Writer) {
+					cli.Row(w, "dry run: this would prepare "+what+", then show the review")
+				})
+			}
+			cli.Row(p.cmd.ErrOrStderr(), "preparing "+what)
+			err = imagecmd.PrepareCopy(ctx, p.client, p.cmd.ErrOrStderr(), source, name, flags)
+		}
+		if err != nil {
+			return types.Review{}, false, err
+		}
+		req.Settings.Image = name
+		review, failure = planWithBMCs(ctx, p.client, *req)
 	}
+	return review, false, failure
+}
+
+// neededCopy returns the image to prepare and all flags for it. There are no flags if the images can stay as they are.
+func (p *preparer) neededCopy(req types.BatchRequest, review types.Review, failure error) (source types.Image, flags []string, err error) {
+	all, err := p.client.Images(p.cmd.Context())
+	if err != nil {
+		return source, nil, err
+	}
+	var needed, applied []string
+	sources := map[string]bool{}
+	for _, row := range rowsOf(review, failure) {
+		name := cmp.Or(row.Image, row.Args["image"])
+		at := slices.IndexFunc(all, func(img types.Image) bool { return img.Name == name })
+		if at < 0 {
+			if req.Reinstall && req.Preset == "" && req.Settings.Image == "" { // its own image may be any other
+				sources[""] = true
+			}
+			continue
+		}
+		source = all[at]
+		needed = append(needed, row.PrepareFlags...)
+		hardwareIsUnknown := row.Problem == "" && row.Erase == nil
+		if hardwareIsUnknown && mayLackDrivers(source) {
+			needed = append(needed, "--for-metal")
+		}
+		// A copy is made again from its source, so that it stays tied to the presets that name the source.
+		at = slices.IndexFunc(all, func(img types.Image) bool { return settings.IsCopyOf(name, img.Name) })
+		if at >= 0 {
+			source = all[at]
+			applied = append(applied, settings.CopyFlags(name)...)
+		}
+		if settings.IsOutdatedCopy(name, source.Name, source.Digest) {
+			needed = append(needed, settings.CopyFlags(name)...)
+		}
+		sources[source.Name] = true
+	}
+	if len(settings.AutomaticFlags(needed)) == 0 {
+		return source, nil, nil
+	}
+	if len(sources) > 1 {
+		return source, nil, &cli.UsageError{Err: errors.New("--prepare handles one image at a time, but these machines " +
+			"use different images or cannot all be installed; select only machines that share an image, or specify --image")}
+	}
+	return source, settings.AutomaticFlags(slices.Concat(needed, applied)), nil
+}
+
+func mayLackDrivers(img types.Image) bool {
+	if img.Facts == nil || img.Facts.Preparation == nil {
+		return false
+	}
+	return img.Facts.Preparation.NoMetal == "" && !img.Facts.Preparation.ForMetal
+}
+
+// rowsOf returns the rows of a review, or one row that stands for the refusal of the whole request.
+func rowsOf(review types.Review, failure error) []types.ReviewRow {
+	refused, ok := errors.AsType[*client.Error](failure)
+	if !ok {
+		return review.Machines
+	}
+	return []types.ReviewRow{{Problem: refused.Detail, PrepareFlags: refused.PrepareFlags, ErrorInfo: refused.ErrorInfo}}
 }

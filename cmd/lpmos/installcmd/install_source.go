@@ -17,6 +17,7 @@ import (
 	"github.com/lpmos/lpmos/cmd/lpmos/cli"
 	"github.com/lpmos/lpmos/cmd/lpmos/imagecmd"
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/fleet/settings"
 	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
 	"github.com/lpmos/lpmos/ui/api/types"
@@ -104,8 +105,16 @@ func cachedImage(ctx context.Context, c *client.Client, name string) (img types.
 
 // provide puts the image into the request, and imports it unless it is cached. So does a dry run: without the image
 // there is no review, and only the cache changes.
-func (s *imageSource) provide(ctx context.Context, req *types.BatchRequest) error {
-	entry, err := s.entryFor(ctx, req.Machines[0])
+func (s *imageSource) provide(ctx context.Context, req *types.BatchRequest, beforeImport func(arch string) error) error {
+	m, err := s.client.Machine(ctx, req.Machines[0])
+	if err != nil {
+		return err
+	}
+	var arch string
+	if m.Inventory != nil {
+		arch = m.Inventory.CPU.Arch
+	}
+	entry, err := s.entryFor(arch)
 	if err != nil {
 		return err
 	}
@@ -126,24 +135,23 @@ func (s *imageSource) provide(ctx context.Context, req *types.BatchRequest) erro
 	if err != nil && !blamesImage(err) {
 		return err
 	}
+	if err := beforeImport(arch); err != nil {
+		return err
+	}
 	return s.importImage(ctx, entry, "")
 }
 
 // entryFor returns the zero value unless the source is the catalogue.
-func (s *imageSource) entryFor(ctx context.Context, machine string) (none types.CatalogEntry, err error) {
+func (s *imageSource) entryFor(arch string) (none types.CatalogEntry, err error) {
 	if len(s.entries) == 0 {
 		return none, nil
 	}
-	m, err := s.client.Machine(ctx, machine)
-	if err != nil {
-		return none, err
-	}
 	for _, e := range s.entries {
-		if m.Inventory == nil || e.Arch == m.Inventory.CPU.Arch {
+		if arch == "" || e.Arch == arch {
 			return e, nil
 		}
 	}
-	return none, cli.NotFound("the image catalog has no %s for %s; see lpmos image catalog --standalone", s.given, m.Inventory.CPU.Arch)
+	return none, cli.NotFound("the image catalog has no %s for %s; see lpmos image catalog --standalone", s.given, arch)
 }
 
 func (s *imageSource) isSourceOf(img types.Image) bool {
@@ -222,17 +230,23 @@ func (s *imageSource) restoreForResume(ctx context.Context) error {
 	for _, task := range tasks {
 		var entry types.CatalogEntry
 		for _, e := range s.entries {
-			if e.Name == task.Image {
+			if e.Name == task.Image || settings.IsCopyOf(task.Image, e.Name) {
 				entry = e
 			}
 		}
 		open := (&fleet.Task{Status: task.Status}).Open()
-		if !open || task.Image != cmp.Or(entry.Name, s.name) {
+		source := cmp.Or(entry.Name, s.name)
+		isCopy := settings.IsCopyOf(task.Image, source)
+		if !open || (task.Image != source && !isCopy) {
 			continue
 		}
 		img, complete, err := cachedImage(ctx, s.client, task.Image)
 		if err != nil || complete {
 			return err
+		}
+		if isCopy { // preparing again would not give the approved digest
+			return &cli.ConflictError{Err: fmt.Errorf("the unfinished install of %s needs image %s, which is no longer cached; "+
+				"run lpmos task cancel --standalone %s, then run this command again", task.MachineName, task.Image, task.ID)}
 		}
 		build := ""
 		if img.Origin != nil {

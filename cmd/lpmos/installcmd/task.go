@@ -16,6 +16,7 @@ import (
 	"github.com/lpmos/lpmos/cmd/lpmos/confirm"
 	"github.com/lpmos/lpmos/cmd/lpmos/imagecmd"
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/fleet/finding"
 	"github.com/lpmos/lpmos/ui/api/client"
 	"github.com/lpmos/lpmos/ui/api/types"
 	"github.com/lpmos/lpmos/ui/api/view"
@@ -268,7 +269,9 @@ func taskApprove(node *cli.Node) *cobra.Command {
 				return noPlan(t)
 			}
 			if a.ShowOnly {
-				node.OfferCommand(cmd, confirm.Confirmation(t.PlanHash, t.Start.Change())...)
+				if len(finding.Concerns(t.Plan)) == 0 {
+					node.OfferCommand(cmd, confirm.Confirmation(t.PlanHash, t.Start.Change())...)
+				}
 				return node.Print(cmd.OutOrStdout(), t.Plan, func(w io.Writer) {
 					confirm.ShowPlan(w, t.Plan, t.PlanDisks, t.PlanHash)
 					showSettings(w, t.Settings, whole)

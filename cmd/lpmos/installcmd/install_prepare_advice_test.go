@@ -14,7 +14,7 @@ import (
 	"github.com/lpmos/lpmos/ui/api/types"
 )
 
-func TestPrepareAdviceNeedsNoNode(t *testing.T) {
+func TestAdviceToAddAPackageNeedsNoNode(t *testing.T) {
 	t.Setenv("XDG_CACHE_HOME", "/my cache")
 	t.Setenv("XDG_STATE_HOME", "/state")
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
@@ -26,8 +26,8 @@ func TestPrepareAdviceNeedsNoNode(t *testing.T) {
 		t.Fatal(err)
 	}
 	for problem, flags := range map[string]string{
-		"": "--for-metal",
-		"make it ready with lpmos image prepare os --mirror": "--for-metal --mirror",
+		"": "--package NAME",
+		"make it ready with lpmos image prepare os --package NAME": "--package NAME",
 	} {
 		var out strings.Builder
 		ctx, call := cli.NewCall(t.Context(), []string{"--image", "os", "--ssh", "web1"})
@@ -36,18 +36,17 @@ func TestPrepareAdviceNeedsNoNode(t *testing.T) {
 		cmd.Flags().String("ssh", "", "")
 		cmd.SetContext(ctx)
 		cmd.SetErr(&out)
-		const warning = "drivers are missing; add them with lpmos image prepare os --for-metal"
-		review := types.Review{Machines: []types.ReviewRow{{Problem: problem, PrepareFlags: strings.Fields(flags)}},
+		const warning = "drivers are missing; add them with lpmos image prepare os --package NAME"
+		review := types.Review{Machines: []types.ReviewRow{{Image: "os", Problem: problem, PrepareFlags: []string{flags}}},
 			Warnings: []string{warning}, Notices: []types.Notice{{Text: warning, Reason: "drivers are missing"}}}
 		if problem == "" {
 			review.Machines[0].PlanHash = "approvable"
 		} else {
 			review.Machines[0].Notices = []types.Notice{{Text: problem, Reason: "os is not ready"}}
 		}
-		adaptPrepareAdvice(&cli.Node{Standalone: true}, cmd, c, "os", &review, nil)
-		if problem != "" { // after a mere warning, the end of the command would be too late
-			call.PrintOffer(&out)
-		}
+		p := preparer{node: &cli.Node{Standalone: true}, cmd: cmd, client: c}
+		p.recommend(&review, nil)
+		call.PrintOffer(&out)
 		for _, want := range []string{
 			"image prepare '/my cache/lpmos/standalone-cache/images/manifests/abc.json' " + flags + " --output ./os-prepared.raw\n",
 			"install --ssh web1 --image ./os-prepared.raw\n",

@@ -1,0 +1,56 @@
+//go:build system
+
+package journey
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/lpmos/lpmos/appliance/lab"
+	"github.com/lpmos/lpmos/ui/api/types"
+)
+
+// These are the commands of docs/home-lab.md. The image's cloud kernel has no driver for the NIC.
+//
+//tier:full-debian
+func TestInstallWithPrepareBehindAHomeRouter(t *testing.T) {
+	t.Parallel()
+	image := builtImage(t, "cloud")
+	r := emptyRack(t, lab.Options{Machines: 2, Firmware: []string{"uefi"}, SecureBoot: true,
+		ExternalDHCP: true, NIC: "e1000e"})
+	first, second := r.state().Machines[0], r.state().Machines[1]
+	key := newKey(t)
+	// The firmware rejects iPXE, and gets shim at its second network boot.
+	bootTwice := func(name string) {
+		r.powerOn(name)
+		r.waitSerial(name, "Access Denied|Security Violation", 0)
+		r.do(r.c.PowerOff(r.ctx, name))
+		r.powerOn(name)
+	}
+	bootTwice(first.Name)
+	r.importImage("debian-12", image)
+	r.run(r.lpmos("machine", "rename", r.machineOf(first.MAC).ID, "pc1"))
+	r.run(r.lpmos("preset", "add", "home", "--image", "debian-12", "--ssh-keys", key.file+".pub"))
+
+	r.expect(r.lpmos("install", "pc1", "--erase-data", "--wait", "--dry-run"), 0,
+		"has no driver for NIC", "lpmos install pc1 --erase-data --wait --prepare\n")
+	r.run(r.lpmos("install", "pc1", "--erase-data", "--prepare", "--wait", "--confirm", "1"))
+	guest := r.awaitLogin(first.MAC, key)
+	got, err := guest.run(key, "ls /sys/module/e1000e/drivers; od -An -j4 -tu1 /sys/firmware/efi/efivars/SecureBoot-*")
+	if err != nil || strings.Join(strings.Fields(got), " ") != "pci:e1000e 1" {
+		t.Fatalf("got %q (%v), want the NIC's driver, and Secure Boot enabled", got, err)
+	}
+	r.do(r.c.PowerOff(r.ctx, first.Name))
+
+	bootTwice(second.Name)
+	r.run(r.lpmos("machine", "rename", r.machineOf(second.MAC).ID, "pc2"))
+	r.expect(r.lpmos("install", "pc2", "--erase-data", "--prepare", "--confirm", "1"), 0, "using the prepared image")
+	installed := r.matches("name=pc1")[0].Installed
+	planned := r.task(r.matches("name=pc2")[0].TaskID).Plan.Image
+	var images []types.Image
+	r.list("/api/v1/images", "images", &images)
+	if planned.Digest != installed.Digest || len(images) != 2 {
+		t.Errorf("got %d images and a plan for %+v, want the source and one copy, with digest %s", len(images), planned, installed.Digest)
+	}
+	r.expect(r.lpmos("reinstall", "pc1", "--restart", "--erase-data", "--dry-run"), 0, installed.Image)
+}
