@@ -44,7 +44,7 @@ test('a machine gets a mirror and data disks, loses a disk, and keeps its data',
   await page.selectOption('#f-image', 'tiny');
   await page.click('dialog summary:has-text("More settings")');
   await page.check('#f-mirror');
-  await page.waitForSelector('dialog code:text-is("sudo lpmos image prepare tiny --mirror")');
+  await page.waitForSelector('#prepare code:text-matches("^sudo lpmos install .* --image tiny .*--mirror .*--prepare")');
   await inspect(page, 'dialog', 'refused');
   await page.selectOption('#f-image', 'debian-13');
   await page.selectOption('#f-disk', 'SSD-2-2');

@@ -5,6 +5,7 @@
 import { machines, showRefusals, someOf } from './actions.js';
 import { ReviewGroups } from './groups.js';
 import { Ticks } from './ticks.js';
+import { Refused } from '../client/api.js';
 import { follow } from '../client/follow.js';
 import { sentence } from '../erase/words.js';
 import { errorNote, show } from '../lib/dialogs.js';
@@ -19,6 +20,7 @@ import { Confirmation } from '../review/confirmation.js';
 import { drawLayout } from '../review/layout.js';
 import { Notices } from '../review/notices.js';
 import { countAtRisk, losses } from '../review/plans.js';
+import { prepareAdvice, prepareNote } from '../review/prepare.js';
 import { reviewSettings } from '../review/settings.js';
 import { askForImage, split } from '../review/split.js';
 import { allowsRestart, checkedAgain } from '../review/start.js';
@@ -54,6 +56,7 @@ export function open(app, { machines: ids, erase = false, batch, task, pool, sta
 
 class ReviewDialog {
   notices = new Notices();
+  prepare = h('div');
   /** @type {subjects.Review|undefined} */ review;
   /** The table is out of date until the reader's last edit is answered. */
   edits = 1;
@@ -97,7 +100,7 @@ class ReviewDialog {
     const standing = subject.kind === 'pool' && h('p.note.info', null, h('b', null, 'This is a standing approval. '), standingApproval);
     this.dialog = show({
       title: subject.title, cancel: 'Close',
-      body: split([this.wrong, this.refusal, standing, this.notices.problems, this.groups.summary, this.notices.warnings,
+      body: split([this.wrong, this.refusal, standing, this.notices.problems, this.prepare, this.groups.summary, this.notices.warnings,
         this.secondNote, this.about, this.groups.el, this.layouts, this.notices.routine, this.age, this.anyContents.el],
       [subject.form, this.shown]),
       buttons: [this.reject, this.later, this.confirmation.el, this.go],
@@ -133,10 +136,13 @@ class ReviewDialog {
       if (edits !== this.edits || this.busy) return;
       if (this.ticks.take(review.machines, edits !== this.answered, Boolean(review.roll && !subject.form))) this.confirmation.clear();
       Object.assign(this, { review, answered: edits, failed: false });
+      this.offerPrepare(review.machines);
       showError(this.dialog, this.wrong);
     } catch (e) {
       if (edits !== this.edits) return;
       this.failed = true;
+      this.offerPrepare(e instanceof Refused && e.problem ? [e.problem] : []);
+      if (e instanceof Refused && this.advice) e.fields = e.fields.map((f) => ({ ...f, message: e.reason ?? f.message }));
       showError(this.dialog, this.wrong, e);
     }
     this.paint();
@@ -144,6 +150,13 @@ class ReviewDialog {
       this.confirmation.input.focus();
     }
     this.wasLoaded = true;
+  }
+
+  /** @param {import('../review/prepare.js').Row[]} rows */
+  offerPrepare(rows) {
+    const advice = prepareAdvice(rows, this.subject.install?.());
+    this.advice = advice;
+    keep(this.prepare, [advice], () => advice && prepareNote(advice));
   }
 
   paint() {
@@ -170,7 +183,7 @@ class ReviewDialog {
     const heldLevel = this.app.socket.who?.role === 'holder' ? 'routine' : 'warning';
     const noticed = rows.map((row) => ({
       name: row.name,
-      notices: [...noticesOfRow(row, common, refused),
+      notices: [...noticesOfRow(row, common, refused).map((n) => (this.advice && n.reason ? { ...n, text: n.reason } : n)),
         ...row.allocation ? noticesFrom(heldLevel, `Allocated to ${holderName(row.allocation.holder)}`, [heldText(row.allocation, now)]) : []],
     }));
     this.notices.paint(topicsOf(noticed), rows.length > 1, now);

@@ -18,6 +18,7 @@ export class Refused extends Error {
     this.columns = problem?.columns;
     /** @type {string|undefined} Why that list was refused, without the advice for the command line. */
     this.reason = problem?.reason;
+    this.problem = problem;
   }
 }
 

@@ -21,6 +21,7 @@ import { reviewOf } from './offer.js';
  * @property {boolean} [isOneMachine]
  * @property {unknown[]} [form] the settings, if the review creates the tasks
  * @property {() => string|false} [missing] what the form lacks
+ * @property {() => import('./prepare.js').Install|undefined} [install] what the form asks for, if one command can do it
  * @property {() => Promise<Review>} load
  * @property {(approval: API.BatchApproval, review: Review, serials?: string) => Promise<Result>} approve
  * @property {() => Promise<unknown>} [reject]
@@ -56,6 +57,12 @@ export async function selection(store, ids, erases, on) {
     kind: erases ? 'erase' : 'install', isOneMachine: Boolean(machine),
     form: [erase?.el, settings?.main, settings?.more, roll?.el],
     missing: () => settings?.missing() || (erase?.complete === false && 'Select the disks to erase.'),
+    install() {
+      const all = known().flatMap((id) => machine ?? store.machines.get(id) ?? []);
+      const reinstall = all.some(hasOwnSettings), request = settings?.request();
+      if (!request || (reinstall && !all.every((m) => m.installed)) || (machine?.disk && request.settings.disk)) return undefined;
+      return { ...request, reinstall, machines: all.map((m) => m.name) };
+    },
     async load() {
       settings?.take((await api.presets()).presets);
       const request = settings?.request() ?? { settings: erase?.read() };

@@ -18,7 +18,7 @@ export function noticesOfRow(row, common, refused) {
   if (row.problem) {
     const title = row.notices?.[0]?.title;
     const text = row.kind === 'machine_protected' ? `machine ${row.name} is protected; an admin can unprotect it on its page` : row.problem;
-    return noticesFrom('blocker', title ? `${refused}: ${title}` : refused, [text]);
+    return noticesFrom('blocker', title ? `${refused}: ${title}` : refused, [text]).map((n) => ({ ...row.notices?.[0], ...n }));
   }
   const later = !row.plan_hash && row.start?.later;
   return [

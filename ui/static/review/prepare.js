@@ -1,0 +1,49 @@
+// @ts-check
+// The one command that gives an image what the machines of a review need. A node cannot run it, because it needs root.
+
+import { command, quote } from '../lib/command.js';
+import { h } from '../lib/html.js';
+
+/** @import * as API from '../types.js' */
+
+/** @typedef {Partial<API.ReviewRow>} Row a row of a review, or the refusal of a whole review */
+/** @typedef {{machines: string[], reinstall: boolean, preset?: string, settings: Record<string, any>, without?: string[]}} Install */
+
+/** The settings that are one flag of the same name. */
+const simpleSettings = ['image', 'names', 'disk', 'mirror', 'fast_boot', 'allow_unencrypted'];
+
+/** @param {string} setting */
+const flagName = (setting) => setting.replaceAll('_', '-');
+
+/** Empty if the command line could not say all that the form does. @param {Install} install @param {boolean} hasData */
+function installCommand({ machines, reinstall, preset, settings: { ssh_keys: keys, ...settings }, without = [] }, hasData) {
+  const words = [reinstall ? 'sudo lpmos reinstall' : 'sudo lpmos install', ...machines.map(quote)];
+  if (preset) words.push('--preset', quote(preset));
+  for (const [name, value] of Object.entries(settings)) {
+    if (!value) continue;
+    if (!simpleSettings.includes(name)) return '';
+    words.push(`--${flagName(name)}`, ...value === true ? [] : [quote(value)]);
+  }
+  if (without.length) words.push('--without', without.map(flagName).join(','));
+  if (keys?.length) {
+    words.unshift(`printf '%s\\n' ${keys.map(quote).join(' ')} >lpmos-keys.pub &&`);
+    words.push('--ssh-keys lpmos-keys.pub');
+  }
+  if (hasData) words.push('--erase-data');
+  return [...words, '--restart --prepare --wait'].join(' ');
+}
+
+/** @param {Row[]} rows @param {Install} [install] absent if the tasks exist already @returns {[string, string]|undefined} */
+export function prepareAdvice(rows, install) {
+  const needy = rows.filter((row) => row.prepare_flags?.length);
+  const images = new Set(needy.map((row) => row.image ?? row.args?.image ?? ''));
+  const flags = new Set(needy.flatMap((row) => row.prepare_flags ?? []));
+  if (images.size !== 1 || flags.has('--package NAME')) return undefined; // each message keeps its own advice
+  const line = install && installCommand(install, rows.some((row) => row.has_data || row.args?.has_data));
+  if (line) return ['To install a prepared copy of the image, an admin can run this on a node. It shows the review again.', line];
+  return ['To prepare the image, an admin can run this on a node. This review then updates.',
+    `sudo lpmos image prepare ${quote([...images][0])} ${[...flags].sort().join(' ')}`];
+}
+
+/** @param {[string, string]} advice */
+export const prepareNote = ([text, line]) => h('p.note.info', { id: 'prepare' }, text, ' ', command(line));
