@@ -20,6 +20,7 @@ func (n *node) checkHostNetwork(ctx context.Context) error {
 		e.At = n.member.Now() // the clock of all other boot events
 		n.boot.Events().Add(e)
 	}
+	n.netcheck.Listens = n.boot.Listens
 	n.netcheck.Run(ctx, n.networks.interfaces, add, n.log)
 	return nil
 }

@@ -1,6 +1,9 @@
 package netboot
 
-import "net/netip"
+import (
+	"net/netip"
+	"slices"
+)
 
 // RequestPath is the way by which DHCP requests reach the server. A firewall may block one path and leave the others
 // open.
@@ -16,6 +19,13 @@ func PathOf(index int, message []byte) RequestPath {
 	copy(header[:], message)
 	ciaddr, giaddr := [4]byte(header[12:]), [4]byte(header[24:])
 	return RequestPath{Interface: index, Relay: netip.AddrFrom4(giaddr), Renewal: ciaddr != [4]byte{}}
+}
+
+// Listens reports whether the DHCP server has opened an interface.
+func (s *Server) Listens(index int) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return slices.ContainsFunc(s.answering, func(r *responder) bool { return r.link.index == index })
 }
 
 // handled reports a request that was answered, or dropped on purpose.

@@ -30,14 +30,16 @@ const (
 
 // Watcher checks the host every few seconds. The zero value is ready, and reports nothing until Run is called.
 type Watcher struct {
+	// Listens, if set, reports whether a DHCP server that calls Handled has opened an interface.
+	Listens func(index int) bool
+
 	latest  atomic.Pointer[findings]
 	answers answerWatch
 
 	// Only the goroutine that runs the rounds uses these.
-	arp       arpWatch
-	relays    relayWatch
-	routes    routeWatch
-	hasServer bool // a DHCP server calls Handled
+	arp    arpWatch
+	relays relayWatch
+	routes routeWatch
 }
 
 // findings is the result of one round. It is immutable.
@@ -53,7 +55,6 @@ type findings struct {
 // wrong interface, because the DHCP server never sees those.
 func (w *Watcher) Run(ctx context.Context, interfaces func() []netboot.Interface, add func(event.Event), log *slog.Logger) {
 	defer w.close()
-	w.hasServer = true
 	tick := time.NewTicker(roundEvery)
 	defer tick.Stop()
 	failing := false
@@ -135,8 +136,8 @@ func (w *Watcher) round(interfaces []netboot.Interface, now time.Time, add func(
 	}
 	found.reports = append(found.reports, relayReports(h, found.unrouted, w.relays.faults(h, now, add))...)
 	var answers []service.Report
-	if w.hasServer {
-		answers, err = w.answers.check(h, found.unrouted, now)
+	if w.Listens != nil {
+		answers, err = w.answers.check(h, w.Listens, found.unrouted, now)
 	}
 	found.reports = append(found.reports, answers...)
 	w.latest.Store(found)

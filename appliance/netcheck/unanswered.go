@@ -47,6 +47,7 @@ var requestFilter = []bpf.Instruction{
 type answerWatch struct {
 	socket        packetSocket
 	waiting       map[netboot.RequestPath]unanswered
+	listening     map[int]bool                 // the interfaces that were open before the requests of this round arrived
 	handledBefore map[netboot.RequestPath]bool // in the previous round, which may have ended before the request was read
 
 	mu      sync.Mutex
@@ -79,10 +80,11 @@ func (w *answerWatch) takeHandled() map[netboot.RequestPath]bool {
 	return handled
 }
 
-// check returns one report for each served interface. Unrouted networks have their own alarm.
-func (w *answerWatch) check(h *host, unrouted map[netip.Prefix]stall.HostFault, now time.Time) ([]service.Report, error) {
+// check returns one report for each served interface. Closed interfaces and unrouted networks have their own alarms.
+func (w *answerWatch) check(h *host, listens func(int) bool, unrouted map[netip.Prefix]stall.HostFault, now time.Time) ([]service.Report, error) {
 	if len(h.served) == 0 {
 		w.socket.close()
+		w.listening = nil
 		return nil, nil
 	}
 	if w.waiting == nil {
@@ -103,9 +105,12 @@ func (w *answerWatch) check(h *host, unrouted map[netip.Prefix]stall.HostFault, 
 	maps.DeleteFunc(w.waiting, func(path netboot.RequestPath, u unanswered) bool {
 		_, isUnrouted := unrouted[u.network]
 		isRemoved := u.network.IsValid() && !h.serves(path.Interface, u.network)
-		return handled[path] || w.handledBefore[path] || isUnrouted || isRemoved || now.Sub(u.last) > unansweredFor
+		quiet := now.Sub(u.last)
+		isOld := quiet > unansweredFor || (u.rounds == 0 && quiet > remembered)
+		return handled[path] || w.handledBefore[path] || isUnrouted || isRemoved || isOld || !w.listening[path.Interface]
 	})
 	w.handledBefore = handled
+	w.listening = map[int]bool{}
 
 	failing := map[int][]netip.Addr{}
 	for path, u := range w.waiting {
@@ -119,6 +124,7 @@ func (w *answerWatch) check(h *host, unrouted map[netip.Prefix]stall.HostFault, 
 	}
 	var reports []service.Report
 	for _, in := range h.served {
+		w.listening[in.Index] = listens(in.Index)
 		reports = append(reports, answerReport(in.Name, failing[in.Index]))
 	}
 	return reports, nil

@@ -11,7 +11,8 @@ import (
 func TestUnansweredRequests(t *testing.T) {
 	s := newSite(t)
 	s.in.NoProbe = true
-	s.watcher.hasServer = true
+	isOpen := false
+	s.watcher.Listens = func(int) bool { return isOpen }
 	s.wantHealthy()
 	link, err := net.InterfaceByName("boot0")
 	if err != nil {
@@ -19,6 +20,11 @@ func TestUnansweredRequests(t *testing.T) {
 	}
 	request := discover(t, "0.0.0.0")
 	path := netboot.PathOf(link.Index, request.ToBytes())
+	for range 8 { // the node is starting
+		s.send("10.2.0.1", request)
+		s.wantHealthy()
+	}
+	isOpen = true
 	for range 8 {
 		s.send("10.2.0.1", request)
 		s.watcher.Handled(path)

@@ -35,16 +35,18 @@ func countExpiringTokens(stats *types.Stats, tokens []*people.APIToken, now time
 	slices.SortStableFunc(tokens, func(a, b *people.APIToken) int { return a.ExpiresAt.Compare(b.ExpiresAt) })
 	for _, t := range tokens {
 		// A token for a week should not need attention from its first day.
-		warning := min(max(t.ExpiresAt.Sub(t.CreatedAt)/3, 3*24*time.Hour), expiryWarning)
-		if t.ExpiresAt.Sub(now) > warning {
+		life := t.ExpiresAt.Sub(t.CreatedAt)
+		warning := min(max(life/3, 3*24*time.Hour), expiryWarning)
+		if t.ExpiresAt.Sub(now) > warning || now.Sub(t.ExpiresAt) > life {
 			continue
 		}
 		text := "expires on "
 		if !t.Open(now) {
 			text = "expired on "
 		}
+		key := text + t.ID // so that the expiry itself is news for webhooks
 		view.AddProblem(stats, types.ProblemToken, func() types.ProblemExample {
-			return types.ProblemExample{Name: "API token", AdminName: t.Name, Key: t.ID, Text: text + expiryTime(t.ExpiresAt),
+			return types.ProblemExample{Name: "API token", AdminName: t.Name, Key: key, Text: text + expiryTime(t.ExpiresAt),
 				Fix: "an admin can replace it with lpmos token add, and remove it with lpmos token revoke"}
 		})
 	}
@@ -53,7 +55,7 @@ func countExpiringTokens(stats *types.Stats, tokens []*people.APIToken, now time
 // countExpiringCertificates keeps a certificate after its expiry, which also raises an alarm. Otherwise, webhooks would
 // report it as cleared.
 func countExpiringCertificates(stats *types.Stats, cluster roster.Status, now time.Time) {
-	add := func(name string, expires time.Time, warning time.Duration, fix string) {
+	add := func(nodeID, name string, expires time.Time, warning time.Duration, fix string) {
 		if expires.IsZero() || expires.Sub(now) > warning {
 			return
 		}
@@ -62,19 +64,19 @@ func countExpiringCertificates(stats *types.Stats, cluster roster.Status, now ti
 			text = "expired on "
 		}
 		view.AddProblem(stats, types.ProblemCertificate, func() types.ProblemExample {
-			return types.ProblemExample{Name: name, Text: text + expiryTime(expires), Fix: fix}
+			return types.ProblemExample{Name: name, NodeID: nodeID, Key: name, Text: text + expiryTime(expires), Fix: fix}
 		})
 	}
 	for _, m := range cluster.Members {
 		d := m.Described
 		if m.ID == cluster.Node {
-			add("cluster CA", d.AuthorityExpires, caExpiryWarning,
+			add("", "cluster CA", d.AuthorityExpires, caExpiryWarning,
 				"plan a backup and a restore without --secret, which creates a new CA but loses BMC passwords, webhooks and "+
 					"API tokens; keep the old cluster secret, which opens the recovery keys")
 		}
-		add("tls_cert of "+m.Name, d.TLSCertExpires, expiryWarning, "renew the certificate; the node reloads it automatically")
+		add(m.ID, "tls_cert of "+m.Name, d.TLSCertExpires, expiryWarning, "renew the certificate; the node reloads it automatically")
 		if m.Reachable && d.CertificateExpires.Before(d.AuthorityExpires) { // no renewal outlasts the CA
-			add("node certificate of "+m.Name, d.CertificateExpires, expiryWarning, "run lpmos node renew "+m.Name)
+			add(m.ID, "node certificate of "+m.Name, d.CertificateExpires, expiryWarning, "run lpmos node renew "+m.Name)
 		}
 	}
 }

@@ -43,6 +43,8 @@ func (l Presenter) missedFirstBoot(m *fleet.Machine, t *fleet.Task) *types.Stall
 		return nil
 	case t.Silent || t.Plan == nil || t.Plan.Layout.NoSeed: // it has no way to report
 		return nil
+	case m.Installed.Relayed == fleet.RelayedAwaited: // only the CLI could tell, and it may have ended
+		return nil
 	case m.EveryBoot != nil || m.OutOfService != "" || m.IsOff() || m.Power.WasOff: // it is not meant to run
 		return nil
 	}
