@@ -31,7 +31,8 @@ type resource struct {
 	SystemType, PowerState  string
 	Boot                    struct {
 		bootOverride
-		Targets []string `json:"BootSourceOverrideTarget@Redfish.AllowableValues"`
+		BootOptions link
+		Targets     []string `json:"BootSourceOverrideTarget@Redfish.AllowableValues"`
 	}
 	VirtualMedia            link // also of a Manager
 	IndicatorLED            string
@@ -47,6 +48,9 @@ type resource struct {
 		Eject  action      `json:"#VirtualMedia.EjectMedia"`
 		Oem    map[string]action
 	}
+
+	Bios         link // of a ComputerSystem
+	BootProgress struct{ LastState string }
 
 	SecureBoot       link  // of a ComputerSystem
 	SecureBootEnable *bool // of that resource

@@ -115,15 +115,24 @@ func (s *redfishSession) getOnce(ctx context.Context, link string) (resource, er
 	return r, err
 }
 
-// get reads a resource. Server errors often pass, so it tries three times, unless the BMC asks for a longer break.
-func (s *redfishSession) get(ctx context.Context, link string) (resource, error) {
+// get reads a resource.
+func (s *redfishSession) get(ctx context.Context, link string) (r resource, err error) {
+	err = s.retryRead(ctx, func() error {
+		r, err = s.getOnce(ctx, link)
+		return err
+	})
+	return r, err
+}
+
+// retryRead tries three times, because server errors often pass, unless the BMC asks for a longer break.
+func (s *redfishSession) retryRead(ctx context.Context, read func() error) error {
 	for try := 1; ; try++ {
-		r, err := s.getOnce(ctx, link)
+		err := read()
 		if try == 3 || !isServerError(err) || retryAfter(err) > s.patience.pause {
-			return r, err
+			return err
 		}
 		if err := plain.Sleep(ctx, s.patience.pause); err != nil {
-			return resource{}, err
+			return err
 		}
 	}
 }

@@ -50,6 +50,9 @@ type Config struct {
 	MustChangePassword bool          // Redfish shows nothing until Password has been replaced
 	PasswordDelay      time.Duration // until a new password works
 	IPMIOff            bool          // until it is enabled over Redfish
+	PXEOff             bool          // until it is enabled in the vendor's BIOS settings
+	// OnPOST, if set, is told before each power-on whether PXE works on the cabled NIC.
+	OnPOST func(pxe bool)
 }
 
 // BMC is one machine's controller. Both protocols show the same state.
@@ -64,6 +67,7 @@ type BMC struct {
 
 	mu         sync.Mutex
 	account    account
+	bios       biosState
 	override   override
 	light      bool
 	slots      [2]medium
@@ -96,6 +100,7 @@ func New(config Config) *BMC {
 	}
 	b.account = account{password: config.Password, mustChange: config.MustChangePassword, lacksIPMI: config.IPMIOff && config.Vendor == Lenovo}
 	b.ipmiOff.Store(config.IPMIOff)
+	b.bios = newBIOS(config)
 	b.ipmi = newIPMI(config)
 	b.SetFaults()
 	return b
@@ -153,6 +158,7 @@ func (b *BMC) powerOn() error {
 	if b.config.Host.IsOn() {
 		return nil
 	}
+	b.post()
 	o := b.override
 	expired := !o.expires.IsZero() && (time.Now().After(o.expires) || b.has("valid-bit-expires"))
 	b.override.network, b.override.expires = o.network && o.persistent && !expired, time.Time{}
@@ -160,7 +166,7 @@ func (b *BMC) powerOn() error {
 	if disc := b.discFor(o); disc != nil {
 		return b.config.BootMedium(disc)
 	}
-	return b.config.Host.PowerOn(o.network && !o.futile && !expired && (o.uefi || !b.config.UEFI) && !b.has("loses-override"))
+	return b.config.Host.PowerOn(o.network && b.pxeWorks() && !o.futile && !expired && (o.uefi || !b.config.UEFI) && !b.has("loses-override"))
 }
 
 func (b *BMC) powerOff() error {

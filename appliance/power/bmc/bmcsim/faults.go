@@ -112,6 +112,12 @@ func Faults() []Fault {
 		{"media-stays-empty", "media: cannot reach the server and fails silently"},
 		{"media-taken", "media: already has another ISO mounted"},
 
+		{"bios-drops", "BIOS: accepts changes but does not save them"},
+		{"bios-ignores", "BIOS: reports changes as pending but discards them at boot"},
+		{"bios-no-licence", "BIOS: has no license for BIOS settings (Supermicro)"},
+		{"bios-no-registry", "BIOS: has no attribute registry"},
+		{"bios-no-settings", "BIOS: has no resource for changes (Gigabyte)"},
+
 		{"suite-3-only", "IPMI: supports only cipher suite 3"},
 		{"suite-17-only", "IPMI: supports only cipher suite 17"},
 		{"ignores-suite-17", "IPMI: ignores logins that use cipher suite 17"},

@@ -21,6 +21,8 @@ func (b *BMC) patch(path, ifMatch string, body request) answer {
 		return refuse(http.StatusPreconditionRequired, "PreconditionRequired", "The request needs an If-Match header.")
 	case ifMatch != "" && ifMatch != "*" && ifMatch != b.etag():
 		return refuse(http.StatusPreconditionFailed, "PreconditionFailed", "The ETag does not match.")
+	case isBIOSPath(path):
+		return b.patchBIOS(path, body.all)
 	case path == accountPath:
 		return b.patchAccount(ifMatch, body)
 	case path == protocolsPath && body.IPMI != nil:

@@ -22,6 +22,7 @@ func (b *BMC) get(header http.Header, at, query string) answer {
 	}
 	b.addVendor(at, body)
 	b.addMedia(at, body)
+	b.addBIOSLinks(at, body)
 	body["@odata.id"], body["Id"] = at, path.Base(at)
 	if body["Name"] == nil {
 		body["Name"] = path.Base(at)
@@ -41,6 +42,8 @@ func (b *BMC) refusesToShow(at string) (refusal answer, refused bool) {
 	switch {
 	case at == systemPath && b.has("system-fails"), at == boardPath && !b.config.Host.IsOn(), at == tasksPath && b.has("tasks-fail"):
 		return unavailable, true
+	case isBIOSPath(at) && b.has("bios-no-licence"):
+		return refuse(http.StatusForbidden, "OemLicenseNotPassed", "This request needs another license."), true
 	case at == tasksPath && b.has("tasks-forbidden"):
 		return refuse(http.StatusForbidden, "InsufficientPrivilege", "This account may not see that."), true
 	case at == tasksPath && b.has("no-tasks"), at == systemPath && b.has("system-pulled"):
@@ -139,6 +142,9 @@ func (b *BMC) resource(at string) object {
 		if at == fmt.Sprint(cardsPath, "/", i) {
 			return object{"MACAddress": strings.ToUpper(mac)}
 		}
+	}
+	if body := b.biosResource(at); body != nil {
+		return body
 	}
 	return b.mediaResource(at)
 }

@@ -22,6 +22,8 @@ with sushy.auth.SessionAuth(user, password) as session:
         system.set_system_boot_options(sushy.BootSource.CD, sushy.BootSourceOverrideEnabled.ONCE)
         system.reset_system(sushy.ResetType.ON)
         drive.eject_media()
+    elif "=" in action:
+        system.bios.set_attribute(*action.split("="))
     elif action == "identify":
         system.set_indicator_led(sushy.IndicatorLED.BLINKING)
     else:

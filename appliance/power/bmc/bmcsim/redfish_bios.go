@@ -1,0 +1,184 @@
+package bmcsim
+
+import (
+	"fmt"
+	"maps"
+	"net/http"
+	"slices"
+	"strings"
+)
+
+const (
+	biosPath        = systemPath + "/Bios"
+	bootOptionsPath = systemPath + "/BootOptions"
+	registriesPath  = rootPath + "/Registries"
+	registryPath    = biosPath + "/Registry"
+)
+
+// biosState is the firmware's settings. Only a BMC with a vendor has any.
+type biosState struct {
+	biosModel
+	current, pending object
+	writes           int
+	// An iDRAC applies settings only in a job, which here outlasts the POST by one read of the pending resource.
+	hasJob, jobRuns bool
+}
+
+func newBIOS(config Config) biosState {
+	s := biosState{biosModel: biosModels[config.Vendor], current: object{}, pending: object{}}
+	for i, setting := range s.settings {
+		s.current[setting.name] = setting.value
+		if i == 0 && config.PXEOff {
+			s.current[setting.name] = "Disabled"
+		}
+	}
+	return s
+}
+
+// BIOSWrites counts the requests to change BIOS settings, including the refused ones.
+func (b *BMC) BIOSWrites() int {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.bios.writes
+}
+
+// The callers of the methods below hold b.mu.
+
+func (b *BMC) pxeWorks() bool {
+	if b.config.Vendor == Dell && b.bios.current["PxeDev1Interface"] != dellCabledNIC {
+		return false
+	}
+	return b.config.Vendor == "" || b.bios.pxeEnabled()
+}
+
+func (s *biosState) pxeEnabled() bool { return s.current[s.settings[0].name] != "Disabled" }
+
+// post applies the pending settings.
+func (b *BMC) post() {
+	s := &b.bios
+	isDell := b.config.Vendor == Dell
+	if (s.hasJob || !isDell) && !b.has("bios-ignores") {
+		maps.Copy(s.current, s.pending)
+	}
+	s.jobRuns = s.hasJob
+	if !isDell {
+		clear(s.pending)
+	}
+	if b.config.OnPOST != nil {
+		b.config.OnPOST(b.pxeWorks())
+	}
+}
+
+func (b *BMC) addBIOSLinks(at string, body object) {
+	switch {
+	case b.config.Vendor == "":
+	case at == rootPath:
+		body["Registries"] = b.link(registriesPath)
+	case at == systemPath:
+		body["Bios"] = b.link(biosPath)
+		body["Boot"].(object)["BootOptions"] = b.link(bootOptionsPath)
+	}
+}
+
+// biosResource returns copies, because a response is encoded after b.mu is released.
+func (b *BMC) biosResource(at string) object {
+	s := &b.bios
+	if b.config.Vendor == "" || (at == registryPath && b.has("bios-no-registry")) {
+		return nil
+	}
+	switch at {
+	case biosPath:
+		body := object{"Attributes": maps.Clone(s.current), "AttributeRegistry": biosRegistryName}
+		if !b.has("bios-no-settings") {
+			settings := object{"SettingsObject": b.link(s.pendingPath)}
+			if s.applyTimes != nil {
+				settings["SupportedApplyTimes"] = s.applyTimes
+			}
+			body["@Redfish.Settings"] = settings
+		}
+		return body
+	case s.pendingPath:
+		return object{"Attributes": s.readPending()}
+	case registriesPath:
+		return b.collection(registriesPath + "/" + s.registryID)
+	case registriesPath + "/" + s.registryID:
+		return object{"Registry": s.registryID, "Languages": []string{"en"}, "Location": []object{{"Language": "en", "Uri": registryPath}}}
+	case registryPath:
+		return object{"RegistryEntries": object{"Attributes": b.registryEntries()}}
+	case bootOptionsPath:
+		if s.pxeEnabled() || b.config.Vendor == Lenovo { // Lenovo's entry is always there
+			return b.collection(bootOptionsPath+"/disk", bootOptionsPath+"/pxe")
+		}
+		return b.collection(bootOptionsPath + "/disk")
+	case bootOptionsPath + "/disk":
+		return object{"DisplayName": "Hard Disk"}
+	case bootOptionsPath + "/pxe":
+		return object{"DisplayName": s.pxeEntry}
+	}
+	return nil
+}
+
+func (s *biosState) readPending() object {
+	values := object{}
+	if s.listsAll {
+		maps.Copy(values, s.current)
+	}
+	maps.Copy(values, s.pending)
+	if s.jobRuns {
+		s.hasJob = false
+		s.jobRuns = false
+		clear(s.pending)
+	}
+	return values
+}
+
+func (b *BMC) registryEntries() (entries []object) {
+	for _, s := range b.bios.settings {
+		entry := object{"AttributeName": s.name, "Type": "String", "ReadOnly": s.name == "PxeDev1Interface" && !b.bios.pxeEnabled()}
+		switch s.value.(type) {
+		case nil:
+			entry["Type"] = "Password"
+		case bool:
+			entry["Type"] = "Boolean"
+		case int:
+			maps.Copy(entry, object{"Type": "Integer", "LowerBound": 1, "UpperBound": 4094})
+		}
+		var values []object
+		for i, text := range s.choices {
+			values = append(values, object{"ValueName": either(b.config.Vendor == Supermicro, fmt.Sprint(i), text), "ValueDisplayName": text})
+		}
+		if values != nil {
+			maps.Copy(entry, object{"Type": "Enumeration", "Value": values})
+		}
+		entries = append(entries, entry)
+	}
+	return entries
+}
+
+func isBIOSPath(path string) bool { return strings.HasPrefix(path, biosPath) }
+
+func (b *BMC) patchBIOS(path string, body object) answer {
+	s := &b.bios
+	s.writes++
+	values, _ := body["Attributes"].(object)
+	_, hasApplyTime := body["@Redfish.SettingsApplyTime"]
+	switch {
+	case path != either(b.config.Vendor == Supermicro, biosPath, s.pendingPath):
+		return refuse(http.StatusMethodNotAllowed, "OperationNotAllowed", "This resource cannot be changed.")
+	case hasApplyTime && s.applyTimes == nil:
+		return refuse(http.StatusBadRequest, "PropertyUnknown", "There are no apply times.")
+	case s.hasJob:
+		return refuse(http.StatusBadRequest, "SYS011", "A job for the pending settings already exists.")
+	}
+	for name, value := range values {
+		if !slices.ContainsFunc(s.settings, func(known biosSetting) bool { return known.name == name && known.accepts(value) }) {
+			return refuse(http.StatusBadRequest, "PropertyValueNotInList", "The value for "+name+" is not acceptable.")
+		}
+	}
+	if !b.has("bios-drops") {
+		maps.Copy(s.pending, values)
+		s.hasJob = b.config.Vendor == Dell && hasApplyTime
+	}
+	b.version++
+	return done()
+}
