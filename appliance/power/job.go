@@ -34,6 +34,8 @@ type job struct {
 	cards      []string           // as the BMC has listed them in this session
 	askedCards bool
 
+	bootEntries *fleet.NetbootEntries // nil if unknown
+
 	iso          string     // the URL of the boot ISO in the drive, if known
 	cleanedDrive driveState // when the drive was last found without the machine's ISO
 }

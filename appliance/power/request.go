@@ -169,6 +169,7 @@ func (j *job) powerOn(ctx context.Context, r fleet.PowerRequest) error {
 	}
 	if r.Netboot && !j.usesMedium(r) {
 		j.noteSecureBoot(ctx)
+		j.readBootEntries(ctx)
 	}
 	if err := j.insistOnOverride(ctx, r); err != nil {
 		return err
@@ -194,7 +195,7 @@ func (j *job) powerOn(ctx context.Context, r fleet.PowerRequest) error {
 }
 
 func (j *job) start(ctx context.Context, r fleet.PowerRequest) error {
-	if err := j.step(ctx, fleet.PowerStart); err != nil {
+	if err := j.noteStep(ctx, fleet.NotePower{Step: fleet.PowerStart, BootEntries: j.bootEntries}); err != nil {
 		return err
 	}
 	lapses := time.Now().Add(j.waits.override)
@@ -401,6 +402,10 @@ func (j *job) awaitNetboot(ctx context.Context) (outcome string, err error) {
 		}
 	}
 	did, hint := "was powered on", "Check the console. Make sure that PXE boot is enabled on the NIC and that the cabling and VLAN are correct."
+	if j.reading.Protocol == bmc.Redfish {
+		hint = "Check the cabling and VLAN, and that PXE is enabled on the cabled NIC: lpmos machine bios " + j.m.Name +
+			" pxe nicboot. To boot without PXE: lpmos machine set " + j.m.Name + " --boots-by virtual-media"
+	}
 	if !j.m.HasBMC() {
 		did, hint = "was sent a Wake-on-LAN packet", "If the machine is running, reboot it. Otherwise, enable Wake-on-LAN in the firmware and put network boot first in the boot order."
 	}

@@ -71,6 +71,7 @@ func runScripts(t *testing.T, dir string) {
 			"facts":     factsCommand,
 			"rack":      rackCommand,
 			"bmc":       bmcCommand,
+			"bios-rack": serveBIOSRack,
 			"dhcp":      dhcpCommand,
 
 			"certificate": makeCertificate,

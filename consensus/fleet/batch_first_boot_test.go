@@ -19,6 +19,7 @@ func firstBootInLog(r *rig, do func(Body)) {
 	do(PutWebhook{Name: "problems"})
 	do(problemReport(0, false))
 	do(problemReport(1, true))
+	do(NoteBIOSChange{MachineID: "m140", Changes: []BIOSChange{{Name: "Pxe", Old: "Off", New: "On"}}})
 }
 
 func anyFirstBootBody(t *rapid.T, r *rig, task *Task) Body {

@@ -179,7 +179,8 @@ var commandsOfLevel = map[int]map[string]Body{
 		"note_recovery_key_read": NoteRecoveryKeyRead{},
 	},
 	LevelObserved: {
-		"report_problem": ReportProblem{},
+		"report_problem":   ReportProblem{},
+		"note_bios_change": NoteBIOSChange{},
 
 		"report_started":   ReportStarted{},
 		"accept_user_data": AcceptUserData{},

@@ -130,6 +130,8 @@ func (s *State) checkActor(c Command) error {
 		return machine(b.MachineID)
 	case AskPower:
 		return machine(b.MachineID)
+	case NoteBIOSChange:
+		return machine(b.MachineID)
 	case OpenConsole:
 		return machine(b.MachineID)
 	case AskBoot:

@@ -146,6 +146,8 @@ type PowerRequest struct {
 	// CutBarred says that the machine has been protected since a person asked. The request may finish what the
 	// system does by itself, but cuts no power, even if the protection is removed again.
 	CutBarred bool `json:"cut_barred,omitempty"`
+	// BootEntries is nil if the BMC lists none, and below LevelObserved.
+	BootEntries *NetbootEntries `json:"boot_entries,omitempty"`
 }
 
 // Doing says what is happening.

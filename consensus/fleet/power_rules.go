@@ -35,6 +35,8 @@ type (
 		Identity  *BMCIdentity  `json:",omitempty"` // if it is the first, or adds to the one that is kept
 		Cut       CutReason     `json:",omitzero"`  // for the timeline, with PowerCut
 		Route     *BMCRoute     `json:",omitempty"` // if it is the first, or has changed
+
+		BootEntries *NetbootEntries `json:",omitempty"` // with PowerStart
 	}
 
 	// OpenConsole records in the audit that a person has opened a machine's console.

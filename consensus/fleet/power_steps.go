@@ -52,6 +52,9 @@ func (b NotePower) apply(s *State, c Command) (any, error) {
 			p.explainCut(b.Cut, c.At, s.level)
 		}
 		s.stepPower(m, b.Step, c)
+		if s.level >= LevelObserved && b.BootEntries != nil {
+			p.Request.BootEntries = b.BootEntries // stepPower has copied the request
+		}
 	}
 	s.putMachine(m, EventMachine)
 	return m, nil

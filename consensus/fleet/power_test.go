@@ -200,6 +200,8 @@ func TestASystemThatAnswersEndsTheWaitForANetboot(t *testing.T) {
 // anyPowerBody is anyBody for BMCs and power.
 func anyPowerBody(t *rapid.T, r *rig, machine string) Body {
 	switch m, kind := r.s.Machine(machine), rapid.IntRange(0, 5).Draw(t, "power kind"); {
+	case m != nil && kind == 0 && r.s.level >= LevelObserved && rapid.Bool().Draw(t, "bios"):
+		return NoteBIOSChange{MachineID: machine, Changes: []BIOSChange{{Name: "Pxe", Old: "Off", New: "On"}}}
 	case m == nil || kind == 0:
 		return rapid.SampledFrom([]Body{PutBMCNetwork{Network: bmcNet}, DeleteBMCNetwork{bmcNet}, OpenConsole{machine}}).Draw(t, "command")
 	case m.BMC == "" || kind == 1:

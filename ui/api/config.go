@@ -130,7 +130,7 @@ type Contact interface {
 	LastContact(machineID string) time.Time
 }
 
-// Config configures a Server. ImageData, Catalog, Membership, Leases, Networks, BMCs, Discoverer, Recorder, Doors, Emergency, OnImport, Logger and Examine are optional.
+// Config configures a Server. ImageData, Catalog, Membership, Leases, Networks, BMCs, Discoverer, BIOS, Recorder, Doors, Emergency, OnImport, Logger and Examine are optional.
 type Config struct {
 	// Services returns the state of the node's services. It may be nil.
 	Services func() []service.Report
@@ -154,6 +154,7 @@ type Config struct {
 	Networks   Networks
 	BMCs       BMCs
 	Discoverer Discoverer
+	BIOS       BIOSService
 	Recorder   Recorder
 	Doors      Doors
 	Emergency  Emergency

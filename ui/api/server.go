@@ -69,6 +69,7 @@ func New(cfg Config) (*Server, error) {
 	s.taskRoutes()
 	s.machineRoutes()
 	s.powerRoutes()
+	s.biosRoutes()
 	s.discoveryRoutes()
 	s.hostListRoutes()
 	s.siteRoutes()

@@ -318,7 +318,8 @@ func recordData(t *testing.T, out, version string) {
 	machine := func(i int) *fleet.Machine { return state().Machine(fmt.Sprint("m", i)) }
 	step := func(i int, step fleet.PowerStep, problem *fleet.PowerProblem) {
 		do(fleet.NotePower{MachineID: machine(i).ID, Seq: machine(i).Power.Seq, Term: state().Leader().Term, Step: step, Problem: problem,
-			Reading: fleet.PowerReading{State: fleet.PowerOn, Protocol: "redfish", Pin: strings.Repeat("ab", 32), Verified: true, Critical: i == 25}})
+			BootEntries: &fleet.NetbootEntries{Names: []string{"PXE"}},
+			Reading:     fleet.PowerReading{State: fleet.PowerOn, Protocol: "redfish", Pin: strings.Repeat("ab", 32), Verified: true, Critical: i == 25}})
 	}
 	withBMC := func(r fleet.ReportMachine, i int) {
 		do(r, fleet.PutMachines{Edits: []fleet.MachineEdit{{MachineID: r.NewID, MACs: []string{macN(i)}, Labels: map[string]string{"rack": "r7"}, Note: new("late"),
@@ -442,6 +443,7 @@ func recordData(t *testing.T, out, version string) {
 	stored := fleet.Settings{Image: "ready", Mirror: true, Data: []fleet.DataDisks{{Disks: "ssd", Count: 2, RAID: wire.RAID1, Filesystem: "ext4",
 		Volumes: []fleet.DataVolume{{Mount: "/srv", Size: "30%"}, {Mount: "/srv/db", Filesystem: "xfs"}}}}}
 	do(server(62, "a"))
+	do(fleet.NoteBIOSChange{MachineID: "m62", Changes: []fleet.BIOSChange{{Name: "Pxe", Old: "Off", New: "On"}}})
 	order("t62", 62, stored)
 	finish("t62", 62, fleet.FinishInstall{})
 	do(fleet.ReportStarted{PhoneToken: "up-t62", IP: "192.0.2.62"})

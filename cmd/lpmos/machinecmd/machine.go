@@ -75,7 +75,7 @@ func MachineCommand(node *cli.Node) *cobra.Command {
 	cmd.AddCommand(machineList(node), show, machineBoot(node), powercmd.MachineConsole(node), settle, release, machineAddress(node),
 		machineAdd(node), machineSet(node), machineRename(node), machineLabel(node), machineImport(node), machineExport(node), machineKnownHosts(node),
 		confirm.WithSelect(node, machineForget(node), "forget %s"), confirm.WithSelect(node, protect, ""), confirm.WithSelect(node, unprotect, "unprotect %s"),
-		machineResolve(node), powercmd.MachinePower(node), powercmd.MachineBMC(node), machineCheck(node), machineAccept(node))
+		machineResolve(node), powercmd.MachinePower(node), powercmd.MachineBMC(node), powercmd.MachineBIOS(node), machineCheck(node), machineAccept(node))
 	cmd.AddCommand(machineCertificate(node), machineAcceptStorage(node), machineRecording(node), machineMedium(node), machineHistory(node))
 	cmd.AddCommand(machineRecoveryKey(node))
 	cmd.AddCommand(poolcmd.MachineAllocate(node), poolcmd.MachineExtend(node), poolcmd.MachineReturn(node), poolcmd.MachineReassign(node))

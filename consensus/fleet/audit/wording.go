@@ -21,6 +21,8 @@ var CurrentWording = Wording{
 		"pool.yielded":          "node {node} transferred {blocks} of {total} DHCP address blocks in {network} to node {to}",
 		"pool.taken_over":       "node {node} took over {blocks} of {total} DHCP address blocks in {network} that node {from} no longer uses",
 
+		"bios.change_requested": "{by} requested BIOS changes: {changes}",
+
 		"cluster.promotion_cleared": "{by} cleared the promotion of node {node}",
 
 		"cluster.network_added":   "{by} added relayed network {network}: {set}",
@@ -221,6 +223,8 @@ var CurrentWording = Wording{
 	},
 
 	Phrases: map[string]string{
+		"bios.setting": `{name} from "{old}" to "{new}"`,
+
 		"part_came":     "{part:word} {name} was added ({is})",
 		"part_went":     "{part:word} {name} was removed ({was})[had_data| and may contain data]",
 		"part_changed":  "{part:word}[name| {name}] changed from {was} to {is}",

@@ -62,7 +62,7 @@ func powerView(m *fleet.Machine) types.Power {
 	if p.Request != nil {
 		v.Doing, v.Switching = powerDoing(m), p.Request.Switches()
 	} else if p.Problem != nil {
-		v.Problem, v.Hint, v.Kind = fleet.DisplayText(p.Problem.Text), fleet.DisplayText(p.Problem.Hint), p.Problem.Kind
+		v.Problem, v.Hint, v.Kind = powerProblemText(p.Problem), fleet.DisplayText(p.Problem.Hint), p.Problem.Kind
 	}
 	v.Account = accountView(m)
 	if m.BMCAccount.IsFor(m.SessionHash) && p.Request == nil {
@@ -112,9 +112,9 @@ func withPower(m *fleet.Machine, t *fleet.Task, phase types.Phase, text string) 
 func failureText(p fleet.Power) string {
 	failure := p.Failure()
 	if failure == p.Problem {
-		return fleet.DisplayText(failure.Text)
+		return powerProblemText(failure)
 	}
-	return "failed to boot: " + fleet.DisplayText(failure.Text)
+	return "failed to boot: " + powerProblemText(failure)
 }
 
 // failureHint says what to do about it. t may be nil.
@@ -192,6 +192,9 @@ func powerMoments(m *fleet.Machine) (out []types.Moment) {
 func powerDoing(m *fleet.Machine) string {
 	if m.Power.Request.Step == fleet.PowerNetboot && m.HasVirtualMedium() {
 		return "booting from virtual media"
+	}
+	if m.Power.AwaitsNetboot() {
+		return m.Power.Request.Doing() + bootEntriesText(m.Power.Request.BootEntries, 2)
 	}
 	return m.Power.Request.Doing()
 }

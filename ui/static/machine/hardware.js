@@ -69,3 +69,17 @@ export function addressText(m, task, mac) {
   if (seen && given && seen.split('/')[0] !== given) return `${seen} (${given} after the next boot)`;
   return seen || given || m.addresses?.[mac] || '';
 }
+
+/** BMCs are slow, so nothing is read before a click. @param {string} machineID @param {{load: (name: string) => Promise<any>}} app */
+export function biosCard(machineID, app) {
+  const body = h('div.stack.bios');
+  const button = h('button.small', { type: 'button', onclick: load }, 'Load settings');
+  async function load() {
+    button.disabled = true;
+    const module = await app.load('bmc/bios');
+    await module?.showBIOS(body, machineID);
+    button.disabled = false;
+    button.textContent = 'Reload settings';
+  }
+  return card({ title: 'BIOS settings', says: 'Read from the BMC on request.', actions: button }, body);
+}

@@ -17,7 +17,7 @@ import { notes } from './notes.js';
 import { Progress } from './progress.js';
 import { detailsCard, earlierTasks, rawData, taskCard, taskLog } from './summary.js';
 import { historyCard } from './history.js';
-import { addressingCard, hardwareCard, memoryCard } from './hardware.js';
+import { addressingCard, biosCard, hardwareCard, memoryCard } from './hardware.js';
 import { disksCard } from './disks.js';
 import { encryptionCard } from './encryption.js';
 import { nicsCard } from './nics.js';
@@ -64,7 +64,7 @@ export class Page {
     const panels = {
       summary: [h('div.two', null, part('task'), part('record')), part('encryption'), this.certificates.el],
       disks: [part('disks'), part('layout')],
-      hardware: [h('div.two', null, part('hardware'), h('div.stack', null, part('health', 'div.health'), part('changes'), part('memory'))), part('noHardware')],
+      hardware: [h('div.two', null, part('hardware'), h('div.stack', null, part('health', 'div.health'), part('changes'), part('memory'))), part('noHardware'), part('bios')],
       network: [part('nics'), part('addressing')],
       power: this.power.el,
       timeline: [part('timeline'), this.log],
@@ -185,6 +185,7 @@ export class Page {
     this.show('hardware', [m?.reported_at, m?.ids, m?.disk_warnings], () => inv && hardwareCard(m, now));
     this.show('changes', [Boolean(inv), m?.history], () => inv && historyCard(m.history, now));
     this.show('noHardware', Boolean(inv), () => !inv && notReported('CPUs and memory'));
+    this.show('bios', [m?.id, this.bmc?.address], () => m && this.bmc?.address && biosCard(m.id, this.app));
     this.show('health', [m?.checkup, why], () => m?.checkup && healthCard(this, m.checkup));
     this.show('memory', m?.memory_modules, () => m?.memory_modules?.length && memoryCard(m.memory_modules));
     this.show('nics', [inv?.nics, m?.checkup?.cables, m?.boot_mac, m?.card_places, m?.assigned, m?.addresses, m?.current_address, t?.came_up], () => (inv?.nics?.length ? nicsCard(m, t) : notReported('NICs')));

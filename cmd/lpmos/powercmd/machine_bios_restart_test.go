@@ -1,0 +1,27 @@
+package powercmd
+
+import (
+	"testing"
+	"time"
+
+	"github.com/lpmos/lpmos/ui/api/types"
+)
+
+func TestAValueCountsAsIgnoredOnlyAWhileAfterThePOST(t *testing.T) {
+	j := biosJob{BIOSResult: types.BIOSResult{Changes: []types.BIOSChange{{Name: "Pxe", Old: "Off", New: "On", State: types.BIOSPending}}}}
+	start := time.Now()
+	for i, step := range []struct{ inPOST, fails bool }{{inPOST: true}, {inPOST: true}, {}, {fails: true}} {
+		b := types.BIOS{InPOST: step.inPOST, Settings: []types.BIOSSetting{{Name: "Pxe", Value: "Off"}}}
+		err := j.observe(b, start.Add(time.Duration(i)*ignoredGrace), start.Add(time.Hour))
+		if (err != nil) != step.fails {
+			t.Fatalf("reading %d: got %v, want failure: %t", i, err, step.fails)
+		}
+	}
+}
+
+func TestARunningBIOSJobIsNotRebooted(t *testing.T) {
+	j := biosJob{BIOSResult: types.BIOSResult{Power: "on", Changes: []types.BIOSChange{{Old: "On", New: "On", State: types.BIOSPending}}}}
+	if got := j.powerAction(); got != "" {
+		t.Errorf("got the power action %q, want none", got)
+	}
+}

@@ -1,0 +1,117 @@
+package types
+
+// BIOS is a machine's BIOS settings, as its BMC reports them now.
+type BIOS struct {
+	MachineID string        `json:"machine_id"`
+	Name      string        `json:"name"`
+	Model     string        `json:"model,omitempty"`
+	InPOST    bool          `json:"in_post,omitempty" doc:"The BMC reports a POST in progress, so the values may be outdated"`
+	Settings  []BIOSSetting `json:"settings" doc:"Sorted by name"`
+}
+
+// BIOSSetting has the vendor's own name and values.
+type BIOSSetting struct {
+	Name        string   `json:"name"`
+	Value       string   `json:"value" doc:"Current value as text. Secrets are shown as ***"`
+	Pending     *string  `json:"pending,omitempty" doc:"Value that takes effect at the next POST"`
+	Description string   `json:"description,omitempty"`
+	Allowed     []string `json:"allowed,omitempty"`
+	Range       string   `json:"range,omitempty" doc:"Limits of a number, such as 1 to 4094"`
+	ReadOnly    bool     `json:"read_only,omitempty" doc:"Changing another setting may make it writable"`
+}
+
+// The states of a BIOSChange.
+const (
+	BIOSUnchanged = "unchanged" // it already had the value
+	BIOSPlanned   = "planned"   // a dry run would send it
+	BIOSPending   = "pending"   // it waits for a POST
+	BIOSApplied   = "applied"   // it was read back, and is no longer pending
+	BIOSIgnored   = "ignored"   // the BMC accepted it, but reports it as neither current nor pending
+)
+
+// StateOf says what has become of a change that was sent: BIOSApplied, BIOSPending or BIOSIgnored.
+func (b BIOS) StateOf(change BIOSChange) string {
+	for _, s := range b.Settings {
+		switch {
+		case s.Name != change.Name:
+		case s.Pending != nil && *s.Pending == change.New:
+			return BIOSPending
+		case s.Pending == nil && s.Value == change.New:
+			return BIOSApplied
+		}
+	}
+	return BIOSIgnored
+}
+
+// BIOSRequest changes a machine's BIOS settings. They take effect at the next boot.
+type BIOSRequest struct {
+	Settings    map[string]string `json:"settings" doc:"New values as text, by name; at most 100"`
+	Old         map[string]string `json:"old,omitempty" doc:"The reviewed value of each setting that changes. Required unless dry_run is set. If one is outdated, nothing is sent"`
+	SkipMissing bool              `json:"skip_missing,omitempty" doc:"Skip the settings that this machine does not have, as long as it has one of them"`
+	DryRun      bool              `json:"dry_run,omitempty"`
+}
+
+// BIOSResult is the review or the result of a BIOSRequest.
+type BIOSResult struct {
+	MachineID string       `json:"machine_id"`
+	Name      string       `json:"name"`
+	Power     string       `json:"power,omitempty" doc:"Power state before the change: on or off"`
+	Changes   []BIOSChange `json:"changes"`
+	Warnings  []string     `json:"warnings,omitempty"`
+}
+
+// Request returns the request that carries out a review.
+func (r BIOSResult) Request() BIOSRequest {
+	request := BIOSRequest{Settings: map[string]string{}, Old: map[string]string{}}
+	for _, c := range r.Changes {
+		request.Settings[c.Name] = c.New
+		request.Old[c.Name] = c.Old
+	}
+	return request
+}
+
+// Names lists the settings that are in a state.
+func (r BIOSResult) Names(state string) (names []string) {
+	for _, c := range r.Changes {
+		if c.State == state {
+			names = append(names, c.Name)
+		}
+	}
+	return names
+}
+
+// BIOSChange is one setting of a BIOSResult.
+type BIOSChange struct {
+	Name  string `json:"name"`
+	Old   string `json:"old"`
+	New   string `json:"new"`
+	State string `json:"state" doc:"unchanged, planned (dry run), pending (until the next boot), applied (read back) or ignored (accepted, but neither current nor pending)"`
+}
+
+// BIOSComparison lists the settings that differ between machines of the same model.
+type BIOSComparison struct {
+	Models []BIOSModel   `json:"models"`
+	Failed []BIOSFailure `json:"failed,omitempty" doc:"Machines whose settings could not be read"`
+}
+
+// BIOSModel is the machines of one model.
+type BIOSModel struct {
+	Model       string           `json:"model"`
+	Machines    []string         `json:"machines"`
+	Differences []BIOSDifference `json:"differences" doc:"One entry for each value of each setting that differs"`
+}
+
+// BIOSDifference is a value that only some machines of a model have.
+type BIOSDifference struct {
+	Name     string   `json:"name"`
+	Value    string   `json:"value"`
+	Pending  *string  `json:"pending,omitempty"`
+	Missing  bool     `json:"missing,omitempty" doc:"These machines do not have the setting"`
+	Machines []string `json:"machines"`
+}
+
+// BIOSFailure says why a machine was not compared.
+type BIOSFailure struct {
+	Name    string `json:"name"`
+	Problem string `json:"problem"`
+}

@@ -1,0 +1,65 @@
+// Reads BIOS settings in the dashboard of a real node. appliance/e2e/journey/bios_browser_test.go runs it:
+//
+//   node bios.mjs LOGIN_LINK SCREENSHOT_DIR
+//
+// web-1 is a Dell with a pending asset tag. The BMC of web-2 has no BIOS settings.
+import assert from 'node:assert/strict';
+import { readFile } from 'node:fs/promises';
+import { createRequire } from 'node:module';
+import { launch } from './browser.mjs';
+
+const [link, shots] = process.argv.slice(2);
+
+const browser = await launch();
+const page = await browser.newPage();
+page.setDefaultTimeout(90_000);
+/** @type {string[]} */
+const errors = [];
+/** @type {string[]} */
+const requests = [];
+page.on('pageerror', (e) => errors.push(String(e)));
+page.on('request', (r) => { if (/\/bios(\.js)?$/.test(r.url())) requests.push(r.method()); });
+const load = page.getByRole('button', { name: 'Load settings', exact: true });
+const rows = page.locator('.bios tbody tr');
+
+/** Checks for overflow and with axe. @param {number} width */
+async function looksRight(width) {
+  await page.setViewportSize({ width, height: 1200 });
+  await page.screenshot({ path: `${shots}/bios-${width}.png` });
+  errors.push(...await page.locator('.bios').evaluate(async (root) => {
+    /** @type {{violations: {id: string}[]}} */
+    const { violations } = await Reflect.get(globalThis, 'axe').run(root, { resultTypes: ['violations'] });
+    return [...(root.getBoundingClientRect().right > innerWidth ? ['too wide'] : []), ...violations.map((v) => v.id)];
+  }));
+}
+
+try {
+  await page.goto(link);
+  await page.waitForSelector('body[data-link=live]', { state: 'attached' });
+  await page.evaluate(await readFile(createRequire(import.meta.url).resolve('axe-core/axe.min.js'), 'utf8'));
+  await page.evaluate('location.hash = "#/m/web-1/hardware"');
+  await load.waitFor();
+  assert.equal(requests.length, 0, 'requests before the click');
+
+  await load.click();
+  await rows.first().waitFor();
+  assert.match(await rows.filter({ hasText: 'ChapSecret' }).innerText(), /\*\*\*/);
+  assert.equal(await page.locator('.bios :is(input, select, textarea)').count(), 1, 'only the search box takes input');
+  await looksRight(360);
+  await looksRight(1280);
+  await page.fill('.bios input', 'pxe');
+  assert.equal(await rows.count(), 3);
+  await page.fill('.bios input', 'pending');
+  assert.match(await rows.innerText(), /<b>tag<\/b>/);
+  assert.deepEqual(requests, ['GET', 'GET'], 'the module and the settings');
+
+  await page.evaluate('location.hash = "#/m/web-2/hardware"');
+  await load.click();
+  await page.locator('.bios [role=alert]', { hasText: 'no BIOS settings' }).waitFor();
+  assert.deepEqual(errors, []);
+} catch (e) {
+  console.error(errors, await page.innerText('body'));
+  throw e;
+} finally {
+  await browser.close();
+}
