@@ -1,6 +1,7 @@
 package lab
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -100,9 +101,15 @@ func (s Site) BMCNetworksOf(first, count int) (networks []netip.Prefix) {
 func (b *BMCs) Add(ctx context.Context, number int, name, mac string, config bmcsim.Config) error {
 	addr := b.site.bmcAddress(number)
 	scheme := []string{"ipmi://", "redfish://"}[number%2]
+	if config.IPMIOff {
+		scheme = "redfish://"
+	}
 	c := &controller{Host: config.Host, state: BMCState{Machine: name, MAC: mac, Address: scheme + addr.String()}}
 	c.keys = []string{name, mac, strings.ToLower(config.Serial)}
-	config.Host, config.User, config.Password = c, BMCUser, BMCPassword
+	config.Host = c
+	config.User = cmp.Or(config.User, BMCUser)
+	config.Password = cmp.Or(config.Password, BMCPassword)
+	c.deliveryRow = []string{config.Serial, config.BMCMAC, addr.String(), config.User, config.Password}
 	if boot := config.BootMedium; boot != nil {
 		config.BootMedium = func(disc *io.SectionReader) error {
 			c.count(&c.state.PowerOns)
@@ -169,6 +176,8 @@ type controller struct {
 	bmcsim.Host
 	bmc  *bmcsim.BMC
 	keys []string // name, MAC and serial; nodes name a new machine after its serial
+
+	deliveryRow []string
 
 	life   context.Context
 	addr   netip.Addr

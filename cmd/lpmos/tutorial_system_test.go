@@ -55,5 +55,5 @@ func TestTheTutorialFromTheDebInAMinimalDebian(t *testing.T) {
 	if out, err := install.CombinedOutput(); err != nil {
 		t.Fatalf("install the .deb: %v\n%s", err, out)
 	}
-	followTutorial(t, filepath.Join(root, "root"), inDebian)
+	followPage(t, "tutorial.md", filepath.Join(root, "root"), inDebian)
 }

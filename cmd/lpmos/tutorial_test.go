@@ -29,12 +29,12 @@ func TestTheTutorial(t *testing.T) {
 		t.Skip("it needs the boot image: make build")
 	}
 	t.Parallel()
-	followTutorial(t, t.TempDir(), func(line string) string { return line })
+	followPage(t, "tutorial.md", t.TempDir(), func(line string) string { return line })
 }
 
-// followTutorial saves the page's files in dir. It passes each line of shell through wrap, and runs the result.
-func followTutorial(t *testing.T, dir string, wrap func(line string) string) {
-	steps := stepsOf(readPage(t, "tutorial.md"))
+// followPage saves the page's files in dir. It passes each line of shell through wrap, and runs the result.
+func followPage(t *testing.T, page, dir string, wrap func(line string) string) {
+	steps := stepsOf(readPage(t, page))
 	if len(steps) < 10 {
 		t.Fatalf("only %d steps were found", len(steps))
 	}
@@ -69,7 +69,7 @@ func followTutorial(t *testing.T, dir string, wrap func(line string) string) {
 			}
 			shows := follow.end(ctx, t)
 			if !regexp.MustCompile(`^` + asPattern(s.shown) + `$`).MatchString(shows) {
-				t.Errorf("$ %s\ndocs/tutorial.md has:\n%s\nbut the terminal shows:\n%s", s.command, s.shown, shows)
+				t.Errorf("$ %s\ndocs/%s has:\n%s\nbut the terminal shows:\n%s", s.command, page, s.shown, shows)
 			}
 		}
 	}

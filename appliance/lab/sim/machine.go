@@ -10,6 +10,7 @@ import (
 	"path"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/lpmos/lpmos/agent"
@@ -49,6 +50,7 @@ type machine struct {
 	powered time.Time
 	cameUp  bool // the system on its disk has reported
 	hostKey string
+	pxeOff  atomic.Bool // in its BIOS settings
 
 	mu       sync.Mutex
 	at       string // the step it is at
@@ -121,6 +123,14 @@ func (m *machine) run(ctx context.Context, netboot bool) {
 func (m *machine) boot(ctx context.Context, netboot bool) error {
 	if diskFirst := m.cameUp && m.r.AddBMC != nil; diskFirst && !netboot {
 		return m.disk(ctx, "")
+	}
+	if m.pxeOff.Load() {
+		if m.hasSystem() {
+			return m.disk(ctx, "")
+		}
+		m.enter("no boot device")
+		<-ctx.Done()
+		return nil
 	}
 	m.enter("firmware")
 	res, err := m.firmware(m.shape).Boot(ctx)

@@ -53,6 +53,7 @@ type fleetPlan struct {
 	Quick    bool              `json:"quick"`
 	BMC      bool              `json:"bmc"`
 	Unknown  bool              `json:"unknown"`
+	Factory  bool              `json:"factory"`
 	Piped    bool              `json:"piped"`
 	Seed     uint64            `json:"seed"`
 	Kill     string            `json:"kill"` // the node to kill, if any
@@ -116,6 +117,10 @@ func labSim(node *cli.Node, dir *string) *cobra.Command {
 			if len(recordings) > 0 && !cmd.Flags().Changed("machines") {
 				p.Machines = len(recordings)
 			}
+			if p.Factory && !cmd.Flags().Changed("machines") {
+				p.Machines = factoryMachines
+			}
+			p.Unknown = p.Unknown || p.Factory
 			p.Short = int64(shortMB * 1e6)
 			name, file, _ := strings.Cut(image, "=")
 			p.Image, p.BMC = name, p.BMC || p.Unknown || len(plants) > 0 || len(recordings) > 0 && p.Install == 0
@@ -127,6 +132,8 @@ func labSim(node *cli.Node, dir *string) *cobra.Command {
 				return &cli.Hinted{Err: err, Hint: "--site needs a running rack: run lpmos lab up --fleet --sites 3 in another terminal, in this directory"}
 			} else if len(recordings) > 0 && p.BMC {
 				return &cli.Hinted{Err: err, Hint: "--from needs a running rack: run lpmos lab up --fleet in another terminal, in this directory"}
+			} else if p.Factory {
+				return &cli.Hinted{Err: err, Hint: "--factory needs a running rack: run lpmos lab up --fleet in another terminal, in this directory"}
 			} else if p.BMC {
 				return &cli.Hinted{Err: err, Hint: "--bmc needs a running rack: run lpmos lab up --fleet in another terminal, in this directory"}
 			} else if expected {
@@ -171,6 +178,7 @@ func labSim(node *cli.Node, dir *string) *cobra.Command {
 	f.BoolVar(&expected, "expected", false, "simulate the machines already declared in the running lab, and power them on for you to install")
 	f.BoolVar(&p.BMC, "bmc", false, "give the simulated machines BMCs, and keep the machines in the running lab until you press Ctrl-C")
 	f.BoolVar(&p.Unknown, "unknown", false, "like --bmc, but the machines start powered off and unregistered, for testing lpmos bmc discover")
+	f.BoolVar(&p.Factory, "factory", false, "like --unknown, but with four vendors' BMCs, factory passwords in a delivery list, and IPMI and PXE off; 12 machines by default")
 	f.StringVar(&image, "image", "", "image to import and install, as `NAME=FILE`")
 	f.StringVar(&site, "site", "", "`name` of the site to add the machines to, on a multi-site rack (default: the first site)")
 	f.IntVar(&nodes, "nodes", 1, "number of nodes, unless a rack is already running")
@@ -185,7 +193,7 @@ func labSim(node *cli.Node, dir *string) *cobra.Command {
 	cli.ListFlagsUnder(cmd, cli.MachineFlagsTitle, "from", "disks", "gpus", "firmware", "short", "quick")
 	cli.ListFlagsUnder(cmd, cli.FaultFlagsTitle, "plant", "first-boot", "loss", "kill-node")
 	cmd.MarkFlagsMutuallyExclusive("expected", "machines")
-	cmd.MarkFlagsMutuallyExclusive("expected", "install", "unknown")
+	cmd.MarkFlagsMutuallyExclusive("expected", "install", "unknown", "factory")
 	for _, invented := range []string{"disks", "gpus", "firmware", "plant"} {
 		cmd.MarkFlagsMutuallyExclusive("from", invented)
 	}
@@ -440,8 +448,11 @@ func labFleet() *cobra.Command {
 			}
 			defer func() { _ = bmcs.Close() }()
 			options.AddBMC, options.StartOff = bmcs.Add, p.Unknown
+			if p.Factory {
+				p.makeFactoryFresh(&options, bmcs)
+			}
 		}
-		if p.Unknown {
+		if p.Unknown && !p.Factory {
 			options.Ready = func() {
 				options.Say("%s", options.PoweredOffLine())
 				for _, network := range site.BMCNetworksOf(options.First, p.Machines) {
