@@ -29,9 +29,14 @@ func (r *ProblemReporter) Run(ctx context.Context) error {
 	started := time.Now()
 	trackers := map[string]*tracker{} // by kind
 	for plain.Sleep(ctx, checkEvery) == nil {
+		if !r.Cluster.Leads() {
+			clear(trackers)
+			continue
+		}
 		records, isWanted := r.records()
 		if !isWanted {
 			clear(trackers)
+			r.forget(ctx, records)
 			continue
 		}
 		list, unobserved := r.List()
@@ -58,7 +63,7 @@ func (r *ProblemReporter) Run(ctx context.Context) error {
 	return nil
 }
 
-// records returns what has been reported, by kind, and whether this node has to report.
+// records returns what has been reported, by kind, and whether any webhook wants reports.
 func (r *ProblemReporter) records() (records map[string]fleet.ReportedProblem, isWanted bool) {
 	subscribes := func(w *fleet.Webhook) bool {
 		return slices.ContainsFunc([]*fleet.Change{{Type: fleet.ProblemRaisedEvent}, {Type: fleet.ProblemClearedEvent}}, w.Choice().Wants)
@@ -70,7 +75,16 @@ func (r *ProblemReporter) records() (records map[string]fleet.ReportedProblem, i
 			records[p.Summary.Kind] = *p
 		}
 	})
-	return records, isWanted && r.Cluster.Leads()
+	return records, isWanted
+}
+
+// forget lets the next subscriber start afresh.
+func (r *ProblemReporter) forget(ctx context.Context, records map[string]fleet.ReportedProblem) {
+	for _, p := range records {
+		if len(p.Keys) > 0 {
+			r.propose(ctx, fleet.ReportProblem{Problem: fleet.ReportedProblem{Revision: p.Revision, Summary: p.Summary}})
+		}
+	}
 }
 
 func (r *ProblemReporter) propose(ctx context.Context, report fleet.ReportProblem) {

@@ -19,8 +19,10 @@ const (
 	nodeSettleTime = 21 * time.Second
 	// redetectTime is how long a node may need to find a problem again after a restart or a WAN outage.
 	redetectTime = 2 * time.Minute
-	// forgetTime is how long an item must be healthy, while others are not, before its next failure is news.
+	// forgetTime is how long an item must be healthy, while others are not, before it is dropped.
 	forgetTime = 5 * time.Minute
+	// spreadDecay without an event takes one off ReportedProblem.Spread.
+	spreadDecay = 2 * time.Minute
 	// calmTime without an event resets the pauses.
 	calmTime = 30 * time.Minute
 
@@ -114,7 +116,9 @@ func (t *tracker) next(last fleet.ReportedProblem, group types.ProblemGroup, now
 	}
 	sinceEvent := now.Sub(last.SentAt).Abs()
 	last.SentAt = time.Time{}
-	if isSettled && sinceEvent >= pause(last.Spread) {
+	isPaused := sinceEvent < pause(last.Spread)
+	last.Spread = max(0, last.Spread-int(sinceEvent/spreadDecay))
+	if isSettled && !isPaused {
 		if sinceEvent > calmTime {
 			last = fleet.ReportedProblem{Revision: last.Revision, Keys: openKeys(last)}
 		}
@@ -131,10 +135,16 @@ func (t *tracker) next(last fleet.ReportedProblem, group types.ProblemGroup, now
 	case len(added) == 0 && len(seenWithin(settleTime+pause(last.Flaps))) == 0:
 		last.Cleared = true
 		last.Spread = 0
-		return &fleet.ReportProblem{Problem: last, Text: "Resolved: " + last.Summary.Title + ": " + namesOf(last.Summary)}
-	case len(known) > 0 && len(seenWithin(forgetTime)) < len(open):
-		last.Keys = seenWithin(forgetTime / 2) // one command for the machines that returned together
-		return &fleet.ReportProblem{Problem: last}
+		return &fleet.ReportProblem{Problem: last, Text: "Cleared: " + last.Summary.Title + ": " + namesOf(last.Summary)}
+	// One machine that stays down must not hide that the rest of its rack is back.
+	case len(added) == 0 && len(known) > 0 && len(seenWithin(forgetTime)) < len(open):
+		last.Keys = seenWithin(forgetTime / 2) // one event for the machines that returned together
+		report := &fleet.ReportProblem{Problem: last}
+		if fewer := last.Summary.Count - len(known); fewer > 0 {
+			report.Problem.Summary = summaryOf(group, known)
+			report.Text = fmt.Sprintf("%s: %d fewer, %d remaining: %s", group.Title, fewer, len(known), namesOf(report.Problem.Summary))
+		}
+		return report
 	}
 	return nil
 }
@@ -155,15 +165,21 @@ func raise(last fleet.ReportedProblem, group types.ProblemGroup, added, known []
 		next.Keys = append(next.Keys, keyOf(e))
 	}
 	all := slices.Concat(added, known)
-	next.Summary = fleet.ProblemSummary{Kind: string(group.Kind), Severity: string(group.Severity), Title: group.Title, Count: len(all)}
-	for _, e := range all[:min(len(all), namesPerEvent)] {
-		next.Summary.Names = append(next.Summary.Names, e.Name)
-	}
+	next.Summary = summaryOf(group, all)
 	text := group.Title + ": "
 	if len(all) > 1 {
 		text = fmt.Sprintf("%s (%d): %s. ", group.Title, len(all), namesOf(next.Summary))
 	}
-	return &fleet.ReportProblem{Problem: next, Text: plain.Cut(text + all[0].Name + ": " + all[0].Text)}
+	text += all[0].Name + ": " + strings.TrimSuffix(all[0].Text, ".")
+	return &fleet.ReportProblem{Problem: next, Text: plain.Cut(text) + ". See lpmos status."}
+}
+
+func summaryOf(group types.ProblemGroup, items []types.ProblemExample) fleet.ProblemSummary {
+	s := fleet.ProblemSummary{Kind: string(group.Kind), Severity: string(group.Severity), Title: group.Title, Count: len(items)}
+	for _, e := range items[:min(len(items), namesPerEvent)] {
+		s.Names = append(s.Names, e.Name)
+	}
+	return s
 }
 
 func namesOf(s fleet.ProblemSummary) string {

@@ -140,10 +140,25 @@ func TestAProblemAppearsSpreadsAndClears(t *testing.T) {
 		r.expect(10*time.Minute, "")
 		r.fail("a", "b", "c")
 		r.expect(promptly, "alarm 3")
+		r.fail("a")
+		r.expect(forgetTime+promptly, "alarm 1")
 		r.fail()
 		r.expect(promptly, "alarm 0")
 		r.fail("d")
 		r.expect(promptly, "alarm 1")
+	})
+}
+
+func TestANewSubscriberHearsOfOpenProblems(t *testing.T) {
+	withProblemRig(t, func(r *problemRig) {
+		r.fail("a")
+		r.expect(promptly, "alarm 1")
+		for _, step := range []struct{ events, want string }{{"finished", ""}, {"failures", "alarm 1"}} {
+			if _, err := r.Propose(r.t.Context(), fleet.ChooseEvents{Name: "chat", Events: []string{step.events}}); err != nil {
+				r.t.Fatal(err)
+			}
+			r.expect(promptly, step.want)
+		}
 	})
 }
 

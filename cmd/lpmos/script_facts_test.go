@@ -220,7 +220,7 @@ func (f *apiFacts) compareEveryKind() {
 	metrics := httptest.NewRecorder()
 	f.handler.ServeHTTP(metrics, httptest.NewRequest(http.MethodGet, "http://127.0.0.1:8080/metrics", nil))
 	for kind, count := range view.ProblemCounts(f.stats) {
-		f.expect("an example of " + string(kind))
+		f.expect("the " + string(kind) + " example")
 		want := fmt.Sprintf("lpmos_problems{kind=%q} %d\n", kind, count)
 		if count == 0 || !strings.Contains(metrics.Body.String(), want) {
 			f.ts.Fatalf("%s: the list has %d, want more than 0, and the same in the metrics", kind, count)

@@ -119,6 +119,13 @@ groups:
         annotations:
           summary: "A machine has an unreadable disk or other failing hardware. Run lpmos status."
 
+      - alert: LPMOSOtherProblem # every kind that has no rule of its own and is not a notice
+        expr: max by (cluster, kind) (lpmos_problems{kind!~"node|alarm|failed|lost|unreachable|degraded|bad|bmc|token|certificate|waiting|unregistered|lost_changes"}) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "A problem of the kind {{ $labels.kind }} needs attention. Run lpmos status."
+
       - alert: LPMOSNoRecentBackup
         expr: time() - max by (cluster) (lpmos_last_backup_timestamp_seconds) > 50 * 3600
         for: 1h

@@ -242,6 +242,8 @@ tests:
         values: 1x30
       - series: lpmos_problems{cluster="dc2", instance="n2", kind="token"}
         values: 1x30
+      - series: lpmos_problems{cluster="dc2", instance="n2", kind="stalled"}
+        values: 1x30
     alert_rule_test:
       - {alertname: LPMOSMachinesNotResponding, eval_time: 10m, exp_alerts: []}
       - alertname: LPMOSMachinesNotResponding
@@ -249,6 +251,11 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, cluster: dc1}
             exp_annotations: {summary: "Installed machines have stopped responding. Run lpmos machine list is:unseen."}
+      - alertname: LPMOSOtherProblem
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: dc2, kind: stalled}
+            exp_annotations: {summary: "A problem of the kind stalled needs attention. Run lpmos status."}
       - alertname: LPMOSCredentialExpires
         eval_time: 20m
         exp_alerts:

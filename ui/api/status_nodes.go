@@ -47,9 +47,11 @@ func (s *Server) countNodeProblems(stats *types.Stats) {
 		}
 	}
 	health := cluster.Assess()
+	seen := map[string]int{}
 	for i, id := range health.NodeIDs {
+		seen[id]++
 		view.AddProblem(stats, types.ProblemNode, func() types.ProblemExample {
-			return types.ProblemExample{Name: names[id], NodeID: id, Text: health.Problems[i]}
+			return types.ProblemExample{Name: names[id], NodeID: id, Text: health.Problems[i], Key: fmt.Sprint(seen[id])}
 		})
 	}
 }

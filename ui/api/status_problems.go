@@ -21,7 +21,7 @@ func (s *Server) Problems() (groups []types.ProblemGroup, unobserved map[string]
 	groups = s.fullCount(p).Problems
 	unobserved = map[string]bool{}
 	for _, m := range p.Machines {
-		if m.Power.Problem.Is(fleet.ProblemDisconnected) {
+		if m.Power.Problem.Is(fleet.ProblemDisconnected) && m.OutOfService == "" {
 			unobserved[m.ID] = true
 		}
 	}

@@ -255,12 +255,12 @@ func (m *Membership) Backup(_ context.Context, w io.Writer) error {
 	return err
 }
 
-// ReportEveryProblem gives n2 one problem of every kind, with the text "an example of KIND".
+// ReportEveryProblem gives n2 one problem of every kind, with the text "the KIND example".
 func (m *Membership) ReportEveryProblem() {
 	m.Set(func(s *roster.Status) {
 		n2 := &s.Members[1]
 		for kind := range view.ProblemCounts(types.Stats{}) {
-			text := "an example of " + string(kind)
+			text := "the " + string(kind) + " example"
 			if kind == types.ProblemNode {
 				n2.Problem = text
 			} else {

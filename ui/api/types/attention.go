@@ -3,7 +3,7 @@ package types
 // ProblemKind is a reason why something needs attention.
 type ProblemKind string
 
-// The kinds of problem, worst first. All but ProblemStopped and ProblemWebhook are about machines.
+// The kinds of problem, worst first. Most are about machines.
 const (
 	ProblemFailed      ProblemKind = "failed"
 	ProblemLost        ProblemKind = "lost"

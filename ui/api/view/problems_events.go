@@ -21,7 +21,7 @@ func (l Presenter) needsNoEvent(kind types.ProblemKind, m *fleet.Machine, t *fle
 	case types.ProblemBMC:
 		return m.Power.Problem.Stopped != nil
 	case types.ProblemStalled:
-		return m.Held != nil || m.Power.Failed() != nil
+		return m.Held != nil || m.Power.Failed() != nil || l.Lost(m, t)
 	case types.ProblemUnsettled:
 		eraseHasEnded := m.PoolState() == fleet.PoolReturning && t != nil && t.ID == m.Membership.EraseTask && !t.Open()
 		return len(m.MissingDisks) > 0 || eraseHasEnded
