@@ -185,6 +185,7 @@ var commandsOfLevel = map[int]map[string]Body{
 		"report_started":   ReportStarted{},
 		"accept_user_data": AcceptUserData{},
 		"accept_silence":   AcceptSilence{},
+		"begin_bmc_setup":  BeginBMCSetup{},
 	},
 }
 

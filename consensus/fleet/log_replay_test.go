@@ -158,6 +158,7 @@ func writeLog(t *testing.T, name string) {
 	do(NoteBMCAccount{SessionHash: withBMC.SessionHash, Result: wire.BMCAccountResult{ID: "a2", Slot: 3}})
 
 	do(AllowBMCLogins{Hosts: 1})
+	do(BeginBMCSetup{BMC: "FOUND7", PasswordChange: "c1", EnableIPMI: true})
 	do(discovered(foundBMC("m-found", 7)))
 	do(MoveBMC{MachineID: "m-found", From: "redfish://10.0.7.7", To: "redfish://10.0.7.8", Identity: foundBMC("", 7).Identity})
 	do(PutPreset{Preset: Preset{Name: "ceph", Settings: Settings{Network: formOf(t, twoBonds)}}})

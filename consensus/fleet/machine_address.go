@@ -33,6 +33,7 @@ type AssignAddress struct {
 func (b AssignAddress) apply(s *State, c Command) (any, error) {
 	b.By, b.MAC = c.by(b.By), strings.ToLower(b.MAC)
 	old := s.machines[b.MachineID]
+	namesNIC := b.MAC != ""
 	switch {
 	case old == nil:
 		return nil, refuse(NotFound, "machine %s not found", b.MachineID)
@@ -52,17 +53,24 @@ func (b AssignAddress) apply(s *State, c Command) (any, error) {
 		return nil, invalid("mac", "machine %s has multiple NICs; specify one by MAC address (%s)", old.Name, strings.Join(old.IDs.MACs, ", "))
 	}
 	b.MAC = old.declaredPort(b.MAC)
-	if old.assignedTo(b.MAC) == b.Address && !old.isReserved(b.Address) {
+	moves := namesNIC && s.mayMoveAddress(old, b.MAC, b.Address)
+	if old.assignedTo(b.MAC) == b.Address && !old.isReserved(b.Address) && !moves {
 		return old, nil
 	}
-	if err := s.mayAssign(old, b.MAC, b.Address, c.At); err != nil {
+	if err := s.mayAssign(old, b.MAC, b.Address, c.At); err != nil && !moves {
 		return nil, err
 	}
 	m := *old
-	if s.level >= LevelConsent {
+	switch {
+	case moves:
+		s.moveAddress(&m, b.MAC, c.At)
+	case s.level >= LevelConsent:
 		m.setCardAddress(b.MAC, b.Address, c.At)
 		m.adopt(b.Address)
-	} else {
+		if !namesNIC && s.hasGuessedNIC(old) {
+			m.Card = ""
+		}
+	default:
 		s.level3SetCardAddress(&m, b.MAC, b.Address, c.At)
 	}
 	s.putMachine(&m, EventMachine)

@@ -171,7 +171,7 @@ func (s *State) setAddress(m, old *Machine, e MachineEdit, at time.Time) *Error 
 	if e.MachineID == "" && m.Address == old.IP() {
 		m.Address = old.Address // most lists have no place for the prefix length
 	}
-	if e.Address != nil && len(e.MACs) > 0 && m.IDs.has(e.MACs[0]) {
+	if s.choosesNIC(m, old, e) {
 		m.Card = e.MACs[0]
 	}
 	if e.Address != nil {

@@ -128,6 +128,7 @@ func (s *State) takeReport(m *Machine, b ReportMachine, ids IDs, at time.Time) {
 	if s.level >= LevelHosts {
 		m.ReportedTo = cmp.Or(b.NodeID, m.ReportedTo)
 	}
+	s.replaceGuessedNIC(m, b.MAC)
 	s.setInventory(m, &b.Inventory)
 	m.Classification = b.Classification
 	m.InventoryHash = s.hashOf(m)

@@ -36,6 +36,10 @@ type FoundBMC struct {
 	OwnAccount bool      `json:",omitempty"` // the account is not that of its network
 	Route      *BMCRoute `json:",omitempty"`
 
+	// User and Password (sealed) are this BMC's alone. They need LevelObserved.
+	User     string        `json:",omitempty"`
+	Password people.Secret `json:",omitempty"`
+
 	MachineID string
 	Was       string   `json:",omitempty"` // the address that a known machine had
 	NewName   string   `json:",omitempty"` // declares the machine, with the identity's serial and NewMACs
@@ -99,6 +103,9 @@ func (s *State) adoptBMC(b AdoptBMCs, found FoundBMC, c Command) (*Machine, erro
 	if found.OwnAccount {
 		user, password = b.User, b.Password
 	}
+	if s.level >= LevelObserved && found.Password != "" {
+		user, password = found.User, found.Password
+	}
 	if err := m.setRecord(MachineEdit{BMC: &found.Address, BMCUser: &user}); err != nil {
 		return nil, err
 	}
@@ -158,6 +165,9 @@ func (s *State) newMachineOfRow(b AdoptBMCs, found FoundBMC, at time.Time) (*Mac
 	}
 	if r.Refusal != nil {
 		return nil, nil, r.Refusal
+	}
+	if s.level >= LevelObserved {
+		r.After.Card = "" // the order in which a BMC lists NICs is nobody's choice
 	}
 	return r.After, &match.Identity, nil
 }

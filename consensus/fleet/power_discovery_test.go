@@ -123,5 +123,6 @@ func anyDiscoveryBody(t *rapid.T, r *rig, m *Machine) Body {
 	identity, to := BMCIdentity{UUID: m.IDs.UUID}, oneOf(t, "to", "10.0.9.1", "10.0.9.2")
 	return oneOf[Body](t, "discovery", AllowBMCLogins{Hosts: 1}, discovered(foundBMC(fmt.Sprint("f", r.index), 1)),
 		AdoptBMCs{BMCs: []FoundBMC{{MachineID: m.ID, Was: m.BMC, Address: to, Identity: identity}}},
+		BeginBMCSetup{MachineID: m.ID, PasswordChange: "c1", EnableIPMI: true},
 		MoveBMC{MachineID: m.ID, From: m.BMC, To: to, Identity: identity})
 }

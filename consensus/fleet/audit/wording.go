@@ -117,6 +117,9 @@ var CurrentWording = Wording{
 		"bmc_network.discovered":     "{by} confirmed {bmcs:#discovered BMC}[added|; new machines: {added}][known|; known machines: {known}]",
 		"bmc.moved":                  "the BMC moved to a new IP address, and the machine record was updated",
 
+		"bmc_network.password_change_begun": "{by} began to change the password of BMC {bmc} (change {change})",
+		"bmc_network.ipmi_requested":        "{by} asked BMC {bmc} to enable IPMI over LAN",
+
 		"machine.disk_lost":        "machine {machine} lost [disks|{disks:disks}][!disks|a disk with an unknown serial number] from {arrays}",
 		"machine.disk_added":       "{disks:disks} joined the RAID arrays on machine {machine}",
 		"machine.storage_fault":    "storage on machine {machine} does not match the plan: {faults:;}",

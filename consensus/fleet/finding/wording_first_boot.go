@@ -33,6 +33,7 @@ var aboutFirstBoot = Wording{
 	"uplink_kept":                          "keeps this network configuration: {uplink}",
 	"uplink_replaced":                      "uses the specified network settings instead of {uplink}",
 	"recorded_address_needs_static":        "the OS will use DHCP, but no node serves the recorded address {address}; to use that address, install with --static, or reserve it on your DHCP server",
+	"address_without_link":                 "the address {address} is assigned to NIC {card}, which has no link; connect that NIC, or move the address to the boot NIC: lpmos machine address {machine} {address} --mac {boot}",
 	"no_gateway":                           "no gateway is set, so the OS can reach only its local subnet",
 	"no_ignition_partition":                "image {image} has no ext4 or btrfs partition {partition} for the Ignition file|; use the distribution's bare-metal image, or install with a boot profile",
 	"no_ipv6_address":                      "machine {machine} has no IPv6 address|; run lpmos machine set {machine} --address6 ADDRESS",

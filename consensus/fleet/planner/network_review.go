@@ -13,6 +13,7 @@ import (
 // explainNetwork says how an OS that was not netbooted will boot, which network it gets, and what is lost.
 func explainNetwork(p *wire.Plan, in planning.Input) {
 	m, set := in.Machine, in.Settings
+	warnOfAddressWithoutLink(p, in)
 	present := presentNetwork(m)
 	if present == nil {
 		warnOfUnservedAddress(p, in)

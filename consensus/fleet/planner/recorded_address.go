@@ -23,3 +23,21 @@ func warnOfUnservedAddress(p *wire.Plan, in planning.Input) {
 		warn(p, found("recorded_address_needs_static", "address", recorded))
 	}
 }
+
+// warnOfAddressWithoutLink warns if the address in the record is reserved for a NIC that has no link.
+func warnOfAddressWithoutLink(p *wire.Plan, in planning.Input) {
+	m, form := in.Machine, in.Settings.Network
+	if m.Address == "" || m.Inventory == nil || m.AgentMAC == "" || m.AddressCard == m.AgentMAC {
+		return
+	}
+	if carriedFor(m, in.Settings) != nil { // the OS keeps a network that works
+		return
+	}
+	// A bond has other ports, and a static address goes to the NICs that the form names.
+	if form != nil && len(form.Cards) > 0 && (form.Bond != "" || form.Static) {
+		return
+	}
+	if slices.ContainsFunc(m.Inventory.NICs, func(n wire.NIC) bool { return n.MAC == m.AddressCard && !n.Link }) {
+		warn(p, found("address_without_link", "address", addrOf(m.Address), "card", m.AddressCard, "machine", m.Name, "boot", m.AgentMAC))
+	}
+}

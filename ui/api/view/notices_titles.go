@@ -87,6 +87,7 @@ var findingHeadings = func() map[string]heading {
 	warning("No DNS server", "no_name_server")
 	warning("No IP address on record", "no_address", "no_address_label", "no_ipv6_address")
 	warning("Recorded IP address is not used", "recorded_address_unused", "recorded_address_needs_static")
+	warning("IP address is on a NIC without a link", "address_without_link")
 	warning("Some current network settings will be lost", "addresses_left_behind", "network_dropped",
 		"uplink_address_lost")
 	warning("New OS cannot report its first boot", "cannot_report_over_ipv6")
