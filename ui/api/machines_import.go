@@ -115,6 +115,7 @@ func (s *Server) importHosts(ctx context.Context, in *importHostsIn) (types.Host
 		}
 		out.Rows = append(out.Rows, r)
 	}
+	out.Warnings = append(out.Warnings, passwordAdvice(list.Rows, out.Rows)...)
 	blameUnreadRows(out.Rows, list.Rows, known)
 	out.DHCPDifferences = dhcp.differences(out.Rows)
 	count := map[string]int{}

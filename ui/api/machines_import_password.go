@@ -51,3 +51,25 @@ func (s *Server) hideCells(o *types.Outcome, row hostlist.Row) {
 		o.Problem = hostlist.Unquoted(o.Field)
 	}
 }
+
+// passwordAdvice says whether a list with BMC passwords may be deleted. It may be the only copy of them.
+func passwordAdvice(listed []hostlist.Row, results []types.HostRow) []string {
+	var hasPasswords, hasRefused, lacksBMC bool
+	for i, row := range listed {
+		hasPasswords = hasPasswords || row.BMCPassword != ""
+		if results[i].Result == "refused" {
+			hasRefused = true
+		} else if row.BMCPassword != "" && !results[i].Edit.After.HasBMC() {
+			lacksBMC = true
+		}
+	}
+	switch {
+	case !hasPasswords:
+		return nil
+	case lacksBMC:
+		return []string{"keep the file: BMC passwords are not stored for machines without a BMC address; to find the BMCs, run lpmos bmc discover NETWORK --passwords FILE"}
+	case hasRefused:
+		return []string{"keep the file: the BMC passwords of rejected rows are not stored"}
+	}
+	return []string{"the BMC passwords are stored encrypted and never shown; delete the file after the import"}
+}

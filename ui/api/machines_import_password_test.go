@@ -88,3 +88,10 @@ func TestCellsShowWhatChangesAndNoSecret(t *testing.T) {
 	admin.ask(preview, "name,rack\nweb-1,r2\n", 200,
 		`{"field":"macs","value":"02:00:00:07:00:01"}`, `{"field":"label","label":"rack","value":"r2","changed":true,"was":"r1"}`)
 }
+
+func TestAListWhosePasswordsAreNotStoredIsToBeKept(t *testing.T) {
+	admin := newBatchRack(t, 0).as("ann", people.Admin)
+	for _, rows := range []string{"SER-A,,hunter2", "SER-A,10.99.0.1,hunter2\nSER-B,,hunter3", "SER-A,10.99.0.1,hunter2\nSER-B,10.99.0.2,1.00E+05"} {
+		admin.ask("POST /machines/import", "serial,bmc,bmc_password\n"+rows, 200, "keep the file", "!delete the file", "!are stored")
+	}
+}

@@ -17,6 +17,7 @@ type column struct {
 
 	isPassword bool // of the BMC or of anything else
 	isMapped   bool
+	isBMCID    bool   // it identifies a row of a delivery list
 	oldLabel   string // a second key, under which earlier releases imported the column
 }
 
@@ -128,7 +129,7 @@ func labelKey(name string) string {
 }
 
 func (c column) identifies() bool {
-	return c.field == "name" || c.field == "macs" || c.field == "serial"
+	return c.field == "name" || c.field == "macs" || c.field == "serial" || c.isBMCID
 }
 
 func (c column) isSecret() bool { return c.field == "secret" || c.field == "bmc_password" }

@@ -122,6 +122,7 @@ type reader struct {
 	hasNoHeader     bool
 	overLimit       error // ends the reading
 
+	isDelivery       bool
 	takesPasswords   bool
 	guessedEncoding  bool
 	passwords        map[string]bool
@@ -139,12 +140,14 @@ type Options struct {
 	Columns []string
 	// MachineOf returns the ID of the known machine with a MAC, or "". Rows of two machines are never joined.
 	MachineOf func(mac string) string
+
+	isDelivery bool // see ReadDelivery
 }
 
 // ReadWith recognises a list's format and reads it. A bad host is a Row with a Problem; an error means
 // that nothing can be used. It is a *ColumnsError if the list has columns that could be mapped.
 func ReadWith(data []byte, o Options) (*List, error) {
-	r := &reader{unknownAsLabels: o.UnknownAsLabels, takesPasswords: o.Passwords,
+	r := &reader{unknownAsLabels: o.UnknownAsLabels, takesPasswords: o.Passwords, isDelivery: o.isDelivery,
 		columns: map[string]column{}, assumed: map[string]column{}, rules: map[string]*rule{}, examples: map[string]example{},
 		usual: map[string]column{}, guessed: map[string]string{}, isLeftOut: map[string]bool{}, passwords: map[string]bool{}, passwordLabels: map[string]bool{}}
 	if err := r.parseMapping(o.Columns); err != nil {

@@ -136,12 +136,12 @@ func (c column) String() string {
 // meaning is what the mapping says of a name, or else what the reader has assumed, or else what it usually means.
 func (r *reader) meaning(name string) column {
 	if rule := r.ruleFor(name); rule != nil {
-		return rule.ours
+		return r.asDelivered(rule.ours)
 	}
 	if c, ok := r.assumed[name]; ok {
-		return c
+		return r.asDelivered(c)
 	}
-	return r.usualMeaning(name)
+	return r.asDelivered(r.usualMeaning(name))
 }
 
 // usualMeaning is columnNamed, remembered: most hosts have the same keys.

@@ -65,8 +65,9 @@ func (r *reader) meetSecret(name string, c column) column {
 	c.isPassword = c.field == "bmc_password" || namesPassword(name)
 	r.HasPasswords = r.HasPasswords || c.isPassword
 	switch {
+	case r.isDelivery: // nothing is imported
 	case c.field == "bmc_password" && r.takesPasswords:
-		r.tell("column %.60q is used for BMC passwords, which are stored encrypted and never shown; delete the file after the import", name)
+		r.tell("column %.60q is used for BMC passwords", name)
 	case c.field == "bmc_password":
 		c.field = "secret"
 		r.tell("column %.60q was skipped: only an admin can import BMC passwords", name)
@@ -148,7 +149,7 @@ func (r *reader) passwordIn(rec, header record, i int, name string) (string, err
 	switch {
 	case !differs || text == "":
 		return text, nil
-	case o.isValue && !onlyDigits.MatchString(text):
+	case o.isValue && (r.isDelivery || !onlyDigits.MatchString(text)): // 12 may have been 0012
 		return "", errors.New("the spreadsheet converted the password to a date, number or boolean; " + asText)
 	case o.isValue:
 		r.tell("column %.60q has numeric cells, which were used as passwords; if the spreadsheet dropped leading zeros or signs, %s", name, asText)

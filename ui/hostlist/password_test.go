@@ -28,11 +28,11 @@ func sheetData(rows ...string) string {
 
 // In these cases, rows has each row's password in brackets, or "!" and the column at fault.
 var passwordLists = []listCase{
-	{"as typed", "mac,bmc_password\nM1,007\nM2,a\"b'c\nM3,\"a,\"\"b\"\"\"", `[007] [a"b'c] [a,"b"]`, "delete the file"},
+	{"as typed", "mac,bmc_password\nM1,007\nM2,a\"b'c\nM3,\"a,\"\"b\"\"\"", `[007] [a"b'c] [a,"b"]`, "is used for BMC passwords"},
 	{"spaces", "mac,bmc_password\nM1, hunter2 \nM2,\" hunter2\"\nM3,  ", "[ hunter2 ] [ hunter2] []", "were preserved"},
 	{"padding", "mac, bmc_password\nM1, hunter2\nM2, \" hunter2\"", "[hunter2] [ hunter2]", "trimmed as padding"},
 	{"padded rows", "mac,name,bmc_password\nM1, a, hunter2", "[hunter2]", "trimmed as padding"},
-	{"aligned", "mac   bmc_password\nM1    hunter2\nM2    \"a b\"\nM3    a b", "[hunter2] [a b] [a b]", "delete the file"},
+	{"aligned", "mac   bmc_password\nM1    hunter2\nM2    \"a b\"\nM3    a b", "[hunter2] [a b] [a b]", "is used for BMC passwords"},
 	{"marks for text", "mac,bmc_password\nM1,'007\nM2,=\"007\"", `['007] [="007"]`, "was kept"},
 	{"placeholders", "mac,bmc_password\nM1,-\nM2,********\nM3,", "[] [] []", "treated as empty"},
 	{"mangled", "mac,bmc_password\nM1,#NAME?\nM2,1.23457E+15", "!bmc_password !bmc_password", "as text"},
@@ -53,7 +53,7 @@ var passwordLists = []listCase{
 	{"slipped into an address", "mac,ip,bmc_password\nM1,hunter2,\nM2,hunter2/24,\nM3,10.0.0.5/hunter2,", "!ip !ip !ip", "value hidden"},
 	{"slipped into a note", "mac,note,bmc_password\nM1,hunter2,\nM2,,hunter2", "!note [hunter2]", "are shifted"},
 	{"slipped into labels", "mac,tags,x,root_pw\nM1,hunter2,,\nM2,,hunter2,\nM3,,,hunter2", "!tags !x []", "are shifted"},
-	{"vendors' defaults", "serial,bmc_user,bmc_password\nS1,USERID,USERID\nS234567,USERID,S234567", "[USERID] [S234567]", "delete the file"},
+	{"vendors' defaults", "serial,bmc_user,bmc_password\nS1,USERID,USERID\nS234567,USERID,S234567", "[USERID] [S234567]", "is used for BMC passwords"},
 	{"swallowed row", "name,note,bmc_password\na,\"open,hunter2\nb,19\",x", "!note", "later row"},
 	{"joined lists", "name,mac,note\na,M1,x\nname,mac,iLO password\nb,M2,hunter2\nname,mac,note\nc,M3,x", "[] ! ! []", "header on line 3"},
 	{"header that is not understood", "Karte,Root Passwort\nM1,hunter2", "[]", "column 1 as mac;"},
@@ -64,9 +64,9 @@ var passwordLists = []listCase{
 	{"xlsx values", sheetOf("MAC|BMC Password", "M1|<c><v>1.5</v></c>", `M2|<c t="b"><v>1</v></c>`, "M3|<c><v>1234567890123456</v></c>"), "!BMC Password !BMC Password !BMC Password", "as text"},
 	{"xlsx slipped", sheetOf("MAC|BMC Password|Note", "M1|root|hunter2|spare"), "!4", "in the wrong cell"},
 
-	{"YAML numbers", "- {mac: M1, bmc_password: 0012}\n- {mac: M2, bmc_password: 1_0.10}\n- {mac: M3, bmc: {password: 0x1F}}", "[0012] [1_0.10] [0x1F]", "delete the file"},
-	{"YAML text", "- mac: M1\n  bmc_password: ' it''s '\n- mac: M2\n  bmc_password: &p a#b # old\n- mac: M3\n  bmc_password: *p", "[ it's ] [a#b] [a#b]", "delete the file"},
-	{"YAML words", "- {mac: M1, bmc_password: none}\n- {mac: M2, bmc_password: True}\n- {mac: M3, bmc_password: null}", "[none] [True] []", "delete the file"},
+	{"YAML numbers", "- {mac: M1, bmc_password: 0012}\n- {mac: M2, bmc_password: 1_0.10}\n- {mac: M3, bmc: {password: 0x1F}}", "[0012] [1_0.10] [0x1F]", "is used for BMC passwords"},
+	{"YAML text", "- mac: M1\n  bmc_password: ' it''s '\n- mac: M2\n  bmc_password: &p a#b # old\n- mac: M3\n  bmc_password: *p", "[ it's ] [a#b] [a#b]", "is used for BMC passwords"},
+	{"YAML words", "- {mac: M1, bmc_password: none}\n- {mac: M2, bmc_password: True}\n- {mac: M3, bmc_password: null}", "[none] [True] []", "is used for BMC passwords"},
 	{"YAML comments", "- mac: M1\n  bmc_password: #hunter2\n- mac: M2\n  bmc:\n    password: a #hunter2", "!bmc_password !bmc.password", "put it in quotes"},
 	{"YAML signs", "- mac: M1\n  bmc_password: !x hunter2\n- mac: M2\n  bmc_password: [hunter2]\n- {mac: M3, bmc_password: a,hunter2}", "!bmc_password !bmc_password !bmc_password", "put it in quotes"},
 	{"YAML without a space", "- {mac: M1, bmc_password:hunter2}\n- mac: M2\n  bmc_password:hunter2", "[hunter2] !", "invalid YAML"},

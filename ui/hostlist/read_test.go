@@ -156,6 +156,9 @@ func FuzzRead(f *testing.F) {
 	for _, c := range slices.Concat(serverFiles, nicLists) {
 		f.Add(withMACs.Replace(c.list))
 	}
+	for _, c := range deliveryLists {
+		f.Add(c.list)
+	}
 	f.Fuzz(checkRows)
 }
 
@@ -166,6 +169,9 @@ func FuzzSheet(f *testing.F) {
 }
 
 func checkRows(t *testing.T, text string) {
+	if d, err := ReadDelivery([]byte(text), nil); err == nil && d.BMCs[0].Password == "" {
+		t.Errorf("a delivered BMC without a password: %+v", d.BMCs[0])
+	}
 	list, err := ReadWith([]byte(text), Options{UnknownAsLabels: true, Passwords: true})
 	if err != nil {
 		return

@@ -29,7 +29,7 @@ func machineImport(node *cli.Node) *cobra.Command {
 			"Hosts from a DHCP server configuration keep their hostname, domain, router and DNS options. Router and DNS options require the admin role. " +
 			"Existing machines get these options only with --adopt. All DHCP options that will change are listed.\n\n" +
 			"Use --column to map a column to a field: " + strings.Join(hostlist.Fields, ", ") + " or label:KEY. Map a column to - to ignore it.\n\n" +
-			"Admins can include a bmc_password column. The passwords are stored encrypted; delete the file after the import.",
+			"Admins can include a bmc_password column. The passwords are stored encrypted, but only for machines with a BMC address. For other machines, use lpmos bmc discover --passwords.",
 		Example: `  # Preview the changes, then import a spreadsheet
   lpmos machine import rack7.xlsx --dry-run
   lpmos machine import rack7.xlsx
