@@ -9,7 +9,7 @@ import (
 )
 
 func (n *node) newRelay(boot netbootAdapter) *relay.Router {
-	return relay.New(relay.Config{Cluster: n.member.Node, Leased: boot.leased, BootURL: n.doors.BootURL,
+	return relay.New(relay.Config{Cluster: n.member.Node, Leased: boot.leased, LeaseHolder: n.boot.LeaseHolder, BootURL: n.doors.BootURL,
 		Dial: n.host().dial, Subnets: n.host().subnets()})
 }
 

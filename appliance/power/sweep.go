@@ -77,18 +77,17 @@ func (c *Controller) takeTurnAt(ctx context.Context, site string, t bmc.Target) 
 	}
 }
 
-// Survey logs in at a host that an admin has agreed to, which need not be in a BMC network yet.
-func (c *Controller) Survey(ctx context.Context, from *relay.Node, t bmc.Target) (bmc.Survey, error) {
-	done, err := c.takeTurnAt(ctx, c.Relay.Topology().SiteKey(t.Addr, from), t)
+// Visit gives do exclusive access to a host that an admin has agreed to, which need not be in a BMC network yet.
+func (c *Controller) Visit(ctx context.Context, from *relay.Node, place bmc.Place, do func(bmc.Dialer) error) error {
+	done, err := c.takeTurnAt(ctx, c.Relay.Topology().SiteKey(place.At.Addr(), from), place.Target())
 	if err != nil {
-		return bmc.Survey{}, err
+		return err
 	}
 	defer done()
 	path := c.Relay.Path(relay.ForDiscovery, from)
-	t.Dial = path.Dial
-	survey, err := bmc.TakeSurvey(ctx, t)
+	err = do(path.Dial)
 	if failure := path.Failure(); err != nil && failure != nil {
-		return survey, errDisconnected(failure)
+		return errDisconnected(failure)
 	}
-	return survey, err
+	return err
 }

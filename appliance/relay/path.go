@@ -154,7 +154,7 @@ func (p *Path) Greet(ctx context.Context, place bmc.Place) (greeting bmc.Greetin
 		network = "udp"
 	}
 	answer, err := p.call(ctx, "greet", request{Network: network, To: place.At})
-	return bmc.Greeting{Says: answer.Says, Pin: answer.Pin}, answer.Found, err
+	return bmc.Greeting{Says: answer.Says, Pin: answer.Pin, Claims: answer.Claims, LeasedTo: answer.LeasedTo}, answer.Found, err
 }
 
 // Leased lists the addresses in a BMC network that the node has leased. It returns none after an error.

@@ -9,6 +9,8 @@ import (
 	"os"
 	"syscall"
 	"time"
+
+	"github.com/lpmos/lpmos/appliance/power/bmc"
 )
 
 // Nodes of different versions exchange these calls. Each is a POST with a request as its body.
@@ -66,6 +68,9 @@ type reply struct {
 	Says    string       `json:"says,omitempty"`
 	Pin     string       `json:"pin,omitempty"`
 	BootURL string       `json:"boot_url,omitempty"`
+
+	Claims   bmc.Claims `json:"claims,omitzero"`
+	LeasedTo string     `json:"leased_to,omitempty"`
 }
 
 // The outcomes of a dial.

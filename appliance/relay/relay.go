@@ -40,6 +40,8 @@ type Config struct {
 	Subnets func() []netip.Prefix
 	// Leased lists the addresses that this node has leased to clients which may be BMCs.
 	Leased func() []netip.Addr
+	// LeaseHolder returns the MAC to which this node has leased an address, or "".
+	LeaseHolder func(netip.Addr) string
 	// BootURL returns the base URL of the boot port that a BMC reaches best, or "".
 	BootURL func(bmc netip.Addr) string
 }

@@ -134,7 +134,11 @@ func (r *Router) greet(ctx context.Context, req request) reply {
 		greet = bmc.GreetIPMI
 	}
 	greeting, found := greet(ctx, r.cfg.Dial, req.To)
-	return reply{Found: found, Says: greeting.Says, Pin: greeting.Pin}
+	answer := reply{Found: found, Says: greeting.Says, Pin: greeting.Pin, Claims: greeting.Claims}
+	if found && r.cfg.LeaseHolder != nil {
+		answer.LeasedTo = r.cfg.LeaseHolder(req.To.Addr())
+	}
+	return answer
 }
 
 func (r *Router) leasesIn(network netip.Prefix) (answer reply) {

@@ -14,6 +14,7 @@ import (
 type Discoverer interface {
 	Start(network netip.Prefix, region string, redfishPorts, ipmiPorts []uint16) (types.BMCDiscovery, error)
 	Get(id string) (types.BMCDiscovery, error)
+	MatchPasswords(id string, list []types.BMCPassword) (types.BMCDiscovery, error)
 	LogIn(ctx context.Context, id string, login types.BMCLogin) (types.BMCDiscovery, error)
 	Confirm(ctx context.Context, id string, changes int) (types.BMCDiscovery, error)
 	End(id string) error
@@ -40,6 +41,11 @@ type discoveryID struct {
 	ID string `path:"id" maxLength:"64"`
 }
 
+type discoveryPasswordsIn struct {
+	ID   string `path:"id" maxLength:"64"`
+	Body types.BMCPasswords
+}
+
 type discoveryLoginIn struct {
 	ID   string `path:"id" maxLength:"64"`
 	Body types.BMCLogin
@@ -55,6 +61,7 @@ type discoveryOut = struct{ Body types.BMCDiscovery }
 func (s *Server) discoveryRoutes() {
 	route(s, http.MethodPost, "/bmc-discoveries", 201, auth.Admin, "Start scanning a network for BMCs (sends no credentials)", s.startDiscovery)
 	route(s, http.MethodGet, "/bmc-discoveries/{id}", 200, auth.Admin, "Get a BMC discovery from the node running it", s.getDiscovery)
+	route(s, http.MethodPost, "/bmc-discoveries/{id}/passwords", 200, auth.Admin, "Match a delivery list to the discovered hosts (sends no credentials)", s.matchPasswords)
 	route(s, http.MethodPost, "/bmc-discoveries/{id}/login", 200, auth.Admin, "Log in once to each discovered BMC and match it to a machine", s.logInDiscovery)
 	route(s, http.MethodPost, "/bmc-discoveries/{id}/confirm", 200, auth.Admin, "Save the discovered BMCs", s.confirmDiscovery)
 	route(s, http.MethodDelete, "/bmc-discoveries/{id}", 204, auth.Admin, "Stop and delete a BMC discovery", s.endDiscovery)
@@ -104,6 +111,10 @@ func parsePorts(field string, numbers []int, usual uint16) (ports []uint16, err 
 
 func (s *Server) getDiscovery(_ context.Context, in *discoveryID) (*discoveryOut, error) {
 	return s.discover(func(d Discoverer) (types.BMCDiscovery, error) { return d.Get(in.ID) })
+}
+
+func (s *Server) matchPasswords(_ context.Context, in *discoveryPasswordsIn) (*discoveryOut, error) {
+	return s.discover(func(d Discoverer) (types.BMCDiscovery, error) { return d.MatchPasswords(in.ID, in.Body.Passwords) })
 }
 
 func (s *Server) logInDiscovery(ctx context.Context, in *discoveryLoginIn) (*discoveryOut, error) {

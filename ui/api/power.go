@@ -27,6 +27,8 @@ type BMCs interface {
 	DriverOf(address string) types.PowerDriver
 	// NewAccount returns the user and the sealed password of the account that a machine's agent is to create.
 	NewAccount(m *fleet.Machine) (user string, password people.Secret)
+	// EnableIPMI enables IPMI over LAN on a machine's BMC, and reports whether anything had to change.
+	EnableIPMI(ctx context.Context, machineID string) (changed bool, err error)
 }
 
 type powerIn struct {
@@ -48,6 +50,7 @@ func (s *Server) powerRoutes() {
 	route(s, http.MethodGet, "/machines/{id}/bmc", 200, auth.Admin, "Get a machine's BMC settings", s.getBMC)
 	route(s, http.MethodPut, "/machines/{id}/bmc", 200, auth.Admin, "Update and test a machine's BMC settings", s.putBMC)
 	route(s, http.MethodDelete, "/machines/{id}/bmc", 204, auth.Admin, "Delete a machine's BMC settings", s.deleteBMC)
+	route(s, http.MethodPost, "/machines/{id}/bmc/enable-ipmi", 200, auth.Admin, "Enable IPMI over LAN through Redfish, which exposes BMC passwords to offline cracking", s.enableIPMI)
 	route(s, http.MethodGet, "/bmc-networks", 200, auth.Admin, "List the allowed BMC networks", s.listBMCNetworks)
 	route(s, http.MethodPut, "/bmc-networks", 200, auth.Admin, "Add or change a BMC network", s.putBMCNetwork)
 	route(s, http.MethodDelete, "/bmc-networks", 204, auth.Admin, "Delete a BMC network", s.deleteBMCNetwork)
@@ -125,6 +128,18 @@ func (s *Server) putBMC(ctx context.Context, in *putBMCIn) (_ *struct{ Body type
 func (s *Server) deleteBMC(ctx context.Context, in *machineID) (*nothing, error) {
 	_, err := s.putBMC(ctx, &putBMCIn{ID: in.ID, Body: types.BMCChange{Address: new(""), User: new("")}})
 	return nil, err
+}
+
+func (s *Server) enableIPMI(ctx context.Context, in *machineID) (*struct{ Body types.IPMIResult }, error) {
+	id, err := s.idOf(in.ID)
+	if err != nil {
+		return nil, err
+	}
+	if s.cfg.BMCs == nil {
+		return nil, types.NewProblem(http.StatusNotFound, "BMC control is not available on this node")
+	}
+	changed, err := s.cfg.BMCs.EnableIPMI(ctx, id)
+	return &struct{ Body types.IPMIResult }{types.IPMIResult{Changed: changed}}, err
 }
 
 // checkBMCAddress comes before the command, since a refused one is logged too, and a URL may hold a password.

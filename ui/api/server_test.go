@@ -126,6 +126,8 @@ func TestEveryRouteTakesItsMethodsAlone(t *testing.T) {
 		"/api/v1/presets/none":                       "GET HEAD PUT DELETE",
 		"/api/v1/bmc-discoveries":                    "POST",
 		"/api/v1/bmc-discoveries/none":               "GET HEAD DELETE",
+		"/api/v1/bmc-discoveries/none/passwords":     "POST",
+		"/api/v1/machines/none/bmc/enable-ipmi":      "POST",
 		"/api/v1/bmc-discoveries/none/login":         "POST",
 		"/api/v1/bmc-discoveries/none/confirm":       "POST",
 		"/api/v1/bmc-networks":                       "GET HEAD PUT DELETE",

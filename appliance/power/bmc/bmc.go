@@ -36,6 +36,8 @@ type Target struct {
 	IsStale func(bmc netip.AddrPort, session uint32) bool
 
 	User, Password string
+	// OtherPassword is the account's previous or next password. It is only kept out of messages.
+	OtherPassword string
 
 	// Pin is Status.Pin from an earlier contact. Without one, any certificate is accepted.
 	Pin string

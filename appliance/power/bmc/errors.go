@@ -37,6 +37,8 @@ type Error struct {
 	Firmware   bool          // for KindBusy: a firmware job is in the way, which takes too long to wait for
 	Advisory   bool          // from Check: a person may have the power cut regardless
 	Lasting    bool          // nothing but a change of the BMC's settings will help
+
+	needsNewPassword bool
 }
 
 func (e *Error) Error() string { return e.Text }
@@ -90,9 +92,7 @@ const maxWords = 240
 
 // clean makes a BMC's text fit for a page, a terminal and the log: one short line without secrets.
 func (t Target) clean(text string) string {
-	if t.Password != "" {
-		text = strings.ReplaceAll(text, t.Password, "***")
-	}
+	text = t.hidePasswords(text)
 	text = strings.ReplaceAll(text, t.Addr.Unmap().String(), "***")
 	text = mediumName.ReplaceAllString(text, "***")
 	return strings.TrimSuffix(oneLine(text), ".")

@@ -1,6 +1,7 @@
 package bmc
 
 import (
+	"cmp"
 	"context"
 	"path"
 	"slices"
@@ -47,7 +48,8 @@ func (d *redfishDriver) ipmiPortOf(ctx context.Context, system resource) (int, e
 	manager, _ := d.get(ctx, system.Links.ManagedBy[0].Path)
 	protocols, _ := d.get(ctx, manager.NetworkProtocol.Path)
 	if enabled := protocols.IPMI.ProtocolEnabled; enabled != nil && !*enabled {
-		return 0, &Error{Kind: KindRefused, Text: "the console requires IPMI over LAN, which is disabled on the BMC", Hint: hintConsole, Lasting: true}
+		return 0, &Error{Kind: KindRefused, Text: "the console requires IPMI over LAN, which is disabled on the BMC",
+			Hint: "An admin can enable it: lpmos machine bmc " + cmp.Or(d.target.MachineName, "MACHINE") + " --enable-ipmi", Lasting: true}
 	}
 	return int(protocols.IPMI.Port), nil
 }

@@ -71,6 +71,10 @@ func (d *redfishDriver) macsOf(ctx context.Context, system resource) (macs []str
 		if isUnanswered(err) {
 			return nil, err
 		}
+		// The USB link to the BMC is no NIC, and may have the same MAC in every server.
+		if card.Links.HostInterface.Path != "" || card.ID == "ToManager" {
+			continue
+		}
 		// A bond gives its ports one address, and the permanent one is what firmware boots with.
 		for _, mac := range []string{card.PermanentMACAddress, card.MACAddress} {
 			if mac != "" && !slices.Contains(macs, mac) {

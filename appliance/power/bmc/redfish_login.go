@@ -75,6 +75,9 @@ func (s *redfishSession) login(ctx context.Context) error {
 		}
 		s.credentials = http.Header{"X-Auth-Token": {token}}
 		return nil
+	case demandsNewPassword(err): // the password is right, and the change needs no session
+		s.useBasic()
+		return err
 	case status != 0 && noFreeSession.MatchString(err.Error()):
 		return &Error{Kind: KindBusy, Text: "the BMC reached its session limit: " + s.words(err), Hint: hintSessions, RetryAfter: retryAfter(err)}
 	case status == http.StatusUnauthorized:

@@ -37,9 +37,14 @@ func (r *reply) message() string {
 			Message string
 			Details []message `json:"@Message.ExtendedInfo"`
 		}
+		Details    []message `json:"@Message.ExtendedInfo"` // OpenBMC
+		OfPassword []message `json:"Password@Message.ExtendedInfo"`
 	}
 	_ = json.Unmarshal(r.body, &body) // whatever could be read will do
+	outside := append(body.OfPassword, body.Details...)
 	switch {
+	case body.Error == nil && len(outside) > 0:
+		return cmp.Or(outside[0].Message, outside[0].MessageID)
 	case body.Error == nil:
 		return string(r.body)
 	case len(body.Error.Details) == 0:
@@ -109,8 +114,11 @@ func (s *redfishSession) describe(what string, err error) *Error {
 	case httpStatus(err) == 0:
 		e.Text = "the BMC returned an invalid Redfish response: " + s.words(err)
 		e.Glitch = true // one that is starting may answer with a web page
-	case mentions(err, "PasswordChangeRequired"):
-		e.Kind, e.Hint = KindPassword, "Change the account's initial password on the BMC, then update the password in LPMOS."
+	case demandsNewPassword(err):
+		e.Kind = KindPassword
+		e.Text = "the BMC requires a change of its initial password: " + s.words(err)
+		e.Hint = "An admin can change the initial password: lpmos bmc discover NETWORK --new-password-file FILE"
+		e.needsNewPassword = true
 	case notNow(err):
 		e.Kind, e.Hint = KindBusy, hintBusy
 	case httpStatus(err) == http.StatusForbidden:

@@ -16,6 +16,11 @@ type resource struct {
 
 	// ServiceRoot
 	Vendor, Product string
+	AccountService  link
+
+	// AccountService and ManagerAccount
+	Accounts link
+	account
 
 	// Collections
 	Members     []link
@@ -41,6 +46,7 @@ type resource struct {
 	Links                   struct {
 		Chassis, ManagedBy []link
 		Sessions           link // of the ServiceRoot
+		HostInterface      link // of an EthernetInterface
 	}
 	Actions struct {
 		Reset  resetAction `json:"#ComputerSystem.Reset"`

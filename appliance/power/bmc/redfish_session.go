@@ -91,7 +91,7 @@ func (s *redfishSession) send(ctx context.Context, method, link string, header h
 		}
 		answer, err := s.request(ctx, method, path, header, body)
 		switch {
-		case httpStatus(err) != http.StatusUnauthorized:
+		case httpStatus(err) != http.StatusUnauthorized, demandsNewPassword(err):
 			return answer, err
 		case s.usesBasic():
 			return nil, s.reject(err)

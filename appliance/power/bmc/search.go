@@ -18,6 +18,9 @@ func searchPatience() patience { return patience{contact: 5 * time.Second, answe
 type Greeting struct {
 	Says string // its vendor and product, or else its protocol
 	Pin  string // Redfish only
+
+	Claims   Claims
+	LeasedTo string // the MAC to which the scanning node has leased the address
 }
 
 // PinAt returns the pin of the certificate at an address, or "" if there is none. It sends no request.
@@ -41,16 +44,18 @@ func GreetRedfish(ctx context.Context, dial Dialer, at netip.AddrPort) (Greeting
 		answer, err = s.request(ctx, http.MethodGet, strings.TrimSuffix(rootPath, "/"), nil, nil)
 	}
 	says := ""
+	var claims Claims
 	switch {
 	case err == nil:
 		says = describeRoot(answer.body)
+		claims = claimsOf(answer.body)
 	case httpStatus(err) == http.StatusUnauthorized:
 		says = "web server that requires a login; may not be a BMC"
 	}
 	if says == "" {
 		return Greeting{}, false
 	}
-	return Greeting{Says: says, Pin: *t.pin.Load()}, true
+	return Greeting{Says: says, Pin: *t.pin.Load(), Claims: claims}, true
 }
 
 // describeRoot returns "" for what is no service root.

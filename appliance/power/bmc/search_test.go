@@ -28,10 +28,14 @@ func TestOnlyABMCCountsAsAnAnswer(t *testing.T) {
 }
 
 func FuzzGreeting(f *testing.F) {
+	f.Add([]byte(`{"UUID":7,"Oem":{"Dell":{"ServiceTag":"A\nB"},"Hpe":{"Manager":[{"HostName":"ILOA1"}]}}}`))
 	f.Add([]byte(`{"RedfishVersion":"1.6.0","Vendor":"Acme","Product":"\u001b[2J"}`))
 	f.Add([]byte("\x06\x00\xff\x07\x00\x00\x00\x00\x00\x00\x00\x00\x00\x09\x81\x1c\x63\x20\x00\x38"))
 	f.Fuzz(func(t *testing.T, answer []byte) {
 		isCapabilities(answer)
+		if c := claimsOf(answer); strings.ContainsFunc(c.Serial+c.MAC+c.UUID, unicode.IsControl) {
+			t.Errorf("a host can have %q shown", c)
+		}
 		if says := describeRoot(answer); strings.ContainsFunc(says, unicode.IsControl) || len([]rune(says)) > maxWords {
 			t.Errorf("a host can have %q shown", says)
 		}

@@ -32,6 +32,8 @@ type Service struct {
 	Region string        // of new machines, unless another node finds them
 	NewID  func() string // for them
 
+	passwordDelay time.Duration // replaces the constant in tests
+
 	mu      sync.Mutex // guards open, and all that is in it
 	open    map[string]*discovery
 	stopped bool
@@ -44,6 +46,7 @@ type discovery struct {
 	from    *relay.Node // that scans and logs in
 	chosen  bool        // the admin has named its region
 	hosts   []host
+	hasList bool            // the hosts have been matched to a delivery list
 	adopt   fleet.AdoptBMCs // what BMCs shows
 	busy    bool            // a step is being written to the log
 

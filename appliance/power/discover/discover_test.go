@@ -3,6 +3,7 @@ package discover
 import (
 	"fmt"
 	"log/slog"
+	"math/bits"
 	"math/rand/v2"
 	"net/netip"
 	"slices"
@@ -24,16 +25,16 @@ const (
 	password = "hunter2"
 )
 
-// rig is a node, and a network on the loopback interface with a BMC at each of its two addresses.
+// rig is a node, and a network on the loopback interface with a BMC at each of its first addresses.
 type rig struct {
 	*Service
 	t       *testing.T
 	cluster *consensustest.Cluster
 	network netip.Prefix
-	bmcs    [2]*bmcsim.BMC
+	bmcs    []*bmcsim.BMC
 }
 
-func newRig(t *testing.T, first, second bmcsim.Config) *rig {
+func newRig(t *testing.T, configs ...bmcsim.Config) *rig {
 	t.Parallel()
 	r := &rig{t: t, cluster: consensustest.NewCluster(t, 1, nil)}
 	node := r.cluster.Nodes[r.cluster.Leader()]
@@ -42,13 +43,13 @@ func newRig(t *testing.T, first, second bmcsim.Config) *rig {
 		NewID: func() string { return fmt.Sprint("new-", ids.Add(1)) }}
 	t.Cleanup(func() { _ = r.Run(t.Context()) })
 	r.do(fleet.RaiseLevel{Level: fleet.Level})
-	r.network = netip.PrefixFrom(netip.AddrFrom4([4]byte{127, byte(1 + rand.N(250)), byte(rand.N(256)), byte(4 * rand.N(64))}), 30)
-	for i, config := range []bmcsim.Config{first, second} {
+	r.network = netip.PrefixFrom(netip.AddrFrom4([4]byte{127, byte(1 + rand.N(250)), byte(rand.N(256)), byte(4 * rand.N(64))}), 32-bits.Len(uint(len(configs)+1))).Masked()
+	for i, config := range configs {
 		config.Host, config.User = &bmcsim.IdleHost{}, "root"
 		if config.Password == "" {
 			config.Password = password
 		}
-		r.bmcs[i] = bmcsim.New(config)
+		r.bmcs = append(r.bmcs, bmcsim.New(config))
 		_, err := r.bmcs[i].Plug(t.Context(), r.addr(i), port, port)
 		r.check(err)
 	}

@@ -16,8 +16,8 @@ import (
 	"github.com/lpmos/lpmos/ui/api/types"
 )
 
-// maxLogins is how many hosts are read at once.
-const maxLogins = 16
+// maxLogins is how many hosts are visited at once. A password change mostly waits.
+const maxLogins = 48
 
 // visit is one login, and what came of it.
 type visit struct {
@@ -27,6 +27,14 @@ type visit struct {
 
 	survey bmc.Survey
 	err    error
+
+	dial            bmc.Dialer
+	sealed          people.Secret // the password, if it is stored for this BMC alone
+	oldPassword     string        // set once the new password has been tried
+	passwordChanged bool
+	inUse           bool // by a machine that has another address for it
+	ipmiEnabled     bool
+	ipmiErr         error
 }
 
 // LogIn begins the logins. The agreement is in the audit before the first of them.
@@ -44,6 +52,9 @@ func (s *Service) LogIn(ctx context.Context, id string, login types.BMCLogin) (t
 	if err != nil {
 		return types.BMCDiscovery{}, err
 	}
+	if err := s.checkChanges(login, visits); err != nil {
+		return types.BMCDiscovery{}, err
+	}
 	adopt := fleet.AdoptBMCs{RegionID: cmp.Or(d.Region, s.Region), Labels: login.Labels}
 	s.Power.Cluster.View(func(st *fleet.State) { err = s.chooseAccounts(st, d, login, visits, &adopt) })
 	if err != nil {
@@ -56,7 +67,8 @@ func (s *Service) LogIn(ctx context.Context, id string, login types.BMCLogin) (t
 		return types.BMCDiscovery{}, err
 	}
 	d.State, d.Done, d.Total, d.Labels = api.DiscoveryReading, 0, len(visits), login.Labels
-	s.working.Go(func() { s.read(d, visits, adopt) })
+	origin := fleet.OriginOf(ctx) // changes to BMCs are audited in the admin's name
+	s.working.Go(func() { s.read(fleet.WithOrigin(d.ctx, origin), d, login, visits, adopt) })
 	return d.view(), nil
 }
 
@@ -79,25 +91,54 @@ func (d *discovery) agreedHosts(addresses []string) (visits []*visit, err error)
 // of a BMC network is never replaced, because other BMCs depend on it.
 func (s *Service) chooseAccounts(st *fleet.State, d *discovery, login types.BMCLogin, visits []*visit, adopt *fleet.AdoptBMCs) error {
 	user := strings.TrimSpace(login.User)
+	around := networkAround(st, d.network)
+	if d.storesEachPassword(login) && around == nil {
+		adopt.Network = d.network // without credentials
+	}
+	if d.hasList {
+		return useListedAccounts(login, visits)
+	}
 	if login.Password == "" {
 		return s.useStoredAccounts(st, user, visits)
 	}
-	around := networkAround(st, d.network)
 	if around != nil {
 		user = cmp.Or(user, around.User)
 	}
 	if user == "" {
 		return invalid("user", "a username is required with the password")
 	}
+	for _, v := range visits {
+		v.user, v.password = user, login.Password
+	}
+	if d.storesEachPassword(login) {
+		return nil
+	}
 	adopt.User, adopt.Password = user, s.Power.Seal(login.Password)
 	if around == nil || awaitsAccount(around, d.network, user) {
 		adopt.Network = d.network
 	}
 	for _, v := range visits {
-		v.user, v.password = user, login.Password
 		n := st.BMCNetworkOf(v.place.At.Addr())
 		inNewNetwork := adopt.Network.IsValid() && n == around
 		v.ownAccount = !inNewNetwork && (n.User != user || s.unseal(n.Password) != login.Password)
+	}
+	return nil
+}
+
+// storesEachPassword reports whether the logins use factory passwords, which must not become a network's default.
+func (d *discovery) storesEachPassword(login types.BMCLogin) bool {
+	return d.hasList || login.NewPassword != ""
+}
+
+func useListedAccounts(login types.BMCLogin, visits []*visit) error {
+	if login.Password != "" {
+		return invalid("password", "a password cannot be combined with a delivery list")
+	}
+	for _, v := range visits {
+		if v.listed == nil {
+			return invalid("hosts", "%s must be excluded: it is already assigned to machine %s", v.Address, v.Machine)
+		}
+		v.user, v.password = v.listed.User, v.listed.Password
 	}
 	return nil
 }
@@ -128,7 +169,9 @@ func (s *Service) unseal(stored people.Secret) string {
 	return password
 }
 
-func (s *Service) read(d *discovery, visits []*visit, adopt fleet.AdoptBMCs) {
+func (s *Service) read(ctx context.Context, d *discovery, login types.BMCLogin, visits []*visit, adopt fleet.AdoptBMCs) {
+	work := setup{Service: s, login: login, at: site{s.Power.Relay.Topology(), d.from, d.chosen}}
+	s.Power.Cluster.View(func(st *fleet.State) { work.begun = begunChanges(st) })
 	var logins errgroup.Group
 	logins.SetLimit(maxLogins)
 	for _, v := range visits {
@@ -136,9 +179,10 @@ func (s *Service) read(d *discovery, visits []*visit, adopt fleet.AdoptBMCs) {
 			if d.ctx.Err() != nil {
 				return nil
 			}
-			t := v.place.Target()
-			t.User, t.Password, t.Pin = v.user, v.password, v.Pin
-			v.survey, v.err = s.Power.Survey(d.ctx, d.from, t)
+			v.err = s.Power.Visit(ctx, d.from, v.place, func(dial bmc.Dialer) error { return work.visit(ctx, v, dial) })
+			if d.storesEachPassword(login) {
+				v.sealed = s.Power.Seal(v.password)
+			}
 			s.mu.Lock()
 			defer s.mu.Unlock()
 			d.Done++

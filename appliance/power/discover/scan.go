@@ -21,6 +21,16 @@ const maxProbes = 4 * power.MaxAddresses
 type host struct {
 	types.DiscoveredHost
 	place bmc.Place
+
+	claims    bmc.Claims
+	macInUUID string
+	leasedTo  string // a MAC
+	listed    *entry // its row of the delivery list
+}
+
+func newHost(place bmc.Place, g bmc.Greeting) host {
+	return host{DiscoveredHost: types.DiscoveredHost{Address: place.String(), Says: g.Says, Pin: g.Pin},
+		place: place, claims: g.Claims, macInUUID: macInUUID(g.Claims.UUID), leasedTo: g.LeasedTo}
 }
 
 func byAddress(a, b host) int {
@@ -138,7 +148,7 @@ func (s *Service) sweep(d *discovery, path *relay.Path, probes []bmc.Place, oneE
 		}
 		if answers {
 			found = true
-			d.addHost(host{types.DiscoveredHost{Address: place.String(), Says: greeting.Says, Pin: greeting.Pin}, place}, oneEach)
+			d.addHost(newHost(place, greeting), oneEach)
 		}
 	})
 	return found

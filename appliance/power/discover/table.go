@@ -19,6 +19,7 @@ type row struct {
 	types.DiscoveredBMC
 	place bmc.Place
 	found fleet.FoundBMC
+	visit *visit
 }
 
 func (r *row) note(format string, args ...any) {
@@ -58,6 +59,7 @@ func makeTable(st *fleet.State, visits []*visit, adopt *fleet.AdoptBMCs, newID f
 			r.found.Route = at.routeTo(st.Machine(r.MachineID), r.place)
 			r.try(st, adopt)
 		}
+		r.noteSetup(r.visit)
 		table = append(table, r.DiscoveredBMC)
 	}
 	return table
@@ -65,12 +67,12 @@ func makeTable(st *fleet.State, visits []*visit, adopt *fleet.AdoptBMCs, newID f
 
 func (v *visit) rows() (rows []*row) {
 	if v.err != nil {
-		r := &row{DiscoveredBMC: types.DiscoveredBMC{Address: v.Address}}
+		r := &row{DiscoveredBMC: types.DiscoveredBMC{Address: v.Address}, visit: v}
 		r.leaveOut("%s", explain(v.err))
 		return []*row{r}
 	}
 	for _, system := range v.survey.Systems {
-		r, id := &row{place: v.place}, system.Identity()
+		r, id := &row{place: v.place, visit: v}, system.Identity()
 		r.place.System = system.Path
 		reading := fleet.PowerReading{State: fleet.PowerOff, Protocol: system.Protocol, Pin: system.Pin, Critical: system.Health == "Critical"}
 		if system.On {
@@ -78,6 +80,9 @@ func (v *visit) rows() (rows []*row) {
 		}
 		r.DiscoveredBMC = types.DiscoveredBMC{Address: r.place.String(), Model: id.Model, Serial: id.Serial(), UUID: id.UUID, MACs: id.MACs, Power: reading.State}
 		r.found = fleet.FoundBMC{Address: r.Address, Reading: reading, Identity: id, OwnAccount: v.ownAccount}
+		if v.sealed != "" {
+			r.found.User, r.found.Password = v.user, v.sealed
+		}
 		if v.survey.Incomplete {
 			r.note("some of this BMC's systems could not be read")
 		}
@@ -97,6 +102,8 @@ func explain(err error) string {
 		return "the connection to the BMC failed"
 	case e.Kind == bmc.KindCertificate:
 		return "the BMC certificate changed after the scan, so the password was not sent"
+	case bmc.NeedsNewPassword(err):
+		return "the BMC requires a change of its initial password; run lpmos bmc discover with --new-password-file"
 	case e.Kind == bmc.KindPassword:
 		return e.Text + "; only one login was attempted"
 	}

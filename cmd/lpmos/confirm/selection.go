@@ -127,18 +127,23 @@ func ConfirmCount(cmd *cobra.Command, n int, action string) error {
 
 // ConfirmCountWith is confirmCount for a command that takes the number in another flag.
 func ConfirmCountWith(cmd *cobra.Command, flag string, n int, action string) error {
+	return ConfirmCountOr(cmd, flag, n, action, "nothing was changed")
+}
+
+// ConfirmCountOr is ConfirmCountWith for a command that has already changed something. otherwise ends each error.
+func ConfirmCountOr(cmd *cobra.Command, flag string, n int, action, otherwise string) error {
 	want := strconv.Itoa(n)
 	switch given := cmd.Flag(flag); {
 	case given.Changed && given.Value.String() != want:
-		return &cli.ConflictError{Err: fmt.Errorf("this would %s, but --%s is %s; nothing was changed", action, flag, given.Value)}
+		return &cli.ConflictError{Err: fmt.Errorf("this would %s, but --%s is %s; %s", action, flag, given.Value, otherwise)}
 	case given.Changed || n == 0:
 		return nil
 	case !cli.IsTerminal(cmd.InOrStdin()):
-		return &cli.Hinted{Err: &cli.UsageError{Err: errors.New("cannot prompt for confirmation: standard input is not a terminal; nothing was changed")}, Hint: "use --" + flag + " " + want + " to " + action}
+		return &cli.Hinted{Err: &cli.UsageError{Err: errors.New("cannot prompt for confirmation: standard input is not a terminal; " + otherwise)}, Hint: "use --" + flag + " " + want + " to " + action}
 	}
 	answer, err := cli.PromptLine(cmd, "\nType "+want+" to "+action+": ")
 	if err == nil && answer != want {
-		err = fmt.Errorf("confirmation failed: expected %d; nothing was changed", n)
+		err = fmt.Errorf("confirmation failed: expected %d; %s", n, otherwise)
 	}
 	return err
 }

@@ -37,6 +37,8 @@ type discoverFlags struct {
 	except           []string
 	ask, all         bool
 	scanOnly, dryRun bool
+
+	factoryFlags
 }
 
 func discoverCommand(node *cli.Node) *cobra.Command {
@@ -46,12 +48,16 @@ func discoverCommand(node *cli.Node) *cobra.Command {
 			"  1.  Scans the network and lists the hosts that respond. No credentials are sent yet. A scan covers up to 4096 addresses, at 40 probes per second.\n" +
 			"  2.  Prompts for the BMC password, then sends it once to each of those hosts.\n" +
 			"  3.  Shows which machine each BMC belongs to. Nothing is saved until you confirm.\n\n" +
+			"For new servers, --passwords takes each BMC's password from the vendor's delivery list. --new-password-file and --enable-ipmi " +
+			"change the BMCs during step 2. If the command is interrupted, run it again with the same passwords.\n\n" +
 			"In scripts, confirm step 2 with --confirm-hosts and step 3 with --confirm. The exit code is 1 if\n" +
 			"any listed BMC is skipped.",
 		Example: "  # Scan without logging in\n" +
 			"  lpmos bmc discover 10.0.9.0/24 --scan-only\n" +
 			"  # Save the BMCs and label new machines\n" +
 			"  lpmos bmc discover 10.0.9.0/24 --user root --label rack=r7\n" +
+			"  # Replace the factory passwords, and enable IPMI for the console\n" +
+			"  lpmos bmc discover 10.0.9.0/24 --passwords delivery.csv --new-password-file pw --enable-ipmi\n" +
 			"  # In a script that expects exactly 40 BMCs\n" +
 			"  lpmos bmc discover 10.0.9.0/24 --user root --password-file pw --confirm-hosts 40 --confirm 40",
 		Args: cli.Exactly(1, "a network, such as 10.0.9.0/24"),
@@ -64,6 +70,7 @@ func discoverCommand(node *cli.Node) *cobra.Command {
 	flags.StringVar(&f.user, "user", "", "BMC user `name` (default: the BMC network's user)")
 	flags.StringVar(&f.file, "password-file", "", "read the password from the first line of this `file`")
 	flags.BoolVar(&f.ask, "ask-password", false, "prompt for the password even if the BMC network has a stored password")
+	f.register(cmd)
 	flags.StringArrayVar(&f.labels, "label", nil, "a label for new machines, as `KEY=VALUE`; may be repeated")
 	flags.StringSliceVar(&f.except, "except", nil, "do not send the password to these `addresses`")
 	flags.BoolVar(&f.all, "all", false, "also log in to BMCs that are already assigned to a machine")
@@ -71,7 +78,7 @@ func discoverCommand(node *cli.Node) *cobra.Command {
 	flags.IntSliceVar(&f.request.IPMIPorts, "ipmi-port", nil, "IPMI `ports` to try instead of 623; use 0 to skip IPMI")
 	flags.StringVar(&f.request.Region, "region", "", "scan from this `region`, if the network exists at several sites")
 	flags.BoolVar(&f.scanOnly, "scan-only", false, "list the hosts that respond, without sending a password")
-	flags.BoolVar(&f.dryRun, "dry-run", false, "log in and show the results without saving them")
+	flags.BoolVar(&f.dryRun, "dry-run", false, "log in and show the results without saving them or changing any BMC")
 	flags.Int("confirm-hosts", 0, "skip the prompt if the password would be sent to exactly this `number` of hosts")
 	confirm.ConfirmFlag(cmd, "BMCs to store")
 	cmd.MarkFlagsMutuallyExclusive("password-file", "ask-password")
@@ -104,17 +111,21 @@ func (f *discoverFlags) run(cmd *cobra.Command, node *cli.Node, c *client.Client
 	if err := f.checkExceptions(d.Hosts); err != nil {
 		return err
 	}
+	if d, err = f.matchList(cmd, c, d); err != nil {
+		return err
+	}
 	for _, h := range d.Hosts {
 		if f.whyNot(h) == "" {
 			login.Hosts = append(login.Hosts, h.Address)
 		}
 	}
 	if f.scanOnly || len(login.Hosts) == 0 {
-		return node.Print(cmd.OutOrStdout(), d, func(w io.Writer) {
+		err := node.Print(cmd.OutOrStdout(), d, func(w io.Writer) {
 			f.showHosts(w, d.Hosts)
 			cli.Row(w)
 			cli.Row(w, "no password was sent, and nothing was changed")
 		})
+		return cmp.Or(err, f.checkMatches(d))
 	}
 
 	// What a question is about goes where the question goes, so it stays visible when the result is piped.
@@ -128,10 +139,10 @@ func (f *discoverFlags) run(cmd *cobra.Command, node *cli.Node, c *client.Client
 		return err
 	}
 	if d, err = awaitDiscovery(cmd, c, d); err != nil {
-		return err
+		return f.interrupted(err)
 	}
-	if f.dryRun && d.Changes > 0 {
-		node.OfferCommand(cmd, "--confirm-hosts", strconv.Itoa(len(login.Hosts)), "--confirm", strconv.Itoa(d.Changes))
+	if changes := d.Changes + countFunc(d.BMCs, f.awaitsChange); f.dryRun && changes > 0 {
+		node.OfferCommand(cmd, "--confirm-hosts", strconv.Itoa(len(login.Hosts)), "--confirm", strconv.Itoa(changes))
 	}
 	return f.store(cmd, node, c, d)
 }
@@ -144,6 +155,9 @@ func (f *discoverFlags) loginFromFlags(cmd *cobra.Command) (login types.BMCLogin
 	}
 	if err := fleet.CheckLabels(login.Labels); err != nil {
 		return login, &cli.UsageError{Err: err}
+	}
+	if err := f.readFactoryFlags(cmd, &login); err != nil {
+		return login, err
 	}
 	if f.file != "" {
 		login.Password, err = peoplecmd.NewPassword(cmd, f.file, "BMC password")

@@ -57,6 +57,8 @@ func (f *discoverFlags) showHosts(w io.Writer, hosts []types.DiscoveredHost) {
 		logIn := "yes"
 		if why := f.whyNot(h); why != "" {
 			logIn = "no: " + why
+		} else if h.Line > 0 {
+			logIn = fmt.Sprintf("yes: line %d, by %s", h.Line, h.MatchedBy)
 		}
 		cli.Row(w, h.Address, h.Says, h.Pin[:min(len(h.Pin), 16)], logIn)
 	}
@@ -65,12 +67,13 @@ func (f *discoverFlags) showHosts(w io.Writer, hosts []types.DiscoveredHost) {
 // agree has the admin agree to the hosts: by typing the password for them, or else their number.
 func (f *discoverFlags) agree(cmd *cobra.Command, d types.BMCDiscovery, login *types.BMCLogin) error {
 	n, given := len(login.Hosts), cmd.Flag("confirm-hosts")
-	want, action := strconv.Itoa(n), "send the password to "+plain.Count(n, "host")
+	want, action := strconv.Itoa(n), f.loginAction("the password", n)
 	if given.Changed && given.Value.String() != want {
 		return &cli.ConflictError{Err: fmt.Errorf("this would %s, but --confirm-hosts is %s; no password was sent", action, given.Value)}
 	}
+	f.announceChanges(cmd.ErrOrStderr())
 	isStored := d.User != "" && cmp.Or(f.user, d.User) == d.User
-	if f.file == "" && (f.ask || !isStored) {
+	if f.file == "" && f.list == nil && (f.ask || !isStored) {
 		return askAccount(cmd, cmp.Or(f.user, d.User), login)
 	}
 	if given.Changed {
@@ -80,7 +83,7 @@ func (f *discoverFlags) agree(cmd *cobra.Command, d types.BMCDiscovery, login *t
 		return &cli.Hinted{Err: &cli.UsageError{Err: errors.New("standard input is not a terminal; no password was sent")}, Hint: "use --confirm-hosts " + want + " to " + action}
 	}
 	if f.file == "" {
-		action = "send the stored password for " + strings.Map(cli.Harmless, d.User) + " to " + plain.Count(n, "host")
+		action = f.loginAction("the stored password for "+strings.Map(cli.Harmless, d.User), n)
 	}
 	answer, err := cli.PromptLine(cmd, "\nType "+want+" to "+action+": ")
 	if err == nil && answer != want {

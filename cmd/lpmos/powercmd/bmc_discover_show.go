@@ -22,24 +22,24 @@ import (
 func (f *discoverFlags) store(cmd *cobra.Command, node *cli.Node, c *client.Client, d types.BMCDiscovery) error {
 	if f.dryRun || d.Changes == 0 {
 		err := node.Print(cmd.OutOrStdout(), d, func(w io.Writer) {
-			showDiscovered(w, d)
-			cli.Row(w, "nothing was changed")
+			f.showDiscovered(w, d)
+			cli.Row(w, f.unsaved())
 		})
-		return cmp.Or(err, leftOutBMCs(d))
+		return cmp.Or(err, f.checkResults(d))
 	}
-	if err := cli.Table(cmd.ErrOrStderr(), func(w io.Writer) { showDiscovered(w, d) }); err != nil {
+	if err := cli.Table(cmd.ErrOrStderr(), func(w io.Writer) { f.showDiscovered(w, d) }); err != nil {
 		return err
 	}
 	summary := plain.Count(d.Changes, "BMC")
 	if added := countAction(d, api.BMCIsNew); added > 0 {
 		summary += " and " + plain.Count(added, "new machine")
 	}
-	if err := confirm.ConfirmCount(cmd, d.Changes, "store "+summary); err != nil {
+	if err := confirm.ConfirmCountOr(cmd, "confirm", d.Changes, "store "+summary, f.unsaved()); err != nil {
 		return err
 	}
 	d, err := c.ConfirmDiscovery(cmd.Context(), d.ID, d.Changes)
 	if err != nil {
-		return err
+		return f.interrupted(err)
 	}
 	err = node.Print(cmd.OutOrStdout(), d, func(w io.Writer) {
 		cli.Row(w, "stored "+summary)
@@ -48,7 +48,7 @@ func (f *discoverFlags) store(cmd *cobra.Command, node *cli.Node, c *client.Clie
 			cli.Row(w, "to power them on and check them first: lpmos machine check --select "+selectionOf(d.Labels)+" --restart")
 		}
 	})
-	return cmp.Or(err, leftOutBMCs(d))
+	return cmp.Or(err, f.checkResults(d))
 }
 
 // selectionOf is a filter for new machines that needs no quotes in a shell.
@@ -61,7 +61,7 @@ func selectionOf(labels map[string]string) string {
 	return "state=declared"
 }
 
-func showDiscovered(w io.Writer, d types.BMCDiscovery) {
+func (f *discoverFlags) showDiscovered(w io.Writer, d types.BMCDiscovery) {
 	cli.Row(w)
 	cli.Header(w, "BMC", "MODEL", "SERIAL", "MACS", "POWER", "MACHINE", "NOTE")
 	for _, b := range d.BMCs {
@@ -78,10 +78,16 @@ func showDiscovered(w io.Writer, d types.BMCDiscovery) {
 		case api.BMCLeftOut:
 			machine = "LEFT OUT"
 		}
+		if f.awaitsChange(b) {
+			machine = ""
+			b.Note = "the login works; the BMC shows its server only after the password change"
+		}
 		cli.Row(w, b.Address, b.Model, b.Serial, macs, b.Power, machine, b.Note)
 	}
 	cli.Row(w)
-	if d.AddsNetwork {
+	if d.AddsNetwork && (f.list != nil || f.newPasswordFile != "") {
+		cli.Row(w, d.Network+" will be added as a BMC network without default credentials.")
+	} else if d.AddsNetwork {
 		cli.Row(w, d.Network+" will be added as a BMC network with these credentials.")
 	}
 	if len(d.Labels) > 0 && countAction(d, api.BMCIsNew) > 0 {
@@ -89,18 +95,31 @@ func showDiscovered(w io.Writer, d types.BMCDiscovery) {
 	}
 }
 
-func countAction(d types.BMCDiscovery, action string) (n int) {
-	for _, b := range d.BMCs {
-		if b.Action == action {
+func countAction(d types.BMCDiscovery, action string) int {
+	return countFunc(d.BMCs, func(b types.DiscoveredBMC) bool { return b.Action == action })
+}
+
+func countFunc[T any](all []T, matches func(T) bool) (n int) {
+	for _, one := range all {
+		if matches(one) {
 			n++
 		}
 	}
 	return n
 }
 
-func leftOutBMCs(d types.BMCDiscovery) error {
-	if n := countAction(d, api.BMCLeftOut); n > 0 {
-		return &cli.Hinted{Err: fmt.Errorf("skipped %d of %s", n, plain.Count(len(d.BMCs), "BMC")), Hint: "see the table for details; for BMCs with a different password, run this command again with --ask-password"}
+// checkResults fails the command unless all that it was asked for has been done.
+func (f *discoverFlags) checkResults(d types.BMCDiscovery) error {
+	total := plain.Count(len(d.BMCs), "BMC")
+	if n := countAction(d, api.BMCLeftOut) - countFunc(d.BMCs, f.awaitsChange); n > 0 {
+		hint := "for BMCs with a different password, run this command again with --ask-password, or with --passwords and a delivery list"
+		if f.list != nil || f.newPasswordFile != "" {
+			hint = "fix the cause before you run this command again, because many BMCs lock the account after three failed logins"
+		}
+		return &cli.Hinted{Err: fmt.Errorf("skipped %d of %s", n, total), Hint: "see the table for details; " + hint}
 	}
-	return nil
+	if n := countFunc(d.BMCs, func(b types.DiscoveredBMC) bool { return b.IPMIFailed }); n > 0 {
+		return &cli.Hinted{Err: fmt.Errorf("IPMI was not enabled on %d of %s", n, total), Hint: "see the table for details, then run lpmos machine bmc MACHINE --enable-ipmi"}
+	}
+	return f.checkMatches(d)
 }

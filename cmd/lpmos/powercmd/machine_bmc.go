@@ -54,6 +54,8 @@ func MachineBMC(node *cli.Node) *cobra.Command {
   lpmos machine bmc --select rack=r7 --use-reported
   # Create accounts on BMCs whose passwords you do not have
   lpmos machine bmc --select rack=r7 --create-account
+  # Enable IPMI through Redfish, for the console
+  lpmos machine bmc web-3 --enable-ipmi
   # Trust new BMC certificates after a firmware update
   lpmos machine bmc --select rack=r7 --trust-certificates`,
 		Args: o.check,
@@ -63,6 +65,9 @@ func MachineBMC(node *cli.Node) *cobra.Command {
 			}
 			if len(args) == 0 {
 				return o.runSelected(cmd, node, c)
+			}
+			if o.account.enableIPMI {
+				return enableIPMI(cmd, node, c, args[0])
 			}
 			return o.runOne(cmd, node, c, args)
 		})}
@@ -92,6 +97,8 @@ func (o *bmcOptions) check(cmd *cobra.Command, args []string) error {
 		return &cli.UsageError{Err: errors.New("--trust and --delete cannot be combined with --select; to trust multiple certificates, use --trust-certificates")}
 	case o.confirm && len(args) == 2:
 		return &cli.UsageError{Err: errors.New("specify either an address or --use-reported (--confirm), not both")}
+	case o.account.onlyEnablesIPMI() && (o.delete || o.trustCertificates || o.noWait || o.changes(cmd, args)):
+		return &cli.UsageError{Err: errors.New("--enable-ipmi cannot be combined with --no-wait or other changes, except with --create-account")}
 	case o.delete && o.changes(cmd, args):
 		return &cli.UsageError{Err: errors.New("--delete cannot be combined with new settings")}
 	}
@@ -210,6 +217,9 @@ func (o *bmcOptions) runSelected(cmd *cobra.Command, node *cli.Node, c *client.C
 	all, err := confirm.Matching(cmd, c, o.filter)
 	if err != nil {
 		return err
+	}
+	if o.account.enableIPMI {
+		return enableIPMIOnAll(cmd, node, c, all)
 	}
 	if o.trustCertificates {
 		return o.trustSelected(cmd, node, c, all)

@@ -21,13 +21,12 @@ type accountFlags struct{ create, enableIPMI bool }
 
 func (f *accountFlags) register(cmd *cobra.Command) {
 	cmd.Flags().BoolVar(&f.create, "create-account", false, "create a BMC account through the machine's agent, and use the reported BMC address; prompts for confirmation unless ADDRESS matches the reported address")
-	cmd.Flags().BoolVar(&f.enableIPMI, "enable-ipmi", false, "with --create-account: enable IPMI over LAN if it is disabled")
+	cmd.Flags().BoolVar(&f.enableIPMI, "enable-ipmi", false, "enable IPMI over LAN through Redfish or, with --create-account, through the agent; this exposes BMC passwords to offline cracking")
 }
 
+func (f *accountFlags) onlyEnablesIPMI() bool { return f.enableIPMI && !f.create }
+
 func (f *accountFlags) check(cmd *cobra.Command) error {
-	if f.enableIPMI && !f.create {
-		return &cli.UsageError{Err: errors.New("--enable-ipmi requires --create-account")}
-	}
 	for _, other := range []string{"use-reported", "confirm", "trust", "trust-certificates", "delete", "user", "password-file", "ask-password", "no-password"} {
 		if f.create && cmd.Flags().Changed(other) {
 			return &cli.UsageError{Err: fmt.Errorf("--create-account cannot be combined with --%s", other)}
@@ -138,7 +137,7 @@ func reviewAccounts(cmd *cobra.Command, action types.MachinesAction, planned []t
 	cli.Row(w, "characters. Its random password is stored only in this cluster. No other account is changed.")
 	cli.Row(w, "LPMOS will use the new account over IPMI instead of any existing credentials for that BMC.")
 	if action.EnableIPMI {
-		cli.Row(w, "IPMI over LAN will be ENABLED if it is disabled. This also affects the other accounts on the BMC.")
+		warnOfIPMI(w)
 	}
 	if !cli.IsTerminal(cmd.InOrStdin()) {
 		return &cli.Hinted{Err: &cli.UsageError{Err: errors.New("standard input is not a terminal; nothing was changed")}, Hint: "specify the address: lpmos machine bmc MACHINE ADDRESS --create-account"}

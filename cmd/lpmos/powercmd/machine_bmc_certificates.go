@@ -22,14 +22,14 @@ type certificateFlags struct{ trustCertificates bool }
 func (f *certificateFlags) registerCertificates(cmd *cobra.Command) {
 	cmd.Flags().BoolVar(&f.trustCertificates, "trust-certificates", false, "with --select: show changed BMC certificates and prompt to trust them")
 	// On this command, --confirm is taken.
-	cmd.Flags().Int("count", 0, "with --trust-certificates: skip the prompt if exactly this `number` of certificates changed")
+	cmd.Flags().Int("count", 0, "with --trust-certificates or --enable-ipmi: skip the prompt if it is about exactly this `number` of BMCs")
 }
 
 func (o *bmcOptions) checkCertificateFlags(cmd *cobra.Command, args []string) error {
 	given := cmd.Flags().Changed
 	switch {
-	case !o.trustCertificates && given("count"):
-		return &cli.UsageError{Err: errors.New("--count requires --trust-certificates")}
+	case !o.trustCertificates && !o.account.onlyEnablesIPMI() && given("count"):
+		return &cli.UsageError{Err: errors.New("--count requires --trust-certificates, or --enable-ipmi without --create-account")}
 	case !o.trustCertificates:
 		return nil
 	case o.confirm:

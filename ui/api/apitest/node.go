@@ -88,6 +88,8 @@ func (bmcs) DriverOf(address string) types.PowerDriver {
 	return types.PowerDriver{Off: true, Light: true, Console: true}
 }
 
+func (bmcs) EnableIPMI(context.Context, string) (bool, error) { return false, nil }
+
 func (bmcs) HostOf(address string) string { return strings.TrimPrefix(address, "redfish://") }
 
 func (b bmcs) Matches(stored people.Secret, password string) bool { return stored == b.Seal(password) }

@@ -31,3 +31,14 @@ func (c *Client) ConfirmDiscovery(ctx context.Context, id string, changes int) (
 func (c *Client) EndDiscovery(ctx context.Context, id string) error {
 	return c.request(ctx, http.MethodDelete, segment("bmc-discoveries", id), nil, nil, nil)
 }
+
+// MatchBMCPasswords assigns the rows of a delivery list to the hosts of a finished scan. LogInToDiscovered then
+// sends each host its own password.
+func (c *Client) MatchBMCPasswords(ctx context.Context, id string, list []types.BMCPassword) (types.BMCDiscovery, error) {
+	return call[types.BMCDiscovery](ctx, c, http.MethodPost, segment("bmc-discoveries", id, "passwords"), nil, types.BMCPasswords{Passwords: list})
+}
+
+// EnableIPMI enables IPMI over LAN on a machine's Redfish BMC, which exposes its passwords to offline cracking.
+func (c *Client) EnableIPMI(ctx context.Context, machineID string) (types.IPMIResult, error) {
+	return call[types.IPMIResult](ctx, c, http.MethodPost, segment("machines", machineID, "bmc", "enable-ipmi"), nil, nil)
+}

@@ -21,11 +21,12 @@ type BMCDiscovery struct {
 	Region  string `json:"region,omitempty" doc:"Region of the scanning node, which is assigned to new machines"`
 	Problem string `json:"problem,omitempty" doc:"Why the scan is incomplete"`
 
-	Hosts []DiscoveredHost `json:"hosts"`
+	Hosts          []DiscoveredHost `json:"hosts"`
+	UnmatchedLines []int            `json:"unmatched_lines,omitempty" doc:"Lines of the delivery list that match no host"`
 
 	BMCs        []DiscoveredBMC   `json:"bmcs"`
 	Changes     int               `json:"changes" doc:"Number of BMCs that will be saved on confirmation"`
-	AddsNetwork bool              `json:"adds_network,omitempty" doc:"Whether confirming also saves the BMC network and its credentials"`
+	AddsNetwork bool              `json:"adds_network,omitempty" doc:"Whether confirming also saves the BMC network. The credentials become its defaults, unless there is a delivery list or a new password"`
 	Labels      map[string]string `json:"labels,omitempty" doc:"Labels to apply to new machines"`
 }
 
@@ -36,6 +37,10 @@ type DiscoveredHost struct {
 	Pin     string `json:"pin,omitempty" doc:"Certificate fingerprint. The password is only sent to a host with this certificate"`
 	Machine string `json:"machine,omitempty" doc:"Machine that already uses this BMC"`
 	Problem string `json:"problem,omitempty" doc:"Why the password cannot be sent to this host"`
+
+	Line      int    `json:"line,omitempty" doc:"Line of the delivery list with this host's password"`
+	MatchedBy string `json:"matched_by,omitempty" doc:"Identifier that matches that line (unverified)"`
+	Ambiguous bool   `json:"ambiguous,omitempty" doc:"Whether the host matches conflicting lines, or the same line as another host"`
 }
 
 // DiscoveredBMC is a system behind a host, or a host whose login has failed.
@@ -51,6 +56,11 @@ type DiscoveredBMC struct {
 	MachineID string `json:"machine_id,omitempty"`
 	Machine   string `json:"machine,omitempty" doc:"Machine name"`
 	Note      string `json:"note,omitempty" doc:"Why the BMC is skipped, or other information"`
+
+	NeedsNewPassword bool `json:"needs_new_password,omitempty" doc:"Whether the BMC cannot be read until its initial password is changed"`
+	PasswordChanged  bool `json:"password_changed,omitempty" doc:"Whether the password was changed, and a login with the new password succeeded"`
+	IPMIEnabled      bool `json:"ipmi_enabled,omitempty" doc:"Whether this discovery enabled IPMI"`
+	IPMIFailed       bool `json:"ipmi_failed,omitempty" doc:"Whether enabling IPMI failed. The note has the reason"`
 }
 
 // BMCLogin is an admin's agreement that a password goes to these hosts.
@@ -59,9 +69,35 @@ type BMCLogin struct {
 	User     string            `json:"user,omitempty" maxLength:"256" doc:"BMC username. Defaults to the BMC network's username"`
 	Password string            `json:"password,omitempty" maxLength:"256" doc:"BMC password (write-only). Defaults to the BMC network's password"`
 	Labels   map[string]string `json:"labels,omitempty" doc:"Labels to apply to new machines"`
+
+	NewPassword string `json:"new_password,omitempty" maxLength:"256" doc:"Password to set on each BMC right after the login, before the results are confirmed (write-only)"`
+	EnableIPMI  bool   `json:"enable_ipmi,omitempty" doc:"Enable IPMI over LAN right after the login. This exposes BMC passwords to offline cracking"`
+	DryRun      bool   `json:"dry_run,omitempty" doc:"Log in without changing any BMC"`
 }
 
 // BMCConfirmation is the body of POST /bmc-discoveries/{id}/confirm.
 type BMCConfirmation struct {
 	Changes int `json:"changes" minimum:"0" doc:"Number of BMCs to save, sent as confirmation. Nothing is saved unless it matches the changes field of the discovery"`
+}
+
+// BMCPasswords is the body of POST /bmc-discoveries/{id}/passwords.
+type BMCPasswords struct {
+	Passwords []BMCPassword `json:"passwords" minItems:"1" maxItems:"4096" doc:"Rows of the delivery list. They are kept in memory until the discovery ends"`
+}
+
+// BMCPassword is a row of a delivery list. One of its IDs has to match a host.
+type BMCPassword struct {
+	Line      int      `json:"line,omitempty" minimum:"0" doc:"Number by which results refer to the row. Defaults to its position, counted from 1"`
+	Serial    string   `json:"serial,omitempty" maxLength:"256" doc:"Serial number or service tag of the server"`
+	BMCMAC    string   `json:"bmc_mac,omitempty" maxLength:"64" doc:"MAC address of the BMC"`
+	OtherMACs []string `json:"other_macs,omitempty" maxItems:"256" doc:"MAC addresses that may belong to the BMC or the server. They are not compared with DHCP leases"`
+	UUID      string   `json:"uuid,omitempty" maxLength:"256" doc:"UUID of the server"`
+	Address   string   `json:"address,omitempty" maxLength:"256" doc:"IP address of the BMC, with an optional port"`
+	User      string   `json:"user" maxLength:"256" doc:"BMC username"`
+	Password  string   `json:"password" maxLength:"256" doc:"BMC password (write-only)"`
+}
+
+// IPMIResult is the result of POST /machines/{id}/bmc/enable-ipmi.
+type IPMIResult struct {
+	Changed bool `json:"changed" doc:"False if IPMI was already enabled"`
 }
