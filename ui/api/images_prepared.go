@@ -9,7 +9,10 @@ import (
 
 // withoutPreparedCopies keeps the results of install --prepare from making a short or omitted image name ambiguous.
 func withoutPreparedCopies(all []*fleet.Image) []*fleet.Image {
-	return slices.DeleteFunc(slices.Clone(all), func(img *fleet.Image) bool { return settings.CopyFlags(img.Name) != nil })
+	return slices.DeleteFunc(slices.Clone(all), func(img *fleet.Image) bool {
+		isSource := func(other *fleet.Image) bool { return settings.IsCopyOf(img.Name, other.Name) }
+		return settings.CopyFlags(img.Name) != nil && slices.ContainsFunc(all, isSource)
+	})
 }
 
 // sourceImage returns the name of the stored image that a prepared copy was made from, or else the name itself.

@@ -72,7 +72,11 @@ func PrepareCopy(ctx context.Context, c *client.Client, notes io.Writer, source 
 	if err != nil {
 		return fmt.Errorf("cannot create a working directory: %w", err)
 	}
-	defer func() { _ = os.RemoveAll(work) }()
+	defer func() {
+		if os.RemoveAll(work) != nil { // a killed child leaves root's files
+			cli.Row(notes, "warning: cannot remove "+work+"; delete it as root")
+		}
+	}()
 	input := filepath.Join(work, source.Name+".raw")
 	output := filepath.Join(work, name+".raw")
 	remote, err := images.OpenRemote(source.Digest, func(path string) (io.ReadCloser, error) { return c.ImageData(ctx, path) })
@@ -89,6 +93,11 @@ func PrepareCopy(ctx context.Context, c *client.Client, notes io.Writer, source 
 	err = runChild(ctx, notes, job, slices.Concat([]string{input, "--output", output}, flags)...)
 	if err != nil {
 		return err
+	}
+	// Another run may have finished first. Replacing its result would revoke the approvals for it.
+	other, err := findImage(ctx, c, name)
+	if err == nil && other.Copies != nil && len(other.Copies.Complete) > 0 {
+		return nil
 	}
 	_ = os.Remove(input) // the node may need the space
 	var p preparing

@@ -92,7 +92,7 @@ func installing(node *cli.Node, reinstall bool, cmd *cobra.Command) *cobra.Comma
 		if err != nil {
 			return err
 		}
-		prepare := &preparer{node: node, cmd: cmd, client: c, enabled: prepares, dryRun: flags.dryRun}
+		prepare := &preparer{node: node, cmd: cmd, client: c, enabled: prepares, dryRun: flags.dryRun, eraseData: flags.eraseData}
 		if err := prepare.checkUser(); err != nil {
 			return err
 		}
@@ -140,7 +140,6 @@ func installing(node *cli.Node, reinstall bool, cmd *cobra.Command) *cobra.Comma
 			if wouldPrepare || (err != nil && prepares) {
 				return err
 			}
-			named = req.Settings.Image
 		}
 		if err == nil && patience > 0 && flags.restart && !flags.dryRun {
 			err = powerOnDeclared(cmd, c, review.Machines)

@@ -25,12 +25,13 @@ type preparer struct {
 	cmd    *cobra.Command
 	client *client.Client
 
-	enabled, dryRun bool
-	hostChecked     bool
-	advice          string // replaces the node's advice to prepare the image, if it is set
+	enabled, dryRun, eraseData bool
+
+	hostChecked bool
+	advice      string // replaces the node's advice to prepare the image, if it is set
 }
 
-const askAnAdmin = "to prepare the image and install it, have an admin run this on Linux"
+const askAnAdmin = "to prepare the image and review the install again, have an admin run this on Linux"
 
 // checkUser refuses --prepare for a user or an OS that cannot use it.
 func (p *preparer) checkUser() error {
@@ -65,12 +66,10 @@ func (p *preparer) checkHost(arch string) error {
 // provide takes the response to req, and points req at a prepared copy if the machines need one. It returns the review
 // of that copy. A dry run is done if the copy does not exist yet.
 func (p *preparer) provide(req *types.BatchRequest, review types.Review, failure error) (_ types.Review, done bool, _ error) {
-	ctx := p.cmd.Context()
-	if failure != nil && len(cli.FailureOf(failure).PrepareFlags) == 0 {
+	if !p.enabled || (failure != nil && len(cli.FailureOf(failure).PrepareFlags) == 0) {
 		return review, false, failure
 	}
-	// An older node names one obstacle at a time. Each round adds a flag, so there are at most three.
-	for p.enabled {
+	for range 3 { // an older node names one flag at a time
 		source, flags, err := p.neededCopy(*req, review, failure)
 		if err != nil {
 			return types.Review{}, false, err
@@ -79,36 +78,47 @@ func (p *preparer) provide(req *types.BatchRequest, review types.Review, failure
 		if len(flags) == 0 || name == req.Settings.Image {
 			break
 		}
-		_, exists, err := cachedImage(ctx, p.client, name)
-		what := fmt.Sprintf("image %s with %s as %s", source.Name, strings.Join(flags, " "), name)
+		_, exists, err := cachedImage(p.cmd.Context(), p.client, name)
 		switch {
 		case err != nil:
-		case exists:
-			if !p.node.JSON {
-				cli.Row(p.cmd.ErrOrStderr(), "using the prepared image "+name)
-			}
-		default:
-			err = p.checkHost(source.Arch)
-			if err != nil {
-				break
-			}
-			if p.dryRun {
-				p.node.OfferCommand(p.cmd) // no disk was shown, so it has to ask
-				result := map[string]any{"image": name, "source": source.Name, "prepare_flags": flags}
-				return review, true, p.node.Print(p.cmd.OutOrStdout(), result, func(w io.Writer) {
-					cli.Row(w, "dry run: this would prepare "+what+", then show the review")
-				})
-			}
-			cli.Row(p.cmd.ErrOrStderr(), "preparing "+what)
-			err = imagecmd.PrepareCopy(ctx, p.client, p.cmd.ErrOrStderr(), source, name, flags)
+		case !exists && p.allLackEraseData(rowsOf(review, failure)):
+			p.enabled = false // show the refusal now, and not after minutes of work
+			return review, false, failure
+		case !exists:
+			err = p.makeCopy(source, name, flags)
+			done = p.dryRun
+		case !p.node.JSON:
+			cli.Row(p.cmd.ErrOrStderr(), "using the prepared image "+name)
 		}
-		if err != nil {
-			return types.Review{}, false, err
+		if err != nil || done {
+			return types.Review{}, done, err
 		}
 		req.Settings.Image = name
-		review, failure = planWithBMCs(ctx, p.client, *req)
+		review, failure = planWithBMCs(p.cmd.Context(), p.client, *req)
 	}
 	return review, false, failure
+}
+
+func (p *preparer) allLackEraseData(rows []types.ReviewRow) bool {
+	mayBeBlank := func(row types.ReviewRow) bool { return !row.HasData && row.Args["has_data"] == "" }
+	return !p.eraseData && !slices.ContainsFunc(rows, mayBeBlank)
+}
+
+// makeCopy only says what it would do in a dry run.
+func (p *preparer) makeCopy(source types.Image, name string, flags []string) error {
+	if err := p.checkHost(source.Arch); err != nil {
+		return err
+	}
+	what := fmt.Sprintf("image %s with %s as %s", source.Name, strings.Join(flags, " "), name)
+	if p.dryRun {
+		p.node.OfferCommand(p.cmd) // no disk was shown, so it has to ask
+		result := map[string]any{"image": name, "source": source.Name, "prepare_flags": flags}
+		return p.node.Print(p.cmd.OutOrStdout(), result, func(w io.Writer) {
+			cli.Row(w, "dry run: this would prepare "+what+", then show the review")
+		})
+	}
+	cli.Row(p.cmd.ErrOrStderr(), "preparing "+what)
+	return imagecmd.PrepareCopy(p.cmd.Context(), p.client, p.cmd.ErrOrStderr(), source, name, flags)
 }
 
 // neededCopy returns the image to prepare and all flags for it. There are no flags if the images can stay as they are.
@@ -152,7 +162,15 @@ func (p *preparer) neededCopy(req types.BatchRequest, review types.Review, failu
 		return source, nil, &cli.UsageError{Err: errors.New("--prepare handles one image at a time, but these machines " +
 			"use different images or cannot all be installed; select only machines that share an image, or specify --image")}
 	}
-	return source, settings.AutomaticFlags(slices.Concat(needed, applied)), nil
+	flags = slices.Concat(needed, applied)
+	isStored := func(flags ...string) bool {
+		name := settings.CopyName(source.Name, source.Digest, flags)
+		return slices.ContainsFunc(all, func(img types.Image) bool { return img.Name == name })
+	}
+	if !isStored(flags...) && isStored(append(flags, "--for-metal")...) { // more drivers do no harm
+		flags = append(flags, "--for-metal")
+	}
+	return source, settings.AutomaticFlags(flags), nil
 }
 
 func mayLackDrivers(img types.Image) bool {

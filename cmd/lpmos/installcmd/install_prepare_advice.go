@@ -26,7 +26,7 @@ func (p *preparer) recommend(review *types.Review, failure error, added ...strin
 		image = cmp.Or(image, row.Image, row.Args["image"])
 	}
 	automatic := settings.AutomaticFlags(flags)
-	purpose := "to prepare the image and install it"
+	purpose := "to prepare the image and review the install again"
 	var commands [][]string
 	switch {
 	case len(automatic) > 0 && !p.enabled:
@@ -35,6 +35,9 @@ func (p *preparer) recommend(review *types.Review, failure error, added ...strin
 		who, _ := p.client.WhoAmI(p.cmd.Context()) // only the wording depends on it
 		if cli.ClientOnly || who.Role != people.Admin {
 			purpose = askAnAdmin
+		}
+		if p.allLackEraseData(rowsOf(*review, failure)) {
+			purpose += " (also add --erase-data if the disks may be erased)"
 		}
 	case len(flags) > 0 && p.node.Standalone: // only the user can choose a package
 		commands = p.commandsWithoutNode(image, flags)

@@ -154,7 +154,7 @@ class ReviewDialog {
 
   /** @param {import('../review/prepare.js').Row[]} rows */
   offerPrepare(rows) {
-    const advice = prepareAdvice(rows, this.subject.install?.());
+    const advice = prepareAdvice(rows, this.app.store.images, this.subject.install?.());
     this.advice = advice;
     keep(this.prepare, [advice], () => advice && prepareNote(advice));
   }

@@ -20,30 +20,40 @@ function installCommand({ machines, reinstall, preset, settings: { ssh_keys: key
   const words = [reinstall ? 'sudo lpmos reinstall' : 'sudo lpmos install', ...machines.map(quote)];
   if (preset) words.push('--preset', quote(preset));
   for (const [name, value] of Object.entries(settings)) {
-    if (!value) continue;
+    if (!value || value.length === 0) continue;
     if (!simpleSettings.includes(name)) return '';
     words.push(`--${flagName(name)}`, ...value === true ? [] : [quote(value)]);
   }
   if (without.length) words.push('--without', without.map(flagName).join(','));
   if (keys?.length) {
-    words.unshift(`printf '%s\\n' ${keys.map(quote).join(' ')} >lpmos-keys.pub &&`);
-    words.push('--ssh-keys lpmos-keys.pub');
+    words.unshift(`keys=$(mktemp) && printf '%s\\n' ${keys.map(quote).join(' ')} >"$keys" &&`);
+    words.push('--ssh-keys "$keys"');
   }
   if (hasData) words.push('--erase-data');
   return [...words, '--restart --prepare --wait'].join(' ');
 }
 
-/** @param {Row[]} rows @param {Install} [install] absent if the tasks exist already @returns {[string, string]|undefined} */
-export function prepareAdvice(rows, install) {
+/**
+ * @param {Row[]} rows @param {Map<string, {digest: string}>} stored the images
+ * @param {Install} [install] absent if one command cannot do it @returns {[string, string]|undefined}
+ */
+export function prepareAdvice(rows, stored, install) {
   const needy = rows.filter((row) => row.prepare_flags?.length);
   const images = new Set(needy.map((row) => row.image ?? row.args?.image ?? ''));
   const flags = new Set(needy.flatMap((row) => row.prepare_flags ?? []));
   if (images.size !== 1 || flags.has('--package NAME')) return undefined; // each message keeps its own advice
   const line = install && installCommand(install, rows.some((row) => row.has_data || row.args?.has_data));
-  if (line) return ['To install a prepared copy of the image, an admin can run this on a node. It shows the review again.', line];
-  return ['To prepare the image, an admin can run this on a node. This review then updates.',
-    `sudo lpmos image prepare ${quote([...images][0])} ${[...flags].sort().join(' ')}`];
+  if (line) {
+    const where = install.machines.length > 1 ? ` on all ${install.machines.length} machines` : '';
+    return [`To install a prepared copy of the image${where}, an admin can run this on a node. It asks before it erases or reboots anything.`, line];
+  }
+  // The copy gets the name that --prepare would give it (settings.CopyName), so that reinstalls keep it.
+  const [image] = images, ordered = ['--for-metal', '--mirror', '--data'].filter((flag) => flags.has(flag));
+  const copy = [image.slice(0, 37), ordered.map((flag) => flag.split('-').at(-1)).join('-'), stored.get(image)?.digest.slice(0, 8)].join('.');
+  if (stored.has(copy)) return [`Install the prepared image ${copy} instead.`, ''];
+  return [`An admin can run this on a node to prepare a copy of the image. Then install ${copy} instead.`,
+    `sudo lpmos image prepare ${quote(image)} ${ordered.join(' ')} --as ${quote(copy)}`];
 }
 
 /** @param {[string, string]} advice */
-export const prepareNote = ([text, line]) => h('p.note.info', { id: 'prepare' }, text, ' ', command(line));
+export const prepareNote = ([text, line]) => h('p.note.info', { id: 'prepare' }, text, ' ', line && command(line));

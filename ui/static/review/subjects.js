@@ -60,7 +60,7 @@ export async function selection(store, ids, erases, on) {
     install() {
       const all = known().flatMap((id) => machine ?? store.machines.get(id) ?? []);
       const reinstall = all.some(hasOwnSettings), request = settings?.request();
-      if (!request || (reinstall && !all.every((m) => m.installed)) || (machine?.disk && request.settings.disk)) return undefined;
+      if (!request || roll?.read() || (reinstall && !all.every((m) => m.installed)) || (machine?.disk && request.settings.disk)) return undefined;
       return { ...request, reinstall, machines: all.map((m) => m.name) };
     },
     async load() {
