@@ -125,6 +125,8 @@ func TestEveryRouteTakesItsMethodsAlone(t *testing.T) {
 		"/api/v1/presets":                            "GET HEAD",
 		"/api/v1/presets/none":                       "GET HEAD PUT DELETE",
 		"/api/v1/bmc-discoveries":                    "POST",
+		"/api/v1/bios-comparisons":                   "POST",
+		"/api/v1/machines/none/bios":                 "GET HEAD POST",
 		"/api/v1/bmc-discoveries/none":               "GET HEAD DELETE",
 		"/api/v1/bmc-discoveries/none/passwords":     "POST",
 		"/api/v1/machines/none/bmc/enable-ipmi":      "POST",

@@ -28,7 +28,7 @@ func (p *plan) isNoOp() bool { return len(p.Names(types.BIOSUnchanged)) == len(p
 
 func (f firmware) plan(r types.BIOSRequest) (*plan, error) {
 	m := f.machine
-	p := &plan{BIOSResult: types.BIOSResult{MachineID: m.ID, Name: m.Name}, values: map[string]any{}}
+	p := &plan{BIOSResult: types.BIOSResult{MachineID: m.ID, Name: m.Name, InPOST: f.InPOST}, values: map[string]any{}}
 	for _, name := range slices.Sorted(maps.Keys(r.Settings)) {
 		_, exists := f.Current[name]
 		if !exists && r.SkipMissing {
@@ -78,7 +78,7 @@ func (f firmware) addChange(p *plan, name, text string) error {
 		return refuse(m, http.StatusBadRequest, "invalid value for %s: %v", name, err)
 	}
 	c := types.BIOSChange{Name: name, Old: f.masked(name, f.Current[name]), New: bmc.BIOSText(value)}
-	_, isPending := f.Pending[name]
+	pending, isPending := f.Pending[name]
 	switch {
 	case c.Old == c.New && !isPending:
 		c.State = types.BIOSUnchanged
@@ -87,7 +87,10 @@ func (f firmware) addChange(p *plan, name, text string) error {
 	case concernsTPM(name+" "+f.registry[name].DisplayName) && isEncrypted(m):
 		return refuse(m, http.StatusConflict, "%s affects the TPM, which could lock the machine's encrypted disks; "+
 			"make sure that you have the recovery key, and use the BIOS setup", name)
-	case isPending: // otherPending compares the values
+	case isPending && bmc.BIOSText(pending) != c.New:
+		return refuse(m, http.StatusConflict, "%s already has the pending value %q; discard it on the BMC, "+
+			"or change it again after the next boot", name, f.masked(name, pending))
+	case isPending:
 		c.State = types.BIOSPending
 	default:
 		c.State = types.BIOSPlanned
@@ -101,8 +104,9 @@ func (f firmware) addChange(p *plan, name, text string) error {
 func (f firmware) otherPending(p *plan) (others []string) {
 	wanted := p.Request().Settings
 	for _, name := range slices.Sorted(maps.Keys(f.Pending)) {
-		value, isWanted := wanted[name]
-		if !isWanted || value != bmc.BIOSText(f.Pending[name]) {
+		_, isWanted := wanted[name]
+		isStaleCopy := f.ListsAll && f.registry[name].ReadOnly // such as a link status
+		if !isWanted && !isStaleCopy {
 			others = append(others, name+"="+f.masked(name, f.Pending[name]))
 		}
 	}

@@ -12,9 +12,9 @@ import (
 
 // Redfish does not mark dangerous settings, so these lists go by the vendors' names. They cannot be complete.
 var (
-	passwordName = anyOf("passw", "pwd", "passphrase")
-	secretName   = anyOf(passwordName.String(), "secret", "hash", "salt", "psid", "epoch", "token", "credential",
-		"(private|auth.*|encryption|shared)key")
+	passwordName = anyOf("passw", "pwd", "passphrase", "secret")
+	secretName   = anyOf(passwordName.String(), "psk$", "hash", "salt", "psid", "epoch", "token", "credential",
+		"(private|auth.*|chap.*|encryption|shared)key")
 	// switchValue tells a switch such as PasswordStatus or MemoryBankHash from a secret, without a registry.
 	switchValue = anyOf("^(|enabled?|disabled?|on|off|yes|no|true|false|auto|none|locked|unlocked|setup|always)$")
 

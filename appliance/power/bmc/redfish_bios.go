@@ -30,6 +30,7 @@ type BIOS struct {
 	Pending  map[string]any // only the settings that wait for a POST
 	InPOST   bool           // false if the BMC does not say
 	Writable bool
+	ListsAll bool // the pending resource is a copy of all settings
 
 	path, pendingPath, registry string
 	needsApplyTime              bool
@@ -79,13 +80,13 @@ func (d *redfishDriver) readBIOS(ctx context.Context) (BIOS, error) {
 	}
 	b := BIOS{
 		Model: system.model(), Current: current.Attributes, Pending: map[string]any{}, Writable: pendingPath != "",
-		InPOST: system.PowerState != "Off" && slices.Contains(postStates, system.BootProgress.LastState),
-		path:   system.Bios.Path, pendingPath: pendingPath, registry: current.AttributeRegistry,
+		InPOST: system.isInPOST(), ListsAll: len(pending.Attributes) >= len(current.Attributes),
+		path: system.Bios.Path, pendingPath: pendingPath, registry: current.AttributeRegistry,
 		needsApplyTime: slices.Contains(current.Settings.SupportedApplyTimes, "OnReset"),
 	}
 	// HPE and Lenovo list all settings as pending, so only differences count. An iDRAC lists only the changes,
 	// and shows them as current before its job has ended.
-	listsChanges := d.isIDRAC(system) && len(pending.Attributes) < len(b.Current)
+	listsChanges := d.isIDRAC(system) && !b.ListsAll
 	for name, value := range pending.Attributes {
 		old, exists := b.Current[name]
 		differs := value != nil && BIOSText(value) != BIOSText(old)
@@ -94,6 +95,10 @@ func (d *redfishDriver) readBIOS(ctx context.Context) (BIOS, error) {
 		}
 	}
 	return b, nil
+}
+
+func (r resource) isInPOST() bool {
+	return r.PowerState != "Off" && (slices.Contains(postStates, r.BootProgress.LastState) || r.Oem.Hpe.PostState == "InPost")
 }
 
 var postStates = []string{"PrimaryProcessorInitializationStarted", "BusInitializationStarted",

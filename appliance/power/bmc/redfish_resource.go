@@ -78,8 +78,11 @@ type resource struct {
 	// Task
 	TaskState, TaskStatus string
 	Messages              []message
-	Oem                   struct{ Dell struct{ JobState string } }
-	Payload               struct{ TargetURI string }
+	Oem                   struct {
+		Dell struct{ JobState string }
+		Hpe  struct{ PostState string } // of a ComputerSystem
+	}
+	Payload struct{ TargetURI string }
 
 	// Manager and its NetworkProtocol
 	NetworkProtocol link

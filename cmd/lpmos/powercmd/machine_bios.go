@@ -64,7 +64,7 @@ func MachineBIOS(node *cli.Node) *cobra.Command {
 			return o.show(cmd, c, machines[0])
 		})}
 	confirm.SelectFlag(cmd, &o.filter)
-	confirm.ConfirmFlag(cmd, "machines to change")
+	confirm.ConfirmFlag(cmd, "machines to change, with or without those that already have the values")
 	f := cmd.Flags()
 	f.BoolVar(&o.restart, "restart", false, "reboot or power on the changed machines, and wait until the values are applied")
 	f.BoolVar(&o.dryRun, "dry-run", false, "show the review without changing anything")

@@ -116,8 +116,12 @@ func (o *biosOptions) review(cmd *cobra.Command, c *client.Client, machines []ty
 		}
 	}
 	allRead := !slices.ContainsFunc(jobs, func(j *biosJob) bool { return len(j.Changes) == 0 })
+	names := strings.Join(slices.Sorted(maps.Keys(unknown)), " or ")
 	if len(unknown) > 0 && allRead {
-		return nil, fmt.Errorf("no selected machine has the setting %s; nothing was changed", strings.Join(slices.Sorted(maps.Keys(unknown)), " or "))
+		return nil, fmt.Errorf("no selected machine has the setting %s; nothing was changed", names)
+	}
+	if len(unknown) > 0 && o.skipMissing {
+		printLine(cli.Notes(cmd), "warning: no machine that can be changed has the setting "+names)
 	}
 	return jobs, nil
 }
@@ -151,7 +155,8 @@ func confirmBIOS(cmd *cobra.Command, jobs, todo []*biosJob) error {
 		question += fmt.Sprintf(" and power on %d", actions["on"])
 	}
 	// The same command must be able to finish an interrupted run, which leaves fewer machines to change.
-	if given, _ := cmd.Flags().GetInt("confirm"); given == len(jobs) {
+	notSkipped := countFunc(jobs, func(j *biosJob) bool { return j.err == nil })
+	if given, _ := cmd.Flags().GetInt("confirm"); given == notSkipped {
 		return nil
 	}
 	return confirm.ConfirmCount(cmd, len(todo), question)
@@ -203,7 +208,7 @@ func showBIOSResults(w io.Writer, jobs []*biosJob) {
 	}
 	for _, j := range jobs {
 		if j.err != nil && len(jobs) > 1 { // report returns a single machine's error
-			printLine(w, "FAILED: "+j.Problem)
+			printLine(w, "FAILED: "+j.Name+": "+strings.TrimPrefix(strings.TrimPrefix(j.Problem, "machine "+j.Name+": "), j.Name+": "))
 		}
 	}
 }

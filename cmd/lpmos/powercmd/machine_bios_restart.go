@@ -28,6 +28,8 @@ func (j *biosJob) powerAction() string {
 		return ""
 	case j.Power == "off":
 		return "on"
+	case j.InPOST && !j.has(types.BIOSPlanned): // an earlier run has rebooted it
+		return ""
 	case slices.ContainsFunc(j.Changes, func(c types.BIOSChange) bool { return c.Old != c.New }):
 		return "cycle"
 	}

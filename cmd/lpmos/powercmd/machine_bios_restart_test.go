@@ -24,4 +24,11 @@ func TestARunningBIOSJobIsNotRebooted(t *testing.T) {
 	if got := j.powerAction(); got != "" {
 		t.Errorf("got the power action %q, want none", got)
 	}
+	j.Changes[0].Old = "Off"
+	for inPOST, want := range map[bool]string{true: "", false: "cycle"} {
+		j.InPOST = inPOST
+		if got := j.powerAction(); got != want {
+			t.Errorf("in POST %t: got the power action %q, want %q", inPOST, got, want)
+		}
+	}
 }

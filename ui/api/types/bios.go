@@ -56,6 +56,7 @@ type BIOSResult struct {
 	MachineID string       `json:"machine_id"`
 	Name      string       `json:"name"`
 	Power     string       `json:"power,omitempty" doc:"Power state before the change: on or off"`
+	InPOST    bool         `json:"in_post,omitempty" doc:"The BMC reports a POST in progress"`
 	Changes   []BIOSChange `json:"changes"`
 	Warnings  []string     `json:"warnings,omitempty"`
 }
