@@ -132,6 +132,8 @@ func (s *State) checkActor(c Command) error {
 		return machine(b.MachineID)
 	case NoteBIOSChange:
 		return machine(b.MachineID)
+	case BeginBMCSetup:
+		return machine(b.MachineID)
 	case OpenConsole:
 		return machine(b.MachineID)
 	case AskBoot:

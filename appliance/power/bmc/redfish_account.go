@@ -117,13 +117,24 @@ func (s *redfishSession) patchUnread(ctx context.Context, path, etag string, cha
 		var answer *reply
 		answer, err = s.send(ctx, http.MethodPatch, path, header, change)
 		if err == nil {
-			_, err = taskOf(answer)
+			err = s.awaitPasswordTask(ctx, answer)
 		}
 		if httpStatus(err) != http.StatusPreconditionFailed {
 			break
 		}
 	}
 	return err
+}
+
+// awaitPasswordTask follows a task only as long as that takes no login, for which the old password may be invalid.
+func (s *redfishSession) awaitPasswordTask(ctx context.Context, answer *reply) error {
+	if s.usesBasic() {
+		_, failure := taskOf(answer)
+		return failure
+	}
+	s.noLogin = true
+	defer func() { s.noLogin = false }()
+	return s.awaitTask(ctx, answer, maxTaskReads)
 }
 
 // hidePasswords also finds a password that a BMC quotes as JSON. One password may contain the other.

@@ -30,6 +30,7 @@ type redfishSession struct {
 
 	credentials http.Header // nil until the login
 	places      []string    // where the session may be ended
+	noLogin     bool        // an expired session is not replaced
 	rejected    error       // once the password was refused or another BMC has answered, nothing more is asked
 }
 
@@ -91,7 +92,7 @@ func (s *redfishSession) send(ctx context.Context, method, link string, header h
 		}
 		answer, err := s.request(ctx, method, path, header, body)
 		switch {
-		case httpStatus(err) != http.StatusUnauthorized, demandsNewPassword(err):
+		case httpStatus(err) != http.StatusUnauthorized, demandsNewPassword(err), s.noLogin:
 			return answer, err
 		case s.usesBasic():
 			return nil, s.reject(err)

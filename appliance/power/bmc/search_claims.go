@@ -17,7 +17,7 @@ type Claims struct {
 }
 
 // iloHostname is the factory hostname, which contains the serial number.
-var iloHostname = regexp.MustCompile(`^(?i:ILO)([[:alnum:]][\w-]*)`)
+var iloHostname = regexp.MustCompile(`^ILO([[:alnum:]][\w-]*)`)
 
 func claimsOf(serviceRoot []byte) Claims {
 	type ilo struct{ Manager []struct{ HostName string } }

@@ -39,7 +39,23 @@ func (s *Service) MatchPasswords(id string, list []types.BMCPassword) (types.BMC
 	}
 	d.hasList = true
 	d.UnmatchedLines = matchHosts(d.hosts, entries)
+	s.Power.Cluster.View(func(st *fleet.State) {
+		for i := range d.hosts {
+			d.hosts[i].HasListedPassword = s.hasListedPassword(st, &d.hosts[i], entries)
+		}
+	})
 	return d.view(), nil
+}
+
+// hasListedPassword recognizes a BMC that is already in use with its factory password, as after an import.
+func (s *Service) hasListedPassword(st *fleet.State, h *host, entries []*entry) bool {
+	if h.Machine == "" {
+		return false
+	}
+	return slices.ContainsFunc(st.MachinesByName(h.Machine), func(m *fleet.Machine) bool {
+		stored := s.unseal(m.Power.Password)
+		return slices.ContainsFunc(entries, func(e *entry) bool { return e.Password == stored && e.matchOf(h) != "" })
+	})
 }
 
 func (s *Service) checkLevel(purpose string) (err error) {
@@ -125,6 +141,8 @@ func (e *entry) matchOf(h *host) string {
 	c := h.claims
 	other := slices.IndexFunc(e.OtherMACs, h.claimsMAC)
 	switch {
+	case differ(c.Serial, e.Serial):
+		return "" // the row is about another server, whatever else agrees
 	case c.Serial != "" && strings.EqualFold(c.Serial, e.Serial):
 		return "serial " + c.Serial
 	case h.claimsMAC(e.BMCMAC):
@@ -135,7 +153,7 @@ func (e *entry) matchOf(h *host) string {
 		return "UUID " + c.UUID
 	case e.BMCMAC != "" && e.BMCMAC == h.leasedTo:
 		return "DHCP lease of " + e.BMCMAC
-	case differ(c.Serial, e.Serial), differ(cmp.Or(c.MAC, h.leasedTo), e.BMCMAC):
+	case differ(cmp.Or(c.MAC, h.leasedTo), e.BMCMAC):
 		return "" // another BMC has the listed address now
 	case e.addr == h.place.At.Addr() && (e.port == 0 || e.port == int(h.place.At.Port())):
 		return "IP address"

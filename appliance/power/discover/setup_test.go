@@ -113,6 +113,9 @@ func TestAFactoryPasswordIsNoDefault(t *testing.T) {
 	if got := r.unseal(r.machine("ser1").Power.Password); got != "secret-1" {
 		t.Errorf("the machine has the password %q", got)
 	}
+	if d := r.setUp(list, types.BMCLogin{}); !d.Hosts[0].HasListedPassword {
+		t.Errorf("a second run does not notice the factory password: %+v", d.Hosts[0])
+	}
 }
 
 func TestASecondRunFinishesAPasswordChange(t *testing.T) {
@@ -199,12 +202,13 @@ func TestHostsAreMatchedToRows(t *testing.T) {
 		"serial and address":     {[]bmc.Greeting{serial("s1"), {}}, "[1 3]"},
 		"lease":                  {[]bmc.Greeting{{LeasedTo: mac}}, "[2]"},
 		"the lease of a host OS": {[]bmc.Greeting{{LeasedTo: hostMAC}}, "[0]"},
+		"the serial contradicts": {[]bmc.Greeting{{Claims: bmc.Claims{Serial: "S9", MAC: "02:00:00:00:0b:01"}}}, "[0]"},
 		"no IDs":                 {[]bmc.Greeting{{}}, "[0]"},
 		"two claim one row":      {[]bmc.Greeting{serial("S1"), serial("S1")}, "[0 0]"},
 		"one claims two rows":    {[]bmc.Greeting{{Claims: bmc.Claims{Serial: "S1"}, LeasedTo: mac}}, "[0]"},
 		"the address has moved":  {[]bmc.Greeting{serial("S3"), serial("S9")}, "[3 0]"},
 	} {
-		entries, err := entriesOf([]types.BMCPassword{{Serial: "S1", User: "root", Password: "a"},
+		entries, err := entriesOf([]types.BMCPassword{{Serial: "S1", BMCMAC: "02:00:00:00:0b:01", User: "root", Password: "a"},
 			{BMCMAC: strings.ToUpper(mac), OtherMACs: []string{hostMAC}, User: "root", Password: "b"}, {Serial: "S3", Address: "10.0.9.2", User: "root", Password: "c"}})
 		if err != nil {
 			t.Fatal(err)

@@ -129,6 +129,12 @@ func (f *discoverFlags) matchList(cmd *cobra.Command, c *client.Client, d types.
 		}
 		cli.Row(cmd.ErrOrStderr(), fmt.Sprintf("warning: no host matches %s of %s: %s", plain.Count(len(lines), "line"), f.listFile, shown))
 	}
+	for _, h := range d.Hosts {
+		if h.HasListedPassword && f.newPasswordFile != "" {
+			cli.Row(cmd.ErrOrStderr(), "warning: "+h.Machine+" keeps its factory password because its BMC is already assigned; "+
+				"to change it, run lpmos machine bmc "+h.Machine+" --delete and repeat this command")
+		}
+	}
 	return d, err
 }
 

@@ -41,6 +41,8 @@ type DiscoveredHost struct {
 	Line      int    `json:"line,omitempty" doc:"Line of the delivery list with this host's password"`
 	MatchedBy string `json:"matched_by,omitempty" doc:"Identifier that matches that line (unverified)"`
 	Ambiguous bool   `json:"ambiguous,omitempty" doc:"Whether the host matches conflicting lines, or the same line as another host"`
+
+	HasListedPassword bool `json:"has_listed_password,omitempty" doc:"Whether the machine that already uses this BMC still has the password in the delivery list"`
 }
 
 // DiscoveredBMC is a system behind a host, or a host whose login has failed.
