@@ -93,6 +93,9 @@ func parseLoadOption(b []byte) (o bootOption, ok bool) {
 		if path[0] == 3 && (path[1] == 11 || path[1] == 12 || path[1] == 13 || path[1] == 24) {
 			o.network = true
 		}
+		if bbsType(path[:n]) == 0x83 { // AMI's "UEFI:Network Device"
+			o.network = true
+		}
 		if isActive && path[0] == 4 && path[1] == 1 {
 			o.disk = true
 		}
@@ -110,10 +113,18 @@ func isStorageNode(node []byte) bool {
 		return slices.Contains([]byte{1, 2, 3, 5, 15, 16, 17, 18, 19, 21, 22, 23, 25, 26, 29}, node[1])
 	case 4: // partition, CD-ROM, file
 		return slices.Contains([]byte{1, 2, 4}, node[1])
-	case 5: // a legacy BIOS device, of which type 6 is the network
-		return len(node) > 4 && node[4] != 6
+	case 5: // BBS: floppy, hard disk, CD-ROM, PCMCIA, USB, and AMI's "UEFI:CD/DVD Drive" and "UEFI:Removable Device"
+		return slices.Contains([]uint16{1, 2, 3, 4, 5, 0x81, 0x82}, bbsType(node))
 	}
 	return false
+}
+
+// bbsType returns the device type of a BIOS Boot Specification node, or 0 for any other node.
+func bbsType(node []byte) uint16 {
+	if node[0] != 5 || len(node) < 6 {
+		return 0
+	}
+	return binary.LittleEndian.Uint16(node[4:])
 }
 
 // markNetbootEntry marks the network entries that a netboot reveals, and returns the entry to put first. Dell's and

@@ -28,6 +28,8 @@ func TestAnInstallKeepsVendorNetworkEntriesFirst(t *testing.T) {
 	t.Parallel()
 	const vendor = "01041400" + "0123456789abcdef0123456789abcd" // a GUID without its last byte
 	const ours, nic, unnamed, hardDisk, copied, temporary, sata, partition, nicByPCI, invalid, missing = 0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10
+	const amiNetwork, amiRemovable, legacyDisk, optionROM = 11, 12, 13, 14
+	bbs := func(deviceType string) string { return "05010900" + deviceType + "00000000" }
 	entries := map[uint16][]byte{
 		ours:      loadOption(entryName, testESP, usualLoader()),
 		nic:       firmwareEntry(t, "Embedded NIC 1 Port 1", vendor+"01"),
@@ -39,6 +41,11 @@ func TestAnInstallKeepsVendorNetworkEntriesFirst(t *testing.T) {
 		partition: loadOption("iPXE", testESP, usualLoader()),
 		nicByPCI:  firmwareEntry(t, "Slot 3", "010106000003"),
 		invalid:   {1, 2, 3},
+
+		amiNetwork:   firmwareEntry(t, "UEFI:Network Device", bbs("83")),
+		amiRemovable: firmwareEntry(t, "UEFI:Removable Device", bbs("82")),
+		legacyDisk:   firmwareEntry(t, "Hard Drive", bbs("02")),
+		optionROM:    firmwareEntry(t, "Slot 4", bbs("80")),
 	}
 	type list = []uint16
 	src := newSource(t, gptImage(t, 17*mib), 512)
@@ -58,6 +65,12 @@ func TestAnInstallKeepsVendorNetworkEntriesFirst(t *testing.T) {
 		{"an invalid entry", list{invalid, hardDisk}, list{invalid}, list{ours, invalid, hardDisk}, false},
 		{"iPXE on a whole disk", list{sata, hardDisk}, list{sata}, list{ours, sata, hardDisk}, false},
 		{"iPXE on a partition", list{partition}, list{partition}, list{ours, partition}, false},
+		{"AMI", list{ours, amiRemovable, amiNetwork}, list{amiNetwork}, list{amiNetwork, ours, amiRemovable}, false},
+		{"AMI, no BootCurrent", list{amiNetwork, legacyDisk}, nil, list{amiNetwork, ours, legacyDisk}, false},
+		{"AMI, over SSH", list{amiNetwork, partition}, list{partition}, list{amiNetwork, ours, partition}, true},
+		{"AMI, iPXE on a stick", list{amiRemovable}, list{amiRemovable}, list{ours, amiRemovable}, false},
+		{"iPXE on a legacy disk", list{legacyDisk}, list{legacyDisk}, list{ours, legacyDisk}, false},
+		{"an unknown BBS type", list{optionROM, legacyDisk}, list{optionROM}, list{optionROM, ours, legacyDisk}, false},
 		{"SSH or a boot ISO", list{hardDisk, unnamed}, list{hardDisk}, list{ours, hardDisk, unnamed}, true},
 	} {
 		dir := t.TempDir()
