@@ -78,7 +78,7 @@ func TestEveryFirmwareReachesTheAgent(t *testing.T) {
 			if res.Outcome != pxeclient.Kernel || !bytes.Equal(res.Kernel, testFiles[pxe.FileKernel].Data) || !bytes.Equal(res.Initrd, testFiles[pxe.FileInitrd].Data) {
 				t.Errorf("%s: outcome %s with %d bytes of kernel and %d of initrd", shape, res.Outcome, len(res.Kernel), len(res.Initrd))
 			}
-			if wantArgs := "initrd=initrd console=tty0 console=ttyS0,115200 lpmos.node=https://10.77.0.1:80 lpmos.mac=" + macA + " lpmos.time=1700000000 lpmos.pin=ab12 lpmos.claim=claim-52540000000a-10-77-0-100"; res.Cmdline != wantArgs {
+			if wantArgs := "initrd=initrd loglevel=6 console=tty0 console=ttyS0,115200 lpmos.node=https://10.77.0.1:80 lpmos.mac=" + macA + " lpmos.time=1700000000 lpmos.pin=ab12 lpmos.claim=claim-52540000000a-10-77-0-100"; res.Cmdline != wantArgs {
 				t.Errorf("%s: kernel arguments\n got %s\nwant %s", shape, res.Cmdline, wantArgs)
 			}
 		}

@@ -7,6 +7,10 @@ import (
 	"github.com/lpmos/lpmos/netboot/pxe"
 )
 
+// logLevel keeps informational messages off the consoles, because the kernel waits 87 µs for each byte on a serial
+// port. It goes before the operator's arguments, which thus override it.
+const logLevel = "loglevel=6 "
+
 // agentFiles is what a machine starts the agent with.
 type agentFiles struct {
 	kernel, initrd string
@@ -56,7 +60,7 @@ func (a agentFiles) consolesBeside(kernelArgs string) string {
 // Agent is what starts the agent on one architecture, for ways other than a netboot.
 type Agent struct {
 	Kernel, Initrd, Shim, GRUB *io.SectionReader
-	Args                       string // the consoles, and the operator's arguments
+	Args                       string // the log level, the consoles, and the operator's arguments
 	Version                    string // changes with any of the files
 }
 
@@ -69,5 +73,5 @@ func (s *Server) Agent(cpu string) (a Agent, found bool) {
 	all := s.cfg.Files.byName
 	kernel, initrd, shim, grub := all[names.kernel], all[names.initrd], all[names.shim], all[names.grub]
 	return Agent{Kernel: kernel.reader(), Initrd: initrd.reader(), Shim: shim.reader(), GRUB: grub.reader(),
-		Args: names.consolesBeside(s.cfg.KernelArgs) + " " + s.cfg.KernelArgs, Version: kernel.etag + initrd.etag + shim.etag + grub.etag}, true
+		Args: logLevel + names.consolesBeside(s.cfg.KernelArgs) + " " + s.cfg.KernelArgs, Version: kernel.etag + initrd.etag + shim.etag + grub.etag}, true
 }

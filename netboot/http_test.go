@@ -58,7 +58,7 @@ chain --replace ${lpmos-url} || exit 1
 	goldenAgent = `#!ipxe
 echo LPMOS: starting the agent. web1: a task waits
 imgfree
-kernel http://10.77.0.1:80/boot/vmlinuz initrd=initrd console=tty0 console=ttyS0,115200 lpmos.node=https://10.77.0.1:80 lpmos.mac=52:54:00:00:00:0a lpmos.time=1700000000 lpmos.pin=ab12 lpmos.claim=claim-52540000000a-10-77-0-120 nomodeset || goto local
+kernel http://10.77.0.1:80/boot/vmlinuz initrd=initrd loglevel=6 console=tty0 console=ttyS0,115200 lpmos.node=https://10.77.0.1:80 lpmos.mac=52:54:00:00:00:0a lpmos.time=1700000000 lpmos.pin=ab12 lpmos.claim=claim-52540000000a-10-77-0-120 nomodeset || goto local
 initrd --name initrd http://10.77.0.1:80/boot/initrd || goto local
 boot || goto local
 :local
@@ -407,8 +407,8 @@ func TestTheOperatorsSerialLineTakesThePlaceOfOurs(t *testing.T) {
 	t.Parallel()
 	files, _ := agentFor("amd64")
 	for args, want := range map[string]string{
-		"nomodeset":                  "console=tty0 console=ttyS0,115200 lpmos.",
-		"console=ttyS1,115200 quiet": "console=tty0 lpmos.",
+		"nomodeset":                  "loglevel=6 console=tty0 console=ttyS0,115200 lpmos.",
+		"console=ttyS1,115200 quiet": "loglevel=6 console=tty0 lpmos.",
 	} {
 		if got := (agentScript{Files: files, KernelArgs: args}).cmdline(); !strings.HasPrefix(got, want) || !strings.HasSuffix(got, " "+args) {
 			t.Errorf("with kernel_args %q the kernel is told %q", args, got)

@@ -97,7 +97,7 @@ type agentScript struct {
 
 // cmdline is the kernel's command line.
 func (a agentScript) cmdline() string {
-	words := a.Files.consolesBeside(a.KernelArgs)
+	words := logLevel + a.Files.consolesBeside(a.KernelArgs)
 	for _, node := range a.nodes() {
 		words += " lpmos.node=https://" + node.String()
 	}

@@ -91,7 +91,7 @@ const (
 // rescue returns what starts the rescue system. file makes a loader's address of a name.
 func (p Profile) rescue(file func(name string) string) (kernel string, initrds []string, args string) {
 	files, _ := agentFor(p.cpu)
-	return file(files.kernel), []string{file(files.initrd), file(files.rescue)}, strings.TrimSpace("rdinit=/rescue " + files.consoles + " " + p.Args)
+	return file(files.kernel), []string{file(files.initrd), file(files.rescue)}, strings.TrimSpace("rdinit=/rescue " + logLevel + files.consoles + " " + p.Args)
 }
 
 // profile falls back to the disk. The memory test is for x86-64 only, which iPXE itself checks.

@@ -107,7 +107,7 @@ iseq ${buildarch} arm64 && goto local ||
 		profile Profile
 		want    string
 	}{
-		{Profile{Name: "rescue", Kind: ProfileRescue}, "imgfree\n" + `kernel http://10.77.0.1:80/boot/vmlinuz initrd=initrd0 initrd=initrd1 rdinit=/rescue console=tty0 console=ttyS0,115200 || goto local
+		{Profile{Name: "rescue", Kind: ProfileRescue}, "imgfree\n" + `kernel http://10.77.0.1:80/boot/vmlinuz initrd=initrd0 initrd=initrd1 rdinit=/rescue loglevel=6 console=tty0 console=ttyS0,115200 || goto local
 initrd --name initrd0 http://10.77.0.1:80/boot/initrd || goto local
 initrd --name initrd1 http://10.77.0.1:80/boot/rescue || goto local
 boot || goto local
@@ -193,7 +193,7 @@ func TestScriptsOfProfilesForGRUB(t *testing.T) {
 		profile Profile
 		want    string
 	}{
-		{Profile{Name: "rescue", Kind: ProfileRescue}, `if linux (tftp,10.77.0.1)/vmlinuz 'rdinit=/rescue' 'console=tty0' 'console=ttyS0,115200'; then
+		{Profile{Name: "rescue", Kind: ProfileRescue}, `if linux (tftp,10.77.0.1)/vmlinuz 'rdinit=/rescue' 'loglevel=6' 'console=tty0' 'console=ttyS0,115200'; then
   if initrd (tftp,10.77.0.1)/initrd (tftp,10.77.0.1)/rescue; then
     boot
   fi

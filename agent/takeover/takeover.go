@@ -126,12 +126,11 @@ func (s *session) answer(req wire.TakeoverRequest) (a wire.TakeoverAnswer, err e
 
 // quickStartArgs shorten the downtime. They go before the operator's kernel arguments, which thus override them.
 func quickStartArgs(inv wire.Inventory) string {
-	args := "loglevel=6 " // a serial console needs seconds for the kernel's informational lines
 	// The hash tells the agent that no more disks are coming, but it leaves out the removable ones.
 	if !slices.ContainsFunc(inv.Disks, func(d wire.Disk) bool { return d.Removable }) {
-		args += "lpmos.inventory=" + inv.Hash() + " "
+		return "lpmos.inventory=" + inv.Hash() + " "
 	}
-	return args
+	return ""
 }
 
 // compare spares a shutdown after which the approval would be void.

@@ -60,7 +60,7 @@ func bootServers(dir string, o options) ([]bootServer, error) {
 			return nil, err
 		}
 	}
-	script := fmt.Sprintf("#!ipxe\nkernel http://%[1]s/boot/vmlinuz initrd=initrd console=tty0 console=ttyS0,115200 lpmos.node=https://%[1]s:80 lpmos.mac=${net0/mac} lpmos.time=%[2]d lpmos.pin=%[3]s lpmos.claim=none\n"+
+	script := fmt.Sprintf("#!ipxe\nkernel http://%[1]s/boot/vmlinuz initrd=initrd loglevel=6 console=tty0 console=ttyS0,115200 lpmos.node=https://%[1]s:80 lpmos.mac=${net0/mac} lpmos.time=%[2]d lpmos.pin=%[3]s lpmos.claim=none\n"+
 		"initrd --name initrd http://%[1]s/boot/initrd\nboot\n", bootAddress, time.Now().Unix(), strings.Repeat("ab", 32))
 	if err := os.WriteFile(filepath.Join(files, "boot.ipxe"), []byte(script), 0o644); err != nil {
 		return nil, err
