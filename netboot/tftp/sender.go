@@ -6,9 +6,10 @@ import (
 )
 
 const (
-	maxTimeout  = time.Second           // also used until the client first answers
-	minTimeout  = 50 * time.Millisecond // a client may be busy with what it got
-	idleTimeout = 6 * time.Second       // for a client that has answered before
+	maxTimeout   = time.Second           // also used until the client first answers
+	minTimeout   = 50 * time.Millisecond // a client may be busy with what it got
+	idleTimeout  = 6 * time.Second       // for a client that has answered before
+	pauseTimeout = 3 * time.Second       // between packets to a client that has paused for longer than that
 
 	firstAnswerTime = time.Second // for the first answer while the server is full
 	// How often a packet is sent: firstTries until the client first answers, because the request may be
@@ -31,6 +32,8 @@ type sender struct {
 	window int64
 	last   int64         // number of the last block, which is shorter than the others
 	wait   time.Duration // what the client asked for with RFC 2349; 0: as measured
+
+	mayPause bool // only maxTries ends the transfer, not idleTimeout
 
 	first, next int64
 	sent        time.Time // when the newest of them left
@@ -136,6 +139,8 @@ func (s *sender) due() time.Time {
 	case !s.answered: // the request may be forged
 	case s.wait > 0:
 		wait = s.wait
+	case s.mayPause && s.sent.Sub(s.progress) >= idleTimeout:
+		wait = pauseTimeout
 	case s.srtt > 0:
 		wait = min(max(s.srtt+4*s.rttvar, minTimeout)<<min(s.tries-1, 5), maxTimeout)
 	}
@@ -144,7 +149,7 @@ func (s *sender) due() time.Time {
 
 // expire is called when nothing has come for as long as due says.
 func (s *sender) expire(now time.Time) (burst, error) {
-	over := s.tries >= minTries && now.Sub(s.progress) >= idleTimeout
+	over := !s.mayPause && s.tries >= minTries && now.Sub(s.progress) >= idleTimeout
 	if !s.answered {
 		over = s.tries >= firstTries
 	}

@@ -30,12 +30,12 @@ const MaxTransfers = 2048
 const (
 	transfersEach = 8                // at once, per address
 	requestsEach  = 20               // per second and address
-	maxBacklog    = 32               // packets read from a client's transfer before its next request
+	maxBacklog    = 32               // reads from a client's transfer before its next request
 	narrowTime    = 10 * time.Minute // how long a client gets small blocks after large ones were lost
 	drainTime     = 2 * time.Second  // for running transfers when the server stops
 )
 
-// Server serves one network. All exported fields but SinglePort and Accepts are required.
+// Server serves one network. All exported fields but SinglePort, Accepts and MayPause are required.
 type Server struct {
 	Addr       netip.Addr // requests must be sent to it, and replies leave from it
 	Device     string     // the interface
@@ -44,6 +44,10 @@ type Server struct {
 	// Accepts filters requests by their source, so that a forged request cannot make the server send anything to
 	// other networks. Running transfers are not affected.
 	Accepts func(from netip.Addr) bool
+
+	// MayPause reports whether clients open a file long before they read it. Such a transfer survives a minute and a
+	// half of silence instead of six seconds, unless the server is full.
+	MayPause func(name string) bool
 
 	// Open finds a file, or returns ErrNotFound or ErrNotReady. Other requests wait for it.
 	// served, if not nil, is called once the client has the whole file.

@@ -41,11 +41,12 @@ type transfer struct {
 	mu sync.Mutex // see do
 	*sender
 	timer   *time.Timer
-	batch   int // blocks per write; 0 until the first block is sent
+	wakeAt  time.Time // when the timer fires; zero if it is not set
+	batch   int       // blocks per write; 0 until the first block is sent
 	ended   bool
 	code    uint16 // of the client's error packet
 	message string // of the same
-	in      [maxRequest]byte
+	in      inbox
 }
 
 // open creates the socket and negotiates the options.
@@ -71,6 +72,7 @@ func (x *transfer) open() error {
 	granted := x.req.limit(s.maxBlock(x.client.Addr(), mtu))
 	x.oack, x.block = granted.answer(x.file.Size()), cmp.Or(granted.block, DefaultBlock)
 	x.sender = newSender(x.file.Size(), x.block, max(granted.window, 1), x.oack != nil, granted.wait)
+	x.mayPause = s.MayPause != nil && s.MayPause(x.req.name)
 	return nil
 }
 
@@ -116,19 +118,21 @@ func (x *transfer) run() {
 	x.do(func() { x.fail("receive", err) })
 }
 
-// receive handles one packet, if there is one. It never waits, and reads under the lock, so that
-// the server can catch up on a transfer too.
+// receive handles waiting packets, and reports whether there may be more. It never waits, and reads under the lock,
+// so that the server can catch up on a transfer too.
 func (x *transfer) receive() (more bool) {
 	if x.socket == nil {
 		return false
 	}
 	x.do(func() {
-		n, err := readNow(x.fd, x.in[:])
-		if more = err != unix.EAGAIN; err == nil {
-			x.handle(x.in[:n])
-		} else if more && err != unix.EINTR {
+		n, err := x.in.read(x.fd)
+		if err != nil && err != unix.EAGAIN && err != unix.EINTR {
 			x.fail("receive", err)
 		}
+		for i := 0; i < n && !x.ended; i++ {
+			x.handle(x.in.packet(i))
+		}
+		more = n == inboxSize || err == unix.EINTR
 	})
 	return more
 }
@@ -152,10 +156,11 @@ func (x *transfer) handle(b []byte) {
 }
 
 func (x *transfer) timeout() {
+	x.wakeAt = time.Time{}
 	now := time.Now()
 	if now.After(x.deadline) {
 		x.end(Stopped, errors.New("the transfer timed out"))
-	} else if now.Before(x.due()) { // an acknowledgement got the lock first
+	} else if now.Before(x.due()) { // the client has responded since the timer was set
 		x.send(burst{})
 	} else if next, err := x.expire(now); err != nil {
 		x.end(Silent, err)
@@ -198,7 +203,12 @@ func (x *transfer) send(b burst) {
 		}
 		b.from, b.n = b.from+int64(n), b.n-n
 	}
-	x.timer.Reset(min(time.Until(x.due()), time.Until(x.deadline)))
+	// Postponing the timer for every block takes more CPU time than letting it fire early.
+	due := x.due()
+	if x.wakeAt.IsZero() || due.Before(x.wakeAt) {
+		x.wakeAt = due
+		x.timer.Reset(min(time.Until(due), time.Until(x.deadline)))
+	}
 }
 
 // fill puts n DATA packets into buf, back to back. Block 0 is the OACK.
