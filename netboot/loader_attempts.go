@@ -41,6 +41,9 @@ type attempt struct {
 	overHTTP bool
 	started  bool
 	answered bool // this node has told it what to fetch
+	// beforeDHCP says that iPXE has requested its autoexec script, which it does through the firmware, but has sent
+	// nothing since it took over the NIC.
+	beforeDHCP bool
 }
 
 // update changes a machine's entry, and keeps only the entries that say something.
@@ -94,13 +97,16 @@ func (l *loaders) hasFailed(mac string, a attempt, d Decision, now time.Time) bo
 		return false
 	}
 	wentOn := func(e event.Event) bool {
-		return e.Kind != event.KindDHCP && e.Kind != event.KindStall && e.At.After(a.at)
+		if e.Kind == event.KindDHCP {
+			return a.beforeDHCP && e.Stage == pxe.StageIPXE && e.At.After(a.at)
+		}
+		return e.Kind != event.KindStall && e.At.After(a.at)
 	}
 	if l.elsewhere != nil && slices.ContainsFunc(l.elsewhere(mac), wentOn) {
 		return false
 	}
 	if a.started {
-		return a.answered // another node may have died before it could serve it
+		return a.answered || a.beforeDHCP // otherwise, another node may have died before it could serve it
 	}
 	// HTTP boot firmware that refuses a file goes on to PXE, where that shows again.
 	return !a.overHTTP && now.Sub(a.at) < loaderStarts
@@ -130,12 +136,23 @@ func (l *loaders) started(mac string, answered bool) {
 			return
 		}
 		a.started, a.answered = true, a.answered || answered
+		a.beforeDHCP = false
 		isUnsigned := a.file == pxe.LoaderUEFI || a.file == pxe.LoaderUEFI2019
 		if isUnsigned && m.learned.Use == UEFILoaderShim { // so there is no Secure Boot after all
 			m.learned, m.unsaved = Learned{Seq: m.learned.Seq + 1}, true
 			if a.file == pxe.LoaderUEFI2019 {
 				m.learned.Use = UEFILoaderIPXE2019
 			}
+		}
+	})
+}
+
+// requestedAutoexec is called at iPXE's first request, which rules out Secure Boot as the cause of a failure.
+func (l *loaders) requestedAutoexec(mac string) {
+	l.update(mac, func(m *loading) {
+		if m.attempt.file != "" && !m.attempt.started {
+			m.attempt.started = true
+			m.attempt.beforeDHCP = true
 		}
 	})
 }

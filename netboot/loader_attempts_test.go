@@ -3,12 +3,14 @@ package netboot
 import (
 	"context"
 	"errors"
+	"net/netip"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/lpmos/lpmos/netboot/event"
 	"github.com/lpmos/lpmos/netboot/pxe"
+	"github.com/lpmos/lpmos/netboot/tftp"
 )
 
 const (
@@ -35,6 +37,18 @@ func (s *setup) play(t *testing.T, firmware, steps string) string {
 		switch step {
 		case "dhcp":
 			s.ask(t, packet{kind: discover, opts: map[uint8][]byte{60: []byte(firmware), 77: []byte("iPXE"), 175: {19, 1, 1}}})
+		case "autoexec":
+			client := netip.MustParseAddrPort("10.77.0.100:2000")
+			s.events.SetAddr(macA, client.Addr())
+			files := &tftpFiles{events: s.events, loaders: &s.loaders, stats: &counters{}, now: s.cfg.Now}
+			files.report(tftp.Report{Client: client, File: "/" + pxe.FileAutoexec, End: tftp.Running})
+		case "unanswered":
+			s.loaders.saw(Machine{MAC: macA, Firmware: pxe.Firmware{Stage: pxe.StageIPXE}})
+		case "peer-dhcp":
+			offer := event.Event{At: s.cfg.Now(), Kind: event.KindDHCP, Step: event.StepOffer, Stage: pxe.StageIPXE}
+			s.loaders.elsewhere = func(string) []event.Event { return []event.Event{offer} }
+		case "night":
+			s.pass(12 * time.Hour)
 		case "initrd":
 			s.loaders.fetched(macA, pxe.FileInitrd, event.KindHTTP, s.cfg.Now())
 		case "outage":
@@ -60,6 +74,12 @@ func TestAFailedBootloaderIsFollowedByAnother(t *testing.T) {
 	}{
 		"it works":                 {agent, uefiPXE, []string{"dhcp initrd"}, []string{uefi, uefi}},
 		"it hangs":                 {agent, uefiPXE, []string{"dhcp", "dhcp initrd", "dhcp"}, []string{uefi, old, old, shim}},
+		"it hangs after autoexec":  {agent, uefiPXE, []string{"autoexec", "dhcp initrd"}, []string{uefi, old, old}},
+		"and is reset much later":  {agent, uefiPXE, []string{"autoexec night"}, []string{uefi, old}},
+		"installed, and both hang": {Decision{Action: pxe.BootLocal}, uefiPXE, []string{"autoexec", ""}, []string{uefi, old, pxe.LoaderNone}},
+		"autoexec, then it works":  {agent, uefiPXE, []string{"autoexec dhcp initrd"}, []string{uefi, uefi}},
+		"autoexec, then an outage": {agent, uefiPXE, []string{"autoexec outage"}, []string{uefi, uefi}},
+		"autoexec, a dead peer":    {agent, uefiPXE, []string{"autoexec unanswered", "autoexec peer-dhcp"}, []string{uefi, uefi, uefi}},
 		"nothing starts":           {agent, uefiPXE, []string{"", "", "", ""}, []string{uefi, shim, old, shim, uefi}},
 		"a BIOS":                   {agent, biosPXE, []string{"", "dhcp", "dhcp"}, []string{bios, oldBIOS, bios, oldBIOS}},
 		"another node serves it":   {agent, uefiPXE, []string{"dhcp peer"}, []string{uefi, uefi}},
@@ -135,6 +155,7 @@ func TestOnlyASilentMachineWithAnotherBootloaderToTryIsRebooted(t *testing.T) {
 	}{
 		"refused":         {retries: 1},
 		"hung":            {steps: "dhcp", retries: 1},
+		"hung early":      {steps: "autoexec", retries: 1},
 		"working":         {steps: "dhcp initrd"},
 		"a slow download": {steps: "dhcp", last: event.StepAsked},
 		"a fixed choice":  {loader: UEFILoaderIPXE},

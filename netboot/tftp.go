@@ -38,9 +38,17 @@ type tftpFiles struct {
 // server returns a TFTP server for these files.
 func (t *tftpFiles) server() *tftp.Server {
 	return &tftp.Server{
-		Addr: t.link.addr, Device: t.link.Name, SinglePort: t.singlePort, Accepts: t.accepts,
+		Addr: t.link.addr, Device: t.link.Name, SinglePort: t.singlePort, Accepts: t.accepts, MayPause: mayBeInitramfs,
 		Open: t.open, Report: t.report, Busy: t.busy, Count: t.stats.add, Log: t.log, Now: t.now,
 	}
+}
+
+// mayBeInitramfs selects the files whose download pauses. GRUB opens an initramfs at once, but reads it only when the
+// kernel has started and asks for it.
+func mayBeInitramfs(name string) bool {
+	name = strings.TrimLeft(name, "/")
+	_, inProfile := ofProfile(name)
+	return inProfile || pxe.IsInitrd(name) || name == pxe.FileRescue || name == pxe.FileRescueARM64
 }
 
 // tftpSources accepts the clients of an attached network, and of the relayed networks that are served from its address.
@@ -96,6 +104,9 @@ func (t *tftpFiles) report(r tftp.Report) {
 	switch r.End {
 	case tftp.Running:
 		e.Step = event.StepAsked
+		if pxe.IsAutoexec(r.File) {
+			t.loaders.requestedAutoexec(e.MAC)
+		}
 	case tftp.Sent:
 		e.Step = event.StepServed
 		if !inProfile { // a profile may have a shim of its own
@@ -131,7 +142,7 @@ func (t *tftpFiles) find(name string, from netip.Addr) (file *io.SectionReader, 
 	switch name {
 	case pxe.LoaderBIOS, pxe.LoaderUEFI, pxe.LoaderUEFIAll, pxe.LoaderShim, pxe.LoaderGRUB, pxe.LoaderShimARM64, pxe.LoaderGRUBARM64,
 		pxe.LoaderBIOS2019, pxe.LoaderUEFI2019,
-		pxe.FileKernel, pxe.FileInitrd, pxe.FileKernelARM64, pxe.FileInitrdARM64, pxe.FileRescue, pxe.FileRescueARM64, pxe.FileMemtestUEFI: // these for GRUB, which has no HTTP
+		pxe.FileKernel, pxe.FileInitrd, pxe.FileKernelARM64, pxe.FileInitrdARM64, pxe.FileRescue, pxe.FileRescueARM64, pxe.FileMemtestUEFI: // these for GRUB
 		f, ok := t.files.find(name)
 		if !ok {
 			return nil, nil, false
