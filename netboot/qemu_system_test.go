@@ -331,6 +331,10 @@ func TestRealFirmware(t *testing.T) {
 			[]string{"is booting the agent", "is downloading initrd"}, agentSays},
 		{"uefi beside dnsmasq", qemu{uefi: true}, ModeProxy, pxe.BootAgent, false,
 			[]string{"downloaded snponly.efi over TFTP", "is booting the agent", "is downloading initrd"}, agentSays},
+		{"secure boot beside dnsmasq", qemu{uefi: true, secure: true}, ModeProxy, pxe.BootAgent, false,
+			[]string{"downloaded grubx64.efi over TFTP", "is booting the agent", "downloaded initrd over TFTP"}, agentSays},
+		{"secure boot boots its disk beside dnsmasq", qemu{uefi: true, secure: true}, ModeProxy, pxe.BootLocal, false,
+			[]string{"possibly because of Secure Boot", "boot file none.efi"}, diskStarts},
 		{"bios behind a relay", qemu{rom: true}, ModeDHCP, pxe.BootAgent, false,
 			[]string{"received address 10.79.0.100", "is booting the agent", "is downloading initrd"}, agentSays},
 		{"uefi behind a relay", qemu{uefi: true}, ModeDHCP, pxe.BootAgent, false,
@@ -350,6 +354,8 @@ func TestRealFirmware(t *testing.T) {
 			[]string{"PXE firmware received address 10.77.0.100 and the boot file none.efi", "HTTP boot firmware received address 10.77.0.100 and the boot file http://10.77.0.1/boot/none.efi"}, diskStartsARM64},
 		{"arm64 beside dnsmasq that names this node", qemu{uefi: true, arm64: true}, ModeProxy, pxe.BootAgent, false,
 			[]string{"downloaded grubaa64.efi over TFTP", "is booting the agent", "downloaded initrd-arm64 over TFTP"}, agentSays},
+		{"arm64 beside dnsmasq", qemu{uefi: true, arm64: true}, ModeProxy, pxe.BootAgent, false,
+			[]string{"downloaded grubaa64.efi over TFTP", "is booting the agent"}, ""},
 		{"U-Boot starts the agent", qemu{arm64: true, uboot: true}, ModeDHCP, pxe.BootAgent, false,
 			[]string{"downloaded grubaa64.efi over TFTP", "is booting the agent", "downloaded vmlinuz-arm64 over TFTP", "downloaded initrd-arm64 over TFTP"}, agentSays},
 	} {
@@ -383,7 +389,7 @@ func TestRealFirmware(t *testing.T) {
 			case strings.HasSuffix(c.name, "Kea"):
 				startKea(t, w)
 			case strings.HasSuffix(c.name, "names this node"):
-				// GRUB asks for its files where the server of its address says (siaddr).
+				// Debian 12's GRUB needed this: it asks for its files where the server of its address says (siaddr).
 				startDnsmasq(t, w, "dnsmasq", "--dhcp-boot=,,10.77.0.1")
 			case c.mode == ModeProxy:
 				startDnsmasq(t, w, "dnsmasq")

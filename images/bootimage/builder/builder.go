@@ -166,7 +166,7 @@ func (b *build) fetch(ctx context.Context, a arch) (*kernel, error) {
 	}
 	own := &fileSet{data: map[string][]byte{}}
 	for _, l := range a.loaders {
-		p, tree, err := a.from(b.packages).Unpack(ctx, l.pkg)
+		p, tree, err := b.packagesFor(ctx, a, l).Unpack(ctx, l.pkg)
 		if err != nil {
 			return nil, &unavailable{err}
 		}

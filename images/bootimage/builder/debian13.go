@@ -33,6 +33,22 @@ func (b *build) chooseNewer(ctx context.Context) (newerFiles, error) {
 	return newerFiles{debian12, "boot/ipxe.efi", "firmware-misc-nonfree"}, nil
 }
 
+// packagesFor picks the release of a bootloader. GRUB comes from Debian 13, because Debian 12's ignores the response of
+// a proxy DHCP server. A mirror may have that release for only one architecture.
+func (b *build) packagesFor(ctx context.Context, a arch, l loader) debian.Cache {
+	debian12 := a.from(b.packages)
+	if l.name != bootimage.GRUB && l.name != bootimage.GRUBARM64 {
+		return debian12
+	}
+	if _, err := debian12.Debian13().Lookup(ctx, l.pkg); err != nil {
+		b.log("warning: the mirror does not have Debian 13's GRUB for %s, so this boot image gets Debian 12's, which "+
+			"works in proxy mode only if the other DHCP server names the node as its next server; "+
+			"add trixie to the mirror and build again: %v", a.debian, err)
+		return debian12
+	}
+	return debian12.Debian13()
+}
+
 // addIPXE adds the iPXE that machines get by default.
 func (b *build) addIPXE(ctx context.Context, newer newerFiles) error {
 	p, tree, err := newer.packages.Unpack(ctx, "ipxe")
