@@ -11,7 +11,7 @@ import (
 // Secure Boot refuses Debian's iPXE, which is unsigned. Such machines get Debian's shim (signed by
 // Microsoft), which loads Debian's signed GRUB from the same place, which starts the signed kernel.
 //
-// All of this uses TFTP, because the signed GRUB has no HTTP.
+// All of this uses TFTP, because a boot image may have Debian 12's GRUB, which has no HTTP.
 //
 // Debian has no iPXE for arm64, so there every machine gets GRUB, and shim if it refuses that.
 

@@ -33,13 +33,15 @@ func (l evidence) loaderSilent() (event.Stall, bool) {
 	}
 	why := "the bootloader does not run on this machine"
 	hint := loaderHint(last.File)
-	switch i := l.lastAt(event.StepAck, event.StepProxy, event.StepProxyAck); {
-	case pxe.IsGRUB(last.File) && i >= 0 && l.seen[i].Step != event.StepAck:
-		// GRUB 2.06 only sees the main server's reply, not the proxy's.
-		why = "the bootloader requests its next file from the other DHCP server"
-		hint = "set this node as the next server on the other DHCP server (siaddr; dnsmasq: dhcp-boot=,,ADDRESS), or let LPMOS assign addresses with mode: dhcp"
-	case pxe.PlatformOfFile(last.File) == "uefi":
+	if pxe.PlatformOfFile(last.File) == "uefi" {
 		why = "Secure Boot may have blocked the bootloader"
+	}
+	told, ok := l.last(event.StepAck, event.StepProxy, event.StepProxyAck)
+	if ok && told.Step != event.StepAck && pxe.IsGRUB(last.File) {
+		// Debian 12's GRUB, which a boot image may still have, does not read the proxy's reply.
+		why += ", or it requests its next file from the other DHCP server"
+		hint += ". If the boot image has GRUB 2.06, rebuild it from a mirror with Debian 13, " +
+			"or set this node as the next server on the other DHCP server (siaddr; dnsmasq: dhcp-boot=,,ADDRESS)"
 	}
 	text := fmt.Sprintf("downloaded %s, then showed no activity for %s: %s", last.File, event.Duration(l.since(last)), why)
 	if again > 1 {
@@ -57,7 +59,9 @@ func (l evidence) ipxeSilent() (event.Stall, bool) {
 		return event.Stall{}, false
 	}
 	text := "started iPXE, which has not requested an address after " + event.Duration(l.since(last))
-	return event.Stall{ID: "loader-silent", Since: last.At, Text: text, Hint: hintIPXEStops}, true
+	hint := "check the console and the NIC's link. If iPXE hangs, reboot the machine: " +
+		"unless you have chosen a bootloader, the next PXE boot will use another one"
+	return event.Stall{ID: "loader-silent", Since: last.At, Text: text, Hint: hint}, true
 }
 
 // loaderNotAsked finds firmware that never requests its boot file. It excuses machines that may have

@@ -211,7 +211,7 @@ func TestStalls(t *testing.T) {
 		"shim does not start":                    {seen: []seenAt{{0, pxeAck}, {1, but(loaded, ofFile(pxe.LoaderShim))}}, now: 41, id: "loader-silent", says: "shimx64.efi"},
 		"shim still downloads GRUB":              {seen: []seenAt{{0, pxeAck}, {1, but(loaded, ofFile(pxe.LoaderShim))}, {3, event.Event{Kind: event.KindTFTP, Step: event.StepAsked, File: pxe.LoaderGRUB}}}, now: 120},
 		"no loader":                              {seen: []seenAt{{0, arm}}, now: 1, id: "no-loader", says: "this node has no bootloader for UEFI arm64 PXE firmware"},
-		"GRUB beside another server":             {seen: []seenAt{{0, but(proxied, ofGRUB)}, {1, but(loaded, ofGRUB)}}, others: true, now: 42, id: "loader-silent", says: "downloaded grubaa64.efi, then showed no activity for 41 s: the bootloader requests its next file from the other DHCP server"},
+		"GRUB beside another server":             {seen: []seenAt{{0, but(proxied, ofGRUB)}, {1, but(loaded, ofGRUB)}}, others: true, now: 42, id: "loader-silent", says: "downloaded grubaa64.efi, then showed no activity for 41 s: Secure Boot may have blocked the bootloader, or it requests its next file from the other DHCP server"},
 		"GRUB that does not start":               {seen: []seenAt{{0, but(pxeAck, ofGRUB)}, {1, but(loaded, ofGRUB)}}, now: 42, id: "loader-silent", says: "Secure Boot may have blocked"},
 		"another server was first":               {seen: []seenAt{{0, pxeOffer}, {1, taken}}, now: 6, id: "other-server", says: "10.77.0.2 responded first"},
 		"and lets it come here all the same":     {seen: []seenAt{{0, pxeOffer}, {1, taken}, {2, loaded}}, now: 20},
