@@ -51,6 +51,9 @@ func TestASuspectChunkIsInflatedDespiteItsPieceHashes(t *testing.T) {
 	if err := s.putMember(name, flipped(member, 1000)); err != nil {
 		t.Fatal(err)
 	}
+	if err := s.verifyChunk(name, s.knownPieces(name)); err != nil {
+		t.Errorf("the periodic check got %v, want it to compare only the piece hashes", err)
+	}
 	if err := s.VerifyChunk(name); !errors.Is(err, ErrCorrupt) {
 		t.Errorf("got %v, want %v", err, ErrCorrupt)
 	}
