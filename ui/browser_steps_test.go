@@ -131,7 +131,7 @@ func (r *rack) askBMC(m *fleet.Machine, step string) {
 	case "bmc-wrong-password":
 		note.Problem = &fleet.PowerProblem{Kind: fleet.ProblemPassword,
 			Text: `the BMC rejected the username or password: "Invalid username or password" (HTTP 401)`,
-			Hint: "Correct the password. As an admin, run: lpmos machine bmc " + m.Name + " --user USER --ask-password"}
+			Hint: "Correct the BMC username and password, and check that the account is not locked."}
 	}
 	r.do(note)
 }

@@ -182,13 +182,8 @@ func (j *job) problemOf(err error) *fleet.PowerProblem {
 	if j.network != nil {
 		problem.Network = j.network.Network.String()
 	}
-	switch e.Kind {
-	case bmc.KindPassword:
-		problem.Hint += " As an admin, run: lpmos machine bmc " + j.m.Name + j.userFlag() + " --ask-password"
-	case fleet.ProblemIdentity:
+	if e.Kind == fleet.ProblemIdentity {
 		problem.Identity = j.seen
-	case bmc.KindCertificate:
-		problem.Hint += " As an admin, run: lpmos machine bmc " + j.m.Name + " --trust " + e.Pin
 	}
 	return problem
 }

@@ -37,7 +37,7 @@ func TestAFailedStartSaysThatItIsApprovedAndCanBeRepeated(t *testing.T) {
 		r.ask("GET "+route, nil, 200, "still approved until", "lpmos batch cancel "+first.ID)
 	}
 	r.ask("GET /batches/"+first.ID, nil, 200,
-		`"summary":"1 machine: 1 failed"`, `"approved_failures":1`, `"cause":"the BMC rejected the password"`)
+		"--user USER --ask-password", `"summary":"1 machine: 1 failed"`, `"approved_failures":1`, `"cause":"the BMC rejected the password"`)
 
 	install("Replaces a task that could not start", "!Target disk changed")
 	r.ask("GET /batches/"+first.ID, nil, 200, "1 cancelled", "!still approved")

@@ -37,6 +37,8 @@ func (s *Server) outdated(m *fleet.Machine, brief bool) (o types.Outdated) {
 		o.Drift = fmt.Sprintf("the installed settings differ from preset %s in %s", drift.Preset, strings.Join(slices.Compact(names), ", "))
 		if !brief {
 			o.Drift += "; " + driftAdvice(drift)
+		} else if len(drift.Overrides) > 0 {
+			o.Drift += "; a reinstall with the whole preset would replace the machine's own " + strings.Join(drift.Overrides, ", ")
 		}
 	}
 	return o

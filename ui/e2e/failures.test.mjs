@@ -41,6 +41,15 @@ for (const [name, roll] of [['reinstall', undefined], ['rollout', { at_a_time: 2
   });
 }
 
+test('the pages of other failures have their cause once', async (t) => {
+  const node = await startIncidents();
+  const page = await visit(t, node.url);
+  for (const [id, cause] of [['m-2', 'last responded'], ['m-3', 'certificate has changed'], ['m-4', 'model=NONE"'], ['m-5', 'then silent']]) {
+    await page.goto(`${node.url}#/m/${id}`);
+    await saysOnce(page, '.sheet.machine', [cause]);
+  }
+});
+
 for (const view of ['m/m-1', 'overview', 'b/ID']) {
   test(`a visible button on ${view} cancels the approval`, async (t) => {
     const node = await startIncidents();

@@ -70,7 +70,8 @@ func (l Presenter) handOutProblem(m *fleet.Machine, t *fleet.Task) string {
 		return l.unsettled(m, t)
 	case m.NeedsPoolApproval():
 		return "its disks require admin approval"
-	case !m.IsPutAside() && m.IDConflict == "" && !isBusy:
+	case m.IsPutAside(), m.IDConflict != "", isBusy: // these refusals name no command
+	case m.HoldersData, m.IsUsed():
 		return "its disks may have been written to"
 	}
 	return cmp.Or(m.CheckMissingDisks(), m.CheckHandOut(t)).Error()

@@ -14,6 +14,9 @@ import (
 // power is a machine's power, and what may be done with it as far as its driver can.
 func (l Presenter) power(m *fleet.Machine, t *fleet.Task) (types.Power, []string) {
 	view, actions := powerView(m), m.PowerActions(t)
+	if l.Brief && view.Problem != "" {
+		view.Hint = fleet.DisplayText(m.Power.Problem.Hint)
+	}
 	if l.BMCs == nil || !m.HasBMC() {
 		return view, actions
 	}
@@ -62,13 +65,29 @@ func powerView(m *fleet.Machine) types.Power {
 	if p.Request != nil {
 		v.Doing, v.Switching = powerDoing(m), p.Request.Switches()
 	} else if p.Problem != nil {
-		v.Problem, v.Hint, v.Kind = powerProblemText(p.Problem), fleet.DisplayText(p.Problem.Hint), p.Problem.Kind
+		v.Problem, v.Hint, v.Kind = powerProblemText(p.Problem), hintWithCommand(m, p.Problem), p.Problem.Kind
 	}
 	v.Account = accountView(m)
 	if m.BMCAccount.IsFor(m.SessionHash) && p.Request == nil {
 		v.Doing, v.Problem, v.Hint, v.Kind = creatingAccount, "", "", ""
 	}
 	return v
+}
+
+// hintWithCommand adds the command that fixes a rejected password or a changed certificate.
+func hintWithCommand(m *fleet.Machine, p *fleet.PowerProblem) string {
+	hint := fleet.DisplayText(p.Hint)
+	run := hint + " As an admin, run: lpmos machine bmc " + m.Name
+	switch {
+	case strings.Contains(hint, "lpmos machine bmc"): // older nodes store the command
+	case p.Is(fleet.ProblemCertificate):
+		return run + " --trust " + p.Seen
+	case p.Is(fleet.ProblemPassword) && strings.HasPrefix(m.BMC, "webhook+"):
+		return run + " --ask-password"
+	case p.Is(fleet.ProblemPassword):
+		return run + " --user USER --ask-password"
+	}
+	return hint
 }
 
 // UnverifiedText gives a person what there is to compare, or is "" if LPMOS has done that.
@@ -122,7 +141,7 @@ func failureHint(m *fleet.Machine, t *fleet.Task) string {
 	failure := m.Power.Failure()
 	switch {
 	case failure == m.Power.Problem:
-		return fleet.DisplayText(failure.Hint)
+		return hintWithCommand(m, failure)
 	case t != nil && t.NotStarted:
 		return "To try again: lpmos task retry " + t.ID
 	case failure.Stopped.Action == fleet.PowerCycle:

@@ -24,7 +24,7 @@ const powerKinds = {
 
 /** A stored hint is more specific than its kind, so it is shown unless it was written for the CLI. @param {API.Power} power @returns {Advice} */
 export function powerAdvice({ kind = '', hint = '' }) {
-  const { says, actions } = powerKinds[kind] ?? { says: hint, actions: ['power_status'] };
+  const { says, actions } = powerKinds[kind] ?? { says: hint || 'Check the BMC.', actions: ['power_status'] };
   const isForCLI = /\blpmos | --\w/.test(hint);
   return { says: isForCLI ? says : hint || says, actions };
 }

@@ -98,7 +98,8 @@ function approvalNote(page, now) {
 /** Why a task has no plan. @param {API.MachinePage} page @param {API.Task} t */
 function refusalNote(page, t) {
   const { says } = page.row;
-  if (!t.refusal || !t.problem?.startsWith(says)) return h('p.note', null, withCommand(t.problem));
+  const hasMoreCauses = t.refusal?.hints || t.refusal?.because;
+  if (!t.refusal || hasMoreCauses || !t.problem?.startsWith(says)) return h('p.note', null, withCommand(t.problem), buttons(page, ['cancel']));
   return h('div.note', null, h('p', null, h('b', null, `${sentence(says)}.`)), nextStep(page, refusalAdvice(t.refusal)));
 }
 
@@ -143,7 +144,7 @@ function machineNotes({ app, row, full: m, actions }, now) {
       `requested by ${once.by || 'an unknown user'}; ${once.waits}. Expires at ${stamp(once.expires, now)}.`, once.erases && ` The profile may erase ${bootDisks(once)}.`),
     always && h('p.note.info', null, h('b', null, `Boots ${always.profile} every time: `),
       `set by ${always.by || 'an unknown user'} at ${stamp(always.at, now)}. A one-time boot takes precedence, and an install clears this setting.`),
-    [row.machine?.drift, m.old_image].map((outdated) => outdated && h('p.note.info', null, `${sentence(outdated)}.`)),
+    [row.machine?.drift, m.old_image].map((outdated) => outdated && h('p.note.info', null, `${sentence(outdated)}. `, actions.button('install', { small: true }))),
     m.fast_boot_text && fastBootNote(app, m),
     m.hung_model && h('div.note.info', null, h('p', null, `Fast boot hung on this machine, so it is disabled for all ${m.hung_model} machines. To enable it again:`),
       command(`lpmos machine resolve ${quote(m.name)} fast-boot`)),

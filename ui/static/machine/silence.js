@@ -11,7 +11,7 @@ export function acceptSilenceButton(app, m) {
   const onclick = () => ask('accept-silence', {
     title: `Accept that ${m.name} does not report?`, button: 'Accept',
     says: 'Accept only if the OS is running and is not meant to reach LPMOS. Without its reports, LPMOS cannot warn you about a failed disk.',
-    run: () => call('POST', `/machines/${encodeURIComponent(m.id)}/silence/accept`, { task_id: m.installed?.task_id }),
+    run: () => call('POST', `/machines/${encodeURIComponent(m.id)}/accept-silence`, { task_id: m.installed?.task_id }),
   });
   return h('button.small', { type: 'button', disabled: Boolean(why), title: why, data: { do: 'accept-silence' }, onclick }, 'Accept as is…');
 }

@@ -129,11 +129,12 @@ function problemGroup(app, { kind, title, count: total, tone, href, lines }) {
 /** @type {Record<string, string>} */
 const actionLabels = { cancel: 'Cancel task…', cancel_boot: 'Cancel boot…', approve: 'Review…', retry: 'Retry…' };
 
-/** The obvious action, or else the page that has the advice. @param {App} app @param {Group['lines'][number]} line */
+/** The obvious action, and the page that has the advice. @param {App} app @param {Group['lines'][number]} line */
 function nextStep(app, { id = '', action = '', href, label }) {
-  const row = app.store.find(id);
-  if (!row || !actionLabels[action] || app.whyNotUse(row.machine)) return href && h('a.button.small', { href }, label || 'Open');
-  return h('button.small', { type: 'button', data: { act: action }, onclick: () => app.act(action, app.store.find(id)) }, actionLabels[action]);
+  const row = app.store.find(id), open = href && h('a.button.small', { href }, label || 'Open');
+  if (!row || !actionLabels[action] || app.whyNotUse(row.machine)) return open;
+  const onclick = () => app.act(action, app.store.find(id));
+  return h('div.actions', null, h('button.small', { type: 'button', data: { act: action }, onclick }, actionLabels[action]), open);
 }
 
 /** @param {string} href empty if there is no page to open @param {string} label */

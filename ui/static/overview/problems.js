@@ -27,10 +27,10 @@ export function problemGroups(store, isAdmin) {
   const said = new Map();
   return (store.stats.problems ?? []).map((group) => {
     const [page, label] = (isAdmin && pages[group.kind]) || ['', ''];
-    const lines = [];
+    const lines = [], isComplete = group.count === group.examples.length;
     for (const example of group.examples) {
       const line = lineOf(store, group.kind, example, said), id = example.machine_id;
-      if (said.get(id)?.includes(line.text)) continue; // such as the BMC problem that made an install fail
+      if (isComplete && said.get(id)?.includes(line.text)) continue; // such as the BMC problem that made an install fail
       if (id) said.set(id, `${said.get(id) ?? ''}\n${line.text}`);
       const needsShell = group.kind === 'certificate' || (example.node_id && group.kind !== 'unregistered');
       lines.push({ ...line, href: page || linkTo(example), label, fix: needsShell ? example.fix : '' });

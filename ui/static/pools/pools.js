@@ -32,8 +32,9 @@ export class Page extends View {
       // What a machine is doing belongs to the data, so that the page is drawn again when that changes.
       for (const m of pools.flatMap((pool) => pool.machines)) {
         const row = app.store.find(m.id);
-        m.says = row?.status(app.store.now());
-        m.problem &&= row?.withApproval(row.machine?.pool?.problem ?? '', app.store.now()); // the list's text names no commands
+        m.says = row?.withApproval(row.detail, app.store.now());
+        const brief = row?.machine?.pool?.problem; // it names no commands
+        if (brief) m.problem = row.withApproval(brief, app.store.now());
         m.shown = row && [row.ip, row.state, row.image, row.machine?.power?.state];
       }
       return pools;
@@ -80,7 +81,7 @@ function myMachines(view, mine) {
 function liveCells(row) {
   if (!row) return ['', '', '', ''];
   return [mono(row.ip) || h('span.soft', null, 'None yet'), powerSign(row),
-    [state(row.phase, row.state), h('p.soft', null, row.status(Date.now()))], row.image || h('span.soft', null, 'None')];
+    [state(row.phase, row.state), h('p.soft', null, row.withApproval(row.detail, Date.now()))], row.image || h('span.soft', null, 'None')];
 }
 
 /** @param {View<Pool[]>} view @param {Pool} pool */
