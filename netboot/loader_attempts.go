@@ -150,7 +150,7 @@ func (l *loaders) started(mac string, answered bool) {
 // requestedAutoexec is called at iPXE's first request, which rules out Secure Boot as the cause of a failure.
 func (l *loaders) requestedAutoexec(mac string) {
 	l.update(mac, func(m *loading) {
-		if m.attempt.file != "" && !m.attempt.started {
+		if m.attempt.file == pxe.LoaderUEFI && !m.attempt.started {
 			m.attempt.started = true
 			m.attempt.beforeDHCP = true
 		}

@@ -88,6 +88,8 @@ func TestAFailedBootloaderIsFollowedByAnother(t *testing.T) {
 		"the same under a BIOS":    {disk, biosPXE, []string{"dhcp"}, []string{oldBIOS, bios}},
 		"the same, for the agent":  {Decision{Action: pxe.BootAgent, Keeps2019: true}, uefiPXE, nil, []string{uefi}},
 		"an operator's choice":     {Decision{Action: pxe.BootAgent, Loader: UEFILoaderIPXE2019}, uefiPXE, []string{""}, []string{old, old}},
+		"both hang, and Secure Boot is known to be off": {Decision{Action: pxe.BootLocal, ReportedAt: time.Unix(1, 0)},
+			uefiPXE, []string{"autoexec", "", ""}, []string{uefi, old, old, pxe.LoaderNone}},
 		"saved by another node": {Decision{Action: pxe.BootAgent, Learned: Learned{Seq: 1, Use: UEFILoaderIPXE2019}},
 			biosPXE, nil, []string{oldBIOS}},
 		"the BMC reports Secure Boot": {Decision{Action: pxe.BootAgent, Learned: Learned{Seq: 1, Use: UEFILoaderShim}},

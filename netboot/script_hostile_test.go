@@ -96,7 +96,7 @@ func TestIPXEInjection(t *testing.T) {
 // times, the two consoles), whatever firmware and people write.
 func TestCmdlineInjection(t *testing.T) {
 	t.Parallel()
-	most := map[string]int{"initrd": 1, "console": 2, "lpmos.node": 3, "lpmos.mac": 1, "lpmos.time": 1, "lpmos.pin": 1, "lpmos.claim": 1}
+	most := map[string]int{"initrd": 1, "loglevel": 1, "console": 2, "lpmos.node": 3, "lpmos.mac": 1, "lpmos.time": 1, "lpmos.pin": 1, "lpmos.claim": 1}
 	for _, value := range append([]string{""}, programs...) {
 		seen := map[string]int{}
 		for _, line := range strings.Split(scriptOf(t, value), "\n") {

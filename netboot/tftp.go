@@ -124,6 +124,9 @@ func (t *tftpFiles) report(r tftp.Report) {
 		} else {
 			t.warnings.warn(t.log, e.At, "TFTP transfer failed", about...)
 		}
+		if r.Paused > 0 && t.events.LastNetboot(e.MAC).After(e.At.Add(-r.Paused)) {
+			return // the machine has rebooted since, and the event would look like a stall of its new boot
+		}
 		e.Step, e.End = event.StepStopped, event.EndSilent
 		if r.End == tftp.HungUp {
 			e.End = event.EndHungUp

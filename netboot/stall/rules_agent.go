@@ -89,7 +89,7 @@ func (l evidence) agentNeverSpoke() (event.Stall, bool) {
 	}
 	return event.Stall{ID: "agent-never-spoke", Since: l.seen[i].At, Text: fmt.Sprintf("no activity for %s after loading the agent: possible causes are a kernel hang, less than 512 MB of memory or a missing NIC driver", quiet),
 		Hint: "check the console or a monitor for a kernel panic, insufficient memory, a missing NIC driver or a link that is slow to come up. " +
-			"To see all kernel messages, add loglevel=7 to kernel_args"}, true
+			"To see more kernel messages, add loglevel=7 to kernel_args"}, true
 }
 
 // agentWaits finds an agent whose report cannot be recorded.

@@ -40,7 +40,7 @@ func (l evidence) loaderSilent() (event.Stall, bool) {
 	if ok && told.Step != event.StepAck && pxe.IsGRUB(last.File) {
 		// Debian 12's GRUB, which a boot image may still have, does not read the proxy's reply.
 		why += ", or it requests its next file from the other DHCP server"
-		hint += ". If the boot image has GRUB 2.06, rebuild it from a mirror with Debian 13, " +
+		hint += ". If lpmos boot-image show lists GRUB 2.06, rebuild the boot image from a mirror with Debian 13, " +
 			"or set this node as the next server on the other DHCP server (siaddr; dnsmasq: dhcp-boot=,,ADDRESS)"
 	}
 	text := fmt.Sprintf("downloaded %s, then showed no activity for %s: %s", last.File, event.Duration(l.since(last)), why)

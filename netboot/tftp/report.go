@@ -3,6 +3,7 @@ package tftp
 import (
 	"fmt"
 	"net/netip"
+	"time"
 )
 
 // End is how a transfer over TFTP ended.
@@ -37,6 +38,8 @@ type Report struct {
 	Err      error  // why it ended early
 	Code     uint16 // of the error it hung up with
 	Message  string // and its text
+
+	Paused time.Duration // since the last progress; 0 unless the transfer may pause
 }
 
 // Oversized reports that the OACK arrived but no full block did: the path drops large frames.
@@ -97,9 +100,13 @@ func (x *transfer) report(how End, err error) Report {
 		// Its last acknowledgement was lost and it has moved on.
 		how, err, blocks = Sent, nil, x.last
 	}
+	var paused time.Duration
+	if x.mayPause && x.answered {
+		paused = time.Since(x.progress)
+	}
 	return Report{
 		Client: x.client, File: x.req.name, Size: x.file.Size(), Bytes: min(blocks*int64(x.block), x.file.Size()),
 		Blocks: blocks, Block: x.block, Window: int(x.window), Answered: x.answered, Tries: x.tries,
-		End: how, Err: err, Code: x.code, Message: x.message,
+		End: how, Err: err, Code: x.code, Message: x.message, Paused: paused,
 	}
 }
