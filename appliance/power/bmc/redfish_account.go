@@ -134,7 +134,11 @@ func (s *redfishSession) awaitPasswordTask(ctx context.Context, answer *reply) e
 	}
 	s.noLogin = true
 	defer func() { s.noLogin = false }()
-	return s.awaitTask(ctx, answer, maxTaskReads)
+	err := s.awaitTask(ctx, answer, maxTaskReads)
+	if httpStatus(err) == http.StatusUnauthorized { // the change has ended the session
+		return nil
+	}
+	return err
 }
 
 // hidePasswords also finds a password that a BMC quotes as JSON. One password may contain the other.
