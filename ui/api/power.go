@@ -131,14 +131,14 @@ func (s *Server) deleteBMC(ctx context.Context, in *machineID) (*nothing, error)
 }
 
 func (s *Server) enableIPMI(ctx context.Context, in *machineID) (*struct{ Body types.IPMIResult }, error) {
-	id, err := s.idOf(in.ID)
+	m, err := s.machine(in.ID)
 	if err != nil {
 		return nil, err
 	}
 	if s.cfg.BMCs == nil {
 		return nil, types.NewProblem(http.StatusNotFound, "BMC control is not available on this node")
 	}
-	changed, err := s.cfg.BMCs.EnableIPMI(ctx, id)
+	changed, err := s.cfg.BMCs.EnableIPMI(ctx, m.ID)
 	return &struct{ Body types.IPMIResult }{types.IPMIResult{Changed: changed}}, err
 }
 

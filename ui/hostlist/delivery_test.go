@@ -54,3 +54,14 @@ func TestDeliveryLists(t *testing.T) {
 		t.Errorf("with a mapping: got %q, want %q", got, want)
 	}
 }
+
+func TestAWorkbooksPasswordsMustBeText(t *testing.T) {
+	t.Parallel()
+	text := func(s string) string { return `<c t="inlineStr"><is><t>` + s + `</t></is></c>` }
+	for cell, want := range map[string]string{text("0012"): "S1 0012", text("1E5"): "S1 1E5", "<c><v>12</v></c>": "error: line 2"} {
+		sheet := "<row>" + text("Service Tag") + text("Password") + "</row><row>" + text("S1") + cell + "</row>"
+		if got := describeDelivery(xlsx(sheet)); !strings.HasPrefix(got, want) {
+			t.Errorf("%s: got %q, want %q", cell, got, want)
+		}
+	}
+}

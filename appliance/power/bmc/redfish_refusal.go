@@ -117,7 +117,7 @@ func (s *redfishSession) describe(what string, err error) *Error {
 	case demandsNewPassword(err):
 		e.Kind = KindPassword
 		e.Text = "the BMC requires a change of its initial password: " + s.words(err)
-		e.Hint = "An admin can change the initial password: lpmos bmc discover NETWORK --new-password-file FILE"
+		e.Hint = "Change the initial password with lpmos bmc discover NETWORK --new-password-file FILE, or change it on the BMC and update it in LPMOS."
 		e.needsNewPassword = true
 	case notNow(err):
 		e.Kind, e.Hint = KindBusy, hintBusy

@@ -139,7 +139,7 @@ func (f *discoverFlags) run(cmd *cobra.Command, node *cli.Node, c *client.Client
 		return err
 	}
 	if d, err = awaitDiscovery(cmd, c, d); err != nil {
-		return f.interrupted(err)
+		return f.interrupted(cmd, err)
 	}
 	if changes := d.Changes + countFunc(d.BMCs, f.awaitsChange); f.dryRun && changes > 0 {
 		node.OfferCommand(cmd, "--confirm-hosts", strconv.Itoa(len(login.Hosts)), "--confirm", strconv.Itoa(changes))

@@ -205,9 +205,9 @@ func (f *discoverFlags) unsaved() string {
 }
 
 // interrupted explains an error that has ended the command after the logins began.
-func (f *discoverFlags) interrupted(err error) error {
-	if !f.changesBMCs() {
-		return err
+func (f *discoverFlags) interrupted(cmd *cobra.Command, err error) error {
+	if f.changesBMCs() { // not a hint, because a lost connection and Ctrl-C have their own
+		cli.Row(cmd.ErrOrStderr(), "warning: some BMCs may have been changed already; run the same command again to finish")
 	}
-	return &cli.Hinted{Err: err, Hint: "some BMCs may have been changed already; run the same command again to finish"}
+	return err
 }

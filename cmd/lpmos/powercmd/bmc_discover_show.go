@@ -39,7 +39,7 @@ func (f *discoverFlags) store(cmd *cobra.Command, node *cli.Node, c *client.Clie
 	}
 	d, err := c.ConfirmDiscovery(cmd.Context(), d.ID, d.Changes)
 	if err != nil {
-		return f.interrupted(err)
+		return f.interrupted(cmd, err)
 	}
 	err = node.Print(cmd.OutOrStdout(), d, func(w io.Writer) {
 		cli.Row(w, "stored "+summary)
