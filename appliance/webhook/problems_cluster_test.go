@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/consensustest"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/api/types"
@@ -18,7 +19,7 @@ import (
 func TestARackDiesUnderOneLeaderAndReturnsUnderAnother(t *testing.T) {
 	t.Parallel()
 	consensustest.Bubble(t, func(t *testing.T) {
-		c := consensustest.NewCluster(t, 3, nil)
+		c := consensustest.NewCluster(t, 3, func(_ int, c *consensus.Config) { c.Heartbeat = time.Second })
 		var reporters sync.WaitGroup
 		defer reporters.Wait()
 		ctx, stop := context.WithCancel(t.Context())
@@ -43,10 +44,17 @@ func TestARackDiesUnderOneLeaderAndReturnsUnderAnother(t *testing.T) {
 		}
 		do(fleet.RaiseLevel{Level: fleet.Level})
 		do(fleet.PutWebhook{Name: "chat", Events: []string{"failures"}})
+		do(consensustest.OneWord())
 		do(consensustest.Image())
+		install := func(b fleet.Body) any {
+			if _, bootsAgent := b.(fleet.ReportMachine); bootsAgent { // the OS has to keep running
+				return nil
+			}
+			return do(b)
+		}
 		for i := range 40 {
 			consensustest.Server(i, do)
-			consensustest.Install(i, 0, do)
+			consensustest.Install(i, 0, install)
 		}
 		var rack []*fleet.Machine
 		n.View(func(s *fleet.State) { rack = s.Machines() })

@@ -35,7 +35,7 @@ func pause(score int) time.Duration {
 	case score < 3:
 		return 0
 	case score < 6:
-		return 2 * time.Minute
+		return 3 * time.Minute // long enough for every BMC of a rack to be polled and to time out
 	}
 	return 10 * time.Minute
 }

@@ -173,7 +173,7 @@ func TestFortyFailuresAreAFewEvents(t *testing.T) {
 				r.restart()
 			}
 		}
-		r.expect(time.Minute, "alarm 4, alarm 8, alarm 40")
+		r.expect(2*time.Minute, "alarm 4, alarm 8, alarm 40")
 		for i := range dead {
 			r.fail(dead[i+1:]...)
 			r.expect(3*time.Second, "")
@@ -183,7 +183,7 @@ func TestFortyFailuresAreAFewEvents(t *testing.T) {
 }
 
 func TestAFlappingLinkIsAFewEvents(t *testing.T) {
-	for _, period := range []time.Duration{5 * time.Second, 40 * time.Second, 3 * time.Minute} {
+	for _, period := range []time.Duration{5 * time.Second, 40 * time.Second, 4 * time.Minute} {
 		t.Run(period.String(), func(t *testing.T) {
 			withProblemRig(t, func(r *problemRig) {
 				for range 15 {
