@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
 import { launch } from './browser.mjs';
-import { startIncidents, startRestored } from './failure_racks.mjs';
+import { startIncidents, startRestored, startSilent } from './failure_racks.mjs';
 
 const browser = await launch();
 after(() => browser.close());
@@ -20,7 +20,7 @@ async function visit(t, url) {
 
 /** Waits for each phrase, then checks that the visible text has it once, and no command. */
 async function saysOnce(page, where, phrases) {
-  for (const hasText of phrases) await page.locator(where, { hasText }).waitFor();
+  await page.waitForFunction(([at, all]) => all.every((phrase) => document.querySelector(at)?.innerText.includes(phrase)), [where, phrases]);
   const text = await page.innerText(where);
   for (const phrase of phrases) assert.equal(text.split(phrase).length - 1, 1, `“${phrase}” in: ${text}`);
   assert.doesNotMatch(text, /lpmos | --[a-z]|\bb-\w{20}/);
@@ -61,6 +61,22 @@ for (const view of ['m/m-1', 'overview', 'b/ID']) {
   });
 }
 
+test('the Overview has another node’s alarm once, and leads to an expired token and a silent OS', async (t) => {
+  const node = await startSilent();
+  const page = await visit(t, `${node.url}#/overview`);
+  await page.waitForSelector('[data-kind=alarm]:has-text("firewall drops"):has-text("lpmos doctor")');
+  await page.waitForSelector('[data-part=nodes] li:has-text("n1"):has-text("alarm")');
+  await page.waitForSelector('#banner', { state: 'hidden' });
+  await page.click('[data-kind=token]:has-text("nightly") .button');
+  await page.waitForSelector('tr:has-text("nightly"):has-text("expired")');
+  await page.waitForSelector('#banner:has-text("firewall drops")');
+  await page.goBack();
+  await page.click('[data-kind=stalled] .button');
+  await page.click('[data-do=accept-silence]');
+  await page.click('[data-confirm=accept-silence]');
+  await page.waitForSelector('.note.stall', { state: 'detached' });
+});
+
 test('an unregistered image is registered or deleted from its card', async (t) => {
   const node = await startRestored();
   const page = await visit(t, `${node.url}#/overview`);
@@ -72,7 +88,7 @@ test('an unregistered image is registered or deleted from its card', async (t) =
   await page.getByLabel('Replace an existing image').check();
   await page.click('[data-confirm=register]');
   await page.getByLabel('Register aaaa').waitFor({ state: 'detached' });
-  assert.equal((await node.api('images/tiny')).digest, 'a'.repeat(64));
+  assert.equal((await node.api('images')).images.find(({ name }) => name === 'tiny').digest, 'a'.repeat(64));
   await page.getByLabel('Delete bbbb').click();
   await page.click('[data-confirm=delete]');
   await page.waitForSelector('.unregistered-images', { state: 'hidden' });

@@ -1,6 +1,6 @@
 // The views of which look.mjs takes pictures, and the nodes that they need.
 import { act } from './act.mjs';
-import { startIncidents, startRestored } from './failure_racks.mjs';
+import { startIncidents, startRestored, startSilent } from './failure_racks.mjs';
 import { edit, furnish } from './furnish.mjs';
 import { labViews } from './look_lab.mjs';
 import { startNode, unknown } from './node.mjs';
@@ -133,6 +133,7 @@ export const views = {
   batch: { ...page('#/overview', '[data-part=batches] a'), then: async (p) => { await p.click('[data-part=batches] a'); await p.waitForSelector('#page table'); } },
   rollout: batchPage(startRollout),
   'failed-overview': page('#/overview', '[data-kind=stalled]', incidents),
+  'failed-node': page('#/overview', '[data-kind=alarm]', startSilent),
   'failed-list': page('#/', rows, incidents),
   'failed-batch': batchPage(incidents),
   'failed-rollout': batchPage(() => startIncidents({ at_a_time: 2 })),
@@ -160,6 +161,7 @@ export const views = {
   audit: page('#/a', '#page tbody tr'),
   certificates: page('#/certificates'),
   ...Object.fromEntries(['policy', 'users', 'sso', 'webhooks', 'profiles', 'expectations', 'trust', 'backup', 'support'].map((tab) => [`settings-${tab}`, page(`#/settings/${tab}`)])),
+  'settings-history': { ...page('#/settings/policy'), each: (p) => p.getByLabel('Task retention').scrollIntoViewIfNeeded() },
   'backup-passphrase': dialog(page('#/settings/backup'), (p) => p.click('text=Download backup…')),
   'backup-done': dialog(page('#/settings/backup'), async (p) => {
     await p.click('text=Download backup…');

@@ -25,7 +25,7 @@ export class App {
     open: (path) => new WebSocket(location.origin.replace(/^http/, 'ws') + path),
     online: () => navigator.onLine,
   });
-  /** The page shown in place of the list. @type {{paint: (tick: boolean) => void, leave?: () => void, title?: string}|null} */
+  /** The page shown in place of the list. @type {{paint: (tick: boolean) => void, leave?: () => void, title?: string, listsProblems?: boolean}|null} */
   page = null;
   /** The address of the list as it was last shown. */
   listHash = '#/';

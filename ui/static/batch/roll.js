@@ -5,6 +5,8 @@ import { ask } from '../lib/dialogs.js';
 import { field, options, textInput } from '../lib/fields.js';
 import { h } from '../lib/html.js';
 
+/** @import * as API from '../types.js' */
+
 /** @param {() => void} changed */
 export function rollFields(changed) {
   const atATime = textInput({ inputMode: 'numeric', placeholder: 'all' });
@@ -54,7 +56,7 @@ const stopAdvice = {
   user_data_running: 'Wait for the user data to finish, then resume the rollout.',
 };
 
-/** Why a rollout has stopped, and how to continue it. @param {import('../types.js').RollState} roll @param {HTMLElement[]} buttons */
+/** Why a rollout has stopped, and how to continue it. @param {API.RollState} roll @param {HTMLElement[]} buttons */
 export function rollAdvice({ failure, cause = '', machine_id: id }, buttons) {
   const retry = ['failed', 'not_started', 'not_shut_down'].includes(cause) ? ', retry the machine' : '';
   return h('div.note.bad.batch-stop', null, h('h2', null, 'Rollout stopped'), h('p', null, `${failure}.`),

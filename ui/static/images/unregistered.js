@@ -51,7 +51,8 @@ export class Unregistered {
     const button = (verb, refusal, onclick) => h('button.small',
       { type: 'button', disabled: Boolean(refusal), title: refusal, aria: { label: `${verb} ${shortDigest(image)}` }, onclick }, `${verb}…`);
     return [
-      h('span.mono', null, shortDigest(image)), image.former_name ?? 'unknown', bytes(image.size_bytes), stamp(image.stored_at, this.app.store.now()),
+      h('span.mono', null, shortDigest(image)), image.former_name ?? 'unknown',
+      [bytes(image.size_bytes), image.incomplete && ' (incomplete)'], stamp(image.stored_at, this.app.store.now()),
       h('div.actions', null,
         button('Register', image.incomplete ? 'The image is incomplete.' : why, () => this.#register(image)),
         button('Delete', why, () => this.#remove(image))),

@@ -160,7 +160,9 @@ export function localTimes(sentence, now) {
   return sentence.replace(/(\d{4}-\d\d-\d\d) (\d\d:\d\d:\d\d) UTC/g, (all, day, time) => stamp(`${day}T${time}Z`, now) || all);
 }
 
-/** @param {import('../types.js').Batch} b */
+/** @import * as API from '../types.js' */
+
+/** @param {API.Batch} b */
 export const batchText = (b) => [b.summary, b.roll?.paused && (b.roll.failure ? 'stopped' : 'paused'),
   b.approved_failures && `${b.approved_failures} still approved`].filter(Boolean).join('; ');
 

@@ -4,7 +4,9 @@ import { call } from '../client/api.js';
 import { ask } from '../lib/dialogs.js';
 import { h } from '../lib/html.js';
 
-/** @param {import('../main.js').App} app @param {import('../types.js').Machine|null} m */
+/** @import * as API from '../types.js' */
+
+/** @param {import('../main.js').App} app @param {API.Machine|null} m */
 export function acceptSilenceButton(app, m) {
   if (!m?.silent) return null;
   const why = app.whyNotUse(m);

@@ -14,7 +14,7 @@ export function stalledSign() { return h('b.stalled', null, h('i', { aria: { hid
 
 /** A link to a machine's console, if it has one that the user may open. @param {any} app @param {any} machine */
 export function consoleLink(app, machine) {
-  return machine?.actions?.includes('console') && app.socket.who?.role !== 'viewer' && h('a.console-link', { href: `#/m/${machine.id}/console` }, text.action.console);
+  return machine?.actions?.includes('console') && app.socket.who?.role !== 'viewer' && h('a.button.small.console-link', { href: `#/m/${machine.id}/console` }, text.action.console);
 }
 
 /** Why it is stalled and what to do. @param {any} s @param {number} now @param {any} [link] to its console */

@@ -32,7 +32,8 @@ export function problemGroups(store, isAdmin) {
       const line = lineOf(store, group.kind, example, said), id = example.machine_id;
       if (isComplete && said.get(id)?.includes(line.text)) continue; // such as the BMC problem that made an install fail
       if (id) said.set(id, `${said.get(id) ?? ''}\n${line.text}`);
-      const needsShell = group.kind === 'certificate' || (example.node_id && group.kind !== 'unregistered');
+      const hasCard = group.kind === 'unregistered' && example.node_id === store.cluster?.node;
+      const needsShell = group.kind === 'certificate' || (example.node_id && !hasCard);
       lines.push({ ...line, href: page || linkTo(example), label, fix: needsShell ? example.fix : '' });
     }
     const count = group.count - (group.examples.length - lines.length);

@@ -83,8 +83,9 @@ class PolicyForm {
     this.form = h('form.settings-tab', { hidden: true, oninput: () => this.paint(), onsubmit: (/** @type {Event} */ e) => this.#submit(e) },
       h('div.two', null,
         card({ title: 'Approvals', says: ['No disk is erased without approval. ', manual('safeguards')] }, approvals.map((s) => s.el)),
-        card({ title: 'Power', says: ['How LPMOS powers machines on and off through their BMCs. ', manual('power')] }, power.map((s) => s.el)),
-        card({ title: 'History', says: ['Every node holds all tasks in memory. ', manual('monitoring#memory-and-task-retention')] }, retention.map((s) => s.el))),
+        h('div.settings-tab', null,
+          card({ title: 'Power', says: ['How LPMOS powers machines on and off through their BMCs. ', manual('power')] }, power.map((s) => s.el)),
+          card({ title: 'History', says: ['Every node holds all tasks in memory. ', manual('monitoring#memory-and-task-retention')] }, retention.map((s) => s.el)))),
       this.wrong, this.bar);
     root.append(this.unread, this.form);
     this.leave = follow(app.store, (frame) => isAbout(frame, ['policy']), () => this.#load()).stop;
