@@ -190,6 +190,7 @@ func reportMembership(cmd *cobra.Command) error {
 		return &cli.Hinted{Err: fmt.Errorf("node %s is running, but has no quorum", cfg.Name), Hint: "run sudo lpmos node status for details"}
 	}
 	noteOverrides(cmd, cfg)
+	warnOfHostNetwork(cmd, cfg)
 	_, _ = fmt.Fprintf(cmd.OutOrStdout(), "Node %s is running in the cluster and will start automatically at boot.\n", cfg.Name)
 	return nil
 }
