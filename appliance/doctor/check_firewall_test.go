@@ -66,6 +66,9 @@ func TestFirewalls(t *testing.T) {
 			if got.Verdict != c.verdict || !strings.Contains(got.Reason, c.reason) || !strings.Contains(got.Fix, c.fix) {
 				t.Errorf("%s: %s\nfix: %s", got.Verdict, got.Reason, got.Fix)
 			}
+			if inSetup := CheckFirewall(t.Context(), n.h.Config); len(inSetup) != 1 || inSetup[0].Verdict != c.verdict {
+				t.Errorf("lpmos setup finds %+v, want %s", inSetup, c.verdict)
+			}
 			if got.Verdict == Fail && strings.HasPrefix(got.Fix, "sudo nft insert") {
 				// The suggested fix works.
 				o.run("sh", "-c", strings.ReplaceAll(strings.Split(got.Fix, ";")[0], "sudo ", ""))
