@@ -3,6 +3,7 @@ package consensus_test
 import (
 	"fmt"
 	"slices"
+	"sync"
 	"testing"
 	"time"
 
@@ -31,6 +32,8 @@ func TestAFollowerWaitsForNoTimer(t *testing.T) {
 			consensustest.Bubble(t, func(t *testing.T) {
 				c := consensustest.NewCluster(t, size, nil)
 				leader := c.Leader()
+				var reads sync.WaitGroup
+				defer reads.Wait()
 				writeAt := func(i int) error {
 					_, err := c.Nodes[i].Propose(t.Context(), consensustest.OneWord())
 					return err
@@ -42,6 +45,12 @@ func TestAFollowerWaitsForNoTimer(t *testing.T) {
 						if err := writeAt(leader); err != nil {
 							return err
 						}
+						// A read counts only heartbeats that are sent after it began, and in simulated time its own leave
+						// at that very instant. A second read triggers more.
+						reads.Go(func() {
+							time.Sleep(atLeader)
+							_ = c.Nodes[leader].Verify(t.Context())
+						})
 						return c.Nodes[i].Verify(t.Context())
 					}) - atLeader
 					t.Logf("a write takes %v at the leader and %v at %s", atLeader, write, consensustest.Name(i))

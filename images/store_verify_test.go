@@ -28,7 +28,7 @@ func TestVerifyingAnImageAlsoYieldsItsPieceHashes(t *testing.T) {
 		}
 	}
 
-	flip(t, s.chunkPath(full), 1000)
+	flip(t, s.chunkPath(full), 0)
 	if err := os.Truncate(s.chunkPath(last), 0); err != nil {
 		t.Fatal(err)
 	}
@@ -48,7 +48,7 @@ func TestASuspectChunkIsInflatedDespiteItsPieceHashes(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := s.putMember(name, flipped(member, 1000)); err != nil {
+	if err := s.putMember(name, flipped(member, len(member)-8)); err != nil { // its CRC
 		t.Fatal(err)
 	}
 	if err := s.verifyChunk(name, s.knownPieces(name)); err != nil {
