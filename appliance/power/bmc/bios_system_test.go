@@ -4,7 +4,6 @@ package bmc
 
 import (
 	"fmt"
-	"os/exec"
 	"testing"
 
 	"github.com/lpmos/lpmos/appliance/power/bmc/bmcsim"
@@ -16,11 +15,8 @@ func TestSushyStagesBIOSSettingsInTheSimulator(t *testing.T) {
 	testkit.Need(t, "/usr/lib/python3/dist-packages/sushy")
 	for vendor, name := range map[string]string{bmcsim.Dell: "PxeDev1EnDis", bmcsim.HPE: "Sriov", bmcsim.Lenovo: "Processors_HyperThreading"} {
 		r := newRig(t, Redfish, "", func(c *bmcsim.Config) { c.Vendor = vendor })
-		url := fmt.Sprint("https://", r.target.addrPort(Redfish))
-		client := exec.CommandContext(t.Context(), "/usr/bin/python3", "testdata/sushy_client.py", url, "admin", testPassword, name+"=Disabled")
-		if out, err := client.CombinedOutput(); err != nil {
-			t.Fatalf("%s: %v\n%s", vendor, err, out)
-		}
+		line := fmt.Sprintf("/usr/bin/python3 testdata/sushy_client.py https://%s admin %s", r.target.addrPort(Redfish), testPassword)
+		program(t, line, nil)(name + "=Disabled")
 		b, err := r.open(t).(BIOSEditor).BIOS(t.Context())
 		if err != nil || len(b.Pending) != 1 || b.Pending[name] != "Disabled" {
 			t.Errorf("%s: pending are %v (%v), want only %s=Disabled", vendor, b.Pending, err, name)

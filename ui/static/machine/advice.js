@@ -14,7 +14,7 @@ const powerKinds = {
   setup: { says: 'Check the settings of this BMC and of its BMC network.', actions: ['bmc', 'bmc_networks'] },
   unreachable: { says: 'Check the BMC address and cabling.', actions: ['power_status', 'bmc'] },
   override: { says: 'Put network boot first in the machine’s boot order, then boot the machine.', actions: ['console', 'power_on', 'power_cycle'] },
-  netboot: { says: 'Check the console, then boot the machine from the network again.', actions: ['console', 'power_cycle'] },
+  netboot: { says: 'Check the cabling, and that PXE is enabled in the BIOS settings (Hardware tab), or use virtual media. Then boot the machine again.', actions: ['console', 'power_cycle'] },
   medium: { says: 'Virtual media must be enabled and licensed, and the BMC must reach the node over HTTP. Or mount a boot ISO manually.', actions: ['medium', 'ssh'] },
   timeout: { says: 'Check the console, then repeat the power action if it is still needed.', actions: ['console', ...switches] },
   no_shutdown: { says: `Shut down the machine from its OS. ${forceIt}`, actions: ['power_off'] },
