@@ -10,14 +10,20 @@ import (
 	"github.com/lpmos/lpmos/ui/api/types"
 )
 
-// These are the commands of docs/home-lab.md. The image's cloud kernel has no driver for the NIC.
+// These are the commands of docs/home-lab.md.
 //
 //tier:full-debian
 func TestInstallWithPrepareBehindAHomeRouter(t *testing.T) {
 	t.Parallel()
-	image := builtImage(t, "cloud")
-	r := emptyRack(t, lab.Options{Machines: 2, Firmware: []string{"uefi"}, SecureBoot: true,
-		ExternalDHCP: true, NIC: "e1000e"})
+	// Under Secure Boot, OVMF can boot only from a virtio NIC, so the image loses that driver.
+	image := changedCloud(t, `root="$image?offset=$((128 << 20))"
+modules=/usr/lib/modules/$(debugfs -R 'ls -p /usr/lib/modules' "$root" | grep -o '[^/]*-cloud-amd64')
+debugfs -w -R "rm $modules/kernel/drivers/net/virtio_net.ko" "$root"
+for list in modules.dep modules.alias; do
+  debugfs -R "cat $modules/$list" "$root" | grep -v virtio_net >$list
+  printf '%s\n' "cd $modules" "rm $list" "write $list $list" | debugfs -w -f - "$root"
+done`)
+	r := emptyRack(t, lab.Options{Machines: 2, Firmware: []string{"uefi"}, SecureBoot: true, ExternalDHCP: true})
 	first, second := r.state().Machines[0], r.state().Machines[1]
 	key := newKey(t)
 	// The firmware rejects iPXE, and gets shim at its second network boot.
@@ -35,9 +41,9 @@ func TestInstallWithPrepareBehindAHomeRouter(t *testing.T) {
 	r.expect(r.lpmos("install", "pc1", "--erase-data", "--wait", "--dry-run"), 0,
 		"has no driver for NIC", "lpmos install pc1 --erase-data --wait --prepare\n")
 	r.run(r.lpmos("install", "pc1", "--erase-data", "--prepare", "--wait", "--confirm", "1"))
-	guest := r.awaitLogin(first.MAC, key)
-	got, err := guest.run(key, "ls /sys/module/e1000e/drivers; od -An -j4 -tu1 /sys/firmware/efi/efivars/SecureBoot-*")
-	if err != nil || strings.Join(strings.Fields(got), " ") != "pci:e1000e 1" {
+	guest := sshTarget{pid: r.state().Nodes[0].PID, address: r.matches("name=pc1")[0].Login.Address}
+	got, err := guest.run(key, "ls /sys/module/virtio_net/drivers; od -An -j4 -tu1 /sys/firmware/efi/efivars/SecureBoot-*")
+	if err != nil || strings.Join(strings.Fields(got), " ") != "virtio:virtio_net 1" {
 		t.Fatalf("got %q (%v), want the NIC's driver, and Secure Boot enabled", got, err)
 	}
 	r.do(r.c.PowerOff(r.ctx, first.Name))
