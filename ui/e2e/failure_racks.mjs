@@ -27,14 +27,14 @@ export async function startIncidents(roll) {
   return { ...node, batch };
 }
 
-/** Node n1 has an alarm, an API token has expired, and the new OS of m-1 has never reported. */
+/** Node n2 has an alarm, an API token has expired, and the new OS of m-1 has never reported. */
 export async function startSilent() {
   const node = await startNode({ machines: 1, phase: 'installing' });
   await node.step('finish', ['m-1']);
   await node.api('tokens', { name: 'nightly', role: 'viewer', days: 30 });
   await node.run('wait', { seconds: 31 * 86400 });
-  await node.changeMembers(([n1]) => {
-    n1.described.problems = [{ kind: 'alarm', service: 'dhcp', text: 'a firewall drops DHCP requests on eno2', fix: 'run sudo lpmos doctor on the node' }];
+  await node.changeMembers(([, n2]) => {
+    n2.described.problems = [{ kind: 'alarm', service: 'dhcp', text: 'a firewall drops DHCP requests on eno2', fix: 'run sudo lpmos doctor on the node' }];
   });
   return node;
 }

@@ -65,7 +65,7 @@ test('the Overview has another node’s alarm once, and leads to an expired toke
   const node = await startSilent();
   const page = await visit(t, `${node.url}#/overview`);
   await page.waitForSelector('[data-kind=alarm]:has-text("firewall drops"):has-text("lpmos doctor")');
-  await page.waitForSelector('[data-part=nodes] li:has-text("n1"):has-text("alarm")');
+  await page.waitForSelector('[data-part=nodes] li:has-text("n2"):has-text("alarm")');
   await page.waitForSelector('#banner', { state: 'hidden' });
   await page.click('[data-kind=token]:has-text("nightly") .button');
   await page.waitForSelector('tr:has-text("nightly"):has-text("expired")');
