@@ -27,8 +27,8 @@ func (b NoteBIOSChange) apply(s *State, c Command) (any, error) {
 	}
 	var changes []audit.Phrase
 	for _, change := range b.Changes {
-		args := audit.Args{"name": change.Name, "old": change.Old, "new": change.New}
-		changes = append(changes, audit.Phrase{Kind: "bios.setting", Args: args})
+		setting := audit.Phrase{Kind: "bios.setting", Args: audit.Args{"name": change.Name, "old": change.Old, "new": change.New}}
+		changes = append(changes, setting)
 	}
 	s.recordMachine(c, s.machines[b.MachineID], audit.Fact{Kind: "bios.change_requested", Args: audit.Args{"changes": changes}})
 	return nil, nil

@@ -3,14 +3,31 @@ package settings
 import (
 	"crypto/sha256"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 )
 
 // lpmos install --prepare stores its result as a prepared copy, with a name such as debian-13.metal-mirror.3fa9c1d2.
 // The name has the source image, the flags and the start of the source's digest, so nothing else needs to be stored.
-var copyName = regexp.MustCompile(`^(.+)\.((?:-?(?:metal|mirror|data))+)\.([0-9a-f]{8})$`)
+
+// parseCopyName returns no flags if the image is not a prepared copy.
+func parseCopyName(image string) (source string, flags []string) {
+	parts := strings.Split(image, ".")
+	if len(parts) < 3 {
+		return "", nil
+	}
+	words, digest := parts[len(parts)-2], parts[len(parts)-1]
+	if len(digest) != 8 || strings.Trim(digest, "0123456789abcdef") != "" {
+		return "", nil
+	}
+	for word := range strings.SplitSeq(words, "-") {
+		flags = append(flags, "--"+strings.Replace(word, "metal", "for-metal", 1))
+	}
+	if !slices.Equal(flags, AutomaticFlags(flags)) {
+		return "", nil
+	}
+	return strings.Join(parts[:len(parts)-2], "."), flags
+}
 
 // AutomaticFlags returns those flags of lpmos image prepare that install --prepare can apply, in a fixed order.
 func AutomaticFlags(flags []string) []string {
@@ -25,21 +42,15 @@ func CopyName(source, digest string, flags []string) string {
 }
 
 // CopyFlags returns the flags that a prepared copy was made with, or nil for any other image.
-func CopyFlags(image string) (flags []string) {
-	parts := copyName.FindStringSubmatch(image)
-	if parts == nil {
-		return nil
-	}
-	for word := range strings.SplitSeq(parts[2], "-") {
-		flags = append(flags, "--"+strings.Replace(word, "metal", "for-metal", 1))
-	}
+func CopyFlags(image string) []string {
+	_, flags := parseCopyName(image)
 	return flags
 }
 
 // IsCopyOf reports whether image is a prepared copy of any build of source.
 func IsCopyOf(image, source string) bool {
-	parts := copyName.FindStringSubmatch(image)
-	return parts != nil && parts[1] == shortSource(source)
+	named, flags := parseCopyName(image)
+	return flags != nil && named == shortSource(source)
 }
 
 // IsOutdatedCopy reports whether image was prepared from another build of source than the one with this digest.
