@@ -140,9 +140,11 @@ func (t *tracker) next(last fleet.ReportedProblem, group types.ProblemGroup, now
 	case len(added) == 0 && len(known) > 0 && len(seenWithin(forgetTime)) < len(open):
 		last.Keys = seenWithin(forgetTime / 2) // one event for the machines that returned together
 		report := &fleet.ReportProblem{Problem: last}
-		if fewer := last.Summary.Count - len(known); fewer > 0 {
+		remaining := len(last.Keys) // includes the items that cannot be observed
+		if fewer := last.Summary.Count - remaining; fewer > 0 {
 			report.Problem.Summary = summaryOf(group, known)
-			report.Text = fmt.Sprintf("%s: %d fewer, %d remaining: %s", group.Title, fewer, len(known), namesOf(report.Problem.Summary))
+			report.Problem.Summary.Count = remaining
+			report.Text = fmt.Sprintf("%s: %d fewer, %d remaining: %s", group.Title, fewer, remaining, namesOf(report.Problem.Summary))
 		}
 		return report
 	}
