@@ -137,7 +137,7 @@ func installing(node *cli.Node, reinstall bool, cmd *cobra.Command) *cobra.Comma
 		var wouldPrepare bool
 		if err != nil && patience > 0 { // without a review, there are no machines to wait for
 			review, wouldPrepare, err = prepare.provide(&req, review, err)
-			if wouldPrepare || (err != nil && prepares) {
+			if wouldPrepare || (err != nil && prepare.enabled) {
 				return err
 			}
 		}

@@ -81,7 +81,7 @@ func (p *preparer) provide(req *types.BatchRequest, review types.Review, failure
 		_, exists, err := cachedImage(p.cmd.Context(), p.client, name)
 		switch {
 		case err != nil:
-		case !exists && p.allLackEraseData(rowsOf(review, failure)):
+		case !exists && p.allLackEraseData(*req, review, failure):
 			p.enabled = false // show the refusal now, and not after minutes of work
 			return review, false, failure
 		case !exists:
@@ -99,9 +99,12 @@ func (p *preparer) provide(req *types.BatchRequest, review types.Review, failure
 	return review, false, failure
 }
 
-func (p *preparer) allLackEraseData(rows []types.ReviewRow) bool {
+func (p *preparer) allLackEraseData(req types.BatchRequest, review types.Review, failure error) bool {
+	if failure != nil && len(req.Machines) != 1 {
+		return false // the refusal of a whole request says only that some machine has data
+	}
 	mayBeBlank := func(row types.ReviewRow) bool { return !row.HasData && row.Args["has_data"] == "" }
-	return !p.eraseData && !slices.ContainsFunc(rows, mayBeBlank)
+	return !p.eraseData && !slices.ContainsFunc(rowsOf(review, failure), mayBeBlank)
 }
 
 // makeCopy only says what it would do in a dry run.

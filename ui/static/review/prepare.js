@@ -48,7 +48,13 @@ export function prepareAdvice(rows, stored, install) {
     return [`To install a prepared copy of the image${where}, an admin can run this on a node. It asks before it erases or reboots anything.`, line];
   }
   // The copy gets the name that --prepare would give it (settings.CopyName), so that reinstalls keep it.
-  const [image] = images, ordered = ['--for-metal', '--mirror', '--data'].filter((flag) => flags.has(flag));
+  let [image] = images;
+  const earlierCopy = /^(.+)\.([a-z-]+)\.[0-9a-f]{8}$/.exec(image);
+  if (earlierCopy && stored.has(earlierCopy[1])) {
+    image = earlierCopy[1];
+    for (const word of earlierCopy[2].split('-')) flags.add(`--${word.replace('metal', 'for-metal')}`);
+  }
+  const ordered = ['--for-metal', '--mirror', '--data'].filter((flag) => flags.has(flag));
   const copy = [image.slice(0, 37), ordered.map((flag) => flag.split('-').at(-1)).join('-'), stored.get(image)?.digest.slice(0, 8)].join('.');
   if (stored.has(copy)) return [`Install the prepared image ${copy} instead.`, ''];
   return [`An admin can run this on a node to prepare a copy of the image. Then install ${copy} instead.`,

@@ -20,3 +20,8 @@ test('there is no command for an image that fits, or that needs a package', () =
   assert.equal(prepareAdvice([{ image: 'os' }], images), undefined);
   assert.equal(prepareAdvice([{ image: 'os', prepare_flags: ['--package NAME'] }], images), undefined);
 });
+
+test('a copy that needs another flag is made again from its source', () => {
+  const [, line] = prepareAdvice([{ image: 'os.metal.aaaaaaaa', prepare_flags: ['--mirror'] }], images);
+  assert.equal(line, 'sudo lpmos image prepare os --for-metal --mirror --as os.metal-mirror.aaaaaaaa');
+});
