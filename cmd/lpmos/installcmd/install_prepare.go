@@ -78,10 +78,12 @@ func (p *preparer) provide(req *types.BatchRequest, review types.Review, failure
 		if len(flags) == 0 || name == req.Settings.Image {
 			break
 		}
+		// The refusal of a whole request says only that some machine has data.
+		coversEachMachine := failure == nil || len(req.Machines) == 1
 		_, exists, err := cachedImage(p.cmd.Context(), p.client, name)
 		switch {
 		case err != nil:
-		case !exists && p.allLackEraseData(*req, review, failure):
+		case !exists && coversEachMachine && p.allLackEraseData(rowsOf(review, failure)):
 			p.enabled = false // show the refusal now, and not after minutes of work
 			return review, false, failure
 		case !exists:
@@ -99,12 +101,9 @@ func (p *preparer) provide(req *types.BatchRequest, review types.Review, failure
 	return review, false, failure
 }
 
-func (p *preparer) allLackEraseData(req types.BatchRequest, review types.Review, failure error) bool {
-	if failure != nil && len(req.Machines) != 1 {
-		return false // the refusal of a whole request says only that some machine has data
-	}
+func (p *preparer) allLackEraseData(rows []types.ReviewRow) bool {
 	mayBeBlank := func(row types.ReviewRow) bool { return !row.HasData && row.Args["has_data"] == "" }
-	return !p.eraseData && !slices.ContainsFunc(rowsOf(review, failure), mayBeBlank)
+	return !p.eraseData && !slices.ContainsFunc(rows, mayBeBlank)
 }
 
 // makeCopy only says what it would do in a dry run.
