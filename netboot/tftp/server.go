@@ -30,7 +30,7 @@ const MaxTransfers = 2048
 const (
 	transfersEach = 8                // at once, per address
 	requestsEach  = 20               // per second and address
-	maxBacklog    = 32               // reads from a client's transfer before its next request
+	maxBacklog    = 32               // packets read from a client's transfer before its next request, or a timeout
 	narrowTime    = 10 * time.Minute // how long a client gets small blocks after large ones were lost
 	drainTime     = 2 * time.Second  // for running transfers when the server stops
 )
@@ -222,8 +222,7 @@ func (s *Server) accept(b []byte, from netip.AddrPort) error {
 // previous file is reported before its next one is opened.
 func (s *Server) duplicate(req request, from netip.AddrPort) (same bool) {
 	for _, x := range s.of(from.Addr()) {
-		for n := 0; n < maxBacklog && x.receive(); n++ {
-		}
+		x.catchUp()
 		if x.client == from {
 			x.do(func() {
 				if same = req == x.req && (!x.answered || x.tries <= 1); !same {

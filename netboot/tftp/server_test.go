@@ -16,6 +16,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"golang.org/x/sys/unix"
+
 	"github.com/lpmos/lpmos/appliance/testkit"
 )
 
@@ -207,16 +209,18 @@ func FuzzTFTPAnswer(f *testing.F) {
 	f.Add([]byte("\x00\x05\x00\x08User aborted\x00"), []byte("\x00\x05\x00\x00"))
 	f.Add([]byte("\x00\x04\x00\x02"), []byte("\x00\x05"))
 	f.Add(make([]byte, maxRequest), []byte("\x00\x06blksize\x008\x00"))
-	null, err := os.OpenFile(os.DevNull, os.O_WRONLY, 0)
+	pair, err := unix.Socketpair(unix.AF_UNIX, unix.SOCK_DGRAM|unix.SOCK_NONBLOCK|unix.SOCK_CLOEXEC, 0)
 	if err != nil {
 		f.Fatal(err)
 	}
+	null := os.NewFile(uintptr(pair[0]), "unread") // once its queue is full, packets count as lost
+	f.Cleanup(func() { _ = unix.Close(pair[1]) })
 	f.Cleanup(func() { null.Close() })
 	f.Fuzz(func(t *testing.T, a, b []byte) {
 		file, req := fileOf(testFiles["snponly.efi"]), request{block: 1468, window: 16}
 		s := &Server{Report: func(Report) {}, transfers: map[netip.Addr][]*transfer{}, narrow: map[netip.Addr]time.Time{}}
 		x := &transfer{server: s, sender: newSender(file.Size(), 1468, 16, true, 0), req: req, file: file, oack: req.answer(file.Size()),
-			block: 1468, batch: 16, socket: null, fd: int(null.Fd()), timer: time.NewTimer(0)}
+			block: 1468, batch: 16, socket: null, fd: pair[0], timer: time.NewTimer(0)}
 		s.add(x)
 		x.send(x.start(time.Now()))
 		for _, came := range [][]byte{a, b, a, b} {

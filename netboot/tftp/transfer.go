@@ -46,7 +46,7 @@ type transfer struct {
 	ended   bool
 	code    uint16 // of the client's error packet
 	message string // of the same
-	in      inbox
+	in      [maxRequest]byte
 }
 
 // open creates the socket and negotiates the options.
@@ -94,7 +94,7 @@ func (x *transfer) do(f func()) {
 func (x *transfer) begin() {
 	x.deadline = time.Now().Add(maxDuration)
 	x.timer = time.AfterFunc(maxTimeout, func() {
-		x.receive() // on a busy node the acknowledgement may be waiting already
+		x.catchUp() // on a busy node the acknowledgement may be waiting already
 		x.do(x.timeout)
 	})
 	if x.socket != nil {
@@ -110,7 +110,7 @@ func (x *transfer) run() {
 	raw, err := x.socket.SyscallConn()
 	if err == nil {
 		err = raw.Read(func(uintptr) bool {
-			for x.receive() {
+			for x.receive() == mayHaveMore {
 			}
 			return false
 		})
@@ -118,23 +118,50 @@ func (x *transfer) run() {
 	x.do(func() { x.fail("receive", err) })
 }
 
-// receive handles waiting packets, and reports whether there may be more. It never waits, and reads under the lock,
-// so that the server can catch up on a transfer too.
-func (x *transfer) receive() (more bool) {
+// backlog is what a read has shown about the rest of a socket's queue.
+type backlog int
+
+const (
+	drained backlog = iota
+	mayHaveMore
+	// awaitsACK means that the next block of a lock-step transfer has just left. Its ACK will wake the reader, so a
+	// read that would only find the queue empty is saved. Anything else in the queue waits for that ACK or the timer.
+	awaitsACK
+)
+
+// receive handles one packet, if there is one. It never waits, and reads under the lock, so that
+// the server can catch up on a transfer too.
+func (x *transfer) receive() (rest backlog) {
 	if x.socket == nil {
-		return false
+		return drained
 	}
 	x.do(func() {
-		n, err := x.in.read(x.fd)
-		if err != nil && err != unix.EAGAIN && err != unix.EINTR {
+		n, err := readNow(x.fd, x.in[:])
+		switch err {
+		case nil:
+			before := x.next
+			x.handle(x.in[:n])
+			rest = mayHaveMore
+			if x.window == 1 && x.next > before {
+				rest = awaitsACK
+			}
+		case unix.EINTR:
+			rest = mayHaveMore
+		case unix.EAGAIN:
+		default:
 			x.fail("receive", err)
 		}
-		for i := 0; i < n && !x.ended; i++ {
-			x.handle(x.in.packet(i))
-		}
-		more = n == inboxSize || err == unix.EINTR
 	})
-	return more
+	return rest
+}
+
+// catchUp handles the packets that are waiting.
+func (x *transfer) catchUp() {
+	for range maxBacklog {
+		if x.receive() == drained {
+			return
+		}
+	}
 }
 
 // handle takes a packet from the client.
