@@ -34,6 +34,9 @@ var overSSH = map[string]string{
 // fill in a value with shell syntax, which its own test checks. Only the command line links it.
 const proxyCommand = "cmd/lpmos/installcmd/ssh_path.go"
 
+// prepareChild starts lpmos itself, under sudo, for install --prepare. It passes the job on standard input.
+const prepareChild = "cmd/lpmos/imagecmd/image_prepare_child.go"
+
 // No input can be executed, because nothing is: node and agent code starts no program, and nothing
 // calls a shell of the host, except for proxyCommand.
 func TestNothingStartsAShell(t *testing.T) {
@@ -49,9 +52,11 @@ func TestNothingStartsAShell(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
+			source := pkg + "/" + name
+			mayStart := slices.Contains(starters, pkg) || overSSH[source] != "" || source == proxyCommand || source == prepareChild
 			for _, imported := range file.Imports {
 				path, _ := strconv.Unquote(imported.Path.Value)
-				if (path == "os/exec" || path == "plugin") && !slices.Contains(starters, pkg) && overSSH[pkg+"/"+name] == "" && pkg+"/"+name != proxyCommand {
+				if (path == "os/exec" || path == "plugin") && !mayStart {
 					t.Errorf("%s/%s imports %s", pkg, name, path)
 				}
 			}
