@@ -111,9 +111,9 @@ func TestRefusedBIOSChangesSendNothing(t *testing.T) {
 		wantRefused(fault)
 	}
 	r.check(r.h.SetFaults("bios-no-registry", "bios-drops"))
-	r.Service.Cluster = withoutQuorum{r.node}
+	r.Cluster = withoutQuorum{r.node}
 	wantRefused("no audit record")
-	r.Service.Cluster = r.node
+	r.Cluster = r.node
 	r.do(fleet.ProtectMachine{MachineID: r.h.id, Protected: true})
 	wantRefused("protected")
 	r.do(fleet.ProtectMachine{MachineID: r.h.id})
