@@ -23,7 +23,8 @@ for list in modules.dep modules.alias; do
   debugfs -R "cat $modules/$list" "$root" | grep -v virtio_net >$list
   printf '%s\n' "cd $modules" "rm $list" "write $list $list" | debugfs -w -f - "$root"
 done`)
-	r := emptyRack(t, lab.Options{Machines: 2, Firmware: []string{"uefi"}, SecureBoot: true, ExternalDHCP: true})
+	r := emptyRack(t, lab.Options{Machines: 2, Firmware: []string{"uefi"}, SecureBoot: true, ExternalDHCP: true,
+		MemoryMB: 1024, DiskBytes: 4 << 30})
 	first, second := r.state().Machines[0], r.state().Machines[1]
 	key := newKey(t)
 	// The firmware rejects iPXE, and gets shim at its second network boot.
