@@ -42,7 +42,7 @@ done`)
 	r.expect(r.lpmos("install", "pc1", "--erase-data", "--wait", "--dry-run"), 0,
 		"has no driver for NIC", "lpmos install pc1 --erase-data --wait --prepare\n")
 	r.run(r.lpmos("install", "pc1", "--erase-data", "--prepare", "--wait", "--confirm", "1"))
-	guest := sshTarget{pid: r.state().Nodes[0].PID, address: r.matches("name=pc1")[0].Login.Address}
+	guest := sshTarget{pid: r.state().Nodes[0].PID, address: r.machineNamed("pc1").Login.Address}
 	got, err := guest.run(key, "ls /sys/module/virtio_net/drivers; od -An -j4 -tu1 /sys/firmware/efi/efivars/SecureBoot-*")
 	if err != nil || strings.Join(strings.Fields(got), " ") != "virtio:virtio_net 1" {
 		t.Fatalf("got %q (%v), want the NIC's driver, and Secure Boot enabled", got, err)
@@ -52,8 +52,8 @@ done`)
 	bootTwice(second.Name)
 	r.run(r.lpmos("machine", "rename", r.machineOf(second.MAC).ID, "pc2"))
 	r.expect(r.lpmos("install", "pc2", "--erase-data", "--prepare", "--confirm", "1"), 0, "using the prepared image")
-	installed := r.matches("name=pc1")[0].Installed
-	planned := r.task(r.matches("name=pc2")[0].TaskID).Plan.Image
+	installed := r.machineNamed("pc1").Installed
+	planned := r.task(r.machineNamed("pc2").TaskID).Plan.Image
 	var images []types.Image
 	r.list("/api/v1/images", "images", &images)
 	if planned.Digest != installed.Digest || len(images) != 2 {
