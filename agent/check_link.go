@@ -11,7 +11,7 @@ import (
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
-// A whole rack tries its links at once, against one node.
+// The link test is limited in time and size, because a whole rack runs it against one node at once.
 const (
 	linkTime      = 5 * time.Second
 	linkTransfer  = 8 << 20

@@ -26,7 +26,7 @@ type board struct {
 	paces []pace
 }
 
-// pace is what an estimate is made from.
+// pace holds the progress samples from which a disk's remaining time is estimated.
 type pace struct {
 	since      time.Time // when the command was first seen at work; zero before
 	first, now float64   // the part that was done then, and is now

@@ -111,7 +111,7 @@ type unrecorded struct {
 	inventory        wire.Inventory
 }
 
-// keepWaiting notes a report that could not be recorded. It returns a refusal if the agent has to reboot now.
+// keepWaiting keeps in memory a report that the cluster could not record. It returns a refusal if the agent must reboot now.
 func (s *Server) keepWaiting(r unrecorded) error {
 	bootMAC := s.bootMACOf(r)
 	if bootMAC == "" {

@@ -28,7 +28,7 @@ func (s Site) renumber(text string) string {
 // device names the site's own network device of a kind.
 func (s Site) device(kind string) string { return kind + strconv.Itoa(int(s)) }
 
-// file names the site's own file of a kind. That of site 0 has no number.
+// file returns a per-site file name: kind followed by the site number, which is omitted for site 0.
 func (s Site) file(kind string) string {
 	if s == 0 {
 		return kind

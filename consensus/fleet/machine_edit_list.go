@@ -10,7 +10,7 @@ import (
 // A list of edits is validated against its end state, so one row may take a name or address that another row frees. If
 // that other row is refused, its machine keeps the name or address, and the row that depended on it is refused too.
 
-// listPlan is the work of PlanList. Rows are indexes into edits.
+// listPlan holds the intermediate state of PlanList. Rows are indexes into edits.
 type listPlan struct {
 	before  *State
 	edits   []MachineEdit

@@ -50,7 +50,7 @@ func (s *State) holds(c Command, m *Machine) bool {
 // isUnrestricted reports whether the command is an admin's, a node's or a machine's.
 func (c Command) isUnrestricted() bool { return c.ActorRole == "" || c.ActorRole.AtLeast(people.Admin) }
 
-// CheckUse refuses the actor of c a machine that is not theirs to install, erase, switch or watch, or whose
+// CheckUse returns an error if the actor of c may not install, erase, power or open the console of m, or if its
 // allocation has changed since they saw it. m may be nil.
 func (s *State) CheckUse(m *Machine, c Command) error {
 	return cmp.Or(s.checkHolder(m, c), s.checkShown(m, c))

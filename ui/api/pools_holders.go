@@ -22,7 +22,7 @@ type machineIn[T any] struct {
 // actorOf is an empty command of the caller, by which the rules can be asked what they would allow.
 func actorOf(ctx context.Context) fleet.Command { return fleet.Command{}.AskedBy(fleet.OriginOf(ctx)) }
 
-// CheckUse refuses the caller a machine that is not theirs. The rules do that for every command; this is for
+// CheckUse returns an error if the caller may not use the machine. The state machine checks every command; this is for
 // previews, and for consoles that are open.
 func (s *Server) CheckUse(ctx context.Context, machineID string) (err error) {
 	s.cfg.Cluster.View(func(st *fleet.State) { err = st.CheckUse(st.Machine(machineID), actorOf(ctx)) })

@@ -72,7 +72,7 @@ func (r *reader) notePassword(row Row, password string) {
 	}
 }
 
-// guardPasswords runs once all rows are read, because a row may hold the password of a later one.
+// guardPasswords rejects rows with a password in another column. It runs last, since that may be a later row's password.
 func (r *reader) guardPasswords() {
 	for i := range r.Rows {
 		row := &r.Rows[i]

@@ -56,7 +56,7 @@ func checkStandaloneFlags(cmd *cobra.Command, args []string) error {
 	return nil
 }
 
-// beginStandalone does what comes before the first login to the server. It does nothing with an ordinary node.
+// beginStandalone checks the image and login flags of --standalone before the first SSH login, and restores the image for a resume.
 func beginStandalone(node *cli.Node, cmd *cobra.Command, c *client.Client, settings *settingsFlags) error {
 	if !node.Standalone {
 		return nil

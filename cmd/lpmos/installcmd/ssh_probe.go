@@ -25,7 +25,7 @@ const (
 // pace says how soon the next attempt follows one that was refused, and one that has had no answer yet.
 type pace struct{ refused, silent time.Duration }
 
-// pace is quick where an attempt costs one packet, and slows down as the wait gets long.
+// pace returns the retry intervals. They are short if an attempt costs only one packet, and grow with the time waited.
 func (p sshPath) pace(waited time.Duration) pace {
 	quick := min(max(waited/600, 200*time.Millisecond), 2*time.Second)
 	switch {

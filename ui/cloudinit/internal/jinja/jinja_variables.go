@@ -44,7 +44,7 @@ func (t *Template) undefinedPart(path []string) []string {
 // Problems lists what cloud-init cannot run or does not define.
 func (t *Template) Problems() []Problem { return slices.Concat(t.unavailable, t.undefinedVariables()) }
 
-// undefinedVariables leaves out those for which the template has a test or a default.
+// undefinedVariables reports variables that cloud-init does not define, unless the template tests them or gives a default.
 func (t *Template) undefinedVariables() (problems []Problem) {
 	tested, printed := map[string]bool{}, map[string]bool{}
 	for _, r := range t.references {
