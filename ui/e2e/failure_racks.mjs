@@ -30,6 +30,7 @@ export async function startIncidents(roll) {
 /** Node n2 has an alarm, an API token has expired, and the new OS of m-1 has never reported. */
 export async function startSilent() {
   const node = await startNode({ machines: 1, phase: 'installing' });
+  await node.run('add', { machine: 2, phase: 'installed' }); // which ends the first-run checklist
   await node.step('finish', ['m-1']);
   await node.api('tokens', { name: 'nightly', role: 'viewer', days: 30 });
   await node.run('wait', { seconds: 31 * 86400 });

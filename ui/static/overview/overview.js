@@ -41,8 +41,8 @@ export class Page {
     root.replaceChildren(h('article.sheet', null, pageHead({ title: 'Overview', actions: this.install }), this.checklist.el, this.fleet));
   }
 
-  /** The banner need not repeat the problems of the nodes. */
-  get listsProblems() { return !this.fleet.hidden; }
+  /** The banner need not repeat the problems of the nodes, unless the checklist pushes them out of sight. */
+  get listsProblems() { return !this.fleet.hidden && !this.checklist.shown; }
 
   leave() { this.checklist.leave(); }
 
