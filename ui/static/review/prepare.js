@@ -49,7 +49,7 @@ export function prepareAdvice(rows, stored, install) {
   }
   // The copy gets the name that --prepare would give it (settings.CopyName), so that reinstalls keep it.
   let [image] = images;
-  const earlierCopy = /^(.+)\.([a-z-]+)\.[0-9a-f]{8}$/.exec(image);
+  const earlierCopy = /^(.+)\.(metal(?:-mirror)?(?:-data)?|mirror(?:-data)?|data)\.[0-9a-f]{8}$/.exec(image);
   if (earlierCopy && stored.has(earlierCopy[1])) {
     image = earlierCopy[1];
     for (const word of earlierCopy[2].split('-')) flags.add(`--${word.replace('metal', 'for-metal')}`);

@@ -25,3 +25,10 @@ test('a copy that needs another flag is made again from its source', () => {
   const [, line] = prepareAdvice([{ image: 'os.metal.aaaaaaaa', prepare_flags: ['--mirror'] }], images);
   assert.equal(line, 'sudo lpmos image prepare os --for-metal --mirror --as os.metal-mirror.aaaaaaaa');
 });
+
+test('an image whose name only resembles that of a copy is its own source', () => {
+  const image = 'os.hardened.20261201';
+  const stored = new Map([...images, [image, { digest: 'b'.repeat(64) }]]);
+  const [, line] = prepareAdvice([{ image, prepare_flags: ['--mirror'] }], stored);
+  assert.equal(line, `sudo lpmos image prepare ${image} --mirror --as ${image}.mirror.bbbbbbbb`);
+});
