@@ -143,6 +143,7 @@ func (s *Server) reviewPool(ctx context.Context, in *poolName) (*reviewOut, erro
 	}
 	v := types.Review{Erase: p.Erase, Machines: []types.ReviewRow{}}
 	var consents []*fleet.Consent
+	restore := s.lostChanges()
 	for _, m := range membersByName(st, p) {
 		isStuck := m.Membership.EraseTask != "" && st.OpenTask(m) == nil // more may be out of reach than was approved
 		if !m.NeedsPoolApproval() && !isStuck {
@@ -150,6 +151,10 @@ func (s *Server) reviewPool(ctx context.Context, in *poolName) (*reviewOut, erro
 		}
 		t := st.DraftMember(m)
 		row := s.memberRow(st, m, t)
+		predatesRestore := restore != nil && !m.ReportedAt.After(restore.At)
+		if row.HasData && (predatesRestore || !m.RunsAgent()) {
+			markBlankDisksOutdated(&row)
+		}
 		v.Machines = append(v.Machines, row)
 		if row.Problem == "" {
 			consents = append(consents, &t.Consent)
@@ -184,6 +189,23 @@ func (s *Server) memberRow(st *fleet.State, m *fleet.Machine, t *fleet.Task) typ
 		addWarnings(&row, view.Warnings("BMC may belong to another machine", doubt))
 	}
 	return row
+}
+
+// markBlankDisksOutdated is for a machine whose inventory may be old. Other approvals are cancelled if a blank disk
+// turns out to hold data, but that of a pool erases the disk anyway.
+func markBlankDisksOutdated(row *types.ReviewRow) {
+	for i, d := range row.DiskContents {
+		if d.Role == types.RoleBlank {
+			row.DiskContents[i].Role = types.RoleData
+			row.DiskContents[i].Text = "may be in use (blank when last seen)"
+		}
+	}
+	for i, d := range row.Emptied {
+		row.Emptied[i].ContentsText = row.ContentsOf(d.DiskID).Text
+	}
+	if row.Erase != nil {
+		row.Contents = row.ContentsOf(row.Erase.DiskID).Text
+	}
 }
 
 func (s *Server) approvePool(ctx context.Context, in *poolIn[types.BatchApproval]) (*poolOut, error) {

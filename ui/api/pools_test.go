@@ -88,3 +88,14 @@ func TestADiskThatLeftIsFoundAndNeedsAPerson(t *testing.T) {
 	operator.ask("POST /machines/web-1/accept-missing-disks", plain.JSON(types.MissingDisks{Disks: []wire.DiskID{used.ID()}}), 200, "disk S4EVNX0R was removed")
 	operator.ask("GET /machines?select=needs:you", "", 200, `"machines":[]`)
 }
+
+// The machine may have been allocated and installed after the backup.
+func TestAfterARestoreAPoolReviewCallsNoDiskBlank(t *testing.T) {
+	r := rackWithFreeMachine(t)
+	r.propose(fleet.PutCluster{Cluster: fleet.Cluster{ID: "c-1"}})
+	r.propose(fleet.RaiseEpoch{Reason: "restored from a backup"})
+	review := string(r.ask("GET /pools/lab/review", "", 200))
+	if strings.Contains(review, `"blank"`) || !strings.Contains(review, `"contents_text":"may be in use`) {
+		t.Errorf("got %s, want a disk that may be in use", review)
+	}
+}

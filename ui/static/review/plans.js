@@ -27,6 +27,8 @@ import { contentsOf, isSameDisk } from './contents.js';
 
 /** In a reinstall, only the machine's own OS counts as an OS. @param {API.ReviewRow} row @param {Disk} d @returns {keyof Losses} */
 function lossOf(row, d) {
+  const isErasedNow = row.inPool && row.has_data;
+  if (isErasedNow && contentsOf(row, d).role === 'data') return 'data'; // even if it was blank when last seen
   if (blank(d.contents)) return row.has_data && (row.disks ?? 1) === 1 ? 'data' : 'blank';
   if (row.old_system || row.other_data) return row.old_system?.some((old) => isSameDisk(old, d)) ? 'os' : 'data';
   return contentsOf(row, d).role === 'os' ? 'os' : 'data';
