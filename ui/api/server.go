@@ -136,6 +136,9 @@ func Refuse(w http.ResponseWriter, r *http.Request, need auth.Need) {
 	switch {
 	case !c.SignedIn():
 		p := types.NewProblem(http.StatusUnauthorized, "sign in first")
+		if strings.HasPrefix(r.Header.Get("Authorization"), "Bearer ") {
+			p.Detail = "sign in first, or use another API token; this one is unknown, or was revoked by a user or a restore"
+		}
 		if !c.TokenExpires.IsZero() {
 			p.Detail = "this API token expired on " + expiryTime(c.TokenExpires) + "; an admin can create a new one with lpmos token add"
 		}
