@@ -160,4 +160,7 @@ func showBootStart(w io.Writer, machine string, s *types.Start, restart bool) {
 	case s.How == types.StartRestart:
 		cli.Row(w, "START", machine+" will be powered on if it is off; to reboot it if it is running, use --restart")
 	}
+	if s != nil && s.InAdvance && !restart {
+		cli.Row(w, "NOTE", "this boot is cancelled if a disk differs from the last inventory; if LPMOS has installed "+machine+" since then, use --restart")
+	}
 }
