@@ -48,8 +48,8 @@ func ImagePrepare(node *cli.Node) *cobra.Command {
 			"--split to move a directory to its own partition. All flags can be combined in one run.\n\n" +
 			"A copy of the image is prepared on this host, and then imported under the same name. With --output, a\n" +
 			"file is prepared and no node is needed.\n\n" +
-			"Run this command as root on a host with loop devices, the same architecture as the image, and access\n" +
-			"to its package repositories. Programs from the image run as root on this host, so prepare only images\n" +
+			"Run this command as root on a host with loop devices and access to the image's package repositories. An image\n" +
+			"of another architecture also needs qemu-user-static. Programs from the image run as root on this host, so prepare only images\n" +
 			"you trust.",
 		Example: "  sudo lpmos image prepare debian-13 --mirror\n" +
 			"  # Add server drivers, firmware and an extra package\n" +
