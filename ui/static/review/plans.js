@@ -25,7 +25,7 @@ import { contentsOf, isSameDisk } from './contents.js';
  * @typedef {{key: string, changes: Change[], rows: API.ReviewRow[]}} Group
  */
 
-/** In a reinstall, only the machine's own OS counts as an OS. @param {API.ReviewRow} row @param {Disk} d @returns {keyof Losses} */
+/** In a reinstall, only the machine's own OS counts as an OS. @param {Row} row @param {Disk} d @returns {keyof Losses} */
 function lossOf(row, d) {
   const isErasedNow = row.inPool && row.has_data;
   if (isErasedNow && contentsOf(row, d).role === 'data') return 'data'; // even if it was blank when last seen
