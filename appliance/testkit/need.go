@@ -141,7 +141,8 @@ func runMake(t testing.TB, top, target string) error {
 	return fmt.Errorf("%w\n%w", errHostCannotMake, failure)
 }
 
-// ManualMark is what ReadsManual writes into a test's log, where the command tier looks for it.
+// ManualMark is what ReadsManual writes into a test's log. The system test runner (testkit/tier) looks for it to
+// decide which tests to run again after a change to the documentation.
 const ManualMark = "this test reads the manual"
 
 // ReadsManual says that the result of a system test depends on the documentation: Markdown files outside

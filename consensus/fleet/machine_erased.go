@@ -43,7 +43,8 @@ func (t *Task) erasedDisks(earlier *Erased) (disks []ErasedDisk) {
 	return disks
 }
 
-// listErasedDisks gives each disk of the last report the first entry that is known of it, while that holds.
+// listErasedDisks rebuilds m.Erased.Each from the current inventory. A disk keeps its first entry in known, unless it
+// has been written to since that erase. Any other local disk gets an entry without an erase method.
 func (m *Machine) listErasedDisks(known []ErasedDisk) {
 	erased := *m.Erased
 	erased.Each = nil

@@ -91,7 +91,7 @@ func faultsAtStart(t *fleet.Task) (warnings []string) {
 	return warnings
 }
 
-// refuseByVerdict is the judgement's refusal for a decision on a task.
+// refuseByVerdict returns an error if the hardware checks or the policy block the approval of an existing task.
 func (s *Server) refuseByVerdict(in *decideIn) error {
 	t, m := s.findTask(in.ID, in.Body.Restart)
 	if t == nil || !in.Body.Approved {
@@ -109,7 +109,7 @@ func refuseByOutlook(present view.Presenter, m *fleet.Machine, p *wire.Plan) err
 	return types.NewProblem(http.StatusConflict, "the policy blocks this install on machine "+m.Name+": "+strings.Join(concerns, "; "))
 }
 
-// refuseNewTask is refuseByVerdict for a task that is approved as it is created.
+// refuseNewTask returns an error if the hardware checks or the policy block a task that is approved as it is created.
 func (s *Server) refuseNewTask(cmd fleet.CreateTask, m *fleet.Machine) error {
 	present, refusal := s.Presenter(), s.judge(m, cmd.Spec.Settings).refusal
 	if refusal != nil || !present.Standards.RefusesConcerns() {

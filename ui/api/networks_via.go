@@ -15,7 +15,7 @@ type relayTarget struct {
 	iface  string // empty unless the subnet is the interface's primary one
 }
 
-// relayTargets returns the targets of the nodes that responded.
+// relayTargets lists the subnets that a DHCP relay can forward to, on the nodes that reported their interfaces.
 func (n *networkNodes) relayTargets() (targets []relayTarget) {
 	for _, node := range n.responding {
 		for _, subnet := range node.Subnets {

@@ -132,7 +132,8 @@ func (w *walker) walkCard(c *card, n node, path, key string, isOwn bool) {
 	}
 }
 
-// fieldOfCard also goes by the value: "address" may be a MAC, and "ip" may be "dhcp".
+// fieldOfCard returns the host list field for one key of a NIC, or "" if there is none. It checks the value too,
+// because "address" may be a MAC, and "ip" may be "dhcp".
 func (w *walker) fieldOfCard(key, value string) string {
 	field := w.usualMeaning(key).field
 	if slices.Contains([]string{"ip4", "addr", "addresses", "ipaddresses", "ips"}, plainName(key)) {

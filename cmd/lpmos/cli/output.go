@@ -46,7 +46,7 @@ func Table(w io.Writer, human func(w io.Writer)) error {
 	return s.writeTo(w, width)
 }
 
-// aligned is the form of tables that scripts rely on.
+// aligned writes a table in padded columns without wrapping. Scripts parse this format, so it must not change.
 func aligned(w io.Writer, human func(w io.Writer)) error {
 	tw := tabwriter.NewWriter(w, 0, 4, 2, ' ', 0)
 	human(tw)
