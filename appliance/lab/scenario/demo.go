@@ -177,7 +177,7 @@ func (d demo) awaitSystem(ctx context.Context, m lab.MachineState, hostname stri
 }
 
 func (d demo) awaitPrompt(ctx context.Context, machine, hostname string, from int) error {
-	_, err := d.rack.Client().WaitSerial(ctx, machine, hostname+" login:", from)
+	_, err := waitForPrompt(ctx, d.rack.Client(), machine, hostname, from)
 	if err == nil {
 		d.say(machine, "booted from the local disk to a login prompt: %s", hostname)
 	}

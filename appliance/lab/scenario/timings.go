@@ -11,7 +11,7 @@ import (
 // awaitLogin waits for the login prompt of the installed system, with the
 // hostname it was given.
 func (s *run) awaitLogin(ctx context.Context, m lab.MachineState) error {
-	found, err := s.rack.Client().WaitSerial(ctx, m.Name, m.Name+"-"+m.Firmware+` login:`, 0)
+	found, err := waitForPrompt(ctx, s.rack.Client(), m.Name, m.Name+"-"+m.Firmware, 0)
 	if err != nil {
 		if ctx.Err() != nil {
 			return nil
