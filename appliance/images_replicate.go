@@ -56,12 +56,11 @@ func (s replicaAdapter) Wanted() (out []images.Want) {
 			}
 		}
 	})
-	awaited := awaitedImages(s.Node)
-	for i := range out {
-		out[i].Priority = awaited[out[i].Digest]
-	}
 	return out
 }
+
+// Priorities puts the images that this node's machines need for an install first.
+func (s replicaAdapter) Priorities() map[string]images.Priority { return awaitedImages(s.Node) }
 
 // Confirm is asked before images are deleted.
 func (s replicaAdapter) Confirm(ctx context.Context) error { return s.Verify(ctx) }

@@ -38,7 +38,6 @@ type Want struct {
 	Digest      string
 	Name        string // for people
 	StoredBytes uint64 // of its chunks as they are stored; 0 when not known
-	Priority    Priority
 }
 
 // Priority orders the copying of images.
@@ -58,6 +57,9 @@ type Fleet interface {
 	// Wanted are the images of the fleet's state, and those its open tasks
 	// install. Whatever else a store holds is deleted, unless it is unregistered.
 	Wanted() []Want
+	// Priorities returns, by digest, the images to copy ahead of the rest. It is separate from Wanted because it
+	// scans every machine, and health checks call Wanted every second while an image is missing.
+	Priorities() map[string]Priority
 	// Confirm returns nil when Wanted reflects everything the cluster had agreed on when Confirm was
 	// called. A node that has just started, or is cut off, may have an old state in which new images
 	// are not wanted yet.
@@ -257,9 +259,10 @@ func (r *Replicator) pullAll(ctx context.Context) (whole, moved bool) {
 	wanted := r.settle()
 	r.dropWaiting(wanted)
 	wanted = slices.Clone(wanted)
-	slices.SortStableFunc(wanted, func(a, b Want) int { return cmp.Compare(b.Priority, a.Priority) })
+	priorities := r.fleet.Priorities()
+	slices.SortStableFunc(wanted, func(a, b Want) int { return cmp.Compare(priorities[b.Digest], priorities[a.Digest]) })
 	for _, w := range wanted {
-		n, err := r.pull(ctx, w)
+		n, err := r.pull(ctx, w, priorities[w.Digest])
 		moved = moved || n > 0
 		if ctx.Err() != nil || len(r.wakePull) > 0 { // what is wanted may have changed
 			return false, moved

@@ -151,6 +151,8 @@ func (n *siteNode) Wanted() []Want {
 	return slices.Clone(n.site.wants)
 }
 
+func (*siteNode) Priorities() map[string]Priority { return nil }
+
 // Confirm fails while the site is set to.
 func (n *siteNode) Confirm(context.Context) error {
 	n.site.mu.Lock()
@@ -271,6 +273,7 @@ func alone(s *Store) *Replicator {
 
 type nobody struct{}
 
-func (nobody) Peers() []Peer                 { return nil }
-func (nobody) Wanted() []Want                { return nil }
-func (nobody) Confirm(context.Context) error { return errors.New("there is no cluster") }
+func (nobody) Peers() []Peer                   { return nil }
+func (nobody) Wanted() []Want                  { return nil }
+func (nobody) Priorities() map[string]Priority { return nil }
+func (nobody) Confirm(context.Context) error   { return errors.New("there is no cluster") }

@@ -12,7 +12,7 @@ const giveUpAfter = 8
 
 // pull copies what is missing of an image. It returns how many chunks arrived,
 // and why the image is incomplete; nil may also mean that it was woken.
-func (r *Replicator) pull(ctx context.Context, w Want) (arrived int, err error) {
+func (r *Replicator) pull(ctx context.Context, w Want, priority Priority) (arrived int, err error) {
 	if _, err := r.store.Manifest(w.Digest); err != nil {
 		if _, err := r.manifestFlight(w.Digest).wait(ctx); err != nil {
 			return 0, err
@@ -36,7 +36,7 @@ func (r *Replicator) pull(ctx context.Context, w Want) (arrived int, err error) 
 				if !ok {
 					return
 				}
-				job.ended(r.copyChunk(ctx, name, w.Priority))
+				job.ended(r.copyChunk(ctx, name, priority))
 			}
 		})
 	}

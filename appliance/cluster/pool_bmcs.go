@@ -32,6 +32,9 @@ func (k *PoolKeeper) bmcAddressChanges(hostOf func(string) string, holder func(n
 	})
 	registered := map[string]string{} // address → the MAC that has a lease on it, if any
 	for _, m := range machines {
+		if m.BMC == "" {
+			continue
+		}
 		if addr, err := netip.ParseAddr(hostOf(m.BMC)); err == nil {
 			registered[addr.String()] = holder(addr)
 		}

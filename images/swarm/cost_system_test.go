@@ -235,9 +235,10 @@ func installing(b *testing.B, digest string, machines int) unchanging {
 // alone is the fleet of a single node.
 type alone struct{}
 
-func (alone) Peers() []images.Peer          { return nil }
-func (alone) Wanted() []images.Want         { return nil }
-func (alone) Confirm(context.Context) error { return nil }
+func (alone) Peers() []images.Peer                   { return nil }
+func (alone) Wanted() []images.Want                  { return nil }
+func (alone) Priorities() map[string]images.Priority { return nil }
+func (alone) Confirm(context.Context) error          { return nil }
 
 // countingListener counts the bytes that its connections send.
 type countingListener struct {

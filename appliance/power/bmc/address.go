@@ -28,13 +28,12 @@ func ParseAddress(text string) (Address, error) {
 	if strings.Contains(text, "@") { // not quoted, because it may hold a password
 		return Address{}, errors.New("a BMC address must not contain a username or password; set them separately")
 	}
-	invalid := fmt.Errorf("invalid BMC address %q; use a form such as 10.0.0.5, bmc-7.example.com, ipmi://10.0.0.5, redfish://10.0.0.5:8443 or webhook+https://10.0.0.5/web-1", text)
 
 	a := Address{Host: strings.TrimSpace(text)}
 	if scheme, rest, found := strings.Cut(a.Host, "://"); found {
 		m, ok := methodFor(strings.ToLower(scheme))
 		if !ok || m.Broadcast {
-			return Address{}, invalid
+			return Address{}, invalidAddress(text)
 		}
 		host, path, _ := strings.Cut(rest, "/")
 		a.Protocol, a.Host = m.Protocol, host
@@ -47,7 +46,7 @@ func ParseAddress(text string) (Address, error) {
 	if host, port, err := net.SplitHostPort(a.Host); err == nil {
 		number, err := strconv.ParseUint(port, 10, 16)
 		if err != nil || number == 0 {
-			return Address{}, invalid
+			return Address{}, invalidAddress(text)
 		}
 		a.Host, a.Port = host, int(number)
 	} else if strings.HasPrefix(a.Host, "[") && strings.HasSuffix(a.Host, "]") {
@@ -58,9 +57,13 @@ func ParseAddress(text string) (Address, error) {
 	if ip, err := netip.ParseAddr(a.Host); err == nil && ip.Zone() == "" {
 		a.Host = ip.Unmap().String()
 	} else if len(a.Host) > 253 || !hostName.MatchString(a.Host) {
-		return Address{}, invalid
+		return Address{}, invalidAddress(text)
 	}
 	return a, nil
+}
+
+func invalidAddress(text string) error {
+	return fmt.Errorf("invalid BMC address %q; use a form such as 10.0.0.5, bmc-7.example.com, ipmi://10.0.0.5, redfish://10.0.0.5:8443 or webhook+https://10.0.0.5/web-1", text)
 }
 
 var systemPath = regexp.MustCompile(`^(?i:redfish(?:/v1(?:/Systems(?:/([a-z0-9_][a-z0-9_.:~-]*))?)?)?/?)?$`)
