@@ -28,6 +28,9 @@ var errSilent = errors.New("no response")
 // A window (RFC 7440) is sent at once, and resent from the first unacknowledged block. A duplicated
 // ACK looks like a gap, but must not double the traffic (the Sorcerer's Apprentice, RFC 1123 section
 // 4.2.3.1). Time tells them apart: no ACK can refer to what was sent less than a round trip ago.
+//
+// Time is not enough after a resend. UEFI firmware answers every block that it already has with a duplicate
+// ACK, and does so slowly. If each of those caused another resend, the duplicates would never die out.
 type sender struct {
 	window int64
 	last   int64         // number of the last block, which is shorter than the others
@@ -38,6 +41,7 @@ type sender struct {
 	first, next int64
 	sent        time.Time // when the newest of them left
 	resent      bool      // one of them was sent more than once, so an answer measures nothing
+	afterResend int64     // the first block sent after the last resend; its ACK shows that no duplicates are left
 	tries       int       // since the client has acknowledged anything new
 	progress    time.Time // when it did
 	answered    bool      // it has acknowledged anything at all
@@ -87,7 +91,9 @@ func (s *sender) resend(now time.Time) burst {
 	s.tries++
 	s.resent = true
 	s.next = s.first
-	return s.fresh(now)
+	b := s.fresh(now)
+	s.afterResend = s.next
+	return b
 }
 
 // acknowledge takes the number of the last block that the client has in order.
@@ -104,7 +110,8 @@ func (s *sender) acknowledge(number uint16, now time.Time) burst {
 	about := now.Sub(s.sent) >= least-least/4 // it can be about what was sent last
 	if got < s.first {
 		// A duplicate ACK. Without a window it means nothing.
-		if !s.answered || s.window == 1 || !about || s.tries >= maxTries {
+		mayAnswerDuplicate := s.first <= s.afterResend
+		if !s.answered || s.window == 1 || !about || mayAnswerDuplicate {
 			return burst{}
 		}
 		return s.resend(now)

@@ -21,6 +21,9 @@ type tftpSim struct {
 	late  float64 // arrives after packets sent later
 	each  bool    // the client acknowledges every block it has no use for
 
+	// receive, if set, delays a block that has reached the client, until it calls handle.
+	receive func(handle func())
+
 	queue tftpQueue
 	order int
 
@@ -80,7 +83,12 @@ func (m *tftpSim) send(b burst) {
 	m.blocks += b.n
 	m.largest = max(m.largest, b.n)
 	for i := range b.n {
-		m.travel(func() { m.client(b.from + int64(i)) })
+		handle := func() { m.client(b.from + int64(i)) }
+		if m.receive == nil {
+			m.travel(handle)
+		} else {
+			m.travel(func() { m.receive(handle) })
+		}
 	}
 }
 
