@@ -30,7 +30,9 @@ var errSilent = errors.New("no response")
 // 4.2.3.1). Time tells them apart: no ACK can refer to what was sent less than a round trip ago.
 //
 // Time is not enough after a resend. UEFI firmware answers every block that it already has with a duplicate
-// ACK, and does so slowly. If each of those caused another resend, the duplicates would never die out.
+// ACK, and does so slowly. If each of those caused another resend, the duplicates would never die out. So
+// duplicate ACKs are ignored until a block sent after the resend is acknowledged. Until then, only the timer
+// recovers a loss that they would have shown.
 type sender struct {
 	window int64
 	last   int64         // number of the last block, which is shorter than the others
@@ -110,8 +112,8 @@ func (s *sender) acknowledge(number uint16, now time.Time) burst {
 	about := now.Sub(s.sent) >= least-least/4 // it can be about what was sent last
 	if got < s.first {
 		// A duplicate ACK. Without a window it means nothing.
-		mayAnswerDuplicate := s.first <= s.afterResend
-		if !s.answered || s.window == 1 || !about || mayAnswerDuplicate {
+		duplicatesInFlight := s.first <= s.afterResend
+		if !s.answered || s.window == 1 || !about || duplicatesInFlight {
 			return burst{}
 		}
 		return s.resend(now)
