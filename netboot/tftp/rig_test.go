@@ -125,7 +125,11 @@ func (r *rig) client(addr string) *net.UDPConn {
 	if err != nil {
 		r.t.Fatal(err)
 	}
-	r.t.Cleanup(func() { c.Close() })
+	r.t.Cleanup(func() {
+		// A running server could retransmit to this port after a parallel test has taken it over.
+		r.stop()
+		_ = c.Close()
+	})
 	return c
 }
 
