@@ -527,7 +527,7 @@ func TestRealFirmwareStalls(t *testing.T) {
 	}{
 		{"Secure Boot refuses the loader", qemu{uefi: true, secure: true}, "loader-silent"},
 		{"an agent that no node answers", qemu{uefi: true}, "agent-never-spoke"},
-		{"TFTP is closed", qemu{uefi: true}, "loader-not-asked"},
+		{"TFTP and HTTP are closed", qemu{uefi: true}, "loader-not-asked"},
 		{"no certificate is enrolled", qemu{uefi: true, http: true}, "loader-not-asked"},
 		{"another certificate is enrolled", qemu{uefi: true, http: true}, "certificate-refused"},
 		{"too little memory", qemu{rom: true, memory: 128}, "too-little-memory"},
@@ -551,11 +551,13 @@ func TestRealFirmwareStalls(t *testing.T) {
 				}
 			case c.id == "loader-not-asked":
 				w.run("nft", "add table ip closed; add chain ip closed in { type filter hook input priority 0; }; add rule ip closed in udp dport 69 drop")
+				// Otherwise OVMF falls back to HTTP boot, which can end the stall between two checks.
+				w.run("nft", "add rule ip closed in tcp dport 80 drop")
 				t.Cleanup(func() { w.run("nft", "delete table ip closed") })
 			}
 			w.start(s)
 			c.machine.mac, c.machine.disk = macA, uefiDisk(t, c.machine)
-			if c.machine.http {
+			if c.machine.http || c.id == "loader-not-asked" {
 				c.machine.disk = biosDisk(t) // UEFI cannot start it; the other's iPXE would netboot and end the stall
 			}
 			defer s.logBoot(t, macA, time.Now())
