@@ -218,7 +218,9 @@ var dhcpClients = []clientTool{
 		c.w.inside("ip", "address", "add", "10.77.0.3/24", "dev", "v1")
 		perf := func(more ...string) func() error {
 			return func() error {
-				return c.tell("drops: 0", append(append([]string{"perfdhcp", "-4", "-l", "v1", "-r", "20", "-R", "20", "-p", "4", "-d", clientSeconds}, more...), "10.77.0.1")...)
+				// Without -W (in microseconds), perfdhcp counts the requests in flight at the end of its period as dropped.
+				args := []string{"perfdhcp", "-4", "-l", "v1", "-r", "20", "-R", "20", "-p", "4", "-W", "3000000", "-d", clientSeconds}
+				return c.tell("drops: 0", append(append(args, more...), "10.77.0.1")...)
 			}
 		}
 		c.step("lease", "dhcp.ack", perf())
