@@ -3,6 +3,7 @@ package install
 import (
 	"bytes"
 	"errors"
+	"fmt"
 	"os"
 	"strings"
 	"testing"
@@ -65,9 +66,11 @@ func TestTheReportedHostKeyIsTheOneOnTheDisk(t *testing.T) {
 	key, err := install()
 	must(t, err)
 	for _, d := range s.disks {
-		_, rest, _ := bytes.Cut(d.bytes(0, d.Size()), []byte("-----BEGIN OPENSSH"))
-		body, _, _ := strings.Cut(string(rest), "EOF")
-		if got := publicHalf(t, []byte("-----BEGIN OPENSSH"+strings.ReplaceAll(body, `\n`, "\n"))); got != key {
+		const start = "Content-Type: multipart/"
+		_, vendor, _ := bytes.Cut(d.bytes(0, d.Size()), []byte(start))
+		_, rest, _ := strings.Cut(fmt.Sprint(mimeParts(t, start+string(vendor))), "-----BEGIN OPENSSH")
+		body, _, _ := strings.Cut(rest, "EOF")
+		if got := publicHalf(t, []byte("-----BEGIN OPENSSH"+body)); got != key {
 			t.Errorf("%s has the key %s, but %q was reported", d.Name, got, key)
 		}
 	}

@@ -82,7 +82,7 @@ func metaData(g wire.Grant) string {
 	return meta + "lpmos: " + asYAML(values) + "\n"
 }
 
-// vendorData is a cloud-config, in an archive with the scripts.
+// vendorData is a MIME message with a cloud-config and the scripts.
 func vendorData(g wire.Grant, key hostKey) string {
 	fb, homes := g.Plan.FirstBoot, homes(g)
 	hasUserData := fb.UserData != ""
@@ -103,32 +103,28 @@ func vendorData(g wire.Grant, key hostKey) string {
 
 	scripts := ""
 	if g.Plan.FastBoot != nil && len(homes) > 0 { // first, because the other hooks can take minutes
-		scripts += archivePart("text/cloud-boothook", "lpmos-boot", bootHook(homes))
+		scripts += mimePart("text/cloud-boothook", "lpmos-boot", bootHook(homes))
 	}
 	scripts += networkRepairPart(fb.NetworkConfig)
 	if key.private != "" {
-		scripts += archivePart("text/cloud-boothook", "lpmos-host-key", key.hook())
+		scripts += mimePart("text/cloud-boothook", "lpmos-host-key", key.hook())
 	}
 	if len(fb.SSHPorts) > 0 {
 		scripts += sshPortParts(fb.SSHPorts)
 	}
 	if g.Plan.Layout.GrowVolumes {
-		scripts += archivePart("text/cloud-boothook", "lpmos-grow", growHook)
+		scripts += mimePart("text/cloud-boothook", "lpmos-grow", growHook)
 	}
 	if g.Plan.Storage != nil {
-		scripts += archivePart("text/cloud-boothook", "lpmos-disks", storageHook(*g.Plan.Storage, homes))
+		scripts += mimePart("text/cloud-boothook", "lpmos-disks", storageHook(*g.Plan.Storage, homes))
 	}
 	if hasUserData && len(fb.SSHKeys) > 0 {
-		scripts += archivePart("text/cloud-boothook", "lpmos-merge", mergeHook(fb.SSHKeys))
+		scripts += mimePart("text/cloud-boothook", "lpmos-merge", mergeHook(fb.SSHKeys))
 	}
 	if len(homes) > 0 {
 		scripts += reportParts(instanceID(g), homes)
 	}
-	return "#cloud-config-archive\n" + archivePart("text/cloud-config", "lpmos-config", config) + scripts
-}
-
-func archivePart(kind, name, content string) string {
-	return "- type: " + kind + "\n  filename: " + name + "\n  content: " + quote(content) + "\n"
+	return mimeMessage(mimePart("text/cloud-config", "lpmos-config", config) + scripts)
 }
 
 // keepOrder keeps the packages of GRUB on Debian and Ubuntu from putting the disk first in

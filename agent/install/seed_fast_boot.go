@@ -17,8 +17,8 @@ case $(od -An -tx1 -j528 -N1 /sys/kernel/boot_params/data 2>/dev/null) in
   "" | " d0") boot=` + wire.BootFirst + ` ;;
   *) boot=` + wire.BootLater + ` ;;
 esac
-python=$(command -v python3 || echo /usr/libexec/platform-python)
-"$python" -IS - $boot $told >/dev/null 2>&1 <<'EOF' &
+python=$(command -v python3 || ` + cloudInitPython + `)
+$python -IS - $boot $told >/dev/null 2>&1 <<'EOF' &
 import sys, time, urllib.request
 homes = ` + quoteAll(homes) + `
 boot, told = sys.argv[1:]

@@ -14,10 +14,10 @@ func networkRepairPart(networkConfig string) string {
 		isNeeded += " && [ -e /etc/sysconfig/network-scripts/ifcfg-lpmos ]"
 		networkConfig = "ethernets: {lpmos: {dhcp4: true}}"
 	}
-	return archivePart("text/cloud-boothook", "lpmos-network", `#cloud-boothook
+	return mimePart("text/cloud-boothook", "lpmos-network", `#cloud-boothook
 #!/bin/sh
 `+isNeeded+` || exit 0
-python=$(sed -n '1s/^#! *//p' "$(command -v cloud-init)")
+python=$(`+cloudInitPython+`)
 exec $python - <<'EOF'
 `+networkRepair+"\nrepair("+quote(networkConfig)+")\nEOF\n")
 }

@@ -1,7 +1,6 @@
 package install
 
 import (
-	"encoding/json"
 	"os"
 	"path/filepath"
 	"strings"
@@ -35,11 +34,7 @@ func keyfileOf(name string) string {
 // repairNetwork runs the hook as it stands in the vendor data, and returns the calls of nmcli.
 func (s system) repairNetwork(config string) string {
 	s.t.Helper()
-	_, quoted, _ := strings.Cut(networkRepairPart(config), "content: ")
-	var hook string
-	if err := json.Unmarshal([]byte(quoted), &hook); err != nil {
-		s.t.Fatal(err)
-	}
+	hook := mimeParts(s.t, mimeMessage(networkRepairPart(config)))[0].Content
 	return strings.TrimSpace(s.run(strings.NewReplacer("/etc/NetworkManager", s.root+"/etc/NetworkManager",
 		"/etc/sysconfig", s.root+"/etc/sysconfig", "/sys/class", s.root+"/sys/class").Replace(hook)))
 }

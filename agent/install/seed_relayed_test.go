@@ -20,6 +20,11 @@ func TestWithoutAReportAddressASystemIsSetUpButDoesNotReport(t *testing.T) {
 		var all strings.Builder
 		for _, f := range seedFilesFor(g, "", hostKey{}) {
 			all.Write(f.Data)
+			if f.Name == "vendor-data" && system == "" {
+				for _, part := range mimeParts(t, string(f.Data)) {
+					all.WriteString(part.Content)
+				}
+			}
 		}
 		if system == wire.ConfigCoreOS || system == wire.ConfigFlatcar {
 			setup := ignition.Setup{FirstBoot: g.Plan.FirstBoot, Homes: homes(g), Storage: g.Plan.Storage}

@@ -23,8 +23,8 @@ const (
 // before slow package installs, and again after a reboot on an OS without systemd.
 func reportParts(instance string, urls []string) string {
 	script := reportScript(instance, urls)
-	return archivePart("text/cloud-boothook", "lpmos-up-early", "#cloud-boothook\n"+script) +
-		archivePart("text/x-shellscript", "lpmos-up", script)
+	return mimePart("text/cloud-boothook", "lpmos-up-early", "#cloud-boothook\n"+script) +
+		mimePart("text/x-shellscript", "lpmos-up", script)
 }
 
 // reportScript starts the reporter in the background, unless it is running or done. It never fails the boot.
@@ -39,7 +39,7 @@ func reportScript(instance string, urls []string) string {
 [ ! -e ` + reportedMarker + ` ] || exit 0
 dir=` + reporterDir + `
 unit=` + wire.ReportUnit + `
-python=$(command -v python3 || sed -n '1s/^#! *//p' "$(command -v cloud-init)")
+python=$(command -v python3 || ` + cloudInitPython + `)
 mkdir -p -m 700 $dir
 cat >$dir/new <<'EOF' && mv $dir/new $dir/report.py
 ` + settings + reporter + `EOF

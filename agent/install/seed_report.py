@@ -11,6 +11,19 @@ RUN = "/run/cloud-init/" if os.path.isdir("/run/cloud-init") else "/var/run/clou
 SYSTEMD = os.path.isdir("/run/systemd/system")
 MODULE = r"([A-Za-z0-9_.-]{1,%d})" % MAX_NAME
 TICK = 1  # seconds
+# Failures that cloud-init logs only as warnings, by module. A part that it has discarded has no module.
+LOGGED_FAILURES = {
+    # With package_reboot_if_required, the module reboots before it raises its errors.
+    "package_update_upgrade_install": r"Package up\w+ failed|Fail[\w ]+ to install packages:",
+    "disk_setup": r"Failed during filesystem operation|Failed partitioning operation|Cannot create fstype"
+                  r"|Invalid (disk|file system) definition|Path \S+ does not exist or is not a block device",
+    "mounts": r"failed to setup swap",
+    # cloud-init calls a part empty both after a YAML error and if it has only comments, which is harmless.
+    "": r"Failed at merging in cloud config part (?!.*: empty cloud config$)"
+        r"|Failed loading yaml blob[\s\S]*^Failed at merging in cloud config part"
+        r"|Ignoring jinja template|Failed calling handler|Unhandled non-multipart"
+        r"|Boothooks script \S+/(?!lpmos-)[^/\s]+ execution error",
+}
 signals = []
 
 def read(path):
@@ -101,9 +114,7 @@ def read_log():
     warnings = re.findall(r"(?m)^\S+ \S+ - \S+\[WARNING\]: (?!Rebooting after|Deprecated|DEPRECAT)(.*)", log)
     text = "\n".join(warnings)
     failed = re.findall(r"(?m)^Running module %s \(.*failed$" % MODULE, text)
-    # With package_reboot_if_required, the module reboots before it raises its errors.
-    if re.search(r"(?m)^(Package up\w+ failed|Fail[\w ]+ to install packages:)", text):
-        failed.append("package_update_upgrade_install")
+    failed += [name for name, pattern in LOGGED_FAILURES.items() if re.search("(?m)^(%s)" % pattern, text)]
     return failed, warnings
 
 def result():
@@ -111,7 +122,7 @@ def result():
     failed = sorted({name.replace("-", "_") for name in failed + record_failures()})
     crashed = load("result.json").get("errors") or load("status.json").get("stage")
     if failed or (crashed and not signals):
-        return [("result", "failed")] + [("failed", name) for name in failed[:MAX_MODULES]]
+        return [("result", "failed")] + [("failed", name) for name in failed if name][:MAX_MODULES]
     warned = warnings or any("WARNING" in s.get("recoverable_errors", {}) for s in stages())
     return [("result", "warnings" if warned else "ok")]
 

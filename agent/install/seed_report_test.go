@@ -125,6 +125,10 @@ func TestReporterSendsModuleNamesButNoMessages(t *testing.T) {
 		start   = "2026-01-01 10:00:00,000 - main.py[DEBUG]: instance task-1-3\n"
 		warning = "2026-01-01 10:00:01,000 - util.py[WARNING]: "
 		failure = warning + "Running module bootcmd (<SECRET>) failed\n"
+		badYAML = warning + "Failed loading yaml blob. Invalid format at line 3 column 4: SECRET\n  in SECRET\n"
+		merging = warning + "Failed at merging in cloud config part from part-001"
+		empty   = merging + ": empty cloud config\n"
+		hook    = start + warning + "Boothooks script /var/lib/cloud/instances/task-1-3/boothooks/"
 	)
 	var names, many []string
 	for i := range wire.MaxFailedModules + 1 {
@@ -143,6 +147,17 @@ func TestReporterSendsModuleNamesButNoMessages(t *testing.T) {
 		"many modules":       {errors: many, want: "failed " + strings.Join(names[:wire.MaxFailedModules], " ")},
 		"earlier boot":       {log: start + failure + "\x00\xff\n" + start, want: "failed bootcmd"},
 		"log from the image": {log: failure + start, want: "ok"},
+		"invalid YAML":       {log: start + badYAML + warning + "SECRET\n" + empty, want: "failed"},
+		"failed merge":       {log: start + merging + "\n", want: "failed"},
+		"only comments":      {log: start + empty, want: "warnings"},
+		"invalid template":   {log: start + warning + "Ignoring jinja template for part-001: SECRET\n", want: "failed"},
+		"no header":          {log: start + warning + "Unhandled non-multipart (text/x-not-multipart) userdata: SECRET\n", want: "failed"},
+		"user's boot hook":   {log: hook + "part-001 execution error\n", want: "failed"},
+		"own boot hook":      {log: hook + "lpmos-grow execution error\n", want: "warnings"},
+		"fs_setup":           {log: start + warning + "Failed during filesystem operation\nSECRET\n", want: "failed disk_setup"},
+		"disk_setup":         {log: start + warning + "Failed partitioning operation\nSECRET\n" + merging, want: "failed disk_setup"},
+		"missing mkfs":       {log: start + warning + "Cannot create fstype 'xfs'.  No mkfs.xfs command\n", want: "failed disk_setup"},
+		"swap":               {log: start + warning + "failed to setup swap: SECRET\n", want: "failed mounts"},
 	} {
 		s := newSystem(t, "")
 		node := &reportSink{}

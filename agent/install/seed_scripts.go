@@ -6,6 +6,10 @@ package install
 // all parts, which is before it reads the vendor data. Its top-level keys begin their lines.
 const mergedUserData = "/var/lib/cloud/instance/cloud-config.txt"
 
+// cloudInitPython prints the interpreter of cloud-init, which has PyYAML. It may have a version in its name, as on
+// openSUSE, or be followed by options, as on Fedora, so scripts must not quote it.
+const cloudInitPython = `sed -n '1s/^#! *//p' "$(command -v cloud-init)"`
+
 // mergeHook corrects cloud-init's working copy of the user data. A list of users replaces the image's default user,
 // who is to get the keys. The key "user" brings it back. An account of the same name in the list is left as it is
 // described, and gets the keys.
@@ -14,7 +18,7 @@ func mergeHook(keys []string) string {
 #!/bin/sh
 # Keeps the SSH keys of LPMOS working beside the users of the user data.
 grep -qs '^users:' ` + mergedUserData + ` || exit 0
-python=$(sed -n '1s/^#! *//p' "$(command -v cloud-init)")
+python=$(` + cloudInitPython + `)
 exec $python - <<'EOF'
 import glob, json, yaml
 keys = json.loads(` + quote(quoteAll(append([]string{}, keys...))) + `)

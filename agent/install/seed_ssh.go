@@ -7,6 +7,6 @@ import "github.com/lpmos/lpmos/agent/sshport"
 func sshPortParts(ports []int) string {
 	const once = "done=/var/lib/cloud/instance/lpmos-ssh-port\n[ ! -e $done ] || exit 0\ntouch $done\n"
 	script := sshport.Script(ports)
-	return archivePart("text/cloud-boothook", "lpmos-ssh-port", "#cloud-boothook\n#!/bin/sh\n"+once+script) +
-		archivePart("text/x-shellscript", "lpmos-ssh-port-again", "#!/bin/sh\n"+script)
+	return mimePart("text/cloud-boothook", "lpmos-ssh-port", "#cloud-boothook\n#!/bin/sh\n"+once+script) +
+		mimePart("text/x-shellscript", "lpmos-ssh-port-again", "#!/bin/sh\n"+script)
 }

@@ -11,7 +11,11 @@ func TestOnlyACarriedPortPutsItsScriptsIntoTheVendorData(t *testing.T) {
 	t.Parallel()
 	for want, ports := range map[int][]int{0: nil, 2: {2222}} {
 		data := vendorData(wire.Grant{Plan: wire.Plan{FirstBoot: wire.FirstBoot{SSHPorts: ports}}}, hostKey{})
-		if got := strings.Count(data, "\\nports='"); got != want {
+		got := 0
+		for _, part := range mimeParts(t, data) {
+			got += strings.Count(part.Content, "\nports='")
+		}
+		if got != want {
 			t.Errorf("ports %v: got %d scripts, want %d:\n%s", ports, got, want, data)
 		}
 	}

@@ -1,7 +1,6 @@
 package install
 
 import (
-	"encoding/json"
 	"os"
 	"path/filepath"
 	"strings"
@@ -16,10 +15,9 @@ func TestTheSeedInstallsTheProgramForDisksOnce(t *testing.T) {
 	g := grantFor(wire.Manifest{SizeBytes: 1}, 1, wire.Contents{})
 	g.Plan.Storage = &wire.Storage{Data: []wire.DataSet{{Name: "srv", Volumes: []wire.DataVolume{{Filesystem: "xfs", Mount: "/ü'$(x)"}}}}}
 	s := newSystem(t, "")
-	s.write("vendor-data", documents(g, "")["vendor-data"])
-	var parts []struct{ Type, Content string }
-	if err := json.Unmarshal([]byte(s.byPyYAML("vendor-data")), &parts); err != nil || len(parts) != 5 || parts[2].Type != "text/cloud-boothook" {
-		t.Fatalf("the vendor data has %d parts: %v", len(parts), err)
+	parts := mimeParts(t, documents(g, "")["vendor-data"])
+	if len(parts) != 5 || parts[2].Type != "text/cloud-boothook" {
+		t.Fatalf("got %d parts of vendor data, want 5 with a boot hook as the third", len(parts))
 	}
 	s.write("/bin/systemctl", "#!/bin/sh\necho \"$@\"")
 	s.write("/bin/sync", "#!/bin/sh\n")

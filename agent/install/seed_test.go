@@ -71,15 +71,8 @@ func TestSeedDocuments(t *testing.T) {
 // archive takes the parts of vendor data apart, by their type.
 func archive(t *testing.T, vendor string) map[string]string {
 	t.Helper()
-	if !strings.HasPrefix(vendor, "#cloud-config-archive\n") {
-		t.Fatalf("no archive:\n%s", vendor)
-	}
-	var parts []struct{ Type, Content string }
-	if err := yaml.Unmarshal([]byte(vendor), &parts); err != nil {
-		t.Fatal(err)
-	}
 	out := map[string]string{}
-	for _, p := range parts {
+	for _, p := range mimeParts(t, vendor) {
 		out[p.Type] = p.Content
 	}
 	return out

@@ -148,10 +148,20 @@ func (r rendered) drops(file, text string) {
 // cloudInit is a version of cloud-init. Without a pythonPath, it is the installed one.
 type cloudInit struct{ version, pythonPath string }
 
-// withEachCloudInit runs a test with the cloud-init of Debian 12, and with that of Debian 13.
+// withEachCloudInit runs a test with the cloud-init of Debian 12, that of Debian 13, and any that the user supplies.
 func withEachCloudInit(t *testing.T, test func(*testing.T, cloudInit)) {
 	testkit.Need(t, "cloud-init", "/lib/netplan/generate")
-	for _, c := range []cloudInit{{version: "22.4"}, {"25.1", testkit.Made(t, "build/cloud-init-13")}} {
+	all := []cloudInit{{version: "22.4"}, {"25.1", testkit.Made(t, "build/cloud-init-13")}}
+	if dir := testkit.SuppliedCloudInit(t); dir != "" {
+		cmd := exec.Command("/usr/bin/python3", "-Bc", "from cloudinit import version; print(version.__VERSION__, end='')")
+		cmd.Dir = dir
+		version, err := cmd.CombinedOutput()
+		if err != nil {
+			t.Fatalf("cannot run the cloud-init in %s: %v\n%s", dir, err, version)
+		}
+		all = append(all, cloudInit{string(version), dir})
+	}
+	for _, c := range all {
 		t.Run(c.version, func(t *testing.T) { test(t, c) })
 	}
 }
