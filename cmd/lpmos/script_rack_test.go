@@ -29,6 +29,8 @@ import (
 //	rack refuses N…      their agents find IPMI over LAN switched off, and create no account
 //	rack reads|ails|tests N… see checkedMachine
 //	rack installs N…     they finish their approved installs and come up
+//	rack windows         the image windows is added, which cannot report its first boot
+//	rack writes N…       they finish their approved installs, and report nothing
 //	rack hangs N…        they finish them, and stay silent after their fast boots
 //	rack fails N…        their approved installs fail
 //	rack watch NAME ARGS… let "lpmos ARGS…" run; watched NAME sees both its outputs, and "exit CODE"
@@ -46,6 +48,12 @@ func rackCommand(ts *testscript.TestScript, _ bool, args []string) {
 	}
 	if args[0] == "ready" {
 		do(fleet.PutImage{Image: apitest.ReadyImage()})
+		return
+	}
+	if args[0] == "windows" {
+		img := apitest.ReadyImage()
+		img.Name, img.Facts.Config = "windows", wire.ConfigWindows
+		do(fleet.PutImage{Image: img})
 		return
 	}
 	if args[0] == "unfit" {
@@ -94,7 +102,7 @@ func rackCommand(ts *testscript.TestScript, _ bool, args []string) {
 			do(apitest.StorageNote(m, map[string]wire.MemberState{"SSD-" + n + "-2": wire.MemberMissing}))
 		case "leaves":
 			do(fleet.LeaveAgent{SessionHash: session})
-		case "installs", "hangs", "fails", "breaks":
+		case "installs", "writes", "hangs", "fails", "breaks":
 			var m *fleet.Machine
 			var t *fleet.Task
 			node.Cluster.View(func(s *fleet.State) { m, t = s.MachineByMAC(mac), s.Task(s.MachineByMAC(mac).TaskID) })
@@ -116,7 +124,7 @@ func rackCommand(ts *testscript.TestScript, _ bool, args []string) {
 			do(end)
 			if args[0] == "hangs" {
 				do(node.SilenceAfterFastBoot(m))
-			} else if end.Error == nil {
+			} else if end.Error == nil && args[0] != "writes" {
 				do(fleet.ReportUp{PhoneToken: t.PhoneToken})
 			}
 		default:

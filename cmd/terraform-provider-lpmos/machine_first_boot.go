@@ -40,6 +40,8 @@ func (r *machineResource) awaitSystem(ctx context.Context, got types.Allocated, 
 		switch {
 		case err != nil || b.State == "running":
 			return false, err
+		case b.Machines[0].NoReport:
+			return m.Login != nil, nil
 		case b.Up < b.Total:
 			return false, fmt.Errorf("%s; run lpmos machine show %s for details", cmp.Or(b.Machines[0].Reason, b.Text), m.Name)
 		}

@@ -49,11 +49,12 @@ func batchItem(st *fleet.State, b *fleet.Batch, i int) types.BatchItem {
 		v.State = "written"
 	case fleet.StepSilent:
 		v.State, v.Reason = "written", "the OS did not report its first boot; check the console"
-		if t := st.Task(item.TaskID); t != nil && t.Silent {
-			v.Reason = "this image does not report its first boot"
+		if isNotAwaited(b, st.Task(item.TaskID)) {
+			v.NoReport, v.Reason = true, "this image does not report its first boot"
 		}
 		if m := st.Machine(item.MachineID); m != nil && m.Installed != nil && m.Installed.TaskID == item.TaskID {
 			v.Reason = cmp.Or(view.RelayedBootText(m.Installed), v.Reason)
+			v.NoReport = v.NoReport && m.Installed.Relayed != fleet.RelayedTimeout
 		}
 	case fleet.StepUp:
 		v.State = "up"

@@ -12,6 +12,14 @@ func isUpWithoutResult(b *fleet.Batch, place int) bool {
 	return b.Roll == nil && b.Steps[place] == fleet.StepSilent && fleet.BatchResult(b, place) == fleet.UserDataRunning
 }
 
+// isNotAwaited reports whether the batch has never waited for the first boot of a task, which may be nil.
+func isNotAwaited(b *fleet.Batch, t *fleet.Task) bool {
+	if t == nil || t.Plan == nil {
+		return false
+	}
+	return t.Silent || (t.Plan.Layout.NoSeed && b.Roll == nil)
+}
+
 // failedItsTurn reports whether the machine's failed user data has stopped a rollout.
 func failedItsTurn(b *fleet.Batch, place int) bool {
 	if b.Roll == nil || fleet.BatchResult(b, place) != fleet.UserDataFailed {

@@ -5,6 +5,7 @@ import (
 	"crypto/ed25519"
 	"crypto/rand"
 	"net/url"
+	"slices"
 	"time"
 
 	"golang.org/x/crypto/ssh"
@@ -32,8 +33,21 @@ func (m *machine) behavior(plan wire.Plan) OSBehavior {
 	return b
 }
 
+// cannotReport tells from a plan whether its OS lacks a first-boot tool, or the data that the tool would need.
+func cannotReport(plan wire.Plan) bool {
+	if plan.Layout.NoSeed && plan.FirstBoot.System == "" {
+		return true
+	}
+	return slices.ContainsFunc(plan.Findings, func(f wire.Finding) bool {
+		return f.Kind == "no_cloud_init" || f.Kind == "windows_image"
+	})
+}
+
 // firstBoot simulates the user data and reports it. It fails only if the power is cut.
 func (m *machine) firstBoot(ctx context.Context, plan wire.Plan, b OSBehavior, homes []string) error {
+	if cannotReport(plan) {
+		return nil
+	}
 	form := url.Values{"hostname": {plan.FirstBoot.Hostname}}
 	if !plan.FirstBoot.System.Talos() {
 		form.Set("pub_key_ed25519", m.hostKey)

@@ -40,7 +40,7 @@ func BatchCommand(node *cli.Node) *cobra.Command {
 		})}
 	watch := &cobra.Command{Use: "watch [BATCH]", Short: "Show a batch's progress until it is done", Args: cobra.MaximumNArgs(1),
 		Long: "Shows progress until the batch is done, including any wait for approval. The exit code is 1 unless every " +
-			"machine booted or was erased.\n\n" +
+			"machine booted, was erased, or got an image that cannot report its boot.\n\n" +
 			currentBatchHelp,
 		Example: `  lpmos batch watch
   lpmos batch watch b-01kd3v7q8w`,
@@ -188,9 +188,13 @@ func showFastBoots(w io.Writer, items []types.BatchItem) {
 // leftOut are machines of the review that were not approved.
 func reportBatch(cmd *cobra.Command, node *cli.Node, b types.Batch, leftOut []types.BatchItem) error {
 	bad := itemsIn(b, "failed", "left_out")
+	var unverified []types.BatchItem
 	for _, m := range itemsIn(b, "written") {
 		silentAfterFastBoot := m.Reason != "" && m.Reason == m.FastBootText
-		if b.State == "done" || silentAfterFastBoot {
+		switch {
+		case m.NoReport:
+			unverified = append(unverified, m)
+		case b.State == "done" || silentAfterFastBoot:
 			bad = append(bad, m)
 		}
 	}
@@ -204,8 +208,8 @@ func reportBatch(cmd *cobra.Command, node *cli.Node, b types.Batch, leftOut []ty
 			showFastBoots(w, itemsIn(b, "up"))
 		})
 	}
-	err := printBatch(cmd, node, b, bad, leftOut)
-	userDataErr := ReportUserData(cmd, itemsIn(b, "up"))
+	err := printBatch(cmd, node, b, slices.Concat(unverified, bad), leftOut)
+	userDataErr := ReportUserData(cmd, slices.Concat(itemsIn(b, "up"), unverified))
 	switch {
 	case err != nil:
 		return err

@@ -16,7 +16,7 @@ const strictFlag = "strict-user-data"
 
 // StrictUserDataFlag lets a command with --wait fail if user data does. Call it once RunE is set.
 func StrictUserDataFlag(cmd *cobra.Command) {
-	strict := cmd.Flags().Bool(strictFlag, false, "with --wait, exit with 1 instead of warning if user data fails or does not finish in time")
+	strict := cmd.Flags().Bool(strictFlag, false, "with --wait, exit with 1 instead of warning if user data fails or does not finish in time, or if the image cannot report its boot")
 	run := cmd.RunE
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		waits, _ := cmd.Flags().GetBool("wait")
@@ -38,13 +38,15 @@ func refuseUserDataFlags(cmd *cobra.Command) error {
 	return nil
 }
 
-// ReportUserData warns of booted machines whose user data has failed or is still running. It returns an error for
-// them only with --strict-user-data.
-func ReportUserData(cmd *cobra.Command, booted []types.BatchItem) error {
+// ReportUserData warns of installed machines whose user data has failed or is still running. It returns an error for
+// them, and for those that cannot report their boot, only with --strict-user-data.
+func ReportUserData(cmd *cobra.Command, installed []types.BatchItem) error {
 	strict, _ := cmd.Flags().GetBool(strictFlag) // false if the command has no such flag
-	unsuccessful := 0
-	for _, m := range booted {
+	unsuccessful, unverified := 0, 0
+	for _, m := range installed {
 		switch {
+		case m.NoReport:
+			unverified++
 		case m.FirstBootResult == fleet.UserDataFailed || m.FirstBootResult == fleet.UserDataRunning:
 			cli.Row(cmd.ErrOrStderr(), "warning: "+m.Name+": "+m.Reason)
 			unsuccessful++
@@ -54,6 +56,10 @@ func ReportUserData(cmd *cobra.Command, booted []types.BatchItem) error {
 	}
 	if strict && unsuccessful > 0 {
 		return fmt.Errorf("the user data did not succeed on %s", plain.Count(unsuccessful, "machine"))
+	}
+	if strict && unverified > 0 {
+		return fmt.Errorf("the image was written to %s, but --%s cannot be met, because the image does not report its first boot; "+
+			"check the console", plain.Count(unverified, "machine"), strictFlag)
 	}
 	return nil
 }

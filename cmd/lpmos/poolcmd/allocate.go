@@ -139,7 +139,7 @@ func awaitLogins(cmd *cobra.Command, c *client.Client, got *types.Allocated) err
 		}
 	}
 	var missing []string
-	var booted []types.BatchItem
+	var installed []types.BatchItem
 	for i, old := range got.Machines {
 		m, err := c.Machine(cmd.Context(), old.ID)
 		if err != nil {
@@ -147,17 +147,32 @@ func awaitLogins(cmd *cobra.Command, c *client.Client, got *types.Allocated) err
 		}
 		got.Machines[i] = m
 		result := fleet.UserDataResult(m.Installed)
-		if m.Login == nil || (m.Installed.CameUp.IsZero() && result == "") {
+		switch {
+		case m.Login == nil:
 			missing = append(missing, m.Name)
-			continue
+		case !m.Installed.CameUp.IsZero() || result != "":
+			installed = append(installed, types.BatchItem{Name: m.Name, FirstBootResult: result, Reason: m.FirstBootText})
+		case cannotReport(cmd, c, m.Installed):
+			cli.Row(cmd.ErrOrStderr(), m.Name+": written; this image does not report its first boot")
+			installed = append(installed, types.BatchItem{Name: m.Name, NoReport: true})
+		default:
+			missing = append(missing, m.Name)
 		}
-		booted = append(booted, types.BatchItem{Name: m.Name, FirstBootResult: result, Reason: m.FirstBootText})
 	}
-	userDataErr := installcmd.ReportUserData(cmd, booted)
+	userDataErr := installcmd.ReportUserData(cmd, installed)
 	if len(missing) > 0 {
 		return fmt.Errorf("%s did not boot, but your allocation is still active; for details, use lpmos machine show", strings.Join(missing, ", "))
 	}
 	return userDataErr
+}
+
+// cannotReport reports whether an OS lacks a first-boot tool, or the partition with the data for that tool.
+func cannotReport(cmd *cobra.Command, c *client.Client, in *fleet.Installed) bool {
+	if in.Config.Silent() {
+		return true
+	}
+	t, err := c.Task(cmd.Context(), in.TaskID)
+	return err == nil && t.Plan != nil && t.Plan.Layout.NoSeed
 }
 
 func showHeld(w io.Writer, machines []types.Machine) {

@@ -190,6 +190,8 @@ type BatchItem struct {
 
 	DisplayState string `json:"display_state,omitempty" doc:"State for display. While the task is open, this is the machine's phase"`
 
+	NoReport bool `json:"no_report,omitempty" doc:"Whether written is the final and successful state, because the image cannot report its first boot"`
+
 	FastBootText string `json:"fast_boot_text,omitempty" doc:"Description of the machine's fast boot (kexec) result"`
 
 	FirstBootResult fleet.FirstBootResult `json:"first_boot_result,omitempty" enum:"running,ok,warnings,failed" doc:"Result of the user data. Outside a rollout, a machine is up even if its user data has failed, or is still running after 15 minutes"`
