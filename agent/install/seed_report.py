@@ -11,6 +11,8 @@ RUN = "/run/cloud-init/" if os.path.isdir("/run/cloud-init") else "/var/run/clou
 SYSTEMD = os.path.isdir("/run/systemd/system")
 MODULE = r"([A-Za-z0-9_.-]{1,%d})" % MAX_NAME
 TICK = 1  # seconds
+# cloud-init 23.4 warns of the directory that holds this reporter's own vendor script.
+OWN_WARNING = r"skipping \S+/scripts/vendor as "
 # Failures that cloud-init logs only as warnings, by module. A part that it has discarded has no module.
 LOGGED_FAILURES = {
     # With package_reboot_if_required, the module reboots before it raises its errors.
@@ -123,7 +125,9 @@ def result():
     crashed = load("result.json").get("errors") or load("status.json").get("stage")
     if failed or (crashed and not signals):
         return [("result", "failed")] + [("failed", name) for name in failed if name][:MAX_MODULES]
-    warned = warnings or any("WARNING" in s.get("recoverable_errors", {}) for s in stages())
+    for stage in stages():
+        warnings += stage.get("recoverable_errors", {}).get("WARNING", [])
+    warned = any(not re.match(OWN_WARNING, text) for text in warnings)
     return [("result", "warnings" if warned else "ok")]
 
 def uninstall():

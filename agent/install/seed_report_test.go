@@ -149,6 +149,7 @@ func TestReporterSendsModuleNamesButNoMessages(t *testing.T) {
 		"log from the image": {log: failure + start, want: "ok"},
 		"invalid YAML":       {log: start + badYAML + warning + "SECRET\n" + empty, want: "failed"},
 		"failed merge":       {log: start + merging + "\n", want: "failed"},
+		"vendor directory":   {log: start + warning + "skipping /var/lib/cloud/instance/scripts/vendor as its not executable\n", want: "ok"},
 		"only comments":      {log: start + empty, want: "warnings"},
 		"invalid template":   {log: start + warning + "Ignoring jinja template for part-001: SECRET\n", want: "failed"},
 		"no header":          {log: start + warning + "Unhandled non-multipart (text/x-not-multipart) userdata: SECRET\n", want: "failed"},
