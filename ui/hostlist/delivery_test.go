@@ -6,6 +6,8 @@ import (
 	"testing"
 )
 
+const partsHeaderLine = "SERIALNUM,SUB-ITEM,SUB-SERIAL\n"
+
 var deliveryLists = []struct{ name, list, want string }{
 	{"plain", "Serial Number,BMC MAC,BMC User,BMC Password\nS1,02:00:00:00:00:0A,root,0012\nS2,,root,=a;b\nS3,,root,1E5",
 		"S1 02:00:00:00:00:0a root 0012 | S2 root =a;b | S3 root 1E5"},
@@ -19,7 +21,15 @@ var deliveryLists = []struct{ name, list, want string }{
 	{"cables have no password", "Serial,BMC Password\nS1,hunter2\nC1,", "S1 hunter2"},
 	{"YAML", "- {serial: S1, bmc: {mac: '02:00:00:00:00:0a', user: root, password: 0012}}", "S1 02:00:00:00:00:0a root 0012"},
 	{"JSON", `[{"bmc_mac": "02:00:00:00:00:0a", "password": "1E5"}]`, "02:00:00:00:00:0a 1E5"},
+	{"a row per part", "Order 17\nORDERNUM;SERIALNUM;SUB-ITEM;SUB-SERIAL\n7;S1;MAC-ADDRESS;020000000001\n7;S2;NUM-DEFPWD;0012\n" +
+		"7;S1;MAC-IPMI-ADDRESS;02000000000A\n7;S1;NUM-DEFPWD;hunter2\n7;S1;NUM-DEFPWD;hunter2\n7;S1;MEM-DR4;\n7;C1;CBL-1;X",
+		"S2 0012 | S1 02:00:00:00:00:0a hunter2"},
 
+	{"two passwords among the parts", partsHeaderLine + "S1,NUM-DEFPWD,hunter2\nS1,NUM-DEFPWD,hunter3", "error: line 3"},
+	{"a part without a serial", partsHeaderLine + "S1,MAC-IPMI-ADDRESS,02000000000A\n,NUM-DEFPWD,hunter2", "error: line 3"},
+	{"a part that is no MAC", partsHeaderLine + "S1,MAC-IPMI-ADDRESS,hunter2\nS1,NUM-DEFPWD,x", "error: line 2"},
+	{"a part with a separator", partsHeaderLine + "S1,NUM-DEFPWD,hunter2,b", "error: line 2"},
+	{"parts without a password", partsHeaderLine + "S1,MAC-IPMI-ADDRESS,02000000000A", "error: no row has"},
 	{"no header", "S1,02:00:00:00:00:0a,root,hunter2", "error: no BMC password column"},
 	{"the OS password", "Serial,Root Password\nS1,hunter2", "error: no BMC password column"},
 	{"rounded", "Serial,BMC Password\nS1,1.00E+05", "error: line 2"},

@@ -220,6 +220,9 @@ func (r *reader) noteExamples(l layout, names []string) {
 
 // readTable reads the rows below the header. If exact is set, each needs as many cells as it has.
 func (r *reader) readTable(records iter.Seq[record], l layout, exact bool) error {
+	if parts, found := partsHeader(records); found && r.isDelivery {
+		return r.readParts(records, parts)
+	}
 	tables := r.tablesOf(l)
 	names, err := r.columnsOf(l, tables)
 	if err != nil {
