@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"time"
 
 	"github.com/lpmos/lpmos/appliance/power/bmc/bmcsim"
 )
@@ -14,8 +15,9 @@ import (
 var factoryUsers = map[string]string{bmcsim.Dell: "root", bmcsim.HPE: "Administrator", bmcsim.Lenovo: "USERID", bmcsim.Supermicro: "ADMIN"}
 
 // FactoryFresh turns a machine's BMC into one of four vendors' as it is delivered: with its own password,
-// and with IPMI and PXE off.
-func FactoryFresh(number int, config bmcsim.Config) bmcsim.Config {
+// with IPMI off, and with PXE off except on a Supermicro. With a postTime, every other Dell also has PXE pending
+// without a job.
+func FactoryFresh(number int, postTime time.Duration, config bmcsim.Config) bmcsim.Config {
 	vendors := bmcsim.Vendors()
 	config.Vendor = vendors[number%len(vendors)]
 	config.Model += "-" + config.Vendor
@@ -24,7 +26,9 @@ func FactoryFresh(number int, config bmcsim.Config) bmcsim.Config {
 	config.BMCMAC = fmt.Sprintf("52:54:0c:77:%02x:%02x", byte(number>>8), byte(number))
 	config.MustChangePassword = config.Vendor == bmcsim.Lenovo || number%8 == 0 // and every other Dell
 	config.IPMIOff = true
-	config.PXEOff = true
+	config.PXEOff = config.Vendor != bmcsim.Supermicro
+	config.POSTTime = postTime
+	config.PXEPending = postTime > 0 && number%8 == 0
 	return config
 }
 

@@ -74,12 +74,8 @@ func TestPXEIsEnabledAtAnotherSite(t *testing.T) {
 
 			b, err := r.Read(t.Context(), r.machine(r.h), true)
 			r.check(err)
-			want := types.BIOSApplied
-			if vendor == bmcsim.Dell { // its job has not ended
-				want = types.BIOSPending
-			}
-			if got := b.StateOf(types.BIOSChange{Name: name, New: value}); got != want {
-				t.Errorf("after the POST, the setting is %s, want %s", got, want)
+			if got := b.StateOf(types.BIOSChange{Name: name, New: value}); got != types.BIOSApplied {
+				t.Errorf("after the POST, the setting is %s, want it applied", got)
 			}
 			if strings.Contains(plain.JSON(b), "simulated-") {
 				t.Errorf("a secret is shown: %s", plain.JSON(b))

@@ -94,6 +94,7 @@ type waits struct {
 	agent    time.Duration // for a waiting agent to show that it is there; it asks every 25 s
 	netboot  time.Duration // large servers test their memory for many minutes
 	medium   time.Duration // the same, and a BMC may read 50 kB a second
+	biosJob  time.Duration // for a BIOS job that delays a reboot
 	search   time.Duration // between two searches of a network for missing BMCs, at least
 }
 
@@ -105,7 +106,7 @@ func New(cfg Config) *Controller {
 	c := &Controller{Config: cfg, open: bmc.Open, lookup: cfg.Relay.LookupHere, sessions: make(chan struct{}, maxSessions),
 		pace: rate.NewLimiter(ProbesPerSecond, 1), pinAt: bmc.PinAt,
 		waits: waits{scan: 200 * time.Millisecond, poll: 2 * time.Minute, status: 2 * time.Second, change: 2 * time.Minute,
-			persist: 2 * time.Minute, invited: time.Minute, search: time.Minute,
+			persist: 2 * time.Minute, invited: time.Minute, search: time.Minute, biosJob: 30 * time.Minute,
 			override: 20 * time.Second, trial: 15 * time.Second, agent: 40 * time.Second, netboot: 15 * time.Minute, medium: 40 * time.Minute}}
 	c.bootURLs = c.liveBootURLs
 	return c

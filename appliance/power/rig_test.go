@@ -67,6 +67,8 @@ type rig struct {
 	running sync.WaitGroup
 	hosts   sync.Map // by MAC
 	count   int
+
+	controller *Controller // of the last node
 }
 
 func newRig(t *testing.T, nodes int, tune func(*Controller)) *rig {
@@ -87,6 +89,7 @@ func newRig(t *testing.T, nodes int, tune func(*Controller)) *rig {
 		}
 		c.lookup = func(context.Context, string, string) ([]netip.Addr, error) { return nil, errors.ErrUnsupported }
 		tune(c)
+		r.controller = c
 		r.running.Go(func() { _ = c.Run(t.Context()) })
 	}
 	return r
@@ -115,7 +118,9 @@ func (r *rig) machine(h *host) (m *fleet.Machine) {
 }
 
 // newHost adds a machine that has reported. LPMOS does not know its BMC yet.
-func (r *rig) newHost(protocol string, on bool) *host {
+func (r *rig) newHost(protocol string, on bool) *host { return r.newHostOf("", protocol, on) }
+
+func (r *rig) newHostOf(vendor, protocol string, on bool) *host {
 	r.count++
 	consensustest.Server(r.count, r.do)
 	h := &host{id: consensustest.MachineID(r.count), on: on}
@@ -124,7 +129,7 @@ func (r *rig) newHost(protocol string, on bool) *host {
 		r.hosts.Store(h.mac, h)
 	}
 	h.BMC = bmcsim.New(bmcsim.Config{Host: h, User: "admin", Password: password, UUID: ids.UUID, Serial: ids.Serial, UEFI: true,
-		BootMedium: h.bootISO})
+		BootMedium: h.bootISO, Vendor: vendor})
 	if protocol == "ipmi" {
 		conn, err := net.ListenPacket("udp", "127.0.0.1:0")
 		r.check(err)

@@ -4,6 +4,7 @@ package main
 
 import (
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/lpmos/lpmos/appliance/testkit"
@@ -20,8 +21,14 @@ func TestFromThePalletToALogin(t *testing.T) {
 		t.Fatalf("it needs the boot image (make build): %v", err)
 	}
 	t.Parallel()
+	for name, flag := range map[string]string{"as written": "--factory", "with a slow BIOS": "--slow-bios 10s"} {
+		t.Run(name, func(t *testing.T) { installNewRack(t, flag) })
+	}
+}
+
+func installNewRack(t *testing.T, simFlag string) {
 	dir := t.TempDir()
-	followPage(t, "new-rack.md", dir, func(line string) string { return line })
+	followPage(t, "new-rack.md", dir, func(line string) string { return strings.Replace(line, "--factory", simFlag, 1) })
 
 	c := client.AtTheNode(filepath.Join(dir, "rack/node-n1/data"))
 	booted, err := c.SelectMachines(t.Context(), "rack=r7 is:booted")

@@ -5,12 +5,18 @@ import (
 	"errors"
 	"io"
 	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/lpmos/lpmos/agent/plain"
 )
 
 // supply switches a machine on and off. It implements bmcsim.Host.
 type supply struct {
 	fleet context.Context
 	run   func(ctx context.Context, netboot bool) // the machine, until its power is cut
+
+	postTime atomic.Int64 // the time.Duration from the next power-on to the boot
 
 	mu      sync.Mutex
 	cut     context.CancelFunc // nil while the machine is off
@@ -35,7 +41,11 @@ func (s *supply) start(run func(context.Context)) error {
 	}
 	ctx, cut := context.WithCancel(s.fleet)
 	s.cut = cut
-	s.running.Go(func() { run(ctx) })
+	s.running.Go(func() {
+		if plain.Sleep(ctx, time.Duration(s.postTime.Load())) == nil {
+			run(ctx)
+		}
+	})
 	return nil
 }
 

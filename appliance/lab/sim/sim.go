@@ -178,7 +178,10 @@ func Run(ctx context.Context, o Options) (Result, error) {
 			inv := m.hw.inv
 			config := bmcsim.Config{Host: power, UUID: inv.System.UUID, Serial: inv.System.Serial, UEFI: inv.Firmware.Mode == "uefi"}
 			config.Model = inv.System.Product
-			config.OnPOST = func(pxe bool) { m.pxeOff.Store(!pxe) }
+			config.OnPOST = func(pxe bool, delay time.Duration) {
+				m.pxeOff.Store(!pxe)
+				power.postTime.Store(int64(delay))
+			}
 			config.BootMedium = func(disc *io.SectionReader) error {
 				return power.start(func(ctx context.Context) { m.runFromMedium(ctx, disc) })
 			}

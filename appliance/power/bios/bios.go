@@ -38,12 +38,16 @@ const readBackAttempts = 4
 
 // Read returns a machine's settings, with secrets masked.
 func (s *Service) Read(ctx context.Context, m *fleet.Machine, valuesOnly bool) (settings types.BIOS, err error) {
-	err = s.Connect(ctx, m, func(editor bmc.BIOSEditor, _ fleet.PowerReading) error {
+	err = s.Connect(ctx, m, func(editor bmc.BIOSEditor, reading fleet.PowerReading) error {
+		job := bmc.JobUnknown
+		if valuesOnly { // before the values, which are final if it has ended
+			job = readJob(ctx, editor, reading)
+		}
 		b, err := editor.BIOS(ctx)
 		if err != nil {
 			return err
 		}
-		f := firmware{BIOS: b, machine: m}
+		f := firmware{BIOS: b, machine: m, job: job}
 		if !valuesOnly {
 			f.registry = editor.BIOSRegistry(ctx, b)
 		}
@@ -56,11 +60,12 @@ func (s *Service) Read(ctx context.Context, m *fleet.Machine, valuesOnly bool) (
 // Change reviews a request and, unless it is a dry run, audits it, sends it and reads it back.
 func (s *Service) Change(ctx context.Context, m *fleet.Machine, r types.BIOSRequest) (result types.BIOSResult, err error) {
 	err = s.Connect(ctx, m, func(editor bmc.BIOSEditor, reading fleet.PowerReading) error {
+		job := readJob(ctx, editor, reading)
 		b, err := editor.BIOS(ctx)
 		if err != nil {
 			return err
 		}
-		f := firmware{BIOS: b, machine: m, registry: editor.BIOSRegistry(ctx, b)}
+		f := firmware{BIOS: b, machine: m, job: job, registry: editor.BIOSRegistry(ctx, b)}
 		// The wait for the BMC may have been long enough for an encrypted install to finish.
 		s.Cluster.View(func(st *fleet.State) { f.machine = cmp.Or(st.Machine(m.ID), m) })
 		p, err := f.plan(r)
@@ -80,6 +85,14 @@ func (s *Service) Change(ctx context.Context, m *fleet.Machine, r types.BIOSRequ
 	return result, asProblem(m, err)
 }
 
+func readJob(ctx context.Context, editor bmc.BIOSEditor, reading fleet.PowerReading) bmc.JobState {
+	job := editor.BIOSJob(ctx)
+	if job == bmc.JobRunning && reading.State == fleet.PowerOff { // it cannot continue before the next boot
+		return bmc.JobScheduled
+	}
+	return job
+}
+
 func (s *Service) checkMachine(m *fleet.Machine, reading fleet.PowerReading) (err error) {
 	if !reading.Verified {
 		return refuse(m, http.StatusConflict, "the BMC is not verified, so it may control another server; check it with lpmos machine bmc %s", m.Name)
@@ -87,6 +100,13 @@ func (s *Service) checkMachine(m *fleet.Machine, reading fleet.PowerReading) (er
 	now := s.Cluster.Now()
 	s.Cluster.View(func(st *fleet.State) {
 		err = cmp.Or(st.CheckLevel(fleet.LevelObserved, "change BIOS settings"), st.CheckBIOSChange(m.ID, now))
+		current := cmp.Or(st.Machine(m.ID), m)
+		isSwitching := current.Power.Request.Switches() && !current.Power.AwaitsNetboot()
+		if err != nil && isSwitching && st.OpenTask(current) == nil { // waiting will help
+			busy := types.NewProblem(http.StatusConflict, err.Error())
+			busy.Kind = types.ErrorPowerInProgress
+			err = busy
+		}
 	})
 	return err
 }
@@ -94,9 +114,13 @@ func (s *Service) checkMachine(m *fleet.Machine, reading fleet.PowerReading) (er
 func (s *Service) write(ctx context.Context, editor bmc.BIOSEditor, f firmware, p *plan) error {
 	note := fleet.NoteBIOSChange{MachineID: p.MachineID}
 	for _, c := range p.Changes {
-		if c.State == types.BIOSPlanned {
-			note.Changes = append(note.Changes, fleet.BIOSChange{Name: c.Name, Old: c.Old, New: c.New})
+		if c.State != types.BIOSPlanned {
+			continue
 		}
+		if f.replacesPending(c) {
+			c.Old = f.masked(c.Name, f.Pending[c.Name]) + " (pending)"
+		}
+		note.Changes = append(note.Changes, fleet.BIOSChange{Name: c.Name, Old: c.Old, New: c.New})
 	}
 	if _, err := s.Cluster.Propose(ctx, note); err != nil {
 		return err
@@ -112,6 +136,7 @@ func (s *Service) write(ctx context.Context, editor bmc.BIOSEditor, f firmware, 
 		f.BIOS = b
 		found := f.view()
 		for i, c := range p.Changes {
+			c.OneTime = false // until a POST, an action has to be pending like any other change
 			if c.State != types.BIOSUnchanged {
 				p.Changes[i].State = found.StateOf(c)
 			}
@@ -129,11 +154,12 @@ func (s *Service) write(ctx context.Context, editor bmc.BIOSEditor, f firmware, 
 type firmware struct {
 	bmc.BIOS
 	machine  *fleet.Machine
+	job      bmc.JobState
 	registry map[string]bmc.BIOSAttribute
 }
 
 func (f firmware) view() types.BIOS {
-	v := types.BIOS{MachineID: f.machine.ID, Name: f.machine.Name, Model: f.Model, InPOST: f.InPOST}
+	v := types.BIOS{MachineID: f.machine.ID, Name: f.machine.Name, Model: f.Model, InPOST: f.InPOST, Job: string(f.job)}
 	for _, name := range slices.Sorted(maps.Keys(f.Current)) {
 		a := f.registry[name]
 		setting := types.BIOSSetting{Name: name, Value: f.masked(name, f.Current[name]),

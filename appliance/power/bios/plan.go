@@ -28,7 +28,7 @@ func (p *plan) isNoOp() bool { return len(p.Names(types.BIOSUnchanged)) == len(p
 
 func (f firmware) plan(r types.BIOSRequest) (*plan, error) {
 	m := f.machine
-	p := &plan{BIOSResult: types.BIOSResult{MachineID: m.ID, Name: m.Name, InPOST: f.InPOST}, values: map[string]any{}}
+	p := &plan{BIOSResult: types.BIOSResult{MachineID: m.ID, Name: m.Name, InPOST: f.InPOST, Job: string(f.job)}, values: map[string]any{}}
 	for _, name := range slices.Sorted(maps.Keys(r.Settings)) {
 		_, exists := f.Current[name]
 		if !exists && r.SkipMissing {
@@ -50,9 +50,10 @@ func (f firmware) plan(r types.BIOSRequest) (*plan, error) {
 	if !f.Writable {
 		return nil, refuse(m, http.StatusConflict, "the BMC has no settings resource for BIOS changes; use the BIOS setup on the console")
 	}
-	if others := f.otherPending(p); len(others) > 0 {
+	mayEndFirst := r.DryRun && f.job == bmc.JobRunning // the job is applying the other changes
+	if others := f.otherPending(p); len(others) > 0 && !mayEndFirst {
 		return nil, refuse(m, http.StatusConflict, "other BIOS changes are pending, and the next boot would apply them too: %s; "+
-			"add them to your change, or discard them on the BMC", plain.Cut(strings.Join(others, ", ")))
+			"add them to your change, with their current values if you want to undo them", plain.Cut(strings.Join(others, ", ")))
 	}
 	for _, c := range p.Changes {
 		old, reviewed := r.Old[c.Name]
@@ -78,19 +79,17 @@ func (f firmware) addChange(p *plan, name, text string) error {
 		return refuse(m, http.StatusBadRequest, "invalid value for %s: %v", name, err)
 	}
 	c := types.BIOSChange{Name: name, Old: f.masked(name, f.Current[name]), New: bmc.BIOSText(value)}
-	pending, isPending := f.Pending[name]
+	c.OneTime = f.IsAction(name) || f.registry[name].WriteOnly
+	_, isPending := f.Pending[name]
 	switch {
 	case c.Old == c.New && !isPending:
 		c.State = types.BIOSUnchanged
 	case isDestructive(name, c.New):
 		return refuse(m, http.StatusBadRequest, "LPMOS does not change %s, because that can destroy data, keys or other settings; use the BIOS setup", name)
-	case concernsTPM(name+" "+f.registry[name].DisplayName) && isEncrypted(m):
+	case c.Old != c.New && concernsTPM(name+" "+f.registry[name].DisplayName) && isEncrypted(m):
 		return refuse(m, http.StatusConflict, "%s affects the TPM, which could lock the machine's encrypted disks; "+
 			"make sure that you have the recovery key, and use the BIOS setup", name)
-	case isPending && bmc.BIOSText(pending) != c.New:
-		return refuse(m, http.StatusConflict, "%s already has the pending value %q; discard it on the BMC, "+
-			"or change it again after the next boot", name, f.masked(name, pending))
-	case isPending:
+	case isPending && !f.replacesPending(c) && !f.mayLackJob():
 		c.State = types.BIOSPending
 	default:
 		c.State = types.BIOSPlanned
@@ -98,6 +97,16 @@ func (f firmware) addChange(p *plan, name, text string) error {
 	}
 	p.Changes = append(p.Changes, c)
 	return nil
+}
+
+func (f firmware) replacesPending(c types.BIOSChange) bool {
+	pending, isPending := f.Pending[c.Name]
+	return isPending && bmc.BIOSText(pending) != c.New
+}
+
+// mayLackJob reports whether a boot may leave the pending values pending. Sending them again creates their job.
+func (f firmware) mayLackJob() bool {
+	return f.IsIDRAC && f.job != bmc.JobScheduled && f.job != bmc.JobRunning
 }
 
 // otherPending lists the pending values that the plan does not ask for. A BMC does not say who has sent them.
@@ -123,6 +132,17 @@ func (f firmware) warnings(p *plan) (all []string) {
 	}
 	if m.OutOfService != "" {
 		all = append(all, "the machine is out of service: "+m.OutOfService)
+	}
+	if f.job == bmc.JobRunning {
+		all = append(all, "a BIOS job is running, and has to finish before any further change or reboot")
+	}
+	for _, c := range p.Changes {
+		if f.replacesPending(c) {
+			all = append(all, fmt.Sprintf("this replaces the pending value %q of %s", f.masked(c.Name, f.Pending[c.Name]), c.Name))
+		}
+		if c.OneTime && c.State == types.BIOSPlanned {
+			all = append(all, c.Name+" is a one-time action that cannot be read back, so every run sends it again")
+		}
 	}
 	for _, name := range p.Names(types.BIOSPlanned) {
 		a, described := f.registry[name]

@@ -101,3 +101,56 @@ func TestValuesKeepTheirType(t *testing.T) {
 		}
 	}
 }
+
+func TestPendingValuesAreSentWhenABootWouldNotApplyThem(t *testing.T) {
+	for _, c := range []struct {
+		name, value string
+		isIDRAC     bool
+		job         bmc.JobState
+		isSent      bool
+	}{
+		{name: "the same value", value: "On", job: bmc.JobNone},
+		{name: "a correction", value: "Auto", isSent: true},
+		{name: "taken back", value: "Off", isSent: true},
+		{name: "no job", value: "On", isIDRAC: true, job: bmc.JobNone, isSent: true},
+		{name: "no task list", value: "On", isIDRAC: true, isSent: true},
+		{name: "a scheduled job", value: "On", isIDRAC: true, job: bmc.JobScheduled},
+		{name: "a running job", value: "On", isIDRAC: true, job: bmc.JobRunning},
+	} {
+		f := firmwareWith("Pxe", "Off")
+		f.Pending = map[string]any{"Pxe": "On"}
+		f.IsIDRAC = c.isIDRAC
+		f.job = c.job
+		p, err := f.plan(dryRun("Pxe", c.value))
+		if err != nil || (p.values["Pxe"] == c.value) != c.isSent {
+			t.Errorf("%s: got %+v (%v), want the value sent: %t", c.name, p, err, c.isSent)
+		}
+	}
+}
+
+func TestOneTimeSettingsCountAsSent(t *testing.T) {
+	for _, c := range []struct {
+		name               string
+		isIDRAC, writeOnly bool
+		want               string
+	}{
+		{name: "WorkloadProfile", isIDRAC: true, want: types.BIOSSent},
+		{name: "SetBootOrderFqdd12", isIDRAC: true, want: types.BIOSSent},
+		{name: "SetLegacyHddOrderFqdd1", isIDRAC: true, want: types.BIOSSent},
+		{name: "OneTimeBootMode", isIDRAC: true, want: types.BIOSSent},
+		{name: "Retrain", writeOnly: true, want: types.BIOSSent},
+		{name: "SetBootOrderEn", isIDRAC: true, want: types.BIOSIgnored},
+		{name: "WorkloadProfile", want: types.BIOSIgnored}, // HPE keeps it
+	} {
+		f := firmwareWith(c.name, "Old")
+		f.IsIDRAC = c.isIDRAC
+		f.registry = map[string]bmc.BIOSAttribute{c.name: {WriteOnly: c.writeOnly}}
+		p, err := f.plan(dryRun(c.name, "New"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := f.view().StateOf(p.Changes[0]); got != c.want {
+			t.Errorf("%+v: got %s after the POST", c, got)
+		}
+	}
+}

@@ -107,7 +107,7 @@ type Driver interface {
 	Status(ctx context.Context) (Status, error)
 	// MACs lists the machine's network cards, as far as the BMC knows them. That takes several requests.
 	MACs(ctx context.Context) ([]string, error)
-	// Check says, without switching anything, what speaks against SoftOff or Off: a firmware job, or KindNoShutdown.
+	// Check says, without switching anything, what speaks against SoftOff or Off: a firmware or BIOS job, or KindNoShutdown.
 	Check(ctx context.Context, action Action) error
 	// Power returns when the BMC has accepted the action; Status shows when it is done.
 	// It does nothing to a machine that is already in that state. The caller repeats it if the error MayPass.

@@ -35,6 +35,7 @@ type Error struct {
 	RetryAfter time.Duration // how long the BMC has asked to be left alone
 	Toggled    bool          // a button may have been pressed all the same, and a second press could undo that
 	Firmware   bool          // for KindBusy: a firmware job is in the way, which takes too long to wait for
+	BIOSJob    bool          // for KindBusy: the same for a running BIOS job
 	Advisory   bool          // from Check: a person may have the power cut regardless
 	Lasting    bool          // nothing but a change of the BMC's settings will help
 
@@ -46,10 +47,16 @@ func (e *Error) Error() string { return e.Text }
 // MayPass reports whether the same request may soon succeed.
 func MayPass(err error) bool {
 	e, ok := errors.AsType[*Error](err)
-	if !ok || e.Firmware || e.Toggled {
+	if !ok || e.Firmware || e.BIOSJob || e.Toggled {
 		return false
 	}
 	return e.Kind == KindUnreachable || e.Kind == KindBusy || e.Glitch
+}
+
+// IsBIOSJob reports whether a running BIOS job has blocked a power-off.
+func IsBIOSJob(err error) bool {
+	e, ok := errors.AsType[*Error](err)
+	return ok && e.BIOSJob
 }
 
 // KindOf returns the kind of an *Error, and "" for anything else.

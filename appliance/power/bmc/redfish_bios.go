@@ -17,6 +17,8 @@ import (
 // BIOSEditor is a Driver that can read and change BIOS settings.
 type BIOSEditor interface {
 	BIOS(ctx context.Context) (BIOS, error)
+	// BIOSJob searches the BMC's tasks, which takes a request for each.
+	BIOSJob(ctx context.Context) JobState
 	// BIOSRegistry describes the settings by name. It is empty if the BMC has no usable attribute registry.
 	BIOSRegistry(ctx context.Context, b BIOS) map[string]BIOSAttribute
 	// StageBIOS sends values that take effect at the next POST. A BMC may accept a value and then ignore it.
@@ -31,9 +33,26 @@ type BIOS struct {
 	InPOST   bool           // false if the BMC does not say
 	Writable bool
 	ListsAll bool // the pending resource is a copy of all settings
+	IsIDRAC  bool // it applies pending values only in a job
 
 	path, pendingPath, registry string
 	needsApplyTime              bool
+}
+
+// dellActions are the settings that an iDRAC's registry does not mark as write-only, although they are.
+var dellActions = regexp.MustCompile(`^(WorkloadProfile|Set\w+OrderFqdd\d+|OneTime\w+|PowerCycleRequest)$`)
+
+// IsAction reports whether the firmware is known to carry out a setting once, without keeping its value.
+func (b BIOS) IsAction(name string) bool { return b.IsIDRAC && dellActions.MatchString(name) }
+
+func (b BIOS) hasPending(values map[string]any) bool {
+	for name, value := range values {
+		pending, isPending := b.Pending[name]
+		if !isPending || BIOSText(pending) != BIOSText(value) {
+			return false
+		}
+	}
+	return true
 }
 
 // BIOSText formats the value of a setting.
@@ -83,10 +102,11 @@ func (d *redfishDriver) readBIOS(ctx context.Context) (BIOS, error) {
 		InPOST: system.isInPOST(), ListsAll: len(pending.Attributes) >= len(current.Attributes),
 		path: system.Bios.Path, pendingPath: pendingPath, registry: current.AttributeRegistry,
 		needsApplyTime: slices.Contains(current.Settings.SupportedApplyTimes, "OnReset"),
+		IsIDRAC:        d.isIDRAC(system),
 	}
 	// HPE and Lenovo list all settings as pending, so only differences count. An iDRAC lists only the changes,
 	// and shows them as current before its job has ended.
-	listsChanges := d.isIDRAC(system) && !b.ListsAll
+	listsChanges := b.IsIDRAC && !b.ListsAll
 	for name, value := range pending.Attributes {
 		old, exists := b.Current[name]
 		differs := value != nil && BIOSText(value) != BIOSText(old)
@@ -143,6 +163,9 @@ func (d *redfishDriver) StageBIOS(ctx context.Context, b BIOS, values map[string
 			err = second
 		}
 	}
+	if mentions(err, "SYS011") && b.hasPending(values) { // an iDRAC already has a job for them
+		return nil
+	}
 	return d.explainBIOS(ctx, "change the BIOS settings", err)
 }
 
@@ -163,6 +186,8 @@ func (d *redfishDriver) explainBIOS(ctx context.Context, what string, err error)
 	case needsLicense(err):
 		return &Error{Kind: KindRefused, Text: "the BMC needs a license to " + what + ": " + d.words(err),
 			Hint: "Install the license on the BMC, or use the BIOS setup on the console."}
+	case mentions(err, "SYS011"):
+		e.Hint = "Let the iDRAC's BIOS job finish, or delete it from the job queue before the next boot. Then repeat the change."
 	case e.Kind == KindRefused && httpStatus(err) == http.StatusForbidden:
 		e.Hint = "Give the account the Administrator role on the BMC, and check that its configuration is not locked."
 	case e.Kind == KindRefused && notWritable(err):

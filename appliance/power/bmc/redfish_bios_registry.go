@@ -13,6 +13,7 @@ type BIOSAttribute struct {
 	Type                   string // Enumeration, String, Integer, Boolean or Password
 	DisplayName            string
 	ReadOnly               bool // only advice, because it may depend on other settings
+	WriteOnly              bool // it reverts to its initial value once it has been applied
 	LowerBound, UpperBound *float64
 	MaxLength              int
 	Allowed                []string `json:"-"`

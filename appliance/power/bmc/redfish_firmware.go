@@ -1,7 +1,9 @@
 package bmc
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"regexp"
 	"slices"
@@ -20,16 +22,43 @@ var (
 	scheduledJob = regexp.MustCompile(`(?i)\b(scheduled|staged)\b`)
 )
 
-// checkNoFirmwareJob fails while an update runs, and while one is staged, because the next start would
-// begin it. It also fails if the BMC has tasks and does not show them.
-func (d *redfishDriver) checkNoFirmwareJob(ctx context.Context) error {
-	tasks, more, err := d.members(ctx, tasksPath, maxTasks)
-	if len(tasks) == 0 && (isAbsent(err) || mentions(err, "ServiceDisabled")) {
+// checkNoJob fails while a firmware update or a BIOS job runs, and while an update is staged, because the next start
+// would begin it. A scheduled BIOS job is waiting for that start. It also fails if the BMC has tasks and does not show them.
+func (d *redfishDriver) checkNoJob(ctx context.Context) error {
+	var update, biosJob, staged error
+	err := d.eachUnfinishedTask(ctx, func(task resource) (stop bool) {
+		isUpdate := firmwareJob.MatchString(task.Name + " " + task.Payload.TargetURI)
+		name := fmt.Sprintf(`"%s" (%s)`, d.target.clean(task.Name), task.TaskState)
+		updateText := "the machine was left on, because its BMC has an unfinished firmware job: " + name
+		switch {
+		case isUpdate && task.isStaged():
+			staged = &Error{Kind: KindBusy, Firmware: true, Advisory: true, Text: updateText,
+				Hint: "The job is scheduled for the next boot. Cancel it on the BMC, or use --hard to force the power action."}
+		case isUpdate:
+			update = &Error{Kind: KindBusy, Firmware: true, Text: updateText,
+				Hint: "Wait for the job to finish or cancel it on the BMC, then try again."}
+		case task.biosJobState() == JobRunning:
+			biosJob = &Error{Kind: KindBusy, BIOSJob: true, Advisory: true,
+				Text: "the machine was left on, because its BMC is running a BIOS job: " + name,
+				Hint: "Wait for the job to finish, then try again. If it hangs, use --hard to force the power action."}
+		}
+		return update != nil
+	})
+	if errors.Is(err, errNoTaskService) {
 		return nil
 	}
-	listErr := err
+	return cmp.Or(update, err, biosJob, staged)
+}
 
-	var staged error
+var errNoTaskService = errors.New("the BMC has no task service")
+
+// eachUnfinishedTask fails if it may have missed a task before visit stopped it.
+func (d *redfishDriver) eachUnfinishedTask(ctx context.Context, visit func(task resource) (stop bool)) error {
+	tasks, more, listErr := d.members(ctx, tasksPath, maxTasks)
+	if len(tasks) == 0 && (isAbsent(listErr) || mentions(listErr, "ServiceDisabled")) {
+		return errNoTaskService
+	}
+
 	broken := 0
 	for _, path := range slices.Backward(tasks) { // the newest are usually last
 		task, err := d.get(ctx, path)
@@ -39,17 +68,9 @@ func (d *redfishDriver) checkNoFirmwareJob(ctx context.Context) error {
 		if isUnanswered(err) || broken > maxBrokenTasks || broken == len(tasks) {
 			return d.errTasksUnknown(err)
 		}
-		if !task.isUnfinishedUpdate() {
-			continue
+		if task.isUnfinished() && visit(task) {
+			return nil
 		}
-		e := &Error{Kind: KindBusy, Firmware: true, Hint: "Wait for the job to finish or cancel it on the BMC, then try again.",
-			Text: fmt.Sprintf(`the machine was left on, because its BMC has an unfinished firmware job: "%s" (%s)`, d.target.clean(task.Name), task.TaskState)}
-		if !task.isStaged() {
-			return e
-		}
-		e.Advisory = true
-		e.Hint = "The job is scheduled for the next boot. Cancel it on the BMC, or use --hard to force the power action."
-		staged = e
 	}
 
 	switch {
@@ -59,7 +80,7 @@ func (d *redfishDriver) checkNoFirmwareJob(ctx context.Context) error {
 		return &Error{Kind: KindRefused, Advisory: true, Text: "the machine was left on, because its BMC has too many tasks to check for a running firmware job",
 			Hint: "Delete old tasks on the BMC, or use --hard to force the power action."}
 	}
-	return staged
+	return nil
 }
 
 // errTasksUnknown can be overruled only if waiting would not help: a BMC that is being updated fails in just this way.
@@ -79,9 +100,8 @@ func (d *redfishDriver) errTasksUnknown(err error) error {
 	return e
 }
 
-func (r resource) isUnfinishedUpdate() bool {
-	unfinished := slices.Contains([]string{"New", "Pending", "Starting", "Running", "Stopping", "Cancelling"}, r.TaskState)
-	return unfinished && firmwareJob.MatchString(r.Name+" "+r.Payload.TargetURI)
+func (r resource) isUnfinished() bool {
+	return slices.Contains([]string{"New", "Pending", "Starting", "Running", "Stopping", "Cancelling"}, r.TaskState)
 }
 
 // isStaged reports whether an unfinished task has yet to begin. An iDRAC may call such a task Starting.

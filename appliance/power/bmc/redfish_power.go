@@ -44,7 +44,7 @@ func (d *redfishDriver) check(ctx context.Context, action Action) error {
 	if err != nil || reached(system.PowerState, action) {
 		return err
 	}
-	if err := d.checkNoFirmwareJob(ctx); err != nil {
+	if err := d.checkNoJob(ctx); err != nil {
 		return err
 	}
 	_, err = d.resetTypes(ctx, system.Actions.Reset, action)

@@ -79,7 +79,7 @@ type resource struct {
 	TaskState, TaskStatus string
 	Messages              []message
 	Oem                   struct {
-		Dell struct{ JobState string }
+		Dell struct{ JobState, JobType string }
 		Hpe  struct{ PostState string } // of a ComputerSystem
 	}
 	Payload struct{ TargetURI string }

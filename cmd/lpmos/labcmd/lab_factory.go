@@ -16,7 +16,7 @@ const factoryMachines = 12
 // makeFactoryFresh gives the fleet vendors' BMCs in their factory state, and announces their delivery list.
 func (p *fleetPlan) makeFactoryFresh(o *sim.Options, bmcs *lab.BMCs) {
 	o.AddBMC = func(ctx context.Context, number int, name, mac string, config bmcsim.Config) error {
-		return bmcs.Add(ctx, number, name, mac, lab.FactoryFresh(number, config))
+		return bmcs.Add(ctx, number, name, mac, lab.FactoryFresh(number, p.SlowBIOS, config))
 	}
 	o.Ready = func() {
 		path, err := bmcs.WriteDeliveryList(p.Dir)

@@ -54,6 +54,7 @@ type fleetPlan struct {
 	BMC      bool              `json:"bmc"`
 	Unknown  bool              `json:"unknown"`
 	Factory  bool              `json:"factory"`
+	SlowBIOS time.Duration     `json:"slow_bios"`
 	Piped    bool              `json:"piped"`
 	Seed     uint64            `json:"seed"`
 	Kill     string            `json:"kill"` // the node to kill, if any
@@ -117,6 +118,10 @@ func labSim(node *cli.Node, dir *string) *cobra.Command {
 			if len(recordings) > 0 && !cmd.Flags().Changed("machines") {
 				p.Machines = len(recordings)
 			}
+			if p.SlowBIOS < 0 || (p.SlowBIOS == 0 && cmd.Flags().Changed("slow-bios")) {
+				return &cli.UsageError{Err: errors.New("--slow-bios must be positive, such as 90s")}
+			}
+			p.Factory = p.Factory || p.SlowBIOS > 0
 			if p.Factory && !cmd.Flags().Changed("machines") {
 				p.Machines = factoryMachines
 			}
@@ -178,7 +183,8 @@ func labSim(node *cli.Node, dir *string) *cobra.Command {
 	f.BoolVar(&expected, "expected", false, "simulate the machines already declared in the running lab, and power them on for you to install")
 	f.BoolVar(&p.BMC, "bmc", false, "give the simulated machines BMCs, and keep the machines in the running lab until you press Ctrl-C")
 	f.BoolVar(&p.Unknown, "unknown", false, "like --bmc, but the machines start powered off and unregistered, for testing lpmos bmc discover")
-	f.BoolVar(&p.Factory, "factory", false, "like --unknown, but with four vendors' BMCs, factory passwords in a delivery list, and IPMI and PXE off; 12 machines by default")
+	f.BoolVar(&p.Factory, "factory", false, "like --unknown, but with four vendors' BMCs, factory passwords in a delivery list, IPMI off, and PXE off for three vendors; 12 machines by default")
+	f.DurationVar(&p.SlowBIOS, "slow-bios", 0, "like --factory, but each POST takes this long, such as 90s. A Dell's BIOS job takes as long again, and some Dells have pending settings without a job")
 	f.StringVar(&image, "image", "", "image to import and install, as `NAME=FILE`")
 	f.StringVar(&site, "site", "", "`name` of the site to add the machines to, on a multi-site rack (default: the first site)")
 	f.IntVar(&nodes, "nodes", 1, "number of nodes, unless a rack is already running")
@@ -194,6 +200,9 @@ func labSim(node *cli.Node, dir *string) *cobra.Command {
 	cli.ListFlagsUnder(cmd, cli.FaultFlagsTitle, "plant", "first-boot", "loss", "kill-node")
 	cmd.MarkFlagsMutuallyExclusive("expected", "machines")
 	cmd.MarkFlagsMutuallyExclusive("expected", "install", "unknown", "factory")
+	for _, other := range []string{"expected", "install"} {
+		cmd.MarkFlagsMutuallyExclusive("slow-bios", other)
+	}
 	for _, invented := range []string{"disks", "gpus", "firmware", "plant"} {
 		cmd.MarkFlagsMutuallyExclusive("from", invented)
 	}

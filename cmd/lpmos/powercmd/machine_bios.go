@@ -37,7 +37,8 @@ func MachineBIOS(node *cli.Node) *cobra.Command {
 		Long: "Reads BIOS settings from a Redfish BMC, under the vendor's own names. With --select, shows only the settings " +
 			"that differ between machines of the same model. A pattern such as pxe or 'Pxe*' limits the list.\n\n" +
 			"NAME=VALUE changes a setting after a review. The change is pending until the next boot, and is reported as applied " +
-			"only after it has been read back. Machines that already have the values are not changed or rebooted.\n\n" +
+			"only after it has been read back. Machines that already have the values are not changed or rebooted. " +
+			"With --restart, a running BIOS job is waited for, so you can interrupt and repeat the command.\n\n" +
 			"The exit code is 1 if a machine was skipped or a BMC ignored a value.",
 		Example: `  # Show the current, pending and allowed values
   lpmos machine bios web-1 'Pxe*'

@@ -69,11 +69,16 @@ func (o *biosOptions) change(cmd *cobra.Command, c *client.Client, machines []ty
 		}
 	}
 	eachBIOSJob(todo, func(j *biosJob) error {
+		if o.restart && j.Job == types.BIOSJobRunning {
+			if err := awaitBIOSJob(cmd, c, j, o.timeout); err != nil {
+				return err
+			}
+		}
 		result, err := c.ChangeBIOS(cmd.Context(), j.MachineID, j.Request())
 		if err != nil {
 			return err
 		}
-		j.Changes = result.Changes
+		j.noteSent(result)
 		return j.checkIgnored()
 	})
 	if o.restart {
@@ -81,7 +86,8 @@ func (o *biosOptions) change(cmd *cobra.Command, c *client.Client, machines []ty
 		awaitBIOS(cmd, c, jobs, o.timeout)
 	}
 	err = o.report(cmd, jobs, showBIOSResults)
-	if !o.restart && slices.ContainsFunc(jobs, (*biosJob).isWaiting) {
+	isPending := func(j *biosJob) bool { return j.err == nil && j.has(types.BIOSPending) }
+	if !o.restart && slices.ContainsFunc(jobs, isPending) {
 		printLine(cli.Notes(cmd), "hint: pending values take effect at the next boot; to reboot now, repeat the command with --restart")
 	}
 	return cmp.Or(cmd.Context().Err(), err)
@@ -93,8 +99,16 @@ func (o *biosOptions) review(cmd *cobra.Command, c *client.Client, machines []ty
 		jobs = append(jobs, &biosJob{BIOSResult: types.BIOSResult{MachineID: m.ID, Name: m.Name, Changes: []types.BIOSChange{}}})
 	}
 	request := types.BIOSRequest{Settings: o.settings, SkipMissing: o.skipMissing, DryRun: true}
+	deadline := time.Now().Add(o.timeout)
 	eachBIOSJob(jobs, func(j *biosJob) error {
 		result, err := c.ChangeBIOS(cmd.Context(), j.MachineID, request)
+		// The power request of an interrupted run continues on the node.
+		for o.restart && isPowerInProgress(err) && time.Now().Before(deadline) {
+			if err := plain.Sleep(cmd.Context(), busyBIOSPoll); err != nil {
+				return err
+			}
+			result, err = c.ChangeBIOS(cmd.Context(), j.MachineID, request)
+		}
 		if err == nil {
 			j.BIOSResult = result
 		}
@@ -124,6 +138,11 @@ func (o *biosOptions) review(cmd *cobra.Command, c *client.Client, machines []ty
 		printLine(cli.Notes(cmd), "warning: no machine that can be changed has the setting "+names)
 	}
 	return jobs, nil
+}
+
+func isPowerInProgress(err error) bool {
+	e, ok := errors.AsType[*client.Error](err)
+	return ok && e.Kind == types.ErrorPowerInProgress
 }
 
 // checkReviewed returns the errors that stop the whole command.

@@ -32,3 +32,28 @@ func TestARunningBIOSJobIsNotRebooted(t *testing.T) {
 		}
 	}
 }
+
+func TestBIOSJobStateDecidesTheReboot(t *testing.T) {
+	for job, want := range map[string]string{types.BIOSJobRunning: "", types.BIOSJobScheduled: "cycle"} {
+		for _, old := range []string{"Off", "On"} {
+			j := biosJob{BIOSResult: types.BIOSResult{Power: "on", Job: job, Changes: []types.BIOSChange{{Old: old, New: "On", State: types.BIOSPending}}}}
+			if got := j.powerAction(); got != want {
+				t.Errorf("job %s, current value %s: got the power action %q, want %q", job, old, got, want)
+			}
+		}
+	}
+}
+
+func TestSlowPOSTIsWaitedForAlthoughTheBMCDoesNotReportIt(t *testing.T) {
+	j := biosJob{BIOSResult: types.BIOSResult{Changes: []types.BIOSChange{{Name: "Pxe", Old: "Off", New: "On", State: types.BIOSPending}}}}
+	start := time.Now()
+	for i, value := range []string{"Off", "Off", "On"} {
+		b := types.BIOS{Settings: []types.BIOSSetting{{Name: "Pxe", Value: value}}}
+		if err := j.observe(b, start.Add(time.Duration(i)*7*time.Minute), start.Add(time.Hour)); err != nil || j.has(types.BIOSIgnored) {
+			t.Fatalf("reading %d: got %+v (%v), want nothing ignored", i, j.Changes, err)
+		}
+	}
+	if !j.has(types.BIOSApplied) {
+		t.Errorf("got %+v, want the value applied", j.Changes)
+	}
+}

@@ -6,8 +6,16 @@ type BIOS struct {
 	Name      string        `json:"name"`
 	Model     string        `json:"model,omitempty"`
 	InPOST    bool          `json:"in_post,omitempty" doc:"The BMC reports a POST in progress, so the values may be outdated"`
+	Job       string        `json:"job,omitempty" doc:"State of the BMC's BIOS job: none, scheduled or running. Only with values_only, and if the BMC lists its tasks"`
 	Settings  []BIOSSetting `json:"settings" doc:"Sorted by name"`
 }
+
+// The states of a BMC's BIOS job. It is empty if the BMC does not list its tasks.
+const (
+	BIOSJobNone      = "none"
+	BIOSJobScheduled = "scheduled" // the next boot starts it
+	BIOSJobRunning   = "running"   // it blocks a power-off
+)
 
 // BIOSSetting has the vendor's own name and values.
 type BIOSSetting struct {
@@ -27,9 +35,10 @@ const (
 	BIOSPending   = "pending"   // it waits for a POST
 	BIOSApplied   = "applied"   // it was read back, and is no longer pending
 	BIOSIgnored   = "ignored"   // the BMC accepted it, but reports it as neither current nor pending
+	BIOSSent      = "sent"      // a one-time action is no longer pending, and its result cannot be read back
 )
 
-// StateOf says what has become of a change that was sent: BIOSApplied, BIOSPending or BIOSIgnored.
+// StateOf says what has become of a change that was sent: BIOSApplied, BIOSPending, BIOSSent or BIOSIgnored.
 func (b BIOS) StateOf(change BIOSChange) string {
 	for _, s := range b.Settings {
 		switch {
@@ -38,6 +47,8 @@ func (b BIOS) StateOf(change BIOSChange) string {
 			return BIOSPending
 		case s.Pending == nil && s.Value == change.New:
 			return BIOSApplied
+		case s.Pending == nil && change.OneTime:
+			return BIOSSent
 		}
 	}
 	return BIOSIgnored
@@ -57,6 +68,7 @@ type BIOSResult struct {
 	Name      string       `json:"name"`
 	Power     string       `json:"power,omitempty" doc:"Power state before the change: on or off"`
 	InPOST    bool         `json:"in_post,omitempty" doc:"The BMC reports a POST in progress"`
+	Job       string       `json:"job,omitempty" doc:"State of the BMC's BIOS job before the change: none, scheduled or running. Omitted if the BMC does not list its tasks"`
 	Changes   []BIOSChange `json:"changes"`
 	Warnings  []string     `json:"warnings,omitempty"`
 }
@@ -86,7 +98,9 @@ type BIOSChange struct {
 	Name  string `json:"name"`
 	Old   string `json:"old"`
 	New   string `json:"new"`
-	State string `json:"state" doc:"unchanged, planned (dry run), pending (until the next boot), applied (read back) or ignored (accepted, but neither current nor pending)"`
+	State string `json:"state" doc:"unchanged, planned (dry run), pending (until the next boot), applied (read back), sent (a one-time action that is no longer pending) or ignored (accepted, but neither current nor pending)"`
+
+	OneTime bool `json:"one_time,omitempty" doc:"The setting is an action, so the firmware does not keep its value"`
 }
 
 // BIOSComparison lists the settings that differ between machines of the same model.

@@ -12,4 +12,5 @@ const (
 	ErrorMachineProtected = "machine_protected" // args: machine
 	ErrorDownloadFailed   = "download_failed"   // args: image
 	ErrorImportFailed     = "import_failed"     // args: image
+	ErrorPowerInProgress  = "power_in_progress" // a BIOS change has to wait for a power action
 )

@@ -31,6 +31,7 @@ type biosModel struct {
 	registryID  string // as it is listed, which may differ from biosRegistryName
 	applyTimes  []string
 	listsAll    bool // the pending resource also has the unchanged settings
+	takesEarly  bool // the pending values disappear as the POST begins
 	pxeEntry    string
 	settings    []biosSetting // the first enables PXE on the cabled NIC
 }
@@ -68,7 +69,7 @@ var biosModels = map[string]biosModel{
 	},
 	Lenovo: {
 		pendingPath: biosPath + "/Pending", registryID: biosRegistryName, applyTimes: []string{"OnReset"}, listsAll: true,
-		pxeEntry: "Network",
+		pxeEntry: "Network", takesEarly: true,
 		settings: []biosSetting{
 			choice("NetworkStackSettings_IPv4PXESupport", "Enabled", "Disabled"),
 			choice("Processors_HyperThreading", "Enabled", "Disabled"),

@@ -51,8 +51,10 @@ type Config struct {
 	PasswordDelay      time.Duration // until a new password works
 	IPMIOff            bool          // until it is enabled over Redfish
 	PXEOff             bool          // until it is enabled in the vendor's BIOS settings
-	// OnPOST, if set, is told before each power-on whether PXE works on the cabled NIC.
-	OnPOST func(pxe bool)
+	PXEPending         bool          // it was enabled there, but a Dell has no job for that
+	POSTTime           time.Duration // until pending settings are applied; a Dell's BIOS job takes as long again
+	// OnPOST, if set, is told before each power-on whether PXE will work on the cabled NIC, and how long until the boot.
+	OnPOST func(pxe bool, delay time.Duration)
 }
 
 // BMC is one machine's controller. Both protocols show the same state.
@@ -173,6 +175,7 @@ func (b *BMC) powerOff() error {
 	if !b.config.Host.IsOn() {
 		return nil
 	}
+	defer b.settlePOST()
 	return b.config.Host.PowerOff()
 }
 
@@ -180,6 +183,7 @@ func (b *BMC) shutDown() error {
 	if !b.config.Host.IsOn() {
 		return nil
 	}
+	defer b.settlePOST()
 	return b.config.Host.PressButton()
 }
 

@@ -114,6 +114,7 @@ func Faults() []Fault {
 
 		{"bios-drops", "BIOS: accepts changes but does not save them"},
 		{"bios-ignores", "BIOS: reports changes as pending but discards them at boot"},
+		{"bios-job-hangs", "BIOS: does not finish a BIOS job (Dell)"},
 		{"bios-no-licence", "BIOS: has no license for BIOS settings (Supermicro)"},
 		{"bios-no-registry", "BIOS: has no attribute registry"},
 		{"bios-no-settings", "BIOS: has no resource for changes (Gigabyte)"},

@@ -132,6 +132,7 @@ func (b *BMC) elsewhere() string {
 func (b *BMC) route(header http.Header, r *http.Request, body request) answer {
 	b.mu.Lock()
 	defer b.mu.Unlock()
+	b.settlePOST()
 	maps.DeleteFunc(b.sessions, func(_ string, s *session) bool {
 		return time.Since(s.lastUsed) > 5*time.Minute || b.has("sessions-expire") && s.requests >= 3
 	})

@@ -1,11 +1,13 @@
 package bmcsim
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"net/http"
 	"slices"
 	"strings"
+	"time"
 )
 
 const (
@@ -20,8 +22,10 @@ type biosState struct {
 	biosModel
 	current, pending object
 	writes           int
-	// An iDRAC applies settings only in a job, which here outlasts the POST by one read of the pending resource.
-	hasJob, jobRuns bool
+	hasJob           bool // an iDRAC applies settings only in a job
+
+	taken               object // the values that the POST in progress will apply; nil outside a POST
+	jobStarts, postEnds time.Time
 }
 
 func newBIOS(config Config) biosState {
@@ -30,6 +34,9 @@ func newBIOS(config Config) biosState {
 		s.current[setting.name] = setting.value
 		if i == 0 && config.PXEOff {
 			s.current[setting.name] = "Disabled"
+		}
+		if i == 0 && config.PXEPending {
+			s.pending[setting.name] = setting.value
 		}
 	}
 	return s
@@ -44,30 +51,17 @@ func (b *BMC) BIOSWrites() int {
 
 // The callers of the methods below hold b.mu.
 
+// pxeWorks goes by the values that the boot after the POST will have.
 func (b *BMC) pxeWorks() bool {
-	if b.config.Vendor == Dell && b.bios.current["PxeDev1Interface"] != dellCabledNIC {
+	s := &b.bios
+	value := func(name string) any { return cmp.Or(s.taken[name], s.current[name]) }
+	if b.config.Vendor == Dell && value("PxeDev1Interface") != dellCabledNIC {
 		return false
 	}
-	return b.config.Vendor == "" || b.bios.pxeEnabled()
+	return b.config.Vendor == "" || value(s.settings[0].name) != "Disabled"
 }
 
 func (s *biosState) pxeEnabled() bool { return s.current[s.settings[0].name] != "Disabled" }
-
-// post applies the pending settings.
-func (b *BMC) post() {
-	s := &b.bios
-	isDell := b.config.Vendor == Dell
-	if (s.hasJob || !isDell) && !b.has("bios-ignores") {
-		maps.Copy(s.current, s.pending)
-	}
-	s.jobRuns = s.hasJob
-	if !isDell {
-		clear(s.pending)
-	}
-	if b.config.OnPOST != nil {
-		b.config.OnPOST(b.pxeWorks())
-	}
-}
 
 func (b *BMC) addBIOSLinks(at string, body object) {
 	switch {
@@ -88,7 +82,11 @@ func (b *BMC) biosResource(at string) object {
 	}
 	switch at {
 	case biosPath:
-		body := object{"Attributes": maps.Clone(s.current), "AttributeRegistry": biosRegistryName}
+		values := maps.Clone(s.current)
+		if s.jobRuns() { // an iDRAC shows them before its job has ended
+			maps.Copy(values, s.taken)
+		}
+		body := object{"Attributes": values, "AttributeRegistry": biosRegistryName}
 		if !b.has("bios-no-settings") {
 			settings := object{"SettingsObject": b.link(s.pendingPath)}
 			if s.applyTimes != nil {
@@ -124,11 +122,6 @@ func (s *biosState) readPending() object {
 		maps.Copy(values, s.current)
 	}
 	maps.Copy(values, s.pending)
-	if s.jobRuns {
-		s.hasJob = false
-		s.jobRuns = false
-		clear(s.pending)
-	}
 	return values
 }
 

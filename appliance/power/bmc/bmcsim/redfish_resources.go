@@ -128,7 +128,13 @@ func (b *BMC) resource(at string) object {
 	case rootPath + "/TaskService":
 		return object{"Tasks": b.link(tasksPath)}
 	case tasksPath:
-		return b.collection(tasksPath+"/1", tasksPath+"/2", tasksPath+"/3")
+		tasks := []string{tasksPath + "/1", tasksPath + "/2", tasksPath + "/3"}
+		if b.bios.hasJob {
+			tasks = append(tasks, biosJobPath)
+		}
+		return b.collection(tasks...)
+	case biosJobPath:
+		return b.biosJob()
 	case tasksPath + "/1":
 		return object{"Name": "Export logs", "TaskState": "Running"}
 	case resetTaskPath:
