@@ -14,10 +14,11 @@ type OSBehavior struct {
 	AddPartitions bool          `json:"add_partitions"`
 	FormatDisks   bool          `json:"format_disks"`
 	NewLease      time.Duration `json:"new_lease"` // the delay after the user data; 0 keeps the lease
+	Hang          time.Duration `json:"hang"`      // the delay after the user data; 0 keeps running
 }
 
 // OSBehaviorNames lists the words that ParseOSBehavior accepts.
-const OSBehaviorNames = "slow=DURATION, fail, warn, add-partitions, format-disks, new-lease=DELAY"
+const OSBehaviorNames = "slow=DURATION, fail, warn, add-partitions, format-disks, new-lease=DELAY, hang=DELAY"
 
 // behaviorComment starts a line of user data that sets the behavior of one install.
 const behaviorComment = "# lpmos-sim:"
@@ -26,7 +27,7 @@ const behaviorComment = "# lpmos-sim:"
 func ParseOSBehavior(text string) (OSBehavior, error) {
 	var b OSBehavior
 	switches := map[string]*bool{"fail": &b.Fail, "warn": &b.Warn, "add-partitions": &b.AddPartitions, "format-disks": &b.FormatDisks}
-	durations := map[string]*time.Duration{"slow": &b.Slow, "new-lease": &b.NewLease}
+	durations := map[string]*time.Duration{"slow": &b.Slow, "new-lease": &b.NewLease, "hang": &b.Hang}
 	for word := range strings.FieldsSeq(strings.ReplaceAll(text, ",", " ")) {
 		name, value, _ := strings.Cut(word, "=")
 		switch {

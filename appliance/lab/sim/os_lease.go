@@ -44,7 +44,7 @@ func (m *machine) changeLease(ctx context.Context, old pxeclient.Lease) (netip.A
 	return netip.Addr{}, fmt.Errorf("the DHCP server keeps offering %s; start the rack with --external-dhcp", old.Addr.Addr())
 }
 
-// dropAddress removes the machine's address from the shared NIC.
+// dropAddress removes the machine's address from the shared NIC, so that nothing responds there.
 func (c *card) dropAddress() {
 	addr := c.address()
 	if !addr.IsValid() {

@@ -19,7 +19,7 @@ import (
 )
 
 func TestInvalidOSBehaviorIsRefused(t *testing.T) {
-	for _, text := range []string{"fails", "fail=no", "slow", "slow=45", "new-lease=-1s"} {
+	for _, text := range []string{"fails", "fail=no", "slow", "slow=45", "new-lease=-1s", "hang"} {
 		if got, err := ParseOSBehavior(text); err == nil {
 			t.Errorf("%q: got %+v, want an error", text, got)
 		}
@@ -30,7 +30,7 @@ func FuzzOSBehavior(f *testing.F) {
 	f.Add("#cloud-config\n# lpmos-sim: slow=45s, fail,new-lease=1m\r\n")
 	f.Fuzz(func(t *testing.T, userData string) {
 		b, _ := OSBehavior{}.forUserData(userData)
-		if b.Slow < 0 || b.NewLease < 0 {
+		if b.Slow < 0 || b.NewLease < 0 || b.Hang < 0 {
 			t.Errorf("got a negative duration: %+v", b)
 		}
 	})

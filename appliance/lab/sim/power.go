@@ -15,6 +15,7 @@ import (
 type supply struct {
 	fleet context.Context
 	run   func(ctx context.Context, netboot bool) // the machine, until its power is cut
+	card  *card
 
 	postTime atomic.Int64 // the time.Duration from the next power-on to the boot
 
@@ -57,6 +58,9 @@ func (s *supply) PowerOff() error {
 		s.cut()
 		s.running.Wait()
 		s.cut = nil
+		if s.fleet.Err() == nil { // otherwise, the shared NIC is about to be removed with all its addresses
+			s.card.dropAddress()
+		}
 	}
 	return nil
 }

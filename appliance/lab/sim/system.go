@@ -47,6 +47,27 @@ func (m *machine) disk(ctx context.Context, script string) error {
 		m.r.fig.add(stepUp, time.Since(m.approvedAt()), 0, nil)
 	}
 	m.r.note(m.r.up, m.mac.String())
+	m.runOS(ctx, plan, behavior, homes, lease)
+	return nil
+}
+
+// runOS returns when the power is cut.
+func (m *machine) runOS(ctx context.Context, plan wire.Plan, behavior OSBehavior, homes []string, lease pxeclient.Lease) {
+	m.runServices(ctx, plan, behavior, homes, lease)
+	if ctx.Err() == nil {
+		m.card.dropAddress()
+		m.r.Say("%s hangs until it is restarted", m.name())
+		<-ctx.Done()
+	}
+}
+
+// runServices returns when the power is cut or the OS hangs.
+func (m *machine) runServices(ctx context.Context, plan wire.Plan, behavior OSBehavior, homes []string, lease pxeclient.Lease) {
+	if behavior.Hang > 0 {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, behavior.Hang)
+		defer cancel()
+	}
 	var services sync.WaitGroup
 	defer services.Wait()
 	if plan.Storage != nil {
@@ -59,7 +80,6 @@ func (m *machine) disk(ctx context.Context, script string) error {
 		}
 	}
 	<-ctx.Done()
-	return nil
 }
 
 // reportBoot tells the first node that listens which boot this is.
