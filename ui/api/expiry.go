@@ -16,6 +16,8 @@ const (
 	expiryWarning      = 14 * 24 * time.Hour
 	caExpiryWarning    = 180 * 24 * time.Hour
 	expiredTokenListed = 7 * 24 * time.Hour
+	// shortTokenLife is the life below which a token is meant to expire.
+	shortTokenLife = 7 * 24 * time.Hour
 )
 
 func expiryTime(t time.Time) string { return t.UTC().Format("2006-01-02 15:04 UTC") }
@@ -34,10 +36,9 @@ func (s *Server) countExpiries(stats *types.Stats) {
 func countExpiringTokens(stats *types.Stats, tokens []*people.APIToken, now time.Time) {
 	slices.SortStableFunc(tokens, func(a, b *people.APIToken) int { return a.ExpiresAt.Compare(b.ExpiresAt) })
 	for _, t := range tokens {
-		// A token for a week should not need attention from its first day.
-		life := t.ExpiresAt.Sub(t.CreatedAt)
-		warning := min(max(life/3, 3*24*time.Hour), expiryWarning)
-		if t.ExpiresAt.Sub(now) > warning || now.Sub(t.ExpiresAt) > life {
+		life := t.ExpiresAt.Sub(t.CreatedAt).Round(time.Hour) // the expiry was chosen a moment before the creation
+		warning := min(life/3, expiryWarning)
+		if life < shortTokenLife || t.ExpiresAt.Sub(now) > warning {
 			continue
 		}
 		text := "expires on "
