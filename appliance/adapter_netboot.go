@@ -4,33 +4,19 @@ import (
 	"errors"
 	"maps"
 	"net/netip"
-	"time"
 
 	"github.com/lpmos/lpmos/appliance/bootevents"
-	"github.com/lpmos/lpmos/appliance/cluster"
 	"github.com/lpmos/lpmos/netboot"
 	"github.com/lpmos/lpmos/netboot/lease"
 	"github.com/lpmos/lpmos/ui/api/types"
 )
 
-// netbootAdapter gives the API the boot events, alarms, counters and leases of the boot server.
+// netbootAdapter gives the API the boot events, counters and leases of the boot server.
 type netbootAdapter struct {
 	*bootevents.Hub
-	server    *netboot.Server
-	limits    *connLimits // counts the connections that never reached the server
-	networks  *liveNetworks
-	peers     *cluster.Peers
-	bmcAlarms func() []string
-}
-
-func (s netbootAdapter) Alarms() []string {
-	out := append(s.server.Alarms(), s.peers.Alarms()...)
-	out = append(out, s.bmcAlarms()...)
-	out = append(out, s.networks.alarms()...)
-	if alarm := s.limits.alarm(time.Now()); alarm != "" {
-		out = append(out, alarm)
-	}
-	return out
+	server   *netboot.Server
+	limits   *connLimits // counts the connections that never reached the server
+	networks *liveNetworks
 }
 
 func (s netbootAdapter) Counters() map[string]uint64 {

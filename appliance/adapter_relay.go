@@ -13,8 +13,6 @@ func (n *node) newRelay(boot netbootAdapter) *relay.Router {
 		Dial: n.host().dial, Subnets: n.host().subnets()})
 }
 
-func (n *node) bmcAlarms() []string { return n.relay.Topology().Alarms() }
-
 // bootURLsAtSite returns the URLs at which an agent reaches the nodes of a machine's site. It returns none if this
 // node is one of them.
 func (n *node) bootURLsAtSite(machineID string) (urls []string) {

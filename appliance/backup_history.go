@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/lpmos/lpmos/appliance/host/datadir"
+	"github.com/lpmos/lpmos/appliance/host/systemd"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/consensus/fleet/audit"
 	"github.com/lpmos/lpmos/ui/api"
@@ -19,6 +20,7 @@ func (n *node) openBackupHistory() {
 	if err != nil {
 		n.log.Warn("only backups that are still in the audit log will be shown", "err", err)
 	}
+	n.backups.HasTimer = systemd.BackupTimerIsEnabled
 }
 
 // followBackups updates the history whenever any node records a backup.

@@ -267,7 +267,7 @@ func (n *node) openServers(examine func(context.Context) types.DoctorReport) err
 	if n.process != nil {
 		manual = n.process.Manual
 	}
-	boot := netbootAdapter{n.events, n.boot, n.limits, n.networks, n.peers, n.bmcAlarms}
+	boot := netbootAdapter{n.events, n.boot, n.limits, n.networks}
 	n.relay = n.newRelay(boot)
 	n.power = power.New(power.Config{Cluster: state, Secret: n.member.Identity.Secret, Contact: n.agents.LastContact, Asked: n.asked, Leased: boot.leased, Medium: n.doors.VirtualMedium, Relay: n.relay, Log: n.log})
 	n.discover = &discover.Service{Power: n.power, Region: cfg.Region, NewID: newMachineID}

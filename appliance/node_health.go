@@ -2,6 +2,7 @@ package appliance
 
 import (
 	"slices"
+	"time"
 
 	"github.com/lpmos/lpmos/agent/plain/service"
 )
@@ -19,5 +20,17 @@ func (n *node) services() []service.Report {
 		n.imageHealth(),
 		n.member.CAHealth(n.cfg.DataDir),
 		n.tlsCert.health(n.member.Now()),
+		n.netbootHealth(),
 	)
+}
+
+func (n *node) netbootHealth() []service.Report {
+	alarms := slices.Concat(n.boot.Alarms(), n.peers.Alarms(), n.relay.Topology().Alarms(), n.networks.alarms())
+	if text := n.limits.alarm(time.Now()); text != "" {
+		alarms = append(alarms, service.NetbootAlarm("connection limit", text))
+	}
+	if len(alarms) == 0 {
+		return []service.Report{{Service: service.Netboot, State: service.OK}}
+	}
+	return alarms
 }

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/lpmos/lpmos/agent/plain/service"
 	"github.com/lpmos/lpmos/appliance/config"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/netboot"
@@ -71,13 +72,14 @@ func (l *liveNetworks) interfaces() []netboot.Interface { return l.current.Load(
 
 func (l *liveNetworks) served() []netboot.ServedNetwork { return l.current.Load().served }
 
-func (l *liveNetworks) alarms() []string {
+func (l *liveNetworks) alarms() []service.Report {
 	problems := l.Problems()
 	if len(problems) == 0 {
 		return nil
 	}
-	return []string{fmt.Sprintf("stored network settings are not in effect on this node (1 of %d): %v; "+
-		"correct them with lpmos network set, reset or remove", len(problems), problems[0])}
+	text := fmt.Sprintf("stored network settings are not in effect on this node (1 of %d): %v; "+
+		"correct them with lpmos network set, reset or remove", len(problems), problems[0])
+	return []service.Report{service.NetbootAlarm("stored settings", text)}
 }
 
 // findNetworks asks the kernel for the networks of the file. The cluster's settings follow in refreshNetworks,

@@ -50,9 +50,12 @@ func (n *Node) member(s raft.Server, st roster.Status, newest uint64) roster.Mem
 	if id == n.dir.id {
 		p = peer{status: n.ownStatus(), at: n.cfg.Now(), up: true}
 	}
+	cause := ""
 	if at := recent(&n.peers.duplicates, id, duplicateFor); at != "" {
+		cause = "duplicate"
 		p.status.Problem = "a duplicate node was started from a copy of its data directory at " + at + " and was shut down; delete that copy"
 	} else if errors.Is(p.err, peernet.ErrOtherCluster) {
+		cause = "other cluster"
 		p.status.Problem = "a node from another cluster is using its address; if its disk was replaced, run lpmos node remove " + cmp.Or(record.Name, id) + " and lpmos node token"
 	}
 	m := roster.Member{
@@ -60,17 +63,22 @@ func (n *Node) member(s raft.Server, st roster.Status, newest uint64) roster.Mem
 		Name: cmp.Or(record.Name, id), Region: record.RegionID, Version: record.Version, Dashboard: record.Address,
 		Reachable: p.up, SeenAt: p.at, RoundTrip: p.trip.Seconds() * 1000, ClockOff: p.offset.Seconds(),
 		Applied: p.status.Applied, Lag: newest - min(newest, p.status.Applied),
-		Problem: p.status.Problem, Described: p.status.Described, Promoted: record.Promoted,
+		Problem: p.status.Problem, Cause: cause, Described: p.status.Described, Promoted: record.Promoted,
+	}
+	orElse := func(cause, problem string) {
+		if m.Problem == "" {
+			m.Cause, m.Problem = cause, problem
+		}
 	}
 	switch {
 	case !st.Quorum || !p.up:
 	case p.status.Leaderless:
 		m.NoLeader = true
-		m.Problem = cmp.Or(m.Problem, "it is not receiving heartbeats from the leader, "+n.nameOf(st.Leader)+
+		orElse("no leader", "it is not receiving heartbeats from the leader, "+n.nameOf(st.Leader)+
 			"; check the WAN link and the firewall between the two nodes")
 	case n.peers.lagOf(id).lagging:
 		m.Lagging = true
-		m.Problem = cmp.Or(m.Problem, "it is lagging; if it does not catch up, check its WAN link and its disk")
+		orElse("lagging", "it is lagging; if it does not catch up, check its WAN link and its disk")
 	}
 	return m
 }

@@ -17,7 +17,7 @@ func (r *Replicator) Health(describe func(Want) (title, fix string)) (reports []
 				continue
 			}
 			title, fix := describe(w)
-			reports = append(reports, service.Report{Service: service.Images, State: service.Warning, Fix: fix,
+			reports = append(reports, service.Report{Service: service.Images, State: service.Warning, Cause: w.Digest, Fix: fix,
 				Problem: fmt.Sprintf("%s cannot be installed: %s, and no reachable node has a complete copy", title, damage)})
 		}
 	}

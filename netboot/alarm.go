@@ -3,6 +3,8 @@ package netboot
 import (
 	"sync"
 	"time"
+
+	"github.com/lpmos/lpmos/agent/plain/service"
 )
 
 // alarm is a message that stays active while its cause keeps recurring.
@@ -24,12 +26,12 @@ func (a *alarm) raise(text string, now time.Time) (log bool) {
 	return log
 }
 
-// texts returns the message while the alarm is active.
-func (a *alarm) texts(now time.Time) []string {
+// reports returns the alarm while it is active.
+func (a *alarm) reports(cause string, now time.Time) []service.Report {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if a.last.IsZero() || now.Sub(a.last) >= alarmLasts {
 		return nil
 	}
-	return []string{a.text}
+	return []service.Report{service.NetbootAlarm(cause, a.text)}
 }

@@ -408,8 +408,8 @@ func TestRogueDHCPServer(t *testing.T) {
 	var seen heardOf
 	s.events = event.NewLog(rememberedMachines, rememberedEvents, seen.add)
 	w.start(s)
-	s.await(t, "there is an alarm", func() bool { return len(s.Alarms()) > 0 })
-	alarm := s.Alarms()[0]
+	s.await(t, "there is an alarm", func() bool { return len(s.alarmTexts()) > 0 })
+	alarm := s.alarmTexts()[0]
 	if !strings.Contains(alarm, "10.77.0.66") || !strings.Contains(alarm, card) || !strings.Contains(alarm, "br0") || !strings.Contains(alarm, "offering boot files") {
 		t.Errorf("the alarm does not say who it is: %s", alarm)
 	}
@@ -421,7 +421,7 @@ func TestRogueDHCPServer(t *testing.T) {
 	if _, err := w.boot(pxeclient.BIOS, "52:54:00:77:00:02"); err != nil {
 		t.Logf("a boot beside a rogue: %v", err) // the machine may have taken the rogue's offer
 	}
-	if got := s.Alarms(); len(got) != 1 {
+	if got := s.alarmTexts(); len(got) != 1 {
 		t.Errorf("alarms: %q", got)
 	}
 }

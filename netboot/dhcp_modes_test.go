@@ -82,8 +82,8 @@ func TestWhenANodeFallsSilent(t *testing.T) {
 		if got := o.quiet(); (got != "") != c.quiet {
 			t.Errorf("%s: quiet %q", c.name, got)
 		}
-		if n := strings.Count(strings.Join(s.Alarms(), ""), "will not assign addresses to new machines"); (n == 1) != c.quiet {
-			t.Errorf("%s: alarms %q", c.name, s.Alarms())
+		if n := strings.Count(strings.Join(s.alarmTexts(), ""), "will not assign addresses to new machines"); (n == 1) != c.quiet {
+			t.Errorf("%s: alarms %q", c.name, s.alarmTexts())
 		}
 		s.pass(rivalGone)
 		if got := o.quiet(); got != "" {
@@ -158,7 +158,7 @@ func TestBesideDnsmasq(t *testing.T) {
 	if n := s.Stats()["dhcp.offer"]; n != 0 {
 		t.Errorf("%d offers beside another server", n)
 	}
-	alarms := s.Alarms()
+	alarms := s.alarmTexts()
 	if len(alarms) != 1 || !strings.Contains(alarms[0], "another DHCP server is running: 10.77.0.2 (MAC ") || !strings.Contains(alarms[0], "this node will not assign addresses to new machines on that network") {
 		t.Errorf("alarms: %q", alarms)
 	}
@@ -249,7 +249,7 @@ func TestObserve(t *testing.T) {
 			t.Errorf("an observer did something else: %v", s.Stats())
 		}
 	}
-	if a := s.Alarms(); len(a) != 0 {
+	if a := s.alarmTexts(); len(a) != 0 {
 		t.Errorf("what is observed is no alarm: %q", a)
 	}
 }

@@ -162,7 +162,7 @@ func TestUnknownClientsGoWhereThereIsRoom(t *testing.T) {
 	if strings.Join(got, " ") != "10.77.0.100 10.78.0.100 10.78.0.101 nothing" {
 		t.Errorf("offered %q", got)
 	}
-	if a := s.Alarms(); len(a) != 1 {
+	if a := s.alarmTexts(); len(a) != 1 {
 		t.Errorf("alarms: %q", a)
 	}
 }

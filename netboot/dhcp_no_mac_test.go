@@ -28,12 +28,12 @@ func TestAMachineOnInfiniBandIsNamed(t *testing.T) {
 		}
 	}
 	s.awaitCount(t, "dhcp.drop.InfiniBand", 2)
-	got := s.Alarms()
+	got := s.alarmTexts()
 	if len(got) != 1 || !strings.Contains(got[0], "over InfiniBand on 10.77.0.0/24 (client identifier ff000000010002c9)") || !strings.Contains(got[0], "Ethernet NIC") {
 		t.Errorf("alarms: %q", got)
 	}
 	s.pass(alarmLasts)
-	if got := s.Alarms(); len(got) != 0 {
+	if got := s.alarmTexts(); len(got) != 0 {
 		t.Errorf("nobody has asked for long: %q", got)
 	}
 	if !s.noMAC.raise(noMACText(decoded(t, b), netip.Prefix{}), s.clock()) {
@@ -54,8 +54,8 @@ func TestACardWithoutAnAddressIsNamed(t *testing.T) {
 	if got := w.datagram(t, "10.77.0.1:67", packet{kind: discover, mac: "00:00:00:00:00:00"}.bytes()); got != nil {
 		t.Errorf("it is answered: %q", got)
 	}
-	s.await(t, "there is an alarm", func() bool { return len(s.Alarms()) > 0 })
-	if got := s.Alarms(); len(got) != 1 || !strings.Contains(got[0], `with hardware address "00:00:00:00:00:00" (type 1) on 10.77.0.0/24 (client identifier none)`) {
+	s.await(t, "there is an alarm", func() bool { return len(s.alarmTexts()) > 0 })
+	if got := s.alarmTexts(); len(got) != 1 || !strings.Contains(got[0], `with hardware address "00:00:00:00:00:00" (type 1) on 10.77.0.0/24 (client identifier none)`) {
 		t.Errorf("alarms: %q", got)
 	}
 }

@@ -106,14 +106,14 @@ func (m *model) fill(n *modelNode, want int) (clients []*modelMachine) {
 		clients = append(clients, k)
 	}
 	if len(clients) != want {
-		m.t.Fatalf("%s leased %d addresses, want %d; alarms: %q", n.id, len(clients), want, n.server.Alarms())
+		m.t.Fatalf("%s leased %d addresses, want %d; alarms: %q", n.id, len(clients), want, n.server.alarmTexts())
 	}
 	return clients
 }
 
 func (m *model) wantAlarm(n *modelNode, want string) {
 	m.t.Helper()
-	if got := strings.Join(n.server.Alarms(), "\n"); !strings.Contains(got, want) {
+	if got := strings.Join(n.server.alarmTexts(), "\n"); !strings.Contains(got, want) {
 		m.t.Errorf("alarms of %s: got %q, want %q", n.id, got, want)
 	}
 }
@@ -152,7 +152,7 @@ func TestTheOnlyNodeServesThroughAWeekWithoutQuorum(t *testing.T) {
 	m.noQuorum = true
 	n.restart()
 	m.fill(n, 0)
-	if got := n.server.Alarms(); len(got) > 0 {
+	if got := n.server.alarmTexts(); len(got) > 0 {
 		t.Errorf("got the alarms %q while the node listens, want none", got)
 	}
 	m.pass(listenFirst)
@@ -272,7 +272,7 @@ func TestASkippedProbeOffersNothingBeyondTheShare(t *testing.T) {
 	n := m.replace(m.nodes[0])
 	m.busy = true
 	m.fill(n, 0)
-	if got := n.server.Alarms(); len(got) > 0 {
+	if got := n.server.alarmTexts(); len(got) > 0 {
 		t.Errorf("got the alarms %q, want none: the range is not used up", got)
 	}
 	if got := m.request(m.client(1001), modelPacket{requested: modelRange.First, server: n.addr}, n); got != nak {

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/lpmos/lpmos/agent/plain/service"
 	"github.com/lpmos/lpmos/netboot/lease"
 )
 
@@ -236,7 +237,7 @@ func (r *reservations) Address(mac string) (netip.Addr, bool) {
 }
 
 // alarms are the reservations that more than one machine claims.
-func (r *reservations) alarms() (out []string) {
+func (r *reservations) alarms() (out []service.Report) {
 	list := r.list.Load()
 	for _, id := range list.ids {
 		owners := r.ownersOf(id)
@@ -248,8 +249,9 @@ func (r *reservations) alarms() (out []string) {
 			names = append(names, o.Name)
 		}
 		addr := list.byID[id]
-		out = append(out, fmt.Sprintf("%d machines match the reservation of %s for %s: %s; %s was seen first and has the address. Reserve it by MAC address, or assign addresses to the other machines with lpmos machine set --address",
-			len(owners), addr, clip(list.configured[addr]), strings.Join(names, ", "), owners[0].Name))
+		text := fmt.Sprintf("%d machines match the reservation of %s for %s: %s; %s was seen first and has the address. Reserve it by MAC address, or assign addresses to the other machines with lpmos machine set --address",
+			len(owners), addr, clip(list.configured[addr]), strings.Join(names, ", "), owners[0].Name)
+		out = append(out, service.NetbootAlarm("reservation "+addr.String(), text))
 	}
 	return out
 }

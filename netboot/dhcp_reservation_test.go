@@ -115,15 +115,15 @@ func TestAReservationThatTwoClaimIsAnAlarm(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if a := s.Alarms(); len(a) != 0 {
+	if a := s.alarmTexts(); len(a) != 0 {
 		t.Errorf("alarms %q", a)
 	}
 	known = map[string][]Owner{"sn-7": {{"web1", card(7)}, {"web2", card(8)}}}
-	if s.Alarms(); asked != 1 {
+	if s.alarmTexts(); asked != 1 {
 		t.Errorf("asked %d times in a second", asked)
 	}
 	s.pass(ownersFor)
-	a := s.Alarms()
+	a := s.alarmTexts()
 	if len(a) != 1 || !strings.HasPrefix(a[0], "2 machines match the reservation of 10.77.0.52 for SN-7: web1, web2; web1 was seen first and has the address.") {
 		t.Errorf("alarms %q", a)
 	}

@@ -18,6 +18,7 @@ import (
 	"golang.org/x/net/bpf"
 	"golang.org/x/sys/unix"
 
+	"github.com/lpmos/lpmos/agent/plain/service"
 	"github.com/lpmos/lpmos/netboot/event"
 )
 
@@ -273,14 +274,15 @@ func (o *otherServers) silence(k otherServer) string {
 }
 
 // alarms returns the active alarms.
-func (o *otherServers) alarms() []string {
+func (o *otherServers) alarms() []service.Report {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.forget(o.now())
-	var out []string
+	var out []service.Report
 	for _, k := range o.known {
 		if text := o.alarm(k); text != "" {
-			out = append(out, text)
+			cause := fmt.Sprintf("DHCP server %s %s %s", o.link.Name, k.addr, k.mac)
+			out = append(out, service.NetbootAlarm(cause, text))
 		}
 	}
 	return out

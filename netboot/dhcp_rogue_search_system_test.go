@@ -58,8 +58,8 @@ func TestNobodyWaitsForTheSearch(t *testing.T) {
 			if o.mustDiscover(probeFirst) {
 				t.Errorf("the search goes on with a DISCOVER: %v", s.Stats())
 			}
-			if !s.othersHeard().Any || len(s.Alarms()) != 0 {
-				t.Errorf("the network's server is known: %v, alarms: %q", s.othersHeard().Any, s.Alarms())
+			if !s.othersHeard().Any || len(s.alarmTexts()) != 0 {
+				t.Errorf("the network's server is known: %v, alarms: %q", s.othersHeard().Any, s.alarmTexts())
 			}
 		})
 	}

@@ -116,7 +116,7 @@ func TestAServerBehindARelayIsOne(t *testing.T) {
 	o := s.watch(s.link)
 	o.hear(frame("10.1.0.5", ""), net.HardwareAddr{2, 0, 0, 0, 0, 8})
 	o.hear(frame("10.1.0.5", ""), net.HardwareAddr{2, 0, 0, 0, 0, 9})
-	if got := s.Alarms(); len(got) != 0 || len(o.known) != 1 {
+	if got := s.alarmTexts(); len(got) != 0 || len(o.known) != 1 {
 		t.Errorf("%d servers, alarms: %q", len(o.known), got)
 	}
 }
@@ -185,7 +185,7 @@ func TestRivalsAreFound(t *testing.T) {
 			s := newSetup(t, ModeDHCP)
 			w.start(s)
 			eventually(t, func() error {
-				if got := s.Alarms(); len(got) != 1 || !strings.Contains(got[0], "another DHCP server is running: 10.77.0.2 (MAC ") || !strings.Contains(got[0], "will not assign addresses") {
+				if got := s.alarmTexts(); len(got) != 1 || !strings.Contains(got[0], "another DHCP server is running: 10.77.0.2 (MAC ") || !strings.Contains(got[0], "will not assign addresses") {
 					return fmt.Errorf("alarms: %q", got)
 				}
 				return nil
@@ -202,7 +202,7 @@ func TestRivalsAreFound(t *testing.T) {
 		startDnsmasq(t, w, "dnsmasq")
 		o.changed <- struct{}{} // as if the minute were over
 		eventually(t, func() error {
-			if got := strings.Join(s.Alarms(), ";"); !strings.Contains(got, "another DHCP server is running: 10.77.0.2 (MAC ") {
+			if got := strings.Join(s.alarmTexts(), ";"); !strings.Contains(got, "another DHCP server is running: 10.77.0.2 (MAC ") {
 				return errors.New("alarms: " + got)
 			}
 			return nil
@@ -256,7 +256,7 @@ func TestARelayOnTheWireIsNoRival(t *testing.T) {
 		d := decoded(t, rogueOffer([4]byte{1}, c.client, c.server, pxe.LoaderBIOS))
 		d.GatewayIPAddr = net.ParseIP(c.relay)
 		o.hear(udpPacket(netip.MustParseAddrPort(c.relay+":67"), netip.AddrPortFrom(broadcast, dhcpClientPort), d.ToBytes()), rogueCard)
-		if got := s.Alarms(); len(got) != c.alarms || (o.quiet() != "") != (c.alarms > 0) {
+		if got := s.alarmTexts(); len(got) != c.alarms || (o.quiet() != "") != (c.alarms > 0) {
 			t.Errorf("%s answers through %s: %q, and this node is quiet: %q", c.server, c.relay, got, o.quiet())
 		}
 	}
@@ -276,7 +276,7 @@ func TestANodeLeasesBesideARelay(t *testing.T) {
 	w.start(s)
 	w.tenant(t).keepsRenewing(t, time.Second)
 	s.await(t, "the relay brings back a probe", func() bool { return s.Stats()["dhcp.drop.another network"] > 0 })
-	if got, quiet := s.Alarms(), s.others[0].quiet(); len(got) != 0 || quiet != "" {
+	if got, quiet := s.alarmTexts(), s.others[0].quiet(); len(got) != 0 || quiet != "" {
 		t.Errorf("alarms: %q, quiet: %q", got, quiet)
 	}
 }

@@ -76,7 +76,7 @@ func TestWhoIsARogueServer(t *testing.T) {
 			o.hear(frame(f[0], strings.TrimPrefix(f[1], "-")), hw)
 			o.hear(frame(f[0], strings.TrimPrefix(f[1], "-")), hw)
 		}
-		got := s.Alarms()
+		got := s.alarmTexts()
 		if len(got) != len(c.want) {
 			t.Errorf("%s: %q", c.name, got)
 			continue
@@ -88,7 +88,7 @@ func TestWhoIsARogueServer(t *testing.T) {
 		}
 		// A previously unknown node is eventually recognised.
 		others.urls = append(others.urls, "http://10.77.0.66:80", "http://10.77.0.67:80", "http://10.77.0.254:80", "http://10.77.0.1:80")
-		if got := s.Alarms(); len(got) != 0 {
+		if got := s.alarmTexts(); len(got) != 0 {
 			t.Errorf("%s: alarms about nodes: %q", c.name, got)
 		}
 	}
@@ -105,11 +105,11 @@ func TestAnAlarmEndsWithItsCause(t *testing.T) {
 		o.hear(frame("10.77.0.66", ""), rogueCard)
 		s.pass(probeEvery)
 	}
-	if n := len(told.of(event.KindAlarm)); n != 1 || len(s.Alarms()) != 1 {
-		t.Errorf("told %d times, %d alarms", n, len(s.Alarms()))
+	if n := len(told.of(event.KindAlarm)); n != 1 || len(s.alarmTexts()) != 1 {
+		t.Errorf("told %d times, %d alarms", n, len(s.alarmTexts()))
 	}
 	s.pass(alarmLasts)
-	if got := s.Alarms(); len(got) != 0 {
+	if got := s.alarmTexts(); len(got) != 0 {
 		t.Errorf("it has been silent for long: %q", got)
 	}
 	o.hear(frame("10.77.0.66", ""), rogueCard)
@@ -119,7 +119,7 @@ func TestAnAlarmEndsWithItsCause(t *testing.T) {
 	for i := range 10_000 {
 		o.hear(frame(fmt.Sprintf("10.77.%d.%d", i>>8, 1+i&127), ""), net.HardwareAddr{2, 0, 0, 0, byte(i >> 8), byte(i)})
 	}
-	if n := len(s.Alarms()); n > maxOthers {
+	if n := len(s.alarmTexts()); n > maxOthers {
 		t.Errorf("%d alarms", n)
 	}
 	if n := len(told.of(event.KindAlarm)); n > maxOthers+2 {
@@ -155,7 +155,7 @@ func TestNoOtherHidesAServerThatLeases(t *testing.T) {
 			t.Errorf("%s: quiet %q, want %q", c.name, got, real)
 		}
 		o.hear(proxyFrame(at(maxOthers)), card(maxOthers)) // one more takes nobody's place
-		if got := s.Alarms(); len(got) != maxOthers || o.quiet() != real {
+		if got := s.alarmTexts(); len(got) != maxOthers || o.quiet() != real {
 			t.Errorf("%s: %d alarms, quiet %q", c.name, len(got), o.quiet())
 		}
 	}

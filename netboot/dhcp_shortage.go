@@ -7,6 +7,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/lpmos/lpmos/agent/plain/service"
 )
 
 // shortages tracks the networks that ran out of addresses, until one is free or clients stop asking.
@@ -48,17 +50,19 @@ func (s *shortages) over(network netip.Prefix) {
 }
 
 // alarms returns the active alarms.
-func (s *shortages) alarms(now time.Time) []string {
+func (s *shortages) alarms(now time.Time) []service.Report {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	var out []string
+	var out []service.Report
 	for network, sh := range s.at {
 		if now.Sub(sh.last) >= alarmLasts {
 			delete(s.at, network)
 			continue
 		}
-		out = append(out, sh.text)
+		out = append(out, service.NetbootAlarm("full range "+network.String(), sh.text))
 	}
+	// Nodes share only their first alarms, so a random order would make them come and go.
+	slices.SortFunc(out, func(a, b service.Report) int { return cmp.Compare(a.Cause, b.Cause) })
 	return out
 }
 

@@ -30,7 +30,7 @@ func TestAnExhaustedRangeIsNamed(t *testing.T) {
 	lend(2, "10.77.0.102")
 	lend(3, "10.77.0.103")
 	s.ask(t, packet{kind: decline, mac: card(3), opts: map[uint8][]byte{54: us, 50: ip4("10.77.0.103")}})
-	if got := s.Alarms(); len(got) != 0 {
+	if got := s.alarmTexts(); len(got) != 0 {
 		t.Errorf("nobody went without yet: %q", got)
 	}
 	for range 3 {
@@ -38,7 +38,7 @@ func TestAnExhaustedRangeIsNamed(t *testing.T) {
 			t.Fatalf("an address is left: %v", d)
 		}
 	}
-	got := s.Alarms()
+	got := s.alarmTexts()
 	want := "no free addresses for new machines on br0 in 10.77.0.100-10.77.0.103: 2 leased, 1 held for known machines, 0 offered, 1 blocked by address conflicts; " +
 		"the next lease to expire is 10.77.0.101 (" + card(1) + ") at 23:13 UTC; expand the DHCP range"
 	if len(got) != 1 || !strings.HasPrefix(got[0], want) {
@@ -50,14 +50,14 @@ func TestAnExhaustedRangeIsNamed(t *testing.T) {
 	if d, _ := s.ask(t, packet{kind: discover, mac: card(9)}); d == nil || d.YourIPAddr.String() != "10.77.0.102" {
 		t.Errorf("what was freed is not offered: %v", d)
 	}
-	if got := s.Alarms(); len(got) != 0 {
+	if got := s.alarmTexts(); len(got) != 0 {
 		t.Errorf("an address was found since: %q", got)
 	}
 	s.pass(2 * time.Minute) // nobody took the offer: the alarm of the next ends by itself
 	lend(9, "10.77.0.102")
 	s.ask(t, packet{kind: discover, mac: card(8)})
 	s.pass(alarmLasts)
-	if got := s.Alarms(); len(got) != 0 {
+	if got := s.alarmTexts(); len(got) != 0 {
 		t.Errorf("nobody has asked for long: %q", got)
 	}
 }
@@ -87,7 +87,7 @@ func TestWhatWasGivenBackRestsAndIsToldSo(t *testing.T) {
 	if d, _ := s.ask(t, packet{kind: discover, mac: macB}); d != nil {
 		t.Errorf("another machine is offered it before this node has heard the others: %v", d)
 	}
-	if a := s.Alarms(); len(a) != 1 || !strings.Contains(a[0], "1 expired since the last contact with other nodes at "+others.share.Heard.UTC().Format("15:04:05 MST")+" (freed when contact resumes)") || others.asked != 2 {
+	if a := s.alarmTexts(); len(a) != 1 || !strings.Contains(a[0], "1 expired since the last contact with other nodes at "+others.share.Heard.UTC().Format("15:04:05 MST")+" (freed when contact resumes)") || others.asked != 2 {
 		t.Errorf("alarms: %q, asked %d times", a, others.asked)
 	}
 	if d, _ := s.ask(t, packet{kind: reqst, mac: macB, opts: map[uint8][]byte{54: ip4("10.77.0.1"), 50: addr.AsSlice()}}); d == nil || string(d.Options[56]) != "address is not available" {

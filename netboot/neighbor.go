@@ -1,6 +1,7 @@
 package netboot
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -11,6 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/lpmos/lpmos/agent/plain/service"
 	"github.com/lpmos/lpmos/netboot/lease"
 )
 
@@ -259,7 +261,7 @@ func (n *neighbors) addresses() (out []netip.Addr) {
 }
 
 // alarms names the neighbors that are not members. Only a node that is in sync can tell.
-func (n *neighbors) alarms() (out []string) {
+func (n *neighbors) alarms() (out []service.Report) {
 	now := n.leases.Now()
 	if !n.peers.Share(n.link.subnet).IsSynced(now) {
 		return nil
@@ -270,12 +272,13 @@ func (n *neighbors) alarms() (out []string) {
 	for _, seg := range n.segments.Load().all {
 		for _, o := range seg.signed {
 			if n.competes(seg, o) && o.isPresent(now) && now.Sub(o.since) >= strayAfter && !slices.Contains(members, o.addr) {
-				out = append(out, fmt.Sprintf("an LPMOS node that is no longer in this cluster still serves DHCP at %s on %s; "+
-					"stop that node so that its addresses can be reused", o.addr, n.link.Name))
+				text := fmt.Sprintf("an LPMOS node that is no longer in this cluster still serves DHCP at %s on %s; "+
+					"stop that node so that its addresses can be reused", o.addr, n.link.Name)
+				out = append(out, service.NetbootAlarm(fmt.Sprintf("former node %s %s", n.link.Name, o.addr), text))
 			}
 		}
 	}
-	slices.Sort(out)
+	slices.SortFunc(out, func(a, b service.Report) int { return cmp.Compare(a.Cause, b.Cause) })
 	return slices.Compact(out)
 }
 

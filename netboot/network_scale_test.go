@@ -134,8 +134,8 @@ func TestAnAddedNetworkLearnsItsNeighborsLeasesFirst(t *testing.T) {
 	b.pass(time.Minute)
 	b.editInterface(t, func(in *Interface) { in.Networks = networks })
 	discovery := relayedExchange(card(1), networks[0])[:1]
-	if b.Exchange(t.Context(), discovery[0], true) != nil || len(b.Alarms()) > 0 {
-		t.Errorf("before the first hello: want no offer and no alarm; alarms: %q", b.Alarms())
+	if b.Exchange(t.Context(), discovery[0], true) != nil || len(b.alarmTexts()) > 0 {
+		t.Errorf("before the first hello: want no offer and no alarm; alarms: %q", b.alarmTexts())
 	}
 	b.r.neighbors.tick()
 	b.deliverTo(a)

@@ -15,6 +15,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/lpmos/lpmos/agent/plain/service"
 	"github.com/lpmos/lpmos/netboot/event"
 	"github.com/lpmos/lpmos/netboot/lease"
 	"github.com/lpmos/lpmos/netboot/stall"
@@ -210,10 +211,10 @@ func (s *Server) Stats() Stats {
 func (s *Server) Transfers() Transfers { return s.queue.now() }
 
 // Alarms lists network problems: other DHCP servers, exhausted ranges, clients that cannot be served.
-func (s *Server) Alarms() []string {
+func (s *Server) Alarms() []service.Report {
 	out := append(s.shortages.alarms(s.cfg.Now()), s.reserved.alarms()...)
-	out = append(out, s.noMAC.texts(s.cfg.Now())...)
-	out = append(out, s.crowded.texts(s.cfg.Now())...)
+	out = append(out, s.noMAC.reports("no MAC", s.cfg.Now())...)
+	out = append(out, s.crowded.reports("TFTP limit", s.cfg.Now())...)
 	for _, n := range s.allNeighbors() {
 		out = append(out, n.alarms()...)
 	}

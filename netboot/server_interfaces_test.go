@@ -107,7 +107,7 @@ func TestALeaseOutsideTheRangeKeepsItsAddressFromOthers(t *testing.T) {
 	s.expect(packet{kind: discover, mac: card(1)}, silence)
 
 	s.setRange(lease.Range{})
-	if got := s.Alarms(); len(got) > 0 {
+	if got := s.alarmTexts(); len(got) > 0 {
 		t.Errorf("alarms about the old range: got %q, want none", got)
 	}
 	s.expect(packet{kind: reqst, ciaddr: "10.77.0.100", unicast: true}, nak)
@@ -181,7 +181,7 @@ func TestWaitingForAShareOfANewRangeRaisesNoAlarm(t *testing.T) {
 	for want, wait := range []time.Duration{claimWithin, handoverWithin} {
 		s.pass(wait)
 		s.expect(packet{kind: discover}, silence)
-		if got := s.Alarms(); len(got) != want {
+		if got := s.alarmTexts(); len(got) != want {
 			t.Errorf("after %s: got alarms %q, want %d", wait, got, want)
 		}
 	}
@@ -283,12 +283,12 @@ func TestAnotherServerMattersOnlyWithARange(t *testing.T) {
 	s.setRange(lease.Range{})
 	theirs := rogueOffer([4]byte{1}, net.HardwareAddr{2, 0, 0, 0, 0, 9}, "10.77.0.9", "pxelinux.0")
 	s.others.hear(udpPacket(netip.MustParseAddrPort("10.77.0.9:67"), netip.AddrPortFrom(broadcast, 68), theirs), rogueCard)
-	if alarms, pause := s.Alarms(), s.others.quiet(); len(alarms) > 0 || pause != "" {
+	if alarms, pause := s.alarmTexts(), s.others.quiet(); len(alarms) > 0 || pause != "" {
 		t.Errorf("without a range: got alarms %q and pause %q, want neither", alarms, pause)
 	}
 	s.setRange(span("10.77.0.100", "10.77.0.199"))
 	s.expect(packet{kind: discover}, silence)
-	if got := s.Alarms(); len(got) != 1 {
+	if got := s.alarmTexts(); len(got) != 1 {
 		t.Errorf("with a range: got alarms %q, want one", got)
 	}
 }

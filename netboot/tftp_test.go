@@ -408,11 +408,11 @@ func TestMachinesThatWaitForTFTPAreTold(t *testing.T) {
 	t.Parallel()
 	s := newSetup(t, ModeDHCP)
 	s.tftp(s.link).busy()
-	if got := s.Alarms(); len(got) != 1 || !strings.Contains(got[0], "some will boot late") {
+	if got := s.alarmTexts(); len(got) != 1 || !strings.Contains(got[0], "some will boot late") {
 		t.Errorf("alarms: %q", got)
 	}
-	if s.pass(alarmLasts); len(s.Alarms()) != 0 {
-		t.Errorf("long after: %q", s.Alarms())
+	if s.pass(alarmLasts); len(s.alarmTexts()) != 0 {
+		t.Errorf("long after: %q", s.alarmTexts())
 	}
 }
 

@@ -158,7 +158,8 @@ func TestMetricsOfANodeAlone(t *testing.T) {
 	if res := get(u, "POST", "/metrics", "Sec-Fetch-Site", "same-origin"); res.StatusCode != http.StatusMethodNotAllowed {
 		t.Errorf("a POST was answered %d", res.StatusCode)
 	}
-	if b, err := io.ReadAll(get(u, "GET", "/metrics").Body); err != nil || strings.Contains(string(b), "secret") {
+	b, err := io.ReadAll(get(u, "GET", "/metrics").Body)
+	if err != nil || strings.Contains(strings.ReplaceAll(string(b), `kind="secrets"`, ""), "secret") {
 		t.Errorf("the figures tell a secret (%v)", err)
 	}
 }

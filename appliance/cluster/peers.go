@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/lpmos/lpmos/agent/plain/service"
 	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/consensus/roster"
@@ -299,12 +300,14 @@ func (n *Peers) AtOtherSite(addr netip.Addr) (is bool) {
 }
 
 // Alarms names the separate networks whose subnets overlap. Every node of the cluster reports them.
-func (n *Peers) Alarms() (out []string) {
+func (n *Peers) Alarms() (out []service.Report) {
 	n.view(func(st *fleet.State) {
 		for _, o := range st.Overlaps() {
-			out = append(out, fmt.Sprintf("overlapping subnets: node %s serves %s and node %s serves %s, but on separate networks, "+
+			text := fmt.Sprintf("overlapping subnets: node %s serves %s and node %s serves %s, but on separate networks, "+
 				"so two hosts can have the same IP address; change the subnet at one site or, if this should be a single network, check the switches and VLANs",
-				o.Node.Name, o.Subnet, o.Other.Name, o.OtherSubnet))
+				o.Node.Name, o.Subnet, o.Other.Name, o.OtherSubnet)
+			cause := fmt.Sprintf("overlap %s %s %s %s", o.Node.ID, o.Subnet, o.Other.ID, o.OtherSubnet)
+			out = append(out, service.NetbootAlarm(cause, text))
 		}
 	})
 	return out

@@ -77,7 +77,10 @@ func TestNodesFindOutWhetherTheyShareANetwork(t *testing.T) {
 			}
 
 			separate := step.want == fleet.SharingSeparate
-			alarm := strings.Join(nodes[0].Alarms(), "\n")
+			alarm := ""
+			for _, report := range nodes[0].Alarms() {
+				alarm += report.Problem + "\n"
+			}
 			if names := strings.Contains(alarm, rack.String()) && strings.Contains(alarm, self) && strings.Contains(alarm, other); names != separate {
 				t.Errorf("%s: got the alarm %q, want one: %v", step.name, alarm, separate)
 			}

@@ -51,6 +51,9 @@ type Member struct {
 	Lagging  bool `json:"lagging,omitempty"`   // it has lacked committed entries for several seconds
 	NoLeader bool `json:"no_leader,omitempty"` // it responds to this node but has no contact with the leader
 	Promoted bool `json:"promoted,omitempty"`  // a user chose it as a voter and preferred leader
+
+	// Cause identifies Problem, whose text may change. It is empty if Problem is in the node's own words.
+	Cause string `json:"-"`
 }
 
 // InSync reports whether the node can be counted on to acknowledge the next change.
@@ -81,6 +84,10 @@ type NodeProblem struct {
 	Subject string `json:"subject,omitempty"`
 	Text    string `json:"text"`
 	Fix     string `json:"fix,omitempty"`
+
+	// State and Cause are those of an alarm's service.Report. Version 0.7.0 sends neither.
+	State string `json:"state,omitempty"`
+	Cause string `json:"cause,omitempty"`
 }
 
 // Hold is how much of an image a node has.

@@ -70,7 +70,9 @@ func (s *Server) encryptedBackup(ctx context.Context, in *struct{ Body types.Bac
 	return &huma.StreamResponse{Body: func(response huma.Context) {
 		if err := sendFile(response, s.downloadName("lpmos", "age"), file.Bytes()); err != nil {
 			recordFailure()
+			return
 		}
+		s.setScheduleProblem("")
 	}}, nil
 }
 

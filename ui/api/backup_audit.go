@@ -69,7 +69,7 @@ func (s *Server) recordsBackups() (records bool) {
 
 func (s *Server) backupStatus(context.Context, *struct{}) (*struct{ Body types.BackupStatus }, error) {
 	status := types.BackupStatus{Last: LastBackup(s.cfg), Recorded: s.recordsBackups(), NewRecoveryKeys: s.keysWithoutBackup()}
-	status.ScheduleProblem = s.scheduled.current(s.cfg.Now())
+	status.ScheduleProblem = s.scheduleProblem()
 	status.LostChanges = s.lostChanges()
 	if status.Last != nil {
 		status.AgeSeconds = new(max(0, int64(s.cfg.Now().Sub(status.Last.At).Seconds())))

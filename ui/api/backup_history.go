@@ -29,16 +29,29 @@ type backupDownload struct {
 	Offline bool      `json:"offline"`
 }
 
-type backupHistoryFile struct {
-	Downloads []backupDownload `json:"downloads"`
+// scheduleResult is how this node's last scheduled backup ended, unless a later backup has succeeded.
+type scheduleResult struct {
+	Problem string `json:"problem,omitempty"`
+	ByTimer bool   `json:"by_timer,omitempty"` // and not by a schedule that the node cannot see, such as cron
 }
 
-// BackupHistory keeps the newest backups in a file on this node, because the audit log drops old records.
+type backupHistoryFile struct {
+	Downloads []backupDownload `json:"downloads"`
+	Schedule  *scheduleResult  `json:"schedule,omitempty"`
+}
+
+// BackupHistory keeps the newest backups in a file on this node, because the audit log drops old records. The file also
+// has the result of the scheduled backup, which a restart must not clear.
 type BackupHistory struct {
-	file string
+	// HasTimer reports whether the backup timer is enabled on this host. It may be nil.
+	HasTimer func() bool
+
+	file   string     // empty if nothing is stored
+	saving sync.Mutex // separate from mu, so that a hung disk does not block readers
 
 	mu        sync.Mutex
 	downloads []backupDownload
+	schedule  *scheduleResult // nil before the first result
 }
 
 // OpenBackupHistory reads the file. The history is usable even with an error: it starts again from the audit log.
@@ -56,6 +69,7 @@ func OpenBackupHistory(file string) (*BackupHistory, error) {
 		return h, fmt.Errorf("cannot read %s: %w", file, err)
 	}
 	h.downloads = stored.Downloads
+	h.schedule = stored.Schedule
 	return h, nil
 }
 
@@ -80,12 +94,53 @@ func (h *BackupHistory) Update(trail []*audit.Record) error {
 	h.mu.Lock()
 	h.downloads = downloads
 	h.mu.Unlock()
-	data, err := jsonsum.Marshal(backupHistoryFile{downloads})
+	return h.save()
+}
+
+// setSchedule stores a problem of the scheduled backup, or with "" that a backup has succeeded.
+func (h *BackupHistory) setSchedule(problem string) error {
+	result := scheduleResult{Problem: problem, ByTimer: h.hasTimer()}
+	h.mu.Lock()
+	h.schedule = &result
+	h.mu.Unlock()
+	return h.save()
+}
+
+// scheduleProblem returns the stored problem, unless its timer has been removed.
+func (h *BackupHistory) scheduleProblem() (problem string, isKnown bool) {
+	h.mu.Lock()
+	result := h.schedule
+	h.mu.Unlock()
+	if result == nil {
+		return "", false
+	}
+	if result.Problem != "" && result.ByTimer && !h.hasTimer() {
+		return "", true
+	}
+	return result.Problem, true
+}
+
+func (h *BackupHistory) hasTimer() bool { return h.HasTimer != nil && h.HasTimer() }
+
+func (h *BackupHistory) save() error {
+	if h.file == "" {
+		return nil
+	}
+	h.saving.Lock()
+	defer h.saving.Unlock()
+	h.mu.Lock()
+	stored := backupHistoryFile{Downloads: h.downloads, Schedule: h.schedule}
+	h.mu.Unlock()
+	data, err := jsonsum.Marshal(stored)
 	if err != nil {
 		return err
 	}
-	// No fsync: after a power cut, these records are still in the audit log.
-	if err := os.WriteFile(h.file+".new", data, 0o600); err != nil {
+	f, err := os.OpenFile(h.file+".new", os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
+	if err != nil {
+		return err
+	}
+	_, err = f.Write(data)
+	if err := errors.Join(err, f.Sync(), f.Close()); err != nil {
 		return err
 	}
 	return os.Rename(h.file+".new", h.file)

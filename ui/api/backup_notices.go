@@ -4,7 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"slices"
-	"sync"
+	"strings"
 	"time"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
@@ -12,35 +12,40 @@ import (
 	"github.com/lpmos/lpmos/ui/api/types"
 )
 
-const (
-	// scheduleReportLife ends the last report of a daily timer that was removed.
-	scheduleReportLife = 50 * time.Hour
-	// lostChangesLife is how long a restore or a recovery is shown.
-	lostChangesLife = 14 * 24 * time.Hour
-)
-
-// scheduleReport is the result of the last scheduled backup. It is not stored, because every run reports again.
-type scheduleReport struct {
-	mu      sync.Mutex
-	problem string
-	at      time.Time
-}
-
-func (r *scheduleReport) current(now time.Time) string {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if now.Sub(r.at) > scheduleReportLife {
-		return ""
-	}
-	return r.problem
-}
+// lostChangesLife is how long a restore or a recovery is shown.
+const lostChangesLife = 14 * 24 * time.Hour
 
 func (s *Server) reportScheduledBackup(_ context.Context, in *struct{ Body types.ScheduledBackup }) (*nothing, error) {
-	s.scheduled.mu.Lock()
-	defer s.scheduled.mu.Unlock()
-	s.scheduled.problem = in.Body.Problem
-	s.scheduled.at = s.cfg.Now()
+	s.setScheduleProblem(in.Body.Problem)
 	return nil, nil
+}
+
+func (s *Server) setScheduleProblem(problem string) {
+	if err := s.cfg.Backups.setSchedule(problem); err != nil {
+		s.log.Warn("cannot save the result of a backup, so a restart will lose it", "err", err)
+	}
+}
+
+// scheduleProblem returns what is wrong with this node's scheduled backup, or "".
+func (s *Server) scheduleProblem() string {
+	problem, isKnown := s.cfg.Backups.scheduleProblem()
+	if !isKnown && s.webhooksKnowBackupProblem() {
+		return "the last scheduled backup reported a problem; see journalctl -u lpmos-backup"
+	}
+	return problem
+}
+
+// webhooksKnowBackupProblem finds the only trace of a problem that version 0.7.0 kept in memory until the upgrade.
+func (s *Server) webhooksKnowBackupProblem() bool {
+	var reported []*fleet.ReportedProblem
+	s.cfg.Cluster.View(func(st *fleet.State) { reported = fleet.ReportedProblems(st) })
+	isOwn := func(key string) bool { return strings.HasPrefix(key, s.cfg.Cluster.ID()+"/") }
+	for _, p := range reported {
+		if p.Summary.Kind == string(types.ProblemBackup) && !p.Cleared {
+			return slices.ContainsFunc(p.Keys, isOwn)
+		}
+	}
+	return false
 }
 
 // lostChanges returns the last restore or recovery if it is recent, or nil.

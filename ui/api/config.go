@@ -102,8 +102,6 @@ type Sightings interface {
 	Transfers() types.Transfers
 	// Interfaces the node boots machines on.
 	Interfaces() []types.Interface
-	// Alarms is what is wrong on their networks now, in sentences.
-	Alarms() []string
 	// Stall returns why the machine with this MAC is stalled, or nil.
 	Stall(mac string) *types.Stall
 	// SeenClient returns up to n recently seen machines, newest first, and all stalled ones.
@@ -134,7 +132,7 @@ type Contact interface {
 type Config struct {
 	// Services returns the state of the node's services. It may be nil.
 	Services func() []service.Report
-	// Backups adds the backups that the audit log has dropped. It may be nil.
+	// Backups adds the backups that the audit log has dropped, and keeps the result of the scheduled backup. It may be nil.
 	Backups *BackupHistory
 	// Unregistered may be nil.
 	Unregistered UnregisteredImages

@@ -5,19 +5,17 @@ import (
 	"github.com/lpmos/lpmos/ui/api/types"
 )
 
-// ServiceHealth returns the state of each of this node's services, including the alarms of its boot networks.
+// ServiceHealth returns the state of each of this node's services.
 func ServiceHealth(cfg Config) (all []types.ServiceHealth) {
-	if cfg.Services != nil {
-		for _, report := range cfg.Services() {
-			all = append(all, types.ServiceHealth(report))
-		}
-	}
-	alarms := cfg.Sightings.Alarms()
-	if len(alarms) == 0 {
-		return append(all, types.ServiceHealth{Service: service.Netboot, State: service.OK})
-	}
-	for _, alarm := range alarms {
-		all = append(all, types.ServiceHealth{Service: service.Netboot, State: service.Warning, Problem: alarm})
+	for _, r := range serviceReports(cfg) {
+		all = append(all, types.ServiceHealth{Service: r.Service, Subject: r.Subject, State: r.State, Problem: r.Problem, Fix: r.Fix})
 	}
 	return all
+}
+
+func serviceReports(cfg Config) []service.Report {
+	if cfg.Services == nil {
+		return nil
+	}
+	return cfg.Services()
 }

@@ -17,6 +17,8 @@ import (
 type BMCs interface {
 	// Seal encrypts a password for the log.
 	Seal(password string) people.Secret
+	// Unseal fails if the password was sealed with another cluster secret.
+	Unseal(stored people.Secret) (string, error)
 	// Matches reports whether stored is what Seal has made of this password.
 	Matches(stored people.Secret, password string) bool
 	// CheckAddress says why text is not a BMC's address.

@@ -40,9 +40,9 @@ type Server struct {
 	expected atomic.Pointer[expectations]
 
 	readableKeys sync.Map // machine ID → a sealed recovery key that this node can open
+	bmcPasswords passwordChecks
 
 	examining chan struct{} // allows one examination at a time
-	scheduled scheduleReport
 	building  chan struct{} // allows one encrypted backup or support bundle to be built at a time
 }
 
@@ -53,6 +53,9 @@ func New(cfg Config) (*Server, error) {
 	}
 	s := &Server{cfg: cfg, log: cfg.Logger, started: cfg.Now(), mux: auth.NewMux(Refuse), examining: make(chan struct{}, 1)}
 	s.building = make(chan struct{}, 1)
+	if cfg.Backups == nil {
+		s.cfg.Backups = &BackupHistory{}
+	}
 	if s.log == nil {
 		s.log = slog.New(slog.DiscardHandler)
 	}

@@ -16,13 +16,13 @@ const maxNodeAlarms = 50
 
 // LocalProblems returns the problems that only this node can observe. The other nodes list them too.
 func (s *Server) LocalProblems() (problems []roster.NodeProblem) {
-	for _, h := range ServiceHealth(s.cfg) {
+	for _, h := range serviceReports(s.cfg) {
 		if h.State != service.OK && len(problems) < maxNodeAlarms {
 			problems = append(problems, roster.NodeProblem{Kind: string(types.ProblemAlarm), Service: h.Service, Subject: h.Subject,
-				Text: h.Problem, Fix: h.Fix})
+				State: h.State, Cause: h.Cause, Text: h.Problem, Fix: h.Fix})
 		}
 	}
-	if text := s.scheduled.current(s.cfg.Now()); text != "" {
+	if text := s.scheduleProblem(); text != "" {
 		problems = append(problems, roster.NodeProblem{Kind: string(types.ProblemBackup), Text: text})
 	}
 	if count := len(s.unregisteredImages()); count > 0 {
@@ -47,19 +47,20 @@ func (s *Server) countNodeProblems(stats *types.Stats) {
 		}
 	}
 	health := cluster.Assess()
-	seen := map[string]int{}
 	for i, id := range health.NodeIDs {
-		seen[id]++
 		view.AddProblem(stats, types.ProblemNode, func() types.ProblemExample {
-			return types.ProblemExample{Name: names[id], NodeID: id, Text: health.Problems[i], Key: fmt.Sprint(seen[id])}
+			return types.ProblemExample{Name: names[id], NodeID: id, Text: health.Problems[i], Key: health.Causes[i]}
 		})
 	}
 }
 
 func addReported(stats *types.Stats, nodeID, name string, problems []roster.NodeProblem) {
-	seen := map[string]int{} // texts change, so the alarms of one subject are numbered
+	seen := map[string]int{} // a 0.7.0 node sends no causes, so its alarms for one subject are numbered
 	for _, p := range problems {
 		source := p.Kind + " " + p.Service + " " + p.Subject
+		if p.State != "" {
+			source += " " + p.State + " " + p.Cause
+		}
 		seen[source]++
 		view.AddProblem(stats, types.ProblemKind(p.Kind), func() types.ProblemExample {
 			return types.ProblemExample{Name: name, NodeID: nodeID, Text: p.Text, Fix: p.Fix, Key: fmt.Sprint(source, " ", seen[source])}

@@ -40,6 +40,7 @@ func (s *Server) fullCount(p *view.Picture) types.Stats {
 	s.countNodeProblems(&stats)
 	s.countLostChanges(&stats)
 	s.countExpiries(&stats)
+	s.countUnreadableSecrets(&stats, p.Machines)
 	s.cfg.Cluster.View(func(st *fleet.State) {
 		countStoppedRollouts(&stats, st)
 		countFailingWebhooks(&stats, st)

@@ -90,6 +90,12 @@ func (a *Authenticator) SealClientSecret(secret string) people.Secret {
 	return a.seal(forClientSecret, secret)
 }
 
+// CanReadClientSecret is false if the stored client secret was encrypted with another cluster secret.
+func (a *Authenticator) CanReadClientSecret() bool {
+	_, err := a.unseal(forClientSecret, a.SSO().ClientSecret)
+	return err == nil
+}
+
 // seal leaves empty text empty, and so does unseal.
 func (a *Authenticator) seal(purpose, text string) people.Secret {
 	if text == "" {

@@ -33,6 +33,14 @@ type Report struct {
 	State   string
 	Problem string // names the subject and the cause, so that it can be read alone
 	Fix     string // a command or step that works
+	// Cause tells apart the alarms that a service can have for one subject at the same time. It stays the same while
+	// the alarm lasts, even if Problem changes.
+	Cause string
+}
+
+// NetbootAlarm reports a problem on a boot network.
+func NetbootAlarm(cause, problem string) Report {
+	return Report{Service: Netboot, State: Warning, Cause: cause, Problem: problem}
 }
 
 // IsNetwork reports whether a problem with the named service is a network alarm.

@@ -104,3 +104,9 @@ func (t BackupTimer) Write() error {
 		os.WriteFile(filepath.Join(t.UnitDir, BackupServiceUnit), service, 0o644),
 		os.WriteFile(filepath.Join(t.UnitDir, BackupTimerUnit), []byte(backupTimer), 0o644))
 }
+
+// BackupTimerIsEnabled looks for the link that systemctl enable creates.
+func BackupTimerIsEnabled() bool {
+	_, err := os.Stat("/etc/systemd/system/timers.target.wants/" + BackupTimerUnit)
+	return err == nil
+}

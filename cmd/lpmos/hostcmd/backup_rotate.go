@@ -14,11 +14,15 @@ import (
 	"github.com/lpmos/lpmos/ui/api/types"
 )
 
-// fetchAndRotate is Fetch if keep is empty. Otherwise, it also deletes old backups, and reports the result to the
-// node, because nobody reads a timer's output.
+// fetchAndRotate is Fetch if keep is empty. Otherwise, it also deletes old backups, and reports a problem to the
+// node, because nobody reads a timer's output. Any successful backup ends that problem.
 func (b BackupFile) fetchAndRotate(cmd *cobra.Command, c *client.Client, keep string) (backup.Info, error) {
 	if keep == "" {
-		return b.Fetch(cmd.Context(), c)
+		info, err := b.Fetch(cmd.Context(), c)
+		if err == nil {
+			reportResult(cmd.Context(), c, "")
+		}
+		return info, err
 	}
 	count, err := strconv.Atoi(keep)
 	if err != nil || count < 1 {
@@ -30,10 +34,14 @@ func (b BackupFile) fetchAndRotate(cmd *cobra.Command, c *client.Client, keep st
 	} else if problem != "" {
 		_, _ = fmt.Fprintln(cli.Notes(cmd), "warning:", problem)
 	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(cmd.Context()), reportTimeout)
+	reportResult(cmd.Context(), c, problem)
+	return info, err
+}
+
+func reportResult(ctx context.Context, c *client.Client, problem string) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), reportTimeout)
 	defer cancel()
 	_ = c.ReportScheduledBackup(ctx, types.ScheduledBackup{Problem: fmt.Sprintf("%.1000s", problem)}) // an older node has no such route
-	return info, err
 }
 
 func (b BackupFile) rotate(ctx context.Context, c *client.Client, keep int) (info backup.Info, warning string, err error) {

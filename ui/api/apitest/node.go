@@ -16,6 +16,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/lpmos/lpmos/agent/plain/service"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/consensus/fleet/people"
 	"github.com/lpmos/lpmos/ui/api"
@@ -60,7 +61,7 @@ func NewNodeAt(level int) *Node {
 func (n *Node) Config() api.Config {
 	return api.Config{
 		Cluster: n.Cluster, Images: n.Images, Catalog: n.Catalog, Sightings: n.Sightings, Contact: n.Contact, Membership: n.Membership, Leases: n.Leases, BMCs: bmcs{}, Recorder: recorder{},
-		Name: "n1", Region: "dc1", Version: "test", Signer: newSigner, Webhooks: webhooks{}, Sealer: Sealer{},
+		Name: "n1", Region: "dc1", Version: "test", Signer: newSigner, Webhooks: webhooks{}, Sealer: Sealer{}, Services: n.Sightings.health,
 		Now:      n.Clock.Now,
 		NewID:    func() string { return fmt.Sprintf("t-new%02d", n.ids.Add(1)) },
 		NewToken: func() string { return fmt.Sprintf("%032x", n.ids.Add(1)) },
@@ -93,6 +94,16 @@ func (bmcs) EnableIPMI(context.Context, string) (bool, error) { return false, ni
 func (bmcs) HostOf(address string) string { return strings.TrimPrefix(address, "redfish://") }
 
 func (b bmcs) Matches(stored people.Secret, password string) bool { return stored == b.Seal(password) }
+
+// ForeignSecret is a BMC password that was sealed with another cluster secret.
+const ForeignSecret people.Secret = "foreign"
+
+func (bmcs) Unseal(stored people.Secret) (string, error) {
+	if stored == ForeignSecret {
+		return "", errors.New("wrong cluster secret")
+	}
+	return "", nil
+}
 
 func (bmcs) NewAccount(*fleet.Machine) (string, people.Secret) { return "lpmos0a1b2c3d", "sealed" }
 
@@ -308,11 +319,17 @@ func (s *Sightings) Counters() map[string]uint64 {
 	return map[string]uint64{"dhcp.discover": 12, "dhcp.offer": 9, "dhcp.drop.malformed": 1}
 }
 
-// Alarms are those that Alarm was told.
-func (s *Sightings) Alarms() []string {
+// health has the alarms that Alarm was told.
+func (s *Sightings) health() (reports []service.Report) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return slices.Clone(s.alarms)
+	if len(s.alarms) == 0 {
+		return []service.Report{{Service: service.Netboot, State: service.OK}}
+	}
+	for _, text := range s.alarms {
+		reports = append(reports, service.NetbootAlarm(text, text))
+	}
+	return reports
 }
 
 // Alarm is something that is wrong from now on.

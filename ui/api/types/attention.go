@@ -23,6 +23,7 @@ const (
 	ProblemCertificate ProblemKind = "certificate" // expires soon or has expired
 	ProblemToken       ProblemKind = "token"       // the same for an API token
 	ProblemWebhook     ProblemKind = "webhook"
+	ProblemSecrets     ProblemKind = "secrets" // stored secrets were encrypted with another cluster secret
 	ProblemWaiting     ProblemKind = "waiting"
 )
 

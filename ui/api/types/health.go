@@ -39,6 +39,7 @@ type Assessment struct {
 	Status   string
 	Problems []string // of the nodes, with what to do; network alarms are in ClusterView.Alarms
 	NodeIDs  []string // the node that each of Problems is about
+	Causes   []string // tell apart the problems of one node, and stay the same while their texts change
 	// Public is what anybody may read. It never quotes a node, whose words can hold addresses and paths.
 	Public []string
 }
@@ -46,7 +47,8 @@ type Assessment struct {
 // Ready reports whether changes can be made.
 func (a Assessment) Ready() bool { return a.Status == HealthOK || a.Status == HealthDegraded }
 
-func (a *Assessment) add(nodeID, problem, public string) {
+func (a *Assessment) add(nodeID, cause, problem, public string) {
+	a.Causes = append(a.Causes, cause)
 	a.NodeIDs = append(a.NodeIDs, nodeID)
 	a.Problems, a.Public = append(a.Problems, problem), append(a.Public, public)
 }
@@ -61,7 +63,7 @@ func (v *ClusterView) Assess() Assessment {
 	}
 	stuck := func(status, why string) {
 		a.Status = status
-		a.add(v.Node, cmp.Or(v.Problem, why), why)
+		a.add(v.Node, status, cmp.Or(v.Problem, why), why)
 	}
 	switch {
 	case v.Removed:
@@ -72,20 +74,22 @@ func (v *ClusterView) Assess() Assessment {
 			"nodes are running. "+roster.StillWorks)
 	case !v.Quorum:
 		stuck(HealthNoLeader, "The cluster has no leader and cannot accept changes.")
+	case v.Problem != "" && v.Split:
+		a.add(v.Node, "split brain", v.Problem, needsAttention("This node"))
 	case v.Problem != "":
-		a.add(v.Node, v.Problem, needsAttention("This node"))
+		a.add(v.Node, causeReported, v.Problem, needsAttention("This node"))
 	}
 	for _, m := range v.Members {
 		switch {
 		case !m.Reachable:
-			a.add(m.ID, unreachableSince(m)+v.unreachableAdvice(m), unreachableSince(m))
+			a.add(m.ID, "unreachable", unreachableSince(m)+v.unreachableAdvice(m), unreachableSince(m))
 		case m.ID == v.Node && m.Lagging && v.Problem != "":
 			a.Public = append(a.Public, "This node is lagging.")
 		case m.ID == v.Node && m.Problem != "" && v.Problem != "": // already listed
 		case m.Lagging:
-			a.add(m.ID, warningsOf(m), "Node "+m.Name+" is lagging.")
+			a.add(m.ID, causeOfWarnings(m), warningsOf(m), "Node "+m.Name+" is lagging.")
 		case len(m.Warnings) > 0:
-			a.add(m.ID, warningsOf(m), needsAttention("Node "+m.Name))
+			a.add(m.ID, causeOfWarnings(m), warningsOf(m), needsAttention("Node "+m.Name))
 		}
 	}
 	a.Public = append(a.Public, v.publicAlarms()...)
@@ -165,6 +169,20 @@ func (v *ClusterView) unreachableAdvice(m Member) (advice string) {
 		advice += " The cluster cannot tolerate the loss of another voter."
 	}
 	return advice + fmt.Sprintf(" Check that the node is running and its WAN link is up. If it is permanently offline, run lpmos node remove %s.", m.Name)
+}
+
+// causeReported is a problem that a node describes in its own words, such as a full disk.
+const causeReported = "reported"
+
+func causeOfWarnings(m Member) string {
+	var causes []string
+	if m.Problem != "" {
+		causes = append(causes, cmp.Or(m.Cause, causeReported))
+	}
+	if math.Abs(m.ClockOff) > ClockWarning {
+		causes = append(causes, "clock")
+	}
+	return strings.Join(causes, ", ")
 }
 
 func warningsOf(m Member) string {

@@ -29,6 +29,7 @@ var problemKinds = [...]types.ProblemGroup{
 	{Kind: types.ProblemHeld, Severity: types.SeverityWarning, Title: "Netboot on hold", Filter: "state:waiting"},
 	{Kind: types.ProblemStalled, Severity: types.SeverityWarning, Title: "Stalled boot", Filter: "is:stalled"},
 	{Kind: types.ProblemUnsettled, Severity: types.SeverityWarning, Title: "Missing disk or pool problem", Filter: "needs:attention"},
+	{Kind: types.ProblemSecrets, Severity: types.SeverityWarning, Title: "Unreadable secrets", Command: "lpmos status"},
 	{Kind: types.ProblemBackup, Severity: types.SeverityWarning, Title: "Scheduled backup problem", Command: "lpmos status"},
 	{Kind: types.ProblemCertificate, Severity: types.SeverityWarning, Title: "Certificate expiry", Command: "lpmos status"},
 	{Kind: types.ProblemToken, Severity: types.SeverityWarning, Title: "API token expiry", Command: "lpmos token list --expired"},
