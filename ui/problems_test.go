@@ -21,8 +21,9 @@ func TestTheFeedNamesATokenOnlyToAdmins(t *testing.T) {
 	node, u := newUI(t, func(c *Config) { c.Limits.Slow = 10 * time.Millisecond })
 	key, id := auth.NewToken()
 	_, err := node.Cluster.Propose(t.Context(), fleet.CreateAPIToken{ID: id, Name: "nightly", SecretHash: people.HashSecret(key),
-		Role: people.Viewer, ExpiresAt: node.Clock.Now().Add(time.Hour)})
+		Role: people.Viewer, ExpiresAt: node.Clock.Now().Add(7 * 24 * time.Hour)})
 	noError(t, err)
+	node.Clock.Move(7*24*time.Hour - time.Hour)
 	ctx, cancel := context.WithTimeout(t.Context(), testkit.Patience)
 	defer cancel()
 	roles := map[*websocket.Conn]people.Role{}
