@@ -128,6 +128,10 @@ func (r *rack) askBMC(m *fleet.Machine, step string) {
 		note.Problem = &fleet.PowerProblem{Kind: fleet.ProblemCertificate, Text: "the BMC's certificate has changed", Seen: string(people.HashSecret("m-1"))}
 	case "bmc-fails":
 		note.Step, note.Problem = fleet.PowerCheck, &fleet.PowerProblem{Text: "its BMC refuses the password"}
+	case "bmc-answers":
+		note.Reading.Protocol = "redfish"
+	case "bmc-dead":
+		note.Problem = &fleet.PowerProblem{Kind: fleet.ProblemUnreachable, Text: "the BMC does not respond"}
 	case "bmc-wrong-password":
 		note.Problem = &fleet.PowerProblem{Kind: fleet.ProblemPassword,
 			Text: `the BMC rejected the username or password: "Invalid username or password" (HTTP 401)`,

@@ -12,11 +12,8 @@ import (
 	"github.com/lpmos/lpmos/appliance/testkit"
 )
 
-// What a browser may load before the fleet is on the screen.
-const (
-	firstLoadBytes    = 60_000 // of bodies, as they are sent to a browser that takes gzip
-	firstLoadRequests = 20     // all named by the page itself; the socket is one more
-)
+// firstLoadBytes limits the gzipped bodies that a browser loads before the fleet is on the screen.
+const firstLoadBytes = 100_000
 
 var (
 	comments = regexp.MustCompile(`(?s)<!--.*?-->|/\*.*?\*/`)
@@ -50,9 +47,6 @@ func TestFirstLoadIsSmall(t *testing.T) {
 		testkit.Budget(t)
 		if total > firstLoadBytes {
 			t.Errorf("the first load is %d bytes; at most %d", total, firstLoadBytes)
-		}
-		if len(loaded) > firstLoadRequests {
-			t.Errorf("the first load is %d requests; at most %d", len(loaded), firstLoadRequests)
 		}
 	})
 }

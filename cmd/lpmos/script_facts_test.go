@@ -259,7 +259,15 @@ func (f *apiFacts) compareDashboard() {
 	f.ts.Check(f.ts.Exec("node", script, "snapshot.json"))
 	for _, m := range f.Machines {
 		needs := len(m.Problems) > 0
-		f.expect(fmt.Sprintf("%s %s %s %d %t %t %s", m.Name, m.State, m.BootMAC, m.Summary.DiskCount, needs, needs, m.Detail))
+		first := m.Detail
+		if needs { // the row names its worst problem first
+			labels := map[types.ProblemKind]string{types.ProblemStalled: "stalled: ", types.ProblemHeld: "on hold: "}
+			first = labels[m.Problems[0].Kind] + m.Problems[0].Text
+		}
+		f.expect(fmt.Sprintf("%s %s %s %d %t %t %s", m.Name, m.State, m.BootMAC, m.Summary.DiskCount, needs, needs, first))
+		for _, p := range m.Problems {
+			f.expect(p.Text)
+		}
 	}
 	f.expect(f.headlines()...)
 }

@@ -26,6 +26,11 @@ func BatchView(st *fleet.State, b *fleet.Batch) types.Batch {
 	}
 	v.Summary = b.Summary()
 	v.ApprovedFailures, _ = st.ApprovedFailures(b)
+	for i := range b.Items {
+		if isCancelledUntouched(st, b, i) {
+			v.Cancelled++
+		}
+	}
 	countFirstBoots(&v, b)
 	addRollState(&v, b)
 	return v
@@ -80,7 +85,21 @@ func batchItem(st *fleet.State, b *fleet.Batch, i int) types.BatchItem {
 		v.Reason = view.WithApproval(v.Reason, nil, st.Task(item.TaskID))
 	}
 	v.DisplayState = view.BatchItemState(&v, st)
+	if isCancelledUntouched(st, b, i) {
+		v.Cancelled, v.DisplayState = true, "cancelled"
+	}
 	return v
+}
+
+// isCancelledUntouched reports whether a machine's task was cancelled without writing a disk or leaving it shut down.
+func isCancelledUntouched(st *fleet.State, b *fleet.Batch, i int) bool {
+	if b.Steps[i] != fleet.StepCancelled {
+		return false
+	}
+	m, t := st.Machine(b.Items[i].MachineID), st.Task(b.Items[i].TaskID)
+	isShutDown := m != nil && m.Power.OwesStart()
+	hasStarted := t != nil && !t.StartedAt.IsZero()
+	return !isShutDown && !hasStarted
 }
 
 // shutDownText says what becomes of a machine that was shut down for a cancelled task.

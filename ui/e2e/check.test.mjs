@@ -64,7 +64,7 @@ test('a rack is checked, and a review follows the readings', async () => {
   await sees('.findings', '(accepted');
 
   await page.goto(`${node.url}#/?q=${encodeURIComponent('switch=leaf-7 memory>1G')}`);
-  await page.locator('.flags .critical').waitFor();
+  await page.locator('tr[data-key]').nth(3).waitFor();
   await page.check('th.c-pick input');
   await sees('#selection', '4 selected');
   await actOnSelection(page, 'check');

@@ -27,6 +27,37 @@ export async function startIncidents(roll) {
   return { ...node, batch };
 }
 
+/**
+ * In one batch, the user data of m-1 has failed, m-2 is dead, the BMC of m-3 is dead, m-4 is powered off, and m-5 is
+ * healthy. In a cancelled rollout, the user data of m-6 has failed, and m-7 and m-8 were never touched.
+ */
+export async function startFaults() {
+  const node = await startNode({ machines: 8, phase: 'discovered' });
+  const ids = (...numbers) => numbers.map((n) => `m-${n}`);
+  for (let i = 1; i <= 8; i++) await node.api(`machines/m-${i}`, { name: `web-${i}`, labels: { rack: 'r1', unit: `${i}` } }, 'PUT');
+  const install = async (machines, roll) => {
+    const settings = { image: 'debian-12', user_data: '#cloud-config\npackages: [nginx]\n' };
+    const review = await node.api('batches/plan', { machines, settings, roll });
+    const plans = review.machines.map(({ machine_id, hostname, plan_hash }) => ({ machine_id, hostname, plan_hash }));
+    return node.api('batches', { settings, plans, roll: review.roll, confirm: plans.length });
+  };
+  const batch = await install(ids(1, 2, 3, 4, 5));
+  await node.step('finish', ids(1));
+  await node.step('user-data-failed', ids(1));
+  await node.step('up', ids(2, 3, 4, 5));
+  await node.api('bmc-networks', { network: '127.0.0.0/24', user: 'root', password: 'secret' }, 'PUT');
+  for (const i of [2, 3, 4, 5]) await node.api(`machines/m-${i}/bmc`, { address: `127.0.0.${i}` }, 'PUT');
+  await node.step('bmc-answers', ids(2, 3, 5));
+  await node.step('unseen', ids(2));
+  await node.step('bmc-dead', ids(3));
+  await node.step('bmc-off', ids(4));
+
+  const rollout = await install(ids(6, 7, 8), { at_a_time: 1 });
+  for (const step of ['next-round', 'finish', 'user-data-failed']) await node.step(step, ids(6));
+  await node.api(`batches/${rollout.id}/cancel`, {});
+  return { ...node, batch, rollout };
+}
+
 /** Node n2 has an alarm, an API token has expired, and the new OS of m-1 has never reported. */
 export async function startSilent() {
   const node = await startNode({ machines: 1, phase: 'installing' });

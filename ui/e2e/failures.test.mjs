@@ -2,7 +2,8 @@
 import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
 import { launch } from './browser.mjs';
-import { startIncidents, startRestored, startSilent } from './failure_racks.mjs';
+import { startFaults, startIncidents, startRestored, startSilent } from './failure_racks.mjs';
+import { startNode } from './node.mjs';
 
 const browser = await launch();
 after(() => browser.close());
@@ -75,6 +76,67 @@ test('the Overview has another node’s alarm once, and leads to an expired toke
   await page.click('[data-do=accept-silence]');
   await page.click('[data-confirm=accept-silence]');
   await page.waitForSelector('.note.stall', { state: 'detached' });
+});
+
+test('signs follow the worst problem in every view, and rows name it first', async (t) => {
+  const node = await startFaults();
+  const page = await visit(t, node.url);
+  const machines = [['m-1', 'warning', /^user data failed/], ['m-2', 'failed', /^not /], ['m-3', 'warning', /^the BMC does not respond/], ['m-4', 'idle'], ['m-5', 'installed']];
+  for (const [id, sign, problem] of machines) {
+    const listRow = `tr[data-key="m/${id}"][data-phase=${sign}]`, batchRow = `.batch-rows tr:has([href="#/m/${id}"]):has([data-phase=${sign}])`;
+    const views = [['', `${listRow} .c-doing`, problem], [`b/${node.batch.id}`, `${batchRow} .batch-doing`, problem],
+      ['?view=racks', `.unit[data-key="m/${id}"][data-phase=${sign}]`], [`m/${id}`, `.machine .headline [data-phase=${sign}]`]];
+    for (const [at, selector, says] of views) {
+      await page.goto(`${node.url}#/${at}`);
+      assert.match(await page.innerText(selector), says ?? /^/, `${id} at #/${at}`);
+    }
+  }
+  await page.goto(`${node.url}#/overview`);
+  await page.waitForSelector(`[data-part=batches] [data-phase=failed] [href$="${node.batch.id}"]`);
+  await page.waitForSelector(`[data-part=batches] [data-phase=warning] [href$="${node.rollout.id}"]`);
+  assert.equal(await page.locator('.figures [data-phase=installed]').count(), 0);
+});
+
+test('a pool names the problem of a member first', async (t) => {
+  const node = await startNode({ machines: 1, phase: 'discovered' });
+  await node.api('pools/lab', { machines: ['m-1'], erase: 'clear' }, 'PUT');
+  await node.step('readings', ['m-1'], { readings: { memory: { grade: 'bad', reason: '3 uncorrectable ECC errors' } } });
+  const page = await visit(t, `${node.url}#/pools`);
+  await page.waitForSelector('#page tr:has([data-phase=failed]):has-text("ECC errors")');
+});
+
+test('a cancelled rollout keeps its failure, and its untouched machines are gray', async (t) => {
+  const node = await startFaults();
+  const { failed, cancelled, machines } = await node.api(`batches/${node.rollout.id}`);
+  assert.deepEqual([failed, cancelled, machines[1].state, machines[1].cancelled], [2, 2, 'failed', true]);
+  const page = await visit(t, `${node.url}#/b/${node.rollout.id}`);
+  await page.waitForSelector('tr[data-sign=warning]:has-text("web-6") [data-part=first_boot][data-status=failed]');
+  const untouched = await page.innerText('tr[data-sign=idle]:has-text("web-7")');
+  assert.match(untouched, /cancelled/);
+  assert.doesNotMatch(untouched, /failed/);
+  assert.deepEqual(await page.$$eval('.batch-shares i', (all) => all.map((el) => el.dataset.phase)), ['idle', 'warning']);
+});
+
+test('a dashboard that has lost its only node says so, and shows nothing as healthy', async (t) => {
+  const node = await startNode({ machines: 2, phase: 'installed' });
+  await node.changeMembers((members) => members.forEach((member) => { member.dashboard = ''; }));
+  const page = await visit(t, `${node.url}#/overview`);
+  const greens = () => page.$$eval('main *', (all) => all.filter((el) => {
+    const [red, green, blue] = getComputedStyle(el).color.match(/[\d.]+/g).map(Number);
+    return el.checkVisibility() && green > red + 30 && green > blue + 30;
+  }).length);
+  await page.waitForSelector('.calm:has-text("All clear")');
+  assert.ok(await greens() > 0);
+  await node.run('offline');
+  await page.waitForSelector('#banner:has-text("Lost connection to node n1")');
+  assert.doesNotMatch(await page.innerText('main'), /All clear|running/);
+  assert.equal(await greens(), 0);
+  await page.click('[data-place=fleet]');
+  await page.waitForSelector('tr[data-key]');
+  assert.equal(await greens(), 0);
+  await node.run('online');
+  await page.waitForSelector('#banner', { state: 'hidden' });
+  assert.ok(await greens() > 0);
 });
 
 test('an unregistered image is registered or deleted from its card', async (t) => {

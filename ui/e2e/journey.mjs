@@ -94,8 +94,8 @@ async function journey() {
   step('the machine has its grant and writes');
   await page.waitForFunction(() => window.bar.filter((v) => v > 20).length > 0);
   await picture('3-installing');
-  await page.waitForSelector(`${row}:is([data-phase=installed], [data-phase=failed])`);
-  demand(await page.$(`${row}[data-phase=installed]`), `the install failed: ${await page.textContent(`${row} .c-doing span`)}`);
+  await page.waitForSelector(`${row}:is([data-state=written], [data-state=installed], [data-state=failed])`);
+  demand(await page.$(`${row}:not([data-state=failed])`), `the install failed: ${await page.textContent(`${row} .c-doing span`)}`);
   const bar = await page.evaluate(() => window.bar);
   const distinct = [...new Set(bar)];
   step(`the bar moved through ${distinct.length} values to ${Math.max(...bar).toFixed(0)} %: ${distinct.slice(0, 12).map((v) => v.toFixed(0)).join(' ')}${distinct.length > 12 ? ' …' : ''}`);

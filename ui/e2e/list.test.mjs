@@ -82,7 +82,7 @@ test('racks place machines by their labels, for the pointer and the keyboard', a
   assert.ok(left.y === low.y && right.y === low.y && left.x + left.width <= right.x);
   await see(':text("More than one machine in unit 1.")');
   await see(':text("1 machine has no rack")');
-  await page.getByRole('option', { name: /^lab-23 ?, no unit, lost$/ }).waitFor();
+  await page.getByRole('option', { name: /^lab-23 ?, no unit, lost, needs attention$/ }).waitFor();
   await furnished.step('progress', ['m-7'], { percent: 55 });
   await see(`${unit(7)}[style*="55%"]`);
   await page.click(unit(8));

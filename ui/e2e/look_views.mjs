@@ -1,6 +1,6 @@
 // The views of which look.mjs takes pictures, and the nodes that they need.
 import { act } from './act.mjs';
-import { startIncidents, startRestored, startSilent } from './failure_racks.mjs';
+import { startFaults, startIncidents, startRestored, startSilent } from './failure_racks.mjs';
 import { edit, furnish } from './furnish.mjs';
 import { labViews } from './look_lab.mjs';
 import { startNode, unknown } from './node.mjs';
@@ -73,6 +73,7 @@ const pooled = once(async () => {
 });
 
 const incidents = once(startIncidents);
+const faults = once(startFaults);
 
 const rows = 'tr[data-key]';
 const page = (at, ready = '#page .card', node = busy) => ({ node, at, ready });
@@ -86,9 +87,14 @@ const menu = (base, button) => ({ ...base, each: async (p) => {
   await p.click(button);
   await p.waitForSelector(':popover-open');
 } });
-const batchPage = (start) => ({ ...page('#/', rows, start), then: async (p, node) => {
-  await p.goto(`${node.url}#/b/${node.batch.id}`);
+const batchPage = (start, which = 'batch') => ({ ...page('#/', rows, start), then: async (p, node) => {
+  await p.goto(`${node.url}#/b/${node[which].id}`);
   await p.waitForSelector('.phases');
+} });
+/** A view after its node has died. */
+const lost = (base) => ({ ...base, then: async (p, node) => {
+  await node.run('offline');
+  await p.waitForSelector('.node-lost #banner');
 } });
 const list = page('#/', rows);
 const network = page('#/network', '.subnets table');
@@ -138,6 +144,14 @@ export const views = {
   'failed-batch': batchPage(incidents),
   'failed-rollout': batchPage(() => startIncidents({ at_a_time: 2 })),
   ...Object.fromEntries(['reinstall', 'os', 'certificate', 'plan', 'boot'].map((name, i) => [`failed-${name}`, page(`#/m/m-${i + 1}`, '.notes .note', incidents)])),
+  'faults-list': page('#/', rows, faults),
+  'faults-racks': page('#/?view=racks', '[role=option]', faults),
+  'faults-overview': page('#/overview', '[data-kind=user_data]', faults),
+  'faults-batch': batchPage(faults),
+  'faults-cancelled': batchPage(faults, 'rollout'),
+  ...Object.fromEntries(['user-data', 'dead-server', 'dead-bmc'].map((name, i) => [`faults-${name}`, page(`#/m/m-${i + 1}`, '.notes .note', faults)])),
+  'lost-overview': lost(page('#/overview', '.calm', () => startNode({ machines: 6, phase: 'installed' }))),
+  'lost-list': lost(page('#/', rows, startFaults)),
   pools: page('#/pools', '#page table', pooled),
   images: page('#/images', '#catalog button'),
   'images-unregistered': { ...page('#/images', '.unregistered-images td', startRestored), each: (p) => p.locator('.unregistered-images').scrollIntoViewIfNeeded() },

@@ -48,7 +48,7 @@ async function works() {
   await page.goto(`${base}/#/`);
   const key = await page.getAttribute('tr[data-phase=discovered]', 'data-key') ?? '';
   await lpmos(`install ${key.slice(2)} --image uploaded --restart --confirm 1`);
-  await page.waitForSelector('tr[data-phase=installed]');
+  await page.waitForSelector('tr:is([data-state=written], [data-state=installed])');
   await page.goto(`${base}/#/console/${key.slice(2)}`);
   await page.getByText('Connected to the serial console').waitFor();
   await page.locator('.console').getByLabel('Show').selectOption('Agent log'); // a simulated machine's port is silent

@@ -1,5 +1,5 @@
 // Wires the page: the socket to the store, and the store to what is on the screen.
-// Dialogs and pages are fetched when first used.
+// Most dialogs and pages are fetched when first used.
 
 import { notePainted, pinOnInput, Socket, Store } from './client/feed.js';
 import { Header } from './shell/header.js';
@@ -52,6 +52,9 @@ export class App {
 
   /** Nothing can be decided, and not only for the moment that an election takes. */
   get cutOff() { return Boolean(this.store.cluster?.problem && !this.store.cluster.quorum); }
+
+  /** The connection to the node is down, and not only for the moment that a reconnect takes. */
+  get nodeLost() { return !this.socket.live && Boolean(this.store.cluster) && this.store.clock() - this.store.heard > 3000; }
 
   /** The node is disconnected, and lets this session use power, consoles and the rescue system. */
   get emergency() { return this.socket.live && Boolean(this.socket.who?.emergency); }
@@ -192,6 +195,12 @@ function welcome() {
   store.removeEventListener('frame', welcome);
   const ready = store.rows.size > 0 && store.images.size > 0;
   if (!location.hash && !ready) location.replace('#/overview');
+  (window.requestIdleCallback ?? setTimeout)(preload); // Safari has no idle callback
+}
+
+/** Loads what most visits need next: the machine page and the review. A failure is reported at first use. */
+function preload() {
+  for (const name of ['machine/machine', 'install/install']) import(`./${name}.js`).catch(() => null);
 }
 begin();
 // The link of lpmos login may be pasted into a tab that shows this node already.

@@ -166,6 +166,7 @@ type Batch struct {
 	Up               int              `json:"up"`
 	Erased           int              `json:"erased,omitempty"`
 	Failed           int              `json:"failed" doc:"Number of failed, cancelled or skipped machines"`
+	Cancelled        int              `json:"cancelled,omitempty" doc:"Number of machines that were cancelled before any disk was written. These are also counted in the failed field"`
 	Waiting          int              `json:"waiting" doc:"Number of machines waiting for approval or a network boot"`
 	FirstBy          string           `json:"first_by,omitempty" doc:"First approver, while a second approval is pending"`
 	Actions          []string         `json:"actions" doc:"Available actions: approve, reject and cancel, plus pause, resume and skip for a rollout"`
@@ -185,6 +186,8 @@ type BatchItem struct {
 	State     string `json:"state" enum:"waiting,running,written,up,erased,failed,left_out"`
 	Reason    string `json:"reason,omitempty"`
 	ShutDown  bool   `json:"shut_down,omitempty" doc:"Whether the machine is still down after being shut down for a task that was then cancelled"`
+
+	Cancelled bool `json:"cancelled,omitempty" doc:"Whether the task was cancelled or rejected before any disk was written, and has not left the machine shut down. The state field is then failed"`
 
 	Cause string `json:"cause,omitempty" doc:"Why the machine failed: the reason without warnings or commands"`
 

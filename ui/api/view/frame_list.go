@@ -72,23 +72,10 @@ type listMachine struct {
 	Pool       *types.PoolMember    `json:"pool,omitempty"`
 	types.Outdated
 
-	State    string        `json:"state,omitempty"`    // unless it is Phase
-	Detail   string        `json:"detail,omitempty"`   // unless it is PhaseText
-	BootMAC  string        `json:"boot_mac,omitempty"` // unless it is the first MAC
-	Problems []listProblem `json:"problems,omitempty"`
-}
-
-// listProblem has no text, because the row's detail includes it.
-type listProblem struct {
-	Kind types.ProblemKind `json:"kind"`
-	Rank int               `json:"rank"`
-}
-
-func problemsForList(problems []types.MachineProblem) (out []listProblem) {
-	for _, p := range problems {
-		out = append(out, listProblem{p.Kind, p.Rank})
-	}
-	return out
+	State    string                 `json:"state,omitempty"`    // unless it is Phase
+	Detail   string                 `json:"detail,omitempty"`   // unless it is PhaseText
+	BootMAC  string                 `json:"boot_mac,omitempty"` // unless it is the first MAC
+	Problems []types.MachineProblem `json:"problems,omitempty"`
 }
 
 type listSummary struct {
@@ -134,8 +121,8 @@ type listTask struct {
 		Hostname string `json:"hostname,omitempty"`
 	} `json:"network_config,omitzero"`
 
-	Detail   string        `json:"detail,omitempty"`
-	Problems []listProblem `json:"problems,omitempty"`
+	Detail   string                 `json:"detail,omitempty"`
+	Problems []types.MachineProblem `json:"problems,omitempty"`
 }
 
 type listApproval struct {
@@ -190,7 +177,7 @@ func MachineForList(m types.Machine) *listMachine {
 		Summary: listSummary{Vendor: s.Vendor, Product: s.Product, Firmware: s.Firmware, Cores: s.Cores, Threads: s.Threads, MemoryBytes: s.MemoryBytes},
 	}
 	out.Hardware, out.Unfinished, out.Pool = m.Hardware, m.Unfinished, m.Pool
-	out.Problems = problemsForList(m.Problems)
+	out.Problems = m.Problems
 	out.Outdated = m.Outdated
 	out.Encrypted = m.Encrypted
 	out.Booted = m.Booted
@@ -236,7 +223,7 @@ func TaskForList(t types.Task) *listTask {
 	out := &listTask{
 		ID: t.ID, MachineID: t.MachineID, BatchID: t.BatchID, TargetMAC: t.TargetMAC, RegionID: t.RegionID, Image: t.Image, Erase: t.Erase,
 		Status: t.Status, Phase: t.Phase, PhaseText: t.PhaseText, Actions: append([]string{}, t.Actions...),
-		Progress: ProgressForList(t.Progress), Stall: t.Stall, Detail: t.Detail, Problems: problemsForList(t.Problems),
+		Progress: ProgressForList(t.Progress), Stall: t.Stall, Detail: t.Detail, Problems: t.Problems,
 		CreatedAt: toSecond(t.CreatedAt), UpdatedAt: t.UpdatedAt.Truncate(time.Millisecond),
 	}
 	out.Network.Hostname = t.NetworkConfig.Hostname

@@ -3,6 +3,7 @@
 
 import { api, Refused } from '../client/api.js';
 import { cancelQuestion, machines, run, someOf } from './actions.js';
+import { signOf } from '../lib/condition.js';
 import { ask, errorNote } from '../lib/dialogs.js';
 import { follow } from '../client/follow.js';
 import { h, keep, state, table } from '../lib/html.js';
@@ -15,29 +16,31 @@ import { timeCard } from './time.js';
 import { downloads } from '../install/sources.js';
 import { styles } from '../lib/styles.js';
 import { plural, stamp } from '../lib/text.js';
+import { groupBy } from '../list/lines.js';
 import { consoleLink } from '../machine/timeline.js';
 
 /** @import { App } from '../main.js' */
+/** @import { Row } from '../list/row.js' */
 /** @import * as API from '../types.js' */
 
 await styles('batch/page.css');
 
-/** The sign and the word of each state, in the order of the table. @type {Record<string, [string, string]>} */
+/** The sign and the word of each state. @type {Record<string, [string, string]>} */
 const looks = {
   failed: ['failed', 'failed'], left_out: ['discovered', 'skipped'], waiting: ['waiting', 'waiting'], queued: ['queued', 'queued'],
   running: ['installing', 'running'], written: ['installing', 'written'], up: ['installed', 'up'], erased: ['erased', 'erased'],
+  cancelled: ['idle', 'cancelled'],
 };
+
+/** The order of the summary bar, which fills from the left. */
+const signOrder = ['erased', 'installed', 'erasing', 'installing', 'queued', 'idle', 'discovered', 'waiting', 'warning', 'failed'];
 
 /** It has been silent since its fast boot, and somebody has to look at it. @param {API.BatchItem} item */
 const isSilent = (item) => Boolean(item.reason) && item.reason === item.fast_boot_text;
 
-/** The key of looks under which an item is counted. @param {API.BatchItem} item */
-const tally = (item) => (item.display_state === 'queued' ? 'queued' : item.state);
-
-/** Machines that need no attention keep their places. @param {API.BatchItem} item @param {{problems?: unknown[]}|null} row */
-function rank(item, row) {
-  const needsAttention = isSilent(item) || tally(item) === 'waiting' || Boolean(row?.problems?.length);
-  return [item.state === 'failed', item.state === 'left_out', needsAttention, true].indexOf(true);
+/** Machines that need no attention keep their places. @param {{item: API.BatchItem, sign: string}} line */
+function rank({ item, sign }) {
+  return [sign === 'failed', item.state === 'left_out', sign === 'warning', sign === 'waiting', true].indexOf(true);
 }
 
 export class Page {
@@ -96,17 +99,19 @@ export class Page {
   paint(tick) {
     const { batch: b, app: { store } } = this;
     if (!b || !tick) return;
-    const items = this.items.toSorted((x, y) => rank(x, this.row(x)) - rank(y, this.row(y)));
+    const lines = this.items.map((item) => ({ item, ...lookOf(item, this.row(item), store.find(item.machine_id)) })).sort((x, y) => rank(x) - rank(y));
+    const items = lines.map(({ item }) => item);
     this.summary.hidden = this.list.hidden = this.more.hidden = false;
     keep(this.says, b.finished_at, () => [`Started by ${b.by} at ${stamp(b.created_at, store.now())}`, b.finished_at && `, finished at ${stamp(b.finished_at, store.now())}`, '. ']);
-    const counts = Object.keys(looks).map((name) => ({ name, count: items.filter((item) => tally(item) === name).length })).filter(({ count }) => count);
+    const counts = [...groupBy(lines, ({ sign, word }) => `${sign} ${word}`).values()].map((same) => ({ sign: same[0].sign, word: same[0].word, count: same.length }))
+      .sort((x, y) => signOrder.indexOf(x.sign) - signOrder.indexOf(y.sign));
     const why = this.app.why('holder'), stopActions = b.roll?.cause === 'user_data_failed' ? ['cancel'] : ['skip'];
     const approved = items.filter((item) => item.state === 'failed' && this.row(item)?.task?.status === 'approved');
     keep(this.approved, [approved, why], () => approved.length > 0 && approvedNote(this.app, approved, why));
     this.approved.hidden = approved.length === 0;
     keep(this.about, [b.summary, b.roll, counts, why], () => [
       b.roll?.failure ? rollAdvice(b.roll, this.menuButtons(stopActions)) : h('h2', null, b.summary, b.roll?.paused && '; paused'), shares(counts),
-      b.roll?.failure && h('p.batch-legend', null, counts.toReversed().map(({ name, count }) => state(looks[name][0], `${count} ${looks[name][1]}`)))]);
+      b.roll?.failure && h('p.batch-legend', null, counts.map(({ sign, word, count }) => state(sign, `${count} ${word}`)))]);
     keep(this.time, [b.time_spent], () => b.time_spent && timeCard(b.time_spent, items));
     this.paintMain();
     const line = downloads(items.map((item) => this.row(item)));
@@ -117,16 +122,16 @@ export class Page {
       this.cells = items.map(() => [h('span'), h('div.phases'), h('div.batch-doing')]);
       return table(['Machine', 'State', phaseHeads(phases), 'Details'], items.map((item, i) => [nameCell(item), ...this.cells[i]]));
     });
-    items.forEach((item, i) => {
-      const row = this.row(item), [sign, bar, doing] = this.cells[i];
-      const [phase, word] = lookOf(item, row?.phase);
+    lines.forEach(({ item, sign, word }, i) => {
+      const row = this.row(item), [status, bar, doing] = this.cells[i];
       const percent = row?.working ? Math.round(row.percent) : null;
       const cause = item.cause || item.reason, isInNote = item.machine_id === b.roll?.machine_id && cause && b.roll.failure?.endsWith(cause);
-      const says = row?.stall?.text || (isInNote ? 'stopped the rollout' : cause) || withFastBoot(row?.says, item);
-      keep(sign, word, () => state(phase, word));
-      sign.closest('tr')?.classList.toggle('has-failed', item.state === 'failed');
-      keep(bar, [item.state, item.phase, item.reason, item.took_ms, percent], () => phaseBar(phases, item, percent));
-      keep(doing, [says], () => [says, ' ', row?.stall && consoleLink(this.app, row.machine)]);
+      const outcome = isInNote ? 'stopped the rollout' : cause || (row?.problems.length && !row.working ? item.fast_boot_text : withFastBoot(row?.says, item));
+      const says = store.find(item.machine_id)?.withWorstProblem(outcome ?? '', isInNote ? cause : '') ?? outcome;
+      keep(status, [sign, word], () => state(sign, word));
+      status.closest('tr')?.setAttribute('data-sign', sign);
+      keep(bar, [item.state, item.phase, item.reason, item.cancelled, item.took_ms, percent], () => phaseBar(phases, item, percent));
+      keep(doing, [says, word], () => [says !== word && says, ' ', row?.stall && consoleLink(this.app, row.machine)]);
     });
   }
 
@@ -182,10 +187,10 @@ function approvedNote(app, items, why) {
     h('button.small', { type: 'button', disabled: Boolean(why), title: why, onclick }, `Cancel ${plural(items.length, 'task', 'tasks')}…`)];
 }
 
-/** The machines by state, as one bar that fills from the left. The heading says the same in words. @param {{name: string, count: number}[]} counts */
+/** The machines by sign, as one bar. The rows say the same in words. @param {{sign: string, word: string, count: number}[]} counts */
 function shares(counts) {
-  return h('div.batch-shares', { aria: { hidden: 'true' } }, counts.toReversed().map(({ name, count }) => {
-    const share = h('i', { title: `${count} ${looks[name][1]}`, data: { phase: looks[name][0] } });
+  return h('div.batch-shares', { aria: { hidden: 'true' } }, counts.map(({ sign, word, count }) => {
+    const share = h('i', { title: `${count} ${word}`, data: { phase: sign } });
     share.style.flexGrow = String(count);
     return share;
   }));
@@ -204,9 +209,16 @@ function nameCell({ machine_id, name, hostname }) {
 /** Pause and Resume are never hidden in the menu. @param {import('../lib/menu.js').Item} step @param {number} i */
 const isButton = (step, i) => i === 0 || step.act === 'pause' || step.act === 'resume';
 
-/** The sign and the word for an item. @param {API.BatchItem} item @param {string} [livePhase] from the socket */
-function lookOf(item, livePhase) {
-  if (item.state === 'running' && livePhase) return [livePhase, livePhase];
-  const word = isSilent(item) ? 'waiting' : item.display_state ?? item.state;
-  return looks[word] ?? [looks[item.state][0], word];
+/**
+ * The word is the item's state in the batch. The sign comes from the machine's worst problem, if it has one.
+ * @param {API.BatchItem} item @param {Row|null} own the machine, while it has this task @param {Row|null} machine
+ */
+function lookOf(item, own, machine) {
+  const name = isSilent(item) ? 'waiting' : item.display_state ?? item.state;
+  const [sign, word] = item.state === 'running' && own ? [own.phase, own.phase] : looks[name] ?? [looks[item.state][0], name];
+  const isRunning = own !== null && signOf(own) === 'installed';
+  const isUpInDoubt = sign === 'installed' && !isRunning;
+  const shownWord = isUpInDoubt ? 'installed' : word;
+  if (machine?.problems.length) return { sign: signOf(machine), word: shownWord };
+  return { sign: item.no_report || isUpInDoubt ? 'idle' : sign, word: shownWord };
 }

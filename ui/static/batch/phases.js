@@ -23,10 +23,11 @@ export const phaseHeads = (phases) => h('div.phases', null, phases.map(({ id, la
 export function phaseBar(phases, item, percent) {
   const current = currentPhase(phases, item, percent);
   // A written machine has a reason once no report of its first boot is expected.
-  const isIdle = item.state === 'waiting' || (item.state === 'written' && Boolean(item.reason));
+  const isIdle = item.cancelled || item.state === 'waiting' || (item.state === 'written' && Boolean(item.reason));
   return phases.map(({ id, label, parts }, i) => {
     let status = i < current ? 'done' : 'pending';
     if (i === current && !isIdle) status = item.state === 'failed' ? 'failed' : 'running';
+    if (id === 'first_boot' && item.first_boot_result === 'failed') status = 'failed';
     const data = { part: id, status };
     if (status === 'running' && percent !== null) {
       const el = h('span', { data, role: 'progressbar', aria: { valuenow: percent, label: `${item.name}: ${label}` } }, `${percent} %`);

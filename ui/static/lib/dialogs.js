@@ -155,12 +155,14 @@ function keyCaps(keys) {
 /** The keys, and what the signs mean. */
 export function help() {
   if (document.querySelector('dialog[open]')) return;
+  const signs = [...phases.map((p) => [p, phaseWord(p), helpText.phaseMeans[p]]),
+    ['failed', 'any state', 'has a critical problem'], ['warning', 'any state', 'has a warning'], ['idle', 'any state', 'no problem, but not known to be running']];
   const dialog = show({
     title: 'Shortcuts and states', cancel: 'Close',
     body: [
       h('div.two', { tabIndex: 0, role: 'group', aria: { label: 'Shortcuts and states' } },
         h('table.plain', null, h('caption.vh', null, 'Shortcuts'), h('tbody', null, helpText.keys.map(([k, what]) => h('tr', null, h('td', null, keyCaps(k)), h('td', null, what))))),
-        h('table.plain', null, h('caption.vh', null, 'States'), h('tbody', null, phases.map((p) => h('tr', null, h('td', null, state(p, phaseWord(p))), h('td', null, helpText.phaseMeans[p])))))),
+        h('table.plain', null, h('caption.vh', null, 'States'), h('tbody', null, signs.map(([sign, word, means]) => h('tr', null, h('td', null, state(sign, word)), h('td', null, means)))))),
       h('p.soft', null, helpText.filterHelp, ' ', manual('command-line#filters')),
     ],
   });

@@ -26,8 +26,9 @@ export const text = {
     emergency: 'Emergency access: you can use power, consoles and the rescue system for machines at this site. '
       + 'Installs and erases need quorum.',
   },
-  /** @param {string} name */
-  elsewhere: (name) => `Lost connection to node ${name}. Continue on another node:`,
+  /** @param {string} name @param {string} at */
+  nodeLost: (name, at) => `Lost connection to node ${name}. This page shows data from ${at}, and the current state is unknown.`,
+  elsewhere: 'Continue on another node:',
   cluster: {
     role: { leader: 'leader', voter: 'voter', standby: 'standby' },
     roleMeans: {

@@ -1,6 +1,7 @@
 // The open batches, one line each above the list. The Overview has the finished ones.
 
 import { $, setAttrs, setText } from './columns.js';
+import { batchSign, signsByBatch } from '../lib/condition.js';
 import { h } from '../lib/html.js';
 import { styles } from '../lib/styles.js';
 import { batchText, plural, secondBar, stamp, when } from '../lib/text.js';
@@ -33,10 +34,13 @@ export class BatchLines {
     this.#stale = false;
     const { batches } = this.app.store;
     if (!held) this.#arrange([...batches.values()].filter((b) => b.state !== 'done'));
-    if (tick && this.#lines.size) this.written = disksWritten(this.app.store.rows);
+    if (tick && this.#lines.size) {
+      this.written = disksWritten(this.app.store.rows);
+      this.signs = signsByBatch(this.app.store.rows.values());
+    }
     for (const [id, { update }] of this.#lines) {
       const batch = batches.get(id);
-      if (batch) update(batch, this.written?.get(id) ?? 0);
+      if (batch) update(batch, this.written?.get(id) ?? 0, this.signs?.get(id) ?? []);
     }
   }
 
@@ -73,11 +77,9 @@ function line(app, id) {
   const track = h('div.track', { role: 'progressbar', aria: { label: 'Batch progress' } }, fill);
   const review = h('button.small', { type: 'button', onclick: () => app.dialog('batch/review', (m) => m.open(app, { batch: id })) }, 'Review…');
   const li = h('li', { data: { batch: id } }, h('i.sign', { aria: { hidden: 'true' } }), link, track, about, review);
-  /** @param {API.Batch} b @param {number} written */
-  const update = (b, written) => {
-    const [running, done] = b.erase ? ['erasing', 'erased'] : ['installing', 'installed'];
-    const phase = b.state === 'waiting' ? 'waiting' : b.state === 'running' ? running : b.failed ? 'failed' : done;
-    setAttrs(li, { 'data-state': b.state, 'data-phase': phase });
+  /** @param {API.Batch} b @param {number} written @param {string[]} signs */
+  const update = (b, written, signs) => {
+    setAttrs(li, { 'data-state': b.state, 'data-phase': batchSign(b, signs) });
     setText(link, `${b.title} · ${batchText(b)}`);
     setText(about, `${b.erase ? `erase, ${b.erase}` : b.image} · ${b.by} · ${stamp(b.created_at, app.store.now())}`);
     const share = Math.min(1, Math.max(written, b.up, b.erased ?? 0) / Math.max(1, b.total - b.failed));

@@ -148,9 +148,9 @@ function nameCell(td) {
   };
 }
 
-/** Says whether a machine is in bad health, is off, is protected, is out of service or has a note. @param {Row} row */
+/** Says whether a machine is off, is protected, is out of service or has a note. @param {Row} row */
 function flagsOf({ machine: m }) {
-  return { critical: m?.power?.critical ? 'BMC reports critical health' : m?.health === 'bad' && 'Failing disk, memory or link', off: m?.power?.state === 'off' && 'Powered off', locked: m?.protected && 'Protected', out: m?.out_of_service && `Out of service: ${m.out_of_service}`, noted: m?.note && `Note: ${m.note}` };
+  return { off: m?.power?.state === 'off' && 'Powered off', locked: m?.protected && 'Protected', out: m?.out_of_service && `Out of service: ${m.out_of_service}`, noted: m?.note && `Note: ${m.note}` };
 }
 
 /** @param {HTMLElement} el @param {Row} row */
@@ -163,8 +163,7 @@ export function showFlags(el, row) {
 function statusCell(td) {
   const track = add(td, 'div', { class: 'track', role: 'progressbar', 'aria-label': 'Progress' });
   const fill = add(track, 'i');
-  const stalled = add(td, 'b', { class: 'stalled' });
-  add(stalled, 'i', { 'aria-hidden': 'true' }).after(text.stalled);
+  const stalled = td.appendChild(h('b.stalled', null, text.stalled));
   const status = add(td, 'span'), aside = add(td, 'small');
   return (row, { now }) => {
     const { bar, stall } = row;
@@ -174,7 +173,7 @@ function statusCell(td) {
       fill.style.transform = `scaleX(${(bar / 100).toFixed(4)})`;
       setAttrs(track, { 'aria-valuenow': String(Math.round(bar)) });
     }
-    stalled.toggleAttribute('hidden', !stall);
+    stalled.toggleAttribute('hidden', row.problems[0]?.kind !== 'stalled');
     setText(setAttrs(status, { title: stall?.hint ?? (row.working ? '' : says) }), says);
     setText(aside, row.group === 'needs' ? '' : rate(row.speed));
   };

@@ -2,6 +2,7 @@
 // to its row by key, so the focus travels with a machine when the order changes.
 
 import { $, add, setAttrs, setText } from './columns.js';
+import { signOf } from '../lib/condition.js';
 import { h } from '../lib/html.js';
 import { layout } from './layout.js';
 import { Row } from './row.js';
@@ -51,7 +52,7 @@ class Line {
   /** @param {Row} row @param {Context} context */
   patch(row, context) {
     this.version = row.version;
-    setAttrs(this.tr, { 'data-key': row.key, 'data-phase': row.phase, 'data-state': row.state });
+    setAttrs(this.tr, { 'data-key': row.key, 'data-phase': signOf(row), 'data-state': row.state });
     this.updates.forEach((update, i) => { if (this.columns[i].live || this.revision !== row.revision) update(row, context); });
     this.revision = row.revision;
   }

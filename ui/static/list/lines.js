@@ -92,9 +92,9 @@ function defaultOrder(row) {
   return row.unseen ? '2' : '3';
 }
 
-/** @param {Iterable<Row>} rows @param {(row: Row) => string} keyOf */
+/** @template T @param {Iterable<T>} rows @param {(row: T) => string} keyOf */
 export function groupBy(rows, keyOf) {
-  /** @type {Map<string, Row[]>} */
+  /** @type {Map<string, T[]>} */
   const out = new Map();
   for (const row of rows) {
     const key = keyOf(row), members = out.get(key);

@@ -11,6 +11,7 @@ const groupOf = {
   discovered: 'fresh', expected: 'expected', waiting: 'working', failed: 'working', lost: 'working',
   queued: 'working', erasing: 'working', installing: 'working', installed: 'rest', erased: 'erased',
 };
+const restingPhases = ['discovered', 'installed', 'erased'];
 /** The row's button is the first of these that the node allows. */
 const primary = ['release', 'resolve', 'settle', 'approve', 'retry', 'scan', 'install'];
 
@@ -49,8 +50,21 @@ export class Row {
 
   /** @returns {string} */
   get says() { return this.question || (this.machine ?? this.task)?.phase_text || ''; }
-  /** The same with every problem. @returns {string} */
-  get detail() { return (this.machine ?? this.task)?.detail || this.says; }
+  /** Every problem, worst first, and then what else the machine is doing. @returns {string} */
+  get detail() {
+    const { problems, says, machine } = this;
+    if (problems.length === 0) return (machine ?? this.task)?.detail || says;
+    // "Booted as web-1" and "ready to install" would only distract from the problem.
+    const isRoutine = restingPhases.includes(this.phase) && !this.unseen && !this.question;
+    const texts = problems.map((problem) => {
+      if (problem.kind === 'stalled') return `stalled: ${problem.text}`;
+      const isInPhaseText = problem.kind === this.phase || (!isRoutine && says.includes(problem.text));
+      return isInPhaseText ? says : problem.text;
+    });
+    if (!isRoutine) texts.push(says);
+    if (machine?.out_of_service) texts.push(`out of service: ${machine.out_of_service}`);
+    return texts.reduce((all, next) => (all.includes(next) ? all : `${all}; ${next}`));
+  }
   /** Why it needs attention, worst first. @returns {{kind: string, severity: string, rank: number, text: string}[]} */
   get problems() { return (this.machine ?? this.task)?.problems ?? []; }
   /** @returns {string} */
@@ -129,6 +143,14 @@ export class Row {
       detail = detail.replace(this.says, `not seen for ${span(now - when(this.machine?.unseen_since))}`);
     }
     return this.withApproval(detail, now);
+  }
+
+  /** Puts the worst problem before a text, unless it has been said. @param {string} says @param {string} [saidAbove] */
+  withWorstProblem(says, saidAbove = '') {
+    const [worst] = this.problems;
+    const problem = worst?.kind === this.phase ? this.says : worst?.text;
+    if (!problem || says.includes(problem) || saidAbove.includes(problem)) return says;
+    return problem.includes(says) ? problem : `${problem}; ${says}`;
   }
 
   /** @param {string} says @param {number} now */

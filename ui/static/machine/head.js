@@ -1,6 +1,7 @@
 // The top of a machine's page: its name and state, and the facts that people come for.
 
 import { reportedContents } from '../review/contents.js';
+import { signOf } from '../lib/condition.js';
 import { h, state } from '../lib/html.js';
 import { command, quote } from '../lib/command.js';
 import { addressText } from './hardware.js';
@@ -13,15 +14,14 @@ const switchedBy = { redfish: 'BMC (Redfish)', ipmi: 'BMC (IPMI)', bmc: 'BMC', w
 
 /** @param {import('../list/row.js').Row} row @param {number} now */
 export function headline(row, now) {
-  let sign = state(row.state === 'degraded' ? 'failed' : row.phase, row.state);
-  if (row.state === 'not seen') sign = state('lost', row.status(now));
-  return [h('span', null, row.name), sign, row.machine?.protected && h('span.badge.good', { title: 'Installs and erases are blocked.' }, 'protected')];
+  const sign = state(signOf(row), row.state === 'not seen' ? row.status(now) : row.state);
+  return [h('span', null, row.name), sign, row.machine?.protected && h('span.badge', { title: 'Installs and erases are blocked.' }, 'protected')];
 }
 
 /** One sentence under the name, unless a note says it. @param {API.MachinePage} page @param {number} now @returns {string} */
 export function situation({ row, task, full }, now) {
   const up = row.phase === 'installed' && task?.came_up;
-  if (up) return row.unseen ? '' : `Booted from the local disk at ${stamp(up.at, now)}${up.hostname ? ` as ${up.hostname}` : ''}.`;
+  if (up) return row.unseen || row.problems.length > 0 ? '' : `Booted from the local disk at ${stamp(up.at, now)}${up.hostname ? ` as ${up.hostname}` : ''}.`;
   if (task?.plan && task.status === 'pending_approval' && !row.question) return '';
   if (row.stall && row.state === 'discovered') return ''; // it is not ready to install
   return isInNotes(row, task, full) ? '' : row.says;

@@ -8,6 +8,7 @@ import { AuditList } from '../audit/list.js';
 import { erasedDisks } from '../review/contents.js';
 import { CertificateCard } from '../erase/certificates.js';
 import { EraseProgress } from '../erase/progress.js';
+import { signOf } from '../lib/condition.js';
 import { h, keep } from '../lib/html.js';
 import { drawLayout } from '../review/layout.js';
 import { card, empty, pageHead, tabs } from '../lib/page.js';
@@ -136,10 +137,10 @@ export class Page {
     this.actions.paint();
     if (!row) return this.paintMissing();
     const now = store.now(), says = situation(this, now);
-    this.show('headline', [row.name, row.phase, row.state, row.unseen && row.status(now), row.machine?.protected], () => headline(row, now));
+    this.show('headline', [row.name, signOf(row), row.state, row.unseen && row.status(now), row.machine?.protected], () => headline(row, now));
     this.show('says', says, () => says);
     this.show('strip', [row.ip, row.mac, row.machine?.power, m && [m.login, m.rescue, m.installed, m.erased, m.unfinished, m.every_boot, m.summary, m.assigned], t?.came_up, t?.image], () => strip(this, now));
-    this.show('notes', [row.stall, m?.first_boot_text, row.phase, row.machine?.power, row.machine?.approved_install, row.actions, t?.problem && row.says, row.machine?.pool, row.machine?.drift, this.problem, this.bmc, this.app.why(),
+    this.show('notes', [row.problems, row.stall, m?.first_boot_text, row.phase, row.machine?.power, row.machine?.approved_install, row.actions, t?.problem && row.says, row.machine?.pool, row.machine?.drift, this.problem, this.bmc, this.app.why(),
       m && [m.unfinished, m.silent, m.next_boot, m.every_boot, m.not_booted, m.held, m.troubles, m.out_of_service, m.unseen_since, m.checkup?.result, m.checkup?.cells.findings, m.storage,
         m.fast_boot_text, m.hung_model, m.old_image, m.missing_disks],
       t && [t.error, t.held, t.review, t.first_word, t.second, t.problem, t.status, t.plan_hash]], () => notes(this, now));
@@ -172,7 +173,7 @@ export class Page {
     const planned = (dies || t?.status === 'installing') && t.storage_layout;
     const batch = this.app.store.batches.get(t?.batch_id);
     const moments = (m ?? this.activity)?.timeline ?? [];
-    this.show('task', [t?.id, t?.status, t?.updated_at, sources(t?.progress?.details), m?.installed, batch?.total, t?.phase, row.phase], () => taskCard(this, batch, now));
+    this.show('task', [t?.id, t?.status, t?.updated_at, sources(t?.progress?.details), m?.installed, batch?.total, t?.phase, signOf(row)], () => taskCard(this, batch, now));
     this.show('record', m && [m.labels, m.note, m.disk, m.preset, furtherFields.map(({ key }) => m[key]), m.ids, m.last_boot, m.pairing_code, m.first_seen, why], () => m && detailsCard(this, now));
     const isAdmin = this.app.socket.who?.role === 'admin';
     this.show('encryption', m && [m.encrypted, m.recovery_keys, m.verdict?.no_key, m.installed?.task_id, isAdmin], () => m && encryptionCard(m, isAdmin));

@@ -38,7 +38,18 @@ const nextStep = (page, advice) => h('p', null, h('b', null, `${text.whatToDo}: 
 /** @param {API.MachinePage} page @param {number} now */
 export function notes(page, now) {
   const why = page.app.emergency ? '' : page.app.whyNotUse(page.row.machine); // each action then says why not
-  return [page.problem && h('p.note.bad', null, page.problem), faults(page, now), poolNote(page, now), taskNotes(page, now), machineNotes(page, now), why && h('p.soft', null, why)];
+  return [page.problem && h('p.note.bad', null, page.problem), otherProblems(page), faults(page, now), poolNote(page, now), taskNotes(page, now), machineNotes(page, now), why && h('p.soft', null, why)];
+}
+
+/** The kinds of problem that the heading or a more detailed note describes. */
+const describedKinds = ['failed', 'lost', 'waiting', 'held', 'conflict', 'degraded', 'bad', 'user_data', 'unreported', 'bmc', 'revoked', 'no_key', 'stalled', 'unsettled'];
+
+/** Every other problem gets a plain note. @param {API.MachinePage} page */
+function otherProblems(page) {
+  const { row } = page, isOff = row.machine?.power?.state === 'off';
+  const isDescribed = (/** @type {string} */ kind) => (kind === 'unreachable' ? row.unseen && !isOff : describedKinds.includes(kind));
+  return row.problems.filter(({ kind }) => !isDescribed(kind)).map(({ kind, severity, text: says }) =>
+    h(severity === 'critical' ? 'p.note.bad' : 'p.note', { data: { kind } }, `${sentence(says)}.`, isOff && buttons(page, ['power_on', 'power_off'])));
 }
 
 /** @param {API.MachinePage} page @param {number} now */

@@ -3,6 +3,7 @@
 import { furtherFields } from '../client/record_fields.js';
 import { labelFilter } from '../list/columns.js';
 import { erasedDisks } from '../review/contents.js';
+import { signOf } from '../lib/condition.js';
 import { h, state } from '../lib/html.js';
 import { byPurpose, purposeOf } from '../review/layout.js';
 import { manual } from '../lib/manual.js';
@@ -31,7 +32,7 @@ export function detailsCard({ full, actions }, now) {
 }
 
 /** @param {API.MachinePage} page @param {API.Batch|undefined} batch @param {number} now */
-export function taskCard({ task: t, full: m }, batch, now) {
+export function taskCard({ row, task: t, full: m }, batch, now) {
   if (!t && m?.installed) return card({ title: 'Installed' }, facts([['Image', m.installed.image], ['Since', stamp(m.installed.at, now)]]));
   if (!t) {
     return h('section.card', null, empty('No task yet',
@@ -41,7 +42,7 @@ export function taskCard({ task: t, full: m }, batch, now) {
   const took = when(t.finished_at) - when(t.started_at);
   const approvers = approval && [approval.first, approval.by || 'operator'].filter(Boolean).join(' and ');
   const times = [['created', t.created_at], ['started', t.started_at], ['finished', t.finished_at]].filter(([, at]) => when(at)).map(([what, at]) => `${what} ${stamp(at, now)}`);
-  return card({ title: t.erase ? 'Erase task' : 'Install task', actions: taskState(t) }, facts([
+  return card({ title: t.erase ? 'Erase task' : 'Install task', actions: taskState(t, signOf(row) === 'installed') }, facts([
     ['Image', t.image], ...diskFacts(t), ['Sources', sources(t.progress?.details)],
     ['Batch', batch && h('a', { href: `#/b/${batch.id}` }, plural(batch.total, 'machine', 'machines'))],
     ['Hostname', firstBoot.hostname], ['SSH keys', firstBoot.ssh_keys?.length && plural(firstBoot.ssh_keys.length, 'key', 'keys')],
@@ -51,9 +52,10 @@ export function taskCard({ task: t, full: m }, batch, now) {
   ]));
 }
 
-/** A task stays approved when its machine fails to start. @param {API.Task} t */
-function taskState({ phase, status }) {
-  return state(phase, phase === 'failed' && status !== 'interrupted' ? 'failed' : status.replaceAll('_', ' '));
+/** A task stays approved when its machine fails to start. @param {API.Task} t @param {boolean} isHealthy its OS is known to be healthy */
+function taskState({ phase, status }, isHealthy = false) {
+  const sign = phase === 'installed' && !isHealthy ? 'idle' : phase;
+  return state(sign, phase === 'failed' && status !== 'interrupted' ? 'failed' : status.replaceAll('_', ' '));
 }
 
 /** What a task does to each disk. @param {API.Task} t @returns {[string, any][]} */

@@ -1,5 +1,6 @@
 // How many machines there are of each kind, each with the filter that lists them. No DOM.
 
+import { signOf } from '../lib/condition.js';
 import { phaseWord } from '../lib/text.js';
 import { phases } from '../list/row.js';
 
@@ -17,25 +18,31 @@ const mostImages = 4;
 /** Colours for things that have no state, and so no colour of their own. */
 const imageTones = ['installing', 'erased', 'queued', 'waiting'];
 
+/** The order of the bar of all machines, with problems last. */
+const signOrder = [...phases.filter((p) => p !== 'waiting' && p !== 'failed'), 'idle', 'waiting', 'warning', 'failed'];
+
 /** @param {Iterable<Row>} rows */
 export function count(rows) {
-  const phase = new Counter(), image = new Counter(), power = new Counter(), health = new Counter();
+  const phase = new Counter(), sign = new Counter(), image = new Counter(), power = new Counter(), health = new Counter();
   let total = 0, degraded = 0, unexpected = 0;
   for (const row of rows) {
     total++;
     phase.add(row.phase);
+    sign.add(signOf(row));
     image.add(row.image);
     power.add(row.machine?.power?.state || 'unknown');
     health.add(row.machine?.health ?? 'unknown');
     if (row.degraded) degraded++;
     if (row.machine?.verdict?.obstacles?.includes('unexpected')) unexpected++;
   }
+  const isPartlyUnhealthy = (/** @type {string} */ p) => p === 'installed' && sign.of(p) < phase.of(p);
   return {
     total, degraded, unexpected,
-    states: phases.map((p) => ({ label: phaseWord(p), count: phase.of(p), filter: `state:${phaseWord(p)}`, tone: p })).filter((s) => s.count > 0),
+    states: phases.map((p) => ({ label: phaseWord(p), count: phase.of(p), filter: `state:${phaseWord(p)}`, tone: isPartlyUnhealthy(p) ? 'idle' : p })).filter((s) => s.count > 0),
+    signs: signOrder.map((tone) => ({ label: tone, count: sign.of(tone), tone })),
     images: imageShares(image),
     power: [
-      { label: 'On', count: power.of('on'), filter: 'power:on', tone: 'installed' },
+      { label: 'On', count: power.of('on'), filter: 'power:on', tone: 'installing' },
       { label: 'Off', count: power.of('off'), filter: 'power:off', tone: 'discovered' },
       { label: 'Unknown', count: power.of('unknown'), filter: 'power:unknown', tone: '' }],
     health: [

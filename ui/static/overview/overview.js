@@ -1,5 +1,6 @@
 // The overview: what needs a person, the fleet in numbers, recent batches and the nodes. It is drawn from the store alone.
 
+import { batchSign, signsByBatch } from '../lib/condition.js';
 import { h, keep, state } from '../lib/html.js';
 import { linked } from '../lib/manual.js';
 import { card, pageHead } from '../lib/page.js';
@@ -23,6 +24,7 @@ export class Page {
   title = 'Overview';
   #counted = -1;
   #counts = count([]);
+  #signs = signsByBatch([]);
 
   /** @param {HTMLElement} root @param {App} app */
   constructor(root, app) {
@@ -30,14 +32,16 @@ export class Page {
     this.checklist = new Checklist(app);
     this.install = h('a.button', { href: '#/' }, 'Select machines to install');
     /** @type {Record<string, HTMLElement>} */
-    const parts = this.parts = Object.fromEntries(['states', 'needs', 'batches', 'nodes', 'images', 'power', 'health'].map((name) => [name, h('div', { data: { part: name } })]));
+    const parts = this.parts = Object.fromEntries(['states', 'needs', 'notices', 'batches', 'nodes', 'images', 'power', 'health'].map((name) => [name, h('div', { data: { part: name } })]));
+    this.notices = card({ title: 'Notices' }, parts.notices);
     this.fleet = h('div.overview', null,
       h('section.card.states', { aria: { label: 'Machines by state' } }, parts.states),
       h('div.stack', null,
         card({ title: 'Needs attention' }, parts.needs),
+        this.notices,
         card({ title: 'Recent batches' }, parts.batches),
         card({ title: 'Nodes', actions: h('a', { href: '#/c' }, 'Cluster') }, parts.nodes)),
-      h('div.stack.kinds', null, card({ title: 'Images' }, parts.images), card({ title: 'Power' }, parts.power), card({ title: 'Health' }, parts.health)));
+      h('div.stack.kinds', null, card({ title: 'Images' }, parts.images), card({ title: 'Power' }, parts.power), card({ title: 'Hardware health' }, parts.health)));
     root.replaceChildren(h('article.sheet', null, pageHead({ title: 'Overview', actions: this.install }), this.checklist.el, this.fleet));
   }
 
@@ -54,6 +58,7 @@ export class Page {
     if (store.known && due && this.#counted !== store.shape) {
       this.#counted = store.shape;
       this.#counts = count(store.rows.values());
+      this.#signs = signsByBatch(store.rows.values());
     }
     this.checklist.paint(this.#counted);
     const none = this.#counts.total === 0;
@@ -64,17 +69,21 @@ export class Page {
 
   #paintFleet() {
     const { app, parts } = this, { store } = app, counts = this.#counts;
-    keep(parts.states, counts.states, () => states(counts.total, counts.states));
+    keep(parts.states, [counts.states, counts.signs], () => states(counts.total, counts.states, counts.signs));
     keep(parts.images, counts.images, () => shares(counts.images));
     keep(parts.power, counts.power, () => shares(counts.power));
     keep(parts.health, [counts.health, counts.degraded, counts.unexpected], () => [shares(counts.health),
       counts.unexpected > 0 && h('p.note', null, plural(counts.unexpected, 'machine does', 'machines do'), ' not meet hardware expectations and cannot be installed'),
       counts.degraded > 0 && h('p.note.bad', null, h('a', { href: listOf('is:degraded') }, plural(counts.degraded, 'machine has', 'machines have'), ' lost a disk or an array'))]);
     const groups = problemGroups(store, app.socket.who?.role === 'admin');
-    keep(parts.needs, [groups, app.why()], () => needs(app, groups));
+    const notices = groups.filter(({ tone }) => tone === 'idle'), problems = groups.filter((group) => !notices.includes(group));
+    keep(parts.needs, [problems, app.why(), app.nodeLost], () => needs(app, problems));
+    keep(parts.notices, notices, () => groupList(app, notices));
+    this.notices.hidden = notices.length === 0;
     const recent = [...store.batches.values()].sort((a, b) => when(b.created_at) - when(a.created_at)).slice(0, mostLines);
-    keep(parts.batches, recent, () => batches(recent, store.now()));
-    const members = (store.cluster?.members ?? []).map(nodeLine);
+    const signs = recent.map((b) => batchSign(b, this.#signs.get(b.id) ?? []));
+    keep(parts.batches, [recent, signs], () => batches(recent, signs, store.now()));
+    const members = (store.cluster?.members ?? []).map((member) => nodeLine(member, app.nodeLost));
     keep(parts.nodes, members, () => nodes(members));
   }
 }
@@ -91,13 +100,13 @@ function bar(all) {
   }));
 }
 
-/** @param {number} total @param {Share[]} all */
-function states(total, all) {
+/** @param {number} total @param {Share[]} all by phase @param {Share[]} signs */
+function states(total, all, signs) {
   return [
     h('div.figures', null,
       h('a.total', { href: '#/' }, h('b', null, number(total)), h('span', null, total === 1 ? 'machine' : 'machines')),
       all.map((s) => h('a', { href: listOf(s.filter ?? '') }, h('b', null, number(s.count)), state(s.tone, s.label)))),
-    bar(all)];
+    bar(signs)];
 }
 
 /** @param {Share[]} all */
@@ -110,7 +119,13 @@ function shares(all) {
 
 /** @param {App} app @param {Group[]} groups */
 function needs(app, groups) {
-  if (!groups.length) return h('p.calm', null, state('installed', 'All clear.'), ' No pending approvals or failures.');
+  if (groups.length) return groupList(app, groups);
+  if (app.nodeLost) return h('p.calm', null, state('idle', 'Unknown.'), ' The node is unreachable.');
+  return h('p.calm', null, state('installed', 'All clear.'), ' No pending approvals or failures.');
+}
+
+/** @param {App} app @param {Group[]} groups */
+function groupList(app, groups) {
   return h('ul.entries.problem-groups', null, groups.map((group) => problemGroup(app, group)));
 }
 
@@ -140,30 +155,23 @@ function nextStep(app, { id = '', action = '', href, label }) {
 /** @param {string} href empty if there is no page to open @param {string} label */
 const link = (href, label) => (href ? h('a', { href }, label) : h('b', null, label));
 
-/** @param {API.Batch[]} recent @param {number} now */
-function batches(recent, now) {
+/** @param {API.Batch[]} recent @param {string[]} signs @param {number} now */
+function batches(recent, signs, now) {
   if (!recent.length) return h('p.soft', null, 'No batches yet. Select several machines in ', h('a', { href: '#/' }, 'the machine list'), ' to install them with one approval.');
-  return h('ul.entries.batches', null, recent.map((b) => h('li', { data: { phase: batchPhase(b) } },
+  return h('ul.entries.batches', null, recent.map((b, i) => h('li', { data: { phase: signs[i] } },
     h('i.sign', { aria: { hidden: 'true' } }), h('a', { href: `#/b/${encodeURIComponent(b.id)}` }, `${b.title} · ${batchText(b)}`),
     h('span.soft', null, `${b.erase ? `erase, ${b.erase}` : b.image} · ${b.by} · ${stamp(b.created_at, now)}`))));
 }
 
-/** @param {API.Batch} batch */
-function batchPhase(batch) {
-  if (batch.state === 'waiting') return 'waiting';
-  if (batch.state === 'running') return batch.erase ? 'erasing' : 'installing';
-  if (batch.failed) return 'failed';
-  return batch.erase ? 'erased' : 'installed';
-}
-
-/** @param {API.Member} member */
-function nodeLine(member) {
+/** @param {API.Member} member @param {boolean} isStale the dashboard has lost its node */
+function nodeLine(member, isStale) {
   const role = member.leader ? 'leader' : member.voter ? 'voter' : 'standby';
   const free = member.reachable && member.described?.free_bytes;
   const about = [role, member.region, member.described?.no_network && 'no network configured', free && `${bytes(free)} free`].filter(Boolean).join(' · ');
+  if (isStale) return { name: member.name, phase: 'idle', word: 'unknown', about };
   if (!member.reachable) return { name: member.name, phase: 'failed', word: 'unreachable', about };
   if (member.described?.problems?.some((p) => p.kind === 'alarm')) return { name: member.name, phase: 'failed', word: 'alarm', about };
-  if (member.warnings?.length) return { name: member.name, phase: 'waiting', word: 'warning', about };
+  if (member.warnings?.length) return { name: member.name, phase: 'warning', word: 'warning', about };
   return { name: member.name, phase: 'installed', word: 'running', about };
 }
 

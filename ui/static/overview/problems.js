@@ -1,13 +1,11 @@
 // The node's problem groups with their links, in the node's order. No DOM.
 
+import { severitySigns } from '../lib/condition.js';
 import { plural } from '../lib/text.js';
 
 /** @import { Store } from '../client/feed.js' */
 /** @import * as API from '../types.js' */
 /** @typedef {API.ProblemGroup} Group for client/feed.js */
-
-/** The phase whose colour each severity takes. @type {Record<string, string>} */
-const tones = { critical: 'failed', warning: 'waiting', notice: 'queued' };
 
 /** @param {string} filter */
 export const listOf = (filter) => `#/?${new URLSearchParams({ q: filter })}`;
@@ -37,7 +35,7 @@ export function problemGroups(store, isAdmin) {
       lines.push({ ...line, href: page || linkTo(example), label, fix: needsShell ? example.fix : '' });
     }
     const count = group.count - (group.examples.length - lines.length);
-    return { kind: group.kind, title: group.title, count, tone: tones[group.severity], href: group.filter ? listOf(group.filter) : page, lines };
+    return { kind: group.kind, title: group.title, count, tone: group.kind === 'powered_off' ? 'idle' : severitySigns[group.severity], href: group.filter ? listOf(group.filter) : page, lines };
   }).filter((group) => group.count > 0);
 }
 

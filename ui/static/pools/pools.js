@@ -1,6 +1,7 @@
 // The user's own machines, and the free, held and returning ones of each pool.
 
 import { call } from '../client/api.js';
+import { signOf } from '../lib/condition.js';
 import { h, state } from '../lib/html.js';
 import { manual } from '../lib/manual.js';
 import { card, empty, pageHead } from '../lib/page.js';
@@ -35,7 +36,7 @@ export class Page extends View {
         m.says = row?.withApproval(row.detail, app.store.now());
         const brief = row?.machine?.pool?.problem; // it names no commands
         if (brief) m.problem = row.withApproval(brief, app.store.now());
-        m.shown = row && [row.ip, row.state, row.image, row.machine?.power?.state];
+        m.shown = row && [row.ip, signOf(row), row.state, row.image, row.machine?.power?.state];
       }
       return pools;
     };
@@ -81,7 +82,7 @@ function myMachines(view, mine) {
 function liveCells(row) {
   if (!row) return ['', '', '', ''];
   return [mono(row.ip) || h('span.soft', null, 'None yet'), powerSign(row),
-    [state(row.phase, row.state), h('p.soft', null, row.withApproval(row.detail, Date.now()))], row.image || h('span.soft', null, 'None')];
+    [state(signOf(row), row.state), h('p.soft', null, row.withApproval(row.detail, Date.now()))], row.image || h('span.soft', null, 'None')];
 }
 
 /** @param {View<Pool[]>} view @param {Pool} pool */
@@ -95,7 +96,10 @@ function poolCard(view, pool) {
     { label: 'Delete…', hint: 'Delete the pool and keep its machines', risky: true, run: () => remove(view, pool) }])];
   const rows = pool.machines.map((m) => {
     const row = store.find(m.id);
-    return [link(m), h(badges[m.state], null, m.state), h('span.soft', null, row && hardware(row)), detail(m, store.now())];
+    const hasProblem = row && row.problems.length > 0;
+    const status = hasProblem ? state(signOf(row), m.state) : h(badges[m.state], null, m.state);
+    const says = detail(m, store.now()) ?? '';
+    return [link(m), status, h('span.soft', null, row && hardware(row)), row ? row.withWorstProblem(says) : says];
   });
   return card({ title: `Pool ${pool.name}`, says: `${counts.join(', ')}. Erase method: ${pool.erase}${longest}.`, actions },
     stackingTable(['Machine', 'State', 'Hardware', 'Details'], rows));

@@ -1,6 +1,7 @@
 // The panel beside the racks: the machine that is pointed at, or else the one that was clicked.
 
 import { hardware, labelFilter, setAttrs, setText, showFlags } from '../list/columns.js';
+import { signOf } from '../lib/condition.js';
 import { h, keep } from '../lib/html.js';
 import { secondBar, text } from '../lib/text.js';
 
@@ -47,7 +48,7 @@ export class RackPanel {
     this.el.hidden = !row;
     if (!row) return;
     const word = row.stall ? 'stalled' : row.state;
-    setAttrs(this.el, { 'data-key': row.key, 'data-phase': row.phase, 'data-state': word });
+    setAttrs(this.el, { 'data-key': row.key, 'data-phase': signOf(row) });
     setText(this.name, row.name);
     showFlags(this.flags, row);
     setText(this.word, word);

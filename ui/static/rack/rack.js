@@ -1,6 +1,7 @@
 // The rack picture. Each rack is a listbox, and has its machines drawn only while it is near the screen.
 
 import { $, labelFilter, natural, setAttrs, setText, showFlags } from '../list/columns.js';
+import { signOf } from '../lib/condition.js';
 import { h, keep } from '../lib/html.js';
 import { groupBy } from '../list/lines.js';
 import { RackPanel } from './panel.js';
@@ -50,8 +51,8 @@ class Unit {
     setText(this.address, row.ip);
     showFlags(this.flags, row);
     // A screen reader repeats a name that changes, so the progress is only in the panel.
-    setText(this.spoken, `, ${this.where}, ${state}`);
-    setAttrs(this.el, { 'data-phase': row.phase, 'data-state': state });
+    setText(this.spoken, `, ${this.where}, ${state}${row.problems.length ? ', needs attention' : ''}`);
+    setAttrs(this.el, { 'data-phase': signOf(row) });
   }
 }
 

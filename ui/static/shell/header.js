@@ -59,8 +59,8 @@ export class Header {
 
   #tab() {
     const { store: { stats }, list, router } = this.app;
-    const others = (stats.problems ?? []).reduce((sum, group) => sum + (group.filter || group.kind === 'lost_changes' ? 0 : group.count), 0);
-    const needs = list.tally.counts.needs + others;
+    const others = (stats.problems ?? []).reduce((sum, group) => sum + (group.filter || group.severity === 'notice' ? 0 : group.count), 0);
+    const needs = list.tally.counts.needs + others + Number(this.app.nodeLost);
     setText($('needs'), list.tally.counts.needs.toLocaleString('en'));
     setAttrs($('needs'), { title: `${list.tally.counts.needs} need attention` }).hidden = !list.tally.counts.needs;
     const title = `${needs ? `(${needs}) ` : ''}${router.title} – ${text.title}`;
@@ -86,12 +86,13 @@ export class Header {
     for (const id of ['new-task', 'import', 'add']) Object.assign($(id), { disabled: Boolean(why()), title: why() });
   }
 
-  /** Problems of the cluster and network alarms, or where to go when this node is lost. */
+  /** Problems of the cluster and network alarms, or the loss of this node and where to go instead. */
   #banner() {
-    const { socket, store, cutOff } = this.app, c = store.cluster;
+    const { socket, store, cutOff, nodeLost } = this.app, c = store.cluster;
     const lines = [Date.now() < this.#warning.until && this.#warning.says, !store.known && this.whyOffline];
-    const others = !socket.live && c && store.clock() - store.heard > 3000 ? elsewhere(c) : [];
-    if (others.length) lines.push(text.elsewhere(socket.node));
+    const others = nodeLost && c ? elsewhere(c) : [];
+    if (nodeLost) lines.push(text.nodeLost(socket.node, clock(store.heard)), others.length > 0 && text.elsewhere);
+    document.body.classList.toggle('node-lost', nodeLost);
     const offline = socket.live && socket.who?.offline;
     const asOf = text.heardAt(c && Date.parse(c.heard_at) > 0 ? stamp(c.heard_at, store.now()) : '');
     const session = offline && `${asOf} ${this.app.emergency ? text.offline.emergency : text.offline.viewer}`;
