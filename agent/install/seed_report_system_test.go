@@ -86,13 +86,14 @@ func newContainer(t *testing.T, guest guest, firstBoot wire.FirstBoot) *containe
 	return c
 }
 
-// replaceCloudInit keeps Debian's units. Those of Debian 12 start a process for each stage, as in the Red Hat family,
-// openSUSE and Ubuntu 24.04. Those of Debian 13 start a single process, as in Fedora.
+// replaceCloudInit keeps Debian's units unless dir has its own. Those of Debian 12 start a process for each stage, as in
+// the Red Hat family, openSUSE and Ubuntu 24.04. Those of Debian 13 start a single process, as in Fedora.
 func (c *container) replaceCloudInit(dir string) {
 	packages := c.root + "/usr/lib/python3/dist-packages"
 	sh(c.t, "rm", "-r", packages+"/cloudinit")
 	sh(c.t, "cp", "-a", dir+"/cloudinit", packages)
 	sh(c.t, "cp", dir+"/cloud.cfg", c.root+"/etc/cloud")
+	sh(c.t, "find", dir, "-maxdepth", "1", "-name", "*.service", "-exec", "cp", "{}", c.root+"/usr/lib/systemd/system", ";")
 }
 
 func (c *container) read(name string) string {
