@@ -361,8 +361,11 @@ func (n *node) serve(ctx context.Context, manager systemd.Notifier, welcome Welc
 	group.Go(func() error { return n.relay.Run(ctx) })
 	group.Go(func() error { return n.power.Run(ctx) })
 	group.Go(func() error { return n.discover.Run(ctx) })
-	systems := presence.Watcher{Cluster: state, RollCall: n.boot.RollCall(), ARP: n.boot.RollCall(), Topology: n.relay.Topology, Networks: n.watchedNetworks}
+	systems := presence.Watcher{Cluster: state, RollCall: n.boot.RollCall(), ARP: n.boot.RollCall(), Topology: n.relay.Topology, Networks: n.watchedNetworks,
+		Asked: n.asked}
 	group.Go(func() error { return systems.Run(ctx) })
+	outages := presence.OutageWatcher{Cluster: state, ReadPower: n.power.Read, Contact: n.agents.LastContact}
+	group.Go(func() error { return outages.Run(ctx) })
 	talos := presence.TalosWatcher{Cluster: state, Topology: n.relay.Topology, Networks: n.watchedNetworks, Dial: n.host().dial}
 	group.Go(func() error { return talos.Run(ctx) })
 	fastBoots := presence.FastBootWatcher{Cluster: state, Quorum: func() bool { return state.Status().Quorum }, Topology: n.relay.Topology, Networks: n.watchedNetworks,

@@ -103,7 +103,8 @@ func (r *rack) step(key string, a rackArgs) {
 	case "through-firmware":
 		r.do(fleet.NoteSystemBoot{Key: m.FastBootKey, ThroughFirmware: true})
 	case "unseen":
-		r.do(fleet.NotePresence{Systems: []fleet.Presence{{MachineID: m.ID, TaskID: t.ID, UnseenSince: r.Clock.Now().Add(-12 * time.Minute)}}})
+		r.do(fleet.NotePresence{Systems: []fleet.Presence{{MachineID: m.ID, TaskID: t.ID, UnseenSince: r.Clock.Now().Add(-12 * time.Minute)},
+			{MachineID: m.ID, TaskID: t.ID, Outage: true, BootedAt: m.Monitoring.BootedAt}}})
 	default:
 		r.t.Errorf("unknown step %q", a.Step)
 	}

@@ -46,6 +46,13 @@ func (*Controller) DriverOf(address string) types.PowerDriver {
 	return d
 }
 
+// Read polls a machine's BMC now. It records and returns the power state, which is "" after an error.
+func (c *Controller) Read(ctx context.Context, m *fleet.Machine) string {
+	j := &job{Controller: c, m: m}
+	_ = j.look(ctx) // it records the error
+	return j.reading.State
+}
+
 // Console opens a machine's serial console, with the checks that apply to its power. It works on any node.
 func (c *Controller) Console(ctx context.Context, machineID string) (io.ReadWriteCloser, error) {
 	j := &job{Controller: c}

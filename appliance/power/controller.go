@@ -235,7 +235,8 @@ func (c *Controller) stopOutdated(workers map[string]*worker) (machines []*fleet
 }
 
 func (w *worker) pollDue(m *fleet.Machine, now time.Time) bool {
-	untried := m.Power.State == "" && m.Power.Problem == nil && m.Power.Seq != w.seq
+	mayAnswer := m.Power.Problem == nil || m.Power.Problem.Is(fleet.ProblemUnreachable)
+	untried := m.Power.State == "" && mayAnswer && m.Power.Seq != w.seq
 	toEject := m.HasVirtualMedium() && m.Power.Seq != w.seq
 	newTicket := m.Ticket != nil && m.Ticket.ID != w.ticket
 	return m.HasBMC() && (untried || toEject || newTicket || now.After(w.nextPoll))

@@ -65,7 +65,7 @@ func (w *Watcher) follow(ctx context.Context, limit *rate.Limiter) {
 	targets := w.targets(networks)
 	var silent []*target
 	for _, t := range targets {
-		if reachesByARP(networks, t.current) && w.replies(t, t.current) == 0 {
+		if reachesByARP(networks, t.current) && w.replies(t.machine, t.current) == 0 {
 			t.candidates = w.candidates(t, networks)
 			silent = append(silent, t)
 		}
@@ -76,15 +76,15 @@ func (w *Watcher) follow(ctx context.Context, limit *rate.Limiter) {
 	// A machine must not take over the address of another one, or its host keys would be trusted there.
 	occupied := map[netip.Addr]bool{}
 	for _, t := range targets {
-		if w.replies(t, t.current) > 0 {
+		if w.replies(t.machine, t.current) > 0 {
 			occupied[t.current] = true
 		}
 	}
 	var changes []fleet.Presence
 	for _, t := range targets {
-		found := slices.IndexFunc(t.candidates, func(a netip.Addr) bool { return !occupied[a] && w.replies(t, a) >= leastReplies })
+		found := slices.IndexFunc(t.candidates, func(a netip.Addr) bool { return !occupied[a] && w.replies(t.machine, a) >= leastReplies })
 		switch {
-		case w.replies(t, t.current) > 0:
+		case w.replies(t.machine, t.current) > 0:
 			if t.machine.Installed.Address == "" { // from now on, an edit of the record does not move it
 				changes = append(changes, t.moveTo(t.current.String()))
 			}
@@ -141,7 +141,7 @@ func (w *Watcher) search(ctx context.Context, limit *rate.Limiter, silent []*tar
 		silent = slices.DeleteFunc(silent, func(t *target) bool {
 			s := w.systems[t.machine.Installed.TaskID]
 			wasAsked := probe > 0 || (s != nil && slices.Contains(s.addrs, t.current))
-			return (wasAsked && len(t.candidates) == 0) || w.replies(t, t.current) > 0
+			return (wasAsked && len(t.candidates) == 0) || w.replies(t.machine, t.current) > 0
 		})
 		if len(silent) == 0 {
 			return nil
@@ -160,7 +160,7 @@ func (w *Watcher) search(ctx context.Context, limit *rate.Limiter, silent []*tar
 			return err
 		}
 		for _, t := range silent {
-			t.candidates = slices.DeleteFunc(t.candidates, func(a netip.Addr) bool { return w.replies(t, a) == 0 })
+			t.candidates = slices.DeleteFunc(t.candidates, func(a netip.Addr) bool { return w.replies(t.machine, a) == 0 })
 		}
 	}
 	return nil
@@ -179,8 +179,8 @@ func (t *target) movedOutOfReach(networks []Network) bool {
 }
 
 // replies accepts any of the machine's NICs, because a bond uses the MAC of one port.
-func (w *Watcher) replies(t *target, addr netip.Addr) (most int) {
-	for _, mac := range t.machine.IDs.MACs {
+func (w *Watcher) replies(m *fleet.Machine, addr netip.Addr) (most int) {
+	for _, mac := range m.IDs.MACs {
 		most = max(most, w.ARP.Replies(mac, addr))
 	}
 	return most

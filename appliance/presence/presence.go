@@ -37,7 +37,10 @@ type Watcher struct {
 	Networks func() []Network
 	// Topology keeps this node from watching the machines of another site with the same subnet.
 	Topology relay.Source
+	// Asked, if set, reports whether firmware, or an OS, has used DHCP with a MAC since a time.
+	Asked func(mac string, since time.Time) (firmware, system bool)
 
+	level   int                // of the cluster
 	systems map[string]*system // by task
 }
 
@@ -52,8 +55,11 @@ type system struct {
 	machine  *fleet.Machine
 	addrs    []netip.Addr
 	reliable bool // silence means that it is gone
-	missed   int
-	seen     time.Time // its last answer, or else when watching began
+	// needsOwnMAC says that the machine's own MAC has confirmed the address, so that another's reply is no answer.
+	needsOwnMAC bool
+	hasOwnReply bool // in this round
+	missed      int
+	seen        time.Time // its last answer, or else when watching began
 }
 
 // Run watches until ctx ends.
@@ -81,6 +87,7 @@ func (w *Watcher) Run(ctx context.Context) error {
 			return nil
 		case <-roundOver:
 		}
+		w.countOwnReplies() // before Answers forgets them
 		w.propose(ctx, w.judge(w.RollCall.Answers(), began))
 	}
 }
@@ -97,6 +104,7 @@ func (w *Watcher) list() {
 	topology := w.Topology.Get()
 	w.systems = map[string]*system{}
 	w.Cluster.View(func(st *fleet.State) {
+		w.level = st.Level()
 		for _, m := range st.Machines() {
 			if !m.RunsSystem() || m.Installed.Relayed != "" { // a relayed machine's address may be another host's here
 				continue
@@ -114,6 +122,8 @@ func (w *Watcher) list() {
 				s = &system{seen: time.Now(), reliable: !networks[i].Pinged}
 			}
 			s.machine, s.addrs = m, addrs
+			isConfirmed := m.Installed.Address != "" && w.ARP != nil && reachesByARP(networks, addrs[0])
+			s.needsOwnMAC = isConfirmed && w.level >= fleet.LevelOutages && !m.Monitoring.AnyMAC
 			w.systems[m.Installed.TaskID] = s
 		}
 	})
@@ -133,23 +143,55 @@ func addresses(m *fleet.Machine, t *fleet.Task) (addrs []netip.Addr) {
 	return addrs
 }
 
+func (w *Watcher) countOwnReplies() {
+	for _, s := range w.systems {
+		s.hasOwnReply = s.needsOwnMAC && slices.ContainsFunc(s.addrs, func(a netip.Addr) bool { return w.replies(s.machine, a) > 0 })
+	}
+}
+
 // judge returns the systems about which the state is wrong.
 func (w *Watcher) judge(answers map[netip.Addr]bool, asked time.Time) (changes []fleet.Presence) {
 	for task, s := range w.systems {
+		m := s.machine
+		isAnswered := slices.ContainsFunc(s.addrs, func(a netip.Addr) bool { return answers[a] })
+		byOtherMAC := isAnswered && s.needsOwnMAC && !s.hasOwnReply
+		unseen := !m.UnseenSince().IsZero()
+		isAwaited := unseen || awaitsAnswer(m)
 		s.missed++
-		if slices.ContainsFunc(s.addrs, func(a netip.Addr) bool { return answers[a] }) {
+		mayBeFirmware := isAwaited || s.missed > 1
+		if isAnswered && !byOtherMAC && (!mayBeFirmware || !w.isInFirmware(m, asked)) {
 			s.missed, s.seen, s.reliable = 0, asked, true
 		}
-		switch unseen := !s.machine.UnseenSince().IsZero(); {
-		case bootedFromDisk(s.machine, answers):
-			changes = append(changes, fleet.Presence{MachineID: s.machine.ID, TaskID: task, PowerSeq: s.machine.Power.Seq})
-		case unseen && s.missed == 0:
-			changes = append(changes, fleet.Presence{MachineID: s.machine.ID, TaskID: task})
-		case !unseen && s.missed >= misses && s.reliable:
-			changes = append(changes, fleet.Presence{MachineID: s.machine.ID, TaskID: task, UnseenSince: s.seen.UTC()})
+		answer := fleet.Presence{MachineID: m.ID, TaskID: task, BootedAt: m.Monitoring.BootedAt}
+		switch {
+		case s.missed == 0 && bootedFromDisk(m, answers):
+			answer.PowerSeq = m.Power.Seq
+			changes = append(changes, answer)
+		case s.missed == 0 && isAwaited:
+			changes = append(changes, answer)
+		case s.missed >= misses && s.reliable && (!unseen || byOtherMAC != m.Monitoring.OtherMAC):
+			changes = append(changes, fleet.Presence{MachineID: m.ID, TaskID: task, UnseenSince: s.seen.UTC(), OtherMAC: byOtherMAC})
 		}
 	}
 	return changes
+}
+
+// awaitsAnswer reports whether an answer would end a boot or a downtime.
+func awaitsAnswer(m *fleet.Machine) bool {
+	w := m.Monitoring
+	return !w.BootedAt.IsZero() || w.Down == fleet.DownOutage || (w.Down != "" && !m.IsOff())
+}
+
+// isInFirmware reports whether an answer may have come from the PXE client, which has the same MAC and often the same
+// lease as the OS.
+func (w *Watcher) isInFirmware(m *fleet.Machine, asked time.Time) bool {
+	if w.Asked == nil {
+		return false
+	}
+	return slices.ContainsFunc(m.IDs.MACs, func(mac string) bool {
+		firmware, system := w.Asked(mac, asked.Add(-interval))
+		return firmware && !system
+	})
 }
 
 // bootedFromDisk reports whether the installed OS responds while a network boot is expected.

@@ -18,7 +18,8 @@ type ProblemReporter struct {
 		View(func(*fleet.State))
 		Propose(context.Context, fleet.Body) (any, error)
 	}
-	// List returns every problem, and the IDs of the nodes and machines whose problems cannot be observed now.
+	// List returns every problem, and the IDs of the nodes and machines whose problems cannot be observed now. If that
+	// holds for only one kind, the entry is KIND/ID.
 	List func() (groups []types.ProblemGroup, unobserved map[string]bool)
 	Now  func() time.Time
 	Log  *slog.Logger

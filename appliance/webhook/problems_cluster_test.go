@@ -60,7 +60,8 @@ func TestARackDiesUnderOneLeaderAndReturnsUnderAnother(t *testing.T) {
 		n.View(func(s *fleet.State) { rack = s.Machines() })
 		setUnseen := func(machines []*fleet.Machine, since time.Time) {
 			for _, m := range machines {
-				do(fleet.NotePresence{Systems: []fleet.Presence{{MachineID: m.ID, TaskID: m.Installed.TaskID, UnseenSince: since}}})
+				do(fleet.NotePresence{Systems: []fleet.Presence{{MachineID: m.ID, TaskID: m.Installed.TaskID, UnseenSince: since},
+					{MachineID: m.ID, TaskID: m.Installed.TaskID, Outage: true}}})
 			}
 			time.Sleep(promptly) // simulated
 		}

@@ -82,7 +82,7 @@ func (t *tracker) observe(last fleet.ReportedProblem, group types.ProblemGroup, 
 	}
 	for _, key := range openKeys(last) {
 		age := itemAge{absent: t.items[key].absent + checkEvery, reported: true}
-		if id, _, _ := strings.Cut(key, "/"); unobserved[id] {
+		if id, _, _ := strings.Cut(key, "/"); unobserved[id] || unobserved[last.Summary.Kind+"/"+id] {
 			age.absent = -redetectTime
 		}
 		items[key] = age
@@ -122,7 +122,7 @@ func (t *tracker) next(last fleet.ReportedProblem, group types.ProblemGroup, now
 		if sinceEvent > calmTime {
 			last = fleet.ReportedProblem{Revision: last.Revision, Keys: openKeys(last)}
 		}
-		return raise(last, group, added, known)
+		return t.raise(last, group, added, known)
 	}
 
 	open := openKeys(last)
@@ -152,7 +152,7 @@ func (t *tracker) next(last fleet.ReportedProblem, group types.ProblemGroup, now
 }
 
 // raise reports that a problem has appeared or spread. It names the added items first.
-func raise(last fleet.ReportedProblem, group types.ProblemGroup, added, known []types.ProblemExample) *fleet.ReportProblem {
+func (t *tracker) raise(last fleet.ReportedProblem, group types.ProblemGroup, added, known []types.ProblemExample) *fleet.ReportProblem {
 	next := last
 	next.Cleared = false
 	next.Spread += min(len(added), 2) // several at once suggest that more will follow
@@ -162,7 +162,8 @@ func raise(last fleet.ReportedProblem, group types.ProblemGroup, added, known []
 			next.Flaps += 2
 		}
 	}
-	next.Keys = slices.Clone(openKeys(last))
+	// The event omits the items that have recovered, so a relapse has to be news again.
+	next.Keys = slices.DeleteFunc(slices.Clone(openKeys(last)), func(key string) bool { return t.items[key].absent > 0 })
 	for _, e := range added {
 		next.Keys = append(next.Keys, keyOf(e))
 	}

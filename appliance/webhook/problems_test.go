@@ -118,7 +118,7 @@ const promptly = 25 * time.Second
 // The exceptions among the problems of machines are in TestOnlyFailuresWithAnEventSendNoOther.
 func TestEveryKindOfProblemReachesAWebhook(t *testing.T) {
 	withProblemRig(t, func(r *problemRig) {
-		notices := []types.ProblemKind{types.ProblemWaiting, types.ProblemUnregistered, types.ProblemLostChanges}
+		notices := []types.ProblemKind{types.ProblemWaiting, types.ProblemPoweredOff, types.ProblemUnregistered, types.ProblemLostChanges}
 		r.members.ReportEveryProblem()
 		events := r.eventsAfter(promptly)
 		for kind := range view.ProblemCounts(types.Stats{}) {
@@ -126,6 +126,17 @@ func TestEveryKindOfProblemReachesAWebhook(t *testing.T) {
 				r.t.Errorf("%s: sent is %t, want %t", kind, got, want)
 			}
 		}
+	})
+}
+
+func TestRelapseIsReportedIfTheLastEventOmittedIt(t *testing.T) {
+	withProblemRig(t, func(r *problemRig) {
+		r.fail("a")
+		r.expect(promptly, "alarm 1")
+		r.fail("b")
+		r.expect(promptly, "alarm 1")
+		r.fail("a", "b")
+		r.expect(promptly, "alarm 2")
 	})
 }
 

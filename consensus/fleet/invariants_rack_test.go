@@ -61,7 +61,8 @@ func anyRackBody(t *rapid.T, r *rig) Body {
 		}
 		return ServeAddresses{NodeID: oneOf(t, "node", "n1", "n2"), Addresses: []string{m.IP(), "10.0.0.2"}}
 	case 7:
-		return NotePresence{[]Presence{{MachineID: m.ID, TaskID: m.TaskID, UnseenSince: oneOf(t, "unseen", r.at, time.Time{})}}}
+		return NotePresence{[]Presence{{MachineID: m.ID, TaskID: m.TaskID, UnseenSince: oneOf(t, "unseen", r.at, time.Time{}),
+			OtherMAC: oneOf(t, "other MAC", false, true)}, {MachineID: m.ID, TaskID: m.TaskID, Outage: true, BootedAt: m.Monitoring.BootedAt}}}
 	case 8:
 		return oneOf[Body](t, "preset", PutPreset{Preset: Preset{Name: name}}, PutPreset{Preset: Preset{Name: name, Default: true}},
 			PutPreset{Preset: Preset{Name: name}, DefaultAsGiven: true}, DeletePreset{name})

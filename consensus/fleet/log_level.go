@@ -35,9 +35,11 @@ const (
 	// LevelObserved has what is observed of a machine after its install, such as the result of its first boot.
 	// It also has approvals by disk identity, the creators of join tokens, and a retention policy for tasks.
 	LevelObserved = 8
+	// LevelOutages has outages that last until there is evidence of their end, and the cause of each power-off.
+	LevelOutages = 9
 
 	// Level is the highest level that this build supports.
-	Level = LevelObserved
+	Level = LevelOutages
 )
 
 // RaiseLevel moves the cluster to a level that all of its nodes support. It does nothing if the
@@ -55,6 +57,9 @@ func (b RaiseLevel) apply(s *State, c Command) (any, error) {
 		}
 		reachesHosts := s.level < LevelHosts && b.Level >= LevelHosts
 		reachesVerified := s.level < LevelVerified && b.Level >= LevelVerified
+		if s.level < LevelOutages && b.Level >= LevelOutages {
+			s.adoptOutagesOfLevel8(c)
+		}
 		s.level = b.Level
 		s.suspendExpiries(c)
 		if reachesHosts {

@@ -107,6 +107,8 @@ type Machine struct {
 
 	TaskID    string     `json:"task_id,omitempty"` // the open task, else the last one
 	Installed *Installed `json:"installed,omitempty"`
+	// Monitoring says why that OS does not run, if it does not.
+	Monitoring Monitoring `json:"monitoring,omitzero"`
 	// StorageKey finds it when that system reports its storage. It is the hash of a secret, so no view has it.
 	StorageKey string `json:"storage_key,omitempty"`
 	// FastBootKey does the same when a system whose plan had a fast boot reports that it boots.

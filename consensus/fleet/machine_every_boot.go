@@ -1,6 +1,7 @@
 package fleet
 
 import (
+	"cmp"
 	"strings"
 	"time"
 
@@ -75,6 +76,15 @@ func (s *State) checkEveryBoot(m *Machine, profile string, at time.Time) (*Profi
 		return nil, m.refuseInstalling()
 	}
 	return p, p.CheckValues(m, nil)
+}
+
+// CheckEveryBoot says why a machine can no longer boot its profile. Both may have been edited since it was assigned.
+func CheckEveryBoot(s *State, m *Machine) error {
+	p := s.Profile(m.EveryBoot.Profile)
+	if p == nil { // m is older than the state
+		return nil
+	}
+	return cmp.Or(p.fits(m, s), p.CheckValues(m, nil))
 }
 
 func (m *Machine) refuseOtherSystem() error {

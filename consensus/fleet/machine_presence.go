@@ -16,6 +16,12 @@ type Presence struct {
 	Address *string `json:",omitempty"`
 	// StorageOverdue is the same for Installed.StorageOverdue.
 	StorageOverdue *bool `json:",omitempty"`
+
+	// The rest needs LevelOutages. Outage opens one, and nothing else changes.
+	Outage   bool `json:",omitempty"`
+	OtherMAC bool `json:",omitempty"` // as in Monitoring
+	// BootedAt is that of Monitoring when the system was probed. An answer says nothing about a later boot.
+	BootedAt time.Time `json:",omitzero"`
 }
 
 func (b NotePresence) apply(s *State, c Command) (any, error) {
@@ -27,6 +33,12 @@ func (b NotePresence) apply(s *State, c Command) (any, error) {
 		if s.level >= LevelObserved && p.StorageOverdue != nil {
 			s.noteStorageOverdue(p)
 			continue
+		}
+		if s.level >= LevelOutages {
+			s.noteOutage(p, c)
+			if p.Outage {
+				continue
+			}
 		}
 		if old := s.machines[p.MachineID]; old != nil && old.Power.AwaitsNetboot() && old.Power.Seq == p.PowerSeq {
 			m := *old

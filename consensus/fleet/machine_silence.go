@@ -1,9 +1,14 @@
 package fleet
 
-import "github.com/lpmos/lpmos/consensus/fleet/audit"
+import (
+	"time"
+
+	"github.com/lpmos/lpmos/consensus/fleet/audit"
+)
 
 // AcceptSilence says that the OS of a task is not expected to report, for example because its network cannot reach a
-// node. The result is a *Machine.
+// node. From LevelOutages on, it also accepts user data that never ends, and answers from another MAC, such as a
+// bridge's. The result is a *Machine.
 type AcceptSilence struct{ MachineID, TaskID string }
 
 func (b AcceptSilence) apply(s *State, c Command) (any, error) {
@@ -11,17 +16,27 @@ func (b AcceptSilence) apply(s *State, c Command) (any, error) {
 	switch {
 	case old == nil:
 		return nil, refuse(NotFound, "machine %.70s not found", b.MachineID)
-	case old.Installed == nil, old.Installed.hasStarted() && !old.Installed.StorageOverdue:
+	case old.Installed == nil, !s.lacksReport(old.Installed) && !old.Monitoring.OtherMAC:
 		return nil, refuse(Conflict, "machine %s has no missing report to accept", old.Name)
 	case old.Installed.TaskID != b.TaskID:
 		return nil, refuse(Precondition, "machine %s was reinstalled since you reviewed it; review it again", old.Name)
 	}
 	m := *old
 	m.Installed = new(*old.Installed)
-	m.Installed.SilenceAccepted = true
+	m.Installed.SilenceAccepted = s.lacksReport(m.Installed)
+	if w := &m.Monitoring; w.OtherMAC {
+		w.OtherMAC, w.AnyMAC = false, true
+		w.setDown("", c.At)
+		m.Installed.UnseenSince = time.Time{}
+	}
 	s.putMachine(&m, EventMachine)
 	s.recordMachine(c, &m, audit.Fact{Kind: "machine.silence_accepted"})
 	return &m, nil
+}
+
+func (s *State) lacksReport(in *Installed) bool {
+	runsUserData := s.level >= LevelOutages && UserDataResult(in) == UserDataRunning
+	return !in.hasStarted() || in.StorageOverdue || runsUserData
 }
 
 func (s *State) noteStorageOverdue(p Presence) {

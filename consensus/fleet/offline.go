@@ -166,6 +166,9 @@ func (s *State) catchUpWith(nodeID string, a OfflineAction, old *Machine, c Comm
 		p.CheckedAt = a.EndedAt
 		m.noteReading(c.At)
 	}
+	if s.level >= LevelOutages && done && a.Action == PowerOff {
+		m.Monitoring.setDown(DownOrdered, c.At)
+	}
 	if done && a.TakesOver() && a.Action != PowerOn && m.RunsAgent() && m.ReportedAt.Before(a.At) {
 		m.AgentDone = true
 	}

@@ -12,14 +12,15 @@ import (
 // snapshotVersion is raised when an older node would misread a snapshot. A state that uses nothing
 // new is written in the older version, which allows a downgrade.
 const (
-	snapshotVersion    = 10
-	snapshotUnobserved = 9 // has the rules below LevelObserved
-	snapshotUnverified = 8 // has the rules below LevelVerified
-	snapshotNoHosts    = 7 // has the rules below LevelHosts
-	snapshotNoFindings = 6 // has only plans with sentences, and the rules below LevelPlans
-	snapshotNoKinds    = 5 // has only audit records with sentences, and the rules below LevelConsent
-	snapshotNoLevel    = 4 // knows no levels, so only the rules of level 0
-	snapshotNoBoots    = 3 // nor one-time boots or assigned addresses; the oldest that was released
+	snapshotVersion    = 11
+	snapshotNoOutages  = 10 // has the rules below LevelOutages
+	snapshotUnobserved = 9  // has the rules below LevelObserved
+	snapshotUnverified = 8  // has the rules below LevelVerified
+	snapshotNoHosts    = 7  // has the rules below LevelHosts
+	snapshotNoFindings = 6  // has only plans with sentences, and the rules below LevelPlans
+	snapshotNoKinds    = 5  // has only audit records with sentences, and the rules below LevelConsent
+	snapshotNoLevel    = 4  // knows no levels, so only the rules of level 0
+	snapshotNoBoots    = 3  // nor one-time boots or assigned addresses; the oldest that was released
 )
 
 // ErrNewerSnapshot means that this node is older than the snapshot.
@@ -95,8 +96,10 @@ func (sn *Snapshot) level() int {
 // fields.
 func (sn *Snapshot) version() int {
 	switch level := sn.level(); {
-	case level >= LevelObserved:
+	case level >= LevelOutages:
 		return snapshotVersion
+	case level >= LevelObserved:
+		return snapshotNoOutages
 	case level >= LevelVerified:
 		return snapshotUnobserved
 	case level >= LevelHosts:

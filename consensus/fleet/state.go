@@ -86,7 +86,8 @@ type State struct {
 
 	byCertified map[string][]*EraseCertificate // by any id of the machine or of an erased disk
 
-	events []Event // of the entry being applied
+	events []Event   // of the entry being applied
+	now    time.Time // of the command being applied
 	// asked answers the rules' questions to the planner while a command is prepared or applied. Otherwise it is nil.
 	asked Planner
 }
@@ -118,6 +119,7 @@ func (s *State) ApplyAll(index uint64, cmds []Command, answer func(c Command, re
 	for _, c := range cmds {
 		before := len(s.events)
 		s.asked = s.plannerFor(c)
+		s.now = c.At
 		result, err := s.once(index, c)
 		s.followWrites(c, s.events[before:])
 		s.followCaveats(c, s.events[before:])
@@ -133,6 +135,7 @@ func (s *State) ApplyAll(index uint64, cmds []Command, answer func(c Command, re
 			s.events[i].Index, s.events[i].At = index, c.At
 		}
 		s.asked = nil
+		s.now = time.Time{}
 		answer(c, result, err)
 	}
 	events := s.events
@@ -299,6 +302,7 @@ func (s *State) putMachine(m *Machine, event EventType) {
 	m.forgetMendedFaults()
 	old := s.machines[m.ID]
 	s.stampAllocation(old, m)
+	s.followOutage(old, m)
 	if old != nil {
 		s.unindexMachine(old)
 	}

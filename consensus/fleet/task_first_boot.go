@@ -99,6 +99,7 @@ func (b ReportStarted) apply(s *State, c Command) (any, error) {
 	changed.Installed = new(*m.Installed)
 	changed.Installed.FirstBoot = t.FirstBoot
 	changed.Installed.HostKeys = b.HostKeys
+	changed.Monitoring.TimesUserData = s.level >= LevelOutages
 	if changed.Installed.Address != b.IP {
 		changed.Installed.Address = "" // as in ReportUp
 	}

@@ -385,6 +385,7 @@ func (b ReportUp) apply(s *State, c Command) (any, error) {
 		}
 		in.FirstBoot = t.FirstBoot
 		changed.Installed = &in
+		changed.Monitoring.BootedAt = time.Time{}
 		s.putMachine(&changed, EventMachine)
 	}
 	return t, nil

@@ -77,6 +77,7 @@ func filterSubject(m types.Machine, t *fleet.Task) filter.Machine {
 	}
 	f.Health, f.Hardware = cmp.Or(string(m.Health), "unknown"), m.Hardware
 	f.NeedsYou = len(m.Problems) > 0
+	f.Unseen = f.Unseen || slices.ContainsFunc(m.Problems, func(p types.MachineProblem) bool { return p.Kind == types.ProblemUnreachable })
 	if m.Storage != nil {
 		f.Storage = string(m.Storage.State)
 		for _, d := range m.Storage.Lost { // a replacement is in no inventory

@@ -24,6 +24,11 @@ func (s *Server) Problems() (groups []types.ProblemGroup, unobserved map[string]
 		if m.Power.Problem.Is(fleet.ProblemDisconnected) && m.OutOfService == "" {
 			unobserved[m.ID] = true
 		}
+		// These problems need a running agent, but the loss of power is no recovery.
+		if m.Monitoring.Down != "" && m.Monitoring.Down != fleet.DownOrdered && m.IsOff() {
+			unobserved[string(types.ProblemLost)+"/"+m.ID] = true
+			unobserved[string(types.ProblemApproval)+"/"+m.ID] = true
+		}
 	}
 	if s.cfg.Membership != nil {
 		for _, m := range s.cfg.Membership.Status().Members {

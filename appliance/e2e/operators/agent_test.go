@@ -105,6 +105,7 @@ func (h *host) poll() {
 
 func (h *host) leaveAgent() {
 	if _, err := h.propose(fleet.LeaveAgent{SessionHash: h.agent.session}); err == nil {
+		h.truth.bootBegins()
 		h.start()
 	}
 }
@@ -132,6 +133,7 @@ func (h *host) follow(t *fleet.Task) {
 	}
 	h.enter(writing)
 	switch {
+	case h.truth != nil:
 	case h.tenancy != nil:
 		h.judgePoolWrite(t)
 	case h.member != nil:
@@ -215,6 +217,7 @@ func (h *host) endWrite(t *fleet.Task) {
 		h.planFirstBoot(t)
 		if h.finish(t, nil) {
 			h.count(installed)
+			h.truth.installEnds()
 			h.unseenSince = t.ID
 			if t.Plan.Erasure != nil {
 				h.count(othersEmptied)

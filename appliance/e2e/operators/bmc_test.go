@@ -30,6 +30,9 @@ func (w *world) openBMC(ctx context.Context, t bmc.Target) (bmc.Driver, error) {
 	d := driver{w.hosts[slices.IndexFunc(w.hosts, func(h *host) bool { return h.bmcAddress == t.Addr.String() })]}
 	err := d.request(ctx, func() error {
 		if d.h.fault == refusesPassword {
+			if d.h.truth != nil {
+				d.h.truth.passwordRefused = true
+			}
 			return d.failure(bmc.KindPassword)
 		}
 		return nil
@@ -50,6 +53,9 @@ func (d driver) request(ctx context.Context, do func() error) error {
 	if d.h.fault != silent {
 		err, delay = do(), d.h.between(50*time.Millisecond, time.Second)
 	}
+	if err != nil {
+		d.h.truth.readsPower(d.h.stage, err)
+	}
 	d.h.mu.Unlock()
 	select {
 	case <-ctx.Done():
@@ -66,6 +72,7 @@ func (d driver) failure(kind bmc.Kind) error {
 func (d driver) Status(ctx context.Context) (status bmc.Status, err error) {
 	err = d.request(ctx, func() error {
 		d.h.comeUpLate()
+		d.h.truth.readsPower(d.h.stage, nil)
 		status = bmc.Status{On: d.h.stage != off, Protocol: bmc.IPMI, UUID: d.h.uuid, Serials: []string{d.h.serial}}
 		return nil
 	})
@@ -76,6 +83,7 @@ func (d driver) Power(ctx context.Context, action bmc.Action) error {
 	h := d.h
 	return d.request(ctx, func() error {
 		h.say("LPMOS tells the BMC of %s: %s", h.name, action)
+		h.truth.isSwitched(action == bmc.On)
 		switch {
 		case action == bmc.On && h.fault == refusesPowerOn:
 			return d.failure(bmc.KindRefused)
@@ -100,14 +108,22 @@ func (h *host) switchOff(action bmc.Action) {
 		h.stop()
 	}
 	switch {
+	case action != bmc.Off && h.stage == hung:
 	case action == bmc.Off || h.stage != inSystem:
 		stop()
 	case h.shutdownTime > 0:
+		if h.truth != nil {
+			h.truth.note(h.stage)
+			h.truth.shuttingDown = true
+		}
 		h.next(h.shutdownTime, h.shutdownTime+time.Second, stop)
 	}
 }
 
 func (d driver) NetbootOnce(ctx context.Context, _ bmc.BootMode) error {
+	d.h.mu.Lock()
+	d.h.truth.preparesNetboot(d.h.stage)
+	d.h.mu.Unlock()
 	return d.request(ctx, func() error {
 		if d.h.fault == losesOverride {
 			return d.failure(bmc.KindOverride)

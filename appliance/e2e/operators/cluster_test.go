@@ -106,6 +106,7 @@ func (w *world) elect(state *fleet.State, first ...fleet.Body) {
 	cfg := power.Config{Cluster: n, Secret: w.secret, Log: slog.New(slog.DiscardHandler), Contact: w.contact.LastContact, Asked: w.asked}
 	cfg.Medium = newMedia(n, n.id).VirtualMedium
 	controller := power.Simulated(cfg, w.openBMC, 2*time.Second)
+	w.controller.Store(controller)
 	w.controllers.Go(func() { _ = controller.Run(ctx) })
 	w.watchFastBoots(ctx, n)
 	if w.hasSteward {

@@ -22,7 +22,7 @@ import (
 
 var commands = map[string]func(*cli.Node) *cobra.Command{
 	"install": installcmd.InstallCommand, "reinstall": installcmd.ReinstallCommand, "machine": machinecmd.MachineCommand, "apply": sitecmd.ApplyCommand,
-	"batch": installcmd.BatchCommand, "task": installcmd.TaskCommand,
+	"batch": installcmd.BatchCommand, "task": installcmd.TaskCommand, "erase": installcmd.EraseCommand,
 }
 
 // run is one run of a command, and its connection to the node.

@@ -33,10 +33,13 @@
 //  19. A machine shows the host keys and the result that its OS has reported. It has not come up while its user data
 //     runs, and failed user data needs attention.
 //  20. For 12, a member is down until its user data has succeeded, unless an option or a user overrides that.
+//  21. No silence. A server that stops serving is listed, and the webhook is told, within the documented time.
+//  22. No false all-clear. Nothing is reported as cleared while its fault lasts, unless a person has dealt with it.
+//  23. No false alarm. Routine work that LPMOS can observe sends no failure.
 //
 // A sequence of operators has a rush, in which people get in each other's way, and a routine, in which they
 // finish one job after the other while disks and records change in between. The other kinds of sequence are
-// about holders who share a pool, rollouts, boot media, leases, and changing addresses.
+// about holders who share a pool, rollouts, boot media, leases, changing addresses, and faults.
 //
 // LPMOS_SEQUENCES is the number of sequences to play, and LPMOS_SEED the seed of the first.
 package operators

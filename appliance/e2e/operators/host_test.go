@@ -20,6 +20,7 @@ const (
 	inKexec    stage = "in a fast boot"
 	inSystem   stage = "running its system"
 	inProfile  stage = "running a profile"
+	hung       stage = "hung"
 )
 
 // host is a machine's hardware.
@@ -29,6 +30,7 @@ type host struct {
 	dice
 	tenancy *tenancy // nil outside a pool
 	member  *member  // nil outside a random rollout
+	truth   *truth   // nil outside the sequences with faults, which judge alerts instead of consents
 
 	name, mac, uuid, serial, bmcAddress string
 
@@ -100,6 +102,7 @@ func (h *host) next(least, most time.Duration, f func()) {
 }
 
 func (h *host) enter(s stage) {
+	h.truth.changesStage(h.stage, s)
 	h.stage, h.lastActivity = s, time.Now()
 	h.say("%s is %s", h.name, s)
 }
@@ -113,7 +116,11 @@ func (h *host) stop() {
 func (h *host) start() {
 	h.boot++
 	h.enter(inFirmware)
-	h.next(25*time.Second, 80*time.Second, func() {
+	var post time.Duration
+	if h.truth != nil {
+		post = h.truth.post
+	}
+	h.next(post+25*time.Second, post+80*time.Second, func() {
 		overridden := h.override && h.fault != firmwareIgnoresOverride
 		triesISO := h.bootsISO
 		h.override, h.bootsISO = false, false
@@ -140,6 +147,10 @@ func (h *host) bootDisk() {
 }
 
 func (h *host) comeUp() {
+	if h.truth != nil && h.truth.hangsAtBoot {
+		h.enter(hung)
+		return
+	}
 	h.enter(inSystem)
 	h.systemAsked = time.Now()
 	if h.member != nil {
@@ -178,6 +189,7 @@ func (h *host) netboot() {
 			_, _ = h.propose(fleet.ServeBoot{MAC: h.mac}) // the script is served even without a leader
 		}
 		if d.Action == fleet.BootAgent {
+			h.truth.bootBegins()
 			h.next(5*time.Second, 30*time.Second, h.startAgent)
 		}
 	}
@@ -189,6 +201,7 @@ func (h *host) bootProfile(once *fleet.NextBoot) {
 		h.bootDisk()
 		return
 	}
+	h.truth.bootBegins()
 	h.enter(inProfile)
 	if once.Profile != installer {
 		if h.tenancy != nil {

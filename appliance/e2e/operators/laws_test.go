@@ -213,6 +213,9 @@ func (w *world) anyInCycle() bool { return slices.ContainsFunc(w.hosts, (*host).
 // judgeShutdown is called when the BMC is told to stop a machine that is on. The result is to be called
 // when the machine has lost its power.
 func (h *host) judgeShutdown() (lostPower func()) {
+	if h.truth != nil {
+		return func() {}
+	}
 	if h.member != nil {
 		h.judgeMemberShutdown()
 		return func() {}
@@ -255,7 +258,7 @@ func (h *host) consentToShutdown() *consent {
 // judgePowerOn is called when the BMC is told to start a machine, in which somebody may have their hands.
 func (h *host) judgePowerOn() {
 	boots := slices.ContainsFunc(h.consents, func(c *consent) bool { return c.lasts() && c.subject == oneTimeBoot })
-	if !boots && !h.startAsked && h.record().OutOfService != "" {
+	if h.truth == nil && !boots && !h.startAsked && h.record().OutOfService != "" {
 		h.fail("law 1: %s is powered on while it is out of service, and nobody has asked for that", h.name)
 	}
 }

@@ -19,3 +19,5 @@ func TestManyRandomBootMedia(t *testing.T) { playMedia(t, testkit.Scaled(t, 10_0
 func TestManyRandomLeases(t *testing.T) { playLeases(t, testkit.Scaled(t, 10_000)) }
 
 func TestManyRandomAddresses(t *testing.T) { playAddresses(t, testkit.Scaled(t, 10_000)) }
+
+func TestManyRandomFaults(t *testing.T) { playFaults(t, testkit.Scaled(t, 10_000)) }

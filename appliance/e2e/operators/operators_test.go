@@ -170,7 +170,7 @@ func (s *site) LastContact(machineID string) time.Time { return s.world.contact.
 func (s *site) play(t *testing.T, seed int, story func(*world)) *world {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, stop := context.WithCancel(t.Context())
-		w := &world{tempDir: t.TempDir, ctx: ctx, handler: s.server, secret: s.secret, media: s.media, contact: apitest.NewNode().Contact,
+		w := &world{tempDir: t.TempDir, ctx: ctx, handler: s.server, problems: s.server.Problems, secret: s.secret, media: s.media, contact: apitest.NewNode().Contact,
 			dice: newDice(uint64(seed)), hostOf: map[string]*host{}, orders: map[string]order{}, reached: map[milestone]bool{}}
 		s.world = w
 		w.mu.Lock()

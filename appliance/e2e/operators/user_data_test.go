@@ -35,6 +35,7 @@ type firstBoot struct {
 	// What a node has recorded, and in which term. A restore may lose it.
 	reported     fleet.FirstBootResult
 	reportedKeys []string
+	reportedAt   time.Time
 	term         uint64
 }
 
@@ -71,7 +72,7 @@ func (h *host) planFirstBoot(t *fleet.Task) {
 func (h *host) runUserData(f *firstBoot) {
 	keys := []string{"ssh-ed25519 " + f.token}
 	if !f.losesEarly {
-		h.sendReport(fleet.ReportStarted{PhoneToken: f.token, HostKeys: keys}, fleet.UserDataRunning, keys)
+		h.sendReport(fleet.ReportStarted{PhoneToken: f.token, IP: h.address(), HostKeys: keys}, fleet.UserDataRunning, keys)
 	}
 	if f.replacesKeys {
 		keys = []string{"ssh-rsa " + f.token}
@@ -79,7 +80,7 @@ func (h *host) runUserData(f *firstBoot) {
 	var end func()
 	end = func() {
 		f.ended = true
-		if h.sendReport(fleet.ReportUp{PhoneToken: f.token, HostKeys: keys, Result: f.result}, f.result, keys) {
+		if h.sendReport(fleet.ReportUp{PhoneToken: f.token, IP: h.address(), HostKeys: keys, Result: f.result}, f.result, keys) {
 			h.phone = ""
 		} else if h.leader().lost.Load() {
 			h.next(5*time.Second, 10*time.Second, end)
@@ -100,6 +101,12 @@ func (h *host) sendReport(report fleet.Body, result fleet.FirstBootResult, keys 
 	}
 	h.say("%s reports its user data as %q", h.name, result)
 	h.lastActivity = time.Now()
+	if h.firstBoot.reported != result {
+		h.firstBoot.reportedAt = time.Now()
+	}
+	if h.truth != nil {
+		h.truth.hasReported = true
+	}
 	h.firstBoot.reported = result
 	h.firstBoot.reportedKeys = keys
 	h.firstBoot.term = h.term
@@ -121,7 +128,7 @@ func (w *world) judgeFirstBoots() {
 		isFailure := func(p types.MachineProblem) bool { return p.Kind == types.ProblemUserData }
 		needsAttention := slices.ContainsFunc(m.Problems, isFailure)
 		hasFailed := f.reported == fleet.UserDataFailed && !f.accepted
-		isInUse := m.Phase == types.PhaseInstalled && m.OutOfService == "" && m.Login != nil
+		isInUse := m.OutOfService == "" && m.Login != nil
 		switch {
 		case !f.ended && !m.Installed.CameUp.IsZero():
 			w.fail("law 19: %s has come up while its user data is running", h.name)

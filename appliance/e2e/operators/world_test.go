@@ -14,6 +14,7 @@ import (
 
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/appliance/bootmedia"
+	"github.com/lpmos/lpmos/appliance/power"
 	"github.com/lpmos/lpmos/appliance/trust"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/api/apitest"
@@ -31,10 +32,12 @@ type world struct {
 	tempDir     func() string
 	ctx         context.Context
 	handler     http.Handler
+	problems    func() ([]types.ProblemGroup, map[string]bool)
 	secret      trust.Secret
 	media       *bootmedia.Service
 	contact     *apitest.Contact
 	current     atomic.Pointer[node]
+	controller  atomic.Pointer[power.Controller]
 	serials     atomic.Int64
 	controllers sync.WaitGroup
 

@@ -313,7 +313,8 @@ func recordData(t *testing.T, out, version string) {
 	do(fleet.PutBMCNetwork{Network: bmcs, User: new("root"), Password: secret},
 		fleet.PutPreset{Preset: fleet.Preset{Name: "web", Default: true, Settings: settings}},
 		fleet.PutPreset{Preset: fleet.Preset{Name: "yaml", Settings: fleet.Settings{NetworkConfig: "version: 2\n", EraseOthers: wire.EraseQuick}}},
-		fleet.NotePresence{Systems: []fleet.Presence{{MachineID: "m1", TaskID: "t1", UnseenSince: at},
+		fleet.NotePresence{Systems: []fleet.Presence{{MachineID: "m1", TaskID: "t1", UnseenSince: at, OtherMAC: true},
+			{MachineID: "m1", TaskID: "t1", Outage: true},
 			{MachineID: "m1", TaskID: "t1", Address: new("192.0.2.99")}}})
 	machine := func(i int) *fleet.Machine { return state().Machine(fmt.Sprint("m", i)) }
 	step := func(i int, step fleet.PowerStep, problem *fleet.PowerProblem) {

@@ -136,6 +136,7 @@ func profileAdd(node *cli.Node) *cobra.Command {
 			if err != nil {
 				return err
 			}
+			warnOfDisklessMachines(cmd, c, p.Name)
 			return node.Print(cmd.OutOrStdout(), p, func(out io.Writer) { cli.Row(out, "created", p.Name, "erases: "+cli.YesOrNo(p.Erases), p.Digest) })
 		})}
 	flags := cmd.Flags()
@@ -349,4 +350,16 @@ func (f profileFiles) send(ctx context.Context, c *client.Client, w *types.Profi
 		w.Initrds = append(w.Initrds, *got)
 	}
 	return nil
+}
+
+// warnOfDisklessMachines names the machines that boot the profile every time, and cannot boot its new version.
+func warnOfDisklessMachines(cmd *cobra.Command, c *client.Client, profile string) {
+	machines, _ := c.SelectMachines(cmd.Context(), "needs:you") // the profile is saved, and lpmos status lists them too
+	for _, m := range machines {
+		for _, p := range m.Problems {
+			if p.Kind == types.ProblemProfile && m.EveryBoot.Profile == profile {
+				cli.Row(cmd.ErrOrStderr(), "warning: "+p.Text)
+			}
+		}
+	}
 }

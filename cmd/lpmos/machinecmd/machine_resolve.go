@@ -55,7 +55,7 @@ func warningsOf(m types.Machine, same bool) (all []warning) {
 		all = append(all, warning{"user-data", m.FirstBootText, "accept the machine as it is", acceptUserData})
 	}
 	if m.Silent && m.Installed != nil {
-		all = append(all, warning{"silence", "the installed OS does not report to LPMOS", "stop expecting its reports", acceptSilence})
+		all = append(all, warning{"silence", "the installed OS does not report to LPMOS, or answers from another MAC", "accept that", acceptSilence})
 	}
 	return all
 }
@@ -96,7 +96,7 @@ func machineResolve(node *cli.Node) *cobra.Command {
 			"  storage        accept a missing array or mount; a lost disk cannot be accepted\n" +
 			"  missing-disks  confirm that disks removed without being erased are accounted for\n" +
 			"  user-data      accept a machine whose user data failed\n" +
-			"  silence        accept that the OS does not report its first boot or its disks\n\n" +
+			"  silence        accept a missing first-boot or disk report, user data that never ends, or answers from a bridge's MAC\n\n" +
 			"Only current problems are resolved. In scripts, always specify WARNING. The exit code is 5 if " +
 			"no warning matches, or if more than one matches.",
 		Example: `  lpmos machine resolve web-17

@@ -8,6 +8,8 @@ const (
 	ProblemFailed      ProblemKind = "failed"
 	ProblemLost        ProblemKind = "lost"
 	ProblemUnreachable ProblemKind = "unreachable" // the installed OS
+	ProblemApproval    ProblemKind = "approval"    // the machine is down until a plan is approved again
+	ProblemProfile     ProblemKind = "profile"     // it cannot boot the profile that it boots every time
 	ProblemDegraded    ProblemKind = "degraded"
 	ProblemBad         ProblemKind = "bad"
 	ProblemUserData    ProblemKind = "user_data"
@@ -25,6 +27,7 @@ const (
 	ProblemWebhook     ProblemKind = "webhook"
 	ProblemSecrets     ProblemKind = "secrets" // stored secrets were encrypted with another cluster secret
 	ProblemWaiting     ProblemKind = "waiting"
+	ProblemPoweredOff  ProblemKind = "powered_off" // but not through LPMOS; the machine needs no attention
 )
 
 // The kinds of problem that are about nodes. Only the first two degrade the cluster's health.
@@ -48,7 +51,7 @@ const (
 
 // MachineProblem is one reason why a machine needs attention.
 type MachineProblem struct {
-	Kind     ProblemKind `json:"kind" doc:"Problem type: failed, lost, unreachable, degraded, bad, user_data, unreported, bmc, revoked, no_key, conflict, held, stalled, unsettled or waiting. More may be added"`
+	Kind     ProblemKind `json:"kind" doc:"Problem type: failed, lost, unreachable, approval, profile, degraded, bad, user_data, unreported, bmc, revoked, no_key, conflict, held, stalled, unsettled or waiting. More may be added"`
 	Severity Severity    `json:"severity" enum:"critical,warning,notice"`
 	Rank     int         `json:"rank" doc:"Sort order, where 1 is the most severe. Values may change between versions"`
 	Text     string      `json:"text"`

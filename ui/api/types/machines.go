@@ -47,7 +47,7 @@ type Machine struct {
 	// PairingCode and Troubles are there when there is something to say.
 	PairingCode string          `json:"pairing_code,omitempty" doc:"Code that is also shown on the machine's console. Check that the codes match before you approve"`
 	Troubles    []string        `json:"troubles,omitempty" doc:"Warnings about the machine"`
-	Silent      bool            `json:"silent,omitempty" doc:"Whether the first-boot report or the disk report is overdue, and nobody has accepted that"`
+	Silent      bool            `json:"silent,omitempty" doc:"Whether a first-boot report or the disk report is overdue, or only another MAC answers at the address, and nobody has accepted that"`
 	ContactAt   time.Time       `json:"contact_at,omitzero" doc:"Time of the last contact with the agent"`
 	RunsNothing bool            `json:"runs_nothing,omitempty" doc:"Whether the machine is safe to power off because its disks are erased and it is either off or running only the idle agent"`
 	Lost        bool            `json:"lost" doc:"Whether the agent stopped responding"`

@@ -103,12 +103,17 @@ func addressInConfig(m *fleet.Machine, plan *wire.Plan, reported string) string 
 // Address is CurrentAddress for a machine whose open or last task is t, which may be nil.
 func (l Presenter) Address(m *fleet.Machine, t *fleet.Task) string {
 	stopped := m.Address != "" && l.DHCPStopped != nil && l.DHCPStopped(m.IP())
+	return CurrentAddress(m, l.installOf(m, t), stopped)
+}
+
+// installOf returns the task that has installed the machine's OS, or nil. t is its open or last task, or nil.
+func (l Presenter) installOf(m *fleet.Machine, t *fleet.Task) *fleet.Task {
 	switch {
 	case m.Installed == nil:
 	case t != nil && t.ID == m.Installed.TaskID:
-		return CurrentAddress(m, t, stopped)
+		return t
 	case l.FindTask != nil:
-		return CurrentAddress(m, l.FindTask(m.Installed.TaskID), stopped)
+		return l.FindTask(m.Installed.TaskID)
 	}
-	return CurrentAddress(m, nil, stopped)
+	return nil
 }

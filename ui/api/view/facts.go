@@ -14,10 +14,10 @@ import (
 // This file decides what every client shows about a machine. The dashboard and the CLI only display the results.
 
 // addFacts completes a view whose other fields are set. t is the machine's open or last task, or nil.
-func addFacts(v *types.Machine, m *fleet.Machine, t *fleet.Task) {
+func (l Presenter) addFacts(v *types.Machine, m *fleet.Machine, t *fleet.Task) {
 	isInstalled := t != nil && t.Status == wire.StatusCompleted && !t.Spec.OnlyErases()
 	v.State = stateOf(v, isInstalled && t.CameUp == nil && m.EveryBoot == nil)
-	v.Problems = problemsOf(v, outageOf(m, v.Phase))
+	v.Problems = problemsOf(v, l.outageOf(m, t, v.Phase))
 	v.Detail = detailOf(v)
 	v.BootMAC = bootMAC(m, v)
 	v.Booted = Booted(m, t, v.Phase)

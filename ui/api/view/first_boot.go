@@ -4,7 +4,6 @@ import (
 	"strings"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
-	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 const seeOutputLog = "; see /var/log/cloud-init-output.log on the machine"
@@ -41,9 +40,8 @@ func machineFirstBootText(m *fleet.Machine) string {
 }
 
 // userDataProblem returns the failure that needs attention, or "".
-func userDataProblem(m *fleet.Machine, phase types.Phase) string {
-	isInUse := phase == types.PhaseInstalled && m.OutOfService == "" && m.EveryBoot == nil
-	if !isInUse || !fleet.HasUserDataFailure(m.Installed) {
+func userDataProblem(m *fleet.Machine) string {
+	if m.EveryBoot != nil || !fleet.HasUserDataFailure(m.Installed) {
 		return ""
 	}
 	return machineFirstBootText(m)

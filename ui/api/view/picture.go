@@ -92,6 +92,7 @@ func (l Presenter) Count(p *Picture) types.Stats {
 		if a.Verdict.Revoked != "" {
 			st.Revoked++
 		}
+		countPowerOff(&st, m)
 		if a.Needed() {
 			st.NeedsYou++
 			l.countProblems(&st, m, p.Task(m.TaskID), a)

@@ -38,6 +38,10 @@ type Presenter struct {
 	Outdated func(m *fleet.Machine, brief bool) types.Outdated
 	// MissingKey, if set, explains why no recovery key opens a machine's encrypted OS.
 	MissingKey func(*fleet.Machine) string
+	// Level, if set, returns the cluster's log level. Without it, the level is this build's.
+	Level func() int
+	// CheckEveryBoot, if set, says why a machine cannot boot the profile that it boots every time.
+	CheckEveryBoot func(*fleet.Machine) error
 	// Standards, if set, are part of every verdict.
 	Standards Standards
 	// SkipHardware leaves out Machine.Health and Machine.Hardware, which are costly and which few filters read.
@@ -165,8 +169,8 @@ func (l Presenter) Machine(m *fleet.Machine, t *fleet.Task) types.Machine {
 	v.Phase, v.PhaseText = l.phase(m, t, v.Verdict)
 	v.ApprovedInstall = ApprovedInstall(m, t, l.Now)
 	v.Stall = l.MachineStall(m, t)
-	v.Silent = isNeverBooted(v.Stall) || storageIsSilent(m)
-	addFacts(&v, m, t)
+	v.Silent = isMissingReport(v.Stall) || l.storageIsSilent(m) || m.Monitoring.OtherMAC
+	l.addFacts(&v, m, t)
 	if fleet.IsUnrecorded(m.ID) {
 		v.Unrecorded = true
 		v.Actions = nil

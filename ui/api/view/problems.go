@@ -17,6 +17,8 @@ var problemKinds = [...]types.ProblemGroup{
 	{Kind: types.ProblemFailed, Severity: types.SeverityCritical, Title: "Failed", Filter: "state:failed"},
 	{Kind: types.ProblemLost, Severity: types.SeverityCritical, Title: "Agent not responding", Filter: "state:lost"},
 	{Kind: types.ProblemUnreachable, Severity: types.SeverityCritical, Title: "Not responding", Filter: "is:unseen needs:attention"},
+	{Kind: types.ProblemApproval, Severity: types.SeverityCritical, Title: "Down until approved again", Filter: "needs:attention"},
+	{Kind: types.ProblemProfile, Severity: types.SeverityCritical, Title: "Cannot boot its profile", Filter: "needs:attention"},
 	{Kind: types.ProblemDegraded, Severity: types.SeverityCritical, Title: "Degraded storage", Filter: "is:degraded"},
 	{Kind: types.ProblemBad, Severity: types.SeverityCritical, Title: "Failing hardware", Filter: "health:bad needs:attention"},
 	{Kind: types.ProblemUserData, Severity: types.SeverityWarning, Title: "Failed user data", Filter: "needs:attention"},
@@ -35,6 +37,7 @@ var problemKinds = [...]types.ProblemGroup{
 	{Kind: types.ProblemToken, Severity: types.SeverityWarning, Title: "API token expiry", Command: "lpmos token list --expired"},
 	{Kind: types.ProblemWebhook, Severity: types.SeverityWarning, Title: "Failing webhooks", Command: "lpmos webhook list"},
 	{Kind: types.ProblemWaiting, Severity: types.SeverityNotice, Title: "Waiting for an operator", Filter: "state:waiting"},
+	{Kind: types.ProblemPoweredOff, Severity: types.SeverityNotice, Title: "Powered off", Filter: "power:off"},
 	{Kind: types.ProblemUnregistered, Severity: types.SeverityNotice, Title: "Unregistered images", Command: "lpmos image unregistered"},
 	{Kind: types.ProblemLostChanges, Severity: types.SeverityNotice, Title: "Lost changes", Command: "lpmos status"},
 }
@@ -56,11 +59,17 @@ func problemsOf(v *types.Machine, down outage) (problems []types.MachineProblem)
 		add(types.ProblemLost, v.PhaseText)
 	case v.Phase == types.PhaseWaiting && v.Held != nil:
 		add(types.ProblemHeld, v.Held.Reason)
-	case v.Phase == types.PhaseWaiting && v.IDConflict == "":
+	case v.Phase == types.PhaseWaiting && v.IDConflict == "" && down.approval == "":
 		add(types.ProblemWaiting, v.PhaseText)
 	}
-	if down.os {
-		add(types.ProblemUnreachable, unseenText)
+	if down.os != "" {
+		add(types.ProblemUnreachable, down.os)
+	}
+	if down.approval != "" {
+		add(types.ProblemApproval, down.approval)
+	}
+	if down.profile != "" {
+		add(types.ProblemProfile, down.profile)
 	}
 	if down.userData != "" {
 		add(types.ProblemUserData, down.userData)
@@ -119,8 +128,6 @@ func ProblemCounts(st types.Stats) map[types.ProblemKind]int {
 
 // MaxExamples limits each kind separately, so that many problems of one kind never hide another kind.
 const MaxExamples = 20
-
-const unseenText = "not seen on the network"
 
 // AddProblem counts a problem in its group, and keeps the groups sorted. Webhooks need every example, except
 // those of notices.
@@ -198,7 +205,33 @@ func machineExample(id, name string, p types.MachineProblem) types.ProblemExampl
 	if p.Kind == types.ProblemUserData {
 		example.Fix = "reinstall it, or fix it and run lpmos machine resolve " + id + " user-data"
 	}
+	if p.Kind == types.ProblemApproval {
+		example.Fix = "review the plan with lpmos task approve " + id + ", or boot the old OS with lpmos task reject " + id
+	}
+	if p.Kind == types.ProblemProfile {
+		example.Fix = "correct the profile or the machine's labels before its next boot"
+	}
 	return example
+}
+
+// outageFix is "" if LPMOS knows only that the OS is silent.
+func outageFix(m *fleet.Machine) string {
+	switch {
+	case m.IsOff():
+		return "run lpmos machine power " + m.Name + " on, or lpmos machine power " + m.Name + " off if it is meant to be off"
+	case m.Monitoring.OtherMAC:
+		return "if that MAC is the machine's own, such as a bridge's, run lpmos machine resolve " + m.Name + " silence"
+	}
+	return ""
+}
+
+// countPowerOff adds a notice. It is not among the machine's own problems, because the machine needs no attention.
+func countPowerOff(st *types.Stats, m *fleet.Machine) {
+	if hasPowerOffNotice(m) {
+		AddProblem(st, types.ProblemPoweredOff, func() types.ProblemExample {
+			return types.ProblemExample{Name: m.Name, MachineID: m.ID, Text: poweredOffText}
+		})
+	}
 }
 
 // countProblems adds a machine that needs attention. It builds only the part of its view that problemsOf reads.
@@ -217,6 +250,9 @@ func (l Presenter) countProblems(st *types.Stats, m *fleet.Machine, t *fleet.Tas
 			}
 			example := machineExample(m.ID, m.Name, p)
 			example.NoEvent = l.needsNoEvent(p.Kind, m, t)
+			if p.Kind == types.ProblemUnreachable {
+				example.Fix = outageFix(m)
+			}
 			return example
 		})
 	}
@@ -238,36 +274,4 @@ func (l Presenter) countStalledTasks(st *types.Stats, tasks []*fleet.Task) {
 			})
 		}
 	}
-}
-
-// outage is what does not work on a machine that is in use. That is expected of one that is out of service.
-type outage struct {
-	os       bool
-	bmc      string // the BMC's problem
-	userData string // the failure of its first boot
-
-	storageReports bool
-}
-
-func outageOf(m *fleet.Machine, phase types.Phase) outage {
-	return outage{os: phase == types.PhaseInstalled && osIsDown(m), bmc: bmcProblem(m), userData: userDataProblem(m, phase),
-		storageReports: storageIsSilent(m)}
-}
-
-// osIsDown relies on package presence, which calls a system unseen only on a network where it would get a response.
-func osIsDown(m *fleet.Machine) bool {
-	isIntended := m.IsOff() || m.Power.WasOff || m.Power.Request.Switches() || m.OutOfService != ""
-	isUnread := m.HasBMC() && m.Power.State == "" && m.Power.Problem == nil // as after a restore; it may be off
-	return !m.UnseenSince().IsZero() && !isIntended && !isUnread
-}
-
-// bmcProblem leaves out BMCs that have never responded, that have no credentials, or whose site is disconnected.
-func bmcProblem(m *fleet.Machine) string {
-	problem := m.Power.Problem
-	wentSilent := problem.Is(fleet.ProblemUnreachable) && m.Power.Protocol != "" && m.OutOfService == ""
-	needsAdmin := problem.Is(fleet.ProblemPassword) || problem.Is(fleet.ProblemCertificate) || problem.Is(fleet.ProblemIdentity)
-	if wentSilent || needsAdmin {
-		return fleet.DisplayText(problem.Text)
-	}
-	return ""
 }

@@ -1,15 +1,10 @@
 package view
 
 import (
-	"time"
-
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/api/types"
 )
-
-// bootTime is how long a server may take from a power action to a running OS.
-const bootTime = 10 * time.Minute
 
 // needsNoEvent reports whether a machine's problem is expected, or already has an event in the failures group.
 func (l Presenter) needsNoEvent(kind types.ProblemKind, m *fleet.Machine, t *fleet.Task) bool {
@@ -21,22 +16,25 @@ func (l Presenter) needsNoEvent(kind types.ProblemKind, m *fleet.Machine, t *fle
 	case types.ProblemBMC:
 		return m.Power.Problem.Stopped != nil
 	case types.ProblemStalled:
-		return m.Held != nil || m.Power.Failed() != nil || l.Lost(m, t)
+		return m.Held != nil || m.Power.Failed() != nil || l.Lost(m, t) || l.isExpectedStall(m, t)
 	case types.ProblemUnsettled:
 		eraseHasEnded := m.PoolState() == fleet.PoolReturning && t != nil && t.ID == m.Membership.EraseTask && !t.Open()
 		return len(m.MissingDisks) > 0 || eraseHasEnded
+	case types.ProblemApproval, types.ProblemProfile: // a leader of the last release would report them as cleared
+		return l.isUpgrading()
 	case types.ProblemUnreachable:
-		return l.mayBeBooting(m)
+		return l.isUpgrading() && isBootingAtLevel8(m, l.Now)
 	}
 	return false
 }
 
-// mayBeBooting reports whether the OS has yet to respond after a recent power action.
-func (l Presenter) mayBeBooting(m *fleet.Machine) bool {
-	logs := m.Power.Logs
-	if len(logs) == 0 || m.Power.State != fleet.PowerOn {
+// isExpectedStall reports whether the machine is down or booting, or its user data started before the upgrade.
+func (l Presenter) isExpectedStall(m *fleet.Machine, t *fleet.Task) bool {
+	stall := l.MachineStall(m, t)
+	if !isMissingReport(stall) {
 		return false
 	}
-	lastAction := logs[len(logs)-1].At
-	return m.UnseenSince().Before(lastAction) && l.Now.Sub(lastAction) < bootTime
+	isOld := stall.ID == slowUserData && !m.Monitoring.TimesUserData
+	bootedAgain := IsBooting(m, l.Now) && m.Installed != nil && m.Monitoring.BootedAt.After(m.Installed.At)
+	return isOld || bootedAgain || m.Monitoring.Down != ""
 }

@@ -46,7 +46,7 @@ func TestOnlyFailuresWithAnEventSendNoOther(t *testing.T) {
 	}
 }
 
-func TestAnOSGetsTimeToBoot(t *testing.T) {
+func TestAnOSGetsTimeToBootDuringAnUpgrade(t *testing.T) {
 	t.Parallel()
 	poweredOn := time.Unix(1e9, 0)
 	for name, c := range map[string]struct {
@@ -60,7 +60,7 @@ func TestAnOSGetsTimeToBoot(t *testing.T) {
 		m := &fleet.Machine{AgentDone: true, Installed: &fleet.Installed{CameUp: time.Unix(1, 0), UnseenSince: poweredOn.Add(c.lastSeen)}}
 		m.Power.State = fleet.PowerOn
 		m.Power.Logs = []fleet.LogLine{{At: poweredOn}}
-		if got := (Presenter{Now: poweredOn.Add(c.now)}).needsNoEvent(types.ProblemUnreachable, m, nil); got != c.want {
+		if got := (Presenter{Now: poweredOn.Add(c.now), Level: level8}).needsNoEvent(types.ProblemUnreachable, m, nil); got != c.want {
 			t.Errorf("%s: needsNoEvent is %t, want %t", name, got, c.want)
 		}
 	}

@@ -9,7 +9,7 @@ import (
 	"github.com/lpmos/lpmos/ui/api/types"
 )
 
-func TestWhichOutagesNeedAttention(t *testing.T) {
+func TestWhichOutagesNeedAttentionDuringAnUpgrade(t *testing.T) {
 	t.Parallel()
 	unseen := func(m *fleet.Machine) { m.Installed.UnseenSince = time.Unix(2, 0) }
 	off := func(m *fleet.Machine) { m.Power.State = fleet.PowerOff }
@@ -50,7 +50,7 @@ func TestWhichOutagesNeedAttention(t *testing.T) {
 		for _, change := range c.changes {
 			change(m)
 		}
-		l := Presenter{Stall: func(string) *types.Stall { return &types.Stall{ID: "disk-loop"} }}
+		l := Presenter{Level: level8, Stall: func(string) *types.Stall { return &types.Stall{ID: "disk-loop"} }}
 		var listed, counted []types.ProblemKind
 		for _, p := range l.Machine(m, nil).Problems {
 			listed = append(listed, p.Kind)
@@ -63,3 +63,5 @@ func TestWhichOutagesNeedAttention(t *testing.T) {
 		}
 	}
 }
+
+func level8() int { return fleet.LevelObserved }

@@ -9,7 +9,9 @@ import (
 )
 
 const (
-	neverBooted   = "never-came-up"  // the ID of the stall, as in netboot/stall
+	neverBooted   = "never-came-up" // the ID of the stall, as in netboot/stall
+	diskLoop      = "disk-loop"
+	slowUserData  = "user-data-running"
 	firstBootTime = 15 * time.Minute // as long as a batch waits
 
 	overdueText = "the OS has not reported disk status for more than 3 hours"
@@ -22,38 +24,58 @@ func (l Presenter) MachineStall(m *fleet.Machine, t *fleet.Task) *types.Stall {
 		return nil
 	}
 	stall := l.StallOf(m.IDs.MACs...)
-	if stall == nil {
-		stall = l.missedFirstBoot(m, t)
+	if stall != nil && stall.ID == diskLoop && l.ProfileProblem(m) != "" { // that is why it was sent to its disk
+		return nil
 	}
-	if isNeverBooted(stall) && m.Installed != nil && m.Installed.SilenceAccepted {
+	if stall == nil {
+		stall = l.missingReport(m, t)
+	}
+	if isMissingReport(stall) && m.Installed != nil && m.Installed.SilenceAccepted {
 		return nil
 	}
 	return stall
 }
 
-func isNeverBooted(stall *types.Stall) bool { return stall != nil && stall.ID == neverBooted }
+func isMissingReport(stall *types.Stall) bool {
+	return stall != nil && (stall.ID == neverBooted || stall.ID == slowUserData)
+}
 
-// missedFirstBoot needs only the log. Boot events tell sooner, but they are lost in a restart and after a day, and an
+// missingReport needs only the log. Boot events tell sooner, but they are lost in a restart and after a day, and an
 // install without PXE has none.
-func (l Presenter) missedFirstBoot(m *fleet.Machine, t *fleet.Task) *types.Stall {
-	switch {
-	case t == nil || t.Status != wire.StatusCompleted || t.CameUp != nil || t.FirstBoot != nil:
+func (l Presenter) missingReport(m *fleet.Machine, t *fleet.Task) (stall *types.Stall) {
+	switch in := m.Installed; {
+	case !HasInstalledOS(m) || !in.CameUp.IsZero() || m.EveryBoot != nil || m.OutOfService != "":
 		return nil
-	case !HasInstalledOS(m) || m.Installed.TaskID != t.ID || l.Now.Sub(t.FinishedAt) < firstBootTime:
-		return nil
-	case t.Silent || t.Plan == nil || t.Plan.Layout.NoSeed: // it has no way to report
-		return nil
-	case m.Installed.Relayed == fleet.RelayedAwaited: // only the CLI could tell, and it may have ended
-		return nil
-	case m.EveryBoot != nil || m.OutOfService != "" || m.IsOff() || m.Power.WasOff: // it is not meant to run
+	case fleet.UserDataResult(in) == fleet.UserDataRunning:
+		stall = &types.Stall{ID: slowUserData, Since: in.FirstBoot.StartedAt, Text: "user data has been running for more than 15 minutes",
+			Hint: "see /var/log/cloud-init-output.log on the machine; if it is not meant to end, run lpmos machine resolve " + m.Name + " silence"}
+	default:
+		install := l.installOf(m, t)
+		if !expectsReport(install) || in.Relayed == fleet.RelayedAwaited { // only the CLI could tell, and it may have ended
+			return nil
+		}
+		stall = &types.Stall{ID: neverBooted, Since: install.FinishedAt, Text: "was installed, but the new OS has not reported its first boot",
+			Hint: "use the console to check that the firmware finds the disk, and that the OS boots and can reach a node"}
+	}
+	stall.At = stall.Since.Add(firstBootTime)
+	if l.Now.Before(stall.At) || l.isShutDown(m, stall.At) {
 		return nil
 	}
-	return &types.Stall{ID: neverBooted, Since: t.FinishedAt, At: t.FinishedAt.Add(firstBootTime),
-		Text: "was installed, but the new OS has not reported its first boot",
-		Hint: "use the console to check that the firmware finds the disk, and that the OS boots and can reach a node"}
+	return stall
+}
+
+// expectsReport is false for a nil task.
+func expectsReport(t *fleet.Task) bool {
+	if t == nil || t.Status != wire.StatusCompleted || t.CameUp != nil || t.FirstBoot != nil {
+		return false
+	}
+	return !t.Silent && t.Plan != nil && !t.Plan.Layout.NoSeed
 }
 
 // storageIsSilent reports whether an overdue storage report needs attention.
-func storageIsSilent(m *fleet.Machine) bool {
-	return fleet.ShouldReportStorage(m) && m.Installed.StorageOverdue && !m.Installed.SilenceAccepted && m.OutOfService == ""
+func (l Presenter) storageIsSilent(m *fleet.Machine) bool {
+	if !HasInstalledOS(m) || !m.Installed.StorageOverdue || m.Installed.SilenceAccepted {
+		return false
+	}
+	return m.OutOfService == "" && m.EveryBoot == nil && !l.isShutDown(m, time.Time{})
 }

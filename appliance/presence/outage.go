@@ -1,0 +1,128 @@
+package presence
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/lpmos/lpmos/agent/plain"
+	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/ui/api/view"
+)
+
+const (
+	outageCheckEvery = 3 * time.Second
+	// readingTimeout limits how long a silent BMC delays the report of an outage.
+	readingTimeout = 15 * time.Second
+)
+
+// OutageWatcher decides, while its node leads, that the silence of an OS is an outage.
+type OutageWatcher struct {
+	Cluster interface {
+		Leads() bool
+		Now() time.Time
+		View(func(*fleet.State))
+		Propose(context.Context, fleet.Body) (any, error)
+	}
+	// ReadPower reads and records the power state of a machine with a BMC. It returns "" after an error.
+	ReadPower func(context.Context, *fleet.Machine) string
+	// Contact returns when a machine's agent was last heard from.
+	Contact func(machineID string) time.Time
+}
+
+// Run watches until ctx ends.
+func (w *OutageWatcher) Run(ctx context.Context) error {
+	leadsSince := w.Cluster.Now()
+	for plain.Sleep(ctx, outageCheckEvery) == nil {
+		if !w.Cluster.Leads() {
+			leadsSince = w.Cluster.Now()
+			continue
+		}
+		silent, inAgent := w.list()
+		// An OS may have answered while nothing could be recorded.
+		if w.Cluster.Now().Sub(leadsSince) > 2*interval {
+			w.report(ctx, silent)
+		}
+		if w.Cluster.Now().Sub(leadsSince) > view.Silence {
+			w.endLostAgents(ctx, inAgent)
+		}
+	}
+	return nil
+}
+
+// list returns the machines whose silence has no known cause, and the installed machines that are idle in the agent.
+func (w *OutageWatcher) list() (silent, inAgent []*fleet.Machine) {
+	now := w.Cluster.Now()
+	w.Cluster.View(func(st *fleet.State) {
+		if st.Level() < fleet.LevelOutages {
+			return
+		}
+		for _, m := range st.Machines() {
+			switch {
+			case !view.HasInstalledOS(m):
+			case m.RunsAgent():
+				if t := st.Task(m.TaskID); m.NextBoot == nil && (t == nil || !t.Open() || t.InAdvance) {
+					inAgent = append(inAgent, m)
+				}
+			case !m.UnseenSince().IsZero() && !isExpectedSilence(m, st.Task(m.TaskID), now):
+				silent = append(silent, m)
+			}
+		}
+	})
+	return silent, inAgent
+}
+
+// isExpectedSilence is given the machine's open or last task, or nil.
+func isExpectedSilence(m *fleet.Machine, t *fleet.Task, now time.Time) bool {
+	request := m.Power.Request
+	runsUserData := fleet.UserDataResult(m.Installed) == fleet.UserDataRunning && !m.Installed.SilenceAccepted
+	startsAgentOverSSH := t != nil && t.OverSSH && t.Status == wire.StatusApproved
+	switch {
+	case m.Monitoring.Down != "" || m.OutOfService != "":
+		return true
+	case request.Switches() && request.Step > fleet.PowerCheck: // it has timeouts of its own
+		return true
+	case view.IsBooting(m, now):
+		return true
+	case runsUserData || startsAgentOverSSH:
+		return now.Sub(m.UnseenSince()) < view.BootTime
+	}
+	// The final report of the user data may have overtaken a round of probes.
+	return now.Sub(m.Installed.CameUp) < misses*interval
+}
+
+// report reads each BMC first, because a shutdown is no outage.
+func (w *OutageWatcher) report(ctx context.Context, silent []*fleet.Machine) {
+	reading, cancel := context.WithTimeout(ctx, readingTimeout)
+	defer cancel()
+	states := make([]string, len(silent))
+	var readings sync.WaitGroup
+	for i, m := range silent {
+		if m.HasBMC() {
+			readings.Go(func() { states[i] = w.ReadPower(reading, m) })
+		}
+	}
+	readings.Wait()
+	var outages []fleet.Presence
+	for i, m := range silent {
+		if states[i] != fleet.PowerOff {
+			outages = append(outages, fleet.Presence{MachineID: m.ID, TaskID: m.Installed.TaskID, Outage: true, BootedAt: m.Monitoring.BootedAt})
+		}
+	}
+	for some := range slices.Chunk(outages, 500) {
+		_, _ = w.Cluster.Propose(ctx, fleet.NotePresence{Systems: some}) // the next check finds them again
+	}
+}
+
+// endLostAgents records that agents are gone without a word, as after a reset. No node would probe their machines
+// otherwise. An agent with work to do is listed as lost instead.
+func (w *OutageWatcher) endLostAgents(ctx context.Context, inAgent []*fleet.Machine) {
+	now := w.Cluster.Now()
+	for _, m := range inAgent {
+		if now.Sub(latest(m.ReportedAt, w.Contact(m.ID))) > view.Silence {
+			_, _ = w.Cluster.Propose(ctx, fleet.LeaveAgent{SessionHash: m.SessionHash}) // the next check finds it again
+		}
+	}
+}

@@ -1,0 +1,167 @@
+package fleet
+
+import "time"
+
+// An outage is stored, so that no phase, restart or other problem can hide or clear it. A node decides when silence
+// becomes an outage (package appliance/presence). The rules keep the evidence for that decision, and end the outage.
+
+// Monitoring is what tells an outage from routine work. It is zero below LevelOutages.
+type Monitoring struct {
+	Down      DownCause `json:"down,omitempty"`
+	DownSince time.Time `json:"down_since,omitzero"`
+	// BootedAt is when the machine began a boot that LPMOS has observed, until its OS answers.
+	BootedAt time.Time `json:"booted_at,omitzero"`
+	// OtherMAC says that the OS is unseen because only a MAC that is not the machine's answers at its address.
+	OtherMAC bool `json:"other_mac,omitempty"`
+	// AnyMAC says that a user has accepted such answers, until the next install.
+	AnyMAC bool `json:"any_mac,omitempty"`
+	// TimesUserData is false if the user data started before LevelOutages.
+	TimesUserData bool `json:"times_user_data,omitempty"`
+}
+
+// DownCause says why a machine does not serve. Its values are stored.
+type DownCause string
+
+// The causes.
+const (
+	DownOrdered DownCause = "ordered" // a person had it powered off through LPMOS, or has taken it out of service
+	DownOff     DownCause = "off"     // the BMC has reported a power-off that LPMOS did not order
+	DownOutage  DownCause = "outage"
+)
+
+func (w *Monitoring) setDown(cause DownCause, at time.Time) {
+	if w.Down == cause {
+		return
+	}
+	w.Down = cause
+	w.DownSince = at
+	if cause == "" {
+		w.DownSince = time.Time{}
+	}
+}
+
+// followOutage updates m, which is about to replace old. Every change of a machine passes through here, so it does not
+// matter which command has brought the evidence.
+func (s *State) followOutage(old, m *Machine) {
+	if s.level < LevelOutages || old == nil {
+		return
+	}
+	keepSilentBMC(old, m)
+	w := &m.Monitoring
+	if installedTask(old) != installedTask(m) || (m.Unfinished && !old.Unfinished) {
+		*w = Monitoring{}
+	}
+	poweredOn := false
+	switch {
+	case m.IsOff() && (m.OutOfService != "" || ordersDowntime(old) || ordersDowntime(m)):
+		w.setDown(DownOrdered, s.now)
+	case m.IsOff() && w.Down == "":
+		w.setDown(causeOfPowerOff(old, m), s.now)
+	case w.Down == DownOutage && m.OutOfService != "":
+		w.setDown("", s.now)
+	case w.Down == DownOutage && osCanAnswer(m):
+	case w.Down != "" && m.Power.State == PowerOn:
+		w.setDown("", s.now)
+		poweredOn = true
+	}
+	leftAgent := m.AgentDone && !old.AgentDone
+	netbooted := m.Netboots > old.Netboots || (m.LastBoot != nil && m.LastBoot.At.Equal(s.now))
+	if poweredOn || leftAgent || netbooted {
+		w.BootedAt = s.now
+	}
+}
+
+func installedTask(m *Machine) string {
+	if m.Installed == nil {
+		return ""
+	}
+	return m.Installed.TaskID
+}
+
+// ordersDowntime reports whether the machine's power request is a power-off, or has begun an install or erase. A
+// plain restart ends no outage.
+func ordersDowntime(m *Machine) bool {
+	r := m.Power.Request
+	if r == nil {
+		return false
+	}
+	replacesOS := r.For != "" && (m.NextBoot == nil || m.NextBoot.Erases)
+	return r.Action == PowerOff || (replacesOS && r.Step > PowerCheck)
+}
+
+func causeOfPowerOff(old, m *Machine) DownCause {
+	restarts := m.Power.Request.Switches() || m.Power.OwesStart()
+	switch {
+	case restarts || old.Power.lastFailed().isStopping():
+		return DownOrdered
+	case hasSilentBMC(old): // probably a power cut
+		return DownOutage
+	}
+	return DownOff
+}
+
+// osCanAnswer reports whether a node is known to probe the OS. For any other, a power-on is the best evidence.
+func osCanAnswer(m *Machine) bool {
+	in := m.Installed
+	return in != nil && in.hasStarted() && !m.Unfinished && (in.Address != "" || !in.UnseenSince.IsZero())
+}
+
+func hasSilentBMC(m *Machine) bool {
+	return m.Power.Problem.Is(ProblemUnreachable) && m.Power.Protocol != ""
+}
+
+// keepSilentBMC keeps a BMC's silence on record while the BMC is tried again.
+func keepSilentBMC(old, m *Machine) {
+	if hasSilentBMC(old) && m.Power.Problem == nil && m.Power.State == "" && m.BMC == old.BMC {
+		m.Power.Problem = new(*old.Power.Problem)
+		m.Power.Problem.Stopped = nil
+	}
+}
+
+// noteOutage applies what LevelOutages has added to a Presence.
+func (s *State) noteOutage(p Presence, c Command) {
+	old := s.machines[p.MachineID]
+	if old == nil || old.Installed == nil || old.Installed.TaskID != p.TaskID {
+		return
+	}
+	m := *old
+	w := &m.Monitoring
+	isSameBoot := w.BootedAt.Equal(p.BootedAt)
+	switch {
+	case p.Outage:
+		if w.Down == "" && isSameBoot && !m.UnseenSince().IsZero() {
+			w.setDown(DownOutage, c.At)
+		}
+	case !p.UnseenSince.IsZero():
+		w.OtherMAC = p.OtherMAC
+	default:
+		w.OtherMAC = false
+		if w.Down == DownOutage || !m.IsOff() { // an answer may be older than a power-off
+			w.setDown("", c.At)
+		}
+		if isSameBoot {
+			w.BootedAt = time.Time{}
+		}
+	}
+	if *w != old.Monitoring {
+		s.putMachine(&m, EventMachine)
+	}
+}
+
+// adoptOutagesOfLevel8 keeps the outages that were listed, and takes every earlier power-off as intended.
+func (s *State) adoptOutagesOfLevel8(c Command) {
+	for _, old := range s.Machines() {
+		m := *old
+		switch {
+		case m.IsOff() || m.Power.WasOff:
+			m.Monitoring.setDown(DownOrdered, c.At)
+		case m.UnseenSince().IsZero():
+			continue
+		case m.Power.Request.Switches():
+			m.Monitoring.BootedAt = c.At
+		default:
+			m.Monitoring.setDown(DownOutage, c.At)
+		}
+		s.putMachine(&m, EventMachine)
+	}
+}

@@ -1,0 +1,138 @@
+package view
+
+import (
+	"time"
+
+	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/fleet/planning"
+	"github.com/lpmos/lpmos/ui/api/types"
+)
+
+// BootTime is how long a server may take from a power-on to a running OS.
+const BootTime = 10 * time.Minute
+
+const (
+	unseenText     = "not seen on the network"
+	poweredOffText = "powered off, but not through LPMOS"
+)
+
+// outage is what does not work on a machine that is in use. That is expected of one that is out of service. Each text
+// follows from evidence about its subject, and never from the machine's phase.
+type outage struct {
+	os       string
+	approval string // it is down until a plan is approved again
+	profile  string // that it boots every time
+	bmc      string
+	userData string // the failure of its first boot
+
+	storageReports bool
+}
+
+// outageOf is given the machine's open or last task, or nil.
+func (l Presenter) outageOf(m *fleet.Machine, t *fleet.Task, phase types.Phase) outage {
+	if m.OutOfService != "" {
+		return outage{bmc: bmcProblem(m)}
+	}
+	down := outage{os: osProblem(m), approval: approvalProblem(m, t), profile: l.ProfileProblem(m), bmc: bmcProblem(m),
+		userData: userDataProblem(m), storageReports: l.storageIsSilent(m)}
+	if l.isUpgrading() && phase == types.PhaseInstalled && osIsDownAtLevel8(m) {
+		down.os = unseenText
+	}
+	return down
+}
+
+// IsBooting reports whether the OS has yet to answer after a recent boot that LPMOS has observed.
+func IsBooting(m *fleet.Machine, now time.Time) bool {
+	return now.Sub(m.Monitoring.BootedAt) < BootTime
+}
+
+// isInUse reports whether the machine has an OS that is meant to run.
+func isInUse(m *fleet.Machine) bool {
+	byInstaller := m.WrittenBy != "" && m.LastBoot != nil && m.LastBoot.CameUp != nil
+	return m.OutOfService == "" && (HasInstalledOS(m) || byInstaller || m.IsAdopted() || m.EveryBoot != nil)
+}
+
+func osProblem(m *fleet.Machine) string {
+	switch {
+	case m.Monitoring.Down != fleet.DownOutage || !isInUse(m):
+		return ""
+	case m.IsOff():
+		return poweredOffText
+	case m.RunsAgent():
+		return "runs the agent instead of its OS"
+	case m.Monitoring.OtherMAC:
+		return unseenText + "; another MAC answers at its address"
+	}
+	return unseenText
+}
+
+// hasPowerOffNotice reports whether the machine is off, although LPMOS has not ordered that and has seen no fault.
+func hasPowerOffNotice(m *fleet.Machine) bool {
+	return m.Monitoring.Down == fleet.DownOff && m.IsOff() && isInUse(m)
+}
+
+// approvalProblem leaves out a plan that nobody has approved yet, and a machine that has no OS to run.
+func approvalProblem(m *fleet.Machine, t *fleet.Task) string {
+	if t == nil || !m.RunsAgent() || m.Unfinished || planning.AllBlank(m.Inventory.Disks) {
+		return ""
+	}
+	const text = "is down until its plan is approved again: "
+	switch {
+	case t.Status == wire.StatusNeedsReview:
+		return text + fleet.DisplayText(t.Review)
+	case t.Status == wire.StatusPendingApproval && !t.ExpiredAt.IsZero():
+		return text + "the approval expired"
+	}
+	return ""
+}
+
+// ProfileProblem says why a machine cannot boot the profile that it boots every time, or is "".
+func (l Presenter) ProfileProblem(m *fleet.Machine) string {
+	if m.EveryBoot == nil || l.CheckEveryBoot == nil {
+		return ""
+	}
+	if err := l.CheckEveryBoot(m); err != nil {
+		return err.Error()
+	}
+	return ""
+}
+
+// bmcProblem leaves out BMCs that have never responded, that have no credentials, or whose site is disconnected.
+func bmcProblem(m *fleet.Machine) string {
+	problem := m.Power.Problem
+	wentSilent := problem.Is(fleet.ProblemUnreachable) && m.Power.Protocol != "" && m.OutOfService == ""
+	needsAdmin := problem.Is(fleet.ProblemPassword) || problem.Is(fleet.ProblemCertificate) || problem.Is(fleet.ProblemIdentity)
+	if wentSilent || needsAdmin {
+		return fleet.DisplayText(problem.Text)
+	}
+	return ""
+}
+
+// isShutDown reports whether the machine is off on purpose, or was switched off before a problem became due.
+func (l Presenter) isShutDown(m *fleet.Machine, due time.Time) bool {
+	if l.isUpgrading() {
+		return m.IsOff() || m.Power.WasOff
+	}
+	w := m.Monitoring
+	return w.Down == fleet.DownOrdered || (w.Down == fleet.DownOff && w.DownSince.Before(due))
+}
+
+// Until every node is upgraded, the state has no outages. The last release's test then stands in for them.
+
+func (l Presenter) isUpgrading() bool { return l.Level != nil && l.Level() < fleet.LevelOutages }
+
+func osIsDownAtLevel8(m *fleet.Machine) bool {
+	isIntended := m.IsOff() || m.Power.WasOff || m.Power.Request.Switches()
+	isUnread := m.HasBMC() && m.Power.State == "" && m.Power.Problem == nil // as after a restore; it may be off
+	return !m.UnseenSince().IsZero() && !isIntended && !isUnread
+}
+
+func isBootingAtLevel8(m *fleet.Machine, now time.Time) bool {
+	logs := m.Power.Logs
+	if len(logs) == 0 || m.Power.State != fleet.PowerOn {
+		return false
+	}
+	lastAction := logs[len(logs)-1].At
+	return m.UnseenSince().Before(lastAction) && now.Sub(lastAction) < BootTime
+}
