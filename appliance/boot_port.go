@@ -38,7 +38,7 @@ func (n *node) addAgentRoutes(mux *http.ServeMux, link *traffic.Link) {
 	mux.Handle("/chunk/", link.Chunks(agents.Alive(n.chunks.Apply(images))))
 	mux.Handle("/api/v1/agent/", traffic.Urgent(n.agents.Handler()))
 	mux.Handle(agents.CheckBytesRoute, link.Chunks(n.chunks.Apply(n.agents.Handler())))
-	mux.Handle("/manifest/", agents.OverTLS(agents.Alive(images)))
+	mux.Handle(agents.ManifestRoute, n.agents.Manifests(images))
 	mux.Handle("GET "+wire.DriverPath, agents.OverTLS(driversHandler(n.bootImage())))
 }
 

@@ -35,7 +35,7 @@ func TestMachinesAreAnsweredAsTheyAsk(t *testing.T) {
 	mux := http.NewServeMux()
 	ok := http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, "ok") })
 	mux.Handle("/chunk/", ok)
-	mux.Handle("/manifest/", agents.OverTLS(ok))
+	mux.Handle(agents.ManifestRoute, agents.New(agents.Config{}).Manifests(ok))
 	mux.Handle("/api/v1/agent/", agents.New(agents.Config{}).Handler())
 	srv := &http.Server{Handler: mux, ReadHeaderTimeout: 5 * time.Second}
 	l := withOptionalTLS(raw, id)
@@ -50,7 +50,7 @@ func TestMachinesAreAnsweredAsTheyAsk(t *testing.T) {
 		want         int
 	}{
 		{"http", "/chunk/x", 200}, {"https", "/chunk/x", 200},
-		{"http", "/manifest/x", 426}, {"https", "/manifest/x", 200},
+		{"http", "/manifest/x", 426}, {"https", "/manifest/x", 401},
 		{"http", "/api/v1/agent/approval/x", 426}, {"https", "/api/v1/agent/approval/x", 401},
 		{"http", "/metrics", 404}, {"https", "/metrics", 404}, {"http", "/debug/pprof/", 404}, {"https", "/", 404},
 	} {

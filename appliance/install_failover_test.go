@@ -83,7 +83,7 @@ func newSite(t *testing.T) *site {
 		mux.Handle("/api/v1/agent/", s.agents[i].Handler())
 		mux.Handle("/up/", s.agents[i].Handler())
 		mux.Handle("/chunk/", agents.Alive(replica.Handler()))
-		mux.Handle("/manifest/", agents.Alive(replica.Handler()))
+		mux.Handle(agents.ManifestRoute, s.agents[i].Manifests(replica.Handler()))
 		s.servers[i] = s.trust.Server(mux)
 		ctx, cancel := context.WithCancel(context.Background())
 		var wg sync.WaitGroup

@@ -22,7 +22,7 @@ const suspected = "suspect=1"
 //	GET /chunk/<digest>     one gzip member, with ranges (RFC 9110 §14)
 //	GET /manifest/<digest>  the manifest as JSON
 //
-// Everything served is immutable and named by what it holds, so it may be
+// Everything served is immutable and named by what it holds, so chunks may be
 // cached forever. Any other path is 404. A digest is 64 lower-case hex digits,
 // so no path outside the store can be spelled.
 func (s *Store) Handler() http.Handler {
@@ -106,6 +106,8 @@ func (s *Store) serveManifest(w http.ResponseWriter, r *http.Request, digest str
 		return
 	}
 	setImmutable(w, "application/json", `"`+digest+`"`)
+	// A caching proxy must not pass a manifest on to a client that the node would refuse.
+	w.Header().Set("Cache-Control", "private, max-age=31536000, immutable")
 	http.ServeContent(w, r, "", time.Time{}, bytes.NewReader(data))
 }
 

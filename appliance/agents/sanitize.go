@@ -2,6 +2,7 @@ package agents
 
 import (
 	"reflect"
+	"regexp"
 	"strings"
 	"unicode/utf8"
 
@@ -80,7 +81,19 @@ func CleanInventory(inv wire.Inventory) wire.Inventory {
 	return req.Inventory
 }
 
-func cleanError(e *wire.TaskError) { cleanStrings(reflect.ValueOf(e).Elem()) }
+func cleanError(e *wire.TaskError) {
+	e.Message, e.Details = shortenHashes(e.Message), shortenHashes(e.Details)
+	cleanStrings(reflect.ValueOf(e).Elem())
+}
+
+// cleanMessage shortens hashes first, because the length limit could leave most of one.
+func cleanMessage(message string) string { return cleanString(shortenHashes(message)) }
+
+var sha256Hex = regexp.MustCompile(`\b([0-9a-f]{12})[0-9a-f]{52}\b`)
+
+// shortenHashes keeps 12 digits of each SHA-256. Agents quote the URL of a chunk that failed to download, and a viewer
+// who read the whole hash in a task could fetch that chunk.
+func shortenHashes(text string) string { return sha256Hex.ReplaceAllString(text, "${1}...") }
 
 func cleanDisks(disks []wire.DiskErasure) []wire.DiskErasure {
 	cleanStrings(reflect.ValueOf(disks))

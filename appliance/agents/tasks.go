@@ -78,7 +78,7 @@ func (s *Server) finish(ctx context.Context, t *fleet.Task, end fleet.FinishInst
 	if p := req.Progress; p != nil && end.Error == nil && (t.Progress == nil || t.Progress.Stage != p.Stage) {
 		// The rule accepts a result only after the last stage. The agent may have reported that stage to a
 		// node that has since failed or could not record it.
-		p.Message = cleanString(p.Message)
+		p.Message = cleanMessage(p.Message)
 		words = []fleet.Body{fleet.Advance{Items: []fleet.AdvanceItem{{TaskID: end.TaskID, Generation: end.Generation, Progress: *p}}}, end}
 	}
 	err := each(words, func(b fleet.Body) error {
@@ -124,7 +124,7 @@ func (s *Server) progress(w http.ResponseWriter, r *http.Request) {
 		problem(w, http.StatusConflict, "task %s is %s in generation %d; cannot accept progress for generation %d", t.ID, t.Status, t.Generation, req.Generation)
 		return
 	}
-	req.Message = cleanString(req.Message)
+	req.Message = cleanMessage(req.Message)
 	if p, ok := s.cfg.Cluster.Latest(t.ID); ok {
 		newest := *t
 		newest.Progress = &p

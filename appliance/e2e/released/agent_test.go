@@ -80,9 +80,7 @@ func serve(t *testing.T, dir string, node *consensus.Node) *httptest.Server {
 	store, err := images.OpenStore(dir+"/images", images.StoreOptions{Log: quiet})
 	check(t, err)
 	replica := images.NewReplicator(images.ReplicatorOptions{Store: store, Fleet: noPeers{}})
-	mux := http.NewServeMux()
-	mux.Handle("/", replica.Handler())
-	mux.Handle("/api/", agents.New(agents.Config{
+	service := agents.New(agents.Config{
 		Cluster: node, Scheduler: images.NewScheduler(replica), Region: "dc1", Now: then, Logger: quiet,
 		ReleaseAfter: time.Hour, PollHold: 10 * time.Millisecond,
 		Sign: func(g wire.Grant) (wire.SignedGrant, error) {
@@ -93,7 +91,11 @@ func serve(t *testing.T, dir string, node *consensus.Node) *httptest.Server {
 			c, err := id.Claims().Parse(code)
 			return agents.Claim{ID: c.ID, MAC: net.HardwareAddr(c.MAC[:]).String(), IP: c.IP, Expires: c.Expires}, err
 		},
-	}).Handler())
+	})
+	mux := http.NewServeMux()
+	mux.Handle("/chunk/", replica.Handler())
+	mux.Handle(agents.ManifestRoute, service.Manifests(replica.Handler()))
+	mux.Handle("/api/", service.Handler())
 	server := httptest.NewTLSServer(mux)
 	t.Cleanup(server.Close)
 	return server
