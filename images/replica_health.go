@@ -17,7 +17,8 @@ func (r *Replicator) Health(describe func(Want) (title, fix string)) (reports []
 				continue
 			}
 			title, fix := describe(w)
-			reports = append(reports, service.Report{Service: service.Images, State: service.Warning, Cause: w.Digest, Fix: fix,
+			cause := fmt.Sprintf("%.12s", w.Digest) // viewers see it, and a profile's file is served by its whole digest
+			reports = append(reports, service.Report{Service: service.Images, State: service.Warning, Cause: cause, Fix: fix,
 				Problem: fmt.Sprintf("%s cannot be installed: %s, and no reachable node has a complete copy", title, damage)})
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/lpmos/lpmos/agent/plain"
+	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/consensus/roster"
 	"github.com/lpmos/lpmos/ui/api/types"
 	"github.com/lpmos/lpmos/ui/auth"
@@ -45,6 +46,7 @@ func (s *Server) Cluster() *types.ClusterView {
 		return nil
 	}
 	v := viewCluster(s.cfg.Membership.Status())
+	s.shortenFileDigests(v.Members)
 	if v.HeardAt.IsZero() && s.cfg.Emergency != nil { // it has had no leader since it started
 		v.HeardAt = s.cfg.Emergency.HeardAt()
 	}
@@ -52,6 +54,27 @@ func (s *Server) Cluster() *types.ClusterView {
 	v.Alarms = alarmLines(&v)
 	v.Problems = v.Assess().Problems
 	return &v
+}
+
+// shortenFileDigests leaves only the digests of registered images whole. Nodes also store the files of boot profiles,
+// which the boot port serves to anyone who knows their digest.
+func (s *Server) shortenFileDigests(members []types.Member) {
+	isImage := map[string]bool{}
+	s.cfg.Cluster.View(func(st *fleet.State) {
+		for _, img := range st.Images() {
+			isImage[img.Digest] = true
+		}
+	})
+	for i, m := range members {
+		shown := make(map[string]roster.Hold, len(m.Described.Images))
+		for digest, hold := range m.Described.Images {
+			if !isImage[digest] {
+				digest = digest[:min(len(digest), shortDigest)]
+			}
+			shown[digest] = hold
+		}
+		members[i].Described.Images = shown
+	}
 }
 
 // isLagging reports whether this node serves an older state than the leader's.

@@ -5,12 +5,14 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"net/http/httptest"
 	"slices"
 	"strings"
 	"testing"
 
+	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/consensus/roster"
 	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/apitest"
@@ -46,6 +48,21 @@ func TestClusterSaysWhatMayBeDone(t *testing.T) {
 		if fmt.Sprint(got) != fmt.Sprint(c.want) {
 			t.Errorf("%s: %v, want %v", name, got, c.want)
 		}
+	}
+}
+
+func TestClusterShowsWholeDigestsOnlyForImages(t *testing.T) {
+	node, s := newGallery(t)
+	var image string
+	node.Cluster.View(func(st *fleet.State) { image = st.Images()[0].Digest })
+	file := strings.Repeat("5e", 32)
+	hold := roster.Hold{Have: 1, Total: 2}
+	node.Membership.Set(func(st *roster.Status) {
+		st.Members[0].Described.Images = map[string]roster.Hold{image: hold, file: hold}
+	})
+	got, want := s.Cluster().Members[0].Described.Images, map[string]roster.Hold{image: hold, file[:12]: hold}
+	if !maps.Equal(got, want) {
+		t.Errorf("got %v, want %v", got, want)
 	}
 }
 
