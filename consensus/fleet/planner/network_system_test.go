@@ -97,6 +97,7 @@ type rendered struct {
 	links []wire.Link
 	// keepsMetrics says that this cloud-init passes on the metrics of static routes.
 	keepsMetrics bool
+	version      string // of cloud-init; releases compare as text
 }
 
 // isBareParent reports whether a link has no address and only carries VLANs.
@@ -212,7 +213,8 @@ func takesRandomForms(t *testing.T, c cloudInit) {
 				"netplan": checkNetplan, "eni": checkENI, "sysconfig": checkSysconfig, "network-manager": checkKeyfile, "networkd": checkNetworkd,
 			} {
 				files := readRendered(t, dir+"/"+renderer)
-				files.links, files.keepsMetrics = planned[seed], c.version != "22.4"
+				files.links, files.version = planned[seed], c.version
+				files.keepsMetrics = c.version >= "24.4" || (c.version >= "23" && renderer != "network-manager")
 				for _, l := range planned[seed] {
 					check(files, l)
 				}
@@ -260,6 +262,7 @@ func checkENI(r rendered, l wire.Link) {
 	r.has(l.DHCP, l.Name, " dhcp")
 	r.has(l.DHCPMetric != 0, l.Name, "metric ", l.DHCPMetric)
 	r.has(len(l.Addresses) > 0, l.Name, "address ", strings.Join(l.Addresses, ""))
+	r.files[l.Name] = strings.ReplaceAll(r.files[l.Name], " via ", " gw ") // newer versions use ip instead of route
 	for _, route := range l.Routes {
 		r.has(true, l.Name, strings.Replace(route.To, settings.DefaultRoute, "default", 1), " gw ", route.Via, r.metricOf(route, " metric "), " || true")
 	}
@@ -345,8 +348,10 @@ func checkNetworkd(r rendered, l wire.Link) {
 	if !r.keepsMetrics {
 		r.drops(file, "\nmetric")
 	}
-	r.drops(file, "bond=")
-	r.drops(file, "vlan=")
+	if r.version < "25.3" {
+		r.drops(file, "bond=")
+		r.drops(file, "vlan=")
+	}
 }
 
 func TestRenderersTakeIPv6(t *testing.T) { withEachCloudInit(t, takesIPv6) }
