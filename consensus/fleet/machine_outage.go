@@ -78,15 +78,15 @@ func installedTask(m *Machine) string {
 	return m.Installed.TaskID
 }
 
-// ordersDowntime reports whether the machine's power request is a power-off, or has begun an install or erase. A
-// plain restart ends no outage.
+// ordersDowntime reports whether the machine's power request is a power-off, or shuts it down for an install or erase.
+// A plain restart ends no outage.
 func ordersDowntime(m *Machine) bool {
 	r := m.Power.Request
 	if r == nil {
 		return false
 	}
 	replacesOS := r.For != "" && (m.NextBoot == nil || m.NextBoot.Erases)
-	return r.Action == PowerOff || (replacesOS && r.Step > PowerCheck)
+	return r.Action == PowerOff || (replacesOS && r.isStopping())
 }
 
 func causeOfPowerOff(old, m *Machine) DownCause {
@@ -100,10 +100,17 @@ func causeOfPowerOff(old, m *Machine) DownCause {
 	return DownOff
 }
 
-// osCanAnswer reports whether a node is known to probe the OS. For any other, a power-on is the best evidence.
+// osCanAnswer reports whether a node is known to probe the OS, or expects its first report. For any other OS, a
+// power-on is the best evidence.
 func osCanAnswer(m *Machine) bool {
 	in := m.Installed
-	return in != nil && in.hasStarted() && !m.Unfinished && (in.Address != "" || !in.UnseenSince.IsZero())
+	switch {
+	case in == nil || m.Unfinished:
+		return false
+	case in.hasStarted():
+		return in.Address != "" || !in.UnseenSince.IsZero()
+	}
+	return !in.Config.Silent() && in.Relayed == "" && !in.SilenceAccepted
 }
 
 func hasSilentBMC(m *Machine) bool {
@@ -134,7 +141,7 @@ func (s *State) noteOutage(p Presence, c Command) {
 		}
 	case !p.UnseenSince.IsZero():
 		w.OtherMAC = p.OtherMAC
-	default:
+	case m.RunsSystem(): // otherwise the agent may have answered
 		w.OtherMAC = false
 		if w.Down == DownOutage || !m.IsOff() { // an answer may be older than a power-off
 			w.setDown("", c.At)
