@@ -46,6 +46,17 @@ func (r *RollCall) Replies(mac string, addr netip.Addr) int {
 	return r.replies[arpSender{mac, addr}]
 }
 
+// Responders returns the tracked MACs that have replied at each address since the last call of Answers.
+func (r *RollCall) Responders() map[netip.Addr][]string {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	responders := map[netip.Addr][]string{}
+	for sender := range r.replies {
+		responders[sender.addr] = append(responders[sender.addr], sender.mac)
+	}
+	return responders
+}
+
 // admit returns a MAC's hints, and starts tracking it if there is room. r.mu is held.
 func (r *RollCall) admit(mac string) (hints []netip.Addr, tracked bool) {
 	hints, tracked = r.hints[mac]

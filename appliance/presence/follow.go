@@ -26,6 +26,7 @@ type ARP interface {
 	Track(macs []string)
 	Hints(mac string) []netip.Addr
 	Replies(mac string, addr netip.Addr) int
+	Responders() map[netip.Addr][]string
 }
 
 // target is an installed machine whose current address is on a watched network.
@@ -33,8 +34,10 @@ type target struct {
 	machine     *fleet.Machine
 	install     *fleet.Task // may be nil
 	dhcpStopped bool
-	current     netip.Addr
-	candidates  []netip.Addr // the most likely first
+	// netboots says that the firmware or the agent may reply. They have the same MAC as the OS, but maybe another lease.
+	netboots   bool
+	current    netip.Addr
+	candidates []netip.Addr // the most likely first
 }
 
 func (t *target) moveTo(address string) fleet.Presence {
@@ -66,7 +69,9 @@ func (w *Watcher) follow(ctx context.Context, limit *rate.Limiter) {
 	var silent []*target
 	for _, t := range targets {
 		if reachesByARP(networks, t.current) && w.replies(t.machine, t.current) == 0 {
-			t.candidates = w.candidates(t, networks)
+			if !t.netboots {
+				t.candidates = w.candidates(t, networks)
+			}
 			silent = append(silent, t)
 		}
 	}
@@ -80,12 +85,14 @@ func (w *Watcher) follow(ctx context.Context, limit *rate.Limiter) {
 			occupied[t.current] = true
 		}
 	}
+	taken := w.takenAddresses(targets)
 	var changes []fleet.Presence
 	for _, t := range targets {
 		found := slices.IndexFunc(t.candidates, func(a netip.Addr) bool { return !occupied[a] && w.replies(t.machine, a) >= leastReplies })
 		switch {
 		case w.replies(t.machine, t.current) > 0:
-			if t.machine.Installed.Address == "" { // from now on, an edit of the record does not move it
+			isUnconfirmed := t.machine.Installed.Address == "" || t.machine.Monitoring.LostAddress != ""
+			if isUnconfirmed && !t.netboots { // from now on, an edit of the record does not move it
 				changes = append(changes, t.moveTo(t.current.String()))
 			}
 		case found >= 0:
@@ -93,11 +100,34 @@ func (w *Watcher) follow(ctx context.Context, limit *rate.Limiter) {
 			if s := w.systems[t.machine.Installed.TaskID]; s != nil {
 				s.addrs = append(s.addrs, t.candidates[found])
 			}
-		case t.movedOutOfReach(networks):
+		case !t.netboots && t.movedOutOfReach(networks):
 			changes = append(changes, t.moveTo(""))
+		case taken[t]:
+			loss := t.moveTo(t.current.String())
+			loss.Lost = true
+			changes = append(changes, loss)
 		}
 	}
 	w.propose(ctx, changes)
+}
+
+// takenAddresses returns the targets at whose address another machine of the site has newly answered.
+func (w *Watcher) takenAddresses(targets []*target) map[*target]bool {
+	taken := map[*target]bool{}
+	responders, topology := w.ARP.Responders(), w.Topology.Get()
+	w.Cluster.View(func(st *fleet.State) {
+		for _, t := range targets {
+			if st.Level() < fleet.LevelOutages || t.machine.Monitoring.LostAddress == t.current.String() {
+				continue
+			}
+			for _, mac := range responders[t.current] {
+				if other := st.MachineByMAC(mac); other != nil && other.ID != t.machine.ID && topology.MayProbe(other, t.current) {
+					taken[t] = true
+				}
+			}
+		}
+	})
+	return taken
 }
 
 func (w *Watcher) targets(networks []Network) (targets []*target) {
@@ -107,17 +137,15 @@ func (w *Watcher) targets(networks []Network) (targets []*target) {
 			return
 		}
 		for _, m := range st.Machines() {
-			// The firmware and the agent reply from the same MAC, but may have another lease than the OS.
-			netboots := !m.AgentDone || m.Power.AwaitsNetboot()
-			if view.HasInstalledOS(m) && m.Installed.Relayed == "" && !netboots {
+			if view.HasInstalledOS(m) && m.Installed.Relayed == "" {
 				installed = append(installed, &target{machine: m, install: st.Task(m.Installed.TaskID),
-					dhcpStopped: fleet.DHCPStopped(st, m.IP())})
+					dhcpStopped: fleet.DHCPStopped(st, m.IP()), netboots: !m.AgentDone || m.Power.AwaitsNetboot()})
 			}
 		}
 	})
 	topology := w.Topology.Get()
 	for _, t := range installed {
-		t.current, _ = netip.ParseAddr(view.CurrentAddress(t.machine, t.install, t.dhcpStopped)) // no network has an invalid one
+		t.current, _ = netip.ParseAddr(view.LastAddress(t.machine, t.install, t.dhcpStopped)) // no network has an invalid one
 		isWatched := slices.ContainsFunc(networks, func(n Network) bool { return n.Prefix.Contains(t.current) })
 		if isWatched && topology.MayProbe(t.machine, t.current) {
 			targets = append(targets, t)

@@ -124,6 +124,7 @@ func (w *Watcher) list() {
 			s.machine, s.addrs = m, addrs
 			isConfirmed := m.Installed.Address != "" && w.ARP != nil && reachesByARP(networks, addrs[0])
 			s.needsOwnMAC = isConfirmed && w.level >= fleet.LevelOutages && !m.Monitoring.AnyMAC
+			s.needsOwnMAC = s.needsOwnMAC || (m.Monitoring.LostAddress != "" && reachesByARP(networks, addrs[0]))
 			w.systems[m.Installed.TaskID] = s
 		}
 	})
@@ -162,6 +163,7 @@ func (w *Watcher) judge(answers map[netip.Addr]bool, asked time.Time) (changes [
 		if isAnswered && !byOtherMAC && (!mayBeFirmware || !w.isInFirmware(m, asked)) {
 			s.missed, s.seen, s.reliable = 0, asked, true
 		}
+		mayBeBridge := byOtherMAC && m.Monitoring.LostAddress == ""
 		answer := fleet.Presence{MachineID: m.ID, TaskID: task, BootedAt: m.Monitoring.BootedAt}
 		switch {
 		case s.missed == 0 && bootedFromDisk(m, answers):
@@ -169,8 +171,8 @@ func (w *Watcher) judge(answers map[netip.Addr]bool, asked time.Time) (changes [
 			changes = append(changes, answer)
 		case s.missed == 0 && isAwaited:
 			changes = append(changes, answer)
-		case s.missed >= misses && s.reliable && (!unseen || byOtherMAC != m.Monitoring.OtherMAC):
-			changes = append(changes, fleet.Presence{MachineID: m.ID, TaskID: task, UnseenSince: s.seen.UTC(), OtherMAC: byOtherMAC})
+		case s.missed >= misses && s.reliable && (!unseen || mayBeBridge != m.Monitoring.OtherMAC):
+			changes = append(changes, fleet.Presence{MachineID: m.ID, TaskID: task, UnseenSince: s.seen.UTC(), OtherMAC: mayBeBridge})
 		}
 	}
 	return changes

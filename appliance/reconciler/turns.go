@@ -118,11 +118,16 @@ func probedAddress(ready string, m *fleet.Machine, t *fleet.Task) netip.Addr {
 }
 
 // addressOf is where the new system answers or has reported from or, if it does not report, where it should be.
+// It is "" if another machine has taken that address.
 func addressOf(m *fleet.Machine, t *fleet.Task) string {
-	if m.Installed != nil && m.Installed.TaskID == t.ID && m.Installed.Address != "" {
-		return m.Installed.Address
+	address := cmp.Or(fleet.ReportedIP(t), m.IP(), m.AgentIP)
+	if m.Installed != nil && m.Installed.TaskID == t.ID {
+		address = cmp.Or(m.Installed.Address, address)
 	}
-	return cmp.Or(fleet.ReportedIP(t), m.IP(), m.AgentIP)
+	if address == m.Monitoring.LostAddress {
+		return ""
+	}
+	return address
 }
 
 func (s *Steward) ask(ctx context.Context, q question) {

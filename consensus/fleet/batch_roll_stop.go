@@ -54,6 +54,8 @@ const (
 	StopOff         StopCause = "off"
 	StopUnreachable StopCause = "unreachable"
 	StopNoOS        StopCause = "no_os"
+
+	StopOtherRollout StopCause = "other_rollout"
 )
 
 // sameAs compares two stops, either of which may be nil.
@@ -81,6 +83,41 @@ func (s *State) whyDown(m *Machine) StopCause {
 		return StopUnreachable
 	}
 	return ""
+}
+
+// whyUnavailable is whyDown for a member of b. It also counts one that another rollout may shut down at any time.
+func (s *State) whyUnavailable(b *Batch, place int) StopCause {
+	m := s.machines[b.Items[place].MachineID]
+	if cause := s.whyDown(m); cause != "" || m == nil || s.level < LevelOutages {
+		return cause
+	}
+	t := s.tasks[m.TaskID]
+	if s.rolls(t) && t.BatchID != b.ID && (t.Open() || s.batches[t.BatchID].Roll.isAt(t.BatchPlace)) {
+		return StopOtherRollout
+	}
+	return ""
+}
+
+// InServiceForRollout returns, by machine ID, the unfinished rollouts that count on a member to keep running or to come
+// up. It leaves out the members that have failed or are down, which may be repaired.
+func InServiceForRollout(s *State) map[string]*Batch {
+	rollouts := map[string]*Batch{}
+	for _, b := range s.Rolls() {
+		for i, item := range b.Items {
+			if b.Steps[i] == StepLeftOut || b.isSkipped(i) {
+				continue
+			}
+			needsRepair := s.whyDown(s.machines[item.MachineID]) != ""
+			if b.Roll.isAt(i) {
+				cause, _ := s.turnProblem(b, i)
+				needsRepair = cause != ""
+			}
+			if !needsRepair {
+				rollouts[item.MachineID] = b
+			}
+		}
+	}
+	return rollouts
 }
 
 // isSkipped reports whether a user has chosen to continue the rollout without the machine at that index.
@@ -112,7 +149,7 @@ func (s *State) blockers(b *Batch, at time.Time) (stops []RollStop) {
 		return stops
 	}
 	for _, i := range s.downOutOfTurn(b) {
-		add(i, s.whyDown(s.machines[b.Items[i].MachineID]), "")
+		add(i, s.whyUnavailable(b, i), "")
 	}
 	if len(stops) > 0 {
 		return stops // skipping these must not cancel the next group too
@@ -129,7 +166,7 @@ func (s *State) downOutOfTurn(b *Batch) (places []int) {
 	var waiting []int
 	inTurn, hasWork, isDraining := 0, false, false
 	for i, item := range b.Items {
-		waits, isDown := s.waitsForTurn(item), s.whyDown(s.machines[item.MachineID]) != ""
+		waits, isDown := s.waitsForTurn(item), s.whyUnavailable(b, i) != ""
 		hasWork = hasWork || waits
 		switch {
 		case b.Roll.isAt(i):

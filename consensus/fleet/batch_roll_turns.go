@@ -142,7 +142,7 @@ func (s *State) exceedsAtATime(m *Machine, step PowerStep) bool {
 		if item.MachineID == m.ID || b.Steps[i] == StepLeftOut || b.isSkipped(i) {
 			continue
 		}
-		if b.Roll.isAt(i) || s.whyDown(s.machines[item.MachineID]) != "" {
+		if b.Roll.isAt(i) || s.whyUnavailable(b, i) != "" {
 			down++
 		}
 	}

@@ -64,7 +64,7 @@ func IsFixedLocalDisk(m *Machine, id wire.DiskID) bool {
 // withAcceptedContents returns the reviewed plan with the contents from m's new report on the disks that were
 // approved by identity. It also names those whose contents would otherwise have cancelled the approval.
 func (s *State) withAcceptedContents(shown wire.Plan, approved *ApprovedDisks, m *Machine) (_ wire.Plan, changed []string) {
-	if approved == nil {
+	if approved == nil || (s.level >= LevelOutages && hasUnrecordedInstall(&shown, m)) {
 		return shown, nil
 	}
 	disks := shown.Disks()
@@ -84,6 +84,26 @@ func (s *State) withAcceptedContents(shown wire.Plan, approved *ApprovedDisks, m
 	shown.Erase = disks[0]
 	shown.AlsoErase = disks[1:]
 	return shown, changed
+}
+
+// hasUnrecordedInstall reports whether m's new report has an install that is newer than the reviewed one, as after a
+// restore. The approval is then about another server, also as to its data disks. A marker does not name its cluster,
+// so another cluster's counts too.
+func hasUnrecordedInstall(shown *wire.Plan, m *Machine) bool {
+	reviewed := map[string]bool{}
+	for _, d := range slices.Concat(shown.Disks(), shown.Untouched) {
+		if d.Contents.Marker != nil {
+			reviewed[d.Contents.Marker.TaskID] = true
+		}
+	}
+	return slices.ContainsFunc(m.Inventory.Disks, func(d wire.Disk) bool {
+		marker := d.Contents.Marker
+		if marker == nil || reviewed[marker.TaskID] || planning.Remote(d) || planning.Removable(d) {
+			return false
+		}
+		isOlder := m.Installed != nil && marker.Issued != 0 && marker.Issued < m.Installed.At.Unix()
+		return !isOlder
+	})
 }
 
 // sharesArrayBeyond reports whether erasing d may damage an array or volume group on a disk that the plan keeps.

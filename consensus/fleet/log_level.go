@@ -36,6 +36,7 @@ const (
 	// It also has approvals by disk identity, the creators of join tokens, and a retention policy for tasks.
 	LevelObserved = 8
 	// LevelOutages has outages that last until there is evidence of their end, and the cause of each power-off.
+	// It also has addresses that another machine has taken, and safeguards against second rollouts and unrecorded installs.
 	LevelOutages = 9
 
 	// Level is the highest level that this build supports.

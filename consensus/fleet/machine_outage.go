@@ -15,6 +15,8 @@ type Monitoring struct {
 	OtherMAC bool `json:"other_mac,omitempty"`
 	// AnyMAC says that a user has accepted such answers, until the next install.
 	AnyMAC bool `json:"any_mac,omitempty"`
+	// LostAddress is where the OS was, until it fell silent there and another machine answered.
+	LostAddress string `json:"lost_address,omitempty"`
 	// TimesUserData is false if the user data started before LevelOutages.
 	TimesUserData bool `json:"times_user_data,omitempty"`
 }
@@ -140,7 +142,7 @@ func (s *State) noteOutage(p Presence, c Command) {
 			w.setDown(DownOutage, c.At)
 		}
 	case !p.UnseenSince.IsZero():
-		w.OtherMAC = p.OtherMAC
+		w.OtherMAC = p.OtherMAC && w.LostAddress == ""
 	case m.RunsSystem(): // otherwise the agent may have answered
 		w.OtherMAC = false
 		if w.Down == DownOutage || !m.IsOff() { // an answer may be older than a power-off

@@ -20,6 +20,8 @@ type Presence struct {
 	// The rest needs LevelOutages. Outage opens one, and nothing else changes.
 	Outage   bool `json:",omitempty"`
 	OtherMAC bool `json:",omitempty"` // as in Monitoring
+	// Lost goes with an Address that another machine has taken. It replaces Monitoring.LostAddress instead.
+	Lost bool `json:",omitempty"`
 	// BootedAt is that of Monitoring when the system was probed. An answer says nothing about a later boot.
 	BootedAt time.Time `json:",omitzero"`
 }
@@ -58,13 +60,21 @@ func (b NotePresence) apply(s *State, c Command) (any, error) {
 
 func (s *State) noteAddress(p Presence) {
 	old := s.machines[p.MachineID]
-	if old == nil || old.Installed == nil || old.Installed.TaskID != p.TaskID || old.Installed.Address == *p.Address {
+	if old == nil || old.Installed == nil || old.Installed.TaskID != p.TaskID {
 		return
 	}
 	m, installed := *old, *old.Installed
-	installed.Address = *p.Address
 	m.Installed = &installed
-	s.putMachine(&m, EventMachine)
+	m.Monitoring.LostAddress = ""
+	if s.level >= LevelOutages && p.Lost {
+		m.Monitoring.LostAddress = *p.Address
+		m.Monitoring.OtherMAC = false // that is no bridge
+	} else {
+		installed.Address = *p.Address
+	}
+	if installed.Address != old.Installed.Address || m.Monitoring != old.Monitoring {
+		s.putMachine(&m, EventMachine)
+	}
 }
 
 // RunsSystem reports whether the machine was last known to be running what was installed on it.

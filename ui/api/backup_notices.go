@@ -50,10 +50,18 @@ func (s *Server) webhooksKnowBackupProblem() bool {
 
 // lostChanges returns the last restore or recovery if it is recent, or nil.
 func (s *Server) lostChanges() *types.LostChanges {
+	if last := s.lastRestore(); last != nil && s.cfg.Now().Sub(last.At) <= lostChangesLife {
+		return last
+	}
+	return nil
+}
+
+// lastRestore returns the latest restore or recovery, or nil.
+func (s *Server) lastRestore() *types.LostChanges {
 	var trail []*audit.Record
 	s.cfg.Cluster.View(func(st *fleet.State) { trail = st.AuditTrail() })
 	for _, r := range slices.Backward(trail) {
-		if r.Kind != "cluster.epoch_started" || s.cfg.Now().Sub(r.At) > lostChangesLife {
+		if r.Kind != "cluster.epoch_started" {
 			continue
 		}
 		var args struct{ Reason string }

@@ -22,9 +22,14 @@ func (s *Server) review(ctx context.Context, d *batchDraft) types.Review {
 	var approvable []*fleet.Task
 	var images []string
 	consensus.SideBySide(len(d.rows), func(i int) { v.Machines[i] = s.reviewRow(d.state, d.rows[i]) })
+	restore := s.lastRestore()
 	for i, row := range d.rows {
 		if row.err == nil {
 			images = append(images, v.Machines[i].Image)
+		}
+		if row.err == nil && predatesRestore(row.machine, restore) {
+			addWarnings(&v.Machines[i], restoreNotices(row.machine, restore))
+			markBlankDisksOutdated(&v.Machines[i])
 		}
 		if v.Machines[i].PlanHash != "" {
 			s.plans.rememberDraft(d.state, row.machine, row.task)

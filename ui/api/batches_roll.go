@@ -12,6 +12,7 @@ import (
 	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/api/types"
+	"github.com/lpmos/lpmos/ui/api/view"
 	"github.com/lpmos/lpmos/ui/auth"
 )
 
@@ -34,6 +35,7 @@ func (s *Server) rollRoutes() {
 
 // addRoll checks what a draft is asked to do a few at a time, and fills in the defaults. asked may be nil.
 func (d *batchDraft) addRoll(ctx context.Context, asked *types.Roll) error {
+	d.respectRollouts(asked != nil)
 	if asked == nil {
 		return nil
 	}
@@ -58,6 +60,24 @@ func (d *batchDraft) addRoll(ctx context.Context, asked *types.Roll) error {
 		}
 	}
 	return cmp.Or(d.state.CheckFeatures(fleet.CreateBatch{Roll: d.roll}), d.roll.Check(d.settings), checkReady(ctx, d.roll.Ready), checkDrain(ctx, d.state, d.roll.Drain))
+}
+
+// respectRollouts keeps a second rollout from shutting down the servers that the first one counts on. Any other batch
+// shuts its machines down at once and on purpose, so it only gets a warning.
+func (d *batchDraft) respectRollouts(isRollout bool) {
+	rollouts := fleet.InServiceForRollout(d.state)
+	for _, row := range d.rows {
+		first := rollouts[row.machine.ID]
+		switch {
+		case first == nil:
+		case isRollout:
+			row.err = fmt.Errorf("machine %s belongs to rollout %s, which has not finished; wait for it with lpmos batch watch %[2]s, "+
+				"or end it with lpmos batch cancel %[2]s", row.machine.Name, first.ID)
+		case row.err == nil:
+			row.warnings = append(row.warnings, view.Warnings("Part of a rollout", "rollout "+first.ID+
+				" has not finished, and its limit on machines that are down does not hold back this batch")...)
+		}
+	}
 }
 
 func checkReady(ctx context.Context, ready string) error {

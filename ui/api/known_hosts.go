@@ -53,7 +53,7 @@ func (src *loginSource) hosts(m *fleet.Machine) (hosts []string) {
 	}
 	for _, host := range all {
 		host = strings.ToLower(host)
-		if host == "" || strings.ContainsAny(host, " ,*?!") {
+		if host == "" || host == m.Monitoring.LostAddress || strings.ContainsAny(host, " ,*?!") {
 			continue
 		}
 		if src.port != 0 { // as ssh looks it up

@@ -143,7 +143,7 @@ func (s *Server) reviewPool(ctx context.Context, in *poolName) (*reviewOut, erro
 	}
 	v := types.Review{Erase: p.Erase, Machines: []types.ReviewRow{}}
 	var consents []*fleet.Consent
-	restore := s.lostChanges()
+	restore := s.lastRestore()
 	for _, m := range membersByName(st, p) {
 		isStuck := m.Membership.EraseTask != "" && st.OpenTask(m) == nil // more may be out of reach than was approved
 		if !m.NeedsPoolApproval() && !isStuck {
@@ -151,8 +151,7 @@ func (s *Server) reviewPool(ctx context.Context, in *poolName) (*reviewOut, erro
 		}
 		t := st.DraftMember(m)
 		row := s.memberRow(st, m, t)
-		predatesRestore := restore != nil && !m.ReportedAt.After(restore.At)
-		if row.HasData && (predatesRestore || !m.RunsAgent()) {
+		if row.HasData && (predatesRestore(m, restore) || !m.RunsAgent()) {
 			markBlankDisksOutdated(&row)
 		}
 		v.Machines = append(v.Machines, row)
@@ -202,6 +201,9 @@ func markBlankDisksOutdated(row *types.ReviewRow) {
 	}
 	for i, d := range row.Emptied {
 		row.Emptied[i].ContentsText = row.ContentsOf(d.DiskID).Text
+	}
+	for i, d := range row.Used {
+		row.Used[i].ContentsText = row.ContentsOf(d.DiskID).Text
 	}
 	if row.Erase != nil {
 		row.Contents = row.ContentsOf(row.Erase.DiskID).Text

@@ -149,7 +149,7 @@ func (s *Server) taskOut(ctx context.Context, t *fleet.Task, m *fleet.Machine) *
 			warnings = append(warnings, view.Warnings("", err.Error())...)
 		}
 		s.cfg.Cluster.View(func(st *fleet.State) { warnings = append(warnings, view.RetryNotices(st, m, t)...) })
-		warnings = slices.Concat(warnings, lost, s.firstApprovalNotices(t), s.judge(m, t.Spec.Settings).warnings)
+		warnings = slices.Concat(warnings, lost, s.firstApprovalNotices(t), restoreNotices(m, s.lastRestore()), s.judge(m, t.Spec.Settings).warnings)
 		out.Body.Warnings = view.NoticeTexts(warnings)
 		out.Body.Notices = slices.Concat(warnings, view.TroubleNotices(m), view.PlanNotices(out.Body.Plan))
 		if t.Status != wire.StatusBooting && t.Approval == nil {

@@ -2,6 +2,7 @@ package operators
 
 import (
 	"context"
+	"maps"
 	"net/netip"
 	"slices"
 	"testing"
@@ -15,6 +16,7 @@ const (
 	addressFollowed milestone = "a view followed a new lease"
 	oldLeaseReused  milestone = "another host took a machine's old lease"
 	secondAddress   milestone = "a machine answered at two addresses"
+	addressTaken    milestone = "a machine lost its address to another machine"
 	claimForged     milestone = "another host's address was requested in a machine's name"
 )
 
@@ -32,19 +34,21 @@ type routerLAN struct {
 	shown     map[*host]netip.Addr
 	changedAt map[*host]time.Time
 	had       map[*host][]netip.Addr
+	takenAt   map[netip.Addr]time.Time
 }
 
 func TestRandomAddresses(t *testing.T) { playAddresses(t, sequencesOf(t, usual/5)) }
 
 func playAddresses(t *testing.T, sequences int) {
 	playAll(t, sequences, usual/5, (*world).changeAddresses, map[milestone]int{
-		addressFollowed: 80, oldLeaseReused: 50, secondAddress: 50, claimForged: 50})
+		addressFollowed: 80, oldLeaseReused: 50, secondAddress: 50, claimForged: 50, addressTaken: 20})
 }
 
 func (w *world) changeAddresses() {
 	l := &routerLAN{world: w, newest: netip.MustParseAddr("10.9.0.9"), users: map[netip.Addr]string{},
 		hints: map[string][]netip.Addr{}, replies: map[netip.Addr][]string{}, dropNext: map[netip.Addr]bool{},
-		shown: map[*host]netip.Addr{}, changedAt: map[*host]time.Time{}, had: map[*host][]netip.Addr{}}
+		shown: map[*host]netip.Addr{}, changedAt: map[*host]time.Time{}, had: map[*host][]netip.Addr{},
+		takenAt: map[netip.Addr]time.Time{}}
 	w.newRoll(3)
 	for _, h := range w.hosts {
 		l.reserve(h)
@@ -57,7 +61,8 @@ func (w *world) changeAddresses() {
 		Networks: func() []presence.Network { return []presence.Network{{Prefix: netip.MustParsePrefix("10.9.0.0/16")}} }}
 	w.controllers.Go(func() { _ = watcher.Run(ctx) })
 	w.wait(time.Minute)
-	moves := []func(*host){l.changeLease, l.changeLease, l.reserve, l.addAddress, l.forgeRequest, l.editRecord, l.unplug, l.loseFrame}
+	moves := []func(*host){l.changeLease, l.changeLease, l.reserve, l.addAddress, l.forgeRequest, l.editRecord, l.unplug, l.loseFrame,
+		l.takeOldLease}
 	for step := 0; step < 25 && w.failure == ""; step++ {
 		pick(w, moves)(pick(w, w.hosts))
 		w.wait(w.between(0, 70*time.Second))
@@ -100,6 +105,19 @@ func (l *routerLAN) changeLease(h *host) {
 	l.addAddress(h)
 }
 
+// takeOldLease moves the machine to an address that another machine has given up.
+func (l *routerLAN) takeOldLease(h *host) {
+	for _, other := range l.hosts {
+		if addr := l.shown[other]; other != h && addr.IsValid() && l.users[addr] == "" {
+			l.unplug(h)
+			l.answerAt(h, addr)
+			l.takenAt[addr] = time.Now()
+			l.hints[h.mac] = append(l.hints[h.mac], addr)
+			return
+		}
+	}
+}
+
 func (l *routerLAN) addAddress(h *host) {
 	if l.answers(h) {
 		l.count(secondAddress)
@@ -134,9 +152,14 @@ func (l *routerLAN) checkAddresses() {
 	for _, m := range l.listMachines(anna) {
 		h := l.hostOf[m.ID]
 		before := l.shown[h]
-		now, _ := netip.ParseAddr(m.CurrentAddress) // the machine never had an invalid one
+		now, _ := netip.ParseAddr(m.CurrentAddress) // invalid if it has lost its address
 		isSettled := l.answers(h) && time.Since(l.changedAt[h]) > time.Minute
+		isOthers := !slices.Contains([]string{"", h.mac, strangerMAC}, l.users[now])
 		switch {
+		case isOthers && time.Since(l.takenAt[now]) > 2*time.Minute:
+			l.fail("invariant 18: %s is still shown at %s, where another machine answers", h.name, now)
+		case !now.IsValid() && !isSettled && l.users[before] != h.mac:
+			l.count(addressTaken)
 		case !slices.Contains(l.had[h], now):
 			l.fail("invariant 18: %s is shown at %s, where it never answered", h.name, now)
 		case now != before && l.users[before] == h.mac:
@@ -188,4 +211,10 @@ func (l *routerLAN) Replies(mac string, addr netip.Addr) (count int) {
 		}
 	}
 	return count
+}
+
+func (l *routerLAN) Responders() map[netip.Addr][]string {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return maps.Clone(l.replies)
 }

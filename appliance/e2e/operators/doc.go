@@ -20,16 +20,19 @@
 //  10. A held machine is erased only at a time that was confirmed since the last restore, and a plain extend
 //     never makes that earlier.
 //  11. A rollout shuts a machine down only with an approval for the current image, and then installs that.
-//  12. A rollout shuts no machine down while --at-a-time members are known to be down.
+//  12. A rollout shuts no machine down while --at-a-time members are known to be down. That includes a second
+//     rollout of the same machines.
 //  13. A rollout that makes no progress shows a stop with a true reason, and its commands finish the rollout.
 //  14. A boot ISO admits one agent, on its own machine, until it expires or is replaced, the machine is
 //     allocated, or a backup is restored. A BMC's ISO survives a change of leader, and is ejected in the end.
 //  15. No machine gets an address while another's long lease on it lasts.
 //  16. No view shows a task as over while it can still erase a disk, unless it warns of that.
 //  17. As the one exception to 1 and 3, a reviewed disk is written whatever it holds if every approver chose
-//     --any-contents. Kept sets stay. No review calls a disk blank that no agent has seen since the install.
+//     --any-contents, but never over an install that a restore has lost. Kept sets stay.
+//     No review calls a disk blank that no agent has seen since the install.
 //  18. Within a minute, views show the address at which an installed machine answers. They never move to an
-//     address that it has not answered at, or away from one that it still answers at.
+//     address that it has not answered at, or away from one that it still answers at. They drop one that another
+//     machine has taken.
 //  19. A machine shows the host keys and the result that its OS has reported. It has not come up while its user data
 //     runs, and failed user data needs attention.
 //  20. For 12, a member is down until its user data has succeeded, unless an option or a user overrides that.

@@ -3,6 +3,7 @@ package operators
 import (
 	"context"
 	"log/slog"
+	"maps"
 	"net/netip"
 	"slices"
 	"time"
@@ -258,4 +259,10 @@ func (m *monitoring) Replies(mac string, addr netip.Addr) (count int) {
 		}
 	}
 	return count
+}
+
+func (m *monitoring) Responders() map[netip.Addr][]string {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return maps.Clone(m.replies)
 }

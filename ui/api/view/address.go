@@ -14,6 +14,14 @@ import (
 // exports all use it. install is the task that installed the machine's OS, or nil if there is none any more.
 // dhcpStopped is fleet.DHCPStopped for the address in the machine's record.
 func CurrentAddress(m *fleet.Machine, install *fleet.Task, dhcpStopped bool) string {
+	if address := LastAddress(m, install, dhcpStopped); address != m.Monitoring.LostAddress {
+		return address
+	}
+	return ""
+}
+
+// LastAddress is CurrentAddress, even if another machine has taken that address.
+func LastAddress(m *fleet.Machine, install *fleet.Task, dhcpStopped bool) string {
 	if HasInstalledOS(m) && m.Installed.Address != "" {
 		return m.Installed.Address
 	}
