@@ -361,17 +361,18 @@ func (n *node) serve(ctx context.Context, manager systemd.Notifier, welcome Welc
 	group.Go(func() error { return n.relay.Run(ctx) })
 	group.Go(func() error { return n.power.Run(ctx) })
 	group.Go(func() error { return n.discover.Run(ctx) })
+	hasQuorum := func() bool { return state.Status().Quorum }
 	systems := presence.Watcher{Cluster: state, RollCall: n.boot.RollCall(), ARP: n.boot.RollCall(), Topology: n.relay.Topology, Networks: n.watchedNetworks,
-		Asked: n.asked}
+		Asked: n.asked, Quorum: hasQuorum}
 	group.Go(func() error { return systems.Run(ctx) })
 	outages := presence.OutageWatcher{Cluster: state, ReadPower: n.power.Read, Contact: n.agents.LastContact}
 	group.Go(func() error { return outages.Run(ctx) })
 	talos := presence.TalosWatcher{Cluster: state, Topology: n.relay.Topology, Networks: n.watchedNetworks, Dial: n.host().dial}
 	group.Go(func() error { return talos.Run(ctx) })
-	fastBoots := presence.FastBootWatcher{Cluster: state, Quorum: func() bool { return state.Status().Quorum }, Topology: n.relay.Topology, Networks: n.watchedNetworks,
+	fastBoots := presence.FastBootWatcher{Cluster: state, Quorum: hasQuorum, Topology: n.relay.Topology, Networks: n.watchedNetworks,
 		Contact: n.agents.LastContact, Asked: n.asked, Reach: n.boot.RollCall().Reach}
 	group.Go(func() error { return fastBoots.Run(ctx) })
-	storage := presence.StorageWatcher{Cluster: state, Quorum: fastBoots.Quorum, LastReport: n.agents.LastStorageReport}
+	storage := presence.StorageWatcher{Cluster: state, Quorum: hasQuorum, LastReport: n.agents.LastStorageReport}
 	group.Go(func() error { return storage.Run(ctx) })
 	group.Go(func() error { n.followHost(ctx); return nil })
 	group.Go(func() error { n.memory.Run(ctx); return nil })

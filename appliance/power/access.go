@@ -8,6 +8,7 @@ import (
 	"net/netip"
 	"time"
 
+	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/appliance/power/bmc"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/consensus/fleet/people"
@@ -46,10 +47,17 @@ func (*Controller) DriverOf(address string) types.PowerDriver {
 	return d
 }
 
-// Read polls a machine's BMC now. It records and returns the power state, which is "" after an error.
+const busyPause = 10 * time.Second
+
+// Read polls a machine's BMC now, and again while it is busy. It records and returns the power state, which is ""
+// after an error.
 func (c *Controller) Read(ctx context.Context, m *fleet.Machine) string {
 	j := &job{Controller: c, m: m}
-	_ = j.look(ctx) // it records the error
+	for bmc.KindOf(j.look(ctx)) == bmc.KindBusy { // look records any other error
+		if plain.Sleep(ctx, busyPause) != nil {
+			return ""
+		}
+	}
 	return j.reading.State
 }
 

@@ -14,8 +14,8 @@ import (
 
 const (
 	outageCheckEvery = 3 * time.Second
-	// readingTimeout limits how long a silent BMC delays the report of an outage.
-	readingTimeout = 15 * time.Second
+	// readingTimeout limits how long a slow or busy BMC delays the report of its machine's outage.
+	readingTimeout = time.Minute
 )
 
 // OutageWatcher decides, while its node leads, that the silence of an OS is an outage.
@@ -30,22 +30,24 @@ type OutageWatcher struct {
 	ReadPower func(context.Context, *fleet.Machine) string
 	// Contact returns when a machine's agent was last heard from.
 	Contact func(machineID string) time.Time
+
+	readings map[string]chan string // the power states that are being read, by machine
+	readers  sync.WaitGroup
 }
 
 // Run watches until ctx ends.
 func (w *OutageWatcher) Run(ctx context.Context) error {
+	defer w.readers.Wait()
 	leadsSince := w.Cluster.Now()
 	for plain.Sleep(ctx, outageCheckEvery) == nil {
 		if !w.Cluster.Leads() {
-			leadsSince = w.Cluster.Now()
+			leadsSince, w.readings = w.Cluster.Now(), nil
 			continue
 		}
-		silent, inAgent := w.list()
-		// An OS may have answered while nothing could be recorded.
-		if w.Cluster.Now().Sub(leadsSince) > 2*interval {
-			w.report(ctx, silent)
-		}
+		// An OS or an agent may have answered while nothing could be recorded.
 		if w.Cluster.Now().Sub(leadsSince) > view.Silence {
+			silent, inAgent := w.list()
+			w.report(ctx, silent)
 			w.endLostAgents(ctx, inAgent)
 		}
 	}
@@ -95,25 +97,41 @@ func isExpectedSilence(m *fleet.Machine, t *fleet.Task, now time.Time) bool {
 
 // report reads each BMC first, because a shutdown is no outage.
 func (w *OutageWatcher) report(ctx context.Context, silent []*fleet.Machine) {
-	reading, cancel := context.WithTimeout(ctx, readingTimeout)
-	defer cancel()
-	states := make([]string, len(silent))
-	var readings sync.WaitGroup
-	for i, m := range silent {
-		if m.HasBMC() {
-			readings.Go(func() { states[i] = w.ReadPower(reading, m) })
-		}
-	}
-	readings.Wait()
+	unfinished := map[string]chan string{}
 	var outages []fleet.Presence
-	for i, m := range silent {
-		if states[i] != fleet.PowerOff {
-			outages = append(outages, fleet.Presence{MachineID: m.ID, TaskID: m.Installed.TaskID, Outage: true, BootedAt: m.Monitoring.BootedAt})
+	for _, m := range silent {
+		reading := w.readings[m.ID]
+		if reading == nil {
+			reading = w.startReading(ctx, m)
+		}
+		select {
+		case state := <-reading:
+			if state != fleet.PowerOff {
+				outages = append(outages, fleet.Presence{MachineID: m.ID, TaskID: m.Installed.TaskID, Outage: true, BootedAt: m.Monitoring.BootedAt})
+			}
+		default:
+			unfinished[m.ID] = reading
 		}
 	}
+	w.readings = unfinished
 	for some := range slices.Chunk(outages, 500) {
 		_, _ = w.Cluster.Propose(ctx, fleet.NotePresence{Systems: some}) // the next check finds them again
 	}
+}
+
+// startReading does not wait, so that one BMC cannot delay the outages of other machines.
+func (w *OutageWatcher) startReading(ctx context.Context, m *fleet.Machine) chan string {
+	state := make(chan string, 1)
+	if !m.HasBMC() {
+		close(state)
+		return state
+	}
+	w.readers.Go(func() {
+		ctx, cancel := context.WithTimeout(ctx, readingTimeout)
+		defer cancel()
+		state <- w.ReadPower(ctx, m)
+	})
+	return state
 }
 
 // endLostAgents records that agents are gone without a word, as after a reset. No node would probe their machines

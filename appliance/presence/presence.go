@@ -12,6 +12,7 @@ import (
 
 	"github.com/lpmos/lpmos/appliance/relay"
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/ui/api/view"
 )
 
 const (
@@ -39,9 +40,12 @@ type Watcher struct {
 	Topology relay.Source
 	// Asked, if set, reports whether firmware, or an OS, has used DHCP with a MAC since a time.
 	Asked func(mac string, since time.Time) (firmware, system bool)
+	// Quorum, if set, reports whether this node's state is current.
+	Quorum func() bool
 
-	level   int                // of the cluster
-	systems map[string]*system // by task
+	level      int                // of the cluster
+	mayBeStale bool               // the state, when the round began
+	systems    map[string]*system // by task
 }
 
 // Network is a watched network.
@@ -66,6 +70,7 @@ type system struct {
 func (w *Watcher) Run(ctx context.Context) error {
 	limit := rate.NewLimiter(perSecond, 1)
 	for {
+		w.mayBeStale = w.Quorum != nil && !w.Quorum()
 		w.list()
 		w.trackMACs()
 		began := time.Now()
@@ -160,7 +165,7 @@ func (w *Watcher) judge(answers map[netip.Addr]bool, asked time.Time) (changes [
 		isAwaited := unseen || awaitsAnswer(m)
 		s.missed++
 		mayBeFirmware := isAwaited || s.missed > 1
-		if isAnswered && !byOtherMAC && (!mayBeFirmware || !w.isInFirmware(m, asked)) {
+		if isAnswered && !byOtherMAC && (!mayBeFirmware || !w.mayBeNetbooting(m, asked)) {
 			s.missed, s.seen, s.reliable = 0, asked, true
 		}
 		mayBeBridge := byOtherMAC && m.Monitoring.LostAddress == ""
@@ -184,16 +189,29 @@ func awaitsAnswer(m *fleet.Machine) bool {
 	return !w.BootedAt.IsZero() || w.Down == fleet.DownOutage || (w.Down != "" && !m.IsOff())
 }
 
-// isInFirmware reports whether an answer may have come from the PXE client, which has the same MAC and often the same
-// lease as the OS.
-func (w *Watcher) isInFirmware(m *fleet.Machine, asked time.Time) bool {
+// mayBeNetbooting reports whether an answer may have come from the PXE client or the agent. They have the same MAC,
+// and often the same lease, as the OS.
+func (w *Watcher) mayBeNetbooting(m *fleet.Machine, asked time.Time) bool {
+	if w.mayBeStale && m.Monitoring.Down == fleet.DownOutage { // a network boot may have gone unrecorded
+		return true
+	}
 	if w.Asked == nil {
 		return false
 	}
-	return slices.ContainsFunc(m.IDs.MACs, func(mac string) bool {
-		firmware, system := w.Asked(mac, asked.Add(-interval))
-		return firmware && !system
-	})
+	since := asked.Add(-interval)
+	loadsAgent := m.Netboots > 0 && view.IsBooting(m, asked)
+	if loadsAgent {
+		since = m.Monitoring.BootedAt
+	}
+	usedPXE := false
+	for _, mac := range m.IDs.MACs {
+		firmware, system := w.Asked(mac, since)
+		if system {
+			return false
+		}
+		usedPXE = usedPXE || firmware
+	}
+	return usedPXE || loadsAgent
 }
 
 // bootedFromDisk reports whether the installed OS responds while a network boot is expected.

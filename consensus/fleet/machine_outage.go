@@ -161,16 +161,30 @@ func (s *State) noteOutage(p Presence, c Command) {
 func (s *State) adoptOutagesOfLevel8(c Command) {
 	for _, old := range s.Machines() {
 		m := *old
+		isUnread := m.HasBMC() && m.Power.State == "" && m.Power.Problem == nil
+		// A restore forgets the reading, but keeps NoShutdown only for a machine that was off.
+		wasOffInBackup := m.HasBMC() && m.Power.State == "" && m.Power.Shutdown == NoShutdown && m.Power.CheckedAt.IsZero() &&
+			m.Power.Protocol != "" && !m.UnseenSince().IsZero()
 		switch {
-		case m.IsOff() || m.Power.WasOff:
+		case m.IsOff() || m.Power.WasOff || wasOffInBackup:
 			m.Monitoring.setDown(DownOrdered, c.At)
-		case m.UnseenSince().IsZero():
+		case m.UnseenSince().IsZero() || isUnread:
 			continue
-		case m.Power.Request.Switches():
+		case m.Power.Request.Switches() || IsBootingAtLevel8(old, c.At):
 			m.Monitoring.BootedAt = c.At
 		default:
 			m.Monitoring.setDown(DownOutage, c.At)
 		}
 		s.putMachine(&m, EventMachine)
 	}
+}
+
+// IsBootingAtLevel8 reports whether a power action of the last ten minutes explains the silence of the OS.
+func IsBootingAtLevel8(m *Machine, now time.Time) bool {
+	logs := m.Power.Logs
+	if len(logs) == 0 || m.Power.State != PowerOn {
+		return false
+	}
+	lastAction := logs[len(logs)-1].At
+	return m.UnseenSince().Before(lastAction) && now.Sub(lastAction) < 10*time.Minute
 }

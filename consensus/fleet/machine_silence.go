@@ -24,7 +24,9 @@ func (b AcceptSilence) apply(s *State, c Command) (any, error) {
 	m := *old
 	m.Installed = new(*old.Installed)
 	m.Installed.SilenceAccepted = s.lacksReport(m.Installed)
-	if w := &m.Monitoring; w.OtherMAC {
+	// Accepting a report must not also end an outage, so the MAC takes a command of its own.
+	acceptsReport := m.Installed.SilenceAccepted && !old.Installed.SilenceAccepted
+	if w := &m.Monitoring; w.OtherMAC && !acceptsReport {
 		w.OtherMAC, w.AnyMAC = false, true
 		w.setDown("", c.At)
 		m.Installed.UnseenSince = time.Time{}

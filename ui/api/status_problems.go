@@ -25,9 +25,13 @@ func (s *Server) Problems() (groups []types.ProblemGroup, unobserved map[string]
 			unobserved[m.ID] = true
 		}
 		// These problems need a running agent, but the loss of power is no recovery.
-		if m.Monitoring.Down != "" && m.Monitoring.Down != fleet.DownOrdered && m.IsOff() {
+		isDown := m.Monitoring.Down == fleet.DownOff || m.Monitoring.Down == fleet.DownOutage
+		if isDown && m.HasBMC() && m.Power.State != fleet.PowerOn {
 			unobserved[string(types.ProblemLost)+"/"+m.ID] = true
 			unobserved[string(types.ProblemApproval)+"/"+m.ID] = true
+		}
+		if m.Power.Request != nil && m.Power.State == "" { // the BMC has yet to answer the request
+			unobserved[string(types.ProblemBMC)+"/"+m.ID] = true
 		}
 	}
 	if s.cfg.Membership != nil {

@@ -219,6 +219,7 @@ func (h *host) endWrite(t *fleet.Task) {
 			h.count(installed)
 			h.truth.installEnds()
 			h.unseenSince = t.ID
+			h.lastInstall, h.installedAt, h.lostInstall = t.ID, time.Now(), ""
 			if t.Plan.Erasure != nil {
 				h.count(othersEmptied)
 			}

@@ -3,8 +3,11 @@ package operators
 import (
 	"slices"
 	"strings"
+	"testing"
+	"time"
 
 	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/api/types"
 )
 
@@ -14,10 +17,56 @@ const (
 	partitionAdded   milestone = "an OS added a partition"
 	spareFormatted   milestone = "an OS formatted a spare disk"
 	erasedByIdentity milestone = "a changed disk was written, because it was approved with any contents"
+	commandRepeated  milestone = "a reinstall was typed a second time"
+	installLost      milestone = "a restore lost an install"
+	lostInstallKept  milestone = "an install that a restore had lost stopped a reinstall with any contents"
 	shownAsUnseen    milestone = "a review showed a disk as not seen since the install"
 )
 
 const addedLabel = "added"
+
+func TestRandomRestores(t *testing.T) { playRestores(t, sequencesOf(t, usual/10)) }
+
+func playRestores(t *testing.T, sequences int) {
+	playAll(t, sequences, usual/10, (*world).reinstallAcrossRestores, map[milestone]int{
+		commandRepeated: 50, installLost: 50, lostInstallKept: 10, erasedByIdentity: 10})
+}
+
+func (w *world) reinstallAcrossRestores() {
+	w.newRoll(3)
+	w.backUp()
+	request := types.BatchRequest{Reinstall: true, Restart: true}
+	reinstall := func() {
+		request.Machines = []string{pick(w, w.hosts).record().ID}
+		w.look(anna)
+		w.typeBatch(anna, request)
+		if w.chance(50) {
+			w.wait(w.pauseInRollout())
+			w.count(commandRepeated)
+			w.typeBatch(anna, request)
+		}
+	}
+	for step := 0; step < 12 && w.failure == ""; step++ {
+		pick(w, []func(){reinstall, reinstall, reinstall, reinstall, w.restore, w.restore, w.useDisks})()
+		w.wait(w.between(2*time.Minute, 10*time.Minute))
+		for _, h := range w.hosts {
+			var task *fleet.Task
+			w.leader().View(func(s *fleet.State) { task = s.OpenTask(s.MachineByMAC(h.mac)) })
+			if task != nil && task.Status == wire.StatusNeedsReview && h.lostInstall != "" && h.byIdentity[task.ID] != "" {
+				w.count(lostInstallKept)
+			}
+		}
+	}
+}
+
+// noteLostInstall is called when a backup is restored.
+func (h *host) noteLostInstall(b *backup) {
+	h.lostInstall = ""
+	if h.installedAt.After(b.at) {
+		h.lostInstall = h.lastInstall
+		h.count(installLost)
+	}
+}
 
 func (w *world) useDisks() {
 	for _, h := range w.hosts {
@@ -84,7 +133,9 @@ func (h *host) consentByIdentity(write erasure) *consent {
 	approvers := map[person]bool{}
 	for _, c := range h.consents {
 		isSamePlan := c.erases.identities == write.identities && c.erases.image == write.image
-		if c.anyContents && isSamePlan {
+		lostInstall := "the install of " + h.lostInstall
+		isSurprise := h.lostInstall != "" && strings.Contains(write.disks, lostInstall) && !strings.Contains(c.erases.disks, lostInstall)
+		if c.anyContents && isSamePlan && !isSurprise {
 			approvers[c.by] = true
 			last = c
 		}
@@ -101,7 +152,8 @@ func (h *host) judgeBlankDisks(row types.ReviewRow) {
 		return
 	}
 	install := h.record().Installed
-	if install == nil || install.TaskID != h.unseenSince { // a restored backup does not know of the install
+	isLost := install == nil || install.TaskID != h.unseenSince // a restored backup does not know of the install
+	if isLost && (h.lostInstall == "" || !row.Start.InAdvance) {
 		return
 	}
 	for _, d := range row.DiskContents {

@@ -227,6 +227,7 @@ func (w *world) restore() {
 	old.stop()
 	for _, h := range w.hosts {
 		h.restored(w.backup)
+		h.noteLostInstall(w.backup)
 		h.voidSticks("a backup has been restored")
 	}
 	w.restoredAt = time.Now()

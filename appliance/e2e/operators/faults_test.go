@@ -139,6 +139,7 @@ func (m *monitoring) shutDownOvernight(h *host) {
 	h.stop()
 	m.wait(m.between(3*time.Minute, 6*time.Minute))
 	h.start()
+	m.wait(detectionTime)
 }
 
 // rejectPlan has LPMOS reboot a server out of the agent.

@@ -187,7 +187,7 @@ func (m *monitoring) startDetectors() {
 	ctx, stop := context.WithCancel(m.ctx)
 	m.stopDetectors, m.disruptedAt = stop, time.Now()
 	network := presence.Network{Prefix: netip.MustParsePrefix("10.9.0.0/16")}
-	systems := &presence.Watcher{Cluster: m, RollCall: m, ARP: m, Asked: m.asked,
+	systems := &presence.Watcher{Cluster: m, RollCall: m, ARP: m, Asked: m.asked, Quorum: m.Leads,
 		Networks: func() []presence.Network { return []presence.Network{network} }}
 	outages := &presence.OutageWatcher{Cluster: m, Contact: m.contact.LastContact,
 		ReadPower: func(ctx context.Context, machine *fleet.Machine) string {

@@ -37,6 +37,9 @@ type host struct {
 	disks        []*disk
 	hiddenData   bool   // on a disk to which Linux gives no size
 	unseenSince  string // the task of an install after which no agent has reported
+	lastInstall  string // its task
+	installedAt  time.Time
+	lostInstall  string // lastInstall, if a restore has lost it
 	netbootFirst bool
 	shutdownTime time.Duration // of its system; 0 if that ignores the power button
 

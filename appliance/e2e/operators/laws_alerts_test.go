@@ -235,6 +235,9 @@ func (m *monitoring) judgeAllClear(s subject, listedAt time.Time, how string) {
 	switch s.kind {
 	case types.ProblemUnreachable:
 		evidence = []time.Time{t.servedAt, t.dealtAt}
+		if !t.isWritten { // no OS is left to answer
+			evidence = append(evidence, t.bootedAt)
+		}
 	case types.ProblemBMC:
 		evidence = []time.Time{t.readAt, t.serviceChangedAt}
 	case types.ProblemLost, types.ProblemFailed, types.ProblemUnsettled:

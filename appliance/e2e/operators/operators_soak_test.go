@@ -21,3 +21,5 @@ func TestManyRandomLeases(t *testing.T) { playLeases(t, testkit.Scaled(t, 10_000
 func TestManyRandomAddresses(t *testing.T) { playAddresses(t, testkit.Scaled(t, 10_000)) }
 
 func TestManyRandomFaults(t *testing.T) { playFaults(t, testkit.Scaled(t, 10_000)) }
+
+func TestManyRandomRestores(t *testing.T) { playRestores(t, testkit.Scaled(t, 10_000)) }

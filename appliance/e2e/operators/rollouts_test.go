@@ -22,6 +22,8 @@ const (
 	stopFixed            milestone = "a stop was fixed with the commands that it named"
 	stopSkipped          milestone = "a stop was skipped"
 	rolloutRestored      milestone = "a backup was restored during a rollout"
+	repeatRefused        milestone = "a rollout was repeated while it ran, and took no machine"
+	twoRollouts          milestone = "a second rollout began while the first ran"
 	rolloutComplete      milestone = "a rollout reinstalled every member"
 )
 
@@ -33,8 +35,9 @@ type rollout struct {
 	*roll
 	atATime   int
 	plan      *types.Roll
-	cutsPower bool   // of members, while they write their disks
-	digest    string // of the current image
+	cutsPower bool     // of members, while they write their disks
+	digest    string   // of the current image
+	others    []string // the batches of repeated commands
 }
 
 func TestRandomRollouts(t *testing.T) { playRollouts(t, sequencesOf(t, usual/5)) }
@@ -42,7 +45,8 @@ func TestRandomRollouts(t *testing.T) { playRollouts(t, sequencesOf(t, usual/5))
 func playRollouts(t *testing.T, sequences int) {
 	playAll(t, sequences, usual/5, (*world).rollOut, map[milestone]int{
 		replacedWhileWaiting: 15, replacedWhileDown: 10, waitingProtected: 10, waitingSwitchedOff: 10, finishedSwitchedOff: 5,
-		memberDied: 2, stopFixed: 30, stopSkipped: 5, rolloutRestored: 3, rolloutComplete: 30, userDataAccepted: 3, userDataTimedOut: 3})
+		memberDied: 2, stopFixed: 30, stopSkipped: 5, rolloutRestored: 3, rolloutComplete: 30, userDataAccepted: 3, userDataTimedOut: 3,
+		repeatRefused: 15, twoRollouts: 3})
 }
 
 func (w *world) rollOut() {
@@ -62,7 +66,8 @@ func (w *world) rollOut() {
 	r.approve(plan)
 	w.disksFail = func(h *host) bool { return h.chance(8) }
 	moves := []func(){r.followAdvice, r.followAdvice, r.approveAgain, r.mendAll}
-	for _, move := range []func(){r.replaceImage, r.putAside, r.switchOff, r.switchOff, r.pauseRollout, r.restoreRollout, w.loseLeader, w.breakBMC} {
+	for _, move := range []func(){r.replaceImage, r.putAside, r.switchOff, r.switchOff, r.pauseRollout, r.restoreRollout,
+		r.repeatRollout, w.loseLeader, w.breakBMC} {
 		if w.chance(45) {
 			moves = append(moves, move)
 		}
@@ -87,6 +92,9 @@ func (r *rollout) seeToTheEnd() {
 	r.disksFail = func(*host) bool { return false }
 	for r.leader().lost.Load() {
 		r.wait(time.Minute)
+	}
+	for _, id := range r.others {
+		r.send(anna, "POST /batches/"+id+"/cancel", nil, nil)
 	}
 	for range 4 * len(r.hosts) {
 		r.judgeProgress()
@@ -171,6 +179,26 @@ func (r *rollout) restoreRollout() {
 	r.count(rolloutRestored)
 	for _, h := range r.hosts {
 		h.member.approved, h.member.disturbed = "", true
+	}
+}
+
+// repeatRollout is a colleague, or a CI job, that runs the same command again.
+func (r *rollout) repeatRollout() {
+	r.refresh()
+	if r.isDone() || r.leader().lost.Load() {
+		return
+	}
+	line := fmt.Sprint("install web-* --image ", image, " --disk smallest --restart --erase-data --at-a-time ", r.atATime)
+	out := r.lpmosConfirming(anna, strings.Fields(line), nil)
+	var second types.Batch
+	if !out.received("POST /batches", &second) {
+		r.count(repeatRefused)
+		return
+	}
+	r.count(twoRollouts)
+	r.others = append(r.others, second.ID)
+	for _, item := range second.Machines {
+		r.hostOf[item.MachineID].member.approved = r.digest
 	}
 }
 

@@ -96,10 +96,19 @@ func restartForBIOS(cmd *cobra.Command, c *client.Client, jobs []*biosJob) {
 			}
 			j.err = cmp.Or(err, result.err())
 			if result.Kind == string(bmc.KindBusy) && isJobRunning(cmd, c, j) { // a POST has started the job after all
-				j.err = nil
+				j.err = replaceRefusedRestart(cmd, c, j)
 			}
 		}
 	}
+}
+
+// replaceRefusedRestart powers on a machine that is on. Otherwise the refusal would keep it listed as failed.
+func replaceRefusedRestart(cmd *cobra.Command, c *client.Client, j *biosJob) error {
+	if _, err := c.Power(cmd.Context(), j.MachineID, types.PowerRequest{Action: "on"}); err != nil {
+		return err
+	}
+	result, err := awaitPower(cmd, c, j.MachineID)
+	return cmp.Or(err, result.err())
 }
 
 func isJobRunning(cmd *cobra.Command, c *client.Client, j *biosJob) bool {

@@ -48,6 +48,7 @@ type Machine struct {
 	PairingCode string          `json:"pairing_code,omitempty" doc:"Code that is also shown on the machine's console. Check that the codes match before you approve"`
 	Troubles    []string        `json:"troubles,omitempty" doc:"Warnings about the machine"`
 	Silent      bool            `json:"silent,omitempty" doc:"Whether a first-boot report or the disk report is overdue, or only another MAC answers at the address, and nobody has accepted that"`
+	OtherMAC    bool            `json:"other_mac,omitempty" doc:"Whether only a MAC that is not the machine's answers at its address"`
 	ContactAt   time.Time       `json:"contact_at,omitzero" doc:"Time of the last contact with the agent"`
 	RunsNothing bool            `json:"runs_nothing,omitempty" doc:"Whether the machine is safe to power off because its disks are erased and it is either off or running only the idle agent"`
 	Lost        bool            `json:"lost" doc:"Whether the agent stopped responding"`

@@ -23,7 +23,7 @@ func (l Presenter) needsNoEvent(kind types.ProblemKind, m *fleet.Machine, t *fle
 	case types.ProblemApproval, types.ProblemProfile: // a leader of the last release would report them as cleared
 		return l.isUpgrading()
 	case types.ProblemUnreachable:
-		return l.isUpgrading() && isBootingAtLevel8(m, l.Now)
+		return l.isUpgrading() && fleet.IsBootingAtLevel8(m, l.Now)
 	}
 	return false
 }

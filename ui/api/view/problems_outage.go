@@ -127,12 +127,3 @@ func osIsDownAtLevel8(m *fleet.Machine) bool {
 	isUnread := m.HasBMC() && m.Power.State == "" && m.Power.Problem == nil // as after a restore; it may be off
 	return !m.UnseenSince().IsZero() && !isIntended && !isUnread
 }
-
-func isBootingAtLevel8(m *fleet.Machine, now time.Time) bool {
-	logs := m.Power.Logs
-	if len(logs) == 0 || m.Power.State != fleet.PowerOn {
-		return false
-	}
-	lastAction := logs[len(logs)-1].At
-	return m.UnseenSince().Before(lastAction) && now.Sub(lastAction) < BootTime
-}

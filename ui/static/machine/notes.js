@@ -68,12 +68,19 @@ function faults(page, now) {
     m?.checkup && healthNote(page, m.checkup, m.storage?.text),
     row.stall && stallNote({ ...row.stall, hint: advise(page, stallAdvice(row.stall)) }, now,
       [consoleLink(app, row.machine), ' ', acceptSilenceButton(app, m)]),
-    m?.unseen_since && power?.state !== 'off' && h('p.note.bad', null, `The OS last responded on the network at ${stamp(m.unseen_since, now)}. Check the machine’s power, cabling and console.`,
-      buttons(page, ['console', 'power_cycle'])),
+    m?.unseen_since && power?.state !== 'off' && unseenNote(page, m, stamp(m.unseen_since, now)),
     (t?.error || (m?.unfinished && !row.working)) && failureNote(page),
     held && h('div.note.bad', { role: 'alert' }, h('p', null, h('b', null, 'On hold: '), `${held.reason}.`),
       h('p', null, `The machine has been on hold since ${stamp(held.since, now)}. Check its console, then choose Release.`, buttons(page, ['console']))),
   ];
+}
+
+/** @param {API.MachinePage} page @param {API.Machine} m @param {string} since */
+function unseenNote(page, m, since) {
+  const says = `The OS last responded on the network at ${since}. `;
+  if (!m.other_mac) return h('p.note.bad', null, says, 'Check the machine’s power, cabling and console.', buttons(page, ['console', 'power_cycle']));
+  return h('p.note.bad', null, says, 'Another MAC answers at its address. Check the console, and accept that MAC only if it is the machine’s own, such as a bridge’s.',
+    buttons(page, ['console']), ' ', !page.row.stall && acceptSilenceButton(page.app, m));
 }
 
 /** @param {API.MachinePage} page @param {number} now */
