@@ -24,9 +24,10 @@ func (s *Server) Problems() (groups []types.ProblemGroup, unobserved map[string]
 		if m.Power.Problem.Is(fleet.ProblemDisconnected) && m.OutOfService == "" {
 			unobserved[m.ID] = true
 		}
-		// These problems need a running agent, but the loss of power is no recovery.
+		// These problems need a running agent, but neither the loss of power nor its return is a recovery.
 		isDown := m.Monitoring.Down == fleet.DownOff || m.Monitoring.Down == fleet.DownOutage
-		if isDown && m.HasBMC() && m.Power.State != fleet.PowerOn {
+		isInPOST := view.IsBooting(m, s.cfg.Now()) && m.ReportedAt.Before(m.Monitoring.BootedAt)
+		if isInPOST || (isDown && m.HasBMC() && m.Power.State != fleet.PowerOn) {
 			unobserved[string(types.ProblemLost)+"/"+m.ID] = true
 			unobserved[string(types.ProblemApproval)+"/"+m.ID] = true
 		}

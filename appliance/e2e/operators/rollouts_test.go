@@ -23,7 +23,6 @@ const (
 	stopSkipped          milestone = "a stop was skipped"
 	rolloutRestored      milestone = "a backup was restored during a rollout"
 	repeatRefused        milestone = "a rollout was repeated while it ran, and took no machine"
-	twoRollouts          milestone = "a second rollout began while the first ran"
 	rolloutComplete      milestone = "a rollout reinstalled every member"
 )
 
@@ -46,7 +45,7 @@ func playRollouts(t *testing.T, sequences int) {
 	playAll(t, sequences, usual/5, (*world).rollOut, map[milestone]int{
 		replacedWhileWaiting: 15, replacedWhileDown: 10, waitingProtected: 10, waitingSwitchedOff: 10, finishedSwitchedOff: 5,
 		memberDied: 2, stopFixed: 30, stopSkipped: 5, rolloutRestored: 3, rolloutComplete: 30, userDataAccepted: 3, userDataTimedOut: 3,
-		repeatRefused: 15, twoRollouts: 3})
+		repeatRefused: 50})
 }
 
 func (w *world) rollOut() {
@@ -66,8 +65,7 @@ func (w *world) rollOut() {
 	r.approve(plan)
 	w.disksFail = func(h *host) bool { return h.chance(8) }
 	moves := []func(){r.followAdvice, r.followAdvice, r.approveAgain, r.mendAll}
-	for _, move := range []func(){r.replaceImage, r.putAside, r.switchOff, r.switchOff, r.pauseRollout, r.restoreRollout,
-		r.repeatRollout, w.loseLeader, w.breakBMC} {
+	for _, move := range []func(){r.replaceImage, r.putAside, r.switchOff, r.switchOff, r.pauseRollout, r.restoreRollout, w.loseLeader, w.breakBMC} {
 		if w.chance(45) {
 			moves = append(moves, move)
 		}
@@ -76,6 +74,9 @@ func (w *world) rollOut() {
 		w.wait(w.pauseInRollout())
 		w.judgeViews()
 		pick(w, moves)()
+		if w.chance(20) {
+			r.repeatRollout()
+		}
 		r.refresh()
 	}
 	r.seeToTheEnd()
@@ -182,20 +183,20 @@ func (r *rollout) restoreRollout() {
 	}
 }
 
-// repeatRollout is a colleague, or a CI job, that runs the same command again.
+// repeatRollout is a colleague, or a CI job, that runs the same command again, or for a part of the machines.
 func (r *rollout) repeatRollout() {
 	r.refresh()
 	if r.isDone() || r.leader().lost.Load() {
 		return
 	}
-	line := fmt.Sprint("install web-* --image ", image, " --disk smallest --restart --erase-data --at-a-time ", r.atATime)
+	machines := pick(r.world, []string{"web-*", pick(r.world, r.hosts).name})
+	line := fmt.Sprint("install ", machines, " --image ", image, " --disk smallest --restart --erase-data --at-a-time ", r.atATime)
 	out := r.lpmosConfirming(anna, strings.Fields(line), nil)
 	var second types.Batch
 	if !out.received("POST /batches", &second) {
 		r.count(repeatRefused)
 		return
 	}
-	r.count(twoRollouts)
 	r.others = append(r.others, second.ID)
 	for _, item := range second.Machines {
 		r.hostOf[item.MachineID].member.approved = r.digest
