@@ -92,6 +92,8 @@ func (s *Steward) questionAbout(st *fleet.State, b *fleet.Batch, place int) ques
 		switch {
 		case m == nil || t == nil:
 			return errors.New("the machine or its task was deleted")
+		case turn.Stage == fleet.TurnProbing && m.Monitoring.LostAddress != "" && addressOf(m, t) == "":
+			return errors.New("another machine has taken its address")
 		case turn.Stage == fleet.TurnProbing:
 			return s.Probe(ctx, b.Roll.Ready, Target{Name: m.Name, Address: addressOf(m, t)})
 		case hook == nil:

@@ -74,10 +74,7 @@ export class Row {
   /** @returns {string} */
   get mac() { return this.machine?.boot_mac || this.machine?.ids?.macs?.[0] || this.task?.target_mac || ''; }
   /** @returns {string} */
-  get ip() {
-    const m = this.machine;
-    return m?.current_address || m?.agent_ip || '';
-  }
+  get ip() { return this.machine?.current_address || ''; }
   /** @returns {string} */
   get image() {
     const planned = ['cancelled', 'rejected'].includes(this.task?.status ?? '') ? '' : this.task?.image;
