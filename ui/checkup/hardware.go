@@ -30,9 +30,12 @@ func Hardware(m *fleet.Machine) *filter.Hardware {
 		}
 		if n := c.Neighbour; n != nil {
 			h.Switches, h.Ports = append(h.Switches, n.Switch), append(h.Ports, n.Port)
+			cable := filter.HardwareCable{Switch: n.Switch, Port: n.Port}
 			if c.PortName != n.Port {
+				cable.PortName = c.PortName
 				portNames = append(portNames, c.PortName)
 			}
+			h.Cables = append(h.Cables, cable)
 		}
 	}
 	h.Ports = append(h.Ports, portNames...) // filters match either

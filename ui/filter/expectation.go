@@ -54,6 +54,9 @@ func found(key string, m *Machine) string {
 	if q, ok := quantities[key]; ok {
 		return "the machine has " + q.describe(m.Hardware)
 	}
+	if key == cableKey {
+		return "the machine has " + describeCables(m.Hardware)
+	}
 	if key == "health" {
 		return "the machine's health is " + m.Health
 	}

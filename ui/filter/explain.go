@@ -58,7 +58,7 @@ func (t term) explain(all []Machine) string {
 		return t.lower() + " excludes every machine"
 	case t.misread != nil:
 		return t.misread.Error()
-	case t.key == "", t.key == "is", t.key == "needs":
+	case t.key == "", t.key == "is", t.key == "needs", t.key == cableKey:
 		return noMatch
 	}
 	values := t.valuesIn(all)

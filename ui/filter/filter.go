@@ -91,6 +91,7 @@ func parse(query string, p parser) (Filter, error) {
 	if query != "" && len(f.terms) == 0 { // such as "$ROLE $RACK" with neither set
 		return Filter{}, errors.New("the filter is blank; use * for all machines")
 	}
+	f.terms = append(f.terms, cableTerms(f.terms)...)
 	return f, nil
 }
 

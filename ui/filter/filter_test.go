@@ -40,6 +40,28 @@ func TestAnExpectationSaysWhatIsThereInstead(t *testing.T) {
 	}
 }
 
+func TestCablesThatAreSwappedFailAnExpectation(t *testing.T) {
+	t.Parallel()
+	m := Machine{Hardware: &Hardware{Switches: []string{"mgmt-a", "leaf-a"}, Ports: []string{"e2", "e1"},
+		Cables: []HardwareCable{{Switch: "mgmt-a", Port: "e2"}, {Switch: "leaf-a", Port: "e1"}}}}
+	const has = " on the same cable, but the machine has leaf-a e1 and mgmt-a e2"
+	for query, want := range map[string]string{
+		"switch=leaf-a port=e1 switch=mgmt-a port=e2": "",
+		"switch=leaf-a port=e2":                       "switch=leaf-a and port=e2" + has,
+		"switch=leaf-a port=e1 port=e2":               "switch=leaf-a and port=e2" + has,
+		"switch=leaf-a port=e2 switch=mgmt-a port=e1": "switch=leaf-a and port=e2" + has + "; switch=mgmt-a and port=e1" + has,
+		"switch=leaf-a port=e3":                       "port=e3, but the machine has e1 and e2", // as acceptances have stored it
+	} {
+		f, err := ParseExpectation(query)
+		if got := strings.Join(f.Unmet(m), "; "); err != nil || got != want {
+			t.Errorf("%s: got %q, %v, want %q", query, got, err, want)
+		}
+		if why := f.Explain([]Machine{m}); (why == "") != (want == "") {
+			t.Errorf("%s: got the explanation %q for the shortfall %q", query, why, want)
+		}
+	}
+}
+
 // Nothing selects a machine by accident: it takes a star, its name, or an exclusion of a fixed choice.
 func FuzzParse(f *testing.F) {
 	for _, seed := range []string{`role=a,b -rack="r 7"`, "mac:52-54-", "''", "-x", "is:stalled", "a:'", "code:abc-def", "memory>=1.5TiB", "-links=2x25G,1", "health=ok", "switch:a*"} {

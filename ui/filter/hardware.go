@@ -18,6 +18,7 @@ type Hardware struct {
 	Parts       []HardwareParts `json:"parts,omitempty"`
 	Switches    []string        `json:"switches,omitempty" doc:"Switches that the machine is connected to"`
 	Ports       []string        `json:"ports,omitempty" doc:"IDs of the connected switch ports, followed by any port names that differ from the IDs"`
+	Cables      []HardwareCable `json:"cables,omitempty" doc:"Switch and port of each NIC that has an LLDP neighbor"`
 }
 
 // HardwareParts counts the parts of one kind and size.

@@ -28,6 +28,7 @@ func ExpectationCommand(node *cli.Node) *cobra.Command {
 			"  CPU     cores>=32\n" +
 			"  disks   disks=4, nvme=2x3.84T, ssd=2, hdd=0\n" +
 			"  links   links=2x25G, speed>=10G, switch=leaf-*\n" +
+			"  cables  switch=leaf-7 port=Ethernet1 (both on the same cable)\n" +
 			"  health  health:good",
 		Example: "  lpmos expectation set web nvme=2 memory=256G links=2x25G --select rack=r7",
 		RunE: node.With(func(cmd *cobra.Command, c *client.Client, args []string) error {

@@ -159,7 +159,8 @@ export function parse(query, rows = []) {
   try {
     if (query.length > 2000) throw new Error('a filter can have at most 2000 characters');
     const all = [...rows];
-    const terms = wordsOf(query).map((word) => anyTerm(word, all));
+    const words = wordsOf(query);
+    const terms = [...words.map((word) => anyTerm(word, all)), ...cableTerms(words, all)];
     return { match: (m, t) => terms.every((test) => test(m ?? none, t ?? none)), problem: '' };
   } catch (e) {
     return { match: () => false, problem: /** @type {Error} */ (e).message };
@@ -173,14 +174,38 @@ export function wordsOf(query) {
   return q.match(/(?:"[^"]*"|'[^']*'|\S)+/g) ?? [];
 }
 
+/** @param {Row[]} rows @param {string} key */
+function isLabel(rows, key) {
+  return rows.some((row) => Object.keys(row.machine?.labels ?? none).some((k) => k.toLowerCase() === key));
+}
+
+/**
+ * Requires each port to be on its switch, as in ui/filter/cable.go.
+ * @param {string[]} words @param {Row[]} rows @returns {Test[]}
+ */
+function cableTerms(words, rows) {
+  const termsOf = (/** @type {string} */ key) => words
+    .filter((word) => word.startsWith(`${key}:`) || (word.startsWith(`${key}=`) && !isLabel(rows, key)))
+    .map((word) => anyTerm(word, rows));
+  const switches = termsOf('switch');
+  const ports = termsOf('port');
+  if (!switches.length) return [];
+  return ports.map((port, i) => {
+    const candidates = switches.length === ports.length ? [switches[i]] : switches;
+    return (m) => (m.hardware?.cables ?? []).some((cable) => {
+      const alone = { hardware: { memory_bytes: 0, cores: 0, switches: [cable.switch], ports: [cable.port, cable.port_name ?? ''] } };
+      return port(alone, none) && candidates.some((test) => test(alone, none));
+    });
+  });
+}
+
 /** @param {string} word @param {Row[]} rows @returns {Test} */
 function anyTerm(word, rows) {
   const [, not, key = '', sign = '', rest] = word.match(/^(-?)([a-z]+)(>=|<=|>|<|=|:)(.*)$/) ?? [];
   const isQuantity = Object.hasOwn(quantities, key);
   const isText = Object.hasOwn(hardwareFields, key) && '=:'.includes(sign);
-  const hasLabel = (/** @type {Row} */ row) => Object.keys(row.machine?.labels ?? none).some((k) => k.toLowerCase() === key);
   if (!isQuantity && !isText) return term(word, rows, fields);
-  if (sign === '=' && rows.some(hasLabel)) return term(word, rows, fields);
+  if (sign === '=' && isLabel(rows, key)) return term(word, rows, fields);
   try {
     if (isText) return term(word, rows, hardwareFields);
     const tests = patterns(rest).map((p) => quantityTest(key, sign, p.join('*')));
