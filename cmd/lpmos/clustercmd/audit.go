@@ -92,6 +92,11 @@ func auditExport(node *cli.Node) *cobra.Command {
 			if args[0] == "-" {
 				return export(cmd.Context(), cmd.OutOrStdout())
 			}
+			// The file is opened last, so that a failed download leaves an earlier export as it is.
+			var records bytes.Buffer
+			if err := export(cmd.Context(), &records); err != nil {
+				return err
+			}
 			flags := os.O_CREATE | os.O_WRONLY | os.O_EXCL
 			if force {
 				flags = os.O_CREATE | os.O_WRONLY | os.O_TRUNC
@@ -103,7 +108,8 @@ func auditExport(node *cli.Node) *cobra.Command {
 			if err != nil {
 				return fmt.Errorf("failed to export the audit log: %w", err)
 			}
-			if err := errors.Join(export(cmd.Context(), f), f.Sync(), f.Close()); err != nil {
+			_, err = records.WriteTo(f)
+			if err := errors.Join(err, f.Sync(), f.Close()); err != nil {
 				return err
 			}
 			return node.Done(cmd.OutOrStdout(), "exported", args[0])
