@@ -37,6 +37,8 @@ const (
 	LevelObserved = 8
 	// LevelOutages has outages that last until there is evidence of their end, and the cause of each power-off.
 	// It also has addresses that another machine has taken, and safeguards against second rollouts and unrecorded installs.
+	// It also keeps the password and the pinned certificate of a machine's earlier BMC addresses,
+	// and the secret of an earlier SSO client.
 	LevelOutages = 9
 
 	// Level is the highest level that this build supports.

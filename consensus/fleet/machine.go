@@ -27,6 +27,8 @@ type Machine struct {
 	BMC     string `json:"bmc,omitempty"`
 	BMCUser string `json:"bmc_user,omitempty"`
 	Power   Power  `json:"power,omitzero"`
+	// KeptBMCs are the settings of its earlier BMC addresses, oldest first. It is empty below LevelOutages.
+	KeptBMCs []KeptBMC `json:"kept_bmcs,omitempty"`
 	// BMCAccount is the last request that its agent create an account on the BMC.
 	BMCAccount *BMCAccount `json:"bmc_account,omitempty"`
 	// StartTimes wait here for its task to begin.

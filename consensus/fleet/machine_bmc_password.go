@@ -15,7 +15,10 @@ import (
 func (s *State) setBMCPassword(m, old *Machine, password *people.Secret, at time.Time, r *EditResult) {
 	p := &m.Power
 	if password == nil {
-		if m.HasBMC() && p.Password == "" && old.Power.Password != "" {
+		leavesPassword := p.Password == "" && old.Power.Password != ""
+		if leavesPassword && s.level >= LevelOutages {
+			r.warn("the stored BMC password applies only to the previous BMC address; to undo the change, set that address again (see lpmos machine bmc %s)", m.Name)
+		} else if leavesPassword && m.HasBMC() {
 			r.warn("the stored BMC password was cleared because the BMC address changed; enter the password again")
 		}
 		return

@@ -44,7 +44,7 @@ func TestAPasswordInAnEditBelongsToItsAddress(t *testing.T) {
 		}
 	}
 	moved := r.edit(MachineEdit{MachineID: "m1", BMC: new("10.0.9.3")})
-	if r.power().Password != "" || !strings.Contains(strings.Join(moved.Warnings, " "), "password was cleared") {
+	if r.power().Password != "" || !strings.Contains(strings.Join(moved.Warnings, " "), "previous BMC address") {
 		t.Errorf("the password went to a new address, or was dropped in silence: %q", moved.Warnings)
 	}
 	for _, address := range []string{"", WakeOnLAN} {

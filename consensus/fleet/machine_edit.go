@@ -168,7 +168,7 @@ func (s *State) planEdit(e MachineEdit, at time.Time) (r EditResult) {
 	if m.Bootloader != old.Bootloader {
 		m.forgetBootloader()
 	}
-	s.followBMC(&m, old)
+	s.followBMC(&m, old, e.BMCUser == nil)
 	s.followRegionEdit(&m, old, e, &r)
 	s.setBMCPassword(&m, old, e.BMCPassword, at, &r)
 	r.After = &m

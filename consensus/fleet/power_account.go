@@ -164,7 +164,7 @@ func (b NoteBMCAccount) apply(s *State, c Command) (any, error) {
 	if err := m.setRecord(MachineEdit{BMC: &address, BMCUser: &a.User}); err != nil {
 		return nil, err
 	}
-	s.followBMC(&m, old)
+	s.followBMC(&m, old, false)
 	a.Status = AccountCreated
 	m.BMCAccount, m.Power.Password = &a, a.Password
 	s.tryAgain(&m.Power)

@@ -46,7 +46,12 @@ func whyAccountEnds(m *Machine, c Command) (why audit.Phrase, ends bool) {
 
 // setAccountAside follows an admin who gives the BMC of m, which is a copy, a login or an address by hand.
 func (s *State) setAccountAside(c Command, m *Machine) {
-	if !m.BMCAccount.IsOpen() {
+	a := m.BMCAccount
+	wasCreated := a != nil && a.Status == AccountCreated
+	if s.level >= LevelOutages && wasCreated && m.holdsBMCPassword(a.Password) {
+		return // it is the record that nobody else knows this password
+	}
+	if !a.IsOpen() {
 		m.BMCAccount = nil
 		return
 	}

@@ -72,7 +72,12 @@ func (b PutBMC) apply(s *State, c Command) (any, error) {
 	if err := m.setRecord(MachineEdit{BMC: b.Address, BMCUser: b.User}); err != nil {
 		return nil, err
 	}
-	s.followBMC(m, old)
+	s.followBMC(m, old, b.User == nil)
+	removesAddress := b.Address != nil && m.BMC == ""
+	removesPassword := b.Password != nil && *b.Password == ""
+	if removesAddress || removesPassword {
+		m.KeptBMCs = nil
+	}
 	s.followRegion(m)
 	p.Password = *cmp.Or(b.Password, &p.Password)
 	if b.Pin != nil {
@@ -145,8 +150,9 @@ func (b PutBMC) describe(m *Machine) audit.Fact {
 	return audit.Fact{Kind: "bmc.set", Args: audit.Args{"fields": set}}
 }
 
-// followBMC follows a change of the record. Nothing that was meant for one address goes to another.
-func (s *State) followBMC(m, old *Machine) {
+// followBMC follows a change of the record. Nothing that was meant for one address goes to another, but it is
+// kept in case that address is set again. restoreUser is false if the change specifies a user.
+func (s *State) followBMC(m, old *Machine, restoreUser bool) {
 	p := &m.Power
 	if m.BMC != old.BMC || m.BMCUser != old.BMCUser {
 		s.tryAgain(p)
@@ -158,6 +164,11 @@ func (s *State) followBMC(m, old *Machine) {
 		p.Served = NeedKey{}
 	}
 	*p = Power{Seq: p.Seq, Served: p.Served, Logs: p.Logs, Earlier: p.Earlier}
+	if s.level >= LevelOutages {
+		m.keepBMC(old)
+		m.restoreBMC(restoreUser)
+		m.trimKeptBMCs()
+	}
 	if m.BMC == "" {
 		p.Earlier = nil // nothing could end it
 	} else if old.Power.OwesStart() {

@@ -112,7 +112,8 @@ func (s *State) adoptBMC(b AdoptBMCs, found FoundBMC, c Command) (*Machine, erro
 	p := &m.Power
 	hasMoved := before.Power.Identity != nil
 	if !hasMoved {
-		s.followBMC(&m, before)
+		m.dropKeptBMC(m.BMC) // what was trusted there earlier says nothing about the BMC that was just found
+		s.followBMC(&m, before, false)
 	}
 	p.Password, p.Identity = password, identity
 	p.Pin, p.Protocol = found.Reading.Pin, found.Reading.Protocol

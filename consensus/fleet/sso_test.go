@@ -31,6 +31,28 @@ func withCompany(t *testing.T) *rig {
 	return r
 }
 
+func TestSSOSecretSurvivesAMistypedClient(t *testing.T) {
+	t.Parallel()
+	r := withCompany(t)
+	set := func(issuer, clientID string, keepSecret bool) people.Secret {
+		put := company()
+		put.SSO.Issuer, put.SSO.ClientID, put.SSO.ClientSecret, put.KeepSecret = issuer, clientID, "", keepSecret
+		r.must(put)
+		return r.s.SSO().ClientSecret
+	}
+	if set("https://typo.example.com", "lpmos", true) != "" || set(testIssuer, "typo", true) != "" {
+		t.Error("the secret went to another client")
+	}
+	if set(testIssuer, "lpmos", true) != "sealed" || r.s.SSO().Kept != nil {
+		t.Error("the secret was not restored")
+	}
+	set(testIssuer, "typo", true)
+	set(testIssuer, "typo", false)
+	if set(testIssuer, "lpmos", true) != "" {
+		t.Error("a secret that was removed came back")
+	}
+}
+
 func ssoInLog(r *rig, do func(Body)) {
 	id := people.SubjectID(testIssuer, "s1")
 	do(company())

@@ -102,6 +102,10 @@ func (s *Server) getBMC(_ context.Context, in *machineID) (*struct{ Body types.M
 	}
 	v := types.MachineBMC{Address: m.BMC, User: m.BMCUser, HasPassword: m.Power.Password != "", Pin: m.Power.Pin, Claimed: m.ClaimedBMC()}
 	v.Says = m.Power.Identity
+	for _, k := range m.KeptBMCs {
+		v.Kept = cmp.Or(v.Kept, &types.KeptBMCSettings{})
+		v.Kept.Addresses = append(v.Kept.Addresses, k.Address)
+	}
 	if problem := m.Power.Problem; problem != nil {
 		v.SeenPin, v.Says = problem.Seen, cmp.Or(problem.Identity, v.Says)
 	} else if m.BMCUnverified() {

@@ -50,7 +50,7 @@ func hasReservedAddress(m *fleet.Machine) bool {
 // hasMadeAccount reports whether the BMC is reached with a password that only the cluster knows.
 func hasMadeAccount(m *fleet.Machine) bool {
 	a := m.BMCAccount
-	return a != nil && a.Status == fleet.AccountCreated && a.User == m.BMCUser && m.Power.Password != ""
+	return a != nil && a.Status == fleet.AccountCreated && a.User == m.BMCUser && a.Password == m.Power.Password
 }
 
 // putMachines prunes first, so that the names and addresses of those that go are free.
@@ -228,9 +228,16 @@ func (p *sitePlan) machineBMC(path string, want site.Machine, old *fleet.Machine
 		return nil
 	}
 	moves := strings.TrimSpace(want.BMC) != old.BMC
-	if hasMadeAccount(old) && want.BMCUser == "" && want.BMCPassword == nil {
+	// What was meant for one address never goes to another, but an earlier address gets its own password back.
+	moved := old.WithBMCAddress(strings.TrimSpace(want.BMC))
+	hasNoLogin := want.BMCUser == "" && want.BMCPassword == nil
+	if moves && hasNoLogin && hasMadeAccount(moved) {
+		record.BMC = &want.BMC
+		return nil
+	}
+	if hasNoLogin && hasMadeAccount(old) {
 		if moves && p.isAdmin() {
-			p.refuse(path+".bmc", "the BMC password for machine %s is stored only in the cluster and would be lost; "+
+			p.refuse(path+".bmc", "the BMC password for machine %s is stored only in the cluster and is not used at another address; "+
 				"set bmc: %s, or change the address with lpmos machine bmc", old.Name, old.BMC)
 		}
 		return nil
@@ -238,9 +245,9 @@ func (p *sitePlan) machineBMC(path string, want site.Machine, old *fleet.Machine
 	if moves || want.BMCUser != old.BMCUser {
 		record.BMC, record.BMCUser = &want.BMC, &want.BMCUser
 	}
-	stored := old.Power.Password
-	if moves {
-		stored = "" // what was meant for one address never goes to another
+	stored := moved.Power.Password
+	if moves && stored != "" && want.BMCPassword == nil {
+		p.warn(path+".bmc_password", "deletes the BMC password that was kept for this address; to restore it instead, add a bmc_password reference")
 	}
 	if want.BMCPassword != nil && want.BMC == "" {
 		p.refuse(path+".bmc_password", "bmc_password requires a BMC address; specify bmc too")
@@ -290,7 +297,8 @@ func (p *sitePlan) pruneMachines(known []*fleet.Machine) {
 	p.pruneKind(machineKind, p.want.Machines != nil, names, func(i int) removal {
 		m := others[i]
 		r := removal{inUse: useOfMachine(m), cautions: site.Weakenings(siteMachine(m), nil), remove: p.proposing(fleet.DeleteMachine{MachineID: m.ID})}
-		if hasMadeAccount(m) {
+		isKept := func(k fleet.KeptBMC) bool { return hasMadeAccount(m.WithBMCAddress(k.Address)) }
+		if hasMadeAccount(m) || slices.ContainsFunc(m.KeptBMCs, isKept) {
 			r.cautions = append(r.cautions, "deletes the BMC password, which is stored only in the cluster")
 		}
 		return r

@@ -40,7 +40,8 @@ func (s *Server) getSSO(ctx context.Context, _ *nothing) (*ssoOut, error) {
 	return &ssoOut{types.SSOStatus{
 		SSOSettings: types.SSOSettings{Issuer: p.Issuer, ClientID: p.ClientID, CA: p.CA, Scopes: p.Scopes, AskConsent: p.AskConsent, GroupsClaim: p.GroupsClaim,
 			AdminGroups: p.Admins, OperatorGroups: p.Operators, HolderGroups: p.Holders, ViewerGroups: p.Viewers, AccessMinutes: int(p.AccessLife.Minutes())},
-		HasSecret: p.ClientSecret != "", LocalAccounts: !p.LocalOff, RecheckSeconds: int(p.RecheckEvery().Seconds()), RedirectURLs: s.redirectURLs(ctx),
+		HasKeptSecret: p.Kept != nil,
+		HasSecret:     p.ClientSecret != "", LocalAccounts: !p.LocalOff, RecheckSeconds: int(p.RecheckEvery().Seconds()), RedirectURLs: s.redirectURLs(ctx),
 	}}, nil
 }
 

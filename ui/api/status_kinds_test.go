@@ -115,6 +115,8 @@ func TestUnreadableSecretsAreListedUntilReplaced(t *testing.T) {
 	wantListed(t, s, types.ProblemSecrets, "without secrets")
 	store(apitest.ForeignSecret, "foreign", " foreign")
 	wantListed(t, s, types.ProblemSecrets, "after the restore", "webhook chat", "SSO", "BMC passwords", "BMC network")
+	p.must(fleet.PutBMC{MachineID: machine, Address: new("192.0.2.2")})
+	wantListed(t, s, types.ProblemSecrets, "at another address", "webhook chat", "SSO", "earlier BMC passwords", "BMC network")
 	p.must(fleet.PutBMC{MachineID: machine, Address: new("")})
 	p.must(fleet.DeleteBMCNetwork{Network: network})
 	wantListed(t, s, types.ProblemSecrets, "without the BMCs", "webhook chat", "SSO")

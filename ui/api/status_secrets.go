@@ -2,6 +2,7 @@ package api
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 
@@ -44,13 +45,14 @@ func (s *Server) countUnreadableSecrets(stats *types.Stats, machines []*fleet.Ma
 		return
 	}
 	// One problem for all machines, so that a large fleet does not bury the other secrets.
-	if names := s.bmcPasswords.unreadable(s.cfg.BMCs, machines); len(names) > 0 {
-		list := strings.Join(names[:min(len(names), namedMachines)], ", ")
-		if more := len(names) - namedMachines; more > 0 {
-			list += fmt.Sprintf(" and %d more", more)
-		}
+	current, kept := s.bmcPasswords.unreadable(s.cfg.BMCs, machines)
+	if len(current) > 0 {
 		add(types.ProblemExample{Name: "BMC passwords", Fix: "lpmos machine bmc --select FILTER --password-file FILE",
-			Text: fmt.Sprintf("on %s (%s), the password was", plain.Count(len(names), "machine"), list)})
+			Text: onMachines(current) + ", the password was"})
+	}
+	if len(kept) > 0 {
+		add(types.ProblemExample{Name: "earlier BMC passwords", Text: onMachines(kept) + ", the password for an earlier BMC address was",
+			Fix: "lpmos machine bmc --select FILTER --no-password, which also removes the current password"})
 	}
 	for _, n := range networks {
 		if !canReadPassword(s.cfg.BMCs, n.Password) {
@@ -59,6 +61,14 @@ func (s *Server) countUnreadableSecrets(stats *types.Stats, machines []*fleet.Ma
 				Text: "its password was", Fix: "lpmos bmc-network add NETWORK --password-file FILE"})
 		}
 	}
+}
+
+func onMachines(names []string) string {
+	list := strings.Join(names[:min(len(names), namedMachines)], ", ")
+	if more := len(names) - namedMachines; more > 0 {
+		list += fmt.Sprintf(" and %d more", more)
+	}
+	return fmt.Sprintf("on %s (%s)", plain.Count(len(names), "machine"), list)
 }
 
 func (s *Server) canReadWebhook(w *fleet.Webhook) bool {
@@ -81,24 +91,34 @@ func canReadPassword(bmcs BMCs, stored people.Secret) bool {
 type passwordChecks struct {
 	mu       sync.Mutex
 	readable map[people.Secret]bool
+	checked  int // how many passwords the last pass looked at
 }
 
-// unreadable returns the names of the machines whose own BMC password cannot be read.
-func (c *passwordChecks) unreadable(bmcs BMCs, machines []*fleet.Machine) (names []string) {
+// unreadable returns the names of the machines whose own BMC password cannot be read, and of those that keep such a
+// password for an earlier address.
+func (c *passwordChecks) unreadable(bmcs BMCs, machines []*fleet.Machine) (current, kept []string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.readable == nil || len(c.readable) > 2*len(machines) { // mostly passwords that have been replaced
+	if c.readable == nil || len(c.readable) > 2*c.checked { // mostly passwords that have been replaced
 		c.readable = map[people.Secret]bool{}
 	}
-	for _, m := range machines {
-		isReadable, isKnown := c.readable[m.Power.Password]
+	c.checked = 0
+	isUnreadable := func(password people.Secret) bool {
+		c.checked++
+		isReadable, isKnown := c.readable[password]
 		if !isKnown {
-			isReadable = canReadPassword(bmcs, m.Power.Password)
-			c.readable[m.Power.Password] = isReadable
+			isReadable = canReadPassword(bmcs, password)
+			c.readable[password] = isReadable
 		}
-		if !isReadable {
-			names = append(names, m.Name)
+		return !isReadable
+	}
+	for _, m := range machines {
+		if isUnreadable(m.Power.Password) {
+			current = append(current, m.Name)
+		}
+		if slices.ContainsFunc(m.KeptBMCs, func(k fleet.KeptBMC) bool { return isUnreadable(k.Password) }) {
+			kept = append(kept, m.Name)
 		}
 	}
-	return names
+	return current, kept
 }

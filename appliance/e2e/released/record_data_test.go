@@ -397,6 +397,11 @@ func recordData(t *testing.T, out, version string) {
 	step(25, fleet.PowerDone, nil)
 	step(25, 0, &fleet.PowerProblem{Kind: fleet.ProblemIdentity, Text: "another machine answers", Seen: "ser98", Identity: &fleet.BMCIdentity{UUID: "ser98"}})
 	do(fleet.PutBMC{MachineID: "m25", Pin: new("ser98")}, fleet.AskPower{MachineID: "m25", Action: fleet.PowerOff, Hard: true})
+	withBMC(report(33, "a"), 33) // its settings are kept for an earlier address
+	do(fleet.NotePower{MachineID: "m33", Seq: machine(33).Power.Seq, Term: state().Leader().Term, Reading: machine(33).Power.PowerReading,
+		Route: &fleet.BMCRoute{NodeID: id.Node, NodeName: "n1", Region: "east", Network: bmcs, Subnet: bmcs, Bound: true, Legacy: true, ByScan: true, ForRegion: "east"}})
+	step(33, 0, &fleet.PowerProblem{Kind: fleet.ProblemIdentity, Text: "another machine answers", Seen: "ser97", Identity: filled[*fleet.BMCIdentity]()})
+	do(fleet.PutBMC{MachineID: "m33", Pin: new("ser97")}, fleet.PutBMC{MachineID: "m33", Address: new("198.51.100.133")})
 	noSeed := create("t26", 26)
 	noSeed.Spec.Image, noSeed.Restart = "full-1", true
 	do(noSeed)

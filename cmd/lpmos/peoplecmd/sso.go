@@ -85,8 +85,8 @@ type ssoFlags struct {
 func ssoSet(node *cli.Node) *cobra.Command {
 	var f ssoFlags
 	cmd := &cobra.Command{Use: "set", Short: "Set up the identity provider, or change its settings", Args: cobra.NoArgs,
-		Long: "Configures the cluster's OpenID Connect provider. Settings that you omit are unchanged, except\n" +
-			"that changing the issuer or client ID clears the client secret.\n\n" +
+		Long: "Configures the cluster's OpenID Connect provider. Settings that you omit are unchanged. The client\n" +
+			"secret is not used with another issuer or client ID, but setting the old ones again restores it.\n\n" +
 			"Users get the highest role mapped to any of their groups. Users without a mapped group have no access.\n" +
 			"Group flags can be repeated. They replace the existing groups for that role; use '' to clear them.",
 		Example: "  lpmos sso set --issuer https://id.example.com --client-id racks --admin-group infra-leads\n" +
@@ -107,7 +107,10 @@ func ssoSet(node *cli.Node) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			if before.HasSecret && !status.HasSecret && !f.noSecret {
+			if before.HasSecret && status.HasKeptSecret {
+				_, _ = fmt.Fprintf(cmd.ErrOrStderr(), "warning: the client secret is not used with the new issuer or client ID; set a new one with --client-secret-file\n"+
+					"to undo: lpmos sso set --issuer %s --client-id %s\n", cli.ShellQuoted(before.Issuer), cli.ShellQuoted(before.ClientID))
+			} else if before.HasSecret && !status.HasSecret && !f.noSecret {
 				_, _ = fmt.Fprintln(cmd.ErrOrStderr(), "warning: the client secret was cleared because the issuer or client ID changed; set it with --client-secret-file")
 			}
 			if status.Problem != "" {

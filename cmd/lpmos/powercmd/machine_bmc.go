@@ -46,7 +46,10 @@ func MachineBMC(node *cli.Node) *cobra.Command {
 			"  redfish://HOST             like HOST, but use only Redfish\n" +
 			"  wol                        Wake-on-LAN, for a machine without a BMC\n" +
 			"  webhook+https://HOST/PATH  your own service, for example to control a PDU or virtual machine\n\n" +
-			"Webhook requests are signed with the password.",
+			"Webhook requests are signed with the password.\n\n" +
+			"A password and a pinned certificate are used only at their own address. A new address is stored even if its " +
+			"connection test fails. To undo the change, set the old address again, which restores its user, password and " +
+			"certificate. --delete and --no-password also remove the settings kept for earlier addresses.",
 		Example: `  # Set a BMC's address and credentials
   lpmos machine bmc web-3 10.0.9.13 --user root --ask-password
   # List the BMC addresses reported by the machines in a rack, then use them
@@ -78,7 +81,7 @@ func MachineBMC(node *cli.Node) *cobra.Command {
 	cmd.Flags().BoolVar(&o.confirm, "use-reported", false, "if no BMC address is set, use the address that the machine reports; prompts for confirmation")
 	cmd.Flags().BoolVar(&o.confirm, "confirm", false, "alias for --use-reported; does not take a number on this command")
 	cmd.Flags().StringVar(&o.trust, "trust", "", "replace the pinned certificate with the certificate that has this `fingerprint`. To accept a BMC that appears to belong to another machine, pass the value shown by lpmos machine bmc")
-	cmd.Flags().BoolVar(&o.delete, "delete", false, "delete the BMC settings, including the password and pinned certificate")
+	cmd.Flags().BoolVar(&o.delete, "delete", false, "delete the BMC settings, including the passwords and pinned certificates of the current and earlier addresses")
 	cmd.Flags().BoolVar(&o.noWait, "no-wait", false, "do not wait for the connection test")
 	return cmd
 }
@@ -131,9 +134,51 @@ func (o *bmcOptions) setter(cmd *cobra.Command, c *client.Client, args []string,
 				return err
 			}
 		}
+		if change.Address != nil {
+			return setAddress(cmd, c, id, args[0], change)
+		}
 		_, err := c.SetBMC(cmd.Context(), id, change)
 		return err
 	}, err
+}
+
+// setAddress says how to undo the change before the connection test starts, which may fail or be interrupted.
+func setAddress(cmd *cobra.Command, c *client.Client, id, name string, change types.BMCChange) error {
+	before, err := c.BMC(cmd.Context(), id)
+	if err != nil {
+		return err
+	}
+	after, err := c.SetBMC(cmd.Context(), id, change)
+	if err != nil || before.Address == "" || before.Address == after.Address {
+		return err
+	}
+	out := cmd.ErrOrStderr()
+	cli.Row(out, fmt.Sprintf("changed the BMC address of %s from %s to %s", name, before.Address, after.Address))
+	if slices.Contains(keptAddresses(before), after.Address) && change.Password == nil {
+		cli.Row(out, "restored the settings that were kept for "+after.Address)
+	}
+	undo := "to undo: lpmos machine bmc " + cli.ShellQuoted(name) + " " + cli.ShellQuoted(before.Address)
+	if slices.Contains(keptAddresses(after), before.Address) {
+		cli.Row(out, "the password and pinned certificate for "+before.Address+", if any, are kept but not used at the new address")
+		cli.Row(out, undo)
+		return nil
+	}
+	if before.User != after.User {
+		undo += " --user " + cli.SingleQuoted(before.User)
+	}
+	if before.HasPassword { // with --no-password, or in a cluster that is not fully upgraded
+		cli.Row(out, "the password for "+before.Address+" was deleted")
+		undo += " --ask-password"
+	}
+	cli.Row(out, undo)
+	return nil
+}
+
+func keptAddresses(b types.MachineBMC) []string {
+	if b.Kept == nil {
+		return nil
+	}
+	return b.Kept.Addresses
 }
 
 // reviewClaims has the admin read and accept the reported addresses, and returns them by machine.
@@ -281,6 +326,7 @@ func showBMC(w io.Writer, r bmcResult) {
 		}
 		cli.Row(w, "password", map[bool]string{true: "its own", false: fallback}[r.HasPassword])
 	}
+	cli.OptionalRows(w, "settings kept for", strings.Join(keptAddresses(r.MachineBMC), ", "))
 	ShowPower(w, r.Power)
 	showAccount(w, r.Power.Account)
 	cli.OptionalRows(w, "trusted certificate", r.Pin)

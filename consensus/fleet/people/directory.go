@@ -41,6 +41,8 @@ type Change struct {
 	Actor, ActorID string    // the authenticated caller, if any
 
 	KeepsExpired bool // expired API tokens stay for a while; it depends on the log level
+	// KeepsClientSecret keeps the SSO client secret when the client changes. It depends on the log level.
+	KeepsClientSecret bool
 }
 
 // Journal learns what a rule does, in the order in which it happens.

@@ -31,6 +31,27 @@ type SSO struct {
 	AccessLife time.Duration `json:"access_life,omitempty"`
 	// LocalOff refuses passwords, and the API tokens of local accounts.
 	LocalOff bool `json:"local_off,omitempty"`
+
+	// Kept is set by the rules, so that a mistyped issuer or client ID can be undone.
+	Kept *KeptSecret `json:"kept,omitempty"`
+}
+
+// KeptSecret is the secret of an earlier client. It is not used until that client is set again.
+type KeptSecret struct {
+	Issuer   string `json:"issuer"`
+	ClientID string `json:"client_id"`
+	Secret   Secret `json:"secret"` // sealed
+}
+
+// keepSecretOf restores the old settings' secret if it is for p's client, and otherwise keeps it unused.
+func (p *SSO) keepSecretOf(old SSO) {
+	p.Kept = old.Kept
+	if old.ClientSecret != "" {
+		p.Kept = &KeptSecret{Issuer: old.Issuer, ClientID: old.ClientID, Secret: old.ClientSecret}
+	}
+	if p.Kept != nil && p.Kept.Issuer == p.Issuer && p.Kept.ClientID == p.ClientID {
+		p.ClientSecret, p.Kept = p.Kept.Secret, nil
+	}
 }
 
 // SSO returns the settings, which are zero if there is no provider.
@@ -125,10 +146,13 @@ const switchLocalOn = "enable local accounts first: lpmos sso local on"
 
 func (b PutSSO) Apply(c *Change) (any, error) {
 	old, p := c.SSO(), b.SSO
-	p.LocalOff = old.LocalOff
+	p.LocalOff, p.Kept = old.LocalOff, nil
 	sameClient := p.Issuer == old.Issuer && p.ClientID == old.ClientID
 	if b.KeepSecret && sameClient {
 		p.ClientSecret = old.ClientSecret
+	}
+	if b.KeepSecret && c.KeepsClientSecret {
+		p.keepSecretOf(old)
 	}
 	if err := p.check(); err != nil {
 		return nil, err

@@ -41,9 +41,9 @@ const OneMachineAtATime = "this site is disconnected, and emergency access works
 
 // BMCChange is the body of PUT /machines/{id}/bmc. Fields that are absent stay as they are.
 type BMCChange struct {
-	Address  *string `json:"address,omitempty" maxLength:"256" doc:"BMC address: an IP address, hostname, ipmi://HOST, redfish://HOST, webhook+https://HOST/PATH, or wol for Wake-on-LAN. Changing it clears the pinned certificate and the password"`
+	Address  *string `json:"address,omitempty" maxLength:"256" doc:"BMC address: an IP address, hostname, ipmi://HOST, redfish://HOST, webhook+https://HOST/PATH, or wol for Wake-on-LAN. The password and the pinned certificate are not used at a new address, but are restored with the username if the old address is set again. An empty address deletes them"`
 	User     *string `json:"user,omitempty" maxLength:"256" doc:"BMC username. Leave empty to use the BMC network's username"`
-	Password *string `json:"password,omitempty" maxLength:"256" doc:"BMC password (write-only). Leave empty to use the BMC network's password"`
+	Password *string `json:"password,omitempty" maxLength:"256" doc:"BMC password (write-only). Leave empty to use the BMC network's password, and to delete the settings kept for earlier addresses"`
 	Pin      *string `json:"pin,omitempty" maxLength:"256" doc:"Fingerprint of the BMC certificate to trust, such as the seen_pin value from GET /machines/{id}/bmc. If empty, the next certificate that the BMC presents is trusted"`
 }
 
@@ -58,6 +58,13 @@ type MachineBMC struct {
 
 	Says  *fleet.BMCIdentity `json:"says,omitempty" doc:"Machine identity reported by the BMC"`
 	Vouch string             `json:"vouch,omitempty" doc:"Returned if the BMC is not verified as belonging to this machine. To confirm that it does, send this value in the pin field of PUT /machines/{id}/bmc"`
+
+	Kept *KeptBMCSettings `json:"kept,omitempty" doc:"Returned if a password or pinned certificate is kept for an earlier address"`
+}
+
+// KeptBMCSettings lists the earlier BMC addresses of a machine.
+type KeptBMCSettings struct {
+	Addresses []string `json:"addresses" doc:"Earlier BMC addresses, oldest first. Setting one again restores its username, password and pinned certificate"`
 }
 
 // BMCNetworkChange is the body of PUT /bmc-networks. Fields that are absent stay as they are.

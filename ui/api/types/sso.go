@@ -18,13 +18,14 @@ type SSOSettings struct {
 // SSOChange is the body of PUT /sso.
 type SSOChange struct {
 	SSOSettings
-	ClientSecret *string `json:"client_secret,omitempty" maxLength:"4096" doc:"Client secret (write-only). An empty value removes it. If omitted, it is kept unless the issuer or client ID changes"`
+	ClientSecret *string `json:"client_secret,omitempty" maxLength:"4096" doc:"Client secret (write-only). An empty value removes it. If omitted, it is kept, but is used only with the issuer and client ID that it was set for"`
 }
 
 // SSOStatus is the identity provider as admins see it.
 type SSOStatus struct {
 	SSOSettings
 	HasSecret      bool     `json:"has_secret"`
+	HasKeptSecret  bool     `json:"has_kept_secret,omitempty" doc:"Whether the secret of an earlier issuer and client ID is kept. Setting those again restores it"`
 	LocalAccounts  bool     `json:"local_accounts" doc:"Whether passwords and API tokens for local accounts are enabled"`
 	RecheckSeconds int      `json:"recheck_seconds,omitempty" doc:"Interval for revalidating users with the identity provider, if it issued a refresh token"`
 	RedirectURLs   []string `json:"redirect_urls" doc:"Redirect URLs to register with the identity provider, one for each dashboard address"`
