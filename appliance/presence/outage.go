@@ -122,7 +122,7 @@ func (w *OutageWatcher) report(ctx context.Context, silent []*fleet.Machine) {
 // startReading does not wait, so that one BMC cannot delay the outages of other machines.
 func (w *OutageWatcher) startReading(ctx context.Context, m *fleet.Machine) chan string {
 	state := make(chan string, 1)
-	if !m.HasBMC() {
+	if !m.HasBMC() || m.Power.Problem.Is(fleet.ProblemUnreachable) { // after that, even a power-off is an outage
 		close(state)
 		return state
 	}

@@ -62,6 +62,7 @@ func (s *State) followOutage(old, m *Machine) {
 	case w.Down == DownOutage && m.OutOfService != "":
 		w.setDown("", s.now)
 	case w.Down == DownOutage && osCanAnswer(m):
+		poweredOn = m.Power.State == PowerOn && (old.IsOff() || old.Power.WasOff)
 	case w.Down != "" && m.Power.State == PowerOn:
 		w.setDown("", s.now)
 		poweredOn = true

@@ -31,6 +31,9 @@ func (s *Server) Problems() (groups []types.ProblemGroup, unobserved map[string]
 			unobserved[string(types.ProblemLost)+"/"+m.ID] = true
 			unobserved[string(types.ProblemApproval)+"/"+m.ID] = true
 		}
+		if isDown && m.Power.Problem.Is(fleet.ProblemUnreachable) { // a power-off in an install is known only from the BMC
+			unobserved[string(types.ProblemFailed)+"/"+m.ID] = true
+		}
 		if m.Power.Request != nil && m.Power.State == "" { // the BMC has yet to answer the request
 			unobserved[string(types.ProblemBMC)+"/"+m.ID] = true
 		}

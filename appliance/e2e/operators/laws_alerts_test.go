@@ -15,10 +15,12 @@ import (
 //   - A fault of an OS whose NIC still answers ARP, and a rescue system that runs in place of the OS.
 //   - A power-on while the BMC does not respond, and a power cycle between two readings of the BMC.
 //   - Another host at an address that the server's own MAC has never confirmed.
+//   - An OS that boots from its disk while a task waits for the machine's lost agent.
 
 // The documented times.
 const (
 	detectionTime = 150 * time.Second // "about two minutes"
+	readingTime   = time.Minute       // of a BMC that is in trouble
 	bootGrace     = 10 * time.Minute
 	reportTime    = 15 * time.Minute // for a network boot, a first boot or its user data
 	webhookTime   = 30 * time.Second
@@ -34,6 +36,7 @@ func (m *monitoring) judgeAlerts() {
 	if !m.Leads() {
 		m.disruptedAt = time.Now()
 	}
+	m.disruptedAt = later(m.disruptedAt, m.leader().electedAt)
 	for _, h := range m.hosts {
 		h.truth.note(h.stage)
 	}
@@ -149,7 +152,14 @@ func (m *monitoring) judgeSilence(h *host) {
 	if h.firmwareAsked.After(t.servedAt) { // its first answer may have been taken for the OS
 		due = due.Add(45 * time.Second)
 	}
-	for _, bootedAt := range []time.Time{t.bootedAt, t.agentAt.Add(detectionTime)} {
+	if t.bmcTroubleAt.After(t.servedAt) {
+		due = due.Add(readingTime)
+	}
+	leftAgentAt := t.agentAt
+	if t.agentAt.After(t.servedAt) { // the end of its task sends even a lost agent away
+		leftAgentAt = later(t.agentAt, t.touchedAt)
+	}
+	for _, bootedAt := range []time.Time{t.bootedAt, leftAgentAt.Add(detectionTime)} {
 		if t.servedAt.Before(later(bootedAt, t.servingSince).Add(noticeTime)) {
 			due = later(due, bootedAt.Add(bootGrace+webhookTime))
 		}
@@ -171,7 +181,7 @@ func (m *monitoring) judgeSilence(h *host) {
 // kindsThatExplain leaves out the problems that a server would also have if it were serving.
 func kindsThatExplain(h *host) []types.ProblemKind {
 	t := h.truth
-	kinds := []types.ProblemKind{types.ProblemUnreachable}
+	kinds := []types.ProblemKind{types.ProblemUnreachable, types.ProblemLost}
 	if t.seenOff {
 		kinds = append(kinds, types.ProblemPoweredOff, types.ProblemBMC)
 	}
@@ -179,7 +189,7 @@ func kindsThatExplain(h *host) []types.ProblemKind {
 		kinds = append(kinds, types.ProblemStalled)
 	}
 	if t.switchedAt.After(t.servedAt) || t.agentAt.After(t.servedAt) {
-		kinds = append(kinds, types.ProblemFailed, types.ProblemLost, types.ProblemHeld)
+		kinds = append(kinds, types.ProblemFailed, types.ProblemHeld)
 	}
 	return kinds
 }
