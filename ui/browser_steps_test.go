@@ -102,8 +102,11 @@ func (r *rack) step(key string, a rackArgs) {
 		r.do(r.SilenceAfterFastBoot(m))
 	case "through-firmware":
 		r.do(fleet.NoteSystemBoot{Key: m.FastBootKey, ThroughFirmware: true})
-	case "unseen":
-		r.do(fleet.NotePresence{Systems: []fleet.Presence{{MachineID: m.ID, TaskID: t.ID, UnseenSince: r.Clock.Now().Add(-12 * time.Minute)},
+	case "user-data-running":
+		r.do(fleet.ReportStarted{PhoneToken: t.PhoneToken, IP: m.AgentIP})
+	case "unseen", "other-mac":
+		r.do(fleet.NotePresence{Systems: []fleet.Presence{{MachineID: m.ID, TaskID: t.ID, UnseenSince: r.Clock.Now().Add(-12 * time.Minute),
+			OtherMAC: a.Step == "other-mac"},
 			{MachineID: m.ID, TaskID: t.ID, Outage: true, BootedAt: m.Monitoring.BootedAt}}})
 	default:
 		r.t.Errorf("unknown step %q", a.Step)

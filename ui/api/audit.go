@@ -68,13 +68,29 @@ func (s *Server) listAudit(_ context.Context, in *listAuditIn) (*struct{ Body ty
 	return &struct{ Body types.AuditList }{list}, nil
 }
 
-// foldBatches keeps one record of each batch: the newest about the batch as a whole, or else its first.
+// foldBatches keeps the approvals of each batch. Those of single tasks count once for each approver. Of a batch without
+// approvals, it keeps the newest record about the batch as a whole, or else its first.
 func foldBatches(oldestFirst []*audit.Record) []*audit.Record {
-	kept := map[string]*audit.Record{}
+	type approver struct{ batch, name string }
+	approvals, others := map[approver]*audit.Record{}, map[string]*audit.Record{}
+	isApproved := map[string]bool{}
 	for _, r := range oldestFirst {
-		if kept[r.Batch] == nil || r.Machine == "" && r.Task == "" {
-			kept[r.Batch] = r
+		by, isAboutBatch := approver{r.Batch, r.By}, r.Machine == "" && r.Task == ""
+		switch {
+		case r.Kind == "batch.approved", r.Kind == "task.approved" && approvals[by] == nil:
+			approvals[by] = r
+			isApproved[r.Batch] = true
+		case others[r.Batch] == nil, isAboutBatch:
+			others[r.Batch] = r
 		}
 	}
-	return slices.DeleteFunc(oldestFirst, func(r *audit.Record) bool { return r.Batch != "" && kept[r.Batch] != r })
+	return slices.DeleteFunc(oldestFirst, func(r *audit.Record) bool {
+		switch {
+		case r.Batch == "", r.Kind == "batch.approved":
+			return false
+		case isApproved[r.Batch]:
+			return approvals[approver{r.Batch, r.By}] != r
+		}
+		return others[r.Batch] != r
+	})
 }

@@ -23,7 +23,7 @@ type listAuditIn struct {
 	Since   time.Time `query:"since" doc:"Only records at or after this time"`
 	Until   time.Time `query:"until" doc:"Only records before this time"`
 	Before  uint64    `query:"before" doc:"Return only records with a sequence number lower than this value, for paging"`
-	Fold    bool      `query:"fold" doc:"Collapse the audit records of each batch into a single record"`
+	Fold    bool      `query:"fold" doc:"Collapse the audit records of each batch into its approvals, or into a single record if it has none"`
 }
 
 // check refuses a filter that could only find nothing, which would look as if nothing had happened.

@@ -2,6 +2,7 @@ package api
 
 import (
 	"cmp"
+	"slices"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/api/types"
@@ -30,10 +31,25 @@ func BatchView(st *fleet.State, b *fleet.Batch) types.Batch {
 		if isCancelledUntouched(st, b, i) {
 			v.Cancelled++
 		}
+		if m := st.Machine(b.Items[i].MachineID); hasFailedUserData(m) && m.Installed.TaskID == b.Items[i].TaskID {
+			v.FailedUserData++
+		}
 	}
 	countFirstBoots(&v, b)
 	addRollState(&v, b)
+	if slices.Contains(v.Actions, fleet.BatchResume) {
+		v.Roll.Resumable = endsOnResume(b.Stopped())
+	}
+	// A rollout can approve the retried task of a running machine, which otherwise waits for a network boot.
+	if v.Roll != nil && v.Roll.Cause == string(fleet.StopUnapproved) && undecided == 0 {
+		v.Actions = slices.Insert(v.Actions, 0, "approve")
+	}
 	return v
+}
+
+// endsOnResume reports whether a stop, which may be nil, is only a timeout that a resume restarts.
+func endsOnResume(stop *fleet.RollStop) bool {
+	return stop == nil || stop.Cause == fleet.StopNotDrained || stop.Cause == fleet.StopNotReady
 }
 
 // batchItem is the view of the machine at an index of a batch.

@@ -23,8 +23,10 @@ func (s *Server) review(ctx context.Context, d *batchDraft) types.Review {
 	var images []string
 	consensus.SideBySide(len(d.rows), func(i int) { v.Machines[i] = s.reviewRow(d.state, d.rows[i]) })
 	restore := s.lastRestore()
+	repeats := s.newRepeatCheck(ctx, d.state)
 	for i, row := range d.rows {
 		if row.err == nil {
+			addWarnings(&v.Machines[i], repeats.notices(row.machine, row.task))
 			images = append(images, v.Machines[i].Image)
 		}
 		if row.err == nil && predatesRestore(row.machine, restore) {

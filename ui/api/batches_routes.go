@@ -130,7 +130,9 @@ func (s *Server) reviewBatch(ctx context.Context, in *restartIn) (*reviewOut, er
 	if err != nil {
 		return nil, err
 	}
-	return &reviewOut{s.review(ctx, d)}, nil
+	review := s.review(ctx, d)
+	review.Former = s.formerSettings(ctx, d.state, d.state.Batch(in.ID))
+	return &reviewOut{review}, nil
 }
 
 func (s *Server) approveBatch(ctx context.Context, in *approveBatchIn) (*batchOut, error) {

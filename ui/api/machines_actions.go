@@ -66,6 +66,9 @@ func (s *Server) actOnMachines(ctx context.Context, in *struct{ Body types.Machi
 		}
 	}
 	answer := &struct{ Body types.Outcomes }{types.Outcomes{Machines: out, Shutdowns: shutdowns.machines}}
+	if a.DryRun && a.Action == "retry" {
+		s.warnOfRetries(ctx, machines, out)
+	}
 	if a.DryRun {
 		return answer, nil
 	}

@@ -36,6 +36,8 @@ type Server struct {
 	openapi func() []byte
 	plans   planMemory
 
+	failedHashes failedHashes
+
 	compared comparison
 	expected atomic.Pointer[expectations]
 

@@ -148,7 +148,9 @@ func (s *Server) taskOut(ctx context.Context, t *fleet.Task, m *fleet.Machine) *
 		if err != nil {
 			warnings = append(warnings, view.Warnings("", err.Error())...)
 		}
-		s.cfg.Cluster.View(func(st *fleet.State) { warnings = append(warnings, view.RetryNotices(st, m, t)...) })
+		s.cfg.Cluster.View(func(st *fleet.State) {
+			warnings = slices.Concat(warnings, view.RetryNotices(st, m, t), s.newRepeatCheck(ctx, st).notices(m, t))
+		})
 		warnings = slices.Concat(warnings, lost, s.firstApprovalNotices(t), restoreNotices(m, s.lastRestore()), s.judge(m, t.Spec.Settings).warnings)
 		out.Body.Warnings = view.NoticeTexts(warnings)
 		out.Body.Notices = slices.Concat(warnings, view.TroubleNotices(m), view.PlanNotices(out.Body.Plan))
@@ -284,6 +286,7 @@ func (s *Server) preview(ctx context.Context, in *taskIn) (*struct{ Body types.P
 	var addressing planner.Addressing
 	s.cfg.Cluster.View(func(st *fleet.State) {
 		img, warnings = st.Image(cmd.Spec.Image), append(warnings, settingsNotices(st, m, cmd.Spec, in.Body.Preset != "")...)
+		warnings = append(warnings, s.newRepeatCheck(ctx, st).failureNotices(cmd.Spec)...)
 		addressing = view.Addressing(st, m, cmd.Spec, p.Plan)
 		near, _ := st.CheckRoom(1, cmd.Spec) // a limit that is reached is the plan's problem
 		warnings = append(warnings, view.Warnings(nearLimitTitle, near...)...)

@@ -58,6 +58,63 @@ export async function startFaults() {
   return { ...node, batch, rollout };
 }
 
+/** Three servers run an OS. A rollout of the preset web has stopped, because this user data has failed on m-1. */
+export async function startStoppedRollout(userData) {
+  const node = await startNode({ machines: 3, phase: 'discovered' }), ids = ['m-1', 'm-2', 'm-3'];
+  await node.run('file-servers', { machine: 1 }); // only their image, debian-13, whose partitions are known
+  await node.api('presets/base', { default: true, image: 'debian-13' }, 'PUT');
+  await node.api('bmc-networks', { network: '127.0.0.0/24', user: 'root', password: 'secret' }, 'PUT');
+  for (const [i, id] of ids.entries()) {
+    const task = await node.api('tasks', { machine_id: id, preset: 'base' });
+    await node.api(`tasks/${task.id}/approve`, { approved: true, plan_hash: task.plan_hash }, 'PUT');
+    await node.step('up', [id]);
+    await node.api(`machines/${id}/bmc`, { address: `127.0.0.${i + 1}` }, 'PUT');
+    await node.step('bmc-answers', [id]);
+  }
+  const savePreset = (text) => node.api('presets/web', { image: 'debian-13', user_data: text }, 'PUT');
+  const takeTurn = async (id, result) => {
+    const [{ contents }] = (await node.api(`machines/${id}`)).inventory.disks;
+    for (const step of ['next-round', 'bmc-answers', 'report', 'finish', result]) await node.step(step, [id], { contents });
+  };
+  await savePreset(userData);
+  const request = { preset: 'web', reinstall: true, restart: true };
+  const { machines, roll } = await node.api('batches/plan', { ...request, machines: ids, roll: { at_a_time: 1 } });
+  const plans = machines.map(({ machine_id, hostname, plan_hash }) => ({ machine_id, hostname, plan_hash, has_data: true }));
+  const batch = await node.api('batches', { ...request, plans, roll, confirm: 3, shutdowns: 3 });
+  await takeTurn('m-1', 'user-data-failed');
+  return { ...node, batch, savePreset, takeTurn };
+}
+
+/**
+ * m-1 was powered off by somebody else, m-2 after it had stopped responding, and another MAC answers for m-3. m-4 is down
+ * until its plan is approved again, m-5 cannot boot its profile, and the user data of m-6 does not end.
+ */
+export async function startOutages() {
+  const node = await startNode({ machines: 5, phase: 'installed' });
+  await node.run('add', { machine: 6, phase: 'installing' });
+  for (const step of ['finish', 'user-data-running']) await node.step(step, ['m-6']);
+  await node.run('wait', { seconds: 1200 });
+  await node.api('bmc-networks', { network: '127.0.0.0/24', user: 'root', password: 'secret' }, 'PUT');
+  for (const i of [1, 2, 3, 4]) await node.api(`machines/m-${i}/bmc`, { address: `127.0.0.${i}` }, 'PUT');
+  await node.step('bmc-answers', ['m-1', 'm-2', 'm-3', 'm-4']);
+  await node.step('unseen', ['m-2']);
+  await node.step('bmc-off', ['m-1', 'm-2']);
+  await node.step('other-mac', ['m-3']);
+
+  for (const step of ['report', 'bmc-off', 'bmc-answers']) await node.step(step, ['m-4'], { contents: { table: 'gpt', os: 'Debian 12' } });
+  const request = { settings: { image: 'debian-12' }, restart: true };
+  const [{ machine_id, hostname, plan_hash, has_data }] = (await node.api('batches/plan', { ...request, machines: ['m-4'] })).machines;
+  await node.api('batches', { ...request, plans: [{ machine_id, hostname, plan_hash, has_data }], confirm: 1, shutdowns: 1 });
+  await node.step('bmc-answers', ['m-4']);
+  await node.step('report', ['m-4'], { contents: { signatures: ['ceph_bluestore'] } });
+
+  const kiosk = (args) => node.api('profiles', { name: 'kiosk', kind: 'script', erases: false, script: `#!ipxe\nchain http://192.0.2.1/kiosk${args}\n` });
+  await kiosk('');
+  await node.api('machines/m-5/every-boot', { profile: 'kiosk' }, 'PUT');
+  await kiosk('/{{label:homepage}}');
+  return node;
+}
+
 /** Node n2 has an alarm, an API token has expired, and the new OS of m-1 has never reported. */
 export async function startSilent() {
   const node = await startNode({ machines: 1, phase: 'installing' });

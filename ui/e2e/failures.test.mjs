@@ -1,8 +1,9 @@
 // Failure pages state each cause once, with a button and without commands.
 import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
+import { approveReview } from './act.mjs';
 import { launch } from './browser.mjs';
-import { startFaults, startIncidents, startRestored, startSilent } from './failure_racks.mjs';
+import { startFaults, startIncidents, startOutages, startRestored, startSilent, startStoppedRollout } from './failure_racks.mjs';
 import { startNode } from './node.mjs';
 
 const browser = await launch();
@@ -115,6 +116,58 @@ test('a cancelled rollout keeps its failure, and its untouched machines are gray
   assert.match(untouched, /cancelled/);
   assert.doesNotMatch(untouched, /failed/);
   assert.deepEqual(await page.$$eval('.batch-shares i', (all) => all.map((el) => el.dataset.phase)), ['idle', 'warning']);
+});
+
+for (const where of ['the review', 'the preset']) {
+  test(`a rollout with failing user data is recovered by the main buttons and a correction in ${where}`, async (t) => {
+    const bad = '#cloud-config\npackages: [ngnix]\n', good = bad.replace('ngnix', 'nginx');
+    const node = await startStoppedRollout(bad), { batch, savePreset, takeTurn } = node;
+    const page = await visit(t, `${node.url}#/b/${batch.id}`), main = '.main-action .primary';
+    await page.click(`${main}:text-is("Cancel rollout…")`);
+    await page.click('[data-confirm=cancel]');
+    if (where === 'the preset') await savePreset(good);
+    await page.click(`${main}:text-is("Reinstall 3 machines…")`);
+    const warning = page.locator('#problems .notice:has-text("user data failed on lab-1")');
+    if (where === 'the review') {
+      await warning.waitFor();
+      await page.fill('#f-user_data:focus', good);
+    }
+    await page.waitForSelector('.review-rows[aria-busy=false]');
+    assert.equal(await warning.count(), 0);
+    await page.check('dialog .plan input');
+    await approveReview(page);
+    for (const id of ['m-1', 'm-2', 'm-3']) await takeTurn(id, 'up');
+
+    await page.waitForSelector('.batch-summary h2:has-text("3 machines in")');
+    assert.equal((await node.api(`batches/${(await node.taskOf('m-1')).batch_id}`)).roll.at_a_time, 1);
+    const { tasks } = await node.api('tasks?status=completed');
+    const installs = await Promise.all(tasks.filter((task) => task.batch_id).map((task) => node.api(`tasks/${task.id}`)));
+    assert.deepEqual(installs.map((task) => [task.machine_id, task.settings.user_data]).sort(),
+      [['m-1', good], ['m-1', bad], ['m-2', good], ['m-3', good]]);
+  });
+}
+
+test('a retried member of a rollout can be reviewed, with a warning and not as the main step', async (t) => {
+  const node = await startStoppedRollout('#cloud-config\n');
+  await node.api(`batches/${node.batch.id}/cancel`, {});
+  await node.api('machines/actions', { action: 'retry', machines: ['m-2'] });
+  const page = await visit(t, `${node.url}#/b/${node.batch.id}`);
+  await page.click('.main-action [data-act=approve]:not(.primary)');
+  await page.waitForSelector('#problems .notice:has-text("user data failed on lab-1")');
+});
+
+test('outages have their cause once, and another MAC or endless user data can be accepted', async (t) => {
+  const node = await startOutages();
+  const page = await visit(t, node.url);
+  await saysOnce(page, 'tr[data-key="m/m-2"]', ['powered off, but not through LPMOS']);
+  await saysOnce(page, 'tr[data-key="m/m-4"]', ['approval was cancelled']);
+  for (const [id, cause, question] of [['m-3', 'Another MAC answers', 'another MAC'], ['m-6', 'cloud-init-output.log', 'keeps running']]) {
+    await page.goto(`${node.url}#/m/${id}`);
+    await saysOnce(page, '.sheet.machine .notes', [cause]);
+    await page.click('[data-do=accept-silence]');
+    await page.click(`dialog:has-text("${question}") [data-confirm]`);
+    await page.waitForSelector('.notes .note.bad', { state: 'detached' });
+  }
 });
 
 test('a dashboard that has lost its only node says so, and shows nothing as healthy', async (t) => {

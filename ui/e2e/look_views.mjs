@@ -1,6 +1,6 @@
 // The views of which look.mjs takes pictures, and the nodes that they need.
 import { act } from './act.mjs';
-import { startFaults, startIncidents, startRestored, startSilent } from './failure_racks.mjs';
+import { startFaults, startIncidents, startOutages, startRestored, startSilent, startStoppedRollout } from './failure_racks.mjs';
 import { edit, furnish } from './furnish.mjs';
 import { labViews } from './look_lab.mjs';
 import { startNode, unknown } from './node.mjs';
@@ -74,12 +74,13 @@ const pooled = once(async () => {
 
 const incidents = once(startIncidents);
 const faults = once(startFaults);
+const outages = once(startOutages);
 
 const rows = 'tr[data-key]';
 const page = (at, ready = '#page .card', node = busy) => ({ node, at, ready });
 const selectAll = (p) => p.check('th.c-pick input');
 /** A view of a dialog. */
-const dialog = (base, open, ready = 'dialog footer') => ({ ...base, then: async (p) => { await open(p); await p.waitForSelector(ready); } });
+const dialog = (base, open, ready = 'dialog footer') => ({ ...base, then: async (p, node) => { await open(p, node); await p.waitForSelector(ready); } });
 /** A view of a menu, which is opened anew in each window. */
 const menu = (base, button) => ({ ...base, each: async (p) => {
   if (await p.isVisible(':popover-open')) await p.keyboard.press('Escape');
@@ -150,6 +151,14 @@ export const views = {
   'faults-batch': batchPage(faults),
   'faults-cancelled': batchPage(faults, 'rollout'),
   ...Object.fromEntries(['user-data', 'dead-server', 'dead-bmc'].map((name, i) => [`faults-${name}`, page(`#/m/m-${i + 1}`, '.notes .note', faults)])),
+  'faults-stopped': batchPage(() => startStoppedRollout('#cloud-config\n')),
+  'faults-reinstall': dialog(batchPage(faults, 'rollout'), async (p, node) => {
+    await p.goto(`${node.url}#/b/${node.rollout.id}`);
+    await p.click('.main-action .primary');
+  }, 'dialog .plan'),
+  'outages-list': page('#/', rows, outages),
+  'outages-overview': page('#/overview', '[data-kind=powered_off]', outages),
+  ...Object.fromEntries(['off', 'other-mac', 'approval', 'profile', 'user-data'].map((name, i) => [`outages-${name}`, page(`#/m/m-${i + 2}`, '.notes .note', outages)])),
   'lost-overview': lost(page('#/overview', '.calm', () => startNode({ machines: 6, phase: 'installed' }))),
   'lost-list': lost(page('#/', rows, startFaults)),
   pools: page('#/pools', '#page table', pooled),

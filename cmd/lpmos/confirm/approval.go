@@ -73,7 +73,12 @@ func (a *ApprovalFlags) Check(cmd *cobra.Command, plan *wire.Plan, disks types.P
 	if len(named) == n {
 		return nil
 	}
-	prompt := fmt.Sprintf("\nType %d to erase %d disks: ", n, n)
+	note := ""
+	unseen := slices.DeleteFunc(slices.Clone(plan.Disks()), func(d wire.PlanDisk) bool { return !MayHoldData(d, disks) })
+	if len(unseen) > 0 {
+		note = fmt.Sprintf(" (%d that MAY HOLD DATA)", len(unseen))
+	}
+	prompt := fmt.Sprintf("\nType %d to erase %d disks%s: ", n, n, note)
 	return cli.Confirm(cmd, prompt, "number of disks", "nothing was approved", func(answer string) bool { return answer == strconv.Itoa(n) })
 }
 

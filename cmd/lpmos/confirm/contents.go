@@ -28,8 +28,16 @@ func KeptDisks(m types.ReviewRow) []types.DiskSummary {
 	})
 }
 
+// MayHoldData reports whether a disk was blank when it was last read, but may have been used since.
+func MayHoldData(d wire.PlanDisk, described types.PlanDisks) bool {
+	return d.Contents.Blank() && described.ContentsOf(d.DiskID).Role == types.RoleData
+}
+
 // lossLines says what is lost with a disk, and then lists its partitions.
 func lossLines(c wire.Contents, described types.DiskContents) []string {
+	if c.Blank() && described.Role == types.RoleData {
+		return []string{"MAY HOLD DATA: " + described.Text}
+	}
 	if c.Blank() || described.Role == "" {
 		return Contents(c, described.Role)
 	}

@@ -55,12 +55,20 @@ func confirmIfDemanded(cmd *cobra.Command, c *client.Client, n int, action strin
 // ConfirmRestart is confirmShutdowns for one machine. It returns what the request has to carry.
 func ConfirmRestart(cmd *cobra.Command, c *client.Client, machine string, change fleet.PowerChange, unverified bool) (types.ShownPower, error) {
 	shown := shownPower(change)
-	return shown, ConfirmThroughBMCs(cmd, c, *shown.Shutdowns, "reboot "+machine, unverified)
+	return shown, ConfirmThroughBMCs(cmd, c, *shown.Shutdowns, restartAction(machine, change), unverified)
+}
+
+// restartAction describes what --confirm counts. Rebooting a machine that only runs the agent is no shutdown.
+func restartAction(machine string, change fleet.PowerChange) string {
+	if change == fleet.ChangeRestart {
+		return "reboot " + machine
+	}
+	return "shut down 0 running machines"
 }
 
 // ConfirmRestart is for an approval. Whoever types a disk's serial has confirmed the restart with it.
 func (a *ApprovalFlags) ConfirmRestart(cmd *cobra.Command, c *client.Client, machine string, change fleet.PowerChange, unverified bool) (types.ShownPower, error) {
-	shown, action := shownPower(change), "reboot "+machine
+	shown, action := shownPower(change), restartAction(machine, change)
 	switch {
 	case cmd.Flag("confirm").Changed, a.Yes && unverified:
 		return shown, ConfirmCount(cmd, *shown.Shutdowns, action)
@@ -90,7 +98,13 @@ func ShowEffects(w io.Writer, outcomes []types.Outcome, cancelInstall bool) {
 		if o.Effect.IsUnverified() {
 			notes.Add("WARNING", o.Effect.Unverified, o.Name)
 		}
-		if o.Effect != nil && o.Effect.Install != nil {
+		if o.Effect == nil {
+			continue
+		}
+		for _, warning := range o.Warnings {
+			notes.Add("WARNING", warning, o.Name)
+		}
+		if o.Effect.Install != nil {
 			ShowApprovedInstall(w, o.Name, o.Effect.Install, cancelInstall)
 		}
 	}

@@ -123,6 +123,10 @@ func batchCancel(node *cli.Node) *cobra.Command {
 			if err != nil {
 				return err
 			}
+			if b.FailedUserData > 0 {
+				defer cli.Row(cmd.ErrOrStderr(), "hint: correct the user data, then repeat your install or reinstall command "+
+					"for the failed and cancelled machines; a retry would reuse the failed user data")
+			}
 			return node.Print(cmd.OutOrStdout(), b, func(w io.Writer) {
 				cli.Row(w, "cancelled", b.ID, b.Text)
 				for _, m := range b.Machines {

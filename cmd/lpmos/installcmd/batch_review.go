@@ -7,6 +7,7 @@ import (
 	"io"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -46,7 +47,8 @@ func (r *reviewFlags) add(cmd *cobra.Command) {
 type choice struct {
 	types.BatchApproval
 	withData, withOS      int // of the approved disks
-	oldSystems, otherData int // of both, in a reinstall
+	unseen                int // of the approved disks, those that may hold data
+	oldSystems, otherData int // of withOS and withData, in a reinstall
 	byIdentity            int // of the approved disks, whatever they hold
 	restarts              int // machines that may be running
 	unplanned             int // those of them that have no disk to approve yet
@@ -114,7 +116,8 @@ func (r *reviewFlags) choose(review types.Review) (ch choice) {
 		}
 		if m.PlanHash != "" {
 			ch.Confirm += max(m.Disks, 1)
-			withOS, withData := countLosses(m)
+			withOS, withData, unseen := countLosses(m)
+			ch.unseen += unseen
 			ch.byIdentity += r.disksByIdentity(m)
 			ch.withOS += withOS
 			ch.withData += withData
@@ -138,7 +141,7 @@ func shownDisks(m types.ReviewRow) int {
 }
 
 // countLosses counts the disks that a row erases by what they hold.
-func countLosses(m types.ReviewRow) (withOS, withData int) {
+func countLosses(m types.ReviewRow) (withOS, withData, unseen int) {
 	var erased []wire.PlanDisk
 	if m.Used == nil && m.Erase != nil && !m.Erase.Emptied {
 		erased = append(erased, *m.Erase)
@@ -151,6 +154,8 @@ func countLosses(m types.ReviewRow) (withOS, withData int) {
 	}
 	for _, d := range erased {
 		switch {
+		case confirm.MayHoldData(d, m.PlanDisks):
+			unseen++
 		case d.Contents.Blank():
 		case m.ContentsOf(d.DiskID).Role == types.RoleOS || slices.Contains(m.OldSystem, d.DiskID):
 			withOS++
@@ -158,12 +163,12 @@ func countLosses(m types.ReviewRow) (withOS, withData int) {
 			withData++
 		}
 	}
-	return withOS, withData
+	return withOS, withData, unseen
 }
 
 func losesOnlyOS(m types.ReviewRow) bool {
-	withOS, withData := countLosses(m)
-	return withOS > 0 && withData == 0
+	withOS, withData, unseen := countLosses(m)
+	return withOS > 0 && withData+unseen == 0
 }
 
 // confirm has the user give the number of machines that lose a disk or their power.
@@ -191,17 +196,24 @@ func (ch choice) hasUnseenDisks() bool {
 // action says what approving does, as in "erase 40 disks".
 func (ch choice) action() string {
 	text := "erase " + plain.Count(ch.Confirm, "disk")
+	var losses []string
+	count := func(n int, what string) {
+		if n > 0 {
+			losses = append(losses, fmt.Sprintf("%d %s", n, what))
+		}
+	}
 	switch {
 	case ch.otherData > 0:
-		text += fmt.Sprintf(" (%d with OTHER DATA)", ch.otherData)
-	case ch.withData > 0 && ch.withOS > 0:
-		text += fmt.Sprintf(" (%d with data, %d with an OS)", ch.withData, ch.withOS)
-	case ch.withData > 0:
-		text += fmt.Sprintf(" (%d with data)", ch.withData)
-	case ch.withOS > 0 && ch.withOS == ch.oldSystems:
-		text += fmt.Sprintf(" (%d with the old OS)", ch.oldSystems)
-	case ch.withOS > 0:
-		text += fmt.Sprintf(" (%d with an OS)", ch.withOS)
+		count(ch.otherData, "with OTHER DATA")
+	case ch.withData == 0 && ch.withOS == ch.oldSystems:
+		count(ch.withOS, "with the old OS")
+	default:
+		count(ch.withData, "with data")
+		count(ch.withOS, "with an OS")
+	}
+	count(ch.unseen, "that MAY HOLD DATA")
+	if len(losses) > 0 {
+		text += " (" + strings.Join(losses, ", ") + ")"
 	}
 	switch ch.byIdentity {
 	case 0:

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/cmd/lpmos/cli"
 	"github.com/lpmos/lpmos/cmd/lpmos/confirm"
 	"github.com/lpmos/lpmos/ui/api/types"
@@ -50,7 +51,7 @@ func (r *reviewFlags) show(w io.Writer, review types.Review, ch choice) {
 		}
 		seen := ""
 		if r.whyNot(m) == "" {
-			seen = seenAt(m.Start)
+			seen = seenAt(m, m.Erase)
 		}
 		if m.Used != nil {
 			seen += "; becomes " + m.Used[0].Becomes
@@ -169,10 +170,10 @@ func (r *reviewFlags) noteRow(notes *confirm.SharedNotes, m types.ReviewRow) (ac
 	return action
 }
 
-// seenAt follows a disk's contents if they are those of an earlier boot.
-func seenAt(s *types.Start) string {
-	if s == nil || !s.InAdvance {
+// seenAt follows a disk's contents if they are those of an earlier boot. d may be nil.
+func seenAt(m types.ReviewRow, d *wire.PlanDisk) string {
+	if m.Start == nil || !m.Start.InAdvance || d == nil || confirm.MayHoldData(*d, m.PlanDisks) {
 		return ""
 	}
-	return " (seen " + cli.When(s.ReportedAt) + ")"
+	return " (seen " + cli.When(m.Start.ReportedAt) + ")"
 }

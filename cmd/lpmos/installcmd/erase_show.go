@@ -37,7 +37,7 @@ func (r *reviewFlags) showErase(w io.Writer, review types.Review) {
 			cli.Row(w, m.Name, action, "", "", "")
 		}
 		for _, d := range m.Emptied {
-			cli.Row(w, m.Name, diskAction(action, m, d.PlanDisk), erasedName(m, d.PlanDisk), d.ContentsText+seenAt(m.Start), confirm.HowText(d.PlanDisk))
+			cli.Row(w, m.Name, diskAction(action, m, d.PlanDisk), erasedName(m, d.PlanDisk), d.ContentsText+seenAt(m, &d.PlanDisk), confirm.HowText(d.PlanDisk))
 		}
 		for _, d := range confirm.KeptDisks(m) {
 			cli.Row(w, m.Name, "keep", cli.JoinWords(d.ID, cli.Size(d.SizeBytes), d.Model), d.ContentsText, "")
@@ -63,6 +63,8 @@ func erasedName(m types.ReviewRow, d wire.PlanDisk) string {
 // diskAction is the action of a machine for one of its disks, which may be blank though others are not.
 func diskAction(action string, m types.ReviewRow, d wire.PlanDisk) string {
 	switch {
+	case (action == actionErase || action == actionEraseData) && confirm.MayHoldData(d, m.PlanDisks):
+		return "ERASE (may hold data)"
 	case action != actionEraseData:
 		return action
 	case d.Contents.Blank():
@@ -81,6 +83,9 @@ func diskAction(action string, m types.ReviewRow, d wire.PlanDisk) string {
 // disks alone.
 func imageDiskAction(action string, m types.ReviewRow) string {
 	isBlank := m.Erase != nil && m.Erase.Contents.Blank()
+	if isBlank && confirm.MayHoldData(*m.Erase, m.PlanDisks) {
+		return diskAction(action, m, *m.Erase)
+	}
 	if action == actionEraseData && isBlank && (len(m.Emptied) > 0 || len(m.Used) > 1) {
 		return actionErase
 	}

@@ -40,6 +40,15 @@ type Review struct {
 
 	Notices    []Notice `json:"notices,omitempty" doc:"Notices that apply to every machine that is not blocked by a problem"`
 	ImageWaits []string `json:"image_waits,omitempty" doc:"Machines waiting for the image to be copied to their site, with copy progress"`
+
+	Former *FormerSettings `json:"former,omitempty" doc:"For a finished batch of installs, the settings from which a corrected install can start"`
+}
+
+// FormerSettings is what the tasks of a batch have in common.
+type FormerSettings struct {
+	Preset    string         `json:"preset,omitempty" doc:"Preset that all tasks used, if it still exists"`
+	Overrides []string       `json:"overrides,omitempty" doc:"Names of the settings that were given in place of the preset's"`
+	Settings  fleet.Settings `json:"settings" doc:"Settings that are the same in all tasks, except for those that allow erasing more data"`
 }
 
 // Second tells in advance whether a second person has to approve.
@@ -167,6 +176,7 @@ type Batch struct {
 	Erased           int              `json:"erased,omitempty"`
 	Failed           int              `json:"failed" doc:"Number of failed, cancelled or skipped machines"`
 	Cancelled        int              `json:"cancelled,omitempty" doc:"Number of machines that were cancelled before any disk was written. These are also counted in the failed field"`
+	FailedUserData   int              `json:"failed_user_data,omitempty" doc:"Number of machines on which the user data of this batch failed, and that have not been accepted or reinstalled since"`
 	Waiting          int              `json:"waiting" doc:"Number of machines waiting for approval or a network boot"`
 	FirstBy          string           `json:"first_by,omitempty" doc:"First approver, while a second approval is pending"`
 	Actions          []string         `json:"actions" doc:"Available actions: approve, reject and cancel, plus pause, resume and skip for a rollout"`

@@ -24,6 +24,7 @@ type Roll struct {
 type RollState struct {
 	AtATime        int    `json:"at_a_time"`
 	Paused         bool   `json:"paused,omitempty" doc:"Whether the rollout is paused. No more machines are shut down until it is resumed"`
+	Resumable      bool   `json:"resumable,omitempty" doc:"Whether the rollout is paused and needs no fix before it can be resumed"`
 	Failure        string `json:"failure,omitempty" doc:"Failure that stopped the rollout"`
 	Cause          string `json:"cause,omitempty" doc:"The kind of failure, such as protected, image_replaced or off. More may be added"`
 	MachineID      string `json:"machine_id,omitempty" doc:"Machine that stopped the rollout"`

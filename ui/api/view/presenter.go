@@ -169,8 +169,8 @@ func (l Presenter) Machine(m *fleet.Machine, t *fleet.Task) types.Machine {
 	v.Phase, v.PhaseText = l.phase(m, t, v.Verdict)
 	v.ApprovedInstall = ApprovedInstall(m, t, l.Now)
 	v.Stall = l.MachineStall(m, t)
-	v.OtherMAC = m.Monitoring.OtherMAC
 	v.Silent = isMissingReport(v.Stall) || l.storageIsSilent(m) || m.Monitoring.OtherMAC
+	v.OtherMAC = m.Monitoring.OtherMAC
 	l.addFacts(&v, m, t)
 	if fleet.IsUnrecorded(m.ID) {
 		v.Unrecorded = true

@@ -48,8 +48,8 @@ export class AuditList {
   /** Saves a machine's page from asking again for every other machine. @param {API.AuditRecord} e */
   mayShow(e) { return !this.app.store.machines.has(this.query.machine) || e.machine === this.query.machine; }
 
-  /** @param {API.AuditRecord} e */
-  key(e) { return (this.query.fold && e.batch) || (e.seq ?? 0); }
+  /** A folded batch has a row for each approval, or else one row that follows its newest entry. @param {API.AuditRecord} e */
+  key(e) { return (this.query.fold && !['batch.approved', 'task.approved'].includes(e.kind ?? '') && e.batch) || (e.seq ?? 0); }
 
   /** @param {number} before @returns {Promise<{audit: API.AuditRecord[], next_before?: number}>} */
   page(before) { return call('GET', `/audit?${new URLSearchParams({ ...this.query, limit: String(this.pageSize), before: String(before) })}`); }

@@ -23,6 +23,8 @@ import { consoleLink } from '../machine/timeline.js';
 /** @import { Row } from '../list/row.js' */
 /** @import * as API from '../types.js' */
 
+/** @typedef {import('../lib/menu.js').Item & {isAdvised?: boolean}} Step only an advised one can be the main button */
+
 await styles('batch/page.css');
 
 /** The sign and the word of each state. @type {Record<string, [string, string]>} */
@@ -135,21 +137,60 @@ export class Page {
     });
   }
 
-  /** What moves the batch on, the most urgent first. @returns {import('../lib/menu.js').Item[]} */
+  /** What moves the batch on, the most urgent first. @returns {Step[]} */
   nextSteps() {
-    const { app, id } = this, why = app.why('holder'), steps = [];
-    const failed = this.items.filter((item) => item.state === 'failed' && this.row(item)?.actions.includes('retry')).map((item) => item.machine_id);
-    if (this.batch?.actions.includes('approve')) {
-      steps.push({ label: 'Review…', act: 'approve', why, run: () => app.dialog('batch/review', (/** @type {any} */ review) => review.open(app, { batch: id })) });
-    }
-    if (failed.length) steps.push({ label: `Retry ${machines(failed.length)}…`, hint: 'Run the failed tasks again', act: 'retry', why, run: () => run(app, 'retry', failed) });
-    return [...steps, ...rollSteps({ id, actions: this.batch?.actions ?? [] }, why)];
+    const { app, id } = this, b = /** @type {API.Batch} */ (this.batch), why = app.why('holder');
+    const review = (/** @type {object} */ what) => () => app.dialog('batch/review', (/** @type {any} */ m) => m.open(app, what));
+    const ids = (/** @type {API.BatchItem[]} */ items) => items.map((item) => item.machine_id);
+    const failed = this.items.filter((item) => item.state === 'failed' && this.row(item)?.actions.includes('retry'));
+    const retryable = failed.filter((item) => this.row(item)?.isRetryAdvised && (b.erase || !item.cancelled));
+    const retried = retryable.length ? retryable : failed, again = this.toInstallAgain();
+    const verb = again.every((item) => this.row(item)?.machine?.installed) ? 'Reinstall' : 'Install';
+    /** @type {(Step|false)[]} */
+    const steps = [
+      Boolean(b.roll?.failure && b.failed_user_data) && { ...this.cancelItem(), label: 'Cancel rollout…', isAdvised: true },
+      b.actions.includes('approve') && { label: 'Review…', act: 'approve', why, isAdvised: !b.failed_user_data, run: review({ batch: id }) },
+      failed.length > 0 && {
+        label: `Retry ${machines(retried.length)}…`, hint: 'Run the same tasks again, with their original settings', act: 'retry', why,
+        isAdvised: retryable.length > 0, run: () => run(app, 'retry', ids(retried)),
+      },
+      again.length > 0 && {
+        label: `${verb} ${machines(again.length)}…`, hint: 'Review a new install with the current preset', act: 'install', why,
+        isAdvised: true, run: review({ machines: ids(again), after: id }),
+      },
+      ...rollSteps(b, why)];
+    return steps.filter((step) => step !== false);
+  }
+
+  /** The machines that a finished batch has spared, or whose user data must be corrected. */
+  toInstallAgain() {
+    const b = /** @type {API.Batch} */ (this.batch);
+    if (b.state !== 'done' || b.erase) return [];
+    return this.items.filter((item) => {
+      const row = this.row(item), isOpen = item.cancelled || (item.state === 'failed' && b.failed_user_data);
+      return row?.actions.includes('install') && (isOpen || row.hasFailedUserData);
+    });
+  }
+
+  /** The main button is the first advised step. Review, Pause and Resume are never hidden in the menu. */
+  buttonSteps() {
+    const steps = this.nextSteps(), main = steps.find((step) => step.isAdvised);
+    return steps.filter((step) => step === main || ['approve', 'pause', 'resume'].includes(step.act ?? ''));
   }
 
   paintMain() {
-    const steps = this.nextSteps().filter(isButton);
-    keep(this.main, steps, () => steps.map((step, i) => h(i ? 'button' : 'button.primary',
+    const steps = this.buttonSteps();
+    keep(this.main, steps, () => steps.map((step, i) => h(i === 0 && step.isAdvised ? 'button.primary' : 'button',
       { type: 'button', disabled: Boolean(step.why), title: step.why, data: { act: step.act }, onclick: () => this.nextSteps().find(({ act }) => act === step.act)?.run?.() }, step.label)));
+  }
+
+  /** @returns {import('../lib/menu.js').Item} */
+  cancelItem() {
+    const cancel = () => ask('cancel', {
+      title: `Cancel the unfinished ${this.batch?.erase ? 'erases' : 'installs'} in this batch?`,
+      ...cancelQuestion(this.items.map((item) => this.row(item)).filter((row) => row !== null)), run: () => api.cancelBatch(this.id),
+    });
+    return { label: 'Cancel remaining tasks…', hint: 'Stop all unfinished tasks, even during a disk write', act: 'cancel', why: this.app.why('holder'), risky: true, run: cancel };
   }
 
   /** Buttons for those of the actions that are in the menu. @param {string[]} actions @returns {HTMLElement[]} */
@@ -166,16 +207,14 @@ export class Page {
     const reject = () => ask('reject', {
       title: `Reject the ${tasks} awaiting approval?`, button: 'Reject', says: 'Nothing is written. You can retry the tasks later.', run: () => api.rejectBatch(id),
     });
-    const cancel = () => ask('cancel', {
-      title: `Cancel the unfinished ${tasks} in this batch?`, ...cancelQuestion(this.items.map((item) => this.row(item)).filter((row) => row !== null)), run: () => api.cancelBatch(id),
-    });
+    const buttons = this.buttonSteps().map((step) => step.act);
     return [
-      ...this.nextSteps().filter((step, i) => !isButton(step, i)), rule,
+      ...this.nextSteps().filter((step) => !buttons.includes(step.act)), rule,
       { label: 'Show in machine list', hint: 'Filter and select the machines in this batch', href: `#/?q=${encodeURIComponent(`batch=${id}`)}` },
       { label: 'Audit log', hint: 'Who approved what, and when', href: `#/a?batch=${encodeURIComponent(id)}` },
       erase && { label: 'Certificates', hint: 'Erase certificates for this batch', href: `#/certificates/${encodeURIComponent(id)}` }, rule,
       actions.includes('reject') && { label: 'Reject…', hint: 'Reject pending plans. Approved tasks continue.', act: 'reject', why, run: reject },
-      actions.includes('cancel') && { label: 'Cancel remaining tasks…', hint: 'Stop all unfinished tasks, even during a disk write', act: 'cancel', why, risky: true, run: cancel },
+      actions.includes('cancel') && !buttons.includes('cancel') && this.cancelItem(),
     ];
   }
 }
@@ -205,9 +244,6 @@ function withFastBoot(says, { fast_boot_text: text }) {
 function nameCell({ machine_id, name, hostname }) {
   return [h('a', { href: `#/m/${machine_id}` }, name), hostname && hostname !== name && h('span.soft', null, ` → ${hostname}`)];
 }
-
-/** Pause and Resume are never hidden in the menu. @param {import('../lib/menu.js').Item} step @param {number} i */
-const isButton = (step, i) => i === 0 || step.act === 'pause' || step.act === 'resume';
 
 /**
  * The word is the item's state in the batch. The sign comes from the machine's worst problem, if it has one.

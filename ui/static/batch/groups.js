@@ -24,7 +24,10 @@ const roomFor = (length) => 7 * Math.max(1, Math.floor(125 / (length + 4)));
 const losesData = (row) => losses([row]).data > 0;
 
 /** @param {API.ReviewRow} row */
-const losesOnlyOS = (row) => row.has_data && !losesData(row) && losses([row]).os > 0;
+const mayLoseData = (row) => !losesData(row) && losses([row]).unseen > 0;
+
+/** @param {API.ReviewRow} row */
+const losesOnlyOS = (row) => row.has_data && !losesData(row) && !mayLoseData(row) && losses([row]).os > 0;
 
 export class ReviewGroups {
   /** @type {Map<string, GroupCard>} */ cards = new Map();
@@ -47,6 +50,7 @@ export class ReviewGroups {
     this.bulk = [
       { loses: isSafe, what: 'no known data', button: bulk(isSafe) },
       { loses: losesOnlyOS, what: 'an OS', button: bulk(losesOnlyOS) },
+      { loses: mayLoseData, what: 'disks that may hold data', button: bulk(mayLoseData) },
       { loses: losesData, what: 'data', button: bulk(losesData) },
     ];
     this.summary = h('div.review-summary', { hidden: true }, this.counts, h('div.actions', null, this.bulk.map(({ button }) => button)));
@@ -126,7 +130,7 @@ class GroupCard {
     this.box.disabled = this.box.hidden;
     this.fold.hidden = !changes.length;
     this.fold.setAttribute('aria-expanded', String(this.showsSerials));
-    this.el.classList.toggle('has-data', losesData(first) || countAtRisk(rows) > 0);
+    this.el.classList.toggle('has-data', losesData(first) || mayLoseData(first) || countAtRisk(rows) > 0);
     keep(this.title, [rows.length, doubtful], () => [h('b', null, plural(rows.length, 'machine', 'machines')), ' ',
       first.used && h('span.soft', null, first.image), ' ',
       doubtful > 0 && h('span.badge.bad', null, `${doubtful} not recommended`), ' ',

@@ -37,10 +37,10 @@ const standingApproval = 'Holders will be able to install and erase their machin
 
 /**
  * @param {App} app
- * @param {{machines?: string[], erase?: boolean, batch?: string, task?: string, pool?: string, stays?: boolean}} what
- *   stays says that the current page shows the progress
+ * @param {{machines?: string[], erase?: boolean, batch?: string, task?: string, pool?: string, after?: string, stays?: boolean}} what
+ *   after is a finished batch whose settings the form starts from. stays says that the current page shows the progress
  */
-export function open(app, { machines: ids, erase = false, batch, task, pool, stays = false }) {
+export function open(app, { machines: ids, erase = false, batch, task, pool, after, stays = false }) {
   if (ids && !erase && !app.store.images.size) return askForImage();
   /** @type {ReviewDialog} */
   let dialog;
@@ -49,7 +49,7 @@ export function open(app, { machines: ids, erase = false, batch, task, pool, sta
   const subject = () => {
     if (batch) return subjects.waitingBatch(app.store, batch);
     if (task) return subjects.waitingTask(task);
-    return pool ? subjects.pool(pool) : subjects.selection(app.store, ids ?? [], erase, on);
+    return pool ? subjects.pool(pool) : subjects.selection(app.store, ids ?? [], erase, on, after);
   };
   return openWith([subject()], ([loaded]) => { dialog = new ReviewDialog(app, loaded, stays); });
 }
@@ -112,6 +112,7 @@ class ReviewDialog {
     this.dialog.classList.add('many', 'review');
     this.dialog.classList.toggle('one-machine', Boolean(subject.isOneMachine));
     this.dialog.querySelector('footer')?.before(this.news);
+    subject.opened?.();
     this.paintFooter();
   }
 
@@ -248,11 +249,13 @@ class ReviewDialog {
       return;
     }
     const unknown = this.ticks.rows(({ ticked, row }) => ticked && !row.plan_hash && row.start?.how === 'restart').length;
-    const { data, os } = losses(planned), atRisk = countAtRisk(planned);
-    const some = (/** @type {number} */ n, /** @type {string} */ what) => (n ? `${n < disks ? `, ${n}` : ''} with ${what}` : '');
+    const { data, os, unseen } = losses(planned), atRisk = countAtRisk(planned);
+    const some = (/** @type {number} */ n, /** @type {string} */ what) => (n ? `${n < disks ? `, ${n}` : ''} ${what}` : '');
+    const byIdentity = this.anyContents.count(planned);
+    const anyContents = byIdentity > 1 && byIdentity === disks ? ', all with any contents' : some(byIdentity, 'with any contents');
     const purpose = [unknown && `shut down ${machines(unknown)} with unknown disks`,
-      disks && `erase ${plural(disks, 'disk', 'disks')}${some(os, 'an OS')}`].filter(Boolean).join(' and ');
-    const danger = some(data, 'data') + some(this.anyContents.count(planned), 'any contents')
+      disks && `erase ${plural(disks, 'disk', 'disks')}${some(os, 'with an OS')}`].filter(Boolean).join(' and ');
+    const danger = some(data, 'with data') + some(unseen, 'that may hold data') + anyContents
       + (atRisk ? ` (${atRisk} more with data at risk)` : '');
     if (this.subject.isOneMachine && disks && confirmation.askForSerials(planned[0], purpose, danger)) return;
     if (purpose) confirmation.askForCount(disks + unknown, purpose, danger);

@@ -4,15 +4,20 @@ import { call } from '../client/api.js';
 import { ask } from '../lib/dialogs.js';
 import { field, options, textInput } from '../lib/fields.js';
 import { h } from '../lib/html.js';
+import { duration } from '../lib/text.js';
 
 /** @import * as API from '../types.js' */
 
-/** @param {() => void} changed */
-export function rollFields(changed) {
-  const atATime = textInput({ inputMode: 'numeric', placeholder: 'all' });
-  const ready = textInput({ maxLength: 500 }), drain = textInput({ maxLength: 64 });
+/** @param {() => void} changed @param {API.Roll} [former] the rollout to start from */
+export function rollFields(changed, former) {
+  const atATime = textInput({ inputMode: 'numeric', placeholder: 'all', value: former?.at_a_time ?? '' });
+  const ready = textInput({ maxLength: 500, value: former?.ready ?? '' }), drain = textInput({ maxLength: 64, value: former?.drain ?? '' });
   const timeout = h('select', null, options([['0', '15 minutes'], ['1800', '30 minutes'], ['3600', '1 hour'], ['14400', '4 hours'], ['86400', '24 hours']]));
   const onError = h('select', null, options([['', 'Pause the rollout'], ['ignore', 'Continue']]));
+  const seconds = former?.user_data_timeout_seconds ?? 0;
+  if (![...timeout.options].some(({ value }) => value === String(seconds))) timeout.append(...options([[String(seconds), duration(seconds * 1000)]]));
+  timeout.value = String(seconds);
+  onError.value = former?.ignore_user_data_errors ? 'ignore' : '';
   const further = [field('roll.ready', 'Readiness check', ready, 'Wait for a port on each machine, or for a URL such as http://{address}:8080/healthz.'),
     field('roll.drain', 'Drain webhook', drain, 'Called before each machine is shut down.'),
     field('roll.user_data_timeout_seconds', 'User data timeout', timeout),
@@ -23,7 +28,7 @@ export function rollFields(changed) {
     el: h('div.review-settings', { oninput: () => { fold(); changed(); } }, field('roll.at_a_time', 'Machines at a time', atATime), further),
     // What is no number goes as 0, which the node refuses. It must never mean all at once.
     read: () => (atATime.value ? {
-      at_a_time: Number(atATime.value) || 0, ready: ready.value.trim(), drain: drain.value.trim(),
+      at_a_time: Number(atATime.value) || 0, ready: ready.value.trim(), drain: drain.value.trim(), patience_seconds: former?.patience_seconds,
       user_data_timeout_seconds: Number(timeout.value) || undefined, ignore_user_data_errors: Boolean(onError.value) || undefined,
     } : undefined),
   };
@@ -35,9 +40,10 @@ const steps = [
   { act: 'skip', label: 'Skip and continue', says: 'Machines that block the rollout are skipped, even if they are down. The next machines will then be shut down.' },
 ];
 
-/** @param {{id: string, actions: string[]}} batch @param {string} why @returns {import('../lib/menu.js').Item[]} */
-export function rollSteps({ id, actions }, why) {
-  return steps.filter(({ act }) => actions.includes(act)).map(({ act, label, says }) => ({
+/** @param {API.Batch} batch @param {string} why @returns {import('./batch.js').Step[]} */
+export function rollSteps({ id, actions, roll, failed_user_data: failedUserData }, why) {
+  return steps.filter(({ act }) => actions.includes(act) && (act !== 'resume' || roll?.resumable)).map(({ act, label, says }) => ({
+    isAdvised: act === 'pause' || (act === 'resume' && !failedUserData),
     act, why, label: `${label}…`, hint: says, run: () => ask(act, { title: `${label}?`, button: label, says, run: () => call('POST', `/batches/${id}/${act}`) }),
   }));
 }
@@ -52,7 +58,7 @@ const stopAdvice = {
   image_replaced: approveAgain,
   needs_second: 'Another admin must review and approve the batch.',
   off: 'Power on the machine and resume the rollout, or skip it.',
-  user_data_failed: 'If the user data is wrong, cancel the batch. Otherwise, fix the machine and accept it on its page.',
+  user_data_failed: 'If the user data is wrong, cancel the rollout, then reinstall with corrected user data. Otherwise, fix the machine and accept it on its page.',
   user_data_running: 'Wait for the user data to finish, then resume the rollout.',
 };
 

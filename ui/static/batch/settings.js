@@ -11,17 +11,25 @@ import { StaticAddress } from '../install/static_address.js';
 
 /** @import * as API from '../types.js' */
 
+/** What a batch was given beside its preset. An override without a value switches a setting off. @param {API.FormerSettings} former */
+function typedBefore({ preset, overrides = [], settings }) {
+  const all = /** @type {Record<string, unknown>} */ (settings);
+  if (!preset) return all;
+  const names = overrides.includes('network') ? [...overrides, 'network_config'] : overrides;
+  return Object.fromEntries(names.map((name) => [name, all[name]]));
+}
+
 export class BatchSettings {
   /** What the form has started from. @type {import('../install/settings_form.js').Settings} */
   #base = {};
 
   /**
    * @param {API.Store} store @param {string[]} ids the machines
-   * @param {{presets: API.Preset[], own?: API.OwnSettings, machine?: API.Machine, lastTask?: API.Task}} known
-   *   own is set if any of the machines has settings of its own, and the last two if there is only one
+   * @param {{presets: API.Preset[], own?: API.OwnSettings, machine?: API.Machine, lastTask?: API.Task, former?: API.FormerSettings}} known
+   *   own is set if any of the machines has settings of its own, and machine and lastTask if there is only one
    * @param {import('../review/subjects.js').Listeners} on
    */
-  constructor(store, ids, { presets, own, machine, lastTask }, on) {
+  constructor(store, ids, { presets, own, machine, lastTask, former }, on) {
     this.earlierKeys = lastTask?.network_config?.ssh_keys;
     this.presets = presets;
     this.own = own;
@@ -47,13 +55,20 @@ export class BatchSettings {
     this.main = h('div.review-settings', { oninput }, this.choiceField, this.ownNote, this.form.imageField, this.form.keysField,
       machine && [this.form.namesField, this.form.diskField], confirmation);
     this.more = h('details', { oninput }, h('summary', null, 'More settings', this.gist), h('div.inside-more', null, this.form.switchFields, this.form.otherFields()));
-    this.#list(this.#usualChoice);
+    this.#list(former?.preset ?? this.#usualChoice);
     // Tasks that already wait can join a batch only with their own image.
     const tasks = ids.map((id) => store.find(id)?.task);
     const image = tasks.every((task) => task?.actions.includes('approve')) && tasks[0]?.image;
     // A finished install has named the machine, which may have been renamed since.
     const names = lastTask?.status !== 'completed' && lastTask?.network_config?.hostname;
-    this.#fill({ ...image && { image }, ...names && { names } });
+    this.#fill({ ...image && { image }, ...names && { names }, ...former && typedBefore(former) });
+  }
+
+  /** Takes the reader to the user data, so that it can be corrected. */
+  showUserData() {
+    this.more.open = true;
+    this.form.userData.rows = 10;
+    this.form.userData.focus();
   }
 
   get preset() { return this.presets.find((p) => p.name === this.choice.value); }

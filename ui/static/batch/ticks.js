@@ -2,6 +2,7 @@
 // Which rows of a review are ticked. A tick is given for what the row showed, so it does not
 // outlive a change that the reader did not make. No DOM, so that Node tests it.
 
+import { mayHoldData } from '../review/contents.js';
 import { shownPower } from '../review/start.js';
 
 /** @import * as API from '../types.js' */
@@ -12,7 +13,10 @@ import { shownPower } from '../review/start.js';
 export const canTick = (row) => Boolean(row.plan_hash || row.restart);
 
 /** A running machine whose disks are unknown may have as much to lose as one with data. @param {API.ReviewRow} row */
-const atRisk = (row) => row.has_data || (!row.plan_hash && shutsDown(row));
+const atRisk = (row) => row.has_data || erasesUnseen(row) || (!row.plan_hash && shutsDown(row));
+
+/** @param {API.ReviewRow} row */
+const erasesUnseen = (row) => [row.erase, ...row.used ?? [], ...row.emptied ?? []].some((disk) => disk && mayHoldData(row, disk));
 
 /** @param {API.ReviewRow} row */
 const shutsDown = (row) => row.start?.how === 'restart';

@@ -65,7 +65,7 @@ export class Store extends EventTarget {
       case 'machine_deleted': this.#deleteMachine(f.machine_id); break;
       case 'image': if (f.image) this.images.set(f.image.name, f.image); break;
       case 'image_deleted': this.images.delete(f.name ?? f.image?.name); break;
-      case 'batch': this.batches.set(f.batch.id, f.batch); break;
+      case 'batch': this.#putBatch(f.batch); break;
       case 'batch_deleted': this.batches.delete(f.id); break;
       case 'node': if (f.node?.id) this.nodes = [...this.nodes.filter((n) => n.id !== f.node.id), f.node]; break;
       case 'node_deleted': this.nodes = this.nodes.filter((n) => n.id !== f.id); break;
@@ -111,8 +111,18 @@ export class Store extends EventTarget {
     this.batches = new Map(f.batches?.map((b) => [b.id, b]));
   }
 
+  /** A row's button depends on whether the user data of its batch has failed. @param {any} batch */
+  #putBatch(batch) {
+    const hadFailed = Boolean(this.batches.get(batch.id)?.failed_user_data);
+    this.batches.set(batch.id, batch);
+    if (hadFailed === Boolean(batch.failed_user_data)) return;
+    for (const row of this.rows.values()) {
+      if (row.task?.batch_id === batch.id) this.#put(row.key, row.machine, row.task);
+    }
+  }
+
   #put(key, machine, task) {
-    const row = this.rows.get(key) ?? new Row(key);
+    const row = this.rows.get(key) ?? new Row(key, this);
     row.machine = machine;
     row.task = task;
     row.derive();

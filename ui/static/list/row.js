@@ -20,9 +20,12 @@ export class Row {
   /** The newest revision of any row. */
   static revision = 0;
 
-  /** @param {string} key "m/ID" or "t/ID" */
-  constructor(key) {
+  #store;
+
+  /** @param {string} key "m/ID" or "t/ID" @param {{batches: Map<string, API.Batch>}} [store] */
+  constructor(key, store) {
     this.key = key;
+    this.#store = store;
     /** @type {API.Machine|null} */ this.machine = null;
     /** @type {API.Task|null} */ this.task = null;
     /** Rises with every change. */
@@ -61,7 +64,8 @@ export class Row {
       const isInPhaseText = problem.kind === this.phase || (!isRoutine && says.includes(problem.text));
       return isInPhaseText ? says : problem.text;
     });
-    if (!isRoutine) texts.push(says);
+    const hasCause = problems.some(({ kind }) => kind === 'approval'); // its text ends with the cause of the phase
+    if (!isRoutine && !hasCause) texts.push(says);
     if (machine?.out_of_service) texts.push(`out of service: ${machine.out_of_service}`);
     return texts.reduce((all, next) => (all.includes(next) ? all : `${all}; ${next}`));
   }
@@ -108,9 +112,19 @@ export class Row {
   }
   /** What a person may do, according to the node. @returns {string[]} */
   get actions() { return [...new Set([...(this.task?.actions ?? []), ...(this.machine?.actions ?? [])])]; }
+  /** Whether the node would accept a retry, and that would not repeat user data which has failed in the same batch. */
+  get isRetryAdvised() {
+    const isBlocked = this.machine?.protected || this.machine?.out_of_service;
+    return this.actions.includes('retry') && !isBlocked && !this.#store?.batches.get(this.task?.batch_id ?? '')?.failed_user_data;
+  }
+  get hasFailedUserData() { return this.problems.some(({ kind }) => kind === 'user_data'); }
   /** The obvious next action. Installing over a system, or against the node's verdict, is never that. */
   get button() {
-    const action = primary.find((a) => this.actions.includes(a) && (a !== 'scan' || this.group === 'needs')) ?? '';
+    // A task that somebody has stopped, and that left the machine as it was, may have settings that are outdated by now.
+    const wasCalledOff = this.phase !== 'failed' && !this.task?.erase && ['cancelled', 'rejected'].includes(this.task?.status ?? '');
+    /** @type {Record<string, boolean>} */
+    const advised = { scan: this.group === 'needs', retry: this.isRetryAdvised && !wasCalledOff };
+    const action = primary.find((a) => this.actions.includes(a) && (advised[a] ?? true)) ?? '';
     if (action && this.phase !== 'installed' && !(action === 'install' && (this.machine?.installed || this.machine?.verdict || (this.machine?.pool && !this.machine.pool.only_listed)))) return action;
     return this.stall && this.actions.includes('console') ? 'console' : '';
   }
@@ -136,11 +150,13 @@ export class Row {
   /** The state in a sentence. @param {number} now the node's time in ms */
   status(now) {
     let { detail } = this;
-    if (this.state === 'not seen' && !this.machine?.out_of_service) {
-      detail = detail.replace(this.says, `not seen for ${span(now - when(this.machine?.unseen_since))}`);
-    }
+    const hasOtherPhaseText = this.machine?.out_of_service || this.machine?.power?.state === 'off';
+    if (this.state === 'not seen' && !hasOtherPhaseText) detail = detail.replace(this.says, this.unseenFor(now));
     return this.withApproval(detail, now);
   }
+
+  /** @param {number} now */
+  unseenFor(now) { return `not seen for ${span(now - when(this.machine?.unseen_since))}`; }
 
   /** Puts the worst problem before a text, unless it has been said. @param {string} says @param {string} [saidAbove] */
   withWorstProblem(says, saidAbove = '') {

@@ -46,6 +46,7 @@ export function accountAdvice({ status, cause = '' }) {
 
 /** @param {API.Stall} stall @returns {Advice} */
 export function stallAdvice({ id, hint }) {
+  if (id === 'user-data-running') return { says: 'Check /var/log/cloud-init-output.log on the machine. If the user data is not meant to end, accept it.', actions: [] };
   return { says: hint, actions: ['answers-not-asked', 'installer-silent'].includes(id) ? ['boot_agent'] : [] };
 }
 

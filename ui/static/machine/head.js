@@ -14,7 +14,7 @@ const switchedBy = { redfish: 'BMC (Redfish)', ipmi: 'BMC (IPMI)', bmc: 'BMC', w
 
 /** @param {import('../list/row.js').Row} row @param {number} now */
 export function headline(row, now) {
-  const sign = state(signOf(row), row.state === 'not seen' ? row.status(now) : row.state);
+  const sign = state(signOf(row), row.state === 'not seen' ? row.unseenFor(now) : row.state);
   return [h('span', null, row.name), sign, row.machine?.protected && h('span.badge', { title: 'Installs and erases are blocked.' }, 'protected')];
 }
 

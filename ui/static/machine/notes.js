@@ -42,14 +42,19 @@ export function notes(page, now) {
 }
 
 /** The kinds of problem that the heading or a more detailed note describes. */
-const describedKinds = ['failed', 'lost', 'waiting', 'held', 'conflict', 'degraded', 'bad', 'user_data', 'unreported', 'bmc', 'revoked', 'no_key', 'stalled', 'unsettled'];
+const describedKinds = ['failed', 'lost', 'waiting', 'held', 'conflict', 'degraded', 'bad', 'user_data', 'unreported', 'bmc', 'revoked', 'no_key', 'stalled', 'unsettled', 'approval'];
 
 /** Every other problem gets a plain note. @param {API.MachinePage} page */
 function otherProblems(page) {
   const { row } = page, isOff = row.machine?.power?.state === 'off';
   const isDescribed = (/** @type {string} */ kind) => (kind === 'unreachable' ? row.unseen && !isOff : describedKinds.includes(kind));
+  /** @type {Record<string, unknown[]|false>} */
+  const nextSteps = {
+    unreachable: isOff && [' If it should stay off, choose Power off to clear this problem.', buttons(page, ['power_on', 'power_off'])],
+    profile: buttons(page, ['edit', 'end_every_boot']),
+  };
   return row.problems.filter(({ kind }) => !isDescribed(kind)).map(({ kind, severity, text: says }) =>
-    h(severity === 'critical' ? 'p.note.bad' : 'p.note', { data: { kind } }, `${sentence(says)}.`, isOff && buttons(page, ['power_on', 'power_off'])));
+    h(severity === 'critical' ? 'p.note.bad' : 'p.note', { data: { kind } }, `${sentence(says)}.`, nextSteps[kind]));
 }
 
 /** @param {API.MachinePage} page @param {number} now */
@@ -124,9 +129,11 @@ function refusalNote(page, t) {
 /** @param {API.MachinePage} page @param {number} now */
 function taskNotes(page, now) {
   const { row, task: t } = page, refusal = t?.second?.refusal;
+  const down = row.problems.find(({ kind }) => kind === 'approval');
   return [
     approvalNote(page, now),
-    t?.review && t.status === 'needs_review' && h('p.note.bad', null, h('b', null, 'Review required before anything is written: '), t.review),
+    down && h('p.note.bad', null, `The machine ${down.text}.`),
+    !down && t?.review && t.status === 'needs_review' && h('p.note.bad', null, h('b', null, 'Review required before anything is written: '), t.review),
     t?.plan && t.status === 'pending_approval' && h('div.note.waits', null,
       h('p', null, h('b', null, `This ${row.work} is waiting for approval.`), ` ${planText(t)}`),
       t.first_word && h('p', null, `${t.first_word.by || 'An unknown user'} approved it at ${stamp(t.first_word.at, now)}. `,

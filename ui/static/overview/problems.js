@@ -51,6 +51,7 @@ function lineOf(store, kind, { name, text, machine_id: id, batch_id: batchID }, 
     return { name: `${batch.image} on ${plural(batch.total, 'machine', 'machines')}`, text: stoppedAt ? `stopped at ${stoppedAt.name}` : text };
   }
   if (kind === 'unsettled') return { name, text: row?.machine?.verdict?.unsettled ?? text };
+  if (kind === 'approval') return { name, text, id, action: row?.button };
   if (kind !== row?.phase) return { name, text };
   const now = store.now(), isApproved = kind === 'failed' && row.stillApproved(now);
   const action = isApproved ? row.actions.find((a) => a === 'cancel' || a === 'cancel_boot') : row.button;

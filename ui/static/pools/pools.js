@@ -54,7 +54,8 @@ function draw(view) {
   if (pools.length === 0) {
     return [pageHead(head), h('section.card', null, empty('No pools yet', 'An admin adds machines to a pool and approves it once. Users can then allocate, install and erase those machines.', add))];
   }
-  const take = view.button('button.primary', 'Allocate machines…', () => allocate(app, pools));
+  const hasFree = pools.some((pool) => pool.machines.some((m) => m.state === 'free'));
+  const take = view.button(hasFree ? 'button.primary' : 'button', 'Allocate machines…', () => allocate(app, pools));
   const mine = pools.flatMap((pool) => pool.machines).filter((m) => holds(app.socket.who, m));
   return [pageHead({ ...head, actions: [take, add] }), myMachines(view, mine), pools.map((pool) => poolCard(view, pool))];
 }

@@ -86,7 +86,7 @@ class EffectsDialog {
   paint() {
     const { included, shutdowns, erases, question } = this;
     const leftOut = this.preview?.machines.filter((o) => !o.effect || o.problem) ?? [];
-    this.effects.replaceChildren(...[installNote(included), ...powerLines(included), unverifiedNote(included), leftOutNote(leftOut)].filter(Boolean));
+    this.effects.replaceChildren(...[installNote(included), ...warningNotes(included), ...powerLines(included), unverifiedNote(included), leftOutNote(leftOut)].filter(Boolean));
     this.count.hidden = shutdowns < 2;
     this.prompt.replaceChildren('Type ', h('b', null, shutdowns), ` to shut down ${plural(shutdowns, 'machine', 'machines')}`);
     this.instead.hidden = !erases || !question.mayCancelInstall;
@@ -135,6 +135,12 @@ function installNote(outcomes) {
   if (outcomes.length === 1) return h('p.note.bad', null, h('b', null, `An approved ${approvedWork(waiting)} is pending. This will erase ${disks(waiting[0])}.`));
   return h('div.note.bad', null, h('p', null, h('b', null, `An approved ${approvedWork(waiting)} is pending on ${plural(waiting.length, 'machine', 'machines')}:`)),
     h('ul', null, waiting.map((o) => h('li', null, `${o.name}: will erase ${disks(o)}`))));
+}
+
+/** Each warning once. @param {API.Outcome[]} outcomes */
+function warningNotes(outcomes) {
+  const warnings = new Set(outcomes.flatMap((o) => (o.effect && o.warnings) || []));
+  return [...warnings].map((warning) => h('p.note.bad', null, `Warning: ${warning}.`));
 }
 
 /** @param {API.Outcome[]} outcomes */

@@ -1,7 +1,7 @@
 // @ts-check
 // What a disk holds. The node describes it, and this finds the description.
 
-import { diskID } from '../lib/text.js';
+import { blank, diskID } from '../lib/text.js';
 
 /** @import * as API from '../types.js' */
 /** @typedef {import('../lib/text.js').Disk} Disk */
@@ -16,7 +16,10 @@ export function contentsOf(described, disk) {
   return described.disk_contents?.find((d) => isSameDisk(d, disk)) ?? { text: '' };
 }
 
-/** The same for a disk of a machine's inventory, which its summary lists in the same order. @param {API.Machine} machine @param {API.Disk} disk @returns {Contents} */
+/** Whether a disk was blank when it was last read, but may have been used since. @param {Described} described @param {Disk} disk */
+export const mayHoldData = (described, disk) => blank(disk.contents) && contentsOf(described, disk).role === 'data';
+
+/** The contents of a disk of a machine's inventory, which its summary lists in the same order. @param {API.Machine} machine @param {API.Disk} disk @returns {Contents} */
 export function reportedContents(machine, disk) {
   const summary = machine.summary?.disks?.[machine.inventory?.disks.indexOf(disk) ?? -1];
   return { role: summary?.role, text: summary?.contents_text ?? '' };

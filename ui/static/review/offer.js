@@ -2,7 +2,7 @@
 // The routes for one task or boot profile describe a plan differently from those for batches. This converts it.
 
 import { blank, bytes, diskID } from '../lib/text.js';
-import { contentsOf, erasedDisks } from './contents.js';
+import { contentsOf, erasedDisks, mayHoldData } from './contents.js';
 import { purposeOf } from './layout.js';
 import { noticesFrom } from './topics.js';
 
@@ -43,7 +43,7 @@ export function rowOf(offer, machine) {
   /** @param {API.PlanDisk} d @returns {API.DiskSummary} */
   const summary = (d) => ({
     id: diskID(d), model: d.model ?? '', size_bytes: d.size_bytes, contents_text: contentsOf(offer, d).text,
-    role: blank(d.contents) && !contentsOf(offer, d).unseen ? 'blank' : 'data', kept_as: purposeOf(layout, d),
+    role: blank(d.contents) && !mayHoldData(offer, d) ? 'blank' : 'data', kept_as: purposeOf(layout, d),
     external: machine.summary?.disks?.find(({ id }) => id === diskID(d))?.external,
   });
   const isAtRisk = (/** @type {API.PlanDisk} */ d) => offer.others_at_risk && !contentsOf(offer, d).read_only;

@@ -44,7 +44,8 @@ function withHeads(disks) {
 function drawChange({ ids, size, model, loss, before, after, fate }, largest, identity, partitions) {
   const capacity = h('i.plan-capacity');
   capacity.style.width = `${100 * size / largest}%`;
-  const label = loss === 'data' ? h('strong.data-loss', null, 'Data will be lost: ') : loss === 'os' && 'Old OS: ';
+  const alarm = (loss === 'data' && 'Data will be lost: ') || (loss === 'unseen' && 'May hold data: ');
+  const label = alarm ? h('strong.data-loss', null, alarm) : loss === 'os' && 'Old OS: ';
   return h(`div.plan-disk.${loss ? 'dies' : fate}`, null,
     h('div', null, h('b', null, ids.length > 1 && `${ids.length} × `, bytes(size)), ' ', h('span.soft', null, model), identity, capacity),
     h('div.change', { data: { fate, loss: loss ?? 'none' } },

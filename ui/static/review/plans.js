@@ -4,14 +4,14 @@
 import { hasConcern } from '../batch/ticks.js';
 import { howText, sentence } from '../erase/words.js';
 import { blank, diskID, diskIDKind } from '../lib/text.js';
-import { contentsOf, isSameDisk } from './contents.js';
+import { contentsOf, isSameDisk, mayHoldData } from './contents.js';
 
 /** @import * as API from '../types.js' */
 
 /**
  * @typedef {import('../lib/text.js').Disk} Disk
  * @typedef {API.ReviewRow & {confirm?: string, inPool?: boolean}} Row confirm has the serial numbers that the node asks for
- * @typedef {{data: number, os: number, blank: number}} Losses how many disks to erase hold each
+ * @typedef {{data: number, unseen: number, os: number, blank: number}} Losses how many disks to erase hold each; unseen ones may hold data
  * @typedef {object} Change what happens to one or more identical disks
  * @property {string[]} ids
  * @property {number} size
@@ -29,7 +29,8 @@ import { contentsOf, isSameDisk } from './contents.js';
 function lossOf(row, d) {
   const isErasedNow = row.inPool && row.has_data;
   if (isErasedNow && contentsOf(row, d).role === 'data') return 'data'; // even if it was blank when last seen
-  if (blank(d.contents)) return row.has_data && (row.disks ?? 1) === 1 ? 'data' : 'blank';
+  if (blank(d.contents) && row.has_data && (row.disks ?? 1) === 1) return 'data';
+  if (blank(d.contents)) return mayHoldData(row, d) ? 'unseen' : 'blank';
   if (row.old_system || row.other_data) return row.old_system?.some((old) => isSameDisk(old, d)) ? 'os' : 'data';
   return contentsOf(row, d).role === 'os' ? 'os' : 'data';
 }
@@ -48,14 +49,14 @@ function erasures(row) {
 
 /** The IDs that confirm the loss of a machine's data. As on the node, one emptied disk stands for all. @param {Row} row */
 export function serialsToType(row) {
-  const erased = erasures(row), lost = erased.filter(({ loss }) => loss !== 'blank');
+  const erased = erasures(row), lost = erased.filter(({ loss }) => loss === 'os' || loss === 'data');
   const kind = diskIDKind(lost[0]?.disk ?? { size_bytes: 0 });
   if (row.confirm) return { kind, serials: erased.length > 1 ? row.confirm.split(',') : [row.confirm] };
   return { kind, serials: lost.filter(({ fate }, i) => fate !== 'emptied' || i === 0).flatMap(({ ids }) => ids) };
 }
 
 /** @param {Change} change */
-const gravity = ({ loss = 'blank' }) => ['blank', 'os', 'data'].indexOf(loss);
+const gravity = ({ loss = 'blank' }) => ['blank', 'os', 'unseen', 'data'].indexOf(loss);
 
 /** Every disk of a machine, the worst loss first. A BMC's virtual media is no disk. @param {Row} row @returns {Change[]} */
 export function changesOf(row) {
@@ -74,7 +75,7 @@ export function changesOf(row) {
 
 /** @param {API.ReviewRow[]} rows @returns {Losses} */
 export function losses(rows) {
-  const sum = { data: 0, os: 0, blank: 0 };
+  const sum = { data: 0, unseen: 0, os: 0, blank: 0 };
   for (const { loss } of rows.flatMap(erasures)) {
     if (loss) sum[loss]++;
   }
@@ -111,5 +112,5 @@ export function groupsOf(rows) {
 /** @param {Group} group */
 function rank({ changes, rows }) {
   const loses = (/** @type {keyof Losses} */ what) => changes.some((change) => change.loss === what);
-  return [loses('data'), countAtRisk(rows) > 0, rows.some(hasConcern), loses('os'), true].indexOf(true);
+  return [loses('data'), loses('unseen'), countAtRisk(rows) > 0, rows.some(hasConcern), loses('os'), true].indexOf(true);
 }

@@ -20,6 +20,7 @@ import { reviewOf } from './offer.js';
  * @property {'install'|'erase'|'pool'} kind
  * @property {boolean} [isOneMachine]
  * @property {unknown[]} [form] the settings, if the review creates the tasks
+ * @property {() => void} [opened] called once the form is on the screen
  * @property {() => string|false} [missing] what the form lacks
  * @property {() => import('./prepare.js').Install|undefined} [install] what the form asks for, if one command can do it
  * @property {() => Promise<Review>} load
@@ -43,19 +44,22 @@ const decisionOf = ({ plans, confirm, over_cap }, serials) => ({
 
 /**
  * @param {API.Store} store @param {string[]} ids @param {boolean} erases @param {Listeners} on
- * @returns {Promise<Subject>}
+ * @param {string} [after] a finished batch whose settings the form starts from @returns {Promise<Subject>}
  */
-export async function selection(store, ids, erases, on) {
+export async function selection(store, ids, erases, on, after) {
+  /** @type {API.Review|undefined} */
+  const finished = after ? await api.reviewBatch(after) : undefined;
   /** @type {API.Machine|undefined} */
   const machine = ids.length === 1 ? await api.machine(ids[0]) : undefined;
   const known = () => (machine ? ids : ids.filter((id) => store.machines.has(id)));
   const erase = erases ? new EraseForm(on.changed, machine) : undefined;
-  const settings = erases ? undefined : await installSettings(store, known(), machine, on);
-  const roll = machine || erases ? undefined : rollFields(on.changed);
+  const settings = erases ? undefined : await installSettings(store, known(), machine, on, finished?.former);
+  const roll = (machine && !finished?.roll) || erases ? undefined : rollFields(on.changed, finished?.roll);
   return {
     title: `${erases ? 'Erase' : 'Install'} ${machine?.name ?? machines(ids.length)}`,
     kind: erases ? 'erase' : 'install', isOneMachine: Boolean(machine),
     form: [erase?.el, settings?.main, settings?.more, roll?.el],
+    opened: () => ids.some((id) => store.find(id)?.hasFailedUserData) && settings?.showUserData(),
     missing: () => settings?.missing() || (erase?.complete === false && 'Select the disks to erase.'),
     install() {
       const all = known().flatMap((id) => machine ?? store.machines.get(id) ?? []);
@@ -67,7 +71,7 @@ export async function selection(store, ids, erases, on) {
       settings?.take((await api.presets()).presets);
       const request = settings?.request() ?? { settings: erase?.read() };
       // A batch prefers the disk in a machine's record to a chosen one. A single task does not.
-      const isTask = Boolean(machine?.inventory && machine.disk && settings?.request().settings.disk);
+      const isTask = Boolean(machine?.inventory && machine.disk && settings?.request().settings.disk && !roll?.read());
       /** @type {Review} */
       const review = await (machine && isTask ? planTask(request, machine)
         : api.planBatch({ ...request, machines: known(), roll: roll?.read(), restart: true }));
@@ -83,12 +87,15 @@ export async function selection(store, ids, erases, on) {
   };
 }
 
-/** @param {API.Store} store @param {string[]} ids @param {API.Machine|undefined} machine @param {Listeners} on */
-async function installSettings(store, ids, machine, on) {
+/**
+ * @param {API.Store} store @param {string[]} ids @param {API.Machine|undefined} machine @param {Listeners} on
+ * @param {API.FormerSettings} [former]
+ */
+async function installSettings(store, ids, machine, on, former) {
   const hasOwn = ids.some((id) => hasOwnSettings(machine ?? store.machines.get(id)));
   const [{ presets }, own, lastTask] = await Promise.all([api.presets(), hasOwn ? api.ownSettings(ids) : undefined,
     machine && store.tasks.has(machine.task_id) ? api.task(machine.task_id) : undefined]);
-  return new BatchSettings(store, ids, { presets, own, machine, lastTask }, on);
+  return new BatchSettings(store, ids, { presets, own, machine, lastTask, former }, on);
 }
 
 /** @param {object} request @param {API.Machine} machine */

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { changesOf, groupsOf, serialsToType } from '../review/plans.js';
+import { changesOf, groupsOf, losses, serialsToType } from '../review/plans.js';
+import { isSafe } from '../batch/ticks.js';
 import { noticesOfRow, topicsOf } from '../review/topics.js';
 
 const row = (name, more) => ({ name, plan_hash: name, image: 'debian', disks: 1, erase: { serial: name, size_bytes: 1e9 }, contents: 'blank', ...more });
@@ -30,6 +31,13 @@ test('each used disk with data is confirmed by its serial number, and one emptie
   assert.deepEqual(asked({}), []);
   assert.deepEqual(asked({ used: [disk('A'), disk('B')], emptied: [disk('C')], disks: 3 }), ['A', 'B']);
   assert.deepEqual(asked({ emptied: [disk('C'), disk('D')], disks: 2 }), ['C']);
+});
+
+test('a disk that may hold data is counted and not preselected, but the node asks for no serial number', () => {
+  const disk = { serial: 'CEPH', size_bytes: 1e9 };
+  const unseen = row('a', { emptied: [disk], disks: 2, disk_contents: [{ ...disk, role: 'data', unseen: true }] });
+  assert.deepEqual(losses([unseen]), { data: 0, unseen: 1, os: 0, blank: 1 });
+  assert.deepEqual([isSafe(row('a')), isSafe(unseen), serialsToType(unseen).serials], [true, false, []]);
 });
 
 test('a title appears once and keeps every detail, after the problems', () => {
