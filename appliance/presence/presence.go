@@ -62,6 +62,7 @@ type system struct {
 	// needsOwnMAC says that the machine's own MAC has confirmed the address, so that another's reply is no answer.
 	needsOwnMAC bool
 	hasOwnReply bool // in this round
+	isDisplaced bool // another machine has replied at its lost address in this round
 	missed      int
 	seen        time.Time // its last answer, or else when watching began
 }
@@ -153,6 +154,16 @@ func (w *Watcher) countOwnReplies() {
 	for _, s := range w.systems {
 		s.hasOwnReply = s.needsOwnMAC && slices.ContainsFunc(s.addrs, func(a netip.Addr) bool { return w.replies(s.machine, a) > 0 })
 	}
+	if w.ARP == nil {
+		return
+	}
+	responders := w.ARP.Responders()
+	w.Cluster.View(func(st *fleet.State) {
+		for _, s := range w.systems {
+			lost, _ := netip.ParseAddr(s.machine.Monitoring.LostAddress) // nobody replies at an invalid one
+			s.isDisplaced = slices.ContainsFunc(responders[lost], func(mac string) bool { return st.MachineByMAC(mac) != nil })
+		}
+	})
 }
 
 // judge returns the systems about which the state is wrong.
@@ -168,7 +179,7 @@ func (w *Watcher) judge(answers map[netip.Addr]bool, asked time.Time) (changes [
 		if isAnswered && !byOtherMAC && (!mayBeFirmware || !w.mayBeNetbooting(m, asked)) {
 			s.missed, s.seen, s.reliable = 0, asked, true
 		}
-		mayBeBridge := byOtherMAC && m.Monitoring.LostAddress == ""
+		mayBeBridge := byOtherMAC && !s.isDisplaced
 		answer := fleet.Presence{MachineID: m.ID, TaskID: task, BootedAt: m.Monitoring.BootedAt}
 		switch {
 		case s.missed == 0 && bootedFromDisk(m, answers):

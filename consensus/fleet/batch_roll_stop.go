@@ -92,7 +92,11 @@ func (s *State) whyUnavailable(b *Batch, place int) StopCause {
 		return cause
 	}
 	t := s.tasks[m.TaskID]
-	if s.rolls(t) && t.BatchID != b.ID && (t.Open() || s.batches[t.BatchID].Roll.isAt(t.BatchPlace)) {
+	if !s.rolls(t) || t.BatchID == b.ID {
+		return ""
+	}
+	other := s.batches[t.BatchID]
+	if t.Open() || (other.FinishedAt.IsZero() && other.Roll.isAt(t.BatchPlace)) {
 		return StopOtherRollout
 	}
 	return ""

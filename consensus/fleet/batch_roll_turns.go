@@ -42,7 +42,38 @@ func (s *State) NextRound(b *Batch, at time.Time) (places []int) {
 	if len(places) == 0 || len(s.blockers(b, at)) > 0 || s.awaitsPowerReadings(b, at) {
 		return nil
 	}
+	for _, other := range s.Rolls() {
+		if s.level >= LevelOutages && other.ID != b.ID {
+			places = s.withinLimitOf(other, b, places)
+		}
+	}
 	return places
+}
+
+// withinLimitOf returns those places of b whose shutdown leaves at most AtATime machines of another rollout down.
+// A second rollout takes only machines that are down, but they may recover before their turn.
+func (s *State) withinLimitOf(other, b *Batch, places []int) (allowed []int) {
+	room := other.Roll.AtATime
+	serves := map[string]bool{}
+	for i, item := range other.Items {
+		switch {
+		case other.Steps[i] == StepLeftOut || other.isSkipped(i):
+		case other.Roll.isAt(i) || s.whyDown(s.machines[item.MachineID]) != "":
+			room--
+		default:
+			serves[item.MachineID] = true
+		}
+	}
+	for _, i := range places {
+		if serves[b.Items[i].MachineID] {
+			if room <= 0 {
+				continue
+			}
+			room--
+		}
+		allowed = append(allowed, i)
+	}
+	return allowed
 }
 
 // awaitsPowerReadings reports whether a restore has left it open which members are off. Their BMCs are read at once.

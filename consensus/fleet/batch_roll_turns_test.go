@@ -118,3 +118,15 @@ func TestNoGroupBeginsWithoutALastingApproval(t *testing.T) {
 		wantSame(t, "with a protected member", r.s.NextRound(r.s.Batch("b"), r.at), nil)
 	})
 }
+
+func TestASecondRolloutKeepsToTheLimitOfTheFirst(t *testing.T) {
+	t.Parallel()
+	r := newRollout(t, Level, RollPlan{AtATime: 1})
+	second := &Batch{Items: r.s.Batch("b").Items[2:]}
+	allowed := func() []int { return r.s.withinLimitOf(r.s.Batch("b"), second, []int{0, 1}) }
+	wantSame(t, "before the first turn", allowed(), []int{0})
+	r.must(BeginRound{"b"})
+	wantSame(t, "during a turn", len(allowed()), 0)
+	r.must(r.bmc(3, 0, PowerOff))
+	wantSame(t, "with a member that is down", allowed(), []int{1})
+}

@@ -90,20 +90,25 @@ func (s *State) withAcceptedContents(shown wire.Plan, approved *ApprovedDisks, m
 // restore. The approval is then about another server, also as to its data disks. A marker does not name its cluster,
 // so another cluster's counts too.
 func hasUnrecordedInstall(shown *wire.Plan, m *Machine) bool {
-	reviewed := map[string]bool{}
+	reviewed := map[wire.Marker]bool{}
 	for _, d := range slices.Concat(shown.Disks(), shown.Untouched) {
 		if d.Contents.Marker != nil {
-			reviewed[d.Contents.Marker.TaskID] = true
+			reviewed[attemptOf(d.Contents.Marker)] = true
 		}
 	}
 	return slices.ContainsFunc(m.Inventory.Disks, func(d wire.Disk) bool {
 		marker := d.Contents.Marker
-		if marker == nil || reviewed[marker.TaskID] || planning.Remote(d) || planning.Removable(d) {
+		if marker == nil || reviewed[attemptOf(marker)] || planning.Remote(d) || planning.Removable(d) {
 			return false
 		}
 		isOlder := m.Installed != nil && marker.Issued != 0 && marker.Issued < m.Installed.At.Unix()
 		return !isOlder
 	})
+}
+
+// attemptOf keeps the fields that tell one install from another, including a retry of the same task.
+func attemptOf(m *wire.Marker) wire.Marker {
+	return wire.Marker{TaskID: m.TaskID, Generation: m.Generation}
 }
 
 // sharesArrayBeyond reports whether erasing d may damage an array or volume group on a disk that the plan keeps.

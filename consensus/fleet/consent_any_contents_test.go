@@ -60,6 +60,7 @@ func TestAnyContentsCoversOnlyTheReviewedDisks(t *testing.T) {
 		set := wire.DataSet{Name: "db", Volumes: []wire.DataVolume{{Filesystem: "xfs"}}}
 		d.Contents = dataContents(set, wire.DataPart{SizeBytes: gb})
 	}
+	otherInstall := func(d *wire.Disk) { d.Contents.Marker = &wire.Marker{MachineID: "m1", TaskID: "lost", Generation: 1} }
 	noSerial := func(d *wire.Disk) { d.Serial, d.WWN, d.Path = "", "", "pci-0000:00:1f.2-ata-4" }
 	for name, c := range map[string]struct {
 		data             string
@@ -68,6 +69,7 @@ func TestAnyContentsCoversOnlyTheReviewedDisks(t *testing.T) {
 		erases           string // empty if the machine must stop
 	}{
 		"new partition":        {change: altered("A", gainsPartition("db", "xfs")), erases: "A"},
+		"unrecorded install":   {change: altered("A", otherInstall)},
 		"new LUKS partition":   {change: altered("A", gainsPartition("db", "luks")), erases: "A"},
 		"OS disk reformatted":  {change: altered("A", ownersFiles), erases: "A"},
 		"Ceph on spare disks":  {request: others, change: altered("BCD", ceph), erases: "ABCD"},

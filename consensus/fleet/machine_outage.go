@@ -143,7 +143,7 @@ func (s *State) noteOutage(p Presence, c Command) {
 			w.setDown(DownOutage, c.At)
 		}
 	case !p.UnseenSince.IsZero():
-		w.OtherMAC = p.OtherMAC && w.LostAddress == ""
+		w.OtherMAC = p.OtherMAC
 	case m.RunsSystem(): // otherwise the agent may have answered
 		w.OtherMAC = false
 		if w.Down == DownOutage || !m.IsOff() { // an answer may be older than a power-off

@@ -28,6 +28,7 @@ func (b AcceptSilence) apply(s *State, c Command) (any, error) {
 	acceptsReport := m.Installed.SilenceAccepted && !old.Installed.SilenceAccepted
 	if w := &m.Monitoring; w.OtherMAC && !acceptsReport {
 		w.OtherMAC, w.AnyMAC = false, true
+		w.LostAddress = ""
 		w.setDown("", c.At)
 		m.Installed.UnseenSince = time.Time{}
 	}

@@ -194,6 +194,9 @@ func MachineForList(m types.Machine) *listMachine {
 	if m.CurrentAddress != m.AgentIP {
 		out.CurrentAddress = m.CurrentAddress
 	}
+	if m.CurrentAddress == "" { // another machine has taken it, so AgentIP must not stand in
+		out.AgentIP = ""
+	}
 	if m.Verdict.NeedsPerson || m.Verdict.Has(types.ObstacleUnexpected) {
 		out.Verdict = m.Verdict
 	}

@@ -78,7 +78,10 @@ export class Row {
   /** @returns {string} */
   get mac() { return this.machine?.boot_mac || this.machine?.ids?.macs?.[0] || this.task?.target_mac || ''; }
   /** @returns {string} */
-  get ip() { return this.machine?.current_address || ''; }
+  get ip() {
+    const m = this.machine;
+    return m?.current_address || m?.agent_ip || '';
+  }
   /** @returns {string} */
   get image() {
     const planned = ['cancelled', 'rejected'].includes(this.task?.status ?? '') ? '' : this.task?.image;
