@@ -84,7 +84,7 @@ export class AuditList {
     let next = this.head.nextSibling;
     for (const group of groups) {
       const oldest = group[group.length - 1], key = this.key(oldest); // new steps join a fold at its top
-      const line = this.lines.get(key) ?? new Line(this.app, key === oldest.batch ? String(key) : '', this.named);
+      const line = this.lines.get(key) ?? new Line(this.app, (this.query.fold && oldest.batch) || '', this.named);
       this.lines.set(key, line);
       gone.delete(key);
       line.show(group);

@@ -66,7 +66,7 @@ function faults(page, now) {
       h('p.soft', null, manual('power#when-power-control-fails'))),
     m?.missing_disks && missingNote(app, m),
     m?.verdict?.revoked && m.revocation && revocationNote(m.verdict.revoked, m.revocation),
-    m && firstBootNote(app, m),
+    m && row.stall?.id !== 'user-data-running' && firstBootNote(app, m),
     m?.verdict?.no_key && h('p.note.bad', { role: 'alert' }, h('b', null, 'No recovery key: '), `${m.verdict.no_key}. `,
       manual('encryption#a-missing-key', 'Save a passphrase while the TPM still works')),
     m?.storage && storageNote(app, m),
