@@ -1,6 +1,8 @@
 package api
 
 import (
+	"time"
+
 	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/api/types"
@@ -24,18 +26,8 @@ func (s *Server) Problems() (groups []types.ProblemGroup, unobserved map[string]
 		if m.Power.Problem.Is(fleet.ProblemDisconnected) && m.OutOfService == "" {
 			unobserved[m.ID] = true
 		}
-		// These problems need a running agent, but neither the loss of power nor its return is a recovery.
-		isDown := m.Monitoring.Down == fleet.DownOff || m.Monitoring.Down == fleet.DownOutage
-		isInPOST := view.IsBooting(m, s.cfg.Now()) && m.ReportedAt.Before(m.Monitoring.BootedAt)
-		if isInPOST || (isDown && m.HasBMC() && m.Power.State != fleet.PowerOn) {
-			unobserved[string(types.ProblemLost)+"/"+m.ID] = true
-			unobserved[string(types.ProblemApproval)+"/"+m.ID] = true
-		}
-		if isDown && m.Power.Problem.Is(fleet.ProblemUnreachable) { // a power-off in an install is known only from the BMC
-			unobserved[string(types.ProblemFailed)+"/"+m.ID] = true
-		}
-		if m.Power.Request != nil && m.Power.State == "" { // the BMC has yet to answer the request
-			unobserved[string(types.ProblemBMC)+"/"+m.ID] = true
+		for _, kind := range hiddenProblems(m, s.cfg.Now()) {
+			unobserved[string(kind)+"/"+m.ID] = true
 		}
 	}
 	if s.cfg.Membership != nil {
@@ -44,6 +36,25 @@ func (s *Server) Problems() (groups []types.ProblemGroup, unobserved map[string]
 		}
 	}
 	return groups, unobserved
+}
+
+// hiddenProblems returns the kinds whose absence from the list does not show that the machine has recovered.
+func hiddenProblems(m *fleet.Machine, now time.Time) (kinds []types.ProblemKind) {
+	isDown := m.Monitoring.Down == fleet.DownOff || m.Monitoring.Down == fleet.DownOutage
+	isInPOST := view.IsBooting(m, now) && m.ReportedAt.Before(m.Monitoring.BootedAt)
+	if isInPOST || (isDown && m.HasBMC() && m.Power.State != fleet.PowerOn) { // these need a running agent
+		kinds = append(kinds, types.ProblemLost, types.ProblemApproval)
+	}
+	if m.Power.Failed() != nil && m.RunsAgent() { // the failure is listed instead
+		kinds = append(kinds, types.ProblemLost)
+	}
+	if isDown && m.Power.Problem.Is(fleet.ProblemUnreachable) { // only the BMC shows a power-off during an install
+		kinds = append(kinds, types.ProblemFailed)
+	}
+	if m.Power.Request != nil && m.Power.State == "" { // the BMC has yet to answer the request
+		kinds = append(kinds, types.ProblemBMC)
+	}
+	return kinds
 }
 
 // fullCount builds the one list of problems, which lpmos status, the Overview, the metrics and webhooks read.

@@ -36,6 +36,7 @@ type truth struct {
 	readAt, bmcTroubleAt       time.Time
 	touchedAt, dealtAt         time.Time // by a person: in any way, and in a way that ends an outage
 	polledAt, serviceChangedAt time.Time
+	explainedAt                time.Time // by a problem in the list
 }
 
 // The methods of truth do nothing outside the sequences with faults, where it is nil.

@@ -27,6 +27,8 @@ const (
 	longestPause  = 10 * time.Minute // between the events of a problem that keeps spreading
 	// noticeTime is how long an OS must run until a node is sure to have recorded its answer.
 	noticeTime = 65 * time.Second
+	// retryTime is how long a failure may be off the list while LPMOS tries the BMC again.
+	retryTime  = 20 * time.Second
 	checkEvery = 5 * time.Second
 )
 
@@ -136,7 +138,11 @@ func (m *monitoring) receiveProblem(c *fleet.Change) {
 			}
 		case !isNamed && wasNamed && c.Problem.Count <= len(c.Problem.Names):
 			delete(m.told, s)
-			m.judgeAllClear(s, since, "was reported as cleared")
+			// News of another server leaves out a problem that has turned into an outage.
+			isReplaced := c.Type == fleet.ProblemRaisedEvent && !m.told[subject{types.ProblemUnreachable, h}].IsZero()
+			if !isReplaced {
+				m.judgeAllClear(s, since, "was reported as cleared")
+			}
 		}
 	}
 }
@@ -173,7 +179,10 @@ func (m *monitoring) judgeSilence(h *host) {
 	if !t.hasReported {
 		due = later(due, t.writtenAt.Add(reportTime+time.Minute))
 	}
-	if time.Now().After(due) && !m.isListed(h, kindsThatExplain(h)...) {
+	if m.isListed(h, kindsThatExplain(h)...) {
+		t.explainedAt = time.Now()
+	}
+	if time.Now().After(due) && time.Since(t.explainedAt) > retryTime {
 		m.fail("invariant 21: %s is %s and has not served since %s, but no problem says so", h.name, h.stage, t.servedAt.Format(clock))
 	}
 }
@@ -188,7 +197,8 @@ func kindsThatExplain(h *host) []types.ProblemKind {
 	if !t.hasReported {
 		kinds = append(kinds, types.ProblemStalled)
 	}
-	if t.switchedAt.After(t.servedAt) || t.agentAt.After(t.servedAt) {
+	failedToStart := t.seenOff && t.bmcTroubleAt.After(t.servedAt)
+	if t.switchedAt.After(t.servedAt) || t.agentAt.After(t.servedAt) || failedToStart {
 		kinds = append(kinds, types.ProblemFailed, types.ProblemHeld)
 	}
 	return kinds
