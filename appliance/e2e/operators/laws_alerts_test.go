@@ -197,7 +197,7 @@ func kindsThatExplain(h *host) []types.ProblemKind {
 	if !t.hasReported {
 		kinds = append(kinds, types.ProblemStalled)
 	}
-	failedToStart := t.seenOff && t.bmcTroubleAt.After(t.servedAt)
+	failedToStart := t.bmcTroubleAt.After(t.servedAt)
 	if t.switchedAt.After(t.servedAt) || t.agentAt.After(t.servedAt) || failedToStart {
 		kinds = append(kinds, types.ProblemFailed, types.ProblemHeld)
 	}

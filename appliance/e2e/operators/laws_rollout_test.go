@@ -17,6 +17,10 @@ type member struct {
 	// disturbed says that a person has interfered since it was taken down.
 	disturbed bool
 	skipped   bool
+	// restartedFor is the approved digest at its last shutdown. That build is installed even if a retry is needed.
+	restartedFor string
+	// inSecond says that people have put it into another rollout.
+	inSecond bool
 }
 
 // isKnownDown leaves out a machine that a person has powered on again: LPMOS cannot see when its OS is up.
@@ -29,12 +33,14 @@ func (h *host) isKnownDown() bool {
 // judgeMemberShutdown is judgeShutdown in a rollout.
 func (h *host) judgeMemberShutdown() {
 	m, r := h.member, h.member.rollout
-	if m.switchedOff || m.takenDown || h.stage != inSystem {
+	if m.switchedOff || m.takenDown || (m.inSecond && m.skipped) || h.stage != inSystem {
 		return
 	}
-	if m.approved != r.digest {
+	isRetry := m.approved != "" && m.approved == m.restartedFor
+	if m.approved != r.digest && !isRetry {
 		h.fail("law 11: %s is shut down, and has no approval for the current image", h.name)
 	}
+	m.restartedFor = m.approved
 	down := []string{h.name}
 	for _, other := range h.hosts {
 		if other.isKnownDown() || (other != h && other.lacksItsService()) {

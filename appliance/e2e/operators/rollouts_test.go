@@ -23,6 +23,7 @@ const (
 	stopSkipped          milestone = "a stop was skipped"
 	rolloutRestored      milestone = "a backup was restored during a rollout"
 	repeatRefused        milestone = "a rollout was repeated while it ran, and took no machine"
+	twoRollouts          milestone = "a second rollout began while the first ran"
 	rolloutComplete      milestone = "a rollout reinstalled every member"
 )
 
@@ -45,7 +46,7 @@ func playRollouts(t *testing.T, sequences int) {
 	playAll(t, sequences, usual/5, (*world).rollOut, map[milestone]int{
 		replacedWhileWaiting: 15, replacedWhileDown: 10, waitingProtected: 10, waitingSwitchedOff: 10, finishedSwitchedOff: 5,
 		memberDied: 2, stopFixed: 30, stopSkipped: 5, rolloutRestored: 3, rolloutComplete: 30, userDataAccepted: 3, userDataTimedOut: 3,
-		repeatRefused: 50})
+		repeatRefused: 50, twoRollouts: 3})
 }
 
 func (w *world) rollOut() {
@@ -189,7 +190,7 @@ func (r *rollout) repeatRollout() {
 	if r.isDone() || r.leader().lost.Load() {
 		return
 	}
-	machines := pick(r.world, []string{"web-*", pick(r.world, r.hosts).name})
+	machines := pick(r.world, []string{"web-1 web-2 web-3 web-4", pick(r.world, r.hosts).name})
 	line := fmt.Sprint("install ", machines, " --image ", image, " --disk smallest --restart --erase-data --at-a-time ", r.atATime)
 	out := r.lpmosConfirming(anna, strings.Fields(line), nil)
 	var second types.Batch
@@ -197,9 +198,16 @@ func (r *rollout) repeatRollout() {
 		r.count(repeatRefused)
 		return
 	}
+	r.count(twoRollouts)
 	r.others = append(r.others, second.ID)
+	var first *fleet.Batch
+	r.leader().View(func(s *fleet.State) { first = s.Batch(r.batch.ID) })
 	for _, item := range second.Machines {
-		r.hostOf[item.MachineID].member.approved = r.digest
+		m := r.hostOf[item.MachineID].member
+		m.approved = r.digest
+		m.inSecond, m.disturbed = true, true
+		place := slices.IndexFunc(first.Items, func(i fleet.BatchItem) bool { return i.MachineID == item.MachineID })
+		m.skipped = m.skipped || first.Roll.Turns[place].Skipped
 	}
 }
 
@@ -244,7 +252,8 @@ func (r *rollout) followAdvice() {
 	if stop.Cause == string(fleet.StopUserDataRunning) {
 		r.count(userDataTimedOut)
 	}
-	if stop.FixCommand == "" || (stop.SkipCommand != "" && r.chance(15)) {
+	isTakenOver := slices.ContainsFunc(r.hosts, func(h *host) bool { return h.member.inSecond && strings.HasPrefix(stop.Failure, h.name+":") })
+	if stop.FixCommand == "" || isTakenOver || (stop.SkipCommand != "" && r.chance(15)) {
 		r.skip(stop)
 		return
 	}

@@ -104,7 +104,7 @@ func New(config Config) *BMC {
 	b.ipmiOff.Store(config.IPMIOff)
 	b.bios = newBIOS(config)
 	b.ipmi = newIPMI(config)
-	b.SetFaults()
+	_ = b.SetFaults() // only an unknown name fails
 	return b
 }
 
