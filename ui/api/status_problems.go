@@ -48,7 +48,7 @@ func hiddenProblems(m *fleet.Machine, now time.Time) (kinds []types.ProblemKind)
 	if m.Power.Failed() != nil && m.RunsAgent() { // the failure is listed instead
 		kinds = append(kinds, types.ProblemLost)
 	}
-	if isDown && m.Power.Problem.Is(fleet.ProblemUnreachable) { // only the BMC shows a power-off during an install
+	if isDown && m.HasBMC() && m.Power.State == "" { // only the BMC shows a power-off during an install
 		kinds = append(kinds, types.ProblemFailed)
 	}
 	if m.Power.Request != nil && m.Power.State == "" { // the BMC has yet to answer the request

@@ -166,7 +166,7 @@ func (m *monitoring) judgeSilence(h *host) {
 		leftAgentAt = later(t.agentAt, t.touchedAt)
 	}
 	for _, bootedAt := range []time.Time{t.bootedAt, leftAgentAt.Add(detectionTime)} {
-		if t.servedAt.Before(later(bootedAt, t.servingSince).Add(noticeTime)) {
+		if t.servedAt.Before(later(bootedAt, later(t.servingSince, m.disruptedAt)).Add(noticeTime)) {
 			due = later(due, bootedAt.Add(bootGrace+webhookTime))
 		}
 	}
@@ -261,7 +261,7 @@ func (m *monitoring) judgeAllClear(s subject, listedAt time.Time, how string) {
 	case types.ProblemBMC:
 		evidence = []time.Time{t.readAt, t.serviceChangedAt}
 	case types.ProblemLost, types.ProblemFailed, types.ProblemUnsettled:
-		evidence = append(evidence, t.agentAt)
+		evidence = append(evidence, t.agentAt, s.host.firmwareAsked)
 	}
 	// What is recorded just after a problem has been listed may have happened a round of probes earlier.
 	if !slices.ContainsFunc(evidence, listedAt.Add(-noticeTime).Before) {
