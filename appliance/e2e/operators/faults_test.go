@@ -290,7 +290,10 @@ func (m *monitoring) switchPower(h *host) {
 func (m *monitoring) askPower(h *host, action string) {
 	if m.send(anna, "POST /machines/"+h.mac+"/power", types.PowerRequest{Action: action, Shutdowns: shutdownsOf(cuts(action))}, nil) {
 		h.truth.touchedAt = time.Now()
-		h.truth.askedFor = action
+		h.truth.askedFor, h.truth.askedOffAt = action, time.Time{}
+		if action == "off" {
+			h.truth.askedOffAt = time.Now()
+		}
 		h.truth.noteOrderedOff()
 	}
 }

@@ -36,6 +36,7 @@ type truth struct {
 	readAt, bmcTroubleAt       time.Time
 	touchedAt, dealtAt         time.Time // by a person: in any way, and in a way that ends an outage
 	polledAt, serviceChangedAt time.Time
+	askedOffAt                 time.Time
 	explainedAt                time.Time // by a problem in the list
 }
 
@@ -121,7 +122,9 @@ func (t *truth) isSwitched(on bool) {
 	}
 	t.switchedAt = time.Now()
 	if on {
-		t.askedFor = ""
+		t.askedFor, t.askedOffAt = "", time.Time{}
+	} else if time.Since(t.askedOffAt) < 5*time.Minute { // a reboot in between has not ended the request
+		t.askedFor = "off"
 	}
 }
 

@@ -258,6 +258,10 @@ func (m *monitoring) judgeAllClear(s subject, listedAt time.Time, how string) {
 		if !t.isWritten { // no OS is left to answer
 			evidence = append(evidence, t.bootedAt)
 		}
+	case types.ProblemStalled:
+		if t.seenOff && t.switchedAt.After(t.servedAt) { // the BMC has confirmed an ordered shutdown late
+			evidence = append(evidence, t.readAt)
+		}
 	case types.ProblemBMC:
 		evidence = []time.Time{t.readAt, t.serviceChangedAt}
 	case types.ProblemLost, types.ProblemFailed, types.ProblemUnsettled:
