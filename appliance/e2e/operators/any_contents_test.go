@@ -153,7 +153,8 @@ func (h *host) judgeBlankDisks(row types.ReviewRow) {
 	}
 	install := h.record().Installed
 	isLost := install == nil || install.TaskID != h.unseenSince // a restored backup does not know of the install
-	if isLost && (h.lostInstall == "" || !row.Start.InAdvance) {
+	isInAdvance := row.Start != nil && row.Start.InAdvance
+	if isLost && (h.lostInstall == "" || !isInAdvance) {
 		return
 	}
 	for _, d := range row.DiskContents {

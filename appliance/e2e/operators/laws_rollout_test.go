@@ -33,7 +33,8 @@ func (h *host) isKnownDown() bool {
 // judgeMemberShutdown is judgeShutdown in a rollout.
 func (h *host) judgeMemberShutdown() {
 	m, r := h.member, h.member.rollout
-	if m.switchedOff || m.takenDown || (m.inSecond && m.skipped) || h.stage != inSystem {
+	isRepair := m.inSecond && (m.skipped || h.lacksItsService()) // that takes no more of the first rollout down
+	if m.switchedOff || m.takenDown || isRepair || h.stage != inSystem {
 		return
 	}
 	isRetry := m.approved != "" && m.approved == m.restartedFor

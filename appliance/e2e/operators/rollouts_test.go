@@ -98,6 +98,9 @@ func (r *rollout) seeToTheEnd() {
 	for _, id := range r.others {
 		r.send(anna, "POST /batches/"+id+"/cancel", nil, nil)
 	}
+	for _, h := range r.hosts { // nothing waits for the user data of a cancelled rollout
+		h.member.skipped = h.member.skipped || h.member.inSecond
+	}
 	for range 4 * len(r.hosts) {
 		r.judgeProgress()
 		if r.isDone() || r.failure != "" {
