@@ -401,6 +401,7 @@ func takesABridge(t *testing.T, c cloudInit) {
 		"netplan/run": "Bridge=br0", "eni": "bridge_ports nic1", "sysconfig": "BRIDGE=br0", "network-manager": "slave-type=bridge",
 	} {
 		written := fmt.Sprint(readRendered(t, dir+"/"+renderer).files)
+		written = strings.ReplaceAll(written, "bridge-ports", "bridge_ports") // ifupdown takes both
 		for _, want := range []string{port, mac1, "10.0.0.77", "10.0.0.1", "10.0.0.53", "10.0.0.54"} {
 			if !strings.Contains(written, want) {
 				t.Errorf("%s lacks %s:\n%s", renderer, want, written)
