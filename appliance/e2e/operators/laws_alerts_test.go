@@ -138,9 +138,9 @@ func (m *monitoring) receiveProblem(c *fleet.Change) {
 			}
 		case !isNamed && wasNamed && c.Problem.Count <= len(c.Problem.Names):
 			delete(m.told, s)
-			// News of another server leaves out a problem that has turned into an outage.
-			isReplaced := c.Type == fleet.ProblemRaisedEvent && !m.told[subject{types.ProblemUnreachable, h}].IsZero()
-			if !isReplaced {
+			// News of another server leaves out a problem that has turned into an outage or a failure.
+			isStillOpen := !m.told[subject{types.ProblemUnreachable, h}].IsZero() || !m.told[subject{types.ProblemFailed, h}].IsZero()
+			if c.Type != fleet.ProblemRaisedEvent || !isStillOpen {
 				m.judgeAllClear(s, since, "was reported as cleared")
 			}
 		}
@@ -162,7 +162,8 @@ func (m *monitoring) judgeSilence(h *host) {
 		due = due.Add(readingTime)
 	}
 	leftAgentAt := t.agentAt
-	if t.agentAt.After(t.servedAt) { // the end of its task sends even a lost agent away
+	wasLost := !m.told[subject{types.ProblemLost, h}].IsZero()
+	if t.agentAt.After(t.servedAt) || wasLost { // the end of its task sends even a lost agent away
 		leftAgentAt = later(t.agentAt, t.touchedAt)
 	}
 	for _, bootedAt := range []time.Time{t.bootedAt, leftAgentAt.Add(detectionTime)} {
@@ -198,7 +199,8 @@ func kindsThatExplain(h *host) []types.ProblemKind {
 		kinds = append(kinds, types.ProblemStalled)
 	}
 	failedToStart := t.bmcTroubleAt.After(t.servedAt)
-	if t.switchedAt.After(t.servedAt) || t.agentAt.After(t.servedAt) || failedToStart {
+	stoppedLate := h.stage == off && t.switchedAt.After(t.servingSince) // after LPMOS had given up on the shutdown
+	if t.switchedAt.After(t.servedAt) || t.agentAt.After(t.servedAt) || failedToStart || stoppedLate {
 		kinds = append(kinds, types.ProblemFailed, types.ProblemHeld)
 	}
 	return kinds

@@ -310,7 +310,7 @@ func (r *rollout) judgeReason(stop types.RollState) {
 			"image_replaced": h.member.approved != r.digest,
 			"off":            h.stage != inSystem || h.member.switchedOff || !h.brokeAt.IsZero(),
 
-			"user_data_failed":  h.firstBoot.reported == fleet.UserDataFailed,
+			"user_data_failed":  h.firstBoot.reported == fleet.UserDataFailed || h.member.inSecond, // it may be of the first install
 			"user_data_running": h.firstBoot.reported == fleet.UserDataRunning,
 		}[stop.Cause]
 		if isJudged && !isTrue {
