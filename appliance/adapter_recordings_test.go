@@ -6,6 +6,7 @@ import (
 	"net/netip"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 
 	"github.com/lpmos/lpmos/agent"
@@ -23,16 +24,15 @@ func TestAnyNodeGetsARecordingFromAnAgentThatWaitsAtOne(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	files, reported := make(chan string, 1), make(chan string, 10)
+	var current atomic.Pointer[string] // after a lost upload, the agent records again
+	reported := make(chan string, 10)
 	a, err := agent.New(agent.Config{Trust: s.trust.Verifier(), Claim: code, Nodes: []string{s.servers[0].URL}, MAC: inv.NICs[0].MAC, IP: "10.77.0.9",
 		Collect: func() wire.Inventory { return inv }, Installer: &fetching{}, Reported: func(id string) { reported <- id },
 		Record: func(context.Context) ([]byte, error) {
-			select {
-			case file := <-files:
-				return []byte(file), nil
-			default:
-				return nil, errors.New("a serial number is left in it")
+			if file := current.Load(); file != nil {
+				return []byte(*file), nil
 			}
+			return nil, errors.New("a serial number is left in it")
 		}})
 	if err != nil {
 		t.Fatal(err)
@@ -49,15 +49,16 @@ func TestAnyNodeGetsARecordingFromAnAgentThatWaitsAtOne(t *testing.T) {
 
 	for i, r := range s.recorders {
 		file := strings.Repeat("a line of a recording\n", 20000*(i+1))
-		files <- file
+		current.Store(&file)
 		if got, answered := r.Record(ctx, id); !answered || string(got.File) != file {
 			t.Fatalf("node %d has got %d bytes of %d: %q", i, len(got.File), len(file), got.Refusal)
 		}
 	}
+	current.Store(nil)
 	if got, _ := s.recorders[1].Record(ctx, id); !strings.Contains(got.Refusal, "a serial number is left in it") {
 		t.Errorf("the agent's refusal has become %+v", got)
 	}
-	files <- strings.Repeat("x", wire.MaxRecordingBytes+1)
+	current.Store(new(strings.Repeat("x", wire.MaxRecordingBytes+1)))
 	if got, _ := s.recorders[2].Record(ctx, id); !strings.Contains(got.Refusal, "exceeds the limit") {
 		t.Errorf("a file that is too large: %d bytes, %q", len(got.File), got.Refusal)
 	}

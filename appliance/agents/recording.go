@@ -82,6 +82,20 @@ func (all *recordingRequests) settle(machineID string, answer wire.Recording) {
 	close(req.answered)
 }
 
+// isOrdered reports whether the machine has an open request that this node has passed on to the agent.
+func (all *recordingRequests) isOrdered(machineID string) bool {
+	req := all.of(machineID)
+	if req == nil {
+		return false
+	}
+	select {
+	case <-req.ordered:
+		return true
+	default:
+		return false
+	}
+}
+
 // Record has a machine's agent make a recording, if it waits at this node. It fails with ErrNotPolled, or
 // when ctx ends.
 func (s *Server) Record(ctx context.Context, machineID string) (wire.Recording, error) {
@@ -151,7 +165,10 @@ func (s *Server) recording(w http.ResponseWriter, r *http.Request) {
 	case !isText(got.File):
 		got = wire.Recording{Refusal: "the agent sent a recording that is not valid text; reboot the machine and try again"}
 	}
-	s.recordings.settle(m.ID, got)
+	// After a timeout, an agent repeats its upload at the next node. That copy must not answer a later request.
+	if s.recordings.isOrdered(m.ID) && r.Context().Err() == nil {
+		s.recordings.settle(m.ID, got)
+	}
 	w.WriteHeader(http.StatusNoContent)
 }
 

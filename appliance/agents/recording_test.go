@@ -77,6 +77,7 @@ func TestWhatComesInPlaceOfARecording(t *testing.T) {
 		"not valid text":    {},
 	} {
 		_, answer := r.askForRecording(t.Context(), session)
+		r.pollForRecording(session)
 		r.post(session, wire.RecordingPath, sent)
 		if got := <-answer; !strings.Contains(got.Refusal, want) || strings.Contains(got.Refusal, "\x1b") || got.File != nil {
 			t.Errorf("%+v became %+v", sent, got)
@@ -102,5 +103,26 @@ func TestAnApprovedTaskGoesBeforeARecording(t *testing.T) {
 	<-answer
 	if r.s.recordings.of(id) != nil {
 		t.Error("the request has outlived its caller")
+	}
+}
+
+func TestRecordingThatIsUploadedTwiceAnswersNoLaterRequest(t *testing.T) {
+	t.Parallel()
+	r := newRig(t)
+	session := r.report(machineReport())
+	upload := func(file string) {
+		t.Helper()
+		if code, body := r.post(session, wire.RecordingPath, wire.Recording{File: []byte(file)}); code != 204 {
+			t.Fatalf("the upload got %d %s, want 204", code, body)
+		}
+	}
+	_, answer := r.askForRecording(t.Context(), session)
+	upload("earlier\n")
+	if got := r.pollForRecording(session); got != wire.VerdictRecord {
+		t.Fatalf("the agent is told to %s, want %s", got, wire.VerdictRecord)
+	}
+	upload("current\n")
+	if got := string((<-answer).File); got != "current\n" {
+		t.Errorf("got the recording %q, want the current one", got)
 	}
 }
