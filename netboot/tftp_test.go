@@ -423,6 +423,7 @@ type tftpRig struct {
 	t    *testing.T
 	port netip.AddrPort
 	log  *lines
+	stop func()
 }
 
 func newTFTPRigWith(t *testing.T, change func(*setup)) *tftpRig {
@@ -440,12 +441,13 @@ func newTFTPRigWith(t *testing.T, change func(*setup)) *tftpRig {
 	r.port = netip.AddrPortFrom(r.link.addr, uint16(conn.LocalAddr().(*net.UDPAddr).Port))
 	done := make(chan error, 1)
 	go func() { done <- r.tftp(r.link).server().Serve(ctx, conn) }()
-	t.Cleanup(func() {
+	r.stop = sync.OnceFunc(func() {
 		cancel()
 		if err := <-done; err != nil {
 			t.Errorf("the server ended with: %v", err)
 		}
 	})
+	t.Cleanup(r.stop)
 	return r
 }
 
@@ -466,7 +468,11 @@ func (r *tftpRig) client(addr string) *net.UDPConn {
 	if err != nil {
 		r.t.Fatal(err)
 	}
-	r.t.Cleanup(func() { c.Close() })
+	r.t.Cleanup(func() {
+		// A running server could retransmit to this port after a parallel test has taken it over.
+		r.stop()
+		_ = c.Close()
+	})
 	return c
 }
 

@@ -8,6 +8,7 @@ import (
 	"log"
 	"log/slog"
 	"maps"
+	"math/rand/v2"
 	"net"
 	"net/netip"
 	"os"
@@ -46,6 +47,7 @@ type rig struct {
 	port   netip.AddrPort
 	stop   func()
 	clock  atomic.Int64
+	subnet byte // see client
 
 	mu     sync.Mutex
 	counts map[string]uint64
@@ -54,7 +56,7 @@ type rig struct {
 
 func newRig(t *testing.T, singlePort bool, change ...func(*Server)) *rig {
 	t.Helper()
-	r := &rig{t: t, counts: map[string]uint64{}}
+	r := &rig{t: t, counts: map[string]uint64{}, subnet: 1 + rand.N[byte](250)}
 	r.server = &Server{
 		Addr: netip.MustParseAddr("127.0.0.1"), Device: "lo", SinglePort: singlePort, Busy: func() {},
 		Log: slog.New(slog.DiscardHandler), Now: func() time.Time { return time.Unix(0, r.clock.Load()) },
@@ -118,10 +120,13 @@ func (r *rig) transfers() []Report {
 	return slices.Clone(r.ended)
 }
 
-// client is a socket with an address of the loopback network.
+// client is a socket with an address of the loopback network. It replaces the address's second byte with the rig's own.
+// Without root, all packages share the loopback, and a reused port would receive another test's packets.
 func (r *rig) client(addr string) *net.UDPConn {
 	r.t.Helper()
-	c, err := net.ListenUDP("udp4", net.UDPAddrFromAddrPort(netip.MustParseAddrPort(addr+":0")))
+	ip := netip.MustParseAddr(addr).As4()
+	ip[1] = r.subnet
+	c, err := net.ListenUDP("udp4", &net.UDPAddr{IP: ip[:]})
 	if err != nil {
 		r.t.Fatal(err)
 	}

@@ -358,24 +358,26 @@ func TestAnIdleServerStopsAtOnce(t *testing.T) {
 	})
 }
 
-// Forged requests neither deny a machine a slot nor take the one it has.
-func TestForgedTFTPRequestsKeepNoMachineFromItsFile(t *testing.T) {
+// Forged requests neither deny a machine a slot nor take the one it has. The bubble's clock stands still while the
+// server waits on real sockets, so no transfer times out, however slow the host is.
+func TestForgedTFTPRequestsKeepNoMachineFromItsFile(t *testing.T) { synctest.Test(t, forgeRequests) }
+
+func forgeRequests(t *testing.T) {
 	r := newRig(t, false)
-	ask := func(addr string, request []byte, want uint16) (c *net.UDPConn, at netip.AddrPort) {
-		t.Helper()
-		c = r.client(addr)
-		for range testkit.Patience / (100 * time.Millisecond) { // until there is a place, as clients do
-			r.send(c, request)
-			if got, at := r.hear(c, 100*time.Millisecond); got != nil {
-				if binary.BigEndian.Uint16(append(got, 0, 0)) != want {
-					t.Fatalf("%s was answered %.60q", addr, got)
-				}
-				return c, at
-			}
-			r.pass(time.Second) // each address has a per-second limit
+	defer func() { // the server would wait for them forever
+		for _, x := range r.server.all() {
+			x.do(func() { x.end(Stopped, errSilent) })
 		}
-		t.Fatalf("%s was not answered", addr)
-		return nil, at
+	}()
+	ask := func(addr string, request []byte, want uint16) (*net.UDPConn, netip.AddrPort) {
+		t.Helper()
+		c := r.client(addr)
+		r.send(c, request)
+		got, at := r.hear(c, testkit.Patience)
+		if len(got) < 2 || binary.BigEndian.Uint16(got) != want {
+			t.Fatalf("%s was answered %.60q, want opcode %d", addr, got, want)
+		}
+		return c, at
 	}
 	forge := func(n int) {
 		t.Helper()
@@ -406,6 +408,9 @@ func TestForgedTFTPRequestsKeepNoMachineFromItsFile(t *testing.T) {
 	for n := range MaxTransfers - 1 {
 		forge(n)
 	}
+	for _, x := range r.server.all() {
+		x.do(func() { x.progress = x.progress.Add(-firstAnswerTime) })
+	}
 	late, lateAt := machine("127.0.0.8")
 	forge(2 * MaxTransfers) // before the machine's first answer comes
 	next(late, lateAt, 1)
@@ -418,8 +423,8 @@ func TestForgedTFTPRequestsKeepNoMachineFromItsFile(t *testing.T) {
 	if st["tftp.refused.too many"] != 0 {
 		t.Errorf("stats: %v", st)
 	}
-	if st["tftp.made room"] == 0 { // each is given up after three seconds
-		t.Log("this computer was too slow to have so many at once")
+	if st["tftp.made room"] != 102 {
+		t.Errorf("%d transfers made room, want one for each of the last 102 requests", st["tftp.made room"])
 	}
 }
 
