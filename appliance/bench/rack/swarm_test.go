@@ -32,7 +32,8 @@ func TestMachinesServeEachOther(t *testing.T) {
 func TestALatecomerIsServedFromADisk(t *testing.T) {
 	s := newSwarm(t, 1, 2)
 	in := s.boot(s.nodes[0])
-	s.staggered(in, func() bool { return strings.Count(s.log(s.rack.machines[0]), servedChunk) >= 4 })
+	// Chunks that are relayed as they arrive do not count. On a busy host, the node soon avoids a disk as too slow.
+	s.staggered(in, func() bool { return strings.Contains(s.log(s.rack.machines[0]), readChunk) })
 	s.await("the first machine has stopped serving", func() bool { return strings.Contains(s.log(s.rack.machines[0]), " from disk)") })
 	s.finish(in, upTo(2))
 	if strings.Contains(s.log(s.rack.machines[0]), "(0 from disk)") {

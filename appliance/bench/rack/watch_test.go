@@ -22,6 +22,7 @@ import (
 const (
 	wrongBytes  = "WRONG BYTES"
 	servedChunk = "served a good chunk"
+	readChunk   = "read that chunk from the disk"
 	flippedByte = "flipped a byte"
 )
 
@@ -112,6 +113,9 @@ func (l watchedListener) watch(requests, responses *bufio.Reader) error {
 				return fmt.Errorf("%s: %w", req.URL.Path, err)
 			}
 			l.m.console.Printf(servedChunk)
+			if resp.Header.Get(wire.HeaderPieces) == "" { // only a chunk in memory has them
+				l.m.console.Printf(readChunk)
+			}
 		}
 		resp.Body.Close()
 	}

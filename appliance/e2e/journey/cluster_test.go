@@ -4,6 +4,9 @@ package journey
 
 import (
 	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -13,9 +16,12 @@ import (
 	"github.com/lpmos/lpmos/consensus/roster"
 )
 
-// slack is how much more than the image a machine may fetch when its node dies:
-// the chunks in flight, 4 MiB each.
+// slack is how much more than the image a machine may fetch without a failure: the chunk with the backup partition
+// table is fetched twice, and a peer compresses a chunk from its disk less than a node does.
 const slack = 8 << 20
+
+// failedChunk matches the console line for a chunk download that broke off, at a node or at a peer.
+var failedChunk = regexp.MustCompile(`chunk \d+ from (peer )?\S+`)
 
 // moment is the point in an install at which its node is killed.
 type moment struct {
@@ -37,6 +43,8 @@ type install struct {
 	m    lab.MachineState
 	id   string // of the task
 	from int    // the machine's console before it began
+
+	consoleBytes int // the same position, in bytes
 }
 
 // Four machines are installed at once by three nodes, of which the one that
@@ -100,8 +108,12 @@ func (r *rack) servingNodeKilled(n int, at moment, machines []lab.MachineState, 
 		done := r.until(i.id, "comes up", cameUp)
 		r.erasedOnce(done)
 		r.erasedOnceInAudit(done)
-		if fetched[i.id] > stored+slack {
-			r.t.Errorf("%s fetched %d bytes of an image of %d: more than %d again", i.m.Name, fetched[i.id], stored, slack)
+		// Only a chunk that broke off may be fetched again. The kill ends those in flight, and on a busy host,
+		// downloads from starved peers time out too.
+		failed := r.failedChunks(i)
+		if limit := stored + slack + uint64(failed)*wire.ChunkBytes; fetched[i.id] > limit {
+			r.t.Errorf("%s fetched %d bytes of an image of %d, with %d failed chunks; want at most %d",
+				i.m.Name, fetched[i.id], stored, failed, limit)
 		}
 		if fetched[i.id] == 0 {
 			r.t.Errorf("nobody knows how much %s fetched", i.m.Name)
@@ -111,11 +123,30 @@ func (r *rack) servingNodeKilled(n int, at moment, machines []lab.MachineState, 
 	r.t.Logf("round %d: %s, serving %s, killed %s; all installed %.1f s after they began", n+1, node, victim.m.Name, at.name, took.Seconds())
 }
 
+// console returns the machine's entire console output.
+func (r *rack) console(name string) []byte {
+	r.t.Helper()
+	b, err := os.ReadFile(filepath.Join(r.dir, "machines", name, "serial.log"))
+	if err != nil && !os.IsNotExist(err) {
+		r.t.Fatal(err)
+	}
+	return b
+}
+
+// failedChunks counts the chunk downloads of an install that broke off. Repeated attempts at a dead source count once.
+func (r *rack) failedChunks(i install) int {
+	failed := map[string]bool{}
+	for _, line := range failedChunk.FindAll(r.console(i.m.Name)[i.consoleBytes:], -1) {
+		failed[string(line)] = true
+	}
+	return len(failed)
+}
+
 // begin makes a machine's task. One that is installed boots its own disk until a
 // task needs it, so it is restarted.
 func (r *rack) begin(m lab.MachineState, hostname string, again bool) install {
 	r.t.Helper()
-	i := install{m: m, from: r.lines(m.Name)}
+	i := install{m: m, from: r.lines(m.Name), consoleBytes: len(r.console(m.Name))}
 	var made task
 	code, text := r.call("POST", "/api/v1/tasks", map[string]any{"target_mac": m.MAC, "os_type": "tiny",
 		"network_config": map[string]any{"hostname": hostname}}, &made)

@@ -116,16 +116,6 @@ func (r *rack) said(name string, from int) string {
 	return printable(b[min(from, len(b)):])
 }
 
-// console returns the machine's entire console output.
-func (r *rack) console(name string) []byte {
-	r.t.Helper()
-	b, err := os.ReadFile(filepath.Join(r.dir, "machines", name, "serial.log"))
-	if err != nil && !os.IsNotExist(err) {
-		r.t.Fatal(err)
-	}
-	return b
-}
-
 // A machine whose agent dies before reporting (here, the kernel unpacks no initramfs) is held after a few tries. Its
 // console says so, as does the node, even after a restart. Once fixed and released, it reports.
 func TestAMachineThatCannotStartTheAgentIsHeld(t *testing.T) {
