@@ -28,7 +28,6 @@ const (
 	modelNetwork  = "10.77.0.0/24"
 	modelMachines = 40
 	modelCount    = "LPMOS_TEST_EXCHANGES" // more than the usual number of exchanges
-	modelSeed     = "LPMOS_TEST_SEED"
 )
 
 var modelRange = lease.Range{First: netip.MustParseAddr("10.77.0.10"), Last: netip.MustParseAddr("10.77.0.73")} // 16 blocks of 4

@@ -17,7 +17,7 @@ func TestNoTwoNodesLeaseOneAddressInALongRun(t *testing.T) {
 func TestTheModelNoticesMistakes(t *testing.T) {
 	t.Parallel()
 	testkit.Slow(t)
-	seed := modelChance(t)
+	seed := testkit.Seed(t)
 	for _, wrong := range []rules{{silent: true, careless: hearsNoHello}, {careless: skipsProbes}} {
 		found := ""
 		for i := 0; i < 100 && found == ""; i++ {

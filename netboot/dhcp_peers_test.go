@@ -16,6 +16,7 @@ import (
 	"github.com/insomniacslk/dhcp/dhcpv4"
 
 	inventory "github.com/lpmos/lpmos/agent/wire" // wire is a cable here
+	"github.com/lpmos/lpmos/appliance/testkit"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/netboot/lease"
 )
@@ -194,19 +195,6 @@ func (m *model) run(exchanges int) {
 	}
 }
 
-// modelChance is a test's random seed, which can be overridden.
-func modelChance(t *testing.T) uint64 {
-	seed := uint64(time.Now().UnixNano())
-	if s := os.Getenv(modelSeed); s != "" {
-		var err error
-		if seed, err = strconv.ParseUint(s, 10, 64); err != nil {
-			t.Fatal(err)
-		}
-	}
-	t.Logf("%s=%d", modelSeed, seed)
-	return seed
-}
-
 // An address is never leased to two machines at once, whatever nodes know of each
 // other, and no machine loses its lease while its node runs.
 func TestNoTwoNodesLeaseOneAddress(t *testing.T) {
@@ -225,7 +213,7 @@ func runModel(t *testing.T, exchanges int) {
 			t.Fatal(err)
 		}
 	}
-	seed := modelChance(t)
+	seed := testkit.Seed(t)
 	begin := time.Now()
 	answers, deeds := map[string]int{}, map[string]int{}
 	for done := 0; done < exchanges; done += each {

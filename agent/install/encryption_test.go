@@ -241,9 +241,7 @@ func TestAnEncryptedInstallResumesAfterAPowerCut(t *testing.T) {
 			if s.installEncrypted(g, src) == nil {
 				t.Fatal("the power did not fail")
 			}
-			seed := rand.Uint64()
-			t.Log("seed", seed)
-			s.restart(rand.New(rand.NewPCG(seed, 0)))
+			s.restart(rand.New(rand.NewPCG(testkit.Seed(t), 0)))
 			if found := slices.Concat(secretsOn(s.disks[0]), secretsOn(s.disks[1])); found != nil {
 				t.Errorf("the unfinished disks show %q", found)
 			}

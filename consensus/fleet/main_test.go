@@ -6,6 +6,8 @@ import (
 	"os"
 	"strconv"
 	"testing"
+
+	"github.com/lpmos/lpmos/appliance/testkit"
 )
 
 // sequences is how many random command sequences a property test tries, unless -rapid.checks is given.
@@ -13,6 +15,9 @@ const sequences = 30
 
 func TestMain(m *testing.M) {
 	if err := flag.Set("rapid.checks", strconv.Itoa(sequences)); err != nil {
+		panic(err)
+	}
+	if err := flag.Set("rapid.seed", fmt.Sprint(testkit.DefaultSeed())); err != nil {
 		panic(err)
 	}
 	if m.Run() != 0 || *corpusFile == "" {

@@ -10,7 +10,6 @@ import (
 	"path/filepath"
 	"runtime/debug"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -59,20 +58,9 @@ func targetsByKind(samples []*sample) map[string][]target {
 	return targets
 }
 
-func chooseSeed(t *testing.T) uint64 {
-	text := os.Getenv("LPMOS_SEED")
-	if text == "" {
-		return rand.Uint64N(1e9)
-	}
-	seed, err := strconv.ParseUint(text, 10, 64)
-	check(t, err)
-	return seed
-}
-
 func playRounds(t *testing.T, rounds int) {
 	defer debug.SetGCPercent(debug.SetGCPercent(400)) // nearly all of the heap is garbage
-	seed := chooseSeed(t)
-	t.Logf("LPMOS_SEED=%d", seed)
+	seed := testkit.Seed(t)
 	var samples []*sample
 	consensustest.Bubble(t, func(t *testing.T) { samples = collectSamples(t, rand.New(rand.NewPCG(seed, 0))) })
 	for _, s := range samples {
