@@ -1,4 +1,6 @@
-package auth_test
+// These tests of ui/auth need a cluster. In that folder, they would make go test compile ui/api once more.
+
+package apitest_test
 
 import (
 	"context"
