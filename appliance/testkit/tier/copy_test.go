@@ -95,7 +95,6 @@ func TestAFailingFuzzInputReachesTheWorkTree(t *testing.T) {
 	o := options{tier: soak, size: 1}
 	rec, err := openRecord(o, tree)
 	must(t, err)
-	must(t, os.MkdirAll(rec.dir, 0o755))
 	// A script stands in for the fuzzer, whose build would instrument the standard library.
 	fuzzer := filepath.Join(t.TempDir(), "fuzzer")
 	must(t, os.WriteFile(fuzzer, []byte("#!/bin/sh\nmkdir -p testdata/fuzz/FuzzIt; touch testdata/fuzz/FuzzIt/1; exit 1"), 0o755))

@@ -8,7 +8,6 @@ import (
 	"go/parser"
 	"go/token"
 	"maps"
-	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
@@ -21,7 +20,7 @@ type kind int
 const (
 	plain   kind = iota // one test
 	fuzzing             // one fuzz target
-	raced               // all untagged tests of a package that make ci runs without the race detector
+	raced               // all untagged tests of a package, with the race detector
 )
 
 // program is a package's tests, built in one way.
@@ -65,17 +64,11 @@ func findJobs(tier string) ([]job, error) {
 	if err != nil {
 		return nil, err
 	}
-	races, err := racedJobs()
-	return slices.Concat(tests, targets, races), err
+	return slices.Concat(tests, targets, racedJobs(untagged)), nil
 }
 
-func racedJobs() ([]job, error) {
-	list, err := os.ReadFile(".ci/no-race")
-	if err != nil {
-		return nil, err
-	}
-	patterns := slices.DeleteFunc(strings.Split(string(list), "\n"), func(line string) bool { return !strings.HasPrefix(line, "./") })
-	files, err := testFiles(patterns...)
+// racedJobs covers every package, so that none depends on which of them make ci chooses to race.
+func racedJobs(files map[string]bool) []job {
 	var jobs []job
 	for _, file := range slices.Sorted(maps.Keys(files)) {
 		j := job{program: program{filepath.Dir(file), raced}, name: "race-detector"}
@@ -83,7 +76,7 @@ func racedJobs() ([]job, error) {
 			jobs = append(jobs, j)
 		}
 	}
-	return jobs, err
+	return jobs
 }
 
 // testFiles returns the test files that go list finds with these arguments.

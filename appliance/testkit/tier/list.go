@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"path/filepath"
 	"slices"
 	"text/tabwriter"
 )
@@ -38,10 +37,9 @@ func printDue(out io.Writer, rec record, jobs []job) {
 
 // history returns a job's results on every source, oldest first.
 func (r record) history(j job) (results []result) {
-	parent := filepath.Dir(r.dir)
-	sources, _ := os.ReadDir(parent) // missing until the first run
-	for _, source := range sources {
-		res := record{dir: filepath.Join(parent, source.Name())}.stored(j)
+	keys, _ := os.ReadDir(r.dir) // missing until the first run
+	for _, key := range keys {
+		res := r.stored(key.Name(), j)
 		if res.Passed || res.Failures > 0 {
 			results = append(results, res)
 		}

@@ -122,7 +122,7 @@ func runAndReport(ctx context.Context, r *runner, all, chosen []job) error {
 	printTable(out, rec, chosen)
 	_, _ = fmt.Fprintf(out, "%d of the tier's %d tests have passed on %s\n", len(all)-len(rec.due(all)), len(all), rec.source)
 	now, readErr := readSource(rec.tree.dir)
-	if readErr == nil && now != rec.source {
+	if readErr == nil && (now.code != rec.source.code || now.manual != rec.source.manual) {
 		_, _ = fmt.Fprintln(out, "The work tree has changed since this run began. These results do not cover the changes.")
 	}
 	left := len(rec.due(chosen))

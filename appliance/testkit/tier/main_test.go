@@ -54,7 +54,7 @@ func enterProject(t *testing.T) {
 	testkit.Need(t, "git", "go", "make")
 	t.Chdir(t.TempDir())
 	for name, text := range map[string]string{
-		"go.mod": "module m\ngo 1.26\n", ".gitignore": "/build\n", ".ci/no-race": "# why\n./p\n",
+		"go.mod": "module m\ngo 1.26\n", ".gitignore": "/build\n",
 		"p/system_test.go": systemTests,
 		"p/soak_test.go":   "//go:build soak\n\npackage p\nimport \"testing\"\nfunc TestLong(t *testing.T) {}",
 		"p/unit_test.go":   "package p\nimport \"testing\"\nfunc TestUnit(t *testing.T) { t.Fail() }\nfunc FuzzIt(f *testing.F) {}",
@@ -107,6 +107,36 @@ func TestDocumentationConcernsOnlyTheTestsThatReadIt(t *testing.T) {
 	expect(t, options{check: true}, false, "1 of 2 tests have not passed.* p TestMoody")
 	expect(t, options{}, true, "^1 tests to run")
 	expect(t, options{check: true}, true, "^$")
+}
+
+func TestPassIsOutdatedByEverythingButOtherPackagesTests(t *testing.T) {
+	enterProject(t)
+	expect(t, options{}, true, "2 of the tier's 2 tests")
+	for file, stillCounts := range map[string]bool{
+		"q/q_test.go": true, "q/testdata/input": true, "p/q/q_test.go": true, "testdata/input": true,
+		"q/q.go": false, "q/script": false, "p/new_test.go": false, "p/testdata/q/q_test.go": false,
+		"appliance/e2e/journey/testdata/make-cloud-image": false,
+	} {
+		t.Log("adding", file)
+		must(t, os.MkdirAll(filepath.Dir(file), 0o755))
+		must(t, os.WriteFile(file, []byte("package "+filepath.Base(filepath.Dir(file))), 0o644))
+		expect(t, options{check: true}, stillCounts, "^$|2 of 2 tests have not passed")
+		must(t, os.Remove(file))
+	}
+}
+
+func TestTestdataOfTheMakefileIsShared(t *testing.T) {
+	makefile, err := os.ReadFile(filepath.Join(testkit.Repository(t), "Makefile"))
+	must(t, err)
+	files := regexp.MustCompile(`\S+/testdata/\S+`).FindAllString(string(makefile), -1)
+	if len(files) == 0 {
+		t.Fatal("the Makefile names no testdata")
+	}
+	for _, file := range files {
+		if _, owned := testOwner(file); owned {
+			t.Errorf("any test may depend on %s through make; add it to sharedTestdata", file)
+		}
+	}
 }
 
 func TestWhatIsDocumentation(t *testing.T) {

@@ -13,7 +13,7 @@ import (
 	"github.com/lpmos/lpmos/appliance/testkit"
 )
 
-// record is the folder with the results and logs of one tier on one state of the code.
+// record is the folder with the results and logs of one tier. It has a subfolder for each source.key.
 type record struct {
 	tree   workTree
 	source source
@@ -39,19 +39,23 @@ func openRecord(o options, tree workTree) (record, error) {
 	if tier == soak {
 		tier += fmt.Sprint("-", o.size)
 	}
-	return record{tree, source, filepath.Join(tree.dir, "build", "test-results", tier, source.code)}, nil
+	return record{tree, source, filepath.Join(tree.dir, "build", "test-results", tier)}, nil
 }
 
 func (r record) file(j job, ending string) string {
-	return filepath.Join(r.dir, strings.ReplaceAll(j.dir, "/", "-")+"."+j.name+ending)
+	return r.fileUnder(r.source.key(j.dir), j, ending)
+}
+
+func (r record) fileUnder(key string, j job, ending string) string {
+	return filepath.Join(r.dir, key, strings.ReplaceAll(j.dir, "/", "-")+"."+j.name+ending)
 }
 
 func (r record) log(j job) string        { return r.file(j, ".log") }
 func (r record) failureLog(j job) string { return r.file(j, ".failed.log") }
 
 // stored counts a file that is missing or cut short as a job that has not run.
-func (r record) stored(j job) (res result) {
-	text, err := os.ReadFile(r.file(j, ".json"))
+func (r record) stored(key string, j job) (res result) {
+	text, err := os.ReadFile(r.fileUnder(key, j, ".json"))
 	if err != nil || json.Unmarshal(text, &res) != nil {
 		return result{}
 	}
@@ -60,7 +64,7 @@ func (r record) stored(j job) (res result) {
 
 // result returns what counts for the current source.
 func (r record) result(j job) result {
-	res := r.stored(j)
+	res := r.stored(r.source.key(j.dir), j)
 	if res.Passed && res.Manual != "" && res.Manual != r.source.manual {
 		return result{} // it has passed with other documentation
 	}

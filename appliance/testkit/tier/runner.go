@@ -51,9 +51,6 @@ func (r *runner) prepare() error {
 
 // runAll returns an error only if it cannot go on. Failed tests are in the record.
 func (r *runner) runAll(ctx context.Context, jobs []job) error {
-	if err := os.MkdirAll(r.record.dir, 0o755); err != nil {
-		return err
-	}
 	dir, err := os.MkdirTemp("", "lpmos-tier-")
 	if err != nil {
 		return err
@@ -93,6 +90,9 @@ func (r *runner) build(ctx context.Context, p program, path string) error {
 func (r *runner) runOne(ctx context.Context, j job, built func() (string, error)) error {
 	if ctx.Err() != nil {
 		return nil
+	}
+	if err := os.MkdirAll(filepath.Dir(r.record.log(j)), 0o755); err != nil {
+		return err
 	}
 	log, err := os.Create(r.record.log(j))
 	if err != nil {

@@ -12,11 +12,38 @@ import (
 	"syscall"
 )
 
-// source identifies the content of the tree by two hashes. Commits play no part in them, so a pass still
+// source identifies the content of the tree by hashes. Commits play no part in them, so a pass still
 // counts after the tested files are committed, and never counts for other files.
 type source struct {
 	code   string // everything but the documentation
 	manual string
+
+	shared string            // the code that any test may depend on
+	tests  map[string]string // the rest of the code, by the package that it belongs to
+}
+
+// key identifies the code that a package's tests depend on.
+func (s source) key(dir string) string { return shortHash(s.shared + s.tests[dir]) }
+
+// sharedTestdata is read by the tests of other packages, or by Makefile rules that build their inputs.
+var sharedTestdata = []string{
+	"agent/recording/testdata/machines/",
+	"appliance/e2e/journey/testdata/golden.sh",
+	"appliance/e2e/journey/testdata/make-",
+	"appliance/e2e/released/testdata/",
+	"appliance/host/packaging/testdata/mkroot",
+	"ui/filter/testdata/cases.json",
+}
+
+// testOwner returns the package whose tests alone depend on a file, if there is one.
+func testOwner(file string) (dir string, owned bool) {
+	if slices.ContainsFunc(sharedTestdata, func(prefix string) bool { return strings.HasPrefix(file, prefix) }) {
+		return "", false
+	}
+	if dir, _, found := strings.Cut("/"+file, "/testdata/"); found {
+		return path.Clean("." + dir), true
+	}
+	return path.Dir(file), strings.HasSuffix(file, "_test.go")
 }
 
 func (s source) String() string { return "source " + s.code }
@@ -78,20 +105,29 @@ func readSource(dir string) (source, error) {
 	if err != nil {
 		return source{}, err
 	}
-	code, manual := sha256.New(), sha256.New()
+	var code, manual, shared strings.Builder
+	tests := map[string]string{}
 	for _, file := range files {
 		description, err := describeFile(path.Join(dir, file))
 		if err != nil {
 			return source{}, err
 		}
-		hash := code
+		line := fmt.Sprintf("%q %s\n", file, description)
 		if isDocumentation(file) {
-			hash = manual
+			manual.WriteString(line)
+			continue
 		}
-		_, _ = fmt.Fprintf(hash, "%q %s\n", file, description)
+		code.WriteString(line)
+		if owner, owned := testOwner(file); owned {
+			tests[owner] = shortHash(tests[owner] + line)
+		} else {
+			shared.WriteString(line)
+		}
 	}
-	return source{code: fmt.Sprintf("%.6x", code.Sum(nil)), manual: fmt.Sprintf("%.6x", manual.Sum(nil))}, nil
+	return source{code: shortHash(code.String()), manual: shortHash(manual.String()), shared: shortHash(shared.String()), tests: tests}, nil
 }
+
+func shortHash(text string) string { return fmt.Sprintf("%.6x", sha256.Sum256([]byte(text))) }
 
 // describeFile returns what git would store of a file: its kind and its content.
 func describeFile(file string) (string, error) {
