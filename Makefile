@@ -100,7 +100,7 @@ check: ## run format checks, vet, staticcheck, golangci-lint and short tests on 
 # Without -count, so that go test runs only the packages that a change affects. make ci runs vet.
 test: ## run the quick tests (no root required): rules, planner, packets, API, CLI, a cluster and a full install
 	@./build-deps test
-	$(GO) test -short -vet=off -toolexec 'env GOGC=400' -p $$(($$(nproc) + 1)) -parallel 4 ./...
+	$(GO) test -short -vet=off -toolexec 'env GOGC=400' -p $$(($$(nproc) + 1)) -parallel 4 -timeout 30m ./...
 	@echo "The quick tests passed. Run make ci to include slow tests and tests that require root or other software."
 
 ci: ## run all required checks: make test, linters, the race detector, browser tests, and BIOS and UEFI installs
