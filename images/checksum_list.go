@@ -6,10 +6,11 @@ import (
 	"errors"
 	"fmt"
 	"path"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/lpmos/lpmos/agent/plain/lazyregexp"
 )
 
 // MaxSums is the largest checksum list that is read, in bytes.
@@ -26,11 +27,11 @@ type Sum struct{ Name, Digest string }
 var (
 	// gnuLine is what sha256sum writes (GNU coreutils, "cksum output modes"): the
 	// digest, a space, a space or a star, the name. A list of one file may have no name.
-	gnuLine = regexp.MustCompile(`^([0-9A-Fa-f]{64}|[0-9A-Fa-f]{128})(?:[ \t]+\*?(.+))?$`)
+	gnuLine = lazyregexp.New(`^([0-9A-Fa-f]{64}|[0-9A-Fa-f]{128})(?:[ \t]+\*?(.+))?$`)
 	// bsdLine is what the BSDs' programs, sha256sum --tag and openssl dgst write.
-	bsdLine = regexp.MustCompile(`^([A-Za-z0-9/-]+) ?\((.+)\) ?= ?([0-9A-Fa-f]+)$`)
+	bsdLine = lazyregexp.New(`^([A-Za-z0-9/-]+) ?\((.+)\) ?= ?([0-9A-Fa-f]+)$`)
 	// heading begins the part of a list for one algorithm (Flatcar's and Gentoo's).
-	heading = regexp.MustCompile(`^# ([A-Z0-9]+) HASH$`)
+	heading = lazyregexp.New(`^# ([A-Z0-9]+) HASH$`)
 )
 
 // digits is the digest length of each supported algorithm. Length is not enough to tell: BLAKE2b
@@ -98,7 +99,7 @@ func (s Sums) called(so func(name string) bool) Sums {
 	return slices.DeleteFunc(slices.Clone(s), func(sum Sum) bool { return !so(sum.Name) })
 }
 
-var date = regexp.MustCompile(`^[-._][0-9][0-9._-]*$`)
+var date = lazyregexp.New(`^[-._][0-9][0-9._-]*$`)
 
 // newest are the lines of the newest file that a name with "latest" in it can stand for.
 func (s Sums) newest(file string) Sums {
@@ -145,7 +146,7 @@ func (s Sums) some() string {
 }
 
 // fedoraCloud finds release and compose in the two ways that Fedora has named its files.
-var fedoraCloud = regexp.MustCompile(`^Fedora-([A-Za-z]+)-.*?[-.](?:(x86_64|aarch64|ppc64le|s390x)-)?(\d+)-([\d.]+\d)(?:\.(x86_64|aarch64|ppc64le|s390x))?\.`)
+var fedoraCloud = lazyregexp.New(`^Fedora-([A-Za-z]+)-.*?[-.](?:(x86_64|aarch64|ppc64le|s390x)-)?(\d+)-([\d.]+\d)(?:\.(x86_64|aarch64|ppc64le|s390x))?\.`)
 
 // ListsBeside are the names under which publishers put the checksums of a file beside it.
 func ListsBeside(file string) []string {

@@ -3,11 +3,11 @@ package images
 import (
 	"bytes"
 	"errors"
-	"regexp"
 	"strings"
 	"unicode/utf8"
 
 	"github.com/lpmos/lpmos/agent/disk"
+	"github.com/lpmos/lpmos/agent/plain/lazyregexp"
 )
 
 // lookBytes is how much of a file is looked at to tell what it is: btrfs has its magic
@@ -126,10 +126,10 @@ func printable(r rune) rune {
 }
 
 // checksumLine is a line of a list as sha256sum writes it, plainly or in BSD's manner.
-var checksumLine = regexp.MustCompile(`(?mi)^(?:[0-9a-f]{32,128}(?:\s+\*?\S.*)?|(?:MD5|SHA\d+)\s*\(.+\)\s*=\s*[0-9a-f]{32,128})\s*$`)
+var checksumLine = lazyregexp.New(`(?mi)^(?:[0-9a-f]{32,128}(?:\s+\*?\S.*)?|(?:MD5|SHA\d+)\s*\(.+\)\s*=\s*[0-9a-f]{32,128})\s*$`)
 
 // torrent is how a BitTorrent metainfo file begins: a dictionary with one of its keys.
-var torrent = regexp.MustCompile(`^d\d+:(?:announce|comment|created by|creation date|encoding|info|url-list)`)
+var torrent = lazyregexp.New(`^d\d+:(?:announce|comment|created by|creation date|encoding|info|url-list)`)
 
 // textKind describes a text file, completing "it is …". It is empty for other files.
 func textKind(head []byte) string {

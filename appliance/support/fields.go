@@ -3,8 +3,9 @@ package support
 import (
 	"bytes"
 	"encoding/json"
-	"regexp"
 	"strings"
+
+	"github.com/lpmos/lpmos/agent/plain/lazyregexp"
 )
 
 // omitted replaces a value, so that the reader still sees that there was one.
@@ -108,16 +109,16 @@ func (l allowList) filter(v any, anyKey bool) any {
 
 // secretShapes are a second line of defence, for secrets that an allowed message quotes.
 var secretShapes = []struct {
-	pattern *regexp.Regexp
+	pattern *lazyregexp.Regexp
 	with    string
 }{
-	{regexp.MustCompile(`(?s)-----BEGIN .*`), omitted},
-	{regexp.MustCompile(`(://)[^\s/"]*@`), "$1"},                                               // a URL's user and password
-	{regexp.MustCompile(`(://[^\s/?#"]*)[/?#][^\s"]+`), "$1/" + omitted},                       // login links, webhooks, signed downloads
-	{regexp.MustCompile(`((?:kernel.args|option[ .]\d+|boot_file)[^"]*)".*"`), "$1" + omitted}, // errors in the configuration
-	{regexp.MustCompile(`(?i)((?:password|passphrase|secret|token)=)\S+`), "$1" + omitted},
-	{regexp.MustCompile(`\b[0-9A-Z]{5}(-[0-9A-Z]{5}){3}\b`), omitted}, // setup and login codes
-	{regexp.MustCompile(`[\w-]{43,}|[[:alnum:]]{32,}`), omitted},      // sessions and tokens; ids and UUIDs are shorter
+	{lazyregexp.New(`(?s)-----BEGIN .*`), omitted},
+	{lazyregexp.New(`(://)[^\s/"]*@`), "$1"},                                               // a URL's user and password
+	{lazyregexp.New(`(://[^\s/?#"]*)[/?#][^\s"]+`), "$1/" + omitted},                       // login links, webhooks, signed downloads
+	{lazyregexp.New(`((?:kernel.args|option[ .]\d+|boot_file)[^"]*)".*"`), "$1" + omitted}, // errors in the configuration
+	{lazyregexp.New(`(?i)((?:password|passphrase|secret|token)=)\S+`), "$1" + omitted},
+	{lazyregexp.New(`\b[0-9A-Z]{5}(-[0-9A-Z]{5}){3}\b`), omitted}, // setup and login codes
+	{lazyregexp.New(`[\w-]{43,}|[[:alnum:]]{32,}`), omitted},      // sessions and tokens; ids and UUIDs are shorter
 }
 
 func scrub(text string) string {

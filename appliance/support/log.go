@@ -4,9 +4,10 @@ import (
 	"encoding/json"
 	"io"
 	"os"
-	"regexp"
 	"strconv"
 	"strings"
+
+	"github.com/lpmos/lpmos/agent/plain/lazyregexp"
 )
 
 // How much of the end of the log is kept.
@@ -17,10 +18,10 @@ const (
 
 var (
 	// sender is what journalctl and syslog put before a line: time, host and program.
-	sender    = regexp.MustCompile(`^[\w:.+ -]{1,120} (lpmos|\(lpmos\)|systemd)\[\d+\]: `)
-	attribute = regexp.MustCompile(`^([\w.-]+|"[\w. -]+")=("(?:[^"\\]|\\.)*"|[^\s"]*)(?: |$)`)
+	sender    = lazyregexp.New(`^[\w:.+ -]{1,120} (lpmos|\(lpmos\)|systemd)\[\d+\]: `)
+	attribute = lazyregexp.New(`^([\w.-]+|"[\w. -]+")=("(?:[^"\\]|\\.)*"|[^\s"]*)(?: |$)`)
 	// lastWords are the lines of a node that fails or crashes. Calls are not: they show their arguments.
-	lastWords = regexp.MustCompile(`^((error|hint|panic|fatal error): |goroutine \d+ |\s+\S+\.go:\d+( \+0x\w+)?$)`)
+	lastWords = lazyregexp.New(`^((error|hint|panic|fatal error): |goroutine \d+ |\s+\S+\.go:\d+( \+0x\w+)?$)`)
 )
 
 // ReadLog reads the end of a log file, or of a pipe.

@@ -5,9 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/lpmos/lpmos/agent/plain/lazyregexp"
 )
 
 // blscfg adds the boot loader entries to the menu, as Red Hat's GRUB does (rhboot/grub2, commands/blscfg.c).
@@ -88,7 +89,7 @@ func (r *run) entryScript(e entryFile) (string, error) {
 	return script, r.spend(len(script))
 }
 
-var wholeVariable = regexp.MustCompile(`^\$\w+$`)
+var wholeVariable = lazyregexp.New(`^\$\w+$`)
 
 // withVariables puts in the values of variables. It is not plain if one is only a part of a word.
 func (r *run) withVariables(text string) (result string, plain bool) {

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/lpmos/lpmos/agent/plain/lazyregexp"
 )
 
 // test is GRUB's command of that name. Unlike a shell's it never fails: it reads from left to right, takes
@@ -100,9 +102,9 @@ func (r *run) testFile(op, name string) (bool, error) {
 }
 
 var (
-	setOption = regexp.MustCompile(`^--set=(?:(\d):)?(\w+)$`)
+	setOption = lazyregexp.New(`^--set=(?:(\d):)?(\w+)$`)
 	// plainPattern is short, and has nothing that Go and the GNU library take in different ways.
-	plainPattern = regexp.MustCompile(`^(?:[^\\|{]|\\[().]){1,128}$`)
+	plainPattern = lazyregexp.New(`^(?:[^\\|{]|\\[().]){1,128}$`)
 )
 
 // match is the command regexp, which stores what the groups of a pattern have matched.

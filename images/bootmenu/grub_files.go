@@ -5,10 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/lpmos/lpmos/agent/plain/lazyregexp"
 )
 
 // splitDevice takes "(hd0,gpt2)/boot" apart. The device may be missing.
@@ -101,7 +102,7 @@ func (r *run) mountSubvolume(args []string) error {
 }
 
 // blockList is a name for sectors, by which SUSE keeps variables outside of btrfs.
-var blockList = regexp.MustCompile(`^(\d{1,9})\+([1-8])$`)
+var blockList = lazyregexp.New(`^(\d{1,9})\+([1-8])$`)
 
 // read returns the text of a file. If there is none, the command has failed and the script goes on.
 func (r *run) read(name string) (text string, err error) {

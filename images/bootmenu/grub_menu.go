@@ -4,10 +4,11 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/lpmos/lpmos/agent/plain/lazyregexp"
 )
 
 type menuEntry struct {
@@ -125,7 +126,7 @@ func splitChoice(way string) (choice, below string) {
 	return strings.ReplaceAll(choice, doubled, ">"), strings.ReplaceAll(below, doubled, ">>")
 }
 
-var leadingNumber = regexp.MustCompile(`^\s*(0x[0-9a-fA-F]+|0[0-7]*|[0-9]+)`)
+var leadingNumber = lazyregexp.New(`^\s*(0x[0-9a-fA-F]+|0[0-7]*|[0-9]+)`)
 
 // entryNumber finds an entry by its number, id or title. Failing that, GRUB takes the first.
 func (r *run) entryNumber(choice string) int {

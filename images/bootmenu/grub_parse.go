@@ -2,9 +2,10 @@ package bootmenu
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/lpmos/lpmos/agent/plain/lazyregexp"
 )
 
 // The syntax is that of GRUB's manual, "Writing full configuration files directly".
@@ -250,7 +251,7 @@ func (p *parser) doubleQuoted() word {
 
 const variableName = `([A-Za-z_]\w*|\d+|[?#*@])`
 
-var variableUse = regexp.MustCompile(`^\$(?:` + variableName + `|\{` + variableName + `\})`)
+var variableUse = lazyregexp.New(`^\$(?:` + variableName + `|\{` + variableName + `\})`)
 
 func (p *parser) variable(quoted bool) piece {
 	const longest = 256

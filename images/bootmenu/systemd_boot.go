@@ -6,11 +6,11 @@ import (
 	"fmt"
 	"io/fs"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/lpmos/lpmos/agent/disk"
+	"github.com/lpmos/lpmos/agent/plain/lazyregexp"
 )
 
 // systemdBoot returns the default entry of systemd-boot (loader.conf(5), and the Boot Loader Specification).
@@ -55,7 +55,7 @@ func firstMatch(entries []entryFile, pattern, suffix string) int {
 }
 
 // bootCounter matches the suffix of an entry that systemd-boot renames on each boot attempt.
-var bootCounter = regexp.MustCompile(`\+\d+(-\d+)?$`)
+var bootCounter = lazyregexp.New(`\+\d+(-\d+)?$`)
 
 // systemdEntries returns the entries of a partition that the menu shows.
 func systemdEntries(v *Volume, arch string) (shown []entryFile, err error) {

@@ -2,22 +2,23 @@ package bootmenu
 
 import (
 	"cmp"
-	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/lpmos/lpmos/agent/plain/lazyregexp"
 )
 
 // versionOrder compares versions part by part. A part is a number, a run of letters or a sign.
 type versionOrder struct {
-	parts *regexp.Regexp
+	parts *lazyregexp.Regexp
 	// below has what is older than letters, the oldest first. The empty one is the end of the version.
 	// Letters are older than numbers.
 	below []string
 }
 
 var (
-	specOrder = versionOrder{regexp.MustCompile(`[0-9]+|[A-Za-z]+|[-~^.]`), []string{"~", "", "-", "^", "."}}
-	rpmOrder  = versionOrder{regexp.MustCompile(`[0-9]+|[A-Za-z]+|[~+]`), []string{"~", "", "+"}}
+	specOrder = versionOrder{lazyregexp.New(`[0-9]+|[A-Za-z]+|[-~^.]`), []string{"~", "", "-", "^", "."}}
+	rpmOrder  = versionOrder{lazyregexp.New(`[0-9]+|[A-Za-z]+|[~+]`), []string{"~", "", "+"}}
 )
 
 func (o versionOrder) compare(a, b string) int {

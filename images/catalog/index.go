@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/lpmos/lpmos/agent/plain/lazyregexp"
 	"github.com/lpmos/lpmos/images"
 )
 
@@ -19,8 +20,8 @@ const maxIndex = 64 << 20
 
 var (
 	// buildName keeps an index from steering the URLs that a build becomes part of.
-	buildName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._+-]{0,63}$`)
-	number    = regexp.MustCompile(`[0-9]+`)
+	buildName = lazyregexp.New(`^[A-Za-z0-9][A-Za-z0-9._+-]{0,63}$`)
+	number    = lazyregexp.New(`[0-9]+`)
 )
 
 // Finder looks for newest builds. It keeps the last index, which the next entry often shares, so use

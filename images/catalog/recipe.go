@@ -11,6 +11,7 @@ import (
 	"go.yaml.in/yaml/v4"
 
 	"github.com/lpmos/lpmos/agent/plain"
+	"github.com/lpmos/lpmos/agent/plain/lazyregexp"
 )
 
 var (
@@ -18,8 +19,8 @@ var (
 		"index", "build", "image", "sums", "signature", "keys", "fingerprints", "redirects", "metal", "metal_amd64"}
 	architectures = []string{"amd64", "arm64"}
 
-	placeholder     = regexp.MustCompile(`\{[a-z_]+\}`)
-	fullFingerprint = regexp.MustCompile(`^([0-9A-F]{40}|[0-9A-F]{64})$`)
+	placeholder     = lazyregexp.New(`\{[a-z_]+\}`)
+	fullFingerprint = lazyregexp.New(`^([0-9A-F]{40}|[0-9A-F]{64})$`)
 )
 
 // Parse reads a catalogue, and makes an entry of each recipe for each of its releases and architectures.
@@ -149,7 +150,7 @@ func (r *reader) fingerprints(f fields) (all []string) {
 }
 
 // packageName allows a version after the name, but nothing that a package manager takes for an option or a removal.
-var packageName = regexp.MustCompile(`^[A-Za-z0-9]([\w.+:~=-]{0,126}[\w+])?$`)
+var packageName = lazyregexp.New(`^[A-Za-z0-9]([\w.+:~=-]{0,126}[\w+])?$`)
 
 // CheckPackage refuses what cannot be the name of a package.
 func CheckPackage(name string) error {

@@ -2,10 +2,11 @@ package examine
 
 import (
 	"path"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/lpmos/lpmos/agent/plain/lazyregexp"
 )
 
 // Mount is a line of fstab.
@@ -44,7 +45,7 @@ func (m Mount) Optional() bool {
 }
 
 // firstDisk matches the kernel's names for a partition of the first disk.
-var firstDisk = regexp.MustCompile(`^/dev/(?:[shv]da|xvda|nvme0n1p|mmcblk0p)(\d+)$`)
+var firstDisk = lazyregexp.New(`^/dev/(?:[shv]da|xvda|nvme0n1p|mmcblk0p)(\d+)$`)
 
 // Names reports whether the line is about the partition.
 func (m Mount) Names(p *Volume) bool {

@@ -3,11 +3,11 @@ package examine
 import (
 	"encoding/json"
 	"io"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/lpmos/lpmos/agent/disk"
+	"github.com/lpmos/lpmos/agent/plain/lazyregexp"
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
@@ -33,8 +33,8 @@ func History(image io.ReaderAt, size int64) []wire.PrepareRun {
 }
 
 var (
-	sha256Hex   = regexp.MustCompile(`^[0-9a-f]{64}$`)
-	unprintable = regexp.MustCompile(`[^ -~]`)
+	sha256Hex   = lazyregexp.New(`^[0-9a-f]{64}$`)
+	unprintable = lazyregexp.New(`[^ -~]`)
 )
 
 func parseHistory(text string) (runs []wire.PrepareRun) {

@@ -3,15 +3,16 @@ package examine
 import (
 	"errors"
 	"fmt"
-	"regexp"
 	"strings"
+
+	"github.com/lpmos/lpmos/agent/plain/lazyregexp"
 )
 
 // reservedTrees are needed before fstab is read, or are mounted by other means.
 var reservedTrees = []string{"/bin", "/boot", "/dev", "/efi", "/etc", "/lib", "/lib32", "/lib64", "/proc", "/run",
 	"/sbin", "/sys", "/usr"}
 
-var plainPath = regexp.MustCompile(`^/[\w./-]{0,99}$`)
+var plainPath = lazyregexp.New(`^/[\w./-]{0,99}$`)
 
 // CheckMountPoint says why a clean path cannot be a further partition of a prepared image.
 func CheckMountPoint(dir string) error {

@@ -6,9 +6,9 @@ import (
 	"math"
 	"net/netip"
 	"os"
-	"regexp"
 	"time"
 
+	"github.com/lpmos/lpmos/agent/plain/lazyregexp"
 	"github.com/lpmos/lpmos/agent/plain/service"
 )
 
@@ -43,7 +43,7 @@ func newHold(until time.Time, aside string) hold {
 	return hold{until: until, aside: aside, holders: salvage(b)}
 }
 
-var recordPattern = regexp.MustCompile(`\{"mac":"([0-9a-f:]{17})"[^{}]{1,200}\}#[0-9a-f]{8}`)
+var recordPattern = lazyregexp.New(`\{"mac":"([0-9a-f:]{17})"[^{}]{1,200}\}#[0-9a-f]{8}`)
 
 // salvage finds the records with a valid checksum anywhere in a file, which includes earlier versions in free pages.
 // It returns who had each address at the last write.

@@ -6,11 +6,11 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"regexp"
 	"slices"
 	"strings"
 	"syscall"
 
+	"github.com/lpmos/lpmos/agent/plain/lazyregexp"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/api/types"
 )
@@ -57,7 +57,7 @@ func (s *Server) importFromCatalog(ctx context.Context, in *slowRequest[types.Ca
 }
 
 // buildName is strict because the name of a build becomes part of an upstream URL.
-var buildName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._+~-]{0,63}$`)
+var buildName = lazyregexp.New(`^[A-Za-z0-9][A-Za-z0-9._+~-]{0,63}$`)
 
 // catalogOrder checks an order, and fills in what its entry says.
 func (s *Server) catalogOrder(o types.CatalogOrder) (entry types.CatalogEntry, order types.ImageOrder, err error) {

@@ -3,10 +3,10 @@ package api
 import (
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 
+	"github.com/lpmos/lpmos/agent/plain/lazyregexp"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/api/osname"
 )
@@ -42,7 +42,7 @@ func (s *Server) chooseImage(sp *fleet.Spec, m *fleet.Machine) error {
 
 // askedSystem parses a short name such as "opensuse-leap-15.6", "rocky9" or "jammy". Anything longer
 // is the name of an image that does not exist.
-var askedSystem = regexp.MustCompile(`^[a-z]+(-(linux|leap|stream|coreos))?(-?(\d+(\.\d+)*((u|-?sp)\d+)?|` + strings.Join(slices.Sorted(maps.Keys(osname.Releases)), "|") + `))?$`)
+var askedSystem = lazyregexp.New(`^[a-z]+(-(linux|leap|stream|coreos))?(-?(\d+(\.\d+)*((u|-?sp)\d+)?|` + strings.Join(slices.Sorted(maps.Keys(osname.Releases)), "|") + `))?$`)
 
 // fitting returns the images of a system, and of a version if one is given: 9 matches 9.8.
 func fitting(all []*fleet.Image, osType, osVersion string) (fit []*fleet.Image) {

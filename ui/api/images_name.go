@@ -3,11 +3,11 @@ package api
 import (
 	"net/url"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/lpmos/lpmos/agent/plain"
+	"github.com/lpmos/lpmos/agent/plain/lazyregexp"
 )
 
 var (
@@ -16,7 +16,7 @@ var (
 	// otherEndings are those of disk formats, archives and other ways to pack a file.
 	otherEndings = []string{".qcow2", ".qcow", ".vmdk", ".vhd", ".vhdx", ".vdi", ".bz2", ".zstd", ".tar", ".tgz", ".txz", ".tbz", ".tbz2", ".tzst", ".zip", ".lz4", ".ova"}
 
-	notInNames = regexp.MustCompile(`[^a-z0-9._-]+`)
+	notInNames = lazyregexp.New(`[^a-z0-9._-]+`)
 )
 
 // ImageName makes a name for an image out of the path or the address of its file:

@@ -1,10 +1,10 @@
 package api
 
 import (
-	"regexp"
 	"slices"
 	"strings"
 
+	"github.com/lpmos/lpmos/agent/plain/lazyregexp"
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/consensus/fleet/planner"
@@ -13,13 +13,13 @@ import (
 
 var (
 	// What the kernel calls a disk or a partition, alone or as the first of several. A serial may begin alike.
-	kernelDisk = regexp.MustCompile(`^(dev/)?((sd|vd|hd|xvd)[a-z]{1,2}\d{0,2}|(?i:(sd|vd|xvd)[a-z]|nvme\d{1,2}(n\d{1,2}(p\d{1,2})?)?)|` +
+	kernelDisk = lazyregexp.New(`^(dev/)?((sd|vd|hd|xvd)[a-z]{1,2}\d{0,2}|(?i:(sd|vd|xvd)[a-z]|nvme\d{1,2}(n\d{1,2}(p\d{1,2})?)?)|` +
 		`mmcblk\d(p\d)?|md\d{1,3}|dm-\d{1,2}|cciss/c\dd\d)($|[\s,;+/])`)
 	// 480GB, 2x960G, 1,92 TB, SSD-480GB
-	diskSize = regexp.MustCompile(`(?i)(^|[\s,(/+*×]|\dx)\d{1,4}([.,]\d+)? ?[gt]o?($|[\s,)/+*×])|` +
+	diskSize = lazyregexp.New(`(?i)(^|[\s,(/+*×]|\dx)\d{1,4}([.,]\d+)? ?[gt]o?($|[\s,)/+*×])|` +
 		`(^|[^a-z\d]|\dx|ssd|hdd|nvme)\d{1,5}([.,]\d+)? ?[gt]i?b($|[^a-z\d]|x\d|ssd|hdd|nvme|sata|sas)`)
 	// Words of delivery lists, which no serial has on their own.
-	diskWord = regexp.MustCompile(`(?i)(^|[\s,(/]|^\dx)(ssds?|hdds?|nvme|sata|sas|raid-?\d{0,2}|boss(-[ns]\d)?|perc|[mu]\.2|` +
+	diskWord = lazyregexp.New(`(?i)(^|[\s,(/]|^\dx)(ssds?|hdds?|nvme|sata|sas|raid-?\d{0,2}|boss(-[ns]\d)?|perc|[mu]\.2|` +
 		`samsung|intel|micron|kioxia|seagate|toshiba|kingston|crucial|dell|hpe)($|[\s,)/])|^(auto|default|first|local|yes|no|disk \d+)$`)
 )
 

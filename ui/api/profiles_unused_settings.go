@@ -2,13 +2,13 @@ package api
 
 import (
 	"fmt"
-	"regexp"
 	"strings"
 
+	"github.com/lpmos/lpmos/agent/plain/lazyregexp"
 	"github.com/lpmos/lpmos/consensus/fleet"
 )
 
-var sshKeyInText = regexp.MustCompile(`(ssh|ecdsa)-\S+ AAAA`)
+var sshKeyInText = lazyregexp.New(`(ssh|ecdsa)-\S+ AAAA`)
 
 // unusedSettings warns of settings that an image would get, but that an installer's answer files leave out.
 func unusedSettings(st *fleet.State, m *fleet.Machine, p *fleet.Profile) (warnings []string) {

@@ -2,9 +2,9 @@ package api
 
 import (
 	"fmt"
-	"regexp"
 	"strconv"
 
+	"github.com/lpmos/lpmos/agent/plain/lazyregexp"
 	"github.com/lpmos/lpmos/ui/api/types"
 	"github.com/lpmos/lpmos/ui/site"
 )
@@ -42,7 +42,7 @@ func withholdWarnings(from *site.Reference, warnings []firstBootWarning) []strin
 	return texts
 }
 
-var lineInMessage = regexp.MustCompile(`^[^"{]*?\bline (\d+)`)
+var lineInMessage = lazyregexp.New(`^[^"{]*?\bline (\d+)`)
 
 // findTemplateLines gives the mistakes of a profile their lines, which a fleet.Error has only in its message.
 func findTemplateLines(mistakes []types.FieldError) {

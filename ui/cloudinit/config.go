@@ -1,11 +1,11 @@
 package cloudinit
 
 import (
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
+	"github.com/lpmos/lpmos/agent/plain/lazyregexp"
 	"github.com/lpmos/lpmos/ui/cloudinit/internal/jinja"
 	"github.com/lpmos/lpmos/ui/cloudinit/internal/pyyaml"
 )
@@ -94,7 +94,7 @@ func (m *merged) replaceKey(p part, e pyyaml.Entry) {
 	}
 }
 
-var topLevelKey = regexp.MustCompile(`^(\w+):\s`)
+var topLevelKey = lazyregexp.New(`^(\w+):\s`)
 
 // checkRepeatedKeys finds sections that were lost when two files were pasted together.
 func (m *merged) checkRepeatedKeys(p part, text string, root *pyyaml.Node) {
@@ -188,7 +188,7 @@ func isAltered(n *pyyaml.Node) bool {
 	return n.Kind != pyyaml.IsText || n.Read != n.Text
 }
 
-var decimalMode = regexp.MustCompile(`^[1-7][0-7]{2,3}$`)
+var decimalMode = lazyregexp.New(`^[1-7][0-7]{2,3}$`)
 
 // usualModes appear in decimal in generated files.
 var usualModes = []int{0o400, 0o444, 0o500, 0o550, 0o555, 0o640, 0o644, 0o660, 0o664, 0o770, 0o777, 0o1777}

@@ -1,9 +1,9 @@
 package cloudinit
 
 import (
-	"regexp"
 	"slices"
 
+	"github.com/lpmos/lpmos/agent/plain/lazyregexp"
 	"github.com/lpmos/lpmos/ui/cloudinit/internal/pyyaml"
 )
 
@@ -27,7 +27,7 @@ func holdsNothing(n *pyyaml.Node) bool {
 	return len(pyyaml.Entries(n)) == 0 && len(pyyaml.Items(n)) == 0 && slices.Contains([]pyyaml.Kind{pyyaml.IsNothing, pyyaml.IsMapping, pyyaml.IsList}, pyyaml.KindOf(n))
 }
 
-var diskKeyAsWord = regexp.MustCompile(`(?m)^[^#\n]*?\b(disk_setup|fs_setup)\b`)
+var diskKeyAsWord = lazyregexp.New(`(?m)^[^#\n]*?\b(disk_setup|fs_setup)\b`)
 
 // searchDiskKeys is for a part whose keys cannot be read here: a JSON patch, or a template that is no YAML until it
 // is rendered.

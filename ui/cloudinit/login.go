@@ -2,12 +2,12 @@ package cloudinit
 
 import (
 	"errors"
-	"regexp"
 	"slices"
 	"strings"
 
 	"golang.org/x/crypto/ssh"
 
+	"github.com/lpmos/lpmos/agent/plain/lazyregexp"
 	"github.com/lpmos/lpmos/ui/cloudinit/internal/pyyaml"
 )
 
@@ -29,7 +29,7 @@ func CheckKey(line string) error {
 }
 
 // keyOption matches the form of every option of authorized_keys: a word, perhaps with a quoted value.
-var keyOption = regexp.MustCompile(`^[A-Za-z][A-Za-z0-9-]*(=".*")?$`)
+var keyOption = lazyregexp.New(`^[A-Za-z][A-Za-z0-9-]*(=".*")?$`)
 
 func isStrayWord(option string) bool { return !keyOption.MatchString(option) }
 
@@ -47,9 +47,9 @@ func WithoutDash(line string) string {
 
 var (
 	// idle matches comments, and keys whose value is empty.
-	idle = regexp.MustCompile(`(?m)(^|\s)#.*|\w+: *(\[ *\]|""|''|null\b)`)
+	idle = lazyregexp.New(`(?m)(^|\s)#.*|\w+: *(\[ *\]|""|''|null\b)`)
 	// credential matches how cloud-configs, scripts and Ignition set a key or a password.
-	credential = regexp.MustCompile(`\b(ssh[-_]authorized[-_]keys|authorized_keys|ssh[-_]import[-_]id|TrustedUserCAKeys|` +
+	credential = lazyregexp.New(`\b(ssh[-_]authorized[-_]keys|authorized_keys|ssh[-_]import[-_]id|TrustedUserCAKeys|` +
 		`password|(ch|hashed[-_]|plain[-_]text[-_])passwd|sshAuthorizedKeys|passwordHash)\b|[\s{]passwd\b`)
 )
 

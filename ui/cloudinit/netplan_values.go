@@ -4,10 +4,11 @@ import (
 	"fmt"
 	"math"
 	"net/netip"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/lpmos/lpmos/agent/plain/lazyregexp"
 )
 
 // The shapes of plain values.
@@ -49,10 +50,10 @@ var (
 	isHostName     = matches(`(?i)^([a-z\d]([a-z\d-]*[a-z\d])?\.)*[a-z\d]([a-z\d-]*[a-z\d])?$`)
 	isShortIPv4    = matches(`^(0x[[:xdigit:]]+|\d+)(\.(0x[[:xdigit:]]+|\d+)){0,3}$`)
 	isWireGuardKey = matches(`^[A-Za-z\d+/]{43}=$`)
-	leadingDigits  = regexp.MustCompile(`^\s*\+?(\d*)`)
+	leadingDigits  = lazyregexp.New(`^\s*\+?(\d*)`)
 )
 
-func matches(pattern string) func(string) bool { return regexp.MustCompile(pattern).MatchString }
+func matches(pattern string) func(string) bool { return lazyregexp.New(pattern).MatchString }
 
 func among(words string) func(string) bool {
 	all := strings.Fields(words)

@@ -2,10 +2,10 @@ package cloudinit
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
+	"github.com/lpmos/lpmos/agent/plain/lazyregexp"
 	"github.com/lpmos/lpmos/ui/cloudinit/internal/pyyaml"
 )
 
@@ -67,7 +67,7 @@ func (o Overrides) KeepsHostKeys(words []string) bool {
 }
 
 // ownName matches a template's ways to ask for the name that LPMOS gives.
-var ownName = regexp.MustCompile(`^\{\{\s*[\w.]*(lpmos\.name|local_hostname|meta_data\.hostname)\s*\}\}$`)
+var ownName = lazyregexp.New(`^\{\{\s*[\w.]*(lpmos\.name|local_hostname|meta_data\.hostname)\s*\}\}$`)
 
 // namesOther reports whether a host name or FQDN gives the machine another name than the planned one.
 func namesOther(name, planned string) bool {

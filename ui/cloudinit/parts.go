@@ -4,11 +4,11 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
+	"github.com/lpmos/lpmos/agent/plain/lazyregexp"
 	"github.com/lpmos/lpmos/ui/cloudinit/internal/jinja"
 	"github.com/lpmos/lpmos/ui/cloudinit/internal/pyyaml"
 )
@@ -84,8 +84,8 @@ var headerTypes = map[string]string{
 }
 
 var (
-	jinjaExpression = regexp.MustCompile(`(?s)\{\{.*?\}\}`)
-	placeholder     = regexp.MustCompile(`JINJA(\d+)EXPRESSION`)
+	jinjaExpression = lazyregexp.New(`(?s)\{\{.*?\}\}`)
+	placeholder     = lazyregexp.New(`JINJA(\d+)EXPRESSION`)
 )
 
 func merge(userData string, missing ...string) *merged {

@@ -3,10 +3,10 @@ package cloudinit
 import (
 	"cmp"
 	"errors"
-	"regexp"
 	"slices"
 	"strings"
 
+	"github.com/lpmos/lpmos/agent/plain/lazyregexp"
 	"github.com/lpmos/lpmos/ui/cloudinit/internal/jinja"
 	"github.com/lpmos/lpmos/ui/cloudinit/internal/pyyaml"
 )
@@ -14,12 +14,12 @@ import (
 const templateHeader = "## template: jinja"
 
 var (
-	templateLine = regexp.MustCompile(`(?im)^##[ \t]*template:[ \t]*jinja[ \t\r]*$`)
+	templateLine = lazyregexp.New(`(?im)^##[ \t]*template:[ \t]*jinja[ \t\r]*$`)
 	// computedLine is a line of only expressions, which may stand for any amount of YAML.
-	computedLine = regexp.MustCompile(`(?m)^( *JINJA\d+EXPRESSION)+ *$`)
+	computedLine = lazyregexp.New(`(?m)^( *JINJA\d+EXPRESSION)+ *$`)
 	// instanceVariable is a variable that only cloud-init could have been meant to fill in.
-	instanceVariable = regexp.MustCompile(`\{\{-?\s*(ds\.meta_data|v1)\.\w[\w.]*`)
-	lpmosVariable    = regexp.MustCompile(`\{\{\s*(ds\.meta_data\.)?lpmos\.[\w.]+`)
+	instanceVariable = lazyregexp.New(`\{\{-?\s*(ds\.meta_data|v1)\.\w[\w.]*`)
+	lpmosVariable    = lazyregexp.New(`\{\{\s*(ds\.meta_data\.)?lpmos\.[\w.]+`)
 )
 
 // addTemplate reads a Jinja template, whose exact output is only known on the machine.
@@ -159,7 +159,7 @@ func (m *merged) reportSampleFault(p part, fault *Error, at jinja.Origin, inEver
 	return true
 }
 
-var wholeTag = regexp.MustCompile(`(?s)\{\{.*?\}\}|\{%.*?%\}|\{#.*?#\}`)
+var wholeTag = lazyregexp.New(`(?s)\{\{.*?\}\}|\{%.*?%\}|\{#.*?#\}`)
 
 // faultBeforeTags returns a YAML error above the first line with a tag. Only those are refused.
 func faultBeforeTags(text string) error {

@@ -8,10 +8,10 @@ import (
 	"encoding/base64"
 	"encoding/json"
 	"errors"
-	"regexp"
 	"slices"
 	"strings"
 
+	"github.com/lpmos/lpmos/agent/plain/lazyregexp"
 	"github.com/lpmos/lpmos/ui/cloudinit/internal/pyyaml"
 )
 
@@ -47,7 +47,7 @@ func CheckUserData(text string) (warnings []Warning, err error) {
 }
 
 // isWindowsScript recognises the scripts of cloudbase-init.
-var isWindowsScript = regexp.MustCompile(`(?i)^\s*(#ps1|rem cmd|<powershell>|<script>)`).MatchString
+var isWindowsScript = lazyregexp.New(`(?i)^\s*(#ps1|rem cmd|<powershell>|<script>)`).MatchString
 
 var errFence = &Error{Line: 1, Column: 1, Text: "this line is a Markdown code fence: remove it and the closing fence on the last line"}
 

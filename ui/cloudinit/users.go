@@ -2,14 +2,14 @@ package cloudinit
 
 import (
 	"cmp"
-	"regexp"
 	"slices"
 	"strings"
 
+	"github.com/lpmos/lpmos/agent/plain/lazyregexp"
 	"github.com/lpmos/lpmos/ui/cloudinit/internal/pyyaml"
 )
 
-var publicKey = regexp.MustCompile(`(?:ssh|ecdsa|sk)-[\w@.-]+ +AAAA[\w+/=]+(?: +[^\s"',\]}>|;]+)?`)
+var publicKey = lazyregexp.New(`(?:ssh|ecdsa|sk)-[\w@.-]+ +AAAA[\w+/=]+(?: +[^\s"',\]}>|;]+)?`)
 
 // KeysIn returns the public keys that stand anywhere in user data.
 func KeysIn(userData string) []string { return publicKey.FindAllString(userData, 100) }

@@ -8,11 +8,11 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 	"unicode/utf8"
 
+	"github.com/lpmos/lpmos/agent/plain/lazyregexp"
 	"github.com/lpmos/lpmos/consensus/fleet/wwn"
 )
 
@@ -53,15 +53,15 @@ type value struct {
 }
 
 var (
-	quoted   = regexp.MustCompile(`"[^"]*"|'[^']*'`)
-	words    = regexp.MustCompile(`(?:"[^"]*"|'[^']*'|[^\s\p{Z}])+`)
-	pieces   = regexp.MustCompile(`"[^"]*"|'[^']*'|[,*]|[^"',*]+`)
-	keyed    = regexp.MustCompile(`^([^"'=:,*]+)([=:])`)
-	macStart = regexp.MustCompile(`^[0-9a-f]{0,4}:[0-9a-f:.,*-]*$`) // a MAC, not a field
-	operator = regexp.MustCompile(`^(and|or|not|[-&|:!]*)$|^(!|--)|^[^"']*!=`)
+	quoted   = lazyregexp.New(`"[^"]*"|'[^']*'`)
+	words    = lazyregexp.New(`(?:"[^"]*"|'[^']*'|[^\s\p{Z}])+`)
+	pieces   = lazyregexp.New(`"[^"]*"|'[^']*'|[,*]|[^"',*]+`)
+	keyed    = lazyregexp.New(`^([^"'=:,*]+)([=:])`)
+	macStart = lazyregexp.New(`^[0-9a-f]{0,4}:[0-9a-f:.,*-]*$`) // a MAC, not a field
+	operator = lazyregexp.New(`^(and|or|not|[-&|:!]*)$|^(!|--)|^[^"']*!=`)
 
 	// What is left of memory > 128G or ram>128G, which are read as plain text.
-	comparison = regexp.MustCompile(`^[<>]=?$|^[a-z]*[<>]=?\d`)
+	comparison = lazyregexp.New(`^[<>]=?$|^[a-z]*[<>]=?\d`)
 )
 
 // Parse reads a query for a fleet, of which isLabel says whether any machine has a label with some name,

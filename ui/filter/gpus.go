@@ -1,9 +1,10 @@
 package filter
 
 import (
-	"regexp"
 	"strconv"
 	"strings"
+
+	"github.com/lpmos/lpmos/agent/plain/lazyregexp"
 )
 
 // GPUs counts the GPUs or accelerators of one type.
@@ -17,7 +18,7 @@ type GPUs struct {
 func (g GPUs) Name() string { return strings.TrimSpace(g.Maker + " " + g.ID) }
 
 // gpuType is what may follow the x of gpus=8xnvidia. A misspelled maker would count 0 in every machine.
-var gpuType = regexp.MustCompile(`^(nvidia|amd|intel|[0-9a-f]{4}:[0-9a-f]{4})?$`)
+var gpuType = lazyregexp.New(`^(nvidia|amd|intel|[0-9a-f]{4}:[0-9a-f]{4})?$`)
 
 // testGPUs compares the number of those with a maker or an id, or of all. It is nil for any other type.
 func testGPUs(sign string, want int, ofType string) func(*Hardware) bool {

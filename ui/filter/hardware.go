@@ -3,10 +3,11 @@ package filter
 import (
 	"fmt"
 	"math"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/lpmos/lpmos/agent/plain/lazyregexp"
 )
 
 // Hardware is what a filter sees of a machine that has reported. The page's list gets it as it is.
@@ -83,9 +84,9 @@ func slowestLink(h *Hardware) (slowest uint64) {
 }
 
 var (
-	compared   = regexp.MustCompile(`^([a-z]+)(>=|<=|>|<|=|:)(.*)$`)
-	amountText = regexp.MustCompile(`^(\d{1,9}(?:\.\d{1,9})?) ?(?:([mgt])(i?b?|be|bps|bit|bit/s|b/s))?$`)
-	countText  = regexp.MustCompile(`^(\d{1,9})(?:[x×](.+))?$`)
+	compared   = lazyregexp.New(`^([a-z]+)(>=|<=|>|<|=|:)(.*)$`)
+	amountText = lazyregexp.New(`^(\d{1,9}(?:\.\d{1,9})?) ?(?:([mgt])(i?b?|be|bps|bit|bit/s|b/s))?$`)
+	countText  = lazyregexp.New(`^(\d{1,9})(?:[x×](.+))?$`)
 )
 
 // read returns a size such as 256G.

@@ -1,9 +1,10 @@
 package filter
 
 import (
-	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/lpmos/lpmos/agent/plain/lazyregexp"
 )
 
 // pattern is lower-case text, split at its stars.
@@ -63,11 +64,11 @@ func (p pattern) match(s string) bool {
 }
 
 var (
-	splitCode = regexp.MustCompile(`^\w{3}[- ]\w{3}$`)
-	hexPair   = regexp.MustCompile(`[0-9a-f]{1,2}`)
-	sixBytes  = regexp.MustCompile(`^([0-9a-f]{1,2}[-:. ]){5}[0-9a-f]{1,2}$`)
+	splitCode = lazyregexp.New(`^\w{3}[- ]\w{3}$`)
+	hexPair   = lazyregexp.New(`[0-9a-f]{1,2}`)
+	sixBytes  = lazyregexp.New(`^([0-9a-f]{1,2}[-:. ]){5}[0-9a-f]{1,2}$`)
 	// A name such as db-01 and an IPv4 address are not parts of a MAC.
-	someBytes = regexp.MustCompile(`^(([0-9a-f]{2}[- ]){2,}|([0-9a-f]{4}[-.:])+|[0-9a-f]{6}[-:])?[0-9a-f]*$`)
+	someBytes = lazyregexp.New(`^(([0-9a-f]{2}[- ]){2,}|([0-9a-f]{4}[-.:])+|[0-9a-f]{6}[-:])?[0-9a-f]*$`)
 )
 
 // withColons rewrites a MAC, or a part of one, from any usual notation.

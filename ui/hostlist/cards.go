@@ -1,19 +1,20 @@
 package hostlist
 
 import (
-	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/lpmos/lpmos/agent/plain/lazyregexp"
 )
 
 // A machine gets the MACs of all its NICs but only one address, which belongs to the first MAC. A BMC's NIC supplies
 // only the BMC address.
 
 var (
-	cardKey = regexp.MustCompile(`^((network|net|ethernet|host)?(interface|nic|port|card|adapter)(s|set|list)?|net(work)?(s|ing|config|devices|devs)?|ethernets|(eth|eno|ens|em|nic|lom)\d+|enp\d\w+)$`)
-	bmcCard = regexp.MustCompile(`(^|[^a-z])` + bmcKinds + `($|[^a-z])`)
-	ibCard  = regexp.MustCompile(`^(infiniband|ipoib|ib\d*)$`)
-	netmask = regexp.MustCompile(`^[\d./]+$`)
+	cardKey = lazyregexp.New(`^((network|net|ethernet|host)?(interface|nic|port|card|adapter)(s|set|list)?|net(work)?(s|ing|config|devices|devs)?|ethernets|(eth|eno|ens|em|nic|lom)\d+|enp\d\w+)$`)
+	bmcCard = lazyregexp.New(`(^|[^a-z])` + bmcKinds + `($|[^a-z])`)
+	ibCard  = lazyregexp.New(`^(infiniband|ipoib|ib\d*)$`)
+	netmask = lazyregexp.New(`^[\d./]+$`)
 
 	// These keys hold a NIC's own addresses, unlike "vlan" or "lldp".
 	partsOfCard  = []string{"dhcp", "ip", "ip4", "ipv4", "address", "addresses", "match", "nameservers", "dns"}

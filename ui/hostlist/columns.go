@@ -2,10 +2,10 @@ package hostlist
 
 import (
 	"fmt"
-	"regexp"
 	"strings"
 	"unicode"
 
+	"github.com/lpmos/lpmos/agent/plain/lazyregexp"
 	"github.com/lpmos/lpmos/consensus/fleet"
 )
 
@@ -75,12 +75,12 @@ const (
 )
 
 var (
-	secretColumn  = regexp.MustCompile(`passw|passphrase|passcode|pwd|pswd|kennwort|motdepasse|contrase[ñn]a|wachtwoord|secret|token|credential|(api|private|license)key|(pass|pw)\d*$|` + bmcKinds + `\d*(pass|pw)`)
-	bmcColumn     = regexp.MustCompile(bmcNames + `(ip|ipv4|host|hostname|url)?(addr|address)?$`)
-	bmcUserColumn = regexp.MustCompile(bmcNames + `(user|username|login)$`)
+	secretColumn  = lazyregexp.New(`passw|passphrase|passcode|pwd|pswd|kennwort|motdepasse|contrase[ñn]a|wachtwoord|secret|token|credential|(api|private|license)key|(pass|pw)\d*$|` + bmcKinds + `\d*(pass|pw)`)
+	bmcColumn     = lazyregexp.New(bmcNames + `(ip|ipv4|host|hostname|url)?(addr|address)?$`)
+	bmcUserColumn = lazyregexp.New(bmcNames + `(user|username|login)$`)
 	// Delivery lists number the cards: "NIC1 MAC", "MAC Address 2". A BMC's MAC is not among them.
-	cardColumn = regexp.MustCompile(`^(embedded|onboard|integrated|primary|host|nic|lom|lan|ethernet|eth|eno|port|\d)*mac(addr|address|adresse)?(nic|lom|lan|eth|eno|port|\d)*$`)
-	notInKey   = regexp.MustCompile(`[^a-z0-9._]+`)
+	cardColumn = lazyregexp.New(`^(embedded|onboard|integrated|primary|host|nic|lom|lan|ethernet|eth|eno|port|\d)*mac(addr|address|adresse)?(nic|lom|lan|eth|eno|port|\d)*$`)
+	notInKey   = lazyregexp.New(`[^a-z0-9._]+`)
 )
 
 func columnNamed(name string) column {

@@ -3,9 +3,10 @@ package hostlist
 import (
 	"fmt"
 	"iter"
-	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/lpmos/lpmos/agent/plain/lazyregexp"
 )
 
 // encoding/csv is not used for reading: after an unclosed quote, it swallows the rows that follow.
@@ -13,7 +14,7 @@ import (
 // separators, in order of preference. Two spaces stand for aligned columns whose names contain one.
 var separators = []string{",", ";", "\t", "|", "  ", " "}
 
-var sepLine = regexp.MustCompile(`(?i)^"?sep=([^"\n])"?[,;\t ]*\n`) // Excel's
+var sepLine = lazyregexp.New(`(?i)^"?sep=([^"\n])"?[,;\t ]*\n`) // Excel's
 
 func (r *reader) readCSV(text string) error {
 	candidates := separators

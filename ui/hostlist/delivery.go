@@ -3,9 +3,10 @@ package hostlist
 import (
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/lpmos/lpmos/agent/plain/lazyregexp"
 )
 
 // A delivery list is a host list that is read only for its BMC credentials, and for the IDs that say whose they are.
@@ -35,17 +36,17 @@ type DeliveredBMC struct {
 const deliveredBMC = `(` + bmcKinds + `\d*|mgmt|management)+(lan|nic|port|dedicated)*`
 
 var (
-	deliveryColumns = map[string]*regexp.Regexp{
-		"bmc_mac":  regexp.MustCompile(`^(` + deliveredBMC + `mac(addr|address|adresse)?|mac(addr|address|adresse)?` + deliveredBMC + `)$`),
-		"bmc":      regexp.MustCompile(`^` + deliveredBMC + `ip(v4)?(addr|address|adresse)?$`),
-		"bmc_user": regexp.MustCompile(`^` + passwordKind + deliveredBMC + passwordKind + `(user|username|userid|login|account|benutzer(name)?)$`),
-		"uuid":     regexp.MustCompile(`^(system|server)?[ug]uid$`),
+	deliveryColumns = map[string]*lazyregexp.Regexp{
+		"bmc_mac":  lazyregexp.New(`^(` + deliveredBMC + `mac(addr|address|adresse)?|mac(addr|address|adresse)?` + deliveredBMC + `)$`),
+		"bmc":      lazyregexp.New(`^` + deliveredBMC + `ip(v4)?(addr|address|adresse)?$`),
+		"bmc_user": lazyregexp.New(`^` + passwordKind + deliveredBMC + passwordKind + `(user|username|userid|login|account|benutzer(name)?)$`),
+		"uuid":     lazyregexp.New(`^(system|server)?[ug]uid$`),
 	}
 	// These names count only if exactly one column has them, and no other column has the field.
-	vagueColumns = map[string]*regexp.Regexp{
-		"serial":       regexp.MustCompile(`^(server|chassis|product|unit|machine)(sn|serial(number|no)?)$`),
-		"bmc_user":     regexp.MustCompile(`^(default|factory)?(user|username|userid|login|benutzer(name)?)$`),
-		"bmc_password": regexp.MustCompile(`^(default|factory|initial|unique)?` + passwordWords + `$`),
+	vagueColumns = map[string]*lazyregexp.Regexp{
+		"serial":       lazyregexp.New(`^(server|chassis|product|unit|machine)(sn|serial(number|no)?)$`),
+		"bmc_user":     lazyregexp.New(`^(default|factory)?(user|username|userid|login|benutzer(name)?)$`),
+		"bmc_password": lazyregexp.New(`^(default|factory|initial|unique)?` + passwordWords + `$`),
 	}
 )
 

@@ -2,19 +2,19 @@ package hostlist
 
 import (
 	"net/netip"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
+	"github.com/lpmos/lpmos/agent/plain/lazyregexp"
 	"github.com/lpmos/lpmos/consensus/fleet"
 )
 
 var (
-	dnsmasqComment = regexp.MustCompile(`("[^"]*")|(^|\s)#.*`)
+	dnsmasqComment = lazyregexp.New(`("[^"]*")|(^|\s)#.*`)
 	// Client IDs, tags, IPv6 addresses and lease times.
-	dnsmasqExtra = regexp.MustCompile(`^((id|ID|set|net|tag):|\[|(infinite|\d+[smhdwSMHDW]?)$)`)
-	dottedNumber = regexp.MustCompile(`^\d+\.\d+\.\d`)
+	dnsmasqExtra = lazyregexp.New(`^((id|ID|set|net|tag):|\[|(infinite|\d+[smhdwSMHDW]?)$)`)
+	dottedNumber = lazyregexp.New(`^\d+\.\d+\.\d`)
 )
 
 // dnsmasqConfig is a file of dnsmasq. Its lines can be in any order, so hosts are evaluated once all are read.

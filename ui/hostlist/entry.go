@@ -1,10 +1,11 @@
 package hostlist
 
 import (
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/lpmos/lpmos/agent/plain/lazyregexp"
 )
 
 // A nested host becomes a row whose columns are its key paths. The meaning of a path depends on the keys along it: a
@@ -13,7 +14,7 @@ import (
 
 var (
 	wrapperKeys = []string{"spec", "metadata", "fields", "attributes", "properties", "hardware", "instance"}
-	bmcKey      = regexp.MustCompile(`^(` + bmcKinds + `\d*(info|config|settings|details)?|driverinfo|power|powerparameters)$`)
+	bmcKey      = lazyregexp.New(`^(` + bmcKinds + `\d*(info|config|settings|details)?|driverinfo|power|powerparameters)$`)
 	// treeKeys would be too vague as the columns of a table.
 	treeKeys = map[string]string{"pm_addr": "bmc", "pm_user": "bmc_user", "pm_password": "bmc_password", "pm_port": "bmc_port",
 		"ipmi_port": "bmc_port", "redfish_system_id": "bmc_system"}

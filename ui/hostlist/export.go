@@ -6,13 +6,13 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"unicode/utf8"
 
 	"github.com/lpmos/lpmos/agent/plain"
+	"github.com/lpmos/lpmos/agent/plain/lazyregexp"
 	"github.com/lpmos/lpmos/consensus/fleet"
 )
 
@@ -113,7 +113,7 @@ func Sheet(rows [][]string) []byte {
 	return append([]byte("\uFEFF"), out.Bytes()...) // Excel needs it to read UTF-8
 }
 
-var plainLabel = regexp.MustCompile(`^[\pL\pN._/:-]+$`)
+var plainLabel = lazyregexp.New(`^[\pL\pN._/:-]+$`)
 
 func joinLabels(labels map[string]string) string {
 	var all []string
@@ -162,7 +162,7 @@ func yamlPairs(values map[string]string) string {
 	return "{" + strings.Join(pairs, ", ") + "}"
 }
 
-var yamlWord = regexp.MustCompile(`(?i)^(y|n|yes|no|on|off|true|false|null)$`)
+var yamlWord = lazyregexp.New(`(?i)^(y|n|yes|no|on|off|true|false|null)$`)
 
 // yamlText quotes whatever any YAML parser might not take for text: in YAML 1.1, a MAC can be a number.
 func yamlText(values ...string) string {

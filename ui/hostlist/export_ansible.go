@@ -3,15 +3,15 @@ package hostlist
 import (
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
+	"github.com/lpmos/lpmos/agent/plain/lazyregexp"
 	"github.com/lpmos/lpmos/consensus/fleet"
 )
 
-var notInGroup = regexp.MustCompile(`[^\pL\pN_]`)
+var notInGroup = lazyregexp.New(`[^\pL\pN_]`)
 
 // AnsibleFacts are what only an Ansible inventory says about a host.
 type AnsibleFacts struct {

@@ -4,9 +4,10 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/lpmos/lpmos/agent/plain/lazyregexp"
 )
 
 // One rule finds the hosts in a document of any shape. A mapping is a host if it has a MAC or a serial number, either
@@ -17,10 +18,10 @@ var listKeys = []string{"machines", "hosts", "nodes", "servers", "devices", "res
 
 var (
 	// roleKey tells the hosts inside something that has a name, such as a rack, from the parts of a host.
-	roleKey = regexp.MustCompile(`(master|worker|controller|compute|node|server|host|machine|member)s$|controlplanes?$|^(compute|rack\d*)$`)
+	roleKey = lazyregexp.New(`(master|worker|controller|compute|node|server|host|machine|member)s$|controlplanes?$|^(compute|rack\d*)$`)
 	// equipmentKey names things that may have MACs or serials and are no machines.
-	equipmentKey = regexp.MustCompile(`(switch|switches|pdus?|routers|printers|disks|drives|blockdevices)$|^(presets|(node)?profiles|templates|ups|chassis|` + bmcKinds + `s?)$`)
-	settingsKey  = regexp.MustCompile(`^(defaults?|vars|settings|globals?|common|config)$`)
+	equipmentKey = lazyregexp.New(`(switch|switches|pdus?|routers|printers|disks|drives|blockdevices)$|^(presets|(node)?profiles|templates|ups|chassis|` + bmcKinds + `s?)$`)
+	settingsKey  = lazyregexp.New(`^(defaults?|vars|settings|globals?|common|config)$`)
 )
 
 var errNoHosts = errors.New(`no hosts found in the file; provide a list of entries with name and mac, at the top level or under "machines"`)

@@ -2,17 +2,18 @@ package hostlist
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/lpmos/lpmos/agent/plain/lazyregexp"
 )
 
 var (
-	ipv4     = regexp.MustCompile(`^\d{1,3}(\.\d{1,3}){3}(/\d+)?$`)
-	hostName = regexp.MustCompile(`^[A-Za-z][A-Za-z0-9.-]*$`)
-	pairs    = regexp.MustCompile(`^[a-z][a-z0-9._-]*=[^=]`)
-	userName = regexp.MustCompile(`(?i)^(root|admin|administrator|userid)$`)
+	ipv4     = lazyregexp.New(`^\d{1,3}(\.\d{1,3}){3}(/\d+)?$`)
+	hostName = lazyregexp.New(`^[A-Za-z][A-Za-z0-9.-]*$`)
+	pairs    = lazyregexp.New(`^[a-z][a-z0-9._-]*=[^=]`)
+	userName = lazyregexp.New(`(?i)^(root|admin|administrator|userid)$`)
 )
 
 // numberColumns names the columns of a table without a header.
@@ -114,7 +115,7 @@ func kindOf(value string) string {
 	return ""
 }
 
-var hexPair = regexp.MustCompile(`\d\d|[[:xdigit:]]{2}[:-][[:xdigit:]]{2}[:-]`)
+var hexPair = lazyregexp.New(`\d\d|[[:xdigit:]]{2}[:-][[:xdigit:]]{2}[:-]`)
 
 // isUnknownHeader tells a header from a first host whose MAC is mistyped or missing.
 func isUnknownHeader(rec, below record) bool {

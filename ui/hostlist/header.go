@@ -4,19 +4,20 @@ import (
 	"cmp"
 	"fmt"
 	"iter"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/lpmos/lpmos/agent/plain/lazyregexp"
 )
 
 // A header may have a row of headings above it, may repeat a name, and may be that of several tables side by
 // side. Here each column gets a name of its own, and its meaning if the name alone would mislead.
 
 var (
-	bmcHeading  = regexp.MustCompile(`^(dell|hpe?|lenovo)?((` + bmcKinds + `|outofband)\d*)+(network|lan|port|interface|nic|card|settings|access|login|credentials|management|mgmt|info|details)*$`)
-	hostHeading = regexp.MustCompile(`^(host|server|os|system|node|machine|pxe|boot|primary)(os|network|lan|port|interface|nic)?$`)
-	cardHeading = regexp.MustCompile(`^(embedded|onboard|integrated|nic|lom|lan|ethernet|eth|eno|port|\d)+$`)
+	bmcHeading  = lazyregexp.New(`^(dell|hpe?|lenovo)?((` + bmcKinds + `|outofband)\d*)+(network|lan|port|interface|nic|card|settings|access|login|credentials|management|mgmt|info|details)*$`)
+	hostHeading = lazyregexp.New(`^(host|server|os|system|node|machine|pxe|boot|primary)(os|network|lan|port|interface|nic)?$`)
+	cardHeading = lazyregexp.New(`^(embedded|onboard|integrated|nic|lom|lan|ethernet|eth|eno|port|\d)+$`)
 )
 
 // namesBMC also takes a heading such as "iDRAC (VLAN 9)", but not a sentence that mentions one.
@@ -108,7 +109,7 @@ func (r *reader) nameColumns(l layout, tables []span) ([]string, error) {
 	return names, unclear
 }
 
-var columnNumber = regexp.MustCompile(` \(\d+\)$`)
+var columnNumber = lazyregexp.New(` \(\d+\)$`)
 
 // withoutNumber is a repeated name as the header has it.
 func withoutNumber(name string) string { return columnNumber.ReplaceAllString(name, "") }

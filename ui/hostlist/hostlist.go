@@ -7,11 +7,11 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 	"unicode"
 
+	"github.com/lpmos/lpmos/agent/plain/lazyregexp"
 	"github.com/lpmos/lpmos/agent/plain/textfile"
 )
 
@@ -186,16 +186,16 @@ func ReadWith(data []byte, o Options) (*List, error) {
 }
 
 var (
-	jsonStart   = regexp.MustCompile(`^(\{\s*("|\}|<\?|#|/|$)|\[\s*(\]|\{\s*("|\}|$)|$)|"[\w-]+"\s*:\s*[\[{]|/\*)`)
-	yamlStart   = regexp.MustCompile(`^(---(\s|$)|%YAML|-(\s|$)|\{|\[\s*\{|([\w.-]+|(\w\w:){5}\w\w|"[\w:.-]+"):\s*($|[#&\[{]))`)
-	yamlKey     = regexp.MustCompile(`^[\w-]+: `)
-	iscLine     = regexp.MustCompile(`(?i)\bhardware\s+ethernet\s|^(host\s+\S+|subnet\s+\S+\s+netmask\s+\S+)\s*\{`)
-	dnsmasqLine = regexp.MustCompile(`^dhcp-[a-z]+\s*=`)
-	stanzaLine  = regexp.MustCompile(`^[\w.]+=[^:]*($|:\S)`)
-	iniHost     = regexp.MustCompile(`^[\w.-]+(\[\w+:\w+\][\w.-]*)?\s+(\w+=\S*\s+)*(ansible_\w+|\w*mac(_addr\w*)?)=`)
-	iniSection  = regexp.MustCompile(`(?m)^\[[\w.:-]+\]\s*$`)
+	jsonStart   = lazyregexp.New(`^(\{\s*("|\}|<\?|#|/|$)|\[\s*(\]|\{\s*("|\}|$)|$)|"[\w-]+"\s*:\s*[\[{]|/\*)`)
+	yamlStart   = lazyregexp.New(`^(---(\s|$)|%YAML|-(\s|$)|\{|\[\s*\{|([\w.-]+|(\w\w:){5}\w\w|"[\w:.-]+"):\s*($|[#&\[{]))`)
+	yamlKey     = lazyregexp.New(`^[\w-]+: `)
+	iscLine     = lazyregexp.New(`(?i)\bhardware\s+ethernet\s|^(host\s+\S+|subnet\s+\S+\s+netmask\s+\S+)\s*\{`)
+	dnsmasqLine = lazyregexp.New(`^dhcp-[a-z]+\s*=`)
+	stanzaLine  = lazyregexp.New(`^[\w.]+=[^:]*($|:\S)`)
+	iniHost     = lazyregexp.New(`^[\w.-]+(\[\w+:\w+\][\w.-]*)?\s+(\w+=\S*\s+)*(ansible_\w+|\w*mac(_addr\w*)?)=`)
+	iniSection  = lazyregexp.New(`(?m)^\[[\w.:-]+\]\s*$`)
 	// A line of a dhcp-hostsfile that is more than a table row.
-	hostsfileLine = regexp.MustCompile(`^(\w\w?:){5}\w\w?,(.*,)?((set|tag|id):|(infinite|ignore|\d+[mhdw])$)`)
+	hostsfileLine = lazyregexp.New(`^(\w\w?:){5}\w\w?,(.*,)?((set|tag|id):|(infinite|ignore|\d+[mhdw])$)`)
 )
 
 var errINI = errors.New("INI files are not supported; for an Ansible inventory, import the output of: ansible-inventory -i FILE --list --yaml")

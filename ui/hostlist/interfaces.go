@@ -2,9 +2,10 @@ package hostlist
 
 import (
 	"cmp"
-	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/lpmos/lpmos/agent/plain/lazyregexp"
 )
 
 // Some lists have a row for each interface, as NetBox's export of interfaces has. join.go makes hosts of the rows.
@@ -12,7 +13,7 @@ import (
 // rowNIC is the interface that a row describes.
 type rowNIC struct{ name, bond string }
 
-var interfaceName = regexp.MustCompile(`(?i)^((eth|en[opsx]|em|bond|br|ib|nic|lom|lan|port|p\d+p|\w*ethernet) ?\d|` +
+var interfaceName = lazyregexp.New(`(?i)^((eth|en[opsx]|em|bond|br|ib|nic|lom|lan|port|p\d+p|\w*ethernet) ?\d|` +
 	`(mgmt|` + bmcKinds + `)\d*$)`)
 
 // nicColumns are the columns that describe the interface, and not its host.

@@ -4,13 +4,14 @@ import (
 	"cmp"
 	"fmt"
 	"net/netip"
-	"regexp"
 	"slices"
 	"strings"
 	"unicode"
+
+	"github.com/lpmos/lpmos/agent/plain/lazyregexp"
 )
 
-var iscToken = regexp.MustCompile(`^[\s\p{Z},]*(#.*|"(?:[^"\\]|\\.)*"|[{};"=]|[^\s\p{Z},{};"#=]+)`)
+var iscToken = lazyregexp.New(`^[\s\p{Z},]*(#.*|"(?:[^"\\]|\\.)*"|[{};"=]|[^\s\p{Z},{};"#=]+)`)
 
 // iscHost is a host declaration of dhcpd.conf.
 type iscHost struct {

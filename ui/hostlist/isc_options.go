@@ -3,10 +3,11 @@ package hostlist
 import (
 	"cmp"
 	"net/netip"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/lpmos/lpmos/agent/plain/lazyregexp"
 )
 
 var (
@@ -14,7 +15,7 @@ var (
 	iscBootFields = map[string]string{"filename": "boot_file", "next-server": "next_server", "server-name": "server-name"}
 	iscConditions = []string{"if", "elsif", "else", "switch", "class", "subclass", "on"}
 	// iscBytes is a constant as dhcpd writes it to the lease journal.
-	iscBytes = regexp.MustCompile(`^(([[:xdigit:]]{1,2}:)+[[:xdigit:]]{1,2}(,|$))+$`)
+	iscBytes = lazyregexp.New(`^(([[:xdigit:]]{1,2}:)+[[:xdigit:]]{1,2}(,|$))+$`)
 )
 
 // option reads "option NAME VALUE" and its variants, such as the journal's "supersede NAME = VALUE".

@@ -3,9 +3,10 @@ package hostlist
 import (
 	"encoding/json"
 	"fmt"
-	"regexp"
 	"strings"
 	"unicode/utf8"
+
+	"github.com/lpmos/lpmos/agent/plain/lazyregexp"
 )
 
 // jsonParser reads JSON with line numbers and with what Kea adds to it: comments, includes and
@@ -17,7 +18,7 @@ type jsonParser struct {
 }
 
 // looseNumber is a number as Kea takes it, such as .5, or digits with leading zeros.
-var looseNumber = regexp.MustCompile(`^[-+]?(\d+\.?\d*|\.\d+)([eE][-+]?\d+)?$`)
+var looseNumber = lazyregexp.New(`^[-+]?(\d+\.?\d*|\.\d+)([eE][-+]?\d+)?$`)
 
 // readJSON reads one document, or several in a row as jq prints them.
 func (r *reader) readJSON(text string) error {

@@ -3,12 +3,12 @@ package hostlist
 import (
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 	"unicode"
 	"unicode/utf8"
 
+	"github.com/lpmos/lpmos/agent/plain/lazyregexp"
 	"github.com/lpmos/lpmos/agent/plain/textfile"
 )
 
@@ -37,12 +37,12 @@ const (
 
 var (
 	// "iDRAC9 Password", "power_pass", "Default iLO password", "Passwort (BMC)"
-	bmcPasswordColumn = regexp.MustCompile(`^` + passwordKind + `(` + passwordOwner + passwordKind + passwordWords + `|` + passwordWords + passwordOwner + `)` + passwordKind + `$`)
-	barePassword      = regexp.MustCompile(`^` + passwordWords + `$`)
+	bmcPasswordColumn = lazyregexp.New(`^` + passwordKind + `(` + passwordOwner + passwordKind + passwordWords + `|` + passwordWords + passwordOwner + `)` + passwordKind + `$`)
+	barePassword      = lazyregexp.New(`^` + passwordWords + `$`)
 	// "Root PW", but neither "bypass" nor "passwordless"
-	anyPassword = regexp.MustCompile(`(password|passwort|passwd|passphrase|pwd|kennwort|(^|\PL)(pass|pw))\d*$`)
-	masked      = regexp.MustCompile(`(?i)^([*•●]{3,}|[<\[(](redacted|hidden|secret)[>\])])$`)
-	textMark    = regexp.MustCompile(`^('[\d=+@-]|=".*"$)`)
+	anyPassword = lazyregexp.New(`(password|passwort|passwd|passphrase|pwd|kennwort|(^|\PL)(pass|pw))\d*$`)
+	masked      = lazyregexp.New(`(?i)^([*•●]{3,}|[<\[(](redacted|hidden|secret)[>\])])$`)
+	textMark    = lazyregexp.New(`^('[\d=+@-]|=".*"$)`)
 )
 
 // namesPassword reports whether a column, key or label is for a password of any kind.
@@ -161,4 +161,4 @@ func (r *reader) passwordIn(rec, header record, i int, name string) (string, err
 	return o.text, nil
 }
 
-var onlyDigits = regexp.MustCompile(`^\d+$`)
+var onlyDigits = lazyregexp.New(`^\d+$`)

@@ -6,12 +6,12 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"unicode"
 
+	"github.com/lpmos/lpmos/agent/plain/lazyregexp"
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet"
 )
@@ -150,13 +150,13 @@ func (r *reader) set(row *Row, c cell) (err error) {
 }
 
 var (
-	sixGroups   = regexp.MustCompile(`^([[:xdigit:]]{1,2}:){5}[[:xdigit:]]{1,2}$`)
-	credentials = regexp.MustCompile(`(?s)^([\w+-]+://)?.*@`)
+	sixGroups   = lazyregexp.New(`^([[:xdigit:]]{1,2}:){5}[[:xdigit:]]{1,2}$`)
+	credentials = lazyregexp.New(`(?s)^([\w+-]+://)?.*@`)
 	// Other provisioners name their driver where LPMOS names the protocol.
-	redfishDriver = regexp.MustCompile(`^((redfish|idrac|ilo5)-(virtualmedia|redfish)(\+https)?|redfish\+https)://`)
+	redfishDriver = lazyregexp.New(`^((redfish|idrac|ilo5)-(virtualmedia|redfish)(\+https)?|redfish\+https)://`)
 	// A label is key="text", key=text or a tag.
-	nextLabel  = regexp.MustCompile(`^[\s,;|]*([^=,;|\n]*)(= *(?:("(?:[^"\\]|\\.)*")|([^,;|\n]*)))?`)
-	spacedPair = regexp.MustCompile(`\s[\w./-]+=`)
+	nextLabel  = lazyregexp.New(`^[\s,;|]*([^=,;|\n]*)(= *(?:("(?:[^"\\]|\\.)*")|([^,;|\n]*)))?`)
+	spacedPair = lazyregexp.New(`\s[\w./-]+=`)
 )
 
 // trim also removes the invisible characters that come with pasted text.

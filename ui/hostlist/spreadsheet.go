@@ -2,9 +2,10 @@ package hostlist
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/lpmos/lpmos/agent/plain/lazyregexp"
 )
 
 // What spreadsheets do to a cell, and how to keep them from it.
@@ -18,14 +19,14 @@ const (
 )
 
 var (
-	formula     = regexp.MustCompile(cellStart + formulaStart)
-	neutralised = regexp.MustCompile(cellStart + `'` + formulaStart)
-	sheetError  = regexp.MustCompile(`^#(N/A|NV|(REF|VALUE|NUM|NULL|SPILL|DIV/0|BEZUG|WERT)!|NAME\?)$`)
-	rounded     = regexp.MustCompile(`^\d([.,]\d+[eE]\+?|[eE]\+)\d+$`)
-	fragile     = regexp.MustCompile(`^(0\d+|\d{12,}|\d+\.0+|[\d.,]+[eE][-+]?\d+)$`) // changes when read as a number
-	wholeNumber = regexp.MustCompile(`^\d+\.0+$`)
-	digits      = regexp.MustCompile(`^[\d,]+$`)
-	date        = regexp.MustCompile(`^(\d\d?(-|\. )(Jan|Feb|Mar|Apr|May|Jun|Jul|Aug|Sep|Oct|Nov|Dec)|\d\d?/\d\d?/\d{4}|\d{4}-\d\d-\d\d)$`)
+	formula     = lazyregexp.New(cellStart + formulaStart)
+	neutralised = lazyregexp.New(cellStart + `'` + formulaStart)
+	sheetError  = lazyregexp.New(`^#(N/A|NV|(REF|VALUE|NUM|NULL|SPILL|DIV/0|BEZUG|WERT)!|NAME\?)$`)
+	rounded     = lazyregexp.New(`^\d([.,]\d+[eE]\+?|[eE]\+)\d+$`)
+	fragile     = lazyregexp.New(`^(0\d+|\d{12,}|\d+\.0+|[\d.,]+[eE][-+]?\d+)$`) // changes when read as a number
+	wholeNumber = lazyregexp.New(`^\d+\.0+$`)
+	digits      = lazyregexp.New(`^[\d,]+$`)
+	date        = lazyregexp.New(`^(\d\d?(-|\. )(Jan|Feb|Mar|Apr|May|Jun|Jul|Aug|Sep|Oct|Nov|Dec)|\d\d?/\d\d?/\d{4}|\d{4}-\d\d-\d\d)$`)
 )
 
 // isPlaceholder recognises what people and programs write in place of an empty cell.
@@ -47,9 +48,9 @@ const (
 
 var (
 	// converted is what a spreadsheet, in one language or another, takes for a number, a date, a time or a truth value.
-	converted = regexp.MustCompile(`(?i)^(` + decimal + `|\d+ \d+/\d+|` + clock + `|` + day + `([ T]` + clock + `)?|true|false|wahr|falsch|vrai|faux)$`)
+	converted = lazyregexp.New(`(?i)^(` + decimal + `|\d+ \d+/\d+|` + clock + `|` + day + `([ T]` + clock + `)?|true|false|wahr|falsch|vrai|faux)$`)
 	// Whole numbers stay as they are, and programs that read an export need its addresses as they are.
-	staysAsItIs = regexp.MustCompile(`^(\d+|\d{1,3}(\.\d{1,3}){3})$`)
+	staysAsItIs = lazyregexp.New(`^(\d+|\d{1,3}(\.\d{1,3}){3})$`)
 )
 
 func needsMark(s string) bool {

@@ -6,10 +6,10 @@ import (
 	"fmt"
 	"iter"
 	"maps"
-	"regexp"
 	"slices"
 	"strconv"
 
+	"github.com/lpmos/lpmos/agent/plain/lazyregexp"
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
@@ -72,8 +72,8 @@ func (rec record) filled() (n int) {
 func (rec record) hasMAC() bool { return !rec.comment && slices.ContainsFunc(rec.cells, isMACs) }
 
 var (
-	total    = regexp.MustCompile(`(?i)^((grand |sub)?total|summe|gesamt)(:|\s|$)`)
-	sentence = regexp.MustCompile(`^\pL+:? [^,;|]*$`)
+	total    = lazyregexp.New(`(?i)^((grand |sub)?total|summe|gesamt)(:|\s|$)`)
+	sentence = lazyregexp.New(`^\pL+:? [^,;|]*$`)
 )
 
 // isRemark recognises a total, a subheading or a footer, which could otherwise pass for a serial.

@@ -2,10 +2,10 @@ package hostlist
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
+	"github.com/lpmos/lpmos/agent/plain/lazyregexp"
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
@@ -40,7 +40,7 @@ const (
 	macKey  = "(MAC as key)"
 )
 
-var uuid = regexp.MustCompile(`^\w{8}(-\w{4}){3}-\w{12}$`)
+var uuid = lazyregexp.New(`^\w{8}(-\w{4}){3}-\w{12}$`)
 
 // readEntry makes a row of a host of YAML or JSON.
 func (r *reader) readEntry(entry node, under string) {

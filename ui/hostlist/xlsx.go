@@ -11,11 +11,12 @@ import (
 	"iter"
 	"math"
 	"path"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/lpmos/lpmos/agent/plain/lazyregexp"
 )
 
 const (
@@ -184,8 +185,8 @@ func position(ref string) (column, row int) {
 }
 
 var (
-	dateFormat = regexp.MustCompile(`(?i)yy|mmm|dd`)
-	timeFormat = regexp.MustCompile(`(?i)h\]?:mm`)
+	dateFormat = lazyregexp.New(`(?i)yy|mmm|dd`)
+	timeFormat = lazyregexp.New(`(?i)h\]?:mm`)
 )
 
 // typed returns a cell's text, with any spaces around it.

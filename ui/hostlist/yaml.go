@@ -2,7 +2,6 @@ package hostlist
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 	"unicode"
@@ -10,6 +9,7 @@ import (
 
 	"go.yaml.in/yaml/v4"
 
+	"github.com/lpmos/lpmos/agent/plain/lazyregexp"
 	"github.com/lpmos/lpmos/agent/plain/textfile"
 	"github.com/lpmos/lpmos/agent/plain/yamlfile"
 )
@@ -152,7 +152,7 @@ func (y *yamlParser) isFolded(value *yaml.Node) bool {
 }
 
 // tightComment is more likely the rest of a password than a remark.
-var tightComment = regexp.MustCompile(`^\s*#\S`)
+var tightComment = lazyregexp.New(`^\s*#\S`)
 
 func (y *yamlParser) mapping(from *yaml.Node) node {
 	n, has := node{isMap: true}, map[string]bool{}

@@ -3,9 +3,10 @@ package hostlist
 import (
 	"cmp"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/lpmos/lpmos/agent/plain/lazyregexp"
 )
 
 // YAML is cut by its indentation, and each host is parsed by itself. So a mistake in one spares the others,
@@ -25,9 +26,9 @@ func (l yamlLine) isItem() bool { return l.content == "-" || strings.HasPrefix(l
 
 var (
 	// blockKey is a key whose value is in the following lines. It may have an anchor.
-	blockKey = regexp.MustCompile(`^(?:"([^"\\]*)"|'([^']*)'|(\w(?:[\w./ -]|:\S)*?)) *:(?: +&([\w-]+))?(\s+#.*)?$`)
-	anyKey   = regexp.MustCompile(`^("[^"]*"|'[^']*'|[\w<][^#]*?) *:(\s|$)`)
-	marker   = regexp.MustCompile(`^(---|\.\.\.)\s*(!\S*\s*)?`)
+	blockKey = lazyregexp.New(`^(?:"([^"\\]*)"|'([^']*)'|(\w(?:[\w./ -]|:\S)*?)) *:(?: +&([\w-]+))?(\s+#.*)?$`)
+	anyKey   = lazyregexp.New(`^("[^"]*"|'[^']*'|[\w<][^#]*?) *:(\s|$)`)
+	marker   = lazyregexp.New(`^(---|\.\.\.)\s*(!\S*\s*)?`)
 )
 
 func (r *reader) readYAML(text string) error {

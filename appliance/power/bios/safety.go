@@ -1,10 +1,10 @@
 package bios
 
 import (
-	"regexp"
 	"slices"
 	"strings"
 
+	"github.com/lpmos/lpmos/agent/plain/lazyregexp"
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/appliance/power/bmc"
 	"github.com/lpmos/lpmos/consensus/fleet"
@@ -29,13 +29,13 @@ var (
 	tpmName = anyOf("tpm", "tcm", "tcg", "txt", "pcr", "ptt", "hierarchy", "securitydevice", "securitychip", "^deviceselect",
 		"trusted(computing|execution|platform)", "platformtrust", "pluton")
 
-	urlPassword = regexp.MustCompile(`(://[^/:@]*:)[^/]*@`)
-	separators  = regexp.MustCompile(`[\s_-]+`)
+	urlPassword = lazyregexp.New(`(://[^/:@]*:)[^/]*@`)
+	separators  = lazyregexp.New(`[\s_-]+`)
 )
 
 const mask = "***"
 
-func anyOf(patterns ...string) *regexp.Regexp { return regexp.MustCompile(strings.Join(patterns, "|")) }
+func anyOf(patterns ...string) *lazyregexp.Regexp { return lazyregexp.New(strings.Join(patterns, "|")) }
 
 // folded is the spelling in which the lists are written.
 func folded(text string) string { return separators.ReplaceAllString(strings.ToLower(text), "") }

@@ -5,9 +5,10 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
-	"regexp"
 	"strconv"
 	"strings"
+
+	"github.com/lpmos/lpmos/agent/plain/lazyregexp"
 )
 
 // Address is where a person says that a BMC is.
@@ -20,7 +21,7 @@ type Address struct {
 }
 
 // The last label has a letter, so that a mistyped IP address is not taken for a name.
-var hostName = regexp.MustCompile(`^([a-z0-9][a-z0-9_-]{0,62}\.)*([0-9][0-9_-]*)?[a-z][a-z0-9_-]*\.?$`)
+var hostName = lazyregexp.New(`^([a-z0-9][a-z0-9_-]{0,62}\.)*([0-9][0-9_-]*)?[a-z][a-z0-9_-]*\.?$`)
 
 // ParseAddress reads HOST or HOST:PORT, alone or after the scheme of a Method.
 // A Redfish address may end in the path of a system.
@@ -66,7 +67,7 @@ func invalidAddress(text string) error {
 	return fmt.Errorf("invalid BMC address %q; use a form such as 10.0.0.5, bmc-7.example.com, ipmi://10.0.0.5, redfish://10.0.0.5:8443 or webhook+https://10.0.0.5/web-1", text)
 }
 
-var systemPath = regexp.MustCompile(`^(?i:redfish(?:/v1(?:/Systems(?:/([a-z0-9_][a-z0-9_.:~-]*))?)?)?/?)?$`)
+var systemPath = lazyregexp.New(`^(?i:redfish(?:/v1(?:/Systems(?:/([a-z0-9_][a-z0-9_.:~-]*))?)?)?/?)?$`)
 
 // readSystemPath takes the system that a path names. The paths above the systems name none.
 func readSystemPath(a *Address, rest string) bool {

@@ -6,9 +6,10 @@ import (
 	"encoding/json"
 	"errors"
 	"net/http"
-	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/lpmos/lpmos/agent/plain/lazyregexp"
 )
 
 const (
@@ -18,7 +19,7 @@ const (
 	idracPath           = rootPath + "Managers/iDRAC.Embedded.1"
 )
 
-var accountLink = regexp.MustCompile(`/redfish/v1/(AccountService|Managers/\w[\w.-]*)/Accounts/[\w-]+(\.[\w-]+)*`)
+var accountLink = lazyregexp.New(`/redfish/v1/(AccountService|Managers/\w[\w.-]*)/Accounts/[\w-]+(\.[\w-]+)*`)
 
 // account is a ManagerAccount.
 type account struct {

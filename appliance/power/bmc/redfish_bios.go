@@ -9,9 +9,10 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/lpmos/lpmos/agent/plain/lazyregexp"
 )
 
 // BIOSEditor is a Driver that can read and change BIOS settings.
@@ -40,7 +41,7 @@ type BIOS struct {
 }
 
 // dellActions are the settings that an iDRAC's registry does not mark as write-only, although they are.
-var dellActions = regexp.MustCompile(`^(WorkloadProfile|Set\w+OrderFqdd\d+|OneTime\w+|PowerCycleRequest)$`)
+var dellActions = lazyregexp.New(`^(WorkloadProfile|Set\w+OrderFqdd\d+|OneTime\w+|PowerCycleRequest)$`)
 
 // IsAction reports whether the firmware is known to carry out a setting once, without keeping its value.
 func (b BIOS) IsAction(name string) bool { return b.IsIDRAC && dellActions.MatchString(name) }
@@ -169,7 +170,7 @@ func (d *redfishDriver) StageBIOS(ctx context.Context, b BIOS, values map[string
 	return d.explainBIOS(ctx, "change the BIOS settings", err)
 }
 
-var licenseWord = regexp.MustCompile(`(?i)licen[sc]e`)
+var licenseWord = lazyregexp.New(`(?i)licen[sc]e`)
 
 // needsLicense has to search the response, because vendors use their own message IDs and statuses.
 func needsLicense(err error) bool {

@@ -6,11 +6,11 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/lpmos/lpmos/agent/plain"
+	"github.com/lpmos/lpmos/agent/plain/lazyregexp"
 )
 
 // bootOnce tries the system itself first. Writing to its pending settings instead loses
@@ -57,7 +57,7 @@ func (d *redfishDriver) isIDRAC(system resource) bool {
 	return controller.isDell() && !d.forgetsMode(system)
 }
 
-var modeForgetters = regexp.MustCompile(`(?i)super ?micro|\bAMI\b|American Megatrends|MegaRAC`)
+var modeForgetters = lazyregexp.New(`(?i)super ?micro|\bAMI\b|American Megatrends|MegaRAC`)
 
 // forgetsMode reports whether the BMC is of a make that needs the mode in every override.
 func (d *redfishDriver) forgetsMode(system resource) bool {

@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"regexp"
 
 	"github.com/lpmos/lpmos/agent/plain"
+	"github.com/lpmos/lpmos/agent/plain/lazyregexp"
 )
 
 // BootOptionReader is a Driver that may know the firmware's boot entries as of the last POST.
@@ -17,7 +17,7 @@ type BootOptionReader interface {
 
 const maxBootOptions = 64
 
-var networkEntry = regexp.MustCompile(`(?i)pxe|http|network|ethernet|\bNIC|\bIBA\b|\bIPv?[46]\b|\bMAC\(`)
+var networkEntry = lazyregexp.New(`(?i)pxe|http|network|ethernet|\bNIC|\bIBA\b|\bIPv?[46]\b|\bMAC\(`)
 
 func (d *redfishDriver) NetbootEntries(ctx context.Context) (names []string, err error) {
 	d.mu.Lock()

@@ -5,8 +5,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
+
+	"github.com/lpmos/lpmos/agent/plain/lazyregexp"
 )
 
 const (
@@ -18,8 +19,8 @@ const (
 )
 
 var (
-	firmwareJob  = regexp.MustCompile(`(?i)firmware|update|upgrade|flash`)
-	scheduledJob = regexp.MustCompile(`(?i)\b(scheduled|staged)\b`)
+	firmwareJob  = lazyregexp.New(`(?i)firmware|update|upgrade|flash`)
+	scheduledJob = lazyregexp.New(`(?i)\b(scheduled|staged)\b`)
 )
 
 // checkNoJob fails while a firmware update or a BIOS job runs, and while an update is staged, because the next start

@@ -7,12 +7,12 @@ import (
 	"net/http"
 	"net/url"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/lpmos/lpmos/agent/plain"
+	"github.com/lpmos/lpmos/agent/plain/lazyregexp"
 )
 
 const (
@@ -48,7 +48,7 @@ func (s *redfishSession) connect(ctx context.Context) error {
 	return &Error{Kind: KindUnreachable, Text: "the BMC has a web server but is not responding over Redfish", Hint: "Enable Redfish on the BMC, or prefix the BMC address with ipmi://."}
 }
 
-var noFreeSession = regexp.MustCompile(`(?i)SessionLimitExceeded|CreateLimitReached|RAC0218|maximum number of`)
+var noFreeSession = lazyregexp.New(`(?i)SessionLimitExceeded|CreateLimitReached|RAC0218|maximum number of`)
 
 func (s *redfishSession) login(ctx context.Context) error {
 	s.credentials, s.places = nil, nil

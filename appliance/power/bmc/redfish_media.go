@@ -5,11 +5,11 @@ import (
 	"context"
 	"net/http"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/lpmos/lpmos/agent/plain"
+	"github.com/lpmos/lpmos/agent/plain/lazyregexp"
 )
 
 // MediumPrefix starts the file name of every LPMOS boot ISO. Virtual media with other names are left alone.
@@ -50,7 +50,7 @@ const (
 )
 
 // mediumName is in the messages of some BMCs, and holds a code.
-var mediumName = regexp.MustCompile(MediumPrefix + `[\w-]*`)
+var mediumName = lazyregexp.New(MediumPrefix + `[\w-]*`)
 
 func (d *redfishDriver) Insert(ctx context.Context, url string) error {
 	d.mu.Lock()

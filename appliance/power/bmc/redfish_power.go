@@ -4,11 +4,11 @@ import (
 	"context"
 	"fmt"
 	"net/http"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/lpmos/lpmos/agent/plain"
+	"github.com/lpmos/lpmos/agent/plain/lazyregexp"
 )
 
 // powerButton is the one reset type that must not be repeated: it switches on as well as off.
@@ -117,7 +117,7 @@ func (d *redfishDriver) explainReset(refusal error) *Error {
 	return &e
 }
 
-var unsupportedReset = regexp.MustCompile(`(?i)NotSupported|ValueNotInList|ActionParameterUnknown|ActionParameterValue(Format)?Error|not supported|unsupported`)
+var unsupportedReset = lazyregexp.New(`(?i)NotSupported|ValueNotInList|ActionParameterUnknown|ActionParameterValue(Format)?Error|not supported|unsupported`)
 
 // isUnsupportedReset reports whether the BMC says that it has no such reset, as opposed to not now, or not for this account.
 func isUnsupportedReset(err error) bool {

@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"net/http"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 
+	"github.com/lpmos/lpmos/agent/plain/lazyregexp"
 	"github.com/lpmos/lpmos/consensus/fleet"
 )
 
@@ -181,8 +181,8 @@ func (r resource) isDPU() bool { return r.SystemType == "DPU" }
 
 // Of a system that fails, only the name is known.
 var (
-	gpuBoard = regexp.MustCompile(`(?i)HGX|GPU|baseboard`)
-	digits   = regexp.MustCompile(`[0-9]+`)
+	gpuBoard = lazyregexp.New(`(?i)HGX|GPU|baseboard`)
+	digits   = lazyregexp.New(`[0-9]+`)
 )
 
 // mayHideMachine reports whether a system that was not read could be a machine at all.

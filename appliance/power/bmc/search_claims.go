@@ -3,8 +3,8 @@ package bmc
 import (
 	"cmp"
 	"encoding/json"
-	"regexp"
 
+	"github.com/lpmos/lpmos/agent/plain/lazyregexp"
 	"github.com/lpmos/lpmos/agent/quirks"
 	"github.com/lpmos/lpmos/agent/wire"
 )
@@ -17,7 +17,7 @@ type Claims struct {
 }
 
 // iloHostname is the factory hostname, which contains the serial number.
-var iloHostname = regexp.MustCompile(`^ILO([[:alnum:]][\w-]*)`)
+var iloHostname = lazyregexp.New(`^ILO([[:alnum:]][\w-]*)`)
 
 func claimsOf(serviceRoot []byte) Claims {
 	type ilo struct{ Manager []struct{ HostName string } }

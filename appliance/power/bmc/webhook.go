@@ -3,10 +3,11 @@ package bmc
 import (
 	"context"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 	"sync"
+
+	"github.com/lpmos/lpmos/agent/plain/lazyregexp"
 )
 
 // The protocols and the driver that ask a program of the user's, the receiver, to switch a machine.
@@ -65,7 +66,7 @@ type hookAnswer struct {
 	Model       string   `json:"model"`
 }
 
-var hookPath = regexp.MustCompile(`^([A-Za-z0-9_~-][A-Za-z0-9_.:~+=,-]*(/|$))*$`)
+var hookPath = lazyregexp.New(`^([A-Za-z0-9_~-][A-Za-z0-9_.:~+=,-]*(/|$))*$`)
 
 // readHookPath allows only paths that reach a receiver as they are written.
 func readHookPath(a *Address, rest string) bool {

@@ -2,11 +2,11 @@ package inspect
 
 import (
 	"cmp"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/lpmos/lpmos/agent/disk"
+	"github.com/lpmos/lpmos/agent/plain/lazyregexp"
 )
 
 // loaders lists the architectures (GOARCH) for which an image has UEFI bootloaders.
@@ -83,7 +83,7 @@ func (l *inspector) readMenus(tree fileTree) {
 }
 
 // setupWord matches the words of a kernel line that decide how a system is configured, outside comments.
-var setupWord = regexp.MustCompile(`(?m)^[ \t]*#.*|\b(talos\.platform|cloud-init|ds)=[A-Za-z0-9-]{1,32}`)
+var setupWord = lazyregexp.New(`(?m)^[ \t]*#.*|\b(talos\.platform|cloud-init|ds)=[A-Za-z0-9-]{1,32}`)
 
 func (l *inspector) noteWords(menu []byte) {
 	for _, word := range setupWord.FindAll(menu, 4096) {

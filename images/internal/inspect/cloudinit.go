@@ -4,13 +4,13 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"regexp"
 	"slices"
 	"strings"
 
 	"go.yaml.in/yaml/v4"
 
 	"github.com/lpmos/lpmos/agent/disk"
+	"github.com/lpmos/lpmos/agent/plain/lazyregexp"
 	"github.com/lpmos/lpmos/agent/plain/yamlfile"
 	"github.com/lpmos/lpmos/agent/wire"
 )
@@ -59,8 +59,8 @@ func (l *inspector) withoutCloudInit() (config wire.Configurer, note string) {
 	return wire.ConfigNone, "cloud-init is not installed"
 }
 
-var identifyOff = regexp.MustCompile(`(?m)^policy:\s*["']?disabled`)
-var identifyOnly = regexp.MustCompile(`(?m)^datasource:\s*["']?(\w{1,32})`)
+var identifyOff = lazyregexp.New(`(?m)^policy:\s*["']?disabled`)
+var identifyOnly = lazyregexp.New(`(?m)^datasource:\s*["']?(\w{1,32})`)
 
 // cloudInitOff says why cloud-init will not read the seed, or returns "".
 func (l *inspector) cloudInitOff(config cloudConfig) string {

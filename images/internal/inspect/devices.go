@@ -7,11 +7,11 @@ import (
 	"io"
 	"io/fs"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/lpmos/lpmos/agent/disk"
+	"github.com/lpmos/lpmos/agent/plain/lazyregexp"
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/images/drivers"
 	"github.com/lpmos/lpmos/images/internal/codec"
@@ -62,7 +62,7 @@ func (l *inspector) listDrivers(early map[string]bool) {
 }
 
 // pciAlias matches what do_pci_entry writes (Linux, scripts/mod/file2alias.c).
-var pciAlias = regexp.MustCompile(strings.NewReplacer("ID", `(?:\*|0000([0-9A-F]{4}))`, "BYTE", `(?:\*|([0-9A-F]{2}))`).
+var pciAlias = lazyregexp.New(strings.NewReplacer("ID", `(?:\*|0000([0-9A-F]{4}))`, "BYTE", `(?:\*|([0-9A-F]{2}))`).
 	Replace(`^pci:vIDdIDsvIDsdIDbcBYTEscBYTEiBYTE\*?$`))
 
 // pciPatterns reads modules.alias and modules.builtin.modinfo, and returns wire.Driver.PCI by module.
@@ -94,7 +94,7 @@ func pciPatterns(aliases, builtIn string) map[string][]string {
 }
 
 // firmwareField matches a field of a module's section .modinfo.
-var firmwareField = regexp.MustCompile(`firmware=([\w./+-]{1,100})\x00`)
+var firmwareField = lazyregexp.New(`firmware=([\w./+-]{1,100})\x00`)
 
 // lackingFirmware names a file that a module asks for, unless the image has one of them. One is enough because
 // drivers also list older versions to fall back on, and distributions pack a driver's files together.

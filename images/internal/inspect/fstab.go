@@ -2,12 +2,12 @@ package inspect
 
 import (
 	"path"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/lpmos/lpmos/agent/disk"
+	"github.com/lpmos/lpmos/agent/plain/lazyregexp"
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
@@ -61,7 +61,7 @@ func splitSource(source string) (tag, value string) {
 }
 
 // escaped is a byte as fstab writes it, in octal, or as udev does in its links.
-var escaped = regexp.MustCompile(`\\([0-3][0-7]{2}|x[0-9a-fA-F]{2})`)
+var escaped = lazyregexp.New(`\\([0-3][0-7]{2}|x[0-9a-fA-F]{2})`)
 
 func unescape(field string) string {
 	return escaped.ReplaceAllStringFunc(field, func(code string) string {

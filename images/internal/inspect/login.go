@@ -4,11 +4,11 @@ import (
 	"errors"
 	"io"
 	"io/fs"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/lpmos/lpmos/agent/disk"
+	"github.com/lpmos/lpmos/agent/plain/lazyregexp"
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/images/rootfs"
 )
@@ -33,7 +33,7 @@ func LacksLogin(r io.ReaderAt, size int64, sector int) bool {
 }
 
 // sshdKeySource matches the settings with which sshd finds keys outside the usual files.
-var sshdKeySource = regexp.MustCompile(`(?im)^\s*(AuthorizedKeysCommand|TrustedUserCAKeys|AuthorizedKeysFile)[\s=]+(.*)`)
+var sshdKeySource = lazyregexp.New(`(?im)^\s*(AuthorizedKeysCommand|TrustedUserCAKeys|AuthorizedKeysFile)[\s=]+(.*)`)
 
 func mayHaveLogin(root fileTree, fstab []fstabEntry) bool {
 	var isUnreadable bool

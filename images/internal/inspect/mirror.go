@@ -2,11 +2,11 @@ package inspect
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/lpmos/lpmos/agent/disk"
+	"github.com/lpmos/lpmos/agent/plain/lazyregexp"
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
@@ -83,10 +83,10 @@ func (l *inspector) whyNoArray(p disk.Partition) string {
 }
 
 // diskDevice matches the names of disks and their partitions, but not those of optical drives, zram or arrays.
-var diskDevice = regexp.MustCompile(`^/dev/((sd|vd|xvd|hd)[a-z]|nvme|mmcblk|disk/by-(id|path)/)`)
+var diskDevice = lazyregexp.New(`^/dev/((sd|vd|xvd|hd)[a-z]|nvme|mmcblk|disk/by-(id|path)/)`)
 
 // rootWord matches the root= of a kernel line, outside comments.
-var rootWord = regexp.MustCompile(`(?m)^[ \t]*#.*|\broot=["']?([A-Za-z0-9/=:._-]{1,80})`)
+var rootWord = lazyregexp.New(`(?m)^[ \t]*#.*|\broot=["']?([A-Za-z0-9/=:._-]{1,80})`)
 
 // noteRoot remembers a kernel line that would mount one half of a mirror. With UUID= or LABEL= only the array is found.
 func (l *inspector) noteRoot(menu []byte) {

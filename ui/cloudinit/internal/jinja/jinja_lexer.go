@@ -2,9 +2,10 @@ package jinja
 
 import (
 	"fmt"
-	"regexp"
 	"strings"
 	"unicode"
+
+	"github.com/lpmos/lpmos/agent/plain/lazyregexp"
 )
 
 type tokenKind int
@@ -29,23 +30,23 @@ type token struct {
 }
 
 var (
-	TagStart = regexp.MustCompile(`\{[{%#][-+]?`)
-	rawStart = regexp.MustCompile(`^\s*raw\s*(-%\}\s*|%\})`)
-	rawEnd   = regexp.MustCompile(`\{%[-+]?\s*endraw\s*(\+%\}|-%\}\s*|%\}\n?)`)
+	TagStart = lazyregexp.New(`\{[{%#][-+]?`)
+	rawStart = lazyregexp.New(`^\s*raw\s*(-%\}\s*|%\})`)
+	rawEnd   = lazyregexp.New(`\{%[-+]?\s*endraw\s*(\+%\}|-%\}\s*|%\}\n?)`)
 	// tagEnds include the whitespace that they remove. cloud-init sets trim_blocks, which removes one newline.
-	tagEnds = map[string]*regexp.Regexp{
-		"{{": regexp.MustCompile(`^(-\}\}\s*|\}\})`),
-		"{%": regexp.MustCompile(`^(\+%\}|-%\}\s*|%\}\n?)`),
-		"{#": regexp.MustCompile(`\+#\}|-#\}\s*|#\}\n?`),
+	tagEnds = map[string]*lazyregexp.Regexp{
+		"{{": lazyregexp.New(`^(-\}\}\s*|\}\})`),
+		"{%": lazyregexp.New(`^(\+%\}|-%\}\s*|%\}\n?)`),
+		"{#": lazyregexp.New(`\+#\}|-#\}\s*|#\}\n?`),
 	}
 	tokenPatterns = []struct {
 		kind    tokenKind
-		pattern *regexp.Regexp
+		pattern *lazyregexp.Regexp
 	}{
-		{tokenName, regexp.MustCompile(`^[\pL_][\pL\pN\pM_]*`)},
-		{tokenOperator, regexp.MustCompile(`^(//|\*\*|[=!<>]=|[-+/*%~\[\](){}<>=.:|,;])`)},
-		{tokenString, regexp.MustCompile(`(?s)^('([^'\\]|\\.)*'|"([^"\\]|\\.)*")`)},
-		{tokenNumber, regexp.MustCompile(`(?i)^(0[box](_?[\da-f])+|\d(_?\d)*(\.\d(_?\d)*(e[-+]?\d+)?|e[-+]?\d+)|[1-9](_?\d)*|0(_?0)*)`)},
+		{tokenName, lazyregexp.New(`^[\pL_][\pL\pN\pM_]*`)},
+		{tokenOperator, lazyregexp.New(`^(//|\*\*|[=!<>]=|[-+/*%~\[\](){}<>=.:|,;])`)},
+		{tokenString, lazyregexp.New(`(?s)^('([^'\\]|\\.)*'|"([^"\\]|\\.)*")`)},
+		{tokenNumber, lazyregexp.New(`(?i)^(0[box](_?[\da-f])+|\d(_?\d)*(\.\d(_?\d)*(e[-+]?\d+)?|e[-+]?\d+)|[1-9](_?\d)*|0(_?0)*)`)},
 	}
 )
 

@@ -2,9 +2,10 @@ package jinja
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/lpmos/lpmos/agent/plain/lazyregexp"
 )
 
 // maxSamples bounds the combinations of branches that are tried.
@@ -26,7 +27,7 @@ type Origin struct {
 
 func (s Sample) Origin(line int) Origin { return s.lines[max(0, min(line, len(s.lines))-1)] }
 
-var plainVariable = regexp.MustCompile(`^\{\{\s*(ds|v1)\.[\w.]+\s*\}\}$`)
+var plainVariable = lazyregexp.New(`^\{\{\s*(ds|v1)\.[\w.]+\s*\}\}$`)
 
 // sampler takes the next branch each time that it comes to a choice.
 type sampler struct {

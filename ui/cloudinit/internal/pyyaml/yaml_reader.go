@@ -2,9 +2,9 @@ package pyyaml
 
 import (
 	"errors"
-	"regexp"
 	"strings"
 
+	"github.com/lpmos/lpmos/agent/plain/lazyregexp"
 	"github.com/lpmos/lpmos/agent/plain/textfile"
 )
 
@@ -81,7 +81,7 @@ func (r *reader) checkCharacters() {
 	r.place = start
 }
 
-var directive = regexp.MustCompile(`^%(YAML +1\.\d+ *(#.*)?$|TAG +!\S* +\S+|[\w-]+( |$))`)
+var directive = lazyregexp.New(`^%(YAML +1\.\d+ *(#.*)?$|TAG +!\S* +\S+|[\w-]+( |$))`)
 
 func (r *reader) document() *Node {
 	r.skip()

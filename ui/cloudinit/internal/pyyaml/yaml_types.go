@@ -2,19 +2,20 @@ package pyyaml
 
 import (
 	"math/big"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/lpmos/lpmos/agent/plain/lazyregexp"
 )
 
 // The forms in which YAML 1.1 sees numbers and dates. Digits with colons between them count in sixties.
 var (
-	wholeNumber = regexp.MustCompile(`^[-+]?(0b[01_]+|0x[\da-fA-F_]+|0[0-7_]*|[1-9][\d_]*(:[0-5]?\d)*)$`)
-	fraction    = regexp.MustCompile(`^(([-+]?\d[\d_]*\.|\.\d)[\d_]*([eE][-+]\d+)?|[-+]?\d[\d_]*(:[0-5]?\d)+\.[\d_]*|[-+]?\.(inf|Inf|INF)|\.(nan|NaN|NAN))$`)
-	date        = regexp.MustCompile(`^\d{4}-\d\d-\d\d$`)
-	dateAndTime = regexp.MustCompile(`^(\d{4}-\d\d?-\d\d?)(?:[Tt]|[ \t]+)(\d\d?:\d\d:\d\d)(\.\d*)?([ \t]*(Z|[-+]\d\d?(:\d\d)?))?$`)
+	wholeNumber = lazyregexp.New(`^[-+]?(0b[01_]+|0x[\da-fA-F_]+|0[0-7_]*|[1-9][\d_]*(:[0-5]?\d)*)$`)
+	fraction    = lazyregexp.New(`^(([-+]?\d[\d_]*\.|\.\d)[\d_]*([eE][-+]\d+)?|[-+]?\d[\d_]*(:[0-5]?\d)+\.[\d_]*|[-+]?\.(inf|Inf|INF)|\.(nan|NaN|NAN))$`)
+	date        = lazyregexp.New(`^\d{4}-\d\d-\d\d$`)
+	dateAndTime = lazyregexp.New(`^(\d{4}-\d\d?-\d\d?)(?:[Tt]|[ \t]+)(\d\d?:\d\d:\d\d)(\.\d*)?([ \t]*(Z|[-+]\d\d?(:\d\d)?))?$`)
 )
 
 var switches = map[string]string{"yes": "true", "true": "true", "on": "true", "no": "false", "false": "false", "off": "false"}
@@ -129,8 +130,8 @@ func isDate(text string) bool {
 }
 
 var (
-	NotBase64 = regexp.MustCompile(`[^A-Za-z0-9+/=]`)
-	padded    = regexp.MustCompile(`^=*(([^=]=*){4})*($|[^=]=*[^=]==|([^=]=*){2}[^=]=)`)
+	NotBase64 = lazyregexp.New(`[^A-Za-z0-9+/=]`)
+	padded    = lazyregexp.New(`^=*(([^=]=*){4})*($|[^=]=*[^=]==|([^=]=*){2}[^=]=)`)
 )
 
 // isPadded is all that Python asks of base64: it passes over other characters, and stops at the padding.
