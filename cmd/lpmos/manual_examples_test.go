@@ -188,7 +188,7 @@ func checkExampleFlag(cmd *cobra.Command, name, value string) (err error) {
 		_, err = settings.ParseNames(value)
 	case name == "columns" && cli.SubcommandPath(cmd) == "machine list": // other lists define columns as they print
 		known := slices.Concat(cli.MachineFieldNames(), exampleLabels)
-		for _, field := range cli.PoolFields {
+		for _, field := range cli.LaterFields {
 			known = append(known, field.Name)
 		}
 		for column := range strings.SplitSeq(strings.Trim(value, "[]"), ",") {

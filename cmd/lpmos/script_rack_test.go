@@ -29,6 +29,7 @@ import (
 //	rack refuses N…      their agents find IPMI over LAN switched off, and create no account
 //	rack reads|ails|tests N… see checkedMachine
 //	rack installs N…     they finish their approved installs and come up
+//	rack stumbles N…     the same, but their user data fails
 //	rack windows         the image windows is added, which cannot report its first boot
 //	rack writes N…       they finish their approved installs, and report nothing
 //	rack hangs N…        they finish them, and stay silent after their fast boots
@@ -102,7 +103,7 @@ func rackCommand(ts *testscript.TestScript, _ bool, args []string) {
 			do(apitest.StorageNote(m, map[string]wire.MemberState{"SSD-" + n + "-2": wire.MemberMissing}))
 		case "leaves":
 			do(fleet.LeaveAgent{SessionHash: session})
-		case "installs", "writes", "hangs", "fails", "breaks":
+		case "installs", "stumbles", "writes", "hangs", "fails", "breaks":
 			var m *fleet.Machine
 			var t *fleet.Task
 			node.Cluster.View(func(s *fleet.State) { m, t = s.MachineByMAC(mac), s.Task(s.MachineByMAC(mac).TaskID) })
@@ -124,6 +125,8 @@ func rackCommand(ts *testscript.TestScript, _ bool, args []string) {
 			do(end)
 			if args[0] == "hangs" {
 				do(node.SilenceAfterFastBoot(m))
+			} else if args[0] == "stumbles" {
+				do(fleet.ReportUp{PhoneToken: t.PhoneToken, Result: fleet.UserDataFailed, FailedModules: []string{"scripts_user"}})
 			} else if end.Error == nil && args[0] != "writes" {
 				do(fleet.ReportUp{PhoneToken: t.PhoneToken})
 			}

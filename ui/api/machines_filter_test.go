@@ -38,6 +38,9 @@ func TestFilterCases(t *testing.T) {
 			osType, version, _ := strings.Cut(r.Task.Image, "-")
 			task = &fleet.Task{ID: r.Task.ID, BatchID: r.Task.BatchID, Spec: fleet.Spec{Settings: fleet.Settings{Image: fleet.ImageName(osType, version)}, OSVersion: version}}
 		}
+		if r.Machine.Hardware != nil {
+			r.Machine.Hardware.Threads = r.Machine.Summary.Threads
+		}
 		all = append(all, filterSubject(r.Machine, task))
 		labelled = append(labelled, &fleet.Machine{ID: r.Machine.ID, Name: r.Machine.Name, RegionID: r.Machine.RegionID,
 			IDs: r.Machine.IDs, Record: r.Machine.Record})

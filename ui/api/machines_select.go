@@ -12,6 +12,7 @@ import (
 	"github.com/lpmos/lpmos/ui/api/types"
 	"github.com/lpmos/lpmos/ui/api/view"
 	"github.com/lpmos/lpmos/ui/filter"
+	"github.com/lpmos/lpmos/ui/namerange"
 )
 
 // selected returns the chosen machines in the natural order of their names. It refuses an empty Selection.
@@ -26,7 +27,12 @@ func (s *Server) selected(sel types.Selection) (chosen []*fleet.Machine, err err
 			return nil, err
 		}
 	}
-	for _, key := range sel.Machines {
+	var keys []string
+	s.cfg.Cluster.View(func(st *fleet.State) { keys, err = expandRanges(st, sel.Machines) })
+	if err != nil {
+		return nil, err
+	}
+	for _, key := range keys {
 		m, err := s.machine(key)
 		if err != nil {
 			return nil, err
@@ -35,6 +41,27 @@ func (s *Server) selected(sel types.Selection) (chosen []*fleet.Machine, err err
 	}
 	slices.SortFunc(chosen, func(a, b *fleet.Machine) int { return cmp.Or(compareNames(a.Name, b.Name), cmp.Compare(a.ID, b.ID)) })
 	return slices.CompactFunc(chosen, func(a, b *fleet.Machine) bool { return a.ID == b.ID }), nil
+}
+
+// expandRanges replaces each range, such as node[01-04], with its names. An exact name or serial is kept.
+func expandRanges(st *fleet.State, words []string) (keys []string, _ error) {
+	expanded := 0
+	for _, word := range words {
+		if !namerange.Contains(word) || len(st.MachinesByName(word))+len(st.MachinesBySerial(word)) > 0 {
+			keys = append(keys, word)
+			continue
+		}
+		names, err := namerange.Expand(word)
+		if err != nil {
+			return nil, fieldProblem("machines", err.Error())
+		}
+		expanded += len(names)
+		if expanded > namerange.MaxNames {
+			return nil, fieldProblem("machines", fmt.Sprintf("the ranges have more than %d names in total", namerange.MaxNames))
+		}
+		keys = append(keys, names...)
+	}
+	return keys, nil
 }
 
 // matching returns the machines that match a filter, in the picture's order, or else why none does.

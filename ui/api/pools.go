@@ -91,7 +91,12 @@ func membersByName(st *fleet.State, p *fleet.MachinePool) []*fleet.Machine {
 
 func (s *Server) putPool(ctx context.Context, in *poolIn[types.PoolChange]) (_ *poolOut, err error) {
 	var p fleet.MachinePool
-	s.cfg.Cluster.View(func(st *fleet.State) { p, err = poolOf(st, in.Name, in.Body) })
+	s.cfg.Cluster.View(func(st *fleet.State) {
+		in.Body.Machines, err = expandRanges(st, in.Body.Machines)
+		if err == nil {
+			p, err = poolOf(st, in.Name, in.Body)
+		}
+	})
 	if err != nil {
 		return nil, err
 	}

@@ -16,7 +16,7 @@ func Hardware(m *fleet.Machine) *filter.Hardware {
 	if inv == nil {
 		return nil
 	}
-	h := &filter.Hardware{MemoryBytes: installedMemory(inv), Cores: inv.CPU.Cores, Arch: inv.CPU.Arch}
+	h := &filter.Hardware{MemoryBytes: installedMemory(inv), Cores: inv.CPU.Cores, Threads: inv.CPU.Threads, Arch: inv.CPU.Arch}
 	for _, dimm := range quirks.Modules(inv.Memory) {
 		addPart(h, filter.KindDIMM, dimm.SizeBytes)
 	}

@@ -22,7 +22,7 @@ const expectationExample = "nvme=2 memory=256G links=2x25G"
 var expectable = []string{"gpu", "arch", "health", "switch", "port", "vendor", "disk", "firmware"}
 
 func errNoHardware(word string) error {
-	return fmt.Errorf(`"%s" is not a hardware condition; use conditions like %s, with the fields memory, dimms, cores, disks, nvme, ssd, hdd, links, speed, gpus, %s`,
+	return fmt.Errorf(`"%s" is not a hardware condition; use conditions like %s, with the fields memory, dimms, cores, threads, disks, nvme, ssd, hdd, links, speed, gpus, %s`,
 		word, expectationExample, strings.Join(expectable, ", "))
 }
 

@@ -155,6 +155,9 @@ func parseTerm(word string, known []field) (t term, err error) {
 	if key != "label" && strings.Contains(quoted.ReplaceAllString(rest, ""), "=") {
 		return t, fmt.Errorf(`invalid term "%s": use terms like role=worker rack=r7`, word)
 	}
+	if key+sign == "name=" && hasRange(rest) {
+		return rangeTerm(rest, t.not)
+	}
 	for _, p := range patterns(rest) {
 		text := strings.Join(p, "*")
 		same, isSynonym := synonyms[key+":"+text]
@@ -204,16 +207,19 @@ func oneSlip(a, b string) bool {
 
 // named looks in the field and the label of a name. Either may not exist.
 func named(key string, f field, p pattern, whole bool) func(*Machine) bool {
-	p = p.within(key, whole)
+	return namedBy(key, f, p.within(key, whole).match)
+}
+
+func namedBy(key string, f field, match func(string) bool) func(*Machine) bool {
 	return func(m *Machine) bool {
-		if f.values != nil && slices.ContainsFunc(f.values(m), p.match) {
+		if f.values != nil && slices.ContainsFunc(f.values(m), match) {
 			return true
 		}
-		if f.later != nil && slices.ContainsFunc(f.later(m), p.match) {
+		if f.later != nil && slices.ContainsFunc(f.later(m), match) {
 			return true
 		}
 		for k, v := range m.Labels {
-			if f.choices == nil && !f.noLabel && strings.ToLower(k) == key && p.match(v) {
+			if f.choices == nil && !f.noLabel && strings.ToLower(k) == key && match(v) {
 				return true
 			}
 		}

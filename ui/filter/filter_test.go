@@ -64,7 +64,7 @@ func TestCablesThatAreSwappedFailAnExpectation(t *testing.T) {
 
 // Nothing selects a machine by accident: it takes a star, its name, or an exclusion of a fixed choice.
 func FuzzParse(f *testing.F) {
-	for _, seed := range []string{`role=a,b -rack="r 7"`, "mac:52-54-", "''", "-x", "is:stalled", "a:'", "code:abc-def", "memory>=1.5TiB", "-links=2x25G,1", "health=ok", "switch:a*"} {
+	for _, seed := range []string{`role=a,b -rack="r 7"`, "mac:52-54-", "''", "-x", "is:stalled", "a:'", "code:abc-def", "memory>=1.5TiB", "-links=2x25G,1", "health=ok", "switch:a*", "name=a[01-04,9]*,b", "-name='[1]'[2-1]"} {
 		f.Add(seed)
 	}
 	f.Fuzz(func(t *testing.T, query string) {

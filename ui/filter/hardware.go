@@ -14,6 +14,7 @@ import (
 type Hardware struct {
 	MemoryBytes uint64          `json:"memory_bytes" doc:"Total size of all memory modules"`
 	Cores       int             `json:"cores"`
+	Threads     int             `json:"-"` // the dashboard reads it from the machine's summary
 	Arch        string          `json:"arch,omitempty" doc:"amd64 or arm64"`
 	GPUs        []GPUs          `json:"gpus,omitempty" doc:"GPUs and other accelerators, excluding the BMC's display adapter"`
 	Parts       []HardwareParts `json:"parts,omitempty"`
@@ -61,16 +62,17 @@ type quantity struct {
 }
 
 var quantities = map[string]quantity{
-	"memory": {scale: memorySizes, example: "256G", amount: func(h *Hardware) uint64 { return h.MemoryBytes }},
-	"cores":  {scale: plain, example: "32", amount: func(h *Hardware) uint64 { return uint64(max(h.Cores, 0)) }},
-	"speed":  {scale: linkSpeeds, example: "25G", amount: slowestLink},
-	"dimms":  {scale: memorySizes, example: "16 or 16x32G", kinds: []string{KindDIMM}},
-	"disks":  {scale: diskSizes, example: "2 or 2x960G", kinds: []string{KindNVMe, KindSSD, KindHDD}},
-	"nvme":   {scale: diskSizes, example: "2 or 2x960G", kinds: []string{KindNVMe}},
-	"ssd":    {scale: diskSizes, example: "2 or 2x960G", kinds: []string{KindNVMe, KindSSD}},
-	"hdd":    {scale: diskSizes, example: "2 or 2x8T", kinds: []string{KindHDD}},
-	"gpus":   {example: "8 or 8xnvidia", gpus: true},
-	"links":  {scale: linkSpeeds, example: "2 or 2x25G", kinds: []string{KindLink}},
+	"memory":  {scale: memorySizes, example: "256G", amount: func(h *Hardware) uint64 { return h.MemoryBytes }},
+	"cores":   {scale: plain, example: "32", amount: func(h *Hardware) uint64 { return uint64(max(h.Cores, 0)) }},
+	"threads": {scale: plain, example: "64", amount: func(h *Hardware) uint64 { return uint64(max(h.Threads, 0)) }},
+	"speed":   {scale: linkSpeeds, example: "25G", amount: slowestLink},
+	"dimms":   {scale: memorySizes, example: "16 or 16x32G", kinds: []string{KindDIMM}},
+	"disks":   {scale: diskSizes, example: "2 or 2x960G", kinds: []string{KindNVMe, KindSSD, KindHDD}},
+	"nvme":    {scale: diskSizes, example: "2 or 2x960G", kinds: []string{KindNVMe}},
+	"ssd":     {scale: diskSizes, example: "2 or 2x960G", kinds: []string{KindNVMe, KindSSD}},
+	"hdd":     {scale: diskSizes, example: "2 or 2x8T", kinds: []string{KindHDD}},
+	"gpus":    {example: "8 or 8xnvidia", gpus: true},
+	"links":   {scale: linkSpeeds, example: "2 or 2x25G", kinds: []string{KindLink}},
 }
 
 func slowestLink(h *Hardware) (slowest uint64) {

@@ -17,6 +17,7 @@ import (
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/api/client"
 	"github.com/lpmos/lpmos/ui/api/types"
+	"github.com/lpmos/lpmos/ui/namerange"
 )
 
 // This file finds the machine, task or batch that a word on the command line stands for. An exact id or name
@@ -102,20 +103,30 @@ func WholeMachineID(ctx context.Context, c *client.Client, word string) (string,
 	return id, err
 }
 
-// NamedOrSelected is selection for machines that may be given by shortened ids.
+// NamedOrSelected is Selection for machines that may be given by ranges or shortened IDs.
 func NamedOrSelected(ctx context.Context, c *client.Client, names []string, filter string) (types.Selection, error) {
-	sel, err := Selection(slices.Clone(names), filter)
+	sel, err := Selection(names, filter)
 	if err != nil {
 		return sel, err
 	}
-	for i, name := range sel.Machines {
+	sel.Machines = nil
+	for _, name := range names {
 		const wholeID = len(MachineIDs) + 26
-		if len(name) == wholeID { // a script may give thousands
-			continue
-		}
-		sel.Machines[i], err = WholeMachineID(ctx, c, name)
-		if err != nil {
-			return sel, err
+		switch {
+		case IsRange(ctx, c, name):
+			machines, err := machinesInRange(ctx, c, name)
+			if err != nil {
+				return sel, err
+			}
+			sel.Machines = append(sel.Machines, MachineIDsOf(machines)...)
+		case len(name) == wholeID: // a script may give thousands
+			sel.Machines = append(sel.Machines, name)
+		default:
+			id, err := WholeMachineID(ctx, c, name)
+			if err != nil {
+				return sel, err
+			}
+			sel.Machines = append(sel.Machines, id)
 		}
 	}
 	return sel, nil
@@ -393,6 +404,9 @@ func searchMachines(ctx context.Context, c *client.Client, name string) (string,
 	id, err := machineByPrefix(name, all)
 	if id != "" || err != nil {
 		return id, err
+	}
+	if namerange.Contains(name) {
+		return "", &Hinted{NotFound("machine %s not found", name), "specify one machine here, not a range"}
 	}
 	return "", withPrefixHint(NotFound("machine %s not found", name), name, MachineIDs)
 }

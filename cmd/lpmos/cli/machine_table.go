@@ -15,6 +15,7 @@ import (
 	"github.com/lpmos/lpmos/ui/api/types"
 	"github.com/lpmos/lpmos/ui/api/view"
 	"github.com/lpmos/lpmos/ui/checkup"
+	"github.com/lpmos/lpmos/ui/filter"
 )
 
 // PhaseWord is what people call a phase.
@@ -66,7 +67,25 @@ func MemberText(m *types.PoolMember) string {
 	return strings.TrimSuffix(fmt.Sprintf("%s in pool %s: %s", m.State, m.Pool, m.Problem), ": ")
 }
 
-// PoolFields came after labels could have their names, so --columns takes such a label first.
+// LaterFields came after labels could have their names, so --columns takes such a label first.
+var LaterFields = slices.Concat(PoolFields, []MachineColumn{
+	{"threads", func(m types.Machine) string { return countOrEmpty(m.Summary.Threads) }},
+	{"switch", eachCable(func(c filter.HardwareCable) string { return c.Switch })},
+	{"port", eachCable(func(c filter.HardwareCable) string { return cmp.Or(c.PortName, c.Port) })},
+})
+
+// eachCable lists a value for every cable, even if it repeats, so that the nth port belongs to the nth switch.
+func eachCable(value func(filter.HardwareCable) string) func(types.Machine) string {
+	return func(m types.Machine) string {
+		var values []string
+		for _, cable := range cmp.Or(m.Hardware, &filter.Hardware{}).Cables {
+			values = append(values, value(cable))
+		}
+		return strings.Join(values, ", ")
+	}
+}
+
+// PoolFields are shown by default if a machine is in a pool.
 var PoolFields = []MachineColumn{
 	{"pool", func(m types.Machine) string { return cmp.Or(m.Pool, &types.PoolMember{}).Pool }},
 	{"holder", func(m types.Machine) string {
@@ -151,7 +170,7 @@ var MachineFields = []MachineColumn{
 	{"product", func(m types.Machine) string { return m.Summary.Product }},
 	{"firmware", func(m types.Machine) string { return m.Summary.Firmware }},
 	{"cpu", func(m types.Machine) string { return m.Summary.CPU }},
-	{"cores", coreCount},
+	{"cores", func(m types.Machine) string { return countOrEmpty(m.Summary.Cores) }},
 	{"memory", memoryText},
 	{"disks", diskSizes},
 	{"health", func(m types.Machine) string { return string(m.Health) }},
@@ -181,11 +200,11 @@ func installedImage(m types.Machine) string {
 	return m.Installed.Image
 }
 
-func coreCount(m types.Machine) string {
-	if m.Summary.Cores == 0 {
+func countOrEmpty(n int) string {
+	if n == 0 {
 		return ""
 	}
-	return strconv.Itoa(m.Summary.Cores)
+	return strconv.Itoa(n)
 }
 
 func memoryText(m types.Machine) string {

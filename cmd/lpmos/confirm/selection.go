@@ -16,6 +16,7 @@ import (
 	"github.com/lpmos/lpmos/cmd/lpmos/cli"
 	"github.com/lpmos/lpmos/ui/api/client"
 	"github.com/lpmos/lpmos/ui/api/types"
+	"github.com/lpmos/lpmos/ui/namerange"
 )
 
 const FilterHelp = `A filter is a list of terms. A machine must match every term:
@@ -23,6 +24,7 @@ const FilterHelp = `A filter is a list of terms. A machine must match every term
   role=worker   a label or field has this value
   rack=r1,r2    a label or field has either value
   name=web-*    * matches any text
+  name=n[01-09] a range of names
   disk:S4EV     a field contains this text
   web           this text appears anywhere
   -rack=r7      excludes machines that match the term
@@ -49,23 +51,40 @@ func Matching(cmd *cobra.Command, c *client.Client, filter string) ([]types.Mach
 	return all, err
 }
 
+// NamedOrMatching lists the machines that are named or, without names, those that a filter selects.
+func NamedOrMatching(cmd *cobra.Command, c *client.Client, names []string, filter string) ([]types.Machine, error) {
+	if _, err := cli.Selection(names, filter); err != nil {
+		return nil, err
+	}
+	if len(names) > 0 {
+		return cli.NamedMachines(cmd.Context(), c, names)
+	}
+	return Matching(cmd, c, filter)
+}
+
 // NoMatch is the error for a filter that selects nothing.
 func NoMatch(ctx context.Context, c *client.Client, filter string) error {
 	return &cli.Hinted{Err: cli.NotFound("no machine matches %q", filter), Hint: WhyNoMatch(ctx, c, filter)}
 }
 
-// WithSelect lets a command for one machine or task take --select instead. If there is a question,
-// such as "forget %s", the user has to confirm the number of machines.
+// WithSelect lets a command for one machine or task take --select or a range instead, and one for a machine also
+// several machines. If there is a question, such as "forget %s", the user has to confirm the number of machines.
 func WithSelect(node *cli.Node, cmd *cobra.Command, question string) *cobra.Command {
 	var filter string
 	SelectFlag(cmd, &filter)
 	if question != "" {
-		ConfirmFlag(cmd, "machines selected by --select")
+		ConfirmFlag(cmd, "selected machines")
+	}
+	takesMachines := strings.HasSuffix(cmd.Use, "MACHINE")
+	if takesMachines {
+		cmd.Use += "…"
 	}
 	cmd.Use += "|--select FILTER"
 	checkOne, runOne := cmd.Args, cmd.RunE
 	cmd.Args = func(cmd *cobra.Command, args []string) error {
 		switch {
+		case !cmd.Flags().Changed("select") && takesMachines && len(args) > 1:
+			return nil
 		case !cmd.Flags().Changed("select"):
 			return checkOne(cmd, args)
 		case len(args) > 0:
@@ -73,8 +92,8 @@ func WithSelect(node *cli.Node, cmd *cobra.Command, question string) *cobra.Comm
 		}
 		return nil
 	}
-	runMany := node.With(func(cmd *cobra.Command, c *client.Client, _ []string) error {
-		all, err := Matching(cmd, c, filter)
+	runMany := node.With(func(cmd *cobra.Command, c *client.Client, args []string) error {
+		all, err := NamedOrMatching(cmd, c, args, filter)
 		if err != nil {
 			return err
 		}
@@ -86,13 +105,21 @@ func WithSelect(node *cli.Node, cmd *cobra.Command, question string) *cobra.Comm
 		// Send ids, so that a machine that begins to match while the user is reading is not touched.
 		action := types.MachinesAction{Action: cmd.Name()}
 		action.Restart, _ = cmd.Flags().GetBool("restart") // false if the command has no such flag
-		for _, m := range all {
-			action.Machines = append(action.Machines, m.ID)
-		}
+		action.Machines = cli.MachineIDsOf(all)
 		return ActOnMachines(node, cmd, c, action)
 	})
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		if cmd.Flags().Changed("select") {
+		several := len(args) != 1
+		if !several && namerange.Contains(args[0]) {
+			err := node.With(func(cmd *cobra.Command, c *client.Client, args []string) error {
+				several = cli.IsRange(cmd.Context(), c, args[0])
+				return nil
+			})(cmd, args)
+			if err != nil {
+				return err
+			}
+		}
+		if several {
 			return runMany(cmd, args)
 		}
 		return runOne(cmd, args)
@@ -148,7 +175,7 @@ func ConfirmCountOr(cmd *cobra.Command, flag string, n int, action, otherwise st
 	return err
 }
 
-// ActOnMachines prints what happened to each machine, and fails if any was refused.
+// ActOnMachines carries out an action, and reports its outcomes.
 func ActOnMachines(n *cli.Node, cmd *cobra.Command, c *client.Client, action types.MachinesAction) error {
 	if slices.Contains([]string{"retry", "scan", "boot"}, action.Action) {
 		if err := reviewAction(cmd, c, &action); err != nil {
@@ -162,14 +189,20 @@ func ActOnMachines(n *cli.Node, cmd *cobra.Command, c *client.Client, action typ
 	if len(outcomes) == 0 {
 		return NoMatch(cmd.Context(), c, action.Select)
 	}
-	err = n.Print(cmd.OutOrStdout(), outcomes, func(w io.Writer) {
+	err = ReportOutcomes(n, cmd, outcomes)
+	if action.Action == "retry" {
+		_, _ = fmt.Fprintln(cli.Notes(cmd), "hint: a task that had ended needs a new approval: lpmos batch approve MACHINE")
+	}
+	return err
+}
+
+// ReportOutcomes prints what happened to each machine, and fails if any was refused.
+func ReportOutcomes(n *cli.Node, cmd *cobra.Command, outcomes []types.Outcome) error {
+	err := n.Print(cmd.OutOrStdout(), outcomes, func(w io.Writer) {
 		for _, o := range outcomes {
 			cli.Row(w, o.Name, o.Result, OutcomeDetail(o))
 		}
 	})
-	if action.Action == "retry" {
-		_, _ = fmt.Fprintln(cli.Notes(cmd), "hint: a task that had ended needs a new approval: lpmos batch approve MACHINE")
-	}
 	refused := 0
 	for _, o := range outcomes {
 		if o.Result == "refused" {

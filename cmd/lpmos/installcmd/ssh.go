@@ -140,7 +140,7 @@ func (t *takeover) hostsFor(ctx context.Context, pattern string, names []string,
 		return nil, &cli.UsageError{Err: err}
 	}
 	isPattern := strings.Contains(pattern, "{address}") || strings.Contains(pattern, "{name}")
-	if !isPattern && filter == "" && len(names) <= 1 {
+	if !isPattern && filter == "" && !cli.AreSeveral(ctx, t.client, names) {
 		name := strings.Join(names, "")
 		id, err := cli.WholeMachineID(ctx, t.client, name)
 		return []*sshHost{{destination: given, machine: id, name: name}}, err

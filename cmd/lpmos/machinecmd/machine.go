@@ -67,6 +67,7 @@ func MachineCommand(node *cli.Node) *cobra.Command {
 	unprotect := machineUnprotect(node)
 	release := machineVerb(node, "release", "Allow a machine that is on hold to PXE boot again", "released", releaseNetboot)
 	protect.Example = `  lpmos machine protect db-1
+  lpmos machine protect db-1 db-2 'node[01-04]'
   lpmos machine protect --select role=db`
 	unprotect.Example = "  lpmos machine unprotect db-1"
 	release.Long = "Allows a machine to PXE boot again after it was put on hold because its agent never connected. If a fast boot hung on the machine, " +
@@ -95,7 +96,7 @@ func machineForget(node *cli.Node) *cobra.Command {
 			"Its disks are not changed; to wipe them, use lpmos erase. If " +
 			"the machine PXE boots again, it appears as a new machine. " +
 			"The recovery keys of an encrypted machine are kept; see lpmos machine recovery-key.\n\n" +
-			"Confirmation is required with --select, and when you remove an installed machine from a terminal.",
+			"Confirmation is required for several machines or --select, and when you remove an installed machine from a terminal.",
 		Example: `  lpmos machine forget web-01
   # Remove a whole rack, skipping the prompt if exactly 40 machines match
   lpmos machine forget --select rack=r7 --confirm 40`,

@@ -23,11 +23,11 @@ func machineBoot(node *cli.Node) *cobra.Command {
 	var a confirm.ApprovalFlags
 	var cancel, everyTime bool
 	var filter string
-	cmd := &cobra.Command{Use: "boot MACHINE|--select FILTER PROFILE", Short: "Boot a machine into a boot profile, once or every time",
+	cmd := &cobra.Command{Use: "boot MACHINE…|--select FILTER PROFILE", Short: "Boot a machine into a boot profile, once or every time",
 		Long: "Boots a machine into a boot profile once, on its next network boot. The request expires after an hour.\n\n" +
 			"If the profile can erase a disk, the command shows the plan and prompts for the disk serial number. The request " +
 			"then expires with the approval. In scripts, use --yes with --expect-serial or --plan-hash. With " +
-			"--select, only boot profiles that do not erase disks are allowed.\n\n" +
+			"several machines or --select, only boot profiles that do not erase disks are allowed.\n\n" +
 			"With --every-time, the machine boots the profile instead of its local disk on every network boot, until you use " +
 			"--every-time --cancel or install the machine. The profile must not erase disks.",
 		Example: `  # Reboot a machine into a rescue shell
@@ -40,7 +40,7 @@ func machineBoot(node *cli.Node) *cobra.Command {
 			if everyTime { // --select with --cancel takes none
 				return nil
 			}
-			return cobra.RangeArgs(1, 2)(cmd, args)
+			return cobra.MinimumNArgs(1)(cmd, args)
 		},
 		RunE: node.With(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			if everyTime {
@@ -49,11 +49,15 @@ func machineBoot(node *cli.Node) *cobra.Command {
 				}
 				return bootEveryTime(cmd, c, node, args, filter, cancel)
 			}
-			if cmd.Flags().Changed("select") {
+			names := args[:len(args)-1]
+			if cancel {
+				names = args
+			}
+			if cmd.Flags().Changed("select") || cli.AreSeveral(cmd.Context(), c, names) {
 				if cancel || req.Disk != "" || len(req.AlsoDisks) > 0 || a != (confirm.ApprovalFlags{}) {
-					return &cli.UsageError{Err: errors.New("--select requires a boot profile and can be combined only with --restart and --confirm")}
+					return &cli.UsageError{Err: errors.New("with several machines or --select, specify a boot profile, and no flags other than --restart and --confirm")}
 				}
-				sel, err := cli.Selection(args[:len(args)-1], filter)
+				sel, err := cli.NamedOrSelected(cmd.Context(), c, names, filter)
 				if err != nil {
 					return err
 				}

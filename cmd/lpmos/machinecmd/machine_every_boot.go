@@ -20,15 +20,11 @@ func bootEveryTime(cmd *cobra.Command, c *client.Client, node *cli.Node, args []
 	if !end && len(args) > 0 {
 		machines, profile = args[:len(args)-1], args[len(args)-1]
 	}
-	named := 1
-	if selects {
-		named = 0
+	if selects == (len(machines) > 0) || end != (profile == "") {
+		return &cli.UsageError{Err: errors.New("with --every-time, specify machines or --select, followed by a boot profile or --cancel")}
 	}
-	if len(machines) != named || end != (profile == "") {
-		return &cli.UsageError{Err: errors.New("with --every-time, specify a machine or --select, followed by a boot profile or --cancel")}
-	}
-	if selects {
-		sel, err := cli.Selection(nil, filter)
+	if selects || cli.AreSeveral(cmd.Context(), c, machines) {
+		sel, err := cli.NamedOrSelected(cmd.Context(), c, machines, filter)
 		if err != nil {
 			return err
 		}

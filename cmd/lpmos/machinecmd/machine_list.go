@@ -22,13 +22,15 @@ func machineList(node *cli.Node) *cobra.Command {
 	var filter, format string
 	cmd := &cobra.Command{Use: "list [FILTER…]", Short: "List machines, with an optional filter",
 		Long: "Lists machines. In a terminal, less important columns are hidden to fit the window.\n\n" +
-			"--columns accepts " + strings.Join(cli.MachineFieldNames(), ", ") + ", pool, holder, purpose, until, and any label key. " +
-			"If a label has the same name as a built-in column, use label:KEY.\n\n" + confirm.FilterHelp,
+			"--columns accepts " + strings.Join(cli.MachineFieldNames(), ", ") + ", pool, holder, purpose, until, threads, switch, port, and any label key. " +
+			"A label takes precedence over the last seven. If it has the name of another column, use label:KEY.\n\n" + confirm.FilterHelp,
 		Example: `  lpmos machine list role=worker state=discovered
   # Select columns (rack is a label)
   lpmos machine list --columns name,rack,memory,disks
   # Save a hardware spreadsheet
   lpmos machine list --format csv > hardware.csv
+  # List each machine's switch ports
+  lpmos machine list --columns name,switch,port --format csv
   # Print only names, for use in another command
   lpmos machine list -q power=off
   # Use --select for a filter that starts with a minus sign
@@ -106,14 +108,14 @@ func chosenMachineColumns(names []string, all []types.Machine) (columns []cli.Ma
 		name = strings.ToLower(strings.TrimSpace(name))
 		key, isLabel := strings.CutPrefix(name, "label:")
 		field := cli.MachineFieldIndex(name)
-		ofPool := slices.IndexFunc(cli.PoolFields, func(c cli.MachineColumn) bool { return c.Name == name })
+		later := slices.IndexFunc(cli.LaterFields, func(c cli.MachineColumn) bool { return c.Name == name })
 		switch {
 		case field >= 0:
 			columns = append(columns, cli.MachineFields[field])
 		case isLabel && key != "", slices.Contains(labels, key):
 			columns = append(columns, cli.MachineColumn{Name: name, Value: func(m types.Machine) string { return labelValue(m, key) }})
-		case ofPool >= 0:
-			columns = append(columns, cli.PoolFields[ofPool])
+		case later >= 0:
+			columns = append(columns, cli.LaterFields[later])
 		default:
 			return nil, cli.UnknownColumn(name, machineColumnNames(all))
 		}
@@ -123,8 +125,13 @@ func chosenMachineColumns(names []string, all []types.Machine) (columns []cli.Ma
 
 // machineColumnNames returns all that --columns takes for these machines.
 func machineColumnNames(all []types.Machine) []string {
-	names := cli.MachineFieldNames()
-	for _, key := range labelKeys(all) {
+	names, labels := cli.MachineFieldNames(), labelKeys(all)
+	for _, field := range cli.LaterFields {
+		if !slices.Contains(labels, field.Name) {
+			names = append(names, field.Name)
+		}
+	}
+	for _, key := range labels {
 		if cli.MachineFieldIndex(key) >= 0 {
 			key = "label:" + key
 		}

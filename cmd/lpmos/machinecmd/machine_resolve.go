@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lpmos/lpmos/cmd/lpmos/cli"
+	"github.com/lpmos/lpmos/cmd/lpmos/confirm"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/api/client"
 	"github.com/lpmos/lpmos/ui/api/types"
@@ -86,7 +87,8 @@ func unaccepted(m types.Machine) []string {
 
 func machineResolve(node *cli.Node) *cobra.Command {
 	var same, cancel bool
-	cmd := &cobra.Command{Use: "resolve MACHINE [WARNING]", Short: "Show and resolve a machine's warning",
+	var filter string
+	cmd := &cobra.Command{Use: "resolve MACHINE…|--select FILTER [WARNING]", Short: "Show and resolve a machine's warning",
 		Long: "Shows and resolves a machine's warning. In a terminal, you are prompted first unless you specify WARNING. If " +
 			"the machine has multiple warnings, you must specify which to resolve:\n\n" +
 			"  id-conflict    treat hardware with overlapping identifiers as two machines or, with --same, as one machine with replaced parts\n" +
@@ -97,6 +99,7 @@ func machineResolve(node *cli.Node) *cobra.Command {
 			"  missing-disks  confirm that disks removed without being erased are accounted for\n" +
 			"  user-data      accept a machine whose user data failed\n" +
 			"  silence        accept a missing first-boot or disk report, user data that never ends, or answers from a bridge's MAC\n\n" +
+			"Only user-data can be resolved for several machines or with --select. Machines whose user data did not fail are not changed.\n\n" +
 			"Only current problems are resolved. In scripts, always specify WARNING. The exit code is 5 if " +
 			"no warning matches, or if more than one matches.",
 		Example: `  lpmos machine resolve web-17
@@ -104,12 +107,28 @@ func machineResolve(node *cli.Node) *cobra.Command {
   lpmos machine resolve web-01 --same
   # Accept only the hardware warning, then undo that
   lpmos machine resolve web-17 hardware
-  lpmos machine resolve web-17 --cancel`,
-		Args: func(_ *cobra.Command, args []string) error {
+  lpmos machine resolve web-17 --cancel
+  # Accept the failed user data of a whole rack
+  lpmos machine resolve --select rack=r7 user-data`,
+		Args: func(cmd *cobra.Command, args []string) error {
+			if names, ok := userDataMachines(args); ok && !same && !cancel && (len(names) > 0 || cmd.Flags().Changed("select")) {
+				return nil
+			}
+			if cmd.Flags().Changed("select") {
+				return &cli.UsageError{Err: errors.New("with --select, specify user-data; other warnings are resolved for one machine at a time")}
+			}
 			_, err := namedWarning(args, same, cancel)
 			return err
 		},
-		RunE: node.WithMachine(func(cmd *cobra.Command, c *client.Client, id string) error {
+		RunE: node.With(func(cmd *cobra.Command, c *client.Client, args []string) error {
+			names, isUserData := userDataMachines(args)
+			if cmd.Flags().Changed("select") || (isUserData && cli.AreSeveral(cmd.Context(), c, names)) {
+				return acceptUserDataOfSeveral(cmd, node, c, names, filter)
+			}
+			id, err := cli.MachineID(cmd.Context(), c, args[0])
+			if err != nil {
+				return err
+			}
 			if cancel {
 				return endAcceptance(cmd, node, c, id)
 			}
@@ -117,13 +136,14 @@ func machineResolve(node *cli.Node) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			kind, _ := namedWarning(cmd.Flags().Args(), same, cancel) // Args has checked it
+			kind, _ := namedWarning(args, same, cancel) // Args has checked it
 			chosen, err := chooseWarning(cmd, m, kind, same)
 			if err != nil {
 				return err
 			}
 			return chosen.answer(cmd, node, c, m)
 		})}
+	confirm.SelectFlag(cmd, &filter)
 	cmd.Flags().BoolVar(&same, "same", false, "resolve an ID conflict as the same machine with replaced parts, and save the new IDs")
 	cmd.Flags().BoolVar(&cancel, "cancel", false, "undo accepting the machine's hardware")
 	return cmd
@@ -146,7 +166,7 @@ func namedWarning(args []string, same, cancel bool) (string, error) {
 	case len(kinds) == 0:
 		return "", nil
 	case !slices.Contains(WarningKinds, kinds[0]):
-		return "", &cli.UsageError{Err: fmt.Errorf("the warning must be %s, not %q", cli.Alternatives(WarningKinds), kinds[0])}
+		return "", &cli.UsageError{Err: fmt.Errorf("the warning must be %s, not %q; only user-data can be resolved for several machines", cli.Alternatives(WarningKinds), kinds[0])}
 	case len(kinds) > 1:
 		return "", &cli.UsageError{Err: errors.New("resolve one warning at a time; --same applies to id-conflict, and --cancel applies to hardware")}
 	}

@@ -8,6 +8,7 @@ import (
 	"io"
 	"net/http"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -106,6 +107,20 @@ func poolAdd(node *cli.Node) *cobra.Command {
 	return cmd
 }
 
+// rejoinRanges undoes the splitting of a flag's value at the commas of a range such as node[01,04].
+func rejoinRanges(items []string) []string {
+	words := []string{}
+	for _, item := range items {
+		last := len(words) - 1
+		if last >= 0 && strings.Count(words[last], "[") > strings.Count(words[last], "]") {
+			words[last] += "," + item
+		} else {
+			words = append(words, item)
+		}
+	}
+	return words
+}
+
 func poolSet(node *cli.Node) *cobra.Command {
 	var flags poolFlags
 	var joining, leaving []string
@@ -117,17 +132,17 @@ func poolSet(node *cli.Node) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			for _, name := range leaving {
-				m, err := c.Machine(cmd.Context(), name)
-				if err != nil {
-					return err
-				}
+			removed, err := cli.NamedMachines(cmd.Context(), c, rejoinRanges(leaving))
+			if err != nil {
+				return err
+			}
+			for _, m := range removed {
 				if m.Pool == nil || m.Pool.Pool != p.Name {
 					return cli.NotFound("machine %s is not in pool %s", m.Name, p.Name)
 				}
 				p.Machines = slices.DeleteFunc(p.Machines, func(member types.PoolMachine) bool { return member.ID == m.ID })
 			}
-			change := types.PoolChange{Erase: p.Erase, LongestHours: p.LongestHours, Machines: append([]string{}, joining...)}
+			change := types.PoolChange{Erase: p.Erase, LongestHours: p.LongestHours, Machines: rejoinRanges(joining)}
 			for _, m := range p.Machines {
 				change.Machines = append(change.Machines, m.ID)
 			}

@@ -34,7 +34,7 @@ type biosOptions struct {
 func MachineBIOS(node *cli.Node) *cobra.Command {
 	o := biosOptions{node: node}
 	cmd := &cobra.Command{Use: "bios MACHINE|--select FILTER [PATTERN…|NAME=VALUE…]", Short: "Show, compare or change BIOS settings (admins only)",
-		Long: "Reads BIOS settings from a Redfish BMC, under the vendor's own names. With --select, shows only the settings " +
+		Long: "Reads BIOS settings from a Redfish BMC, under the vendor's own names. With --select or a range, shows only the settings " +
 			"that differ between machines of the same model. A pattern such as pxe or 'Pxe*' limits the list.\n\n" +
 			"NAME=VALUE changes a setting after a review. The change is pending until the next boot, and is reported as applied " +
 			"only after it has been read back. Machines that already have the values are not changed or rebooted. " +
@@ -59,7 +59,7 @@ func MachineBIOS(node *cli.Node) *cobra.Command {
 				return err
 			case len(o.settings) > 0:
 				return o.change(cmd, c, machines)
-			case cmd.Flags().Changed("select"):
+			case cmd.Flags().Changed("select") || cli.IsRange(cmd.Context(), c, o.machine):
 				return o.compare(cmd, c, machines)
 			}
 			return o.show(cmd, c, machines[0])
@@ -128,12 +128,7 @@ func (o *biosOptions) machines(cmd *cobra.Command, c *client.Client) ([]types.Ma
 		slices.SortFunc(all, func(a, b types.Machine) int { return cmp.Compare(a.Name, b.Name) })
 		return all, err
 	}
-	id, err := cli.MachineID(cmd.Context(), c, o.machine)
-	if err != nil {
-		return nil, err
-	}
-	m, err := c.Machine(cmd.Context(), id)
-	return []types.Machine{m}, err
+	return cli.NamedMachines(cmd.Context(), c, []string{o.machine})
 }
 
 func (o *biosOptions) show(cmd *cobra.Command, c *client.Client, m types.Machine) error {

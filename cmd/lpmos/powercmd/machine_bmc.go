@@ -16,12 +16,14 @@ import (
 	"github.com/lpmos/lpmos/cmd/lpmos/confirm"
 	"github.com/lpmos/lpmos/ui/api/client"
 	"github.com/lpmos/lpmos/ui/api/types"
+	"github.com/lpmos/lpmos/ui/namerange"
 )
 
 // bmcOptions are the flags of "machine bmc".
 type bmcOptions struct {
 	credentialFlags
 	certificateFlags
+	ranges                  []string // given in place of --select
 	filter, trust           string
 	confirm, delete, noWait bool
 
@@ -61,8 +63,19 @@ func MachineBMC(node *cli.Node) *cobra.Command {
   lpmos machine bmc web-3 --enable-ipmi
   # Trust new BMC certificates after a firmware update
   lpmos machine bmc --select rack=r7 --trust-certificates`,
-		Args: o.check,
+		Args: func(cmd *cobra.Command, args []string) error {
+			if mayBeRange(cmd, args) { // only the node can tell a range from a serial number
+				return nil
+			}
+			return o.check(cmd, args)
+		},
 		RunE: node.With(func(cmd *cobra.Command, c *client.Client, args []string) error {
+			if mayBeRange(cmd, args) && cli.IsRange(cmd.Context(), c, args[0]) {
+				o.ranges, args = args, nil
+			}
+			if err := o.check(cmd, args); err != nil {
+				return err
+			}
 			if o.account.create {
 				return o.createAccounts(cmd, node, c, args)
 			}
@@ -86,18 +99,27 @@ func MachineBMC(node *cli.Node) *cobra.Command {
 	return cmd
 }
 
+func mayBeRange(cmd *cobra.Command, args []string) bool {
+	return len(args) == 1 && namerange.Contains(args[0]) && !cmd.Flags().Changed("select")
+}
+
+// selects reports whether the command is for a selection of machines.
+func (o *bmcOptions) selects(cmd *cobra.Command) bool {
+	return cmd.Flags().Changed("select") || len(o.ranges) > 0
+}
+
 func (o *bmcOptions) check(cmd *cobra.Command, args []string) error {
 	if err := o.checkCertificateFlags(cmd, args); err != nil {
 		return err
 	}
 	given := cmd.Flags().Changed
 	switch {
-	case given("select") == (len(args) > 0) || len(args) > 2 || slices.Contains(args, ""):
+	case o.selects(cmd) == (len(args) > 0) || len(args) > 2 || slices.Contains(args, ""):
 		return &cli.UsageError{Err: errors.New("specify a machine and an optional BMC address, or --select FILTER")}
 	case given("trust") && o.trust == "": // an unset shell variable must not trust any certificate
 		return &cli.UsageError{Err: errors.New("--trust requires the fingerprint shown by lpmos machine bmc MACHINE")}
-	case given("select") && (o.delete || given("trust")):
-		return &cli.UsageError{Err: errors.New("--trust and --delete cannot be combined with --select; to trust multiple certificates, use --trust-certificates")}
+	case o.selects(cmd) && (o.delete || given("trust")):
+		return &cli.UsageError{Err: errors.New("--trust and --delete cannot be combined with --select or a range; to trust multiple certificates, use --trust-certificates")}
 	case o.confirm && len(args) == 2:
 		return &cli.UsageError{Err: errors.New("specify either an address or --use-reported (--confirm), not both")}
 	case o.account.onlyEnablesIPMI() && (o.delete || o.trustCertificates || o.noWait || o.changes(cmd, args)):
@@ -259,7 +281,7 @@ func (o *bmcOptions) runOne(cmd *cobra.Command, node *cli.Node, c *client.Client
 }
 
 func (o *bmcOptions) runSelected(cmd *cobra.Command, node *cli.Node, c *client.Client) error {
-	all, err := confirm.Matching(cmd, c, o.filter)
+	all, err := confirm.NamedOrMatching(cmd, c, o.ranges, o.filter)
 	if err != nil {
 		return err
 	}

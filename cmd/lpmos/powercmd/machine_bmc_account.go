@@ -97,7 +97,7 @@ func (o *bmcOptions) createAccounts(cmd *cobra.Command, node *cli.Node, c *clien
 func (o *bmcOptions) accountAction(cmd *cobra.Command, c *client.Client, args []string) (types.MachinesAction, error) {
 	action := types.MachinesAction{Action: "create_bmc_account", EnableIPMI: o.account.enableIPMI, BMCs: map[string]string{}}
 	if len(args) == 0 {
-		all, err := confirm.Matching(cmd, c, o.filter)
+		all, err := confirm.NamedOrMatching(cmd, c, o.ranges, o.filter)
 		if err != nil {
 			return action, err
 		}

@@ -34,7 +34,7 @@ func (o *bmcOptions) checkCertificateFlags(cmd *cobra.Command, args []string) er
 		return nil
 	case o.confirm:
 		return &cli.UsageError{Err: errors.New("--use-reported and --confirm apply only to reported addresses; use --count to confirm the number of certificates")}
-	case !given("select"):
+	case !o.selects(cmd):
 		return &cli.UsageError{Err: errors.New("--trust-certificates needs --select FILTER; for one machine, use --trust FINGERPRINT")}
 	case o.delete || o.changes(cmd, args):
 		return &cli.UsageError{Err: errors.New("--trust-certificates cannot be combined with other changes")}

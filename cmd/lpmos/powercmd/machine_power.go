@@ -53,18 +53,20 @@ func MachinePower(node *cli.Node) *cobra.Command {
   lpmos machine power web-3 restart --netboot
   # Power off three machines
   lpmos machine power web-1 web-2 web-3 off
+  # Power on node03 to node09
+  lpmos machine power 'node[03-09]' on
   # Power on all powered-off machines in a rack
   lpmos machine power --select 'rack=r7 power=off' on`,
 		Args: o.parse,
 		RunE: node.With(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			names, _ := namesAndAction(args)
-			switch len(names) {
-			case 0:
+			switch {
+			case len(names) == 0:
 				return o.switchSelected(cmd, node, c)
-			case 1:
-				return o.switchOne(cmd, node, c, names[0])
+			case cli.AreSeveral(cmd.Context(), c, names):
+				return o.switchNamed(cmd, node, c, names)
 			}
-			return o.switchNamed(cmd, node, c, names)
+			return o.switchOne(cmd, node, c, names[0])
 		})}
 	confirm.SelectFlag(cmd, &o.filter)
 	confirm.ConfirmFlag(cmd, "machines to power off or reboot")
@@ -200,20 +202,9 @@ func (o *powerOptions) switchSelected(cmd *cobra.Command, node *cli.Node, c *cli
 
 // switchNamed switches nothing unless every name is a machine's.
 func (o *powerOptions) switchNamed(cmd *cobra.Command, node *cli.Node, c *client.Client, names []string) error {
-	var named []types.Machine
-	for _, name := range names {
-		id, err := cli.MachineID(cmd.Context(), c, name)
-		if err != nil {
-			return err
-		}
-		if slices.ContainsFunc(named, func(m types.Machine) bool { return m.ID == id }) {
-			continue
-		}
-		m, err := c.Machine(cmd.Context(), id)
-		if err != nil {
-			return err
-		}
-		named = append(named, m)
+	named, err := cli.NamedMachines(cmd.Context(), c, names)
+	if err != nil {
+		return err
 	}
 	leftOut, err := o.switchAll(cmd, node, c, named)
 	if err == nil && leftOut > 0 {

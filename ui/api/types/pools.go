@@ -11,7 +11,7 @@ import (
 type PoolChange struct {
 	Erase        wire.EraseMethod `json:"erase,omitempty" doc:"Erase method used between allocations: clear (default) or purge"`
 	LongestHours int              `json:"longest_hours,omitempty" minimum:"0" maximum:"87600" doc:"Maximum time until an allocation expires, in hours. Unlimited if omitted"`
-	Machines     []string         `json:"machines" maxItems:"1000" doc:"IDs, names, MACs or serials of all machines in the pool"`
+	Machines     []string         `json:"machines" maxItems:"1000" doc:"IDs, names, MACs or serials of all machines in the pool, or ranges such as node[01-04,09]"`
 }
 
 // MachinePool is a pool of machines as people and scripts see it.

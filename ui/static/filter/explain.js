@@ -1,6 +1,6 @@
 // Says why a filter matches no machine, in the words of ui/filter/explain.go. It is loaded when that happens.
 
-import { fields, hardwareFields, none, oneSlip, parse, quantities, wordsOf, shownValues } from './filter.js';
+import { fields, hardwareFields, hasRange, none, oneSlip, parse, quantities, wordsOf, shownValues } from './filter.js';
 
 /** @import * as API from '../types.js' */
 
@@ -42,6 +42,7 @@ function explainWord(word, all) {
   if (word.startsWith('-')) return `${word} excludes every machine`;
   const noMatch = `no machine matches ${word}`;
   const { key, sign, rest } = split(word);
+  if (!key && hasRange(word)) return `${noMatch}; for a range of names, use name=${word}`;
   if (['', 'is', 'needs'].includes(key)) return noMatch;
 
   const labels = sortedSet(all.flatMap((row) => Object.keys(row.machine?.labels ?? none).map((name) => name.toLowerCase())));
@@ -88,17 +89,20 @@ function textValues(key, { machine, task }) {
   return [...own, ...labels.map(([, value]) => value)];
 }
 
-/** @param {string} key @param {{hardware?: API.Hardware}} machine */
+/** @param {string} key @param {Partial<API.Machine>} machine */
 function hardwareValues(key, machine) {
   if (Object.hasOwn(hardwareFields, key)) return hardwareFields[key].values(machine);
-  return machine.hardware ? [describe(key, machine.hardware)] : [];
+  return machine.hardware ? [describe(key, machine.hardware, machine)] : [];
 }
 
-/** Says what a machine has, as a filter would write it. @param {string} key @param {API.Hardware} hardware */
-function describe(key, hardware) {
+/**
+ * Says what a machine has, as a filter would write it.
+ * @param {string} key @param {API.Hardware} hardware @param {Partial<API.Machine>} machine
+ */
+function describe(key, hardware, machine) {
   const { scale, amount, gpus, kinds = [] } = quantities[key];
   if (gpus) return (hardware.gpus ?? []).map((g) => `${g.count}x${g.id}`).join(' and ') || 'none';
-  if (amount) return amount(hardware) > 0 ? write(scale, amount(hardware)) : 'none';
+  if (amount) return amount(hardware, machine) > 0 ? write(scale, amount(hardware, machine)) : 'none';
   const parts = (hardware.parts ?? []).filter((part) => kinds.includes(part.kind));
   return parts.map((part) => part.size ? `${part.count}x${write(scale, part.size)}` : `${part.count}`).join(' and ') || 'none';
 }

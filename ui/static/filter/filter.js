@@ -87,7 +87,7 @@ const diskSizes = { units: { m: 1e6, g: 1e9, t: 1e12 }, tolerance: 0.03 };
 /** @type {Scale} */
 const linkSpeeds = { units: { m: 1, g: 1e3 }, tolerance: 0 };
 
-/** @type {Record<string, {scale: Scale, example: string, kinds?: string[], gpus?: boolean, amount?: (h: API.Hardware) => number}>} */
+/** @type {Record<string, {scale: Scale, example: string, kinds?: string[], gpus?: boolean, amount?: (h: API.Hardware, m: Machine) => number}>} */
 export const quantities = {
   cores: { scale: plain, example: '32', amount: (h) => h.cores },
   dimms: { scale: memorySizes, example: '16 or 16x32G', kinds: ['dimm'] },
@@ -99,6 +99,7 @@ export const quantities = {
   nvme: { scale: diskSizes, example: '2 or 2x960G', kinds: ['nvme'] },
   speed: { scale: linkSpeeds, example: '25G', amount: slowestLink },
   ssd: { scale: diskSizes, example: '2 or 2x960G', kinds: ['nvme', 'ssd'] },
+  threads: { scale: plain, example: '64', amount: (_, m) => m.summary?.threads ?? 0 },
 };
 
 /** @param {API.Hardware} hardware */
@@ -125,7 +126,7 @@ function holds(scale, have, sign, want) {
 /**
  * Returns the comparison of a quantity with one value, or throws if that cannot be read.
  * @param {string} key @param {string} sign @param {string} text
- * @returns {(hardware: API.Hardware) => boolean}
+ * @returns {(hardware: API.Hardware, machine: Machine) => boolean}
  */
 function quantityTest(key, sign, text) {
   const { scale, example, kinds = [], gpus, amount } = quantities[key];
@@ -133,7 +134,7 @@ function quantityTest(key, sign, text) {
   if (amount) {
     const want = read(scale, text);
     if (Number.isNaN(want)) throw unreadable();
-    return (h) => amount(h) > 0 && holds(scale, amount(h), sign, want);
+    return (h, m) => amount(h, m) > 0 && holds(scale, amount(h, m), sign, want);
   }
   const [, count, sizeText] = text.match(/^(\d{1,9})(?:[x×](.+))?$/) ?? [];
   if (gpus) {
@@ -209,7 +210,7 @@ function anyTerm(word, rows) {
   try {
     if (isText) return term(word, rows, hardwareFields);
     const tests = patterns(rest).map((p) => quantityTest(key, sign, p.join('*')));
-    return (m) => tests.some((test) => m.hardware && test(m.hardware)) !== Boolean(not);
+    return (m) => tests.some((test) => m.hardware && test(m.hardware, m)) !== Boolean(not);
   } catch (e) {
     if (sign === '=') return term(word, rows, fields);
     throw e;
@@ -229,6 +230,7 @@ function term(word, rows, known) {
     throw new Error(`unknown field "${key}"; ${near ? `did you mean ${near}:${rest}?` : `for a label, use ${key}=${rest}`}`);
   }
   if (key !== 'label' && rest.replace(quoted, '').includes('=')) throw new Error(`invalid term "${word}": use terms like role=worker rack=r7`);
+  if (start === 'name=' && hasRange(rest)) return rangeTerm(rest, not, rows);
   const tests = patterns(rest).map((p) => {
     const text = p.join('*');
     if (!text.trim()) throw new Error(`missing value in "${word}"`);
@@ -248,6 +250,70 @@ function term(word, rows, known) {
     throw new Error(`invalid term "${word}": compare without spaces, like memory>128G; numeric fields: ${Object.keys(quantities).join(', ')}`);
   }
   return (m, t) => tests.some((test) => test(m, t)) !== not;
+}
+
+// Ranges of names, as in ui/filter/ranges.go and ui/namerange.
+
+const maxNames = 10000;
+
+/** Reports whether there is a range outside quotation marks. @param {string} text */
+export const hasRange = (text) => /\[[\d,-]+\]/.test(text.replace(quoted, '""'));
+
+/** Reads what follows name=. @param {string} rest @param {boolean} not @param {Row[]} rows @returns {Test} */
+function rangeTerm(rest, not, rows) {
+  const values = `${rest},`.match(/(?:"[^"]*"|'[^']*'|\[[\d,-]+\]|[^,])*,/g) ?? [];
+  const tests = values.map((value) => {
+    const text = value.slice(0, -1);
+    const test = hasRange(text) ? named('name', fields.name, rangeMatcher(text)) : term(`name=${text}`, rows, fields);
+    if (not && rows.length && !rows.some((r) => test(r.machine ?? none, r.task ?? none))) {
+      throw new Error(`"-name=${text}" excludes no machines; fix or remove it`);
+    }
+    return test;
+  });
+  return (m, t) => tests.some((test) => test(m, t)) !== not;
+}
+
+/** Reads a list in brackets, such as [01-04,09]. @param {string} text */
+function spansOf(text) {
+  return text.slice(1, -1).split(',').map((item) => {
+    const [, first = '', last = first] = item.match(/^(\d{1,9})(?:-(\d{1,9}))?$/) ?? [];
+    const isPaddedDifferently = last[0] === '0' && last.length !== first.length;
+    if (!first || Number(last) < Number(first) || isPaddedDifferently) {
+      throw new Error(`invalid range "${text}"; use ascending numbers, like [8-12] or [01-04,09]`);
+    }
+    return { low: Number(first), high: Number(last), width: first.length };
+  });
+}
+
+/** @param {string} text @returns {(s: Value) => boolean} */
+function rangeMatcher(text) {
+  let count = 1;
+  /** @type {((part: string) => boolean)[]} */
+  const tests = (text.match(/"[^"]*"|'[^']*'|\[[\d,-]+\]|[*[]|[^"'*[]+/g) ?? []).map((piece) => {
+    if (piece === '*') return () => true;
+    if (!hasRange(piece)) {
+      const [[literal]] = patterns(piece);
+      return (part) => part === literal;
+    }
+    const spans = spansOf(piece);
+    count *= spans.reduce((sum, s) => sum + s.high - s.low + 1, 0);
+    if (count > maxNames) throw new Error(`the range "${text}" has more than ${maxNames} names`);
+    return (part) => {
+      const number = /^\d+$/.test(part) ? Number(part) : NaN;
+      return spans.some((s) => s.low <= number && number <= s.high && `${number}`.padStart(s.width, '0') === part);
+    };
+  });
+  return (value) => {
+    const name = (value || '').toLowerCase();
+    const places = [...Array(name.length + 1).keys()];
+    let starts = [0]; // where the next part can begin
+    for (const fits of tests) {
+      const before = starts;
+      starts = places.filter((end) => before.some((start) => start <= end && fits(name.slice(start, end))));
+      if (!starts.length) return false;
+    }
+    return starts.includes(name.length);
+  };
 }
 
 /** @param {string} a @param {string} b */
