@@ -74,8 +74,8 @@ func (b *Batch) Advice(stop *RollStop) string {
 	case StopUserDataFailed: // the next machines would probably fail too, so continuing is not the first choice
 		return "if the user data is wrong, run lpmos batch cancel " + b.ID + " and reinstall with corrected user data; " +
 			"to continue with the same user data: " + strings.Join(commands, ", then ")
-	case StopOtherRollout:
-		return "wait until the other rollout has finished it, then run lpmos batch resume " + b.ID + "; " + skip
+	case StopOtherTask:
+		return "wait until that task and its first boot have finished, then run lpmos batch resume " + b.ID + "; " + skip
 	case StopUserDataRunning:
 		return "wait for the user data to finish, then run lpmos batch resume " + b.ID + "; " + skip
 	}

@@ -55,7 +55,7 @@ const (
 	StopUnreachable StopCause = "unreachable"
 	StopNoOS        StopCause = "no_os"
 
-	StopOtherRollout StopCause = "other_rollout"
+	StopOtherTask StopCause = "other_task"
 )
 
 // sameAs compares two stops, either of which may be nil.
@@ -64,6 +64,11 @@ func (stop *RollStop) sameAs(other *RollStop) bool {
 		return stop == other
 	}
 	return stop.Place == other.Place && stop.Cause == other.Cause && stop.Machine == other.Machine
+}
+
+// isRepairOf reports whether another task has taken over the member of an earlier stop, which is no new failure.
+func (stop *RollStop) isRepairOf(earlier *RollStop) bool {
+	return stop != nil && earlier != nil && stop.Place == earlier.Place && stop.Cause == StopOtherTask
 }
 
 // whyDown says how the machine, which may be nil, is known to be down, or returns "".
@@ -85,11 +90,15 @@ func (s *State) whyDown(m *Machine) StopCause {
 	return ""
 }
 
-// whyUnavailable is whyDown for a member of b. It also counts one that another rollout may shut down at any time.
+// whyUnavailable is whyDown for a member of b. It also counts one that another rollout may shut down at any time, and
+// one that another task has just reinstalled.
 func (s *State) whyUnavailable(b *Batch, place int) StopCause {
 	m := s.machines[b.Items[place].MachineID]
 	if cause := s.whyDown(m); cause != "" || m == nil || s.level < LevelOutages {
 		return cause
+	}
+	if hasLaterInstall(m, b, place) && s.awaitsFirstBoot(m.Installed) {
+		return StopOtherTask
 	}
 	t := s.tasks[m.TaskID]
 	if !s.rolls(t) || t.BatchID == b.ID {
@@ -97,7 +106,7 @@ func (s *State) whyUnavailable(b *Batch, place int) StopCause {
 	}
 	other := s.batches[t.BatchID]
 	if t.Open() || (other.FinishedAt.IsZero() && other.Roll.isAt(t.BatchPlace)) {
-		return StopOtherRollout
+		return StopOtherTask
 	}
 	return ""
 }
@@ -197,6 +206,9 @@ func (s *State) turnProblem(b *Batch, place int) (cause StopCause, detail string
 	cause, detail = b.turnFailure(place)
 	t := s.tasks[b.Items[place].TaskID]
 	m := s.machines[b.Items[place].MachineID]
+	if current := s.repairProblem(b, place); cause != "" && current != "" {
+		return current, ""
+	}
 	switch {
 	case s.level < LevelHosts || t == nil || b.Roll.Turns[place].Late:
 	case t.Open():
@@ -207,6 +219,32 @@ func (s *State) turnProblem(b *Batch, place int) (cause StopCause, detail string
 		detail = t.Error.Message
 	}
 	return cause, detail
+}
+
+// repairProblem says what a member lacks since another task has taken it over. The failure of its turn is outdated then.
+func (s *State) repairProblem(b *Batch, place int) StopCause {
+	item := b.Items[place]
+	m := s.machines[item.MachineID]
+	if s.level < LevelOutages || m == nil || b.Roll.Turns[place].Stage != TurnDown {
+		return ""
+	}
+	if t := s.tasks[m.TaskID]; t != nil && t.ID != item.TaskID && t.Open() {
+		return StopOtherTask
+	}
+	own := s.tasks[item.TaskID]
+	switch {
+	case (own != nil && own.Open()) || !hasLaterInstall(m, b, place):
+		return ""
+	case s.whyDown(m) != "" && !m.Installed.CameUp.IsZero():
+		return s.whyDown(m)
+	case HasUserDataFailure(m.Installed):
+		return StopUserDataFailed
+	}
+	return StopOtherTask // its first boot has yet to end
+}
+
+func hasLaterInstall(m *Machine, b *Batch, place int) bool {
+	return m.Installed != nil && m.Installed.TaskID != b.Items[place].TaskID && m.Installed.At.After(b.CreatedAt)
 }
 
 // whyStalled catches a turn in which nothing has failed, and nothing happens either.
@@ -296,7 +334,7 @@ func (s *State) followStop(b *Batch, c Command) {
 	r, stop := b.Roll, b.firstStop(s.blockers(b, c.At))
 	isNew := !r.Paused
 	if s.level >= LevelHosts {
-		isNew = !stop.sameAs(r.Stop)
+		isNew = !stop.sameAs(r.Stop) && !stop.isRepairOf(r.Stop)
 		r.Stop = stop
 	}
 	if stop == nil {
@@ -323,9 +361,7 @@ func (s *State) isRepaired(b *Batch, place int) bool {
 	switch {
 	case s.level < LevelHosts || b.Roll.Turns[place].Stage != TurnDown:
 		return false
-	case m == nil || m.Installed == nil || (t != nil && t.Open()):
-		return false
-	case m.Installed.TaskID == item.TaskID || !m.Installed.At.After(b.CreatedAt):
+	case m == nil || (t != nil && t.Open()) || !hasLaterInstall(m, b, place):
 		return false
 	case s.awaitsFirstBoot(m.Installed): // a readiness check could pass before the user data has ended
 		return false

@@ -98,9 +98,6 @@ func (r *rollout) seeToTheEnd() {
 	for _, id := range r.others {
 		r.send(anna, "POST /batches/"+id+"/cancel", nil, nil)
 	}
-	for _, h := range r.hosts { // nothing waits for the user data of a cancelled rollout
-		h.member.skipped = h.member.skipped || h.member.inSecond
-	}
 	for range 4 * len(r.hosts) {
 		r.judgeProgress()
 		if r.isDone() || r.failure != "" {
@@ -255,8 +252,7 @@ func (r *rollout) followAdvice() {
 	if stop.Cause == string(fleet.StopUserDataRunning) {
 		r.count(userDataTimedOut)
 	}
-	isTakenOver := slices.ContainsFunc(r.hosts, func(h *host) bool { return h.member.inSecond && strings.HasPrefix(stop.Failure, h.name+":") })
-	if stop.FixCommand == "" || isTakenOver || (stop.SkipCommand != "" && r.chance(15)) {
+	if stop.FixCommand == "" || (stop.SkipCommand != "" && r.chance(15)) {
 		r.skip(stop)
 		return
 	}
@@ -310,7 +306,8 @@ func (r *rollout) judgeReason(stop types.RollState) {
 			"image_replaced": h.member.approved != r.digest,
 			"off":            h.stage != inSystem || h.member.switchedOff || !h.brokeAt.IsZero(),
 
-			"user_data_failed":  h.firstBoot.reported == fleet.UserDataFailed || h.member.inSecond, // it may be of the first install
+			"user_data_failed":  h.firstBoot.reported == fleet.UserDataFailed,
+			"other_task":        h.member.inSecond,
 			"user_data_running": h.firstBoot.reported == fleet.UserDataRunning,
 		}[stop.Cause]
 		if isJudged && !isTrue {

@@ -312,7 +312,7 @@ var CurrentWording = Wording{
 		"stop.not_ready":      "its new OS is not ready",
 		"stop.overdue":        "its install did not start within 45 minutes; reboot it manually if it has no BMC, or check that the image was replicated to its site",
 		"stop.stalled":        "its install has made no progress for 45 minutes; check its console",
-		"stop.other_rollout":  "another rollout is reinstalling it",
+		"stop.other_task":     "another task has taken it over",
 		"stop.off":            "it is powered off",
 		"stop.unreachable":    "its OS no longer responds on the network",
 		"stop.no_os":          "it is rebooting or not running its OS",
