@@ -210,7 +210,8 @@ func (w *Watcher) mayBeNetbooting(m *fleet.Machine, asked time.Time) bool {
 		return false
 	}
 	since := asked.Add(-interval)
-	loadsAgent := m.Netboots > 0 && view.IsBooting(m, asked)
+	// The doubt ends a few rounds before the boot's time is up, so that an OS that has been answering is not reported.
+	loadsAgent := m.Netboots > 0 && view.IsBooting(m, asked.Add(misses*interval))
 	if loadsAgent {
 		since = m.Monitoring.BootedAt
 	}

@@ -169,9 +169,12 @@ func (t *tracker) raise(last fleet.ReportedProblem, group types.ProblemGroup, ad
 	}
 	all := slices.Concat(added, known)
 	next.Summary = summaryOf(group, all)
+	if all[0].MachineID != "" { // a machine that cannot be observed has not recovered; a node gets an event of its own
+		next.Summary.Count = max(len(all), len(next.Keys))
+	}
 	text := group.Title + ": "
-	if len(all) > 1 {
-		text = fmt.Sprintf("%s (%d): %s. ", group.Title, len(all), namesOf(next.Summary))
+	if next.Summary.Count > 1 {
+		text = fmt.Sprintf("%s (%d): %s. ", group.Title, next.Summary.Count, namesOf(next.Summary))
 	}
 	text += all[0].Name + ": " + strings.TrimSuffix(all[0].Text, ".")
 	return &fleet.ReportProblem{Problem: next, Text: plain.Cut(text) + ". See lpmos status."}

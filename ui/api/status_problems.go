@@ -51,7 +51,7 @@ func hiddenProblems(m *fleet.Machine, now time.Time) (kinds []types.ProblemKind)
 	if isDown && m.HasBMC() && m.Power.State == "" { // only the BMC shows a power-off during an install
 		kinds = append(kinds, types.ProblemFailed)
 	}
-	if m.Power.Request != nil && m.Power.State == "" { // the BMC has yet to answer the request
+	if m.HasBMC() && m.Power.State == "" && m.Power.Problem == nil { // the BMC is being tried again
 		kinds = append(kinds, types.ProblemBMC)
 	}
 	return kinds

@@ -128,9 +128,10 @@ func (t *truth) isSwitched(on bool) {
 	}
 }
 
-// preparesNetboot is called when LPMOS sets a boot override. If the server is off then, it was shut down for work.
+// preparesNetboot is called when LPMOS sets a boot override. If the server was off at that time or at the last
+// reading, it was shut down for work.
 func (t *truth) preparesNetboot(s stage) {
-	if t != nil && s == off {
+	if t != nil && (s == off || t.seenOff) {
 		t.switchedAt = time.Now()
 		t.dealtWith()
 	}

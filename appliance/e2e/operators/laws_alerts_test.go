@@ -138,11 +138,7 @@ func (m *monitoring) receiveProblem(c *fleet.Change) {
 			}
 		case !isNamed && wasNamed && c.Problem.Count <= len(c.Problem.Names):
 			delete(m.told, s)
-			// News of another server leaves out a problem that has turned into an outage or a failure.
-			isStillOpen := !m.told[subject{types.ProblemUnreachable, h}].IsZero() || !m.told[subject{types.ProblemFailed, h}].IsZero()
-			if c.Type != fleet.ProblemRaisedEvent || !isStillOpen {
-				m.judgeAllClear(s, since, "was reported as cleared")
-			}
+			m.judgeAllClear(s, since, "was reported as cleared")
 		}
 	}
 }
