@@ -30,7 +30,7 @@ const (
 )
 
 var briefPages = map[string]briefPage{
-	"install":          {paragraphs: 2, examples: 3, flags: everydayInstallFlags + "names mirror prepare ssh standalone", note: networkFlagsNote},
+	"install":          {paragraphs: 2, examples: 3, flags: everydayInstallFlags + "follow names mirror prepare ssh standalone", note: networkFlagsNote},
 	"reinstall":        {paragraphs: 3, examples: 3, flags: everydayInstallFlags + "any-contents at-a-time ready", note: networkFlagsNote},
 	"machine allocate": {omitsSection: cli.NetworkFlagsTitle, note: networkFlagsNote},
 	"task create":      {omitsSection: cli.NetworkFlagsTitle, note: networkFlagsNote},

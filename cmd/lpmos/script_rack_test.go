@@ -20,6 +20,7 @@ import (
 //	rack                 start it: anna is signed in at port 8080, and olga at 8081
 //	rack blank N…        machines report MAC 52:54:00:00:07:0N, serial SN-N and the blank disk DISK-N
 //	rack used N…         the same, with Debian on the disk
+//	rack new|secondhand N… as blank and used, but they can be erased, and the second disk of a new one is blank too
 //	rack files N…        the same, with the disks of apitest.FileServerDisks
 //	rack shelf N…        as files, with 26 disks that all hold data
 //	rack ready           the image debian-13 is added, which is ready for a mirror
@@ -70,12 +71,18 @@ func rackCommand(ts *testscript.TestScript, _ bool, args []string) {
 	for _, n := range args[1:] {
 		mac, session := "52:54:00:00:07:0"+n, "s-"+n
 		switch args[0] {
-		case "blank", "used", "claims", "files", "shelf":
+		case "blank", "new", "used", "secondhand", "claims", "files", "shelf":
 			inv := apitest.Server()
 			inv.System.Serial, inv.Disks[0].Serial = "SN-"+n, "DISK-"+n
 			inv.Disks[0].WWN, inv.Disks[1].WWN, inv.Disks[1].Serial = "", "", "KEPT-"+n
 			inv.NICs = []wire.NIC{{Name: "eno1", MAC: mac, Link: true, Boot: true}}
-			if args[0] == "used" {
+			if args[0] == "new" {
+				inv.Disks[1].Contents = wire.Contents{}
+			}
+			if args[0] == "new" || args[0] == "secondhand" {
+				inv.Version = wire.InventoryVersion
+			}
+			if args[0] == "used" || args[0] == "secondhand" {
 				inv.Disks[0].Contents = inv.Disks[1].Contents
 			}
 			if args[0] == "files" {
@@ -92,6 +99,9 @@ func rackCommand(ts *testscript.TestScript, _ bool, args []string) {
 				inv.BMC = &wire.BMC{IP: "10.0.9." + n}
 			}
 			do(fleet.ReportMachine{NewID: "m-" + n, RegionID: "dc1", BootID: "b-" + n, SessionHash: session, MAC: mac, Inventory: inv})
+			if args[0] == "new" || args[0] == "secondhand" {
+				do(fleet.NoteReadings{SessionHash: session})
+			}
 		case "refuses":
 			result := wire.BMCAccountResult{ID: awaitAccountRequest(ts, node, mac), Code: wire.CodeIPMIOff, Message: "IPMI over LAN is switched off"}
 			do(fleet.NoteBMCAccount{SessionHash: session, Result: result})

@@ -78,6 +78,9 @@ func (s *Server) planBatch(ctx context.Context, in *struct{ Body types.BatchRequ
 	if err != nil {
 		return nil, err
 	}
+	if in.Body.Arrivals > 0 {
+		machines = s.arrivalsAmong(machines)
+	}
 	if len(machines) > fleet.MaxBatch {
 		return nil, fieldProblem("select", fmt.Sprintf("%d machines are selected, but a batch is limited to %d; select fewer machines", len(machines), fleet.MaxBatch))
 	}
@@ -91,6 +94,9 @@ func (s *Server) planBatch(ctx context.Context, in *struct{ Body types.BatchRequ
 	}
 	if err := d.addRoll(ctx, in.Body.Roll); err != nil {
 		return nil, err
+	}
+	if in.Body.Arrivals > 0 {
+		return s.reviewArrivals(ctx, d, in.Body.Arrivals)
 	}
 	return &reviewOut{s.review(ctx, d)}, nil
 }
@@ -111,6 +117,9 @@ func (s *Server) createBatch(ctx context.Context, in *struct{ Body types.NewBatc
 	}
 	if in.Body.OverSSH && !in.Body.AllowLockout {
 		d.refuseLockouts()
+	}
+	if in.Body.OnlyArrivals {
+		s.refuseAllButArrivals(d)
 	}
 	s.explain(plans, d)
 	if err := s.confirmBatch(plans, d, in.Body.BatchApproval); err != nil {

@@ -23,7 +23,10 @@ func (s *Server) chooseFromCatalog(ctx context.Context, in *struct{ Body types.I
 		return nil, err
 	}
 	archs, meant := architecturesOf(machines), s.imagesMeant(name)
-	if len(machines) == 0 || (len(meant) == 1 && startsOnAny(meant[0], archs)) {
+	if in.Body.Arrivals {
+		machines = s.arrivalsAmong(machines)
+	}
+	if (len(machines) == 0 && !in.Body.Arrivals) || (len(meant) == 1 && startsOnAny(meant[0], archs)) {
 		return answer, nil
 	}
 	entries, err := s.catalog()

@@ -33,7 +33,7 @@ type reviewFlags struct {
 
 func (r *reviewFlags) add(cmd *cobra.Command) {
 	f := cmd.Flags()
-	f.BoolVar(&r.dryRun, "dry-run", false, "show the plan for each machine without making changes")
+	f.BoolVar(&r.dryRun, "dry-run", false, "show each machine's plan without making changes")
 	f.BoolVar(&r.eraseData, "erase-data", false, "allow erasing disks that contain data")
 	f.BoolVar(&r.anyContents, "any-contents", false, "erase the reviewed disks even if their contents changed since the last inventory")
 	showUserDataFlag(cmd, &r.showUserData)
@@ -306,6 +306,9 @@ func (r *reviewFlags) follow(cmd *cobra.Command, node *cli.Node, c *client.Clien
 	if r.wait && r.ssh == nil { // --ssh prints its own logins
 		defer showBatchLogins(cmd, c, b)
 	}
+	if b.FirstBy != "" {
+		offerBatchesOverCap(node, cmd, c, b.ID)
+	}
 	return reportBatch(cmd, node, b, leftOut)
 }
 
@@ -326,6 +329,9 @@ func (r *reviewFlags) approveBatch(cmd *cobra.Command, node *cli.Node, c *client
 	}
 	if len(review.Machines) == 0 {
 		return &cli.ConflictError{Err: fmt.Errorf("batch %s has nothing to approve: %s", b.ID, b.Text)}
+	}
+	if review.Second.Refusal != "" && !r.overCap {
+		offerBatchesOverCap(node, cmd, c, b.ID)
 	}
 	return r.run(cmd, node, c, review, func(a types.BatchApproval) (types.Batch, error) {
 		if err := confirmLateReview(cmd, review, current); err != nil {

@@ -28,7 +28,7 @@ func (r *rollFlags) add(cmd *cobra.Command) {
 	f.StringVar(&r.roll.Ready, "ready", "", "readiness check: wait for a response from this `port` on each machine, or from a URL such as http://{address}:8080/healthz")
 	f.StringVar(&r.roll.Drain, "drain", "", "call this `webhook` before each shutdown and wait for it to succeed")
 	f.Var(&r.patience, "patience", "maximum `time` to wait for each --ready or --drain check (default 15m)")
-	f.Var(&r.within, "within", "`time` until the approval expires, such as 8h; the review shows the default")
+	f.Var(&r.within, "within", "`time` until the approval expires, such as 8h; the review shows the default. With --follow, how long to wait for machines (default 4h)")
 	f.Var(&r.userDataTimeout, "user-data-timeout", "maximum `time` to wait for each machine's user data, up to 24h (default 15m)")
 	f.BoolVar(&r.roll.IgnoreUserDataErrors, "ignore-user-data-errors", false, "continue the rollout if user data fails or times out")
 	cli.ListFlagsUnder(cmd, cli.RollFlagsTitle, "at-a-time", "ready", "drain", "patience", "within", "user-data-timeout", "ignore-user-data-errors")

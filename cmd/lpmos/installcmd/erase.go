@@ -30,13 +30,16 @@ func EraseCommand(node *cli.Node) *cobra.Command {
 	var req types.BatchRequest
 	var filter, method, command string
 	var yes bool
+	var within cli.Span
 	var flags reviewFlags
 	cmd := &cobra.Command{Use: "erase MACHINE…|--select FILTER", Short: "Erase the disks of one or more machines",
-		Long: eraseHelp + "\n\n" + confirm.FilterHelp,
+		Long: eraseHelp + "\n\n" + followHelp + "\n\n" + confirm.FilterHelp,
 		Example: `  # Reboot a machine into the agent, erase all its disks and wait until done
   lpmos erase web-3 --restart --wait
   # Decommission a server, whatever its OS has written to the disks
   lpmos erase web-3 --restart --any-contents --wait
+  # Erase the next 20 used PCs that PXE boot, confirming each one
+  lpmos erase --select state=discovered --follow 20 --wait
   # Preview erasing a rack
   lpmos erase --select rack=7 --method purge --dry-run
   # Wipe 12 hard disks for Ceph without a prompt
@@ -44,6 +47,11 @@ func EraseCommand(node *cli.Node) *cobra.Command {
   # Overwrite a disk if you do not trust its built-in erase
   lpmos erase web-3 --disk S4EVNX0N812345 --command overwrite`}
 	cmd.RunE = node.With(func(cmd *cobra.Command, c *client.Client, args []string) (err error) {
+		if cmd.Flags().Changed("follow") || cmd.Flags().Changed("within") {
+			if err := checkFollow(cmd, args, req.Arrivals, within); err != nil {
+				return err
+			}
+		}
 		if req.Selection, err = cli.NamedOrSelected(cmd.Context(), c, args, filter); err != nil {
 			return err
 		}
@@ -53,6 +61,9 @@ func EraseCommand(node *cli.Node) *cobra.Command {
 		req.Settings.EraseCommand = wire.EraseCommand(command)
 		if err := settings.CheckEraseCommand(req.Settings.Erase, req.Settings.EraseCommand); err != nil {
 			return &cli.UsageError{Err: err}
+		}
+		if req.Arrivals > 0 {
+			return followArrivals(cmd, node, c, &flags, req, within)
 		}
 		req.Restart = flags.restart
 		review, err := planWithBMCs(cmd.Context(), c, req)
@@ -79,6 +90,8 @@ func EraseCommand(node *cli.Node) *cobra.Command {
 	f.StringVar(&command, "command", "", "erase `command` to use for every disk, such as overwrite (default: the best command each disk supports)")
 	flags.add(cmd)
 	f.BoolVar(&yes, "yes", false, "skip the prompt; requires --disk with the serial number, WWN or path of every disk")
+	followFlag(cmd, &req.Arrivals)
+	f.Var(&within, "within", "with --follow, the `time` to wait for machines (default 4h)")
 	// They come with the flags of an install, and change nothing here.
 	f.Lookup("erase-data").Hidden = true
 	f.Lookup("show-user-data").Hidden = true

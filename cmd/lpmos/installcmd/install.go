@@ -24,6 +24,7 @@ func InstallCommand(node *cli.Node) *cobra.Command {
 			"Settings come from the preset, and flags override them. If the image is in the image catalog but not yet imported, " +
 			"it is downloaded first.\n\n" +
 			diskRulesHelp + "\n\n" +
+			followHelp + "\n\n" +
 			batchExitHelp + "\n\n" +
 			confirm.FilterHelp,
 		Example: `  # Install one machine and wait for it to boot
@@ -33,6 +34,8 @@ func InstallCommand(node *cli.Node) *cobra.Command {
   # Erase and install a server over SSH, without a node
   lpmos install --standalone --ssh root@203.0.113.10 --image debian-13 \
     --ssh-keys ~/.ssh/id_ed25519.pub --erase-data
+  # Install the next 12 blank PCs that PXE boot
+  lpmos install --select state=discovered --follow 12 --names 'pc-{01..12}' --wait
   # Skip the prompt if exactly two disks will be erased
   lpmos install db-1 db-2 --preset db --confirm 2
   # Mirror the OS and create a second mirror for data
@@ -88,7 +91,11 @@ func installing(node *cli.Node, reinstall bool, cmd *cobra.Command) *cobra.Comma
 		if err := relay.check(cmd); err != nil {
 			return err
 		}
-		req.Roll, err = rolling.read(cmd)
+		if cmd.Flags().Changed("follow") {
+			err = checkFollow(cmd, args, req.Arrivals, rolling.within)
+		} else {
+			req.Roll, err = rolling.read(cmd)
+		}
 		if err != nil {
 			return err
 		}
@@ -132,6 +139,9 @@ func installing(node *cli.Node, reinstall bool, cmd *cobra.Command) *cobra.Comma
 		wouldFetch, err := provideImage(node, cmd, c, named, &req, prepare)
 		if err != nil || wouldFetch {
 			return err
+		}
+		if req.Arrivals > 0 {
+			return followArrivals(cmd, node, c, &flags, req, rolling.within)
 		}
 		review, err := planWithBMCs(cmd.Context(), c, req)
 		var wouldPrepare bool
@@ -203,6 +213,7 @@ func installing(node *cli.Node, reinstall bool, cmd *cobra.Command) *cobra.Comma
 	cmd.MarkFlagsMutuallyExclusive("ssh", "restart")
 	cmd.MarkFlagsMutuallyExclusive("ssh", "wait-for-machines")
 	if !reinstall {
+		followFlag(cmd, &req.Arrivals)
 		addStandalone(node, cmd)
 	}
 	rolling.add(cmd)

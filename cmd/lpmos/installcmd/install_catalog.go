@@ -50,7 +50,7 @@ func chooseImage(cmd *cobra.Command, c *client.Client, name string, req types.Ba
 	if name == "" {
 		return unchanged, nil
 	}
-	choice, err := c.ChooseImage(cmd.Context(), types.ImageQuestion{Selection: req.Selection, Name: name})
+	choice, err := c.ChooseImage(cmd.Context(), types.ImageQuestion{Selection: req.Selection, Name: name, Arrivals: req.Arrivals > 0})
 	switch {
 	case imagecmd.HasStatus(err, http.StatusNotFound): // an older node, or an unknown machine
 		return unchanged, nil

@@ -311,6 +311,7 @@ func taskApprove(node *cli.Node) *cobra.Command {
 			if err != nil {
 				return err
 			}
+			OfferOverCap(node, cmd, t.Second)
 			t, err = c.Decide(cmd.Context(), t.ID, types.Decision{ShownPower: shown, Approved: true, PlanHash: cmp.Or(a.PlanHash, t.PlanHash), ConfirmSerial: t.Confirm,
 				Disks: approvedDisks(t.Plan), Notes: a.Notes, Restart: restart, OverCap: a.OverCap})
 			if err != nil {

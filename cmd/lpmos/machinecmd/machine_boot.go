@@ -120,6 +120,7 @@ func machineBoot(node *cli.Node) *cobra.Command {
 				return err
 			}
 			req.Digest = p.Profile.Digest
+			installcmd.OfferOverCap(node, cmd, &p.Second)
 			m, err := c.AskBoot(cmd.Context(), id, req)
 			if err != nil {
 				return err

@@ -86,6 +86,7 @@ func (f *approveFlags) run(cmd *cobra.Command, node *cli.Node, c *client.Client,
 	switch {
 	case slices.ContainsFunc(p.Machines, waits):
 		cli.Row(cmd.ErrOrStderr(), "hint: a second admin must also approve: lpmos pool approve "+name)
+		installcmd.OfferOverCap(node, cmd, &review.Second)
 		return &cli.ExitStatus{Code: cli.ExitWaiting}
 	case len(chosen) < len(review.Machines):
 		return fmt.Errorf("%s left out", plain.Count(len(review.Machines)-len(chosen), "machine"))

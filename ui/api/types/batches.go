@@ -17,6 +17,8 @@ type BatchRequest struct {
 	Without     []string       `json:"without,omitempty" maxItems:"32" doc:"Settings not to inherit from the preset or previous install, such as mirror or fast_boot"`
 	Restart     bool           `json:"restart,omitempty" doc:"If a machine is not running the agent, use its last inventory for the plan and reboot it after approval"`
 	Roll        *Roll          `json:"roll,omitempty"`
+
+	Arrivals int `json:"arrivals,omitempty" minimum:"0" maximum:"1000" doc:"Number of machines that the client will approve as they arrive. The review then lists only discovered or erased machines that are waiting in the agent, and returns the settings and the second field for this number, even if no machine is waiting"`
 }
 
 // OwnSettings is the response to POST /batches/settings.
@@ -157,6 +159,7 @@ type NewBatch struct {
 
 	OwnSettings  bool `json:"own_settings,omitempty" doc:"Use each machine's own preset or previous install settings. Send the same value as in the review request"`
 	AllowLockout bool `json:"allow_lockout,omitempty" doc:"If the over_ssh field is set, also install machines whose review warns that you could be locked out of the new OS"`
+	OnlyArrivals bool `json:"only_arrivals,omitempty" doc:"Leave out adopted machines, pool machines, and any machine that is not a discovered or erased machine waiting in the agent"`
 	BatchApproval
 }
 

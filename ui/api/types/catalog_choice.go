@@ -4,6 +4,8 @@ package types
 type ImageQuestion struct {
 	Selection
 	Name string `json:"name" maxLength:"200" doc:"Image name specified for the install"`
+
+	Arrivals bool `json:"arrivals,omitempty" doc:"Choose an image even if no machine is selected yet"`
 }
 
 // ImageChoice is the image that an install should ask for.

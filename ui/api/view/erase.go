@@ -71,8 +71,12 @@ func outlook(disks []wire.DiskErasure) string {
 // waits in the agent.
 func (l Presenter) RunsNothing(m *fleet.Machine, t *fleet.Task) bool {
 	hasWork := m.NextBoot != nil || (t != nil && t.Open())
-	agentWaits := m.RunsAgent() && l.Now.Sub(l.contact(m)) <= Silence
-	return m.Erased != nil && !hasWork && (agentWaits || m.IsOff())
+	return m.Erased != nil && !hasWork && (l.AgentResponds(m) || m.IsOff())
+}
+
+// AgentResponds reports whether the machine is running the agent, and that agent has been heard from just now.
+func (l Presenter) AgentResponds(m *fleet.Machine) bool {
+	return m.RunsAgent() && l.Now.Sub(l.contact(m)) <= Silence
 }
 
 // leftText sums up an erase that has ended early.

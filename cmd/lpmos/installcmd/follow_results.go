@@ -1,0 +1,131 @@
+package installcmd
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"net/http"
+	"time"
+
+	"github.com/lpmos/lpmos/agent/plain"
+	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/cmd/lpmos/cli"
+	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/types"
+)
+
+func (f *follower) updateResults(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, cli.Silence)
+	defer cancel()
+	for _, a := range f.order {
+		if !a.isOpen {
+			continue
+		}
+		b, err := f.nodes.Asked().Batch(ctx, a.BatchID)
+		switch {
+		case client.StatusOf(err) == http.StatusNotFound:
+			a.isOpen, a.isBusy = false, false
+			f.record(a, "failed", "its batch no longer exists; check with lpmos machine show "+a.MachineID)
+		case err != nil:
+			return err
+		default:
+			f.takeResult(a, b)
+		}
+	}
+	return nil
+}
+
+func (f *follower) takeResult(a *arrival, b types.Batch) {
+	item := b.Machines[0]
+	item.Name, item.Hostname = a.Name, cmp.Or(item.Hostname, a.Hostname) // the install renames the machine
+	a.BatchItem = item
+	a.isOpen = b.State != "done"
+	a.isBusy = a.isOpen && !needsPerson(b)
+	if item.State == "written" && !a.isOpen && !item.NoReport {
+		item.State = "failed"
+	}
+	f.record(a, item.State, item.Reason)
+}
+
+// record prints a line if a machine's state is new.
+func (f *follower) record(a *arrival, state, reason string) {
+	a.State, a.Reason = state, reason
+	words := map[string]string{"left_out": "skipped", "running": "approved", "up": "booted"}
+	text := cmp.Or(words[state], state)
+	if a.Hostname != "" {
+		text += " as " + a.Hostname
+	}
+	switch {
+	case reason == awaitsReview:
+		text = reason
+	case state == "waiting":
+		text = reason + ": lpmos batch approve " + a.BatchID
+	case state == "running":
+		text += " in batch " + a.BatchID
+	case reason != "":
+		text += ": " + reason
+	}
+	if a.lastLine == "" {
+		f.order = append(f.order, a)
+	}
+	if text == a.lastLine {
+		return
+	}
+	a.lastLine = text
+	out := f.cmd.OutOrStdout()
+	if f.node.JSON {
+		out = f.cmd.ErrOrStderr()
+	}
+	f.printLine(out, a.Name+": "+text)
+}
+
+func (f *follower) note(text string) { f.printLine(f.cmd.ErrOrStderr(), text) }
+
+func (f *follower) printLine(w io.Writer, text string) {
+	f.leavePrompt()
+	cli.Row(w, time.Now().Format(time.TimeOnly)+"  "+text)
+}
+
+func (f *follower) leavePrompt() {
+	if f.isPromptShown {
+		_, _ = fmt.Fprintln(f.cmd.ErrOrStderr())
+		f.isPromptShown = false
+	}
+}
+
+// report prints the totals and chooses the exit code. It is no error that fewer machines have arrived.
+func (f *follower) report() error {
+	f.leavePrompt()
+	counts := map[string]int{}
+	var unapproved []string
+	var installed []types.BatchItem
+	for _, a := range f.order {
+		counts[a.State]++
+		if a.State == "waiting" {
+			unapproved = append(unapproved, a.BatchID)
+		}
+		if a.State == "up" || a.NoReport {
+			installed = append(installed, a.BatchItem)
+		}
+	}
+	result := map[string]any{"taken": f.taken, "machines": append([]*arrival{}, f.order...)}
+	err := f.node.Print(f.cmd.OutOrStdout(), result, func(w io.Writer) {
+		cli.Row(w, fmt.Sprintf("took %d of %s; %d failed, %d skipped", f.taken, plain.Count(f.request.Arrivals, "machine"), counts["failed"], counts["left_out"]))
+	})
+	if method := f.request.Settings.Erase; f.taken > 0 && method != "" && method != wire.EraseQuick {
+		_, _ = fmt.Fprintln(cli.Notes(f.cmd), "hint: to save the certificates of all finished erases, run lpmos machine certificate export DIR")
+	}
+	userDataErr := ReportUserData(f.cmd, installed)
+	switch {
+	case err != nil:
+		return err
+	case len(unapproved) > 0:
+		_, _ = fmt.Fprintf(cli.Notes(f.cmd), "hint: approval is still required for %s; see lpmos batch list\n", plain.Count(len(unapproved), "machine"))
+		offerBatchesOverCap(f.node, f.cmd, f.nodes.Asked(), unapproved...)
+		return &cli.ExitStatus{Code: cli.ExitWaiting}
+	case counts["failed"]+counts["left_out"] > 0:
+		return &cli.ExitStatus{Code: cli.ExitError}
+	}
+	return userDataErr
+}
