@@ -29,7 +29,7 @@ type ImportOptions struct {
 	FileBytes uint64
 	// MaxBytes is the largest file that ImportFile takes; 0 means what an image may have.
 	MaxBytes uint64
-	// Progress, if set, is called every few MiB from one goroutine.
+	// Progress, if set, is called every few MiB, never concurrently.
 	Progress func(ImportProgress)
 }
 
@@ -45,11 +45,17 @@ type progress struct {
 	send  func(ImportProgress)
 	src   *readerContext
 	total uint64
+
+	mu  sync.Mutex
+	raw uint64
 }
 
 func (p *progress) at(raw uint64) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.raw = max(p.raw, raw)
 	if p.send != nil {
-		p.send(ImportProgress{FileRead: p.src.n, FileBytes: p.total, RawBytes: raw})
+		p.send(ImportProgress{FileRead: p.src.n.Load(), FileBytes: p.total, RawBytes: p.raw})
 	}
 }
 
@@ -74,6 +80,7 @@ func (s *Store) Import(ctx context.Context, r io.Reader, opts ImportOptions) (wi
 	if err == nil {
 		var digest string
 		if digest, err = imp.finish(m); err == nil {
+			s.keepExamination(digest, &imp.examined)
 			return m, digest, nil
 		}
 	}
@@ -84,6 +91,8 @@ func (s *Store) Import(ctx context.Context, r io.Reader, opts ImportOptions) (wi
 type importing struct {
 	store *Store
 	opts  ImportOptions
+
+	examined examination
 
 	mu      sync.Mutex
 	claimed map[string]bool // chunks this import references
@@ -106,14 +115,16 @@ func (imp *importing) run(ctx context.Context, r io.Reader, sums *sums) (wire.Ma
 	if err != nil {
 		return wire.Manifest{}, err
 	}
-	if _, _, err := imp.store.factsOf(m); err != nil {
-		return wire.Manifest{}, err
-	}
 	// Trailing bytes count towards the file's checksum.
 	if file == nil || sums.stated() {
 		if _, err := io.Copy(io.Discard, all); err != nil {
-			return wire.Manifest{}, errors.Join(src.err, err)
+			return wire.Manifest{}, errors.Join(src.failure(), err)
 		}
+	}
+	// This takes seconds, so it comes after the download, whose server might hang up meanwhile.
+	imp.examined.facts, imp.examined.arch, err = imp.store.factsOf(m)
+	if err != nil {
+		return wire.Manifest{}, err
 	}
 	return m, sums.check(func(h hash.Hash) error { return imp.store.hashDisk(m, h) })
 }

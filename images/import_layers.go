@@ -5,7 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
+	"math"
 	"slices"
 
 	"github.com/klauspost/compress/zstd"
@@ -69,6 +69,8 @@ func (l *layers) disk(r io.Reader, file io.ReaderAt, size int64) (chunks, error)
 			if file, size, err = l.anywhere(in, file, size); err == nil {
 				r, err = l.fromZip(file, size)
 			}
+		case diskfile.Detect(head) == diskfile.Qcow2 && depth == 0 && file == nil && l.fileBytes > 0:
+			return l.fromArrivingQcow2(in)
 		case diskfile.Detect(head) != "":
 			if file, size, err = l.anywhere(in, file, size); err != nil {
 				return nil, l.explain(what, err)
@@ -127,8 +129,8 @@ func (l *layers) explain(what string, err error) error {
 	var space *SpaceError
 	var format *diskfile.FormatError
 	switch {
-	case l.src.err != nil:
-		return l.src.err
+	case l.src.failure() != nil:
+		return l.src.failure()
 	case errors.As(err, &refused), errors.As(err, &space):
 		return err
 	case errors.As(err, &format):
@@ -149,38 +151,25 @@ func (l *layers) anywhere(in io.Reader, file io.ReaderAt, size int64) (io.Reader
 	if file != nil {
 		return file, size, nil
 	}
-	f, err := os.CreateTemp(l.store.path("tmp"), "spool")
+	copied, err := l.newSpool(in)
 	if err != nil {
-		return nil, 0, fmt.Errorf("failed to copy image: %w", err)
+		return nil, 0, err
 	}
-	// An unlinked file is freed however this ends.
-	if err := os.Remove(f.Name()); err != nil {
-		f.Close()
-		return nil, 0, fmt.Errorf("failed to copy image: %w", err)
-	}
-	size, err = l.copy(f, in)
+	err = copied.fill(math.MaxInt64)
 	l.close() // the copy is all that is needed from here on
-	l.open = append(l.open, f)
-	return f, size, err
+	l.open = append(l.open, copied.file)
+	return copied.file, copied.size.Load(), err
 }
 
-// copy writes r into a file as long as there is space.
-func (l *layers) copy(f *os.File, r io.Reader) (size int64, err error) {
-	const step = wire.ChunkBytes
-	for {
-		if err := l.store.checkSpace(step); err != nil {
-			return size, err
-		}
-		n, err := io.CopyN(f, r, step)
-		size += n
-		l.progress.at(0)
-		if errors.Is(err, io.EOF) {
-			return size, nil
-		}
-		if err != nil {
-			return size, err
-		}
+// fromArrivingQcow2 converts a stream of known size while it arrives. That works because publishers' files are in the
+// order of the disk. With any other order, the conversion waits for the bytes that it needs.
+func (l *layers) fromArrivingQcow2(in io.Reader) (chunks, error) {
+	arriving, err := l.newSpool(in)
+	if err != nil {
+		return nil, err
 	}
+	l.open = append(l.open, arriving.file)
+	return l.fromDiskFile(arriving, int64(l.fileBytes))
 }
 
 // fromDiskFile opens the disk of a virtual machine.

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"sync/atomic"
 
 	"github.com/klauspost/compress/zstd"
 
@@ -38,8 +39,18 @@ type readerContext struct {
 	ctx   context.Context
 	r     io.Reader
 	limit uint64 // of the raw disk
-	n     uint64
-	err   error
+
+	// Other goroutines look at these while a Read waits for the network.
+	n   atomic.Uint64
+	err atomic.Pointer[error]
+}
+
+// failure returns the error that has ended the source, or nil.
+func (r *readerContext) failure() error {
+	if err := r.err.Load(); err != nil {
+		return *err
+	}
+	return nil
 }
 
 // most is the largest file accepted, allowing for the overhead of compression and block formats.
@@ -47,20 +58,27 @@ func most(limit uint64) uint64 { return limit + limit/64 + 1<<20 }
 
 // Read reads unless the context is done.
 func (r *readerContext) Read(p []byte) (int, error) {
-	if r.err == nil {
-		r.err = r.ctx.Err()
+	if err := r.failure(); err != nil {
+		return 0, err
 	}
-	if r.err == nil && r.n > most(r.limit) {
-		r.err = refuse("the file exceeds the limit of %s", binarySize(r.limit))
+	n, err := r.read(p)
+	r.n.Add(uint64(n))
+	if err != nil && err != io.EOF {
+		r.err.Store(new(err))
 	}
-	if r.err != nil {
-		return 0, r.err
+	return n, err
+}
+
+func (r *readerContext) read(p []byte) (int, error) {
+	if err := r.ctx.Err(); err != nil {
+		return 0, err
+	}
+	if r.n.Load() > most(r.limit) {
+		return 0, refuse("the file exceeds the limit of %s", binarySize(r.limit))
 	}
 	n, err := r.r.Read(p)
-	r.n += uint64(n)
 	if err != nil && err != io.EOF {
-		r.err = fmt.Errorf("cannot read image: %w", err)
-		err = r.err
+		err = fmt.Errorf("cannot read image: %w", err)
 	}
 	return n, err
 }
