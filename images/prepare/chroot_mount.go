@@ -153,7 +153,9 @@ func (c *chroot) mountVolume(p *placed, at string) error {
 	kind, options := p.FS.Kind, ""
 	switch {
 	case p.FS.IsExt():
-		kind, options = "ext4", "noinit_itable" // the machine does that, and the image stays sparse
+		// The machine initializes the inode tables, so the image stays sparse. Without barriers, dpkg's syncs do not
+		// flush the host's disk. Run syncs the finished copy, and an unfinished one is never used.
+		kind, options = "ext4", "noinit_itable,nobarrier"
 	case kind == "xfs":
 		options = "nouuid" // the host may run from the same image
 	case p.Subvolume != "":
