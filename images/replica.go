@@ -87,7 +87,7 @@ type ReplicatorOptions struct {
 	BytesPerSecond int
 	// Limiter is used in place of BytesPerSecond if it is set.
 	Limiter Limiter
-	// Parallel is how many chunks are copied at once in the background; 0 means 4.
+	// Parallel is how many chunks are copied at once in the background; 0 means 4. A fast WAN link gets more.
 	Parallel int
 	// Stall is how long a peer may send nothing before the next is asked; 0 means 5 s.
 	Stall time.Duration

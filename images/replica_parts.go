@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"time"
 )
 
@@ -100,4 +101,24 @@ func (r *Replicator) endPart(p Peer, received int, took time.Duration) {
 	} else {
 		link.allowed = min(maxConnections, max(link.allowed, link.busy+2)) // this connection, and one more
 	}
+}
+
+// chunksAtOnce is how many chunks a copy has in flight. A chunk waits for its slowest part, so a few chunks leave a long
+// link half empty. But every chunk gets a connection, and may go to any peer, so the weakest link in use decides.
+func (r *Replicator) chunksAtOnce() int {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	var allowed []int
+	for _, p := range r.peers {
+		switch {
+		case time.Since(p.link.measured) <= speedValidFor:
+			allowed = append(allowed, p.link.allowed)
+		case p.link.busy > 0: // too slow to have been measured, or only just started
+			return r.opts.Parallel
+		}
+	}
+	if len(allowed) == 0 {
+		return r.opts.Parallel
+	}
+	return max(r.opts.Parallel, slices.Min(allowed)/2)
 }

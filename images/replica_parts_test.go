@@ -5,7 +5,9 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"slices"
+	"strconv"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -66,12 +68,15 @@ func (w modelWriter) Write(b []byte) (int, error) {
 
 func TestConnectionsToAnotherRegionAreAddedOnlyWhileTheyStayFast(t *testing.T) {
 	testkit.Slow(t)
-	raw := diskImage(6*wire.ChunkBytes, 1)
-	for i := 2; i < 6; i++ {
-		_, _ = rand.Read(raw[i*wire.ChunkBytes:][:(i-1)*wire.ChunkBytes/4]) // it never fails
+	raw := diskImage(14*wire.ChunkBytes, 1)
+	for i := 2; i < 14; i++ {
+		_, _ = rand.Read(raw[i*wire.ChunkBytes:][:(1+(i-2)%4)*wire.ChunkBytes/4]) // it never fails
 	}
-	for name, tt := range map[string]struct{ each, total, atLeast, atMost int }{
-		"packet loss": {each: 100_000, total: 6_000_000, atLeast: 24, atMost: maxConnections + 4},
+	for name, tt := range map[string]struct {
+		each, total, atLeast, atMost int
+		moreChunks                   bool
+	}{
+		"packet loss": {each: 100_000, total: 6_000_000, atLeast: 24, atMost: maxConnections + maxConnections/2, moreChunks: true},
 		"a thin link": {each: 100_000, total: 125_000, atLeast: 4, atMost: 5},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -83,7 +88,13 @@ func TestConnectionsToAnotherRegionAreAddedOnlyWhileTheyStayFast(t *testing.T) {
 				from, to := s.nodes[0], s.nodes[1]
 				from.region = "ams"
 				link := &modelLink{each: tt.each, total: tt.total}
+				var moreChunks atomic.Bool
 				from.fault = func(w http.ResponseWriter, r *http.Request) bool {
+					to.replica.mu.Lock()
+					if len(to.replica.flights) > to.replica.opts.Parallel {
+						moreChunks.Store(true)
+					}
+					to.replica.mu.Unlock()
 					link.count(1)
 					defer link.count(-1)
 					from.store.PeerHandler().ServeHTTP(modelWriter{w, link}, r)
@@ -97,10 +108,35 @@ func TestConnectionsToAnotherRegionAreAddedOnlyWhileTheyStayFast(t *testing.T) {
 				if link.most < tt.atLeast || link.most > tt.atMost {
 					t.Errorf("%d connections were used at once, want %d to %d", link.most, tt.atLeast, tt.atMost)
 				}
+				if got := moreChunks.Load(); got != tt.moreChunks {
+					t.Errorf("more chunks than usual were in flight: %t, want %t", got, tt.moreChunks)
+				}
 				if stored := int(s.wants[0].StoredBytes); limiter.passed < stored {
 					t.Errorf("the bandwidth limit saw %d bytes, want all %d", limiter.passed, stored)
 				}
 			})
 		})
+	}
+}
+
+func TestChunksAtOnceFollowTheWeakestLink(t *testing.T) {
+	fast := wanLink{allowed: maxConnections, measured: time.Now().Add(time.Hour)}
+	for name, tt := range map[string]struct {
+		links []wanLink
+		want  int
+	}{
+		"no other region":         {[]wanLink{{}}, 4},
+		"a fast link":             {[]wanLink{fast, {}}, 16},
+		"an old measurement":      {[]wanLink{{allowed: maxConnections, measured: time.Now().Add(-time.Minute)}}, 4},
+		"a thin link too":         {[]wanLink{fast, {allowed: 3, measured: fast.measured}}, 4},
+		"an unmeasured link, too": {[]wanLink{fast, {busy: 1}}, 4},
+	} {
+		r := &Replicator{opts: ReplicatorOptions{Parallel: 4}, peers: map[string]*peerState{}}
+		for i, link := range tt.links {
+			r.peers[strconv.Itoa(i)] = &peerState{link: link}
+		}
+		if got := r.chunksAtOnce(); got != tt.want {
+			t.Errorf("%s: got %d chunks at once, want %d", name, got, tt.want)
+		}
 	}
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"hash/fnv"
-	"sync"
 )
 
 // giveUpAfter is how many chunks in a row may be unavailable before the image is left for later.
@@ -28,20 +27,21 @@ func (r *Replicator) pull(ctx context.Context, w Want, priority Priority) (arriv
 		return 0, err
 	}
 	job := &copying{names: r.shift(w.Digest, names)}
-	var workers sync.WaitGroup
-	for range r.opts.Parallel {
-		workers.Go(func() {
-			for ctx.Err() == nil && len(r.wakePull) == 0 {
-				name, ok := job.next()
-				if !ok {
-					return
-				}
-				job.ended(r.copyChunk(ctx, name, priority))
+	ended := make(chan error)
+	for running := 0; ; running-- {
+		for running < r.chunksAtOnce() && ctx.Err() == nil && len(r.wakePull) == 0 {
+			name, ok := job.next()
+			if !ok {
+				break
 			}
-		})
+			running++
+			go func() { ended <- r.copyChunk(ctx, name, priority) }()
+		}
+		if running == 0 {
+			return job.arrived, job.last
+		}
+		job.ended(<-ended)
 	}
-	workers.Wait()
-	return job.arrived, job.last
 }
 
 // shift rotates the list: by node, so that nodes that start together soon have chunks for each
@@ -75,9 +75,8 @@ func (r *Replicator) copyChunk(ctx context.Context, name string, priority Priori
 	return err
 }
 
-// copying is the list of chunks several workers share.
+// copying is the list of chunks that a pull has yet to fetch.
 type copying struct {
-	mu       sync.Mutex
 	names    []string
 	arrived  int
 	failures int // in a row
@@ -86,8 +85,6 @@ type copying struct {
 
 // next is the next chunk to fetch; false when none is left, or too many failed.
 func (c *copying) next() (string, bool) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
 	if len(c.names) == 0 || c.failures >= giveUpAfter {
 		return "", false
 	}
@@ -98,8 +95,6 @@ func (c *copying) next() (string, bool) {
 
 // ended records the result of one chunk.
 func (c *copying) ended(err error) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
 	var full *SpaceError
 	switch {
 	case err == nil:
