@@ -117,7 +117,9 @@ func benchBoot(_ *testbed, o options) error {
 	}
 	defer os.RemoveAll(dir)
 	if err := runAll(
-		"ip link add "+bootDevice+" type bridge stp_state 0 forward_delay 0",
+		// Without a MAC of its own, the bridge takes that of each new tap. The node then reopens it, and ignores new
+		// machines for two seconds.
+		"ip link add "+bootDevice+" address 02:00:00:0b:00:01 type bridge stp_state 0 forward_delay 0",
 		"ip address add "+bootAddress+"/24 dev "+bootDevice,
 		"ip address add "+bootPrefix6+"1/64 dev "+bootDevice+" nodad",
 		"ip link set "+bootDevice+" up"); err != nil {

@@ -32,6 +32,8 @@ type cluster struct {
 	nodes  []*node
 	writes int
 
+	imageBytes int // of the copied image, as stored
+
 	devices []*os.File // of the distant link
 }
 

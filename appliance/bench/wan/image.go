@@ -80,6 +80,7 @@ func (c *cluster) copyImage(ctx context.Context, label string, chunks int) error
 	if _, err := leader.run(ctx, "image", "import", file); err != nil {
 		return err
 	}
+	c.imageBytes = stored
 	began := time.Now()
 	var seen observations
 	for complete := false; !complete; {
@@ -126,7 +127,8 @@ func writeDisk(path string, chunks int) (random int, err error) {
 	return random, os.WriteFile(path, disk, 0o600)
 }
 
-// curl downloads from the leader's host to the distant node's for a fixed time, over one plain HTTP connection.
+// curl downloads from the leader's host to the distant node's over one plain HTTP connection. It takes as many
+// bytes as the image has, so that TCP's slow start weighs the same, unless its time is up before.
 func (c *cluster) curl(ctx context.Context, congestion string) error {
 	from, to := c.nodes[0], c.nodes[2]
 	if err := configure(from.ns, "ip route replace 10.200.0.0/24 dev wan congctl "+congestion); err != nil {
@@ -147,7 +149,7 @@ func (c *cluster) curl(ctx context.Context, congestion string) error {
 	var out []byte
 	err = netns.Do(to.ns, func() (err error) {
 		out, err = exec.CommandContext(ctx, "curl", "--silent", "--fail", "--noproxy", "*", "--output", os.DevNull,
-			"--max-time", fmt.Sprint(c.curlFor.Seconds()), "--write-out", "%{speed_download}",
+			"--range", fmt.Sprint("0-", c.imageBytes-1), "--max-time", fmt.Sprint(c.curlFor.Seconds()), "--write-out", "%{speed_download}",
 			"http://"+listener.Addr().String()+"/disk.raw").Output()
 		return err
 	})

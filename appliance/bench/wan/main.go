@@ -69,7 +69,7 @@ func run() error {
 	flag.IntVar(&o.chunks, "chunks", 24, "size of the image, in chunks of 4 MiB that compress to a third")
 	flag.DurationVar(&o.roundTrip, "round-trip", 170*time.Millisecond, "round-trip time of the link that the image crosses")
 	flag.Float64Var(&o.lossPercent, "loss", 1, "percentage of packets that this link drops in each direction")
-	flag.DurationVar(&o.curlFor, "curl-for", 30*time.Second, "how long curl downloads over this link; 0 skips it")
+	flag.DurationVar(&o.curlFor, "curl-for", time.Minute, "time limit for curl's download over this link; 0 skips it")
 	flag.BoolVar(&o.keep, "keep", false, "keep the nodes' directories and logs")
 	flag.Parse()
 	if o.nodes < 2 || o.nodes > 250 || o.rounds < 1 || o.kbit < 1 || o.chunks < 1 || o.megabytes <= 0 || o.idleFor <= 0 {
