@@ -66,7 +66,7 @@ func TestVerdictOnSecureBootChainsWithTheOwnersKey(t *testing.T) {
 // compareWithOVMF first boots through Debian's shim, as the agent does, and takes the inventory from that boot. Each
 // case then starts with the NVRAM that it has left.
 func compareWithOVMF(t *testing.T, keys, setup string, cases []chainCase) {
-	testkit.Need(t, "qemu-system-x86_64", ovmfCode, "sbsign", "openssl", "objcopy", "mcopy", "sfdisk", "cpio", "/bin/busybox")
+	testkit.Need(t, "qemu-system-x86_64", ovmfCode, "sbsign", "openssl", "objcopy", "mcopy", "sfdisk", "cpio", "depmod", "/bin/busybox")
 	env := chainPackages(t)
 	testkit.Guests(t, 1)
 	fresh, err := os.ReadFile("/usr/share/OVMF/OVMF_VARS_4M." + keys + ".fd")
@@ -109,6 +109,9 @@ func chainPackages(t *testing.T) []string {
 	}
 	kernel, err := cache.Kernel(t.Context(), "linux-image-6.12-amd64")
 	check(t, err)
+	if _, err := os.Stat(filepath.Join(kernel.Modules, "modules.dep")); err != nil {
+		check(t, exec.CommandContext(t.Context(), "depmod", "-b", filepath.Join(kernel.Modules, "../../.."), kernel.Version).Run())
+	}
 	return append(os.Environ(), "KERNEL="+kernel.Image, "MODULES="+kernel.Modules, "RELEASE="+kernel.Version,
 		"SHIM="+unpack("shim-signed")+"/usr/lib/shim/shimx64.efi.signed",
 		"GRUB="+unpack("grub-efi-amd64-signed")+grub,

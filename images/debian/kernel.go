@@ -17,7 +17,7 @@ type Kernel struct {
 	ModulesPackage Package
 	Version        string // "6.1.0-56-amd64"
 	Image          string // path of vmlinuz
-	Modules        string // path of …/lib/modules/VERSION, with depmod's lists
+	Modules        string // path of …/lib/modules/VERSION
 }
 
 // Unpacked is a package and the directory with its files.
@@ -93,7 +93,7 @@ func (c Cache) KernelIn(ctx context.Context, packages []Unpacked) (Kernel, error
 		return Kernel{}, err
 	}
 	k.Modules = firstMatch(tree, "lib/modules/"+k.Version)
-	return k, c.listModules(ctx, k)
+	return k, nil
 }
 
 // findImage finds the one vmlinuz among packages.
@@ -130,7 +130,7 @@ func firstMatch(tree, pattern string) string {
 	return ""
 }
 
-// merge returns one tree with the files of all packages, which depmod needs.
+// merge returns one tree with the files of all packages.
 func (c Cache) merge(ctx context.Context, packages []Unpacked) (string, error) {
 	if len(packages) == 1 {
 		return packages[0].Tree, nil
@@ -155,20 +155,6 @@ func (c Cache) merge(ctx context.Context, packages []Unpacked) (string, error) {
 		return "", fmt.Errorf("package cache: %w", err)
 	}
 	return dir, os.Rename(work, dir)
-}
-
-// listModules has depmod list a kernel's modules once.
-func (c Cache) listModules(ctx context.Context, k Kernel) error {
-	if _, err := os.Stat(filepath.Join(k.Modules, "modules.dep")); err == nil {
-		return nil
-	}
-	c.log("listing the modules of kernel %s", k.Version)
-	depmod, err := c.Tool(ctx, "depmod", "-b", filepath.Join(k.Modules, "../../.."), k.Version)
-	if err != nil {
-		return err
-	}
-	_, err = output(depmod) // the error names depmod
-	return err
 }
 
 // UnpacksModules reports whether the kernel takes modules that are packed with xz.

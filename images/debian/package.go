@@ -9,9 +9,11 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 )
 
@@ -127,30 +129,103 @@ func (c Cache) Unpack(ctx context.Context, name string) (Package, string, error)
 	if err != nil {
 		return Package{}, "", err
 	}
-	dir := filepath.Join(c.Dir, p.Name+"_"+p.SHA256[:16])
-	if _, err := os.Stat(dir); err == nil {
-		return p, dir, nil
+	if err := c.download(ctx, from, []Package{p}); err != nil {
+		return Package{}, "", err
+	}
+	return p, c.treeOf(p), nil
+}
+
+// UnpackAll is Unpack for several packages. A run of apt takes half a second, for one package or for many.
+func (c Cache) UnpackAll(ctx context.Context, names []string) ([]Unpacked, error) {
+	found, from := c.findAll(ctx, names)
+	if err := c.download(ctx, from, found); err != nil {
+		return nil, err
+	}
+	var all []Unpacked
+	for _, name := range names {
+		if i := slices.IndexFunc(found, func(p Package) bool { return p.Name == name }); i >= 0 {
+			all = append(all, Unpacked{found[i], c.treeOf(found[i])})
+			continue
+		}
+		p, tree, err := c.Unpack(ctx, name)
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, Unpacked{p, tree})
+	}
+	return all, nil
+}
+
+// findAll returns the packages that one run of our own apt finds. It reports no error, because Unpack tries
+// other sources for the rest, and explains what is wrong.
+func (c Cache) findAll(ctx context.Context, names []string) (found []Package, from apt) {
+	if c.hostFirst {
+		return nil, from
+	}
+	from, err := c.ownApt(ctx)
+	if err != nil {
+		return nil, from
+	}
+	out, err := from.run(ctx, "", "apt-cache", append([]string{"show", "--no-all-versions"}, names...)...)
+	if err != nil {
+		return nil, from
+	}
+	wanted := slices.Clone(names)
+	for paragraph := range bytes.SplitSeq(out, []byte("\n\n")) {
+		p := parseControl(paragraph)
+		if i := slices.Index(wanted, p.Name); i >= 0 && p.Version != "" && len(p.SHA256) == 64 {
+			found = append(found, p)
+			wanted = slices.Delete(wanted, i, i+1)
+		}
+	}
+	return found, from
+}
+
+// treeOf is where the cache keeps a package's files.
+func (c Cache) treeOf(p Package) string { return filepath.Join(c.Dir, p.Name+"_"+p.SHA256[:16]) }
+
+// download adds the packages that the cache lacks, with one run of apt.
+func (c Cache) download(ctx context.Context, from apt, packages []Package) error {
+	var missing []Package
+	var versions []string
+	for _, p := range packages {
+		if _, err := os.Stat(c.treeOf(p)); err != nil {
+			c.log("fetching package %s %s", p.Name, p.Version)
+			missing = append(missing, p)
+			versions = append(versions, p.Name+"="+p.Version)
+		}
+	}
+	if len(missing) == 0 {
+		return nil
 	}
 	work, err := c.workDir()
 	if err != nil {
-		return Package{}, "", err
+		return err
 	}
-	defer os.RemoveAll(work)
-	c.log("fetching package %s %s", p.Name, p.Version)
-	if _, err := from.run(ctx, work, "apt-get", "download", "-q", "-o", "APT::Sandbox::User=root", p.Name+"="+p.Version); err != nil {
-		return Package{}, "", fmt.Errorf("package %s: %w", name, err)
+	defer func() { _ = os.RemoveAll(work) }()
+	args := append([]string{"download", "-q", "-o", "APT::Sandbox::User=root"}, versions...)
+	if _, err := from.run(ctx, work, "apt-get", args...); err != nil {
+		return fmt.Errorf("package %s: %w", strings.Join(versions, ", "), err)
 	}
-	debs, err := filepath.Glob(filepath.Join(work, "*.deb"))
+	for _, p := range missing {
+		if err := c.store(ctx, work, p); err != nil {
+			return fmt.Errorf("package %s: %w", p.Name, err)
+		}
+	}
+	return nil
+}
+
+// store moves a package that apt has downloaded to work into the cache, if it has the signed SHA-256.
+func (c Cache) store(ctx context.Context, work string, p Package) error {
+	debs, err := fs.Glob(os.DirFS(work), p.Name+"_*.deb")
 	if err != nil || len(debs) != 1 {
-		return Package{}, "", fmt.Errorf("package %s: apt-get download produced %d files instead of one", name, len(debs))
+		return fmt.Errorf("apt-get download produced %d files instead of one", len(debs))
 	}
-	if err := checkSum(debs[0], p.SHA256); err != nil {
-		return Package{}, "", fmt.Errorf("package %s: %w", name, err)
+	deb := filepath.Join(work, debs[0])
+	if err := checkSum(deb, p.SHA256); err != nil {
+		return err
 	}
-	if err := extract(ctx, debs[0], work, dir); err != nil {
-		return Package{}, "", fmt.Errorf("package %s: %w", name, err)
-	}
-	return p, dir, nil
+	return extract(ctx, deb, work, c.treeOf(p))
 }
 
 // checkSum compares a file with its SHA-256.

@@ -5,6 +5,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/lpmos/lpmos/appliance/testkit"
 )
 
 func TestParseControlReadsTheFirstParagraph(t *testing.T) {
@@ -35,5 +37,31 @@ func TestCheckSumFindsADifference(t *testing.T) {
 	}
 	if err := checkSum(path, strings.Repeat("0", 64)); err == nil {
 		t.Error("other bytes were taken")
+	}
+}
+
+func TestStoreChecksEachPackageOfADownload(t *testing.T) {
+	testkit.Need(t, "dpkg-deb")
+	work := t.TempDir()
+	const build = `for name in lib lib2; do
+		mkdir -p $name/DEBIAN; chmod 755 $name/DEBIAN; touch $name/$name.so
+		printf 'Package: %s\nVersion: 1\nArchitecture: all\nMaintainer: nobody\nDescription: test\n' $name >$name/DEBIAN/control
+		dpkg-deb -Znone --build $name ${name}_1_all.deb
+	done`
+	if _, err := run(t.Context(), work, "sh", "-ec", build); err != nil {
+		t.Fatal(err)
+	}
+	sum, err := sumOf(filepath.Join(work, "lib_1_all.deb"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	c := Cache{Dir: t.TempDir()}
+	for name, matches := range map[string]bool{"lib": true, "lib2": false} {
+		p := Package{Name: name, SHA256: sum}
+		err := c.store(t.Context(), work, p)
+		_, missing := os.Stat(filepath.Join(c.treeOf(p), name+".so"))
+		if (err == nil) != matches || (missing == nil) != matches {
+			t.Errorf("%s: got the errors %v and %v, want it stored: %t", name, err, missing, matches)
+		}
 	}
 }

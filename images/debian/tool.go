@@ -18,14 +18,13 @@ type tool struct {
 }
 
 var tools = map[string]tool{
-	"depmod":       {"bin/kmod", "kmod", []string{"libssl3"}},
 	"grub-mkimage": {"usr/bin/grub-mkimage", "grub-common", []string{"libdevmapper1.02.1"}},
 	"mcopy":        {"usr/bin/mtools", "mtools", nil},
 	"mformat":      {"usr/bin/mtools", "mtools", nil},
 	"mke2fs":       {"sbin/mke2fs", "e2fsprogs", []string{"libext2fs2", "libcom-err2"}},
 }
 
-// Tool returns a command that runs Debian 12's depmod, grub-mkimage, mcopy, mformat or mke2fs, without
+// Tool returns a command that runs Debian 12's grub-mkimage, mcopy, mformat or mke2fs, without
 // installing it.
 func (c Cache) Tool(ctx context.Context, name string, args ...string) (*exec.Cmd, error) {
 	t, ok := tools[name]
@@ -55,7 +54,7 @@ func (c Cache) Tool(ctx context.Context, name string, args ...string) (*exec.Cmd
 		}
 	}
 	cmd := exec.CommandContext(ctx, filepath.Join(tree, t.path), args...)
-	cmd.Args[0] = name // kmod and mtools go by it
+	cmd.Args[0] = name // mtools goes by it
 	cmd.Env = append(os.Environ(), "LD_LIBRARY_PATH="+strings.Join(libraries, ":"))
 	if name == "mke2fs" {
 		cmd.Env = append(cmd.Env, "MKE2FS_CONFIG="+filepath.Join(tree, "etc/mke2fs.conf"))

@@ -2,6 +2,8 @@ package initramfs
 
 import (
 	"bytes"
+	"debug/elf"
+	"encoding/binary"
 	"io"
 	"os"
 	"os/exec"
@@ -15,27 +17,42 @@ import (
 	"github.com/lpmos/lpmos/appliance/testkit"
 )
 
-// kernelTree writes the lists depmod would make, and a file for each module.
+// moduleFile is an object file with nothing but what a module says about itself.
+func moduleFile(t *testing.T, fields ...string) string {
+	const names, sections = "\x00.modinfo\x00", 64 + 3*64
+	info := strings.Join(fields, "\x00")
+	var out bytes.Buffer
+	for _, part := range []any{
+		elf.Header64{Ident: [16]byte{0x7f, 'E', 'L', 'F', 2, 1, 1}, Type: 1, Version: 1, Shoff: 64, Shentsize: 64, Shnum: 3, Shstrndx: 1},
+		elf.Section64{},
+		elf.Section64{Type: uint32(elf.SHT_STRTAB), Off: sections, Size: uint64(len(names))},
+		elf.Section64{Name: 1, Type: uint32(elf.SHT_PROGBITS), Off: sections + uint64(len(names)), Size: uint64(len(info))},
+	} {
+		if err := binary.Write(&out, binary.LittleEndian, part); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return out.String() + names + info
+}
+
+// kernelTree writes the modules of a kernel package, and its lists.
 func kernelTree(t *testing.T) string {
 	t.Helper()
 	dir := filepath.Join(t.TempDir(), "6.1.0-test")
-	lists := map[string]string{
-		"modules.dep": "kernel/net/card.ko: kernel/lib/libcrc32c.ko kernel/net/mdio.ko\n" +
-			"kernel/net/mdio.ko:\nkernel/lib/libcrc32c.ko:\n" +
-			"kernel/crypto/crc32c_generic.ko:\nkernel/crypto/crc32c-intel.ko:\n" +
-			"kernel/drivers/virtio_net.ko: kernel/drivers/virtio.ko\nkernel/drivers/virtio.ko:\n",
-		"modules.builtin": "kernel/drivers/efi/efivarfs.ko\n",
-		"modules.alias": "alias pci:v00008086d* card\nalias crc32c crc32c_intel\nalias crc32c crc32c_generic\n" +
-			"alias virtio:d00000001v* virtio_net\n",
-		"modules.softdep": "# comment\nsoftdep libcrc32c pre: crc32c\nsoftdep card post: mdio\nsoftdep card pre: nowhere\n",
+	for file, fields := range map[string][]string{
+		"kernel/net/card.ko":              {"depends=mdio,libcrc32c", "alias=pci:v00008086d*", "softdep=post: virtio", "softdep=pre: nowhere"},
+		"kernel/net/mdio.ko":              nil,
+		"kernel/lib/libcrc32c.ko":         {"softdep=pre: crc32c post: virtio"},
+		"kernel/crypto/crc32c_generic.ko": {"alias=crc32c"},
+		"kernel/crypto/crc32c-intel.ko":   {"alias=crc32c"},
+		"kernel/drivers/virtio_net.ko":    {"depends=virtio", "alias=virtio:d00000001v*"},
+		"kernel/drivers/virtio.ko":        nil,
+	} {
+		writeFile(t, filepath.Join(dir, file), moduleFile(t, append(fields, "name="+Name(file))...))
 	}
-	for name, text := range lists {
-		writeFile(t, filepath.Join(dir, name), text)
-	}
-	for line := range strings.Lines(lists["modules.dep"]) {
-		file, _, _ := strings.Cut(line, ":")
-		writeFile(t, filepath.Join(dir, file), "module "+file)
-	}
+	writeFile(t, filepath.Join(dir, "kernel/sound/damaged.ko"), "only a test that wants this module may read it")
+	writeFile(t, filepath.Join(dir, "modules.builtin"), "kernel/drivers/efi/efivarfs.ko\n")
+	writeFile(t, filepath.Join(dir, "modules.order"), "kernel/net/card.ko\nkernel/crypto/crc32c_generic.ko\n")
 	return dir
 }
 
@@ -61,7 +78,7 @@ func TestResolveLoadsNeedsFirst(t *testing.T) {
 		{[]string{"virtio_net"}, []string{"kernel/drivers/virtio.ko", "kernel/drivers/virtio_net.ko"}},
 		{[]string{"virtio*"}, []string{"kernel/drivers/virtio.ko", "kernel/drivers/virtio_net.ko"}},
 		// The soft dependency of a dependency comes before both.
-		{[]string{"card"}, []string{"kernel/crypto/crc32c_generic.ko", "kernel/net/mdio.ko", "kernel/lib/libcrc32c.ko", "kernel/net/card.ko"}},
+		{[]string{"card"}, []string{"kernel/net/mdio.ko", "kernel/crypto/crc32c_generic.ko", "kernel/lib/libcrc32c.ko", "kernel/net/card.ko"}},
 		{[]string{"efivarfs"}, nil},
 	} {
 		got, err := m.Resolve(tt.patterns)
@@ -71,6 +88,9 @@ func TestResolveLoadsNeedsFirst(t *testing.T) {
 	}
 	if _, err := m.Resolve([]string{"virtio", "gone", "lost*"}); err == nil || !strings.Contains(err.Error(), "gone, lost*") {
 		t.Errorf("unknown modules: %v", err)
+	}
+	if _, err := m.Resolve([]string{"damaged"}); err == nil || !strings.Contains(err.Error(), "damaged.ko") {
+		t.Errorf("a damaged module: got %v, want an error that names it", err)
 	}
 }
 
@@ -129,10 +149,10 @@ func TestArchiveHoldsModulesAndTheirLists(t *testing.T) {
 	if want := "alias pci:v00008086d* card\nalias crc32c crc32c_generic\n"; got[root+"modules.alias"] != want {
 		t.Errorf("modules.alias: %q, want %q", got[root+"modules.alias"], want)
 	}
-	if want := "kernel/net/card.ko: kernel/lib/libcrc32c.ko kernel/net/mdio.ko kernel/crypto/crc32c_generic.ko\n"; !strings.Contains(got[root+"modules.dep"], want) {
+	if want := "kernel/net/card.ko: kernel/lib/libcrc32c.ko kernel/crypto/crc32c_generic.ko kernel/net/mdio.ko\n"; !strings.Contains(got[root+"modules.dep"], want) {
 		t.Errorf("modules.dep: %q", got[root+"modules.dep"])
 	}
-	if got[root+"kernel/net/mdio.ko"] != "module kernel/net/mdio.ko" {
+	if got[root+"kernel/net/mdio.ko"] != moduleFile(t, "name=mdio") {
 		t.Error("a module is missing")
 	}
 }

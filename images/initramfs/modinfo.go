@@ -21,6 +21,7 @@ type Module struct {
 	Name     string
 	Kernel   string // the version that it was built for
 	Needs    []string
+	Before   []string // soft dependencies that are loaded first, by name or alias
 	Aliases  []string
 	Firmware []string // the files that it may ask for, below /lib/firmware
 	Signed   bool
@@ -61,6 +62,8 @@ func parseModinfo(info string) (m Module) {
 			m.Kernel, _, _ = strings.Cut(value, " ")
 		case "depends":
 			m.Needs = strings.Fields(strings.ReplaceAll(value, ",", " "))
+		case "softdep":
+			m.Before = append(m.Before, loadedBefore(value)...)
 		case "alias":
 			m.Aliases = append(m.Aliases, value)
 		case "firmware":
@@ -68,6 +71,13 @@ func parseModinfo(info string) (m Module) {
 		}
 	}
 	return m
+}
+
+// loadedBefore returns a and b of a soft dependency such as "pre: a b post: c" (modprobe.d(5)).
+func loadedBefore(softdep string) []string {
+	_, pre, _ := strings.Cut(softdep, "pre:")
+	pre, _, _ = strings.Cut(pre, "post:")
+	return strings.Fields(pre)
 }
 
 // readUnpacked reads a file, and unpacks it if its name ends as those of packed modules do.

@@ -36,7 +36,7 @@ func TestAnAddedModuleReplacesTheKernels(t *testing.T) {
 }
 
 func FuzzModinfo(f *testing.F) {
-	f.Add("name=card\x00depends=a,b-c\x00vermagic=6.12.1 SMP\x00alias=pci:v*\x00firmware=a/b.fw\x00")
+	f.Add("name=card\x00depends=a,b-c\x00vermagic=6.12.1 SMP\x00alias=pci:v*\x00firmware=a/b.fw\x00softdep=pre: a post: b\x00")
 	f.Fuzz(func(t *testing.T, info string) {
 		m := parseModinfo(info)
 		if strings.Contains(m.Kernel, " ") || slices.Contains(m.Needs, "") {

@@ -3,7 +3,11 @@ package initramfs
 import (
 	"bufio"
 	"bytes"
+	"cmp"
+	"errors"
 	"fmt"
+	"io/fs"
+	"maps"
 	"os"
 	"path"
 	"path/filepath"
@@ -11,101 +15,92 @@ import (
 	"strings"
 )
 
-// Modules are the modules of one kernel, as depmod listed them.
+// Modules are the modules of one kernel. Only those that are asked for are unpacked: depmod would unpack all 4,000.
 type Modules struct {
 	// KeepXZ makes AddTo leave modules packed with xz, for a kernel that unpacks them. Those that a machine
 	// does not load then cost it no time, and a fifth of the memory.
 	KeepXZ bool
 
-	added   map[string]Module   // file → a module from elsewhere
-	dir     string              // …/lib/modules/VERSION
-	version string              // of the kernel
-	deps    map[string][]string // file → files it needs, nearest first
-	byName  map[string]string   // name → file
-	builtin map[string]bool     // names that are part of the kernel itself
+	added   map[string]Module // file → a module from elsewhere
+	dir     string            // …/lib/modules/VERSION
+	version string            // of the kernel
+	order   []string          // files in the order of the kernel's build, which ranks the drivers for one device
+	byName  map[string]string // name → file
+	builtin map[string]bool   // names that are part of the kernel itself
+
+	known   map[string]Module // file → what info has read, without the data
+	readErr error             // of the first file that info could not read
 }
 
-// Open reads the lists of dir, which is …/lib/modules/VERSION.
+// Open lists the modules in dir, which is …/lib/modules/VERSION.
 func Open(dir string) (*Modules, error) {
-	m := &Modules{dir: dir, version: filepath.Base(dir), deps: map[string][]string{}, byName: map[string]string{}, builtin: map[string]bool{}, added: map[string]Module{}}
-	err := eachLine(filepath.Join(dir, "modules.dep"), func(line string) {
-		file, needs, ok := strings.Cut(line, ":")
-		if ok {
-			m.deps[file] = strings.Fields(needs)
-			m.byName[Name(file)] = file
-		}
-	})
-	if err != nil {
+	m := &Modules{dir: dir, version: filepath.Base(dir), byName: map[string]string{}, builtin: map[string]bool{},
+		added: map[string]Module{}, known: map[string]Module{}}
+	if err := m.list(); err != nil {
 		return nil, fmt.Errorf("kernel modules: %w", err)
 	}
-	err = eachLine(filepath.Join(dir, "modules.builtin"), func(line string) { m.builtin[Name(line)] = true })
-	if err != nil {
-		return nil, fmt.Errorf("kernel modules: %w", err)
-	}
-	if len(m.deps) == 0 {
-		return nil, fmt.Errorf("no kernel modules are listed in %s; run depmod", dir)
-	}
-	if err := m.foldSoftdeps(); err != nil {
-		return nil, fmt.Errorf("kernel modules: %w", err)
+	if len(m.order) == 0 {
+		return nil, fmt.Errorf("there are no kernel modules in %s", dir)
 	}
 	return m, nil
 }
 
-// foldSoftdeps makes hard dependencies of the soft ones that have to be loaded
-// before ("softdep libcrc32c pre: crc32c", modprobe.d(5)). Nobody in an
-// initramfs answers when the kernel asks for a module by itself, and without
-// its checksum ext4 mounts nothing and bnx2x does not even load.
-func (m *Modules) foldSoftdeps() error {
-	provides := map[string][]string{} // alias without wildcards → names
-	err := eachLine(filepath.Join(m.dir, "modules.alias"), func(line string) {
-		if f := strings.Fields(line); len(f) == 3 && f[0] == "alias" && !strings.ContainsAny(f[1], "*?[") {
-			provides[f[1]] = append(provides[f[1]], strings.ReplaceAll(f[2], "-", "_"))
+func (m *Modules) list() error {
+	// The walk is in lexical order, so a module in updates replaces that in kernel, as it does for depmod.
+	err := fs.WalkDir(os.DirFS(m.dir), ".", func(file string, entry fs.DirEntry, err error) error {
+		_, extension, _ := strings.Cut(path.Base(file), ".")
+		if err == nil && !entry.IsDir() && slices.Contains([]string{"ko", "ko.xz", "ko.zst", "ko.gz"}, extension) {
+			m.byName[Name(file)] = file
 		}
+		return err
 	})
 	if err != nil {
 		return err
 	}
-	before := map[string][]string{} // file → files
-	err = eachLine(filepath.Join(m.dir, "modules.softdep"), func(line string) {
-		f := strings.Fields(line)
-		if len(f) < 4 || f[0] != "softdep" || f[2] != "pre:" {
-			return
-		}
-		for _, want := range f[3:] {
-			if strings.HasSuffix(want, ":") {
-				return
-			}
-			if file := m.provider(want, provides[want]); file != "" {
-				before[m.byName[f[1]]] = append(before[m.byName[f[1]]], file)
-			}
-		}
-	})
-	if err != nil {
+	rank := map[string]int{}
+	err = eachLine(filepath.Join(m.dir, "modules.order"), func(line string) { rank[Name(line)] = len(rank) })
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	folded := make(map[string][]string, len(m.deps))
-	for file, needs := range m.deps {
-		all := slices.Clone(needs)
-		for _, has := range append([]string{file}, needs...) {
-			for _, soft := range before[has] {
-				for _, add := range append([]string{soft}, m.deps[soft]...) {
-					if add != file && !slices.Contains(all, add) {
-						all = append(all, add)
-					}
-				}
-			}
-		}
-		folded[file] = all
-	}
-	m.deps = folded
-	return nil
+	m.order = slices.SortedFunc(maps.Values(m.byName), func(a, b string) int {
+		return cmp.Or(cmp.Compare(rank[Name(a)], rank[Name(b)]), cmp.Compare(a, b))
+	})
+	return eachLine(filepath.Join(m.dir, "modules.builtin"), func(line string) { m.builtin[Name(line)] = true })
 }
 
-// provider is the module of a name or, for an alias, the generic one of those
-// that share it: the others may refuse to load on this processor.
-func (m *Modules) provider(name string, names []string) string {
+// info returns what a module says about itself. Exported methods that use it must return readErr.
+func (m *Modules) info(file string) Module {
+	if module, added := m.added[file]; added {
+		return module
+	}
+	if module, known := m.known[file]; known {
+		return module
+	}
+	module, err := ReadModule(filepath.Join(m.dir, file))
+	if err != nil && m.readErr == nil {
+		m.readErr = fmt.Errorf("kernel modules: %s: %w", file, err)
+	}
+	module.data = nil
+	m.known[file] = module
+	return module
+}
+
+// provider returns the file for a soft dependency, or "". Those count as hard ones, because nothing in an initramfs
+// answers when the kernel requests a module: without its checksum, ext4 mounts nothing and bnx2x does not even load.
+// Of the modules that share an alias, it takes the generic one. The others may refuse to load on this processor.
+func (m *Modules) provider(name string) string {
 	if file := m.byName[strings.ReplaceAll(name, "-", "_")]; file != "" {
 		return file
+	}
+	// A device's alias starts with its bus, and its driver may be anywhere. The other aliases in soft dependencies are
+	// algorithms, so most modules need not be unpacked.
+	isDevice := strings.Contains(name, ":")
+	var names []string
+	for _, file := range m.order {
+		mayProvide := isDevice || path.Base(path.Dir(file)) == "crypto"
+		if mayProvide && slices.Contains(m.info(file).Aliases, name) {
+			names = append(names, Name(file))
+		}
 	}
 	slices.Sort(names)
 	for _, n := range names {
@@ -150,6 +145,8 @@ func (m *Modules) Add(module Module) error {
 	if file == "" {
 		file = "updates/" + module.Name + ".ko"
 	}
+	// An added driver ranks before the kernel's own.
+	m.order = slices.Insert(slices.DeleteFunc(m.order, func(other string) bool { return other == file }), 0, file)
 	m.byName[module.Name], m.added[file] = file, module
 	return nil
 }
@@ -195,7 +192,7 @@ func (m *Modules) Resolve(patterns []string) ([]string, error) {
 	if len(unknown) > 0 {
 		return nil, fmt.Errorf("modules not found in kernel %s: %s", m.version, strings.Join(unknown, ", "))
 	}
-	return files, nil
+	return files, m.readErr
 }
 
 // withNeeds returns the files, each after all that it needs.
@@ -206,11 +203,11 @@ func (m *Modules) withNeeds(wanted ...string) (files []string) {
 		if have[file] {
 			return
 		}
-		have[file] = true // before its needs: a damaged list may go in circles
-		for _, need := range slices.Backward(m.deps[file]) {
-			add(need)
+		have[file] = true // before its needs, which may go in circles
+		for _, need := range m.info(file).Before {
+			add(m.provider(need))
 		}
-		for _, need := range m.added[file].Needs {
+		for _, need := range m.info(file).Needs {
 			add(m.byName[Name(need)])
 		}
 		files = append(files, file)
@@ -224,7 +221,6 @@ func (m *Modules) withNeeds(wanted ...string) (files []string) {
 // AddTo puts the files, and the lists cut down to them, into an archive under /lib/modules/VERSION.
 func (m *Modules) AddTo(a *Archive, files []string) error {
 	root := "lib/modules/" + m.version
-	own := map[string]bool{} // names of the kernel's own modules
 	var dep, alias bytes.Buffer
 	for _, file := range files {
 		data, err := m.ReadStored(file)
@@ -239,19 +235,13 @@ func (m *Modules) AddTo(a *Archive, files []string) error {
 			}
 		}
 		dep.WriteByte('\n')
-		module, added := m.added[file]
-		own[Name(file)] = !added
-		for _, pattern := range module.Aliases {
-			alias.WriteString("alias " + pattern + " " + module.Name + "\n")
-		}
 	}
-	err := eachLine(filepath.Join(m.dir, "modules.alias"), func(line string) {
-		if f := strings.Fields(line); len(f) == 3 && own[strings.ReplaceAll(f[2], "-", "_")] {
-			fmt.Fprintln(&alias, line)
+	for _, file := range m.order {
+		if slices.Contains(files, file) {
+			for _, pattern := range m.info(file).Aliases {
+				alias.WriteString("alias " + pattern + " " + Name(file) + "\n")
+			}
 		}
-	})
-	if err != nil {
-		return fmt.Errorf("kernel modules: %w", err)
 	}
 	builtin, err := os.ReadFile(filepath.Join(m.dir, "modules.builtin"))
 	if err != nil {
@@ -260,7 +250,7 @@ func (m *Modules) AddTo(a *Archive, files []string) error {
 	a.File(path.Join(root, "modules.dep"), 0o644, dep.Bytes())
 	a.File(path.Join(root, "modules.alias"), 0o644, alias.Bytes())
 	a.File(path.Join(root, "modules.builtin"), 0o644, builtin)
-	return nil
+	return m.readErr
 }
 
 // Stored is the file under which AddTo stores a module.
@@ -301,16 +291,8 @@ func (m *Modules) Read(file string) ([]byte, error) {
 func (m *Modules) Firmware(files []string) ([]string, error) {
 	var names []string
 	for _, file := range files {
-		module, added := m.added[file]
-		if !added {
-			var err error
-			module, err = ReadModule(filepath.Join(m.dir, file))
-			if err != nil {
-				return nil, fmt.Errorf("kernel modules: %s: %w", file, err)
-			}
-		}
-		names = append(names, module.Firmware...)
+		names = append(names, m.info(file).Firmware...)
 	}
 	slices.Sort(names)
-	return slices.Compact(names), nil
+	return slices.Compact(names), m.readErr
 }

@@ -59,7 +59,7 @@ func BootImageCommand(node *cli.Node) *cobra.Command {
 func bootImageBuild(dataDir *string, stored func(*cobra.Command, error) error) *cobra.Command {
 	var more builder.Additions
 	cmd := &cobra.Command{Use: "build", Short: "Build the boot image from Debian packages", Args: cobra.NoArgs,
-		Long: "Builds the boot image on this host. Requires Debian 12, kmod and Go. The kernel, firmware and bootloaders\n" +
+		Long: "Builds the boot image on this host. Requires Debian 12 and Go. The kernel, firmware and bootloaders\n" +
 			"are downloaded with apt but not installed. The agent is compiled from source code embedded in this\n" +
 			"program.\n\n" +
 			"Each build starts from scratch. To keep earlier additions, specify the same flags again.",

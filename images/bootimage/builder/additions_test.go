@@ -82,13 +82,10 @@ func writeAdditions(t *testing.T) {
 	t.Chdir(t.TempDir())
 	kernel := map[string]string{
 		"boot/vmlinuz-7.0":                   unsignedKernel(t),
-		"lib/modules/7.0/modules.dep":        "kernel/nvme.ko:\nkernel/old-raid.ko:\nkernel/mdio.ko:\nkernel/sound.ko:\n",
-		"lib/modules/7.0/modules.alias":      "alias pci:v00001000* old_raid\n",
 		"lib/modules/7.0/modules.builtin":    "",
-		"lib/modules/7.0/modules.softdep":    "",
 		"lib/modules/7.0/kernel/nvme.ko":     moduleFile(t, "name=nvme"),
 		"lib/modules/7.0/kernel/mdio.ko":     moduleFile(t, "name=mdio"),
-		"lib/modules/7.0/kernel/old-raid.ko": moduleFile(t, "name=old_raid", "firmware=raid/a.fw", "firmware=raid/b*.fw"),
+		"lib/modules/7.0/kernel/old-raid.ko": moduleFile(t, "name=old_raid", "alias=pci:v00001000*", "firmware=raid/a.fw", "firmware=raid/b*.fw"),
 	}
 	writeDeb(t, "linux", "amd64", kernel)
 	writeDeb(t, "linux-riscv", "riscv64", kernel)

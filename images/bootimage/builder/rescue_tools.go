@@ -41,20 +41,21 @@ type toolbox struct {
 // addTools returns where the files have come from.
 func addTools(ctx context.Context, packages debian.Cache, archive *initramfs.Archive) ([]bootimage.Part, error) {
 	t := toolbox{archive: archive, taken: map[string]bool{}}
-	for _, name := range rescuePackages {
-		p, tree, err := packages.Unpack(ctx, name)
-		if err != nil {
-			return nil, err
-		}
-		t.trees, t.parts = append(t.trees, tree), append(t.parts, bootimage.Part{Package: p.Name, Version: p.Version, Architecture: p.Architecture, PackageSHA256: p.SHA256})
+	unpacked, err := packages.UnpackAll(ctx, rescuePackages)
+	if err != nil {
+		return nil, err
+	}
+	for _, p := range unpacked {
+		t.trees = append(t.trees, p.Tree)
+		t.parts = append(t.parts, bootimage.Part{Package: p.Name, Version: p.Version, Architecture: p.Architecture, PackageSHA256: p.SHA256})
 	}
 	for _, name := range rescueTools {
 		if err := t.add("/sbin/", name); err != nil {
 			return nil, err
 		}
 	}
-	archive.Link("lib64", "lib")           // x86-64 programs expect the dynamic linker there
-	err := t.add("/lib/", "libgcc_s.so.1") // glibc opens it when a thread exits
+	archive.Link("lib64", "lib")          // x86-64 programs expect the dynamic linker there
+	err = t.add("/lib/", "libgcc_s.so.1") // glibc opens it when a thread exits
 	return slices.DeleteFunc(t.parts, func(p bootimage.Part) bool { return len(p.Files) == 0 }), err
 }
 
