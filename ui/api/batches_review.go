@@ -52,6 +52,9 @@ func (s *Server) review(ctx context.Context, d *batchDraft) types.Review {
 	return v
 }
 
+// fastBootHint is shown once, if it applies to all machines with the same settings. It is not part of any plan.
+const fastBootHint = "--fast-boot would skip POST after the install; test it on one machine of each model first"
+
 func (s *Server) reviewRow(st *fleet.State, row *draftRow) types.ReviewRow {
 	m, t := row.machine, row.task
 	v := types.ReviewRow{MachineID: m.ID, Name: m.Name, Hostname: m.Name, Allocation: view.Allocation(m.Allocation())}
@@ -104,6 +107,9 @@ func (s *Server) reviewRow(st *fleet.State, row *draftRow) types.ReviewRow {
 	v.Network, v.FastBoot = plan.FirstBoot.NetworkConfig, plan.FastBoot != nil
 	v.FastBootText, v.AllNotes = finding.FastBootNote(plan)
 	v.NetworkLines, v.AllNotes = finding.NetworkLines(plan, v.AllNotes)
+	if !t.Spec.FastBoot && st.CouldFastBoot(m, plan, st.Image(v.Image)) {
+		v.AllNotes = append(slices.Clip(v.AllNotes), fastBootHint)
+	}
 	v.Lockout = row.lockouts
 	v.UplinkText = finding.UplinkNote(plan)
 	if v.UplinkText != "" {

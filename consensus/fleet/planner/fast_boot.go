@@ -14,8 +14,7 @@ import (
 // model or BMC since an approval changes nothing, since the approval would be void.
 func planFastBoot(p *wire.Plan, in planning.Input) {
 	m, img, approved := in.Machine, in.Image, in.Approved
-	// If the firmware rejects the bootloader, the OS would run once and never boot again.
-	why := cmp.Or(bootChainRefused(m.Inventory, img), imageBarsFastBoot(p, img), machineBarsFastBoot(m, img))
+	why := barsFastBoot(p, m, img)
 	if why == nil && (approved == nil || approved.FastBoot == nil) {
 		why = modelBarsFastBoot(in.Advice)
 	}
@@ -43,6 +42,17 @@ func planFastBoot(p *wire.Plan, in planning.Input) {
 		ifSilent = found("not_reset_unasked")
 	}
 	note(p, found("fast_boot", "kernel", p.FastBoot.Kernel.Path, "silence", plain.Minutes(planning.FastBootSilence), "because", ifSilent))
+}
+
+// CouldFastBoot reports whether a plan that installs the input's image would get a fast boot on request.
+func CouldFastBoot(p *wire.Plan, in planning.Input) bool {
+	return barsFastBoot(p, in.Machine, in.Image) == nil && modelBarsFastBoot(in.Advice) == nil
+}
+
+// barsFastBoot says why this machine cannot start this image that way, or nil.
+func barsFastBoot(p *wire.Plan, m *planning.Machine, img *planning.Image) *wire.Finding {
+	// If the firmware rejects the bootloader, the OS would run once and never boot again.
+	return cmp.Or(bootChainRefused(m.Inventory, img), imageBarsFastBoot(p, img), machineBarsFastBoot(m, img))
 }
 
 // canAskSystem reports whether a node can ask at an address of the plan. If not, silence shows nothing. Where
