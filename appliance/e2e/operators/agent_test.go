@@ -132,6 +132,9 @@ func (h *host) follow(t *fleet.Task) {
 		return
 	}
 	h.enter(writing)
+	if h.beforeWrite != nil {
+		h.beforeWrite(h, t)
+	}
 	switch {
 	case h.truth != nil:
 	case h.tenancy != nil:

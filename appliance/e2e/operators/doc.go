@@ -39,10 +39,13 @@
 //  21. No silence. A server that stops serving is listed, and the webhook is told, within the documented time.
 //  22. No false all-clear. Nothing is reported as cleared while its fault lasts, unless a person has dealt with it.
 //  23. No false alarm. Routine work that LPMOS can observe sends no failure.
+//  24. --follow never takes an installed server, even one that is in the agent, nor an adopted or pool machine. It
+//     takes each machine once, and keeps to its number and its time.
+//  25. --follow writes to no machine that has data on any disk, unless a person has reviewed it and typed its name.
 //
 // A sequence of operators has a rush, in which people get in each other's way, and a routine, in which they
 // finish one job after the other while disks and records change in between. The other kinds of sequence are
-// about holders who share a pool, rollouts, boot media, leases, changing addresses, and faults.
+// about holders who share a pool, rollouts, boot media, leases, changing addresses, faults, and --follow.
 //
 // LPMOS_SEQUENCES is the number of sequences to play, and LPMOS_SEED the seed of the first.
 package operators

@@ -14,6 +14,8 @@ func TestManyRandomHolders(t *testing.T) { playHolders(t, testkit.Scaled(t, 10_0
 
 func TestManyRandomRollouts(t *testing.T) { playRollouts(t, testkit.Scaled(t, 10_000)) }
 
+func TestManyRandomFollowers(t *testing.T) { playFollowers(t, testkit.Scaled(t, 10_000)) }
+
 func TestManyRandomBootMedia(t *testing.T) { playMedia(t, testkit.Scaled(t, 10_000)) }
 
 func TestManyRandomLeases(t *testing.T) { playLeases(t, testkit.Scaled(t, 10_000)) }
