@@ -63,7 +63,7 @@ PREPARE_FILES := $(call sources,./images/prepare)
 AGENT_VERSION := $(or $(shell git describe --tags --exact-match 2>/dev/null),$(shell git log -1 --abbrev=12 --format=%h -- $(AGENT_FILES) 2>/dev/null),$(VERSION))
 endif
 
-.PHONY: help run demo first-look node-packages sim check lint test ci test-root test-system test-status test-image soak look screenshots build agent agent-size boot-image images image-debian bench bench-raft bench-wan bench-scale bench-images bench-netboot bench-install bench-rack fuzz-long reproducible sbom vuln supply clients bmc-table packages release record-release clean
+.PHONY: help run demo first-look node-packages sim check lint test ci test-root test-system test-status test-image soak look screenshots build agent agent-size boot-image images image-debian bench bench-raft bench-wan bench-scale bench-images bench-capture bench-netboot bench-install bench-rack fuzz-long reproducible sbom vuln supply clients bmc-table packages release record-release clean
 
 help: ## list the available targets
 	@grep -hE '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | sort | awk -F ':.*## ' '{ printf "%-14s %s\n", $$1, $$2 }'
@@ -238,6 +238,9 @@ build/images/cloud.raw build/images/dracut.raw build/images/trixie.raw build/ima
 	@mkdir -p $(@D)
 	$< $* $@
 
+build/images/golden/done: appliance/e2e/journey/testdata/make-golden-machine | build/tools/mkroot
+	$< $(@D)
+
 build/images/fai/root.squashfs: appliance/e2e/journey/testdata/make-fai-root | build/tools/mkroot
 	$< $(@D)
 
@@ -251,6 +254,10 @@ build/images/trixie-ready.raw: build/images/trixie.raw appliance/e2e/journey/tes
 		--kernel-args 'console=tty1 console=ttyS0,115200n8 iommu=pt' --root-size 4GB --split /var=1GB,nodev \
 		--split /var/log=200MB,nodev,nosuid --split /var/log/audit=64MB,nodev,nosuid,noexec \
 		--split /var/tmp=64MB,nodev,nosuid,noexec --split /home=64MB,nodev,nosuid
+
+build/images/debian-12-data.raw: build/images/debian-12.raw $(PREPARE_FILES) | bin/lpmos
+	rm -f $@
+	bin/lpmos image prepare $< --data --package rsync --out $@
 
 build/images/debian-12-encrypted.raw build/images/dracut-encrypted.raw: %-encrypted.raw: %.raw $(PREPARE_FILES) | bin/lpmos
 	rm -f $@
@@ -298,6 +305,9 @@ bench-scale: build ## benchmark a node with 10,000 machines and 100,000 finished
 
 bench-images: ## measure the CPU time to import and to prepare Debian 12 (10 minutes); OLD=BINARY is the 0.5.0 release to compare with
 	@$(PREPARED) $(GO) test -timeout 1h -tags system -v -run '^$$' -benchtime 1x -bench Images ./appliance/bench/scale -old "$(abspath $(OLD))" $(ARGS)
+
+bench-capture: ## compare lpmos image capture with tar over SSH, prepare and import, and measure it with ten times the files (10 minutes)
+	@$(PREPARED) $(GO) test -timeout 1h -tags system -v -run '^$$' -benchtime 1x -bench Capture ./appliance/e2e/journey
 
 reproducible: build/tools/.ready ## build twice in different directories without a cache and verify that the results are identical
 	@tmp=$$(mktemp -d); trap 'chmod -R u+w "$$tmp"; rm -rf "$$tmp"' EXIT; \

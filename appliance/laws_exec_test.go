@@ -15,7 +15,7 @@ import (
 // or prepares images, the benches, the tests' kit, the generator of the Go client's tests, the control of the service, and doctor, which reads the firewall's rules for whoever calls it.
 // A serving node uses none of them: under appliance/host/confine it can start nothing, so its doctor skips
 // those checks.
-var starters = []string{"appliance/lab", "appliance/lab/netns", "appliance/testkit", "appliance/testkit/tier", "appliance/e2e/released/goclient", "appliance/bench/rack", "appliance/bench/raft", "appliance/bench/wan", "appliance/doctor", "appliance/host/systemd/systemctl", "netboot/bench", "images/debian", "images/osimage", "images/prepare", "images/imagetest", "images/bootimage/builder"}
+var starters = []string{"appliance/lab", "appliance/lab/netns", "appliance/testkit", "appliance/testkit/tier", "appliance/e2e/released/goclient", "appliance/bench/rack", "appliance/bench/raft", "appliance/bench/wan", "appliance/doctor", "appliance/host/systemd/systemctl", "netboot/bench", "images/debian", "images/osimage", "images/prepare", "images/capture", "images/imagetest", "images/bootimage/builder"}
 
 // inImage is the file that starts an image's own shell, in its chroot, with a constant script.
 const inImage = "images/prepare/chroot.go"

@@ -36,7 +36,7 @@ var commandGroups = map[string][]struct{ title, names string }{
 	},
 	"lpmos image": {
 		{"View", "list show fits catalog"},
-		{"Manage", "import build prepare delete"},
+		{"Manage", "import build prepare capture delete"},
 		{"After a restore", "unregistered register"},
 	},
 	"lpmos task": {

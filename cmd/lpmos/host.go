@@ -32,6 +32,7 @@ var hostCommands = []struct{ path, short, where string }{
 	{"lab", "Try LPMOS on a virtual rack", linuxHost},
 	{"image build", "Build an image from Debian packages", linuxHost},
 	{"image prepare", "Prepare an image for physical servers, an OS mirror or data disks", linuxHost},
+	{"image capture", "Copy a running Linux machine into an image", linuxHost},
 }
 
 // addStandIns adds for each of them a command that says where to run it, whatever follows its name.

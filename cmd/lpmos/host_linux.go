@@ -9,6 +9,7 @@ import (
 	"github.com/lpmos/lpmos/cmd/lpmos/cli"
 	"github.com/lpmos/lpmos/cmd/lpmos/hostcmd"
 	"github.com/lpmos/lpmos/cmd/lpmos/imagecmd"
+	"github.com/lpmos/lpmos/cmd/lpmos/installcmd"
 	"github.com/lpmos/lpmos/cmd/lpmos/labcmd"
 	"github.com/lpmos/lpmos/cmd/lpmos/peoplecmd"
 	"github.com/lpmos/lpmos/images/bootimage"
@@ -20,7 +21,7 @@ func addHostCommands(root *cobra.Command, node *cli.Node) {
 	root.AddCommand(hostcmd.SetupCommand(), hostcmd.UpCommand(), hostcmd.UnitCommand(), hostcmd.ConfigCommand(node), hostcmd.DoctorCommand(node), hostcmd.BootImageCommand(node), labcmd.LabCommand(node),
 		node.SocketOnly(peoplecmd.LoginLinkCommand(node)), node.SocketOnly(peoplecmd.SetupCodeCommand(node)),
 		cli.WithConfiguredDataDir(hostcmd.RestoreCommand(node)), cli.WithConfiguredDataDir(hostcmd.RecoverCommand(node)))
-	subcommand(root, "image").AddCommand(imagecmd.ImageBuild(node), imagecmd.ImagePrepare(node))
+	subcommand(root, "image").AddCommand(imagecmd.ImageBuild(node), imagecmd.ImagePrepare(node), imagecmd.ImageCapture(node, installcmd.SSHArgs))
 	node.RunStandalone = hostcmd.RunStandalone
 }
 

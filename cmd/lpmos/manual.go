@@ -45,6 +45,7 @@ var commandPages = map[string]string{
 	"lpmos image":                "docs/images.md",
 	"lpmos image catalog":        "docs/images.md#from-the-catalog",
 	"lpmos image fits":           "docs/images.md#check-that-an-image-will-boot",
+	"lpmos image capture":        "docs/capture.md",
 	"lpmos image prepare":        "docs/images.md#prepare-an-image",
 	"lpmos image register":       "docs/cluster.md#unregistered-images",
 	"lpmos image unregistered":   "docs/cluster.md#unregistered-images",

@@ -15,9 +15,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// isolated runs f on a thread that has its own mounts, working directory and umask, as have the programs
+// Isolated runs f on a thread that has its own mounts, working directory and umask, as have the programs
 // that f starts. The thread is not used again.
-func isolated(f func() error) error {
+func Isolated(f func() error) error {
 	done := make(chan error)
 	go func() {
 		runtime.LockOSThread()
@@ -36,7 +36,7 @@ func isolated(f func() error) error {
 
 // inChroot mounts the image, calls f, and releases everything.
 func inChroot(ctx context.Context, work string, image *os.File, lay *layout, f func(*chroot) error) error {
-	return isolated(func() error {
+	return Isolated(func() error {
 		c := &chroot{ctx: ctx, image: image, sector: lay.table.Sector}
 		err := c.open(work, lay)
 		if err == nil {

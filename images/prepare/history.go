@@ -15,6 +15,7 @@ func (o Options) record() wire.PrepareRun {
 			run.Options = append(run.Options, option)
 		}
 	}
+	add(o.CapturedFrom != "", "captured from "+o.CapturedFrom)
 	add(o.ForMetal, "--for-metal")
 	add(o.Mirror, "--mirror")
 	add(o.Encrypt, "--encrypt")
@@ -26,13 +27,13 @@ func (o Options) record() wire.PrepareRun {
 		add(true, fmt.Sprintf("--root-size %dMiB", roundUp(o.RootBytes, mib)/mib))
 	}
 	for _, s := range o.Splits {
-		add(true, "--split "+s.text)
+		add(true, "--split "+s.Text)
 	}
 	add(len(o.Packages) > 0, "--package "+strings.Join(o.Packages, ","))
 	add(len(o.KernelArgs) > 0, "--kernel-args '"+o.KernelArgs.String()+"'")
 	if o.Script != nil {
-		run.Script = o.Script.name
-		run.ScriptSHA256 = o.Script.sha256
+		run.Script = o.Script.Name
+		run.ScriptSHA256 = o.Script.SHA256
 	}
 	return run
 }

@@ -25,7 +25,7 @@ func CheckRoot() error {
 	if os.Geteuid() != 0 {
 		return errors.New("only root can mount the image and run programs in it; run the command with sudo")
 	}
-	err := isolated(func() error { return nil })
+	err := Isolated(func() error { return nil })
 	if err != nil {
 		return err
 	}

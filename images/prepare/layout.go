@@ -143,7 +143,7 @@ func (l *layout) write(ctx context.Context, f *os.File, src *Disk) error {
 		}
 		err = src.copyTo(ctx, f, p.Start, p.old.Start, n)
 		if err == nil && p.Kind == disk.TypeBIOSBoot {
-			err = followGRUB(f, first, p)
+			err = FollowGRUB(f, first, p.old, p.Start)
 		}
 		if err != nil {
 			return err
@@ -156,14 +156,14 @@ func (l *layout) write(ctx context.Context, f *os.File, src *Disk) error {
 	return l.swapEntries(f, l.root.Number, l.newBoot.Number)
 }
 
-// followGRUB corrects the sector numbers by which GRUB for BIOS finds itself in a partition that has
+// FollowGRUB corrects the sector numbers by which GRUB for BIOS finds itself in a partition that has
 // moved. The boot code has that of the core's first sector, and that sector ends with a list of the
 // others, which runs backwards (GRUB 2.06, include/grub/i386/pc/boot.h and diskboot.S).
-func followGRUB(f *os.File, bootCode []byte, p *placed) error {
+func FollowGRUB(f *os.File, bootCode []byte, old disk.Partition, start int64) error {
 	const sector, coreAt, listAt, entry = 512, 0x5c, 0x1f4, 12
 	le := binary.LittleEndian
-	core, shift := le.Uint64(bootCode[coreAt:]), uint64(p.Start-p.old.Start)/sector
-	if core < uint64(p.old.Start/sector) || core >= uint64(p.old.End()/sector) {
+	core, shift := le.Uint64(bootCode[coreAt:]), uint64((start-old.Start)/sector)
+	if core < uint64(old.Start/sector) || core >= uint64(old.End()/sector) {
 		return nil // GRUB is not installed there
 	}
 	core += shift

@@ -11,6 +11,16 @@ import (
 
 const loopControl = "/dev/loop-control"
 
+// Attach is attach for a caller that can still see the host's /dev.
+func Attach(file *os.File, node string, start, size int64, sector int) (*os.File, error) {
+	control, err := os.OpenFile(loopControl, os.O_RDWR, 0)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = control.Close() }() // nothing was written
+	return attach(control, file, node, start, size, sector)
+}
+
 // attach makes a part of a file the block device node. The kernel detaches it once the returned file is
 // closed and nothing has it mounted, even if this process is killed.
 func attach(control, file *os.File, node string, start, size int64, sector int) (*os.File, error) {

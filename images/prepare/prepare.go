@@ -39,20 +39,24 @@ type Options struct {
 	Splits   []Split
 	// Script runs after the packages are installed, and prints to ScriptOutput. Either may be nil.
 	Script       *Script
-	ScriptOutput io.Writer
+	ScriptOutput io.Writer `json:"-"`
 	KernelArgs   KernelArgs
 	// RootBytes is the size of the root partition. If it is 0, a root in front of a new /var gets DefaultRootBytes.
 	RootBytes int64
 	// Sources replaces the image's package sources while it is prepared: a sources.list or a .repo file.
 	Sources []byte
 	// Log is told each step before it is taken.
-	Log func(format string, args ...any)
+	Log func(format string, args ...any) `json:"-"`
+	// CapturedFrom names the machine that the image is a copy of. Such an image has no initramfs yet.
+	CapturedFrom string
 
 	authorities string // that this host trusts
 }
 
 // mayChangeKernel reports whether the packages or the script may bring a kernel, drivers or firmware.
-func (o Options) mayChangeKernel() bool { return o.ForMetal || len(o.Packages) > 0 || o.Script != nil }
+func (o Options) mayChangeKernel() bool {
+	return o.ForMetal || len(o.Packages) > 0 || o.Script != nil || o.CapturedFrom != ""
+}
 
 // The contents of the work directory.
 const (

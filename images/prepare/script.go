@@ -19,9 +19,9 @@ import (
 
 // Script is the user's setup script. Its text and output may hold secrets, so neither goes into the image or an error.
 type Script struct {
-	name   string
-	sha256 string // of the file, as sha256sum prints it
-	text   string
+	Name   string
+	SHA256 string // of the file, as sha256sum prints it
+	Text   string
 }
 
 // ReadScript reads a script from a file or a pipe.
@@ -44,7 +44,7 @@ func ReadScript(name string) (*Script, error) {
 	case strings.HasPrefix(text, "#cloud-config"):
 		return nil, fmt.Errorf("%s is user data, not a script; pass it to lpmos install --user-data", name)
 	}
-	return &Script{name: disk.Clean(filepath.Base(name)), sha256: fmt.Sprintf("%x", sha256.Sum256(content)), text: text}, nil
+	return &Script{Name: disk.Clean(filepath.Base(name)), SHA256: fmt.Sprintf("%x", sha256.Sum256(content)), Text: text}, nil
 }
 
 // runScript runs the script from /run, which is in memory. Its processes and mounts end with it.
@@ -58,7 +58,7 @@ func runScript(c *chroot, sys *examine.System, lay *layout, o Options, manager p
 		return err
 	}
 	espFiles := c.filesUnderESP(sys)
-	o.Log("running %s", o.Script.name)
+	o.Log("running %s", o.Script.Name)
 	cmd := c.command(env, args...)
 	if o.ScriptOutput != nil {
 		// The wrapper forces a pipe. Given our own log file, a script's ">/dev/stderr" would truncate it.
@@ -67,7 +67,7 @@ func runScript(c *chroot, sys *examine.System, lay *layout, o Options, manager p
 	}
 	err = cmd.Run()
 	if err != nil {
-		return fmt.Errorf("the script %s failed (%w), so no image was created; %s", o.Script.name, err, scriptAdvice(lay))
+		return fmt.Errorf("the script %s failed (%w), so no image was created; %s", o.Script.Name, err, scriptAdvice(lay))
 	}
 	if c.filesUnderESP(sys) > espFiles {
 		o.Log("WARNING: the EFI system partition is not mounted, so the files that the script put in %s have no effect",
@@ -78,12 +78,12 @@ func runScript(c *chroot, sys *examine.System, lay *layout, o Options, manager p
 
 // place writes the script into the chroot, and returns the command that runs it.
 func (s *Script) place(c *chroot) ([]string, error) {
-	file := "/run/lpmos/script/" + s.name
-	err := c.write(file[1:], s.text, 0o700)
+	file := "/run/lpmos/script/" + s.Name
+	err := c.write(file[1:], s.Text, 0o700)
 	if err != nil {
 		return nil, err
 	}
-	firstLine, _, _ := strings.Cut(s.text, "\n")
+	firstLine, _, _ := strings.Cut(s.Text, "\n")
 	shebang, found := strings.CutPrefix(firstLine, "#!")
 	interpreter := strings.Fields(shebang)
 	if !found || len(interpreter) == 0 {
@@ -91,7 +91,7 @@ func (s *Script) place(c *chroot) ([]string, error) {
 	}
 	// The shell would report the script itself as not found.
 	if c.run("test", "-x", interpreter[0]) != nil {
-		return nil, fmt.Errorf("the image lacks %.80q, the interpreter for %s; add it with --package", interpreter[0], s.name)
+		return nil, fmt.Errorf("the image lacks %.80q, the interpreter for %s; add it with --package", interpreter[0], s.Name)
 	}
 	return []string{file}, nil
 }

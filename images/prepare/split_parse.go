@@ -18,7 +18,7 @@ type Split struct {
 	Bytes   int64    // of the partition; 0 only for /var, which then gets a size that fits
 	Options []string // for fstab
 
-	text string // as it was given
+	Text string // as it was given
 }
 
 const (
@@ -52,7 +52,7 @@ func ParseSplits(values []string) ([]Split, error) {
 func parseSplit(value string) (Split, error) {
 	fields := strings.Split(value, ",")
 	dir, sizeText, hasSize := strings.Cut(fields[0], "=")
-	s := Split{Path: path.Clean(dir), Options: fields[1:], text: value}
+	s := Split{Path: path.Clean(dir), Options: fields[1:], Text: value}
 	if slices.Contains(strings.Split(dir, "/"), "..") {
 		return s, errors.New(`the path must not contain ".."`)
 	}

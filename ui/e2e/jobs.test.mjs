@@ -131,6 +131,16 @@ test('a shell splits the built commands into the words that were typed', async (
     '--ssh-keys', `${dir}/anna's $keys.pub`, '--relay', '--erase-data', '--wait', '--node', new URL(node.url).origin]);
   await page.keyboard.press('Escape');
 
+  await page.goto(`${node.url}#/m/m-1`);
+  await page.click('[aria-label="More actions"]');
+  await page.click('.menu >> text=Capture as image…');
+  await page.fill('#f-ssh', "o'neil@pc-01");
+  await page.fill('#f-as', 'lab');
+  await page.check('[value="--keep /etc/shadow"]');
+  assert.deepEqual(await words(), ['lpmos', 'image', 'capture', '--ssh', "o'neil@pc-01", '--as', 'lab', '--keep', '/etc/shadow',
+    '--node', new URL(node.url).origin]);
+  await page.keyboard.press('Escape');
+
   await page.goto(`${node.url}#/images`);
   await page.click('button[aria-label$=" tiny"]');
   await page.click('.menu >> text=Prepare…');

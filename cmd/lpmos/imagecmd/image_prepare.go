@@ -72,12 +72,7 @@ func ImagePrepare(node *cli.Node) *cobra.Command {
 			cmd.SetContext(ctx)
 			defer cmd.SetContext(parent)
 			p.ScriptOutput = cmd.ErrOrStderr()
-			start := time.Now()
-			p.Log = func(format string, a ...any) {
-				if !node.JSON {
-					_, _ = fmt.Fprintf(cli.Notes(cmd), "%6.1fs  %s\n", time.Since(start).Seconds(), fmt.Sprintf(format, a...))
-				}
-			}
+			p.Log = stepLog(cmd, time.Now(), node.JSON)
 			if p.out == "" {
 				return p.byName(cmd, node, args)
 			}
@@ -87,6 +82,21 @@ func ImagePrepare(node *cli.Node) *cobra.Command {
 			}
 			return node.Print(cmd.OutOrStdout(), map[string]string{"file": p.out}, func(w io.Writer) { cli.Row(w, p.out) })
 		}}
+	p.addFlags(cmd)
+	p.addChildMode(cmd)
+	return cmd
+}
+
+// stepLog prints each step with the time since start.
+func stepLog(cmd *cobra.Command, start time.Time, quiet bool) func(string, ...any) {
+	return func(format string, a ...any) {
+		if !quiet {
+			_, _ = fmt.Fprintf(cli.Notes(cmd), "%6.1fs  %s\n", time.Since(start).Seconds(), fmt.Sprintf(format, a...))
+		}
+	}
+}
+
+func (p *preparing) addFlags(cmd *cobra.Command) {
 	f := cmd.Flags()
 	f.BoolVar(&p.ForMetal, "for-metal", false, "add bare-metal support: the full kernel, firmware and microcode")
 	f.StringSliceVar(&p.Packages, "package", nil, "install the package with this `name`; may be repeated")
@@ -102,8 +112,6 @@ func ImagePrepare(node *cli.Node) *cobra.Command {
 	f.BoolVar(&p.allowUnencrypted, "allow-unencrypted", false, AllowUnencryptedHelp)
 	f.StringVarP(&p.out, "output", "o", "", "prepare a local image file, and write the resulting raw disk image to this new `file`")
 	f.StringVar(&p.sources, "sources", "", "use the package repositories in this `file` (sources.list or .repo) instead of the image's repositories")
-	p.addChildMode(cmd)
-	return cmd
 }
 
 // outlastTerminal lets the command remove its copy of the image when its terminal hangs up, or when the reader of
@@ -122,7 +130,7 @@ func outlastTerminal(ctx context.Context) (context.Context, func()) {
 }
 
 func (p *preparing) readFlags() error {
-	takesRootSize := p.Var || len(p.splits) > 0 || len(p.scripts) > 0 || len(p.Packages) > 0
+	takesRootSize := p.Var || len(p.splits) > 0 || len(p.scripts) > 0 || len(p.Packages) > 0 || p.CapturedFrom != ""
 	hasWork := takesRootSize || p.Mirror || p.Encrypt || p.Data || p.ForMetal || len(p.kernelArgs) > 0
 	switch {
 	case !hasWork:

@@ -37,6 +37,27 @@ type childJob struct {
 
 var childVariables = []string{"http_proxy", "https_proxy", "no_proxy", "HTTP_PROXY", "HTTPS_PROXY", "NO_PROXY", "SSL_CERT_FILE"}
 
+func childEnvironment() map[string]string {
+	env := map[string]string{}
+	for _, variable := range childVariables {
+		env[variable] = os.Getenv(variable)
+	}
+	return env
+}
+
+func adoptEnvironment(env map[string]string) {
+	for _, variable := range childVariables {
+		if env[variable] != "" {
+			_ = os.Setenv(variable, env[variable]) // the value comes from an environment, so it is valid
+		}
+	}
+}
+
+func canBecomeRoot() bool {
+	_, err := exec.LookPath("sudo")
+	return err == nil || os.Geteuid() == 0
+}
+
 // CheckPrepareHost refuses a host that cannot prepare an image for arch, which may be empty. A dry run leaves out the
 // checks that need root.
 func CheckPrepareHost(ctx context.Context, notes io.Writer, arch string, dryRun bool) error {
@@ -47,7 +68,7 @@ func CheckPrepareHost(ctx context.Context, notes io.Writer, arch string, dryRun 
 	}
 	notice := "to prepare an image, its programs run as root on this computer"
 	if os.Geteuid() != 0 {
-		if _, err := exec.LookPath("sudo"); err != nil {
+		if !canBecomeRoot() {
 			return errors.New("--prepare needs sudo, which is not installed; install sudo, or run this command as root")
 		}
 		notice += "; only lpmos image prepare runs under sudo"
@@ -86,10 +107,7 @@ func PrepareCopy(ctx context.Context, c *client.Client, notes io.Writer, source 
 	if err != nil {
 		return fmt.Errorf("cannot copy image %s to %s: %w", source.Name, filepath.Dir(work), err)
 	}
-	job := childJob{Recipes: recipes, Env: map[string]string{}}
-	for _, variable := range childVariables {
-		job.Env[variable] = os.Getenv(variable)
-	}
+	job := childJob{Recipes: recipes, Env: childEnvironment()}
 	err = runChild(ctx, notes, job, slices.Concat([]string{input, "--output", output}, flags)...)
 	if err != nil {
 		return err
@@ -107,27 +125,37 @@ func PrepareCopy(ctx context.Context, c *client.Client, notes io.Writer, source 
 	return err
 }
 
-func runChild(ctx context.Context, notes io.Writer, job childJob, args ...string) error {
+// startAsRoot starts this program as root, and sends it the job. Closing the returned stdin stops it.
+func startAsRoot(ctx context.Context, stdout, stderr io.Writer, job any, args ...string) (stdin io.WriteCloser, wait func() error, err error) {
 	program, err := os.Executable() // sudo has a PATH of its own
 	if err != nil {
-		return err
+		return nil, nil, err
 	}
-	words := slices.Concat([]string{program, "image", "prepare", "--for-install"}, args)
+	words := append([]string{program}, args...)
 	if os.Geteuid() != 0 {
 		words = slices.Insert(words, 0, "sudo", "--")
 	}
 	child := exec.CommandContext(ctx, words[0], words[1:]...)
-	child.Stderr = notes
-	stdin, err := child.StdinPipe()
+	child.Stdout = stdout
+	child.Stderr = stderr
+	stdin, err = child.StdinPipe()
 	if err != nil {
-		return err
+		return nil, nil, err
 	}
 	child.Cancel = stdin.Close
 	if err := child.Start(); err != nil {
-		return err
+		return nil, nil, err
 	}
 	_ = json.NewEncoder(stdin).Encode(job) // Wait reports a child that has exited
-	if err := child.Wait(); err != nil {
+	return stdin, child.Wait, nil
+}
+
+func runChild(ctx context.Context, notes io.Writer, job childJob, args ...string) error {
+	_, wait, err := startAsRoot(ctx, nil, notes, job, append([]string{"image", "prepare", "--for-install"}, args...)...)
+	if err != nil {
+		return err
+	}
+	if err := wait(); err != nil {
 		return cmp.Or(ctx.Err(), fmt.Errorf("--prepare failed (%w), and no machine was changed; fix the error above, "+
 			"or run this command on a Linux host where you have root access", err))
 	}
@@ -157,11 +185,7 @@ func (p *preparing) forInstall(cmd *cobra.Command, run func() error) error {
 		return prepare.CheckRoot()
 	}
 	p.Recipes = job.Recipes
-	for _, variable := range childVariables {
-		if job.Env[variable] != "" {
-			_ = os.Setenv(variable, job.Env[variable]) // the value comes from an environment, so it is valid
-		}
-	}
+	adoptEnvironment(job.Env)
 	ctx, cancel := context.WithCancel(cmd.Context())
 	defer cancel()
 	go func() {

@@ -51,6 +51,12 @@ func parseDestination(text string) (d destination, err error) {
 	return d, nil
 }
 
+// SSHArgs turns a value of --ssh into the last arguments of ssh before the remote command.
+func SSHArgs(text string) ([]string, error) {
+	d, err := parseDestination(text)
+	return d.sshArgs(), err
+}
+
 // forMachine fills in {name} and {address}.
 func (d destination) forMachine(name, address string) destination {
 	fill := strings.NewReplacer("{name}", name, "{address}", address).Replace

@@ -46,7 +46,7 @@ const switches = {
 // A "-" is a line between groups.
 const powerMenu = ['power_on', 'power_off', 'power_cycle', '-', 'boot', 'cancel_boot', 'end_every_boot', '-', 'identify', 'power_status', 'set_up_power'];
 const moreMenu = ['release', 'resolve', 'settle', 'approve', 'retry', 'scan', 'install', 'rescue', '-', 'reject', 'cancel', 'delete', '-',
-  'edit', 'medium', 'ssh', 'recording', 'service', 'protect', 'unprotect', '-', 'add_to_pool', 'extend', 'reassign', 'return', 'erase', 'forget'];
+  'edit', 'medium', 'ssh', 'capture', 'recording', 'service', 'protect', 'unprotect', '-', 'add_to_pool', 'extend', 'reassign', 'return', 'erase', 'forget'];
 
 /** Why a machine cannot be installed or erased, if somebody has decided that. @param {API.Machine|null} machine */
 function whyBlocked(machine) {
@@ -139,6 +139,11 @@ export class Actions {
         return {
           label: 'Install over SSH…', hint: 'Replace a running Linux OS without PXE',
           run: () => app.dialog('machine/over_ssh', (/** @type {any} */ m) => m.open(app, machine)),
+        };
+      case 'capture':
+        return {
+          label: 'Capture as image…', hint: 'Clone the running Linux OS to other machines', why: app.why('admin'),
+          run: () => app.dialog('machine/capture', (/** @type {any} */ m) => m.open(machine)),
         };
       case 'recording':
         return Boolean(full?.inventory) && { label: 'Record hardware…', hint: 'Download a hardware report to attach to a bug report', run: () => app.dialog('machine/recording', (/** @type {any} */ m) => m.open(machine)) };

@@ -1,0 +1,192 @@
+package capture
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/lpmos/lpmos/images/prepare"
+)
+
+// machine is what the source says about itself.
+type machine struct {
+	release      map[string]string // os-release
+	arch         string            // as uname -m prints it
+	hostnames    []string
+	programs     []string // those of interest that are installed
+	processes    []string
+	hasGRUB      bool
+	isOSTree     bool
+	swapFiles    []string
+	mounts       []mount
+	devices      map[string]*device // by kernel name
+	homes        map[string]string  // by account
+	withPassword []string           // accounts
+	cloudUser    string
+	sshdLimits   string // lines of sshd_config
+	repositories string // all files that name one
+	aptProxy     string
+	packageState string // changes when a package is installed
+}
+
+// probeScript prints sections that end with a NUL. No password hash leaves the machine here.
+const probeScript = `set +e; end() { printf '\0'; }
+cat /usr/lib/os-release /etc/os-release; end
+uname -m; end
+cat /etc/hostname; echo; uname -n; end
+for p in apt-get dnf zypper cloud-init sudo zstd lsblk blkid find mkfs.ext2 mkfs.ext3 mkfs.ext4 mkfs.xfs; do command -v $p >/dev/null && echo $p; done
+case $(tar --version) in *'GNU tar'*) echo tar; esac; end
+cat /proc/[0-9]*/comm; end
+ls /boot/grub/grub.cfg /boot/grub2/grub.cfg /boot/efi/EFI/*/grub.cfg; end
+ls /run/ostree-booted; end
+cat /proc/swaps /etc/fstab; end
+cat /proc/self/mountinfo; end
+lsblk -rnbp -o KNAME,PKNAME,NAME,TYPE,MAJ:MIN,SIZE,LOG-SEC; end
+cut -d: -f1,6 /etc/passwd; end
+grep -E '^[^:]+:([^!*:][^:]*)?:' /etc/shadow | cut -d: -f1; end
+sed -n '/^ *default_user:/,/^ *name:/s/^ *name://p' /etc/cloud/cloud.cfg /etc/cloud/cloud.cfg.d/*.cfg | tail -n 1; end
+grep -hiE '^\s*(AllowUsers|AllowGroups|ListenAddress|HostKey\s+/[^e])' /etc/ssh/sshd_config /etc/ssh/sshd_config.d/*.conf; end
+for f in /etc/apt/sources.list /etc/apt/sources.list.d/*.list /etc/apt/sources.list.d/*.sources /etc/yum.repos.d/*.repo /etc/zypp/repos.d/*.repo
+do test -f "$f" && cat "$f" && printf '\n\n'; done; end
+apt-config dump --format '%v%n' --no-empty Acquire::http::Proxy | head -n 1`
+
+const probeSections = 16
+
+func probe(s *Session) (*machine, error) {
+	text, err := s.output(probeScript)
+	if err != nil {
+		return nil, err
+	}
+	m, err := parseProbe(text)
+	if err != nil {
+		return nil, err
+	}
+	m.packageState, err = packageState(s)
+	return m, err
+}
+
+func parseProbe(text string) (*machine, error) {
+	sections := strings.Split(text, "\x00")
+	if len(sections) != probeSections {
+		return nil, errors.New("the machine's description of itself is unreadable")
+	}
+	next := func() string {
+		section := sections[0]
+		sections = sections[1:]
+		return strings.TrimSpace(section)
+	}
+	m := &machine{}
+	m.release = parsePairs(next(), "=")
+	m.arch = next()
+	m.hostnames = strings.Fields(next())
+	m.programs = strings.Fields(next())
+	m.processes = strings.Split(next(), "\n")
+	m.hasGRUB = next() != ""
+	m.isOSTree = next() != ""
+	m.swapFiles = parseSwapFiles(next())
+	m.mounts = parseMounts(next())
+	m.devices = parseDevices(next())
+	m.homes = parsePairs(next(), ":")
+	m.withPassword = strings.Fields(next())
+	m.cloudUser = strings.Trim(next(), `"'`)
+	m.sshdLimits = next()
+	m.repositories = next()
+	m.aptProxy = next()
+	return m, nil
+}
+
+// parsePairs reads lines of a key and a value, which may be in quotes.
+func parsePairs(text, separator string) map[string]string {
+	pairs := map[string]string{}
+	for line := range strings.Lines(text) {
+		if key, value, found := strings.Cut(strings.TrimSpace(line), separator); found {
+			pairs[key] = strings.Trim(value, `"'`)
+		}
+	}
+	return pairs
+}
+
+// parseSwapFiles reads lines of /proc/swaps and of fstab.
+func parseSwapFiles(text string) (files []string) {
+	for line := range strings.Lines(text) {
+		f := strings.Fields(line)
+		if len(f) >= 3 && path.IsAbs(f[0]) && (f[1] == "file" || f[2] == "swap") {
+			files = append(files, path.Clean(unescapeOctal(f[0])))
+		}
+	}
+	return files
+}
+
+func (m *machine) has(program string) bool { return slices.Contains(m.programs, program) }
+
+func (m *machine) name() string { return cmp.Or(m.release["PRETTY_NAME"], "an unknown distribution") }
+
+func (m *machine) isLike(ids ...string) bool {
+	own := strings.Fields(m.release["ID"] + " " + m.release["ID_LIKE"])
+	return slices.ContainsFunc(ids, func(id string) bool { return slices.Contains(own, id) })
+}
+
+// checkOS refuses now what prepare would refuse after the copy.
+func (m *machine) checkOS(o prepare.Options) error {
+	isDebian := m.isLike("debian", "ubuntu") && m.has("apt-get")
+	isRedHat := m.isLike("fedora", "rhel") && m.has("dnf")
+	isSUSE := m.isLike("suse") && m.has("zypper")
+	arch := map[string]string{"x86_64": "amd64", "aarch64": "arm64"}[m.arch]
+	switch {
+	case m.isOSTree:
+		return errors.New("the OS is based on OSTree; import the distribution's own image instead")
+	case !isDebian && !isRedHat && !isSUSE:
+		return fmt.Errorf("the OS is %s, and only Debian-, Red Hat- and SUSE-based ones can be captured; "+
+			"import the distribution's own image instead", m.name())
+	case isSUSE && (o.Mirror || o.Encrypt):
+		return errors.New("--mirror and --encrypt do not support SUSE; capture it without them")
+	case arch == "":
+		return fmt.Errorf("the architecture is %.20q; capture an x86_64 or aarch64 machine", m.arch)
+	case !m.hasGRUB:
+		return errors.New("no GRUB menu was found in /boot; mount /boot if it is not mounted, or install GRUB as the bootloader")
+	case !m.has("lsblk") || !m.has("blkid"):
+		return errors.New("lsblk or blkid is missing on the machine; install util-linux there")
+	}
+	return prepare.CheckArch(arch)
+}
+
+func (m *machine) checkPrograms(st *storage) error {
+	needed := []string{"tar", "find"}
+	for _, v := range st.volumes {
+		if v.isMounted() {
+			needed = append(needed, "mkfs."+v.Type)
+		}
+	}
+	for _, program := range needed {
+		if !m.has(program) {
+			return fmt.Errorf("%s is missing on the machine, or is BusyBox's; install it there", program)
+		}
+	}
+	return nil
+}
+
+// missingPackages are what a clone needs to get its identity, and an account that can become root.
+func (m *machine) missingPackages() []string {
+	return slices.DeleteFunc([]string{"cloud-init", "sudo"}, m.has)
+}
+
+// packageScript looks for locks too, because unattended-upgrades and PackageKit run all the time.
+const packageScript = `set +e
+grep -hxE 'apt|apt-get|aptitude|dpkg|dnf|dnf5|yum|rpm|zypper' /proc/[0-9]*/comm
+lslocks -unro COMMAND,PATH | grep -E ' (/var/lib/dpkg/lock|/.*/\.rpm\.lock)' | cut -d' ' -f1
+printf '\0'
+stat -c %y /var/lib/dpkg/status /var/lib/rpm/rpmdb.sqlite /var/lib/rpm/Packages /var/lib/rpm/Packages.db
+true`
+
+// packageState fails while a package manager runs.
+func packageState(s *Session) (string, error) {
+	text, err := s.output(packageScript)
+	running, state, _ := strings.Cut(text, "\x00")
+	if name, _, _ := strings.Cut(running, "\n"); name != "" {
+		return "", fmt.Errorf("%.40s is running on the machine, so the copy could be half upgraded; wait until it has finished", name)
+	}
+	return state, err
+}

@@ -1,0 +1,114 @@
+package capture
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+)
+
+// checkRepositories fails if this host could not install packages in the copy. sources is the value of --sources.
+func (m *machine) checkRepositories(ctx context.Context, sources []byte) error {
+	text := m.repositories
+	if sources != nil {
+		text = string(sources)
+	}
+	addresses := parseRepositories(text)
+	if len(addresses) == 0 && sources == nil && m.release["ID"] == "debian" {
+		addresses = []string{"http://deb.debian.org/debian/"} // prepare falls back to it
+	}
+	transport := &http.Transport{Proxy: http.ProxyFromEnvironment, DisableKeepAlives: true}
+	if proxy, err := url.Parse(m.aptProxy); err == nil && proxy.Host != "" {
+		transport.Proxy = http.ProxyURL(proxy) // apt prefers the image's setting too
+	}
+	client := &http.Client{Transport: transport, Timeout: 20 * time.Second}
+	err := errors.New("no package repository is configured")
+	for _, address := range addresses {
+		if err = checkRepository(ctx, client, address); err != nil {
+			break
+		}
+	}
+	if err != nil {
+		return fmt.Errorf("packages must be added to the image, but %w; install cloud-init, sudo and any other packages on the machine "+
+			"first, set http_proxy and https_proxy, or specify other repositories with --sources", err)
+	}
+	return nil
+}
+
+func checkRepository(ctx context.Context, client *http.Client, address string) error {
+	scheme, _, _ := strings.Cut(address, ":")
+	switch scheme {
+	case "cdrom", "cd", "dvd":
+		return errors.New("one repository is the installation disc")
+	case "subscription":
+		return errors.New("the repositories need the machine's subscription, which is left out")
+	}
+	request, err := http.NewRequestWithContext(ctx, http.MethodHead, address, nil)
+	if err != nil || (scheme != "http" && scheme != "https") {
+		return nil // only the package manager can tell
+	}
+	response, err := client.Do(request)
+	if _, isUntrusted := errors.AsType[*tls.CertificateVerificationError](err); isUntrusted {
+		return nil // the image may trust a CA that this host does not
+	}
+	if err != nil {
+		return fmt.Errorf("this host cannot reach a repository (%w)", err)
+	}
+	_ = response.Body.Close()
+	isMissing := response.StatusCode == http.StatusNotFound && strings.HasSuffix(address, "/Release")
+	isBehindDeadProxy := response.StatusCode >= http.StatusBadGateway
+	if isMissing || isBehindDeadProxy {
+		return fmt.Errorf("%s returns %s", request.URL.Redacted(), response.Status)
+	}
+	return nil
+}
+
+var (
+	aptLine = regexp.MustCompile(`(?m)^[ \t]*deb[ \t]+(?:\[[^\]\n]*\][ \t]*)?(\S+)[ \t]+(\S+)`)
+	// repoSection starts a repository of dnf or zypper.
+	repoSection = regexp.MustCompile(`(?m)^\[`)
+	repoServer  = regexp.MustCompile(`(?m)^(?:baseurl|metalink|mirrorlist)\s*=\s*(\w+:/*[^/\s$]*)(?:[/\s]|$)`)
+	repoUnused  = regexp.MustCompile(`(?mi)^(enabled\s*=\s*(0|false|no)|skip_if_unavailable\s*=\s*(1|true|yes))`)
+)
+
+// parseRepositories returns an address to try for each repository in the files of apt, dnf or zypper.
+func parseRepositories(text string) (addresses []string) {
+	addAPT := func(uri, suite string) {
+		address := strings.TrimSuffix(uri, "/") + "/"
+		if !strings.HasSuffix(suite, "/") { // a flat repository needs no Release file
+			address += "dists/" + suite + "/Release"
+		}
+		addresses = append(addresses, address)
+	}
+	for _, match := range aptLine.FindAllStringSubmatch(text, -1) {
+		addAPT(match[1], match[2])
+	}
+	for stanza := range strings.SplitSeq(text, "\n\n") {
+		fields := parsePairs(stanza, ":")
+		suites := strings.Fields(fields["Suites"])
+		if strings.TrimSpace(fields["Enabled"]) == "no" || len(suites) == 0 {
+			continue
+		}
+		for uri := range strings.FieldsSeq(fields["URIs"]) {
+			addAPT(uri, suites[0])
+		}
+	}
+	for _, section := range repoSection.Split("\n"+text, -1)[1:] {
+		server := repoServer.FindStringSubmatch(section)
+		switch {
+		case server == nil, repoUnused.MatchString(section):
+		case strings.Contains(section, "/etc/pki/entitlement/"):
+			addresses = append(addresses, "subscription:")
+		default:
+			addresses = append(addresses, server[1]+"/") // the path has variables
+		}
+	}
+	slices.Sort(addresses)
+	return slices.Compact(addresses)
+}

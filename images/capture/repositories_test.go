@@ -1,0 +1,66 @@
+package capture
+
+import (
+	"net/http"
+	"net/http/httptest"
+	"slices"
+	"testing"
+)
+
+const manyRepositories = `[baseos]
+mirrorlist=https://mirrors.example/list?arch=$basearch
+[debug]
+baseurl=https://unused.example/
+enabled=0
+
+deb [arch=amd64 signed-by=/k] http://a.example/debian/ bookworm main
+# deb http://unused.example/ bookworm main
+deb http://flat.example/repo ./
+
+Types: deb
+URIs: http://b.example/ubuntu
+Suites: noble noble-updates
+
+Enabled: no
+URIs: http://unused.example/
+Suites: noble
+`
+
+func TestRepositoriesOfEachFormatAreFound(t *testing.T) {
+	t.Parallel()
+	want := []string{"http://a.example/debian/dists/bookworm/Release", "http://b.example/ubuntu/dists/noble/Release",
+		"http://flat.example/repo/", "https://mirrors.example/"}
+	if got := parseRepositories(manyRepositories); !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func TestRepositoriesMustBeReachable(t *testing.T) {
+	t.Parallel()
+	mux := http.NewServeMux()
+	mux.HandleFunc("/dists/bookworm/Release", func(http.ResponseWriter, *http.Request) {})
+	server, down := httptest.NewServer(mux), httptest.NewServer(mux)
+	defer server.Close()
+	down.Close()
+	good := "deb " + server.URL + " bookworm main\n"
+	for text, want := range map[string]string{
+		good + "deb " + down.URL + " bookworm main":     "cannot reach",
+		"deb " + server.URL + " buster main":            "404",
+		good + "deb cdrom:[Debian 12]/ bookworm main\n": "installation disc",
+		"": "no package repository",
+		"[rhel]\nbaseurl = " + down.URL + "/x\nsslclientkey = /etc/pki/entitlement/1-key.pem\n": "subscription",
+	} {
+		m := &machine{repositories: text}
+		wantError(t, m.checkRepositories(t.Context(), nil), want)
+		must(t, m.checkRepositories(t.Context(), []byte(good)))
+	}
+}
+
+func FuzzRepositories(f *testing.F) {
+	f.Add(manyRepositories)
+	f.Fuzz(func(t *testing.T, text string) {
+		if slices.Contains(parseRepositories(text), "") {
+			t.Error("an address is empty")
+		}
+	})
+}
