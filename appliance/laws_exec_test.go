@@ -165,7 +165,8 @@ func TestNoTemplates(t *testing.T) {
 
 // An archive is never unpacked into files. images reads the one disk out of it, and
 // uses the names in it for messages only, which its own test checks. A boot image is read in place,
-// and a spreadsheet in memory. packtool only writes one.
+// and a spreadsheet in memory. packtool only writes one. images/capture is the exception: it follows no link, which
+// TestExtractStaysInsideTheImage checks.
 func TestNoArchiveIsUnpacked(t *testing.T) {
 	t.Parallel()
 	for pkg, p := range packages(t) {
