@@ -46,6 +46,17 @@ func TestTheIDStaysWhereNamesAreAlike(t *testing.T) {
 	}
 }
 
+func TestMachineListDropsEmptyColumnsFirst(t *testing.T) {
+	t.Parallel()
+	for until, want := range map[string]string{"-": "NAME ADDRESS", "Monday": "NAME UNTIL"} {
+		g := cli.Grid{Names: []string{"NAME", "UNTIL", "ADDRESS"}, Rows: [][]string{{"web", until, "10.0.0.1"}}}
+		g.DropSpare(16, []string{"address", "until"}, "id")
+		if got := strings.Join(g.Names, " "); got != want {
+			t.Errorf("with %q under UNTIL the columns are %s, want %s", until, got, want)
+		}
+	}
+}
+
 func TestQuietPrintsOnlyNamesThatLeadBack(t *testing.T) {
 	t.Parallel()
 	all := []types.Machine{{ID: "m-1", Name: "web"}, {ID: "m-2", Name: "To be filled"}, {ID: "m-3", Name: "52-54-00-00-00-01"},

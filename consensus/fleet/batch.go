@@ -259,7 +259,7 @@ func (b *Batch) Summary() string {
 			head += " erased"
 		}
 		head, join = head+" in "+plain.Elapsed(b.LastAt.Sub(b.StartedAt)), "; "
-		if done > 1 {
+		if done > 1 && b.Slowest != "" {
 			head += ", slowest " + b.Slowest
 		}
 	} else {

@@ -25,7 +25,9 @@ func BatchView(st *fleet.State, b *fleet.Batch) types.Batch {
 	default:
 		v.State, v.Actions = "waiting", []string{"cancel"}
 	}
-	v.Summary = b.Summary()
+	untimed := *b
+	untimed.Slowest = "" // which is too much for a title
+	v.Summary = untimed.Summary()
 	v.ApprovedFailures, _ = st.ApprovedFailures(b)
 	for i := range b.Items {
 		if isCancelledUntouched(st, b, i) {

@@ -9,7 +9,6 @@ import (
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/api/types"
-	"github.com/lpmos/lpmos/ui/api/view"
 )
 
 // This file decides which disks can be approved by identity. That takes vendor knowledge, which the rules do not have.
@@ -67,7 +66,7 @@ func (d *batchDraft) anyContentsOffer(row *draftRow) *types.AnyContents {
 		}
 	}
 	if len(excluded) > 0 {
-		offer.Limit = "the machine still stops for a second approval if the contents of " + plain.Disks(excluded) +
+		offer.Limit = "the machine must still be approved again if the contents of " + plain.Disks(excluded) +
 			" changed, because only fixed local disks with a unique serial number or WWN can be approved by identity"
 	}
 	return offer
@@ -94,8 +93,9 @@ func (s *Server) firstApprovalNotices(t *fleet.Task) []types.Notice {
 	if first == nil || first.AnyContents == nil || !t.InAdvance {
 		return nil
 	}
-	return view.Warnings("First approval covers any contents", first.By+" approved erasing the disks whatever they "+
-		"now hold; this applies only if you also choose that option when you approve the batch (--any-contents)")
+	text := first.By + " approved erasing the disks whatever they now hold; this applies only if you also choose that " +
+		"option when you approve the batch"
+	return []types.Notice{{Level: types.NoticeWarning, Title: "First approval covers any contents", Text: text + " (--any-contents)", Brief: text}}
 }
 
 // approveAnyContents adds the disks that the review has offered to each plan.

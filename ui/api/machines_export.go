@@ -5,6 +5,7 @@ import (
 	"context"
 	"net/http"
 	"slices"
+	"strings"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/api/types"
@@ -14,7 +15,7 @@ import (
 )
 
 type exportHostsIn struct {
-	Format string `query:"format" enum:"csv,yaml,json,dnsmasq,isc,kea,hosts,zone,ansible,ansible-yaml" default:"csv" doc:"Export format. ansible is dynamic inventory JSON; ansible-yaml is an inventory file"`
+	Format string `query:"format" enum:"csv,yaml,json,dnsmasq,isc,kea,hosts,zone,ansible,ansible-yaml,hardware" default:"csv" doc:"Export format. ansible is dynamic inventory JSON; ansible-yaml is an inventory file; hardware is a CSV file of hardware and state, which cannot be imported"`
 	Select string `query:"select" maxLength:"2000" doc:"Machine filter. Defaults to all machines"`
 	Domain string `query:"domain" maxLength:"253" doc:"DNS domain for the hosts and zone formats"`
 }
@@ -31,6 +32,13 @@ func (s *Server) exportHosts(ctx context.Context, in *exportHostsIn) (*exportHos
 		return nil, err
 	}
 	p, present := s.Picture(), s.Presenter()
+	if in.Format == "hardware" {
+		views := make([]types.Machine, len(machines))
+		for i, m := range machines {
+			views[i] = present.Machine(m, p.Task(m.TaskID))
+		}
+		return &exportHostsOut{"text/csv; charset=utf-8", `attachment; filename="hardware.csv"`, HardwareCSV(views)}, nil
+	}
 	isAdmin := auth.Admin.Met(auth.CallerOf(ctx))
 	hosts := make([]hostlist.Host, len(machines))
 	users := sshUsers{}
@@ -56,6 +64,21 @@ func (s *Server) exportHosts(ctx context.Context, in *exportHostsIn) (*exportHos
 		return nil, types.NewProblem(http.StatusBadRequest, err.Error())
 	}
 	return &exportHostsOut{file.ContentType, `attachment; filename="` + file.Name + `"`, file.Data}, nil
+}
+
+// HardwareCSV is the spreadsheet of the hardware export and of lpmos machine list --format csv.
+func HardwareCSV(machines []types.Machine) []byte {
+	rows := [][]string{strings.Fields("name state serial mac address vendor product cpu cores memory disks labels")}
+	for _, m := range SortedByName(machines) {
+		row := []string{m.Name, string(m.Phase), m.IDs.Serial, view.WithFacts(m).BootMAC, view.AddressText(m),
+			m.Summary.Vendor, m.Summary.Product, m.Summary.CPU, view.CountText(m.Summary.Cores), view.MemoryText(m),
+			view.DiskSizes(m), view.LabelText(m.Labels)}
+		for i, cell := range row {
+			row[i] = strings.Map(view.Harmless, cell)
+		}
+		rows = append(rows, row)
+	}
+	return hostlist.Sheet(rows)
 }
 
 // cardFirst moves a MAC to the front, where a list has the card with the address.

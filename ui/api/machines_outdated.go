@@ -94,23 +94,26 @@ func savedSettingsNotices(st *fleet.State, m *fleet.Machine, sp fleet.Spec) (not
 	}
 	requested := compareSettings(saved.Settings, sp.Settings)
 	drift := driftOf(st, *m)
-	var others []string
+	var others, names []string
 	for _, d := range drift.Fields {
 		switch {
 		case slices.ContainsFunc(requested, func(r site.Difference) bool { return r.Field == d.Field }):
 		case d.Field == "ssh_keys" && d.To == "":
-			text := fmt.Sprintf("this reinstall restores SSH key %s, which is not in preset %s; %s", d.From, sp.Preset, driftAdvice(drift))
-			notices = append(notices, view.Warnings("Restores an SSH key that is not in the preset", text)...)
+			text := fmt.Sprintf("this reinstall restores SSH key %s, which is not in preset %s", d.From, sp.Preset)
+			notices = append(notices, flagWarning("Restores an SSH key that is not in the preset", text, driftAdvice(drift), sp.Preset))
 		case d.Field == "ssh_keys" && d.From == "":
 			others = append(others, "SSH key "+d.To+" is missing")
+			names = append(names, d.Field)
 		default:
 			others = append(others, fmt.Sprintf("%s is %s instead of %s", d.Field, cmp.Or(d.From, "unset"), cmp.Or(d.To, "unset")))
+			names = append(names, topSetting(d.Field))
 		}
 	}
 	if len(others) == 0 {
 		return notices
 	}
-	text := fmt.Sprintf("this reinstall uses the saved settings, which differ from preset %s: %s; %s",
-		sp.Preset, plain.Clip(strings.Join(others, "; "), maxText), driftAdvice(drift))
-	return append(notices, view.Warnings(title, text)...)
+	text := "this reinstall uses the saved settings, which differ from preset " + sp.Preset
+	notice := flagWarning(title, text+": "+plain.Clip(strings.Join(others, "; "), maxText), driftAdvice(drift), sp.Preset)
+	notice.Brief = text + " in " + strings.Join(slices.Compact(names), ", ") // the form shows the values
+	return append(notices, notice)
 }

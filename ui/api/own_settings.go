@@ -18,6 +18,7 @@ func (s *Server) sharedOwnSettings(ctx context.Context, in *struct{ Body types.S
 		return nil, err
 	}
 	var all []fleet.Settings
+	var presets []string
 	var v types.OwnSettings
 	s.cfg.Cluster.View(func(st *fleet.State) {
 		for _, m := range machines {
@@ -28,6 +29,12 @@ func (s *Server) sharedOwnSettings(ctx context.Context, in *struct{ Body types.S
 			own := st.OwnSettings(m)
 			own.Names, own.OldData = "", "" // only a request can rename machines, or have data erased
 			all = append(all, own)
+			saved, _ := st.InstalledWith(m)
+			presets = append(presets, cmp.Or(m.Preset, saved.Preset))
+		}
+		presets = slices.Compact(presets)
+		if len(presets) == 1 && st.Preset(presets[0]) != nil {
+			v.Preset = presets[0]
 		}
 	})
 	v.Settings, v.Differing = sharedSettings(all)

@@ -25,7 +25,12 @@ func ignoredPresetNotices(st *fleet.State, m *fleet.Machine, sp fleet.Spec) []ty
 		title += ", so the OS will not be encrypted"
 		text += " and its disk encryption, so the OS will not be encrypted"
 	}
-	return view.Warnings(title, text+"; to use that preset, specify --preset "+m.Preset)
+	return []types.Notice{flagWarning(title, text, "to use that preset, specify --preset "+m.Preset, m.Preset)}
+}
+
+// flagWarning is a warning whose advice only applies to the CLI. preset is "" unless choosing it resolves the warning.
+func flagWarning(title, text, advice, preset string) types.Notice {
+	return types.Notice{Level: types.NoticeWarning, Title: title, Text: text + "; " + advice, Brief: text, Preset: preset}
 }
 
 // replacedByPresetNotices warns if a preset changes the machine's OS, or replaces overrides of the last install.
@@ -36,9 +41,8 @@ func replacedByPresetNotices(st *fleet.State, m *fleet.Machine, sp fleet.Spec) (
 	}
 	requested := differingFromPreset(st, m, sp)
 	if sourceImage(st, sp.Image) != sourceImage(st, m.Installed.Image) && !slices.Contains(requested, "image") {
-		text := fmt.Sprintf("this install changes the OS from image %s to %s, which preset %s uses; to keep the OS, specify --image %[1]s",
-			m.Installed.Image, sp.Image, sp.Preset)
-		notices = view.Warnings("OS will change to "+sp.Image, text)
+		text := fmt.Sprintf("this install changes the OS from image %s to %s, which preset %s uses", m.Installed.Image, sp.Image, sp.Preset)
+		notices = append(notices, flagWarning("OS will change to "+sp.Image, text, "to keep the OS, specify --image "+m.Installed.Image, ""))
 	}
 	saved, _ := st.InstalledWith(m)
 	if saved.Preset == "" { // then every setting was given on purpose

@@ -92,9 +92,8 @@ describe('many machines', { concurrency: 2 }, () => {
     await sees(page, '.downloads', '3 downloading: 2 from peers, 1 from a node · 1 queued · peers sent 75 %');
     await node.step('up', ['m-1', 'm-2', 'm-3', 'm-4'], { details });
     await page.waitForSelector('.downloads', { state: 'hidden' });
-    await sees(page, '.batch-time', /Agent.*Write.*First boot.*Total/s);
-    assert.doesNotMatch(await page.innerText('.batch-time'), /Power|Firmware/, 'they were waiting in the agent');
-    await inspect(page, 'batch-time');
+    assert.doesNotMatch(await page.innerText('#page'), /slowest/);
+    await inspect(page, 'batch-done');
     await page.click('.batch-rows a[href="#/m/m-1"]');
     await sees(page, '#page', '190 MB from peers, 10.0 MB from a node, 500 MB already on the disk');
   });

@@ -51,14 +51,17 @@ async function accessible(selector) {
   }
 }
 
-test('the columns stay where they are when the data changes, and long values are not cut', async () => {
+test('empty columns are hidden, others stay where they are when the data changes, and long values are not cut', async () => {
   const own = await startNode({ machines: 12, phase: 'discovered' });
   const positions = () => page.$$eval('#table th', (all) => all.map((th) => [th.textContent, th.offsetLeft, th.offsetWidth]));
   await visit('#/', own);
-  assert.deepEqual(await titles(), ['Machine', 'Address', 'Power', 'State', 'Image', 'Holder', 'Pool', 'Rack', 'Role', 'Hardware', 'Model']);
-  const initial = await positions();
+  assert.deepEqual(await titles(), ['Machine', 'Address', 'Power', 'State', 'Hardware', 'Model']);
   await own.run('add', { machine: 13, phase: 'installing' });
   await own.api('pools/continuous-integration', { machines: ['m-2'] }, 'PUT');
+  await edit(own, 'm-1', { labels: { rack: 'r1', role: 'db' } });
+  await see('#table th:has-text("Role")');
+  assert.deepEqual(await titles(), ['Machine', 'Address', 'Power', 'State', 'Image', 'Pool', 'Rack', 'Role', 'Hardware', 'Model']);
+  const initial = await positions();
   await edit(own, 'm-7', { name: 'www-mmm-frankfurt-hall-2-compute-0007', note: 'new fans', labels: { role: 'WORKER-机架-WWW' } });
   await see('#table :text("compute-0007")');
   assert.deepEqual(await positions(), initial);
@@ -105,7 +108,7 @@ test('chosen columns are kept, a label sorts, and there is a way back', async ()
   const usual = await titles();
   await page.click('#columns');
   await page.uncheck('.column-chooser [value=image]');
-  for (const id of ['label:asset-tag', 'power', 'health', 'model', 'mac']) await page.check(`.column-chooser [value="${id}"]`);
+  for (const id of ['label:asset-tag', 'holder', 'pool', 'power', 'health', 'model', 'mac']) await page.check(`.column-chooser [value="${id}"]`);
   await accessible('.column-chooser');
   await page.reload();
   await page.click('th[data-sort="label:asset-tag"] button');

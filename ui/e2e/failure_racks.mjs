@@ -1,4 +1,5 @@
 // Nodes with failures, for failures.test.mjs and look.mjs.
+import { key } from './mixed_rack.mjs';
 import { startNode } from './node.mjs';
 
 /**
@@ -132,4 +133,21 @@ export async function startSilent() {
 export function startRestored() {
   const image = (digit, more) => ({ digest: digit.repeat(64), size_bytes: 2e9, stored_bytes: 3e8, stored_at: '2026-01-05T10:00:00Z', ...more });
   return startNode({ machines: 1, unregistered: [image('a', { former_name: 'tiny' }), image('b', { incomplete: true })] });
+}
+
+/** Preset web has been installed on four machines. Its user data has failed on all but m-4. */
+export async function startFailedPreset(userData) {
+  const node = await startNode({ machines: 4, phase: 'discovered' }), machines = ['m-1', 'm-2', 'm-3', 'm-4'];
+  await node.run('file-servers', { machine: 1 }); // only their image, debian-13, whose partitions are known
+  const savePreset = (text) => node.api('presets/web', { image: 'debian-13', ssh_keys: [key], user_data: text }, 'PUT');
+  await savePreset(userData);
+  const review = await node.api('batches/plan', { machines, preset: 'web' });
+  const plans = review.machines.map(({ machine_id, hostname, plan_hash }) => ({ machine_id, hostname, plan_hash }));
+  const batch = await node.api('batches', { preset: 'web', plans, confirm: plans.length });
+  for (const step of ['finish', 'user-data-failed']) await node.step(step, machines.slice(0, 3));
+  await node.step('up', ['m-4']);
+  await node.api('bmc-networks', { network: '127.0.0.0/24', user: 'root', password: 'secret' }, 'PUT');
+  for (const [i, id] of machines.entries()) await node.api(`machines/${id}/bmc`, { address: `127.0.0.${i + 1}` }, 'PUT');
+  await node.step('bmc-answers', machines);
+  return { ...node, batch, savePreset };
 }

@@ -42,7 +42,7 @@ test('an installed machine moves to another image with its settings, on its OS d
   await page.waitForSelector(plans('OS-2', 'debian-12'));
   assert.match(await page.innerText('dialog .plan-disk.dies'), /Old OS: debian-13, installed by LPMOS/);
   assert.match(await page.innerText('dialog .plan-disk.stays:has-text("DATA-2")'), /ext4 "archive"/);
-  assert.doesNotMatch(await page.innerText('dialog'), /unknown Linux|Data will be lost|Reinstall/);
+  assert.doesNotMatch(await page.innerText('dialog'), /unknown Linux|Data will be lost/);
   await page.fill('#proof', 'OS-2');
   await page.click(go);
   await page.waitForSelector('dialog', { state: 'detached' });
@@ -132,7 +132,7 @@ test('erasing data stands out, and user data that formats disks ends the promise
   await act(page, 'install');
   await page.selectOption('#f-disk', 'DATA-4');
   await page.waitForSelector('dialog [data-loss=data]:has-text(\'Data will be lost: ext4 "archive"\')');
-  await page.click('dialog summary:has-text("More settings")');
+  await page.click('dialog .user-data summary');
   await page.fill('#f-user_data', '#cloud-config\nfs_setup: [{device: /dev/sdb}]\n');
   await page.waitForSelector('dialog .notice:has-text("fs_setup")');
   assert.equal(await page.locator('dialog .plan-disk.at-risk').count(), 2);

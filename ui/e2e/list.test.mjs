@@ -209,8 +209,8 @@ test('a batch is one line, and its end a notification for those who asked', asyn
   await see('#polite:has-text("lab-3 needs attention")');
   await page.click('#notify');
   await node.step('up', ['m-1', 'm-2']);
-  const { text } = await node.api(`batches/${id}`);
+  const { summary } = await node.api(`batches/${id}`);
   await page.waitForSelector('#batches', { state: 'hidden' });
   await page.clock.fastForward(5000);
-  assert.deepEqual(await page.evaluate(() => window.told), [`Batch finished: ${text}.`]);
+  assert.deepEqual(await page.evaluate(() => window.told), [`Batch finished: ${summary}.`]);
 });

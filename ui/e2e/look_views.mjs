@@ -1,6 +1,6 @@
 // The views of which look.mjs takes pictures, and the nodes that they need.
 import { act } from './act.mjs';
-import { startFaults, startIncidents, startOutages, startRestored, startSilent, startStoppedRollout } from './failure_racks.mjs';
+import { startFailedPreset, startFaults, startIncidents, startOutages, startRestored, startSilent, startStoppedRollout } from './failure_racks.mjs';
 import { edit, furnish } from './furnish.mjs';
 import { labViews } from './look_lab.mjs';
 import { startNode, unknown } from './node.mjs';
@@ -75,6 +75,14 @@ const pooled = once(async () => {
 const incidents = once(startIncidents);
 const faults = once(startFaults);
 const outages = once(startOutages);
+
+/** The user data of a preset has failed, and the preset has been corrected since. */
+const corrected = once(async () => {
+  const userData = '#cloud-config\npackages: [ngnix]\nruncmd:\n  - systemctl enable --now nginx\n';
+  const node = await startFailedPreset(userData);
+  await node.savePreset(userData.replace('ngnix', 'nginx'));
+  return node;
+});
 
 const rows = 'tr[data-key]';
 const page = (at, ready = '#page .card', node = busy) => ({ node, at, ready });
@@ -156,6 +164,25 @@ export const views = {
     await p.goto(`${node.url}#/b/${node.rollout.id}`);
     await p.click('.main-action .primary');
   }, 'dialog .plan'),
+  'user-data-overview': page('#/overview', '[data-kind=user_data]', corrected),
+  'user-data-list': page('#/', rows, corrected),
+  'user-data-batch': batchPage(corrected),
+  'user-data-machine': page('#/m/m-1', '.first-boot', corrected),
+  'user-data-review': dialog(page('#/m/m-1', '.first-boot', corrected), (p) => act(p, 'install'), '[data-do=use-preset]'),
+  'user-data-discard': dialog(page('#/m/m-1', '.first-boot', corrected), async (p) => {
+    await act(p, 'install');
+    await p.fill('#f-user_data', '#cloud-config\npackages: [nginx]\n');
+    await p.keyboard.press('Escape');
+  }, '[data-do=discard]'),
+  'user-data-accept': dialog(page('#/', rows, corrected), async (p) => { await selectAll(p); await actOnSelection(p, 'accept_user_data'); }),
+  'review-unseen': dialog(page('#/?q=state:installed', rows, startMixedRack), async (p, node) => {
+    await node.api('bmc-networks', { network: '127.0.0.0/24', user: 'root', password: 'secret' }, 'PUT');
+    for (const i of [2, 3]) await node.api(`machines/m-${i}/bmc`, { address: `127.0.0.${i}` }, 'PUT');
+    await node.step('bmc-answers', ['m-2', 'm-3']);
+    await selectAll(p);
+    await actOnSelection(p, 'erase');
+    await p.check('dialog .plan input');
+  }, 'dialog footer:has-text("may hold data")'),
   'outages-list': page('#/', rows, outages),
   'outages-overview': page('#/overview', '[data-kind=powered_off]', outages),
   ...Object.fromEntries(['off', 'other-mac', 'approval', 'profile', 'user-data'].map((name, i) => [`outages-${name}`, page(`#/m/m-${i + 2}`, '.notes .note', outages)])),
@@ -165,6 +192,7 @@ export const views = {
   images: page('#/images', '#catalog button'),
   'images-unregistered': { ...page('#/images', '.unregistered-images td', startRestored), each: (p) => p.locator('.unregistered-images').scrollIntoViewIfNeeded() },
   presets: page('#/presets', '[data-preset]'),
+  'preset-edit': dialog(page('#/presets', '[data-preset]', corrected), (p) => p.getByLabel('Edit web').click()),
   network,
   'network-large': dialog(network, async (p) => {
     await mockDrops(p, [unknownRelay, routineDrop]);
@@ -199,6 +227,10 @@ export const views = {
     await p.click('#more');
     await p.click('.menu >> text=Install over SSH…');
     await p.fill('#f-ssh', 'root@192.0.2.10');
+  }),
+  'discover-bmcs': dialog(list, async (p) => {
+    await p.click('#more');
+    await p.click('.menu [data-act=discover]');
   }),
   account: page('#/u'),
   help: dialog(list, (p) => p.keyboard.press('?')),

@@ -156,7 +156,7 @@ test('approving disks with any contents is a choice that must be confirmed again
   const start = { how: 'restart', text: 'is running and will be rebooted', in_advance: true, reported_at: '2020-01-01T00:00:00Z' };
   await alter('batches/plan', ({ machines: [row] }) => { Object.assign(row, { start, any_contents: { disks: [row.erase] } }); });
   await act('install');
-  await sees('dialog .review-age', 'may stop for a second approval');
+  await sees('dialog .review-age', 'may have to approve again');
   await page.fill('#proof', '3-D1');
   await page.getByLabel('whatever they now hold').check();
   await sees('dialog .review-count', 'with any contents');
@@ -173,6 +173,7 @@ test('an install warns that nobody could log in, and refuses broken settings at 
   await act('install');
   await sees('dialog .notice', 'log in');
   await page.click(more);
+  await page.click('summary:text-is("Network YAML")');
   for (const [name, value] of [['network_config', 'ethernets: [oops'], ['ssh_keys', 'ssh-rsa oops']]) {
     await fill(name, value);
     await sees(`[id="w-${name}"]`, /./);

@@ -146,7 +146,7 @@ test('the review begins with the outcome, and without an image leads to the imag
 
 test('the reinstall of ten running machines fits a laptop, and says once what they share', async () => {
   await reviewAll(await startRunning(10));
-  await sees('dialog h2', 'Install 10 machines');
+  await sees('dialog h2', 'Reinstall 10 machines');
   await page.click('text=Select 10 machines with an OS');
   assert.equal((await page.innerText('dialog')).match(/will be (shut down|rebooted)/g).length, 1);
   for (const [width, height] of [[1440, 800], [1366, 680]]) {

@@ -111,7 +111,7 @@ test('failed user data stops a rollout until the machine is accepted', async (t)
   for (const step of ['next-round', 'finish', 'user-data-failed']) await node.step(step, ['m-1']);
   await page.waitForSelector('.batch-stop:has-text("its user data failed")');
   await page.click('.batch-rows [href="#/m/m-1"]');
-  await page.waitForSelector('.note.bad.first-boot:has-text("scripts_user; see /var/log/cloud-init-output.log")');
+  await page.waitForSelector('.note.first-boot[role=alert]:has-text("scripts_user; see /var/log/cloud-init-output.log")');
   await page.click('[data-do=accept-user-data]');
   await page.click('[data-confirm=accept-user-data]');
   await page.waitForSelector('.note.info.first-boot:has-text("accepted")');

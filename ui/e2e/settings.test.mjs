@@ -149,7 +149,7 @@ test('a webhook is added with its events, tested, changed and deleted', async ()
   await confirm();
   await sees('dialog .command', 'whsec_');
   await escape();
-  assert.deepEqual(await stored(), [['chat', 'chat.example', ['failures', 'finished', 'task.came_up']]]);
+  assert.deepEqual(await stored(), [['chat', 'chat.example', ['failures', 'task.came_up']]]);
   await page.click('[aria-label="Test chat"]');
   await sees('dialog .note.good', 'with HTTP 204');
   await escape();

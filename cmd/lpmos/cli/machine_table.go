@@ -4,9 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"io"
-	"maps"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -14,7 +12,6 @@ import (
 	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/types"
 	"github.com/lpmos/lpmos/ui/api/view"
-	"github.com/lpmos/lpmos/ui/checkup"
 	"github.com/lpmos/lpmos/ui/filter"
 )
 
@@ -69,7 +66,7 @@ func MemberText(m *types.PoolMember) string {
 
 // LaterFields came after labels could have their names, so --columns takes such a label first.
 var LaterFields = slices.Concat(PoolFields, []MachineColumn{
-	{"threads", func(m types.Machine) string { return countOrEmpty(m.Summary.Threads) }},
+	{"threads", func(m types.Machine) string { return view.CountText(m.Summary.Threads) }},
 	{"switch", eachCable(func(c filter.HardwareCable) string { return c.Switch })},
 	{"port", eachCable(func(c filter.HardwareCable) string { return cmp.Or(c.PortName, c.Port) })},
 })
@@ -156,23 +153,20 @@ var MachineFields = []MachineColumn{
 	{"state", func(m types.Machine) string { return string(m.Phase) }},
 	{"image", installedImage},
 	{"power", func(m types.Machine) string { return m.Power.State }},
-	{"address", func(m types.Machine) string {
-		mac := view.WithFacts(m).BootMAC
-		return cmp.Or(m.CurrentAddress, m.Assigned[mac], m.Addresses[mac], m.IP()) // older nodes send no current address
-	}},
+	{"address", view.AddressText},
 	{"serial", func(m types.Machine) string { return m.IDs.Serial }},
 	{"mac", func(m types.Machine) string { return view.WithFacts(m).BootMAC }},
 	{"detail", func(m types.Machine) string { return MachineDetail(m, time.Now()) }},
-	{"labels", func(m types.Machine) string { return LabelText(m.Labels) }},
+	{"labels", func(m types.Machine) string { return view.LabelText(m.Labels) }},
 	{"id", func(m types.Machine) string { return m.ID }},
 	{"uuid", func(m types.Machine) string { return m.IDs.UUID }},
 	{"vendor", func(m types.Machine) string { return m.Summary.Vendor }},
 	{"product", func(m types.Machine) string { return m.Summary.Product }},
 	{"firmware", func(m types.Machine) string { return m.Summary.Firmware }},
 	{"cpu", func(m types.Machine) string { return m.Summary.CPU }},
-	{"cores", func(m types.Machine) string { return countOrEmpty(m.Summary.Cores) }},
-	{"memory", memoryText},
-	{"disks", diskSizes},
+	{"cores", func(m types.Machine) string { return view.CountText(m.Summary.Cores) }},
+	{"memory", view.MemoryText},
+	{"disks", view.DiskSizes},
 	{"health", func(m types.Machine) string { return string(m.Health) }},
 	{"protected", func(m types.Machine) string { return YesOrNo(m.Protected) }},
 	{"note", func(m types.Machine) string { return m.Note }},
@@ -200,53 +194,4 @@ func installedImage(m types.Machine) string {
 	return m.Installed.Image
 }
 
-func countOrEmpty(n int) string {
-	if n == 0 {
-		return ""
-	}
-	return strconv.Itoa(n)
-}
-
-func memoryText(m types.Machine) string {
-	bytes := m.Summary.MemoryBytes
-	if m.Hardware != nil { // the sum of the modules, which is what filters compare
-		bytes = cmp.Or(m.Hardware.MemoryBytes, bytes)
-	}
-	if bytes == 0 {
-		return ""
-	}
-	return checkup.MemorySize(bytes)
-}
-
-// diskSizes reads "2 x 960 GB, 8.0 TB".
-func diskSizes(m types.Machine) string {
-	var sizes []string
-	counts := map[string]int{}
-	for _, d := range m.Summary.Disks {
-		if d.External == types.DiskVirtualMedia {
-			continue
-		}
-		text := Size(d.SizeBytes)
-		if d.External != "" {
-			text += " (" + string(d.External) + ")"
-		}
-		if counts[text] == 0 {
-			sizes = append(sizes, text)
-		}
-		counts[text]++
-	}
-	for i, text := range sizes {
-		if counts[text] > 1 {
-			sizes[i] = fmt.Sprintf("%d x %s", counts[text], text)
-		}
-	}
-	return strings.Join(sizes, ", ")
-}
-
-func LabelText(labels map[string]string) string {
-	var pairs []string
-	for _, key := range slices.Sorted(maps.Keys(labels)) {
-		pairs = append(pairs, key+"="+labels[key])
-	}
-	return strings.Join(pairs, ",")
-}
+func LabelText(labels map[string]string) string { return view.LabelText(labels) }

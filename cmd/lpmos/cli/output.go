@@ -8,9 +8,9 @@ import (
 	"strings"
 	"text/tabwriter"
 	"time"
-	"unicode"
 
 	"github.com/lpmos/lpmos/agent/plain"
+	"github.com/lpmos/lpmos/ui/api/view"
 )
 
 // Done reports an action that has no result. what is also the JSON key.
@@ -73,15 +73,7 @@ func CellTexts(cells []any) []string {
 	return texts
 }
 
-func Harmless(r rune) rune {
-	switch {
-	case unicode.IsSpace(r):
-		return ' '
-	case unicode.In(r, unicode.Cc, unicode.Bidi_Control):
-		return '?'
-	}
-	return r
-}
+func Harmless(r rune) rune { return view.Harmless(r) }
 
 // OptionalRows writes a row for each line of text, and none if it is empty.
 func OptionalRows(w io.Writer, name, text string) {

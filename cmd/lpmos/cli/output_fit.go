@@ -68,8 +68,8 @@ func (g *Grid) measures() []measure {
 // wrappedTo is the width of a column whose sentences may be wrapped to the given width.
 func (m measure) wrappedTo(width int) int { return min(m.whole, max(m.word, width)) }
 
-// DropSpare leaves out columns, in the order given, until the sentences in the others have a quarter of the
-// width. The key column stays if the first column does not tell the rows apart.
+// DropSpare leaves out columns, empty ones first and then in the order given, until the sentences in the others
+// have a quarter of the width. The key column stays if the first column does not tell the rows apart.
 func (g *Grid) DropSpare(width int, spare []string, key string) {
 	needed := -columnGap
 	var needs, kept []int
@@ -81,18 +81,24 @@ func (g *Grid) DropSpare(width int, spare []string, key string) {
 	names := g.column(0)
 	slices.Sort(names)
 	hasNamesakes := len(slices.Compact(names)) < len(g.Rows)
-	for _, name := range spare {
+	empty := slices.DeleteFunc(slices.Clone(spare), g.hasValues)
+	for _, name := range slices.Concat(empty, spare) {
 		i := g.index(name)
 		if needed <= width {
 			break
 		}
-		if i < 0 || name == key && hasNamesakes {
+		if !slices.Contains(kept, i) || (name == key && hasNamesakes) {
 			continue
 		}
 		kept = slices.DeleteFunc(kept, func(k int) bool { return k == i })
 		needed -= needs[i] + columnGap
 	}
 	g.keep(kept)
+}
+
+func (g *Grid) hasValues(name string) bool {
+	i := g.index(name)
+	return i >= 0 && slices.ContainsFunc(g.column(i), func(cell string) bool { return cell != "-" })
 }
 
 // widths narrows sentences first, then whatever else has several words, and last the words themselves.

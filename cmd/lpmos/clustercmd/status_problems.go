@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/lpmos/lpmos/agent/plain/lazyregexp"
 	"github.com/lpmos/lpmos/cmd/lpmos/cli"
 	"github.com/lpmos/lpmos/ui/api/client"
 	"github.com/lpmos/lpmos/ui/api/types"
@@ -94,17 +95,56 @@ func showProblems(w io.Writer, groups []types.ProblemGroup) {
 		if group.Severity == types.SeverityNotice {
 			shown = shown[:min(len(shown), shownNotices)]
 		}
-		for _, example := range shown {
-			text := example.Name + ": " + example.Text
-			if example.Fix != "" {
-				text += "; " + example.Fix
-			}
-			cli.Row(w, label, text)
+		for _, line := range problemLines(shown) {
+			cli.Row(w, label, line)
 		}
 		if more := group.Count - len(shown); more > 0 {
 			cli.Row(w, label, fmt.Sprintf("%d more; see %s", more, group.Command))
 		}
 	}
+}
+
+// problemLines has a line for each problem. Advice that several machines share follows their lines once.
+func problemLines(examples []types.ProblemExample) (lines []string) {
+	var fixes []string
+	byFix := map[string][]types.ProblemExample{}
+	for _, example := range examples {
+		fix := generalFix(example)
+		if byFix[fix] == nil {
+			fixes = append(fixes, fix)
+		}
+		byFix[fix] = append(byFix[fix], example)
+	}
+	for _, fix := range fixes {
+		isShared := fix != "" && len(byFix[fix]) > 1
+		var names []string
+		for _, example := range byFix[fix] {
+			line := example.Name + ": " + example.Text
+			if fix != "" && !isShared {
+				line += "; " + example.Fix
+			}
+			lines = append(lines, line)
+			names = append(names, example.Name)
+		}
+		if isShared {
+			lines = append(lines, "for each of "+strings.Join(names, ", ")+": "+fix)
+		}
+	}
+	return lines
+}
+
+// commandInFix matches a command up to its first argument.
+var commandInFix = lazyregexp.New(`(lpmos \w+ \w+ )([^\s,]+)`)
+
+// generalFix is the advice with a placeholder for the machine.
+func generalFix(example types.ProblemExample) string {
+	return commandInFix.ReplaceAllStringFunc(example.Fix, func(command string) string {
+		parts := commandInFix.FindStringSubmatch(command)
+		if parts[2] == example.Name || parts[2] == example.MachineID {
+			return parts[1] + "MACHINE"
+		}
+		return command
+	})
 }
 
 // otherProblems counts the problems that are not about machines, and so are not in Stats.NeedsYou.

@@ -20,7 +20,7 @@ func restartFlag(cmd *cobra.Command, restart *bool) {
 }
 
 const advanceNote = "nothing is erased unless the disk still matches this plan when the agent boots, " +
-	"so the machine may stop for a second approval"
+	"so you may have to approve again"
 
 // ShowStart says how a machine gets to netboot, and how old the report is that its plan rests on.
 func ShowStart(w io.Writer, machine string, s *types.Start) {

@@ -13,7 +13,8 @@ import (
 // writeMachineCSV prints the named columns of the matched machines, or else their hardware.
 func writeMachineCSV(w io.Writer, names []string, matched, all []types.Machine) error {
 	if len(names) == 0 {
-		names = strings.Fields("name state serial mac address vendor product cpu cores memory disks labels")
+		_, err := w.Write(api.HardwareCSV(matched))
+		return err
 	}
 	columns, err := chosenMachineColumns(names, all)
 	if err != nil {

@@ -25,6 +25,7 @@ type BatchRequest struct {
 type OwnSettings struct {
 	Settings  fleet.Settings `json:"settings" doc:"Install settings that are identical for all selected machines when each uses its own preset or previous settings"`
 	Differing []string       `json:"differing,omitempty" doc:"Names of the settings that differ between the machines"`
+	Preset    string         `json:"preset,omitempty" doc:"The preset that these settings came from, if it exists and is the same for all selected machines"`
 }
 
 // Review is the table that a user checks before approving a batch.
@@ -104,7 +105,7 @@ type ReviewRow struct {
 	Start        *Start         `json:"start,omitempty" doc:"How the machine will be booted. Omitted if the agent is already running"`
 	Restart      bool           `json:"restart,omitempty" doc:"Whether the machine must netboot before its plan can be approved"`
 	ReadingsDue  bool           `json:"readings_due,omitempty" doc:"Whether hardware health readings are still pending because the agent just started. Request the review again to get them"`
-	AnyContents  *AnyContents   `json:"any_contents,omitempty" doc:"Present if the plan is based on an earlier inventory. The machine may then stop for a second approval, unless the approval sets any_contents"`
+	AnyContents  *AnyContents   `json:"any_contents,omitempty" doc:"Present if the plan is based on an earlier inventory. The machine may then have to be approved again, unless the approval sets any_contents"`
 	PlanDisks
 	ErrorInfo // of Problem
 
@@ -171,7 +172,7 @@ type Batch struct {
 	By               string           `json:"by"`
 	State            string           `json:"state" enum:"waiting,running,done" doc:"Batch state. waiting means that user action is required"`
 	Text             string           `json:"text" doc:"Summary, such as: 40 machines in 6 min 12 s, slowest web-17"`
-	Summary          string           `json:"summary,omitempty" doc:"The counts and times of text, without warnings, causes or commands"`
+	Summary          string           `json:"summary,omitempty" doc:"The counts and times of text, without the slowest machine, warnings, causes or commands"`
 	ApprovedFailures int              `json:"approved_failures,omitempty" doc:"Number of failed tasks that are still approved, so that a network boot would erase disks"`
 	Title            string           `json:"title,omitempty" doc:"Display title: Install or Erase, followed by the machine name if the batch has only one machine"`
 	Total            int              `json:"total"`

@@ -24,7 +24,7 @@ type DiskContents struct {
 // AnyContents is what BatchApproval.AnyContents would do for one machine.
 type AnyContents struct {
 	Disks []wire.DiskID `json:"disks,omitempty" doc:"Disks that would be erased whatever they now hold"`
-	Limit string        `json:"limit,omitempty" doc:"Why changed contents could still require a second approval"`
+	Limit string        `json:"limit,omitempty" doc:"Why changed contents could still have to be approved again"`
 }
 
 // PlanDisks is what a review says about the disks of a plan, beyond the plan itself.

@@ -17,4 +17,6 @@ type Notice struct {
 	Title  string      `json:"title,omitempty" doc:"Short generic title for grouping similar notices. If omitted, display the text field instead"`
 	Text   string      `json:"text"`
 	Reason string      `json:"reason,omitempty" doc:"The text without its advice to run lpmos image prepare. Only present in a review, if the text includes that advice"`
+	Brief  string      `json:"brief,omitempty" doc:"The text without command-line flags, for clients with their own controls. Only present if the text advises a flag"`
+	Preset string      `json:"preset,omitempty" doc:"The preset to name in the request to resolve this notice"`
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/consensus/fleet/people"
 	"github.com/lpmos/lpmos/ui/api/types"
@@ -199,14 +200,15 @@ func AddMachineProblems(st *types.Stats, m types.Machine) {
 
 func machineExample(id, name string, p types.MachineProblem) types.ProblemExample {
 	example := types.ProblemExample{Name: name, MachineID: id, Text: p.Text}
+	machine := commandArgument(id, name)
 	if p.Kind == types.ProblemRevoked || p.Kind == types.ProblemBMC || p.Kind == types.ProblemNoKey || p.Kind == types.ProblemUnreported {
-		example.Fix = "see lpmos machine show " + id
+		example.Fix = "see lpmos machine show " + machine
 	}
 	if p.Kind == types.ProblemUserData {
-		example.Fix = "reinstall it, or fix it and run lpmos machine resolve " + id + " user-data"
+		example.Fix = "reinstall it, or fix it and run lpmos machine resolve " + machine + " user-data"
 	}
 	if p.Kind == types.ProblemApproval {
-		example.Fix = "review the plan with lpmos task approve " + id + ", or boot the old OS with lpmos task reject " + id
+		example.Fix = "review the plan with lpmos task approve " + machine + ", or boot the old OS with lpmos task reject " + machine
 	}
 	if p.Kind == types.ProblemProfile {
 		example.Fix = "correct the profile or the machine's labels before its next boot"
@@ -214,13 +216,22 @@ func machineExample(id, name string, p types.MachineProblem) types.ProblemExampl
 	return example
 }
 
+// commandArgument is a machine's name, or its ID if a shell or a command would misread the name.
+func commandArgument(id, name string) string {
+	if plain.IsWord(name) && !strings.HasPrefix(name, "-") {
+		return name
+	}
+	return id
+}
+
 // outageFix is "" if LPMOS knows only that the OS is silent.
 func outageFix(m *fleet.Machine) string {
+	machine := commandArgument(m.ID, m.Name)
 	switch {
 	case m.IsOff():
-		return "run lpmos machine power " + m.Name + " on, or lpmos machine power " + m.Name + " off if it is meant to be off"
+		return "run lpmos machine power " + machine + " on, or lpmos machine power " + machine + " off if it is meant to be off"
 	case m.Monitoring.OtherMAC:
-		return "if that MAC is the machine's own, such as a bridge's, run lpmos machine resolve " + m.Name + " silence"
+		return "if that MAC is the machine's own, such as a bridge's, run lpmos machine resolve " + machine + " silence"
 	}
 	return ""
 }

@@ -12,7 +12,6 @@ import { menu, rule } from '../lib/menu.js';
 import { pageHead } from '../lib/page.js';
 import { phaseBar, phaseHeads, phasesOf } from './phases.js';
 import { rollAdvice, rollSteps } from './roll.js';
-import { timeCard } from './time.js';
 import { downloads } from '../install/sources.js';
 import { styles } from '../lib/styles.js';
 import { plural, stamp } from '../lib/text.js';
@@ -64,11 +63,10 @@ export class Page {
     this.wrong = h('div');
     this.approved = h('p.note.approved', { hidden: true });
     this.summary = h('div.card.batch-summary', { hidden: true }, this.about, this.downloads);
-    this.time = h('div.batch-time');
     this.list = h('div.card.batch-rows', { hidden: true });
     const crumb = h('a.crumb', { href: app.listHash }, '← Machines');
     root.replaceChildren(h('article.sheet.many', null,
-      pageHead({ crumb, title: this.heading, says: [this.says, manual('installing#follow-stop-or-retry', 'About batches')], actions: [this.main, this.more] }), this.wrong, this.summary, this.approved, this.list, this.time));
+      pageHead({ crumb, title: this.heading, says: [this.says, manual('installing#follow-stop-or-retry', 'About batches')], actions: [this.main, this.more] }), this.wrong, this.summary, this.approved, this.list));
     this.more.hidden = true;
     // What becomes of a fast boot changes only the machine.
     const fastBooted = (/** @type {API.Machine|undefined} */ machine) => machine && this.items.some((item) => item.fast_boot_text && item.machine_id === machine.id);
@@ -114,7 +112,6 @@ export class Page {
     keep(this.about, [b.summary, b.roll, counts, why], () => [
       b.roll?.failure ? rollAdvice(b.roll, this.menuButtons(stopActions)) : h('h2', null, b.summary, b.roll?.paused && '; paused'), shares(counts),
       b.roll?.failure && h('p.batch-legend', null, counts.map(({ sign, word, count }) => state(sign, `${count} ${word}`)))]);
-    keep(this.time, [b.time_spent], () => b.time_spent && timeCard(b.time_spent, items));
     this.paintMain();
     const line = downloads(items.map((item) => this.row(item)));
     keep(this.downloads, line, () => line);

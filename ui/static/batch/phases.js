@@ -2,13 +2,16 @@
 // The progress of one machine of a batch, as a bar with a segment for each phase.
 
 import { h } from '../lib/html.js';
-import { took } from './time.js';
+import { duration } from '../lib/text.js';
 
 /** @import * as API from '../types.js' */
 
 /** @typedef {{id: string, label: string, parts: string[]}} Phase parts are the keys of took_ms that it covers */
 
 const boot = { id: 'boot', label: 'Network boot', parts: ['power', 'firmware', 'other', 'agent'] };
+
+/** @param {number} ms */
+const took = (ms) => (ms < 9950 ? `${(ms / 1000).toFixed(1)} s` : duration(ms));
 
 /** @param {boolean} onlyErases @returns {Phase[]} */
 export function phasesOf(onlyErases) {

@@ -13,6 +13,7 @@ import { showError } from '../lib/fields.js';
 import { h, keep } from '../lib/html.js';
 import { facts, openWith } from '../lib/sheet.js';
 import { plural, span, when } from '../lib/text.js';
+import { guardUnsavedText } from '../lib/unsaved.js';
 import { heldText, holderName } from '../pools/words.js';
 import { AnyContents } from '../review/any_contents.js';
 import { SecondPerson } from '../review/approval.js';
@@ -55,7 +56,6 @@ export function open(app, { machines: ids, erase = false, batch, task, pool, aft
 }
 
 class ReviewDialog {
-  notices = new Notices();
   prepare = h('div');
   /** @type {subjects.Review|undefined} */ review;
   /** The table is out of date until the reader's last edit is answered. */
@@ -70,6 +70,7 @@ class ReviewDialog {
     this.app = app;
     this.subject = subject;
     this.stays = stays;
+    this.notices = new Notices(subject.settings);
     this.ticks = new Ticks(subject.isOneMachine);
     this.shown = h('div.split-shown', { id: 'shown' });
     this.layouts = h('div');
@@ -112,6 +113,7 @@ class ReviewDialog {
     this.dialog.classList.add('many', 'review');
     this.dialog.classList.toggle('one-machine', Boolean(subject.isOneMachine));
     this.dialog.querySelector('footer')?.before(this.news);
+    guardUnsavedText(this.dialog, () => Boolean(subject.settings?.hasUnsavedText));
     subject.opened?.();
     this.paintFooter();
   }

@@ -4,6 +4,7 @@
 import { api } from '../client/api.js';
 import { field, options } from '../lib/fields.js';
 import { h } from '../lib/html.js';
+import { askToDiscard } from '../lib/unsaved.js';
 import { describeNetwork } from '../install/network_form.js';
 import { ownChoice, ownSettingsNote } from '../install/own_settings.js';
 import { SettingsForm } from '../install/settings_form.js';
@@ -22,6 +23,8 @@ function typedBefore({ preset, overrides = [], settings }) {
 export class BatchSettings {
   /** What the form has started from. @type {import('../install/settings_form.js').Settings} */
   #base = {};
+  /** The preset that the form was last filled from. */
+  #chosen = '';
 
   /**
    * @param {API.Store} store @param {string[]} ids the machines
@@ -33,15 +36,21 @@ export class BatchSettings {
     this.earlierKeys = lastTask?.network_config?.ssh_keys;
     this.presets = presets;
     this.own = own;
+    this.on = on;
     this.ownNote = own && ownSettingsNote(own, ids.flatMap((id) => store.machines.get(id) ?? []));
     const newestFirst = /** @template {{created_at: string}} T @param {Map<string, T>} all */ (all) => [...all.values()].sort((a, b) => Date.parse(b.created_at) - Date.parse(a.created_at));
     this.form = new SettingsForm(newestFirst(store.images).map((image) => [image.name, image.name]), machine);
     this.form.reinstalls = ids.some((id) => store.machines.get(id)?.installed);
     this.lastImage = [lastTask, ...newestFirst(store.batches)].find((work) => store.images.has(work?.image ?? ''))?.image;
-    this.choice = h('select', { oninput: () => this.#fill() });
+    this.choice = h('select', { oninput: () => this.usePreset(this.choice.value) });
     this.choiceField = field('preset', 'Preset', this.choice);
     this.save = h('button.small', { type: 'button', onclick: () => this.#saveKeys().then(on.changed, on.failed) });
     this.form.keysField.append(this.save);
+    this.saveUserData = h('button.small', { type: 'button', data: { do: 'save-user-data' }, onclick: () => this.#saveUserData().then(on.changed, on.failed) });
+    this.form.userDataField.append(this.saveUserData);
+    // An empty editor is folded, so that the review fits a laptop.
+    this.userData = h('details.user-data', null, h('summary', null, 'User data'), this.form.userDataField);
+    this.form.userDataField.querySelector('label')?.classList.add('vh');
     this.address = machine && new StaticAddress(machine, on);
     if (this.address) this.form.network.address.parentElement.after(this.address.el);
     this.gist = h('span.soft');
@@ -52,8 +61,8 @@ export class BatchSettings {
     this.allowUnencrypted = h('input', { type: 'checkbox', id: 'f-allow_unencrypted' });
     const confirmation = ids.map((id) => store.machines.get(id)).some((m) => m?.encrypted || m?.installed?.encrypted)
       && h('label.check', null, this.allowUnencrypted, 'Allow an unencrypted OS on machines that are encrypted now');
-    this.main = h('div.review-settings', { oninput }, this.choiceField, this.ownNote, this.form.imageField, this.form.keysField,
-      machine && [this.form.namesField, this.form.diskField], confirmation);
+    this.main = h('div.review-settings', { oninput }, this.choiceField, this.ownNote, this.form.imageField,
+      machine && [this.form.namesField, this.form.diskField], confirmation, this.form.keysField, this.userData);
     this.more = h('details', { oninput }, h('summary', null, 'More settings', this.gist), h('div.inside-more', null, this.form.switchFields, this.form.otherFields()));
     this.#list(former?.preset ?? this.#usualChoice);
     // Tasks that already wait can join a batch only with their own image.
@@ -66,12 +75,26 @@ export class BatchSettings {
 
   /** Takes the reader to the user data, so that it can be corrected. */
   showUserData() {
-    this.more.open = true;
-    this.form.userData.rows = 10;
+    this.userData.open = true;
     this.form.userData.focus();
   }
 
+  /** Fills the form from a preset, or from the machines' own settings for "". @param {string} name */
+  async usePreset(name) {
+    this.choice.value = this.#chosen;
+    if (this.hasUnsavedText && !await askToDiscard()) return;
+    this.choice.value = name;
+    this.choice.focus();
+    this.#fill();
+    this.on.changed();
+  }
+
   get preset() { return this.presets.find((p) => p.name === this.choice.value); }
+
+  /** The chosen preset, or else the one that all machines have their settings from. */
+  get #sourcePreset() { return this.preset ?? this.presets.find((p) => p.name === this.own?.preset); }
+
+  get hasUnsavedText() { return this.form.hasUnsavedText(this.#base) && this.form.hasUnsavedText(this.#sourcePreset ?? {}); }
 
   /** Why the review cannot be approved yet. */
   missing() { return this.address?.isUnsaved ? 'Save the static IP to continue.' : ''; }
@@ -105,6 +128,7 @@ export class BatchSettings {
   /** @param {import('../install/settings_form.js').Settings} [typed] */
   #fill(typed = {}) {
     const { preset, own, form: { machine } } = this;
+    this.#chosen = this.choice.value;
     // A list of disks cannot show a rule, so the rule is its first entry, and a chosen disk is always sent.
     const noRule = machine?.inventory && { disk: undefined };
     if (own && !preset) {
@@ -116,6 +140,7 @@ export class BatchSettings {
       this.form.write({ image: this.form.image.value || this.lastImage, ssh_keys: this.earlierKeys, ...this.#base, ...typed });
       this.form.fallBackTo({ ssh_keys: this.presets.find((p) => p.default)?.ssh_keys, ...this.#base, disk: machine?.disk || preset?.disk });
     }
+    this.userData.open ||= this.form.userData.value !== '';
     if (this.ownNote) this.ownNote.hidden = Boolean(preset);
     this.#paint();
   }
@@ -125,9 +150,17 @@ export class BatchSettings {
     this.address?.paint(Boolean(s.network?.static));
     this.save.hidden = !s.ssh_keys || String(s.ssh_keys) === String(this.#base.ssh_keys) || Boolean(this.own && !preset);
     this.save.textContent = preset ? `Save keys to preset ${preset.name}` : 'Save keys as the default preset';
+    const source = this.#sourcePreset;
+    this.saveUserData.hidden = !source || [undefined, this.#base.user_data, source.user_data].includes(s.user_data);
+    this.saveUserData.textContent = `Save user data to preset ${source?.name}`;
     const namesAndDisk = this.form.machine ? [] : [s.names ?? preset?.names, `disk: ${s.disk ?? this.form.disk.placeholder}`];
     this.gist.textContent = [...namesAndDisk, s.erase_others && 'erases the other disks',
-      s.mirror && 'mirror', s.data && 'data disks', !this.form.keepsOwnNetworks && describeNetwork(s), (s.user_data ?? preset?.user_data) && 'user data', s.fast_boot && 'fast boot'].filter(Boolean).join(' · ');
+      s.mirror && 'mirror', s.data && 'data disks', !this.form.keepsOwnNetworks && describeNetwork(s), s.fast_boot && 'fast boot'].filter(Boolean).join(' · ');
+  }
+
+  async #saveUserData() {
+    await api.putPreset({ ...this.#sourcePreset, user_data: this.form.read().user_data });
+    this.form.userData.focus(); // the button is about to go
   }
 
   async #saveKeys() {

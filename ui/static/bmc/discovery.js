@@ -2,6 +2,7 @@
 // The dialog that finds the BMCs of a network: scan, agree to the hosts with the password, confirm one table.
 
 import { api, call, Refused } from '../client/api.js';
+import { command } from '../lib/command.js';
 import { show } from '../lib/dialogs.js';
 import { field, showError, textInput } from '../lib/fields.js';
 import { h } from '../lib/html.js';
@@ -113,6 +114,8 @@ class DiscoveryDialog {
         h('div.pair', null, field('redfish_ports', 'Redfish ports', redfish, portsHint), field('ipmi_ports', 'IPMI ports', ipmi, portsHint))),
       h('details', null, h('summary', null, 'Remote site'),
         field('region', 'Region', region, 'Required only if the network exists at several sites.')),
+      h('p.soft', null, 'If each BMC has its own password, or to replace factory passwords or enable IPMI, use the CLI instead:'),
+      command('lpmos bmc discover NETWORK --passwords FILE --new-password-file FILE --enable-ipmi'),
     ], 'Scan', async () => {
       const request = { network: network.value.trim(), region: region.value.trim(),
         redfish_ports: words(redfish.value).map(Number), ipmi_ports: words(ipmi.value).map(Number) };

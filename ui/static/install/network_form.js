@@ -1,8 +1,8 @@
 // @ts-check
-// The network of an installed system as a form, with cloud-init's YAML beside it for what the form
+// The network of an installed system as a form, with cloud-init's YAML folded below it for what the form
 // cannot say. The node checks either against each machine's cards.
 
-import { field, options, textArea, textInput } from '../lib/fields.js';
+import { editor, field, options, textInput } from '../lib/fields.js';
 import { h } from '../lib/html.js';
 import { bondModes, FurtherFields, number, OptionFields, routeText, value, words } from './network_fields.js';
 import { styles } from '../lib/styles.js';
@@ -48,16 +48,17 @@ export class NetworkForm {
   constructor() {
     this.cards = textInput({ placeholder: 'boot' });
     this.bond = h('select', null, options(bondModes.map((mode) => [mode, mode])));
+    this.bondField = field('network.bond', 'Bond mode', this.bond);
     this.vlan = textInput({ inputMode: 'numeric', placeholder: 'none' });
     this.address = h('select', null, options([['', 'DHCP'], ['static', 'Static IP']]));
     this.prefix = textInput({ inputMode: 'numeric', placeholder: 'per machine' });
     this.gateway = textInput({ placeholder: 'per machine' });
     this.dns = textInput();
     this.dnsField = field('network.dns', 'DNS servers', this.dns, 'With a static IP, these servers are used unless the machine record specifies its own.');
-    this.yaml = textArea(9);
+    this.yaml = editor();
     this.form = h('fieldset.first', { aria: { label: 'Network' } },
-      field('network.cards', 'NICs', this.cards, '“boot”, a MAC address, or positions (1, 2) from the machine’s Network tab'),
-      field('network.bond', 'Bond mode', this.bond, 'For two or more NICs'),
+      field('network.cards', 'NICs', this.cards, '“boot”, a MAC address, or positions (1, 2) from the machine’s Network tab. Several make a bond.'),
+      this.bondField,
       field('network.vlan', 'VLAN', this.vlan), field('network.static', 'IP address', this.address),
       field('network.prefix', 'Prefix length', this.prefix), field('network.gateway', 'Gateway', this.gateway),
       this.dnsField);
@@ -67,9 +68,10 @@ export class NetworkForm {
     this.rest = h('fieldset.rest', { aria: { label: 'Advanced network settings' } },
       h('div.network-fields', null, this.options.fields), this.furtherList, h('div', null, this.add));
     this.more = h('details', null, h('summary', null, 'IPv6, MTU, routes and additional networks'), this.rest);
+    this.custom = h('details', null, h('summary', null, 'Network YAML'),
+      field('network_config', 'Custom YAML', this.yaml, 'cloud-init network config version 2. Supports variables such as {{address}}. Overrides the network settings above.'));
     /** @type {HTMLElement} */
-    this.el = h('div.network-form', { oninput: () => this.#enable() }, this.form,
-      field('network_config', 'Custom YAML', this.yaml, 'cloud-init network config version 2. Supports variables such as {{address}}. Overrides the network settings above.'), this.more);
+    this.el = h('div.network-form', { oninput: () => this.#enable() }, this.form, this.more, this.custom);
     this.write({});
     this.preview();
   }
@@ -85,6 +87,7 @@ export class NetworkForm {
     this.gateway.value = n.gateway ?? '';
     this.dns.value = n.dns?.join(', ') ?? '';
     this.yaml.value = network_config;
+    this.custom.open ||= Boolean(network_config);
     this.options.write(n);
     this.#showFurther(n.more ?? []);
     this.more.open = this.further.length > 0 || Object.values(this.options.read()).some(Boolean);
@@ -136,6 +139,7 @@ export class NetworkForm {
     const fewestCards = this.bondOfOne ? 1 : 2;
     this.form.disabled = this.rest.disabled = Boolean(this.yaml.value.trim());
     this.bond.disabled = (words(this.cards)?.length ?? 0) < fewestCards;
+    this.bondField.hidden = this.bond.disabled;
     this.prefix.disabled = this.gateway.disabled = !this.address.value;
     this.dns.placeholder = this.address.value ? 'per machine, if set' : 'from DHCP';
     this.dnsField.querySelector('.hint')?.toggleAttribute('hidden', !this.address.value);

@@ -2,7 +2,7 @@
 // The fields of install settings, shared by the preset editor and the review.
 
 import { methods } from '../erase/words.js';
-import { field, options, textArea, textInput } from '../lib/fields.js';
+import { editor, field, options, textArea, textInput } from '../lib/fields.js';
 import { h } from '../lib/html.js';
 import { bytes } from '../lib/text.js';
 import { NetworkForm } from './network_form.js';
@@ -28,6 +28,7 @@ export class SettingsForm {
   reinstalls = false;
   /** While the form shows machines' own settings: those in which they differ. @type {string[]|undefined} */
   #differing;
+  #wasTypedIn = false;
 
   /**
    * @param {string[][]} images the choices: value and text
@@ -47,7 +48,7 @@ export class SettingsForm {
     this.mirror = h('input', { type: 'checkbox', id: 'f-mirror', aria: { describedby: 'w-mirror' } });
     this.data = new DataForm();
     this.others = h('select', null, options([['', 'Leave unchanged'], ...methods.map(([value, name]) => [value, `Erase: ${name.toLowerCase()}`])]));
-    this.userData = textArea(3);
+    this.userData = editor();
     this.keepRoot = h('input', { type: 'checkbox' });
     this.fastBoot = h('input', { type: 'checkbox', id: 'f-fast_boot', aria: { describedby: 'w-fast_boot' } });
     this.network = new NetworkForm();
@@ -61,17 +62,22 @@ export class SettingsForm {
       switchField('mirror', this.mirror, 'Mirror', 'the OS on two bootable disks (RAID 1)')];
     for (const input of [this.disk, this.mirror]) input.addEventListener('input', () => this.#offerSecond());
     this.othersField = field('erase_others', 'Other disks', this.others, 'Quick removes only signatures. Clear and purge remove the data.');
-    this.firstBootFields = [
-      this.network.el,
-      field('user_data', 'User data', this.userData, 'For cloud-init, Ignition or Talos, depending on the image'),
-      h('label.check', null, this.keepRoot, 'Do not grow the root partition')];
+    this.userDataField = field('user_data', 'User data', this.userData, 'For cloud-init, Ignition or Talos, depending on the image');
+    this.firstBootFields = [this.network.el, h('label.check', null, this.keepRoot, 'Do not grow the root partition')];
+    for (const text of [this.userData, this.network.yaml]) text.addEventListener('input', () => { this.#wasTypedIn = true; });
     this.fallBackTo({});
   }
 
-  /** All fields but those of the image, the keys and the switches, and the hostname and disk of one machine. */
+  /** All fields but those of the image, the keys, the user data and the switches, and the hostname and disk of one machine. */
   otherFields() {
     const first = this.machine ? this.secondField : h('div.pair', null, this.namesField, this.diskField);
     return [first, this.data.el, this.othersField, this.firstBootFields];
+  }
+
+  /** Whether the user has typed user data or network YAML that these settings lack. @param {Settings} saved */
+  hasUnsavedText(saved) {
+    const isNew = (/** @type {string} */ text, savedText = '') => text.trim() !== '' && text !== savedText;
+    return this.#wasTypedIn && (isNew(this.userData.value, saved.user_data) || isNew(this.network.yaml.value, saved.network_config));
   }
 
   /** Shows in each empty field what applies then. @param {Settings} s */

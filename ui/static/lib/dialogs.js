@@ -22,11 +22,16 @@ export function show(o) {
     h('form', { method: 'dialog', onsubmit: (/** @type {Event} */ e) => e.preventDefault() },
       h('header', null, h('h2', { id }, o.title)),
       h('div.inside', null, o.body),
-      h('footer', null, h('button', { type: 'button', onclick: () => d.close() }, o.cancel ?? 'Cancel'), o.buttons)));
+      h('footer', null, h('button', { type: 'button', onclick: () => dismiss(d) }, o.cancel ?? 'Cancel'), o.buttons)));
   d.addEventListener('close', () => { d.remove(); o.closed?.(); });
   document.body.append(d);
   d.showModal();
   return d;
+}
+
+/** Closes a dialog, unless a listener of its cancel event objects. @param {HTMLDialogElement} dialog */
+export function dismiss(dialog) {
+  if (dialog.dispatchEvent(new Event('cancel', { cancelable: true }))) dialog.close();
 }
 
 /** What went wrong, why, and what now. @param {unknown} e */

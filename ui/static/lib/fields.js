@@ -12,6 +12,9 @@ export const textInput = (props) => h('input', { type: 'text', autocomplete: 'of
 /** @param {number} rows @returns {HTMLTextAreaElement} */
 export const textArea = (rows) => h('textarea', { rows, spellcheck: false });
 
+/** A text area for YAML and scripts, in which lines do not wrap. @returns {HTMLTextAreaElement} */
+export const editor = () => h('textarea.editor', { rows: 10, wrap: 'off', spellcheck: false, autocapitalize: 'none' });
+
 /** @param {string[][]} pairs value and text @returns {HTMLOptionElement[]} */
 export const options = (pairs) => pairs.map(([value, text]) => h('option', { value }, text));
 

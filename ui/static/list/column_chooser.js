@@ -15,7 +15,7 @@ export function columnChooser({ table, tally }) {
 
   const reflect = () => {
     for (const box of el.querySelectorAll('input')) box.checked = shown().includes(box.value);
-    says.textContent = table.chosen ? 'Saved in this browser.' : 'Columns adjust to the window width.';
+    says.textContent = table.chosen ? 'Saved in this browser.' : 'Columns adjust to the window width, and empty ones are hidden.';
     if (!table.chosen && document.activeElement === reset) el.querySelector('input').focus();
     reset.disabled = !table.chosen;
   };

@@ -6,7 +6,7 @@ import { h } from '../lib/html.js';
 import { plural } from '../lib/text.js';
 
 const formats = {
-  csv: 'CSV (spreadsheet)', yaml: 'YAML', json: 'JSON', 'ansible-yaml': 'Ansible inventory',
+  csv: 'CSV (importable records)', hardware: 'CSV (hardware and state)', yaml: 'YAML', json: 'JSON', 'ansible-yaml': 'Ansible inventory',
   ansible: 'Ansible dynamic inventory (JSON)',
   hosts: 'Hosts file', zone: 'DNS zone', dnsmasq: 'dnsmasq', isc: 'ISC dhcpd', kea: 'Kea',
 };

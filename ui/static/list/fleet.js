@@ -151,7 +151,10 @@ export class Fleet {
     const page = $('fleet'), style = getComputedStyle(page);
     const margins = 2 * parseFloat(style.paddingLeft);
     const room = Math.min(innerWidth - scrollBar - $('main').offsetLeft, parseFloat(style.maxWidth)) - margins;
-    const { columns, tracks, width } = layout(innerWidth > 720 ? room : 0, this.chosen, sorted);
+    // All machines count, so that a filter does not move the columns.
+    const rows = [...this.app.store.rows.values()];
+    const isEmpty = (/** @type {Column} */ c) => !rows.some((row) => c.text?.(row));
+    const { columns, tracks, width } = layout(innerWidth > 720 ? room : 0, this.chosen, sorted, isEmpty);
     page.style.cssText = `--cols: ${tracks}; --room: ${room}px; --least: ${width + margins}px`;
     page.classList.toggle('broad', width > room);
     if (String(columns.map((c) => c.id)) !== String(this.columns.map((c) => c.id))) this.#rebuild(columns);

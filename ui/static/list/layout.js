@@ -1,4 +1,4 @@
-// Which columns the table shows, and where. This depends on the window and on the user's choice, never on the data.
+// Which columns the table shows, and where. This depends on the window, the user's choice and which columns are empty.
 
 import { allColumns } from './columns.js';
 
@@ -16,14 +16,17 @@ const defaults = [
  * @param {number} room the available width in pixels, or 0 where rows are cards
  * @param {string[]|undefined} chosen the IDs of the columns that the user has chosen
  * @param {string} sorted the ID of the sort column
+ * @param {(column: Column) => boolean} [isEmpty] whether no machine has a value
  */
-export function layout(room, chosen, sorted) {
+export function layout(room, chosen, sorted, isEmpty = () => false) {
   if (!room) return { ...arrange(defaults[0]), width: 0 };
   if (chosen) return arrange(chosen);
   const first = (/** @type {number} */ count) => arrange([...defaults.slice(0, count).flat(), sorted]);
   let count = defaults.length;
   while (count > 1 && first(count).width > room) count--;
-  return first(count);
+  // The room of empty columns goes to the others, not to further columns, so that problems wrap less.
+  const used = first(count).columns.filter((c) => c.always || c.id === sorted || defaults[0].includes(c.id) || !isEmpty(c));
+  return arrange(used.map((c) => c.id));
 }
 
 /** A row has two lines. A column goes below its partner if both are shown. @param {string[]} ids */

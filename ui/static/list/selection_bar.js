@@ -13,6 +13,7 @@ await styles('list/parts.css');
 const actions = [
   { act: 'retry', label: 'Retry…', hint: 'Run failed tasks again' },
   { act: 'scan', label: 'Rescan…', hint: 'Refresh the disk inventory' },
+  { act: 'accept_user_data', label: 'Accept failed user data…', hint: 'Keep the machines as they are', role: 'holder' },
   { act: 'cancel', label: 'Cancel tasks…', hint: 'Stop unfinished installs and erases' },
   { act: 'check', label: 'Check…', hint: 'Compare hardware, health and cabling' },
   { act: 'rescue', label: 'Rescue…', hint: 'Boot a rescue system with SSH', role: 'holder' },
@@ -40,6 +41,7 @@ const actions = [
 export function run(app, action, machines) {
   if (action === 'install' || action === 'erase') app.dialog('batch/review', (m) => m.open(app, { machines, erase: action === 'erase' }));
   else if (action === 'check') app.dialog('machine/check', (m) => m.open(app, machines));
+  else if (action === 'accept_user_data') app.dialog('machine/accept_user_data', (m) => m.acceptSelected(machines));
   else if (action === 'rescue') app.dialog('power/rescue', (m) => m.rescue(app, machines));
   else if (action === 'add_to_pool') app.dialog('pools/add', (m) => m.addToPool(app, machines));
   else if (action === 'out_of_service') app.dialog('list/service', (m) => m.takeOut(app, machines));
@@ -76,6 +78,7 @@ export class SelectionBar {
     for (const row of selection.shown()) {
       for (const action of row.actions) allowed.add(action);
       allowed.add(row.machine?.out_of_service ? 'in_service' : 'out_of_service');
+      if (row.hasFailedUserData) allowed.add('accept_user_data');
       if (!row.machine?.pool) allowed.add('add_to_pool');
     }
     if (allowed.has('boot')) allowed.add('rescue');
@@ -99,6 +102,7 @@ export class SelectionBar {
     setText(this.remark, `${hidden ? ` · ${hidden.toLocaleString('en')} more hidden by the filter and excluded.` : ''} ${why('holder')}`);
     setText(this.all, `Select all ${matching.toLocaleString('en')}${list.look.q ? ' matches' : ''}`);
     this.all.hidden = shown === matching || store.coming > 0;
+    setText(this.install, selection.shown().every((row) => row.machine?.installed) ? 'Reinstall…' : 'Install…');
     this.install.hidden = this.more.hidden = shown === 0;
     this.install.disabled = Boolean(why('holder'));
   }

@@ -15,6 +15,7 @@ import { askToSwitch } from './power.js';
 /** The label and the hint of each action that the node offers by name. @type {Record<string, [string, string]>} */
 const words = {
   install: ['Install…', 'Choose an image and review the target disk'],
+  reinstall: ['Reinstall…', 'Change the image or settings, and review the target disk'],
   approve: ['Review…', 'Review and approve the disks to erase'],
   retry: ['Retry…', 'Run the same task again'],
   scan: ['Rescan…', 'Refresh the disk inventory'],
@@ -77,21 +78,21 @@ export class Actions {
     this.#more.hidden = !row;
     this.#power.hidden = !row?.machine;
     const item = this.item(name);
-    keep(this.#main, [name, row?.button, Boolean(item), item?.why], () => this.button(name, { primary: name === row?.button }));
+    keep(this.#main, [name, row?.button, item?.label, item?.why], () => this.button(name, { primary: name === row?.button }));
   }
 
   /**
    * A button for an action, or null if that is not possible.
-   * @param {string} name @param {{primary?: boolean, small?: boolean}} [look] @returns {HTMLElement|null}
+   * @param {string} name @param {{primary?: boolean, small?: boolean, label?: string}} [look] @returns {HTMLElement|null}
    */
-  button(name, { primary = false, small = false } = {}) {
+  button(name, { primary = false, small = false, label } = {}) {
     const item = this.item(name);
     if (!item) return null;
     const look = `${primary ? '.primary' : ''}${small ? '.small' : ''}`;
     if (item.href && !item.why) return h(`a.button${look}`, { href: item.href, data: { act: name } }, item.label);
     // The button outlives the machine's state as it is now.
     const onclick = () => this.item(name)?.run?.();
-    return h(`button${look}`, { type: 'button', disabled: Boolean(item.why), title: item.why, data: { act: name }, onclick }, item.label);
+    return h(`button${look}`, { type: 'button', disabled: Boolean(item.why), title: item.why, data: { act: name }, onclick }, label ?? item.label);
   }
 
   /** @param {string[]} names */
@@ -122,7 +123,7 @@ export class Actions {
     const isRescue = name === 'boot' && this.app.emergency && Boolean(row.machine); // also with an open task, which cannot be cancelled now
     const blocked = ['install', 'erase'].includes(name) && !offered && whyBlocked(row.machine);
     if (!words[name] || !(offered || isRescue || blocked)) return false;
-    const [label, hint] = words[name];
+    const [label, hint] = words[name === 'install' && row.machine?.installed ? 'reinstall' : name];
     const why = name === 'approve' ? task?.second?.refusal : blocked || '';
     return { label, hint: isRescue ? 'Boot the rescue system' : hint, why, risky: risky.includes(name), run: () => this.app.act(name, row) };
   }

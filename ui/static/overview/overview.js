@@ -6,6 +6,7 @@ import { linked } from '../lib/manual.js';
 import { card, pageHead } from '../lib/page.js';
 import { styles } from '../lib/styles.js';
 import { batchText, bytes, plural, stamp, when } from '../lib/text.js';
+import { groupBy } from '../list/lines.js';
 import { Checklist } from './checklist.js';
 import { count } from './counts.js';
 import { listOf, problemGroups } from './problems.js';
@@ -135,20 +136,40 @@ function problemGroup(app, { kind, title, count: total, tone, href, lines }) {
   return h('li', { data: { kind } },
     state(tone, `${title} (${number(total)})`),
     h('div', null,
-      lines.map((line) => h('div.problem', null,
-        h('p', null, link(line.href, line.name), ' ', h('span.soft', null, linked(line.text), line.fix && [h('br'), 'Fix: ', linked(line.fix)])),
-        nextStep(app, line))),
+      [...groupBy(lines, (line) => JSON.stringify([line.text, line.fix, line.action])).values()].map((alike) => problemLine(app, alike, href)),
       more > 0 && h('p.more', null, link(href, `${number(more)} more`))));
+}
+
+/** One sentence for all who have the same problem. @param {App} app @param {Group['lines']} lines @param {string} groupHref */
+function problemLine(app, lines, groupHref) {
+  const [{ text, fix, href }] = lines;
+  const names = lines.map((line, i) => [i > 0 && ', ', link(line.href, line.name)]);
+  const isOnePage = lines.every((line) => line.href === href);
+  return h('div.problem', null,
+    h('p', null, h('span', null, names), ' ', h('span.soft', null, linked(text), fix && [h('br'), 'Fix: ', linked(fix)])),
+    nextStep(app, lines, isOnePage ? href : groupHref));
 }
 
 /** @type {Record<string, string>} */
 const actionLabels = { cancel: 'Cancel task…', cancel_boot: 'Cancel boot…', approve: 'Review…', retry: 'Retry…' };
 
-/** The obvious action, and the page that has the advice. @param {App} app @param {Group['lines'][number]} line */
-function nextStep(app, { id = '', action = '', href, label }) {
-  const row = app.store.find(id), open = href && h('a.button.small', { href }, label || 'Open');
-  if (!row || !actionLabels[action] || app.whyNotUse(row.machine)) return open;
-  const onclick = () => app.act(action, app.store.find(id));
+/** The obvious action, and the page that has the advice. @param {App} app @param {Group['lines']} lines @param {string} href */
+function nextStep(app, lines, href) {
+  const [{ id = '', action = '', label }] = lines;
+  const rows = lines.map((line) => app.store.find(line.id ?? ''));
+  const open = href && h('a.button.small', { href }, label || 'Open');
+  if (!actionLabels[action] || rows.some((row) => !row || app.whyNotUse(row.machine))) return open;
+  let onclick = () => app.act(action, app.store.find(id));
+  if (lines.length > 1) {
+    const batch = rows[0]?.task?.batch_id;
+    if (action === 'approve' && batch && rows.every((row) => row?.task?.batch_id === batch)) {
+      onclick = () => app.dialog('batch/review', (m) => m.open(app, { batch }));
+    } else if (action === 'retry' || action === 'cancel') {
+      onclick = () => app.dialog('batch/actions', (m) => m.run(app, action, lines.map((line) => line.id)));
+    } else {
+      return open;
+    }
+  }
   return h('div.actions', null, h('button.small', { type: 'button', data: { act: action }, onclick }, actionLabels[action]), open);
 }
 

@@ -17,6 +17,7 @@ import { facts } from '../lib/sheet.js';
 import { describeData } from '../install/storage_form.js';
 import { styles } from '../lib/styles.js';
 import { plural } from '../lib/text.js';
+import { guardUnsavedText } from '../lib/unsaved.js';
 
 /** @import { App } from '../main.js' */
 /** @import * as API from '../types.js' */
@@ -137,10 +138,11 @@ function edit(app, preset) {
   const save = h('button.primary', { type: 'submit' }, 'Save preset');
   const dialog = show({
     title: preset.name ? `Edit preset ${preset.name}` : 'New preset', buttons: [save],
-    body: [h('div.pair', null, field('name', 'Name', name), form.imageField), form.keysField, form.switchFields, form.otherFields(),
+    body: [h('div.pair', null, field('name', 'Name', name), form.imageField), form.keysField, form.userDataField, form.switchFields, form.otherFields(),
       h('label.check', null, isDefault, 'Use as the default'), wrong],
   });
   dialog.classList.add('many');
+  guardUnsavedText(dialog, () => form.hasUnsavedText(preset));
   dialog.addEventListener('input', () => showError(dialog, wrong));
   let known = preset;
   dialog.addEventListener('submit', async () => {

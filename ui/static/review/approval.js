@@ -1,5 +1,6 @@
 // What the review and the boot dialog say about second approvers, changed plans and other people's tasks.
 
+import { dismiss } from '../lib/dialogs.js';
 import { h } from '../lib/html.js';
 import { stamp } from '../lib/text.js';
 
@@ -44,7 +45,11 @@ export class SecondPerson {
     const { first, refusal, until } = second;
     if (this.isLifted(second)) return [h('b', null, 'The approval cap is overridden for this approval only.'), ' The policy is unchanged.'];
     if (first) return [h('b', null, `${first} approved this.`), ' ', refusal ? notYours(refusal) : 'Nothing is erased until you give the second approval.'];
-    const leave = (/** @type {any} */ e) => e.target.closest('dialog')?.close();
+    const leave = (/** @type {any} */ e) => {
+      const dialog = e.target.closest('dialog');
+      dismiss(dialog);
+      if (dialog.open) e.preventDefault();
+    };
     return [h('b', null, 'Two approvals are required.'), (second.may_lift || until) && ' This approval exceeds the policy’s cap.',
       ' An admin can give the second approval or ', h('a', { href: '#/settings/policy', onclick: leave }, 'change the policy'), '.',
       until && ` After ${stamp(until, this.now())}, only one approval is required.`];

@@ -20,6 +20,9 @@ export class Notices {
   /** What the reader has opened or closed survives an update. @type {Map<string, boolean>} */
   #opened = new Map();
 
+  /** @param {import('../batch/settings.js').BatchSettings} [settings] the review's form, if it has one */
+  constructor(settings) { this.settings = settings; }
+
   /** @param {Topic[]} topics @param {boolean} several whether the review has several machines @param {number} now */
   paint(topics, several, now) {
     /** @param {HTMLElement} el @param {Topic[]} some */
@@ -47,6 +50,10 @@ export class Notices {
       h('summary.notice-head', { onclick: () => this.#opened.set(key, !el.open) }, head),
       h('ul', null, details.map((detail) => h('li', null,
         needsNames && h('div.notice-names', null, detail.names.join(', ')), title && withCommand(worded(detail.text))))));
-    return el;
+    const { settings } = this, { preset } = topic;
+    // A preset applies to all machines of a review, so it is offered only if it is the preset of each.
+    if (!preset || preset !== settings?.own?.preset) return el;
+    return h('div.notice.with-button', { data: { level } }, el,
+      h('button.small', { type: 'button', data: { do: 'use-preset' }, onclick: () => settings.usePreset(preset) }, `Use preset ${preset}`));
   }
 }

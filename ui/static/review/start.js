@@ -7,7 +7,7 @@ import { span, when } from '../lib/text.js';
 /** @import * as API from '../types.js' */
 
 export const checkedAgain = 'Nothing is erased unless the agent confirms that the disk still matches this review, '
-  + 'so a machine may stop for a second approval.';
+  + 'so you may have to approve again.';
 
 /** @param {API.Start} start @param {number} now */
 const lastSeen = (start, now) => `The disks were last scanned ${span(now - when(start.reported_at))} ago.`;

@@ -20,6 +20,7 @@ import { reviewOf } from './offer.js';
  * @property {'install'|'erase'|'pool'} kind
  * @property {boolean} [isOneMachine]
  * @property {unknown[]} [form] the settings, if the review creates the tasks
+ * @property {BatchSettings} [settings] the part of the form that an install has
  * @property {() => void} [opened] called once the form is on the screen
  * @property {() => string|false} [missing] what the form lacks
  * @property {() => import('./prepare.js').Install|undefined} [install] what the form asks for, if one command can do it
@@ -55,10 +56,11 @@ export async function selection(store, ids, erases, on, after) {
   const erase = erases ? new EraseForm(on.changed, machine) : undefined;
   const settings = erases ? undefined : await installSettings(store, known(), machine, on, finished?.former);
   const roll = (machine && !finished?.roll) || erases ? undefined : rollFields(on.changed, finished?.roll);
+  const verb = ids.every((id) => store.machines.get(id)?.installed) ? 'Reinstall' : 'Install';
   return {
-    title: `${erases ? 'Erase' : 'Install'} ${machine?.name ?? machines(ids.length)}`,
+    title: `${erases ? 'Erase' : verb} ${machine?.name ?? machines(ids.length)}`,
     kind: erases ? 'erase' : 'install', isOneMachine: Boolean(machine),
-    form: [erase?.el, settings?.main, settings?.more, roll?.el],
+    form: [erase?.el, settings?.main, settings?.more, roll?.el], settings,
     opened: () => ids.some((id) => store.find(id)?.hasFailedUserData) && settings?.showUserData(),
     missing: () => settings?.missing() || (erase?.complete === false && 'Select the disks to erase.'),
     install() {

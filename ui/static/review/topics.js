@@ -3,7 +3,7 @@
 
 /** @import * as API from '../types.js' */
 
-/** @typedef {{level: string, title: string, names: string[], details: {text: string, names: string[]}[]}} Topic */
+/** @typedef {{level: string, title: string, preset?: string, names: string[], details: {text: string, names: string[]}[]}} Topic */
 
 const levels = ['blocker', 'danger', 'warning', 'routine'];
 
@@ -23,7 +23,8 @@ export function noticesOfRow(row, common, refused) {
   const later = !row.plan_hash && row.start?.later;
   return [
     ...noticesFrom('danger', 'Data may remain in areas that cannot be erased', row.erasure?.not_reached),
-    ...noticesIn(row),
+    // A row whose notices are all common still has them as warnings.
+    ...noticesIn(row).filter(({ text }) => !common.some((notice) => notice.text === text)),
     ...common,
     ...noticesFrom('warning', 'Plan must be approved later', [later && `approve the plan after the machine boots from the network, because ${later}`]),
     ...noticesFrom(row.fast_boot ? 'routine' : 'warning', row.fast_boot ? 'Fast boot' : 'Fast boot is unavailable', [row.fast_boot_text]),
@@ -33,21 +34,21 @@ export function noticesOfRow(row, common, refused) {
 
 /** The most severe first, then the rarest. @param {{name: string, notices: API.Notice[]}[]} machines @returns {Topic[]} */
 export function topicsOf(machines) {
-  /** @type {Map<string, {level: string, title: string, names: Set<string>, texts: Map<string, Set<string>>}>} */
+  /** @type {Map<string, {level: string, title: string, preset?: string, names: Set<string>, texts: Map<string, Set<string>>}>} */
   const topics = new Map();
   for (const { name, notices } of machines) {
-    for (const { level, title = '', text: full } of notices) {
-      const text = machines.length > 1 ? withoutName(full, name) : full;
+    for (const { level, title = '', text: forCLI, brief = forCLI, preset } of notices) {
+      const text = machines.length > 1 ? withoutName(brief, name) : brief;
       const key = `${level} ${title || text}`;
-      const topic = topics.get(key) ?? { level, title, names: new Set(), texts: new Map() };
+      const topic = topics.get(key) ?? { level, title, preset, names: new Set(), texts: new Map() };
       topic.names.add(name);
       topic.texts.set(text, (topic.texts.get(text) ?? new Set()).add(name));
       topics.set(key, topic);
     }
   }
   return [...topics.values()]
-    .map(({ level, title, names, texts }) => ({
-      level, title, names: [...names], details: [...texts].map(([text, affected]) => ({ text, names: [...affected] })),
+    .map(({ names, texts, ...topic }) => ({
+      ...topic, names: [...names], details: [...texts].map(([text, affected]) => ({ text, names: [...affected] })),
     }))
     .sort((a, b) => levels.indexOf(a.level) - levels.indexOf(b.level) || a.names.length - b.names.length);
 }

@@ -54,7 +54,7 @@ function eventsField(groups, chosen = []) {
 export function addWebhook(done) {
   withGroups((groups) => {
     const name = textInput({ required: true, autocapitalize: 'none', maxLength: 64 });
-    const url = urlField(), events = eventsField(groups, ['failures', 'finished']), check = replacing('webhook', undefined);
+    const url = urlField(), events = eventsField(groups, ['failures']), check = replacing('webhook', undefined);
     openForm({
       title: 'Add a webhook', button: 'Add webhook', wide: true,
       body: [h('div.pair', null, field('name', 'Name', name, 'Use a–z, digits, dots and dashes.'), url.el), events.el],
