@@ -1,16 +1,16 @@
 package filter
 
 import (
-	"regexp"
 	"slices"
 	"strings"
 
+	"github.com/lpmos/lpmos/agent/plain/lazyregexp"
 	"github.com/lpmos/lpmos/ui/namerange"
 )
 
 var (
-	rangeValues = regexp.MustCompile(`(?:"[^"]*"|'[^']*'|\[[\d,-]+\]|[^,])*,`)
-	rangePieces = regexp.MustCompile(`"[^"]*"|'[^']*'|\[[\d,-]+\]|[*\[]|[^"'*\[]+`)
+	rangeValues = lazyregexp.New(`(?:"[^"]*"|'[^']*'|\[[\d,-]+\]|[^,])*,`)
+	rangePieces = lazyregexp.New(`"[^"]*"|'[^']*'|\[[\d,-]+\]|[*\[]|[^"'*\[]+`)
 )
 
 // hasRange reports whether there is a range outside quotation marks.

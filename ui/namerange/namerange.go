@@ -4,9 +4,10 @@ package namerange
 
 import (
 	"fmt"
-	"regexp"
 	"strconv"
 	"strings"
+
+	"github.com/lpmos/lpmos/agent/plain/lazyregexp"
 )
 
 // MaxNames is the most names that a range can stand for.
@@ -18,9 +19,9 @@ const (
 )
 
 var (
-	brackets = regexp.MustCompile(`\[[\d,-]+\]`)
-	spanText = regexp.MustCompile(`^(\d{1,9})(?:-(\d{1,9}))?$`)
-	tokens   = regexp.MustCompile(`\[[\d,-]+\]|,|[^,\[]+|\[`)
+	brackets = lazyregexp.New(`\[[\d,-]+\]`)
+	spanText = lazyregexp.New(`^(\d{1,9})(?:-(\d{1,9}))?$`)
+	tokens   = lazyregexp.New(`\[[\d,-]+\]|,|[^,\[]+|\[`)
 )
 
 // Contains reports whether a word has numbers in brackets. The range may still be invalid.
