@@ -84,7 +84,7 @@ func profileFor(st *fleet.State, m netboot.Machine, d netboot.Decision, node net
 		if err != nil {
 			return netboot.Profile{}, err
 		}
-		return fillIn(p, machine, m, node, token, nil)
+		return fillIn(st, p, machine, m, node, token, nil)
 	}
 	if machine == nil || machine.NextBoot == nil || machine.NextBoot.ID != d.BootRequest.ID {
 		return netboot.Profile{}, errors.New("the boot request is no longer active")
@@ -93,11 +93,11 @@ func profileFor(st *fleet.State, m netboot.Machine, d netboot.Decision, node net
 	if p == nil {
 		return netboot.Profile{}, fmt.Errorf("boot profile %s not found", machine.NextBoot.Profile)
 	}
-	return fillIn(p, machine, m, node, machine.NextBoot.Token, st.WithPaths(machine, machine.NextBoot.Disks()))
+	return fillIn(st, p, machine, m, node, machine.NextBoot.Token, st.WithPaths(machine, machine.NextBoot.Disks()))
 }
 
 // fillIn makes the profile's URLs and expands its templates for one boot.
-func fillIn(p *fleet.Profile, machine *fleet.Machine, m netboot.Machine, node netip.AddrPort, token string, disks []wire.PlanDisk) (netboot.Profile, error) {
+func fillIn(st *fleet.State, p *fleet.Profile, machine *fleet.Machine, m netboot.Machine, node netip.AddrPort, token string, disks []wire.PlanDisk) (netboot.Profile, error) {
 	if m.GRUB && p.Kind == fleet.ProfileScript {
 		return netboot.Profile{}, fmt.Errorf("boot profile %s is an iPXE script, but the machine boots with GRUB", p.Name)
 	}
@@ -121,7 +121,7 @@ func fillIn(p *fleet.Profile, machine *fleet.Machine, m netboot.Machine, node ne
 		}
 		out.Initrds = append(out.Initrds, at)
 	}
-	args, err := p.Expand(p.Args, machine, values, disks)
+	args, err := st.ExpandArgs(p, machine, values, disks)
 	if err == nil {
 		out.Args, err = fleet.KernelLine(args)
 	}

@@ -39,6 +39,7 @@ const (
 	// It also has addresses that another machine has taken, and safeguards against second rollouts and unrecorded installs.
 	// It also keeps the password and the pinned certificate of a machine's earlier BMC addresses,
 	// and the secret of an earlier SSO client.
+	// It also allows ? = & % in the labels in a profile's arguments.
 	LevelOutages = 9
 
 	// Level is the highest level that this build supports.

@@ -75,7 +75,7 @@ func (s *State) checkEveryBoot(m *Machine, profile string, at time.Time) (*Profi
 	case m.installing(at):
 		return nil, m.refuseInstalling()
 	}
-	return p, p.CheckValues(m, nil)
+	return p, s.CheckValues(p, m, nil)
 }
 
 // CheckEveryBoot says why a machine can no longer boot its profile. Both may have been edited since it was assigned.
@@ -84,7 +84,7 @@ func CheckEveryBoot(s *State, m *Machine) error {
 	if p == nil { // m is older than the state
 		return nil
 	}
-	return cmp.Or(p.fits(m, s), p.CheckValues(m, nil))
+	return cmp.Or(p.fits(m, s), s.CheckValues(p, m, nil))
 }
 
 func (m *Machine) refuseOtherSystem() error {

@@ -179,7 +179,7 @@ func (b AskBoot) apply(s *State, c Command) (any, error) {
 	if p.Erases {
 		err = s.approveBoot(&m, n, p, b, c)
 	} else {
-		err = p.CheckValues(&m, nil)
+		err = s.CheckValues(p, &m, nil)
 		s.allowPower(&n.Consent, b.Power, c.At)
 	}
 	if err != nil {

@@ -24,7 +24,7 @@ func recordVariables() map[string]string {
 		"address6":       "the IPv6 address in the machine's record",
 		"prefix6":        "the prefix length of address6",
 		"gateway6":       "the IPv6 gateway in the machine's record",
-		"label:KEY":      "the value of one of the machine's labels",
+		"label:KEY":      "the value of one of the machine's labels; in --args, it can be a URL with ? = & %",
 	}
 }
 

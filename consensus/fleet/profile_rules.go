@@ -125,7 +125,7 @@ func (s *State) BootPlan(m *Machine, p *Profile, n *NextBoot) (wire.Plan, error)
 	if err != nil {
 		return wire.Plan{}, err
 	}
-	if err := p.CheckValues(m, s.WithPaths(m, plan.Disks())); err != nil {
+	if err := s.CheckValues(p, m, s.WithPaths(m, plan.Disks())); err != nil {
 		return wire.Plan{}, err
 	}
 	return plan, nil

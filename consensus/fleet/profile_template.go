@@ -261,14 +261,23 @@ func (p *Profile) CheckValues(m *Machine, disks []wire.PlanDisk) error {
 	var why error
 	for _, text := range p.texts() {
 		_, _ = expand(text, func(name string) (string, error) { // the templates were checked when it was made
-			_, err := p.value(name, m, Values{Node: "http://192.0.2.1:80", MAC: "52:54:00:00:00:01", Addr: "192.0.2.1", Token: "x"}, disks)
+			_, err := p.value(name, m, sampleValues(), disks)
 			if err != nil && why == nil {
-				why = refuse(Conflict, "machine %s cannot boot profile %s, which names its %s: %v", m.Name, p.Name, name, err)
+				why = p.refuseValue(m, name, err)
 			}
 			return "", nil
 		})
 	}
 	return why
+}
+
+func (p *Profile) refuseValue(m *Machine, name string, err error) error {
+	return refuse(Conflict, "machine %s cannot boot profile %s, which names its %s: %v", m.Name, p.Name, name, err)
+}
+
+// sampleValues stand for those that are not known until a machine boots.
+func sampleValues() Values {
+	return Values{Node: "http://192.0.2.1:80", MAC: "52:54:00:00:00:01", Addr: "192.0.2.1", Token: "x"}
 }
 
 // diskProperty returns the udev property behind a path from DiskPath (60-persistent-storage.rules).

@@ -253,7 +253,8 @@ func (s *Server) bootPlan(machine, profile, disk string, alsoDisks []string) (*f
 		return nil, types.Preview{}, err
 	}
 	if !p.Erases {
-		return p, types.Preview{}, p.CheckValues(m, nil)
+		s.cfg.Cluster.View(func(st *fleet.State) { err = st.CheckValues(p, m, nil) })
+		return p, types.Preview{}, err
 	}
 	var plan wire.Plan
 	if n := m.NextBoot; n != nil && n.Profile == p.Name && !n.WantsBoot() {
