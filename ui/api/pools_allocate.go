@@ -154,18 +154,36 @@ func (o offer) candidates() (ids []string) {
 	return ids
 }
 
+// suitable counts the machines that could serve the request once they are free.
+func (o offer) suitable() (n int) {
+	for _, m := range o.matching {
+		if o.unfit[m.ID] == "" {
+			n++
+		}
+	}
+	return n
+}
+
 // explainShortage says why a pool has too few machines now, and what comes free when.
 func (s *Server) explainShortage(pool string, req types.AllocationRequest, wanted int, refusal error) error {
 	o, err := s.offerFor(pool, req)
+	if err != nil || wanted <= 0 {
+		return refusal
+	}
 	free := len(o.candidates())
-	if err != nil || free >= wanted {
-		return refusal // others have been at work meanwhile
+	problem := types.NewProblem(http.StatusConflict, refusal.Error())
+	if o.suitable() >= req.Count {
+		problem.Kind = types.ErrorPoolBusy
+	}
+	if free >= wanted {
+		return problem // others have been at work meanwhile
 	}
 	parts := []string{fmt.Sprintf("nothing was allocated: pool %s has %s for this request, but you need %d", pool, plain.Count(free, "free machine"), wanted)}
 	if len(o.matching) < len(o.pool.Machines) {
 		parts = append(parts, fmt.Sprintf("the filter matches %d of %d machines", len(o.matching), len(o.pool.Machines)))
 	}
-	return types.NewProblem(http.StatusConflict, strings.Join(append(parts, o.outlook(s.cfg.Now())...), "; "))
+	problem.Detail = strings.Join(append(parts, o.outlook(s.cfg.Now())...), "; ")
+	return problem
 }
 
 // outlook returns a phrase for each reason why matching machines are unavailable, starting with the machines that will

@@ -25,6 +25,7 @@ func MachineAllocate(node *cli.Node) *cobra.Command {
 	var req types.AllocationRequest
 	var pool string
 	var wait bool
+	var waitLimit cli.Span
 	cmd := &cobra.Command{Use: "allocate --for TEXT", Short: "Allocate machines from a pool and optionally install an OS", Args: cobra.NoArgs,
 		Long: "Allocates --count free machines, or none if too few are available. Until they are returned, only you and admins " +
 			"can install them, erase them or control their power.\n\n" +
@@ -43,6 +44,7 @@ func MachineAllocate(node *cli.Node) *cobra.Command {
 	f.String("until", "", untilHelp)
 	f.StringVar(&req.Group, "group", "", "allocate to the group with this `name` instead of yourself")
 	f.BoolVar(&wait, "wait", false, "show progress until the machines have booted")
+	f.Var(&waitLimit, "wait-for-machines", "if too few machines are free, wait up to this `time`, such as 2h")
 	readInstall := installcmd.OptionalInstall(cmd)
 	cmd.RunE = node.With(func(cmd *cobra.Command, c *client.Client, _ []string) (err error) {
 		if strings.TrimSpace(req.Purpose) == "" || req.Count < 1 {
@@ -60,7 +62,7 @@ func MachineAllocate(node *cli.Node) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		got, err := c.Allocate(cmd.Context(), name, req)
+		got, err := allocateWhenFree(cmd, c, name, req, waitLimit)
 		if err != nil {
 			return err
 		}

@@ -12,5 +12,6 @@ const (
 	ErrorMachineProtected = "machine_protected" // args: machine
 	ErrorDownloadFailed   = "download_failed"   // args: image
 	ErrorImportFailed     = "import_failed"     // args: image
+	ErrorPoolBusy         = "pool_busy"         // the pool has enough suitable machines, but too few are free
 	ErrorPowerInProgress  = "power_in_progress" // a BIOS change has to wait for a power action
 )
