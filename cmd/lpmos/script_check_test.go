@@ -2,10 +2,12 @@ package main
 
 import (
 	"context"
+	"time"
 
 	"github.com/rogpeppe/go-internal/testscript"
 
 	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/appliance/testkit"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/api/apitest"
 )
@@ -15,6 +17,7 @@ import (
 //	rack reads N…   they report two cards and good readings
 //	rack ails N…    then their first disk turns bad, and their second cable slow
 //	rack tests N…   they answer the test that they were asked for
+//	rack flunks N…  the same, but their memory fails it
 func checkedMachine(ts *testscript.TestScript, node *apitest.Node, verb, n string) {
 	do := func(body fleet.Body) {
 		_, err := node.Cluster.Propose(context.Background(), body)
@@ -37,10 +40,25 @@ func checkedMachine(ts *testscript.TestScript, node *apitest.Node, verb, n strin
 		readings.Disks[0].Grade, readings.Disks[0].Reason, readings.Ports[1].SpeedMbps = wire.GradeBad, "it is worn out", 10000
 	}
 	do(fleet.NoteReadings{SessionHash: session, Readings: readings})
-	if verb == "tests" {
-		var asked *fleet.CheckRequest
-		node.Cluster.View(func(s *fleet.State) { asked = s.MachineBySession(session).CheckAsked })
+	if verb == "tests" || verb == "flunks" {
+		asked := awaitCheckRequest(ts, node, session)
 		good := wire.Trial{Grade: wire.GradeGood, Bytes: 2e9, BytesPerSecond: 1e9}
-		do(fleet.NoteCheck{SessionHash: session, Result: wire.CheckResult{ID: asked.ID, Memory: good, Link: good}})
+		result := wire.CheckResult{ID: asked.ID, Memory: good, Link: good}
+		if verb == "flunks" {
+			result.Memory = wire.Trial{Grade: wire.GradeBad, Reason: "a bit is stuck"}
+		}
+		node.Clock.Tick()
+		do(fleet.NoteCheck{SessionHash: session, Result: result})
 	}
+}
+
+func awaitCheckRequest(ts *testscript.TestScript, node *apitest.Node, session string) (asked *fleet.CheckRequest) {
+	for deadline := time.Now().Add(testkit.Patience); time.Now().Before(deadline); time.Sleep(10 * time.Millisecond) {
+		node.Cluster.View(func(s *fleet.State) { asked = s.MachineBySession(session).CheckAsked })
+		if asked != nil {
+			return asked
+		}
+	}
+	ts.Fatalf("the agent %s was not asked for a test", session)
+	return nil
 }

@@ -28,7 +28,7 @@ import (
 //	rack leaves N…       they leave the agent for their own disks
 //	rack claims N…       as blank, with a BMC at 10.0.9.N
 //	rack refuses N…      their agents find IPMI over LAN switched off, and create no account
-//	rack reads|ails|tests N… see checkedMachine
+//	rack reads|ails|tests|flunks N… see checkedMachine
 //	rack installs N…     they finish their approved installs and come up
 //	rack stumbles N…     the same, but their user data fails
 //	rack windows         the image windows is added, which cannot report its first boot
@@ -105,7 +105,7 @@ func rackCommand(ts *testscript.TestScript, _ bool, args []string) {
 		case "refuses":
 			result := wire.BMCAccountResult{ID: awaitAccountRequest(ts, node, mac), Code: wire.CodeIPMIOff, Message: "IPMI over LAN is switched off"}
 			do(fleet.NoteBMCAccount{SessionHash: session, Result: result})
-		case "reads", "ails", "tests":
+		case "reads", "ails", "tests", "flunks":
 			checkedMachine(ts, node, args[0], n)
 		case "loses":
 			var m *fleet.Machine

@@ -79,6 +79,7 @@ func (s *Server) checkTable(machines []*fleet.Machine, tests []string) types.Che
 		t := s.latestTask(m)
 		c := checkupOf(m, differences[m.ID], expected.unmetBy(m, t), present.Now)
 		c.NeedsBoot = needsBootForCheck(present, m) && whyNoBootForCheck(m, t) == ""
+		c.StaysInAgent = staysInAgent(m, t)
 		if c.Testing == TestingRunning && agentIsGone(present, m) || c.Testing == TestingAfterNetboot && m.Power.Failed() != nil {
 			c.Testing = ""
 		}
@@ -88,7 +89,7 @@ func (s *Server) checkTable(machines []*fleet.Machine, tests []string) types.Che
 		}
 		table.Machines[i] = c
 	}
-	table.Summary = checkSummary(table)
+	table.Summary = CheckSummary(table)
 	return table
 }
 
@@ -144,7 +145,8 @@ func notInAgent(m *fleet.Machine) string {
 	return "the machine is not responding"
 }
 
-func checkSummary(t types.CheckTable) string {
+// CheckSummary counts the results of a table in one sentence.
+func CheckSummary(t types.CheckTable) string {
 	count, untested := map[string]int{}, 0
 	for _, c := range t.Machines {
 		count[c.Result]++

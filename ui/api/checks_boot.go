@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/fleet/planning"
 	"github.com/lpmos/lpmos/ui/api/types"
 	"github.com/lpmos/lpmos/ui/api/view"
 )
@@ -18,6 +19,22 @@ func needsBootForCheck(present view.Presenter, m *fleet.Machine) bool {
 	}
 	starting := m.Power.Request.Switches() || m.Power.AwaitsNetboot() || m.Netboots > 0 && !m.IsOff()
 	return !starting || !m.BootsAgentNext(present.Now)
+}
+
+// staysInAgent reports whether the machine is blank or erased, and has nothing else to boot. t may be nil.
+func staysInAgent(m *fleet.Machine, t *fleet.Task) bool {
+	hasTask := t != nil && t.Open()
+	hasProfile := m.EveryBoot != nil || (m.NextBoot != nil && !m.NextBoot.Agent())
+	hasOS := m.Installed != nil || m.WrittenBy != "" || (m.LastBoot != nil && m.LastBoot.Erases)
+	switch {
+	case hasTask, hasProfile, hasOS:
+		return false
+	case m.Erased != nil:
+		return true
+	case m.BootsBy == "disk":
+		return false
+	}
+	return m.Expected() || planning.AllBlank(m.Inventory.Disks)
 }
 
 // whyNoBootForCheck is "" if a check may start the machine. It never starts one that is due to do something

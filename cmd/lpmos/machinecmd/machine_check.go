@@ -2,6 +2,7 @@ package machinecmd
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -25,19 +26,22 @@ import (
 func machineCheck(node *cli.Node) *cobra.Command {
 	var order types.CheckOrder
 	var filter, format string
+	var length cli.Span
 	var asCSV, noTest, restart bool
 	cmd := &cobra.Command{Use: "check MACHINE…|--select FILTER", Short: "Run non-destructive memory, disk and network tests",
 		Long: "Tests machines that are running the agent or are scheduled to boot it. Other machines are listed with their last known " +
 			"health data. Nothing is written to disk.\n\n" +
 			"With --restart, the other machines are first powered on or rebooted into the agent through their BMCs. " +
 			"Machines with an installed OS boot back into it after the test.\n\n" +
+			"With --for, the test is repeated as a burn-in. This needs blank or erased machines, which stay in the agent. " +
+			"A machine that fails or disappears is not tested again, and the others continue.\n\n" +
 			"The results table shows each machine's health, its cabling, and any differences from similar machines or from hardware " +
 			"expectations.\n\n" +
 			"The exit code is 1 if a machine has failing hardware, does not meet an expectation or differs from similar machines. " +
 			"Otherwise it is 6 if a machine could not " +
 			"be tested, and 0 if all machines passed.\n\n" +
 			confirm.FilterHelp,
-		Example: "  lpmos machine check --select rack=r7\n  # Power on and test newly delivered machines\n  lpmos machine check --select state=declared --restart\n  lpmos machine check --select rack=r7 --no-test --format csv > r7.csv",
+		Example: "  lpmos machine check --select rack=r7\n  # Power on and test newly delivered machines\n  lpmos machine check --select state=declared --restart\n  # Burn them in overnight\n  lpmos machine check --select rack=r7 --restart --for 8h\n  lpmos machine check --select rack=r7 --no-test --format csv > r7.csv",
 		RunE: node.With(func(cmd *cobra.Command, c *client.Client, args []string) (err error) {
 			order.Selection, err = cli.NamedOrSelected(cmd.Context(), c, args, filter)
 			switch {
@@ -49,6 +53,19 @@ func machineCheck(node *cli.Node) *cobra.Command {
 				return &cli.UsageError{Err: fmt.Errorf("--format must be table or csv, not %q", format)}
 			case restart && noTest:
 				return &cli.UsageError{Err: errors.New("specify --restart or --no-test, not both")}
+			case cmd.Flags().Changed("for") && (noTest || length.Duration < time.Second):
+				return &cli.UsageError{Err: errors.New("--for needs a time such as 8h, and cannot be combined with --no-test")}
+			}
+			var burn *burnIn
+			if length.Duration > 0 {
+				burn, err = newBurnIn(cmd, c, order.Selection, length.Duration)
+				if err != nil {
+					return err
+				}
+				order.Selection = types.Selection{Machines: burn.running()}
+				if !cmd.Flags().Changed("seconds") { // a longer test covers more of the memory
+					order.Seconds = min(int(length.Seconds()), fleet.MaxCheckSeconds)
+				}
 			}
 			if restart {
 				order.Selection, err = confirm.StartMachines(cmd, c, types.MachinesAction{Selection: order.Selection, Action: api.ActionBootForCheck, Restart: true})
@@ -57,9 +74,13 @@ func machineCheck(node *cli.Node) *cobra.Command {
 				}
 			}
 			var t types.CheckTable
-			if noTest {
+			var interruption error
+			switch {
+			case noTest:
 				t, err = c.CheckTable(cmd.Context(), types.CheckQuery{Selection: order.Selection})
-			} else {
+			case burn != nil:
+				t, interruption = burn.run(cmd.Context(), c, order.Seconds)
+			default:
 				t, err = runCheck(cmd, c, order)
 			}
 			switch {
@@ -72,10 +93,11 @@ func machineCheck(node *cli.Node) *cobra.Command {
 			default:
 				err = node.Print(cmd.OutOrStdout(), t, func(w io.Writer) { showCheckTable(w, t) })
 			}
-			return cmp.Or(err, checkStatus(t))
+			return cmp.Or(err, interruption, checkStatus(t))
 		})}
 	confirm.SelectFlag(cmd, &filter)
 	cmd.Flags().IntVar(&order.Seconds, "seconds", api.DefaultCheckSeconds, "maximum test duration in seconds")
+	cmd.Flags().Var(&length, "for", "repeat the test for this `time`, such as 8h; --seconds then defaults to 600")
 	cmd.Flags().BoolVar(&restart, "restart", false, "power on or reboot machines that are not running the agent")
 	confirm.ConfirmFlag(cmd, confirm.ShutDownMachines)
 	cmd.Flags().BoolVar(&noTest, "no-test", false, "show existing results without running a test")
@@ -98,13 +120,34 @@ func checkStatus(t types.CheckTable) error {
 // outagePatience is how long a check goes on asking when no node answers.
 const outagePatience = 2 * time.Minute
 
-// runCheck starts the test and waits for its results, at another node if this one fails. The nodes know
-// when to give up on a machine.
-func runCheck(cmd *cobra.Command, c *client.Client, order types.CheckOrder) (types.CheckTable, error) {
-	ctx, nodes := cmd.Context(), &cli.Ring{Named: c}
+// checkNodes returns the nodes that can report on a check.
+func checkNodes(ctx context.Context, c *client.Client) *cli.Ring {
+	nodes := &cli.Ring{Named: c}
 	if view, err := c.Cluster(ctx); err == nil {
 		nodes.Learn(&view)
 	}
+	return nodes
+}
+
+// requestAtAnyNode repeats a request at one node after another until a node responds.
+func requestAtAnyNode(ctx context.Context, nodes *cli.Ring, send func(*client.Client) (types.CheckTable, error)) (types.CheckTable, error) {
+	for began := time.Now(); ; nodes.Next() {
+		t, err := send(nodes.Asked())
+		refused := client.StatusOf(err) != 0 && client.StatusOf(err) < http.StatusInternalServerError
+		if err == nil || refused || time.Since(began) > outagePatience {
+			return t, err
+		}
+		if err := installcmd.NextPoll(ctx); err != nil {
+			return t, err
+		}
+	}
+}
+
+// runCheck starts the test and waits for its results, at another node if this one fails. The nodes know
+// when to give up on a machine.
+func runCheck(cmd *cobra.Command, c *client.Client, order types.CheckOrder) (types.CheckTable, error) {
+	ctx := cmd.Context()
+	nodes := checkNodes(ctx, c)
 	t, err := c.StartCheck(ctx, order)
 	if err != nil {
 		return t, err
@@ -113,7 +156,7 @@ func runCheck(cmd *cobra.Command, c *client.Client, order types.CheckOrder) (typ
 	for _, m := range t.Machines {
 		query.Machines = append(query.Machines, m.MachineID) // the test may change what a filter selects
 	}
-	said, answered := "", time.Now()
+	said := ""
 	for text := awaitedText(t, order.Seconds); text != ""; text = awaitedText(t, order.Seconds) {
 		if text != said {
 			said = text
@@ -122,15 +165,9 @@ func runCheck(cmd *cobra.Command, c *client.Client, order types.CheckOrder) (typ
 		if err := installcmd.NextPoll(ctx); err != nil {
 			return t, err
 		}
-		fresh, err := nodes.Asked().CheckTable(ctx, query)
-		refused := client.StatusOf(err) != 0 && client.StatusOf(err) < http.StatusInternalServerError
-		switch {
-		case err == nil:
-			t, answered = fresh, time.Now()
-		case refused || time.Since(answered) > outagePatience:
+		t, err = requestAtAnyNode(ctx, nodes, func(c *client.Client) (types.CheckTable, error) { return c.CheckTable(ctx, query) })
+		if err != nil {
 			return t, &cli.Hinted{Err: err, Hint: "the test continues in the background; to see the results, run lpmos machine check --no-test"}
-		default:
-			nodes.Next()
 		}
 	}
 	return t, nil

@@ -1,0 +1,58 @@
+package machinecmd
+
+import (
+	"io"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/lpmos/lpmos/ui/api"
+	"github.com/lpmos/lpmos/ui/api/types"
+)
+
+func TestBurnInStopsAMachineOnlyForAReason(t *testing.T) {
+	t.Parallel()
+	start := time.Date(2027, 1, 1, 0, 0, 0, 0, time.UTC)
+	tested := start.Add(time.Minute)
+	for name, c := range map[string]struct {
+		row                       types.Checkup
+		after                     time.Duration
+		retested, stopped, failed bool
+	}{
+		"still testing":       {row: types.Checkup{Testing: api.TestingRunning}, after: 9 * time.Hour},
+		"healthy":             {row: types.Checkup{TestedAt: tested, StaysInAgent: true, NotTested: "not in the latest test"}, retested: true},
+		"only different":      {row: types.Checkup{TestedAt: tested, StaysInAgent: true, Differences: []string{"BIOS"}}, retested: true},
+		"done":                {row: types.Checkup{TestedAt: tested, StaysInAgent: true}, after: 8 * time.Hour, stopped: true},
+		"failing":             {row: types.Checkup{TestedAt: tested, StaysInAgent: true, Result: "bad", Faults: []string{"memory"}}, stopped: true, failed: true},
+		"vanished last":       {row: types.Checkup{TestedAt: start, StaysInAgent: true, Result: "good"}, after: 8 * time.Hour, stopped: true, failed: true},
+		"turns out not blank": {row: types.Checkup{TestedAt: tested, Result: "good"}, stopped: true, failed: true},
+	} {
+		b := oneMachineBurnIn(start)
+		c.row.MachineID = "m"
+		if c.row.Result == "" {
+			c.row.Result = "good"
+		}
+		idle := b.update(types.CheckTable{Machines: []types.Checkup{c.row}}, start.Add(c.after))
+		got := []bool{len(idle) > 0, len(b.running()) == 0, checkStatus(b.table) != nil, b.table.Machines[0].Result != "good"}
+		if want := []bool{c.retested, c.stopped, c.failed, c.failed}; !slices.Equal(got, want) {
+			t.Errorf("%s: retested, stopped, exits with an error, not good: got %v, want %v", name, got, want)
+		}
+	}
+}
+
+func TestBurnInDoesNotCountTheWaitForABoot(t *testing.T) {
+	t.Parallel()
+	start := time.Date(2027, 1, 1, 0, 0, 0, 0, time.UTC)
+	b := oneMachineBurnIn(start)
+	b.update(types.CheckTable{Machines: []types.Checkup{{MachineID: "m", Testing: api.TestingAfterNetboot}}}, start.Add(time.Hour))
+	end := start.Add(8 * time.Hour)
+	if idle := b.update(types.CheckTable{Machines: []types.Checkup{{MachineID: "m", TestedAt: end, StaysInAgent: true}}}, end); len(idle) != 1 {
+		t.Errorf("got %v after seven hours of tests, want another test", idle)
+	}
+}
+
+func oneMachineBurnIn(start time.Time) *burnIn {
+	rows := []types.Checkup{{MachineID: "m", Result: "good", TestedAt: start}}
+	return &burnIn{length: 8 * time.Hour, log: io.Discard, table: types.CheckTable{Machines: rows},
+		machines: map[string]*burnInMachine{"m": {row: &rows[0], until: start.Add(8 * time.Hour)}}}
+}
