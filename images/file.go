@@ -9,8 +9,7 @@ import (
 	"io"
 	"sync"
 
-	"github.com/klauspost/compress/gzip"
-
+	"github.com/lpmos/lpmos/agent/inflate"
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/images/internal/inspect"
 )
@@ -202,12 +201,14 @@ func (r *Replicator) rawChunk(ctx context.Context, name string, length int) ([]b
 
 // unpackMember inflates a gzip member and compares it with its name.
 func unpackMember(r io.Reader, name string, length int) ([]byte, error) {
-	zr, err := gzip.NewReader(r)
+	member, err := readAtMost(r, maxMember)
 	if err != nil {
 		return nil, fmt.Errorf("chunk %s: %w: %w", name, ErrCorrupt, err)
 	}
+	decoder := inflaters.Get().(*inflate.Decoder)
+	defer inflaters.Put(decoder)
 	raw := make([]byte, length)
-	if _, err := io.ReadFull(zr, raw); err != nil {
+	if err := decoder.Gunzip(raw, member); err != nil {
 		return nil, fmt.Errorf("chunk %s: %w: %w", name, ErrCorrupt, err)
 	}
 	if chunkName(raw) != name {

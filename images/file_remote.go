@@ -58,7 +58,5 @@ func (get RemoteStore) rawChunk(_ context.Context, name string, length int) ([]b
 		return nil, err
 	}
 	defer func() { _ = body.Close() }()
-	raw, err := unpackMember(body, name, length)
-	_, _ = io.CopyN(io.Discard, body, 4096) // a body that was read to its end frees the connection
-	return raw, err
+	return unpackMember(body, name, length)
 }
