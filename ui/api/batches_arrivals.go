@@ -65,6 +65,9 @@ func (s *Server) reviewArrivals(ctx context.Context, d *batchDraft, n int) (*rev
 	}
 	spec.Image, spec.Preset = image, d.preset
 	v.Image = image
-	v.Settings = []types.SettingsView{view.SettingsView(spec, d.state.Image(image))}
+	settings := view.SettingsView(spec, d.state.Image(image))
+	// Other reviews show these two through each machine's plan.
+	settings.Notes = []string{"hostnames: " + cmp.Or(d.settings.Names, "same as the machine names"), "OS disk: " + cmp.Or(spec.Disk, "smallest that fits")}
+	v.Settings = []types.SettingsView{settings}
 	return &reviewOut{v}, nil
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"reflect"
 	"slices"
 	"time"
 
@@ -23,13 +24,13 @@ const (
 // follower approves machines as they arrive, each in its own batch. Every approval carries the hash of the plan that
 // was checked, so the node refuses it if a disk has changed in between.
 type follower struct {
-	cmd          *cobra.Command
-	node         *cli.Node
-	nodes        *cli.Ring
-	flags        *reviewFlags
-	request      types.BatchRequest
-	settingsHash string // of the settings that the user has reviewed
-	end          time.Time
+	cmd      *cobra.Command
+	node     *cli.Node
+	nodes    *cli.Ring
+	flags    *reviewFlags
+	request  types.BatchRequest
+	settings []types.SettingsView // as the user has reviewed them
+	end      time.Time
 
 	arrivals      map[string]*arrival // by machine ID
 	order         []*arrival
@@ -137,7 +138,7 @@ func (f *follower) plan(ctx context.Context, machines types.Selection) (types.Re
 	req := f.request
 	req.Selection = machines
 	review, err := f.nodes.Asked().PlanBatch(ctx, req)
-	if err == nil && settingsHashOf(review) != f.settingsHash {
+	if err == nil && !reflect.DeepEqual(review.Settings, f.settings) {
 		err = &cli.Hinted{Err: &cli.ConflictError{Err: errors.New("the install settings have changed since you reviewed them; no more machines are approved")},
 			Hint: "run the command again to review the new settings"}
 	}
@@ -228,6 +229,10 @@ func (f *follower) approve(ctx context.Context, a *arrival, review types.Review)
 	}
 	a.BatchID = b.ID
 	f.takeResult(a, b)
+	if b.FirstBy != "" {
+		offerBatchesOverCap(f.node, f.cmd, f.nodes.Asked(), b.ID)
+		cli.PrintOfferNow(f.cmd)
+	}
 	for _, notice := range slices.Concat(review.Notices, review.Machines[0].Notices) {
 		if notice.Level != types.NoticeRoutine {
 			f.note("warning: " + a.Name + ": " + notice.Text)

@@ -25,8 +25,7 @@ func (f *follower) updateResults(ctx context.Context) error {
 		b, err := f.nodes.Asked().Batch(ctx, a.BatchID)
 		switch {
 		case client.StatusOf(err) == http.StatusNotFound:
-			a.isOpen, a.isBusy = false, false
-			f.record(a, "failed", "its batch no longer exists; check with lpmos machine show "+a.MachineID)
+			f.takeResultFromMachine(ctx, a)
 		case err != nil:
 			return err
 		default:
@@ -48,6 +47,20 @@ func (f *follower) takeResult(a *arrival, b types.Batch) {
 	f.record(a, item.State, item.Reason)
 }
 
+// takeResultFromMachine is for a batch that is gone. A cluster keeps only the latest finished batches.
+func (f *follower) takeResultFromMachine(ctx context.Context, a *arrival) {
+	a.isOpen, a.isBusy = false, false
+	m, err := f.nodes.Asked().Machine(ctx, a.MachineID)
+	switch {
+	case err == nil && m.Booted:
+		f.record(a, "up", "")
+	case err == nil && m.Erased != nil && m.Erased.TaskID == a.TaskID:
+		f.record(a, "erased", "")
+	default:
+		f.record(a, "failed", "its batch no longer exists; check with lpmos machine show "+a.MachineID)
+	}
+}
+
 // record prints a line if a machine's state is new.
 func (f *follower) record(a *arrival, state, reason string) {
 	a.State, a.Reason = state, reason
@@ -60,7 +73,7 @@ func (f *follower) record(a *arrival, state, reason string) {
 	case reason == awaitsReview:
 		text = reason
 	case state == "waiting":
-		text = reason + ": lpmos batch approve " + a.BatchID
+		text = reason + " (batch " + a.BatchID + ")"
 	case state == "running":
 		text += " in batch " + a.BatchID
 	case reason != "":
@@ -101,6 +114,9 @@ func (f *follower) report() error {
 	var unapproved []string
 	var installed []types.BatchItem
 	for _, a := range f.order {
+		if a.Reason == awaitsReview && f.taken == f.request.Arrivals {
+			continue // it was not needed
+		}
 		counts[a.State]++
 		if a.State == "waiting" {
 			unapproved = append(unapproved, a.BatchID)
@@ -121,7 +137,7 @@ func (f *follower) report() error {
 	case err != nil:
 		return err
 	case len(unapproved) > 0:
-		_, _ = fmt.Fprintf(cli.Notes(f.cmd), "hint: approval is still required for %s; see lpmos batch list\n", plain.Count(len(unapproved), "machine"))
+		_, _ = fmt.Fprintf(cli.Notes(f.cmd), "hint: approval is still required for %s: lpmos batch approve MACHINE\n", plain.Count(len(unapproved), "machine"))
 		offerBatchesOverCap(f.node, f.cmd, f.nodes.Asked(), unapproved...)
 		return &cli.ExitStatus{Code: cli.ExitWaiting}
 	case counts["failed"]+counts["left_out"] > 0:

@@ -70,7 +70,7 @@ func followArrivals(cmd *cobra.Command, node *cli.Node, c *client.Client, flags 
 	if err != nil {
 		return err
 	}
-	f := &follower{cmd: cmd, node: node, nodes: &cli.Ring{Named: c}, flags: flags, request: req, settingsHash: settingsHashOf(review),
+	f := &follower{cmd: cmd, node: node, nodes: &cli.Ring{Named: c}, flags: flags, request: req, settings: review.Settings,
 		arrivals: map[string]*arrival{}, hasTerminal: cli.IsTerminal(cmd.InOrStdin())}
 	action := fmt.Sprintf("%s up to %s within %s", confirm.TaskNoun(review.Erase), plain.Count(req.Arrivals, "machine"), within.String())
 	if flags.dryRun {
@@ -96,14 +96,6 @@ func followArrivals(cmd *cobra.Command, node *cli.Node, c *client.Client, flags 
 	return cmp.Or(err, f.report())
 }
 
-// settingsHashOf is empty for an erase, which takes nothing from a preset.
-func settingsHashOf(review types.Review) string {
-	if len(review.Settings) == 0 {
-		return ""
-	}
-	return review.Settings[0].Hash
-}
-
 // showStart shows the settings, what would stop the command, and the machines that are already waiting.
 func (f *follower) showStart(w io.Writer, review types.Review, protected []types.Machine) {
 	ShowPreface(w, types.Review{Second: review.Second}, f.flags.overCap, f.request.Arrivals)
@@ -115,7 +107,7 @@ func (f *follower) showStart(w io.Writer, review types.Review, protected []types
 		cli.OptionalRows(w, "preset", review.Preset)
 		showReviewSettings(w, review, f.flags.showUserData)
 	}
-	cli.Row(w, "machines", "those that match "+f.request.Select+" and are discovered or erased")
+	cli.Row(w, "filter", f.request.Select+" (only discovered or erased machines that are in the agent)")
 	cli.Row(w, "blank disks", "approved without a prompt")
 	switch {
 	case !f.hasTerminal:
