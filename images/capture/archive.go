@@ -19,7 +19,20 @@ type archive struct {
 	buffer []byte
 }
 
+// endless makes the end of a stream an error. An archive ends with a marker, but tar.Reader also accepts one that is
+// cut off between two files.
+type endless struct{ io.Reader }
+
+func (e endless) Read(p []byte) (int, error) {
+	n, err := e.Reader.Read(p)
+	if errors.Is(err, io.EOF) && n < len(p) {
+		err = io.ErrUnexpectedEOF
+	}
+	return n, err
+}
+
 func newArchive(r io.Reader) *archive {
+	r = endless{r}
 	return &archive{stream: r, tar: tar.NewReader(r), buffer: make([]byte, 256<<10)}
 }
 

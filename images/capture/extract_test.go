@@ -110,6 +110,15 @@ func TestExtractRefusesPasswordsUnderAnotherName(t *testing.T) {
 	wantError(t, extractBesideVictim(t, stream), "hard link")
 }
 
+func TestExtractRefusesAStreamThatEndsBetweenFiles(t *testing.T) {
+	t.Parallel()
+	stream := archiveOf(t, tar.Header{Name: "a"}, tar.Header{Name: "b"})
+	must(t, extractBesideVictim(t, stream))
+	if err := extractBesideVictim(t, stream[:512]); !errors.Is(err, io.ErrUnexpectedEOF) {
+		t.Errorf("got %v, want an unexpected end", err)
+	}
+}
+
 func FuzzExtract(f *testing.F) {
 	for _, headers := range escapes {
 		f.Add(archiveOf(f, headers...))

@@ -47,8 +47,8 @@ func TestCaptureClonesAMachineWithItsRootOnLVM(t *testing.T) {
 
 	for i, bus := range []string{"nvme", "virtio"} {
 		clone := installClone(r, i, bus)
-		clone.expect("findmnt -no FSTYPE /; lsblk -nro TYPE | sort -u | xargs; ls /home | xargs; grep -c -e golden /proc/cmdline /etc/hosts || true",
-			"xfs\ndisk part\ndebian pupil teacher\n/proc/cmdline:0\n/etc/hosts:0")
+		clone.check("findmnt -no FSTYPE /; lsblk -snro TYPE $(findmnt -no SOURCE /) | xargs; ls /home | xargs; grep -c -e golden /proc/cmdline /etc/hosts || true",
+			"xfs\npart disk\ndebian pupil teacher\n/proc/cmdline:0\n/etc/hosts:0")
 		identities += clone.root(identityScript) + "\n"
 		if bus == "nvme" {
 			clone.updateAndReboot(golden)
@@ -77,7 +77,7 @@ func TestCaptureClonesAMachineThatLPMOSInstalled(t *testing.T) {
 
 	for i := range 2 {
 		clone := installClone(r, i, "virtio")
-		clone.expect("ls /etc/lpmos/disks.conf /etc/systemd/system/lpmos-disks* /srv/* 2>/dev/null; grep -c /srv /etc/fstab || true", "0")
+		clone.check("find /etc /srv -name disks.conf -o -name 'lpmos-disks*' -o -path '/srv/*'; grep -c /srv /etc/fstab || true", "0")
 		identities += clone.root(identityScript) + "\n"
 		if i == 1 {
 			r.run(clone.asSource().captureCommand("--as", "second-generation", "--yes"))
@@ -128,7 +128,15 @@ func (s *mirrored) installAndAwait(flags ...string) {
 	id := s.approveBy(append([]string{"install", s.id, "--ssh-keys", s.key.file + ".pub"}, flags...)...)
 	s.until(id, "completes", completed)
 	s.until(id, "comes up", cameUp)
-	s.expect("cloud-init status --wait | tail -n 1; systemctl is-system-running --wait", "status: done\nrunning")
+	s.check("cloud-init status --wait | tail -n 1; systemctl is-system-running --wait || systemctl --failed", "status: done\nrunning")
+}
+
+// check is expect, but lets the test continue, since each boot takes minutes.
+func (s *mirrored) check(script, want string) {
+	s.t.Helper()
+	if got, err := s.tryRoot(script); err != nil || got != want {
+		s.t.Errorf("%s\nprints %q (%v), want %q", script, got, err, want)
+	}
 }
 
 func (s *mirrored) asSource() *captureSource {
@@ -141,9 +149,9 @@ func installClone(r *rack, index int, bus string) *mirrored {
 	name := fmt.Sprint("clone-", index)
 	s := startMachine(r, index, lab.Disk{Bytes: 19073 << 20, Serial: name, Bus: bus})
 	s.installAndAwait("--image", "captured", "--names", name, "--confirm", "1")
-	s.expect("hostname; [ $(findmnt -bno SIZE /) -gt 17000000000 ] || df /; findmnt --verify >/tmp/verify 2>&1 || cat /tmp/verify", name)
-	s.expect("getent hosts "+name+" | wc -l; cut -d: -f2 /etc/shadow | grep -c '^[^!*]' || true", "1\n0")
-	s.expect("od -An -tu1 -j4 /sys/firmware/efi/efivars/SecureBoot-* 2>/dev/null | xargs", []string{"", "1"}[index])
+	s.check("hostname; [ $(findmnt -bno SIZE /) -gt 17000000000 ] || df /; findmnt --verify >/tmp/verify 2>&1 || cat /tmp/verify", name)
+	s.check("getent hosts "+name+" | wc -l; cut -d: -f2 /etc/shadow | grep -c '^[^!*]' || true", "1\n0")
+	s.check("od -An -tu1 -j4 /sys/firmware/efi/efivars/SecureBoot-* 2>/dev/null | xargs", []string{"", "1"}[index])
 	s.booted(name)
 	return s
 }
@@ -162,7 +170,7 @@ func (s *mirrored) updateAndReboot(golden string) {
 	s.waitSerial(s.name, `Linux version \S+-cloud-`, line)
 	s.waitSerial(s.name, ` login:`, line)
 	s.awaitLogin(s.mac, s.key)
-	s.expect("systemctl is-system-running --wait", "running")
+	s.check("systemctl is-system-running --wait || systemctl --failed", "running")
 	s.booted("after a kernel and GRUB update")
 }
 
