@@ -150,6 +150,11 @@ func (m *machine) checkOS(o prepare.Options) error {
 	case !m.has("lsblk") || !m.has("blkid"):
 		return errors.New("lsblk or blkid is missing on the machine; install util-linux there")
 	}
+	for _, name := range packageManagers {
+		if slices.Contains(m.processes, name) {
+			return packageManagerRuns(name)
+		}
+	}
 	return prepare.CheckArch(arch)
 }
 
@@ -173,20 +178,27 @@ func (m *machine) missingPackages() []string {
 	return slices.DeleteFunc([]string{"cloud-init", "sudo"}, m.has)
 }
 
-// packageScript looks for locks too, because unattended-upgrades and PackageKit run all the time.
+// packageScript prints who holds the lock of the package database, and when that last changed. Names of processes would
+// not do, because unattended-upgrades and PackageKit run all the time, and apt and dnf also run to refresh their lists.
 const packageScript = `set +e
-grep -hxE 'apt|apt-get|aptitude|dpkg|dnf|dnf5|yum|rpm|zypper' /proc/[0-9]*/comm
 lslocks -unro COMMAND,PATH | grep -E ' (/var/lib/dpkg/lock|/.*/\.rpm\.lock)' | cut -d' ' -f1
 printf '\0'
 stat -c %y /var/lib/dpkg/status /var/lib/rpm/rpmdb.sqlite /var/lib/rpm/Packages /var/lib/rpm/Packages.db
 true`
 
-// packageState fails while a package manager runs.
+// packageState fails while packages are being changed.
 func packageState(s *Session) (string, error) {
 	text, err := s.output(packageScript)
-	running, state, _ := strings.Cut(text, "\x00")
-	if name, _, _ := strings.Cut(running, "\n"); name != "" {
-		return "", fmt.Errorf("%.40s is running on the machine, so the copy could be half upgraded; wait until it has finished", name)
+	holders, state, _ := strings.Cut(text, "\x00")
+	if name, _, _ := strings.Cut(holders, "\n"); name != "" {
+		return "", packageManagerRuns(name)
 	}
 	return state, err
+}
+
+// packageManagers are refused before the copy, even if they hold no lock yet.
+var packageManagers = []string{"apt", "apt-get", "aptitude", "dpkg", "dnf", "dnf5", "yum", "rpm", "zypper"}
+
+func packageManagerRuns(name string) error {
+	return fmt.Errorf("%.40s is running on the machine, so the copy could be half upgraded; wait until it has finished", name)
 }

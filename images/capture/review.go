@@ -74,6 +74,9 @@ func (c *Capture) review() Review {
 			r.KeyAccounts = append(r.KeyAccounts, account)
 		}
 	}
+	if slices.Contains(r.PasswordAccounts, r.DefaultUser) && !r.PasswordsLocked {
+		r.Warnings = append(r.Warnings, "cloud-init locks the password of "+r.DefaultUser+" on each clone, because that is its default account")
+	}
 	for _, program := range statefulPrograms {
 		if slices.Contains(m.processes, program) {
 			r.Warnings = append(r.Warnings, program+" is running, so its files may be inconsistent in the copy; stop it first")

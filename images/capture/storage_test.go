@@ -105,11 +105,12 @@ func TestProbeDescribesThisHost(t *testing.T) {
 func TestProbeRefusesAnOSThatCannotBePrepared(t *testing.T) {
 	t.Parallel()
 	for want, change := range map[string]func(*machine){
-		"":          func(*machine) {},
-		"OSTree":    func(m *machine) { m.isOSTree = true },
-		"Flatcar":   func(m *machine) { m.release = map[string]string{"ID": "flatcar", "PRETTY_NAME": "Flatcar"} },
-		"GRUB menu": func(m *machine) { m.hasGRUB = false },
-		"riscv64":   func(m *machine) { m.arch = "riscv64" },
+		"":               func(*machine) {},
+		"OSTree":         func(m *machine) { m.isOSTree = true },
+		"Flatcar":        func(m *machine) { m.release = map[string]string{"ID": "flatcar", "PRETTY_NAME": "Flatcar"} },
+		"GRUB menu":      func(m *machine) { m.hasGRUB = false },
+		"dnf is running": func(m *machine) { m.processes = []string{"sshd", "dnf"} },
+		"riscv64":        func(m *machine) { m.arch = "riscv64" },
 	} {
 		m := &machine{release: map[string]string{"ID": "rocky", "ID_LIKE": "rhel centos"}, programs: []string{"dnf", "lsblk", "blkid"},
 			hasGRUB: true, arch: map[string]string{"amd64": "x86_64", "arm64": "aarch64"}[runtime.GOARCH]}

@@ -27,7 +27,8 @@ hostname -I | cut -d' ' -f1`
 // cloneRack has a BIOS machine and one with Secure Boot for clones, and a third for a source. One runs at a time.
 func cloneRack(t *testing.T) *rack {
 	testkit.Need(t, "xfs_repair", "e2fsck")
-	r := emptyRack(t, lab.Options{Machines: 3, Firmware: []string{"bios", "uefi"}, SecureBoot: true, NodeConfig: shimAtOnce, MemoryMB: 1024})
+	o := lab.Options{Machines: 3, Firmware: []string{"bios", "uefi"}, SecureBoot: true, NodeConfig: shimAtOnce, MemoryMB: 1024}
+	r := emptyRackRunning(t, o, 1)
 	r.silence = 10 * time.Minute // a generic initramfs loads slowly under emulation
 	return r
 }

@@ -75,13 +75,19 @@ func newRack(t testing.TB, o lab.Options) *rack {
 // the test says otherwise, a guest has one, of the model that is quickest to emulate.
 func emptyRack(t testing.TB, o lab.Options) *rack {
 	t.Helper()
+	return emptyRackRunning(t, o, max(o.Machines, 1))
+}
+
+// emptyRackRunning is emptyRack for a test that powers on only so many machines at a time.
+func emptyRackRunning(t testing.TB, o lab.Options, running int) *rack {
+	t.Helper()
 	testkit.NeedNamespaces(t)
 	testkit.Need(t, "ip")
 	o.Binary = cmp.Or(o.Binary, thisBuild(t))
 	o.CPUs, o.CPUModel = cmp.Or(o.CPUs, 1), cmp.Or(o.CPUModel, lab.QuickCPU)
 	if !o.Simulated {
 		testkit.Need(t, "qemu-system-x86_64", "dnsmasq", "/usr/share/OVMF/OVMF_CODE_4M.fd", "/dev/net/tun")
-		testkit.Guests(t, max(o.Machines, 1)*o.CPUs)
+		testkit.Guests(t, running*o.CPUs)
 	}
 	dir, err := os.MkdirTemp("", "lpmos-rack-") // short: the control socket's name has a limit
 	if err != nil {
