@@ -92,8 +92,8 @@ func Inspect(ctx context.Context, s *Session, selection Selection, o prepare.Opt
 		return nil, err
 	}
 	c.Review = c.review()
-	if len(c.Review.AddedPackages) > 0 || len(o.Packages) > 0 || o.ForMetal {
-		err = m.checkRepositories(ctx, o.Sources)
+	if m.needsRepositories(o) {
+		err = m.checkRepositories(ctx, o.Sources, found.filter)
 	}
 	return c, err
 }

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/lpmos/lpmos/images/examine"
 )
 
 // mount is a line of /proc/self/mountinfo.
@@ -16,11 +18,13 @@ type mount struct {
 	options []string
 	fsType  string
 	source  string
+	isBind  bool // it shows a part of a filesystem, or one that has its own mount point elsewhere
 }
 
 // parseMounts returns the mounts with parents first. Of those in the same place, it returns the topmost.
-func parseMounts(text string) (mounts []mount) {
+func parseMounts(text, fstab string) (mounts []mount) {
 	byDir := map[string]mount{}
+	var oldestFirst []string
 	for line := range strings.Lines(text) {
 		before, after, _ := strings.Cut(line, " - ")
 		f, rest := strings.Fields(before), strings.Fields(after)
@@ -28,12 +32,36 @@ func parseMounts(text string) (mounts []mount) {
 			m := mount{number: f[2], subtree: unescapeOctal(f[3]), dir: unescapeOctal(f[4]), options: strings.Split(f[5], ","),
 				fsType: rest[0], source: unescapeOctal(rest[1])}
 			byDir[m.dir] = m
+			oldestFirst = append(oldestFirst, m.dir)
+		}
+	}
+	// The kernel does not tell a bind mount of a whole filesystem from the original, so fstab decides, and then the age.
+	originals := map[string]string{} // by device number
+	for _, dir := range slices.Concat([]string{"/"}, fstabMountPoints(fstab), oldestFirst) {
+		if m := byDir[dir]; m.subtree == "/" && originals[m.number] == "" {
+			originals[m.number] = dir
 		}
 	}
 	for _, dir := range slices.Sorted(maps.Keys(byDir)) {
-		mounts = append(mounts, byDir[dir])
+		m := byDir[dir]
+		m.isBind = originals[m.number] != dir
+		mounts = append(mounts, m)
 	}
 	return mounts
+}
+
+// fstabMountPoints leaves out bind mounts.
+func fstabMountPoints(fstab string) (dirs []string) {
+	for line := range strings.Lines(fstab) {
+		if m, isMount := examine.ParseMount(line); isMount && !isBindLine(m) {
+			dirs = append(dirs, m.Path)
+		}
+	}
+	return dirs
+}
+
+func isBindLine(m examine.Mount) bool {
+	return slices.Contains(m.Options, "bind") || slices.Contains(m.Options, "rbind")
 }
 
 var octalEscape = regexp.MustCompile(`\\[0-3][0-7][0-7]`)

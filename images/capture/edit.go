@@ -47,7 +47,7 @@ func (f *filter) editorOf(name string) editor {
 		if len(names) != len(e.pattern) || !e.pattern.covers(names) {
 			continue
 		}
-		if e.keepable && f.keeps(names, len(names), false) {
+		if e.keepable && f.keeps(names, len(names), false, true) {
 			return nil
 		}
 		return e.change
@@ -117,8 +117,7 @@ func rewriteFstab(p *Plan, text string) string {
 	for line := range strings.Lines(text) {
 		m, isMount := examine.ParseMount(line)
 		at := slices.IndexFunc(p.Volumes, func(v Volume) bool { return v.Mount == m.Path || (v.ESP() && m.Path == "/efi") })
-		isBind := slices.Contains(m.Options, "bind") || slices.Contains(m.Options, "rbind")
-		isOptical := strings.HasPrefix(m.Source, "/dev/sr") || strings.HasPrefix(m.Source, "/dev/cdrom")
+		isOptical := m.Optional() && (strings.HasPrefix(m.Source, "/dev/sr") || strings.HasPrefix(m.Source, "/dev/cdrom"))
 		isDevice := strings.HasPrefix(m.Source, "/dev/") || strings.Contains(m.Source, "=")
 		needsData := slices.ContainsFunc(p.DataDirs, func(dir string) bool { return m.Path == dir || examine.Within(m.Source, dir) })
 		switch {
@@ -128,7 +127,7 @@ func rewriteFstab(p *Plan, text string) string {
 			line = m.String()
 		case m.Path == "swap", needsData:
 			continue
-		case isDevice && !isBind && !(isOptical && m.Optional()):
+		case isDevice && !isBindLine(m) && !isOptical:
 			continue
 		}
 		kept.WriteString(line)

@@ -48,7 +48,7 @@ const (
 )
 
 // source is what a machine says about its storage.
-type source struct{ mounts, devices, tags, head string }
+type source struct{ mounts, devices, tags, head, fstab string }
 
 // lvmServer has an ESP, /boot, a BIOS boot partition at the end, and /, /home and swap on LVM. It also has a data disk.
 func lvmServer(t testing.TB) source {
@@ -93,11 +93,11 @@ func lvmServer(t testing.TB) source {
 // with replaces texts in everything but the partition table.
 func (s source) with(oldNew ...string) source {
 	replace := strings.NewReplacer(oldNew...).Replace
-	return source{replace(s.mounts), replace(s.devices), replace(s.tags), s.head}
+	return source{replace(s.mounts), replace(s.devices), replace(s.tags), s.head, s.fstab}
 }
 
 func (s source) storage(selection Selection) (*storage, error) {
-	m := &machine{mounts: parseMounts(s.mounts), devices: parseDevices(s.devices)}
+	m := &machine{mounts: parseMounts(s.mounts, s.fstab), devices: parseDevices(s.devices)}
 	st, err := findOSDisk(m)
 	if err != nil {
 		return nil, err

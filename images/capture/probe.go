@@ -26,7 +26,7 @@ type machine struct {
 	homes        map[string]string  // by account
 	withPassword []string           // accounts
 	cloudUser    string
-	sshdLimits   string // lines of sshd_config
+	sshd         []sshdSetting
 	repositories string // all files that name one
 	aptProxy     string
 	packageState string // changes when a package is installed
@@ -37,7 +37,8 @@ const probeScript = `set +e; end() { printf '\0'; }
 cat /usr/lib/os-release /etc/os-release; end
 uname -m; end
 cat /etc/hostname; echo; uname -n; end
-for p in apt-get dnf zypper cloud-init sudo zstd lsblk blkid find mkfs.ext2 mkfs.ext3 mkfs.ext4 mkfs.xfs; do command -v $p >/dev/null && echo $p; done
+for p in apt-get dnf zypper cloud-init sudo zstd lsblk blkid find mkfs.ext2 mkfs.ext3 mkfs.ext4 mkfs.xfs \
+mdadm sfdisk efibootmgr lvm cryptsetup tpm2_dictionarylockout clevis-decrypt-tpm2; do command -v $p >/dev/null && echo $p; done
 case $(tar --version) in *'GNU tar'*) echo tar; esac; end
 cat /proc/[0-9]*/comm; end
 ls /boot/grub/grub.cfg /boot/grub2/grub.cfg /boot/efi/EFI/*/grub.cfg; end
@@ -48,7 +49,7 @@ lsblk -rnbp -o KNAME,PKNAME,NAME,TYPE,MAJ:MIN,SIZE,LOG-SEC; end
 cut -d: -f1,6 /etc/passwd; end
 grep -E '^[^:]+:([^!*:][^:]*)?:' /etc/shadow | cut -d: -f1; end
 sed -n '/^ *default_user:/,/^ *name:/s/^ *name://p' /etc/cloud/cloud.cfg /etc/cloud/cloud.cfg.d/*.cfg | tail -n 1; end
-grep -hiE '^\s*(AllowUsers|AllowGroups|ListenAddress|HostKey\s+/[^e])' /etc/ssh/sshd_config /etc/ssh/sshd_config.d/*.conf; end
+grep -hv '^#' /etc/ssh/sshd_config /etc/ssh/sshd_config.d/*.conf; end
 for f in /etc/apt/sources.list /etc/apt/sources.list.d/*.list /etc/apt/sources.list.d/*.sources /etc/yum.repos.d/*.repo /etc/zypp/repos.d/*.repo
 do test -f "$f" && cat "$f" && printf '\n\n'; done; end
 apt-config dump --format '%v%n' --no-empty Acquire::http::Proxy | head -n 1`
@@ -86,13 +87,14 @@ func parseProbe(text string) (*machine, error) {
 	m.processes = strings.Split(next(), "\n")
 	m.hasGRUB = next() != ""
 	m.isOSTree = next() != ""
-	m.swapFiles = parseSwapFiles(next())
-	m.mounts = parseMounts(next())
+	swapsAndFstab := next()
+	m.swapFiles = parseSwapFiles(swapsAndFstab)
+	m.mounts = parseMounts(next(), swapsAndFstab)
 	m.devices = parseDevices(next())
 	m.homes = parsePairs(next(), ":")
 	m.withPassword = strings.Fields(next())
 	m.cloudUser = strings.Trim(next(), `"'`)
-	m.sshdLimits = next()
+	m.sshd = parseSSHD(next())
 	m.repositories = next()
 	m.aptProxy = next()
 	return m, nil
@@ -155,7 +157,7 @@ func (m *machine) checkOS(o prepare.Options) error {
 			return packageManagerRuns(name)
 		}
 	}
-	return prepare.CheckArch(arch)
+	return cmp.Or(checkHostKeys(m.sshd), prepare.CheckArch(arch))
 }
 
 func (m *machine) checkPrograms(st *storage) error {
@@ -176,6 +178,21 @@ func (m *machine) checkPrograms(st *storage) error {
 // missingPackages are what a clone needs to get its identity, and an account that can become root.
 func (m *machine) missingPackages() []string {
 	return slices.DeleteFunc([]string{"cloud-init", "sudo"}, m.has)
+}
+
+// needsRepositories reports whether prepare will install packages.
+func (m *machine) needsRepositories(o prepare.Options) bool {
+	lacks := func(programs ...string) bool { return len(slices.DeleteFunc(programs, m.has)) > 0 }
+	switch {
+	case len(m.missingPackages()) > 0, len(o.Packages) > 0, o.ForMetal:
+		return true
+	case o.Encrypt && lacks("cryptsetup", "tpm2_dictionarylockout", "clevis-decrypt-tpm2"):
+		return true
+	case o.Mirror && lacks("mdadm", "sfdisk", "efibootmgr"):
+		return true
+	default:
+		return o.Data && lacks("mdadm", "lvm", "mkfs.xfs", "mkfs.ext4")
+	}
 }
 
 // packageScript prints who holds the lock of the package database, and when that last changed. Names of processes would

@@ -14,7 +14,7 @@ import (
 )
 
 // checkRepositories fails if this host could not install packages in the copy. sources is the value of --sources.
-func (m *machine) checkRepositories(ctx context.Context, sources []byte) error {
+func (m *machine) checkRepositories(ctx context.Context, sources []byte, files *filter) error {
 	text := m.repositories
 	if sources != nil {
 		text = string(sources)
@@ -30,7 +30,12 @@ func (m *machine) checkRepositories(ctx context.Context, sources []byte) error {
 	client := &http.Client{Transport: transport, Timeout: 20 * time.Second}
 	err := errors.New("no package repository is configured")
 	for _, address := range addresses {
-		if err = checkRepository(ctx, client, address); err != nil {
+		if address == needsSubscription {
+			err = checkSubscription(files)
+		} else {
+			err = checkRepository(ctx, client, address)
+		}
+		if err != nil {
 			break
 		}
 	}
@@ -41,13 +46,20 @@ func (m *machine) checkRepositories(ctx context.Context, sources []byte) error {
 	return nil
 }
 
+// needsSubscription stands for the address of a repository that only the machine's certificate opens.
+const needsSubscription = "subscription:"
+
+func checkSubscription(files *filter) error {
+	if files.leavesOut("/etc/pki/entitlement/key.pem", false) != nil {
+		return errors.New("the repositories need the machine's subscription, which is left out without --keep /etc/pki/entitlement")
+	}
+	return nil
+}
+
 func checkRepository(ctx context.Context, client *http.Client, address string) error {
 	scheme, _, _ := strings.Cut(address, ":")
-	switch scheme {
-	case "cdrom", "cd", "dvd":
+	if slices.Contains([]string{"cdrom", "cd", "dvd"}, scheme) {
 		return errors.New("one repository is the installation disc")
-	case "subscription":
-		return errors.New("the repositories need the machine's subscription, which is left out")
 	}
 	request, err := http.NewRequestWithContext(ctx, http.MethodHead, address, nil)
 	if err != nil || (scheme != "http" && scheme != "https") {
@@ -104,7 +116,7 @@ func parseRepositories(text string) (addresses []string) {
 		switch {
 		case server == nil, repoUnused.MatchString(section):
 		case strings.Contains(section, "/etc/pki/entitlement/"):
-			addresses = append(addresses, "subscription:")
+			addresses = append(addresses, needsSubscription)
 		default:
 			addresses = append(addresses, server[1]+"/") // the path has variables
 		}

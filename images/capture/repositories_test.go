@@ -4,7 +4,10 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"slices"
+	"strings"
 	"testing"
+
+	"github.com/lpmos/lpmos/images/prepare"
 )
 
 const manyRepositories = `[baseos]
@@ -51,8 +54,30 @@ func TestRepositoriesMustBeReachable(t *testing.T) {
 		"[rhel]\nbaseurl = " + down.URL + "/x\nsslclientkey = /etc/pki/entitlement/1-key.pem\n": "subscription",
 	} {
 		m := &machine{repositories: text}
-		wantError(t, m.checkRepositories(t.Context(), nil), want)
-		must(t, m.checkRepositories(t.Context(), []byte(good)))
+		wantError(t, m.checkRepositories(t.Context(), nil, newFilter(Selection{})), want)
+		must(t, m.checkRepositories(t.Context(), []byte(good), newFilter(Selection{})))
+	}
+	subscribed := &machine{repositories: "[rhel]\nbaseurl = " + down.URL + "/x\nsslclientkey = /etc/pki/entitlement/1-key.pem\n"}
+	must(t, subscribed.checkRepositories(t.Context(), nil, newFilter(Selection{Keep: []string{"/etc/pki/entitlement"}})))
+}
+
+func TestRepositoriesAreNeededForTheToolsOfAFlag(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		options  prepare.Options
+		programs string
+		want     bool
+	}{
+		{prepare.Options{}, "", false},
+		{prepare.Options{Encrypt: true}, "", true},
+		{prepare.Options{Data: true}, "mdadm", true},
+		{prepare.Options{Mirror: true}, "mdadm", true},
+		{prepare.Options{Mirror: true}, "mdadm sfdisk efibootmgr", false},
+	} {
+		m := &machine{programs: strings.Fields("cloud-init sudo " + c.programs)}
+		if got := m.needsRepositories(c.options); got != c.want {
+			t.Errorf("with %+v and the programs %q, got %v", c.options, c.programs, got)
+		}
 	}
 }
 

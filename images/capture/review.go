@@ -51,7 +51,7 @@ func (c *Capture) review() Review {
 	r := Review{OS: m.name(), Files: found.files, FileBytes: found.bytes(), ImageBytes: c.Plan.imageBytes(),
 		LeftOutVolumes: c.storage.leftAlone, LeftOut: found.leftOutByReason(), Kept: c.Plan.Selection.Keep,
 		Edited: slices.Sorted(slices.Values(found.edited)), AddedPackages: m.missingPackages(),
-		PossibleSecrets: slices.Compact(slices.Sorted(slices.Values(found.keys))),
+		PossibleSecrets: found.possibleSecrets(),
 		DefaultUser:     m.defaultUser(), PasswordsLocked: found.filter.editorOf(shadowFile) != nil, PasswordAccounts: m.withPassword}
 	for _, v := range c.Plan.Volumes {
 		name := "BIOS boot"
@@ -82,9 +82,7 @@ func (c *Capture) review() Review {
 			r.Warnings = append(r.Warnings, program+" is running, so its files may be inconsistent in the copy; stop it first")
 		}
 	}
-	for line := range strings.Lines(m.sshdLimits) {
-		r.Warnings = append(r.Warnings, fmt.Sprintf("sshd has the setting %q, which may prevent SSH logins to a clone", strings.TrimSpace(line)))
-	}
+	r.Warnings = append(r.Warnings, sshdWarnings(m.sshd)...)
 	for _, list := range []*[]string{&r.SplitFlags, &r.Merged, &r.LeftOutVolumes, &r.Kept, &r.Edited, &r.AddedPackages,
 		&r.PossibleSecrets, &r.PasswordAccounts, &r.KeyAccounts, &r.Warnings} {
 		*list = append([]string{}, *list...) // scripts get [] instead of null

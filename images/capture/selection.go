@@ -25,8 +25,8 @@ const (
 	reasonExcluded  = "excluded"
 )
 
-// defaults lists what is left out, with everything below it. A name without a slash matches in any directory. --keep
-// overrides all but reasonIdentity.
+// defaults lists what is left out, with everything below it. A relative path starts with a dot, and matches in any
+// directory. --keep overrides all but reasonIdentity.
 var defaults = []struct{ reason, patterns string }{
 	{reasonIdentity, `/etc/machine-id /var/lib/dbus/machine-id /etc/hostname /etc/ssh/ssh_host_* /etc/dropbear/*_host_key*
 		/var/lib/cloud /etc/cloud/cloud.cfg.d/zz-lpmos.cfg /var/lib/lpmos-first-boot /etc/lpmos/disks.conf /etc/lpmos/disks
@@ -41,8 +41,9 @@ var defaults = []struct{ reason, patterns string }{
 		/etc/krb5.keytab /var/lib/samba/private/* /etc/salt/pki/* /etc/salt/minion_id /etc/puppetlabs/puppet/ssl
 		/var/lib/puppet/ssl /var/lib/tailscale/* /var/lib/zerotier-one/identity.* /etc/wireguard/* /etc/pki/consumer/*
 		/etc/pki/entitlement/* /var/lib/ubuntu-advantage/private/* /etc/cryptsetup-keys.d /var/lib/lpmos/*
-		/root/.config/lpmos /home/*/.config/lpmos /root/.docker/config.json /home/*/.docker/config.json
-		/home/*/.local/share/keyrings .ssh .gnupg .aws .kube .netrc .git-credentials .pgpass .*_history .histfile`},
+		/etc/lpmos/passphrase /etc/lpmos/secret /var/backups/lpmos/* /timeshift .config/lpmos .docker/config.json
+		.local/share/keyrings .local/share/fish/fish_history .ssh .gnupg .aws .kube .netrc .git-credentials
+		.pgpass .*_history .histfile`},
 	{reasonNetwork, `/etc/netplan/* /etc/network/interfaces.d/* /etc/NetworkManager/system-connections/* /etc/systemd/network/*
 		/etc/sysconfig/network-scripts/ifcfg-* /etc/sysconfig/network-scripts/route*-* /etc/sysconfig/network/ifcfg-[^l]*
 		/etc/sysconfig/network/routes /etc/udev/rules.d/70-persistent-net.rules /etc/dhcpcd.duid /var/lib/dhcp/*
@@ -93,7 +94,12 @@ type rule struct {
 // depth returns how many names of the path make up what the rule matches, or 0.
 func (r *rule) depth(names []string) int {
 	if !path.IsAbs(r.text) {
-		return 1 + slices.IndexFunc(names, func(name string) bool { return name[0] == '.' && matchName(r.text, name) })
+		for i, name := range names {
+			if name[0] == '.' && r.pattern.covers(names[i:]) {
+				return i + len(r.pattern)
+			}
+		}
+		return 0
 	}
 	if r.pattern.covers(names) {
 		return len(r.pattern)
@@ -153,7 +159,7 @@ func (f *filter) leavesOut(name string, isDir bool) *rule {
 			if strings.HasSuffix(r.text, "/*") {
 				depth-- // naming the directory is enough to keep its files
 			}
-			if r.reason == reasonIdentity || !f.keeps(names, depth, isDir) {
+			if r.reason == reasonIdentity || !f.keeps(names, depth, isDir, r.reason == reasonSecret) {
 				return r
 			}
 		}
@@ -162,11 +168,12 @@ func (f *filter) leavesOut(name string, isDir bool) *rule {
 }
 
 // keeps reports whether --keep overrides a rule that matches so many names of a path. It has to name what the rule
-// matches, or a part of that: --keep /home/pupil keeps no SSH key.
-func (f *filter) keeps(names []string, depth int, isDir bool) (keeps bool) {
+// matches, or a part of that: --keep /home/pupil keeps no SSH key, and neither does --keep '/home/pupil/*'.
+func (f *filter) keeps(names []string, depth int, isDir, isSecret bool) (keeps bool) {
 	for i, k := range f.keep {
 		switch {
 		case len(k) < depth:
+		case isSecret && strings.Trim(k[depth-1], ".*?") == "":
 		case k.covers(names):
 			f.kept[i] = true
 			keeps = true

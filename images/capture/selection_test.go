@@ -1,6 +1,10 @@
 package capture
 
 import (
+	"errors"
+	"io"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -15,6 +19,12 @@ func TestFilterDecidesAboutEachFile(t *testing.T) {
 		{keep: "/home/a/.ssh/authorized_keys", copied: "/home/a/.ssh/ /home/a/.ssh/authorized_keys", leftOut: "/home/a/.ssh/id_rsa /home/b/.ssh/"},
 		{keep: "/home/*/.ssh /var/log /etc/netplan", copied: "/home/b/.ssh/id_rsa /var/log/syslog /etc/netplan/a", leftOut: "/root/.ssh/"},
 		{keep: "/ /etc /etc/* /var/lib/*", leftOut: "/etc/machine-id /var/lib/cloud/ /etc/ssh/ssh_host_rsa_key /root/.ssh/"},
+		{keep: "/home/a/* /home/a/.* /etc/* /root/.config/*", copied: "/etc/netplan/a",
+			leftOut: "/home/a/.ssh/ /home/a/.ssh/id_rsa /etc/shadow- /etc/krb5.keytab /etc/wireguard/wg0.conf /root/.config/lpmos/"},
+		{keep: "/etc/wireguard/* /home/a/.ssh/* /root/.docker/config.json", copied: "/etc/wireguard/wg0.conf /home/a/.ssh/id_rsa /root/.docker/config.json"},
+		{copied: "/home/a/.config/ /home/a/.config/git /home/a/.docker/ /etc/lpmos/",
+			leftOut: "/timeshift/ /var/backups/lpmos/a /etc/lpmos/passphrase /home/SCHOOL/a/.config/lpmos/token " +
+				"/var/lib/jenkins/.docker/config.json /srv/a/.local/share/keyrings/ /root/.local/share/fish/fish_history"},
 		{exclude: "/home /srv/*.iso", keep: "/home/pupil", copied: "/home/ /home/pupil/a /homework /srv/a/b.iso",
 			leftOut: "/home/teacher/ /home/pupil/.ssh/ /srv/a.iso"},
 	} {
@@ -33,7 +43,7 @@ func TestFilterDecidesAboutEachFile(t *testing.T) {
 
 func TestFilterKeepsPasswordsOnlyByName(t *testing.T) {
 	t.Parallel()
-	for keep, want := range map[string]bool{"/etc": true, "/etc/gshadow": true, shadowFile: false} {
+	for keep, want := range map[string]bool{"/etc": true, "/etc/*": true, "/etc/gshadow": true, shadowFile: false} {
 		if locks := newFilter(Selection{Keep: []string{keep}}).editorOf(shadowFile) != nil; locks != want {
 			t.Errorf("with --keep %s, passwords are locked: %v, want %v", keep, locks, want)
 		}
@@ -62,9 +72,9 @@ func surveyOf(t *testing.T, selection Selection, records ...string) (*survey, er
 func TestReviewCountsAndNamesTheFiles(t *testing.T) {
 	t.Parallel()
 	selection := Selection{Exclude: []string{"/home/teacher", "/home/typo"}, Keep: []string{"/home/pupil/.ssh/authorized_keys"}}
-	v, err := surveyOf(t, selection, "d 0 6 9 /", "f 8 10 1 /etc/shadow", "f 16 8192 2 /srv/a", "f 16 8192 2 /srv/b", "f 0 999999999 1 /srv/sparse",
-		"d 8 6 2 /home/teacher", "f 80000 40960000 1 /home/teacher/film", "d 0 6 2 /home/pupil/.ssh", "f 8 10 1 /home/pupil/.ssh/authorized_keys",
-		"f 8 10 1 /home/pupil/.ssh/id_rsa", "f 0 0 1 /home/pupil/my bank.p12")
+	v, err := surveyOf(t, selection, "d 0 6 9 1:1 /", "f 8 10 1 1:2 /etc/shadow", "f 16 8192 2 1:3 /srv/a", "f 16 8192 2 1:4 /srv/b", "f 0 999999999 1 1:5 /srv/sparse",
+		"d 8 6 2 1:6 /home/teacher", "f 80000 40960000 1 1:7 /home/teacher/film", "d 0 6 2 1:8 /home/pupil/.ssh", "f 8 10 1 1:9 /home/pupil/.ssh/authorized_keys",
+		"f 8 10 1 1:10 /home/pupil/.ssh/id_rsa", "f 0 0 1 1:11 /home/pupil/my bank.p12")
 	must(t, err)
 	c := &Capture{survey: v, storage: v.storage, Plan: *lvmPlan(t), machine: &machine{release: map[string]string{"ID": "linuxmint", "ID_LIKE": "ubuntu debian"},
 		homes: map[string]string{"pupil": "/home/pupil", "root": "/root"}, processes: []string{"postgres"}, programs: []string{"sudo"}}}
@@ -78,12 +88,50 @@ func TestReviewCountsAndNamesTheFiles(t *testing.T) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 
-	_, err = surveyOf(t, Selection{}, "d 8 6 2 /home/.fscrypt")
+	_, err = surveyOf(t, Selection{}, "d 8 6 2 1:12 /home/.fscrypt")
 	wantError(t, err, "encrypted directories")
 }
 
+func TestReviewNamesSecretsUnderOtherNames(t *testing.T) {
+	t.Parallel()
+	v, err := surveyOf(t, Selection{Exclude: []string{"/home/teacher"}}, "f 8 1 1 1:1 /etc/shadow", "f 8 1 1 1:2 /backup/etc/shadow-",
+		"f 8 1 1 1:3 /backup/ssh_host_rsa_key", "f 8 1 1 1:4 /usr/share/factory/etc/shadow", "f 8 1 2 2:5 /home/answers", "f 8 1 2 1:5 /srv/other",
+		"d 8 1 2 2:6 /home/teacher", "f 8 1 2 2:5 /home/teacher/answers")
+	must(t, err)
+	script := "cd " + quote(t.TempDir()) + `; for dir in data usr/lib usr/local root/.ssh; do
+mkdir -p $dir; echo '-----BEGIN PRIVATE KEY-----' >$dir/key; done; `
+	must(t, localSession(t).stream(script+findKeys, func(r io.Reader) error { return eachRecord(r, v.addKey) }))
+	want := []string{"/backup/etc/shadow-", "/backup/ssh_host_rsa_key", "/data/key", "/home/answers", "/usr/local/key"}
+	if got := v.possibleSecrets(); !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func TestSurveyRefusesToExcludeOnlyALinkOrABindMount(t *testing.T) {
+	t.Parallel()
+	s := localSession(t)
+	dir, err := filepath.EvalSymlinks(t.TempDir())
+	must(t, err)
+	link, target := dir+"/home", dir+"/data"
+	must(t, errors.Join(os.Mkdir(target, 0o700), os.Symlink("data", link)))
+	for name, kind := range map[string]string{link: "l", "/export": "d"} {
+		check := func(exclude ...string) error {
+			st := &storage{binds: map[string]string{"/export": target}}
+			v := newSurvey(st, Selection{})
+			v.filter = &filter{} // the defaults would leave out the temporary directory
+			for _, text := range exclude {
+				v.filter.anywhere = append(v.filter.anywhere, &rule{text: text, reason: reasonExcluded, pattern: split(text)})
+			}
+			must(t, v.add(kind+" 0 0 1 1:1 "+name))
+			return v.checkExcluded(s)
+		}
+		wantError(t, check(name), target)
+		must(t, check(name, target))
+	}
+}
+
 func FuzzSurvey(f *testing.F) {
-	f.Add("d 8 4096 2 /home\x00f 8 1 0 /home/a/.ssh\x00f 1 1 1 //\x00", "/home/[a", "/home/*/.ssh")
+	f.Add("d 8 4096 2 1:13 /home\x00f 8 1 0 1:14 /home/a/.ssh\x00f 1 1 1 1:15 //\x00", "/home/[a", "/home/*/.ssh")
 	f.Fuzz(func(t *testing.T, listing, exclude, keep string) {
 		selection, err := NewSelection([]string{exclude}, []string{keep})
 		if err != nil {

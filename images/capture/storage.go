@@ -24,6 +24,8 @@ type storage struct {
 	covered   map[string]bool // mount points of everything else
 	dataDirs  []string        // those of covered that are on a disk
 	leftAlone []string        // partitions and volumes, for the review
+
+	binds map[string]string // the original path of each bind mount
 }
 
 const (
@@ -115,6 +117,12 @@ func (st *storage) choose(m *machine, head string, selection Selection) (err err
 			return err
 		}
 	}
+	st.binds = map[string]string{}
+	for _, mounted := range m.mounts {
+		if original := mountedAt[m.deviceOf(mounted)]; mounted.isBind && original != "" {
+			st.binds[mounted.dir] = path.Join(original, mounted.subtree)
+		}
+	}
 	return st.chooseVolumes(m, mountedAt)
 }
 
@@ -146,7 +154,7 @@ func (st *storage) chooseMount(m mount, d *device, mountedAt map[*device]string,
 		return fmt.Errorf("%s is not on the OS disk %s; move it there", m.dir, st.disk.name)
 	case m.dir == "/boot" && isForeign:
 		return errors.New("/boot is a FAT filesystem; capture an install with GRUB and the EFI system partition at /boot/efi instead")
-	case d == nil && m.fsType != "zfs", isRepeat, m.subtree != "/":
+	case d == nil && m.fsType != "zfs", m.isBind:
 		st.covered[m.dir] = true
 	case !isOnDisk, isForeign, isCovered(st.covered, m.dir), selection.excludes(m.dir):
 		st.covered[m.dir] = true
@@ -248,6 +256,16 @@ func (st *storage) mountOf(name string) string {
 		}
 	}
 	return "/"
+}
+
+// originalOf returns the path under which a file in a bind mount is copied.
+func (st *storage) originalOf(name string) string {
+	for dir := name; len(dir) > 1; dir = path.Dir(dir) {
+		if original, isBind := st.binds[dir]; isBind {
+			return path.Join(original, strings.TrimPrefix(name, dir))
+		}
+	}
+	return name
 }
 
 // isMounted reports whether the volume gets a new filesystem that is filled from the stream of files.

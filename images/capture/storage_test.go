@@ -43,6 +43,22 @@ func TestStorageOnLVMBecomesPlainPartitions(t *testing.T) {
 	}
 }
 
+func TestStorageCopiesAFilesystemWhereItIsMountedAndNotWhereItIsBound(t *testing.T) {
+	t.Parallel()
+	const bind = "10 1 253:1 / /export/home rw - ext4 /dev/mapper/rl-home rw\n"
+	byAge, byFstab := lvmServer(t), lvmServer(t)
+	byAge.mounts += bind
+	byFstab.mounts = bind + byFstab.mounts
+	byFstab.fstab = "/home /export/home none bind 0 0\n/dev/mapper/rl-home /home ext4 nodev 0 2\n"
+	for _, s := range []source{byAge, byFstab} {
+		st, err := s.storage(Selection{})
+		must(t, err)
+		if st.mountOf("/home/a") != "/home" || !st.covered["/export/home"] || st.originalOf("/export/home/a") != "/home/a" {
+			t.Errorf("with the fstab %q, these are copied: %+v", s.fstab, st.copied)
+		}
+	}
+}
+
 func TestStorageThatCannotBeClonedIsRefused(t *testing.T) {
 	t.Parallel()
 	server := lvmServer(t)
@@ -110,9 +126,11 @@ func TestProbeRefusesAnOSThatCannotBePrepared(t *testing.T) {
 		"Flatcar":        func(m *machine) { m.release = map[string]string{"ID": "flatcar", "PRETTY_NAME": "Flatcar"} },
 		"GRUB menu":      func(m *machine) { m.hasGRUB = false },
 		"dnf is running": func(m *machine) { m.processes = []string{"sshd", "dnf"} },
+		"share that key": func(m *machine) { m.sshd = parseSSHD("hostkey=\"/etc/keys/host\"") },
 		"riscv64":        func(m *machine) { m.arch = "riscv64" },
 	} {
 		m := &machine{release: map[string]string{"ID": "rocky", "ID_LIKE": "rhel centos"}, programs: []string{"dnf", "lsblk", "blkid"},
+			sshd:    parseSSHD("HostKey /etc/ssh/ssh_host_rsa_key\nHostKeyAlgorithms ssh-ed25519"),
 			hasGRUB: true, arch: map[string]string{"amd64": "x86_64", "arm64": "aarch64"}[runtime.GOARCH]}
 		change(m)
 		if err := m.checkOS(prepare.Options{}); want == "" {
@@ -123,12 +141,23 @@ func TestProbeRefusesAnOSThatCannotBePrepared(t *testing.T) {
 	}
 }
 
+func TestProbeSeesOnlyLocksOfThePackageDatabase(t *testing.T) {
+	t.Parallel()
+	const locks = `lslocks() { printf '%s\n' 'apt-get /var/lib/apt/lists/lock' 'dnf /var/cache/dnf/metadata_lock.pid' \
+'dpkg /var/lib/dpkg/lock' 'rpm /usr/lib/sysimage/rpm/.rpm.lock'; }; `
+	text, err := localSession(t).output(locks + packageScript)
+	must(t, err)
+	if holders, _, _ := strings.Cut(text, "\x00"); holders != "dpkg\nrpm\n" {
+		t.Errorf("got %q, want dpkg and rpm", holders)
+	}
+}
+
 func FuzzStorage(f *testing.F) {
 	server := lvmServer(f)
 	f.Add(server.mounts, server.devices, server.tags)
 	f.Add(server.mounts, server.devices+"/dev/sda /dev/dm-0 /dev/sda disk 8:0 1 512\n", server.tags)
 	f.Fuzz(func(t *testing.T, mounts, devices, tags string) {
-		st, err := source{mounts, devices, tags, server.head}.storage(Selection{})
+		st, err := source{mounts, devices, tags, server.head, ""}.storage(Selection{})
 		if err == nil && st.volumes[len(st.volumes)-1].Mount != "/" {
 			t.Errorf("the root is not last in %+v", st.volumes)
 		}
@@ -141,6 +170,7 @@ func FuzzProbe(f *testing.F) {
 		if m, err := parseProbe(text); err == nil {
 			_ = m.checkOS(prepare.Options{})
 			_ = m.defaultUser()
+			_ = sshdWarnings(m.sshd)
 		}
 	})
 }

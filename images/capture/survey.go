@@ -2,6 +2,7 @@ package capture
 
 import (
 	"bufio"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -9,6 +10,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/lpmos/lpmos/images/examine"
 )
 
 // The source's private tmpfs, and the tree of the copied filesystems in it.
@@ -29,9 +32,14 @@ type survey struct {
 	leftOut     map[*rule][]string // only the top of each tree
 	edited      []string
 	authorized  []string // the authorized_keys that are kept
-	keys        []string // files that look like private keys
+	keys        []string // files that look like private keys or other secrets
 
-	skipped   string   // the latest directory that is left out, with a slash
+	excludedLinks []string
+	hardLinks     map[string][]string // the copied names of each file that has several, by device and inode
+	privateInodes map[string]bool     // those that also have a name which is excluded or secret
+
+	skipped   string // the latest directory that is left out, with a slash
+	skippedBy *rule
 	unmatched []string // of --exclude
 }
 
@@ -45,18 +53,33 @@ func treeScript(st *storage) string {
 	return script + "cd " + treeDir + "\n"
 }
 
-// listScript prints the type, blocks, size, link count and path of each file.
-const listScript = `find . -ignore_readdir_race -printf '%y %b %s %n /%P\0'`
+// listScript prints the type, blocks, size, link count, device and inode, and path of each file.
+const listScript = `find . -ignore_readdir_race -printf '%y %b %s %n %D:%i /%P\0'`
 
 // keyScript searches the small files that are unlikely to be from a package.
 const keyScript = `cd ` + treeDir + `
-find etc home opt root srv usr/local var -path var/lib/dpkg -prune -o -type f -size -32 -exec grep -lZsF 'PRIVATE KEY-----' {} + || true`
+` + findKeys
+
+const findKeys = `find . \( -path './usr/*' ! -path './usr/local*' -o -path ./var/lib/dpkg -o -path ./timeshift \) -prune \
+-o -type f -size -32 -exec grep -lZsF 'PRIVATE KEY-----' {} + || true`
 
 var keyExtensions = []string{".p12", ".pfx", ".jks", ".ppk", ".keytab", ".kdbx"}
 
+// looksSecret also finds the passwords and host keys in a backup of a machine.
+func looksSecret(name string) bool {
+	dir, base := path.Split(name)
+	isShadowCopy := strings.HasSuffix(dir, "/etc/") && dir != "/etc/" && matchName("*shadow*", base)
+	return isShadowCopy || matchName("ssh_host_*_key", base) || slices.Contains(keyExtensions, path.Ext(base))
+}
+
+func isPackaged(name string) bool {
+	return examine.Within(name, "/usr") && !examine.Within(name, "/usr/local")
+}
+
 func newSurvey(st *storage, selection Selection) *survey {
 	return &survey{filter: newFilter(selection), storage: st, byMount: map[string]int64{}, byFolder: map[string]int64{},
-		leftOut: map[*rule][]string{}, unmatched: slices.Clone(selection.Exclude)}
+		leftOut: map[*rule][]string{}, unmatched: slices.Clone(selection.Exclude),
+		hardLinks: map[string][]string{}, privateInodes: map[string]bool{}}
 }
 
 func takeSurvey(s *Session, st *storage, selection Selection) (*survey, error) {
@@ -72,15 +95,54 @@ func takeSurvey(s *Session, st *storage, selection Selection) (*survey, error) {
 	if unused := slices.Index(v.filter.kept, false); unused >= 0 {
 		return nil, fmt.Errorf("--keep %s names nothing that can be kept and would be left out; see the list with --dry-run", selection.Keep[unused])
 	}
-	err = s.stream(keyScript, func(r io.Reader) error {
-		return eachRecord(r, func(name string) error {
-			if v.filter.leavesOut("/"+name, false) == nil && v.filter.editorOf("/"+name) == nil {
-				v.keys = append(v.keys, "/"+name)
+	if err := v.checkExcluded(s); err != nil {
+		return nil, err
+	}
+	return v, s.stream(keyScript, func(r io.Reader) error { return eachRecord(r, v.addKey) })
+}
+
+// checkExcluded refuses an --exclude that leaves out only a link or a bind mount, and not the files behind it.
+func (v *survey) checkExcluded(s *Session) error {
+	targets := map[string]string{}
+	for _, link := range v.excludedLinks {
+		target, err := s.output("realpath -eqz " + quote(link) + " || true")
+		if err != nil {
+			return err
+		}
+		targets[link] = strings.TrimSuffix(target, "\x00") // empty if the link is broken
+	}
+	for r, names := range v.leftOut {
+		if r.reason != reasonExcluded {
+			continue
+		}
+		for _, name := range names {
+			original := v.storage.originalOf(cmp.Or(targets[name], name))
+			isCopied := v.filter.leavesOut(original, false) == nil && !v.storage.covered[original]
+			if isCopied && original != name && !isPackaged(original) {
+				return fmt.Errorf("--exclude %s: %q only leads to %q, which would still be copied; exclude that path too", r.text, name, original)
 			}
-			return nil
-		})
-	})
-	return v, err
+		}
+	}
+	return nil
+}
+
+// addKey takes a record of keyScript.
+func (v *survey) addKey(record string) error {
+	name := path.Join("/", record)
+	if v.filter.leavesOut(name, false) == nil && v.filter.editorOf(name) == nil {
+		v.keys = append(v.keys, name)
+	}
+	return nil
+}
+
+// possibleSecrets includes the other names of files that are excluded or secret.
+func (v *survey) possibleSecrets() []string {
+	names := slices.Clone(v.keys)
+	for inode := range v.privateInodes {
+		names = append(names, v.hardLinks[inode]...)
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
 }
 
 // eachRecord reads records that end with a NUL.
@@ -102,20 +164,22 @@ func eachRecord(r io.Reader, use func(string) error) error {
 
 // add takes a record of listScript. Directories come before their files.
 func (v *survey) add(record string) error {
-	f := strings.SplitN(record, " ", 5)
-	if len(f) != 5 || !path.IsAbs(f[4]) {
+	f := strings.SplitN(record, " ", 6)
+	if len(f) != 6 || !path.IsAbs(f[5]) {
 		return fmt.Errorf("unexpected output from find: %.100q", record)
 	}
-	name := f[4]
+	inode, name := f[4], f[5]
 	isDir := f[0] == "d"
+	isHardLink := f[0] == "f" && f[3] != "1"
 	v.unmatched = slices.DeleteFunc(v.unmatched, func(text string) bool { return split(text).covers(split(name)) })
-	if v.skipped != "" && strings.HasPrefix(name, v.skipped) {
+	if r := v.leaveOut(name, f[0]); r != nil {
+		if isHardLink && slices.Contains([]string{reasonIdentity, reasonSecret, reasonExcluded}, r.reason) {
+			v.privateInodes[inode] = true
+		}
 		return nil
 	}
-	if r := v.filter.leavesOut(name, isDir); r != nil {
-		v.leftOut[r] = append(v.leftOut[r], name)
-		v.skipped = name + "/"
-		return nil
+	if isHardLink {
+		v.hardLinks[inode] = append(v.hardLinks[inode], name)
 	}
 	base := path.Base(name)
 	switch {
@@ -123,7 +187,7 @@ func (v *survey) add(record string) error {
 		return fmt.Errorf("%s shows that the OS disk has encrypted directories; --exclude those and %[1]s, or %s", name, useEncrypt)
 	case base == "authorized_keys":
 		v.authorized = append(v.authorized, name)
-	case slices.Contains(keyExtensions, path.Ext(base)) && !strings.HasPrefix(name, "/usr/"):
+	case !isPackaged(name) && looksSecret(name):
 		v.keys = append(v.keys, name)
 	case f[0] == "f" && v.filter.editorOf(name) != nil:
 		v.edited = append(v.edited, name)
@@ -145,6 +209,23 @@ func (v *survey) add(record string) error {
 	v.byMount[v.storage.mountOf(name)] += bytes
 	v.byFolder[topFolder(name)] += bytes
 	return nil
+}
+
+// leaveOut returns the rule that leaves a file out, or nil, and notes the top of each such tree. kind is find's letter.
+func (v *survey) leaveOut(name, kind string) *rule {
+	if v.skipped != "" && strings.HasPrefix(name, v.skipped) {
+		return v.skippedBy
+	}
+	r := v.filter.leavesOut(name, kind == "d")
+	if r == nil {
+		return nil
+	}
+	v.leftOut[r] = append(v.leftOut[r], name)
+	v.skipped, v.skippedBy = name+"/", r
+	if kind == "l" && r.reason == reasonExcluded {
+		v.excludedLinks = append(v.excludedLinks, name)
+	}
+	return r
 }
 
 // topFolder returns the start of a path that a user might exclude, such as /home/teacher or /var/lib/docker.

@@ -36,7 +36,7 @@ func showCaptureReview(w io.Writer, source string, r capture.Review, access stri
 	list("kept", r.Kept)
 	list("edited", r.Edited)
 	cli.Row(w, "added", strings.Join(append(slices.Clone(r.AddedPackages), "first-boot settings", "a generic initramfs"), ", "))
-	list("private keys?", r.PossibleSecrets)
+	list("secrets?", r.PossibleSecrets)
 	cli.Row(w, "other secrets", "No list of secrets is complete. Leave out any others with --exclude.")
 	cli.OptionalRows(w, "logins", strings.Join(captureLogins(r), "\n"))
 	cli.Row(w, "readers", access)
@@ -55,9 +55,9 @@ func captureLogins(r capture.Review) []string {
 	accounts := strings.Join(firstOf(r.PasswordAccounts, 40), ", ")
 	switch {
 	case accounts == "":
-		return append(lines, "No local account has a password, so nobody can log in at a clone's console.")
+		return append(lines, "No local account has a password, so nobody can log in at a clone's console with one.")
 	case r.PasswordsLocked:
-		return append(lines, "All passwords are locked ("+accounts+"), so nobody can log in at a clone's console. "+
+		return append(lines, "All passwords are locked ("+accounts+"), so nobody can log in at a clone's console with a local password. "+
 			"To keep them, add --keep /etc/shadow.")
 	}
 	return append(lines, accounts+", with the passwords of this machine.")
