@@ -109,9 +109,10 @@ func (r *rack) servingNodeKilled(n int, at moment, machines []lab.MachineState, 
 		r.erasedOnce(done)
 		r.erasedOnceInAudit(done)
 		// Only a chunk that broke off may be fetched again. The kill ends those in flight, and on a busy host,
-		// downloads from starved peers time out too.
+		// downloads from starved peers time out too. The ceiling catches a download that starts over, however many failed.
 		failed := r.failedChunks(i)
-		if limit := stored + slack + uint64(failed)*wire.ChunkBytes; fetched[i.id] > limit {
+		again := min(slack+uint64(failed)*wire.ChunkBytes, stored/3)
+		if limit := stored + again; fetched[i.id] > limit {
 			r.t.Errorf("%s fetched %d bytes of an image of %d, with %d failed chunks; want at most %d",
 				i.m.Name, fetched[i.id], stored, failed, limit)
 		}
