@@ -125,6 +125,20 @@ func TestPassIsOutdatedByEverythingButOtherPackagesTests(t *testing.T) {
 	}
 }
 
+func TestLintPassIsOutdatedByAnyTest(t *testing.T) {
+	_, err := os.Stat(filepath.Join(testkit.Repository(t), lintPackage, "lint_soak_test.go"))
+	must(t, err)
+	enterProject(t)
+	before, err := readSource(".")
+	must(t, err)
+	must(t, os.WriteFile("p/new_test.go", []byte("package p"), 0o644))
+	after, err := readSource(".")
+	must(t, err)
+	if before.key(lintPackage) == after.key(lintPackage) {
+		t.Error("the linters' pass still counts after a test was added to another package")
+	}
+}
+
 func TestTestdataOfTheMakefileIsShared(t *testing.T) {
 	makefile, err := os.ReadFile(filepath.Join(testkit.Repository(t), "Makefile"))
 	must(t, err)

@@ -22,8 +22,16 @@ type source struct {
 	tests  map[string]string // the rest of the code, by the package that it belongs to
 }
 
+// lintPackage has the soak test that runs the linters, which read the tests of every package.
+const lintPackage = "appliance/testkit"
+
 // key identifies the code that a package's tests depend on.
-func (s source) key(dir string) string { return shortHash(s.shared + s.tests[dir]) }
+func (s source) key(dir string) string {
+	if dir == lintPackage {
+		return s.code
+	}
+	return shortHash(s.shared + s.tests[dir])
+}
 
 // sharedTestdata is read by the tests of other packages, or by Makefile rules that build their inputs.
 var sharedTestdata = []string{
