@@ -13,6 +13,7 @@ import (
 
 	"github.com/lpmos/lpmos/appliance/bootmedia"
 	"github.com/lpmos/lpmos/appliance/power"
+	"github.com/lpmos/lpmos/appliance/testkit"
 	"github.com/lpmos/lpmos/appliance/trust"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/api"
@@ -89,7 +90,7 @@ func playSequences(t *testing.T, sequences int) {
 
 // playAll demands the milestones if there are enough sequences.
 func playAll(t *testing.T, sequences, enough int, story func(*world), leastPercent map[milestone]int) {
-	first := setting(t, "LPMOS_SEED", 1)
+	first := setting(t, "LPMOS_SEED", int(testkit.DefaultSeed()))
 	defer debug.SetGCPercent(debug.SetGCPercent(800)) // the heap is small, and nearly all of it garbage
 	s := newSite(t)
 	reached := map[milestone]int{}

@@ -67,7 +67,8 @@ func (w *world) survive() {
 
 func playSeeds(t *testing.T, seeds int, story func(*world), wanted ...milestone) {
 	defer debug.SetGCPercent(debug.SetGCPercent(400)) // nearly all of the heap is garbage
-	first := setting(t, "LPMOS_SEED", 2)              // the hardest layout: one region, and one subnet at two sites
+	// The first seed has the hardest layout in any tier: one region, and one subnet at two sites. See layoutOf.
+	first := setting(t, "LPMOS_SEED", 2+8*int(testkit.DefaultSeed()-1))
 	seeds = setting(t, "LPMOS_SEQUENCES", seeds)
 	counts := map[milestone]int{}
 	for seed := first; seed < first+seeds; seed++ {
