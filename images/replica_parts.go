@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"github.com/lpmos/lpmos/agent/plain"
 )
 
 // On a long link with packet loss, a CUBIC connection is slow however fast the link is: about 100 kB/s at 170 ms and
@@ -20,6 +22,8 @@ const (
 	minPart  = 128 << 10
 	// speedValidFor limits how long a measurement counts, because a site may fail over to a slower link.
 	speedValidFor = 10 * time.Second
+	// connectionPoll is how often a chunk without a connection asks for one.
+	connectionPoll = 100 * time.Millisecond
 )
 
 // wanLink is what a replicator has measured on the way to a peer in another region.
@@ -43,6 +47,10 @@ func (r *Replicator) getInParts(throttle context.Context, p Peer, path string) (
 		for err == nil && next < size {
 			from := next
 			to := min(size, from+r.beginPart(p, running == 0))
+			if to == from && running == 0 {
+				err = plain.Sleep(r.life, connectionPoll)
+				continue
+			}
 			if to == from {
 				break
 			}
@@ -69,7 +77,7 @@ func (r *Replicator) getInParts(throttle context.Context, p Peer, path string) (
 	}
 }
 
-// beginPart takes a connection and returns how many bytes to request, or 0 if none is free. Every chunk gets one.
+// beginPart takes a connection and returns how many bytes to request, or 0 if none is free.
 func (r *Replicator) beginPart(p Peer, first bool) int {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -77,7 +85,13 @@ func (r *Replicator) beginPart(p Peer, first bool) int {
 	if time.Since(link.measured) > speedValidFor {
 		*link = wanLink{busy: link.busy}
 	}
-	if !first && link.busy >= link.allowed {
+	limit := link.allowed
+	if first {
+		// Normally there is room for every chunk of a copy, and for those that machines wait for. But after a failover,
+		// a thin link has all the chunks that were started for a fast one, and most of them must wait.
+		limit = max(r.opts.Parallel, link.allowed+link.allowed/2) + len(r.slots)
+	}
+	if link.busy >= limit {
 		return 0
 	}
 	link.busy++
@@ -104,7 +118,7 @@ func (r *Replicator) endPart(p Peer, received int, took time.Duration) {
 }
 
 // chunksAtOnce is how many chunks a copy has in flight. A chunk waits for its slowest part, so a few chunks leave a long
-// link half empty. But every chunk gets a connection, and may go to any peer, so the weakest link in use decides.
+// link half empty. But a chunk may go to any peer, so the weakest link in use decides.
 func (r *Replicator) chunksAtOnce() int {
 	r.mu.Lock()
 	defer r.mu.Unlock()

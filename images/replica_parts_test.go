@@ -119,6 +119,49 @@ func TestConnectionsToAnotherRegionAreAddedOnlyWhileTheyStayFast(t *testing.T) {
 	}
 }
 
+func TestFailoverToAThinLinkLeavesFewConnections(t *testing.T) {
+	testkit.Slow(t)
+	raw := diskImage(24*wire.ChunkBytes, 1)
+	for i := 2; i < 24; i++ {
+		_, _ = rand.Read(raw[i*wire.ChunkBytes:][:wire.ChunkBytes/4]) // it never fails
+	}
+	synctest.Test(t, func(t *testing.T) {
+		var network transporttest.Network
+		s := newSiteOn(t, func(h http.Handler) *httptest.Server { return network.Server(h) }, 2, nil)
+		from, to := s.nodes[0], s.nodes[1]
+		from.region = "ams"
+		fast, thin := &modelLink{each: 100_000, total: 6_000_000}, &modelLink{each: 100_000, total: 125_000}
+		var failover time.Time
+		var mostLater int
+		from.fault = func(w http.ResponseWriter, r *http.Request) bool {
+			to.replica.mu.Lock()
+			if failover.IsZero() && len(to.replica.flights) == maxConnections/2 {
+				failover = time.Now()
+			}
+			link := fast
+			if !failover.IsZero() {
+				link = thin
+			}
+			open := link.count(1)
+			if link == thin && time.Since(failover) > time.Minute {
+				mostLater = max(mostLater, open)
+			}
+			to.replica.mu.Unlock()
+			defer link.count(-1)
+			from.store.PeerHandler().ServeHTTP(modelWriter{w, link}, r)
+			return true
+		}
+		_, digest := s.imported(0, raw)
+		if whole, _ := to.pullAll(); !whole {
+			t.Fatalf("waits: %v", to.replica.Waiting())
+		}
+		to.has(digest, raw)
+		if mostLater < 1 || mostLater > 5 {
+			t.Errorf("%d connections were used at once a minute after the failover, want 1 to 5", mostLater)
+		}
+	})
+}
+
 func TestChunksAtOnceFollowTheWeakestLink(t *testing.T) {
 	fast := wanLink{allowed: maxConnections, measured: time.Now().Add(time.Hour)}
 	for name, tt := range map[string]struct {
