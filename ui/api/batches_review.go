@@ -104,6 +104,9 @@ func (s *Server) reviewRow(st *fleet.State, row *draftRow) types.ReviewRow {
 	v.WillNotBoot = len(finding.Concerns(plan)) > 0
 	v.PlanDisks = types.PlanDisks{DiskContents: view.PlanContents(m, plan), OthersAtRisk: row.formatsDisks}
 	v.Erase, v.Contents, v.HasData = &plan.Erase, v.ContentsOf(plan.Erase.DiskID).Text, plan.LosesData()
+	if inv := m.Inventory; inv != nil {
+		v.HiddenDisks = planner.MayHideDisks(inv) || len(inv.UnusableDisks()) > 0
+	}
 	v.Network, v.FastBoot = plan.FirstBoot.NetworkConfig, plan.FastBoot != nil
 	v.FastBootText, v.AllNotes = finding.FastBootNote(plan)
 	v.NetworkLines, v.AllNotes = finding.NetworkLines(plan, v.AllNotes)

@@ -157,7 +157,7 @@ func Unreachable(c *client.Client, err error) error {
 	case client.StatusOf(err) == http.StatusUnauthorized:
 		return &Hinted{err, "sign in with lpmos login " + c.Address() + ", or set LPMOS_TOKEN in scripts; on the node's host, use --config or LPMOS_DATA_DIR instead"}
 	case UnknownRequest(err):
-		return &Hinted{err, "the node may be older than this client; check its version with lpmos status"}
+		return &Hinted{err, "the node may be older than this client; if lpmos status confirms that, upgrade the node"}
 	}
 	return err
 }

@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"reflect"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -35,6 +36,7 @@ type follower struct {
 	arrivals      map[string]*arrival // by machine ID
 	order         []*arrival
 	taken         int
+	unconfirmed   *approval // counts as taken, and is settled before any other machine is considered
 	isUnreachable bool
 
 	hasTerminal   bool
@@ -58,6 +60,7 @@ type arrival struct {
 
 func (f *follower) run() error {
 	ctx := f.cmd.Context()
+	defer f.abandonApproval()
 	for {
 		err := f.poll(ctx)
 		f.confirmed = nil
@@ -92,7 +95,9 @@ func (f *follower) run() error {
 	}
 }
 
-func (f *follower) takesMore() bool { return f.taken < f.request.Arrivals && time.Now().Before(f.end) }
+func (f *follower) takesMore() bool {
+	return (f.taken < f.request.Arrivals || f.unconfirmed != nil) && time.Now().Before(f.end)
+}
 
 // isNodeFailure reports whether a request failed without being refused.
 func isNodeFailure(err error) bool {
@@ -102,6 +107,9 @@ func isNodeFailure(err error) bool {
 
 func (f *follower) poll(ctx context.Context) error {
 	if err := f.updateResults(ctx); err != nil || !f.takesMore() {
+		return err
+	}
+	if err := f.settleApproval(ctx); err != nil || !f.takesMore() {
 		return err
 	}
 	waiting, err := f.plan(ctx, f.request.Selection)
@@ -121,7 +129,7 @@ func (f *follower) poll(ctx context.Context) error {
 		a := f.arrivalOf(row)
 		switch {
 		case a.isDecided || time.Now().Before(a.retryAt):
-		case f.question != nil && f.whySkipped(row) == "" && !isAllBlank(row):
+		case f.question != nil && f.whySkipped(row) == "" && whyReviewed(row) != "":
 			f.record(a, "left_out", awaitsReview)
 		default:
 			if err := f.consider(ctx, a); err != nil {
@@ -169,7 +177,7 @@ func (f *follower) consider(ctx context.Context, a *arrival) error {
 	case row.ReadingsDue: // for a few seconds, after which the review can name a failing disk
 	case why != "":
 		f.skip(a, why)
-	case isAllBlank(row) || f.isConfirmed(row):
+	case whyReviewed(row) == "" || f.isConfirmed(row):
 		return f.approve(ctx, a, review)
 	default:
 		f.record(a, "left_out", awaitsReview)
@@ -187,12 +195,25 @@ func isRefusalOfMachine(err error) bool {
 
 func (f *follower) whySkipped(row types.ReviewRow) string {
 	switch why := f.flags.whyNot(row); {
-	case row.Problem == "" && !isAllBlank(row) && !f.hasTerminal:
-		return "its disks are not all blank, and there is no terminal to confirm it; run " + f.cmd.CommandPath() + " " + cli.ShellQuoted(row.Name)
+	case row.Problem == "" && whyReviewed(row) != "" && !f.hasTerminal:
+		return whyReviewed(row) + ", and there is no terminal to confirm it; run " + f.cmd.CommandPath() + " " + cli.ShellQuoted(row.Name)
 	case why != "":
 		return why
 	case row.PlanHash == "":
 		return "it has no plan to approve yet"
+	}
+	return ""
+}
+
+// whyReviewed is "" if the machine may be approved unattended.
+func whyReviewed(row types.ReviewRow) string {
+	switch {
+	case !isAllBlank(row):
+		return "its disks are not all blank"
+	case row.HiddenDisks:
+		return "it may have disks that the agent cannot read"
+	case len(row.Concerns) > 0: // includes the reason for WillNotBoot
+		return "it is likely to fail (" + strings.Join(row.Concerns, "; ") + ")"
 	}
 	return ""
 }
@@ -206,37 +227,4 @@ func isAllBlank(row types.ReviewRow) bool {
 func (f *follower) skip(a *arrival, why string) {
 	a.retryAt = time.Now().Add(skipTime)
 	f.record(a, "left_out", why)
-}
-
-func (f *follower) approve(ctx context.Context, a *arrival, review types.Review) error {
-	ctx, cancel := context.WithTimeout(ctx, cli.Silence)
-	defer cancel()
-	b, err := f.nodes.Asked().CreateBatch(ctx, types.NewBatch{Preset: review.Preset, Settings: f.request.Settings, Without: f.request.Without,
-		OnlyArrivals: true, BatchApproval: f.flags.choose(review).BatchApproval})
-	if isRefusalOfMachine(err) {
-		f.skip(a, err.Error())
-		return nil
-	}
-	if err != nil && !isNodeFailure(err) {
-		return err
-	}
-	// Without a response, the node may have approved it, so it counts.
-	a.isDecided = true
-	f.taken++
-	if err != nil {
-		f.record(a, "failed", "the node did not confirm the approval; check with lpmos machine show "+a.MachineID)
-		return err
-	}
-	a.BatchID = b.ID
-	f.takeResult(a, b)
-	if b.FirstBy != "" {
-		offerBatchesOverCap(f.node, f.cmd, f.nodes.Asked(), b.ID)
-		cli.PrintOfferNow(f.cmd)
-	}
-	for _, notice := range slices.Concat(review.Notices, review.Machines[0].Notices) {
-		if notice.Level != types.NoticeRoutine {
-			f.note("warning: " + a.Name + ": " + notice.Text)
-		}
-	}
-	return nil
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/lpmos/lpmos/ui/api/types"
 )
 
-const awaitsReview = "needs your confirmation, because its disks are not all blank"
+const awaitsReview = "needs your confirmation"
 
 // ask shows the review of one machine, unless another question is open. It does not wait for the answer.
 func (f *follower) ask(review types.Review) error {
@@ -92,7 +92,7 @@ func (f *follower) withdrawQuestion(waiting types.Review) {
 // covers the hostname.
 func (f *follower) isConfirmed(row types.ReviewRow) bool {
 	reviewed := func(r types.ReviewRow) []any {
-		return []any{r.MachineID, r.Erase, r.Used, r.Emptied, r.Relabel, r.PlanDisks, r.Concerns}
+		return []any{r.MachineID, r.Erase, r.Used, r.Emptied, r.Relabel, r.PlanDisks, r.Concerns, r.HiddenDisks}
 	}
 	return f.confirmed != nil && reflect.DeepEqual(reviewed(*f.confirmed), reviewed(row))
 }

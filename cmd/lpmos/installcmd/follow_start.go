@@ -19,7 +19,7 @@ import (
 )
 
 const followHelp = "With --follow N, the command takes up to N discovered or erased machines that match --select as they boot the agent. " +
-	"You confirm N once. A machine whose disks are all blank is approved without a prompt. For any other machine, you review its " +
+	"You confirm N once. A machine whose disks are all blank is approved without a prompt, unless it is likely to fail. For any other machine, you review its " +
 	"disks and type its name; without a terminal, it is skipped."
 
 const (
@@ -108,7 +108,7 @@ func (f *follower) showStart(w io.Writer, review types.Review, protected []types
 		showReviewSettings(w, review, f.flags.showUserData)
 	}
 	cli.Row(w, "filter", f.request.Select+" (only discovered or erased machines that are in the agent)")
-	cli.Row(w, "blank disks", "approved without a prompt")
+	cli.Row(w, "blank disks", "approved without a prompt, unless the machine is likely to fail")
 	switch {
 	case !f.hasTerminal:
 		cli.Row(w, "other disks", "the machine is skipped, because standard input is not a terminal")
@@ -125,10 +125,10 @@ func (f *follower) showStart(w io.Writer, review types.Review, protected []types
 		switch why := f.whySkipped(row); {
 		case why != "":
 			notes.Add("LEFT OUT", why, row.Name)
-		case isAllBlank(row):
+		case whyReviewed(row) == "":
 			notes.Add("WAITING", "blank, will be approved at once", row.Name)
 		default:
-			notes.Add("WAITING", "not blank, will need your confirmation", row.Name)
+			notes.Add("WAITING", "will need your confirmation, because "+whyReviewed(row), row.Name)
 		}
 	}
 	notes.Show(w, review.Warnings, review.Notices...)

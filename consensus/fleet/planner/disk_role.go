@@ -96,13 +96,18 @@ func isOSDirectory(path string) bool {
 // MayHoldOS reports whether any disk of the machine might hold an OS, including disks that the agent cannot see.
 // Unlike RoleOf, it answers yes when in doubt.
 func MayHoldOS(m *planning.Machine) bool {
-	if len(hidingControllers(m.Inventory)) > 0 || slices.ContainsFunc(m.Inventory.WithoutDriver(), wire.PCIDevice.Storage) {
+	if MayHideDisks(m.Inventory) {
 		return true
 	}
 	return slices.ContainsFunc(m.Inventory.Disks, func(d wire.Disk) bool {
 		isVirtualMedia := d.Removable && planning.OfferOf(d).Remote
 		return !isVirtualMedia && diskMayHoldOS(m, d)
 	})
+}
+
+// MayHideDisks reports whether a controller may have disks that are missing from the inventory.
+func MayHideDisks(inv *wire.Inventory) bool {
+	return len(hidingControllers(inv)) > 0 || slices.ContainsFunc(inv.WithoutDriver(), wire.PCIDevice.Storage)
 }
 
 func diskMayHoldOS(m *planning.Machine, d wire.Disk) bool {

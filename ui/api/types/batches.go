@@ -81,6 +81,7 @@ type ReviewRow struct {
 	Erase        *wire.PlanDisk `json:"erase,omitempty"`
 	Contents     string         `json:"contents,omitempty" doc:"Description of the contents of the disk to be erased"`
 	HasData      bool           `json:"has_data"`
+	HiddenDisks  bool           `json:"hidden_disks,omitempty" doc:"Whether the machine may have disks that the agent cannot see or read, for example behind a controller without a driver"`
 	OldSystem    []wire.DiskID  `json:"old_system,omitempty" doc:"For a reinstall, the disks to be erased that contain the old OS"`
 	OtherData    []wire.DiskID  `json:"other_data,omitempty" doc:"For a reinstall, the disks to be erased that contain other data"`
 	Disks        int            `json:"disks,omitempty" doc:"Number of disks the plan erases"`
