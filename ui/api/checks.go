@@ -79,7 +79,7 @@ func (s *Server) checkTable(machines []*fleet.Machine, tests []string) types.Che
 		t := s.latestTask(m)
 		c := checkupOf(m, differences[m.ID], expected.unmetBy(m, t), present.Now)
 		c.NeedsBoot = needsBootForCheck(present, m) && whyNoBootForCheck(m, t) == ""
-		c.StaysInAgent = staysInAgent(m, t)
+		c.StaysInAgent = new(staysInAgent(m, t))
 		if c.Testing == TestingRunning && agentIsGone(present, m) || c.Testing == TestingAfterNetboot && m.Power.Failed() != nil {
 			c.Testing = ""
 		}

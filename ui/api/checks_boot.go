@@ -33,8 +33,10 @@ func staysInAgent(m *fleet.Machine, t *fleet.Task) bool {
 		return true
 	case m.BootsBy == "disk":
 		return false
+	case m.Expected(): // if it is on and has never netbooted, it probably runs an OS
+		return m.Power.State != fleet.PowerOn
 	}
-	return m.Expected() || planning.AllBlank(m.Inventory.Disks)
+	return planning.AllBlank(m.Inventory.Disks)
 }
 
 // whyNoBootForCheck is "" if a check may start the machine. It never starts one that is due to do something

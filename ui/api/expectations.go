@@ -69,11 +69,22 @@ func (s *Server) putExpectation(ctx context.Context, in *expectationIn) (*struct
 	if in.Body.Name != "" && in.Body.Name != in.Name {
 		return nil, fieldProblem("name", "the expectation name is "+clip(in.Body.Name)+" in the body but "+in.Name+" in the path; omit the name from the body")
 	}
-	if _, err := filter.ParseExpectation(e.Expect); err != nil {
+	expects, err := filter.ParseExpectation(e.Expect)
+	if err != nil {
 		return nil, fieldProblem("expect", err.Error())
 	}
-	_, err := s.selected(types.Selection{Select: e.Select})
+	_, err = s.selected(types.Selection{Select: e.Select})
 	if err := cmp.Or(err, s.checkLevel("use hardware expectations")); err != nil {
+		return nil, err
+	}
+	selects, _ := filter.Parse(e.Select, s.isLabel) // selected has checked it
+	if expects.UsesThreadsOrRanges() || selects.UsesThreadsOrRanges() {
+		// An older node would silently ignore the whole expectation.
+		s.cfg.Cluster.View(func(st *fleet.State) {
+			err = st.CheckLevel(fleet.LevelOutages, "use threads or a range of names in an expectation")
+		})
+	}
+	if err != nil {
 		return nil, err
 	}
 	if _, err := s.cfg.Cluster.Propose(ctx, fleet.PutExpectation{Expectation: e}); err != nil {

@@ -24,6 +24,8 @@ type offer struct {
 	matching []types.PoolMachine // the filter
 	// unfit says, by id, why the install that was asked for would not work on a free machine.
 	unfit map[string]string
+	// suitable counts the machines that could serve the request once they are free, without an admin's help.
+	suitable int
 }
 
 func (s *Server) allocate(ctx context.Context, in *poolIn[types.AllocationRequest]) (*struct{ Body types.Allocated }, error) {
@@ -128,6 +130,11 @@ func (s *Server) offerFor(pool string, req types.AllocationRequest) (o offer, er
 	if req.Install != nil {
 		o.unfit, err = s.unfitFor(*req.Install, o.candidates())
 	}
+	for _, m := range o.matching {
+		if o.unfit[m.ID] == "" && !m.Unapproved && !byID[m.ID].IsPutAside() {
+			o.suitable++
+		}
+	}
 	return o, err
 }
 
@@ -154,16 +161,6 @@ func (o offer) candidates() (ids []string) {
 	return ids
 }
 
-// suitable counts the machines that could serve the request once they are free.
-func (o offer) suitable() (n int) {
-	for _, m := range o.matching {
-		if o.unfit[m.ID] == "" {
-			n++
-		}
-	}
-	return n
-}
-
 // explainShortage says why a pool has too few machines now, and what comes free when.
 func (s *Server) explainShortage(pool string, req types.AllocationRequest, wanted int, refusal error) error {
 	o, err := s.offerFor(pool, req)
@@ -172,7 +169,8 @@ func (s *Server) explainShortage(pool string, req types.AllocationRequest, wante
 	}
 	free := len(o.candidates())
 	problem := types.NewProblem(http.StatusConflict, refusal.Error())
-	if o.suitable() >= req.Count {
+	problem.Kind = types.ErrorPoolTooSmall
+	if o.suitable >= req.Count {
 		problem.Kind = types.ErrorPoolBusy
 	}
 	if free >= wanted {

@@ -63,3 +63,17 @@ func TestAnAllocationIsNotTakenOverOnceComplete(t *testing.T) {
 	r.ask(complete, types.AllocationCompletion{AllocationID: id}, 200, `"creation":"complete"`)
 	r.ask("POST /pools/lab/allocate", provisionalRequest, 412, "already in use")
 }
+
+func TestPoolIsBusyOnlyIfWaitingCanHelp(t *testing.T) {
+	r, _ := newFullPool(t)
+	admin := r.as("ann", people.Admin)
+	const allocate = "POST /pools/lab/allocate"
+	const one = `{"count": 1, "purpose": "ci"}`
+	r.ask(allocate, one, 409, types.ErrorPoolBusy)
+
+	admin.ask("PUT /pools/lab", `{"machines": ["m0", "m1"], "longest_hours": 1}`, 200) // m1 is not approved
+	r.ask(allocate, `{"count": 2, "purpose": "ci"}`, 409, types.ErrorPoolTooSmall)
+
+	admin.ask("POST /machines/actions", `{"machines": ["m0"], "action": "protect"}`, 200)
+	r.ask(allocate, one, 409, types.ErrorPoolTooSmall)
+}

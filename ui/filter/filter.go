@@ -32,7 +32,8 @@ type term struct {
 	values []value // any of them
 	reads  Reads
 
-	isHardware bool  // and not a label of that name
+	isHardware bool // and not a label of that name
+	isRange    bool
 	misread    error // why it was taken for a label, though no machine has that label
 }
 

@@ -84,3 +84,14 @@ func FuzzParse(f *testing.F) {
 		}
 	})
 }
+
+func TestThreadsLabelWinsLikeAnyLabelNamedAfterHardware(t *testing.T) {
+	t.Parallel()
+	m := Machine{Labels: map[string]string{"threads": "8"}, Hardware: &Hardware{Threads: 64}}
+	for query, want := range map[string]bool{"threads=8": true, "threads=64": false, "threads:64": true, "threads:8": false} {
+		f, err := Parse(query, func(key string) bool { return key == "threads" })
+		if err != nil || f.Match(m) != want {
+			t.Errorf("%s: got %v, %v, want %v", query, f.Match(m), err, want)
+		}
+	}
+}

@@ -45,6 +45,22 @@ func NamedMachines(ctx context.Context, c *client.Client, words []string) (named
 	return named, nil
 }
 
+// ExpandRanges replaces each range by the IDs of its machines, and keeps the other words.
+func ExpandRanges(ctx context.Context, c *client.Client, words []string) (expanded []string, _ error) {
+	for _, word := range words {
+		if !IsRange(ctx, c, word) {
+			expanded = append(expanded, word)
+			continue
+		}
+		machines, err := machinesInRange(ctx, c, word)
+		if err != nil {
+			return nil, err
+		}
+		expanded = append(expanded, MachineIDsOf(machines)...)
+	}
+	return expanded, nil
+}
+
 func machinesOfWord(ctx context.Context, c *client.Client, word string) ([]types.Machine, error) {
 	if IsRange(ctx, c, word) {
 		return machinesInRange(ctx, c, word)

@@ -401,8 +401,12 @@ func taskWatch(node *cli.Node) *cobra.Command {
 // WatchTasks follows the tasks that the arguments name, or else everything.
 func WatchTasks(node *cli.Node) func(*cobra.Command, []string) error {
 	return node.With(func(cmd *cobra.Command, c *client.Client, args []string) error {
+		words, err := cli.ExpandRanges(cmd.Context(), c, args)
+		if err != nil {
+			return err
+		}
 		var ids []string
-		for _, word := range args {
+		for _, word := range words {
 			id, err := cli.TaskID(cmd.Context(), c, word, cli.OpenOrLatestTask)
 			if err != nil {
 				return err

@@ -3,6 +3,7 @@ package machinecmd
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -50,14 +51,18 @@ func newBurnIn(cmd *cobra.Command, c *client.Client, sel types.Selection, length
 	var leaving []string
 	for i, row := range table.Machines {
 		b.machines[row.MachineID] = &burnInMachine{row: &table.Machines[i]}
-		if !row.StaysInAgent {
+		if row.StaysInAgent == nil {
+			return nil, &cli.Hinted{Err: errors.New("the node is too old for --for; nothing was changed"), Hint: "upgrade the node"}
+		}
+		if !*row.StaysInAgent {
 			leaving = append(leaving, row.Name)
 		}
 	}
 	if len(leaving) > 0 {
 		return nil, &cli.Hinted{
-			Err:  &cli.ConflictError{Err: fmt.Errorf("%s would not stay in the agent; nothing was changed", strings.Join(leaving, ", "))},
-			Hint: "--for needs blank or erased machines with no open task or boot profile; leave the others out, or erase them first"}
+			Err: &cli.ConflictError{Err: fmt.Errorf("%s would not stay in the agent; nothing was changed", strings.Join(leaving, ", "))},
+			Hint: "--for needs blank or erased machines with no open task or boot profile; leave the others out, or erase them first; " +
+				"a machine that has never booted the agent must be powered off"}
 	}
 	return b, nil
 }
@@ -160,7 +165,7 @@ func (b *burnIn) update(fresh types.CheckTable, now time.Time) (idle []string) {
 			b.stop(m, fmt.Sprintf("FAILED in test %d: %s", m.tests, strings.Join(row.Faults, "; ")))
 		case !now.Before(m.until):
 			b.stop(m, "passed "+plain.Count(m.tests, "test"))
-		case !row.StaysInAgent:
+		case row.StaysInAgent != nil && !*row.StaysInAgent:
 			b.abandon(m, "the machine will leave the agent, because it has data on its disks, a task or a boot profile")
 		default:
 			idle = append(idle, row.MachineID)

@@ -2,11 +2,17 @@ package machinecmd
 
 import (
 	"io"
+	"net/http"
+	"net/http/httptest"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
+	"github.com/spf13/cobra"
+
 	"github.com/lpmos/lpmos/ui/api"
+	"github.com/lpmos/lpmos/ui/api/client"
 	"github.com/lpmos/lpmos/ui/api/types"
 )
 
@@ -20,12 +26,12 @@ func TestBurnInStopsAMachineOnlyForAReason(t *testing.T) {
 		retested, stopped, failed bool
 	}{
 		"still testing":       {row: types.Checkup{Testing: api.TestingRunning}, after: 9 * time.Hour},
-		"healthy":             {row: types.Checkup{TestedAt: tested, StaysInAgent: true, NotTested: "not in the latest test"}, retested: true},
-		"only different":      {row: types.Checkup{TestedAt: tested, StaysInAgent: true, Differences: []string{"BIOS"}}, retested: true},
-		"done":                {row: types.Checkup{TestedAt: tested, StaysInAgent: true}, after: 8 * time.Hour, stopped: true},
-		"failing":             {row: types.Checkup{TestedAt: tested, StaysInAgent: true, Result: "bad", Faults: []string{"memory"}}, stopped: true, failed: true},
-		"vanished last":       {row: types.Checkup{TestedAt: start, StaysInAgent: true, Result: "good"}, after: 8 * time.Hour, stopped: true, failed: true},
-		"turns out not blank": {row: types.Checkup{TestedAt: tested, Result: "good"}, stopped: true, failed: true},
+		"healthy":             {row: types.Checkup{TestedAt: tested, StaysInAgent: new(true), NotTested: "not in the latest test"}, retested: true},
+		"only different":      {row: types.Checkup{TestedAt: tested, StaysInAgent: new(true), Differences: []string{"BIOS"}}, retested: true},
+		"done":                {row: types.Checkup{TestedAt: tested, StaysInAgent: new(true)}, after: 8 * time.Hour, stopped: true},
+		"failing":             {row: types.Checkup{TestedAt: tested, StaysInAgent: new(true), Result: "bad", Faults: []string{"memory"}}, stopped: true, failed: true},
+		"vanished last":       {row: types.Checkup{TestedAt: start, StaysInAgent: new(true), Result: "good"}, after: 8 * time.Hour, stopped: true, failed: true},
+		"turns out not blank": {row: types.Checkup{TestedAt: tested, StaysInAgent: new(false), Result: "good"}, stopped: true, failed: true},
 	} {
 		b := oneMachineBurnIn(start)
 		c.row.MachineID = "m"
@@ -46,8 +52,27 @@ func TestBurnInDoesNotCountTheWaitForABoot(t *testing.T) {
 	b := oneMachineBurnIn(start)
 	b.update(types.CheckTable{Machines: []types.Checkup{{MachineID: "m", Testing: api.TestingAfterNetboot}}}, start.Add(time.Hour))
 	end := start.Add(8 * time.Hour)
-	if idle := b.update(types.CheckTable{Machines: []types.Checkup{{MachineID: "m", TestedAt: end, StaysInAgent: true}}}, end); len(idle) != 1 {
+	if idle := b.update(types.CheckTable{Machines: []types.Checkup{{MachineID: "m", TestedAt: end, StaysInAgent: new(true)}}}, end); len(idle) != 1 {
 		t.Errorf("got %v after seven hours of tests, want another test", idle)
+	}
+}
+
+func TestBurnInSaysThatAnOlderNodeNeedsAnUpgrade(t *testing.T) {
+	t.Parallel()
+	older := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Content-Type", "application/json")
+		_, _ = io.WriteString(w, `{"machines": [{"machine_id": "m", "name": "web-1"}]}`)
+	}))
+	defer older.Close()
+	c, err := client.New(older.URL, older.Client())
+	if err != nil {
+		t.Fatal(err)
+	}
+	cmd := &cobra.Command{}
+	cmd.SetContext(t.Context())
+	_, err = newBurnIn(cmd, c, types.Selection{Select: "*"}, time.Hour)
+	if err == nil || !strings.Contains(err.Error(), "too old") {
+		t.Errorf("got %v, want an error that the node is too old", err)
 	}
 }
 

@@ -2,6 +2,7 @@ package machinecmd
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,6 +10,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -19,6 +21,7 @@ import (
 	"github.com/lpmos/lpmos/ui/api/client"
 	"github.com/lpmos/lpmos/ui/api/types"
 	"github.com/lpmos/lpmos/ui/certificate"
+	"github.com/lpmos/lpmos/ui/namerange"
 )
 
 func machineCertificate(node *cli.Node) *cobra.Command {
@@ -111,6 +114,37 @@ func findCertificates(ctx context.Context, c *client.Client, word string) (types
 	return c.Certificates(ctx, id)
 }
 
+// listCertificates is findCertificates for a word that may be a range, which can include forgotten machines.
+func listCertificates(cmd *cobra.Command, c *client.Client, word string) (types.CertificateList, error) {
+	ctx := cmd.Context()
+	list, err := findCertificates(ctx, c, word)
+	if len(list.Certificates) > 0 || !cli.IsRange(ctx, c, word) {
+		return list, err
+	}
+	names, err := namerange.Expand(word)
+	if err != nil {
+		return list, &cli.UsageError{Err: err}
+	}
+	var all []types.CertificateSummary
+	for _, name := range names {
+		list, err = c.Certificates(ctx, name)
+		if err != nil {
+			return list, err
+		}
+		if len(list.Certificates) == 0 {
+			if _, err := c.Machine(ctx, name); err != nil {
+				return list, err
+			}
+			cli.Row(cmd.ErrOrStderr(), "warning: machine "+name+" has no certificate")
+		}
+		all = append(all, list.Certificates...)
+	}
+	slices.SortFunc(all, func(a, b types.CertificateSummary) int { return cmp.Compare(b.Number, a.Number) })
+	all = slices.CompactFunc(all, func(a, b types.CertificateSummary) bool { return a.Number == b.Number })
+	list.Certificates = append([]types.CertificateSummary{}, all...) // never null in JSON
+	return list, nil
+}
+
 func droppedCertificates(list types.CertificateList) string {
 	if list.Dropped == 0 {
 		return ""
@@ -179,7 +213,7 @@ func showCertificate(w io.Writer, e *fleet.EraseCertificate) {
 func certificateList(node *cli.Node) *cobra.Command {
 	return &cobra.Command{Use: "list [MACHINE|DISK|BATCH]", Short: "List erase certificates, newest first", Args: cobra.MaximumNArgs(1),
 		RunE: node.With(func(cmd *cobra.Command, c *client.Client, args []string) error {
-			list, err := findCertificates(cmd.Context(), c, strings.Join(args, ""))
+			list, err := listCertificates(cmd, c, strings.Join(args, ""))
 			if err != nil {
 				return err
 			}
@@ -233,10 +267,12 @@ func certificateExport(node *cli.Node) *cobra.Command {
 	return &cobra.Command{Use: "export DIR [MACHINE|DISK|BATCH]", Short: "Export erase certificates to a directory as HTML and JSON", Args: cobra.RangeArgs(1, 2),
 		Example: `  lpmos machine certificate export certificates
   # Export the certificates for one machine
-  lpmos machine certificate export certificates web-01`,
+  lpmos machine certificate export certificates web-01
+  # Export them for a range of machines
+  lpmos machine certificate export certificates 'web-[01-12]'`,
 		RunE: node.With(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			dir, word := args[0], strings.Join(args[1:], "")
-			list, err := findCertificates(cmd.Context(), c, word)
+			list, err := listCertificates(cmd, c, word)
 			if err != nil {
 				return err
 			}

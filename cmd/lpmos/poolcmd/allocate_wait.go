@@ -20,7 +20,10 @@ const longestPause = 10 * time.Second
 func allocateWhenFree(cmd *cobra.Command, c *client.Client, pool string, req types.AllocationRequest, limit cli.Span) (types.Allocated, error) {
 	ctx, deadline := cmd.Context(), time.Now().Add(limit.Duration)
 	got, err := c.Allocate(ctx, pool, req)
-	if !isPoolBusy(err) {
+	if limit.Duration > 0 && isConflict(err, "") { // an older node does not say whether waiting can help
+		return got, &cli.Hinted{Err: err, Hint: "if the node runs 0.7.0 or older, upgrade it to use --wait-for-machines"}
+	}
+	if !isConflict(err, types.ErrorPoolBusy) {
 		return got, err
 	}
 	if limit.Duration == 0 {
@@ -36,14 +39,14 @@ func allocateWhenFree(cmd *cobra.Command, c *client.Client, pool string, req typ
 		got, err = c.Allocate(ctx, pool, req)
 		status := client.StatusOf(err)
 		isOutage := err != nil && (status == 0 || status >= http.StatusInternalServerError)
-		if !isOutage && !isPoolBusy(err) {
+		if !isOutage && !isConflict(err, types.ErrorPoolBusy) {
 			return got, err
 		}
 	}
 	return got, fmt.Errorf("gave up after %s: %w", &limit, err)
 }
 
-func isPoolBusy(err error) bool {
+func isConflict(err error, kind string) bool {
 	refused, ok := errors.AsType[*client.Error](err)
-	return ok && refused.Kind == types.ErrorPoolBusy
+	return ok && refused.Status == http.StatusConflict && refused.Kind == kind
 }

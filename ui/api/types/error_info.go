@@ -13,5 +13,6 @@ const (
 	ErrorDownloadFailed   = "download_failed"   // args: image
 	ErrorImportFailed     = "import_failed"     // args: image
 	ErrorPoolBusy         = "pool_busy"         // the pool has enough suitable machines, but too few are free
+	ErrorPoolTooSmall     = "pool_too_small"    // the pool has too few suitable machines, even counting those in use
 	ErrorPowerInProgress  = "power_in_progress" // a BIOS change has to wait for a power action
 )
