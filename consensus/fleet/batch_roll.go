@@ -166,7 +166,9 @@ func (s *State) resumeRoll(b *Batch, skip bool, c Command) (*Batch, error) {
 			return nil, refuse(Precondition, "the rollout is now stopped at %s instead of %s, so nothing was skipped; "+
 				"see lpmos batch show %s", blockers[0].Machine, r.Stop.Machine, b.ID)
 		}
-		skipped = s.skipMembers(b, blockers, c)
+		// A repair is no failure. Skipping it unseen would let both tasks take a machine down.
+		isOtherRepair := func(stop RollStop) bool { return r.Stop != nil && !isShown(stop) && s.isTakenOver(b, stop.Place) }
+		skipped = s.skipMembers(b, slices.DeleteFunc(blockers, isOtherRepair), c)
 	}
 	for i, turn := range r.Turns {
 		if r.isAt(i) {

@@ -90,25 +90,40 @@ func (s *State) whyDown(m *Machine) StopCause {
 	return ""
 }
 
-// whyUnavailable is whyDown for a member of b. It also counts one that another rollout may shut down at any time, and
-// one that another task has just reinstalled.
+// whyUnavailable is whyDown for a member of b. It also counts one that does not serve because of another task.
 func (s *State) whyUnavailable(b *Batch, place int) StopCause {
 	m := s.machines[b.Items[place].MachineID]
-	if cause := s.whyDown(m); cause != "" || m == nil || s.level < LevelOutages {
+	switch cause := s.whyDown(m); {
+	case cause != "" || m == nil || s.level < LevelOutages:
 		return cause
+	case s.isTakenOver(b, place):
+		return StopOtherTask
+	case hasLaterInstall(m, b, place) && b.Roll.stopsAtUserDataOf(m):
+		return StopUserDataFailed
+	}
+	return ""
+}
+
+// isTakenOver reports whether another rollout may shut a member down at any time, or another task has just
+// reinstalled it.
+func (s *State) isTakenOver(b *Batch, place int) bool {
+	m := s.machines[b.Items[place].MachineID]
+	if m == nil || s.level < LevelOutages {
+		return false
 	}
 	if hasLaterInstall(m, b, place) && s.awaitsFirstBoot(m.Installed) {
-		return StopOtherTask
+		return true
 	}
 	t := s.tasks[m.TaskID]
 	if !s.rolls(t) || t.BatchID == b.ID {
-		return ""
+		return false
 	}
 	other := s.batches[t.BatchID]
-	if t.Open() || (other.FinishedAt.IsZero() && other.Roll.isAt(t.BatchPlace)) {
-		return StopOtherTask
-	}
-	return ""
+	return t.Open() || (other.FinishedAt.IsZero() && other.Roll.isAt(t.BatchPlace))
+}
+
+func (r *Roll) stopsAtUserDataOf(m *Machine) bool {
+	return HasUserDataFailure(m.Installed) && r.Ready == "" && !r.IgnoreUserDataErrors
 }
 
 // InServiceForRollout returns, by machine ID, the unfinished rollouts that count on a member to keep running or to come
@@ -235,10 +250,20 @@ func (s *State) repairProblem(b *Batch, place int) StopCause {
 	switch {
 	case (own != nil && own.Open()) || !hasLaterInstall(m, b, place):
 		return ""
+	case m.IsOff() && !m.Power.OwesStart():
+		return StopOff
 	case s.whyDown(m) != "" && !m.Installed.CameUp.IsZero():
 		return s.whyDown(m)
 	case HasUserDataFailure(m.Installed):
 		return StopUserDataFailed
+	}
+	if repair := s.tasks[m.Installed.TaskID]; repair != nil {
+		if its := s.batches[repair.BatchID]; its != nil && its.Steps[repair.BatchPlace] == StepSilent {
+			if UserDataResult(m.Installed) == UserDataRunning {
+				return StopUserDataRunning
+			}
+			return StopSilent
+		}
 	}
 	return StopOtherTask // its first boot has yet to end
 }
@@ -365,7 +390,7 @@ func (s *State) isRepaired(b *Batch, place int) bool {
 		return false
 	case s.awaitsFirstBoot(m.Installed): // a readiness check could pass before the user data has ended
 		return false
-	case HasUserDataFailure(m.Installed) && b.Roll.Ready == "" && !b.Roll.IgnoreUserDataErrors:
+	case b.Roll.stopsAtUserDataOf(m):
 		return false
 	}
 	return s.whyDown(m) == "" && (b.Roll.Ready != "" || !m.Installed.CameUp.IsZero())

@@ -347,6 +347,9 @@ func TestARolloutAcceptsAMemberThatAnotherTaskRepaired(t *testing.T) {
 	r.expect(StopOtherTask, 0)
 	wantSame(t, "stops in the audit", len(r.auditOfKind("batch.stopped")), 1)
 	r.refused(Conflict, steerRollout(BatchResume))
+	r.must(r.bmc(0, 0, PowerOff))
+	r.expect(StopOff, 0)
+	r.must(r.bmc(0, 0, PowerOn))
 	r.must(ReportUp{PhoneToken: repair.PhoneToken}, steerRollout(BatchResume))
 	r.expect("", 1)
 }

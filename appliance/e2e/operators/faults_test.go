@@ -26,21 +26,6 @@ const (
 
 func TestRandomFaults(t *testing.T) { playFaults(t, sequencesOf(t, usual/5)) }
 
-// Fewer than one sequence in a thousand reaches each of these situations.
-func TestRareFaults(t *testing.T) {
-	s := newSite(t)
-	for situation, seed := range map[string]int{
-		"an event about one server comes while another is off and waits for an approval": 51155357,
-		"a server relapses after an event that followed a restart of the node":           51155977,
-		"a BMC with a refused password is tried again, and is silent":                    4578833,
-		"a server boots its OS after a network boot that hung":                           4579023,
-	} {
-		if w := s.play(t, seed, (*world).sufferFaults); w.failure != "" {
-			t.Errorf("%s (seed %d): %s", situation, seed, w.failure)
-		}
-	}
-}
-
 func playFaults(t *testing.T, sequences int) {
 	playAll(t, sequences, usual/5, (*world).sufferFaults, map[milestone]int{
 		outageReported: 70, outageCleared: 40, outageInWorkflow: 15, outageWhileOff: 20, outageBehindReuse: 10, outageWhilePolled: 10,

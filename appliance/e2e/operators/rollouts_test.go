@@ -231,8 +231,13 @@ func (r *rollout) typeCommand(line string) error {
 	var review types.Review
 	if out.answers["POST /batches/"+r.batch.ID+"/approve"] != nil && out.received("GET /batches/"+r.batch.ID+"/review", &review) {
 		for _, row := range review.Machines {
-			if row.Problem == "" {
-				r.hostOf[row.MachineID].member.approved = r.digest
+			if row.Problem != "" {
+				continue
+			}
+			m := r.hostOf[row.MachineID].member
+			m.approved = r.digest
+			if m.takenDown {
+				m.restartedFor = r.digest
 			}
 		}
 	}

@@ -59,6 +59,7 @@ const stopAdvice = {
   needs_second: 'Another admin must review and approve the batch.',
   off: 'Power on the machine and resume the rollout, or skip it.',
   user_data_failed: 'If the user data is wrong, cancel the rollout, then reinstall with corrected user data. Otherwise, fix the machine and accept it on its page.',
+  other_task: 'Wait until that task and its first boot have finished, then resume the rollout.',
   user_data_running: 'Wait for the user data to finish, then resume the rollout.',
 };
 
