@@ -5,7 +5,6 @@ import (
 
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet/finding"
-	"github.com/lpmos/lpmos/consensus/fleet/planner"
 	"github.com/lpmos/lpmos/consensus/fleet/planning"
 )
 
@@ -21,16 +20,6 @@ func (s *State) makePlan(m *Machine, spec Spec, img *Image, approved *wire.Plan)
 	in := s.planInput(m, spec, img)
 	in.Approved = approved
 	return s.plan(in)
-}
-
-// CouldFastBoot reports whether a plan would get a fast boot if its settings asked for one. It is for display only.
-func (s *State) CouldFastBoot(m *Machine, p *wire.Plan, img *Image) bool {
-	if img == nil || m.Inventory == nil || p.Image.Digest != img.Digest {
-		return false
-	}
-	in := planning.Input{Machine: m.ForPlanner(), Image: img.ForPlanner()}
-	in.Advice.HungOn, in.Advice.HungModel = s.hangOfModel(m)
-	return planner.CouldFastBoot(p, in)
 }
 
 // planInput gathers what the planner knows. m and img may be nil.

@@ -56,6 +56,16 @@ func disksMayHoldOS(m *Machine) bool { return planner.MayHoldOS(m.ForPlanner()) 
 // erasesKeptDisk is for the keeper, which runs before the log.
 func erasesKeptDisk(in planning.Input, p *wire.Plan) bool { return planner.ErasesKeptDisk(in, p) }
 
+// CouldFastBoot reports whether a plan would get a fast boot if its settings asked for one. It is for display only.
+func (s *State) CouldFastBoot(m *Machine, p *wire.Plan, img *Image) bool {
+	if img == nil || m.Inventory == nil || p.Image.Digest != img.Digest {
+		return false
+	}
+	in := planning.Input{Machine: m.ForPlanner(), Image: img.ForPlanner()}
+	in.Advice.HungOn, in.Advice.HungModel = s.hangOfModel(m)
+	return planner.CouldFastBoot(p, in)
+}
+
 // planner returns what answers the rules, or a reader who asks what a rule would do.
 func (s *State) planner() Planner {
 	switch {
