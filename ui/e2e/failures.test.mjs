@@ -98,6 +98,21 @@ test('signs follow the worst problem in every view, and rows name it first', asy
   assert.equal(await page.locator('.figures [data-phase=installed]').count(), 0);
 });
 
+test('machines that share a line on the Overview share its button', async (t) => {
+  const node = await startNode({ machines: 2, phase: 'failed' });
+  await node.run('add', { machine: 3, phase: 'installed' }); // which ends the first-run checklist
+  for (const machine of [4, 5]) await node.run('add', { machine, phase: 'discovered' });
+  const settings = { image: 'debian-12' };
+  const { machines } = await node.api('batches/plan', { machines: ['m-4', 'm-5'], settings });
+  await node.api('batches', { settings, plans: machines.map(({ machine_id, hostname }) => ({ machine_id, hostname })), confirm: 0 });
+  const page = await visit(t, `${node.url}#/overview`);
+  await page.click('[data-kind=waiting] [data-act=approve]');
+  await page.waitForSelector('dialog:has([data-machine=m-4]):has([data-machine=m-5])');
+  await page.keyboard.press('Escape');
+  await page.click('[data-kind=failed] [data-act=retry]');
+  await page.waitForSelector('dialog h2:text-is("Retry 2 machines?")');
+});
+
 test('a pool names the problem of a member first', async (t) => {
   const node = await startNode({ machines: 1, phase: 'discovered' });
   await node.api('pools/lab', { machines: ['m-1'], erase: 'clear' }, 'PUT');

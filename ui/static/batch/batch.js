@@ -251,7 +251,8 @@ function lookOf(item, own, machine) {
   const [sign, word] = item.state === 'running' && own ? [own.phase, own.phase] : looks[name] ?? [looks[item.state][0], name];
   const isRunning = own !== null && signOf(own) === 'installed';
   const isUpInDoubt = sign === 'installed' && !isRunning;
-  const shownWord = isUpInDoubt ? 'installed' : word;
+  const doubt = own?.state === 'not seen' ? 'not seen' : 'installed';
+  const shownWord = isUpInDoubt ? doubt : word;
   if (machine?.problems.length) return { sign: signOf(machine), word: shownWord };
   return { sign: item.no_report || isUpInDoubt ? 'idle' : sign, word: shownWord };
 }

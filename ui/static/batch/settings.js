@@ -152,7 +152,7 @@ export class BatchSettings {
     this.save.textContent = preset ? `Save keys to preset ${preset.name}` : 'Save keys as the default preset';
     const source = this.#sourcePreset;
     this.saveUserData.hidden = !source || [undefined, this.#base.user_data, source.user_data].includes(s.user_data);
-    this.saveUserData.textContent = `Save user data to preset ${source?.name}`;
+    this.saveUserData.textContent = `Save to preset ${source?.name}`;
     const namesAndDisk = this.form.machine ? [] : [s.names ?? preset?.names, `disk: ${s.disk ?? this.form.disk.placeholder}`];
     this.gist.textContent = [...namesAndDisk, s.erase_others && 'erases the other disks',
       s.mirror && 'mirror', s.data && 'data disks', !this.form.keepsOwnNetworks && describeNetwork(s), s.fast_boot && 'fast boot'].filter(Boolean).join(' · ');
