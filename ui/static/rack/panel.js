@@ -64,7 +64,8 @@ export class RackPanel {
   #actions(row, why, who) {
     const action = row.button || (row.actions.includes('install') ? 'install' : '');
     const refusal = why || (action === 'approve' ? secondBar(row.task?.first_word?.by, who) : '');
-    setText(setAttrs(this.action, { 'data-act': action, title: refusal }), actionLabels[action] ?? action);
+    const label = action === 'install' && row.machine?.installed ? 'Reinstall…' : actionLabels[action] ?? action;
+    setText(setAttrs(this.action, { 'data-act': action, title: refusal }), label);
     this.action.hidden = !action;
     this.action.disabled = Boolean(refusal);
     setAttrs(this.link, { href: row.href(this.app.list.foundDisks(row)), 'aria-label': `Open ${row.name}` });
