@@ -3,6 +3,7 @@
 import { notYours } from '../review/approval.js';
 import { erasedDisks } from '../review/contents.js';
 import { sentence } from '../erase/words.js';
+import { signOf } from '../lib/condition.js';
 import { h } from '../lib/html.js';
 import { command, quote } from '../lib/command.js';
 import { linked, manual } from '../lib/manual.js';
@@ -61,7 +62,8 @@ function otherProblems(page) {
 function faults(page, now) {
   const { app, row, full: m, task: t } = page, power = row.machine?.power, held = m?.held ?? t?.held;
   return [
-    power?.problem && h('div.note.bad.power-problem', { role: 'alert' }, h('p', null, h('b', null, power.problem)),
+    power?.problem && h(signOf(row) === 'warning' ? 'div.note.power-problem' : 'div.note.bad.power-problem', { role: 'alert' },
+      h('p', null, h('b', null, power.problem)),
       nextStep(page, powerAdvice(power)),
       h('p.soft', null, manual('power#when-power-control-fails'))),
     m?.missing_disks && missingNote(app, m),
