@@ -260,7 +260,7 @@ test('every action asks first and says what it does', async (t) => {
   await page.goto(`${page.url().split('#')[0]}#/m/${id}`);
   await act(page, 'reject');
   await page.click('dialog [data-confirm=reject]');
-  await page.waitForSelector('#page [data-act=retry]');
+  await page.waitForSelector('#page .primary[data-act=install]'); // a rejected task is not the obvious one to run again
   await act(page, 'retry');
   await page.waitForSelector('dialog.review .plan-disk.dies');
   await page.keyboard.press('Escape');
