@@ -172,6 +172,16 @@ test('host lists come in by button or drop, and the filtered list goes out', asy
   await page.click('.menu [data-act=export]');
   const [download] = await Promise.all([page.waitForEvent('download'), page.click('[data-confirm=export]')]);
   assert.deepEqual((await readFile(await download.path(), 'utf8')).match(/db-\d/g), ['db-2']);
+
+  await page.fill('#q', 'name=db-[1-2]');
+  await page.click('#more');
+  await page.click('.menu [data-act=export]');
+  await see('dialog h2:text-is("Export 2 machines")');
+  await page.selectOption('#export-format', 'hardware');
+  const [hardware] = await Promise.all([page.waitForEvent('download'), page.click('[data-confirm=export]')]);
+  const [header, ...lines] = (await readFile(await hardware.path(), 'utf8')).trim().split('\n');
+  assert.match(header, /\bstate\b.*\bmemory/i);
+  assert.deepEqual(lines.map((line) => line.match(/db-\d/)[0]), ['db-1', 'db-2']);
 });
 
 test('a batch that waits offers its review to the second person, not the first', async () => {
