@@ -1,5 +1,6 @@
 // How far an install or an erase is. The bar moves by itself; the words under it name the four stages.
 
+import { signOf } from '../lib/condition.js';
 import { h, keep } from '../lib/html.js';
 import { bytes, duration, rate, when } from '../lib/text.js';
 
@@ -20,7 +21,7 @@ export class Progress {
     const percent = row.bar, erases = Boolean(row.task?.erase), stage = row.task?.progress?.stage;
     this.el.hidden = percent === null;
     if (percent === null) return;
-    this.el.dataset.phase = row.phase;
+    this.el.dataset.phase = row.written ? signOf(row) : row.phase;
     this.#fill.style.transform = `scaleX(${(percent / 100).toFixed(4)})`;
     this.#track.setAttribute('aria-valuenow', String(Math.round(percent)));
     this.#track.setAttribute('aria-valuetext', row.says);

@@ -19,7 +19,7 @@ export function consoleLink(app, machine) {
 
 /** Why it is stalled and what to do. @param {any} s @param {number} now @param {any} [link] to its console */
 export function stallNote(s, now, link) {
-  return h('div.note.bad.stall', { role: 'alert' }, h('p', null, stalledSign(), ' ', h('b', null, s.text)), h('p', null, h('b', null, `${text.whatToDo}: `), s.hint, ' ', link),
+  return h('div.note.stall', { role: 'alert' }, h('p', null, stalledSign(), ' ', h('b', null, s.text)), h('p', null, h('b', null, `${text.whatToDo}: `), s.hint, ' ', link),
     h('p.soft', null, text.stalledSince(stamp(s.since, now)), s.node && ` Seen by node ${s.node}.`, ' ', manual(`reference/stalls#${s.id}`)));
 }
 
