@@ -115,7 +115,7 @@ func (s *Server) checkAction(ctx context.Context, a types.MachinesAction) error 
 	case (a.Action == "boot" || a.Action == ActionBootEveryTime) && profile == nil:
 		return fieldProblem("profile", fmt.Sprintf("boot profile %.64q not found; see lpmos profile list", a.Profile))
 	case a.Action == "boot" && profile.Erases:
-		return fieldProblem("profile", "profile "+profile.Name+" erases a disk and must be approved separately for each machine; use lpmos machine boot")
+		return fieldProblem("profile", "profile "+profile.Name+" erases a disk and must be approved separately for each machine; run lpmos machine boot for one machine at a time")
 	}
 	return nil
 }
