@@ -60,7 +60,7 @@ func TestDebian13KeepsThePromisesOfItsPlan(t *testing.T) {
 }
 
 // One run of image prepare has made a golden image: for servers and a mirror, with a package, a script, kernel
-// arguments and the partitions of CIS. The Makefile has the command.
+// arguments and the partitions of CIS. appliance/testkit/fixtures.mk has the command.
 //
 //tier:full-debian
 func TestDebian13OnAMirrorWithSecureBoot(t *testing.T) {

@@ -27,7 +27,7 @@ func withTPM(o lab.Options) lab.Options {
 	return o
 }
 
-// The Makefile prepares the image with --encrypt, --mirror and one --split.
+// appliance/testkit/fixtures.mk prepares the image with --encrypt, --mirror and one --split.
 //
 //tier:full-debian
 func TestAnEncryptedMirrorBootsWithoutInput(t *testing.T) {

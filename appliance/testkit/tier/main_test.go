@@ -140,9 +140,16 @@ func TestLintPassIsOutdatedByAnyTest(t *testing.T) {
 }
 
 func TestTestdataOfTheMakefileIsShared(t *testing.T) {
-	makefile, err := os.ReadFile(filepath.Join(testkit.Repository(t), "Makefile"))
-	must(t, err)
-	files := regexp.MustCompile(`\S+/testdata/\S+`).FindAllString(string(makefile), -1)
+	read := func(name string) string {
+		text, err := os.ReadFile(filepath.Join(testkit.Repository(t), name))
+		must(t, err)
+		return string(text)
+	}
+	rules := read("Makefile")
+	for _, include := range regexp.MustCompile(`(?m)^include (\S+)$`).FindAllStringSubmatch(rules, -1) {
+		rules += read(include[1])
+	}
+	files := regexp.MustCompile(`\S+/testdata/\S+`).FindAllString(rules, -1)
 	if len(files) == 0 {
 		t.Fatal("the Makefile names no testdata")
 	}
