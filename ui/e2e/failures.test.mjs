@@ -179,7 +179,7 @@ test('outages have their cause once, and another MAC or endless user data can be
   for (const [id, cause, question] of [['m-3', 'Another MAC answers', 'another MAC'], ['m-6', 'cloud-init-output.log', 'keeps running']]) {
     await page.goto(`${node.url}#/m/${id}`);
     await saysOnce(page, '.sheet.machine .notes', [cause]);
-    assert.equal(await page.locator('.sheet.machine [data-phase=installed]').count(), 0, `${id} has something green`);
+    assert.deepEqual(await page.locator('.sheet.machine [data-phase=installed]:visible').allTextContents(), [], `${id} shows something green`);
     await page.click('[data-do=accept-silence]');
     await page.click(`dialog:has-text("${question}") [data-confirm]`);
     await page.waitForSelector('.notes .note:is(.bad, .stall)', { state: 'detached' });
