@@ -30,7 +30,7 @@ func BenchmarkCapture(b *testing.B) {
 	prepared := filepath.Join(dir, "prepared.raw")
 	const options = "--numeric-owner --xattrs --xattrs-include=*"
 	const pipe = `set -fo pipefail; mkdir "$2/files"; "$1" source "set -f; sudo tar -C / -c --one-file-system --sparse ` + options +
-		` --exclude=./boot/initrd.img-* --exclude=./var/log ." | tar -C "$2/files" -xp ` + options
+		` --exclude=./boot/initrd.img-* --exclude=./var/log --exclude=./sys --exclude=./proc --exclude=./dev ." | tar -C "$2/files" -xp ` + options
 	byHand, byHandCPU := 0.0, 0.0
 	for _, step := range []*exec.Cmd{
 		exec.Command("bash", "-ec", pipe, "bash", filepath.Join(s.home, "ssh"), dir),
