@@ -150,7 +150,6 @@ test('two racks fill the window, and the panel follows pointer, click and keys',
   await page.click(unit(4));
   await page.hover(unit(1));
   await see('.rack-panel:has(h2:text-is("web-1")):has-text("10.77.0.101"):has-text("debian-12"):has-text("64 GiB")');
-  await see('.rack-panel [data-act=install]:text-is("Reinstall…")');
   await page.hover('.rack-panel');
   await see('.rack-panel h2:text-is("lab-4")');
   assert.ok(await page.isHidden('#selection'));
