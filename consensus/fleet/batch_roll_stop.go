@@ -224,6 +224,9 @@ func (s *State) turnProblem(b *Batch, place int) (cause StopCause, detail string
 	if current := s.repairProblem(b, place); cause != "" && current != "" {
 		return current, ""
 	}
+	if t == nil && s.level >= LevelOutages {
+		t = s.Task(b.Items[place].TaskID) // the machine has had a later task
+	}
 	switch {
 	case s.level < LevelHosts || t == nil || b.Roll.Turns[place].Late:
 	case t.Open():

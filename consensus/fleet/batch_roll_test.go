@@ -354,6 +354,18 @@ func TestARolloutAcceptsAMemberThatAnotherTaskRepaired(t *testing.T) {
 	r.expect("", 1)
 }
 
+func TestRolloutSeesProtectionAfterACancelledRepair(t *testing.T) {
+	t.Parallel()
+	r := newRollout(t, Level, RollPlan{AtATime: 1})
+	r.expect("", 0)
+	r.netboot(0)
+	r.writeDisk("b-0", &wire.TaskError{Message: "no space"})
+	repair := create("repair")
+	repair.TargetMAC = r.member(0).TargetMAC()
+	r.must(repair, CancelTask{TaskID: "repair"}, ProtectMachine{MachineID: r.member(0).ID, Protected: true})
+	r.expect(StopProtected, 0)
+}
+
 func TestARolloutInstallsTheApprovedBuildOnAMemberThatIsDown(t *testing.T) {
 	t.Parallel()
 	r := newRollout(t, Level, RollPlan{AtATime: 2})
