@@ -98,8 +98,12 @@ func (s *State) whyUnavailable(b *Batch, place int) StopCause {
 		return cause
 	case s.isTakenOver(b, place):
 		return StopOtherTask
-	case hasLaterInstall(m, b, place) && b.Roll.stopsAtUserDataOf(m):
+	case !hasLaterInstall(m, b, place):
+		return ""
+	case b.Roll.stopsAtUserDataOf(m):
 		return StopUserDataFailed
+	case b.Roll.Turns[place].Stage == TurnOver && !b.Roll.acceptsBootOf(m): // the other task has stopped waiting for it
+		return StopSilent
 	}
 	return ""
 }
@@ -120,6 +124,11 @@ func (s *State) isTakenOver(b *Batch, place int) bool {
 	}
 	other := s.batches[t.BatchID]
 	return t.Open() || (other.FinishedAt.IsZero() && other.Roll.isAt(t.BatchPlace))
+}
+
+// acceptsBootOf reports whether the machine's OS has reported, or need not because there is a readiness check.
+func (r *Roll) acceptsBootOf(m *Machine) bool {
+	return r.Ready != "" || !m.Installed.CameUp.IsZero()
 }
 
 func (r *Roll) stopsAtUserDataOf(m *Machine) bool {
@@ -396,7 +405,7 @@ func (s *State) isRepaired(b *Batch, place int) bool {
 	case b.Roll.stopsAtUserDataOf(m):
 		return false
 	}
-	return s.whyDown(m) == "" && (b.Roll.Ready != "" || !m.Installed.CameUp.IsZero())
+	return s.whyDown(m) == "" && b.Roll.acceptsBootOf(m)
 }
 
 // RollIsOutdated reports whether time or its machines have changed what blocks the rollout. BeginRound records that.

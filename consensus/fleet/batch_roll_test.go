@@ -366,6 +366,24 @@ func TestRolloutSeesProtectionAfterACancelledRepair(t *testing.T) {
 	r.expect(StopProtected, 0)
 }
 
+func TestRolloutCountsAReinstalledMemberThatHasNotReported(t *testing.T) {
+	t.Parallel()
+	r := newRollout(t, Level, RollPlan{AtATime: 1})
+	r.expect("", 0)
+	r.reinstall(0)
+	r.expect("", 1)
+	again := create("again")
+	again.TargetMAC = r.member(0).TargetMAC()
+	r.must(again)
+	r.netboot(0)
+	r.must(r.approve("again"))
+	r.writeDisk("again", nil)
+	r.reinstall(1)
+	r.expect(StopSilent)
+	r.must(ReportUp{PhoneToken: again.PhoneToken}, steerRollout(BatchResume))
+	r.expect("", 2)
+}
+
 func TestARolloutInstallsTheApprovedBuildOnAMemberThatIsDown(t *testing.T) {
 	t.Parallel()
 	r := newRollout(t, Level, RollPlan{AtATime: 2})
