@@ -58,7 +58,8 @@ func (p *Plan) rebuildESP(ctx context.Context, old, image *os.File, v Volume, di
 	format := []string{"-i", target, "-M", strconv.Itoa(p.Sector), "-T", fmt.Sprint(v.Size / int64(p.Sector)), "-h", "64", "-s", "32",
 		"-N", strings.ReplaceAll(v.UUID, "-", "")}
 	const fat16SectorsAt = 22 // Microsoft's FAT specification, section 3
-	if binary.LittleEndian.Uint16(bootSector[fat16SectorsAt:]) == 0 {
+	isFAT32 := binary.LittleEndian.Uint16(bootSector[fat16SectorsAt:]) == 0
+	if isFAT32 {
 		format = append(format, "-F")
 	}
 	if v.FSLabel != "" {
@@ -67,9 +68,23 @@ func (p *Plan) rebuildESP(ctx context.Context, old, image *os.File, v Volume, di
 	if err := mtools(ctx, "mformat", append(format, "::")...); err != nil {
 		return err
 	}
+	if err := p.clearPartitionEntries(image, v, isFAT32); err != nil {
+		return err
+	}
 	entries, err := os.ReadDir(dir)
 	for _, e := range entries {
 		err = errors.Join(err, mtools(ctx, "mcopy", "-s", "-i", target, filepath.Join(dir, e.Name()), "::"))
+	}
+	return err
+}
+
+// clearPartitionEntries removes the partition table that mformat puts into a boot sector. GRUB would warn about a nested
+// partition at each update.
+func (p *Plan) clearPartitionEntries(image *os.File, v Volume, isFAT32 bool) error {
+	const entriesAt, entriesBytes, backupSector = 446, 64, 6
+	_, err := image.WriteAt(make([]byte, entriesBytes), v.Start+entriesAt)
+	if err == nil && isFAT32 {
+		_, err = image.WriteAt(make([]byte, entriesBytes), v.Start+int64(backupSector*p.Sector)+entriesAt)
 	}
 	return err
 }

@@ -153,6 +153,15 @@ mformat -i %s -M %d -T %d -h 64 -s 32 %s ::; mcopy -s -i %[2]s EFI ::; mdel -i %
 		if !strings.HasSuffix(string(menu), "root=UUID="+rootUUID+"\n") || fat.Label() != "ESP" || !strings.EqualFold(volume.UUID("vfat"), v.UUID) {
 			t.Errorf("got the menu %q, the label %q and the UUID %s", menu, fat.Label(), volume.UUID("vfat"))
 		}
+		sectors := make([]byte, 7*c.sector)
+		_, err = image.ReadAt(sectors, v.Start)
+		must(t, err)
+		if entries := sectors[446:510]; !bytes.Equal(entries, make([]byte, 64)) {
+			t.Errorf("the boot sector has the partition entries %x", entries)
+		}
+		if c.fat32 != "" && !bytes.Equal(sectors[:512], sectors[6*c.sector:][:512]) {
+			t.Error("the backup of the boot sector differs")
+		}
 		hasSecret := func(f *os.File) bool {
 			start := make([]byte, 4*mib)
 			_, err := f.ReadAt(start, 0)
