@@ -48,7 +48,7 @@ func TestCaptureClonesAMachineWithItsRootOnLVM(t *testing.T) {
 
 	for i, bus := range []string{"nvme", "virtio"} {
 		clone := installClone(r, i, bus)
-		clone.check("findmnt -no FSTYPE /; lsblk -snro TYPE $(findmnt -no SOURCE /) | xargs; ls /home | xargs; grep -c -e golden /proc/cmdline /etc/hosts || true",
+		clone.check("findmnt -no FSTYPE /; lsblk -snro TYPE $(findmnt -no SOURCE /) | xargs; ls -I lost+found /home | xargs; grep -c -e golden /proc/cmdline /etc/hosts || true",
 			"xfs\npart disk\ndebian pupil teacher\n/proc/cmdline:0\n/etc/hosts:0")
 		identities += clone.root(identityScript) + "\n"
 		if bus == "nvme" {
@@ -168,10 +168,10 @@ func (s *mirrored) updateAndReboot(golden string) {
 	}
 	line := s.lines(s.name)
 	_, _ = s.tryRoot("systemctl reboot") // the connection may end first
-	s.waitSerial(s.name, `Linux version \S+-cloud-`, line)
 	s.waitSerial(s.name, ` login:`, line)
 	s.awaitLogin(s.mac, s.key)
 	s.check("systemctl is-system-running --wait || systemctl --failed", "running")
+	s.check("uname -r | grep -o cloud", "cloud")
 	s.booted("after a kernel and GRUB update")
 }
 
