@@ -132,6 +132,7 @@ func (h *host) follow(t *fleet.Task) {
 		return
 	}
 	h.enter(writing)
+	h.halfWritten = true
 	if h.beforeWrite != nil {
 		h.beforeWrite(h, t)
 	}
@@ -216,6 +217,7 @@ func (h *host) endWrite(t *fleet.Task) {
 	default:
 		h.sanitize(t.Plan)
 		h.writeInstall(t)
+		h.halfWritten = false
 		h.phone = t.PhoneToken
 		h.planFirstBoot(t)
 		if h.finish(t, nil) {

@@ -39,6 +39,7 @@ type host struct {
 	unseenSince  string // the task of an install after which no agent has reported
 	lastInstall  string // its task
 	installedAt  time.Time
+	halfWritten  bool   // a write has destroyed its OS, and has not finished
 	lostInstall  string // lastInstall, if a restore has lost it
 	netbootFirst bool
 	shutdownTime time.Duration // of its system; 0 if that ignores the power button

@@ -34,7 +34,8 @@ func (h *host) isKnownDown() bool {
 func (h *host) judgeMemberShutdown() {
 	m, r := h.member, h.member.rollout
 	isRepair := m.inSecond && (m.skipped || h.lacksItsService()) // that takes no more of the first rollout down
-	if m.switchedOff || m.takenDown || isRepair || h.stage != inSystem {
+	serves := h.stage == inSystem && !h.halfWritten              // not with an old OS that the firmware has found on another disk
+	if m.switchedOff || m.takenDown || isRepair || !serves {
 		return
 	}
 	isRetry := m.approved != "" && m.approved == m.restartedFor
