@@ -2,11 +2,11 @@ package capture
 
 import (
 	"maps"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
+	"github.com/lpmos/lpmos/agent/plain/lazyregexp"
 	"github.com/lpmos/lpmos/images/examine"
 )
 
@@ -64,7 +64,7 @@ func isBindLine(m examine.Mount) bool {
 	return slices.Contains(m.Options, "bind") || slices.Contains(m.Options, "rbind")
 }
 
-var octalEscape = regexp.MustCompile(`\\[0-3][0-7][0-7]`)
+var octalEscape = lazyregexp.New(`\\[0-3][0-7][0-7]`)
 
 func unescapeOctal(text string) string {
 	return octalEscape.ReplaceAllStringFunc(text, func(escape string) string {
@@ -144,7 +144,7 @@ func (m *machine) deviceOf(mounted mount) *device {
 	return nil
 }
 
-var backslashEscape = regexp.MustCompile(`\\(.)`)
+var backslashEscape = lazyregexp.New(`\\(.)`)
 
 // addFilesystems reads the output of blkid -o export.
 func addFilesystems(devices []*device, text string) {

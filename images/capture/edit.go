@@ -1,10 +1,10 @@
 package capture
 
 import (
-	"regexp"
 	"slices"
 	"strings"
 
+	"github.com/lpmos/lpmos/agent/plain/lazyregexp"
 	"github.com/lpmos/lpmos/images/examine"
 )
 
@@ -55,17 +55,17 @@ func (f *filter) editorOf(name string) editor {
 	return nil
 }
 
-func remove(pattern *regexp.Regexp) editor {
+func remove(pattern *lazyregexp.Regexp) editor {
 	return func(_ *Plan, text string) string { return pattern.ReplaceAllString(text, "") }
 }
 
 var (
 	// arrayLines name the source's data arrays, for which a clone would wait.
-	arrayLines = regexp.MustCompile(`(?m)^ARRAY.*\n?([ \t].*\n?)*`)
+	arrayLines = lazyregexp.New(`(?m)^ARRAY.*\n?([ \t].*\n?)*`)
 	// cloudOverrides take precedence over the first-boot data. Installers also leave their user data there.
-	cloudOverrides = regexp.MustCompile(`(?m)^(network|datasource):.*(\n([ \t#].*)?$)*\n?`)
+	cloudOverrides = lazyregexp.New(`(?m)^(network|datasource):.*(\n([ \t#].*)?$)*\n?`)
 	// grubDisk is the disk on which Debian's packages update GRUB. cloud-init enters the clone's own.
-	grubDisk = regexp.MustCompile(`(?m)^(Name: grub-(?:pc|efi)/install_devices\n(?:Template:.*\n)?)Value:.*\n`)
+	grubDisk = lazyregexp.New(`(?m)^(Name: grub-(?:pc|efi)/install_devices\n(?:Template:.*\n)?)Value:.*\n`)
 )
 
 func forgetGRUBDisk(_ *Plan, text string) string { return grubDisk.ReplaceAllString(text, "$1") }
@@ -137,11 +137,11 @@ func rewriteFstab(p *Plan, text string) string {
 
 var (
 	// ownArgument matches a kernel argument that names the source's volumes or identity, or that disables cloud-init.
-	ownArgument = regexp.MustCompile(`(?m)(^|[ \t"'=])(?:resume|resume_offset|rd\.lvm\.lv|rd\.lvm\.vg|rd\.md\.uuid|rd\.luks\.uuid|` +
+	ownArgument = lazyregexp.New(`(?m)(^|[ \t"'=])(?:resume|resume_offset|rd\.lvm\.lv|rd\.lvm\.vg|rd\.md\.uuid|rd\.luks\.uuid|` +
 		`rd\.luks\.name|ip|ifname|ds|cloud-init|network-config|systemd\.machine_id|systemd\.hostname)=[^\s"']*`)
-	rootDevice = regexp.MustCompile(`(?m)(^|[ \t"'=])root=/dev/[^\s"']*`)
+	rootDevice = lazyregexp.New(`(?m)(^|[ \t"'=])root=/dev/[^\s"']*`)
 	// forcedRoot matches the settings with which GRUB names the source's root device, or skips the initramfs.
-	forcedRoot = regexp.MustCompile(`(?m)^GRUB_(DEVICE|FORCE_PARTUUID)=.*\n?`)
+	forcedRoot = lazyregexp.New(`(?m)^GRUB_(DEVICE|FORCE_PARTUUID)=.*\n?`)
 )
 
 // rewriteKernelArgs edits a boot menu, a boot entry, or the settings from which later ones are made.

@@ -7,10 +7,11 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/lpmos/lpmos/agent/plain/lazyregexp"
 )
 
 // checkRepositories fails if this host could not install packages in the copy. sources is the value of --sources.
@@ -82,11 +83,11 @@ func checkRepository(ctx context.Context, client *http.Client, address string) e
 }
 
 var (
-	aptLine = regexp.MustCompile(`(?m)^[ \t]*deb[ \t]+(?:\[[^\]\n]*\][ \t]*)?(\S+)[ \t]+(\S+)`)
+	aptLine = lazyregexp.New(`(?m)^[ \t]*deb[ \t]+(?:\[[^\]\n]*\][ \t]*)?(\S+)[ \t]+(\S+)`)
 	// repoSection starts a repository of dnf or zypper.
-	repoSection = regexp.MustCompile(`(?m)^\[`)
-	repoServer  = regexp.MustCompile(`(?m)^(?:baseurl|metalink|mirrorlist)\s*=\s*(\w+:/*[^/\s$]*)(?:[/\s]|$)`)
-	repoUnused  = regexp.MustCompile(`(?mi)^(enabled\s*=\s*(0|false|no)|skip_if_unavailable\s*=\s*(1|true|yes))`)
+	repoSection = lazyregexp.New(`(?m)^\[`)
+	repoServer  = lazyregexp.New(`(?m)^(?:baseurl|metalink|mirrorlist)\s*=\s*(\w+:/*[^/\s$]*)(?:[/\s]|$)`)
+	repoUnused  = lazyregexp.New(`(?mi)^(enabled\s*=\s*(0|false|no)|skip_if_unavailable\s*=\s*(1|true|yes))`)
 )
 
 // parseRepositories returns an address to try for each repository in the files of apt, dnf or zypper.

@@ -5,11 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/lpmos/lpmos/agent/disk"
+	"github.com/lpmos/lpmos/agent/plain/lazyregexp"
 	"github.com/lpmos/lpmos/images/examine"
 )
 
@@ -173,7 +173,7 @@ func (st *storage) chooseMount(m mount, d *device, mountedAt map[*device]string,
 	return nil
 }
 
-var filesystemUUID = regexp.MustCompile(`^[0-9A-Fa-f-]{9,36}$`)
+var filesystemUUID = lazyregexp.New(`^[0-9A-Fa-f-]{9,36}$`)
 
 // chooseVolumes lists the image's partitions. They keep their numbers and UUIDs, by which the bootloader finds them.
 func (st *storage) chooseVolumes(m *machine, mountedAt map[*device]string) error {
