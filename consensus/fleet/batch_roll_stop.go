@@ -102,7 +102,7 @@ func (s *State) whyUnavailable(b *Batch, place int) StopCause {
 		return ""
 	case b.Roll.stopsAtUserDataOf(m):
 		return StopUserDataFailed
-	case b.Roll.Turns[place].Stage == TurnOver && !b.Roll.acceptsBootOf(m): // the other task has stopped waiting for it
+	case b.Roll.Turns[place].endedBefore(m.Installed.At) && m.Installed.CameUp.IsZero(): // nothing waits for that OS
 		return StopSilent
 	}
 	return ""
@@ -126,10 +126,7 @@ func (s *State) isTakenOver(b *Batch, place int) bool {
 	return t.Open() || (other.FinishedAt.IsZero() && other.Roll.isAt(t.BatchPlace))
 }
 
-// acceptsBootOf reports whether the machine's OS has reported, or need not because there is a readiness check.
-func (r *Roll) acceptsBootOf(m *Machine) bool {
-	return r.Ready != "" || !m.Installed.CameUp.IsZero()
-}
+func (t Turn) endedBefore(at time.Time) bool { return t.Stage == TurnOver && t.Since.Before(at) }
 
 func (r *Roll) stopsAtUserDataOf(m *Machine) bool {
 	return HasUserDataFailure(m.Installed) && r.Ready == "" && !r.IgnoreUserDataErrors
@@ -405,7 +402,7 @@ func (s *State) isRepaired(b *Batch, place int) bool {
 	case b.Roll.stopsAtUserDataOf(m):
 		return false
 	}
-	return s.whyDown(m) == "" && b.Roll.acceptsBootOf(m)
+	return s.whyDown(m) == "" && (b.Roll.Ready != "" || !m.Installed.CameUp.IsZero())
 }
 
 // RollIsOutdated reports whether time or its machines have changed what blocks the rollout. BeginRound records that.
