@@ -256,8 +256,13 @@ func (s *State) repairProblem(b *Batch, place int) StopCause {
 		return StopOtherTask
 	}
 	own := s.tasks[item.TaskID]
+	lostItsOS := m.TaskID != item.TaskID && (m.Unfinished || m.Erased != nil)
 	switch {
-	case (own != nil && own.Open()) || !hasLaterInstall(m, b, place):
+	case own != nil && own.Open():
+		return ""
+	case lostItsOS && b.Steps[place] != StepFailed:
+		return StopNoOS
+	case !hasLaterInstall(m, b, place):
 		return ""
 	case m.IsOff() && !m.Power.OwesStart():
 		return StopOff

@@ -384,6 +384,20 @@ func TestRolloutCountsAReinstalledMemberThatHasNotReported(t *testing.T) {
 	r.expect("", 2)
 }
 
+func TestRolloutSaysThatAFailedRepairLeftNoOS(t *testing.T) {
+	t.Parallel()
+	r := withFirstWritten(t, Level, RollPlan{})
+	r.must(finalReport(UserDataFailed))
+	r.expect(StopUserDataFailed, 0)
+	repair := create("repair")
+	repair.TargetMAC = r.member(0).TargetMAC()
+	r.must(repair)
+	r.netboot(0)
+	r.must(r.approve("repair"))
+	r.writeDisk("repair", &wire.TaskError{Message: "no space"})
+	r.expect(StopNoOS, 0)
+}
+
 func TestARolloutInstallsTheApprovedBuildOnAMemberThatIsDown(t *testing.T) {
 	t.Parallel()
 	r := newRollout(t, Level, RollPlan{AtATime: 2})
