@@ -19,6 +19,8 @@ type edit struct {
 
 const shadowFile = "/etc/shadow"
 
+var passwordFiles = []string{shadowFile, "/etc/gshadow", "/etc/passwd"}
+
 var edits = []edit{
 	{split(shadowFile), lockPasswords, true},
 	{split("/etc/gshadow"), lockPasswords, true},
@@ -47,7 +49,8 @@ func (f *filter) editorOf(name string) editor {
 		if len(names) != len(e.pattern) || !e.pattern.covers(names) {
 			continue
 		}
-		if e.keepable && f.keeps(names, len(names), false, true) {
+		isSecret := slices.Contains(passwordFiles, name)
+		if e.keepable && f.keeps(names, len(names), false, isSecret) {
 			return nil
 		}
 		return e.change

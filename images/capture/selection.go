@@ -41,7 +41,7 @@ var defaults = []struct{ reason, patterns string }{
 		/etc/krb5.keytab /var/lib/samba/private/* /etc/salt/pki/* /etc/salt/minion_id /etc/puppetlabs/puppet/ssl
 		/var/lib/puppet/ssl /var/lib/tailscale/* /var/lib/zerotier-one/identity.* /etc/wireguard/* /etc/pki/consumer/*
 		/etc/pki/entitlement/* /var/lib/ubuntu-advantage/private/* /etc/cryptsetup-keys.d /var/lib/lpmos/*
-		/etc/lpmos/passphrase /etc/lpmos/secret /var/backups/lpmos/* /timeshift .config/lpmos .docker/config.json
+		/etc/lpmos/passphrase* /etc/lpmos/secret* /var/backups/lpmos/* /timeshift .config/lpmos .docker/config.json
 		.local/share/keyrings .local/share/fish/fish_history .ssh .gnupg .aws .kube .netrc .git-credentials
 		.pgpass .*_history .histfile`},
 	{reasonNetwork, `/etc/netplan/* /etc/network/interfaces.d/* /etc/NetworkManager/system-connections/* /etc/systemd/network/*
@@ -89,6 +89,11 @@ func matchName(glob, name string) bool {
 type rule struct {
 	text, reason string
 	pattern      pattern
+}
+
+// isPrivate reports whether the rule, which may be nil, protects secrets or what the user has excluded.
+func (r *rule) isPrivate() bool {
+	return r != nil && (r.reason == reasonSecret || r.reason == reasonExcluded)
 }
 
 // depth returns how many names of the path make up what the rule matches, or 0.

@@ -50,6 +50,13 @@ func TestFilterKeepsPasswordsOnlyByName(t *testing.T) {
 	}
 }
 
+func TestFilterKeepsNetworkSettingsByWildcard(t *testing.T) {
+	t.Parallel()
+	if newFilter(Selection{Keep: []string{"/etc/network/*"}}).editorOf("/etc/network/interfaces") != nil {
+		t.Error("the file is replaced")
+	}
+}
+
 func TestSelectionRefusesBadFlags(t *testing.T) {
 	t.Parallel()
 	for _, name := range []string{"/etc/machine-id", "/etc/ssh/ssh_host_*", "/var/lib/cloud/instance/", "/etc/lpmos/../lpmos/disks.conf"} {
@@ -127,6 +134,25 @@ func TestSurveyRefusesToExcludeOnlyALinkOrABindMount(t *testing.T) {
 		}
 		wantError(t, check(name), target)
 		must(t, check(name, target))
+	}
+}
+
+func TestReviewNamesWhatIsCopiedFromBehindAPrivatePath(t *testing.T) {
+	t.Parallel()
+	dir, err := filepath.EvalSymlinks(t.TempDir())
+	must(t, err)
+	link, target := dir+"/.aws", dir+"/dotfiles"
+	must(t, errors.Join(os.Mkdir(target, 0o700), os.Symlink("dotfiles", link)))
+	v := newSurvey(&storage{binds: map[string]string{"/home/teacher": "/srv/teacher", "/export": "/srv/public"}}, Selection{})
+	v.filter = &filter{anywhere: []*rule{ // the defaults would leave out the temporary directory
+		{text: ".aws", reason: reasonSecret, pattern: split(".aws")},
+		{text: "/home", reason: reasonExcluded, pattern: split("/home")},
+	}}
+	must(t, errors.Join(v.add("l 0 0 1 1:1 "+link), v.add("d 0 0 1 1:2 /home"), v.checkExcluded(localSession(t))))
+	want := []string{"/srv/teacher", target}
+	slices.Sort(want)
+	if got := v.possibleSecrets(); !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }
 

@@ -34,7 +34,7 @@ type survey struct {
 	authorized  []string // the authorized_keys that are kept
 	keys        []string // files that look like private keys or other secrets
 
-	excludedLinks []string
+	privateLinks  []string
 	hardLinks     map[string][]string // the copied names of each file that has several, by device and inode
 	privateInodes map[string]bool     // those that also have a name which is excluded or secret
 
@@ -102,9 +102,10 @@ func takeSurvey(s *Session, st *storage, selection Selection) (*survey, error) {
 }
 
 // checkExcluded refuses an --exclude that leaves out only a link or a bind mount, and not the files behind it.
+// The review names what is copied from behind other such private paths.
 func (v *survey) checkExcluded(s *Session) error {
 	targets := map[string]string{}
-	for _, link := range v.excludedLinks {
+	for _, link := range v.privateLinks {
 		target, err := s.output("realpath -eqz " + quote(link) + " || true")
 		if err != nil {
 			return err
@@ -112,18 +113,30 @@ func (v *survey) checkExcluded(s *Session) error {
 		targets[link] = strings.TrimSuffix(target, "\x00") // empty if the link is broken
 	}
 	for r, names := range v.leftOut {
-		if r.reason != reasonExcluded {
+		if !r.isPrivate() {
 			continue
 		}
 		for _, name := range names {
 			original := v.storage.originalOf(cmp.Or(targets[name], name))
-			isCopied := v.filter.leavesOut(original, false) == nil && !v.storage.covered[original]
-			if isCopied && original != name && !isPackaged(original) {
+			if original == name || !v.copiesUnpackaged(original) {
+				continue
+			}
+			if r.reason == reasonExcluded {
 				return fmt.Errorf("--exclude %s: %q only leads to %q, which would still be copied; exclude that path too", r.text, name, original)
 			}
+			v.keys = append(v.keys, original)
+		}
+	}
+	for dir, original := range v.storage.binds {
+		if v.filter.leavesOut(dir, true).isPrivate() && v.copiesUnpackaged(original) {
+			v.keys = append(v.keys, original)
 		}
 	}
 	return nil
+}
+
+func (v *survey) copiesUnpackaged(name string) bool {
+	return v.filter.leavesOut(name, false) == nil && !v.storage.covered[name] && !isPackaged(name)
 }
 
 // addKey takes a record of keyScript.
@@ -173,7 +186,7 @@ func (v *survey) add(record string) error {
 	isHardLink := f[0] == "f" && f[3] != "1"
 	v.unmatched = slices.DeleteFunc(v.unmatched, func(text string) bool { return split(text).covers(split(name)) })
 	if r := v.leaveOut(name, f[0]); r != nil {
-		if isHardLink && slices.Contains([]string{reasonIdentity, reasonSecret, reasonExcluded}, r.reason) {
+		if isHardLink && (r.isPrivate() || r.reason == reasonIdentity) {
 			v.privateInodes[inode] = true
 		}
 		return nil
@@ -222,8 +235,8 @@ func (v *survey) leaveOut(name, kind string) *rule {
 	}
 	v.leftOut[r] = append(v.leftOut[r], name)
 	v.skipped, v.skippedBy = name+"/", r
-	if kind == "l" && r.reason == reasonExcluded {
-		v.excludedLinks = append(v.excludedLinks, name)
+	if kind == "l" && r.isPrivate() {
+		v.privateLinks = append(v.privateLinks, name)
 	}
 	return r
 }
