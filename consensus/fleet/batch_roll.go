@@ -167,7 +167,12 @@ func (s *State) resumeRoll(b *Batch, skip bool, c Command) (*Batch, error) {
 				"see lpmos batch show %s", blockers[0].Machine, r.Stop.Machine, b.ID)
 		}
 		// A repair is no failure. Skipping it unseen would let both tasks take a machine down.
-		isOtherRepair := func(stop RollStop) bool { return r.Stop != nil && !isShown(stop) && s.isTakenOver(b, stop.Place) }
+		isOtherRepair := func(stop RollStop) bool {
+			if r.Stop == nil || isShown(stop) {
+				return false
+			}
+			return s.hasOtherTask(b, stop.Place) || s.isTakenOver(b, stop.Place)
+		}
 		skipped = s.skipMembers(b, slices.DeleteFunc(blockers, isOtherRepair), c)
 	}
 	for i, turn := range r.Turns {

@@ -102,6 +102,8 @@ func (s *State) whyUnavailable(b *Batch, place int) StopCause {
 		return ""
 	case b.Roll.stopsAtUserDataOf(m):
 		return StopUserDataFailed
+	case m.Installed.Config.Silent():
+		return ""
 	case b.Roll.Turns[place].endedBefore(m.Installed.At) && m.Installed.CameUp.IsZero(): // nothing waits for that OS
 		return StopSilent
 	}
@@ -124,6 +126,17 @@ func (s *State) isTakenOver(b *Batch, place int) bool {
 	}
 	other := s.batches[t.BatchID]
 	return t.Open() || (other.FinishedAt.IsZero() && other.Roll.isAt(t.BatchPlace))
+}
+
+// hasOtherTask reports whether a member has an open task that is not the rollout's.
+func (s *State) hasOtherTask(b *Batch, place int) bool {
+	item := b.Items[place]
+	m := s.machines[item.MachineID]
+	if m == nil || s.level < LevelOutages {
+		return false
+	}
+	t := s.tasks[m.TaskID]
+	return t != nil && t.ID != item.TaskID && t.Open()
 }
 
 func (t Turn) endedBefore(at time.Time) bool { return t.Stage == TurnOver && t.Since.Before(at) }
@@ -252,7 +265,7 @@ func (s *State) repairProblem(b *Batch, place int) StopCause {
 	if s.level < LevelOutages || m == nil || b.Roll.Turns[place].Stage != TurnDown {
 		return ""
 	}
-	if t := s.tasks[m.TaskID]; t != nil && t.ID != item.TaskID && t.Open() {
+	if s.hasOtherTask(b, place) {
 		return StopOtherTask
 	}
 	own := s.tasks[item.TaskID]

@@ -398,6 +398,23 @@ func TestRolloutSaysThatAFailedRepairLeftNoOS(t *testing.T) {
 	r.expect(StopNoOS, 0)
 }
 
+func TestRolloutSkipsNoRepairThatItDidNotShow(t *testing.T) {
+	t.Parallel()
+	r := newRollout(t, Level, RollPlan{AtATime: 1})
+	r.expect("", 0)
+	r.reinstall(0)
+	r.expect("", 1)
+	r.netboot(1)
+	r.writeDisk("b-1", &wire.TaskError{Message: "no space"})
+	again := create("again")
+	again.TargetMAC = r.member(0).TargetMAC()
+	r.must(again)
+	r.netboot(0)
+	r.expect(StopFailed, 1)
+	r.must(steerRollout(BatchSkip))
+	r.expect(StopNoOS)
+}
+
 func TestARolloutInstallsTheApprovedBuildOnAMemberThatIsDown(t *testing.T) {
 	t.Parallel()
 	r := newRollout(t, Level, RollPlan{AtATime: 2})
