@@ -105,6 +105,7 @@ func TestConnectionsToAnotherRegionAreAddedOnlyWhileTheyStayFast(t *testing.T) {
 					t.Fatalf("waits: %v", to.replica.Waiting())
 				}
 				to.has(digest, raw)
+				synctest.Wait() // for the last handlers to return
 				if link.most < tt.atLeast || link.most > tt.atMost {
 					t.Errorf("%d connections were used at once, want %d to %d", link.most, tt.atLeast, tt.atMost)
 				}
@@ -156,6 +157,7 @@ func TestFailoverToAThinLinkLeavesFewConnections(t *testing.T) {
 			t.Fatalf("waits: %v", to.replica.Waiting())
 		}
 		to.has(digest, raw)
+		synctest.Wait() // for the last handlers to return
 		if mostLater < 1 || mostLater > 5 {
 			t.Errorf("%d connections were used at once a minute after the failover, want 1 to 5", mostLater)
 		}
