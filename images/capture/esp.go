@@ -22,7 +22,7 @@ var notOnClones = []string{"efi/microsoft", "system volume information", "loader
 // maxESPFiles also ends the walk through a directory that contains itself.
 const maxESPFiles = 10_000
 
-// copyESP builds the EFI system partition anew from its files, so that no deleted file comes along. Neither machine has
+// copyESP builds the EFI system partition from its files, so that no deleted file is copied. Neither machine has
 // to mount it.
 func (c *Capture) copyESP(ctx context.Context, image *os.File, v Volume) (err error) {
 	work, err := os.MkdirTemp(filepath.Dir(image.Name()), "esp-")
