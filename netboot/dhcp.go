@@ -14,6 +14,7 @@ import (
 	"github.com/insomniacslk/dhcp/dhcpv4"
 
 	"github.com/lpmos/lpmos/netboot/event"
+	"github.com/lpmos/lpmos/netboot/internal/limits"
 	"github.com/lpmos/lpmos/netboot/lease"
 	"github.com/lpmos/lpmos/netboot/pxe"
 )
@@ -40,8 +41,8 @@ type responder struct {
 	uefiLoader     UEFILoader
 	httpsHost      func(netip.Addr) string // nil: HTTP boot without TLS
 	tries          *retries
-	unknownClients *tokenBucket // limits their DISCOVERs
-	warnings       *rateLimit
+	unknownClients *limits.TokenBucket // limits their DISCOVERs
+	warnings       *limits.RateLimit
 	shortages      *shortages
 	noMAC          *alarm
 	drops          *dropLog
@@ -241,7 +242,7 @@ func (r *responder) commit(ctx context.Context, req request, addr netip.Addr, te
 					return r.notGranted(req, addr, err, refuse)
 				}
 				if new.Offered {
-					r.unknownClients.giveBack() // a real client, not a forged packet
+					r.unknownClients.GiveBack() // a real client, not a forged packet
 				}
 				return r.lease(ctx, req, dhcpv4.MessageTypeAck, addr), true
 			})
@@ -375,5 +376,5 @@ func (r *responder) record(req request, text string) {
 }
 
 func (r *responder) warn(req request, msg string, args ...any) {
-	r.warnings.warn(r.log, r.now(), msg, append([]any{"interface", r.link.Name, "mac", req.machine.MAC}, args...)...)
+	r.warnings.Warn(r.log, r.now(), msg, append([]any{"interface", r.link.Name, "mac", req.machine.MAC}, args...)...)
 }

@@ -41,7 +41,7 @@ func (r *responder) adopt(ctx context.Context, req request, addr netip.Addr) (re
 		}
 		return r.drop(req, "unknown client", "")
 	}
-	if !r.unknownClients.allow(r.now()) {
+	if !r.unknownClients.Allow(r.now()) {
 		return r.drop(req, "too many strangers", "")
 	}
 	return reply{later: func(ready func(finish)) {

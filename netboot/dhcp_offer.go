@@ -28,7 +28,7 @@ func (r *responder) discover(ctx context.Context, req request) (reply, bool) {
 	r.stats.add("dhcp.discover")
 	_, known := r.fixed(req.machine.MAC)
 	unknown := r.isUnknown(req.machine.MAC)
-	if unknown && !r.unknownClients.allow(r.now()) {
+	if unknown && !r.unknownClients.Allow(r.now()) {
 		// Forged clients are cheap. Known machines are always answered.
 		return r.drop(req, "too many strangers", "")
 	}

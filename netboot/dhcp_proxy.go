@@ -37,7 +37,7 @@ func (r *responder) proxyOffer(ctx context.Context, req request) (reply, bool) {
 		return r.explain(req, "not a netboot", "")
 	}
 	r.stats.add("proxy.discover")
-	if !r.fleet.Decide(ctx, req.machine).Counted && !r.unknownClients.allow(r.now()) {
+	if !r.fleet.Decide(ctx, req.machine).Counted && !r.unknownClients.Allow(r.now()) {
 		r.stats.add("proxy.too many strangers") // as in mode dhcp
 		return r.explain(req, "too many strangers", "")
 	}

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/lpmos/lpmos/netboot/event"
+	"github.com/lpmos/lpmos/netboot/internal/limits"
 )
 
 const (
@@ -58,8 +59,8 @@ type dropLog struct {
 	log    *slog.Logger
 	now    func() time.Time
 
-	strangers tokenBucket
-	warnings  rateLimit
+	strangers limits.TokenBucket
+	warnings  limits.RateLimit
 	relayed   relayedBoots
 	version   atomic.Int64
 
@@ -71,7 +72,7 @@ type dropLog struct {
 func newDropLog(events *event.Log, cfg Config) *dropLog {
 	return &dropLog{
 		events: events, fleet: cfg.Fleet, log: cfg.Log, now: cfg.Now,
-		strangers: tokenBucket{burst: strangerEventsAtOnce, each: strangerEventsEach},
+		strangers: limits.TokenBucket{Burst: strangerEventsAtOnce, Each: strangerEventsEach},
 		entries:   map[*dropReason]map[event.Origin]*dropEntry{},
 		lastEvent: map[dropEventKey]time.Time{},
 	}
@@ -82,7 +83,7 @@ func (l *dropLog) add(name string, d dropped) {
 	now := l.now()
 	reason := dropReasons[name]
 	if reason == nil {
-		l.warnings.warn(l.log, now, "request not answered", "mac", d.mac, "reason", name)
+		l.warnings.Warn(l.log, now, "request not answered", "mac", d.mac, "reason", name)
 		return
 	}
 	onTimeline := reason.timeline && d.mac != ""
@@ -95,7 +96,7 @@ func (l *dropLog) add(name string, d dropped) {
 
 	if isNew && reason.problem {
 		l.version.Add(1)
-		if !reason.logged && l.warnings.allow(now, time.Minute, maxWarnings) {
+		if !reason.logged && l.warnings.Allow(now, time.Minute, limits.MaxWarnings) {
 			about := reason.describe(d)
 			l.log.Warn("request not answered", "mac", d.mac, "reason", about.Text, "hint", about.Fix)
 		}
@@ -173,7 +174,7 @@ func (l *dropLog) allowEvent(key dropEventKey, known bool, now time.Time) bool {
 	if now.Sub(l.lastEvent[key]) < dropEventEvery {
 		return false
 	}
-	if !known && !l.strangers.allow(now) {
+	if !known && !l.strangers.Allow(now) {
 		return false
 	}
 	if len(l.lastEvent) >= maxDropEvents {

@@ -116,7 +116,7 @@ func (s *scripts) explainRefusal(mac string, ask scriptRequest) {
 	case issuedToIt || s.paths.valid(ask.path, mac, ask.from):
 		s.drops.add("wrong address", d)
 	default:
-		s.warnings.warn(s.log, s.now(), "boot script refused: its URL has expired or belongs to another machine",
+		s.warnings.Warn(s.log, s.now(), "boot script refused: its URL has expired or belongs to another machine",
 			"mac", mac, "from", ask.from)
 		s.drops.add("invalid script URL", d)
 	}

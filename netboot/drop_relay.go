@@ -59,7 +59,7 @@ func isHostIn(subnet netip.Prefix, addr netip.Addr) bool {
 // lpmos network add. The range is left to the admin, who knows which addresses are free.
 func (r *responder) suggestNetwork(out *event.Drop, clientsAt netip.Addr) (flags string) {
 	subnet := netip.PrefixFrom(clientsAt, guessedBits).Masked()
-	for len(r.networks.subnets.overlapping(subnet)) > 0 && !subnet.IsSingleIP() {
+	for len(r.networks.subnets.Overlapping(subnet)) > 0 && !subnet.IsSingleIP() {
 		subnet = netip.PrefixFrom(clientsAt, subnet.Bits()+1).Masked()
 	}
 	out.SuggestedNetwork = subnet

@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/lpmos/lpmos/netboot/internal/limits"
 	"github.com/lpmos/lpmos/netboot/pxe"
 )
 
@@ -60,7 +61,7 @@ func (f *Files) spool(dir string) (err error) {
 	}
 	keep := map[string]bool{}
 	for name, one := range f.byName {
-		if one.size < turnBytes {
+		if one.size < limits.TurnBytes {
 			continue
 		}
 		base := strings.Trim(one.etag, `"`)

@@ -11,6 +11,7 @@ import (
 	"github.com/klauspost/compress/zstd"
 
 	"github.com/lpmos/lpmos/netboot/event"
+	"github.com/lpmos/lpmos/netboot/internal/limits"
 	"github.com/lpmos/lpmos/netboot/pxe"
 	"github.com/lpmos/lpmos/netboot/stall"
 )
@@ -87,7 +88,7 @@ func TestANodeWithoutARM64SaysSo(t *testing.T) {
 // A file embedded compressed behaves like any other, with or without a copy on disk.
 func TestAPackedBootFile(t *testing.T) {
 	t.Parallel()
-	kernel := bytes.Repeat([]byte("kernel for arm64"), turnBytes/8)
+	kernel := bytes.Repeat([]byte("kernel for arm64"), limits.TurnBytes/8)
 	zw, err := zstd.NewWriter(nil)
 	if err != nil {
 		t.Fatal(err)

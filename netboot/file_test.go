@@ -10,13 +10,14 @@ import (
 	"testing"
 	"testing/fstest"
 
+	"github.com/lpmos/lpmos/netboot/internal/limits"
 	"github.com/lpmos/lpmos/netboot/pxe"
 )
 
 // bootFiles are one long file and one short.
 func bootFiles(t *testing.T) (*Files, []byte) {
 	t.Helper()
-	long := bytes.Repeat([]byte("initrd"), turnBytes/6+1)
+	long := bytes.Repeat([]byte("initrd"), limits.TurnBytes/6+1)
 	fsys := testFilesWithout()
 	fsys[pxe.FileInitrd] = &fstest.MapFile{Data: long}
 	f, err := LoadFiles(fsys)

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/lpmos/lpmos/netboot/event"
+	"github.com/lpmos/lpmos/netboot/internal/limits"
 	"github.com/lpmos/lpmos/netboot/pxe"
 )
 
@@ -19,7 +20,7 @@ type bootHTTP struct {
 	files    *Files
 	scripts  *scripts
 	profiles Profiles
-	queue    *transferQueue
+	queue    *limits.TransferQueue
 	events   *event.Log
 	stats    *counters
 	log      *slog.Logger
@@ -167,9 +168,9 @@ func (h *bootHTTP) send(w http.ResponseWriter, r *http.Request, f file, name str
 			h.events.Add(event.Event{At: h.now(), MAC: mac, Kind: event.KindHTTP, Addr: from, Step: step, File: name, Size: f.size, Text: fmt.Sprintf(format, args...)})
 		}
 	}
-	if r.Method == http.MethodGet && f.size >= turnBytes && !has(r, f) {
+	if r.Method == http.MethodGet && f.size >= limits.TurnBytes && !has(r, f) {
 		began := h.now()
-		done, err := h.queue.take(r.Context(), from, func(before int) {
+		done, err := h.queue.Take(r.Context(), from, func(before int) {
 			h.stats.add("http.wait")
 			waited = " after waiting"
 			tell(event.StepAsked, "is queued to download %s behind %s", name, machines(before))

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/lpmos/lpmos/netboot/internal/subnetindex"
 	"github.com/lpmos/lpmos/netboot/lease"
 )
 
@@ -80,7 +81,7 @@ func (l link) names(a netip.Addr) bool {
 
 // lastAddr is the broadcast address of an IPv4 subnet.
 func lastAddr(p netip.Prefix) netip.Addr {
-	_, last := subnetBounds(p)
+	_, last := subnetindex.Bounds(p)
 	var b [4]byte
 	binary.BigEndian.PutUint32(b[:], last)
 	return netip.AddrFrom4(b)

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/lpmos/lpmos/netboot/event"
+	"github.com/lpmos/lpmos/netboot/internal/limits"
 	"github.com/lpmos/lpmos/netboot/pxe"
 )
 
@@ -57,7 +58,7 @@ func (l *loaders) update(mac string, change func(*loading)) {
 		delete(l.byMAC, mac)
 		return
 	}
-	putBounded(&l.byMAC, maxLoaders, mac, m)
+	limits.PutBounded(&l.byMAC, maxLoaders, mac, m)
 	if m.unsaved && m.learned != was {
 		select {
 		case l.changed <- struct{}{}:

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/lpmos/lpmos/netboot/internal/limits"
 	"github.com/lpmos/lpmos/netboot/lease"
 )
 
@@ -28,7 +29,7 @@ type announcer struct {
 	sent, listed, asked time.Time
 	told                map[netip.Addr]lease.Lease
 	toldVersion         uint64
-	answers             rateLimit
+	answers             limits.RateLimit
 }
 
 // run sends hellos until ctx ends.
@@ -103,7 +104,7 @@ func (n *neighbors) isAccompanied(seg *segment, now time.Time) bool {
 
 // answer responds to another node's hello.
 func (n *neighbors) answer(out *helloSender, seg *segment, withLeases bool, now time.Time) {
-	if !seg.answers.allow(now, time.Second, helloAnswers) {
+	if !seg.answers.Allow(now, time.Second, helloAnswers) {
 		return
 	}
 	var leases []lease.Lease

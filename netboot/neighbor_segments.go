@@ -4,6 +4,7 @@ import (
 	"net/netip"
 	"time"
 
+	"github.com/lpmos/lpmos/netboot/internal/subnetindex"
 	"github.com/lpmos/lpmos/netboot/lease"
 )
 
@@ -14,7 +15,7 @@ const maxUnsignedOverlaps = 16
 type segmentTable struct {
 	all      []*segment // the primary network first
 	attached []*segment
-	subnets  subnetIndex[*segment]
+	subnets  subnetindex.Index[*segment]
 }
 
 // setNetworks follows a change of the settings. A subnet that stays keeps what is known about it.
@@ -39,7 +40,7 @@ func (n *neighbors) setNetworks(networks *networkTable) {
 			table.attached = append(table.attached, seg)
 		}
 	}
-	table.subnets = indexSubnets(table.all, func(seg *segment) netip.Prefix { return seg.subnet })
+	table.subnets = subnetindex.New(table.all, func(seg *segment) netip.Prefix { return seg.subnet })
 	n.segments.Store(table)
 }
 
@@ -49,7 +50,7 @@ func (n *neighbors) segment(subnet netip.Prefix) *segment {
 	if len(table.all) > 0 && table.all[0].subnet == subnet { // most packets
 		return table.all[0]
 	}
-	seg, ok := table.subnets.find(subnet.Addr())
+	seg, ok := table.subnets.Find(subnet.Addr())
 	if !ok || seg.subnet != subnet {
 		return nil
 	}
@@ -60,13 +61,13 @@ func (n *neighbors) segment(subnet netip.Prefix) *segment {
 // segments do not, because the sender may lease addresses there undetected, through another interface.
 func (t *segmentTable) concernedBy(subnet netip.Prefix, signed bool) []*segment {
 	concerned := append([]*segment(nil), t.attached...)
-	overlapping := t.subnets.overlapping(subnet)
+	overlapping := t.subnets.Overlapping(subnet)
 	if !signed {
 		overlapping = overlapping[:min(len(overlapping), maxUnsignedOverlaps)]
 	}
 	for _, entry := range overlapping {
-		if entry.value.behind {
-			concerned = append(concerned, entry.value)
+		if entry.Value.behind {
+			concerned = append(concerned, entry.Value)
 		}
 	}
 	return concerned

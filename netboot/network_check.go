@@ -3,6 +3,8 @@ package netboot
 import (
 	"fmt"
 	"net/netip"
+
+	"github.com/lpmos/lpmos/netboot/internal/subnetindex"
 )
 
 // NetworkError is a setting that does not fit its network.
@@ -49,12 +51,12 @@ func CheckNetworks(in Interface, own netip.Prefix) error {
 			return err
 		}
 	}
-	sorted := indexSubnets(positions, func(i int) netip.Prefix { return all[i].Prefix })
+	sorted := subnetindex.New(positions, func(i int) netip.Prefix { return all[i].Prefix })
 	for i := 1; i < len(sorted); i++ {
 		a, b := sorted[i-1], sorted[i]
-		if b.first <= a.last {
-			earlier := all[min(a.value, b.value)].Prefix.Masked()
-			later := all[max(a.value, b.value)].Prefix.Masked()
+		if b.First <= a.Last {
+			earlier := all[min(a.Value, b.Value)].Prefix.Masked()
+			later := all[max(a.Value, b.Value)].Prefix.Masked()
 			return &NetworkError{later, "network", fmt.Sprintf("networks %s and %s overlap", earlier, later)}
 		}
 	}

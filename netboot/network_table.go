@@ -3,13 +3,15 @@ package netboot
 import (
 	"net/netip"
 	"slices"
+
+	"github.com/lpmos/lpmos/netboot/internal/subnetindex"
 )
 
 // networkTable indexes the networks of one interface, so that no packet has to scan them. It is immutable.
 type networkTable struct {
 	all      []*link // the primary network first
 	attached []*link // those that are not behind relays
-	subnets  subnetIndex[*link]
+	subnets  subnetindex.Index[*link]
 	byRelay  map[netip.Addr]*link // the relays that the configuration lists
 	servers  map[[4]byte]bool     // see link.names
 }
@@ -35,12 +37,12 @@ func newNetworkTable(l link) *networkTable {
 			}
 		}
 	}
-	t.subnets = indexSubnets(t.all, func(n *link) netip.Prefix { return n.subnet })
+	t.subnets = subnetindex.New(t.all, func(n *link) netip.Prefix { return n.subnet })
 	return t
 }
 
 // find returns the network that contains an address.
-func (t *networkTable) find(addr netip.Addr) (*link, bool) { return t.subnets.find(addr) }
+func (t *networkTable) find(addr netip.Addr) (*link, bool) { return t.subnets.Find(addr) }
 
 // isOwn reports whether this node serves a network from the address.
 func (t *networkTable) isOwn(addr netip.Addr) bool {

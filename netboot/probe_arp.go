@@ -15,6 +15,7 @@ import (
 	"golang.org/x/net/bpf"
 	"golang.org/x/sys/unix"
 
+	"github.com/lpmos/lpmos/netboot/internal/limits"
 	"github.com/lpmos/lpmos/netboot/lease"
 )
 
@@ -57,7 +58,7 @@ type prober struct {
 	heardARP func(sender arpSender, isReply bool) // if set, is told of every ARP packet from another host
 
 	mu     sync.Mutex
-	rate   rateLimit
+	rate   limits.RateLimit
 	asking map[netip.Addr]*arpQuestion
 	free   map[netip.Addr]time.Time // when nobody answered
 }
@@ -90,7 +91,7 @@ func (p *prober) ask(ctx context.Context, addr netip.Addr) (card string) {
 	}
 	q, running := p.asking[addr]
 	if !running {
-		if len(p.asking) >= arpAtOnce || !p.rate.allow(p.now(), time.Second, arpASecond) {
+		if len(p.asking) >= arpAtOnce || !p.rate.Allow(p.now(), time.Second, arpASecond) {
 			p.mu.Unlock()
 			p.stats.add(p.kind + ".not asked")
 			return notProbed

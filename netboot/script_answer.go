@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/lpmos/lpmos/netboot/event"
+	"github.com/lpmos/lpmos/netboot/internal/limits"
 	"github.com/lpmos/lpmos/netboot/pxe"
 )
 
@@ -28,7 +29,7 @@ type scripts struct {
 	unknownClients *unknownClients
 	loaders        *loaders
 	restarts       *restarts
-	warnings       *rateLimit
+	warnings       *limits.RateLimit
 	drops          *dropLog
 	events         *event.Log
 	stats          *counters
@@ -59,7 +60,7 @@ func (s *scripts) of(ctx context.Context, in language, ask scriptRequest) (scrip
 	mac, ok := ParseMAC(ask.mac)
 	if !ok {
 		s.stats.add("script.bad mac")
-		s.warnings.warn(s.log, s.now(), "boot script requested without a valid MAC address; the machine will boot from its local disk", "mac", clip(ask.mac), "from", ask.from)
+		s.warnings.Warn(s.log, s.now(), "boot script requested without a valid MAC address; the machine will boot from its local disk", "mac", clip(ask.mac), "from", ask.from)
 		return in.local("this machine did not send a valid MAC address", 0), nil, true
 	}
 	leads := s.paths.valid(ask.path, mac, ask.from) || s.paths.anywhere(ask.path, mac) && s.bound.bind(ask.path, mac, ask.from, s.now())

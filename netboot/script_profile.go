@@ -210,7 +210,7 @@ func (h *bootHTTP) answer(w http.ResponseWriter, r *http.Request, name string) {
 	text, mac, err := h.profiles.Answer(token, name, nodeAddr(r), peer(r))
 	if err != nil {
 		h.stats.add("http.answer.none")
-		h.scripts.warnings.warn(h.log, h.now(), "rejected an answer file request", "file", clip(name), "from", r.RemoteAddr, "reason", err) // never log the token
+		h.scripts.warnings.Warn(h.log, h.now(), "rejected an answer file request", "file", clip(name), "from", r.RemoteAddr, "reason", err) // never log the token
 		http.NotFound(w, r)
 		return
 	}
@@ -227,7 +227,7 @@ func (h *bootHTTP) disc(w http.ResponseWriter, r *http.Request, token, name stri
 	content, size, err := h.profiles.Disc(r.Context(), token, name, nodeAddr(r), peer(r))
 	if err != nil {
 		h.stats.add("http.answer.none")
-		h.scripts.warnings.warn(h.log, h.now(), "rejected a request for an in-memory ISO image", "file", clip(name), "from", r.RemoteAddr, "reason", err) // never log the token
+		h.scripts.warnings.Warn(h.log, h.now(), "rejected a request for an in-memory ISO image", "file", clip(name), "from", r.RemoteAddr, "reason", err) // never log the token
 		http.NotFound(w, r)
 		return
 	}

@@ -17,6 +17,7 @@ import (
 
 	"github.com/lpmos/lpmos/agent/plain/service"
 	"github.com/lpmos/lpmos/netboot/event"
+	"github.com/lpmos/lpmos/netboot/internal/limits"
 	"github.com/lpmos/lpmos/netboot/lease"
 	"github.com/lpmos/lpmos/netboot/stall"
 )
@@ -86,14 +87,14 @@ type Server struct {
 	stats          counters
 	drops          *dropLog
 	unknownClients unknownClients
-	newcomers      tokenBucket
+	newcomers      limits.TokenBucket
 	waiting        arpWaiting
 	rollCall       RollCall
 	bound          pathBindings
-	queue          transferQueue
-	dhcpWarnings   rateLimit
-	tftpWarnings   rateLimit
-	scriptWarnings rateLimit
+	queue          limits.TransferQueue
+	dhcpWarnings   limits.RateLimit
+	tftpWarnings   limits.RateLimit
+	scriptWarnings limits.RateLimit
 	shortages      shortages
 	noMAC          alarm // machines without an Ethernet address
 	crowded        alarm // TFTP is at its limit
@@ -171,15 +172,15 @@ func New(cfg Config) (*Server, error) {
 		leases:    leases,
 		reserved:  reserved,
 		loaders:   loaders{elsewhere: cfg.Elsewhere, changed: make(chan struct{}, 1)},
-		queue:     transferQueue{places: turnPlaces},
-		newcomers: tokenBucket{burst: unknownClientsAtOnce, each: unknownClientsEach},
+		queue:     limits.TransferQueue{Places: limits.TurnPlaces},
+		newcomers: limits.TokenBucket{Burst: unknownClientsAtOnce, Each: unknownClientsEach},
 		events:    event.NewLog(rememberedMachines, rememberedEvents, cfg.OnEvent),
 		ready:     make(chan struct{}),
 		running:   map[string]*openInterface{},
 	}
 	s.settings.Store(newInterfaceSettings(cfg.Interfaces))
 	s.drops = newDropLog(s.events, cfg)
-	s.queue.overtime = func() { s.stats.add("http.overtime") }
+	s.queue.Overtime = func() { s.stats.add("http.overtime") }
 	if !slices.ContainsFunc(cfg.Interfaces, func(i Interface) bool { return i.Mode == ModeDHCP || i.Mode == ModeProxy }) {
 		return s, nil // nobody boots here
 	}
@@ -208,7 +209,7 @@ func (s *Server) Stats() Stats {
 }
 
 // Transfers is how many boot files are on their way over HTTP, and how many wait.
-func (s *Server) Transfers() Transfers { return s.queue.now() }
+func (s *Server) Transfers() limits.Transfers { return s.queue.Now() }
 
 // Alarms lists network problems: other DHCP servers, exhausted ranges, clients that cannot be served.
 func (s *Server) Alarms() []service.Report {

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"sync/atomic"
 	"time"
+
+	"github.com/lpmos/lpmos/netboot/internal/subnetindex"
 )
 
 // loggedNetworks is how many networks of an interface get a log line at startup.
@@ -16,14 +18,14 @@ const loggedNetworks = 16
 // interfaceSettings is one version of the interfaces' settings. It is immutable.
 type interfaceSettings struct {
 	interfaces    []Interface
-	networks      []subnetIndex[Network] // one per interface
-	anyOnlyListed bool                   // if not, boot scripts need not ask the kernel for subnets
+	networks      []subnetindex.Index[Network] // one per interface
+	anyOnlyListed bool                         // if not, boot scripts need not ask the kernel for subnets
 }
 
 func newInterfaceSettings(all []Interface) *interfaceSettings {
 	settings := &interfaceSettings{interfaces: all}
 	for _, in := range all {
-		settings.networks = append(settings.networks, indexSubnets(in.Networks, func(n Network) netip.Prefix { return n.Prefix }))
+		settings.networks = append(settings.networks, subnetindex.New(in.Networks, func(n Network) netip.Prefix { return n.Prefix }))
 		if in.OnlyListed || slices.ContainsFunc(in.Networks, func(n Network) bool { return in.settingsOf(n).OnlyListed }) {
 			settings.anyOnlyListed = true
 		}
@@ -38,7 +40,7 @@ func (s *Server) interfaces() []Interface { return s.settings.Load().interfaces 
 func (s *Server) settingsAt(addr netip.Addr) (found []Interface) {
 	settings := s.settings.Load()
 	for i, in := range settings.interfaces {
-		if n, ok := settings.networks[i].find(addr); ok {
+		if n, ok := settings.networks[i].Find(addr); ok {
 			found = append(found, in.settingsOf(n))
 			continue
 		}

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/lpmos/lpmos/netboot/event"
+	"github.com/lpmos/lpmos/netboot/internal/limits"
 	"github.com/lpmos/lpmos/netboot/pxe"
 	"github.com/lpmos/lpmos/netboot/tftp"
 )
@@ -27,7 +28,7 @@ type tftpFiles struct {
 	preparer   *preparer
 	copies     string // directory for copies of profiles' files
 	loaders    *loaders
-	warnings   *rateLimit
+	warnings   *limits.RateLimit
 	crowded    *alarm
 	events     *event.Log
 	stats      *counters
@@ -122,7 +123,7 @@ func (t *tftpFiles) report(r tftp.Report) {
 		if r.End == tftp.Panicked {
 			t.log.Error("aborted a TFTP transfer that caused a panic", about...)
 		} else {
-			t.warnings.warn(t.log, e.At, "TFTP transfer failed", about...)
+			t.warnings.Warn(t.log, e.At, "TFTP transfer failed", about...)
 		}
 		if r.Paused > 0 && t.events.LastNetboot(e.MAC).After(e.At.Add(-r.Paused)) {
 			return // the machine has rebooted since, and the event would look like a stall of its new boot

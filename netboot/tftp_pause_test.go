@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/lpmos/lpmos/netboot/internal/limits"
 	"github.com/lpmos/lpmos/netboot/tftp"
 )
 
@@ -29,7 +30,7 @@ func TestAPausedDownloadIsNoFailureOfTheNextBoot(t *testing.T) {
 		s.events.SetAddr(macA, client.Addr())
 		s.events.SetNetboot(macA, s.cfg.Now())
 		s.pass(sinceNetboot)
-		files := &tftpFiles{events: s.events, stats: &counters{}, warnings: &rateLimit{}, log: s.cfg.Log, now: s.cfg.Now}
+		files := &tftpFiles{events: s.events, stats: &counters{}, warnings: &limits.RateLimit{}, log: s.cfg.Log, now: s.cfg.Now}
 		files.report(tftp.Report{Client: client, File: "initrd", Block: 1024, End: tftp.Silent, Paused: 90 * time.Second})
 		if got := len(s.events.Of(macA)); got != want {
 			t.Errorf("%v after its last network boot: got %d events, want %d", sinceNetboot, got, want)

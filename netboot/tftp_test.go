@@ -23,6 +23,7 @@ import (
 
 	"github.com/lpmos/lpmos/appliance/testkit"
 	"github.com/lpmos/lpmos/netboot/event"
+	"github.com/lpmos/lpmos/netboot/internal/limits"
 	"github.com/lpmos/lpmos/netboot/pxe"
 	"github.com/lpmos/lpmos/netboot/tftp"
 )
@@ -394,12 +395,12 @@ func TestForgedRequestsDoNotFillTheLog(t *testing.T) {
 		all := strings.Join(log.all(), "\n")
 		return strings.Count(all, "TFTP transfer failed"), strings.Count(all, "boot script refused")
 	}
-	if a, b := said(); a != maxWarnings || b != maxWarnings || s.Stats()["tftp.failed"] != 3000 || s.Stats()["script.wrong path"] != 3000 {
-		t.Errorf("%d and %d lines, want %d of each; counted %v", a, b, maxWarnings, s.Stats())
+	if a, b := said(); a != limits.MaxWarnings || b != limits.MaxWarnings || s.Stats()["tftp.failed"] != 3000 || s.Stats()["script.wrong path"] != 3000 {
+		t.Errorf("%d and %d lines, want %d of each; counted %v", a, b, limits.MaxWarnings, s.Stats())
 	}
 	s.pass(10 * time.Second)
 	s.tftp(s.link).report(tftp.Report{End: tftp.Silent})
-	if a, _ := said(); a != maxWarnings+1 {
+	if a, _ := said(); a != limits.MaxWarnings+1 {
 		t.Errorf("after 10 s there are %d lines, want one more", a)
 	}
 }

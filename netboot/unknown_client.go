@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/lpmos/lpmos/netboot/internal/limits"
 	"github.com/lpmos/lpmos/netboot/pxe"
 )
 
@@ -49,7 +50,7 @@ func (s *unknownClients) held(mac string, now time.Time) bool {
 	if m.times >= maxNetboots {
 		return true
 	}
-	putBounded(&s.byMAC, maxUnknownClients, mac, unknownClient{times: m.times + 1, last: now})
+	limits.PutBounded(&s.byMAC, maxUnknownClients, mac, unknownClient{times: m.times + 1, last: now})
 	return false
 }
 
@@ -86,18 +87,4 @@ func (f unknownClientFleet) Decide(ctx context.Context, m Machine) Decision {
 		d.Action, d.Reason = pxe.BootLocal, unknownClientTried
 	}
 	return d
-}
-
-// putBounded sets a key. If the map is full, an arbitrary entry makes room.
-func putBounded[V any](m *map[string]V, limit int, key string, v V) {
-	if *m == nil {
-		*m = map[string]V{}
-	}
-	if _, known := (*m)[key]; !known && len(*m) >= limit {
-		for other := range *m {
-			delete(*m, other)
-			break
-		}
-	}
-	(*m)[key] = v
 }

@@ -1,4 +1,4 @@
-package netboot
+package limits
 
 import (
 	"testing"
@@ -8,11 +8,11 @@ import (
 func TestABucketGivesAllItHasAtOnceAndFillsAgain(t *testing.T) {
 	t.Parallel()
 	now := time.Unix(1700000000, 0)
-	b := &tokenBucket{burst: 10, each: 2}
+	b := &TokenBucket{Burst: 10, Each: 2}
 	given := func(after time.Duration) (n int) {
 		now = now.Add(after)
 		for range 100 {
-			if b.allow(now) {
+			if b.Allow(now) {
 				n++
 			}
 		}
@@ -26,7 +26,7 @@ func TestABucketGivesAllItHasAtOnceAndFillsAgain(t *testing.T) {
 			t.Errorf("%s later: %d, want %d", c.after, got, c.want)
 		}
 	}
-	if !(*tokenBucket)(nil).allow(now) {
+	if !(*TokenBucket)(nil).Allow(now) {
 		t.Error("none at all lets nothing happen")
 	}
 }

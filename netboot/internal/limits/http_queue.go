@@ -1,4 +1,4 @@
-package netboot
+package limits
 
 import (
 	"context"
@@ -12,23 +12,23 @@ import (
 // late, DHCP replies would be delayed, and a thousand send buffers would take gigabytes. So a limited
 // number of transfers run at full speed and the rest wait in order.
 const (
-	// turnPlaces is enough to fill a 25 Gb/s link with 1 Gb/s machines.
-	turnPlaces = 48
+	// TurnPlaces is enough to fill a 25 Gb/s link with 1 Gb/s machines.
+	TurnPlaces = 48
 	// turnsOfOne is the number of slots that one address may hold.
 	turnsOfOne = 2
 	// turnLength is when a slow transfer gives up its slot. It continues without one.
 	turnLength = 10 * time.Second
 	// turnPatience is the longest wait. No firmware is known to give up sooner.
 	turnPatience = time.Minute
-	// turnBytes is the size from which files are queued. Loaders are smaller, because HTTP boot firmware
+	// TurnBytes is the size from which files are queued. Loaders are smaller, because HTTP boot firmware
 	// waits only five seconds (EDK2, HTTP_BOOT_RESPONSE_TIMEOUT).
-	turnBytes = 1 << 20
+	TurnBytes = 1 << 20
 )
 
-// transferQueue hands out slots for downloads.
-type transferQueue struct {
-	places   int
-	overtime func() // called when a slow transfer gives up its slot
+// TransferQueue hands out slots for downloads.
+type TransferQueue struct {
+	Places   int
+	Overtime func() // called when a slow transfer gives up its slot
 
 	mu      sync.Mutex
 	busy    int
@@ -42,8 +42,8 @@ type queuedTransfer struct {
 	has   bool
 }
 
-// take waits for a slot; done releases it. Before waiting, it calls told with the queue position.
-func (t *transferQueue) take(ctx context.Context, from netip.Addr, told func(before int)) (done func(), err error) {
+// Take waits for a slot; done releases it. Before waiting, it calls told with the queue position.
+func (t *TransferQueue) Take(ctx context.Context, from netip.Addr, told func(before int)) (done func(), err error) {
 	t.mu.Lock()
 	if t.of == nil {
 		t.of = map[netip.Addr]int{}
@@ -78,15 +78,15 @@ func (t *transferQueue) take(ctx context.Context, from netip.Addr, told func(bef
 }
 
 // begin starts a turn, which ends by itself after turnLength.
-func (t *transferQueue) begin(mine *queuedTransfer) (done func()) {
+func (t *TransferQueue) begin(mine *queuedTransfer) (done func()) {
 	end := sync.OnceFunc(func() {
 		t.mu.Lock()
 		defer t.mu.Unlock()
 		t.free(mine)
 	})
 	timer := time.AfterFunc(turnLength, func() {
-		if t.overtime != nil {
-			t.overtime()
+		if t.Overtime != nil {
+			t.Overtime()
 		}
 		end()
 	})
@@ -94,7 +94,7 @@ func (t *transferQueue) begin(mine *queuedTransfer) (done func()) {
 }
 
 // free releases a slot. The lock is held.
-func (t *transferQueue) free(mine *queuedTransfer) {
+func (t *TransferQueue) free(mine *queuedTransfer) {
 	t.busy--
 	if t.of[mine.from]--; t.of[mine.from] <= 0 {
 		delete(t.of, mine.from)
@@ -103,8 +103,8 @@ func (t *transferQueue) free(mine *queuedTransfer) {
 }
 
 // next assigns free slots in order, skipping addresses at their limit. The lock is held.
-func (t *transferQueue) next() {
-	for i := 0; i < len(t.waiting) && t.busy < t.places; {
+func (t *TransferQueue) next() {
+	for i := 0; i < len(t.waiting) && t.busy < t.Places; {
 		w := t.waiting[i]
 		if t.of[w.from] >= turnsOfOne {
 			i++
@@ -125,8 +125,8 @@ type Transfers struct {
 	Waiting int // for their turn
 }
 
-func (t *transferQueue) now() Transfers {
+func (t *TransferQueue) Now() Transfers {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return Transfers{Places: t.places, Running: t.busy, Waiting: len(t.waiting)}
+	return Transfers{Places: t.Places, Running: t.busy, Waiting: len(t.waiting)}
 }
