@@ -18,6 +18,7 @@ import (
 	"github.com/lpmos/lpmos/appliance/traffic"
 	"github.com/lpmos/lpmos/images/swarm"
 	"github.com/lpmos/lpmos/netboot"
+	"github.com/lpmos/lpmos/netboot/portholder"
 )
 
 // listenDashboard opens the dashboard's address, or takes over an inherited socket.
@@ -59,7 +60,7 @@ func (n *node) locate(addr netip.Addr) swarm.Place {
 
 func portError(key, addr string, err error) error {
 	_, port, _ := net.SplitHostPort(addr)
-	holder := netboot.PortHolder("tcp", port)
+	holder := portholder.PortHolder("tcp", port)
 	switch {
 	case errors.Is(err, syscall.EADDRINUSE):
 		return fmt.Errorf("%s: %s is in use%s; stop that process, or use another port (%w)", key, addr, holder, syscall.EADDRINUSE)

@@ -21,6 +21,7 @@ import (
 
 	"github.com/lpmos/lpmos/appliance/testkit"
 	"github.com/lpmos/lpmos/netboot/event"
+	"github.com/lpmos/lpmos/netboot/internal/socket"
 	"github.com/lpmos/lpmos/netboot/lease"
 	"github.com/lpmos/lpmos/netboot/pxe"
 	"github.com/lpmos/lpmos/netboot/pxeclient"
@@ -363,7 +364,7 @@ func TestFloodProcess(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s, err := openRaw(ifi.Index, 0x0800, false)
+	s, err := socket.OpenRaw(ifi.Index, 0x0800, false)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -375,8 +376,8 @@ func TestFloodProcess(t *testing.T) {
 			i++
 			hw := binary.BigEndian.AppendUint32([]byte{2, 0}, i)
 			p := packet{kind: discover, mac: net.HardwareAddr(hw).String()}.bytes()
-			frame := udpPacket(netip.MustParseAddrPort("0.0.0.0:68"), netip.MustParseAddrPort("255.255.255.255:67"), p)
-			if err := s.send(frame, broadcastCard); err != nil && !strings.Contains(err.Error(), "no buffer") {
+			frame := socket.UDPPacket(netip.MustParseAddrPort("0.0.0.0:68"), netip.MustParseAddrPort("255.255.255.255:67"), p)
+			if err := s.Send(frame, broadcastCard); err != nil && !strings.Contains(err.Error(), "no buffer") {
 				t.Fatal(err)
 			}
 		}

@@ -14,6 +14,8 @@ import (
 	"github.com/insomniacslk/dhcp/dhcpv4"
 	"golang.org/x/net/ipv4"
 	"golang.org/x/sys/unix"
+
+	"github.com/lpmos/lpmos/netboot/internal/socket"
 )
 
 // inFlight limits the DISCOVERs in progress on a port and, separately, all other packets, so that a
@@ -56,7 +58,7 @@ const (
 type dhcpPort struct {
 	udp    *net.UDPConn
 	conn   *ipv4.PacketConn // the same
-	raw    *rawSocket       // for clients without an address
+	raw    *socket.Raw      // for clients without an address
 	r      *responder
 	answer answerFunc
 	leaves map[netip.Addr][]byte // the control message for each source address
@@ -66,7 +68,7 @@ type dhcpPort struct {
 
 // openDHCPPort listens; answer handles what comes in.
 func openDHCPPort(ctx context.Context, r *responder, port int, answer answerFunc) (*dhcpPort, error) {
-	c, err := listenUDP(ctx, r.link.Name, port, r.link.Mode == ModeProxy)
+	c, err := socket.ListenUDP(ctx, r.link.Name, port, r.link.Mode == ModeProxy)
 	if err != nil {
 		return nil, err
 	}
@@ -75,7 +77,7 @@ func openDHCPPort(ctx context.Context, r *responder, port int, answer answerFunc
 		c.Close()
 		return nil, fmt.Errorf("UDP port %d on %s: %w", port, r.link.Name, err)
 	}
-	raw, err := openRaw(r.link.index, unix.ETH_P_IP, false)
+	raw, err := socket.OpenRaw(r.link.index, unix.ETH_P_IP, false)
 	if err != nil {
 		c.Close()
 		return nil, fmt.Errorf("interface %s: %w", r.link.Name, err)
@@ -212,7 +214,7 @@ func (d *dhcpPort) reply(req request, out reply, ok bool) {
 
 func (d *dhcpPort) send(out reply) error {
 	if out.to.hw != nil {
-		return d.raw.send(udpPacket(netip.AddrPortFrom(out.from, dhcpServerPort), out.to.addr, out.packet), out.to.hw)
+		return d.raw.Send(socket.UDPPacket(netip.AddrPortFrom(out.from, dhcpServerPort), out.to.addr, out.packet), out.to.hw)
 	}
 	_, _, err := d.udp.WriteMsgUDPAddrPort(out.packet, d.leaves[out.from], out.to.addr)
 	return err

@@ -14,6 +14,7 @@ import (
 
 	"github.com/lpmos/lpmos/appliance/testkit"
 	"github.com/lpmos/lpmos/netboot/event"
+	"github.com/lpmos/lpmos/netboot/internal/socket"
 )
 
 // Which clients a node in dhcp mode answers beside another server.
@@ -112,7 +113,7 @@ func proxyFrame(server string) []byte {
 		panic(err)
 	}
 	d.YourIPAddr = netip.IPv4Unspecified().AsSlice()
-	return udpPacket(netip.AddrPortFrom(netip.MustParseAddr(server), 67), netip.MustParseAddrPort("255.255.255.255:68"), d.ToBytes())
+	return socket.UDPPacket(netip.AddrPortFrom(netip.MustParseAddr(server), 67), netip.MustParseAddrPort("255.255.255.255:68"), d.ToBytes())
 }
 
 // lease runs udhcpc and returns the address it got.
@@ -214,7 +215,7 @@ func TestObserve(t *testing.T) {
 	s := newSetup(t, ModeObserve)
 	w.start(s)
 	for _, port := range []int{67, 69, 4011} {
-		c, err := listenUDP(t.Context(), "br0", port, false)
+		c, err := socket.ListenUDP(t.Context(), "br0", port, false)
 		if err != nil {
 			t.Fatalf("an observer holds a port: %v", err)
 		}
@@ -257,7 +258,7 @@ func TestObserve(t *testing.T) {
 // FuzzObserve: an observer survives any packet.
 func FuzzObserve(f *testing.F) {
 	ask := packet{kind: discover, opts: map[uint8][]byte{60: []byte("PXEClient:Arch:00007:UNDI:003016")}}.bytes()
-	f.Add(udpPacket(netip.MustParseAddrPort("0.0.0.0:68"), netip.MustParseAddrPort("255.255.255.255:67"), ask))
+	f.Add(socket.UDPPacket(netip.MustParseAddrPort("0.0.0.0:68"), netip.MustParseAddrPort("255.255.255.255:67"), ask))
 	f.Add(frame("10.77.0.66", "x.efi\x1b[31m"))
 	f.Add(proxyFrame("10.77.0.66"))
 	f.Fuzz(func(t *testing.T, b []byte) {

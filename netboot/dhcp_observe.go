@@ -12,6 +12,7 @@ import (
 	"github.com/insomniacslk/dhcp/dhcpv4"
 
 	"github.com/lpmos/lpmos/netboot/event"
+	"github.com/lpmos/lpmos/netboot/internal/socket"
 )
 
 // observer implements mode observe. It sends nothing and binds no port, so it can share a host with
@@ -25,8 +26,8 @@ type observer struct {
 }
 
 // serve listens until ctx ends.
-func (o *observer) serve(ctx context.Context, s *rawSocket) error {
-	return s.listen(ctx, "DHCP on "+o.link.Name, o.stats, o.log, func(packet []byte, _ net.HardwareAddr) { o.asked(packet) })
+func (o *observer) serve(ctx context.Context, s *socket.Raw) error {
+	return listenRaw(ctx, s, "DHCP on "+o.link.Name, o.stats, o.log, func(packet []byte, _ net.HardwareAddr) { o.asked(packet) })
 }
 
 // asked records a client's request.

@@ -11,6 +11,7 @@ import (
 	"github.com/insomniacslk/dhcp/dhcpv4"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/netboot/internal/socket"
 	"github.com/lpmos/lpmos/netboot/lease"
 )
 
@@ -307,7 +308,7 @@ func TestNodesThatSendNoHelloAreNoticed(t *testing.T) {
 	ofAnotherCluster := func(n *modelNode) {
 		h := hello{flags: helloLeasing, node: "x", addr: other, subnet: n.r.link.subnet}
 		at := netip.AddrPortFrom(other, helloPort)
-		n.r.neighbors.hear(udpPacket(at, at, h.marshal([]byte("another key"), n.m.now)))
+		n.r.neighbors.hear(socket.UDPPacket(at, at, h.marshal([]byte("another key"), n.m.now)))
 	}
 	for name, c := range map[string]struct {
 		shows func(*modelNode)

@@ -20,6 +20,7 @@ import (
 
 	"github.com/lpmos/lpmos/agent/plain/service"
 	"github.com/lpmos/lpmos/netboot/event"
+	"github.com/lpmos/lpmos/netboot/internal/socket"
 )
 
 // A rogue DHCP server can boot machines into anything. Only switches can prevent that, but a node can
@@ -332,7 +333,7 @@ func udpPayload(b []byte, port uint16) (payload []byte, from netip.AddrPort, ok 
 }
 
 // openUDPTo opens a socket that captures packets to a UDP port, whichever host they are for.
-func openUDPTo(l link, port uint32) (*rawSocket, error) {
+func openUDPTo(l link, port uint32) (*socket.Raw, error) {
 	// The kernel drops everything else, so that downloads cost nothing here.
 	return openFiltered(l, unix.ETH_P_IP, []bpf.Instruction{
 		bpf.LoadAbsolute{Off: 9, Size: 1},

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/insomniacslk/dhcp/dhcpv4"
+
+	"github.com/lpmos/lpmos/netboot/internal/socket"
 )
 
 // Probing must not disturb other servers. A DISCOVER does: it ties up an address, and dnsmasq answers
@@ -68,7 +70,7 @@ func (o *otherServers) mustDiscover(n int) bool {
 }
 
 // seek probes, a few times at once and then once in a while, until ctx ends.
-func (o *otherServers) seek(ctx context.Context, s *rawSocket) {
+func (o *otherServers) seek(ctx context.Context, s *socket.Raw) {
 	for n := 1; ; n++ {
 		for o.expectsOthers() {
 			select {
@@ -83,7 +85,7 @@ func (o *otherServers) seek(ctx context.Context, s *rawSocket) {
 			probes = append(probes, o.discover())
 		}
 		for _, p := range probes {
-			if err := s.send(p, broadcastCard); err != nil && ctx.Err() == nil {
+			if err := s.Send(p, broadcastCard); err != nil && ctx.Err() == nil {
 				o.stats.add("dhcp.probe failed")
 				o.log.Debug("failed to probe for other DHCP servers", "interface", o.link.Name, "err", err)
 			}
@@ -98,7 +100,7 @@ func (o *otherServers) seek(ctx context.Context, s *rawSocket) {
 }
 
 // serve probes and listens until ctx ends. In mode observe it only listens.
-func (o *otherServers) serve(ctx context.Context, s *rawSocket) error {
+func (o *otherServers) serve(ctx context.Context, s *socket.Raw) error {
 	var seeking sync.WaitGroup
 	defer seeking.Wait()
 	ctx, cancel := context.WithCancel(ctx)
@@ -106,7 +108,7 @@ func (o *otherServers) serve(ctx context.Context, s *rawSocket) error {
 	if o.link.Mode != ModeObserve {
 		seeking.Go(func() { o.seek(ctx, s) })
 	}
-	return s.listen(ctx, "other DHCP servers on "+o.link.Name, o.stats, o.log, o.hear)
+	return listenRaw(ctx, s, "other DHCP servers on "+o.link.Name, o.stats, o.log, o.hear)
 }
 
 var broadcastCard = net.HardwareAddr{0xff, 0xff, 0xff, 0xff, 0xff, 0xff}
@@ -160,5 +162,5 @@ func (o *otherServers) probe(kind dhcpv4.MessageType, card net.HardwareAddr, cli
 	}
 	rand.Read(p.TransactionID[:]) //nolint:errcheck // never fails
 	p.SetBroadcast()
-	return udpPacket(netip.AddrPortFrom(o.link.addr, dhcpClientPort), netip.AddrPortFrom(broadcast, dhcpServerPort), p.ToBytes())
+	return socket.UDPPacket(netip.AddrPortFrom(o.link.addr, dhcpClientPort), netip.AddrPortFrom(broadcast, dhcpServerPort), p.ToBytes())
 }

@@ -17,6 +17,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/lpmos/lpmos/appliance/testkit"
+	"github.com/lpmos/lpmos/netboot/internal/socket"
 	"github.com/lpmos/lpmos/netboot/lease"
 	"github.com/lpmos/lpmos/netboot/pxe"
 )
@@ -46,7 +47,7 @@ func TestTheSearchCostsNothing(t *testing.T) {
 			t.Fatal(err)
 		}
 		d.YourIPAddr, d.Options[optMessageType] = net.IPv4zero, []byte{byte(ack)}
-		o.hear(udpPacket(netip.MustParseAddrPort(server+":67"), netip.AddrPortFrom(o.link.addr, 68), d.ToBytes()), rogueCard)
+		o.hear(socket.UDPPacket(netip.MustParseAddrPort(server+":67"), netip.AddrPortFrom(o.link.addr, 68), d.ToBytes()), rogueCard)
 	}
 	offered := func(o *otherServers) { o.hear(frame(server, ""), rogueCard) }
 	type heard = []func(*otherServers)
@@ -255,7 +256,7 @@ func TestARelayOnTheWireIsNoRival(t *testing.T) {
 		o := s.watch(s.link)
 		d := decoded(t, rogueOffer([4]byte{1}, c.client, c.server, pxe.LoaderBIOS))
 		d.GatewayIPAddr = net.ParseIP(c.relay)
-		o.hear(udpPacket(netip.MustParseAddrPort(c.relay+":67"), netip.AddrPortFrom(broadcast, dhcpClientPort), d.ToBytes()), rogueCard)
+		o.hear(socket.UDPPacket(netip.MustParseAddrPort(c.relay+":67"), netip.AddrPortFrom(broadcast, dhcpClientPort), d.ToBytes()), rogueCard)
 		if got := s.alarmTexts(); len(got) != c.alarms || (o.quiet() != "") != (c.alarms > 0) {
 			t.Errorf("%s answers through %s: %q, and this node is quiet: %q", c.server, c.relay, got, o.quiet())
 		}
@@ -285,7 +286,7 @@ const tenantCard = "52:54:00:00:00:99"
 
 // tenant is a machine leased by another server.
 type tenant struct {
-	out, in *rawSocket
+	out, in *socket.Raw
 	addr    netip.Addr
 }
 
@@ -303,7 +304,7 @@ func (w *ethernet) tenant(t *testing.T) *tenant {
 			return err
 		}
 		t.Cleanup(func() { m.in.Close() })
-		m.out, err = openRaw(ifi.Index, unix.ETH_P_IP, false)
+		m.out, err = socket.OpenRaw(ifi.Index, unix.ETH_P_IP, false)
 		return err
 	})
 	t.Cleanup(func() { m.out.Close() })
@@ -328,7 +329,7 @@ func (m *tenant) ask(t *testing.T, p packet) *dhcpv4.DHCPv4 {
 	p.mac = tenantCard
 	from := netip.AddrPortFrom(netip.MustParseAddr(orDefault(p.ciaddr, "0.0.0.0")), dhcpClientPort)
 	send := func() {
-		if err := m.out.send(udpPacket(from, netip.AddrPortFrom(broadcast, dhcpServerPort), p.bytes()), broadcastCard); err != nil {
+		if err := m.out.Send(socket.UDPPacket(from, netip.AddrPortFrom(broadcast, dhcpServerPort), p.bytes()), broadcastCard); err != nil {
 			t.Error(err)
 		}
 	}
@@ -339,7 +340,7 @@ func (m *tenant) ask(t *testing.T, p packet) *dhcpv4.DHCPv4 {
 	go func() {
 		buf := make([]byte, 2048)
 		for {
-			n, _, err := m.in.receive(buf)
+			n, _, err := m.in.Receive(buf)
 			if err != nil {
 				return
 			}

@@ -14,6 +14,7 @@ import (
 	"github.com/insomniacslk/dhcp/dhcpv4"
 
 	"github.com/lpmos/lpmos/netboot/event"
+	"github.com/lpmos/lpmos/netboot/internal/socket"
 )
 
 // heardOf keeps events.
@@ -44,7 +45,7 @@ var rogueCard = net.HardwareAddr{0x52, 0x54, 0, 0x66, 0x66, 0x66}
 
 // frame is an answer of a server as it comes off the wire.
 func frame(server, file string) []byte {
-	return udpPacket(netip.AddrPortFrom(netip.MustParseAddr(server), 67), netip.MustParseAddrPort("255.255.255.255:68"), rogueOffer([4]byte{1}, rogueCard, server, file))
+	return socket.UDPPacket(netip.AddrPortFrom(netip.MustParseAddr(server), 67), netip.MustParseAddrPort("255.255.255.255:68"), rogueOffer([4]byte{1}, rogueCard, server, file))
 }
 
 func TestWhoIsARogueServer(t *testing.T) {

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/lpmos/lpmos/netboot/internal/socket"
 	"github.com/lpmos/lpmos/netboot/lease"
 )
 
@@ -36,7 +37,7 @@ func Ports(mode Mode) []int {
 // TryPort opens a UDP port of an interface as a server would, and closes it. The
 // error says who has it.
 func TryPort(ctx context.Context, in Interface, port int) error {
-	conn, err := listenUDP(ctx, in.Name, port, in.Mode == ModeProxy && port != 69)
+	conn, err := socket.ListenUDP(ctx, in.Name, port, in.Mode == ModeProxy && port != 69)
 	if err != nil {
 		return err
 	}
@@ -71,15 +72,15 @@ func FindServers(ctx context.Context, name string, wait time.Duration) ([]DHCPSe
 	probe := asker.discover()
 	over, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()
-	if err := s.send(probe, broadcastCard); err != nil {
+	if err := s.Send(probe, broadcastCard); err != nil {
 		return nil, err
 	}
 	// Once more, for a packet that was lost and a server that wants to be asked twice.
-	again := time.AfterFunc(wait/2, func() { s.send(probe, broadcastCard) }) //nolint:errcheck // the first was sent
+	again := time.AfterFunc(wait/2, func() { s.Send(probe, broadcastCard) }) //nolint:errcheck // the first was sent
 	defer again.Stop()
 
 	var found []DHCPServer
-	err = s.listen(over, "DHCP servers on "+name, asker.stats, slog.Default(), func(packet []byte, from net.HardwareAddr) {
+	err = listenRaw(over, s, "DHCP servers on "+name, asker.stats, slog.Default(), func(packet []byte, from net.HardwareAddr) {
 		reply, src, ok := parseServerReply(packet)
 		card, isCard := macOf(from)
 		if !ok || !isCard || card == l.mac.String() {
@@ -115,12 +116,12 @@ func FindHosts(ctx context.Context, name string, in lease.Range, wait time.Durat
 	over, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()
 	for n, a := 0, in.First; n < 1000 && in.Contains(a); n, a = n+1, a.Next() {
-		if err := s.send(arpProbe(l.mac, a), broadcastCard); err != nil {
+		if err := s.Send(arpProbe(l.mac, a), broadcastCard); err != nil {
 			return nil, fmt.Errorf("send an ARP probe on %s for %s: %w", name, a, err)
 		}
 	}
 	var found []netip.Addr
-	err = s.listen(over, "ARP on "+name, &counters{}, slog.Default(), func(packet []byte, _ net.HardwareAddr) {
+	err = listenRaw(over, s, "ARP on "+name, &counters{}, slog.Default(), func(packet []byte, _ net.HardwareAddr) {
 		if _, has, ok := parseARP(packet); ok && in.Contains(has) && has != l.addr && !slices.Contains(found, has) {
 			found = append(found, has)
 		}

@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
+
+	"github.com/lpmos/lpmos/netboot/internal/socket"
 )
 
 // manyMachines is the range size from which the kernel's defaults may be too small.
@@ -36,8 +38,8 @@ func kernelLimits(root string, l link) (short []string) {
 		short = append(short, fmt.Sprintf("the ARP table limit of %d entries is too low for a DHCP range of %d addresses; run: sysctl -w net.ipv4.neigh.default.gc_thresh2=%d net.ipv4.neigh.default.gc_thresh3=%d",
 			n, machines, machines, 2*machines))
 	}
-	if n, ok := read("core/rmem_max"); ok && n < waitingBytes {
-		short = append(short, fmt.Sprintf("socket receive buffers are limited to %d bytes, which a few hundred machines can fill; run: sysctl -w net.core.rmem_max=%d", n, waitingBytes))
+	if n, ok := read("core/rmem_max"); ok && n < socket.WaitingBytes {
+		short = append(short, fmt.Sprintf("socket receive buffers are limited to %d bytes, which a few hundred machines can fill; run: sysctl -w net.core.rmem_max=%d", n, socket.WaitingBytes))
 	}
 	return short
 }

@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/lpmos/lpmos/netboot/event"
+	"github.com/lpmos/lpmos/netboot/internal/socket"
 )
 
 const (
@@ -36,24 +37,24 @@ type routerServer struct {
 	now    func() time.Time
 }
 
-func openRouter(l link) (*rawSocket, error) {
-	s, err := openRaw(l.index, unix.ETH_P_IPV6, true)
+func openRouter(l link) (*socket.Raw, error) {
+	s, err := socket.OpenRaw(l.index, unix.ETH_P_IPV6, true)
 	if err != nil {
 		return nil, fmt.Errorf("interface %s: %w", l.Name, err)
 	}
-	if err := s.joinGroup(allRouters); err != nil {
+	if err := s.JoinGroup(allRouters); err != nil {
 		return nil, errors.Join(fmt.Errorf("interface %s: listen for router solicitations: %w", l.Name, err), s.Close())
 	}
 	return s, nil
 }
 
 // serve answers until ctx ends.
-func (r *routerServer) serve(ctx context.Context, s *rawSocket) error {
-	return s.listen(ctx, "router solicitations on "+r.link.Name, r.stats, r.log, func(packet []byte, from net.HardwareAddr) { r.hear(s, packet, from) })
+func (r *routerServer) serve(ctx context.Context, s *socket.Raw) error {
+	return listenRaw(ctx, s, "router solicitations on "+r.link.Name, r.stats, r.log, func(packet []byte, from net.HardwareAddr) { r.hear(s, packet, from) })
 }
 
 // hear answers one packet.
-func (r *routerServer) hear(s *rawSocket, packet []byte, from net.HardwareAddr) {
+func (r *routerServer) hear(s *socket.Raw, packet []byte, from net.HardwareAddr) {
 	to, ok := parseSolicitation(packet)
 	if !ok {
 		return
@@ -63,7 +64,7 @@ func (r *routerServer) hear(s *rawSocket, packet []byte, from net.HardwareAddr) 
 		r.stats.add("router.ignored")
 		return
 	}
-	if err := s.send(advertisement(r.link.mac, to), from); err != nil {
+	if err := s.Send(advertisement(r.link.mac, to), from); err != nil {
 		r.stats.add("router.send failed")
 		r.log.Warn("failed to send a router advertisement", "interface", r.link.Name, "mac", mac, "err", err)
 		return
@@ -84,7 +85,7 @@ func parseSolicitation(b []byte) (to netip.Addr, ok bool) {
 		return netip.Addr{}, false
 	}
 	msg := b[ipv6HeaderLen : ipv6HeaderLen+length]
-	if msg[0] != routerSolicit || msg[1] != 0 || sum16(uint32(length)+icmpv6, append(append([]byte(nil), b[8:40]...), msg...)) != 0xffff {
+	if msg[0] != routerSolicit || msg[1] != 0 || socket.Sum16(uint32(length)+icmpv6, append(append([]byte(nil), b[8:40]...), msg...)) != 0xffff {
 		return netip.Addr{}, false
 	}
 	for opts := msg[8:]; len(opts) > 0; {
@@ -114,7 +115,7 @@ func advertisement(own net.HardwareAddr, to netip.Addr) []byte {
 	from := linkLocal(own).As16()
 	dst := to.As16()
 	addrs := append(append([]byte(nil), from[:]...), dst[:]...)
-	binary.BigEndian.PutUint16(msg[2:], ^sum16(uint32(len(msg))+icmpv6, append(append([]byte(nil), addrs...), msg...)))
+	binary.BigEndian.PutUint16(msg[2:], ^socket.Sum16(uint32(len(msg))+icmpv6, append(append([]byte(nil), addrs...), msg...)))
 
 	b := make([]byte, 8, ipv6HeaderLen+len(msg))
 	b[0] = 0x60

@@ -8,6 +8,8 @@ import (
 	"net/netip"
 	"testing"
 	"time"
+
+	"github.com/lpmos/lpmos/netboot/internal/socket"
 )
 
 // solicitation is a valid one from a card, with its address as option.
@@ -18,7 +20,7 @@ func solicitation(mac net.HardwareAddr, from netip.Addr) []byte {
 	binary.BigEndian.PutUint16(b[4:], uint16(len(msg)))
 	src, dst := from.As16(), netip.MustParseAddr("ff02::2").As16()
 	b = append(append(b, src[:]...), dst[:]...)
-	binary.BigEndian.PutUint16(msg[2:], ^sum16(uint32(len(msg))+icmpv6, append(bytes.Clone(b[8:40]), msg...)))
+	binary.BigEndian.PutUint16(msg[2:], ^socket.Sum16(uint32(len(msg))+icmpv6, append(bytes.Clone(b[8:40]), msg...)))
 	return append(b, msg...)
 }
 
@@ -60,7 +62,7 @@ func TestTheAdvertisementSaysNothing(t *testing.T) {
 	if len(b) != 64 || b[7] != 255 || netip.AddrFrom16([16]byte(b[8:24])).String() != "fe80::ff:fe00:1" {
 		t.Fatalf("% x", b)
 	}
-	if sum := sum16(24+icmpv6, b[8:]); sum != 0xffff {
+	if sum := socket.Sum16(24+icmpv6, b[8:]); sum != 0xffff {
 		t.Errorf("checksum: %#x", sum)
 	}
 	if !bytes.Equal(b[40:42], []byte{routerAdvert, 0}) || !bytes.Equal(b[44:56], make([]byte, 12)) {

@@ -7,6 +7,8 @@ import (
 	"encoding/binary"
 	"net/netip"
 	"time"
+
+	"github.com/lpmos/lpmos/netboot/internal/socket"
 )
 
 // A bundle carries the hellos of many relayed networks, because one broadcast each would flood the segment:
@@ -82,7 +84,7 @@ func (s *helloSender) flush() {
 func (s *helloSender) send(from netip.Addr, payload []byte) {
 	s.packets++
 	s.n.stats.add("dhcp.hello")
-	s.n.send(udpPacket(netip.AddrPortFrom(from, helloPort), netip.AddrPortFrom(broadcast, helloPort), payload))
+	s.n.send(socket.UDPPacket(netip.AddrPortFrom(from, helloPort), netip.AddrPortFrom(broadcast, helloPort), payload))
 }
 
 // parseHellos decodes a hello or a bundle. It returns none if the packet is malformed.

@@ -11,6 +11,7 @@ import (
 
 	"github.com/insomniacslk/dhcp/dhcpv4"
 
+	"github.com/lpmos/lpmos/netboot/internal/socket"
 	"github.com/lpmos/lpmos/netboot/lease"
 )
 
@@ -52,7 +53,7 @@ func (n *neighbors) queryOldNodes() {
 		}
 		_, _ = rand.Read(p.TransactionID[:]) // never fails
 		from := netip.AddrPortFrom(seg.addr, dhcpClientPort)
-		n.send(udpPacket(from, netip.AddrPortFrom(broadcast, dhcpServerPort), p.ToBytes()))
+		n.send(socket.UDPPacket(from, netip.AddrPortFrom(broadcast, dhcpServerPort), p.ToBytes()))
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/lpmos/lpmos/netboot/internal/socket"
 	"github.com/lpmos/lpmos/netboot/lease"
 )
 
@@ -111,7 +112,7 @@ func TestAnOlderNeighborGetsNoBundles(t *testing.T) {
 	n := newCentralNode(t, 1, manyNetworks(100))
 	old := hello{node: "old", addr: netip.MustParseAddr("10.77.0.2"), subnet: n.link.subnet}
 	at := netip.AddrPortFrom(old.addr, helloPort)
-	n.Hear(udpPacket(at, at, old.marshal(n.r.neighbors.key, n.clock())))
+	n.Hear(socket.UDPPacket(at, at, old.marshal(n.r.neighbors.key, n.clock())))
 	n.r.neighbors.tick()
 	heard := map[netip.Prefix]bool{}
 	for _, packet := range n.sent {

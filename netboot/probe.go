@@ -15,13 +15,13 @@ func (s *Server) openProbes(ctx context.Context, open *openInterface, opened *[]
 		return nil, err
 	}
 	*opened = append(*opened, raw)
-	arp := newARPProber(l, raw.send, &s.stats, s.cfg.Log, s.cfg.Now)
+	arp := newARPProber(l, raw.Send, &s.stats, s.cfg.Log, s.cfg.Now)
 	r.probe, arp.heard = arp.ask, s.rollCall.hear
 	arp.heardARP = s.rollCall.hearARP
 	services = append(services, func(ctx context.Context) error { return arp.serve(ctx, raw) })
 
 	for _, n := range l.attached() {
-		s.rollCall.add(n.subnet, func(addr netip.Addr) error { return raw.send(arpWhoHas(n, addr), broadcastCard) })
+		s.rollCall.add(n.subnet, func(addr netip.Addr) error { return raw.Send(arpWhoHas(n, addr), broadcastCard) })
 	}
 
 	// Opened even without relayed networks, since SetInterfaces may add one.

@@ -16,6 +16,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/lpmos/lpmos/netboot/internal/limits"
+	"github.com/lpmos/lpmos/netboot/internal/socket"
 	"github.com/lpmos/lpmos/netboot/lease"
 )
 
@@ -173,8 +174,8 @@ func (p *prober) hear(b []byte) {
 }
 
 // serve listens until ctx ends.
-func (p *prober) serve(ctx context.Context, s *rawSocket) error {
-	return s.listen(ctx, "ARP on "+p.link.Name, p.stats, p.log, func(packet []byte, _ net.HardwareAddr) { p.hear(packet) })
+func (p *prober) serve(ctx context.Context, s *socket.Raw) error {
+	return listenRaw(ctx, s, "ARP on "+p.link.Name, p.stats, p.log, func(packet []byte, _ net.HardwareAddr) { p.hear(packet) })
 }
 
 // The layout of an ARP packet for IPv4 over Ethernet (RFC 826).
@@ -210,7 +211,7 @@ func parseARP(b []byte) (card string, addr netip.Addr, ok bool) {
 }
 
 // openARP opens the socket for probes and their replies.
-func openARP(l link) (*rawSocket, error) {
+func openARP(l link) (*socket.Raw, error) {
 	// The kernel drops packets that are not IPv4 or have no sender address.
 	return openFiltered(l, unix.ETH_P_ARP, []bpf.Instruction{
 		bpf.LoadAbsolute{Off: 2, Size: 2},

@@ -16,6 +16,7 @@ import (
 	"golang.org/x/net/ipv4"
 	"golang.org/x/sys/unix"
 
+	"github.com/lpmos/lpmos/netboot/internal/socket"
 	"github.com/lpmos/lpmos/netboot/lease"
 )
 
@@ -105,12 +106,12 @@ func echoRequest(token [10]byte) []byte {
 	b[0] = icmpEchoRequest
 	copy(b[4:6], token[:2])
 	copy(b[8:], token[2:])
-	binary.BigEndian.PutUint16(b[2:], ^sum16(0, b))
+	binary.BigEndian.PutUint16(b[2:], ^socket.Sum16(0, b))
 	return b
 }
 
 // isEchoReply reports whether an ICMP packet answers one that was sent with the token.
 func isEchoReply(b []byte, token [10]byte) bool {
-	return len(b) == echoLen && b[0] == icmpEchoReply && b[1] == 0 && sum16(0, b) == 0xffff &&
+	return len(b) == echoLen && b[0] == icmpEchoReply && b[1] == 0 && socket.Sum16(0, b) == 0xffff &&
 		string(b[4:6]) == string(token[:2]) && string(b[8:]) == string(token[2:])
 }

@@ -5,6 +5,7 @@ import (
 	"net/netip"
 	"testing"
 
+	"github.com/lpmos/lpmos/netboot/internal/socket"
 	"github.com/lpmos/lpmos/netboot/lease"
 )
 
@@ -12,7 +13,7 @@ import (
 func answerTo(request []byte) []byte {
 	b := append([]byte(nil), request...)
 	b[0], b[2], b[3] = icmpEchoReply, 0, 0
-	sum := ^sum16(0, b)
+	sum := ^socket.Sum16(0, b)
 	b[2], b[3] = byte(sum>>8), byte(sum)
 	return b
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/lpmos/lpmos/agent/plain/service"
 	"github.com/lpmos/lpmos/netboot/event"
 	"github.com/lpmos/lpmos/netboot/internal/limits"
+	"github.com/lpmos/lpmos/netboot/internal/socket"
 	"github.com/lpmos/lpmos/netboot/lease"
 	"github.com/lpmos/lpmos/netboot/stall"
 )
@@ -324,7 +325,7 @@ func (s *Server) openSockets(ctx context.Context, open *openInterface) (services
 		return nil, err
 	}
 	open.sockets = append(open.sockets, heard)
-	open.isAttached = heard.isAttached
+	open.isAttached = heard.IsAttached
 	others := s.watch(l)
 	others.look(s.cfg.look)
 	open.others = others
@@ -374,7 +375,7 @@ func (s *Server) openSockets(ctx context.Context, open *openInterface) (services
 		if len(r.networks.attached) > 1 {
 			at = n.addr // each network has its own
 		}
-		conn, err := listenUDPAt(ctx, l.Name, at, 69, false)
+		conn, err := socket.ListenUDPAt(ctx, l.Name, at, 69, false)
 		if err != nil {
 			return nil, err
 		}
@@ -410,7 +411,7 @@ func (s *Server) openHellos(l link, r *responder, others *otherServers, opened *
 	}
 	*opened = append(*opened, raw)
 	send := func(packet []byte) {
-		if err := raw.send(packet, broadcastCard); err != nil {
+		if err := raw.Send(packet, broadcastCard); err != nil {
 			s.stats.add("dhcp.hello failed")
 		}
 	}
@@ -423,7 +424,7 @@ func (s *Server) openHellos(l link, r *responder, others *otherServers, opened *
 	hear := func(packet []byte, _ net.HardwareAddr) { n.hear(packet) }
 	return []func(context.Context) error{
 		func(ctx context.Context) error {
-			return raw.listen(ctx, "other nodes on "+l.Name, &s.stats, s.cfg.Log, hear)
+			return listenRaw(ctx, raw, "other nodes on "+l.Name, &s.stats, s.cfg.Log, hear)
 		},
 		func(ctx context.Context) error { n.run(ctx); return nil },
 	}, nil

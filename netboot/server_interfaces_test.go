@@ -11,6 +11,7 @@ import (
 	"github.com/insomniacslk/dhcp/dhcpv4"
 
 	"github.com/lpmos/lpmos/appliance/testkit"
+	"github.com/lpmos/lpmos/netboot/internal/socket"
 	"github.com/lpmos/lpmos/netboot/lease"
 	"github.com/lpmos/lpmos/netboot/pxe"
 )
@@ -282,7 +283,7 @@ func TestAnotherServerMattersOnlyWithARange(t *testing.T) {
 	s := newLiveSetup(t, ModeDHCP, behind)
 	s.setRange(lease.Range{})
 	theirs := rogueOffer([4]byte{1}, net.HardwareAddr{2, 0, 0, 0, 0, 9}, "10.77.0.9", "pxelinux.0")
-	s.others.hear(udpPacket(netip.MustParseAddrPort("10.77.0.9:67"), netip.AddrPortFrom(broadcast, 68), theirs), rogueCard)
+	s.others.hear(socket.UDPPacket(netip.MustParseAddrPort("10.77.0.9:67"), netip.AddrPortFrom(broadcast, 68), theirs), rogueCard)
 	if alarms, pause := s.alarmTexts(), s.others.quiet(); len(alarms) > 0 || pause != "" {
 		t.Errorf("without a range: got alarms %q and pause %q, want neither", alarms, pause)
 	}

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/lpmos/lpmos/appliance/testkit"
+	"github.com/lpmos/lpmos/netboot/internal/socket"
 )
 
 func TestAFailedSocketIsOpenedAgain(t *testing.T) {
@@ -24,7 +25,7 @@ func TestAFailedSocketIsOpenedAgain(t *testing.T) {
 	}
 	testkit.Until(t, "the failure is noticed", open.failed.Load)
 
-	taken, err := listenUDP(t.Context(), "br0", dhcpServerPort, false)
+	taken, err := socket.ListenUDP(t.Context(), "br0", dhcpServerPort, false)
 	if err != nil {
 		t.Fatal(err)
 	}

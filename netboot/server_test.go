@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/lpmos/lpmos/appliance/testkit"
+	"github.com/lpmos/lpmos/netboot/internal/socket"
 	"github.com/lpmos/lpmos/netboot/lease"
 )
 
@@ -157,7 +158,7 @@ func TestStartSaysWhatIsInTheWay(t *testing.T) {
 	}
 
 	w := newEthernet(t)
-	taken, err := listenUDP(t.Context(), "br0", 67, false)
+	taken, err := socket.ListenUDP(t.Context(), "br0", 67, false)
 	if err != nil {
 		t.Fatal(err)
 	}

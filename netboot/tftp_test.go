@@ -24,6 +24,7 @@ import (
 	"github.com/lpmos/lpmos/appliance/testkit"
 	"github.com/lpmos/lpmos/netboot/event"
 	"github.com/lpmos/lpmos/netboot/internal/limits"
+	"github.com/lpmos/lpmos/netboot/internal/socket"
 	"github.com/lpmos/lpmos/netboot/pxe"
 	"github.com/lpmos/lpmos/netboot/tftp"
 )
@@ -435,7 +436,7 @@ func newTFTPRigWith(t *testing.T, change func(*setup)) *tftpRig {
 	r.cfg.Log = slog.New(slog.NewJSONHandler(r.log, &slog.HandlerOptions{Level: slog.LevelDebug}))
 	change(r.setup)
 	ctx, cancel := context.WithCancel(context.Background())
-	conn, err := listenUDP(ctx, "lo", 0, false)
+	conn, err := socket.ListenUDP(ctx, "lo", 0, false)
 	if err != nil {
 		t.Fatal(err)
 	}

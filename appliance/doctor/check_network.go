@@ -22,6 +22,7 @@ import (
 	"github.com/lpmos/lpmos/appliance/hostnet"
 	"github.com/lpmos/lpmos/netboot"
 	"github.com/lpmos/lpmos/netboot/lease"
+	"github.com/lpmos/lpmos/netboot/portholder"
 )
 
 // interfaces returns the checks for each configured interface.
@@ -315,7 +316,7 @@ func (n *network) judge(found []netboot.DHCPServer) Finding {
 	case i >= 0:
 		return ok("%s assigns IP addresses, and this node provides the PXE boot options", who(found[i]))
 	default:
-		if here := netboot.Holders("udp", 67); len(here) > 0 { // a local server does not see this host's own packets
+		if here := portholder.Holders("udp", 67); len(here) > 0 { // a local server does not see this host's own packets
 			return ok("%s (process %d) is listening on this host's DHCP port, and this node provides the PXE boot options", here[0].Name, here[0].PID)
 		}
 		return warn("start a DHCP server on this network, or set mode: dhcp and a range to let this node assign addresses", "no DHCP server responded within %s; proxy mode requires an existing DHCP server", n.h.Listen)

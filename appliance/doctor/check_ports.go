@@ -11,9 +11,11 @@ import (
 	"strconv"
 	"strings"
 
+	"golang.org/x/sys/unix"
+
 	"github.com/lpmos/lpmos/agent/plain/service"
 	"github.com/lpmos/lpmos/netboot"
-	"golang.org/x/sys/unix"
+	"github.com/lpmos/lpmos/netboot/portholder"
 )
 
 const notServed = "the running node does not serve this interface at the moment"
@@ -84,7 +86,7 @@ func (h *Host) tcpPort(ctx context.Context, address, key string) Finding {
 	case errors.Is(err, os.ErrPermission):
 		err = fmt.Errorf("TCP port %d: %w", port, os.ErrPermission)
 	case errors.Is(err, unix.EADDRINUSE):
-		err = fmt.Errorf("TCP port %d at %s is in use%s", port, address, netboot.PortHolder("tcp", text))
+		err = fmt.Errorf("TCP port %d at %s is in use%s", port, address, portholder.PortHolder("tcp", text))
 	}
 	return h.port("tcp", port, err)
 }
@@ -94,7 +96,7 @@ func (h *Host) has(network string, port int) bool {
 	if h.Inside {
 		return h.node.runs // it opens all ports before it serves
 	}
-	return h.node.pid != 0 && slices.ContainsFunc(netboot.Holders(network, port), func(o netboot.Holder) bool { return o.PID == h.node.pid })
+	return h.node.pid != 0 && slices.ContainsFunc(portholder.Holders(network, port), func(o portholder.Holder) bool { return o.PID == h.node.pid })
 }
 
 // socketsHidden reports whether this process may not see what the node has open, as in a container.
@@ -105,7 +107,7 @@ func (r *running) socketsHidden() bool {
 
 // port judges the result of opening a port, which the running node may already hold.
 func (h *Host) port(network string, port int, err error) Finding {
-	holders := netboot.Holders(network, port)
+	holders := portholder.Holders(network, port)
 	switch {
 	case h.has(network, port):
 		return ok("%s port %d is in use by the running node (process %d)", strings.ToUpper(network), port, h.node.pid)
@@ -122,7 +124,7 @@ func (h *Host) port(network string, port int, err error) Finding {
 }
 
 // endCommand returns the command that stops the process or service holding a port.
-func endCommand(network string, port int, holders []netboot.Holder) string {
+func endCommand(network string, port int, holders []portholder.Holder) string {
 	if len(holders) == 0 {
 		flag := map[string]string{"udp": "u", "tcp": "t"}[network]
 		return fmt.Sprintf("find the process with sudo ss -ln%sp 'sport = :%d' and stop it", flag, port)

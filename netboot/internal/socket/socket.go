@@ -1,34 +1,36 @@
-package netboot
+// Package socket opens UDP and packet sockets that are bound to one interface.
+package socket
 
 import (
 	"context"
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"log/slog"
 	"net"
 	"net/netip"
 	"os"
-	"runtime/debug"
 	"syscall"
 
+	"github.com/insomniacslk/dhcp/dhcpv4"
 	"golang.org/x/net/bpf"
 	"golang.org/x/sys/unix"
+
+	"github.com/lpmos/lpmos/netboot/portholder"
 )
 
-// waitingBytes is the receive buffer, sized for a thousand machines powering on at once. Each packet
+// WaitingBytes is the receive buffer, sized for a thousand machines powering on at once. Each packet
 // takes a kilobyte, and a dropped one costs its machine four seconds.
-const waitingBytes = 2 << 20
+const WaitingBytes = 2 << 20
 
-// listenUDP opens a UDP port on one interface only (SO_BINDTODEVICE). shared lets another process
+// ListenUDP opens a UDP port on one interface only (SO_BINDTODEVICE). shared lets another process
 // receive the same broadcasts: right for a proxy on a DHCP server's host, but wrong for a server,
 // where two would answer unnoticed.
-func listenUDP(ctx context.Context, device string, port int, shared bool) (*net.UDPConn, error) {
-	return listenUDPAt(ctx, device, netip.IPv4Unspecified(), port, shared)
+func ListenUDP(ctx context.Context, device string, port int, shared bool) (*net.UDPConn, error) {
+	return ListenUDPAt(ctx, device, netip.IPv4Unspecified(), port, shared)
 }
 
-// listenUDPAt is listenUDP for what is sent to one address.
-func listenUDPAt(ctx context.Context, device string, at netip.Addr, port int, shared bool) (*net.UDPConn, error) {
+// ListenUDPAt is ListenUDP for what is sent to one address.
+func ListenUDPAt(ctx context.Context, device string, at netip.Addr, port int, shared bool) (*net.UDPConn, error) {
 	lc := net.ListenConfig{Control: func(_, _ string, raw syscall.RawConn) error {
 		var err error
 		ctlErr := raw.Control(func(fd uintptr) {
@@ -38,8 +40,8 @@ func listenUDPAt(ctx context.Context, device string, at netip.Addr, port int, sh
 				return
 			}
 			err = unix.SetsockoptInt(int(fd), unix.SOL_SOCKET, unix.SO_BROADCAST, 1)
-			// The kernel may grant less; see kernelLimits.
-			_ = unix.SetsockoptInt(int(fd), unix.SOL_SOCKET, unix.SO_RCVBUF, waitingBytes)
+			// The kernel may grant less; see kernelLimits in package netboot.
+			_ = unix.SetsockoptInt(int(fd), unix.SOL_SOCKET, unix.SO_RCVBUF, WaitingBytes)
 			if err == nil && shared {
 				err = errors.Join(
 					unix.SetsockoptInt(int(fd), unix.SOL_SOCKET, unix.SO_REUSEADDR, 1),
@@ -54,12 +56,12 @@ func listenUDPAt(ctx context.Context, device string, at netip.Addr, port int, sh
 	case errors.Is(err, unix.EADDRINUSE):
 		hint := "stop that process"
 		switch {
-		case port == dhcpServerPort && shared:
+		case port == dhcpv4.ServerPort && shared:
 			hint = "configure that process to share the port (for dnsmasq, set bind-interfaces)"
-		case port == dhcpServerPort:
+		case port == dhcpv4.ServerPort:
 			hint = "stop that process, or set mode: proxy on this interface to run alongside it"
 		}
-		return nil, fmt.Errorf("UDP port %d on %s is in use%s: %s", port, device, heldBy("udp", port), hint)
+		return nil, fmt.Errorf("UDP port %d on %s is in use%s: %s", port, device, portholder.HeldBy("udp", port), hint)
 	case errors.Is(err, os.ErrPermission):
 		return nil, fmt.Errorf("UDP port %d on %s: %w; run as root or grant the binary cap_net_bind_service, cap_net_raw and cap_net_broadcast", port, device, unix.EPERM)
 	case err != nil:
@@ -68,24 +70,24 @@ func listenUDPAt(ctx context.Context, device string, at netip.Addr, port int, sh
 	return pc.(*net.UDPConn), nil
 }
 
-// rawSocket sends and receives whole network-layer packets on one interface,
+// Raw sends and receives whole network-layer packets on one interface,
 // addressing frames by hand.
-type rawSocket struct {
+type Raw struct {
 	file  *os.File
 	raw   syscall.RawConn
 	index int
 	proto uint16
 }
 
-// openRaw opens a packet socket. receive reports whether it also gets packets of
+// OpenRaw opens a packet socket. receive reports whether it also gets packets of
 // the protocol; a socket that only sends must not have them pile up.
-func openRaw(ifindex int, proto uint16, receive bool) (*rawSocket, error) {
+func OpenRaw(ifindex int, proto uint16, receive bool) (*Raw, error) {
 	fd, err := unix.Socket(unix.AF_PACKET, unix.SOCK_DGRAM|unix.SOCK_CLOEXEC|unix.SOCK_NONBLOCK, 0)
 	if err != nil {
 		return nil, fmt.Errorf("packet socket (needs root or cap_net_raw): %w", err)
 	}
 	if receive {
-		_ = unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_RCVBUF, waitingBytes) // the kernel may grant less
+		_ = unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_RCVBUF, WaitingBytes) // the kernel may grant less
 		err = unix.Bind(fd, &unix.SockaddrLinklayer{Protocol: swap16(proto), Ifindex: ifindex})
 		if err != nil {
 			return nil, errors.Join(fmt.Errorf("bind packet socket: %w", err), unix.Close(fd))
@@ -96,27 +98,15 @@ func openRaw(ifindex int, proto uint16, receive bool) (*rawSocket, error) {
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("packet socket: %w", err), f.Close())
 	}
-	return &rawSocket{file: f, raw: raw, index: ifindex, proto: proto}, nil
-}
-
-// openFiltered opens a packet socket that receives what passes the filter.
-func openFiltered(l link, proto uint16, filter []bpf.Instruction) (*rawSocket, error) {
-	s, err := openRaw(l.index, proto, true)
-	if err != nil {
-		return nil, fmt.Errorf("interface %s: %w", l.Name, err)
-	}
-	if err := s.only(filter); err != nil {
-		return nil, errors.Join(fmt.Errorf("interface %s: %w", l.Name, err), s.Close())
-	}
-	return s, nil
+	return &Raw{file: f, raw: raw, index: ifindex, proto: proto}, nil
 }
 
 // Close closes the socket and ends a receive.
-func (s *rawSocket) Close() error { return s.file.Close() }
+func (s *Raw) Close() error { return s.file.Close() }
 
-// isAttached reports whether the device of a receiving socket still exists. The kernel detaches packet sockets
+// IsAttached reports whether the device of a receiving socket still exists. The kernel detaches packet sockets
 // for good, even if the device returns with the same index, as it can from another network namespace.
-func (s *rawSocket) isAttached() (attached bool) {
+func (s *Raw) IsAttached() (attached bool) {
 	_ = s.raw.Control(func(fd uintptr) { // a closed socket is not attached
 		name, _ := unix.Getsockname(int(fd))
 		device, ok := name.(*unix.SockaddrLinklayer)
@@ -125,8 +115,8 @@ func (s *rawSocket) isAttached() (attached bool) {
 	return attached
 }
 
-// send puts one packet on the wire for the card with address hw.
-func (s *rawSocket) send(packet []byte, hw net.HardwareAddr) error {
+// Send puts one packet on the wire for the card with address hw.
+func (s *Raw) Send(packet []byte, hw net.HardwareAddr) error {
 	to := &unix.SockaddrLinklayer{Protocol: swap16(s.proto), Ifindex: s.index, Halen: uint8(len(hw))}
 	copy(to.Addr[:], hw)
 	var err error
@@ -137,8 +127,8 @@ func (s *rawSocket) send(packet []byte, hw net.HardwareAddr) error {
 	return errors.Join(ctlErr, err)
 }
 
-// receive waits for one packet and tells which card it came from.
-func (s *rawSocket) receive(b []byte) (n int, from net.HardwareAddr, err error) {
+// Receive waits for one packet and tells which card it came from.
+func (s *Raw) Receive(b []byte) (n int, from net.HardwareAddr, err error) {
 	var sa unix.Sockaddr
 	ctlErr := s.raw.Read(func(fd uintptr) bool {
 		n, sa, err = unix.Recvfrom(int(fd), b, 0)
@@ -153,8 +143,8 @@ func (s *rawSocket) receive(b []byte) (n int, from net.HardwareAddr, err error) 
 	return n, from, nil
 }
 
-// only lets the kernel drop what a filter does not want.
-func (s *rawSocket) only(filter []bpf.Instruction) error {
+// Only lets the kernel drop what a filter does not want.
+func (s *Raw) Only(filter []bpf.Instruction) error {
 	raw, err := bpf.Assemble(filter)
 	if err != nil {
 		return fmt.Errorf("build a packet filter: %w", err)
@@ -172,8 +162,8 @@ func (s *rawSocket) only(filter []bpf.Instruction) error {
 	return nil
 }
 
-// joinGroup lets frames to a multicast address through the card's filter.
-func (s *rawSocket) joinGroup(group net.HardwareAddr) error {
+// JoinGroup lets frames to a multicast address through the card's filter.
+func (s *Raw) JoinGroup(group net.HardwareAddr) error {
 	m := &unix.PacketMreq{Ifindex: int32(s.index), Type: unix.PACKET_MR_MULTICAST, Alen: uint16(len(group))}
 	copy(m.Address[:], group)
 	var err error
@@ -188,8 +178,8 @@ func swap16(v uint16) uint16 {
 	return binary.NativeEndian.Uint16(binary.BigEndian.AppendUint16(nil, v))
 }
 
-// udpPacket wraps a payload in UDP and IPv4 headers (RFC 768, RFC 791).
-func udpPacket(from, to netip.AddrPort, payload []byte) []byte {
+// UDPPacket wraps a payload in UDP and IPv4 headers (RFC 768, RFC 791).
+func UDPPacket(from, to netip.AddrPort, payload []byte) []byte {
 	const ipLen, udpLen = 20, 8
 	b := make([]byte, ipLen+udpLen, ipLen+udpLen+len(payload))
 	b = append(b, payload...)
@@ -200,13 +190,13 @@ func udpPacket(from, to netip.AddrPort, payload []byte) []byte {
 	ip[9] = unix.IPPROTO_UDP
 	copy(ip[12:], from.Addr().AsSlice())
 	copy(ip[16:], to.Addr().AsSlice())
-	binary.BigEndian.PutUint16(ip[10:], ^sum16(0, ip))
+	binary.BigEndian.PutUint16(ip[10:], ^Sum16(0, ip))
 
 	binary.BigEndian.PutUint16(udp[0:], from.Port())
 	binary.BigEndian.PutUint16(udp[2:], to.Port())
 	binary.BigEndian.PutUint16(udp[4:], uint16(len(udp)))
-	pseudo := sum16(uint32(unix.IPPROTO_UDP)+uint32(len(udp)), ip[12:20])
-	check := ^sum16(uint32(pseudo), udp)
+	pseudo := Sum16(uint32(unix.IPPROTO_UDP)+uint32(len(udp)), ip[12:20])
+	check := ^Sum16(uint32(pseudo), udp)
 	if check == 0 {
 		check = 0xffff // 0 would mean "not computed"
 	}
@@ -214,8 +204,8 @@ func udpPacket(from, to netip.AddrPort, payload []byte) []byte {
 	return b
 }
 
-// sum16 is the ones' complement sum of b, started at start (RFC 1071).
-func sum16(start uint32, b []byte) uint16 {
+// Sum16 is the ones' complement sum of b, started at start (RFC 1071).
+func Sum16(start uint32, b []byte) uint16 {
 	sum := start
 	for ; len(b) >= 2; b = b[2:] {
 		sum += uint32(b[0])<<8 | uint32(b[1])
@@ -229,14 +219,13 @@ func sum16(start uint32, b []byte) uint16 {
 	return uint16(sum)
 }
 
-// listen hands over every packet until ctx ends, and closes the socket then.
-func (s *rawSocket) listen(ctx context.Context, what string, stats *counters, log *slog.Logger, hear func(packet []byte, from net.HardwareAddr)) error {
+// Listen hands over every packet until ctx ends, and closes the socket then.
+func (s *Raw) Listen(ctx context.Context, what string, hear func(packet []byte, from net.HardwareAddr)) error {
 	stop := context.AfterFunc(ctx, func() { s.Close() })
 	defer stop()
-	hear = recovering(what, stats, log, hear)
 	buf := make([]byte, 2048)
 	for {
-		n, from, err := s.receive(buf)
+		n, from, err := s.Receive(buf)
 		switch {
 		case ctx.Err() != nil || errors.Is(err, os.ErrClosed):
 			return nil
@@ -246,18 +235,5 @@ func (s *rawSocket) listen(ctx context.Context, what string, stats *counters, lo
 			return fmt.Errorf("listen for %s: %w", what, err)
 		}
 		hear(buf[:n], from)
-	}
-}
-
-// recovering wraps a packet handler so that a panic only loses that packet.
-func recovering(what string, stats *counters, log *slog.Logger, hear func(packet []byte, from net.HardwareAddr)) func([]byte, net.HardwareAddr) {
-	return func(packet []byte, from net.HardwareAddr) {
-		defer func() {
-			if p := recover(); p != nil {
-				stats.add("raw.panic")
-				log.Error("dropped a packet that caused a panic", "heard", what, "panic", p, "stack", string(debug.Stack()))
-			}
-		}()
-		hear(packet, from)
 	}
 }

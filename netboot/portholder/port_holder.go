@@ -1,4 +1,5 @@
-package netboot
+// Package portholder finds the processes that have a local port open.
+package portholder
 
 import (
 	"bufio"
@@ -17,11 +18,11 @@ func PortHolder(network, port string) string {
 	if err != nil {
 		return ""
 	}
-	return heldBy(network, n)
+	return HeldBy(network, n)
 }
 
-// heldBy is PortHolder for a port number.
-func heldBy(network string, port int) string {
+// HeldBy is PortHolder for a port number.
+func HeldBy(network string, port int) string {
 	for _, h := range Holders(network, port) {
 		return fmt.Sprintf(" by %s (process %d)", h.Name, h.PID)
 	}
