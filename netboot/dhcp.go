@@ -17,6 +17,7 @@ import (
 	"github.com/lpmos/lpmos/netboot/internal/limits"
 	"github.com/lpmos/lpmos/netboot/lease"
 	"github.com/lpmos/lpmos/netboot/pxe"
+	"github.com/lpmos/lpmos/netboot/rollcall"
 )
 
 // responder answers the DHCP packets of one link. It has no socket, so the same tests can run it with
@@ -50,7 +51,7 @@ type responder struct {
 	probe          func(ctx context.Context, addr netip.Addr) (card string) // finds who uses an address; nil: no probing
 	echo           func(ctx context.Context, addr netip.Addr) (who string)  // the same behind relays
 	waiting        *arpWaiting                                              // DISCOVERs that wait for a probe
-	rollCall       *RollCall                                                // may be nil
+	rollCall       *rollcall.RollCall                                       // may be nil
 	events         *event.Log
 	stats          *counters
 	log            *slog.Logger

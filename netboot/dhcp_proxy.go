@@ -16,7 +16,7 @@ import (
 func (r *responder) proxyOffer(ctx context.Context, req request) (reply, bool) {
 	r.loaders.saw(req.machine)
 	if r.rollCall != nil && req.kind == dhcpv4.MessageTypeRequest {
-		r.rollCall.hearDHCP(req.machine.MAC, cmp.Or(req.requested, req.client))
+		r.rollCall.HearDHCP(req.machine.MAC, cmp.Or(req.requested, req.client))
 	}
 	r, known := r.forRequest(req)
 	if known && req.kind == dhcpv4.MessageTypeRequest && req.machine.Firmware.Netboots() && r.link.subnet.Contains(req.requested) {

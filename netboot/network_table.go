@@ -44,6 +44,11 @@ func newNetworkTable(l link) *networkTable {
 // find returns the network that contains an address.
 func (t *networkTable) find(addr netip.Addr) (*link, bool) { return t.subnets.Find(addr) }
 
+func (t *networkTable) contains(addr netip.Addr) bool {
+	_, ok := t.find(addr)
+	return ok
+}
+
 // isOwn reports whether this node serves a network from the address.
 func (t *networkTable) isOwn(addr netip.Addr) bool {
 	return slices.ContainsFunc(t.attached, func(n *link) bool { return n.addr == addr })

@@ -4,6 +4,8 @@ import (
 	"context"
 	"io"
 	"net/netip"
+
+	"github.com/lpmos/lpmos/netboot/rollcall"
 )
 
 // openProbes opens the sockets with which the responder checks addresses before it offers them, and
@@ -16,12 +18,12 @@ func (s *Server) openProbes(ctx context.Context, open *openInterface, opened *[]
 	}
 	*opened = append(*opened, raw)
 	arp := newARPProber(l, raw.Send, &s.stats, s.cfg.Log, s.cfg.Now)
-	r.probe, arp.heard = arp.ask, s.rollCall.hear
-	arp.heardARP = s.rollCall.hearARP
+	r.probe, arp.heard = arp.ask, s.rollCall.Hear
+	arp.heardARP = s.rollCall.HearARP
 	services = append(services, func(ctx context.Context) error { return arp.serve(ctx, raw) })
 
 	for _, n := range l.attached() {
-		s.rollCall.add(n.subnet, func(addr netip.Addr) error { return raw.Send(arpWhoHas(n, addr), broadcastCard) })
+		s.rollCall.Add(n.subnet, func(addr netip.Addr) error { return raw.Send(arpWhoHas(n, addr), broadcastCard) })
 	}
 
 	// Opened even without relayed networks, since SetInterfaces may add one.
@@ -31,9 +33,20 @@ func (s *Server) openProbes(ctx context.Context, open *openInterface, opened *[]
 	}
 	*opened = append(*opened, echoes)
 	ping := echoes.prober(l, &s.stats, s.cfg.Log, s.cfg.Now)
-	ping.heard = s.rollCall.hear
+	ping.heard = s.rollCall.Hear
 	r.echo = ping.ask
 	open.ping = ping.send
-	s.rollCall.setRelayed(r.networks, ping.send)
+	s.rollCall.SetRelayed(l.Name, r.networks.contains, ping.send)
 	return append(services, func(ctx context.Context) error { return echoes.serve(ctx, ping) }), nil
+}
+
+// RollCall returns the server's roll call.
+func (s *Server) RollCall() *rollcall.RollCall { return &s.rollCall }
+
+// arpWhoHas is an ordinary request. A system that is starting would take a probe for a rival's claim
+// to its address (RFC 5227 section 2.1.1).
+func arpWhoHas(l link, addr netip.Addr) []byte {
+	b := arpProbe(l.mac, addr)
+	copy(b[14:18], l.addr.AsSlice())
+	return b
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/lpmos/lpmos/netboot/internal/limits"
 	"github.com/lpmos/lpmos/netboot/internal/socket"
 	"github.com/lpmos/lpmos/netboot/lease"
+	"github.com/lpmos/lpmos/netboot/rollcall"
 )
 
 // A host may use an address in the range without a lease: a printer with a static address, a client of
@@ -56,7 +57,7 @@ type prober struct {
 	log   *slog.Logger
 	now   func() time.Time
 
-	heardARP func(sender arpSender, isReply bool) // if set, is told of every ARP packet from another host
+	heardARP func(sender rollcall.ARPSender, isReply bool) // if set, is told of every ARP packet from another host
 
 	mu     sync.Mutex
 	rate   limits.RateLimit
@@ -169,7 +170,7 @@ func (p *prober) hear(b []byte) {
 	}
 	p.answer(addr, card)
 	if p.heardARP != nil {
-		p.heardARP(arpSender{card, addr}, binary.BigEndian.Uint16(b[6:]) == arpReply)
+		p.heardARP(rollcall.ARPSender{MAC: card, Addr: addr}, binary.BigEndian.Uint16(b[6:]) == arpReply)
 	}
 }
 

@@ -20,6 +20,7 @@ import (
 	"github.com/lpmos/lpmos/netboot/internal/limits"
 	"github.com/lpmos/lpmos/netboot/internal/socket"
 	"github.com/lpmos/lpmos/netboot/lease"
+	"github.com/lpmos/lpmos/netboot/rollcall"
 	"github.com/lpmos/lpmos/netboot/stall"
 )
 
@@ -90,7 +91,7 @@ type Server struct {
 	unknownClients unknownClients
 	newcomers      limits.TokenBucket
 	waiting        arpWaiting
-	rollCall       RollCall
+	rollCall       rollcall.RollCall
 	bound          pathBindings
 	queue          limits.TransferQueue
 	dhcpWarnings   limits.RateLimit

@@ -202,7 +202,7 @@ func (s *Server) apply(open *openInterface, l link) {
 		return
 	}
 	if open.ping != nil {
-		s.rollCall.setRelayed(networks, open.ping)
+		s.rollCall.SetRelayed(l.Name, networks.contains, open.ping)
 	}
 	old := open.responder.current()
 	if old.neighbors != nil {

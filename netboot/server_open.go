@@ -137,7 +137,7 @@ func (s *Server) closeInterface(open *openInterface) {
 	}
 	name := open.link.Name
 	delete(s.running, name)
-	s.rollCall.remove(open.link)
+	s.rollCall.Remove(open.link.Name, open.link.attachedSubnets())
 	s.drops.forget(name)
 	s.mu.Lock()
 	defer s.mu.Unlock()

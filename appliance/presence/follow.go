@@ -21,7 +21,7 @@ const (
 	leastReplies = 2
 )
 
-// ARP gives access to the ARP traffic that a node has received from tracked MACs. netboot.RollCall documents the methods.
+// ARP gives access to the ARP traffic that a node has received from tracked MACs. rollcall.RollCall documents the methods.
 type ARP interface {
 	Track(macs []string)
 	Hints(mac string) []netip.Addr

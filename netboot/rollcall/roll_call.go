@@ -1,4 +1,5 @@
-package netboot
+// Package rollcall tracks which installed systems answer on the network. Package netboot sends and receives the packets.
+package rollcall
 
 import (
 	"context"
@@ -18,16 +19,13 @@ type RollCall struct {
 
 	hints   map[string][]netip.Addr // has a key for every tracked MAC
 	spare   int                     // how many unknown MACs may still be added to hints
-	replies map[arpSender]int       // of tracked MACs, for the addresses in answered
+	replies map[ARPSender]int       // of tracked MACs, for the addresses in answered
 }
 
 type pingedNetworks struct {
-	networks *networkTable
+	contains func(netip.Addr) bool
 	ping     func(netip.Addr) error
 }
-
-// RollCall returns the server's roll call.
-func (s *Server) RollCall() *RollCall { return &s.rollCall }
 
 // Ask sends one request, if the address is on a network where probes are allowed.
 func (r *RollCall) Ask(addr netip.Addr) (sent bool) {
@@ -74,7 +72,7 @@ func (r *RollCall) senderTo(addr netip.Addr) func(netip.Addr) error {
 		}
 	}
 	for _, relayed := range r.relayed {
-		if _, ok := relayed.networks.find(addr); ok {
+		if relayed.contains(addr) {
 			return relayed.ping
 		}
 	}
@@ -91,7 +89,7 @@ func (r *RollCall) Answers() map[netip.Addr]bool {
 	return answers
 }
 
-func (r *RollCall) hear(addr netip.Addr) {
+func (r *RollCall) Hear(addr netip.Addr) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if _, asked := r.answered[addr]; asked {
@@ -105,7 +103,7 @@ func (r *RollCall) hear(addr netip.Addr) {
 	}
 }
 
-func (r *RollCall) add(network netip.Prefix, send func(netip.Addr) error) {
+func (r *RollCall) Add(network netip.Prefix, send func(netip.Addr) error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.networks == nil {
@@ -115,30 +113,22 @@ func (r *RollCall) add(network netip.Prefix, send func(netip.Addr) error) {
 	r.networks[network] = send
 }
 
-// remove forgets the networks of an interface that is closed.
-func (r *RollCall) remove(l link) {
+// Remove forgets the networks of an interface that is closed.
+func (r *RollCall) Remove(name string, attached []netip.Prefix) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	for _, n := range l.attached() {
-		delete(r.networks, n.subnet)
+	for _, subnet := range attached {
+		delete(r.networks, subnet)
 	}
-	delete(r.relayed, l.Name)
+	delete(r.relayed, name)
 }
 
-// setRelayed replaces the relayed networks of an interface, whose attached networks were added before.
-func (r *RollCall) setRelayed(networks *networkTable, ping func(netip.Addr) error) {
+// SetRelayed replaces the relayed networks of an interface, whose attached networks were added before.
+func (r *RollCall) SetRelayed(name string, contains func(netip.Addr) bool, ping func(netip.Addr) error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.relayed == nil {
 		r.relayed = map[string]pingedNetworks{}
 	}
-	r.relayed[networks.all[0].Name] = pingedNetworks{networks, ping}
-}
-
-// arpWhoHas is an ordinary request. A system that is starting would take a probe for a rival's claim
-// to its address (RFC 5227 section 2.1.1).
-func arpWhoHas(l link, addr netip.Addr) []byte {
-	b := arpProbe(l.mac, addr)
-	copy(b[14:18], l.addr.AsSlice())
-	return b
+	r.relayed[name] = pingedNetworks{contains, ping}
 }

@@ -1,20 +1,20 @@
-package netboot
+package rollcall
 
 import (
 	"net/netip"
 	"slices"
 )
 
-// maxHints limits the addresses remembered for one MAC, because any host can claim to have it.
-const maxHints = 6
+// MaxHints limits the addresses remembered for one MAC, because any host can claim to have it.
+const MaxHints = 6
 
 // spareMACs is how many unknown MACs are tracked until the next call of Track. They may belong to new machines.
 const spareMACs = 4096
 
-// arpSender is the source that an ARP packet names.
-type arpSender struct {
-	mac  string
-	addr netip.Addr
+// ARPSender is the source that an ARP packet names.
+type ARPSender struct {
+	MAC  string
+	Addr netip.Addr
 }
 
 // Track sets the MACs for which hints and replies are kept.
@@ -28,7 +28,7 @@ func (r *RollCall) Track(macs []string) {
 	r.hints = hints
 	r.spare = spareMACs
 	if r.replies == nil {
-		r.replies = map[arpSender]int{}
+		r.replies = map[ARPSender]int{}
 	}
 }
 
@@ -43,7 +43,7 @@ func (r *RollCall) Hints(mac string) []netip.Addr {
 func (r *RollCall) Replies(mac string, addr netip.Addr) int {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return r.replies[arpSender{mac, addr}]
+	return r.replies[ARPSender{mac, addr}]
 }
 
 // Responders returns the tracked MACs that have replied at each address since the last call of Answers.
@@ -52,7 +52,7 @@ func (r *RollCall) Responders() map[netip.Addr][]string {
 	defer r.mu.Unlock()
 	responders := map[netip.Addr][]string{}
 	for sender := range r.replies {
-		responders[sender.addr] = append(responders[sender.addr], sender.mac)
+		responders[sender.Addr] = append(responders[sender.Addr], sender.MAC)
 	}
 	return responders
 }
@@ -68,23 +68,23 @@ func (r *RollCall) admit(mac string) (hints []netip.Addr, tracked bool) {
 	return nil, true
 }
 
-func (r *RollCall) hearARP(sender arpSender, isReply bool) {
+func (r *RollCall) HearARP(sender ARPSender, isReply bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	hints, tracked := r.admit(sender.mac)
+	hints, tracked := r.admit(sender.MAC)
 	if !tracked {
 		return
 	}
-	if _, asked := r.answered[sender.addr]; asked && isReply {
+	if _, asked := r.answered[sender.Addr]; asked && isReply {
 		r.replies[sender]++
 	}
 	// A host with many floating addresses must not push out its lease, so only the last place is reused.
-	if !slices.Contains(hints, sender.addr) && r.senderTo(sender.addr) != nil {
-		r.hints[sender.mac] = append(hints[:min(len(hints), maxHints-1)], sender.addr)
+	if !slices.Contains(hints, sender.Addr) && r.senderTo(sender.Addr) != nil {
+		r.hints[sender.MAC] = append(hints[:min(len(hints), MaxHints-1)], sender.Addr)
 	}
 }
 
-func (r *RollCall) hearDHCP(mac string, requested netip.Addr) {
+func (r *RollCall) HearDHCP(mac string, requested netip.Addr) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	hints, tracked := r.admit(mac)
@@ -92,5 +92,5 @@ func (r *RollCall) hearDHCP(mac string, requested netip.Addr) {
 		return
 	}
 	hints = slices.DeleteFunc(hints, func(a netip.Addr) bool { return a == requested })
-	r.hints[mac] = slices.Insert(hints[:min(len(hints), maxHints-1)], 0, requested)
+	r.hints[mac] = slices.Insert(hints[:min(len(hints), MaxHints-1)], 0, requested)
 }
