@@ -5,18 +5,18 @@ import (
 	"time"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
-	"github.com/lpmos/lpmos/netboot"
+	"github.com/lpmos/lpmos/netboot/bootloader"
 )
 
 // loaderFleet implements netboot.LoaderFleet.
 type loaderFleet struct{ n *node }
 
-func learnedForNetboot(l fleet.LearnedBootloader) netboot.Learned {
-	return netboot.Learned{Seq: l.Seq, Use: netboot.UEFILoader(l.Use), Failed: netboot.UEFILoader(l.Failed),
+func learnedForNetboot(l fleet.LearnedBootloader) bootloader.Learned {
+	return bootloader.Learned{Seq: l.Seq, Use: bootloader.UEFILoader(l.Use), Failed: bootloader.UEFILoader(l.Failed),
 		Hung: l.Hung, Misses: l.Misses, Reported: l.Reported}
 }
 
-func (f loaderFleet) SaveLoader(ctx context.Context, machineID string, l netboot.Learned) (err error) {
+func (f loaderFleet) SaveLoader(ctx context.Context, machineID string, l bootloader.Learned) (err error) {
 	cluster := f.n.member.Node
 	cluster.View(func(s *fleet.State) { err = s.CheckLevel(fleet.LevelVerified, "save a bootloader") })
 	if err != nil {

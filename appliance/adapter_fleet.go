@@ -14,6 +14,7 @@ import (
 	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/netboot"
+	"github.com/lpmos/lpmos/netboot/bootloader"
 	"github.com/lpmos/lpmos/netboot/pxe"
 	"github.com/lpmos/lpmos/netboot/stall"
 )
@@ -55,7 +56,7 @@ func (f fleetAdapter) Decide(_ context.Context, m netboot.Machine) netboot.Decis
 		Reason: d.Reason, LocalDrive: d.LocalDrive, OtherDrives: d.OtherDrives, SecureBoot: d.SecureBoot, Counted: d.MachineID != "" || t != nil}
 	if known != nil {
 		out.ReportedAt, out.Keeps2019 = known.ReportedAt, keeps2019
-		out.Loader, out.Learned = netboot.UEFILoader(known.Bootloader), learnedForNetboot(known.Learned)
+		out.Loader, out.Learned = bootloader.UEFILoader(known.Bootloader), learnedForNetboot(known.Learned)
 	}
 	if d.Once != nil {
 		out.BootRequest = &netboot.BootRequest{ID: d.Once.ID, Profile: d.Once.Profile}

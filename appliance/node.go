@@ -45,6 +45,7 @@ import (
 	"github.com/lpmos/lpmos/images"
 	"github.com/lpmos/lpmos/images/bootimage"
 	"github.com/lpmos/lpmos/netboot"
+	"github.com/lpmos/lpmos/netboot/bootloader"
 	"github.com/lpmos/lpmos/ui"
 	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/types"
@@ -446,7 +447,7 @@ func (n *node) netbootConfig() (c netboot.Config, err error) {
 		Interfaces: n.networks.interfaces(), DataDir: cfg.DataDir, BootPort: cfg.BootPort, Files: files, Log: n.log, Peers: n.peers, LongLeases: &longLeases{cluster: state, now: state.Now},
 		Fleet: withReleased{known, n.agents.Released}, Owners: known.owners, Record: known.record, Profiles: profileAdapter{state, n.replica, state.Now}, Journey: machineStates{state, n.agents}.of,
 		Now: state.Now, LeaseClock: n.host().monotonic, NodeID: state.ID(),
-		KernelArgs: cfg.KernelArgs, UEFILoader: netboot.UEFILoader(cfg.UEFILoader), NoRouterAdverts: cfg.QuietRouters, TFTPSinglePort: cfg.TFTPOnePort}
+		KernelArgs: cfg.KernelArgs, UEFILoader: bootloader.UEFILoader(cfg.UEFILoader), NoRouterAdverts: cfg.QuietRouters, TFTPSinglePort: cfg.TFTPOnePort}
 	c.HostFault = n.netcheck.FaultFor
 	c.OnHandled = n.netcheck.Handled
 	c.LoaderFleet = loaderFleet{n}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/insomniacslk/dhcp/dhcpv4"
 
+	"github.com/lpmos/lpmos/netboot/bootloader"
 	"github.com/lpmos/lpmos/netboot/event"
 	"github.com/lpmos/lpmos/netboot/internal/limits"
 	"github.com/lpmos/lpmos/netboot/lease"
@@ -38,8 +39,8 @@ type responder struct {
 	long           LongLeases // may be nil
 	files          *Files
 	profiles       Profiles // nil: there are none
-	loaders        *loaders
-	uefiLoader     UEFILoader
+	loaders        *bootloader.Loaders
+	uefiLoader     bootloader.UEFILoader
 	httpsHost      func(netip.Addr) string // nil: HTTP boot without TLS
 	tries          *retries
 	unknownClients *limits.TokenBucket // limits their DISCOVERs
@@ -61,7 +62,7 @@ type responder struct {
 // decide is the server side of RFC 2131: it picks the reply to req, if any. Only a RELEASE blocks.
 func (r *responder) decide(ctx context.Context, req request) (reply, bool) {
 	r.reserved.saw(req.machine)
-	r.loaders.saw(req.machine)
+	noteIPXE(r.loaders, req.machine)
 	r, known := r.forRequest(req)
 	if known {
 		r.neighbors.hearProbe(req, r.link.subnet)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/insomniacslk/dhcp/dhcpv4"
 
+	"github.com/lpmos/lpmos/netboot/bootloader"
 	"github.com/lpmos/lpmos/netboot/event"
 	"github.com/lpmos/lpmos/netboot/pxe"
 )
@@ -29,7 +30,7 @@ func (r *responder) bootFile(ctx context.Context, req request, addr netip.Addr) 
 	loader := r.loader(fw)
 	grubStarts := action == pxe.BootAgent || action == pxe.BootHold || action == pxe.BootProfile
 	choice := r.chooseLoader(req, d, grubStarts && fw.Stage != pxe.StageHTTP)
-	signed := choice == UEFILoaderShim && r.hasShimFor(fw)
+	signed := choice == bootloader.UEFILoaderShim && r.hasShimFor(fw)
 	if d.Reason == unknownClientTried && req.kind == dhcpv4.MessageTypeDiscover && (signed || loader == pxe.LoaderGRUBARM64) {
 		r.record(req, "is booting from the local disk: "+unknownClientTried)
 	}
@@ -48,16 +49,16 @@ func (r *responder) bootFile(ctx context.Context, req request, addr netip.Addr) 
 	case signed:
 		files, _ := agentFor(fw.CPU)
 		loader = files.shim
-	case loader == pxe.LoaderUEFI && choice == UEFILoaderDrivers:
+	case loader == pxe.LoaderUEFI && choice == bootloader.UEFILoaderDrivers:
 		loader = pxe.LoaderUEFIAll
-	case loader == pxe.LoaderUEFI && choice == UEFILoaderIPXE2019 && r.files.has(pxe.LoaderUEFI2019):
+	case loader == pxe.LoaderUEFI && choice == bootloader.UEFILoaderIPXE2019 && r.files.has(pxe.LoaderUEFI2019):
 		loader = pxe.LoaderUEFI2019
-	case loader == pxe.LoaderBIOS && choice == UEFILoaderIPXE2019 && r.files.has(pxe.LoaderBIOS2019):
+	case loader == pxe.LoaderBIOS && choice == bootloader.UEFILoaderIPXE2019 && r.files.has(pxe.LoaderBIOS2019):
 		loader = pxe.LoaderBIOS2019
 	}
 	switch {
 	case fw.Stage == pxe.StageIPXE:
-		r.loaders.started(req.machine.MAC, true)
+		r.loaders.Started(req.machine.MAC, true)
 		return bootURL(r.link.addr, r.bootPort, ipxe{}.name(r.paths.new(req.machine.MAC, addr))), ""
 	case loader == "":
 		r.stats.add("dhcp.no loader")
@@ -97,19 +98,19 @@ func (r *responder) hasShimFor(fw pxe.Firmware) bool {
 }
 
 // chooseLoader is empty for a client that needs none. shimBoots says whether shim could do what d says.
-func (r *responder) chooseLoader(req request, d Decision, shimBoots bool) UEFILoader {
+func (r *responder) chooseLoader(req request, d Decision, shimBoots bool) bootloader.UEFILoader {
 	fw := req.machine.Firmware
 	if fw.Loader() == "" {
 		return ""
 	}
-	if fixed := fixedLoader(d, r.uefiLoader, fw.Platform); fixed != "" {
+	if fixed := bootloader.FixedLoader(d.loaderFacts(), r.uefiLoader, fw.Platform); fixed != "" {
 		return fixed
 	}
-	learned, failed := r.loaders.asks(req.machine.MAC, d, r.now())
-	choice := learned.choose(d, fw.Platform == "uefi", shimBoots)
+	learned, failed := r.loaders.Asks(req.machine.MAC, d.loaderFacts(), r.now())
+	choice := learned.Choose(d.loaderFacts(), fw.Platform == "uefi", shimBoots)
 	if failed != nil {
 		r.stats.add("dhcp.loader not started")
-		r.record(req, failureText(*failed, choice))
+		r.record(req, bootloader.FailureText(*failed, choice))
 	}
 	return choice
 }

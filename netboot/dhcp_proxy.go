@@ -14,7 +14,7 @@ import (
 // proxyOffer answers a netbooting client's DISCOVER with a boot file but no address (PXE 2.1, section
 // 2.2).
 func (r *responder) proxyOffer(ctx context.Context, req request) (reply, bool) {
-	r.loaders.saw(req.machine)
+	noteIPXE(r.loaders, req.machine)
 	if r.rollCall != nil && req.kind == dhcpv4.MessageTypeRequest {
 		r.rollCall.HearDHCP(req.machine.MAC, cmp.Or(req.requested, req.client))
 	}
@@ -63,7 +63,7 @@ func (r *responder) proxyBoot(ctx context.Context, req request) (reply, bool) {
 		return r.explainSource(req)
 	}
 	r = r.at(network)
-	r.loaders.saw(req.machine)
+	noteIPXE(r.loaders, req.machine)
 	from := req.from.Addr()
 	if fixed, known := r.fixed(req.machine.MAC); known && fixed != from && req.machine.Firmware.Stage == pxe.StageIPXE {
 		// The reply would reveal the machine's boot path to another host.

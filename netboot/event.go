@@ -107,7 +107,7 @@ func (h *bootHTTP) watched(w http.ResponseWriter, r *http.Request, name, waited 
 		ev.Step, ev.End = event.StepStopped, event.EndHungUp
 		ev.Text = fmt.Sprintf("stopped downloading %s over %s after %d bytes", ev.File, scheme, counted.n)
 	default:
-		h.scripts.loaders.fetched(mac, ev.File, event.KindHTTP, ev.At)
+		h.scripts.loaders.Fetched(mac, ev.File, event.KindHTTP, ev.At)
 		ev.Step = event.StepServed
 		ev.Text = fmt.Sprintf("downloaded %s over %s (%d bytes)", ev.File, scheme, counted.n)
 	}

@@ -51,7 +51,7 @@ func (h *bootHTTP) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		h.begin(w, r)
 	case pxe.FileAutoexec, pxe.OwnLoaderDir + "amd64/" + pxe.FileAutoexec, pxe.OwnLoaderDir + "arm64/" + pxe.FileAutoexec:
 		h.stats.add("http.autoexec")
-		h.scripts.loaders.requestedAutoexec(h.events.MACAt(peer(r)))
+		h.scripts.loaders.RequestedAutoexec(h.events.MACAt(peer(r)))
 		h.text(w, r, autoexecScript(nodeAddr(r)))
 	default:
 		if rest, ok := strings.CutPrefix(name, profileAnswers); ok {

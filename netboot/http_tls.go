@@ -69,7 +69,7 @@ func (h *bootHTTPS) getsLoader(ctx context.Context, from netip.Addr) bool {
 	case pxe.BootHold, pxe.BootProfile:
 		return true
 	case pxe.BootAgent:
-		return h.signed || h.scripts.loaders.signed(mac, d) || !h.files.has(pxe.FileStub)
+		return h.signed || h.scripts.loaders.Signed(mac, d.loaderFacts()) || !h.files.has(pxe.FileStub)
 	}
 	return false
 }

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/lpmos/lpmos/netboot/bootloader"
 	"github.com/lpmos/lpmos/netboot/pxe"
 )
 
@@ -56,7 +57,7 @@ func TestRealFirmwareStartsThroughAutoexec(t *testing.T) {
 			s := newIPXESetup(t, c.mode, pxe.BootLocal)
 			nic := "net0"
 			if c.second {
-				s.cfg.UEFILoader = UEFILoaderDrivers
+				s.cfg.UEFILoader = bootloader.UEFILoaderDrivers
 				nic = "net1"
 			}
 			var stub atomic.Bool

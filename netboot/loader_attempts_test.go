@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/lpmos/lpmos/netboot/bootloader"
 	"github.com/lpmos/lpmos/netboot/event"
 	"github.com/lpmos/lpmos/netboot/pxe"
 	"github.com/lpmos/lpmos/netboot/tftp"
@@ -31,7 +32,7 @@ func newLoaderSetup(t *testing.T, d Decision) *setup {
 func (s *setup) play(t *testing.T, firmware, steps string) string {
 	t.Helper()
 	reply, _ := s.ask(t, packet{kind: discover, opts: map[uint8][]byte{60: []byte(firmware)}})
-	s.loaders.fetched(macA, reply.BootFileName, event.KindTFTP, s.cfg.Now())
+	s.loaders.Fetched(macA, reply.BootFileName, event.KindTFTP, s.cfg.Now())
 	s.pass(time.Second)
 	for step := range strings.FieldsSeq(steps) {
 		switch step {
@@ -43,19 +44,19 @@ func (s *setup) play(t *testing.T, firmware, steps string) string {
 			files := &tftpFiles{events: s.events, loaders: &s.loaders, stats: &counters{}, now: s.cfg.Now}
 			files.report(tftp.Report{Client: client, File: "/" + pxe.FileAutoexec, End: tftp.Running})
 		case "unanswered":
-			s.loaders.saw(Machine{MAC: macA, Firmware: pxe.Firmware{Stage: pxe.StageIPXE}})
+			noteIPXE(&s.loaders, Machine{MAC: macA, Firmware: pxe.Firmware{Stage: pxe.StageIPXE}})
 		case "peer-dhcp":
 			offer := event.Event{At: s.cfg.Now(), Kind: event.KindDHCP, Step: event.StepOffer, Stage: pxe.StageIPXE}
-			s.loaders.elsewhere = func(string) []event.Event { return []event.Event{offer} }
+			s.loaders.Elsewhere = func(string) []event.Event { return []event.Event{offer} }
 		case "night":
 			s.pass(12 * time.Hour)
 		case "initrd":
-			s.loaders.fetched(macA, pxe.FileInitrd, event.KindHTTP, s.cfg.Now())
+			s.loaders.Fetched(macA, pxe.FileInitrd, event.KindHTTP, s.cfg.Now())
 		case "outage":
-			s.loaders.excuseAll()
+			s.loaders.ExcuseAll()
 		case "peer":
 			served := event.Event{At: s.cfg.Now(), Kind: event.KindHTTP, Step: event.StepServed}
-			s.loaders.elsewhere = func(string) []event.Event { return []event.Event{served} }
+			s.loaders.Elsewhere = func(string) []event.Event { return []event.Event{served} }
 		}
 	}
 	s.pass(time.Minute)
@@ -87,14 +88,14 @@ func TestAFailedBootloaderIsFollowedByAnother(t *testing.T) {
 		"from before the upgrade":  {disk, uefiPXE, []string{""}, []string{old, pxe.LoaderNone}},
 		"the same under a BIOS":    {disk, biosPXE, []string{"dhcp"}, []string{oldBIOS, bios}},
 		"the same, for the agent":  {Decision{Action: pxe.BootAgent, Keeps2019: true}, uefiPXE, nil, []string{uefi}},
-		"an operator's choice":     {Decision{Action: pxe.BootAgent, Loader: UEFILoaderIPXE2019}, uefiPXE, []string{""}, []string{old, old}},
+		"an operator's choice":     {Decision{Action: pxe.BootAgent, Loader: bootloader.UEFILoaderIPXE2019}, uefiPXE, []string{""}, []string{old, old}},
 		"both hang, and Secure Boot is known to be off": {Decision{Action: pxe.BootLocal, ReportedAt: time.Unix(1, 0)},
 			uefiPXE, []string{"autoexec", "", ""}, []string{uefi, old, old, pxe.LoaderNone}},
-		"saved by another node": {Decision{Action: pxe.BootAgent, Learned: Learned{Seq: 1, Use: UEFILoaderIPXE2019}},
+		"saved by another node": {Decision{Action: pxe.BootAgent, Learned: bootloader.Learned{Seq: 1, Use: bootloader.UEFILoaderIPXE2019}},
 			biosPXE, nil, []string{oldBIOS}},
-		"the BMC reports Secure Boot": {Decision{Action: pxe.BootAgent, Learned: Learned{Seq: 1, Use: UEFILoaderShim}},
+		"the BMC reports Secure Boot": {Decision{Action: pxe.BootAgent, Learned: bootloader.Learned{Seq: 1, Use: bootloader.UEFILoaderShim}},
 			uefiPXE, nil, []string{shim}},
-		"the agent contradicts the BMC": {Decision{Action: pxe.BootAgent, ReportedAt: time.Unix(1, 0), Learned: Learned{Seq: 1, Use: UEFILoaderShim}},
+		"the agent contradicts the BMC": {Decision{Action: pxe.BootAgent, ReportedAt: time.Unix(1, 0), Learned: bootloader.Learned{Seq: 1, Use: bootloader.UEFILoaderShim}},
 			uefiPXE, nil, []string{uefi}},
 	} {
 		s := newLoaderSetup(t, c.d)
@@ -111,11 +112,11 @@ func TestAFailedBootloaderIsFollowedByAnother(t *testing.T) {
 // playedLoaderFleet has no quorum until it is told so.
 type playedLoaderFleet struct {
 	hasQuorum bool
-	saved     []Learned
+	saved     []bootloader.Learned
 	retries   int
 }
 
-func (f *playedLoaderFleet) SaveLoader(_ context.Context, _ string, learned Learned) error {
+func (f *playedLoaderFleet) SaveLoader(_ context.Context, _ string, learned bootloader.Learned) error {
 	if !f.hasQuorum {
 		return errors.New("no quorum")
 	}
@@ -142,7 +143,7 @@ func TestWhatIsLearnedIsSavedOnceTheMachineIsKnownAndThereIsQuorum(t *testing.T)
 	for _, fleet.hasQuorum = range []bool{false, true, true} {
 		s.saveLoaders(t.Context())
 	}
-	if len(fleet.saved) != 1 || fleet.saved[0].Use != UEFILoaderIPXE2019 {
+	if len(fleet.saved) != 1 || fleet.saved[0].Use != bootloader.UEFILoaderIPXE2019 {
 		t.Errorf("saved %+v, want the 2019 build once", fleet.saved)
 	}
 }
@@ -150,7 +151,7 @@ func TestWhatIsLearnedIsSavedOnceTheMachineIsKnownAndThereIsQuorum(t *testing.T)
 func TestOnlyASilentMachineWithAnotherBootloaderToTryIsRebooted(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
-		loader  UEFILoader
+		loader  bootloader.UEFILoader
 		steps   string
 		last    event.Step
 		retries int
@@ -160,7 +161,7 @@ func TestOnlyASilentMachineWithAnotherBootloaderToTryIsRebooted(t *testing.T) {
 		"hung early":      {steps: "autoexec", retries: 1},
 		"working":         {steps: "dhcp initrd"},
 		"a slow download": {steps: "dhcp", last: event.StepAsked},
-		"a fixed choice":  {loader: UEFILoaderIPXE},
+		"a fixed choice":  {loader: bootloader.UEFILoaderIPXE},
 	} {
 		s, fleet := newLoaderSetup(t, Decision{Action: pxe.BootAgent, MachineID: "m1", Loader: c.loader}), &playedLoaderFleet{}
 		s.cfg.LoaderFleet = fleet

@@ -1,87 +1,22 @@
 package netboot
 
 import (
-	"fmt"
 	"io"
 	"net/netip"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/lpmos/lpmos/netboot/bootloader"
 	"github.com/lpmos/lpmos/netboot/event"
 	"github.com/lpmos/lpmos/netboot/pxe"
 	"github.com/lpmos/lpmos/netboot/tftp"
 )
 
-// getsShim has UEFI firmware ask for a bootloader. It also returns the file that has failed, if any.
-func getsShim(l *loaders, mac string, now time.Time) (shim bool, failedFile string) {
-	learned, failed := l.asks(mac, Decision{}, now)
-	if failed != nil {
-		failedFile = failed.file
-	}
-	return learned.choose(Decision{}, true, true) == UEFILoaderShim, failedFile
-}
-
-func TestALoaderThatIsNotStartedIsKnownByItsSilence(t *testing.T) {
-	t.Parallel()
-	now := time.Unix(1_700_000_000, 0)
-	for _, c := range []struct {
-		name  string
-		story []string // what happens, in this order
-		shim  bool     // what firmware is given afterwards
-		vain  string
-	}{
-		{"nothing has happened", nil, false, ""},
-		{"firmware asks twice in one boot", []string{"asks", "asks"}, false, ""},
-		{"it took iPXE and asks again", []string{"asks", pxe.LoaderUEFI}, true, pxe.LoaderUEFI},
-		{"the same, and its REQUEST", []string{"asks", pxe.LoaderUEFI, "asks"}, true, ""},
-		{"it took iPXE, which ran", []string{"asks", pxe.LoaderUEFI, "runs"}, false, ""},
-		{"it took iPXE and was without power for an hour", []string{"asks", pxe.LoaderUEFI, "an hour"}, false, ""},
-		{"it took shim, which ran", []string{pxe.LoaderUEFI, "asks", pxe.LoaderShim, "runs"}, true, ""},
-		{"it starts neither", []string{pxe.LoaderUEFI, "asks", pxe.LoaderShim}, false, pxe.LoaderShim},
-		{"it took a loader for a BIOS", []string{pxe.LoaderBIOS}, false, pxe.LoaderBIOS},
-		{"it took GRUB, which is all there is for arm64", []string{"asks", pxe.LoaderGRUBARM64}, true, pxe.LoaderGRUBARM64},
-		{"it took GRUB, which ran", []string{"asks", pxe.LoaderGRUBARM64, "runs"}, false, ""},
-		{"it took shim for arm64, and shim took GRUB, which ran", []string{pxe.LoaderGRUBARM64, "asks", pxe.LoaderShimARM64, pxe.LoaderGRUBARM64, "runs"}, true, ""},
-		{"it starts neither of arm64's", []string{pxe.LoaderGRUBARM64, "asks", pxe.LoaderShimARM64}, false, pxe.LoaderShimARM64},
-	} {
-		var l loaders
-		now := now
-		for _, what := range c.story {
-			switch what {
-			case "asks":
-				l.asks(macA, Decision{}, now)
-			case "runs":
-				l.started(macA, true)
-				l.worked(macA)
-			case "an hour":
-				now = now.Add(time.Hour)
-			default:
-				l.fetched(macA, what, event.KindTFTP, now)
-			}
-			now = now.Add(time.Second)
-		}
-		if shim, notStarted := getsShim(&l, macA, now); shim != c.shim || notStarted != c.vain {
-			t.Errorf("%s: shim %v, in vain %q; want %v, %q", c.name, shim, notStarted, c.shim, c.vain)
-		}
-	}
-}
-
-func TestMadeUpMachinesDoNotFillTheMemoryOfLoaders(t *testing.T) {
-	t.Parallel()
-	var l loaders
-	for i := range maxLoaders + 100 {
-		l.fetched(fmt.Sprintf("02:00:00:00:%02x:%02x", i>>8, i&255), pxe.LoaderUEFI, event.KindTFTP, time.Unix(1, 0))
-	}
-	if len(l.byMAC) > maxLoaders {
-		t.Errorf("%d machines are remembered", len(l.byMAC))
-	}
-}
-
 func TestWhomSecureBootKeepsFromIPXEIsGivenShim(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
-		choice UEFILoader
+		choice bootloader.UEFILoader
 		action pxe.Action
 		before string // what it fetched in vain
 		arch   string
@@ -89,40 +24,40 @@ func TestWhomSecureBootKeepsFromIPXEIsGivenShim(t *testing.T) {
 		secure bool // its agent reported Secure Boot once, maybe to another node
 	}{
 		{"", pxe.BootAgent, "", "PXEClient:Arch:00007:UNDI:003016", pxe.LoaderUEFI, false},
-		{UEFILoaderAuto, pxe.BootAgent, pxe.LoaderUEFI, "PXEClient:Arch:00007:UNDI:003016", pxe.LoaderShim, false},
-		{UEFILoaderAuto, pxe.BootHold, pxe.LoaderUEFI, "PXEClient:Arch:00007:UNDI:003016", pxe.LoaderShim, false},
-		{UEFILoaderAuto, pxe.BootLocal, pxe.LoaderUEFI, "PXEClient:Arch:00007:UNDI:003016", pxe.LoaderNone, false},
-		{UEFILoaderAuto, pxe.BootAgent, pxe.LoaderUEFI, "HTTPClient:Arch:00016:UNDI:003016", "http://10.77.0.1/boot/" + pxe.LoaderNone, false},
-		{UEFILoaderAuto, pxe.BootAgent, "", "HTTPClient:Arch:00016:UNDI:003016", "http://10.77.0.1/boot/" + pxe.LoaderUEFI, false},
-		{UEFILoaderIPXE, pxe.BootAgent, pxe.LoaderUEFI, "PXEClient:Arch:00007:UNDI:003016", pxe.LoaderUEFI, false},
-		{UEFILoaderShim, pxe.BootAgent, "", "PXEClient:Arch:00007:UNDI:003016", pxe.LoaderShim, false},
-		{UEFILoaderShim, pxe.BootLocal, "", "PXEClient:Arch:00007:UNDI:003016", pxe.LoaderNone, false},
-		{UEFILoaderShim, pxe.BootProfile, "", "PXEClient:Arch:00007:UNDI:003016", pxe.LoaderShim, false},
-		{UEFILoaderShim, pxe.BootAgent, "", "PXEClient:Arch:00000:UNDI:002001", pxe.LoaderBIOS, false},
-		{UEFILoaderAuto, pxe.BootAgent, "", "PXEClient:Arch:00007:UNDI:003016", pxe.LoaderShim, true},
-		{UEFILoaderAuto, pxe.BootAgent, pxe.LoaderShim, "PXEClient:Arch:00007:UNDI:003016", pxe.LoaderUEFI, true}, // it has keys of its own?
-		{UEFILoaderAuto, pxe.BootLocal, "", "PXEClient:Arch:00007:UNDI:003016", pxe.LoaderNone, true},
-		{UEFILoaderIPXE, pxe.BootAgent, "", "PXEClient:Arch:00007:UNDI:003016", pxe.LoaderUEFI, true},
-		{UEFILoaderDrivers, pxe.BootAgent, "", "PXEClient:Arch:00007:UNDI:003016", pxe.LoaderUEFIAll, true},
-		{UEFILoaderDrivers, pxe.BootAgent, "", "HTTPClient:Arch:00016:UNDI:003016", "http://10.77.0.1/boot/" + pxe.LoaderUEFIAll, false},
-		{UEFILoaderDrivers, pxe.BootAgent, "", "PXEClient:Arch:00000:UNDI:002001", pxe.LoaderBIOS, false},
+		{bootloader.UEFILoaderAuto, pxe.BootAgent, pxe.LoaderUEFI, "PXEClient:Arch:00007:UNDI:003016", pxe.LoaderShim, false},
+		{bootloader.UEFILoaderAuto, pxe.BootHold, pxe.LoaderUEFI, "PXEClient:Arch:00007:UNDI:003016", pxe.LoaderShim, false},
+		{bootloader.UEFILoaderAuto, pxe.BootLocal, pxe.LoaderUEFI, "PXEClient:Arch:00007:UNDI:003016", pxe.LoaderNone, false},
+		{bootloader.UEFILoaderAuto, pxe.BootAgent, pxe.LoaderUEFI, "HTTPClient:Arch:00016:UNDI:003016", "http://10.77.0.1/boot/" + pxe.LoaderNone, false},
+		{bootloader.UEFILoaderAuto, pxe.BootAgent, "", "HTTPClient:Arch:00016:UNDI:003016", "http://10.77.0.1/boot/" + pxe.LoaderUEFI, false},
+		{bootloader.UEFILoaderIPXE, pxe.BootAgent, pxe.LoaderUEFI, "PXEClient:Arch:00007:UNDI:003016", pxe.LoaderUEFI, false},
+		{bootloader.UEFILoaderShim, pxe.BootAgent, "", "PXEClient:Arch:00007:UNDI:003016", pxe.LoaderShim, false},
+		{bootloader.UEFILoaderShim, pxe.BootLocal, "", "PXEClient:Arch:00007:UNDI:003016", pxe.LoaderNone, false},
+		{bootloader.UEFILoaderShim, pxe.BootProfile, "", "PXEClient:Arch:00007:UNDI:003016", pxe.LoaderShim, false},
+		{bootloader.UEFILoaderShim, pxe.BootAgent, "", "PXEClient:Arch:00000:UNDI:002001", pxe.LoaderBIOS, false},
+		{bootloader.UEFILoaderAuto, pxe.BootAgent, "", "PXEClient:Arch:00007:UNDI:003016", pxe.LoaderShim, true},
+		{bootloader.UEFILoaderAuto, pxe.BootAgent, pxe.LoaderShim, "PXEClient:Arch:00007:UNDI:003016", pxe.LoaderUEFI, true}, // it has keys of its own?
+		{bootloader.UEFILoaderAuto, pxe.BootLocal, "", "PXEClient:Arch:00007:UNDI:003016", pxe.LoaderNone, true},
+		{bootloader.UEFILoaderIPXE, pxe.BootAgent, "", "PXEClient:Arch:00007:UNDI:003016", pxe.LoaderUEFI, true},
+		{bootloader.UEFILoaderDrivers, pxe.BootAgent, "", "PXEClient:Arch:00007:UNDI:003016", pxe.LoaderUEFIAll, true},
+		{bootloader.UEFILoaderDrivers, pxe.BootAgent, "", "HTTPClient:Arch:00016:UNDI:003016", "http://10.77.0.1/boot/" + pxe.LoaderUEFIAll, false},
+		{bootloader.UEFILoaderDrivers, pxe.BootAgent, "", "PXEClient:Arch:00000:UNDI:002001", pxe.LoaderBIOS, false},
 		{"", pxe.BootAgent, "", "PXEClient:Arch:00011:UNDI:003016", pxe.LoaderGRUBARM64, false},
 		{"", pxe.BootHold, "", "PXEClient:Arch:00011:UNDI:003016", pxe.LoaderGRUBARM64, false},
 		{"", pxe.BootProfile, "", "PXEClient:Arch:00011:UNDI:003016", pxe.LoaderGRUBARM64, false},
 		{"", pxe.BootLocal, "", "PXEClient:Arch:00011:UNDI:003016", pxe.LoaderNone, false},
 		{"", pxe.BootAgent, pxe.LoaderGRUBARM64, "PXEClient:Arch:00011:UNDI:003016", pxe.LoaderShimARM64, false},
 		{"", pxe.BootLocal, pxe.LoaderGRUBARM64, "PXEClient:Arch:00011:UNDI:003016", pxe.LoaderNone, false},
-		{UEFILoaderIPXE, pxe.BootAgent, pxe.LoaderGRUBARM64, "PXEClient:Arch:00011:UNDI:003016", pxe.LoaderGRUBARM64, false},
-		{UEFILoaderIPXE, pxe.BootLocal, "", "PXEClient:Arch:00011:UNDI:003016", pxe.LoaderNone, false},
-		{UEFILoaderShim, pxe.BootAgent, "", "PXEClient:Arch:00011:UNDI:003016", pxe.LoaderShimARM64, false},
+		{bootloader.UEFILoaderIPXE, pxe.BootAgent, pxe.LoaderGRUBARM64, "PXEClient:Arch:00011:UNDI:003016", pxe.LoaderGRUBARM64, false},
+		{bootloader.UEFILoaderIPXE, pxe.BootLocal, "", "PXEClient:Arch:00011:UNDI:003016", pxe.LoaderNone, false},
+		{bootloader.UEFILoaderShim, pxe.BootAgent, "", "PXEClient:Arch:00011:UNDI:003016", pxe.LoaderShimARM64, false},
 		{"", pxe.BootAgent, "", "HTTPClient:Arch:00019:UNDI:003016", "http://10.77.0.1/boot/" + pxe.LoaderNone, false},
-		{UEFILoaderAuto, pxe.BootAgent, "", "PXEClient:Arch:00011:UNDI:003016", pxe.LoaderShimARM64, true},
+		{bootloader.UEFILoaderAuto, pxe.BootAgent, "", "PXEClient:Arch:00011:UNDI:003016", pxe.LoaderShimARM64, true},
 	} {
 		s := newSetup(t, ModeDHCP)
 		s.cfg.UEFILoader = c.choice
 		s.fleet.boots(macA, Decision{Action: c.action, SecureBoot: c.secure})
 		if c.before != "" {
-			s.loaders.fetched(macA, c.before, event.KindTFTP, s.cfg.Now())
+			s.loaders.Fetched(macA, c.before, event.KindTFTP, s.cfg.Now())
 		}
 		reply, _ := s.ask(t, packet{kind: discover, opts: map[uint8][]byte{60: []byte(c.arch)}})
 		if got := reply.BootFileName; got != c.want {
@@ -183,11 +118,11 @@ func TestAShimOfAProfileIsNoLoader(t *testing.T) {
 	s.Events().SetAddr(macA, at)
 	for name, want := range map[string]string{"/file/aa/shimx64.efi": "", "shimx64.efi": "shimx64.efi"} {
 		tf.report(tftp.Report{Client: netip.AddrPortFrom(at, 2000), File: name, Block: 512, End: tftp.Sent})
-		if got := s.loaders.tookLast(macA); got != want {
+		if got := s.loaders.TookLast(macA); got != want {
 			t.Errorf("after %s it has fetched the loader %q, want %q", name, got, want)
 		}
-		s.loaders.started(macA, true)
-		s.loaders.worked(macA)
+		s.loaders.Started(macA, true)
+		s.loaders.Worked(macA)
 	}
 }
 
@@ -196,7 +131,7 @@ func TestIPXEThatAnotherNodeAnswersHasStarted(t *testing.T) {
 	for _, mode := range []Mode{ModeDHCP, ModeProxy} {
 		s := newSetup(t, mode)
 		s.cfg.Peers = &beside{self: "a", alive: []string{"b"}}
-		s.loaders.fetched(macA, pxe.LoaderUEFI, event.KindTFTP, s.cfg.Now())
+		s.loaders.Fetched(macA, pxe.LoaderUEFI, event.KindTFTP, s.cfg.Now())
 		r := s.responder(s.link)
 		answer := r.decide
 		if mode == ModeProxy {
@@ -207,7 +142,7 @@ func TestIPXEThatAnotherNodeAnswersHasStarted(t *testing.T) {
 		if _, answered := answer(t.Context(), req); answered {
 			t.Fatalf("%s: the request was not left to the other node", mode)
 		}
-		if shim, _ := getsShim(&s.loaders, macA, s.cfg.Now()); shim {
+		if asksForShim(&s.loaders, macA, s.cfg.Now()) {
 			t.Errorf("%s: the next boot is taken for a refusal of iPXE", mode)
 		}
 	}
@@ -225,18 +160,24 @@ func TestAResetIsNotTakenForSecureBoot(t *testing.T) {
 			t.Errorf("%s, for %s: given %q, want %q", when, action, reply.BootFileName, want)
 		}
 	}
-	s.loaders.fetched(macA, pxe.LoaderUEFI, event.KindTFTP, s.cfg.Now())
+	s.loaders.Fetched(macA, pxe.LoaderUEFI, event.KindTFTP, s.cfg.Now())
 	expect("after one miss", pxe.BootLocal, pxe.LoaderUEFI)
 	expect("after one miss", pxe.BootAgent, pxe.LoaderShim)
 	s.pass(time.Minute)
 	reported = s.cfg.Now()
 	expect("after a new report", pxe.BootAgent, pxe.LoaderUEFI)
 
-	s.loaders.fetched(macA, pxe.LoaderUEFI, event.KindTFTP, s.cfg.Now())
-	s.loaders.started(macA, true)
-	s.loaders.worked(macA)
-	s.loaders.fetched(macA, pxe.LoaderUEFI, event.KindTFTP, s.cfg.Now())
+	s.loaders.Fetched(macA, pxe.LoaderUEFI, event.KindTFTP, s.cfg.Now())
+	s.loaders.Started(macA, true)
+	s.loaders.Worked(macA)
+	s.loaders.Fetched(macA, pxe.LoaderUEFI, event.KindTFTP, s.cfg.Now())
 	expect("after a start and another miss", pxe.BootLocal, pxe.LoaderUEFI)
-	s.loaders.fetched(macA, pxe.LoaderUEFI, event.KindTFTP, s.cfg.Now())
+	s.loaders.Fetched(macA, pxe.LoaderUEFI, event.KindTFTP, s.cfg.Now())
 	expect("after two misses in a row", pxe.BootLocal, pxe.LoaderNone)
+}
+
+// asksForShim has UEFI firmware ask for a bootloader, and reports whether it gets shim.
+func asksForShim(l *bootloader.Loaders, mac string, now time.Time) bool {
+	learned, _ := l.Asks(mac, bootloader.Facts{}, now)
+	return learned.Choose(bootloader.Facts{}, true, true) == bootloader.UEFILoaderShim
 }

@@ -73,7 +73,7 @@ func TestAShimFindsItsLoader(t *testing.T) {
 	if got := read("/loader/amd64/ipxe-shim.efi"); got != "the bytes of ipxe-shim.efi" {
 		t.Errorf("the shim is %q", got)
 	}
-	s.loaders.fetched(macA, "loader/amd64/ipxe-shim.efi", event.KindTFTP, s.cfg.Now())
+	s.loaders.Fetched(macA, "loader/amd64/ipxe-shim.efi", event.KindTFTP, s.cfg.Now())
 	for _, name := range []string{"loader/amd64/snponly.efi", "loader/amd64/ipxe.efi", "ipxe.efi"} {
 		if got := read(name); got != "the bytes of snponly.efi" {
 			t.Errorf("%s is %.20q", name, got)

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/lpmos/lpmos/netboot/bootloader"
 	"github.com/lpmos/lpmos/netboot/event"
 	"github.com/lpmos/lpmos/netboot/pxe"
 )
@@ -16,7 +17,7 @@ const loaderSilence = 3 * time.Minute
 // LoaderFleet lets the cluster take part in finding a machine's bootloader. No boot waits for it.
 type LoaderFleet interface {
 	// SaveLoader stores what was learned about a known machine.
-	SaveLoader(ctx context.Context, machineID string, learned Learned) error
+	SaveLoader(ctx context.Context, machineID string, learned bootloader.Learned) error
 	// RetryLoader reports whether the machine is rebooted. It has been stuck since it fetched a bootloader.
 	RetryLoader(ctx context.Context, machineID string, since time.Time) bool
 }
@@ -30,7 +31,7 @@ func (s *Server) watchLoaders(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case <-tick.C:
-		case <-s.loaders.changed:
+		case <-s.loaders.Changed:
 		}
 		limited, cancel := context.WithTimeout(ctx, servedTime)
 		s.retryLoaders(limited)
@@ -41,8 +42,8 @@ func (s *Server) watchLoaders(ctx context.Context) {
 
 // saveLoaders keeps what it cannot save, as of a machine that is still unknown, for the next round.
 func (s *Server) saveLoaders(ctx context.Context) {
-	for _, mac := range s.loaders.matching(func(m loading) bool { return m.unsaved }) {
-		d, learned := s.cfg.Fleet.Decide(ctx, Machine{MAC: mac}), s.loaders.of(mac).learned
+	for _, mac := range s.loaders.Matching(func(m bootloader.Loading) bool { return m.Unsaved }) {
+		d, learned := s.cfg.Fleet.Decide(ctx, Machine{MAC: mac}), s.loaders.Of(mac).Learned
 		if d.MachineID == "" {
 			continue
 		}
@@ -52,36 +53,36 @@ func (s *Server) saveLoaders(ctx context.Context) {
 				return
 			}
 		}
-		s.loaders.update(mac, func(m *loading) { m.unsaved = m.learned != learned })
+		s.loaders.Update(mac, func(m *bootloader.Loading) { m.Unsaved = m.Learned != learned })
 	}
 }
 
 // retryLoaders asks for a reboot of the machines whose bootloader has failed, and whose firmware has given up.
 func (s *Server) retryLoaders(ctx context.Context) {
 	now := s.cfg.Now()
-	isDue := func(m loading) bool {
-		waited := now.Sub(m.stuckSince)
-		return waited >= loaderSilence && waited < loaderStarts
+	isDue := func(m bootloader.Loading) bool {
+		waited := now.Sub(m.StuckSince)
+		return waited >= loaderSilence && waited < bootloader.LoaderStarts
 	}
-	for _, mac := range s.loaders.matching(isDue) {
-		d, m := s.cfg.Fleet.Decide(ctx, Machine{MAC: mac}), s.loaders.of(mac)
+	for _, mac := range s.loaders.Matching(isDue) {
+		d, m := s.cfg.Fleet.Decide(ctx, Machine{MAC: mac}), s.loaders.Of(mac)
 		if d.MachineID == "" || !isDue(m) || !s.isSilent(mac, now) {
 			continue
 		}
-		if m.attempt.file != "" {
-			hasNoOther := fixedLoader(d, s.cfg.UEFILoader, pxe.PlatformOfFile(m.attempt.file)) != ""
-			if hasNoOther || !s.loaders.hasFailed(mac, m.attempt, d, now) {
+		if m.Attempt.File != "" {
+			hasNoOther := bootloader.FixedLoader(d.loaderFacts(), s.cfg.UEFILoader, pxe.PlatformOfFile(m.Attempt.File)) != ""
+			if hasNoOther || !s.loaders.HasFailed(mac, m.Attempt, d.loaderFacts(), now) {
 				continue
 			}
 		}
-		if !s.cfg.LoaderFleet.RetryLoader(ctx, d.MachineID, m.stuckSince) {
+		if !s.cfg.LoaderFleet.RetryLoader(ctx, d.MachineID, m.StuckSince) {
 			continue
 		}
 		// The verdict cannot wait for the firmware, whose POST may take longer than loaderStarts.
-		if learned, failed := s.loaders.asks(mac, d, now); failed != nil {
-			s.events.Add(event.Event{At: now, MAC: mac, Kind: event.KindDHCP, Text: failureText(*failed, learned.Use)})
+		if learned, failed := s.loaders.Asks(mac, d.loaderFacts(), now); failed != nil {
+			s.events.Add(event.Event{At: now, MAC: mac, Kind: event.KindDHCP, Text: bootloader.FailureText(*failed, learned.Use)})
 		}
-		s.loaders.worked(mac)
+		s.loaders.Worked(mac)
 	}
 }
 
@@ -98,4 +99,11 @@ func (s *Server) isSilent(mac string, now time.Time) bool {
 		}
 	}
 	return last.Step != event.StepAsked && now.Sub(last.At) >= loaderSilence
+}
+
+// noteIPXE notes that iPXE runs, even if another node answers it.
+func noteIPXE(l *bootloader.Loaders, m Machine) {
+	if m.Firmware.Stage == pxe.StageIPXE {
+		l.Started(m.MAC, false)
+	}
 }

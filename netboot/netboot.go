@@ -11,6 +11,7 @@ import (
 	"net/netip"
 	"time"
 
+	"github.com/lpmos/lpmos/netboot/bootloader"
 	"github.com/lpmos/lpmos/netboot/pxe"
 )
 
@@ -44,7 +45,11 @@ type Decision struct {
 	BootRequest *BootRequest // for BootProfile
 	Counted     bool         // the fleet counts how often the machine netboots; else netboot does
 
-	Loader    UEFILoader // what an operator has set for the machine, if anything
-	Learned   Learned
+	Loader    bootloader.UEFILoader // what an operator has set for the machine, if anything
+	Learned   bootloader.Learned
 	Keeps2019 bool // it booted its disk through the 2019 iPXE before an upgrade, and goes on doing so
+}
+
+func (d Decision) loaderFacts() bootloader.Facts {
+	return bootloader.Facts{Action: d.Action, SecureBoot: d.SecureBoot, ReportedAt: d.ReportedAt, Loader: d.Loader, Learned: d.Learned, Keeps2019: d.Keeps2019}
 }

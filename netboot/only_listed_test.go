@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/lpmos/lpmos/netboot/bootloader"
 	"github.com/lpmos/lpmos/netboot/pxe"
 )
 
@@ -53,7 +54,7 @@ func TestAnUnlistedMachineIsNotOfferedShim(t *testing.T) {
 	t.Parallel()
 	for _, mode := range []Mode{ModeDHCP, ModeProxy} {
 		s := onlyListed(t, mode)
-		s.cfg.UEFILoader = UEFILoaderShim
+		s.cfg.UEFILoader = bootloader.UEFILoaderShim
 		s.fleet.boots(macB, Decision{Action: pxe.BootAgent})
 		r := s.responder(s.link)
 		r.probe, r.echo, r.quiet = s.probing, s.echoing, s.quiet

@@ -7,6 +7,7 @@ import (
 	"runtime/debug"
 	"time"
 
+	"github.com/lpmos/lpmos/netboot/bootloader"
 	"github.com/lpmos/lpmos/netboot/event"
 	"github.com/lpmos/lpmos/netboot/internal/limits"
 	"github.com/lpmos/lpmos/netboot/pxe"
@@ -27,7 +28,7 @@ type scripts struct {
 	pin            string
 	claim          func(mac string, addr netip.Addr) (string, error)
 	unknownClients *unknownClients
-	loaders        *loaders
+	loaders        *bootloader.Loaders
 	restarts       *restarts
 	warnings       *limits.RateLimit
 	drops          *dropLog
@@ -126,9 +127,9 @@ func (s *scripts) of(ctx context.Context, in language, ask scriptRequest) (scrip
 			what, script = "rebooting to the local disk", grubRestart(title(d))
 		}
 	}
-	s.loaders.started(mac, true)
+	s.loaders.Started(mac, true)
 	if d.Action != pxe.BootAgent { // the agent has yet to be fetched
-		s.loaders.worked(mac)
+		s.loaders.Worked(mac)
 	}
 	s.events.SetNetboot(mac, s.now())
 	s.events.SetAddr(mac, m.Addr)
@@ -140,7 +141,7 @@ func (s *scripts) of(ctx context.Context, in language, ask scriptRequest) (scrip
 // shim is the URL of Debian's shim if the machine needs it to verify the kernel (Secure Boot).
 func (s *scripts) shim(m Machine, d Decision, node netip.AddrPort) string {
 	files, ok := agentFor(m.Firmware.CPU)
-	if !ok || m.GRUB || m.Firmware.Platform != "uefi" || !s.loaders.signed(m.MAC, d) {
+	if !ok || m.GRUB || m.Firmware.Platform != "uefi" || !s.loaders.Signed(m.MAC, d.loaderFacts()) {
 		return ""
 	}
 	return "http://" + node.String() + pxe.BootPath + files.shim

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"testing"
 
+	"github.com/lpmos/lpmos/netboot/bootloader"
 	"github.com/lpmos/lpmos/netboot/pxe"
 )
 
@@ -66,7 +67,7 @@ func TestRealFirmwareChainloadsUnderSecureBoot(t *testing.T) {
 			}
 			w := newEthernet(t)
 			s := newIPXESetup(t, ModeDHCP, pxe.BootAgent)
-			s.cfg.UEFILoader = UEFILoaderShim
+			s.cfg.UEFILoader = bootloader.UEFILoaderShim
 			names, _ := agentFor(c.cpu)
 			if c.program == "" {
 				initrd := s.cfg.Files.byName[names.initrd]

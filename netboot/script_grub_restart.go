@@ -4,6 +4,8 @@ import (
 	"maps"
 	"sync"
 	"time"
+
+	"github.com/lpmos/lpmos/netboot/bootloader"
 )
 
 // GRUB cannot return to the firmware's boot order: its exit always signals success, after which EDK2
@@ -25,14 +27,14 @@ func (r *restarts) may(mac string, now time.Time) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	last, known := r.told[mac]
-	if !known && len(r.told) >= maxLoaders {
+	if !known && len(r.told) >= bootloader.MaxLoaders {
 		maps.DeleteFunc(r.told, func(_ string, at time.Time) bool { return !at.IsZero() && now.Sub(at) >= restartAgain })
 	}
 	switch {
 	case known && (last.IsZero() || now.Sub(last) < restartAgain):
 		r.told[mac] = time.Time{}
 		return false
-	case !known && len(r.told) >= maxLoaders:
+	case !known && len(r.told) >= bootloader.MaxLoaders:
 		return false
 	case r.told == nil:
 		r.told = map[string]time.Time{}

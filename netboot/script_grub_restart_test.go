@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/lpmos/lpmos/netboot/bootloader"
 	"github.com/lpmos/lpmos/netboot/pxe"
 )
 
@@ -54,7 +55,7 @@ func TestRestartsOfLongAgoMakeRoom(t *testing.T) {
 	t.Parallel()
 	var r restarts
 	now := time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
-	for i := range maxLoaders {
+	for i := range bootloader.MaxLoaders {
 		if !r.may(fmt.Sprint(i), now) {
 			t.Fatalf("machine %d is not restarted", i)
 		}

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/lpmos/lpmos/agent/plain/service"
+	"github.com/lpmos/lpmos/netboot/bootloader"
 	"github.com/lpmos/lpmos/netboot/event"
 	"github.com/lpmos/lpmos/netboot/internal/limits"
 	"github.com/lpmos/lpmos/netboot/internal/socket"
@@ -59,7 +60,7 @@ type Config struct {
 	HostFault func(mac string, addr netip.Addr) (stall.HostFault, bool)
 
 	KernelArgs      string                              // optional: appended to the agent's kernel command line
-	UEFILoader      UEFILoader                          // optional: UEFILoaderAuto
+	UEFILoader      bootloader.UEFILoader               // optional: UEFILoaderAuto
 	LoaderFleet     LoaderFleet                         // optional: without it, what is learned ends with the process
 	HTTPSHost       func(netip.Addr) string             // optional: enables HTTPS boot; the host name for an address of this node, or "" if not ready
 	NoRouterAdverts bool                                // optional: leave router solicitations unanswered
@@ -81,7 +82,7 @@ type Server struct {
 	leases         *lease.Store
 	reserved       *reservations
 	tries          retries
-	loaders        loaders
+	loaders        bootloader.Loaders
 	preparer       preparer
 	restarts       restarts
 	installers     installers
@@ -125,7 +126,7 @@ func New(cfg Config) (*Server, error) {
 		return nil, errors.New("netboot: Pin, Claim and PathKey are required")
 	}
 	switch cfg.UEFILoader {
-	case "", UEFILoaderAuto, UEFILoaderIPXE, UEFILoaderIPXE2019, UEFILoaderDrivers, UEFILoaderShim:
+	case "", bootloader.UEFILoaderAuto, bootloader.UEFILoaderIPXE, bootloader.UEFILoaderIPXE2019, bootloader.UEFILoaderDrivers, bootloader.UEFILoaderShim:
 	default:
 		return nil, fmt.Errorf("invalid uefi_loader %q: must be auto, ipxe, ipxe-2019, ipxe-drivers or shim", cfg.UEFILoader)
 	}
@@ -173,7 +174,7 @@ func New(cfg Config) (*Server, error) {
 		cfg:       cfg,
 		leases:    leases,
 		reserved:  reserved,
-		loaders:   loaders{elsewhere: cfg.Elsewhere, changed: make(chan struct{}, 1)},
+		loaders:   bootloader.Loaders{Elsewhere: cfg.Elsewhere, Changed: make(chan struct{}, 1)},
 		queue:     limits.TransferQueue{Places: limits.TurnPlaces},
 		newcomers: limits.TokenBucket{Burst: unknownClientsAtOnce, Each: unknownClientsEach},
 		events:    event.NewLog(rememberedMachines, rememberedEvents, cfg.OnEvent),
@@ -268,7 +269,7 @@ func (s *Server) Handler() http.Handler {
 // FirmwareHandler serves firmware that boots over HTTPS. The caller listens with it at the
 // interfaces' addresses on HTTPSPort, with the certificate that HTTPSHost names.
 func (s *Server) FirmwareHandler() http.Handler {
-	return &bootHTTPS{bootHTTP: s.Handler().(*bootHTTP), bootPort: s.cfg.BootPort, signed: s.cfg.UEFILoader == UEFILoaderShim}
+	return &bootHTTPS{bootHTTP: s.Handler().(*bootHTTP), bootPort: s.cfg.BootPort, signed: s.cfg.UEFILoader == bootloader.UEFILoaderShim}
 }
 
 func (s *Server) scripts() *scripts {

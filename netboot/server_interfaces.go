@@ -118,7 +118,7 @@ func (s *Server) register(open *openInterface) {
 func (s *Server) SetInterfaces(all []Interface) error {
 	s.configuring.Lock()
 	defer s.configuring.Unlock()
-	s.loaders.excuseAll() // a link may have gone down or come back
+	s.loaders.ExcuseAll() // a link may have gone down or come back
 	before := s.interfaces()
 	if len(all) != len(before) {
 		return errors.New("interfaces cannot be added or removed without a restart")

@@ -68,7 +68,7 @@ func (s *Server) Reopen() (faults map[string]error) {
 				continue
 			}
 			s.closeInterface(open)
-			s.loaders.excuseAll()
+			s.loaders.ExcuseAll()
 		}
 		start, err := s.openInterface(s.serving, in)
 		if err != nil {

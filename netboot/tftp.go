@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/lpmos/lpmos/netboot/bootloader"
 	"github.com/lpmos/lpmos/netboot/event"
 	"github.com/lpmos/lpmos/netboot/internal/limits"
 	"github.com/lpmos/lpmos/netboot/pxe"
@@ -27,7 +28,7 @@ type tftpFiles struct {
 	scripts    *scripts
 	preparer   *preparer
 	copies     string // directory for copies of profiles' files
-	loaders    *loaders
+	loaders    *bootloader.Loaders
 	warnings   *limits.RateLimit
 	crowded    *alarm
 	events     *event.Log
@@ -106,15 +107,15 @@ func (t *tftpFiles) report(r tftp.Report) {
 	case tftp.Running:
 		e.Step = event.StepAsked
 		if pxe.IsAutoexec(r.File) {
-			t.loaders.requestedAutoexec(e.MAC)
+			t.loaders.RequestedAutoexec(e.MAC)
 		}
 	case tftp.Sent:
 		e.Step = event.StepServed
 		if !inProfile { // a profile may have a shim of its own
-			t.loaders.fetched(e.MAC, r.File, event.KindTFTP, e.At)
+			t.loaders.Fetched(e.MAC, r.File, event.KindTFTP, e.At)
 		}
 		if t.overtaken(e.MAC) {
-			t.loaders.started(e.MAC, false)
+			t.loaders.Started(e.MAC, false)
 		}
 	case tftp.Probe:
 		t.log.Debug("TFTP size probe", about...)

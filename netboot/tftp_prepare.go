@@ -144,7 +144,7 @@ func (t *tftpFiles) asksForProfile(name string, from netip.Addr) bool {
 // nil.
 func (t *tftpFiles) stored(name string, from netip.Addr) func(context.Context) (io.ReaderAt, int64, error) {
 	profiles := t.scripts.profiles
-	if f, ok := ownLoader(profiles, siblingOf(t.loaders.tookLast(t.events.MACAt(from)), name)); ok {
+	if f, ok := ownLoader(profiles, siblingOf(t.loaders.TookLast(t.events.MACAt(from)), name)); ok {
 		name = profileFiles + f.Digest + "/" + f.Name
 	}
 	kind, rest, _ := strings.Cut(name, "/")

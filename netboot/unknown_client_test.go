@@ -10,6 +10,7 @@ import (
 
 	"github.com/insomniacslk/dhcp/dhcpv4"
 
+	"github.com/lpmos/lpmos/netboot/bootloader"
 	"github.com/lpmos/lpmos/netboot/event"
 	"github.com/lpmos/lpmos/netboot/pxe"
 )
@@ -88,15 +89,15 @@ func TestAUnknownClientThatIsHeldIsGivenNoGRUB(t *testing.T) {
 	const amd64, arm64 = "PXEClient:Arch:00007:UNDI:003016", "PXEClient:Arch:00011:UNDI:003016"
 	for name, c := range map[string]struct {
 		mode   Mode
-		choice UEFILoader
+		choice bootloader.UEFILoader
 		arch   string
 		first  string // that it is given
 		held   string
 	}{
 		"arm64":               {ModeDHCP, "", arm64, pxe.LoaderGRUBARM64, pxe.LoaderNone},
 		"arm64, proxy":        {ModeProxy, "", arm64, pxe.LoaderGRUBARM64, pxe.LoaderNone},
-		"arm64, signed":       {ModeDHCP, UEFILoaderShim, arm64, pxe.LoaderShimARM64, pxe.LoaderNone},
-		"signed":              {ModeDHCP, UEFILoaderShim, amd64, pxe.LoaderShim, pxe.LoaderNone},
+		"arm64, signed":       {ModeDHCP, bootloader.UEFILoaderShim, arm64, pxe.LoaderShimARM64, pxe.LoaderNone},
+		"signed":              {ModeDHCP, bootloader.UEFILoaderShim, amd64, pxe.LoaderShim, pxe.LoaderNone},
 		"iPXE can leave":      {ModeDHCP, "", amd64, pxe.LoaderUEFI, pxe.LoaderUEFI},
 		"as can a BIOS's":     {ModeDHCP, "", "PXEClient:Arch:00000:UNDI:002001", pxe.LoaderBIOS, pxe.LoaderBIOS},
 		"iPXE beside another": {ModeProxy, "", amd64, pxe.LoaderUEFI, pxe.LoaderUEFI},

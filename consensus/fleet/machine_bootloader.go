@@ -17,7 +17,7 @@ const BootloaderShim = "shim"
 // maxBootloaderRetries is how many such reboots one approval allows.
 const maxBootloaderRetries = 2
 
-// LearnedBootloader has the fields of netboot.Learned.
+// LearnedBootloader has the fields of bootloader.Learned.
 type LearnedBootloader struct {
 	Seq      uint64    `json:"seq"`
 	Use      string    `json:"use,omitempty"`

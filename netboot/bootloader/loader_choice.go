@@ -1,4 +1,5 @@
-package netboot
+// Package bootloader chooses the bootloader for a machine, and learns from failed boots which one to try next.
+package bootloader
 
 import (
 	"cmp"
@@ -24,8 +25,8 @@ const (
 
 func (l UEFILoader) isFixed() bool { return l != "" && l != UEFILoaderAuto }
 
-// fixedLoader returns what an operator has chosen for the machine, or else for the node's UEFI machines, or "".
-func fixedLoader(d Decision, ofNode UEFILoader, platform string) UEFILoader {
+// FixedLoader returns what an operator has chosen for the machine, or else for the node's UEFI machines, or "".
+func FixedLoader(d Facts, ofNode UEFILoader, platform string) UEFILoader {
 	switch {
 	case d.Loader.isFixed():
 		return d.Loader
@@ -43,13 +44,13 @@ type Learned struct {
 	Hung   bool       // that one started, but did not fetch what it was told to
 	// Misses is how often in a row UEFI firmware has fetched iPXE without starting it.
 	Misses   int
-	Reported time.Time // Decision.ReportedAt at that time
+	Reported time.Time // Facts.ReportedAt at that time
 }
 
 // after returns what is known once a boot has failed.
-func (l Learned) after(a attempt, d Decision) Learned {
-	next := Learned{Seq: l.Seq + 1, Failed: loaderOfFile(a.file), Hung: a.started, Reported: d.ReportedAt}
-	isUEFI := pxe.PlatformOfFile(a.file) == "uefi"
+func (l Learned) after(a attempt, d Facts) Learned {
+	next := Learned{Seq: l.Seq + 1, Failed: loaderOfFile(a.File), Hung: a.started, Reported: d.ReportedAt}
+	isUEFI := pxe.PlatformOfFile(a.File) == "uefi"
 	switch {
 	case next.Failed == UEFILoaderShim && l.Failed == UEFILoaderIPXE:
 		next.Use = UEFILoaderIPXE2019
@@ -57,7 +58,7 @@ func (l Learned) after(a attempt, d Decision) Learned {
 		next.Use = UEFILoaderIPXE
 	case isUEFI && !a.started: // firmware reports neither Secure Boot nor a refusal
 		next.Use = UEFILoaderShim
-		if a.file != pxe.LoaderGRUBARM64 {
+		if a.File != pxe.LoaderGRUBARM64 {
 			next.Misses = l.Misses + 1
 		}
 	case next.Failed == UEFILoaderIPXE:
@@ -83,8 +84,8 @@ func loaderOfFile(file string) UEFILoader {
 	return ""
 }
 
-// choose returns the bootloader for UEFI firmware or a BIOS. shimBoots says whether shim could do what d says.
-func (l Learned) choose(d Decision, isUEFI, shimBoots bool) UEFILoader {
+// Choose returns the bootloader for UEFI firmware or a BIOS. shimBoots says whether shim could do what d says.
+func (l Learned) Choose(d Facts, isUEFI, shimBoots bool) UEFILoader {
 	usual := UEFILoaderIPXE
 	if d.Keeps2019 && d.Action == pxe.BootLocal {
 		usual = UEFILoaderIPXE2019
@@ -104,7 +105,7 @@ func (l Learned) choose(d Decision, isUEFI, shimBoots bool) UEFILoader {
 // overrides a BMC's claim, or a single failed boot, which a reset could also explain. Secure Boot may have been enabled
 // since the report, so after a failed boot shim is tried first if it can start the agent. The agent's next report then
 // decides.
-func (l Learned) triesIPXEAgain(d Decision, shimBoots bool) bool {
+func (l Learned) triesIPXEAgain(d Facts, shimBoots bool) bool {
 	if d.ReportedAt.IsZero() || d.SecureBoot {
 		return false
 	}
@@ -115,18 +116,18 @@ func (l Learned) triesIPXEAgain(d Decision, shimBoots bool) bool {
 	return l.Misses == 1 && (reportedSince || !shimBoots)
 }
 
-// failureText describes a failed boot, and what comes next.
-func failureText(a attempt, next UEFILoader) string {
-	text := "downloaded " + a.file + " but did not run it"
+// FailureText describes a failed boot, and what comes next.
+func FailureText(a attempt, next UEFILoader) string {
+	text := "downloaded " + a.File + " but did not run it"
 	if a.started {
-		text = "started " + a.file + ", which did not finish the boot"
+		text = "started " + a.File + ", which did not finish the boot"
 	}
 	switch {
-	case a.file == pxe.LoaderShimARM64, a.file == pxe.LoaderGRUBARM64 && a.started:
+	case a.File == pxe.LoaderShimARM64, a.File == pxe.LoaderGRUBARM64 && a.started:
 		return text + "; falling back to " + pxe.LoaderGRUBARM64
-	case a.file == pxe.LoaderGRUBARM64:
+	case a.File == pxe.LoaderGRUBARM64:
 		return text + ", possibly because of Secure Boot; switching to the signed " + pxe.LoaderShimARM64 + " over PXE"
-	case next == loaderOfFile(a.file):
+	case next == loaderOfFile(a.File):
 		return text + ", possibly because of a reset. The agent reported that Secure Boot is off, so the same file is offered again"
 	case next == UEFILoaderIPXE2019:
 		return text + "; falling back to the 2019 build of iPXE"
@@ -136,4 +137,14 @@ func failureText(a attempt, next UEFILoader) string {
 		text += ", possibly because of Secure Boot"
 	}
 	return text + "; switching to the signed " + pxe.LoaderShim + " over PXE"
+}
+
+// Facts is what the fleet knows about a machine. The fields are those of netboot.Decision.
+type Facts struct {
+	Action     pxe.Action
+	SecureBoot bool
+	ReportedAt time.Time
+	Loader     UEFILoader
+	Learned    Learned
+	Keeps2019  bool
 }
