@@ -22,6 +22,7 @@ import (
 	"github.com/lpmos/lpmos/consensus/consensustest"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/netboot"
+	"github.com/lpmos/lpmos/netboot/bootfile"
 )
 
 // leaseRack is a node's log and DHCP server, and ISC's clients, all on a clock that the test moves.
@@ -54,7 +55,7 @@ func (r *leaseRack) startNode() (stop func()) {
 	// Without the probe, only the node's memory keeps an address from being given twice.
 	in, err := config.Interface{Name: "br0", Mode: "dhcp", Range: "10.77.0.100-10.77.0.101", PermanentLeaseTime: "7d", NoProbe: true, BesideOtherServer: true}.Netboot()
 	r.do(err)
-	server, err := netboot.New(netboot.Config{Interfaces: []netboot.Interface{in}, DataDir: r.dir, BootPort: 80, Files: &netboot.Files{},
+	server, err := netboot.New(netboot.Config{Interfaces: []netboot.Interface{in}, DataDir: r.dir, BootPort: 80, Files: &bootfile.Files{},
 		Fleet: fleetAdapter{r.node, r.now}, LongLeases: &longLeases{cluster: r.node, now: r.now}, Now: r.now,
 		Log: slog.New(slog.NewTextHandler(r.t.Output(), nil)), Pin: "pin", PathKey: [32]byte{1}, Claim: func(string, netip.Addr) (string, error) { return "", nil }})
 	r.do(err)

@@ -17,6 +17,7 @@ import (
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/images/iso9660"
 	"github.com/lpmos/lpmos/netboot"
+	"github.com/lpmos/lpmos/netboot/bootfile"
 )
 
 // profileAdapter gives netboot the profiles that machines boot. Rules and templates come from the
@@ -152,7 +153,7 @@ const isoSuffix = ".iso"
 func (s profileAdapter) Disc(ctx context.Context, token, name string, node netip.AddrPort, from netip.Addr) (io.ReaderAt, int64, error) {
 	var disc fleet.ProfileFile
 	var files []iso9660.Added
-	err := error(netboot.ErrNoBootFile)
+	err := error(bootfile.ErrNoBootFile)
 	s.cluster.View(func(st *fleet.State) {
 		_, boot := st.BootByToken(token)
 		if boot == nil || st.Profile(boot.Profile) == nil {
@@ -230,7 +231,7 @@ func (s profileAdapter) File(ctx context.Context, digest, path string) (io.Reade
 		}
 	})
 	if size == 0 {
-		return nil, 0, netboot.ErrNoBootFile
+		return nil, 0, bootfile.ErrNoBootFile
 	}
 	f, err := s.files.OpenFile(ctx, digest)
 	if err != nil || path == "" {
@@ -238,14 +239,14 @@ func (s profileAdapter) File(ctx context.Context, digest, path string) (io.Reade
 	}
 	image, err := iso9660.Open(f, size)
 	if errors.Is(err, iso9660.ErrNotISO) || errors.Is(err, iso9660.ErrUDF) {
-		return nil, 0, netboot.ErrNoBootFile
+		return nil, 0, bootfile.ErrNoBootFile
 	}
 	if err != nil {
 		return nil, 0, err
 	}
 	within, err := image.Open(path)
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil, 0, netboot.ErrNoBootFile
+		return nil, 0, bootfile.ErrNoBootFile
 	}
 	if err != nil {
 		return nil, 0, err

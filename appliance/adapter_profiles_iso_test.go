@@ -18,7 +18,7 @@ import (
 	"github.com/lpmos/lpmos/consensus/consensustest"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/images/iso9660"
-	"github.com/lpmos/lpmos/netboot"
+	"github.com/lpmos/lpmos/netboot/bootfile"
 )
 
 // oneFile is a store of one file.
@@ -75,7 +75,7 @@ func TestWhatLiesInAnImageIsServed(t *testing.T) {
 		t.Errorf("the whole image has %d bytes, %v", size, err)
 	}
 	for _, c := range [][2]string{{digest, "none"}, {digest, "Packages"}, {strings.Repeat("bb", 32), ".treeinfo"}, {strings.Repeat("aa", 32), "x"}} {
-		if _, _, err := adapter.File(t.Context(), c[0], c[1]); !errors.Is(err, netboot.ErrNoBootFile) {
+		if _, _, err := adapter.File(t.Context(), c[0], c[1]); !errors.Is(err, bootfile.ErrNoBootFile) {
 			t.Errorf("%s of %.4s: %v", c[1], c[0], err)
 		}
 	}

@@ -21,6 +21,7 @@ import (
 	"github.com/lpmos/lpmos/appliance/trust"
 	"github.com/lpmos/lpmos/consensus/consensustest"
 	"github.com/lpmos/lpmos/netboot"
+	"github.com/lpmos/lpmos/netboot/bootfile"
 	"github.com/lpmos/lpmos/netboot/pxe"
 )
 
@@ -35,13 +36,13 @@ func (knows) Address(string) (netip.Addr, bool)                                 
 func (knows) Taken(netip.Addr) bool                                               { return false }
 
 // filesOf are boot files of the given size.
-func filesOf(t *testing.T, bytes int) *netboot.Files {
+func filesOf(t *testing.T, bytes int) *bootfile.Files {
 	t.Helper()
 	content := fstest.MapFS{}
 	for _, name := range []string{pxe.LoaderBIOS, pxe.LoaderUEFI, pxe.LoaderUEFIAll, pxe.LoaderShim, pxe.LoaderGRUB, pxe.FileKernel, pxe.FileInitrd} {
 		content[name] = &fstest.MapFile{Data: make([]byte, bytes)}
 	}
-	files, err := netboot.LoadFiles(content)
+	files, err := bootfile.LoadFiles(content)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -45,6 +45,7 @@ import (
 	"github.com/lpmos/lpmos/images"
 	"github.com/lpmos/lpmos/images/bootimage"
 	"github.com/lpmos/lpmos/netboot"
+	"github.com/lpmos/lpmos/netboot/bootfile"
 	"github.com/lpmos/lpmos/netboot/bootloader"
 	"github.com/lpmos/lpmos/ui"
 	"github.com/lpmos/lpmos/ui/api"
@@ -74,7 +75,7 @@ type node struct {
 	started time.Time
 	opened  []io.Closer // listeners, closed when the node stops
 	// bootFiles are hashed while the log is read, which leaves a core idle.
-	bootFiles func() (*netboot.Files, error)
+	bootFiles func() (*bootfile.Files, error)
 
 	watch  hostWatch
 	memory memory.Watcher
@@ -129,7 +130,7 @@ func run(ctx context.Context, cfg config.Config, inv cluster.Invitation, version
 	defer lock.Close()
 	n := &node{cfg: cfg, process: process, version: version, log: log, started: time.Now()}
 	defer func() { err = errors.Join(err, n.close()) }()
-	n.bootFiles = sync.OnceValues(func() (*netboot.Files, error) { return netboot.LoadFiles(n.bootImage()) })
+	n.bootFiles = sync.OnceValues(func() (*bootfile.Files, error) { return bootfile.LoadFiles(n.bootImage()) })
 	go n.bootFiles() //nolint:errcheck // openServers gets the same result
 
 	n.watch.used = n.host().recall(cfg, log)

@@ -13,6 +13,7 @@ import (
 
 	"github.com/insomniacslk/dhcp/dhcpv4"
 
+	"github.com/lpmos/lpmos/netboot/bootfile"
 	"github.com/lpmos/lpmos/netboot/bootloader"
 	"github.com/lpmos/lpmos/netboot/event"
 	"github.com/lpmos/lpmos/netboot/internal/limits"
@@ -37,7 +38,7 @@ type responder struct {
 	peers          Peers      // nil: this node is alone
 	neighbors      *neighbors // nil: other nodes are not looked for on the wire
 	long           LongLeases // may be nil
-	files          *Files
+	files          *bootfile.Files
 	profiles       Profiles // nil: there are none
 	loaders        *bootloader.Loaders
 	uefiLoader     bootloader.UEFILoader

@@ -7,6 +7,7 @@ import (
 
 	"github.com/insomniacslk/dhcp/dhcpv4"
 
+	"github.com/lpmos/lpmos/netboot/bootfile"
 	"github.com/lpmos/lpmos/netboot/bootloader"
 	"github.com/lpmos/lpmos/netboot/event"
 	"github.com/lpmos/lpmos/netboot/pxe"
@@ -47,13 +48,13 @@ func (r *responder) bootFile(ctx context.Context, req request, addr netip.Addr) 
 		// file name it retries for a minute). After HTTP boot, Debian 12's GRUB has no network.
 		return r.where(req, pxe.LoaderNone), ""
 	case signed:
-		files, _ := agentFor(fw.CPU)
-		loader = files.shim
+		files, _ := bootfile.AgentFor(fw.CPU)
+		loader = files.Shim
 	case loader == pxe.LoaderUEFI && choice == bootloader.UEFILoaderDrivers:
 		loader = pxe.LoaderUEFIAll
-	case loader == pxe.LoaderUEFI && choice == bootloader.UEFILoaderIPXE2019 && r.files.has(pxe.LoaderUEFI2019):
+	case loader == pxe.LoaderUEFI && choice == bootloader.UEFILoaderIPXE2019 && r.files.Has(pxe.LoaderUEFI2019):
 		loader = pxe.LoaderUEFI2019
-	case loader == pxe.LoaderBIOS && choice == bootloader.UEFILoaderIPXE2019 && r.files.has(pxe.LoaderBIOS2019):
+	case loader == pxe.LoaderBIOS && choice == bootloader.UEFILoaderIPXE2019 && r.files.Has(pxe.LoaderBIOS2019):
 		loader = pxe.LoaderBIOS2019
 	}
 	switch {
@@ -75,7 +76,7 @@ func (r *responder) bootFile(ctx context.Context, req request, addr netip.Addr) 
 
 // loader is the boot file for the firmware, or empty when this node has none.
 func (r *responder) loader(fw pxe.Firmware) string {
-	if fw.CPU == "arm64" && !(r.files.hasAgent(fw.CPU) && r.files.has(pxe.LoaderGRUBARM64)) {
+	if fw.CPU == "arm64" && !(r.files.HasAgent(fw.CPU) && r.files.Has(pxe.LoaderGRUBARM64)) {
 		return ""
 	}
 	return fw.Loader()
@@ -93,8 +94,8 @@ func (r *responder) where(req request, loader string) string {
 }
 
 func (r *responder) hasShimFor(fw pxe.Firmware) bool {
-	files, ok := agentFor(fw.CPU)
-	return ok && fw.Platform == "uefi" && r.files.has(files.shim, files.grub)
+	files, ok := bootfile.AgentFor(fw.CPU)
+	return ok && fw.Platform == "uefi" && r.files.Has(files.Shim, files.GRUB)
 }
 
 // chooseLoader is empty for a client that needs none. shimBoots says whether shim could do what d says.

@@ -1,25 +1,21 @@
 package netboot
 
 import (
-	"bytes"
 	"net/netip"
-	"path/filepath"
 	"strings"
 	"testing"
 	"testing/fstest"
 
-	"github.com/klauspost/compress/zstd"
-
+	"github.com/lpmos/lpmos/netboot/bootfile"
 	"github.com/lpmos/lpmos/netboot/event"
-	"github.com/lpmos/lpmos/netboot/internal/limits"
 	"github.com/lpmos/lpmos/netboot/pxe"
 	"github.com/lpmos/lpmos/netboot/stall"
 )
 
 // withoutARM64 holds the files of a node built without arm64 packages.
-func withoutARM64(t *testing.T) *Files {
+func withoutARM64(t *testing.T) *bootfile.Files {
 	t.Helper()
-	files, err := LoadFiles(testFilesWithout(pxe.LoaderShimARM64, pxe.LoaderGRUBARM64, pxe.FileKernelARM64, pxe.FileInitrdARM64))
+	files, err := bootfile.LoadFiles(testFilesWithout(pxe.LoaderShimARM64, pxe.LoaderGRUBARM64, pxe.FileKernelARM64, pxe.FileInitrdARM64))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -31,7 +27,7 @@ func TestTheAgentIsOfTheMachinesArchitecture(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
 		arch  string // what the loader says it was built for
-		files *Files
+		files *bootfile.Files
 		want  []string // in the script
 	}{
 		{"", nil, []string{"/vmlinuz ", "console=tty0 console=ttyS0,115200 lpmos.node="}},
@@ -85,69 +81,40 @@ func TestANodeWithoutARM64SaysSo(t *testing.T) {
 	}
 }
 
-// A file embedded compressed behaves like any other, with or without a copy on disk.
-func TestAPackedBootFile(t *testing.T) {
-	t.Parallel()
-	kernel := bytes.Repeat([]byte("kernel for arm64"), limits.TurnBytes/8)
-	zw, err := zstd.NewWriter(nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	fsys := testFilesWithout(pxe.FileKernelARM64)
-	fsys[pxe.FileKernelARM64+packedSuffix] = &fstest.MapFile{Data: zw.EncodeAll(kernel, nil)}
-	plain := testFilesWithout()
-	plain[pxe.FileKernelARM64] = &fstest.MapFile{Data: kernel}
-	want, err := LoadFiles(plain)
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, kept := range []bool{false, true, true} {
-		f, err := LoadFiles(fsys)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if !f.hasAgent("arm64") {
-			t.Fatal("it is not found")
-		}
-		if kept {
-			if err := f.spool(filepath.Join(t.TempDir(), "boot")); err != nil {
-				t.Fatal(err)
-			}
-		}
-		if b, onDisk := read(t, f, pxe.FileKernelARM64); onDisk != kept || !bytes.Equal(b, kernel) {
-			t.Errorf("%d bytes, on the disk: %v; want %d, %v", len(b), onDisk, len(kernel), kept)
-		}
-		one, _ := f.find(pxe.FileKernelARM64)
-		if one.etag != want.byName[pxe.FileKernelARM64].etag || one.size != int64(len(kernel)) {
-			t.Errorf("it has %d bytes and the tag %s", one.size, one.etag)
-		}
-		part := make([]byte, 16)
-		if n, err := one.reader().ReadAt(part, 32); n != 16 || err != nil || string(part) != "kernel for arm64" {
-			t.Errorf("a part of it is %q, %v", part[:n], err)
-		}
-		if _, inMemory := one.ReaderAt.(*zstdFile); inMemory == kept {
-			t.Errorf("it is read from memory: %v", inMemory)
-		}
-	}
-	// A damaged file is not served.
-	fsys[pxe.FileKernelARM64+packedSuffix] = &fstest.MapFile{Data: []byte("no zstd at all")}
-	if _, err := LoadFiles(fsys); err == nil || !strings.Contains(err.Error(), pxe.FileKernelARM64) {
-		t.Errorf("a damaged one is taken: %v", err)
-	}
-}
-
 func TestKernelArgsReplaceASerialConsoleOnARM64(t *testing.T) {
 	t.Parallel()
-	files, _ := agentFor("arm64")
+	files, _ := bootfile.AgentFor("arm64")
 	for args, want := range map[string]string{
 		"quiet":                         "console=tty0 console=ttyS0,115200 console=ttyAMA0,115200",
 		"console=ttyAMA1,115200":        "console=tty0 console=ttyS0,115200",
 		"console=ttyS1,115200":          "console=tty0 console=ttyAMA0,115200",
 		"console=ttyS1 console=ttyAMA1": "console=tty0",
 	} {
-		got := files.consolesBeside(args)
+		got := files.ConsolesBeside(args)
 		if got != want {
 			t.Errorf("with kernel_args %q, the default consoles are %q, want %q", args, got, want)
+		}
+	}
+}
+
+// The boot image of an earlier release lacks the iPXE of 2019, which is no error.
+func TestTheIPXEOf2019IsServedIfPresent(t *testing.T) {
+	t.Parallel()
+	for _, name := range []string{pxe.LoaderBIOS2019, pxe.LoaderUEFI2019} {
+		for _, present := range []bool{true, false} {
+			fsys := testFilesWithout(name)
+			if present {
+				fsys[name] = &fstest.MapFile{Data: []byte("iPXE")}
+			}
+			files, err := bootfile.LoadFiles(fsys)
+			if err != nil {
+				t.Fatal(err)
+			}
+			_, overHTTP := files.Find(pxe.BootPath + name)
+			_, _, overTFTP := (&tftpFiles{files: files}).find(name, netip.Addr{})
+			if overHTTP != present || overTFTP != present {
+				t.Errorf("%s: served over HTTP %v and over TFTP %v, want %v", name, overHTTP, overTFTP, present)
+			}
 		}
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/lpmos/lpmos/netboot/bootfile"
 	"github.com/lpmos/lpmos/netboot/event"
 	"github.com/lpmos/lpmos/netboot/internal/limits"
 	"github.com/lpmos/lpmos/netboot/pxe"
@@ -17,7 +18,7 @@ import (
 
 // bootHTTP serves scripts and boot files.
 type bootHTTP struct {
-	files    *Files
+	files    *bootfile.Files
 	scripts  *scripts
 	profiles Profiles
 	queue    *limits.TransferQueue
@@ -147,7 +148,7 @@ func (h *bootHTTP) text(w http.ResponseWriter, r *http.Request, script string) {
 
 // file serves one boot file.
 func (h *bootHTTP) file(w http.ResponseWriter, r *http.Request, name string) {
-	f, ok := h.files.find(name)
+	f, ok := h.files.Find(name)
 	if !ok {
 		h.stats.add("http.not found")
 		h.log.Debug("unknown boot file requested", "name", clip(hidePath(name)), "from", r.RemoteAddr)
@@ -159,16 +160,16 @@ func (h *bootHTTP) file(w http.ResponseWriter, r *http.Request, name string) {
 }
 
 // send serves a file, with ranges. Large files are queued, unless the response has no body.
-func (h *bootHTTP) send(w http.ResponseWriter, r *http.Request, f file, name string) {
+func (h *bootHTTP) send(w http.ResponseWriter, r *http.Request, f bootfile.File, name string) {
 	h.stats.add("http.file")
 	from := peer(r)
 	mac, waited := h.events.MACAt(from), ""
 	tell := func(step event.Step, format string, args ...any) {
-		if mac != "" && !f.unrecorded && r.Method == http.MethodGet {
-			h.events.Add(event.Event{At: h.now(), MAC: mac, Kind: event.KindHTTP, Addr: from, Step: step, File: name, Size: f.size, Text: fmt.Sprintf(format, args...)})
+		if mac != "" && !f.Unrecorded && r.Method == http.MethodGet {
+			h.events.Add(event.Event{At: h.now(), MAC: mac, Kind: event.KindHTTP, Addr: from, Step: step, File: name, Size: f.Size, Text: fmt.Sprintf(format, args...)})
 		}
 	}
-	if r.Method == http.MethodGet && f.size >= limits.TurnBytes && !has(r, f) {
+	if r.Method == http.MethodGet && f.Size >= limits.TurnBytes && !has(r, f) {
 		began := h.now()
 		done, err := h.queue.Take(r.Context(), from, func(before int) {
 			h.stats.add("http.wait")
@@ -185,28 +186,28 @@ func (h *bootHTTP) send(w http.ResponseWriter, r *http.Request, f file, name str
 			waited += " for " + h.now().Sub(began).Round(100*time.Millisecond).String()
 		}
 	}
-	w.Header().Set("ETag", f.etag)
+	w.Header().Set("ETag", f.ETag)
 	w.Header().Set("Content-Type", "application/octet-stream")
-	content, done := f.content()
+	content, done := f.Content()
 	defer done()
-	timed, end := http.NewResponseController(w), time.Now().Add(h.within(f.size))
+	timed, end := http.NewResponseController(w), time.Now().Add(h.within(f.Size))
 	_ = timed.SetWriteDeadline(end) // fails only if there is no real connection
 	defer func() {
 		if time.Now().Before(end) { // after a timeout, do not wait for the rest either
 			_ = timed.SetWriteDeadline(time.Time{})
 		}
 	}()
-	if f.unrecorded {
+	if f.Unrecorded {
 		http.ServeContent(w, r, "", time.Time{}, content)
 		return
 	}
-	h.watched(w, r, name, waited, f.size, func(w http.ResponseWriter) { http.ServeContent(w, r, "", time.Time{}, content) })
+	h.watched(w, r, name, waited, f.Size, func(w http.ResponseWriter) { http.ServeContent(w, r, "", time.Time{}, content) })
 }
 
 // has reports whether the client's cached copy is current (RFC 9110 section 13.1.2).
-func has(r *http.Request, f file) bool {
+func has(r *http.Request, f bootfile.File) bool {
 	for _, tag := range strings.Split(r.Header.Get("If-None-Match"), ",") {
-		if strings.TrimPrefix(strings.TrimSpace(tag), "W/") == f.etag {
+		if strings.TrimPrefix(strings.TrimSpace(tag), "W/") == f.ETag {
 			return true
 		}
 	}

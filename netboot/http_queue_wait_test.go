@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/lpmos/lpmos/netboot/bootfile"
 	"github.com/lpmos/lpmos/netboot/internal/limits"
 	"github.com/lpmos/lpmos/netboot/pxe"
 )
@@ -26,7 +27,7 @@ func TestMachinesWaitForTheirTurnWhereItIsSeen(t *testing.T) {
 	fsys[pxe.FileKernel] = &kernel
 	s := newSetup(t, ModeDHCP)
 	var err error
-	if s.cfg.Files, err = LoadFiles(fsys); err != nil {
+	if s.cfg.Files, err = bootfile.LoadFiles(fsys); err != nil {
 		t.Fatal(err)
 	}
 	s.queue.Places = 1

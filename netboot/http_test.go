@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/lpmos/lpmos/appliance/testkit"
+	"github.com/lpmos/lpmos/netboot/bootfile"
 	"github.com/lpmos/lpmos/netboot/pxe"
 )
 
@@ -300,11 +301,11 @@ func TestBootFilesOverHTTP(t *testing.T) {
 
 func TestMissingBootFilesAreNamed(t *testing.T) {
 	t.Parallel()
-	f, err := LoadFiles(testFilesWithout(pxe.FileKernel, pxe.FileInitrd))
+	f, err := bootfile.LoadFiles(testFilesWithout(pxe.FileKernel, pxe.FileInitrd))
 	if f == nil || err == nil || !strings.Contains(err.Error(), "vmlinuz, initrd; build them with: make boot-image") {
 		t.Errorf("%v, %v", f, err)
 	}
-	if _, ok := f.find(pxe.LoaderBIOS); !ok {
+	if _, ok := f.Find(pxe.LoaderBIOS); !ok {
 		t.Error("what is there cannot be served")
 	}
 }
@@ -349,7 +350,7 @@ func TestAMachineThatTakesNothingIsLetGo(t *testing.T) {
 	fsys := testFilesWithout()
 	fsys[pxe.FileInitrd] = &fstest.MapFile{Data: make([]byte, 64<<20)} // more than the buffers hold
 	var err error
-	if s.cfg.Files, err = LoadFiles(fsys); err != nil {
+	if s.cfg.Files, err = bootfile.LoadFiles(fsys); err != nil {
 		t.Fatal(err)
 	}
 	h := s.Handler().(*bootHTTP)
@@ -405,7 +406,7 @@ func TestAConnectionMayBeUsedAgainAfterAFile(t *testing.T) {
 // The kernel writes only to the first serial line named: the operator's.
 func TestTheOperatorsSerialLineTakesThePlaceOfOurs(t *testing.T) {
 	t.Parallel()
-	files, _ := agentFor("amd64")
+	files, _ := bootfile.AgentFor("amd64")
 	for args, want := range map[string]string{
 		"nomodeset":                  "loglevel=6 console=tty0 console=ttyS0,115200 lpmos.",
 		"console=ttyS1,115200 quiet": "loglevel=6 console=tty0 lpmos.",

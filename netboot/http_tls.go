@@ -30,7 +30,7 @@ func (r *responder) secureFile(mac string, action pxe.Action, loader string, add
 	switch {
 	case action == pxe.BootLocal:
 		return pxe.LoaderNone // reaches the disk faster than through iPXE
-	case action == pxe.BootAgent && r.files.has(pxe.FileStub):
+	case action == pxe.BootAgent && r.files.Has(pxe.FileStub):
 		return unified{}.name(r.paths.new(mac, addr), mac)
 	}
 	return loader
@@ -69,7 +69,7 @@ func (h *bootHTTPS) getsLoader(ctx context.Context, from netip.Addr) bool {
 	case pxe.BootHold, pxe.BootProfile:
 		return true
 	case pxe.BootAgent:
-		return h.signed || h.scripts.loaders.Signed(mac, d.loaderFacts()) || !h.files.has(pxe.FileStub)
+		return h.signed || h.scripts.loaders.Signed(mac, d.loaderFacts()) || !h.files.Has(pxe.FileStub)
 	}
 	return false
 }
@@ -111,7 +111,7 @@ func (h *bootHTTPS) agent(w http.ResponseWriter, r *http.Request, ask scriptRequ
 			return
 		}
 	}
-	image, err := h.files.agentImage(words)
+	image, err := h.files.AgentImage(words)
 	if err != nil {
 		h.stats.add("https.no agent")
 		h.log.Warn("cannot serve the agent over HTTPS; the firmware will try its next boot entry", "mac", ask.mac, "reason", err)
@@ -125,9 +125,9 @@ func (h *bootHTTPS) agent(w http.ResponseWriter, r *http.Request, ask scriptRequ
 		h.served(served)
 	}
 	end := http.NewResponseController(w)
-	_ = end.SetWriteDeadline(time.Now().Add(h.within(image.size))) // fails only if there is no real connection
-	h.watched(w, r, pxe.FileAgent, "", image.size, func(w http.ResponseWriter) {
-		http.ServeContent(w, r, "", time.Time{}, image.reader())
+	_ = end.SetWriteDeadline(time.Now().Add(h.within(image.Size))) // fails only if there is no real connection
+	h.watched(w, r, pxe.FileAgent, "", image.Size, func(w http.ResponseWriter) {
+		http.ServeContent(w, r, "", time.Time{}, image.Reader())
 	})
 	_ = end.SetWriteDeadline(time.Time{})
 }

@@ -26,6 +26,7 @@ import (
 
 	"github.com/insomniacslk/dhcp/dhcpv4"
 
+	"github.com/lpmos/lpmos/netboot/bootfile"
 	"github.com/lpmos/lpmos/netboot/pxe"
 )
 
@@ -56,11 +57,11 @@ func stubProgram(room int) []byte {
 	return b
 }
 
-func withStub(t testing.TB) *Files {
+func withStub(t testing.TB) *bootfile.Files {
 	t.Helper()
 	fsys := testFilesWithout()
 	fsys[pxe.FileStub] = &fstest.MapFile{Data: stubProgram(3)}
-	files, err := LoadFiles(fsys)
+	files, err := bootfile.LoadFiles(fsys)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -70,15 +71,15 @@ func withStub(t testing.TB) *Files {
 func TestTheAgentIsOneProgram(t *testing.T) {
 	t.Parallel()
 	files := withStub(t)
-	image, err := files.agentImage("lpmos.mac=x quiet")
+	image, err := files.AgentImage("lpmos.mac=x quiet")
 	if err != nil {
 		t.Fatal(err)
 	}
-	all, err := io.ReadAll(image.reader())
-	if err != nil || int64(len(all)) != image.size {
-		t.Fatalf("%d of %d bytes, %v", len(all), image.size, err)
+	all, err := io.ReadAll(image.Reader())
+	if err != nil || int64(len(all)) != image.Size {
+		t.Fatalf("%d of %d bytes, %v", len(all), image.Size, err)
 	}
-	if err := iotest.TestReader(image.reader(), all); err != nil {
+	if err := iotest.TestReader(image.Reader(), all); err != nil {
 		t.Error(err)
 	}
 	program, err := pe.NewFile(bytes.NewReader(all))
@@ -100,11 +101,11 @@ func TestTheAgentIsOneProgram(t *testing.T) {
 	if size := program.OptionalHeader.(*pe.OptionalHeader64).SizeOfImage; size < end || size%4096 != 0 {
 		t.Errorf("the image has %#x bytes in memory, its sections end at %#x", size, end)
 	}
-	other, err := files.agentImage(strings.Repeat("x", cmdlineBytes))
-	if err != nil || other.size != image.size {
-		t.Errorf("with other words it has %d bytes, not %d: %v", other.size, image.size, err)
+	other, err := files.AgentImage(strings.Repeat("x", bootfile.CmdlineBytes))
+	if err != nil || other.Size != image.Size {
+		t.Errorf("with other words it has %d bytes, not %d: %v", other.Size, image.Size, err)
 	}
-	if _, err := files.agentImage(strings.Repeat("x", cmdlineBytes+1)); err == nil {
+	if _, err := files.AgentImage(strings.Repeat("x", bootfile.CmdlineBytes+1)); err == nil {
 		t.Error("a command line that is too long is cut")
 	}
 }
@@ -112,7 +113,13 @@ func TestTheAgentIsOneProgram(t *testing.T) {
 func TestAStubThatIsNoneIsRefused(t *testing.T) {
 	t.Parallel()
 	for name, b := range map[string][]byte{"empty": nil, "text": bytes.Repeat([]byte("x"), 600), "no room": stubProgram(2), "cut": stubProgram(3)[:0x90]} {
-		if _, err := unify(file{ReaderAt: bytes.NewReader(b), size: int64(len(b))}, make([]section, 3)...); err == nil {
+		fsys := testFilesWithout()
+		fsys[pxe.FileStub] = &fstest.MapFile{Data: b}
+		files, err := bootfile.LoadFiles(fsys)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if _, err := files.AgentImage(""); err == nil {
 			t.Errorf("%s: it is taken", name)
 		}
 	}
@@ -302,3 +309,14 @@ func enrolled(t testing.TB, der []byte) string {
 	}
 	return name
 }
+
+// Offsets in the headers of a PE file, for stubProgram.
+const (
+	peAt           = 0x3c
+	peSections     = 6
+	peOptionalSize = 20
+	peOptional     = 24
+	peAlignment    = peOptional + 32
+	peImageSize    = peOptional + 56
+	peSectionBytes = 40
+)

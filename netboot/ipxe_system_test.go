@@ -138,8 +138,8 @@ func TestRealFirmwareStartsTheUEFIIPXEOf2019(t *testing.T) {
 	w := newEthernet(t)
 	s := newIPXESetup(t, ModeDHCP, pxe.BootAgent)
 	// This is also what the boot image of an earlier release has.
-	s.cfg.Files.byName[pxe.LoaderUEFI] = s.cfg.Files.byName[pxe.LoaderUEFI2019]
-	delete(s.cfg.Files.byName, pxe.LoaderUEFI2019)
+	s.cfg.Files.ByName[pxe.LoaderUEFI] = s.cfg.Files.ByName[pxe.LoaderUEFI2019]
+	delete(s.cfg.Files.ByName, pxe.LoaderUEFI2019)
 	w.start(s)
 	defer s.logBoot(t, macA, time.Now())
 	console, _ := w.power(qemu{uefi: true, mac: macA, disk: uefiDisk(t, qemu{})})

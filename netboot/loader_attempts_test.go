@@ -22,8 +22,8 @@ const (
 // newLoaderSetup has both builds of iPXE.
 func newLoaderSetup(t *testing.T, d Decision) *setup {
 	s := newSetup(t, ModeDHCP)
-	s.cfg.Files.byName[pxe.LoaderUEFI2019] = s.cfg.Files.byName[pxe.LoaderUEFI]
-	s.cfg.Files.byName[pxe.LoaderBIOS2019] = s.cfg.Files.byName[pxe.LoaderBIOS]
+	s.cfg.Files.ByName[pxe.LoaderUEFI2019] = s.cfg.Files.ByName[pxe.LoaderUEFI]
+	s.cfg.Files.ByName[pxe.LoaderBIOS2019] = s.cfg.Files.ByName[pxe.LoaderBIOS]
 	s.fleet.boots(macA, d)
 	return s
 }

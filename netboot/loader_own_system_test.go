@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/lpmos/lpmos/appliance/testkit"
+	"github.com/lpmos/lpmos/netboot/bootfile"
 	"github.com/lpmos/lpmos/netboot/pxe"
 )
 
@@ -42,11 +43,11 @@ func TestRealFirmwareStartsASignedIPXE(t *testing.T) {
 			w := newEthernet(t)
 			s := newSetup(t, ModeDHCP)
 			s.cfg.Files = realFiles(t, pxe.FileRescue)
-			kernel, err := LoadFiles(fstest.MapFS{pxe.FileKernel: {Data: sign(t, filepath.Join(assets, pxe.FileKernel))}})
+			kernel, err := bootfile.LoadFiles(fstest.MapFS{pxe.FileKernel: {Data: sign(t, filepath.Join(assets, pxe.FileKernel))}})
 			if kernel == nil {
 				t.Fatal(err)
 			}
-			s.cfg.Files.byName[pxe.FileKernel] = kernel.byName[pxe.FileKernel]
+			s.cfg.Files.ByName[pxe.FileKernel] = kernel.ByName[pxe.FileKernel]
 			s.cfg.Now = time.Now
 			p := s.bring(LoaderFile{"snponly.efi", "aa"})
 			p.files["aa"] = string(sign(t, "/usr/lib/ipxe/snponly.efi"))

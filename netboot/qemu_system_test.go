@@ -23,6 +23,7 @@ import (
 	"time"
 
 	"github.com/lpmos/lpmos/appliance/testkit"
+	"github.com/lpmos/lpmos/netboot/bootfile"
 	"github.com/lpmos/lpmos/netboot/event"
 	"github.com/lpmos/lpmos/netboot/lease"
 	"github.com/lpmos/lpmos/netboot/pxe"
@@ -252,14 +253,14 @@ func uefiDisk(t testing.TB, m qemu) string {
 	return path
 }
 
-func realFiles(t testing.TB, more ...string) *Files {
+func realFiles(t testing.TB, more ...string) *bootfile.Files {
 	t.Helper()
 	fsys := fstest.MapFS{}
 	for name, path := range map[string]string{
-		pxe.LoaderShim: filepath.Join(assets, pxe.LoaderShim), pxe.LoaderGRUB + packedSuffix: filepath.Join(assets, pxe.LoaderGRUB+packedSuffix),
+		pxe.LoaderShim: filepath.Join(assets, pxe.LoaderShim), pxe.LoaderGRUB + ".zst": filepath.Join(assets, pxe.LoaderGRUB+".zst"),
 		pxe.FileStub: filepath.Join(assets, pxe.FileStub), pxe.FileKernel: filepath.Join(assets, pxe.FileKernel), pxe.FileInitrd: filepath.Join(assets, pxe.FileInitrd),
-		pxe.LoaderShimARM64: filepath.Join(assets, pxe.LoaderShimARM64), pxe.LoaderGRUBARM64 + packedSuffix: filepath.Join(assets, pxe.LoaderGRUBARM64+packedSuffix),
-		pxe.FileKernelARM64 + packedSuffix: filepath.Join(assets, pxe.FileKernelARM64+packedSuffix), pxe.FileInitrdARM64: filepath.Join(assets, pxe.FileInitrdARM64),
+		pxe.LoaderShimARM64: filepath.Join(assets, pxe.LoaderShimARM64), pxe.LoaderGRUBARM64 + ".zst": filepath.Join(assets, pxe.LoaderGRUBARM64+".zst"),
+		pxe.FileKernelARM64 + ".zst": filepath.Join(assets, pxe.FileKernelARM64+".zst"), pxe.FileInitrdARM64: filepath.Join(assets, pxe.FileInitrdARM64),
 	} {
 		b, err := os.ReadFile(path)
 		if err != nil {
@@ -269,7 +270,7 @@ func realFiles(t testing.TB, more ...string) *Files {
 	}
 	moreFiles(t, fsys, pxe.LoaderBIOS, pxe.LoaderUEFI, pxe.LoaderUEFIAll, pxe.LoaderBIOS2019, pxe.LoaderUEFI2019)
 	moreFiles(t, fsys, more...)
-	f, err := LoadFiles(fsys)
+	f, err := bootfile.LoadFiles(fsys)
 	if err != nil {
 		t.Fatal(err)
 	}

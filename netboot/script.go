@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/lpmos/lpmos/netboot/bootfile"
 	"github.com/lpmos/lpmos/netboot/pxe"
 )
 
@@ -90,14 +91,14 @@ type agentScript struct {
 	Title      string // "web1: a task waits for approval"
 	KernelArgs string
 	Now        time.Time
-	Files      agentFiles
+	Files      bootfile.AgentFiles
 	Shim       string // URL, for iPXE under Secure Boot
 	Drives     []int  // BIOS drives to try if the agent cannot be fetched
 }
 
 // cmdline is the kernel's command line.
 func (a agentScript) cmdline() string {
-	words := logLevel + a.Files.consolesBeside(a.KernelArgs)
+	words := bootfile.LogLevel + a.Files.ConsolesBeside(a.KernelArgs)
 	for _, node := range a.nodes() {
 		words += " lpmos.node=https://" + node.String()
 	}
@@ -125,7 +126,7 @@ func (ipxe) agent(a agentScript) string {
 kernel http://%[1]s/boot/%[4]s initrd=initrd %[3]s || goto %[2]s
 initrd --name initrd http://%[1]s/boot/%[5]s || goto %[2]s
 %[6]sboot || goto local
-`, node, next, a.cmdline(), a.Files.kernel, a.Files.initrd, ipxeShim(a.Shim))
+`, node, next, a.cmdline(), a.Files.Kernel, a.Files.Initrd, ipxeShim(a.Shim))
 	}
 	return fmt.Sprintf(`#!ipxe
 echo LPMOS: starting the agent. %s

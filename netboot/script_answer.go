@@ -7,6 +7,7 @@ import (
 	"runtime/debug"
 	"time"
 
+	"github.com/lpmos/lpmos/netboot/bootfile"
 	"github.com/lpmos/lpmos/netboot/bootloader"
 	"github.com/lpmos/lpmos/netboot/event"
 	"github.com/lpmos/lpmos/netboot/internal/limits"
@@ -16,7 +17,7 @@ import (
 // scripts generates boot scripts, in any language and for any protocol.
 type scripts struct {
 	fleet          Fleet
-	files          *Files
+	files          *bootfile.Files
 	profiles       Profiles // nil: there are none
 	peers          Peers    // nil: this node is alone
 	kernelArgs     string
@@ -95,11 +96,11 @@ func (s *scripts) of(ctx context.Context, in language, ask scriptRequest) (scrip
 		d.Action, d.Reason = pxe.BootLocal, unknownClientTried
 	}
 	wanted := sentHere || d.Action == pxe.BootAgent // if so, DHCP would offer GRUB again after a restart
-	m.Firmware.CPU = cpuOf(ask.built)
-	if d.Action == pxe.BootAgent && !s.files.hasAgent(m.Firmware.CPU) {
+	m.Firmware.CPU = bootfile.CPUOf(ask.built)
+	if d.Action == pxe.BootAgent && !s.files.HasAgent(m.Firmware.CPU) {
 		d.Action, d.Reason = pxe.BootLocal, "this node has no agent for "+m.Firmware.CPU+" machines"
 	}
-	files, _ := agentFor(m.Firmware.CPU)
+	files, _ := bootfile.AgentFor(m.Firmware.CPU)
 	var claim string
 	if d.Action == pxe.BootAgent {
 		var err error
@@ -140,11 +141,11 @@ func (s *scripts) of(ctx context.Context, in language, ask scriptRequest) (scrip
 
 // shim is the URL of Debian's shim if the machine needs it to verify the kernel (Secure Boot).
 func (s *scripts) shim(m Machine, d Decision, node netip.AddrPort) string {
-	files, ok := agentFor(m.Firmware.CPU)
+	files, ok := bootfile.AgentFor(m.Firmware.CPU)
 	if !ok || m.GRUB || m.Firmware.Platform != "uefi" || !s.loaders.Signed(m.MAC, d.loaderFacts()) {
 		return ""
 	}
-	return "http://" + node.String() + pxe.BootPath + files.shim
+	return "http://" + node.String() + pxe.BootPath + files.Shim
 }
 
 // reportServed tells the fleet which script the machine fetched.

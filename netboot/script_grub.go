@@ -72,7 +72,7 @@ func (grub) agent(a agentScript) string {
     boot
   fi
 fi
-`, node.Addr(), words.String(), a.Files.kernel, a.Files.initrd)
+`, node.Addr(), words.String(), a.Files.Kernel, a.Files.Initrd)
 	}
 	return fmt.Sprintf(`echo "LPMOS: starting the agent. %s"
 %secho "LPMOS: failed to start the agent; booting from the local disk"

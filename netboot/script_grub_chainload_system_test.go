@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"testing"
 
+	"github.com/lpmos/lpmos/netboot/bootfile"
 	"github.com/lpmos/lpmos/netboot/bootloader"
 	"github.com/lpmos/lpmos/netboot/pxe"
 )
@@ -16,9 +17,9 @@ import (
 // earlyConsole shows a kernel's command line as soon as it runs, on both architectures.
 const earlyConsole = " earlyprintk=ttyS0 earlycon"
 
-func contentOf(t *testing.T, files *Files, name string) []byte {
+func contentOf(t *testing.T, files *bootfile.Files, name string) []byte {
 	t.Helper()
-	content, err := io.ReadAll(files.byName[name].reader())
+	content, err := io.ReadAll(files.ByName[name].Reader())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -26,12 +27,12 @@ func contentOf(t *testing.T, files *Files, name string) []byte {
 }
 
 // signedDisk has its own shim, GRUB and kernel, whose first argument is "from-disk".
-func signedDisk(t *testing.T, m qemu, files *Files, names agentFiles) string {
+func signedDisk(t *testing.T, m qemu, files *bootfile.Files, names bootfile.AgentFiles) string {
 	t.Helper()
 	disk, tree := uefiDisk(t, m), t.TempDir()
 	for name, content := range map[string][]byte{
-		"EFI/BOOT/" + names.grub: contentOf(t, files, names.grub),
-		"grub/kernel":            contentOf(t, files, names.kernel),
+		"EFI/BOOT/" + names.GRUB: contentOf(t, files, names.GRUB),
+		"grub/kernel":            contentOf(t, files, names.Kernel),
 		"grub/grub.cfg":          []byte("linux /grub/kernel from-disk" + earlyConsole + "\nboot\n"),
 	} {
 		path := filepath.Join(tree, name)
@@ -68,11 +69,11 @@ func TestRealFirmwareChainloadsUnderSecureBoot(t *testing.T) {
 			w := newEthernet(t)
 			s := newIPXESetup(t, ModeDHCP, pxe.BootAgent)
 			s.cfg.UEFILoader = bootloader.UEFILoaderShim
-			names, _ := agentFor(c.cpu)
+			names, _ := bootfile.AgentFor(c.cpu)
 			if c.program == "" {
-				initrd := s.cfg.Files.byName[names.initrd]
+				initrd := s.cfg.Files.ByName[names.Initrd]
 				initrd.ReaderAt = io.NewSectionReader(initrd.ReaderAt, 0, 1<<20)
-				s.cfg.Files.byName[names.initrd] = initrd
+				s.cfg.Files.ByName[names.Initrd] = initrd
 			} else {
 				const url = "http://10.77.0.1:80/boot/file/aa/tool.efi"
 				p := s.asks(Profile{Name: "tool", Kind: ProfileProgram, UEFI: url, Args: "from-profile" + earlyConsole})

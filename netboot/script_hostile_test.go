@@ -12,6 +12,7 @@ import (
 
 	inventory "github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/netboot/bootfile"
 	"github.com/lpmos/lpmos/netboot/pxe"
 )
 
@@ -136,7 +137,7 @@ func FuzzScriptValues(f *testing.F) {
 	}
 	f.Add("web1", "a task waits", "nomodeset console=ttyS1,115200n8")
 	node := netip.MustParseAddrPort("10.77.0.1:80")
-	files, _ := agentFor("arm64")
+	files, _ := bootfile.AgentFor("arm64")
 	f.Fuzz(func(t *testing.T, name, reason, args string) {
 		if ValidateKernelArgs(args) != nil {
 			args = ""

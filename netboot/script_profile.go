@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/lpmos/lpmos/netboot/bootfile"
 	"github.com/lpmos/lpmos/netboot/event"
 	"github.com/lpmos/lpmos/netboot/pxe"
 )
@@ -90,8 +91,8 @@ const (
 
 // rescue returns what starts the rescue system. file makes a loader's address of a name.
 func (p Profile) rescue(file func(name string) string) (kernel string, initrds []string, args string) {
-	files, _ := agentFor(p.cpu)
-	return file(files.kernel), []string{file(files.initrd), file(files.rescue)}, strings.TrimSpace("rdinit=/rescue " + logLevel + files.consoles + " " + p.Args)
+	files, _ := bootfile.AgentFor(p.cpu)
+	return file(files.Kernel), []string{file(files.Initrd), file(files.Rescue)}, strings.TrimSpace("rdinit=/rescue " + bootfile.LogLevel + files.Consoles + " " + p.Args)
 }
 
 // profile falls back to the disk. The memory test is for x86-64 only, which iPXE itself checks.
@@ -178,7 +179,7 @@ func (s *scripts) takeProfile(ctx context.Context, in language, m Machine, d Dec
 		if p, err = s.profiles.Take(ctx, m, d, ask.node); err == nil {
 			s.stats.add("script.profile")
 			p.Shim, p.EveryTime = s.shim(m, d, ask.node), d.BootRequest.EveryTime
-			p.cpu = cpuOf(ask.built)
+			p.cpu = bootfile.CPUOf(ask.built)
 			d.Reason = "profile " + p.Name + ", " + d.Reason
 			return in.profile(p, ask.node, title(d), d.drives()...), d
 		}
@@ -232,7 +233,7 @@ func (h *bootHTTP) disc(w http.ResponseWriter, r *http.Request, token, name stri
 		return
 	}
 	w.Header().Set("Cache-Control", "no-store")
-	h.send(w, r, file{ReaderAt: content, size: size, etag: fmt.Sprintf(`"%x"`, sha256.Sum256([]byte(token+"/"+name)))}, clip(name))
+	h.send(w, r, bootfile.File{ReaderAt: content, Size: size, ETag: fmt.Sprintf(`"%x"`, sha256.Sum256([]byte(token+"/"+name)))}, clip(name))
 }
 
 // profileFile serves a file of a profile, which may have to come from another node first.
@@ -261,7 +262,7 @@ func (h *bootHTTP) profileTree(w http.ResponseWriter, r *http.Request, name stri
 func (h *bootHTTP) profileContent(w http.ResponseWriter, r *http.Request, digest, path, name string) {
 	content, size, err := h.profiles.File(r.Context(), digest, path)
 	switch {
-	case errors.Is(err, ErrNoBootFile):
+	case errors.Is(err, bootfile.ErrNoBootFile):
 		h.stats.add("http.not found")
 		http.NotFound(w, r)
 	case err != nil:
@@ -274,6 +275,6 @@ func (h *bootHTTP) profileContent(w http.ResponseWriter, r *http.Request, digest
 		if path != "" {
 			etag = fmt.Sprintf(`"%s-%x-%x"`, digest, size, sha256.Sum256([]byte(path)))
 		}
-		h.send(w, r, file{ReaderAt: content, size: size, etag: etag, unrecorded: path != "" && size < minRecordedBytes}, name)
+		h.send(w, r, bootfile.File{ReaderAt: content, Size: size, ETag: etag, Unrecorded: path != "" && size < minRecordedBytes}, name)
 	}
 }

@@ -49,8 +49,8 @@ func TestRealFirmwareBootsAProfileOnce(t *testing.T) {
 				p.profile.Args, p.files["dd"] = "lpmos.keys="+files+"dd/keys", "a key"
 			}
 			for digest, name := range parts {
-				f, _ := s.cfg.Files.find(name)
-				b, err := io.ReadAll(f.reader())
+				f, _ := s.cfg.Files.Find(name)
+				b, err := io.ReadAll(f.Reader())
 				if err != nil {
 					t.Fatal(err)
 				}

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/lpmos/lpmos/appliance/testkit"
+	"github.com/lpmos/lpmos/netboot/bootfile"
 	"github.com/lpmos/lpmos/netboot/pxe"
 )
 
@@ -74,7 +75,7 @@ func (p *testProfiles) File(_ context.Context, digest, path string) (io.ReaderAt
 	}
 	content, ok := p.files[digest]
 	if !ok {
-		return nil, 0, ErrNoBootFile
+		return nil, 0, bootfile.ErrNoBootFile
 	}
 	return strings.NewReader(content), int64(len(content)), nil
 }

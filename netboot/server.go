@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/lpmos/lpmos/agent/plain/service"
+	"github.com/lpmos/lpmos/netboot/bootfile"
 	"github.com/lpmos/lpmos/netboot/bootloader"
 	"github.com/lpmos/lpmos/netboot/event"
 	"github.com/lpmos/lpmos/netboot/internal/limits"
@@ -35,7 +36,7 @@ type Config struct {
 	Interfaces []Interface
 	DataDir    string // leases.db goes here, and copies of boot files (BootFilesDir)
 	BootPort   int    // TCP port on which Handler is served at each interface's address
-	Files      *Files
+	Files      *bootfile.Files
 	Fleet      Fleet
 	Log        *slog.Logger
 
@@ -187,7 +188,7 @@ func New(cfg Config) (*Server, error) {
 	if !slices.ContainsFunc(cfg.Interfaces, func(i Interface) bool { return i.Mode == ModeDHCP || i.Mode == ModeProxy }) {
 		return s, nil // nobody boots here
 	}
-	if err := cfg.Files.spool(filepath.Join(cfg.DataDir, BootFilesDir)); err != nil {
+	if err := cfg.Files.Spool(filepath.Join(cfg.DataDir, bootfile.BootFilesDir)); err != nil {
 		cfg.Log.Warn("serving boot files from memory, which uses more CPU", "reason", err)
 	}
 	return s, nil
@@ -460,7 +461,7 @@ func (s *Server) responder(l link) *responder {
 func (s *Server) tftp(l link) *tftpFiles {
 	return &tftpFiles{
 		link: l, bootPort: s.cfg.BootPort, singlePort: s.cfg.TFTPSinglePort, files: s.cfg.Files, scripts: s.scripts(), loaders: &s.loaders, warnings: &s.tftpWarnings, crowded: &s.crowded,
-		accepts: l.subnet.Contains, preparer: &s.preparer, copies: filepath.Join(s.cfg.DataDir, BootFilesDir),
+		accepts: l.subnet.Contains, preparer: &s.preparer, copies: filepath.Join(s.cfg.DataDir, bootfile.BootFilesDir),
 		events: s.events, stats: &s.stats, log: s.cfg.Log, now: s.cfg.Now,
 	}
 }
@@ -476,4 +477,9 @@ func (s *Server) watch(l link) *otherServers {
 	defer s.mu.Unlock()
 	s.others = append(s.others, o)
 	return o
+}
+
+// Agent returns the files for a CPU (GOARCH), if this node has them.
+func (s *Server) Agent(cpu string) (a bootfile.Agent, found bool) {
+	return s.cfg.Files.Agent(cpu, s.cfg.KernelArgs)
 }

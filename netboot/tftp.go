@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/lpmos/lpmos/netboot/bootfile"
 	"github.com/lpmos/lpmos/netboot/bootloader"
 	"github.com/lpmos/lpmos/netboot/event"
 	"github.com/lpmos/lpmos/netboot/internal/limits"
@@ -24,7 +25,7 @@ type tftpFiles struct {
 	accepts    func(from netip.Addr) bool
 	bootPort   int
 	singlePort bool // replies leave from the port that requests come to
-	files      *Files
+	files      *bootfile.Files
 	scripts    *scripts
 	preparer   *preparer
 	copies     string // directory for copies of profiles' files
@@ -148,11 +149,11 @@ func (t *tftpFiles) find(name string, from netip.Addr) (file *io.SectionReader, 
 	case pxe.LoaderBIOS, pxe.LoaderUEFI, pxe.LoaderUEFIAll, pxe.LoaderShim, pxe.LoaderGRUB, pxe.LoaderShimARM64, pxe.LoaderGRUBARM64,
 		pxe.LoaderBIOS2019, pxe.LoaderUEFI2019,
 		pxe.FileKernel, pxe.FileInitrd, pxe.FileKernelARM64, pxe.FileInitrdARM64, pxe.FileRescue, pxe.FileRescueARM64, pxe.FileMemtestUEFI: // these for GRUB
-		f, ok := t.files.find(name)
+		f, ok := t.files.Find(name)
 		if !ok {
 			return nil, nil, false
 		}
-		return f.reader(), nil, true
+		return f.Reader(), nil, true
 	case pxe.FileAutoexec, pxe.OwnLoaderDir + "amd64/" + pxe.FileAutoexec, pxe.OwnLoaderDir + "arm64/" + pxe.FileAutoexec:
 		return ofText(autoexecScript(t.node())), nil, true
 	case grubFirst, grubFirstARM64, grubOther:

@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/lpmos/lpmos/netboot/bootfile"
 	"github.com/lpmos/lpmos/netboot/pxe"
 )
 
@@ -178,7 +179,7 @@ func (t *tftpFiles) copied(open func(context.Context) (io.ReaderAt, int64, error
 	if err != nil {
 		return nil, err
 	}
-	on, err := os.CreateTemp(t.copies, newCopy)
+	on, err := os.CreateTemp(t.copies, bootfile.NewCopy)
 	if err != nil {
 		return nil, fmt.Errorf("copy the file for sending: %w", err)
 	}

@@ -20,6 +20,7 @@ import (
 	"time"
 
 	"github.com/lpmos/lpmos/appliance/testkit"
+	"github.com/lpmos/lpmos/netboot/bootfile"
 	"github.com/lpmos/lpmos/netboot/lease"
 	"github.com/lpmos/lpmos/netboot/pxe"
 	"github.com/lpmos/lpmos/netboot/tftp"
@@ -153,7 +154,7 @@ var testFiles = fstest.MapFS{
 	pxe.FileInitrdARM64: {Data: []byte("initrd for arm64")},
 }
 
-var loadTestFiles = sync.OnceValues(func() (*Files, error) { return LoadFiles(testFiles) })
+var loadTestFiles = sync.OnceValues(func() (*bootfile.Files, error) { return bootfile.LoadFiles(testFiles) })
 
 func testFilesWithout(names ...string) fstest.MapFS {
 	fsys := maps.Clone(testFiles)
@@ -200,7 +201,7 @@ func newSetupAt(t testing.TB, in Interface, own string, peers Peers) *setup {
 	}
 	s := &setup{fleet: &testFleet{agents: map[string]Decision{}, fixed: map[string]netip.Addr{}}, time: time.Unix(1700000000, 0)}
 	s.Server, err = New(Config{
-		Interfaces: []Interface{in}, DataDir: t.TempDir(), BootPort: 80, Files: &Files{byName: maps.Clone(loaded.byName)}, Fleet: s.fleet, Peers: peers,
+		Interfaces: []Interface{in}, DataDir: t.TempDir(), BootPort: 80, Files: &bootfile.Files{ByName: maps.Clone(loaded.ByName)}, Fleet: s.fleet, Peers: peers,
 		Pin: testPin, Claim: testClaim, PathKey: [32]byte{1, 2, 3}, look: -1,
 		Log: slog.New(slog.NewTextHandler(t.Output(), nil)), Now: s.clock,
 	})

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/lpmos/lpmos/netboot"
+	"github.com/lpmos/lpmos/netboot/bootfile"
 	"github.com/lpmos/lpmos/netboot/event"
 	"github.com/lpmos/lpmos/ui/api/types"
 )
@@ -18,7 +19,7 @@ import (
 // newHub is a node that sees machines on its wire.
 func newHub(t *testing.T) *Hub {
 	t.Helper()
-	files, err := netboot.LoadFiles(fstest.MapFS{})
+	files, err := bootfile.LoadFiles(fstest.MapFS{})
 	if err == nil {
 		t.Fatal("an empty tree has all boot files")
 	}

@@ -17,7 +17,7 @@ import (
 
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet"
-	"github.com/lpmos/lpmos/netboot"
+	"github.com/lpmos/lpmos/netboot/bootfile"
 )
 
 // Cluster is what a Service needs of the consensus node.
@@ -36,7 +36,7 @@ type Service struct {
 	Others func(own netip.AddrPort) []string
 	// AtSite, if set, returns the base URLs of the nodes at a machine's site, unless this node is one of them.
 	AtSite func(machineID string) []string
-	Files  func(arch string) (netboot.Agent, bool)
+	Files  func(arch string) (bootfile.Agent, bool)
 
 	volumes sync.Map // architecture → []byte
 	drivers sync.Map // architecture → func() (wire.BootDrivers, error)
@@ -109,7 +109,7 @@ func sourceFor(host netip.Addr) (source netip.Addr) {
 	return conn.LocalAddr().(*net.UDPAddr).AddrPort().Addr().Unmap()
 }
 
-func (s *Service) files(arch string) (netboot.Agent, error) {
+func (s *Service) files(arch string) (bootfile.Agent, error) {
 	files, found := s.Files(arch)
 	if !found {
 		return files, refuse("this node's boot image has no agent for %.20q; see lpmos boot-image show", arch)

@@ -19,7 +19,7 @@ import (
 	"github.com/lpmos/lpmos/appliance/power/bmc"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/images/iso9660"
-	"github.com/lpmos/lpmos/netboot"
+	"github.com/lpmos/lpmos/netboot/bootfile"
 )
 
 // MediumPath is where BMCs read media.
@@ -64,7 +64,7 @@ func (s *Service) Medium(m *fleet.Machine) (*io.SectionReader, error) {
 }
 
 // loaderVolume is the same for all media of an architecture.
-func (s *Service) loaderVolume(arch string, files netboot.Agent) ([]byte, error) {
+func (s *Service) loaderVolume(arch string, files bootfile.Agent) ([]byte, error) {
 	if made, found := s.volumes.Load(arch); found {
 		return made.([]byte), nil
 	}

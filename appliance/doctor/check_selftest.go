@@ -23,6 +23,7 @@ import (
 	"github.com/vishvananda/netlink"
 
 	"github.com/lpmos/lpmos/netboot"
+	"github.com/lpmos/lpmos/netboot/bootfile"
 	"github.com/lpmos/lpmos/netboot/lease"
 	"github.com/lpmos/lpmos/netboot/pxe"
 	"github.com/lpmos/lpmos/netboot/pxeclient"
@@ -196,7 +197,7 @@ func addAddress(name string, address netip.Prefix) error {
 
 // serveSelf serves the near end like a node with no known machines.
 func serveSelf(ctx context.Context, dir string, files fs.FS) (failed <-chan error, err error) {
-	loaded, err := netboot.LoadFiles(files)
+	loaded, err := bootfile.LoadFiles(files)
 	if err != nil {
 		return nil, err
 	}

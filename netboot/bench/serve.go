@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/lpmos/lpmos/netboot"
+	"github.com/lpmos/lpmos/netboot/bootfile"
 )
 
 // serve is netboot as a node has it, without the rest of the node. The boot files are
@@ -29,7 +30,7 @@ func serve(args []string) error {
 		}
 		memory[name] = &fstest.MapFile{Data: b}
 	}
-	files, err := netboot.LoadFiles(memory)
+	files, err := bootfile.LoadFiles(memory)
 	if files == nil {
 		return err
 	}

@@ -18,7 +18,7 @@ import (
 	"github.com/lpmos/lpmos/appliance/cluster"
 	"github.com/lpmos/lpmos/appliance/config"
 	"github.com/lpmos/lpmos/consensus"
-	"github.com/lpmos/lpmos/netboot"
+	"github.com/lpmos/lpmos/netboot/bootfile"
 	"github.com/lpmos/lpmos/ui/api/types"
 )
 
@@ -66,7 +66,7 @@ func (r *trial) runIntact() {
 
 func (r *trial) runDamaged(path string, d damage) outcome {
 	r.path, r.damage = path, d
-	r.host.cachesKernel = strings.HasPrefix(path, netboot.BootFilesDir)
+	r.host.cachesKernel = strings.HasPrefix(path, bootfile.BootFilesDir)
 	d.write(r.t, filepath.Join(r.host.dir, path))
 	n, err := r.host.start(r.t, cluster.Invitation{})
 	switch {

@@ -16,7 +16,7 @@ import (
 
 	"github.com/lpmos/lpmos/appliance/bootmedia"
 	"github.com/lpmos/lpmos/appliance/power/bmc"
-	"github.com/lpmos/lpmos/netboot"
+	"github.com/lpmos/lpmos/netboot/bootfile"
 	"github.com/lpmos/lpmos/ui/api/types"
 )
 
@@ -70,8 +70,8 @@ func newMedia(cluster bootmedia.Cluster, nodeID string) *bootmedia.Service {
 		Cluster: cluster,
 		Own:     func() []netip.AddrPort { return nil },
 		Others:  func(netip.AddrPort) []string { return []string{"https://" + nodeID + ".invalid:8443"} },
-		Files: func(string) (netboot.Agent, bool) {
-			return netboot.Agent{Kernel: file(), Initrd: file(), Shim: file(), GRUB: file()}, true
+		Files: func(string) (bootfile.Agent, bool) {
+			return bootfile.Agent{Kernel: file(), Initrd: file(), Shim: file(), GRUB: file()}, true
 		},
 	}
 }

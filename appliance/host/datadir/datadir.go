@@ -16,7 +16,7 @@ import (
 	"github.com/lpmos/lpmos/appliance/hostnet"
 	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/flock"
-	"github.com/lpmos/lpmos/netboot"
+	"github.com/lpmos/lpmos/netboot/bootfile"
 	"github.com/lpmos/lpmos/netboot/lease"
 )
 
@@ -66,7 +66,7 @@ func holdsState(name string) bool {
 
 // MayContain reports whether a node or its filesystem creates an entry with this name in the data directory.
 func MayContain(name string) bool {
-	others := []string{"emergency", hostnet.File, hostnet.TempFile, "images", netboot.BootFilesDir, "lpmos.sock", NewSocket, "lost+found"}
+	others := []string{"emergency", hostnet.File, hostnet.TempFile, "images", bootfile.BootFilesDir, "lpmos.sock", NewSocket, "lost+found"}
 	return holdsState(name) || slices.Contains(others, name) || lease.IsFile(name)
 }
 

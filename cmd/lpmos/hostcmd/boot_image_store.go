@@ -18,7 +18,7 @@ import (
 	"github.com/lpmos/lpmos/cmd/lpmos/cli"
 	"github.com/lpmos/lpmos/images/bootimage"
 	"github.com/lpmos/lpmos/images/bootimage/builder"
-	"github.com/lpmos/lpmos/netboot"
+	"github.com/lpmos/lpmos/netboot/bootfile"
 )
 
 // bootImageVariable names a file to use in place of the data directory's. It is also how the processes
@@ -31,7 +31,7 @@ var errNoBootImage = cli.NotFound("no boot image found in this binary or in the 
 
 // bootImageIn is among the boot files, which every release lets a new or restored node keep.
 func bootImageIn(dataDir string) string {
-	return filepath.Join(dataDir, netboot.BootFilesDir, "boot-image.zip")
+	return filepath.Join(dataDir, bootfile.BootFilesDir, "boot-image.zip")
 }
 
 func ownStamp() bootimage.Stamp {
@@ -120,7 +120,7 @@ func storeBootImage(dataDir string, write func(io.Writer) error) error {
 	return replaceIn(root, bootImageIn(""), 0o600, func(f *os.File) error {
 		// A node that does not start as root could not read root's files.
 		if owner := info.Sys().(*syscall.Stat_t); os.Geteuid() == 0 && owner.Uid != 0 {
-			dir, err := root.OpenFile(netboot.BootFilesDir, os.O_RDONLY|syscall.O_DIRECTORY, 0)
+			dir, err := root.OpenFile(bootfile.BootFilesDir, os.O_RDONLY|syscall.O_DIRECTORY, 0)
 			if err != nil {
 				return err
 			}
@@ -146,7 +146,7 @@ func openBootFiles(dataDir string) (*os.Root, error) {
 	if err != nil {
 		return nil, fmt.Errorf("data directory: %w", err)
 	}
-	if err := root.MkdirAll(netboot.BootFilesDir, 0o700); err != nil {
+	if err := root.MkdirAll(bootfile.BootFilesDir, 0o700); err != nil {
 		return nil, errors.Join(fmt.Errorf("data directory %s: %w", dataDir, err), root.Close())
 	}
 	return root, nil

@@ -1,4 +1,5 @@
-package netboot
+// Package bootfile loads the bootloaders and the agent's kernel and initramfs, and prepares them for sending.
+package bootfile
 
 import (
 	"crypto/sha256"
@@ -25,34 +26,34 @@ var ErrNoBootFile = errors.New("boot file missing")
 // Files are the boot files: a table of fixed names, opened once, so that no name
 // from the wire ever reaches a file system.
 type Files struct {
-	byName map[string]file
+	ByName map[string]File
 }
 
-// file is read in place, so that 20 MB embedded in the binary are not in memory twice.
-type file struct {
+// File is read in place, so that 20 MB embedded in the binary are not in memory twice.
+type File struct {
 	io.ReaderAt
-	size int64
-	etag string // strong: the SHA-256 of what is in it, in quotes
+	Size int64
+	ETag string // strong: the SHA-256 of what is in it, in quotes
 	path string // a copy on disk, if any
-	// unrecorded marks one of thousands of files, whose events would flood the timeline.
-	unrecorded bool
+	// Unrecorded marks one of thousands of files, whose events would flood the timeline.
+	Unrecorded bool
 }
 
-func (f file) reader() *io.SectionReader { return io.NewSectionReader(f, 0, f.size) }
+func (f File) Reader() *io.SectionReader { return io.NewSectionReader(f, 0, f.Size) }
 
-// content opens the copy on disk, for sendfile, or else the file in memory.
-func (f file) content() (io.ReadSeeker, func()) {
+// Content opens the copy on disk, for sendfile, or else the file in memory.
+func (f File) Content() (io.ReadSeeker, func()) {
 	if f.path != "" {
 		if on, err := os.Open(f.path); err == nil {
 			return on, func() { on.Close() }
 		}
 	}
-	return f.reader(), func() {}
+	return f.Reader(), func() {}
 }
 
-// spool copies large files to dir for sendfile(2), which saves two memory copies per machine. Copies
+// Spool copies large files to dir for sendfile(2), which saves two memory copies per machine. Copies
 // are named by their hash and verified. Serving works without them.
-func (f *Files) spool(dir string) (err error) {
+func (f *Files) Spool(dir string) (err error) {
 	if f == nil {
 		return nil
 	}
@@ -60,11 +61,11 @@ func (f *Files) spool(dir string) (err error) {
 		return err
 	}
 	keep := map[string]bool{}
-	for name, one := range f.byName {
-		if one.size < limits.TurnBytes {
+	for name, one := range f.ByName {
+		if one.Size < limits.TurnBytes {
 			continue
 		}
-		base := strings.Trim(one.etag, `"`)
+		base := strings.Trim(one.ETag, `"`)
 		keep[base] = true
 		path := filepath.Join(dir, base)
 		if !holds(path, base) {
@@ -78,20 +79,20 @@ func (f *Files) spool(dir string) (err error) {
 				return fmt.Errorf("cache %s on disk: %w", name, err)
 			}
 		}
-		f.byName[name] = one
+		f.ByName[name] = one
 	}
 	old, err := os.ReadDir(dir)
 	for _, entry := range old {
 		name := entry.Name() // remove copies from other versions, and partial ones
-		if !keep[name] && (len(name) == 2*sha256.Size || strings.HasPrefix(name, newCopy)) {
+		if !keep[name] && (len(name) == 2*sha256.Size || strings.HasPrefix(name, NewCopy)) {
 			err = errors.Join(err, os.Remove(filepath.Join(dir, name)))
 		}
 	}
 	return err
 }
 
-// newCopy is the prefix of an incomplete copy.
-const newCopy = "new-"
+// NewCopy is the prefix of an incomplete copy.
+const NewCopy = "new-"
 
 // holds reports whether the file at path has that hash.
 func holds(path, hash string) bool {
@@ -106,15 +107,15 @@ func holds(path, hash string) bool {
 }
 
 // copyTo writes the file atomically.
-func (f file) copyTo(path string) error {
-	on, err := os.CreateTemp(filepath.Dir(path), newCopy)
+func (f File) copyTo(path string) error {
+	on, err := os.CreateTemp(filepath.Dir(path), NewCopy)
 	if err != nil {
 		return err
 	}
 	if p, ok := f.ReaderAt.(*zstdFile); ok {
 		_, err = p.WriteTo(on)
 	} else {
-		_, err = io.Copy(on, f.reader())
+		_, err = io.Copy(on, f.Reader())
 	}
 	if err = errors.Join(err, on.Close()); err == nil {
 		err = os.Rename(on.Name(), path)
@@ -130,7 +131,7 @@ func (f file) copyTo(path string) error {
 // without a kernel can still boot machines from their own disks. Those for arm64 may
 // be missing.
 func LoadFiles(fsys fs.FS) (*Files, error) {
-	f := &Files{byName: make(map[string]file)}
+	f := &Files{ByName: make(map[string]File)}
 	var missing []string
 	required := []string{pxe.LoaderBIOS, pxe.LoaderUEFI, pxe.LoaderUEFIAll, pxe.LoaderShim, pxe.LoaderGRUB, pxe.FileKernel, pxe.FileInitrd}
 	optional := []string{pxe.LoaderShimARM64, pxe.LoaderGRUBARM64, pxe.FileKernelARM64, pxe.FileInitrdARM64, pxe.FileStub, pxe.FileRescue, pxe.FileRescueARM64, pxe.FileMemtestBIOS, pxe.FileMemtestUEFI}
@@ -138,7 +139,7 @@ func LoadFiles(fsys fs.FS) (*Files, error) {
 	for _, name := range slices.Concat(required, optional) {
 		switch opened, err := openFile(fsys, name); {
 		case err == nil:
-			f.byName[name] = opened
+			f.ByName[name] = opened
 		case !errors.Is(err, fs.ErrNotExist):
 			return nil, fmt.Errorf("boot file %s: %w", name, err)
 		case slices.Contains(required, name):
@@ -151,35 +152,35 @@ func LoadFiles(fsys fs.FS) (*Files, error) {
 	return f, nil
 }
 
-// has reports whether all of these are there.
-func (f *Files) has(names ...string) bool {
+// Has reports whether all of these are there.
+func (f *Files) Has(names ...string) bool {
 	for _, name := range names {
-		if _, ok := f.byName[name]; !ok {
+		if _, ok := f.ByName[name]; !ok {
 			return false
 		}
 	}
 	return true
 }
 
-// hasAgent reports whether the agent's files for a CPU are present.
-func (f *Files) hasAgent(cpu string) bool {
-	files, ok := agentFor(cpu)
-	return ok && f.has(files.kernel, files.initrd)
+// HasAgent reports whether the agent's files for a CPU are present.
+func (f *Files) HasAgent(cpu string) bool {
+	files, ok := AgentFor(cpu)
+	return ok && f.Has(files.Kernel, files.Initrd)
 }
 
 // openFile opens a file under its name, or packed under its name with packedSuffix.
-func openFile(fsys fs.FS, name string) (file, error) {
+func openFile(fsys fs.FS, name string) (File, error) {
 	opened, err := fsys.Open(name)
 	isPacked := errors.Is(err, fs.ErrNotExist)
 	if isPacked {
 		opened, err = fsys.Open(name + packedSuffix)
 	}
 	if err != nil {
-		return file{}, err
+		return File{}, err
 	}
 	at, ok := opened.(io.ReaderAt)
 	if !ok {
-		return file{}, errors.Join(errors.New("the file does not support random access"), opened.Close())
+		return File{}, errors.Join(errors.New("the file does not support random access"), opened.Close())
 	}
 	sum := sha256.New()
 	var size int64
@@ -194,16 +195,16 @@ func openFile(fsys fs.FS, name string) (file, error) {
 		size, err = io.Copy(sum, opened)
 	}
 	if err != nil {
-		return file{}, errors.Join(err, opened.Close())
+		return File{}, errors.Join(err, opened.Close())
 	}
-	return file{ReaderAt: at, size: size, etag: `"` + hex.EncodeToString(sum.Sum(nil)) + `"`}, nil
+	return File{ReaderAt: at, Size: size, ETag: `"` + hex.EncodeToString(sum.Sum(nil)) + `"`}, nil
 }
 
-// find looks a name up. Firmware writes some with a leading slash or two
+// Find looks a name up. Firmware writes some with a leading slash or two
 // (shim), and an absolute path below /boot when it follows a URL.
-func (f *Files) find(name string) (file, bool) {
+func (f *Files) Find(name string) (File, bool) {
 	name = strings.TrimLeft(name, "/")
 	name = strings.TrimPrefix(name, "boot/")
-	got, ok := f.byName[strings.TrimLeft(name, "/")]
+	got, ok := f.ByName[strings.TrimLeft(name, "/")]
 	return got, ok
 }

@@ -1,4 +1,4 @@
-package netboot
+package bootfile
 
 import (
 	"bytes"
@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net/netip"
 	"strings"
 
 	"github.com/lpmos/lpmos/netboot/pxe"
@@ -15,8 +14,8 @@ import (
 // HTTPS boot gets the agent as a unified kernel image, built for this boot: systemd's stub plus
 // kernel, initramfs and command line. So everything, including the cluster's pin, arrives over TLS.
 
-// cmdlineBytes is the x86 kernel's limit. Command lines are padded to it, so all images have one size.
-const cmdlineBytes = 2048
+// CmdlineBytes is the x86 kernel's limit. Command lines are padded to it, so all images have one size.
+const CmdlineBytes = 2048
 
 // Offsets in the headers of a PE file (Microsoft PE Format). The optional header follows
 // the 24 bytes of signature and file header, and the table of sections follows that.
@@ -38,25 +37,25 @@ type section struct {
 }
 
 // unify adds sections to an EFI program.
-func unify(stub file, sections ...section) (file, error) {
-	head := make([]byte, stub.size)
+func unify(stub File, sections ...section) (File, error) {
+	head := make([]byte, stub.Size)
 	if _, err := stub.ReadAt(head, 0); err != nil && !errors.Is(err, io.EOF) {
-		return file{}, fmt.Errorf("read %s: %w", pxe.FileStub, err)
+		return File{}, fmt.Errorf("read %s: %w", pxe.FileStub, err)
 	}
 	le := binary.LittleEndian
 	bad := fmt.Errorf("%s is not an EFI executable or has no room for %d more sections", pxe.FileStub, len(sections))
-	if len(head) < peAt+4 || int64(le.Uint32(head[peAt:]))+peImageSize+8 > stub.size {
-		return file{}, bad
+	if len(head) < peAt+4 || int64(le.Uint32(head[peAt:]))+peImageSize+8 > stub.Size {
+		return File{}, bad
 	}
 	pe := head[le.Uint32(head[peAt:]):]
 	inMemory, inFile := int64(le.Uint32(pe[peAlignment:])), int64(le.Uint32(pe[peAlignment+4:]))
 	n, headers := int(le.Uint16(pe[peSections:])), int64(le.Uint32(pe[peImageSize+4:]))
 	table := peOptional + int(le.Uint16(pe[peOptionalSize:]))
 	end := table + (n+len(sections))*peSectionBytes
-	if string(pe[:4]) != "PE\x00\x00" || inMemory <= 0 || inFile <= 0 || int64(len(head)-len(pe)+end) > min(headers, stub.size) {
-		return file{}, bad
+	if string(pe[:4]) != "PE\x00\x00" || inMemory <= 0 || inFile <= 0 || int64(len(head)-len(pe)+end) > min(headers, stub.Size) {
+		return File{}, bad
 	}
-	at, to := int64(le.Uint32(pe[peImageSize:])), upTo(stub.size, inFile)
+	at, to := int64(le.Uint32(pe[peImageSize:])), upTo(stub.Size, inFile)
 	all := joined{{bytes.NewReader(head), to}} // head is still patched below
 	for i, s := range sections {
 		h := pe[table+(n+i)*peSectionBytes:][:peSectionBytes]
@@ -72,7 +71,7 @@ func unify(stub file, sections ...section) (file, error) {
 	}
 	le.PutUint16(pe[peSections:], uint16(n+len(sections)))
 	le.PutUint32(pe[peImageSize:], uint32(upTo(at, inMemory)))
-	return file{ReaderAt: all, size: to}, nil
+	return File{ReaderAt: all, Size: to}, nil
 }
 
 func upTo(n, multiple int64) int64 { return (n + multiple - 1) / multiple * multiple }
@@ -106,39 +105,13 @@ func (state joined) ReadAt(b []byte, off int64) (n int, err error) {
 	return n, io.EOF
 }
 
-// agentImage builds the unified image with a machine's command line.
-func (f *Files) agentImage(words string) (file, error) {
-	if len(words) > cmdlineBytes {
-		return file{}, fmt.Errorf("the kernel command line is %d bytes, which exceeds the limit of %d; shorten kernel_args", len(words), cmdlineBytes)
+// AgentImage builds the unified image with a machine's command line.
+func (f *Files) AgentImage(words string) (File, error) {
+	if len(words) > CmdlineBytes {
+		return File{}, fmt.Errorf("the kernel command line is %d bytes, which exceeds the limit of %d; shorten kernel_args", len(words), CmdlineBytes)
 	}
-	words += strings.Repeat(" ", cmdlineBytes-len(words))
-	kernel, initrd := f.byName[pxe.FileKernel], f.byName[pxe.FileInitrd]
-	return unify(f.byName[pxe.FileStub], section{".cmdline", strings.NewReader(words), cmdlineBytes},
-		section{".linux", kernel, kernel.size}, section{".initrd", initrd, initrd.size})
-}
-
-// unified is the language for unified images: the kernel command line, or nothing to skip this boot
-// entry.
-type unified struct{}
-
-func (unified) stub(netip.AddrPort, string) string { return "" }
-func (unified) agent(a agentScript) string         { return a.cmdline() }
-func (unified) local(string, ...int) string        { return "" }
-func (unified) hold(netip.AddrPort, string) string { return "" }
-
-// profile is empty, because profiles boot through iPXE; see secureFile.
-func (unified) profile(Profile, netip.AddrPort, string, ...int) string { return "" }
-
-// name is the image's URL below BootPath.
-func (unified) name(path, mac string) string {
-	return path + "/" + strings.ReplaceAll(mac, ":", "-") + "/" + pxe.FileAgent
-}
-
-// asks parses such a name.
-func (unified) asks(name string) (path, mac string, ok bool) {
-	parts := strings.Split(name, "/")
-	if len(parts) != 3 || parts[2] != pxe.FileAgent {
-		return "", "", false
-	}
-	return parts[0], parts[1], true
+	words += strings.Repeat(" ", CmdlineBytes-len(words))
+	kernel, initrd := f.ByName[pxe.FileKernel], f.ByName[pxe.FileInitrd]
+	return unify(f.ByName[pxe.FileStub], section{".cmdline", strings.NewReader(words), CmdlineBytes},
+		section{".linux", kernel, kernel.Size}, section{".initrd", initrd, initrd.Size})
 }
