@@ -6,6 +6,7 @@ import (
 	"net/netip"
 
 	"github.com/lpmos/lpmos/appliance/bootevents"
+	"github.com/lpmos/lpmos/appliance/internal/connlimit"
 	"github.com/lpmos/lpmos/netboot"
 	"github.com/lpmos/lpmos/netboot/lease"
 	"github.com/lpmos/lpmos/ui/api/types"
@@ -15,13 +16,13 @@ import (
 type netbootAdapter struct {
 	*bootevents.Hub
 	server   *netboot.Server
-	limits   *connLimits // counts the connections that never reached the server
+	limits   *connlimit.Limits // counts the connections that never reached the server
 	networks *liveNetworks
 }
 
 func (s netbootAdapter) Counters() map[string]uint64 {
 	all := s.server.Stats()
-	maps.Copy(all, s.limits.counters())
+	maps.Copy(all, s.limits.Counters())
 	return all
 }
 

@@ -104,7 +104,7 @@ func (n *node) openBootPort(addr netip.Addr) (*bootListeners, error) {
 	if err != nil {
 		return nil, err
 	}
-	port := &bootListeners{http: n.limits.forMachines(plain)}
+	port := &bootListeners{http: n.limits.ForMachines(plain)}
 	if n.https == nil {
 		return port, nil
 	}
@@ -112,7 +112,7 @@ func (n *node) openBootPort(addr netip.Addr) (*bootListeners, error) {
 	if err != nil {
 		return nil, errors.Join(err, plain.Close())
 	}
-	port.https = n.limits.forMachines(secure)
+	port.https = n.limits.ForMachines(secure)
 	return port, nil
 }
 
@@ -129,7 +129,7 @@ func (n *node) serveBootPort(ctx context.Context, port *bootListeners) {
 	ctx, port.stop = context.WithCancel(ctx)
 	start := func(l net.Listener, handler http.Handler) {
 		n.bootPorts.serving.Go(func() {
-			if err := serve(ctx, l, n.limits.contain(handler), n.limits.watch, n.log); err != nil {
+			if err := serve(ctx, l, n.limits.Contain(handler), n.limits.Watch, n.log); err != nil {
 				n.log.Error("a boot port failed; it will be opened again", "err", err)
 				port.stop()
 				port.failed.Store(true)

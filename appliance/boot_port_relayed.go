@@ -41,7 +41,7 @@ func (n *node) serveRelayed(ctx context.Context, stream io.ReadWriter, m *fleet.
 		n.addAgentRoutes(mux, new(traffic.Link))
 	}
 	server := &http.Server{
-		Handler:           n.limits.contain(mux),
+		Handler:           n.limits.Contain(mux),
 		ReadHeaderTimeout: relayedPatience,
 		IdleTimeout:       relayedPatience,
 		MaxHeaderBytes:    16 << 10,

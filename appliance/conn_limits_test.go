@@ -4,12 +4,10 @@ import (
 	"bufio"
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"log/slog"
 	"net"
 	"net/http"
-	"net/http/httptest"
 	"net/netip"
 	"os"
 	"strings"
@@ -17,9 +15,9 @@ import (
 	"testing/fstest"
 	"time"
 
+	"github.com/lpmos/lpmos/appliance/internal/connlimit"
 	"github.com/lpmos/lpmos/appliance/testkit"
 	"github.com/lpmos/lpmos/appliance/trust"
-	"github.com/lpmos/lpmos/consensus/consensustest"
 	"github.com/lpmos/lpmos/netboot"
 	"github.com/lpmos/lpmos/netboot/bootfile"
 	"github.com/lpmos/lpmos/netboot/pxe"
@@ -50,7 +48,7 @@ func filesOf(t *testing.T, bytes int) *bootfile.Files {
 }
 
 // bootPort serves scripts and boot files with a node's limits. It panics on request at /panic.
-func bootPort(t *testing.T, s *connLimits, fileBytes int) (address string) {
+func bootPort(t *testing.T, s *connlimit.Limits, fileBytes int) (address string) {
 	t.Helper()
 	files := filesOf(t, fileBytes)
 	id, err := trust.Found(t.TempDir(), "", time.Now())
@@ -77,7 +75,7 @@ func bootPort(t *testing.T, s *connLimits, fileBytes int) (address string) {
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	done := make(chan error, 1)
-	go func() { done <- serve(ctx, s.forMachines(l), s.contain(mux), s.watch, slog.New(slog.DiscardHandler)) }()
+	go func() { done <- serve(ctx, s.ForMachines(l), s.Contain(mux), s.Watch, slog.New(slog.DiscardHandler)) }()
 	t.Cleanup(func() {
 		cancel()
 		if err := <-done; err != nil {
@@ -99,13 +97,6 @@ func from(t *testing.T, n int, to string) net.Conn {
 	return c
 }
 
-// inUse is how many machines are connected.
-func (s *connLimits) inUse() int {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.machines.open
-}
-
 // TestSlowSocketsAreCut opens connections that send nothing, a byte of a header
 // now and then, half a body, or read nothing of the answer. All of them are cut,
 // and a machine that asks for its script meanwhile gets it.
@@ -117,8 +108,8 @@ func TestSlowSocketsAreCut(t *testing.T) {
 
 // slowSockets has every machine open the given number of each kind of slow connection.
 func slowSockets(t *testing.T, machines, each int) {
-	s := newConnLimits(slog.New(slog.DiscardHandler))
-	s.stall, s.body = 2*time.Second, 2*time.Second
+	s := connlimit.New(slog.New(slog.DiscardHandler))
+	s.Stall, s.Body = 2*time.Second, 2*time.Second
 	address := bootPort(t, s, 8<<20)
 	ctx, stop := context.WithCancel(t.Context())
 	defer stop()
@@ -154,7 +145,7 @@ func slowSockets(t *testing.T, machines, each int) {
 			}
 		}
 	}
-	testkit.Until(t, "the slow ones are connected", func() bool { return s.inUse() > 1 })
+	testkit.Until(t, "the slow ones are connected", func() bool { return s.InUse() > 1 })
 	client := &http.Client{Timeout: testkit.Patience, Transport: &http.Transport{DisableKeepAlives: true}}
 	served := 0
 	testkit.Wait{Every: 20 * time.Millisecond}.Until(t, "only the slow ones are left", func() bool {
@@ -168,21 +159,21 @@ func slowSockets(t *testing.T, machines, each int) {
 			t.Fatalf("a machine that boots was told %q: %v", script, err)
 		}
 		served++
-		return s.inUse() <= 1 // its own may not be counted off yet
+		return s.InUse() <= 1 // its own may not be counted off yet
 	})
 	if served < 10 {
 		t.Errorf("only %d boots were looked at", served)
 	}
-	testkit.Until(t, "all are cut", func() bool { return s.inUse() == 0 })
+	testkit.Until(t, "all are cut", func() bool { return s.InUse() == 0 })
 }
 
 func TestConnectionsPerMachineAreLimited(t *testing.T) {
-	s := newConnLimits(slog.New(slog.DiscardHandler))
+	s := connlimit.New(slog.New(slog.DiscardHandler))
 	address := bootPort(t, s, 1)
-	for range machineConnsPerAddr {
+	for range connlimit.MachineConnsPerAddr {
 		from(t, 1, address)
 	}
-	testkit.Until(t, "all are connected", func() bool { return s.inUse() == machineConnsPerAddr })
+	testkit.Until(t, "all are connected", func() bool { return s.InUse() == connlimit.MachineConnsPerAddr })
 	late := from(t, 1, address)
 	late.SetDeadline(time.Now().Add(30 * time.Second)) //nolint:errcheck // the read says it
 	if _, err := late.Read(make([]byte, 1)); err == nil || errors.Is(err, os.ErrDeadlineExceeded) {
@@ -193,170 +184,14 @@ func TestConnectionsPerMachineAreLimited(t *testing.T) {
 	if line, err := bufio.NewReader(other).ReadString('\n'); err != nil || !strings.Contains(line, "200") {
 		t.Errorf("another machine is told %q: %v", line, err)
 	}
-	if n := s.counters()["http.refused.too many"]; n != 1 {
+	if n := s.Counters()["http.refused.too many"]; n != 1 {
 		t.Errorf("%d were counted, want 1", n)
 	}
 }
 
-// pretend is a listener that returns fake connections.
-type pretend struct {
-	n   int
-	one bool // address
-}
-
-type nobody struct {
-	net.Conn
-	from net.Addr
-}
-
-func (n nobody) RemoteAddr() net.Addr { return n.from }
-func (nobody) Close() error           { return nil }
-
-func (p *pretend) Accept() (net.Conn, error) {
-	if p.n == 0 {
-		return nil, io.EOF
-	}
-	p.n--
-	if p.one {
-		return nobody{from: &net.TCPAddr{IP: net.IPv4(10, 9, 9, 9), Port: p.n + 1}}, nil
-	}
-	return nobody{from: &net.TCPAddr{IP: net.IPv4(10, 0, byte(p.n>>8), byte(p.n)), Port: 1}}, nil
-}
-func (*pretend) Close() error   { return nil }
-func (*pretend) Addr() net.Addr { return nil }
-
-// come opens that many connections and returns those accepted.
-func come(l func(net.Listener) net.Listener, n int) (in []net.Conn) {
-	return comeBy(l, &pretend{n: n})
-}
-
-func comeBy(l func(net.Listener) net.Listener, from *pretend) (in []net.Conn) {
-	d := l(from)
-	for {
-		c, err := d.Accept()
-		if err != nil {
-			return in
-		}
-		in = append(in, c)
-	}
-}
-
-func TestUsersAndMachinesLeaveRoomForEachOther(t *testing.T) {
-	t.Parallel()
-	s := newConnLimits(slog.New(slog.DiscardHandler))
-	people := come(s.forPeople, 5000)
-	machines := come(s.forMachines, 5000)
-	if len(people) != 3072 || len(machines) != 1024 {
-		t.Errorf("people first: %d people and %d machines", len(people), len(machines))
-	}
-	for _, c := range append(people, machines...) {
-		c.Close()
-		c.Close() // as net/http does now and then
-	}
-	machines = come(s.forMachines, 5000)
-	people = come(s.forPeople, 5000)
-	if len(people) != 256 || len(machines) != 3840 {
-		t.Errorf("machines first: %d people and %d machines", len(people), len(machines))
-	}
-	if got := fmt.Sprint(s.counters()); got != "map[http.refused.full:5136 people.refused.full:6672]" {
-		t.Errorf("it counted %s", got)
-	}
-}
-
-func TestDashboardConnectionsPerAddressAreLimited(t *testing.T) {
-	t.Parallel()
-	s := newConnLimits(slog.New(slog.DiscardHandler))
-	in := comeBy(s.forPeople, &pretend{n: 1000, one: true})
-	if len(in) != peopleConnsPerAddr || len(come(s.forPeople, 10)) != 10 {
-		t.Errorf("one address got %d connections, want %d, and others their own", len(in), peopleConnsPerAddr)
-	}
-	in[0].Close()
-	if again := comeBy(s.forPeople, &pretend{n: 10, one: true}); len(again) != 1 {
-		t.Errorf("for the one that was given back it got %d", len(again))
-	}
-}
-
-func TestALocalProxyOpensManyConnectionsAtOnce(t *testing.T) {
-	t.Parallel()
-	srv := httptest.NewUnstartedServer(http.NotFoundHandler())
-	srv.Listener = newConnLimits(slog.New(slog.DiscardHandler)).forDashboard(srv.Listener, nil)
-	srv.Start()
-	defer srv.Close()
-	for range peopleConnsPerAddr { // none has sent its first byte yet
-		c, err := net.Dial("tcp", srv.Listener.Addr().String())
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer func() { _ = c.Close() }()
-	}
-	res, err := (&http.Client{Timeout: testkit.Patience}).Get(srv.URL)
-	if err != nil {
-		t.Fatal(err)
-	}
-	_ = res.Body.Close()
-}
-
-func TestViewersDoNotCountAgainstTheirAddress(t *testing.T) {
-	t.Parallel()
-	s := newConnLimits(slog.New(slog.DiscardHandler))
-	first := comeBy(s.forPeople, &pretend{n: 1000, one: true})[0]
-	left := s.exemptViewer(first.RemoteAddr().String())
-	if more := comeBy(s.forPeople, &pretend{n: 10, one: true}); len(more) != 1 {
-		t.Errorf("one viewer made room for %d connections", len(more))
-	}
-	left()
-	_ = first.Close()
-	if more := comeBy(s.forPeople, &pretend{n: 10, one: true}); len(more) != 0 {
-		t.Errorf("a viewer that has left still makes room for %d connections", len(more))
-	}
-}
-
-// A client that announces a body and sends none cannot hold a connection, whether or not the body is
-// read; one that sent it all may wait for the answer.
-func TestABodyThatDoesNotComeIsNotWaitedFor(t *testing.T) {
-	consensustest.Bubble(t, func(t *testing.T) {
-		s := newConnLimits(slog.New(slog.DiscardHandler))
-		s.body = 200 * time.Millisecond
-		srv := consensustest.Serve(t, s.limitBodyTime(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			if r.URL.Path == "/read" {
-				io.Copy(io.Discard, r.Body) //nolint:errcheck // the client sees it
-			}
-			if r.URL.Path == "/long" {
-				io.Copy(io.Discard, r.Body) //nolint:errcheck // the client sees it
-				select {
-				case <-r.Context().Done():
-					t.Error("who waits for a long answer is given up")
-				case <-time.After(3 * s.body):
-				}
-			}
-			io.WriteString(w, "done") //nolint:errcheck // the client sees it
-		})))
-		for _, path := range []string{"/read", "/not-read"} {
-			c, err := srv.Dial()
-			if err != nil {
-				t.Fatal(err)
-			}
-			defer func() { _ = c.Close() }()
-			_, _ = fmt.Fprintf(c, "POST %s HTTP/1.1\r\nHost: x\r\nContent-Length: 10\r\n\r\n", path)
-			c.SetDeadline(time.Now().Add(30 * time.Second)) //nolint:errcheck // the read says it
-			if _, err := io.Copy(io.Discard, c); errors.Is(err, os.ErrDeadlineExceeded) {
-				t.Errorf("%s holds its connection", path)
-			}
-		}
-		res, err := srv.Client().Post("http://localhost/long", "text/plain", strings.NewReader("all"))
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer func() { _ = res.Body.Close() }()
-		if b, _ := io.ReadAll(res.Body); string(b) != "done" {
-			t.Errorf("it was answered %q", b)
-		}
-	})
-}
-
 func TestAPanicCostsItsConnectionOnly(t *testing.T) {
 	t.Parallel()
-	s := newConnLimits(slog.New(slog.DiscardHandler))
+	s := connlimit.New(slog.New(slog.DiscardHandler))
 	address := bootPort(t, s, 1)
 	for range 3 {
 		res, err := http.Get("http://" + address + "/panic")
@@ -375,7 +210,7 @@ func TestAPanicCostsItsConnectionOnly(t *testing.T) {
 	if res.Body.Close(); res.StatusCode != http.StatusOK {
 		t.Errorf("after them a machine is answered %s", res.Status)
 	}
-	if n := s.counters()["http.panic"]; n != 3 {
+	if n := s.Counters()["http.panic"]; n != 3 {
 		t.Errorf("%d panics were counted, want 3", n)
 	}
 }

@@ -29,6 +29,7 @@ import (
 	"github.com/lpmos/lpmos/appliance/host/datadir"
 	"github.com/lpmos/lpmos/appliance/host/memory"
 	"github.com/lpmos/lpmos/appliance/host/systemd"
+	"github.com/lpmos/lpmos/appliance/internal/connlimit"
 	"github.com/lpmos/lpmos/appliance/netcheck"
 	"github.com/lpmos/lpmos/appliance/power"
 	"github.com/lpmos/lpmos/appliance/power/bios"
@@ -89,7 +90,7 @@ type node struct {
 	backups  *api.BackupHistory
 
 	// openPorts
-	limits                *connLimits
+	limits                *connlimit.Limits
 	chunks                traffic.Limits
 	dashboard             atomic.Pointer[string] // URL
 	dashboardPort, socket net.Listener
@@ -189,7 +190,7 @@ func (n *node) openStore(ctx context.Context, inv cluster.Invitation) error {
 
 // openPorts opens the listeners for users and machines. Clients wait in their queues until serve.
 func (n *node) openPorts() error {
-	n.limits = newConnLimits(n.log)
+	n.limits = connlimit.New(n.log)
 	n.chunks.SetTotal(n.cfg.SendLimit)
 	l, err := n.listenOwn("listen", n.cfg.Listen, n.host().listenDashboard)
 	if err != nil {
@@ -201,7 +202,7 @@ func (n *node) openPorts() error {
 	}
 	secure = n.reloadable(secure)
 	n.dashboard.Store(new(dashboardURL(l.Addr(), n.cfg)))
-	n.dashboardPort = n.limits.forDashboard(l, secure)
+	n.dashboardPort = n.limits.ForDashboard(l, secure)
 	n.opened = append(n.opened, n.dashboardPort)
 	if n.socket, err = n.host().listenLocal(n.cfg.DataDir); err != nil {
 		return err
@@ -282,7 +283,7 @@ func (n *node) openServers(examine func(context.Context) types.DoctorReport) err
 		return errors.Join(err, n.boot.Close())
 	}
 	n.page, err = ui.New(ui.Config{
-		OnViewer: n.limits.exemptViewer,
+		OnViewer: n.limits.ExemptViewer,
 		API: api.Config{
 			Cluster: shownCluster{clusterAdapter{state}, n.emergency}, Emergency: n.emergency, Networks: n.networksForAPI(),
 			Images: imageAdapter{n.store, fetcher}, ImageData: n.replica.Handler(), Webhooks: n.hooks, BMCs: n.power, Discoverer: n.discover,
@@ -386,7 +387,7 @@ func (n *node) serve(ctx context.Context, manager systemd.Notifier, welcome Welc
 	group.Go(func() error { n.watchTLSCert(ctx); return nil })
 	group.Go(func() error { n.reloadOnRequest(ctx); return nil })
 	group.Go(func() error {
-		return serve(ctx, n.dashboardPort, n.limits.limitBodyTime(n.page), ui.LimitUnsent, n.log)
+		return serve(ctx, n.dashboardPort, n.limits.LimitBodyTime(n.page), ui.LimitUnsent, n.log)
 	})
 	group.Go(func() error { return serveLocal(ctx, n.socket, n.page, n.log) })
 	group.Go(func() error { return manager.Run(ctx, n.boot.Ready(), func() { state.View(func(*fleet.State) {}) }) })

@@ -26,7 +26,7 @@ func (n *node) services() []service.Report {
 
 func (n *node) netbootHealth() []service.Report {
 	alarms := slices.Concat(n.boot.Alarms(), n.peers.Alarms(), n.relay.Topology().Alarms(), n.networks.alarms())
-	if text := n.limits.alarm(time.Now()); text != "" {
+	if text := n.limits.Alarm(time.Now()); text != "" {
 		alarms = append(alarms, service.NetbootAlarm("connection limit", text))
 	}
 	if len(alarms) == 0 {

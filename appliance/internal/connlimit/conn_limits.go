@@ -1,4 +1,5 @@
-package appliance
+// Package connlimit limits the connections to a node, so that users and machines cannot lock each other out.
+package connlimit
 
 import (
 	"crypto/tls"
@@ -26,7 +27,7 @@ const (
 	allConns            = 4096
 	peopleConns         = allConns - 1024
 	machineConns        = allConns - 256
-	machineConnsPerAddr = 128 // on the boot ports
+	MachineConnsPerAddr = 128 // on the boot ports
 	peopleConnsPerAddr  = 256 // several users may share a proxy; viewers come on top
 )
 
@@ -37,9 +38,9 @@ const (
 	bodyLimit = 30 * time.Second
 )
 
-// connLimits counts and limits a node's connections. It also counts refusals and panics, for metrics.
-type connLimits struct {
-	stall, body time.Duration
+// Limits counts and limits a node's connections. It also counts refusals and panics, for metrics.
+type Limits struct {
+	Stall, Body time.Duration
 	log         *slog.Logger
 
 	mu               sync.Mutex
@@ -47,7 +48,7 @@ type connLimits struct {
 	events           map[string]uint64
 	idle             map[net.Conn]time.Time // machines' idle connections, and since when
 	short            shortage
-	viewers          map[netip.Addr]int // see exemptViewer
+	viewers          map[netip.Addr]int // see ExemptViewer
 }
 
 // connCount counts the connections of users or of machines.
@@ -58,29 +59,29 @@ type connCount struct {
 	byAddr              map[netip.Addr]int
 }
 
-func newConnLimits(log *slog.Logger) *connLimits {
-	return &connLimits{stall: stallTime, body: bodyLimit, log: log, events: map[string]uint64{}, idle: map[net.Conn]time.Time{},
+func New(log *slog.Logger) *Limits {
+	return &Limits{Stall: stallTime, Body: bodyLimit, log: log, events: map[string]uint64{}, idle: map[net.Conn]time.Time{},
 		viewers:  map[netip.Addr]int{},
 		people:   connCount{name: "people", limit: peopleConns, limitPerAddr: peopleConnsPerAddr, byAddr: map[netip.Addr]int{}},
-		machines: connCount{name: "http", limit: machineConns, limitPerAddr: machineConnsPerAddr, byAddr: map[netip.Addr]int{}}}
+		machines: connCount{name: "http", limit: machineConns, limitPerAddr: MachineConnsPerAddr, byAddr: map[netip.Addr]int{}}}
 }
 
 // forPeople limits connections to the dashboard.
-func (s *connLimits) forPeople(l net.Listener) net.Listener { return &limitedListener{l, s, &s.people} }
+func (s *Limits) forPeople(l net.Listener) net.Listener { return &limitedListener{l, s, &s.people} }
 
-// forDashboard is forPeople with TLS. Handshakes get no lower limit of their own, because the viewers
+// ForDashboard is forPeople with TLS. Handshakes get no lower limit of their own, because the viewers
 // behind a proxy all reconnect at the same moment.
-func (s *connLimits) forDashboard(l net.Listener, secure *tls.Config) net.Listener {
+func (s *Limits) ForDashboard(l net.Listener, secure *tls.Config) net.Listener {
 	return firstbyte.New(s.forPeople(l), firstbyte.Config{TLS: secure, PerIP: peopleConns, Overall: peopleConns})
 }
 
-// forMachines limits connections to a boot port.
-func (s *connLimits) forMachines(l net.Listener) net.Listener {
+// ForMachines limits connections to a boot port.
+func (s *Limits) ForMachines(l net.Listener) net.Listener {
 	return &limitedListener{l, s, &s.machines}
 }
 
 // admit counts a new connection, unless it would exceed a limit.
-func (s *connLimits) admit(c *connCount, from netip.Addr) bool {
+func (s *Limits) admit(c *connCount, from netip.Addr) bool {
 	machine := c == &s.machines
 	if machine {
 		s.makeRoom()
@@ -104,7 +105,7 @@ func (s *connLimits) admit(c *connCount, from netip.Addr) bool {
 }
 
 // limitFor returns how many connections an address may have. The lock is held.
-func (s *connLimits) limitFor(c *connCount, from netip.Addr) int {
+func (s *Limits) limitFor(c *connCount, from netip.Addr) int {
 	switch {
 	case c == &s.machines:
 		return c.limitPerAddr
@@ -114,9 +115,9 @@ func (s *connLimits) limitFor(c *connCount, from netip.Addr) int {
 	return c.limitPerAddr + s.viewers[from]
 }
 
-// exemptViewer takes a dashboard or event stream out of its address's limit, so that all viewers can be
+// ExemptViewer takes a dashboard or event stream out of its address's limit, so that all viewers can be
 // behind one proxy or NAT. They have signed in, and ui limits their number.
-func (s *connLimits) exemptViewer(remote string) (left func()) {
+func (s *Limits) ExemptViewer(remote string) (left func()) {
 	from := clientAddr(remote)
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -131,7 +132,7 @@ func (s *connLimits) exemptViewer(remote string) (left func()) {
 	}
 }
 
-func (s *connLimits) release(c *connCount, from netip.Addr) {
+func (s *Limits) release(c *connCount, from netip.Addr) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	c.open--
@@ -141,7 +142,7 @@ func (s *connLimits) release(c *connCount, from netip.Addr) {
 }
 
 // full reports whether c has no room for another connection. The lock is held.
-func (s *connLimits) full(c *connCount) bool {
+func (s *Limits) full(c *connCount) bool {
 	return c.open >= c.limit || s.people.open+s.machines.open >= allConns
 }
 
@@ -155,14 +156,14 @@ func clientAddr(remote string) netip.Addr {
 	return one
 }
 
-// limitBodyTime sets a deadline for the body of a user's request. Handlers of long bodies extend it as
+// LimitBodyTime sets a deadline for the body of a user's request. Handlers of long bodies extend it as
 // they read. It is cleared at the end of the body, or it would cancel requests that wait for a slow
 // response.
-func (s *connLimits) limitBodyTime(h http.Handler) http.Handler {
+func (s *Limits) LimitBodyTime(h http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.ContentLength != 0 {
 			timed := http.NewResponseController(w)
-			_ = timed.SetReadDeadline(time.Now().Add(s.body)) // fails only if w is not a connection
+			_ = timed.SetReadDeadline(time.Now().Add(s.Body)) // fails only if w is not a connection
 			r.Body = &wholeBody{r.Body, func() { _ = timed.SetReadDeadline(time.Time{}) }}
 		}
 		h.ServeHTTP(w, r)
@@ -183,16 +184,16 @@ func (b *wholeBody) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// counters returns a copy of the counters, by name.
-func (s *connLimits) counters() map[string]uint64 {
+// Counters returns a copy of the counters, by name.
+func (s *Limits) Counters() map[string]uint64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return maps.Clone(s.events)
 }
 
-// contain keeps a machine's request from harming the node: a panic closes only its connection, and the
+// Contain keeps a machine's request from harming the node: a panic closes only its connection, and the
 // body has a deadline.
-func (s *connLimits) contain(h http.Handler) http.Handler {
+func (s *Limits) Contain(h http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		defer func() {
 			fault := recover()
@@ -210,7 +211,7 @@ func (s *connLimits) contain(h http.Handler) http.Handler {
 		// The server also waits for any body that the handler leaves unread. A request without a body gets no
 		// deadline, which would cancel long polls.
 		if r.ContentLength != 0 {
-			_ = http.NewResponseController(w).SetReadDeadline(time.Now().Add(s.body)) // fails only if w is not a connection
+			_ = http.NewResponseController(w).SetReadDeadline(time.Now().Add(s.Body)) // fails only if w is not a connection
 		}
 		h.ServeHTTP(w, r)
 	})
@@ -219,7 +220,7 @@ func (s *connLimits) contain(h http.Handler) http.Handler {
 // limitedListener immediately closes connections that exceed a limit.
 type limitedListener struct {
 	net.Listener
-	limits *connLimits
+	limits *Limits
 	count  *connCount
 }
 
@@ -242,7 +243,7 @@ func (d *limitedListener) Accept() (net.Conn, error) {
 
 // giveUpAfterStall has the kernel close a connection whose client stops reading or disappears (tcp(7),
 // TCP_USER_TIMEOUT).
-func (s *connLimits) giveUpAfterStall(c net.Conn) {
+func (s *Limits) giveUpAfterStall(c net.Conn) {
 	tcp, ok := c.(*net.TCPConn)
 	if !ok {
 		return
@@ -250,7 +251,7 @@ func (s *connLimits) giveUpAfterStall(c net.Conn) {
 	raw, err := tcp.SyscallConn()
 	if err == nil {
 		ctlErr := raw.Control(func(fd uintptr) {
-			err = unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_USER_TIMEOUT, int(s.stall.Milliseconds()))
+			err = unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_USER_TIMEOUT, int(s.Stall.Milliseconds()))
 		})
 		err = errors.Join(ctlErr, err)
 	}
@@ -288,4 +289,11 @@ func (s *limitedConn) SyscallConn() (syscall.RawConn, error) {
 		return own.SyscallConn()
 	}
 	return nil, errors.New("the connection is not a socket")
+}
+
+// InUse is how many machines are connected.
+func (s *Limits) InUse() int {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.machines.open
 }

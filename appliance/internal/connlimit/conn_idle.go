@@ -1,4 +1,4 @@
-package appliance
+package connlimit
 
 import (
 	"fmt"
@@ -7,9 +7,9 @@ import (
 	"time"
 )
 
-// watch is the boot ports' ConnState hook. Firmware, iPXE and the agent each leave connections idle: a
+// Watch is the boot ports' ConnState hook. Firmware, iPXE and the agent each leave connections idle: a
 // thousand machines booting at once would use up the limit for minutes.
-func (s *connLimits) watch(c net.Conn, state http.ConnState) {
+func (s *Limits) Watch(c net.Conn, state http.ConnState) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	delete(s.idle, c)
@@ -20,7 +20,7 @@ func (s *connLimits) watch(c net.Conn, state http.ConnState) {
 
 // makeRoom closes idle connections, oldest first, while the limit is reached. HTTP clients reconnect
 // when they need to (RFC 9112, section 9.3.1).
-func (s *connLimits) makeRoom() {
+func (s *Limits) makeRoom() {
 	for {
 		s.mu.Lock()
 		var c net.Conn
@@ -54,7 +54,7 @@ type shortage struct {
 }
 
 // turnedAway notes a refused machine, and logs the first. The lock is held.
-func (s *connLimits) turnedAway(now time.Time) {
+func (s *Limits) turnedAway(now time.Time) {
 	if now.Sub(s.short.last) > shortTime {
 		s.short = shortage{since: now}
 		s.log.Warn("connection limit reached; refused machines will retry. Boot fewer machines at a time, or add a node", "connections", s.machines.open+s.people.open)
@@ -63,8 +63,8 @@ func (s *connLimits) turnedAway(now time.Time) {
 	s.short.last = now
 }
 
-// alarm describes recently refused machines; empty if there are none.
-func (s *connLimits) alarm(now time.Time) string {
+// Alarm describes recently refused machines; empty if there are none.
+func (s *Limits) Alarm(now time.Time) string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.short.machines == 0 || now.Sub(s.short.last) > shortTime {
