@@ -2,7 +2,6 @@ package appliance
 
 import (
 	"context"
-	"errors"
 	"io"
 	"runtime/debug"
 
@@ -54,22 +53,4 @@ func encryptBackup(w io.Writer, text string) (io.WriteCloser, error) {
 	// scrypt takes 256 MB. Left to itself, the garbage collector would let the heap grow to twice that.
 	defer debug.FreeOSMemory()
 	return backup.Encrypt(w, passphrase, backup.Work)
-}
-
-// followFeed passes the log's events to handle until ctx ends. It passes nil at the start, and
-// whenever it has fallen behind and missed some.
-func followFeed(ctx context.Context, n *consensus.Node, handle func([]fleet.Event)) error {
-	for {
-		w := n.SnapshotAndWatch(func(*fleet.State) {})
-		var events []fleet.Event
-		var err error
-		for err == nil && ctx.Err() == nil {
-			handle(events)
-			events, err = w.Next(ctx)
-		}
-		w.Close()
-		if ctx.Err() != nil || errors.Is(err, consensus.ErrClosed) {
-			return nil
-		}
-	}
 }

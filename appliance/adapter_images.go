@@ -8,6 +8,7 @@ import (
 	"net/netip"
 
 	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/appliance/internal/imagesync"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/images"
 	"github.com/lpmos/lpmos/images/efi"
@@ -68,7 +69,7 @@ func describeStored(store *images.Store, digest string) (api.ImportedImage, erro
 	if err != nil {
 		return api.ImportedImage{}, err
 	}
-	facts, arch, err := imageFacts(store, digest)
+	facts, arch, err := imagesync.ImageFacts(store, digest)
 	if err != nil {
 		return api.ImportedImage{}, err
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/lpmos/lpmos/appliance/host/datadir"
 	"github.com/lpmos/lpmos/appliance/host/systemd"
+	"github.com/lpmos/lpmos/appliance/internal/feed"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/consensus/fleet/audit"
 	"github.com/lpmos/lpmos/ui/api"
@@ -25,7 +26,7 @@ func (n *node) openBackupHistory() {
 
 // followBackups updates the history whenever any node records a backup.
 func (n *node) followBackups(ctx context.Context) error {
-	return followFeed(ctx, n.member.Node, func(events []fleet.Event) {
+	return feed.Follow(ctx, n.member.Node, func(events []fleet.Event) {
 		if events != nil && !slices.ContainsFunc(events, func(e fleet.Event) bool { return api.IsBackupRecord(e.Audit) }) {
 			return
 		}

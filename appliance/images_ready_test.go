@@ -12,6 +12,7 @@ import (
 	"golang.org/x/time/rate"
 
 	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/appliance/internal/imagesync"
 	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/consensustest"
 	"github.com/lpmos/lpmos/consensus/fleet"
@@ -56,7 +57,7 @@ func newBranch(t *testing.T) *branch {
 		consensustest.Propose[*fleet.Node](t, n, fleet.PutNode{Node: record})
 		exhausted := rate.NewLimiter(1, 1<<20) // a byte a second: only what an install waits for gets through
 		exhausted.AllowN(time.Now(), 1<<20)
-		b.replicas[i] = images.NewReplicator(images.ReplicatorOptions{Store: stores[i], Fleet: replicaAdapter{n}, Self: n.ID(),
+		b.replicas[i] = images.NewReplicator(images.ReplicatorOptions{Store: stores[i], Fleet: imagesync.ReplicaAdapter{n}, Self: n.ID(),
 			Limiter: exhausted, Log: slog.New(slog.DiscardHandler)})
 	}
 	imported := func(name string, fill byte) string {
@@ -91,19 +92,19 @@ func (b *branch) copy() {
 	ctx, cancel := context.WithCancel(context.Background())
 	var running sync.WaitGroup
 	running.Go(func() { b.replicas[1].Run(ctx) })
-	running.Go(func() { _ = feedReplicator(ctx, b.c.Nodes[1], b.replicas[1]) })
+	running.Go(func() { _ = imagesync.FeedReplicator(ctx, b.c.Nodes[1], b.replicas[1]) })
 	b.t.Cleanup(func() { cancel(); running.Wait() })
 }
 
 func (b *branch) check(at int) error {
-	return imageCheck(b.c.Nodes[at], b.replicas[at])(b.t.Context(), b.machine, b.image)
+	return imagesync.ImageCheck(b.c.Nodes[at], b.replicas[at])(b.t.Context(), b.machine, b.image)
 }
 
 func TestNoDiskIsErasedBeforeItsSiteHasTheImage(t *testing.T) {
 	t.Parallel()
 	consensustest.Bubble(t, func(t *testing.T) {
 		b := newBranch(t)
-		hold := newShutdownHold(b.c.Nodes[0], b.replicas[0])
+		hold := imagesync.NewShutdownHold(b.c.Nodes[0], b.replicas[0])
 		b.approve()
 		for range 2 { // also after the wait for a second copy has timed out
 			for at := range b.c.Nodes {
@@ -113,17 +114,17 @@ func TestNoDiskIsErasedBeforeItsSiteHasTheImage(t *testing.T) {
 			}
 			time.Sleep(61 * time.Second)
 		}
-		if !hold.holdsTask("t-1") {
+		if !hold.HoldsTask("t-1") {
 			t.Error("got a shutdown without the image, want the server to keep running")
 		}
 		b.copy()
-		b.c.Until("the install may begin", func() bool { return b.check(0) == nil && b.check(1) == nil && !hold.holdsTask("t-1") })
+		b.c.Until("the install may begin", func() bool { return b.check(0) == nil && b.check(1) == nil && !hold.HoldsTask("t-1") })
 		if b.replicas[1].Whole(b.other) {
 			t.Error("got the other image too, want the awaited one first")
 		}
 
-		hold.now = func() time.Time { return time.Now().Add(50 * time.Minute) }
-		if !hold.holdsTask("t-1") {
+		hold.Now = func() time.Time { return time.Now().Add(50 * time.Minute) }
+		if !hold.HoldsTask("t-1") {
 			t.Error("got a shutdown after a wait that used up the approval, want the server to keep running")
 		}
 	})
@@ -135,15 +136,15 @@ func TestAServerKeepsRunningUntilItsImageIsVerified(t *testing.T) {
 		b := newBranch(t)
 		b.approve()
 		b.copy()
-		hold := newShutdownHold(b.c.Nodes[0], b.replicas[0])
-		b.c.Until("the server may be shut down", func() bool { return !hold.holdsTask("t-1") })
-		hold.images.ask = func(context.Context, string) error { return images.ErrVerifying }
-		time.Sleep(2 * intactAge)
+		hold := imagesync.NewShutdownHold(b.c.Nodes[0], b.replicas[0])
+		b.c.Until("the server may be shut down", func() bool { return !hold.HoldsTask("t-1") })
+		hold.Images.Ask = func(context.Context, string) error { return images.ErrVerifying }
+		time.Sleep(2 * imagesync.IntactAge)
 		for range 20 {
-			if !hold.holdsTask("t-1") {
+			if !hold.HoldsTask("t-1") {
 				t.Fatal("got a shutdown, want the server to keep running")
 			}
-			time.Sleep(intactAge / 4)
+			time.Sleep(imagesync.IntactAge / 4)
 		}
 	})
 }
@@ -154,7 +155,7 @@ func TestAnApprovalMovesItsImageAhead(t *testing.T) {
 		b := newBranch(t)
 		want := func(when string, node int, priority images.Priority) {
 			t.Helper()
-			got := awaitedImages(b.c.Nodes[node])
+			got := imagesync.AwaitedImages(b.c.Nodes[node])
 			if got[b.image.Digest] != priority || got[b.other] != images.Background {
 				t.Errorf("%s: got %v, want priority %d for the task's image only", when, got, priority)
 			}

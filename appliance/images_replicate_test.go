@@ -12,6 +12,7 @@ import (
 
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/appliance/config"
+	"github.com/lpmos/lpmos/appliance/internal/imagesync"
 	"github.com/lpmos/lpmos/appliance/testkit"
 	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/consensustest"
@@ -65,12 +66,12 @@ func TestNodesShareTheImagesOfTheFleet(t *testing.T) {
 		}
 		for i, n := range c.Nodes {
 			given[i].node.Store(&node{store: stores[i]})
-			r := newReplicator(config.Config{CopyLimit: 100}, n, stores[i], log)
+			r := imagesync.NewReplicator(config.Config{CopyLimit: 100}, n, stores[i], log)
 			ctx, cancel := context.WithCancel(t.Context())
 			done := make(chan struct{}, 2)
 			go func() { r.Run(ctx); done <- struct{}{} }()
 			go func() {
-				if err := feedReplicator(ctx, n, r); err != nil {
+				if err := imagesync.FeedReplicator(ctx, n, r); err != nil {
 					t.Errorf("the feed ended with: %v", err)
 				}
 				done <- struct{}{}
@@ -126,7 +127,7 @@ func TestNodesShareTheImagesOfTheFleet(t *testing.T) {
 func TestAnImageStaysForTheTaskThatInstallsIt(t *testing.T) {
 	t.Parallel()
 	cluster := consensustest.Node(t)
-	adapter := replicaAdapter{cluster}
+	adapter := imagesync.ReplicaAdapter{cluster}
 	old, fresh := strings.Repeat("ab", 32), strings.Repeat("cd", 32)
 	image := fleet.Image{Name: "tiny", OSType: "tiny", Digest: old, SizeBytes: 64 << 20, Stored: 9 << 20, Sector: 512}
 	inv := apitest.Server()

@@ -24,6 +24,8 @@ import (
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/appliance/agents"
 	"github.com/lpmos/lpmos/appliance/config"
+	"github.com/lpmos/lpmos/appliance/internal/feed"
+	"github.com/lpmos/lpmos/appliance/internal/imagesync"
 	"github.com/lpmos/lpmos/appliance/testkit"
 	"github.com/lpmos/lpmos/appliance/trust"
 	"github.com/lpmos/lpmos/consensus"
@@ -67,8 +69,8 @@ func newSite(t *testing.T) *site {
 		cfg.Calls, cfg.Describe = &given[i], given[i].describe
 	})
 	for i, n := range s.c.Nodes {
-		replica := newReplicator(config.Config{CopyLimit: 100}, n, stores[i], log)
-		s.agents[i] = agents.New(agents.Config{Cluster: n, Scheduler: schedulerAdapter{images.NewScheduler(replica)}, Region: "dc1", Ready: imageCheck(n, replica),
+		replica := imagesync.NewReplicator(config.Config{CopyLimit: 100}, n, stores[i], log)
+		s.agents[i] = agents.New(agents.Config{Cluster: n, Scheduler: schedulerAdapter{images.NewScheduler(replica)}, Region: "dc1", Ready: imagesync.ImageCheck(n, replica),
 			Claim: claimAdapter{claims}.read, Dashboard: "http://people", ReleaseAfter: time.Minute, Now: time.Now, Logger: log,
 			Sign: func(g wire.Grant) (wire.SignedGrant, error) { return s.grants.Sign(s.grants.Fill(g)), nil },
 			Nodes: func(string) (urls []string) {
@@ -88,8 +90,8 @@ func newSite(t *testing.T) *site {
 		ctx, cancel := context.WithCancel(context.Background())
 		var wg sync.WaitGroup
 		wg.Go(func() { replica.Run(ctx) })
-		wg.Go(func() { _ = feedReplicator(ctx, n, replica) })
-		wg.Go(func() { _ = followFeed(ctx, n, s.agents[i].Notify) })
+		wg.Go(func() { _ = imagesync.FeedReplicator(ctx, n, replica) })
+		wg.Go(func() { _ = feed.Follow(ctx, n, s.agents[i].Notify) })
 		t.Cleanup(func() { s.servers[i].CloseClientConnections(); s.servers[i].Close(); cancel(); wg.Wait() })
 	}
 	var err error

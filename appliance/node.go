@@ -30,6 +30,8 @@ import (
 	"github.com/lpmos/lpmos/appliance/host/memory"
 	"github.com/lpmos/lpmos/appliance/host/systemd"
 	"github.com/lpmos/lpmos/appliance/internal/connlimit"
+	"github.com/lpmos/lpmos/appliance/internal/feed"
+	"github.com/lpmos/lpmos/appliance/internal/imagesync"
 	"github.com/lpmos/lpmos/appliance/netcheck"
 	"github.com/lpmos/lpmos/appliance/power"
 	"github.com/lpmos/lpmos/appliance/power/bios"
@@ -86,7 +88,7 @@ type node struct {
 	member   *cluster.Member
 	store    *images.Store
 	replica  *images.Replicator
-	hold     *shutdownHold
+	hold     *imagesync.ShutdownHold
 	backups  *api.BackupHistory
 
 	// openPorts
@@ -178,12 +180,12 @@ func (n *node) openStore(ctx context.Context, inv cluster.Invitation) error {
 	if n.store, err = images.OpenStore(n.imageDir(), images.StoreOptions{Log: n.log}); err != nil {
 		return err
 	}
-	n.replica = newReplicator(n.cfg, n.member.Node, n.store, n.log)
+	n.replica = imagesync.NewReplicator(n.cfg, n.member.Node, n.store, n.log)
 	if n.process.private() == nil { // a private node's store is only a cache
 		record := cluster.Record(n.member.Node)
 		n.replica.KeepUnknown(datadir.KnownImages(n.cfg.DataDir), fmt.Sprintf("%s/%d", record.ID, record.Epoch))
 	}
-	n.hold = newShutdownHold(n.member.Node, n.replica)
+	n.hold = imagesync.NewShutdownHold(n.member.Node, n.replica)
 	n.openBackupHistory()
 	return nil
 }
@@ -235,7 +237,7 @@ func (n *node) openServers(examine func(context.Context) types.DoctorReport) err
 	}
 	n.agents = agents.New(agents.Config{
 		Cluster: state, Scheduler: schedulerAdapter{scheduler}, Region: cfg.Region, NodeID: state.ID(), Nodes: n.peers.NodesOf,
-		Claim: n.readCode, SameNetwork: n.peers.SameNetwork, Sign: n.signGrant, Ready: imageCheck(state, n.replica),
+		Claim: n.readCode, SameNetwork: n.peers.SameNetwork, Sign: n.signGrant, Ready: imagesync.ImageCheck(state, n.replica),
 		Lines:  func(id string, lines []string) { n.consoles.AgentLines(id, lines) }, // consoles need power, which needs agents
 		Unseal: func(password people.Secret) (string, error) { return n.power.Unseal(password) },
 		Asked:  n.asked,
@@ -277,7 +279,7 @@ func (n *node) openServers(examine func(context.Context) types.DoctorReport) err
 	fetcher := images.NewFetcher(cfg.FetchPrefixes())
 	n.hooks = &webhook.Sender{Cluster: state, Secret: n.member.Identity.Secret, Transport: fetcher.Transport(), Guard: fetcher.Refuses, Log: n.log}
 	n.consoles = console.New(state, consoleAdapter{n.power})
-	n.power.Hold, n.power.Now = n.hold.holdsPower, state.Now
+	n.power.Hold, n.power.Now = n.hold.HoldsPower, state.Now
 	n.power.Booting, n.power.Crowded = n.consoles.RecordBoot, n.consoles.Yield
 	if err := n.openEmergency(); err != nil {
 		return errors.Join(err, n.boot.Close())
@@ -334,8 +336,8 @@ func (n *node) serve(ctx context.Context, manager systemd.Notifier, welcome Welc
 
 	// Images.
 	group.Go(func() error { n.replica.Run(ctx); return nil })
-	group.Go(func() error { return feedReplicator(ctx, state, n.replica) })
-	group.Go(func() error { return describeImages(ctx, state, n.store, n.log) })
+	group.Go(func() error { return imagesync.FeedReplicator(ctx, state, n.replica) })
+	group.Go(func() error { return imagesync.DescribeImages(ctx, state, n.store, n.log) })
 
 	// Machines.
 	group.Go(func() error { return n.followNetworkSettings(ctx) })
@@ -353,12 +355,12 @@ func (n *node) serve(ctx context.Context, manager systemd.Notifier, welcome Welc
 	group.Go(func() error { return n.checkHostNetwork(ctx) })
 	group.Go(func() error { return n.grants.run(ctx) })
 	group.Go(func() error { return n.endDiskLoops(ctx) })
-	group.Go(func() error { return followFeed(ctx, state, n.agents.Notify) })
+	group.Go(func() error { return feed.Follow(ctx, state, n.agents.Notify) })
 	group.Go(func() error {
-		return followFeed(ctx, state, func(events []fleet.Event) { forgetConsoles(state, n.consoles, events) })
+		return feed.Follow(ctx, state, func(events []fleet.Event) { forgetConsoles(state, n.consoles, events) })
 	})
 	duties := &reconciler.Steward{Cluster: state, Every: 250 * time.Millisecond, NewTaskID: newTaskID, Drain: n.hooks.Drain, Topology: n.relay.Topology, Log: n.log,
-		Probe: reconciler.Prober{Elsewhere: n.hooks.Transport, Dial: n.host().dial}.Probe, Now: state.Now, Hold: n.hold.holdsTask}
+		Probe: reconciler.Prober{Elsewhere: n.hooks.Transport, Dial: n.host().dial}.Probe, Now: state.Now, Hold: n.hold.HoldsTask}
 	group.Go(func() error { return duties.Run(ctx) })
 	group.Go(func() error { return n.https.run(ctx) })
 	group.Go(func() error { return n.relay.Run(ctx) })

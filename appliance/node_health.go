@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/lpmos/lpmos/agent/plain/service"
+	"github.com/lpmos/lpmos/appliance/internal/imagesync"
 )
 
 // services is the one source of the node's health. Every status request and metrics scrape calls it, so each part
@@ -17,7 +18,7 @@ func (n *node) services() []service.Report {
 		[]service.Report{n.boot.LeaseHealth(), n.member.DiskHealth(), n.memory.Health()},
 		n.netcheck.Reports(),
 		n.watch.health(),
-		n.imageHealth(),
+		imagesync.ImageHealth(n.member.Node, n.replica),
 		n.member.CAHealth(n.cfg.DataDir),
 		n.tlsCert.health(n.member.Now()),
 		n.netbootHealth(),

@@ -11,6 +11,7 @@ import (
 
 	"github.com/lpmos/lpmos/agent/plain/service"
 	"github.com/lpmos/lpmos/appliance/config"
+	"github.com/lpmos/lpmos/appliance/internal/feed"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/netboot"
 )
@@ -143,7 +144,7 @@ func (t *networkTable) uplinkLimits() map[netip.Prefix]int {
 // followNetworkSettings applies the cluster's settings whenever they change, until ctx ends.
 func (n *node) followNetworkSettings(ctx context.Context) error {
 	isSettings := func(e fleet.Event) bool { return e.Type == fleet.EventNetworkSettings }
-	return followFeed(ctx, n.member.Node, func(events []fleet.Event) {
+	return feed.Follow(ctx, n.member.Node, func(events []fleet.Event) {
 		if events == nil || slices.ContainsFunc(events, isSettings) {
 			n.refreshNetworks()
 		}

@@ -1,4 +1,4 @@
-package appliance
+package imagesync
 
 import (
 	"maps"
@@ -18,13 +18,13 @@ const (
 	restartTime = 15 * time.Minute
 )
 
-// shutdownHold keeps a server running until the image for its reinstall is at its site, and its only copy is
+// ShutdownHold keeps a server running until the image for its reinstall is at its site, and its only copy is
 // verified.
-type shutdownHold struct {
+type ShutdownHold struct {
 	view   func(func(*fleet.State))
 	finder func() *view.CopyFinder
-	now    func() time.Time
-	images *intactImages
+	Now    func() time.Time
+	Images *intactImages
 
 	mu       sync.Mutex
 	copies   *view.CopyFinder
@@ -32,14 +32,14 @@ type shutdownHold struct {
 	held     map[string]time.Time // by task: the expiry of the approval that had to wait
 }
 
-func newShutdownHold(cluster *consensus.Node, replica *images.Replicator) *shutdownHold {
+func NewShutdownHold(cluster *consensus.Node, replica *images.Replicator) *ShutdownHold {
 	finder := func() *view.CopyFinder { return copyFinder(cluster) }
-	return &shutdownHold{view: cluster.View, finder: finder, now: cluster.Now, held: map[string]time.Time{},
-		images: &intactImages{ask: replica.Intact, answers: map[string]*intactAnswer{}}}
+	return &ShutdownHold{view: cluster.View, finder: finder, Now: cluster.Now, held: map[string]time.Time{},
+		Images: &intactImages{Ask: replica.Intact, answers: map[string]*intactAnswer{}}}
 }
 
-// holdsPower reports whether a machine's power request has to wait. Only a restart for a task does, before it has begun.
-func (h *shutdownHold) holdsPower(m *fleet.Machine) bool {
+// HoldsPower reports whether a machine's power request has to wait. Only a restart for a task does, before it has begun.
+func (h *ShutdownHold) HoldsPower(m *fleet.Machine) bool {
 	r := m.Power.Request
 	if r == nil || r.For == "" || r.Action != fleet.PowerCycle || r.Step != fleet.PowerCheck {
 		return false
@@ -47,11 +47,11 @@ func (h *shutdownHold) holdsPower(m *fleet.Machine) bool {
 	if m.IsOff() || m.Power.Shutdown != fleet.NoShutdown || m.NextBoot != nil {
 		return false
 	}
-	return h.holdsTask(m.TaskID)
+	return h.HoldsTask(m.TaskID)
 }
 
-// holdsTask reports whether the task's machine has to keep running.
-func (h *shutdownHold) holdsTask(id string) bool {
+// HoldsTask reports whether the task's machine has to keep running.
+func (h *ShutdownHold) HoldsTask(id string) bool {
 	var t *fleet.Task
 	var m *fleet.Machine
 	var image fleet.Content
@@ -64,14 +64,14 @@ func (h *shutdownHold) holdsTask(id string) bool {
 	if image.Digest == "" {
 		return false
 	}
-	now := h.now()
+	now := h.Now()
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.copies == nil || time.Since(h.lookedAt) > copiesAge {
 		h.copies, h.lookedAt = h.finder(), time.Now()
 		maps.DeleteFunc(h.held, func(_ string, expiry time.Time) bool { return now.After(expiry.Add(time.Hour)) })
 	}
-	intact, known := h.images.lookUp(image.Digest)
+	intact, known := h.Images.lookUp(image.Digest)
 	waits := (known && !intact) || h.copies.LocalWait(m, image) != ""
 	if !known && !waits {
 		return true // only for a moment, which does not use up the approval

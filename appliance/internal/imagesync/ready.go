@@ -1,4 +1,4 @@
-package appliance
+package imagesync
 
 import (
 	"context"
@@ -17,9 +17,9 @@ func copyFinder(cluster *consensus.Node) *view.CopyFinder {
 	return &view.CopyFinder{View: cluster.View, Status: sync.OnceValue(cluster.Status)}
 }
 
-// imageCheck returns the check that comes before a disk is erased: the install has to survive the loss of a node, and
+// ImageCheck returns the check that comes before a disk is erased: the install has to survive the loss of a node, and
 // of the WAN link. The machine's console gets the same sentence as the dashboard.
-func imageCheck(cluster *consensus.Node, replica *images.Replicator) func(context.Context, *fleet.Machine, fleet.Content) error {
+func ImageCheck(cluster *consensus.Node, replica *images.Replicator) func(context.Context, *fleet.Machine, fleet.Content) error {
 	return func(ctx context.Context, m *fleet.Machine, c fleet.Content) error {
 		copies := copyFinder(cluster)
 		err := replica.Ready(ctx, c.Digest) // first, so that its timeout runs during the other waits

@@ -1,4 +1,6 @@
-package appliance
+// Package imagesync connects the image store to the cluster. It says which images a node has to copy, and holds back an
+// install until its image is at the machine's site.
+package imagesync
 
 import (
 	"cmp"
@@ -7,17 +9,18 @@ import (
 	"maps"
 
 	"github.com/lpmos/lpmos/appliance/config"
+	"github.com/lpmos/lpmos/appliance/internal/feed"
 	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/images"
 )
 
-// replicaAdapter gives the image replicator its view of the cluster.
-type replicaAdapter struct{ *consensus.Node }
+// ReplicaAdapter gives the image replicator its view of the cluster.
+type ReplicaAdapter struct{ *consensus.Node }
 
 // Peers are all members but this node. One that cannot be called is as good as
 // out of reach.
-func (s replicaAdapter) Peers() []images.Peer {
+func (s ReplicaAdapter) Peers() []images.Peer {
 	var out []images.Peer
 	for _, m := range s.Status().Members {
 		if m.ID == s.ID() {
@@ -32,7 +35,7 @@ func (s replicaAdapter) Peers() []images.Peer {
 
 // Wanted returns the images that users can choose, the files of profiles, and the images of open
 // tasks: a replaced or renamed image stays until its last task ends.
-func (s replicaAdapter) Wanted() (out []images.Want) {
+func (s ReplicaAdapter) Wanted() (out []images.Want) {
 	s.View(func(st *fleet.State) {
 		known := map[string]bool{}
 		for _, img := range st.Images() {
@@ -60,24 +63,24 @@ func (s replicaAdapter) Wanted() (out []images.Want) {
 }
 
 // Priorities puts the images that this node's machines need for an install first.
-func (s replicaAdapter) Priorities() map[string]images.Priority { return awaitedImages(s.Node) }
+func (s ReplicaAdapter) Priorities() map[string]images.Priority { return AwaitedImages(s.Node) }
 
 // Confirm is asked before images are deleted.
-func (s replicaAdapter) Confirm(ctx context.Context) error { return s.Verify(ctx) }
+func (s ReplicaAdapter) Confirm(ctx context.Context) error { return s.Verify(ctx) }
 
-// newReplicator creates the replicator that keeps the store in step with the fleet.
-func newReplicator(cfg config.Config, cluster *consensus.Node, store *images.Store, log *slog.Logger) *images.Replicator {
+// NewReplicator creates the replicator that keeps the store in step with the fleet.
+func NewReplicator(cfg config.Config, cluster *consensus.Node, store *images.Store, log *slog.Logger) *images.Replicator {
 	limit := cmp.Or(cfg.CopyLimit*1_000_000, -1) // -1: unlimited
 	return images.NewReplicator(images.ReplicatorOptions{
-		Store: store, Fleet: replicaAdapter{cluster}, Self: cluster.ID(), Region: cfg.Region, BytesPerSecond: limit, Log: log})
+		Store: store, Fleet: ReplicaAdapter{cluster}, Self: cluster.ID(), Region: cfg.Region, BytesPerSecond: limit, Log: log})
 }
 
-// feedReplicator wakes the replicator when the fleet's images or profiles change, or the order of copying does.
-func feedReplicator(ctx context.Context, cluster *consensus.Node, r *images.Replicator) error {
+// FeedReplicator wakes the replicator when the fleet's images or profiles change, or the order of copying does.
+func FeedReplicator(ctx context.Context, cluster *consensus.Node, r *images.Replicator) error {
 	var awaited map[string]images.Priority
-	return followFeed(ctx, cluster, func(events []fleet.Event) {
+	return feed.Follow(ctx, cluster, func(events []fleet.Event) {
 		if needsMissingImage(events, r) {
-			current := awaitedImages(cluster)
+			current := AwaitedImages(cluster)
 			if !maps.Equal(current, awaited) {
 				r.Wake()
 			}

@@ -1,4 +1,4 @@
-package appliance
+package imagesync
 
 import (
 	"context"
@@ -7,17 +7,18 @@ import (
 	"time"
 
 	"github.com/lpmos/lpmos/agent/plain/service"
+	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/images"
 )
 
-// intactAge is how long an answer of Replicator.Intact is used.
-const intactAge = 2 * time.Second
+// IntactAge is how long an answer of Replicator.Intact is used.
+const IntactAge = 2 * time.Second
 
 // intactImages asks Replicator.Intact in the background. That may call other nodes, for which the loops of the power
 // controller and the reconciler must not wait.
 type intactImages struct {
-	ask func(ctx context.Context, digest string) error
+	Ask func(ctx context.Context, digest string) error
 
 	mu      sync.Mutex
 	answers map[string]*intactAnswer // by digest
@@ -32,14 +33,14 @@ type intactAnswer struct {
 func (c *intactImages) lookUp(digest string) (intact, known bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	maps.DeleteFunc(c.answers, func(_ string, a *intactAnswer) bool { return !a.at.IsZero() && time.Since(a.at) > intactAge })
+	maps.DeleteFunc(c.answers, func(_ string, a *intactAnswer) bool { return !a.at.IsZero() && time.Since(a.at) > IntactAge })
 	if a := c.answers[digest]; a != nil {
 		return a.intact, !a.at.IsZero()
 	}
 	a := &intactAnswer{}
 	c.answers[digest] = a
 	go func() {
-		err := c.ask(context.Background(), digest) // it has its own timeout
+		err := c.Ask(context.Background(), digest) // it has its own timeout
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		a.intact, a.at = err == nil, time.Now()
@@ -47,11 +48,11 @@ func (c *intactImages) lookUp(digest string) (intact, known bool) {
 	return false, false
 }
 
-// imageHealth reports the missing or damaged images and boot profile files.
-func (n *node) imageHealth() []service.Report {
-	return n.replica.Health(func(w images.Want) (title, fix string) {
+// ImageHealth reports the missing or damaged images and boot profile files.
+func ImageHealth(cluster *consensus.Node, replica *images.Replicator) []service.Report {
+	return replica.Health(func(w images.Want) (title, fix string) {
 		content := fleet.ImageContent(w.Name, w.Digest)
-		n.member.View(func(st *fleet.State) {
+		cluster.View(func(st *fleet.State) {
 			for _, p := range st.MadeProfiles() {
 				for _, f := range p.AllFiles() {
 					if f.Digest == w.Digest {

@@ -1,4 +1,4 @@
-package appliance
+package imagesync
 
 import (
 	"context"
@@ -16,9 +16,9 @@ import (
 // describeAgain is how often the node looks for images that lack facts.
 const describeAgain = 10 * time.Second
 
-// describeImages inspects images that older versions imported, once the cluster can store more facts
+// DescribeImages inspects images that older versions imported, once the cluster can store more facts
 // than they found and the whole image is on this node.
-func describeImages(ctx context.Context, cluster *consensus.Node, store *images.Store, log *slog.Logger) error {
+func DescribeImages(ctx context.Context, cluster *consensus.Node, store *images.Store, log *slog.Logger) error {
 	// By digest. The facts may have to wait for an approved install; nil stands for an image that is damaged.
 	found := map[string]*fleet.DescribeImage{}
 	for {
@@ -63,7 +63,7 @@ func undescribed(cluster *consensus.Node) (list []*fleet.Image) {
 }
 
 func inspectImage(store *images.Store, img *fleet.Image, log *slog.Logger) *fleet.DescribeImage {
-	facts, arch, err := imageFacts(store, img.Digest)
+	facts, arch, err := ImageFacts(store, img.Digest)
 	if err != nil {
 		log.Warn("failed to inspect an image; its install plans will show less detail", "image", img.Name, "err", err)
 		return nil
@@ -71,8 +71,8 @@ func inspectImage(store *images.Store, img *fleet.Image, log *slog.Logger) *flee
 	return &fleet.DescribeImage{Digest: img.Digest, Facts: facts, Arch: arch}
 }
 
-// imageFacts adds what lpmos image prepare has done, and what it would refuse, so that no advice leads there.
-func imageFacts(store *images.Store, digest string) (facts wire.ImageFacts, arch string, err error) {
+// ImageFacts adds what lpmos image prepare has done, and what it would refuse, so that no advice leads there.
+func ImageFacts(store *images.Store, digest string) (facts wire.ImageFacts, arch string, err error) {
 	facts, arch, err = store.Facts(digest)
 	if err != nil {
 		return facts, arch, err
