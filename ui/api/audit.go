@@ -10,6 +10,7 @@ import (
 
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/consensus/fleet/audit"
+	"github.com/lpmos/lpmos/ui/api/internal/auditfilter"
 	"github.com/lpmos/lpmos/ui/api/types"
 	"github.com/lpmos/lpmos/ui/auth"
 )
@@ -38,8 +39,8 @@ func (s *Server) auditSummary(context.Context, *nothing) (*struct{ Body types.Au
 	return &struct{ Body types.AuditSummary }{summary}, nil
 }
 
-func (s *Server) listAudit(_ context.Context, in *listAuditIn) (*struct{ Body types.AuditList }, error) {
-	if err := in.check(); err != nil {
+func (s *Server) listAudit(_ context.Context, in *auditfilter.Filter) (*struct{ Body types.AuditList }, error) {
+	if err := in.Check(); err != nil {
 		return nil, err
 	}
 	var records []*audit.Record
@@ -50,7 +51,7 @@ func (s *Server) listAudit(_ context.Context, in *listAuditIn) (*struct{ Body ty
 			machine, _ = findMachine(st, in.Machine) // the audit outlives machines
 		}
 	})
-	records = slices.DeleteFunc(records, func(r *audit.Record) bool { return !in.keeps(r, machine) })
+	records = slices.DeleteFunc(records, func(r *audit.Record) bool { return !in.Keeps(r, machine) })
 	if in.Fold {
 		records = foldBatches(records)
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/danielgtaylor/huma/v2/adapters/humago"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/ui/api/internal/openapi"
 	"github.com/lpmos/lpmos/ui/api/types"
 	"github.com/lpmos/lpmos/ui/auth"
 	"github.com/lpmos/lpmos/ui/certificate"
@@ -93,7 +94,7 @@ func summarizeCertificate(st *fleet.State, e *fleet.EraseCertificate) types.Cert
 func (s *Server) certificateFile(path, summary, mediaType, extension string, schema *huma.Schema,
 	write func(*fleet.EraseCertificate, certificate.Signer) ([]byte, error)) {
 	s.raw(&huma.Operation{
-		OperationID: operationID(http.MethodGet, path), Method: http.MethodGet, Path: "/api/v1" + path, Tags: []string{"certificates"}, DefaultStatus: 200,
+		OperationID: openapi.OperationID(http.MethodGet, path), Method: http.MethodGet, Path: "/api/v1" + path, Tags: []string{"certificates"}, DefaultStatus: 200,
 		Summary: summary, Description: "The signature covers every byte, so store the response unmodified. Check it with lpmos machine certificate verify. " +
 			"If the certificate may no longer reflect the state of the disks, the Lpmos-Caveat header contains the caveat kind.",
 		Parameters: []*huma.Param{{Name: "number", In: "path", Required: true, Schema: &huma.Schema{Type: huma.TypeInteger}}},

@@ -15,6 +15,7 @@ import (
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/ui/api/osname"
 	"github.com/lpmos/lpmos/ui/api/types"
+	"github.com/lpmos/lpmos/ui/internal/strictjson"
 )
 
 var (
@@ -26,7 +27,7 @@ const BesideImage = "auto"
 
 // decodeOrder reads the JSON form of an order, as strictly as every other body.
 func decodeOrder(body []byte) (o types.ImageOrder, err error) {
-	if err := CheckJSON(body); err != nil {
+	if err := strictjson.Check(body); err != nil {
 		return o, fieldProblem("", err.Error())
 	}
 	dec := json.NewDecoder(bytes.NewReader(body))

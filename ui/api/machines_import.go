@@ -10,6 +10,7 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/ui/api/internal/openapi"
 	"github.com/lpmos/lpmos/ui/api/types"
 	"github.com/lpmos/lpmos/ui/auth"
 	"github.com/lpmos/lpmos/ui/hostlist"
@@ -34,7 +35,7 @@ func (s *Server) hostListRoutes() {
 		Summary:      "Import machines from a host list: CSV, .xlsx, YAML, JSON, dnsmasq, ISC dhcpd or Kea",
 		MaxBodyBytes: hostlist.MaxBytes + 1, BodyReadTimeout: 2 * time.Minute,
 	}
-	describeNeed(&op, auth.Operator)
+	openapi.DescribeNeed(&op, auth.Operator)
 	s.mux.Need(op.Method+" "+op.Path, auth.Operator)
 	huma.Register(s.api, op, func(ctx context.Context, in *importHostsIn) (*struct{ Body types.HostImport }, error) {
 		select {

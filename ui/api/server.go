@@ -16,9 +16,11 @@ import (
 	"github.com/danielgtaylor/huma/v2/adapters/humago"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/ui/api/internal/openapi"
 	"github.com/lpmos/lpmos/ui/api/types"
 	"github.com/lpmos/lpmos/ui/api/view"
 	"github.com/lpmos/lpmos/ui/auth"
+	"github.com/lpmos/lpmos/ui/internal/strictjson"
 )
 
 // maxBody is the size of a JSON body, in bytes.
@@ -62,9 +64,9 @@ func New(cfg Config) (*Server, error) {
 		s.log = slog.New(slog.DiscardHandler)
 	}
 	s.auth = auth.New(auth.Config{Cluster: cfg.Cluster, Now: cfg.Now, Logger: s.log, Sealer: cfg.Sealer, Outage: cfg.Emergency})
-	format := huma.Format{Marshal: huma.DefaultJSONFormat.Marshal, Unmarshal: decodeJSON}
+	format := huma.Format{Marshal: huma.DefaultJSONFormat.Marshal, Unmarshal: strictjson.Decode}
 	s.api = huma.NewAPI(huma.Config{
-		OpenAPI: newDocument(),
+		OpenAPI: openapi.NewDocument(),
 		// The short name is what huma makes of application/problem+json.
 		Formats:                      map[string]huma.Format{"application/json": format, "json": format},
 		DefaultFormat:                "application/json",
@@ -108,10 +110,10 @@ func New(cfg Config) (*Server, error) {
 	s.signInRoutes()
 	s.peopleRoutes()
 	s.ssoRoutes()
-	describeEvents(s.api.OpenAPI())
+	openapi.DescribeEvents(s.api.OpenAPI())
 	// Few nodes are ever asked for the document, and it would take a third of a small node's start.
 	s.openapi = sync.OnceValue(func() []byte {
-		doc, err := publish(*s.api.OpenAPI())
+		doc, err := openapi.Publish(*s.api.OpenAPI())
 		if err != nil { // it depends only on the program
 			panic(fmt.Errorf("failed to generate the OpenAPI document: %w", err))
 		}
@@ -267,10 +269,10 @@ func (s *Server) Picture() (p *view.Picture) {
 // route registers an operation under /api/v1, for those who meet the need.
 func route[I, O any](s *Server, method, path string, status int, need auth.Need, summary string, f func(context.Context, *I) (*O, error)) {
 	op := huma.Operation{
-		OperationID: operationID(method, path), Method: method, Path: "/api/v1" + path, Summary: summary,
+		OperationID: openapi.OperationID(method, path), Method: method, Path: "/api/v1" + path, Summary: summary,
 		Tags: []string{strings.Split(path, "/")[1]}, DefaultStatus: status, MaxBodyBytes: maxBody, BodyReadTimeout: 10 * time.Second,
 	}
-	describeNeed(&op, need)
+	openapi.DescribeNeed(&op, need)
 	s.mux.Need(method+" "+op.Path, need)
 	huma.Register(s.api, op, func(ctx context.Context, in *I) (*O, error) {
 		out, err := f(ctx, in)
@@ -283,7 +285,7 @@ func route[I, O any](s *Server, method, path string, status int, need auth.Need,
 
 // raw registers an operation that reads and writes on its own.
 func (s *Server) raw(op *huma.Operation, need auth.Need, f func(huma.Context)) {
-	describeNeed(op, need)
+	openapi.DescribeNeed(op, need)
 	s.mux.Need(op.Method+" "+op.Path, need)
 	s.api.OpenAPI().AddOperation(op)
 	s.api.Adapter().Handle(op, f)

@@ -11,6 +11,7 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/ui/api/internal/openapi"
 	"github.com/lpmos/lpmos/ui/api/types"
 	"github.com/lpmos/lpmos/ui/auth"
 	"github.com/lpmos/lpmos/ui/site"
@@ -43,7 +44,7 @@ func (s *Server) siteRoutes() {
 			"and each error is listed in the errors field. A dry run lists required imports in the needs field.",
 		MaxBodyBytes: maxSiteBody, BodyReadTimeout: 2 * time.Minute,
 	}
-	describeNeed(&op, auth.Operator)
+	openapi.DescribeNeed(&op, auth.Operator)
 	s.mux.Need(op.Method+" "+op.Path, auth.Operator)
 	huma.Register(s.api, op, func(ctx context.Context, in *applySiteIn) (*struct{ Body types.SiteReport }, error) {
 		select {

@@ -8,10 +8,7 @@ import (
 
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet"
-	"github.com/lpmos/lpmos/ui/api/types"
 )
-
-var problemType = reflect.TypeFor[types.Problem]()
 
 // keptPlans bounds the plans remembered; each is shared with the fleet's state
 // for as long as that has it too.

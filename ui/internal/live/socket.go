@@ -15,9 +15,9 @@ import (
 	"github.com/coder/websocket"
 	"golang.org/x/time/rate"
 
-	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/types"
 	"github.com/lpmos/lpmos/ui/auth"
+	"github.com/lpmos/lpmos/ui/internal/strictjson"
 )
 
 const (
@@ -182,7 +182,7 @@ func (v *viewer) reply(f types.Frame) {
 // parseSubscribe parses a viewer's frame. Unknown fields are ignored, as a newer page may send more.
 func parseSubscribe(frame []byte) (types.Subscribe, error) {
 	var sub types.Subscribe
-	if err := api.CheckJSON(frame); err != nil {
+	if err := strictjson.Check(frame); err != nil {
 		return sub, &badFrame{"the frame is not valid JSON"}
 	}
 	if err := json.Unmarshal(frame, &sub); err != nil {

@@ -1,4 +1,5 @@
-package api
+// Package openapi builds the parts of the OpenAPI document that the routes do not describe.
+package openapi
 
 import (
 	"encoding/json"
@@ -37,8 +38,8 @@ func schemaName(t reflect.Type, hint string) string {
 	return huma.DefaultSchemaNamer(t, hint)
 }
 
-// newDocument is the OpenAPI document before any route is added.
-func newDocument() *huma.OpenAPI {
+// NewDocument is the OpenAPI document before any route is added.
+func NewDocument() *huma.OpenAPI {
 	return &huma.OpenAPI{
 		OpenAPI: "3.1.0",
 		Info: &huma.Info{Title: "LPMOS", Version: "v1",
@@ -60,7 +61,7 @@ func newDocument() *huma.OpenAPI {
 
 // describeErrors documents what every operation may answer beside its success.
 func describeErrors(oapi *huma.OpenAPI, op *huma.Operation) {
-	schema := oapi.Components.Schemas.Schema(problemType, true, "Problem")
+	schema := oapi.Components.Schemas.Schema(reflect.TypeFor[types.Problem](), true, "Problem")
 	for status := range op.Responses {
 		if code, err := strconv.Atoi(status); err != nil || code >= 400 {
 			delete(op.Responses, status)
@@ -70,8 +71,8 @@ func describeErrors(oapi *huma.OpenAPI, op *huma.Operation) {
 		Content: map[string]*huma.MediaType{"application/problem+json": {Schema: schema}}}
 }
 
-// describeNeed documents who may call an operation.
-func describeNeed(op *huma.Operation, need auth.Need) {
+// DescribeNeed documents who may call an operation.
+func DescribeNeed(op *huma.Operation, need auth.Need) {
 	text := fmt.Sprintf("Requires the %s role.", need)
 	switch need {
 	case auth.Anyone:
@@ -83,8 +84,8 @@ func describeNeed(op *huma.Operation, need auth.Need) {
 	op.Description = strings.TrimSpace(op.Description + " " + text)
 }
 
-// describeEvents documents the stream that package ui serves.
-func describeEvents(doc *huma.OpenAPI) {
+// DescribeEvents documents the stream that package ui serves.
+func DescribeEvents(doc *huma.OpenAPI) {
 	schemas := doc.Components.Schemas
 	frames := &huma.Schema{AnyOf: []*huma.Schema{
 		schemas.Schema(reflect.TypeFor[types.Snapshot](), true, ""), schemas.Schema(reflect.TypeFor[types.Frame](), true, "")}}
@@ -100,12 +101,12 @@ func describeEvents(doc *huma.OpenAPI) {
 		Responses: map[string]*huma.Response{"200": {Description: "A continuous event stream. The schema describes the JSON in the data field of each event",
 			Content: map[string]*huma.MediaType{"text/event-stream": {Schema: frames}}}},
 	}
-	describeNeed(op, auth.Viewer)
+	DescribeNeed(op, auth.Viewer)
 	doc.AddOperation(op)
 }
 
-// operationID names an operation for client generators: "put-tasks-id-approve".
-func operationID(method, path string) string {
+// OperationID names an operation for client generators: "put-tasks-id-approve".
+func OperationID(method, path string) string {
 	return strings.NewReplacer("/", "-", "{", "", "}", "").Replace(strings.ToLower(method + path))
 }
 
@@ -117,9 +118,9 @@ var renamedSchemas = map[string]string{
 	"OneCode": "SignInCode", "OnWire": "SeenClient", "Examination": "DoctorReport",
 }
 
-// publish encodes the document with room for new fields in every answer. It changes copies of the
+// Publish encodes the document with room for new fields in every answer. It changes copies of the
 // schemas, because requests are validated against the originals.
-func publish(doc huma.OpenAPI) ([]byte, error) {
+func Publish(doc huma.OpenAPI) ([]byte, error) {
 	schemas := newRegistry()
 	originals := doc.Components.Schemas
 	for name, schema := range originals.Map() {

@@ -1,4 +1,5 @@
-package api
+// Package auditfilter selects the audit records that a request asks for.
+package auditfilter
 
 import (
 	"bytes"
@@ -13,7 +14,7 @@ import (
 	"github.com/lpmos/lpmos/ui/api/types"
 )
 
-type listAuditIn struct {
+type Filter struct {
 	Limit   int       `query:"limit" minimum:"1" maximum:"10000" default:"200"`
 	By      string    `query:"by" maxLength:"256" doc:"Name of the user who performed the action"`
 	Machine string    `query:"machine" maxLength:"256" doc:"Machine ID, name, MAC or serial. For a forgotten machine, use its ID, serial or former name"`
@@ -26,8 +27,8 @@ type listAuditIn struct {
 	Fold    bool      `query:"fold" doc:"Collapse the audit records of each batch into its approvals, or into a single record if it has none"`
 }
 
-// check refuses a filter that could only find nothing, which would look as if nothing had happened.
-func (in *listAuditIn) check() error {
+// Check refuses a filter that could only find nothing, which would look as if nothing had happened.
+func (in *Filter) Check() error {
 	kinds := audit.Kinds()
 	for _, want := range in.Kinds {
 		if !slices.ContainsFunc(kinds, func(kind string) bool { return isOfKind(kind, want) }) {
@@ -58,9 +59,9 @@ func auditSubjects(sortedKinds []string) (subjects []string) {
 // isOfKind reports whether want is the kind or its subject.
 func isOfKind(kind, want string) bool { return kind == want || strings.HasPrefix(kind, want+".") }
 
-// keeps reports whether a record passes the filter. machine is the one that in.Machine names, or nil.
+// Keeps reports whether a record passes the filter. machine is the one that in.Machine names, or nil.
 // The checks that need the sentence come last.
-func (in *listAuditIn) keeps(r *audit.Record, machine *fleet.Machine) bool {
+func (in *Filter) Keeps(r *audit.Record, machine *fleet.Machine) bool {
 	switch {
 	case in.By != "" && !strings.EqualFold(r.By, in.By):
 		return false

@@ -1,4 +1,5 @@
-package api
+// Package strictjson refuses JSON that is ambiguous or too expensive to read.
+package strictjson
 
 import (
 	"bytes"
@@ -17,8 +18,8 @@ const (
 	maxTokens = 25_000 // enough to name every machine
 )
 
-// decodeJSON is json.Unmarshal for documents from outside.
-func decodeJSON(data []byte, v any) error {
+// Decode is json.Unmarshal for documents from outside.
+func Decode(data []byte, v any) error {
 	if err := checkBeyondSyntax(data); err != nil {
 		return err
 	}
@@ -28,11 +29,11 @@ func decodeJSON(data []byte, v any) error {
 	return nil
 }
 
-// CheckJSON refuses a document that two readers could understand in two ways or
+// Check refuses a document that two readers could understand in two ways or
 // that costs more to read than it can be worth: not UTF-8, a name given twice in
 // one object (RFC 8259 section 4), half a surrogate pair (section 8.2), more
 // than 25 levels or 25,000 tokens, or anything after its end.
-func CheckJSON(data []byte) error {
+func Check(data []byte) error {
 	if err := checkBeyondSyntax(data); err != nil {
 		return err
 	}
