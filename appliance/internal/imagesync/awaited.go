@@ -11,8 +11,8 @@ import (
 	"github.com/lpmos/lpmos/ui/api/view"
 )
 
-// AwaitedImages returns the images and files that this node lacks and that its machines need for an install, by digest.
-func AwaitedImages(cluster *consensus.Node) map[string]images.Priority {
+// awaitedImages returns the images and files that this node lacks and that its machines need for an install, by digest.
+func awaitedImages(cluster *consensus.Node) map[string]images.Priority {
 	type need struct {
 		machine  *fleet.Machine
 		digest   string
@@ -52,7 +52,7 @@ func AwaitedImages(cluster *consensus.Node) map[string]images.Priority {
 	return awaited
 }
 
-// needsMissingImage reports whether the events may change AwaitedImages. It is cheap while this node has every image.
+// needsMissingImage reports whether the events may change awaitedImages. It is cheap while this node has every image.
 func needsMissingImage(events []fleet.Event, r *images.Replicator) bool {
 	checked := map[string]bool{}
 	for _, e := range events {

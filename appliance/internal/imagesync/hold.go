@@ -23,8 +23,8 @@ const (
 type ShutdownHold struct {
 	view   func(func(*fleet.State))
 	finder func() *view.CopyFinder
-	Now    func() time.Time
-	Images *intactImages
+	now    func() time.Time
+	images *intactImages
 
 	mu       sync.Mutex
 	copies   *view.CopyFinder
@@ -34,8 +34,8 @@ type ShutdownHold struct {
 
 func NewShutdownHold(cluster *consensus.Node, replica *images.Replicator) *ShutdownHold {
 	finder := func() *view.CopyFinder { return copyFinder(cluster) }
-	return &ShutdownHold{view: cluster.View, finder: finder, Now: cluster.Now, held: map[string]time.Time{},
-		Images: &intactImages{Ask: replica.Intact, answers: map[string]*intactAnswer{}}}
+	return &ShutdownHold{view: cluster.View, finder: finder, now: cluster.Now, held: map[string]time.Time{},
+		images: &intactImages{ask: replica.Intact, answers: map[string]*intactAnswer{}}}
 }
 
 // HoldsPower reports whether a machine's power request has to wait. Only a restart for a task does, before it has begun.
@@ -64,14 +64,14 @@ func (h *ShutdownHold) HoldsTask(id string) bool {
 	if image.Digest == "" {
 		return false
 	}
-	now := h.Now()
+	now := h.now()
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.copies == nil || time.Since(h.lookedAt) > copiesAge {
 		h.copies, h.lookedAt = h.finder(), time.Now()
 		maps.DeleteFunc(h.held, func(_ string, expiry time.Time) bool { return now.After(expiry.Add(time.Hour)) })
 	}
-	intact, known := h.Images.lookUp(image.Digest)
+	intact, known := h.images.lookUp(image.Digest)
 	waits := (known && !intact) || h.copies.LocalWait(m, image) != ""
 	if !known && !waits {
 		return true // only for a moment, which does not use up the approval

@@ -12,13 +12,13 @@ import (
 	"github.com/lpmos/lpmos/images"
 )
 
-// IntactAge is how long an answer of Replicator.Intact is used.
-const IntactAge = 2 * time.Second
+// intactAge is how long an answer of Replicator.Intact is used.
+const intactAge = 2 * time.Second
 
 // intactImages asks Replicator.Intact in the background. That may call other nodes, for which the loops of the power
 // controller and the reconciler must not wait.
 type intactImages struct {
-	Ask func(ctx context.Context, digest string) error
+	ask func(ctx context.Context, digest string) error
 
 	mu      sync.Mutex
 	answers map[string]*intactAnswer // by digest
@@ -33,14 +33,14 @@ type intactAnswer struct {
 func (c *intactImages) lookUp(digest string) (intact, known bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	maps.DeleteFunc(c.answers, func(_ string, a *intactAnswer) bool { return !a.at.IsZero() && time.Since(a.at) > IntactAge })
+	maps.DeleteFunc(c.answers, func(_ string, a *intactAnswer) bool { return !a.at.IsZero() && time.Since(a.at) > intactAge })
 	if a := c.answers[digest]; a != nil {
 		return a.intact, !a.at.IsZero()
 	}
 	a := &intactAnswer{}
 	c.answers[digest] = a
 	go func() {
-		err := c.Ask(context.Background(), digest) // it has its own timeout
+		err := c.ask(context.Background(), digest) // it has its own timeout
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		a.intact, a.at = err == nil, time.Now()

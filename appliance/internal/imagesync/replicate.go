@@ -15,12 +15,12 @@ import (
 	"github.com/lpmos/lpmos/images"
 )
 
-// ReplicaAdapter gives the image replicator its view of the cluster.
-type ReplicaAdapter struct{ *consensus.Node }
+// replicaAdapter gives the image replicator its view of the cluster.
+type replicaAdapter struct{ *consensus.Node }
 
 // Peers are all members but this node. One that cannot be called is as good as
 // out of reach.
-func (s ReplicaAdapter) Peers() []images.Peer {
+func (s replicaAdapter) Peers() []images.Peer {
 	var out []images.Peer
 	for _, m := range s.Status().Members {
 		if m.ID == s.ID() {
@@ -35,7 +35,7 @@ func (s ReplicaAdapter) Peers() []images.Peer {
 
 // Wanted returns the images that users can choose, the files of profiles, and the images of open
 // tasks: a replaced or renamed image stays until its last task ends.
-func (s ReplicaAdapter) Wanted() (out []images.Want) {
+func (s replicaAdapter) Wanted() (out []images.Want) {
 	s.View(func(st *fleet.State) {
 		known := map[string]bool{}
 		for _, img := range st.Images() {
@@ -63,16 +63,16 @@ func (s ReplicaAdapter) Wanted() (out []images.Want) {
 }
 
 // Priorities puts the images that this node's machines need for an install first.
-func (s ReplicaAdapter) Priorities() map[string]images.Priority { return AwaitedImages(s.Node) }
+func (s replicaAdapter) Priorities() map[string]images.Priority { return awaitedImages(s.Node) }
 
 // Confirm is asked before images are deleted.
-func (s ReplicaAdapter) Confirm(ctx context.Context) error { return s.Verify(ctx) }
+func (s replicaAdapter) Confirm(ctx context.Context) error { return s.Verify(ctx) }
 
 // NewReplicator creates the replicator that keeps the store in step with the fleet.
 func NewReplicator(cfg config.Config, cluster *consensus.Node, store *images.Store, log *slog.Logger) *images.Replicator {
 	limit := cmp.Or(cfg.CopyLimit*1_000_000, -1) // -1: unlimited
 	return images.NewReplicator(images.ReplicatorOptions{
-		Store: store, Fleet: ReplicaAdapter{cluster}, Self: cluster.ID(), Region: cfg.Region, BytesPerSecond: limit, Log: log})
+		Store: store, Fleet: replicaAdapter{cluster}, Self: cluster.ID(), Region: cfg.Region, BytesPerSecond: limit, Log: log})
 }
 
 // FeedReplicator wakes the replicator when the fleet's images or profiles change, or the order of copying does.
@@ -80,7 +80,7 @@ func FeedReplicator(ctx context.Context, cluster *consensus.Node, r *images.Repl
 	var awaited map[string]images.Priority
 	return feed.Follow(ctx, cluster, func(events []fleet.Event) {
 		if needsMissingImage(events, r) {
-			current := AwaitedImages(cluster)
+			current := awaitedImages(cluster)
 			if !maps.Equal(current, awaited) {
 				r.Wake()
 			}

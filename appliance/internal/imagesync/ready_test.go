@@ -1,9 +1,11 @@
-package appliance
+package imagesync
 
 import (
 	"bytes"
 	"context"
+	"encoding/binary"
 	"log/slog"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -12,7 +14,6 @@ import (
 	"golang.org/x/time/rate"
 
 	"github.com/lpmos/lpmos/agent/wire"
-	"github.com/lpmos/lpmos/appliance/internal/imagesync"
 	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/consensustest"
 	"github.com/lpmos/lpmos/consensus/fleet"
@@ -36,18 +37,19 @@ func newBranch(t *testing.T) *branch {
 	t.Helper()
 	b := &branch{t: t}
 	var stores [2]*images.Store
-	var given [2]peerService
 	b.c = consensustest.NewCluster(t, 2, func(i int, cfg *consensus.Config) {
 		store, err := images.OpenStore(t.TempDir(), images.StoreOptions{Reserve: 1})
 		if err != nil {
 			t.Fatal(err)
 		}
 		stores[i] = store
-		given[i].node.Store(&node{store: store})
-		cfg.Calls = &given[i]
+		cfg.Calls = store.PeerHandler()
 		cfg.Describe = func() roster.Described {
-			d := given[i].describe()
-			d.NoNetwork = false
+			d := roster.Described{Images: map[string]roster.Hold{}}
+			for digest, h := range store.Holdings() {
+				d.Images[digest] = roster.Hold(h)
+			}
+			d.FreeBytes, _ = store.FreeBytes()
 			return d
 		}
 	})
@@ -57,12 +59,14 @@ func newBranch(t *testing.T) *branch {
 		consensustest.Propose[*fleet.Node](t, n, fleet.PutNode{Node: record})
 		exhausted := rate.NewLimiter(1, 1<<20) // a byte a second: only what an install waits for gets through
 		exhausted.AllowN(time.Now(), 1<<20)
-		b.replicas[i] = images.NewReplicator(images.ReplicatorOptions{Store: stores[i], Fleet: imagesync.ReplicaAdapter{n}, Self: n.ID(),
+		b.replicas[i] = images.NewReplicator(images.ReplicatorOptions{Store: stores[i], Fleet: replicaAdapter{n}, Self: n.ID(),
 			Limiter: exhausted, Log: slog.New(slog.DiscardHandler)})
 	}
 	imported := func(name string, fill byte) string {
-		raw := bootable(1)
-		raw[0] = fill
+		raw := make([]byte, wire.ChunkBytes) // an MBR with one partition
+		raw[0], raw[450], raw[510], raw[511] = fill, 0x83, 0x55, 0xaa
+		binary.LittleEndian.PutUint32(raw[454:], 1)
+		binary.LittleEndian.PutUint32(raw[458:], uint32(len(raw)/512-1))
 		_, digest, err := stores[0].Import(t.Context(), bytes.NewReader(raw), images.ImportOptions{})
 		if err != nil {
 			t.Fatal(err)
@@ -92,19 +96,19 @@ func (b *branch) copy() {
 	ctx, cancel := context.WithCancel(context.Background())
 	var running sync.WaitGroup
 	running.Go(func() { b.replicas[1].Run(ctx) })
-	running.Go(func() { _ = imagesync.FeedReplicator(ctx, b.c.Nodes[1], b.replicas[1]) })
+	running.Go(func() { _ = FeedReplicator(ctx, b.c.Nodes[1], b.replicas[1]) })
 	b.t.Cleanup(func() { cancel(); running.Wait() })
 }
 
 func (b *branch) check(at int) error {
-	return imagesync.ImageCheck(b.c.Nodes[at], b.replicas[at])(b.t.Context(), b.machine, b.image)
+	return ImageCheck(b.c.Nodes[at], b.replicas[at])(b.t.Context(), b.machine, b.image)
 }
 
 func TestNoDiskIsErasedBeforeItsSiteHasTheImage(t *testing.T) {
 	t.Parallel()
 	consensustest.Bubble(t, func(t *testing.T) {
 		b := newBranch(t)
-		hold := imagesync.NewShutdownHold(b.c.Nodes[0], b.replicas[0])
+		hold := NewShutdownHold(b.c.Nodes[0], b.replicas[0])
 		b.approve()
 		for range 2 { // also after the wait for a second copy has timed out
 			for at := range b.c.Nodes {
@@ -123,7 +127,7 @@ func TestNoDiskIsErasedBeforeItsSiteHasTheImage(t *testing.T) {
 			t.Error("got the other image too, want the awaited one first")
 		}
 
-		hold.Now = func() time.Time { return time.Now().Add(50 * time.Minute) }
+		hold.now = func() time.Time { return time.Now().Add(50 * time.Minute) }
 		if !hold.HoldsTask("t-1") {
 			t.Error("got a shutdown after a wait that used up the approval, want the server to keep running")
 		}
@@ -136,15 +140,15 @@ func TestAServerKeepsRunningUntilItsImageIsVerified(t *testing.T) {
 		b := newBranch(t)
 		b.approve()
 		b.copy()
-		hold := imagesync.NewShutdownHold(b.c.Nodes[0], b.replicas[0])
+		hold := NewShutdownHold(b.c.Nodes[0], b.replicas[0])
 		b.c.Until("the server may be shut down", func() bool { return !hold.HoldsTask("t-1") })
-		hold.Images.Ask = func(context.Context, string) error { return images.ErrVerifying }
-		time.Sleep(2 * imagesync.IntactAge)
+		hold.images.ask = func(context.Context, string) error { return images.ErrVerifying }
+		time.Sleep(2 * intactAge)
 		for range 20 {
 			if !hold.HoldsTask("t-1") {
 				t.Fatal("got a shutdown, want the server to keep running")
 			}
-			time.Sleep(imagesync.IntactAge / 4)
+			time.Sleep(intactAge / 4)
 		}
 	})
 }
@@ -155,7 +159,7 @@ func TestAnApprovalMovesItsImageAhead(t *testing.T) {
 		b := newBranch(t)
 		want := func(when string, node int, priority images.Priority) {
 			t.Helper()
-			got := imagesync.AwaitedImages(b.c.Nodes[node])
+			got := awaitedImages(b.c.Nodes[node])
 			if got[b.image.Digest] != priority || got[b.other] != images.Background {
 				t.Errorf("%s: got %v, want priority %d for the task's image only", when, got, priority)
 			}
@@ -165,4 +169,36 @@ func TestAnApprovalMovesItsImageAhead(t *testing.T) {
 		want("after it", 1, images.Awaited)
 		want("at the other site", 0, images.Background)
 	})
+}
+
+// Bytes that an open task installs stay, whatever becomes of the image's name.
+func TestAnImageStaysForTheTaskThatInstallsIt(t *testing.T) {
+	t.Parallel()
+	cluster := consensustest.Node(t)
+	adapter := replicaAdapter{cluster}
+	old, fresh := strings.Repeat("ab", 32), strings.Repeat("cd", 32)
+	image := fleet.Image{Name: "tiny", OSType: "tiny", Digest: old, SizeBytes: 64 << 20, Stored: 9 << 20, Sector: 512}
+	inv := apitest.Server()
+	inv.NICs = []wire.NIC{{Name: "eno1", MAC: "52:54:00:00:00:01"}}
+	inv.System.UUID = "4c4c4544-0035-4d10-8052-b7c04f4e0001"
+	consensustest.Propose[*fleet.Image](t, cluster, fleet.PutImage{Image: image})
+	consensustest.Propose[*fleet.Machine](t, cluster, fleet.ReportMachine{NewID: "m-1", RegionID: "dc1", BootID: "b", SessionHash: "s", MAC: inv.NICs[0].MAC, IP: "10.77.0.9", Inventory: inv})
+	consensustest.Propose[*fleet.Task](t, cluster, fleet.CreateTask{ID: "t-1", RegionID: "dc1", TargetMAC: inv.NICs[0].MAC, PhoneToken: "p",
+		Spec: fleet.Spec{Settings: fleet.Settings{Image: "tiny"}, Hostname: "web-1"}})
+	var task fleet.Task
+	cluster.View(func(s *fleet.State) { task = *s.Task("t-1") })
+	consensustest.Propose[*fleet.Task](t, cluster, fleet.DecideTask{TaskID: "t-1", Approved: true, PlanHash: task.PlanHash, By: "operator"})
+	consensustest.Propose[*fleet.Task](t, cluster, fleet.StartInstall{TaskID: "t-1", Generation: task.Generation, PlanHash: task.PlanHash, SessionHash: "s"})
+	image.Digest = fresh
+	consensustest.Propose[*fleet.Image](t, cluster, fleet.PutImage{Image: image})
+
+	want := []images.Want{{Digest: fresh, Name: "tiny", StoredBytes: 9 << 20}, {Digest: old, Name: "tiny"}}
+	if got := adapter.Wanted(); !slices.Equal(got, want) {
+		t.Errorf("wanted while it installs: %+v, want %+v", got, want)
+	}
+	consensustest.Propose[*fleet.Task](t, cluster, fleet.FinishInstall{TaskID: "t-1", Generation: task.Generation, SessionHash: "s",
+		Error: &wire.TaskError{Code: wire.CodeImageError, Message: "no"}})
+	if got := adapter.Wanted(); !slices.Equal(got, want[:1]) {
+		t.Errorf("wanted when it has failed: %+v, want %+v", got, want[:1])
+	}
 }
