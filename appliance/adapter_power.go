@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/lpmos/lpmos/netboot/pxe"
-	"github.com/lpmos/lpmos/ui/api"
+	"github.com/lpmos/lpmos/ui/api/shared"
 )
 
 // asked reports whether any node has heard from firmware, or from an operating system, with a MAC since a time.
@@ -26,7 +26,7 @@ func (n *node) asked(mac string, since time.Time) (firmware, system bool) {
 func (s netbootAdapter) leased() (addrs []netip.Addr) {
 	for _, l := range s.Leases() {
 		addr, err := netip.ParseAddr(l.Address)
-		if err == nil && (l.State == api.LeaseLent || l.State == api.LeaseReserved) {
+		if err == nil && (l.State == shared.LeaseLent || l.State == shared.LeaseReserved) {
 			addrs = append(addrs, addr)
 		}
 	}

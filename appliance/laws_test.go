@@ -117,8 +117,8 @@ var layers = map[string][]string{
 	"appliance": {"appliance/bench/raft appliance/bench/scale appliance/e2e/journey appliance/e2e/released", "appliance/lab/scenario",
 		"appliance/lab appliance/doctor", "appliance/lab/sim", "appliance", "appliance/power/discover appliance/emergency",
 		"appliance/backup appliance/bootevents appliance/cluster appliance/power/console appliance/power appliance/presence appliance/webhook", "appliance/host/datadir"},
-	"netboot":   {"netboot/bench", "netboot/pxeclient", "netboot", "netboot/stall", "netboot/lease netboot/tftp", "netboot/event"},
-	"ui":        {"ui", "ui/internal/live", "ui/api/apitest ui/api/client", "ui/api", "ui/api/view", "ui/api/types"},
+	"netboot":   {"netboot/bench", "netboot/pxeclient", "netboot", "netboot/stall netboot/bootloader", "netboot/lease netboot/tftp", "netboot/event"},
+	"ui":        {"ui", "ui/internal/live", "ui/api/apitest ui/api/client", "ui/api", "ui/api/shared ui/api/internal/auditfilter ui/api/internal/openapi", "ui/api/view", "ui/api/types"},
 	"consensus": {"consensus/chaos", "consensus"},
 	"cmd": {"cmd/lpmos/machinecmd cmd/lpmos/labcmd cmd/lpmos/sitecmd", "cmd/lpmos/powercmd cmd/lpmos/poolcmd cmd/lpmos/networkcmd", "cmd/lpmos/installcmd", "cmd/lpmos/hostcmd",
 		"cmd/lpmos/clustercmd cmd/lpmos/confirm cmd/lpmos/imagecmd cmd/lpmos/peoplecmd", "cmd/lpmos/cli"},
@@ -208,6 +208,23 @@ func TestTheClientLinksNoServer(t *testing.T) {
 	}
 	if all["ui/api/types"] == "" {
 		t.Error("the client does not link ui/api/types: the test looks at the wrong things")
+	}
+}
+
+// Commands that run a node link the server through package appliance, so only direct imports are checked for those.
+func TestCLIDoesNotImportTheAPIServer(t *testing.T) {
+	t.Parallel()
+	for pkg, p := range packages(t) {
+		if room(pkg) == "cmd" && slices.Contains(p.Imports, module+"/ui/api") {
+			t.Errorf("%s imports ui/api; move what it needs to ui/api/shared", pkg)
+		}
+	}
+	all := linked(t, "cmd/lpmos/cli")
+	if all["ui/api"] != "" {
+		t.Errorf("cmd/lpmos/cli links ui/api, through %s", all["ui/api"])
+	}
+	if all["ui/api/shared"] == "" {
+		t.Error("cmd/lpmos/cli does not link ui/api/shared, so this test checks the wrong packages")
 	}
 }
 

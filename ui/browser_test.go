@@ -26,8 +26,8 @@ import (
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/consensus/fleet/people"
 	"github.com/lpmos/lpmos/consensus/roster"
-	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/apitest"
+	"github.com/lpmos/lpmos/ui/api/shared"
 	"github.com/lpmos/lpmos/ui/api/types"
 	"github.com/lpmos/lpmos/ui/auth"
 )
@@ -310,7 +310,7 @@ func (r *rack) fill(a rackArgs) {
 	}
 	r.do(fleet.PutImage{Image: fleet.Image{Name: "debian-12", OSType: "debian", OSVersion: "12", Digest: strings.Repeat("d", 64), SizeBytes: 2 << 30, Stored: 340 << 20, Sector: 512}})
 	r.do(fleet.PutImage{Image: fleet.Image{Name: "tiny", OSType: "tiny", Digest: strings.Repeat("7", 64), SizeBytes: 64 << 20, Stored: 9 << 20, Sector: 512}})
-	r.Leases.Lend(types.Lease{Address: "10.77.0.50", State: api.LeaseLent, MAC: "52:54:00:ff:ff:01", Until: r.Clock.Now().Add(24 * time.Hour)})
+	r.Leases.Lend(types.Lease{Address: "10.77.0.50", State: shared.LeaseLent, MAC: "52:54:00:ff:ff:01", Until: r.Clock.Now().Add(24 * time.Hour)})
 	for i := 1; i <= a.Machines; i++ {
 		r.add(i, cmp.Or(a.Phase, rackPhases[(i-1)%len(rackPhases)]))
 	}

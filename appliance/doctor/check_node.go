@@ -13,8 +13,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/lpmos/lpmos/appliance/config"
-	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/shared"
 	"github.com/lpmos/lpmos/ui/api/types"
 )
 
@@ -136,9 +136,9 @@ func (h *Host) cluster(context.Context) Finding {
 // that scripts rely on.
 func (h *Host) shutdowns(context.Context) Finding {
 	switch h.node.confirmShutdowns {
-	case api.ConfirmAlways:
+	case shared.ConfirmAlways:
 		return ok("scripts must confirm the number of machines they shut down")
-	case api.ConfirmInteractive:
+	case shared.ConfirmInteractive:
 		return ok("scripts can shut down machines without confirming the count; recommended: lpmos policy set --confirm-shutdowns always")
 	}
 	return skip("the node does not report its shutdown confirmation policy")

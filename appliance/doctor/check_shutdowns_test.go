@@ -4,12 +4,12 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/lpmos/lpmos/ui/api"
+	"github.com/lpmos/lpmos/ui/api/shared"
 )
 
 func TestConfirmingShutdownsIsRecommendedWithoutAWarning(t *testing.T) {
 	t.Parallel()
-	for policy, recommended := range map[string]bool{api.ConfirmInteractive: true, api.ConfirmAlways: false, "": false} {
+	for policy, recommended := range map[string]bool{shared.ConfirmInteractive: true, shared.ConfirmAlways: false, "": false} {
 		h := &Host{node: &running{runs: true, confirmShutdowns: policy}}
 		r := Examine(t.Context(), []Check{{ID: "shutdowns", Look: h.shutdowns}}, nil)
 		if r.Verdict != OK || r.Exit() != 0 {

@@ -20,6 +20,7 @@ import (
 	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/apitest"
 	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/shared"
 	"github.com/lpmos/lpmos/ui/api/types"
 	"github.com/lpmos/lpmos/ui/auth"
 )
@@ -107,7 +108,7 @@ func peer(name, address string, iface config.Interface, leases ...types.Lease) n
 		Own: map[string][]netip.Prefix{iface.Name: {netip.MustParsePrefix(address)}}, Leases: leases}
 }
 
-func lent(address string) types.Lease { return types.Lease{Address: address, State: api.LeaseLent} }
+func lent(address string) types.Lease { return types.Lease{Address: address, State: shared.LeaseLent} }
 
 func effects(result types.SubnetResult) (all []string) {
 	for _, l := range result.Leases {
@@ -220,7 +221,7 @@ func TestViaChoosesTheNodes(t *testing.T) {
 func TestThePreviewCoversAllNodes(t *testing.T) {
 	iface := netreporttest.Node().File[0]
 	iface.Domain = "other.example"
-	second := peer("n2", "10.77.0.2/24", iface, lent("10.77.0.180"), lent("10.77.0.101"), types.Lease{Address: "10.77.0.181", State: api.LeaseEnded})
+	second := peer("n2", "10.77.0.2/24", iface, lent("10.77.0.180"), lent("10.77.0.101"), types.Lease{Address: "10.77.0.181", State: shared.LeaseEnded})
 	second.Running = second.File
 	second.Reservations = []api.FileReservation{{Machine: "SER1", Address: "10.77.0.9", Options: values{"ntp": "10.2.2.3"}}}
 	r := newRig(t, netreporttest.Node(), second)

@@ -12,8 +12,8 @@ import (
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/consensus/roster"
 	"github.com/lpmos/lpmos/ui"
-	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/apitest"
+	"github.com/lpmos/lpmos/ui/api/shared"
 	"github.com/lpmos/lpmos/ui/api/types"
 	"github.com/lpmos/lpmos/ui/auth"
 )
@@ -54,9 +54,9 @@ func fleetCommand(ts *testscript.TestScript, neg bool, args []string) {
 		node.Membership.Set(func(s *roster.Status) { s.Members[1].Name = "n3" })
 	case "leases":
 		until := node.Clock.Now().Add(time.Hour)
-		node.Leases.Lend(types.Lease{Address: "10.77.0.150", State: api.LeaseLent, MAC: "52:54:00:00:0a:01", Until: until})
-		node.Leases.Lend(types.Lease{Address: "10.77.0.9", State: api.LeaseResting, MAC: "52:54:00:00:0a:02", Until: until, Why: "declined by 52:54:00:00:0a:02"})
-		node.Leases.Lend(types.Lease{Address: "10.77.0.151", State: api.LeaseEnded, MAC: "52:54:00:00:0a:03", Until: node.Clock.Now()})
+		node.Leases.Lend(types.Lease{Address: "10.77.0.150", State: shared.LeaseLent, MAC: "52:54:00:00:0a:01", Until: until})
+		node.Leases.Lend(types.Lease{Address: "10.77.0.9", State: shared.LeaseResting, MAC: "52:54:00:00:0a:02", Until: until, Why: "declined by 52:54:00:00:0a:02"})
+		node.Leases.Lend(types.Lease{Address: "10.77.0.151", State: shared.LeaseEnded, MAC: "52:54:00:00:0a:03", Until: node.Clock.Now()})
 		node.Sightings.Alarm("no address is left for new machines on br0")
 	case "pool":
 		_, err := node.Cluster.Propose(context.Background(), fleet.ClaimPool{NodeID: "n-1", Network: "10.77.0.0/24", First: "10.77.0.100", Last: "10.77.0.199"})

@@ -8,6 +8,7 @@ import (
 	"github.com/lpmos/lpmos/appliance/netreport/netreporttest"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/api"
+	"github.com/lpmos/lpmos/ui/api/shared"
 	"github.com/lpmos/lpmos/ui/api/types"
 )
 
@@ -70,7 +71,7 @@ func TestADNSChangeIsNotPromisedToStaticMachines(t *testing.T) {
 	r := newServedRack(t, 1)
 	r.propose(fleet.PutMachines{Edits: []fleet.MachineEdit{{MachineID: "m0", Address: new("10.77.0.10")}}})
 	r.installWith("0", `{"network":{"static":true}}`)
-	r.node.Leases.Lend(types.Lease{Address: "10.77.0.10", State: api.LeaseKept, MAC: "52:54:00:07:00:00"})
+	r.node.Leases.Lend(types.Lease{Address: "10.77.0.10", State: shared.LeaseKept, MAC: "52:54:00:07:00:00"})
 	const preview = "PATCH /networks/10.77.0.0/24?dry_run=true"
 	r.ask(preview, `{"set":{"dns":"10.77.0.53"}}`, 200, `"lease_count":1`, `"effect":"static"`, "!when it renews")
 	r.ask(preview, `{"set":{"lease_time":"30m"}}`, 200, `"lease_count":0`)

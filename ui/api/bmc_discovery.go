@@ -20,23 +20,6 @@ type Discoverer interface {
 	End(id string) error
 }
 
-// The states of a BMCDiscovery, in their order.
-const (
-	DiscoveryScanning = "scanning"
-	DiscoveryScanned  = "scanned"
-	DiscoveryReading  = "reading"
-	DiscoveryRead     = "read"
-	DiscoveryStored   = "stored"
-)
-
-// What confirming does with a DiscoveredBMC.
-const (
-	BMCIsNew     = "new"
-	BMCIsSet     = "set"
-	BMCUnchanged = "unchanged"
-	BMCLeftOut   = "left_out"
-)
-
 type discoveryID struct {
 	ID string `path:"id" maxLength:"64"`
 }

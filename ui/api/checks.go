@@ -5,19 +5,15 @@ import (
 	"context"
 	"net/http"
 	"slices"
-	"strconv"
 	"strings"
 
-	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/ui/api/shared"
 	"github.com/lpmos/lpmos/ui/api/types"
 	"github.com/lpmos/lpmos/ui/api/view"
 	"github.com/lpmos/lpmos/ui/auth"
 )
-
-// DefaultCheckSeconds is how long a test takes at most, unless the request says otherwise.
-const DefaultCheckSeconds = 60
 
 type checkTableOut struct{ Body types.CheckTable }
 
@@ -32,7 +28,7 @@ func (s *Server) startCheck(ctx context.Context, in *struct{ Body types.CheckOrd
 	if err := cmp.Or(err, s.checkLevel("run hardware checks")); err != nil {
 		return nil, err
 	}
-	ask := fleet.AskCheck{Check: wire.Check{ID: "c-" + strings.TrimPrefix(s.cfg.NewID(), "t-"), Seconds: cmp.Or(in.Body.Seconds, DefaultCheckSeconds)}}
+	ask := fleet.AskCheck{Check: wire.Check{ID: "c-" + strings.TrimPrefix(s.cfg.NewID(), "t-"), Seconds: cmp.Or(in.Body.Seconds, shared.DefaultCheckSeconds)}}
 	tests, present := []string{ask.Check.ID}, s.Presenter()
 	for _, m := range machines {
 		switch {
@@ -80,7 +76,7 @@ func (s *Server) checkTable(machines []*fleet.Machine, tests []string) types.Che
 		c := checkupOf(m, differences[m.ID], expected.unmetBy(m, t), present.Now)
 		c.NeedsBoot = needsBootForCheck(present, m) && whyNoBootForCheck(m, t) == ""
 		c.StaysInAgent = new(staysInAgent(m, t))
-		if c.Testing == TestingRunning && agentIsGone(present, m) || c.Testing == TestingAfterNetboot && m.Power.Failed() != nil {
+		if c.Testing == shared.TestingRunning && agentIsGone(present, m) || c.Testing == shared.TestingAfterNetboot && m.Power.Failed() != nil {
 			c.Testing = ""
 		}
 		tested := m.Checked != nil && slices.Contains(tests, m.Checked.ID)
@@ -89,7 +85,7 @@ func (s *Server) checkTable(machines []*fleet.Machine, tests []string) types.Che
 		}
 		table.Machines[i] = c
 	}
-	table.Summary = CheckSummary(table)
+	table.Summary = shared.CheckSummary(table)
 	return table
 }
 
@@ -143,31 +139,4 @@ func notInAgent(m *fleet.Machine) string {
 		return "the machine is no longer running the agent"
 	}
 	return "the machine is not responding"
-}
-
-// CheckSummary counts the results of a table in one sentence.
-func CheckSummary(t types.CheckTable) string {
-	count, untested := map[string]int{}, 0
-	for _, c := range t.Machines {
-		count[c.Result]++
-		if c.NotTested != "" {
-			untested++
-		}
-	}
-	var parts []string
-	add := func(n int, words string) {
-		if n > 0 {
-			parts = append(parts, strconv.Itoa(n)+" "+words)
-		}
-	}
-	add(count[string(wire.GradeBad)], "failing")
-	add(count[ResultUnexpected], "not as expected")
-	add(count[ResultDiffers], "different from similar machines")
-	add(count[string(wire.GradeGood)], "healthy")
-	add(count[string(wire.GradeUnknown)], "with unknown health")
-	text := plain.Count(len(t.Machines), "machine") + ": " + listOr(parts, "none")
-	if untested > 0 {
-		text += "; " + strconv.Itoa(untested) + " not tested"
-	}
-	return text
 }

@@ -9,9 +9,6 @@ import (
 	"github.com/lpmos/lpmos/ui/api/view"
 )
 
-// ActionBootForCheck brings those machines into the agent that are not there, so that they can be tested.
-const ActionBootForCheck = "boot_for_check"
-
 // needsBootForCheck reports whether the machine neither waits in the agent nor is on its way there.
 func needsBootForCheck(present view.Presenter, m *fleet.Machine) bool {
 	if m.RunsAgent() && !agentIsGone(present, m) || m.NetbootsWithoutMAC() {

@@ -9,21 +9,10 @@ import (
 	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/ui/api/shared"
 	"github.com/lpmos/lpmos/ui/api/types"
 	"github.com/lpmos/lpmos/ui/api/view"
 	"github.com/lpmos/lpmos/ui/checkup"
-)
-
-// The values of Checkup.Result, other than the grades.
-const (
-	ResultUnexpected = "unexpected"
-	ResultDiffers    = "differs"
-)
-
-// The values of Checkup.Testing.
-const (
-	TestingRunning      = "running"
-	TestingAfterNetboot = "after_netboot"
 )
 
 // checkupOf adds what other machines and the site have to say to what the machine says of itself.
@@ -38,9 +27,9 @@ func checkupOf(m *fleet.Machine, differences, unmet []string, now time.Time) typ
 	}
 	switch {
 	case m.Checking(now):
-		c.Testing = TestingRunning
+		c.Testing = shared.TestingRunning
 	case m.ChecksAfterNetboot(now):
-		c.Testing = TestingAfterNetboot
+		c.Testing = shared.TestingAfterNetboot
 	}
 	c.FaultsAccepted = len(c.Faults) > 0 && len(m.UnacceptedFaults()) == 0
 	if len(unmet) > 0 && view.ShortfallsAccepted(m, unmet) {
@@ -49,9 +38,9 @@ func checkupOf(m *fleet.Machine, differences, unmet []string, now time.Time) typ
 	switch {
 	case len(c.Faults) > 0:
 	case len(unmet) > 0 && c.Accepted == nil:
-		c.Result = ResultUnexpected
+		c.Result = shared.ResultUnexpected
 	case len(differences) > 0:
-		c.Result = ResultDiffers
+		c.Result = shared.ResultDiffers
 	}
 	c.Cells = types.CheckupCells{Result: gradeWord(wire.Grade(c.Result)), Findings: checkupFindings(c, m.Accepted)}
 	c.Cells.Findings = append(c.Cells.Findings, checkup.RevokedBootloaders(m)...)

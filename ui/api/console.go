@@ -7,19 +7,6 @@ import (
 	"github.com/lpmos/lpmos/ui/api/types"
 )
 
-// The sources of a console.
-const (
-	ConsoleSerial = "serial" // the BMC's serial over LAN
-	ConsoleAgent  = "agent"  // what the agent has printed; it takes no keys
-)
-
-// The states of a console.
-const (
-	ConsoleWaiting = "waiting"
-	ConsoleLive    = "live"
-	ConsoleFailed  = "failed"
-)
-
 // Consoles reaches the consoles of machines, whichever node holds them.
 type Consoles interface {
 	// Watch sends the record and then what follows, until ctx ends or send fails.

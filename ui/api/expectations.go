@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/ui/api/shared"
 	"github.com/lpmos/lpmos/ui/api/types"
 	"github.com/lpmos/lpmos/ui/auth"
 	"github.com/lpmos/lpmos/ui/checkup"
@@ -59,7 +60,7 @@ func (s *Server) listExpectations(context.Context, *nothing) (*struct{ Body type
 		}
 	}
 	for _, one := range list {
-		slices.SortFunc(one.UnmetBy, compareNames)
+		slices.SortFunc(one.UnmetBy, shared.CompareNames)
 	}
 	return &struct{ Body types.ExpectationList }{types.ExpectationList{Expectations: list}}, nil
 }

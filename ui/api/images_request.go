@@ -14,6 +14,7 @@ import (
 	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/ui/api/osname"
+	"github.com/lpmos/lpmos/ui/api/shared"
 	"github.com/lpmos/lpmos/ui/api/types"
 	"github.com/lpmos/lpmos/ui/internal/strictjson"
 )
@@ -21,9 +22,6 @@ import (
 var (
 	orderType = reflect.TypeFor[types.ImageOrder]()
 )
-
-// BesideImage selects the checksum list that is published next to the image.
-const BesideImage = "auto"
 
 // decodeOrder reads the JSON form of an order, as strictly as every other body.
 func decodeOrder(body []byte) (o types.ImageOrder, err error) {
@@ -127,7 +125,7 @@ func checkImageSource(o *types.ImageOrder) error {
 		return fieldProblem("sums", "specify either a checksum list or a checksum, not both")
 	}
 	list := u
-	if o.Sums != BesideImage {
+	if o.Sums != shared.BesideImage {
 		if list, err = url.Parse(o.Sums); err != nil || list.Scheme != "http" && list.Scheme != "https" || list.Host == "" {
 			return fieldProblem("sums", "sums must be the https URL of a checksum list, or auto for the list next to the image")
 		}

@@ -11,18 +11,9 @@ import (
 	"time"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/ui/api/shared"
 	"github.com/lpmos/lpmos/ui/api/types"
 	"github.com/lpmos/lpmos/ui/auth"
-)
-
-// The states of a Lease.
-const (
-	LeaseKept    = "kept"    // permanently assigned to a known machine, by every node
-	LeaseLent    = "lent"    // leased until it expires
-	LeaseEnded   = "ended"   // expired; the machine gets it back if it asks soon
-	LeaseResting = "resting" // on hold: another host was found using it, or it was just released
-	// LeaseReserved is kept for a machine because the node's configuration says so.
-	LeaseReserved = "reserved"
 )
 
 type listLeasesIn struct {
@@ -49,11 +40,11 @@ func (s *Server) listLeases(_ context.Context, in *listLeasesIn) (*struct{ Body 
 			assigned := m.AssignedAddresses()
 			for mac, addr := range m.Addresses {
 				if assigned[mac] != addr {
-					list.Leases = append(list.Leases, types.Lease{Address: addr, State: LeaseKept, MAC: mac, MachineID: m.ID, Machine: m.Name})
+					list.Leases = append(list.Leases, types.Lease{Address: addr, State: shared.LeaseKept, MAC: mac, MachineID: m.ID, Machine: m.Name})
 				}
 			}
 			for mac, addr := range assigned {
-				list.Leases = append(list.Leases, types.Lease{Address: addr, State: LeaseKept, MAC: mac, MachineID: m.ID, Machine: m.Name, Why: "assigned manually"})
+				list.Leases = append(list.Leases, types.Lease{Address: addr, State: shared.LeaseKept, MAC: mac, MachineID: m.ID, Machine: m.Name, Why: "assigned manually"})
 			}
 		}
 		for _, l := range st.LongLeases() {
@@ -64,16 +55,16 @@ func (s *Server) listLeases(_ context.Context, in *listLeasesIn) (*struct{ Body 
 		for _, l := range lent {
 			long := st.LongLease(l.Address, s.cfg.Now())
 			isOfBMC := long != nil && long.BMC && long.MAC == l.MAC
-			if isOfBMC || (l.State == LeaseReserved && st.MachineByAddress(l.Address) != nil) {
+			if isOfBMC || (l.State == shared.LeaseReserved && st.MachineByAddress(l.Address) != nil) {
 				continue // already listed
 			}
 			if m := st.MachineByMAC(l.MAC); m != nil {
 				l.MachineID, l.Machine = m.ID, m.Name
-				if (m.Addresses[l.MAC] == l.Address || m.AssignedAddresses()[l.MAC] == l.Address) && l.State != LeaseResting {
+				if (m.Addresses[l.MAC] == l.Address || m.AssignedAddresses()[l.MAC] == l.Address) && l.State != shared.LeaseResting {
 					continue // a lease from before it was known
 				}
 			}
-			if l.State == LeaseEnded && !in.All {
+			if l.State == shared.LeaseEnded && !in.All {
 				continue
 			}
 			l.Node = s.cfg.Name
@@ -129,9 +120,9 @@ func (s *Server) releaseLease(ctx context.Context, in *leaseAddress) (*struct{ B
 // restingLease is a long lease of an address that its card is no longer meant to have, or a BMC's reservation.
 func restingLease(st *fleet.State, l *fleet.LongLease) types.Lease {
 	if l.BMC {
-		return types.Lease{Address: l.Address, State: LeaseKept, MAC: l.MAC, Why: "registered BMC"}
+		return types.Lease{Address: l.Address, State: shared.LeaseKept, MAC: l.MAC, Why: "registered BMC"}
 	}
-	row := types.Lease{Address: l.Address, State: LeaseResting, MAC: l.MAC, Until: l.FreeAt(), Why: "a previous long-term lease may still be in use"}
+	row := types.Lease{Address: l.Address, State: shared.LeaseResting, MAC: l.MAC, Until: l.FreeAt(), Why: "a previous long-term lease may still be in use"}
 	if m := st.MachineByMAC(l.MAC); m != nil {
 		row.MachineID, row.Machine = m.ID, m.Name
 	}

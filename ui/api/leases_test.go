@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
-	"github.com/lpmos/lpmos/ui/api"
+	"github.com/lpmos/lpmos/ui/api/shared"
 	"github.com/lpmos/lpmos/ui/api/types"
 	"github.com/lpmos/lpmos/ui/auth"
 )
@@ -25,7 +25,7 @@ func TestLeasesAreTakenBackByWhoMay(t *testing.T) {
 	if kept == "" {
 		t.Fatal("no machine of the gallery keeps an address")
 	}
-	node.Leases.Lend(types.Lease{Address: "10.9.9.9", State: api.LeaseLent, MAC: "52:54:00:00:0a:01"})
+	node.Leases.Lend(types.Lease{Address: "10.9.9.9", State: shared.LeaseLent, MAC: "52:54:00:00:0a:01"})
 	for _, c := range []struct {
 		address string
 		status  int

@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/ui/api/shared"
 	"github.com/lpmos/lpmos/ui/api/types"
 	"github.com/lpmos/lpmos/ui/api/view"
 	"github.com/lpmos/lpmos/ui/auth"
@@ -30,7 +31,7 @@ func (s *Server) actOnMachines(ctx context.Context, in *struct{ Body types.Machi
 	if err != nil {
 		return nil, err
 	}
-	if a.Action == ActionBootForCheck && len(machines) > fleet.MaxBatch {
+	if a.Action == shared.ActionBootForCheck && len(machines) > fleet.MaxBatch {
 		return nil, fieldProblem("select", fmt.Sprintf("at most %d machines can be checked at a time, but %d are selected; select fewer machines", fleet.MaxBatch, len(machines)))
 	}
 	out := make([]types.Outcome, len(machines))
@@ -112,7 +113,7 @@ func (s *Server) checkAction(ctx context.Context, a types.MachinesAction) error 
 		return fieldProblem("dry_run", "the edit action does not support dry_run; import a host list with dry_run instead")
 	case a.Action == "edit" && a.Record == nil:
 		return fieldProblem("record", "record is required for the edit action")
-	case (a.Action == "boot" || a.Action == ActionBootEveryTime) && profile == nil:
+	case (a.Action == "boot" || a.Action == shared.ActionBootEveryTime) && profile == nil:
 		return fieldProblem("profile", fmt.Sprintf("boot profile %.64q not found; see lpmos profile list", a.Profile))
 	case a.Action == "boot" && profile.Erases:
 		return fieldProblem("profile", "profile "+profile.Name+" erases a disk and must be approved separately for each machine; run lpmos machine boot for one machine at a time")
@@ -139,7 +140,7 @@ func commandFor(a types.MachinesAction, m *fleet.Machine, t *fleet.Task, by stri
 		return fleet.ProtectMachine{MachineID: m.ID, Protected: !m.Protected, By: by}
 	case a.Action == "confirm_bmc" && m.BMC == "":
 		return fleet.PutBMC{MachineID: m.ID, Address: new(a.BMCs[m.ID])}
-	case a.Action == ActionEndEveryBoot && m.EveryBoot != nil:
+	case a.Action == shared.ActionEndEveryBoot && m.EveryBoot != nil:
 		return fleet.EndEveryBoot{MachineID: m.ID}
 	case a.Action == "forget":
 		return fleet.DeleteMachine{MachineID: m.ID}

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/ui/api/shared"
 	"github.com/lpmos/lpmos/ui/api/types"
 	"github.com/lpmos/lpmos/ui/api/view"
 )
@@ -31,11 +32,11 @@ func (s *Server) stepFor(ctx context.Context, a types.MachinesAction, m *fleet.M
 		planned = s.powerStep(ctx, a, m, t)
 	case a.Action == "retry" || a.Action == "scan" || a.Action == "boot":
 		planned = s.startStep(ctx, a, m, t)
-	case a.Action == ActionBootForCheck:
+	case a.Action == shared.ActionBootForCheck:
 		planned = s.checkBootStep(ctx, a, m, t)
 	case a.Action == actionCreateAccount:
 		return s.accountStep(a, m)
-	case a.Action == ActionBootEveryTime:
+	case a.Action == shared.ActionBootEveryTime:
 		return s.everyBootStep(a, m)
 	default:
 		return step{command: commandFor(a, m, t, who(ctx))}

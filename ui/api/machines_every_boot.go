@@ -7,12 +7,6 @@ import (
 	"github.com/lpmos/lpmos/ui/api/types"
 )
 
-// The actions on a selection.
-const (
-	ActionBootEveryTime = "boot_every_time"
-	ActionEndEveryBoot  = "end_every_boot"
-)
-
 // everyBootPurpose completes the refusal of a cluster that has older nodes.
 const everyBootPurpose = "boot a profile every time"
 

@@ -5,9 +5,9 @@ import (
 	"context"
 	"net/http"
 	"slices"
-	"strings"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/ui/api/shared"
 	"github.com/lpmos/lpmos/ui/api/types"
 	"github.com/lpmos/lpmos/ui/api/view"
 	"github.com/lpmos/lpmos/ui/auth"
@@ -37,7 +37,7 @@ func (s *Server) exportHosts(ctx context.Context, in *exportHostsIn) (*exportHos
 		for i, m := range machines {
 			views[i] = present.Machine(m, p.Task(m.TaskID))
 		}
-		return &exportHostsOut{"text/csv; charset=utf-8", `attachment; filename="hardware.csv"`, HardwareCSV(views)}, nil
+		return &exportHostsOut{"text/csv; charset=utf-8", `attachment; filename="hardware.csv"`, shared.HardwareCSV(views)}, nil
 	}
 	isAdmin := auth.Admin.Met(auth.CallerOf(ctx))
 	hosts := make([]hostlist.Host, len(machines))
@@ -64,21 +64,6 @@ func (s *Server) exportHosts(ctx context.Context, in *exportHostsIn) (*exportHos
 		return nil, types.NewProblem(http.StatusBadRequest, err.Error())
 	}
 	return &exportHostsOut{file.ContentType, `attachment; filename="` + file.Name + `"`, file.Data}, nil
-}
-
-// HardwareCSV is the spreadsheet of the hardware export and of lpmos machine list --format csv.
-func HardwareCSV(machines []types.Machine) []byte {
-	rows := [][]string{strings.Fields("name state serial mac address vendor product cpu cores memory disks labels")}
-	for _, m := range SortedByName(machines) {
-		row := []string{m.Name, string(m.Phase), m.IDs.Serial, view.WithFacts(m).BootMAC, view.AddressText(m),
-			m.Summary.Vendor, m.Summary.Product, m.Summary.CPU, view.CountText(m.Summary.Cores), view.MemoryText(m),
-			view.DiskSizes(m), view.LabelText(m.Labels)}
-		for i, cell := range row {
-			row[i] = strings.Map(view.Harmless, cell)
-		}
-		rows = append(rows, row)
-	}
-	return hostlist.Sheet(rows)
 }
 
 // cardFirst moves a MAC to the front, where a list has the card with the address.

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/lpmos/lpmos/ui/api"
+	"github.com/lpmos/lpmos/ui/api/shared"
 	"github.com/lpmos/lpmos/ui/api/types"
 )
 
@@ -15,7 +15,7 @@ func TestHardwareCSVKeepsWhatAMachineReportsAsText(t *testing.T) {
 	m.Summary.Vendor = "=1+1"
 	m.Summary.Product = "R640\n@cmd\x1b"
 	m.Summary.Cores = 32
-	_, got, _ := strings.Cut(string(api.HardwareCSV([]types.Machine{m})), "\n")
+	_, got, _ := strings.Cut(string(shared.HardwareCSV([]types.Machine{m})), "\n")
 	if want := "web-1,installed,'0012,,,'=1+1,R640 @cmd?,,32,,,\n"; got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/lpmos/lpmos/consensus/fleet/people"
 	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/apitest"
+	"github.com/lpmos/lpmos/ui/api/shared"
 	"github.com/lpmos/lpmos/ui/api/types"
 	"github.com/lpmos/lpmos/ui/auth"
 )
@@ -39,7 +40,7 @@ func TestAMachineIsDeclaredAndFoundByAnyKey(t *testing.T) {
 	answer(t, s, "PUT", machinesURL+"rakc-1", `{"note":"x"}`, 404)
 	answer(t, s, "PUT", machinesURL+"02:00:00:00:07:0O", `{}`, 400)
 	answer(t, s, "PUT", machinesURL+"02:00:00:00:07:02", `{"name":"rack-1"}`, 409)
-	node.Leases.Lend(types.Lease{Address: "10.9.0.5", MAC: "02:00:00:00:09:09", State: api.LeaseLent})
+	node.Leases.Lend(types.Lease{Address: "10.9.0.5", MAC: "02:00:00:00:09:09", State: shared.LeaseLent})
 	answer(t, s, "PUT", machinesURL+id, `{"address":"10.9.0.5/24"}`, 409)
 
 	answer(t, s, "PUT", machinesURL+"SN-2", `{"serial":"SN-2"}`, 200)

@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
-	"strings"
 
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/ui/api/shared"
 	"github.com/lpmos/lpmos/ui/api/types"
 	"github.com/lpmos/lpmos/ui/api/view"
 	"github.com/lpmos/lpmos/ui/filter"
@@ -39,7 +39,9 @@ func (s *Server) selected(sel types.Selection) (chosen []*fleet.Machine, err err
 		}
 		chosen = append(chosen, m)
 	}
-	slices.SortFunc(chosen, func(a, b *fleet.Machine) int { return cmp.Or(compareNames(a.Name, b.Name), cmp.Compare(a.ID, b.ID)) })
+	slices.SortFunc(chosen, func(a, b *fleet.Machine) int {
+		return cmp.Or(shared.CompareNames(a.Name, b.Name), cmp.Compare(a.ID, b.ID))
+	})
 	return slices.CompactFunc(chosen, func(a, b *fleet.Machine) bool { return a.ID == b.ID }), nil
 }
 
@@ -102,32 +104,6 @@ func (s *Server) matchingAmong(all []*fleet.Machine, p *view.Picture, query stri
 		subjects = s.filterSubjects(all, p, f.Reads())
 	}
 	return nil, cmp.Or(whereDiskWas(query, all), f.Explain(subjects)), nil
-}
-
-// SortedByName returns the machines in the natural order of their names.
-func SortedByName(machines []types.Machine) []types.Machine {
-	return slices.SortedStableFunc(slices.Values(machines), func(a, b types.Machine) int { return compareNames(a.Name, b.Name) })
-}
-
-// compareNames puts web-2 before web-10.
-func compareNames(a, b string) int {
-	const digits = "0123456789"
-	a, b = strings.ToLower(a), strings.ToLower(b)
-	for a != "" && b != "" {
-		i, j := len(a)-len(strings.TrimLeft(a, digits)), len(b)-len(strings.TrimLeft(b, digits))
-		if i == 0 || j == 0 {
-			i, j = 1, 1
-			if a[0] != b[0] {
-				break
-			}
-		}
-		x, y := strings.TrimLeft(a[:i], "0"), strings.TrimLeft(b[:j], "0")
-		if x != y {
-			return cmp.Or(cmp.Compare(len(x), len(y)), cmp.Compare(x, y))
-		}
-		a, b = a[i:], b[j:]
-	}
-	return cmp.Compare(a, b)
 }
 
 // machine is findMachine in the current state.

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/ui/api/shared"
 	"github.com/lpmos/lpmos/ui/api/types"
 )
 
@@ -32,11 +33,11 @@ func (s *Server) loadAddresses(nodes *networkNodes, subnet netip.Prefix) {
 	seen := map[netip.Addr]bool{}
 	add := func(lease types.Lease, m *fleet.Machine) {
 		addr := parsed(lease.Address)
-		if seen[addr] || !subnet.Contains(addr) || lease.State == LeaseEnded {
+		if seen[addr] || !subnet.Contains(addr) || lease.State == shared.LeaseEnded {
 			return
 		}
 		seen[addr] = true
-		if m != nil && lease.State != LeaseResting {
+		if m != nil && lease.State != shared.LeaseResting {
 			lease.MachineID = m.ID
 			lease.Machine = m.Name
 			owner := types.SubnetOverride{MachineID: m.ID, Machine: m.Name}
@@ -50,7 +51,7 @@ func (s *Server) loadAddresses(nodes *networkNodes, subnet netip.Prefix) {
 		for _, m := range st.Machines() {
 			for _, addresses := range []map[string]string{m.AssignedAddresses(), m.Addresses} {
 				for mac, addr := range addresses {
-					add(types.Lease{Address: addr, State: LeaseKept, MAC: mac}, m)
+					add(types.Lease{Address: addr, State: shared.LeaseKept, MAC: mac}, m)
 				}
 			}
 		}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/consensus/fleet/planner"
+	"github.com/lpmos/lpmos/ui/api/shared"
 	"github.com/lpmos/lpmos/ui/api/types"
 	"github.com/lpmos/lpmos/ui/api/view"
 )
@@ -98,7 +99,7 @@ func (n *networkNodes) previewLeases(r *types.SubnetResult, old, next fleet.Netw
 	before, after := n.leasingValues(old), n.leasingValues(next)
 	for _, l := range locatedIn(n.leases, subnet) {
 		lease := l.value
-		if before[lease.Node] == nil || lease.State == LeaseResting {
+		if before[lease.Node] == nil || lease.State == shared.LeaseResting {
 			continue
 		}
 		effect, detail := leaseEffect(lease, before[lease.Node], after[lease.Node], overridden[l.addr], isStatic(lease.MachineID, subnet))
@@ -139,7 +140,7 @@ func overridesSetting(option, setting string) bool {
 // leaseEffect says what new settings do to a lease, or returns no effect. after is nil if the network is no longer served.
 func leaseEffect(lease types.Lease, before, after map[string]string, overridden []string, isStatic bool) (effect, detail string) {
 	addr := parsed(lease.Address)
-	isDynamic := lease.State == LeaseLent
+	isDynamic := lease.State == shared.LeaseLent
 	leavesRange := leaseRangeOf(before["range"]).contains(addr) && !leaseRangeOf(after["range"]).contains(addr)
 	becomes := func(key string) bool {
 		return slices.Contains(strings.Split(after[key], ","), lease.Address) &&

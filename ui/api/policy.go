@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/ui/api/shared"
 	"github.com/lpmos/lpmos/ui/api/types"
 	"github.com/lpmos/lpmos/ui/auth"
 )
@@ -112,17 +113,11 @@ func (s *Server) putPolicy(ctx context.Context, in *policyIn) (*policyOut, error
 	return s.getPolicy(ctx, nil)
 }
 
-// The values of ConfirmShutdowns.
-const (
-	ConfirmInteractive = "interactive"
-	ConfirmAlways      = "always"
-)
-
 func confirmShutdownsOf(p fleet.Policy) string {
 	if p.ConfirmShutdowns {
-		return ConfirmAlways
+		return shared.ConfirmAlways
 	}
-	return ConfirmInteractive
+	return shared.ConfirmInteractive
 }
 
 // changedConfirmShutdowns returns nil unless the value changes, as changedPower does.
@@ -132,7 +127,7 @@ func (s *Server) changedConfirmShutdowns(asked string) (*bool, error) {
 	if asked == "" || asked == confirmShutdownsOf(p) {
 		return nil, nil
 	}
-	return new(asked == ConfirmAlways), s.checkLevel("require scripts to confirm shutdowns")
+	return new(asked == shared.ConfirmAlways), s.checkLevel("require scripts to confirm shutdowns")
 }
 
 // The values of Concerns.

@@ -10,6 +10,7 @@ import (
 
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/ui/api/shared"
 	"github.com/lpmos/lpmos/ui/api/types"
 	"github.com/lpmos/lpmos/ui/api/view"
 	"github.com/lpmos/lpmos/ui/auth"
@@ -85,7 +86,7 @@ func (s *Server) pool(name string) (types.MachinePool, error) {
 
 func membersByName(st *fleet.State, p *fleet.MachinePool) []*fleet.Machine {
 	members := st.Members(p)
-	slices.SortStableFunc(members, func(a, b *fleet.Machine) int { return compareNames(a.OwnName(), b.OwnName()) })
+	slices.SortStableFunc(members, func(a, b *fleet.Machine) int { return shared.CompareNames(a.OwnName(), b.OwnName()) })
 	return members
 }
 

@@ -15,6 +15,7 @@ import (
 	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/quirks"
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/ui/api/shared"
 	"github.com/lpmos/lpmos/ui/api/types"
 )
 
@@ -107,7 +108,7 @@ func (s *Server) allocated(ctx context.Context, cmd fleet.Allocate) (held []*fle
 		held = st.Allocated(p, holder, cmd.Key)
 	})
 	held = held[:min(len(held), cmd.Count)]
-	slices.SortStableFunc(held, func(a, b *fleet.Machine) int { return compareNames(a.OwnName(), b.OwnName()) })
+	slices.SortStableFunc(held, func(a, b *fleet.Machine) int { return shared.CompareNames(a.OwnName(), b.OwnName()) })
 	return held, err
 }
 

@@ -7,15 +7,14 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/danielgtaylor/huma/v2"
 
-	"github.com/lpmos/lpmos/agent/plain/textfile"
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/consensus/fleet/finding"
+	"github.com/lpmos/lpmos/ui/api/shared"
 	"github.com/lpmos/lpmos/ui/api/types"
 	"github.com/lpmos/lpmos/ui/api/view"
 	"github.com/lpmos/lpmos/ui/auth"
@@ -132,20 +131,9 @@ func (s *Server) getProfile(ctx context.Context, in *profileName) (*profileOut, 
 	return &profileOut{profileView(p, auth.Operator.Met(auth.CallerOf(ctx)))}, nil
 }
 
-// CleanScript normalises an iPXE script. iPXE accepts trailing spaces on the first line, but not a
-// carriage return.
-func CleanScript(script string) string {
-	first, rest, more := strings.Cut(textfile.Clean(script), "\n")
-	first = strings.TrimRight(first, " \t")
-	if more || first == "#!ipxe" {
-		return first + "\n" + rest
-	}
-	return first
-}
-
 func (s *Server) putProfile(ctx context.Context, in *struct{ Body types.ProfileRequest }) (*profileOut, error) {
 	b := in.Body
-	b.Script = CleanScript(b.Script)
+	b.Script = shared.CleanScript(b.Script)
 	p := fleet.Profile{Name: b.Name, Kind: b.Kind, Text: b.Text, Kernel: b.Kernel, Initrds: b.Initrds, Args: b.Args, Script: b.Script,
 		BIOS: b.BIOS, UEFI: b.UEFI, Files: b.Files, Answers: b.Answers, Erases: b.Erases == nil || *b.Erases, By: who(ctx)}
 	signers := func(f *fleet.ProfileFile, matter bool, arch string) { // the caller's claim is ignored

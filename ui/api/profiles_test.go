@@ -9,7 +9,7 @@ import (
 
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/consensus/fleet/people"
-	"github.com/lpmos/lpmos/ui/api"
+	"github.com/lpmos/lpmos/ui/api/shared"
 )
 
 // keepFile uploads a file as a user and returns its reference.
@@ -148,7 +148,7 @@ func TestScriptsAreTakenAsTheyAreSaved(t *testing.T) {
 		"":                          "",
 		"chain http://10.0.0.1/x ":  "chain http://10.0.0.1/x",
 	} {
-		if got := api.CleanScript(script); got != want {
+		if got := shared.CleanScript(script); got != want {
 			t.Errorf("%q becomes %q, want %q", script, got, want)
 		}
 	}

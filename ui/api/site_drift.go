@@ -6,6 +6,7 @@ import (
 
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/consensus/fleet/settings"
+	"github.com/lpmos/lpmos/ui/api/shared"
 	"github.com/lpmos/lpmos/ui/api/types"
 	"github.com/lpmos/lpmos/ui/site"
 )
@@ -27,7 +28,7 @@ func drifted(st *fleet.State) []types.SiteDrift {
 			all = append(all, drift)
 		}
 	}
-	slices.SortFunc(all, func(a, b types.SiteDrift) int { return compareNames(a.Machine, b.Machine) })
+	slices.SortFunc(all, func(a, b types.SiteDrift) int { return shared.CompareNames(a.Machine, b.Machine) })
 	return all
 }
 

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/ui/api/shared"
 	"github.com/lpmos/lpmos/ui/site"
 )
 
@@ -14,7 +15,7 @@ func (s *Server) exportSite(context.Context, *nothing) (*exportHostsOut, error) 
 	var st *fleet.State
 	s.cfg.Cluster.View(func(now *fleet.State) { st = now.Clone() })
 	machines := st.Machines()
-	slices.SortStableFunc(machines, func(a, b *fleet.Machine) int { return compareNames(a.OwnName(), b.OwnName()) })
+	slices.SortStableFunc(machines, func(a, b *fleet.Machine) int { return shared.CompareNames(a.OwnName(), b.OwnName()) })
 	file := site.Write(&site.Site{
 		Policy:       withoutDefaults(sitePolicy(st)),
 		Images:       exported(st.Images(), s.siteImage),

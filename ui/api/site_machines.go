@@ -11,6 +11,7 @@ import (
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/consensus/fleet/people"
 	"github.com/lpmos/lpmos/consensus/fleet/settings"
+	"github.com/lpmos/lpmos/ui/api/shared"
 	"github.com/lpmos/lpmos/ui/api/types"
 	"github.com/lpmos/lpmos/ui/site"
 )
@@ -289,7 +290,7 @@ func (p *sitePlan) pruneMachines(known []*fleet.Machine) {
 		listed[m] = true
 	}
 	others := slices.DeleteFunc(p.before.Machines(), func(m *fleet.Machine) bool { return listed[m] })
-	slices.SortStableFunc(others, func(a, b *fleet.Machine) int { return compareNames(a.Name, b.Name) })
+	slices.SortStableFunc(others, func(a, b *fleet.Machine) int { return shared.CompareNames(a.Name, b.Name) })
 	names := make([]string, len(others))
 	for i, m := range others {
 		names[i] = m.Name

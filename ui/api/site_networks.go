@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/ui/api/shared"
 	"github.com/lpmos/lpmos/ui/api/types"
 	"github.com/lpmos/lpmos/ui/site"
 )
@@ -18,7 +19,7 @@ func siteNetworks(st *fleet.State) (networks []site.Network) {
 	for _, n := range st.AllNetworkSettings() {
 		networks = append(networks, *site.NewNetwork(n.Network, n.Via, n.Values))
 	}
-	slices.SortFunc(networks, func(a, b site.Network) int { return compareNames(a.Network, b.Network) })
+	slices.SortFunc(networks, func(a, b site.Network) int { return shared.CompareNames(a.Network, b.Network) })
 	return networks
 }
 
@@ -58,9 +59,9 @@ func (p *sitePlan) putNetwork(path string, want site.Network) {
 		return
 	}
 	p.warn(path, result.Warnings...)
-	change := types.SiteChange{Kind: networkKind.name, Name: name, Action: SiteAdd}
+	change := types.SiteChange{Kind: networkKind.name, Name: name, Action: shared.SiteAdd}
 	if wasAdded || len(want.Via) == 0 {
-		change.Action = SiteEdit
+		change.Action = shared.SiteEdit
 		change.Fields = networkDifferences(old, result)
 		change.Cautions = networkCautions(result)
 	}

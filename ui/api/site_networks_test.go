@@ -10,6 +10,7 @@ import (
 	"github.com/lpmos/lpmos/consensus/fleet/people"
 	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/apitest"
+	"github.com/lpmos/lpmos/ui/api/shared"
 	"github.com/lpmos/lpmos/ui/api/types"
 )
 
@@ -40,7 +41,7 @@ func networkSiteRig(t *testing.T) *siteRig {
 
 func (r *siteRig) lease(address string) {
 	until := r.node.Clock.Now().Add(time.Hour)
-	r.node.Leases.Lend(types.Lease{Address: address, State: api.LeaseLent, MAC: "52:54:00:00:0a:01", Until: until})
+	r.node.Leases.Lend(types.Lease{Address: address, State: shared.LeaseLent, MAC: "52:54:00:00:0a:01", Until: until})
 }
 
 func editedNetworks(from, to string) string { return strings.Replace(networksSite, from, to, 1) }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/consensus/fleet/people"
+	"github.com/lpmos/lpmos/ui/api/shared"
 	"github.com/lpmos/lpmos/ui/api/types"
 	"github.com/lpmos/lpmos/ui/auth"
 	"github.com/lpmos/lpmos/ui/site"
@@ -50,13 +51,6 @@ var (
 	bmcNetworkKind  = siteKind{"bmc_network", "bmc_networks", "PUT /bmc-networks", "DELETE /bmc-networks"}
 	webhookKind     = siteKind{"webhook", "webhooks", "PUT /webhooks/{name}", "DELETE /webhooks/{name}"}
 	machineKind     = siteKind{"machine", "machines", "PUT /machines/{id}", "DELETE /machines/{id}"}
-)
-
-// The values of SiteChange.Action.
-const (
-	SiteAdd    = "add"
-	SiteEdit   = "change"
-	SiteRemove = "remove"
 )
 
 func (s *Server) newSitePlan(ctx context.Context, before *fleet.State, want *site.Site, in *applySiteIn) *sitePlan {
@@ -204,9 +198,9 @@ func (p *sitePlan) note(format string, args ...any) {
 // noteChange reports how an object has changed, if it has. was is nil for a new one. The cautions are those
 // that the object alone does not tell.
 func noteChange[T site.Object[T]](p *sitePlan, kind siteKind, path, name string, was, is *T, cautions ...string) {
-	change := types.SiteChange{Kind: kind.name, Name: name, Action: SiteAdd, Cautions: cautions}
+	change := types.SiteChange{Kind: kind.name, Name: name, Action: shared.SiteAdd, Cautions: cautions}
 	if was != nil {
-		change.Action, change.Fields = SiteEdit, site.Compare(was, is)
+		change.Action, change.Fields = shared.SiteEdit, site.Compare(was, is)
 		if len(change.Fields) == 0 {
 			return
 		}

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/ui/api/shared"
 	"github.com/lpmos/lpmos/ui/api/types"
 	"github.com/lpmos/lpmos/ui/site"
 )
@@ -84,7 +85,7 @@ func (p *sitePlan) profileOf(path string, want *site.Profile) fleet.Profile {
 		}
 		return &fleet.ProfileFile{Name: f.StoredName(), Digest: f.Digest, SizeBytes: f.SizeBytes}
 	}
-	out := fleet.Profile{Name: want.Name, Kind: fleet.ProfileKind(want.Kind), Text: want.Text, Args: want.Args, Script: CleanScript(want.Script),
+	out := fleet.Profile{Name: want.Name, Kind: fleet.ProfileKind(want.Kind), Text: want.Text, Args: want.Args, Script: shared.CleanScript(want.Script),
 		Kernel: file(want.Kernel), BIOS: file(want.BIOS), UEFI: file(want.UEFI), Erases: want.Erases == nil || *want.Erases}
 	for _, f := range want.Initrds {
 		out.Initrds = append(out.Initrds, *file(&f))

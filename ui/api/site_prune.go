@@ -8,6 +8,7 @@ import (
 
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/consensus/fleet/planning"
+	"github.com/lpmos/lpmos/ui/api/shared"
 	"github.com/lpmos/lpmos/ui/api/types"
 	"github.com/lpmos/lpmos/ui/api/view"
 )
@@ -38,7 +39,7 @@ func (p *sitePlan) pruneKind(kind siteKind, mentioned bool, others []string, rem
 				p.refuse(kind.key, "%s %s is not in the site configuration but cannot be pruned: %s", kind.name, name, r.inUse)
 				continue
 			}
-			p.add(types.SiteChange{Kind: kind.name, Name: name, Action: SiteRemove, Cautions: r.cautions}, kind.key, kind.deleteRoute)
+			p.add(types.SiteChange{Kind: kind.name, Name: name, Action: shared.SiteRemove, Cautions: r.cautions}, kind.key, kind.deleteRoute)
 		}
 	case mentioned:
 		p.note("these %s are not in the site configuration and are kept unless you use --prune: %s", kind.key, someOf(others))
@@ -168,6 +169,6 @@ func (p *sitePlan) machinesThat(match func(*fleet.Machine) bool) string {
 			names = append(names, m.Name)
 		}
 	}
-	slices.SortFunc(names, compareNames)
+	slices.SortFunc(names, shared.CompareNames)
 	return someOf(names)
 }

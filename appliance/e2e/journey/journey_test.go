@@ -16,8 +16,8 @@ import (
 
 	"github.com/lpmos/lpmos/appliance/lab"
 	"github.com/lpmos/lpmos/appliance/testkit"
-	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/shared"
 )
 
 // netboots is how often a finished machine is made to netboot again.
@@ -31,7 +31,7 @@ const netboots = 3
 func TestFromPowerOnToInstalledSystem(t *testing.T) {
 	image := vendorImage(t)
 	r := emptyRack(t, lab.Options{Machines: 2, Firmware: []string{"bios", "uefi"}, RTC: "1970-01-01", NoSerials: true})
-	r.importImage(api.ImageName(vendorFile), packed(t, image))
+	r.importImage(shared.ImageName(vendorFile), packed(t, image))
 	machines := r.state().Machines
 	ids := map[string]string{} // machine → task
 	var order []string         // the UEFI machine's boot order

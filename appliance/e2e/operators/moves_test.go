@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/lpmos/lpmos/ui/api"
+	"github.com/lpmos/lpmos/ui/api/shared"
 	"github.com/lpmos/lpmos/ui/api/types"
 )
 
@@ -39,7 +39,7 @@ func (w *world) setPolicy() {
 	w.approvalLife, w.twoPeople = time.Duration(life)*time.Minute, policy.SecondApprover == "always"
 	w.withScripts = w.chance(40)
 	if w.withScripts { // without it, a script shuts machines down unasked, as it always has
-		policy.ConfirmShutdowns = api.ConfirmAlways
+		policy.ConfirmShutdowns = shared.ConfirmAlways
 	}
 	w.must(anna, "PUT /policy", policy)
 }

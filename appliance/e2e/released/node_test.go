@@ -12,8 +12,8 @@ import (
 	"github.com/lpmos/lpmos/appliance"
 	"github.com/lpmos/lpmos/appliance/config"
 	"github.com/lpmos/lpmos/appliance/testkit"
-	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/shared"
 	"github.com/lpmos/lpmos/ui/api/types"
 )
 
@@ -39,7 +39,7 @@ func TestANodeStartsWithItsMachinesAndLeases(t *testing.T) {
 			// Only the lease file's network counts. The recorded long leases change state as the real date passes.
 			leases = slices.DeleteFunc(leases, func(l types.Lease) bool { return !strings.HasPrefix(l.Address, "10.77.") })
 			// Ended leases rest, without their time, until the node knows that it is up to date.
-			resting := slices.ContainsFunc(leases, func(l types.Lease) bool { return l.State == api.LeaseResting })
+			resting := slices.ContainsFunc(leases, func(l types.Lease) bool { return l.State == shared.LeaseResting })
 			if err == nil && len(machines) == r.machines && !resting {
 				break
 			}
@@ -49,7 +49,7 @@ func TestANodeStartsWithItsMachinesAndLeases(t *testing.T) {
 			case <-time.After(50 * time.Millisecond):
 			}
 		}
-		leases = slices.DeleteFunc(leases, func(l types.Lease) bool { return l.State == api.LeaseKept })
+		leases = slices.DeleteFunc(leases, func(l types.Lease) bool { return l.State == shared.LeaseKept })
 		until := time.Date(2026, 12, 18, 22, 56, 54, 208236892, time.UTC)
 		if len(leases) != 12 || leases[0].Address != "10.77.64.1" || leases[0].MAC != "52:54:01:77:00:00" || !leases[0].Until.Equal(until) {
 			t.Errorf("the release's twelve leases are now %v", leases)

@@ -16,7 +16,7 @@ import (
 
 	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/consensus/roster"
-	"github.com/lpmos/lpmos/ui/api"
+	"github.com/lpmos/lpmos/ui/api/shared"
 	"github.com/lpmos/lpmos/ui/api/types"
 )
 
@@ -78,7 +78,7 @@ func (h *Hub) Close() {
 func (h *Hub) AgentLines(machineID string, lines []string) {
 	if len(lines) > 0 {
 		text := strings.ReplaceAll(strings.Join(lines, "\n")+"\n", "\n", "\r\n")
-		h.record(key{machineID, api.ConsoleAgent}, new(filter).clean([]byte(text)))
+		h.record(key{machineID, shared.ConsoleAgent}, new(filter).clean([]byte(text)))
 	}
 }
 
@@ -86,7 +86,7 @@ func (h *Hub) AgentLines(machineID string, lines []string) {
 func (h *Hub) Forget(machineID string) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if e := h.records.byKey[key{machineID, api.ConsoleSerial}]; e != nil {
+	if e := h.records.byKey[key{machineID, shared.ConsoleSerial}]; e != nil {
 		h.records.remove(e)
 	}
 }
@@ -129,7 +129,7 @@ func (h *Hub) answer(ctx context.Context, q query) (reply, error) {
 	if len(q.Keys) > 0 {
 		return reply{}, h.queueKeys(q.Machine, q.Keys)
 	}
-	if q.Follow && q.Source == api.ConsoleSerial {
+	if q.Follow && q.Source == shared.ConsoleSerial {
 		s, err := h.keepOpen(q.Machine, lingerTime, maxSessions)
 		if err != nil {
 			return reply{}, err
@@ -158,14 +158,14 @@ func (h *Hub) read(q query) (r reply, news <-chan struct{}) {
 	}
 	r.Source = q.Source
 	switch s := h.sessions[q.Machine]; {
-	case q.Source == api.ConsoleAgent && rec == nil:
-		r.State, r.Text = api.ConsoleWaiting, "No agent log yet. The log appears here when the machine boots from the network."
-	case q.Source == api.ConsoleAgent:
-		r.State, r.Text = api.ConsoleLive, "Agent log (read-only)."
+	case q.Source == shared.ConsoleAgent && rec == nil:
+		r.State, r.Text = shared.ConsoleWaiting, "No agent log yet. The log appears here when the machine boots from the network."
+	case q.Source == shared.ConsoleAgent:
+		r.State, r.Text = shared.ConsoleLive, "Agent log (read-only)."
 	case s == nil && h.failures[q.Machine] != "":
-		r.State, r.Text = api.ConsoleFailed, h.failures[q.Machine]
+		r.State, r.Text = shared.ConsoleFailed, h.failures[q.Machine]
 	case s == nil:
-		r.State, r.Text = api.ConsoleWaiting, "Not connected to the BMC."
+		r.State, r.Text = shared.ConsoleWaiting, "Not connected to the BMC."
 	default:
 		r.State, r.Text = s.state, s.text
 	}

@@ -14,7 +14,7 @@ import (
 
 	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/appliance/power/bmc"
-	"github.com/lpmos/lpmos/ui/api"
+	"github.com/lpmos/lpmos/ui/api/shared"
 )
 
 const (
@@ -86,7 +86,7 @@ func (h *Hub) keepOpen(machineID string, d time.Duration, limit int) (*session, 
 	case s == nil && len(h.sessions) >= limit:
 		return nil, fmt.Errorf("the cluster reached its limit of %d open consoles; close another console first", limit)
 	case s == nil:
-		s = &session{machine: machineID, retry: make(chan struct{}), state: api.ConsoleWaiting, text: "Connecting to the BMC."}
+		s = &session{machine: machineID, retry: make(chan struct{}), state: shared.ConsoleWaiting, text: "Connecting to the BMC."}
 		h.sessions[machineID] = s
 		h.running.Go(func() { h.supervise(s, settings) })
 	}
@@ -121,7 +121,7 @@ func (h *Hub) supervise(s *session, settings string) {
 	if s.failure != "" {
 		h.failures[s.machine] = s.failure
 	}
-	h.announce(key{s.machine, api.ConsoleSerial})
+	h.announce(key{s.machine, shared.ConsoleSerial})
 }
 
 func (h *Hub) stayConnected(ctx context.Context, s *session) {
@@ -135,18 +135,18 @@ func (h *Hub) stayConnected(ctx context.Context, s *session) {
 		}
 		switch kind := bmc.KindOf(err); {
 		case ctx.Err() != nil:
-			h.setState(s, api.ConsoleWaiting, "Connecting to the BMC.")
+			h.setState(s, shared.ConsoleWaiting, "Connecting to the BMC.")
 		case errors.Is(err, errYielded):
-			h.setState(s, api.ConsoleWaiting, sentence(err))
+			h.setState(s, shared.ConsoleWaiting, sentence(err))
 			_ = plain.SleepUntilWoken(ctx, yieldTime, s.retry)
 		case kind == bmc.KindPassword || kind == bmc.KindCertificate: // BMCs lock accounts
-			h.setState(s, api.ConsoleFailed, sentence(err))
+			h.setState(s, shared.ConsoleFailed, sentence(err))
 			_ = plain.SleepUntilWoken(ctx, math.MaxInt64, s.retry)
 		case isLasting(err):
-			h.setState(s, api.ConsoleFailed, sentence(err)+" Then open the console again.")
+			h.setState(s, shared.ConsoleFailed, sentence(err)+" Then open the console again.")
 			_ = plain.SleepUntilWoken(ctx, math.MaxInt64, s.retry)
 		case !works && !h.isWatched(s):
-			h.setState(s, api.ConsoleFailed, sentence(err))
+			h.setState(s, shared.ConsoleFailed, sentence(err))
 			misses++
 			if misses%unwatchedTries == 0 {
 				_ = plain.SleepUntilWoken(ctx, math.MaxInt64, s.retry)
@@ -154,7 +154,7 @@ func (h *Hub) stayConnected(ctx context.Context, s *session) {
 				_ = plain.SleepUntilWoken(ctx, unwatchedPause, s.retry)
 			}
 		default:
-			h.setState(s, api.ConsoleFailed, sentence(err)+tryingAgain)
+			h.setState(s, shared.ConsoleFailed, sentence(err)+tryingAgain)
 			_ = plain.SleepUntilWoken(ctx, pause, s.retry)
 		}
 	}
@@ -184,7 +184,7 @@ func (h *Hub) connect(ctx context.Context, s *session) (opened bool, _ error) {
 	h.mu.Lock()
 	s.keys, s.hangUp = keys, hangUp
 	h.mu.Unlock()
-	h.setState(s, api.ConsoleLive, "Connected to the serial console.")
+	h.setState(s, shared.ConsoleLive, "Connected to the serial console.")
 
 	var both sync.WaitGroup
 	both.Go(func() { hangUp(lost(h.copyOutput(s.machine, conn))) })
@@ -200,7 +200,7 @@ func (h *Hub) copyOutput(machineID string, from io.Reader) error {
 	buffer := make([]byte, 4096)
 	for {
 		n, err := from.Read(buffer)
-		h.record(key{machineID, api.ConsoleSerial}, f.clean(buffer[:n]))
+		h.record(key{machineID, shared.ConsoleSerial}, f.clean(buffer[:n]))
 		if err != nil {
 			return err
 		}
@@ -233,19 +233,19 @@ func (h *Hub) setState(s *session, state, text string) {
 	defer h.mu.Unlock()
 	s.state, s.text = state, text
 	switch state {
-	case api.ConsoleFailed:
+	case shared.ConsoleFailed:
 		s.failure = strings.TrimSuffix(text, tryingAgain)
-	case api.ConsoleLive:
+	case shared.ConsoleLive:
 		s.failure = ""
 	}
-	h.announce(key{s.machine, api.ConsoleSerial})
+	h.announce(key{s.machine, shared.ConsoleSerial})
 }
 
 func (h *Hub) queueKeys(machineID string, keys []byte) error {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	s := h.sessions[machineID]
-	if s == nil || s.state != api.ConsoleLive {
+	if s == nil || s.state != shared.ConsoleLive {
 		return errors.New("the serial console is not connected")
 	}
 	select {

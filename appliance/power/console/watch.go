@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/lpmos/lpmos/agent/plain"
-	"github.com/lpmos/lpmos/ui/api"
+	"github.com/lpmos/lpmos/ui/api/shared"
 	"github.com/lpmos/lpmos/ui/api/types"
 )
 
@@ -47,7 +47,7 @@ func (h *Hub) Watch(ctx context.Context, req types.ConsoleRequest, send func(typ
 		case req.Dump || ctx.Err() != nil:
 			return err
 		default:
-			r.ConsoleStatus = types.ConsoleStatus{Source: at.source, State: api.ConsoleFailed, Text: sentence(err) + tryingAgain}
+			r.ConsoleStatus = types.ConsoleStatus{Source: at.source, State: shared.ConsoleFailed, Text: sentence(err) + tryingAgain}
 		}
 		if r.Output != "" || r.ConsoleStatus != last.ConsoleStatus {
 			if err := send(r.ConsoleFrame); err != nil || req.Dump {
@@ -66,15 +66,15 @@ func (h *Hub) Type(ctx context.Context, machineID string, keys []byte) error {
 	if len(keys) == 0 {
 		return nil
 	}
-	_, err := h.ask(ctx, h.cluster.Status().Leader, query{key: key{machineID, api.ConsoleSerial}, Keys: keys})
+	_, err := h.ask(ctx, h.cluster.Status().Leader, query{key: key{machineID, shared.ConsoleSerial}, Keys: keys})
 	return err
 }
 
 // locate finds the leader for a live serial console, and otherwise the node with the newest record.
 func (h *Hub) locate(ctx context.Context, req types.ConsoleRequest, read map[place]cursor) place {
-	status, source := h.cluster.Status(), api.ConsoleSerial
+	status, source := h.cluster.Status(), shared.ConsoleSerial
 	if req.Agent || h.bmcs.Settings(req.MachineID) == "" {
-		source = api.ConsoleAgent
+		source = shared.ConsoleAgent
 	} else if !req.Dump {
 		return place{status.Leader, source}
 	}
@@ -88,7 +88,7 @@ func (h *Hub) locate(ctx context.Context, req types.ConsoleRequest, read map[pla
 	}
 	all.Wait()
 	newest, age := h.cluster.ID(), time.Duration(math.MaxInt64)
-	if source == api.ConsoleSerial && status.Leader != "" {
+	if source == shared.ConsoleSerial && status.Leader != "" {
 		newest = status.Leader // without a record, it may know why there is none
 	}
 	for i, r := range replies {

@@ -16,7 +16,7 @@ import (
 	"github.com/lpmos/lpmos/appliance/power"
 	"github.com/lpmos/lpmos/appliance/relay"
 	"github.com/lpmos/lpmos/consensus/fleet"
-	"github.com/lpmos/lpmos/ui/api"
+	"github.com/lpmos/lpmos/ui/api/shared"
 	"github.com/lpmos/lpmos/ui/api/types"
 )
 
@@ -77,7 +77,7 @@ func (s *Service) add(network netip.Prefix) (*discovery, error) {
 		return nil, types.NewProblem(http.StatusConflict, fmt.Sprintf("%d BMC discoveries are already in progress on this node; finish one, or wait %.0f minutes", maxOpen, life.Minutes()))
 	}
 	d := &discovery{network: network}
-	d.BMCDiscovery = types.BMCDiscovery{ID: rand.Text(), Network: network.String(), State: api.DiscoveryScanning, Rate: power.ProbesPerSecond}
+	d.BMCDiscovery = types.BMCDiscovery{ID: rand.Text(), Network: network.String(), State: shared.DiscoveryScanning, Rate: power.ProbesPerSecond}
 	d.ctx, d.cancel = context.WithCancel(context.Background())
 	d.expiry = time.AfterFunc(life, func() { _ = s.End(d.ID) })
 	if s.open == nil {
@@ -159,7 +159,7 @@ func (s *Service) End(id string) error {
 func (s *Service) Confirm(ctx context.Context, id string, changes int) (types.BMCDiscovery, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	d, err := s.take(id, api.DiscoveryRead)
+	d, err := s.take(id, shared.DiscoveryRead)
 	if err != nil {
 		return types.BMCDiscovery{}, err
 	}
@@ -171,7 +171,7 @@ func (s *Service) Confirm(ctx context.Context, id string, changes int) (types.BM
 			return types.BMCDiscovery{}, err
 		}
 	}
-	d.State = api.DiscoveryStored
+	d.State = shared.DiscoveryStored
 	return d.view(), nil
 }
 

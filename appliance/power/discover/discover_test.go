@@ -16,7 +16,7 @@ import (
 	"github.com/lpmos/lpmos/appliance/trust"
 	"github.com/lpmos/lpmos/consensus/consensustest"
 	"github.com/lpmos/lpmos/consensus/fleet"
-	"github.com/lpmos/lpmos/ui/api"
+	"github.com/lpmos/lpmos/ui/api/shared"
 	"github.com/lpmos/lpmos/ui/api/types"
 )
 
@@ -92,7 +92,7 @@ func (r *rig) await(id, state string) (d types.BMCDiscovery) {
 func (r *rig) scan() types.BMCDiscovery {
 	d, err := r.Start(r.network, "", []uint16{port}, []uint16{port})
 	r.check(err)
-	return r.await(d.ID, api.DiscoveryScanned)
+	return r.await(d.ID, shared.DiscoveryScanned)
 }
 
 // logIn agrees to the hosts that are no machine's BMC yet.
@@ -105,7 +105,7 @@ func (r *rig) logIn(d types.BMCDiscovery, password string) types.BMCDiscovery {
 	}
 	_, err := r.LogIn(r.t.Context(), d.ID, login)
 	r.check(err)
-	return r.await(d.ID, api.DiscoveryRead)
+	return r.await(d.ID, shared.DiscoveryRead)
 }
 
 // store checks that each row begins as wanted, and confirms the table.
@@ -221,7 +221,7 @@ func TestRowsAreMatchedToMachines(t *testing.T) {
 			r.store(d, c.want...)
 			r.wantLogins(1, 1)
 			for _, b := range d.BMCs {
-				if b.Action != api.BMCIsNew && b.Action != api.BMCIsSet {
+				if b.Action != shared.BMCIsNew && b.Action != shared.BMCIsSet {
 					continue
 				}
 				m := r.machine(b.Machine)

@@ -12,7 +12,7 @@ import (
 	"github.com/lpmos/lpmos/appliance/power/bmc"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/consensus/fleet/people"
-	"github.com/lpmos/lpmos/ui/api"
+	"github.com/lpmos/lpmos/ui/api/shared"
 	"github.com/lpmos/lpmos/ui/api/types"
 )
 
@@ -44,7 +44,7 @@ func (s *Service) LogIn(ctx context.Context, id string, login types.BMCLogin) (t
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	d, err := s.take(id, api.DiscoveryScanned)
+	d, err := s.take(id, shared.DiscoveryScanned)
 	if err != nil {
 		return types.BMCDiscovery{}, err
 	}
@@ -66,7 +66,7 @@ func (s *Service) LogIn(ctx context.Context, id string, login types.BMCLogin) (t
 	if _, err := s.find(id); err != nil { // it was ended meanwhile
 		return types.BMCDiscovery{}, err
 	}
-	d.State, d.Done, d.Total, d.Labels = api.DiscoveryReading, 0, len(visits), login.Labels
+	d.State, d.Done, d.Total, d.Labels = shared.DiscoveryReading, 0, len(visits), login.Labels
 	origin := fleet.OriginOf(ctx) // changes to BMCs are audited in the admin's name
 	s.working.Go(func() { s.read(fleet.WithOrigin(d.ctx, origin), d, login, visits, adopt) })
 	return d.view(), nil
@@ -199,7 +199,7 @@ func (s *Service) read(ctx context.Context, d *discovery, login types.BMCLogin, 
 	rows := makeTable(state, visits, &adopt, s.NewID, site{s.Power.Relay.Topology(), d.from, d.chosen})
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	d.State, d.BMCs, d.adopt = api.DiscoveryRead, rows, adopt
+	d.State, d.BMCs, d.adopt = shared.DiscoveryRead, rows, adopt
 	d.Changes = len(adopt.BMCs)
 	d.AddsNetwork = d.Changes > 0 && adopt.Network.IsValid()
 }

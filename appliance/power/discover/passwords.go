@@ -10,7 +10,7 @@ import (
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/appliance/power/bmc"
 	"github.com/lpmos/lpmos/consensus/fleet"
-	"github.com/lpmos/lpmos/ui/api"
+	"github.com/lpmos/lpmos/ui/api/shared"
 	"github.com/lpmos/lpmos/ui/api/types"
 )
 
@@ -30,7 +30,7 @@ func (s *Service) MatchPasswords(id string, list []types.BMCPassword) (types.BMC
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	d, err := s.take(id, api.DiscoveryScanned)
+	d, err := s.take(id, shared.DiscoveryScanned)
 	if err != nil {
 		return types.BMCDiscovery{}, err
 	}

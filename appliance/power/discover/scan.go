@@ -10,7 +10,7 @@ import (
 	"github.com/lpmos/lpmos/appliance/power/bmc"
 	"github.com/lpmos/lpmos/appliance/relay"
 	"github.com/lpmos/lpmos/consensus/fleet"
-	"github.com/lpmos/lpmos/ui/api"
+	"github.com/lpmos/lpmos/ui/api/shared"
 	"github.com/lpmos/lpmos/ui/api/types"
 )
 
@@ -129,7 +129,7 @@ func (s *Service) scan(d *discovery, topology *relay.Topology, scanners []*relay
 	}
 	s.Power.Cluster.View(func(st *fleet.State) { recognise(st, d.hosts, site{topology, d.from, d.chosen}) })
 	d.Done = d.Total
-	d.State = api.DiscoveryScanned
+	d.State = shared.DiscoveryScanned
 }
 
 // sweep reports whether any host has answered. It stops if the node that scans can no longer be asked.

@@ -14,7 +14,7 @@ import (
 	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/appliance/power/bmc"
 	"github.com/lpmos/lpmos/consensus/fleet"
-	"github.com/lpmos/lpmos/ui/api"
+	"github.com/lpmos/lpmos/ui/api/shared"
 	"github.com/lpmos/lpmos/ui/api/types"
 )
 
@@ -138,7 +138,7 @@ func (s setup) isInUse(v *visit) bool {
 		onRecord := recordsOf(st, s.at)
 		for _, r := range v.rows() {
 			r.match(st, onRecord)
-			v.inUse = v.inUse || r.Action == api.BMCUnchanged
+			v.inUse = v.inUse || r.Action == shared.BMCUnchanged
 		}
 	})
 	return v.inUse
@@ -191,7 +191,7 @@ func (r *row) noteSetup(v *visit) {
 	switch {
 	case v.inUse:
 		r.note("the BMC's settings were not changed")
-	case v.passwordChanged && r.Action == api.BMCUnchanged:
+	case v.passwordChanged && r.Action == shared.BMCUnchanged:
 		r.note("password changed; store it with lpmos machine bmc %s --password-file FILE", r.Machine)
 	case v.passwordChanged:
 		r.note("password changed")

@@ -12,7 +12,7 @@ import (
 	"github.com/lpmos/lpmos/appliance/power/bmc"
 	"github.com/lpmos/lpmos/appliance/power/bmc/bmcsim"
 	"github.com/lpmos/lpmos/consensus/fleet"
-	"github.com/lpmos/lpmos/ui/api"
+	"github.com/lpmos/lpmos/ui/api/shared"
 	"github.com/lpmos/lpmos/ui/api/types"
 )
 
@@ -45,7 +45,7 @@ func (r *rig) beginSetup(list []types.BMCPassword, login types.BMCLogin) (id str
 	r.t.Helper()
 	d, err := r.Start(r.network, "", []uint16{port}, nil)
 	r.check(err)
-	r.await(d.ID, api.DiscoveryScanned)
+	r.await(d.ID, shared.DiscoveryScanned)
 	d, err = r.MatchPasswords(d.ID, list)
 	r.check(err)
 	for _, h := range d.Hosts {
@@ -61,7 +61,7 @@ func (r *rig) beginSetup(list []types.BMCPassword, login types.BMCLogin) (id str
 // setUp also checks that no password is shown, audited or stored in clear text.
 func (r *rig) setUp(list []types.BMCPassword, login types.BMCLogin) types.BMCDiscovery {
 	r.t.Helper()
-	d := r.await(r.beginSetup(list, login), api.DiscoveryRead)
+	d := r.await(r.beginSetup(list, login), shared.DiscoveryRead)
 	var text strings.Builder
 	r.check(json.NewEncoder(&text).Encode(d))
 	r.Power.Cluster.View(func(s *fleet.State) { _ = s.Snapshot().Write(&text) })

@@ -17,7 +17,7 @@ import (
 	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/consensustest"
 	"github.com/lpmos/lpmos/consensus/fleet"
-	"github.com/lpmos/lpmos/ui/api"
+	"github.com/lpmos/lpmos/ui/api/shared"
 	"github.com/lpmos/lpmos/ui/api/types"
 )
 
@@ -60,13 +60,13 @@ func TestADiscoveryRunsAtTheSiteThatReachesTheNetwork(t *testing.T) {
 			return err == nil && d.State == state
 		})
 	}
-	await(api.DiscoveryScanned)
+	await(shared.DiscoveryScanned)
 	if d.Node != "n2" || len(d.Hosts) != 1 {
 		t.Fatalf("got %+v, want one host at node n2", d)
 	}
 	_, err = s.LogIn(t.Context(), d.ID, types.BMCLogin{User: "root", Password: password, Hosts: []string{d.Hosts[0].Address}})
 	must(err)
-	await(api.DiscoveryRead)
+	await(shared.DiscoveryRead)
 	_, err = s.Confirm(t.Context(), d.ID, 1)
 	must(err)
 	var m *fleet.Machine

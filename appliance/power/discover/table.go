@@ -10,7 +10,7 @@ import (
 
 	"github.com/lpmos/lpmos/appliance/power/bmc"
 	"github.com/lpmos/lpmos/consensus/fleet"
-	"github.com/lpmos/lpmos/ui/api"
+	"github.com/lpmos/lpmos/ui/api/shared"
 	"github.com/lpmos/lpmos/ui/api/types"
 )
 
@@ -27,7 +27,7 @@ func (r *row) note(format string, args ...any) {
 }
 
 func (r *row) leaveOut(format string, args ...any) {
-	r.Action, r.Note = api.BMCLeftOut, fmt.Sprintf(format, args...)
+	r.Action, r.Note = shared.BMCLeftOut, fmt.Sprintf(format, args...)
 }
 
 func (r *row) assign(action string, m *fleet.Machine) {
@@ -55,7 +55,7 @@ func makeTable(st *fleet.State, visits []*visit, adopt *fleet.AdoptBMCs, newID f
 		if r.Action == "" {
 			r.declare(st, newID())
 		}
-		if r.Action == api.BMCIsNew || r.Action == api.BMCIsSet {
+		if r.Action == shared.BMCIsNew || r.Action == shared.BMCIsSet {
 			r.found.Route = at.routeTo(st.Machine(r.MachineID), r.place)
 			r.try(st, adopt)
 		}
@@ -160,13 +160,13 @@ func (r *row) giveTo(m *fleet.Machine) {
 	isHere := hasPlace && place.At.Addr() == r.place.At.Addr()
 	newPin := hasPlace && place.At == r.place.At && m.Power.Pin != "" && m.Power.Pin != r.found.Reading.Pin
 	if m.HasBMC() && (!hasPlace || (hasWorkingBMC(m) && !newPin)) {
-		r.assign(api.BMCUnchanged, m)
+		r.assign(shared.BMCUnchanged, m)
 		if !isHere {
 			r.note("keeping the machine's current BMC address %s", m.BMC)
 		}
 		return
 	}
-	r.assign(api.BMCIsSet, m)
+	r.assign(shared.BMCIsSet, m)
 	r.found.MachineID, r.found.Was = m.ID, m.BMC
 	if m.BMC != "" && m.BMC != r.Address {
 		r.note("replaces %s", m.BMC)
@@ -195,7 +195,7 @@ func (r *row) isRivalOf(other *row) bool {
 	if r.Action == "" && other.Action == "" {
 		return r.found.Identity.SameAs(other.found.Identity)
 	}
-	return r.Action == api.BMCIsSet && other.Action == api.BMCIsSet && r.MachineID == other.MachineID
+	return r.Action == shared.BMCIsSet && other.Action == shared.BMCIsSet && r.MachineID == other.MachineID
 }
 
 // chooseIDs decides what new machines are declared with. The nodes of a chassis may share a serial, and
@@ -222,7 +222,7 @@ func chooseIDs(rows []*row) {
 
 func (r *row) declare(st *fleet.State, id string) {
 	r.found.MachineID, r.found.NewName = id, st.NameFor(id, fleet.IDs{Serial: r.Serial, MACs: r.found.NewMACs})
-	r.Action, r.MachineID, r.Machine = api.BMCIsNew, id, r.found.NewName
+	r.Action, r.MachineID, r.Machine = shared.BMCIsNew, id, r.found.NewName
 	if others := st.MachinesBySerial(r.Serial); len(others) > 0 {
 		r.note("machine %s has the same serial number, but its other identifiers differ", others[0].Name)
 	}

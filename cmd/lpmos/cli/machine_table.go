@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/lpmos/lpmos/agent/wire"
-	"github.com/lpmos/lpmos/ui/api"
+	"github.com/lpmos/lpmos/ui/api/shared"
 	"github.com/lpmos/lpmos/ui/api/types"
 	"github.com/lpmos/lpmos/ui/api/view"
 	"github.com/lpmos/lpmos/ui/filter"
@@ -124,7 +124,7 @@ func ShowMachines(w io.Writer, all []types.Machine) {
 
 func ShowMachineColumns(w io.Writer, all []types.Machine, columns []MachineColumn) {
 	if IsArranged(w) {
-		all = api.SortedByName(all)
+		all = shared.SortedByName(all)
 	}
 	cells := make([]any, len(columns))
 	for i, column := range columns {

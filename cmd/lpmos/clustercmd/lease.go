@@ -13,8 +13,8 @@ import (
 
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/cmd/lpmos/cli"
-	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/shared"
 	"github.com/lpmos/lpmos/ui/api/types"
 )
 
@@ -133,13 +133,13 @@ func held(leases []types.Lease) (out []types.Lease) {
 // precedence is highest for the address that a node would offer the card, and 0 for one not in use.
 func precedence(l types.Lease) int {
 	switch {
-	case l.State == api.LeaseReserved:
+	case l.State == shared.LeaseReserved:
 		return 4
-	case l.State == api.LeaseKept && l.Why != "": // assigned manually
+	case l.State == shared.LeaseKept && l.Why != "": // assigned manually
 		return 3
-	case l.State == api.LeaseKept:
+	case l.State == shared.LeaseKept:
 		return 2
-	case l.State == api.LeaseLent:
+	case l.State == shared.LeaseLent:
 		return 1
 	}
 	return 0
@@ -187,7 +187,7 @@ func leasedTo(ctx context.Context, c *client.Client, name string) (string, error
 		return "", err
 	}
 	for _, l := range leases {
-		if l.MAC == mac && l.State == api.LeaseLent {
+		if l.MAC == mac && l.State == shared.LeaseLent {
 			return l.Address, nil
 		}
 	}

@@ -5,17 +5,17 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/lpmos/lpmos/ui/api"
+	"github.com/lpmos/lpmos/ui/api/shared"
 	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 func TestExportHasOnlyTheAddressThatACardGetsNext(t *testing.T) {
 	t.Parallel()
 	rising := []types.Lease{
-		{MAC: "m", Address: "lent", State: api.LeaseLent},
-		{MAC: "m", Address: "recorded", State: api.LeaseKept},
-		{MAC: "m", Address: "assigned", State: api.LeaseKept, Why: "assigned manually"},
-		{MAC: "m", Address: "reserved", State: api.LeaseReserved},
+		{MAC: "m", Address: "lent", State: shared.LeaseLent},
+		{MAC: "m", Address: "recorded", State: shared.LeaseKept},
+		{MAC: "m", Address: "assigned", State: shared.LeaseKept, Why: "assigned manually"},
+		{MAC: "m", Address: "reserved", State: shared.LeaseReserved},
 	}
 	for i, want := range rising {
 		leases := slices.Clone(rising[:i+1])

@@ -13,8 +13,8 @@ import (
 	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/cmd/lpmos/cli"
 	"github.com/lpmos/lpmos/consensus/fleet"
-	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/shared"
 	"github.com/lpmos/lpmos/ui/api/types"
 )
 
@@ -46,7 +46,7 @@ func ConfirmThroughBMCs(cmd *cobra.Command, c *client.Client, n int, action stri
 // confirmIfDemanded asks for the number only if the policy makes scripts give it.
 func confirmIfDemanded(cmd *cobra.Command, c *client.Client, n int, action string) error {
 	policy, err := c.Policy(cmd.Context())
-	if err != nil || policy.ConfirmShutdowns != api.ConfirmAlways {
+	if err != nil || policy.ConfirmShutdowns != shared.ConfirmAlways {
 		return err
 	}
 	return ConfirmCount(cmd, n, action)

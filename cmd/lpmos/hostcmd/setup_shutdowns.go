@@ -9,8 +9,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/shared"
 )
 
 // policyWait is how long setup waits for the node that it has started.
@@ -22,14 +22,14 @@ func saveConfirmShutdowns(cmd *cobra.Command, c *client.Client, wanted bool) (de
 	ctx, cancel := context.WithTimeout(cmd.Context(), policyWait)
 	defer cancel()
 	p, err := c.Policy(ctx)
-	if err == nil && p.ConfirmShutdowns == api.ConfirmAlways {
+	if err == nil && p.ConfirmShutdowns == shared.ConfirmAlways {
 		return true
 	}
 	if !wanted {
 		return false
 	}
 	if err == nil {
-		p.ConfirmShutdowns = api.ConfirmAlways
+		p.ConfirmShutdowns = shared.ConfirmAlways
 		_, err = c.SetPolicy(ctx, p.PolicyRequest)
 	}
 	if err != nil {

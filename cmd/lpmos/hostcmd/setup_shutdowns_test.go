@@ -11,6 +11,7 @@ import (
 	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/apitest"
 	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/shared"
 	"github.com/lpmos/lpmos/ui/auth"
 )
 
@@ -49,7 +50,7 @@ func TestSetupSavesThatShutdownsAreConfirmed(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		stored := p.ConfirmShutdowns == api.ConfirmAlways
+		stored := p.ConfirmShutdowns == shared.ConfirmAlways
 		if demanded != step.want || stored != step.want || p.ApprovalCap != 10 || (shown != "") != step.answer {
 			t.Errorf("in step %d it reports %v, and the policy is %+v:\n%s", i, demanded, p, shown)
 		}

@@ -15,8 +15,8 @@ import (
 	"github.com/lpmos/lpmos/agent/plain/textfile"
 	"github.com/lpmos/lpmos/cmd/lpmos/cli"
 	"github.com/lpmos/lpmos/images"
-	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/shared"
 	"github.com/lpmos/lpmos/ui/api/types"
 )
 
@@ -71,7 +71,7 @@ func (in *Importing) send(ctx context.Context, c *client.Client, from string) (i
 		if from == "-" {
 			return img, &cli.UsageError{Err: errors.New("--name is required when importing from standard input")}
 		}
-		in.Order.Name = api.ImageName(filepath.ToSlash(from))
+		in.Order.Name = shared.ImageName(filepath.ToSlash(from))
 	}
 	if IsURL(from) {
 		return in.fetch(ctx, c, from)
@@ -120,7 +120,7 @@ func (in *Importing) fetch(ctx context.Context, c *client.Client, address string
 		return types.Image{}, err
 	}
 	in.Order.URL = address
-	if in.sums == api.BesideImage || IsURL(in.sums) {
+	if in.sums == shared.BesideImage || IsURL(in.sums) {
 		in.Order.Sums = in.sums
 	} else if err := in.readSums(address); err != nil {
 		return types.Image{}, err
@@ -212,14 +212,14 @@ func (in *Importing) readSums(image string) error {
 	if in.Order.SHA256 != "" || in.Order.SHA512 != "" {
 		return &cli.UsageError{Err: errors.New("--sums cannot be combined with --sha256 or --sha512")}
 	}
-	file := api.FileOf(filepath.ToSlash(image))
+	file := shared.FileOf(filepath.ToSlash(image))
 	lists := []string{in.sums}
 	switch {
 	case IsURL(in.sums):
 		return &cli.UsageError{Err: errors.New("a local image requires a local checksum list; download the list and use --sums FILE")}
-	case in.sums == api.BesideImage && image == "-":
+	case in.sums == shared.BesideImage && image == "-":
 		return &cli.UsageError{Err: errors.New("--sums auto does not work with standard input; use --sums FILE")}
-	case in.sums == api.BesideImage:
+	case in.sums == shared.BesideImage:
 		lists = nil
 		for _, name := range images.ListsBeside(file) {
 			lists = append(lists, filepath.Join(filepath.Dir(image), name))
@@ -228,7 +228,7 @@ func (in *Importing) readSums(image string) error {
 	err := error(&cli.UsageError{Err: fmt.Errorf("no checksum list found next to %s; use --sums FILE", image)})
 	for _, list := range lists {
 		text, readErr := textfile.ReadFile(list)
-		if in.sums == api.BesideImage && errors.Is(readErr, fs.ErrNotExist) {
+		if in.sums == shared.BesideImage && errors.Is(readErr, fs.ErrNotExist) {
 			continue
 		}
 		if readErr != nil {

@@ -18,8 +18,8 @@ import (
 	"github.com/lpmos/lpmos/cmd/lpmos/cli"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/images/debian"
-	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/shared"
 	"github.com/lpmos/lpmos/ui/api/types"
 )
 
@@ -231,7 +231,7 @@ func (f *profileFiles) check(w types.ProfileRequest) error {
 		}
 		return &fleet.ProfileFile{Name: storedName(path), Digest: strings.Repeat("0", 64), SizeBytes: 1}
 	}
-	p := fleet.Profile{Name: w.Name, Kind: w.Kind, Text: w.Text, Kernel: file(f.kernel), Args: w.Args, Script: api.CleanScript(w.Script),
+	p := fleet.Profile{Name: w.Name, Kind: w.Kind, Text: w.Text, Kernel: file(f.kernel), Args: w.Args, Script: shared.CleanScript(w.Script),
 		BIOS: file(f.bios), UEFI: file(f.uefi), Answers: w.Answers, Erases: *w.Erases}
 	for _, path := range f.initrds {
 		p.Initrds = append(p.Initrds, *file(path))

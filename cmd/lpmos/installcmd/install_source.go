@@ -18,8 +18,8 @@ import (
 	"github.com/lpmos/lpmos/cmd/lpmos/imagecmd"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/consensus/fleet/settings"
-	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/shared"
 	"github.com/lpmos/lpmos/ui/api/types"
 )
 
@@ -44,7 +44,7 @@ func findImageSource(node *cli.Node, cmd *cobra.Command, c *client.Client, given
 	if err != nil {
 		return nil, err
 	}
-	s := &imageSource{client: c, dirs: dirs, notes: cmd.ErrOrStderr(), given: given, name: cmp.Or(api.ImageName(given), "image")}
+	s := &imageSource{client: c, dirs: dirs, notes: cmd.ErrOrStderr(), given: given, name: cmp.Or(shared.ImageName(given), "image")}
 	s.allowUnencrypted, _ = cmd.Flags().GetBool("allow-unencrypted") // every install has the flag
 	if node.JSON {
 		s.notes = io.Discard
@@ -189,7 +189,7 @@ func (s *imageSource) importImage(ctx context.Context, entry types.CatalogEntry,
 		cli.Row(s.notes, fmt.Sprintf("downloading %s for %s from %s", entry.Title, entry.Arch, entry.Host))
 		img, err = in.ReplaceFromCatalog(ctx, s.client, entry, build)
 	} else {
-		cli.Row(s.notes, "importing "+api.FileOf(s.given))
+		cli.Row(s.notes, "importing "+shared.FileOf(s.given))
 		in.Order.Name = s.name
 		img, err = in.Run(ctx, s.client, s.given)
 	}

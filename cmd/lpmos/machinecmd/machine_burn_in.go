@@ -17,8 +17,8 @@ import (
 	"github.com/lpmos/lpmos/cmd/lpmos/cli"
 	"github.com/lpmos/lpmos/cmd/lpmos/confirm"
 	"github.com/lpmos/lpmos/cmd/lpmos/installcmd"
-	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/shared"
 	"github.com/lpmos/lpmos/ui/api/types"
 )
 
@@ -84,7 +84,7 @@ func (b *burnIn) run(ctx context.Context, c *client.Client, seconds int) (types.
 	for _, id := range b.running() {
 		b.machines[id].markIncomplete("the burn-in was interrupted")
 	}
-	b.table.Summary = api.CheckSummary(b.table)
+	b.table.Summary = shared.CheckSummary(b.table)
 	return b.table, err
 }
 
@@ -146,7 +146,7 @@ func (b *burnIn) update(fresh types.CheckTable, now time.Time) (idle []string) {
 	b.table.Time = fresh.Time
 	for _, row := range fresh.Machines {
 		m := b.machines[row.MachineID]
-		if row.Testing == api.TestingAfterNetboot { // booting is not testing
+		if row.Testing == shared.TestingAfterNetboot { // booting is not testing
 			m.until = now.Add(b.length)
 		}
 		if row.Testing != "" {

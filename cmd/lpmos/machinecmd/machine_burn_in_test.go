@@ -11,8 +11,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/shared"
 	"github.com/lpmos/lpmos/ui/api/types"
 )
 
@@ -25,7 +25,7 @@ func TestBurnInStopsAMachineOnlyForAReason(t *testing.T) {
 		after                     time.Duration
 		retested, stopped, failed bool
 	}{
-		"still testing":       {row: types.Checkup{Testing: api.TestingRunning}, after: 9 * time.Hour},
+		"still testing":       {row: types.Checkup{Testing: shared.TestingRunning}, after: 9 * time.Hour},
 		"healthy":             {row: types.Checkup{TestedAt: tested, StaysInAgent: new(true), NotTested: "not in the latest test"}, retested: true},
 		"only different":      {row: types.Checkup{TestedAt: tested, StaysInAgent: new(true), Differences: []string{"BIOS"}}, retested: true},
 		"done":                {row: types.Checkup{TestedAt: tested, StaysInAgent: new(true)}, after: 8 * time.Hour, stopped: true},
@@ -50,7 +50,7 @@ func TestBurnInDoesNotCountTheWaitForABoot(t *testing.T) {
 	t.Parallel()
 	start := time.Date(2027, 1, 1, 0, 0, 0, 0, time.UTC)
 	b := oneMachineBurnIn(start)
-	b.update(types.CheckTable{Machines: []types.Checkup{{MachineID: "m", Testing: api.TestingAfterNetboot}}}, start.Add(time.Hour))
+	b.update(types.CheckTable{Machines: []types.Checkup{{MachineID: "m", Testing: shared.TestingAfterNetboot}}}, start.Add(time.Hour))
 	end := start.Add(8 * time.Hour)
 	if idle := b.update(types.CheckTable{Machines: []types.Checkup{{MachineID: "m", TestedAt: end, StaysInAgent: new(true)}}}, end); len(idle) != 1 {
 		t.Errorf("got %v after seven hours of tests, want another test", idle)

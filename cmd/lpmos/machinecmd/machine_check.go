@@ -18,8 +18,8 @@ import (
 	"github.com/lpmos/lpmos/cmd/lpmos/confirm"
 	"github.com/lpmos/lpmos/cmd/lpmos/installcmd"
 	"github.com/lpmos/lpmos/consensus/fleet"
-	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/shared"
 	"github.com/lpmos/lpmos/ui/api/types"
 )
 
@@ -68,7 +68,7 @@ func machineCheck(node *cli.Node) *cobra.Command {
 				}
 			}
 			if restart {
-				order.Selection, err = confirm.StartMachines(cmd, c, types.MachinesAction{Selection: order.Selection, Action: api.ActionBootForCheck, Restart: true})
+				order.Selection, err = confirm.StartMachines(cmd, c, types.MachinesAction{Selection: order.Selection, Action: shared.ActionBootForCheck, Restart: true})
 				if err != nil {
 					return err
 				}
@@ -96,7 +96,7 @@ func machineCheck(node *cli.Node) *cobra.Command {
 			return cmp.Or(err, interruption, checkStatus(t))
 		})}
 	confirm.SelectFlag(cmd, &filter)
-	cmd.Flags().IntVar(&order.Seconds, "seconds", api.DefaultCheckSeconds, "maximum test duration in seconds")
+	cmd.Flags().IntVar(&order.Seconds, "seconds", shared.DefaultCheckSeconds, "maximum test duration in seconds")
 	cmd.Flags().Var(&length, "for", "repeat the test for this `time`, such as 8h; --seconds then defaults to 600")
 	cmd.Flags().BoolVar(&restart, "restart", false, "power on or reboot machines that are not running the agent")
 	confirm.ConfirmFlag(cmd, confirm.ShutDownMachines)
@@ -180,10 +180,10 @@ func awaitedText(t types.CheckTable, seconds int) string {
 		count[m.Testing]++
 	}
 	var parts []string
-	if n := count[api.TestingRunning]; n > 0 {
+	if n := count[shared.TestingRunning]; n > 0 {
 		parts = append(parts, fmt.Sprintf("testing %s for up to %d s", plain.Count(n, "machine"), seconds))
 	}
-	if n := count[api.TestingAfterNetboot]; n > 0 {
+	if n := count[shared.TestingAfterNetboot]; n > 0 {
 		parts = append(parts, "waiting for "+plain.Count(n, "machine")+" to PXE boot; the test will run even if you interrupt this command")
 	}
 	return strings.Join(parts, "; ")

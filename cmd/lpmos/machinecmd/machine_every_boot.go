@@ -8,8 +8,8 @@ import (
 
 	"github.com/lpmos/lpmos/cmd/lpmos/cli"
 	"github.com/lpmos/lpmos/cmd/lpmos/confirm"
-	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/shared"
 	"github.com/lpmos/lpmos/ui/api/types"
 )
 
@@ -28,9 +28,9 @@ func bootEveryTime(cmd *cobra.Command, c *client.Client, node *cli.Node, args []
 		if err != nil {
 			return err
 		}
-		action := types.MachinesAction{Selection: sel, Action: api.ActionBootEveryTime, Profile: profile}
+		action := types.MachinesAction{Selection: sel, Action: shared.ActionBootEveryTime, Profile: profile}
 		if end {
-			action.Action = api.ActionEndEveryBoot
+			action.Action = shared.ActionEndEveryBoot
 		}
 		return confirm.ActOnMachines(node, cmd, c, action)
 	}

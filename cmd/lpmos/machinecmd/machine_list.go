@@ -13,8 +13,8 @@ import (
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/cmd/lpmos/cli"
 	"github.com/lpmos/lpmos/cmd/lpmos/confirm"
-	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/shared"
 	"github.com/lpmos/lpmos/ui/api/types"
 )
 
@@ -66,7 +66,7 @@ func listMachines(cmd *cobra.Command, node *cli.Node, c *client.Client, filter s
 		}
 	}
 	if view.Quiet {
-		return cli.WriteLines(cmd.OutOrStdout(), MachineHandles(api.SortedByName(matched), all))
+		return cli.WriteLines(cmd.OutOrStdout(), MachineHandles(shared.SortedByName(matched), all))
 	}
 	if asCSV {
 		return writeMachineCSV(cmd.OutOrStdout(), view.Columns, matched, all)

@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/lpmos/lpmos/cmd/lpmos/cli"
-	"github.com/lpmos/lpmos/ui/api"
+	"github.com/lpmos/lpmos/ui/api/shared"
 	"github.com/lpmos/lpmos/ui/api/types"
 	"github.com/lpmos/lpmos/ui/hostlist"
 )
@@ -13,7 +13,7 @@ import (
 // writeMachineCSV prints the named columns of the matched machines, or else their hardware.
 func writeMachineCSV(w io.Writer, names []string, matched, all []types.Machine) error {
 	if len(names) == 0 {
-		_, err := w.Write(api.HardwareCSV(matched))
+		_, err := w.Write(shared.HardwareCSV(matched))
 		return err
 	}
 	columns, err := chosenMachineColumns(names, all)
@@ -25,7 +25,7 @@ func writeMachineCSV(w io.Writer, names []string, matched, all []types.Machine) 
 		header = append(header, column.Name)
 	}
 	rows := [][]string{header}
-	for _, m := range api.SortedByName(matched) {
+	for _, m := range shared.SortedByName(matched) {
 		var row []string
 		for _, column := range columns {
 			row = append(row, strings.Map(cli.Harmless, column.Value(m)))

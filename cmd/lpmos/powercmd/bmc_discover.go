@@ -15,8 +15,8 @@ import (
 	"github.com/lpmos/lpmos/cmd/lpmos/confirm"
 	"github.com/lpmos/lpmos/cmd/lpmos/peoplecmd"
 	"github.com/lpmos/lpmos/consensus/fleet"
-	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/shared"
 	"github.com/lpmos/lpmos/ui/api/types"
 )
 
@@ -178,9 +178,9 @@ func awaitDiscovery(cmd *cobra.Command, c *client.Client, d types.BMCDiscovery) 
 	defer func() { _, _ = fmt.Fprint(screen, cli.ClearLine) }()
 	for err == nil {
 		switch d.State {
-		case api.DiscoveryScanning:
+		case shared.DiscoveryScanning:
 			_, _ = fmt.Fprintf(screen, "%s%d of %d probes, %s; press Ctrl-C to stop", cli.ClearLine, d.Done, d.Total, plain.Count(len(d.Hosts), "host"))
-		case api.DiscoveryReading:
+		case shared.DiscoveryReading:
 			_, _ = fmt.Fprintf(screen, "%squeried %d of %s; press Ctrl-C to stop", cli.ClearLine, d.Done, plain.Count(d.Total, "host"))
 		default:
 			return d, nil

@@ -13,8 +13,8 @@ import (
 	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/cmd/lpmos/cli"
 	"github.com/lpmos/lpmos/cmd/lpmos/confirm"
-	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/shared"
 	"github.com/lpmos/lpmos/ui/api/types"
 )
 
@@ -31,7 +31,7 @@ func (f *discoverFlags) store(cmd *cobra.Command, node *cli.Node, c *client.Clie
 		return err
 	}
 	summary := plain.Count(d.Changes, "BMC")
-	if added := countAction(d, api.BMCIsNew); added > 0 {
+	if added := countAction(d, shared.BMCIsNew); added > 0 {
 		summary += " and " + plain.Count(added, "new machine")
 	}
 	if err := confirm.ConfirmCountOr(cmd, "confirm", d.Changes, "store "+summary, f.unsaved()); err != nil {
@@ -43,7 +43,7 @@ func (f *discoverFlags) store(cmd *cobra.Command, node *cli.Node, c *client.Clie
 	}
 	err = node.Print(cmd.OutOrStdout(), d, func(w io.Writer) {
 		cli.Row(w, "stored "+summary)
-		if countAction(d, api.BMCIsNew) > 0 {
+		if countAction(d, shared.BMCIsNew) > 0 {
 			cli.Row(w, "to install the new machines: lpmos install --select "+selectionOf(d.Labels)+" --restart --wait-for-machines 20m --wait")
 			cli.Row(w, "to power them on and check them first: lpmos machine check --select "+selectionOf(d.Labels)+" --restart")
 		}
@@ -71,11 +71,11 @@ func (f *discoverFlags) showDiscovered(w io.Writer, d types.BMCDiscovery) {
 		}
 		machine := b.Machine
 		switch b.Action {
-		case api.BMCIsNew:
+		case shared.BMCIsNew:
 			machine = "new: " + b.Machine
-		case api.BMCUnchanged:
+		case shared.BMCUnchanged:
 			machine = "unchanged: " + b.Machine
-		case api.BMCLeftOut:
+		case shared.BMCLeftOut:
 			machine = "LEFT OUT"
 		}
 		if f.awaitsChange(b) {
@@ -90,7 +90,7 @@ func (f *discoverFlags) showDiscovered(w io.Writer, d types.BMCDiscovery) {
 	} else if d.AddsNetwork {
 		cli.Row(w, d.Network+" will be added as a BMC network with these credentials.")
 	}
-	if len(d.Labels) > 0 && countAction(d, api.BMCIsNew) > 0 {
+	if len(d.Labels) > 0 && countAction(d, shared.BMCIsNew) > 0 {
 		cli.Row(w, "New machines get the labels "+cli.LabelText(d.Labels)+".")
 	}
 }
@@ -111,7 +111,7 @@ func countFunc[T any](all []T, matches func(T) bool) (n int) {
 // checkResults fails the command unless all that it was asked for has been done.
 func (f *discoverFlags) checkResults(d types.BMCDiscovery) error {
 	total := plain.Count(len(d.BMCs), "BMC")
-	if n := countAction(d, api.BMCLeftOut) - countFunc(d.BMCs, f.awaitsChange); n > 0 {
+	if n := countAction(d, shared.BMCLeftOut) - countFunc(d.BMCs, f.awaitsChange); n > 0 {
 		hint := "for BMCs with a different password, run this command again with --ask-password, or with --passwords and a delivery list"
 		if f.list != nil || f.newPasswordFile != "" {
 			hint = "fix the cause before you run this command again, because many BMCs lock the account after three failed logins"

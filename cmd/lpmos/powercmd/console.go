@@ -15,8 +15,8 @@ import (
 
 	"github.com/lpmos/lpmos/appliance/power/console"
 	"github.com/lpmos/lpmos/cmd/lpmos/cli"
-	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/shared"
 	"github.com/lpmos/lpmos/ui/api/types"
 )
 
@@ -47,7 +47,7 @@ Press Ctrl-] to disconnect. All connected users share the same screen.`,
 				return attachConsole(cmd, con, first)
 			case first.Output == "":
 				_, _ = fmt.Fprintf(cmd.ErrOrStderr(), "no console output recorded for %s\n", cmd.Flags().Arg(0))
-				if first.State == api.ConsoleFailed {
+				if first.State == shared.ConsoleFailed {
 					_, _ = fmt.Fprintln(cmd.ErrOrStderr(), first.Text)
 				}
 			}
@@ -69,7 +69,7 @@ func attachConsole(cmd *cobra.Command, con *client.Console, f types.ConsoleFrame
 	defer leave()
 	in, out := cmd.InOrStdin(), cmd.OutOrStdout()
 	note := func(text string) { fmt.Fprintf(cmd.ErrOrStderr(), "\r\n[%s]\r\n", text) }
-	readOnly := f.Source == api.ConsoleAgent
+	readOnly := f.Source == shared.ConsoleAgent
 	startTyping := sync.OnceFunc(func() { go forwardKeys(ctx, in, con, readOnly, leave) })
 	if cli.IsTerminal(in) {
 		restore, err := cli.MakeRaw(in.(*os.File))
@@ -91,7 +91,7 @@ func attachConsole(cmd *cobra.Command, con *client.Console, f types.ConsoleFrame
 		if _, err := io.WriteString(out, f.Output); err != nil {
 			return err
 		}
-		if f.State == api.ConsoleLive {
+		if f.State == shared.ConsoleLive {
 			startTyping() // keys from a pipe wait until they can be delivered
 		}
 		var err error

@@ -13,8 +13,8 @@ import (
 
 	"github.com/lpmos/lpmos/cmd/lpmos/cli"
 	"github.com/lpmos/lpmos/cmd/lpmos/imagecmd"
-	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/shared"
 	"github.com/lpmos/lpmos/ui/api/types"
 	"github.com/lpmos/lpmos/ui/site"
 )
@@ -126,7 +126,7 @@ func (a *applying) check() (types.SiteReport, error) {
 	if len(mistakes) > 0 {
 		return checked, &cli.Hinted{Err: &cli.UsageError{Err: mistakes}, Hint: nothingChanged}
 	}
-	removed := slices.IndexFunc(checked.Changes, func(c types.SiteChange) bool { return c.Action == api.SiteRemove })
+	removed := slices.IndexFunc(checked.Changes, func(c types.SiteChange) bool { return c.Action == shared.SiteRemove })
 	if len(a.source.Gaps) == 0 {
 		return checked, nil
 	}

@@ -8,7 +8,7 @@ import (
 
 	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/cmd/lpmos/cli"
-	"github.com/lpmos/lpmos/ui/api"
+	"github.com/lpmos/lpmos/ui/api/shared"
 	"github.com/lpmos/lpmos/ui/api/types"
 	"github.com/lpmos/lpmos/ui/site"
 )
@@ -22,7 +22,7 @@ func showSiteWarnings(w io.Writer, source *site.Source, report types.SiteReport)
 // siteReportText marks what is added with +, what changes with ~, what goes with - and what needs care with !.
 func siteReportText(report types.SiteReport) string {
 	var lines []string
-	marks := map[string]string{api.SiteAdd: "+", api.SiteEdit: "~", api.SiteRemove: "-"}
+	marks := map[string]string{shared.SiteAdd: "+", shared.SiteEdit: "~", shared.SiteRemove: "-"}
 	counts, cautions := map[string]int{}, 0
 	for _, c := range report.Changes {
 		lines = append(lines, cli.JoinWords(marks[c.Action], strings.Replace(c.Kind, "bmc_", "BMC ", 1), c.Name))
@@ -47,12 +47,12 @@ func siteReportText(report types.SiteReport) string {
 	for _, note := range report.Notes {
 		lines = append(lines, "note: "+note)
 	}
-	summary := fmt.Sprintf("%d added, %d changed, %d removed", counts[api.SiteAdd], counts[api.SiteEdit], counts[api.SiteRemove])
+	summary := fmt.Sprintf("%d added, %d changed, %d removed", counts[shared.SiteAdd], counts[shared.SiteEdit], counts[shared.SiteRemove])
 	switch {
 	case len(report.Changes) == 0:
 		summary = "no differences"
 	case report.DryRun:
-		summary = fmt.Sprintf("dry run: %d to add, %d to change, %d to remove", counts[api.SiteAdd], counts[api.SiteEdit], counts[api.SiteRemove])
+		summary = fmt.Sprintf("dry run: %d to add, %d to change, %d to remove", counts[shared.SiteAdd], counts[shared.SiteEdit], counts[shared.SiteRemove])
 	}
 	if cautions > 0 {
 		summary += "; see " + plain.Count(cautions, "line") + " marked !"
