@@ -93,7 +93,7 @@ func (m *Machine) holdsBMCPassword(password people.Secret) bool {
 }
 
 // WithBMCAddress returns a copy of the machine with the user and password that it would have at this address.
-func (m *Machine) WithBMCAddress(address string) *Machine {
+func WithBMCAddress(m *Machine, address string) *Machine {
 	moved := *m
 	if address != m.BMC {
 		moved.BMC, moved.Power = address, Power{}

@@ -50,7 +50,7 @@ func TestKeptBMCSettingsIncludeWhatWasVerified(t *testing.T) {
 		Route: &BMCRoute{NodeID: "n1"}, PowerReading: PowerReading{Protocol: "redfish", Pin: "ab", Verified: true}}}
 	m := Machine{BMC: "b"}
 	m.keepBMC(old)
-	if got := m.WithBMCAddress("a"); !reflect.DeepEqual(got, old) {
+	if got := WithBMCAddress(&m, "a"); !reflect.DeepEqual(got, old) {
 		t.Errorf("got %+v, want %+v", got.Power, old.Power)
 	}
 }

@@ -230,7 +230,7 @@ func (p *sitePlan) machineBMC(path string, want site.Machine, old *fleet.Machine
 	}
 	moves := strings.TrimSpace(want.BMC) != old.BMC
 	// What was meant for one address never goes to another, but an earlier address gets its own password back.
-	moved := old.WithBMCAddress(strings.TrimSpace(want.BMC))
+	moved := fleet.WithBMCAddress(old, strings.TrimSpace(want.BMC))
 	hasNoLogin := want.BMCUser == "" && want.BMCPassword == nil
 	if moves && hasNoLogin && hasMadeAccount(moved) {
 		record.BMC = &want.BMC
@@ -298,7 +298,7 @@ func (p *sitePlan) pruneMachines(known []*fleet.Machine) {
 	p.pruneKind(machineKind, p.want.Machines != nil, names, func(i int) removal {
 		m := others[i]
 		r := removal{inUse: useOfMachine(m), cautions: site.Weakenings(siteMachine(m), nil), remove: p.proposing(fleet.DeleteMachine{MachineID: m.ID})}
-		isKept := func(k fleet.KeptBMC) bool { return hasMadeAccount(m.WithBMCAddress(k.Address)) }
+		isKept := func(k fleet.KeptBMC) bool { return hasMadeAccount(fleet.WithBMCAddress(m, k.Address)) }
 		if hasMadeAccount(m) || slices.ContainsFunc(m.KeptBMCs, isKept) {
 			r.cautions = append(r.cautions, "deletes the BMC password, which is stored only in the cluster")
 		}
