@@ -13,7 +13,7 @@ import (
 // write them; the dashboard's own test reads the same file.
 func TestVendorsFileNames(t *testing.T) {
 	t.Parallel()
-	b, err := os.ReadFile("../static/test/fixtures/image-names.json")
+	b, err := os.ReadFile("../../static/test/fixtures/image-names.json")
 	if err != nil {
 		t.Fatal(err)
 	}
