@@ -76,7 +76,7 @@ func (r *responder) bootFile(ctx context.Context, req request, addr netip.Addr) 
 
 // loader is the boot file for the firmware, or empty when this node has none.
 func (r *responder) loader(fw pxe.Firmware) string {
-	if fw.CPU == "arm64" && !(r.files.HasAgent(fw.CPU) && r.files.Has(pxe.LoaderGRUBARM64)) {
+	if fw.CPU == "arm64" && (!r.files.HasAgent(fw.CPU) || !r.files.Has(pxe.LoaderGRUBARM64)) {
 		return ""
 	}
 	return fw.Loader()

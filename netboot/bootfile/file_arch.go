@@ -18,7 +18,7 @@ type AgentFiles struct {
 	Consoles string
 	Shim     string // for firmware with Secure Boot, and what it starts next
 	GRUB     string
-	Rescue   string // laid over initrd
+	Rescue   string // laid over Initrd
 }
 
 // AgentFor returns the agent's files for a CPU (GOARCH; empty means amd64), if it is supported.

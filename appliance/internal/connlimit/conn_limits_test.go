@@ -72,8 +72,8 @@ func TestUsersAndMachinesLeaveRoomForEachOther(t *testing.T) {
 		t.Errorf("people first: %d people and %d machines", len(people), len(machines))
 	}
 	for _, c := range append(people, machines...) {
-		c.Close()
-		c.Close() // as net/http does now and then
+		_ = c.Close()
+		_ = c.Close() // as net/http does now and then
 	}
 	machines = come(s.ForMachines, 5000)
 	people = come(s.forPeople, 5000)
@@ -92,7 +92,7 @@ func TestDashboardConnectionsPerAddressAreLimited(t *testing.T) {
 	if len(in) != peopleConnsPerAddr || len(come(s.forPeople, 10)) != 10 {
 		t.Errorf("one address got %d connections, want %d, and others their own", len(in), peopleConnsPerAddr)
 	}
-	in[0].Close()
+	_ = in[0].Close()
 	if again := comeBy(s.forPeople, &pretend{n: 10, one: true}); len(again) != 1 {
 		t.Errorf("for the one that was given back it got %d", len(again))
 	}

@@ -41,7 +41,7 @@ type TokenBucket struct {
 	Burst, Each float64
 
 	mu   sync.Mutex
-	used float64 // of burst
+	used float64 // of Burst
 	last time.Time
 }
 
@@ -63,7 +63,7 @@ func (b *TokenBucket) Allow(now time.Time) bool {
 	return true
 }
 
-// GiveBack undoes an allow.
+// GiveBack undoes an Allow.
 func (b *TokenBucket) GiveBack() {
 	if b == nil {
 		return

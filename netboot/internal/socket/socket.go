@@ -101,7 +101,7 @@ func OpenRaw(ifindex int, proto uint16, receive bool) (*Raw, error) {
 	return &Raw{file: f, raw: raw, index: ifindex, proto: proto}, nil
 }
 
-// Close closes the socket and ends a receive.
+// Close closes the socket and ends a Receive.
 func (s *Raw) Close() error { return s.file.Close() }
 
 // IsAttached reports whether the device of a receiving socket still exists. The kernel detaches packet sockets

@@ -1,8 +1,6 @@
 package view
 
-import (
-	"github.com/lpmos/lpmos/consensus/fleet"
-)
+import "github.com/lpmos/lpmos/consensus/fleet"
 
 // autoBootloader says which bootloader a machine gets for a reason of its own. It is empty for the default, and if an
 // operator has chosen one.
@@ -15,7 +13,7 @@ func autoBootloader(m *fleet.Machine) string {
 	isDisproved := l.Use == fleet.BootloaderShim && !reportedOn && m.ReportedAt.After(l.Reported) && (l.Failed == "" || l.Misses == 1)
 	switch {
 	case isDisproved:
-		return "" // see bootloader.Learned.triesIPXEAgain
+		return "" // see netboot.Learned.triesIPXEAgain
 	case l.Hung:
 		return l.Use + " (" + l.Failed + " started, but did not finish a boot)"
 	case l.Failed != "":
