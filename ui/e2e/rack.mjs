@@ -98,7 +98,7 @@ async function watch() {
   const { batches: [batch] } = await get('batches');
   assert.equal(batch.up, Number(count), batch.text);
   assert.match(batch.text, /machines? in \d/);
-  await page.locator('.batch-summary', { hasText: batch.text }).waitFor();
+  await page.locator('.batch-summary', { hasText: batch.summary }).waitFor();
   await picture('7-done');
   step(batch.text);
 }
