@@ -108,6 +108,7 @@ func (c *container) boot() (awaitShutdown func()) {
 		"--console=passive", "--resolv-conf=off", "--capability=CAP_NET_ADMIN")
 	cmd.Env = append(os.Environ(), "SYSTEMD_NSPAWN_UNIFIED_HIERARCHY=1") // Debian 13 requires it
 	cmd.Stderr = c.t.Output()
+	testkit.OwnCgroup(c.t, cmd)
 	if err := cmd.Start(); err != nil {
 		c.t.Fatal(err)
 	}

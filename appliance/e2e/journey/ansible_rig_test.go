@@ -99,6 +99,7 @@ func (r *containerRack) installWith(cmd *exec.Cmd) {
 		"--machine", "web-"+r.fleetPID, "--register=no", "--keep-unit", "--link-journal=no", "--console=passive", "--resolv-conf=off")
 	container.Env = append(os.Environ(), "SYSTEMD_NSPAWN_UNIFIED_HIERARCHY=1") // Debian 13 requires it
 	container.Stderr = testWriter{r.t}
+	testkit.OwnCgroup(r.t, container)
 	r.do(container.Start())
 	r.shutDown = sync.OnceFunc(func() {
 		_ = container.Process.Signal(syscall.SIGTERM) // an orderly shutdown

@@ -48,11 +48,12 @@ func bootDebian(t *testing.T) *debianRoot {
 
 	nspawn := exec.Command("systemd-nspawn", "--boot", "--directory", d.dir, "--machine", fmt.Sprint("packages-", os.Getpid()),
 		"--private-network", "--register=no", "--link-journal=no", "--console=passive", "--bind-ro", built+":/mnt")
+	nspawn.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGTERM}
 	if _, err := os.Stat("/run/systemd/system"); err != nil {
 		nspawn.Args = append(nspawn.Args, "--keep-unit") // nobody here could make one
+		testkit.OwnCgroup(t, nspawn)
 	}
 	nspawn.Stderr = os.Stderr
-	nspawn.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGTERM}
 	// The signal is sent when the starting thread ends, and Network.Do ends any thread that it gets.
 	runtime.LockOSThread()
 	t.Cleanup(runtime.UnlockOSThread)

@@ -54,6 +54,7 @@ func boot(t *testing.T, release string) *host {
 		"--register=no", "--keep-unit", "--link-journal=no", "--console=passive", "--resolv-conf=copy-host")
 	nspawn.Env = append(os.Environ(), "SYSTEMD_NSPAWN_UNIFIED_HIERARCHY=1") // Debian 13 boots on no other
 	nspawn.Stderr = t.Output()
+	testkit.OwnCgroup(t, nspawn)
 	if err := nspawn.Start(); err != nil {
 		t.Fatal(err)
 	}
