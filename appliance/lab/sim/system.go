@@ -92,6 +92,9 @@ func (m *machine) reportBoot(ctx context.Context, homes []string) {
 }
 
 func (m *machine) post(ctx context.Context, home, contentType, body string) error {
+	// The real reporter has the same timeout. Without it, a node that has moved would delay the report for minutes.
+	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
+	defer cancel()
 	req, err := http.NewRequestWithContext(ctx, http.MethodPost, home, strings.NewReader(body))
 	if err != nil {
 		return err
