@@ -82,6 +82,10 @@ func bootDebian(t *testing.T) *debianRoot {
 func (s *site) cableTo(pid string) {
 	s.must(shell(`ip link set lo up; ip link add eth0 up type veth peer name eno1 netns "$1"; ip addr add 10.0.0.2/24 dev eth0
 		nsenter -t "$1" -n sh -ec 'ip addr add 10.0.0.1/24 dev eno1; ip link set eno1 up; ip link set lo up'`, pid))
+	// The kernel reports the link as running up to a second later, and until then a node would not serve it.
+	testkit.Until(s, "the link is up", func() bool {
+		return shell(`nsenter -t "$1" -n ip link show eno1 | grep -q 'state UP'`, pid) == nil
+	})
 }
 
 // try runs a script in the root. The scripts delete things, so each first checks where it is.
