@@ -33,9 +33,6 @@ import (
 // assets is where make build puts the boot image.
 const assets = "../images/bootimage/assets"
 
-// quickCPU is the rack's processor of that name, which QEMU emulates fastest.
-const quickCPU = "qemu64,+ssse3,+sse4.1,+sse4.2,+popcnt,+rdrand,-svm"
-
 const ovmf = "/usr/share/OVMF/"
 
 // Firmware of arm64 machines: EDK2, and U-Boot, which is unrelated to iPXE and EDK2.
@@ -129,7 +126,7 @@ func (w *ethernet) power(m qemu) (serial string, off func()) {
 	if m.other {
 		keys = "OVMF_VARS_4M.snakeoil.fd"
 	}
-	program, cpu := "qemu-system-x86_64", quickCPU
+	program, cpu := "qemu-system-x86_64", testkit.GuestCPU
 	if m.arm64 {
 		// "max" has pointer authentication, which costs an emulator half of its speed.
 		program, cpu, chipset = "qemu-system-aarch64", "cortex-a57", "virt"

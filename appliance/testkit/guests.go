@@ -22,6 +22,10 @@ func Guests(t testing.TB, n int) {
 	host{dir, runtime.NumCPU(), idleTime}.admit(t, n)
 }
 
+// GuestCPU is the x86-64 model that QEMU emulates fastest, without cmpxchg16b. In QEMU 7.2, that instruction can corrupt
+// the flags, which makes a kernel panic once in a few hundred boots. Systems that need x86-64-v2 do not start on it.
+const GuestCPU = "qemu64,+ssse3,+sse4.1,+sse4.2,+popcnt,+rdrand,-svm,-cx16"
+
 // host limits concurrent guests with two slots per core. The slots are file locks, so the kernel releases them no matter
 // how a test exits.
 type host struct {

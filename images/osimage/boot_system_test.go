@@ -47,9 +47,6 @@ func TestDebianImageBoots(t *testing.T) {
 	}
 }
 
-// quickCPU is the rack's processor of that name, which QEMU emulates fastest.
-const quickCPU = "qemu64,+ssse3,+sse4.1,+sse4.2,+popcnt,+rdrand,-svm"
-
 func bootImage(t *testing.T, name, image string, sector int, firmware string) {
 	t.Parallel()
 	testkit.Need(t, "qemu-system-x86_64", "/usr/share/OVMF", "mformat", "mcopy")
@@ -73,7 +70,7 @@ func bootImage(t *testing.T, name, image string, sector int, firmware string) {
 	url := fmt.Sprintf("http://10.0.2.2:%d/up/token", listener.Addr().(*net.TCPAddr).Port)
 
 	args := []string{
-		"-machine", "q35", "-accel", "tcg,thread=multi", "-cpu", quickCPU, "-m", "768",
+		"-machine", "q35", "-accel", "tcg,thread=multi", "-cpu", testkit.GuestCPU, "-m", "768",
 		"-display", "none", "-serial", "stdio", "-no-reboot", "-monitor", "unix:" + filepath.Join(dir, "monitor") + ",server=on,wait=off",
 		"-netdev", "user,id=n0", "-device", "virtio-net-pci,netdev=n0,mac=52:54:00:aa:bb:01,romfile=",
 		"-drive", "if=none,id=d0,format=raw,snapshot=on,file=" + image, "-device", fmt.Sprintf("virtio-blk-pci,drive=d0,bootindex=1,logical_block_size=%d,physical_block_size=4096", sector),

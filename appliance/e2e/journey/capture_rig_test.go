@@ -88,7 +88,7 @@ func bootLVMSource(r *rack, golden string) (s *captureSource, powerOff func()) {
 	disk := filepath.Join(r.dir, "golden.raw") // here, its writes count as the rack's progress
 	r.do(shell(`cp --sparse=always "$1" "$2"`, filepath.Join(golden, "lvm.raw"), disk))
 	qemu := exec.CommandContext(r.ctx, "qemu-system-x86_64", "-nodefaults", "-display", "none", "-device", "VGA", "-m", "1024",
-		"-cpu", "qemu64,+ssse3,+sse4.1,+sse4.2,+popcnt,+rdrand", "-serial", "file:"+filepath.Join(r.dir, "golden-console.raw"),
+		"-cpu", testkit.GuestCPU, "-serial", "file:"+filepath.Join(r.dir, "golden-console.raw"),
 		"-netdev", fmt.Sprintf("user,id=net,restrict=on,hostfwd=tcp:127.0.0.1:%d-10.0.2.99:22", port),
 		"-device", "virtio-net-pci,netdev=net,addr=3,romfile=", "-drive", "if=virtio,format=raw,cache=unsafe,file="+disk)
 	qemu.Stderr = testWriter{r.t}

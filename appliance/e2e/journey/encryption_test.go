@@ -23,7 +23,7 @@ const (
 
 // withTPM also gives the processor AES instructions, which every server has. Linux expects PCLMULQDQ beside them.
 func withTPM(o lab.Options) lab.Options {
-	o.TPM, o.CPUModel = true, "qemu64,+ssse3,+sse4.1,+sse4.2,+popcnt,+rdrand,+aes,+pclmulqdq,-svm"
+	o.TPM, o.CPUModel = true, testkit.GuestCPU+",+aes,+pclmulqdq"
 	return o
 }
 

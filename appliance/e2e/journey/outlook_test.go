@@ -97,7 +97,7 @@ printf '%s\n' 'cd /usr/sbin' 'rm init' 'write init init' | debugfs -w -f - "$ima
 //tier:full-debian
 func TestVerdictOnAProcessorThatIsTooOld(t *testing.T) {
 	t.Parallel()
-	s, _ := newMirrored(t, lab.Options{}, needsLevel3(t), 2<<30)
+	s, _ := newMirrored(t, lab.Options{CPUModel: lab.QuickCPU}, needsLevel3(t), 2<<30)
 	s.failsToComeBack("requires an x86-64-v3 CPU, and this CPU lacks", "CPU ISA level is lower than required")
 }
 

@@ -84,7 +84,7 @@ func emptyRackRunning(t testing.TB, o lab.Options, running int) *rack {
 	testkit.NeedNamespaces(t)
 	testkit.Need(t, "ip")
 	o.Binary = cmp.Or(o.Binary, thisBuild(t))
-	o.CPUs, o.CPUModel = cmp.Or(o.CPUs, 1), cmp.Or(o.CPUModel, lab.QuickCPU)
+	o.CPUs, o.CPUModel = cmp.Or(o.CPUs, 1), cmp.Or(o.CPUModel, testkit.GuestCPU)
 	if !o.Simulated {
 		testkit.Need(t, "qemu-system-x86_64", "dnsmasq", "/usr/share/OVMF/OVMF_CODE_4M.fd", "/dev/net/tun")
 		testkit.Guests(t, running*o.CPUs)

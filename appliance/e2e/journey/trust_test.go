@@ -52,7 +52,7 @@ func startBare(t *testing.T, rtc, words string) *bare {
 	}
 	assets := filepath.Join(repository(t), "images/bootimage/assets")
 	ctx, cancel := context.WithCancel(context.Background())
-	cmd := exec.CommandContext(ctx, "qemu-system-x86_64", "-machine", "q35,accel=tcg", "-cpu", "qemu64,+rdrand", "-m", "512", "-nographic", "-no-reboot", "-monitor", "none",
+	cmd := exec.CommandContext(ctx, "qemu-system-x86_64", "-machine", "q35,accel=tcg", "-cpu", testkit.GuestCPU, "-m", "512", "-nographic", "-no-reboot", "-monitor", "none",
 		"-rtc", "base="+rtc, "-kernel", filepath.Join(assets, "vmlinuz"), "-initrd", filepath.Join(assets, "initrd"),
 		"-append", "console=ttyS0,115200 lpmos.mac="+bareMAC+" "+words,
 		"-netdev", "user,id=n", "-device", "virtio-net-pci,netdev=n,mac="+bareMAC,
