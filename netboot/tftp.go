@@ -130,16 +130,24 @@ func (t *tftpFiles) report(r tftp.Report) {
 		if r.Paused > 0 && t.events.LastNetboot(e.MAC).After(e.At.Add(-r.Paused)) {
 			return // the machine has rebooted since, and the event would look like a stall of its new boot
 		}
-		e.Step, e.End = event.StepStopped, event.EndSilent
-		if r.End == tftp.HungUp {
-			e.End = event.EndHungUp
-		} else if !r.Answered {
-			e.End = event.EndUnheard
-		}
+		e.Step, e.End = event.StepStopped, whoEnded(r)
 	}
 	if r.Block > 0 { // otherwise it never started
 		t.events.Add(e)
 	}
+}
+
+// whoEnded says why a transfer that failed did not finish.
+func whoEnded(r tftp.Report) event.End {
+	switch {
+	case r.End == tftp.HungUp:
+		return event.EndHungUp
+	case r.End == tftp.Stopped, r.End == tftp.Failed, r.End == tftp.Panicked:
+		return event.EndByNode
+	case !r.Answered:
+		return event.EndUnheard
+	}
+	return event.EndSilent
 }
 
 // find returns a boot file or a script. Call served, if not nil, once the machine has it.

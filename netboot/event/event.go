@@ -85,6 +85,7 @@ const (
 	EndHungUp    End = "hung up"    // it ended the transfer itself
 	EndSilent    End = "silent"     // it stopped acknowledging
 	EndUnheard   End = "unheard"    // it never acknowledged anything
+	EndByNode    End = "by node"    // the node could not read or send, or ended the transfer itself
 
 	EndWrongInterface End = "wrong interface" // its relay sent the request to an interface that does not serve it
 )

@@ -45,13 +45,16 @@ func (l evidence) stopped() (event.Stall, bool) {
 	switch {
 	case s.Kind == event.KindHTTP:
 		return event.Stall{ID: "http-stopped", Since: s.At, Text: fmt.Sprintf("HTTP download of %s stopped at %d of %d bytes", s.File, s.Bytes, s.Size),
-			Hint: "the machine or a network device closed the connection: check the console, the link's error counters and the path MTU"}, true
+			Hint: "the connection ended early: check the machine's console, the link's error counters and the path MTU"}, true
 	case s.End == event.EndUnheard:
 		return event.Stall{ID: "tftp-unheard", Since: s.At, Text: fmt.Sprintf("requested %s over TFTP but never acknowledged a reply", s.File),
 			Hint: "TFTP replies come from a different port and are not reaching the machine: allow UDP from this node's high ports to the machine in the firewall"}, true
 	case s.Bytes == 0 && s.End == event.EndSilent && s.Block > tftp.DefaultBlock:
 		return event.Stall{ID: "tftp-block", Since: s.At, Text: fmt.Sprintf("TFTP download stopped at block 1: %d-byte blocks are not reaching the machine", s.Block),
 			Hint: fmt.Sprintf("%d-byte packets are being dropped: look for a smaller MTU (tunnel, VPN, VLAN stacking) on the path to the machine. The node will send it smaller blocks for the next 10 minutes", s.Block+32)}, true
+	case s.End == event.EndByNode:
+		return event.Stall{ID: "tftp-stopped", Since: s.At, Text: fmt.Sprintf("TFTP download of %s stopped at %d of %d bytes: the node ended the transfer", s.File, s.Bytes, s.Size),
+			Hint: "the node could not read or send the file, or the transfer timed out: look for \"TFTP transfer\" in the node's log"}, true
 	}
 	how := "the machine stopped responding"
 	if s.End == event.EndHungUp {

@@ -199,6 +199,7 @@ func TestStalls(t *testing.T) {
 		"nothing arrives":                        {seen: []seenAt{{0, pxeAck}, {1, stopped(0, 1468, event.EndUnheard)}}, now: 6, id: "tftp-unheard", says: "never acknowledged a reply"},
 		"the middle does not arrive":             {seen: []seenAt{{0, pxeAck}, {1, stopped(1468, 1468, event.EndSilent)}}, now: 6, id: "tftp-stopped", says: "at 1468 of 200000 bytes: the machine stopped responding"},
 		"the machine hung up":                    {seen: []seenAt{{0, pxeAck}, {1, stopped(1468, 1468, event.EndHungUp)}}, now: 6, id: "tftp-stopped", says: "the machine aborted the transfer"},
+		"the node could not read the file":       {seen: []seenAt{{0, pxeAck}, {1, stopped(0, 1468, event.EndByNode)}}, now: 6, id: "tftp-stopped", says: "the node ended the transfer"},
 		"it asks anew":                           {seen: []seenAt{{0, pxeAck}, {1, stopped(1468, 1468, event.EndSilent)}, {8, pxeAck}}, now: 9, id: "tftp-stopped"},
 		"it has it after all":                    {seen: []seenAt{{0, pxeAck}, {1, stopped(1468, 1468, event.EndSilent)}, {3, loaded}}, now: 9},
 		"HTTP in the middle":                     {seen: with(whole[:5], seenAt{7, event.Event{Kind: event.KindHTTP, Step: event.StepStopped, File: pxe.FileInitrd, Bytes: 7, Size: 9}}), now: 12, id: "http-stopped", says: "at 7 of 9 bytes"},
