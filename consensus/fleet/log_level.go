@@ -41,9 +41,11 @@ const (
 	// and the secret of an earlier SSO client.
 	// It also allows ? = & % in the labels in a profile's arguments.
 	LevelOutages = 9
+	// LevelDefaults has encrypted installs that clear their disks first, and the other settings of the safe defaults.
+	LevelDefaults = 10
 
 	// Level is the highest level that this build supports.
-	Level = LevelOutages
+	Level = LevelDefaults
 )
 
 // RaiseLevel moves the cluster to a level that all of its nodes support. It does nothing if the

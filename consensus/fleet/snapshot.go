@@ -12,7 +12,8 @@ import (
 // snapshotVersion is raised when an older node would misread a snapshot. A state that uses nothing
 // new is written in the older version, which allows a downgrade.
 const (
-	snapshotVersion    = 11
+	snapshotVersion    = 12
+	snapshotNoDefaults = 11 // has the rules below LevelDefaults
 	snapshotNoOutages  = 10 // has the rules below LevelOutages
 	snapshotUnobserved = 9  // has the rules below LevelObserved
 	snapshotUnverified = 8  // has the rules below LevelVerified
@@ -96,8 +97,10 @@ func (sn *Snapshot) level() int {
 // fields.
 func (sn *Snapshot) version() int {
 	switch level := sn.level(); {
-	case level >= LevelOutages:
+	case level >= LevelDefaults:
 		return snapshotVersion
+	case level >= LevelOutages:
+		return snapshotNoDefaults
 	case level >= LevelObserved:
 		return snapshotNoOutages
 	case level >= LevelVerified:

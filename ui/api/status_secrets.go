@@ -25,7 +25,7 @@ func (s *Server) countUnreadableSecrets(stats *types.Stats, machines []*fleet.Ma
 	s.cfg.Cluster.View(func(st *fleet.State) {
 		networks = st.BMCNetworks()
 		webhooks = st.Webhooks()
-		isUpgrading = st.Level() < fleet.Level
+		isUpgrading = st.Level() < fleet.LevelOutages
 	})
 	add := func(e types.ProblemExample) {
 		e.Text += " encrypted with a cluster secret that is no longer available"
