@@ -249,7 +249,8 @@ func (n *node) openServers(examine func(context.Context) types.DoctorReport) err
 
 		RelayScheduler: schedulerAdapter{images.NewScheduler(n.replica)},
 
-		Dashboard: *n.dashboard.Load(), ReleaseAfter: cfg.ReleaseAfter, Now: state.Now, Logger: n.log})
+		Dashboard: *n.dashboard.Load(), ReleaseAfter: cfg.ReleaseAfter, ReleaseUnasked: cfg.ReleaseUnasked(),
+		Now: state.Now, Logger: n.log})
 	n.recorder = newRecorder(state, n.agents)
 
 	c, err := n.netbootConfig()

@@ -88,6 +88,8 @@ type Config struct {
 	// ReleaseAfter is how long a machine with data on its disks and no task stays in the agent before it
 	// boots from disk.
 	ReleaseAfter time.Duration
+	// ReleaseUnasked is the shorter time for a machine that nobody has asked for. If zero, ReleaseAfter applies.
+	ReleaseUnasked time.Duration
 	// PollHold is how long a long poll is held, 25 s if zero.
 	PollHold time.Duration
 	// BodyTime is how long the body of a request may take to arrive, 20 s if zero.
@@ -115,6 +117,7 @@ func New(cfg Config) *Server {
 	if cfg.PollHold == 0 {
 		cfg.PollHold = 25 * time.Second
 	}
+	cfg.ReleaseUnasked = cmp.Or(cfg.ReleaseUnasked, cfg.ReleaseAfter)
 	if cfg.BodyTime == 0 {
 		cfg.BodyTime = 20 * time.Second
 	}

@@ -144,7 +144,7 @@ func (s *Server) needsNewReport(n *fleet.NextBoot) bool {
 }
 
 // orderToLeave sends a machine to its own disk. After a failure that wrote nothing, people get as long to
-// retry as they get to create a task for a new machine.
+// retry as they get to create a task for a machine that they have asked for.
 func (s *Server) orderToLeave(m *fleet.Machine, t *fleet.Task, boot fleet.BootDecision) order {
 	if t != nil && t.Error != nil {
 		left := t.FinishedAt.Add(s.cfg.ReleaseAfter).Sub(s.cfg.Now())
@@ -158,6 +158,9 @@ func (s *Server) orderToLeave(m *fleet.Machine, t *fleet.Task, boot fleet.BootDe
 		return orderTo(wire.VerdictReboot, boot.Reason)
 	}
 	left := m.ReportedAt.Add(s.cfg.ReleaseAfter).Sub(s.cfg.Now())
+	if !m.UnaskedSince.IsZero() {
+		left = min(left, m.UnaskedSince.Add(s.cfg.ReleaseUnasked).Sub(s.cfg.Now()))
+	}
 	if left <= 0 {
 		return orderTo(wire.VerdictReboot, "no task was created for this machine")
 	}

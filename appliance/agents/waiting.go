@@ -10,11 +10,12 @@ import (
 
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/fleet/planner"
 	"github.com/lpmos/lpmos/consensus/fleet/planning"
 )
 
 // A node without quorum cannot record a report, and the agent repeats it for as long as the outage lasts. So the node
-// keeps such agents in memory, and sends a server with an OS back to its disk after ReleaseAfter, as it does with quorum.
+// keeps such agents in memory, and sends a server with an OS back to its disk after a while, as it does with quorum.
 // Every released agent reboots when its report is answered with 401.
 
 const (
@@ -123,6 +124,7 @@ func (s *Server) keepWaiting(r unrecorded) error {
 	}
 	now, connected := s.cfg.Now(), s.cfg.Cluster.Status().Quorum
 	m, mayLeave := s.mayLeave(bootMAC, r.ip, connected)
+	wait := s.waitWithoutQuorum(m, bootMAC)
 
 	w := &s.waiting
 	w.mu.Lock()
@@ -146,8 +148,8 @@ func (s *Server) keepWaiting(r unrecorded) error {
 	}
 	a.MAC, a.IP, a.MachineID, a.HeardAt = r.mac, r.ip, cmp.Or(m, &fleet.Machine{}).ID, now
 	a.ReleaseAt = time.Time{}
-	if mayLeave && !planning.AllBlank(r.inventory.Disks) {
-		a.ReleaseAt = a.Since.Add(s.cfg.ReleaseAfter)
+	if mayLeave && !planner.IsKnownBlank(&planning.Machine{Inventory: &r.inventory}) {
+		a.ReleaseAt = a.Since.Add(wait)
 	}
 	if a.restartWhy != "" || a.isDue(now) {
 		a.rebooted = true
@@ -158,6 +160,16 @@ func (s *Server) keepWaiting(r unrecorded) error {
 		w.bytes += a.bytes
 	}
 	return nil
+}
+
+// waitWithoutQuorum is how long a machine that may leave stays in the agent. m is nil if it is unknown.
+func (s *Server) waitWithoutQuorum(m *fleet.Machine, mac string) time.Duration {
+	var t *fleet.Task
+	s.cfg.Cluster.View(func(st *fleet.State) { t = st.TaskForMAC(mac) })
+	if t != nil || (m != nil && (m.Expected() || m.NextBoot != nil)) {
+		return s.cfg.ReleaseAfter
+	}
+	return s.cfg.ReleaseUnasked
 }
 
 const releasedWhy = "this node cannot save the inventory and no install can start, so the machine will boot from its local disk"

@@ -51,6 +51,16 @@ type Config struct {
 
 	ClusterListen  string `yaml:"cluster_listen"`
 	ClusterAddress string `yaml:"cluster_address"` // empty: same as cluster_listen
+
+	IsReleaseAfterSet bool `yaml:"-"` // and not just the default
+}
+
+// ReleaseUnasked is how long the agent holds a machine that nobody has asked for, and that may have an OS.
+func (c Config) ReleaseUnasked() time.Duration {
+	if c.IsReleaseAfterSet {
+		return c.ReleaseAfter
+	}
+	return time.Minute
 }
 
 // Error is a mistake in the configuration, with its location and a hint.

@@ -79,11 +79,11 @@ var Keys = []Key{
 	{Name: "kernel_args",
 		Doc: "Extra kernel arguments for the agent. For example, console=ttyS1,115200 moves the console to the second serial port, which some BMCs (Supermicro) use."},
 	{Name: "uefi_loader", usual: "auto", choices: []string{"auto", "ipxe", "ipxe-2019", "ipxe-drivers", "shim"},
-		Doc: "Bootloader for UEFI PXE clients: ipxe (fastest); ipxe-2019 (the build of earlier releases); ipxe-drivers (iPXE with native drivers, for NICs whose firmware driver does not work); shim (for Secure Boot: Debian's signed shim and GRUB, or the files from lpmos boot-file add); or auto (try ipxe, then fall back to shim). arm64 machines use GRUB instead of ipxe."},
+		Doc: "Bootloader for UEFI PXE clients: ipxe (fastest); ipxe-2019 (the build of earlier releases); ipxe-drivers (iPXE with native drivers, for NICs whose firmware driver does not work); shim (for Secure Boot: Debian's signed shim and GRUB, or the files from lpmos boot-file add); or auto (try ipxe, then fall back to shim for machines that have a record or a task). With shim, unknown machines get it too, which raises their SBAT level permanently. arm64 machines use GRUB instead of ipxe."},
 	{Name: "https_boot", usual: "off", choices: []string{"off", "cluster", "tls_cert"},
 		Doc: "Serve UEFI HTTP boot, including the entire agent, over HTTPS on port 443 of the configured interfaces. Set to cluster to use a cluster-issued certificate; lpmos firmware-ca prints the CA to enroll. Set to tls_cert to use that certificate (most firmware requires an RSA key); if it does not cover the interface address, its first hostname is used."},
 	{Name: "release_after", usual: "10m",
-		Doc: "How long the agent waits for a task before a machine with data on its disks boots from its local disk."},
+		Doc: "How long the agent waits for a task before a machine that may have an OS boots from its local disk. Unless you set this key, a machine that nobody asked for waits only one minute."},
 	{Name: "no_router_advertisement", usual: "false",
 		Doc: "Do not respond to IPv6 router solicitations from netbooting machines. By default, an empty router advertisement saves UEFI machines about 13 seconds per boot."},
 	{Name: "tftp_single_port", usual: "false",
@@ -227,6 +227,7 @@ func load(file string, getenv func(string) string, flags map[string]string, mode
 			from[k.Name] = src.where
 		}
 	}
+	c.IsReleaseAfterSet = from["release_after"] != "default"
 	if err := applyJoined(&c, from); err != nil {
 		return c, from, err
 	}
@@ -258,6 +259,9 @@ func Reference() string {
 		"# defaults. Environment variables override this file, and flags override both.\n")
 	for _, k := range Keys {
 		fmt.Fprintf(&b, "\n%s# (%s, --%s)\n", comment("#", k.Doc), k.Variable(), k.Flag())
+		if k.Name == "release_after" { // setting it has an effect, even to its default
+			b.WriteString("# ")
+		}
 		switch field(&Config{}, k.Name).Interface().(type) {
 		case []Interface:
 			b.WriteString(interfaceReference())

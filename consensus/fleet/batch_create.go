@@ -45,6 +45,8 @@ type (
 		Power     PowerChange `json:",omitempty"` // as it was shown
 		// Retries says that the review has announced reboots for a bootloader that fails.
 		Retries bool `json:",omitempty"`
+		// InAdvance plans a new task from the machine's last report, without allowing a reboot. It needs LevelDefaults.
+		InAdvance bool `json:",omitempty"`
 		// AnyContents has the indexes, in the plan's Disks, of those that are approved whatever they hold.
 		AnyContents []int `json:",omitempty"`
 		// Problem is a reason to leave the machine out that only the proposing node can see.
@@ -121,6 +123,10 @@ func (s *State) Draft(b CreateBatch, p BatchPlan, at time.Time) (*Task, *Machine
 	t := newTask(CreateTask{ID: p.TaskID, RegionID: cmp.Or(m.RegionID, b.RegionID), TargetMAC: m.TargetMAC(), Spec: spec, PhoneToken: p.PhoneToken, Restart: b.Restart}, at)
 	t.OverSSH = b.OverSSH && s.level >= LevelPlans
 	attached := s.attach(t, m)
+	if p.InAdvance && !t.Restart && s.level >= LevelDefaults {
+		t = s.WithRestart(t)
+		t.Restart = false
+	}
 	if s.FailedStart(m) != nil {
 		attached.startOver()
 	}

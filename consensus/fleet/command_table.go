@@ -187,6 +187,9 @@ var commandsOfLevel = map[int]map[string]Body{
 		"accept_silence":   AcceptSilence{},
 		"begin_bmc_setup":  BeginBMCSetup{},
 	},
+	LevelDefaults: {
+		"keep_in_agent": KeepInAgent{},
+	},
 }
 
 // appliedAtAnyLevel are the commands that releases handed to their rules before the cluster had reached their

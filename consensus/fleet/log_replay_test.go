@@ -196,6 +196,7 @@ func writeLog(t *testing.T, name string) {
 	backupInLog(do)
 	bootloaderInLog(r, do)
 	do(NoteDiskLoop{MachineID: "m130"})
+	do(KeepInAgent{MachineIDs: []string{"m130"}})
 	encryptionInLog(r, do)
 	firstBootInLog(r, do)
 	keptInLog(r, do)

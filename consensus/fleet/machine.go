@@ -106,6 +106,9 @@ type Machine struct {
 	ReportedTo string `json:"reported_to,omitempty"`
 	// FirstReport is that of the same boot, if its agent has reported more than once.
 	FirstReport time.Time `json:"first_report,omitzero"`
+	// UnaskedSince is when it came to the agent unasked, or was last kept there by KeepInAgent. It is zero if somebody
+	// asked for this boot, and below LevelDefaults.
+	UnaskedSince time.Time `json:"unasked_since,omitzero"`
 
 	TaskID    string     `json:"task_id,omitempty"` // the open task, else the last one
 	Installed *Installed `json:"installed,omitempty"`

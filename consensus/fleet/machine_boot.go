@@ -4,7 +4,6 @@ import (
 	"time"
 
 	"github.com/lpmos/lpmos/agent/plain"
-	"github.com/lpmos/lpmos/consensus/fleet/planning"
 )
 
 // BootAction is what a machine that netboots is told to do.
@@ -44,7 +43,7 @@ type BootDecision struct {
 // nothing: an unknown machine costs no log entry.
 //
 // A machine boots the agent if it has never reported, has a task, has an unfinished install (its disk does
-// not boot), or has only empty disks. Otherwise it boots its own disk. A profile that it boots every
+// not boot), or is known to be blank. Otherwise it boots its own disk. A profile that it boots every
 // time yields to tasks and one-time boots only. After too many boots without a report, it is held
 // instead of booting the agent. A task whose approval has expired does not keep a machine from its OS.
 func (s *State) Boot(mac string) BootDecision { return s.BootAt(mac, time.Time{}) }
@@ -95,7 +94,7 @@ func (s *State) BootAt(mac string, now time.Time) BootDecision {
 		d.Action, d.Reason = BootLocal, "the machine has an existing OS and no open task"
 	case m.Expected():
 		d.Action, d.Reason = BootAgent, "declared machine, inventory only (disks are not modified)"
-	case planning.AllBlank(m.Inventory.Disks):
+	case isKnownBlank(m):
 		d.Action, d.Reason = BootAgent, "the machine has blank disks and no open task"
 	case m.DiskLoop && !m.mayHaveOS():
 		d.Action, d.Reason = BootAgent, "the local disks failed to boot, and no OS was found on them"

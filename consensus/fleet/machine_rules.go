@@ -51,6 +51,7 @@ func (b ReportMachine) apply(s *State, c Command) (any, error) {
 	s.shared.inventory(&b.Inventory) // first, since readers already have the stored survey
 	b.Inventory.Uplink, b.Inventory.Host = s.surveyAfter(known, b)
 	interrupted := m.BootID != "" && m.BootID != b.BootID
+	s.noteUnasked(m, known == nil, b, c.At)
 	s.takeReport(m, b, ids, c.At)
 	s.useClaim(b, m, c)
 	m.useTicket(b.Ticket)

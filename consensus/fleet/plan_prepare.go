@@ -53,6 +53,9 @@ func (s *State) CheckEncryption(m *Machine, spec Spec) error {
 // disksMayHoldOS is for boot decisions, which no rule makes.
 func disksMayHoldOS(m *Machine) bool { return planner.MayHoldOS(m.ForPlanner()) }
 
+// isKnownBlank is for boot decisions too.
+func isKnownBlank(m *Machine) bool { return planner.IsKnownBlank(m.ForPlanner()) }
+
 // erasesKeptDisk is for the keeper, which runs before the log.
 func erasesKeptDisk(in planning.Input, p *wire.Plan) bool { return planner.ErasesKeptDisk(in, p) }
 

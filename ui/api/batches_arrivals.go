@@ -5,10 +5,12 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/api/types"
 	"github.com/lpmos/lpmos/ui/api/view"
+	"github.com/lpmos/lpmos/ui/auth"
 )
 
 // An arrival is a discovered or erased machine that is waiting in the agent. A client that approves machines
@@ -46,12 +48,35 @@ func (s *Server) refuseAllButArrivals(d *batchDraft) {
 	}
 }
 
+// keepEvery is how often the minute for which an unasked machine waits is restarted. Each time costs a log entry.
+const keepEvery = 20 * time.Second
+
+// keepArrivals holds the machines that would leave the agent while the client is still asking its user about them.
+func (s *Server) keepArrivals(ctx context.Context, d *batchDraft) {
+	var keep fleet.KeepInAgent
+	now := s.cfg.Now()
+	for _, row := range d.rows {
+		m := row.machine
+		isDue := !m.UnaskedSince.IsZero() && now.Sub(m.UnaskedSince) >= keepEvery
+		if isDue && d.state.BootAt(m.TargetMAC(), now).Action == fleet.BootLocal {
+			keep.MachineIDs = append(keep.MachineIDs, m.ID)
+		}
+	}
+	if len(keep.MachineIDs) == 0 || !auth.Operator.Met(auth.CallerOf(ctx)) {
+		return
+	}
+	if _, err := s.cfg.Cluster.Propose(ctx, keep); err != nil { // the next review tries again
+		s.log.Warn("failed to keep machines in the agent", "machines", len(keep.MachineIDs), "err", err)
+	}
+}
+
 // reviewArrivals is the review for n machines, most of which may not have booted yet.
 func (s *Server) reviewArrivals(ctx context.Context, d *batchDraft, n int) (*reviewOut, error) {
 	if d.reinstall || d.roll != nil {
 		return nil, fieldProblem("arrivals", "arrivals cannot be combined with a reinstall or a rollout")
 	}
 	s.refuseAllButArrivals(d)
+	s.keepArrivals(ctx, d)
 	v := s.review(ctx, d)
 	v.Second = s.second(ctx, d.state, n)
 	v.Second.MayLift = d.state.MayLiftCap(actorOf(ctx))
