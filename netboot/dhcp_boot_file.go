@@ -35,6 +35,10 @@ func (r *responder) bootFile(ctx context.Context, req request, addr netip.Addr) 
 	if d.Reason == unknownClientTried && req.kind == dhcpv4.MessageTypeDiscover && (signed || loader == pxe.LoaderGRUBARM64) {
 		r.record(req, "is booting from the local disk: "+unknownClientTried)
 	}
+	if signed && !d.Counted && r.uefiLoader != bootloader.UEFILoaderShim {
+		// Shim raises the SBAT level for good, which can stop the OS of somebody else's server from booting.
+		return r.where(req, pxe.LoaderNone), ""
+	}
 	if signed && grubStarts {
 		if own := firstLoader(r.profiles, fw.CPU); own != "" {
 			return r.where(req, own), ""
@@ -109,9 +113,13 @@ func (r *responder) chooseLoader(req request, d Decision, shimBoots bool) bootlo
 	}
 	learned, failed := r.loaders.Asks(req.machine.MAC, d.loaderFacts(), r.now())
 	choice := learned.Choose(d.loaderFacts(), fw.Platform == "uefi", shimBoots)
+	isWithheld := choice == bootloader.UEFILoaderShim && !d.Counted
+	if isWithheld && r.loaders.MayRetryUnsigned(req.machine.MAC, r.now()) {
+		choice = bootloader.UEFILoaderIPXE
+	}
 	if failed != nil {
 		r.stats.add("dhcp.loader not started")
-		r.record(req, bootloader.FailureText(*failed, choice))
+		r.record(req, bootloader.FailureText(*failed, choice, isWithheld))
 	}
 	return choice
 }

@@ -80,7 +80,7 @@ func (s *Server) retryLoaders(ctx context.Context) {
 		}
 		// The verdict cannot wait for the firmware, whose POST may take longer than bootloader.LoaderStarts.
 		if learned, failed := s.loaders.Asks(mac, d.loaderFacts(), now); failed != nil {
-			s.events.Add(event.Event{At: now, MAC: mac, Kind: event.KindDHCP, Text: bootloader.FailureText(*failed, learned.Use)})
+			s.events.Add(event.Event{At: now, MAC: mac, Kind: event.KindDHCP, Text: bootloader.FailureText(*failed, learned.Use, false)})
 		}
 		s.loaders.Worked(mac)
 	}

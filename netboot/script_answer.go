@@ -139,10 +139,10 @@ func (s *scripts) of(ctx context.Context, in language, ask scriptRequest) (scrip
 	return script, func() { s.reportServed(ctx, m, d) }, true
 }
 
-// shim is the URL of Debian's shim if the machine needs it to verify the kernel (Secure Boot).
+// shim is the URL of Debian's shim if the machine needs it to verify the kernel (Secure Boot), and is known.
 func (s *scripts) shim(m Machine, d Decision, node netip.AddrPort) string {
 	files, ok := bootfile.AgentFor(m.Firmware.CPU)
-	if !ok || m.GRUB || m.Firmware.Platform != "uefi" || !s.loaders.Signed(m.MAC, d.loaderFacts()) {
+	if !ok || !d.Counted || m.GRUB || m.Firmware.Platform != "uefi" || !s.loaders.Signed(m.MAC, d.loaderFacts()) {
 		return ""
 	}
 	return "http://" + node.String() + pxe.BootPath + files.Shim

@@ -52,6 +52,9 @@ func (s *Server) lookForStalls() {
 		if s.cfg.Journey != nil {
 			state = s.cfg.Journey(mac)
 		}
+		if at := s.loaders.NotRunAt(mac); !at.IsZero() && !s.cfg.Fleet.Decide(context.Background(), Machine{MAC: mac}).Counted {
+			state.NeedsShim = at
+		}
 		if state.Installer != nil {
 			s.installers.macs = append(s.installers.macs, mac)
 		}

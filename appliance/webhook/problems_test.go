@@ -118,7 +118,8 @@ const promptly = 25 * time.Second
 // The exceptions among the problems of machines are in TestOnlyFailuresWithAnEventSendNoOther.
 func TestEveryKindOfProblemReachesAWebhook(t *testing.T) {
 	withProblemRig(t, func(r *problemRig) {
-		notices := []types.ProblemKind{types.ProblemWaiting, types.ProblemPoweredOff, types.ProblemUnregistered, types.ProblemLostChanges}
+		notices := []types.ProblemKind{types.ProblemWaiting, types.ProblemPoweredOff, types.ProblemUnregistered, types.ProblemLostChanges,
+			types.ProblemNotAdded}
 		r.members.ReportEveryProblem()
 		events := r.eventsAfter(promptly)
 		for kind := range view.ProblemCounts(types.Stats{}) {

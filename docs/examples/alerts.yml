@@ -120,7 +120,7 @@ groups:
           summary: "A machine has an unreadable disk or other failing hardware. Run lpmos status."
 
       - alert: LPMOSOtherProblem # every kind that has no rule of its own and is not a notice
-        expr: max by (cluster, kind) (lpmos_problems{kind!~"node|alarm|failed|lost|unreachable|degraded|bad|bmc|token|certificate|waiting|powered_off|unregistered|lost_changes"}) > 0
+        expr: max by (cluster, kind) (lpmos_problems{kind!~"node|alarm|failed|lost|unreachable|degraded|bad|bmc|token|certificate|waiting|not_added|powered_off|unregistered|lost_changes"}) > 0
         for: 15m
         labels: {severity: warning}
         annotations:

@@ -13,6 +13,9 @@ import (
 // LoaderStarts is how long after a bootloader download a new firmware request counts as a rejection of that bootloader.
 const LoaderStarts = 15 * time.Minute
 
+// RetryUnknownAfter is how long an unknown machine that cannot run iPXE boots its disk before it is offered iPXE again.
+const RetryUnknownAfter = time.Hour
+
 // MaxLoaders bounds what made-up machines can make a node remember.
 const MaxLoaders = 4096
 
@@ -33,6 +36,7 @@ type Loading struct {
 	Attempt attempt // zero unless a boot is under way
 	// StuckSince is when it fetched a bootloader that has not worked. Unlike the attempt, it outlasts the verdict.
 	StuckSince time.Time
+	failedAt   time.Time // when it fetched the last bootloader that failed
 }
 
 // attempt is one boot of one bootloader.
@@ -82,6 +86,7 @@ func (l *Loaders) Asks(mac string, d Facts, now time.Time) (learned Learned, fai
 		}
 		if l.HasFailed(mac, m.Attempt, d, now) {
 			failed = new(m.Attempt)
+			m.failedAt = m.Attempt.at
 			m.Learned, m.Unsaved = m.Learned.after(m.Attempt, d), true
 		} else if m.Attempt.File != "" {
 			m.StuckSince = time.Time{}
@@ -188,6 +193,26 @@ func (l *Loaders) Signed(mac string, d Facts) bool {
 		learned = d.Learned
 	}
 	return d.SecureBoot || d.Loader == UEFILoaderShim || learned.Use == UEFILoaderShim
+}
+
+// MayRetryUnsigned reports whether a machine that needs shim, but may not have it, is offered iPXE again instead of its
+// disk. A reset can explain a single miss, and Secure Boot may have been turned off since.
+func (l *Loaders) MayRetryUnsigned(mac string, now time.Time) bool {
+	m := l.Of(mac)
+	return m.Learned.Misses == 1 || now.Sub(m.failedAt) >= RetryUnknownAfter
+}
+
+// NotRunAt returns when UEFI firmware last fetched an unsigned bootloader that it has not run, or the zero time.
+func (l *Loaders) NotRunAt(mac string) time.Time {
+	m := l.Of(mac)
+	a := m.Attempt
+	switch {
+	case a.File == "" && m.Learned.Use == UEFILoaderShim:
+		return m.failedAt
+	case pxe.PlatformOfFile(a.File) == "uefi" && loaderOfFile(a.File) != UEFILoaderShim && !a.started:
+		return a.at
+	}
+	return time.Time{}
 }
 
 // TookLast is the bootloader of the machine's boot, or "".

@@ -116,13 +116,15 @@ func (l Learned) triesIPXEAgain(d Facts, shimBoots bool) bool {
 	return l.Misses == 1 && (reportedSince || !shimBoots)
 }
 
-// FailureText describes a failed boot, and what comes next.
-func FailureText(a attempt, next UEFILoader) string {
+// FailureText describes a failed boot, and what comes next. isWithheld says that shim is due, but the machine is unknown.
+func FailureText(a attempt, next UEFILoader, isWithheld bool) string {
 	text := "downloaded " + a.File + " but did not run it"
 	if a.started {
 		text = "started " + a.File + ", which did not finish the boot"
 	}
 	switch {
+	case isWithheld:
+		return text + "; shim is not offered to an unknown machine"
 	case a.File == pxe.LoaderShimARM64, a.File == pxe.LoaderGRUBARM64 && a.started:
 		return text + "; falling back to " + pxe.LoaderGRUBARM64
 	case a.File == pxe.LoaderGRUBARM64:

@@ -8,6 +8,22 @@ import (
 	"github.com/lpmos/lpmos/netboot/pxe"
 )
 
+// notAdded finds an unknown machine that needs shim, which only known machines get.
+func (l evidence) notAdded() (event.Stall, bool) {
+	fetched := l.state.NeedsShim
+	last, ok := l.lastOf(own)
+	if _, isWrongFile := l.wrongPlatform(); fetched.IsZero() || !ok || isWrongFile {
+		return event.Stall{}, false
+	}
+	hasMovedOn := last.Kind == event.KindDHCP && last.At.After(fetched) // to its OS, or to another network boot
+	if l.now.Sub(fetched) < loaderTime && !hasMovedOn && l.loads().n < 2 {
+		return event.Stall{}, false
+	}
+	return event.Stall{ID: "not-added", Since: fetched,
+		Text: "this unknown machine did not run its bootloader, probably because of Secure Boot",
+		Hint: "to install it, run lpmos machine add NAME --mac " + last.MAC + " --bootloader shim, and then restart it"}, true
+}
+
 // loaderSilent finds a loader that does not start.
 func (l evidence) loaderSilent() (event.Stall, bool) {
 	last, ok := l.outcome()

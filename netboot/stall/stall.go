@@ -12,7 +12,7 @@ import (
 	"github.com/lpmos/lpmos/netboot/event"
 )
 
-// MachineState is what the fleet and the agent server know. It is zero for an unknown client.
+// MachineState is what the fleet and the agent server know. Only NeedsShim is set for an unknown client.
 type MachineState struct {
 	AgentSpoke time.Time // when its agent last contacted any node
 	AgentDue   bool      // its agent should be talking now
@@ -27,6 +27,8 @@ type MachineState struct {
 	UpTook     time.Duration
 	IDConflict string     // a clash of ids that a person has to settle
 	Installer  *Installer // nil unless one was started on this card
+	// NeedsShim is when a machine without a record or a task last fetched an unsigned bootloader that it did not run.
+	NeedsShim time.Time
 }
 
 // HostFault is a fault in the network settings of the node's own host.
@@ -55,6 +57,7 @@ const (
 	proxyTime     = 25 * time.Second // from a proxy's offer to port 4011
 	offersFor     = 5 * time.Second  // offers within this time are one attempt
 	togetherTime  = 10 * time.Minute // repetitions within this time belong together
+	notAddedTime  = time.Hour        // for which an unknown machine that needs shim is shown
 	loopTimes     = 3
 )
 
@@ -67,7 +70,8 @@ type OtherServers struct {
 // rules are tried in this order: a cause comes before its effects.
 var rules = []func(evidence) (event.Stall, bool){
 	evidence.twoMachines, evidence.behindNAT, evidence.wrongInterface,
-	evidence.agentWaits, evidence.agentSilent, evidence.neverCameUp, evidence.loaderLoop, evidence.diskLoop, evidence.wrongPlatform, evidence.missing, evidence.stopped,
+	evidence.agentWaits, evidence.agentSilent, evidence.neverCameUp, evidence.notAdded,
+	evidence.loaderLoop, evidence.diskLoop, evidence.wrongPlatform, evidence.missing, evidence.stopped,
 	evidence.noAddress, evidence.noLoader, evidence.elsewhere, evidence.offerNotTaken, evidence.proxyNotTaken,
 	evidence.certificateRefused, evidence.loaderSilent, evidence.ipxeSilent, evidence.loaderNotAsked, evidence.scriptNotAsked, evidence.kernelNotAsked, evidence.agentNeverSpoke,
 	evidence.answersNotAsked, evidence.installerSilent,
@@ -84,6 +88,9 @@ type Detector struct {
 // Find says why a machine is stuck, given its events, oldest first. It remembers nothing: a stall
 // ends when it is no longer found.
 func (d *Detector) Find(events []event.Event, state MachineState, servers OtherServers, now time.Time) (event.Stall, bool) {
+	if !state.NeedsShim.IsZero() && now.Sub(state.NeedsShim) >= notAddedTime {
+		return event.Stall{}, false // nobody has added it, so it is somebody else's server
+	}
 	d.own = d.own[:0]
 	for _, s := range events {
 		if own(s) && s.At.After(state.AgentSpoke) && s.At.After(state.CameUp) {

@@ -63,6 +63,9 @@ func (s *Server) fullCount(p *view.Picture) types.Stats {
 	stats.Node, stats.Region = s.cfg.Name, s.cfg.Region
 	s.countNodeProblems(&stats)
 	s.countLostChanges(&stats)
+	for _, example := range s.notAdded() {
+		view.AddProblem(&stats, types.ProblemNotAdded, func() types.ProblemExample { return example })
+	}
 	s.countExpiries(&stats)
 	s.countUnreadableSecrets(&stats, p.Machines)
 	s.cfg.Cluster.View(func(st *fleet.State) {

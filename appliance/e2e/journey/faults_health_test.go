@@ -41,7 +41,10 @@ func (r *faultRig) awaitAlarm(want wantedAlarm) (advice string) {
 	})
 	r.say("alarm: %s. Fix: %s", alarm.Problem, alarm.Fix)
 
-	status, _ := r.node.lpmos("status").CombinedOutput() // alarms do not decide the exit code
+	status, err := r.node.lpmos("status").CombinedOutput()
+	if want.state == service.Down && err == nil {
+		r.Errorf("lpmos status succeeded although a service is down:\n%s", status)
+	}
 	for _, text := range []string{", degraded,", "ALARM", want.cause, alarm.Fix} {
 		if !strings.Contains(oneLine(string(status)), text) {
 			r.Errorf("lpmos status does not say %q:\n%s", text, status)

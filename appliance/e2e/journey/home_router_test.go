@@ -27,16 +27,17 @@ done`)
 		MemoryMB: 1024, DiskBytes: 4 << 30})
 	first, second := r.state().Machines[0], r.state().Machines[1]
 	key := newKey(t)
-	// The firmware rejects iPXE, and gets shim at its second network boot.
-	bootTwice := func(name string) {
-		r.powerOn(name)
-		r.waitSerial(name, "Access Denied|Security Violation", 0)
-		r.do(r.c.PowerOff(r.ctx, name))
-		r.powerOn(name)
+	// The firmware rejects iPXE, and gets shim once the PC has been added.
+	bootTwice := func(m lab.MachineState, name string) {
+		r.powerOn(m.Name)
+		r.waitSerial(m.Name, "Access Denied|Security Violation", 0)
+		r.do(r.c.PowerOff(r.ctx, m.Name))
+		r.run(r.lpmos("machine", "add", name, "--mac", m.MAC, "--bootloader", "shim"))
+		r.powerOn(m.Name)
+		r.await(name+" has reported", func() bool { return r.machineNamed(name).Inventory != nil })
 	}
-	bootTwice(first.Name)
+	bootTwice(first, "pc1")
 	r.importImage("debian-12", image)
-	r.run(r.lpmos("machine", "rename", r.machineOf(first.MAC).ID, "pc1"))
 	r.run(r.lpmos("preset", "add", "home", "--image", "debian-12", "--ssh-keys", key.file+".pub"))
 
 	r.expect(r.lpmos("install", "pc1", "--erase-data", "--wait", "--dry-run"), 0,
@@ -49,8 +50,7 @@ done`)
 	}
 	r.do(r.c.PowerOff(r.ctx, first.Name))
 
-	bootTwice(second.Name)
-	r.run(r.lpmos("machine", "rename", r.machineOf(second.MAC).ID, "pc2"))
+	bootTwice(second, "pc2")
 	r.expect(r.lpmos("install", "pc2", "--erase-data", "--prepare", "--confirm", "1"), 0, "using the prepared image")
 	installed := r.machineNamed("pc1").Installed
 	planned := r.task(r.machineNamed("pc2").TaskID).Plan.Image

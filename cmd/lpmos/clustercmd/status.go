@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lpmos/lpmos/agent/plain"
+	"github.com/lpmos/lpmos/agent/plain/service"
 	"github.com/lpmos/lpmos/cmd/lpmos/cli"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/api/client"
@@ -46,9 +47,9 @@ type nodeStatus struct {
 func StatusCommand(node *cli.Node) *cobra.Command {
 	return &cobra.Command{Use: "status", Short: "Show the status of the cluster, networks, machines and tasks", Args: cobra.NoArgs,
 		Long: "Shows the status of the cluster, networks, machines and tasks, as reported by a running node.\n\n" +
-			"The exit code is 1 if the node does not respond or a line starts with PROBLEM, and 0 otherwise. It\n" +
-			"reflects node health only. Alarms, machines that need attention, failing webhooks and\n" +
-			"dropped audit records do not affect the exit code.",
+			"The exit code is 1 if the node does not respond, one of its services is down, or a line starts with\n" +
+			"PROBLEM, and 0 otherwise. It reflects node health only. Alarms about a service that still works, machines\n" +
+			"that need attention, failing webhooks and dropped audit records do not affect the exit code.",
 		RunE: node.With(func(cmd *cobra.Command, c *client.Client, _ []string) error {
 			var s nodeStatus
 			var err error
@@ -93,11 +94,16 @@ func StatusCommand(node *cli.Node) *cobra.Command {
 			s.Health.Status = health.Status // a node of an older version always says ok
 			err = node.Print(cmd.OutOrStdout(), s, func(w io.Writer) { showStatus(w, s, health.Problems) })
 			node.PointTo(cmd, cli.PageOfStatus(health.Problems, s.Cluster))
-			if err == nil && len(health.Problems) > 0 {
+			if err == nil && (len(health.Problems) > 0 || s.hasServiceDown()) {
 				return &cli.ExitStatus{Code: cli.ExitError}
 			}
 			return err
 		})}
+}
+
+func (s *nodeStatus) hasServiceDown() bool {
+	isDown := func(h types.ServiceHealth) bool { return h.State == service.Down }
+	return s.Cluster != nil && slices.ContainsFunc(s.Cluster.Services, isDown)
 }
 
 func showStatus(w io.Writer, s nodeStatus, problems []string) {

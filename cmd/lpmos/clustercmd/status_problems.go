@@ -150,7 +150,8 @@ func generalFix(example types.ProblemExample) string {
 // otherProblems counts the problems that are not about machines, and so are not in Stats.NeedsYou.
 func otherProblems(groups []types.ProblemGroup) (count int) {
 	for _, group := range groups {
-		if group.Filter == "" && group.Kind != types.ProblemLostChanges { // no action would clear it
+		needsNoAction := group.Kind == types.ProblemLostChanges || group.Kind == types.ProblemNotAdded
+		if group.Filter == "" && !needsNoAction {
 			count += group.Count
 		}
 	}

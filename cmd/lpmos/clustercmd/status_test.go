@@ -6,7 +6,30 @@ import (
 	"testing"
 
 	"github.com/lpmos/lpmos/ui/api/types"
+	"github.com/lpmos/lpmos/ui/api/view"
 )
+
+func TestOnlyAServiceThatIsDownFailsStatus(t *testing.T) {
+	t.Parallel()
+	for state, want := range map[string]bool{"ok": false, "warning": false, "down": true} {
+		s := nodeStatus{Cluster: &types.ClusterView{Services: []types.ServiceHealth{{State: "ok"}, {State: state}}}}
+		if got := s.hasServiceDown(); got != want {
+			t.Errorf("%s: got %t, want %t", state, got, want)
+		}
+	}
+}
+
+func TestStatusOffersToAddAnUnknownMachineWithoutNeedingAttention(t *testing.T) {
+	t.Parallel()
+	const fix = "run lpmos machine add NAME --mac 52:54:00:00:00:01 --bootloader shim"
+	var s nodeStatus
+	view.AddProblem(&s.Stats, types.ProblemNotAdded, func() types.ProblemExample { return types.ProblemExample{Fix: fix} })
+	var out strings.Builder
+	showStatus(&out, s, nil)
+	if !strings.Contains(out.String(), fix) || !regexp.MustCompile(`needs you\s+0`).MatchString(out.String()) {
+		t.Errorf("want the command, and nothing that needs attention, got:\n%s", &out)
+	}
+}
 
 func TestStatusCountsProblemsAndAlarms(t *testing.T) {
 	t.Parallel()

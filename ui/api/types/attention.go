@@ -28,6 +28,7 @@ const (
 	ProblemSecrets     ProblemKind = "secrets" // stored secrets were encrypted with another cluster secret
 	ProblemWaiting     ProblemKind = "waiting"
 	ProblemPoweredOff  ProblemKind = "powered_off" // but not through LPMOS; the machine needs no attention
+	ProblemNotAdded    ProblemKind = "not_added"   // an unknown machine needs shim; it may be somebody else's
 )
 
 // The kinds of problem that are about nodes. Only the first two degrade the cluster's health.

@@ -38,6 +38,7 @@ var problemKinds = [...]types.ProblemGroup{
 	{Kind: types.ProblemToken, Severity: types.SeverityWarning, Title: "API token expiry", Command: "lpmos token list --expired"},
 	{Kind: types.ProblemWebhook, Severity: types.SeverityWarning, Title: "Failing webhooks", Command: "lpmos webhook list"},
 	{Kind: types.ProblemWaiting, Severity: types.SeverityNotice, Title: "Waiting for an operator", Filter: "state:waiting"},
+	{Kind: types.ProblemNotAdded, Severity: types.SeverityNotice, Title: "Unknown Secure Boot machines", Command: "lpmos status --json"},
 	{Kind: types.ProblemPoweredOff, Severity: types.SeverityNotice, Title: "Powered off", Filter: "power:off"},
 	{Kind: types.ProblemUnregistered, Severity: types.SeverityNotice, Title: "Unregistered images", Command: "lpmos image unregistered"},
 	{Kind: types.ProblemLostChanges, Severity: types.SeverityNotice, Title: "Lost changes", Command: "lpmos status"},

@@ -31,11 +31,11 @@ export function problemGroups(store, isAdmin) {
       if (isComplete && said.get(id)?.includes(line.text)) continue; // such as the BMC problem that made an install fail
       if (id) said.set(id, `${said.get(id) ?? ''}\n${line.text}`);
       const hasCard = group.kind === 'unregistered' && example.node_id === store.cluster?.node;
-      const needsShell = group.kind === 'certificate' || (example.node_id && !hasCard);
+      const needsShell = group.kind === 'certificate' || group.kind === 'not_added' || (example.node_id && !hasCard);
       lines.push({ ...line, href: page || linkTo(example), label, fix: needsShell ? example.fix : '' });
     }
     const count = group.count - (group.examples.length - lines.length);
-    return { kind: group.kind, title: group.title, count, tone: group.kind === 'powered_off' ? 'idle' : severitySigns[group.severity], href: group.filter ? listOf(group.filter) : page, lines };
+    return { kind: group.kind, title: group.title, count, tone: ['powered_off', 'not_added'].includes(group.kind) ? 'idle' : severitySigns[group.severity], href: group.filter ? listOf(group.filter) : page, lines };
   }).filter((group) => group.count > 0);
 }
 
