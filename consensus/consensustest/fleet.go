@@ -99,6 +99,7 @@ func session(n, boot int) string { return fmt.Sprintf("%032x%032x", n, boot) }
 // inventory is a rack server of the usual kind as its agent reports it.
 func inventory(n, installs int) wire.Inventory {
 	inv := wire.Inventory{
+		Version: wire.InventoryVersion,
 		System: wire.System{Vendor: "Dell Inc.", Product: "PowerEdge R650", Serial: fmt.Sprintf("SRV%07d", n),
 			UUID: fmt.Sprintf("4c4c4544-0051-4a10-8053-%012x", n), BoardVendor: "Dell Inc.", BoardProduct: "0PYXKY",
 			BoardSerial: fmt.Sprintf("..CN%010d.", n), ChassisSerial: fmt.Sprintf("SRV%07d", n)},

@@ -100,7 +100,7 @@ func TestACheckBelongsToOneBootAndEnds(t *testing.T) {
 	if r.s.Machine("m1").Checking(r.at) {
 		t.Error("the request has outlived its boot")
 	}
-	r.must(report("boot-3", sda()), askCheck("c4", "m1"))
+	r.must(firstAgentReport("boot-3", sda()), askCheck("c4", "m1"))
 	if r.s.Machine("m1").Checking(r.at) {
 		t.Error("an agent that knows no checks was asked")
 	}

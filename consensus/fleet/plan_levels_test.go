@@ -47,19 +47,17 @@ func TestAnAgentOfBeforeGetsAPlanThatItKnows(t *testing.T) {
 	r := newRig(t)
 	img := debian()
 	img.Image.Facts = facts()
-	r.must(RaiseLevel{Level: LevelRacks}, img, create("t1"), report("boot-1"))
+	r.must(RaiseLevel{Level: LevelRacks}, img, create("t1"), firstAgentReport("boot-1"))
 	if p := finding.WordedPlan(r.task("t1").Plan); p == nil || p.Layout.Grow != nil || len(p.Notes) > 0 {
 		t.Fatalf("an old agent gets %+v", p)
 	}
 	img.Image.Facts.Root = 0 // as in Talos, whose last partition has to stay as it is
-	r.must(img, report("boot-1"))
+	r.must(img, firstAgentReport("boot-1"))
 	if p := finding.WordedPlan(r.task("t1").Plan); p == nil || p.Layout.GrowRoot {
 		t.Fatalf("an old agent grows what is not a root: %+v", p)
 	}
 	img.Image.Facts.Root = 1
-	now := report("boot-2")
-	now.Inventory.Version = wire.InventoryVersion
-	r.must(img, now)
+	r.must(img, report("boot-2"))
 	if p := finding.WordedPlan(r.task("t1").Plan); p == nil || p.Layout.Grow == nil {
 		t.Fatalf("an agent of today gets %+v", p)
 	}

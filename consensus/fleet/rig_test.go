@@ -149,7 +149,7 @@ func sda() wire.Disk {
 }
 
 func inventory(uuid, serial string, macs []string, disks ...wire.Disk) wire.Inventory {
-	inv := wire.Inventory{System: wire.System{UUID: uuid, Serial: serial}, Disks: disks}
+	inv := wire.Inventory{Version: wire.InventoryVersion, System: wire.System{UUID: uuid, Serial: serial}, Disks: disks}
 	for i, m := range macs {
 		inv.NICs = append(inv.NICs, wire.NIC{Name: fmt.Sprintf("eth%d", i), MAC: m})
 	}
@@ -160,6 +160,13 @@ const (
 	uuid1 = "11111111-2222-3333-4444-555555555501"
 	uuid2 = "11111111-2222-3333-4444-555555555502"
 )
+
+// firstAgentReport is the report of an agent of the first release, which knows only the old planner's plans.
+func firstAgentReport(boot string, disks ...wire.Disk) ReportMachine {
+	b := report(boot, disks...)
+	b.Inventory.Version = 0
+	return b
+}
 
 // report is what the agent of machine m1 says in a boot of that name.
 func report(boot string, disks ...wire.Disk) ReportMachine {

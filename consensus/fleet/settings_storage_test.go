@@ -96,7 +96,7 @@ func TestStorageNeedsTheLevelAndACurrentAgent(t *testing.T) {
 	t.Parallel()
 	set := Settings{Image: "debian-12", Mirror: true}
 	r := newRig(t)
-	r.must(RaiseLevel{Level: LevelRacks}, PutNode{Node{ID: "n1", Name: "old", Level: LevelRacks}}, readyImage(), report("boot-1", fourDisks()...))
+	r.must(RaiseLevel{Level: LevelRacks}, PutNode{Node{ID: "n1", Name: "old", Level: LevelRacks}}, readyImage(), firstAgentReport("boot-1", fourDisks()...))
 	for _, b := range []Body{CreateTask{Spec: SpecOf(set)}, CreateBatch{Settings: Settings{OldData: KeepData}}, PutPreset{Preset: Preset{Settings: Settings{Data: srvMirror}}}} {
 		wantError(t, r.s.CheckFeatures(b), "first upgrade these nodes: old")
 	}

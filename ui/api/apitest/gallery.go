@@ -107,6 +107,7 @@ func (g *gallery) machine(inv wire.Inventory, session string) int {
 // Server is a machine with a blank small disk and a large one that holds Debian.
 func Server() wire.Inventory {
 	return wire.Inventory{
+		Version:  wire.InventoryVersion,
 		System:   wire.System{Vendor: "Dell Inc.", Product: "PowerEdge R640", BoardVendor: "Dell Inc.", BoardProduct: "0X45NX", BoardSerial: "CN70163", ChassisSerial: "5M4RBN3"},
 		Firmware: wire.Firmware{Mode: "uefi", Vendor: "Dell Inc.", Version: "2.21.2", Date: "02/19/2024"},
 		CPU:      wire.CPU{Model: "Intel(R) Xeon(R) Gold 6130 CPU @ 2.10GHz", Arch: "amd64", Sockets: 2, Cores: 32, Threads: 64, MHz: 2100, NUMANodes: 2},
