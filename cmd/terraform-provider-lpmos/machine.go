@@ -76,7 +76,7 @@ func (r *machineResource) Create(ctx context.Context, req resource.CreateRequest
 	for _, warning := range got.Warnings {
 		resp.Diagnostics.AddWarning("Install warning for "+name, warning)
 	}
-	m, err := r.awaitSystem(waiting, got, plan.StrictUserData.ValueBool())
+	m, err := r.awaitSystem(waiting, got, plan.requiresUserData())
 	if err != nil {
 		resp.Diagnostics.AddError("Machine "+name+" did not boot", err.Error())
 	} else {

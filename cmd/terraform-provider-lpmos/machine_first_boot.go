@@ -54,20 +54,25 @@ func (r *machineResource) awaitSystem(ctx context.Context, got types.Allocated, 
 	return m, err
 }
 
-// reportUserData only warns by default, because an error taints the machine and the next apply erases it.
+// requiresUserData is true unless the argument says otherwise. The schema has no default, which would change the
+// stored state of existing machines.
+func (m machine) requiresUserData() bool { return !isFalse(m.StrictUserData) }
+
+// reportUserData is only for a create, because an error taints the machine and the next apply erases it.
 func reportUserData(plan machine, m types.Machine, diags *diag.Diagnostics) {
-	strict := plan.StrictUserData.ValueBool()
-	report := diags.AddWarning
-	if strict {
+	report, advice := diags.AddWarning, ""
+	if plan.requiresUserData() {
 		report = diags.AddError
+		advice = "\n\nThe machine is tainted, so the next apply erases it. To keep it, run terraform untaint or tofu untaint. " +
+			"To create machines regardless of their user data, set strict_user_data = false."
 	}
 	subject := "The user data of machine " + plan.label()
 	switch result := fleet.UserDataResult(m.Installed); {
-	case result == fleet.UserDataFailed:
-		report(subject+" failed", m.FirstBootText)
+	case fleet.HasUserDataFailure(m.Installed):
+		report(subject+" failed", m.FirstBootText+advice)
 	case result == fleet.UserDataRunning:
-		report(subject+" has not finished", m.FirstBootText)
-	case result == "" && strict:
+		report(subject+" has not finished", m.FirstBootText+advice)
+	case result == "" && plan.StrictUserData.ValueBool():
 		diags.AddWarning(subject+" was not checked", "No result was reported. Only an OS with cloud-init reports one.")
 	}
 }

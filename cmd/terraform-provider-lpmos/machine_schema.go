@@ -74,7 +74,7 @@ func (*machineResource) Schema(_ context.Context, _ resource.SchemaRequest, resp
 		"fast_boot": schema.BoolAttribute{Optional: true, Description: "Boot the installed OS with kexec (skips POST)."},
 		"without":   schema.ListAttribute{Optional: true, ElementType: tf.StringType, Description: "Preset settings to exclude, such as user_data."},
 
-		"strict_user_data":  schema.BoolAttribute{Optional: true, Description: "Wait for the user data until the create timeout, and fail if it does not succeed. This taints the machine, so the next apply erases it."},
+		"strict_user_data":  schema.BoolAttribute{Optional: true, Description: "Set to false to create the machine even if its user data fails, or is still running after 15 minutes. Otherwise, the apply waits until the create timeout, and a failure taints the machine."},
 		"first_boot_result": result("The result of the user data: ok, warnings, failed or running. Empty if the OS reports no result."),
 
 		"imported":      schema.BoolAttribute{Computed: true, Description: "True after an import until the next apply, which records the settings without reinstalling the machine."},

@@ -17,4 +17,4 @@ api "$url/batches" --json "$(get '[.machines[] | select(.plan_hash and (.has_dat
 while [ "$(get .state)" = running ]; do sleep 1; api "$url/batches/$(get .id)"; done
 get '"batch \(.id): \(.text)"'
 [ "$(get .state)" = done ] || exit 6 # a person still has to approve
-[ "$(get .up)" = "$selected" ]
+[ "$(get '[.machines[] | select(.state == "up" and (.first_boot_result | . != "failed" and . != "running"))] | length')" = "$selected" ]

@@ -3,8 +3,11 @@ package api
 import (
 	"cmp"
 	"slices"
+	"strings"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/fleet/finding"
+	"github.com/lpmos/lpmos/consensus/fleet/planner"
 	"github.com/lpmos/lpmos/ui/api/types"
 	"github.com/lpmos/lpmos/ui/api/view"
 )
@@ -39,6 +42,10 @@ func BatchView(st *fleet.State, b *fleet.Batch) types.Batch {
 	}
 	countFirstBoots(&v, b)
 	addRollState(&v, b)
+	if b.Roll != nil {
+		v.Roll.UserDataTimeoutSeconds = int(b.Roll.UserDataTimeout.Seconds())
+		v.Roll.IgnoreUserDataErrors = b.Roll.IgnoreUserDataErrors
+	}
 	if slices.Contains(v.Actions, fleet.BatchResume) {
 		v.Roll.Resumable = endsOnResume(b.Stopped())
 	}
@@ -82,7 +89,8 @@ func batchItem(st *fleet.State, b *fleet.Batch, i int) types.BatchItem {
 	case fleet.StepUp:
 		v.State = "up"
 	case fleet.StepErased:
-		v.State = "erased"
+		v.State, v.Reason = "erased", missedDisks(st, st.Task(item.TaskID))
+		v.Incomplete = v.Reason != ""
 	case fleet.StepFailed:
 		v.State, v.Reason = "failed", taskText(st.Task(item.TaskID))
 	case fleet.StepCancelled:
@@ -107,6 +115,23 @@ func batchItem(st *fleet.State, b *fleet.Batch, i int) types.BatchItem {
 		v.Cancelled, v.DisplayState = true, "cancelled"
 	}
 	return v
+}
+
+// missedDisks describes the disks that a finished erase, which may be nil, should have erased and could not.
+func missedDisks(st *fleet.State, t *fleet.Task) string {
+	if t == nil || t.Plan == nil {
+		return ""
+	}
+	var reasons []string
+	for _, f := range planner.MissedByErase(t.Plan, t.Spec.EraseDisks) {
+		reasons = append(reasons, finding.Text(f))
+	}
+	if m := st.Machine(t.MachineID); m != nil && len(t.Spec.EraseDisks) == 0 {
+		if err := m.CheckMissingDisks(); err != nil {
+			reasons = append(reasons, err.Error())
+		}
+	}
+	return strings.Join(reasons, "; ")
 }
 
 // isCancelledUntouched reports whether a machine's task was cancelled without writing a disk or leaving it shut down.

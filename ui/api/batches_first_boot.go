@@ -7,7 +7,7 @@ import (
 )
 
 // isUpWithoutResult reports whether a plain batch has stopped waiting for the machine's user data. Its OS is
-// running, so a wait for it succeeds, also in clients that know nothing of results.
+// running, so it counts as up.
 func isUpWithoutResult(b *fleet.Batch, place int) bool {
 	return b.Roll == nil && b.Steps[place] == fleet.StepSilent && fleet.BatchResult(b, place) == fleet.UserDataRunning
 }

@@ -81,18 +81,20 @@ func TestOpenTofuAndAllocateReportUserData(t *testing.T) {
 	t.Parallel()
 	r, token := tofuRack(t, oneNode, 3)
 	failing := "image = \"ready\"\nuser_data = " + strconv.Quote(simulatedUserData("slow=3s,fail"))
-	const strict, output = "strict_user_data = true", "output \"result\" { value = lpmos_machine.db.first_boot_result }\n"
-	c := r.newTofuConfig(openTofu(r, token), output+tofuMachine("db", failing))
+	const lenient, output = "strict_user_data = false", "output \"result\" { value = lpmos_machine.db.first_boot_result }\n"
+	c := r.newTofuConfig(openTofu(r, token), output+tofuMachine("db", failing, lenient))
 	c.expect(tofuApply, 0, "Warning: The user data of machine db failed", "cloud-init-output.log", `result = "failed"`)
 	c.expect(tofuPlan, 0)
 	before := r.machineNamed("db")
-	c.write(tofuMachine("db", failing, strict) + tofuMachine("web", failing, strict))
+	// db now has the state that an earlier provider left after failed user data. It must not be tainted or replaced.
+	c.write(tofuMachine("db", failing) + tofuMachine("web", failing))
 	c.expect(tofuApply, 1, "Error: The user data of machine web failed")
+	c.expect(tofuPlan, 2, "lpmos_machine.web is tainted", "1 to add, 0 to change, 1 to destroy")
 	r.wantUntouched(before)
 
 	allocate := []string{"machine", "allocate", "--for", "tests", "--image", "ready", "--user-data", r.userDataFile("fail"), "--wait"}
-	r.expect(r.lpmosAs(token, allocate...), 0, "user data failed")
-	r.expect(r.lpmosAs(token, append(allocate, "--strict-user-data")...), 1, "did not succeed")
+	r.expect(r.lpmosAs(token, allocate...), 1, "did not succeed")
+	r.expect(r.lpmosAs(token, append(allocate, "--ignore-user-data-errors")...), 0, "user data failed")
 	r.expect(r.lpmosAs(token, "machine", "resolve", "db", "user-data"), 0, "accepted")
 	r.awaitMatches("needs:attention", 2)
 }

@@ -167,16 +167,21 @@ func TestUserDataAndTheExitCodeOfAWait(t *testing.T) {
 		picture     string
 	}{
 		{fleet.UserDataWarnings, "--strict-user-data --at-a-time 1", "2 machines in", true, "NN"},
-		{fleet.UserDataFailed, "", "warning: " + failed, true, "NN"},
-		{fleet.UserDataRunning, "", "warning: " + running, true, "NN"},
+		{fleet.UserDataFailed, "", failed, false, "NN"},
+		{fleet.UserDataRunning, "", running, false, "NN"},
+		{fleet.UserDataFailed, "--ignore-user-data-errors", failed, true, "NN"},
+		{fleet.UserDataRunning, "--ignore-user-data-errors", running, true, "NN"},
+		{fleet.UserDataOK, "--user-data-timeout 1m", running, false, "NN"},
+		{fleet.UserDataFailed, "--at-a-time 1 --ignore-user-data-errors --strict-user-data", failed, false, "NN"},
 		{fleet.UserDataFailed, "--strict-user-data", failed, false, "NN"},
 		{fleet.UserDataRunning, "--strict-user-data", running, false, "NN"},
 		{"", "--strict-user-data", "was not checked", true, "NN"},
 		{fleet.UserDataFailed, "--at-a-time 1", "stopped at web-1: its user data failed", false, "No"},
 		{fleet.UserDataFailed, "--at-a-time 2", "2 with failed user data", false, "NN"},
-		{fleet.UserDataFailed, "--at-a-time 1 --ready 443", "warning: " + failed, true, "NN"},
+		{fleet.UserDataFailed, "--at-a-time 1 --ready 443", failed, false, "NN"},
+		{fleet.UserDataOK, "--at-a-time 1 --ready 443", "2 machines in", true, "NN"},
 		{fleet.UserDataOK, "--at-a-time 1 --user-data-timeout 1m", "its user data is still running", false, "No"},
-		{fleet.UserDataRunning, "--at-a-time 1 --ignore-user-data-errors", "warning: " + running, true, "NN"},
+		{fleet.UserDataRunning, "--at-a-time 1 --ignore-user-data-errors", running, true, "NN"},
 	} {
 		w := s.play(t, 1, func(w *world) {
 			r := &rollout{roll: w.newRoll(2), atATime: 2, digest: firstDigest, plan: &types.Roll{}}
@@ -192,6 +197,36 @@ func TestUserDataAndTheExitCodeOfAWait(t *testing.T) {
 			w.wait(10 * time.Minute)
 			if (out.err == nil) != c.succeeds || !strings.Contains(text, c.says) || r.picture() != c.picture {
 				w.fail("got error %v, machines %s and this output:\n%s", out.err, r.picture(), text)
+			}
+		})
+		if w.failure != "" {
+			t.Errorf("%+v: %s", c, w.failure)
+		}
+	}
+}
+
+func TestAWaitOutlastsItsBatchWithALongerTimeout(t *testing.T) {
+	s := newSite(t)
+	for _, c := range []struct {
+		result   fleet.FirstBootResult
+		flags    string
+		succeeds bool
+	}{
+		{fleet.UserDataOK, "", false},
+		{fleet.UserDataOK, "--user-data-timeout 30m", false},
+		{fleet.UserDataOK, "--user-data-timeout 1h", true},
+		{fleet.UserDataFailed, "--user-data-timeout 1h", false},
+	} {
+		w := s.play(t, 1, func(w *world) {
+			r := &rollout{roll: w.newRoll(2), atATime: 2, digest: firstDigest, plan: &types.Roll{}}
+			for _, h := range w.hosts {
+				h.member = &member{rollout: r, approved: r.digest}
+			}
+			w.userDataOf = func(*host) userData { return userData{result: c.result, takes: 40 * time.Minute} }
+			out := w.lpmosConfirming(olga, strings.Fields("reinstall web-1 web-2 --restart --erase-data --wait "+c.flags), nil)
+			hasEnded, outlasts := w.hosts[0].firstBoot.ended && w.hosts[1].firstBoot.ended, strings.HasSuffix(c.flags, "1h")
+			if (out.err == nil) != c.succeeds || hasEnded != outlasts {
+				w.fail("got error %v, user data ended: %t, and this output:\n%s", out.err, hasEnded, out.stderr.String())
 			}
 		})
 		if w.failure != "" {

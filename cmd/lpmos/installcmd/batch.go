@@ -13,11 +13,13 @@ import (
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/cmd/lpmos/cli"
 	"github.com/lpmos/lpmos/cmd/lpmos/confirm"
+	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/api/client"
 	"github.com/lpmos/lpmos/ui/api/types"
 )
 
-const batchExitHelp = "The exit code is 6 if an approval is still required. Otherwise it is 1 if a machine was left out or did not boot."
+const batchExitHelp = "The exit code is 6 if an approval is still required. Otherwise it is 1 if a machine was left out or did not boot, " +
+	"or if its user data failed or did not finish."
 
 const currentBatchHelp = "BATCH is a batch ID, an ID prefix or a machine in the batch. The default is the open batch, or the latest batch if none is open."
 
@@ -45,6 +47,7 @@ func BatchCommand(node *cli.Node) *cobra.Command {
 		Example: `  lpmos batch watch
   lpmos batch watch b-01kd3v7q8w`,
 		RunE: WatchBatch(node)}
+	UserDataFlags(watch)
 	cmd.AddCommand(list, show, batchApprove(node), batchReject(node), batchPause(node), batchResume(node), batchCancel(node), watch)
 	return cmd
 }
@@ -52,7 +55,7 @@ func BatchCommand(node *cli.Node) *cobra.Command {
 // WatchBatch follows the batch that the argument names, or else the current one.
 func WatchBatch(node *cli.Node) func(*cobra.Command, []string) error {
 	return withBatch(node, func(cmd *cobra.Command, c *client.Client, b types.Batch) error {
-		b, err := awaitBatch(cmd, c, b, func(types.Batch) bool { return false })
+		b, err := awaitBatch(cmd, c, b, isSettled)
 		if err != nil {
 			return err
 		}
@@ -92,7 +95,7 @@ func batchApprove(node *cli.Node) *cobra.Command {
 			return flags.approveBatch(cmd, node, c, b)
 		})}
 	flags.add(cmd)
-	StrictUserDataFlag(cmd)
+	UserDataFlags(cmd)
 	return cmd
 }
 
@@ -192,13 +195,20 @@ func showFastBoots(w io.Writer, items []types.BatchItem) {
 // leftOut are machines of the review that were not approved.
 func reportBatch(cmd *cobra.Command, node *cli.Node, b types.Batch, leftOut []types.BatchItem) error {
 	bad := itemsIn(b, "failed", "left_out")
-	var unverified []types.BatchItem
+	var unverified, timedOut []types.BatchItem
 	for _, m := range itemsIn(b, "written") {
 		silentAfterFastBoot := m.Reason != "" && m.Reason == m.FastBootText
 		switch {
 		case m.NoReport:
 			unverified = append(unverified, m)
 		case b.State == "done" || silentAfterFastBoot:
+			bad = append(bad, m)
+		case m.FirstBootResult == fleet.UserDataRunning && waits(cmd):
+			timedOut = append(timedOut, m)
+		}
+	}
+	for _, m := range itemsIn(b, "erased") {
+		if m.Incomplete {
 			bad = append(bad, m)
 		}
 	}
@@ -213,7 +223,7 @@ func reportBatch(cmd *cobra.Command, node *cli.Node, b types.Batch, leftOut []ty
 		})
 	}
 	err := printBatch(cmd, node, b, slices.Concat(unverified, bad), leftOut)
-	userDataErr := ReportUserData(cmd, slices.Concat(itemsIn(b, "up"), unverified))
+	userDataErr := ReportUserData(cmd, slices.Concat(itemsIn(b, "up"), timedOut, unverified), b.Roll)
 	switch {
 	case err != nil:
 		return err
@@ -231,7 +241,7 @@ func reportBatch(cmd *cobra.Command, node *cli.Node, b types.Batch, leftOut []ty
 		_, _ = fmt.Fprintln(cli.Notes(cmd), "hint:", certificateHint(b))
 	}
 	if len(bad) > 0 && b.Erase != "" {
-		return fmt.Errorf("%d of %s could not be erased; for the status of each disk, use lpmos task show", len(bad), plain.Count(b.Total, "machine"))
+		return fmt.Errorf("%d of %s could not be fully erased; for the status of each disk, use lpmos task show", len(bad), plain.Count(b.Total, "machine"))
 	}
 	if len(bad) > 0 && b.Roll != nil { // a skipped member may never have been shut down
 		return fmt.Errorf("%d of %s did not finish the rollout", len(bad), plain.Count(b.Total, "machine"))

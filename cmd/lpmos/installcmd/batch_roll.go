@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"time"
 
 	"github.com/spf13/cobra"
 
@@ -19,7 +18,6 @@ import (
 type rollFlags struct {
 	roll             types.Roll
 	patience, within cli.Span
-	userDataTimeout  cli.Span
 }
 
 func (r *rollFlags) add(cmd *cobra.Command) {
@@ -29,20 +27,13 @@ func (r *rollFlags) add(cmd *cobra.Command) {
 	f.StringVar(&r.roll.Drain, "drain", "", "call this `webhook` before each shutdown and wait for it to succeed")
 	f.Var(&r.patience, "patience", "maximum `time` to wait for each --ready or --drain check (default 15m)")
 	f.Var(&r.within, "within", "`time` until the approval expires, such as 8h; the review shows the default. With --follow, how long to wait for machines (default 4h)")
-	f.Var(&r.userDataTimeout, "user-data-timeout", "maximum `time` to wait for each machine's user data, up to 24h (default 15m)")
-	f.BoolVar(&r.roll.IgnoreUserDataErrors, "ignore-user-data-errors", false, "continue the rollout if user data fails or times out")
-	cli.ListFlagsUnder(cmd, cli.RollFlagsTitle, "at-a-time", "ready", "drain", "patience", "within", "user-data-timeout", "ignore-user-data-errors")
+	cli.ListFlagsUnder(cmd, cli.RollFlagsTitle, "at-a-time", "ready", "drain", "patience", "within")
 }
 
 // read returns nil if all machines are to go at once.
 func (r *rollFlags) read(cmd *cobra.Command) (*types.Roll, error) {
 	roll := r.roll
 	roll.PatienceSeconds, roll.WithinSeconds = int(r.patience.Seconds()), int(r.within.Seconds())
-	roll.UserDataTimeoutSeconds = int(r.userDataTimeout.Seconds())
-	isInRange := r.userDataTimeout.Duration >= time.Second && r.userDataTimeout.Duration <= 24*time.Hour
-	if cmd.Flags().Changed("user-data-timeout") && !isInRange {
-		return nil, &cli.UsageError{Err: errors.New("--user-data-timeout must be between 1s and 24h")}
-	}
 	for _, name := range []string{"ready", "drain"} {
 		if f := cmd.Flag(name); f.Changed && f.Value.String() == "" {
 			return nil, &cli.UsageError{Err: fmt.Errorf("--%s is empty; specify a value or omit the flag", name)}
@@ -50,6 +41,8 @@ func (r *rollFlags) read(cmd *cobra.Command) (*types.Roll, error) {
 	}
 	switch {
 	case roll.AtATime > 0:
+		roll.UserDataTimeoutSeconds = int(userDataTimeout(cmd).Seconds())
+		roll.IgnoreUserDataErrors = isOn(cmd, ignoreFlag)
 		return &roll, nil
 	case roll != types.Roll{} || cmd.Flags().Changed("at-a-time"):
 		return nil, &cli.UsageError{Err: errors.New("a rollout requires --at-a-time with a value of 1 or more")}

@@ -28,6 +28,11 @@ func needsPerson(b types.Batch) bool {
 	return !rollsOn && !slices.ContainsFunc(b.Machines, busy)
 }
 
+// isSettled reports whether no machine of a batch can make progress, even after an approval.
+func isSettled(b types.Batch) bool {
+	return b.Roll == nil && needsPerson(b) && len(itemsIn(b, "waiting")) == 0
+}
+
 // FollowBatch shows progress until the batch is done, or only a person can move it on.
 func FollowBatch(cmd *cobra.Command, c *client.Client, id string) error {
 	b, err := c.Batch(cmd.Context(), id)
@@ -46,7 +51,8 @@ func awaitBatch(cmd *cobra.Command, c *client.Client, b types.Batch, enough func
 	}
 	p := batchProgress{cmd: cmd, out: cmd.ErrOrStderr(), printed: map[string]string{}, settled: map[string]string{}}
 	defer p.status("")
-	for b.State != "done" && !enough(b) {
+	deadlines := userDataDeadlines{}
+	for !deadlines.endsWait(cmd, b, enough) {
 		p.once(b.ID, "", "following batch "+b.ID+"; Ctrl-C stops watching but does not cancel the "+confirm.TaskNoun(b.Erase)+"s")
 		at := nodes.Asked()
 		now, machines, err := pollBatch(ctx, at, b.ID)
@@ -62,7 +68,7 @@ func awaitBatch(cmd *cobra.Command, c *client.Client, b types.Batch, enough func
 			p.once(at.Name(), "", "node "+at.Name()+" is not responding; retrying")
 			nodes.Next()
 		}
-		if b.State != "done" && NextPoll(ctx) != nil {
+		if !deadlines.endsWait(cmd, b, enough) && NextPoll(ctx) != nil {
 			return b, ctx.Err()
 		}
 	}

@@ -24,7 +24,8 @@ const eraseHelp = "Shows which disks will be erased and how, then prompts for th
 	"sanitize.\n\n" +
 	"With clear, a disk that rejects the erase command is overwritten instead, and the certificate records this. Use --command to force " +
 	"one command for all disks: overwrite, format, format_crypto, sanitize_block, sanitize_crypto or sanitize_overwrite.\n\n" +
-	"The exit code is 6 if an approval is still required. Otherwise it is 1 if a machine was left out or was not erased."
+	"The exit code is 6 if an approval is still required. Otherwise it is 1 if a machine was left out or was not erased, " +
+	"or if it has a disk that the erase could not reach and --disk did not leave out."
 
 func EraseCommand(node *cli.Node) *cobra.Command {
 	var req types.BatchRequest

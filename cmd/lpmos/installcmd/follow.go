@@ -35,6 +35,7 @@ type follower struct {
 
 	arrivals      map[string]*arrival // by machine ID
 	order         []*arrival
+	deadlines     userDataDeadlines
 	taken         int
 	unconfirmed   *approval // counts as taken, and is settled before any other machine is considered
 	isUnreachable bool

@@ -11,6 +11,7 @@ import (
 	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/cmd/lpmos/cli"
+	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/api/client"
 	"github.com/lpmos/lpmos/ui/api/types"
 )
@@ -39,9 +40,10 @@ func (f *follower) takeResult(a *arrival, b types.Batch) {
 	item := b.Machines[0]
 	item.Name, item.Hostname = a.Name, cmp.Or(item.Hostname, a.Hostname) // the install renames the machine
 	a.BatchItem = item
-	a.isOpen = b.State != "done"
-	a.isBusy = a.isOpen && !needsPerson(b)
-	if item.State == "written" && !a.isOpen && !item.NoReport {
+	a.isBusy = !f.deadlines.endsWait(f.cmd, b, needsPerson)
+	a.isOpen = b.State != "done" || a.isBusy
+	didNotBoot := item.State == "written" && !a.isOpen && !item.NoReport
+	if didNotBoot || item.Incomplete {
 		item.State = "failed"
 	}
 	f.record(a, item.State, item.Reason)
@@ -53,7 +55,8 @@ func (f *follower) takeResultFromMachine(ctx context.Context, a *arrival) {
 	m, err := f.nodes.Asked().Machine(ctx, a.MachineID)
 	switch {
 	case err == nil && m.Booted:
-		f.record(a, "up", "")
+		a.FirstBootResult = fleet.UserDataResult(m.Installed)
+		f.record(a, "up", m.FirstBootText)
 	case err == nil && m.Erased != nil && m.Erased.TaskID == a.TaskID:
 		f.record(a, "erased", "")
 	default:
@@ -121,7 +124,8 @@ func (f *follower) report() error {
 		if a.State == "waiting" {
 			unapproved = append(unapproved, a.BatchID)
 		}
-		if a.State == "up" || a.NoReport {
+		hasTimedOut := a.FirstBootResult == fleet.UserDataRunning && !a.isBusy
+		if a.State == "up" || a.NoReport || hasTimedOut {
 			installed = append(installed, a.BatchItem)
 		}
 	}
@@ -132,7 +136,7 @@ func (f *follower) report() error {
 	if method := f.request.Settings.Erase; f.taken > 0 && method != "" && method != wire.EraseQuick {
 		_, _ = fmt.Fprintln(cli.Notes(f.cmd), "hint: to save the certificates of all finished erases, run lpmos machine certificate export DIR")
 	}
-	userDataErr := ReportUserData(f.cmd, installed)
+	userDataErr := ReportUserData(f.cmd, installed, nil)
 	switch {
 	case err != nil:
 		return err

@@ -29,7 +29,7 @@ const (
 
 // notWithFollow are the flags that reach running machines, skip a confirmation, or need all machines at the start.
 var notWithFollow = []string{"restart", "ssh", "any-contents", "yes", "prepare", "wait-for-machines",
-	"at-a-time", "ready", "drain", "patience", "user-data-timeout", "ignore-user-data-errors"}
+	"at-a-time", "ready", "drain", "patience"}
 
 func followFlag(cmd *cobra.Command, count *int) {
 	cmd.Flags().IntVar(count, "follow", 0, "take up to this `number` of machines as they PXE boot")
@@ -71,7 +71,7 @@ func followArrivals(cmd *cobra.Command, node *cli.Node, c *client.Client, flags 
 		return err
 	}
 	f := &follower{cmd: cmd, node: node, nodes: &cli.Ring{Named: c}, flags: flags, request: req, settings: review.Settings,
-		arrivals: map[string]*arrival{}, hasTerminal: cli.IsTerminal(cmd.InOrStdin())}
+		arrivals: map[string]*arrival{}, deadlines: userDataDeadlines{}, hasTerminal: cli.IsTerminal(cmd.InOrStdin())}
 	action := fmt.Sprintf("%s up to %s within %s", confirm.TaskNoun(review.Erase), plain.Count(req.Arrivals, "machine"), within.String())
 	if flags.dryRun {
 		node.OfferCommand(cmd, "--confirm", fmt.Sprint(req.Arrivals))

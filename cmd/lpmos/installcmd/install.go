@@ -205,7 +205,7 @@ func installing(node *cli.Node, reinstall bool, cmd *cobra.Command) *cobra.Comma
 	cmd.Flags().StringVar(&req.Preset, "preset", "", "`name` of the preset to use")
 	flags.add(cmd)
 	cmd.Flags().BoolVar(&prepares, "prepare", false, "add missing drivers, firmware and RAID support to a copy of the image (admins on Linux; uses sudo)")
-	StrictUserDataFlag(cmd)
+	UserDataFlags(cmd)
 	cmd.Flags().DurationVar(&patience, "wait-for-machines", 0, "how long to wait for declared machines to PXE boot before the review, such as 15m; add --restart to power them on")
 	cmd.Flags().StringVar(&host, "ssh", "", "boot the agent from the Linux OS running on `[USER@]HOST[:PORT]`, skipping PXE and POST; for multiple machines, use {address} or {name} as the host")
 	relay.add(cmd)

@@ -18,7 +18,7 @@ func WatchCommand(node *cli.Node) *cobra.Command {
 	cmd := &cobra.Command{Use: "watch [MACHINE|BATCH|TASK]", Short: "Follow the progress of a machine, batch or task",
 		Long: "For a machine, prints each boot step from the first network request to the running OS, and explains any stall. Past steps " +
 			"are printed first. If you specify an unknown MAC address, the command waits for it to appear.\n\n" +
-			"For a batch, shows progress until it is done. The exit code is 1 unless every machine booted or was erased. In a " +
+			"For a batch, shows progress until it is done. The exit code is 1 unless every machine was erased, or booted and completed its user data. In a " +
 			"terminal, the default is the open batch, or the latest batch if none is open.\n\n" +
 			"For a task, prints its events as they happen.\n\n" +
 			"Every node reports events for the whole cluster. With --json, each step or event is printed as one line of JSON.",
@@ -49,6 +49,7 @@ func WatchCommand(node *cli.Node) *cobra.Command {
 			return w.run(cmd.Context(), args[0])
 		})}
 	cmd.Flags().BoolVar(&all, "all", false, "print events for all tasks, machines and images")
+	installcmd.UserDataFlags(cmd)
 	return cmd
 }
 

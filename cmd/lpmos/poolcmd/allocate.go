@@ -68,7 +68,7 @@ func MachineAllocate(node *cli.Node) *cobra.Command {
 		}
 		return report(cmd, node, c, got, wait && req.Install != nil)
 	})
-	installcmd.StrictUserDataFlag(cmd)
+	installcmd.UserDataFlags(cmd)
 	return cmd
 }
 
@@ -152,6 +152,7 @@ func awaitLogins(cmd *cobra.Command, c *client.Client, got *types.Allocated) err
 		switch {
 		case m.Login == nil:
 			missing = append(missing, m.Name)
+		case result == fleet.UserDataFailed && !fleet.HasUserDataFailure(m.Installed): // somebody has accepted it
 		case !m.Installed.CameUp.IsZero() || result != "":
 			installed = append(installed, types.BatchItem{Name: m.Name, FirstBootResult: result, Reason: m.FirstBootText})
 		case cannotReport(cmd, c, m.Installed):
@@ -161,7 +162,7 @@ func awaitLogins(cmd *cobra.Command, c *client.Client, got *types.Allocated) err
 			missing = append(missing, m.Name)
 		}
 	}
-	userDataErr := installcmd.ReportUserData(cmd, installed)
+	userDataErr := installcmd.ReportUserData(cmd, installed, nil)
 	if len(missing) > 0 {
 		return fmt.Errorf("%s did not boot, but your allocation is still active; for details, use lpmos machine show", strings.Join(missing, ", "))
 	}

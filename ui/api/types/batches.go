@@ -210,6 +210,8 @@ type BatchItem struct {
 
 	NoReport bool `json:"no_report,omitempty" doc:"Whether written is the final and successful state, because the image cannot report its first boot"`
 
+	Incomplete bool `json:"incomplete,omitempty" doc:"Whether an erased machine has a disk that the erase could not reach, and that the request did not leave out. The reason names it"`
+
 	FastBootText string `json:"fast_boot_text,omitempty" doc:"Description of the machine's fast boot (kexec) result"`
 
 	FirstBootResult fleet.FirstBootResult `json:"first_boot_result,omitempty" enum:"running,ok,warnings,failed" doc:"Result of the user data. Outside a rollout, a machine is up even if its user data has failed, or is still running after 15 minutes"`

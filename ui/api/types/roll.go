@@ -32,6 +32,9 @@ type RollState struct {
 	FixCommand     string `json:"fix_command,omitempty" doc:"Shell command that resumes the rollout"`
 	SkipCommand    string `json:"skip_command,omitempty" doc:"Shell command that skips the blocking machines and resumes the rollout"`
 	Advice         string `json:"advice,omitempty" doc:"One-line instructions for resuming the rollout or skipping the machines that block it"`
+
+	UserDataTimeoutSeconds int  `json:"user_data_timeout_seconds,omitempty" doc:"Seconds that the rollout waits for user data. Omitted for the default of 900"`
+	IgnoreUserDataErrors   bool `json:"ignore_user_data_errors,omitempty" doc:"Whether failed or unfinished user data is ignored"`
 }
 
 // ReadyCheck is a rollout's Ready check, resolved for one machine.
