@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"net/http"
 	"time"
@@ -113,21 +114,26 @@ func (s *Server) putPolicy(ctx context.Context, in *policyIn) (*policyOut, error
 	return s.getPolicy(ctx, nil)
 }
 
+// confirmShutdownsOf applies the default, always, until a policy is saved. A saved policy keeps its value, because the
+// stored flag does not tell whether somebody chose interactive.
 func confirmShutdownsOf(p fleet.Policy) string {
-	if p.ConfirmShutdowns {
+	if p.ConfirmShutdowns || p.ChangedAt.IsZero() {
 		return shared.ConfirmAlways
 	}
 	return shared.ConfirmInteractive
 }
 
-// changedConfirmShutdowns returns nil unless the value changes, as changedPower does.
+// changedConfirmShutdowns returns nil if the stored flag stays. The first save has to store the default.
 func (s *Server) changedConfirmShutdowns(asked string) (*bool, error) {
-	var p fleet.Policy
-	s.cfg.Cluster.View(func(st *fleet.State) { p = st.Policy() })
-	if asked == "" || asked == confirmShutdownsOf(p) {
+	p := s.currentPolicy()
+	always := cmp.Or(asked, confirmShutdownsOf(p)) == shared.ConfirmAlways
+	switch {
+	case p.ChangedAt.IsZero():
+		return &always, nil
+	case always == p.ConfirmShutdowns:
 		return nil, nil
 	}
-	return new(asked == shared.ConfirmAlways), s.checkLevel("require scripts to confirm shutdowns")
+	return &always, s.checkLevel("require scripts to confirm shutdowns")
 }
 
 // The values of Concerns.

@@ -6,6 +6,7 @@ import (
 
 	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/ui/api/shared"
 	"github.com/lpmos/lpmos/ui/api/types"
 	"github.com/lpmos/lpmos/ui/api/view"
 )
@@ -51,14 +52,13 @@ func (n *shutdownCount) add(m *fleet.Machine) {
 
 // checkShutdowns compares the number of machines that a request shuts down with the one that it gives.
 func (s *Server) checkShutdowns(n shutdownCount, given *int) error {
-	var demanded bool
-	s.cfg.Cluster.View(func(st *fleet.State) { demanded = st.Policy().ConfirmShutdowns })
+	demanded := confirmShutdownsOf(s.currentPolicy()) == shared.ConfirmAlways
 	unchanged := "nothing was changed: this request would shut down " + plain.Count(n.machines, "machine")
 	switch {
 	case given != nil && *given != n.machines:
 		return types.NewProblem(http.StatusPreconditionFailed, fmt.Sprintf("%s, but you confirmed %d; review the request again", unchanged, *given))
 	case given == nil && demanded && n.machines > 0:
-		return types.NewProblem(http.StatusPreconditionRequired, unchanged+"; the policy requires you to confirm that number in the shutdowns field")
+		return types.NewProblem(http.StatusPreconditionRequired, unchanged+"; confirm that number in the shutdowns field")
 	case given == nil && n.unverified != nil:
 		return types.NewProblem(http.StatusPreconditionRequired, fmt.Sprintf("%s; confirm that number in the shutdowns field, because on %s %s", unchanged, n.unverified.Name, view.UnverifiedText(n.unverified)))
 	}

@@ -54,6 +54,9 @@ func (r *rack) behind(b lab.BMCState) (m types.Machine) {
 }
 
 func (r *rack) askPower(b lab.BMCState, request types.PowerRequest) {
+	if request.Action == "off" || request.Action == "cycle" {
+		request.Shutdowns = new(1)
+	}
 	if status, text := r.call("POST", "/api/v1/machines/"+b.MAC+"/power", request, nil); status/100 != 2 {
 		r.t.Fatalf("power %s %s: %d %s", request.Action, b.Machine, status, text)
 	}

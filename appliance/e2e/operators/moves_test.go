@@ -38,8 +38,8 @@ func (w *world) setPolicy() {
 		ApprovalLifeMinutes: life, PowerGapSeconds: new(pick(w, []int{1, 10, 60})), SoftOffSeconds: new(pick(w, []int{0, 60, 120, 120}))}
 	w.approvalLife, w.twoPeople = time.Duration(life)*time.Minute, policy.SecondApprover == "always"
 	w.withScripts = w.chance(40)
-	if w.withScripts { // without it, a script shuts machines down unasked, as it always has
-		policy.ConfirmShutdowns = shared.ConfirmAlways
+	if !w.withScripts { // scripts are refused by default; under this policy they would shut machines down unasked
+		policy.ConfirmShutdowns = shared.ConfirmInteractive
 	}
 	w.must(anna, "PUT /policy", policy)
 }

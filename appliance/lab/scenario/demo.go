@@ -83,7 +83,7 @@ func (d demo) switchOff(ctx context.Context, m lab.MachineState) error {
 	if _, err := d.node.PutMachine(ctx, m.MAC, types.MachineRecord{Name: d.hostname(m.MAC)}); err != nil {
 		return err
 	}
-	return d.power(ctx, m, types.PowerRequest{Action: "off", Hard: true})
+	return d.power(ctx, m, types.PowerRequest{Action: "off", Hard: true, Shutdowns: new(1)})
 }
 
 func (d demo) installAll(ctx context.Context) error {
@@ -100,6 +100,7 @@ func (d demo) installAll(ctx context.Context) error {
 		batch.Plans = append(batch.Plans, types.ApprovedPlan{MachineID: r.MachineID, Hostname: r.Hostname, PlanHash: r.PlanHash})
 	}
 	batch.Confirm, batch.Restart = len(batch.Plans), true
+	batch.Shutdowns = types.ApprovalOf(review.Machines).Shutdowns
 	if _, err := d.node.CreateBatch(ctx, batch); err != nil {
 		return err
 	}
@@ -109,7 +110,7 @@ func (d demo) installAll(ctx context.Context) error {
 // bootFromDisk changes the firmware's boot order, and checks that a plain start now skips the network.
 func (d demo) bootFromDisk(ctx context.Context, m lab.MachineState) error {
 	rack := d.rack.Client()
-	if err := d.power(ctx, m, types.PowerRequest{Action: "off"}); err != nil {
+	if err := d.power(ctx, m, types.PowerRequest{Action: "off", Shutdowns: new(1)}); err != nil {
 		return err
 	}
 	if err := rack.PutDiskFirst(ctx, m.Name); err != nil {
@@ -139,6 +140,9 @@ func (d demo) reinstall(ctx context.Context, m lab.MachineState) error {
 	}
 	if p.Plan == nil {
 		return fmt.Errorf("no plan: %s", p.Problem)
+	}
+	if p.Start.Change() == fleet.ChangeRestart {
+		wish.Shutdowns = new(1)
 	}
 	wish.Approve = &types.TaskApproval{PlanHash: p.PlanHash, ConfirmSerial: p.Confirm, Notes: "approved by the virtual rack"}
 	if _, err := d.node.CreateTask(ctx, wish); err != nil {

@@ -20,8 +20,8 @@ import (
 
 const ShutDownMachines = "running machines to shut down"
 
-// ConfirmShutdowns has the user give the number n of machines at stake, of which some are shut down. A
-// script may leave it out, or give a number that releases have taken, unless the policy says otherwise.
+// ConfirmShutdowns has the user give the number n of machines at stake, of which some are shut down. Only
+// under the policy interactive may a script leave it out, or give a number that releases have taken.
 func ConfirmShutdowns(cmd *cobra.Command, c *client.Client, n int, action string, released ...int) error {
 	given := cmd.Flag("confirm")
 	number, _ := strconv.Atoi(given.Value.String()) // the flag takes only numbers

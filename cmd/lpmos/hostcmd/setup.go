@@ -13,7 +13,6 @@ import (
 	"github.com/lpmos/lpmos/appliance/config"
 	"github.com/lpmos/lpmos/appliance/host/systemd/systemctl"
 	"github.com/lpmos/lpmos/cmd/lpmos/cli"
-	"github.com/lpmos/lpmos/ui/api/client"
 )
 
 func SetupCommand() *cobra.Command {
@@ -23,8 +22,7 @@ func SetupCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "setup [--join TOKEN ADDRESS]", Short: "Set up a node and run it as a systemd service", Args: join.checkArgs,
 		Long: "Prompts for the network, mode and machines to serve, unless " + cli.DefaultConfig + " already sets them, and saves\n" +
 			"the settings to that file. It then enables and starts the lpmos systemd service.\n" +
-			"You also choose whether scripts must confirm the number of machines that they shut down, and\n" +
-			"whether to back up the cluster every day.\n\n" +
+			"You also choose whether to back up the cluster every day.\n\n" +
 			"By default, a new node creates a new cluster. Use --join to join an existing cluster instead;\n" +
 			"lpmos node token --setup prints the full command. If joining is interrupted, run the command again.",
 		Example: "  sudo lpmos setup\n" +
@@ -77,10 +75,6 @@ func SetupCommand() *cobra.Command {
 			if err := systemctl.Run(cmd.Context(), verb); err != nil {
 				return &cli.Hinted{Err: err, Hint: "see journalctl -u lpmos for details, or run lpmos doctor to check this host"}
 			}
-			demanded := false
-			if dir, err := config.DataDir(cli.ConfigFile(cmd), serviceEnv); err == nil {
-				demanded = saveConfirmShutdowns(cmd, client.AtTheNode(dir), answers.confirmShutdowns)
-			}
 			if cfg, _, err := config.Load(cli.ConfigFile(cmd), serviceEnv, nil); err == nil {
 				noteOverrides(cmd, cfg)
 				warnOfHostNetwork(cmd, cfg)
@@ -91,10 +85,6 @@ func SetupCommand() *cobra.Command {
 			_, _ = fmt.Fprint(cmd.OutOrStdout(), "The node is running and will start automatically at boot. Next steps:\n\n"+
 				"  sudo lpmos login-link         get a sign-in link for the dashboard\n"+
 				"  sudo lpmos image catalog      list the OS images that you can import by name\n")
-			if !demanded {
-				_, _ = fmt.Fprint(cmd.OutOrStdout(), "  sudo lpmos policy set --confirm-shutdowns always\n"+
-					"                                require scripts to confirm shutdowns\n")
-			}
 			if !offered.Exists() {
 				_, _ = fmt.Fprint(cmd.OutOrStdout(), "  sudo lpmos setup --backup-dir "+defaultBackupDir+"\n"+
 					"                                schedule daily backups\n")

@@ -12,9 +12,8 @@ import (
 
 // serviceAnswers are the answers to lpmos setup that take effect once the node runs.
 type serviceAnswers struct {
-	confirmShutdowns bool
-	offerBackups     bool   // whether to ask for backupDir
-	backupDir        string // empty for no scheduled backups
+	offerBackups bool   // whether to ask for backupDir
+	backupDir    string // empty for no scheduled backups
 }
 
 // askForService asks what only lpmos setup asks; in is nil if the node serves no network.
@@ -38,18 +37,12 @@ func (a asker) askForService(ctx context.Context, in *config.Interface) error {
 	return ctx.Err()
 }
 
-// askAboutMachines asks how machines are shut down, and which of them netboot.
+// askAboutMachines asks which machines netboot.
 func (a asker) askAboutMachines(ctx context.Context, in *config.Interface) error {
-	inputEnded := false
-	if !a.joins { // the cluster already has its policy
-		a.service.confirmShutdowns, inputEnded = a.whetherToConfirmShutdowns(ctx)
-	}
 	if in == nil || ctx.Err() != nil {
 		return ctx.Err()
 	}
-	if inputEnded { // a terminal reports its end only once, so another question would wait for ever
-		warnOfSBAT(a.out, []config.Interface{*in})
-	} else if err := a.whichMachines(ctx, in); err != nil {
+	if err := a.whichMachines(ctx, in); err != nil {
 		return err
 	}
 	if in.Mode == "dhcp" {
@@ -57,12 +50,6 @@ func (a asker) askAboutMachines(ctx context.Context, in *config.Interface) error
 		_, _ = fmt.Fprintln(a.out, "If all nodes are down, installed machines keep their IP addresses for 7 days.")
 	}
 	return nil
-}
-
-// whetherToConfirmShutdowns takes Enter for yes, and the end of the input for no.
-func (a asker) whetherToConfirmShutdowns(ctx context.Context) (confirm, inputEnded bool) {
-	_, _ = fmt.Fprint(a.out, "\nBefore shutting down running machines, users must confirm how many are affected.\n")
-	return a.yesOrNo(ctx, "Require this for scripts and API clients too (recommended)?")
 }
 
 // yesOrNo takes Enter for yes, and the end of the input for no.

@@ -38,25 +38,22 @@ func setupThatReads(t *testing.T, answers []string) asker {
 func TestSetupTakesAnswersInTheOrderThatScriptsGive(t *testing.T) {
 	t.Parallel()
 	type outcome struct {
-		confirm, onlyListed, refused bool
-		leaseTime                    string
+		onlyListed, refused bool
+		leaseTime           string
 	}
 	for typed, want := range map[string]outcome{
-		"eno1,dhcp":               {leaseTime: "7d"},
-		"eno1,dhcp,":              {confirm: true, leaseTime: "7d"},
-		"eno1,dhcp,Yes":           {confirm: true, leaseTime: "7d"},
-		"eno1,dhcp,no,listed":     {onlyListed: true, leaseTime: "7d"},
-		"eno1,proxy,no":           {},
-		"eno1,proxy,a,b,c":        {},
-		"eno1,proxy,,":            {confirm: true},
-		"eno1,proxy,eh?,y,listed": {confirm: true, onlyListed: true},
-		"eno1,proxy,no,a,b,c":     {refused: true},
-		"none,yes":                {confirm: true},
+		"eno1,dhcp":             {leaseTime: "7d"},
+		"eno1,dhcp,":            {leaseTime: "7d"},
+		"eno1,dhcp,listed":      {onlyListed: true, leaseTime: "7d"},
+		"eno1,proxy,all":        {},
+		"eno1,proxy,eh?,listed": {onlyListed: true},
+		"eno1,proxy,a,b,c":      {refused: true},
+		"none":                  {},
 	} {
 		t.Run(typed, func(t *testing.T) {
 			a := setupThatReads(t, strings.Split(typed, ","))
 			interfaces, _, err := a.ask(t.Context())
-			got := outcome{confirm: a.service.confirmShutdowns, refused: err != nil}
+			got := outcome{refused: err != nil}
 			for _, in := range interfaces {
 				got.onlyListed, got.leaseTime = in.OnlyListed, in.PermanentLeaseTime
 			}
@@ -70,8 +67,8 @@ func TestSetupTakesAnswersInTheOrderThatScriptsGive(t *testing.T) {
 func TestSetupSchedulesBackupsOnlyIfThatQuestionIsAnswered(t *testing.T) {
 	t.Parallel()
 	for typed, want := range map[string]string{
-		"eno1,dhcp": "", "eno1,dhcp,yes": "", "eno1,dhcp,yes,all": "", "eno1,dhcp,yes,all,no": "", "none,yes": "",
-		"eno1,dhcp,yes,all,": defaultBackupDir, "none,no,yes": defaultBackupDir,
+		"eno1,dhcp": "", "eno1,dhcp,all": "", "eno1,dhcp,all,no": "", "none": "",
+		"eno1,dhcp,all,": defaultBackupDir, "none,yes": defaultBackupDir,
 	} {
 		a := setupThatReads(t, strings.Split(typed, ","))
 		a.service.offerBackups = true
@@ -83,7 +80,7 @@ func TestSetupSchedulesBackupsOnlyIfThatQuestionIsAnswered(t *testing.T) {
 
 func TestSetupMentionsSBATOnceHoweverFarItIsAnswered(t *testing.T) {
 	t.Parallel()
-	for typed, want := range map[string]int{"eno1,dhcp": 1, "eno1,proxy,no": 1, "eno1,proxy,no,all": 1, "none,yes": 0} {
+	for typed, want := range map[string]int{"eno1,dhcp": 1, "eno1,proxy,all": 1, "none": 0} {
 		var out strings.Builder
 		a := setupThatReads(t, strings.Split(typed, ","))
 		a.out = &out

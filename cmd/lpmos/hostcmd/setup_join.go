@@ -177,7 +177,7 @@ func reportMembership(cmd *cobra.Command) error {
 	if err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(cmd.Context(), policyWait)
+	ctx, cancel := context.WithTimeout(cmd.Context(), 20*time.Second)
 	defer cancel()
 	view, err := client.AtTheNode(cfg.DataDir).Cluster(ctx)
 	switch {
