@@ -135,11 +135,11 @@ image-debian: build/images/debian-12.raw
 # Only root can make the files of other users.
 build/images/debian-12.raw: $(IMAGE_FILES) | bin/lpmos
 	@mkdir -p $(@D)
-	@.ci/as-root $(@D) bin/lpmos image build debian-12 --out $@
+	@.ci/as-root $(@D) bin/lpmos image build debian-12 --force --out $@
 
 build/images/%.raw: $(IMAGE_FILES) | bin/lpmos
 	@mkdir -p $(@D)
-	bin/lpmos image build $* --out $@
+	bin/lpmos image build $* --force --out $@
 
 ## remove build output
 clean:

@@ -314,6 +314,9 @@ func (s *State) setIDs(m *Machine, e MachineEdit, r *EditResult) *Error {
 	return settings.CheckText("serial", e.Serial, maxRecordText)
 }
 
+// HasGivenName reports whether somebody named the machine.
+func (m *Machine) HasGivenName() bool { return m.hasGivenName() }
+
 func (s *State) setName(m *Machine, e MachineEdit, r *EditResult) *Error {
 	switch other := s.rivalForName(e); {
 	case e.Name == "" && m.Name == "":

@@ -48,7 +48,7 @@ func (s *Server) importFromCatalog(ctx context.Context, in *slowRequest[types.Ca
 		return &struct{ Body types.CatalogImport }{types.CatalogImport{Image: s.imageWithCopies(kept)}}, nil
 	}
 	report := s.importReport(order.Name)
-	img, err := s.fetchBuild(ctx, entry, newest.Build, order, in.Body.Replace, report)
+	img, err := s.fetchBuild(ctx, entry, newest.Build, order, report)
 	report.end(err)
 	if err != nil {
 		return nil, err
@@ -71,6 +71,7 @@ func (s *Server) catalogOrder(o types.CatalogOrder) (entry types.CatalogEntry, o
 	}
 	entry = entries[at]
 	order = types.ImageOrder{Name: cmp.Or(o.Name, entry.Name), OSType: cmp.Or(o.OSType, entry.OSType), OSVersion: cmp.Or(o.OSVersion, entry.OSVersion), Digest: strings.ToLower(o.Digest)}
+	order.Replace = o.Replace
 	order.AllowUnencrypted = o.AllowUnencrypted
 	if o.Build != "" && !buildName.MatchString(o.Build) {
 		return entry, order, fieldProblem("build", "invalid build; use the format shown by lpmos image show")
@@ -83,7 +84,7 @@ func (s *Server) catalogOrder(o types.CatalogOrder) (entry types.CatalogEntry, o
 	return entry, order, err
 }
 
-func (s *Server) fetchBuild(ctx context.Context, entry types.CatalogEntry, build string, order types.ImageOrder, replace bool, report *importReport) (*types.Image, error) {
+func (s *Server) fetchBuild(ctx context.Context, entry types.CatalogEntry, build string, order types.ImageOrder, report *importReport) (*types.Image, error) {
 	got, origin, url, err := s.cfg.Catalog.Import(ctx, entry.Name, build, ImportOptions{Progress: report.progress})
 	if err != nil {
 		return nil, notImported(order.Name, err)
@@ -95,17 +96,9 @@ func (s *Server) fetchBuild(ctx context.Context, entry types.CatalogEntry, build
 	if err := s.checkPinned(order, got); err != nil {
 		return nil, err
 	}
-	var before string
-	if old := s.storedImage(order.Name); old != nil {
-		before = old.Digest
-	}
-	if !replace && before != "" && before != got.Digest {
-		err = types.NewProblem(http.StatusConflict, fmt.Sprintf("another image named %s was imported in the meantime; use --replace to overwrite it", order.Name))
-		return nil, errors.Join(err, s.release(got.Digest))
-	}
 	img := imageOfOrder(&order, got, sourceOf(url))
 	img.Arch, img.Origin = entry.Arch, &origin
-	return s.register(ctx, img, before, order.AllowUnencrypted)
+	return s.register(ctx, img, order)
 }
 
 func cameFrom(img *fleet.Image, entry types.CatalogEntry) bool {

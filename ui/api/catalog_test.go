@@ -31,7 +31,7 @@ func TestAnImportByNameReplacesNothingUnasked(t *testing.T) {
 	r.putOwnImage("debian-13", "debian", "13", "")
 	r.ask("POST /catalog/import", `{"entry":"debian-13"}`, 409, "--replace")
 	r.node.Catalog.During = func() { r.putOwnImage("next", "next", "", "") }
-	r.ask("POST /catalog/import", `{"entry":"debian-13","name":"next"}`, 409, "in the meantime")
+	r.ask("POST /catalog/import", `{"entry":"debian-13","name":"next"}`, 409, "different contents")
 	r.ask("POST /catalog/import", `{"entry":"flatcar"}`, 400, "signature of the image is wrong", "FILE|URL --name flatcar")
 	r.ask("POST /catalog/import", `{"entry":"talos","name":"No good"}`, 400)
 	r.ask("POST /catalog/import", `{"entry":"none"}`, 404)

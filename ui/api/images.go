@@ -31,12 +31,14 @@ func (s *Server) imageRoutes() {
 	text := &huma.Schema{Type: huma.TypeString}
 	op := huma.Operation{
 		OperationID: "post-images", Method: http.MethodPost, Path: "/api/v1/images", Tags: []string{"images"}, DefaultStatus: 201,
-		Summary:     "Import an image",
-		Description: "Send either the image file as the body, with its name in the query string, or JSON with a download URL.",
+		Summary: "Import an image",
+		Description: "Send either the image file as the body, with its name in the query string, or JSON with a download URL. " +
+			"If a different image has the name, the import fails with status 409 unless replace is true.",
 		Parameters: []*huma.Param{
 			{Name: "name", In: "query", Schema: text}, {Name: "os_type", In: "query", Schema: text},
 			{Name: "os_version", In: "query", Schema: text}, {Name: "sha256", In: "query", Schema: text}, {Name: "sha512", In: "query", Schema: text},
 			{Name: "digest", In: "query", Schema: text},
+			{Name: "replace", In: "query", Schema: &huma.Schema{Type: huma.TypeBoolean}},
 			{Name: "allow_unencrypted", In: "query", Schema: &huma.Schema{Type: huma.TypeBoolean}},
 		},
 		RequestBody: &huma.RequestBody{Required: true, Content: map[string]*huma.MediaType{
@@ -122,12 +124,6 @@ func (s *Server) importImage(w http.ResponseWriter, r *http.Request) (*types.Ima
 	if err != nil {
 		return nil, err
 	}
-	var before string
-	s.cfg.Cluster.View(func(st *fleet.State) {
-		if img := st.Image(order.Name); img != nil {
-			before = img.Digest
-		}
-	})
 	rc := http.NewResponseController(w)
 	// The server's timeouts suit small requests; an upload may take any time as long as data arrives. A
 	// writer without deadlines returns an error that does not matter.
@@ -150,7 +146,7 @@ func (s *Server) importImage(w http.ResponseWriter, r *http.Request) (*types.Ima
 		report.end(err)
 		return nil, importProblem(err)
 	}
-	img, err := s.register(r.Context(), imageOfOrder(&order, got, source), before, order.AllowUnencrypted)
+	img, err := s.register(r.Context(), imageOfOrder(&order, got, source), order)
 	report.end(err)
 	return img, err
 }
@@ -171,15 +167,29 @@ func imageOfOrder(o *types.ImageOrder, got ImportedImage, source string) fleet.I
 		Digest: got.Digest, SizeBytes: got.SizeBytes, Stored: got.StoredBytes, Sector: got.SectorBytes, Arch: got.Arch, Facts: got.Facts}
 }
 
-// register gives an imported image its name, and releases the one with the digest before, which had it.
-func (s *Server) register(ctx context.Context, img fleet.Image, before string, allowUnencrypted bool) (*types.Image, error) {
+// checkReplacement refuses to give an image's name to other contents unasked: the old data may have no other copy.
+// old may be nil.
+func checkReplacement(old *fleet.Image, digest string, replace bool) error {
+	if old == nil || old.Digest == digest || replace {
+		return nil
+	}
+	return types.NewProblem(http.StatusConflict, "image "+old.Name+" already exists with different contents; "+
+		"choose another name, or use --replace to overwrite it")
+}
+
+// register gives an imported image its name, and releases the image that had the name.
+func (s *Server) register(ctx context.Context, img fleet.Image, order types.ImageOrder) (*types.Image, error) {
 	// An import can take hours, and the caller may have lost access since it began.
 	if !s.auth.StillValid(auth.CallerOf(ctx)) {
 		err := types.NewProblem(http.StatusUnauthorized, "your session or token is no longer valid; the image was not saved")
 		return nil, errors.Join(err, s.release(img.Digest))
 	}
 	var refused error
-	s.cfg.Cluster.View(func(st *fleet.State) { refused = checkImageEncryption(st, img, allowUnencrypted) })
+	var old *fleet.Image
+	s.cfg.Cluster.View(func(st *fleet.State) {
+		old = st.Image(img.Name)
+		refused = cmp.Or(checkReplacement(old, img.Digest, order.Replace), checkImageEncryption(st, img, order.AllowUnencrypted))
+	})
 	if refused != nil {
 		return nil, errors.Join(refused, s.release(img.Digest))
 	}
@@ -190,8 +200,8 @@ func (s *Server) register(ctx context.Context, img fleet.Image, before string, a
 	if err != nil {
 		return nil, errors.Join(err, s.release(img.Digest))
 	}
-	if before != img.Digest {
-		if err := s.release(before); err != nil {
+	if old != nil && old.Digest != img.Digest {
+		if err := s.release(old.Digest); err != nil {
 			return nil, err
 		}
 	}

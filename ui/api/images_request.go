@@ -51,6 +51,7 @@ func imageOrder(w http.ResponseWriter, r *http.Request) (o types.ImageOrder, upl
 	case "", "application/octet-stream", "application/gzip", "application/x-xz", "application/zstd":
 		q := r.URL.Query()
 		o = types.ImageOrder{Name: q.Get("name"), OSType: q.Get("os_type"), OSVersion: q.Get("os_version"), SHA256: q.Get("sha256"), SHA512: q.Get("sha512"), Digest: q.Get("digest")}
+		o.Replace = q.Get("replace") == "true"
 		o.AllowUnencrypted = q.Get("allow_unencrypted") == "true"
 		upload = r.Body
 	default:

@@ -39,8 +39,13 @@ func TestUploadedImageCanBeChosen(t *testing.T) {
 	if last := told[len(told)-1]; !last.Done || last.BytesRead != uint64(len(image)) || last.Error != "" {
 		t.Errorf("the import ended as %+v", last)
 	}
-	// Different bytes under the same name replace it; the old ones are deleted.
-	answer(t, s, "POST", "/api/v1/images?name=debian-12", "disk2", 201, "Content-Type", octets)
+	// Different bytes under the same name replace it only on request; the old ones are then deleted.
+	answer(t, s, "POST", "/api/v1/images?name=debian-12", "disk2", 409, "Content-Type", octets)
+	answer(t, s, "POST", "/api/v1/images?name=debian-12", string(image), 201, "Content-Type", octets)
+	if node.Images.Stored() != 1 {
+		t.Errorf("%d images are stored after the refusal, want 1", node.Images.Stored())
+	}
+	answer(t, s, "POST", "/api/v1/images?name=debian-12&replace=true", "disk2", 201, "Content-Type", octets)
 	if node.Images.Stored() != 1 {
 		t.Errorf("%d images are stored, want 1", node.Images.Stored())
 	}

@@ -76,14 +76,13 @@ func (s *Server) registerStored(ctx context.Context, in *registrationIn) (*struc
 	if err := completeOrder(&order); err != nil {
 		return nil, err
 	}
-	replaced := ""
-	if old := s.storedImage(order.Name); old != nil {
-		replaced = old.Digest
+	order.Replace = in.Body.Replace
+	order.AllowUnencrypted = in.Body.AllowUnencrypted
+	// register would refuse it too, but delete the data.
+	if err := checkReplacement(s.storedImage(order.Name), stored.Digest, order.Replace); err != nil {
+		return nil, err
 	}
-	if replaced != "" && !in.Body.Replace {
-		return nil, types.NewProblem(http.StatusConflict, "image "+order.Name+" already exists; choose another name, or replace it (--replace)")
-	}
-	img, err := s.register(ctx, imageOfOrder(&order, stored, "upload"), replaced, in.Body.AllowUnencrypted)
+	img, err := s.register(ctx, imageOfOrder(&order, stored, "upload"), order)
 	if err != nil {
 		return nil, err
 	}

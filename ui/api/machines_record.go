@@ -14,6 +14,7 @@ import (
 	"github.com/lpmos/lpmos/consensus/fleet/settings"
 	"github.com/lpmos/lpmos/ui/api/types"
 	"github.com/lpmos/lpmos/ui/auth"
+	"github.com/lpmos/lpmos/ui/site"
 )
 
 type putMachineIn struct {
@@ -32,7 +33,7 @@ func (s *Server) putMachine(ctx context.Context, in *putMachineIn) (*struct{ Bod
 	} else if s.problem(err).Status == http.StatusNotFound {
 		err = declareBy(in.ID, &e)
 	}
-	if err != nil {
+	if err := cmp.Or(err, s.checkDeclaration(in.ID, m, e)); err != nil {
 		return nil, err
 	}
 	results, err := s.edit(ctx, []fleet.MachineEdit{e}, false)
@@ -48,6 +49,25 @@ func (s *Server) putMachine(ctx context.Context, in *putMachineIn) (*struct{ Bod
 		out.Body.Warnings = r.Warnings
 	}
 	return out, err
+}
+
+// checkDeclaration keeps the declaration of a new machine from taking over the record of another one. One mistyped MAC
+// is enough for that. found is the machine that the key leads to, or nil.
+func (s *Server) checkDeclaration(key string, found *fleet.Machine, e fleet.MachineEdit) error {
+	if e.Name == "" || (len(e.MACs) == 0 && e.Serial == "") {
+		return nil
+	}
+	if found == nil {
+		s.cfg.Cluster.View(func(st *fleet.State) { found = machineWithIDs(st, site.Machine{MACs: e.MACs, Serial: e.Serial}) })
+	}
+	switch {
+	case found == nil, !found.HasGivenName(), strings.EqualFold(found.Name, e.Name):
+		return nil
+	case key == found.ID, strings.EqualFold(key, found.Name): // an edit of that very machine
+		return nil
+	}
+	return types.NewProblem(http.StatusConflict, fmt.Sprintf("machine %s already has this MAC address or serial number; "+
+		"correct it, or run lpmos machine rename %[1]s %s", found.Name, clip(e.Name)))
 }
 
 // declareBy adds the key of a PUT that matches no machine to the edit. A key that is not a MAC is taken

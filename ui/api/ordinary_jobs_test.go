@@ -49,7 +49,7 @@ func TestAnInstallersReviewNamesUnusedSettings(t *testing.T) {
 	r := newBatchRack(t, 1)
 	review := func(answers string, want ...string) {
 		t.Helper()
-		r.ask("POST /profiles", types.ProfileRequest{Name: "os", Kind: "script", Script: "#!ipxe\nchain {{answers}}a",
+		r.ask("POST /profiles", types.ProfileRequest{Name: "os", Replace: true, Kind: "script", Script: "#!ipxe\nchain {{answers}}a",
 			Answers: []fleet.AnswerFile{{Name: "a", Text: answers}}}, 201)
 		r.ask("GET /machines/m0/boot?profile=os", "", 200, want...)
 	}

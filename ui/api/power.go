@@ -214,6 +214,10 @@ func (s *Server) putBMCNetwork(ctx context.Context, in *struct{ Body types.BMCNe
 	if put.Password, err = s.seal(in.Body.Password); err != nil {
 		return nil, err
 	}
+	if !in.Body.Replace && s.replacesBMCLogin(put.Network, in.Body) {
+		return nil, types.NewProblem(http.StatusConflict, "BMC network "+put.Network.String()+
+			" already exists with different credentials; use --replace to overwrite them")
+	}
 	if _, err := s.cfg.Cluster.Propose(ctx, put); err != nil {
 		return nil, err
 	}
@@ -226,6 +230,21 @@ func (s *Server) putBMCNetwork(ctx context.Context, in *struct{ Body types.BMCNe
 		}
 	})
 	return &out, nil
+}
+
+// replacesBMCLogin reports whether a change discards the username or password that a network has.
+func (s *Server) replacesBMCLogin(network netip.Prefix, change types.BMCNetworkChange) bool {
+	var old *fleet.BMCNetwork
+	s.cfg.Cluster.View(func(st *fleet.State) { old = storedBMCNetwork(st, network) })
+	switch {
+	case old == nil:
+		return false
+	case change.User != nil && old.User != "" && old.User != strings.TrimSpace(*change.User):
+		return true
+	case change.Password == nil || old.Password == "":
+		return false
+	}
+	return *change.Password == "" || !s.cfg.BMCs.Matches(old.Password, *change.Password)
 }
 
 func (s *Server) deleteBMCNetwork(ctx context.Context, in *bmcNetworkIn) (*nothing, error) {

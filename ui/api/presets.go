@@ -86,7 +86,12 @@ func (s *Server) putPreset(ctx context.Context, in *presetIn) (*presetOut, error
 		return nil, types.NewProblem(http.StatusBadRequest, "preset "+in.Name+" would be empty; specify all of its settings, such as an image or SSH keys")
 	}
 	losesEncryption := s.presetLosesEncryption(in.Name, set.Image)
-	if _, err := s.cfg.Cluster.Propose(ctx, fleet.PutPreset{Preset: fleet.Preset{Name: in.Name, Default: in.Body.Default, Settings: set}}); err != nil {
+	// The rule makes the first preset the default, which then applies to installs that do not name it.
+	var isFirst bool
+	s.cfg.Cluster.View(func(st *fleet.State) { isFirst = len(st.Presets()) == 0 })
+	reason := whyNotDefault(set)
+	put := fleet.PutPreset{Preset: fleet.Preset{Name: in.Name, Default: in.Body.Default, Settings: set}, DefaultAsGiven: isFirst && reason != ""}
+	if _, err := s.cfg.Cluster.Propose(ctx, put); err != nil {
 		return nil, err
 	}
 	out, err := s.getPreset(ctx, &presetName{in.Name})
@@ -98,7 +103,26 @@ func (s *Server) putPreset(ctx context.Context, in *presetIn) (*presetOut, error
 	if losesEncryption {
 		out.Body.Warnings = append(out.Body.Warnings, "installs with preset "+in.Name+" are no longer encrypted")
 	}
+	if put.DefaultAsGiven && !out.Body.Default {
+		out.Body.Warnings = append(out.Body.Warnings, "preset "+in.Name+" is not the default, because it "+reason+
+			"; to use it for installs that specify no preset, run lpmos preset set "+in.Name+" --default")
+	}
 	return out, err
+}
+
+// whyNotDefault says why settings must not apply to every install unasked, or is empty.
+func whyNotDefault(set fleet.Settings) string {
+	switch {
+	case set.UserData != "":
+		return "has user data"
+	case set.EraseOthers != "":
+		return "erases the other disks"
+	case len(set.Data) > 0, set.OldData == fleet.EraseData:
+		return "can erase data disks"
+	case set.Mirror:
+		return "erases a second disk for the mirror"
+	}
+	return ""
 }
 
 // presetWarnings are the warnings of a review that do not depend on the machine.

@@ -11,7 +11,7 @@ import (
 func TestPresets(t *testing.T) {
 	r := newBatchRack(t, 1)
 	for range 2 {
-		r.ask("PUT /presets/team", `{"ssh_keys":["`+teamKey+`"],"user_data":"#!/bin/sh hunter2"}`, 200, `"default":true`, "hunter2")
+		r.ask("PUT /presets/team", `{"default":true,"ssh_keys":["`+teamKey+`"],"user_data":"#!/bin/sh hunter2"}`, 200, `"default":true`, "hunter2")
 	}
 	r.ask("PUT /presets/db", `{"names":"db-{1..9}","network":{"vlan":7}}`, 200, "!default")
 	for _, route := range []string{"GET /presets", "GET /presets/team"} {

@@ -18,6 +18,7 @@ import (
 	"github.com/lpmos/lpmos/ui/api/types"
 	"github.com/lpmos/lpmos/ui/api/view"
 	"github.com/lpmos/lpmos/ui/auth"
+	"github.com/lpmos/lpmos/ui/site"
 )
 
 // maxProfileFile is the largest file of a profile, as large as an image may be: the ISO
@@ -153,12 +154,15 @@ func (s *Server) putProfile(ctx context.Context, in *struct{ Body types.ProfileR
 	for i := range p.Files {
 		signers(&p.Files[i], p.Kind == fleet.ProfileLoader, p.LoaderArch())
 	}
+	var old *fleet.Profile
+	s.cfg.Cluster.View(func(st *fleet.State) { old = st.Profile(b.Name) })
 	var before []fleet.ProfileFile
-	s.cfg.Cluster.View(func(st *fleet.State) {
-		if old := st.Profile(b.Name); old != nil {
-			before = old.AllFiles()
+	if old != nil && !old.BuiltIn() { // the rule refuses the name of a built-in profile
+		if !b.Replace && len(site.Compare(siteProfile(old), siteProfile(&p))) > 0 {
+			return nil, types.NewProblem(http.StatusConflict, "boot profile "+old.Name+" already exists with different contents; use --replace to overwrite it")
 		}
-	})
+		before = old.AllFiles()
+	}
 	result, err := s.cfg.Cluster.Propose(ctx, fleet.PutProfile{Profile: p})
 	if err != nil {
 		return nil, err

@@ -34,13 +34,15 @@ func TestProfilesAreMadeByAdmins(t *testing.T) {
 	p.wants(403, "only an admin", "oli", "POST", "/api/v1/profile-files?name=linux", "x")
 	p.wants(403, "only an admin", "oli", "POST", "/api/v1/profiles", p.installer(""))
 	p.wants(201, `"erases":true`, "ann", "POST", "/api/v1/profiles", p.installer(""))
-	p.wants(201, `"erases":false`, "ann", "POST", "/api/v1/profiles", p.installer(`,"erases":false`))
-	p.wants(201, `"by":"ann"`, "ann", "POST", "/api/v1/profiles", p.installer(""))
+	p.wants(201, `"erases":true`, "ann", "POST", "/api/v1/profiles", p.installer(""))
+	p.wants(409, "--replace", "ann", "POST", "/api/v1/profiles", p.installer(`,"erases":false`))
+	p.wants(201, `"erases":false`, "ann", "POST", "/api/v1/profiles", p.installer(`,"erases":false,"replace":true`))
+	p.wants(201, `"by":"ann"`, "ann", "POST", "/api/v1/profiles", p.installer(`,"replace":true`))
 	p.wants(200, "secret1", "oli", "GET", "/api/v1/profiles/d-i", "")
 	if w := p.ask("oli", "GET", "/api/v1/profiles", ""); strings.Contains(w.Body.String(), "secret1") || !strings.Contains(w.Body.String(), "preseed.cfg") {
 		t.Errorf("the list says %s", w.Body)
 	}
-	p.wants(400, "{{password}}: unknown variable", "ann", "POST", "/api/v1/profiles", strings.Replace(p.installer(""), "{{answers}}", "{{password}}", 1))
+	p.wants(400, "{{password}}: unknown variable", "ann", "POST", "/api/v1/profiles", strings.Replace(p.installer(`,"replace":true`), "{{answers}}", "{{password}}", 1))
 	p.wants(400, "is built in", "ann", "POST", "/api/v1/profiles", strings.Replace(p.installer(""), `"d-i"`, `"rescue"`, 1))
 	p.wants(400, "file name", "ann", "POST", "/api/v1/profile-files?name=../x", "x")
 	p.wants(400, "refused", "ann", "POST", "/api/v1/profile-files?name=x", "")

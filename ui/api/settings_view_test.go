@@ -24,9 +24,9 @@ func TestARowWithOtherSettingsThanShownIsLeftOut(t *testing.T) {
 		}
 		return plans
 	}
-	r.ask("PUT /presets/web", `{"user_data":"#!/bin/sh\ntrue"}`, 200)
+	r.ask("PUT /presets/web", `{"default":true,"user_data":"#!/bin/sh\ntrue"}`, 200)
 	before := reviewed()
-	r.ask("PUT /presets/web", `{"user_data":"#!/bin/sh\npasswd -d root"}`, 200)
+	r.ask("PUT /presets/web", `{"default":true,"user_data":"#!/bin/sh\npasswd -d root"}`, 200)
 	after := reviewed()
 
 	r.ask("POST /batches", types.BatchApproval{Plans: before}, 412)
@@ -42,7 +42,7 @@ func TestARowWithOtherSettingsThanShownIsLeftOut(t *testing.T) {
 func TestViewersGetNoUserData(t *testing.T) {
 	const secret = "hunter2"
 	r := newBatchRack(t, 2)
-	r.ask("PUT /presets/web", `{"user_data":"#cloud-config\npassword: `+secret+`"}`, 200)
+	r.ask("PUT /presets/web", `{"default":true,"user_data":"#cloud-config\npassword: `+secret+`"}`, 200)
 	a := r.tick(r.ask("POST /batches/plan", wholeRack, 200, secret))
 	a.Plans[1].PlanHash, a.Confirm = "", 1 // one is approved, and one waits
 	b := r.create(a)

@@ -57,7 +57,7 @@ func (p *sitePlan) putImage(path string, want site.Image) {
 	if was != nil && *was == want {
 		return
 	}
-	need, order, err := p.server.orderFor(want)
+	need, order, err := p.server.orderFor(want, old != nil)
 	if p.failed(path, err) {
 		p.pretendImage(want, order) // or every preset that names it would be a mistake, too
 		return
@@ -75,6 +75,9 @@ func (p *sitePlan) putImage(path string, want site.Image) {
 	is := p.server.siteImage(p.trial.state.Image(want.Name))
 	is.Digest = cmp.Or(order.Digest, "(known after the import)")
 	cautions := p.plannedWithImage(old)
+	if old != nil {
+		cautions = append(cautions, "replaces the image, and deletes its current data")
+	}
 	if old != nil && wire.AsksForEncryption(old.Facts) {
 		cautions = append(cautions, "the current image encrypts the OS disk; replacing it with one that does not requires --allow-unencrypted")
 	}
@@ -82,7 +85,7 @@ func (p *sitePlan) putImage(path string, want site.Image) {
 }
 
 // orderFor checks an image of a site as its import would.
-func (s *Server) orderFor(want site.Image) (need types.SiteNeed, order types.ImageOrder, err error) {
+func (s *Server) orderFor(want site.Image, replace bool) (need types.SiteNeed, order types.ImageOrder, err error) {
 	sources := slices.DeleteFunc([]string{want.Catalog, want.URL, want.File}, func(source string) bool { return source == "" })
 	switch {
 	case len(sources) > 1:
@@ -95,11 +98,12 @@ func (s *Server) orderFor(want site.Image) (need types.SiteNeed, order types.Ima
 		return need, order, fieldProblem("sha512", "specify either sha256 or sha512, not both")
 	case want.Catalog != "":
 		need.Catalog = &types.CatalogOrder{Entry: want.Catalog, Name: want.Name, OSType: want.OSType, OSVersion: want.OSVersion,
-			Build: want.Build, Digest: strings.ToLower(want.Digest), Replace: true}
+			Build: want.Build, Digest: strings.ToLower(want.Digest), Replace: replace}
 		_, order, err = s.catalogOrder(*need.Catalog)
 		return need, order, err
 	}
 	order = types.ImageOrder{Name: want.Name, OSType: want.OSType, OSVersion: want.OSVersion, URL: want.URL, SHA256: want.SHA256, SHA512: want.SHA512, Digest: want.Digest}
+	order.Replace = replace
 	err = completeOrder(&order)
 	if err == nil && want.URL != "" {
 		err = checkImageSource(&order)

@@ -119,7 +119,7 @@ func (p *sitePlan) putProfile(path string, want fleet.Profile) {
 	}
 	_, err := p.server.putProfile(p.ctx, &struct{ Body types.ProfileRequest }{types.ProfileRequest{Name: want.Name, Kind: want.Kind, Text: want.Text,
 		Kernel: want.Kernel, Initrds: want.Initrds, Args: want.Args, Script: want.Script, BIOS: want.BIOS, UEFI: want.UEFI,
-		Files: want.Files, Answers: want.Answers, Erases: &want.Erases}})
+		Files: want.Files, Answers: want.Answers, Erases: &want.Erases, Replace: true}})
 	if p.failed(path, err) {
 		return
 	}

@@ -35,7 +35,7 @@ func (s *Server) countUnreadableSecrets(stats *types.Stats, machines []*fleet.Ma
 	}
 	for _, w := range webhooks {
 		if !s.canReadWebhook(w) {
-			add(types.ProblemExample{Name: "webhook " + w.Name, Text: "its URL and secret were", Fix: "lpmos webhook add " + w.Name + " URL"})
+			add(types.ProblemExample{Name: "webhook " + w.Name, Text: "its URL and secret were", Fix: "lpmos webhook add " + w.Name + " URL --replace"})
 		}
 	}
 	if !s.auth.CanReadClientSecret() {
@@ -58,7 +58,7 @@ func (s *Server) countUnreadableSecrets(stats *types.Stats, machines []*fleet.Ma
 		if !canReadPassword(s.cfg.BMCs, n.Password) {
 			network := n.Network.String()
 			add(types.ProblemExample{Name: "BMC network", AdminName: "BMC network " + network, Key: network,
-				Text: "its password was", Fix: "lpmos bmc-network add NETWORK --password-file FILE"})
+				Text: "its password was", Fix: "lpmos bmc-network add NETWORK --password-file FILE --replace"})
 		}
 	}
 }

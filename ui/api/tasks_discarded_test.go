@@ -13,7 +13,7 @@ func TestAReviewPromisesNoLoginFromDiscardedUserData(t *testing.T) {
 		"line 2: cloud-init ignores autoinstall": "#cloud-config\nautoinstall: {identity: {username: ops, password: x}}\n",
 		"line 4: Jinja syntax error":             "## template: jinja\n#cloud-config\nusers: [{name: ops, passwd: x}]\nruncmd: ['{{.ID}}']\n",
 	} {
-		r.ask("PUT /presets/web", fleet.Settings{UserData: userData}, 200)
+		r.ask("PUT /presets/web", fleet.Preset{Default: true, Settings: fleet.Settings{UserData: userData}}, 200)
 		r.ask("POST /batches/plan", wholeRack, 200, warning, "will not be able to log in", "!from the user data")
 	}
 }
@@ -24,7 +24,7 @@ func TestAReviewPromisesNoLoginFromATemplateThatLacksAValue(t *testing.T) {
 	const userData = "## template: jinja\n#cloud-config\nusers: [{name: ops, passwd: x}]\n" +
 		"locale: {{ ds.meta_data.lpmos.labels.locale | tojson }}\n"
 	const single = `{"machine_id":"m0","preset":"web"}`
-	r.ask("PUT /presets/web", fleet.Settings{UserData: userData}, 200, "!entire template")
+	r.ask("PUT /presets/web", fleet.Preset{Default: true, Settings: fleet.Settings{UserData: userData}}, 200, "!entire template")
 	r.ask("POST /batches/plan", wholeRack, 200, "entire template", "will not be able to log in", "creates no login")
 	r.ask("POST /plan", single, 200, "entire template", "will not be able to log in", "!from the user data")
 

@@ -13,6 +13,7 @@ func TestAReviewSaysWhatUserDataAndOldSeedsDo(t *testing.T) {
 	r.propose(fleet.ReportMachine{NewID: "m1", BootID: "boot", SessionHash: "s1", MAC: mac, Inventory: wire.Inventory{
 		Version: wire.InventoryVersion, System: wire.System{Serial: "SER1"}, NICs: []wire.NIC{{Name: "eth0", MAC: mac}},
 		Disks: []wire.Disk{{Serial: "NEW", SizeBytes: 1 << 30}, {Serial: "OLD", SizeBytes: 2 << 30, Contents: wire.Contents{Signatures: []string{"vfat"}}, Seeds: []int{0}}}}})
+	r.ask("PUT /presets/web", `{"default":true,"image":"tiny"}`, 200)
 	r.ask("PUT /presets/web", fleet.Settings{
 		SSHKeys:  []string{"ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIGb5uOq3o1m0bV6kqk0m1r8Yw3P2m5Xo7n9cQe4sT1uV team"},
 		UserData: "## template: jinja\n#cloud-config\nusers: [ops]\nhostname: template\nfinal_message: {{ ds.meta_data.lpmos.labels.rack }}\n",

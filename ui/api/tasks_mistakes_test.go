@@ -17,7 +17,7 @@ const (
 
 // failUserData installs m0 with the preset web, and has its user data fail. The task of m1 is cancelled.
 func (r batchRack) failUserData() types.Batch {
-	r.ask("PUT /presets/web", `{"image":"tiny",`+badUserData+`}`, 200)
+	r.ask("PUT /presets/web", `{"default":true,"image":"tiny",`+badUserData+`}`, 200)
 	b := r.create(r.tick(r.ask("POST /batches/plan", `{"machines":["m0","m1"]}`, 200, "!user data failed")))
 	var task *fleet.Task
 	r.node.Cluster.View(func(st *fleet.State) { task = st.Task(b.Machines[0].TaskID) })
@@ -53,7 +53,7 @@ func TestReviewsWarnOfFailedUserDataAndOfAChangedPreset(t *testing.T) {
 
 func TestOverridesAreNoChangeOfThePreset(t *testing.T) {
 	r := newBatchRack(t, 1)
-	r.ask("PUT /presets/web", `{"image":"tiny","fast_boot":true,"user_data":"#cloud-config\n"}`, 200)
+	r.ask("PUT /presets/web", `{"default":true,"image":"tiny","fast_boot":true,"user_data":"#cloud-config\n"}`, 200)
 	r.ask("POST /tasks", `{"machine_id":"m0","preset":"web","without":["fast_boot"],"settings":{`+badUserData+`}}`, 201, "!has changed")
 }
 
@@ -75,7 +75,7 @@ func TestAHolderLearnsOnlyOfAPresetsFailedUserData(t *testing.T) {
 
 	r.ask("PUT /presets/web", `{"image":"tiny"}`, 200)
 	holder.ask("POST /batches/plan", `{"machines":["m2"],"settings":{`+badUserData+`}}`, 200, "!"+alreadyFailed)
-	r.ask("PUT /presets/web", `{"image":"tiny",`+badUserData+`}`, 200)
+	r.ask("PUT /presets/web", `{"default":true,"image":"tiny",`+badUserData+`}`, 200)
 	holder.ask("POST /pools/lab/allocate", `{"count":1,"purpose":"tests","install":{"preset":"web","settings":{}}}`, 200, alreadyFailed)
 }
 

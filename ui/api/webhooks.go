@@ -90,6 +90,10 @@ func (s *Server) putWebhook(ctx context.Context, in *putWebhookIn) (*webhookOut,
 			return nil, err
 		}
 	}
+	if _, err := s.webhook(in.Name); err == nil && !in.Body.Replace {
+		return nil, types.NewProblem(http.StatusConflict, "webhook "+in.Name+" already exists; "+
+			"choose another name, or use --replace to change its URL and generate a new secret")
+	}
 	sealed, secret := s.cfg.Webhooks.Seal(u.String())
 	if _, err := s.cfg.Cluster.Propose(ctx, fleet.PutWebhook{Name: in.Name, Host: u.Host, Sealed: sealed, Events: in.Body.Events}); err != nil {
 		return nil, err

@@ -188,7 +188,7 @@ describe('many machines', { concurrency: 2 }, () => {
   test('the second person sees the keys and the user data, and can reject', async (t) => {
     const node = await startNode({ machines: 2, phase: 'discovered' });
     await setCap(node, 1);
-    await node.api('presets/web', { name: 'web', image: 'tiny', ssh_keys: [key], user_data: '#cloud-config\nruncmd: [reboot]\n' }, 'PUT');
+    await node.api('presets/web', { name: 'web', default: true, image: 'tiny', ssh_keys: [key], user_data: '#cloud-config\nruncmd: [reboot]\n' }, 'PUT');
     const page = await visit(t, node);
     await forAll(page, 'install');
     await sees(page, erase, 'Give first approval');

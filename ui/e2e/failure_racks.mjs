@@ -109,7 +109,7 @@ export async function startOutages() {
   await node.step('bmc-answers', ['m-4']);
   await node.step('report', ['m-4'], { contents: { signatures: ['ceph_bluestore'] } });
 
-  const kiosk = (args) => node.api('profiles', { name: 'kiosk', kind: 'script', erases: false, script: `#!ipxe\nchain http://192.0.2.1/kiosk${args}\n` });
+  const kiosk = (args) => node.api('profiles', { name: 'kiosk', replace: true, kind: 'script', erases: false, script: `#!ipxe\nchain http://192.0.2.1/kiosk${args}\n` });
   await kiosk('');
   await node.api('machines/m-5/every-boot', { profile: 'kiosk' }, 'PUT');
   await kiosk('/{{label:homepage}}');
@@ -139,7 +139,7 @@ export function startRestored() {
 export async function startFailedPreset(userData) {
   const node = await startNode({ machines: 4, phase: 'discovered' }), machines = ['m-1', 'm-2', 'm-3', 'm-4'];
   await node.run('file-servers', { machine: 1 }); // only their image, debian-13, whose partitions are known
-  const savePreset = (text) => node.api('presets/web', { image: 'debian-13', ssh_keys: [key], user_data: text }, 'PUT');
+  const savePreset = (text) => node.api('presets/web', { default: true, image: 'debian-13', ssh_keys: [key], user_data: text }, 'PUT');
   await savePreset(userData);
   const review = await node.api('batches/plan', { machines, preset: 'web' });
   const plans = review.machines.map(({ machine_id, hostname, plan_hash }) => ({ machine_id, hostname, plan_hash }));

@@ -192,7 +192,7 @@ test('a profile is made of files, and a change keeps those that stay', async () 
   await page.setInputFiles('#f-initrds', file('a.img', 'the new first'));
   await page.fill('#f-args', 'inst.ks={{answers}}ks.cfg');
   await looksRight('change-profile');
-  await node.api('profiles', { name: 'tool', kind: 'kernel', text: 'by another admin', kernel: first.kernel, initrds: first.initrds });
+  await node.api('profiles', { name: 'tool', replace: true, kind: 'kernel', text: 'by another admin', kernel: first.kernel, initrds: first.initrds });
   await confirm();
   await sees('dialog .note.bad', 'Another user changed the profile tool');
   await confirm();

@@ -98,7 +98,7 @@ test('a machine gets a mirror and data disks, loses a disk, and keeps its data',
 test('a preset keeps its disks through the editor, and a batch draws them once', async (t) => {
   const { node, page } = await visit(t, 11, '#/presets');
   const data = [{ disks: 'hdd', count: 5, raid: 'raid6', filesystem: 'ext4', volumes: [{ mount: '/srv', size: '80%', filesystem: 'xfs' }, { mount: '/home' }] }, { mount: '/scratch/{n}' }];
-  const before = await node.api('presets/files', { image: 'debian-13', mirror: true, data, old_data: 'keep', fast_boot: true }, 'PUT');
+  const before = await node.api('presets/files', { default: true, image: 'debian-13', mirror: true, data, old_data: 'keep', fast_boot: true }, 'PUT');
   await page.getByLabel('Edit files').click();
   await page.fill('#f-names', 'files-{01..20}');
   await inspect(page, 'dialog', 'preset');

@@ -59,7 +59,7 @@ func TestAnsibleLogsInByTheManualsRecipe(t *testing.T) {
 	const verify = `ansible -i inventory lpmos_booted -m raw -a 'cat /finished' | grep user-data-finished`
 	const userData = "#cloud-config\nruncmd: [sleep 10, echo user-data-finished >/finished]\n"
 	r.do(os.WriteFile(dir+"/user-data", []byte(userData), 0o600))
-	r.run(script(setUp, "ssh-keygen -q -t ed25519 -N '' -f id", "lpmos preset add web --image cloud --ssh-keys id.pub --user-data user-data"))
+	r.run(script(setUp, "ssh-keygen -q -t ed25519 -N '' -f id", "lpmos preset add web --default --image cloud --ssh-keys id.pub --user-data user-data"))
 
 	seenKeys := map[string]bool{}
 	logInAfter := func(cmd *exec.Cmd) {

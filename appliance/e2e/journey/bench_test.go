@@ -128,6 +128,7 @@ func (b *bench) read() reading {
 // timeProfile boots the machine into a kernel profile, and takes a reading at each of two lines on its console.
 func (b *bench) timeProfile(profile map[string]any, start, end string, limit time.Duration) (from, to reading) {
 	profile["name"], profile["kind"] = "bench", "kernel"
+	profile["replace"] = true
 	if code, text := b.call("POST", "/api/v1/profiles", profile, nil); code != 201 {
 		b.t.Fatalf("profile: %d %s", code, text)
 	}

@@ -42,7 +42,7 @@ func TestCaptureLeavesNothingBehindWhenInterrupted(t *testing.T) {
 		{"a killed command", copying, func(cmd *exec.Cmd) { s.do(cmd.Process.Kill()) }, ""},
 		{"a full work directory", "copying the bootloader", func(*exec.Cmd) { resize("300m") }, "free space"},
 	} {
-		_, output, err := s.captureAndAct(c.when, c.act, "--as", "lab")
+		_, output, err := s.captureAndAct(c.when, c.act, "--as", "lab", "--replace")
 		if err == nil || !strings.Contains(output, c.want) {
 			t.Errorf("%s: the capture ended with %v, want a failure that says %q", c.name, err, c.want)
 		}
@@ -60,12 +60,12 @@ func TestCaptureLeavesNothingBehindWhenInterrupted(t *testing.T) {
 	}
 
 	// Too little space is known in advance.
-	out, err := s.captureCommand("--as", "lab", "--yes").CombinedOutput()
+	out, err := s.captureCommand("--as", "lab", "--replace", "--yes").CombinedOutput()
 	if err == nil || !strings.Contains(string(out), "is free") || strings.Contains(string(out), "copying") {
 		t.Errorf("with too little space, the capture ended with %v:\n%s", err, out)
 	}
 	resize("8g")
-	out, err = s.captureCommand("--as", "lab").CombinedOutput()
+	out, err = s.captureCommand("--as", "lab", "--replace").CombinedOutput()
 	if err == nil || !strings.Contains(string(out), "nothing was copied") {
 		t.Errorf("without --yes or a terminal, the capture ended with %v:\n%s", err, out)
 	}

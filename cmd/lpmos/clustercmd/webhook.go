@@ -59,9 +59,10 @@ func givenEvents(cmd *cobra.Command, given []string) ([]string, error) {
 
 func webhookAdd(node *cli.Node) *cobra.Command {
 	var given []string
-	cmd := &cobra.Command{Use: "add NAME URL", Short: "Add a webhook, or replace its URL and secret", Args: cli.Exactly(2, "a name and a URL"),
+	var replace bool
+	cmd := &cobra.Command{Use: "add NAME URL", Short: "Add a webhook", Args: cli.Exactly(2, "a name and a URL"),
 		Long: "Adds a webhook and prints its signing secret. LPMOS sends the webhook a signed POST request for each event. " +
-			"Without --events, a new webhook receives all events, and an existing webhook keeps its current selection.",
+			"Without --events, a new webhook receives all events, and a replaced webhook keeps its current selection.",
 		Example: `  # Send every change to an inventory system
   lpmos webhook add cmdb https://cmdb.example.net/lpmos
   # Send only failures and finished installs
@@ -71,7 +72,11 @@ func webhookAdd(node *cli.Node) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			hook, err := c.PutWebhook(cmd.Context(), args[0], args[1], events...)
+			put := c.PutWebhook
+			if replace {
+				put = c.ReplaceWebhook
+			}
+			hook, err := put(cmd.Context(), args[0], args[1], events...)
 			if err != nil {
 				return err
 			}
@@ -83,6 +88,7 @@ func webhookAdd(node *cli.Node) *cobra.Command {
 			})
 		})}
 	cmd.Flags().StringSliceVar(&given, "events", nil, eventsUsage)
+	cmd.Flags().BoolVar(&replace, "replace", false, "replace the URL and secret of an existing webhook with the same name")
 	return cmd
 }
 
@@ -110,7 +116,7 @@ func webhookSet(node *cli.Node) *cobra.Command {
 				return err
 			}
 			if events == nil {
-				return &cli.UsageError{Err: fmt.Errorf("no changes specified for webhook %s; use --events, or run lpmos webhook add to change the URL", args[0])}
+				return &cli.UsageError{Err: fmt.Errorf("no changes specified for webhook %s; use --events, or run lpmos webhook add --replace to change the URL", args[0])}
 			}
 			hook, err := c.ChooseWebhookEvents(cmd.Context(), args[0], events)
 			if err != nil {

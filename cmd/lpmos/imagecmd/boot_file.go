@@ -22,9 +22,9 @@ import (
 // BootFileCommand manages the user's own loaders, which are stored as profiles.
 func BootFileCommand(node *cli.Node) *cobra.Command {
 	cmd := &cobra.Command{Use: "boot-file", Short: "Manage custom bootloaders for Secure Boot"}
+	var replace bool
 	add := &cobra.Command{Use: "add FILE…", Short: "Add Secure Boot bootloaders to replace Debian's shim and GRUB",
-		Long: "Uses a signed iPXE instead of Debian's shim and GRUB for machines with Secure Boot. The files\n" +
-			"replace any that were added earlier for the same architecture.\n\n" +
+		Long: "Uses a signed iPXE instead of Debian's shim and GRUB for machines with Secure Boot.\n\n" +
 			"iPXE 2.0 and later include signed files in the x86_64-sb directory of ipxeboot.tar.gz. Specify both\n" +
 			"the shim and the bootloader from that directory. If you signed iPXE yourself with a key that the\n" +
 			"machines' firmware trusts, no shim is required.",
@@ -36,6 +36,7 @@ func BootFileCommand(node *cli.Node) *cobra.Command {
 				return err
 			}
 			w := types.ProfileRequest{Name: "loader-" + arch, Kind: fleet.ProfileLoader, Text: "starts " + arch + " machines with Secure Boot", Erases: new(false)}
+			w.Replace = replace
 			if err := (profileFiles{files: paths}).send(cmd.Context(), c, &w); err != nil {
 				return err
 			}
@@ -45,6 +46,7 @@ func BootFileCommand(node *cli.Node) *cobra.Command {
 			}
 			return node.Print(cmd.OutOrStdout(), p, func(w io.Writer) { showLoaders(w, p) })
 		})}
+	add.Flags().BoolVar(&replace, "replace", false, "replace the custom bootloaders for the same architecture")
 	list := cli.ListCommand(node, "List custom bootloaders", loadersOf, func(w io.Writer, loaders []types.Profile) {
 		if cli.IsArranged(w) {
 			cli.Header(w, "ARCH", "FILE", "SIZE", "SIGNATURE")

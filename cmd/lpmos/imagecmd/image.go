@@ -80,8 +80,7 @@ func imageImport(node *cli.Node) *cobra.Command {
 			"  NAME  an entry in lpmos image catalog; the latest build is downloaded and verified. A local file with the same name takes precedence\n" +
 			"  FILE  a file on this host, or - for standard input\n" +
 			"  URL   a URL for the node to download\n\n" +
-			"Importing a file or URL replaces any image with the same name. A catalog import does so only with\n" +
-			"--replace.\n\n" +
+			"If a different image already has the name, the import fails unless you specify --replace.\n\n" +
 			"A checksum list (--sums) verifies that the download is intact. If the list is on the same server as\n" +
 			"the image, an attacker who controls that server can modify both. To rule that out,\n" +
 			"verify the list's signature yourself and pass the list as a local file.",
@@ -93,7 +92,7 @@ func imageImport(node *cli.Node) *cobra.Command {
 		RunE: node.With(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			in.stdin = cmd.InOrStdin()
 			if !node.JSON {
-				in.notes, in.Progress = cmd.ErrOrStderr(), cli.Terminal(cmd.ErrOrStderr())
+				in.Progress = cli.Terminal(cmd.ErrOrStderr())
 			}
 			img, err := in.Run(cmd.Context(), c, args[0])
 			if err == nil && wait {
@@ -122,7 +121,7 @@ func imageImport(node *cli.Node) *cobra.Command {
 	f.StringVar(&in.Order.SHA256, "sha256", "", "expected SHA-256 `checksum` of the file, or of the raw disk inside it")
 	f.StringVar(&in.Order.SHA512, "sha512", "", "expected SHA-512 `checksum` of the file")
 	f.StringVar(&in.arch, "arch", "", "architecture of a catalog image: amd64 (the default) or arm64")
-	f.BoolVar(&in.replace, "replace", false, "replace an existing image when importing from the catalog")
+	f.BoolVar(&in.Order.Replace, "replace", false, replaceHelp)
 	f.BoolVar(&in.Order.AllowUnencrypted, "allow-unencrypted", false, AllowUnencryptedHelp)
 	f.BoolVar(&wait, "wait", false, "wait until every reachable node has a copy")
 	f.StringVar(&in.sums, "sums", "", "verify the file against this checksum `list`: a file, an https URL, or auto for the list next to the image")

@@ -5,6 +5,7 @@ package imagecmd
 import (
 	"fmt"
 	"io"
+	"os"
 	"slices"
 	"strings"
 	"time"
@@ -18,6 +19,7 @@ import (
 func ImageBuild(node *cli.Node) *cobra.Command {
 	var out string
 	var sector int
+	var force bool
 	cmd := &cobra.Command{Use: "build " + strings.Join(osimage.Names(), "|"), Short: "Build an image from Debian packages, or a sample for simulated machines", Args: cli.Exactly(1, "the image to build: "+strings.Join(osimage.Names(), ", ")),
 		Long: "Builds an image file for BIOS and UEFI from Debian 12 packages, which are downloaded with apt. No\n" +
 			"node is required. The tiny image is a minimal OS for testing.\n\n" +
@@ -37,6 +39,10 @@ func ImageBuild(node *cli.Node) *cobra.Command {
 					out = fmt.Sprintf("%s-%d.raw", args[0], sector)
 				}
 			}
+			if _, err := os.Lstat(out); err == nil && !force {
+				return &cli.Hinted{Err: &cli.ConflictError{Err: fmt.Errorf("%s already exists; nothing was written", out)},
+					Hint: "choose a different --output, or use --force to overwrite the file"}
+			}
 			start := time.Now()
 			err := osimage.Build(cmd.Context(), args[0], sector, out, func(format string, a ...any) {
 				_, _ = fmt.Fprintf(cli.Notes(cmd), "%6.1fs  %s\n", time.Since(start).Seconds(), fmt.Sprintf(format, a...))
@@ -47,6 +53,7 @@ func ImageBuild(node *cli.Node) *cobra.Command {
 			return node.Print(cmd.OutOrStdout(), map[string]string{"file": out}, func(w io.Writer) { _, _ = fmt.Fprintln(w, out) })
 		}}
 	cmd.Flags().StringVarP(&out, "output", "o", "", "output `file` (default: NAME.raw)")
+	cmd.Flags().BoolVar(&force, "force", false, "overwrite the file if it exists")
 	cmd.Flags().IntVar(&sector, "sector", 512, "sector size of the target disks in `bytes`: 512 or 4096 (UEFI only)")
 	return cmd
 }

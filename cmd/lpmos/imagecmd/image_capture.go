@@ -126,9 +126,8 @@ func (c *capturing) toNode(cmd *cobra.Command, api *client.Client, _ []string) e
 		return &client.Error{Problem: *types.NewProblem(http.StatusForbidden,
 			"importing the captured image requires the admin role; use an admin's token, or write a file with --output")}
 	}
-	if c.losesEncryption(ctx, api, types.Image{}) {
-		return &cli.ConflictError{Err: fmt.Errorf("image %s encrypts the OS disk, and its replacement would not; "+
-			"add --encrypt, or confirm with --allow-unencrypted", c.as)}
+	if err := c.checkTarget(ctx, api, types.Image{}); err != nil {
+		return err
 	}
 	if c.ForMetal {
 		if c.Recipes, err = recipesOf(ctx, api); err != nil {
@@ -142,7 +141,7 @@ func (c *capturing) toNode(cmd *cobra.Command, api *client.Client, _ []string) e
 	// /tmp is often in memory.
 	return c.capture(cmp.Or(os.Getenv("TMPDIR"), "/var/tmp"), access, func(result string) error {
 		c.Log("importing the result as %s", c.as)
-		img, err := c.upload(ctx, api, types.ImageOrder{Name: c.as, AllowUnencrypted: c.allowUnencrypted}, result)
+		img, err := c.upload(ctx, api, types.ImageOrder{Name: c.as, Replace: c.replace, AllowUnencrypted: c.allowUnencrypted}, result)
 		if err != nil {
 			return err
 		}

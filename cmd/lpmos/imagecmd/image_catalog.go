@@ -187,12 +187,9 @@ func HasStatus(err error, status int) bool {
 // FromCatalog has the node import an entry, and shows the progress.
 func (in *Importing) FromCatalog(ctx context.Context, c *client.Client, e types.CatalogEntry) (types.Image, error) {
 	in.Order.Name = cmp.Or(in.Order.Name, e.Name)
-	if in.replace {
-		in.sayReplaced(ctx, c)
-	}
 	defer in.showFetching(ctx, c)()
 	done, err := c.ImportFromCatalog(ctx, types.CatalogOrder{Entry: e.Name, Name: in.Order.Name,
-		OSType: in.Order.OSType, OSVersion: in.Order.OSVersion, Build: in.build, Replace: in.replace,
+		OSType: in.Order.OSType, OSVersion: in.Order.OSVersion, Build: in.build, Replace: in.Order.Replace,
 		AllowUnencrypted: in.Order.AllowUnencrypted})
 	in.upToDate = !done.Fetched
 	return done.Image, err
@@ -200,7 +197,7 @@ func (in *Importing) FromCatalog(ctx context.Context, c *client.Client, e types.
 
 // ReplaceFromCatalog is FromCatalog even if the node has an image of that name. An empty build means the newest.
 func (in *Importing) ReplaceFromCatalog(ctx context.Context, c *client.Client, e types.CatalogEntry, build string) (types.Image, error) {
-	in.replace = true
+	in.Order.Replace = true
 	in.build = build
 	return in.FromCatalog(ctx, c, e)
 }

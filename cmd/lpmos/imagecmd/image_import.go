@@ -23,19 +23,19 @@ import (
 // AllowUnencryptedHelp describes --allow-unencrypted for the commands that replace images.
 const AllowUnencryptedHelp = "confirm that an image that encrypts the OS disk is replaced with one that does not"
 
+const replaceHelp = "replace an existing image with the same name, and delete its data"
+
 // Importing is one "lpmos image import".
 type Importing struct {
 	Order    types.ImageOrder
 	sums     string // a file, a URL or "auto"
 	stdin    io.Reader
-	notes    io.Writer // nil for no notes
 	Progress io.Writer // a terminal, or nil
 
 	// For a name from the catalogue.
 	arch     string
 	build    string // empty for the newest
-	replace  bool
-	upToDate bool // the node had the newest build already
+	upToDate bool   // the node had the newest build already
 }
 
 // Run imports a system of the catalogue if that is what from names, and otherwise a file or URL.
@@ -80,7 +80,6 @@ func (in *Importing) send(ctx context.Context, c *client.Client, from string) (i
 		if err := in.readSums(from); err != nil {
 			return img, err
 		}
-		in.sayReplaced(ctx, c)
 		return c.UploadImage(ctx, in.Order, in.stdin)
 	}
 	f, err := OpenImage(from)
@@ -94,7 +93,6 @@ func (in *Importing) send(ctx context.Context, c *client.Client, from string) (i
 	if err := in.needName(from); err != nil {
 		return img, err
 	}
-	in.sayReplaced(ctx, c)
 	if in.Progress == nil {
 		return c.UploadImage(ctx, in.Order, f)
 	}
@@ -125,7 +123,6 @@ func (in *Importing) fetch(ctx context.Context, c *client.Client, address string
 	} else if err := in.readSums(address); err != nil {
 		return types.Image{}, err
 	}
-	in.sayReplaced(ctx, c)
 	defer in.showFetching(ctx, c)()
 	return c.FetchImage(ctx, in.Order)
 }
@@ -151,17 +148,6 @@ func (in *Importing) showFetching(ctx context.Context, c *client.Client) (end fu
 		stop()
 		<-ended
 		_, _ = fmt.Fprint(in.Progress, cli.ClearLine)
-	}
-}
-
-// sayReplaced warns that an image is about to be replaced. It ignores errors, which the import itself
-// will report.
-func (in *Importing) sayReplaced(ctx context.Context, c *client.Client) {
-	if in.notes == nil {
-		return
-	}
-	if old, err := findImage(ctx, c, in.Order.Name); err == nil {
-		_, _ = fmt.Fprintf(in.notes, "replacing image %s (imported %s)\n", old.Name, cli.When(old.CreatedAt))
 	}
 }
 

@@ -31,6 +31,7 @@ type preparing struct {
 	prepare.Options
 	rootSize, sources string
 	out, as           string
+	replace           bool
 	allowUnencrypted  bool
 
 	scripts, kernelArgs, splits []string
@@ -109,6 +110,7 @@ func (p *preparing) addFlags(cmd *cobra.Command) {
 	f.StringArrayVar(&p.kernelArgs, "kernel-args", nil, "add these `arguments` to the kernel command line; they replace the image's arguments of the same name")
 	f.StringVar(&p.rootSize, "root-size", "", "`size` of the root partition, to make room for a script or packages (default 16GB with --var)")
 	f.StringVar(&p.as, "as", "", "import the result under this `name`, and keep the original")
+	f.BoolVar(&p.replace, "replace", false, "with --as, "+replaceHelp)
 	f.BoolVar(&p.allowUnencrypted, "allow-unencrypted", false, AllowUnencryptedHelp)
 	f.StringVarP(&p.out, "output", "o", "", "prepare a local image file, and write the resulting raw disk image to this new `file`")
 	f.StringVar(&p.sources, "sources", "", "use the package repositories in this `file` (sources.list or .repo) instead of the image's repositories")
@@ -140,6 +142,8 @@ func (p *preparing) readFlags() error {
 		return &cli.UsageError{Err: errors.New("--run accepts only one script; combine the scripts, or run this command once per script")}
 	case p.out != "" && p.as != "":
 		return &cli.UsageError{Err: errors.New("specify either --as (import the result) or --output (write a file), not both")}
+	case p.out != "" && p.replace:
+		return &cli.UsageError{Err: errors.New("--replace applies only to --as; --output never overwrites a file")}
 	case p.as != "" && !plain.ValidName(p.as):
 		return &cli.UsageError{Err: fmt.Errorf("--as %.80q: use up to 64 characters from a-z, 0-9, dot, dash and underscore", p.as)}
 	case p.rootSize != "" && !takesRootSize:

@@ -117,11 +117,13 @@ func PrepareCopy(ctx context.Context, c *client.Client, notes io.Writer, source 
 	if err == nil && other.Copies != nil && len(other.Copies.Complete) > 0 {
 		return nil
 	}
-	_ = os.Remove(input) // the node may need the space
+	order := types.ImageOrder{Name: name, OSType: source.OSType, OSVersion: source.OSVersion}
+	order.Replace = err == nil // an earlier result whose data is lost
+	_ = os.Remove(input)       // the node may need the space
 	var p preparing
 	p.Log = func(format string, a ...any) { cli.Row(notes, fmt.Sprintf(format, a...)) }
 	p.Log("importing the result as %s", name)
-	_, err = p.upload(ctx, c, types.ImageOrder{Name: name, OSType: source.OSType, OSVersion: source.OSVersion}, output)
+	_, err = p.upload(ctx, c, order, output)
 	return err
 }
 

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/cmd/lpmos/cli"
@@ -40,10 +41,9 @@ func (p *preparing) stored(ctx context.Context, c *client.Client, name string) (
 		}
 	}
 	order := types.ImageOrder{Name: cmp.Or(p.as, name), OSType: original.OSType, OSVersion: original.OSVersion,
-		AllowUnencrypted: p.allowUnencrypted}
-	if p.losesEncryption(ctx, c, original) { // the node would refuse it too, but only after all the work
-		return types.Image{}, &cli.ConflictError{Err: fmt.Errorf("image %s encrypts the OS disk, and its replacement would not; "+
-			"add --encrypt, or confirm with --allow-unencrypted", p.as)}
+		Replace: p.replace || p.as == "", AllowUnencrypted: p.allowUnencrypted}
+	if err := p.checkTarget(ctx, c, original); err != nil {
+		return types.Image{}, err
 	}
 	var prepared types.Image
 	keep := func(result string) error {
@@ -51,11 +51,7 @@ func (p *preparing) stored(ctx context.Context, c *client.Client, name string) (
 		if err == nil && order.Name == name && now.Digest != original.Digest {
 			return &cli.ConflictError{Err: fmt.Errorf("image %s was replaced while it was being prepared; run the command again", name)}
 		}
-		if err == nil {
-			p.Log("importing the result to replace image %s (imported %s)", now.Name, cli.When(now.CreatedAt))
-		} else {
-			p.Log("importing the result as %s", order.Name)
-		}
+		p.Log("importing the result as %s", order.Name)
 		prepared, err = p.upload(ctx, c, order, result)
 		return err
 	}
@@ -64,13 +60,23 @@ func (p *preparing) stored(ctx context.Context, c *client.Client, name string) (
 	return prepared, err
 }
 
-// losesEncryption reports whether --as would replace an encrypting image with a plain one, without confirmation.
-func (p *preparing) losesEncryption(ctx context.Context, c *client.Client, original types.Image) bool {
-	if p.as == "" || p.Encrypt || p.allowUnencrypted || wire.AsksForEncryption(original.Facts) {
-		return false
+// checkTarget refuses an --as that would replace an image, or its encryption, without confirmation. The node would
+// refuse it too, but only after all the work.
+func (p *preparing) checkTarget(ctx context.Context, c *client.Client, original types.Image) error {
+	all, err := c.Images(ctx)
+	at := slices.IndexFunc(all, func(img types.Image) bool { return img.Name == p.as })
+	if at < 0 {
+		return err
 	}
-	replaced, err := findImage(ctx, c, p.as)
-	return err == nil && wire.AsksForEncryption(replaced.Facts)
+	if !p.replace {
+		return &cli.ConflictError{Err: fmt.Errorf("image %s already exists; choose another name for --as, or use --replace to overwrite it", p.as)}
+	}
+	encrypts := p.Encrypt || wire.AsksForEncryption(original.Facts)
+	if wire.AsksForEncryption(all[at].Facts) && !encrypts && !p.allowUnencrypted {
+		return &cli.ConflictError{Err: fmt.Errorf("image %s encrypts the OS disk, and its replacement would not; "+
+			"add --encrypt, or confirm with --allow-unencrypted", p.as)}
+	}
+	return nil
 }
 
 // recipesOf returns what the node's catalogue, which may be the site's own, says that servers need.

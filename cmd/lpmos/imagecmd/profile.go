@@ -155,6 +155,7 @@ func profileAdd(node *cli.Node) *cobra.Command {
 	flags.StringVar(&f.mirror, "mirror", "http://deb.debian.org/debian", "with --from-debian or --from-iso: `URL` of the package mirror")
 	flags.StringVar(&f.rootPassword, "root-password", "", "with --from-debian or --from-iso: the root password as a crypt(3) `hash` (default: no password login)")
 	flags.StringArrayVar(&f.keyFiles, "ssh-keys", nil, "with --from-debian or --from-iso: `file` of root's public keys, in authorized_keys format")
+	flags.BoolVar(&w.Replace, "replace", false, "replace an existing boot profile with the same name")
 	countRepeats(flags)
 	return cmd
 }

@@ -191,6 +191,7 @@ func (s *imageSource) importImage(ctx context.Context, entry types.CatalogEntry,
 	} else {
 		cli.Row(s.notes, "importing "+shared.FileOf(s.given))
 		in.Order.Name = s.name
+		in.Order.Replace = true // the cached copy of a source that has changed
 		img, err = in.Run(ctx, s.client, s.given)
 	}
 	if err != nil {

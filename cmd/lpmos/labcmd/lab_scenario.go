@@ -43,7 +43,7 @@ func seconds(d time.Duration) string { return fmt.Sprintf("%.1f s", d.Seconds())
 type labCommands struct{}
 
 func (labCommands) Import(ctx context.Context, node *client.Client, image scenario.Image) (types.Image, error) {
-	return (&imagecmd.Importing{Order: types.ImageOrder{Name: image.Name}}).Run(ctx, node, image.File)
+	return (&imagecmd.Importing{Order: types.ImageOrder{Name: image.Name, Replace: true}}).Run(ctx, node, image.File)
 }
 
 func (labCommands) Follow(ctx context.Context, node *client.Client, reach func(types.Member) *client.Client, f func(client.Update) error) error {

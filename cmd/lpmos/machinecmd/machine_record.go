@@ -84,7 +84,7 @@ func machineAdd(node *cli.Node) *cobra.Command {
 	var flags recordFlags
 	cmd := &cobra.Command{Use: "add NAME --mac MAC|--serial SERIAL", Short: "Add a machine to the inventory before its first PXE boot", Args: cli.Exactly(1, "a name for the machine"),
 		Long: "Adds a machine, which is listed as declared until it PXE boots. If a machine with this MAC address or serial number already " +
-			"exists, its name and record are updated.",
+			"exists, its record is updated, unless somebody has given it a different name.",
 		Example: "  lpmos machine add web-01 --mac 52:54:00:12:34:56 --address 10.0.0.51/24 --label role=web,rack=r7",
 		RunE: node.With(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			rec, err := flags.record(cmd)

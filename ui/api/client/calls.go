@@ -191,6 +191,9 @@ func (c *Client) Images(ctx context.Context) ([]types.Image, error) {
 // UploadImage sends an image, a file from its beginning or any reader to its end.
 func (c *Client) UploadImage(ctx context.Context, o types.ImageOrder, image io.Reader) (img types.Image, err error) {
 	q := nonEmpty(map[string]string{"name": o.Name, "os_type": o.OSType, "os_version": o.OSVersion, "sha256": o.SHA256, "sha512": o.SHA512, "digest": o.Digest})
+	if o.Replace {
+		q.Set("replace", "true")
+	}
 	if o.AllowUnencrypted {
 		q.Set("allow_unencrypted", "true")
 	}

@@ -14,10 +14,15 @@ func (c *Client) Webhooks(ctx context.Context) ([]types.Webhook, error) {
 	return list.Webhooks, err
 }
 
-// PutWebhook adds or replaces a webhook, and returns it with its new secret. Without events it keeps its choice.
+// PutWebhook adds a webhook, and returns it with its secret.
 func (c *Client) PutWebhook(ctx context.Context, name, url string, events ...string) (w types.Webhook, err error) {
 	err = c.request(ctx, http.MethodPut, segment("webhooks", name), nil, types.WebhookTarget{URL: url, Events: events}, &w)
 	return w, err
+}
+
+// ReplaceWebhook is PutWebhook even if the name is taken. Without events, an existing webhook keeps its choice.
+func (c *Client) ReplaceWebhook(ctx context.Context, name, url string, events ...string) (types.Webhook, error) {
+	return call[types.Webhook](ctx, c, http.MethodPut, segment("webhooks", name), nil, types.WebhookTarget{URL: url, Events: events, Replace: true})
 }
 
 // ChooseWebhookEvents changes what a webhook is sent.

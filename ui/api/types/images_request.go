@@ -12,6 +12,7 @@ type ImageOrder struct {
 	URL       string `json:"url,omitempty" maxLength:"2048" doc:"HTTP or HTTPS URL to download the image from"`
 	Sums      string `json:"sums,omitempty" maxLength:"2048" doc:"HTTPS URL of a checksum list that includes the file, or auto to use the list in the same directory"`
 
+	Replace          bool `json:"replace,omitempty" doc:"Replace a different image with this name, and delete its data. Otherwise the import fails with status 409"`
 	AllowUnencrypted bool `json:"allow_unencrypted,omitempty" doc:"Confirm that an image that encrypts the OS disk is replaced with one that does not"`
 }
 

@@ -72,6 +72,7 @@ type BMCNetworkChange struct {
 	Network  string  `json:"network" maxLength:"64" doc:"Network in CIDR notation, such as 10.0.9.0/24"`
 	User     *string `json:"user,omitempty" maxLength:"256"`
 	Password *string `json:"password,omitempty" maxLength:"256" doc:"Default password for BMCs in this network (write-only)"`
+	Replace  bool    `json:"replace,omitempty" doc:"Replace the username or password that the network has. Otherwise a different value fails with status 409"`
 }
 
 // BMCNetwork is a network in which BMCs may be contacted.

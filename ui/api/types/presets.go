@@ -5,7 +5,7 @@ import "github.com/lpmos/lpmos/consensus/fleet"
 // Preset is a preset as the API has it. A request may carry the warnings of an earlier answer.
 type Preset struct {
 	fleet.Preset
-	Warnings []string `json:"warnings,omitempty" readOnly:"true" doc:"Parts of the user data and network configuration that the installed OS may ignore. Only returned in a PUT response"`
+	Warnings []string `json:"warnings,omitempty" readOnly:"true" doc:"Parts of the user data and network configuration that the installed OS may ignore, and why a first preset is not the default. Only returned in a PUT response"`
 }
 
 // PresetList is the answer to GET /presets.

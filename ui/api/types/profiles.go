@@ -20,6 +20,8 @@ type ProfileRequest struct {
 	Files   []fleet.ProfileFile `json:"files,omitempty" maxItems:"16" doc:"Files that templates refer to as {{file:NAME}}; the contents of an ISO image are under {{tree:NAME}}"`
 	Answers []fleet.AnswerFile  `json:"answers,omitempty" maxItems:"16" doc:"Templates rendered for each machine: preseed, kickstart, user-data"`
 	Erases  *bool               `json:"erases,omitempty" doc:"Whether the profile may write to disk and therefore requires an approved plan. Defaults to true"`
+
+	Replace bool `json:"replace,omitempty" doc:"Replace a different profile with this name. Otherwise the request fails with status 409"`
 }
 
 // Profile is what a machine can be booted into once.

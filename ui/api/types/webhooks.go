@@ -22,6 +22,8 @@ type WebhookList struct {
 type WebhookTarget struct {
 	URL    string   `json:"url" maxLength:"2000"`
 	Events []string `json:"events,omitempty" doc:"Events to subscribe to, from GET /webhook-events. If omitted, a new webhook receives all events and an existing webhook keeps its subscriptions"`
+
+	Replace bool `json:"replace,omitempty" doc:"Replace the URL and secret of an existing webhook with this name. Otherwise the request fails with status 409"`
 }
 
 // WebhookChange is the body of PATCH /webhooks/{name}.

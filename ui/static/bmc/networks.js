@@ -73,7 +73,7 @@ function edit(stored) {
     title: stored ? `BMC network ${stored.network}` : 'Add a BMC network', button: 'Save',
     says: 'These credentials are the default for BMCs in this network.',
     body: [!stored && field('network', 'Network', network), credential.fields],
-    run: () => api.putBMCNetwork({ network: network.value.trim(), ...credential.read() }),
+    run: () => api.putBMCNetwork({ network: network.value.trim(), replace: Boolean(stored), ...credential.read() }),
   });
 }
 

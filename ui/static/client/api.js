@@ -121,7 +121,7 @@ export const api = {
   /**
    * Uploads a local image. fetch() does not report how far
    * an upload is, XMLHttpRequest does.
-   * @param {File} file @param {Record<string, string>} query @param {(share: number) => void} onshare
+   * @param {File} file @param {Record<string, any>} query @param {(share: number) => void} onshare
    * @param {AbortSignal} signal
    */
   upload(file, query, onshare, signal) {

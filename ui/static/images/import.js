@@ -109,15 +109,16 @@ class ImportDialog {
     this.go.textContent = exists ? 'Replace image' : 'Import image';
   }
 
-  /** What to ask the node for, apart from the source. Throws a refusal if the form is incomplete. @returns {Record<string, string>} */
+  /** What to ask the node for, apart from the source. Throws a refusal if the form is incomplete. @returns {API.ImageOrder} */
   order() {
     const { file } = this, name = this.name.value.trim(), digest = this.digest.value.trim().toLowerCase();
     if (!file && !this.url.value.trim()) throw refusal('file', 'Choose a file or enter a URL.');
     if (file && file.size > largest) throw refusal('file', `This file is ${bytes(file.size)}. The limit is ${bytes(largest)}.`);
     if (!name) throw refusal('name', 'Enter a name for the image.');
     if (uploads.has(name)) throw refusal('name', `Image ${name} is already being uploaded. Wait for the upload to finish, or choose another name.`);
-    if (!digest) return { name };
-    return digest.length > 64 ? { name, sha512: digest } : { name, sha256: digest };
+    const replace = !this.replaces.hidden; // only if the button says so
+    if (!digest) return { name, replace };
+    return digest.length > 64 ? { name, replace, sha512: digest } : { name, replace, sha256: digest };
   }
 
   async submit() {
@@ -130,6 +131,7 @@ class ImportDialog {
       this.finish(image);
     } catch (e) {
       this.setBusy(false);
+      this.sayReplaced(); // the name may have been taken meanwhile
       this.fail(e);
     }
   }
@@ -143,7 +145,7 @@ class ImportDialog {
     (busy ? this.close : this.go).focus();
   }
 
-  /** @param {File} file @param {Record<string, string>} order */
+  /** @param {File} file @param {API.ImageOrder} order */
   async upload(file, order) {
     const sending = new AbortController();
     uploads.set(order.name, sending);
@@ -159,7 +161,7 @@ class ImportDialog {
     }
   }
 
-  /** @param {Record<string, string>} order */
+  /** @param {API.ImageOrder} order */
   async download(order) {
     const onframe = (/** @type {API.FrameEvent} */ { detail: frame }) => {
       if (frame.type === 'import' && frame.import?.name === order.name) this.progress.show(frame.import.bytes_read, frame.import.bytes_total);

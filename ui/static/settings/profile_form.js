@@ -92,7 +92,7 @@ export function editProfile(old, done) {
       h('div.profile-parts', null, parts.map((part) => part.el)), h('p', null, manual('profiles', 'Variables and examples')), status],
     save: async (signal) => {
       /** @type {Record<string, any>} */
-      const profile = { name: name.value.trim(), kind: kind.value, text: text.value.trim(), erases: erases.checked };
+      const profile = { name: name.value.trim(), kind: kind.value, text: text.value.trim(), erases: erases.checked, replace: Boolean(old) };
       check(profile.name, versionOf(await stored(profile.name)));
       for (const part of parts.filter((p) => p.of.includes(profile.kind))) profile[part.key] = await part.read(signal);
       return call('POST', '/profiles', profile, signal);

@@ -107,13 +107,14 @@ function addLoaders(done) {
   const arch = h('select', null, options([['amd64', 'amd64'], ['arm64', 'arm64']]));
   const files = new FilesField('files', 'Signed bootloaders', { multiple: true, hint: 'The iPXE shim and bootloader: ipxe-shim.efi and ipxe.efi. No shim is required if the firmware already trusts the bootloader.' });
   files.input.required = true;
+  const replace = h('input', { type: 'checkbox' });
   const status = h('div', { role: 'status' });
   openForm({
     title: 'Add boot files', button: 'Upload bootloaders', done,
-    body: [field('arch', 'Architecture', arch), files.el, h('p', null, 'These files replace any existing custom boot files for this architecture.'), status],
+    body: [field('arch', 'Architecture', arch), files.el, h('label.check', null, replace, 'Replace the existing boot files for this architecture'), status],
     save: async (signal) => {
       const loader = { name: `loader-${arch.value}`, kind: 'loader', text: `starts ${arch.value} machines with Secure Boot`, erases: false };
-      return call('POST', '/profiles', { ...loader, files: await files.send(status, signal) }, signal);
+      return call('POST', '/profiles', { ...loader, replace: replace.checked, files: await files.send(status, signal) }, signal);
     },
   });
 }

@@ -74,7 +74,7 @@ export function changeURL(hook, done) {
   openForm({
     title: `Change URL for ${hook.name}`, button: 'Change URL and secret',
     body: [h('p', null, `This webhook currently sends to ${hook.host}. Changing the URL generates a new secret. Selected events and pending deliveries are kept.`), url.el],
-    save: () => call('PUT', pathOf(hook.name), { url: url.input.value }),
+    save: () => call('PUT', pathOf(hook.name), { url: url.input.value, replace: true }),
     done: (changed) => showSecret(changed, done),
   });
 }
