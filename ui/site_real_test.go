@@ -37,7 +37,7 @@ func TestTwoSitesTakeTurnsWhileTheLeaderIsLost(t *testing.T) {
 		sites[name] = own
 		until(node, "the level is raised", func(st *fleet.State) bool { return st.Level() == fleet.Level })
 		applying.Go(func() {
-			if _, err := clients[node].ApplySite(t.Context(), own, client.SiteOptions{RunID: name}); err != nil {
+			if _, err := clients[node].ApplySite(t.Context(), own, client.SiteOptions{RunID: name, AllowRisky: true}); err != nil {
 				t.Errorf("through %s: %v", name, err)
 			}
 		})

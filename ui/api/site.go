@@ -22,7 +22,9 @@ type applySiteIn struct {
 	Prune       bool   `query:"prune" doc:"Remove objects that are not in the site configuration. Only affects object types that the configuration includes"`
 	RunID       string `query:"run_id" maxLength:"64" doc:"Caller-defined ID that identifies this run in GET /site/run"`
 	Partial     bool   `query:"partial" doc:"With dry_run, skip BMC settings and webhooks, and preview changes that only an admin can apply"`
-	RefuseRisky bool   `query:"refuse_risky" doc:"Fail with status 409 and change nothing if any change has cautions"`
+	RefuseRisky bool   `query:"refuse_risky" doc:"Fail with status 409 if any change has cautions, even in a dry run"`
+	AllowRisky  bool   `query:"allow_risky" doc:"Apply changes that have cautions. Otherwise the request fails with status 409 and changes nothing"`
+	RisksHash   string `query:"risks_hash" maxLength:"64" doc:"The risks_hash of a dry run. Like allow_risky, but only if the cautions are still the same"`
 	RawBody     []byte `contentType:"application/octet-stream"`
 }
 
@@ -86,6 +88,9 @@ func (s *Server) applySite(ctx context.Context, in *applySiteIn) (types.SiteRepo
 		}
 		plan := s.newSitePlan(ctx, before, &want, in)
 		if err := plan.make(); err != nil {
+			return types.SiteReport{}, err
+		}
+		if err := plan.checkRisks(in); err != nil {
 			return types.SiteReport{}, err
 		}
 		report := plan.report

@@ -60,9 +60,9 @@ func TestTwoSitesLeaveOneOfThem(t *testing.T) {
 				})
 				var running sync.WaitGroup
 				var failure string
-				running.Go(func() { _, _, failure = other.send(slow, "") })
+				running.Go(func() { _, _, failure = other.send(slow, "allow_risky=true") })
 				synctest.Wait()
-				_, report, mistakes := r.send(fast, "")
+				_, report, mistakes := r.send(fast, "allow_risky=true")
 				running.Wait()
 				if mistakes != "" || (failure == "") != (c.failure == "") {
 					t.Errorf("the fast site failed with %q, and the slow one with %q", mistakes, failure)

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/lpmos/lpmos/agent/plain/textfile"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/api/shared"
 	"github.com/lpmos/lpmos/ui/site"
@@ -19,8 +20,8 @@ func (s *Server) exportSite(context.Context, *nothing) (*exportHostsOut, error) 
 	file := site.Write(&site.Site{
 		Policy:       withoutDefaults(sitePolicy(st)),
 		Images:       exported(st.Images(), s.siteImage),
-		Presets:      exported(st.Presets(), sitePreset),
-		Profiles:     exported(st.MadeProfiles(), siteProfile),
+		Presets:      exported(st.Presets(), exportedPreset),
+		Profiles:     exported(st.MadeProfiles(), exportedProfile),
 		Expectations: exported(st.Expectations(), siteExpectation),
 		Networks:     siteNetworks(st),
 		BMCNetworks:  exported(st.BMCNetworks(), siteBMCNetwork),
@@ -38,6 +39,32 @@ func exported[Stored, Listed any](stored []*Stored, convert func(*Stored) *Liste
 		list[i] = *convert(one)
 	}
 	return list
+}
+
+// exportedPreset refers to the user data, which often holds secrets, because an export gets committed.
+func exportedPreset(stored *fleet.Preset) *site.Preset {
+	p := sitePreset(stored)
+	p.UserDataFrom = moveToSecretFile(&p.UserData, presetKind.key, p.Name+".user-data")
+	return p
+}
+
+// exportedProfile refers to the answer files, for the same reason.
+func exportedProfile(stored *fleet.Profile) *site.Profile {
+	p := siteProfile(stored)
+	for i := range p.Answers {
+		a := &p.Answers[i]
+		a.TextFrom = moveToSecretFile(&a.Text, profileKind.key, p.Name, a.Name)
+	}
+	return p
+}
+
+// moveToSecretFile clears a text and returns its reference. A blank text stays, because apply refuses a blank file.
+func moveToSecretFile(text *string, name ...string) *site.Reference {
+	if strings.TrimSpace(textfile.Clean(*text)) == "" {
+		return nil
+	}
+	*text = ""
+	return &site.Reference{File: path.Join(site.SecretsFolder, path.Join(name...))}
 }
 
 // secretFile is the reference that an export has for a secret, or nil if there is none. The value only

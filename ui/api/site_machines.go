@@ -271,6 +271,9 @@ func (p *sitePlan) machineCautions(old, m *fleet.Machine, expected *expectations
 	default:
 		all = append(p.changesPreset(old, m), expected.escapes(old, m, p.server.latestTask(m))...)
 	}
+	if old.HasGivenName() && old.OwnName() != m.OwnName() {
+		all = append(all, "renames machine "+old.OwnName()+", which has the same MAC address or serial number")
+	}
 	if keys := adminsOptions(changedOptions(old, m)); keys != "" {
 		all = append(all, "changes DHCP options that can control what the machine boots: "+keys)
 	}
@@ -298,12 +301,21 @@ func (p *sitePlan) pruneMachines(known []*fleet.Machine) {
 	p.pruneKind(machineKind, p.want.Machines != nil, names, func(i int) removal {
 		m := others[i]
 		r := removal{inUse: useOfMachine(m), cautions: site.Weakenings(siteMachine(m), nil), remove: p.proposing(fleet.DeleteMachine{MachineID: m.ID})}
+		if addresses := addressesOf(siteMachine(m)); addresses != "" {
+			r.cautions = append(r.cautions, "deletes the machine's reserved IP addresses: "+addresses)
+		}
 		isKept := func(k fleet.KeptBMC) bool { return hasMadeAccount(fleet.WithBMCAddress(m, k.Address)) }
 		if hasMadeAccount(m) || slices.ContainsFunc(m.KeptBMCs, isKept) {
 			r.cautions = append(r.cautions, "deletes the BMC password, which is stored only in the cluster")
 		}
 		return r
 	})
+}
+
+// addressesOf lists the IP addresses in a machine's record, or is empty.
+func addressesOf(m *site.Machine) string {
+	all := append([]string{m.Address, m.Address6}, slices.Sorted(maps.Values(m.OtherAddresses))...)
+	return someOf(slices.DeleteFunc(all, func(address string) bool { return address == "" }))
 }
 
 // checkPower refuses a site that would switch a machine in a roundabout way: a task that waits may start

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/lpmos/lpmos/agent/plain/textfile"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/consensus/fleet/people"
 	"github.com/lpmos/lpmos/ui/api/shared"
@@ -22,7 +23,7 @@ type sitePlan struct {
 	prune  bool
 	before *fleet.State
 
-	dryRun, partial, refuseRisky bool
+	dryRun, partial bool
 
 	server *Server // on trial
 	trial  *trial
@@ -54,7 +55,7 @@ var (
 )
 
 func (s *Server) newSitePlan(ctx context.Context, before *fleet.State, want *site.Site, in *applySiteIn) *sitePlan {
-	p := &sitePlan{ctx: ctx, before: before, want: want, prune: in.Prune, dryRun: in.DryRun, partial: in.Partial, refuseRisky: in.RefuseRisky,
+	p := &sitePlan{ctx: ctx, before: before, want: want, prune: in.Prune, dryRun: in.DryRun, partial: in.Partial,
 		needs: s.Routes(), report: types.SiteReport{Changes: []types.SiteChange{}}}
 	p.server, p.trial = s.onTrial(p.before)
 	return p
@@ -103,9 +104,6 @@ func (p *sitePlan) make() error {
 	p.checkPower()
 	if len(p.mistakes) > 0 {
 		return p.refusal()
-	}
-	if p.refuseRisky && len(p.risks) > 0 {
-		return p.riskRefusal()
 	}
 	if len(p.keptSecrets) > 0 {
 		p.note("these secrets were not provided and remain unchanged: %s", someOf(p.keptSecrets))
@@ -251,6 +249,7 @@ func someOf(names []string) string {
 // If there is neither, a dry run continues with the placeholder.
 func (p *sitePlan) secret(path string, r *site.Reference, stored, placeholder string) string {
 	switch {
+	case r.Value != "" && r.Value == textfile.Clean(stored): // reading an exported file has changed its line ends
 	case r.Value != "":
 		return r.Value
 	case stored == "":

@@ -32,7 +32,7 @@ func TestSiteMarksWhatWeakensASafeguardAndNotTheWayBack(t *testing.T) {
 		{policy, "", "approval_window_minutes: 1", "more erases"},
 		{policy, "approval_life_minutes: 10", "", "last longer"},
 		{policy, "", "second_approver: never", "second approver"},
-		{policy, "confirm_shutdowns: always", "", "no longer have to confirm"},
+		{policy, "", "confirm_shutdowns: interactive", "no longer have to confirm"},
 		{policy, "", "keep_tasks: 100", "deletes older"},
 		{policy, "keep_tasks: 100", "keep_tasks: 10", "deletes older"},
 		{policy, "concerns: refuse", "", "no longer blocked"},

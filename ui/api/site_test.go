@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -69,13 +70,17 @@ func (r *siteRig) send(text, query string) (status int, report types.SiteReport,
 	return w.Code, report, mistakes
 }
 
-// apply also makes sure that a dry run and a second run write nothing to the log.
+// apply also makes sure that a dry run and a second run write nothing to the log, and that cautions have to be allowed.
 func (r *siteRig) apply(text, query string) types.SiteReport {
 	r.t.Helper()
 	before := r.index()
 	_, dry, _ := r.send(text, query+"&dry_run=true")
 	if r.index() != before {
 		r.t.Error("the dry run wrote to the log")
+	}
+	if slices.ContainsFunc(dry.Changes, func(c types.SiteChange) bool { return len(c.Cautions) > 0 }) {
+		r.refused(text, query, http.StatusConflict, "it is risky to")
+		query += "&allow_risky=true"
 	}
 	_, report, mistakes := r.send(text, query)
 	if mistakes != "" {
@@ -364,7 +369,7 @@ func TestSiteGoesOnAfterAnInterruption(t *testing.T) {
 		cfg := r.node.Config()
 		cfg.Cluster = &losingCluster{cfg.Cluster, 1 + done} // the first command begins the run
 		r.server, _ = api.New(cfg)
-		_, _, mistakes := r.send(fullSite, "")
+		_, _, mistakes := r.send(fullSite, "allow_risky=true")
 		r.has(mistakes, fmt.Sprintf("stopped at step %d of", done+1))
 		r.apply(fullSite, "")
 		if r.export() != whole.export() {

@@ -1,9 +1,12 @@
 package api
 
 import (
+	"crypto/sha256"
+	"fmt"
 	"net/http"
 	"slices"
 
+	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/ui/api/types"
 	"github.com/lpmos/lpmos/ui/site"
 )
@@ -44,8 +47,17 @@ func (p *sitePlan) skipAdminsParts() {
 	p.note("BMC settings and webhooks were not checked")
 }
 
-func (p *sitePlan) riskRefusal() *types.Problem {
-	problem := types.NewProblem(http.StatusConflict, "the site configuration was not applied: "+p.risks[0].Message)
+// checkRisks refuses changes with cautions, unless the request allows them or only previews them.
+func (p *sitePlan) checkRisks(in *applySiteIn) error {
+	if len(p.risks) == 0 {
+		return nil
+	}
+	p.report.RisksHash = fmt.Sprintf("%x", sha256.Sum256([]byte(plain.JSON(p.risks))))
+	allowed := in.DryRun || in.AllowRisky || in.RisksHash == p.report.RisksHash
+	if allowed && !in.RefuseRisky {
+		return nil
+	}
+	problem := types.NewProblem(http.StatusConflict, "the site configuration was not applied without allow_risky: "+p.risks[0].Message)
 	problem.Errors = p.risks[:min(len(p.risks), site.MaxMistakes)]
 	return problem
 }

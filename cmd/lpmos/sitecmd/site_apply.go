@@ -24,7 +24,11 @@ type applying struct {
 	paths                   []string
 	dryRun, prune, exitCode bool
 	allowUnencrypted        bool
-	partial, refuseRisky    bool
+	partial                 bool
+	allowRisky, refuseRisky bool
+
+	confirmed map[string]bool // the cautions that the user has seen and accepted
+	risksHash string          // of the latest check, once all of its cautions are confirmed
 
 	cmd    *cobra.Command
 	client *client.Client
@@ -32,13 +36,15 @@ type applying struct {
 }
 
 func ApplyCommand(node *cli.Node) *cobra.Command {
-	var a applying
+	a := applying{confirmed: map[string]bool{}}
 	cmd := &cobra.Command{Use: "apply -f FILE|DIR", Short: "Apply configuration from YAML",
 		Long: "Updates the cluster to match site files, such as the output of lpmos export. Directories are searched\n" +
 			"recursively for *.yaml and *.yml files. All files are validated before any change is made.\n\n" +
 			"Removing a field from an object clears that field. Objects that are not in the files are kept unless\n" +
 			"you use --prune. This command never erases disks or changes power states. Machines whose\n" +
 			"installed settings differ from their presets are only reported as drifted.\n\n" +
+			"Changes marked with ! can lose data or weaken a safeguard. They must be confirmed at a prompt or with\n" +
+			"--allow-risky. Otherwise the command changes nothing, and exits with 5.\n\n" +
 			"With --exit-code, the command exits with 7 if there are differences. Drift does not count.",
 		Example: "  # See what would change\n" +
 			"  lpmos apply -f site.yaml --dry-run\n" +
@@ -49,6 +55,9 @@ func ApplyCommand(node *cli.Node) *cobra.Command {
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) > 0 || len(a.paths) == 0 {
 				return &cli.UsageError{Err: errors.New("specify each site file or directory with -f")}
+			}
+			if a.allowRisky && a.refuseRisky {
+				return &cli.UsageError{Err: errors.New("specify either --allow-risky or --refuse-risky, not both")}
 			}
 			if a.partial && !a.dryRun {
 				return &cli.UsageError{Err: errors.New("--partial requires --dry-run")}
@@ -71,7 +80,7 @@ func ApplyCommand(node *cli.Node) *cobra.Command {
 				_, err = io.WriteString(cli.Folded(cmd.OutOrStdout()), siteReportText(report))
 			}
 			if a.dryRun && !a.partial && len(report.Changes) > 0 {
-				node.OfferCommand(cmd)
+				node.OfferCommand(cmd, riskConfirmation(report)...)
 			}
 			if err == nil && a.exitCode && len(report.Changes) > 0 {
 				return &cli.ExitStatus{Code: cli.ExitDiffers}
@@ -84,7 +93,8 @@ func ApplyCommand(node *cli.Node) *cobra.Command {
 	flags.BoolVar(&a.exitCode, "exit-code", false, "exit with code 7 if there are differences")
 	flags.BoolVar(&a.prune, "prune", false, "remove objects that are not in the site files; affects only object kinds that appear in the files")
 	flags.BoolVar(&a.partial, "partial", false, "with --dry-run, skip BMC settings and webhooks, so that the operator role is enough")
-	flags.BoolVar(&a.refuseRisky, "refuse-risky", false, "change nothing and exit with code 5 if any change would be marked with !")
+	flags.BoolVar(&a.allowRisky, "allow-risky", false, "apply changes that are marked with ! without asking")
+	flags.BoolVar(&a.refuseRisky, "refuse-risky", false, "exit with code 5 if any change is marked with !, without asking; also in a dry run")
 	flags.BoolVar(&a.allowUnencrypted, "allow-unencrypted", false, imagecmd.AllowUnencryptedHelp)
 	return cmd
 }
@@ -102,7 +112,7 @@ func (a *applying) run() (report types.SiteReport, err error) {
 	if a.dryRun || len(checked.Changes) == 0 {
 		return checked, nil
 	}
-	report, err = a.bringAndCommit(checked.Needs)
+	report, err = a.bringAndCommit(checked)
 	if err != nil {
 		return report, err
 	}
@@ -143,11 +153,15 @@ func (a *applying) check() (types.SiteReport, error) {
 }
 
 // bringAndCommit imports again if another apply has replaced or pruned an image meanwhile. Imports can take hours,
-// so they do not wait for their turn, and giving up would leave this site's images in the other site.
-func (a *applying) bringAndCommit(needs []types.SiteNeed) (types.SiteReport, error) {
+// so they do not wait for their turn, and giving up would leave this site's images in the other site. It also
+// starts over if the cautions have changed since the check, and asks about new ones.
+func (a *applying) bringAndCommit(checked types.SiteReport) (types.SiteReport, error) {
 	const tries = 3
 	for try := 1; ; try++ {
-		for _, need := range needs {
+		if err := a.confirmRisks(checked); err != nil {
+			return types.SiteReport{}, err
+		}
+		for _, need := range checked.Needs {
 			if err := a.bring(need); err != nil {
 				return types.SiteReport{}, &cli.Hinted{Err: fmt.Errorf("%s: %w", a.source.PlaceOf(need.Path), err), Hint: onlyImagesChanged}
 			}
@@ -157,10 +171,13 @@ func (a *applying) bringAndCommit(needs []types.SiteNeed) (types.SiteReport, err
 			return report, a.placed(err, onlyImagesChanged)
 		}
 		again, checkErr := a.check()
-		if checkErr != nil || len(again.Needs) == 0 {
+		if checkErr != nil {
+			return report, a.placed(err, onlyImagesChanged)
+		}
+		if len(again.Needs) == 0 && again.RisksHash == checked.RisksHash {
 			return report, err
 		}
-		needs = again.Needs
+		checked = again
 	}
 }
 
@@ -200,8 +217,8 @@ func (a *applying) placed(err error, hint string) error {
 		mistakes = append(mistakes, site.Mistake{Place: a.source.PlaceOf(strings.TrimPrefix(e.Location, "body.")), Text: strings.Map(cli.Harmless, e.Message)})
 	}
 	refusal.Detail = mistakes.Error()
-	if a.refuseRisky && client.StatusOf(err) == http.StatusConflict {
-		hint += "; update the site files or, if these changes are intended, apply without --refuse-risky"
+	if client.StatusOf(err) == http.StatusConflict {
+		hint += "; update the site files or, if these changes are intended, apply with --allow-risky"
 	}
 	return &cli.Hinted{Err: refusal, Hint: hint}
 }

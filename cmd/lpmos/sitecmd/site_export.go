@@ -7,7 +7,6 @@ import (
 	"io"
 	"os"
 	"path/filepath"
-	"regexp"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -26,10 +25,11 @@ func ExportCommand(node *cli.Node) *cobra.Command {
 	cmd := &cobra.Command{Use: "export", Short: "Export the site configuration as YAML", Args: cobra.NoArgs,
 		Long: "Prints the policy, images, presets, profiles, expectations, network settings, BMC networks, webhooks, machines " +
 			"and pools as a single YAML file for lpmos apply or version control. Requires the admin role.\n\n" +
-			"BMC passwords, webhook URLs and webhook secrets are never exported; the YAML contains file references\n" +
-			"instead. User data and answer files are exported unredacted.",
+			"The YAML refers to files in secrets/ instead of containing user data, answer files, BMC passwords, webhook URLs and " +
+			"webhook secrets. With --dir, the user data and answer files are written there, and git ignores them. The other " +
+			"secrets are never exported.",
 		Example: "  lpmos export > site.yaml\n" +
-			"  # Include uploaded images and boot profile files\n" +
+			"  # Include user data, answer files, uploaded images and boot profile files\n" +
 			"  lpmos export --dir site\n" +
 			"  # Export a schema for validation and autocompletion in your editor\n" +
 			"  lpmos export --schema > site.schema.json"}
@@ -47,7 +47,6 @@ func ExportCommand(node *cli.Node) *cobra.Command {
 		if err != nil {
 			return fmt.Errorf("cannot read the node's export: %w", err)
 		}
-		warnOfSecrets(cmd.ErrOrStderr(), &exported.Site)
 		if dir != "" {
 			if err := saveSite(cmd.Context(), c, dir, text, &exported.Site); err != nil {
 				return err
@@ -71,32 +70,12 @@ func ExportCommand(node *cli.Node) *cobra.Command {
 		_, err := cmd.OutOrStdout().Write(site.Schema())
 		return err
 	}
-	cmd.Flags().StringVar(&dir, "dir", "", "write site.yaml and all uploaded files to this `directory`")
+	cmd.Flags().StringVar(&dir, "dir", "", "write site.yaml, user data, answer files and uploaded files to this `directory`")
 	cmd.Flags().BoolVar(&schema, "schema", false, "print the JSON Schema for site files instead of exporting; no node is required")
 	return cmd
 }
 
 const siteFileName = "site.yaml"
-
-// secretWords only raise a doubt: no pattern knows what is secret.
-var secretWords = regexp.MustCompile(`(?i)passw|rootpw|secret|token|private[ _]key|auth_?key|\bkey:|\$[56y]\$`)
-
-func warnOfSecrets(w io.Writer, s *site.Site) {
-	for _, p := range s.Presets {
-		if secretWords.MatchString(p.UserData + p.NetworkConfig) {
-			_, _ = fmt.Fprintf(cli.Folded(w), "warning: preset %s may contain a secret; use user_data_from to keep user data out of git\n", p.Name)
-		}
-	}
-	for _, p := range s.Profiles {
-		texts := p.Args + p.Script
-		for _, a := range p.Answers {
-			texts += a.Text
-		}
-		if secretWords.MatchString(texts) {
-			_, _ = fmt.Fprintf(cli.Folded(w), "warning: profile %s may contain a secret; use text_from to keep an answer file out of git\n", p.Name)
-		}
-	}
-}
 
 func warnOfUploads(w io.Writer, s *site.Site) {
 	var owners []string
@@ -105,13 +84,18 @@ func warnOfUploads(w io.Writer, s *site.Site) {
 			owners = append(owners, "image "+img.Name)
 		}
 	}
+	for _, p := range s.Presets {
+		if p.UserDataFrom != nil {
+			owners = append(owners, "preset "+p.Name)
+		}
+	}
 	for _, p := range s.Profiles {
-		if len(p.AllFiles()) > 0 {
+		if len(p.AllFiles())+len(p.Answers) > 0 {
 			owners = append(owners, "profile "+p.Name)
 		}
 	}
 	if len(owners) > 0 {
-		_, _ = fmt.Fprintf(cli.Folded(w), "note: applying this export to another cluster also requires the uploaded files of %s; use --dir to include them\n", strings.Join(owners, ", "))
+		_, _ = fmt.Fprintf(cli.Folded(w), "note: applying this export to another cluster also requires the files of %s; use --dir to include them\n", strings.Join(owners, ", "))
 	}
 }
 
@@ -130,10 +114,28 @@ func saveSite(ctx context.Context, c *client.Client, dir string, text []byte, s 
 			return fmt.Errorf("failed to save image %s: %w", img.Name, err)
 		}
 	}
+	for _, p := range s.Presets {
+		stored, err := c.Preset(ctx, p.Name)
+		if err != nil {
+			return err
+		}
+		if err := saveSecret(root, p.UserDataFrom, stored.UserData); err != nil {
+			return fmt.Errorf("failed to save the user data of preset %s: %w", p.Name, err)
+		}
+	}
 	for _, p := range s.Profiles {
 		stored, err := c.Profile(ctx, p.Name)
 		if err != nil {
 			return err
+		}
+		answers := map[string]string{}
+		for _, a := range stored.Answers {
+			answers[a.Name] = a.Text
+		}
+		for _, a := range p.Answers {
+			if err := saveSecret(root, a.TextFrom, answers[a.Name]); err != nil {
+				return fmt.Errorf("failed to save answer file %s of profile %s: %w", a.Name, p.Name, err)
+			}
 		}
 		sizes := map[string]uint64{}
 		for _, f := range (&fleet.Profile{Kernel: stored.Kernel, Initrds: stored.Initrds, BIOS: stored.BIOS, UEFI: stored.UEFI, Files: stored.Files}).AllFiles() {

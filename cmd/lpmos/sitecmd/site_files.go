@@ -135,10 +135,12 @@ func (a *applying) bring(need types.SiteNeed) (err error) {
 	}
 	_, _ = fmt.Fprintf(a.cmd.ErrOrStderr(), "importing image %s\n", name)
 	if need.Image != nil {
+		need.Image.Replace = need.Image.Replace || a.allowRisky // even an image that was imported after the check
 		need.Image.AllowUnencrypted = a.allowUnencrypted
 	}
 	switch {
 	case need.Catalog != nil:
+		need.Catalog.Replace = need.Catalog.Replace || a.allowRisky
 		need.Catalog.AllowUnencrypted = a.allowUnencrypted
 		_, err = a.client.ImportFromCatalog(ctx, *need.Catalog)
 	case need.Image.URL != "":

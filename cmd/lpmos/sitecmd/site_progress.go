@@ -17,7 +17,7 @@ import (
 func (a *applying) commit() (types.SiteReport, error) {
 	ctx, stop := context.WithCancel(a.cmd.Context())
 	defer stop()
-	options := client.SiteOptions{Prune: a.prune, RefuseRisky: a.refuseRisky}
+	options := client.SiteOptions{Prune: a.prune, AllowRisky: a.allowRisky, RefuseRisky: a.refuseRisky, RisksHash: a.risksHash}
 	if _, err := a.client.SiteRun(ctx); err == nil { // an older node would refuse the id
 		options.RunID = rand.Text()
 	}

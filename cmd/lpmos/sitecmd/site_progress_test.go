@@ -64,7 +64,7 @@ func TestAnImageThatAnotherSiteHasReplacedIsImportedAgain(t *testing.T) {
 			_, _ = fmt.Fprint(w, "{}")
 		}
 	})
-	if _, err := a.bringAndCommit(nil); err != nil {
+	if _, err := a.bringAndCommit(types.SiteReport{}); err != nil {
 		t.Error(err)
 	}
 }

@@ -5,7 +5,6 @@
 
 policy:
   approval_cap: 20
-  confirm_shutdowns: always
 
 images:
   # lpmos export adds the build and the digest, which pin it.
@@ -18,6 +17,7 @@ presets:
     image: debian-13
     ssh_keys: &team
       - ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIAEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEB replace-me@example.org
+    # User data that has secrets belongs in a file that git ignores: user_data_from: {file: secrets/web.yaml}
     user_data: |
       #cloud-config
       packages:

@@ -33,6 +33,10 @@ type SiteOptions struct {
 	RunID         string
 
 	Partial, RefuseRisky bool // nodes before 0.7 reject these
+
+	// Changes with cautions need AllowRisky, or the RisksHash of a dry run that had the same cautions.
+	AllowRisky bool
+	RisksHash  string
 }
 
 // ApplySite makes the cluster as a site says, or tells what that would change.
@@ -41,7 +45,10 @@ func (c *Client) ApplySite(ctx context.Context, s *site.Site, o SiteOptions) (re
 	if err != nil {
 		return report, fmt.Errorf("failed to encode the site configuration: %w", err)
 	}
-	query := nonEmpty(map[string]string{"dry_run": strconv.FormatBool(o.DryRun), "prune": strconv.FormatBool(o.Prune), "run_id": o.RunID})
+	query := nonEmpty(map[string]string{"dry_run": strconv.FormatBool(o.DryRun), "prune": strconv.FormatBool(o.Prune), "run_id": o.RunID, "risks_hash": o.RisksHash})
+	if o.AllowRisky {
+		query.Set("allow_risky", "true")
+	}
 	if o.Partial {
 		query.Set("partial", "true")
 	}

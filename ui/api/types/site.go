@@ -15,6 +15,8 @@ type SiteReport struct {
 	Notes    []string      `json:"notes,omitempty" doc:"Notes about items that were left unchanged"`
 	Needs    []SiteNeed    `json:"needs,omitempty" doc:"Items that must be imported or uploaded before the configuration can be applied"`
 
+	RisksHash string `json:"risks_hash,omitempty" doc:"Identifies the cautions of the changes, if there are any. Send it back to allow exactly these"`
+
 	MissingSecrets []SiteWarning `json:"missing_secrets,omitempty" doc:"New secrets that a dry run did not get. Applying the configuration requires them"`
 }
 
