@@ -152,7 +152,7 @@ func (p *iscParser) statement() {
 	case w[0] == "hardware":
 		p.parameter(strings.ToLower(w[1]), w[2:])
 	case w[1] == "booting" && (w[0] == "deny" || w[0] == "ignore"):
-		p.warn("line %d makes dhcpd ignore a host, but LPMOS responds to every imported host", p.line)
+		p.fault("line %d makes dhcpd ignore a host, but LPMOS responds to every imported host; remove the host or that line", p.line)
 	case slices.Contains([]string{"option", "supersede", "default", "prepend", "append"}, w[0]):
 		p.option(w[0], w[1], w[2:])
 	default:
@@ -193,13 +193,15 @@ func (p *iscParser) currentHosts() (current []*iscHost) {
 }
 
 func (p *iscParser) addHost(h *iscHost) {
+	address, err := p.fixedAddress(h)
 	switch {
 	case h.problem != "":
 		p.keep(Row{Host: Host{Name: h.name}, Line: h.line, Problem: h.problem})
 	case h.parameters["ethernet"] == "":
 		p.keep(Row{Host: Host{Name: h.name}, Line: h.line, Problem: "the host has no MAC; add a line such as: hardware ethernet 52:54:00:12:34:56;"})
+	case err != nil:
+		p.keep(Row{Host: Host{Name: h.name}, Line: h.line, Problem: err.Error()})
 	default:
-		address := p.fixedAddress(h)
 		ip, _ := netip.ParseAddr(address) // a bad address refuses the row
 		res := p.reservation(h, ip)
 		name := h.options["hostname"]
@@ -213,17 +215,16 @@ func (p *iscParser) addHost(h *iscHost) {
 }
 
 // fixedAddress is the first that is not a name, which only dhcpd can resolve.
-func (p *iscParser) fixedAddress(h *iscHost) string {
+func (p *iscParser) fixedAddress(h *iscHost) (string, error) {
 	all := strings.Fields(h.parameters["fixed-address"])
 	at := slices.IndexFunc(all, func(s string) bool { return dottedNumber.MatchString(s) || !strings.ContainsFunc(s, unicode.IsLetter) })
 	switch {
 	case len(all) == 0:
-		return ""
+		return "", nil
 	case at < 0:
-		p.warn("line %d: fixed-address %.80q is a hostname, so the machine gets no IP address; replace the hostname with the IP address", h.line, all[0])
-		return ""
+		return "", fmt.Errorf("fixed-address %.80q is a hostname; replace it with the IP address", all[0])
 	case len(all) > 1:
 		p.warn("line %d: only the first fixed-address is used", h.line)
 	}
-	return all[at]
+	return all[at], nil
 }

@@ -108,7 +108,8 @@ spec:
 	{"no key that is known", `[{"id":"a","hw":"M1"}]`, "", `map one of "id", "hw"`},
 
 	{"Kea's numbers", `{"Dhcp4":{"t1-percent":.5,"reservations":[{"hw-address":"M1"}]}}`, "1 M1", ""},
-	{"dhcpd's names", "host a { hardware ethernet M1; fixed-address a.example.org; }\nhost b { hardware ethernet M2; fixed-address 10.0.0.300; }", "1 a M1; 2 !fixed-address", "gets no IP address"},
+	{"dhcpd's names", "host a { hardware ethernet M1; fixed-address a.example.org; }\nhost b { hardware ethernet M2; fixed-address 10.0.0.300; }", "1 !; 2 !fixed-address", "is a hostname"},
+	{"a host that dhcpd ignores", "host a { hardware ethernet M1; deny booting; }\nhost b { hardware ethernet M2; }", "1 !; 2 b M2", "ignore a host"},
 }
 
 func TestNestedLists(t *testing.T) {

@@ -102,6 +102,7 @@ type profileFiles struct {
 	rootPassword string
 	keyFiles     []string
 	builtIn      builtInInstaller
+	allowLockout bool
 }
 
 func profileAdd(node *cli.Node) *cobra.Command {
@@ -156,6 +157,7 @@ func profileAdd(node *cli.Node) *cobra.Command {
 	flags.StringVar(&f.rootPassword, "root-password", "", "with --from-debian or --from-iso: the root password as a crypt(3) `hash` (default: no password login)")
 	flags.StringArrayVar(&f.keyFiles, "ssh-keys", nil, "with --from-debian or --from-iso: `file` of root's public keys, in authorized_keys format")
 	flags.BoolVar(&w.Replace, "replace", false, "replace an existing boot profile with the same name")
+	flags.BoolVar(&f.allowLockout, "allow-lockout", false, "create the profile even if the installer cannot finish, or nobody could log in to its OS")
 	countRepeats(flags)
 	return cmd
 }
@@ -215,8 +217,13 @@ func (f profileFiles) make(cmd *cobra.Command, c *client.Client, w types.Profile
 	if err := f.check(w); err != nil { // before gigabytes are sent
 		return types.Profile{}, err
 	}
-	for _, warning := range f.review(cmd.Flags(), w, own) {
+	warnings, failures := f.review(cmd.Flags(), w, own)
+	for _, warning := range warnings {
 		_, _ = fmt.Fprintln(cli.Notes(cmd), "warning: "+warning)
+	}
+	if len(failures) > 0 && !f.allowLockout {
+		return types.Profile{}, &cli.Hinted{Err: &cli.UsageError{Err: errors.New(strings.Join(failures, "; "))},
+			Hint: "to create the profile anyway, add --allow-lockout"}
 	}
 	if err := f.send(cmd.Context(), c, &w); err != nil {
 		return types.Profile{}, err

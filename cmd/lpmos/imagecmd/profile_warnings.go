@@ -14,7 +14,8 @@ import (
 	"github.com/lpmos/lpmos/ui/api/types"
 )
 
-// An option of profile add that has no effect gets a warning. It is not refused, because releases have accepted it.
+// profile add refuses an installer that is known to fail. An option that seems to have no effect only gets a warning,
+// because LPMOS cannot know everything that a foreign installer fetches.
 
 // builtInInstaller is what --from-iso or --from-debian brings. For other sources it is empty.
 type builtInInstaller struct {
@@ -53,9 +54,10 @@ type profileReview struct {
 	used     []fleet.AnswerFile
 	text     string // all templates that are in use, without comments
 	warnings []string
+	failures []string
 }
 
-func (f *profileFiles) review(flags *pflag.FlagSet, w types.ProfileRequest, own []fleet.AnswerFile) []string {
+func (f *profileFiles) review(flags *pflag.FlagSet, w types.ProfileRequest, own []fleet.AnswerFile) (warnings, failures []string) {
 	r := &profileReview{profileFiles: f, flags: flags, request: w, own: own}
 	r.used = usedAnswers(w.Answers, r.readsFirst)
 	r.text = w.Args + "\n" + w.Script
@@ -69,7 +71,11 @@ func (f *profileFiles) review(flags *pflag.FlagSet, w types.ProfileRequest, own 
 	r.checkFiles()
 	r.checkTemplates()
 	r.checkAutoinstall()
-	return r.warnings
+	return r.warnings, r.failures
+}
+
+func (r *profileReview) fail(format string, args ...any) {
+	r.failures = append(r.failures, fmt.Sprintf(format, args...))
 }
 
 func (r *profileReview) warn(format string, args ...any) {
@@ -138,10 +144,10 @@ func (r *profileReview) checkBuiltInAnswers() {
 		r.warn("--ssh-keys has no effect: no keys found in %q", r.keyFiles)
 	}
 	if r.builtIn.incomplete != nil {
-		r.warn("no --answer replaces the built-in %s, and %v", r.builtIn.Main, r.builtIn.incomplete)
+		r.fail("no --answer replaces the built-in %s, and %v", r.builtIn.Main, r.builtIn.incomplete)
 	}
 	if r.rootPassword == "" && !r.builtIn.hasKeys {
-		r.warn("you will not be able to log in to the installed OS unless you specify --ssh-keys or --root-password")
+		r.fail("you will not be able to log in to the installed OS unless you specify --ssh-keys or --root-password")
 	}
 }
 
@@ -210,7 +216,7 @@ func (r *profileReview) checkTemplates() {
 	}
 }
 
-// checkAutoinstall warns of a file that Ubuntu's installer would ignore.
+// checkAutoinstall finds a file that Ubuntu's installer would ignore.
 func (r *profileReview) checkAutoinstall() {
 	i := indexOfAnswer(r.own, "user-data")
 	if i < 0 || !slices.Contains(strings.Fields(r.request.Args), "autoinstall") {
@@ -227,10 +233,10 @@ func (r *profileReview) checkAutoinstall() {
 	_, fault := yamlfile.Parse(text)
 	switch {
 	case fault != nil:
-		r.warn(ignored+"line %d is not valid YAML: %s", r.answers[i], fault.Line, fault.Text)
+		r.fail(ignored+"line %d is not valid YAML: %s", r.answers[i], fault.Line, fault.Text)
 	case !strings.HasPrefix(start, "#cloud-config"):
-		r.warn(ignored+"its first line must be #cloud-config", r.answers[i])
+		r.fail(ignored+"its first line must be #cloud-config", r.answers[i])
 	case !autoinstallKey.MatchString(text):
-		r.warn(ignored+"its settings must be under the autoinstall key", r.answers[i])
+		r.fail(ignored+"its settings must be under the autoinstall key", r.answers[i])
 	}
 }

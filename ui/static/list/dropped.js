@@ -31,7 +31,7 @@ function explainISO(file) {
       h('p', null, h('b', null, file.name), ' cannot be written to a disk. Most distributions also provide a disk image, which installs faster: ',
         h('a', { href: '#/images', onclick: () => dialog.close() }, 'choose one on the Images page'), '.'),
       h('p', null, 'To boot machines into the installer on this ISO, create a boot profile from it. ', manual('profiles#an-installer-from-its-iso-image')),
-      command(`lpmos profile add installer --from-iso ${quote(path)}`),
+      command(`lpmos profile add installer --from-iso ${quote(path)} --ssh-keys ~/.ssh/id_ed25519.pub`),
     ],
   });
 }
