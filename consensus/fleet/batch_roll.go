@@ -153,7 +153,7 @@ func (s *State) resumeRoll(b *Batch, skip bool, c Command) (*Batch, error) {
 		switch {
 		case s.level < LevelHosts:
 		case len(blockers) > 0:
-			return nil, refuse(Conflict, "batch %s needs a second approver: %s", b.ID, b.FixCommands(&blockers[0])[0])
+			return nil, refuse(Conflict, "batch %s needs a second approver: %s", b.ID, s.FixCommands(b, &blockers[0])[0])
 		case skip:
 			return nil, refuse(Conflict, "batch %s is running and has no failed machines to skip", b.ID)
 		}
@@ -182,7 +182,7 @@ func (s *State) resumeRoll(b *Batch, skip bool, c Command) (*Batch, error) {
 	}
 	for _, stop := range s.blockers(b, c.At) {
 		if !skip && !s.isRepaired(b, stop.Place) {
-			return nil, refuse(Conflict, "the rollout is stopped at %s: %s; %s", stop.Machine, stop.Reason(), b.Advice(&stop))
+			return nil, refuse(Conflict, "the rollout is stopped at %s: %s; %s", stop.Machine, stop.Reason(), s.RollAdvice(b, &stop))
 		}
 	}
 	r.Paused = false

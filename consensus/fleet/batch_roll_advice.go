@@ -3,7 +3,9 @@ package fleet
 import (
 	"strings"
 
+	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet/audit"
+	"github.com/lpmos/lpmos/consensus/fleet/planning"
 )
 
 // Stopped returns what has stopped the rollout, or nil.
@@ -29,10 +31,34 @@ func (stop *RollStop) Reason() string {
 	return reason + ": " + stop.Detail
 }
 
+// approveCommand approves a rollout's members again. It allows erasing data only if one of them needs that.
+func (s *State) approveCommand(b *Batch) string {
+	command := "lpmos batch approve " + b.ID + " --restart"
+	for _, item := range b.Items {
+		t := s.tasks[item.TaskID]
+		if t != nil && t.Status != wire.StatusCompleted && !s.reinstallsInPlace(t) {
+			return command + " --erase-data"
+		}
+	}
+	return command
+}
+
+// reinstallsInPlace reports whether the task is a reinstall that erases only the OS disks of the last install.
+func (s *State) reinstallsInPlace(t *Task) bool {
+	m := s.machines[t.MachineID]
+	if t.Spec.Reinstall == nil || m == nil || m.Installed == nil {
+		return false
+	}
+	if t.Plan == nil {
+		return true
+	}
+	return t.Plan.Erase.DiskID == m.Installed.Disk && len(t.Plan.Disks()) == len(planning.SystemDisksOf(t.Plan))
+}
+
 // FixCommands returns the commands that continue the rollout with the member, in order. There are none if it can
 // only be skipped.
-func (b *Batch) FixCommands(stop *RollStop) (commands []string) {
-	approve := "lpmos batch approve " + b.ID + " --restart --erase-data"
+func (s *State) FixCommands(b *Batch, stop *RollStop) (commands []string) {
+	approve := s.approveCommand(b)
 	retry := "lpmos task retry " + b.Items[stop.Place].TaskID + " --restart"
 	again := []string{approve}
 	if b.Steps[stop.Place] == StepFailed {
@@ -66,10 +92,10 @@ func (b *Batch) FixCommands(stop *RollStop) (commands []string) {
 // SkipCommand continues the rollout without the members that block it.
 func (b *Batch) SkipCommand() string { return "lpmos batch resume " + b.ID + " --skip-failed" }
 
-// Advice says in one line how the rollout can continue.
-func (b *Batch) Advice(stop *RollStop) string {
+// RollAdvice says in one line how the rollout can continue.
+func (s *State) RollAdvice(b *Batch, stop *RollStop) string {
 	skip := "to skip the machine: " + b.SkipCommand()
-	commands := b.FixCommands(stop)
+	commands := s.FixCommands(b, stop)
 	switch stop.Cause {
 	case StopUserDataFailed: // the next machines would probably fail too, so continuing is not the first choice
 		return "if the user data is wrong, run lpmos batch cancel " + b.ID + " and reinstall with corrected user data; " +

@@ -12,7 +12,7 @@ func TestAFailedMemberIsUnprotectedBeforeItsRetry(t *testing.T) {
 	r.must(ProtectMachine{MachineID: "m0", Protected: true})
 	r.expect(StopProtected, 0)
 	b := r.s.Batch("b")
-	for _, line := range b.FixCommands(b.Stopped()) {
+	for _, line := range r.s.FixCommands(b, b.Stopped()) {
 		r.runPrinted(line, 0)
 	}
 	r.expect("", 0)

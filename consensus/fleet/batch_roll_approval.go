@@ -63,8 +63,8 @@ func rolloutCanRestart(s *State, a *candidate) error {
 	if !s.rolls(t) || t.OverSSH || shown == "" || !a.machine.needsMoreThan(shown) {
 		return nil
 	}
-	return refuse(Conflict, "the rollout must reboot machine %s, but the reboot was not confirmed; review it again: "+
-		"lpmos batch approve %s --restart --erase-data", a.machine.Name, t.BatchID)
+	return refuse(Conflict, "the rollout must reboot machine %s, but the reboot was not confirmed; review it again: %s",
+		a.machine.Name, s.approveCommand(s.batches[t.BatchID]))
 }
 
 // whyUnusable says why a member's approval cannot get it installed, or returns nil. t may be nil.

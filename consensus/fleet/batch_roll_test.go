@@ -199,7 +199,7 @@ func TestEveryStopOfARolloutCanBeFixedOrSkipped(t *testing.T) {
 		})
 		t.Run(name+"/fix", func(t *testing.T) {
 			r, b := stopped(t)
-			commands := b.FixCommands(b.Stopped())
+			commands := r.s.FixCommands(b, b.Stopped())
 			if len(commands) == 0 {
 				return
 			}

@@ -34,7 +34,7 @@ func TestATurnWaitsForTheDrainAndTheReadinessCheck(t *testing.T) {
 			r.expect(cause, 0)
 			b := r.s.Batch("b")
 			wantSame(t, "reason", b.Stopped().Reason(), audit.CurrentWording.Phrases["stop."+string(cause)]+": 503")
-			wantSame(t, "fix", b.FixCommands(b.Stopped()), []string{"lpmos batch resume b"})
+			wantSame(t, "fix", r.s.FixCommands(b, b.Stopped()), []string{"lpmos batch resume b"})
 			r.ignores(success)
 			r.must(steerRollout(BatchResume), success)
 		}

@@ -85,6 +85,7 @@ func (in *Installed) forPlanner() *planning.Installed {
 
 func (s *State) adviceOn(m *Machine) planning.Advice {
 	a := planning.Advice{UsableBMC: m.hasUsableBMC(), BadDisks: m.badDisks(), Relayed: m.UsesRelay(), AgentWaits: m.RunsAgent()}
+	a.InPool = m.Membership != nil
 	if m.Address != "" {
 		pool, _ := s.poolOf(m.IP())
 		a.AddressUnserved = pool == nil || (s.level >= LevelObserved && DHCPStopped(s, m.IP()))

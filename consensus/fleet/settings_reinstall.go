@@ -196,6 +196,9 @@ func (s *State) takeOver(b CreateBatch, m *Machine, t *Task) (*Task, error) {
 	}
 	mustKeep := b.Settings.OldData != EraseData
 	keeps := t.Spec.OldData == KeepData || t.Spec.Reinstall != nil && t.Spec.OldData == ""
+	if s.level >= LevelDefaults {
+		keeps = t.Spec.OldData != EraseData
+	}
 	if mustKeep && !keeps && m.ForPlanner().HoldsDataSets() {
 		return nil, refuse(Conflict, "machine %s already has open task %s, which does not keep its data disks; cancel it first", m.Name, t.ID)
 	}

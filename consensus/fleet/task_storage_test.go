@@ -300,7 +300,7 @@ func TestAPresetCannotHaveAReinstallEraseData(t *testing.T) {
 func TestAReinstallDoesNotTakeOverATaskThatErasesData(t *testing.T) {
 	t.Parallel()
 	r, _ := runningWith(t, Settings{Mirror: true, Data: srvMirror}, fourDisks())
-	r.must(createWith("t1", Settings{Mirror: true, Data: srvMirror}))
+	r.must(createWith("t1", Settings{Mirror: true, Data: srvMirror, OldData: EraseData}))
 	_, _, err := r.s.Draft(CreateBatch{Reinstall: true}, BatchPlan{MachineID: "m1"}, r.at)
 	wantError(t, err, "does not keep its data disks")
 	if task, _ := r.reinstallWith("t2", Settings{OldData: EraseData}); task.ID != "t1" {
@@ -332,10 +332,11 @@ func TestAnInstallOnAMachineWithOldStorage(t *testing.T) {
 		"plain, by name":           {Settings{Disk: "B"}, false, "!add --mirror to use both", ""},
 		"plain, without a record":  {Settings{}, true, "!would keep half of the old mirror", ""},
 		"plain, with erase-others": {Settings{EraseOthers: wire.EraseQuick, OldData: KeepData}, false, "A kept srv=C+D -B", ""},
-		"beside the old mirror":    {Settings{Mirror: true, Disk: "hdd"}, false, "C+D", "a mirror from an earlier install remains on disks A and B"},
-		"across the old mirror":    {Settings{Mirror: true, Disk: "A,C"}, false, "!disk B on machine web1 would keep half", ""},
-		"data is not touched":      {Settings{Mirror: true}, false, "A+B", ""},
-		"data is erased":           {Settings{Mirror: true, Data: srvMirror}, false, "A+B srv=C+D", "to keep it, use --old-data keep"},
+		"beside the old mirror":    {Settings{Mirror: true, Disk: "hdd", OldData: EraseData}, false, "C+D", "a mirror from an earlier install remains on disks A and B"},
+		"across the old mirror":    {Settings{Mirror: true, Disk: "A,C", OldData: EraseData}, false, "!disk B on machine web1 would keep half", ""},
+		"data is not touched":      {Settings{Mirror: true}, false, "A+B kept srv=C+D", ""},
+		"data is kept":             {Settings{Mirror: true, Data: srvMirror}, false, "A+B kept srv=C+D", ""},
+		"data is erased":           {Settings{Mirror: true, Data: srvMirror, OldData: EraseData}, false, "A+B srv=C+D", "to keep it, use --old-data keep"},
 		"keep without a record":    {Settings{Mirror: true, OldData: KeepData}, true, "A+B", "not be mounted: its layout was not recorded; specify the layout with --data"},
 		"keep as it is described":  {Settings{Mirror: true, OldData: KeepData, Data: srvMirror}, true, "A+B kept srv=C+D", "was not recorded"},
 	} {
@@ -358,12 +359,12 @@ func TestAnInstallThatWasCutIsRetriedOnTheSameDisks(t *testing.T) {
 		old   OldData
 		left  func(t *Task) []wire.Disk
 	}{
-		"half of each old array is wiped": {old, "", func(*Task) []wire.Disk { return changedDisks(old, "BC", wiped) }},
+		"half of each old array is wiped": {old, EraseData, func(*Task) []wire.Disk { return changedDisks(old, "BC", wiped) }},
 		"the new data partitions are empty": {fourDisks(), KeepData, func(t *Task) []wire.Disk {
 			empty := func(d *wire.Disk) { d.Contents.Partitions[0].Filesystem, d.Arrays = "", nil }
 			return changedDisks(changedDisks(asInstalled(t, fourDisks()), "CD", empty), "AB", wiped)
 		}},
-		"only the first half is complete": {fourDisks(), "", func(t *Task) []wire.Disk {
+		"only the first half is complete": {fourDisks(), EraseData, func(t *Task) []wire.Disk {
 			return changedDisks(asInstalled(t, fourDisks()), "B", func(d *wire.Disk) { d.Contents.NoHead = true })
 		}},
 	} {

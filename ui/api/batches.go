@@ -41,7 +41,7 @@ func BatchView(st *fleet.State, b *fleet.Batch) types.Batch {
 		}
 	}
 	countFirstBoots(&v, b)
-	addRollState(&v, b)
+	addRollState(&v, st, b)
 	if b.Roll != nil {
 		v.Roll.UserDataTimeoutSeconds = int(b.Roll.UserDataTimeout.Seconds())
 		v.Roll.IgnoreUserDataErrors = b.Roll.IgnoreUserDataErrors

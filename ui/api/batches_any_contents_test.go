@@ -60,6 +60,7 @@ func TestAnyContentsNeedsAUniqueDiskID(t *testing.T) {
 			if c.covered {
 				offer = `"any_contents":{"disks"`
 			}
+			r.ask("PUT /machines/m0", `{"disk":"smallest"}`, 200)
 			a := r.tick(r.ask("POST /batches/plan", restartFirst, 200, offer))
 			a.Restart = true
 			a.AnyContents = true

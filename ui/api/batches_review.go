@@ -129,6 +129,7 @@ func (s *Server) reviewRow(st *fleet.State, row *draftRow) types.ReviewRow {
 	if t.Spec.Reinstall != nil {
 		oldSystem, otherData := planner.Losses(m.ForPlanner(), plan)
 		v.OldSystem, v.OtherData = diskIDs(oldSystem), diskIDs(otherData)
+		v.OnlyOldOS = replacesOnlyOwnOS(m, t, plan)
 	}
 	if !plan.Installs() {
 		v.Notes = plan.Notes
@@ -149,6 +150,25 @@ func (s *Server) reviewRow(st *fleet.State, row *draftRow) types.ReviewRow {
 		v.Relabel = append(v.Relabel, planDiskSummary(disk.PlanDisk, v.PlanDisks))
 	}
 	return v
+}
+
+// replacesOnlyOwnOS reports whether the task is a reinstall whose plan, which may be nil, erases only the OS that LPMOS
+// installed. Asking for a reinstall is consent to lose that OS.
+func replacesOnlyOwnOS(m *fleet.Machine, t *fleet.Task, plan *wire.Plan) bool {
+	return t.Spec.Reinstall != nil && plan != nil && plan.LosesData() && planner.ErasesOnlyOwnOS(m.ForPlanner(), plan)
+}
+
+// confirmOwnOS confirms the loss of data for each reviewed plan that needs no confirmation from the user.
+func (d *batchDraft) confirmOwnOS(plans []fleet.BatchPlan) {
+	confirmed := map[string]bool{} // by plan hash, which also names the machine
+	for _, row := range d.rows {
+		if row.err == nil && replacesOnlyOwnOS(row.machine, row.task, row.task.Plan) {
+			confirmed[row.task.PlanHash] = true
+		}
+	}
+	for i := range plans {
+		plans[i].HasData = plans[i].HasData || confirmed[plans[i].PlanHash]
+	}
 }
 
 func diskIDs(disks []wire.Disk) (ids []wire.DiskID) {

@@ -134,7 +134,7 @@ func spanText(d time.Duration) string {
 }
 
 // addRollState says in the view of a batch whether it rolls on.
-func addRollState(v *types.Batch, b *fleet.Batch) {
+func addRollState(v *types.Batch, st *fleet.State, b *fleet.Batch) {
 	if b.Roll == nil {
 		return
 	}
@@ -152,9 +152,9 @@ func addRollState(v *types.Batch, b *fleet.Batch) {
 		v.Roll.Cause = string(stop.Cause)
 		v.Roll.MachineID = b.Items[stop.Place].MachineID
 		v.Roll.AwaitsApproval = !b.Roll.Paused
-		v.Roll.FixCommand = strings.Join(b.FixCommands(stop), "; ")
+		v.Roll.FixCommand = strings.Join(st.FixCommands(b, stop), "; ")
 		v.Roll.SkipCommand = b.SkipCommand()
-		v.Roll.Advice = b.Advice(stop)
+		v.Roll.Advice = st.RollAdvice(b, stop)
 		v.State, v.Text = "waiting", v.Text+"; stopped at "+v.Roll.Failure
 		if b.Roll.Paused {
 			v.Actions = append(v.Actions, fleet.BatchResume)

@@ -189,6 +189,8 @@ func (s *Server) confirmBatch(plans []fleet.BatchPlan, d *batchDraft, a types.Ba
 		if err := d.approveAnyContents(plans); err != nil {
 			return err
 		}
+	} else {
+		d.confirmOwnOS(plans)
 	}
 	restarts, retries := map[string]bool{}, map[string]bool{}
 	for _, row := range d.rows {

@@ -147,7 +147,7 @@ test('the review begins with the outcome, and without an image leads to the imag
 test('the reinstall of ten running machines fits a laptop, and says once what they share', async () => {
   await reviewAll(await startRunning(10));
   await sees('dialog h2', 'Reinstall 10 machines');
-  await page.click('text=Select 10 machines with an OS');
+  await sees('dialog', '10 of 10 machines selected');
   assert.equal((await page.innerText('dialog')).match(/will be (shut down|rebooted)/g).length, 1);
   for (const [width, height] of [[1440, 800], [1366, 680]]) {
     await page.setViewportSize({ width, height });

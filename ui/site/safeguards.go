@@ -107,7 +107,7 @@ func (Preset) Safeguards() safeguards[Preset] {
 			return "installs may erase different data disks or use a different layout"
 		},
 		"old_data": func(_, is *Preset) string {
-			return when(is.OldData != fleet.KeepData, "installs erase the data disks of an earlier install")
+			return when(is.OldData == fleet.EraseData, "installs erase the data disks of an earlier install")
 		},
 		"fast_boot": func(_, is *Preset) string {
 			return when(is.FastBoot, "a machine may be reset if its new OS does not respond after a fast boot")

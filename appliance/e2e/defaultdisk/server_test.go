@@ -133,16 +133,15 @@ func newServer(random *rand.Rand) (s server) {
 // wantedDefault is the policy as the manual states it. No disks mean a refusal.
 func (s server) wantedDefault() server {
 	smallest := s.where(func(d disk) bool { return d.fits() && !d.isMember })
-	if len(smallest) == 0 {
-		return nil
-	}
 	blanks, withOS := s.fitting(blank), s.fitting(anOS)
 	installed := s.where(func(d disk) bool { return d.installed })
 	switch {
-	case smallest[0].role != data || len(blanks)+len(withOS) == 0:
-		return smallest[:1]
 	case len(installed) > 0:
 		return installed
+	case len(smallest) == 0:
+		return nil
+	case smallest[0].role != data || len(s.where(disk.fits)) == 1:
+		return smallest[:1]
 	case len(blanks) > 0:
 		return blanks[:1]
 	case len(withOS) == 1 && !s.mayShareVolumes(withOS[0]):

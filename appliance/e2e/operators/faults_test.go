@@ -233,7 +233,7 @@ func (m *monitoring) pollPower(h *host) {
 func (m *monitoring) fillDisks(h *host) {
 	if h.stage == inSystem {
 		h.addPartition()
-		m.run("reinstall "+h.name+" --restart --erase-data", h)
+		m.run("reinstall "+h.name+" --restart", h)
 	}
 }
 

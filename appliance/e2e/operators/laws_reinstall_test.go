@@ -16,12 +16,13 @@ import (
 type order struct {
 	named        []string // disks, by the request or the machine's record
 	erasesOthers bool     // by the request or its preset
-	erasesSets   bool     // by the request alone
+	erasesSets   bool     // by the request alone, or by the preset of an install
+	isInstall    bool     // it may erase anything but a set
 }
 
 // noteOrders is called when a request has become a batch.
 func (w *world) noteOrders(request types.BatchRequest, b types.Batch) {
-	if !request.Reinstall {
+	if request.Settings.OnlyErases() {
 		return
 	}
 	for _, item := range b.Machines {
@@ -36,6 +37,11 @@ func (w *world) noteOrders(request types.BatchRequest, b types.Batch) {
 		}
 		o := order{named: []string{asked.Disk, m.Disk}, erasesSets: asked.OldData == fleet.EraseData,
 			erasesOthers: asked.EraseOthers != "" || preset.EraseOthers != ""}
+		if !request.Reinstall {
+			var task types.Task
+			w.read(anna, "GET /tasks/"+item.TaskID, nil, &task)
+			o = order{isInstall: true, erasesSets: task.Settings.OldData == fleet.EraseData}
+		}
 		for _, set := range asked.Data {
 			o.named = append(o.named, set.Disks)
 		}
@@ -45,14 +51,18 @@ func (w *world) noteOrders(request types.BatchRequest, b types.Batch) {
 
 // judgeLoss is called before a task changes the first byte of these disks.
 func (h *host) judgeLoss(task string, written []wire.PlanDisk) {
-	o, isReinstall := h.orders[task]
-	if !isReinstall {
+	o, isOrdered := h.orders[task]
+	if !isOrdered {
 		return
 	}
 	for _, d := range h.disks {
 		isWritten := slices.ContainsFunc(written, func(p wire.PlanDisk) bool { return p.Serial == d.serial })
 		switch {
 		case d.contents.Blank():
+		case o.isInstall:
+			if isWritten && h.hasSetOf(d) && !o.erasesSets {
+				h.fail("law 3: install %s of %s writes %s, whose set is to be kept", task, h.name, d)
+			}
 		case !isWritten:
 			h.countSpared(d)
 		case d.systemOf == h:

@@ -34,7 +34,7 @@ type reviewFlags struct {
 func (r *reviewFlags) add(cmd *cobra.Command) {
 	f := cmd.Flags()
 	f.BoolVar(&r.dryRun, "dry-run", false, "show each machine's plan without making changes")
-	f.BoolVar(&r.eraseData, "erase-data", false, "allow erasing disks that contain data")
+	f.BoolVar(&r.eraseData, "erase-data", false, "allow erasing disks that contain data (not needed to reinstall over an OS that LPMOS installed)")
 	f.BoolVar(&r.anyContents, "any-contents", false, "erase the reviewed disks even if their contents changed since the last inventory")
 	showUserDataFlag(cmd, &r.showUserData)
 	restartFlag(cmd, &r.restart)
@@ -67,6 +67,10 @@ func (r *reviewFlags) whyNot(m types.ReviewRow) string {
 		return m.Problem
 	case m.Erase != nil && m.Erase.Emptied: // an erase, whose purpose is the data
 		return ""
+	case m.OnlyOldOS && !r.anyContents:
+		return ""
+	case m.OnlyOldOS && !r.eraseData:
+		return "--any-contents may erase more than the old OS; use --erase-data to include this machine"
 	case m.HasData && !r.eraseData && slices.ContainsFunc(m.Untouched, func(d types.DiskSummary) bool { return d.KeptAs != "" }):
 		return "the target disks contain data; use --erase-data to include this machine (disks marked keep are not erased)"
 	case m.HasData && !r.eraseData && losesOnlyOS(m):
@@ -83,9 +87,12 @@ func (r *reviewFlags) whyNot(m types.ReviewRow) string {
 
 const alsoEraseData = "the install also needs --erase-data, because the disks are not empty"
 
+// needsEraseData reports whether the plan erases data that asking for the install does not imply.
+func needsEraseData(m types.ReviewRow) bool { return m.HasData && !m.OnlyOldOS }
+
 // lacksEraseData reports whether a refused machine would be left out next for its data.
 func (r *reviewFlags) lacksEraseData(m types.ReviewRow) bool {
-	hasData := (m.HasData && len(m.Lockout) > 0) || m.Args["has_data"] != ""
+	hasData := (needsEraseData(m) && len(m.Lockout) > 0) || m.Args["has_data"] != ""
 	return hasData && !r.eraseData
 }
 

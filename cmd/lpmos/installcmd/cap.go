@@ -44,7 +44,6 @@ func OfferOverCap(node *cli.Node, cmd *cobra.Command, second *types.Second) {
 func offerBatchesOverCap(node *cli.Node, cmd *cobra.Command, c *client.Client, ids ...string) {
 	restart, _ := cmd.Flags().GetBool("restart") // false if the command has no such flag
 	anyContents, _ := cmd.Flags().GetBool("any-contents")
-	needsEraseData := func(m types.ReviewRow) bool { return m.HasData || anyContents }
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(cmd.Context()), hintTime) // Ctrl-C is one way to end --follow
 	defer cancel()
 	var commands [][]string
@@ -54,7 +53,7 @@ func offerBatchesOverCap(node *cli.Node, cmd *cobra.Command, c *client.Client, i
 			continue
 		}
 		words := []string{"lpmos", "batch", "approve", id, "--over-cap"}
-		if review.Erase == "" && slices.ContainsFunc(review.Machines, needsEraseData) {
+		if review.Erase == "" && (anyContents || slices.ContainsFunc(review.Machines, needsEraseData)) {
 			words = append(words, "--erase-data")
 		}
 		if restart {

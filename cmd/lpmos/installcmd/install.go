@@ -53,20 +53,19 @@ func ReinstallCommand(node *cli.Node) *cobra.Command {
 	return installing(node, true, &cobra.Command{Use: "reinstall MACHINE…|--select FILTER", Short: "Reinstall machines using their saved settings",
 		Long: "Works like lpmos install, but each machine uses its assigned preset or, if it has none, the " +
 			"settings from its last install. --preset replaces these settings, and other flags override them.\n\n" +
-			"The new OS is installed on the current OS disk. A disk with other data is erased only if you specify it or use --erase-others.\n\n" +
-			"Data disks set up by LPMOS are kept and remounted, even with --erase-data. To erase them too, use --old-data " +
-			"erase.\n\n" +
+			"The new OS replaces the OS that LPMOS installed. A disk with other data is erased only if you specify it or " +
+			"use --erase-others, and add --erase-data.\n\n" +
+			"Data disks set up by LPMOS are kept and remounted. To erase them too, use --old-data erase with --erase-data.\n\n" +
 			batchExitHelp + "\n\n" +
 			confirm.FilterHelp,
 		Example: `  # Reboot a machine and reinstall it with its previous settings
-  lpmos reinstall db-1 --restart --erase-data --wait
+  lpmos reinstall db-1 --restart --wait
   # Use the preset's current settings, such as a new SSH key
-  lpmos reinstall db-1 --preset db --restart --erase-data --wait
+  lpmos reinstall db-1 --preset db --restart --wait
   # Reinstall two at a time, waiting for port 443 before continuing
-  lpmos reinstall --select role=web --restart --erase-data \
-    --at-a-time 2 --ready 443
+  lpmos reinstall --select role=web --restart --at-a-time 2 --ready 443
   # Reinstall over SSH with kexec (skips POST, no BMC required)
-  lpmos reinstall db-1 --ssh debian@{address} --fast-boot --erase-data --wait
+  lpmos reinstall db-1 --ssh debian@{address} --fast-boot --wait
   # Preview reinstalling all database servers with a newer OS
   lpmos reinstall --select role=db --image debian-13 --dry-run`})
 }

@@ -102,8 +102,8 @@ func (p *preparer) provide(req *types.BatchRequest, review types.Review, failure
 }
 
 func (p *preparer) allLackEraseData(rows []types.ReviewRow) bool {
-	mayBeBlank := func(row types.ReviewRow) bool { return !row.HasData && row.Args["has_data"] == "" }
-	return !p.eraseData && !slices.ContainsFunc(rows, mayBeBlank)
+	needsNoFlag := func(row types.ReviewRow) bool { return !needsEraseData(row) && row.Args["has_data"] == "" }
+	return !p.eraseData && !slices.ContainsFunc(rows, needsNoFlag)
 }
 
 // makeCopy only says what it would do in a dry run.

@@ -112,7 +112,7 @@ func showPreset(w io.Writer, p types.Preset) {
 	cli.Row(w, "preset", p.Name)
 	cli.Row(w, "default", cli.YesOrNo(p.Default))
 	cli.Row(w, "image", p.Image)
-	cli.Row(w, "disk", cmp.Or(p.Disk, "smallest disk that fits"))
+	cli.Row(w, "disk", cmp.Or(p.Disk, "chosen automatically"))
 	showStorageSettings(w, p.Mirror, p.Data, p.OldData)
 	cli.OptionalRows(w, "erase others", string(p.EraseOthers))
 	cli.Row(w, "grow root", cli.YesOrNo(!p.KeepRoot))

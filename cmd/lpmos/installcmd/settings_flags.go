@@ -15,7 +15,7 @@ import (
 	"github.com/lpmos/lpmos/consensus/fleet"
 )
 
-const diskRulesHelp = "Without --disk, the smallest disk that fits is used, but never a data disk if a blank disk or an OS disk fits. " +
+const diskRulesHelp = "Without --disk, the OS that LPMOS installed is replaced. Otherwise the smallest disk that fits is used, but a data disk only if it is the only choice. " +
 	"--disk accepts a serial number, a WWN, a path such as " +
 	"/dev/disk/by-path/…, or a rule that works across machines. A disk must match every term in the rule:\n\n" +
 	"  smallest, largest               which disk to use if several match (default: smallest)\n" +

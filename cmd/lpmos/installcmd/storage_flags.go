@@ -28,9 +28,9 @@ func (s *storageFlags) add(cmd *cobra.Command) {
 	f := cmd.Flags()
 	f.BoolVar(&s.mirror, "mirror", false, "mirror the OS across two bootable disks (RAID 1); select them with --disk, as a rule or SERIAL,SERIAL")
 	f.StringArrayVar(&s.data, "data", nil, "a `set` of data disks, such as 'raid=1 mount=/srv' or 'disks=hdd,>4TB mount=/data/{n}'; may be repeated.\n"+
-		"Without disks= or count=, all remaining disks are erased and used. LVM example: 'raid=10 volume=/var/lib/docker,size=200GB volume=/srv'.\n"+
+		"Without disks= or count=, all remaining disks are used. LVM example: 'raid=10 volume=/var/lib/docker,size=200GB volume=/srv'.\n"+
 		"Options: "+dataWords)
-	f.StringVar(&s.oldData, "old-data", "", "`keep or erase` data disks from a previous install (default: reinstall keeps them; install erases disks used by the new layout)")
+	f.StringVar(&s.oldData, "old-data", "", "`keep or erase` data disks from a previous install (default: keep)")
 	f.BoolVar(&s.keep, "keep-data", false, "alias for --old-data keep")
 }
 

@@ -24,6 +24,7 @@ var aboutStorage = Wording{
 	"group_differs_in_sectors":      "{disks} on machine {machine} have different sector sizes, so LVM cannot combine them in one volume group for {mount}|; choose other disks",
 	"has_disks":                     "; it has {disks}",
 	"holds_foreign_data":            "existing data must be kept, but disk {disk} on machine {machine} would be erased for {mount} and contains data that LPMOS did not create for that mount|; choose other disks",
+	"name_data_disks":               "|to erase it, name the data disks with disks=SERIAL,SERIAL in --data, or add --old-data erase",
 	"holds_kept_set":                "it contains data set {set}, which is being kept",
 	"ignition_describes_mirror":     "the Ignition file defines {what} {name:.80q}, which is reserved for the mirror|; remove it from the file, or install without a mirror",
 	"ignition_uses_mirror_device":   "the Ignition file uses device {device:.80q}, which may be part of the mirror on machine {machine}|; refer to other disks by /dev/disk/by-id or /dev/disk/by-path, or install without a mirror",

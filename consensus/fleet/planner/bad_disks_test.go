@@ -37,7 +37,7 @@ func TestARulePassesOverABadDisk(t *testing.T) {
 		{"not beyond the rule", settings.Settings{Disk: "ssd"}, fourDisks()[:3], "A", "A"},
 		{"not at the cost of data", settings.Settings{}, withFilesOn(twins, "B"), "A", "A"},
 		{"past data to a blank disk", settings.Settings{}, withFilesOn(fourDisks(), "B"), "A", "C"},
-		{"among used twins", settings.Settings{}, withFilesOn(twins, "AB"), "A", "B"},
+		{"among used twins", settings.Settings{Disk: "ssd"}, withFilesOn(twins, "AB"), "A", "B"},
 		{"for a mirror", settings.Settings{Mirror: true}, slices.Concat(twins, []wire.Disk{disk("E", 480), disk("F", 480)}), "AE", "BF"},
 		{"not if the mirror needs it", settings.Settings{Mirror: true}, twins, "A", "AB"},
 		{"not if a set would shrink", settings.Settings{Disk: "C", Data: dataOf(t, `{"disks":"ssd","mount":"/data/{n}"}`)}, fourDisks(), "A", "ABC"},

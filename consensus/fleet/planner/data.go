@@ -86,9 +86,16 @@ func (l *layout) takeDisks(entry settings.DataDisks, kept []wire.Disk) (disks []
 		return nil, err
 	}
 	for _, d := range disks {
-		if l.settings.keepsData() && !l.machine.HoldsNothingToKeep(d) {
-			return nil, conflict(orEmptyFirst(found("holds_foreign_data", "disk", diskLabel(d), "machine", l.machine.Name, "mount", entry.Label()), l.machine, d))
+		isChosen := l.settings.isDefaultInstall() && (l.settings.EraseOthers != "" || planning.HasDisk(l.named, d.ID()))
+		if !l.settings.keepsData() || l.machine.HoldsNothingToKeep(d) || isChosen {
+			continue
 		}
+		refusal := found("holds_foreign_data", "disk", diskLabel(d), "machine", l.machine.Name, "mount", entry.Label())
+		if l.settings.isDefaultInstall() {
+			refusal.Hints = append(refusal.Hints, *found("name_data_disks"))
+			return nil, conflict(refusal)
+		}
+		return nil, conflict(orEmptyFirst(refusal, l.machine, d))
 	}
 	return disks, nil
 }

@@ -20,13 +20,18 @@ func chooseLayout(m *planning.Machine, set spec, img *planning.Image) (layout, e
 		return layoutUnderRoot(m, set, img)
 	}
 	smallest, err := layoutFor(m, set, img)
+	if l, ok := layoutOnInstalledOS(m, set, img, smallest.system); ok {
+		return l, nil
+	}
 	if err != nil {
 		return layout{}, withMirrorHint(err, m, set)
 	}
 	// The remains of an interrupted install are no reason for the retry to move to other disks.
 	data := slices.DeleteFunc(disksWithRole(m, smallest.system, RoleData), m.HasBegunToErase)
 	fitting := fittingDisks(m, img)
-	if len(data) == 0 || len(disksWithRole(m, fitting, RoleData)) == len(fitting) {
+	allHoldData := len(disksWithRole(m, fitting, RoleData)) == len(fitting)
+	allAreErased := len(otherDisks(fitting, smallest.erased())) == 0
+	if len(data) == 0 || (allHoldData && allAreErased) {
 		return smallest, nil
 	}
 	for _, preferred := range preferences(m, set, fitting) {
@@ -41,6 +46,23 @@ func chooseLayout(m *planning.Machine, set spec, img *planning.Image) (layout, e
 	}
 	refusal := conflict(found("disk_choice_needed", "machine", m.Name, "data", listed(data), "because", choices(m, fitting)))
 	return layout{}, withMirrorHint(refusal, m, set)
+}
+
+// layoutOnInstalledOS moves an install from the smallest disks, of which there may be none, to those that have the OS
+// that LPMOS installed. Otherwise two OSes would remain, or the new OS would take a disk that the old OS has put to use.
+func layoutOnInstalledOS(m *planning.Machine, set spec, img *planning.Image, smallest []wire.Disk) (layout, bool) {
+	installed := disksWhere(distinctDisks(m.Inventory), func(d wire.Disk) bool {
+		isExternal := planning.Removable(d) || planning.Remote(d)
+		if isExternal && !slices.Contains(recordedSystemDisks(m), d.ID()) {
+			return false
+		}
+		return holdsOldSystem(m, d) && !isUnreadable(d)
+	})
+	if set.reinstall != nil || len(otherDisks(installed, smallest)) == 0 || !canHoldOS(m, set, installed) {
+		return layout{}, false // the layout of a reinstall already stays on those disks
+	}
+	l, err := layoutOn(m, set, img, installed)
+	return l, err == nil
 }
 
 // layoutOn puts the OS on the given disks, as if they had been named. If it needs more, it takes only blank ones.
@@ -61,17 +83,21 @@ func (l *layout) whyNotByDefault(d wire.Disk) *wire.Finding {
 // preferences returns what to try in place of a data disk, in order: the OS that LPMOS has installed, blank disks
 // (an empty entry), and the only other OS.
 func preferences(m *planning.Machine, set spec, fitting []wire.Disk) (order [][]wire.Disk) {
-	isUsable := func(disks []wire.Disk) bool { return isOneOS(m, set, disks) && !slices.ContainsFunc(disks, set.avoids) }
 	withOS := disksWithRole(m, fitting, RoleOS)
 	installed := disksWhere(withOS, func(d wire.Disk) bool { return holdsOldSystem(m, d) })
-	if isUsable(installed) {
+	if canHoldOS(m, set, installed) {
 		order = append(order, installed)
 	}
 	order = append(order, nil)
-	if len(installed) == 0 && isUsable(withOS) {
+	if len(installed) == 0 && canHoldOS(m, set, withOS) {
 		order = append(order, withOS)
 	}
 	return order
+}
+
+// canHoldOS reports whether the new OS can replace the old OS on these disks.
+func canHoldOS(m *planning.Machine, set spec, disks []wire.Disk) bool {
+	return isOneOS(m, set, disks) && !slices.ContainsFunc(disks, set.avoids)
 }
 
 // isOneOS reports whether the disks are one disk, or a mirror that stays one, and no other disk depends on them.

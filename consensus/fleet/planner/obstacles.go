@@ -73,7 +73,7 @@ func withLaterObstacles(err error, in planning.Input) error {
 	var disks []diskInUse
 	if err == nil && plan.Image.Name != "" {
 		disks = disksInUse(&plan)
-		if plan.LosesData() {
+		if plan.LosesData() && (in.Reinstall == nil || !ErasesOnlyOwnOS(in.Machine, &plan)) {
 			args["has_data"] = "true"
 		}
 	}

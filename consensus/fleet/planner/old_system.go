@@ -17,6 +17,18 @@ func Losses(m *planning.Machine, p *wire.Plan) (oldSystem, otherData []wire.Disk
 		disksWhere(erased, func(d wire.Disk) bool { return holdsOtherData(m, d) })
 }
 
+// ErasesOnlyOwnOS reports whether a plan destroys nothing but an OS that LPMOS has installed from an image. A running
+// OS does not count for that reason alone, and neither does a blank disk that an OS may have used since it was read.
+func ErasesOnlyOwnOS(m *planning.Machine, p *wire.Plan) bool {
+	oldSystem, otherData := Losses(m, p)
+	isOwn := func(d wire.Disk) bool { return m.Installed != nil && showsOldSystem(m, d) }
+	isUnseen := func(d wire.Disk) bool { return m.DisksUnseen && holdsNothing(m, d) }
+	if len(otherData) > 0 || slices.ContainsFunc(erasedBy(p, m), isUnseen) {
+		return false
+	}
+	return len(oldSystem) == 0 || slices.ContainsFunc(oldSystem, isOwn)
+}
+
 func erasedBy(p *wire.Plan, m *planning.Machine) []wire.Disk {
 	planned := p.Disks()
 	return disksWhere(distinctDisks(m.Inventory), func(d wire.Disk) bool {

@@ -21,6 +21,8 @@ type spec struct {
 	reinstall *planning.Reinstall // nil for an install
 	avoided   []wire.Disk         // see planOnSoundDisks
 	isProfile bool
+	// reusesDataDisks makes erasing the default for old data disks. See keepsData.
+	reusesDataDisks bool
 
 	// See layoutOn.
 	preferred []wire.Disk
@@ -28,7 +30,9 @@ type spec struct {
 }
 
 func specOf(in planning.Input) spec {
-	return spec{Settings: in.Settings, Hostname: in.Hostname, reinstall: in.Reinstall, isProfile: in.Profile != nil}
+	sp := spec{Settings: in.Settings, Hostname: in.Hostname, reinstall: in.Reinstall, isProfile: in.Profile != nil}
+	sp.reusesDataDisks = sp.isProfile || (in.Reinstall == nil && in.Advice.InPool && !hasHoldersData(in.Machine))
+	return sp
 }
 
 // Check rejects an install that cannot work regardless of the machine's disks. Without a machine, it validates the

@@ -14,19 +14,36 @@ import (
 // A reinstall erases only disks that hold the machine's old system, are blank, were named, or belong to no kept
 // set and are asked for by EraseOthers.
 
-// keepsData does not depend on whether any data disks were known when the reinstall was asked for.
+// keepsData reports whether the data disks of an earlier install are kept. They are by default, except by a profile,
+// which mounts nothing, and on a pool machine, where they may be those of the last holder.
 func (sp spec) keepsData() bool {
-	return sp.OldData == settings.KeepData || sp.reinstall != nil && sp.OldData != settings.EraseData
+	if sp.OldData == "" {
+		return !sp.reusesDataDisks
+	}
+	return sp.OldData == settings.KeepData
+}
+
+// isDefaultInstall reports whether only the default makes an install keep data, so that other settings can override it.
+func (sp spec) isDefaultInstall() bool { return sp.reinstall == nil && sp.OldData == "" }
+
+// hasHoldersData reports whether the current holder of a pool machine has made data disks. A return deletes the record
+// of the install and erases every local disk, but leaves SAN disks as they are.
+func hasHoldersData(m *planning.Machine) bool {
+	isLocalSet := func(d wire.Disk) bool { return m.HoldsDataSet(d) && !planning.Remote(d) }
+	return len(m.PlannedStorage().Data) > 0 || (m.Inventory != nil && slices.ContainsFunc(m.Inventory.Disks, isLocalSet))
 }
 
 // names reports whether a reinstall's request or the machine's record names the disk. A preset or the earlier
-// install does not count: whoever wrote those did not know what the disk holds now.
+// install does not count: whoever wrote those did not know what the disk holds now. An install names only its OS disk.
 func (sp spec) names(m *planning.Machine, d wire.Disk) bool {
-	if sp.reinstall == nil {
-		return false
+	var wanted, names []string
+	switch {
+	case sp.reinstall != nil:
+		wanted = append([]string{cmp.Or(m.Disk, sp.reinstall.Disk)}, sp.reinstall.DataDisks...)
+	case sp.isDefaultInstall():
+		wanted = []string{sp.Disk}
 	}
-	var names []string
-	for _, want := range append([]string{cmp.Or(m.Disk, sp.reinstall.Disk)}, sp.reinstall.DataDisks...) {
+	for _, want := range wanted {
 		names = slices.Concat(names, []string{want}, settings.DiskNames(want))
 	}
 	return slices.ContainsFunc(m.Inventory.Disks, func(path wire.Disk) bool { return path.ID() == d.ID() && hasName(path, names) })

@@ -39,7 +39,10 @@ func (l *layout) warn(f *wire.Finding) { l.warnings = append(l.warnings, f) }
 
 // needsLayout reports whether more is at stake than one disk. A profile's image has no facts.
 func needsLayout(m *planning.Machine, set spec, img *planning.Image) bool {
-	return set.reinstall != nil || set.onlyBlank || set.UsesStorage() || (img.Facts != nil && m.HoldsOwnStorage())
+	if set.reinstall != nil || set.onlyBlank || set.UsesStorage() {
+		return true
+	}
+	return (img.Facts != nil && m.HoldsOwnStorage()) || (set.keepsData() && m.HoldsDataSets())
 }
 
 // layoutFor finds the disks that the settings name or match. Without a disk setting, that is the smallest.

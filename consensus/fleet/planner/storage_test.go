@@ -157,7 +157,7 @@ func TestAMirrorGetsAPair(t *testing.T) {
 		"namespaces":          {device, "", "!namespaces on the same NVMe device", ""},
 		"namespaces by name":  {device, "n1,n2", "NVME+NVME", "they would fail together"},
 		"no such disk":        {fourDisks(), "A,Z", `!has the serial number, WWN or path "Z"`, ""},
-		"an old mirror":       {[]wire.Disk{disk("A", 480, inArray("x", 2)), disk("B", 480, inArray("y", 2)), disk("C", 480, inArray("x", 2)), disk("D", 480, inArray("y", 2))}, "", "A+C", ""},
+		"an old mirror":       {[]wire.Disk{disk("A", 480, inArray("x", 2)), disk("B", 480, inArray("y", 2)), disk("C", 480, inArray("x", 2)), disk("D", 480, inArray("y", 2))}, "smallest", "A+C", ""},
 		"part of an array":    {[]wire.Disk{disk("A", 480, inArray("x", 3)), disk("B", 480, inArray("x", 3)), disk("C", 480, inArray("x", 3))}, "", "!add --erase-others", ""},
 		"beside an array":     {[]wire.Disk{disk("X", 9, inArray("x", 3)), disk("Y", 9, inArray("x", 3)), disk("Z", 9, inArray("x", 3)), a, b}, "", "A+B", ""},
 		"a stranger's member": {[]wire.Disk{disk("A", 480, inArray("x", 2)), b}, "", "!contains md; select it", ""},
@@ -239,7 +239,7 @@ func TestDataDisksAreChosenFromThoseThatAreLeft(t *testing.T) {
 		"too small for xfs":  {fourDisks(), `{"raid":"1","filesystem":"xfs","volumes":[{"mount":"/a","size":"100MB"}]}`, "!xfs requires at least", ""},
 	} {
 		t.Run(name, func(t *testing.T) {
-			p, err := planStorage(t, readyImage(), settings.Settings{Mirror: true, Data: dataOf(t, c.data)}, c.disks...)
+			p, err := planStorage(t, readyImage(), settings.Settings{Mirror: true, Data: dataOf(t, c.data), OldData: settings.EraseData}, c.disks...)
 			wantLayout(t, p, err, c.want, c.warns)
 		})
 	}

@@ -148,6 +148,8 @@ type Advice struct {
 	Relayed bool
 	// AgentWaits says that the agent that has reported the inventory would carry out the plan.
 	AgentWaits bool
+	// InPool says that the machine belongs to a pool, so its disks may have had another holder.
+	InPool bool
 	// CannotStoreKeys says that the cluster's level has no recovery keys.
 	CannotStoreKeys bool
 	// Reach is set for a fast boot, if it is known.

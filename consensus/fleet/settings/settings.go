@@ -19,7 +19,7 @@ import (
 // this one type, and errors name its fields by their JSON names.
 type Settings struct {
 	Image string `json:"image,omitempty"`
-	// Disk is a serial, a WWN, a path or a rule. Without it the smallest disk that fits is chosen.
+	// Disk is a serial, a WWN, a path or a rule. Without it, planner/disk_default.go chooses.
 	Disk     string   `json:"disk,omitempty"`
 	KeepRoot bool     `json:"keep_root_size,omitempty"` // do not grow the root partition
 	SSHKeys  []string `json:"ssh_keys,omitempty"`
@@ -35,9 +35,8 @@ type Settings struct {
 	Mirror bool `json:"mirror,omitempty" doc:"Mirror the OS on two disks. The disk field selects the pair"`
 	// Data are the disks for data, chosen in this order from those that the system leaves.
 	Data []DataDisks `json:"data,omitempty" doc:"Data disk sets, selected in order from the disks that the OS does not use"`
-	// OldData says what becomes of data disks that an earlier install made. Without it an install erases
-	// them, and a reinstall keeps them.
-	OldData OldData `json:"old_data,omitempty" enum:"keep,erase" doc:"Whether to keep or erase data disks from an earlier install. By default, only a reinstall keeps them"`
+	// OldData says what becomes of data disks that an earlier install made. Without it, they are kept.
+	OldData OldData `json:"old_data,omitempty" enum:"keep,erase" doc:"Whether to keep or erase data disks from an earlier install. By default, they are kept"`
 	// FastBoot has the agent start the new system by kexec, where the plan finds that possible.
 	FastBoot bool `json:"fast_boot,omitempty" doc:"Boot the new OS with kexec (skips POST) where possible"`
 	// AllowUnencrypted confirms one request. No preset has it, and no reinstall inherits it.

@@ -27,6 +27,9 @@ export const hasConcern = (row) => Boolean(row.concerns?.length);
 /** @param {API.ReviewRow} row */
 export const isSafe = (row) => canTick(row) && !atRisk(row) && !hasConcern(row);
 
+/** Whether the machine already has an OS to reinstall, or is left out. @param {API.ReviewRow} row */
+const isNotNew = (row) => Boolean(row.old_system || row.other_data || row.only_old_os || row.problem);
+
 /** @param {API.ReviewRow} row */
 const urgency = (row) => (row.has_data || hasConcern(row) ? 0 : row.plan_hash ? 2 : 1);
 
@@ -56,6 +59,8 @@ export class Ticks {
     const here = new Set(rows.map((row) => row.machine_id));
     const gone = [...this.lines.values()].filter(({ row }) => !here.has(row.machine_id))
       .map(({ row: { machine_id, name } }) => ({ machine_id, name, hostname: '', has_data: false, problem: 'the machine is no longer waiting for this approval' }));
+    // Next to new machines, an installed one may have been selected by mistake.
+    const isReinstall = rows.every(isNotNew);
     let differs = false;
     for (const row of /** @type {API.ReviewRow[]} */ ([...rows, ...gone]).sort((a, b) => (ordered ? 0 : urgency(a) - urgency(b)))) {
       const old = this.lines.get(row.machine_id);
@@ -63,12 +68,16 @@ export class Ticks {
       this.lines.set(row.machine_id, line);
       const newShutdown = old && shutsDown(row) && !shutsDown(old.row);
       const newConcern = row.concerns?.some((concern) => !old?.row.concerns?.includes(concern));
-      const sameDisk = old && !newShutdown && !newConcern && canTick(old.row) === canTick(row) && atRisk(old.row) === atRisk(row) && lost(old.row) === lost(row);
+      const sameDisk = old && !newShutdown && !newConcern && canTick(old.row) === canTick(row) && atRisk(old.row) === atRisk(row)
+        && old.row.only_old_os === row.only_old_os && lost(old.row) === lost(row);
       if (sameDisk && old.row.plan_hash === row.plan_hash && old.row.task_id === row.task_id && old.row.settings_hash === row.settings_hash) continue;
       differs = true;
       // A row that had a problem showed no power state, so its shutdown is not news.
       if (!asked || (newShutdown && canTick(old.row))) Object.assign(line, { ticked: false, changed: true });
-      else if (!sameDisk) line.ticked = this.preselects(row) && !line.declined && !line.changed;
+      else if (!sameDisk) {
+        const isRoutine = isReinstall && Boolean(row.only_old_os) && canTick(row) && !hasConcern(row);
+        line.ticked = (isRoutine || this.preselects(row)) && !line.declined && !line.changed;
+      }
     }
     return differs;
   }

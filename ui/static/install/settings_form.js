@@ -88,7 +88,7 @@ export class SettingsForm {
     if (this.disk.options) this.disk.options[0].text = rule;
     else this.disk.placeholder = rule;
     this.userData.placeholder = s.user_data ? 'From preset' : '#cloud-config'; // it may hold keys and tokens
-    this.data.fallBackTo(s, this.reinstalls);
+    this.data.fallBackTo(s);
   }
 
   /** The second disk of a mirror can be chosen once the first is. */

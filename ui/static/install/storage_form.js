@@ -42,10 +42,9 @@ export class DataForm {
     this.el = h('div.data-form', null, this.list, h('div', { data: { field: 'data' } }, this.add, h('p.wrong', { aria: { live: 'polite' } })), this.oldField);
   }
 
-  /** @param {DataSettings} s @param {boolean} reinstalls */
-  fallBackTo(s, reinstalls) {
-    const usual = reinstalls ? 'Default (keep)' : 'Keep only when reinstalling';
-    this.old.options[0].text = s.old_data ? `From preset (${s.old_data})` : usual;
+  /** @param {DataSettings} s */
+  fallBackTo(s) {
+    this.old.options[0].text = s.old_data ? `From preset (${s.old_data})` : 'Default (keep)';
   }
 
   /** @param {DataSettings} s */

@@ -42,7 +42,7 @@ export function prepareAdvice(rows, stored, install) {
   const images = new Set(needy.map((row) => row.image ?? row.args?.image ?? ''));
   const flags = new Set(needy.flatMap((row) => row.prepare_flags ?? []));
   if (images.size !== 1 || flags.has('--package NAME')) return undefined; // each message keeps its own advice
-  const line = install && installCommand(install, rows.some((row) => row.has_data || row.args?.has_data));
+  const line = install && installCommand(install, rows.some((row) => (row.has_data && !row.only_old_os) || row.args?.has_data));
   if (line) {
     const where = install.machines.length > 1 ? ` on all ${install.machines.length} machines` : '';
     return [`To install a prepared copy of the image${where}, an admin can run this on a node. It asks before it erases or reboots anything.`, line];

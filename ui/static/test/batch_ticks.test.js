@@ -72,3 +72,11 @@ test('an edit that gives a running machine a plan is not reported as a change', 
   ticks.take([row('running', { start: { how: 'restart' }, has_data: true })], true);
   assert.deepEqual(ticks.rows((line) => line.changed || line.ticked), []);
 });
+
+test('a reinstall over its own OS is selected, unless the review also has new machines', () => {
+  const own = row('own', { has_data: true, only_old_os: true, old_system: [{ serial: 'own' }] });
+  const other = row('other', { has_data: true, other_data: [{ serial: 'other' }] });
+  const selected = (...rows) => review(...rows).rows((line) => line.ticked).map(({ name }) => name);
+  assert.deepEqual(selected(own, other), ['own']);
+  assert.deepEqual(selected(own, row('blank')), ['blank']);
+});
