@@ -72,7 +72,7 @@ func (r *readings) spareDisks(plan *wire.Plan) (resume func()) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.busy = true
-	if plan.Erasure != nil {
+	if plan.Erasure != nil || len(plan.Cleared()) > 0 {
 		r.interrupt()
 	}
 	return func() {

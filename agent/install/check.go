@@ -21,6 +21,9 @@ func (in *installer) check(ctx context.Context) error {
 	if err := in.listTargets(); err != nil {
 		return err
 	}
+	if err := in.checkCleared(); err != nil {
+		return err
+	}
 	if err := in.checkTargets(); err != nil {
 		return err
 	}

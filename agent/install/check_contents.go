@@ -20,7 +20,7 @@ func (in *installer) checkTargets() error {
 		if err := t.readTraces(); err != nil {
 			return err
 		}
-		in.begun = in.begun || in.hasBegun(t)
+		in.begun = in.begun || in.hasBegun(t) || (in.clears(t) && in.toClear(t).Marked(in.Grant.TaskID))
 	}
 	if opened < len(in.targets) {
 		return refusal
@@ -106,7 +106,7 @@ func (in *installer) checkFirst() error {
 			return err
 		}
 	}
-	if !sameContents(now, t.approved.Contents) {
+	if !in.holdsApproved(t, now) {
 		return contentsChanged(t.cand, t.approved.Contents, now)
 	}
 	return nil
@@ -134,7 +134,7 @@ func (in *installer) checkOther(t *target) error {
 		}
 	case in.isMine(t.left) && t.left.State != stateWiping: // it was wiped, so what it holds is new
 	default:
-		expected = sameContents(now, t.approved.Contents)
+		expected = in.holdsApproved(t, now)
 	}
 	if !expected {
 		return contentsChanged(t.cand, t.approved.Contents, now)

@@ -35,8 +35,12 @@ func (in *installer) eraseOnly(ctx context.Context) error {
 }
 
 func (in *installer) empty(ctx context.Context, report func(wire.Progress)) error {
+	return in.erase(ctx, in.emptiedDisks(), report)
+}
+
+func (in *installer) erase(ctx context.Context, disks []erase.Disk, report func(wire.Progress)) error {
 	return erase.Run(ctx, erase.Options{
-		TaskID: in.Grant.TaskID, Disks: in.emptiedDisks(), Report: report, Logf: in.logf, Now: in.Now, Tick: in.EraseTick,
+		TaskID: in.Grant.TaskID, Disks: disks, Report: report, Logf: in.logf, Now: in.Now, Tick: in.EraseTick,
 	})
 }
 

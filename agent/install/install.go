@@ -216,11 +216,17 @@ func (in *installer) run(ctx context.Context) error {
 	// Signatures that are the image's own are not wiped.
 	kept := new(keptChunks)
 	for _, t := range in.copies {
+		if len(in.plan.Cleared()) > 0 {
+			break // whatever is found now would be gone
+		}
 		if err := in.search(ctx, kept, chunksIn(in.man, in.toWipe(t))); err != nil {
 			return err
 		}
 	}
 	if err := in.begin(); err != nil {
+		return err
+	}
+	if err := in.clear(ctx); err != nil {
 		return err
 	}
 	if err := in.prepare(kept.ChunkSet); err != nil {

@@ -1,6 +1,7 @@
 package install
 
 import (
+	"slices"
 	"sync"
 	"time"
 
@@ -139,11 +140,15 @@ func (m *meter) kept(bytes int) {
 	m.report(m.current)
 }
 
-// erased takes the progress of the disks that are emptied beside the install.
+// erased takes the progress of the disks that are cleared before the install, or of those that are emptied beside it.
 func (m *meter) erased(p wire.Progress) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.current.Disks, m.erasing = p.Disks, p.Message
+	others := slices.DeleteFunc(slices.Clone(m.current.Disks), func(old wire.DiskErasure) bool {
+		return slices.ContainsFunc(p.Disks, func(d wire.DiskErasure) bool { return d.Disk == old.Disk })
+	})
+	m.current.Disks = append(others, p.Disks...)
+	m.erasing = p.Message
 	if m.waiting {
 		m.current.Message = waitingForErase + m.erasing
 	}

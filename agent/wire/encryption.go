@@ -6,7 +6,20 @@ import "fmt"
 type Encryption struct {
 	// Partitions are the image's numbers of the partitions that become LUKS2 volumes, in the order in which they lie.
 	Partitions []int `json:"partitions"`
+	// Clear are the OS disks that are overwritten with zeros first, because they may hold unencrypted data.
+	Clear []DiskID `json:"clear,omitempty"`
 }
+
+// Cleared returns the disks that the plan overwrites before it installs on them.
+func (p *Plan) Cleared() []DiskID {
+	if p.Encryption == nil {
+		return nil
+	}
+	return p.Encryption.Clear
+}
+
+// VersionClear is the first Inventory.Version of agents that know Encryption.Clear.
+const VersionClear = 5
 
 // VersionEncryption is the first Inventory.Version of agents that know Plan.Encryption.
 const VersionEncryption = 4

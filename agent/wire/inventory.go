@@ -41,13 +41,13 @@ type Inventory struct {
 	Host *Host `json:"host,omitempty"`
 	// Version says which plans the agent understands: 0 only those without Layout.Grow, 1 none with
 	// FirstBoot.Values or a field that is as new, 2 none with PlanDisk.Fallback, 3 none with FirstBoot.Root
-	// or Encryption, InventoryVersion all current ones.
+	// or Encryption, 4 none with Encryption.Clear, InventoryVersion all current ones.
 	// An agent drops the fields that it does not know, so it would get another hash and refuse the plan.
 	Version int `json:"version,omitempty"`
 }
 
 // InventoryVersion is the version of agents of this build.
-const InventoryVersion = 4
+const InventoryVersion = 5
 
 // System identifies the computer as SMBIOS types 1, 2 and 3 give it.
 type System struct {

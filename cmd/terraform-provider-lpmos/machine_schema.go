@@ -35,6 +35,8 @@ type machine struct {
 	Timeouts tf.Object `tfsdk:"timeouts"`
 	Imported tf.Bool   `tfsdk:"imported"`
 
+	SkipClear      tf.Bool `tfsdk:"skip_clear"`
+	SkipClear tf.Bool `tfsdk:"skip_clear"`
 	StrictUserData tf.Bool `tfsdk:"strict_user_data"`
 	results
 }
@@ -75,6 +77,8 @@ func (*machineResource) Schema(_ context.Context, _ resource.SchemaRequest, resp
 		"without":   schema.ListAttribute{Optional: true, ElementType: tf.StringType, Description: "Preset settings to exclude, such as user_data."},
 
 		"strict_user_data":  schema.BoolAttribute{Optional: true, Description: "Set to false to create the machine even if its user data fails, or is still running after 15 minutes. Otherwise, the apply waits until the create timeout, and a failure taints the machine."},
+		"skip_clear":        schema.BoolAttribute{Optional: true, Description: "Do not overwrite used OS disks before an encrypted install. Their old data stays readable."},
+		"skip_clear": schema.BoolAttribute{Optional: true, Description: "Do not overwrite used OS disks before an encrypted install. Their old data stays readable."},
 		"first_boot_result": result("The result of the user data: ok, warnings, failed or running. Empty if the OS reports no result."),
 
 		"imported":      schema.BoolAttribute{Computed: true, Description: "True after an import until the next apply, which records the settings without reinstalling the machine."},
@@ -119,6 +123,7 @@ func (m machine) request() types.AllocationRequest {
 	set := fleet.Settings{Names: m.Name.ValueString(), Image: m.Image.ValueString(), Disk: m.Disk.ValueString(),
 		UserData: m.UserData.ValueString(), Mirror: m.Mirror.ValueBool(), FastBoot: m.FastBoot.ValueBool()}
 	set.SSHKeys = textsOf(m.SSHKeys)
+	set.SkipClear = m.SkipClear.ValueBool()
 	end, _ := m.end() // ValidateConfig has read it
 	return types.AllocationRequest{Count: 1, Select: m.Select.ValueString(), Purpose: cmp.Or(m.Purpose.ValueString(), "Terraform"), AllocationEnd: end,
 		Key: m.key(), Install: &types.AllocationInstall{Preset: m.Preset.ValueString(), Settings: set, Without: m.dropped()}}

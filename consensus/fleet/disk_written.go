@@ -43,6 +43,19 @@ func (s *State) isWritten(m *Machine, id wire.DiskID) bool {
 	return s.writtenDisks[diskKey(id, m.IDs.MACs)] != nil || s.writtenDisks[id.WWN] != nil
 }
 
+// emptyDisks returns the disks that are known to hold no data. Looking blank is not enough: a quick erase does that too.
+func (s *State) emptyDisks(m *Machine) (empty []wire.DiskID) {
+	// An allocation lists every disk as written in advance, although a pool hands out only clean machines.
+	isUnusedAllocation := m.Allocation() != nil && m.Inventory != nil && m.LastBoot == nil && !m.IsUsed()
+	for _, d := range m.localDisks() {
+		isClean := s.isClean(m, d) || (isUnusedAllocation && s.isCertifiedOrNew(m, d))
+		if isClean && d.Contents.Blank() {
+			empty = append(empty, d.ID())
+		}
+	}
+	return empty
+}
+
 func (s *State) markWritten(id wire.DiskID, macs []string) {
 	key := diskKey(id, macs)
 	if key != "" && s.writtenDisks[key] == nil && len(s.writtenDisks) < maxWrittenDisks {

@@ -17,6 +17,9 @@ func (s *State) CheckFeatures(b Body) error {
 			return refuse(Conflict, "to use presets and batches, first upgrade these nodes: %s", strings.Join(s.Behind(LevelRacks), ", "))
 		}
 	}
+	if settingsIn(b).SkipClear {
+		return s.CheckLevel(LevelDefaults, "use --skip-clear")
+	}
 	if hasUserDataOptions(b) {
 		return s.CheckLevel(LevelObserved, "use --user-data-timeout or --ignore-user-data-errors")
 	}

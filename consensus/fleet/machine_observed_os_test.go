@@ -1,7 +1,6 @@
 package fleet
 
 import (
-	"slices"
 	"testing"
 
 	"github.com/lpmos/lpmos/agent/wire"
@@ -54,27 +53,6 @@ func TestKeysAndEncryptionFollowTheDisks(t *testing.T) {
 	}
 }
 
-func TestEncryptingAUsedDiskWarnsOfItsOldData(t *testing.T) {
-	t.Parallel()
-	for name, c := range map[string]struct {
-		contents wire.Contents
-		warns    bool
-	}{
-		"blank":         {},
-		"crypto erased": {contents: wire.Contents{Signatures: []string{wire.UnknownData}}},
-		"encrypted":     {contents: wire.Contents{Table: "gpt", Local: []string{"luks"}}},
-		"an OS":         {withDebian(sda()).Contents, true},
-		"a filesystem":  {wire.Contents{Signatures: []string{"xfs"}}, true},
-	} {
-		d := disksBySerial("A")[0]
-		d.Contents = c.contents
-		r := readyToEncrypt(t, d)
-		r.must(taskWith("t1", Settings{Image: "encrypting", Disk: "A"}))
-		isWarning := func(f wire.Finding) bool { return f.Kind == "old_data_stays_readable" }
-		wantSame(t, name, slices.ContainsFunc(r.task("t1").Plan.Findings, isWarning), c.warns)
-	}
-}
-
 func TestAnInstallIsRetriedAfterItsTPMWasCleared(t *testing.T) {
 	t.Parallel()
 	r := readyToEncrypt(t, disksBySerial("A")...)
@@ -86,6 +64,6 @@ func TestAnInstallIsRetriedAfterItsTPMWasCleared(t *testing.T) {
 	r.rebootWith(disksBySerial("A")...)
 	r.must(r.approveErase("t1"))
 	r.must(r.start("t1"))
-	r.must(r.putKey("t1"), r.advance("t1", wire.StageConfiguring, 95), r.finish("t1", nil))
+	r.must(r.putKey("t1"), r.advance("t1", wire.StageConfiguring, 95), r.finishErase("t1"))
 	r.wantKeys("t1[A]*")
 }

@@ -178,7 +178,13 @@ func (c *Choice) isSound(in planning.Input) bool {
 	if slices.ContainsFunc(c.Untouched, func(place int) bool { return !isDisk(place) || written[disks[place].ID()] }) {
 		return false
 	}
-	return c.emptiesAsAsked(in.Settings) && c.hasWholeStorage()
+	return c.emptiesAsAsked(in.Settings) && c.hasWholeStorage() && c.clearsOnlyOSDisks(in)
+}
+
+func (c *Choice) clearsOnlyOSDisks(in planning.Input) bool {
+	p := c.plan(in)
+	osDisks := diskIDsOf(planning.SystemDisksOf(&p))
+	return !slices.ContainsFunc(p.Cleared(), func(id wire.DiskID) bool { return !slices.Contains(osDisks, id) })
 }
 
 func (c *Choice) emptiesAsAsked(set Settings) bool {
@@ -219,6 +225,9 @@ func (c *Choice) plan(in planning.Input) wire.Plan {
 		Untouched: []wire.PlanDisk{}, SeedsLeft: c.SeedsLeft, Erasure: c.Erasure, Storage: c.Storage, Layout: c.Layout, FirstBoot: c.FirstBoot,
 		FastBoot: c.FastBoot, RestartIfSilent: c.RestartIfSilent, Findings: slices.Clone(c.Findings), Notes: c.Notes, Warnings: c.Warnings}
 	p.Encryption = c.Encryption
+	if c.Encryption != nil && in.Advice.CannotClear { // a node of that level does not read the field
+		p.Encryption = &wire.Encryption{Partitions: c.Encryption.Partitions}
+	}
 	for i, chosen := range c.Erase {
 		d := planning.PlanDisk(disks[chosen.Place])
 		d.Emptied, d.Command, d.Fallback = chosen.Command != "", chosen.Command, chosen.Fallback

@@ -33,6 +33,10 @@ func (s *State) planInput(m *Machine, spec Spec, img *Image) planning.Input {
 		in.Advice.HungOn, in.Advice.HungModel = s.hangOfModel(m)
 	}
 	in.Advice.CannotStoreKeys = s.level < LevelVerified
+	in.Advice.CannotClear = s.level < LevelDefaults
+	if m != nil && img != nil && wire.AsksForEncryption(img.Facts) {
+		in.Advice.EmptyDisks = s.emptyDisks(m)
+	}
 	return in
 }
 

@@ -27,9 +27,11 @@ func (s *State) IsErasedOnApproval(m *Machine) bool {
 // isClean reports whether a disk is either certified or new.
 func (s *State) isClean(m *Machine, d wire.Disk) bool {
 	isListFull := len(s.writtenDisks) >= maxWrittenDisks
-	if isListFull || s.isWritten(m, d.ID()) {
-		return false
-	}
+	return !isListFull && !s.isWritten(m, d.ID()) && s.isCertifiedOrNew(m, d)
+}
+
+// isCertifiedOrNew is isClean without regard to the list of written disks.
+func (s *State) isCertifiedOrNew(m *Machine, d wire.Disk) bool {
 	isNew := d.Contents.Blank()
 	for _, e := range slices.Backward(s.certificatesNear(m)) {
 		isOwn := s.IsCertificateOf(e, m)

@@ -45,6 +45,9 @@ func (b PutPreset) apply(s *State, c Command) (any, error) {
 	if p.AllowUnencrypted {
 		return nil, invalid("allow_unencrypted", "a preset cannot allow unencrypted installs on encrypted machines; confirm each install with --allow-unencrypted")
 	}
+	if p.SkipClear {
+		return nil, invalid("skip_clear", "a preset cannot leave old data on encrypted disks; add --skip-clear to each install")
+	}
 	if err := p.Check(); err != nil {
 		return nil, err
 	}

@@ -54,7 +54,11 @@ func (r *rig) runInstall(b CreateTask, failure *wire.TaskError) {
 	if r.task(b.ID).Plan.Encryption != nil {
 		r.must(r.putKey(b.ID))
 	}
-	r.must(r.advance(b.ID, wire.StageConfiguring, 95), r.finish(b.ID, failure))
+	end := r.finish(b.ID, failure)
+	if len(r.task(b.ID).Plan.Cleared()) > 0 {
+		end.Disks = r.disksIn(b.ID, wire.EraseDone)
+	}
+	r.must(r.advance(b.ID, wire.StageConfiguring, 95), end)
 }
 
 // rebootWith has the agent of m1 report these disks.
@@ -274,4 +278,7 @@ func encryptionInLog(r *rig, do func(Body)) {
 		do(r.finish(id, nil))
 	}
 	do(NoteRecoveryKeyRead{MachineID: "m140"})
+	if r.s.level >= LevelDefaults {
+		clearInLog(r, do)
+	}
 }

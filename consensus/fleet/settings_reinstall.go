@@ -24,9 +24,10 @@ func (s *State) InstalledWith(m *Machine) (Spec, bool) {
 	return t.Spec.saved(), true
 }
 
-// saved returns the spec without the confirmation that held only for its own task.
+// saved returns the spec without the confirmations that held only for its own task.
 func (sp Spec) saved() Spec {
 	sp.AllowUnencrypted = false
+	sp.SkipClear = false
 	return sp
 }
 
@@ -237,6 +238,9 @@ func (s *State) checkReinstall(entries []*batchEntry, added int) error {
 
 // settingsAtLevel drops what the nodes of a lower level do not read.
 func (b CreateBatch) settingsAtLevel(level int) CreateBatch {
+	if level < LevelDefaults {
+		b.Settings.SkipClear = false
+	}
 	if level < LevelVerified {
 		b.Settings.AllowUnencrypted = false
 	}

@@ -44,10 +44,13 @@ func (t *Task) IsErasing() bool {
 }
 
 // startEmptying gives a task that has just started its first progress. From then on that lists every disk
-// that is emptied, whatever the agent reports.
+// that is cleared or emptied, whatever the agent reports.
 func (t *Task) startEmptying() {
 	if t.Spec.OnlyErases() {
 		t.Progress.Stage = wire.StageErasing
+	}
+	for _, id := range t.Plan.Cleared() {
+		t.Progress.Disks = append(t.Progress.Disks, wire.DiskErasure{Disk: id, Command: wire.CommandOverwrite, State: wire.EraseMarking})
 	}
 	for _, d := range t.Plan.Disks() {
 		if d.Emptied {
@@ -56,15 +59,19 @@ func (t *Task) startEmptying() {
 	}
 }
 
-// checkEmptied refuses to complete a task unless each disk was emptied as its plan says.
+// checkEmptied refuses to complete a task unless each disk was cleared or emptied as its plan says.
 func (t *Task) checkEmptied() error {
 	for _, d := range t.DiskErasures() {
-		if !t.isEmptiedAsPlanned(d) {
+		isCleared := t.clears(d) && d.State == wire.EraseDone && d.MarkersLeft == 0
+		if !isCleared && !t.isEmptiedAsPlanned(d) {
 			return refuse(Conflict, "cannot complete task %s: disk %s was not erased as planned", t.ID, d.Disk)
 		}
 	}
 	return nil
 }
+
+// clears reports whether the disk is one that the task overwrites and then installs on.
+func (t *Task) clears(d wire.DiskErasure) bool { return slices.Contains(t.Plan.Cleared(), d.Disk) }
 
 func (t *Task) isEmptiedAsPlanned(d wire.DiskErasure) bool {
 	asPlanned := func(planned wire.PlanDisk) bool { return planned.DiskID == d.Disk && planned.Allows(d.Command) }
@@ -89,7 +96,7 @@ func (s *State) completeErase(t *Task, m *Machine, at time.Time) {
 // endEmptying is the last step of every task that was allowed to empty disks, however it has ended. The
 // task and its machine are stored by then.
 func (s *State) endEmptying(t *Task, c Command) {
-	if len(t.DiskErasures()) == 0 {
+	if len(t.DiskErasures()) == 0 || t.Plan.Erasure == nil {
 		return
 	}
 	erased, left := t.erasedAndLeft()
@@ -106,9 +113,11 @@ func (t *Task) logLeft(at time.Time) {
 
 func (t *Task) erasedAndLeft() (erased, left []string) {
 	for _, d := range t.DiskErasures() {
-		if t.isEmptiedAsPlanned(d) {
+		switch {
+		case t.clears(d): // the erase method and its audit record are about the other disks
+		case t.isEmptiedAsPlanned(d):
 			erased = append(erased, d.Disk.String())
-		} else {
+		default:
 			left = append(left, d.Disk.String())
 		}
 	}

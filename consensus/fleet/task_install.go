@@ -82,9 +82,8 @@ func (b StartInstall) apply(s *State, c Command) (any, error) {
 		changed.Unfinished, changed.Erasing, changed.LastBoot = true, nil, nil // a profile's install no longer matters
 		changed.HalfErased = !t.Plan.Installs()
 	}
-	if t.Plan.Erasure != nil {
-		t.startEmptying()
-	} else if !m.Unfinished && len(t.Plan.AlsoErase) == 0 { // one disk does not show that all were spared
+	t.startEmptying()
+	if t.Plan.Erasure == nil && !m.Unfinished && len(t.Plan.AlsoErase) == 0 { // one disk does not show that all were spared
 		disk := t.Plan.Erase
 		changed.Erasing = &disk
 	}

@@ -38,6 +38,7 @@ func (s *Server) formerSettings(ctx context.Context, st *fleet.State, b *fleet.B
 	shared, differing := sharedSettings(all)
 	// Only a new request can allow these losses.
 	shared.EraseOthers, shared.OldData, shared.AllowUnencrypted = "", "", false
+	shared.SkipClear = false
 	former := &types.FormerSettings{Settings: shared}
 	if len(slices.Compact(presets)) == 1 && st.Preset(presets[0]) != nil {
 		slices.Sort(overrides)

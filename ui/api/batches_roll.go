@@ -11,6 +11,7 @@ import (
 
 	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/fleet/planner"
 	"github.com/lpmos/lpmos/ui/api/types"
 	"github.com/lpmos/lpmos/ui/api/view"
 	"github.com/lpmos/lpmos/ui/auth"
@@ -43,7 +44,7 @@ func (d *batchDraft) addRoll(ctx context.Context, asked *types.Roll) error {
 		Patience: cmp.Or(time.Duration(asked.PatienceSeconds)*time.Second, defaultPatience)}
 	d.roll.UserDataTimeout = time.Duration(asked.UserDataTimeoutSeconds) * time.Second
 	d.roll.IgnoreUserDataErrors = asked.IgnoreUserDataErrors
-	round := roundTime + d.roll.UserDataTimeout
+	round := roundTime + d.roll.UserDataTimeout + d.clearAllowance()
 	for _, wait := range []string{d.roll.Drain, d.roll.Ready} {
 		if wait != "" {
 			round += d.roll.Patience
@@ -60,6 +61,17 @@ func (d *batchDraft) addRoll(ctx context.Context, asked *types.Roll) error {
 		}
 	}
 	return cmp.Or(d.state.CheckFeatures(fleet.CreateBatch{Roll: d.roll}), d.roll.Check(d.settings), checkReady(ctx, d.roll.Ready), checkDrain(ctx, d.state, d.roll.Drain))
+}
+
+// clearAllowance is the time that each round gets for clearing disks. The estimate is doubled, because it only goes by
+// the kind of disk, and an approval that expires stops the rollout.
+func (d *batchDraft) clearAllowance() (longest time.Duration) {
+	for _, row := range d.rows {
+		if row.err == nil && row.task.Plan != nil {
+			longest = max(longest, planner.ClearTime(row.machine.ForPlanner(), row.task.Plan))
+		}
+	}
+	return (2 * longest).Round(time.Minute)
 }
 
 // respectRollouts keeps a second rollout from shutting down the servers that the first one counts on. Any other batch

@@ -113,8 +113,8 @@ func (Preset) Safeguards() safeguards[Preset] {
 			return when(is.FastBoot, "a machine may be reset if its new OS does not respond after a fast boot")
 		},
 		"name": nil, "default": nil, "image": nil, "keep_root_size": nil, "ssh_keys": nil, "user_data": nil, "user_data_from": nil,
-		"allow_unencrypted": nil, // no preset can have it
-		"names":             nil, "network": nil, "network_config": nil,
+		"allow_unencrypted": nil, "skip_clear": nil, // no preset can have them
+		"names": nil, "network": nil, "network_config": nil,
 	}
 }
 

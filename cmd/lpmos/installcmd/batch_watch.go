@@ -131,7 +131,7 @@ func (p *batchProgress) followDisks(ctx context.Context, c *client.Client, b typ
 			continue
 		}
 		p.showDisks(t)
-		emptiesDisks := t.Erase != "" || t.EraseOthers != ""
+		emptiesDisks := t.Erase != "" || t.EraseOthers != "" || (t.Plan != nil && len(t.Plan.Cleared()) > 0)
 		if !emptiesDisks || item.State != "running" {
 			p.settled[item.TaskID] = item.State
 		}
@@ -166,6 +166,9 @@ func (p *batchProgress) show(b types.Batch, machines []types.Machine) {
 		}
 		// Neither a new percentage nor the other disks, which have lines of their own, make a new step.
 		step, _, _ := strings.Cut(m.PhaseText, "; emptying ")
+		if m.Phase == types.PhaseErasing {
+			step, _, _ = strings.Cut(step, "%") // nor does a new estimate of the time left
+		}
 		step = strings.TrimRight(step, "0123456789 %")
 		if b.Erase != "" && m.Phase == types.PhaseErasing {
 			step = string(m.Phase) // its disks have lines of their own

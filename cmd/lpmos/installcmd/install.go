@@ -228,6 +228,7 @@ func OptionalInstall(cmd *cobra.Command) func(*client.Client) (*types.Allocation
 	var settings settingsFlags
 	cmd.Flags().StringVar(&install.Preset, "preset", "", "`name` of the preset to install the machines with")
 	settings.add(cmd)
+	settings.addSkipClear(cmd)
 	return func(c *client.Client) (*types.AllocationInstall, error) {
 		base, err := baseNetwork(cmd, c, types.BatchRequest{Preset: install.Preset})
 		if err != nil {

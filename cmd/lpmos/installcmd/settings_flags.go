@@ -80,6 +80,7 @@ func (s *settingsFlags) apply(cmd *cobra.Command, to *fleet.Settings) error {
 	}
 	setIfGiven(cmd, "fast-boot", &to.FastBoot, s.given.FastBoot)
 	to.AllowUnencrypted = s.given.AllowUnencrypted
+	to.SkipClear = s.given.SkipClear
 	setIfGiven(cmd, "names", &to.Names, s.given.Names)
 	setIfGiven(cmd, "ssh-keys", &to.SSHKeys, read.SSHKeys)
 	setIfGiven(cmd, "user-data", &to.UserData, read.UserData)

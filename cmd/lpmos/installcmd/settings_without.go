@@ -16,6 +16,13 @@ func (s *settingsFlags) addWithout(cmd *cobra.Command) {
 	cmd.Flags().StringSliceVar(&s.without, "without", nil, "`settings` to omit from the preset or previous install: "+optionalFlags())
 	cmd.Flags().BoolVar(&s.given.AllowUnencrypted, "allow-unencrypted", false, "confirm that encrypted machines get an unencrypted OS")
 	cli.ListFlagsUnder(cmd, cli.SystemFlagsTitle, "without", "allow-unencrypted")
+	s.addSkipClear(cmd)
+}
+
+// addSkipClear is for commands that install. A preset cannot have the setting.
+func (s *settingsFlags) addSkipClear(cmd *cobra.Command) {
+	cmd.Flags().BoolVar(&s.given.SkipClear, "skip-clear", false, "do not overwrite used OS disks before an encrypted install; their old data stays readable")
+	cli.ListFlagsUnder(cmd, cli.DiskFlagsTitle, "skip-clear")
 }
 
 func optionalFlags() string {

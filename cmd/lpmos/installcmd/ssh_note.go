@@ -69,7 +69,7 @@ func settingsDigests(cmd *cobra.Command) map[string]string {
 	new(settingsFlags).add(&settings)
 	digests := map[string]string{}
 	cmd.Flags().Visit(func(f *pflag.Flag) {
-		if settings.Flags().Lookup(f.Name) != nil || slices.Contains([]string{"preset", "without", "prepare"}, f.Name) {
+		if settings.Flags().Lookup(f.Name) != nil || slices.Contains([]string{"preset", "without", "prepare", "skip-clear"}, f.Name) {
 			digests["--"+f.Name] = digest(f.Value.String())
 		}
 	})

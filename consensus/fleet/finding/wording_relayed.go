@@ -20,7 +20,6 @@ var relayedSteps = map[string]string{
 	"no_tpm":                        "; enable TPM 2.0 in the firmware setup and run the command again, or use an image without encryption",
 	"old_agent":                     restartAgent,
 	"offer_unknown":                 restartAgent,
-	"old_data_stays_readable":       "; to remove it, overwrite the disk from a rescue system first",
 	"old_half_stays":                "; add --erase-others to erase all other disks too",
 	"old_half_stays_without_mirror": "; add --mirror to use both disks, or --erase-others to erase all other disks too",
 	"same_uuids":                    "; remove the affected disks, or add --erase-others, which destroys the data on all other disks",

@@ -42,12 +42,16 @@ func checkEncryption(in planning.Input) error {
 	if why := missingTPM(m, img); why != nil {
 		return conflict(why)
 	}
-	// Any other agent is replaced by a current one when the machine boots.
-	agentStays := in.Advice.AgentWaits || m.Inventory.HostStorage() != nil
-	if agentStays && m.Inventory.Version < wire.VersionEncryption {
+	if agentStays(in) && m.Inventory.Version < wire.VersionEncryption {
 		return errOldAgent(m, found("encrypting_disks"))
 	}
 	return nil
+}
+
+// agentStays reports whether the agent that reported the inventory would carry out the plan. Any other agent is
+// replaced by a current one when the machine boots.
+func agentStays(in planning.Input) bool {
+	return in.Advice.AgentWaits || in.Machine.Inventory.HostStorage() != nil
 }
 
 func imageBarsEncryption(img *planning.Image) *wire.Finding {
@@ -83,12 +87,6 @@ func errLosesEncryption(m *planning.Machine, img *planning.Image) error {
 	return conflict(found("would_lose_encryption", "machine", m.Name, "image", img.Name))
 }
 
-// holdsPlainData ignores unrecognized bytes, which is what a cryptographic erase leaves.
-func holdsPlainData(c wire.Contents) bool {
-	isPlain := func(signature string) bool { return signature != wire.UnknownData && signature != "luks" }
-	return !planning.IsEncrypted(c) && (c.Table != "" || slices.ContainsFunc(c.Signatures, isPlain))
-}
-
 // planEncryption completes a plan that has passed checkEncryption and names all of its disks.
 func planEncryption(p *wire.Plan, in planning.Input) error {
 	m, img := in.Machine, in.Image
@@ -96,12 +94,7 @@ func planEncryption(p *wire.Plan, in planning.Input) error {
 		numbers, _ := wire.EncryptedPartitions(img.Facts.Partitions) // checkEncryption has refused an error
 		p.Encryption = &wire.Encryption{Partitions: numbers}
 		note(p, found("encrypted"), found("recovery_key_sealed"))
-		for _, d := range planning.SystemDisksOf(p) {
-			if holdsPlainData(d.Contents) {
-				warn(p, found("old_data_stays_readable", "machine", m.Name, "disk", d.String()))
-			}
-		}
-		return nil
+		return planClear(p, in)
 	}
 	// The record may be older than the disk, as after a restore.
 	isEncrypted := func(d wire.PlanDisk) bool { return planning.IsEncrypted(d.Contents) }

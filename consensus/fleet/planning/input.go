@@ -152,6 +152,10 @@ type Advice struct {
 	InPool bool
 	// CannotStoreKeys says that the cluster's level has no recovery keys.
 	CannotStoreKeys bool
+	// CannotClear says that the cluster's level has no plans that clear a disk before an install.
+	CannotClear bool
+	// EmptyDisks are those that are known to be new or cleared. It is set only for an image that asks for encryption.
+	EmptyDisks []wire.DiskID
 	// Reach is set for a fast boot, if it is known.
 	Reach *Reach
 	// For a fast boot, HungOn names the machine of the same model on which one has hung, and HungModel that model.

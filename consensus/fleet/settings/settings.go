@@ -41,6 +41,8 @@ type Settings struct {
 	FastBoot bool `json:"fast_boot,omitempty" doc:"Boot the new OS with kexec (skips POST) where possible"`
 	// AllowUnencrypted confirms one request. No preset has it, and no reinstall inherits it.
 	AllowUnencrypted bool `json:"allow_unencrypted,omitempty" doc:"Confirm that an encrypted machine gets an unencrypted OS. Applies to one request, and is not allowed in a preset"`
+	// SkipClear holds for one request too, because whoever sets it has to know what the disks have held.
+	SkipClear bool `json:"skip_clear,omitempty" doc:"Do not overwrite used OS disks before an encrypted install, so their old data stays readable. Applies to one request, and is not allowed in a preset"`
 
 	// Erase is the method of a task that installs nothing. It excludes all settings above.
 	Erase wire.EraseMethod `json:"erase,omitempty"`

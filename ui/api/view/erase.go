@@ -23,10 +23,24 @@ func diskProgress(t *fleet.Task, p *wire.Progress) (disks []types.DiskProgress) 
 	return disks
 }
 
-// erasePhase is the phase of a task that only erases, where that differs from an install's. Otherwise the text is empty.
+// clearingPhase is the phase of an install that is clearing its OS disks. Otherwise the text is empty.
+func clearingPhase(t *fleet.Task, p *wire.Progress) (types.Phase, string) {
+	if t.Status != wire.StatusInstalling || t.Plan == nil || p == nil {
+		return "", ""
+	}
+	isOther := func(d wire.DiskErasure) bool { return !slices.Contains(t.Plan.Cleared(), d.Disk) }
+	disks := slices.DeleteFunc(slices.Clone(p.Disks), isOther)
+	if disksLeft(disks) == 0 {
+		return "", ""
+	}
+	slowest := slices.MinFunc(disks, func(a, b wire.DiskErasure) int { return cmp.Compare(a.Percentage, b.Percentage) })
+	return types.PhaseErasing, fmt.Sprintf("clearing old data %.0f %%", slowest.Percentage) + outlook(disks)
+}
+
+// erasePhase is the phase of a task that is erasing, where that differs from an install's. Otherwise the text is empty.
 func erasePhase(t *fleet.Task, p *wire.Progress) (types.Phase, string) {
 	if !t.Spec.OnlyErases() {
-		return "", ""
+		return clearingPhase(t, p)
 	}
 	switch {
 	case t.Status == wire.StatusInstalling && p != nil:

@@ -36,6 +36,7 @@ var findingHeadings = func() map[string]heading {
 	danger("Erases a disk that other machines may use", "erases_remote", "uses_networked")
 
 	warning := adder(types.NoticeWarning)
+	warning("Old data is cleared first", "clears_first")
 	warning("Old data stays unencrypted", "old_data_stays_readable")
 	warning("New OS may not boot", "could_not_tell", "architecture_unknown", "bios_with_nvme", "no_bios_loader",
 		"no_uefi_loader", "secure_boot_refuses", "sample_image")
@@ -46,7 +47,8 @@ var findingHeadings = func() map[string]heading {
 	warning("Image lacks a driver or firmware", "behind_vmd", "image_lacks_card_driver", "image_lacks_disk_driver",
 		"image_lacks_network", "no_driver", "no_firmware", "driver_too_old", "safe_mode", "safe_mode_with_lacp",
 		"kernel_refuses_device")
-	warning("Cannot encrypt the OS disk", "no_tpm", "cannot_encrypt_image", "encryption_needs_upgrade")
+	warning("Cannot encrypt the OS disk", "no_tpm", "cannot_encrypt_image", "encryption_needs_upgrade",
+		"clearing_needs_upgrade")
 	warning("Image is for another architecture", "other_architecture")
 	warning("Image may ignore the settings", "no_cloud_init", "windows_image", "cloud_init_limited",
 		"configuration_doubtful", "no_room_for_seed", "talos_metal", "network_not_applied", "network_parts_dropped")

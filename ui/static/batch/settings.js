@@ -61,9 +61,12 @@ export class BatchSettings {
     this.allowUnencrypted = h('input', { type: 'checkbox', id: 'f-allow_unencrypted' });
     const confirmation = ids.map((id) => store.machines.get(id)).some((m) => m?.encrypted || m?.installed?.encrypted)
       && h('label.check', null, this.allowUnencrypted, 'Allow an unencrypted OS on machines that are encrypted now');
+    this.skipClear = h('input', { type: 'checkbox', id: 'f-skip_clear' });
+    const skipClear = [...store.images.values()].some((image) => image.encrypts)
+      && h('label.check', null, this.skipClear, 'Do not clear used disks before an encrypted install. Their old data stays readable.');
     this.main = h('div.review-settings', { oninput }, this.choiceField, this.ownNote, this.form.imageField,
       machine && [this.form.namesField, this.form.diskField], confirmation, this.form.keysField, this.userData);
-    this.more = h('details', { oninput }, h('summary', null, 'More settings', this.gist), h('div.inside-more', null, this.form.switchFields, this.form.otherFields()));
+    this.more = h('details', { oninput }, h('summary', null, 'More settings', this.gist), h('div.inside-more', null, this.form.switchFields, skipClear, this.form.otherFields()));
     this.#list(former?.preset ?? this.#usualChoice);
     // Tasks that already wait can join a batch only with their own image.
     const tasks = ids.map((id) => store.find(id)?.task);
@@ -103,7 +106,8 @@ export class BatchSettings {
 
   /** The preset's name, and the settings that differ from what the form has started from. */
   request() {
-    const settings = { ...this.form.differenceFrom(this.#base), ...this.allowUnencrypted.checked && { allow_unencrypted: true } };
+    const settings = { ...this.form.differenceFrom(this.#base), ...this.allowUnencrypted.checked && { allow_unencrypted: true },
+      ...this.skipClear.checked && { skip_clear: true } };
     return { preset: this.preset?.name, own_settings: this.own && true, settings, without: this.form.switchedOff(this.#base) };
   }
 

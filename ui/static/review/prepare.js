@@ -10,7 +10,7 @@ import { h } from '../lib/html.js';
 /** @typedef {{machines: string[], reinstall: boolean, preset?: string, settings: Record<string, any>, without?: string[]}} Install */
 
 /** The settings that are one flag of the same name. */
-const simpleSettings = ['image', 'names', 'disk', 'mirror', 'fast_boot', 'allow_unencrypted'];
+const simpleSettings = ['image', 'names', 'disk', 'mirror', 'fast_boot', 'allow_unencrypted', 'skip_clear'];
 
 /** @param {string} setting */
 const flagName = (setting) => setting.replaceAll('_', '-');
