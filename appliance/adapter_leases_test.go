@@ -53,7 +53,7 @@ func (r *leaseRack) startNode() (stop func()) {
 	cfg.Now = r.now
 	r.node = consensustest.Open(r.t, cfg)
 	// Without the probe, only the node's memory keeps an address from being given twice.
-	in, err := config.Interface{Name: "br0", Mode: "dhcp", Range: "10.77.0.100-10.77.0.101", PermanentLeaseTime: "7d", NoProbe: true, BesideOtherServer: true}.Netboot()
+	in, err := config.Interface{Name: "br0", Mode: "dhcp", Range: "10.77.0.100-10.77.0.101", NoProbe: true, BesideOtherServer: true}.Netboot()
 	r.do(err)
 	server, err := netboot.New(netboot.Config{Interfaces: []netboot.Interface{in}, DataDir: r.dir, BootPort: 80, Files: &bootfile.Files{},
 		Fleet: fleetAdapter{r.node, r.now}, LongLeases: &longLeases{cluster: r.node, now: r.now}, Now: r.now,

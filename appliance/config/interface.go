@@ -22,7 +22,7 @@ type Interface struct {
 	UplinkLimit    int      `yaml:"uplink_limit,omitempty"` // megabytes per second; 0 for no limit
 	NetworkOptions `yaml:",inline"`
 
-	PermanentLeaseTime string    `yaml:"permanent_lease_time,omitempty"`
+	PermanentLeaseTime *string   `yaml:"permanent_lease_time,omitempty"`
 	OnlyListed         bool      `yaml:"only_listed,omitempty"`
 	BesideOtherServer  bool      `yaml:"beside_other_server,omitempty"`
 	NoProbe            bool      `yaml:"no_probe,omitempty"`
@@ -58,7 +58,7 @@ func (i Interface) check() error {
 		if i.NoProbe {
 			return fmt.Errorf("interface %s: no_probe requires dhcp mode; %s mode does not assign addresses", i.Name, i.Mode)
 		}
-		if i.PermanentLeaseTime != "" {
+		if i.primary().PermanentLease(i.Mode) != "" {
 			return fmt.Errorf("interface %s: permanent_lease_time requires dhcp mode; %s mode does not assign addresses", i.Name, i.Mode)
 		}
 		opts := []NetworkOptions{i.NetworkOptions}
@@ -87,7 +87,7 @@ func (i Interface) Netboot() (netboot.Interface, error) {
 	n := netboot.Interface{Name: i.Name, Mode: netboot.Mode(i.Mode), BesideOtherServer: i.BesideOtherServer, NoProbe: i.NoProbe, OnlyListed: i.OnlyListed}
 	var err error
 	fault := func(err error) error { return fmt.Errorf("interface %s: %w", i.Name, err) }
-	n.PermanentLease, err = parsePermanentLease(i.PermanentLeaseTime)
+	n.PermanentLease, err = parsePermanentLease(i.primary().PermanentLease(i.Mode))
 	if err != nil {
 		return n, fault(err)
 	}
@@ -95,6 +95,9 @@ func (i Interface) Netboot() (netboot.Interface, error) {
 		return n, fault(err)
 	}
 	for _, net := range i.Networks {
+		if i.PermanentLeaseTime == nil && net.LeaseTime != i.LeaseTime { // the default depends on each network's own lease_time
+			net.PermanentLeaseTime = new(net.PermanentLease(i.Mode))
+		}
 		out, err := net.convert(i.Mode)
 		if err != nil {
 			return n, fault(err)
@@ -106,7 +109,20 @@ func (i Interface) Netboot() (netboot.Interface, error) {
 
 // primary returns the settings of the network of the interface's first address.
 func (i Interface) primary() Network {
-	return Network{Range: i.Range, Router: i.Router, DNS: i.DNS, UplinkLimit: i.UplinkLimit, NetworkOptions: i.NetworkOptions}
+	return Network{Range: i.Range, Router: i.Router, DNS: i.DNS, UplinkLimit: i.UplinkLimit, NetworkOptions: i.NetworkOptions,
+		PermanentLeaseTime: i.PermanentLeaseTime}
+}
+
+// PermanentLease returns the permanent_lease_time that applies in this mode, or "" if known machines get short leases.
+// By default they keep their addresses through a long outage, unless the operator has chosen a lease time.
+func (n Network) PermanentLease(mode string) string {
+	switch {
+	case n.PermanentLeaseTime != nil:
+		return *n.PermanentLeaseTime
+	case mode == "dhcp" && n.LeaseTime == "":
+		return "7d"
+	}
+	return ""
 }
 
 func parseNetwork(text string) (netip.Prefix, error) {
@@ -226,7 +242,7 @@ var settings = []struct{ name, example, doc string }{
 	{"mtu", "1500", "Interface MTU (option 26)."},
 	{"options", `{150: "ip:10.0.0.1", 224: "text:rack 7"}`, "Other DHCP options, by number. Prefix each value with text:, ip:, hex:, u8:, u16:, u32: or flag:. Separate multiple ip: addresses with a comma or a plus sign. As a flag: option.150=ip:10.0.0.1+10.0.0.2."},
 	{"lease_time", "1h", "Lease time for operating systems in dhcp mode, from 1m to 90m. For longer leases, see permanent_lease_time. Firmware and bootloaders always get 10 minutes, because they never release their leases."},
-	{"permanent_lease_time", "7d", "Lease time for the OS of known machines with reserved addresses in dhcp mode, from 2h to 30d. Machines keep their addresses until the lease expires, even if every node is down. Applies to every network on the interface unless overridden. Defaults to lease_time."},
+	{"permanent_lease_time", "7d", "Lease time for the OS of known machines with reserved addresses in dhcp mode, from 2h to 30d. Machines keep their addresses until the lease expires, even if every node is down. Applies to every network on the interface unless overridden. Defaults to 7d, or to lease_time on a network that sets it."},
 	{"only_listed", "false", "Netboot only machines that have a record or a task. Other machines boot from their local disk or from next_server. Applies to every network on the interface unless overridden. Set it on every node that serves the network."},
 	{"next_server", "10.0.0.9", "TFTP server for devices that LPMOS does not boot, such as phones, switches and boards without a supported bootloader (siaddr, option 66). Requires dhcp mode. LPMOS still boots all other machines; to send a specific machine to this server, set next_server in its reservation."},
 	{"boot_file", "boot.img", "Boot file that devices load from next_server (option 67)."},

@@ -60,9 +60,7 @@ func (i *Interface) setPrimary(n Network) {
 	if n.OnlyListed != nil {
 		i.OnlyListed = *n.OnlyListed
 	}
-	if n.PermanentLeaseTime != nil {
-		i.PermanentLeaseTime = *n.PermanentLeaseTime
-	}
+	i.PermanentLeaseTime = n.PermanentLeaseTime
 }
 
 // inheritFrom keeps a change of the primary network from reaching the interface's other networks.
@@ -73,7 +71,7 @@ func (i *Interface) inheritFrom(file Interface) {
 			n.OnlyListed = cmp.Or(n.OnlyListed, &file.OnlyListed)
 		}
 		if i.PermanentLeaseTime != file.PermanentLeaseTime {
-			n.PermanentLeaseTime = cmp.Or(n.PermanentLeaseTime, &file.PermanentLeaseTime)
+			n.PermanentLeaseTime = cmp.Or(n.PermanentLeaseTime, file.PermanentLeaseTime, new(n.PermanentLease(i.Mode)))
 		}
 	}
 }
@@ -196,9 +194,7 @@ func (x *NetworkIndex) fromFile(prefix netip.Prefix, at position) ServedNetwork 
 	if iface.OnlyListed {
 		s.File.OnlyListed = cmp.Or(s.File.OnlyListed, new(true))
 	}
-	if iface.PermanentLeaseTime != "" {
-		s.File.PermanentLeaseTime = cmp.Or(s.File.PermanentLeaseTime, new(iface.PermanentLeaseTime))
-	}
+	s.File.PermanentLeaseTime = cmp.Or(s.File.PermanentLeaseTime, iface.PermanentLeaseTime)
 	s.Keys = keysIn(s.Mode, s.Relayed)
 	return s
 }

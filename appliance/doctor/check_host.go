@@ -61,7 +61,6 @@ func Checks(h *Host) []Check {
 				{ID: "alarms", Look: h.alarms},
 				h.dropped(),
 				{ID: "shutdowns", Look: h.shutdowns},
-				{ID: "leases", Look: h.leases},
 				{ID: "backup", Look: h.backup},
 				h.attention(),
 			}},

@@ -87,7 +87,7 @@ func (h *Host) adoptInterfaces() {
 	for _, i := range h.activity.Interfaces {
 		// An interface is listed once for each of its networks, its own first.
 		if !seen[i.Name] {
-			h.Config.Interfaces = append(h.Config.Interfaces, config.Interface{Name: i.Name, Mode: i.Mode, Range: i.Range, PermanentLeaseTime: i.PermanentLeaseTime})
+			h.Config.Interfaces = append(h.Config.Interfaces, config.Interface{Name: i.Name, Mode: i.Mode, Range: i.Range})
 		}
 		seen[i.Name] = true
 	}
@@ -142,28 +142,4 @@ func (h *Host) shutdowns(context.Context) Finding {
 		return ok("scripts can shut down machines without confirming the count; recommended: lpmos policy set --confirm-shutdowns always")
 	}
 	return skip("the node does not report its shutdown confirmation policy")
-}
-
-// leases warns if the loss of one node would soon take installed machines off the network.
-func (h *Host) leases(context.Context) Finding {
-	var short []string
-	assigns := false
-	for _, in := range h.Config.Interfaces {
-		assigns = assigns || in.Mode == "dhcp"
-		if in.Mode == "dhcp" && in.PermanentLeaseTime == "" {
-			short = append(short, in.Name)
-		}
-	}
-	switch {
-	case !assigns:
-		return skip("this node does not assign IP addresses")
-	case len(short) == 0:
-		return ok("installed machines get long leases, so they keep their addresses during a node outage")
-	case h.node.view != nil && len(h.node.view.Members) > 1:
-		return ok("leases are short; during an outage of this node, machines keep their addresses only if another node serves the same network")
-	}
-	found := warn("set permanent_lease_time: 7d for that interface, or add two nodes",
-		"this is the only node, and leases on %s are short; if the node stops, installed machines lose their IP addresses within 90 minutes", strings.Join(short, " and "))
-	found.Advice = true
-	return found
 }

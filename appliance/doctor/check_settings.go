@@ -58,16 +58,8 @@ func (h *Host) applyClusterSettings() {
 // override applies the stored settings that the checks read.
 func override(in *config.Interface, settings []types.SubnetSetting) {
 	for _, s := range settings {
-		if s.Source != types.SourceCluster {
-			continue
-		}
-		switch s.Key {
-		case "range":
+		if s.Source == types.SourceCluster && s.Key == "range" {
 			in.Range = s.Value
-		case "permanent_lease_time":
-			in.PermanentLeaseTime = s.Value
-		case "only_listed":
-			in.OnlyListed = s.Value == "true"
 		}
 	}
 }

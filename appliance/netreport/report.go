@@ -83,9 +83,12 @@ func service(served config.ServedNetwork, current []config.ServedNetwork) api.Ne
 	return s
 }
 
-// effectiveValues does not distinguish false from unset, because an interface's only_listed cannot.
+// effectiveValues includes the default of permanent_lease_time. It does not distinguish false from unset, because an interface's only_listed cannot.
 func effectiveValues(served config.ServedNetwork) map[string]string {
 	values := served.Effective.Values()
+	if lease := served.Effective.PermanentLease(served.Mode); lease != "" {
+		values["permanent_lease_time"] = lease
+	}
 	if values["only_listed"] == "false" {
 		delete(values, "only_listed")
 	}

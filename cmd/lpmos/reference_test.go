@@ -72,7 +72,7 @@ func TestTheCommandReferenceIsCurrent(t *testing.T) {
 
 func TestTheConfigurationReferenceIsCurrent(t *testing.T) {
 	t.Parallel()
-	keyLine := regexp.MustCompile(`(?m)^(\w+):`)
+	keyLine := regexp.MustCompile(`(?m)^# \(LPMOS_.*\n(?:# )?(\w+):`)
 	var page strings.Builder
 	for block := range strings.SplitSeq(printedBy(t, "config", "reference"), "\n\n") {
 		key := keyLine.FindStringSubmatch(block)

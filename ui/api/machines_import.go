@@ -86,6 +86,9 @@ func (s *Server) importHosts(ctx context.Context, in *importHostsIn) (types.Host
 		if row.Problem == "" {
 			record := listedRecord(row, known[i])
 			record.Adopt = in.Adopt
+			if row.Reservations != nil && known[i] == nil { // a DHCP server's hosts are in use
+				record.BootsBy = cmp.Or(record.BootsBy, new("disk"))
+			}
 			dhcp.addTo(&record, row, known[i])
 			records = append(records, record)
 		}

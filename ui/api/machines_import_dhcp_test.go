@@ -15,7 +15,7 @@ import (
 )
 
 // The node's network has the router and DNS server 10.77.0.1.
-const oldServerFile = `use-host-decl-names on; default-lease-time 3600;
+const oldServerFile = `use-host-decl-names on; default-lease-time 604800; max-lease-time 604800;
 subnet 10.77.0.0 netmask 255.255.255.0 { option routers 10.77.0.1; option domain-name-servers 10.77.0.1; }
 host a { hardware ethernet 02:00:00:07:00:01; fixed-address 10.77.0.21; }
 host b { hardware ethernet 02:00:00:07:00:02; fixed-address 10.77.0.22; option routers 10.77.0.254; }
@@ -60,8 +60,8 @@ func TestImportOverridesOnlyWhatDiffers(t *testing.T) {
 	const table = "name,mac,ip,gateway,dns\nb,020000070002,10.77.0.22,10.77.0.254,10.77.0.1"
 	for _, c := range []struct{ name, query, file, options, differences string }{
 		{"the same network", "", oldServerFile, both, ""},
-		{"other options", "", edited("3600;", "600; option ntp-servers 10.0.0.1;"), both,
-			"ntp-servers 10.0.0.1> [a b]; dhcp-lease-time 10m>1h [a b]"},
+		{"other options", "", edited("604800;", "600; option ntp-servers 10.0.0.1;"), both,
+			"ntp-servers 10.0.0.1> [a b]; dhcp-lease-time 10m>7d [a b]"},
 		{"another mask", "", edited("255.255.255.0", "255.255.0.0"), both, "subnet-mask 255.255.0.0>255.255.255.0 [a b]"},
 		{"a DNS server's name", "", edited("servers 10.77.0.1", "servers ns.lab"), both, "domain-name-servers ns.lab>10.77.0.1 [a b]"},
 		{"no DNS", "", withoutDNS, both, "domain-name-servers >10.77.0.1 [a b]"},
@@ -81,6 +81,26 @@ func TestImportOverridesOnlyWhatDiffers(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestOnlyNewMachinesFromADHCPServerBootFromDisk(t *testing.T) {
+	t.Parallel()
+	node := apitest.NewNode()
+	s, err := api.New(netreporttest.With(node.Config()))
+	if err != nil {
+		t.Fatal(err)
+	}
+	importList(t, s, "", "name,mac\na,020000070001")
+	importList(t, s, "", oldServerFile)
+	importList(t, s, "", "dhcp-host=02:00:00:07:00:03,c,10.77.0.23")
+	importList(t, s, "", `{"Dhcp4": {"reservations": [{"hw-address": "02:00:00:07:00:04", "ip-address": "10.77.0.24", "hostname": "d"}]}}`)
+	node.Cluster.View(func(st *fleet.State) {
+		for i, want := range []fleet.BootAction{fleet.BootAgent, fleet.BootLocal, fleet.BootLocal, fleet.BootLocal} {
+			if got := st.Boot(fmt.Sprint("02:00:00:07:00:0", i+1)); got.Action != want {
+				t.Errorf("machine %d: got %+v, want %s", i+1, got, want)
+			}
+		}
+	})
 }
 
 func TestImportByAnOperatorSetsNoRouter(t *testing.T) {

@@ -89,6 +89,9 @@ func (d *dhcpImport) changesOf(row hostlist.Row, edit fleet.EditResult) (changes
 // servedOptions are the options that a NIC with a fixed address gets, by the keys of hostlist.ServerOptions.
 func servedOptions(network servedNetwork, own map[string]string) map[string]string {
 	served := map[string]string{"lease_time": "1h"}
+	if !network.Prefix.IsValid() {
+		served["lease_time"] = "7d" // what known machines get once the network is set up
+	}
 	for _, values := range []map[string]string{network.Values, own} {
 		for key, value := range values {
 			_, code := hostlist.DescribeOption(key)

@@ -52,8 +52,11 @@ func subnetSettings(entry fleet.NetworkSettings, shown NetworkService) []types.S
 	settings := make([]types.SubnetSetting, len(keys))
 	for i, key := range keys {
 		fileValue := cmp.Or(shown.File[key], settingDefaults[key])
-		setting := types.SubnetSetting{Key: key, Value: fileValue, Source: types.SourceDefault, FileValue: fileValue}
 		stored, isStored := entry.Values[key]
+		if key == "permanent_lease_time" && !isStored {
+			fileValue = shown.Values[key] // its default depends on lease_time
+		}
+		setting := types.SubnetSetting{Key: key, Value: fileValue, Source: types.SourceDefault, FileValue: fileValue}
 		switch {
 		case isStored:
 			setting.Value = cmp.Or(stored, settingDefaults[key])

@@ -108,7 +108,9 @@ func TestSiteNetworksMarkWeakerSettings(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct{ from, to, want string }{
 		{"    only_listed: true\n", "", "runs the agent"},
-		{"    permanent_lease_time: 7d\n", "", "short leases"},
+		{"permanent_lease_time: 7d", `permanent_lease_time: ""`, "short leases"},
+		{"permanent_lease_time: 7d", "lease_time: 30m", "short leases"},
+		{"    permanent_lease_time: 7d\n", "", ""},
 		{"relays: [10.9.0.1]", "relays: []", "additional DHCP relays"},
 		{"dns: []", "dns: 10.77.0.53", "control what they boot"},
 		{"10.77.0.220", "10.77.0.205", "when they renew: 10.77.0.210"},

@@ -19,8 +19,8 @@ import (
 )
 
 const (
-	// lpmos setup at a terminal, with the two answers that scripts give.
-	answerSetup = `printf 'eno1\ndhcp\n' | script -qec 'lpmos setup' /dev/null`
+	// lpmos setup at a terminal, declining the backups that the test schedules later.
+	answerSetup = `printf 'eno1\ndhcp\nall\nno\n' | script -qec 'lpmos setup' /dev/null`
 	// The version of the process, which need not be that of the file.
 	runningVersion = `/proc/$(systemctl show -P MainPID lpmos)/exe --version`
 	// Nothing runs, nothing will at the next boot, and no UDP port is open.
@@ -48,7 +48,7 @@ func (d *debianRoot) lifeOfTheDeb() {
 	d.run("! lpmos setup", "no network is configured")
 	d.run(notServing)
 	d.run(answerSetup, "The node is running")
-	d.run("grep -v ^# /etc/lpmos/lpmos.yaml", "permanent_lease_time: 7d")
+	d.run("lpmos status --json", `"168h0m0s"`) // permanent_lease_time
 	d.run("systemctl is-enabled lpmos; lpmos login-link; lpmos setup-code; lpmos image import --name tiny /root/tiny.raw")
 	d.installMachine(0, func() {})
 

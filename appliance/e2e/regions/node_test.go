@@ -100,7 +100,7 @@ func (n *node) config() (config.Config, error) {
 	in := config.Interface{Name: "boot", Mode: "dhcp", Range: fmt.Sprint(hostIn(n.site.boot, 100), "-", hostIn(n.site.boot, 139))}
 	in.LeaseTime = leaseTime.String()
 	if n.layout.longLeases {
-		in.PermanentLeaseTime = "7d"
+		in.PermanentLeaseTime = new("7d")
 	}
 	cfg.Interfaces = []config.Interface{in}
 	return cfg, err

@@ -130,7 +130,6 @@ func configureService(cmd *cobra.Command, answers *serviceAnswers) (asked bool, 
 		return false, err
 	}
 	if from["interfaces"] != "default" {
-		warnOfSBAT(cli.Notes(cmd), cfg.Interfaces)
 		return false, nil
 	}
 	if err := askForNetwork(cmd, &cfg, from, false, answers); err != nil {

@@ -22,60 +22,47 @@ func (a asker) askForService(ctx context.Context, in *config.Interface) error {
 	if a.service == nil {
 		return nil
 	}
-	read, failed := a.read, false
-	a.read = func(ctx context.Context) (string, error) {
-		line, err := read(ctx)
-		failed = failed || err != nil
-		return line, err
+	read, ended := a.read, error(nil)
+	a.read = func(ctx context.Context) (line string, _ error) {
+		if ended == nil { // a terminal reports its end only once, so another read would wait for ever
+			line, ended = read(ctx)
+		}
+		return line, ended
 	}
-	if err := a.askAboutMachines(ctx, in); err != nil {
-		return err
+	if in != nil {
+		if err := a.whichMachines(ctx, in); err != nil {
+			return err
+		}
 	}
-	if a.service.offerBackups && !failed && a.whetherToBackUp(ctx) {
+	if a.service.offerBackups && a.whetherToBackUp(ctx) {
 		a.service.backupDir = defaultBackupDir
 	}
 	return ctx.Err()
 }
 
-// askAboutMachines asks which machines netboot.
-func (a asker) askAboutMachines(ctx context.Context, in *config.Interface) error {
-	if in == nil || ctx.Err() != nil {
-		return ctx.Err()
-	}
-	if err := a.whichMachines(ctx, in); err != nil {
-		return err
-	}
-	if in.Mode == "dhcp" {
-		in.PermanentLeaseTime = "7d"
-		_, _ = fmt.Fprintln(a.out, "If all nodes are down, installed machines keep their IP addresses for 7 days.")
-	}
-	return nil
-}
-
-// yesOrNo takes Enter for yes, and the end of the input for no.
-func (a asker) yesOrNo(ctx context.Context, question string) (yes, inputEnded bool) {
+// yesOrNo takes Enter and the end of the input for yes, which is the default that it shows.
+func (a asker) yesOrNo(ctx context.Context, question string) bool {
 	for range tries {
 		_, _ = fmt.Fprint(a.out, question+" yes or no [yes]: ")
 		answer, err := a.read(ctx)
 		if err != nil {
 			_, _ = fmt.Fprintln(a.out)
-			return false, true
+			return true
 		}
 		switch strings.ToLower(answer) {
 		case "", "y", "yes":
-			return true, false
+			return true
 		case "n", "no":
-			return false, false
+			return false
 		}
 	}
-	return false, false
+	return false
 }
 
 // whichMachines asks whether unknown machines netboot. They do if the input ends.
 func (a asker) whichMachines(ctx context.Context, in *config.Interface) error {
-	_, _ = fmt.Fprint(a.out, "\n"+sbatNotice+"Choose listed (only_listed) to protect such servers.\n")
 	_, _ = fmt.Fprint(a.out, "\n  all     discover every machine that PXE boots; the first time, a machine with\n"+
-		"          an OS waits in the agent for ten minutes, and nothing is erased\n"+
+		"          an OS waits in the agent for one minute, and nothing is erased\n"+
 		"  listed  only machines that you add or import; choose this if production\n          servers PXE boot on this network\n\n")
 	err := a.question(ctx, "Which machines should this node netboot?", "all", func(answer string) bool {
 		in.OnlyListed = answer == "listed"

@@ -39,23 +39,23 @@ func TestSetupTakesAnswersInTheOrderThatScriptsGive(t *testing.T) {
 	t.Parallel()
 	type outcome struct {
 		onlyListed, refused bool
-		leaseTime           string
 	}
 	for typed, want := range map[string]outcome{
-		"eno1,dhcp":             {leaseTime: "7d"},
-		"eno1,dhcp,":            {leaseTime: "7d"},
-		"eno1,dhcp,listed":      {onlyListed: true, leaseTime: "7d"},
+		"eno1,dhcp":             {},
+		"eno1,dhcp,":            {},
+		"eno1,dhcp,listed":      {onlyListed: true},
 		"eno1,proxy,all":        {},
 		"eno1,proxy,eh?,listed": {onlyListed: true},
 		"eno1,proxy,a,b,c":      {refused: true},
 		"none":                  {},
+		"eno1":                  {refused: true}, // the end of the input chooses no mode
 	} {
 		t.Run(typed, func(t *testing.T) {
 			a := setupThatReads(t, strings.Split(typed, ","))
 			interfaces, _, err := a.ask(t.Context())
 			got := outcome{refused: err != nil}
 			for _, in := range interfaces {
-				got.onlyListed, got.leaseTime = in.OnlyListed, in.PermanentLeaseTime
+				got.onlyListed = in.OnlyListed
 			}
 			if got != want {
 				t.Errorf("got %+v (%v), want %+v", got, err, want)
@@ -64,10 +64,11 @@ func TestSetupTakesAnswersInTheOrderThatScriptsGive(t *testing.T) {
 	}
 }
 
-func TestSetupSchedulesBackupsOnlyIfThatQuestionIsAnswered(t *testing.T) {
+func TestSetupSchedulesBackupsUnlessTheyAreDeclined(t *testing.T) {
 	t.Parallel()
 	for typed, want := range map[string]string{
-		"eno1,dhcp": "", "eno1,dhcp,all": "", "eno1,dhcp,all,no": "", "none": "",
+		"eno1,dhcp,all,no": "", "none,no": "",
+		"eno1,dhcp": defaultBackupDir, "eno1,dhcp,all": defaultBackupDir, "none": defaultBackupDir,
 		"eno1,dhcp,all,": defaultBackupDir, "none,yes": defaultBackupDir,
 	} {
 		a := setupThatReads(t, strings.Split(typed, ","))
@@ -78,17 +79,9 @@ func TestSetupSchedulesBackupsOnlyIfThatQuestionIsAnswered(t *testing.T) {
 	}
 }
 
-func TestSetupMentionsSBATOnceHoweverFarItIsAnswered(t *testing.T) {
+func TestSetupChoosesNoInterfaceAtTheEndOfItsInput(t *testing.T) {
 	t.Parallel()
-	for typed, want := range map[string]int{"eno1,dhcp": 1, "eno1,proxy,all": 1, "none": 0} {
-		var out strings.Builder
-		a := setupThatReads(t, strings.Split(typed, ","))
-		a.out = &out
-		if _, _, err := a.ask(t.Context()); err != nil {
-			t.Fatal(err)
-		}
-		if got := strings.Count(out.String(), sbatNotice); got != want {
-			t.Errorf("%s: got the notice %d times, want %d:\n%s", typed, got, want, &out)
-		}
+	if got, _, err := setupThatReads(t, nil).ask(t.Context()); err == nil {
+		t.Errorf("got %+v, want an error", got)
 	}
 }

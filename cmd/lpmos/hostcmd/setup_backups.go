@@ -43,11 +43,10 @@ func checkBackupDir(cmd *cobra.Command, dir string) error {
 	return timer.Check()
 }
 
-// whetherToBackUp takes Enter for yes, and the end of the input for no.
+// whetherToBackUp asks about the daily backup.
 func (a asker) whetherToBackUp(ctx context.Context) bool {
 	_, _ = fmt.Fprint(a.out, "\nWithout a backup, a disk failure on this host loses all machine records.\n")
-	yes, _ := a.yesOrNo(ctx, "Back up to "+defaultBackupDir+" every day (recommended)?")
-	return yes
+	return a.yesOrNo(ctx, "Back up to "+defaultBackupDir+" every day (recommended)?")
 }
 
 // scheduleBackups starts the timer, and makes the first backup to show that it works. It does nothing if dir is empty.

@@ -67,7 +67,6 @@ func (j *serviceJoin) run(cmd *cobra.Command, address string) error {
 		}
 		verb = "restart" // it may be running without a network
 	}
-	warnOfSBAT(cli.Notes(cmd), cfg.Interfaces) // empty if the questions have given that warning
 	if err := j.start(cmd, verb); err != nil {
 		return err
 	}

@@ -111,9 +111,6 @@ func (a asker) ask(ctx context.Context) (answer []config.Interface, answered boo
 		return nil, false, err
 	}
 	a.sayWhatIsMissing(i)
-	if a.service == nil { // lpmos setup has said it with its question
-		warnOfSBAT(a.out, []config.Interface{i})
-	}
 	return []config.Interface{i}, true, nil
 }
 

@@ -27,7 +27,8 @@ func machineImport(node *cli.Node) *cobra.Command {
 			"Conflicts are checked against the final result, so one import can swap IP addresses or names. A row with an existing machine's MAC address " +
 			"and a different name renames that machine. In a terminal, you are prompted first.\n\n" +
 			"Hosts from a DHCP server configuration keep their hostname, domain, router and DNS options. Router and DNS options require the admin role. " +
-			"Existing machines get these options only with --adopt. All DHCP options that will change are listed.\n\n" +
+			"Existing machines get these options only with --adopt. All DHCP options that will change are listed. " +
+			"New machines from a DHCP server's file boot from their local disk.\n\n" +
 			"Use --column to map a column to a field: " + strings.Join(hostlist.Fields, ", ") + " or label:KEY. Map a column to - to ignore it.\n\n" +
 			"Admins can include a bmc_password column. The passwords are stored encrypted, but only for machines with a BMC address. For other machines, use lpmos bmc discover --passwords.",
 		Example: `  # Preview the changes, then import a spreadsheet
