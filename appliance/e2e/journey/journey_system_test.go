@@ -18,7 +18,7 @@ import (
 // Only the approved one of two disks is written, even if they swap places; replacing a disk voids the
 // approval.
 func TestTheRightDisk(t *testing.T) {
-	r := newRack(t, lab.Options{Machines: 2, Disks: 2})
+	r := newRack(t, lab.Options{Machines: 2, Disks: 2, NodeConfig: holdsUsedMachines})
 	for _, m := range r.state().Machines {
 		for _, d := range m.Disks {
 			fill(t, d.Path, d.Bytes)

@@ -61,6 +61,9 @@ type rack struct {
 	silence time.Duration // after which a wait fails
 }
 
+// holdsUsedMachines is for tests that work with an unknown machine with data for more than its one minute in the agent.
+var holdsUsedMachines = map[string]any{"release_after": "10m"}
+
 // newRack starts a rack with the tiny image imported. Its logs are kept when the
 // test fails.
 func newRack(t testing.TB, o lab.Options) *rack {

@@ -201,7 +201,7 @@ func (r *rack) judgesAgree(guest lab.MachineState, m *fleet.Machine) {
 func TestReadingsOfAGuest(t *testing.T) {
 	testkit.Need(t, "lldpd", "nvme", "smartctl", "busybox", "cpio", "zstd")
 	t.Setenv("LPMOS_BOOT_IMAGE", bootImageWithJudges(t))
-	r := emptyRack(t, lab.Options{NIC: "e1000e"})
+	r := emptyRack(t, lab.Options{NIC: "e1000e", NodeConfig: holdsUsedMachines})
 	guest := r.state().Machines[0]
 	var disks []lab.Disk
 	var contents []string

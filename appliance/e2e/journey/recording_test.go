@@ -36,7 +36,7 @@ func TestAGuestIsRecorded(t *testing.T) {
 	testkit.Need(t, "lldpd")
 	image, agent, key := quickDebian(t), testkit.Made(t, "bin/lpmos-agent"), newKey(t)
 	simDir, kcs := listenForKCS(t)
-	r := emptyRack(t, lab.Options{MemoryMB: 1024, USBCard: true, BMCSocket: kcs.Addr().String()})
+	r := emptyRack(t, lab.Options{MemoryMB: 1024, USBCard: true, BMCSocket: kcs.Addr().String(), NodeConfig: holdsUsedMachines})
 	r.startIPMISim(simDir)
 	guest := r.state().Machines[0]
 	disks := []lab.Disk{
@@ -309,7 +309,7 @@ func asJSON(t *testing.T, v any) string {
 // A simulated machine is recorded through a node that its agent may not be waiting at. Copies of a server with
 // large disks are then installed and erased.
 func TestRecordedMachinesJoinTheRack(t *testing.T) {
-	r := newRack(t, lab.Options{Simulated: true, Nodes: 2})
+	r := newRack(t, lab.Options{Simulated: true, Nodes: 2, NodeConfig: holdsUsedMachines})
 	simulate := func(machines int, args ...string) (stop func()) {
 		fleet := r.lpmos(append([]string{"lab", "sim", "--dir", r.dir, "--quick", "--short", "0.1"}, args...)...)
 		fleet.Stdout = testWriter{t}

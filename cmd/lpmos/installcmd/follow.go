@@ -39,6 +39,7 @@ type follower struct {
 	taken         int
 	unconfirmed   *approval // counts as taken, and is settled before any other machine is considered
 	isUnreachable bool
+	offered       map[string]bool // the MACs of unknown machines that the user was told to add
 
 	hasTerminal   bool
 	answers       chan string      // nil until the first question
@@ -117,6 +118,7 @@ func (f *follower) poll(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	f.offerToAdd(ctx)
 	f.withdrawQuestion(waiting)
 	if f.confirmed != nil { // first, since it may be the last one to take
 		if err := f.consider(ctx, f.arrivalOf(*f.confirmed)); err != nil {

@@ -71,7 +71,7 @@ func followArrivals(cmd *cobra.Command, node *cli.Node, c *client.Client, flags 
 		return err
 	}
 	f := &follower{cmd: cmd, node: node, nodes: &cli.Ring{Named: c}, flags: flags, request: req, settings: review.Settings,
-		arrivals: map[string]*arrival{}, deadlines: userDataDeadlines{}, hasTerminal: cli.IsTerminal(cmd.InOrStdin())}
+		arrivals: map[string]*arrival{}, offered: map[string]bool{}, deadlines: userDataDeadlines{}, hasTerminal: cli.IsTerminal(cmd.InOrStdin())}
 	action := fmt.Sprintf("%s up to %s within %s", confirm.TaskNoun(review.Erase), plain.Count(req.Arrivals, "machine"), within.String())
 	if flags.dryRun {
 		node.OfferCommand(cmd, "--confirm", fmt.Sprint(req.Arrivals))

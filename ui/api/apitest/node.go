@@ -287,9 +287,9 @@ func (s *Sightings) SeenClients(n int) (out []types.SeenClient) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	seen := map[string]bool{}
-	for i := len(s.all) - 1; i >= 0 && len(out) < n; i-- {
+	for i := len(s.all) - 1; i >= 0; i-- {
 		sg := s.all[i]
-		if !seen[sg.MAC] && sg.Kind != "stall" {
+		if !seen[sg.MAC] && sg.Kind != "stall" && (len(out) < n || s.stalls[sg.MAC] != nil) {
 			out = append(out, types.SeenClient{MAC: sg.MAC, Address: s.addrs[sg.MAC], At: sg.At, Text: sg.Text, Stall: s.stalls[sg.MAC], Node: sg.Node})
 			seen[sg.MAC] = true
 		}
