@@ -132,7 +132,7 @@ func (h *Host) cluster(context.Context) Finding {
 	return ok("%s", v.Summary)
 }
 
-// shutdowns only recommends. The default policy is no fault, and a warning would change the exit code
+// shutdowns only recommends. A chosen policy is no fault, and a warning would change the exit code
 // that scripts rely on.
 func (h *Host) shutdowns(context.Context) Finding {
 	switch h.node.confirmShutdowns {

@@ -41,7 +41,7 @@ func TestALongListCostsFewEntriesAndDoesWhatItsDryRunSaid(t *testing.T) {
 		}
 		return got
 	}
-	dry, first, again := send("?dry_run=true", 0, 0), send("", 3, 3), send("", 3, 0)
+	dry, first, again := send("?dry_run=true", 0, 0), send("?rename=true", 3, 3), send("", 3, 0)
 	if !reflect.DeepEqual(dry.Rows, first.Rows) {
 		t.Error("the dry run differs")
 	}
@@ -67,11 +67,11 @@ func TestALongListIsRenumberedInOneImport(t *testing.T) {
 	if got := importList(t, s, "", rotated(1, strings.Repeat("long ", 2000))); got.Refused != n || !strings.Contains(got.Rows[0].Problem, "machine n1199, whose row was rejected") {
 		t.Errorf("%d are refused, the first because %s", got.Refused, got.Rows[0].Problem)
 	}
-	dry, done := importList(t, s, "?dry_run=true", rotated(1, "")), importList(t, s, "", rotated(1, ""))
+	dry, done := importList(t, s, "?dry_run=true", rotated(1, "")), importList(t, s, "?rename=true", rotated(1, ""))
 	if !reflect.DeepEqual(dry.Rows, done.Rows) {
 		t.Error("the dry run differs")
 	}
-	if again := importList(t, s, "", rotated(1, "")); done.Changed != n || again.Unchanged != n {
+	if again := importList(t, s, "?rename=true", rotated(1, "")); done.Changed != n || again.Unchanged != n {
 		t.Errorf("%d changed, and then %d unchanged", done.Changed, again.Unchanged)
 	}
 }

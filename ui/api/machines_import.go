@@ -20,6 +20,7 @@ type importHostsIn struct {
 	DryRun          bool     `query:"dry_run" doc:"Preview the changes without applying them"`
 	UnknownAsLabels bool     `query:"unknown_as_labels"`
 	Adopt           bool     `query:"adopt" doc:"Adopt machines that are already in use: protect them and boot them from local disk"`
+	Rename          bool     `query:"rename" doc:"Let rows rename machines that somebody has named. Otherwise the import fails with status 409"`
 	Cells           bool     `query:"cells" doc:"Include each host's field values, for display in a table"`
 	Column          []string `query:"column,explode" doc:"Column mapping in the form COLUMN=TARGET, where TARGET is a field name, label:KEY, or - to ignore the column. Repeat for each column"`
 	RawBody         []byte   `contentType:"application/octet-stream"`
@@ -73,6 +74,7 @@ func (s *Server) importHosts(ctx context.Context, in *importHostsIn) (types.Host
 	dhcp := s.newDHCPImport(ctx, list, in.Adopt)
 	records := make([]types.MachineRecord, 0, len(list.Rows))
 	known := make([]*fleet.Machine, len(list.Rows))
+	mayRename := false
 	diskWarnings := make([]string, len(list.Rows))
 	for i, row := range list.Rows {
 		known[i] = s.listedMachine(row)
@@ -91,12 +93,18 @@ func (s *Server) importHosts(ctx context.Context, in *importHostsIn) (types.Host
 			}
 			dhcp.addTo(&record, row, known[i])
 			records = append(records, record)
+			mayRename = mayRename || s.mayRename(record, known[i])
 		}
 	}
 	if withoutBMC {
 		out.Warnings = append(out.Warnings, "BMC columns were skipped: only an admin can import them")
 	}
 	out.Warnings = append(out.Warnings, dhcp.warnings...)
+	if mayRename && !in.DryRun && !in.Rename {
+		if err := s.refuseRenames(ctx, records); err != nil {
+			return types.HostImport{}, err
+		}
+	}
 	outcomes, err := s.putMachines(ctx, records, in.DryRun)
 	if err != nil {
 		return types.HostImport{}, err
@@ -131,6 +139,31 @@ func (s *Server) importHosts(ctx context.Context, in *importHostsIn) (types.Host
 	}
 	out.Added, out.Changed, out.Unchanged, out.Refused = count["added"], count["changed"], count["unchanged"], count["refused"]
 	return out, nil
+}
+
+// mayRename spares most imports the trial of refuseRenames. m is the listedMachine, which ignores a serial beside a MAC.
+func (s *Server) mayRename(record types.MachineRecord, m *fleet.Machine) (may bool) {
+	if m != nil {
+		return m.Name != record.Name
+	}
+	s.cfg.Cluster.View(func(st *fleet.State) { may = len(st.MachinesBySerial(record.Serial)) > 0 })
+	return may
+}
+
+// refuseRenames tries the records, and fails if one takes over a named machine. One mistyped MAC is enough for that.
+func (s *Server) refuseRenames(ctx context.Context, records []types.MachineRecord) error {
+	outcomes, err := s.putMachines(ctx, records, true)
+	var renames []string
+	for _, o := range outcomes {
+		if o.Edit.Renames {
+			renames = append(renames, o.Edit.Before.Name+" to "+o.Name)
+		}
+	}
+	if len(renames) == 0 {
+		return err
+	}
+	return types.NewProblem(http.StatusConflict, "nothing was imported, because the list renames "+someOf(renames)+
+		"; check the MAC addresses and serial numbers, or confirm with --yes (rename in the API)")
 }
 
 // machineIDOf returns the ID of the machine that has a MAC, or "".

@@ -125,7 +125,8 @@ func TestARowThatRenamesAMachineSaysSo(t *testing.T) {
 	t.Parallel()
 	_, s := recordGallery(t)
 	importList(t, s, "", "name,mac,serial\ndb-7,020000070001,\n,020000070002,\ndb-9,,SN-9")
-	for _, query := range []string{"?dry_run=true", ""} {
+	answer(t, s, "POST", "/api/v1/machines/import", "name,mac\nweb-07,020000070001", 409, "Content-Type", octets)
+	for _, query := range []string{"?dry_run=true", "?rename=true"} {
 		got := ""
 		for _, r := range importList(t, s, query, "name,mac,serial\nweb-07,020000070001,\nweb-08,020000070002,\nweb-09,,SN-9").Rows {
 			got += fmt.Sprint(r.Renames, r.Warnings)

@@ -37,7 +37,7 @@ func TestSiteMarksWhatWeakensASafeguardAndNotTheWayBack(t *testing.T) {
 		{policy, "keep_tasks: 100", "keep_tasks: 10", "deletes older"},
 		{policy, "concerns: refuse", "", "no longer blocked"},
 		{preset, "old_data: keep", "old_data: erase", "erase the data disks"},
-		{preset, "old_data: keep", "", "erase the data disks"},
+		{preset, "", "old_data: erase", "erase the data disks"},
 		{preset, "", "erase_others: purge", "also erase"},
 		{preset, "erase_others: purge", "erase_others: quick", "less thoroughly"},
 		{preset, "disk: nvme", "", "other than nvme"},

@@ -19,7 +19,7 @@ import (
 
 func PresetCommand(node *cli.Node) *cobra.Command {
 	cmd := &cobra.Command{Use: "preset", Short: "Manage saved install settings: image, disk, SSH keys, network"}
-	add := presetSave(node, true, &cobra.Command{Use: "add NAME", Short: "Create a preset; the first one becomes the default",
+	add := presetSave(node, true, &cobra.Command{Use: "add NAME", Short: "Create a preset",
 		Example: "  lpmos preset add web --image debian-13 --ssh-keys team.pub --names 'web-{01..40}'\n" +
 			"  # Use an NVMe disk, a bond, a VLAN and each machine's static IP\n" +
 			"  lpmos preset add db --image debian-13 --disk nvme --nic 1,2 --bond 802.3ad --vlan 20 --static\n" +
@@ -27,8 +27,9 @@ func PresetCommand(node *cli.Node) *cobra.Command {
 			"  lpmos preset add files --image debian-13 --mirror --disk ssd --data 'disks=hdd raid=6 mount=/srv'\n" +
 			"  # Add a second network, with IP addresses from the storage-ip label\n" +
 			"  lpmos preset add ceph --static --network 'nic=3,4 bond=802.3ad mtu=9000 label=storage-ip'",
-		Long: "Saves install settings for use with lpmos install --preset. The first preset becomes\n" +
-			"the default, which applies when no preset is specified."})
+		Long: "Saves install settings for use with lpmos install --preset. The default preset applies when no preset is specified.\n\n" +
+			"The first preset becomes the default, unless it has user data, --data, --mirror, --erase-others or\n" +
+			"--old-data erase. Such a preset needs --default."})
 	set := presetSave(node, false, &cobra.Command{Use: "set NAME", Short: "Change a preset",
 		Long: "Changes only the settings you specify. An empty value, as in --user-data '',\n" +
 			"clears a setting. Use --mirror=false or --fast-boot=false to disable those features.\n\n" +

@@ -19,13 +19,12 @@ import (
 
 func machineImport(node *cli.Node) *cobra.Command {
 	var o client.ImportOptions
-	var yes bool
 	cmd := &cobra.Command{Use: "import FILE", Short: "Declare or update machines from a host list", Args: cli.Exactly(1, "a host list, or - for standard input"),
 		Long: "Imports a spreadsheet (.xlsx), CSV, YAML or JSON file, or the hosts in a dnsmasq, ISC dhcpd or Kea configuration. Use " +
 			"- to read standard input. Importing the same list again has no effect.\n\n" +
 			"Invalid rows are reported by line number, and the remaining rows are imported. The exit code is then 1.\n\n" +
 			"Conflicts are checked against the final result, so one import can swap IP addresses or names. A row with an existing machine's MAC address " +
-			"and a different name renames that machine. In a terminal, you are prompted first.\n\n" +
+			"and a different name renames that machine. Confirm that at the prompt, or with --yes.\n\n" +
 			"Hosts from a DHCP server configuration keep their hostname, domain, router and DNS options. Router and DNS options require the admin role. " +
 			"Existing machines get these options only with --adopt. All DHCP options that will change are listed. " +
 			"New machines from a DHCP server's file boot from their local disk.\n\n" +
@@ -54,9 +53,9 @@ func machineImport(node *cli.Node) *cobra.Command {
 				}
 				list = f
 			}
-			if !yes && !o.DryRun && !node.JSON && cli.IsTerminal(cmd.InOrStdin()) && cli.IsTerminal(cmd.OutOrStdout()) {
+			if !o.Rename && !o.DryRun && !node.JSON && cli.IsTerminal(cmd.InOrStdin()) && cli.IsTerminal(cmd.OutOrStdout()) {
 				var err error
-				list, err = confirmRenames(cmd, c, list, o)
+				list, err = confirmRenames(cmd, c, list, &o)
 				if err != nil {
 					return importError(args[0], err)
 				}
@@ -85,7 +84,7 @@ func machineImport(node *cli.Node) *cobra.Command {
 	cmd.Flags().BoolVar(&o.UnknownAsLabels, "unknown-as-labels", false, "import unknown columns as labels")
 	cmd.Flags().BoolVar(&o.Adopt, "adopt", false, "adopt machines that are already in use: protect them and boot them from local disk")
 	cmd.Flags().StringArrayVar(&o.Columns, "column", nil, "map a column to a field, as `COLUMN=FIELD`; may be repeated")
-	cmd.Flags().BoolVar(&yes, "yes", false, "rename machines without asking")
+	cmd.Flags().BoolVar(&o.Rename, "yes", false, "rename machines without asking")
 	return cmd
 }
 

@@ -20,14 +20,15 @@ import (
 const maxRenamesShown = 20
 
 // confirmRenames tries a list, and asks if it would rename known machines: one mistyped MAC is enough for
-// that. It returns the list to read again.
-func confirmRenames(cmd *cobra.Command, c *client.Client, list io.Reader, o client.ImportOptions) (io.Reader, error) {
+// that. It returns the list to read again, and records the answer in o.
+func confirmRenames(cmd *cobra.Command, c *client.Client, list io.Reader, o *client.ImportOptions) (io.Reader, error) {
 	data, err := io.ReadAll(io.LimitReader(list, hostlist.MaxBytes+1)) // the node refuses one that is too large
 	if err != nil {
 		return nil, err
 	}
-	o.DryRun = true
-	trial, err := c.ImportMachines(cmd.Context(), bytes.NewReader(data), o)
+	preview := *o
+	preview.DryRun = true
+	trial, err := c.ImportMachines(cmd.Context(), bytes.NewReader(data), preview)
 	if err != nil {
 		return nil, err
 	}
@@ -55,6 +56,7 @@ func confirmRenames(cmd *cobra.Command, c *client.Client, list io.Reader, o clie
 	if answer != "rename" {
 		return nil, errors.New("confirmation failed: expected rename; nothing was imported")
 	}
+	o.Rename = true
 	return bytes.NewReader(data), nil
 }
 

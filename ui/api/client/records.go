@@ -25,12 +25,17 @@ func (c *Client) ActOnMachines(ctx context.Context, a types.MachinesAction) ([]t
 type ImportOptions struct {
 	DryRun, UnknownAsLabels, Adopt bool
 	Columns                        []string // each as THEIRS=ours
+
+	Rename bool // rows may rename machines that somebody has named
 }
 
 // ImportMachines sends a host list. The node works out its format and encoding.
 func (c *Client) ImportMachines(ctx context.Context, list io.Reader, o ImportOptions) (result types.HostImport, err error) {
 	q := url.Values{"dry_run": {strconv.FormatBool(o.DryRun)}, "unknown_as_labels": {strconv.FormatBool(o.UnknownAsLabels)}}
 	q["column"] = o.Columns
+	if o.Rename {
+		q.Set("rename", "true")
+	}
 	if o.Adopt {
 		q.Set("adopt", "true")
 	}

@@ -80,6 +80,7 @@ class ImportDialog {
     this.showCommand(file);
     const query = [['dry_run', dryRun], ['unknown_as_labels', this.asLabels.checked], ['cells', true], ...this.columns.pairs().map((pair) => ['column', pair])];
     if (this.adopt.checked) query.push(['adopt', true]);
+    if (!dryRun && this.preview?.rows.some((row) => row.renames)) query.push(['rename', true]); // as the button says
     try {
       /** @type {API.HostImport} */
       const answer = await api.importHosts(file, query);
