@@ -12,7 +12,7 @@ import (
 // installOnHalves gives a machine the disks HALF-1 and HALF-2, and a system on both that has come up.
 func (r *rack) installOnHalves(m *fleet.Machine) {
 	r.do(fleet.PutImage{Image: fleet.Image{Name: "halves", OSType: "halves", Digest: strings.Repeat("4a", 32), SizeBytes: 64 << 20, Sector: 512,
-		Facts: &wire.ImageFacts{Version: wire.FactsVersion, Table: "gpt", Root: 1, MirrorReady: true, Mounts: []wire.ImageMount{{Partition: 1, Path: "/"}},
+		Facts: &wire.ImageFacts{Version: wire.FactsVersion, Table: "gpt", UEFI: true, Root: 1, MirrorReady: true, Mounts: []wire.ImageMount{{Partition: 1, Path: "/"}},
 			Partitions: []wire.Partition{{Number: 1, StartBytes: 1 << 20, SizeBytes: 60 << 20, Type: "Linux", Filesystem: "ext4"}}}}})
 	inv := *m.Inventory
 	inv.Version = wire.InventoryVersion

@@ -21,6 +21,7 @@ func disk(ts *testscript.TestScript, neg bool, args []string) {
 	}
 	raw := bytes.Repeat([]byte("lpmos test disk "), diskBytes/16)
 	clear(raw[:512])
+	copy(raw, "GRUB") // boot code, without which the boot check refuses a BIOS machine
 	if len(args) == 2 {
 		copy(raw[4096:], args[1])
 	}

@@ -23,6 +23,9 @@ func (m machine) checkRequest() types.AllocationCheck {
 	if m.UserData.IsUnknown() { // the preset's will not be used, and need not suit the image
 		check.Install.Without = append(check.Install.Without, "user_data")
 	}
+	if m.UserData.IsUnknown() || !isKnown(m.SSHKeys) || m.AllowLockout.IsUnknown() { // the allocation checks the login
+		check.Install.AllowLockout = true
+	}
 	return check
 }
 

@@ -36,8 +36,9 @@ type machine struct {
 	Imported tf.Bool   `tfsdk:"imported"`
 
 	SkipClear      tf.Bool `tfsdk:"skip_clear"`
-	SkipClear tf.Bool `tfsdk:"skip_clear"`
+	SkipClear      tf.Bool `tfsdk:"skip_clear"`
 	StrictUserData tf.Bool `tfsdk:"strict_user_data"`
+	AllowLockout   tf.Bool `tfsdk:"allow_lockout"`
 	results
 }
 
@@ -78,7 +79,8 @@ func (*machineResource) Schema(_ context.Context, _ resource.SchemaRequest, resp
 
 		"strict_user_data":  schema.BoolAttribute{Optional: true, Description: "Set to false to create the machine even if its user data fails, or is still running after 15 minutes. Otherwise, the apply waits until the create timeout, and a failure taints the machine."},
 		"skip_clear":        schema.BoolAttribute{Optional: true, Description: "Do not overwrite used OS disks before an encrypted install. Their old data stays readable."},
-		"skip_clear": schema.BoolAttribute{Optional: true, Description: "Do not overwrite used OS disks before an encrypted install. Their old data stays readable."},
+		"skip_clear":        schema.BoolAttribute{Optional: true, Description: "Do not overwrite used OS disks before an encrypted install. Their old data stays readable."},
+		"allow_lockout":     schema.BoolAttribute{Optional: true, Description: "Install even if the OS will not boot, cloud-init will discard user data, or nobody could log in."},
 		"first_boot_result": result("The result of the user data: ok, warnings, failed or running. Empty if the OS reports no result."),
 
 		"imported":      schema.BoolAttribute{Computed: true, Description: "True after an import until the next apply, which records the settings without reinstalling the machine."},
@@ -126,7 +128,8 @@ func (m machine) request() types.AllocationRequest {
 	set.SkipClear = m.SkipClear.ValueBool()
 	end, _ := m.end() // ValidateConfig has read it
 	return types.AllocationRequest{Count: 1, Select: m.Select.ValueString(), Purpose: cmp.Or(m.Purpose.ValueString(), "Terraform"), AllocationEnd: end,
-		Key: m.key(), Install: &types.AllocationInstall{Preset: m.Preset.ValueString(), Settings: set, Without: m.dropped()}}
+		Key: m.key(), Install: &types.AllocationInstall{Preset: m.Preset.ValueString(), Settings: set, Without: m.dropped(),
+			AllowLockout: m.AllowLockout.ValueBool()}}
 }
 
 func resultsOf(m types.Machine, allocationID string) results {

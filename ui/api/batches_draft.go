@@ -33,9 +33,11 @@ type draftRow struct {
 	task     *fleet.Task // without an ID if it is new; may be nil with err
 	warnings []types.Notice
 	concerns []string
-	lockouts []string
 	err      error
 	restart  bool // it was asked for, even if the task has none because the machine is off
+
+	failures        knownFailures
+	sessionLockouts []string
 
 	formatsDisks     bool     // its user data does
 	missingVariables []string // cloud-init discards a template without them
@@ -133,10 +135,7 @@ func (s *Server) draftNew(req types.BatchRequest, plans []fleet.BatchPlan) (*bat
 	if err != nil {
 		return nil, err
 	}
-	d.checkRows()
-	if len(req.Settings.SSHKeys) > 0 {
-		s.findIgnoredKeys(d)
-	}
+	d.checkRows(s.newFailureCheck())
 	s.checkHardware(d)
 	return d, nil
 }
@@ -252,13 +251,13 @@ func (s *Server) draftWaiting(id string, restart bool) (*batchDraft, error) {
 		}
 		d.rows = append(d.rows, row)
 	}
-	d.checkRows()
+	d.checkRows(s.newFailureCheck())
 	s.checkHardware(d)
 	return d, nil
 }
 
 // checkRows compares each task's first-boot files with its machine.
-func (d *batchDraft) checkRows() {
+func (d *batchDraft) checkRows(failures failureCheck) {
 	type files struct {
 		image, userData, network string
 		keys                     int
@@ -281,7 +280,9 @@ func (d *batchDraft) checkRows() {
 		warnings, err := check.on(row.machine, sp.Hostname)
 		const most = 20 // one file can cause thousands, for each of a thousand rows; the gravest come last
 		row.warnings, row.err = append(row.warnings, firstBootNotices(warnings[max(0, len(warnings)-most):])...), err
-		row.lockouts = row.findLockouts(check)
+		row.failures = failures.find(row.task.Plan, check)
+		row.warnings = row.failures.amend(row.warnings)
+		row.sessionLockouts = row.findSessionLockouts(check)
 		if row.task.Problem != "" {
 			row.err = errors.New(row.task.Problem)
 		}

@@ -113,7 +113,8 @@ func (s *Server) reviewRow(st *fleet.State, row *draftRow) types.ReviewRow {
 	if !t.Spec.FastBoot && st.CouldFastBoot(m, plan, st.Image(v.Image)) {
 		v.AllNotes = append(slices.Clip(v.AllNotes), fastBootHint)
 	}
-	v.Lockout = row.lockouts
+	v.WillFail = row.failures.reasons()
+	v.Lockout = slices.Concat(row.sessionLockouts, v.WillFail)
 	v.UplinkText = finding.UplinkNote(plan)
 	if v.UplinkText != "" {
 		v.AllNotes = slices.DeleteFunc(slices.Clone(v.AllNotes), func(note string) bool { return note == v.UplinkText })

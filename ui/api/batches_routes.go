@@ -115,8 +115,8 @@ func (s *Server) createBatch(ctx context.Context, in *struct{ Body types.NewBatc
 	if err := d.addRoll(ctx, in.Body.Roll); err != nil {
 		return nil, err
 	}
-	if in.Body.OverSSH && !in.Body.AllowLockout {
-		d.refuseLockouts()
+	if !in.Body.AllowLockout {
+		d.refuseLockouts(plans, in.Body.OverSSH)
 	}
 	if in.Body.OnlyArrivals {
 		s.refuseAllButArrivals(d)
@@ -152,6 +152,9 @@ func (s *Server) approveBatch(ctx context.Context, in *approveBatchIn) (*batchOu
 	plans, err := s.approvedPlans(in.Body)
 	if err != nil {
 		return nil, err
+	}
+	if !in.Body.AllowLockout {
+		d.refuseLockouts(plans, false)
 	}
 	s.explain(plans, d)
 	if err := s.confirmBatch(plans, d, in.Body); err != nil {

@@ -1,14 +1,12 @@
 package api
 
 import (
-	"cmp"
+	"context"
 	"net/http"
 	"strings"
 	"time"
 
-	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet"
-	"github.com/lpmos/lpmos/consensus/fleet/finding"
 	"github.com/lpmos/lpmos/consensus/fleet/planner"
 	"github.com/lpmos/lpmos/ui/api/types"
 	"github.com/lpmos/lpmos/ui/api/view"
@@ -91,32 +89,27 @@ func faultsAtStart(t *fleet.Task) (warnings []string) {
 	return warnings
 }
 
-// refuseByVerdict returns an error if the hardware checks or the policy block the approval of an existing task.
-func (s *Server) refuseByVerdict(in *decideIn) error {
+// refuseApproval returns an error if the hardware checks or a known failure block the approval of an existing task.
+func (s *Server) refuseApproval(ctx context.Context, in *decideIn) error {
 	t, m := s.findTask(in.ID, in.Body.Restart)
 	if t == nil || !in.Body.Approved {
 		return nil
 	}
-	return cmp.Or(s.judge(m, t.Spec.Settings).refusal, refuseByOutlook(s.Presenter(), m, t.Plan))
-}
-
-// refuseByOutlook applies the policy to a plan whose system will not come back. The machine and the plan may be nil.
-func refuseByOutlook(present view.Presenter, m *fleet.Machine, p *wire.Plan) error {
-	concerns := finding.Concerns(p)
-	if m == nil || len(concerns) == 0 || !present.Standards.RefusesConcerns() {
-		return nil
+	refusal := s.judge(m, t.Spec.Settings).refusal
+	if refusal != nil || in.Body.AllowLockout || !t.Undecided() {
+		return refusal
 	}
-	return types.NewProblem(http.StatusConflict, "the policy blocks this install on machine "+m.Name+": "+strings.Join(concerns, "; "))
+	return s.refuseLockout(ctx, m, t.Spec, t.Plan)
 }
 
-// refuseNewTask returns an error if the hardware checks or the policy block a task that is approved as it is created.
-func (s *Server) refuseNewTask(cmd fleet.CreateTask, m *fleet.Machine) error {
-	present, refusal := s.Presenter(), s.judge(m, cmd.Spec.Settings).refusal
-	if refusal != nil || !present.Standards.RefusesConcerns() {
+// refuseNewTask is refuseApproval for a task that is approved as it is created.
+func (s *Server) refuseNewTask(ctx context.Context, cmd fleet.CreateTask, m *fleet.Machine, allowLockout bool) error {
+	refusal := s.judge(m, cmd.Spec.Settings).refusal
+	if refusal != nil || allowLockout {
 		return refusal
 	}
 	preview, _ := s.planFor(cmd, m) // without a plan, the rules refuse it
-	return refuseByOutlook(present, m, preview.Plan)
+	return s.refuseLockout(ctx, m, cmd.Spec, preview.Plan)
 }
 
 // checkHardware excludes from a batch the machines whose hardware verdict blocks an install, and warns about the
@@ -129,7 +122,7 @@ func (s *Server) checkHardware(d *batchDraft) {
 		}
 		j := judgeWith(present, row.machine, d.state.Task(row.machine.TaskID), row.task.Spec.Settings)
 		if row.task.PlanHash != "" {
-			row.err = cmp.Or(j.refusal, refuseByOutlook(present, row.machine, row.task.Plan))
+			row.err = j.refusal
 		}
 		row.warnings, row.concerns = append(row.warnings, j.warnings...), j.concerns
 	}

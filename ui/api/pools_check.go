@@ -3,9 +3,11 @@ package api
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
+	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/api/types"
 	"github.com/lpmos/lpmos/ui/api/view"
@@ -85,10 +87,15 @@ func (s *Server) checkInstallOn(d *batchDraft, req types.AllocationCheck, member
 		return err
 	}
 	files := checkFirstBoot(fleet.SpecOf(d.settings), d.state.Image(d.settings.Image).System())
+	failures := s.newFailureCheck()
 	fitting := 0
 	var firstErr error
 	for _, m := range members {
-		err := d.checkFit(m, files)
+		plan, err := d.checkFit(m, files)
+		reasons := failures.find(plan, files.withPlan(plan)).reasons()
+		if len(reasons) > 0 && !req.Install.AllowLockout {
+			err = errors.New(types.LockoutProblem(reasons))
+		}
 		if err != nil {
 			firstErr = cmp.Or(firstErr, err)
 			continue
@@ -103,22 +110,25 @@ func (s *Server) checkInstallOn(d *batchDraft, req types.AllocationCheck, member
 }
 
 // checkFit plans the draft's install on a machine that is not in the state as given.
-func (d *batchDraft) checkFit(m *fleet.Machine, files firstBootCheck) error {
+func (d *batchDraft) checkFit(m *fleet.Machine, files firstBootCheck) (*wire.Plan, error) {
 	batch := fleet.CreateBatch{Settings: d.settings, Preset: d.preset}
 	spec, err := d.state.DraftSpec(batch, fleet.BatchPlan{MachineID: m.ID, Hostname: m.Name}, m)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	image := d.state.Image(spec.Image)
 	switch {
 	case image == nil:
-		return fmt.Errorf("image %s was just imported; try again", spec.Image)
+		return nil, fmt.Errorf("image %s was just imported; try again", spec.Image)
 	case m.Inventory == nil:
-		return fmt.Errorf("machine %s has not reported its hardware yet", m.Name)
+		return nil, fmt.Errorf("machine %s has not reported its hardware yet", m.Name)
 	}
-	_, planErr := d.state.MakePlan(m, spec, image)
+	plan, planErr := d.state.MakePlan(m, spec, image)
 	_, filesErr := files.on(m, "")
-	return cmp.Or(planErr, filesErr)
+	if err := cmp.Or(planErr, filesErr); err != nil {
+		return nil, err
+	}
+	return &plan, nil
 }
 
 // checkNameOnceFree refuses a host name that belongs to another machine. If that is the holder's own, it only warns,

@@ -36,9 +36,17 @@ func (s *Server) unfitFor(install types.AllocationInstall, ids []string) (map[st
 	for _, row := range d.rows {
 		row.err = cmp.Or(row.err, names.Check(row.machine))
 		v := s.reviewRow(d.state, row)
-		unfit[v.MachineID] = cmp.Or(v.Problem, strings.Join(v.Concerns, "; "))
+		unfit[v.MachineID] = cmp.Or(whyRefused(v, install), strings.Join(v.OtherConcerns(), "; "))
 	}
 	return unfit, nil
+}
+
+// whyRefused returns "" if the row's install may be approved.
+func whyRefused(row types.ReviewRow, install types.AllocationInstall) string {
+	if len(row.WillFail) > 0 && !install.AllowLockout {
+		return types.LockoutProblem(row.WillFail)
+	}
+	return row.Problem
 }
 
 // installAllocated approves the install for the machines that nothing has been done with since they were handed out. So a
@@ -91,14 +99,15 @@ func (s *Server) installAsReviewed(ctx context.Context, install types.Allocation
 	}
 	warnings = slices.Concat(withoutRoutine(review.Body.Warnings, review.Body.Notices), review.Body.ImageWaits)
 	for _, row := range review.Body.Machines {
-		if row.Problem != "" {
-			return nil, types.NewProblem(http.StatusConflict, row.Problem)
+		if why := whyRefused(row, install); why != "" {
+			return nil, types.NewProblem(http.StatusConflict, why)
 		}
 		for _, warning := range withoutRoutine(row.Warnings, row.Notices) {
 			warnings = append(warnings, row.Name+": "+warning)
 		}
 	}
 	batch := types.NewBatch{Preset: review.Body.Preset, Settings: install.Settings, Without: install.Without, BatchApproval: types.ApprovalOf(review.Body.Machines)}
+	batch.AllowLockout = install.AllowLockout
 	_, err = s.createBatch(ctx, &struct{ Body types.NewBatch }{batch})
 	return warnings, err
 }

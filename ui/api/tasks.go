@@ -143,8 +143,14 @@ func (s *Server) taskOut(ctx context.Context, t *fleet.Task, m *fleet.Machine) *
 	out.Body.OthersAtRisk = len(firstboot.DiskKeys(t.Spec.UserData)) > 0
 	if t.Open() {
 		// The machine may have reported since, and a task of an earlier release may hold what is refused now.
-		found, err := checkFirstBoot(t.Spec, img.System()).withPlan(t.Plan).on(m, t.Spec.Hostname)
+		check := checkFirstBoot(t.Spec, img.System()).withPlan(t.Plan)
+		found, err := check.on(m, t.Spec.Hostname)
 		warnings := firstBootNotices(found)
+		if t.Undecided() {
+			failures := s.newFailureCheck().find(t.Plan, check)
+			warnings = failures.amend(warnings)
+			out.Body.WillFail = failures.reasons()
+		}
 		if err != nil {
 			warnings = append(warnings, view.Warnings("", err.Error())...)
 		}
@@ -163,6 +169,7 @@ func (s *Server) taskOut(ctx context.Context, t *fleet.Task, m *fleet.Machine) *
 	if !present.ShowsSecretsOf(t) {
 		out.Body.Warnings, out.Body.Settings = nil, nil // they quote the user data and the network file
 		out.Body.Notices = nil
+		out.Body.WillFail = nil
 	}
 	return out
 }
@@ -199,7 +206,7 @@ func (s *Server) createTask(ctx context.Context, in *taskIn) (*taskOut, error) {
 	}
 	cmd.ID, cmd.PhoneToken = s.cfg.NewID(), s.cfg.NewToken()
 	if a := in.Body.Approve; a != nil {
-		if err := cmp.Or(requirePlanHash(a.PlanHash), s.refuseNewTask(cmd, m)); err != nil {
+		if err := cmp.Or(requirePlanHash(a.PlanHash), s.refuseNewTask(ctx, cmd, m, a.AllowLockout)); err != nil {
 			return nil, err
 		}
 		cmd.Approve = &fleet.Decision{PlanHash: a.PlanHash, Notes: a.Notes, By: who(ctx), ConfirmSerial: a.ConfirmSerial, Disks: a.Disks, CheckSerial: true, OverCap: a.OverCap}
@@ -281,7 +288,9 @@ func (s *Server) preview(ctx context.Context, in *taskIn) (*struct{ Body types.P
 	if planErr != nil {
 		return nil, planErr
 	}
-	warnings := firstBootNotices(found)
+	failures := s.newFailureCheck().find(p.Plan, check)
+	p.WillFail = failures.reasons()
+	warnings := failures.amend(firstBootNotices(found))
 	var img *fleet.Image
 	var addressing planner.Addressing
 	s.cfg.Cluster.View(func(st *fleet.State) {
@@ -348,7 +357,7 @@ func (s *Server) decideTask(ctx context.Context, in *decideIn) (*taskOut, error)
 		}
 	}
 	power, err := s.powerOfDecision(in)
-	if err := cmp.Or(err, s.refuseByVerdict(in)); err != nil {
+	if err := cmp.Or(err, s.refuseApproval(ctx, in)); err != nil {
 		return nil, err
 	}
 	_, err = s.cfg.Cluster.Propose(ctx, fleet.DecideTask{TaskID: in.ID, Power: power, Approved: in.Body.Approved, Restart: in.Body.Restart,

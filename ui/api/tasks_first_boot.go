@@ -51,6 +51,8 @@ type firstBootCheck struct {
 	overrides cloudinit.Overrides
 	hasKeys   bool
 	storage   bool // a mirror or data disks
+	system    wire.Configurer
+	discarded string // the warning of user data that cloud-init is known to discard
 
 	takesKeys    bool // the image does; the plan warns of the others
 	mayGiveLogin bool // the user data may
@@ -63,6 +65,10 @@ type firstBootCheck struct {
 }
 
 func (c firstBootCheck) lacksLogin() bool { return c.takesKeys && !c.hasKeys && !c.mayGiveLogin }
+
+func (c firstBootCheck) mayUseCloudInit() bool {
+	return c.system == wire.ConfigCloudInit || c.system == ""
+}
 
 func checkFirstBoot(sp fleet.Spec, system wire.Configurer) (c firstBootCheck) {
 	if sp.OnlyErases() {
@@ -80,6 +86,10 @@ func checkFirstBoot(sp fleet.Spec, system wire.Configurer) (c firstBootCheck) {
 	if c.formatsDisks {
 		c.warnings = append(c.warnings, firstBootWarning{title: "User data may erase any disk",
 			text: "user data, " + strings.Join(diskKeys, " and ") + ": " + mayEraseDisks})
+	}
+	c.system = system
+	if text := c.overrides.Discarded(system == wire.ConfigCloudInit); text != "" && c.mayUseCloudInit() {
+		c.discarded = userDataWarning(cloudinit.Warning{Text: text}).text
 	}
 	c.takesKeys = !system.Talos() && !system.Silent()
 	c.mayGiveLogin = cloudinit.MayGiveLogin(sp.UserData)
@@ -105,7 +115,11 @@ func (c firstBootCheck) withPlan(p *wire.Plan) firstBootCheck {
 	c.mayGiveLogin = c.loginWithout[names]
 	text := fmt.Sprintf("cloud-init will ignore the entire template because the machine has no value for %.200q; "+
 		"set a value, or add a default to the template", names)
-	c.warnings = append(slices.Clip(c.warnings), userDataWarning(cloudinit.Warning{Text: text}))
+	warning := userDataWarning(cloudinit.Warning{Text: text})
+	c.warnings = append(slices.Clip(c.warnings), warning)
+	if c.mayUseCloudInit() {
+		c.discarded = warning.text
+	}
 	return c
 }
 

@@ -48,7 +48,7 @@ func (m *merged) usedEntries(p part, root *pyyaml.Node) (used []pyyaml.Entry) {
 	for _, e := range pyyaml.Entries(root) {
 		switch {
 		case misplacedKeys[e.Key] != "":
-			m.warn(p, e.At.Line, "%s", misplacedKeys[e.Key])
+			m.discard(p, e.At.Line, "%s", misplacedKeys[e.Key])
 		case !configKeys[e.Key] && !placeholder.MatchString(e.Key):
 			m.warn(p, e.At.Line, "unknown key %.60q, which cloud-init ignores", e.Key)
 		case m.checkValue(p, e):
@@ -140,7 +140,7 @@ func (m *merged) checkValue(p part, e pyyaml.Entry) (used bool) {
 	}
 	needsList := slices.Contains([]string{"runcmd", "bootcmd", "write_files", "ssh_authorized_keys"}, e.Key)
 	if needsList && pyyaml.KindOf(e.Value) != pyyaml.IsList {
-		m.warn(p, e.At.Line, `cloud-init cannot use %s, which is %s instead of a list: start each item with "- "`, e.Key, typeName(e.Value))
+		m.discard(p, e.At.Line, `cloud-init cannot use %s, which is %s instead of a list: start each item with "- "`, e.Key, typeName(e.Value))
 		return false
 	}
 	used = true
@@ -172,7 +172,7 @@ func (m *merged) checkCommand(p part, key string, command *pyyaml.Node) (runs bo
 		}
 		return true
 	}
-	m.warn(p, command.At.Line, "YAML reads this command as %s, so cloud-init skips all commands in %s: quote the whole command",
+	m.discard(p, command.At.Line, "YAML reads this command as %s, so cloud-init skips all commands in %s: quote the whole command",
 		typeName(command), key)
 	return false
 }

@@ -39,7 +39,7 @@ func (m *merged) unpack(p *part) (ok bool) {
 		m.unseen = "a compressed part"
 		return false
 	case err != nil:
-		m.warn(*p, 0, "cloud-init cannot decompress this content and may ignore all user data: %v", err)
+		m.discard(*p, 0, "cloud-init cannot decompress this content and may ignore all user data: %v", err)
 		return false
 	}
 	p.text, p.strict = string(inside), false
@@ -186,19 +186,19 @@ func (m *merged) addArchiveItem(p part, item *pyyaml.Node) {
 	p.strict = p.strict && given == bareType(given)
 	switch {
 	case pyyaml.KindOf(content) != pyyaml.IsText:
-		m.warn(p, 0, `cloud-init cannot use a part whose content is %s: put its text below "content: |"`, pyyaml.Describe(content))
+		m.discard(p, 0, `cloud-init cannot use a part whose content is %s: put its text below "content: |"`, pyyaml.Describe(content))
 	case p.mimeType == "":
 		p.mimeType, p.strict = typeConfig, false
 		if _, err := parseConfig(p.text); LineOf(err) > 0 {
-			m.addWarning(p, LineOf(err), "cloud-init treats this part as an invalid cloud-config and ignores it: "+err.Error())
+			m.noteDiscarded(p, m.addWarning(p, LineOf(err), "cloud-init treats this part as an invalid cloud-config and ignores it: "+err.Error()))
 			return
 		}
 		m.addPart(p)
 	case !strings.Contains(p.mimeType, "/"):
-		m.warn(p, 0, "invalid type %.60q causes cloud-init to ignore all user data: use a MIME type such as %s", given, typeConfig)
+		m.discard(p, 0, "invalid type %.60q causes cloud-init to ignore all user data: use a MIME type such as %s", given, typeConfig)
 		m.failed = true
 	case p.mimeType == typeArchive || p.mimeType == typeInclude || p.mimeType == typeIncludeOnce:
-		m.warn(p, 0, "cloud-init ignores an #include or another archive inside an archive: use a MIME message")
+		m.discard(p, 0, "cloud-init ignores an #include or another archive inside an archive: use a MIME message")
 		m.searchDiskKeys(p.text)
 	default:
 		m.addPart(p)

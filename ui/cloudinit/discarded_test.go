@@ -208,6 +208,27 @@ func TestDiscardedUserDataGetsAWarningAndGivesNoLogin(t *testing.T) {
 	}
 }
 
+// Text that is called discarded blocks an install, so none that cloud-init uses in full may be.
+func TestOnlyWhatIsCertainlyLostCountsAsDiscarded(t *testing.T) {
+	t.Parallel()
+	for _, c := range useCases() {
+		got := OverridesOf(c.text).Discarded(true)
+		isPartlyUsed := slices.Contains([]string{"unknown key", "has no name", "ignores a templated #cloud-boothook", "part 2, users replaces"}, c.warning)
+		switch {
+		case c.warning == "" && got != "":
+			t.Errorf("%q: got %q, want nothing discarded", c.text, got)
+		case c.warning != "" && !c.login && !isPartlyUsed && got == "":
+			t.Errorf("%q: got nothing discarded, want %q", c.text, c.warning)
+		}
+	}
+	inOneBranch := opsTemplate + "{% if distro == 'a' %}\nruncmd: reboot\n{% else %}\nruncmd: [reboot]\n{% endif %}\n"
+	for _, text := range []string{inOneBranch, opsConfig + "of_a_newer_version: 1\n", "\n" + opsConfig} {
+		if got := OverridesOf(text).Discarded(true); got != "" {
+			t.Errorf("%q: got %q, want only a warning", text, got)
+		}
+	}
+}
+
 func TestDeepTemplatesAreNotChecked(t *testing.T) {
 	t.Parallel()
 	for start, repeated := range map[string]string{"": "{% if a %}", "{{": "(", "{{ a": "|d(a", "{% set ": "("} {

@@ -50,6 +50,36 @@ func (o Overrides) RestrictsVendorData() bool { return o.data != nil && o.data.v
 // DropsKeys reports whether the SSH keys of the settings would give no login.
 func (o Overrides) DropsKeys() bool { return o.data != nil && len(o.data.keyWarnings(false)) > 0 }
 
+// Discarded returns the first warning of a document or top-level key that cloud-init discards, or "". Text without a
+// cloud-init header counts only if the image is known to use cloud-init, since another program may read it.
+func (o Overrides) Discarded(usesCloudInit bool) string {
+	if o.data == nil || (o.data.isForeign && !usesCloudInit) {
+		return ""
+	}
+	return o.data.discarded
+}
+
+// commandKeys run commands, or start a configuration management tool that does.
+var commandKeys = []string{"runcmd", "bootcmd", "ansible", "chef", "puppet", "salt_minion", "mcollective", "landscape"}
+
+// MayRunCommands reports whether the user data runs commands, or has a part that cannot be read here.
+func (o Overrides) MayRunCommands() bool {
+	m := o.data
+	if m == nil {
+		return false
+	}
+	isSet := func(value *pyyaml.Node) bool { return !holdsNothing(value) }
+	for _, key := range commandKeys {
+		if slices.ContainsFunc(m.values[key], isSet) {
+			return true
+		}
+	}
+	isScript := func(file *pyyaml.Node) bool {
+		return strings.HasPrefix(pyyaml.Scalar(field(file, "path")), "/var/lib/cloud/scripts/")
+	}
+	return m.unseen != "" || len(m.texts) > 0 || slices.ContainsFunc(pyyaml.Items(m.keys["write_files"]), isScript)
+}
+
 // KeepsHostKeys reports whether the vendor data decides on the SSH host keys, and no script has one of the words.
 func (o Overrides) KeepsHostKeys(words []string) bool {
 	m := o.data

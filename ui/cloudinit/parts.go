@@ -37,8 +37,11 @@ type merged struct {
 	gaveUp     bool // a part was too large to check; earlier releases refused nothing after such a part
 	failed     bool // cloud-init stops before it uses any part
 
-	warnings []Warning
-	err      error // the first reason to refuse
+	isForeign bool // it has no header of cloud-init's, and may be meant for another program
+
+	warnings  []Warning
+	discarded string // the first warning of a document or top-level key that every version of cloud-init discards
+	err       error  // the first reason to refuse
 }
 
 // part is the user data, or one document inside it.
@@ -51,6 +54,8 @@ type part struct {
 	// so those only get a warning.
 	strict bool
 	sample *jinja.Sample // set if line numbers refer to the output of a template
+	// isBranch says that this is one of a template's possible outputs, which a machine may never get.
+	isBranch bool
 }
 
 func (p part) inner(index int) part {
@@ -131,9 +136,12 @@ func (m *merged) addForeign(p part) {
 		return
 	}
 	m.warnings = warnings
+	m.isForeign = true
 	if len(warnings) == 0 {
 		m.noteText(p.text)
+		return
 	}
+	m.discarded = warnings[0].Text
 }
 
 // addPart reads a part as cloud-init's handler for its type does.
@@ -169,7 +177,7 @@ func (m *merged) addPart(p part) {
 func (m *merged) addScript(p part) {
 	m.checkNotRendered(p)
 	if !strings.HasPrefix(p.text, "#!") && !strings.HasPrefix(p.text, "\x7fELF") && !isWindowsScript(p.text) {
-		m.warn(p, 1, "cloud-init cannot run a script unless its first line is a shebang, such as #!/bin/sh")
+		m.discard(p, 1, "cloud-init cannot run a script unless its first line is a shebang, such as #!/bin/sh")
 		return
 	}
 	m.noteText(p.text)
@@ -181,7 +189,7 @@ func (m *merged) addPatch(p part) {
 	var operations []map[string]any
 	patch := strings.TrimPrefix(strings.TrimSpace(p.text), "#cloud-config-jsonp")
 	if err := json.Unmarshal([]byte(patch), &operations); err != nil {
-		m.warn(p, 0, "cloud-init ignores this patch, because it is not a JSON list of operations")
+		m.discard(p, 0, "cloud-init ignores this patch, because it is not a JSON list of operations")
 		return
 	}
 	m.noteText(p.text)
@@ -197,7 +205,7 @@ func (m *merged) addUnhandled(p part) {
 	if strings.HasPrefix(p.text, gzipMagic) {
 		advice = "compressed data requires a MIME part of type application/gzip"
 	}
-	m.warn(p, 0, "cloud-init ignores this part of type %.60q: %s", p.mimeType, advice)
+	m.discard(p, 0, "cloud-init ignores this part of type %.60q: %s", p.mimeType, advice)
 }
 
 // searchText is for a part that cloud-init may use, but whose keys cannot be read here.
@@ -214,7 +222,7 @@ func (m *merged) reject(p part, err error) {
 		m.warn(p, 0, "%s%v", notChecked, err)
 		m.unseen = "a part that LPMOS cannot parse as YAML"
 	case !p.strict || m.gaveUp:
-		m.addWarning(p, LineOf(err), err.Error()+"; cloud-init ignores this part")
+		m.noteDiscarded(p, m.addWarning(p, LineOf(err), err.Error()+"; cloud-init ignores this part"))
 	case m.err == nil:
 		m.err = fmt.Errorf("%s%w", p.prefix(": "), err)
 	}
@@ -222,7 +230,7 @@ func (m *merged) reject(p part, err error) {
 }
 
 // warn adds a warning about a line of a part, or about all of it if line is 0.
-func (m *merged) warn(p part, line int, format string, args ...any) {
+func (m *merged) warn(p part, line int, format string, args ...any) Warning {
 	text := fmt.Sprintf(format, args...)
 	if line > 0 && p.sample != nil {
 		line = p.sample.Origin(line).Line
@@ -230,10 +238,21 @@ func (m *merged) warn(p part, line int, format string, args ...any) {
 	if line > 0 {
 		text = fmt.Sprintf("line %d: %s", line, text)
 	}
-	m.addWarning(p, line, text)
+	return m.addWarning(p, line, text)
 }
 
-func (m *merged) addWarning(p part, line int, text string) {
+// discard is warn for a document or top-level key that is certain to have no effect.
+func (m *merged) discard(p part, line int, format string, args ...any) {
+	m.noteDiscarded(p, m.warn(p, line, format, args...))
+}
+
+func (m *merged) noteDiscarded(p part, w Warning) {
+	if m.discarded == "" && !p.isBranch {
+		m.discarded = w.Text
+	}
+}
+
+func (m *merged) addWarning(p part, line int, text string) Warning {
 	w := Warning{Line: line, Text: p.prefix(", ") + text}
 	switch {
 	case slices.Contains(m.warnings, w):
@@ -242,6 +261,7 @@ func (m *merged) addWarning(p part, line int, text string) {
 	case len(m.warnings) == mostWarnings:
 		m.warnings = append(m.warnings, Warning{Text: "further warnings are not shown; fix the warnings above to see the rest"})
 	}
+	return w
 }
 
 func (m *merged) has(key string) bool {

@@ -31,6 +31,8 @@ func (m *merged) addTemplate(p part) {
 		return
 	}
 	samples := t.Samples(&m.expressions)
+	branch := p
+	branch.isBranch = len(samples) > 1
 	var configs []jinja.Sample
 	ignored := 0
 	for _, s := range samples {
@@ -40,7 +42,7 @@ func (m *merged) addTemplate(p part) {
 			configs = append(configs, s)
 		case header == "#!":
 			if !strings.HasPrefix(s.Text, "#!") {
-				m.warn(p, 0, "cloud-init cannot run this script, because the template prints whitespace before #!")
+				m.discard(branch, 0, "cloud-init cannot run this script, because the template prints whitespace before #!")
 				continue
 			}
 			m.noteText(s.Text)
@@ -50,7 +52,7 @@ func (m *merged) addTemplate(p part) {
 			m.warn(p, 0, "cloud-init 22.4 (Debian 12) ignores a templated #cloud-boothook, though newer versions may run it: "+
 				"use bootcmd in a #cloud-config")
 		case header != "":
-			m.warn(p, 0, "cloud-init ignores a templated %s: only a #cloud-config or a #! script can be a template", header)
+			m.discard(branch, 0, "cloud-init ignores a templated %s: only a #cloud-config or a #! script can be a template", header)
 			m.searchDiskKeys(p.text)
 		default:
 			ignored++
@@ -58,9 +60,9 @@ func (m *merged) addTemplate(p part) {
 		}
 	}
 	if ignored == len(samples) {
-		m.warn(p, 0, "cloud-init ignores this template, because its output does not start with #cloud-config or #!")
+		m.discard(p, 0, "cloud-init ignores this template, because its output does not start with #cloud-config or #!")
 	}
-	m.addSamples(p, configs)
+	m.addSamples(branch, configs)
 }
 
 // usableTemplate returns nil if cloud-init cannot render the part, or it is too complex to tell.
@@ -73,12 +75,12 @@ func (m *merged) usableTemplate(p part) *jinja.Template {
 	}
 	first, body, _ := strings.Cut(p.text, "\n")
 	if !templateLine.MatchString(first) {
-		m.warn(p, 1, "cloud-init ignores a template unless its very first line is exactly %q", templateHeader)
+		m.discard(p, 1, "cloud-init ignores a template unless its very first line is exactly %q", templateHeader)
 		return nil
 	}
 	t, err := jinja.Parse(body, 2)
 	if fault, ok := errors.AsType[*Error](err); ok {
-		m.warn(p, fault.Line, "Jinja syntax error (%s), so cloud-init ignores the whole template: correct it, or %s", fault.Text, jinja.UseRaw)
+		m.discard(p, fault.Line, "Jinja syntax error (%s), so cloud-init ignores the whole template: correct it, or %s", fault.Text, jinja.UseRaw)
 		return nil
 	}
 	if err != nil {
@@ -87,7 +89,7 @@ func (m *merged) usableTemplate(p part) *jinja.Template {
 	}
 	for _, found := range t.Problems() {
 		if found.Fatal {
-			m.warn(p, found.Line, "%s, so the whole template is ignored", found.Text)
+			m.discard(p, found.Line, "%s, so the whole template is ignored", found.Text)
 			return nil
 		}
 		m.warn(p, found.Line, "%s", found.Text)
@@ -152,7 +154,8 @@ func (m *merged) reportSampleFault(p part, fault *Error, at jinja.Origin, inEver
 		if strings.Contains(p.text, "%}\n") {
 			text += " (Jinja keeps the spaces before a {% tag %}, and removes the newline after it)"
 		}
-		m.addWarning(p, line, text)
+		p.isBranch = !inEverySample
+		m.noteDiscarded(p, m.addWarning(p, line, text))
 	default:
 		return false
 	}

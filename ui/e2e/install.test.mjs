@@ -49,6 +49,22 @@ test('an installed machine moves to another image with its settings, on its OS d
   assert.deepEqual(await installOf(node, 'm-2'), ['approved', 'debian-12', 'OS-2', 'role-2', [key]]);
 });
 
+test('an install that is known to fail needs its own checkbox, which is the override', async (t) => {
+  const { node, page } = await visit(t, '#/m/m-2');
+  await act(page, 'install');
+  await page.waitForSelector(plans('OS-2', 'debian-13'));
+  await page.locator('#f-user_data').evaluate((el) => el.closest('details')?.setAttribute('open', ''));
+  await page.fill('#f-user_data', '## template: jinja\n#cloud-config\nruncmd: [{{ ds.meta_data.lpmos.labels.unset | tojson }}]\n');
+  await page.waitForSelector('dialog:has-text("will ignore the entire template")');
+  const box = 'dialog [data-machine=m-2] input';
+  assert.equal(await page.isChecked(box), false);
+  await page.check(box);
+  await page.fill('#proof', 'OS-2');
+  await page.click(go);
+  await page.waitForSelector('dialog', { state: 'detached' });
+  assert.equal((await node.taskOf('m-2')).status, 'approved');
+});
+
 test('a preset replaces the settings, but the OS stays on its disk, also in New install', async (t) => {
   const { page } = await visit(t, '#/');
   await page.keyboard.press('n');

@@ -65,7 +65,7 @@ func (Policy) Safeguards() safeguards[Policy] {
 			return when(*is.KeepTasks != 0 && isLower, "permanently deletes older finished tasks")
 		},
 		"concerns": func(was, _ *Policy) string {
-			return when(was.Concerns == "refuse", "weakens the policy: installs that are likely to fail are no longer blocked")
+			return when(was.Concerns == "refuse", "weakens the policy: installs on failing hardware are no longer blocked")
 		},
 		"confirm_shutdowns": func(was, _ *Policy) string {
 			return when(was.ConfirmShutdowns == "always", "weakens the policy: scripts no longer have to confirm how many machines they shut down")

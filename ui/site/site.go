@@ -46,7 +46,7 @@ type Policy struct {
 	PowerGapSeconds       *int   `json:"power_gap_seconds,omitempty" doc:"Delay between powering on one machine and the next"`
 	SoftOffSeconds        *int   `json:"soft_off_seconds,omitempty" doc:"How long to wait for a graceful shutdown before forcing power off"`
 	ConfirmShutdowns      string `json:"confirm_shutdowns,omitempty" enum:"interactive,always" doc:"Whether scripts must also confirm how many machines they shut down"`
-	Concerns              string `json:"concerns,omitempty" enum:"warn,refuse" doc:"How to handle an install that is likely to fail, for example on failing hardware"`
+	Concerns              string `json:"concerns,omitempty" enum:"warn,refuse" doc:"How to handle an install on failing hardware"`
 	KeepTasks             *int   `json:"keep_tasks,omitempty" doc:"Number of finished tasks to keep per machine besides its latest. The default, 0, keeps all"`
 }
 

@@ -109,7 +109,8 @@ func (in *installs) review(ctx context.Context, machines []int) (types.NewBatch,
 		request.Machines = append(request.Machines, in.agents[i].spec.MAC)
 	}
 	review, err := in.node.api.PlanBatch(ctx, request)
-	batch := types.NewBatch{Settings: request.Settings, OverSSH: in.overSSH, AllowLockout: in.overSSH}
+	// The images are only written and compared, so they need neither a bootloader nor a login.
+	batch := types.NewBatch{Settings: request.Settings, OverSSH: in.overSSH, AllowLockout: true}
 	batch.Restart = request.Restart
 	for _, m := range review.Machines {
 		if m.PlanHash == "" {

@@ -78,6 +78,7 @@ func (b *bench) limitLink(rate string) {
 
 func (b *bench) lpmos() (from, to reading) {
 	b.importImage("debian-12", b.image)
+	b.mustCall("PUT", "/api/v1/presets/keys", map[string]any{"default": true, "ssh_keys": []string{teamKey}}, nil)
 	b.haltAtRestart(b.machine.Name)
 	from = b.read()
 	done := b.until(b.approveImage("debian-12", b.machine.MAC, "bench", b.machine.Disks[0].Serial).ID, "completes", completed)
@@ -91,7 +92,8 @@ func (b *bench) lpmosOntoMirror() (from, to reading) {
 	b.importImage("debian-12", b.image)
 	b.haltAtRestart(b.machine.Name)
 	var made task
-	b.mustCall("POST", "/api/v1/tasks", map[string]any{"target_mac": b.machine.MAC, "settings": map[string]any{"image": "debian-12", "mirror": true}}, &made)
+	b.mustCall("POST", "/api/v1/tasks", map[string]any{"target_mac": b.machine.MAC, "settings": map[string]any{"image": "debian-12", "mirror": true,
+		"ssh_keys": []string{teamKey}}}, &made)
 	approval := made.approval()
 	approval["disks"] = 2
 	from = b.read()

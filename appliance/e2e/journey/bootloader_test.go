@@ -25,7 +25,7 @@ func TestOneCommandInstallsANewMachineWithSecureBootAndIPMI(t *testing.T) {
 		t.Fatalf("the BMC is %s", b.Address)
 	}
 
-	install := r.atTerminal(r.lpmos("install", b.Machine, "--image", "os", "--restart", "--wait"))
+	install := r.atTerminal(r.lpmos("install", b.Machine, "--image", "os", "--ssh-keys", newKey(t).file+".pub", "--restart", "--wait"))
 	install.awaits("rebooted up to twice")
 	install.awaits("Type 1 to erase 1 disk")
 	install.types("1")

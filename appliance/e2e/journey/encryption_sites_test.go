@@ -28,7 +28,7 @@ func TestEncryptedMachinesInAPoolAndInTheBrowserAcrossSites(t *testing.T) {
 	}
 
 	r.addPool(2)
-	r.run(r.lpmos("preset", "add", "web", "--image", "secure", "--names", "web-{1..9}"))
+	r.run(r.lpmos("preset", "add", "web", "--image", "secure", "--names", "web-{1..9}", "--ssh-keys", newKey(t).file+".pub"))
 	holder := r.token("red", "holder")
 	r.run(r.lpmosAs(holder, "machine", "allocate", "--count", "2", "--for", "tests", "--until", "3d", "--preset", "web", "--wait"))
 	r.awaitMatches("is:encrypted", 2)

@@ -19,7 +19,7 @@ func TestMirrorBesideAnOldInstallOfItsImage(t *testing.T) {
 	s, disks := newMirrored(t, lab.Options{Firmware: []string{"uefi"}}, builtImage(t, "cloud-ready"), 3<<30, 2<<30, 2<<30)
 	old := disks[0].Serial
 	s.importImage("original", builtImage(t, "cloud"))
-	s.until(s.approveBy("install", s.id, "--image", "original", "--disk", old, "--confirm", "1"), "completes", completed)
+	s.until(s.approveBy("install", s.id, "--image", "original", "--disk", old, "--ssh-keys", s.key.file+".pub", "--confirm", "1"), "completes", completed)
 	s.do(s.c.PowerOff(s.ctx, s.name))
 
 	wantRefusal := func(by, said string) {

@@ -25,18 +25,17 @@ func (s *mirrored) wantVerdict(verdict, why string) {
 	}
 }
 
-// failsToComeBack installs a system whose plan has to warn, and waits for the console to show the failure.
+// failsToComeBack installs a system that is refused without the override, and waits for the console to show the failure.
 func (s *mirrored) failsToComeBack(why, failure string) {
 	s.t.Helper()
 	s.wantVerdict(finding.WillNotComeBack, why)
 	line := s.lines(s.name)
-	made := s.approveWith(s.mac, map[string]any{"image": "debian"})
-	if !strings.Contains(strings.Join(finding.Concerns(made.Plan), ""), why) {
-		s.t.Error("the plan does not warn")
-	}
-	s.until(made.ID, "completes", completed)
+	install := []string{"install", s.id, "--image", "debian", "--ssh-keys", s.key.file + ".pub", "--confirm", "1"}
+	s.rack.expect(s.lpmos(install...), 1, "--allow-lockout", "the OS will not boot")
+	id := s.approveBy(append(install, "--allow-lockout")...)
+	s.until(id, "completes", completed)
 	s.waitSerial(s.name, failure, line)
-	if cameUp(s.task(made.ID)) {
+	if cameUp(s.task(id)) {
 		s.t.Error("it has come up")
 	}
 }

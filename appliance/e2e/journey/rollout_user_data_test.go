@@ -35,7 +35,7 @@ func TestARolloutFollowsUserData(t *testing.T) {
 			r.do(os.WriteFile(image, imagetest.Ready(t, nil), 0o600))
 			r.importImage("ready", image)
 			r.run(r.lpmos("policy", "set", "--cap", "100", "--power-gap", "0"))
-			r.run(r.lpmos("install", "--select", "*", "--image", "ready", "--confirm", "3", "--wait"))
+			r.run(r.lpmos("install", "--select", "*", "--image", "ready", "--ssh-keys", newKey(t).file+".pub", "--confirm", "3", "--wait"))
 			rollOut := func(behavior string, code int, texts ...string) {
 				r.expect(r.lpmos("reinstall", "--select", "*", "--user-data", r.userDataFile(behavior),
 					"--restart", "--erase-data", "--at-a-time", "1", "--confirm", "3", "--wait"), code, texts...)

@@ -63,7 +63,13 @@ func TestAnOldGRUBIsReportedAsRevokedUnderSecureBoot(t *testing.T) {
 		t.Errorf("lpmos status does not name the machine:\n%s", status)
 	}
 
-	r.until(r.approve(m.MAC, "behind", old.Serial).ID, "the install has completed", completed)
+	// The tiny image is not signed, and does not have to boot here.
+	var made task
+	r.mustCall("POST", "/api/v1/tasks", map[string]any{"target_mac": m.MAC, "settings": map[string]any{"image": "tiny", "disk": old.Serial}}, &made)
+	approval := made.approval()
+	approval["allow_lockout"] = true
+	r.mustCall("PUT", "/api/v1/tasks/"+made.ID+"/approve", approval, nil)
+	r.until(made.ID, "the install has completed", completed)
 	if got := show(); got.Revocation != nil || got.Verdict.NeedsPerson {
 		t.Errorf("after an install on that disk: got %+v and %+v, want no need for attention", got.Revocation, got.Verdict)
 	}

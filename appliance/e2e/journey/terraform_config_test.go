@@ -36,7 +36,7 @@ func tofuRack(t *testing.T, layout lab.Options, machines int) (r *rack, token st
 	userData := filepath.Join(t.TempDir(), "user-data")
 	r.do(os.WriteFile(userData, []byte("#cloud-config\ntimezone: UTC\n"), 0o600))
 	r.run(r.lpmos("preset", "add", "plain", "--image", "tiny")) // the first preset is the default
-	r.run(r.lpmos("preset", "add", "raid", "--image", "ready", "--mirror", "--user-data", userData))
+	r.run(r.lpmos("preset", "add", "raid", "--image", "ready", "--mirror", "--user-data", userData, "--ssh-keys", newKey(t).file+".pub"))
 	return r, r.token("ci", "holder")
 }
 

@@ -87,7 +87,11 @@ func (d demo) switchOff(ctx context.Context, m lab.MachineState) error {
 }
 
 func (d demo) installAll(ctx context.Context) error {
-	batch := types.NewBatch{Settings: fleet.Settings{Image: d.Images[0].Name}}
+	keys, err := d.operator.sshKeys(ctx)
+	if err != nil {
+		return err
+	}
+	batch := types.NewBatch{Settings: fleet.Settings{Image: d.Images[0].Name, SSHKeys: keys}}
 	review, err := d.node.PlanBatch(ctx, types.BatchRequest{Selection: types.Selection{Select: "*"}, Settings: batch.Settings, Restart: true})
 	if err != nil {
 		return err
@@ -134,7 +138,7 @@ func (d demo) reinstall(ctx context.Context, m lab.MachineState) error {
 	hostname := m.Name + "-again"
 	osType, osVersion, _ := strings.Cut(d.Images[0].Name, "-")
 	wish := types.TaskRequest{TargetMAC: m.MAC, OSType: osType, OSVersion: osVersion, NetworkConfig: &fleet.NetworkConfig{Hostname: hostname}, Restart: true}
-	p, err := d.node.Plan(ctx, wish)
+	p, err := d.operator.planWithLogin(ctx, d.node, &wish)
 	if err != nil {
 		return err
 	}

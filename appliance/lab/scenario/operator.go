@@ -126,7 +126,7 @@ func (o *Operator) Approve(ctx context.Context, image, mac, hostname string) err
 	osType, osVersion, _ := strings.Cut(image, "-")
 	req := types.TaskRequest{TargetMAC: mac, OSType: osType, OSVersion: osVersion, NetworkConfig: &fleet.NetworkConfig{Hostname: hostname}}
 	return o.Ask(ctx, func(ctx context.Context, c *client.Client, again bool) error {
-		p, err := c.Plan(ctx, req)
+		p, err := o.planWithLogin(ctx, c, &req)
 		switch {
 		case RefusedAgain(err, again):
 			return nil // the first attempt succeeded

@@ -322,7 +322,7 @@ func (s *run) install(ctx context.Context, m *types.Machine) error {
 		NetworkConfig: &fleet.NetworkConfig{Hostname: s.hostname(mac)}}
 	var p types.Preview
 	err := s.operator.Ask(ctx, func(ctx context.Context, c *client.Client, _ bool) (err error) {
-		p, err = c.Plan(ctx, req)
+		p, err = s.operator.planWithLogin(ctx, c, &req)
 		return err
 	})
 	if err != nil {

@@ -51,8 +51,8 @@ func newHardware(n int, mac net.HardwareAddr, shape pxeclient.Shape, disks []Dis
 				"cx16", "lahf_lm", "popcnt", "bmi1", "bmi2", "f16c", "fma", "abm", "movbe", "xsave"}},
 		Memory: wire.Memory{TotalBytes: 256 << 30},
 		Disks:  describeDisks(n, disks),
-		NICs: []wire.NIC{{Name: "eth0", MAC: mac.String(), Driver: "simnic", Bus: "0000:01:00.0", SpeedMbps: 10000, Link: true, Boot: true},
-			{Name: "eth1", MAC: second.String(), Driver: "simnic", Bus: "0000:01:00.1", SpeedMbps: 10000, Link: true}},
+		NICs: []wire.NIC{{Name: "eth0", MAC: mac.String(), Driver: "virtio_net", Bus: "0000:01:00.0", SpeedMbps: 10000, Link: true, Boot: true},
+			{Name: "eth1", MAC: second.String(), Driver: "virtio_net", Bus: "0000:01:00.1", SpeedMbps: 10000, Link: true}},
 		BMC: &wire.BMC{Interface: "kcs"},
 		TPM: &wire.TPM{Version: "2.0"},
 	}
@@ -60,8 +60,9 @@ func newHardware(n int, mac net.HardwareAddr, shape pxeclient.Shape, disks []Dis
 		h.inv.Memory.DIMMs = append(h.inv.Memory.DIMMs, wire.DIMM{Slot: fmt.Sprintf("DIMM_%c1", 'A'+slot), SizeBytes: 32 << 30, Type: "DDR4", SpeedMTs: 3200,
 			Manufacturer: "Simulated", Serial: fmt.Sprintf("SIMM%05d%d", n, slot), Part: "S32G"})
 	}
+	// The NICs are virtio devices, for which stock images have drivers, so that they pass the boot check.
 	for f := range 12 {
-		h.inv.PCI = append(h.inv.PCI, wire.PCIDevice{Address: fmt.Sprintf("0000:%02x:00.0", f), Vendor: "1af4", Device: fmt.Sprintf("10%02x", f), Class: "020000", Driver: "simnic"})
+		h.inv.PCI = append(h.inv.PCI, wire.PCIDevice{Address: fmt.Sprintf("0000:%02x:00.0", f), Vendor: "1af4", Device: "1041", Class: "020000", Driver: "virtio-pci"})
 	}
 	h.addClutter(n)
 	return h

@@ -81,7 +81,7 @@ func PolicyCommand(node *cli.Node) *cobra.Command {
 	set.Flags().IntVar(&gap, "power-gap", 1, "delay between powering on machines, in `seconds` (0 to 60)")
 	set.Flags().IntVar(&softOff, "soft-off", 120, "`seconds` to wait for a graceful shutdown before forcing the power off (0 to 1800)")
 	set.Flags().StringVar(&confirmShutdowns, "confirm-shutdowns", "", "`who` must confirm the number of running machines to shut down: interactive (interactive users only) or always (scripts too)")
-	set.Flags().StringVar(&concerns, "concerns", "", "`action` to take when an install is likely to fail, for example on failing hardware: warn or refuse")
+	set.Flags().StringVar(&concerns, "concerns", "", "`action` to take for an install on failing hardware: warn or refuse")
 	set.Flags().IntVar(&keepTasks, "keep-tasks", 0, "`number` of finished tasks to keep per machine (up to 1000), or 0 for all; older tasks are permanently deleted")
 	cmd.AddCommand(show, set)
 	return cmd

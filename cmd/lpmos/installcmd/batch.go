@@ -95,6 +95,7 @@ func batchApprove(node *cli.Node) *cobra.Command {
 			return flags.approveBatch(cmd, node, c, b)
 		})}
 	flags.add(cmd)
+	allowLockoutFlag(cmd, &flags.allowLockout)
 	UserDataFlags(cmd)
 	return cmd
 }

@@ -25,6 +25,8 @@ import (
 type reviewFlags struct {
 	showUserData, eraseData, anyContents, dryRun, wait, restart, overCap bool
 
+	allowLockout bool
+
 	ssh *takeover // nil without --ssh
 	// reviewsLater has the machines that LPMOS starts before it knows their disks, if somebody is at the terminal to
 	// approve those.
@@ -54,8 +56,7 @@ type choice struct {
 	unplanned             int // those of them that have no disk to approve yet
 	leftOut               []types.BatchItem
 	// unverified says that one of the restarts could reach another machine.
-	unverified  bool
-	willNotBoot bool // true of at least one approved plan
+	unverified bool
 }
 
 // whyNot returns the reason to leave a machine out, if there is one.
@@ -106,6 +107,7 @@ func (r *reviewFlags) withEraseDataHint(failure error) error {
 func (r *reviewFlags) choose(review types.Review) (ch choice) {
 	ch.Restart, ch.OverCap = r.restart, r.overCap
 	ch.AnyContents = r.anyContents
+	ch.AllowLockout = r.allowLockout
 	for _, m := range review.Machines {
 		if why := r.whyNot(m); why != "" {
 			ch.leftOut = append(ch.leftOut, types.BatchItem{MachineID: m.MachineID, Name: m.Name, State: "left_out", Reason: why})
@@ -113,7 +115,6 @@ func (r *reviewFlags) choose(review types.Review) (ch choice) {
 		}
 		ch.Plans = append(ch.Plans, types.ApprovedPlan{MachineID: m.MachineID, Hostname: m.Hostname, SettingsHash: m.SettingsHash, PlanHash: m.PlanHash, HasData: m.HasData,
 			Disks: shownDisks(m), Power: m.Start.Change()})
-		ch.willNotBoot = ch.willNotBoot || m.WillNotBoot
 		if m.Start.Change() == fleet.ChangeRestart {
 			ch.restarts++
 			ch.unverified = ch.unverified || m.Start.Unverified
@@ -240,6 +241,7 @@ func (r *reviewFlags) run(cmd *cobra.Command, node *cli.Node, c *client.Client, 
 	if r.ssh != nil {
 		r.ssh.amend(&review)
 	}
+	review = r.withLockoutsLeftOut(review)
 	ch := r.choose(review)
 	if r.dryRun {
 		result := struct {
@@ -253,7 +255,7 @@ func (r *reviewFlags) run(cmd *cobra.Command, node *cli.Node, c *client.Client, 
 			cli.Row(w, "dry run: this would "+ch.action())
 		})
 		needsPreparing := func(m types.ReviewRow) bool { return m.PlanHash == "" && len(m.PrepareFlags) > 0 }
-		if len(ch.Plans) > 0 && !ch.willNotBoot && !slices.ContainsFunc(review.Machines, needsPreparing) {
+		if len(ch.Plans) > 0 && !slices.ContainsFunc(review.Machines, needsPreparing) {
 			node.OfferCommand(cmd, ch.confirmation(cmd)...)
 		}
 		return cmp.Or(err, r.soleRefusal(review), leftOutError(ch.leftOut))

@@ -153,7 +153,7 @@ func (f *follower) plan(ctx context.Context, machines types.Selection) (types.Re
 		err = &cli.Hinted{Err: &cli.ConflictError{Err: errors.New("the install settings have changed since you reviewed them; no more machines are approved")},
 			Hint: "run the command again to review the new settings"}
 	}
-	return review, err
+	return f.flags.withLockoutsLeftOut(review), err
 }
 
 func (f *follower) arrivalOf(row types.ReviewRow) *arrival {
@@ -215,8 +215,8 @@ func whyReviewed(row types.ReviewRow) string {
 		return "its disks are not all blank"
 	case row.HiddenDisks:
 		return "it may have disks that the agent cannot read"
-	case len(row.Concerns) > 0: // includes the reason for WillNotBoot
-		return "it is likely to fail (" + strings.Join(row.Concerns, "; ") + ")"
+	case len(row.OtherConcerns()) > 0:
+		return "it is likely to fail (" + strings.Join(row.OtherConcerns(), "; ") + ")"
 	}
 	return ""
 }

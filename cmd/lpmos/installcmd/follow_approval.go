@@ -48,7 +48,7 @@ func (f *follower) approve(ctx context.Context, a *arrival, review types.Review)
 
 func (f *follower) createBatch(ctx context.Context, review types.Review) (types.Batch, error) {
 	return f.nodes.Asked().CreateBatch(ctx, types.NewBatch{Preset: review.Preset, Settings: f.request.Settings, Without: f.request.Without,
-		OnlyArrivals: true, BatchApproval: f.flags.choose(review).BatchApproval})
+		OnlyArrivals: true, AllowLockout: f.flags.allowLockout, BatchApproval: f.flags.choose(review).BatchApproval})
 }
 
 // settleApproval adopts the batch of an approval that got no response, or else repeats the approval. The plan hash is

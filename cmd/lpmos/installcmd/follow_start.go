@@ -63,6 +63,7 @@ func followArrivals(cmd *cobra.Command, node *cli.Node, c *client.Client, flags 
 	if err != nil {
 		return err
 	}
+	review = flags.withLockoutsLeftOut(review)
 	if flags.overCap && !review.Second.MayLift {
 		return &cli.ConflictError{Err: errors.New("--over-cap requires an admin, and a policy that does not always require two approvers; nothing was changed")}
 	}

@@ -135,7 +135,7 @@ func TestFollowDoesNotApproveADoubtfulBlankMachineUnattended(t *testing.T) {
 			inv.PCI = append(inv.PCI, wire.PCIDevice{Address: "0000:00:0e.0", Class: "010400"})
 		}, wire.GradeGood, hidden},
 		"unusable disk":  {func(inv *wire.Inventory) { inv.Unusable = []string{"sdb"} }, wire.GradeGood, hidden},
-		"will not boot":  {func(inv *wire.Inventory) { inv.Firmware.Mode = "bios" }, wire.GradeGood, "it is likely to fail (the OS will not boot"},
+		"will not boot":  {func(inv *wire.Inventory) { inv.Firmware.Mode = "bios" }, wire.GradeGood, types.LockoutProblem([]string{"the OS will not boot"})},
 		"failing memory": {unchanged, wire.GradeBad, "it is likely to fail"},
 	} {
 		t.Run(name, func(t *testing.T) {

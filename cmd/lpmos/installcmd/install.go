@@ -74,7 +74,7 @@ func ReinstallCommand(node *cli.Node) *cobra.Command {
 func installing(node *cli.Node, reinstall bool, cmd *cobra.Command) *cobra.Command {
 	var req types.BatchRequest
 	var filter, host string
-	var allowLockout, prepares bool
+	var prepares bool
 	var patience time.Duration
 	var settings settingsFlags
 	var flags reviewFlags
@@ -83,9 +83,6 @@ func installing(node *cli.Node, reinstall bool, cmd *cobra.Command) *cobra.Comma
 	cmd.RunE = node.With(func(cmd *cobra.Command, c *client.Client, args []string) (err error) {
 		if err := checkMethodArgument(cmd, args); err != nil {
 			return err
-		}
-		if allowLockout && !cmd.Flags().Changed("ssh") {
-			return &cli.UsageError{Err: errors.New("--allow-lockout requires --ssh; for other installs, a lockout is only a warning")}
 		}
 		if err := relay.check(cmd); err != nil {
 			return err
@@ -183,9 +180,6 @@ func installing(node *cli.Node, reinstall bool, cmd *cobra.Command) *cobra.Comma
 		if flags.ssh != nil {
 			shown = flags.ssh.withBareRoots(review)
 		}
-		if flags.ssh != nil && !allowLockout {
-			shown = withLockoutsLeftOut(shown)
-		}
 		return flags.run(cmd, node, c, shown, func(a types.BatchApproval) (types.Batch, error) {
 			current := func() (types.Review, error) {
 				now, err := c.PlanBatch(cmd.Context(), req)
@@ -196,7 +190,7 @@ func installing(node *cli.Node, reinstall bool, cmd *cobra.Command) *cobra.Comma
 				return types.Batch{}, err
 			}
 			return c.CreateBatch(cmd.Context(), types.NewBatch{Preset: review.Preset, Reinstall: req.Reinstall, Settings: req.Settings, Roll: review.Roll, Without: req.Without,
-				OverSSH: flags.ssh.startsAgents(), AllowLockout: allowLockout, BatchApproval: a})
+				OverSSH: flags.ssh.startsAgents(), AllowLockout: a.AllowLockout, BatchApproval: a})
 		})
 	})
 	cmd.Flags().SortFlags = false
@@ -208,7 +202,7 @@ func installing(node *cli.Node, reinstall bool, cmd *cobra.Command) *cobra.Comma
 	cmd.Flags().DurationVar(&patience, "wait-for-machines", 0, "how long to wait for declared machines to PXE boot before the review, such as 15m; add --restart to power them on")
 	cmd.Flags().StringVar(&host, "ssh", "", "boot the agent from the Linux OS running on `[USER@]HOST[:PORT]`, skipping PXE and POST; for multiple machines, use {address} or {name} as the host")
 	relay.add(cmd)
-	cmd.Flags().BoolVar(&allowLockout, "allow-lockout", false, "with --ssh, install even if the new OS would lock you out: a different IP address or SSH port, no route back to you, no login credentials, or an OS that will not boot")
+	allowLockoutFlag(cmd, &flags.allowLockout)
 	cmd.MarkFlagsMutuallyExclusive("ssh", "restart")
 	cmd.MarkFlagsMutuallyExclusive("ssh", "wait-for-machines")
 	if !reinstall {
@@ -229,13 +223,14 @@ func OptionalInstall(cmd *cobra.Command) func(*client.Client) (*types.Allocation
 	cmd.Flags().StringVar(&install.Preset, "preset", "", "`name` of the preset to install the machines with")
 	settings.add(cmd)
 	settings.addSkipClear(cmd)
+	allowLockoutFlag(cmd, &install.AllowLockout)
 	return func(c *client.Client) (*types.AllocationInstall, error) {
 		base, err := baseNetwork(cmd, c, types.BatchRequest{Preset: install.Preset})
 		if err != nil {
 			return nil, err
 		}
 		install.Settings, err = settings.overrides(cmd, base)
-		if err != nil || reflect.ValueOf(install).IsZero() {
+		if err != nil || (install.Preset == "" && reflect.ValueOf(install.Settings).IsZero()) {
 			return nil, err
 		}
 		install.Without, err = settings.switchedOff(cmd)

@@ -93,7 +93,7 @@ func replaceAdvice(review *types.Review, failure error, advice string) {
 	lists := [][]string{review.Warnings}
 	for _, row := range review.Machines {
 		notices = append(notices, row.Notices)
-		lists = append(lists, row.Warnings, row.Concerns, row.Lockout)
+		lists = append(lists, row.Warnings, row.Concerns, row.WillFail, row.Lockout)
 	}
 	replaced := map[string]string{}
 	for _, list := range notices {

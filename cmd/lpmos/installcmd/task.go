@@ -16,7 +16,6 @@ import (
 	"github.com/lpmos/lpmos/cmd/lpmos/confirm"
 	"github.com/lpmos/lpmos/cmd/lpmos/imagecmd"
 	"github.com/lpmos/lpmos/consensus/fleet"
-	"github.com/lpmos/lpmos/consensus/fleet/finding"
 	"github.com/lpmos/lpmos/ui/api/client"
 	"github.com/lpmos/lpmos/ui/api/types"
 	"github.com/lpmos/lpmos/ui/api/view"
@@ -250,7 +249,7 @@ type decided struct {
 
 func taskApprove(node *cli.Node) *cobra.Command {
 	var a confirm.ApprovalFlags
-	var restart, whole bool
+	var restart, whole, allowLockout bool
 	cmd := &cobra.Command{Use: "approve TASK", Short: "Approve a task's plan, which erases the disk",
 		Long: "Shows the plan and prompts for the serial number of the disk to erase (or its WWN or path if it has no serial number). In scripts, " +
 			"use --yes with --expect-serial or --plan-hash.\n\n" +
@@ -268,8 +267,9 @@ func taskApprove(node *cli.Node) *cobra.Command {
 			if t.Plan == nil {
 				return noPlan(t)
 			}
+			isRefused := len(t.WillFail) > 0 && !allowLockout
 			if a.ShowOnly {
-				if len(finding.Concerns(t.Plan)) == 0 {
+				if !isRefused {
 					node.OfferCommand(cmd, confirm.Confirmation(t.PlanHash, t.Start.Change())...)
 				}
 				return node.Print(cmd.OutOrStdout(), t.Plan, func(w io.Writer) {
@@ -279,6 +279,9 @@ func taskApprove(node *cli.Node) *cobra.Command {
 					ShowStart(w, t.MachineName, t.Start)
 					ShowWarnings(w, t.Warnings)
 				})
+			}
+			if isRefused { // before the prompt, which would be in vain
+				return &cli.ConflictError{Err: errors.New("machine " + t.MachineName + ": " + types.LockoutProblem(t.WillFail))}
 			}
 			if s := t.Second; s != nil && !a.Yes && !a.OverCap && (s.First == "" || s.Refusal != "") {
 				cli.OptionalRows(cmd.ErrOrStderr(), "SECOND APPROVAL:", cmp.Or(s.Refusal, s.Text))
@@ -313,7 +316,7 @@ func taskApprove(node *cli.Node) *cobra.Command {
 			}
 			OfferOverCap(node, cmd, t.Second)
 			t, err = c.Decide(cmd.Context(), t.ID, types.Decision{ShownPower: shown, Approved: true, PlanHash: cmp.Or(a.PlanHash, t.PlanHash), ConfirmSerial: t.Confirm,
-				Disks: approvedDisks(t.Plan), Notes: a.Notes, Restart: restart, OverCap: a.OverCap})
+				Disks: approvedDisks(t.Plan), Notes: a.Notes, Restart: restart, OverCap: a.OverCap, AllowLockout: allowLockout})
 			if err != nil {
 				return err
 			}
@@ -330,6 +333,7 @@ func taskApprove(node *cli.Node) *cobra.Command {
 			return err
 		})}
 	a.Add(cmd)
+	allowLockoutFlag(cmd, &allowLockout)
 	showUserDataFlag(cmd, &whole)
 	restartFlag(cmd, &restart)
 	return cmd

@@ -98,12 +98,13 @@ type ReviewRow struct {
 	Notices      []Notice       `json:"notices,omitempty" doc:"Messages to display for the machine, each with a severity level and title: its problem, its warnings and how it will be booted"`
 	Concerns     []string       `json:"concerns,omitempty" doc:"Reasons this install is likely to fail, also listed in warnings. The dashboard leaves these machines unselected"`
 	WillNotBoot  bool           `json:"will_not_boot,omitempty" doc:"Whether the boot check found that the OS will not boot or have no network. The reason is in the concerns field"`
+	WillFail     []string       `json:"will_fail,omitempty" doc:"Reasons this install is known to fail: the OS will not boot, cloud-init will discard user data, or nobody could log in. An approval is refused unless it sets allow_lockout"`
 	PrepareFlags []string       `json:"prepare_flags,omitempty" doc:"Suggested flags for lpmos image prepare, to fix the image problems reported for this machine"`
 	FastBoot     bool           `json:"fast_boot,omitempty" doc:"Whether the machine will use fast boot (kexec)"`
 	FastBootText string         `json:"fast_boot_text,omitempty" doc:"Description of the requested fast boot, or why it is unavailable"`
 	UplinkText   string         `json:"uplink_text,omitempty" doc:"For a machine that was not PXE booted, the boot method and network settings of the new OS"`
 	NetworkLines []string       `json:"network_lines,omitempty" doc:"IP addresses, gateways and DNS servers of the new OS that are not in the network_text of its settings. For a machine that was not PXE booted, also its interfaces and SSH ports"`
-	Lockout      []string       `json:"lockout,omitempty" doc:"Reasons you could be locked out of the new OS, also listed in the warnings field. An install over SSH skips the machine unless the request sets allow_lockout"`
+	Lockout      []string       `json:"lockout,omitempty" doc:"The reasons in will_fail, and those why the last SSH login would not reach the new OS. All are also listed in the warnings field. An install over SSH skips the machine unless the request sets allow_lockout"`
 	Start        *Start         `json:"start,omitempty" doc:"How the machine will be booted. Omitted if the agent is already running"`
 	Restart      bool           `json:"restart,omitempty" doc:"Whether the machine must netboot before its plan can be approved"`
 	ReadingsDue  bool           `json:"readings_due,omitempty" doc:"Whether hardware health readings are still pending because the agent just started. Request the review again to get them"`
@@ -137,7 +138,8 @@ type BatchApproval struct {
 	Shutdowns *int           `json:"shutdowns,omitempty" minimum:"0" doc:"Number of running machines to reboot, sent as confirmation: count the plans whose power field is restart. Optional unless the policy requires it"`
 	OverCap   bool           `json:"over_cap,omitempty" doc:"Approve without a second approver even if the policy's approval cap is exceeded. Applies to this request only (admins only)"`
 
-	AnyContents bool `json:"any_contents,omitempty" doc:"Erase the disks that the review lists in any_contents, whatever they hold when the agent boots. Applies to this request only. If two approvers are required, both must set it. Not valid for pools"`
+	AnyContents  bool `json:"any_contents,omitempty" doc:"Erase the disks that the review lists in any_contents, whatever they hold when the agent boots. Applies to this request only. If two approvers are required, both must set it. Not valid for pools"`
+	AllowLockout bool `json:"allow_lockout,omitempty" doc:"Also approve installs that are known to fail (see will_fail in the review). If two approvers are required, both must set it"`
 }
 
 // ApprovedPlan is a ticked row of a review.
@@ -160,8 +162,9 @@ type NewBatch struct {
 	OverSSH   bool           `json:"over_ssh,omitempty" doc:"Set to true if your client starts the agents over SSH, using POST /tasks/{id}/takeover. BMCs are then not used to boot the machines"`
 	Roll      *Roll          `json:"roll,omitempty"`
 
-	OwnSettings  bool `json:"own_settings,omitempty" doc:"Use each machine's own preset or previous install settings. Send the same value as in the review request"`
-	AllowLockout bool `json:"allow_lockout,omitempty" doc:"If the over_ssh field is set, also install machines whose review warns that you could be locked out of the new OS"`
+	OwnSettings bool `json:"own_settings,omitempty" doc:"Use each machine's own preset or previous install settings. Send the same value as in the review request"`
+	// AllowLockout hides the field of BatchApproval, which is not sent.
+	AllowLockout bool `json:"allow_lockout,omitempty" doc:"Also approve installs that are known to fail (see will_fail in the review) or, if over_ssh is set, that could lock you out (see lockout)"`
 	OnlyArrivals bool `json:"only_arrivals,omitempty" doc:"Leave out adopted machines, pool machines, and any machine that is not a discovered or erased machine waiting in the agent"`
 	BatchApproval
 }

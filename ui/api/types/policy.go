@@ -11,7 +11,7 @@ type PolicyRequest struct {
 	PowerGapSeconds       *int   `json:"power_gap_seconds,omitempty" minimum:"0" maximum:"60" doc:"Delay between powering on machines. Omit to keep the current value"`
 	SoftOffSeconds        *int   `json:"soft_off_seconds,omitempty" minimum:"0" maximum:"1800" doc:"Time allowed for a graceful shutdown before power is cut. Omit to keep the current value"`
 	ConfirmShutdowns      string `json:"confirm_shutdowns,omitempty" enum:"interactive,always" doc:"Who must confirm the number of machines to shut down: terminal and dashboard users (interactive), or scripts too (always). Omit to keep the current value"`
-	Concerns              string `json:"concerns,omitempty" enum:"warn,refuse" doc:"How to handle installs that are likely to fail, for example because of unaccepted hardware faults. Omit to keep the current value"`
+	Concerns              string `json:"concerns,omitempty" enum:"warn,refuse" doc:"How to handle installs on machines with unaccepted hardware faults. Omit to keep the current value"`
 	KeepTasks             *int   `json:"keep_tasks,omitempty" minimum:"0" maximum:"1000" doc:"Number of finished tasks to keep per machine besides its latest, or 0 to keep all. Older tasks are deleted at once, unless they are still needed. Omit to keep the current value"`
 }
 

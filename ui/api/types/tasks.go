@@ -34,6 +34,7 @@ type TaskApproval struct {
 	OverCap       bool   `json:"over_cap,omitempty" doc:"Approve without a second approver even if the policy's approval cap is exceeded. Applies to this request only (admins only)"`
 	Disks         int    `json:"disks,omitempty" minimum:"0" doc:"Number of disks that the plan erases, sent as confirmation. Required if the plan has an erasure or storage field"`
 	Notes         string `json:"notes,omitempty" maxLength:"4096"`
+	AllowLockout  bool   `json:"allow_lockout,omitempty" doc:"Approve even if the install is known to fail (see will_fail in the preview)"`
 }
 
 // Decision is the body of PUT /tasks/{id}/approve.
@@ -46,6 +47,7 @@ type Decision struct {
 	OverCap       bool   `json:"over_cap,omitempty" doc:"Approve without a second approver even if the policy's approval cap is exceeded. Applies to this request only (admins only)"`
 	Disks         int    `json:"disks,omitempty" minimum:"0" doc:"Number of disks that the plan erases, sent as confirmation. Required if the plan has an erasure or storage field"`
 	Restart       bool   `json:"restart,omitempty" doc:"Approve the plan based on the machine's last inventory, then reboot the machine to run it"`
+	AllowLockout  bool   `json:"allow_lockout,omitempty" doc:"Approve even if the install is known to fail (see will_fail in the task)"`
 	ShownPower
 }
 
@@ -60,6 +62,7 @@ type Preview struct {
 	// Warnings and Copies are not part of the plan, whose hash all nodes have to agree on.
 	Warnings []string      `json:"warnings,omitempty" doc:"Warnings about settings that the installed OS may ignore, missing credentials and nearly reached limits"`
 	Notices  []Notice      `json:"notices,omitempty" doc:"All warnings about the plan, the machine and the settings, each with a severity level and title"`
+	WillFail []string      `json:"will_fail,omitempty" doc:"Reasons this install is known to fail: the OS will not boot, cloud-init will discard user data, or nobody could log in. An approval is refused unless it sets allow_lockout"`
 	Copies   *Copies       `json:"copies,omitempty" doc:"Nodes that have a copy of the image"`
 	Settings *SettingsView `json:"settings,omitempty"`
 	Second   Second        `json:"second"`
@@ -112,6 +115,7 @@ type Task struct {
 	Confirm       string          `json:"confirm" doc:"Serial of a disk whose data would be lost. To approve, send its last 4 characters in the confirm_serial field. Empty if no data would be lost"`
 	Warnings      []string        `json:"warnings,omitempty" doc:"Parts of the user data and network configuration that the installed OS may ignore. Only returned to operators, for a single open task"`
 	Notices       []Notice        `json:"notices,omitempty" doc:"All warnings about the plan, the machine and the settings, each with a severity level and title"`
+	WillFail      []string        `json:"will_fail,omitempty" doc:"Reasons this install is known to fail: the OS will not boot, cloud-init will discard user data, or nobody could log in. An approval is refused unless it sets allow_lockout"`
 	Copies        *Copies         `json:"copies,omitempty" doc:"Nodes that have a copy of the image. Only returned for a single open task"`
 	Review        string          `json:"review" doc:"Why the task needs another review"`
 	Held          *fleet.Held     `json:"held" doc:"Why the machine is blocked from booting the agent again. Only for machines not yet discovered"`

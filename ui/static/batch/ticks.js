@@ -22,7 +22,10 @@ const erasesUnseen = (row) => [row.erase, ...row.used ?? [], ...row.emptied ?? [
 const shutsDown = (row) => row.start?.how === 'restart';
 
 /** Its install is likely to go wrong, so only its own box ticks it. @param {API.ReviewRow} row */
-export const hasConcern = (row) => Boolean(row.concerns?.length);
+export const hasConcern = (row) => concernsOf(row).length > 0;
+
+/** @param {API.ReviewRow} row */
+const concernsOf = (row) => [...row.concerns ?? [], ...row.will_fail ?? []];
 
 /** @param {API.ReviewRow} row */
 export const isSafe = (row) => canTick(row) && !atRisk(row) && !hasConcern(row);
@@ -67,14 +70,14 @@ export class Ticks {
       const line = { ticked: false, ...old, row };
       this.lines.set(row.machine_id, line);
       const newShutdown = old && shutsDown(row) && !shutsDown(old.row);
-      const newConcern = row.concerns?.some((concern) => !old?.row.concerns?.includes(concern));
+      const newConcern = old && concernsOf(row).some((concern) => !concernsOf(old.row).includes(concern));
       const sameDisk = old && !newShutdown && !newConcern && canTick(old.row) === canTick(row) && atRisk(old.row) === atRisk(row)
         && old.row.only_old_os === row.only_old_os && lost(old.row) === lost(row);
       if (sameDisk && old.row.plan_hash === row.plan_hash && old.row.task_id === row.task_id && old.row.settings_hash === row.settings_hash) continue;
       differs = true;
       // A row that had a problem showed no power state, so its shutdown is not news.
       if (!asked || (newShutdown && canTick(old.row))) Object.assign(line, { ticked: false, changed: true });
-      else if (!sameDisk) {
+      else if (!sameDisk || (!line.ticked && hasConcern(old.row))) { // a fix may have ended the concern
         const isRoutine = isReinstall && Boolean(row.only_old_os) && canTick(row) && !hasConcern(row);
         line.ticked = (isRoutine || this.preselects(row)) && !line.declined && !line.changed;
       }
@@ -98,6 +101,11 @@ export class Ticks {
       .map(({ machine_id, hostname, plan_hash, settings_hash, has_data, start, erasure, used, disks }) => ({
         machine_id, hostname, plan_hash, power: shownPower(start), ...(settings_hash && { settings_hash }), ...((erasure || used) && { disks }), has_data: has_data || undefined,
       }));
-    return { plans, confirm: plans.reduce((sum, plan) => sum + diskCount(plan), 0), shutdowns: plans.filter((plan) => plan.power === 'restart').length };
+    // Only a row's own checkbox selects an install that is known to fail, so that checkbox is the override.
+    const overrides = this.rows((line) => line.ticked && line.row.will_fail).length > 0;
+    return {
+      plans, confirm: plans.reduce((sum, plan) => sum + diskCount(plan), 0), shutdowns: plans.filter((plan) => plan.power === 'restart').length,
+      ...(overrides && { allow_lockout: true }),
+    };
   }
 }

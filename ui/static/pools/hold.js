@@ -40,14 +40,22 @@ function installFields(app, presets) {
   const ways = [{ label: 'Install later' }, ...presets.map(({ name }) => ({ label: `Preset ${name}`, preset: name })),
     ...[...app.store.images.keys()].map((name) => ({ label: `Image ${name}`, image: name }))];
   const keys = textArea(2), keysField = field('ssh_keys', 'SSH keys', keys, 'One public key per line. Leave empty to use the preset’s keys.');
-  const choice = h('select', { oninput: () => { keysField.hidden = choice.selectedIndex === 0; } }, options(ways.map(({ label }) => [label, label])));
-  keysField.hidden = true;
+  const allowLockout = h('input', { type: 'checkbox' });
+  const lockoutField = option(allowLockout, 'Install even if it is known to fail (not recommended)',
+    'The OS may not boot, may discard the user data, or may have no login.');
+  const showFields = () => {
+    keysField.hidden = choice.selectedIndex === 0;
+    lockoutField.hidden = choice.selectedIndex === 0;
+  };
+  const choice = h('select', { oninput: showFields }, options(ways.map(({ label }) => [label, label])));
+  showFields();
   const read = () => {
     const { preset, image } = ways[choice.selectedIndex];
     const lines = keys.value.split('\n').map((/** @type {string} */ line) => line.trim()).filter(Boolean);
-    return preset || image ? { preset, settings: { image, ssh_keys: lines.length ? lines : undefined } } : undefined;
+    const settings = { image, ssh_keys: lines.length ? lines : undefined };
+    return preset || image ? { preset, settings, allow_lockout: allowLockout.checked || undefined } : undefined;
   };
-  return { els: [field('preset', 'Install', choice), keysField], read };
+  return { els: [field('preset', 'Install', choice), keysField, lockoutField], read };
 }
 
 /** @param {App} app @param {API.MachinePool[]} pools */

@@ -31,6 +31,7 @@ export function rowOf(offer, machine) {
   const row = {
     machine_id: machine.id, name: machine.name, hostname: plan?.first_boot.hostname ?? '', image: plan?.image.name,
     plan_hash, problem, start, confirm, disk_contents, restart: !plan_hash && !problem, has_data: false,
+    will_fail: 'will_fail' in offer ? offer.will_fail : undefined,
     settings_hash: offer.settings?.hash, network_config: offer.settings?.network_config,
     allocation: machine.pool?.state === 'held' ? machine.pool.allocation : undefined,
     notices: [...notices, ...noticesFrom('warning', 'Needs another review', [offer.review]),

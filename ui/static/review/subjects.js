@@ -39,8 +39,8 @@ const taskResult = (task) => ({ place: task.batch_id ? `#/b/${task.batch_id}` : 
 const orElse = (review, text) => (review.machines.length ? review : { ...review, warnings: [text] });
 
 /** An approval as the routes for one task take it. @param {API.BatchApproval} approval @param {string} [serials] */
-const decisionOf = ({ plans, confirm, over_cap }, serials) => ({
-  plan_hash: plans[0].plan_hash, confirm_serial: serials, disks: confirm, over_cap,
+const decisionOf = ({ plans, confirm, over_cap, allow_lockout }, serials) => ({
+  plan_hash: plans[0].plan_hash, confirm_serial: serials, disks: confirm, over_cap, allow_lockout,
 });
 
 /**

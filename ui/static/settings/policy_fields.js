@@ -29,8 +29,8 @@ export const approvalFields = [
   { name: 'approval_life_minutes', label: 'Approvals expire after', range: [5, 1440], unit: 'minutes', lowerIsSafer: true,
     says: 'Unused approvals expire, so a machine that is powered on a week later is not erased. Applies to new approvals.',
     risk: 'A machine that PXE boots long after its approval is still erased.' },
-  { name: 'concerns', label: 'Risky installs', choices: { warn: 'Warn', refuse: 'Refuse' },
-    says: 'How to handle an install that is likely to fail, for example on a machine with hardware faults that have not been accepted.',
+  { name: 'concerns', label: 'Failing hardware', choices: { warn: 'Warn', refuse: 'Refuse' },
+    says: 'How to handle an install on a machine with hardware faults that have not been accepted.',
     risk: 'A script can install an OS on a machine with known hardware faults.' },
 ];
 

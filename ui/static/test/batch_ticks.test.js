@@ -30,6 +30,18 @@ test('the only machine starts selected despite its data, but not with a concern 
   assert.equal(ticked(data), '');
 });
 
+test('only the checkbox of an install that is known to fail sends the override, and a fix selects it again', () => {
+  const failing = row('db', { will_fail: ['no SSH key'] });
+  const ticks = review(row('web'), failing);
+  assert.deepEqual([ticked(ticks), ticks.approval().allow_lockout], ['web', undefined]);
+  ticks.take([row('web'), row('db', { plan_hash: 'with a key' })], true);
+  assert.deepEqual([ticked(ticks), ticks.approval().allow_lockout], ['db web', undefined]);
+  ticks.take([row('web'), failing], true);
+  assert.equal(ticked(ticks), 'web');
+  ticks.set((one) => one.machine_id === 'db', true);
+  assert.deepEqual([ticked(ticks), ticks.approval().allow_lockout], ['db web', true]);
+});
+
 test('what changes, goes or arrives while the table is read is not ticked', () => {
   const ticks = review(row('same'), row('changed'), row('gone'), row('mended', noPlan));
   const next = [row('same'), row('changed', { plan_hash: 'second' }), row('mended'), row('new')];

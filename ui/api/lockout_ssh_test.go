@@ -1,12 +1,10 @@
 package api_test
 
 import (
-	"strings"
 	"testing"
 
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet"
-	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/types"
 )
 
@@ -42,67 +40,14 @@ func TestTheNodeRefusesALockoutOverSSH(t *testing.T) {
 	t.Parallel()
 	keys := []string{teamKey}
 	for reason, set := range map[string]fleet.Settings{
-		"will not be able to log in":    {},
 		"would lose 203.0.113.10":       {SSHKeys: keys, Network: &fleet.NetworkForm{DHCP: true}},
 		"would not listen on port 2222": {SSHKeys: keys, UserData: "#cloud-config\nvendor_data: {enabled: false}\n"},
-		"prevents the SSH keys":         {SSHKeys: keys, UserData: "#cloud-config\ncloud_init_modules: [set_hostname]\n"},
 	} {
 		t.Run(reason, func(t *testing.T) {
 			r := newSurveyedRack(t)
 			batch := r.approved(set)
 			r.ask("POST /batches", batch, 412, "--allow-lockout", reason)
 			batch.AllowLockout = true
-			r.ask("POST /batches", batch, 201, "!left_out")
-		})
-	}
-}
-
-func TestAnImageThatCannotEndInALoginIsRefusedOverSSH(t *testing.T) {
-	t.Parallel()
-	const noKeys, noBoot = "cannot install the SSH keys", "will not boot"
-	for name, c := range map[string]struct {
-		facts            wire.ImageFacts
-		ownLogin, preset bool
-		reason           string
-	}{
-		"could not tell":       {facts: wire.ImageFacts{BIOS: true}},
-		"no bootloader":        {facts: wire.ImageFacts{Config: wire.ConfigCloudInit}, reason: noBoot},
-		"no cloud-init":        {facts: wire.ImageFacts{BIOS: true, Config: wire.ConfigNone}, reason: noKeys},
-		"no room for the seed": {facts: wire.ImageFacts{BIOS: true, Config: wire.ConfigCloudInit, NoSeed: "full"}, reason: noKeys},
-		"a login of its own":   {facts: wire.ImageFacts{BIOS: true, Config: wire.ConfigNone}, ownLogin: true},
-		"keys from a preset":   {facts: wire.ImageFacts{BIOS: true, Config: wire.ConfigNone}, preset: true},
-		"Talos":                {facts: wire.ImageFacts{BIOS: true, Config: wire.ConfigTalosMetal}},
-		"Windows":              {facts: wire.ImageFacts{BIOS: true, Config: wire.ConfigWindows}},
-	} {
-		t.Run(name, func(t *testing.T) {
-			r := newBatchRack(t, 0)
-			config := r.node.Config()
-			config.ImageLacksLogin = func(string) bool { return !c.ownLogin }
-			server, err := api.New(config)
-			if err != nil {
-				t.Fatal(err)
-			}
-			r.server = server
-			// With DHCP and port 22, an image that LPMOS cannot configure stays reachable.
-			inv := surveyedInventory()
-			inv.Firmware.Mode = "bios"
-			inv.Uplink.Address = ""
-			inv.Host.Network = &wire.HostNetwork{
-				Links: []wire.HostLink{{Name: "eth0", Cards: []string{surveyedMAC}, DHCP: true, Leases: []string{"10.0.0.10/24"}}}}
-			r.propose(fleet.SurveyMachine{NewID: "web", Name: "web", IP: "10.0.0.10", Inventory: inv})
-			c.facts.Version, c.facts.Table = wire.FactsVersion, "gpt"
-			r.propose(fleet.PutImage{Image: fleet.Image{Name: "os", Digest: strings.Repeat("b", 64), SizeBytes: 1 << 20, Facts: &c.facts}})
-			set := fleet.Settings{Image: "os", SSHKeys: []string{teamKey}}
-			if c.preset {
-				r.propose(fleet.PutPreset{Preset: fleet.Preset{Name: "keys", Default: true, Settings: set}})
-				set.SSHKeys = nil
-			}
-
-			batch := r.approved(set)
-			if c.reason != "" {
-				r.ask("POST /batches", batch, 412, "--allow-lockout", c.reason)
-				batch.AllowLockout = true
-			}
 			r.ask("POST /batches", batch, 201, "!left_out")
 		})
 	}

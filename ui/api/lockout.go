@@ -1,0 +1,148 @@
+package api
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+
+	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/fleet/finding"
+	"github.com/lpmos/lpmos/ui/api/types"
+	"github.com/lpmos/lpmos/ui/api/view"
+)
+
+// An install that is known to fail is not approved unless the request sets allow_lockout. This is decided before the
+// log and only when someone approves, so an unapproved task can always be created and an existing approval stays valid.
+
+const lockoutTitle = "You may be locked out"
+
+// knownFailures are the reasons why one install is known to fail. Each one names its fix.
+type knownFailures struct {
+	boot     []string
+	userData string // may quote the user data
+	login    string
+}
+
+func (f knownFailures) reasons() []string {
+	return slices.DeleteFunc(slices.Concat(f.boot, []string{f.userData, f.login}), func(reason string) bool { return reason == "" })
+}
+
+// forViewers words the reasons for a place that viewers read, who may not see user data.
+func (f knownFailures) forViewers() []string {
+	if f.userData != "" {
+		f.userData = "cloud-init would discard user data; correct it, or set the value that its template needs (the install review has the details)"
+	}
+	return f.reasons()
+}
+
+// amend replaces the warning of a login that may be missing, if it is known to be. The other reasons already have
+// their notices.
+func (f knownFailures) amend(warnings []types.Notice) []types.Notice {
+	if f.login == "" {
+		return warnings
+	}
+	warnings = slices.DeleteFunc(warnings, func(n types.Notice) bool { return n.Text == noLogin })
+	return append(warnings, view.Notices(types.NoticeDanger, lockoutTitle, f.login)...)
+}
+
+// failureCheck finds known failures. It reads each image at most once, and is not safe for concurrent use.
+type failureCheck struct {
+	imageLacksLogin func(digest string) bool
+	lacksLogin      map[string]bool // by digest
+}
+
+func (s *Server) newFailureCheck() failureCheck {
+	return failureCheck{imageLacksLogin: s.cfg.ImageLacksLogin, lacksLogin: map[string]bool{}}
+}
+
+// find checks a plan, which may be nil. files must be the result of withPlan. Call it outside Cluster.View.
+func (c failureCheck) find(plan *wire.Plan, files firstBootCheck) (f knownFailures) {
+	if plan == nil || !plan.Installs() {
+		return f
+	}
+	f.boot = finding.Concerns(plan)
+	if !plan.Layout.NoSeed {
+		f.userData = files.discarded
+	}
+	if reason := whyNoLogin(plan, files); reason != "" && c.hasNoOwnLogin(plan.Image.Digest) {
+		f.login = reason
+	}
+	return f
+}
+
+func (c failureCheck) hasNoOwnLogin(digest string) bool {
+	lacks, isKnown := c.lacksLogin[digest]
+	if !isKnown && c.imageLacksLogin != nil {
+		lacks = c.imageLacksLogin(digest)
+		c.lacksLogin[digest] = lacks
+	}
+	return lacks
+}
+
+// whyNoLogin says why the install adds no login to its image, or returns "" if it may add one.
+func whyNoLogin(plan *wire.Plan, files firstBootCheck) string {
+	image := "image " + plan.Image.Name
+	switch {
+	case files.system == wire.ConfigNone, files.system == wire.ConfigCloudInit && plan.Layout.NoSeed:
+		return image + " cannot install the SSH keys or user data, and has no password or authorized key of its own; " +
+			"use an image whose cloud-init reads NoCloud, such as the distribution's cloud image"
+	case !files.takesKeys, files.mayGiveLogin, files.overrides.MayRunCommands():
+		return ""
+	case !files.hasKeys:
+		return "no SSH key or password is set and " + image + " has none of its own, so you will not be able to log in; " +
+			"add an SSH key, for example with --ssh-keys ~/.ssh/id_ed25519.pub"
+	case files.overrides.DropsKeys():
+		return "the user data prevents the SSH keys from being installed and sets no other key or password; " +
+			"remove the setting that the user data warning names"
+	}
+	return ""
+}
+
+// findSessionLockouts returns the reasons why the way of the last SSH login would not lead to the new OS. They refuse
+// only an install over SSH, because the session stays in the machine's record after it has ended.
+func (row *draftRow) findSessionLockouts(files firstBootCheck) []string {
+	plan := row.task.Plan
+	if plan == nil {
+		return nil
+	}
+	reasons := finding.Lockouts(plan)
+	if ports := plan.FirstBoot.SSHPorts; len(ports) > 0 && plan.FirstBoot.Ignition == nil && files.overrides.RestrictsVendorData() {
+		reason := fmt.Sprintf("the user data restricts vendor_data, so sshd would not listen on port %d; remove that setting", ports[0])
+		row.warnings = append(row.warnings, view.Notices(types.NoticeDanger, lockoutTitle, reason)...)
+		reasons = append(reasons, reason)
+	}
+	return reasons
+}
+
+// refuseLockouts leaves out the machines whose approved plans are known to fail. A plan without a hash only creates
+// a task.
+func (d *batchDraft) refuseLockouts(plans []fleet.BatchPlan, overSSH bool) {
+	isApproved := map[string]bool{}
+	for _, p := range plans {
+		isApproved[p.MachineID] = p.PlanHash != ""
+	}
+	for _, row := range d.rows {
+		reasons := row.failures.forViewers()
+		if overSSH {
+			reasons = slices.Concat(row.sessionLockouts, reasons)
+		}
+		if row.err == nil && isApproved[row.machine.ID] && len(reasons) > 0 {
+			row.err = errors.New(types.LockoutProblem(reasons))
+		}
+	}
+}
+
+// refuseLockout returns an error if a single task's plan is known to fail. The machine and the plan may be nil.
+func (s *Server) refuseLockout(ctx context.Context, m *fleet.Machine, sp fleet.Spec, plan *wire.Plan) error {
+	reasons := s.newFailureCheck().find(plan, checkFirstBoot(sp, s.systemOf(sp)).withPlan(plan)).reasons()
+	if m == nil || len(reasons) == 0 {
+		return nil
+	}
+	if err := s.CheckUse(ctx, m.ID); err != nil { // the reasons may quote another holder's user data
+		return err
+	}
+	return types.NewProblem(http.StatusConflict, "machine "+m.Name+": "+types.LockoutProblem(reasons))
+}
