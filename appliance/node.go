@@ -422,12 +422,15 @@ func (n *node) close() error {
 // record is what peers and their machines need to know about this node.
 func (n *node) record() fleet.Node {
 	r := fleet.Node{ID: n.member.ID(), Name: n.cfg.Name, RegionID: n.cfg.Region, Version: n.version, Level: fleet.Level,
-		Address: *n.dashboard.Load(), ClusterAddress: n.member.Address()}
+		Address: *n.dashboard.Load(), ClusterAddress: n.member.Address(), DHCPOptions: map[string]map[string]string{}}
 	for _, port := range n.bootPorts.addresses() {
 		r.BootURLs = append(r.BootURLs, "http://"+port.String())
 	}
 	for _, s := range n.networks.served() {
 		r.Networks = append(r.Networks, s.Prefix.String())
+		if options := staticOptions(s); len(options) > 0 {
+			r.DHCPOptions[s.Prefix.String()] = options
+		}
 		if s.NoProbe {
 			r.Unprobed = append(r.Unprobed, s.Prefix.String())
 		}

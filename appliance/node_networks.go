@@ -6,6 +6,7 @@ import (
 	"maps"
 	"net/netip"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 
@@ -122,6 +123,20 @@ func resolveNetworks(interfaces []config.Interface, nics map[string]netboot.NIC)
 		}
 	}
 	return table, nil
+}
+
+// staticOptions returns the DHCP options of a network that an OS with a static address needs too.
+func staticOptions(s netboot.ServedNetwork) map[string]string {
+	var dns []string
+	for _, server := range s.DNS {
+		dns = append(dns, server.String())
+	}
+	options := map[string]string{"dns": strings.Join(dns, ","), "domain": s.Options.Domain, "search": strings.Join(s.Options.Search, ",")}
+	if s.Router.IsValid() {
+		options["router"] = s.Router.String()
+	}
+	maps.DeleteFunc(options, func(_, value string) bool { return value == "" })
+	return options
 }
 
 // uplinkLimits returns the uplink_limit of each network.

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"net"
 	"net/http"
 	"slices"
@@ -219,7 +220,7 @@ func (m *Member) announceChanges(ctx context.Context, self fleet.Node, record fu
 		}
 		next := record()
 		sameNetworks := slices.Equal(next.Networks, self.Networks) && slices.Equal(next.Unprobed, self.Unprobed)
-		if sameNetworks && slices.Equal(next.BootURLs, self.BootURLs) && next.Address == self.Address {
+		if sameNetworks && sameOptions(next, self) && slices.Equal(next.BootURLs, self.BootURLs) && next.Address == self.Address {
 			continue
 		}
 		self = next
@@ -227,6 +228,10 @@ func (m *Member) announceChanges(ctx context.Context, self fleet.Node, record fu
 			return err
 		}
 	}
+}
+
+func sameOptions(a, b fleet.Node) bool {
+	return maps.EqualFunc(a.DHCPOptions, b.DHCPOptions, maps.Equal)
 }
 
 // announce commits this node's record, and retries until there is a majority.
@@ -265,6 +270,8 @@ func raiseLevel(ctx context.Context, cluster *consensus.Node, record func() flee
 			at, behind, known = s.Level(), strings.Join(s.Behind(fleet.Level), ", "), s.Node(self.ID)
 		})
 		switch {
+		case at >= fleet.Level && known != nil && !sameOptions(*known, self): // the lower level has dropped them
+			return announce(ctx, cluster, self, log)
 		case at >= fleet.Level:
 			return nil
 		case known != nil && known.Level < fleet.Level:
@@ -274,7 +281,7 @@ func raiseLevel(ctx context.Context, cluster *consensus.Node, record func() flee
 		case behind == "":
 			if _, err := cluster.Propose(ctx, fleet.RaiseLevel{Level: fleet.Level}); err == nil {
 				log.Info("all nodes are upgraded; new features are now enabled", "level", fleet.Level)
-				return nil
+				continue
 			}
 		case behind != logged:
 			log.Info("some features are disabled until every node runs this version; upgrade these nodes, or remove any that are permanently offline", "nodes", behind)

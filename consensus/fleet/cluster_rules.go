@@ -227,6 +227,9 @@ func (b PutNode) apply(s *State, c Command) (any, error) {
 		return nil, invalid("id", "a node ID is required")
 	}
 	n.SeenAt = c.At
+	if s.level < LevelDefaults || len(n.DHCPOptions) == 0 {
+		n.DHCPOptions = nil
+	}
 	old := s.nodes[n.ID]
 	known := old != nil
 	n.StandsBy = known && old.StandsBy

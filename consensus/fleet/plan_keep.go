@@ -17,12 +17,12 @@ type keeper struct {
 }
 
 func (k keeper) Check(in planning.Input) error {
-	in.Settings = k.before.WithServedPrefixes(in.Settings, in.Machine)
+	in.Settings = k.before.WithServedValues(in.Settings, in.Machine)
 	return k.Planner.Check(in)
 }
 
 func (k keeper) Make(in planning.Input) (wire.Plan, error) {
-	in.Settings = k.before.WithServedPrefixes(in.Settings, in.Machine)
+	in.Settings = k.before.WithServedValues(in.Settings, in.Machine)
 	fresh, err := k.Planner.Make(in)
 	if in.Approved == nil || err == nil && fresh.Hash() == in.Approved.Hash() {
 		return fresh, err

@@ -2,6 +2,7 @@ package fleet
 
 import (
 	"errors"
+	"maps"
 	"net/netip"
 	"slices"
 	"strings"
@@ -242,13 +243,47 @@ func hasNetworkVariables(set Settings) bool {
 	return planner.ReadNetworkTemplate(set.NetworkConfig).HasVariables()
 }
 
-// WithServedPrefixes returns the settings with the prefix lengths that the machine's addresses lack, taken from the
-// networks that the nodes serve. It is for the planner only: tasks store the settings as they were given. m may be nil.
-func (s *State) WithServedPrefixes(set Settings, m *planning.Machine) Settings {
-	if m != nil {
-		set.Network = planner.WithPrefixes(set.Network, m, s.servedPrefixLength)
+// WithServedValues completes the static addresses of the settings from the networks that the nodes serve: prefix
+// lengths, the gateway, DNS servers and search domains. It is for the planner only: tasks store the settings as they
+// were given. m may be nil.
+func (s *State) WithServedValues(set Settings, m *planning.Machine) Settings {
+	if m == nil {
+		return set
+	}
+	set.Network = planner.WithPrefixes(set.Network, m, s.servedPrefixLength)
+	if set.Network != nil && set.Network.Static {
+		set.Network = planner.WithDHCPOptions(set.Network, m, s.servedOptions(m))
 	}
 	return set
+}
+
+// servedOptions returns the DHCP options that the machine would get with its address, or nil if no node serves that
+// address. If several nodes do, the first one with options counts.
+func (s *State) servedOptions(m *planning.Machine) map[string]string {
+	host, _, _ := strings.Cut(m.Address, "/")
+	addr, _ := netip.ParseAddr(host) // no subnet contains an invalid one
+	var network string
+	options := map[string]string{}
+	for _, node := range s.Nodes() {
+		for _, text := range node.Networks {
+			subnet, _ := netip.ParsePrefix(text)
+			if len(options) == 0 && subnet.Contains(addr) {
+				network = text
+				maps.Copy(options, node.DHCPOptions[text])
+			}
+		}
+	}
+	if network == "" {
+		return nil
+	}
+	if stored := s.networkSettings[network]; stored != nil { // the nodes announce a change a moment later
+		maps.Copy(options, stored.Values)
+	}
+	if record := s.machines[m.ID]; record != nil {
+		maps.Copy(options, record.Reserved[m.AddressCard].DHCP)
+		maps.Copy(options, record.DHCPFor(m.AddressCard))
+	}
+	return options
 }
 
 // servedPrefixLength is 0 if no node serves the address, or if nodes serve it in networks of different sizes.

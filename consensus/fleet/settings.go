@@ -58,10 +58,22 @@ func settingsAtLevel(set Settings, level int) Settings {
 
 // networkAtLevel does the same for a form, which may be nil.
 func networkAtLevel(f *NetworkForm, level int) *NetworkForm {
-	if f == nil || level >= LevelHosts {
+	if f == nil || level >= LevelDefaults {
 		return f
 	}
 	known := *f
+	known.Search = nil
+	// Those nodes refuse none like any other text that is not an address.
+	const notAnAddress = settings.None + " (requires an upgrade)"
+	if known.Gateway == settings.None {
+		known.Gateway = notAnAddress
+	}
+	if settings.IsNone(known.DNS) {
+		known.DNS = []string{notAnAddress}
+	}
+	if level >= LevelHosts {
+		return &known
+	}
 	known.DHCP = false
 	if level >= LevelPlans {
 		return &known
@@ -81,6 +93,8 @@ func NetworkLevel(f *NetworkForm) int {
 	switch {
 	case f == nil:
 		return LevelFirst
+	case len(f.Search) > 0 || f.Gateway == settings.None || settings.IsNone(f.DNS):
+		return LevelDefaults
 	case f.HasIPv6():
 		return LevelPlans
 	case f.HasOptions():

@@ -1,11 +1,8 @@
 package api
 
 import (
-	"context"
-	"fmt"
 	"slices"
 	"strings"
-	"sync"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/api/types"
@@ -54,33 +51,6 @@ func showAddressing(v *types.Review, d *batchDraft) {
 			set.NetworkText = "current settings are kept, as listed for each machine"
 		case someKeep[set.Hash]:
 			set.NetworkText += "; machines that were not PXE booted keep their current settings"
-		}
-	}
-}
-
-// offerServedValues names the gateway and DNS servers of the served network to machines that would get none.
-// They are not filled in, because an install without them may be intended.
-func (s *Server) offerServedValues(ctx context.Context, v *types.Review, d *batchDraft) {
-	networks := sync.OnceValue(func() *networkLookup { return s.servedNetworks(ctx) }) // it asks every node
-	for i, row := range d.rows {
-		a := row.addressing
-		isComplete := len(a.Gateways) > 0 && len(a.DNS) > 0
-		if len(a.Addresses) == 0 || a.DHCP || isComplete || row.task.Spec.Network == nil {
-			continue
-		}
-		network, _ := networks().containing(parsed(row.machine.IP())) // one that is not served has no values
-		var flags []string
-		router, _, _ := strings.Cut(network.Values["router"], ",")
-		if len(a.Gateways) == 0 && router != "" && row.task.Spec.Network.Static {
-			flags = append(flags, "--gateway "+router)
-		}
-		if len(a.DNS) == 0 && network.Values["dns"] != "" {
-			flags = append(flags, "--dns "+network.Values["dns"])
-		}
-		if len(flags) > 0 {
-			const text = "a static IP does not get the DHCP settings of network %s; to use them, add %s"
-			offer := fmt.Sprintf(text, network.Prefix, strings.Join(flags, " "))
-			addWarnings(&v.Machines[i], view.Warnings("Network's gateway or DNS is not used", offer))
 		}
 	}
 }

@@ -43,7 +43,6 @@ func (s *Server) review(ctx context.Context, d *batchDraft) types.Review {
 	v.Warnings = append(takeCommonWarnings(v.Machines), d.warnings...)
 	v.ImageWaits = s.imageWaits(d)
 	showSettings(&v, d)
-	s.offerServedValues(ctx, &v, d)
 	v.Notices = takeCommonNotices(v.Machines)
 	showRoll(&v, d.roll)
 	v.Layouts = view.SharedLayouts(v.Machines)

@@ -13,7 +13,10 @@ func (s *Server) checkNetworkLevel(form *fleet.NetworkForm) (err error) {
 		return nil
 	}
 	feature := "configure additional networks, routes, an MTU or bond options"
-	if form.HasIPv6() {
+	switch {
+	case fleet.NetworkLevel(form) == fleet.LevelDefaults:
+		feature = "set search domains, or use none in the network settings"
+	case form.HasIPv6():
 		feature = "configure IPv6 in the network settings"
 	}
 	s.cfg.Cluster.View(func(st *fleet.State) { err = st.CheckLevel(fleet.NetworkLevel(form), feature) })

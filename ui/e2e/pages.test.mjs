@@ -103,7 +103,7 @@ test('a preset becomes the default, and its DNS field says where servers come fr
   await page.waitForSelector('[data-preset=web] .badge');
   assert.deepEqual((await node.api('presets/web')).network, web.network);
   await page.click('[aria-label="Edit web"]');
-  await page.waitForSelector('[id="f-network.dns"][placeholder="per machine, if set"]');
+  await page.waitForSelector('[id="f-network.dns"][placeholder="automatic"]');
   await page.selectOption('[id="f-network.static"]', '');
   await page.waitForSelector('[id="f-network.dns"][placeholder="from DHCP"]');
 });

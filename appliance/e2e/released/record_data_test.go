@@ -308,7 +308,8 @@ func recordData(t *testing.T, out, version string) {
 
 	// Records, BMCs, presets, batches and power.
 	bmcs, secret := netip.MustParsePrefix("198.51.100.0/24"), new(people.Secret("sealed"))
-	form := &fleet.NetworkForm{Cards: []string{"1"}, Bond: "802.3ad", VLAN: 20, Static: true, Prefix: 24, Gateway: "192.0.2.1", DNS: []string{"192.0.2.53"}}
+	form := &fleet.NetworkForm{Cards: []string{"1"}, Bond: "802.3ad", VLAN: 20, Static: true, Prefix: 24, Gateway: "192.0.2.1", DNS: []string{"192.0.2.53"},
+		Search: []string{"example.org"}}
 	settings := fleet.Settings{Image: "tiny-1", Disk: "DISK", KeepRoot: true, SSHKeys: []string{"ssh-ed25519 AAAA"}, UserData: "#cloud-config\n", Names: "web-{20..40}", Network: form}
 	do(fleet.PutBMCNetwork{Network: bmcs, User: new("root"), Password: secret},
 		fleet.PutPreset{Preset: fleet.Preset{Name: "web", Default: true, Settings: settings}},
@@ -590,7 +591,8 @@ func recordData(t *testing.T, out, version string) {
 
 	// Network settings, bonds, regions and relayed installs.
 	const relayed = "10.5.0.0/24"
-	do(fleet.PutNode{Node: fleet.Node{ID: "n2", Name: "n2", Level: fleet.Level, Networks: []string{lan}}},
+	do(fleet.PutNode{Node: fleet.Node{ID: "n2", Name: "n2", Level: fleet.Level, Networks: []string{lan},
+		DHCPOptions: map[string]map[string]string{lan: {"router": "192.0.2.1"}}}},
 		fleet.NoteSharing{NodeID: "n2", Subnet: lan, OtherID: id.Node, OtherSubnet: lan, Sharing: fleet.SharingSeparate},
 		fleet.NoteSubnets{NodeID: "n2", Subnets: []string{"10.4.9.1/24"}},
 		fleet.SetNetwork{Network: relayed, Via: []string{lan}, Values: map[string]string{"router": "10.5.0.1"}},

@@ -34,7 +34,7 @@ func (n *networkFlags) add(cmd *cobra.Command) {
 	f.IntVar(&n.form.LinkMTU, "link-mtu", 0, "MTU in `bytes` for the NICs and bond, if their other VLANs need more than --mtu")
 	f.BoolVar(&n.form.Static, "static", false, "use a static IP: the address in each machine's record, or else its DHCP lease from LPMOS (with --ssh, its current address); --static=false uses DHCP")
 	f.IntVar(&n.form.Prefix, "prefix", 0, "with --static, the default prefix `length` for IP addresses")
-	f.StringVar(&n.form.Gateway, "gateway", "", "with --static, the default gateway `address`")
+	f.StringVar(&n.form.Gateway, "gateway", "", "with --static, the default gateway `address`, or none (default: the served network's gateway)")
 	f.BoolVar(&n.form.OnLink, "on-link", false, "allow a gateway outside the subnet; not required for a /32")
 	f.IntVar(&n.form.Metric, "metric", 0, "`metric` of the default route")
 	f.BoolVar(&n.hasIPv6, "ipv6", false, "also configure the IPv6 address from each machine's record; implied by the other IPv6 flags")
@@ -42,7 +42,8 @@ func (n *networkFlags) add(cmd *cobra.Command) {
 	f.StringVar(&n.ipv6.Label, "ipv6-label", "", "`key` of the label that contains the IPv6 address")
 	f.IntVar(&n.ipv6.Prefix, "ipv6-prefix", 0, "prefix `length` for IPv6 addresses without one (default 64)")
 	f.StringVar(&n.ipv6.Gateway, "ipv6-gateway", "", "IPv6 default gateway `address`")
-	f.StringSliceVar(&n.form.DNS, "dns", nil, "DNS server `addresses`")
+	f.StringSliceVar(&n.form.DNS, "dns", nil, "DNS server `addresses`, or none (default with --static: the served network's DNS servers)")
+	f.StringSliceVar(&n.form.Search, "search", nil, "DNS search `domains`, or none (default with --static: the served network's search list or domain)")
 	f.StringArrayVar(&n.routes, "route", nil, "static `route`, such as '10.2.0.0/16 via 10.0.0.254 metric 50'; may be repeated")
 	f.StringArrayVar(&n.more, "network", nil, "additional `network`, such as 'nic=3,4 bond=802.3ad vlan=20 label=storage-ip prefix=24'; may be repeated.\n"+
 		"Use label= for the label that contains each machine's IP address on this network, or dhcp for DHCP. "+
@@ -54,7 +55,7 @@ const networkWords = "nic, bond, lacp-rate, hash, vlan, mtu, link-mtu, label, dh
 	"ipv6, ipv6-label, ipv6-prefix, ipv6-gateway"
 
 var networkFormFlags = []string{"nic", "bond", "lacp-rate", "hash", "vlan", "mtu", "link-mtu", "static", "prefix", "gateway", "on-link", "metric",
-	"dns", "route", "network", "ipv6", "ipv6-only", "ipv6-label", "ipv6-prefix", "ipv6-gateway"}
+	"dns", "search", "route", "network", "ipv6", "ipv6-only", "ipv6-label", "ipv6-prefix", "ipv6-gateway"}
 
 func networkFormGiven(cmd *cobra.Command) bool {
 	return slices.ContainsFunc(networkFormFlags, cmd.Flags().Changed)
@@ -84,6 +85,7 @@ func (n *networkFlags) apply(cmd *cobra.Command, to *fleet.NetworkForm) error {
 	setIfGiven(cmd, "on-link", &to.OnLink, n.form.OnLink)
 	setIfGiven(cmd, "metric", &to.Metric, n.form.Metric)
 	setIfGiven(cmd, "dns", &to.DNS, n.form.DNS)
+	setIfGiven(cmd, "search", &to.Search, n.form.Search)
 	setIfGiven(cmd, "route", &to.Routes, routes)
 	setIfGiven(cmd, "network", &to.More, more)
 	return n.applyIPv6(cmd, to)

@@ -3,7 +3,9 @@ package planner
 import (
 	"net/netip"
 	"slices"
+	"strings"
 
+	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet/planning"
 	"github.com/lpmos/lpmos/consensus/fleet/settings"
@@ -13,10 +15,16 @@ import (
 type Addressing struct {
 	Addresses     []string // with their prefix lengths
 	Gateways, DNS []string
+	Search        []string
 	DHCP          bool // some interface also uses DHCP for IPv4
 }
 
-func (a *Addressing) add(addresses []string, routes []wire.LinkRoute, dns []string, dhcp bool) {
+func (a *Addressing) add(addresses []string, routes []wire.LinkRoute, dns, search []string, dhcp bool) {
+	for _, domain := range search {
+		if plain.ValidFQDN(domain) && !slices.Contains(a.Search, domain) {
+			a.Search = append(a.Search, domain)
+		}
+	}
 	a.Addresses = appendMissing(a.Addresses, addresses...)
 	a.DNS = appendMissing(a.DNS, dns...)
 	a.DHCP = a.DHCP || dhcp
@@ -40,7 +48,7 @@ func appendMissing(list []string, values ...string) []string {
 // AddressingIn reads the network configuration of a plan. It finds nothing in a file that it cannot read.
 func AddressingIn(config string) (a Addressing) {
 	for _, d := range readDevices(config) {
-		a.add(d.Addresses, d.Routes, d.dns, d.DHCP)
+		a.add(d.Addresses, d.Routes, d.dns, d.search, d.DHCP)
 	}
 	return a
 }
@@ -52,7 +60,7 @@ func ExpectedAddressing(set settings.Settings, m *planning.Machine, hostname str
 	}
 	links, _ := addressingOf(set.Network, m) // the task reports why there are none
 	for _, l := range links {
-		a.add(l.Addresses, l.Routes, l.DNS, l.DHCP)
+		a.add(l.Addresses, l.Routes, l.DNS, l.Search, l.DHCP)
 	}
 	return a
 }
@@ -78,6 +86,58 @@ func WithPrefixes(f *settings.NetworkForm, m *planning.Machine, lengthOf func(ne
 		complete(&full.More[i].Prefix, m.Labels[n.Label])
 	}
 	return &full
+}
+
+// WithDHCPOptions gives a static form the gateway, DNS servers and search domains that it neither sets nor turns off.
+// options has the keys of the configuration file. A machine that keeps its network keeps these values too.
+func WithDHCPOptions(f *settings.NetworkForm, m *planning.Machine, options map[string]string) *settings.NetworkForm {
+	if carriedFor(m, settings.Settings{Network: f}) != nil {
+		return f
+	}
+	list := func(key string) []string {
+		return strings.FieldsFunc(options[key], func(r rune) bool { return r == ',' || r == '+' || r == ' ' })
+	}
+	full := *f
+	if f.Gateway == "" && !hasOtherDefaultRoute(f) {
+		full.Gateway = reachableRouter(f, m, list("router"))
+	}
+	if len(f.DNS) == 0 {
+		full.DNS = appendMissing(nil, list("dns")...)
+	}
+	if len(f.Search) == 0 {
+		domains := list("search")
+		if len(domains) == 0 {
+			domains = list("domain")
+		}
+		for _, domain := range domains {
+			full.Search = append(full.Search, strings.TrimSuffix(domain, "."))
+		}
+	}
+	return &full
+}
+
+// hasOtherDefaultRoute reports whether a route or a further network already provides the IPv4 default route.
+func hasOtherDefaultRoute(f *settings.NetworkForm) bool {
+	isDefault := func(r settings.FormRoute) bool { return r.Destination().String() == settings.DefaultRoute }
+	return slices.ContainsFunc(f.Networks(), func(n settings.FormNetwork) bool {
+		return n.DHCP || slices.ContainsFunc(n.AllRoutes(), isDefault)
+	})
+}
+
+// reachableRouter returns the first router that the machine's static address can use, or "".
+func reachableRouter(f *settings.NetworkForm, m *planning.Machine, routers []string) string {
+	n := f.Networks()[0]
+	address, err := addressOf(n, m)
+	if err != nil { // the planner refuses it
+		return ""
+	}
+	for _, router := range appendMissing(nil, routers...) {
+		one := settings.FormNetwork{Gateway: router, NetworkOptions: settings.NetworkOptions{OnLink: n.OnLink}}
+		if _, err := routesFrom(one, m, []netip.Prefix{address}); err == nil {
+			return router
+		}
+	}
+	return ""
 }
 
 // anyLength is for the callers of WithPrefixes whose result does not depend on the length.

@@ -23,6 +23,7 @@ type carriedNetwork struct {
 	// added are the routes of the form, and hasOwnDHCPMetric says that it sets the metric of DHCP's routes.
 	added            []wire.LinkRoute
 	hasOwnDHCPMetric bool
+	hasOwnSearch     bool // the form sets the search domains
 }
 
 // presentNetwork returns nil for a machine that was netbooted. Its first link is the one that leads to the node.

@@ -13,13 +13,17 @@ import (
 // amend applies a form, which may be nil, and the DNS servers of the machine's record.
 func (c *carriedNetwork) amend(f *settings.NetworkForm, m *planning.Machine) error {
 	if f != nil && len(f.DNS) > 0 {
-		c.DNS, c.LeasedDNS = f.DNS, false
+		c.DNS, c.LeasedDNS = settings.WithoutNone(f.DNS), false
 	}
 	if len(m.DNS) > 0 {
 		c.DNS, c.LeasedDNS = m.DNS, false
 	}
 	if f == nil {
 		return nil
+	}
+	if len(f.Search) > 0 {
+		c.Search = settings.WithoutNone(f.Search)
+		c.hasOwnSearch = true
 	}
 	at := c.first
 	for place, n := range networksOf(f, m) {
@@ -37,6 +41,9 @@ func (c *carriedNetwork) amend(f *settings.NetworkForm, m *planning.Machine) err
 		at = c.amendDevice(at, n, cards)
 		if err := c.amendAddresses(at, n, place, m); err != nil {
 			return err
+		}
+		if place == 0 && f.Gateway == settings.None {
+			c.Links[at].Routes = slices.DeleteFunc(c.Links[at].Routes, isDefault4)
 		}
 		if err := c.amendRoutes(at, n, m); err != nil {
 			return err

@@ -105,6 +105,9 @@ func (c *carriedNetwork) addressing() []wire.Link {
 		}
 	}
 	if c.LeasedDNS && slices.ContainsFunc(links, usesDHCP) {
+		if c.hasOwnSearch {
+			links[0].Search = c.Search
+		}
 		return links
 	}
 	// systemd-resolved sends its queries through the link that names the server.

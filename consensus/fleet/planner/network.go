@@ -96,7 +96,7 @@ func planNetwork(f *settings.NetworkForm, m *planning.Machine, img *planning.Ima
 		p.addCards(m, t, nics[t.Places[0]])
 		p.addNetworks(t, networks, addressing)
 	}
-	if f.Static && !p.hasDefaultRoute() {
+	if f.Static && f.Gateway != settings.None && !p.hasDefaultRoute() {
 		p.warnings = append(p.warnings, found("no_gateway"))
 	}
 	if f.HasIPv6() && !slices.ContainsFunc(p.links, hasIPv4) {
@@ -127,7 +127,7 @@ func errFormOn(m *planning.Machine, err error) error {
 func networksOf(f *settings.NetworkForm, m *planning.Machine) []settings.FormNetwork {
 	networks := f.Networks()
 	if f.Static {
-		networks[0].Gateway = cmp.Or(m.Gateway, f.Gateway)
+		networks[0].Gateway = cmp.Or(m.Gateway, networks[0].Gateway)
 	}
 	for i, n := range networks {
 		if n.IPv6 != nil && n.IPv6.Label == "" {
@@ -264,8 +264,9 @@ func addressingOf(f *settings.NetworkForm, m *planning.Machine) ([]wire.Link, er
 	}
 	links[0].DNS = m.DNS
 	if len(m.DNS) == 0 {
-		links[0].DNS = f.DNS
+		links[0].DNS = settings.WithoutNone(f.DNS)
 	}
+	links[0].Search = settings.WithoutNone(f.Search)
 	if err := settings.CheckDistinctRoutes(networks); err != nil {
 		return nil, errFormOn(m, err)
 	}

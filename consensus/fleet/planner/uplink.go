@@ -28,6 +28,9 @@ func withUplink(m *planning.Machine, set settings.Settings) *planning.Machine {
 	if set.Network != nil && set.Network.Static {
 		own.Gateway = cmp.Or(m.Gateway, set.Network.Gateway, u.Gateway)
 	}
+	if own.Gateway == settings.None {
+		own.Gateway = ""
+	}
 	own.AddressCard = cmp.Or(u.Cards...)
 	return &own
 }
@@ -41,10 +44,10 @@ func UplinkFor(m *planning.Machine, f *settings.NetworkForm) (u wire.Uplink) {
 		u = *uplinkOf(m)
 		u.LeftBehind = nil
 	case f != nil:
-		u = wire.Uplink{Cards: cardsOf(m, f), Bond: f.Bond, Hash: f.Hash, VLAN: f.VLAN, MTU: f.MTU, DNS: f.DNS}
+		u = wire.Uplink{Cards: cardsOf(m, f), Bond: f.Bond, Hash: f.Hash, VLAN: f.VLAN, MTU: f.MTU, DNS: settings.WithoutNone(f.DNS)}
 	}
 	if f != nil && f.Static && address != "" {
-		address, gateway = withPrefix(f.Networks()[0], address), cmp.Or(gateway, f.Gateway)
+		address, gateway = withPrefix(f.Networks()[0], address), cmp.Or(gateway, f.Networks()[0].Gateway)
 	}
 	if strings.Contains(address, "/") {
 		if address != u.Address {

@@ -37,9 +37,9 @@ func IsVariable(name string) bool {
 
 // addressValues returns the addresses of the machine's record, completed from the network settings.
 func addressValues(record planning.Machine, form *settings.NetworkForm) map[string]string {
-	record.Gateway = cmp.Or(record.Gateway, form.Gateway)
+	record.Gateway = cmp.Or(record.Gateway, form.Networks()[0].Gateway)
 	if len(record.DNS) == 0 {
-		record.DNS = form.DNS
+		record.DNS = settings.WithoutNone(form.DNS)
 	}
 	for _, n := range form.Networks() {
 		if n.IPv6 == nil || n.IPv6.Label != "" {

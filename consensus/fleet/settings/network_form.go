@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet/refusal"
 )
@@ -20,10 +21,12 @@ type NetworkForm struct {
 	Bond   string   `json:"bond,omitempty"`   // the bond mode, if there are several NICs
 	VLAN   int      `json:"vlan,omitempty"`   // 0 for none
 	Static bool     `json:"static,omitempty"` // use the address in the machine's record, not DHCP
-	// Prefix, Gateway and DNS serve machines whose record has none.
+	// Prefix, Gateway and DNS serve machines whose record has none. From level 10, Gateway and DNS may be None.
 	Prefix  int      `json:"prefix,omitempty"`
-	Gateway string   `json:"gateway,omitempty"`
-	DNS     []string `json:"dns,omitempty"`
+	Gateway string   `json:"gateway,omitempty" doc:"Default gateway of a static IP address, or none. Defaults to the gateway of the served network that contains the address"`
+	DNS     []string `json:"dns,omitempty" doc:"DNS servers, or the single value none. With a static IP address, defaults to the DNS servers of the served network that contains the address"`
+	// This needs level 10.
+	Search []string `json:"search,omitempty" doc:"DNS search domains, or the single value none. With a static IP address, defaults to the search list or domain of the served network that contains the address"`
 
 	// These need level 4 of the log.
 	NetworkOptions
@@ -31,6 +34,20 @@ type NetworkForm struct {
 
 	// This needs level 6. Without it, a form amends the static address that a machine brings along.
 	DHCP bool `json:"dhcp,omitempty" doc:"Use DHCP even if the machine booted without PXE and has a static IP address. Ignored if static is set"`
+}
+
+// None turns off a gateway, DNS servers or search domains that a static address would get from its network.
+const None = "none"
+
+// IsNone reports whether a list is turned off.
+func IsNone(values []string) bool { return len(values) == 1 && values[0] == None }
+
+// WithoutNone returns the values of a list that may be turned off.
+func WithoutNone(values []string) []string {
+	if IsNone(values) {
+		return nil
+	}
+	return values
 }
 
 // FormNetwork is one network of a form. With neither DHCP nor a label, it has no address.
@@ -77,6 +94,9 @@ func (f *NetworkForm) HasOptions() bool {
 // Networks lists the first network and the further ones.
 func (f *NetworkForm) Networks() []FormNetwork {
 	first := FormNetwork{Cards: f.Cards, Bond: f.Bond, VLAN: f.VLAN, DHCP: !f.Static && !f.OnlyIPv6(), Prefix: f.Prefix, Gateway: f.Gateway, NetworkOptions: f.NetworkOptions}
+	if f.Static && f.Gateway == None {
+		first.Gateway = ""
+	}
 	return append([]FormNetwork{first}, f.More...)
 }
 
@@ -105,7 +125,15 @@ func (f *NetworkForm) Check() error {
 			return err
 		}
 	}
-	for _, server := range f.DNS {
+	if len(f.Search) > maxFormList {
+		return refusal.Field("network.search", "too many search domains (%d); the limit is %d", len(f.Search), maxFormList)
+	}
+	for _, domain := range WithoutNone(f.Search) {
+		if domain == None || !plain.ValidFQDN(domain) {
+			return refusal.Field("network.search", "invalid search domain %.50q: use domain names such as example.org, or only none", domain)
+		}
+	}
+	for _, server := range WithoutNone(f.DNS) {
 		if addr, err := netip.ParseAddr(server); err != nil || addr.Zone() != "" {
 			return refusal.Field("network.dns", "DNS server %.50q is not an IP address", server)
 		}
@@ -160,6 +188,8 @@ func (n FormNetwork) checkAddressing(place int) error {
 	switch {
 	case n.Prefix < 0 || n.Prefix > 32:
 		return networkFault(place, "prefix", "invalid prefix length %d: use a number from 1 to 32", n.Prefix)
+	case place == 0 && n.Gateway == None:
+		return networkFault(place, "gateway", "DHCP provides the gateway; to turn it off, use static IP addresses")
 	case n.Gateway != "" && !gateway.Is4():
 		return networkFault(place, "gateway", "gateway %.50q is not an IPv4 address", n.Gateway)
 	case place == 0 && n.DHCP && needsStatic:

@@ -24,7 +24,7 @@ func Addressing(st *fleet.State, m *fleet.Machine, sp fleet.Spec, p *wire.Plan) 
 		return planner.Addressing{}
 	}
 	record := m.ForPlanner()
-	return planner.ExpectedAddressing(st.WithServedPrefixes(sp.Settings, record), record, sp.Hostname)
+	return planner.ExpectedAddressing(st.WithServedValues(sp.Settings, record), record, sp.Hostname)
 }
 
 // AddressingParts returns phrases such as "IP 10.0.0.5/24" and "gateway 10.0.0.1".
@@ -37,6 +37,7 @@ func AddressingParts(a planner.Addressing) (parts []string) {
 	add("IP", a.Addresses)
 	add("gateway", a.Gateways)
 	add("DNS", a.DNS)
+	add("search", a.Search)
 	return parts
 }
 

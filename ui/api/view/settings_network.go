@@ -78,6 +78,9 @@ func networkLines(form *fleet.NetworkForm, withValues bool) (lines []string) {
 		add(n.LinkMTU != 0, ", link MTU ", n.LinkMTU)
 		add(n.VLAN != 0, ", VLAN ", n.VLAN)
 		add(n.MTU != 0, ", MTU ", n.MTU)
+		if place == 0 {
+			n.Gateway = form.Gateway // which may be none
+		}
 		add(withValues && (n.Gateway != "" || n.OnLink), ", gateway ", cmp.Or(n.Gateway, "from the machine record"))
 		add(!withValues && n.OnLink, ", gateway")
 		add(n.OnLink, " on-link")
@@ -94,6 +97,7 @@ func networkLines(form *fleet.NetworkForm, withValues bool) (lines []string) {
 			add(r.OnLink, " on-link")
 		}
 		add(withValues && place == 0 && len(form.DNS) > 0, ", DNS ", strings.Join(form.DNS, " "))
+		add(withValues && place == 0 && len(form.Search) > 0, ", search ", strings.Join(form.Search, " "))
 		lines = append(lines, text)
 	}
 	return lines

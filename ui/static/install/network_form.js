@@ -12,14 +12,14 @@ await styles('batch/batch.css');
 /**
  * @typedef {import('./network_fields.js').Further} Further
  * @typedef {import('./network_fields.js').Options & {cards?: string[], bond?: string, vlan?: number|string, static?: boolean,
- *   prefix?: number|string, gateway?: string, dns?: string[], more?: Further[]}} Network
+ *   prefix?: number|string, gateway?: string, dns?: string[], search?: string[], more?: Further[]}} Network
  */
 /** @typedef {{network?: Network, network_config?: string}} NetworkSettings */
 
 /** A network in a few words. @param {NetworkSettings} settings */
 export function describeNetwork({ network: n = {}, network_config }) {
   if (network_config) return 'custom YAML';
-  const first = describeOne(n, n.static ? 'static IP' : 'DHCP', n.dns);
+  const first = describeOne(n, n.static ? 'static IP' : 'DHCP', n.dns, n.search);
   return [first, ...(n.more ?? []).map((further) => describeOne(further, addressOf(further)))].join('; ');
 }
 
@@ -29,15 +29,16 @@ function addressOf(n) {
   return n.dhcp ? 'DHCP' : `no ${n.ipv6 ? 'IPv4' : 'IP address'}`;
 }
 
-/** @param {Further} n @param {string} address @param {string[]} [dns] */
-function describeOne(n, address, dns) {
+/** @param {Further} n @param {string} address @param {string[]} [dns] @param {string[]} [search] */
+function describeOne(n, address, dns, search) {
   const cards = n.cards?.join(', ');
   const ipv6 = n.ipv6 && `IPv6 address from ${n.ipv6.label ? `label ${n.ipv6.label}` : 'the machine record'}`;
   return [n.ipv6?.only ? 'no IPv4' : address, ipv6, n.ipv6?.gateway && `gateway ${n.ipv6.gateway}`,
     cards && (n.bond ? `${n.bond} bond of NICs ${cards}` : `NIC ${cards}`), n.lacp_rate && `LACP ${n.lacp_rate}`,
     n.hash && `hash ${n.hash}`, n.link_mtu && `link MTU ${n.link_mtu}`, n.vlan && `VLAN ${n.vlan}`, n.mtu && `MTU ${n.mtu}`,
     n.gateway && `gateway ${n.gateway}`, n.on_link && 'on-link', n.metric && `metric ${n.metric}`,
-    ...(n.routes ?? []).map((r) => `route ${routeText(r)}`), dns && `DNS ${dns.join(', ')}`].filter(Boolean).join(' · ');
+    ...(n.routes ?? []).map((r) => `route ${routeText(r)}`), dns && `DNS ${dns.join(', ')}`,
+    search && `search ${search.join(', ')}`].filter(Boolean).join(' · ');
 }
 
 export class NetworkForm {
@@ -52,16 +53,18 @@ export class NetworkForm {
     this.vlan = textInput({ inputMode: 'numeric', placeholder: 'none' });
     this.address = h('select', null, options([['', 'DHCP'], ['static', 'Static IP']]));
     this.prefix = textInput({ inputMode: 'numeric', placeholder: 'per machine' });
-    this.gateway = textInput({ placeholder: 'per machine' });
+    this.gateway = textInput({ placeholder: 'automatic' });
     this.dns = textInput();
-    this.dnsField = field('network.dns', 'DNS servers', this.dns, 'With a static IP, these servers are used unless the machine record specifies its own.');
+    this.dnsField = field('network.dns', 'DNS servers', this.dns,
+      'The machine record takes precedence. Empty gateway, DNS and search fields use the served network’s values. Enter “none” to turn one off.');
+    this.search = textInput();
     this.yaml = editor();
     this.form = h('fieldset.first', { aria: { label: 'Network' } },
       field('network.cards', 'NICs', this.cards, '“boot”, a MAC address, or positions (1, 2) from the machine’s Network tab. Several make a bond.'),
       this.bondField,
       field('network.vlan', 'VLAN', this.vlan), field('network.static', 'IP address', this.address),
       field('network.prefix', 'Prefix length', this.prefix), field('network.gateway', 'Gateway', this.gateway),
-      this.dnsField);
+      this.dnsField, field('network.search', 'Search domains', this.search));
     this.options = new OptionFields('network');
     this.furtherList = h('div.further');
     this.add = h('button.small', { type: 'button', onclick: () => this.#addNetwork() }, 'Add a network');
@@ -86,6 +89,7 @@ export class NetworkForm {
     this.prefix.value = String(n.prefix ?? '');
     this.gateway.value = n.gateway ?? '';
     this.dns.value = n.dns?.join(', ') ?? '';
+    this.search.value = n.search?.join(', ') ?? '';
     this.yaml.value = network_config;
     this.custom.open ||= Boolean(network_config);
     this.options.write(n);
@@ -98,7 +102,7 @@ export class NetworkForm {
     if (this.form.disabled) return { network_config: this.yaml.value };
     const network = {
       cards: words(this.cards), bond: value(this.bond), vlan: number(value(this.vlan)), static: this.address.value ? true : undefined,
-      prefix: number(value(this.prefix)?.replace('/', '')), gateway: value(this.gateway), dns: words(this.dns),
+      prefix: number(value(this.prefix)?.replace('/', '')), gateway: value(this.gateway), dns: words(this.dns), search: words(this.search),
       ...this.options.read(), more: this.further.length ? this.#readFurther() : undefined,
     };
     return Object.values(network).some(Boolean) ? { network } : {};
@@ -141,7 +145,8 @@ export class NetworkForm {
     this.bond.disabled = (words(this.cards)?.length ?? 0) < fewestCards;
     this.bondField.hidden = this.bond.disabled;
     this.prefix.disabled = this.gateway.disabled = !this.address.value;
-    this.dns.placeholder = this.address.value ? 'per machine, if set' : 'from DHCP';
+    this.dns.placeholder = this.address.value ? 'automatic' : 'from DHCP';
+    this.search.placeholder = this.dns.placeholder;
     this.dnsField.querySelector('.hint')?.toggleAttribute('hidden', !this.address.value);
     this.options.enable(value(this.bond), Boolean(this.address.value));
     for (const fields of this.further) fields.enable();
