@@ -36,7 +36,6 @@ type machine struct {
 	Imported tf.Bool   `tfsdk:"imported"`
 
 	SkipClear      tf.Bool `tfsdk:"skip_clear"`
-	SkipClear      tf.Bool `tfsdk:"skip_clear"`
 	StrictUserData tf.Bool `tfsdk:"strict_user_data"`
 	AllowLockout   tf.Bool `tfsdk:"allow_lockout"`
 	results
@@ -78,7 +77,6 @@ func (*machineResource) Schema(_ context.Context, _ resource.SchemaRequest, resp
 		"without":   schema.ListAttribute{Optional: true, ElementType: tf.StringType, Description: "Preset settings to exclude, such as user_data."},
 
 		"strict_user_data":  schema.BoolAttribute{Optional: true, Description: "Set to false to create the machine even if its user data fails, or is still running after 15 minutes. Otherwise, the apply waits until the create timeout, and a failure taints the machine."},
-		"skip_clear":        schema.BoolAttribute{Optional: true, Description: "Do not overwrite used OS disks before an encrypted install. Their old data stays readable."},
 		"skip_clear":        schema.BoolAttribute{Optional: true, Description: "Do not overwrite used OS disks before an encrypted install. Their old data stays readable."},
 		"allow_lockout":     schema.BoolAttribute{Optional: true, Description: "Install even if the OS will not boot, cloud-init will discard user data, or nobody could log in."},
 		"first_boot_result": result("The result of the user data: ok, warnings, failed or running. Empty if the OS reports no result."),
