@@ -57,6 +57,9 @@ func (r *rack) step(key string, a rackArgs) {
 		good := wire.Trial{Grade: wire.GradeGood, Bytes: 1 << 30, BytesPerSecond: 1e9}
 		r.do(fleet.NoteCheck{SessionHash: m.SessionHash, Result: wire.CheckResult{ID: m.CheckAsked.ID, Memory: good, Link: good}})
 		return
+	case m != nil && a.Step == "leave":
+		r.do(fleet.LeaveAgent{SessionHash: m.SessionHash})
+		return
 	case m != nil && a.Step == "members":
 		r.do(apitest.StorageNote(m, a.Members))
 		return

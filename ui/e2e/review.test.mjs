@@ -52,6 +52,20 @@ test('40 alike machines fit 1440 × 900, with the one problem first', async (t) 
   assert.deepEqual(machines.filter((m) => !m.task_id).map((m) => m.id).sort(), ['m-27', 'm-3']);
 });
 
+test('a machine that leaves the agent during its review is approved in advance', async (t) => {
+  const node = await startNode({ machines: 1, phase: 'discovered' });
+  await node.step('report', ['m-1'], { contents: { table: 'gpt' } });
+  const page = await reviewAll(t, node);
+  await node.step('leave', ['m-1']);
+  await page.waitForSelector('dialog .review-age:has-text("last reported")');
+  assert.match(await page.innerText('dialog'), /Must be booted manually/);
+  await page.fill('#proof', '1-D2');
+  await page.click('dialog [data-confirm=erase]');
+  await page.waitForSelector('dialog', { state: 'detached' });
+  const { status, in_advance: inAdvance } = await node.taskOf('m-1');
+  assert.deepEqual([status, inAdvance], ['approved', true]);
+});
+
 test('the confirmation of an erase is in view, and its count is the only one', async (t) => {
   const node = await startNode({ machines: 1, phase: 'discovered' });
   await node.run('file-servers', { machine: 4 });

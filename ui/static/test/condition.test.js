@@ -46,6 +46,12 @@ test('a batch is green only if all of its machines are', () => {
   ]) assert.equal(batchSign({ state: 'done', total: 2, failed: 0, ...batch }, signs), want, JSON.stringify([batch, signs]));
 });
 
+test('an unknown machine that needs shim comes with the command that adds it', () => {
+  const fix = 'run lpmos machine add NAME --mac 52:54:00:00:00:01 --bootloader shim';
+  const problems = [{ kind: 'not_added', severity: 'notice', count: 1, examples: [{ name: '52:54:00:00:00:01', text: 'Secure Boot', fix }] }];
+  assert.equal(problemGroups({ stats: { problems }, find: () => null, batches: new Map() }, false)[0].lines[0].fix, fix);
+});
+
 test('a power-off notice is gray', () => {
   const problems = [{ kind: 'powered_off', severity: 'notice', count: 1, examples: [{ name: 'a', text: 'powered off' }] }];
   assert.equal(problemGroups({ stats: { problems }, find: () => null, batches: new Map() }, true)[0].tone, 'idle');
