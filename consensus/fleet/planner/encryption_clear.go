@@ -33,6 +33,12 @@ func planClear(p *wire.Plan, in planning.Input) error {
 	case agentStays(in) && m.Inventory.Version < wire.VersionClear:
 		return errOldAgent(m, found("clearing_disks"))
 	}
+	keepsOldData := func(d wire.PlanDisk) bool { return !d.Emptied && !slices.Contains(p.Cleared(), d.DiskID) }
+	if !slices.ContainsFunc(p.Disks(), keepsOldData) {
+		p.Findings = slices.DeleteFunc(p.Findings, func(f wire.Finding) bool {
+			return f.Kind == "system_disk_not_erased" || f.Kind == "used_disks_not_erased"
+		})
+	}
 	warn(p, found("clears_first", "disks", plain.Count(len(p.Encryption.Clear), "OS disk"), "time", plain.Roughly(ClearTime(m, p))))
 	return nil
 }
