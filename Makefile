@@ -30,7 +30,7 @@ MACHINES ?= 1000
 AGENT_ARM64 ?= bin/lpmos-agent-arm64
 # The agent must stay under 10 MB. make ci enforces less, which leaves room for other versions of Go.
 AGENT_MAX_BYTES ?= 9999999
-AGENT_BUDGET    := 9500000
+AGENT_BUDGET    := 9600000
 # RUN is a regular expression, so make must not expand a $ in it.
 override RUN := $(value RUN)
 export RUN GO

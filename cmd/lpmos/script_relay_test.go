@@ -145,7 +145,11 @@ func (s *playedServer) Install(ctx context.Context, grant wire.Grant, allowed fu
 	}
 	writes, _ := os.ReadFile("writes")
 	_ = os.WriteFile("writes", fmt.Appendln(writes, s.name), 0o600)
-	report(wire.Progress{Stage: wire.StageDownloading, Percentage: 30,
+	var cleared []wire.DiskErasure
+	for _, id := range grant.Plan.Cleared() {
+		cleared = append(cleared, wire.DiskErasure{Disk: id, Command: wire.CommandOverwrite, State: wire.EraseDone, Percentage: 100})
+	}
+	report(wire.Progress{Stage: wire.StageDownloading, Percentage: 30, Disks: cleared,
 		Details: wire.ProgressDetails{BytesWritten: 1, BytesDownloaded: 60e6, BytesTotal: 200e6, SpeedMbps: 20}})
 	holdAt(ctx, "write")
 	if os.Remove("fail") == nil {
