@@ -116,6 +116,7 @@ func (s *Server) draftNew(req types.BatchRequest, plans []fleet.BatchPlan) (*bat
 		if row.err != nil {
 			p.Hostname = ""
 		}
+		d.planIfLeft(req, row, p, now)
 	}
 	batch := fleet.CreateBatch{Settings: d.settings, Preset: d.preset, Reinstall: d.reinstall, InstallNew: d.installNew, Without: d.without, Restart: req.Restart}
 	consensus.SideBySide(len(d.rows), func(i int) {

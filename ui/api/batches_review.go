@@ -80,6 +80,9 @@ func (s *Server) reviewRow(st *fleet.State, row *draftRow) types.ReviewRow {
 		v.SettingsHash = t.Spec.Hash()
 	}
 	v.Start, v.ReadingsDue = s.startOf(m, t.Restart), readingsAreDue(m, s.cfg.Now())
+	if v.Start != nil && t.InAdvance { // a machine that has left the agent needs no restart for that
+		v.Start.InAdvance = true
+	}
 	if v.Start.Change() != fleet.ChangeNone && row.retriesBootloader(st) {
 		v.Start.Text += "; if its bootloader fails, it is rebooted up to twice to try another one"
 	}

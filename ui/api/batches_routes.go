@@ -107,7 +107,7 @@ func (s *Server) createBatch(ctx context.Context, in *struct{ Body types.NewBatc
 		return nil, err
 	}
 	asked := types.BatchRequest{Preset: in.Body.Preset, Reinstall: in.Body.Reinstall, OwnSettings: in.Body.OwnSettings,
-		Settings: in.Body.Settings, Without: in.Body.Without, Restart: in.Body.Restart}
+		Settings: in.Body.Settings, Without: in.Body.Without, Restart: in.Body.Restart, Roll: in.Body.Roll}
 	d, err := s.draftNew(asked, plans)
 	if err != nil {
 		return nil, err
@@ -128,6 +128,7 @@ func (s *Server) createBatch(ctx context.Context, in *struct{ Body types.NewBatc
 	id := "b-" + strings.TrimPrefix(s.cfg.NewID(), "t-")
 	for i := range plans {
 		plans[i].TaskID, plans[i].PhoneToken = s.cfg.NewID(), s.cfg.NewToken()
+		plans[i].InAdvance = plans[i].InAdvance && plans[i].PlanHash != "" // otherwise it is approved after its next boot
 	}
 	return s.proposeBatch(ctx, id, fleet.CreateBatch{ID: id, RegionID: s.cfg.Region, Settings: d.settings, Preset: d.preset, Reinstall: d.reinstall, InstallNew: d.installNew,
 		OverSSH: in.Body.OverSSH, Roll: d.roll, Without: d.without, Overrides: d.overrides(),

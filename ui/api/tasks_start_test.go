@@ -40,7 +40,9 @@ func TestOneRequestApprovesARunningMachine(t *testing.T) {
 
 func TestAWaitingBatchIsApprovedInAdvance(t *testing.T) {
 	r := runningRack(t)
-	b := r.create(r.tick(r.ask("POST /batches/plan", wholeRack, 200, "!plan_hash")))
+	later := r.tick(r.ask("POST /batches/plan", wholeRack, 200, "in_advance"))
+	later.Plans[0].PlanHash, later.Confirm = "", 0
+	b := r.create(later)
 	r.ask("GET /tasks/"+b.Machines[0].TaskID+"?restart=true", "", 200, `"confirm":"DISK0"`)
 	a := r.tick(r.ask("GET /batches/"+b.ID+"/review?restart=true", "", 200, "in_advance"))
 	r.ask("POST /batches/"+b.ID+"/approve", a, 409, "not waiting")

@@ -80,6 +80,10 @@ func EraseCommand(node *cli.Node) *cobra.Command {
 			}
 		}
 		return flags.run(cmd, node, c, review, func(a types.BatchApproval) (types.Batch, error) {
+			current := func() (types.Review, error) { return c.PlanBatch(cmd.Context(), req) }
+			if err := confirmLateReview(cmd, review, current); err != nil {
+				return types.Batch{}, err
+			}
 			return c.CreateBatch(cmd.Context(), types.NewBatch{Settings: req.Settings, BatchApproval: a})
 		})
 	})

@@ -52,7 +52,7 @@ func TestFollowKeepsOnlyTheMachinesThatItSelects(t *testing.T) {
 	r.arrive(2, withWindows)
 	r.arrive(3, unchanged)
 	later := r.node.Clock.Move(30 * time.Second)
-	output, _ := r.install("--select=-name=pc-2", "--follow=1", "--confirm=1", "--within=1m")
+	output, _ := r.install("--select=-name=pc-2", "--names=pc{1..3}", "--erase-data", "--follow=1", "--confirm=1", "--within=1m")
 	for id, want := range map[string]bool{"m-pc-1": true, "m-pc-2": false, "m-pc-3": false} {
 		if m, _ := r.machine(id); m.UnaskedSince.Before(later) == want {
 			t.Errorf("%s waits since %s; want it kept at %s: %t\n%s", id, m.UnaskedSince, later, want, output)
