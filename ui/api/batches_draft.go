@@ -128,6 +128,9 @@ func (s *Server) draftNew(req types.BatchRequest, plans []fleet.BatchPlan) (*bat
 	})
 	added := 0
 	for _, row := range d.rows {
+		if row.err == nil && st.TaskForBatch(row.machine) == nil {
+			row.err = checkAgainstPreset(st, row.machine, row.task.Spec, req.Settings)
+		}
 		if row.err == nil && row.task.ID == "" {
 			added++
 		}
@@ -262,6 +265,7 @@ func (d *batchDraft) checkRows(failures failureCheck) {
 	type files struct {
 		image, userData, network string
 		keys                     int
+		hasNetworkForm           bool
 	}
 	checked, addresses := map[files]firstBootCheck{}, map[string]int{}
 	for _, row := range d.rows {
@@ -269,7 +273,7 @@ func (d *batchDraft) checkRows(failures failureCheck) {
 			continue
 		}
 		sp := row.task.Spec
-		key := files{sp.Image, sp.UserData, sp.NetworkConfig, len(sp.SSHKeys)}
+		key := files{sp.Image, sp.UserData, sp.NetworkConfig, len(sp.SSHKeys), sp.Network != nil}
 		check, ok := checked[key]
 		if !ok {
 			check = checkFirstBoot(sp, d.state.Image(sp.Image).System())

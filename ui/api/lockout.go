@@ -22,25 +22,29 @@ const lockoutTitle = "You may be locked out"
 // knownFailures are the reasons why one install is known to fail. Each one names its fix.
 type knownFailures struct {
 	boot     []string
+	settings string // that would have no effect
 	userData string // may quote the user data
 	login    string
 }
 
 func (f knownFailures) reasons() []string {
-	return slices.DeleteFunc(slices.Concat(f.boot, []string{f.userData, f.login}), func(reason string) bool { return reason == "" })
+	return slices.DeleteFunc(slices.Concat(f.boot, []string{f.settings, f.userData, f.login}), func(reason string) bool { return reason == "" })
 }
 
 // forViewers words the reasons for a place that viewers read, who may not see user data.
 func (f knownFailures) forViewers() []string {
 	if f.userData != "" {
-		f.userData = "cloud-init would discard user data; correct it, or set the value that its template needs (the install review has the details)"
+		f.userData = "the OS would discard user data; correct it, or set the value that its template needs (the install review has the details)"
 	}
 	return f.reasons()
 }
 
-// amend replaces the warning of a login that may be missing, if it is known to be. The other reasons already have
-// their notices.
+// amend adds the reasons that have no notice yet. It replaces the warning of a login that may be missing, if it is
+// known to be.
 func (f knownFailures) amend(warnings []types.Notice) []types.Notice {
+	if f.settings != "" {
+		warnings = append(warnings, view.Notices(types.NoticeDanger, "Settings would have no effect", f.settings)...)
+	}
 	if f.login == "" {
 		return warnings
 	}
@@ -64,6 +68,14 @@ func (c failureCheck) find(plan *wire.Plan, files firstBootCheck) (f knownFailur
 		return f
 	}
 	f.boot = finding.Concerns(plan)
+	for _, found := range plan.Findings {
+		// The OS would boot, but without one of its disks, or with a provider's first-boot data instead of the plan's.
+		isDiskMissing := found.Kind == "disk_not_found"
+		if isDiskMissing || finding.Includes(found, "config_drive_wins") {
+			f.boot = append(f.boot, finding.Text(found))
+		}
+	}
+	f.settings = whyIgnored(plan, files)
 	if !plan.Layout.NoSeed {
 		f.userData = files.discarded
 	}
@@ -82,11 +94,28 @@ func (c failureCheck) hasNoOwnLogin(digest string) bool {
 	return lacks
 }
 
+// whyIgnored says why the user data or the network settings would have no effect at all, or returns "".
+func whyIgnored(plan *wire.Plan, files firstBootCheck) string {
+	readsNothing := readsNoFirstBootData(plan, files.system) || files.system == wire.ConfigTalosMetal
+	switch {
+	case readsNothing && (files.userData != "" || files.hasNetwork):
+		return "image " + plan.Image.Name + " cannot apply user data or network settings; " +
+			"use an image that reads NoCloud, or leave them out (for a preset's, add --without user-data,network)"
+	case files.ignoresNetwork:
+		return "cloud-init would ignore the network configuration; add version: 2 (or 1) to the file"
+	}
+	return ""
+}
+
+func readsNoFirstBootData(plan *wire.Plan, system wire.Configurer) bool {
+	return system == wire.ConfigNone || (system == wire.ConfigCloudInit && plan.Layout.NoSeed)
+}
+
 // whyNoLogin says why the install adds no login to its image, or returns "" if it may add one.
 func whyNoLogin(plan *wire.Plan, files firstBootCheck) string {
 	image := "image " + plan.Image.Name
 	switch {
-	case files.system == wire.ConfigNone, files.system == wire.ConfigCloudInit && plan.Layout.NoSeed:
+	case readsNoFirstBootData(plan, files.system):
 		return image + " cannot install the SSH keys or user data, and has no password or authorized key of its own; " +
 			"use an image whose cloud-init reads NoCloud, such as the distribution's cloud image"
 	case !files.takesKeys, files.mayGiveLogin, files.overrides.MayRunCommands():
@@ -108,7 +137,8 @@ func (row *draftRow) findSessionLockouts(files firstBootCheck) []string {
 	if plan == nil {
 		return nil
 	}
-	reasons := finding.Lockouts(plan)
+	isKnownFailure := func(reason string) bool { return slices.Contains(row.failures.boot, reason) }
+	reasons := slices.DeleteFunc(finding.Lockouts(plan), isKnownFailure)
 	if ports := plan.FirstBoot.SSHPorts; len(ports) > 0 && plan.FirstBoot.Ignition == nil && files.overrides.RestrictsVendorData() {
 		reason := fmt.Sprintf("the user data restricts vendor_data, so sshd would not listen on port %d; remove that setting", ports[0])
 		row.warnings = append(row.warnings, view.Notices(types.NoticeDanger, lockoutTitle, reason)...)

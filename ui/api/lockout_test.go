@@ -21,6 +21,7 @@ type installCase struct {
 	ownLogin bool
 	hasKey   bool
 	userData string
+	network  string
 	reason   string // of the refusal; empty if there is none
 }
 
@@ -35,7 +36,7 @@ var (
 )
 
 func (c installCase) settings() fleet.Settings {
-	set := fleet.Settings{Image: "os", UserData: c.userData}
+	set := fleet.Settings{Image: "os", UserData: c.userData, NetworkConfig: c.network}
 	if c.hasKey {
 		set.SSHKeys = []string{teamKey}
 	}
@@ -96,6 +97,7 @@ func (r batchRack) wantApproved(want bool) {
 func TestWhichInstallsAreKnownToFail(t *testing.T) {
 	t.Parallel()
 	const config = "#cloud-config\n"
+	const dhcpOnAll = "ethernets: {all: {match: {name: 'e*'}, dhcp4: true}}\n"
 	noSeed := func(f *wire.ImageFacts) { f.NoSeed = "full" }
 	for name, c := range map[string]installCase{
 		"no bootloader":            withoutBootloader,
@@ -109,7 +111,14 @@ func TestWhichInstallsAreKnownToFail(t *testing.T) {
 		"no cloud-init":            {image: configuredBy(wire.ConfigNone), hasKey: true, reason: "cannot install the SSH keys"},
 		"a script that cannot run": {image: configuredBy(wire.ConfigNone), userData: "#!/bin/sh\njoin\n", reason: "cannot install the SSH keys"},
 		"no room for the seed":     {image: noSeed, hasKey: true, reason: "cannot install the SSH keys"},
+		"a nameless user":          {hasKey: true, userData: config + "users: [default, {groups: sudo}]\n", reason: "user data"},
+		"a file without a path":    {hasKey: true, userData: config + "write_files: [{content: x}]\n", reason: "user data"},
+		"user data is never read":  {image: configuredBy(wire.ConfigNone), ownLogin: true, userData: config + "packages: [nginx]\n", reason: "cannot apply user data"},
+		"network is never read":    {image: noSeed, ownLogin: true, network: "version: 2\n" + dhcpOnAll, reason: "cannot apply user data or network"},
+		"network has no version":   {hasKey: true, network: dhcpOnAll, reason: "add version: 2"},
+		"invalid Talos config":     {image: configuredBy(wire.ConfigTalos), userData: "version: v1alpha1\nmachine: {type: worker}\nmachine: {}\ncluster: {}\n", reason: "user data"},
 
+		"a network file":                {hasKey: true, network: "version: 2\n" + dhcpOnAll},
 		"a key":                         {hasKey: true},
 		"a password":                    {userData: config + "password: x\n"},
 		"a command":                     {userData: config + "runcmd: [join]\n"},

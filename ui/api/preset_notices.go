@@ -17,13 +17,8 @@ func ignoredPresetNotices(st *fleet.State, m *fleet.Machine, sp fleet.Spec) []ty
 	}
 	title := "Assigned preset " + m.Preset + " is ignored"
 	text := "this install ignores the machine's assigned preset " + m.Preset
-	assigned := st.Preset(m.Preset)
-	if assigned == nil {
+	if st.Preset(m.Preset) == nil {
 		return view.Warnings(title, text+", which does not exist")
-	}
-	if assigned.Image != "" && encrypts(st, assigned.Image) && !encrypts(st, sp.Image) {
-		title += ", so the OS will not be encrypted"
-		text += " and its disk encryption, so the OS will not be encrypted"
 	}
 	return []types.Notice{flagWarning(title, text, "to use that preset, specify --preset "+m.Preset, m.Preset)}
 }

@@ -52,17 +52,24 @@ func TestOverridesOfAnInstall(t *testing.T) {
 	}
 }
 
-func TestAnIgnoredPresetNamesLostEncryption(t *testing.T) {
+func TestAnInstallKeepsTheEncryptionOfTheAssignedPreset(t *testing.T) {
 	t.Parallel()
 	facts := &wire.ImageFacts{Partitions: []wire.Partition{{Number: 128, Label: wire.HeaderLabel}}}
 	st := stateAfter(t, fleet.Level,
 		fleet.PutImage{Image: fleet.Image{Name: "secure", Digest: strings.Repeat("e", 64), SizeBytes: 1 << 30, Facts: facts}},
 		fleet.PutPreset{Preset: fleet.Preset{Name: "vault", Settings: fleet.Settings{Image: "secure"}}})
 	m := &fleet.Machine{Record: fleet.Record{Preset: "vault"}}
-	for image, wantLoss := range map[string]bool{"debian-12": true, "secure": false} {
-		got := ignoredPresetNotices(st, m, fleet.SpecOf(fleet.Settings{Image: image}))
-		if len(got) != 1 || strings.Contains(got[0].Text, "encrypt") != wantLoss {
-			t.Errorf("image %s: got %v, want one warning (about encryption: %t)", image, got, wantLoss)
+	for _, c := range []struct {
+		set       fleet.Settings
+		isRefused bool
+	}{
+		{fleet.Settings{Image: "debian-12"}, true},
+		{fleet.Settings{Image: "debian-12", AllowUnencrypted: true}, false},
+		{fleet.Settings{Image: "secure"}, false},
+		{fleet.Settings{Erase: wire.EraseClear}, false},
+	} {
+		if err := checkAgainstPreset(st, m, fleet.SpecOf(c.set), c.set); (err != nil) != c.isRefused {
+			t.Errorf("%+v: got %v, want a refusal: %t", c.set, err, c.isRefused)
 		}
 	}
 }

@@ -24,11 +24,12 @@ type firstBootWarning struct {
 	text             string
 	title            string // for reviews; the default is about the user data
 	mayQuoteUserData bool
+	isFatal          bool
 	line             int // of the user data; 0 if text names none
 }
 
 func userDataWarning(w cloudinit.Warning) firstBootWarning {
-	return firstBootWarning{text: "user data, " + w.Text, mayQuoteUserData: true, line: w.Line}
+	return firstBootWarning{text: "user data, " + w.Text, mayQuoteUserData: true, isFatal: w.IsFatal, line: w.Line}
 }
 
 func networkWarning(text string) firstBootWarning {
@@ -53,6 +54,9 @@ type firstBootCheck struct {
 	storage   bool // a mirror or data disks
 	system    wire.Configurer
 	discarded string // the warning of user data that cloud-init is known to discard
+
+	hasNetwork     bool // settings or a file
+	ignoresNetwork bool // cloud-init does, because the file has no version
 
 	takesKeys    bool // the image does; the plan warns of the others
 	mayGiveLogin bool // the user data may
@@ -91,6 +95,13 @@ func checkFirstBoot(sp fleet.Spec, system wire.Configurer) (c firstBootCheck) {
 	if text := c.overrides.Discarded(system == wire.ConfigCloudInit); text != "" && c.mayUseCloudInit() {
 		c.discarded = userDataWarning(cloudinit.Warning{Text: text}).text
 	}
+	for _, w := range c.warnings {
+		if w.isFatal {
+			c.discarded = w.text
+		}
+	}
+	c.hasNetwork = sp.Network != nil || sp.NetworkConfig != ""
+	c.ignoresNetwork = c.mayUseCloudInit() && cloudinit.IgnoresNetwork(c.network.template.WithPlaceholders(cloudinit.Placeholder))
 	c.takesKeys = !system.Talos() && !system.Silent()
 	c.mayGiveLogin = cloudinit.MayGiveLogin(sp.UserData)
 	c.userData = sp.UserData

@@ -50,7 +50,7 @@ func (s *Server) order(w types.TaskRequest) (cmd fleet.CreateTask, m *fleet.Mach
 	s.cfg.Cluster.View(func(st *fleet.State) {
 		spec.Overrides = overridesOf(st, known, spec, w.OwnSettings && w.Preset == "")
 		if m != nil && spec.Check() == nil { // the rule's own check does not know the machine's drivers
-			err = checkStorageImage(st, spec.Settings, m)
+			err = cmp.Or(checkStorageImage(st, spec.Settings, m), checkAgainstPreset(st, m, spec, specOfRequest(w).Settings))
 		}
 	})
 	cmd.RegionID, cmd.Spec, cmd.Restart = cmp.Or(w.RegionID, known.RegionID, s.cfg.Region), spec, w.Restart

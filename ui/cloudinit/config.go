@@ -198,12 +198,12 @@ func (m *merged) checkFile(p part, file *pyyaml.Node) {
 		return
 	}
 	if pyyaml.KindOf(pyyaml.Child(file, "path")) == pyyaml.IsNothing {
-		m.warn(p, file.At.Line, "this write_files entry has no path, so cloud-init skips it")
+		m.discard(p, file.At.Line, "this write_files entry has no path, so cloud-init skips it")
 		return
 	}
 	content := pyyaml.Child(file, "content")
 	if pyyaml.KindOf(content) != pyyaml.IsNothing && !isString(content) && content.Tag != "binary" {
-		m.warn(p, content.At.Line, `YAML reads this content as %s, so cloud-init skips this file and all later files: `+
+		m.discard(p, content.At.Line, `YAML reads this content as %s, so cloud-init skips this file and all later files: `+
 			`quote it, or put it below "content: |"`, typeName(content))
 	}
 	mode := pyyaml.Child(file, "permissions")
@@ -223,6 +223,6 @@ func isNameless(user *pyyaml.Node) bool {
 
 func (m *merged) checkUser(p part, user *pyyaml.Node) {
 	if isNameless(user) {
-		m.warn(p, user.At.Line, `this users entry has no name, so cloud-init does not create the account: start it with "- name: NAME"`)
+		m.discard(p, user.At.Line, `this users entry has no name, so cloud-init does not create the account: start it with "- name: NAME"`)
 	}
 }

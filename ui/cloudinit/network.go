@@ -34,6 +34,19 @@ func unlessTooLarge(warnings []string, err error) ([]string, error) {
 	return warnings, err
 }
 
+// IgnoresNetwork reports whether cloud-init ignores a whole network file because it has no version.
+func IgnoresNetwork(text string) bool {
+	root, err := pyyaml.Parse(text)
+	if err != nil {
+		return false
+	}
+	if inner, ok := pyyaml.Find(pyyaml.Entries(root), "network"); ok {
+		root = inner
+	}
+	isDisabled := pyyaml.Scalar(pyyaml.Child(root, "config")) == "disabled"
+	return pyyaml.KindOf(root) == pyyaml.IsMapping && !isDisabled && pyyaml.Child(root, "version") == nil
+}
+
 func checkNetwork(text string, v verdict) (warnings []string, err error) {
 	if strings.HasPrefix(text, "```") {
 		return nil, errFence

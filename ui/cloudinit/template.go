@@ -188,10 +188,10 @@ func (m *merged) checkNotRendered(p part) {
 	switch {
 	case !jinja.TagStart.MatchString(p.text):
 	case known(p.text) == templateHeader:
-		m.warn(p, 0, "%s", wrongTemplateType(p))
+		m.discard(p, 0, "%s", wrongTemplateType(p))
 	case header != nil && onlyComments(p.text[:header[0]]):
 		line := strings.Count(p.text[:header[0]], "\n") + 1
-		m.warn(p, line, "cloud-init does not render this template: %q must be its first line", templateHeader)
+		m.discard(p, line, "cloud-init does not render this template: %q must be its first line", templateHeader)
 	case lpmosVariable.MatchString(p.text):
 		m.deadVariable = lpmosVariable.FindString(p.text) + " }}"
 	case strings.Contains(p.text, "template:"), strings.Contains(p.text, "cloud-init query"): // rendered later

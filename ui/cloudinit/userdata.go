@@ -35,6 +35,8 @@ func known(text string) string {
 type Warning struct {
 	Line int // the one that Text names; 0 if it names none
 	Text string
+	// IsFatal says that the OS will not start with this file.
+	IsFatal bool
 }
 
 // CheckUserData refuses what cloud-init cannot parse, and warns of what it would discard or misread.

@@ -10,16 +10,16 @@ import (
 	"github.com/lpmos/lpmos/ui/cloudinit"
 )
 
-// checkTalos only warns: Talos has another parser, and its schema changes with every release.
+// checkTalos returns no error, so that the user can override it: Talos has another parser, and its schema changes with
+// every release.
 func checkTalos(text string) (warnings []cloudinit.Warning) {
-	const invalid = "the config is not valid YAML, so Talos will not start; check it with talosctl validate"
 	roots, fault := yamlfile.Parse(text)
 	if fault != nil {
-		return []cloudinit.Warning{warningAt(fault.Line, invalid)}
+		return invalidAt(fault.Line)
 	}
 	for _, root := range roots {
 		if key := repeatedKey(root); key != nil {
-			return []cloudinit.Warning{warningAt(key.Line, invalid)}
+			return invalidAt(key.Line)
 		}
 		name := child(child(child(root, "machine"), "network"), "hostname")
 		if textOf(child(root, "kind")) == "HostnameConfig" {
@@ -30,6 +30,12 @@ func checkTalos(text string) (warnings []cloudinit.Warning) {
 		}
 	}
 	return warnings
+}
+
+func invalidAt(line int) []cloudinit.Warning {
+	w := warningAt(line, "the config is not valid YAML, so Talos will not start; check it with talosctl validate")
+	w.IsFatal = true
+	return []cloudinit.Warning{w}
 }
 
 func warningAt(line int, text string) cloudinit.Warning {
