@@ -30,8 +30,8 @@ const concernsOf = (row) => [...row.concerns ?? [], ...row.will_fail ?? []];
 /** @param {API.ReviewRow} row */
 export const isSafe = (row) => canTick(row) && !atRisk(row) && !hasConcern(row);
 
-/** Whether the machine already has an OS to reinstall, or is left out. @param {API.ReviewRow} row */
-const isNotNew = (row) => Boolean(row.old_system || row.other_data || row.only_old_os || row.problem);
+/** The node sets these fields only for a reinstall. @param {API.ReviewRow} row */
+const reinstalls = (row) => Boolean(row.old_system || row.other_data || row.only_old_os);
 
 /** @param {API.ReviewRow} row */
 const urgency = (row) => (row.has_data || hasConcern(row) ? 0 : row.plan_hash ? 2 : 1);
@@ -63,7 +63,7 @@ export class Ticks {
     const gone = [...this.lines.values()].filter(({ row }) => !here.has(row.machine_id))
       .map(({ row: { machine_id, name } }) => ({ machine_id, name, hostname: '', has_data: false, problem: 'the machine is no longer waiting for this approval' }));
     // Next to new machines, an installed one may have been selected by mistake.
-    const isReinstall = rows.every(isNotNew);
+    const isReinstall = rows.every(reinstalls);
     let differs = false;
     for (const row of /** @type {API.ReviewRow[]} */ ([...rows, ...gone]).sort((a, b) => (ordered ? 0 : urgency(a) - urgency(b)))) {
       const old = this.lines.get(row.machine_id);

@@ -91,4 +91,5 @@ test('a reinstall over its own OS is selected, unless the review also has new ma
   const selected = (...rows) => review(...rows).rows((line) => line.ticked).map(({ name }) => name);
   assert.deepEqual(selected(own, other), ['own']);
   assert.deepEqual(selected(own, row('blank')), ['blank']);
+  assert.deepEqual(selected(own, row('new', { plan_hash: undefined, problem: 'no image yet' })), []);
 });
