@@ -29,7 +29,8 @@ func TestMirrorBesideAnOldInstallOfItsImage(t *testing.T) {
 			t.Fatalf("by %s, the plan has not stopped for disk %s: %s", by, old, said)
 		}
 	}
-	s.run(s.lpmos("preset", "add", "mirror", "--image", "debian", "--mirror", "--ssh-keys", s.key.file+".pub"))
+	// Without the rule, the mirror would replace the old install.
+	s.run(s.lpmos("preset", "add", "mirror", "--image", "debian", "--mirror", "--disk", "smallest", "--ssh-keys", s.key.file+".pub"))
 	review, err := s.lpmos("install", s.id, "--preset", "mirror", "--restart", "--dry-run").CombinedOutput()
 	if err == nil {
 		t.Errorf("the review in advance succeeds:\n%s", review)
