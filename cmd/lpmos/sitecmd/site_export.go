@@ -47,6 +47,7 @@ func ExportCommand(node *cli.Node) *cobra.Command {
 		if err != nil {
 			return fmt.Errorf("cannot read the node's export: %w", err)
 		}
+		warnOfSecrets(cmd.ErrOrStderr(), &exported.Site)
 		if dir != "" {
 			if err := saveSite(cmd.Context(), c, dir, text, &exported.Site); err != nil {
 				return err
