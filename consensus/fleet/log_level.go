@@ -41,7 +41,8 @@ const (
 	// and the secret of an earlier SSO client.
 	// It also allows ? = & % in the labels in a profile's arguments.
 	LevelOutages = 9
-	// LevelDefaults has encrypted installs that clear their disks first, and the other settings of the safe defaults.
+	// LevelDefaults has encrypted installs that clear their disks first, and static addresses with their network's DHCP options.
+	// It also has the short wait of machines that came unasked, and approvals in advance without a reboot.
 	LevelDefaults = 10
 
 	// Level is the highest level that this build supports.
