@@ -36,7 +36,8 @@ func TestRandomRestores(t *testing.T) {
 	dir := t.TempDir()
 	// These back up an approved reinstall, a key that still fits, an approved return, and an allocation that ends later.
 	for seed := range strings.FieldsSeq(cmp.Or(os.Getenv("LPMOS_SEED"), "3 16 18 20")) {
-		if err := os.WriteFile(filepath.Join(dir, "seed-"+seed+".txt"), []byte("play "+seed+"\n"), 0o600); err != nil {
+		script := "play " + seed + "\n-- key.pub --\nssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIGf0kM4s9qk0c2T4dZ0q1xv1iJwYj4i1oZ7n8xk2m3Qe\n"
+		if err := os.WriteFile(filepath.Join(dir, "seed-"+seed+".txt"), []byte(script), 0o600); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -167,7 +168,7 @@ func (r *restoreRun) changeMachine() (finish func()) {
 	if r.runsOS {
 		command = "reinstall --restart --erase-data --allow-unencrypted"
 	}
-	r.lpmos(command + " sim00000 --confirm 1 --image " + []string{"plain", "secure", "secure"}[r.random.IntN(3)])
+	r.lpmos(command + " sim00000 --confirm 1 --ssh-keys key.pub --image " + []string{"plain", "secure", "secure"}[r.random.IntN(3)])
 	return func() {
 		if r.runsOS {
 			r.powerCycle()

@@ -17,7 +17,8 @@ func checkAgainstPreset(st *fleet.State, m *fleet.Machine, sp fleet.Spec, asked 
 		return nil
 	}
 	assigned := st.Preset(m.Preset)
-	if assigned != nil && encrypts(st, assigned.Image) && !encrypts(st, sp.Image) && !sp.AllowUnencrypted {
+	wantsEncryption := assigned != nil && encrypts(st, assigned.Image) && m.Membership == nil // in a pool, the holder chooses
+	if wantsEncryption && !encrypts(st, sp.Image) && !sp.AllowUnencrypted {
 		return types.NewProblem(http.StatusConflict, fmt.Sprintf("machine %s is assigned preset %s, which encrypts the OS disk, "+
 			"but image %s does not; specify --preset %[2]s, or confirm with --allow-unencrypted", m.Name, m.Preset, sp.Image))
 	}

@@ -65,12 +65,6 @@ func (p *sitePlan) putNetwork(path string, want site.Network) {
 		change.Fields = networkDifferences(old, result)
 		change.Cautions = networkCautions(result)
 	}
-	// Like lpmos network add and set, confirm every change that clients notice.
-	if change.Action == shared.SiteAdd {
-		change.Cautions = []string{"the nodes start to respond to DHCP requests from this network"}
-	} else if len(change.Cautions) == 0 && slices.ContainsFunc(result.Changes, func(c types.SubnetSettingChange) bool { return c.From != c.To }) {
-		change.Cautions = []string{"DHCP clients get the new settings when they renew"}
-	}
 	p.add(change, path, networkKind.putRoute)
 	p.noteOverrides(name, result)
 }

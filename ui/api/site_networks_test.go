@@ -114,12 +114,12 @@ func TestSiteNetworksMarkWeakerSettings(t *testing.T) {
 		{"relays: [10.9.0.1]", "relays: []", "additional DHCP relays"},
 		{"dns: []", "dns: 10.77.0.53", "control what they boot"},
 		{"10.77.0.220", "10.77.0.205", "when they renew: 10.77.0.210"},
-		{"10.77.0.220", "10.77.0.230", "get the new settings"},
+		{"10.77.0.220", "10.77.0.230", ""},
 	} {
 		r := networkSiteRig(t)
 		r.lease("10.77.0.210")
 		got := strings.Join(r.apply(editedNetworks(c.from, c.to), "").Changes[0].Cautions, "; ")
-		if !strings.Contains(got, c.want) {
+		if !strings.Contains(got, c.want) || (c.want == "" && got != "") {
 			t.Errorf("%q → %q: got %q, want %q", c.from, c.to, got, c.want)
 		}
 	}

@@ -172,7 +172,7 @@ func TestUserDataAndTheExitCodeOfAWait(t *testing.T) {
 		{fleet.UserDataFailed, "--ignore-user-data-errors", failed, true, "NN"},
 		{fleet.UserDataRunning, "--ignore-user-data-errors", running, true, "NN"},
 		{fleet.UserDataOK, "--user-data-timeout 1m", running, false, "NN"},
-		{fleet.UserDataFailed, "--at-a-time 1 --ignore-user-data-errors --strict-user-data", failed, false, "NN"},
+		{fleet.UserDataFailed, "--at-a-time 1 --ignore-user-data-errors --strict-user-data", failed, true, "NN"},
 		{fleet.UserDataFailed, "--strict-user-data", failed, false, "NN"},
 		{fleet.UserDataRunning, "--strict-user-data", running, false, "NN"},
 		{"", "--strict-user-data", "was not checked", true, "NN"},

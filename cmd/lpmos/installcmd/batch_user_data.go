@@ -134,7 +134,7 @@ func ReportUserData(cmd *cobra.Command, installed []types.BatchItem, roll *types
 			cli.Row(cmd.ErrOrStderr(), "warning: "+m.Name+": the user data was not checked, because no result was reported")
 		}
 	}
-	if failed+running > 0 && (strict || !ignores) {
+	if failed+running > 0 && !ignores {
 		hint := "correct the user data and reinstall, or fix the OS by hand and run lpmos machine resolve MACHINE user-data"
 		if failed == 0 {
 			hint = "the user data keeps running; to wait longer, use --" + timeoutFlag

@@ -57,7 +57,7 @@ func (f *follower) takeResultFromMachine(ctx context.Context, a *arrival) {
 	case err == nil && m.Booted:
 		a.FirstBootResult = fleet.UserDataResult(m.Installed)
 		f.record(a, "up", m.FirstBootText)
-	case err == nil && m.Erased != nil && m.Erased.TaskID == a.TaskID:
+	case err == nil && m.Erased != nil && m.Erased.TaskID == a.TaskID && m.Erased.NotReached == 0:
 		f.record(a, "erased", "")
 	default:
 		f.record(a, "failed", "its batch no longer exists; check with lpmos machine show "+a.MachineID)

@@ -14,7 +14,7 @@ import (
 // addWithout is for commands whose settings are laid over those of a preset or an earlier install.
 func (s *settingsFlags) addWithout(cmd *cobra.Command) {
 	cmd.Flags().StringSliceVar(&s.without, "without", nil, "`settings` to omit from the preset or previous install: "+optionalFlags())
-	cmd.Flags().BoolVar(&s.given.AllowUnencrypted, "allow-unencrypted", false, "confirm that encrypted machines get an unencrypted OS")
+	cmd.Flags().BoolVar(&s.given.AllowUnencrypted, "allow-unencrypted", false, "confirm an unencrypted OS for machines that are encrypted, or whose assigned preset is")
 	cli.ListFlagsUnder(cmd, cli.SystemFlagsTitle, "without", "allow-unencrypted")
 	s.addSkipClear(cmd)
 }

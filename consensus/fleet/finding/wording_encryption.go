@@ -3,7 +3,7 @@ package finding
 // EncryptionPromise says what an encrypted OS disk is good for. Reviews and machine pages show it.
 const EncryptionPromise = "Encryption protects a disk that leaves its server. It does not protect a stolen server, " +
 	"or against anyone who can boot it, including operators and whoever controls the boot network. " +
-	"/boot, the ESP, data disks and user data on nodes are not encrypted"
+	"/boot, the ESP, data disks, old data on a disk that was not cleared and user data on nodes are not encrypted"
 
 // aboutEncryption has the sentences about encrypted OS disks.
 var aboutEncryption = Wording{

@@ -59,10 +59,11 @@ export class BatchSettings {
       on.changed();
     };
     this.allowUnencrypted = h('input', { type: 'checkbox', id: 'f-allow_unencrypted' });
-    const confirmation = ids.map((id) => store.machines.get(id)).some((m) => m?.encrypted || m?.installed?.encrypted)
-      && h('label.check', null, this.allowUnencrypted, 'Allow an unencrypted OS on machines that are encrypted now');
+    const canEncrypt = [...store.images.values()].some((image) => image.encrypts);
+    const confirmation = ids.map((id) => store.machines.get(id)).some((m) => m?.encrypted || m?.installed?.encrypted || (canEncrypt && m?.preset))
+      && h('label.check', null, this.allowUnencrypted, 'Allow an unencrypted OS on machines that are encrypted now, or whose preset encrypts');
     this.skipClear = h('input', { type: 'checkbox', id: 'f-skip_clear' });
-    const skipClear = [...store.images.values()].some((image) => image.encrypts)
+    const skipClear = canEncrypt
       && h('label.check', null, this.skipClear, 'Do not clear used disks before an encrypted install. Their old data stays readable.');
     this.main = h('div.review-settings', { oninput }, this.choiceField, this.ownNote, this.form.imageField,
       machine && [this.form.namesField, this.form.diskField], confirmation, this.form.keysField, this.userData);
