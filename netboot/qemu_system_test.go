@@ -524,6 +524,7 @@ func TestRealFirmwareStalls(t *testing.T) {
 		id      string
 	}{
 		{"Secure Boot refuses the loader", qemu{uefi: true, secure: true}, "loader-silent"},
+		{"Secure Boot on an unknown machine", qemu{uefi: true, secure: true}, "not-added"},
 		{"an agent that no node answers", qemu{uefi: true}, "agent-never-spoke"},
 		{"TFTP and HTTP are closed", qemu{uefi: true}, "loader-not-asked"},
 		{"no certificate is enrolled", qemu{uefi: true, http: true}, "loader-not-asked"},
@@ -538,7 +539,7 @@ func TestRealFirmwareStalls(t *testing.T) {
 			s := newSetup(t, ModeDHCP)
 			s.cfg.Files = realFiles(t)
 			s.cfg.Now = time.Now
-			s.fleet.boots(macA, Decision{Action: pxe.BootAgent, Reason: "the test says so"})
+			s.fleet.boots(macA, Decision{Action: pxe.BootAgent, Reason: "the test says so", Counted: c.id != "not-added"})
 			switch {
 			case c.machine.http:
 				s.cfg.HTTPSHost = netip.Addr.String

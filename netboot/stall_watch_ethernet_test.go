@@ -428,7 +428,9 @@ func TestStallsOnTheWireAreNamed(t *testing.T) {
 	s := newSetup(t, ModeDHCP)
 	ago := func(d time.Duration) time.Time { return s.clock().Add(-d) }
 	all := []provoked{
-		{how: "takes the loader", id: "loader-silent", says: "downloaded snponly.efi, then showed no activity for 4"},
+		{how: "takes the loader", id: "loader-silent", says: "downloaded snponly.efi, then showed no activity for 4",
+			boots: &Decision{Action: pxe.BootAgent, Counted: true}},
+		{how: "takes the loader", id: "not-added", says: "this unknown machine did not run its bootloader"},
 		{how: "takes the loader three times", id: "loader-loop", says: "loaded undionly.kpxe 3 times in"},
 		{how: "iPXE is told to load iPXE", id: "chainload-loop", says: "iPXE keeps loading itself"},
 		{how: "asks for the BIOS loader", id: "wrong-platform", says: "requested undionly.kpxe, a BIOS bootloader, but has UEFI firmware"},

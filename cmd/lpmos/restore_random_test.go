@@ -146,7 +146,7 @@ func (r *restoreRun) prepare() {
 func (r *restoreRun) changeImages() {
 	name := fmt.Sprint("build-", r.random.IntN(3))
 	disk(r.TestScript, false, []string{"build.raw", fmt.Sprint(r.random.Uint64())})
-	r.lpmos("image import build.raw --name " + name)
+	r.lpmos("image import build.raw --replace --name " + name)
 	if r.random.IntN(5) == 0 {
 		r.lpmos("image delete " + name)
 	}

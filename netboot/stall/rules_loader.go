@@ -15,8 +15,12 @@ func (l evidence) notAdded() (event.Stall, bool) {
 	if _, isWrongFile := l.wrongPlatform(); fetched.IsZero() || !ok || isWrongFile {
 		return event.Stall{}, false
 	}
+	got := l.loads()
+	if got.ipxe || got.started { // so the firmware accepts unsigned bootloaders
+		return event.Stall{}, false
+	}
 	hasMovedOn := last.Kind == event.KindDHCP && last.At.After(fetched) // to its OS, or to another network boot
-	if l.now.Sub(fetched) < loaderTime && !hasMovedOn && l.loads().n < 2 {
+	if l.now.Sub(fetched) < loaderTime && !hasMovedOn && got.n < 2 {
 		return event.Stall{}, false
 	}
 	return event.Stall{ID: "not-added", Since: fetched,

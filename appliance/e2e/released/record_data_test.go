@@ -304,7 +304,8 @@ func recordData(t *testing.T, out, version string) {
 		fleet.PutRecoveryKey{TaskID: "t90", Generation: 1, SessionHash: withTPM.SessionHash,
 			Sealed: id.Secret.Seal(fleet.RecoveryKeyPurpose("m90", "t90", 1), []byte("recovery key"))},
 		fleet.Advance{Items: []fleet.AdvanceItem{{TaskID: "t90", Generation: 1, Progress: wire.Progress{Stage: wire.StageConfiguring, Percentage: 95}}}},
-		fleet.FinishInstall{TaskID: "t90", Generation: 1, SessionHash: withTPM.SessionHash})
+		fleet.FinishInstall{TaskID: "t90", Generation: 1, SessionHash: withTPM.SessionHash,
+			Disks: []wire.DiskErasure{{Disk: state().Task("t90").Plan.Cleared()[0], Command: wire.CommandOverwrite, State: wire.EraseDone, Percentage: 100}}})
 
 	// Records, BMCs, presets, batches and power.
 	bmcs, secret := netip.MustParsePrefix("198.51.100.0/24"), new(people.Secret("sealed"))
