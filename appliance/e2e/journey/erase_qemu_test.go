@@ -30,7 +30,10 @@ func TestErasingEveryKindOfDisk(t *testing.T) {
 		lab.Disk{Bus: "scsi", Serial: "SCSI1", Bytes: 40 << 20},
 	)
 	id := r.machineOf(m.MAC).ID
-	done := r.until(r.erase(id, "--confirm", "4", "--wait"), "completes", completed)
+	r.expect(r.lpmos("erase", id, "--confirm", "4", "--wait"), 1, "could not be fully erased")
+	var tasks []task
+	r.list("/api/v1/tasks", "tasks", &tasks)
+	done := r.until(tasks[0].ID, "completes", completed)
 
 	for _, d := range m.Disks {
 		if left := r.secretsLeft(d); (left > 0) != d.Detached {

@@ -80,7 +80,8 @@ func (r *rack) wantOneAfterTheOther(b types.Batch) {
 func TestOpenTofuAndAllocateReportUserData(t *testing.T) {
 	t.Parallel()
 	r, token := tofuRack(t, oneNode, 3)
-	failing := "image = \"ready\"\nuser_data = " + strconv.Quote(simulatedUserData("slow=3s,fail"))
+	key := newKey(t).file + ".pub"
+	failing := "image = \"ready\"\nssh_keys = [file(" + strconv.Quote(key) + ")]\nuser_data = " + strconv.Quote(simulatedUserData("slow=3s,fail"))
 	const lenient, output = "strict_user_data = false", "output \"result\" { value = lpmos_machine.db.first_boot_result }\n"
 	c := r.newTofuConfig(openTofu(r, token), output+tofuMachine("db", failing, lenient))
 	c.expect(tofuApply, 0, "Warning: The user data of machine db failed", "cloud-init-output.log", `result = "failed"`)
@@ -92,7 +93,7 @@ func TestOpenTofuAndAllocateReportUserData(t *testing.T) {
 	c.expect(tofuPlan, 2, "lpmos_machine.web is tainted", "1 to add, 0 to change, 1 to destroy")
 	r.wantUntouched(before)
 
-	allocate := []string{"machine", "allocate", "--for", "tests", "--image", "ready", "--user-data", r.userDataFile("fail"), "--wait"}
+	allocate := []string{"machine", "allocate", "--for", "tests", "--image", "ready", "--ssh-keys", key, "--user-data", r.userDataFile("fail"), "--wait"}
 	r.expect(r.lpmosAs(token, allocate...), 1, "did not succeed")
 	r.expect(r.lpmosAs(token, append(allocate, "--ignore-user-data-errors")...), 0, "user data failed")
 	r.expect(r.lpmosAs(token, "machine", "resolve", "db", "user-data"), 0, "accepted")
