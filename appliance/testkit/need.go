@@ -8,7 +8,9 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
+	"strings"
 	"sync"
 	"syscall"
 	"testing"
@@ -56,11 +58,21 @@ var canMakeNamespaces = sync.OnceValue(func() bool {
 	return probe.Run() == nil
 })
 
+// basicPrograms are on every host: Go, the shells, grep, sed, and the part of coreutils that tests declare.
+var basicPrograms = strings.Fields(`go sh bash grep sed
+	cat chgrp chmod dirname env ls mkfifo mv printf rm sha256sum sha512sum sort stat tee timeout touch true truncate`)
+
 // Need says which programs (by name) and files (by absolute path) the test uses. Their packages are
 // listed in .ci/packages. A test may assume go, sh, bash, coreutils, grep and sed.
+//
+// With -short, a test that needs anything else is skipped even if the host has it: the host's copy may be
+// broken or of any version, and the quick tests must give the same result everywhere.
 func Need(t testing.TB, names ...string) {
 	t.Helper()
 	for _, name := range names {
+		if testing.Short() && !slices.Contains(basicPrograms, filepath.Base(name)) {
+			t.Skipf("needs %s, and -short runs no optional program", name)
+		}
 		var err error
 		if filepath.IsAbs(name) {
 			_, err = os.Stat(name)

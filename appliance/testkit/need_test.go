@@ -30,3 +30,26 @@ func TestOnlyTheHostsLimitsExcuseAFailedTarget(t *testing.T) {
 		}
 	}
 }
+
+// skipWatcher records whether a test was skipped.
+type skipWatcher struct {
+	testing.TB
+	skipped bool
+}
+
+func (w *skipWatcher) Skipf(string, ...any) { w.skipped = true }
+
+func TestTheQuickTierRunsNoOptionalProgramOfTheHost(t *testing.T) {
+	dir := t.TempDir()
+	t.Setenv("PATH", dir)
+	for name, want := range map[string]bool{"xorriso": testing.Short(), "sed": false} {
+		if err := os.WriteFile(filepath.Join(dir, name), nil, 0o700); err != nil {
+			t.Fatal(err)
+		}
+		watched := &skipWatcher{TB: t}
+		Need(watched, name)
+		if watched.skipped != want {
+			t.Errorf("%s is installed: skipped is %t, want %t", name, watched.skipped, want)
+		}
+	}
+}

@@ -18,6 +18,9 @@ var (
 	execLine   = regexp.MustCompile(`^(?:! )?(?:exec|exits \d+) (?:timeout \S+ )?([a-z][\w.-]*)\s`)
 	imageTools = []string{"mformat", "mcopy", "mke2fs"}
 
+	// ownPrograms are the test binary under other names.
+	ownPrograms = []string{"lpmos", "agent"}
+
 	// commandNeeds lists the programs that our own script commands run.
 	commandNeeds = map[string][]string{
 		"simulate": {"ip"}, "dhcp": {"ip"}, "unprepared-image": imageTools,
@@ -26,7 +29,7 @@ var (
 )
 
 // programsOf returns the programs that a script runs unconditionally. It does not look into shell commands, so a
-// script declares their programs itself: [!exec:NAME] skip 'needs NAME'.
+// script that runs an optional program in one, or under a condition, leaves that out under [short].
 func programsOf(text []byte) (programs []string) {
 	script := txtar.Parse(text)
 	for line := range strings.Lines(string(script.Comment)) {
@@ -36,6 +39,7 @@ func programsOf(text []byte) (programs []string) {
 			programs = append(programs, match[1])
 		}
 	}
+	programs = slices.DeleteFunc(programs, func(name string) bool { return slices.Contains(ownPrograms, name) })
 	for _, own := range script.Files {
 		programs = slices.DeleteFunc(programs, func(name string) bool { return own.Name == "bin/"+name })
 	}

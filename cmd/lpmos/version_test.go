@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/lpmos/lpmos/appliance/testkit"
 	"github.com/lpmos/lpmos/cmd/lpmos/cli"
 )
 
@@ -30,9 +31,7 @@ func TestAPlainGoBuildHasAVersionNumber(t *testing.T) {
 
 func TestMakeHasAVersionNumberWithAndWithoutTags(t *testing.T) {
 	t.Parallel()
-	if _, err := exec.LookPath("git"); err != nil {
-		t.Skip("needs git")
-	}
+	testkit.Need(t, "git")
 	dir := t.TempDir()
 	for _, name := range []string{"appliance/host/packaging/describe", "cmd/lpmos/cli/version.go"} {
 		text, err := os.ReadFile("../../" + name)

@@ -78,7 +78,9 @@ func FuzzKernelFiles(f *testing.F) {
 	f.Add(initramfs.Bytes())
 	f.Add([]byte("alias pci:v*d*sv*sd*bc01sc08i02* nvme\nalias pci:v000014E4d0000164Asv0000103Csd00003101bc*sc*i* bnx2\n" +
 		"alias usb:v0BDAp8153d*dc*dsc*dp*ic*isc*ip*in* other\n"))
-	f.Add(imagetest.LinkedFor(f, "v3")[:1024])
+	if !testing.Short() { // this seed needs gcc
+		f.Add(imagetest.LinkedFor(f, "v3")[:1024])
+	}
 	f.Fuzz(func(t *testing.T, file []byte) {
 		_, _ = listArchives(bufio.NewReader(bytes.NewReader(file)), true)
 		if neededLevel(file) > 4 {
