@@ -28,7 +28,7 @@ type Wording map[string]string
 // long as a stored plan may have it, and so do the names of its arguments.
 var current = func() Wording {
 	all := Wording{}
-	for _, part := range []Wording{aboutDisks, aboutDefaultDisk, aboutImage, aboutOutlook, aboutBootChain, aboutStorage, aboutReinstall, aboutErase, aboutFirstBoot, aboutCarriedNetwork, aboutProfiles, aboutEncryption} {
+	for _, part := range []Wording{aboutDisks, aboutDefaultDisk, aboutImage, aboutBootCheck, aboutBootChain, aboutStorage, aboutReinstall, aboutErase, aboutFirstBoot, aboutCarriedNetwork, aboutProfiles, aboutEncryption} {
 		maps.Copy(all, part)
 	}
 	return all

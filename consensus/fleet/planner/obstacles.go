@@ -81,7 +81,7 @@ func withLaterObstacles(err error, in planning.Input) error {
 	case in.Machine == nil, last.finding.Kind == "other_architecture":
 	case last.field == "mirror" && err != nil, last.field == "data" && err != nil: // it takes another image
 	case in.Machine.Inventory != nil:
-		o := outlookOf(withUplink(in.Machine, in.Settings), in.Settings, in.Image, disks)
+		o := checkBoot(withUplink(in.Machine, in.Settings), in.Settings, in.Image, disks)
 		if len(o.obstacles) > 0 {
 			first.hint(o.verdict())
 		} else if assumed.Image != in.Image { // one preparation should be enough

@@ -117,7 +117,7 @@ func makePlan(in planning.Input, spec spec) (wire.Plan, error) {
 	}
 	growVolumes(&p, m, img)
 	addOldSeeds(&p, m, img)
-	addOutlook(&p, m, spec.Settings, img)
+	addVerdict(&p, m, spec.Settings, img)
 	if in.Advice.Relayed && p.Storage != nil {
 		warn(&p, found("relayed_storage"))
 	}

@@ -27,7 +27,7 @@ func CPULevelOf(f *wire.ImageFacts) int {
 	return min(max(f.CPULevel, announced), len(levelFlags)-1)
 }
 
-func (o *outlook) checkProcessor() {
+func (o *bootCheck) checkProcessor() {
 	cpu, level := o.m.Inventory.CPU, CPULevelOf(o.img.Facts)
 	if level < 2 || cpu.Arch == "arm64" {
 		return

@@ -13,7 +13,7 @@ import (
 // them requires.
 
 // checkDisks asks for one disk with the root, since a mirror starts from either half.
-func (o *outlook) checkDisks(disks []diskInUse) {
+func (o *bootCheck) checkDisks(disks []diskInUse) {
 	var ofRoot []support
 	for _, d := range disks {
 		s := o.supportOf(o.routeToDisk(d), "the controller of disk "+d.Name)
@@ -35,7 +35,7 @@ func (o *outlook) checkDisks(disks []diskInUse) {
 
 // checkCards requires one supported NIC on the OS's first network. With a network configuration file, it is not known
 // which NICs belong to that network.
-func (o *outlook) checkCards(set settings.Settings) {
+func (o *bootCheck) checkCards(set settings.Settings) {
 	cards, first := quirks.NICs(o.m.Inventory), o.firstCards(set)
 	var needed []support
 	for _, card := range cards {
@@ -69,7 +69,7 @@ func hintsLast(f *wire.Finding) *wire.Finding {
 }
 
 // firstCards are those of the system's first network, or none if they are not known.
-func (o *outlook) firstCards(set settings.Settings) []wire.NIC {
+func (o *bootCheck) firstCards(set settings.Settings) []wire.NIC {
 	rules := []string{"boot"}
 	switch {
 	case set.NetworkConfig != "":
@@ -84,7 +84,7 @@ func (o *outlook) firstCards(set settings.Settings) []wire.NIC {
 }
 
 // needOneOf lets the best of several devices decide.
-func (o *outlook) needOneOf(devices []support) {
+func (o *bootCheck) needOneOf(devices []support) {
 	best := unsupported
 	for _, s := range devices {
 		best = min(best, s.grade)
@@ -101,7 +101,7 @@ func (o *outlook) needOneOf(devices []support) {
 	}
 }
 
-func (o *outlook) warnOf(s support) {
+func (o *bootCheck) warnOf(s support) {
 	if s.grade == limited || s.grade == unsupported {
 		o.warnings = append(o.warnings, s.why)
 	}
@@ -118,7 +118,7 @@ type route struct {
 // virtioDisks are the drivers behind virtio's PCI devices (Virtio 1.2, section 4.1.2).
 var virtioDisks = map[string]string{"1af4:1001": "virtio_blk", "1af4:1042": "virtio_blk", "1af4:1004": "virtio_scsi", "1af4:1048": "virtio_scsi"}
 
-func (o *outlook) routeToDisk(d diskInUse) route {
+func (o *bootCheck) routeToDisk(d diskInUse) route {
 	r := route{beforeRoot: !d.isData}
 	inv := o.m.Inventory
 	path := inv.Disks[slices.IndexFunc(inv.Disks, func(other wire.Disk) bool { return other.ID() == d.DiskID })].Path
@@ -143,7 +143,7 @@ func (o *outlook) routeToDisk(d diskInUse) route {
 	return r
 }
 
-func (o *outlook) routeToCard(card wire.NIC) route {
+func (o *bootCheck) routeToCard(card wire.NIC) route {
 	r := route{controllers: o.devicesAt(card.Bus)}
 	driver, f := wire.ModuleName(card.Driver), o.img.Facts
 	switch {
@@ -158,7 +158,7 @@ func (o *outlook) routeToCard(card wire.NIC) route {
 	return r
 }
 
-func (o *outlook) devicesAt(address string) (devices []wire.PCIDevice) {
+func (o *bootCheck) devicesAt(address string) (devices []wire.PCIDevice) {
 	for _, dev := range o.m.Inventory.PCI {
 		if dev.Address == address {
 			devices = append(devices, dev)

@@ -25,8 +25,8 @@ func Concerns(p *wire.Plan) (concerns []string) {
 // Reasons words what a finding rests on.
 func Reasons(f wire.Finding) string { return current.value("because", f) }
 
-// aboutOutlook has the sentences of those verdicts, and of their reasons.
-var aboutOutlook = Wording{
+// aboutBootCheck has the sentences of those verdicts, and of their reasons.
+var aboutBootCheck = Wording{
 	WillComeBack:    "the OS will boot: its bootloader, binaries and drivers are compatible with this machine",
 	WillNotComeBack: "the OS will not boot because {because}",
 	CouldNotTell:    "boot not verified: {because}",

@@ -26,7 +26,7 @@ type support struct {
 func byGrade(a, b support) int { return int(a.grade - b.grade) }
 
 // supportOf grades a route by its worst part.
-func (o *outlook) supportOf(r route, device string) support {
+func (o *bootCheck) supportOf(r route, device string) support {
 	c := driverCheck{o.img, device, r.beforeRoot}
 	parts := []support{{}}
 	for _, dev := range r.controllers {

@@ -8,9 +8,9 @@ import (
 	"github.com/lpmos/lpmos/consensus/fleet/settings"
 )
 
-// outlook predicts whether an image's OS will boot and reach the network on a machine. A running agent proves little,
+// bootCheck predicts whether an image's OS will boot and reach the network on a machine. A running agent proves little,
 // because the agent has its own bootloader, kernel and firmware files.
-type outlook struct {
+type bootCheck struct {
 	m   *planning.Machine
 	img *planning.Image
 
@@ -19,12 +19,12 @@ type outlook struct {
 	warnings  []*wire.Finding // what it would come back without
 }
 
-// addOutlook gives a plan its verdict.
-func addOutlook(p *wire.Plan, m *planning.Machine, set settings.Settings, img *planning.Image) {
+// addVerdict gives a plan its verdict.
+func addVerdict(p *wire.Plan, m *planning.Machine, set settings.Settings, img *planning.Image) {
 	if img.Facts == nil {
 		return
 	}
-	o := outlookOf(m, set, img, disksInUse(p))
+	o := checkBoot(m, set, img, disksInUse(p))
 	switch {
 	case len(o.obstacles) > 0:
 		warn(p, o.verdict())
@@ -48,19 +48,19 @@ func Fits(m *planning.Machine, img *planning.Image) *wire.Finding {
 	}
 	p, err := planInstall(m, spec{}, img)
 	if err == nil {
-		return outlookOf(m, settings.Settings{}, img, disksInUse(&p)).verdict()
+		return checkBoot(m, settings.Settings{}, img, disksInUse(&p)).verdict()
 	}
 	refusal := asRefused(err).finding
 	if refusal.Kind == "other_architecture" {
 		return found("will_not_come_back", "because", refusal)
 	}
-	o := outlookOf(m, settings.Settings{}, img, nil)
+	o := checkBoot(m, settings.Settings{}, img, nil)
 	o.unknown(refusal)
 	return o.verdict()
 }
 
-func outlookOf(m *planning.Machine, set settings.Settings, img *planning.Image, disks []diskInUse) *outlook {
-	o := &outlook{m: m, img: img}
+func checkBoot(m *planning.Machine, set settings.Settings, img *planning.Image, disks []diskInUse) *bootCheck {
+	o := &bootCheck{m: m, img: img}
 	o.checkLoader()
 	o.checkProcessor()
 	switch {
@@ -74,11 +74,11 @@ func outlookOf(m *planning.Machine, set settings.Settings, img *planning.Image, 
 	return o
 }
 
-func (o *outlook) obstacle(f *wire.Finding) { o.obstacles = append(o.obstacles, f) }
+func (o *bootCheck) obstacle(f *wire.Finding) { o.obstacles = append(o.obstacles, f) }
 
-func (o *outlook) unknown(f *wire.Finding) { o.unknowns = append(o.unknowns, f) }
+func (o *bootCheck) unknown(f *wire.Finding) { o.unknowns = append(o.unknowns, f) }
 
-func (o *outlook) verdict() *wire.Finding {
+func (o *bootCheck) verdict() *wire.Finding {
 	switch {
 	case len(o.obstacles) > 0:
 		return found("will_not_come_back", "because", withoutRepeatedHints(o.obstacles))
@@ -100,7 +100,7 @@ func withoutRepeatedHints(reasons []*wire.Finding) []*wire.Finding {
 	return reasons
 }
 
-func (o *outlook) checkLoader() {
+func (o *bootCheck) checkLoader() {
 	f, firmware, name := o.img.Facts, o.m.Inventory.Firmware, o.img.Name
 	switch {
 	case firmware.Mode == "uefi" && !f.UEFI:

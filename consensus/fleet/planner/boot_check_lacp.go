@@ -10,7 +10,7 @@ import (
 
 // mayUseLACP reports whether the new OS may put a NIC into an 802.3ad bond, whether that bond comes from the settings,
 // from a network configuration file, or from the running OS.
-func (o *outlook) mayUseLACP(set settings.Settings, nic wire.NIC) bool {
+func (o *bootCheck) mayUseLACP(set settings.Settings, nic wire.NIC) bool {
 	config := ReadNetworkTemplate(set.NetworkConfig).For(o.m, "")
 	network, err := networkFor(set, o.m, o.img)
 	if err == nil && len(network.links) > 0 { // the plan reports the error
