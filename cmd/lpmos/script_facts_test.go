@@ -180,7 +180,7 @@ func (f *apiFacts) compareList(knowsBootNIC bool) {
 		if !knowsBootNIC && m.Addresses[m.BootMAC] == "" {
 			m.BootMAC = m.IDs.MACs[0]
 		}
-		f.expect(fmt.Sprintf("\n%s %s %s %s", m.Name, m.Phase, m.BootMAC, m.Detail))
+		f.expect(fmt.Sprintf("\n%s %s %s %s", m.Name, m.State, m.BootMAC, m.Detail))
 		if len(m.Problems) > 0 {
 			needy = append(needy, m.Name)
 		}
@@ -211,7 +211,7 @@ func (f *apiFacts) compareStatus() {
 			total += group.Count
 		}
 	}
-	f.expect(append(rows, fmt.Sprintf("needs you %d\n", total))...)
+	f.expect(append(rows, fmt.Sprintf("needs attention %d\n", total))...)
 }
 
 // compareEveryKind leaves webhooks to TestEveryKindOfProblemReachesAWebhook.

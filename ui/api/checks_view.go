@@ -65,7 +65,7 @@ func checkupFindings(c types.Checkup, acceptance *fleet.Acceptance) (findings []
 	return append(findings, c.Differences...)
 }
 
-// gradeWord is a grade in a table cell. Scripts read the cells from CSV and pipes, so the values stay as released.
+// gradeWord is a grade in a table cell. Scripts read the cells from CSV, so the values must not change.
 func gradeWord(g wire.Grade) string {
 	if g == wire.GradeUnknown {
 		return "could not tell"

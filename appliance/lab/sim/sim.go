@@ -63,8 +63,6 @@ type Options struct {
 	// Fault, if set, is injected during the run.
 	Fault *Fault
 	Say   func(format string, args ...any) // prints one line of progress
-	// Piped is set if the progress lines go to a file or a program instead of a terminal.
-	Piped bool
 }
 
 // Fault is injected once: after a delay, or when a fraction of the machines has reported.

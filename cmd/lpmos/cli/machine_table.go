@@ -134,7 +134,7 @@ func ShowMachineColumns(w io.Writer, all []types.Machine, columns []MachineColum
 	for _, m := range all {
 		for i, column := range columns {
 			cells[i] = column.Value(m)
-			if column.Name == "state" && ForPerson(w) {
+			if column.Name == "state" { // CSV has the value of the API
 				cells[i] = StateWord(m)
 			}
 		}

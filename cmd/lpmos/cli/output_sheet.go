@@ -2,7 +2,6 @@ package cli
 
 import (
 	"bytes"
-	"cmp"
 	"fmt"
 	"io"
 	"slices"
@@ -31,7 +30,7 @@ func IsArranged(w io.Writer) bool {
 	return arranged
 }
 
-// ForPerson reports whether what is written to w goes to a terminal. Programs keep the words that they know.
+// ForPerson reports whether what is written to w goes to a terminal. It may choose a layout, but never other words.
 func ForPerson(w io.Writer) bool {
 	s, arranged := w.(*sheet)
 	return arranged && s.atTerminal
@@ -141,10 +140,7 @@ func (g *Grid) index(name string) int {
 	if exact >= 0 {
 		return exact
 	}
-	return slices.IndexFunc(g.Names, func(header string) bool {
-		released := cmp.Or(releasedLabels[header], header)
-		return columnName(header) == columnName(name) || columnName(released) == columnName(name)
-	})
+	return slices.IndexFunc(g.Names, func(header string) bool { return columnName(header) == columnName(name) })
 }
 
 // column returns the cells below a header.

@@ -176,7 +176,11 @@ func showCluster(w io.Writer, v types.ClusterView, images []types.Image) {
 		}
 		cli.Row(w, "  reachable", reached(m, v.Node))
 		if m.ID != v.Node {
-			cli.Row(w, "  behind", cli.Quantity(w, m.Lag, "entry", "entries"))
+			entries := "entries"
+			if m.Lag == 1 {
+				entries = "entry"
+			}
+			cli.Row(w, "  behind", fmt.Sprint(m.Lag, " ", entries))
 			cli.Row(w, "  clock", fmt.Sprintf("%+.2f s", m.ClockOff))
 		}
 		cli.Row(w, "  version", m.Version)

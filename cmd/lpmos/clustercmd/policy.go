@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/cmd/lpmos/cli"
 	"github.com/lpmos/lpmos/ui/api/client"
 	"github.com/lpmos/lpmos/ui/api/types"
@@ -88,7 +89,7 @@ func PolicyCommand(node *cli.Node) *cobra.Command {
 }
 
 func showPolicy(w io.Writer, p types.ErasePolicy) {
-	cli.Row(w, "cap", fmt.Sprintf("%s in %d min", cli.Quantity(w, p.ApprovalCap, "approval", "approvals"), p.ApprovalWindowMinutes))
+	cli.Row(w, "cap", fmt.Sprintf("%s in %d min", plain.Count(p.ApprovalCap, "approval"), p.ApprovalWindowMinutes))
 	cli.Row(w, "second approver", map[string]string{"cap": "cap: when the cap is exceeded", "always": "always: for every plan", "never": "never"}[p.SecondApprover])
 	if p.ApprovalLifeMinutes > 0 { // older nodes do not report it
 		cli.Row(w, "approval life", fmt.Sprintf("%d min", p.ApprovalLifeMinutes))

@@ -108,7 +108,7 @@ func (s *nodeStatus) hasServiceDown() bool {
 
 func showStatus(w io.Writer, s nodeStatus, problems []string) {
 	h, needsYou := s.Health, s.Stats.NeedsYou+otherProblems(s.Stats.Problems)
-	cli.Row(w, "node", fmt.Sprintf("%s in region %s, %s, version %s", h.Node, h.Region, cli.Enum(w, h.Status), h.Version))
+	cli.Row(w, "node", fmt.Sprintf("%s in region %s, %s, version %s", h.Node, h.Region, cli.Enum(h.Status), h.Version))
 	cli.Row(w, "running for", time.Duration(h.UptimeSeconds)*time.Second)
 	if s.Cluster != nil {
 		cli.Row(w, "cluster", s.Cluster.Summary)
@@ -136,11 +136,7 @@ func showStatus(w io.Writer, s nodeStatus, problems []string) {
 	if len(s.Interfaces) == 0 {
 		cli.Row(w, "network", "none configured (use --interface)")
 	}
-	machines, needs := Counts(s.Stats.Machines), "needs you"
-	if cli.ForPerson(w) {
-		machines, needs = phaseCounts(s.Stats.Machines), "needs attention"
-	}
-	cli.Row(w, "machines", machines)
+	cli.Row(w, "machines", phaseCounts(s.Stats.Machines))
 	showVerdicts(w, s.Stats)
 	showProblems(w, s.Stats.Problems)
 	cli.Row(w, "tasks", Counts(s.Stats.Tasks))
@@ -158,7 +154,7 @@ func showStatus(w io.Writer, s nodeStatus, problems []string) {
 	if s.Audit != nil && s.Audit.Dropped > 0 {
 		cli.Row(w, "audit", fmt.Sprintf("old records were dropped (%d); the log is complete since %s; run lpmos audit export to save the remaining records", s.Audit.Dropped, cli.When(s.Audit.CompleteSince)))
 	}
-	cli.Row(w, needs, needsYou)
+	cli.Row(w, "needs attention", needsYou)
 }
 
 // networkLine describes a served network in one line.

@@ -26,7 +26,7 @@ func TestStatusOffersToAddAnUnknownMachineWithoutNeedingAttention(t *testing.T) 
 	view.AddProblem(&s.Stats, types.ProblemNotAdded, func() types.ProblemExample { return types.ProblemExample{Fix: fix} })
 	var out strings.Builder
 	showStatus(&out, s, nil)
-	if !strings.Contains(out.String(), fix) || !regexp.MustCompile(`needs you\s+0`).MatchString(out.String()) {
+	if !strings.Contains(out.String(), fix) || !regexp.MustCompile(`needs attention\s+0`).MatchString(out.String()) {
 		t.Errorf("want the command, and nothing that needs attention, got:\n%s", &out)
 	}
 }
@@ -35,7 +35,7 @@ func TestStatusCountsProblemsAndAlarms(t *testing.T) {
 	t.Parallel()
 	var out strings.Builder
 	showStatus(&out, nodeStatus{Stats: types.Stats{NeedsYou: 4}, Cluster: &types.ClusterView{Alarms: []string{"fire"}}}, []string{"n2", "n3"})
-	if !regexp.MustCompile(`needs you\s+7`).MatchString(out.String()) {
+	if !regexp.MustCompile(`needs attention\s+7`).MatchString(out.String()) {
 		t.Error(out.String())
 	}
 }

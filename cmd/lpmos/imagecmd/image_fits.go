@@ -24,7 +24,7 @@ func imageFits(node *cli.Node) *cobra.Command {
 			return node.Print(cmd.OutOrStdout(), fits, func(w io.Writer) {
 				cli.Header(w, "MACHINE", "VERDICT", "WHY")
 				for _, m := range fits.Machines {
-					cli.Row(w, m.Name, cli.Enum(w, m.Verdict), m.Why)
+					cli.Row(w, m.Name, cli.Enum(m.Verdict), m.Why)
 				}
 			})
 		})}

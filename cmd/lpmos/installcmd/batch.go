@@ -159,7 +159,7 @@ func showBatch(w io.Writer, b types.Batch) {
 	if b.Roll != nil {
 		cli.OptionalRows(w, "next step", b.Roll.Advice)
 	}
-	cli.OptionalRows(w, cli.Label(w, "actions"), strings.Join(b.Actions, ", "))
+	cli.OptionalRows(w, "actions", strings.Join(b.Actions, ", "))
 	_, _ = fmt.Fprintln(w)
 	showItems(w, b.Machines)
 }
@@ -173,11 +173,7 @@ func showItems(w io.Writer, items []types.BatchItem) {
 		if m.Hostname != "" && m.State != "failed" {
 			detail = strings.TrimSuffix("new hostname "+m.Hostname+"; "+detail, "; ")
 		}
-		state := strings.ReplaceAll(m.State, "_", " ")
-		if cli.ForPerson(w) && m.DisplayState != "" {
-			state = m.DisplayState
-		}
-		cli.Row(w, m.Name, state, m.TaskID, detail)
+		cli.Row(w, m.Name, m.DisplayState, m.TaskID, detail)
 	}
 }
 

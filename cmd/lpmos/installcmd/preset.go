@@ -101,9 +101,6 @@ func listPresets(w io.Writer, all []types.Preset) {
 			sets = append(sets, view.DataText(d))
 		}
 		network := view.NetworkText(p.Settings)
-		if !cli.ForPerson(w) { // the piped column keeps its released keyword
-			network = strings.ReplaceAll(network, ", NIC ", ", card ")
-		}
 		cells := []any{p.Name, cli.YesOrNo(p.Default), p.Image, p.Disk, len(p.SSHKeys), p.Names, network, cli.YesOrNo(p.Mirror), strings.Join(sets, "; ")}
 		cli.Row(w, cells[:len(names)]...)
 	}
@@ -118,7 +115,7 @@ func showPreset(w io.Writer, p types.Preset) {
 	cli.OptionalRows(w, "erase others", string(p.EraseOthers))
 	cli.Row(w, "grow root", cli.YesOrNo(!p.KeepRoot))
 	showFastBootSetting(w, p.FastBoot)
-	cli.Row(w, cli.Label(w, "hostnames"), cmp.Or(p.Names, "same as the machine names"))
+	cli.Row(w, "hostnames", cmp.Or(p.Names, "same as the machine names"))
 	noKeys := "inherited from the default preset"
 	if p.Default {
 		noKeys = "none"

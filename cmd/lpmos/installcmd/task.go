@@ -133,10 +133,10 @@ func showTask(w io.Writer, t types.Task, wholeUserData bool) {
 		cli.Row(w, "error", t.Error.Message)
 		cli.OptionalRows(w, "details", t.Error.Details)
 		if t.Error.Code == wire.CodeDiskError && !t.Error.Replace {
-			cli.Row(w, cli.Label(w, "next step"), "replace the disk or choose another one, then retry")
+			cli.Row(w, "next step", "replace the disk or choose another one, then retry")
 		}
 		if t.Error.Code == wire.CodeTPM {
-			cli.Row(w, cli.Label(w, "next step"), "fix or clear the TPM in the firmware setup (LPMOS never clears it), then retry")
+			cli.Row(w, "next step", "fix or clear the TPM in the firmware setup (LPMOS never clears it), then retry")
 		}
 		showTrace(w, t)
 	}
@@ -156,12 +156,12 @@ func showTask(w io.Writer, t types.Task, wholeUserData bool) {
 		cli.Row(w, "HELD", t.Held.Reason+", since "+cli.When(t.Held.Since))
 	}
 	if t.CameUp != nil {
-		cli.Row(w, cli.Label(w, "first boot"), cli.JoinWords(cli.When(t.CameUp.At), "as", t.CameUp.Hostname, t.CameUp.IP))
+		cli.Row(w, "first boot", cli.JoinWords(cli.When(t.CameUp.At), "as", t.CameUp.Hostname, t.CameUp.IP))
 	}
 	cli.OptionalRows(w, "cloud-init", view.FirstBootText(t.FirstBoot))
 	ShowStart(w, t.MachineName, t.Start)
 	if len(t.Actions) > 0 {
-		cli.Row(w, cli.Label(w, "actions"), strings.Join(t.Actions, ", "))
+		cli.Row(w, "actions", strings.Join(t.Actions, ", "))
 	}
 	if t.Plan != nil {
 		_, _ = fmt.Fprintln(w)
@@ -431,5 +431,5 @@ func showTrace(w io.Writer, t types.Task) {
 		cli.Row(w, label, line)
 		label = " "
 	}
-	cli.Row(w, cli.Label(w, "bug report"), "run lpmos machine record "+t.MachineName+" before the machine reboots")
+	cli.Row(w, "bug report", "run lpmos machine record "+t.MachineName+" before the machine reboots")
 }

@@ -24,7 +24,7 @@ func (p *fleetPlan) makeFactoryFresh(o *sim.Options, bmcs *lab.BMCs) {
 			o.Say("failed to write the delivery list: %v", err)
 			return
 		}
-		o.Say("%s", o.PoweredOffLine())
+		o.Say("%s", sim.PoweredOffLine)
 		for _, network := range p.Site.Number.BMCNetworksOf(o.First, p.Machines) {
 			o.Say("find them with: lpmos bmc discover %s --passwords %s --new-password-file FILE", network, cli.ShellQuoted(path))
 		}

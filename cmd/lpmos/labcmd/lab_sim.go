@@ -55,7 +55,6 @@ type fleetPlan struct {
 	Unknown  bool              `json:"unknown"`
 	Factory  bool              `json:"factory"`
 	SlowBIOS time.Duration     `json:"slow_bios"`
-	Piped    bool              `json:"piped"`
 	Seed     uint64            `json:"seed"`
 	Kill     string            `json:"kill"` // the node to kill, if any
 	Part     float64           `json:"part"`
@@ -168,7 +167,6 @@ func labSim(node *cli.Node, dir *string) *cobra.Command {
 			if (p.BMC || expected) && !node.JSON && cli.IsTerminal(cmd.OutOrStdout()) {
 				sayHowToReach(cmd.OutOrStdout(), p.localNode(running))
 			}
-			p.Piped = !cli.IsTerminal(cmd.OutOrStdout())
 			f := &fleetRun{plan: p, file: file, out: cmd.OutOrStdout(), json: node.JSON}
 			return f.run(cmd.Context(), *dir, nodes)
 		}}
@@ -438,7 +436,6 @@ func labFleet() *cobra.Command {
 			Loss: p.Loss, Short: p.Short, Quick: p.Quick, Seed: p.Seed, Servers: len(o.Processes(ctx)), Processes: o.Processes, Counters: o.Counters,
 			Approve: func(ctx context.Context, mac, hostname string) error { return o.Approve(ctx, p.Image, mac, hostname) },
 			Say:     func(format string, args ...any) { emit(fleetLine{Say: fmt.Sprintf(format, args...)}) },
-			Piped:   p.Piped,
 			OS:      p.OS,
 		}
 		if err := p.place(&options); err != nil {
@@ -463,7 +460,7 @@ func labFleet() *cobra.Command {
 		}
 		if p.Unknown && !p.Factory {
 			options.Ready = func() {
-				options.Say("%s", options.PoweredOffLine())
+				options.Say("%s", sim.PoweredOffLine)
 				for _, network := range site.BMCNetworksOf(options.First, p.Machines) {
 					options.Say("find them with: lpmos bmc discover %s --user %s (the password is %s)", network, lab.BMCUser, lab.BMCPassword)
 				}

@@ -147,14 +147,12 @@ func upDown(link bool) string {
 }
 
 func showMachine(w io.Writer, m types.Machine) {
-	state := string(m.Phase)
 	if cli.ForPerson(w) {
-		state = cli.StateWord(m)
 		showAttention(w, m)
 	}
 	cli.Row(w, "machine", m.ID)
 	cli.Row(w, "name", m.Name)
-	cli.Row(w, "state", cli.JoinWords(state, "("+cli.MachineDetail(m, time.Now())+")"))
+	cli.Row(w, "state", cli.JoinWords(cli.StateWord(m), "("+cli.MachineDetail(m, time.Now())+")"))
 	if !cli.ForPerson(w) { // programs expect the id in the first line
 		showTroubles(w, m)
 	}
@@ -237,10 +235,10 @@ func showMachine(w io.Writer, m types.Machine) {
 		cli.Row(w, "system", cli.JoinWords(inv.System.Vendor, inv.System.Product))
 		cli.Row(w, "firmware", cli.JoinWords(inv.Firmware.Mode, inv.Firmware.Vendor, inv.Firmware.Version))
 		cli.Row(w, "cpu", fmt.Sprintf("%s, %s, %s, %s", cmp.Or(inv.CPU.Model, inv.CPU.Name),
-			cli.Quantity(w, inv.CPU.Sockets, "socket", "sockets"),
-			cli.Quantity(w, inv.CPU.Cores, "core", "cores"),
-			cli.Quantity(w, inv.CPU.Threads, "thread", "threads")))
-		modules := cli.Quantity(w, len(quirks.Modules(inv.Memory)), "module", "modules")
+			plain.Count(inv.CPU.Sockets, "socket"),
+			plain.Count(inv.CPU.Cores, "core"),
+			plain.Count(inv.CPU.Threads, "thread")))
+		modules := plain.Count(len(quirks.Modules(inv.Memory)), "module")
 		cli.Row(w, "memory", fmt.Sprintf("%s in %s", checkup.MemorySize(inv.Memory.TotalBytes), modules))
 		cli.OptionalRows(w, "arch", inv.CPU.Arch)
 		cli.Row(w, "tpm", tpmText(inv.TPM))

@@ -20,7 +20,7 @@ func showAttention(w io.Writer, m types.Machine) {
 	cli.Row(w, "Needs attention")
 	showReasons(w, m)
 	if len(warningsOf(m, false)) > 0 {
-		cli.Row(w, cli.Label(w, "to resolve"), "lpmos machine resolve "+cli.ShellQuoted(m.Name))
+		cli.Row(w, "to resolve", "lpmos machine resolve "+cli.ShellQuoted(m.Name))
 	}
 	cli.Row(w)
 }
@@ -46,7 +46,7 @@ func showRevocation(w io.Writer, m types.Machine) {
 		return
 	}
 	cli.OptionalRows(w, "REVOKED", strings.Join(m.Revocation.Bootloaders, "\n"))
-	cli.OptionalRows(w, cli.Label(w, "next step"), strings.Join(m.Revocation.Steps, "\n")+"\nSee docs/secure-boot.md.")
+	cli.OptionalRows(w, "next step", strings.Join(m.Revocation.Steps, "\n")+"\nSee docs/secure-boot.md.")
 }
 
 func showTroubles(w io.Writer, m types.Machine) {
@@ -60,12 +60,12 @@ func showTroubles(w io.Writer, m types.Machine) {
 	showRevocation(w, m)
 	if m.Verdict.NoKey != "" {
 		cli.Row(w, "NO KEY", m.Verdict.NoKey)
-		cli.Row(w, cli.Label(w, "next step"), "While the TPM still works, save the passphrase of each volume: "+
+		cli.Row(w, "next step", "While the TPM still works, save the passphrase of each volume: "+
 			"run clevis luks pass -d DEVICE -s 1 on the machine. See docs/encryption.md.")
 	}
 	if m.Stall != nil {
 		cli.Row(w, "STALLED", m.Stall.Text+", since "+cli.When(m.Stall.Since))
-		cli.Row(w, cli.Label(w, "next step"), cli.StallHint(m.Stall.ID, m.Stall.Hint, m.Name))
+		cli.Row(w, "next step", cli.StallHint(m.Stall.ID, m.Stall.Hint, m.Name))
 	}
 	if m.Held != nil {
 		cli.Row(w, "HELD", m.Held.Reason+", since "+cli.When(m.Held.Since))

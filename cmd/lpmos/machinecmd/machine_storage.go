@@ -52,6 +52,6 @@ func showStorageHealth(w io.Writer, h *types.StorageHealth) {
 		cli.Row(w, "storage", h.Text)
 	}
 	if h.Hint != "" {
-		cli.Row(w, cli.Label(w, "next step"), h.Hint)
+		cli.Row(w, "next step", h.Hint)
 	}
 }

@@ -70,7 +70,7 @@ func printSSO(w io.Writer, s types.SSOStatus) {
 	rows("holder group", s.HolderGroups)
 	rows("viewer group", s.ViewerGroups)
 	cli.Row(w, "access lasts", fmt.Sprintf("%d min after the provider last verified the user", s.AccessMinutes))
-	cli.Row(w, cli.Label(w, "rechecked"), fmt.Sprintf("every %d s, if the provider issues refresh tokens", s.RecheckSeconds))
+	cli.Row(w, "rechecked", fmt.Sprintf("every %d s, if the provider issues refresh tokens", s.RecheckSeconds))
 	cli.Row(w, "local accounts", local)
 	rows("redirect address", s.RedirectURLs)
 }

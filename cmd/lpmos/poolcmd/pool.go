@@ -159,7 +159,7 @@ func printCounts(cmd *cobra.Command, node *cli.Node, p types.MachinePool) error 
 }
 
 func showPools(w io.Writer, all []types.MachinePool) {
-	cli.Header(w, "NAME", "FREE", "HELD", "RETURNING", "UNAVAILABLE", "METHOD", cli.Label(w, "MAX DURATION"))
+	cli.Header(w, "NAME", "FREE", "HELD", "RETURNING", "UNAVAILABLE", "METHOD", "MAX DURATION")
 	for _, p := range all {
 		longest := cli.Span{Duration: time.Duration(p.LongestHours) * time.Hour}
 		cli.Row(w, p.Name, p.Count(types.MemberFree), p.Count(types.MemberHeld), p.Count(types.MemberReturning), p.Count(types.MemberUnavailable), p.Erase, longest.String())

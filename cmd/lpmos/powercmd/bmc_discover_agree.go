@@ -52,7 +52,7 @@ func (f *discoverFlags) whyNot(h types.DiscoveredHost) string {
 }
 
 func (f *discoverFlags) showHosts(w io.Writer, hosts []types.DiscoveredHost) {
-	cli.Header(w, "HOST", cli.Label(w, "IDENTITY"), "CERTIFICATE", "LOG IN")
+	cli.Header(w, "HOST", "IDENTITY", "CERTIFICATE", "LOG IN")
 	for _, h := range hosts {
 		logIn := "yes"
 		if why := f.whyNot(h); why != "" {

@@ -321,18 +321,18 @@ func showBMCIdentity(w io.Writer, r bmcResult) {
 	case r.Power.Kind != "identity":
 		cli.OptionalRows(w, "identity", IdentityText(r.Power))
 	case r.Says != nil:
-		cli.Row(w, cli.Label(w, "BMC REPORTS"), r.Says.String())
+		cli.Row(w, "BMC REPORTS", r.Says.String())
 		key = r.SeenPin
 	default: // the cluster is being upgraded
-		cli.OptionalRows(w, cli.Label(w, "BMC REPORTS"), r.SeenPin)
+		cli.OptionalRows(w, "BMC REPORTS", r.SeenPin)
 		key = r.SeenPin
 	}
 	if key == "" {
 		return
 	}
 	if r.Says != nil {
-		cli.OptionalRows(w, cli.Label(w, "reported UUID"), r.Says.UUID)
-		cli.OptionalRows(w, cli.Label(w, "reported MACs"), strings.Join(r.Says.MACs, ", "))
+		cli.OptionalRows(w, "reported UUID", r.Says.UUID)
+		cli.OptionalRows(w, "reported MACs", strings.Join(r.Says.MACs, ", "))
 	}
 	cli.Row(w, "if this is the right BMC", fmt.Sprintf("lpmos machine bmc %s --trust '%s'", r.MachineID, strings.ReplaceAll(key, "'", `'\''`)))
 }

@@ -227,5 +227,5 @@ func showAccount(w io.Writer, a *types.BMCAccount) {
 	case "failed":
 		cli.Row(w, "NO NEW ACCOUNT", a.Problem)
 	}
-	cli.OptionalRows(w, cli.Label(w, "next step"), a.Hint)
+	cli.OptionalRows(w, "next step", a.Hint)
 }

@@ -379,5 +379,5 @@ func IdentityText(p types.Power) string {
 
 func ShowPowerProblem(w io.Writer, p types.Power) {
 	cli.OptionalRows(w, "POWER PROBLEM", p.Problem)
-	cli.OptionalRows(w, cli.Label(w, "next step"), p.Hint)
+	cli.OptionalRows(w, "next step", p.Hint)
 }
