@@ -37,8 +37,6 @@ func (m *manualFiles) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		asset.ServeHTTP(w, r)
 	case r.URL.Path == manual.SearchAddress:
 		m.serveSearch(w, r)
-	case r.URL.Query().Has("section"):
-		m.serveSection(w, r)
 	default:
 		m.servePage(w, r)
 	}
@@ -55,21 +53,6 @@ func (m *manualFiles) serveSearch(w http.ResponseWriter, r *http.Request) {
 	_, _ = w.Write(results.Body) // nobody to tell
 }
 
-// serveSection answers static/manual/moved.js, which asks where a heading has gone.
-func (m *manualFiles) serveSection(w http.ResponseWriter, r *http.Request) {
-	index, err := m.index()
-	if err != nil {
-		m.fail(w, manual.Root, err)
-		return
-	}
-	address, found := index.Locate(r.URL.Path, r.URL.Query().Get("section"))
-	if !found {
-		m.servePage(w, r)
-		return
-	}
-	http.Redirect(w, r, address, http.StatusFound)
-}
-
 func (m *manualFiles) fail(w http.ResponseWriter, address string, err error) {
 	m.log.Error("failed to render a manual page", "page", address, "err", err)
 	http.Error(w, "failed to render this manual page; see the node's log for details", http.StatusInternalServerError)
@@ -77,9 +60,6 @@ func (m *manualFiles) fail(w http.ResponseWriter, address string, err error) {
 
 func (m *manualFiles) servePage(w http.ResponseWriter, r *http.Request) {
 	address, found := m.pages.Find(r.URL.Path)
-	if !found {
-		address, found = manual.Moved(r.URL.Path)
-	}
 	if found && address != r.URL.Path {
 		http.Redirect(w, r, address, http.StatusFound)
 		return

@@ -43,9 +43,6 @@ func TestTheManualIsServedToAnyone(t *testing.T) {
 		{"GET", "/manual/manual.css", http.StatusOK, "text/css", ".manual-side"},
 		{"GET", "/manual/nothing", http.StatusNotFound, "text/html", "Page not found</h1>"},
 		{"GET", "/manual/search?q=power", http.StatusOK, "text/html", `href="/manual/lab#bmcs"`},
-		{"GET", "/manual/sso", http.StatusFound, "text/html", `"/manual/access?from=sso"`},
-		{"GET", "/manual/lab?section=the-demo", http.StatusFound, "text/html", `"/manual/lab#bmcs"`},
-		{"GET", "/manual/nothing?section=bmcs", http.StatusNotFound, "text/html", "Page not found</h1>"},
 		{"POST", "/manual/lab", http.StatusMethodNotAllowed, "application/problem+json", "read-only"},
 	} {
 		res := get(u, c.method, c.path)

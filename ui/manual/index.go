@@ -11,11 +11,10 @@ import (
 
 // Index knows every section of a manual, and its words. It never changes, so requests can share it.
 type Index struct {
-	version   string
-	groups    []group
-	addresses map[string]bool // of all pages and sections
-	sections  []section
-	postings  map[string][]posting // by term
+	version  string
+	groups   []group
+	sections []section
+	postings map[string][]posting // by term
 }
 
 // section is a heading, and the text up to the next one.
@@ -39,10 +38,7 @@ func (m Manual) Index() (*Index, error) {
 		return nil, err
 	}
 	contents := m.parse(indexSource, markdown)
-	x := &Index{version: m.Version, groups: contents.groups(), addresses: map[string]bool{}, postings: map[string][]posting{}}
-	for _, s := range contents.sections(indexSource) {
-		x.addresses[s.address] = true // but not searched: the contents name everything, and answer nothing
-	}
+	x := &Index{version: m.Version, groups: contents.groups(), postings: map[string][]posting{}}
 	for _, g := range x.groups {
 		for _, e := range g.entries {
 			source, _ := m.sourceOf(e.address)
@@ -66,7 +62,6 @@ const (
 )
 
 func (x *Index) add(s section) {
-	x.addresses[s.address] = true
 	if s.text == "" {
 		return
 	}

@@ -14,10 +14,13 @@
 //
 // The other files named COMMIT-* come from that release too, and must not change:
 //
-//	openapi.json.zst  its /openapi.json, and the schemas that huma derives from its frame types
 //	config.yaml       its "lpmos config reference", without the prose
 //	leases.db.zst     its leases after twelve simulated machines had booted (49fb182 only)
 //	fields.txt        the Go names of the stored fields that have a value in its state
+//
+// Only the last release's interfaces are kept:
+//
+//	openapi.json.zst  its /openapi.json, and the schemas that huma derives from its frame types
 //	commands.txt      its commands and flags; "=" marks a flag that takes a value
 //
 // Package main cannot be imported, so commands and exit codes are tested in cmd/lpmos/released_test.go.

@@ -3,6 +3,7 @@ package released
 import (
 	"encoding/json"
 	"path"
+	"path/filepath"
 	"reflect"
 	"slices"
 	"strings"
@@ -10,7 +11,6 @@ import (
 
 	"github.com/danielgtaylor/huma/v2"
 
-	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/api/types"
 )
 
@@ -42,6 +42,7 @@ type schema struct {
 	Required   []string
 	Properties map[string]*schema
 	Items      *schema
+	Deprecated bool
 }
 
 // parameters describes an operation's parameters as the fields of one object.
@@ -58,7 +59,7 @@ func (op operation) parameters() *schema {
 
 func (d *document) resolve(s *schema) *schema {
 	if s != nil && s.Ref != "" {
-		// Releases up to 0.6 sent null for these objects too, but did not declare it.
+		// Compare the object itself, whether or not it may be null.
 		return d.Components.Schemas[strings.TrimSuffix(path.Base(s.Ref), "OrNull")]
 	}
 	return s
@@ -118,43 +119,45 @@ func without[T comparable](all, some []T) []T {
 
 func TestRoutesAndFieldsRemain(t *testing.T) {
 	t.Parallel()
-	eachRelease(t, func(t *testing.T, r release) {
-		var was, is document
-		check(t, json.NewDecoder(unzstd(t, r.file("-openapi.json.zst"))).Decode(&was))
-		check(t, json.Unmarshal(newDashboard(t).get(t, "/openapi.json"), &is))
+	documents, err := filepath.Glob("testdata/*-openapi.json.zst")
+	if err != nil || len(documents) != 1 {
+		t.Fatalf("found the OpenAPI documents %v, want only that of the last release (%v)", documents, err)
+	}
+	var was, is document
+	check(t, json.NewDecoder(unzstd(t, documents[0])).Decode(&was))
+	check(t, json.Unmarshal(newDashboard(t).get(t, "/openapi.json"), &is))
 
-		requests := comparison{t, &was, &is, true, map[[2]*schema]bool{}}
-		answers := comparison{t, &was, &is, false, map[[2]*schema]bool{}}
-		for route, methods := range was.Paths {
-			for method, old := range methods {
-				where, op := method+" "+route, is.Paths[route][method]
-				if op.OperationID != old.OperationID {
-					t.Errorf("%s is gone, or no longer named %s", where, old.OperationID)
-					continue
-				}
-				requests.schemas(where+" parameters", old.parameters(), op.parameters())
-				requests.messages(where, &old.RequestBody, &op.RequestBody)
-				for status, response := range old.Responses {
-					answers.messages(where+" "+status, response, op.Responses[status])
-				}
+	requests := comparison{t, &was, &is, true, map[[2]*schema]bool{}}
+	answers := comparison{t, &was, &is, false, map[[2]*schema]bool{}}
+	for route, methods := range was.Paths {
+		for method, old := range methods {
+			where, op := method+" "+route, is.Paths[route][method]
+			if op.OperationID != old.OperationID {
+				t.Errorf("%s is gone, or no longer named %s", where, old.OperationID)
+				continue
+			}
+			requests.schemas(where+" parameters", old.parameters(), op.parameters())
+			requests.messages(where, &old.RequestBody, &op.RequestBody)
+			for status, response := range old.Responses {
+				answers.messages(where+" "+status, response, op.Responses[status])
 			}
 		}
-		for _, name := range []string{"Frame", "Snapshot"} {
-			answers.schemas(name, &schema{Ref: name}, &schema{Ref: name})
-		}
+	}
+	for _, name := range []string{"Frame", "Snapshot"} {
+		answers.schemas(name, &schema{Ref: name}, &schema{Ref: name})
+	}
 
-		// Generated clients name their types after the schemas.
-		for name := range was.Components.Schemas {
-			if r.level >= fleet.LevelRacks && name != "Subscribe" && is.Components.Schemas[name] == nil {
-				t.Errorf("schema %s is gone; keep its name as a deprecated alias", name)
-			}
+	// Generated clients name their types after the schemas.
+	for name, old := range was.Components.Schemas {
+		if !old.Deprecated && name != "Subscribe" && is.Components.Schemas[name] == nil {
+			t.Errorf("schema %s is gone", name)
 		}
+	}
 
-		// What clients send on the socket is not in the document.
-		var subscribe schema
-		text, err := json.Marshal(huma.SchemaFromType(huma.NewMapRegistry("", huma.DefaultSchemaNamer), reflect.TypeFor[types.Subscribe]()))
-		check(t, err)
-		check(t, json.Unmarshal(text, &subscribe))
-		requests.schemas("Subscribe", &schema{Ref: "Subscribe"}, &subscribe)
-	})
+	// What clients send on the socket is not in the document.
+	var subscribe schema
+	text, err := json.Marshal(huma.SchemaFromType(huma.NewMapRegistry("", huma.DefaultSchemaNamer), reflect.TypeFor[types.Subscribe]()))
+	check(t, err)
+	check(t, json.Unmarshal(text, &subscribe))
+	requests.schemas("Subscribe", &schema{Ref: "Subscribe"}, &subscribe)
 }

@@ -115,7 +115,6 @@ func (c *Client) send(ctx context.Context, method, path string, query url.Values
 	if err := json.Unmarshal(answer, out); err != nil {
 		return fmt.Errorf("invalid response from node %s to %s %s: %w", c.name, method, path, err)
 	}
-	setDeprecatedFields(out)
 	return nil
 }
 

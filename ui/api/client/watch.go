@@ -69,8 +69,6 @@ func (w *Watch) Next(ctx context.Context) (Update, error) {
 	if err != nil {
 		return Update{}, fmt.Errorf("failed to read an event frame of type %q: %w", head.Type, err)
 	}
-	setDeprecatedFields(u.Snapshot)
-	setDeprecatedFields(u.Frame)
 	return u, nil
 }
 

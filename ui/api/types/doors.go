@@ -34,6 +34,3 @@ type Takeover struct {
 
 // StartOverSSHText is the text of such a machine's Start.
 const StartOverSSHText = "is running and will be rebooted into the agent over SSH with kexec (skips POST)"
-
-// StartOverSSH is what nodes of release 0.4 send instead of StartOverSSHText. Released constants keep their values.
-const StartOverSSH = "is running: it will be shut down over SSH, and start the agent without its firmware"

@@ -118,9 +118,6 @@ type Machine struct {
 	Warnings        []string         `json:"warnings,omitempty" doc:"Warnings about the update. Only returned in a PUT response"`
 	UnseenSince     time.Time        `json:"unseen_since,omitzero" doc:"When the installed OS was last seen on the network. Omitted if it is responding or no node can monitor it"`
 
-	// Deprecated: Use IDConflict. Only the Go client sets this copy.
-	Question string `json:"-"`
-
 	Unrecorded bool `json:"unrecorded,omitempty" doc:"Whether the machine is not registered yet because it booted while its site was disconnected from the cluster. If true, its ID is temporary"`
 	// Emergency is only in the view of one machine.
 	Emergency map[string]string `json:"emergency,omitempty" doc:"Emergency actions for use while the site is disconnected, each mapped to the reason it is unavailable, or to an empty string if it is available. Only returned to callers with emergency access"`

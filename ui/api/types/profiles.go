@@ -86,9 +86,6 @@ type NextBoot struct {
 	FirstApproval *fleet.Approval `json:"first_word,omitempty" doc:"Details of the first of two required approvals. Present while the second approval is pending"`
 	Approval      *fleet.Approval `json:"approval,omitempty"`
 	CheckedAt     time.Time       `json:"checked_at,omitzero" doc:"When the agent confirmed that the approved plan is still valid"`
-
-	// Deprecated: Use FirstApproval. Only the Go client sets this copy.
-	FirstWord *fleet.Approval `json:"-"`
 }
 
 // LastBoot is the profile that a machine booted last.

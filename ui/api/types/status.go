@@ -27,9 +27,6 @@ type StoredSubnet struct {
 type Wire struct {
 	SeenClient
 	Timeline []Moment `json:"timeline" doc:"Events, oldest first"`
-
-	// Deprecated: Use SeenClient. Only the Go client sets this copy.
-	OnWire SeenClient `json:"-"`
 }
 
 // Transfers counts the kernels and initramfs being sent.

@@ -141,8 +141,5 @@ type Task struct {
 	StartedAt  time.Time `json:"started_at,omitzero"`
 	FinishedAt time.Time `json:"finished_at,omitzero"`
 
-	// Deprecated: Use FirstApproval. Only the Go client sets this copy.
-	FirstWord *fleet.Approval `json:"-"`
-
 	FirstBoot *fleet.FirstBootStatus `json:"first_boot,omitempty" doc:"Result of the user data. Omitted if the OS has not reported on it"`
 }

@@ -13,46 +13,27 @@ const (
 	module     = "github.com/lpmos/lpmos/"
 	clientPath = module + "ui/api/client"
 	typesPath  = module + "ui/api/types"
-	serverPath = module + "ui/api" // it declared the requests and responses until 0.3.0
 )
-
-// notKept lists, by release, what later releases changed in a way that no alias can bridge. docs/upgrade.md shows the
-// edit for each. Add nothing here: the check exists so that this does not happen again.
-var notKept = map[string][]string{
-	"0.1.0": {"api.ErasePolicy.ErasePolicyWish"},
-	"0.2.0": {
-		"client.Client.Preset", "client.Client.Presets", "client.Client.PutPreset",
-		"api.PresetList.Presets", "api.ErasePolicy.ErasePolicyWish", "api.Frame.ForList", "fleet.Settings.Spec",
-	},
-	"0.3.0": {
-		"client.Client.AcceptHardware", "client.Client.ApplySite",
-		"api.Machine.Erased", "api.Frame.ForList", "fleet.Settings.Spec", "fleet.Settings.CheckAllowed",
-		"fleet.NetworkForm.Level", "fleet.NetworkForm.LinksOn", "fleet.NetworkForm.StaticAddresses",
-	},
-}
-
-// serverOnly lists the types of ui/api that have JSON fields, but that the client has never sent or returned.
-var serverOnly = []string{"AuditLine", "ListFrame", "SnapshotPart"}
 
 // exposed is the set of declarations that a program can reach from the client.
 type exposed struct {
 	objects  map[types.Object]bool
 	followed map[*types.TypeName]bool
-	notKept  []string
+	previous string // the source of the previous release's record
 }
 
-func findExposed(version string, packages map[string]*types.Package) exposed {
-	e := exposed{objects: map[types.Object]bool{}, followed: map[*types.TypeName]bool{}, notKept: notKept[version]}
+func findExposed(previous string, packages map[string]*types.Package) exposed {
+	e := exposed{objects: map[types.Object]bool{}, followed: map[*types.TypeName]bool{}, previous: previous}
 	for path, p := range packages {
 		for _, object := range exportedBy(p) {
-			if path == clientPath || path == typesPath || (path == serverPath && isMessage(object)) {
+			if isDocumented(path) {
 				e.objects[object] = true
 				e.follow(object.Type())
 			}
 		}
 	}
 	// Constants and aliases point to the exposed types, and not the other way round.
-	owners := map[*types.Package]bool{packages[serverPath]: true}
+	owners := map[*types.Package]bool{}
 	for object := range e.objects {
 		owners[object.Pkg()] = true
 	}
@@ -66,6 +47,8 @@ func findExposed(version string, packages map[string]*types.Package) exposed {
 	return e
 }
 
+func isDocumented(path string) bool { return path == clientPath || path == typesPath }
+
 func exportedBy(p *types.Package) []types.Object {
 	var objects []types.Object
 	for _, name := range p.Scope().Names() {
@@ -74,21 +57,6 @@ func exportedBy(p *types.Package) []types.Object {
 		}
 	}
 	return objects
-}
-
-// isMessage reports whether a declaration of the server's package is a request or a response.
-func isMessage(object types.Object) bool {
-	_, isType := object.(*types.TypeName)
-	fields, isStruct := object.Type().Underlying().(*types.Struct)
-	if !isType || !isStruct || slices.Contains(serverOnly, object.Name()) {
-		return false
-	}
-	for i := range fields.NumFields() {
-		if strings.Contains(fields.Tag(i), `json:"`) {
-			return true
-		}
-	}
-	return false
 }
 
 // isValueOrAlias reports whether a declaration is a constant of an exposed type, or another name for such a type.
@@ -110,8 +78,6 @@ func isFieldValue(object types.Object) bool {
 	_, isBasic := c.Type().(*types.Basic)
 	isString := isBasic && c.Val().Kind() == constant.String
 	switch c.Pkg().Path() {
-	case serverPath:
-		return true
 	case module + "consensus/fleet":
 		return isString
 	case module + "agent/wire":
@@ -161,7 +127,7 @@ func (e exposed) followNamed(t *types.Named) {
 	}
 }
 
-// members returns the exported fields and methods of a type, with those that an unexported embedded type gives it.
+// members returns the exported fields and stable methods of a type, with those that an unexported embedded type gives it.
 func (e exposed) members(t *types.Named) []types.Object {
 	var members []types.Object
 	if fields, ok := t.Underlying().(*types.Struct); ok {
@@ -174,11 +140,21 @@ func (e exposed) members(t *types.Named) []types.Object {
 		}
 	}
 	for method := range t.Methods() {
-		members = append(members, method)
+		if e.isStableMethod(t.Obj(), method) {
+			members = append(members, method)
+		}
 	}
-	return slices.DeleteFunc(members, func(member types.Object) bool {
-		return !member.Exported() || slices.Contains(e.notKept, qualifiedName(t.Obj())+"."+member.Name())
-	})
+	return slices.DeleteFunc(members, func(member types.Object) bool { return !member.Exported() })
+}
+
+// isStableMethod reports whether programs may rely on a method. Types outside the documented packages are free to gain
+// methods, so only those that 0.8.0 exposed are carried from one record to the next.
+func (e exposed) isStableMethod(owner *types.TypeName, method *types.Func) bool {
+	if isDocumented(owner.Pkg().Path()) {
+		return true
+	}
+	expression := qualifiedName(owner) + ")." + method.Name()
+	return strings.Contains(e.previous, expression+"(") || strings.Contains(e.previous, expression+"\n")
 }
 
 func (e exposed) sorted() []types.Object {

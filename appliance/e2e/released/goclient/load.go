@@ -28,10 +28,10 @@ func (p listedPackage) Import(path string) (*types.Package, error) {
 	return p.checked[cmp.Or(p.ImportMap[path], path)], nil
 }
 
-// load type-checks the declarations of the client, the server and their dependencies. It compiles nothing, so it
+// load type-checks the declarations of the client and its dependencies. It compiles nothing, so it
 // takes only seconds for a checkout that was never built.
 func load(checkout string) (map[string]*types.Package, error) {
-	list := exec.Command("go", "list", "-deps", "-json=ImportPath,Dir,GoFiles,ImportMap", clientPath, serverPath)
+	list := exec.Command("go", "list", "-deps", "-json=ImportPath,Dir,GoFiles,ImportMap", clientPath)
 	list.Dir = checkout
 	list.Env = append(os.Environ(), "CGO_ENABLED=0")
 	list.Stderr = os.Stderr

@@ -4,11 +4,10 @@
 //
 //	go run ./appliance/e2e/released/goclient VERSION CHECKOUT
 //
-// The file omits the checks that an earlier record already has.
+// The file replaces the record of the previous release.
 //
-// If a release_*_test.go file no longer compiles, your change breaks such programs. Do not edit that file. Put the old
-// name back as an alias or a wrapper in the deprecated.go of its package. docs/development/release.md says when to add
-// a file.
+// If the release_*_test.go file no longer compiles, your change breaks such programs. Do not edit that file, but put
+// the old name back. docs/development/release.md says when to record a release.
 package main
 
 import (
@@ -40,17 +39,17 @@ func run(version, checkout string) error {
 	if err != nil {
 		return fmt.Errorf("read the packages in %s: %w", checkout, err)
 	}
-	source, err := record(version, packages)
-	if err != nil {
-		return fmt.Errorf("record the API of %s: %w", version, err)
+	files, _ := filepath.Glob(recordPrefix + "*_test.go") // the pattern is valid
+	if len(files) != 1 {
+		return fmt.Errorf("found %d files named %s*_test.go, want one; run this at the top of the repository", len(files), recordPrefix)
 	}
-	known, err := recordedChecks()
+	previous, err := os.ReadFile(files[0])
 	if err != nil {
 		return err
 	}
-	source, err = known.add(string(source))
+	source, err := record(version, string(previous), packages)
 	if err != nil {
-		return fmt.Errorf("remove the repeated checks of %s: %w", version, err)
+		return fmt.Errorf("record the API of %s: %w", version, err)
 	}
 	// The record of a release never changes, so an existing file is an error.
 	name := recordPrefix + strings.ReplaceAll(version, ".", "_") + "_test.go"
@@ -59,20 +58,8 @@ func run(version, checkout string) error {
 		return err
 	}
 	_, err = file.Write(source)
-	return errors.Join(err, file.Close())
-}
-
-func recordedChecks() (checks, error) {
-	known := checks{}
-	files, _ := filepath.Glob(recordPrefix + "*_test.go") // the pattern is valid
-	for _, file := range files {
-		source, err := os.ReadFile(file)
-		if err != nil {
-			return nil, err
-		}
-		if _, err := known.add(string(source)); err != nil {
-			return nil, fmt.Errorf("%s: %w", file, err)
-		}
+	if err := errors.Join(err, file.Close()); err != nil {
+		return err
 	}
-	return known, nil
+	return os.Remove(files[0])
 }

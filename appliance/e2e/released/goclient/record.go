@@ -33,8 +33,8 @@ type recorder struct {
 }
 
 // record returns a test file that uses everything that the client exposes.
-func record(version string, packages map[string]*types.Package) ([]byte, error) {
-	r := recorder{exposed: findExposed(version, packages), imports: map[string]bool{"testing": true}}
+func record(version, previous string, packages map[string]*types.Package) ([]byte, error) {
+	r := recorder{exposed: findExposed(previous, packages), imports: map[string]bool{"testing": true}}
 	for _, object := range r.sorted() {
 		r.imports[object.Pkg().Path()] = true
 		name := qualifiedName(object)

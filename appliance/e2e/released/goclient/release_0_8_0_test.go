@@ -7,19 +7,1062 @@
 package main
 
 import (
+	"context"
+	"crypto/x509"
+	"encoding/json"
+	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/fleet/audit"
 	"github.com/lpmos/lpmos/consensus/fleet/people"
+	"github.com/lpmos/lpmos/consensus/fleet/planning"
+	"github.com/lpmos/lpmos/consensus/fleet/refusal"
+	"github.com/lpmos/lpmos/consensus/fleet/settings"
 	"github.com/lpmos/lpmos/consensus/roster"
+	"github.com/lpmos/lpmos/ui/api/client"
 	"github.com/lpmos/lpmos/ui/api/types"
+	"github.com/lpmos/lpmos/ui/checkup"
 	"github.com/lpmos/lpmos/ui/filter"
+	"github.com/lpmos/lpmos/ui/hostlist"
+	"github.com/lpmos/lpmos/ui/site"
+	"io"
+	"net"
+	"net/http"
+	"net/netip"
+	"net/url"
 	"testing"
 	"time"
 )
 
+func _(v *audit.Record) {
+	_ = &audit.Record{
+		Index:    is[uint64](v.Index),
+		At:       is[time.Time](v.At),
+		By:       is[string](v.By),
+		What:     is[string](v.What),
+		Kind:     is[string](v.Kind),
+		Args:     is[json.RawMessage](v.Args),
+		Node:     is[string](v.Node),
+		Machine:  is[string](v.Machine),
+		Task:     is[string](v.Task),
+		Seq:      is[uint64](v.Seq),
+		From:     is[string](v.From),
+		User:     is[string](v.User),
+		Serial:   is[string](v.Serial),
+		Disks:    is[[]string](v.Disks),
+		PlanHash: is[string](v.PlanHash),
+		Image:    is[string](v.Image),
+		Result:   is[string](v.Result),
+		Batch:    is[string](v.Batch),
+		Anchor:   is[string](v.Anchor),
+		Prev:     is[string](v.Prev),
+		Hash:     is[string](v.Hash),
+	}
+}
+
+func _(p0 audit.Record) string { return (audit.Record).Sum(p0) }
+
+func _(p0 *audit.Record) string { return (*audit.Record).NextAnchor(p0) }
+
+func _(p0 *audit.Record) error { return (*audit.Record).Intact(p0) }
+
+var _ = (*audit.Record).Values
+
+func _(p0 *audit.Record) string { return (*audit.Record).LikelyKind(p0) }
+
+func _(p0 *audit.Record) bool { return (*audit.Record).Lasting(p0) }
+
+func _(p0 *audit.Record) string { return (*audit.Record).Sentence(p0) }
+
+func _(p0 *audit.Record) audit.Record { return (*audit.Record).Worded(p0) }
+
+func _(v *checkup.Cable) {
+	_ = &checkup.Cable{
+		Name:     is[string](v.Name),
+		Port:     is[wire.Port](v.Port),
+		PortName: is[string](v.PortName),
+	}
+}
+
+func _(v *checkup.CheckedDisk) {
+	_ = &checkup.CheckedDisk{
+		Name:    is[string](v.Name),
+		ID:      is[string](v.ID),
+		Model:   is[string](v.Model),
+		Verdict: is[checkup.Verdict](v.Verdict),
+		Reading: is[*wire.DiskHealth](v.Reading),
+		Test:    is[*wire.Trial](v.Test),
+	}
+}
+
+func _(v *checkup.CheckedMemory) {
+	_ = &checkup.CheckedMemory{
+		Verdict: is[checkup.Verdict](v.Verdict),
+		Reading: is[*wire.MemoryHealth](v.Reading),
+		Test:    is[*wire.Trial](v.Test),
+	}
+}
+
+func _(v *checkup.Verdict) {
+	_ = &checkup.Verdict{
+		Grade:  is[wire.Grade](v.Grade),
+		Reason: is[string](v.Reason),
+	}
+}
+
+func _(p0 checkup.Verdict) string { return (checkup.Verdict).String(p0) }
+
+func _(p0 string) *client.Client { return client.AtTheNode(p0) }
+
+func _(v *client.AuditFilter) {
+	_ = &client.AuditFilter{
+		By:      is[string](v.By),
+		Machine: is[string](v.Machine),
+		Batch:   is[string](v.Batch),
+		Text:    is[string](v.Text),
+		Kinds:   is[[]string](v.Kinds),
+		Since:   is[time.Time](v.Since),
+		Until:   is[time.Time](v.Until),
+		Before:  is[uint64](v.Before),
+		Limit:   is[int](v.Limit),
+	}
+}
+
+var _ = (*string)(new(client.Authority))
+
+func _(p0 client.Authority) *http.Client { return (client.Authority).HTTP(p0) }
+
+func _(v *client.Client) {
+	_ = &client.Client{}
+}
+
+func _(p0 *client.Client, p1 context.Context) (types.Authority, error) {
+	return (*client.Client).Authority(p0, p1)
+}
+
+func _(p0 *client.Client, p1 context.Context) ([]types.Preset, error) {
+	return (*client.Client).Presets(p0, p1)
+}
+
+func _(p0 *client.Client, p1 context.Context, p2 string) (types.Preset, error) {
+	return (*client.Client).Preset(p0, p1, p2)
+}
+
+func _(p0 *client.Client, p1 context.Context, p2 types.Preset) (types.Preset, error) {
+	return (*client.Client).PutPreset(p0, p1, p2)
+}
+
+func _(p0 *client.Client, p1 context.Context, p2 string) error {
+	return (*client.Client).DeletePreset(p0, p1, p2)
+}
+
+func _(p0 *client.Client, p1 context.Context, p2 types.BatchRequest) (types.Review, error) {
+	return (*client.Client).PlanBatch(p0, p1, p2)
+}
+
+func _(p0 *client.Client, p1 context.Context, p2 types.Selection) (types.OwnSettings, error) {
+	return (*client.Client).OwnSettings(p0, p1, p2)
+}
+
+func _(p0 *client.Client, p1 context.Context, p2 types.NewBatch) (types.Batch, error) {
+	return (*client.Client).CreateBatch(p0, p1, p2)
+}
+
+func _(p0 *client.Client, p1 context.Context) ([]types.Batch, error) {
+	return (*client.Client).Batches(p0, p1)
+}
+
+func _(p0 *client.Client, p1 context.Context, p2 string) (types.Batch, error) {
+	return (*client.Client).Batch(p0, p1, p2)
+}
+
+func _(p0 *client.Client, p1 context.Context, p2 string, p3 bool) (types.Review, error) {
+	return (*client.Client).ReviewBatch(p0, p1, p2, p3)
+}
+
+func _(p0 *client.Client, p1 context.Context, p2 string, p3 types.BatchApproval) (types.Batch, error) {
+	return (*client.Client).ApproveBatch(p0, p1, p2, p3)
+}
+
+func _(p0 *client.Client, p1 context.Context, p2 string) (types.Batch, error) {
+	return (*client.Client).CancelBatch(p0, p1, p2)
+}
+
+func _(p0 *client.Client, p1 context.Context, p2 string) (types.Batch, error) {
+	return (*client.Client).RejectBatch(p0, p1, p2)
+}
+
+func _(p0 *client.Client, p1 context.Context, p2 string, p3 string) (types.Batch, error) {
+	return (*client.Client).SteerBatch(p0, p1, p2, p3)
+}
+
+func _(p0 *client.Client, p1 context.Context, p2 string) (types.BIOS, error) {
+	return (*client.Client).BIOS(p0, p1, p2)
+}
+
+func _(p0 *client.Client, p1 context.Context, p2 string) (types.BIOS, error) {
+	return (*client.Client).BIOSValues(p0, p1, p2)
+}
+
+func _(p0 *client.Client, p1 context.Context, p2 string, p3 types.BIOSRequest) (types.BIOSResult, error) {
+	return (*client.Client).ChangeBIOS(p0, p1, p2, p3)
+}
+
+func _(p0 *client.Client, p1 context.Context, p2 types.Selection) (types.BIOSComparison, error) {
+	return (*client.Client).CompareBIOS(p0, p1, p2)
+}
+
+func _(p0 *client.Client, p1 context.Context, p2 types.BMCDiscoveryRequest) (types.BMCDiscovery, error) {
+	return (*client.Client).DiscoverBMCs(p0, p1, p2)
+}
+
+func _(p0 *client.Client, p1 context.Context, p2 string) (types.BMCDiscovery, error) {
+	return (*client.Client).Discovery(p0, p1, p2)
+}
+
+func _(p0 *client.Client, p1 context.Context, p2 string, p3 types.BMCLogin) (types.BMCDiscovery, error) {
+	return (*client.Client).LogInToDiscovered(p0, p1, p2, p3)
+}
+
+func _(p0 *client.Client, p1 context.Context, p2 string, p3 int) (types.BMCDiscovery, error) {
+	return (*client.Client).ConfirmDiscovery(p0, p1, p2, p3)
+}
+
+func _(p0 *client.Client, p1 context.Context, p2 string) error {
+	return (*client.Client).EndDiscovery(p0, p1, p2)
+}
+
+func _(p0 *client.Client, p1 context.Context, p2 string, p3 []types.BMCPassword) (types.BMCDiscovery, error) {
+	return (*client.Client).MatchBMCPasswords(p0, p1, p2, p3)
+}
+
+func _(p0 *client.Client, p1 context.Context, p2 string) (types.IPMIResult, error) {
+	return (*client.Client).EnableIPMI(p0, p1, p2)
+}
+
+func _(p0 *client.Client, p1 context.Context, p2 client.TaskFilter) ([]types.Task, error) {
+	return (*client.Client).Tasks(p0, p1, p2)
+}
+
+func _(p0 *client.Client, p1 context.Context, p2 client.TaskFilter, p3 string, p4 int) (types.TaskPage, error) {
+	return (*client.Client).TaskPage(p0, p1, p2, p3, p4)
+}
+
+func _(p0 *client.Client, p1 context.Context, p2 string) (types.Task, error) {
+	return (*client.Client).Task(p0, p1, p2)
+}
+
+func _(p0 *client.Client, p1 context.Context, p2 types.TaskRequest) (types.Task, error) {
+	return (*client.Client).CreateTask(p0, p1, p2)
+}
+
+func _(p0 *client.Client, p1 context.Context, p2 types.TaskRequest) (types.Preview, error) {
+	return (*client.Client).Plan(p0, p1, p2)
+}
+
+func _(p0 *client.Client, p1 context.Context, p2 string, p3 types.Decision) (types.Task, error) {
+	return (*client.Client).Decide(p0, p1, p2, p3)
+}
+
+func _(p0 *client.Client, p1 context.Context, p2 string) (types.Task, error) {
+	return (*client.Client).CancelTask(p0, p1, p2)
+}
+
+func _(p0 *client.Client, p1 context.Context, p2 string) error {
+	return (*client.Client).DeleteTask(p0, p1, p2)
+}
+
+func _(p0 *client.Client, p1 context.Context) ([]types.Machine, error) {
+	return (*client.Client).Machines(p0, p1)
+}
+
+func _(p0 *client.Client, p1 context.Context, p2 string) ([]types.Machine, error) {
+	return (*client.Client).SelectMachines(p0, p1, p2)
+}
+
+func _(p0 *client.Client, p1 context.Context, p2 string) (string, error) {
+	return (*client.Client).WhyNoMachine(p0, p1, p2)
+}
+
+func _(p0 *client.Client, p1 context.Context, p2 string) (types.Machine, error) {
+	return (*client.Client).Machine(p0, p1, p2)
+}
+
+func _(p0 *client.Client, p1 context.Context, p2 string) (types.Wire, error) {
+	return (*client.Client).Wire(p0, p1, p2)
+}
+
+func _(p0 *client.Client, p1 context.Context, p2 string) error {
+	return (*client.Client).DeleteMachine(p0, p1, p2)
+}
+
+func _(p0 *client.Client, p1 context.Context, p2 string) (types.RecoveryKeyList, error) {
+	return (*client.Client).RecoveryKeys(p0, p1, p2)
+}
+
+func _(p0 *client.Client, p1 context.Context, p2 string, p3 bool) (types.Machine, error) {
+	return (*client.Client).Settle(p0, p1, p2, p3)
+}
+
+func _(p0 *client.Client, p1 context.Context, p2 string, p3 bool) (types.Machine, error) {
+	return (*client.Client).Protect(p0, p1, p2, p3)
+}
+
+func _(p0 *client.Client, p1 context.Context, p2 string, p3 types.AddressRequest) (types.Machine, error) {
+	return (*client.Client).AssignAddress(p0, p1, p2, p3)
+}
+
+func _(p0 *client.Client, p1 context.Context, p2 string, p3 string) (types.Machine, error) {
+	return (*client.Client).ClearAddress(p0, p1, p2, p3)
+}
+
+func _(p0 *client.Client, p1 context.Context, p2 string) (types.Machine, error) {
+	return (*client.Client).Release(p0, p1, p2)
+}
+
+func _(p0 *client.Client, p1 context.Context, p2 string) (types.Task, error) {
+	return (*client.Client).ReleaseTask(p0, p1, p2)
+}
+
+func _(p0 *client.Client, p1 context.Context) (types.ErasePolicy, error) {
+	return (*client.Client).Policy(p0, p1)
+}
+
+func _(p0 *client.Client, p1 context.Context, p2 types.PolicyRequest) (types.ErasePolicy, error) {
+	return (*client.Client).SetPolicy(p0, p1, p2)
+}
+
+func _(p0 *client.Client, p1 context.Context, p2 string, p3 string) (types.ImageFits, error) {
+	return (*client.Client).ImageFits(p0, p1, p2, p3)
+}
+
+func _(p0 *client.Client, p1 context.Context, p2 string) (types.KnownHosts, error) {
+	return (*client.Client).KnownHosts(p0, p1, p2)
+}
+
+func _(p0 *client.Client, p1 context.Context) ([]types.Image, error) {
+	return (*client.Client).Images(p0, p1)
+}
+
+func _(p0 *client.Client, p1 context.Context, p2 types.ImageOrder, p3 io.Reader) (types.Image, error) {
+	return (*client.Client).UploadImage(p0, p1, p2, p3)
+}
+
+func _(p0 *client.Client, p1 context.Context, p2 types.ImageOrder) (types.Image, error) {
+	return (*client.Client).FetchImage(p0, p1, p2)
+}
+
+func _(p0 *client.Client, p1 context.Context, p2 string) error {
+	return (*client.Client).DeleteImage(p0, p1, p2)
+}
+
+func _(p0 *client.Client, p1 context.Context) ([]types.Region, error) {
+	return (*client.Client).Regions(p0, p1)
+}
+
+func _(p0 *client.Client, p1 context.Context) (types.Stats, error) {
+	return (*client.Client).Stats(p0, p1)
+}
+
+func _(p0 *client.Client, p1 context.Context) (types.Health, error) {
+	return (*client.Client).Health(p0, p1)
+}
+
+func _(p0 *client.Client, p1 context.Context) (types.DoctorReport, error) {
+	return (*client.Client).Examine(p0, p1)
+}
+
+func _(p0 *client.Client, p1 context.Context) (types.Network, error) {
+	return (*client.Client).Network(p0, p1)
+}
+
+func _(p0 *client.Client, p1 context.Context, p2 bool) ([]types.Lease, error) {
+	return (*client.Client).Leases(p0, p1, p2)
+}
+
+func _(p0 *client.Client, p1 context.Context, p2 string) (types.Lease, error) {
+	return (*client.Client).ReleaseLease(p0, p1, p2)
+}
+
+func _(p0 *client.Client, p1 context.Context) (types.ClusterView, error) {
+	return (*client.Client).Cluster(p0, p1)
+}
+
+func _(p0 *client.Client, p1 context.Context) (types.FirmwareCA, error) {
+	return (*client.Client).FirmwareCA(p0, p1)
+}
+
+func _(p0 *client.Client, p1 context.Context) (types.JoinToken, error) {
+	return (*client.Client).NewToken(p0, p1)
+}
+
+func _(p0 *client.Client, p1 context.Context, p2 string) error {
+	return (*client.Client).Promote(p0, p1, p2)
+}
+
+func _(p0 *client.Client, p1 context.Context, p2 string) error {
+	return (*client.Client).ClearPromotion(p0, p1, p2)
+}
+
+func _(p0 *client.Client, p1 context.Context, p2 string) error {
+	return (*client.Client).Demote(p0, p1, p2)
+}
+
+func _(p0 *client.Client, p1 context.Context, p2 string) error {
+	return (*client.Client).RemoveNode(p0, p1, p2)
+}
+
+func _(p0 *client.Client, p1 context.Context, p2 string) error {
+	return (*client.Client).Transfer(p0, p1, p2)
+}
+
+func _(p0 *client.Client, p1 context.Context, p2 int) ([]audit.Record, error) {
+	return (*client.Client).Audit(p0, p1, p2)
+}
+
+func _(p0 *client.Client, p1 context.Context, p2 client.AuditFilter) ([]audit.Record, error) {
+	return (*client.Client).SearchAudit(p0, p1, p2)
+}
+
+func _(p0 *client.Client, p1 context.Context) (types.AuditSummary, error) {
+	return (*client.Client).AuditSummary(p0, p1)
+}
+
+func _(p0 *client.Client, p1 context.Context) (types.BackupStatus, error) {
+	return (*client.Client).BackupStatus(p0, p1)
+}
+
+func _(p0 *client.Client, p1 context.Context, p2 io.Writer) error {
+	return (*client.Client).Backup(p0, p1, p2)
+}
+
+func _(p0 *client.Client, p1 context.Context, p2 io.Writer) (string, error) {
+	return (*client.Client).DownloadBackup(p0, p1, p2)
+}
+
+func _(p0 *client.Client, p1 context.Context, p2 string) error {
+	return (*client.Client).ReportFailedBackup(p0, p1, p2)
+}
+
+func _(p0 *client.Client, p1 context.Context, p2 types.ScheduledBackup) error {
+	return (*client.Client).ReportScheduledBackup(p0, p1, p2)
+}
+
+func _(p0 *client.Client, p1 context.Context) ([]types.CatalogEntry, error) {
+	return (*client.Client).Catalog(p0, p1)
+}
+
+func _(p0 *client.Client, p1 context.Context, p2 []string) ([]types.CatalogEntry, error) {
+	return (*client.Client).CheckCatalog(p0, p1, p2)
+}
+
+func _(p0 *client.Client, p1 context.Context, p2 types.ImageQuestion) (types.ImageChoice, error) {
+	return (*client.Client).ChooseImage(p0, p1, p2)
+}
+
+func _(p0 *client.Client, p1 context.Context, p2 types.CatalogOrder) (types.CatalogImport, error) {
+	return (*client.Client).ImportFromCatalog(p0, p1, p2)
+}
+
+func _(p0 *client.Client, p1 context.Context, p2 string) (types.CertificateList, error) {
+	return (*client.Client).Certificates(p0, p1, p2)
+}
+
+func _(p0 *client.Client, p1 context.Context, p2 uint64) (types.CertificateSummary, error) {
+	return (*client.Client).CertificateSummary(p0, p1, p2)
+}
+
+func _(p0 *client.Client, p1 context.Context, p2 uint64, p3 bool) ([]byte, error) {
+	return (*client.Client).CertificateFile(p0, p1, p2, p3)
+}
+
+func _(p0 *client.Client, p1 context.Context, p2 types.CheckOrder) (types.CheckTable, error) {
+	return (*client.Client).StartCheck(p0, p1, p2)
+}
+
+func _(p0 *client.Client, p1 context.Context, p2 types.CheckQuery) (types.CheckTable, error) {
+	return (*client.Client).CheckTable(p0, p1, p2)
+}
+
+func _(p0 *client.Client, p1 context.Context) ([]types.Expectation, error) {
+	return (*client.Client).Expectations(p0, p1)
+}
+
+func _(p0 *client.Client, p1 context.Context, p2 types.Expectation) (types.Expectation, error) {
+	return (*client.Client).PutExpectation(p0, p1, p2)
+}
+
+func _(p0 *client.Client, p1 context.Context, p2 string) error {
+	return (*client.Client).DeleteExpectation(p0, p1, p2)
+}
+
+func _(p0 *client.Client, p1 context.Context, p2 string, p3 types.HardwareAcceptance) (types.Machine, error) {
+	return (*client.Client).AcceptHardware(p0, p1, p2, p3)
+}
+
+func _(p0 *client.Client, p1 context.Context, p2 string) (types.Machine, error) {
+	return (*client.Client).EndAcceptance(p0, p1, p2)
+}
+
+func _(p0 *client.Client, p1 context.Context, p2 string, p3 []string) (types.Machine, error) {
+	return (*client.Client).AcceptStorage(p0, p1, p2, p3)
+}
+
+func _(p0 *client.Client, p1 context.Context, p2 string, p3 string) (types.Machine, error) {
+	return (*client.Client).AcceptUserData(p0, p1, p2, p3)
+}
+
+func _(p0 *client.Client, p1 context.Context, p2 string) (types.DiskWhereabouts, error) {
+	return (*client.Client).FindDisk(p0, p1, p2)
+}
+
+func _(p0 *client.Client, p1 context.Context, p2 string, p3 []wire.DiskID) (types.Machine, error) {
+	return (*client.Client).AcceptMissingDisks(p0, p1, p2, p3)
+}
+
+func _(p0 *client.Client, p1 context.Context, p2 string, p3 string) (types.Machine, error) {
+	return (*client.Client).AcceptSilence(p0, p1, p2, p3)
+}
+
+func _(p0 *client.Client) string { return (*client.Client).Name(p0) }
+
+func _(p0 *client.Client) string { return (*client.Client).Address(p0) }
+
+func _(p0 *client.Client, p1 context.Context, p2 types.ConsoleRequest) (*client.Console, error) {
+	return (*client.Client).Console(p0, p1, p2)
+}
+
+func _(p0 *client.Client, p1 context.Context, p2 string) (types.Medium, error) {
+	return (*client.Client).DraftMedium(p0, p1, p2)
+}
+
+func _(p0 *client.Client, p1 context.Context, p2 string, p3 types.Medium, p4 io.Writer) error {
+	return (*client.Client).MakeMedium(p0, p1, p2, p3, p4)
+}
+
+func _(p0 *client.Client, p1 context.Context, p2 string) ([]byte, error) {
+	return (*client.Client).TakeoverAgent(p0, p1, p2)
+}
+
+func _(p0 *client.Client, p1 context.Context) (types.Takeover, error) {
+	return (*client.Client).BeginTakeover(p0, p1)
+}
+
+func _(p0 *client.Client, p1 context.Context, p2 types.Survey) (types.Machine, error) {
+	return (*client.Client).Survey(p0, p1, p2)
+}
+
+func _(p0 *client.Client, p1 context.Context, p2 string, p3 types.TakeoverAsk) (types.Takeover, error) {
+	return (*client.Client).StartTakeover(p0, p1, p2, p3)
+}
+
+func _(p0 *client.Client, p1 context.Context) (types.Takeover, error) {
+	return (*client.Client).BeginRelayedTakeover(p0, p1)
+}
+
+func _(p0 *client.Client, p1 context.Context, p2 string) (net.Conn, error) {
+	return (*client.Client).RelayStream(p0, p1, p2)
+}
+
+func _(p0 *client.Client, p1 context.Context, p2 string) ([]types.Relay, error) {
+	return (*client.Client).Relays(p0, p1, p2)
+}
+
+func _(p0 *client.Client, p1 context.Context, p2 string, p3 types.FirstBootReport) (types.Task, error) {
+	return (*client.Client).ReportFirstBoot(p0, p1, p2, p3)
+}
+
+func _(p0 *client.Client, p1 context.Context, p2 string) (io.ReadCloser, error) {
+	return (*client.Client).ImageData(p0, p1, p2)
+}
+
+func _(p0 *client.Client, p1 context.Context) ([]types.UnregisteredImage, error) {
+	return (*client.Client).UnregisteredImages(p0, p1)
+}
+
+func _(p0 *client.Client, p1 context.Context, p2 string, p3 types.ImageRegistration) (types.Image, error) {
+	return (*client.Client).RegisterImage(p0, p1, p2, p3)
+}
+
+func _(p0 *client.Client, p1 context.Context, p2 string) error {
+	return (*client.Client).DeleteUnregisteredImage(p0, p1, p2)
+}
+
+func _(p0 *client.Client) bool { return (*client.Client).Local(p0) }
+
+func _(p0 *client.Client, p1 client.Key) *client.Client { return (*client.Client).With(p0, p1) }
+
+func _(p0 *client.Client, p1 string) (*client.Client, error) { return (*client.Client).At(p0, p1) }
+
+func _(p0 *client.Client, p1 context.Context, p2 string) (types.Renewal, error) {
+	return (*client.Client).RenewCertificate(p0, p1, p2)
+}
+
+func _(p0 *client.Client, p1 context.Context, p2 string) error {
+	return (*client.Client).Introduce(p0, p1, p2)
+}
+
+func _(p0 *client.Client, p1 context.Context) (types.SubnetList, error) {
+	return (*client.Client).Subnets(p0, p1)
+}
+
+func _(p0 *client.Client, p1 context.Context, p2 string) (types.Subnet, error) {
+	return (*client.Client).Subnet(p0, p1, p2)
+}
+
+func _(p0 *client.Client, p1 context.Context, p2 types.NewSubnet, p3 bool) (types.SubnetResult, error) {
+	return (*client.Client).AddSubnet(p0, p1, p2, p3)
+}
+
+func _(p0 *client.Client, p1 context.Context, p2 string, p3 types.SubnetChange, p4 bool) (types.SubnetResult, error) {
+	return (*client.Client).ChangeSubnet(p0, p1, p2, p3, p4)
+}
+
+func _(p0 *client.Client, p1 context.Context, p2 string, p3 uint64, p4 bool) (types.SubnetResult, error) {
+	return (*client.Client).RemoveSubnet(p0, p1, p2, p3, p4)
+}
+
+func _(p0 *client.Client, p1 context.Context, p2 types.SignIn) (types.Who, client.Key, error) {
+	return (*client.Client).SignIn(p0, p1, p2)
+}
+
+func _(p0 *client.Client, p1 context.Context, p2 types.SetUp) (types.Who, client.Key, error) {
+	return (*client.Client).SetUp(p0, p1, p2)
+}
+
+func _(p0 *client.Client, p1 context.Context) error { return (*client.Client).SignOut(p0, p1) }
+
+func _(p0 *client.Client, p1 context.Context) (types.Who, error) {
+	return (*client.Client).WhoAmI(p0, p1)
+}
+
+func _(p0 *client.Client, p1 context.Context, p2 string) (types.SignInCode, error) {
+	return (*client.Client).NewLoginCode(p0, p1, p2)
+}
+
+func _(p0 *client.Client, p1 context.Context) (types.SignInCode, error) {
+	return (*client.Client).NewSetupCode(p0, p1)
+}
+
+func _(p0 *client.Client, p1 context.Context) ([]types.User, error) {
+	return (*client.Client).Users(p0, p1)
+}
+
+func _(p0 *client.Client, p1 context.Context, p2 types.NewUser) (types.User, error) {
+	return (*client.Client).CreateUser(p0, p1, p2)
+}
+
+func _(p0 *client.Client, p1 context.Context, p2 string, p3 types.UserChange) (types.User, error) {
+	return (*client.Client).ChangeUser(p0, p1, p2, p3)
+}
+
+func _(p0 *client.Client, p1 context.Context, p2 types.NewPassword) error {
+	return (*client.Client).ChangePassword(p0, p1, p2)
+}
+
+func _(p0 *client.Client, p1 context.Context, p2 string) error {
+	return (*client.Client).DeleteUser(p0, p1, p2)
+}
+
+func _(p0 *client.Client, p1 context.Context) ([]types.APIToken, error) {
+	return (*client.Client).APITokens(p0, p1)
+}
+
+func _(p0 *client.Client, p1 context.Context) ([]types.APIToken, error) {
+	return (*client.Client).APITokensWithExpired(p0, p1)
+}
+
+func _(p0 *client.Client, p1 context.Context, p2 types.NewAPIToken) (types.CreatedAPIToken, error) {
+	return (*client.Client).CreateAPIToken(p0, p1, p2)
+}
+
+func _(p0 *client.Client, p1 context.Context, p2 string) error {
+	return (*client.Client).RevokeAPIToken(p0, p1, p2)
+}
+
+func _(p0 *client.Client, p1 context.Context) ([]types.Session, error) {
+	return (*client.Client).Sessions(p0, p1)
+}
+
+func _(p0 *client.Client, p1 context.Context, p2 string) error {
+	return (*client.Client).EndSession(p0, p1, p2)
+}
+
+func _(p0 *client.Client, p1 context.Context, p2 io.Writer) error {
+	return (*client.Client).ExportAudit(p0, p1, p2)
+}
+
+func _(p0 *client.Client, p1 context.Context, p2 io.Writer) error {
+	return (*client.Client).ExportStoredAudit(p0, p1, p2)
+}
+
+func _(p0 *client.Client, p1 context.Context) ([]types.MachinePool, error) {
+	return (*client.Client).Pools(p0, p1)
+}
+
+func _(p0 *client.Client, p1 context.Context, p2 string) (types.MachinePool, error) {
+	return (*client.Client).Pool(p0, p1, p2)
+}
+
+func _(p0 *client.Client, p1 context.Context, p2 string, p3 types.PoolChange) (types.MachinePool, error) {
+	return (*client.Client).PutPool(p0, p1, p2, p3)
+}
+
+func _(p0 *client.Client, p1 context.Context, p2 string) error {
+	return (*client.Client).DeletePool(p0, p1, p2)
+}
+
+func _(p0 *client.Client, p1 context.Context, p2 string) (types.Review, error) {
+	return (*client.Client).ReviewPool(p0, p1, p2)
+}
+
+func _(p0 *client.Client, p1 context.Context, p2 string, p3 types.BatchApproval) (types.MachinePool, error) {
+	return (*client.Client).ApprovePool(p0, p1, p2, p3)
+}
+
+func _(p0 *client.Client, p1 context.Context, p2 string, p3 types.AllocationRequest) (types.Allocated, error) {
+	return (*client.Client).Allocate(p0, p1, p2, p3)
+}
+
+func _(p0 *client.Client, p1 context.Context, p2 string, p3 types.AllocationEnd) (types.Machine, error) {
+	return (*client.Client).Extend(p0, p1, p2, p3)
+}
+
+func _(p0 *client.Client, p1 context.Context, p2 string, p3 types.Reassignment) (types.Machine, error) {
+	return (*client.Client).Reassign(p0, p1, p2, p3)
+}
+
+func _(p0 *client.Client, p1 context.Context, p2 string, p3 string) (types.Machine, error) {
+	return (*client.Client).Return(p0, p1, p2, p3)
+}
+
+func _(p0 *client.Client, p1 context.Context, p2 string, p3 types.AllocationCheck) (types.AllocationChecked, error) {
+	return (*client.Client).CheckAllocation(p0, p1, p2, p3)
+}
+
+func _(p0 *client.Client, p1 context.Context, p2 string, p3 string) (types.Machine, error) {
+	return (*client.Client).CompleteAllocation(p0, p1, p2, p3)
+}
+
+func _(p0 *client.Client, p1 context.Context, p2 string, p3 types.PowerRequest) (types.Machine, error) {
+	return (*client.Client).Power(p0, p1, p2, p3)
+}
+
+func _(p0 *client.Client, p1 context.Context, p2 string) (types.MachineBMC, error) {
+	return (*client.Client).BMC(p0, p1, p2)
+}
+
+func _(p0 *client.Client, p1 context.Context, p2 string, p3 types.BMCChange) (types.MachineBMC, error) {
+	return (*client.Client).SetBMC(p0, p1, p2, p3)
+}
+
+func _(p0 *client.Client, p1 context.Context, p2 string) error {
+	return (*client.Client).DeleteBMC(p0, p1, p2)
+}
+
+func _(p0 *client.Client, p1 context.Context) ([]types.BMCNetwork, error) {
+	return (*client.Client).BMCNetworks(p0, p1)
+}
+
+func _(p0 *client.Client, p1 context.Context, p2 types.BMCNetworkChange) (types.BMCNetwork, error) {
+	return (*client.Client).PutBMCNetwork(p0, p1, p2)
+}
+
+func _(p0 *client.Client, p1 context.Context, p2 string) error {
+	return (*client.Client).DeleteBMCNetwork(p0, p1, p2)
+}
+
+func _(p0 *client.Client, p1 context.Context) ([]types.Profile, error) {
+	return (*client.Client).Profiles(p0, p1)
+}
+
+func _(p0 *client.Client, p1 context.Context, p2 string) (types.Profile, error) {
+	return (*client.Client).Profile(p0, p1, p2)
+}
+
+func _(p0 *client.Client, p1 context.Context, p2 string, p3 io.Reader) (fleet.ProfileFile, error) {
+	return (*client.Client).UploadProfileFile(p0, p1, p2, p3)
+}
+
+func _(p0 *client.Client, p1 context.Context, p2 types.ProfileRequest) (types.Profile, error) {
+	return (*client.Client).PutProfile(p0, p1, p2)
+}
+
+func _(p0 *client.Client, p1 context.Context, p2 string) error {
+	return (*client.Client).DeleteProfile(p0, p1, p2)
+}
+
+func _(p0 *client.Client, p1 context.Context, p2 string, p3 string, p4 string, p5 []string) (types.BootPreview, error) {
+	return (*client.Client).PreviewBoot(p0, p1, p2, p3, p4, p5...)
+}
+
+func _(p0 *client.Client, p1 context.Context, p2 string, p3 types.BootRequest) (types.Machine, error) {
+	return (*client.Client).AskBoot(p0, p1, p2, p3)
+}
+
+func _(p0 *client.Client, p1 context.Context, p2 string) (types.Machine, error) {
+	return (*client.Client).CancelBoot(p0, p1, p2)
+}
+
+func _(p0 *client.Client, p1 context.Context, p2 string, p3 types.EveryBootRequest) (types.Machine, error) {
+	return (*client.Client).SetEveryBoot(p0, p1, p2, p3)
+}
+
+func _(p0 *client.Client, p1 context.Context, p2 string) (types.Machine, error) {
+	return (*client.Client).EndEveryBoot(p0, p1, p2)
+}
+
+func _(p0 *client.Client, p1 context.Context, p2 client.RawRequest) (*http.Response, error) {
+	return (*client.Client).Raw(p0, p1, p2)
+}
+
+func _(p0 *client.Client) client.Key { return (*client.Client).Key(p0) }
+
+func _(p0 *client.Client, p1 context.Context, p2 string) ([]byte, error) {
+	return (*client.Client).RecordMachine(p0, p1, p2)
+}
+
+func _(p0 *client.Client, p1 context.Context, p2 string, p3 types.MachineRecord) (types.Machine, error) {
+	return (*client.Client).PutMachine(p0, p1, p2, p3)
+}
+
+func _(p0 *client.Client, p1 context.Context, p2 types.MachinesAction) ([]types.Outcome, error) {
+	return (*client.Client).ActOnMachines(p0, p1, p2)
+}
+
+func _(p0 *client.Client, p1 context.Context, p2 io.Reader, p3 client.ImportOptions) (types.HostImport, error) {
+	return (*client.Client).ImportMachines(p0, p1, p2, p3)
+}
+
+func _(p0 *client.Client, p1 context.Context, p2 client.ExportOptions) ([]byte, error) {
+	return (*client.Client).ExportMachines(p0, p1, p2)
+}
+
+func _(p0 *client.Client, p1 context.Context, p2 string, p3 bool) (types.Task, error) {
+	return (*client.Client).ReviewTask(p0, p1, p2, p3)
+}
+
+func _(p0 *client.Client, p1 context.Context, p2 string, p3 string, p4 bool, p5 types.ShownPower) (types.Task, error) {
+	return (*client.Client).StartTask(p0, p1, p2, p3, p4, p5)
+}
+
+func _(p0 *client.Client, p1 context.Context, p2 types.MachinesAction) (types.Outcomes, error) {
+	return (*client.Client).PlanAction(p0, p1, p2)
+}
+
+func _(p0 *client.Client) *client.Client { return (*client.Client).Pinned(p0) }
+
+func _(p0 *client.Client, p1 context.Context) ([]byte, error) {
+	return (*client.Client).ExportSite(p0, p1)
+}
+
+func _(p0 *client.Client, p1 context.Context) (types.SiteRun, error) {
+	return (*client.Client).SiteRun(p0, p1)
+}
+
+func _(p0 *client.Client, p1 context.Context, p2 *site.Site, p3 client.SiteOptions) (types.SiteReport, error) {
+	return (*client.Client).ApplySite(p0, p1, p2, p3)
+}
+
+func _(p0 *client.Client, p1 context.Context) (types.SSOStatus, error) {
+	return (*client.Client).SSO(p0, p1)
+}
+
+func _(p0 *client.Client, p1 context.Context, p2 types.SSOChange) (types.SSOStatus, error) {
+	return (*client.Client).PutSSO(p0, p1, p2)
+}
+
+func _(p0 *client.Client, p1 context.Context) error { return (*client.Client).DeleteSSO(p0, p1) }
+
+func _(p0 *client.Client, p1 context.Context) (types.SSOCheck, error) {
+	return (*client.Client).CheckSSO(p0, p1)
+}
+
+func _(p0 *client.Client, p1 context.Context) (types.SSOTestTicket, error) {
+	return (*client.Client).BeginSSOTest(p0, p1)
+}
+
+func _(p0 *client.Client, p1 context.Context, p2 string) (types.SSOTest, error) {
+	return (*client.Client).SSOTest(p0, p1, p2)
+}
+
+func _(p0 *client.Client, p1 context.Context, p2 bool) (types.SSOStatus, error) {
+	return (*client.Client).SwitchLocalAccounts(p0, p1, p2)
+}
+
+func _(p0 *client.Client, p1 context.Context, p2 string, p3 string) (types.User, error) {
+	return (*client.Client).TieUser(p0, p1, p2, p3)
+}
+
+func _(p0 *client.Client, p1 context.Context, p2 uint64) (*client.Watch, error) {
+	return (*client.Client).Watch(p0, p1, p2)
+}
+
+func _(p0 *client.Client, p1 context.Context) ([]types.Webhook, error) {
+	return (*client.Client).Webhooks(p0, p1)
+}
+
+func _(p0 *client.Client, p1 context.Context, p2 string, p3 string, p4 []string) (types.Webhook, error) {
+	return (*client.Client).PutWebhook(p0, p1, p2, p3, p4...)
+}
+
+func _(p0 *client.Client, p1 context.Context, p2 string, p3 []string) (types.Webhook, error) {
+	return (*client.Client).ChooseWebhookEvents(p0, p1, p2, p3)
+}
+
+func _(p0 *client.Client, p1 context.Context) (types.WebhookEvents, error) {
+	return (*client.Client).WebhookEvents(p0, p1)
+}
+
+func _(p0 *client.Client, p1 context.Context, p2 string) (types.WebhookTest, error) {
+	return (*client.Client).TestWebhook(p0, p1, p2)
+}
+
+func _(p0 *client.Client, p1 context.Context, p2 string) error {
+	return (*client.Client).DeleteWebhook(p0, p1, p2)
+}
+
+func _(v *client.Console) {
+	_ = &client.Console{}
+}
+
+func _(p0 *client.Console, p1 context.Context) (types.ConsoleFrame, error) {
+	return (*client.Console).Next(p0, p1)
+}
+
+func _(p0 *client.Console, p1 context.Context, p2 []byte) error {
+	return (*client.Console).Type(p0, p1, p2)
+}
+
+func _(p0 *client.Console) error { return (*client.Console).Close(p0) }
+
+func _(p0 string) func(ctx context.Context, network string, address string) (net.Conn, error) {
+	return client.DialAtTheNode(p0)
+}
+
+var _ = is[*error](&client.ErrOtherAuthority)
+
+func _(v *client.Error) {
+	_ = &client.Error{
+		Problem: is[types.Problem](v.Problem),
+	}
+}
+
+func _(p0 *client.Error) string { return (*client.Error).Error(p0) }
+
+func _(v *client.ExportOptions) {
+	_ = &client.ExportOptions{
+		Format: is[string](v.Format),
+		Select: is[string](v.Select),
+		Domain: is[string](v.Domain),
+	}
+}
+
+func _(v *client.ImportOptions) {
+	_ = &client.ImportOptions{
+		DryRun:          is[bool](v.DryRun),
+		UnknownAsLabels: is[bool](v.UnknownAsLabels),
+		Adopt:           is[bool](v.Adopt),
+		Columns:         is[[]string](v.Columns),
+	}
+}
+
+func _(v *client.Key) {
+	_ = &client.Key{
+		Token:  is[string](v.Token),
+		Cookie: is[*http.Cookie](v.Cookie),
+	}
+}
+
+func _(p0 string, p1 string) string { return client.LoginLink(p0, p1) }
+
+func _(p0 string, p1 *http.Client) (*client.Client, error) { return client.New(p0, p1) }
+
+func _(p0 string, p1 func([]*x509.Certificate) error) *http.Client { return client.Pinned(p0, p1) }
+
+func _(v *client.RawRequest) {
+	_ = &client.RawRequest{
+		Method: is[string](v.Method),
+		Path:   is[string](v.Path),
+		Query:  is[url.Values](v.Query),
+		Header: is[http.Header](v.Header),
+		Body:   is[io.Reader](v.Body),
+	}
+}
+
+func _(p0 string) (client.Authority, error) { return client.ReadAuthority(p0) }
+
+func _(p0 string) (string, func(), error) { return client.ShortPath(p0) }
+
+func _(v *client.SiteOptions) {
+	_ = &client.SiteOptions{
+		DryRun:      is[bool](v.DryRun),
+		Prune:       is[bool](v.Prune),
+		RunID:       is[string](v.RunID),
+		Partial:     is[bool](v.Partial),
+		RefuseRisky: is[bool](v.RefuseRisky),
+	}
+}
+
+func _(p0 string) string { return client.SocketIn(p0) }
+
+func _(p0 error) int { return client.StatusOf(p0) }
+
+func _(v *client.TaskFilter) {
+	_ = &client.TaskFilter{
+		Status:    is[string](v.Status),
+		RegionID:  is[string](v.RegionID),
+		MachineID: is[string](v.MachineID),
+	}
+}
+
+func _(p0 string, p1 string) string { return client.TerminalLink(p0, p1) }
+
+func _(v *client.Update) {
+	_ = &client.Update{
+		Frame:    is[*types.Frame](v.Frame),
+		Snapshot: is[*types.Snapshot](v.Snapshot),
+	}
+}
+
+func _(v *client.Watch) {
+	_ = &client.Watch{}
+}
+
+func _(p0 *client.Watch, p1 context.Context, p2 types.Subscribe) error {
+	return (*client.Watch).Subscribe(p0, p1, p2)
+}
+
+func _(p0 *client.Watch, p1 context.Context, p2 []byte) error {
+	return (*client.Watch).Send(p0, p1, p2)
+}
+
+func _(p0 *client.Watch, p1 context.Context) (client.Update, error) {
+	return (*client.Watch).Next(p0, p1)
+}
+
+func _(p0 *client.Watch) error { return (*client.Watch).Close(p0) }
+
+func _(v *filter.GPUs) {
+	_ = &filter.GPUs{
+		Count: is[int](v.Count),
+		Maker: is[string](v.Maker),
+		ID:    is[string](v.ID),
+	}
+}
+
+func _(p0 filter.GPUs) string { return (filter.GPUs).Name(p0) }
+
 func _(v *filter.Hardware) {
 	_ = &filter.Hardware{
-		Threads: is[int](v.Threads),
-		Cables:  is[[]filter.HardwareCable](v.Cables),
+		MemoryBytes: is[uint64](v.MemoryBytes),
+		Cores:       is[int](v.Cores),
+		Threads:     is[int](v.Threads),
+		Arch:        is[string](v.Arch),
+		GPUs:        is[[]filter.GPUs](v.GPUs),
+		Parts:       is[[]filter.HardwareParts](v.Parts),
+		Switches:    is[[]string](v.Switches),
+		Ports:       is[[]string](v.Ports),
+		Cables:      is[[]filter.HardwareCable](v.Cables),
 	}
 }
 
@@ -31,7 +1074,509 @@ func _(v *filter.HardwareCable) {
 	}
 }
 
+func _(v *filter.HardwareParts) {
+	_ = &filter.HardwareParts{
+		Kind:  is[string](v.Kind),
+		Count: is[int](v.Count),
+		Size:  is[uint64](v.Size),
+	}
+}
+
+func _(v *fleet.Acceptance) {
+	_ = &fleet.Acceptance{
+		Unmet:  is[[]string](v.Unmet),
+		By:     is[string](v.By),
+		At:     is[time.Time](v.At),
+		Faults: is[[]fleet.Fault](v.Faults),
+	}
+}
+
+var _ = (*string)(new(fleet.AccountStatus))
+
+func _(v *fleet.Allocation) {
+	_ = &fleet.Allocation{
+		ID:             is[string](v.ID),
+		Key:            is[string](v.Key),
+		Holder:         is[fleet.Holder](v.Holder),
+		Purpose:        is[string](v.Purpose),
+		Since:          is[time.Time](v.Since),
+		Until:          is[time.Time](v.Until),
+		SuspendedUntil: is[time.Time](v.SuspendedUntil),
+		Notice:         is[time.Duration](v.Notice),
+		Warned:         is[bool](v.Warned),
+		FormerName:     is[string](v.FormerName),
+		Creation:       is[fleet.Creation](v.Creation),
+	}
+}
+
+func _(v *fleet.AnswerFile) {
+	_ = &fleet.AnswerFile{
+		Name: is[string](v.Name),
+		Text: is[string](v.Text),
+	}
+}
+
+func _(p0 fleet.AnswerFile) string { return (fleet.AnswerFile).String(p0) }
+
+func _(p0 fleet.AnswerFile) string { return (fleet.AnswerFile).GoString(p0) }
+
+func _(v *fleet.Approval) {
+	_ = &fleet.Approval{
+		Approved:    is[bool](v.Approved),
+		By:          is[string](v.By),
+		Notes:       is[string](v.Notes),
+		PlanHash:    is[string](v.PlanHash),
+		At:          is[time.Time](v.At),
+		From:        is[string](v.From),
+		ByID:        is[string](v.ByID),
+		TiedTo:      is[string](v.TiedTo),
+		ExpiresAt:   is[time.Time](v.ExpiresAt),
+		OverCap:     is[bool](v.OverCap),
+		Pool:        is[string](v.Pool),
+		First:       is[string](v.First),
+		Shown:       is[string](v.Shown),
+		AnyContents: is[*fleet.ApprovedDisks](v.AnyContents),
+	}
+}
+
+func _(p0 *fleet.Approval, p1 time.Time) bool { return (*fleet.Approval).Lapsed(p0, p1) }
+
+func _(p0 *fleet.Approval) string { return (*fleet.Approval).People(p0) }
+
+func _(v *fleet.ApprovedDisks) {
+	_ = &fleet.ApprovedDisks{
+		Disks: is[[]wire.DiskID](v.Disks),
+	}
+}
+
+func _(v *fleet.Array) {
+	_ = &fleet.Array{
+		Name:    is[string](v.Name),
+		Level:   is[wire.RAIDLevel](v.Level),
+		Stopped: is[bool](v.Stopped),
+		Absent:  is[bool](v.Absent),
+		Members: is[[]fleet.ArrayMember](v.Members),
+	}
+}
+
+func _(v *fleet.ArrayDisk) {
+	_ = &fleet.ArrayDisk{
+		Disk:   is[wire.DiskID](v.Disk),
+		Arrays: is[[]string](v.Arrays),
+	}
+}
+
+func _(v *fleet.ArrayMember) {
+	_ = &fleet.ArrayMember{
+		Disk:  is[wire.DiskID](v.Disk),
+		State: is[wire.MemberState](v.State),
+		Alias: is[string](v.Alias),
+	}
+}
+
+func _(p0 fleet.ArrayMember) bool { return (fleet.ArrayMember).Lost(p0) }
+
+func _(p0 fleet.ArrayMember) bool { return (fleet.ArrayMember).Rebuilding(p0) }
+
+func _(v *fleet.AuditExtent) {
+	_ = &fleet.AuditExtent{
+		Records:       is[int](v.Records),
+		Dropped:       is[uint64](v.Dropped),
+		CompleteSince: is[time.Time](v.CompleteSince),
+	}
+}
+
+func _(v *fleet.BMCAccount) {
+	_ = &fleet.BMCAccount{
+		ID:         is[string](v.ID),
+		Status:     is[fleet.AccountStatus](v.Status),
+		Address:    is[string](v.Address),
+		User:       is[string](v.User),
+		Password:   is[people.Secret](v.Password),
+		EnableIPMI: is[bool](v.EnableIPMI),
+		Session:    is[string](v.Session),
+		Expires:    is[time.Time](v.Expires),
+		Cause:      is[string](v.Cause),
+		Problem:    is[string](v.Problem),
+	}
+}
+
+func _(p0 *fleet.BMCAccount) bool { return (*fleet.BMCAccount).IsOpen(p0) }
+
+func _(p0 *fleet.BMCAccount, p1 string) bool { return (*fleet.BMCAccount).IsFor(p0, p1) }
+
+func _(v *fleet.BMCIdentity) {
+	_ = &fleet.BMCIdentity{
+		UUID:         is[string](v.UUID),
+		Serials:      is[[]string](v.Serials),
+		MACs:         is[[]string](v.MACs),
+		Model:        is[string](v.Model),
+		SharedSerial: is[bool](v.SharedSerial),
+	}
+}
+
+func _(p0 fleet.BMCIdentity) string { return (fleet.BMCIdentity).Serial(p0) }
+
+func _(p0 fleet.BMCIdentity) string { return (fleet.BMCIdentity).Key(p0) }
+
+func _(p0 fleet.BMCIdentity) string { return (fleet.BMCIdentity).String(p0) }
+
+func _(p0 fleet.BMCIdentity, p1 fleet.BMCIdentity) bool { return (fleet.BMCIdentity).Equal(p0, p1) }
+
+func _(p0 fleet.BMCIdentity) bool { return (fleet.BMCIdentity).HasIDs(p0) }
+
+func _(p0 fleet.BMCIdentity) fleet.BMCIdentity { return (fleet.BMCIdentity).Clean(p0) }
+
+func _(p0 fleet.BMCIdentity, p1 fleet.BMCIdentity) bool { return (fleet.BMCIdentity).SameAs(p0, p1) }
+
+func _(v *fleet.BMCRoute) {
+	_ = &fleet.BMCRoute{
+		NodeID:    is[string](v.NodeID),
+		NodeName:  is[string](v.NodeName),
+		Region:    is[string](v.Region),
+		Network:   is[netip.Prefix](v.Network),
+		Subnet:    is[netip.Prefix](v.Subnet),
+		Bound:     is[bool](v.Bound),
+		Legacy:    is[bool](v.Legacy),
+		ByScan:    is[bool](v.ByScan),
+		ForRegion: is[string](v.ForRegion),
+	}
+}
+
+func _(v *fleet.Cable) {
+	_ = &fleet.Cable{
+		MAC: is[string](v.MAC),
+		To:  is[string](v.To),
+	}
+}
+
+func _(v *fleet.CameUp) {
+	_ = &fleet.CameUp{
+		At:       is[time.Time](v.At),
+		Hostname: is[string](v.Hostname),
+		IP:       is[string](v.IP),
+	}
+}
+
+func _(v *fleet.Caveat) {
+	_ = &fleet.Caveat{
+		Number:  is[uint64](v.Number),
+		Kind:    is[fleet.CaveatKind](v.Kind),
+		At:      is[time.Time](v.At),
+		Machine: is[string](v.Machine),
+		Disk:    is[string](v.Disk),
+		Profile: is[string](v.Profile),
+	}
+}
+
+var _ = (*string)(new(fleet.CaveatKind))
+
+func _(v *fleet.CertifiedMachine) {
+	_ = &fleet.CertifiedMachine{
+		ID:               is[string](v.ID),
+		Name:             is[string](v.Name),
+		Vendor:           is[string](v.Vendor),
+		Product:          is[string](v.Product),
+		Serial:           is[string](v.Serial),
+		UUID:             is[string](v.UUID),
+		AssetTag:         is[string](v.AssetTag),
+		MAC:              is[string](v.MAC),
+		FirmwareAssetTag: is[string](v.FirmwareAssetTag),
+	}
+}
+
+func _(v *fleet.CheckRequest) {
+	_ = &fleet.CheckRequest{
+		Check:     is[wire.Check](v.Check),
+		BootID:    is[string](v.BootID),
+		At:        is[time.Time](v.At),
+		FirstBoot: is[bool](v.FirstBoot),
+	}
+}
+
+func _(p0 *fleet.CheckRequest) time.Time { return (*fleet.CheckRequest).Deadline(p0) }
+
+func _(v *fleet.Classification) {
+	_ = &fleet.Classification{
+		BMCMACs:             is[[]string](v.BMCMACs),
+		PlaceholderUUID:     is[bool](v.PlaceholderUUID),
+		PlaceholderSerial:   is[bool](v.PlaceholderSerial),
+		PlaceholderAssetTag: is[bool](v.PlaceholderAssetTag),
+	}
+}
+
+var _ = is[*refusal.Code](new(fleet.Code))
+
+func _(v *fleet.Consent) {
+	_ = &fleet.Consent{
+		Plan:          is[*wire.Plan](v.Plan),
+		PlanHash:      is[string](v.PlanHash),
+		InAdvance:     is[bool](v.InAdvance),
+		ApprovedImage: is[*fleet.Image](v.ApprovedImage),
+		FirstApproval: is[*fleet.Approval](v.FirstApproval),
+		Approval:      is[*fleet.Approval](v.Approval),
+		ExpiredAt:     is[time.Time](v.ExpiredAt),
+		Restart:       is[bool](v.Restart),
+		Power:         is[*fleet.PowerConsent](v.Power),
+	}
+}
+
+func _(p0 *fleet.Consent, p1 time.Time) *fleet.Approval {
+	return (*fleet.Consent).ValidFirstApproval(p0, p1)
+}
+
+var _ = (*string)(new(fleet.Creation))
+
+var _ = is[*settings.DataDisks](new(fleet.DataDisks))
+
+var _ = is[*settings.DataVolume](new(fleet.DataVolume))
+
+func _(v *fleet.DatedCheck) {
+	_ = &fleet.DatedCheck{
+		At:          is[time.Time](v.At),
+		CheckResult: is[wire.CheckResult](v.CheckResult),
+	}
+}
+
+func _(v *fleet.DatedReadings) {
+	_ = &fleet.DatedReadings{
+		At:       is[time.Time](v.At),
+		Readings: is[wire.Readings](v.Readings),
+	}
+}
+
+func _(v *fleet.DiskLayout) {
+	_ = &fleet.DiskLayout{
+		Disk:     is[string](v.Disk),
+		KeepRoot: is[bool](v.KeepRoot),
+	}
+}
+
 var _ = (*string)(new(fleet.DownCause))
+
+func _(v *fleet.EditResult) {
+	_ = &fleet.EditResult{
+		Before:   is[*fleet.Machine](v.Before),
+		After:    is[*fleet.Machine](v.After),
+		Changes:  is[[]string](v.Changes),
+		Warnings: is[[]string](v.Warnings),
+		Refusal:  is[*fleet.Error](v.Refusal),
+		Renames:  is[bool](v.Renames),
+		Holder:   is[*fleet.Machine](v.Holder),
+		Cause:    is[*fleet.Machine](v.Cause),
+	}
+}
+
+var _ = (*string)(new(fleet.EraseResult))
+
+func _(v *fleet.Erased) {
+	_ = &fleet.Erased{
+		TaskID:     is[string](v.TaskID),
+		Method:     is[wire.EraseMethod](v.Method),
+		At:         is[time.Time](v.At),
+		Disks:      is[int](v.Disks),
+		Kept:       is[[]wire.DiskID](v.Kept),
+		Partial:    is[bool](v.Partial),
+		NotReached: is[int](v.NotReached),
+		Each:       is[[]fleet.ErasedDisk](v.Each),
+	}
+}
+
+func _(v *fleet.ErasedDisk) {
+	_ = &fleet.ErasedDisk{
+		DiskID:  is[wire.DiskID](v.DiskID),
+		Method:  is[wire.EraseMethod](v.Method),
+		Command: is[wire.EraseCommand](v.Command),
+		At:      is[time.Time](v.At),
+	}
+}
+
+var _ = is[*refusal.Error](new(fleet.Error))
+
+func _(v *fleet.EventGroup) {
+	_ = &fleet.EventGroup{
+		Name:   is[string](v.Name),
+		Text:   is[string](v.Text),
+		Events: is[[]string](v.Events),
+	}
+}
+
+func _(v *fleet.EveryBoot) {
+	_ = &fleet.EveryBoot{
+		Profile: is[string](v.Profile),
+		Token:   is[string](v.Token),
+		By:      is[string](v.By),
+		At:      is[time.Time](v.At),
+	}
+}
+
+func _(p0 fleet.EveryBoot) string { return (fleet.EveryBoot).String(p0) }
+
+func _(p0 fleet.EveryBoot) string { return (fleet.EveryBoot).GoString(p0) }
+
+func _(v *fleet.Expectation) {
+	_ = &fleet.Expectation{
+		Name:   is[string](v.Name),
+		Select: is[string](v.Select),
+		Expect: is[string](v.Expect),
+	}
+}
+
+func _(v *fleet.FailedDisk) {
+	_ = &fleet.FailedDisk{
+		Disk: is[wire.DiskID](v.Disk),
+		At:   is[time.Time](v.At),
+	}
+}
+
+func _(v *fleet.FastBoot) {
+	_ = &fleet.FastBoot{
+		State:       is[fleet.FastBootState](v.State),
+		Refused:     is[string](v.Refused),
+		RestartedAt: is[time.Time](v.RestartedAt),
+		RestartBy:   is[time.Time](v.RestartBy),
+		LeftAt:      is[time.Time](v.LeftAt),
+		Hangs:       is[bool](v.Hangs),
+	}
+}
+
+func _(p0 *fleet.FastBoot) string { return (*fleet.FastBoot).Sentence(p0) }
+
+func _(p0 *fleet.FastBoot) bool { return (*fleet.FastBoot).NeedsPerson(p0) }
+
+func _(p0 *fleet.FastBoot) bool { return (*fleet.FastBoot).AwaitsFirmware(p0) }
+
+func _(p0 *fleet.FastBoot, p1 bool) bool { return (*fleet.FastBoot).IsNews(p0, p1) }
+
+var _ = (*string)(new(fleet.FastBootState))
+
+func _(v *fleet.Fault) {
+	_ = &fleet.Fault{
+		Kind:   is[fleet.FaultKind](v.Kind),
+		Disk:   is[wire.DiskID](v.Disk),
+		Card:   is[string](v.Card),
+		Reason: is[string](v.Reason),
+		At:     is[time.Time](v.At),
+	}
+}
+
+var _ = (*string)(new(fleet.FaultKind))
+
+var _ = (*string)(new(fleet.FirstBootResult))
+
+func _(v *fleet.FirstBootStatus) {
+	_ = &fleet.FirstBootStatus{
+		Result:        is[fleet.FirstBootResult](v.Result),
+		FailedModules: is[[]string](v.FailedModules),
+		StartedAt:     is[time.Time](v.StartedAt),
+		IP:            is[string](v.IP),
+		Accepted:      is[bool](v.Accepted),
+	}
+}
+
+var _ = is[*settings.FormIPv6](new(fleet.FormIPv6))
+
+var _ = is[*settings.FormNetwork](new(fleet.FormNetwork))
+
+var _ = is[*settings.FormRoute](new(fleet.FormRoute))
+
+func _(v *fleet.HardwareChange) {
+	_ = &fleet.HardwareChange{
+		At:      is[time.Time](v.At),
+		Part:    is[fleet.PartKind](v.Part),
+		Name:    is[string](v.Name),
+		Was:     is[string](v.Was),
+		Is:      is[string](v.Is),
+		Disk:    is[wire.DiskID](v.Disk),
+		HadData: is[bool](v.HadData),
+	}
+}
+
+func _(p0 fleet.HardwareChange) string { return (fleet.HardwareChange).Sentence(p0) }
+
+func _(v *fleet.Held) {
+	_ = &fleet.Held{
+		Reason: is[string](v.Reason),
+		Since:  is[time.Time](v.Since),
+	}
+}
+
+func _(v *fleet.Holder) {
+	_ = &fleet.Holder{
+		Name:   is[string](v.Name),
+		UserID: is[string](v.UserID),
+	}
+}
+
+func _(p0 fleet.Holder) string { return (fleet.Holder).String(p0) }
+
+func _(p0 fleet.Holder, p1 fleet.Holder) bool { return (fleet.Holder).Is(p0, p1) }
+
+func _(v *fleet.IDs) {
+	_ = &fleet.IDs{
+		UUID:   is[string](v.UUID),
+		Serial: is[string](v.Serial),
+		MACs:   is[[]string](v.MACs),
+	}
+}
+
+func _(v *fleet.Image) {
+	_ = &fleet.Image{
+		Name:      is[string](v.Name),
+		OSType:    is[string](v.OSType),
+		OSVersion: is[string](v.OSVersion),
+		Digest:    is[string](v.Digest),
+		SizeBytes: is[uint64](v.SizeBytes),
+		Stored:    is[uint64](v.Stored),
+		Sector:    is[int](v.Sector),
+		Arch:      is[string](v.Arch),
+		Source:    is[string](v.Source),
+		Checksum:  is[string](v.Checksum),
+		Facts:     is[*wire.ImageFacts](v.Facts),
+		CreatedAt: is[time.Time](v.CreatedAt),
+		Origin:    is[*fleet.ImageOrigin](v.Origin),
+	}
+}
+
+func _(p0 *fleet.Image) wire.Configurer { return (*fleet.Image).System(p0) }
+
+func _(p0 *fleet.Image) *planning.Image { return (*fleet.Image).ForPlanner(p0) }
+
+func _(v *fleet.ImageOrigin) {
+	_ = &fleet.ImageOrigin{
+		Entry:      is[string](v.Entry),
+		Build:      is[string](v.Build),
+		Verified:   is[string](v.Verified),
+		Unverified: is[string](v.Unverified),
+	}
+}
+
+func _(v *fleet.Installed) {
+	_ = &fleet.Installed{
+		TaskID:          is[string](v.TaskID),
+		Image:           is[string](v.Image),
+		Digest:          is[string](v.Digest),
+		Disk:            is[wire.DiskID](v.Disk),
+		Hostname:        is[string](v.Hostname),
+		At:              is[time.Time](v.At),
+		CameUp:          is[time.Time](v.CameUp),
+		FirstBoot:       is[*fleet.FirstBootStatus](v.FirstBoot),
+		HostKeys:        is[[]string](v.HostKeys),
+		UnseenSince:     is[time.Time](v.UnseenSince),
+		Address:         is[string](v.Address),
+		Config:          is[wire.Configurer](v.Config),
+		User:            is[string](v.User),
+		SSHPort:         is[int](v.SSHPort),
+		Storage:         is[*fleet.Storage](v.Storage),
+		StorageOverdue:  is[bool](v.StorageOverdue),
+		SilenceAccepted: is[bool](v.SilenceAccepted),
+		FastBoot:        is[*fleet.FastBoot](v.FastBoot),
+		Encrypted:       is[bool](v.Encrypted),
+		Relayed:         is[fleet.RelayedBoot](v.Relayed),
+	}
+}
+
+func _(p0 *fleet.Installed) bool { return (*fleet.Installed).HasBooted(p0) }
 
 func _(v *fleet.KeptBMC) {
 	_ = &fleet.KeptBMC{
@@ -48,12 +1593,266 @@ func _(v *fleet.KeptBMC) {
 	}
 }
 
-func _(v *fleet.Machine) {
-	_ = &fleet.Machine{
-		KeptBMCs:   is[[]fleet.KeptBMC](v.KeptBMCs),
-		Monitoring: is[fleet.Monitoring](v.Monitoring),
+func _(v *fleet.LearnedBootloader) {
+	_ = &fleet.LearnedBootloader{
+		Seq:      is[uint64](v.Seq),
+		Use:      is[string](v.Use),
+		Failed:   is[string](v.Failed),
+		Hung:     is[bool](v.Hung),
+		Misses:   is[int](v.Misses),
+		Reported: is[time.Time](v.Reported),
 	}
 }
+
+func _(v *fleet.LogLine) {
+	_ = &fleet.LogLine{
+		At:   is[time.Time](v.At),
+		Text: is[string](v.Text),
+	}
+}
+
+func _(v *fleet.Machine) {
+	_ = &fleet.Machine{
+		ID:                is[string](v.ID),
+		Name:              is[string](v.Name),
+		RegionID:          is[string](v.RegionID),
+		IDs:               is[fleet.IDs](v.IDs),
+		Record:            is[fleet.Record](v.Record),
+		Card:              is[string](v.Card),
+		ServedOn:          is[string](v.ServedOn),
+		BMC:               is[string](v.BMC),
+		BMCUser:           is[string](v.BMCUser),
+		Power:             is[fleet.Power](v.Power),
+		KeptBMCs:          is[[]fleet.KeptBMC](v.KeptBMCs),
+		BMCAccount:        is[*fleet.BMCAccount](v.BMCAccount),
+		StartTimes:        is[*fleet.StartTimes](v.StartTimes),
+		Inventory:         is[*wire.Inventory](v.Inventory),
+		InventoryHash:     is[string](v.InventoryHash),
+		InventoryRevision: is[uint64](v.InventoryRevision),
+		Classification:    is[*fleet.Classification](v.Classification),
+		Readings:          is[*fleet.DatedReadings](v.Readings),
+		Checked:           is[*fleet.DatedCheck](v.Checked),
+		CheckAsked:        is[*fleet.CheckRequest](v.CheckAsked),
+		FailedDisks:       is[[]fleet.FailedDisk](v.FailedDisks),
+		Accepted:          is[*fleet.Acceptance](v.Accepted),
+		History:           is[[]fleet.HardwareChange](v.History),
+		MissingDisks:      is[[]wire.DiskID](v.MissingDisks),
+		UnheardCables:     is[[]fleet.Cable](v.UnheardCables),
+		Membership:        is[*fleet.Membership](v.Membership),
+		HoldersData:       is[bool](v.HoldersData),
+		AllocationIndex:   is[uint64](v.AllocationIndex),
+		Addresses:         is[map[string]string](v.Addresses),
+		Assigned:          is[map[string]string](v.Assigned),
+		Left:              is[map[string]time.Time](v.Left),
+		BootID:            is[string](v.BootID),
+		SessionHash:       is[string](v.SessionHash),
+		AgentMAC:          is[string](v.AgentMAC),
+		AgentIP:           is[string](v.AgentIP),
+		AgentVersion:      is[string](v.AgentVersion),
+		FormerSessions:    is[[]string](v.FormerSessions),
+		AgentDone:         is[bool](v.AgentDone),
+		Learned:           is[fleet.LearnedBootloader](v.Learned),
+		Keeps2019:         is[bool](v.Keeps2019),
+		Ticket:            is[*fleet.Ticket](v.Ticket),
+		Doubled:           is[time.Time](v.Doubled),
+		ClockOff:          is[int64](v.ClockOff),
+		FirstSeen:         is[time.Time](v.FirstSeen),
+		ReportedAt:        is[time.Time](v.ReportedAt),
+		ReportedTo:        is[string](v.ReportedTo),
+		FirstReport:       is[time.Time](v.FirstReport),
+		TaskID:            is[string](v.TaskID),
+		Installed:         is[*fleet.Installed](v.Installed),
+		Monitoring:        is[fleet.Monitoring](v.Monitoring),
+		StorageKey:        is[string](v.StorageKey),
+		FastBootKey:       is[string](v.FastBootKey),
+		Hung:              is[*fleet.Model](v.Hung),
+		Erased:            is[*fleet.Erased](v.Erased),
+		KeptSpec:          is[*fleet.Spec](v.KeptSpec),
+		Unfinished:        is[bool](v.Unfinished),
+		HalfErased:        is[bool](v.HalfErased),
+		Erasing:           is[*wire.PlanDisk](v.Erasing),
+		Begun:             is[[]wire.DiskID](v.Begun),
+		NextBoot:          is[*fleet.NextBoot](v.NextBoot),
+		LastBoot:          is[*fleet.ProfileBoot](v.LastBoot),
+		EveryBoot:         is[*fleet.EveryBoot](v.EveryBoot),
+		WrittenBy:         is[string](v.WrittenBy),
+		NotBooted:         is[*fleet.Held](v.NotBooted),
+		Protected:         is[bool](v.Protected),
+		Netboots:          is[int](v.Netboots),
+		Held:              is[*fleet.Held](v.Held),
+		DiskLoop:          is[bool](v.DiskLoop),
+		IDConflict:        is[string](v.IDConflict),
+		Rival:             is[*fleet.IDs](v.Rival),
+		RivalCard:         is[string](v.RivalCard),
+		Shared:            is[[]string](v.Shared),
+		Rejected:          is[[]string](v.Rejected),
+		Dismissed:         is[string](v.Dismissed),
+	}
+}
+
+func _(p0 *fleet.Machine, p1 *fleet.Task, p2 time.Time) *fleet.Consent {
+	return (*fleet.Machine).ApprovedErase(p0, p1, p2)
+}
+
+func _(p0 *fleet.Machine) error { return (*fleet.Machine).CheckIdentity(p0) }
+
+func _(p0 *fleet.Machine) error { return (*fleet.Machine).CheckMissingDisks(p0) }
+
+func _(p0 *fleet.Machine) []string { return (*fleet.Machine).AcceptedShortfalls(p0) }
+
+func _(p0 *fleet.Machine) bool { return (*fleet.Machine).Expected(p0) }
+
+func _(p0 *fleet.Machine, p1 *fleet.Task) []string { return (*fleet.Machine).Actions(p0, p1) }
+
+func _(p0 *fleet.Machine) bool { return (*fleet.Machine).OldAgentWaits(p0) }
+
+func _(p0 *fleet.Machine, p1 string) string { return (*fleet.Machine).AddressOf(p0, p1) }
+
+func _(p0 *fleet.Machine) map[string]string { return (*fleet.Machine).AssignedAddresses(p0) }
+
+func _(p0 *fleet.Machine) string { return (*fleet.Machine).AddressCard(p0) }
+
+func _(p0 *fleet.Machine) map[string]string { return (*fleet.Machine).FurtherAddresses(p0) }
+
+func _(p0 *fleet.Machine) [][]string { return (*fleet.Machine).Bonds(p0) }
+
+func _(p0 *fleet.Machine, p1 string) []string { return (*fleet.Machine).BondOf(p0, p1) }
+
+func _(p0 *fleet.Machine, p1 string) map[string]string { return (*fleet.Machine).DHCPFor(p0, p1) }
+
+func _(p0 *fleet.Machine, p1 string) string { return (*fleet.Machine).DHCPValue(p0, p1) }
+
+func _(p0 *fleet.Machine, p1 string) bool { return (*fleet.Machine).BootsEveryTime(p0, p1) }
+
+func _(p0 *fleet.Machine) *fleet.FastBoot { return (*fleet.Machine).FastBoot(p0) }
+
+func _(p0 *fleet.Machine) time.Time { return (*fleet.Machine).SilentAt(p0) }
+
+func _(p0 *fleet.Machine, p1 time.Time) bool { return (*fleet.Machine).TakesSilence(p0, p1) }
+
+func _(p0 *fleet.Machine) []fleet.Fault { return (*fleet.Machine).Faults(p0) }
+
+func _(p0 *fleet.Machine) []fleet.Fault { return (*fleet.Machine).AcceptedFaults(p0) }
+
+func _(p0 *fleet.Machine) []fleet.Fault { return (*fleet.Machine).UnacceptedFaults(p0) }
+
+func _(p0 *fleet.Machine) bool { return (*fleet.Machine).AwaitsInstaller(p0) }
+
+func _(p0 *fleet.Machine) bool { return (*fleet.Machine).RunsSystem(p0) }
+
+func _(p0 *fleet.Machine) time.Time { return (*fleet.Machine).UnseenSince(p0) }
+
+func _(p0 *fleet.Machine, p1 wire.DiskID) wire.DiskPlace { return (*fleet.Machine).PlaceOf(p0, p1) }
+
+func _(p0 *fleet.Machine) bool { return (*fleet.Machine).KnowsChecks(p0) }
+
+func _(p0 *fleet.Machine, p1 *fleet.Task) bool { return (*fleet.Machine).CanBeChecked(p0, p1) }
+
+func _(p0 *fleet.Machine, p1 time.Time) bool { return (*fleet.Machine).Checking(p0, p1) }
+
+func _(p0 *fleet.Machine, p1 time.Time) bool { return (*fleet.Machine).BootsAgentNext(p0, p1) }
+
+func _(p0 *fleet.Machine) bool { return (*fleet.Machine).NetbootsWithoutMAC(p0) }
+
+func _(p0 *fleet.Machine, p1 time.Time) bool { return (*fleet.Machine).ChecksAfterNetboot(p0, p1) }
+
+func _(p0 *fleet.Machine, p1 string) bool { return (*fleet.Machine).AwaitsResult(p0, p1) }
+
+func _(p0 *fleet.Machine) bool { return (*fleet.Machine).IsAdopted(p0) }
+
+func _(p0 *fleet.Machine) string { return (*fleet.Machine).RelayDestination(p0) }
+
+func _(p0 *fleet.Machine) bool { return (*fleet.Machine).CameByRelay(p0) }
+
+func _(p0 *fleet.Machine) bool { return (*fleet.Machine).UsesRelay(p0) }
+
+func _(p0 *fleet.Machine) *fleet.Ticket { return (*fleet.Machine).RelayTicket(p0) }
+
+func _(p0 *fleet.Machine) *fleet.Storage { return (*fleet.Machine).Storage(p0) }
+
+func _(p0 *fleet.Machine, p1 wire.StorageReport, p2 time.Time) (bool, time.Duration) {
+	return (*fleet.Machine).WeighStorage(p0, p1, p2)
+}
+
+func _(p0 *fleet.Machine) bool { return (*fleet.Machine).BootsByVirtualMedia(p0) }
+
+func _(p0 *fleet.Machine) bool { return (*fleet.Machine).HasVirtualMedium(p0) }
+
+func _(p0 *fleet.Machine, p1 string, p2 time.Time) error {
+	return (*fleet.Machine).CheckTicket(p0, p1, p2)
+}
+
+func _(p0 *fleet.Machine) bool { return (*fleet.Machine).CameByHand(p0) }
+
+func _(p0 *fleet.Machine, p1 *fleet.Task, p2 time.Time) error {
+	return (*fleet.Machine).CheckNotWritten(p0, p1, p2)
+}
+
+func _(p0 *fleet.Machine, p1 []string) bool { return (*fleet.Machine).IsOtherFirmware(p0, p1) }
+
+func _(p0 *fleet.Machine) *planning.Machine { return (*fleet.Machine).ForPlanner(p0) }
+
+func _(p0 *fleet.Machine) fleet.PoolState { return (*fleet.Machine).PoolState(p0) }
+
+func _(p0 *fleet.Machine) *fleet.Allocation { return (*fleet.Machine).Allocation(p0) }
+
+func _(p0 *fleet.Machine) string { return (*fleet.Machine).OwnName(p0) }
+
+func _(p0 *fleet.Machine, p1 *fleet.Task) error { return (*fleet.Machine).CheckHandOut(p0, p1) }
+
+func _(p0 *fleet.Machine, p1 time.Time) bool { return (*fleet.Machine).ExpiryIsDue(p0, p1) }
+
+func _(p0 *fleet.Machine) bool { return (*fleet.Machine).NeedsPoolApproval(p0) }
+
+func _(p0 *fleet.Machine) bool { return (*fleet.Machine).IsUsed(p0) }
+
+func _(p0 *fleet.Machine) *fleet.Machine { return (*fleet.Machine).AsIfFree(p0) }
+
+func _(p0 *fleet.Machine) bool { return (*fleet.Machine).HasBMC(p0) }
+
+func _(p0 *fleet.Machine) bool { return (*fleet.Machine).IsOff(p0) }
+
+func _(p0 *fleet.Machine, p1 *fleet.Task) []string { return (*fleet.Machine).PowerActions(p0, p1) }
+
+func _(p0 *fleet.Machine) bool { return (*fleet.Machine).BMCWorks(p0) }
+
+func _(p0 *fleet.Machine) string { return (*fleet.Machine).ClaimedBMC(p0) }
+
+func _(p0 *fleet.Machine) bool { return (*fleet.Machine).HasNewCertificate(p0) }
+
+func _(p0 *fleet.Machine, p1 *fleet.Task) bool { return (*fleet.Machine).NeedsNetboot(p0, p1) }
+
+func _(p0 *fleet.Machine) bool { return (*fleet.Machine).IsPutAside(p0) }
+
+func _(p0 *fleet.Machine) bool { return (*fleet.Machine).BMCUnverified(p0) }
+
+func _(p0 *fleet.Machine) string { return (*fleet.Machine).TargetMAC(p0) }
+
+func _(p0 *fleet.Machine) bool { return (*fleet.Machine).RunsAgent(p0) }
+
+func _(v *fleet.Membership) {
+	_ = &fleet.Membership{
+		Pool:          is[string](v.Pool),
+		State:         is[fleet.PoolState](v.State),
+		Approval:      is[*fleet.Approval](v.Approval),
+		FirstApproval: is[*fleet.Approval](v.FirstApproval),
+		Disks:         is[[]wire.DiskID](v.Disks),
+		Spared:        is[[]wire.DiskID](v.Spared),
+		NotReached:    is[int](v.NotReached),
+		Allocation:    is[*fleet.Allocation](v.Allocation),
+		EraseTask:     is[string](v.EraseTask),
+	}
+}
+
+func _(v *fleet.Model) {
+	_ = &fleet.Model{
+		Vendor:   is[string](v.Vendor),
+		Product:  is[string](v.Product),
+		Firmware: is[string](v.Firmware),
+	}
+}
+
+func _(p0 fleet.Model) string { return (fleet.Model).String(p0) }
 
 func _(v *fleet.Monitoring) {
 	_ = &fleet.Monitoring{
@@ -67,66 +1866,2098 @@ func _(v *fleet.Monitoring) {
 	}
 }
 
-func _(v *roster.Member) {
-	_ = &roster.Member{
-		Cause: is[string](v.Cause),
+func _(v *fleet.NeedKey) {
+	_ = &fleet.NeedKey{}
+}
+
+func _(p0 fleet.NeedKey) ([]byte, error) { return (fleet.NeedKey).MarshalText(p0) }
+
+func _(p0 *fleet.NeedKey, p1 []byte) error { return (*fleet.NeedKey).UnmarshalText(p0, p1) }
+
+func _(v *fleet.Neighbor) {
+	_ = &fleet.Neighbor{
+		Subnet:      is[string](v.Subnet),
+		OtherID:     is[string](v.OtherID),
+		OtherSubnet: is[string](v.OtherSubnet),
+		Sharing:     is[fleet.Sharing](v.Sharing),
+		RemovedFrom: is[string](v.RemovedFrom),
 	}
 }
 
+func _(v *fleet.NetbootEntries) {
+	_ = &fleet.NetbootEntries{
+		Names: is[[]string](v.Names),
+	}
+}
+
+func _(v *fleet.NetworkConfig) {
+	_ = &fleet.NetworkConfig{
+		Hostname: is[string](v.Hostname),
+		SSHKeys:  is[[]string](v.SSHKeys),
+		Config:   is[string](v.Config),
+	}
+}
+
+var _ = is[*settings.NetworkForm](new(fleet.NetworkForm))
+
+var _ = is[*settings.NetworkOptions](new(fleet.NetworkOptions))
+
+func _(v *fleet.NextBoot) {
+	_ = &fleet.NextBoot{
+		ID:        is[string](v.ID),
+		Profile:   is[string](v.Profile),
+		Digest:    is[string](v.Digest),
+		Erases:    is[bool](v.Erases),
+		Token:     is[string](v.Token),
+		By:        is[string](v.By),
+		From:      is[string](v.From),
+		At:        is[time.Time](v.At),
+		Expires:   is[time.Time](v.Expires),
+		Consent:   is[fleet.Consent](v.Consent),
+		Disk:      is[string](v.Disk),
+		AlsoDisks: is[[]string](v.AlsoDisks),
+		CheckedAt: is[time.Time](v.CheckedAt),
+	}
+}
+
+func _(p0 *fleet.NextBoot, p1 time.Time) bool { return (*fleet.NextBoot).Lapsed(p0, p1) }
+
+func _(p0 *fleet.NextBoot, p1 time.Time) bool { return (*fleet.NextBoot).Ready(p0, p1) }
+
+func _(p0 *fleet.NextBoot) bool { return (*fleet.NextBoot).WantsBoot(p0) }
+
+func _(p0 *fleet.NextBoot) bool { return (*fleet.NextBoot).Agent(p0) }
+
+func _(p0 *fleet.NextBoot) string { return (*fleet.NextBoot).Waits(p0) }
+
+func _(p0 *fleet.NextBoot) []wire.PlanDisk { return (*fleet.NextBoot).Disks(p0) }
+
+func _(p0 fleet.NextBoot) string { return (fleet.NextBoot).String(p0) }
+
+func _(p0 fleet.NextBoot) string { return (fleet.NextBoot).GoString(p0) }
+
+func _(v *fleet.Node) {
+	_ = &fleet.Node{
+		ID:             is[string](v.ID),
+		Name:           is[string](v.Name),
+		RegionID:       is[string](v.RegionID),
+		Address:        is[string](v.Address),
+		Version:        is[string](v.Version),
+		Level:          is[int](v.Level),
+		SeenAt:         is[time.Time](v.SeenAt),
+		ClusterAddress: is[string](v.ClusterAddress),
+		BootURLs:       is[[]string](v.BootURLs),
+		Networks:       is[[]string](v.Networks),
+		Unprobed:       is[[]string](v.Unprobed),
+		Subnets:        is[[]string](v.Subnets),
+		StandsBy:       is[bool](v.StandsBy),
+		Promoted:       is[bool](v.Promoted),
+		Neighbors:      is[[]fleet.Neighbor](v.Neighbors),
+	}
+}
+
+var _ = is[*settings.OldData](new(fleet.OldData))
+
+var _ = (*string)(new(fleet.PartKind))
+
+var _ = (*string)(new(fleet.PoolState))
+
+func _(v *fleet.Power) {
+	_ = &fleet.Power{
+		Seq:          is[uint64](v.Seq),
+		Password:     is[people.Secret](v.Password),
+		Accepted:     is[string](v.Accepted),
+		PowerReading: is[fleet.PowerReading](v.PowerReading),
+		CheckedAt:    is[time.Time](v.CheckedAt),
+		Light:        is[bool](v.Light),
+		WasOff:       is[bool](v.WasOff),
+		Request:      is[*fleet.PowerRequest](v.Request),
+		Problem:      is[*fleet.PowerProblem](v.Problem),
+		Served:       is[fleet.NeedKey](v.Served),
+		Logs:         is[[]fleet.LogLine](v.Logs),
+		Earlier:      is[*fleet.PowerProblem](v.Earlier),
+		Shutdown:     is[fleet.Shutdown](v.Shutdown),
+		DoubtUntil:   is[time.Time](v.DoubtUntil),
+		Identity:     is[*fleet.BMCIdentity](v.Identity),
+		Trusted:      is[bool](v.Trusted),
+		StartedFor:   is[string](v.StartedFor),
+		Route:        is[*fleet.BMCRoute](v.Route),
+	}
+}
+
+func _(p0 fleet.Power) fleet.Power { return (fleet.Power).WithoutRequest(p0) }
+
+func _(p0 fleet.Power) bool { return (fleet.Power).AwaitsNetboot(p0) }
+
+func _(p0 fleet.Power) bool { return (fleet.Power).Netbooting(p0) }
+
+func _(p0 fleet.Power) *fleet.PowerProblem { return (fleet.Power).Failure(p0) }
+
+func _(p0 fleet.Power) *fleet.PowerRequest { return (fleet.Power).Failed(p0) }
+
+func _(p0 fleet.Power, p1 fleet.BMCIdentity) fleet.BMCIdentity {
+	return (fleet.Power).CompleteIdentity(p0, p1)
+}
+
+func _(p0 fleet.Power) bool { return (fleet.Power).CanBeFollowed(p0) }
+
+func _(p0 fleet.Power) bool { return (fleet.Power).OwesStart(p0) }
+
+func _(p0 fleet.Power) bool { return (fleet.Power).AwaitsReading(p0) }
+
+func _(p0 fleet.Power) bool { return (fleet.Power).StaysInDoubt(p0) }
+
+var _ = (*string)(new(fleet.PowerChange))
+
+func _(v *fleet.PowerConsent) {
+	_ = &fleet.PowerConsent{
+		Change:  is[fleet.PowerChange](v.Change),
+		At:      is[time.Time](v.At),
+		Retries: is[int](v.Retries),
+	}
+}
+
+func _(v *fleet.PowerProblem) {
+	_ = &fleet.PowerProblem{
+		Kind:     is[string](v.Kind),
+		Text:     is[string](v.Text),
+		Hint:     is[string](v.Hint),
+		Seen:     is[string](v.Seen),
+		Network:  is[string](v.Network),
+		Identity: is[*fleet.BMCIdentity](v.Identity),
+		Stopped:  is[*fleet.PowerRequest](v.Stopped),
+	}
+}
+
+func _(p0 *fleet.PowerProblem, p1 string) bool { return (*fleet.PowerProblem).Is(p0, p1) }
+
+func _(p0 *fleet.PowerProblem) bool { return (*fleet.PowerProblem).MayBeAMove(p0) }
+
+func _(v *fleet.PowerReading) {
+	_ = &fleet.PowerReading{
+		State:    is[string](v.State),
+		Protocol: is[string](v.Protocol),
+		Pin:      is[string](v.Pin),
+		Verified: is[bool](v.Verified),
+		Critical: is[bool](v.Critical),
+	}
+}
+
+func _(v *fleet.PowerRequest) {
+	_ = &fleet.PowerRequest{
+		Action:          is[string](v.Action),
+		Hard:            is[bool](v.Hard),
+		Netboot:         is[bool](v.Netboot),
+		NetbootOptional: is[bool](v.NetbootOptional),
+		AgentLeft:       is[bool](v.AgentLeft),
+		ByAdmin:         is[bool](v.ByAdmin),
+		For:             is[string](v.For),
+		Step:            is[fleet.PowerStep](v.Step),
+		StartedAt:       is[time.Time](v.StartedAt),
+		Expires:         is[time.Time](v.Expires),
+		SwitchedAt:      is[time.Time](v.SwitchedAt),
+		BringsBack:      is[bool](v.BringsBack),
+		Queued:          is[bool](v.Queued),
+		OnTrust:         is[bool](v.OnTrust),
+		AfterFastBoot:   is[bool](v.AfterFastBoot),
+		StuckSince:      is[time.Time](v.StuckSince),
+		CutBarred:       is[bool](v.CutBarred),
+		BootEntries:     is[*fleet.NetbootEntries](v.BootEntries),
+	}
+}
+
+func _(p0 *fleet.PowerRequest) string { return (*fleet.PowerRequest).Doing(p0) }
+
+func _(p0 *fleet.PowerRequest) bool { return (*fleet.PowerRequest).Switches(p0) }
+
+var _ = (*int)(new(fleet.PowerStep))
+
+func _(p0 fleet.PowerStep) string { return (fleet.PowerStep).String(p0) }
+
+func _(v *fleet.Preset) {
+	_ = &fleet.Preset{
+		Name:     is[string](v.Name),
+		Default:  is[bool](v.Default),
+		Settings: is[fleet.Settings](v.Settings),
+	}
+}
+
+func _(p0 fleet.Preset) string { return (fleet.Preset).String(p0) }
+
+func _(p0 fleet.Preset) string { return (fleet.Preset).GoString(p0) }
+
+func _(v *fleet.ProfileBoot) {
+	_ = &fleet.ProfileBoot{
+		ID:        is[string](v.ID),
+		Profile:   is[string](v.Profile),
+		Digest:    is[string](v.Digest),
+		Erases:    is[bool](v.Erases),
+		Token:     is[string](v.Token),
+		MAC:       is[string](v.MAC),
+		By:        is[string](v.By),
+		At:        is[time.Time](v.At),
+		Disk:      is[*wire.PlanDisk](v.Disk),
+		AlsoDisks: is[[]wire.PlanDisk](v.AlsoDisks),
+		Unchosen:  is[int](v.Unchosen),
+		PlanHash:  is[string](v.PlanHash),
+		CameUp:    is[*fleet.CameUp](v.CameUp),
+		HostKeys:  is[[]string](v.HostKeys),
+	}
+}
+
+func _(p0 *fleet.ProfileBoot) []wire.PlanDisk { return (*fleet.ProfileBoot).Disks(p0) }
+
+func _(p0 fleet.ProfileBoot) string { return (fleet.ProfileBoot).String(p0) }
+
+func _(p0 fleet.ProfileBoot) string { return (fleet.ProfileBoot).GoString(p0) }
+
+func _(v *fleet.ProfileFile) {
+	_ = &fleet.ProfileFile{
+		Name:      is[string](v.Name),
+		Digest:    is[string](v.Digest),
+		SizeBytes: is[uint64](v.SizeBytes),
+		SignedBy:  is[[]string](v.SignedBy),
+	}
+}
+
+var _ = (*string)(new(fleet.ProfileKind))
+
+func _(v *fleet.Record) {
+	_ = &fleet.Record{
+		Labels:           is[map[string]string](v.Labels),
+		Note:             is[string](v.Note),
+		OutOfService:     is[string](v.OutOfService),
+		Address:          is[string](v.Address),
+		Gateway:          is[string](v.Gateway),
+		DNS:              is[[]string](v.DNS),
+		Disk:             is[string](v.Disk),
+		Preset:           is[string](v.Preset),
+		BootsBy:          is[string](v.BootsBy),
+		Address6:         is[string](v.Address6),
+		Gateway6:         is[string](v.Gateway6),
+		Bootloader:       is[string](v.Bootloader),
+		Region:           is[string](v.Region),
+		OtherAddresses:   is[map[string]string](v.OtherAddresses),
+		WaitingAddresses: is[map[string]string](v.WaitingAddresses),
+		BondMACs:         is[string](v.BondMACs),
+		DHCP:             is[map[string]string](v.DHCP),
+		Reserved:         is[map[string]fleet.Reserved](v.Reserved),
+	}
+}
+
+func _(p0 fleet.Record) string { return (fleet.Record).IP(p0) }
+
+var _ = (*string)(new(fleet.RelayedBoot))
+
+func _(v *fleet.Reserved) {
+	_ = &fleet.Reserved{
+		NodeID:  is[string](v.NodeID),
+		Address: is[string](v.Address),
+		DHCP:    is[map[string]string](v.DHCP),
+	}
+}
+
+var _ = is[*settings.Settings](new(fleet.Settings))
+
+var _ = (*string)(new(fleet.Sharing))
+
+var _ = (*int)(new(fleet.Shutdown))
+
+func _(v *fleet.Spec) {
+	_ = &fleet.Spec{
+		Settings:  is[fleet.Settings](v.Settings),
+		Hostname:  is[string](v.Hostname),
+		Tags:      is[map[string]string](v.Tags),
+		Preset:    is[string](v.Preset),
+		Overrides: is[[]string](v.Overrides),
+		OSVersion: is[string](v.OSVersion),
+		Reinstall: is[*planning.Reinstall](v.Reinstall),
+	}
+}
+
+func _(p0 fleet.Spec) string { return (fleet.Spec).String(p0) }
+
+func _(p0 fleet.Spec) string { return (fleet.Spec).GoString(p0) }
+
+func _(p0 fleet.Spec) string { return (fleet.Spec).ImageName(p0) }
+
+func _(p0 fleet.Spec) error { return (fleet.Spec).Check(p0) }
+
+func _(p0 fleet.Spec) string { return (fleet.Spec).OSType(p0) }
+
+func _(p0 fleet.Spec) (fleet.DiskLayout, fleet.NetworkConfig) { return (fleet.Spec).Groups(p0) }
+
+func _(p0 fleet.Spec) ([]byte, error) { return (fleet.Spec).MarshalJSON(p0) }
+
+func _(p0 *fleet.Spec, p1 []byte) error { return (*fleet.Spec).UnmarshalJSON(p0, p1) }
+
+func _(v *fleet.StartTimes) {
+	_ = &fleet.StartTimes{
+		PoweredOn: is[time.Time](v.PoweredOn),
+		Netbooted: is[time.Time](v.Netbooted),
+	}
+}
+
+func _(v *fleet.Storage) {
+	_ = &fleet.Storage{
+		Planned:      is[wire.Storage](v.Planned),
+		Arrays:       is[[]fleet.Array](v.Arrays),
+		Faults:       is[[]string](v.Faults),
+		Accepted:     is[[]string](v.Accepted),
+		ChangedAt:    is[time.Time](v.ChangedAt),
+		TroubleSince: is[time.Time](v.TroubleSince),
+		RestedAt:     is[time.Time](v.RestedAt),
+	}
+}
+
+func _(p0 *fleet.Storage, p1 string) bool { return (*fleet.Storage).Plans(p0, p1) }
+
+func _(p0 *fleet.Storage, p1 string) bool { return (*fleet.Storage).PlansMount(p0, p1) }
+
+func _(p0 *fleet.Storage, p1 string) fleet.Array { return (*fleet.Storage).Array(p0, p1) }
+
+func _(p0 *fleet.Storage) []fleet.ArrayDisk { return (*fleet.Storage).Lost(p0) }
+
+func _(p0 *fleet.Storage) []fleet.ArrayDisk { return (*fleet.Storage).Rebuilding(p0) }
+
+func _(p0 *fleet.Storage) bool { return (*fleet.Storage).Degraded(p0) }
+
+func _(p0 *fleet.Storage) bool { return (*fleet.Storage).Whole(p0) }
+
+func _(v *fleet.Task) {
+	_ = &fleet.Task{
+		ID:            is[string](v.ID),
+		Generation:    is[uint64](v.Generation),
+		RegionID:      is[string](v.RegionID),
+		TargetMAC:     is[string](v.TargetMAC),
+		MachineID:     is[string](v.MachineID),
+		BatchID:       is[string](v.BatchID),
+		BatchPlace:    is[int](v.BatchPlace),
+		Spec:          is[fleet.Spec](v.Spec),
+		Status:        is[wire.Status](v.Status),
+		Consent:       is[fleet.Consent](v.Consent),
+		Holder:        is[*fleet.Holder](v.Holder),
+		Redacted:      is[bool](v.Redacted),
+		OverSSH:       is[bool](v.OverSSH),
+		WaitsForTurn:  is[bool](v.WaitsForTurn),
+		TurnAt:        is[time.Time](v.TurnAt),
+		NotStarted:    is[bool](v.NotStarted),
+		Problem:       is[string](v.Problem),
+		Refusal:       is[*wire.Finding](v.Refusal),
+		FormerPlan:    is[*wire.Plan](v.FormerPlan),
+		FormerDisks:   is[[]string](v.FormerDisks),
+		Review:        is[string](v.Review),
+		Progress:      is[*wire.Progress](v.Progress),
+		Error:         is[*wire.TaskError](v.Error),
+		Logs:          is[[]fleet.LogLine](v.Logs),
+		Netboots:      is[int](v.Netboots),
+		Held:          is[*fleet.Held](v.Held),
+		Faults:        is[[]fleet.Fault](v.Faults),
+		InstallBootID: is[string](v.InstallBootID),
+		WasUnfinished: is[bool](v.WasUnfinished),
+		Restored:      is[bool](v.Restored),
+		Resumed:       is[int](v.Resumed),
+		DisksHeardAt:  is[time.Time](v.DisksHeardAt),
+		PhoneToken:    is[string](v.PhoneToken),
+		CameUp:        is[*fleet.CameUp](v.CameUp),
+		FirstBoot:     is[*fleet.FirstBootStatus](v.FirstBoot),
+		Silent:        is[bool](v.Silent),
+		StartTimes:    is[*fleet.StartTimes](v.StartTimes),
+		CreatedAt:     is[time.Time](v.CreatedAt),
+		UpdatedAt:     is[time.Time](v.UpdatedAt),
+		ReportedAt:    is[time.Time](v.ReportedAt),
+		StartedAt:     is[time.Time](v.StartedAt),
+		FinishedAt:    is[time.Time](v.FinishedAt),
+	}
+}
+
+func _(p0 fleet.Task) string { return (fleet.Task).String(p0) }
+
+func _(p0 fleet.Task) string { return (fleet.Task).GoString(p0) }
+
+func _(p0 *fleet.Task) bool { return (*fleet.Task).Open(p0) }
+
+func _(p0 *fleet.Task) bool { return (*fleet.Task).Undecided(p0) }
+
+func _(p0 *fleet.Task) bool { return (*fleet.Task).WantsBoot(p0) }
+
+func _(p0 *fleet.Task) []string { return (*fleet.Task).Actions(p0) }
+
+func _(p0 *fleet.Task, p1 time.Time) bool { return (*fleet.Task).Lapsed(p0, p1) }
+
+func _(p0 *fleet.Task) []wire.DiskErasure { return (*fleet.Task).DiskErasures(p0) }
+
+func _(p0 *fleet.Task) bool { return (*fleet.Task).IsErasing(p0) }
+
+func _(p0 *fleet.Task, p1 wire.DiskErasure) string { return (*fleet.Task).DiskText(p0, p1) }
+
+func _(p0 *fleet.Task, p1 []wire.DiskErasure) []wire.DiskErasure {
+	return (*fleet.Task).WithReported(p0, p1)
+}
+
+func _(p0 *fleet.Task, p1 wire.Progress) bool { return (*fleet.Task).IsNewStep(p0, p1) }
+
+func _(p0 *fleet.Task, p1 wire.Progress, p2 time.Time) bool {
+	return (*fleet.Task).WantsLogged(p0, p1, p2)
+}
+
+func _(p0 *fleet.Task) map[fleet.TimePart]time.Duration { return (*fleet.Task).TimeSpent(p0) }
+
+func _(v *fleet.Ticket) {
+	_ = &fleet.Ticket{
+		ID:         is[string](v.ID),
+		Door:       is[wire.Door](v.Door),
+		Arch:       is[string](v.Arch),
+		Uplink:     is[wire.Uplink](v.Uplink),
+		Nodes:      is[[]string](v.Nodes),
+		At:         is[time.Time](v.At),
+		Expires:    is[time.Time](v.Expires),
+		Allocation: is[string](v.Allocation),
+		UsedBy:     is[string](v.UsedBy),
+	}
+}
+
+var _ = (*string)(new(fleet.TimePart))
+
+var _ = (*string)(new(hostlist.Password))
+
+func _(p0 hostlist.Password) string { return (hostlist.Password).String(p0) }
+
+func _(p0 hostlist.Password) string { return (hostlist.Password).GoString(p0) }
+
+func _(p0 hostlist.Password) ([]byte, error) { return (hostlist.Password).MarshalText(p0) }
+
+var _ = (*string)(new(people.Role))
+
+func _(p0 people.Role) bool { return (people.Role).Valid(p0) }
+
+func _(p0 people.Role, p1 people.Role) bool { return (people.Role).AtLeast(p0, p1) }
+
+var _ = (*string)(new(people.Secret))
+
+func _(p0 people.Secret) string { return (people.Secret).String(p0) }
+
+func _(p0 people.Secret) string { return (people.Secret).GoString(p0) }
+
+func _(v *planning.Image) {
+	_ = &planning.Image{
+		Name:      is[string](v.Name),
+		Digest:    is[string](v.Digest),
+		SizeBytes: is[uint64](v.SizeBytes),
+		Sector:    is[int](v.Sector),
+		Arch:      is[string](v.Arch),
+		OSType:    is[string](v.OSType),
+		Facts:     is[*wire.ImageFacts](v.Facts),
+	}
+}
+
+func _(p0 *planning.Image) wire.Configurer { return (*planning.Image).System(p0) }
+
+func _(v *planning.Installed) {
+	_ = &planning.Installed{
+		TaskID:  is[string](v.TaskID),
+		Disk:    is[wire.DiskID](v.Disk),
+		CameUp:  is[bool](v.CameUp),
+		Storage: is[wire.Storage](v.Storage),
+		Members: is[map[string][]wire.DiskID](v.Members),
+	}
+}
+
+func _(v *planning.Machine) {
+	_ = &planning.Machine{
+		ID:                is[string](v.ID),
+		Name:              is[string](v.Name),
+		UUID:              is[string](v.UUID),
+		Serial:            is[string](v.Serial),
+		Inventory:         is[*wire.Inventory](v.Inventory),
+		InventoryHash:     is[string](v.InventoryHash),
+		InventoryRevision: is[uint64](v.InventoryRevision),
+		AgentMAC:          is[string](v.AgentMAC),
+		MACs:              is[[]string](v.MACs),
+		OldAgentWaits:     is[bool](v.OldAgentWaits),
+		Disk:              is[string](v.Disk),
+		Labels:            is[map[string]string](v.Labels),
+		Address:           is[string](v.Address),
+		Gateway:           is[string](v.Gateway),
+		DNS:               is[[]string](v.DNS),
+		Address6:          is[string](v.Address6),
+		Gateway6:          is[string](v.Gateway6),
+		AddressCard:       is[string](v.AddressCard),
+		Leased:            is[string](v.Leased),
+		EveryBoot:         is[string](v.EveryBoot),
+		Installed:         is[*planning.Installed](v.Installed),
+		Encrypted:         is[bool](v.Encrypted),
+		DisksUnseen:       is[bool](v.DisksUnseen),
+		ProfileDisks:      is[[]wire.DiskID](v.ProfileDisks),
+		Unfinished:        is[bool](v.Unfinished),
+		Begun:             is[[]wire.DiskID](v.Begun),
+		Erased:            is[bool](v.Erased),
+	}
+}
+
+func _(p0 *planning.Machine) wire.Storage { return (*planning.Machine).PlannedStorage(p0) }
+
+func _(p0 *planning.Machine) bool { return (*planning.Machine).HoldsOwnStorage(p0) }
+
+func _(p0 *planning.Machine) bool { return (*planning.Machine).HoldsDataSets(p0) }
+
+func _(p0 *planning.Machine, p1 wire.Disk) bool { return (*planning.Machine).HasBegunToErase(p0, p1) }
+
+func _(p0 *planning.Machine, p1 wire.Disk) bool { return (*planning.Machine).InOldMirror(p0, p1) }
+
+func _(p0 *planning.Machine, p1 wire.Disk) bool { return (*planning.Machine).HoldsOldHalf(p0, p1) }
+
+func _(p0 *planning.Machine, p1 wire.Disk, p2 string) bool {
+	return (*planning.Machine).MadeArraysOn(p0, p1, p2)
+}
+
+func _(p0 *planning.Machine, p1 wire.Disk) bool { return (*planning.Machine).HoldsDataSet(p0, p1) }
+
+func _(p0 *planning.Machine, p1 wire.Disk) bool {
+	return (*planning.Machine).HoldsNothingToKeep(p0, p1)
+}
+
+func _(p0 *planning.Machine, p1 string) []wire.DiskID {
+	return (*planning.Machine).RecordedDisksOf(p0, p1)
+}
+
+func _(p0 *planning.Machine, p1 string, p2 []wire.Disk) *wire.DataSet {
+	return (*planning.Machine).RecordedSet(p0, p1, p2)
+}
+
+func _(p0 *planning.Machine, p1 *wire.Plan) bool { return (*planning.Machine).KeepsSystem(p0, p1) }
+
+func _(p0 *planning.Machine) bool { return (*planning.Machine).HasInstalledDisk(p0) }
+
+func _(p0 *planning.Machine) map[string]string { return (*planning.Machine).AddressValues(p0) }
+
+func _(v *planning.Reinstall) {
+	_ = &planning.Reinstall{
+		Disk:      is[string](v.Disk),
+		DataDisks: is[[]string](v.DataDisks),
+		AnyOS:     is[bool](v.AnyOS),
+	}
+}
+
+var _ = (*string)(new(refusal.Code))
+
+func _(v *refusal.Error) {
+	_ = &refusal.Error{
+		Code:    is[refusal.Code](v.Code),
+		Message: is[string](v.Message),
+		Field:   is[string](v.Field),
+		Changed: is[[]string](v.Changed),
+		Finding: is[*wire.Finding](v.Finding),
+	}
+}
+
+func _(p0 *refusal.Error) string { return (*refusal.Error).Error(p0) }
+
+func _(v *roster.Described) {
+	_ = &roster.Described{
+		FreeBytes:          is[uint64](v.FreeBytes),
+		Images:             is[map[string]roster.Hold](v.Images),
+		NoNetwork:          is[bool](v.NoNetwork),
+		Problems:           is[[]roster.NodeProblem](v.Problems),
+		InEmergency:        is[[]string](v.InEmergency),
+		CertificateExpires: is[time.Time](v.CertificateExpires),
+		AuthorityExpires:   is[time.Time](v.AuthorityExpires),
+		TLSCertExpires:     is[time.Time](v.TLSCertExpires),
+	}
+}
+
+func _(v *roster.Hold) {
+	_ = &roster.Hold{
+		Have:  is[int](v.Have),
+		Total: is[int](v.Total),
+	}
+}
+
+func _(v *roster.Member) {
+	_ = &roster.Member{
+		ID:        is[string](v.ID),
+		Name:      is[string](v.Name),
+		Region:    is[string](v.Region),
+		Version:   is[string](v.Version),
+		Address:   is[string](v.Address),
+		Dashboard: is[string](v.Dashboard),
+		Voter:     is[bool](v.Voter),
+		Leader:    is[bool](v.Leader),
+		Reachable: is[bool](v.Reachable),
+		SeenAt:    is[time.Time](v.SeenAt),
+		Applied:   is[uint64](v.Applied),
+		Lag:       is[uint64](v.Lag),
+		RoundTrip: is[float64](v.RoundTrip),
+		ClockOff:  is[float64](v.ClockOff),
+		Problem:   is[string](v.Problem),
+		Described: is[roster.Described](v.Described),
+		Lagging:   is[bool](v.Lagging),
+		NoLeader:  is[bool](v.NoLeader),
+		Promoted:  is[bool](v.Promoted),
+		Cause:     is[string](v.Cause),
+	}
+}
+
+func _(p0 roster.Member) bool { return (roster.Member).InSync(p0) }
+
 func _(v *roster.NodeProblem) {
 	_ = &roster.NodeProblem{
-		State: is[string](v.State),
-		Cause: is[string](v.Cause),
+		Kind:    is[string](v.Kind),
+		Service: is[string](v.Service),
+		Subject: is[string](v.Subject),
+		Text:    is[string](v.Text),
+		Fix:     is[string](v.Fix),
+		State:   is[string](v.State),
+		Cause:   is[string](v.Cause),
+	}
+}
+
+func _(v *roster.Status) {
+	_ = &roster.Status{
+		Node:      is[string](v.Node),
+		Role:      is[string](v.Role),
+		Leader:    is[string](v.Leader),
+		Term:      is[uint64](v.Term),
+		Applied:   is[uint64](v.Applied),
+		Committed: is[uint64](v.Committed),
+		Quorum:    is[bool](v.Quorum),
+		HeardAt:   is[time.Time](v.HeardAt),
+		Problem:   is[string](v.Problem),
+		Removed:   is[bool](v.Removed),
+		Split:     is[bool](v.Split),
+		Members:   is[[]roster.Member](v.Members),
+	}
+}
+
+func _(v *settings.DataDisks) {
+	_ = &settings.DataDisks{
+		Disks:      is[string](v.Disks),
+		Count:      is[int](v.Count),
+		RAID:       is[wire.RAIDLevel](v.RAID),
+		Filesystem: is[string](v.Filesystem),
+		Mount:      is[string](v.Mount),
+		Volumes:    is[[]settings.DataVolume](v.Volumes),
+	}
+}
+
+func _(p0 settings.DataDisks) wire.RAIDLevel { return (settings.DataDisks).Level(p0) }
+
+func _(p0 settings.DataDisks) bool { return (settings.DataDisks).Numbered(p0) }
+
+func _(p0 settings.DataDisks) bool { return (settings.DataDisks).TakesOneDisk(p0) }
+
+func _(p0 settings.DataDisks) int { return (settings.DataDisks).MostSets(p0) }
+
+func _(p0 settings.DataDisks) string { return (settings.DataDisks).Label(p0) }
+
+func _(p0 settings.DataDisks, p1 int) []wire.DataVolume {
+	return (settings.DataDisks).VolumesOf(p0, p1)
+}
+
+func _(p0 settings.DataDisks, p1 int) string { return (settings.DataDisks).SetName(p0, p1) }
+
+func _(v *settings.DataVolume) {
+	_ = &settings.DataVolume{
+		Mount:      is[string](v.Mount),
+		Size:       is[string](v.Size),
+		Filesystem: is[string](v.Filesystem),
+	}
+}
+
+func _(v *settings.FormIPv6) {
+	_ = &settings.FormIPv6{
+		Label:   is[string](v.Label),
+		Prefix:  is[int](v.Prefix),
+		Gateway: is[string](v.Gateway),
+		Only:    is[bool](v.Only),
+	}
+}
+
+func _(v *settings.FormNetwork) {
+	_ = &settings.FormNetwork{
+		Cards:          is[[]string](v.Cards),
+		Bond:           is[string](v.Bond),
+		VLAN:           is[int](v.VLAN),
+		DHCP:           is[bool](v.DHCP),
+		Label:          is[string](v.Label),
+		Prefix:         is[int](v.Prefix),
+		Gateway:        is[string](v.Gateway),
+		NetworkOptions: is[settings.NetworkOptions](v.NetworkOptions),
+	}
+}
+
+func _(p0 settings.FormNetwork, p1 int) bool { return (settings.FormNetwork).IsStatic(p0, p1) }
+
+func _(p0 settings.FormNetwork) []settings.FormRoute { return (settings.FormNetwork).AllRoutes(p0) }
+
+func _(p0 settings.FormNetwork, p1 int) int { return (settings.FormNetwork).DHCPMetric(p0, p1) }
+
+func _(v *settings.FormRoute) {
+	_ = &settings.FormRoute{
+		To:     is[string](v.To),
+		Via:    is[string](v.Via),
+		Metric: is[int](v.Metric),
+		OnLink: is[bool](v.OnLink),
+	}
+}
+
+func _(p0 settings.FormRoute) netip.Prefix { return (settings.FormRoute).Destination(p0) }
+
+func _(v *settings.NetworkForm) {
+	_ = &settings.NetworkForm{
+		Cards:          is[[]string](v.Cards),
+		Bond:           is[string](v.Bond),
+		VLAN:           is[int](v.VLAN),
+		Static:         is[bool](v.Static),
+		Prefix:         is[int](v.Prefix),
+		Gateway:        is[string](v.Gateway),
+		DNS:            is[[]string](v.DNS),
+		NetworkOptions: is[settings.NetworkOptions](v.NetworkOptions),
+		More:           is[[]settings.FormNetwork](v.More),
+		DHCP:           is[bool](v.DHCP),
+	}
+}
+
+func _(p0 *settings.NetworkForm) bool { return (*settings.NetworkForm).HasOptions(p0) }
+
+func _(p0 *settings.NetworkForm) []settings.FormNetwork { return (*settings.NetworkForm).Networks(p0) }
+
+func _(p0 *settings.NetworkForm) error { return (*settings.NetworkForm).Check(p0) }
+
+func _(p0 *settings.NetworkForm) bool { return (*settings.NetworkForm).HasIPv6(p0) }
+
+func _(v *settings.NetworkOptions) {
+	_ = &settings.NetworkOptions{
+		MTU:      is[int](v.MTU),
+		LinkMTU:  is[int](v.LinkMTU),
+		LACPRate: is[string](v.LACPRate),
+		Hash:     is[string](v.Hash),
+		OnLink:   is[bool](v.OnLink),
+		Metric:   is[int](v.Metric),
+		Routes:   is[[]settings.FormRoute](v.Routes),
+		IPv6:     is[*settings.FormIPv6](v.IPv6),
+	}
+}
+
+func _(p0 settings.NetworkOptions) bool { return (settings.NetworkOptions).OnlyIPv6(p0) }
+
+var _ = (*string)(new(settings.OldData))
+
+func _(v *settings.Settings) {
+	_ = &settings.Settings{
+		Image:            is[string](v.Image),
+		Disk:             is[string](v.Disk),
+		KeepRoot:         is[bool](v.KeepRoot),
+		SSHKeys:          is[[]string](v.SSHKeys),
+		UserData:         is[string](v.UserData),
+		Names:            is[string](v.Names),
+		Network:          is[*settings.NetworkForm](v.Network),
+		NetworkConfig:    is[string](v.NetworkConfig),
+		EraseOthers:      is[wire.EraseMethod](v.EraseOthers),
+		Mirror:           is[bool](v.Mirror),
+		Data:             is[[]settings.DataDisks](v.Data),
+		OldData:          is[settings.OldData](v.OldData),
+		FastBoot:         is[bool](v.FastBoot),
+		AllowUnencrypted: is[bool](v.AllowUnencrypted),
+		Erase:            is[wire.EraseMethod](v.Erase),
+		EraseDisks:       is[[]string](v.EraseDisks),
+		EraseCommand:     is[wire.EraseCommand](v.EraseCommand),
+	}
+}
+
+func _(p0 settings.Settings) settings.Settings { return (settings.Settings).WithTidyDisks(p0) }
+
+func _(p0 settings.Settings) bool { return (settings.Settings).OnlyErases(p0) }
+
+func _(p0 settings.Settings) bool { return (settings.Settings).EmptiesDisks(p0) }
+
+func _(p0 settings.Settings) string { return (settings.Settings).Purpose(p0) }
+
+func _(p0 settings.Settings) string { return (settings.Settings).Work(p0) }
+
+func _(p0 settings.Settings) error { return (settings.Settings).CheckErase(p0) }
+
+func _(p0 settings.Settings) string { return (settings.Settings).String(p0) }
+
+func _(p0 settings.Settings) string { return (settings.Settings).GoString(p0) }
+
+func _(p0 settings.Settings, p1 settings.Settings) settings.Settings {
+	return (settings.Settings).Over(p0, p1)
+}
+
+func _(p0 settings.Settings) error { return (settings.Settings).Check(p0) }
+
+func _(p0 settings.Settings) error { return (settings.Settings).CheckFirstBoot(p0) }
+
+func _(p0 settings.Settings) string { return (settings.Settings).Hash(p0) }
+
+func _(p0 settings.Settings) bool { return (settings.Settings).UsesStorage(p0) }
+
+func _(p0 settings.Settings) error { return (settings.Settings).CheckStorage(p0) }
+
+func _(p0 settings.Settings, p1 []string) settings.Settings {
+	return (settings.Settings).Without(p0, p1)
+}
+
+func _(p0 settings.Settings, p1 []string) error { return (settings.Settings).CheckWithout(p0, p1) }
+
+var _ = (*[]string)(new(site.Addresses))
+
+func _(v *site.Answer) {
+	_ = &site.Answer{
+		Name:     is[string](v.Name),
+		Text:     is[string](v.Text),
+		TextFrom: is[*site.Reference](v.TextFrom),
+	}
+}
+
+func _(v *site.BMCNetwork) {
+	_ = &site.BMCNetwork{
+		Network:  is[string](v.Network),
+		User:     is[string](v.User),
+		Password: is[*site.Reference](v.Password),
+	}
+}
+
+var _ = (site.BMCNetwork).Safeguards
+
+func _(v *site.Difference) {
+	_ = &site.Difference{
+		Field: is[string](v.Field),
+		From:  is[string](v.From),
+		To:    is[string](v.To),
+	}
+}
+
+func _(v *site.Encrypted) {
+	_ = &site.Encrypted{
+		Path:    is[string](v.Path),
+		Message: is[string](v.Message),
+	}
+}
+
+func _(v *site.Expectation) {
+	_ = &site.Expectation{
+		Name:   is[string](v.Name),
+		Select: is[string](v.Select),
+		Expect: is[string](v.Expect),
+	}
+}
+
+var _ = (site.Expectation).Safeguards
+
+func _(v *site.File) {
+	_ = &site.File{
+		File:      is[string](v.File),
+		Name:      is[string](v.Name),
+		Digest:    is[string](v.Digest),
+		SizeBytes: is[uint64](v.SizeBytes),
+		Uploaded:  is[bool](v.Uploaded),
+	}
+}
+
+func _(p0 site.File) string { return (site.File).StoredName(p0) }
+
+func _(v *site.Image) {
+	_ = &site.Image{
+		Name:      is[string](v.Name),
+		Catalog:   is[string](v.Catalog),
+		Build:     is[string](v.Build),
+		URL:       is[string](v.URL),
+		File:      is[string](v.File),
+		SHA256:    is[string](v.SHA256),
+		SHA512:    is[string](v.SHA512),
+		Digest:    is[string](v.Digest),
+		OSType:    is[string](v.OSType),
+		OSVersion: is[string](v.OSVersion),
+	}
+}
+
+var _ = (site.Image).Safeguards
+
+func _(v *site.Machine) {
+	_ = &site.Machine{
+		Name:           is[string](v.Name),
+		MACs:           is[[]string](v.MACs),
+		Serial:         is[string](v.Serial),
+		Address:        is[string](v.Address),
+		Gateway:        is[string](v.Gateway),
+		DNS:            is[[]string](v.DNS),
+		DHCP:           is[map[string]string](v.DHCP),
+		Preset:         is[string](v.Preset),
+		Disk:           is[string](v.Disk),
+		Protected:      is[bool](v.Protected),
+		OutOfService:   is[string](v.OutOfService),
+		Labels:         is[map[string]string](v.Labels),
+		BMC:            is[string](v.BMC),
+		BMCUser:        is[string](v.BMCUser),
+		BMCPassword:    is[*site.Reference](v.BMCPassword),
+		BootsBy:        is[string](v.BootsBy),
+		Address6:       is[string](v.Address6),
+		Gateway6:       is[string](v.Gateway6),
+		Region:         is[string](v.Region),
+		BondMACs:       is[string](v.BondMACs),
+		Bootloader:     is[string](v.Bootloader),
+		Note:           is[string](v.Note),
+		OtherAddresses: is[map[string]string](v.OtherAddresses),
+	}
+}
+
+var _ = (site.Machine).Safeguards
+
+func _(v *site.Network) {
+	_ = &site.Network{
+		Network:            is[string](v.Network),
+		Via:                is[site.Addresses](v.Via),
+		Range:              is[*string](v.Range),
+		Router:             is[*site.Addresses](v.Router),
+		DNS:                is[*site.Addresses](v.DNS),
+		NTP:                is[*site.Addresses](v.NTP),
+		Domain:             is[*string](v.Domain),
+		LeaseTime:          is[*string](v.LeaseTime),
+		PermanentLeaseTime: is[*string](v.PermanentLeaseTime),
+		OnlyListed:         is[*bool](v.OnlyListed),
+		Relays:             is[*site.Addresses](v.Relays),
+	}
+}
+
+func _(p0 *site.Network) map[string]string { return (*site.Network).Values(p0) }
+
+var _ = (site.Network).Safeguards
+
+func _(v *site.PlacedFile) {
+	_ = &site.PlacedFile{
+		File: is[*site.File](v.File),
+		Path: is[string](v.Path),
+	}
+}
+
+func _(v *site.Policy) {
+	_ = &site.Policy{
+		SecondApprover:        is[string](v.SecondApprover),
+		ApprovalCap:           is[*int](v.ApprovalCap),
+		ApprovalWindowMinutes: is[*int](v.ApprovalWindowMinutes),
+		ApprovalLifeMinutes:   is[*int](v.ApprovalLifeMinutes),
+		PowerGapSeconds:       is[*int](v.PowerGapSeconds),
+		SoftOffSeconds:        is[*int](v.SoftOffSeconds),
+		ConfirmShutdowns:      is[string](v.ConfirmShutdowns),
+		Concerns:              is[string](v.Concerns),
+		KeepTasks:             is[*int](v.KeepTasks),
+	}
+}
+
+var _ = (site.Policy).Safeguards
+
+func _(v *site.Pool) {
+	_ = &site.Pool{
+		Name:         is[string](v.Name),
+		Erase:        is[string](v.Erase),
+		LongestHours: is[*int](v.LongestHours),
+		Machines:     is[[]string](v.Machines),
+	}
+}
+
+var _ = (site.Pool).Safeguards
+
+func _(v *site.Preset) {
+	_ = &site.Preset{
+		Name:         is[string](v.Name),
+		Default:      is[bool](v.Default),
+		Settings:     is[fleet.Settings](v.Settings),
+		UserDataFrom: is[*site.Reference](v.UserDataFrom),
+	}
+}
+
+var _ = (site.Preset).Safeguards
+
+func _(v *site.Profile) {
+	_ = &site.Profile{
+		Name:    is[string](v.Name),
+		Kind:    is[string](v.Kind),
+		Text:    is[string](v.Text),
+		Erases:  is[*bool](v.Erases),
+		Kernel:  is[*site.File](v.Kernel),
+		Initrds: is[[]site.File](v.Initrds),
+		BIOS:    is[*site.File](v.BIOS),
+		UEFI:    is[*site.File](v.UEFI),
+		Files:   is[[]site.File](v.Files),
+		Args:    is[string](v.Args),
+		Script:  is[string](v.Script),
+		Answers: is[[]site.Answer](v.Answers),
+	}
+}
+
+var _ = (site.Profile).Safeguards
+
+func _(p0 *site.Profile) []site.PlacedFile { return (*site.Profile).AllFiles(p0) }
+
+func _(v *site.Reference) {
+	_ = &site.Reference{
+		File:  is[string](v.File),
+		Env:   is[string](v.Env),
+		Value: is[string](v.Value),
+	}
+}
+
+func _(p0 site.Reference) string { return (site.Reference).String(p0) }
+
+func _(p0 site.Reference) string { return (site.Reference).GoString(p0) }
+
+func _(v *site.Site) {
+	_ = &site.Site{
+		Policy:       is[*site.Policy](v.Policy),
+		Images:       is[[]site.Image](v.Images),
+		Presets:      is[[]site.Preset](v.Presets),
+		Profiles:     is[[]site.Profile](v.Profiles),
+		Expectations: is[[]site.Expectation](v.Expectations),
+		Networks:     is[[]site.Network](v.Networks),
+		BMCNetworks:  is[[]site.BMCNetwork](v.BMCNetworks),
+		Webhooks:     is[[]site.Webhook](v.Webhooks),
+		Machines:     is[[]site.Machine](v.Machines),
+		Pools:        is[[]site.Pool](v.Pools),
+	}
+}
+
+func _(p0 *site.Site) []site.Encrypted { return (*site.Site).StillEncrypted(p0) }
+
+func _(p0 *site.Site) []site.Twice { return (*site.Site).DeclaredTwice(p0) }
+
+func _(v *site.Twice) {
+	_ = &site.Twice{
+		What:      is[string](v.What),
+		Path:      is[string](v.Path),
+		FirstPath: is[string](v.FirstPath),
+	}
+}
+
+func _(v *site.Webhook) {
+	_ = &site.Webhook{
+		Name:   is[string](v.Name),
+		URL:    is[*site.Reference](v.URL),
+		Secret: is[*site.Reference](v.Secret),
+		Events: is[[]string](v.Events),
+	}
+}
+
+var _ = (site.Webhook).Safeguards
+
+func _(v *types.APIToken) {
+	_ = &types.APIToken{
+		ID:        is[string](v.ID),
+		Name:      is[string](v.Name),
+		Role:      is[people.Role](v.Role),
+		By:        is[string](v.By),
+		User:      is[string](v.User),
+		CreatedAt: is[time.Time](v.CreatedAt),
+		ExpiresAt: is[time.Time](v.ExpiresAt),
+		Suspended: is[bool](v.Suspended),
+		Expired:   is[bool](v.Expired),
+	}
+}
+
+func _(v *types.APITokenList) {
+	_ = &types.APITokenList{
+		Tokens: is[[]types.APIToken](v.Tokens),
+	}
+}
+
+func _(v *types.AddressRequest) {
+	_ = &types.AddressRequest{
+		Address: is[string](v.Address),
+		MAC:     is[string](v.MAC),
+	}
+}
+
+func _(v *types.AffectedLease) {
+	_ = &types.AffectedLease{
+		Lease:  is[types.Lease](v.Lease),
+		Effect: is[string](v.Effect),
+		Detail: is[string](v.Detail),
+	}
+}
+
+func _(p0 types.Member) []roster.NodeProblem { return types.AlarmsOf(p0) }
+
+func _(v *types.Allocated) {
+	_ = &types.Allocated{
+		Machines: is[[]types.Machine](v.Machines),
+		Earlier:  is[int](v.Earlier),
+		Batches:  is[[]string](v.Batches),
+		Warnings: is[[]string](v.Warnings),
+		Problem:  is[string](v.Problem),
+	}
+}
+
+func _(v *types.Allocation) {
+	_ = &types.Allocation{
+		ID:             is[string](v.ID),
+		Holder:         is[fleet.Holder](v.Holder),
+		Purpose:        is[string](v.Purpose),
+		Since:          is[time.Time](v.Since),
+		Until:          is[time.Time](v.Until),
+		Ending:         is[bool](v.Ending),
+		SuspendedUntil: is[time.Time](v.SuspendedUntil),
+		Creation:       is[fleet.Creation](v.Creation),
+	}
+}
+
+func _(v *types.AllocationCheck) {
+	_ = &types.AllocationCheck{
+		AllocationRequest: is[types.AllocationRequest](v.AllocationRequest),
+		Partial:           is[bool](v.Partial),
+	}
+}
+
+func _(v *types.AllocationChecked) {
+	_ = &types.AllocationChecked{
+		Matching: is[[]string](v.Matching),
+		Warnings: is[[]string](v.Warnings),
+	}
+}
+
+func _(v *types.AllocationCompletion) {
+	_ = &types.AllocationCompletion{
+		AllocationID: is[string](v.AllocationID),
+	}
+}
+
+func _(v *types.AllocationEnd) {
+	_ = &types.AllocationEnd{
+		Until:   is[time.Time](v.Until),
+		Seconds: is[int](v.Seconds),
+	}
+}
+
+func _(v *types.AllocationInstall) {
+	_ = &types.AllocationInstall{
+		Preset:   is[string](v.Preset),
+		Settings: is[fleet.Settings](v.Settings),
+		Without:  is[[]string](v.Without),
+	}
+}
+
+func _(v *types.AllocationRequest) {
+	_ = &types.AllocationRequest{
+		Count:         is[int](v.Count),
+		Select:        is[string](v.Select),
+		Purpose:       is[string](v.Purpose),
+		Group:         is[string](v.Group),
+		AllocationEnd: is[types.AllocationEnd](v.AllocationEnd),
+		Key:           is[string](v.Key),
+		TakeOver:      is[bool](v.TakeOver),
+		Install:       is[*types.AllocationInstall](v.Install),
+		Provisional:   is[bool](v.Provisional),
+	}
+}
+
+func _(v *types.Answer) {
+	_ = &types.Answer{
+		Accept: is[bool](v.Accept),
+	}
+}
+
+func _(v *types.AnyContents) {
+	_ = &types.AnyContents{
+		Disks: is[[]wire.DiskID](v.Disks),
+		Limit: is[string](v.Limit),
+	}
+}
+
+func _(p0 []types.ReviewRow) types.BatchApproval { return types.ApprovalOf(p0) }
+
+func _(v *types.ApprovedInstall) {
+	_ = &types.ApprovedInstall{
+		TaskID:   is[string](v.TaskID),
+		Disks:    is[[]string](v.Disks),
+		PlanHash: is[string](v.PlanHash),
+		Until:    is[time.Time](v.Until),
+		Erase:    is[wire.EraseMethod](v.Erase),
+	}
+}
+
+func _(v *types.ApprovedPlan) {
+	_ = &types.ApprovedPlan{
+		SettingsHash: is[string](v.SettingsHash),
+		MachineID:    is[string](v.MachineID),
+		Hostname:     is[string](v.Hostname),
+		PlanHash:     is[string](v.PlanHash),
+		HasData:      is[bool](v.HasData),
+		Disks:        is[int](v.Disks),
+		Power:        is[fleet.PowerChange](v.Power),
 	}
 }
 
 func _(v *types.Assessment) {
 	_ = &types.Assessment{
-		Causes: is[[]string](v.Causes),
+		Status:   is[string](v.Status),
+		Problems: is[[]string](v.Problems),
+		NodeIDs:  is[[]string](v.NodeIDs),
+		Causes:   is[[]string](v.Causes),
+		Public:   is[[]string](v.Public),
+	}
+}
+
+func _(p0 types.Assessment) bool { return (types.Assessment).Ready(p0) }
+
+func _(v *types.AuditLine) {
+	_ = &types.AuditLine{
+		Record:   is[audit.Record](v.Record),
+		What:     is[string](v.What),
+		WhatHash: is[string](v.WhatHash),
+	}
+}
+
+func _(p0 *types.AuditLine) (*audit.Record, error) { return (*types.AuditLine).Stored(p0) }
+
+func _(v *types.AuditList) {
+	_ = &types.AuditList{
+		Audit:      is[[]audit.Record](v.Audit),
+		NextBefore: is[uint64](v.NextBefore),
+	}
+}
+
+func _(v *types.AuditSummary) {
+	_ = &types.AuditSummary{
+		AuditExtent: is[fleet.AuditExtent](v.AuditExtent),
+		Kinds:       is[[]string](v.Kinds),
+	}
+}
+
+func _(v *types.Authority) {
+	_ = &types.Authority{
+		Fingerprint: is[string](v.Fingerprint),
+		Certificate: is[string](v.Certificate),
 	}
 }
 
 func _(v *types.BIOS) {
 	_ = &types.BIOS{
-		Job: is[string](v.Job),
+		MachineID: is[string](v.MachineID),
+		Name:      is[string](v.Name),
+		Model:     is[string](v.Model),
+		InPOST:    is[bool](v.InPOST),
+		Job:       is[string](v.Job),
+		Settings:  is[[]types.BIOSSetting](v.Settings),
 	}
 }
 
+func _(p0 types.BIOS, p1 types.BIOSChange) string { return (types.BIOS).StateOf(p0, p1) }
+
 func _(v *types.BIOSChange) {
 	_ = &types.BIOSChange{
+		Name:    is[string](v.Name),
+		Old:     is[string](v.Old),
+		New:     is[string](v.New),
+		State:   is[string](v.State),
 		OneTime: is[bool](v.OneTime),
+	}
+}
+
+func _(v *types.BIOSComparison) {
+	_ = &types.BIOSComparison{
+		Models: is[[]types.BIOSModel](v.Models),
+		Failed: is[[]types.BIOSFailure](v.Failed),
+	}
+}
+
+func _(v *types.BIOSDifference) {
+	_ = &types.BIOSDifference{
+		Name:     is[string](v.Name),
+		Value:    is[string](v.Value),
+		Pending:  is[*string](v.Pending),
+		Missing:  is[bool](v.Missing),
+		Machines: is[[]string](v.Machines),
+	}
+}
+
+func _(v *types.BIOSFailure) {
+	_ = &types.BIOSFailure{
+		Name:    is[string](v.Name),
+		Problem: is[string](v.Problem),
+	}
+}
+
+func _(v *types.BIOSModel) {
+	_ = &types.BIOSModel{
+		Model:       is[string](v.Model),
+		Machines:    is[[]string](v.Machines),
+		Differences: is[[]types.BIOSDifference](v.Differences),
+	}
+}
+
+func _(v *types.BIOSRequest) {
+	_ = &types.BIOSRequest{
+		Settings:    is[map[string]string](v.Settings),
+		Old:         is[map[string]string](v.Old),
+		SkipMissing: is[bool](v.SkipMissing),
+		DryRun:      is[bool](v.DryRun),
 	}
 }
 
 func _(v *types.BIOSResult) {
 	_ = &types.BIOSResult{
-		Job: is[string](v.Job),
+		MachineID: is[string](v.MachineID),
+		Name:      is[string](v.Name),
+		Power:     is[string](v.Power),
+		InPOST:    is[bool](v.InPOST),
+		Job:       is[string](v.Job),
+		Changes:   is[[]types.BIOSChange](v.Changes),
+		Warnings:  is[[]string](v.Warnings),
+	}
+}
+
+func _(p0 types.BIOSResult) types.BIOSRequest { return (types.BIOSResult).Request(p0) }
+
+func _(p0 types.BIOSResult, p1 string) []string { return (types.BIOSResult).Names(p0, p1) }
+
+func _(v *types.BIOSSetting) {
+	_ = &types.BIOSSetting{
+		Name:        is[string](v.Name),
+		Value:       is[string](v.Value),
+		Pending:     is[*string](v.Pending),
+		Description: is[string](v.Description),
+		Allowed:     is[[]string](v.Allowed),
+		Range:       is[string](v.Range),
+		ReadOnly:    is[bool](v.ReadOnly),
+	}
+}
+
+func _(v *types.BMCAccount) {
+	_ = &types.BMCAccount{
+		Status:  is[string](v.Status),
+		Expires: is[time.Time](v.Expires),
+		Problem: is[string](v.Problem),
+		Cause:   is[string](v.Cause),
+		Hint:    is[string](v.Hint),
+	}
+}
+
+func _(v *types.BMCChange) {
+	_ = &types.BMCChange{
+		Address:  is[*string](v.Address),
+		User:     is[*string](v.User),
+		Password: is[*string](v.Password),
+		Pin:      is[*string](v.Pin),
+	}
+}
+
+func _(v *types.BMCConfirmation) {
+	_ = &types.BMCConfirmation{
+		Changes: is[int](v.Changes),
+	}
+}
+
+func _(v *types.BMCDiscovery) {
+	_ = &types.BMCDiscovery{
+		ID:             is[string](v.ID),
+		Network:        is[string](v.Network),
+		State:          is[string](v.State),
+		Done:           is[int](v.Done),
+		Total:          is[int](v.Total),
+		Rate:           is[int](v.Rate),
+		User:           is[string](v.User),
+		Node:           is[string](v.Node),
+		Region:         is[string](v.Region),
+		Problem:        is[string](v.Problem),
+		Hosts:          is[[]types.DiscoveredHost](v.Hosts),
+		UnmatchedLines: is[[]int](v.UnmatchedLines),
+		BMCs:           is[[]types.DiscoveredBMC](v.BMCs),
+		Changes:        is[int](v.Changes),
+		AddsNetwork:    is[bool](v.AddsNetwork),
+		Labels:         is[map[string]string](v.Labels),
+	}
+}
+
+func _(v *types.BMCDiscoveryRequest) {
+	_ = &types.BMCDiscoveryRequest{
+		Network:      is[string](v.Network),
+		RedfishPorts: is[[]int](v.RedfishPorts),
+		IPMIPorts:    is[[]int](v.IPMIPorts),
+		Region:       is[string](v.Region),
+	}
+}
+
+func _(v *types.BMCLogin) {
+	_ = &types.BMCLogin{
+		Hosts:       is[[]string](v.Hosts),
+		User:        is[string](v.User),
+		Password:    is[string](v.Password),
+		Labels:      is[map[string]string](v.Labels),
+		NewPassword: is[string](v.NewPassword),
+		EnableIPMI:  is[bool](v.EnableIPMI),
+		DryRun:      is[bool](v.DryRun),
+	}
+}
+
+func _(v *types.BMCNetwork) {
+	_ = &types.BMCNetwork{
+		Network:     is[string](v.Network),
+		User:        is[string](v.User),
+		HasPassword: is[bool](v.HasPassword),
+	}
+}
+
+func _(v *types.BMCNetworkChange) {
+	_ = &types.BMCNetworkChange{
+		Network:  is[string](v.Network),
+		User:     is[*string](v.User),
+		Password: is[*string](v.Password),
+	}
+}
+
+func _(v *types.BMCNetworkList) {
+	_ = &types.BMCNetworkList{
+		Networks: is[[]types.BMCNetwork](v.Networks),
+	}
+}
+
+func _(v *types.BMCPassword) {
+	_ = &types.BMCPassword{
+		Line:      is[int](v.Line),
+		Serial:    is[string](v.Serial),
+		BMCMAC:    is[string](v.BMCMAC),
+		OtherMACs: is[[]string](v.OtherMACs),
+		UUID:      is[string](v.UUID),
+		Address:   is[string](v.Address),
+		User:      is[string](v.User),
+		Password:  is[string](v.Password),
+	}
+}
+
+func _(v *types.BMCPasswords) {
+	_ = &types.BMCPasswords{
+		Passwords: is[[]types.BMCPassword](v.Passwords),
+	}
+}
+
+func _(v *types.Backup) {
+	_ = &types.Backup{
+		At:          is[time.Time](v.At),
+		By:          is[string](v.By),
+		Node:        is[string](v.Node),
+		Unconfirmed: is[bool](v.Unconfirmed),
+	}
+}
+
+func _(v *types.BackupFailure) {
+	_ = &types.BackupFailure{
+		ID: is[string](v.ID),
+	}
+}
+
+func _(v *types.BackupRequest) {
+	_ = &types.BackupRequest{
+		Passphrase: is[string](v.Passphrase),
+	}
+}
+
+func _(v *types.BackupStatus) {
+	_ = &types.BackupStatus{
+		Last:            is[*types.Backup](v.Last),
+		Recorded:        is[bool](v.Recorded),
+		AgeSeconds:      is[*int64](v.AgeSeconds),
+		NewRecoveryKeys: is[int](v.NewRecoveryKeys),
+		ScheduleProblem: is[string](v.ScheduleProblem),
+		LostChanges:     is[*types.LostChanges](v.LostChanges),
 	}
 }
 
 func _(v *types.Batch) {
 	_ = &types.Batch{
-		Cancelled:      is[int](v.Cancelled),
-		FailedUserData: is[int](v.FailedUserData),
+		ID:               is[string](v.ID),
+		Image:            is[string](v.Image),
+		Erase:            is[wire.EraseMethod](v.Erase),
+		By:               is[string](v.By),
+		State:            is[string](v.State),
+		Text:             is[string](v.Text),
+		Summary:          is[string](v.Summary),
+		ApprovedFailures: is[int](v.ApprovedFailures),
+		Title:            is[string](v.Title),
+		Total:            is[int](v.Total),
+		Up:               is[int](v.Up),
+		Erased:           is[int](v.Erased),
+		Failed:           is[int](v.Failed),
+		Cancelled:        is[int](v.Cancelled),
+		FailedUserData:   is[int](v.FailedUserData),
+		Waiting:          is[int](v.Waiting),
+		FirstBy:          is[string](v.FirstBy),
+		Actions:          is[[]string](v.Actions),
+		Roll:             is[*types.RollState](v.Roll),
+		Machines:         is[[]types.BatchItem](v.Machines),
+		TimeSpent:        is[[]types.TimeSpent](v.TimeSpent),
+		CreatedAt:        is[time.Time](v.CreatedAt),
+		FinishedAt:       is[time.Time](v.FinishedAt),
+	}
+}
+
+func _(v *types.BatchApproval) {
+	_ = &types.BatchApproval{
+		Plans:       is[[]types.ApprovedPlan](v.Plans),
+		Confirm:     is[int](v.Confirm),
+		Restart:     is[bool](v.Restart),
+		Shutdowns:   is[*int](v.Shutdowns),
+		OverCap:     is[bool](v.OverCap),
+		AnyContents: is[bool](v.AnyContents),
 	}
 }
 
 func _(v *types.BatchItem) {
 	_ = &types.BatchItem{
-		Cancelled: is[bool](v.Cancelled),
-		NoReport:  is[bool](v.NoReport),
+		MachineID:       is[string](v.MachineID),
+		Name:            is[string](v.Name),
+		Hostname:        is[string](v.Hostname),
+		TaskID:          is[string](v.TaskID),
+		State:           is[string](v.State),
+		Reason:          is[string](v.Reason),
+		ShutDown:        is[bool](v.ShutDown),
+		Cancelled:       is[bool](v.Cancelled),
+		Cause:           is[string](v.Cause),
+		DisplayState:    is[string](v.DisplayState),
+		NoReport:        is[bool](v.NoReport),
+		FastBootText:    is[string](v.FastBootText),
+		FirstBootResult: is[fleet.FirstBootResult](v.FirstBootResult),
+		Phase:           is[string](v.Phase),
+		TookMS:          is[map[fleet.TimePart]int64](v.TookMS),
+	}
+}
+
+func _(v *types.BatchList) {
+	_ = &types.BatchList{
+		Batches: is[[]types.Batch](v.Batches),
 	}
 }
 
 func _(v *types.BatchRequest) {
 	_ = &types.BatchRequest{
-		Arrivals: is[int](v.Arrivals),
+		Selection:   is[types.Selection](v.Selection),
+		Reinstall:   is[bool](v.Reinstall),
+		OwnSettings: is[bool](v.OwnSettings),
+		Preset:      is[string](v.Preset),
+		Settings:    is[fleet.Settings](v.Settings),
+		Without:     is[[]string](v.Without),
+		Restart:     is[bool](v.Restart),
+		Roll:        is[*types.Roll](v.Roll),
+		Arrivals:    is[int](v.Arrivals),
 	}
 }
 
+func _(v *types.BootPreview) {
+	_ = &types.BootPreview{
+		Profile:      is[types.Profile](v.Profile),
+		Preview:      is[types.Preview](v.Preview),
+		RestartAsked: is[bool](v.RestartAsked),
+		ChosenDisks:  is[int](v.ChosenDisks),
+	}
+}
+
+func _(v *types.BootRequest) {
+	_ = &types.BootRequest{
+		Profile:       is[string](v.Profile),
+		Digest:        is[string](v.Digest),
+		Disk:          is[string](v.Disk),
+		PlanHash:      is[string](v.PlanHash),
+		ConfirmSerial: is[string](v.ConfirmSerial),
+		OverCap:       is[bool](v.OverCap),
+		Notes:         is[string](v.Notes),
+		Restart:       is[bool](v.Restart),
+		AlsoDisks:     is[[]string](v.AlsoDisks),
+		ShownPower:    is[types.ShownPower](v.ShownPower),
+	}
+}
+
+func _(v *types.CatalogCheck) {
+	_ = &types.CatalogCheck{
+		Names: is[[]string](v.Names),
+	}
+}
+
+func _(v *types.CatalogEntry) {
+	_ = &types.CatalogEntry{
+		Name:      is[string](v.Name),
+		System:    is[string](v.System),
+		Title:     is[string](v.Title),
+		OSType:    is[string](v.OSType),
+		OSVersion: is[string](v.OSVersion),
+		Arch:      is[string](v.Arch),
+		Variant:   is[string](v.Variant),
+		Note:      is[string](v.Note),
+		Metal:     is[[]string](v.Metal),
+		Host:      is[string](v.Host),
+		Check:     is[string](v.Check),
+		Images:    is[[]types.CatalogImage](v.Images),
+		Newest:    is[string](v.Newest),
+		Problem:   is[string](v.Problem),
+		ErrorInfo: is[types.ErrorInfo](v.ErrorInfo),
+	}
+}
+
+func _(p0 types.CatalogEntry, p1 string) bool { return (types.CatalogEntry).Means(p0, p1) }
+
+func _(v *types.CatalogImage) {
+	_ = &types.CatalogImage{
+		Name:     is[string](v.Name),
+		Build:    is[string](v.Build),
+		Outdated: is[bool](v.Outdated),
+	}
+}
+
+func _(v *types.CatalogImport) {
+	_ = &types.CatalogImport{
+		Image:   is[types.Image](v.Image),
+		Fetched: is[bool](v.Fetched),
+	}
+}
+
+func _(v *types.CatalogList) {
+	_ = &types.CatalogList{
+		Entries: is[[]types.CatalogEntry](v.Entries),
+	}
+}
+
+func _(v *types.CatalogOrder) {
+	_ = &types.CatalogOrder{
+		Entry:            is[string](v.Entry),
+		Name:             is[string](v.Name),
+		OSType:           is[string](v.OSType),
+		OSVersion:        is[string](v.OSVersion),
+		Build:            is[string](v.Build),
+		Digest:           is[string](v.Digest),
+		Replace:          is[bool](v.Replace),
+		AllowUnencrypted: is[bool](v.AllowUnencrypted),
+	}
+}
+
+func _(v *types.CertificateChange) {
+	_ = &types.CertificateChange{
+		Address: is[string](v.Address),
+		Pin:     is[string](v.Pin),
+		SeenPin: is[string](v.SeenPin),
+	}
+}
+
+func _(v *types.CertificateList) {
+	_ = &types.CertificateList{
+		Certificates: is[[]types.CertificateSummary](v.Certificates),
+		NextBefore:   is[uint64](v.NextBefore),
+		Ambiguous:    is[bool](v.Ambiguous),
+		Kept:         is[int](v.Kept),
+		Limit:        is[int](v.Limit),
+		Dropped:      is[uint64](v.Dropped),
+	}
+}
+
+func _(v *types.CertificateSummary) {
+	_ = &types.CertificateSummary{
+		Number:    is[uint64](v.Number),
+		Result:    is[fleet.EraseResult](v.Result),
+		Title:     is[string](v.Title),
+		Statement: is[string](v.Statement),
+		Method:    is[wire.EraseMethod](v.Method),
+		Machine:   is[fleet.CertifiedMachine](v.Machine),
+		Erased:    is[int](v.Erased),
+		NotErased: is[int](v.NotErased),
+		TaskID:    is[string](v.TaskID),
+		EndedAt:   is[time.Time](v.EndedAt),
+		Forgotten: is[bool](v.Forgotten),
+		UsedSince: is[bool](v.UsedSince),
+		Caveat:    is[*fleet.Caveat](v.Caveat),
+		Warning:   is[string](v.Warning),
+	}
+}
+
+func _(v *types.Check) {
+	_ = &types.Check{
+		ID:      is[string](v.ID),
+		Of:      is[string](v.Of),
+		Depth:   is[int](v.Depth),
+		Verdict: is[string](v.Verdict),
+		Reason:  is[string](v.Reason),
+		Fix:     is[string](v.Fix),
+	}
+}
+
+func _(v *types.CheckOrder) {
+	_ = &types.CheckOrder{
+		Selection: is[types.Selection](v.Selection),
+		Seconds:   is[int](v.Seconds),
+	}
+}
+
+func _(v *types.CheckQuery) {
+	_ = &types.CheckQuery{
+		Selection: is[types.Selection](v.Selection),
+		Tests:     is[[]string](v.Tests),
+	}
+}
+
+func _(v *types.CheckTable) {
+	_ = &types.CheckTable{
+		Machines: is[[]types.Checkup](v.Machines),
+		Summary:  is[string](v.Summary),
+		Tests:    is[[]string](v.Tests),
+		Time:     is[time.Time](v.Time),
+	}
+}
+
+func _(p0 types.CheckTable) []byte { return (types.CheckTable).CSV(p0) }
+
 func _(v *types.Checkup) {
 	_ = &types.Checkup{
-		StaysInAgent: is[*bool](v.StaysInAgent),
+		MachineID:      is[string](v.MachineID),
+		Name:           is[string](v.Name),
+		Serial:         is[string](v.Serial),
+		Result:         is[string](v.Result),
+		ReadAt:         is[time.Time](v.ReadAt),
+		TestedAt:       is[time.Time](v.TestedAt),
+		Testing:        is[string](v.Testing),
+		NotTested:      is[string](v.NotTested),
+		NeedsBoot:      is[bool](v.NeedsBoot),
+		StaysInAgent:   is[*bool](v.StaysInAgent),
+		Faults:         is[[]string](v.Faults),
+		FaultsAccepted: is[bool](v.FaultsAccepted),
+		Unmet:          is[[]string](v.Unmet),
+		Accepted:       is[*fleet.Acceptance](v.Accepted),
+		Differences:    is[[]string](v.Differences),
+		Memory:         is[checkup.CheckedMemory](v.Memory),
+		Disks:          is[[]checkup.CheckedDisk](v.Disks),
+		Cables:         is[[]checkup.Cable](v.Cables),
+		NodeLink:       is[*wire.Trial](v.NodeLink),
+		Cells:          is[types.CheckupCells](v.Cells),
+		Lines:          is[[]types.CheckupLine](v.Lines),
+	}
+}
+
+func _(p0 types.Checkup) bool { return (types.Checkup).Named(p0) }
+
+func _(v *types.CheckupCells) {
+	_ = &types.CheckupCells{
+		Result:   is[string](v.Result),
+		Memory:   is[string](v.Memory),
+		Disks:    is[string](v.Disks),
+		Cables:   is[string](v.Cables),
+		NodeLink: is[string](v.NodeLink),
+		Findings: is[[]string](v.Findings),
+	}
+}
+
+func _(v *types.CheckupLine) {
+	_ = &types.CheckupLine{
+		Part: is[string](v.Part),
+		Text: is[string](v.Text),
+		Bad:  is[bool](v.Bad),
+		Disk: is[string](v.Disk),
+		NIC:  is[string](v.NIC),
+	}
+}
+
+func _(v *types.ClusterView) {
+	_ = &types.ClusterView{
+		Status:   is[roster.Status](v.Status),
+		Summary:  is[string](v.Summary),
+		Members:  is[[]types.Member](v.Members),
+		Alarms:   is[[]string](v.Alarms),
+		Sites:    is[string](v.Sites),
+		Services: is[[]types.ServiceHealth](v.Services),
+		Problems: is[[]string](v.Problems),
+	}
+}
+
+func _(p0 *types.ClusterView) types.Assessment { return (*types.ClusterView).Assess(p0) }
+
+func _(v *types.ConsoleFrame) {
+	_ = &types.ConsoleFrame{
+		ConsoleStatus: is[types.ConsoleStatus](v.ConsoleStatus),
+		Output:        is[string](v.Output),
+		Error:         is[string](v.Error),
+	}
+}
+
+func _(v *types.ConsoleRequest) {
+	_ = &types.ConsoleRequest{
+		MachineID: is[string](v.MachineID),
+		Agent:     is[bool](v.Agent),
+		Dump:      is[bool](v.Dump),
+	}
+}
+
+func _(v *types.ConsoleStatus) {
+	_ = &types.ConsoleStatus{
+		Source: is[string](v.Source),
+		State:  is[string](v.State),
+		Text:   is[string](v.Text),
+	}
+}
+
+func _(v *types.Copies) {
+	_ = &types.Copies{
+		Complete:   is[[]string](v.Complete),
+		Incomplete: is[[]string](v.Incomplete),
+		Silent:     is[[]string](v.Silent),
+		Text:       is[string](v.Text),
+		Problem:    is[string](v.Problem),
+		Wait:       is[string](v.Wait),
+	}
+}
+
+func _(v *types.CreatedAPIToken) {
+	_ = &types.CreatedAPIToken{
+		APIToken: is[types.APIToken](v.APIToken),
+		Key:      is[string](v.Key),
+	}
+}
+
+func _(v *types.DHCPDifference) {
+	_ = &types.DHCPDifference{
+		Option:   is[string](v.Option),
+		Code:     is[int](v.Code),
+		Old:      is[string](v.Old),
+		New:      is[string](v.New),
+		Hosts:    is[int](v.Hosts),
+		Examples: is[[]string](v.Examples),
+		Fix:      is[string](v.Fix),
+	}
+}
+
+func _(v *types.Decision) {
+	_ = &types.Decision{
+		Approved:      is[bool](v.Approved),
+		Notes:         is[string](v.Notes),
+		PlanHash:      is[string](v.PlanHash),
+		ConfirmSerial: is[string](v.ConfirmSerial),
+		OverCap:       is[bool](v.OverCap),
+		Disks:         is[int](v.Disks),
+		Restart:       is[bool](v.Restart),
+		ShownPower:    is[types.ShownPower](v.ShownPower),
+	}
+}
+
+func _(v *types.DiscoveredBMC) {
+	_ = &types.DiscoveredBMC{
+		Address:          is[string](v.Address),
+		Model:            is[string](v.Model),
+		Serial:           is[string](v.Serial),
+		UUID:             is[string](v.UUID),
+		MACs:             is[[]string](v.MACs),
+		Power:            is[string](v.Power),
+		Action:           is[string](v.Action),
+		MachineID:        is[string](v.MachineID),
+		Machine:          is[string](v.Machine),
+		Note:             is[string](v.Note),
+		NeedsNewPassword: is[bool](v.NeedsNewPassword),
+		PasswordChanged:  is[bool](v.PasswordChanged),
+		IPMIEnabled:      is[bool](v.IPMIEnabled),
+		IPMIFailed:       is[bool](v.IPMIFailed),
+	}
+}
+
+func _(v *types.DiscoveredHost) {
+	_ = &types.DiscoveredHost{
+		Address:           is[string](v.Address),
+		Says:              is[string](v.Says),
+		Pin:               is[string](v.Pin),
+		Machine:           is[string](v.Machine),
+		Problem:           is[string](v.Problem),
+		Line:              is[int](v.Line),
+		MatchedBy:         is[string](v.MatchedBy),
+		Ambiguous:         is[bool](v.Ambiguous),
+		HasListedPassword: is[bool](v.HasListedPassword),
+	}
+}
+
+func _(v *types.DiskContents) {
+	_ = &types.DiskContents{
+		DiskID:   is[wire.DiskID](v.DiskID),
+		Role:     is[types.DiskRole](v.Role),
+		Text:     is[string](v.Text),
+		ReadOnly: is[bool](v.ReadOnly),
+		Unseen:   is[bool](v.Unseen),
+	}
+}
+
+func _(v *types.DiskGroup) {
+	_ = &types.DiskGroup{
+		Role:       is[string](v.Role),
+		Kept:       is[bool](v.Kept),
+		Purpose:    is[string](v.Purpose),
+		Redundancy: is[string](v.Redundancy),
+		Disks:      is[[]types.LayoutDisk](v.Disks),
+		Devices:    is[[]types.LayoutDevice](v.Devices),
+	}
+}
+
+func _(v *types.DiskProgress) {
+	_ = &types.DiskProgress{
+		ID:        is[string](v.ID),
+		WWN:       is[string](v.WWN),
+		SizeBytes: is[uint64](v.SizeBytes),
+		Command:   is[wire.EraseCommand](v.Command),
+		State:     is[wire.EraseState](v.State),
+		Text:      is[string](v.Text),
+	}
+}
+
+var _ = (*string)(new(types.DiskRole))
+
+func _(v *types.DiskStay) {
+	_ = &types.DiskStay{
+		MachineID: is[string](v.MachineID),
+		Name:      is[string](v.Name),
+		Gone:      is[bool](v.Gone),
+		At:        is[time.Time](v.At),
+		HadData:   is[bool](v.HadData),
+	}
+}
+
+func _(v *types.DiskSummary) {
+	_ = &types.DiskSummary{
+		ID:           is[string](v.ID),
+		WWN:          is[string](v.WWN),
+		Model:        is[string](v.Model),
+		SizeBytes:    is[uint64](v.SizeBytes),
+		ContentsText: is[string](v.ContentsText),
+		Role:         is[types.DiskRole](v.Role),
+		KeptAs:       is[string](v.KeptAs),
+		External:     is[types.ExternalDisk](v.External),
+	}
+}
+
+func _(v *types.DiskWhereabouts) {
+	_ = &types.DiskWhereabouts{
+		Places: is[[]types.DiskStay](v.Places),
+	}
+}
+
+func _(v *types.DoctorReport) {
+	_ = &types.DoctorReport{
+		Verdict: is[string](v.Verdict),
+		Checks:  is[[]types.Check](v.Checks),
+	}
+}
+
+func _(v *types.DroppedRequests) {
+	_ = &types.DroppedRequests{
+		Kind:             is[string](v.Kind),
+		Problem:          is[bool](v.Problem),
+		Text:             is[string](v.Text),
+		Fix:              is[string](v.Fix),
+		Count:            is[uint64](v.Count),
+		First:            is[time.Time](v.First),
+		Last:             is[time.Time](v.Last),
+		Node:             is[string](v.Node),
+		MAC:              is[string](v.MAC),
+		Interface:        is[string](v.Interface),
+		InterfaceNetwork: is[string](v.InterfaceNetwork),
+		Network:          is[string](v.Network),
+		Source:           is[string](v.Source),
+		Relay:            is[string](v.Relay),
+		LinkSelection:    is[string](v.LinkSelection),
+		SuggestedNetwork: is[string](v.SuggestedNetwork),
+		SuggestedRouter:  is[string](v.SuggestedRouter),
+		SuggestedRelays:  is[[]string](v.SuggestedRelays),
+	}
+}
+
+func _(v *types.Effect) {
+	_ = &types.Effect{
+		Power:       is[string](v.Power),
+		Install:     is[*types.ApprovedInstall](v.Install),
+		Unverified:  is[string](v.Unverified),
+		RunsNothing: is[bool](v.RunsNothing),
+	}
+}
+
+func _(p0 *types.Effect) bool { return (*types.Effect).ShutsDown(p0) }
+
+func _(p0 *types.Effect) bool { return (*types.Effect).IsUnverified(p0) }
+
+func _(p0 *types.Effect) *string { return (*types.Effect).ErasedPlan(p0) }
+
+func _(v *types.EmptiedDisk) {
+	_ = &types.EmptiedDisk{
+		PlanDisk:     is[wire.PlanDisk](v.PlanDisk),
+		ContentsText: is[string](v.ContentsText),
+	}
+}
+
+func _(v *types.ErasePolicy) {
+	_ = &types.ErasePolicy{
+		PolicyRequest: is[types.PolicyRequest](v.PolicyRequest),
+		By:            is[string](v.By),
+		ChangedAt:     is[time.Time](v.ChangedAt),
+	}
+}
+
+func _(v *types.Erased) {
+	_ = &types.Erased{
+		TaskID:     is[string](v.TaskID),
+		Method:     is[wire.EraseMethod](v.Method),
+		At:         is[time.Time](v.At),
+		Disks:      is[int](v.Disks),
+		Kept:       is[[]wire.DiskID](v.Kept),
+		Partial:    is[bool](v.Partial),
+		NotReached: is[int](v.NotReached),
+	}
+}
+
+func _(v *types.ErrorInfo) {
+	_ = &types.ErrorInfo{
+		Kind:    is[string](v.Kind),
+		Args:    is[map[string]string](v.Args),
+		Command: is[string](v.Command),
+	}
+}
+
+func _(v *types.EveryBoot) {
+	_ = &types.EveryBoot{
+		Profile: is[string](v.Profile),
+		By:      is[string](v.By),
+		At:      is[time.Time](v.At),
+	}
+}
+
+func _(v *types.EveryBootRequest) {
+	_ = &types.EveryBootRequest{
+		Profile: is[string](v.Profile),
+		Digest:  is[string](v.Digest),
+	}
+}
+
+func _(v *types.Expectation) {
+	_ = &types.Expectation{
+		Expectation: is[fleet.Expectation](v.Expectation),
+		Machines:    is[int](v.Machines),
+		UnmetBy:     is[[]string](v.UnmetBy),
+	}
+}
+
+func _(v *types.ExpectationList) {
+	_ = &types.ExpectationList{
+		Expectations: is[[]types.Expectation](v.Expectations),
+	}
+}
+
+var _ = (*string)(new(types.ExternalDisk))
+
+func _(v *types.FieldError) {
+	_ = &types.FieldError{
+		Location: is[string](v.Location),
+		Message:  is[string](v.Message),
+		Value:    is[any](v.Value),
+		Line:     is[int](v.Line),
+	}
+}
+
+func _(v *types.FirmwareCA) {
+	_ = &types.FirmwareCA{
+		Certificate: is[string](v.Certificate),
+	}
+}
+
+func _(v *types.FirstBootReport) {
+	_ = &types.FirstBootReport{
+		Result:           is[string](v.Result),
+		HostKeys:         is[[]string](v.HostKeys),
+		HostKeysVerified: is[bool](v.HostKeysVerified),
 	}
 }
 
@@ -138,9 +3969,273 @@ func _(v *types.FormerSettings) {
 	}
 }
 
+func _(v *types.Frame) {
+	_ = &types.Frame{
+		Type:      is[string](v.Type),
+		Index:     is[uint64](v.Index),
+		Time:      is[time.Time](v.Time),
+		TaskID:    is[string](v.TaskID),
+		MachineID: is[string](v.MachineID),
+		Name:      is[string](v.Name),
+		ID:        is[string](v.ID),
+		Task:      is[*types.Task](v.Task),
+		Machine:   is[*types.Machine](v.Machine),
+		Image:     is[*types.Image](v.Image),
+		Batch:     is[*types.Batch](v.Batch),
+		Node:      is[any](v.Node),
+		Stats:     is[*types.Stats](v.Stats),
+		Progress:  is[*wire.Progress](v.Progress),
+		Phase:     is[types.Phase](v.Phase),
+		PhaseText: is[string](v.PhaseText),
+		Items:     is[[]types.ProgressItem](v.Items),
+		Version:   is[string](v.Version),
+		Who:       is[*types.Who](v.Who),
+		At:        is[time.Time](v.At),
+		MAC:       is[string](v.MAC),
+		Kind:      is[string](v.Kind),
+		Text:      is[string](v.Text),
+		Step:      is[string](v.Step),
+		Stall:     is[string](v.Stall),
+		Hint:      is[string](v.Hint),
+		Seen:      is[string](v.Seen),
+		Import:    is[*types.ImportProgress](v.Import),
+		Cluster:   is[*types.ClusterView](v.Cluster),
+		Audit:     is[*audit.Record](v.Audit),
+	}
+}
+
+func _(v *types.Handover) {
+	_ = &types.Handover{
+		To: is[string](v.To),
+	}
+}
+
+func _(v *types.HardwareAcceptance) {
+	_ = &types.HardwareAcceptance{
+		Unmet:  is[[]string](v.Unmet),
+		Faults: is[[]string](v.Faults),
+	}
+}
+
+func _(v *types.Health) {
+	_ = &types.Health{
+		Status:        is[string](v.Status),
+		Problems:      is[[]string](v.Problems),
+		Node:          is[string](v.Node),
+		Region:        is[string](v.Region),
+		Version:       is[string](v.Version),
+		Leader:        is[string](v.Leader),
+		Index:         is[uint64](v.Index),
+		UptimeSeconds: is[int64](v.UptimeSeconds),
+		Time:          is[time.Time](v.Time),
+	}
+}
+
+func _(v *types.HostCell) {
+	_ = &types.HostCell{
+		Field:   is[string](v.Field),
+		Label:   is[string](v.Label),
+		Value:   is[string](v.Value),
+		Changed: is[bool](v.Changed),
+		Was:     is[string](v.Was),
+	}
+}
+
+func _(v *types.HostColumn) {
+	_ = &types.HostColumn{
+		Name:    is[string](v.Name),
+		Field:   is[string](v.Field),
+		Example: is[string](v.Example),
+		Secret:  is[bool](v.Secret),
+	}
+}
+
+func _(v *types.HostImport) {
+	_ = &types.HostImport{
+		Adopts:          is[bool](v.Adopts),
+		Format:          is[string](v.Format),
+		DryRun:          is[bool](v.DryRun),
+		Added:           is[int](v.Added),
+		Changed:         is[int](v.Changed),
+		Unchanged:       is[int](v.Unchanged),
+		Refused:         is[int](v.Refused),
+		Columns:         is[[]types.HostColumn](v.Columns),
+		UnknownColumns:  is[[]string](v.UnknownColumns),
+		Warnings:        is[[]string](v.Warnings),
+		Rows:            is[[]types.HostRow](v.Rows),
+		DHCPDifferences: is[[]types.DHCPDifference](v.DHCPDifferences),
+	}
+}
+
+func _(v *types.HostRow) {
+	_ = &types.HostRow{
+		Line:    is[int](v.Line),
+		Column:  is[string](v.Column),
+		Outcome: is[types.Outcome](v.Outcome),
+		Renames: is[string](v.Renames),
+		Cells:   is[[]types.HostCell](v.Cells),
+	}
+}
+
+func _(v *types.IPMIResult) {
+	_ = &types.IPMIResult{
+		Changed: is[bool](v.Changed),
+	}
+}
+
+func _(v *types.Image) {
+	_ = &types.Image{
+		Name:          is[string](v.Name),
+		OSType:        is[string](v.OSType),
+		OSVersion:     is[string](v.OSVersion),
+		Digest:        is[string](v.Digest),
+		SizeBytes:     is[uint64](v.SizeBytes),
+		StoredBytes:   is[uint64](v.StoredBytes),
+		Source:        is[string](v.Source),
+		CreatedAt:     is[time.Time](v.CreatedAt),
+		UsedBy:        is[int](v.UsedBy),
+		OlderBuilds:   is[int](v.OlderBuilds),
+		SectorBytes:   is[int](v.SectorBytes),
+		Arch:          is[string](v.Arch),
+		Facts:         is[*wire.ImageFacts](v.Facts),
+		Setup:         is[string](v.Setup),
+		Login:         is[string](v.Login),
+		Mirror:        is[string](v.Mirror),
+		FastBoot:      is[string](v.FastBoot),
+		Copies:        is[*types.Copies](v.Copies),
+		Encrypts:      is[bool](v.Encrypts),
+		LacksFirmware: is[[]string](v.LacksFirmware),
+		Processor:     is[string](v.Processor),
+		Origin:        is[*fleet.ImageOrigin](v.Origin),
+	}
+}
+
+func _(p0 types.Image) string { return (types.Image).System(p0) }
+
+func _(v *types.ImageChoice) {
+	_ = &types.ImageChoice{
+		Image: is[string](v.Image),
+		Fetch: is[*types.CatalogEntry](v.Fetch),
+	}
+}
+
+func _(v *types.ImageFit) {
+	_ = &types.ImageFit{
+		MachineID: is[string](v.MachineID),
+		Name:      is[string](v.Name),
+		Verdict:   is[string](v.Verdict),
+		Why:       is[string](v.Why),
+		WayOn:     is[string](v.WayOn),
+	}
+}
+
+func _(v *types.ImageFits) {
+	_ = &types.ImageFits{
+		Image:    is[string](v.Image),
+		Machines: is[[]types.ImageFit](v.Machines),
+		WhyNone:  is[string](v.WhyNone),
+	}
+}
+
+func _(v *types.ImageList) {
+	_ = &types.ImageList{
+		Images: is[[]types.Image](v.Images),
+	}
+}
+
+func _(v *types.ImageOrder) {
+	_ = &types.ImageOrder{
+		Name:             is[string](v.Name),
+		OSType:           is[string](v.OSType),
+		OSVersion:        is[string](v.OSVersion),
+		SHA256:           is[string](v.SHA256),
+		SHA512:           is[string](v.SHA512),
+		Digest:           is[string](v.Digest),
+		URL:              is[string](v.URL),
+		Sums:             is[string](v.Sums),
+		AllowUnencrypted: is[bool](v.AllowUnencrypted),
+	}
+}
+
+func _(p0 *types.ImageOrder) bool { return (*types.ImageOrder).Stated(p0) }
+
 func _(v *types.ImageQuestion) {
 	_ = &types.ImageQuestion{
-		Arrivals: is[bool](v.Arrivals),
+		Selection: is[types.Selection](v.Selection),
+		Name:      is[string](v.Name),
+		Arrivals:  is[bool](v.Arrivals),
+	}
+}
+
+func _(v *types.ImageRegistration) {
+	_ = &types.ImageRegistration{
+		Name:             is[string](v.Name),
+		OSType:           is[string](v.OSType),
+		OSVersion:        is[string](v.OSVersion),
+		Replace:          is[bool](v.Replace),
+		AllowUnencrypted: is[bool](v.AllowUnencrypted),
+	}
+}
+
+func _(v *types.ImportProgress) {
+	_ = &types.ImportProgress{
+		Name:       is[string](v.Name),
+		BytesRead:  is[uint64](v.BytesRead),
+		BytesTotal: is[uint64](v.BytesTotal),
+		Done:       is[bool](v.Done),
+		Error:      is[string](v.Error),
+		Reason:     is[string](v.Reason),
+		ErrorInfo:  is[types.ErrorInfo](v.ErrorInfo),
+	}
+}
+
+func _(v *types.InstallVerdict) {
+	_ = &types.InstallVerdict{
+		Obstacles:   is[[]types.Obstacle](v.Obstacles),
+		Concerns:    is[[]string](v.Concerns),
+		Text:        is[string](v.Text),
+		Unsettled:   is[string](v.Unsettled),
+		NoKey:       is[string](v.NoKey),
+		Revoked:     is[string](v.Revoked),
+		NeedsPerson: is[bool](v.NeedsPerson),
+	}
+}
+
+func _(p0 types.InstallVerdict, p1 types.Obstacle) bool { return (types.InstallVerdict).Has(p0, p1) }
+
+func _(p0 types.InstallVerdict) string { return (types.InstallVerdict).Summary(p0) }
+
+func _(v *types.InstalledWith) {
+	_ = &types.InstalledWith{
+		Preset:      is[string](v.Preset),
+		NetworkText: is[string](v.NetworkText),
+	}
+}
+
+func _(v *types.Interface) {
+	_ = &types.Interface{
+		Name:               is[string](v.Name),
+		Mode:               is[string](v.Mode),
+		Address:            is[string](v.Address),
+		Network:            is[string](v.Network),
+		Range:              is[string](v.Range),
+		BehindRelays:       is[string](v.BehindRelays),
+		OnlyListed:         is[bool](v.OnlyListed),
+		PermanentLeaseTime: is[string](v.PermanentLeaseTime),
+	}
+}
+
+func _(v *types.Introduction) {
+	_ = &types.Introduction{
+		Address: is[string](v.Address),
+	}
+}
+
+func _(v *types.JoinToken) {
+	_ = &types.JoinToken{
+		Token:     is[string](v.Token),
+		ExpiresAt: is[time.Time](v.ExpiresAt),
+		Address:   is[string](v.Address),
 	}
 }
 
@@ -150,74 +4245,3235 @@ func _(v *types.KeptBMCSettings) {
 	}
 }
 
+func _(v *types.KeyView) {
+	_ = &types.KeyView{
+		Comment:     is[string](v.Comment),
+		Fingerprint: is[string](v.Fingerprint),
+		InUserData:  is[bool](v.InUserData),
+	}
+}
+
+func _(v *types.KnownHost) {
+	_ = &types.KnownHost{
+		Name:           is[string](v.Name),
+		Hosts:          is[[]string](v.Hosts),
+		Keys:           is[[]string](v.Keys),
+		KeysUnverified: is[bool](v.KeysUnverified),
+	}
+}
+
+func _(v *types.KnownHosts) {
+	_ = &types.KnownHosts{
+		Machines: is[[]types.KnownHost](v.Machines),
+		WhyNone:  is[string](v.WhyNone),
+	}
+}
+
+func _(v *types.LastBoot) {
+	_ = &types.LastBoot{
+		Profile: is[string](v.Profile),
+		Erases:  is[bool](v.Erases),
+		By:      is[string](v.By),
+		At:      is[time.Time](v.At),
+		Disk:    is[string](v.Disk),
+		Disks:   is[[]string](v.Disks),
+		CameUp:  is[*fleet.CameUp](v.CameUp),
+	}
+}
+
+func _(v *types.LayoutDevice) {
+	_ = &types.LayoutDevice{
+		Name:      is[string](v.Name),
+		Kind:      is[string](v.Kind),
+		SizeBytes: is[uint64](v.SizeBytes),
+		State:     is[string](v.State),
+		Mounts:    is[[]types.LayoutMount](v.Mounts),
+	}
+}
+
+func _(v *types.LayoutDisk) {
+	_ = &types.LayoutDisk{
+		ID:        is[string](v.ID),
+		WWN:       is[string](v.WWN),
+		Model:     is[string](v.Model),
+		SizeBytes: is[uint64](v.SizeBytes),
+		State:     is[string](v.State),
+	}
+}
+
+func _(p0 types.LayoutDisk, p1 wire.DiskID) bool { return (types.LayoutDisk).Is(p0, p1) }
+
+func _(v *types.LayoutMount) {
+	_ = &types.LayoutMount{
+		Path:       is[string](v.Path),
+		Filesystem: is[string](v.Filesystem),
+		SizeBytes:  is[uint64](v.SizeBytes),
+	}
+}
+
+func _(v *types.Lease) {
+	_ = &types.Lease{
+		Address:   is[string](v.Address),
+		State:     is[string](v.State),
+		MAC:       is[string](v.MAC),
+		MachineID: is[string](v.MachineID),
+		Machine:   is[string](v.Machine),
+		Until:     is[time.Time](v.Until),
+		Node:      is[string](v.Node),
+		Why:       is[string](v.Why),
+	}
+}
+
+func _(v *types.LeaseList) {
+	_ = &types.LeaseList{
+		Leases: is[[]types.Lease](v.Leases),
+	}
+}
+
+func _(v *types.LinkFor) {
+	_ = &types.LinkFor{
+		User: is[string](v.User),
+	}
+}
+
+func _(v *types.LocalAccounts) {
+	_ = &types.LocalAccounts{
+		Enabled: is[bool](v.Enabled),
+	}
+}
+
+func _(p0 []string) string { return types.LockoutProblem(p0) }
+
+func _(v *types.Login) {
+	_ = &types.Login{
+		User:           is[string](v.User),
+		Address:        is[string](v.Address),
+		Port:           is[int](v.Port),
+		Text:           is[string](v.Text),
+		NoSSH:          is[bool](v.NoSSH),
+		Fingerprints:   is[[]string](v.Fingerprints),
+		KeysUnverified: is[bool](v.KeysUnverified),
+	}
+}
+
+func _(v *types.LostChanges) {
+	_ = &types.LostChanges{
+		At:     is[time.Time](v.At),
+		Reason: is[string](v.Reason),
+	}
+}
+
+func _(v *types.LostDisk) {
+	_ = &types.LostDisk{
+		ID:     is[string](v.ID),
+		Arrays: is[[]string](v.Arrays),
+		Place:  is[string](v.Place),
+	}
+}
+
 func _(v *types.Machine) {
 	_ = &types.Machine{
-		OtherMAC: is[bool](v.OtherMAC),
+		ID:                 is[string](v.ID),
+		Name:               is[string](v.Name),
+		RegionID:           is[string](v.RegionID),
+		IDs:                is[fleet.IDs](v.IDs),
+		Addresses:          is[map[string]string](v.Addresses),
+		Assigned:           is[map[string]string](v.Assigned),
+		Phase:              is[types.Phase](v.Phase),
+		PhaseText:          is[string](v.PhaseText),
+		Actions:            is[[]string](v.Actions),
+		TaskID:             is[string](v.TaskID),
+		Installed:          is[*fleet.Installed](v.Installed),
+		Erased:             is[*types.Erased](v.Erased),
+		ErasedDisks:        is[[]fleet.ErasedDisk](v.ErasedDisks),
+		Protected:          is[bool](v.Protected),
+		Held:               is[*fleet.Held](v.Held),
+		Unfinished:         is[bool](v.Unfinished),
+		IDConflict:         is[string](v.IDConflict),
+		Rival:              is[*fleet.IDs](v.Rival),
+		FirstSeen:          is[time.Time](v.FirstSeen),
+		ReportedAt:         is[time.Time](v.ReportedAt),
+		AgentIP:            is[string](v.AgentIP),
+		TrustTier:          is[int](v.TrustTier),
+		PairingCode:        is[string](v.PairingCode),
+		Troubles:           is[[]string](v.Troubles),
+		Silent:             is[bool](v.Silent),
+		OtherMAC:           is[bool](v.OtherMAC),
+		ContactAt:          is[time.Time](v.ContactAt),
+		RunsNothing:        is[bool](v.RunsNothing),
+		Lost:               is[bool](v.Lost),
+		NextBoot:           is[*types.NextBoot](v.NextBoot),
+		NotBooted:          is[*fleet.Held](v.NotBooted),
+		LastBoot:           is[*types.LastBoot](v.LastBoot),
+		EveryBoot:          is[*types.EveryBoot](v.EveryBoot),
+		Summary:            is[types.Summary](v.Summary),
+		Inventory:          is[*wire.Inventory](v.Inventory),
+		Modules:            is[[]wire.DIMM](v.Modules),
+		Sightings:          is[[]types.Sighting](v.Sightings),
+		Timeline:           is[[]types.Moment](v.Timeline),
+		Stall:              is[*types.Stall](v.Stall),
+		DiskWarnings:       is[[]string](v.DiskWarnings),
+		CurrentAddress:     is[string](v.CurrentAddress),
+		State:              is[string](v.State),
+		Detail:             is[string](v.Detail),
+		Problems:           is[[]types.MachineProblem](v.Problems),
+		BootMAC:            is[string](v.BootMAC),
+		Verdict:            is[types.InstallVerdict](v.Verdict),
+		Booted:             is[bool](v.Booted),
+		SameMachineWarning: is[string](v.SameMachineWarning),
+		AutoBootloader:     is[string](v.AutoBootloader),
+		Revocation:         is[*types.Revocation](v.Revocation),
+		Health:             is[wire.Grade](v.Health),
+		Hardware:           is[*filter.Hardware](v.Hardware),
+		Checkup:            is[*types.Checkup](v.Checkup),
+		Storage:            is[*types.StorageHealth](v.Storage),
+		Encrypted:          is[bool](v.Encrypted),
+		EncryptionText:     is[string](v.EncryptionText),
+		RecoveryKeys:       is[int](v.RecoveryKeys),
+		FirstBootText:      is[string](v.FirstBootText),
+		FastBootText:       is[string](v.FastBootText),
+		HungModel:          is[string](v.HungModel),
+		Layout:             is[*types.StorageLayout](v.Layout),
+		InstalledWith:      is[*types.InstalledWith](v.InstalledWith),
+		CardPlaces:         is[map[string]int](v.CardPlaces),
+		Rescue:             is[*types.Login](v.Rescue),
+		Login:              is[*types.Login](v.Login),
+		Pool:               is[*types.PoolMember](v.Pool),
+		History:            is[[]types.PartChange](v.History),
+		MissingDisks:       is[[]wire.DiskID](v.MissingDisks),
+		Outdated:           is[types.Outdated](v.Outdated),
+		Record:             is[fleet.Record](v.Record),
+		Power:              is[types.Power](v.Power),
+		ApprovedInstall:    is[*types.ApprovedInstall](v.ApprovedInstall),
+		BMC:                is[string](v.BMC),
+		BMCUser:            is[string](v.BMCUser),
+		Warnings:           is[[]string](v.Warnings),
+		UnseenSince:        is[time.Time](v.UnseenSince),
+		Unrecorded:         is[bool](v.Unrecorded),
+		Emergency:          is[map[string]string](v.Emergency),
 	}
 }
 
 func _(v *types.MachineBMC) {
 	_ = &types.MachineBMC{
-		Kept: is[*types.KeptBMCSettings](v.Kept),
+		Address:     is[string](v.Address),
+		User:        is[string](v.User),
+		HasPassword: is[bool](v.HasPassword),
+		Pin:         is[string](v.Pin),
+		SeenPin:     is[string](v.SeenPin),
+		Claimed:     is[string](v.Claimed),
+		Says:        is[*fleet.BMCIdentity](v.Says),
+		Vouch:       is[string](v.Vouch),
+		Kept:        is[*types.KeptBMCSettings](v.Kept),
+	}
+}
+
+func _(v *types.MachineList) {
+	_ = &types.MachineList{
+		Machines:   is[[]types.Machine](v.Machines),
+		NextCursor: is[string](v.NextCursor),
+		WhyNone:    is[string](v.WhyNone),
+	}
+}
+
+func _(v *types.MachinePool) {
+	_ = &types.MachinePool{
+		Name:         is[string](v.Name),
+		Erase:        is[wire.EraseMethod](v.Erase),
+		LongestHours: is[int](v.LongestHours),
+		Machines:     is[[]types.PoolMachine](v.Machines),
+	}
+}
+
+func _(p0 types.MachinePool, p1 types.MemberState) int { return (types.MachinePool).Count(p0, p1) }
+
+func _(v *types.MachineProblem) {
+	_ = &types.MachineProblem{
+		Kind:     is[types.ProblemKind](v.Kind),
+		Severity: is[types.Severity](v.Severity),
+		Rank:     is[int](v.Rank),
+		Text:     is[string](v.Text),
+	}
+}
+
+func _(v *types.MachineRecord) {
+	_ = &types.MachineRecord{
+		Name:           is[string](v.Name),
+		MACs:           is[[]string](v.MACs),
+		Serial:         is[string](v.Serial),
+		Labels:         is[map[string]string](v.Labels),
+		Note:           is[*string](v.Note),
+		OutOfService:   is[*string](v.OutOfService),
+		Address:        is[*string](v.Address),
+		Gateway:        is[*string](v.Gateway),
+		DNS:            is[*[]string](v.DNS),
+		DHCP:           is[map[string]string](v.DHCP),
+		Disk:           is[*string](v.Disk),
+		Preset:         is[*string](v.Preset),
+		BMC:            is[*string](v.BMC),
+		BMCUser:        is[*string](v.BMCUser),
+		BootsBy:        is[*string](v.BootsBy),
+		Address6:       is[*string](v.Address6),
+		Gateway6:       is[*string](v.Gateway6),
+		Region:         is[*string](v.Region),
+		BondMACs:       is[*string](v.BondMACs),
+		Bootloader:     is[*string](v.Bootloader),
+		OtherAddresses: is[map[string]string](v.OtherAddresses),
+		BMCPassword:    is[hostlist.Password](v.BMCPassword),
+		Adopt:          is[bool](v.Adopt),
+	}
+}
+
+func _(v *types.MachineReturn) {
+	_ = &types.MachineReturn{
+		AllocationID: is[string](v.AllocationID),
+	}
+}
+
+func _(v *types.MachinesAction) {
+	_ = &types.MachinesAction{
+		Selection:     is[types.Selection](v.Selection),
+		Action:        is[string](v.Action),
+		Record:        is[*types.MachineRecord](v.Record),
+		Profile:       is[string](v.Profile),
+		Restart:       is[bool](v.Restart),
+		Hard:          is[bool](v.Hard),
+		Netboot:       is[bool](v.Netboot),
+		BMCs:          is[map[string]string](v.BMCs),
+		EnableIPMI:    is[bool](v.EnableIPMI),
+		Certificates:  is[map[string]types.CertificateChange](v.Certificates),
+		DryRun:        is[bool](v.DryRun),
+		Shown:         is[map[string]types.Effect](v.Shown),
+		Shutdowns:     is[*int](v.Shutdowns),
+		CancelInstall: is[bool](v.CancelInstall),
+	}
+}
+
+func _(v *types.Medium) {
+	_ = &types.Medium{
+		Uplink:       is[*wire.Uplink](v.Uplink),
+		Arch:         is[string](v.Arch),
+		ValidSeconds: is[int](v.ValidSeconds),
+		Warnings:     is[[]string](v.Warnings),
+	}
+}
+
+func _(p0 string) string { return types.MediumFileName(p0) }
+
+func _(v *types.Member) {
+	_ = &types.Member{
+		Member:   is[roster.Member](v.Member),
+		Warnings: is[[]string](v.Warnings),
+		Actions:  is[[]string](v.Actions),
+	}
+}
+
+var _ = (*string)(new(types.MemberState))
+
+func _(v *types.MissingDisks) {
+	_ = &types.MissingDisks{
+		Disks: is[[]wire.DiskID](v.Disks),
+	}
+}
+
+func _(v *types.Moment) {
+	_ = &types.Moment{
+		At:         is[time.Time](v.At),
+		Source:     is[string](v.Source),
+		Text:       is[string](v.Text),
+		Hint:       is[string](v.Hint),
+		Stall:      is[string](v.Stall),
+		Step:       is[string](v.Step),
+		Node:       is[string](v.Node),
+		Milestone:  is[string](v.Milestone),
+		TookMS:     is[int64](v.TookMS),
+		Begins:     is[bool](v.Begins),
+		Waited:     is[bool](v.Waited),
+		Slowest:    is[bool](v.Slowest),
+		DurationMS: is[int64](v.DurationMS),
+	}
+}
+
+func _(v *types.Network) {
+	_ = &types.Network{
+		Interfaces:      is[[]types.Interface](v.Interfaces),
+		Counters:        is[map[string]uint64](v.Counters),
+		Transfers:       is[types.Transfers](v.Transfers),
+		Sightings:       is[[]types.Sighting](v.Sightings),
+		Machines:        is[[]types.SeenClient](v.Machines),
+		Dropped:         is[[]types.DroppedRequests](v.Dropped),
+		ClusterSettings: is[map[string]types.StoredSubnet](v.ClusterSettings),
+	}
+}
+
+func _(v *types.NewAPIToken) {
+	_ = &types.NewAPIToken{
+		Name: is[string](v.Name),
+		Role: is[string](v.Role),
+		Days: is[int](v.Days),
 	}
 }
 
 func _(v *types.NewBatch) {
 	_ = &types.NewBatch{
-		OnlyArrivals: is[bool](v.OnlyArrivals),
+		Preset:        is[string](v.Preset),
+		Settings:      is[fleet.Settings](v.Settings),
+		Reinstall:     is[bool](v.Reinstall),
+		Without:       is[[]string](v.Without),
+		OverSSH:       is[bool](v.OverSSH),
+		Roll:          is[*types.Roll](v.Roll),
+		OwnSettings:   is[bool](v.OwnSettings),
+		AllowLockout:  is[bool](v.AllowLockout),
+		OnlyArrivals:  is[bool](v.OnlyArrivals),
+		BatchApproval: is[types.BatchApproval](v.BatchApproval),
+	}
+}
+
+func _(v *types.NewPassword) {
+	_ = &types.NewPassword{
+		Old: is[string](v.Old),
+		New: is[string](v.New),
+	}
+}
+
+func _(p0 int, p1 string) *types.Problem { return types.NewProblem(p0, p1) }
+
+func _(v *types.NewSubnet) {
+	_ = &types.NewSubnet{
+		Network: is[string](v.Network),
+		Via:     is[[]string](v.Via),
+		Set:     is[map[string]string](v.Set),
+	}
+}
+
+func _(v *types.NewUser) {
+	_ = &types.NewUser{
+		Name:     is[string](v.Name),
+		Role:     is[string](v.Role),
+		Password: is[string](v.Password),
+	}
+}
+
+func _(v *types.NextBoot) {
+	_ = &types.NextBoot{
+		Profile:       is[string](v.Profile),
+		Erases:        is[bool](v.Erases),
+		By:            is[string](v.By),
+		At:            is[time.Time](v.At),
+		Expires:       is[time.Time](v.Expires),
+		Restart:       is[bool](v.Restart),
+		Waits:         is[string](v.Waits),
+		Disk:          is[string](v.Disk),
+		Disks:         is[[]string](v.Disks),
+		PlanHash:      is[string](v.PlanHash),
+		FirstApproval: is[*fleet.Approval](v.FirstApproval),
+		Approval:      is[*fleet.Approval](v.Approval),
+		CheckedAt:     is[time.Time](v.CheckedAt),
 	}
 }
 
 func _(v *types.Notice) {
 	_ = &types.Notice{
+		Level:  is[types.NoticeLevel](v.Level),
+		Title:  is[string](v.Title),
+		Text:   is[string](v.Text),
+		Reason: is[string](v.Reason),
 		Brief:  is[string](v.Brief),
 		Preset: is[string](v.Preset),
 	}
 }
 
+var _ = (*string)(new(types.NoticeLevel))
+
+var _ = (*string)(new(types.Obstacle))
+
+func _(v *types.Outcome) {
+	_ = &types.Outcome{
+		MachineID:   is[string](v.MachineID),
+		Name:        is[string](v.Name),
+		Result:      is[string](v.Result),
+		Changes:     is[[]string](v.Changes),
+		Warnings:    is[[]string](v.Warnings),
+		Problem:     is[string](v.Problem),
+		Field:       is[string](v.Field),
+		Effect:      is[*types.Effect](v.Effect),
+		LeftOut:     is[string](v.LeftOut),
+		Certificate: is[*types.CertificateChange](v.Certificate),
+		Edit:        is[fleet.EditResult](v.Edit),
+	}
+}
+
+func _(v *types.Outcomes) {
+	_ = &types.Outcomes{
+		Machines:  is[[]types.Outcome](v.Machines),
+		Shutdowns: is[int](v.Shutdowns),
+	}
+}
+
+func _(v *types.Outdated) {
+	_ = &types.Outdated{
+		OldImage: is[string](v.OldImage),
+		Drift:    is[string](v.Drift),
+	}
+}
+
 func _(v *types.OwnSettings) {
 	_ = &types.OwnSettings{
-		Preset: is[string](v.Preset),
+		Settings:  is[fleet.Settings](v.Settings),
+		Differing: is[[]string](v.Differing),
+		Preset:    is[string](v.Preset),
+	}
+}
+
+func _(p0 string, p1 string, p2 string) (types.ReadyCheck, error) {
+	return types.ParseReady(p0, p1, p2)
+}
+
+func _(v *types.PartChange) {
+	_ = &types.PartChange{
+		HardwareChange: is[fleet.HardwareChange](v.HardwareChange),
+		Text:           is[string](v.Text),
+	}
+}
+
+var _ = (*string)(new(types.Phase))
+
+func _(v *types.PlanDisks) {
+	_ = &types.PlanDisks{
+		DiskContents: is[[]types.DiskContents](v.DiskContents),
+		OthersAtRisk: is[bool](v.OthersAtRisk),
+	}
+}
+
+func _(p0 types.PlanDisks, p1 wire.DiskID) types.DiskContents {
+	return (types.PlanDisks).ContentsOf(p0, p1)
+}
+
+func _(p0 types.PlanDisks, p1 wire.DiskID) bool { return (types.PlanDisks).IsAtRisk(p0, p1) }
+
+func _(v *types.PolicyRequest) {
+	_ = &types.PolicyRequest{
+		ApprovalCap:           is[int](v.ApprovalCap),
+		ApprovalWindowMinutes: is[int](v.ApprovalWindowMinutes),
+		SecondApprover:        is[string](v.SecondApprover),
+		ApprovalLifeMinutes:   is[int](v.ApprovalLifeMinutes),
+		PowerGapSeconds:       is[*int](v.PowerGapSeconds),
+		SoftOffSeconds:        is[*int](v.SoftOffSeconds),
+		ConfirmShutdowns:      is[string](v.ConfirmShutdowns),
+		Concerns:              is[string](v.Concerns),
+		KeepTasks:             is[*int](v.KeepTasks),
+	}
+}
+
+func _(v *types.PoolChange) {
+	_ = &types.PoolChange{
+		Erase:        is[wire.EraseMethod](v.Erase),
+		LongestHours: is[int](v.LongestHours),
+		Machines:     is[[]string](v.Machines),
+	}
+}
+
+func _(v *types.PoolList) {
+	_ = &types.PoolList{
+		Pools: is[[]types.MachinePool](v.Pools),
+	}
+}
+
+func _(v *types.PoolMachine) {
+	_ = &types.PoolMachine{
+		ID:         is[string](v.ID),
+		Name:       is[string](v.Name),
+		PoolMember: is[types.PoolMember](v.PoolMember),
+	}
+}
+
+func _(v *types.PoolMember) {
+	_ = &types.PoolMember{
+		Pool:         is[string](v.Pool),
+		State:        is[types.MemberState](v.State),
+		Problem:      is[string](v.Problem),
+		Unapproved:   is[bool](v.Unapproved),
+		Listed:       is[bool](v.Listed),
+		Allocation:   is[*types.Allocation](v.Allocation),
+		PendingErase: is[string](v.PendingErase),
+	}
+}
+
+func _(p0 *types.PoolMember) *types.Allocation { return (*types.PoolMember).Held(p0) }
+
+func _(v *types.Power) {
+	_ = &types.Power{
+		Driver:     is[string](v.Driver),
+		State:      is[string](v.State),
+		CheckedAt:  is[time.Time](v.CheckedAt),
+		Doing:      is[string](v.Doing),
+		Switching:  is[bool](v.Switching),
+		Problem:    is[string](v.Problem),
+		Hint:       is[string](v.Hint),
+		Kind:       is[string](v.Kind),
+		Light:      is[bool](v.Light),
+		Identity:   is[string](v.Identity),
+		Unverified: is[bool](v.Unverified),
+		Critical:   is[bool](v.Critical),
+		Account:    is[*types.BMCAccount](v.Account),
+	}
+}
+
+func _(v *types.PowerDriver) {
+	_ = &types.PowerDriver{
+		Driver:  is[string](v.Driver),
+		Name:    is[string](v.Name),
+		Level:   is[int](v.Level),
+		Off:     is[bool](v.Off),
+		Light:   is[bool](v.Light),
+		Console: is[bool](v.Console),
+	}
+}
+
+func _(v *types.PowerRequest) {
+	_ = &types.PowerRequest{
+		Action:        is[string](v.Action),
+		Hard:          is[bool](v.Hard),
+		Netboot:       is[bool](v.Netboot),
+		Shutdowns:     is[*int](v.Shutdowns),
+		Erases:        is[*string](v.Erases),
+		CancelInstall: is[bool](v.CancelInstall),
+	}
+}
+
+func _(v *types.Preset) {
+	_ = &types.Preset{
+		Preset:   is[fleet.Preset](v.Preset),
+		Warnings: is[[]string](v.Warnings),
+	}
+}
+
+func _(v *types.PresetList) {
+	_ = &types.PresetList{
+		Presets: is[[]types.Preset](v.Presets),
+	}
+}
+
+func _(v *types.Preview) {
+	_ = &types.Preview{
+		Plan:      is[*wire.Plan](v.Plan),
+		Layout:    is[*types.StorageLayout](v.Layout),
+		PlanHash:  is[string](v.PlanHash),
+		Problem:   is[string](v.Problem),
+		Refusal:   is[*wire.Finding](v.Refusal),
+		Confirm:   is[string](v.Confirm),
+		Warnings:  is[[]string](v.Warnings),
+		Notices:   is[[]types.Notice](v.Notices),
+		Copies:    is[*types.Copies](v.Copies),
+		Settings:  is[*types.SettingsView](v.Settings),
+		Second:    is[types.Second](v.Second),
+		Restart:   is[bool](v.Restart),
+		Start:     is[*types.Start](v.Start),
+		PlanDisks: is[types.PlanDisks](v.PlanDisks),
+	}
+}
+
+func _(v *types.Problem) {
+	_ = &types.Problem{
+		Type:         is[string](v.Type),
+		Title:        is[string](v.Title),
+		Status:       is[int](v.Status),
+		Detail:       is[string](v.Detail),
+		Errors:       is[[]types.FieldError](v.Errors),
+		Changed:      is[[]string](v.Changed),
+		TaskID:       is[string](v.TaskID),
+		Columns:      is[[]types.HostColumn](v.Columns),
+		Reason:       is[string](v.Reason),
+		PrepareFlags: is[[]string](v.PrepareFlags),
+		ErrorInfo:    is[types.ErrorInfo](v.ErrorInfo),
+		Header:       is[http.Header](v.Header),
+	}
+}
+
+func _(p0 *types.Problem) string { return (*types.Problem).Error(p0) }
+
+func _(p0 *types.Problem) int { return (*types.Problem).GetStatus(p0) }
+
+func _(p0 *types.Problem, p1 string) string { return (*types.Problem).ContentType(p0, p1) }
+
+func _(p0 *types.Problem) http.Header { return (*types.Problem).GetHeaders(p0) }
+
+func _(p0 *types.Problem, p1 http.ResponseWriter) { (*types.Problem).WriteTo(p0, p1) }
+
+func _(v *types.ProblemExample) {
+	_ = &types.ProblemExample{
+		Name:      is[string](v.Name),
+		Text:      is[string](v.Text),
+		Fix:       is[string](v.Fix),
+		MachineID: is[string](v.MachineID),
+		TaskID:    is[string](v.TaskID),
+		BatchID:   is[string](v.BatchID),
+		NodeID:    is[string](v.NodeID),
+		AdminName: is[string](v.AdminName),
+		Key:       is[string](v.Key),
+		NoEvent:   is[bool](v.NoEvent),
+	}
+}
+
+func _(v *types.ProblemGroup) {
+	_ = &types.ProblemGroup{
+		Kind:     is[types.ProblemKind](v.Kind),
+		Severity: is[types.Severity](v.Severity),
+		Title:    is[string](v.Title),
+		Count:    is[int](v.Count),
+		Filter:   is[string](v.Filter),
+		Command:  is[string](v.Command),
+		Examples: is[[]types.ProblemExample](v.Examples),
+	}
+}
+
+var _ = (*string)(new(types.ProblemKind))
+
+func _(v *types.Profile) {
+	_ = &types.Profile{
+		Name:      is[string](v.Name),
+		Kind:      is[fleet.ProfileKind](v.Kind),
+		Text:      is[string](v.Text),
+		BuiltIn:   is[bool](v.BuiltIn),
+		Erases:    is[bool](v.Erases),
+		Kernel:    is[*fleet.ProfileFile](v.Kernel),
+		Initrds:   is[[]fleet.ProfileFile](v.Initrds),
+		Args:      is[string](v.Args),
+		Script:    is[string](v.Script),
+		BIOS:      is[*fleet.ProfileFile](v.BIOS),
+		UEFI:      is[*fleet.ProfileFile](v.UEFI),
+		Files:     is[[]fleet.ProfileFile](v.Files),
+		Answers:   is[[]fleet.AnswerFile](v.Answers),
+		Digest:    is[string](v.Digest),
+		By:        is[string](v.By),
+		CreatedAt: is[time.Time](v.CreatedAt),
+	}
+}
+
+func _(v *types.ProfileList) {
+	_ = &types.ProfileList{
+		Profiles: is[[]types.Profile](v.Profiles),
+	}
+}
+
+func _(v *types.ProfileRequest) {
+	_ = &types.ProfileRequest{
+		Name:    is[string](v.Name),
+		Kind:    is[fleet.ProfileKind](v.Kind),
+		Text:    is[string](v.Text),
+		Kernel:  is[*fleet.ProfileFile](v.Kernel),
+		Initrds: is[[]fleet.ProfileFile](v.Initrds),
+		Args:    is[string](v.Args),
+		Script:  is[string](v.Script),
+		BIOS:    is[*fleet.ProfileFile](v.BIOS),
+		UEFI:    is[*fleet.ProfileFile](v.UEFI),
+		Files:   is[[]fleet.ProfileFile](v.Files),
+		Answers: is[[]fleet.AnswerFile](v.Answers),
+		Erases:  is[*bool](v.Erases),
+	}
+}
+
+func _(v *types.ProgressItem) {
+	_ = &types.ProgressItem{
+		TaskID:    is[string](v.TaskID),
+		MachineID: is[string](v.MachineID),
+		Progress:  is[*wire.Progress](v.Progress),
+		Phase:     is[types.Phase](v.Phase),
+		PhaseText: is[string](v.PhaseText),
+		At:        is[time.Time](v.At),
+	}
+}
+
+func _(v *types.RangeUsage) {
+	_ = &types.RangeUsage{
+		Size: is[int](v.Size),
+		Used: is[int](v.Used),
+		Free: is[int](v.Free),
+	}
+}
+
+func _(v *types.ReadyCheck) {
+	_ = &types.ReadyCheck{
+		URL:       is[*url.URL](v.URL),
+		AtMachine: is[bool](v.AtMachine),
+	}
+}
+
+func _(v *types.Reassignment) {
+	_ = &types.Reassignment{
+		User:          is[string](v.User),
+		Group:         is[string](v.Group),
+		Purpose:       is[string](v.Purpose),
+		AllocationEnd: is[types.AllocationEnd](v.AllocationEnd),
+	}
+}
+
+func _(p0 time.Time) string { return types.RecordingFileName(p0) }
+
+func _(v *types.RecoveryKey) {
+	_ = &types.RecoveryKey{
+		Key:         is[string](v.Key),
+		Sealed:      is[[]byte](v.Sealed),
+		Current:     is[bool](v.Current),
+		MachineID:   is[string](v.MachineID),
+		MachineName: is[string](v.MachineName),
+		TaskID:      is[string](v.TaskID),
+		Generation:  is[uint64](v.Generation),
+		CreatedAt:   is[time.Time](v.CreatedAt),
+		Completed:   is[bool](v.Completed),
+		Disks:       is[[]wire.DiskID](v.Disks),
+	}
+}
+
+func _(p0 types.RecoveryKey) string { return (types.RecoveryKey).String(p0) }
+
+func _(p0 types.RecoveryKey) string { return (types.RecoveryKey).GoString(p0) }
+
+func _(v *types.RecoveryKeyList) {
+	_ = &types.RecoveryKeyList{
+		Keys: is[[]types.RecoveryKey](v.Keys),
+	}
+}
+
+func _(v *types.Region) {
+	_ = &types.Region{
+		ID:       is[string](v.ID),
+		Name:     is[string](v.Name),
+		Nodes:    is[int](v.Nodes),
+		Machines: is[int](v.Machines),
+		Tasks:    is[int](v.Tasks),
+	}
+}
+
+func _(v *types.RegionList) {
+	_ = &types.RegionList{
+		Regions: is[[]types.Region](v.Regions),
+	}
+}
+
+func _(v *types.Relay) {
+	_ = &types.Relay{
+		MachineID:   is[string](v.MachineID),
+		Name:        is[string](v.Name),
+		Destination: is[string](v.Destination),
+		TaskID:      is[string](v.TaskID),
+		BatchID:     is[string](v.BatchID),
+		Status:      is[wire.Status](v.Status),
+		Key:         is[string](v.Key),
+		Written:     is[bool](v.Written),
+		TimedOut:    is[bool](v.TimedOut),
+	}
+}
+
+func _(v *types.Relays) {
+	_ = &types.Relays{
+		Relays: is[[]types.Relay](v.Relays),
+	}
+}
+
+func _(v *types.Renewal) {
+	_ = &types.Renewal{
+		ExpiresAt: is[time.Time](v.ExpiresAt),
 	}
 }
 
 func _(v *types.Review) {
 	_ = &types.Review{
-		Former: is[*types.FormerSettings](v.Former),
+		Preset:     is[string](v.Preset),
+		Image:      is[string](v.Image),
+		Erase:      is[wire.EraseMethod](v.Erase),
+		Machines:   is[[]types.ReviewRow](v.Machines),
+		Settings:   is[[]types.SettingsView](v.Settings),
+		Layouts:    is[[]types.SharedLayout](v.Layouts),
+		Warnings:   is[[]string](v.Warnings),
+		Second:     is[types.Second](v.Second),
+		Roll:       is[*types.Roll](v.Roll),
+		RollText:   is[string](v.RollText),
+		Notices:    is[[]types.Notice](v.Notices),
+		ImageWaits: is[[]string](v.ImageWaits),
+		Former:     is[*types.FormerSettings](v.Former),
 	}
 }
 
 func _(v *types.ReviewRow) {
 	_ = &types.ReviewRow{
-		HiddenDisks: is[bool](v.HiddenDisks),
+		SettingsHash: is[string](v.SettingsHash),
+		MachineID:    is[string](v.MachineID),
+		Name:         is[string](v.Name),
+		Hostname:     is[string](v.Hostname),
+		Image:        is[string](v.Image),
+		TaskID:       is[string](v.TaskID),
+		PlanHash:     is[string](v.PlanHash),
+		Problem:      is[string](v.Problem),
+		Allocation:   is[*types.Allocation](v.Allocation),
+		Erase:        is[*wire.PlanDisk](v.Erase),
+		Contents:     is[string](v.Contents),
+		HasData:      is[bool](v.HasData),
+		HiddenDisks:  is[bool](v.HiddenDisks),
+		OldSystem:    is[[]wire.DiskID](v.OldSystem),
+		OtherData:    is[[]wire.DiskID](v.OtherData),
+		Disks:        is[int](v.Disks),
+		Used:         is[[]types.UsedDisk](v.Used),
+		Emptied:      is[[]types.EmptiedDisk](v.Emptied),
+		Erasure:      is[*wire.Erasure](v.Erasure),
+		Notes:        is[[]string](v.Notes),
+		Relabel:      is[[]types.DiskSummary](v.Relabel),
+		Untouched:    is[[]types.DiskSummary](v.Untouched),
+		AtRisk:       is[[]types.DiskSummary](v.AtRisk),
+		Network:      is[string](v.Network),
+		Warnings:     is[[]string](v.Warnings),
+		Notices:      is[[]types.Notice](v.Notices),
+		Concerns:     is[[]string](v.Concerns),
+		WillNotBoot:  is[bool](v.WillNotBoot),
+		PrepareFlags: is[[]string](v.PrepareFlags),
+		FastBoot:     is[bool](v.FastBoot),
+		FastBootText: is[string](v.FastBootText),
+		UplinkText:   is[string](v.UplinkText),
+		NetworkLines: is[[]string](v.NetworkLines),
+		Lockout:      is[[]string](v.Lockout),
+		Start:        is[*types.Start](v.Start),
+		Restart:      is[bool](v.Restart),
+		ReadingsDue:  is[bool](v.ReadingsDue),
+		AnyContents:  is[*types.AnyContents](v.AnyContents),
+		PlanDisks:    is[types.PlanDisks](v.PlanDisks),
+		ErrorInfo:    is[types.ErrorInfo](v.ErrorInfo),
+		AllNotes:     is[[]string](v.AllNotes),
+		DrawnLayout:  is[*types.StorageLayout](v.DrawnLayout),
+	}
+}
+
+func _(v *types.Revocation) {
+	_ = &types.Revocation{
+		Bootloaders: is[[]string](v.Bootloaders),
+		Steps:       is[[]string](v.Steps),
+	}
+}
+
+func _(v *types.Roll) {
+	_ = &types.Roll{
+		AtATime:                is[int](v.AtATime),
+		Ready:                  is[string](v.Ready),
+		Drain:                  is[string](v.Drain),
+		PatienceSeconds:        is[int](v.PatienceSeconds),
+		WithinSeconds:          is[int](v.WithinSeconds),
+		UserDataTimeoutSeconds: is[int](v.UserDataTimeoutSeconds),
+		IgnoreUserDataErrors:   is[bool](v.IgnoreUserDataErrors),
 	}
 }
 
 func _(v *types.RollState) {
 	_ = &types.RollState{
-		Resumable: is[bool](v.Resumable),
+		AtATime:        is[int](v.AtATime),
+		Paused:         is[bool](v.Paused),
+		Resumable:      is[bool](v.Resumable),
+		Failure:        is[string](v.Failure),
+		Cause:          is[string](v.Cause),
+		MachineID:      is[string](v.MachineID),
+		AwaitsApproval: is[bool](v.AwaitsApproval),
+		FixCommand:     is[string](v.FixCommand),
+		SkipCommand:    is[string](v.SkipCommand),
+		Advice:         is[string](v.Advice),
+	}
+}
+
+func _(v *types.SSOAnswer) {
+	_ = &types.SSOAnswer{
+		State:       is[string](v.State),
+		Code:        is[string](v.Code),
+		Issuer:      is[string](v.Issuer),
+		Error:       is[string](v.Error),
+		Description: is[string](v.Description),
+	}
+}
+
+func _(v *types.SSOChange) {
+	_ = &types.SSOChange{
+		SSOSettings:  is[types.SSOSettings](v.SSOSettings),
+		ClientSecret: is[*string](v.ClientSecret),
+	}
+}
+
+func _(v *types.SSOCheck) {
+	_ = &types.SSOCheck{
+		Node:    is[string](v.Node),
+		Issuer:  is[string](v.Issuer),
+		Scopes:  is[[]string](v.Scopes),
+		Problem: is[string](v.Problem),
+	}
+}
+
+func _(v *types.SSOClaim) {
+	_ = &types.SSOClaim{
+		In:    is[string](v.In),
+		Name:  is[string](v.Name),
+		Value: is[string](v.Value),
+	}
+}
+
+func _(v *types.SSOFinished) {
+	_ = &types.SSOFinished{
+		Name: is[string](v.Name),
+		Code: is[string](v.Code),
+		Test: is[*types.SSOTest](v.Test),
+	}
+}
+
+func _(v *types.SSOSettings) {
+	_ = &types.SSOSettings{
+		Issuer:         is[string](v.Issuer),
+		ClientID:       is[string](v.ClientID),
+		CA:             is[string](v.CA),
+		Scopes:         is[[]string](v.Scopes),
+		AskConsent:     is[bool](v.AskConsent),
+		GroupsClaim:    is[string](v.GroupsClaim),
+		AdminGroups:    is[[]string](v.AdminGroups),
+		OperatorGroups: is[[]string](v.OperatorGroups),
+		HolderGroups:   is[[]string](v.HolderGroups),
+		ViewerGroups:   is[[]string](v.ViewerGroups),
+		AccessMinutes:  is[int](v.AccessMinutes),
+	}
+}
+
+func _(v *types.SSOStart) {
+	_ = &types.SSOStart{
+		Challenge: is[string](v.Challenge),
+		Test:      is[string](v.Test),
+	}
+}
+
+func _(v *types.SSOStarted) {
+	_ = &types.SSOStarted{
+		URL: is[string](v.URL),
 	}
 }
 
 func _(v *types.SSOStatus) {
 	_ = &types.SSOStatus{
-		HasKeptSecret: is[bool](v.HasKeptSecret),
+		SSOSettings:    is[types.SSOSettings](v.SSOSettings),
+		HasSecret:      is[bool](v.HasSecret),
+		HasKeptSecret:  is[bool](v.HasKeptSecret),
+		LocalAccounts:  is[bool](v.LocalAccounts),
+		RecheckSeconds: is[int](v.RecheckSeconds),
+		RedirectURLs:   is[[]string](v.RedirectURLs),
+		Problem:        is[string](v.Problem),
+	}
+}
+
+func _(v *types.SSOTest) {
+	_ = &types.SSOTest{
+		Done:    is[bool](v.Done),
+		Problem: is[string](v.Problem),
+		Name:    is[string](v.Name),
+		Role:    is[string](v.Role),
+		Notes:   is[[]string](v.Notes),
+		Claims:  is[[]types.SSOClaim](v.Claims),
+	}
+}
+
+func _(v *types.SSOTestTicket) {
+	_ = &types.SSOTestTicket{
+		Ticket: is[string](v.Ticket),
+	}
+}
+
+func _(v *types.ScheduledBackup) {
+	_ = &types.ScheduledBackup{
+		Problem: is[string](v.Problem),
+	}
+}
+
+func _(v *types.Second) {
+	_ = &types.Second{
+		After:   is[int](v.After),
+		Recent:  is[int](v.Recent),
+		Text:    is[string](v.Text),
+		Reason:  is[string](v.Reason),
+		First:   is[string](v.First),
+		Refusal: is[string](v.Refusal),
+		Until:   is[time.Time](v.Until),
+		MayLift: is[bool](v.MayLift),
+	}
+}
+
+func _(v *types.SeenClient) {
+	_ = &types.SeenClient{
+		MAC:       is[string](v.MAC),
+		Address:   is[string](v.Address),
+		MachineID: is[string](v.MachineID),
+		Name:      is[string](v.Name),
+		At:        is[time.Time](v.At),
+		Text:      is[string](v.Text),
+		Stall:     is[*types.Stall](v.Stall),
+		Node:      is[string](v.Node),
+	}
+}
+
+func _(v *types.Selection) {
+	_ = &types.Selection{
+		Select:   is[string](v.Select),
+		Machines: is[[]string](v.Machines),
+	}
+}
+
+func _(p0 string, p1 string) string { return types.SentenceHash(p0, p1) }
+
+func _(v *types.ServiceHealth) {
+	_ = &types.ServiceHealth{
+		Service: is[string](v.Service),
+		Subject: is[string](v.Subject),
+		State:   is[string](v.State),
+		Problem: is[string](v.Problem),
+		Fix:     is[string](v.Fix),
+	}
+}
+
+func _(v *types.Session) {
+	_ = &types.Session{
+		ID:        is[string](v.ID),
+		User:      is[string](v.User),
+		Role:      is[people.Role](v.Role),
+		From:      is[string](v.From),
+		Own:       is[bool](v.Own),
+		CreatedAt: is[time.Time](v.CreatedAt),
+		SeenAt:    is[time.Time](v.SeenAt),
+		ExpiresAt: is[time.Time](v.ExpiresAt),
+	}
+}
+
+func _(v *types.SessionList) {
+	_ = &types.SessionList{
+		Sessions: is[[]types.Session](v.Sessions),
+	}
+}
+
+func _(v *types.SetUp) {
+	_ = &types.SetUp{
+		Code:     is[string](v.Code),
+		Name:     is[string](v.Name),
+		Password: is[string](v.Password),
+	}
+}
+
+func _(v *types.SettingsView) {
+	_ = &types.SettingsView{
+		Hash:          is[string](v.Hash),
+		Preset:        is[string](v.Preset),
+		Image:         is[string](v.Image),
+		EraseOthers:   is[wire.EraseMethod](v.EraseOthers),
+		Mirror:        is[bool](v.Mirror),
+		Data:          is[[]fleet.DataDisks](v.Data),
+		OldData:       is[fleet.OldData](v.OldData),
+		FastBoot:      is[bool](v.FastBoot),
+		Keys:          is[[]types.KeyView](v.Keys),
+		NetworkText:   is[string](v.NetworkText),
+		Network:       is[*fleet.NetworkForm](v.Network),
+		NetworkConfig: is[string](v.NetworkConfig),
+		UserData:      is[string](v.UserData),
+		UserDataNote:  is[string](v.UserDataNote),
+		Login:         is[string](v.Login),
+		Notes:         is[[]string](v.Notes),
+	}
+}
+
+var _ = (*string)(new(types.Severity))
+
+func _(v *types.SharedLayout) {
+	_ = &types.SharedLayout{
+		MachineIDs:    is[[]string](v.MachineIDs),
+		StorageLayout: is[types.StorageLayout](v.StorageLayout),
+	}
+}
+
+func _(v *types.ShownPower) {
+	_ = &types.ShownPower{
+		Power:     is[fleet.PowerChange](v.Power),
+		Shutdowns: is[*int](v.Shutdowns),
+	}
+}
+
+func _(v *types.Sighting) {
+	_ = &types.Sighting{
+		At:    is[time.Time](v.At),
+		MAC:   is[string](v.MAC),
+		Kind:  is[string](v.Kind),
+		Text:  is[string](v.Text),
+		Step:  is[string](v.Step),
+		Stage: is[string](v.Stage),
+		File:  is[string](v.File),
+		Stall: is[string](v.Stall),
+		Hint:  is[string](v.Hint),
+		Node:  is[string](v.Node),
+	}
+}
+
+func _(v *types.SignIn) {
+	_ = &types.SignIn{
+		Name:     is[string](v.Name),
+		Password: is[string](v.Password),
+		Code:     is[string](v.Code),
+		Verifier: is[string](v.Verifier),
+	}
+}
+
+func _(v *types.SignInCode) {
+	_ = &types.SignInCode{
+		Code:      is[string](v.Code),
+		ExpiresAt: is[time.Time](v.ExpiresAt),
+	}
+}
+
+func _(v *types.SiteChange) {
+	_ = &types.SiteChange{
+		Kind:     is[string](v.Kind),
+		Name:     is[string](v.Name),
+		Action:   is[string](v.Action),
+		Fields:   is[[]site.Difference](v.Fields),
+		Cautions: is[[]string](v.Cautions),
+	}
+}
+
+func _(v *types.SiteDrift) {
+	_ = &types.SiteDrift{
+		Machine:   is[string](v.Machine),
+		Preset:    is[string](v.Preset),
+		Fields:    is[[]site.Difference](v.Fields),
+		Command:   is[string](v.Command),
+		Overrides: is[[]string](v.Overrides),
+	}
+}
+
+func _(v *types.SiteNeed) {
+	_ = &types.SiteNeed{
+		Path:    is[string](v.Path),
+		File:    is[string](v.File),
+		Image:   is[*types.ImageOrder](v.Image),
+		Catalog: is[*types.CatalogOrder](v.Catalog),
+	}
+}
+
+func _(v *types.SiteReport) {
+	_ = &types.SiteReport{
+		DryRun:         is[bool](v.DryRun),
+		Changes:        is[[]types.SiteChange](v.Changes),
+		Drifted:        is[[]types.SiteDrift](v.Drifted),
+		Warnings:       is[[]types.SiteWarning](v.Warnings),
+		Notes:          is[[]string](v.Notes),
+		Needs:          is[[]types.SiteNeed](v.Needs),
+		MissingSecrets: is[[]types.SiteWarning](v.MissingSecrets),
+	}
+}
+
+func _(v *types.SiteRun) {
+	_ = &types.SiteRun{
+		ID:      is[string](v.ID),
+		By:      is[string](v.By),
+		Steps:   is[int](v.Steps),
+		Done:    is[int](v.Done),
+		At:      is[time.Time](v.At),
+		Stopped: is[bool](v.Stopped),
+	}
+}
+
+func _(v *types.SiteWarning) {
+	_ = &types.SiteWarning{
+		Path: is[string](v.Path),
+		Text: is[string](v.Text),
+	}
+}
+
+func _(v *types.Snapshot) {
+	_ = &types.Snapshot{
+		Type:     is[string](v.Type),
+		Index:    is[uint64](v.Index),
+		Time:     is[time.Time](v.Time),
+		Machines: is[[]types.Machine](v.Machines),
+		Tasks:    is[[]types.Task](v.Tasks),
+		Images:   is[[]types.Image](v.Images),
+		Batches:  is[[]types.Batch](v.Batches),
+		Nodes:    is[[]*fleet.Node](v.Nodes),
+		Stats:    is[types.Stats](v.Stats),
+		Cluster:  is[*types.ClusterView](v.Cluster),
+	}
+}
+
+func _(v *types.Stall) {
+	_ = &types.Stall{
+		ID:    is[string](v.ID),
+		Text:  is[string](v.Text),
+		Hint:  is[string](v.Hint),
+		Since: is[time.Time](v.Since),
+		At:    is[time.Time](v.At),
+		Node:  is[string](v.Node),
+	}
+}
+
+func _(v *types.Start) {
+	_ = &types.Start{
+		How:        is[string](v.How),
+		Text:       is[string](v.Text),
+		InAdvance:  is[bool](v.InAdvance),
+		Later:      is[string](v.Later),
+		ReportedAt: is[time.Time](v.ReportedAt),
+		Unverified: is[bool](v.Unverified),
+		Unread:     is[bool](v.Unread),
+	}
+}
+
+func _(p0 *types.Start) fleet.PowerChange { return (*types.Start).Change(p0) }
+
+func _(p0 *types.Start) bool { return (*types.Start).IsUnverified(p0) }
+
+func _(v *types.Stats) {
+	_ = &types.Stats{
+		Machines: is[map[types.Phase]int](v.Machines),
+		Tasks:    is[map[wire.Status]int](v.Tasks),
+		NeedsYou: is[int](v.NeedsYou),
+		Degraded: is[int](v.Degraded),
+		Bad:      is[int](v.Bad),
+		Revoked:  is[int](v.Revoked),
+		Verdicts: is[map[string]int](v.Verdicts),
+		Images:   is[int](v.Images),
+		Index:    is[uint64](v.Index),
+		Node:     is[string](v.Node),
+		Region:   is[string](v.Region),
+		Problems: is[[]types.ProblemGroup](v.Problems),
+	}
+}
+
+func _(v *types.StorageAcceptance) {
+	_ = &types.StorageAcceptance{
+		Faults: is[[]string](v.Faults),
+	}
+}
+
+func _(v *types.StorageHealth) {
+	_ = &types.StorageHealth{
+		State:    is[types.StorageState](v.State),
+		Text:     is[string](v.Text),
+		Hint:     is[string](v.Hint),
+		Check:    is[string](v.Check),
+		Overdue:  is[bool](v.Overdue),
+		Lost:     is[[]types.LostDisk](v.Lost),
+		Faults:   is[[]string](v.Faults),
+		Accepted: is[[]string](v.Accepted),
+		Since:    is[time.Time](v.Since),
+	}
+}
+
+func _(p0 *types.StorageHealth) bool { return (*types.StorageHealth).Degraded(p0) }
+
+func _(p0 *types.StorageHealth) bool { return (*types.StorageHealth).Notable(p0) }
+
+func _(v *types.StorageLayout) {
+	_ = &types.StorageLayout{
+		Groups: is[[]types.DiskGroup](v.Groups),
+	}
+}
+
+func _(p0 *types.StorageLayout, p1 wire.DiskID) string { return (*types.StorageLayout).Purpose(p0, p1) }
+
+var _ = (*string)(new(types.StorageState))
+
+func _(v *types.StoredSubnet) {
+	_ = &types.StoredSubnet{
+		Via:    is[[]string](v.Via),
+		Values: is[map[string]string](v.Values),
+	}
+}
+
+func _(v *types.Subnet) {
+	_ = &types.Subnet{
+		Network:   is[string](v.Network),
+		Mode:      is[string](v.Mode),
+		Relayed:   is[bool](v.Relayed),
+		Via:       is[[]string](v.Via),
+		Nodes:     is[[]types.SubnetNode](v.Nodes),
+		Settings:  is[[]types.SubnetSetting](v.Settings),
+		Usage:     is[*types.RangeUsage](v.Usage),
+		Warnings:  is[[]string](v.Warnings),
+		Revision:  is[uint64](v.Revision),
+		ChangedBy: is[string](v.ChangedBy),
+		ChangedAt: is[time.Time](v.ChangedAt),
+	}
+}
+
+func _(v *types.SubnetChange) {
+	_ = &types.SubnetChange{
+		Set:        is[map[string]string](v.Set),
+		Reset:      is[[]string](v.Reset),
+		Via:        is[[]string](v.Via),
+		IfRevision: is[*uint64](v.IfRevision),
+	}
+}
+
+func _(v *types.SubnetList) {
+	_ = &types.SubnetList{
+		Networks:    is[[]types.Subnet](v.Networks),
+		Unreachable: is[[]string](v.Unreachable),
+	}
+}
+
+func _(v *types.SubnetNode) {
+	_ = &types.SubnetNode{
+		Name:        is[string](v.Name),
+		Region:      is[string](v.Region),
+		Interface:   is[string](v.Interface),
+		Mode:        is[string](v.Mode),
+		Unreachable: is[bool](v.Unreachable),
+		Pending:     is[bool](v.Pending),
+		Problem:     is[string](v.Problem),
+	}
+}
+
+func _(v *types.SubnetOverride) {
+	_ = &types.SubnetOverride{
+		MachineID: is[string](v.MachineID),
+		Machine:   is[string](v.Machine),
+		Key:       is[string](v.Key),
+		Value:     is[string](v.Value),
+	}
+}
+
+func _(v *types.SubnetResult) {
+	_ = &types.SubnetResult{
+		DryRun:        is[bool](v.DryRun),
+		Changed:       is[bool](v.Changed),
+		Removed:       is[bool](v.Removed),
+		Network:       is[types.Subnet](v.Network),
+		Changes:       is[[]types.SubnetSettingChange](v.Changes),
+		Nodes:         is[[]types.SubnetNode](v.Nodes),
+		Leases:        is[[]types.AffectedLease](v.Leases),
+		LeaseCount:    is[int](v.LeaseCount),
+		Overrides:     is[[]types.SubnetOverride](v.Overrides),
+		OverrideCount: is[int](v.OverrideCount),
+		Warnings:      is[[]string](v.Warnings),
+	}
+}
+
+func _(v *types.SubnetSetting) {
+	_ = &types.SubnetSetting{
+		Key:       is[string](v.Key),
+		Value:     is[string](v.Value),
+		Source:    is[string](v.Source),
+		FileValue: is[string](v.FileValue),
+	}
+}
+
+func _(v *types.SubnetSettingChange) {
+	_ = &types.SubnetSettingChange{
+		Key:    is[string](v.Key),
+		From:   is[string](v.From),
+		To:     is[string](v.To),
+		Source: is[string](v.Source),
+	}
+}
+
+func _(v *types.Subscribe) {
+	_ = &types.Subscribe{
+		Type:     is[string](v.Type),
+		Since:    is[*uint64](v.Since),
+		Tasks:    is[[]string](v.Tasks),
+		Machines: is[[]string](v.Machines),
+		Rows:     is[[]string](v.Rows),
+	}
+}
+
+func _(v *types.Summary) {
+	_ = &types.Summary{
+		Vendor:      is[string](v.Vendor),
+		Product:     is[string](v.Product),
+		CPU:         is[string](v.CPU),
+		Cores:       is[int](v.Cores),
+		Threads:     is[int](v.Threads),
+		MemoryBytes: is[uint64](v.MemoryBytes),
+		Disks:       is[[]types.DiskSummary](v.Disks),
+		DiskCount:   is[int](v.DiskCount),
+		NICs:        is[int](v.NICs),
+		Firmware:    is[string](v.Firmware),
+	}
+}
+
+func _(v *types.Survey) {
+	_ = &types.Survey{
+		Machine: is[string](v.Machine),
+		Answer:  is[[]byte](v.Answer),
+		Relay:   is[string](v.Relay),
+	}
+}
+
+func _(v *types.Takeover) {
+	_ = &types.Takeover{
+		Request: is[[]byte](v.Request),
+		Waits:   is[string](v.Waits),
+		Key:     is[string](v.Key),
+	}
+}
+
+func _(v *types.TakeoverAsk) {
+	_ = &types.TakeoverAsk{
+		Node: is[string](v.Node),
+	}
+}
+
+func _(v *types.Task) {
+	_ = &types.Task{
+		ID:            is[string](v.ID),
+		Generation:    is[uint64](v.Generation),
+		RegionID:      is[string](v.RegionID),
+		TargetMAC:     is[string](v.TargetMAC),
+		MachineID:     is[string](v.MachineID),
+		MachineName:   is[string](v.MachineName),
+		BatchID:       is[string](v.BatchID),
+		OSType:        is[string](v.OSType),
+		OSVersion:     is[string](v.OSVersion),
+		Image:         is[string](v.Image),
+		Erase:         is[wire.EraseMethod](v.Erase),
+		EraseDisks:    is[[]string](v.EraseDisks),
+		EraseCommand:  is[wire.EraseCommand](v.EraseCommand),
+		EraseOthers:   is[wire.EraseMethod](v.EraseOthers),
+		DiskLayout:    is[fleet.DiskLayout](v.DiskLayout),
+		NetworkConfig: is[fleet.NetworkConfig](v.NetworkConfig),
+		UserData:      is[string](v.UserData),
+		Tags:          is[map[string]string](v.Tags),
+		Settings:      is[*types.SettingsView](v.Settings),
+		Status:        is[wire.Status](v.Status),
+		Phase:         is[types.Phase](v.Phase),
+		PhaseText:     is[string](v.PhaseText),
+		Actions:       is[[]string](v.Actions),
+		Restart:       is[bool](v.Restart),
+		InAdvance:     is[bool](v.InAdvance),
+		Start:         is[*types.Start](v.Start),
+		Plan:          is[*wire.Plan](v.Plan),
+		Layout:        is[*types.StorageLayout](v.Layout),
+		PlanHash:      is[string](v.PlanHash),
+		Problem:       is[string](v.Problem),
+		Refusal:       is[*wire.Finding](v.Refusal),
+		Confirm:       is[string](v.Confirm),
+		Warnings:      is[[]string](v.Warnings),
+		Notices:       is[[]types.Notice](v.Notices),
+		Copies:        is[*types.Copies](v.Copies),
+		Review:        is[string](v.Review),
+		Held:          is[*fleet.Held](v.Held),
+		FirstApproval: is[*fleet.Approval](v.FirstApproval),
+		Second:        is[*types.Second](v.Second),
+		Approval:      is[*fleet.Approval](v.Approval),
+		Progress:      is[*wire.Progress](v.Progress),
+		Emptying:      is[[]types.DiskProgress](v.Emptying),
+		Logs:          is[[]fleet.LogLine](v.Logs),
+		Error:         is[*wire.TaskError](v.Error),
+		CameUp:        is[*fleet.CameUp](v.CameUp),
+		Stall:         is[*types.Stall](v.Stall),
+		Detail:        is[string](v.Detail),
+		Problems:      is[[]types.MachineProblem](v.Problems),
+		Hardware:      is[*wire.Inventory](v.Hardware),
+		PlanDisks:     is[types.PlanDisks](v.PlanDisks),
+		CreatedAt:     is[time.Time](v.CreatedAt),
+		UpdatedAt:     is[time.Time](v.UpdatedAt),
+		ReportedAt:    is[time.Time](v.ReportedAt),
+		StartedAt:     is[time.Time](v.StartedAt),
+		FinishedAt:    is[time.Time](v.FinishedAt),
+		FirstBoot:     is[*fleet.FirstBootStatus](v.FirstBoot),
+	}
+}
+
+func _(v *types.TaskApproval) {
+	_ = &types.TaskApproval{
+		PlanHash:      is[string](v.PlanHash),
+		ConfirmSerial: is[string](v.ConfirmSerial),
+		OverCap:       is[bool](v.OverCap),
+		Disks:         is[int](v.Disks),
+		Notes:         is[string](v.Notes),
+	}
+}
+
+func _(v *types.TaskPage) {
+	_ = &types.TaskPage{
+		Tasks:      is[[]types.Task](v.Tasks),
+		NextCursor: is[string](v.NextCursor),
+	}
+}
+
+func _(v *types.TaskRequest) {
+	_ = &types.TaskRequest{
+		RegionID:      is[string](v.RegionID),
+		TargetMAC:     is[string](v.TargetMAC),
+		MachineID:     is[string](v.MachineID),
+		Preset:        is[string](v.Preset),
+		OwnSettings:   is[bool](v.OwnSettings),
+		Settings:      is[fleet.Settings](v.Settings),
+		Without:       is[[]string](v.Without),
+		OSType:        is[string](v.OSType),
+		OSVersion:     is[string](v.OSVersion),
+		DiskLayout:    is[*fleet.DiskLayout](v.DiskLayout),
+		NetworkConfig: is[*fleet.NetworkConfig](v.NetworkConfig),
+		UserData:      is[string](v.UserData),
+		Tags:          is[map[string]string](v.Tags),
+		Restart:       is[bool](v.Restart),
+		Approve:       is[*types.TaskApproval](v.Approve),
+		ShownPower:    is[types.ShownPower](v.ShownPower),
+	}
+}
+
+func _(v *types.TimeSpent) {
+	_ = &types.TimeSpent{
+		Part:      is[fleet.TimePart](v.Part),
+		Machines:  is[int](v.Machines),
+		MedianMS:  is[int64](v.MedianMS),
+		SlowestMS: is[int64](v.SlowestMS),
+		Slowest:   is[string](v.Slowest),
+	}
+}
+
+func _(v *types.Transfers) {
+	_ = &types.Transfers{
+		Places:  is[int](v.Places),
+		Running: is[int](v.Running),
+		Waiting: is[int](v.Waiting),
+	}
+}
+
+func _(v *types.UnregisteredImage) {
+	_ = &types.UnregisteredImage{
+		Digest:      is[string](v.Digest),
+		FormerName:  is[string](v.FormerName),
+		SizeBytes:   is[uint64](v.SizeBytes),
+		StoredBytes: is[uint64](v.StoredBytes),
+		StoredAt:    is[time.Time](v.StoredAt),
+		Incomplete:  is[bool](v.Incomplete),
+	}
+}
+
+func _(v *types.UnregisteredImageList) {
+	_ = &types.UnregisteredImageList{
+		Images: is[[]types.UnregisteredImage](v.Images),
+	}
+}
+
+func _(v *types.UsedDisk) {
+	_ = &types.UsedDisk{
+		PlanDisk:     is[wire.PlanDisk](v.PlanDisk),
+		ContentsText: is[string](v.ContentsText),
+		Becomes:      is[string](v.Becomes),
+	}
+}
+
+func _(v *types.User) {
+	_ = &types.User{
+		ID:        is[string](v.ID),
+		Name:      is[string](v.Name),
+		Role:      is[people.Role](v.Role),
+		Disabled:  is[bool](v.Disabled),
+		CreatedAt: is[time.Time](v.CreatedAt),
+		ChangedAt: is[time.Time](v.ChangedAt),
+		Sessions:  is[int](v.Sessions),
+		Suspended: is[bool](v.Suspended),
+		SSO:       is[*types.UserAtProvider](v.SSO),
+		TiedTo:    is[string](v.TiedTo),
+	}
+}
+
+func _(v *types.UserAtProvider) {
+	_ = &types.UserAtProvider{
+		Issuer:     is[string](v.Issuer),
+		Subject:    is[string](v.Subject),
+		Groups:     is[[]string](v.Groups),
+		AccessEnds: is[time.Time](v.AccessEnds),
+		Rechecked:  is[bool](v.Rechecked),
+	}
+}
+
+func _(v *types.UserChange) {
+	_ = &types.UserChange{
+		Role:     is[*string](v.Role),
+		Disabled: is[*bool](v.Disabled),
+		Password: is[*string](v.Password),
+	}
+}
+
+func _(v *types.UserDataAcceptance) {
+	_ = &types.UserDataAcceptance{
+		TaskID: is[string](v.TaskID),
+	}
+}
+
+func _(v *types.UserList) {
+	_ = &types.UserList{
+		Users: is[[]types.User](v.Users),
+	}
+}
+
+func _(v *types.UserTie) {
+	_ = &types.UserTie{
+		To: is[string](v.To),
+	}
+}
+
+func _(v *types.Webhook) {
+	_ = &types.Webhook{
+		Name:    is[string](v.Name),
+		Host:    is[string](v.Host),
+		Waiting: is[int](v.Waiting),
+		Missed:  is[uint64](v.Missed),
+		Problem: is[string](v.Problem),
+		Secret:  is[string](v.Secret),
+		Events:  is[[]string](v.Events),
+	}
+}
+
+func _(v *types.WebhookChange) {
+	_ = &types.WebhookChange{
+		Events: is[[]string](v.Events),
+	}
+}
+
+func _(v *types.WebhookEvents) {
+	_ = &types.WebhookEvents{
+		Groups:     is[[]fleet.EventGroup](v.Groups),
+		Types:      is[[]string](v.Types),
+		AuditKinds: is[[]string](v.AuditKinds),
+	}
+}
+
+func _(v *types.WebhookList) {
+	_ = &types.WebhookList{
+		Webhooks: is[[]types.Webhook](v.Webhooks),
+	}
+}
+
+func _(v *types.WebhookTarget) {
+	_ = &types.WebhookTarget{
+		URL:    is[string](v.URL),
+		Events: is[[]string](v.Events),
+	}
+}
+
+func _(v *types.WebhookTest) {
+	_ = &types.WebhookTest{
+		Delivered: is[bool](v.Delivered),
+		Host:      is[string](v.Host),
+		Node:      is[string](v.Node),
+		Status:    is[int](v.Status),
+		Problem:   is[string](v.Problem),
+	}
+}
+
+func _(v *types.Who) {
+	_ = &types.Who{
+		Name:           is[string](v.Name),
+		Role:           is[people.Role](v.Role),
+		Account:        is[bool](v.Account),
+		Holders:        is[[]fleet.Holder](v.Holders),
+		Setup:          is[bool](v.Setup),
+		TokenExpiresAt: is[time.Time](v.TokenExpiresAt),
+		Provider:       is[string](v.Provider),
+		BySSO:          is[bool](v.BySSO),
+		LocalOff:       is[bool](v.LocalOff),
+		Offline:        is[bool](v.Offline),
+		Emergency:      is[bool](v.Emergency),
+	}
+}
+
+func _(v *types.Wire) {
+	_ = &types.Wire{
+		SeenClient: is[types.SeenClient](v.SeenClient),
+		Timeline:   is[[]types.Moment](v.Timeline),
+	}
+}
+
+func _(v *wire.ArrayPart) {
+	_ = &wire.ArrayPart{
+		Kind:    is[string](v.Kind),
+		Array:   is[string](v.Array),
+		Member:  is[string](v.Member),
+		Members: is[int](v.Members),
+	}
+}
+
+func _(v *wire.ArrayReport) {
+	_ = &wire.ArrayReport{
+		Name:    is[string](v.Name),
+		Level:   is[wire.RAIDLevel](v.Level),
+		Disks:   is[int](v.Disks),
+		Running: is[bool](v.Running),
+		Members: is[[]wire.MemberReport](v.Members),
+	}
+}
+
+func _(v *wire.BMC) {
+	_ = &wire.BMC{
+		Interface: is[string](v.Interface),
+		Firmware:  is[string](v.Firmware),
+		IP:        is[string](v.IP),
+		MAC:       is[string](v.MAC),
+	}
+}
+
+func _(v *wire.BootChain) {
+	_ = &wire.BootChain{
+		Bootloaders: is[[]wire.BootProgram](v.Bootloaders),
+		Kernels:     is[[]wire.BootProgram](v.Kernels),
+		Shim:        is[*wire.ShimPolicy](v.Shim),
+		NeedsShim:   is[bool](v.NeedsShim),
+		Missing:     is[string](v.Missing),
+		Unchecked:   is[string](v.Unchecked),
+	}
+}
+
+func _(v *wire.BootEntry) {
+	_ = &wire.BootEntry{
+		Kernel:  is[wire.ImageFile](v.Kernel),
+		Initrds: is[[]wire.ImageFile](v.Initrds),
+		Args:    is[string](v.Args),
+		Signers: is[[]string](v.Signers),
+	}
+}
+
+func _(v *wire.BootKey) {
+	_ = &wire.BootKey{
+		Name: is[string](v.Name),
+		Key:  is[[]byte](v.Key),
+	}
+}
+
+func _(v *wire.BootProgram) {
+	_ = &wire.BootProgram{
+		Path:       is[string](v.Path),
+		Hash:       is[[]byte](v.Hash),
+		Signatures: is[[]wire.BootSignature](v.Signatures),
+		Modified:   is[bool](v.Modified),
+		Unchecked:  is[string](v.Unchecked),
+		SBAT:       is[[]wire.SBATEntry](v.SBAT),
+	}
+}
+
+func _(v *wire.BootSignature) {
+	_ = &wire.BootSignature{
+		Chain:       is[[]wire.BootKey](v.Chain),
+		Certificate: is[[]byte](v.Certificate),
+		Issuer:      is[string](v.Issuer),
+	}
+}
+
+func _(v *wire.CPU) {
+	_ = &wire.CPU{
+		Model:     is[string](v.Model),
+		Name:      is[string](v.Name),
+		Arch:      is[string](v.Arch),
+		Sockets:   is[int](v.Sockets),
+		Cores:     is[int](v.Cores),
+		Threads:   is[int](v.Threads),
+		MHz:       is[int](v.MHz),
+		Microcode: is[string](v.Microcode),
+		NUMANodes: is[int](v.NUMANodes),
+		Flags:     is[[]string](v.Flags),
+	}
+}
+
+func _(v *wire.Check) {
+	_ = &wire.Check{
+		ID:      is[string](v.ID),
+		Seconds: is[int](v.Seconds),
+	}
+}
+
+func _(v *wire.CheckResult) {
+	_ = &wire.CheckResult{
+		ID:     is[string](v.ID),
+		Memory: is[wire.Trial](v.Memory),
+		Disks:  is[[]wire.DiskTrial](v.Disks),
+		Link:   is[wire.Trial](v.Link),
+	}
+}
+
+func _(v *wire.ConfigDrive) {
+	_ = &wire.ConfigDrive{
+		Name:  is[string](v.Name),
+		Label: is[string](v.Label),
+		Disk:  is[wire.DiskID](v.Disk),
+	}
+}
+
+var _ = (*string)(new(wire.Configurer))
+
+func _(p0 wire.Configurer) bool { return (wire.Configurer).Ignition(p0) }
+
+func _(p0 wire.Configurer) bool { return (wire.Configurer).Talos(p0) }
+
+func _(p0 wire.Configurer) bool { return (wire.Configurer).Silent(p0) }
+
+func _(v *wire.Contents) {
+	_ = &wire.Contents{
+		Table:      is[string](v.Table),
+		Partitions: is[[]wire.Partition](v.Partitions),
+		Signatures: is[[]string](v.Signatures),
+		OS:         is[string](v.OS),
+		Marker:     is[*wire.Marker](v.Marker),
+		Local:      is[[]string](v.Local),
+		NoHead:     is[bool](v.NoHead),
+		Unreadable: is[string](v.Unreadable),
+	}
+}
+
+func _(p0 wire.Contents) bool { return (wire.Contents).Blank(p0) }
+
+func _(v *wire.DIMM) {
+	_ = &wire.DIMM{
+		Slot:         is[string](v.Slot),
+		SizeBytes:    is[uint64](v.SizeBytes),
+		Type:         is[string](v.Type),
+		SpeedMTs:     is[int](v.SpeedMTs),
+		Manufacturer: is[string](v.Manufacturer),
+		Serial:       is[string](v.Serial),
+		Part:         is[string](v.Part),
+	}
+}
+
+func _(p0 wire.DIMM) bool { return (wire.DIMM).IsFlash(p0) }
+
+func _(v *wire.DataFailure) {
+	_ = &wire.DataFailure{
+		Name:   is[string](v.Name),
+		Reason: is[string](v.Reason),
+	}
+}
+
+func _(v *wire.DataPart) {
+	_ = &wire.DataPart{
+		Disk:      is[wire.DiskID](v.Disk),
+		SizeBytes: is[uint64](v.SizeBytes),
+		GUID:      is[string](v.GUID),
+	}
+}
+
+func _(v *wire.DataSet) {
+	_ = &wire.DataSet{
+		Name:      is[string](v.Name),
+		Kept:      is[bool](v.Kept),
+		Parts:     is[[]wire.DataPart](v.Parts),
+		RAID:      is[wire.RAIDLevel](v.RAID),
+		Volumes:   is[[]wire.DataVolume](v.Volumes),
+		SizeBytes: is[uint64](v.SizeBytes),
+	}
+}
+
+func _(p0 wire.DataSet) string { return (wire.DataSet).PartitionName(p0) }
+
+func _(p0 wire.DataSet) bool { return (wire.DataSet).UsesLVM(p0) }
+
+func _(v *wire.DataVolume) {
+	_ = &wire.DataVolume{
+		Name:       is[string](v.Name),
+		SizeBytes:  is[uint64](v.SizeBytes),
+		Filesystem: is[string](v.Filesystem),
+		Mount:      is[string](v.Mount),
+	}
+}
+
+func _(v *wire.DetachedNamespace) {
+	_ = &wire.DetachedNamespace{
+		Device:    is[string](v.Device),
+		Serial:    is[string](v.Serial),
+		Number:    is[uint32](v.Number),
+		SizeBytes: is[uint64](v.SizeBytes),
+	}
+}
+
+func _(v *wire.Disk) {
+	_ = &wire.Disk{
+		Name:               is[string](v.Name),
+		Model:              is[string](v.Model),
+		Vendor:             is[string](v.Vendor),
+		Serial:             is[string](v.Serial),
+		WWN:                is[string](v.WWN),
+		Firmware:           is[string](v.Firmware),
+		Transport:          is[string](v.Transport),
+		Path:               is[string](v.Path),
+		SizeBytes:          is[uint64](v.SizeBytes),
+		LogicalSector:      is[int](v.LogicalSector),
+		PhysicalSector:     is[int](v.PhysicalSector),
+		Rotational:         is[bool](v.Rotational),
+		Removable:          is[bool](v.Removable),
+		ReadOnly:           is[bool](v.ReadOnly),
+		Contents:           is[wire.Contents](v.Contents),
+		Seeds:              is[[]int](v.Seeds),
+		Arrays:             is[[]wire.ArrayPart](v.Arrays),
+		UUIDs:              is[[]wire.VolumeUUIDs](v.UUIDs),
+		RevokedBootloaders: is[[]wire.RevokedBootloader](v.RevokedBootloaders),
+		Erasing:            is[*wire.EraseOffer](v.Erasing),
+	}
+}
+
+func _(p0 wire.Disk, p1 string, p2 []wire.Disk, p3 []wire.Disk) bool {
+	return (wire.Disk).ArraysWithin(p0, p1, p2, p3)
+}
+
+func _(p0 wire.Disk) wire.DiskID { return (wire.Disk).ID(p0) }
+
+func _(v *wire.DiskErasure) {
+	_ = &wire.DiskErasure{
+		Disk:         is[wire.DiskID](v.Disk),
+		Command:      is[wire.EraseCommand](v.Command),
+		State:        is[wire.EraseState](v.State),
+		Percentage:   is[float64](v.Percentage),
+		SecondsLeft:  is[int64](v.SecondsLeft),
+		StillSeconds: is[int64](v.StillSeconds),
+		FlushedBytes: is[uint64](v.FlushedBytes),
+		Markers:      is[int](v.Markers),
+		MarkersLeft:  is[int](v.MarkersLeft),
+		Status:       is[string](v.Status),
+		Problem:      is[string](v.Problem),
+	}
+}
+
+func _(v *wire.DiskHealth) {
+	_ = &wire.DiskHealth{
+		Disk:         is[wire.DiskID](v.Disk),
+		Grade:        is[wire.Grade](v.Grade),
+		Reason:       is[string](v.Reason),
+		Celsius:      is[*int](v.Celsius),
+		PowerOnHours: is[*uint64](v.PowerOnHours),
+		PercentUsed:  is[*int](v.PercentUsed),
+		MediaErrors:  is[*uint64](v.MediaErrors),
+		BadSectors:   is[*uint64](v.BadSectors),
+		Place:        is[wire.DiskPlace](v.Place),
+	}
+}
+
+func _(v *wire.DiskID) {
+	_ = &wire.DiskID{
+		WWN:       is[string](v.WWN),
+		Serial:    is[string](v.Serial),
+		Path:      is[string](v.Path),
+		SizeBytes: is[uint64](v.SizeBytes),
+	}
+}
+
+func _(p0 wire.DiskID) bool { return (wire.DiskID).Known(p0) }
+
+func _(p0 wire.DiskID) string { return (wire.DiskID).String(p0) }
+
+func _(v *wire.DiskPlace) {
+	_ = &wire.DiskPlace{
+		Bay:       is[string](v.Bay),
+		Enclosure: is[string](v.Enclosure),
+		Slot:      is[string](v.Slot),
+	}
+}
+
+func _(p0 wire.DiskPlace) string { return (wire.DiskPlace).String(p0) }
+
+func _(v *wire.DiskTrial) {
+	_ = &wire.DiskTrial{
+		Disk:  is[wire.DiskID](v.Disk),
+		Trial: is[wire.Trial](v.Trial),
+	}
+}
+
+var _ = (*string)(new(wire.Door))
+
+func _(p0 wire.Door) bool { return (wire.Door).IsMedium(p0) }
+
+func _(v *wire.Driver) {
+	_ = &wire.Driver{
+		Name:              is[string](v.Name),
+		PCI:               is[[]string](v.PCI),
+		BuiltIn:           is[bool](v.BuiltIn),
+		InInitramfs:       is[bool](v.InInitramfs),
+		LacksFirmware:     is[string](v.LacksFirmware),
+		FirmwareUnchecked: is[bool](v.FirmwareUnchecked),
+	}
+}
+
+func _(p0 wire.Driver, p1 wire.PCIDevice) (bool, bool) { return (wire.Driver).Takes(p0, p1) }
+
+func _(v *wire.DroppedNetwork) {
+	_ = &wire.DroppedNetwork{
+		Reason: is[string](v.Reason),
+		Items:  is[[]string](v.Items),
+		More:   is[int](v.More),
+	}
+}
+
+func _(v *wire.Encryption) {
+	_ = &wire.Encryption{
+		Partitions: is[[]int](v.Partitions),
+	}
+}
+
+var _ = (*string)(new(wire.EraseCommand))
+
+func _(p0 wire.EraseCommand) wire.EraseMethod { return (wire.EraseCommand).Method(p0) }
+
+func _(p0 wire.EraseCommand) bool { return (wire.EraseCommand).IsDisksOwn(p0) }
+
+var _ = (*string)(new(wire.EraseMethod))
+
+func _(v *wire.EraseOffer) {
+	_ = &wire.EraseOffer{
+		Commands:   is[[]wire.EraseCommand](v.Commands),
+		Frozen:     is[bool](v.Frozen),
+		Locked:     is[bool](v.Locked),
+		TCG:        is[bool](v.TCG),
+		Zoned:      is[bool](v.Zoned),
+		WriteAfter: is[[]wire.EraseCommand](v.WriteAfter),
+		Device:     is[string](v.Device),
+		FormatsAll: is[bool](v.FormatsAll),
+		RAID:       is[string](v.RAID),
+		Remote:     is[bool](v.Remote),
+	}
+}
+
+var _ = (*string)(new(wire.EraseState))
+
+func _(v *wire.Erasure) {
+	_ = &wire.Erasure{
+		Method:     is[wire.EraseMethod](v.Method),
+		NotReached: is[[]string](v.NotReached),
+		Detached:   is[[]wire.DetachedNamespace](v.Detached),
+	}
+}
+
+func _(v *wire.FileExtent) {
+	_ = &wire.FileExtent{
+		Start: is[uint64](v.Start),
+		Bytes: is[uint64](v.Bytes),
+	}
+}
+
+func _(v *wire.Finding) {
+	_ = &wire.Finding{
+		Kind:     is[string](v.Kind),
+		Severity: is[wire.Severity](v.Severity),
+		Args:     is[map[string]string](v.Args),
+		Because:  is[[]wire.Finding](v.Because),
+		Hints:    is[[]wire.Finding](v.Hints),
+		Text:     is[string](v.Text),
+		WayOn:    is[string](v.WayOn),
+	}
+}
+
+func _(v *wire.Firmware) {
+	_ = &wire.Firmware{
+		Mode:       is[string](v.Mode),
+		Vendor:     is[string](v.Vendor),
+		Version:    is[string](v.Version),
+		Date:       is[string](v.Date),
+		SecureBoot: is[bool](v.SecureBoot),
+	}
+}
+
+func _(v *wire.FirstBoot) {
+	_ = &wire.FirstBoot{
+		Hostname:      is[string](v.Hostname),
+		SSHKeys:       is[[]string](v.SSHKeys),
+		NetworkConfig: is[string](v.NetworkConfig),
+		UserData:      is[string](v.UserData),
+		Values:        is[map[string]string](v.Values),
+		System:        is[wire.Configurer](v.System),
+		Ignition:      is[*wire.IgnitionPlace](v.Ignition),
+		Links:         is[[]wire.Link](v.Links),
+		SSHPorts:      is[[]int](v.SSHPorts),
+		Root:          is[*wire.IgnitionPlace](v.Root),
+	}
+}
+
+func _(p0 wire.FirstBoot) string { return (wire.FirstBoot).FilledUserData(p0) }
+
+var _ = (*string)(new(wire.Grade))
+
+func _(v *wire.Growth) {
+	_ = &wire.Growth{
+		Partition: is[int](v.Partition),
+		FromBytes: is[uint64](v.FromBytes),
+		ToBytes:   is[uint64](v.ToBytes),
+	}
+}
+
+var _ = (*string)(new(wire.HiddenKind))
+
+func _(v *wire.HiddenStorage) {
+	_ = &wire.HiddenStorage{
+		Kind:      is[wire.HiddenKind](v.Kind),
+		Name:      is[string](v.Name),
+		Driver:    is[string](v.Driver),
+		SizeBytes: is[uint64](v.SizeBytes),
+		Disk:      is[wire.DiskID](v.Disk),
+		Device:    is[string](v.Device),
+	}
+}
+
+func _(p0 wire.HiddenStorage, p1 wire.Disk) bool { return (wire.HiddenStorage).Within(p0, p1) }
+
+func _(p0 wire.HiddenStorage) bool { return (wire.HiddenStorage).Unanswered(p0) }
+
+func _(p0 wire.HiddenStorage) string { return (wire.HiddenStorage).Place(p0) }
+
+func _(v *wire.Host) {
+	_ = &wire.Host{
+		Storage: is[*wire.HostStorage](v.Storage),
+		Network: is[*wire.HostNetwork](v.Network),
+		Relay:   is[string](v.Relay),
+	}
+}
+
+func _(v *wire.HostLink) {
+	_ = &wire.HostLink{
+		Name:         is[string](v.Name),
+		Cards:        is[[]string](v.Cards),
+		Bond:         is[string](v.Bond),
+		LACPRate:     is[string](v.LACPRate),
+		Hash:         is[string](v.Hash),
+		VLAN:         is[int](v.VLAN),
+		MAC:          is[string](v.MAC),
+		MTU:          is[int](v.MTU),
+		NoCarrier:    is[bool](v.NoCarrier),
+		Addresses:    is[[]string](v.Addresses),
+		Routes:       is[[]wire.LinkRoute](v.Routes),
+		DHCP:         is[bool](v.DHCP),
+		DHCP6:        is[bool](v.DHCP6),
+		RA:           is[bool](v.RA),
+		Leases:       is[[]string](v.Leases),
+		LeasedRoutes: is[[]wire.LinkRoute](v.LeasedRoutes),
+	}
+}
+
+func _(p0 wire.HostLink) error { return (wire.HostLink).Check(p0) }
+
+func _(v *wire.HostNetwork) {
+	_ = &wire.HostNetwork{
+		Links:     is[[]wire.HostLink](v.Links),
+		DNS:       is[[]string](v.DNS),
+		Search:    is[[]string](v.Search),
+		LeasedDNS: is[bool](v.LeasedDNS),
+		Dropped:   is[[]wire.DroppedNetwork](v.Dropped),
+		SSHPorts:  is[[]int](v.SSHPorts),
+		Session:   is[*wire.SSHSession](v.Session),
+	}
+}
+
+func _(p0 *wire.HostNetwork, p1 string, p2 string) { (*wire.HostNetwork).Drop(p0, p1, p2) }
+
+func _(p0 *wire.HostNetwork) error { return (*wire.HostNetwork).Check(p0) }
+
+func _(v *wire.HostStorage) {
+	_ = &wire.HostStorage{
+		Root:         is[wire.RootLayout](v.Root),
+		RootSource:   is[string](v.RootSource),
+		RootDisks:    is[[]wire.DiskID](v.RootDisks),
+		Dependents:   is[[]wire.DiskID](v.Dependents),
+		Mounts:       is[[]wire.Mount](v.Mounts),
+		ConfigDrives: is[[]wire.ConfigDrive](v.ConfigDrives),
+	}
+}
+
+func _(v *wire.IgnitionPlace) {
+	_ = &wire.IgnitionPlace{
+		Partition:  is[int](v.Partition),
+		Filesystem: is[string](v.Filesystem),
+	}
+}
+
+func _(v *wire.ImageFacts) {
+	_ = &wire.ImageFacts{
+		Table:         is[string](v.Table),
+		Partitions:    is[[]wire.Partition](v.Partitions),
+		BIOS:          is[bool](v.BIOS),
+		UEFI:          is[bool](v.UEFI),
+		Root:          is[int](v.Root),
+		Fixed:         is[string](v.Fixed),
+		NoSeed:        is[string](v.NoSeed),
+		Kernel:        is[string](v.Kernel),
+		Lacks:         is[[]string](v.Lacks),
+		OS:            is[string](v.OS),
+		Version:       is[int](v.Version),
+		Config:        is[wire.Configurer](v.Config),
+		ConfigNote:    is[string](v.ConfigNote),
+		User:          is[string](v.User),
+		RootOnLVM:     is[bool](v.RootOnLVM),
+		Unchecked:     is[string](v.Unchecked),
+		Mounts:        is[[]wire.ImageMount](v.Mounts),
+		Var:           is[int](v.Var),
+		MirrorReady:   is[bool](v.MirrorReady),
+		NoMirror:      is[string](v.NoMirror),
+		Tools:         is[[]wire.Tool](v.Tools),
+		Entry:         is[*wire.BootEntry](v.Entry),
+		NoEntry:       is[string](v.NoEntry),
+		LoaderSigners: is[[]string](v.LoaderSigners),
+		UUIDs:         is[[]wire.VolumeUUIDs](v.UUIDs),
+		CPULevel:      is[int](v.CPULevel),
+		Drivers:       is[[]wire.Driver](v.Drivers),
+		Initramfs:     is[*wire.Initramfs](v.Initramfs),
+		Preparation:   is[*wire.Preparation](v.Preparation),
+		BootChain:     is[*wire.BootChain](v.BootChain),
+		PrepareRuns:   is[[]wire.PrepareRun](v.PrepareRuns),
+	}
+}
+
+func _(p0 *wire.ImageFacts) *wire.ImageFacts { return (*wire.ImageFacts).WithoutDrivers(p0) }
+
+func _(p0 *wire.ImageFacts) *wire.ImageFacts { return (*wire.ImageFacts).Summary(p0) }
+
+func _(p0 *wire.ImageFacts) bool { return (*wire.ImageFacts).IsSample(p0) }
+
+func _(p0 *wire.ImageFacts, p1 string) *wire.Driver { return (*wire.ImageFacts).Driver(p0, p1) }
+
+func _(v *wire.ImageFile) {
+	_ = &wire.ImageFile{
+		Path:    is[string](v.Path),
+		Extents: is[[]wire.FileExtent](v.Extents),
+		CRC32:   is[uint32](v.CRC32),
+	}
+}
+
+func _(p0 wire.ImageFile) uint64 { return (wire.ImageFile).Size(p0) }
+
+func _(v *wire.ImageMount) {
+	_ = &wire.ImageMount{
+		Partition: is[int](v.Partition),
+		Path:      is[string](v.Path),
+	}
+}
+
+func _(v *wire.Initramfs) {
+	_ = &wire.Initramfs{
+		GrowsRoot: is[bool](v.GrowsRoot),
+	}
+}
+
+func _(v *wire.Inventory) {
+	_ = &wire.Inventory{
+		System:         is[wire.System](v.System),
+		Firmware:       is[wire.Firmware](v.Firmware),
+		CPU:            is[wire.CPU](v.CPU),
+		Memory:         is[wire.Memory](v.Memory),
+		Disks:          is[[]wire.Disk](v.Disks),
+		NICs:           is[[]wire.NIC](v.NICs),
+		PCI:            is[[]wire.PCIDevice](v.PCI),
+		PCILeftOut:     is[int](v.PCILeftOut),
+		BMC:            is[*wire.BMC](v.BMC),
+		TPM:            is[*wire.TPM](v.TPM),
+		Virtualization: is[string](v.Virtualization),
+		BootKeys:       is[[]string](v.BootKeys),
+		SeedDrives:     is[[]string](v.SeedDrives),
+		Detached:       is[[]wire.DetachedNamespace](v.Detached),
+		Unusable:       is[[]string](v.Unusable),
+		Hidden:         is[[]wire.HiddenStorage](v.Hidden),
+		Truncated:      is[bool](v.Truncated),
+		SBATLevel:      is[*wire.SBATLevel](v.SBATLevel),
+		SecureBootKeys: is[*wire.SecureBootKeys](v.SecureBootKeys),
+		Uplink:         is[*wire.Uplink](v.Uplink),
+		Host:           is[*wire.Host](v.Host),
+		Version:        is[int](v.Version),
+	}
+}
+
+func _(p0 wire.Inventory) []wire.NIC { return (wire.Inventory).Cards(p0) }
+
+func _(p0 wire.Inventory) []wire.PCIDevice { return (wire.Inventory).GPUs(p0) }
+
+func _(p0 *wire.Inventory, p1 int) { (*wire.Inventory).LimitPCI(p0, p1) }
+
+func _(p0 *wire.Inventory) { (*wire.Inventory).RepeatHidden(p0) }
+
+func _(p0 *wire.Inventory) []string { return (*wire.Inventory).UnusableDisks(p0) }
+
+func _(p0 wire.Inventory) *wire.HostStorage { return (wire.Inventory).HostStorage(p0) }
+
+func _(p0 wire.Inventory) *wire.HostNetwork { return (wire.Inventory).HostNetwork(p0) }
+
+func _(p0 wire.Inventory) []wire.PCIDevice { return (wire.Inventory).WithoutDriver(p0) }
+
+func _(p0 wire.Inventory) string { return (wire.Inventory).Hash(p0) }
+
+func _(p0 wire.Inventory) string { return (wire.Inventory).HashWithAllCards(p0) }
+
+func _(p0 wire.Inventory) []string { return (wire.Inventory).MACs(p0) }
+
+func _(p0 wire.Inventory) []string { return (wire.Inventory).AllMACs(p0) }
+
+func _(p0 *wire.Inventory, p1 int, p2 func(wire.PCIDevice) bool) {
+	(*wire.Inventory).TrimPCI(p0, p1, p2)
+}
+
+func _(p0 *wire.Inventory) { (*wire.Inventory).LimitSBAT(p0) }
+
+func _(v *wire.KeyList) {
+	_ = &wire.KeyList{
+		Keys:       is[[]wire.BootKey](v.Keys),
+		Hashes:     is[[]byte](v.Hashes),
+		Incomplete: is[bool](v.Incomplete),
+	}
+}
+
+func _(p0 *wire.KeyList) { (*wire.KeyList).Limit(p0) }
+
+func _(v *wire.Layout) {
+	_ = &wire.Layout{
+		GrowRoot:    is[bool](v.GrowRoot),
+		Grow:        is[*wire.Growth](v.Grow),
+		GrowVolumes: is[bool](v.GrowVolumes),
+		NoSeed:      is[bool](v.NoSeed),
+		SeedLast:    is[bool](v.SeedLast),
+		KeepRoot:    is[bool](v.KeepRoot),
+		Fence:       is[bool](v.Fence),
+	}
+}
+
+func _(v *wire.Link) {
+	_ = &wire.Link{
+		Name:       is[string](v.Name),
+		MAC:        is[string](v.MAC),
+		Bond:       is[*wire.LinkBond](v.Bond),
+		VLAN:       is[*wire.LinkVLAN](v.VLAN),
+		MTU:        is[int](v.MTU),
+		DHCP:       is[bool](v.DHCP),
+		DHCPMetric: is[int](v.DHCPMetric),
+		Addresses:  is[[]string](v.Addresses),
+		Routes:     is[[]wire.LinkRoute](v.Routes),
+		DNS:        is[[]string](v.DNS),
+		SetMAC:     is[string](v.SetMAC),
+		DHCP6:      is[bool](v.DHCP6),
+		RA:         is[bool](v.RA),
+		Search:     is[[]string](v.Search),
+		Optional:   is[bool](v.Optional),
+	}
+}
+
+func _(v *wire.LinkBond) {
+	_ = &wire.LinkBond{
+		Cards:    is[[]string](v.Cards),
+		Mode:     is[string](v.Mode),
+		LACPRate: is[string](v.LACPRate),
+		Hash:     is[string](v.Hash),
+	}
+}
+
+func _(v *wire.LinkRoute) {
+	_ = &wire.LinkRoute{
+		To:     is[string](v.To),
+		Via:    is[string](v.Via),
+		OnLink: is[bool](v.OnLink),
+		Metric: is[int](v.Metric),
+		Source: is[string](v.Source),
+	}
+}
+
+func _(p0 wire.LinkRoute) string { return (wire.LinkRoute).String(p0) }
+
+func _(p0 wire.LinkRoute) bool { return (wire.LinkRoute).IsDefault(p0) }
+
+func _(v *wire.LinkVLAN) {
+	_ = &wire.LinkVLAN{
+		ID:     is[int](v.ID),
+		Parent: is[string](v.Parent),
+	}
+}
+
+func _(v *wire.Marker) {
+	_ = &wire.Marker{
+		MachineID:  is[string](v.MachineID),
+		TaskID:     is[string](v.TaskID),
+		Generation: is[uint64](v.Generation),
+		Image:      is[string](v.Image),
+		Issued:     is[int64](v.Issued),
+	}
+}
+
+func _(v *wire.MemberReport) {
+	_ = &wire.MemberReport{
+		Slot:      is[int](v.Slot),
+		State:     is[wire.MemberState](v.State),
+		Serial:    is[string](v.Serial),
+		WWN:       is[string](v.WWN),
+		SizeBytes: is[uint64](v.SizeBytes),
+	}
+}
+
+var _ = (*string)(new(wire.MemberState))
+
+func _(v *wire.Memory) {
+	_ = &wire.Memory{
+		TotalBytes: is[uint64](v.TotalBytes),
+		DIMMs:      is[[]wire.DIMM](v.DIMMs),
+	}
+}
+
+func _(p0 wire.Memory) []wire.DIMM { return (wire.Memory).Modules(p0) }
+
+func _(v *wire.MemoryHealth) {
+	_ = &wire.MemoryHealth{
+		Grade:        is[wire.Grade](v.Grade),
+		Reason:       is[string](v.Reason),
+		MissingBytes: is[uint64](v.MissingBytes),
+		Counted:      is[bool](v.Counted),
+		Corrected:    is[uint64](v.Corrected),
+		Uncorrected:  is[uint64](v.Uncorrected),
+	}
+}
+
+func _(v *wire.Mirror) {
+	_ = &wire.Mirror{
+		Second:   is[wire.DiskID](v.Second),
+		BySystem: is[bool](v.BySystem),
+		Arrays:   is[[]wire.SystemArray](v.Arrays),
+		Devices:  is[[]string](v.Devices),
+		BIOSBoot: is[bool](v.BIOSBoot),
+	}
+}
+
+func _(v *wire.Mount) {
+	_ = &wire.Mount{
+		Path:       is[string](v.Path),
+		Filesystem: is[string](v.Filesystem),
+		Disk:       is[wire.DiskID](v.Disk),
+		Partition:  is[int](v.Partition),
+	}
+}
+
+func _(v *wire.MountReport) {
+	_ = &wire.MountReport{
+		Path:  is[string](v.Path),
+		Array: is[string](v.Array),
+	}
+}
+
+func _(v *wire.NIC) {
+	_ = &wire.NIC{
+		Name:      is[string](v.Name),
+		MAC:       is[string](v.MAC),
+		Driver:    is[string](v.Driver),
+		Firmware:  is[string](v.Firmware),
+		Bus:       is[string](v.Bus),
+		USBVendor: is[string](v.USBVendor),
+		SpeedMbps: is[int](v.SpeedMbps),
+		Link:      is[bool](v.Link),
+		IP:        is[string](v.IP),
+		Boot:      is[bool](v.Boot),
+	}
+}
+
+func _(p0 wire.NIC) bool { return (wire.NIC).HasUSBClassDriver(p0) }
+
+func _(p0 wire.NIC) bool { return (wire.NIC).LeadsToBMC(p0) }
+
+func _(v *wire.Neighbour) {
+	_ = &wire.Neighbour{
+		Switch:      is[string](v.Switch),
+		Chassis:     is[string](v.Chassis),
+		Port:        is[string](v.Port),
+		Description: is[string](v.Description),
+		VLAN:        is[int](v.VLAN),
+		Aggregated:  is[*bool](v.Aggregated),
+	}
+}
+
+func _(v *wire.PCIDevice) {
+	_ = &wire.PCIDevice{
+		Address:   is[string](v.Address),
+		Vendor:    is[string](v.Vendor),
+		Device:    is[string](v.Device),
+		Class:     is[string](v.Class),
+		Driver:    is[string](v.Driver),
+		Subsystem: is[string](v.Subsystem),
+	}
+}
+
+func _(p0 wire.PCIDevice) bool { return (wire.PCIDevice).IsGPU(p0) }
+
+func _(p0 wire.PCIDevice) string { return (wire.PCIDevice).GPUMaker(p0) }
+
+func _(p0 wire.PCIDevice) string { return (wire.PCIDevice).Name(p0) }
+
+func _(p0 wire.PCIDevice) bool { return (wire.PCIDevice).Storage(p0) }
+
+func _(p0 wire.PCIDevice) bool { return (wire.PCIDevice).Network(p0) }
+
+func _(p0 wire.PCIDevice) string { return (wire.PCIDevice).ID(p0) }
+
+func _(v *wire.Partition) {
+	_ = &wire.Partition{
+		Number:     is[int](v.Number),
+		StartBytes: is[uint64](v.StartBytes),
+		SizeBytes:  is[uint64](v.SizeBytes),
+		Type:       is[string](v.Type),
+		Label:      is[string](v.Label),
+		Filesystem: is[string](v.Filesystem),
+		FSLabel:    is[string](v.FSLabel),
+	}
+}
+
+func _(v *wire.Plan) {
+	_ = &wire.Plan{
+		MachineID:       is[string](v.MachineID),
+		SystemUUID:      is[string](v.SystemUUID),
+		SystemSerial:    is[string](v.SystemSerial),
+		MACs:            is[[]string](v.MACs),
+		InventoryHash:   is[string](v.InventoryHash),
+		Erase:           is[wire.PlanDisk](v.Erase),
+		AlsoErase:       is[[]wire.PlanDisk](v.AlsoErase),
+		Untouched:       is[[]wire.PlanDisk](v.Untouched),
+		Relabel:         is[[]wire.SeedDisk](v.Relabel),
+		SeedsLeft:       is[[]string](v.SeedsLeft),
+		Erasure:         is[*wire.Erasure](v.Erasure),
+		Storage:         is[*wire.Storage](v.Storage),
+		Image:           is[wire.PlanImage](v.Image),
+		Layout:          is[wire.Layout](v.Layout),
+		FirstBoot:       is[wire.FirstBoot](v.FirstBoot),
+		FastBoot:        is[*wire.BootEntry](v.FastBoot),
+		Notes:           is[[]string](v.Notes),
+		Warnings:        is[[]string](v.Warnings),
+		Findings:        is[[]wire.Finding](v.Findings),
+		RestartIfSilent: is[bool](v.RestartIfSilent),
+		Encryption:      is[*wire.Encryption](v.Encryption),
+	}
+}
+
+func _(p0 *wire.Plan) bool { return (*wire.Plan).Installs(p0) }
+
+func _(p0 *wire.Plan) []wire.PlanDisk { return (*wire.Plan).Disks(p0) }
+
+func _(p0 *wire.Plan) []string { return (*wire.Plan).DiskNames(p0) }
+
+func _(p0 *wire.Plan) bool { return (*wire.Plan).LosesData(p0) }
+
+func _(p0 wire.Plan) string { return (wire.Plan).Hash(p0) }
+
+func _(v *wire.PlanDisk) {
+	_ = &wire.PlanDisk{
+		DiskID:        is[wire.DiskID](v.DiskID),
+		Name:          is[string](v.Name),
+		Model:         is[string](v.Model),
+		Transport:     is[string](v.Transport),
+		LogicalSector: is[int](v.LogicalSector),
+		Contents:      is[wire.Contents](v.Contents),
+		Emptied:       is[bool](v.Emptied),
+		Command:       is[wire.EraseCommand](v.Command),
+		Fallback:      is[wire.EraseCommand](v.Fallback),
+	}
+}
+
+func _(p0 wire.PlanDisk, p1 wire.EraseCommand) bool { return (wire.PlanDisk).Allows(p0, p1) }
+
+func _(v *wire.PlanImage) {
+	_ = &wire.PlanImage{
+		Name:      is[string](v.Name),
+		Digest:    is[string](v.Digest),
+		SizeBytes: is[uint64](v.SizeBytes),
+	}
+}
+
+func _(v *wire.Port) {
+	_ = &wire.Port{
+		MAC:         is[string](v.MAC),
+		Link:        is[bool](v.Link),
+		SpeedMbps:   is[int](v.SpeedMbps),
+		Grade:       is[wire.Grade](v.Grade),
+		Reason:      is[string](v.Reason),
+		Neighbour:   is[*wire.Neighbour](v.Neighbour),
+		NoNeighbour: is[string](v.NoNeighbour),
+	}
+}
+
+func _(v *wire.Preparation) {
+	_ = &wire.Preparation{
+		NoPackages: is[string](v.NoPackages),
+		NoMetal:    is[string](v.NoMetal),
+		NoMirror:   is[string](v.NoMirror),
+		ForMetal:   is[bool](v.ForMetal),
+	}
+}
+
+func _(v *wire.PrepareRun) {
+	_ = &wire.PrepareRun{
+		Options:      is[[]string](v.Options),
+		Script:       is[string](v.Script),
+		ScriptSHA256: is[string](v.ScriptSHA256),
+	}
+}
+
+func _(v *wire.Progress) {
+	_ = &wire.Progress{
+		Stage:      is[wire.Stage](v.Stage),
+		Percentage: is[float64](v.Percentage),
+		Message:    is[string](v.Message),
+		Details:    is[wire.ProgressDetails](v.Details),
+		Disks:      is[[]wire.DiskErasure](v.Disks),
+	}
+}
+
+func _(p0 wire.Progress, p1 wire.Progress) bool { return (wire.Progress).Equal(p0, p1) }
+
+func _(v *wire.ProgressDetails) {
+	_ = &wire.ProgressDetails{
+		BytesDownloaded:     is[uint64](v.BytesDownloaded),
+		BytesTotal:          is[uint64](v.BytesTotal),
+		BytesWritten:        is[uint64](v.BytesWritten),
+		SpeedMbps:           is[float64](v.SpeedMbps),
+		BytesFromNeighbours: is[uint64](v.BytesFromNeighbours),
+		BytesKept:           is[uint64](v.BytesKept),
+		Queue:               is[int](v.Queue),
+	}
+}
+
+var _ = (*string)(new(wire.RAIDLevel))
+
+func _(v *wire.Readings) {
+	_ = &wire.Readings{
+		Disks:  is[[]wire.DiskHealth](v.Disks),
+		Memory: is[wire.MemoryHealth](v.Memory),
+		Ports:  is[[]wire.Port](v.Ports),
+	}
+}
+
+func _(v *wire.RevokedBootloader) {
+	_ = &wire.RevokedBootloader{
+		Partition:  is[int](v.Partition),
+		Path:       is[string](v.Path),
+		Component:  is[string](v.Component),
+		Generation: is[int](v.Generation),
+		Required:   is[int](v.Required),
+	}
+}
+
+var _ = (*string)(new(wire.RootLayout))
+
+func _(v *wire.SBATEntry) {
+	_ = &wire.SBATEntry{
+		Component:  is[string](v.Component),
+		Generation: is[int](v.Generation),
+	}
+}
+
+func _(v *wire.SBATLevel) {
+	_ = &wire.SBATLevel{
+		Date:    is[string](v.Date),
+		Minimum: is[[]wire.SBATEntry](v.Minimum),
+	}
+}
+
+func _(v *wire.SSHSession) {
+	_ = &wire.SSHSession{
+		Client:    is[string](v.Client),
+		Address:   is[string](v.Address),
+		Port:      is[int](v.Port),
+		ReplyLink: is[string](v.ReplyLink),
+	}
+}
+
+func _(v *wire.SecureBootKeys) {
+	_ = &wire.SecureBootKeys{
+		DB:   is[wire.KeyList](v.DB),
+		DBX:  is[wire.KeyList](v.DBX),
+		MOK:  is[wire.KeyList](v.MOK),
+		MOKX: is[wire.KeyList](v.MOKX),
+	}
+}
+
+func _(p0 *wire.SecureBootKeys) []*wire.KeyList { return (*wire.SecureBootKeys).Lists(p0) }
+
+func _(v *wire.SeedDisk) {
+	_ = &wire.SeedDisk{
+		PlanDisk: is[wire.PlanDisk](v.PlanDisk),
+		Seeds:    is[[]int](v.Seeds),
+	}
+}
+
+func _(p0 wire.SeedDisk, p1 wire.Contents) wire.Contents { return (wire.SeedDisk).Relabelled(p0, p1) }
+
+var _ = (*string)(new(wire.Severity))
+
+func _(v *wire.ShimPolicy) {
+	_ = &wire.ShimPolicy{
+		Trusted: is[wire.KeyList](v.Trusted),
+		Revoked: is[wire.KeyList](v.Revoked),
+		Level:   is[*wire.SBATLevel](v.Level),
+	}
+}
+
+var _ = (*string)(new(wire.Stage))
+
+func _(p0 wire.Stage) (float64, float64, bool) { return (wire.Stage).Span(p0) }
+
+var _ = (*string)(new(wire.Status))
+
+func _(v *wire.Storage) {
+	_ = &wire.Storage{
+		Mirror: is[*wire.Mirror](v.Mirror),
+		Data:   is[[]wire.DataSet](v.Data),
+	}
+}
+
+func _(v *wire.StorageReport) {
+	_ = &wire.StorageReport{
+		Arrays: is[[]wire.ArrayReport](v.Arrays),
+		Mounts: is[[]wire.MountReport](v.Mounts),
+		Failed: is[[]wire.DataFailure](v.Failed),
+	}
+}
+
+func _(v *wire.System) {
+	_ = &wire.System{
+		Vendor:        is[string](v.Vendor),
+		Product:       is[string](v.Product),
+		Serial:        is[string](v.Serial),
+		UUID:          is[string](v.UUID),
+		BoardVendor:   is[string](v.BoardVendor),
+		BoardProduct:  is[string](v.BoardProduct),
+		BoardSerial:   is[string](v.BoardSerial),
+		ChassisSerial: is[string](v.ChassisSerial),
+		AssetTag:      is[string](v.AssetTag),
+	}
+}
+
+func _(v *wire.SystemArray) {
+	_ = &wire.SystemArray{
+		Name:      is[string](v.Name),
+		Partition: is[int](v.Partition),
+		Mount:     is[string](v.Mount),
+		SizeBytes: is[uint64](v.SizeBytes),
+	}
+}
+
+func _(v *wire.TPM) {
+	_ = &wire.TPM{
+		Version:     is[string](v.Version),
+		Description: is[string](v.Description),
+	}
+}
+
+func _(v *wire.TaskError) {
+	_ = &wire.TaskError{
+		Code:      is[string](v.Code),
+		Message:   is[string](v.Message),
+		Details:   is[string](v.Details),
+		Untouched: is[bool](v.Untouched),
+		Replace:   is[bool](v.Replace),
+		Failing:   is[[]wire.DiskID](v.Failing),
+		Trace:     is[[]string](v.Trace),
+	}
+}
+
+func _(p0 *wire.TaskError) string { return (*wire.TaskError).Error(p0) }
+
+var _ = (*string)(new(wire.Tool))
+
+func _(v *wire.Trial) {
+	_ = &wire.Trial{
+		Grade:          is[wire.Grade](v.Grade),
+		Reason:         is[string](v.Reason),
+		Bytes:          is[uint64](v.Bytes),
+		BytesPerSecond: is[uint64](v.BytesPerSecond),
+	}
+}
+
+func _(v *wire.Uplink) {
+	_ = &wire.Uplink{
+		Cards:      is[[]string](v.Cards),
+		Bond:       is[string](v.Bond),
+		Hash:       is[string](v.Hash),
+		VLAN:       is[int](v.VLAN),
+		MTU:        is[int](v.MTU),
+		Address:    is[string](v.Address),
+		Gateway:    is[string](v.Gateway),
+		Routes:     is[[]wire.LinkRoute](v.Routes),
+		DNS:        is[[]string](v.DNS),
+		LeftBehind: is[[]string](v.LeftBehind),
+	}
+}
+
+func _(p0 wire.Uplink) error { return (wire.Uplink).Check(p0) }
+
+func _(p0 wire.Uplink) []wire.LinkRoute { return (wire.Uplink).AllRoutes(p0) }
+
+func _(p0 wire.Uplink) string { return (wire.Uplink).Args(p0) }
+
+func _(p0 *wire.Uplink, p1 string, p2 string) { (*wire.Uplink).TakeArg(p0, p1, p2) }
+
+func _(p0 wire.Uplink) string { return (wire.Uplink).String(p0) }
+
+func _(v *wire.VolumeUUIDs) {
+	_ = &wire.VolumeUUIDs{
+		Partition: is[int](v.Partition),
+		UUID:      is[string](v.UUID),
+		PartUUID:  is[string](v.PartUUID),
+		Label:     is[string](v.Label),
 	}
 }
 
 func TestConstantsOfRelease0_8_0(t *testing.T) {
+	keepsValue[fleet.AccountStatus](t, "fleet.AccountCreated", fleet.AccountCreated, "created")
+	keepsValue[fleet.AccountStatus](t, "fleet.AccountCreating", fleet.AccountCreating, "creating")
+	keepsValue[fleet.AccountStatus](t, "fleet.AccountFailed", fleet.AccountFailed, "failed")
+	keepsValue[fleet.AccountStatus](t, "fleet.AccountWaiting", fleet.AccountWaiting, "waiting")
+	keepsValue[string](t, "fleet.AllEvents", fleet.AllEvents, "all")
+	keepsValue[string](t, "fleet.AnswerPath", fleet.AnswerPath, "/boot/answer/")
+	keepsValue[string](t, "fleet.BatchApprove", fleet.BatchApprove, "approve")
+	keepsValue[string](t, "fleet.BatchCancel", fleet.BatchCancel, "cancel")
+	keepsValue[string](t, "fleet.BatchPause", fleet.BatchPause, "pause")
+	keepsValue[string](t, "fleet.BatchReject", fleet.BatchReject, "reject")
+	keepsValue[string](t, "fleet.BatchResume", fleet.BatchResume, "resume")
+	keepsValue[string](t, "fleet.BatchSkip", fleet.BatchSkip, "skip")
+	keepsValue[string](t, "fleet.BootloaderShim", fleet.BootloaderShim, "shim")
+	keepsValue[string](t, "fleet.CauseEnded", fleet.CauseEnded, "ended")
+	keepsValue[string](t, "fleet.CauseOldAgent", fleet.CauseOldAgent, "old_agent")
+	keepsValue[fleet.CaveatKind](t, "fleet.CaveatBooted", fleet.CaveatBooted, "booted")
+	keepsValue[fleet.CaveatKind](t, "fleet.CaveatDiskAdded", fleet.CaveatDiskAdded, "disk_added")
+	keepsValue[fleet.CaveatKind](t, "fleet.CaveatDiskMissing", fleet.CaveatDiskMissing, "disk_missing")
+	keepsValue[fleet.CaveatKind](t, "fleet.CaveatDiskMoved", fleet.CaveatDiskMoved, "disk_moved")
+	keepsValue[fleet.CaveatKind](t, "fleet.CaveatHasSystem", fleet.CaveatHasSystem, "has_system")
+	keepsValue[fleet.CaveatKind](t, "fleet.CaveatInstalled", fleet.CaveatInstalled, "installed")
+	keepsValue[fleet.CaveatKind](t, "fleet.CaveatRestored", fleet.CaveatRestored, "restored")
+	keepsValue[fleet.CaveatKind](t, "fleet.CaveatUnseen", fleet.CaveatUnseen, "unseen")
+	keepsValue[fleet.CaveatKind](t, "fleet.CaveatWritten", fleet.CaveatWritten, "written")
+	keepsValue[fleet.PowerChange](t, "fleet.ChangeNone", fleet.ChangeNone, "none")
+	keepsValue[fleet.PowerChange](t, "fleet.ChangePowerOn", fleet.ChangePowerOn, "power_on")
+	keepsValue[fleet.PowerChange](t, "fleet.ChangeRestart", fleet.ChangeRestart, "restart")
+	keepsValue[refusal.Code](t, "fleet.Conflict", fleet.Conflict, "conflict")
+	keepsValue[fleet.Creation](t, "fleet.CreationComplete", fleet.CreationComplete, "complete")
+	keepsValue[fleet.Creation](t, "fleet.CreationProvisional", fleet.CreationProvisional, "provisional")
 	keepsValue[fleet.DownCause](t, "fleet.DownOff", fleet.DownOff, "off")
 	keepsValue[fleet.DownCause](t, "fleet.DownOrdered", fleet.DownOrdered, "ordered")
 	keepsValue[fleet.DownCause](t, "fleet.DownOutage", fleet.DownOutage, "outage")
+	keepsValue[string](t, "fleet.DrainEvent", fleet.DrainEvent, "roll.drain")
+	keepsValue[settings.OldData](t, "fleet.EraseData", fleet.EraseData, "erase")
+	keepsValue[fleet.FastBootState](t, "fleet.FastBootFirmware", fleet.FastBootFirmware, "firmware")
+	keepsValue[fleet.FastBootState](t, "fleet.FastBootRefused", fleet.FastBootRefused, "refused")
+	keepsValue[fleet.FastBootState](t, "fleet.FastBootRestarted", fleet.FastBootRestarted, "restarted")
+	keepsValue[fleet.FastBootState](t, "fleet.FastBootRunning", fleet.FastBootRunning, "running")
+	keepsValue[fleet.FastBootState](t, "fleet.FastBootSilent", fleet.FastBootSilent, "silent")
+	keepsValue[fleet.FastBootState](t, "fleet.FastBootStarted", fleet.FastBootStarted, "started")
+	keepsValue[fleet.FaultKind](t, "fleet.FaultBMC", fleet.FaultBMC, "bmc")
+	keepsValue[fleet.FaultKind](t, "fleet.FaultCardLink", fleet.FaultCardLink, "card_link")
+	keepsValue[fleet.FaultKind](t, "fleet.FaultDiskLost", fleet.FaultDiskLost, "disk_lost")
+	keepsValue[fleet.FaultKind](t, "fleet.FaultDiskReading", fleet.FaultDiskReading, "disk_reading")
+	keepsValue[fleet.FaultKind](t, "fleet.FaultDiskTest", fleet.FaultDiskTest, "disk_test")
+	keepsValue[fleet.FaultKind](t, "fleet.FaultDiskWrite", fleet.FaultDiskWrite, "disk_write")
+	keepsValue[fleet.FaultKind](t, "fleet.FaultMemoryReading", fleet.FaultMemoryReading, "memory_reading")
+	keepsValue[fleet.FaultKind](t, "fleet.FaultMemoryTest", fleet.FaultMemoryTest, "memory_test")
+	keepsValue[fleet.FaultKind](t, "fleet.FaultNodeLink", fleet.FaultNodeLink, "node_link")
+	keepsValue[string](t, "fleet.FilePath", fleet.FilePath, "/boot/file/")
+	keepsValue[refusal.Code](t, "fleet.Forbidden", fleet.Forbidden, "forbidden")
+	keepsValue[refusal.Code](t, "fleet.Invalid", fleet.Invalid, "invalid")
+	keepsValue[settings.OldData](t, "fleet.KeepData", fleet.KeepData, "keep")
+	keepsValue[string](t, "fleet.MediaFlash", fleet.MediaFlash, "flash")
+	keepsValue[string](t, "fleet.MediaMagnetic", fleet.MediaMagnetic, "magnetic")
+	keepsValue[string](t, "fleet.MediaRAID", fleet.MediaRAID, "raid_volume")
+	keepsValue[string](t, "fleet.MediaRemote", fleet.MediaRemote, "remote")
+	keepsValue[string](t, "fleet.MediaVirtual", fleet.MediaVirtual, "virtual")
+	keepsValue[string](t, "fleet.NetbootBegun", fleet.NetbootBegun, "the network boot has begun")
+	keepsValue[fleet.Shutdown](t, "fleet.NoShutdown", fleet.NoShutdown, 0)
+	keepsValue[refusal.Code](t, "fleet.NotFound", fleet.NotFound, "not_found")
+	keepsValue[fleet.PartKind](t, "fleet.PartCPU", fleet.PartCPU, "cpu")
+	keepsValue[fleet.PartKind](t, "fleet.PartCable", fleet.PartCable, "cable")
+	keepsValue[fleet.PartKind](t, "fleet.PartCard", fleet.PartCard, "card")
+	keepsValue[fleet.PartKind](t, "fleet.PartDIMM", fleet.PartDIMM, "dimm")
+	keepsValue[fleet.PartKind](t, "fleet.PartDisk", fleet.PartDisk, "disk")
+	keepsValue[fleet.PartKind](t, "fleet.PartFirmware", fleet.PartFirmware, "firmware")
+	keepsValue[fleet.PartKind](t, "fleet.PartGPU", fleet.PartGPU, "gpu")
+	keepsValue[fleet.PartKind](t, "fleet.PartMemory", fleet.PartMemory, "memory")
+	keepsValue[string](t, "fleet.PasswordChangeBegun", fleet.PasswordChangeBegun, "bmc_network.password_change_begun")
+	keepsValue[fleet.PoolState](t, "fleet.PoolFree", fleet.PoolFree, "free")
+	keepsValue[fleet.PoolState](t, "fleet.PoolHeld", fleet.PoolHeld, "held")
+	keepsValue[fleet.PoolState](t, "fleet.PoolListed", fleet.PoolListed, "listed")
+	keepsValue[fleet.PoolState](t, "fleet.PoolReturning", fleet.PoolReturning, "returning")
+	keepsValue[fleet.PowerStep](t, "fleet.PowerCheck", fleet.PowerCheck, 1)
+	keepsValue[fleet.PowerStep](t, "fleet.PowerCut", fleet.PowerCut, 3)
+	keepsValue[string](t, "fleet.PowerCycle", fleet.PowerCycle, "cycle")
+	keepsValue[fleet.PowerStep](t, "fleet.PowerDone", fleet.PowerDone, 7)
+	keepsValue[string](t, "fleet.PowerIdentify", fleet.PowerIdentify, "identify")
+	keepsValue[string](t, "fleet.PowerIdentifyOff", fleet.PowerIdentifyOff, "identify_off")
+	keepsValue[fleet.PowerStep](t, "fleet.PowerNetboot", fleet.PowerNetboot, 6)
+	keepsValue[string](t, "fleet.PowerOff", fleet.PowerOff, "off")
+	keepsValue[string](t, "fleet.PowerOn", fleet.PowerOn, "on")
+	keepsValue[fleet.PowerStep](t, "fleet.PowerQueue", fleet.PowerQueue, 4)
+	keepsValue[fleet.PowerStep](t, "fleet.PowerShutDown", fleet.PowerShutDown, 2)
+	keepsValue[fleet.PowerStep](t, "fleet.PowerStart", fleet.PowerStart, 5)
+	keepsValue[string](t, "fleet.PowerStatus", fleet.PowerStatus, "status")
+	keepsValue[refusal.Code](t, "fleet.Precondition", fleet.Precondition, "precondition")
+	keepsValue[string](t, "fleet.ProblemCertificate", fleet.ProblemCertificate, "certificate")
+	keepsValue[string](t, "fleet.ProblemClearedEvent", fleet.ProblemClearedEvent, "problem.cleared")
+	keepsValue[string](t, "fleet.ProblemDisconnected", fleet.ProblemDisconnected, "disconnected")
+	keepsValue[string](t, "fleet.ProblemIdentity", fleet.ProblemIdentity, "identity")
+	keepsValue[string](t, "fleet.ProblemNetboot", fleet.ProblemNetboot, "netboot")
+	keepsValue[string](t, "fleet.ProblemPassword", fleet.ProblemPassword, "password")
+	keepsValue[string](t, "fleet.ProblemRaisedEvent", fleet.ProblemRaisedEvent, "problem.raised")
+	keepsValue[string](t, "fleet.ProblemRefused", fleet.ProblemRefused, "refused")
+	keepsValue[string](t, "fleet.ProblemSetup", fleet.ProblemSetup, "setup")
+	keepsValue[string](t, "fleet.ProblemTimeout", fleet.ProblemTimeout, "timeout")
+	keepsValue[string](t, "fleet.ProblemUnreachable", fleet.ProblemUnreachable, "unreachable")
+	keepsValue[fleet.ProfileKind](t, "fleet.ProfileAgent", fleet.ProfileAgent, "agent")
+	keepsValue[fleet.ProfileKind](t, "fleet.ProfileKernel", fleet.ProfileKernel, "kernel")
+	keepsValue[fleet.ProfileKind](t, "fleet.ProfileLoader", fleet.ProfileLoader, "loader")
+	keepsValue[fleet.ProfileKind](t, "fleet.ProfileMemtest", fleet.ProfileMemtest, "memtest")
+	keepsValue[fleet.ProfileKind](t, "fleet.ProfileProgram", fleet.ProfileProgram, "program")
+	keepsValue[fleet.ProfileKind](t, "fleet.ProfileRescue", fleet.ProfileRescue, "rescue")
+	keepsValue[fleet.ProfileKind](t, "fleet.ProfileScript", fleet.ProfileScript, "script")
+	keepsValue[fleet.RelayedBoot](t, "fleet.RelayedAwaited", fleet.RelayedAwaited, "awaited")
+	keepsValue[fleet.RelayedBoot](t, "fleet.RelayedSkipped", fleet.RelayedSkipped, "skipped")
+	keepsValue[fleet.RelayedBoot](t, "fleet.RelayedTimeout", fleet.RelayedTimeout, "timeout")
+	keepsValue[fleet.RelayedBoot](t, "fleet.RelayedUp", fleet.RelayedUp, "up")
+	keepsValue[fleet.RelayedBoot](t, "fleet.RelayedVerified", fleet.RelayedVerified, "verified")
+	keepsValue[string](t, "fleet.RescueKeysFile", fleet.RescueKeysFile, "authorized_keys")
+	keepsValue[wire.Status](t, "fleet.ResultHandedOver", fleet.ResultHandedOver, "handed_over")
+	keepsValue[fleet.EraseResult](t, "fleet.ResultNone", fleet.ResultNone, "none")
+	keepsValue[fleet.EraseResult](t, "fleet.ResultPartial", fleet.ResultPartial, "partial")
+	keepsValue[fleet.EraseResult](t, "fleet.ResultQuick", fleet.ResultQuick, "quick")
+	keepsValue[fleet.EraseResult](t, "fleet.ResultSanitized", fleet.ResultSanitized, "sanitized")
+	keepsValue[string](t, "fleet.SecondAlways", fleet.SecondAlways, "always")
+	keepsValue[string](t, "fleet.SecondNever", fleet.SecondNever, "never")
+	keepsValue[string](t, "fleet.SecondOverCap", fleet.SecondOverCap, "cap")
+	keepsValue[fleet.Sharing](t, "fleet.SharingSame", fleet.SharingSame, "same")
+	keepsValue[fleet.Sharing](t, "fleet.SharingSeparate", fleet.SharingSeparate, "separate")
+	keepsValue[fleet.Sharing](t, "fleet.SharingUnknown", fleet.SharingUnknown, "")
+	keepsValue[fleet.Shutdown](t, "fleet.ShutdownDone", fleet.ShutdownDone, 2)
+	keepsValue[fleet.Shutdown](t, "fleet.ShutdownFoundOff", fleet.ShutdownFoundOff, 5)
+	keepsValue[fleet.Shutdown](t, "fleet.ShutdownIgnored", fleet.ShutdownIgnored, 3)
+	keepsValue[fleet.Shutdown](t, "fleet.ShutdownPossible", fleet.ShutdownPossible, 4)
+	keepsValue[fleet.Shutdown](t, "fleet.ShutdownSent", fleet.ShutdownSent, 1)
+	keepsValue[refusal.Code](t, "fleet.Stale", fleet.Stale, "stale")
+	keepsValue[fleet.TimePart](t, "fleet.TimeAgent", fleet.TimeAgent, "agent")
+	keepsValue[fleet.TimePart](t, "fleet.TimeErase", fleet.TimeErase, "erase")
+	keepsValue[fleet.TimePart](t, "fleet.TimeFirmware", fleet.TimeFirmware, "firmware")
+	keepsValue[fleet.TimePart](t, "fleet.TimeFirstBoot", fleet.TimeFirstBoot, "first_boot")
+	keepsValue[fleet.TimePart](t, "fleet.TimeOther", fleet.TimeOther, "other")
+	keepsValue[fleet.TimePart](t, "fleet.TimePower", fleet.TimePower, "power")
+	keepsValue[fleet.TimePart](t, "fleet.TimeTotal", fleet.TimeTotal, "total")
+	keepsValue[fleet.TimePart](t, "fleet.TimeWrite", fleet.TimeWrite, "write")
+	keepsValue[string](t, "fleet.TreePath", fleet.TreePath, "/boot/tree/")
+	keepsValue[refusal.Code](t, "fleet.Uncertain", fleet.Uncertain, "uncertain")
+	keepsValue[fleet.FirstBootResult](t, "fleet.UserDataFailed", fleet.UserDataFailed, "failed")
+	keepsValue[fleet.FirstBootResult](t, "fleet.UserDataOK", fleet.UserDataOK, "ok")
+	keepsValue[fleet.FirstBootResult](t, "fleet.UserDataRunning", fleet.UserDataRunning, "running")
+	keepsValue[fleet.FirstBootResult](t, "fleet.UserDataWarnings", fleet.UserDataWarnings, "warnings")
+	keepsValue[string](t, "fleet.WakeOnLAN", fleet.WakeOnLAN, "wol")
+	keepsValue[people.Role](t, "people.Admin", people.Admin, "admin")
+	keepsValue[people.Role](t, "people.Holder", people.Holder, "holder")
+	keepsValue[people.Role](t, "people.Operator", people.Operator, "operator")
+	keepsValue[people.Role](t, "people.Viewer", people.Viewer, "viewer")
+	keepsValue[refusal.Code](t, "refusal.Conflict", refusal.Conflict, "conflict")
+	keepsValue[refusal.Code](t, "refusal.Forbidden", refusal.Forbidden, "forbidden")
+	keepsValue[refusal.Code](t, "refusal.Invalid", refusal.Invalid, "invalid")
+	keepsValue[refusal.Code](t, "refusal.NotFound", refusal.NotFound, "not_found")
+	keepsValue[refusal.Code](t, "refusal.Precondition", refusal.Precondition, "precondition")
+	keepsValue[refusal.Code](t, "refusal.Stale", refusal.Stale, "stale")
+	keepsValue[refusal.Code](t, "refusal.Uncertain", refusal.Uncertain, "uncertain")
+	keepsValue[settings.OldData](t, "settings.EraseData", settings.EraseData, "erase")
+	keepsValue[settings.OldData](t, "settings.KeepData", settings.KeepData, "keep")
+	keepsValue[string](t, "types.BIOSApplied", types.BIOSApplied, "applied")
+	keepsValue[string](t, "types.BIOSIgnored", types.BIOSIgnored, "ignored")
 	keepsValue[string](t, "types.BIOSJobNone", types.BIOSJobNone, "none")
 	keepsValue[string](t, "types.BIOSJobRunning", types.BIOSJobRunning, "running")
 	keepsValue[string](t, "types.BIOSJobScheduled", types.BIOSJobScheduled, "scheduled")
+	keepsValue[string](t, "types.BIOSPending", types.BIOSPending, "pending")
+	keepsValue[string](t, "types.BIOSPlanned", types.BIOSPlanned, "planned")
 	keepsValue[string](t, "types.BIOSSent", types.BIOSSent, "sent")
+	keepsValue[string](t, "types.BIOSUnchanged", types.BIOSUnchanged, "unchanged")
+	keepsValue[string](t, "types.BackupIDHeader", types.BackupIDHeader, "Lpmos-Backup-Id")
+	keepsValue[int](t, "types.ClockWarning", types.ClockWarning, 2)
+	keepsValue[types.ExternalDisk](t, "types.DiskNetwork", types.DiskNetwork, "network")
+	keepsValue[types.ExternalDisk](t, "types.DiskRemovable", types.DiskRemovable, "removable")
+	keepsValue[types.ExternalDisk](t, "types.DiskVirtualMedia", types.DiskVirtualMedia, "virtual_media")
+	keepsValue[string](t, "types.EffectPowerOff", types.EffectPowerOff, "power_off")
+	keepsValue[string](t, "types.ErrorDownloadFailed", types.ErrorDownloadFailed, "download_failed")
+	keepsValue[string](t, "types.ErrorImportFailed", types.ErrorImportFailed, "import_failed")
+	keepsValue[string](t, "types.ErrorMachineProtected", types.ErrorMachineProtected, "machine_protected")
 	keepsValue[string](t, "types.ErrorPoolBusy", types.ErrorPoolBusy, "pool_busy")
 	keepsValue[string](t, "types.ErrorPoolTooSmall", types.ErrorPoolTooSmall, "pool_too_small")
 	keepsValue[string](t, "types.ErrorPowerInProgress", types.ErrorPowerInProgress, "power_in_progress")
+	keepsValue[string](t, "types.FirstBootSkipped", types.FirstBootSkipped, "skipped")
+	keepsValue[string](t, "types.FirstBootTimeout", types.FirstBootTimeout, "timeout")
+	keepsValue[string](t, "types.FirstBootUp", types.FirstBootUp, "up")
+	keepsValue[string](t, "types.FrameCluster", types.FrameCluster, "cluster")
+	keepsValue[string](t, "types.FrameError", types.FrameError, "error")
+	keepsValue[string](t, "types.FrameHello", types.FrameHello, "hello")
+	keepsValue[string](t, "types.FrameImport", types.FrameImport, "import")
+	keepsValue[string](t, "types.FramePong", types.FramePong, "pong")
+	keepsValue[string](t, "types.FrameProgressBatch", types.FrameProgressBatch, "progress_batch")
+	keepsValue[string](t, "types.FrameResumed", types.FrameResumed, "resumed")
+	keepsValue[string](t, "types.FrameSighting", types.FrameSighting, "sighting")
+	keepsValue[string](t, "types.FrameSnapshot", types.FrameSnapshot, "snapshot")
+	keepsValue[string](t, "types.FrameSnapshotPart", types.FrameSnapshotPart, "snapshot_part")
+	keepsValue[string](t, "types.FrameStats", types.FrameStats, "stats")
+	keepsValue[string](t, "types.HealthDegraded", types.HealthDegraded, "degraded")
+	keepsValue[string](t, "types.HealthNoLeader", types.HealthNoLeader, "no_leader")
+	keepsValue[string](t, "types.HealthNoMajority", types.HealthNoMajority, "no_majority")
+	keepsValue[string](t, "types.HealthOK", types.HealthOK, "ok")
+	keepsValue[string](t, "types.HealthRemoved", types.HealthRemoved, "removed")
+	keepsValue[string](t, "types.LeaseEnds", types.LeaseEnds, "ends")
+	keepsValue[string](t, "types.LeaseMoves", types.LeaseMoves, "moves")
+	keepsValue[string](t, "types.LeaseStatic", types.LeaseStatic, "static")
+	keepsValue[string](t, "types.LeaseStays", types.LeaseStays, "stays")
+	keepsValue[string](t, "types.LeaseUpdated", types.LeaseUpdated, "updated")
+	keepsValue[int](t, "types.MaxConsoleKeys", types.MaxConsoleKeys, 4096)
+	keepsValue[types.MemberState](t, "types.MemberFree", types.MemberFree, "free")
+	keepsValue[types.MemberState](t, "types.MemberHeld", types.MemberHeld, "held")
+	keepsValue[types.MemberState](t, "types.MemberReturning", types.MemberReturning, "returning")
+	keepsValue[types.MemberState](t, "types.MemberUnavailable", types.MemberUnavailable, "unavailable")
+	keepsValue[types.NoticeLevel](t, "types.NoticeBlocker", types.NoticeBlocker, "blocker")
+	keepsValue[types.NoticeLevel](t, "types.NoticeDanger", types.NoticeDanger, "danger")
+	keepsValue[types.NoticeLevel](t, "types.NoticeRoutine", types.NoticeRoutine, "routine")
+	keepsValue[types.NoticeLevel](t, "types.NoticeWarning", types.NoticeWarning, "warning")
+	keepsValue[types.Obstacle](t, "types.ObstacleBusy", types.ObstacleBusy, "busy")
+	keepsValue[types.Obstacle](t, "types.ObstacleIDConflict", types.ObstacleIDConflict, "id_conflict")
+	keepsValue[types.Obstacle](t, "types.ObstacleNoDisk", types.ObstacleNoDisk, "no_disk")
+	keepsValue[types.Obstacle](t, "types.ObstacleOutOfService", types.ObstacleOutOfService, "out_of_service")
+	keepsValue[types.Obstacle](t, "types.ObstaclePolicy", types.ObstaclePolicy, "policy")
+	keepsValue[types.Obstacle](t, "types.ObstacleProtected", types.ObstacleProtected, "protected")
+	keepsValue[types.Obstacle](t, "types.ObstacleUnexpected", types.ObstacleUnexpected, "unexpected")
+	keepsValue[string](t, "types.OneMachineAtATime", types.OneMachineAtATime, "this site is disconnected, and emergency access works on one machine at a time; specify a single machine")
+	keepsValue[types.Phase](t, "types.PhaseDiscovered", types.PhaseDiscovered, "discovered")
+	keepsValue[types.Phase](t, "types.PhaseErased", types.PhaseErased, "erased")
+	keepsValue[types.Phase](t, "types.PhaseErasing", types.PhaseErasing, "erasing")
+	keepsValue[types.Phase](t, "types.PhaseExpected", types.PhaseExpected, "expected")
+	keepsValue[types.Phase](t, "types.PhaseFailed", types.PhaseFailed, "failed")
+	keepsValue[types.Phase](t, "types.PhaseInstalled", types.PhaseInstalled, "installed")
+	keepsValue[types.Phase](t, "types.PhaseInstalling", types.PhaseInstalling, "installing")
+	keepsValue[types.Phase](t, "types.PhaseLost", types.PhaseLost, "lost")
+	keepsValue[types.Phase](t, "types.PhaseQueued", types.PhaseQueued, "queued")
+	keepsValue[types.Phase](t, "types.PhaseWaiting", types.PhaseWaiting, "waiting")
+	keepsValue[types.ProblemKind](t, "types.ProblemAlarm", types.ProblemAlarm, "alarm")
 	keepsValue[types.ProblemKind](t, "types.ProblemApproval", types.ProblemApproval, "approval")
+	keepsValue[types.ProblemKind](t, "types.ProblemBMC", types.ProblemBMC, "bmc")
+	keepsValue[types.ProblemKind](t, "types.ProblemBackup", types.ProblemBackup, "backup")
+	keepsValue[types.ProblemKind](t, "types.ProblemBad", types.ProblemBad, "bad")
+	keepsValue[types.ProblemKind](t, "types.ProblemCertificate", types.ProblemCertificate, "certificate")
+	keepsValue[types.ProblemKind](t, "types.ProblemConflict", types.ProblemConflict, "conflict")
+	keepsValue[types.ProblemKind](t, "types.ProblemDegraded", types.ProblemDegraded, "degraded")
+	keepsValue[types.ProblemKind](t, "types.ProblemFailed", types.ProblemFailed, "failed")
+	keepsValue[types.ProblemKind](t, "types.ProblemHeld", types.ProblemHeld, "held")
+	keepsValue[types.ProblemKind](t, "types.ProblemLost", types.ProblemLost, "lost")
+	keepsValue[types.ProblemKind](t, "types.ProblemLostChanges", types.ProblemLostChanges, "lost_changes")
+	keepsValue[types.ProblemKind](t, "types.ProblemNoKey", types.ProblemNoKey, "no_key")
+	keepsValue[types.ProblemKind](t, "types.ProblemNode", types.ProblemNode, "node")
 	keepsValue[types.ProblemKind](t, "types.ProblemPoweredOff", types.ProblemPoweredOff, "powered_off")
 	keepsValue[types.ProblemKind](t, "types.ProblemProfile", types.ProblemProfile, "profile")
+	keepsValue[types.ProblemKind](t, "types.ProblemRevoked", types.ProblemRevoked, "revoked")
 	keepsValue[types.ProblemKind](t, "types.ProblemSecrets", types.ProblemSecrets, "secrets")
+	keepsValue[types.ProblemKind](t, "types.ProblemStalled", types.ProblemStalled, "stalled")
+	keepsValue[types.ProblemKind](t, "types.ProblemStopped", types.ProblemStopped, "stopped")
+	keepsValue[types.ProblemKind](t, "types.ProblemToken", types.ProblemToken, "token")
+	keepsValue[types.ProblemKind](t, "types.ProblemUnreachable", types.ProblemUnreachable, "unreachable")
+	keepsValue[types.ProblemKind](t, "types.ProblemUnregistered", types.ProblemUnregistered, "unregistered")
+	keepsValue[types.ProblemKind](t, "types.ProblemUnreported", types.ProblemUnreported, "unreported")
+	keepsValue[types.ProblemKind](t, "types.ProblemUnsettled", types.ProblemUnsettled, "unsettled")
+	keepsValue[types.ProblemKind](t, "types.ProblemUserData", types.ProblemUserData, "user_data")
+	keepsValue[types.ProblemKind](t, "types.ProblemWaiting", types.ProblemWaiting, "waiting")
+	keepsValue[types.ProblemKind](t, "types.ProblemWebhook", types.ProblemWebhook, "webhook")
+	keepsValue[string](t, "types.RevisionHeader", types.RevisionHeader, "Lpmos-Revision")
+	keepsValue[types.DiskRole](t, "types.RoleBlank", types.RoleBlank, "blank")
+	keepsValue[types.DiskRole](t, "types.RoleData", types.RoleData, "data")
+	keepsValue[types.DiskRole](t, "types.RoleOS", types.RoleOS, "os")
+	keepsValue[types.Severity](t, "types.SeverityCritical", types.SeverityCritical, "critical")
+	keepsValue[types.Severity](t, "types.SeverityNotice", types.SeverityNotice, "notice")
+	keepsValue[types.Severity](t, "types.SeverityWarning", types.SeverityWarning, "warning")
+	keepsValue[string](t, "types.ShownHeader", types.ShownHeader, "Lpmos-Shown")
+	keepsValue[string](t, "types.SourceCluster", types.SourceCluster, "cluster")
+	keepsValue[string](t, "types.SourceDefault", types.SourceDefault, "default")
+	keepsValue[string](t, "types.SourceFile", types.SourceFile, "file")
+	keepsValue[string](t, "types.StartByHand", types.StartByHand, "by_hand")
+	keepsValue[string](t, "types.StartOverRelay", types.StartOverRelay, "is running and will be shut down over SSH; keep the install command running to relay agent traffic")
+	keepsValue[string](t, "types.StartOverSSHText", types.StartOverSSHText, "is running and will be rebooted into the agent over SSH with kexec (skips POST)")
+	keepsValue[string](t, "types.StartPowerOn", types.StartPowerOn, "power_on")
+	keepsValue[string](t, "types.StartRestart", types.StartRestart, "restart")
+	keepsValue[types.StorageState](t, "types.StorageDegraded", types.StorageDegraded, "degraded")
+	keepsValue[types.StorageState](t, "types.StoragePlanned", types.StoragePlanned, "planned")
+	keepsValue[types.StorageState](t, "types.StorageRebuilding", types.StorageRebuilding, "rebuilding")
+	keepsValue[types.StorageState](t, "types.StorageUnreported", types.StorageUnreported, "unreported")
+	keepsValue[types.StorageState](t, "types.StorageWhole", types.StorageWhole, "whole")
+	keepsValue[string](t, "types.VerdictConcern", types.VerdictConcern, "concern")
+	keepsValue[string](t, "types.VerdictReady", types.VerdictReady, "ready")
+	keepsValue[string](t, "wire.CodeBMCRefused", wire.CodeBMCRefused, "bmc_refused")
+	keepsValue[string](t, "wire.CodeBootSetup", wire.CodeBootSetup, "boot_setup")
+	keepsValue[string](t, "wire.CodeDiskBusy", wire.CodeDiskBusy, "disk_busy")
+	keepsValue[string](t, "wire.CodeDiskError", wire.CodeDiskError, "disk_error")
+	keepsValue[string](t, "wire.CodeDiskTooSmall", wire.CodeDiskTooSmall, "disk_too_small")
+	keepsValue[string](t, "wire.CodeEraseFailed", wire.CodeEraseFailed, "erase_failed")
+	keepsValue[string](t, "wire.CodeIPMIOff", wire.CodeIPMIOff, "ipmi_off")
+	keepsValue[string](t, "wire.CodeImageError", wire.CodeImageError, "image_error")
+	keepsValue[string](t, "wire.CodeInternal", wire.CodeInternal, "internal")
+	keepsValue[string](t, "wire.CodeKeptData", wire.CodeKeptData, "kept_data")
+	keepsValue[string](t, "wire.CodeNoBMC", wire.CodeNoBMC, "no_bmc")
+	keepsValue[string](t, "wire.CodeNoFreeSlot", wire.CodeNoFreeSlot, "no_free_slot")
+	keepsValue[string](t, "wire.CodeOtherAddress", wire.CodeOtherAddress, "other_address")
+	keepsValue[string](t, "wire.CodePlanMismatch", wire.CodePlanMismatch, "plan_mismatch")
+	keepsValue[string](t, "wire.CodeTPM", wire.CodeTPM, "tpm_error")
+	keepsValue[string](t, "wire.CodeVerifyFailed", wire.CodeVerifyFailed, "verify_failed")
+	keepsValue[wire.EraseCommand](t, "wire.CommandFormat", wire.CommandFormat, "format")
+	keepsValue[wire.EraseCommand](t, "wire.CommandFormatCrypto", wire.CommandFormatCrypto, "format_crypto")
+	keepsValue[wire.EraseCommand](t, "wire.CommandOverwrite", wire.CommandOverwrite, "overwrite")
+	keepsValue[wire.EraseCommand](t, "wire.CommandSanitizeBlock", wire.CommandSanitizeBlock, "sanitize_block")
+	keepsValue[wire.EraseCommand](t, "wire.CommandSanitizeCrypto", wire.CommandSanitizeCrypto, "sanitize_crypto")
+	keepsValue[wire.EraseCommand](t, "wire.CommandSanitizeOverwrite", wire.CommandSanitizeOverwrite, "sanitize_overwrite")
+	keepsValue[wire.EraseCommand](t, "wire.CommandSignatures", wire.CommandSignatures, "signatures")
+	keepsValue[wire.Configurer](t, "wire.ConfigCloudInit", wire.ConfigCloudInit, "cloud-init")
+	keepsValue[wire.Configurer](t, "wire.ConfigCoreOS", wire.ConfigCoreOS, "ignition-coreos")
+	keepsValue[wire.Configurer](t, "wire.ConfigFlatcar", wire.ConfigFlatcar, "ignition-flatcar")
+	keepsValue[wire.Configurer](t, "wire.ConfigNone", wire.ConfigNone, "none")
+	keepsValue[wire.Configurer](t, "wire.ConfigTalos", wire.ConfigTalos, "talos")
+	keepsValue[wire.Configurer](t, "wire.ConfigTalosMetal", wire.ConfigTalosMetal, "talos-metal")
+	keepsValue[wire.Configurer](t, "wire.ConfigWindows", wire.ConfigWindows, "windows")
+	keepsValue[wire.Door](t, "wire.DoorMedium", wire.DoorMedium, "medium")
+	keepsValue[wire.Door](t, "wire.DoorSSH", wire.DoorSSH, "ssh")
+	keepsValue[wire.Door](t, "wire.DoorVirtualMedia", wire.DoorVirtualMedia, "virtual-media")
+	keepsValue[wire.EraseMethod](t, "wire.EraseClear", wire.EraseClear, "clear")
+	keepsValue[wire.EraseState](t, "wire.EraseDone", wire.EraseDone, "done")
+	keepsValue[wire.EraseState](t, "wire.EraseFailed", wire.EraseFailed, "failed")
+	keepsValue[wire.EraseState](t, "wire.EraseKeptData", wire.EraseKeptData, "kept_data")
+	keepsValue[wire.EraseState](t, "wire.EraseMarking", wire.EraseMarking, "marking")
+	keepsValue[wire.EraseMethod](t, "wire.ErasePurge", wire.ErasePurge, "purge")
+	keepsValue[wire.EraseMethod](t, "wire.EraseQuick", wire.EraseQuick, "quick")
+	keepsValue[wire.EraseState](t, "wire.EraseRunning", wire.EraseRunning, "running")
+	keepsValue[wire.EraseState](t, "wire.EraseVerifying", wire.EraseVerifying, "verifying")
+	keepsValue[wire.Grade](t, "wire.GradeBad", wire.GradeBad, "bad")
+	keepsValue[wire.Grade](t, "wire.GradeGood", wire.GradeGood, "good")
+	keepsValue[wire.Grade](t, "wire.GradeUnknown", wire.GradeUnknown, "unknown")
+	keepsValue[wire.HiddenKind](t, "wire.HiddenDCO", wire.HiddenDCO, "dco")
+	keepsValue[wire.HiddenKind](t, "wire.HiddenHPA", wire.HiddenHPA, "hpa")
+	keepsValue[wire.HiddenKind](t, "wire.HiddenNamespacesUnknown", wire.HiddenNamespacesUnknown, "namespaces_unknown")
+	keepsValue[wire.HiddenKind](t, "wire.HiddenNoNamespace", wire.HiddenNoNamespace, "no_namespace")
+	keepsValue[wire.HiddenKind](t, "wire.HiddenPersistentMemory", wire.HiddenPersistentMemory, "persistent_memory")
+	keepsValue[wire.HiddenKind](t, "wire.HiddenRAID", wire.HiddenRAID, "raid")
+	keepsValue[wire.HiddenKind](t, "wire.HiddenRemappedNVMe", wire.HiddenRemappedNVMe, "remapped_nvme")
+	keepsValue[wire.HiddenKind](t, "wire.HiddenSectorsUnknown", wire.HiddenSectorsUnknown, "sectors_unknown")
+	keepsValue[wire.HiddenKind](t, "wire.HiddenUnallocated", wire.HiddenUnallocated, "unallocated")
+	keepsValue[wire.MemberState](t, "wire.MemberFaulty", wire.MemberFaulty, "faulty")
+	keepsValue[wire.MemberState](t, "wire.MemberInSync", wire.MemberInSync, "in_sync")
+	keepsValue[wire.MemberState](t, "wire.MemberMissing", wire.MemberMissing, "missing")
+	keepsValue[wire.MemberState](t, "wire.MemberRebuilding", wire.MemberRebuilding, "rebuilding")
+	keepsValue[wire.MemberState](t, "wire.MemberSpare", wire.MemberSpare, "spare")
+	keepsValue[wire.RAIDLevel](t, "wire.RAID0", wire.RAID0, "raid0")
+	keepsValue[wire.RAIDLevel](t, "wire.RAID1", wire.RAID1, "raid1")
+	keepsValue[wire.RAIDLevel](t, "wire.RAID10", wire.RAID10, "raid10")
+	keepsValue[wire.RAIDLevel](t, "wire.RAID5", wire.RAID5, "raid5")
+	keepsValue[wire.RAIDLevel](t, "wire.RAID6", wire.RAID6, "raid6")
+	keepsValue[wire.RootLayout](t, "wire.RootMirrored", wire.RootMirrored, "mirror")
+	keepsValue[wire.RootLayout](t, "wire.RootOnNoDisk", wire.RootOnNoDisk, "none")
+	keepsValue[wire.RootLayout](t, "wire.RootOnOneDisk", wire.RootOnOneDisk, "single")
+	keepsValue[wire.RootLayout](t, "wire.RootSpanned", wire.RootSpanned, "spanned")
+	keepsValue[wire.RootLayout](t, "wire.RootUnknown", wire.RootUnknown, "unknown")
+	keepsValue[wire.Severity](t, "wire.SeverityNotReached", wire.SeverityNotReached, "not_reached")
+	keepsValue[wire.Severity](t, "wire.SeverityNote", wire.SeverityNote, "note")
+	keepsValue[wire.Severity](t, "wire.SeverityRefusal", wire.SeverityRefusal, "refusal")
+	keepsValue[wire.Severity](t, "wire.SeverityWarning", wire.SeverityWarning, "warning")
+	keepsValue[wire.Stage](t, "wire.StageConfiguring", wire.StageConfiguring, "configuring")
+	keepsValue[wire.Stage](t, "wire.StageDownloading", wire.StageDownloading, "downloading")
+	keepsValue[wire.Stage](t, "wire.StageErasing", wire.StageErasing, "erasing")
+	keepsValue[wire.Stage](t, "wire.StageInstalling", wire.StageInstalling, "installing")
+	keepsValue[wire.Stage](t, "wire.StagePartitioning", wire.StagePartitioning, "partitioning")
+	keepsValue[wire.Status](t, "wire.StatusApproved", wire.StatusApproved, "approved")
+	keepsValue[wire.Status](t, "wire.StatusBooting", wire.StatusBooting, "booting")
+	keepsValue[wire.Status](t, "wire.StatusCancelled", wire.StatusCancelled, "cancelled")
+	keepsValue[wire.Status](t, "wire.StatusCompleted", wire.StatusCompleted, "completed")
+	keepsValue[wire.Status](t, "wire.StatusFailed", wire.StatusFailed, "failed")
+	keepsValue[wire.Status](t, "wire.StatusInstalling", wire.StatusInstalling, "installing")
+	keepsValue[wire.Status](t, "wire.StatusInterrupted", wire.StatusInterrupted, "interrupted")
+	keepsValue[wire.Status](t, "wire.StatusNeedsReview", wire.StatusNeedsReview, "needs_review")
+	keepsValue[wire.Status](t, "wire.StatusPending", wire.StatusPending, "pending")
+	keepsValue[wire.Status](t, "wire.StatusPendingApproval", wire.StatusPendingApproval, "pending_approval")
+	keepsValue[wire.Status](t, "wire.StatusReady", wire.StatusReady, "ready")
+	keepsValue[wire.Status](t, "wire.StatusRejected", wire.StatusRejected, "rejected")
+	keepsValue[wire.Tool](t, "wire.ToolExt4", wire.ToolExt4, "mkfs.ext4")
+	keepsValue[wire.Tool](t, "wire.ToolLVM", wire.ToolLVM, "lvm")
+	keepsValue[wire.Tool](t, "wire.ToolMdadm", wire.ToolMdadm, "mdadm")
+	keepsValue[wire.Tool](t, "wire.ToolXFS", wire.ToolXFS, "mkfs.xfs")
 }

@@ -110,14 +110,6 @@ func OperationID(method, path string) string {
 	return strings.NewReplacer("/", "-", "{", "", "}", "").Replace(strings.ToLower(method + path))
 }
 
-// renamedSchemas keeps the names that released documents had, so that code written against a generated
-// client still compiles.
-var renamedSchemas = map[string]string{
-	"Wish": "TaskRequest", "WishApproval": "TaskApproval", "BootWish": "BootRequest", "AddressWish": "AddressRequest",
-	"ProfileWish": "ProfileRequest", "ErasePolicyWish": "PolicyRequest", "MadeAPIToken": "CreatedAPIToken",
-	"OneCode": "SignInCode", "OnWire": "SeenClient", "Examination": "DoctorReport",
-}
-
 // Publish encodes the document with room for new fields in every answer. It changes copies of the
 // schemas, because requests are validated against the originals.
 func Publish(doc huma.OpenAPI) ([]byte, error) {
@@ -144,9 +136,6 @@ func Publish(doc huma.OpenAPI) ([]byte, error) {
 		}
 	}
 	declareNulls(schemas, originals)
-	for released, name := range renamedSchemas {
-		schemas.Map()[released] = &huma.Schema{Ref: "#/components/schemas/" + name, Deprecated: true, Description: "Deprecated alias for " + name}
-	}
 	b, err := json.MarshalIndent(&doc, "", "  ")
 	return append(b, '\n'), err
 }
