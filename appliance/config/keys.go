@@ -188,7 +188,7 @@ func load(file string, getenv func(string) string, flags map[string]string, mode
 	}
 	var at places
 	if file != "" {
-		text, err := readFile(file, lenient)
+		text, err := readFile(file)
 		if err != nil {
 			return c, from, err
 		}
@@ -234,13 +234,8 @@ func load(file string, getenv func(string) string, flags map[string]string, mode
 	return c, from, located(c.check(lenient), at, from, file)
 }
 
-// readFile reads and decodes a configuration file. Earlier releases accepted invalid UTF-8, which
-// mostly occurs in comments.
-func readFile(file string, lenient bool) (string, error) {
-	if lenient {
-		data, err := os.ReadFile(file)
-		return string(data), err
-	}
+// readFile reads and decodes a configuration file.
+func readFile(file string) (string, error) {
 	text, err := textfile.ReadFile(file)
 	var io *fs.PathError
 	if errors.As(err, &io) {

@@ -23,7 +23,7 @@ func parseYAML(file, text string, cfg *Config, lenient bool) (keys []string, at 
 	if err := checkSpaces(file, text); err != nil && !lenient {
 		return nil, nil, err
 	}
-	roots, fault := yamlfile.ParseLeniently(text, 1)
+	roots, fault := yamlfile.ParseStrictly(text)
 	if fault != nil {
 		return nil, nil, &Error{Where: fmt.Sprintf("%s:%d:%d", file, fault.Line, fault.Column), Text: fault.Text}
 	}

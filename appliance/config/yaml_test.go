@@ -86,11 +86,10 @@ func TestFaultsAreNamedByTheirPlace(t *testing.T) {
 func TestStartsWithWhatEarlierReleasesTook(t *testing.T) {
 	t.Parallel()
 	for name, file := range map[string]string{
-		"a comment in an old code page": "# B\xfcro\n",
-		"a no-break space in a value":   "region: rack\u00a01\n",
-		"a MAC with a digit too few":    "reservations:\n  - {machine: '52:54:00:12:34:5', address: 10.0.0.5}\n",
-		"a serial number like a MAC":    "reservations:\n  - {machine: 12-34-56-78-90, address: 10.0.0.5}\n",
-		"no address to listen on":       "listen: ''\n",
+		"a no-break space in a value": "region: rack\u00a01\n",
+		"a MAC with a digit too few":  "reservations:\n  - {machine: '52:54:00:12:34:5', address: 10.0.0.5}\n",
+		"a serial number like a MAC":  "reservations:\n  - {machine: 12-34-56-78-90, address: 10.0.0.5}\n",
+		"no address to listen on":     "listen: ''\n",
 	} {
 		c, _, warning, err := LoadToStart(write(t, file+"name: n7\n"), none, nil)
 		if err != nil || warning == nil || c.Name != "n7" {
@@ -103,6 +102,15 @@ func TestStartsWithWhatEarlierReleasesTook(t *testing.T) {
 	} {
 		if c, _, err := Load(write(t, file), none, nil); err != nil || c.Name != "n7" {
 			t.Errorf("%s: %q, %v", name, c.Name, err)
+		}
+	}
+	for file, place := range map[string]string{
+		"interfaces:\n  - name: eno2\n    \tmode: proxy\n": ":3:5",
+		"interfaces: [{name:eno2}]\n":                      ":1:19",
+		"name: n7\n# B\xfcro\n":                            ":2:4",
+	} {
+		if _, _, _, err := LoadToStart(write(t, file), none, nil); err == nil || !strings.Contains(err.Error(), place) {
+			t.Errorf("%q: %v, want an error at %s", file, err, place)
 		}
 	}
 	if _, _, warning, err := LoadToStart(write(t, "listen: 8080\n"), none, nil); err == nil || warning != nil {

@@ -7,6 +7,7 @@ import (
 
 	"go.yaml.in/yaml/v4"
 
+	"github.com/lpmos/lpmos/agent/plain/textfile"
 	"github.com/lpmos/lpmos/agent/plain/yamlfile"
 )
 
@@ -47,8 +48,13 @@ func (r *reader) refuseLine(line int, what string) {
 	}
 }
 
-func (r *reader) document(text []byte) *yaml.Node {
-	roots, fault := yamlfile.ParseLeniently(string(text), 1)
+func (r *reader) document(data []byte) *yaml.Node {
+	text, err := textfile.DecodeAnySize(r.file, data)
+	if err != nil {
+		r.mistake = err
+		return nil
+	}
+	roots, fault := yamlfile.ParseStrictly(text)
 	switch {
 	case fault != nil:
 		r.refuseLine(fault.Line, fault.Text)

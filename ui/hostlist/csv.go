@@ -101,7 +101,7 @@ func splitRecord(s, sep string) (rec record, rest string) {
 		for end < len(s) && s[end] != '\n' && !strings.HasPrefix(s[end:], sep) {
 			end++
 		}
-		if !closed || isQuoted && trim(s[:end]) != "" || swallowsRow(quoted, sep, len(rec.cells)) {
+		if !closed || isQuoted && trim(s[:end]) != "" {
 			rec.problem = `missing closing quote at the end of the cell; add it, and use "" for a literal quote`
 			return rec, ""
 		}
@@ -136,16 +136,4 @@ func cutQuoted(s string) (text, rest string, closed bool) {
 		}
 	}
 	return "", "", false
-}
-
-// swallowsRow recognises a quote that a stray mark in a later row happens to close, as in 19".
-func swallowsRow(quoted, sep string, cellsBefore int) bool {
-	_, later, _ := strings.Cut(quoted, "\n")
-	for line := range strings.Lines(later) {
-		cells := strings.SplitN(line, sep, maxColumns)
-		if len(cells) > cellsBefore && slices.ContainsFunc(cells, isMACs) && !isMACs(line) {
-			return true
-		}
-	}
-	return false
 }

@@ -73,24 +73,22 @@ func (f *finder) document(doc node) {
 		f.search(doc, "", false)
 	case f.visit(doc, "", true):
 	case doc.isManifest():
-		f.skip(doc, doc.manifestName())
+		f.skip(doc.manifestName())
 	case hasName(doc):
 		f.take(doc, "")
 	case slices.ContainsFunc(doc.children, hasName):
 		f.list(doc, "")
-	case len(doc.children) == 0 && doc.fault != "":
-		f.warn("%s", doc.fault)
 	case slices.ContainsFunc(doc.children, func(c node) bool { return len(c.children) > 0 }):
 		f.skipSections(doc, "", doc.children)
 	case len(doc.children) > 0:
-		f.skip(doc, fmt.Sprintf("line %d", doc.line))
+		f.skip(fmt.Sprintf("line %d", doc.line))
 	}
 }
 
 // isKnownList is false for a list of words, such as the servers of NTP.
 func isKnownList(n node) bool {
 	mayBeHost := func(c node) bool {
-		return len(c.children) > 0 || c.fault != "" || isMACs(c.text) || c.key != "" && c.text == ""
+		return len(c.children) > 0 || isMACs(c.text) || c.key != "" && c.text == ""
 	}
 	return (n.isList || n.isMap) && slices.Contains(listKeys, n.key) && (len(n.children) == 0 || slices.ContainsFunc(n.children, mayBeHost))
 }
@@ -186,7 +184,7 @@ func (f *finder) finish(n node, path string, rest []node, isByName bool) {
 		key := plainName(c.key)
 		isOther := equipmentKey.MatchString(key) || settingsKey.MatchString(key) || isCardKey(c.key) || isWrapper(c.key)
 		switch {
-		case isByName && !isOther && (c.fault != "" || isMACs(c.text) || f.traitsOf(c).hasField):
+		case isByName && !isOther && (isMACs(c.text) || f.traitsOf(c).hasField):
 			f.take(c, "")
 		case c.isList && (key == "network" || key == "networking") && slices.ContainsFunc(c.children, f.isNamedHost):
 			f.searchList(c, joinPath(path, c.key), false) // here the key names a role, not a host's NICs
@@ -219,7 +217,7 @@ func (f *finder) searchList(list node, path string, byRole bool) bool {
 		return false
 	}
 	for _, entry := range rest {
-		f.skip(entry, fmt.Sprintf("%s, line %d", path, entry.line))
+		f.skip(fmt.Sprintf("%s, line %d", path, entry.line))
 	}
 	return true
 }
@@ -262,7 +260,7 @@ func (f *finder) isGroup(entry node, path string) bool {
 		return true
 	}
 	if entry.isManifest() {
-		f.skip(entry, entry.manifestName())
+		f.skip(entry.manifestName())
 		return true
 	}
 	return false
@@ -270,7 +268,7 @@ func (f *finder) isGroup(entry node, path string) bool {
 
 // take adds a host. One that Ansible's groups name several times is taken once.
 func (f *finder) take(host node, under string) {
-	if under != "hosts" || host.key == "" || host.text != "" || host.isList || host.fault != "" {
+	if under != "hosts" || host.key == "" || host.text != "" || host.isList {
 		f.hosts = append(f.hosts, found{host, under})
 		return
 	}
@@ -313,18 +311,20 @@ func (f *finder) skipSections(parent node, path string, sections []node) {
 	isManifest := parent.isManifest()
 	for _, section := range sections {
 		isManifestsOwn := isManifest && section.key == "metadata"
-		if len(section.children) > 0 && !isManifestsOwn {
-			f.skip(section, joinPath(path, section.key))
-		} else if section.fault != "" {
-			f.warn("%s", section.fault)
+		if (len(section.children) > 0 || isStray(section)) && !isManifestsOwn {
+			f.skip(joinPath(path, section.key))
 		}
 	}
 }
 
-func (f *finder) skip(section node, name string) {
-	if section.fault != "" {
-		f.warn("%s", section.fault)
-	}
+// isStray recognizes a value beside the hosts that may be meant for one, as when a line has lost its indentation.
+func isStray(n node) bool {
+	field := columnNamed(n.key).field
+	isOfHost := field != "" && field != "name" && field != "note" && field != "secret"
+	return n.text != "" && (isOfHost || isMACs(n.text) || slices.Contains(listKeys, n.key))
+}
+
+func (f *finder) skip(name string) {
 	if len(f.skipped) < maxColumns && !slices.Contains(f.skipped, name) {
 		f.skipped = append(f.skipped, name)
 	}
@@ -334,9 +334,6 @@ func (f *finder) skip(section node, name string) {
 func (f *finder) refusal(docs []node) error {
 	var likeliest node
 	for _, doc := range docs {
-		if doc.fault != "" {
-			return errors.New(doc.fault)
-		}
 		if !likeliest.isMap && doc.get("kind").text != "Secret" {
 			likeliest = doc
 		}

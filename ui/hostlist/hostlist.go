@@ -124,7 +124,6 @@ type reader struct {
 
 	isDelivery       bool
 	takesPasswords   bool
-	guessedEncoding  bool
 	passwords        map[string]bool
 	passwordLabels   map[string]bool
 	passwordWarnings []string
@@ -198,6 +197,8 @@ var (
 	hostsfileLine = lazyregexp.New(`^(\w\w?:){5}\w\w?,(.*,)?((set|tag|id):|(infinite|ignore|\d+[mhdw])$)`)
 )
 
+var errTooManyValues = errors.New("the list has too many values; split it, or remove the columns that are not needed")
+
 var errINI = errors.New("INI files are not supported; for an Ansible inventory, import the output of: ansible-inventory -i FILE --list --yaml")
 
 func (r *reader) isTable() bool { return r.Format == "csv" || r.Format == "xlsx" }
@@ -212,13 +213,12 @@ func (r *reader) read(data []byte) error {
 	case bytes.HasPrefix(data, []byte("\xd0\xcf\x11\xe0")):
 		return errors.New(".xls files and password-protected workbooks are not supported; " + saveAs)
 	}
-	text, guessed, err := textfile.Guess("the list", data)
+	text, err := textfile.DecodeAnySize("the list", data)
+	if bad, ok := errors.AsType[*textfile.EncodingError](err); ok {
+		return fmt.Errorf("line %d, column %d: %s; save as CSV UTF-8 in a spreadsheet, or as UTF-8 in an editor", bad.Line, bad.Column, bad.Cause)
+	}
 	if err != nil {
 		return err
-	}
-	if guessed {
-		r.guessedEncoding = true
-		r.warn("the list is not UTF-8 and was read as Windows-1252; if characters look wrong, save it as UTF-8")
 	}
 	if trim(text) == "" {
 		return errors.New("the list is empty; check that it was saved")
@@ -251,6 +251,9 @@ func (r *reader) read(data []byte) error {
 
 // formatOf goes by the first line that gives a format away.
 func (r *reader) formatOf(text string) string {
+	if startsWithYAMLKeys(text) {
+		return "yaml"
+	}
 	format, lines := "csv", 0
 	for line := range strings.Lines(text) {
 		indented := strings.TrimLeftFunc(line, unicode.IsSpace) != line
@@ -306,7 +309,7 @@ func (r *reader) warn(format string, args ...any) {
 // spend counts a value toward maxExpanded and reports whether to go on.
 func (r *reader) spend(size int) bool {
 	if r.expanded += size + cellOverhead; r.expanded > maxExpanded && r.overLimit == nil {
-		r.overLimit = errors.New("the list has too many values; split it, or remove the columns that are not needed")
+		r.overLimit = errTooManyValues
 	}
 	return r.overLimit == nil
 }

@@ -109,7 +109,8 @@ func TestLimits(t *testing.T) {
 	for _, c := range []listCase{
 		{"hosts", "serial\n" + strings.Repeat("S\n", maxHosts+1), "", "more than 20000 hosts"},
 		{"aliases", aliases, "", "too many values"},
-		{"deep YAML", "- " + strings.Repeat("[", 60_000), "1 !", "invalid YAML"},
+		{"deep YAML", "- " + strings.Repeat("[", 60_000), "", "invalid YAML"},
+		{"YAML values", "- [" + strings.Repeat("1,", 4_000_000), "", "too many values"},
 		{"JSON values", "[\n" + strings.Repeat("1,", 4_000_000), "", "too many values"},
 		{"columns", "mac,name\n" + strings.Repeat("x,", 4_000_000), "2 !257", "limit of 256 columns"},
 		{"XML token", xlsx("<row " + strings.Repeat(`a="" `, 1_000_000) + "/>"), "", "corrupt"},

@@ -11,7 +11,7 @@ var nestedLists = []listCase{
 	{"racks", "racks:\n- name: r1\n  hosts:\n  - {name: a, mac: M1}\n- name: r2\n  servers: [{name: b, mac: M2}]", "4 a M1; 6 b M2", ""},
 	{"switches", "switches:\n- {name: sw, mac: M3}\nnodes:\n- {name: a, mac: M1}\nntp: {servers: [a, b]}", "4 a M1", `sections were skipped: "switches", "ntp"`},
 	{"a role without MACs", "masters:\n- {name: a, mac: M1}\nworkers:\n- {name: b}", "2 a M1", `sections were skipped: "workers"`},
-	{"a broken host in a role", "workers:\n- {name: a, mac: M1}\n- name: \"b\n- {name: c, mac: M3}", "2 a M1; 3 !; 4 c M3", "line 3"},
+	{"a broken host in a role", "workers:\n- {name: a, mac: M1}\n- name: \"b\n- {name: c, mac: M3}", "", "line 3"},
 	{"a site with a name", "name: prod\ngpu:\n- {name: a, mac: M1}", "3 a M1", `"gpu"`},
 	{"roles of MACs", "masters: [M1]\nworkers: [M2]", "1 M1; 2 M2", `"workers"`},
 	{"by MAC", "M1: {name: a}\nM2:\n  name: b", "1 a M1; 2 b M2", ""},

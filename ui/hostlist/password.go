@@ -114,7 +114,7 @@ func (r *reader) setPassword(row *Row, c cell) error {
 		return fmt.Errorf("the password is longer than %d characters; check the cell", maxPassword)
 	case strings.ContainsFunc(password, isControl):
 		return errors.New("the password contains a line break or control character; put it on one line, and use single quotes in YAML")
-	case strings.ContainsRune(password, utf8.RuneError), r.guessedEncoding && !isASCII(password):
+	case strings.ContainsRune(password, utf8.RuneError):
 		return errors.New("the password contains characters in an unknown encoding; save the list as UTF-8")
 	case row.BMCPassword != "" && row.BMCPassword != Password(password):
 		return fmt.Errorf("column %q contains a different BMC password; remove one of the two", row.columns["bmc_password"])
@@ -133,13 +133,13 @@ func isControl(r rune) bool { return unicode.IsControl(r) && r != '\t' }
 
 func isLookalike(r rune) bool { return textfile.Lookalike(r) != "" }
 
-func isASCII(s string) bool { return utf8.RuneCountInString(s) == len(s) }
-
 // original is a table's cell before it was trimmed or formatted.
 type original struct {
 	text     string
 	isPadded bool // the spaces around it are outside any quotation marks
 	isValue  bool // a sheet holds a number, a date or a truth value
+
+	hasUnknownFormat bool // so the sheet shows something other than text
 }
 
 // passwordIn returns a cell of a table as it was typed.

@@ -27,7 +27,13 @@ var lists = []listCase{
 	{"NetBox", "Name,Rack,Position (U),Serial number,IP Address,Tags,Asset tag\na,R7,12.0,S1,10.0.0.5/24,\"gpu,Big Mem\",7", "2 a S1 10.0.0.5/24 asset-tag=7,big-mem=true,gpu=true,rack=R7,unit=12", ""},
 	{"delivery list", "Order: 17\nName;Anna\nPO;450000123456\n;;\n#;Service Tag;iDRAC MAC;NIC1 MAC;PXE MAC\n1;S1;M3;M1;M2", "6 M2 M1 S1 idrac-mac=M3", `"#" was skipped`},
 	{"sep line", "sep=!\nname!mac\n# gone\na!M1\nname!mac\nb!M2", "4 a M1; 6 b M2", ""},
-	{"header in a comment", "# name and mac of each host\n# name\tmac\na\tM1\n#\tb\tM2", "3 a M1", ""},
+	{"header in a comment", "# name and mac of each host\n# name\tmac\na\tM1\n#\tb\tM2", "3 a M1", "line 4 was skipped as a comment"},
+	{"a host as a comment", "mac,name\n#M1,a\nM2,b", "3 b M2", "line 2 was skipped as a comment"},
+	{"a serial as a comment", "name,serial\n#a,S1\nb,S2", "3 b S2", "line 2 was skipped as a comment"},
+	{"a remark with a comma", "name,serial\n# rack 7, top\nb,S2", "3 b S2", ""},
+	{"asset numbers", "asset-tag,mac\n#1001,M1\n\"#1002\",M2", `2 !; 3 M2 asset-tag="#1002"`, "a host or a comment"},
+	{"MACs below a title", "MAC addresses:\n  M1\n  M2", "2 M1; 3 M2", ""},
+	{"a title with brackets", "Rack 7: [draft]\nDelivered by: Anna\nname,mac\na,M1", "4 a M1", ""},
 	{"Markdown", "| Name | MAC |\n|---|---|\n| a | M1 |", "3 a M1", ""},
 	{"aligned", "Host Name   MAC Address   IP\na     M1   -\nb    M2", "2 a M1; 3 !IP", "use - for"},
 	{"no header", "Rack 7\nM1,10.0.0.5,a,hunter2\nM2,10.0.0.6,b,hunter2", "2 a M1 10.0.0.5; 3 b M2 10.0.0.6", "column 3 as name"},
@@ -35,22 +41,34 @@ var lists = []listCase{
 	{"ethers", "M1 a\nM2  b", "1 a M1; 2 b M2", "no header"},
 	{"scanned MACs", "525400000701\n525400000702", "1 M1; 2 M2", "no header"},
 	{"serials", "S/N\n0012\n=\"0013\"\n'0014", "2 0012; 3 0013; 4 0014", ""},
-	{"Windows-1252", "mac;note\nM1;Z\xfcrich \x80", "2 M1 Zürich €", "Windows-1252"},
+	{"Windows-1252", "mac;note\nM1;Z\xfcrich \x80", "", "line 2, column 20: byte 0xFC is not valid UTF-8"},
 	{"labels", "mac;labels\nM1;role=w rack=r 7, old=, env:prod", `2 M1 env=prod,old="",rack="r 7",role=w`, ""},
 	{"two lines in a cell", "mac,note\n\"M1\nM2\",\"19\"\" wide\"\nM3,19\"", `2 M1 M2 19" wide; 4 M3 19"`, ""},
 	{"unclosed quote", "mac,note\nM1,\"open\nM2,\"x\"\nM3,\"open", "2 !note; 3 M2 x; 4 !note", "missing closing quote"},
-	{"quote closed by another row", "mac,note\nM1,\"open\nM2,19\"", `2 !note; 3 M2 19"`, "missing closing quote"},
+	{"quote closed by another row", "mac,note\nM1,\"open\nM2,19\"", "2 M1 open M2,19", "look like hosts"},
+	{"a note with a MAC", "mac,note\nM1,\"new NIC\nport 1, old, M3\"\nM2,", "2 M1 new NIC port 1, old, M3; 4 M2", "look like hosts"},
 	{"unquoted separator", "mac,labels\nM1,a=b,c=d\nM2,,,", "2 !3; 3 M2", "quote any value"},
 	{"mangled cells", "mac;serial;ip\n5,254E+11\n1122334455\nM1;1.23457E+15\nM2;;192168100101\n#REF!;S1\nM3;12E4567;N/A", "2 !mac; 3 !mac; 4 !serial; 5 !ip; 6 !mac; 7 M3 12E4567", "001122334455"},
 	{"footer", "serial,qty\nS1,1\nTotal,1\nThank you for your order", "2 S1 qty=1", "line 4 was skipped"},
 	{"comma in a password", "mac,password,note\nM1,a,hunter2,", "2 !4", "quote any value"},
 	{"masks", "mask,mac,ip\n255.0.255.0,M1,10.0.0.5\n16,M2,10.0.0.6/24\n/24,M3,10.0.0.7", "2 !mask; 3 !mask; 4 M3 10.0.0.7/24", "conflicts with"},
 
-	{"YAML", "base: &b\n  rack: 07\nmachines:\n- <<: *b\n  serial: 0012345\n  labels: {v: 1.10, ok: no}\n  macs:\n  - M1\n- name: \"open\n- {mac: 'M3', bmc: {address: h, password: hunter2}}\nother: 1", "4 M1 0012345 ok=no,rack=07,v=1.10; 9 !; 10 M3 h", "quoted scalar that starts on line 9"},
+	{"YAML", "base: &b\n  rack: 07\nmachines:\n- <<: *b\n  serial: 0012345\n  labels: {v: 1.10, ok: no}\n  macs:\n  - M1\n- name: b\n- {mac: 'M3', bmc: {address: h, password: hunter2}}\nother: 1", "4 M1 0012345 ok=no,rack=07,v=1.10; 9 b; 10 M3 h", "base"},
+	{"YAML with an open quote", "- mac: M1\n- name: \"open\n- mac: M3", "", "quoted scalar that starts on line 2"},
+	{"YAML with a tab", "- mac: M1\n  bmc:\n  \taddress: 10.9.0.1", "", "line 3, column 3: this line is indented with a tab"},
+	{"YAML with a tab at its start", "Rack 1:\n\t- mac: M1", "", "line 2, column 1: this line is indented with a tab"},
+	{"YAML that lost an indentation", "machines:\n  - mac: M1\ndisk: /dev/sdb\n  - mac: M2", "", "line 4"},
+	{"YAML that lost its last indentation", "machines:\n  - mac: M1\ndisk: /dev/sdb", "2 M1", `skipped: "disk"`},
+	{"YAML that contains itself", "- &a {mac: M1, note: *a}", "", "line 1: this alias is inside"},
+	{"YAML below any key", "Zürich:\n  - name: a\n    mac: M1", "2 a M1", "Zürich"},
+	{"YAML below several words", "Rack 1, Łódź:\n- {name: a,\n  mac: M1}", "2 a M1", "Rack 1"},
+	{"YAML in brackets below any key", "Rack 1: [\n{mac: M1}]", "2 M1", "Rack 1"},
+	{"YAML after text", "Über uns: |\n  x\nmachines:\n  - mac: M1", "4 M1", ""},
+	{"YAML of one with long keys", "Serial number: S1\nMAC address: M1", "1 M1 S1", ""},
 	{"YAML by name", "---\nhosts:\n  a:\n    mac: M1\n  b: M2\n---\n- mac: M3", "3 a M1; 5 b M2; 7 M3", ""},
 	{"YAML of one", "name: a\nmac: M1\nnote: |\n  x\n  y\n", "1 a M1 x y", ""},
 	{"YAML without a dash", "- mac: M1\n  mac: M2\n- mac: M3", "1 !; 3 M3", `duplicate key "mac" on line 2`},
-	{"YAML pasted", "- name: a\n\u00a0 mac: M1\n- mac: M2", "1 !; 3 M2", "non-breaking space"},
+	{"YAML pasted", "- name: a\n\u00a0 mac: M1\n- mac: M2", "", "line 2, column 1: found a non-breaking space"},
 	{"reservations", "reservations:\n  - {machine: 5254.0000.0701, address: 10.0.0.5}\n  - {machine: \"52:54:00:12:34:6O\"}\n  - {machine: 0012345}", "2 M1 10.0.0.5; 3 !mac; 4 0012345", "the letter O"},
 	{"JSON", "[{\"serial\": 12345678901234567890, \"note\": null},\n7,\n{\"macs\": [\"M1\"]}]", "1 12345678901234567890; 2 !; 3 M1", "invalid host entry"},
 	{"JSON lines", `{"mac":"M1"}` + "\n" + `{"mac":"M2"}`, "1 M1; 2 M2", ""},
@@ -179,6 +197,24 @@ func checkRows(t *testing.T, text string) {
 	for _, r := range list.Rows {
 		if r.Line < 1 || r.Problem == "" && r.Name+r.Serial == "" && r.MACs == nil {
 			t.Errorf("a row without a line or an identity: %+v", r)
+		}
+	}
+}
+
+func TestLongYAMLIsReadInAnyLayout(t *testing.T) {
+	t.Parallel()
+	const hosts = 2000
+	for _, c := range []struct{ start, host, end string }{
+		{"all:\n  children:\n    köln:\n      hosts:\n", "        n%d:\n          serial: S%[1]d\n", ""},
+		{"machines: [", "{name: n%d, serial: S%[1]d, labels: {rack: r7}}, ", "]"},
+	} {
+		text := []byte(c.start)
+		for i := range hosts {
+			text = fmt.Appendf(text, c.host, i)
+		}
+		list, err := ReadWith(append(text, c.end...), Options{})
+		if err != nil || len(list.Rows) != hosts || list.Rows[hosts-1].Serial != "S1999" {
+			t.Errorf("%q: %v", c.host, err)
 		}
 	}
 }

@@ -26,7 +26,7 @@ var (
 	fragile     = lazyregexp.New(`^(0\d+|\d{12,}|\d+\.0+|[\d.,]+[eE][-+]?\d+)$`) // changes when read as a number
 	wholeNumber = lazyregexp.New(`^\d+\.0+$`)
 	digits      = lazyregexp.New(`^[\d,]+$`)
-	date        = lazyregexp.New(`^(\d\d?(-|\. )(Jan|Feb|Mar|Apr|May|Jun|Jul|Aug|Sep|Oct|Nov|Dec)|\d\d?/\d\d?/\d{4}|\d{4}-\d\d-\d\d)$`)
+	date        = lazyregexp.New(`^(\d\d?(-|\. )(Jan|Feb|Mar|Apr|May|Jun|Jul|Aug|Sep|Oct|Nov|Dec)|\d\d?/\d\d?/\d{4}|\d{4}-\d\d-\d\d( [\d:]+)?)$`)
 )
 
 // isPlaceholder recognises what people and programs write in place of an empty cell.

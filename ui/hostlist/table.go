@@ -8,6 +8,7 @@ import (
 	"maps"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/lpmos/lpmos/agent/plain/lazyregexp"
 	"github.com/lpmos/lpmos/agent/wire"
@@ -257,7 +258,9 @@ func (r *reader) readTable(records iter.Seq[record], l layout, exact bool) error
 			return nil
 		case rec.comment && rec.line > l.header.line && len(rec.cells) > 1 && r.meaning(names[0]).field == "bmc_password":
 			r.warn("line %d was skipped as a comment; if its password starts with a comment character, put a different column first", rec.line)
-		case rec.comment, isHeader:
+		case isHeader:
+		case rec.comment:
+			r.skipComment(rec, names)
 		case otherHeader > 0:
 			r.refuse(rec.line, "", "the header on line %d has different columns, so values could end up in the wrong fields; import that section separately", otherHeader)
 		case rec.problem != "":
@@ -275,10 +278,39 @@ func (r *reader) readTable(records iter.Seq[record], l layout, exact bool) error
 		case r.HasPasswords && rec.swallowedCell() >= 0:
 			r.refuse(rec.line, nameOf(rec.swallowedCell()), `a quote is not closed until a later row; close it, and use "" for a literal quote`)
 		default:
+			if rec.quotesAnotherRow() {
+				r.warn("line %d has a quoted cell whose later lines look like hosts; if they are, close the quote", rec.line)
+			}
 			r.addRecords(rec, l.header, names, tables)
 		}
 	}
 	return nil
+}
+
+// quotesAnotherRow finds a quote that a later row may have closed by accident, as with 19".
+func (rec record) quotesAnotherRow() bool {
+	return rec.separator != "" && slices.ContainsFunc(rec.cells, func(c string) bool {
+		_, later, _ := strings.Cut(c, "\n")
+		isRow := strings.Contains(later, rec.separator) && !isMACs(later)
+		return isRow && slices.ContainsFunc(strings.Split(strings.ReplaceAll(later, "\n", rec.separator), rec.separator), isMACs)
+	})
+}
+
+// numberSign starts a ticket or asset number, such as #1001.
+var numberSign = lazyregexp.New(`^#\d{1,10}$`)
+
+// skipComment names a comment that could also be a host.
+func (r *reader) skipComment(rec record, names []string) {
+	uncommented := strings.TrimLeft(rec.at(0), "#/ ")
+	hasMAC := isMACs(uncommented) || slices.ContainsFunc(rec.cells, isMACs)
+	fillsColumns := len(names) > 1 && len(rec.cells) == len(names) && rec.filled() > 1 && rec.separator != " "
+	isProse := strings.HasPrefix(rec.at(0), "# ") || strings.HasPrefix(rec.at(0), "// ")
+	switch {
+	case numberSign.MatchString(rec.at(0)) && (hasMAC || fillsColumns):
+		r.refuse(rec.line, "", "the row starts with #, so it could be a host or a comment; put its first cell in quotes, or add a space after the #")
+	case hasMAC, fillsColumns && !isProse:
+		r.warn("line %d was skipped as a comment; to import it, remove the comment mark at its start", rec.line)
+	}
 }
 
 // repeats reports whether a row is one of the header's once more, as on each printed page.
@@ -329,6 +361,10 @@ func (r *reader) addRecord(rec, header record, names []string, t span) {
 	for i, value := range rec.cells {
 		if i < t.from || i >= min(t.to, len(names)) || names[i] == "" {
 			continue
+		}
+		if rec.originals[i].hasUnknownFormat && r.column(names[i]).field != "" {
+			r.refuse(rec.line, fmt.Sprintf("%.80s", names[i]), "the cell's number format is not supported; %s", asText)
+			return
 		}
 		if value != "" && r.column(names[i]).field == "bmc_password" {
 			password, err := r.passwordIn(rec, header, i, names[i])

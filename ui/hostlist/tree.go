@@ -16,9 +16,6 @@ type node struct {
 	children      []node
 	isMap, isList bool
 
-	fault    string // why this part of the YAML, or one inside it, could not be parsed
-	isMerged bool   // by YAML's <<
-
 	// In YAML, these show that a password without quotes was not read as it was typed.
 	losesText bool // to a tag, an anchor or a comment
 	isBareKey bool
@@ -46,9 +43,6 @@ var uuid = lazyregexp.New(`^\w{8}(-\w{4}){3}-\w{12}$`)
 func (r *reader) readEntry(entry node, under string) {
 	var cells []cell
 	switch {
-	case entry.fault != "":
-		r.refuse(entry.line, "", "%s", entry.fault)
-		return
 	case entry.get("hw-address").text != "":
 		r.readKeaReservation(entry)
 		return

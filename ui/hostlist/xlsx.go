@@ -9,14 +9,10 @@ import (
 	"fmt"
 	"io"
 	"iter"
-	"math"
 	"path"
 	"slices"
 	"strconv"
 	"strings"
-	"time"
-
-	"github.com/lpmos/lpmos/agent/plain/lazyregexp"
 )
 
 const (
@@ -31,7 +27,8 @@ type workbook struct {
 	zip      *zip.Reader
 	unpacked uint64
 	strings  []string
-	formats  []string // of numbers, by a cell's style
+	formats  []numberFormat // by a cell's style
+	is1904   bool           // dates count from 1904
 }
 
 // readXLSX reads the first visible sheet that is a table of hosts.
@@ -93,6 +90,8 @@ func (w *workbook) open() (sheets []sheet, err error) {
 	err = cmp.Or(err, w.walk("xl/workbook.xml", func(e *element) {
 		if e.Name.Local == "sheet" && cmp.Or(e.attr("state"), "visible") == "visible" {
 			sheets = append(sheets, sheet{e.attr("name"), byID[e.attr("id")]})
+		} else if e.Name.Local == "workbookPr" && e.parent == "workbook" {
+			w.is1904, _ = strconv.ParseBool(e.attr("date1904"))
 		}
 	}))
 	err = cmp.Or(err, w.walk(byType["sharedStrings"], func(e *element) {
@@ -100,13 +99,15 @@ func (w *workbook) open() (sheets []sheet, err error) {
 			w.strings = append(w.strings, e.value())
 		}
 	}))
-	codes := map[string]string{"14": "mm-dd-yy", "15": "d-mmm-yy", "16": "d-mmm", "17": "mmm-yy", "22": "m/d/yy h:mm",
-		"18": "h:mm", "19": "h:mm:ss", "20": "h:mm", "21": "h:mm:ss", "46": "[h]:mm:ss"}
+	formats := map[string]numberFormat{}
+	for id, code := range builtInFormats() {
+		formats[id] = parseNumberFormat(code)
+	}
 	err = cmp.Or(err, w.walk(byType["styles"], func(e *element) {
-		if e.parent == "numFmts" {
-			codes[e.attr("numFmtId")] = fmt.Sprintf("%.40s", e.attr("formatCode"))
+		if code := e.attr("formatCode"); e.parent == "numFmts" && w.spend(len(code)*cellOverhead) {
+			formats[e.attr("numFmtId")] = parseNumberFormat(fmt.Sprintf("%.255s", code)) // Excel's limit
 		} else if e.parent == "cellXfs" {
-			w.formats = append(w.formats, codes[e.attr("numFmtId")])
+			w.formats = append(w.formats, formats[e.attr("numFmtId")])
 		}
 	}))
 	return sheets, err
@@ -128,7 +129,7 @@ func (w *workbook) records(part string) (all []record, err error) {
 		case "row":
 			_, row := position(e.attr("r"))
 			if line = max(row, line+1); rec.cells != nil {
-				rec.line, rec.comment = line, rec.cells[0] != "#" && isComment(rec.cells[0])
+				rec.line, rec.comment = line, rec.cells[0] != "#" && isComment(rec.cells[0]) && !numberSign.MatchString(rec.cells[0])
 				all = append(all, rec)
 				if hidden, _ := strconv.ParseBool(e.attr("hidden")); hidden {
 					w.warn("hidden rows are included; delete any rows that you do not want to import")
@@ -184,55 +185,44 @@ func position(ref string) (column, row int) {
 	return column, min(row, 1<<30)
 }
 
-var (
-	dateFormat = lazyregexp.New(`(?i)yy|mmm|dd`)
-	timeFormat = lazyregexp.New(`(?i)h\]?:mm`)
-)
-
-// typed returns a cell's text, with any spaces around it.
+// typed returns a cell's text as the sheet shows it, with any spaces around it.
 func (w *workbook) typed(e *element) original {
+	format, saved := item(w.formats, cmp.Or(e.attr("s"), "0")), e.value()
+	var shown original
 	switch e.attr("t") {
 	case "s":
-		return original{text: item(w.strings, trim(e.value()))}
+		saved = item(w.strings, trim(saved))
+		shown.text = format.showText(saved)
 	case "str", "inlineStr":
-		return original{text: e.value()}
+		shown.text = format.showText(saved)
+	default:
+		shown = w.value(e, format)
 	}
-	return original{text: w.valueText(e), isValue: true}
+	if shown.text != saved {
+		w.expanded += len(shown.text)
+	}
+	return shown
 }
 
-func (w *workbook) valueText(e *element) string {
+func (w *workbook) value(e *element, format numberFormat) original {
 	text, kind := trim(e.value()), cmp.Or(e.attr("t"), "n")
+	isKnown := true
 	switch n, err := strconv.ParseFloat(text, 64); {
 	case text == "" && e.formula && kind == "n":
 		w.warn("formulas without a saved result were read as empty; %s", saveAs)
 	case kind == "b":
-		return strconv.FormatBool(text == "1")
+		text = strconv.FormatBool(text == "1")
 	case kind == "n" && err == nil:
-		return formatNumber(n, item(w.formats, e.attr("s")))
+		text, isKnown = format.show(n, w.is1904)
 	}
-	return text
+	return original{text: text, isValue: true, hasUnknownFormat: !isKnown}
 }
 
-func formatNumber(n float64, format string) string {
-	switch {
-	case n >= 1e15: // a spreadsheet keeps 15 digits
-		return strconv.FormatFloat(n, 'E', 5, 64)
-	case dateFormat.MatchString(format):
-		return time.Date(1899, 12, 30+int(n), 0, 0, 0, 0, time.UTC).Format(time.DateOnly)
-	case timeFormat.MatchString(format) && n >= 0 && n < 1e6:
-		seconds := int(math.Round(n * 24 * 60 * 60))
-		return strings.TrimSuffix(fmt.Sprintf("%d:%02d:%02d", seconds/3600, seconds/60%60, seconds%60), ":00")
-	case format != "" && strings.Trim(format, "0") == "": // shown with leading zeros
-		return fmt.Sprintf("%0*.0f", len(format), n)
-	}
-	return strconv.FormatFloat(n, 'g', 15, 64)
-}
-
-func item(list []string, index string) string {
+func item[T any](list []T, index string) (found T) {
 	if i, err := strconv.Atoi(index); err == nil && i >= 0 && i < len(list) {
 		return list[i]
 	}
-	return ""
+	return found
 }
 
 // element is an XML element with the text of the values inside it.

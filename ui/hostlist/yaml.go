@@ -14,82 +14,94 @@ import (
 	"github.com/lpmos/lpmos/agent/plain/yamlfile"
 )
 
-// maxYAMLPiece bounds the memory of a syntax tree, which is a hundred times the size of its text.
-const maxYAMLPiece = 64 << 10
-
-// piece is a part of the text that is parsed by itself (yaml_blocks.go).
-type piece struct {
-	text string
-	line int
-}
-
 type yamlParser struct {
 	*reader
-	text      string
-	anchors   map[string]node
-	firstLine int
-	lines     []string // of the piece
-	fault     error
+	lines   []string
+	anchors map[*yaml.Node]node
+	fault   error
+
+	// The place that textFrom found last. Without it, a list on one long line would take quadratic time.
+	line, column int
+	rest         string
 }
 
-func (y *yamlParser) parse(p piece) (n node, err error) {
-	y.firstLine, y.lines, y.fault = p.line, strings.Split(p.text, "\n"), nil
-	if len(p.text) > maxYAMLPiece || !y.spend(len(p.text)) {
-		return n, fmt.Errorf(`line %d: this YAML block is too long; start each host on a new line under "machines:"`, p.line)
+func (r *reader) readYAML(text string) error {
+	// A syntax tree can be a hundred times the size of its text, so its size is checked before it is built.
+	if estimateNodes(text) > maxExpanded/cellOverhead {
+		return errTooManyValues
 	}
-	if err := checkSpaces(p); err != nil {
-		return n, err
+	y := &yamlParser{reader: r, lines: strings.Split(text, "\n"), anchors: map[*yaml.Node]node{}}
+	if err := checkSpaces(y.lines); err != nil {
+		return err
 	}
-	roots, fault := yamlfile.ParseLeniently(p.text, p.line, yaml.WithPlugin(anyAlias{}))
+	roots, fault := yamlfile.ParseStrictly(text)
 	if fault != nil {
-		return n, fmt.Errorf("line %d, column %d: %s", fault.Line, fault.Column, fault.Text)
+		return fmt.Errorf("line %d, column %d: %s", fault.Line, fault.Column, fault.Text)
 	}
-	for _, root := range roots {
-		n = y.convert(root)
+	var docs []node
+	for _, root := range slices.DeleteFunc(roots, yamlfile.IsNull) {
+		docs = append(docs, y.convert(root))
 	}
-	n.line = p.line
-	return n, y.fault
+	if y.fault != nil {
+		return y.fault
+	}
+	return r.readDocuments(docs)
 }
 
-// anyAlias makes the parser take every alias, since its anchor may be in an earlier piece. convert resolves it.
-type anyAlias struct{}
-
-func (a anyAlias) NewAliasDataContext(yaml.AliasDataServices) (yaml.AliasDataContext, error) {
-	return a, nil
-}
-func (anyAlias) BeginDocument() error                  { return nil }
-func (anyAlias) EndDocument() error                    { return nil }
-func (anyAlias) DefineAnchor(string, *yaml.Node) error { return nil }
-
-func (anyAlias) ResolveAlias(string) (*yaml.Node, bool, error) {
-	return &yaml.Node{Kind: yaml.ScalarNode, Tag: "!!null"}, true, nil
+// estimateNodes counts the marks that can start a key or a value.
+func estimateNodes(text string) (count int) {
+	for i := range len(text) {
+		endsWord := i+1 == len(text) || text[i+1] <= ' '
+		switch c := text[i]; {
+		case c == ',', endsWord && (c == ':' || c == '?'):
+			count += 2
+		case c == '[', c == '{', endsWord && c == '-':
+			count++
+		}
+	}
+	return count
 }
 
 // checkSpaces finds pasted spaces, which YAML would silently make part of a key.
-func checkSpaces(p piece) error {
-	for i, line := range strings.Split(p.text, "\n") {
+func checkSpaces(lines []string) error {
+	for i, line := range lines {
 		content := strings.TrimLeft(line, " -")
 		if key, _, ok := strings.Cut(content, ":\u00a0"); ok && !strings.Contains(key, " ") {
 			content = content[len(key)+1:]
 		}
 		r, _ := utf8.DecodeRuneInString(content)
 		if name := textfile.Lookalike(r); name != "" && unicode.IsSpace(r) {
-			return fmt.Errorf("line %d, column %d: found %s; replace it with a regular space", p.line+i, len(line)-len(content)+1, name)
+			return fmt.Errorf("line %d, column %d: found %s; replace it with a regular space", i+1, len(line)-len(content)+1, name)
 		}
 	}
 	return nil
 }
 
-func (y *yamlParser) lineOf(n *yaml.Node) int { return y.firstLine + n.Line - 1 }
+// textFrom returns the line of a node, from where the node starts.
+func (y *yamlParser) textFrom(n *yaml.Node) string {
+	if n.Line < 1 || n.Line > len(y.lines) {
+		return ""
+	}
+	if n.Line != y.line || n.Column < y.column {
+		y.line, y.column, y.rest = n.Line, 1, y.lines[n.Line-1]
+	}
+	for ; y.column < n.Column; y.column++ {
+		_, size := utf8.DecodeRuneInString(y.rest)
+		y.rest = y.rest[size:]
+	}
+	return y.rest
+}
 
 func (y *yamlParser) convert(from *yaml.Node) (n node) {
-	y.spend(0)
+	if !y.spend(0) {
+		return n
+	}
 	switch from.Kind {
 	case yaml.AliasNode:
 		var known bool
-		n, known = y.anchors[from.Value]
+		n, known = y.anchors[from.Alias]
 		if !known {
-			y.fault = fmt.Errorf("line %d: %s", y.lineOf(from), yamlfile.NoAnchor)
+			y.fault = fmt.Errorf("line %d: this alias is inside the value that it refers to; remove it", from.Line)
 		}
 		y.spendCopy(n)
 	case yaml.SequenceNode:
@@ -104,9 +116,10 @@ func (y *yamlParser) convert(from *yaml.Node) (n node) {
 			n.text = from.Value
 		}
 	}
-	n.line = y.lineOf(from)
+	n.line = from.Line
+	from.Content = nil // so that both trees need not be in memory in full
 	if from.Anchor != "" {
-		y.anchors[from.Anchor] = n
+		y.anchors[from] = n
 	}
 	return n
 }
@@ -120,16 +133,9 @@ func (y *yamlParser) spendCopy(n node) {
 }
 
 // compareWithSource looks at how a key's value was written, and notes what YAML has taken from it.
-func (y *yamlParser) compareWithSource(n *node, value *yaml.Node) {
-	at := n.line - y.firstLine
-	if at < 0 || at >= len(y.lines) {
-		return
-	}
-	afterKey := y.lines[at]
-	if _, rest, found := strings.Cut(afterKey, n.key); found {
-		afterKey = rest
-	}
-	_, written, hasColon := strings.Cut(afterKey, ":")
+func (y *yamlParser) compareWithSource(n *node, fromKey string, value *yaml.Node) {
+	afterKey := strings.TrimPrefix(strings.TrimLeft(fromKey, `"'`), n.key)
+	written, hasColon := strings.CutPrefix(strings.TrimLeft(afterKey, " \t\"'"), ":")
 	written = strings.TrimLeft(written, " \t")
 	switch {
 	case value.Style&yaml.TaggedStyle != 0, strings.HasPrefix(written, "!"):
@@ -137,7 +143,7 @@ func (y *yamlParser) compareWithSource(n *node, value *yaml.Node) {
 	case value.Anchor != "", value.Style&(yaml.LiteralStyle|yaml.FoldedStyle) != 0:
 		n.losesText = n.text == ""
 	case yamlfile.IsNull(value):
-		n.isBareKey = !hasColon || !strings.HasPrefix(strings.TrimLeft(afterKey, ` "'`), ":")
+		n.isBareKey = !hasColon
 		n.losesText = tightComment.MatchString(written)
 	default:
 		rest, isPlain := strings.CutPrefix(written, n.text)
@@ -147,8 +153,8 @@ func (y *yamlParser) compareWithSource(n *node, value *yaml.Node) {
 
 // isFolded finds text without quotes that goes on in the next line, which YAML joins with a space.
 func (y *yamlParser) isFolded(value *yaml.Node) bool {
-	isPlain := value.Kind == yaml.ScalarNode && value.Style == 0 && value.Line <= len(y.lines)
-	return isPlain && !strings.Contains(y.lines[value.Line-1], value.Value)
+	isPlain := value.Kind == yaml.ScalarNode && value.Style == 0
+	return isPlain && !strings.HasPrefix(y.textFrom(value), value.Value)
 }
 
 // tightComment is more likely the rest of a password than a remark.
@@ -159,10 +165,11 @@ func (y *yamlParser) mapping(from *yaml.Node) node {
 	var merged []node
 	for pair := range slices.Chunk(from.Content, 2) {
 		key, value := pair[0], pair[1]
+		name, fromKey := y.convert(key).text, y.textFrom(key)
 		switch child := y.convert(value); {
 		case key.ShortTag() != "!!merge":
-			child.key, child.line = y.convert(key).text, y.lineOf(key)
-			y.compareWithSource(&child, value)
+			child.key, child.line = name, key.Line
+			y.compareWithSource(&child, fromKey, value)
 			n.children, has[child.key] = append(n.children, child), true
 		case !child.isList:
 			merged = append(merged, child)
@@ -176,7 +183,6 @@ func (y *yamlParser) mapping(from *yaml.Node) node {
 				return n
 			}
 			if !has[child.key] {
-				child.isMerged = true
 				n.children, has[child.key] = append(n.children, child), true
 			}
 		}

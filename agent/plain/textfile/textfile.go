@@ -1,5 +1,5 @@
 // Package textfile reads files of text as people save them: with a byte-order
-// mark, in UTF-16, with the line ends of Windows or of an old Mac, and where the
+// mark in UTF-8 or UTF-16, with the line ends of Windows or of an old Mac, and where the
 // format allows it packed with gzip. What comes out is UTF-8 with "\n" and nothing
 // else changed. What is not text, or is in an encoding that cannot be told with
 // certainty, is refused with the place and what to do.
@@ -53,17 +53,8 @@ func decode(name string, data []byte) (string, error) {
 	if kind := binaryKind(data); kind != "" {
 		return "", fmt.Errorf("%s is %s, not plain text", name, kind)
 	}
-	if order := utf16Order(data); order != nil {
-		text, err := decodeUTF16(name, data, order)
-		return Clean(text), err
-	}
-	if !utf8.Valid(data) {
-		return "", notUTF8(name, data)
-	}
-	if i := bytes.IndexByte(data, 0); i >= 0 {
-		return "", fmt.Errorf("%s: not a text file (contains a NUL byte)", place(name, string(data[:i])))
-	}
-	return Clean(string(data)), nil
+	text, err := toUTF8(name, data)
+	return Clean(text), err
 }
 
 // DecodePacked is Decode for text that may be packed with gzip, as cloud-init takes
@@ -136,31 +127,8 @@ func binaryKind(data []byte) string {
 	return ""
 }
 
-// notUTF8 reports where a text stops being UTF-8. The code page cannot be detected, and a wrong guess
-// would corrupt passwords.
-func notUTF8(name string, data []byte) error {
-	at := 0
-	for at < len(data) {
-		r, size := utf8.DecodeRune(data[at:])
-		if r == utf8.RuneError && size == 1 {
-			break
-		}
-		at += size
-	}
-	return fmt.Errorf("%s: byte 0x%02X is not valid UTF-8 (the file may use a legacy encoding such as Windows-1252); save the file as UTF-8",
-		place(name, string(data[:at])), data[at])
-}
-
 func tooLong(name string) error {
 	return fmt.Errorf("%s exceeds the limit of %d MiB for text files", name, Limit>>20)
-}
-
-// place is "NAME:LINE:COLUMN" of what follows before.
-func place(name, before string) string {
-	before = Clean(before)
-	line := strings.Count(before, "\n") + 1
-	column := utf8.RuneCountInString(before[strings.LastIndex(before, "\n")+1:]) + 1
-	return fmt.Sprintf("%s:%d:%d", name, line, column)
 }
 
 // Lines returns the lines of a list such as authorized_keys, without blank lines and comments.

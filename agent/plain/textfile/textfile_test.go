@@ -39,15 +39,13 @@ func TestTextIsTakenAsPeopleSaveIt(t *testing.T) {
 	t.Parallel()
 	crlf := strings.ReplaceAll(plain, "\n", "\r\n")
 	for name, data := range map[string][]byte{
-		"as it is":             []byte(plain),
-		"mark":                 []byte("\uFEFF" + plain),
-		"Windows":              []byte("\uFEFF" + crlf),
-		"old Mac":              []byte(strings.ReplaceAll(plain, "\n", "\r")),
-		"UTF-16":               in16("\uFEFF"+crlf, binary.LittleEndian),
-		"UTF-16, big-endian":   in16("\uFEFF"+plain, binary.BigEndian),
-		"UTF-16 without mark":  in16(crlf, binary.LittleEndian),
-		"the same, big-endian": in16(plain, binary.BigEndian),
-		"ended by copy":        []byte(plain + "\x1a"),
+		"as it is":           []byte(plain),
+		"mark":               []byte("\uFEFF" + plain),
+		"Windows":            []byte("\uFEFF" + crlf),
+		"old Mac":            []byte(strings.ReplaceAll(plain, "\n", "\r")),
+		"UTF-16":             in16("\uFEFF"+crlf, binary.LittleEndian),
+		"UTF-16, big-endian": in16("\uFEFF"+plain, binary.BigEndian),
+		"ended by copy":      []byte(plain + "\x1a"),
 	} {
 		if got, err := Decode(name, data); err != nil || got != plain {
 			t.Errorf("%s: %q, %v", name, got, err)
@@ -70,6 +68,8 @@ func TestTextIsTakenAsPeopleSaveIt(t *testing.T) {
 
 func TestWhatIsNotTextIsRefusedByName(t *testing.T) {
 	t.Parallel()
+	const nul = "found a NUL byte (the file may be binary, or UTF-16 without a byte order mark); save the file as UTF-8"
+	const mixed = "the file mixes UTF-16 with another encoding; save the file as UTF-8"
 	for _, c := range []struct {
 		data []byte
 		want string
@@ -78,8 +78,13 @@ func TestWhatIsNotTextIsRefusedByName(t *testing.T) {
 		{packed(t, plain), "f is compressed with gzip, not plain text"},
 		{[]byte(strings.ToValidUTF8(string(packed(t, plain)), "\uFFFD")), "f is compressed with gzip and corrupted by a text conversion, not plain text"},
 		{[]byte("PK\x03\x04…"), "f is a ZIP archive or an office document, not plain text"},
-		{[]byte("a\nb\x00c"), "f:2:2: not a text file (contains a NUL byte)"},
-		{append(in16("\uFEFFone\n", binary.LittleEndian), "two\n\n"...), "f:2:3: the file mixes UTF-16 with another encoding; save it as UTF-8"},
+		{[]byte("a\nb\x00c"), "f:2:2: " + nul},
+		{in16(plain, binary.LittleEndian), "f:1:2: " + nul},
+		{in16(plain, binary.BigEndian), "f:1:1: " + nul},
+		{[]byte("\uFEFFone\n\xa3\xf3d\x9f"), "f:2:1: byte 0xA3 is not valid UTF-8 (the file may use a legacy encoding such as Windows-1252); save the file as UTF-8"},
+		{append(in16("\uFEFFone\n", binary.LittleEndian), "two\n"...), "f:2:1: " + mixed},
+		{append(in16("\uFEFFone\n", binary.BigEndian), "two"...), "f:2:2: " + mixed},
+		{append(in16("\uFEFFone\n", binary.LittleEndian), "two\n\n"...), "f:2:1: " + mixed},
 		{bytes.Repeat([]byte("a"), Limit+1), "f exceeds the limit of 4 MiB for text files"},
 	} {
 		if got, err := Decode("f", c.data); err == nil || err.Error() != c.want || got != "" {

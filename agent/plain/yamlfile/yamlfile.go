@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"unicode/utf8"
 
@@ -21,11 +22,9 @@ type Fault struct {
 }
 
 // Parse returns the root of each document that comes before the first fault.
-func Parse(text string) (roots []*yaml.Node, fault *Fault) { return parse(text, 1) }
-
-func parse(text string, firstLine int, options ...yaml.Option) (roots []*yaml.Node, fault *Fault) {
+func Parse(text string) (roots []*yaml.Node, fault *Fault) {
 	masked := mask(text)
-	loader, err := yaml.NewLoader(strings.NewReader(masked), options...)
+	loader, err := yaml.NewLoader(strings.NewReader(masked))
 	for err == nil {
 		var document yaml.Node
 		err = loader.Load(&document)
@@ -37,7 +36,37 @@ func parse(text string, firstLine int, options ...yaml.Option) (roots []*yaml.No
 	if errors.Is(err, io.EOF) {
 		return roots, nil
 	}
-	return roots, faultOf(text, firstLine-1, err)
+	return roots, faultOf(text, err)
+}
+
+// ParseStrictly also refuses {mtu:9000}, in which YAML sees one key without a value.
+func ParseStrictly(text string) ([]*yaml.Node, *Fault) {
+	roots, fault := Parse(text)
+	if fault == nil {
+		fault = findTightPair(roots)
+	}
+	if fault != nil {
+		return nil, fault
+	}
+	return roots, nil
+}
+
+func findTightPair(nodes []*yaml.Node) *Fault {
+	for _, n := range nodes {
+		if n.Kind == yaml.MappingNode && n.Style&yaml.FlowStyle != 0 {
+			for pair := range slices.Chunk(n.Content, 2) {
+				key, value := pair[0], pair[1]
+				name, _, hasColon := strings.Cut(key.Value, ":")
+				if hasColon && key.Style == 0 && IsNull(value) && value.Value == "" {
+					return &Fault{key.Line, key.Column + utf8.RuneCountInString(name), "YAML requires a space after this colon; add one"}
+				}
+			}
+		}
+		if fault := findTightPair(n.Content); fault != nil {
+			return fault
+		}
+	}
+	return nil
 }
 
 // IsNull reports whether a node has no value, as after a bare key, or in a document of only comments.
@@ -49,26 +78,26 @@ func IsControl(r rune) bool {
 }
 
 // faultOf names the likely cause, since the parser's own words seldom do.
-func faultOf(text string, linesAbove int, err error) *Fault {
+func faultOf(text string, err error) *Fault {
 	found, ok := errors.AsType[*yaml.LoadError](err)
 	if !ok {
-		return &Fault{linesAbove + 1, 1, fmt.Sprintf("invalid YAML: %v", err)}
+		return &Fault{1, 1, fmt.Sprintf("invalid YAML: %v", err)}
 	}
 	line := max(1, found.Mark.Line)
-	fault := &Fault{Line: linesAbove + line, Column: max(1, found.Mark.Column)}
+	fault := &Fault{Line: line, Column: max(1, found.Mark.Column)}
 	lines := strings.Split(text, "\n")
 	for _, number := range []int{line, found.ContextMark.Line, line - 1} {
 		if number < 1 || number > len(lines) {
 			continue
 		}
 		if column, cause := leftInLine(lines[number-1]); cause != "" {
-			return &Fault{linesAbove + number, column, cause}
+			return &Fault{number, column, cause}
 		}
 	}
 	// For aliases and tags, the parser would quote from a password that begins with * or !.
 	switch {
 	case found.Stage == yaml.ComposerStage: // which only resolves aliases
-		fault.Text = NoAnchor
+		fault.Text = "unknown YAML anchor; quote values that start with *"
 		return fault
 	case found.Stage == yaml.ScannerStage && characterAt(lines, found.ContextMark) == '!':
 		fault.Text = "invalid YAML; quote values that start with !"
@@ -76,7 +105,7 @@ func faultOf(text string, linesAbove int, err error) *Fault {
 	}
 	context := ""
 	if begun := found.ContextMark.Line; begun > 0 && begun != line {
-		context = fmt.Sprintf(" %s that starts on line %d", found.ContextMsg, linesAbove+begun)
+		context = fmt.Sprintf(" %s that starts on line %d", found.ContextMsg, begun)
 	}
 	fault.Text = fmt.Sprintf("invalid YAML: %s%s; check the indentation and quoting", found.Message, context)
 	return fault
@@ -93,9 +122,6 @@ func characterAt(lines []string, at yaml.Mark) rune {
 	}
 	return line[at.Column-1]
 }
-
-// NoAnchor is said of an alias that leads nowhere.
-const NoAnchor = "unknown YAML anchor; quote values that start with *"
 
 // leftInLine finds what editors, merges and pasting leave in a line.
 func leftInLine(line string) (column int, cause string) {

@@ -21,21 +21,16 @@ func outline(nodes ...*yaml.Node) string {
 	return strings.Join(all, " ")
 }
 
-var releasedForms = map[string]string{
+var unusualForms = map[string]string{
 	"%YAML 1.2\n---\na: b\n":          "(a@3 b@3)",
 	"# \x07\u0085\na: x\x1by\u2028\n": "(a@2 x\x1by\u2028@2)",
-	"{mac:52:54:00,n:\"x y\",c: d}":   "(mac@1 52:54:00@1 n@1 x y@1 c@1 d@1)",
-	"{a: b, dns:[c,d]}":               "(a@1 b@1 dns@1 (c@1 d@1))",
-	"a:\n  \t- b\n  - c\n":            "(a@1 (b@2 c@3))",
-	"- note: %5 off # why\n":          "((note@1 %5 off@1))",
-	"hosts:\n[a, b]\nargs:\nquiet\n":  "(hosts@1 (a@2 b@2) args@3 quiet@4)",
 	"a: '{b:[c]}'\nd: [e:f]\n":        "(a@1 {b:[c]}@1 d@2 (e:f@2))",
 }
 
-func TestWhatReleasedVersionsReadIsReadTheSame(t *testing.T) {
+func TestUnusualFormsAreRead(t *testing.T) {
 	t.Parallel()
-	for text, want := range releasedForms {
-		roots, fault := ParseLeniently(text, 1)
+	for text, want := range unusualForms {
+		roots, fault := ParseStrictly(text)
 		if fault != nil || outline(roots...) != want {
 			t.Errorf("%q is %q (%v), not %q", text, outline(roots...), fault, want)
 		}
@@ -45,13 +40,19 @@ func TestWhatReleasedVersionsReadIsReadTheSame(t *testing.T) {
 func TestAFaultNamesItsLikelyCauseAndNoValue(t *testing.T) {
 	t.Parallel()
 	for text, want := range map[string]string{
-		"a:\n\t- b\n":                "12:1: this line is indented with a tab",
-		"a: b\n=======\nc: d\n":      "12:1: found a merge conflict marker",
-		"a: b\npassword: *hunter2\n": "12:11: unknown YAML anchor",
-		"password: !a{hunter2\n":     "11:13: invalid YAML; quote values that start with !",
-		"a: b\nc: \"hunter2\nd: e\n": "14:1: invalid YAML: found unexpected end of stream while scanning a quoted scalar that starts on line 12",
+		"a:\n\t- b\n":                  "2:1: this line is indented with a tab",
+		"bmc:\n  \taddress: hunter2\n": "2:3: this line is indented with a tab",
+		"a:\n  \t- b\n  - c\n":         "2:3: this line is indented with a tab",
+		"- {a: b, password:hunter2}":   "1:18: YAML requires a space after this colon",
+		"{a: b, dns:[c,d]}":            "1:",
+		"- note: %5 off\n":             "1:9: invalid YAML",
+		"args:\nquiet\nb: c\n":         "3:",
+		"a: b\n=======\nc: d\n":        "2:1: found a merge conflict marker",
+		"a: b\npassword: *hunter2\n":   "2:11: unknown YAML anchor",
+		"password: !a{hunter2\n":       "1:13: invalid YAML; quote values that start with !",
+		"a: b\nc: \"hunter2\nd: e\n":   "4:1: invalid YAML: found unexpected end of stream while scanning a quoted scalar that starts on line 2",
 	} {
-		_, fault := ParseLeniently(text, 11)
+		_, fault := ParseStrictly(text)
 		if fault == nil {
 			t.Fatalf("%q is read", text)
 		}
@@ -62,15 +63,15 @@ func TestAFaultNamesItsLikelyCauseAndNoValue(t *testing.T) {
 	}
 }
 
-func FuzzParseLeniently(f *testing.F) {
-	for text := range releasedForms {
+func FuzzParseStrictly(f *testing.F) {
+	for text := range unusualForms {
 		f.Add(text)
 	}
+	f.Add("{a:b, c: [d]}")
 	f.Fuzz(func(t *testing.T, text string) {
-		_, strict := Parse(text)
-		_, lenient := ParseLeniently(text, 1)
-		if lenient != nil && (strict == nil || *lenient != *strict || lenient.Line < 1 || lenient.Column < 1) {
-			t.Errorf("the lenient parser finds %v, and the strict one %v", lenient, strict)
+		roots, fault := ParseStrictly(text)
+		if fault != nil && (roots != nil || fault.Line < 1 || fault.Column < 1) {
+			t.Errorf("%d documents, and the fault %v", len(roots), fault)
 		}
 	})
 }

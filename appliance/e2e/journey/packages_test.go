@@ -55,7 +55,8 @@ func (d *debianRoot) lifeOfTheDeb() {
 	d.useOwnKey()
 	d.run("systemctl reload lpmos; sha256sum /etc/lpmos/* >/root/sums")
 	d.installMachine(1, func() {
-		d.run("apt install -qy /mnt/next/*.deb 2>&1", "no backup was made")
+		d.upgradeWithASlip("apt install -qy /mnt/next/*.deb")
+		d.run("dpkg -i /mnt/next/*.deb 2>&1", "no backup was made")
 		d.run(runningVersion, "v0.0.2")
 	})
 
@@ -97,13 +98,23 @@ func (d *debianRoot) lifeOfTheRPM() {
 	d.run(answerSetup)
 	d.run("lpmos image import --name tiny /root/tiny.raw")
 	d.installMachine(0, func() {
-		d.run("rpm -U --nodeps /mnt/next/*.rpm; rpm -V --nodeps lpmos; systemctl is-enabled lpmos")
+		d.upgradeWithASlip("rpm -U --nodeps /mnt/next/*.rpm")
+		d.run("lpmos config check && lpmos setup --upgrade && systemctl try-restart lpmos")
+		d.run("rpm -V --nodeps lpmos; systemctl is-enabled lpmos")
 		d.run(runningVersion, "v0.0.2")
 	})
 	d.run("rpm -e lpmos; ls /etc/lpmos/lpmos.yaml /var/lib/lpmos/trust")
 	d.run(notServing)
 	d.run("rm -rf /var/lib/lpmos /etc/lpmos /etc/systemd/system/lpmos.service.d; userdel lpmos")
 	d.nothingLeft()
+}
+
+// upgradeWithASlip upgrades while the configuration has a tab in it, and then corrects the file.
+func (d *debianRoot) upgradeWithASlip(upgrade string) {
+	d.run(`cp /etc/lpmos/lpmos.yaml /root/good.yaml; printf 'hosts:\n  \t- lpmos.test\n' >>/etc/lpmos/lpmos.yaml`)
+	d.run(upgrade+" 2>&1", "indented with a tab", "was not restarted")
+	d.run(runningVersion, "v0.0.1")
+	d.run("cat /root/good.yaml >/etc/lpmos/lpmos.yaml; rm /root/good.yaml")
 }
 
 // installMachine installs machine number n, which waits at its first write until meanwhile has returned.

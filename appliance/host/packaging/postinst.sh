@@ -20,6 +20,22 @@ END
   exit 0
 fi
 
+# A version that refuses the configuration would not start, so the old one has to keep running.
+if ! refusal=$(/usr/bin/lpmos config check --config /etc/lpmos/lpmos.yaml 2>&1); then
+  cat >&2 <<END
+The new version of LPMOS refuses /etc/lpmos/lpmos.yaml:
+
+$refusal
+
+The node was not restarted. If it is running, it keeps running the old version.
+Correct the file before the next restart or reboot, and then run as root:
+
+  lpmos config check && lpmos setup --upgrade && systemctl try-restart lpmos
+
+END
+  exit 0
+fi
+
 # The old version is still running, and only its backup allows a rollback. This also updates the backup timer.
 timeout -k 20 300 /usr/bin/lpmos setup --upgrade ||
   echo 'Warning: lpmos setup --upgrade failed, so there may be no backup from just before this upgrade. Continuing.' >&2

@@ -1,0 +1,64 @@
+package hostlist
+
+import (
+	"strings"
+	"unicode"
+
+	"go.yaml.in/yaml/v4"
+
+	"github.com/lpmos/lpmos/agent/plain/yamlfile"
+)
+
+// startsWithYAMLKeys tells YAML from a table whose title has a colon: below a key there is a list or a mapping, or
+// else a later key has a MAC address. The parser gets single lines, so that YAML with a mistake in its indentation is
+// still recognized, and refused as YAML.
+func startsWithYAMLKeys(text string) bool {
+	lines := 0
+	for line := range strings.Lines(text) {
+		isIndented := strings.TrimLeftFunc(line, unicode.IsSpace) != line
+		if line = strings.TrimSpace(line); line == "" || isComment(line) {
+			continue
+		}
+		if lines++; lines > maxTitle {
+			break
+		}
+		root := parseLine(line)
+		isItem := root.Kind == yaml.SequenceNode
+		isKey := root.Kind == yaml.MappingNode && root.Style == 0
+		switch {
+		case lines == 1 && (!isKey || strings.HasPrefix(line, `"`) && !strings.HasSuffix(line, ":")): // perhaps JSON
+			return false
+		case isItem && (len(root.Content[0].Content) > 0 || isMACs(root.Content[0].Value)):
+			return true
+		case isKey && lines > 1 && (isIndented || columnNamed(root.Content[0].Value).field == "macs" && isMACs(root.Content[1].Value)):
+			return true
+		case isKey && holdsMappings(root.Content[1]):
+			return true
+		case !isKey && !isItem && !isIndented:
+			return false
+		}
+	}
+	return false
+}
+
+// holdsMappings is false for the brackets in a title, such as "Rack 7: [draft]".
+func holdsMappings(n *yaml.Node) bool {
+	if n.Kind == yaml.SequenceNode {
+		return len(n.Content) == 0 || n.Content[0].Kind == yaml.MappingNode
+	}
+	return n.Kind == yaml.MappingNode
+}
+
+// parseLine returns an empty node for what is not YAML. Brackets may close in a later line, so it leaves out the
+// contents of those that stay open.
+func parseLine(line string) *yaml.Node {
+	line = line[:min(len(line), 1000)]
+	roots, fault := yamlfile.Parse(line)
+	if open := strings.IndexAny(line, "[{"); fault != nil && open > 0 {
+		roots, fault = yamlfile.Parse(line[:open] + "{key: value}")
+	}
+	if fault != nil || len(roots) == 0 {
+		return &yaml.Node{}
+	}
+	return roots[0]
+}
