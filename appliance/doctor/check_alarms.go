@@ -14,9 +14,6 @@ func (h *Host) alarms(context.Context) Finding {
 	if view == nil || len(view.Alarms) == 0 {
 		return ok("no network problems detected")
 	}
-	if len(view.Services) == 0 { // a node of 0.5.0 or earlier
-		return warn("lpmos status", "%s", strings.Join(view.Alarms, "; "))
-	}
 	verdict := warn
 	var problems, fixes []string
 	for _, s := range view.Services {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/ui/api/types"
 )
 
@@ -28,9 +27,6 @@ func (h *Host) attentionSummary(context.Context) Finding {
 		return skip("the node did not return a list of problems")
 	case len(h.stats.Problems) > 0:
 		return Finding{Verdict: Warn, Reason: "the node reports these problems, most severe first", Fix: "lpmos status", Advice: true}
-	case h.stats.NeedsYou > 0: // an older node only counts them
-		reason := "the node reports problems with " + plain.Count(h.stats.NeedsYou, "machine")
-		return Finding{Verdict: Warn, Reason: reason, Fix: "lpmos status", Advice: true}
 	}
 	return ok("nothing needs attention")
 }

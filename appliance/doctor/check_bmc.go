@@ -26,7 +26,7 @@ func judgeBMCs(machines []types.Machine) Finding {
 	var switched int
 	var failing []types.Machine
 	for _, m := range machines {
-		if m.Power.Driver == "" || m.Power.Driver == "button" { // older nodes name no driver
+		if m.Power.Driver == "button" {
 			continue
 		}
 		switched++

@@ -58,9 +58,6 @@ func CheckARPAndRoutes(configured []config.Interface) Finding {
 
 // netbootAlarms leaves out the alarms that name an interface but have nothing to do with other DHCP servers.
 func netbootAlarms(view *types.ClusterView) (alarms []string) {
-	if len(view.Services) == 0 { // a node of 0.5.0 or earlier
-		return view.Alarms
-	}
 	for _, s := range view.Services {
 		if s.Service == service.Netboot && s.State != service.OK {
 			alarms = append(alarms, s.Problem)

@@ -28,7 +28,7 @@ func (h *Host) readNetworks() {
 		return // lookForNode says why
 	}
 	h.activity = activity
-	if list, err := c.Subnets(ctx); err == nil { // an older node has only its file
+	if list, err := c.Subnets(ctx); err == nil {
 		h.subnets = list.Networks
 	}
 	if stats, err := c.Stats(ctx); err == nil {

@@ -60,7 +60,7 @@ func completeValues(root *cobra.Command, node *cli.Node) {
 	values := map[string]candidates{
 		"MACHINE": machines, "MACHINE|BATCH|TASK": batchesAndMachines, "WARNING": oneOf(machinecmd.WarningKinds...), "--machine": machines,
 		"TASK": tasksAndMachines, "NODE": nodes, "PROFILE": profiles, "BATCH": batchesAndMachines, "--batch": batches,
-		"image NAME": images, "--image": images, "task --os": images,
+		"image NAME": images, "--image": images,
 		"image SYSTEM": systems, "install --image": installable, "reinstall --image": installable, "image --arch": oneOf("amd64", "arm64"),
 		"preset NAME": presets, "--preset": presets,
 		"pool NAME": pools, "--pool": pools, "pool --add": machines, "pool --remove": machines, "pool --method": oneOf("clear", "purge"),

@@ -81,9 +81,6 @@ func TestOldSpellingsAreHiddenButAccepted(t *testing.T) {
 	if got := helpOf(t, "image", "catalogue"); strings.Contains(got, "Aliases") || !strings.Contains(got, "--builtin") {
 		t.Errorf("lpmos image catalogue --help: want the help of image catalog without aliases, got:\n%s", got)
 	}
-	if got := helpOf(t, "install", "--os-version=13"); strings.Contains(got, "--os-version") {
-		t.Errorf("lpmos install --help lists --os-version:\n%s", got)
-	}
 }
 
 func TestOtherToolsVerbsSuggestACommand(t *testing.T) {

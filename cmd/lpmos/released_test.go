@@ -19,10 +19,13 @@ import (
 
 var recordCommands = flag.String("record", "", "write all commands and flags to this file (make record-release)")
 
-// listCommands returns a line for the command and for each subcommand. "=" marks a flag that takes a value.
+// listCommands returns a line for the command and for each documented subcommand. "=" marks a flag that takes a value.
 func listCommands(cmd *cobra.Command) string {
 	line := cmd.CommandPath() + ":"
 	add := func(f *pflag.Flag) {
+		if f.Hidden {
+			return
+		}
 		value := ""
 		if f.NoOptDefVal == "" {
 			value = "="
@@ -36,7 +39,9 @@ func listCommands(cmd *cobra.Command) string {
 	cmd.InheritedFlags().VisitAll(add)
 	line += "\n"
 	for _, sub := range cmd.Commands() {
-		line += listCommands(sub)
+		if !sub.Hidden {
+			line += listCommands(sub)
+		}
 	}
 	return line
 }
@@ -44,17 +49,13 @@ func listCommands(cmd *cobra.Command) string {
 // See appliance/e2e/released for the rest of what the last release promised.
 func TestReleasedCommandsAndFlagsRemain(t *testing.T) {
 	t.Parallel()
-	var text []byte
 	files, err := filepath.Glob("../../appliance/e2e/released/testdata/*-commands.txt")
-	if err != nil || len(files) == 0 {
-		t.Fatalf("found no lists of released commands (%v)", err)
+	if err != nil || len(files) != 1 {
+		t.Fatalf("found the lists of commands %v, want only that of the last release (%v)", files, err)
 	}
-	for _, file := range files {
-		commands, err := os.ReadFile(file)
-		if err != nil {
-			t.Fatal(err)
-		}
-		text = append(text, commands...)
+	text, err := os.ReadFile(files[0])
+	if err != nil {
+		t.Fatal(err)
 	}
 	root := rootCommand(io.Discard, io.Discard)
 	root.InitDefaultVersionFlag()

@@ -35,7 +35,7 @@ import (
 //	up log PATTERN NAME  put what the pattern's group found in the node's log into $NAME
 //	certificate NAME IP  make a self-signed NAME.pem and NAME.key
 //	keep NAME PATTERN    put what the pattern's group found in stdout into $NAME
-//	watch NAME FLAGS…    let "lpmos task watch FLAGS…" run, once it has printed a line
+//	watch NAME FLAGS…    let "lpmos watch --all FLAGS…" run, once it has printed a line
 //	watch-machine NAME … let "lpmos watch" run, in the same way
 //	watched NAME PATTERN wait until it has printed a line like this
 //	terminal COLUMNS …   run lpmos on a terminal (script_terminal_test.go)

@@ -13,7 +13,7 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 )
 
-// watchersKey finds the "lpmos task watch" of a script, by the names it gave
+// watchersKey finds the "lpmos watch" of a script, by the names it gave
 // them, among the values of its environment.
 type watchersKey struct{}
 
@@ -30,7 +30,7 @@ func startWatch(ts *testscript.TestScript, neg bool, args []string) {
 	if neg || len(args) == 0 {
 		ts.Fatalf("usage: watch NAME FLAGS…")
 	}
-	begin(ts, args[0], append([]string{"task", "watch"}, args[1:]...))
+	begin(ts, args[0], append([]string{"watch", "--all"}, args[1:]...))
 }
 
 // startWatchMachine is the same for "lpmos watch".

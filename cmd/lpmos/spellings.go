@@ -12,24 +12,17 @@ import (
 	"github.com/lpmos/lpmos/cmd/lpmos/cli"
 )
 
-// Each job has one spelling that is taught. The others, which releases had or people guess, keep working. Completion,
+// Each job has one spelling that is taught. The others, which people guess, work too. Completion,
 // man pages and help leave them out.
 
-// otherCommands says what is taught in their place. One that has no code of its own is a copy of that.
+// otherCommands says what is taught in their place. Each is a copy of that command.
 var otherCommands = map[string]string{
-	"batch watch":            "watch",
-	"machine accept":         "machine resolve",
-	"machine accept-storage": "machine resolve",
-	"machine erase":          "erase",
-	"machine install":        "install",
-	"machine label":          "machine set --label",
-	"machine reinstall":      "reinstall",
-	"machine release":        "machine resolve",
-	"machine settle":         "machine resolve",
-	"machine watch":          "watch",
-	"power":                  "machine power",
-	"task watch":             "watch",
-	"token create":           "token add",
+	"machine erase":     "erase",
+	"machine install":   "install",
+	"machine reinstall": "reinstall",
+	"machine watch":     "watch",
+	"power":             "machine power",
+	"token create":      "token add",
 }
 
 // documentedAliases returns a command's aliases, except those that are only another spelling of its name.
@@ -49,23 +42,15 @@ var flagAliases = []struct{ other, taught, value string }{
 
 // otherFlags have code of their own. They are hidden in the commands that also have the flag beside.
 var otherFlags = []struct{ other, beside string }{
-	{"os", "image"},
-	{"os-version", "image"},
-	{"keep-data", "old-data"},
-	{"csv", "format"},
-	{"confirm", "use-reported"},
 	{"bmc", "in-service"},
 	{"bmc-user", "in-service"},
 }
 
 func addOtherSpellings(root *cobra.Command) {
 	for path, taught := range otherCommands {
-		cmd, missing := commandAt(root, path)
-		if missing != "" {
-			original, _ := commandAt(root, taught)
-			cmd = addCopy(cmd, missing, original)
-		}
-		cmd.Hidden = true
+		parent, name := commandAt(root, path)
+		original, _ := commandAt(root, taught)
+		addCopy(parent, name, original)
 	}
 	addOtherFlags(root)
 }
@@ -83,12 +68,11 @@ func commandAt(cmd *cobra.Command, path string) (found *cobra.Command, missing s
 }
 
 // addCopy shares the original's code and flags, so the copy asks for the same confirmations.
-func addCopy(parent *cobra.Command, name string, original *cobra.Command) *cobra.Command {
-	cmd := &cobra.Command{Use: name + strings.TrimPrefix(original.Use, original.Name()),
+func addCopy(parent *cobra.Command, name string, original *cobra.Command) {
+	cmd := &cobra.Command{Use: name + strings.TrimPrefix(original.Use, original.Name()), Hidden: true,
 		Short: original.Short, Long: original.Long, Example: original.Example, Args: original.Args, RunE: original.RunE}
 	cmd.Flags().AddFlagSet(original.Flags())
 	parent.AddCommand(cmd)
-	return cmd
 }
 
 func addOtherFlags(cmd *cobra.Command) {

@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net/http"
 	"slices"
@@ -19,6 +18,9 @@ const nameTries = 4
 
 // allocate waits for machines that are being erased, as after a destroy that was interrupted.
 func (c *cluster) allocate(ctx context.Context, pool string, req types.AllocationRequest) (types.Allocated, error) {
+	// Take a free machine, or take over the machine of an apply that did not finish.
+	req.TakeOver = true
+	req.Provisional = true
 	name := req.Install.Settings.Names
 	comesFree := func(m types.PoolMachine) bool { return m.State == types.MemberReturning && m.Problem == "" }
 	hasName := func(m types.PoolMachine) bool { return m.Held() != nil && strings.EqualFold(m.Name, name) }
@@ -30,7 +32,7 @@ func (c *cluster) allocate(ctx context.Context, pool string, req types.Allocatio
 			return types.Allocated{}, err
 		}
 		got, err := ask(ctx, c, func(ctx context.Context, node *client.Client) (types.Allocated, error) {
-			return allocateAt(ctx, node, pool, req)
+			return node.Allocate(ctx, pool, req)
 		})
 		status := client.StatusOf(err)
 		if status != http.StatusConflict && status != http.StatusPreconditionFailed {
@@ -51,33 +53,6 @@ func (c *cluster) allocate(ctx context.Context, pool string, req types.Allocatio
 			return got, fmt.Errorf("%w: %w", context.Cause(ctx), err)
 		}
 	}
-}
-
-// allocateAt takes a free machine, or takes over the machine of an apply that did not finish.
-func allocateAt(ctx context.Context, node *client.Client, pool string, req types.AllocationRequest) (types.Allocated, error) {
-	provisional := req
-	provisional.TakeOver = true
-	provisional.Provisional = true
-	got, err := node.Allocate(ctx, pool, provisional)
-	if !refusesField(err, "body.provisional") {
-		return got, err
-	}
-	// A cluster with 0.4 nodes does not record whether an apply has finished. Once the OS has booted, it may have.
-	got, err = node.Allocate(ctx, pool, req)
-	if err != nil || got.Earlier == 0 || len(got.Machines) == 0 {
-		return got, err
-	}
-	m := got.Machines[0]
-	if m.Pool.Held() != nil && (m.Installed.HasBooted() || wasErased(m)) {
-		return types.Allocated{}, errInUse(m.Name, m.Pool.Held())
-	}
-	req.TakeOver = true
-	return node.Allocate(ctx, pool, req)
-}
-
-func refusesField(err error, location string) bool {
-	problem, isProblem := errors.AsType[*client.Error](err)
-	return isProblem && slices.ContainsFunc(problem.Errors, func(e types.FieldError) bool { return e.Location == location })
 }
 
 func errInUse(name string, a *types.Allocation) error {

@@ -40,15 +40,14 @@ func (c *cluster) checkMachine(ctx context.Context, m machine) (types.Allocation
 func (c *cluster) check(ctx context.Context, pool string, req types.AllocationCheck) (types.AllocationChecked, error) {
 	return ask(ctx, c, func(ctx context.Context, node *client.Client) (types.AllocationChecked, error) {
 		checked, err := node.CheckAllocation(ctx, pool, req)
-		status := client.StatusOf(err)
-		if status == http.StatusNotFound || status == http.StatusForbidden {
+		if client.StatusOf(err) == http.StatusForbidden {
 			return checkPiecewise(ctx, node, pool, req)
 		}
 		return checked, err
 	})
 }
 
-// checkPiecewise checks what it can on a 0.4 node, or with a read-only token. It does not compare disks.
+// checkPiecewise checks what it can with a read-only token. It does not compare disks.
 func checkPiecewise(ctx context.Context, node *client.Client, name string, req types.AllocationCheck) (checked types.AllocationChecked, _ error) {
 	pool, err := node.Pool(ctx, name)
 	if err != nil {

@@ -59,7 +59,7 @@ func (r *machineResource) protect(ctx context.Context, m types.Machine) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, protectTime)
 	defer cancel()
-	// An older node or a read-only token cannot do it. The next refresh tries again.
+	// A read-only token cannot do it. The next refresh tries again.
 	_ = r.cluster.complete(ctx, m.ID, m.Pool.Held().ID)
 }
 

@@ -15,7 +15,6 @@ import (
 
 // exchangeRevisions puts the current revision on the response, and the one that the caller was shown into every
 // command of the request. It runs before the handler, so the response is never older than its revision.
-// These are headers because older nodes ignore them, whereas they refuse an unknown field.
 func (s *Server) exchangeRevisions(w http.ResponseWriter, r *http.Request) (*http.Request, error) {
 	if !auth.CallerOf(r.Context()).SignedIn() {
 		return r, nil

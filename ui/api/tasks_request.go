@@ -38,7 +38,7 @@ func locateInRequest(w types.TaskRequest, field string) string {
 	if name == "hostname" {
 		return "network_config.hostname"
 	}
-	// A stored refusal, or that of an older node, already names the request's own field.
+	// A stored refusal already names the request's own field.
 	if !isSetting(name) || strings.HasPrefix(field, "network_config.") {
 		return field
 	}

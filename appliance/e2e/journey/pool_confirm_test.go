@@ -10,8 +10,6 @@ func TestCommandsSayWhatAPoolWillErase(t *testing.T) {
 	r.addPool(1)
 	red, m := r.token("red", "holder"), r.simName(0)
 	r.expect(r.lpmosAs(red, "machine", "allocate", "--for", "tests", "--until", "3d"), 0)
-	r.expect(r.lpmos("machine", "release", m), 5, "lpmos machine return")
-	r.expect(r.lpmosAs(red, "machine", "release", m), 4, "lpmos machine return")
 
 	r.run(r.lpmos("pool", "set", "lab", "--longest", "2h"))
 	r.run(r.lpmos("machine", "set", m, "--out-of-service", "fan"))

@@ -47,7 +47,7 @@ func TestTheRunbook(t *testing.T) {
 		n2.start()
 		r.whole()
 		const mac = "02:00:00:00:00:01"
-		n2.run("lpmos task create --os tiny --mac " + mac)
+		n2.run("lpmos task create --image tiny --mac " + mac)
 
 		for section := range strings.SplitSeq(string(page), "\n## ") {
 			title, _, _ := strings.Cut(section, "\n")

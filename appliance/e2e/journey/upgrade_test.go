@@ -197,8 +197,8 @@ func (h *host) tryNewFeatures(behind ...*host) {
 		"lpmos profile add plain-$N --erases no --bios $ASSETS/memtest.bin",
 		"lpmos profile add braces-$N --erases no --kernel $ASSETS/memtest.bin --args 'format={{.Names}}'",
 		"zstd -qdf $ASSETS/grubx64.efi.zst -o grubx64.efi && lpmos boot-file add $ASSETS/shimx64.efi grubx64.efi",
-		"lpmos task create --mac 02:01:00:00:00:0$N --os tiny --disk 'ssd <1TB'",
-		"lpmos task create --mac 02:02:00:00:00:0$N --os tiny --hostname web$N.example.org",
+		"lpmos task create --mac 02:01:00:00:00:0$N --image tiny --disk 'ssd <1TB'",
+		"lpmos task create --mac 02:02:00:00:00:0$N --image tiny --hostname web$N.example.org",
 		"lpmos policy set --approval-life 3$N",
 	} {
 		out, err := h.try(fmt.Sprintf("N=%d ASSETS=%q; %s", len(behind), assets, command))

@@ -370,8 +370,8 @@ func MachineID(ctx context.Context, c *client.Client, name string) (string, erro
 	return searchMachines(ctx, c, name)
 }
 
-// searchMachines looks through the whole list. It serves shortened ids, older nodes, which only look up ids,
-// and names that are also routes, such as "export".
+// searchMachines looks through the whole list. It serves shortened ids, and names
+// that are also routes, such as "export".
 func searchMachines(ctx context.Context, c *client.Client, name string) (string, error) {
 	mac, notMAC := wire.ParseMAC(name)
 	all, err := c.Machines(ctx)

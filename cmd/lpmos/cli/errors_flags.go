@@ -105,7 +105,7 @@ func WithUsageHint(cmd *cobra.Command, err error) error {
 func confirmationHint(cmd *cobra.Command) string {
 	var ways []string
 	for _, name := range []string{"yes", "confirm"} {
-		if f := cmd.Flag(name); f != nil && !f.Hidden && (name == "yes" || FlagValue(f) != "") { // machine bmc has another --confirm
+		if f := cmd.Flag(name); f != nil && !f.Hidden {
 			ways = append(ways, FlagLabel(f))
 		}
 	}

@@ -19,11 +19,11 @@ import (
 func PhaseWord(phase types.Phase) string { return view.PhaseWord(phase) }
 
 // StateWord is a machine's state for people.
-func StateWord(m types.Machine) string { return view.WithFacts(m).State }
+func StateWord(m types.Machine) string { return m.State }
 
 // MachineDetail is the node's description of a machine, followed by its health and how long it has been unseen.
 func MachineDetail(m types.Machine, now time.Time) string {
-	text := view.WithFacts(m).Detail
+	text := m.Detail
 	if m.Power.Critical {
 		text += "; health Critical"
 	} else if m.Health == wire.GradeBad && !m.Storage.Degraded() {
@@ -155,7 +155,7 @@ var MachineFields = []MachineColumn{
 	{"power", func(m types.Machine) string { return m.Power.State }},
 	{"address", view.AddressText},
 	{"serial", func(m types.Machine) string { return m.IDs.Serial }},
-	{"mac", func(m types.Machine) string { return view.WithFacts(m).BootMAC }},
+	{"mac", func(m types.Machine) string { return m.BootMAC }},
 	{"detail", func(m types.Machine) string { return MachineDetail(m, time.Now()) }},
 	{"labels", func(m types.Machine) string { return view.LabelText(m.Labels) }},
 	{"id", func(m types.Machine) string { return m.ID }},

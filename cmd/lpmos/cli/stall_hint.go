@@ -4,7 +4,7 @@ import "strings"
 
 // StallHint adds the commands to the node's advice for a kind of stall. The dashboard adds buttons instead.
 func StallHint(kind, hint, machine string) string {
-	if strings.Contains(hint, "lpmos ") { // from an older node, or about an install over SSH
+	if strings.Contains(hint, "lpmos ") { // about an install over SSH
 		return hint
 	}
 	console := "lpmos machine console " + machine

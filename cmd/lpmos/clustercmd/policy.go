@@ -2,7 +2,6 @@ package clustercmd
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"io"
 
@@ -54,19 +53,15 @@ func PolicyCommand(node *cli.Node) *cobra.Command {
 			if cmd.Flags().Changed("second-approver") {
 				p.SecondApprover = second
 			}
-			p.PowerGapSeconds, p.SoftOffSeconds = nil, nil // a cluster that is being upgraded cannot store them
+			p.PowerGapSeconds, p.SoftOffSeconds = nil, nil // nil keeps the stored value
 			if cmd.Flags().Changed("power-gap") {
 				p.PowerGapSeconds = &gap
 			}
 			if cmd.Flags().Changed("soft-off") {
 				p.SoftOffSeconds = &softOff
 			}
-			switch {
-			case !cmd.Flags().Changed("keep-tasks"):
-				p.KeepTasks = nil
-			case p.KeepTasks == nil:
-				return errors.New("this node is too old for --keep-tasks; upgrade all nodes first")
-			default:
+			p.KeepTasks = nil
+			if cmd.Flags().Changed("keep-tasks") {
 				p.KeepTasks = &keepTasks
 			}
 			p.ConfirmShutdowns, p.Concerns = confirmShutdowns, concerns
@@ -91,9 +86,7 @@ func PolicyCommand(node *cli.Node) *cobra.Command {
 func showPolicy(w io.Writer, p types.ErasePolicy) {
 	cli.Row(w, "cap", fmt.Sprintf("%s in %d min", plain.Count(p.ApprovalCap, "approval"), p.ApprovalWindowMinutes))
 	cli.Row(w, "second approver", map[string]string{"cap": "cap: when the cap is exceeded", "always": "always: for every plan", "never": "never"}[p.SecondApprover])
-	if p.ApprovalLifeMinutes > 0 { // older nodes do not report it
-		cli.Row(w, "approval life", fmt.Sprintf("%d min", p.ApprovalLifeMinutes))
-	}
+	cli.Row(w, "approval life", fmt.Sprintf("%d min", p.ApprovalLifeMinutes))
 	if p.PowerGapSeconds != nil && p.SoftOffSeconds != nil {
 		cli.Row(w, "power gap", fmt.Sprintf("%d s between power-ons", *p.PowerGapSeconds))
 		cli.Row(w, "soft off", fmt.Sprintf("%d s to shut down", *p.SoftOffSeconds))
@@ -101,7 +94,7 @@ func showPolicy(w io.Writer, p types.ErasePolicy) {
 	cli.OptionalRows(w, "confirm shutdowns", p.ConfirmShutdowns)
 	cli.OptionalRows(w, "concerns", p.Concerns)
 	switch {
-	case p.KeepTasks == nil: // older nodes do not report it
+	case p.KeepTasks == nil:
 	case *p.KeepTasks == 0:
 		cli.Row(w, "keep tasks", "all")
 	default:

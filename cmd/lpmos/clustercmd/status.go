@@ -28,10 +28,8 @@ type nodeStatus struct {
 	ClusterSettings map[string]types.StoredSubnet `json:"cluster_settings,omitempty"`
 	// Cluster is nil if the node is not in one.
 	Cluster *types.ClusterView `json:"cluster"`
-	// Audit is nil if the node is too old to tell.
-	Audit *fleet.AuditExtent `json:"audit,omitempty"`
-	// Backup is nil if the node is too old to tell.
-	Backup *types.BackupStatus `json:"backup,omitempty"`
+	Audit   fleet.AuditExtent  `json:"audit"`
+	Backup  types.BackupStatus `json:"backup"`
 	// UnregisteredImages are on this node, and unknown to the cluster's records.
 	UnregisteredImages []types.UnregisteredImage `json:"unregistered_images,omitempty"`
 	// Degraded are the machines that have lost a disk, or whose storage has a fault.
@@ -71,27 +69,22 @@ func StatusCommand(node *cli.Node) *cobra.Command {
 			case client.StatusOf(err) != http.StatusNotImplemented:
 				return err
 			}
-			switch audit, err := c.AuditSummary(cmd.Context()); {
-			case err == nil:
-				s.Audit = &audit.AuditExtent
-			case client.StatusOf(err) != http.StatusNotFound:
+			audit, err := c.AuditSummary(cmd.Context())
+			if err != nil {
 				return err
 			}
-			switch backup, err := c.BackupStatus(cmd.Context()); {
-			case err == nil:
-				s.Backup = &backup
-			case client.StatusOf(err) != http.StatusNotFound:
+			s.Audit = audit.AuditExtent
+			if s.Backup, err = c.BackupStatus(cmd.Context()); err != nil {
 				return err
 			}
-			s.UnregisteredImages, err = c.UnregisteredImages(cmd.Context())
-			if err != nil && client.StatusOf(err) != http.StatusNotFound {
+			if s.UnregisteredImages, err = c.UnregisteredImages(cmd.Context()); err != nil {
 				return err
 			}
 			if err := s.readProblems(cmd.Context(), c); err != nil {
 				return err
 			}
 			health := s.Cluster.Assess()
-			s.Health.Status = health.Status // a node of an older version always says ok
+			s.Health.Status = health.Status
 			err = node.Print(cmd.OutOrStdout(), s, func(w io.Writer) { showStatus(w, s, health.Problems) })
 			node.PointTo(cmd, cli.PageOfStatus(health.Problems, s.Cluster))
 			if err == nil && (len(health.Problems) > 0 || s.hasServiceDown()) {
@@ -112,9 +105,6 @@ func showStatus(w io.Writer, s nodeStatus, problems []string) {
 	cli.Row(w, "running for", time.Duration(h.UptimeSeconds)*time.Second)
 	if s.Cluster != nil {
 		cli.Row(w, "cluster", s.Cluster.Summary)
-		if !slices.ContainsFunc(s.Stats.Problems, isHealth) { // an older node leaves them out of the list
-			needsYou += len(problems) + len(s.Cluster.Alarms)
-		}
 		for _, p := range problems {
 			cli.Row(w, "PROBLEM", p)
 		}
@@ -142,16 +132,15 @@ func showStatus(w io.Writer, s nodeStatus, problems []string) {
 	cli.Row(w, "tasks", Counts(s.Stats.Tasks))
 	cli.Row(w, "images", s.Stats.Images)
 	switch {
-	case s.Backup == nil || !s.Backup.Recorded:
 	case s.Backup.Last == nil:
 		cli.Row(w, "last backup", "none; see lpmos backup --help")
 	default:
 		cli.Row(w, "last backup", plain.Roughly(h.Time.Sub(s.Backup.Last.At))+" ago")
 	}
-	if s.Backup != nil && s.Backup.NewRecoveryKeys > 0 {
+	if s.Backup.NewRecoveryKeys > 0 {
 		cli.Row(w, "not backed up", plain.Count(s.Backup.NewRecoveryKeys, "recovery key")+"; run lpmos backup")
 	}
-	if s.Audit != nil && s.Audit.Dropped > 0 {
+	if s.Audit.Dropped > 0 {
 		cli.Row(w, "audit", fmt.Sprintf("old records were dropped (%d); the log is complete since %s; run lpmos audit export to save the remaining records", s.Audit.Dropped, cli.When(s.Audit.CompleteSince)))
 	}
 	cli.Row(w, "needs attention", needsYou)

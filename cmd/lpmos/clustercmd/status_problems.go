@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"net/http"
 	"slices"
 	"strings"
 
@@ -12,7 +11,6 @@ import (
 	"github.com/lpmos/lpmos/cmd/lpmos/cli"
 	"github.com/lpmos/lpmos/ui/api/client"
 	"github.com/lpmos/lpmos/ui/api/types"
-	"github.com/lpmos/lpmos/ui/api/view"
 )
 
 type degradedMachine struct {
@@ -33,35 +31,20 @@ type revokedMachine struct {
 	Text string `json:"text"`
 }
 
-// readProblems fills the complete lists of the JSON output, and the problem groups if the node is too old to send them.
+// readProblems fills the complete lists of the JSON output.
 func (s *nodeStatus) readProblems(ctx context.Context, c *client.Client) error {
-	hasGroups := len(s.Stats.Problems) > 0
-	needsLists := s.Stats.Degraded+s.Stats.Bad+s.Stats.Revoked > 0
-	if s.Stats.NeedsYou > 0 && (needsLists || !hasGroups) {
+	if s.Stats.Degraded+s.Stats.Bad+s.Stats.Revoked > 0 {
 		machines, err := c.SelectMachines(ctx, "needs:you")
-		if err != nil && needsLists { // a node without those counts may also lack filters
+		if err != nil {
 			return err
 		}
 		for _, m := range machines {
-			m = view.WithFacts(m)
 			s.addToLists(m)
-			if !hasGroups {
-				view.AddMachineProblems(&s.Stats, m)
-			}
 		}
 	}
 	batches, err := c.Batches(ctx)
-	if err != nil && client.StatusOf(err) != http.StatusNotFound { // the first release has no batches
-		return err
-	}
 	s.StoppedRollouts = slices.DeleteFunc(batches, func(b types.Batch) bool { return b.Roll == nil || !b.Roll.Paused })
-	if !hasGroups {
-		for _, b := range s.StoppedRollouts {
-			view.AddStoppedRollout(&s.Stats, b)
-		}
-		s.Stats = view.WithExamples(s.Stats, view.MaxExamples)
-	}
-	return nil
+	return err
 }
 
 func (s *nodeStatus) addToLists(m types.Machine) {

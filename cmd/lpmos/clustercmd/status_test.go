@@ -34,7 +34,8 @@ func TestStatusOffersToAddAnUnknownMachineWithoutNeedingAttention(t *testing.T) 
 func TestStatusCountsProblemsAndAlarms(t *testing.T) {
 	t.Parallel()
 	var out strings.Builder
-	showStatus(&out, nodeStatus{Stats: types.Stats{NeedsYou: 4}, Cluster: &types.ClusterView{Alarms: []string{"fire"}}}, []string{"n2", "n3"})
+	groups := []types.ProblemGroup{{Kind: types.ProblemNode, Count: 2}, {Kind: types.ProblemAlarm, Count: 1}}
+	showStatus(&out, nodeStatus{Stats: types.Stats{NeedsYou: 4, Problems: groups}, Cluster: &types.ClusterView{Alarms: []string{"fire"}}}, []string{"n2", "n3"})
 	if !regexp.MustCompile(`needs attention\s+7`).MatchString(out.String()) {
 		t.Error(out.String())
 	}

@@ -58,7 +58,7 @@ func showContents(w io.Writer, described types.DiskContents) {
 	}
 }
 
-// Contents lists what is on a disk. The role is empty if the node is too old to tell.
+// Contents lists what is on a disk. The role may be empty.
 func Contents(c wire.Contents, role types.DiskRole) []string {
 	if c.Blank() && role == types.RoleData {
 		return []string{"not seen since the install"}

@@ -41,7 +41,7 @@ func (b BackupFile) fetchAndRotate(cmd *cobra.Command, c *client.Client, keep st
 func reportResult(ctx context.Context, c *client.Client, problem string) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), reportTimeout)
 	defer cancel()
-	_ = c.ReportScheduledBackup(ctx, types.ScheduledBackup{Problem: fmt.Sprintf("%.1000s", problem)}) // an older node has no such route
+	_ = c.ReportScheduledBackup(ctx, types.ScheduledBackup{Problem: fmt.Sprintf("%.1000s", problem)}) // the node may be down
 }
 
 func (b BackupFile) rotate(ctx context.Context, c *client.Client, keep int) (info backup.Info, warning string, err error) {

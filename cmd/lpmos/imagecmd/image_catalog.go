@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
-	"net/http"
 	"os"
 	"slices"
 	"strings"
@@ -158,12 +157,9 @@ func (in *Importing) mayBeInCatalog(from string) bool {
 	return errors.Is(err, fs.ErrNotExist) || (err == nil && info.IsDir())
 }
 
-// findEntry returns nil if the catalogue does not have the name, or if the node is too old to have one.
+// findEntry returns nil if the catalogue does not have the name.
 func findEntry(ctx context.Context, c *client.Client, name, arch string) (*types.CatalogEntry, error) {
 	entries, err := c.Catalog(ctx)
-	if HasStatus(err, http.StatusNotFound) {
-		return nil, nil
-	}
 	if err != nil {
 		return nil, err
 	}

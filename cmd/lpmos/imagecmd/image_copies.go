@@ -15,7 +15,7 @@ import (
 // copyPatience is how long import --wait goes on while no node gains a chunk.
 const copyPatience = 2 * time.Minute
 
-// ShowCopies says where an image is. Older nodes do not tell.
+// ShowCopies says where an image is. c may be nil.
 func ShowCopies(w io.Writer, c *types.Copies) {
 	if c == nil {
 		return

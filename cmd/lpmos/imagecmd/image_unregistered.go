@@ -36,7 +36,7 @@ func showUnregistered(w io.Writer, all []types.UnregisteredImage) {
 
 // noteUnregistered writes to standard error, because scripts take each row of the image list for a usable image.
 func noteUnregistered(ctx context.Context, cmd *cobra.Command, c *client.Client) {
-	all, _ := c.UnregisteredImages(ctx) // an older node keeps none
+	all, _ := c.UnregisteredImages(ctx) // it is only a hint
 	for _, u := range all {
 		_, _ = fmt.Fprintf(cli.Notes(cmd), "hint: unregistered image %.12s (%s, %s) is kept; run lpmos image register %.12[1]s, "+
 			"or lpmos image delete --unregistered %.12[1]s\n", u.Digest, cmp.Or(u.FormerName, "name unknown"), cli.Size(u.SizeBytes))

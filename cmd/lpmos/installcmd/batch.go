@@ -40,15 +40,7 @@ func BatchCommand(node *cli.Node) *cobra.Command {
 		RunE: withBatch(node, func(cmd *cobra.Command, _ *client.Client, b types.Batch) error {
 			return node.Print(cmd.OutOrStdout(), b, func(w io.Writer) { showBatch(w, b) })
 		})}
-	watch := &cobra.Command{Use: "watch [BATCH]", Short: "Show a batch's progress until it is done", Args: cobra.MaximumNArgs(1),
-		Long: "Shows progress until the batch is done, including any wait for approval. The exit code is 1 unless every " +
-			"machine booted, was erased, or got an image that cannot report its boot.\n\n" +
-			currentBatchHelp,
-		Example: `  lpmos batch watch
-  lpmos batch watch b-01kd3v7q8w`,
-		RunE: WatchBatch(node)}
-	UserDataFlags(watch)
-	cmd.AddCommand(list, show, batchApprove(node), batchReject(node), batchPause(node), batchResume(node), batchCancel(node), watch)
+	cmd.AddCommand(list, show, batchApprove(node), batchReject(node), batchPause(node), batchResume(node), batchCancel(node))
 	return cmd
 }
 

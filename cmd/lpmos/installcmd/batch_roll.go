@@ -1,7 +1,6 @@
 package installcmd
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -92,10 +91,9 @@ func steer(node *cli.Node, action func() string) func(*cobra.Command, []string) 
 
 // pausedError returns the error that a command exits with when the rollout that it follows has paused.
 func pausedError(cmd *cobra.Command, b types.Batch) error {
-	advice := cmp.Or(b.Roll.Advice, "to continue: lpmos batch resume "+b.ID) // an older node gives none
 	if b.Roll.Failure != "" && !b.Roll.AwaitsApproval {
-		return &cli.Hinted{Err: errors.New("the rollout stopped at " + b.Roll.Failure), Hint: advice}
+		return &cli.Hinted{Err: errors.New("the rollout stopped at " + b.Roll.Failure), Hint: b.Roll.Advice}
 	}
-	cli.Row(cmd.ErrOrStderr(), "hint: "+advice)
+	cli.Row(cmd.ErrOrStderr(), "hint: "+b.Roll.Advice)
 	return &cli.ExitStatus{Code: cli.ExitWaiting}
 }

@@ -52,7 +52,7 @@ func chooseImage(cmd *cobra.Command, c *client.Client, name string, req types.Ba
 	}
 	choice, err := c.ChooseImage(cmd.Context(), types.ImageQuestion{Selection: req.Selection, Name: name, Arrivals: req.Arrivals > 0})
 	switch {
-	case imagecmd.HasStatus(err, http.StatusNotFound): // an older node, or an unknown machine
+	case imagecmd.HasStatus(err, http.StatusNotFound): // an unknown machine
 		return unchanged, nil
 	case imagecmd.HasStatus(err, http.StatusConflict): // a mistake in the site's file
 		cli.Row(cmd.ErrOrStderr(), "warning: "+err.Error())

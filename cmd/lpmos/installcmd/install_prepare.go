@@ -69,7 +69,7 @@ func (p *preparer) provide(req *types.BatchRequest, review types.Review, failure
 	if !p.enabled || (failure != nil && len(cli.FailureOf(failure).PrepareFlags) == 0) {
 		return review, false, failure
 	}
-	for range 3 { // an older node names one flag at a time
+	for range 3 { // the review of a copy may ask for further flags
 		source, flags, err := p.neededCopy(*req, review, failure)
 		if err != nil {
 			return types.Review{}, false, err

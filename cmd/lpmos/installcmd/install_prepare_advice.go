@@ -74,7 +74,7 @@ func (p *preparer) commandsWithoutNode(image string, flags []string) [][]string 
 	output := unusedFile(image + "-prepared")
 	prepare := slices.Concat([]string{"sudo", cli.ShellQuoted(program), "image", "prepare",
 		cli.ShellQuoted(images.ManifestFile(dirs.Images(), img.Digest))}, flags, []string{"--output", output})
-	return [][]string{prepare, cli.SameCommand(p.cmd, []string{"--image", "--os", "--os-version", "--confirm"}, "--image", output)}
+	return [][]string{prepare, cli.SameCommand(p.cmd, []string{"--image", "--confirm"}, "--image", output)}
 }
 
 // replaceAdvice appends advice to the reason of each message that has one. The node sends a reason, which is the

@@ -7,7 +7,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lpmos/lpmos/cmd/lpmos/cli"
-	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/api/client"
 )
 
@@ -61,7 +60,7 @@ func beginStandalone(node *cli.Node, cmd *cobra.Command, c *client.Client, setti
 	if !node.Standalone {
 		return nil
 	}
-	source, err := findImageSource(node, cmd, c, fleet.ImageName(settings.given.Image, settings.osVersion))
+	source, err := findImageSource(node, cmd, c, settings.given.Image)
 	if err != nil {
 		return err
 	}

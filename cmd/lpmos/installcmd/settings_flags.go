@@ -28,20 +28,17 @@ const diskRulesHelp = "Without --disk, the OS that LPMOS installed is replaced. 
 
 // settingsFlags are the install settings that preset, install, reinstall and task create take.
 type settingsFlags struct {
-	given     fleet.Settings
-	osVersion string
-	others    string
-	without   []string
-	storage   storageFlags
-	network   networkFlags
-	files     settingsFiles
+	given   fleet.Settings
+	others  string
+	without []string
+	storage storageFlags
+	network networkFlags
+	files   settingsFiles
 }
 
 func (s *settingsFlags) add(cmd *cobra.Command) {
 	f := cmd.Flags()
 	f.StringVar(&s.given.Image, "image", "", "`name` of the image to install")
-	f.StringVar(&s.given.Image, "os", "", "alias for --image: an image `name`, with or without the version")
-	f.StringVar(&s.osVersion, "os-version", "", "`version` of the image")
 	f.StringVar(&s.given.Disk, "disk", "", "`rule` that selects the disk to erase, such as 'ssd <1TB'; see lpmos help --all install for the syntax")
 	s.storage.add(cmd)
 	f.BoolVar(&s.given.KeepRoot, "keep-root-size", false, "do not grow the root partition")
@@ -51,8 +48,8 @@ func (s *settingsFlags) add(cmd *cobra.Command) {
 	f.BoolVar(&s.given.FastBoot, "fast-boot", false, "boot the new OS with kexec (skips POST); the review lists machines that do not support this")
 	s.files.add(cmd)
 	s.network.add(cmd)
-	cli.ListFlagsUnder(cmd, cli.SystemFlagsTitle, "image", "os", "os-version", "names", "ssh-keys", "user-data", "fast-boot")
-	cli.ListFlagsUnder(cmd, cli.DiskFlagsTitle, "disk", "mirror", "data", "old-data", "keep-data", "keep-root-size", "erase-others")
+	cli.ListFlagsUnder(cmd, cli.SystemFlagsTitle, "image", "names", "ssh-keys", "user-data", "fast-boot")
+	cli.ListFlagsUnder(cmd, cli.DiskFlagsTitle, "disk", "mirror", "data", "old-data", "keep-root-size", "erase-others")
 	cli.ListFlagsUnder(cmd, cli.NetworkFlagsTitle, "network-config")
 	cli.ListFlagsUnder(cmd, cli.NetworkFlagsTitle, networkFormFlags...)
 }
@@ -64,12 +61,7 @@ func (s *settingsFlags) apply(cmd *cobra.Command, to *fleet.Settings) error {
 	if err := s.files.read(&read, cmd.ErrOrStderr()); err != nil {
 		return err
 	}
-	image := fleet.ImageName(s.given.Image, s.osVersion)
-	setIfGiven(cmd, "image", &to.Image, image)
-	setIfGiven(cmd, "os", &to.Image, image)
-	if s.osVersion != "" && s.given.Image == "" {
-		return &cli.UsageError{Err: errors.New("--os-version requires --os")}
-	}
+	setIfGiven(cmd, "image", &to.Image, s.given.Image)
 	setIfGiven(cmd, "disk", &to.Disk, s.given.Disk)
 	setIfGiven(cmd, "keep-root-size", &to.KeepRoot, s.given.KeepRoot)
 	if err := s.applyEraseOthers(cmd, to); err != nil {
@@ -115,7 +107,7 @@ func (s *settingsFlags) applyEraseOthers(cmd *cobra.Command, to *fleet.Settings)
 // overrides returns the settings that replace a preset's. The network flags change base, which may be nil.
 func (s *settingsFlags) overrides(cmd *cobra.Command, base *fleet.NetworkForm) (fleet.Settings, error) {
 	set := fleet.Settings{Network: base}
-	for _, name := range []string{"image", "os", "disk", "names", "ssh-keys", "user-data", "network-config"} {
+	for _, name := range []string{"image", "disk", "names", "ssh-keys", "user-data", "network-config"} {
 		if f := cmd.Flag(name); f.Changed && f.Value.String() == f.DefValue {
 			return set, errEmptyFlag(name)
 		}

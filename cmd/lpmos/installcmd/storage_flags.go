@@ -17,9 +17,9 @@ import (
 
 // storageFlags are the mirror and the data disks on the command line.
 type storageFlags struct {
-	mirror, keep bool
-	data         []string
-	oldData      string
+	mirror  bool
+	data    []string
+	oldData string
 }
 
 const dataWords = "disks=RULE, count=N, raid=0|1|5|6|10, fs=ext4|xfs, and either mount=PATH or volume=PATH,size=SIZE for each LVM volume"
@@ -31,7 +31,6 @@ func (s *storageFlags) add(cmd *cobra.Command) {
 		"Without disks= or count=, all remaining disks are used. LVM example: 'raid=10 volume=/var/lib/docker,size=200GB volume=/srv'.\n"+
 		"Options: "+dataWords)
 	f.StringVar(&s.oldData, "old-data", "", "`keep or erase` data disks from a previous install (default: keep)")
-	f.BoolVar(&s.keep, "keep-data", false, "alias for --old-data keep")
 }
 
 // apply changes the settings whose flags were given.
@@ -40,30 +39,14 @@ func (s *storageFlags) apply(cmd *cobra.Command, to *fleet.Settings) error {
 	if err != nil {
 		return err
 	}
-	old, err := s.chooseOldData(cmd)
-	if err != nil {
-		return err
+	old := fleet.OldData(s.oldData)
+	if old != "" && old != fleet.KeepData && old != fleet.EraseData {
+		return &cli.UsageError{Err: fmt.Errorf("--old-data must be keep or erase, not %.40q", old)}
 	}
 	setIfGiven(cmd, "mirror", &to.Mirror, s.mirror)
 	setIfGiven(cmd, "data", &to.Data, data)
 	setIfGiven(cmd, "old-data", &to.OldData, old)
-	setIfGiven(cmd, "keep-data", &to.OldData, old)
 	return nil
-}
-
-func (s *storageFlags) chooseOldData(cmd *cobra.Command) (fleet.OldData, error) {
-	old := fleet.OldData(s.oldData)
-	switch {
-	case old != "" && old != fleet.KeepData && old != fleet.EraseData:
-		return "", &cli.UsageError{Err: fmt.Errorf("--old-data must be keep or erase, not %.40q", old)}
-	case !cmd.Flags().Changed("keep-data"):
-		return old, nil
-	case !s.keep:
-		return "", &cli.UsageError{Err: errors.New("--keep-data does not accept a value; to erase data disks, use --old-data erase")}
-	case old == fleet.EraseData:
-		return "", &cli.UsageError{Err: errors.New("--keep-data cannot be combined with --old-data erase")}
-	}
-	return fleet.KeepData, nil
 }
 
 // refuseClearing is for settings that are laid over others. The node reads an empty one as "use the

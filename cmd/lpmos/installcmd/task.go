@@ -34,7 +34,7 @@ func TaskCommand(node *cli.Node) *cobra.Command {
 	cmd.AddCommand(taskList(node), taskShow(node), taskCreate(node), taskApprove(node), taskReject(node),
 		confirm.WithSelect(node, cancel, "cancel the tasks of %s"),
 		confirm.WithSelect(node, taskRetry(node), ""), confirm.WithSelect(node, taskScan(node), ""),
-		taskDelete(node), taskWatch(node))
+		taskDelete(node))
 	return cmd
 }
 
@@ -210,8 +210,7 @@ func taskCreate(node *cli.Node) *cobra.Command {
 			if err := settings.apply(cmd, &req.Settings); err != nil {
 				return err
 			}
-			// The task keeps system and version apart.
-			req.OSType, req.OSVersion, req.Settings.Image = settings.given.Image, settings.osVersion, ""
+			req.OSType, req.Settings.Image = settings.given.Image, ""
 			if req.MachineID != "" {
 				if req.MachineID, err = cli.MachineID(cmd.Context(), c, req.MachineID); err != nil {
 					return err
@@ -393,24 +392,11 @@ func taskDelete(node *cli.Node) *cobra.Command {
 		})}
 }
 
-// taskWatch prints one line per event until it is interrupted.
-func taskWatch(node *cli.Node) *cobra.Command {
-	return &cobra.Command{Use: "watch [TASK…]", Short: "Print events as they happen (NDJSON with --json)",
-		Example: `  lpmos task watch web-14
-  # Print each new status of any task
-  lpmos task watch --jq 'select(.type == "status").task | "\(.machine_name) \(.status)"'`,
-		RunE: WatchTasks(node)}
-}
-
 // WatchTasks follows the tasks that the arguments name, or else everything.
 func WatchTasks(node *cli.Node) func(*cobra.Command, []string) error {
 	return node.With(func(cmd *cobra.Command, c *client.Client, args []string) error {
-		words, err := cli.ExpandRanges(cmd.Context(), c, args)
-		if err != nil {
-			return err
-		}
 		var ids []string
-		for _, word := range words {
+		for _, word := range args {
 			id, err := cli.TaskID(cmd.Context(), c, word, cli.OpenOrLatestTask)
 			if err != nil {
 				return err

@@ -74,34 +74,6 @@ func showExpectations(w io.Writer, all []types.Expectation) {
 	}
 }
 
-func machineAccept(node *cli.Node) *cobra.Command {
-	var cancel, missingDisks bool
-	cmd := &cobra.Command{Use: "accept MACHINE", Short: "Accept a machine with failing or unexpected hardware", Args: cli.Exactly(1, "a machine ID, name, MAC address or serial number"),
-		Long: "Accepts a machine's current hardware. Unmet expectations no longer block installs, and failing hardware no longer needs " +
-			"attention. Disk rules still skip failing disks.\n\n" +
-			"Only current problems are accepted. Any new fault or mismatch must be accepted separately.",
-		Example: "  lpmos machine accept web-17\n" +
-			"  # Undo the acceptance\n" +
-			"  lpmos machine accept web-17 --cancel",
-		RunE: node.WithMachine(func(cmd *cobra.Command, c *client.Client, id string) error {
-			if cancel {
-				return endAcceptance(cmd, node, c, id)
-			}
-			m, err := c.Machine(cmd.Context(), id)
-			if err != nil {
-				return err
-			}
-			if missingDisks {
-				return acceptMissingDisks(cmd, node, c, m)
-			}
-			return acceptHardware(cmd, node, c, m)
-		})}
-	cmd.Flags().BoolVar(&cancel, "cancel", false, "undo accepting the machine's hardware")
-	cmd.Flags().BoolVar(&missingDisks, "missing-disks", false, "confirm that disks removed without being erased are accounted for, instead of accepting hardware faults")
-	cmd.MarkFlagsMutuallyExclusive("cancel", "missing-disks")
-	return cmd
-}
-
 func endAcceptance(cmd *cobra.Command, node *cli.Node, c *client.Client, id string) error {
 	m, err := c.EndAcceptance(cmd.Context(), id)
 	if err != nil {
@@ -114,8 +86,6 @@ func acceptHardware(cmd *cobra.Command, node *cli.Node, c *client.Client, m type
 	var shown types.HardwareAcceptance
 	if m.Checkup != nil {
 		shown.Unmet = m.Checkup.Unmet
-	}
-	if m.Checkup != nil && (len(m.Verdict.Concerns) > 0 || m.Checkup.FaultsAccepted) { // an older node says neither, and takes no faults
 		shown.Faults = m.Checkup.Faults
 	}
 	m, err := c.AcceptHardware(cmd.Context(), m.ID, shown)
@@ -124,9 +94,7 @@ func acceptHardware(cmd *cobra.Command, node *cli.Node, c *client.Client, m type
 	}
 	return node.Print(cmd.OutOrStdout(), m, func(w io.Writer) {
 		for _, one := range slices.Concat(shown.Unmet, shown.Faults) {
-			if !slices.Contains(m.Verdict.Concerns, one) { // as during an upgrade
-				cli.Row(w, "accepted", m.Name, one)
-			}
+			cli.Row(w, "accepted", m.Name, one)
 		}
 	})
 }

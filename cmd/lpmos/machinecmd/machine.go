@@ -47,37 +47,20 @@ func MachineCommand(node *cli.Node) *cobra.Command {
 			defer node.PointTo(cmd, cli.PageOfMachine(m))
 			return node.Print(cmd.OutOrStdout(), m, func(w io.Writer) { showMachine(w, m) })
 		})}
-	var accept bool
-	settle := &cobra.Command{Use: "settle MACHINE", Short: "Resolve an ID conflict as two machines, or as one with --accept", Args: cli.Exactly(1, "a machine ID, name, MAC address or serial number"),
-		Long: "An ID conflict occurs when reported hardware matches only some of a machine's identifiers (MAC addresses, serial number, UUID). " +
-			"See lpmos machine show for details. This command treats the hardware as a separate machine or, with --accept, as " +
-			"the same machine with replaced parts.",
-		Example: `  # Treat them as two separate machines
-  lpmos machine settle web-01
-  # Treat them as one machine after a motherboard replacement
-  lpmos machine settle web-01 --accept`,
-		RunE: node.WithMachine(func(cmd *cobra.Command, c *client.Client, id string) error {
-			return settleAs(accept)(cmd, node, c, types.Machine{ID: id})
-		})}
-	settle.Flags().BoolVar(&accept, "accept", false, "resolve the ID conflict as the same machine with replaced parts, and save the new IDs")
 	protect := machineVerb(node, "protect", "Protect a machine from installs and erases", "protected",
 		func(c *client.Client, ctx context.Context, id string) (types.Machine, error) {
 			return c.Protect(ctx, id, true)
 		})
 	unprotect := machineUnprotect(node)
-	release := machineVerb(node, "release", "Allow a machine that is on hold to PXE boot again", "released", releaseNetboot)
 	protect.Example = `  lpmos machine protect db-1
   lpmos machine protect db-1 db-2 'node[01-04]'
   lpmos machine protect --select role=db`
 	unprotect.Example = "  lpmos machine unprotect db-1"
-	release.Long = "Allows a machine to PXE boot again after it was put on hold because its agent never connected. If a fast boot hung on the machine, " +
-		"this re-enables fast boot for its model.\n\nTo return a machine to its pool, use lpmos machine return."
-	release.Example = "  lpmos machine release web-01"
-	cmd.AddCommand(machineList(node), show, machineBoot(node), powercmd.MachineConsole(node), settle, release, machineAddress(node),
-		machineAdd(node), machineSet(node), machineRename(node), machineLabel(node), machineImport(node), machineExport(node), machineKnownHosts(node),
+	cmd.AddCommand(machineList(node), show, machineBoot(node), powercmd.MachineConsole(node), machineAddress(node),
+		machineAdd(node), machineSet(node), machineRename(node), machineImport(node), machineExport(node), machineKnownHosts(node),
 		confirm.WithSelect(node, machineForget(node), "forget %s"), confirm.WithSelect(node, protect, ""), confirm.WithSelect(node, unprotect, "unprotect %s"),
-		machineResolve(node), powercmd.MachinePower(node), powercmd.MachineBMC(node), powercmd.MachineBIOS(node), machineCheck(node), machineAccept(node))
-	cmd.AddCommand(machineCertificate(node), machineAcceptStorage(node), machineRecording(node), machineMedium(node), machineHistory(node))
+		machineResolve(node), powercmd.MachinePower(node), powercmd.MachineBMC(node), powercmd.MachineBIOS(node), machineCheck(node))
+	cmd.AddCommand(machineCertificate(node), machineRecording(node), machineMedium(node), machineHistory(node))
 	cmd.AddCommand(machineRecoveryKey(node))
 	cmd.AddCommand(poolcmd.MachineAllocate(node), poolcmd.MachineExtend(node), poolcmd.MachineReturn(node), poolcmd.MachineReassign(node))
 	return cmd

@@ -7,7 +7,6 @@ import (
 	"github.com/lpmos/lpmos/cmd/lpmos/cli"
 	"github.com/lpmos/lpmos/cmd/lpmos/powercmd"
 	"github.com/lpmos/lpmos/ui/api/types"
-	"github.com/lpmos/lpmos/ui/api/view"
 )
 
 // showAttention prints the "Needs attention" section at the top of machine show. It prints nothing if all is well.
@@ -27,7 +26,7 @@ func showAttention(w io.Writer, m types.Machine) {
 
 // showReasons adds to the troubles what the state and the health say further down.
 func showReasons(w io.Writer, m types.Machine) {
-	for _, p := range view.WithFacts(m).Problems {
+	for _, p := range m.Problems {
 		if string(p.Kind) == string(m.Phase) || p.Kind == types.ProblemUnreachable { // the other kinds have longer explanations below
 			cli.Row(w, strings.ToUpper(string(p.Kind)), p.Text)
 		}

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -127,7 +126,7 @@ func machineBoot(node *cli.Node) *cobra.Command {
 			}
 			err = node.Print(cmd.OutOrStdout(), m, func(w io.Writer) {
 				text := m.PhaseText
-				if m.NextBoot != nil && m.Phase == types.PhaseQueued && !strings.Contains(text, "(until ") { // older nodes say it themselves
+				if m.NextBoot != nil && m.Phase == types.PhaseQueued {
 					text += " (until " + m.NextBoot.Expires.UTC().Format("15:04 MST") + ")"
 				}
 				cli.Row(w, "requested", m.ID, m.Name, text)

@@ -3,7 +3,6 @@ package machinecmd
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -51,10 +50,7 @@ func newBurnIn(cmd *cobra.Command, c *client.Client, sel types.Selection, length
 	var leaving []string
 	for i, row := range table.Machines {
 		b.machines[row.MachineID] = &burnInMachine{row: &table.Machines[i]}
-		if row.StaysInAgent == nil {
-			return nil, &cli.Hinted{Err: errors.New("the node is too old for --for; nothing was changed"), Hint: "upgrade the node"}
-		}
-		if !*row.StaysInAgent {
+		if row.StaysInAgent == nil || !*row.StaysInAgent {
 			leaving = append(leaving, row.Name)
 		}
 	}

@@ -2,16 +2,10 @@ package machinecmd
 
 import (
 	"io"
-	"net/http"
-	"net/http/httptest"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
-	"github.com/spf13/cobra"
-
-	"github.com/lpmos/lpmos/ui/api/client"
 	"github.com/lpmos/lpmos/ui/api/shared"
 	"github.com/lpmos/lpmos/ui/api/types"
 )
@@ -54,25 +48,6 @@ func TestBurnInDoesNotCountTheWaitForABoot(t *testing.T) {
 	end := start.Add(8 * time.Hour)
 	if idle := b.update(types.CheckTable{Machines: []types.Checkup{{MachineID: "m", TestedAt: end, StaysInAgent: new(true)}}}, end); len(idle) != 1 {
 		t.Errorf("got %v after seven hours of tests, want another test", idle)
-	}
-}
-
-func TestBurnInSaysThatAnOlderNodeNeedsAnUpgrade(t *testing.T) {
-	t.Parallel()
-	older := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		w.Header().Set("Content-Type", "application/json")
-		_, _ = io.WriteString(w, `{"machines": [{"machine_id": "m", "name": "web-1"}]}`)
-	}))
-	defer older.Close()
-	c, err := client.New(older.URL, older.Client())
-	if err != nil {
-		t.Fatal(err)
-	}
-	cmd := &cobra.Command{}
-	cmd.SetContext(t.Context())
-	_, err = newBurnIn(cmd, c, types.Selection{Select: "*"}, time.Hour)
-	if err == nil || !strings.Contains(err.Error(), "too old") {
-		t.Errorf("got %v, want an error that the node is too old", err)
 	}
 }
 

@@ -36,7 +36,7 @@ func machineOrOwnerOfDisk(cmd *cobra.Command, c *client.Client, word string) (st
 	})
 	switch len(owners) {
 	case 0:
-		was, _ := c.FindDisk(ctx, word) // an older node keeps no history
+		was, _ := c.FindDisk(ctx, word) // without it, the first error stands
 		if len(was.Places) == 0 {
 			return "", noMachine
 		}

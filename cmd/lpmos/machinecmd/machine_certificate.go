@@ -232,8 +232,8 @@ func certificateList(node *cli.Node) *cobra.Command {
 
 func sinceErase(e types.CertificateSummary) string {
 	var events []string
-	if caveatOf(e) != nil {
-		events = append(events, string(caveatOf(e).Kind))
+	if e.Caveat != nil {
+		events = append(events, string(e.Caveat.Kind))
 	}
 	if e.Forgotten {
 		events = append(events, "forgotten")
@@ -241,22 +241,14 @@ func sinceErase(e types.CertificateSummary) string {
 	return strings.Join(events, ",")
 }
 
-// caveatOf also understands nodes of earlier releases, which tell only of installs.
-func caveatOf(e types.CertificateSummary) *fleet.Caveat {
-	if e.Caveat == nil && e.UsedSince {
-		return &fleet.Caveat{Kind: fleet.CaveatInstalled, Machine: e.Machine.Name}
-	}
-	return e.Caveat
-}
-
 // warnOfCaveats names each certificate that may not be true of the disks now, and returns what it has said.
 func warnOfCaveats(cmd *cobra.Command, all ...types.CertificateSummary) []string {
 	warnings := []string{}
 	for _, e := range all {
-		if caveatOf(e) == nil {
+		if e.Caveat == nil {
 			continue
 		}
-		warning := fmt.Sprintf("%s (certificate %d of %s)", certificate.Warning(caveatOf(e)), e.Number, e.Machine.Name)
+		warning := fmt.Sprintf("%s (certificate %d of %s)", certificate.Warning(e.Caveat), e.Number, e.Machine.Name)
 		cli.Row(cmd.ErrOrStderr(), "warning: "+warning)
 		warnings = append(warnings, warning)
 	}

@@ -27,7 +27,7 @@ func machineCheck(node *cli.Node) *cobra.Command {
 	var order types.CheckOrder
 	var filter, format string
 	var length cli.Span
-	var asCSV, noTest, restart bool
+	var noTest, restart bool
 	cmd := &cobra.Command{Use: "check MACHINE…|--select FILTER", Short: "Run non-destructive memory, disk and network tests",
 		Long: "Tests machines that are running the agent or are scheduled to boot it. Other machines are listed with their last known " +
 			"health data. Nothing is written to disk.\n\n" +
@@ -88,7 +88,7 @@ func machineCheck(node *cli.Node) *cobra.Command {
 				return err
 			case len(t.Machines) == 0:
 				return confirm.NoMatch(cmd.Context(), c, filter)
-			case asCSV || format == "csv":
+			case format == "csv":
 				_, err = cmd.OutOrStdout().Write(t.CSV())
 			default:
 				err = node.Print(cmd.OutOrStdout(), t, func(w io.Writer) { showCheckTable(w, t) })
@@ -103,7 +103,6 @@ func machineCheck(node *cli.Node) *cobra.Command {
 	cmd.Flags().BoolVar(&noTest, "no-test", false, "show existing results without running a test")
 	cmd.Flags().StringVar(&format, "format", "table", "output format: `table or csv`")
 	_ = cmd.RegisterFlagCompletionFunc("format", cobra.FixedCompletions([]string{"table", "csv"}, cobra.ShellCompDirectiveNoFileComp)) // the flag exists
-	cmd.Flags().BoolVar(&asCSV, "csv", false, "print the table as CSV")
 	return cmd
 }
 

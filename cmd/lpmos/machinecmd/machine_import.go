@@ -64,9 +64,6 @@ func machineImport(node *cli.Node) *cobra.Command {
 			if err != nil {
 				return importError(args[0], err)
 			}
-			if o.Adopt && !result.Adopts {
-				return &cli.Hinted{Err: errors.New("the node is too old to support --adopt: the list was processed, but the machines are not protected"), Hint: "upgrade the node, and import the list again"}
-			}
 			if len(result.UnknownColumns) > 0 && !o.UnknownAsLabels {
 				cli.Row(cmd.ErrOrStderr(), "hint: ignored columns: "+strings.Join(result.UnknownColumns, ", ")+
 					"; use --unknown-as-labels to import them as labels, or --column COLUMN=FIELD to map them to fields")

@@ -2,7 +2,6 @@ package machinecmd
 
 import (
 	"context"
-	"net/http"
 	"slices"
 
 	"github.com/spf13/cobra"
@@ -51,13 +50,4 @@ func confirmInService(cmd *cobra.Command, c *client.Client, sel types.Selection)
 	}
 	isUnaffected := func(m types.Machine) bool { return m.OutOfService == "" || m.Pool.Held() != nil }
 	return confirm.PendingErases(cmd, slices.DeleteFunc(all, isUnaffected)...)
-}
-
-// releaseNetboot adds a hint for holders, who may not release a machine and most likely mean to return it.
-func releaseNetboot(c *client.Client, ctx context.Context, id string) (types.Machine, error) {
-	m, err := c.Release(ctx, id)
-	if client.StatusOf(err) == http.StatusForbidden {
-		return m, &cli.Hinted{Err: err, Hint: "to return a machine to its pool, use lpmos machine return"}
-	}
-	return m, err
 }

@@ -165,25 +165,6 @@ func machineRename(node *cli.Node) *cobra.Command {
 		})}
 }
 
-func machineLabel(node *cli.Node) *cobra.Command {
-	var filter string
-	cmd := &cobra.Command{Use: "label MACHINE…|--select FILTER KEY=VALUE…", Short: "Set labels on machines; KEY= removes a label",
-		Example: "  lpmos machine label web-01 rack=r7 unit=12\n  lpmos machine label --select rack=r7 role=worker spare=",
-		RunE: node.With(func(cmd *cobra.Command, c *client.Client, args []string) error {
-			i := slices.IndexFunc(args, func(arg string) bool { return strings.Contains(arg, "=") })
-			if i < 0 {
-				return &cli.UsageError{Err: errors.New("specify a label as KEY=VALUE, or KEY= to remove it")}
-			}
-			labels, err := cli.ParseLabels(args[i:])
-			if err != nil {
-				return err
-			}
-			return editMachines(node, cmd, c, args[:i], filter, types.MachineRecord{Labels: labels})
-		})}
-	confirm.SelectFlag(cmd, &filter)
-	return cmd
-}
-
 func editMachines(n *cli.Node, cmd *cobra.Command, c *client.Client, names []string, filter string, rec types.MachineRecord) error {
 	sel, err := cli.NamedOrSelected(cmd.Context(), c, names, filter)
 	if err != nil {

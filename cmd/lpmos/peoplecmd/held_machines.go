@@ -26,7 +26,7 @@ const (
 type holdings []types.MachinePool
 
 func readHoldings(cmd *cobra.Command, c *client.Client) holdings {
-	pools, _ := c.Pools(cmd.Context()) // older nodes have no pools
+	pools, _ := c.Pools(cmd.Context()) // they only add a note
 	return pools
 }
 

@@ -20,9 +20,6 @@ const longestPause = 10 * time.Second
 func allocateWhenFree(cmd *cobra.Command, c *client.Client, pool string, req types.AllocationRequest, limit cli.Span) (types.Allocated, error) {
 	ctx, deadline := cmd.Context(), time.Now().Add(limit.Duration)
 	got, err := c.Allocate(ctx, pool, req)
-	if limit.Duration > 0 && isConflict(err, "") { // an older node does not say whether waiting can help
-		return got, &cli.Hinted{Err: err, Hint: "if the node runs 0.7.0 or older, upgrade it to use --wait-for-machines"}
-	}
 	if !isConflict(err, types.ErrorPoolBusy) {
 		return got, err
 	}

@@ -96,7 +96,7 @@ func confirmShortening(cmd *cobra.Command, all []types.Machine, until time.Time)
 	return confirm.IfInteractive(cmd, n, "SHORTEN "+plain.Count(n, "allocation"))
 }
 
-// reportExtension goes by the node's response, because an older node also shortens without --until.
+// reportExtension notes a result that the user may not expect.
 func reportExtension(w io.Writer, old, m types.Machine, end types.AllocationEnd) {
 	was, now := old.Pool.Held(), m.Pool.Held()
 	switch {

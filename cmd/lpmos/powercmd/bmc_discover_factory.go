@@ -71,7 +71,7 @@ func (f *discoverFlags) readFactoryFlags(cmd *cobra.Command, login *types.BMCLog
 		}
 	}
 	login.EnableIPMI = f.enableIPMI
-	login.DryRun = f.dryRun && (f.enableIPMI || f.newPasswordFile != "") // older nodes reject the field
+	login.DryRun = f.dryRun
 	if f.newPasswordFile == "" {
 		return nil
 	}

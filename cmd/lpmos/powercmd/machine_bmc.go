@@ -92,7 +92,6 @@ func MachineBMC(node *cli.Node) *cobra.Command {
 	o.account.register(cmd)
 	confirm.SelectFlag(cmd, &o.filter)
 	cmd.Flags().BoolVar(&o.confirm, "use-reported", false, "if no BMC address is set, use the address that the machine reports; prompts for confirmation")
-	cmd.Flags().BoolVar(&o.confirm, "confirm", false, "alias for --use-reported; does not take a number on this command")
 	cmd.Flags().StringVar(&o.trust, "trust", "", "replace the pinned certificate with the certificate that has this `fingerprint`. To accept a BMC that appears to belong to another machine, pass the value shown by lpmos machine bmc")
 	cmd.Flags().BoolVar(&o.delete, "delete", false, "delete the BMC settings, including the passwords and pinned certificates of the current and earlier addresses")
 	cmd.Flags().BoolVar(&o.noWait, "no-wait", false, "do not wait for the connection test")
@@ -121,7 +120,7 @@ func (o *bmcOptions) check(cmd *cobra.Command, args []string) error {
 	case o.selects(cmd) && (o.delete || given("trust")):
 		return &cli.UsageError{Err: errors.New("--trust and --delete cannot be combined with --select or a range; to trust multiple certificates, use --trust-certificates")}
 	case o.confirm && len(args) == 2:
-		return &cli.UsageError{Err: errors.New("specify either an address or --use-reported (--confirm), not both")}
+		return &cli.UsageError{Err: errors.New("specify either an address or --use-reported, not both")}
 	case o.account.onlyEnablesIPMI() && (o.delete || o.trustCertificates || o.noWait || o.changes(cmd, args)):
 		return &cli.UsageError{Err: errors.New("--enable-ipmi cannot be combined with --no-wait or other changes, except with --create-account")}
 	case o.delete && o.changes(cmd, args):
@@ -188,7 +187,7 @@ func setAddress(cmd *cobra.Command, c *client.Client, id, name string, change ty
 	if before.User != after.User {
 		undo += " --user " + cli.SingleQuoted(before.User)
 	}
-	if before.HasPassword { // with --no-password, or in a cluster that is not fully upgraded
+	if before.HasPassword { // with --no-password
 		cli.Row(out, "the password for "+before.Address+" was deleted")
 		undo += " --ask-password"
 	}

@@ -27,7 +27,7 @@ func (f *accountFlags) register(cmd *cobra.Command) {
 func (f *accountFlags) onlyEnablesIPMI() bool { return f.enableIPMI && !f.create }
 
 func (f *accountFlags) check(cmd *cobra.Command) error {
-	for _, other := range []string{"use-reported", "confirm", "trust", "trust-certificates", "delete", "user", "password-file", "ask-password", "no-password"} {
+	for _, other := range []string{"use-reported", "trust", "trust-certificates", "delete", "user", "password-file", "ask-password", "no-password"} {
 		if f.create && cmd.Flags().Changed(other) {
 			return &cli.UsageError{Err: fmt.Errorf("--create-account cannot be combined with --%s", other)}
 		}

@@ -21,7 +21,6 @@ type certificateFlags struct{ trustCertificates bool }
 
 func (f *certificateFlags) registerCertificates(cmd *cobra.Command) {
 	cmd.Flags().BoolVar(&f.trustCertificates, "trust-certificates", false, "with --select: show changed BMC certificates and prompt to trust them")
-	// On this command, --confirm is taken.
 	cmd.Flags().Int("count", 0, "with --trust-certificates or --enable-ipmi: skip the prompt if it is about exactly this `number` of BMCs")
 }
 
@@ -33,7 +32,7 @@ func (o *bmcOptions) checkCertificateFlags(cmd *cobra.Command, args []string) er
 	case !o.trustCertificates:
 		return nil
 	case o.confirm:
-		return &cli.UsageError{Err: errors.New("--use-reported and --confirm apply only to reported addresses; use --count to confirm the number of certificates")}
+		return &cli.UsageError{Err: errors.New("--use-reported cannot be combined with --trust-certificates")}
 	case !o.selects(cmd):
 		return &cli.UsageError{Err: errors.New("--trust-certificates needs --select FILTER; for one machine, use --trust FINGERPRINT")}
 	case o.delete || o.changes(cmd, args):

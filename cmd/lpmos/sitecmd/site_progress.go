@@ -18,9 +18,7 @@ func (a *applying) commit() (types.SiteReport, error) {
 	ctx, stop := context.WithCancel(a.cmd.Context())
 	defer stop()
 	options := client.SiteOptions{Prune: a.prune, AllowRisky: a.allowRisky, RefuseRisky: a.refuseRisky, RisksHash: a.risksHash}
-	if _, err := a.client.SiteRun(ctx); err == nil { // an older node would refuse the id
-		options.RunID = rand.Text()
-	}
+	options.RunID = rand.Text()
 	lastSeen := make(chan types.SiteRun, 1)
 	go func() { lastSeen <- a.follow(ctx, options.RunID) }()
 	report, err := a.client.ApplySite(ctx, &a.source.Site, options)
@@ -35,9 +33,6 @@ func (a *applying) commit() (types.SiteReport, error) {
 
 // follow returns the last news of the run with this id, once the context has ended.
 func (a *applying) follow(ctx context.Context, id string) (last types.SiteRun) {
-	if id == "" {
-		return last
-	}
 	for {
 		select {
 		case <-ctx.Done():

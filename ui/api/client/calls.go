@@ -95,7 +95,7 @@ func (c *Client) SelectMachines(ctx context.Context, filter string) ([]types.Mac
 	}
 }
 
-// WhyNoMachine says why a filter matches no machine. It is empty if one does, and from older nodes.
+// WhyNoMachine says why a filter matches no machine. It is empty if one does.
 func (c *Client) WhyNoMachine(ctx context.Context, filter string) (string, error) {
 	page, err := call[types.MachineList](ctx, c, http.MethodGet, "machines", nonEmpty(map[string]string{"limit": "1", "select": filter}), nil)
 	return page.WhyNone, err

@@ -170,7 +170,7 @@ func (c *Client) readAll(body io.Reader) ([]byte, error) {
 	return answer, nil
 }
 
-// nonEmpty builds a query from the parameters that are set. Older nodes refuse those they do not know.
+// nonEmpty builds a query from the parameters that are set.
 func nonEmpty(params map[string]string) url.Values {
 	q := url.Values{}
 	for name, v := range params {

@@ -9,7 +9,7 @@ import (
 
 // Pinned returns a copy of the client for one interaction: look, ask the user, act. The copy remembers the revision
 // of its first response. From then on, the node refuses it, with status 412, any machine whose allocation has
-// changed since, even through this client. Older nodes do not check.
+// changed since, even through this client.
 func (c *Client) Pinned() *Client {
 	other := *c
 	other.pin = &revisionPin{}

@@ -32,7 +32,7 @@ type SiteOptions struct {
 	DryRun, Prune bool
 	RunID         string
 
-	Partial, RefuseRisky bool // nodes before 0.7 reject these
+	Partial, RefuseRisky bool
 
 	// Changes with cautions need AllowRisky, or the RisksHash of a dry run that had the same cautions.
 	AllowRisky bool

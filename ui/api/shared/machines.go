@@ -40,7 +40,7 @@ func CompareNames(a, b string) int {
 func HardwareCSV(machines []types.Machine) []byte {
 	rows := [][]string{strings.Fields("name state serial mac address vendor product cpu cores memory disks labels")}
 	for _, m := range SortedByName(machines) {
-		row := []string{m.Name, string(m.Phase), m.IDs.Serial, view.WithFacts(m).BootMAC, view.AddressText(m),
+		row := []string{m.Name, string(m.Phase), m.IDs.Serial, m.BootMAC, view.AddressText(m),
 			m.Summary.Vendor, m.Summary.Product, m.Summary.CPU, view.CountText(m.Summary.Cores), view.MemoryText(m),
 			view.DiskSizes(m), view.LabelText(m.Labels)}
 		for i, cell := range row {

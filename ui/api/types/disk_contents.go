@@ -5,7 +5,7 @@ import "github.com/lpmos/lpmos/agent/wire"
 // DiskRole says what erasing a disk would destroy.
 type DiskRole string
 
-// The roles of a disk. An older node sends none.
+// The roles of a disk.
 const (
 	RoleBlank DiskRole = "blank"
 	RoleOS    DiskRole = "os"

@@ -53,9 +53,8 @@ func (a *Assessment) add(nodeID, cause, problem, public string) {
 	a.Problems, a.Public = append(a.Problems, problem), append(a.Public, public)
 }
 
-// Assess determines the cluster's health for the dashboard, the API, /readyz, lpmos status and lpmos doctor. The
-// commands call it themselves, so that they also work with older nodes. A node without a cluster has a nil view, which
-// is healthy.
+// Assess determines the cluster's health for the dashboard, the API, /readyz, lpmos status and lpmos doctor. A node
+// without a cluster has a nil view, which is healthy.
 func (v *ClusterView) Assess() Assessment {
 	a := Assessment{Status: HealthOK}
 	if v == nil {

@@ -27,10 +27,9 @@ func Harmless(r rune) rune {
 	return r
 }
 
-// AddressText is the machine's IP address, or "".
+// AddressText is the machine's current or last known IP address, or "".
 func AddressText(m types.Machine) string {
-	mac := WithFacts(m).BootMAC
-	return cmp.Or(m.CurrentAddress, m.Assigned[mac], m.Addresses[mac], m.IP()) // older nodes send no current address
+	return cmp.Or(m.CurrentAddress, m.Assigned[m.BootMAC], m.Addresses[m.BootMAC], m.IP())
 }
 
 // CountText is "" for a count that is unknown.

@@ -6,6 +6,15 @@ import (
 	"github.com/lpmos/lpmos/ui/api/types"
 )
 
+func TestACommandNamesAMachineByIDIfItsNameWouldBeMisread(t *testing.T) {
+	t.Parallel()
+	for name, want := range map[string]string{"web-1": "web-1", "To be filled": "m-1", "-rf": "m-1"} {
+		if got := commandArgument("m-1", name); got != want {
+			t.Errorf("for %q: got %q, want %q", name, got, want)
+		}
+	}
+}
+
 func TestAStallHidesOnlyThatAMachineIsReady(t *testing.T) {
 	t.Parallel()
 	for text, want := range map[string]string{
@@ -13,7 +22,8 @@ func TestAStallHidesOnlyThatAMachineIsReady(t *testing.T) {
 		"off; " + readyText + "; no BMC account": "stalled: boot loop; off; idle; no BMC account",
 	} {
 		m := types.Machine{Phase: types.PhaseDiscovered, PhaseText: text, Stall: &types.Stall{Text: "boot loop"}}
-		if got := WithFacts(m).Detail; got != want {
+		m.Problems = problemsOf(&m, outage{})
+		if got := detailOf(&m); got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	}

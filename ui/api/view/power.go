@@ -82,7 +82,7 @@ func hintWithCommand(m *fleet.Machine, p *fleet.PowerProblem) string {
 	hint := fleet.DisplayText(p.Hint)
 	run := hint + " As an admin, run: lpmos machine bmc " + m.Name
 	switch {
-	case strings.Contains(hint, "lpmos machine bmc"): // older nodes store the command
+	case strings.Contains(hint, "lpmos machine bmc"): // earlier releases stored the command
 	case p.Is(fleet.ProblemCertificate):
 		return run + " --trust " + p.Seen
 	case p.Is(fleet.ProblemPassword) && strings.HasPrefix(m.BMC, "webhook+"):

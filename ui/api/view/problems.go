@@ -192,13 +192,6 @@ func AddStoppedRollout(st *types.Stats, b types.Batch) {
 	})
 }
 
-// AddMachineProblems counts the problems in a machine's view, for a client of an older node.
-func AddMachineProblems(st *types.Stats, m types.Machine) {
-	for _, p := range m.Problems {
-		AddProblem(st, p.Kind, func() types.ProblemExample { return machineExample(m.ID, m.Name, p) })
-	}
-}
-
 func machineExample(id, name string, p types.MachineProblem) types.ProblemExample {
 	example := types.ProblemExample{Name: name, MachineID: id, Text: p.Text}
 	machine := commandArgument(id, name)

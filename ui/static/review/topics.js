@@ -10,9 +10,6 @@ const levels = ['blocker', 'danger', 'warning', 'routine'];
 /** @param {API.Notice['level']} level @param {string} title @param {(string|false|undefined)[]} [texts] @returns {API.Notice[]} */
 export const noticesFrom = (level, title, texts = []) => texts.flatMap((text) => (text ? [{ level, title, text }] : []));
 
-/** An older node sends only warnings. @param {{notices?: API.Notice[], warnings?: string[]}} response */
-const noticesIn = ({ notices, warnings }) => notices ?? noticesFrom('warning', '', warnings);
-
 /** @param {API.ReviewRow} row @param {API.Notice[]} common @param {string} refused the title of a problem that has none */
 export function noticesOfRow(row, common, refused) {
   if (row.problem) {
@@ -24,7 +21,7 @@ export function noticesOfRow(row, common, refused) {
   return [
     ...noticesFrom('danger', 'Data may remain in areas that cannot be erased', row.erasure?.not_reached),
     // A row whose notices are all common still has them as warnings.
-    ...noticesIn(row).filter(({ text }) => !common.some((notice) => notice.text === text)),
+    ...(row.notices ?? []).filter(({ text }) => !common.some((notice) => notice.text === text)),
     ...common,
     ...noticesFrom('warning', 'Plan must be approved later', [later && `approve the plan after the machine boots from the network, because ${later}`]),
     ...noticesFrom(row.fast_boot ? 'routine' : 'warning', row.fast_boot ? 'Fast boot' : 'Fast boot is unavailable', [row.fast_boot_text]),

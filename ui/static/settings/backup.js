@@ -27,7 +27,7 @@ function backupCard(view, result) {
   return card({
     title: 'Backup',
     says: ['One encrypted file with the machines, tasks, users, settings and audit log. ', manual('runbook#schedule-backups', 'Schedule a daily backup')],
-    actions: view.data.recorded && view.button('button.primary', 'Download backup…', () => askForPassphrase(result)),
+    actions: view.button('button.primary', 'Download backup…', () => askForPassphrase(result)),
   }, notices(view.data), lastBackup(view.data), result);
 }
 
@@ -40,11 +40,8 @@ function notices({ schedule_problem: problem, lost_changes: lost, now }) {
   ];
 }
 
-/** @param {{last?: API.Backup, recorded: boolean, now: number}} status */
-function lastBackup({ last, recorded, now }) {
-  if (!recorded) {
-    return h('p.note', null, 'Downloads are available once every node is upgraded. Until then, ', manual('cluster#back-up', 'use the command line'), '.');
-  }
+/** @param {{last?: API.Backup, now: number}} status */
+function lastBackup({ last, now }) {
   if (!last) return h('p.note', null, 'No backup has been recorded yet.');
   const age = now - when(last.at);
   const ago = age < 60000 ? 'Less than a minute ago' : `${span(age)} ago`;

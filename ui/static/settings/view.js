@@ -10,13 +10,12 @@ import { empty } from '../lib/page.js';
 /** @import * as API from '../types.js' */
 
 /**
- * Whether a frame brings an audit record about one of the subjects. Records have no kind until
- * every node is upgraded.
+ * Whether a frame brings an audit record about one of the subjects.
  * @param {API.Frame} frame @param {string[]} subjects
  */
 export function isAbout(frame, subjects) {
-  if (!frame.audit) return false;
-  return !frame.audit.kind || subjects.includes(frame.audit.kind.split('.')[0]);
+  const kind = frame.audit?.kind ?? '';
+  return subjects.includes(kind.split('.')[0]);
 }
 
 /**

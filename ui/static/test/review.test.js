@@ -42,7 +42,7 @@ test('a disk that may hold data is counted and not preselected, but the node ask
 
 test('a title appears once and keeps every detail, after the problems', () => {
   const noLink = (name) => row(name, { notices: [{ level: 'warning', title: 'No link', text: `NIC of ${name}` }] });
-  const rows = [noLink('a'), noLink('b'), row('c', { warnings: ['untitled'] }), row('d', { problem: 'no disk fits' })];
+  const rows = [noLink('a'), noLink('b'), row('c', { notices: [{ level: 'warning', title: '', text: 'untitled' }] }), row('d', { problem: 'no disk fits' })];
   const topics = topicsOf(rows.map((each) => ({ name: each.name, notices: noticesOfRow(each, [], 'Refused') })));
   assert.deepEqual(topics.map(({ title, details }) => [title, ...details.map(({ text }) => text)]),
     [['Refused', 'no disk fits'], ['', 'untitled'], ['No link', 'NIC of a', 'NIC of b']]);
