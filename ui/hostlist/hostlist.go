@@ -251,7 +251,7 @@ func (r *reader) read(data []byte) error {
 
 // formatOf goes by the first line that gives a format away.
 func (r *reader) formatOf(text string) string {
-	if startsWithYAMLKeys(text) {
+	if r.startsWithYAMLKeys(text) {
 		return "yaml"
 	}
 	format, lines := "csv", 0

@@ -31,6 +31,21 @@ func (n node) get(key string) node {
 	return node{}
 }
 
+// duplicateKey finds a key that a mapping has twice, at any depth.
+func (n node) duplicateKey() (node, bool) {
+	seen := map[string]bool{}
+	for _, c := range n.children {
+		if n.isMap && seen[c.key] {
+			return c, true
+		}
+		seen[c.key] = true
+		if inner, found := c.duplicateKey(); found {
+			return inner, true
+		}
+	}
+	return node{}, false
+}
+
 // The key of an entry in a mapping by name, as a column.
 const (
 	nameKey = "(key)"
@@ -55,13 +70,13 @@ func (r *reader) readEntry(entry node, under string) {
 	// The API's view of a machine is mostly what the machine reported, which a list cannot set.
 	isView := entry.get("ids").isMap
 	isManifest := entry.isManifest()
-	seen := map[string]bool{}
+	if c, found := entry.duplicateKey(); found {
+		r.refuse(entry.line, "", "duplicate key %.60q on line %d; remove it, or start a new entry", c.key, c.line)
+		return
+	}
 	var keys []node
 	for _, c := range entry.children {
 		switch {
-		case seen[c.key]:
-			r.refuse(entry.line, "", "duplicate key %.60q on line %d; remove it, or start a new entry", c.key, c.line)
-			return
 		case under == "reservations" && c.key == "machine" && wire.MeansMAC(c.text): // the node's configuration
 			cells = append(cells, cell{"mac", c.text})
 		case under == "reservations" && c.key == "machine" && uuid.MatchString(c.text):
@@ -74,7 +89,6 @@ func (r *reader) readEntry(entry node, under string) {
 		case !isView || c.key == "ids" || r.meaning(c.key).field != "":
 			keys = append(keys, c)
 		}
-		seen[c.key] = true
 	}
 	w := r.leavesOf(node{isMap: true, children: keys})
 	if r.takesPasswords && w.alteredPassword != "" {

@@ -14,6 +14,9 @@ import (
 	"github.com/lpmos/lpmos/agent/plain/yamlfile"
 )
 
+// maxYAMLCost keeps the parser within about 650 MB, since the service may use 1 GB. A unit is about one node.
+const maxYAMLCost = 1_500_000
+
 type yamlParser struct {
 	*reader
 	lines   []string
@@ -27,7 +30,7 @@ type yamlParser struct {
 
 func (r *reader) readYAML(text string) error {
 	// A syntax tree can be a hundred times the size of its text, so its size is checked before it is built.
-	if estimateNodes(text) > maxExpanded/cellOverhead {
+	if parsingCost(text) > maxYAMLCost {
 		return errTooManyValues
 	}
 	y := &yamlParser{reader: r, lines: strings.Split(text, "\n"), anchors: map[*yaml.Node]node{}}
@@ -48,18 +51,22 @@ func (r *reader) readYAML(text string) error {
 	return r.readDocuments(docs)
 }
 
-// estimateNodes counts the marks that can start a key or a value.
-func estimateNodes(text string) (count int) {
+// parsingCost adds up the marks that can start a document, a key, a value, an anchor or a tag. Brackets and commas cost more, because
+// the parser holds back all tokens until it knows whether the brackets are a key.
+func parsingCost(text string) (cost int) {
 	for i := range len(text) {
 		endsWord := i+1 == len(text) || text[i+1] <= ' '
+		followsValue := i > 0 && strings.IndexByte(`"']}`, text[i-1]) >= 0 // then a colon needs no space
 		switch c := text[i]; {
-		case c == ',', endsWord && (c == ':' || c == '?'):
-			count += 2
-		case c == '[', c == '{', endsWord && c == '-':
-			count++
+		case strings.HasPrefix(text[i:], "\n---"):
+			cost += 10
+		case c == ',', c == '[', c == '{':
+			cost += 3
+		case c == ':' && (endsWord || followsValue), endsWord && (c == '?' || c == '-'), c == '&', c == '!':
+			cost += 2
 		}
 	}
-	return count
+	return cost
 }
 
 // checkSpaces finds pasted spaces, which YAML would silently make part of a key.
