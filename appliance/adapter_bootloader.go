@@ -16,15 +16,10 @@ func learnedForNetboot(l fleet.LearnedBootloader) bootloader.Learned {
 		Hung: l.Hung, Misses: l.Misses, Reported: l.Reported}
 }
 
-func (f loaderFleet) SaveLoader(ctx context.Context, machineID string, l bootloader.Learned) (err error) {
-	cluster := f.n.member.Node
-	cluster.View(func(s *fleet.State) { err = s.CheckLevel(fleet.LevelVerified, "save a bootloader") })
-	if err != nil {
-		return err
-	}
+func (f loaderFleet) SaveLoader(ctx context.Context, machineID string, l bootloader.Learned) error {
 	learned := fleet.LearnedBootloader{Seq: l.Seq, Use: string(l.Use), Failed: string(l.Failed),
 		Hung: l.Hung, Misses: l.Misses, Reported: l.Reported}
-	_, err = cluster.Propose(ctx, fleet.LearnBootloader{MachineID: machineID, Learned: learned})
+	_, err := f.n.member.Node.Propose(ctx, fleet.LearnBootloader{MachineID: machineID, Learned: learned})
 	return err
 }
 

@@ -34,15 +34,14 @@ func (l *longLeases) Until(mac string, addr netip.Addr) (until time.Time) {
 	return until
 }
 
-func (l *longLeases) Extend(ctx context.Context, wanted lease.Lease) (err error) {
+func (l *longLeases) Extend(ctx context.Context, wanted lease.Lease) error {
 	extend := fleet.ExtendLease{MAC: wanted.MAC, Address: wanted.Addr.String(), Until: wanted.Until}
 	inRecord := false
 	l.cluster.View(func(s *fleet.State) {
 		inRecord = s.IsRenewed(&fleet.LongLease{MAC: extend.MAC, Address: extend.Address})
-		err = s.CheckLevel(fleet.LevelPlans, "issue long leases")
 	})
-	if err != nil || !inRecord {
-		return err
+	if !inRecord {
+		return nil
 	}
 	return l.propose(ctx, extend.Address, extend)
 }

@@ -151,13 +151,12 @@ func (h *httpsBoot) run(ctx context.Context) error {
 }
 
 func (h *httpsBoot) make(ctx context.Context) error {
-	record, level := cluster.Record(h.member.Node), 0
-	h.member.View(func(s *fleet.State) { level = s.Level() })
+	record := cluster.Record(h.member.Node)
 	switch {
 	case len(record.FirmwareCert) > 0:
 		return nil
-	case record.ID == "" || level < fleet.LevelRacks: // older nodes do not know the command
-		return errors.New("some nodes run a version that does not support HTTPS boot")
+	case record.ID == "":
+		return errors.New("the cluster state is not loaded yet")
 	}
 	ca, err := trust.NewFirmwareCA(record.ID)
 	if err != nil {

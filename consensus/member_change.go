@@ -56,9 +56,6 @@ func (n *Node) Promote(ctx context.Context, id, by string) error {
 
 // ClearPromotion lets the cluster decide again whether a node votes.
 func (n *Node) ClearPromotion(ctx context.Context, id, by string) error {
-	if err := n.checkPromotions(); err != nil {
-		return err
-	}
 	return n.change(ctx, change{Op: opClear, ID: id, By: by})
 }
 
@@ -71,7 +68,7 @@ func (n *Node) Demote(ctx context.Context, id, by string) error {
 // log. It stays the leader until the next election or promotion.
 func (n *Node) TransferLeadership(ctx context.Context, id, by string) error {
 	err := n.change(ctx, change{Op: opTransfer, ID: id, By: by})
-	if err != nil || n.checkPromotions() != nil { // older leaders do not know opStay
+	if err != nil {
 		return err
 	}
 	return n.change(ctx, change{Op: opStay, ID: id})

@@ -6,8 +6,6 @@ import (
 	"slices"
 	"strings"
 	"time"
-
-	"github.com/lpmos/lpmos/consensus/fleet"
 )
 
 // JoinWarning says how a new node changes which site has quorum on its own, and how to undo that. It is empty if
@@ -27,13 +25,11 @@ func (n *Node) JoinWarning(id, name, region string) string {
 		return ""
 	}
 	var commands []string
-	if n.checkPromotions() == nil {
-		for i, x := range members {
-			if x.voter && x.region == before && !x.promoted {
-				members[i].promoted = true
-				members[i].preferred = true
-				commands = append(commands, "lpmos node promote "+x.id)
-			}
+	for i, x := range members {
+		if x.voter && x.region == before && !x.promoted {
+			members[i].promoted = true
+			members[i].preferred = true
+			commands = append(commands, "lpmos node promote "+x.id)
 		}
 	}
 	if _, restored := forecast(members); restored != before {
@@ -42,12 +38,6 @@ func (n *Node) JoinWarning(id, name, region string) string {
 	return fmt.Sprintf("adding %s changes which site keeps working alone during a WAN outage, from %s to %s. "+
 		"To undo that, run this once %[1]s is running: %[4]s",
 		name, cmp.Or(before, "none"), cmp.Or(after, "none"), strings.Join(commands, " && "))
-}
-
-// checkPromotions returns an error if the cluster's level does not remember promotions yet.
-func (n *Node) checkPromotions() (err error) {
-	n.View(func(s *fleet.State) { err = s.CheckLevel(fleet.LevelVerified, "remember or clear a promotion") })
-	return err
 }
 
 // forecast returns the members after all steps of the rules, and the region that then has quorum on its own, if any.

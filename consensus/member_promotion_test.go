@@ -18,17 +18,17 @@ type company struct {
 	t *testing.T
 }
 
-func withCompany(t *testing.T, level int, regions string, test func(*testing.T, company)) {
+func withCompany(t *testing.T, regions string, test func(*testing.T, company)) {
 	t.Helper()
 	t.Parallel()
 	testkit.Slow(t)
 	consensustest.Bubble(t, func(t *testing.T) {
 		names := strings.Fields(regions)
 		c := company{consensustest.NewCluster(t, len(names), func(_ int, cfg *consensus.Config) { cfg.SettleAfter = time.Second }), t}
-		consensustest.Propose[any](t, c.Nodes[0], fleet.RaiseLevel{Level: level})
+		consensustest.Propose[any](t, c.Nodes[0], fleet.RaiseLevel{Level: fleet.Level})
 		for i, region := range names {
 			name := consensustest.Name(i)
-			consensustest.Propose[any](t, c.Nodes[0], fleet.PutNode{Node: fleet.Node{ID: name, Name: name, RegionID: region, Level: level}})
+			consensustest.Propose[any](t, c.Nodes[0], fleet.PutNode{Node: fleet.Node{ID: name, Name: name, RegionID: region, Level: fleet.Level}})
 		}
 		c.settle()
 		test(t, c)
@@ -85,7 +85,7 @@ func (c company) wantHeadOfficeVotes(want int) {
 }
 
 func TestPromotedNodesKeepQuorumAtTheirSite(t *testing.T) {
-	withCompany(t, fleet.Level, "hq hq ams fra", func(t *testing.T, c company) {
+	withCompany(t, "hq hq ams fra", func(t *testing.T, c company) {
 		c.wantHeadOfficeVotes(1)
 		c.promote("n1", "n2")
 		c.wantHeadOfficeVotes(2)
@@ -101,7 +101,7 @@ func TestPromotedNodesKeepQuorumAtTheirSite(t *testing.T) {
 }
 
 func TestAPromotedVoterIsReplacedAndRegainsItsVoteAndTheLeadership(t *testing.T) {
-	withCompany(t, fleet.Level, "hq hq ams fra", func(t *testing.T, c company) {
+	withCompany(t, "hq hq ams fra", func(t *testing.T, c company) {
 		c.promote("n2")
 		c.wantLeader("n2")
 		c.must(c.Stop(1))
@@ -115,7 +115,7 @@ func TestAPromotedVoterIsReplacedAndRegainsItsVoteAndTheLeadership(t *testing.T)
 }
 
 func TestATransferOverridesThePreferenceForPromotedLeaders(t *testing.T) {
-	withCompany(t, fleet.Level, "hq hq ams", func(t *testing.T, c company) {
+	withCompany(t, "hq hq ams", func(t *testing.T, c company) {
 		c.promote("n1", "n2")
 		c.must(c.Nodes[1].TransferLeadership(t.Context(), "n3", "ann"))
 		c.wantLeader("n3")
@@ -135,7 +135,7 @@ func TestATransferOverridesThePreferenceForPromotedLeaders(t *testing.T) {
 }
 
 func TestAPromotedNodeThatCannotReachAllOthersIsNotPreferred(t *testing.T) {
-	withCompany(t, fleet.Level, "hq ams fra", func(t *testing.T, c company) {
+	withCompany(t, "hq ams fra", func(t *testing.T, c company) {
 		c.wantLeader("n1")
 		c.Net.Cut("n2", "n3")
 		c.settle()
@@ -147,7 +147,7 @@ func TestAPromotedNodeThatCannotReachAllOthersIsNotPreferred(t *testing.T) {
 }
 
 func TestPromotingADemotedNodeOnlyClearsTheDemotion(t *testing.T) {
-	withCompany(t, fleet.Level, "hq hq ams", func(t *testing.T, c company) {
+	withCompany(t, "hq hq ams", func(t *testing.T, c company) {
 		c.promote("n3")
 		c.must(c.Nodes[0].Demote(t.Context(), "n3", "ann"))
 		c.must(c.Nodes[0].ClearPromotion(t.Context(), "n3", "ann"))
@@ -161,38 +161,22 @@ func TestPromotingADemotedNodeOnlyClearsTheDemotion(t *testing.T) {
 	})
 }
 
-func TestPromotionsAreNotRememberedBelowLevel7(t *testing.T) {
-	withCompany(t, fleet.LevelHosts, "hq hq ams fra", func(t *testing.T, c company) {
-		c.promote("n1", "n2")
-		c.wantHeadOfficeVotes(1)
-		c.must(c.Nodes[0].TransferLeadership(t.Context(), "n3", "ann"))
-		if leader, _, promoted := c.roles(); leader != "n3" || len(promoted) != 0 {
-			t.Errorf("%s leads and %v are promoted, want n3 and no promotion", leader, promoted)
-		}
-		if err := c.Nodes[0].ClearPromotion(t.Context(), "n1", "ann"); fleet.ErrorCode(err) != fleet.Conflict {
-			t.Errorf("clearing a promotion returned %v, want a conflict", err)
-		}
-	})
-}
-
 func TestAJoinThatMovesQuorumSaysHowToUndoThat(t *testing.T) {
 	const demote = "lpmos node demote new"
 	for name, tt := range map[string]struct {
-		level           int
 		regions, joins  string
 		promoted        []string
 		change, command string
 	}{
-		"a first branch":      {level: fleet.Level, regions: "hq hq", joins: "ams"},
-		"a second branch":     {fleet.Level, "hq hq ams", "fra", nil, "hq to none", "lpmos node promote n1 && lpmos node promote n2"},
-		"already promoted":    {level: fleet.Level, regions: "hq hq ams", joins: "fra", promoted: []string{"n1", "n2"}},
-		"five voters":         {fleet.Level, "hq hq ams fra", "lon", []string{"n1", "n2"}, "hq to none", demote},
-		"a larger branch":     {fleet.Level, "hq ams", "ams", nil, "hq to ams", "lpmos node promote n1 && " + demote},
-		"a site gains quorum": {fleet.Level, "hq hq ams fra", "hq", nil, "none to hq", demote},
-		"below level 7":       {fleet.LevelHosts, "hq hq ams", "fra", nil, "hq to none", demote},
+		"a first branch":      {regions: "hq hq", joins: "ams"},
+		"a second branch":     {"hq hq ams", "fra", nil, "hq to none", "lpmos node promote n1 && lpmos node promote n2"},
+		"already promoted":    {regions: "hq hq ams", joins: "fra", promoted: []string{"n1", "n2"}},
+		"five voters":         {"hq hq ams fra", "lon", []string{"n1", "n2"}, "hq to none", demote},
+		"a larger branch":     {"hq ams", "ams", nil, "hq to ams", "lpmos node promote n1 && " + demote},
+		"a site gains quorum": {"hq hq ams fra", "hq", nil, "none to hq", demote},
 	} {
 		t.Run(name, func(t *testing.T) {
-			withCompany(t, tt.level, tt.regions, func(t *testing.T, c company) {
+			withCompany(t, tt.regions, func(t *testing.T, c company) {
 				c.promote(tt.promoted...)
 				c.settle()
 				got := c.Nodes[1].JoinWarning("new-id", "new", tt.joins)

@@ -31,6 +31,9 @@ func (n *Node) Propose(ctx context.Context, body fleet.Body) (any, error) {
 		return nil, n.whyStopped()
 	}
 	defer n.inFlight.Done()
+	if err := n.checkOldestLevel(body); err != nil {
+		return nil, err
+	}
 	if old := n.below(fleet.LevelOf(body)); len(old) > 0 {
 		return nil, refused("not every node supports this yet; first upgrade these nodes: %s", strings.Join(old, ", "))
 	}
@@ -50,7 +53,7 @@ func (n *Node) Propose(ctx context.Context, body fleet.Body) (any, error) {
 
 // below names the members that do not support a level, by their last answer or else by their record.
 func (n *Node) below(level int) (names []string) {
-	if level == fleet.LevelFirst {
+	if level <= n.level() {
 		return nil
 	}
 	for _, s := range n.others(n.servers()) {

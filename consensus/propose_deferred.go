@@ -101,6 +101,10 @@ func (d *deferred) save() error {
 // reach. It is for what has happened and cannot be refused any more, such as
 // fleet.FinishInstall and fleet.ReportUp, when Propose said ErrNotReady.
 func (n *Node) Defer(body fleet.Body) error {
+	// After a rollback, the old release would refuse to start with a command in the file that it does not know.
+	if err := n.CheckUpgraded(); err != nil && fleet.LevelOf(body) > n.level() {
+		return err
+	}
 	d := n.deferred
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -40,7 +40,7 @@ func (n *Node) Status() roster.Status {
 	if st.Quorum {
 		_, st.Split = n.knownSplit()
 	}
-	st.Problem = cmp.Or(n.problem(st), n.clockProblem())
+	st.Problem = cmp.Or(n.problem(st), n.upgradeProblem(), n.clockProblem())
 	return st
 }
 

@@ -65,6 +65,8 @@ func (r *responder) limitation() string {
 	}
 	s := r.standing()
 	switch {
+	case s.share.AwaitsUpgrade:
+		return "this node gives out no new addresses until all nodes are upgraded; run lpmos status to see which are not"
 	case s.stale && s.unsigned && s.other.IsValid():
 		return fmt.Sprintf("this node has no quorum and cannot rule out a range overlap with the DHCP server or older LPMOS node at %s; "+
 			"restore the connection to the other nodes, or stop that server", s.other)

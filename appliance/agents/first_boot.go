@@ -41,11 +41,9 @@ func (s *Server) started(w http.ResponseWriter, r *http.Request) {
 	token := r.PathValue("token")
 	var t *fleet.Task
 	var fastBooted *fleet.Machine
-	level := 0
 	err := s.lookUp(r.Context(), func(st *fleet.State) bool {
 		t = st.TaskByPhoneToken(token)
 		fastBooted = st.MachineByFastBootKey(fleet.StorageKey(token))
-		level = st.Level()
 		return t != nil
 	})
 	switch {
@@ -53,7 +51,6 @@ func (s *Server) started(w http.ResponseWriter, r *http.Request) {
 	case t == nil:
 		problem(w, http.StatusNotFound, "no install is waiting for this boot report")
 		return
-	case level < fleet.LevelObserved: // the final report has the host keys too
 	case t.CameUp != nil || t.FirstBoot != nil: // a repeat costs no entry in the log
 	default:
 		if s.hasNetbooted(fastBooted) {

@@ -124,12 +124,11 @@ func (s *Server) grant(r *http.Request, m *fleet.Machine, t *fleet.Task, c fleet
 	return g
 }
 
-// wantsHostKey reports whether the new OS is known to present a host key from the agent, and the cluster can store it.
+// wantsHostKey reports whether the new OS is known to present a host key from the agent.
 func (s *Server) wantsHostKey(plan *wire.Plan) bool {
 	var facts *wire.ImageFacts
-	var level int
-	s.cfg.Cluster.View(func(st *fleet.State) { facts, level = st.FactsOf(plan.Image.Digest), st.Level() })
-	if facts == nil || level < fleet.LevelVerified || s.cfg.KeepsHostKey == nil {
+	s.cfg.Cluster.View(func(st *fleet.State) { facts = st.FactsOf(plan.Image.Digest) })
+	if facts == nil || s.cfg.KeepsHostKey == nil {
 		return false
 	}
 	readsSeed := facts.Config == wire.ConfigCloudInit && !plan.Layout.NoSeed

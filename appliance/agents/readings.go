@@ -31,10 +31,6 @@ func (s *Server) readings(w http.ResponseWriter, r *http.Request) {
 	if !ok {
 		return
 	}
-	if !s.keepsReadings() {
-		w.WriteHeader(http.StatusNoContent)
-		return
-	}
 	gradeUnreadable(got.Disks, m)
 	s.cfg.Cluster.View(func(st *fleet.State) { got = st.KeptReadings(got) })
 	if !needsFreshReadings(m) {
@@ -53,12 +49,6 @@ func (s *Server) readings(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	w.WriteHeader(http.StatusNoContent)
-}
-
-// keepsReadings is false while the cluster has nodes that could not read them in the log.
-func (s *Server) keepsReadings() (keeps bool) {
-	s.cfg.Cluster.View(func(st *fleet.State) { keeps = st.Level() >= fleet.LevelConsent })
-	return keeps
 }
 
 // needsFreshReadings reports whether the machine has sent none since its report, or since it was asked for a test.

@@ -26,5 +26,5 @@ func (*Service) Draft(st *fleet.State, m *fleet.Machine, door wire.Door) (fleet.
 		form = t.Spec.Network
 	}
 	b.Uplink = planner.UplinkFor(m.ForPlanner(), form)
-	return b, st.CheckLevel(fleet.LevelPlans, "use boot ISOs")
+	return b, nil
 }

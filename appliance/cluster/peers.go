@@ -45,7 +45,6 @@ type poolShare struct {
 type shareSource struct {
 	pool   *fleet.Pool
 	node   *fleet.Node
-	level  int
 	served *netboot.ServedNetwork
 }
 
@@ -209,8 +208,11 @@ func (n *Peers) Share(network netip.Prefix) lease.Share {
 	n.mu.Unlock()
 	var share lease.Share
 	n.view(func(st *fleet.State) {
-		source := shareSource{pool: st.Pool(network.String()), node: st.Node(n.self), level: st.Level(),
-			served: n.leasing(network)}
+		if st.AwaitsUpgrade() { // the nodes cannot record how they divide the range
+			share.AwaitsUpgrade = true
+			return
+		}
+		source := shareSource{pool: st.Pool(network.String()), node: st.Node(n.self), served: n.leasing(network)}
 		n.mu.Lock()
 		defer n.mu.Unlock()
 		known, ok := n.pools[network]
@@ -238,7 +240,7 @@ func (n *Peers) shareIn(st *fleet.State, network netip.Prefix, served *netboot.S
 		switch sharing := st.Sharing(n.self, other, network); {
 		case sharing == fleet.SharingSeparate:
 			return lease.Separate
-		case sharing == fleet.SharingSame, !served.SeenClient, st.Level() < fleet.LevelHosts:
+		case sharing == fleet.SharingSame, !served.SeenClient:
 			return lease.Sharing
 		}
 		return lease.Unmet

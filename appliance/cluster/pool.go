@@ -59,7 +59,6 @@ type PoolKeeper struct {
 	Refresh func()
 
 	claimed map[netip.Prefix]rangeClaim
-	level   int // of the cluster before those claims
 }
 
 // NewPoolKeeper returns a keeper for the networks that this node serves.
@@ -125,11 +124,13 @@ func (k *PoolKeeper) reconcile(ctx context.Context) {
 		k.Refresh()
 	}
 	k.peers.setSynced(began)
-	recorded, level := false, 0
-	k.cluster.View(func(st *fleet.State) { recorded, level = st.Node(k.cluster.ID()) != nil, st.Level() })
-	if level != k.level { // new rules may give the same claim more addresses
-		clear(k.claimed)
-		k.level = level
+	var recorded, awaitsUpgrade bool
+	k.cluster.View(func(st *fleet.State) {
+		recorded = st.Node(k.cluster.ID()) != nil
+		awaitsUpgrade = st.AwaitsUpgrade()
+	})
+	if awaitsUpgrade {
+		return // every proposal would fail
 	}
 	if recorded {
 		k.claimRanges(ctx)
@@ -163,7 +164,7 @@ func (k *PoolKeeper) handovers(p *fleet.Pool) (commands []fleet.Body) {
 		delete(k.claimed, network) // if the network has moved into this node's file, a new claim revives the pool
 	}
 	hasBlocks := slices.ContainsFunc(p.Blocks, func(b fleet.PoolBlock) bool { return b.Lends(self) || b.Wanted == self })
-	if hasBlocks && k.peers.leasing(network) == nil && k.level >= fleet.LevelHosts {
+	if hasBlocks && k.peers.leasing(network) == nil {
 		delete(k.claimed, network)
 		commands = append(commands, fleet.LeavePool{NodeID: self, Network: p.Network})
 	}

@@ -25,11 +25,7 @@ func (k *PoolKeeper) KeepBMCAddresses(ctx context.Context, hostOf func(string) s
 
 func (k *PoolKeeper) bmcAddressChanges(hostOf func(string) string, holder func(netip.Addr) string) map[string]string {
 	var machines []*fleet.Machine
-	k.cluster.View(func(st *fleet.State) {
-		if st.Level() >= fleet.LevelVerified {
-			machines = st.Machines()
-		}
-	})
+	k.cluster.View(func(st *fleet.State) { machines = st.Machines() })
 	registered := map[string]string{} // address → the MAC that has a lease on it, if any
 	for _, m := range machines {
 		if m.BMC == "" {

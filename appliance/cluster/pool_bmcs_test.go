@@ -15,7 +15,7 @@ func TestALeasedAddressIsKeptWhileItsBMCIsRegistered(t *testing.T) {
 	const mac, ip = "52:54:00:00:0b:01", "10.77.0.120"
 	node := consensustest.NewCluster(t, 1, nil).Nodes[0]
 	do := func(b fleet.Body) { consensustest.Propose[any](t, node, b) }
-	do(fleet.RaiseLevel{Level: fleet.LevelHosts})
+	do(fleet.RaiseLevel{Level: fleet.Level})
 	keeper := newRackNode(t, node, 0, netboot.ModeDHCP).keeper
 	leases := map[string]string{ip: mac, "10.77.0.121": "52:54:00:00:0b:02"}
 	want := func(when string, want map[string]string) {
@@ -30,9 +30,7 @@ func TestALeasedAddressIsKeptWhileItsBMCIsRegistered(t *testing.T) {
 	}
 	do(fleet.PutMachines{Edits: []fleet.MachineEdit{{NewID: "m1", MACs: []string{"52:54:00:00:00:01"}, BMC: new(ip)},
 		{NewID: "m2", MACs: []string{"52:54:00:00:00:02"}, BMC: new("10.77.0.20")}}})
-	want("before the upgrade", nil)
-	do(fleet.RaiseLevel{Level: fleet.Level})
-	want("after the upgrade", map[string]string{ip: mac})
+	want("with a lease", map[string]string{ip: mac})
 	clear(leases)
 	want("after the node's own lease has expired", nil)
 	do(fleet.PutBMC{MachineID: "m1", Address: new("")})

@@ -53,12 +53,9 @@ func (k *PoolKeeper) claimRanges(ctx context.Context) {
 
 func (k *PoolKeeper) claim(ctx context.Context, s *netboot.ServedNetwork) bool {
 	claim := fleet.ClaimPool{NodeID: k.cluster.ID(), Network: s.Prefix.String()}
-	switch {
-	case s.Range.First.IsValid():
+	if s.Range.First.IsValid() {
 		claim.First = s.Range.First.String()
 		claim.Last = s.Range.Last.String()
-	case k.level < fleet.LevelHosts:
-		return false // older rules refuse a claim without a range
 	}
 	return k.propose(ctx, "claim", claim)
 }

@@ -85,10 +85,8 @@ func (w *SharingWatcher) check(ctx context.Context) {
 	var self *fleet.Node
 	var others []*fleet.Node
 	w.cluster.View(func(st *fleet.State) {
-		if st.Level() >= fleet.LevelHosts {
-			self = st.Node(w.cluster.ID())
-			others = st.Nodes()
-		}
+		self = st.Node(w.cluster.ID())
+		others = st.Nodes()
 	})
 	if self == nil {
 		return

@@ -141,9 +141,6 @@ func (a *Access) close() {
 // report moves the actions that have ended from the journal into the log. Whatever fails is tried at the next tick.
 func (a *Access) report(ctx context.Context) {
 	ended := a.journal.ended()
-	if len(ended) == 0 || a.checkLevel() != nil { // sign-ins wait for the end of an upgrade
-		return
-	}
 	for len(ended) > 0 {
 		batch := ended[:min(len(ended), reportBatch)]
 		ended = ended[len(batch):]
@@ -154,11 +151,6 @@ func (a *Access) report(ctx context.Context) {
 		a.journal.remove(batch)
 		a.cfg.Log.Info("updated the audit log with actions taken while this site was disconnected", "actions", len(batch))
 	}
-}
-
-func (a *Access) checkLevel() (err error) {
-	a.cfg.Node.View(func(s *fleet.State) { err = s.CheckLevel(fleet.LevelHosts, "use emergency access") })
-	return err
 }
 
 func (a *Access) isDisconnected() bool { return !a.Since().IsZero() }

@@ -10,7 +10,7 @@ import (
 
 // machine returns a machine on which emergency access may be used at all.
 func (a *Access) machine(id string) (*fleet.Machine, error) {
-	if err := a.checkLevel(); err != nil {
+	if err := a.cfg.Node.CheckUpgraded(); err != nil { // these actions bypass the log, and so its check
 		return nil, err
 	}
 	var m *fleet.Machine

@@ -35,12 +35,12 @@ func (r *servedTasks) isComplete(nodeID string, s *fleet.State) bool {
 	return s.Cluster() != nil && r.NodeID == nodeID && r.Epoch == s.Cluster().Epoch && r.Index <= s.Index()
 }
 
-// completeServed starts the record, in which every task that is already open counts as served. It waits for
-// LevelVerified, after which no release that signs grants without recording them can run here again.
+// completeServed starts the record, in which every task that is already open counts as served. It waits for the end
+// of an upgrade, after which no release that signs grants without recording them can run here again.
 func (a *Access) completeServed(ctx context.Context) {
 	first := servedTasks{NodeID: a.cfg.Node.ID()}
 	a.cfg.Node.View(func(s *fleet.State) {
-		if s.Level() >= fleet.LevelVerified && s.Cluster() != nil && !a.served.Load().isComplete(first.NodeID, s) {
+		if !s.AwaitsUpgrade() && s.Cluster() != nil && !a.served.Load().isComplete(first.NodeID, s) {
 			first.Epoch = s.Cluster().Epoch
 		}
 	})

@@ -160,7 +160,7 @@ func TestABadValueNamesItsFieldAndChangesNothing(t *testing.T) {
 	}
 }
 
-func TestChangesNeedAnAdminAndAnUpgradedCluster(t *testing.T) {
+func TestChangesNeedAnAdmin(t *testing.T) {
 	r := newRig(t)
 	r = r.connect(netreporttest.With(r.node.Config()), auth.Caller{Name: "otto", UserID: "otto", Role: people.Operator})
 	r.show(lan)
@@ -170,10 +170,6 @@ func TestChangesNeedAnAdminAndAnUpgradedCluster(t *testing.T) {
 	r.refused(err, 403)
 	_, err = r.RemoveSubnet(t.Context(), lan, 0, true)
 	r.refused(err, 403)
-
-	r = r.connect(netreporttest.With(apitest.NewNodeAt(fleet.LevelPlans).Config()), apitest.Anna)
-	_, err = r.AddSubnet(t.Context(), types.NewSubnet{Network: rack}, true)
-	r.has(err, "upgrade")
 }
 
 func TestAddAndRemoveARelayedNetwork(t *testing.T) {

@@ -40,7 +40,7 @@ func (*Controller) HostOf(address string) string {
 // DriverOf tells the API what it has to know about the driver that an address chooses.
 func (*Controller) DriverOf(address string) types.PowerDriver {
 	m := bmc.MethodOf(address)
-	d := types.PowerDriver{Name: m.Name, Level: m.Level, Off: m.Can.Off, Light: m.Can.Light, Console: m.Can.Console}
+	d := types.PowerDriver{Name: m.Name, Off: m.Can.Off, Light: m.Can.Light, Console: m.Can.Console}
 	if !m.Sessions { // a BMC shows its driver once it has answered
 		d.Driver = m.Driver
 	}

@@ -15,13 +15,7 @@ import (
 // whether anything had to change, and works on any node.
 func (c *Controller) EnableIPMI(ctx context.Context, machineID string) (changed bool, err error) {
 	j := &job{Controller: c}
-	c.Cluster.View(func(s *fleet.State) {
-		j.m = s.Machine(machineID)
-		err = s.CheckLevel(fleet.LevelObserved, "enable IPMI over Redfish")
-	})
-	if err != nil {
-		return false, err
-	}
+	c.Cluster.View(func(s *fleet.State) { j.m = s.Machine(machineID) })
 	if j.m == nil || !j.m.HasBMC() {
 		return false, types.NewProblem(http.StatusConflict, "the machine has no BMC address; set one with lpmos machine bmc, or add --create-account")
 	}

@@ -36,7 +36,7 @@ func (j *job) followSwap(ctx context.Context, failure error) bool {
 	kind := bmc.KindOf(failure)
 	taken := kind == bmc.KindCertificate || kind == fleet.ProblemIdentity
 	own, ok := followedPlace(j.m)
-	if !taken || !ok || !j.canMove() || j.via.step.NeedsProof {
+	if !taken || !ok || j.pinAt == nil || j.via.step.NeedsProof {
 		return false
 	}
 	var swapped []sighting
@@ -62,11 +62,6 @@ func (j *job) followSwap(ctx context.Context, failure error) bool {
 		moved = m != nil && m.BMC != j.m.BMC
 	})
 	return moved
-}
-
-func (c *Controller) canMove() (can bool) {
-	c.Cluster.View(func(s *fleet.State) { can = s.Level() >= fleet.LevelConsent })
-	return can && c.pinAt != nil
 }
 
 // followedPlace reports false for a BMC that is not followed.

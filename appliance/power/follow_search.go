@@ -40,7 +40,7 @@ type search struct {
 func (c *Controller) searchMissing(ctx context.Context) {
 	last := map[area]search{}
 	for plain.Sleep(ctx, c.waits.status) == nil {
-		if !c.canMove() {
+		if c.pinAt == nil {
 			continue
 		}
 		areas := c.missingByArea()

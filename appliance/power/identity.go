@@ -83,11 +83,9 @@ func (j *job) newIdentity() *fleet.BMCIdentity {
 	return j.seen
 }
 
-// learnedMore reports whether the BMC has said something besides the power that the log lacks and would store.
+// learnedMore reports whether the BMC has said something besides the power that the log lacks.
 func (j *job) learnedMore() bool {
-	var level int
-	j.Cluster.View(func(s *fleet.State) { level = s.Level() })
-	if level < fleet.LevelConsent || j.reading.State == "" {
+	if j.reading.State == "" {
 		return false
 	}
 	p := j.m.Power

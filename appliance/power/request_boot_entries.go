@@ -10,9 +10,7 @@ import (
 // readBootEntries never stops a request, because the list dates from the last POST.
 func (j *job) readBootEntries(ctx context.Context) {
 	reader, canRead := j.driver.(bmc.BootOptionReader)
-	var level int
-	j.Cluster.View(func(s *fleet.State) { level = s.Level() })
-	if !canRead || level < fleet.LevelObserved {
+	if !canRead {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, j.waits.trial)

@@ -12,10 +12,8 @@ import (
 // It is only a hint, so errors do not stop the request.
 func (j *job) noteSecureBoot(ctx context.Context) {
 	reader, canRead := j.driver.(bmc.SecureBootReader)
-	var level int
-	j.Cluster.View(func(s *fleet.State) { level = s.Level() })
 	known := j.m.Learned
-	if !canRead || level < fleet.LevelVerified || known.Failed != "" { // what its boots have shown comes first
+	if !canRead || known.Failed != "" { // what its boots have shown comes first
 		return
 	}
 	enabled, err := reader.SecureBoot(ctx)

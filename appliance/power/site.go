@@ -161,15 +161,10 @@ func (j *job) keepRoute(topology *relay.Topology, addr netip.Addr) {
 	}
 }
 
-// newRoute returns the route if the log lacks it and would store it.
+// newRoute returns the route if the log lacks it.
 func (j *job) newRoute() *fleet.BMCRoute {
 	stored := j.m.Power.Route
 	if j.route == nil || (stored != nil && *stored == *j.route) {
-		return nil
-	}
-	var level int
-	j.Cluster.View(func(s *fleet.State) { level = s.Level() })
-	if level < fleet.LevelHosts {
 		return nil
 	}
 	return j.route

@@ -117,7 +117,7 @@ func (w *Watcher) takenAddresses(targets []*target) map[*target]bool {
 	responders, topology := w.ARP.Responders(), w.Topology.Get()
 	w.Cluster.View(func(st *fleet.State) {
 		for _, t := range targets {
-			if st.Level() < fleet.LevelOutages || t.machine.Monitoring.LostAddress == t.current.String() {
+			if t.machine.Monitoring.LostAddress == t.current.String() {
 				continue
 			}
 			for _, mac := range responders[t.current] {
@@ -133,9 +133,6 @@ func (w *Watcher) takenAddresses(targets []*target) map[*target]bool {
 func (w *Watcher) targets(networks []Network) (targets []*target) {
 	var installed []*target
 	w.Cluster.View(func(st *fleet.State) {
-		if st.Level() < fleet.LevelObserved {
-			return
-		}
 		for _, m := range st.Machines() {
 			if view.HasInstalledOS(m) && m.Installed.Relayed == "" {
 				installed = append(installed, &target{machine: m, install: st.Task(m.Installed.TaskID),

@@ -58,9 +58,6 @@ func (w *OutageWatcher) Run(ctx context.Context) error {
 func (w *OutageWatcher) list() (silent, inAgent []*fleet.Machine) {
 	now := w.Cluster.Now()
 	w.Cluster.View(func(st *fleet.State) {
-		if st.Level() < fleet.LevelOutages {
-			return
-		}
 		for _, m := range st.Machines() {
 			switch {
 			case !view.HasInstalledOS(m):

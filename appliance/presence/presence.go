@@ -43,7 +43,6 @@ type Watcher struct {
 	// Quorum, if set, reports whether this node's state is current.
 	Quorum func() bool
 
-	level      int                // of the cluster
 	mayBeStale bool               // the state, when the round began
 	systems    map[string]*system // by task
 }
@@ -110,7 +109,6 @@ func (w *Watcher) list() {
 	topology := w.Topology.Get()
 	w.systems = map[string]*system{}
 	w.Cluster.View(func(st *fleet.State) {
-		w.level = st.Level()
 		for _, m := range st.Machines() {
 			if !m.RunsSystem() || m.Installed.Relayed != "" { // a relayed machine's address may be another host's here
 				continue
@@ -129,7 +127,7 @@ func (w *Watcher) list() {
 			}
 			s.machine, s.addrs = m, addrs
 			isConfirmed := m.Installed.Address != "" && w.ARP != nil && reachesByARP(networks, addrs[0])
-			s.needsOwnMAC = isConfirmed && w.level >= fleet.LevelOutages && !m.Monitoring.AnyMAC
+			s.needsOwnMAC = isConfirmed && !m.Monitoring.AnyMAC
 			s.needsOwnMAC = s.needsOwnMAC || (m.Monitoring.LostAddress != "" && reachesByARP(networks, addrs[0]))
 			w.systems[m.Installed.TaskID] = s
 		}

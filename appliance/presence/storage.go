@@ -33,7 +33,7 @@ func (w *StorageWatcher) Run(ctx context.Context) error {
 		var machines []*fleet.Machine
 		hasQuorum := w.Quorum() // without it, reports are refused
 		w.Cluster.View(func(st *fleet.State) {
-			if hasQuorum && st.Level() >= fleet.LevelObserved {
+			if hasQuorum {
 				machines = st.Machines()
 			}
 		})

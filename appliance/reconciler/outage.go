@@ -42,7 +42,7 @@ func (s *Steward) extendAfterOutage(ctx context.Context, now time.Time) {
 				if p.Longest > 0 { // the limit may have been lowered since
 					notice = min(notice, p.Longest)
 				}
-				body := fleet.ExtendAllocation{MachineID: m.ID, Until: now.Add(notice), OnlyLater: st.Level() >= fleet.LevelHosts}
+				body := fleet.ExtendAllocation{MachineID: m.ID, Until: now.Add(notice), OnlyLater: true}
 				extensions = append(extensions, extension{p.Name, body})
 			}
 		}

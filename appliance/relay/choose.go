@@ -236,10 +236,9 @@ func (p *planner) fallBack(site []*Node) {
 	if distance == overlapping {
 		return
 	}
-	canRelay := len(site) == 0 || slices.ContainsFunc(site, func(n *Node) bool { return n.Relays })
 	sure := slices.ContainsFunc(site, func(n *Node) bool { return p.isSureToReach(n, p.addr) })
 	step := Step{OnlyIfDown: sure && !p.legacy}
-	step.NeedsProof = canRelay && (distance == otherRegion || (distance == sameRegion && sure))
+	step.NeedsProof = distance == otherRegion || (distance == sameRegion && sure)
 	p.add(step, p.Own())
 }
 

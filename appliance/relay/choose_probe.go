@@ -46,7 +46,7 @@ func (t *Topology) Watches(m *fleet.Machine, addr netip.Addr, leads bool) bool {
 		return leads
 	}
 	site, leaderToo := t.probeSite(m, addr)
-	site = filter(site, (*Node).isUsable)
+	site = filter(site, func(n *Node) bool { return n.Reachable })
 	if slices.Contains(site, t.node(t.Leader)) || (len(site) == 0 && leaderToo) {
 		return leads
 	}
@@ -89,7 +89,7 @@ func (t *Topology) probeSite(m *fleet.Machine, addr netip.Addr) (site []*Node, l
 	if len(site) == 0 {
 		return nil, leaderToo
 	}
-	if len(holders) > 0 && slices.ContainsFunc(site, (*Node).isUsable) {
+	if len(holders) > 0 && slices.ContainsFunc(site, func(n *Node) bool { return n.Reachable }) {
 		leaderToo = false
 	}
 	return t.within(t.Nodes, site, addr, sameNetwork), leaderToo

@@ -32,11 +32,7 @@ func (t *Topology) ChooseScanners(network netip.Prefix, region string) ([]*Node,
 		holders = own
 	}
 	if !t.spansSites(holders, addr) {
-		best := t.ranked(holders, addr, nil)[0]
-		if !best.Relays && region == "" {
-			return []*Node{self}, nil
-		}
-		return []*Node{best}, nil
+		return []*Node{t.ranked(holders, addr, nil)[0]}, nil
 	}
 	if region == "" && !t.isDuplicate(addr) { // the range has subnets of several sites, which only routing can join
 		return []*Node{self}, nil
@@ -49,11 +45,11 @@ func (n *Node) overlaps(network netip.Prefix) bool {
 	return slices.ContainsFunc(n.Served, network.Overlaps) || slices.ContainsFunc(n.Attached, network.Overlaps)
 }
 
-// onePerSite is for a network behind a router. It begins with this node, which is what older versions use.
+// onePerSite is for a network behind a router. It begins with this node.
 func (t *Topology) onePerSite(candidates []*Node, network netip.Prefix, onlyUsable bool) (scanners []*Node) {
 	for _, n := range t.ranked(candidates, netip.Addr{}, nil) {
 		isFirst := len(scanners) == 0
-		if isFirst || (t.distance(n, scanners, network.Addr()) > sameNetwork && (n.isUsable() || !onlyUsable)) {
+		if isFirst || (t.distance(n, scanners, network.Addr()) > sameNetwork && (n.Reachable || !onlyUsable)) {
 			scanners = append(scanners, n)
 		}
 	}

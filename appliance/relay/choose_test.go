@@ -16,14 +16,14 @@ import (
 //	has=ADDRESS/BITS      another subnet of its host
 //	reached=SUBNET        it has reached a BMC there
 //	same=NODE, separate=NODE   what is known about the boot network that it has in common with an earlier node
-//	down, old
+//	down
 //
 // Node number N has the cluster address 10.200.0.N.
 func topology(nodes ...string) *Topology {
 	t := &Topology{Self: "n1", Leader: "n1", Links: map[[2]string][]Link{}, Reached: map[netip.Prefix][]string{}}
 	for i, text := range nodes {
 		words := strings.Fields(text)
-		n := &Node{ID: words[0], Name: words[0], Region: words[1], Reachable: true, Relays: true}
+		n := &Node{ID: words[0], Name: words[0], Region: words[1], Reachable: true}
 		n.ClusterAddr = netip.AddrFrom4([4]byte{10, 200, 0, byte(i + 1)})
 		n.Attached = []netip.Prefix{netip.PrefixFrom(n.ClusterAddr, 24)}
 		sharing := map[string]fleet.Sharing{}
@@ -42,8 +42,6 @@ func topology(nodes ...string) *Topology {
 				sharing[value] = fleet.Sharing(key)
 			case "down":
 				n.Reachable = false
-			case "old":
-				n.Relays = false
 			}
 		}
 		for _, other := range t.Nodes {
@@ -146,9 +144,6 @@ func clusters() map[string]*Topology {
 		"sites in dc1":   topology("n1 dc1 serves=10.1.0.1/24", "n2 dc1 serves=10.2.0.1/24"),
 		"one LAN":        topology("n1 r1 serves=10.1.0.1/24", "n2 r2 serves=10.1.0.2/24 same=n1"),
 		"witness":        topology("n1 dc1", "n2 dc1 serves=10.1.0.2/24"),
-		"old node":       topology("n1 r1 serves=10.1.0.1/24", "n2 r2 serves=10.2.0.1/24 old"),
-		"old LAN":        topology("n1 r1 serves=10.1.0.1/24", "n2 r2 serves=10.1.0.2/24 old"),
-		"old twin":       topology("n1 r1 serves=10.4.0.1/24", "n2 r2 serves=10.4.0.1/24 old"),
 		"twins":          topology("n1 r1 serves=10.4.0.1/24", "n2 r2 serves=10.4.0.2/24 separate=n1"),
 		"new twins":      topology("n1 r1 serves=10.4.0.1/24", "n2 r2 serves=10.4.0.2/24"),
 		"twins in dc1":   topology("n1 dc1 serves=10.4.0.1/24", "n2 dc1 serves=10.4.0.2/24 separate=n1", "n3 dc1"),
@@ -190,8 +185,6 @@ func TestChoose(t *testing.T) {
 		{"one LAN", "region=r2", "10.9.0.5", "n2 > n1"},
 		{"one LAN", "via=n2/r2", "10.1.0.9", "n1,n2"},
 		{"witness", "booted=10.1.0.50 via=n2/dc1", "10.1.0.9", "n2,n1"},
-		{"old node", "booted=10.2.0.50", "10.2.0.9", "n2 > n1?"},
-		{"old LAN", "region=r2 booted=10.1.0.50", "10.1.0.9", "n1,n2"},
 		{"sites", "booted=10.2.0.50 legacy", "10.2.9.5", "n2 > n1"},
 		{"sites", "booted=10.3.0.50 via=n3/r3 legacy", "10.9.0.5", "n3 > n1?"},
 
@@ -204,7 +197,6 @@ func TestChoose(t *testing.T) {
 		{"twins", "region=r2 booted=10.4.0.50", "10.9.0.5", "n2"},
 		{"twins", "via=n2/r2 legacy", "10.9.0.5", "n2"},
 		{"new twins", "region=r2 booted=10.4.0.50", "10.4.0.9", "n2"},
-		{"old twin", "region=r2 booted=10.4.0.50 legacy", "10.4.0.9", "n2"},
 		{"twins in dc1", "region=dc1 booted=10.4.0.50 to=n2", "10.4.0.9", "n2"},
 		{"twins in dc1", "region=dc1 booted=10.4.0.50 to=n2", "10.9.0.5", "n2"},
 		{"twins in dc1", "region=dc1 address=10.4.0.50", "10.4.0.9", "refused"},
@@ -310,7 +302,6 @@ func TestWhoScans(t *testing.T) {
 		{"one LAN", "10.9.0.0/24", "", "n1"},
 		{"twins", "10.4.0.0/24", "", "n1"},
 		{"twins", "10.4.0.0/24", "r2", "n2"},
-		{"old node", "10.2.0.0/24", "", "n1"},
 	} {
 		scanners, err := all[test.cluster].ChooseScanners(netip.MustParsePrefix(test.network), test.region)
 		if got := describe(Plan{Steps: []Step{{Nodes: scanners}}}, err); got != test.want {

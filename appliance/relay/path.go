@@ -22,14 +22,11 @@ import (
 // NodeError says that a node could not be asked, so nothing is known about the device behind it.
 type NodeError struct {
 	Node    *Node
-	TooOld  bool
 	Refusal string // in its own words, which hold no address
 }
 
 func (e *NodeError) Error() string {
 	switch {
-	case e.TooOld:
-		return fmt.Sprintf("node %s runs an older version that cannot relay connections to its site", e.Node.Name)
 	case e.Refusal != "":
 		return fmt.Sprintf("node %s refused to relay the connection: %s", e.Node.Name, e.Refusal)
 	}
@@ -39,8 +36,6 @@ func (e *NodeError) Error() string {
 // Hint says what to do, in whole sentences.
 func (e *NodeError) Hint() string {
 	switch {
-	case e.TooOld:
-		return "Upgrade node " + e.Node.Name + "."
 	case e.Refusal != "":
 		return "Check that node with lpmos status, and try again."
 	}
@@ -211,7 +206,7 @@ func (r *Router) dialThrough(ctx context.Context, n *Node, req request) (net.Con
 	stream, isUpgraded := body.(io.ReadWriteCloser)
 	if !isUpgraded {
 		_ = body.Close()
-		return nil, &NodeError{Node: n, TooOld: true}
+		return nil, &NodeError{Node: n, Refusal: "it did not switch protocols"}
 	}
 
 	untilConnected, cancel := context.WithTimeout(ctx, dialTimeout+answerTimeout)
@@ -238,9 +233,6 @@ func (r *Router) dialThrough(ctx context.Context, n *Node, req request) (net.Con
 
 // post returns the body of a successful answer. Its error is a *NodeError.
 func (r *Router) post(ctx context.Context, n *Node, name string, req request) (io.ReadCloser, error) {
-	if !n.Relays {
-		return nil, &NodeError{Node: n, TooOld: true}
-	}
 	if r.isKnownDown(n) {
 		return nil, &NodeError{Node: n}
 	}
@@ -255,7 +247,7 @@ func (r *Router) post(ctx context.Context, n *Node, name string, req request) (i
 	defer func() { _ = resp.Body.Close() }()
 	words, _ := io.ReadAll(io.LimitReader(resp.Body, maxRequest)) // the status will do
 	refusal := cmp.Or(plain.Cut(strings.TrimSpace(string(words))), resp.Status)
-	return nil, &NodeError{Node: n, TooOld: resp.StatusCode == http.StatusNotFound, Refusal: refusal}
+	return nil, &NodeError{Node: n, Refusal: refusal}
 }
 
 func (r *Router) send(ctx context.Context, n *Node, name string, req request) (*http.Response, error) {

@@ -22,7 +22,6 @@ import (
 //	leases  lists the leased addresses of a BMC network
 //	reach   says whether the node has a route to an address, and which of its boot ports is nearest
 //
-// An older version answers 404.
 
 // Prefix begins the paths of the relay's calls.
 const Prefix = "/x/relay/"

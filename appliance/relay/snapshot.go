@@ -43,7 +43,6 @@ func (r *Router) Topology() *Topology {
 		}
 	}
 	t.Own().Reachable = true
-	t.Own().Relays = true
 	return t
 }
 
@@ -74,7 +73,7 @@ func (c *snapshots) fill(t *Topology, s *fleet.State) {
 
 func nodeOf(record *fleet.Node) Node {
 	n := Node{ID: record.ID, Name: cmp.Or(record.Name, record.ID), Region: record.RegionID, BootURLs: record.BootURLs,
-		Served: parsePrefixes(record.Networks), Attached: parsePrefixes(record.Subnets), Relays: record.Level >= fleet.LevelHosts}
+		Served: parsePrefixes(record.Networks), Attached: parsePrefixes(record.Subnets)}
 	cluster, _ := netip.ParseAddrPort(record.ClusterAddress) // a host name says nothing about subnets
 	if cluster.Addr().IsGlobalUnicast() {
 		n.ClusterAddr = cluster.Addr()

@@ -24,7 +24,7 @@ func (r *Router) reportSubnets(ctx context.Context) {
 	for plain.Sleep(ctx, checkRecordEvery) == nil {
 		var record *fleet.Node
 		r.state.View(func(s *fleet.State) {
-			if s.Level() >= fleet.LevelHosts && len(s.Nodes()) > 1 {
+			if len(s.Nodes()) > 1 {
 				record = s.Node(r.state.ID())
 			}
 		})

@@ -17,7 +17,6 @@ type Node struct {
 	BootURLs         []string
 	ClusterAddr      netip.Addr // invalid if it is a host name or loopback
 	Reachable        bool
-	Relays           bool // false for older versions
 }
 
 // Link is what two nodes have found out about a subnet that both serve.
@@ -48,7 +47,7 @@ type Source func() *Topology
 // Get returns a snapshot. It must not be called inside the cluster's View.
 func (s Source) Get() *Topology {
 	if s == nil {
-		return &Topology{Nodes: []*Node{{Reachable: true, Relays: true}}}
+		return &Topology{Nodes: []*Node{{Reachable: true}}}
 	}
 	return s()
 }
@@ -116,8 +115,6 @@ func relateOn(link Link, a, b *Node) relation {
 		return overlapping
 	case a.hasClusterAddrNear(addr) && b.hasClusterAddrNear(addr):
 		return sameNetwork
-	case !a.Relays || !b.Relays: // an older version cannot find out, and takes it for one network
-		return sameNetwork
 	case a.Region != b.Region:
 		return otherRegion
 	case a.isAttached(addr) && b.isAttached(addr): // they will know in a few seconds
@@ -164,8 +161,6 @@ func (n *Node) serves(addr netip.Addr) bool {
 func (n *Node) hasClusterAddrNear(addr netip.Addr) bool {
 	return n.subnetOf(addr).Contains(n.ClusterAddr)
 }
-
-func (n *Node) isUsable() bool { return n.Reachable && n.Relays }
 
 func (t *Topology) node(id string) *Node {
 	for _, n := range t.Nodes {
@@ -260,7 +255,7 @@ func (t *Topology) within(nodes, site []*Node, addr netip.Addr, limit relation) 
 func (t *Topology) ranked(nodes []*Node, addr netip.Addr, preferred *Node) []*Node {
 	rank := func(n *Node) (rank int) {
 		isSelf := n.ID == t.Self
-		for _, good := range []bool{n.isUsable(), isSelf && n.isAttached(addr), n == preferred, n.isAttached(addr), isSelf} {
+		for _, good := range []bool{n.Reachable, isSelf && n.isAttached(addr), n == preferred, n.isAttached(addr), isSelf} {
 			rank *= 2
 			if !good {
 				rank++

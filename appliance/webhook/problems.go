@@ -71,7 +71,7 @@ func (r *ProblemReporter) records() (records map[string]fleet.ReportedProblem, i
 	}
 	records = map[string]fleet.ReportedProblem{}
 	r.Cluster.View(func(st *fleet.State) {
-		isWanted = st.Level() >= fleet.LevelObserved && slices.ContainsFunc(st.Webhooks(), subscribes)
+		isWanted = slices.ContainsFunc(st.Webhooks(), subscribes)
 		for _, p := range fleet.ReportedProblems(st) {
 			records[p.Summary.Kind] = *p
 		}

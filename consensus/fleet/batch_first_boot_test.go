@@ -108,9 +108,6 @@ func TestUserDataResultIsIgnoredBelowItsLevel(t *testing.T) {
 	if b := r.s.Batch("b"); r.task("b-0").FirstBoot != nil || b.Results != nil || b.Roll.UserDataTimeout != 0 {
 		t.Errorf("got %+v and %+v, want nothing that an older node would not store", r.task("b-0").FirstBoot, b)
 	}
-	if r.s.CheckFeatures(CreateBatch{Roll: &RollPlan{IgnoreUserDataErrors: true}}) == nil {
-		t.Error("an option was accepted that the cluster would ignore")
-	}
 }
 
 func TestUserDataEndsBeforeTheReadinessCheck(t *testing.T) {

@@ -47,6 +47,9 @@ const (
 
 	// Level is the highest level that this build supports.
 	Level = LevelDefaults
+	// OldestLevel is the level of the previous release, and the lowest at which this build accepts changes. The rules
+	// of lower levels only apply what older releases have written.
+	OldestLevel = LevelOutages
 )
 
 // RaiseLevel moves the cluster to a level that all of its nodes support. It does nothing if the
@@ -100,6 +103,9 @@ func (s *State) CheckLevel(level int, purpose string) error {
 	}
 	return errUpgrading()
 }
+
+// AwaitsUpgrade reports whether the cluster is below OldestLevel. A state that has no cluster yet is new, not old.
+func (s *State) AwaitsUpgrade() bool { return s.level < OldestLevel && s.Cluster() != nil }
 
 // Level returns the cluster's current level.
 func (s *State) Level() int { return s.level }

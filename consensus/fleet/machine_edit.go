@@ -99,9 +99,6 @@ func (b PutMachines) apply(s *State, c Command) (any, error) {
 	return results, nil
 }
 
-// CheckRecords says why the cluster cannot take PutMachines yet, so that a dry run says so too.
-func (s *State) CheckRecords() error { return s.CheckLevel(LevelRacks, "add or edit machines") }
-
 // planEdit works out what an edit would do, and changes nothing.
 func (s *State) planEdit(e MachineEdit, at time.Time) (r EditResult) {
 	if s.level < LevelConsent {

@@ -19,7 +19,7 @@ func hiding(b ReportMachine, hidden ...wire.HiddenStorage) ReportMachine {
 	return b
 }
 
-func TestAChosenCommandNeedsItsMethodAndItsLevel(t *testing.T) {
+func TestAChosenCommandNeedsItsMethod(t *testing.T) {
 	t.Parallel()
 	for _, set := range []Settings{
 		{Erase: wire.EraseClear, EraseCommand: "shred"},
@@ -31,11 +31,6 @@ func TestAChosenCommandNeedsItsMethodAndItsLevel(t *testing.T) {
 		if ErrorCode(set.Check()) != Invalid {
 			t.Errorf("%s by %s passes", set.Erase, set.EraseCommand)
 		}
-	}
-	r := newRig(t)
-	r.must(RaiseLevel{Level: LevelConsent})
-	if r.s.CheckFeatures(CreateTask{Spec: SpecOf(Settings{Erase: wire.EraseClear, EraseCommand: wire.CommandOverwrite})}) == nil {
-		t.Error("a cluster that would drop the command takes it")
 	}
 }
 

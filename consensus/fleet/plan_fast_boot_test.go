@@ -30,9 +30,6 @@ func TestAFastBootNeedsItsLevel(t *testing.T) {
 	t.Parallel()
 	r, set := newRig(t), Settings{Image: "debian-12", FastBoot: true}
 	r.must(RaiseLevel{Level: LevelRacks}, fastImage(), fastReport("boot-1"))
-	if r.s.CheckFeatures(createWith("t1", set)) == nil {
-		t.Error("nobody is told to upgrade")
-	}
 	r.must(createWith("t1", set), PutPreset{Preset: Preset{Name: "fast", Settings: set}})
 	if strings.Contains(content(t, r.s), "fast_boot") {
 		t.Error("the state has what released nodes would drop")

@@ -238,11 +238,6 @@ func (r *EditResult) warnOfDisk(m *Machine) {
 	}
 }
 
-// hasNetworkVariables reports whether the planner has to fill in the settings' network file.
-func hasNetworkVariables(set Settings) bool {
-	return planner.ReadNetworkTemplate(set.NetworkConfig).HasVariables()
-}
-
 // WithServedValues completes the static addresses of the settings from the networks that the nodes serve: prefix
 // lengths, the gateway, DNS servers and search domains. It is for the planner only: tasks store the settings as they
 // were given. m may be nil.

@@ -76,8 +76,7 @@ func (s *State) Policy() Policy {
 	return p
 }
 
-// CheckApprovalLife reports why the policy cannot be given this approval life. Call it before
-// proposing PutPolicy: at LevelFirst the rule has to ignore the field, as older nodes do.
+// CheckApprovalLife reports why the policy cannot be given this approval life.
 func (s *State) CheckApprovalLife(life time.Duration) error {
 	switch {
 	case life == 0 || life == s.Policy().ApprovalLife:
@@ -85,7 +84,7 @@ func (s *State) CheckApprovalLife(life time.Duration) error {
 	case life < minApprovalLife || life > maxApprovalLife:
 		return invalid("approval_life", "the approval lifetime must be between 5 minutes and 24 hours")
 	}
-	return s.CheckLevel(LevelRacks, "change how long approvals last")
+	return nil
 }
 
 // CheckPolicyUnchanged refuses a change that would undo another, which its author has not seen.

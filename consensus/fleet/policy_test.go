@@ -68,10 +68,4 @@ func TestTheApprovalLifeWaitsForAllNodes(t *testing.T) {
 	if content(t, s) != content(t, after(4*time.Hour)) || content(t, s) != content(t, after(-1)) {
 		t.Error("old and new nodes reach different states")
 	}
-	if err := s.CheckApprovalLife(4 * time.Hour); ErrorCode(err) != Conflict || !strings.HasSuffix(err.Error(), "nodes: old") {
-		t.Errorf("a change gives %v", err)
-	}
-	if err := s.CheckApprovalLife(time.Hour); err != nil {
-		t.Errorf("the current value gives %v", err)
-	}
 }

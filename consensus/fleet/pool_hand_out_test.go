@@ -1,7 +1,6 @@
 package fleet
 
 import (
-	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -166,20 +165,6 @@ func TestAHoldersBatchIsTheirsUntilItEnds(t *testing.T) {
 	r.ask(blueToken, "", cancel)
 	r.s.Batch("b").Roll = &Roll{Turns: []Turn{{Stage: TurnWaiting}, {Stage: TurnProbing}}}
 	r.ask(blueToken, Forbidden, cancel)
-}
-
-func TestCommandsThatGiveTheHolderRoleAreRecognised(t *testing.T) {
-	t.Parallel()
-	for _, role := range []people.Role{people.Holder, people.Operator} {
-		for _, b := range []Body{user("ann", role), ChangeUser{Role: &role}, newRig(t).apiToken("ci", "u1", role)} {
-			wantSame(t, fmt.Sprintf("%T for %s", b, role), givesHolderRole(b), role == people.Holder)
-		}
-	}
-	wantSame(t, "unchanged role", givesHolderRole(ChangeUser{}), false)
-	sso := company()
-	wantSame(t, "SSO without holders", givesHolderRole(sso), false)
-	sso.SSO.Holders = []string{"red"}
-	wantSame(t, "SSO with holders", givesHolderRole(sso), true)
 }
 
 func TestARefusalSaysIfTheHolderWasRemoved(t *testing.T) {

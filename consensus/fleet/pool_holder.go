@@ -228,18 +228,3 @@ func (s *State) signWork(a *candidate, whySecond string, c Command) error {
 	a.consent.Approval.Pool = a.machine.Membership.Pool
 	return nil
 }
-
-// givesHolderRole reports whether the command names that role, which the levels before LevelPlans do not have.
-func givesHolderRole(b Body) bool {
-	switch b := b.(type) {
-	case PutUser:
-		return b.Role == people.Holder
-	case ChangeUser:
-		return b.Role != nil && *b.Role == people.Holder
-	case CreateAPIToken:
-		return b.Role == people.Holder
-	case PutSSO:
-		return len(b.SSO.Holders) > 0
-	}
-	return false
-}

@@ -56,14 +56,3 @@ func recordValue(name string, m *Machine) (string, error) {
 	}
 	return value, nil
 }
-
-// usesRecord reports whether one of the profile's templates has a variable of the machine's record.
-func (p *Profile) usesRecord() (uses bool) {
-	for _, text := range p.texts() {
-		_, _ = expand(text, func(name string) (string, error) { // check reports a malformed template
-			uses = uses || isRecordVariable(name)
-			return "", nil
-		})
-	}
-	return uses
-}

@@ -90,18 +90,3 @@ func networkAtLevel(f *NetworkForm, level int) *NetworkForm {
 	}
 	return &known
 }
-
-// NetworkLevel is the level that the cluster needs for a form, which may be nil.
-func NetworkLevel(f *NetworkForm) int {
-	switch {
-	case f == nil:
-		return LevelFirst
-	case len(f.Search) > 0 || f.Gateway == settings.None || settings.IsNone(f.DNS):
-		return LevelDefaults
-	case f.HasIPv6():
-		return LevelPlans
-	case f.HasOptions():
-		return LevelConsent
-	}
-	return LevelRacks
-}

@@ -92,14 +92,11 @@ func TestTheNamesOfDataSetsDoNotChange(t *testing.T) {
 	}
 }
 
-func TestStorageNeedsTheLevelAndACurrentAgent(t *testing.T) {
+func TestStorageNeedsACurrentAgent(t *testing.T) {
 	t.Parallel()
 	set := Settings{Image: "debian-12", Mirror: true}
 	r := newRig(t)
 	r.must(RaiseLevel{Level: LevelRacks}, PutNode{Node{ID: "n1", Name: "old", Level: LevelRacks}}, readyImage(), firstAgentReport("boot-1", fourDisks()...))
-	for _, b := range []Body{CreateTask{Spec: SpecOf(set)}, CreateBatch{Settings: Settings{OldData: KeepData}}, PutPreset{Preset: Preset{Settings: Settings{Data: srvMirror}}}} {
-		wantError(t, r.s.CheckFeatures(b), "first upgrade these nodes: old")
-	}
 	r.must(RaiseLevel{Level: Level}, readyImage())
 	_, err := r.s.MakePlan(r.machine("m1"), SpecOf(set), r.s.Image(set.Image))
 	wantError(t, err, "network boot the machine again")

@@ -298,9 +298,6 @@ func TestOlderNodesDoNotSeeErases(t *testing.T) {
 	r, install := newRig(t), create("t1")
 	install.Spec.EraseOthers = wire.EraseQuick
 	r.must(RaiseLevel{Level: LevelRacks}, debian(), currentReport("boot-1", raidMember("M", 1), plainDisk("A")))
-	if r.s.CheckFeatures(createErase("e1")) == nil || r.s.CheckFeatures(install) == nil {
-		t.Error("it may be proposed")
-	}
 	r.refused(Invalid, createErase("e1"))
 	r.must(install, PutPreset{Preset: Preset{Name: "p", Settings: install.Spec.Settings}})
 	if state := content(t, r.s); strings.Contains(state, "erase_others") || strings.Contains(state, `"arrays"`) || strings.Contains(state, `"erasing"`) {

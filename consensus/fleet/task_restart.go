@@ -13,11 +13,6 @@ type ScanAgain struct {
 	Power  PowerChange `json:",omitempty"` // as it was shown
 }
 
-// CheckRestart refuses a request for a restart that older nodes would ignore.
-func (s *State) CheckRestart() error {
-	return s.CheckLevel(LevelRacks, "reboot machines automatically")
-}
-
 // WithRestart returns a copy of an unapproved task as it would be after a user requested a reboot.
 func (s *State) WithRestart(old *Task) *Task {
 	t := old.clone()

@@ -16,6 +16,8 @@ type Share struct {
 	// Spare and Sole are the results of SpareOf.
 	Spare []Range
 	Sole  bool
+	// AwaitsUpgrade says that the share is empty until all nodes are upgraded. Active leases are still renewed.
+	AwaitsUpgrade bool
 }
 
 // Block is a run of addresses.

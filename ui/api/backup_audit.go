@@ -39,9 +39,6 @@ func (s *Server) reportFailedBackup(ctx context.Context, in *struct{ Body types.
 	if s.cfg.Membership == nil {
 		return nil, errNoCluster()
 	}
-	if !s.recordsBackups() {
-		return nil, nil
-	}
 	caller := auth.CallerOf(ctx)
 	return nil, s.proposeBackupNote(ctx, fleet.NoteBackup{ID: in.Body.ID, NodeID: s.cfg.Cluster.ID(),
 		By: caller.Name, From: caller.From, At: s.cfg.Now(), Failed: true})
@@ -49,9 +46,6 @@ func (s *Server) reportFailedBackup(ctx context.Context, in *struct{ Body types.
 
 // proposeBackupNote commits the note, or stores it until the node has quorum again.
 func (s *Server) proposeBackupNote(ctx context.Context, note fleet.NoteBackup) error {
-	if !s.recordsBackups() {
-		return errors.New("not every node has been upgraded yet")
-	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), backupAuditTimeout)
 	defer cancel()
 	_, err := s.cfg.Cluster.Propose(ctx, note)
@@ -62,13 +56,8 @@ func (s *Server) proposeBackupNote(ctx context.Context, note fleet.NoteBackup) e
 	return s.cfg.Defer(note)
 }
 
-func (s *Server) recordsBackups() (records bool) {
-	s.cfg.Cluster.View(func(st *fleet.State) { records = st.Level() >= fleet.LevelOf(fleet.NoteBackup{}) })
-	return records
-}
-
 func (s *Server) backupStatus(context.Context, *struct{}) (*struct{ Body types.BackupStatus }, error) {
-	status := types.BackupStatus{Last: LastBackup(s.cfg), Recorded: s.recordsBackups(), NewRecoveryKeys: s.keysWithoutBackup()}
+	status := types.BackupStatus{Last: LastBackup(s.cfg), Recorded: true, NewRecoveryKeys: s.keysWithoutBackup()}
 	status.ScheduleProblem = s.scheduleProblem()
 	status.LostChanges = s.lostChanges()
 	if status.Last != nil {

@@ -140,13 +140,3 @@ func TestABackupWithoutQuorumIsAuditedLater(t *testing.T) {
 		t.Errorf("got %+v, want an unconfirmed backup of %s with its user", last, made)
 	}
 }
-
-func TestOnlyTheReleasedBackupWorksDuringAnUpgrade(t *testing.T) {
-	t.Parallel()
-	s := backupServer(t, apitest.NewNodeAt(fleet.LevelPlans).Config())
-	released := call(s, "GET", "/api/v1/backup", "")
-	encrypted := call(s, "POST", encryptedBackupPath, backupRequest)
-	if released.Code != 200 || encrypted.Code != 409 {
-		t.Errorf("got %d and %d, want 200 and 409", released.Code, encrypted.Code)
-	}
-}

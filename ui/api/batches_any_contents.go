@@ -50,7 +50,7 @@ func isAssignedWWN(wwn string) bool {
 
 // anyContentsOffer says what an approval by identity would cover. It is nil unless the row is approved in advance.
 func (d *batchDraft) anyContentsOffer(row *draftRow) *types.AnyContents {
-	if d.state.Level() < fleet.LevelObserved || row.err != nil || !row.task.InAdvance || row.task.Plan == nil {
+	if row.err != nil || !row.task.InAdvance || row.task.Plan == nil {
 		return nil
 	}
 	if d.census == nil {
@@ -99,10 +99,7 @@ func (s *Server) firstApprovalNotices(t *fleet.Task) []types.Notice {
 }
 
 // approveAnyContents adds the disks that the review has offered to each plan.
-func (d *batchDraft) approveAnyContents(plans []fleet.BatchPlan) error {
-	if err := d.state.CheckLevel(fleet.LevelObserved, "approve disks with any contents"); err != nil {
-		return err
-	}
+func (d *batchDraft) approveAnyContents(plans []fleet.BatchPlan) {
 	places := map[string][]int{} // by plan hash, which also names the machine
 	for _, row := range d.rows {
 		offer := d.anyContentsOffer(row)
@@ -118,5 +115,4 @@ func (d *batchDraft) approveAnyContents(plans []fleet.BatchPlan) error {
 	for i := range plans {
 		plans[i].AnyContents = places[plans[i].PlanHash]
 	}
-	return nil
 }

@@ -7,8 +7,6 @@ import (
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/consensus/fleet/people"
-	"github.com/lpmos/lpmos/ui/api"
-	"github.com/lpmos/lpmos/ui/api/apitest"
 )
 
 const restartFirst = `{"machines":["m0"],"restart":true}`
@@ -95,22 +93,6 @@ func TestBothApproversMustChooseAnyContents(t *testing.T) {
 			r.wantStillApproved(b.Machines[0].TaskID, c.first && c.second)
 		})
 	}
-}
-
-func TestAnyContentsIsRefusedDuringAnUpgrade(t *testing.T) {
-	t.Parallel()
-	node := apitest.NewNodeAt(fleet.LevelVerified)
-	server, err := api.New(node.Config())
-	if err != nil {
-		t.Fatal(err)
-	}
-	r := batchRack{T: t, node: node, server: server, caller: apitest.Anna}
-	r.propose(fleet.PutImage{Image: fleet.Image{Name: "tiny", Digest: fmt.Sprintf("%064d", 1), SizeBytes: 1 << 20}})
-	r.reportAndLeave(0, "gpt", wire.Disk{Serial: "ZL2K9A"})
-	a := r.tick(r.ask("POST /batches/plan", restartFirst, 200, "!any_contents"))
-	a.Restart = true
-	a.AnyContents = true
-	r.ask("POST /batches", a, 409, "upgrad")
 }
 
 func TestAnyContentsIsNotStored(t *testing.T) {

@@ -67,10 +67,7 @@ func (s *Server) draftNew(req types.BatchRequest, plans []fleet.BatchPlan) (*bat
 	asked.Network = withStaticImplied(asked.Network, machines...)
 	d.without = req.Without
 	d.reinstall = req.Reinstall || req.OwnSettings
-	if req.OwnSettings {
-		// Until all nodes are upgraded, it is a plain reinstall, which leaves out machines without settings.
-		d.installNew = st.CheckLevel(fleet.LevelHosts, "include new machines in a reinstall") == nil
-	}
+	d.installNew = req.OwnSettings
 	if err := cmp.Or(asked.CheckWithout(d.without), st.CheckFeatures(fleet.CreateBatch{Settings: asked})); err != nil {
 		return nil, err
 	}
@@ -183,14 +180,6 @@ func (s *Server) chooseSettings(d *batchDraft, preset string, asked fleet.Settin
 
 // chooseOverrides is chooseSettings for a reinstall, whose machines bring their own settings.
 func (s *Server) chooseOverrides(d *batchDraft, preset string, asked fleet.Settings, _ []fleet.BatchPlan) (fleet.Settings, error) {
-	if err := d.state.CheckLevel(fleet.LevelConsent, "reinstall machines with their own settings"); err != nil {
-		return asked, err
-	}
-	if preset != "" || len(d.without) > 0 {
-		if err := d.state.CheckLevel(fleet.LevelPlans, "reinstall with a preset or with a setting disabled"); err != nil {
-			return asked, err
-		}
-	}
 	if preset != "" { // the rule takes all else from it
 		whole, err := s.withPreset(asked, preset, d.without)
 		if err != nil {

@@ -60,7 +60,7 @@ func (d *batchDraft) addRoll(ctx context.Context, asked *types.Roll) error {
 			row.err = fmt.Errorf("image %s does not report its first boot; use --ready to specify a port or URL for the rollout to wait for", row.task.Spec.Image)
 		}
 	}
-	return cmp.Or(d.state.CheckFeatures(fleet.CreateBatch{Roll: d.roll}), d.roll.Check(d.settings), checkReady(ctx, d.roll.Ready), checkDrain(ctx, d.state, d.roll.Drain))
+	return cmp.Or(d.roll.Check(d.settings), checkReady(ctx, d.roll.Ready), checkDrain(ctx, d.state, d.roll.Drain))
 }
 
 // clearAllowance is the time that each round gets for clearing disks. The estimate is doubled, because it only goes by

@@ -169,30 +169,14 @@ func (s *Server) cancelBatch(ctx context.Context, in *batchID) (*batchOut, error
 }
 
 func (s *Server) rejectBatch(ctx context.Context, in *batchID) (*batchOut, error) {
-	if err := s.checkLevel("reject a batch"); err != nil {
-		return nil, err
-	}
 	return s.proposeBatch(ctx, in.ID, fleet.DecideBatch{ID: in.ID, Action: fleet.BatchReject})
-}
-
-// checkLevel refuses what nodes of the release before would ignore.
-func (s *Server) checkLevel(purpose string) (err error) {
-	s.cfg.Cluster.View(func(st *fleet.State) { err = st.CheckLevel(fleet.LevelConsent, purpose) })
-	return err
 }
 
 // confirmBatch fills in what each plan allows, and checks the number of shutdowns. That
 // includes machines that have fallen out since the review, as the person has counted them.
 func (s *Server) confirmBatch(plans []fleet.BatchPlan, d *batchDraft, a types.BatchApproval) error {
-	if a.OverCap {
-		if err := s.checkLevel("override the approval cap for a batch"); err != nil {
-			return err
-		}
-	}
 	if a.AnyContents {
-		if err := d.approveAnyContents(plans); err != nil {
-			return err
-		}
+		d.approveAnyContents(plans)
 	} else {
 		d.confirmOwnOS(plans)
 	}

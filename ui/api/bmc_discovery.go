@@ -71,9 +71,6 @@ func (s *Server) startDiscovery(_ context.Context, in *struct{ Body types.BMCDis
 	if err != nil {
 		return nil, err
 	}
-	if err := s.checkLevel("discover BMCs"); err != nil {
-		return nil, err
-	}
 	return s.discover(func(d Discoverer) (types.BMCDiscovery, error) { return d.Start(network, in.Body.Region, redfish, ipmi) })
 }
 

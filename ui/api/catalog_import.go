@@ -80,8 +80,7 @@ func (s *Server) catalogOrder(o types.CatalogOrder) (entry types.CatalogEntry, o
 	if err := completeOrder(&checked); err != nil {
 		return entry, order, err
 	}
-	s.cfg.Cluster.View(func(st *fleet.State) { err = st.CheckLevel(fleet.LevelConsent, "import from the image catalog") })
-	return entry, order, err
+	return entry, order, nil
 }
 
 func (s *Server) fetchBuild(ctx context.Context, entry types.CatalogEntry, build string, order types.ImageOrder, report *importReport) (*types.Image, error) {

@@ -8,8 +8,6 @@ import (
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/consensus/fleet/people"
-	"github.com/lpmos/lpmos/ui/api"
-	"github.com/lpmos/lpmos/ui/api/apitest"
 	"github.com/lpmos/lpmos/ui/api/types"
 )
 
@@ -78,18 +76,4 @@ func TestANameMeansAnImageThatTheMachinesCanStart(t *testing.T) {
 	if asked := r.node.Catalog.Asked.Load(); asked != 0 {
 		t.Errorf("publishers were asked %d times", asked)
 	}
-}
-
-func TestOlderNodesCouldNotKeepWhatWasVerified(t *testing.T) {
-	t.Parallel()
-	node := apitest.NewNodeAt(fleet.LevelRacks)
-	server, err := api.New(node.Config())
-	if err != nil {
-		t.Fatal(err)
-	}
-	r := batchRack{t, node, server, apitest.Anna}
-	r.propose(fleet.PutNode{Node: fleet.Node{ID: "n-2", Name: "old", Level: fleet.LevelRacks}})
-	r.ask("POST /catalog/import", `{"entry":"talos"}`, 409, "upgrade")
-	r.propose(fleet.PutImage{Image: fleet.Image{Name: "talos", Digest: strings.Repeat("b", 64), SizeBytes: 1, Origin: &fleet.ImageOrigin{Entry: "talos"}}})
-	r.ask("GET /images", "", 200, "talos", "!origin")
 }

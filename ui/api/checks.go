@@ -25,7 +25,7 @@ func (s *Server) checkRoutes() {
 
 func (s *Server) startCheck(ctx context.Context, in *struct{ Body types.CheckOrder }) (*checkTableOut, error) {
 	machines, err := s.selected(in.Body.Selection)
-	if err := cmp.Or(err, s.checkLevel("run hardware checks")); err != nil {
+	if err != nil {
 		return nil, err
 	}
 	ask := fleet.AskCheck{Check: wire.Check{ID: "c-" + strings.TrimPrefix(s.cfg.NewID(), "t-"), Seconds: cmp.Or(in.Body.Seconds, shared.DefaultCheckSeconds)}}

@@ -52,12 +52,11 @@ func (s *Server) doorRoutes() {
 	route(s, http.MethodPost, "/tasks/{id}/relayed-boot", 200, auth.Operator, "Report whether the new OS booted after an install relayed over SSH", s.reportRelayedBoot)
 }
 
-func (s *Server) checkDoors() (err error) {
+func (s *Server) checkDoors() error {
 	if s.cfg.Doors == nil {
 		return types.NewProblem(http.StatusConflict, "this node has no boot image; use another node")
 	}
-	s.cfg.Cluster.View(func(st *fleet.State) { err = st.CheckLevel(fleet.LevelPlans, "boot machines without PXE") })
-	return err
+	return nil
 }
 
 func (s *Server) mediumFor(key string) (b fleet.IssueTicket, err error) {

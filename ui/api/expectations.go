@@ -1,7 +1,6 @@
 package api
 
 import (
-	"cmp"
 	"context"
 	"net/http"
 	"slices"
@@ -70,21 +69,11 @@ func (s *Server) putExpectation(ctx context.Context, in *expectationIn) (*struct
 	if in.Body.Name != "" && in.Body.Name != in.Name {
 		return nil, fieldProblem("name", "the expectation name is "+clip(in.Body.Name)+" in the body but "+in.Name+" in the path; omit the name from the body")
 	}
-	expects, err := filter.ParseExpectation(e.Expect)
+	_, err := filter.ParseExpectation(e.Expect)
 	if err != nil {
 		return nil, fieldProblem("expect", err.Error())
 	}
 	_, err = s.selected(types.Selection{Select: e.Select})
-	if err := cmp.Or(err, s.checkLevel("use hardware expectations")); err != nil {
-		return nil, err
-	}
-	selects, _ := filter.Parse(e.Select, s.isLabel) // selected has checked it
-	if expects.UsesThreadsOrRanges() || selects.UsesThreadsOrRanges() {
-		// An older node would silently ignore the whole expectation.
-		s.cfg.Cluster.View(func(st *fleet.State) {
-			err = st.CheckLevel(fleet.LevelOutages, "use threads or a range of names in an expectation")
-		})
-	}
 	if err != nil {
 		return nil, err
 	}
@@ -104,9 +93,6 @@ func (s *Server) putExpectation(ctx context.Context, in *expectationIn) (*struct
 }
 
 func (s *Server) deleteExpectation(ctx context.Context, in *expectationName) (*nothing, error) {
-	if err := s.checkLevel("use hardware expectations"); err != nil {
-		return nil, err
-	}
 	_, err := s.cfg.Cluster.Propose(ctx, fleet.DeleteExpectation{Name: in.Name})
 	return nil, err
 }
@@ -130,18 +116,9 @@ func (s *Server) acceptHardware(ctx context.Context, in *acceptIn) (*struct{ Bod
 	if len(shown.Faults) > 0 {
 		accept.Faults, accept.Shown = m.Faults(), faults
 	}
-	if len(unmet) == 0 { // shortfalls can be accepted during an upgrade, too
-		s.cfg.Cluster.View(func(st *fleet.State) { err = st.CheckLevel(fleet.LevelPlans, "accept hardware faults") })
-	}
-	if err != nil {
-		return nil, err
-	}
 	return s.changeMachine(ctx, m.ID, func(string) fleet.Body { return accept })
 }
 
 func (s *Server) endAcceptance(ctx context.Context, in *machineID) (*struct{ Body types.Machine }, error) {
-	if err := s.checkLevel("use hardware expectations"); err != nil {
-		return nil, err
-	}
 	return s.changeMachine(ctx, in.ID, func(id string) fleet.Body { return fleet.AcceptHardware{MachineID: id} })
 }

@@ -11,17 +11,13 @@ import (
 
 func (s *Server) getFirmwareCA(context.Context, *struct{}) (*struct{ Body types.FirmwareCA }, error) {
 	var der []byte
-	why := "start a node with https_boot: cluster to create it"
 	s.cfg.Cluster.View(func(st *fleet.State) {
 		if c := st.Cluster(); c != nil {
 			der = c.FirmwareCert
 		}
-		if st.Level() < fleet.LevelRacks {
-			why = "some nodes do not support HTTPS boot; upgrade them first"
-		}
 	})
 	if len(der) == 0 {
-		return nil, types.NewProblem(http.StatusNotFound, "the cluster has no firmware CA yet: "+why)
+		return nil, types.NewProblem(http.StatusNotFound, "the cluster has no firmware CA yet: start a node with https_boot: cluster to create it")
 	}
 	return &struct{ Body types.FirmwareCA }{types.FirmwareCA{Certificate: string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}))}}, nil
 }

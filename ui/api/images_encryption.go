@@ -11,10 +11,7 @@ import (
 
 // checkImageEncryption refuses an imported image if its name could lead to an unencrypted install that nobody expects.
 func checkImageEncryption(st *fleet.State, img fleet.Image, allowUnencrypted bool) error {
-	if wire.AsksForEncryption(img.Facts) {
-		return st.CheckLevel(fleet.LevelVerified, "import an image that encrypts the OS disk")
-	}
-	if allowUnencrypted || !encrypts(st, img.Name) {
+	if allowUnencrypted || wire.AsksForEncryption(img.Facts) || !encrypts(st, img.Name) {
 		return nil
 	}
 	if st.Image(img.Name) != nil {

@@ -21,22 +21,11 @@ const maxDHCPChanges = 64
 var operatorsOptions = []string{"hostname", "domain", "search", "ntp", "routes", "mtu", "lease_time"}
 
 // checkDHCPEdit refuses changes of DHCP options that no machine could take.
-func (s *Server) checkDHCPEdit(changes map[string]string) (err error) {
-	if len(changes) == 0 {
-		return nil
-	}
+func (s *Server) checkDHCPEdit(changes map[string]string) error {
 	if len(changes) > maxDHCPChanges {
 		return fieldProblem("dhcp", fmt.Sprintf("too many DHCP options (%d); the limit is %d per request", len(changes), maxDHCPChanges))
 	}
-	level, action := fleet.LevelConsent, "set a machine's DHCP options"
-	for _, key := range slices.Sorted(maps.Keys(changes)) {
-		// An older node would serve none of the machine's options if it did not know one of the keys.
-		if strings.Contains(key, "@") || slices.Contains([]string{"hostname", "router", "dns"}, key) {
-			level, action = fleet.LevelHosts, "set a machine's DHCP option "+clip(key)
-		}
-	}
-	s.cfg.Cluster.View(func(st *fleet.State) { err = st.CheckLevel(level, action) })
-	return err
+	return nil
 }
 
 // withStandardMACs rewrites the MACs in keys such as dns@MAC. checkDHCPOptions refuses those that are invalid.

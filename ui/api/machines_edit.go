@@ -151,16 +151,12 @@ func (s *Server) tryEdits(ctx context.Context, edits []fleet.MachineEdit) (_ []f
 		return cmp.Or(s.objectToAddress(r, leaving), s.objectToDHCP(ctx, e, r))
 	}
 	s.cfg.Cluster.View(func(st *fleet.State) {
-		err = st.CheckRecords()
 		if len(edits) == 1 { // not worth a copy of the state
 			results = append(results, st.PlanEdit(edits[0], now))
 		} else {
 			state = st.Clone()
 		}
 	})
-	if err != nil {
-		return nil, nil, err
-	}
 	if state != nil {
 		edits, results = state.PlanList(edits, now, object)
 		return edits, results, nil

@@ -62,12 +62,6 @@ func (s *Server) importHosts(ctx context.Context, in *importHostsIn) (types.Host
 	if err != nil {
 		return types.HostImport{}, unreadableList(err)
 	}
-	if in.Adopt {
-		s.cfg.Cluster.View(func(st *fleet.State) { err = st.CheckLevel(fleet.LevelPlans, "adopt machines") })
-		if err != nil {
-			return types.HostImport{}, err
-		}
-	}
 	out := types.HostImport{Format: list.Format, DryRun: in.DryRun, Adopts: in.Adopt, Columns: hostColumns(list.Columns), UnknownColumns: list.UnknownColumns,
 		Warnings: list.Warnings, Rows: make([]types.HostRow, 0, len(list.Rows))}
 	out.Warnings = append(out.Warnings, s.dropForeignRegions(list.Columns, list.Rows)...)

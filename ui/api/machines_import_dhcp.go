@@ -23,13 +23,11 @@ type dhcpImport struct {
 	check    func(map[string]string) error // may be nil
 
 	isAdmin, adopts bool
-	isUpgraded      bool // all nodes can serve these options, bonds and further addresses
 	warnings        []string
 }
 
 func (s *Server) newDHCPImport(ctx context.Context, list *hostlist.List, adopts bool) *dhcpImport {
 	d := &dhcpImport{list: list, check: s.cfg.CheckDHCP, isAdmin: auth.Admin.Met(auth.CallerOf(ctx)), adopts: adopts}
-	s.cfg.Cluster.View(func(st *fleet.State) { d.isUpgraded = st.CheckLevel(fleet.LevelHosts, "import") == nil })
 	if adopts || slices.ContainsFunc(list.Rows, func(r hostlist.Row) bool { return r.Reservations != nil }) {
 		d.networks = s.servedNetworks(ctx)
 	}
@@ -54,7 +52,7 @@ func (d *dhcpImport) reservationsOf(row hostlist.Row) []hostlist.Reservation {
 	return []hostlist.Reservation{{MAC: row.MACs[0], IP: row.IP(), Options: options}}
 }
 
-// addTo gives a record its DHCP options, and removes what the caller or the cluster cannot set. m may be nil.
+// addTo gives a record its DHCP options, and removes what the caller cannot set. m may be nil.
 func (d *dhcpImport) addTo(record *types.MachineRecord, row hostlist.Row, m *fleet.Machine) {
 	old := cmp.Or(m, fleet.NoMachine)
 	changes := map[string]string{}
@@ -74,11 +72,6 @@ func (d *dhcpImport) addTo(record *types.MachineRecord, row hostlist.Row, m *fle
 		}
 	}
 	record.DHCP = changes
-	if !d.isUpgraded && (len(changes) > 0 || record.BondMACs != nil || record.OtherAddresses != nil) {
-		d.warn("DHCP options, bonds and the IP addresses of additional NICs were skipped; " +
-			"upgrade all nodes, and import the list again with --adopt")
-		record.DHCP, record.BondMACs, record.OtherAddresses = nil, nil, nil
-	}
 }
 
 // mayChange keeps a routine import of the same file from changing the responses to machines that have not opted in.

@@ -123,9 +123,6 @@ func TestImportLeavesKnownMachinesUntilTheyOptIn(t *testing.T) {
 	importList(t, s, "", "name,mac\na,020000070001\nb,020000070002")
 	wantImport(t, importList(t, s, "?cells=true", oldServerFile), "", unserved)
 	wantImport(t, importList(t, s, "?cells=true&adopt=true", oldServerFile), "hostname=a; hostname=b router=10.77.0.254", "")
-
-	upgrading := migrationServer(t, fleet.LevelPlans)
-	wantImport(t, importList(t, upgrading, "?cells=true&adopt=true", oldServerFile), "", unserved)
 }
 
 func TestImportOfAnExportKeepsBondsAndOptions(t *testing.T) {

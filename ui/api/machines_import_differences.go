@@ -185,8 +185,6 @@ func (d *dhcpImport) whyNotImported(key string, res hostlist.Reservation, networ
 		return "LPMOS cannot use this value; check the " + key + " setting on the network or machine"
 	case network.Mode != "dhcp" && value == res.SubnetOptions[key], value == "" && !needsAdmin:
 		return ""
-	case !d.isUpgraded:
-		return "upgrade all nodes, and import the list again with --adopt"
 	case needsAdmin && !d.isAdmin:
 		return "ask an admin to import the list with --adopt"
 	case !d.mayChange(before, key), !isSet && !d.adopts:

@@ -14,13 +14,7 @@ func (s *Server) addBMCPassword(e *fleet.MachineEdit, password hostlist.Password
 		return nil
 	}
 	var known *fleet.Machine
-	s.cfg.Cluster.View(func(st *fleet.State) {
-		err = st.CheckLevel(fleet.LevelConsent, "import BMC passwords")
-		known = st.PlanEdit(*e, s.cfg.Now()).Before
-	})
-	if err != nil {
-		return err
-	}
+	s.cfg.Cluster.View(func(st *fleet.State) { known = st.PlanEdit(*e, s.cfg.Now()).Before })
 	e.BMCPassword, err = s.seal(new(string(password)))
 	if err == nil && known != nil && s.cfg.BMCs.Matches(known.Power.Password, string(password)) {
 		e.BMCPassword = new(known.Power.Password)

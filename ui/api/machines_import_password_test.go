@@ -7,9 +7,6 @@ import (
 
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/consensus/fleet/people"
-	"github.com/lpmos/lpmos/ui/api"
-	"github.com/lpmos/lpmos/ui/api/apitest"
-	"github.com/lpmos/lpmos/ui/auth"
 )
 
 const passwordList = "name,mac,bmc,bmc_password\nweb-1,02:00:00:07:00:01,10.99.0.1,hunter2\n"
@@ -66,17 +63,6 @@ func TestARefusedRowOfAListWithPasswordsIsNotQuoted(t *testing.T) {
 	} {
 		admin.ask("POST /machines/import", list, 200, `"refused":1`, "!hunter2")
 	}
-}
-
-func TestAListsPasswordsWaitForTheUpgrade(t *testing.T) {
-	t.Parallel()
-	node := apitest.NewNodeAt(fleet.LevelRacks)
-	server, err := api.New(node.Config())
-	if err != nil {
-		t.Fatal(err)
-	}
-	admin := batchRack{t, node, server, auth.Caller{}}.as("ann", people.Admin)
-	admin.ask("POST /machines/import", passwordList, 200, `"refused":1`, "upgrade", "!hunter2")
 }
 
 func TestCellsShowWhatChangesAndNoSecret(t *testing.T) {

@@ -49,8 +49,7 @@ func (s *Server) addFurtherNICs(e *fleet.MachineEdit, r types.MachineRecord) (er
 			return fieldProblem("other_addresses", "NIC "+mac+" has two IP addresses; remove one")
 		}
 	}
-	s.cfg.Cluster.View(func(st *fleet.State) { err = st.CheckLevel(fleet.LevelHosts, "set a machine's other_addresses") })
-	return err
+	return nil
 }
 
 // ownFurtherAddresses leaves out the addresses that come from a node's configuration file.

@@ -143,7 +143,7 @@ func (s *Server) checkRecordField(ctx context.Context, f fleet.RecordField, give
 	case given == nil:
 	case f.OfBMC && !auth.Admin.Met(auth.CallerOf(ctx)):
 		err = types.NewProblem(http.StatusForbidden, "only an admin can set a machine's BMC")
-	case *given != "" && f.Level > 0: // a site clears every field that it does not name, also during an upgrade
+	case *given != "" && f.Level > fleet.OldestLevel: // a site clears every field that it does not name, also during an upgrade
 		s.cfg.Cluster.View(func(st *fleet.State) { err = st.CheckLevel(f.Level, "set a machine's "+f.Key) })
 	}
 	return err

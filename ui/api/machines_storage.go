@@ -19,8 +19,5 @@ func (s *Server) storageRoutes() {
 }
 
 func (s *Server) acceptStorage(ctx context.Context, in *acceptStorageIn) (*struct{ Body types.Machine }, error) {
-	if err := s.checkLevel("accept storage faults"); err != nil {
-		return nil, err
-	}
 	return s.changeMachine(ctx, in.ID, func(id string) fleet.Body { return fleet.AcceptStorage{MachineID: id, Faults: in.Body.Faults} })
 }

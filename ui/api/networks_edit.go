@@ -83,12 +83,8 @@ func (s *Server) editSubnetOnce(ctx context.Context, nodes *networkNodes, subnet
 	}
 	result = s.previewSubnet(nodes, old, next)
 	result.DryRun = dryRun
-	if !result.Changed {
+	if !result.Changed || dryRun {
 		return result, nil
-	}
-	s.cfg.Cluster.View(func(st *fleet.State) { err = st.CheckLevel(fleet.LevelHosts, "change network settings") })
-	if err != nil || dryRun {
-		return result, err
 	}
 	command := fleet.SetNetwork{Network: next.Network, Via: next.Via, Values: next.Values, IfRevision: &old.Revision}
 	if _, err := s.cfg.Cluster.Propose(ctx, command); err != nil {

@@ -84,27 +84,13 @@ func (s *Server) putPolicy(ctx context.Context, in *policyIn) (*policyOut, error
 	if err != nil {
 		return nil, err
 	}
-	s.cfg.Cluster.View(func(st *fleet.State) {
-		err = st.CheckApprovalLife(life)
-		if err == nil && st.Level() < fleet.LevelConsent { // from then on the rule compares
-			err = st.CheckPolicyUnchanged(seen)
-		}
-	})
+	s.cfg.Cluster.View(func(st *fleet.State) { err = st.CheckApprovalLife(life) })
 	if err != nil {
 		return nil, err
 	}
-	confirm, err := s.changedConfirmShutdowns(in.Body.ConfirmShutdowns)
-	if err != nil {
-		return nil, err
-	}
-	refuseConcerns, err := s.changedConcerns(in.Body.Concerns)
-	if err != nil {
-		return nil, err
-	}
-	keepTasks, err := s.changedKeepTasks(in.Body.KeepTasks)
-	if err != nil {
-		return nil, err
-	}
+	confirm := s.changedConfirmShutdowns(in.Body.ConfirmShutdowns)
+	refuseConcerns := s.changedConcerns(in.Body.Concerns)
+	keepTasks := s.changedKeepTasks(in.Body.KeepTasks)
 	_, err = s.cfg.Cluster.Propose(ctx, fleet.PutPolicy{IfChangedAt: seen, ConfirmShutdowns: confirm, ApprovalLife: life, Power: s.changedPower(in.Body), ApprovalCap: in.Body.ApprovalCap,
 		ApprovalWindow: time.Duration(in.Body.ApprovalWindowMinutes) * time.Minute, SecondApprover: in.Body.SecondApprover, RefuseConcerns: refuseConcerns,
 		KeepTasks: keepTasks, By: who(ctx)})
@@ -124,16 +110,13 @@ func confirmShutdownsOf(p fleet.Policy) string {
 }
 
 // changedConfirmShutdowns returns nil if the stored flag stays. The first save has to store the default.
-func (s *Server) changedConfirmShutdowns(asked string) (*bool, error) {
+func (s *Server) changedConfirmShutdowns(asked string) *bool {
 	p := s.currentPolicy()
 	always := cmp.Or(asked, confirmShutdownsOf(p)) == shared.ConfirmAlways
-	switch {
-	case p.ChangedAt.IsZero():
-		return &always, nil
-	case always == p.ConfirmShutdowns:
-		return nil, nil
+	if always == p.ConfirmShutdowns && !p.ChangedAt.IsZero() {
+		return nil
 	}
-	return &always, s.checkLevel("require scripts to confirm shutdowns")
+	return &always
 }
 
 // The values of Concerns.
@@ -150,24 +133,22 @@ func concernsOf(p fleet.Policy) string {
 }
 
 // changedConcerns returns nil unless the value changes, as changedPower does.
-func (s *Server) changedConcerns(asked string) (refuse *bool, err error) {
+func (s *Server) changedConcerns(asked string) *bool {
 	if asked == "" || asked == concernsOf(s.currentPolicy()) {
-		return nil, nil
+		return nil
 	}
-	s.cfg.Cluster.View(func(st *fleet.State) { err = st.CheckLevel(fleet.LevelPlans, "block installs that are likely to fail") })
-	return new(asked == ConcernsRefuse), err
+	return new(asked == ConcernsRefuse)
 }
 
 // changedKeepTasks returns nil unless the value changes, as changedPower does.
-func (s *Server) changedKeepTasks(asked *int) (keep *int, err error) {
+func (s *Server) changedKeepTasks(asked *int) *int {
 	if asked == nil || *asked == s.currentPolicy().KeepTasks {
-		return nil, nil
+		return nil
 	}
-	s.cfg.Cluster.View(func(st *fleet.State) { err = st.CheckLevel(fleet.LevelObserved, "limit the number of finished tasks") })
-	return asked, err
+	return asked
 }
 
-// changedPower returns nil unless a value changes: clients send back what they have read, also during an upgrade.
+// changedPower returns nil unless a value changes: clients send back what they have read.
 func (s *Server) changedPower(wish types.PolicyRequest) *fleet.PowerPolicy {
 	var old fleet.PowerPolicy
 	s.cfg.Cluster.View(func(st *fleet.State) { old = st.PowerPolicy() })

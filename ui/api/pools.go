@@ -114,7 +114,7 @@ func poolOf(st *fleet.State, name string, c types.PoolChange) (p fleet.MachinePo
 	}
 	p = fleet.MachinePool{Name: name, Erase: cmp.Or(c.Erase, wire.EraseClear), Longest: time.Duration(c.LongestHours) * time.Hour}
 	p.Machines, err = memberIDs(st, name, c.Machines)
-	return p, cmp.Or(st.CheckLevel(fleet.LevelPlans, "use pools"), err, st.CheckPoolMethod(p))
+	return p, cmp.Or(err, st.CheckPoolMethod(p))
 }
 
 // memberIDs returns the sorted ids of the machines that it finds, and an error if that is not all. The pool's members

@@ -33,7 +33,6 @@ func (s *Server) allocate(ctx context.Context, in *poolIn[types.AllocationReques
 	ctx = withShown(ctx, fleet.Revision{}) // the install must not be refused because of this very allocation
 	req := in.Body
 	cmd, err := s.allocation(in.Name, req)
-	err = cmp.Or(err, s.checkProvisional(req))
 	if err != nil {
 		return nil, err
 	}

@@ -18,31 +18,9 @@ func (s *Server) poolClientRoutes() {
 }
 
 func (s *Server) completeAllocation(ctx context.Context, in *machineIn[types.AllocationCompletion]) (*struct{ Body types.Machine }, error) {
-	err := s.checkTakeoverLevel()
-	if err != nil {
-		return nil, err
-	}
 	return s.changeMachine(ctx, in.ID, func(id string) fleet.Body {
 		return fleet.CompleteAllocation{MachineID: id, AllocationID: in.Body.AllocationID}
 	})
-}
-
-func (s *Server) checkTakeoverLevel() (err error) {
-	s.cfg.Cluster.View(func(st *fleet.State) { err = st.CheckLevel(fleet.LevelHosts, "protect machines from takeover") })
-	return err
-}
-
-// checkProvisional refuses the field during an upgrade, just as an older node does, so that a client needs only one
-// fallback.
-func (s *Server) checkProvisional(req types.AllocationRequest) error {
-	if !req.Provisional {
-		return nil
-	}
-	err := s.checkTakeoverLevel()
-	if err != nil {
-		return fieldProblem("provisional", err.Error())
-	}
-	return nil
 }
 
 // checkNotTakenOver keeps two simultaneous requests from both being told the later one's allocation ID.

@@ -85,11 +85,6 @@ func (s *Server) askPower(ctx context.Context, in *powerIn) (*struct{ Body types
 
 // checkPower says why a request would be refused.
 func (s *Server) checkPower(ctx context.Context, ask fleet.AskPower) (err error) {
-	if ask.CancelInstall {
-		if err := s.checkLevel("cancel an install with a power request"); err != nil {
-			return err
-		}
-	}
 	asked := fleet.Command{At: s.cfg.Now()}.AskedBy(fleet.OriginOf(ctx))
 	s.cfg.Cluster.View(func(st *fleet.State) { err = st.CheckPower(ask, asked) })
 	return err
@@ -156,10 +151,7 @@ func (s *Server) checkBMCAddress(field string, address *string) error {
 	if err := s.cfg.BMCs.CheckAddress(*address); err != nil {
 		return fieldProblem(field, err.Error())
 	}
-	var err error
-	driver := s.cfg.BMCs.DriverOf(*address)
-	s.cfg.Cluster.View(func(st *fleet.State) { err = st.CheckLevel(driver.Level, "control power through "+driver.Name) })
-	return err
+	return nil
 }
 
 // seal leaves an absent password absent, and an empty one empty.

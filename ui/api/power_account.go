@@ -24,12 +24,7 @@ func (s *Server) accountStep(a types.MachinesAction, m *fleet.Machine) step {
 		return step{refusal: types.NewProblem(http.StatusConflict, "the agent on machine "+m.Name+" is not responding; boot the machine from the network and try again")}
 	}
 	var err error
-	s.cfg.Cluster.View(func(st *fleet.State) {
-		err = st.CheckLevel(fleet.LevelConsent, "create BMC accounts")
-		if err == nil {
-			err = st.CheckBMCAccount(m, shown)
-		}
-	})
+	s.cfg.Cluster.View(func(st *fleet.State) { err = st.CheckBMCAccount(m, shown) })
 	if err != nil {
 		return step{refusal: err}
 	}

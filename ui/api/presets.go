@@ -164,7 +164,6 @@ func (s *Server) checkSettings(set fleet.Settings) (fleet.Settings, error) {
 	if err := cmp.Or(err, set.Check(), s.checkNetworkLevel(set.Network)); err != nil {
 		return set, err
 	}
-	set.Network = s.withoutUnknownDHCP(set.Network)
 	_, err = firstBoot(set.UserData, set.NetworkConfig)
 	return set, err
 }

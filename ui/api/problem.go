@@ -24,6 +24,7 @@ func (s *Server) problem(err error) *types.Problem {
 	var p *types.Problem
 	var refused *fleet.Error
 	var clock consensus.ClockError
+	var upgrade consensus.UpgradeError
 	switch {
 	case errors.As(err, &p):
 		return p
@@ -48,6 +49,8 @@ func (s *Server) problem(err error) *types.Problem {
 		return types.NewProblem(http.StatusInsufficientStorage, consensus.ErrNoSpace.Error())
 	case errors.As(err, &clock):
 		return types.NewProblem(http.StatusServiceUnavailable, "nothing was changed. "+clock.Message)
+	case errors.As(err, &upgrade):
+		return notNow(upgrade.Error())
 	case errors.Is(err, consensus.ErrCutOff):
 		return notNow(roster.Disconnected + ", so nothing was changed" + wayOut(err))
 	case errors.Is(err, consensus.ErrNotReady):

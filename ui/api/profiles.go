@@ -228,11 +228,6 @@ func (s *Server) previewBoot(ctx context.Context, in *previewBootIn) (*struct{ B
 
 // bootPlan returns the plan for booting a profile, or why there is none.
 func (s *Server) bootPlan(machine, profile, disk string, alsoDisks []string) (*fleet.Profile, types.Preview, error) {
-	if len(alsoDisks) > 0 {
-		if err := s.checkLevel("use multiple disks with a boot profile"); err != nil {
-			return nil, types.Preview{}, err
-		}
-	}
 	var m *fleet.Machine
 	var p *fleet.Profile
 	var err error
@@ -273,7 +268,7 @@ func (s *Server) askBoot(ctx context.Context, in *askBootIn) (*struct{ Body type
 		return nil, fieldProblem("disk", "disk must be a serial number or WWN")
 	}
 	m, err := s.machine(in.ID)
-	if err := cmp.Or(err, s.checkRestart(b.Restart)); err != nil {
+	if err != nil {
 		return nil, err
 	}
 	if err := s.checkHolderBoot(ctx, m, b.Profile); err != nil {

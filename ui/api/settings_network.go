@@ -5,33 +5,18 @@ import (
 
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/consensus/fleet/planner"
+	"github.com/lpmos/lpmos/consensus/fleet/settings"
 )
 
-// checkNetworkLevel refuses the parts of a form that older nodes would drop. The form may be nil.
+// checkNetworkLevel refuses the parts of a form that nodes of the previous release would drop. The form may be nil.
 func (s *Server) checkNetworkLevel(form *fleet.NetworkForm) (err error) {
-	if fleet.NetworkLevel(form) < fleet.LevelConsent {
+	if form == nil || (len(form.Search) == 0 && form.Gateway != settings.None && !settings.IsNone(form.DNS)) {
 		return nil
 	}
-	feature := "configure additional networks, routes, an MTU or bond options"
-	switch {
-	case fleet.NetworkLevel(form) == fleet.LevelDefaults:
-		feature = "set search domains, or use none in the network settings"
-	case form.HasIPv6():
-		feature = "configure IPv6 in the network settings"
-	}
-	s.cfg.Cluster.View(func(st *fleet.State) { err = st.CheckLevel(fleet.NetworkLevel(form), feature) })
+	s.cfg.Cluster.View(func(st *fleet.State) {
+		err = st.CheckLevel(fleet.LevelDefaults, "set search domains, or use none in the network settings")
+	})
 	return err
-}
-
-// withoutUnknownDHCP drops the field dhcp while older nodes would, so that a review has the settings that the log
-// gets. Refusing it would break --static=false during an upgrade. The form may be nil.
-func (s *Server) withoutUnknownDHCP(form *fleet.NetworkForm) *fleet.NetworkForm {
-	if form == nil || !form.DHCP {
-		return form
-	}
-	known := *form
-	s.cfg.Cluster.View(func(st *fleet.State) { known.DHCP = st.Level() >= fleet.LevelHosts })
-	return &known
 }
 
 // withStaticImplied lets a gateway amend machines that keep a static address. For any other machine, a gateway still

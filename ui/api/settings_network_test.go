@@ -5,8 +5,6 @@ import (
 	"testing"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
-	"github.com/lpmos/lpmos/ui/api"
-	"github.com/lpmos/lpmos/ui/api/apitest"
 )
 
 const storagePreset = `{"image":"tiny","network":{"mtu":9000,"more":[{"vlan":20,"label":"storage","prefix":24,"routes":[{"to":"10.2.0.0/16","via":"10.1.0.1"}]}]}}`
@@ -33,17 +31,4 @@ func TestNoTwoMachinesOfABatchGetOneAddress(t *testing.T) {
 func TestAContradictionNamesItsNetwork(t *testing.T) {
 	r := newBatchRack(t, 0)
 	r.ask("PUT /presets/ceph", `{"network":{"more":[{"vlan":5},{"vlan":5}]}}`, 400, "body.network.more[1].vlan", "network 3: network 2 already has VLAN 5")
-}
-
-func TestFurtherNetworksWaitForTheUpgrade(t *testing.T) {
-	t.Parallel()
-	node := apitest.NewNodeAt(fleet.LevelRacks)
-	server, err := api.New(node.Config())
-	if err != nil {
-		t.Fatal(err)
-	}
-	r := batchRack{t, node, server, apitest.Anna}
-	r.ask("PUT /presets/web", `{"network":{"vlan":5}}`, 200)
-	r.ask("PUT /presets/web", `{"network":{"mtu":9000}}`, 409, "upgrade")
-	r.ask("POST /tasks", `{"target_mac":"52:54:00:00:00:01","settings":{"network":{"more":[{"vlan":5}]}}}`, 409, "upgrade")
 }

@@ -78,9 +78,6 @@ func (s *Server) applySite(ctx context.Context, in *applySiteIn) (types.SiteRepo
 	if in.Partial && !in.DryRun {
 		return types.SiteReport{}, types.NewProblem(http.StatusBadRequest, "partial requires dry_run")
 	}
-	if err := s.checkLevel("apply a site configuration"); err != nil {
-		return types.SiteReport{}, err
-	}
 	for {
 		before, err := s.awaitOtherSites(ctx)
 		if err != nil {

@@ -52,11 +52,8 @@ func (s *Server) awaitOtherSites(ctx context.Context) (*fleet.State, error) {
 	}
 }
 
-// beginSite returns the number of a new run, or 0 while some nodes are too old to know runs.
+// beginSite returns the number of a new run.
 func (s *Server) beginSite(ctx context.Context, plan *sitePlan, id string) (uint64, error) {
-	if plan.before.Level() < fleet.LevelPlans {
-		return 0, nil
-	}
 	last := plan.before.SiteRun()
 	_, err := s.cfg.Cluster.Propose(ctx, fleet.BeginSite{After: last.Number, AfterDone: last.Done, ID: id,
 		NodeID: s.cfg.Cluster.ID(), Steps: len(plan.trial.commands)})
@@ -74,9 +71,7 @@ func (s *Server) commitSite(ctx context.Context, tried *trial, run uint64) error
 		if err == nil {
 			continue
 		}
-		if run != 0 {
-			_, _ = s.cfg.Cluster.Propose(ctx, fleet.StopSite{Number: run}) // it only spares the next run the wait
-		}
+		_, _ = s.cfg.Cluster.Propose(ctx, fleet.StopSite{Number: run}) // it only spares the next run the wait
 		p := s.problem(err)
 		p.Errors = nil // they are not about the site's paths
 		p.Detail = fmt.Sprintf("stopped at step %d of %d (earlier steps were applied; apply the configuration again to finish): %s",

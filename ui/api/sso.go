@@ -64,7 +64,7 @@ func (s *Server) redirectURLs(ctx context.Context) []string {
 
 // mayChangeSSO refuses tokens, whose holder could otherwise let themselves in for good.
 func (s *Server) mayChangeSSO(ctx context.Context) error {
-	return cmp.Or(noToken(ctx, "change sign-in settings"), s.checkLevel("sign in through an identity provider"))
+	return noToken(ctx, "change sign-in settings")
 }
 
 func (s *Server) putSSO(ctx context.Context, in *struct{ Body types.SSOChange }) (*ssoOut, error) {

@@ -21,16 +21,13 @@ const namedMachines = 5
 func (s *Server) countUnreadableSecrets(stats *types.Stats, machines []*fleet.Machine) {
 	var networks []*fleet.BMCNetwork
 	var webhooks []*fleet.Webhook
-	var isUpgrading bool
 	s.cfg.Cluster.View(func(st *fleet.State) {
 		networks = st.BMCNetworks()
 		webhooks = st.Webhooks()
-		isUpgrading = st.Level() < fleet.LevelOutages
 	})
 	add := func(e types.ProblemExample) {
 		e.Text += " encrypted with a cluster secret that is no longer available"
 		e.Fix = "an admin can run " + e.Fix
-		e.NoEvent = isUpgrading // a leader that does not know this kind would report it as cleared
 		view.AddProblem(stats, types.ProblemSecrets, func() types.ProblemExample { return e })
 	}
 	for _, w := range webhooks {

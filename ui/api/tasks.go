@@ -198,7 +198,7 @@ func (s *Server) createTask(ctx context.Context, in *taskIn) (*taskOut, error) {
 	s.cfg.Cluster.View(func(st *fleet.State) { _, err = st.CheckRoom(1, cmd.Spec) })
 	var notEncrypted error
 	s.cfg.Cluster.View(func(st *fleet.State) { notEncrypted = st.CheckEncryption(m, cmd.Spec) })
-	if err := cmp.Or(err, notEncrypted, s.checkRestart(cmd.Restart)); err != nil {
+	if err := cmp.Or(err, notEncrypted); err != nil {
 		return nil, err // before it takes room in the log
 	}
 	if cmd.Power, err = s.powerOfNewTask(in.Body.ShownPower, m, cmd.Restart, in.Body.Approve != nil); err != nil {
@@ -373,7 +373,7 @@ func (s *Server) powerOfDecision(in *decideIn) (fleet.PowerChange, error) {
 	if !in.Body.Approved {
 		return "", nil
 	}
-	if err := cmp.Or(requirePlanHash(in.Body.PlanHash), s.checkRestart(in.Body.Restart)); err != nil {
+	if err := requirePlanHash(in.Body.PlanHash); err != nil {
 		return "", err
 	}
 	t, m := s.findTask(in.ID, in.Body.Restart)
@@ -412,9 +412,6 @@ func (s *Server) cancelTask(ctx context.Context, in *taskID) (*taskOut, error) {
 }
 
 func (s *Server) retryTask(ctx context.Context, in *startIn) (*taskOut, error) {
-	if err := s.checkRestart(in.Restart); err != nil {
-		return nil, err
-	}
 	t, m := s.findTask(in.ID, false)
 	startsAgain := t != nil && t.NotStarted
 	power, err := s.powerOfNewTask(in.shown(), m, in.Restart || (startsAgain && t.Restart), startsAgain)

@@ -31,7 +31,7 @@ func (s *Server) order(w types.TaskRequest) (cmd fleet.CreateTask, m *fleet.Mach
 	if m, cmd.TargetMAC, err = s.target(w); err != nil {
 		return cmd, nil, err
 	}
-	spec.Network = s.withoutUnknownDHCP(withStaticImplied(spec.Network, m))
+	spec.Network = withStaticImplied(spec.Network, m)
 	known := cmp.Or(m, &fleet.Machine{Name: cmd.TargetMAC})
 	if cmd.TargetMAC == "" {
 		cmd.MachineID = known.ID

@@ -11,7 +11,7 @@ import (
 // startOf describes what a request does to start a machine. It is nil if there is nothing to do or to know.
 // Call it outside Cluster.View.
 func (s *Server) startOf(m *fleet.Machine, restart bool) *types.Start {
-	if m == nil || s.checkRestart(true) != nil {
+	if m == nil {
 		return nil
 	}
 	if m.RunsAgent() {
@@ -98,11 +98,4 @@ func (s *Server) bootStart(m *fleet.Machine, hasPlan bool) *types.Start {
 		v.InAdvance, v.Later = hasPlan && !m.RunsAgent(), ""
 	}
 	return v
-}
-
-func (s *Server) checkRestart(restart bool) (err error) {
-	if restart {
-		s.cfg.Cluster.View(func(st *fleet.State) { err = st.CheckRestart() })
-	}
-	return err
 }

@@ -1,11 +1,9 @@
 package api
 
 import (
-	"cmp"
 	"context"
 	"net/http"
 	"net/url"
-	"slices"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/consensus/fleet/audit"
@@ -86,7 +84,7 @@ func (s *Server) putWebhook(ctx context.Context, in *putWebhookIn) (*webhookOut,
 		return nil, errNoWebhooks()
 	}
 	if in.Body.Events != nil {
-		if err := s.checkEvents(in.Body.Events); err != nil {
+		if err := fleet.CheckEvents(in.Body.Events); err != nil {
 			return nil, err
 		}
 	}
@@ -118,15 +116,8 @@ func webhookURL(text string) (*url.URL, error) {
 	return u, nil
 }
 
-func (s *Server) checkEvents(events []string) error {
-	if slices.Equal(events, []string{fleet.AllEvents}) {
-		return nil // as on older nodes
-	}
-	return cmp.Or(fleet.CheckEvents(events), s.checkLevel("select webhook events"))
-}
-
 func (s *Server) changeWebhook(ctx context.Context, in *changeWebhookIn) (*webhookOut, error) {
-	if err := cmp.Or(fleet.CheckEvents(in.Body.Events), s.checkLevel("select webhook events")); err != nil {
+	if err := fleet.CheckEvents(in.Body.Events); err != nil {
 		return nil, err
 	}
 	if _, err := s.cfg.Cluster.Propose(ctx, fleet.ChooseEvents{Name: in.Name, Events: in.Body.Events}); err != nil {

@@ -31,23 +31,17 @@ func TestAWebhooksChoiceOfEvents(t *testing.T) {
 	admin.ask("GET /webhooks", "", 200, `"waiting":0`)
 	admin.ask("PATCH /webhooks/chat", types.WebhookChange{Events: []string{"all"}}, 200, `"waiting":4`, "!events", "!whsec_")
 	admin.ask("PATCH /webhooks/none", types.WebhookChange{Events: []string{"all"}}, 404)
-
-	upgrading := adminAt(t, fleet.LevelRacks)
-	upgrading.ask("PUT /webhooks/chat", chat, 409, "upgrade")
-	upgrading.ask("PUT /webhooks/chat", types.WebhookTarget{URL: chat.URL, Events: []string{"all"}}, 200)
 }
 
 func TestAChangeOfThePolicyCanNameWhatItWasMadeFrom(t *testing.T) {
 	t.Parallel()
-	for _, level := range []int{fleet.LevelRacks, fleet.Level} {
-		admin, change := adminAt(t, level), types.PolicyRequest{ApprovalCap: 5, ApprovalWindowMinutes: 10, SecondApprover: "cap"}
-		admin.ask("PUT /policy?if_changed_at=yesterday", change, 400, "if_changed_at")
-		admin.ask("PUT /policy?if_changed_at=never", change, 200)
-		change.ApprovalCap = 6
-		admin.ask("PUT /policy?if_changed_at=never", change, 412, "nothing was saved")
-		admin.ask("PUT /policy?if_changed_at=2001-01-01T00:00:00Z", change, 412)
-		admin.ask("GET /policy", "", 200, `"approval_cap":5`)
-	}
+	admin, change := adminAt(t, fleet.Level), types.PolicyRequest{ApprovalCap: 5, ApprovalWindowMinutes: 10, SecondApprover: "cap"}
+	admin.ask("PUT /policy?if_changed_at=yesterday", change, 400, "if_changed_at")
+	admin.ask("PUT /policy?if_changed_at=never", change, 200)
+	change.ApprovalCap = 6
+	admin.ask("PUT /policy?if_changed_at=never", change, 412, "nothing was saved")
+	admin.ask("PUT /policy?if_changed_at=2001-01-01T00:00:00Z", change, 412)
+	admin.ask("GET /policy", "", 200, `"approval_cap":5`)
 }
 
 func TestWebhooksAreForAdminsAndShowTheirSecretOnce(t *testing.T) {

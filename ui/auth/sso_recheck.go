@@ -96,7 +96,7 @@ func (a *Authenticator) recheck(ctx context.Context, p *provider.Provider, setti
 	case err == nil:
 		note.Outcome, note.Groups = people.RecheckConfirmed, settings.Matching(who.Groups)
 		// Keycloak and Entra ID leave out an empty claim, so a missing one has to end access.
-		a.cfg.Cluster.View(func(s *fleet.State) { note.NoClaim = !who.HasClaim && s.Level() >= fleet.LevelPlans })
+		note.NoClaim = !who.HasClaim
 	case errors.Is(err, provider.ErrRefused):
 		note.Outcome = people.RecheckRefused
 	}

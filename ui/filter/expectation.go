@@ -26,11 +26,6 @@ func errNoHardware(word string) error {
 		word, expectationExample, strings.Join(expectable, ", "))
 }
 
-// UsesThreadsOrRanges reports whether the filter has a term that release 0.7.0 cannot read.
-func (f Filter) UsesThreadsOrRanges() bool {
-	return slices.ContainsFunc(f.terms, func(t term) bool { return t.isRange || (t.isHardware && t.key == "threads") })
-}
-
 // Unmet returns the terms of an expectation that a machine does not match, each with what it has instead.
 func (f Filter) Unmet(m Machine) (unmet []string) {
 	for _, t := range f.terms {

@@ -283,34 +283,3 @@ func TestLoneDHCPAtTwoSitesWithOneSubnet(t *testing.T) {
 	}
 	w.wantDifferent(clients...)
 }
-
-func TestLoneDHCPBesideAnOlderNode(t *testing.T) {
-	t.Parallel()
-	old := releasedBuild(t, "3afa03ff")
-	w := newDHCPWorld(t)
-	lan := w.lan("10.2.0")
-	const beside = ", beside_other_server: true" // or the older node would also be left alone as a foreign server
-	head := w.node(old, 1, w.lan("10.1.0"), 1, "").start(nil)
-	older := w.node(old, 2, lan, 1, beside).start(head)
-	newer := w.node(thisBuild(t), 3, lan, 2, beside).start(head)
-	var clients []*dhcpClient
-	for range 20 { // more than one node's share
-		clients = append(clients, w.client(lan))
-	}
-	w.wantDifferent(clients...)
-
-	// The older node is removed but keeps running. The newer one restarts, and so must find it again.
-	older.cut()
-	testkit.Until(t, "the older node is removed", func() bool {
-		_, err := head.run("node", "remove", "n2", "--yes")
-		return err == nil
-	})
-	newer.stop()
-	newer.start(nil)
-	for range 12 {
-		clients = append(clients, w.client(lan))
-	}
-	w.wantDifferent(clients...)
-	w.client(lan) // one more than the range has
-	newer.awaitStatus("only its share of the DHCP range while another DHCP server or LPMOS node is running at 10.2.0.1")
-}

@@ -99,7 +99,7 @@ func (s *Service) checkMachine(m *fleet.Machine, reading fleet.PowerReading) (er
 	}
 	now := s.Cluster.Now()
 	s.Cluster.View(func(st *fleet.State) {
-		err = cmp.Or(st.CheckLevel(fleet.LevelObserved, "change BIOS settings"), st.CheckBIOSChange(m.ID, now))
+		err = st.CheckBIOSChange(m.ID, now)
 		current := cmp.Or(st.Machine(m.ID), m)
 		isSwitching := current.Power.Request.Switches() && !current.Power.AwaitsNetboot()
 		if err != nil && isSwitching && st.OpenTask(current) == nil { // waiting will help

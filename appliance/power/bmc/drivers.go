@@ -23,7 +23,6 @@ type Method struct {
 	Name     string // for people
 	Port     uint16 // if the address names none
 	Can      Abilities
-	Level    int // of the log, from which every node has this driver
 
 	// Sessions says that it logs in with a user, and that machines behind one address have to take turns.
 	Sessions bool
@@ -48,8 +47,8 @@ func Methods() []Method {
 	return []Method{
 		{Protocol: Redfish, Alias: "https", Driver: Redfish, Name: "Redfish", Port: 443, Can: everything, Sessions: true, path: readSystemPath, open: opener(openRedfish)},
 		{Protocol: IPMI, Driver: IPMI, Name: "IPMI", Port: 623, Can: everything, Sessions: true, open: opener(openIPMI)},
-		{Protocol: WebhookHTTPS, Driver: Webhook, Name: "webhook", Port: 443, Can: allButConsole, Level: fleet.LevelConsent, path: readHookPath, open: opener(openWebhook)},
-		{Protocol: WebhookHTTP, Driver: Webhook, Name: "webhook", Port: 80, Can: allButConsole, Level: fleet.LevelConsent, path: readHookPath, open: opener(openWebhook)},
+		{Protocol: WebhookHTTPS, Driver: Webhook, Name: "webhook", Port: 443, Can: allButConsole, path: readHookPath, open: opener(openWebhook)},
+		{Protocol: WebhookHTTP, Driver: Webhook, Name: "webhook", Port: 80, Can: allButConsole, path: readHookPath, open: opener(openWebhook)},
 		{Protocol: WakeOnLAN, Driver: WakeOnLAN, Name: "Wake-on-LAN", Port: 9, Broadcast: true, open: opener(openWake)},
 	}
 }

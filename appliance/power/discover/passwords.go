@@ -25,7 +25,7 @@ type entry struct {
 // MatchPasswords assigns the rows of a delivery list to the scanned hosts. It contacts none of them.
 func (s *Service) MatchPasswords(id string, list []types.BMCPassword) (types.BMCDiscovery, error) {
 	entries, err := entriesOf(list)
-	if err := cmp.Or(err, s.checkLevel("use a delivery list")); err != nil {
+	if err != nil {
 		return types.BMCDiscovery{}, err
 	}
 	s.mu.Lock()
@@ -56,11 +56,6 @@ func (s *Service) hasListedPassword(st *fleet.State, h *host, entries []*entry) 
 		stored := s.unseal(m.Power.Password)
 		return slices.ContainsFunc(entries, func(e *entry) bool { return e.Password == stored && e.matchOf(h) != "" })
 	})
-}
-
-func (s *Service) checkLevel(purpose string) (err error) {
-	s.Power.Cluster.View(func(st *fleet.State) { err = st.CheckLevel(fleet.LevelObserved, purpose) })
-	return err
 }
 
 // entriesOf quotes no value in its errors, because a password may be in the wrong column.

@@ -43,7 +43,7 @@ func (s *Service) checkChanges(login types.BMCLogin, visits []*visit) error {
 			return invalid("hosts", "%s must be excluded: it is assigned to machine %s, and discovery changes only new BMCs", v.Address, v.Machine)
 		}
 	}
-	return s.checkLevel("change BMC passwords or enable IPMI")
+	return nil
 }
 
 func begunChanges(st *fleet.State) map[string]time.Time {

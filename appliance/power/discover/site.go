@@ -38,8 +38,8 @@ func chooseScanners(topology *relay.Topology, network netip.Prefix, region strin
 	if err != nil {
 		return nil, err
 	}
-	if first := scanners[0]; !first.Reachable || !first.Relays {
-		failure := &relay.NodeError{Node: first, TooOld: !first.Relays}
+	if first := scanners[0]; !first.Reachable {
+		failure := &relay.NodeError{Node: first}
 		return nil, types.NewProblem(http.StatusConflict, "cannot scan the network: "+failure.Error())
 	}
 	return scanners, nil

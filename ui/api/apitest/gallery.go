@@ -62,12 +62,12 @@ func (g *gallery) do(body fleet.Body) any {
 	return v
 }
 
-// name calls each machine by its task's host name. Below level 3 the tasks have done that.
+// name calls each machine by its task's host name.
 func (g *gallery) name() {
 	var edits []fleet.MachineEdit
 	g.node.Cluster.View(func(s *fleet.State) {
 		for _, m := range s.Machines() {
-			if t := s.Task(m.TaskID); t != nil && s.Level() >= fleet.LevelRacks {
+			if t := s.Task(m.TaskID); t != nil {
 				edits = append(edits, fleet.MachineEdit{MachineID: m.ID, Name: t.Spec.Hostname})
 			}
 		}

@@ -84,7 +84,7 @@ func (bmcs) CheckAddress(string) error          { return nil }
 
 func (bmcs) DriverOf(address string) types.PowerDriver {
 	if strings.HasPrefix(address, "webhook+") {
-		return types.PowerDriver{Driver: "webhook", Name: "webhook", Level: fleet.LevelConsent, Off: true, Light: true}
+		return types.PowerDriver{Driver: "webhook", Name: "webhook", Off: true, Light: true}
 	}
 	return types.PowerDriver{Off: true, Light: true, Console: true}
 }

@@ -4,6 +4,6 @@ package types
 type PowerDriver struct {
 	Driver              string // for Power.Driver; empty if only an answer tells
 	Name                string // for people
-	Level               int    // of the log, from which every node has it
+	Level               int    // always 0
 	Off, Light, Console bool   // what it can do
 }

@@ -17,7 +17,7 @@ import (
 func (l Presenter) addFacts(v *types.Machine, m *fleet.Machine, t *fleet.Task) {
 	isInstalled := t != nil && t.Status == wire.StatusCompleted && !t.Spec.OnlyErases()
 	v.State = stateOf(v, isInstalled && t.CameUp == nil && m.EveryBoot == nil)
-	v.Problems = problemsOf(v, l.outageOf(m, t, v.Phase))
+	v.Problems = problemsOf(v, l.outageOf(m, t))
 	v.Detail = detailOf(v)
 	v.BootMAC = bootMAC(m, v)
 	v.Booted = Booted(m, t, v.Phase)

@@ -38,8 +38,6 @@ type Presenter struct {
 	Outdated func(m *fleet.Machine, brief bool) types.Outdated
 	// MissingKey, if set, explains why no recovery key opens a machine's encrypted OS.
 	MissingKey func(*fleet.Machine) string
-	// Level, if set, returns the cluster's log level. Without it, the level is this build's.
-	Level func() int
 	// CheckEveryBoot, if set, says why a machine cannot boot the profile that it boots every time.
 	CheckEveryBoot func(*fleet.Machine) error
 	// Standards, if set, are part of every verdict.

@@ -20,10 +20,6 @@ func (l Presenter) needsNoEvent(kind types.ProblemKind, m *fleet.Machine, t *fle
 	case types.ProblemUnsettled:
 		eraseHasEnded := m.PoolState() == fleet.PoolReturning && t != nil && t.ID == m.Membership.EraseTask && !t.Open()
 		return len(m.MissingDisks) > 0 || eraseHasEnded
-	case types.ProblemApproval, types.ProblemProfile: // a leader of the last release would report them as cleared
-		return l.isUpgrading()
-	case types.ProblemUnreachable:
-		return l.isUpgrading() && fleet.IsBootingAtLevel8(m, l.Now)
 	}
 	return false
 }

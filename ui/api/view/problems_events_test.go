@@ -5,7 +5,6 @@ import (
 	"regexp"
 	"slices"
 	"testing"
-	"time"
 
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet"
@@ -43,25 +42,5 @@ func TestOnlyFailuresWithAnEventSendNoOther(t *testing.T) {
 	}
 	if l.needsNoEvent(types.ProblemFailed, m, &fleet.Task{Status: wire.StatusInstalling}) {
 		t.Error("a power loss during an install sends no event")
-	}
-}
-
-func TestAnOSGetsTimeToBootDuringAnUpgrade(t *testing.T) {
-	t.Parallel()
-	poweredOn := time.Unix(1e9, 0)
-	for name, c := range map[string]struct {
-		lastSeen, now time.Duration
-		want          bool
-	}{
-		"booting":              {-time.Hour, 3 * time.Minute, true},
-		"never came back":      {-time.Hour, 11 * time.Minute, false},
-		"booted and then died": {time.Minute, 3 * time.Minute, false},
-	} {
-		m := &fleet.Machine{AgentDone: true, Installed: &fleet.Installed{CameUp: time.Unix(1, 0), UnseenSince: poweredOn.Add(c.lastSeen)}}
-		m.Power.State = fleet.PowerOn
-		m.Power.Logs = []fleet.LogLine{{At: poweredOn}}
-		if got := (Presenter{Now: poweredOn.Add(c.now), Level: level8}).needsNoEvent(types.ProblemUnreachable, m, nil); got != c.want {
-			t.Errorf("%s: needsNoEvent is %t, want %t", name, got, c.want)
-		}
 	}
 }

@@ -6,7 +6,6 @@ import (
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/consensus/fleet/planning"
-	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 // BootTime is how long a server may take from a power-on to a running OS.
@@ -30,16 +29,12 @@ type outage struct {
 }
 
 // outageOf is given the machine's open or last task, or nil.
-func (l Presenter) outageOf(m *fleet.Machine, t *fleet.Task, phase types.Phase) outage {
+func (l Presenter) outageOf(m *fleet.Machine, t *fleet.Task) outage {
 	if m.OutOfService != "" {
 		return outage{bmc: bmcProblem(m)}
 	}
-	down := outage{os: osProblem(m), approval: approvalProblem(m, t), profile: l.ProfileProblem(m), bmc: bmcProblem(m),
+	return outage{os: osProblem(m), approval: approvalProblem(m, t), profile: l.ProfileProblem(m), bmc: bmcProblem(m),
 		userData: userDataProblem(m), storageReports: l.storageIsSilent(m)}
-	if l.isUpgrading() && phase == types.PhaseInstalled && osIsDownAtLevel8(m) {
-		down.os = unseenText
-	}
-	return down
 }
 
 // IsBooting reports whether the OS has yet to answer after a recent boot that LPMOS has observed.
@@ -111,19 +106,6 @@ func bmcProblem(m *fleet.Machine) string {
 
 // isShutDown reports whether the machine is off on purpose, or was switched off before a problem became due.
 func (l Presenter) isShutDown(m *fleet.Machine, due time.Time) bool {
-	if l.isUpgrading() {
-		return m.IsOff() || m.Power.WasOff
-	}
 	w := m.Monitoring
 	return w.Down == fleet.DownOrdered || (w.Down == fleet.DownOff && w.DownSince.Before(due))
-}
-
-// Until every node is upgraded, the state has no outages. The last release's test then stands in for them.
-
-func (l Presenter) isUpgrading() bool { return l.Level != nil && l.Level() < fleet.LevelOutages }
-
-func osIsDownAtLevel8(m *fleet.Machine) bool {
-	isIntended := m.IsOff() || m.Power.WasOff || m.Power.Request.Switches()
-	isUnread := m.HasBMC() && m.Power.State == "" && m.Power.Problem == nil // as after a restore; it may be off
-	return !m.UnseenSince().IsZero() && !isIntended && !isUnread
 }

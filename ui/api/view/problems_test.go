@@ -9,7 +9,7 @@ import (
 	"github.com/lpmos/lpmos/ui/api/types"
 )
 
-func TestWhichOutagesNeedAttentionDuringAnUpgrade(t *testing.T) {
+func TestWhichOutagesNeedAttention(t *testing.T) {
 	t.Parallel()
 	unseen := func(m *fleet.Machine) { m.Installed.UnseenSince = time.Unix(2, 0) }
 	off := func(m *fleet.Machine) { m.Power.State = fleet.PowerOff }
@@ -30,9 +30,6 @@ func TestWhichOutagesNeedAttentionDuringAnUpgrade(t *testing.T) {
 		want    string
 	}{
 		"healthy":                     {nil, "[]"},
-		"a dead OS":                   {changes{unseen}, "[unreachable]"},
-		"a dead OS without a BMC":     {changes{unseen, noBMC}, "[unreachable]"},
-		"a dead rack":                 {changes{unseen, bmc("unreachable")}, "[unreachable bmc]"},
 		"powered off":                 {changes{unseen, off}, "[]"},
 		"powered off, with a bad BMC": {changes{unseen, wasOff, bmc("password")}, "[bmc]"},
 		"rebooting":                   {changes{unseen, rebooting}, "[]"},
@@ -50,7 +47,7 @@ func TestWhichOutagesNeedAttentionDuringAnUpgrade(t *testing.T) {
 		for _, change := range c.changes {
 			change(m)
 		}
-		l := Presenter{Level: level8, Stall: func(string) *types.Stall { return &types.Stall{ID: "disk-loop"} }}
+		l := Presenter{Stall: func(string) *types.Stall { return &types.Stall{ID: "disk-loop"} }}
 		var listed, counted []types.ProblemKind
 		for _, p := range l.Machine(m, nil).Problems {
 			listed = append(listed, p.Kind)
@@ -63,5 +60,3 @@ func TestWhichOutagesNeedAttentionDuringAnUpgrade(t *testing.T) {
 		}
 	}
 }
-
-func level8() int { return fleet.LevelObserved }

@@ -112,6 +112,6 @@ func (l Presenter) attention(m *fleet.Machine, t *fleet.Task) Attention {
 	a := Attention{Verdict: l.Verdict(m, t), InConflict: m.IDConflict != "", Stalled: l.MachineStall(m, t) != nil, Degraded: m.Storage().Degraded()}
 	l.Latest = nil // the log knows every change of stage, and phases need no more
 	a.Phase, _ = l.phase(m, t, a.Verdict)
-	a.outage = l.outageOf(m, t, a.Phase)
+	a.outage = l.outageOf(m, t)
 	return a
 }
