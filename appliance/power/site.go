@@ -123,7 +123,7 @@ func (j *job) tryStep(ctx context.Context, t bmc.Target, logIn func(bmc.Target) 
 // saysMore reports whether the current step's error explains a failure better than an earlier step's. If the
 // BMC's own site is disconnected, whatever answers elsewhere is beside the point.
 func (j *job) saysMore(earlier attempt, earlierErr, err error) bool {
-	if down := earlier.nodeFailure(); down != nil && !down.TooOld {
+	if down := earlier.nodeFailure(); down != nil {
 		return false
 	}
 	return bmc.KindOf(earlierErr) == bmc.KindUnreachable && bmc.KindOf(err) != bmc.KindUnreachable

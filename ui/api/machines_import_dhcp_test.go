@@ -21,9 +21,9 @@ host a { hardware ethernet 02:00:00:07:00:01; fixed-address 10.77.0.21; }
 host b { hardware ethernet 02:00:00:07:00:02; fixed-address 10.77.0.22; option routers 10.77.0.254; }
 `
 
-func migrationServer(t *testing.T, level int) *api.Server {
+func migrationServer(t *testing.T) *api.Server {
 	t.Helper()
-	s, err := api.New(netreporttest.With(apitest.NewNodeAt(level).Config()))
+	s, err := api.New(netreporttest.With(apitest.NewNode().Config()))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -75,7 +75,7 @@ func TestImportOverridesOnlyWhatDiffers(t *testing.T) {
 		{"a table, adopted", "&adopt=true", table, "hostname=b router=10.77.0.254", ""},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			s := migrationServer(t, fleet.Level)
+			s := migrationServer(t)
 			for _, dryRun := range []string{"true", "false", "false"} {
 				wantImport(t, importList(t, s, "?cells=true&dry_run="+dryRun+c.query, c.file), c.options, c.differences)
 			}
@@ -105,7 +105,7 @@ func TestOnlyNewMachinesFromADHCPServerBootFromDisk(t *testing.T) {
 
 func TestImportByAnOperatorSetsNoRouter(t *testing.T) {
 	t.Parallel()
-	admin := migrationServer(t, fleet.Level)
+	admin := migrationServer(t)
 	operator := auth.As(auth.Caller{Name: "otto", Role: people.Operator}, admin)
 	const query, both = "?cells=true&adopt=true", "hostname=a; hostname=b router=10.77.0.254"
 	wantImport(t, importList(t, operator, query, oldServerFile), "hostname=a; hostname=b", "routers 10.77.0.254>10.77.0.1 [b]")
@@ -119,7 +119,7 @@ func TestImportByAnOperatorSetsNoRouter(t *testing.T) {
 func TestImportLeavesKnownMachinesUntilTheyOptIn(t *testing.T) {
 	t.Parallel()
 	const unserved = "routers 10.77.0.254>10.77.0.1 [b]; host-name a> [a]; host-name b> [b]"
-	s := migrationServer(t, fleet.Level)
+	s := migrationServer(t)
 	importList(t, s, "", "name,mac\na,020000070001\nb,020000070002")
 	wantImport(t, importList(t, s, "?cells=true", oldServerFile), "", unserved)
 	wantImport(t, importList(t, s, "?cells=true&adopt=true", oldServerFile), "hostname=a; hostname=b router=10.77.0.254", "")
@@ -127,7 +127,7 @@ func TestImportLeavesKnownMachinesUntilTheyOptIn(t *testing.T) {
 
 func TestImportOfAnExportKeepsBondsAndOptions(t *testing.T) {
 	t.Parallel()
-	s := migrationServer(t, fleet.Level)
+	s := migrationServer(t)
 	importList(t, s, "", oldServerFile+`host a { hardware ethernet 02:00:00:07:00:03; fixed-address 10.77.0.21; }
 		host a { hardware ethernet 02:00:00:07:00:04; fixed-address 10.77.0.24; option domain-name-servers 10.5.0.1, 10.5.0.2; }`)
 	for _, format := range []string{"csv", "yaml", "json", "dnsmasq", "isc", "kea"} {
@@ -136,7 +136,7 @@ func TestImportOfAnExportKeepsBondsAndOptions(t *testing.T) {
 		if out := importList(t, s, "?dry_run=true", want); out.Unchanged != 2 {
 			t.Errorf("%s: got %+v, want two unchanged machines", format, out.Rows)
 		}
-		other := migrationServer(t, fleet.Level)
+		other := migrationServer(t)
 		importList(t, other, "", want)
 		if got := call(other, "GET", path, "").Body.String(); got != want || !strings.Contains(got, "10.5.0.2") {
 			t.Errorf("%s: got\n%s\nwant\n%s", format, got, want)
@@ -150,7 +150,7 @@ func TestImportGroupsValuesThatVary(t *testing.T) {
 	for i := range 50 {
 		file = fmt.Appendf(file, "host h%d { hardware ethernet 02:00:00:07:00:%02[1]x; filename \"f%[1]d\"; }\n", i)
 	}
-	got := importList(t, migrationServer(t, fleet.Level), "", string(file)).DHCPDifferences
+	got := importList(t, migrationServer(t), "", string(file)).DHCPDifferences
 	if len(got) != 9 || got[0].Hosts != 42 {
 		t.Errorf("got %+v, want 8 values and one line for the other 42", got)
 	}

@@ -224,18 +224,12 @@ func TestATokenIsNoSecondPerson(t *testing.T) {
 }
 
 func TestThePolicySetsTheLifeOfAnApproval(t *testing.T) {
-	node, s := newGalleryAt(t, 0)
+	_, s := newGallery(t)
 	put := func(life string, status int) map[string]any {
 		t.Helper()
 		return answer(t, s, "PUT", "/api/v1/policy", `{"approval_cap":5,"approval_window_minutes":10,"second_approver":"cap"`+life+`}`, status)
 	}
 	put(`,"approval_life_minutes":60`, 200)
-	if v := put(`,"approval_life_minutes":240`, 409); !strings.Contains(v["detail"].(string), "upgrade these nodes: n1") {
-		t.Errorf("with an older node: %v", v)
-	}
-	if _, err := node.Cluster.Propose(t.Context(), fleet.RaiseLevel{Level: fleet.Level}); err != nil {
-		t.Fatal(err)
-	}
 	put(`,"approval_life_minutes":4`, 400)
 	put(`,"approval_life_minutes":1441`, 400)
 	put(`,"approval_life_minutes":240`, 200)

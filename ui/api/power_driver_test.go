@@ -3,13 +3,12 @@ package api_test
 import (
 	"testing"
 
-	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/consensus/fleet/people"
 )
 
 func TestTheAddressChoosesTheDriver(t *testing.T) {
 	t.Parallel()
-	_, s := newGalleryAt(t, fleet.Level)
+	_, s := newGallery(t)
 	admin := batchRack{T: t, server: s}.as("ann", people.Admin)
 	const address = "webhook+https://10.0.9.2/1"
 	const list = "name,mac,bmc\npi-1,02:00:00:00:09:01," + address + "\npi-2,02:00:00:00:09:02,10.0.9.3\n"

@@ -12,9 +12,9 @@ import (
 func TestWhichOutagesNeedAttention(t *testing.T) {
 	t.Parallel()
 	unseen := func(m *fleet.Machine) { m.Installed.UnseenSince = time.Unix(2, 0) }
-	off := func(m *fleet.Machine) { m.Power.State = fleet.PowerOff }
+	dead := func(m *fleet.Machine) { m.Monitoring.Down = fleet.DownOutage }
+	off := func(m *fleet.Machine) { m.Power.State, m.Monitoring.Down = fleet.PowerOff, fleet.DownOrdered }
 	wasOff := func(m *fleet.Machine) { m.Power.WasOff = true }
-	noBMC := func(m *fleet.Machine) { m.BMC, m.Power = "", fleet.Power{} }
 	neverAnswered := func(m *fleet.Machine) { m.Power.Protocol = "" }
 	rebooting := func(m *fleet.Machine) { m.Power.Request = &fleet.PowerRequest{Action: fleet.PowerCycle} }
 	shelved := func(m *fleet.Machine) { m.OutOfService = "spare" }
@@ -30,6 +30,8 @@ func TestWhichOutagesNeedAttention(t *testing.T) {
 		want    string
 	}{
 		"healthy":                     {nil, "[]"},
+		"a dead OS":                   {changes{unseen, dead}, "[unreachable]"},
+		"a dead rack":                 {changes{unseen, dead, bmc("unreachable")}, "[unreachable bmc]"},
 		"powered off":                 {changes{unseen, off}, "[]"},
 		"powered off, with a bad BMC": {changes{unseen, wasOff, bmc("password")}, "[bmc]"},
 		"rebooting":                   {changes{unseen, rebooting}, "[]"},
