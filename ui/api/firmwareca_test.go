@@ -9,10 +9,8 @@ import (
 
 // An early caller learns what is missing, and nobody gets the key.
 func TestTheAuthorityForFirmwareIsShown(t *testing.T) {
-	p := newPeopleAt(t, 0)
+	p := newPeople(t)
 	const path = "/api/v1/cluster/firmware-ca"
-	p.wants(404, "upgrade them first", "oli", "GET", path, "")
-	p.must(fleet.RaiseLevel{Level: fleet.Level})
 	p.wants(404, "start a node with https_boot: cluster", "oli", "GET", path, "")
 	var id string
 	p.node.Cluster.View(func(st *fleet.State) {

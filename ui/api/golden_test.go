@@ -9,7 +9,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/apitest"
 	"github.com/lpmos/lpmos/ui/api/types"
@@ -55,11 +54,9 @@ func goldenJSON(t *testing.T, name string, v any) {
 }
 
 // newGallery is a server whose fleet has a machine in every state.
-func newGallery(t *testing.T) (*apitest.Node, *api.Server) { return newGalleryAt(t, fleet.Level) }
-
-func newGalleryAt(t *testing.T, level int) (*apitest.Node, *api.Server) {
+func newGallery(t *testing.T) (*apitest.Node, *api.Server) {
 	t.Helper()
-	node := apitest.NewNodeAt(level)
+	node := apitest.NewNode()
 	s, err := api.New(node.Config())
 	if err != nil {
 		t.Fatal(err)

@@ -146,11 +146,9 @@ type accounts struct {
 }
 
 // newPeople makes an admin, ann, another, bob, and an operator, oli.
-func newPeople(t *testing.T) *accounts { return newPeopleAt(t, fleet.Level) }
-
-func newPeopleAt(t *testing.T, level int) *accounts {
+func newPeople(t *testing.T) *accounts {
 	t.Helper()
-	node, s := newGalleryAt(t, level)
+	node, s := newGallery(t)
 	p := &accounts{t: t, node: node, s: s}
 	for name, role := range map[string]people.Role{"ann": people.Admin, "bob": people.Admin, "oli": people.Admin} {
 		p.must(fleet.PutUser{ID: "u-" + name, Name: name, Role: role, PasswordHash: "$argon2id$v=19$m=19456,t=2,p=1$c2FsdA$aGFzaA"})

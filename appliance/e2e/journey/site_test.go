@@ -257,8 +257,15 @@ func (h *host) run(script string) string {
 	return out
 }
 
-// start runs lpmos up and waits until it answers. The test fails if it ever ends by itself.
+// start runs lpmos up and waits until it answers.
 func (h *host) start(args ...string) {
+	h.s.Helper()
+	h.launch(args...)
+	h.awaitAnswer()
+}
+
+// launch runs lpmos up. The test fails if it ever ends by itself.
+func (h *host) launch(args ...string) {
 	h.s.Helper()
 	cmd := h.command("exec lpmos up " + strings.Join(args, " ") + " >>log 2>&1")
 	h.s.must(cmd.Start())
@@ -278,6 +285,10 @@ func (h *host) start(args ...string) {
 			h.s.Errorf("%s did not stop cleanly: %v", h.name, cmd.ProcessState)
 		}
 	}
+}
+
+func (h *host) awaitAnswer() {
+	h.s.Helper()
 	h.s.await(h.name+" answers", func(ctx context.Context) error {
 		_, err := h.Cluster(ctx)
 		return err
