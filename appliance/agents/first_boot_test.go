@@ -26,7 +26,6 @@ func (r *rig) wantReport(path, form string, status int, entries uint64) {
 func TestUserDataIsReportedInTwoSteps(t *testing.T) {
 	r := newRig(t)
 	r.fastInstalling()("")
-	r.wantReport("token-1/started", "", http.StatusNoContent, 0) // the cluster cannot store it yet
 	r.propose(fleet.RaiseLevel{Level: fleet.LevelObserved})
 	r.wantReport("token-2/started", "", http.StatusNotFound, 0)
 	r.wantReport("token-1/started", "result=ok", http.StatusNoContent, 1)

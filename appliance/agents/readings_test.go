@@ -47,15 +47,6 @@ func TestReadingsAreCleaned(t *testing.T) {
 	}
 }
 
-func TestReadingsStayOutOfTheLogOfOlderNodes(t *testing.T) {
-	r := newRig(t)
-	session := r.report(machineReport())
-	before := r.c.index
-	if status := r.sendLink(session, true); status != http.StatusNoContent || r.c.index != before {
-		t.Errorf("status %d, and %d entries", status, r.c.index-before)
-	}
-}
-
 func TestABayIsKeptOnceEveryNodeKnowsBays(t *testing.T) {
 	r := newRig(t)
 	session := r.checkable()

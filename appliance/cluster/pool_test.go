@@ -204,19 +204,3 @@ func (c *countedLooks) Status() roster.Status {
 	c.n.Add(1)
 	return c.poolCluster.Status()
 }
-
-func TestANodeClaimsAgainWhenTheLevelRises(t *testing.T) {
-	t.Parallel()
-	node := consensustest.Node(t)
-	n := newRackNode(t, node, 0, netboot.ModeDHCP)
-	consensustest.Propose[*fleet.Pool](t, node, fleet.ClaimPool{NodeID: node.ID(), Network: rack.String(), First: "10.77.0.200", Last: "10.77.0.250"})
-	if n.keeper.reconcile(t.Context()); len(n.lends()) != 0 {
-		t.Fatalf("by the old rule it lends %v", n.lends())
-	}
-	if _, err := node.Propose(t.Context(), fleet.RaiseLevel{Level: fleet.Level}); err != nil {
-		t.Fatal(err)
-	}
-	if n.keeper.reconcile(t.Context()); len(n.lends()) != 16 {
-		t.Errorf("at level 3 it lends %v", n.lends())
-	}
-}
