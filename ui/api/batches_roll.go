@@ -83,7 +83,7 @@ func (d *batchDraft) respectRollouts(isRollout bool) {
 		switch {
 		case first == nil:
 		case isRollout:
-			row.err = fmt.Errorf("machine %s belongs to rollout %s, which has not finished; wait for it with lpmos batch watch %[2]s, "+
+			row.err = fmt.Errorf("machine %s belongs to rollout %s, which has not finished; wait for it with lpmos watch %[2]s, "+
 				"or end it with lpmos batch cancel %[2]s", row.machine.Name, first.ID)
 		case row.err == nil:
 			row.warnings = append(row.warnings, view.Warnings("Part of a rollout", "rollout "+first.ID+

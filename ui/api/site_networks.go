@@ -14,7 +14,7 @@ import (
 	"github.com/lpmos/lpmos/ui/site"
 )
 
-// siteNetworks is nil if there are none, so that earlier releases can still read the export.
+// siteNetworks is nil if there are none, so that the export omits the section.
 func siteNetworks(st *fleet.State) (networks []site.Network) {
 	for _, n := range st.AllNetworkSettings() {
 		networks = append(networks, *site.NewNetwork(n.Network, n.Via, n.Values))

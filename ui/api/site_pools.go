@@ -26,7 +26,7 @@ func sitePool(st *fleet.State, name string) *site.Pool {
 	return out
 }
 
-// sitePools is nil if there are none, so that the export stays one that earlier releases can read.
+// sitePools is nil if there are none, so that the export omits the section.
 func sitePools(st *fleet.State) (pools []site.Pool) {
 	for _, p := range st.MachinePools() {
 		pools = append(pools, *sitePool(st, p.Name))

@@ -55,7 +55,7 @@ func (s *Server) countNodeProblems(stats *types.Stats) {
 }
 
 func addReported(stats *types.Stats, nodeID, name string, problems []roster.NodeProblem) {
-	seen := map[string]int{} // a 0.7.0 node sends no causes, so its alarms for one subject are numbered
+	seen := map[string]int{} // problems with the same source are numbered, and webhooks store these keys
 	for _, p := range problems {
 		source := p.Kind + " " + p.Service + " " + p.Subject
 		if p.State != "" {

@@ -30,7 +30,6 @@ const frameHTML = `<!doctype html>
 <link rel="stylesheet" href="/style.css">
 <link rel="stylesheet" href="/manual/manual.css">
 <script src="/manual/theme.js"></script>
-<script src="/manual/moved.js"></script>
 </head>
 <body class="manual">
 <header class="manual-side">

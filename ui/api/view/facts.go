@@ -36,21 +36,6 @@ func addTaskFacts(v *types.Task) {
 	}
 }
 
-// WithFacts fills in the fields that an older node does not send, by the same rules as far as its response allows.
-func WithFacts(m types.Machine) types.Machine {
-	if m.State != "" {
-		return m
-	}
-	m.State = stateOf(&m, false)
-	m.Problems = problemsOf(&m, outage{})
-	m.Detail = detailOf(&m)
-	if len(m.IDs.MACs) > 0 {
-		hasAddress := func(mac string) bool { return m.Assigned[mac] != "" || m.Addresses[mac] != "" }
-		m.BootMAC = m.IDs.MACs[max(0, slices.IndexFunc(m.IDs.MACs, hasAddress))]
-	}
-	return m
-}
-
 // PhaseWord is what people call a phase. "Expected" would sound like the expectations of hardware.
 func PhaseWord(phase types.Phase) string {
 	if phase == types.PhaseExpected {
