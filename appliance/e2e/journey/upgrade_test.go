@@ -20,41 +20,30 @@ import (
 	"github.com/lpmos/lpmos/consensus/fleet"
 )
 
-// releases returns the commits whose nodes run in one cluster with this build's, oldest first.
-func releases(t *testing.T) (commits []string) {
+// previousRelease returns the commit of the only release whose nodes run in one cluster with this build's.
+func previousRelease(t *testing.T) string {
 	t.Helper()
 	list, err := os.ReadFile(filepath.Join(repository(t), "appliance/e2e/released/testdata/releases.txt"))
 	if err != nil {
 		t.Fatal(err)
 	}
-	for line := range strings.Lines(string(list)) {
-		commits = append(commits, strings.Fields(line)[0])
-	}
-	return commits
+	lines := slices.Collect(strings.Lines(string(list)))
+	return strings.Fields(lines[len(lines)-1])[0]
 }
 
-// A cluster of each release is upgraded node by node, under writes and installs and, if the release has
-// them, pool allocations and a rollout. On the way one node is killed and one goes back. LPMOS_UPGRADES
+// A cluster of the previous release is upgraded node by node, under writes, installs,
+// pool allocations and a rollout. On the way one node is killed and one goes back. LPMOS_UPGRADES
 // is the number of rounds; LPMOS_SEED repeats the choices of a round.
 func TestRollingUpgrade(t *testing.T) {
 	t.Parallel()
-	for _, release := range releases(t) {
-		t.Run(release, func(t *testing.T) {
-			t.Parallel()
-			upgradeRounds(t, release)
-		})
-	}
-}
-
-func upgradeRounds(t *testing.T, release string) {
-	old := releasedBuild(t, release)
+	old := releasedBuild(t, previousRelease(t))
 	var rounds sync.WaitGroup
 	slots := make(chan struct{}, 5) // a round mostly waits
 	for n := range setting(t, "LPMOS_UPGRADES", 1) {
 		slots <- struct{}{}
 		rounds.Go(func() {
 			defer func() { <-slots }()
-			t.Run(fmt.Sprint(n+1), func(t *testing.T) { isolated(t, func() { upgradeOnce(t, release, old) }) })
+			t.Run(fmt.Sprint(n+1), func(t *testing.T) { isolated(t, func() { upgradeOnce(t, old) }) })
 		})
 	}
 	rounds.Wait()
@@ -90,21 +79,14 @@ func releasedBuild(t *testing.T, release string) string {
 	return binary
 }
 
-func upgradeOnce(t *testing.T, release, old string) {
+func upgradeOnce(t *testing.T, old string) {
 	seed := setting(t, "LPMOS_SEED", rand.Uint64())
 	t.Logf("LPMOS_SEED=%d", seed)
 	random := rand.New(rand.NewPCG(seed, 1))
 	l := newSite(t, old).startLoad()
-	var withBMC *restarted
-	if release != "49fb182" { // which has no power control
-		withBMC = l.newRestarted(0)
-	}
-	var reinstalled, erased *restarted
-	if release != "49fb182" && release != "23ec394" { // which cannot erase
-		reinstalled, erased = l.newRestarted(1), l.newRestarted(2)
-		reinstalled.install(l.hosts[0])
-		reinstalled.awaitTasks()
-	}
+	withBMC, reinstalled, erased := l.newRestarted(0), l.newRestarted(1), l.newRestarted(2)
+	reinstalled.install(l.hosts[0])
+	reinstalled.awaitTasks()
 	order := random.Perm(3)
 	back, current := order[random.IntN(2)], thisBuild(t)
 	// The node that went back comes last: the others must not count on what it once supported.
@@ -114,39 +96,27 @@ func upgradeOnce(t *testing.T, release, old string) {
 	}{{order[0], current}, {order[1], current}, {back, old}, {order[2], current}, {back, current}}
 	last := len(steps) - 1
 	killAfter := random.IntN(last)
-	var pool *busyPool
-	var rollout *slowRollout
-	if all := releases(t); slices.Index(all, release) >= slices.Index(all, "3afa03ff") {
-		pool = l.newBusyPool()
-		rollout = l.newSlowRollout(len(steps))
-	}
+	pool := l.newBusyPool()
+	rollout := l.newSlowRollout(len(steps))
 	var finishInstall func()
 	var unfinished []func()
 	for i, step := range steps {
 		h := l.hosts[step.host]
-		if erased != nil {
-			erased.install(h)
-			erased.awaitTasks()
-			unfinished = []func(){reinstalled.approveInAdvance(h, reinstalled.install), erased.approveInAdvance(h, erased.erase)}
-		}
-		if pool != nil {
-			unfinished = append(unfinished, pool.begin(h), rollout.begin())
-		}
+		erased.install(h)
+		erased.awaitTasks()
+		unfinished = []func(){reinstalled.approveInAdvance(h, reinstalled.install), erased.approveInAdvance(h, erased.erase)}
+		unfinished = append(unfinished, pool.begin(h), rollout.begin())
 		l.say("%s changes to %s", h.name, filepath.Base(step.binary))
 		l.interrupt(h, syscall.SIGTERM, 1)
 		if i == last {
 			finishInstall = l.holdInstalls(1) // approved by the old rules, finished by the new ones
 		}
-		if withBMC != nil {
-			withBMC.install(l.hosts[(step.host+1)%3])
-		}
+		withBMC.install(l.hosts[(step.host+1)%3])
 		h.use(step.binary)
 		h.start()
 		l.whole()
 		l.flows()
-		if withBMC != nil {
-			withBMC.awaitTasks()
-		}
+		withBMC.awaitTasks()
 		if i < last { // the last ones wait for the new rules
 			for _, finish := range unfinished {
 				finish()
@@ -181,31 +151,19 @@ func upgradeOnce(t *testing.T, release, old string) {
 	for _, finish := range unfinished {
 		finish()
 	}
-	if rollout != nil {
-		rollout.verify()
-	}
+	rollout.verify()
 	l.hosts[back].tryNewFeatures()
 	l.verify()
 }
 
-// tryNewFeatures uses what the first release lacks. Each must work, or be refused with the names of
-// the nodes that are behind.
+// tryNewFeatures uses what the previous release lacks. It must be refused with the names of the nodes that are behind,
+// and work once there are none.
 func (h *host) tryNewFeatures(behind ...*host) {
 	h.s.Helper()
-	assets := filepath.Join(repository(h.s.T), "images/bootimage/assets")
-	for _, command := range []string{
-		"lpmos profile add plain-$N --erases no --bios $ASSETS/memtest.bin",
-		"lpmos profile add braces-$N --erases no --kernel $ASSETS/memtest.bin --args 'format={{.Names}}'",
-		"zstd -qdf $ASSETS/grubx64.efi.zst -o grubx64.efi && lpmos boot-file add $ASSETS/shimx64.efi grubx64.efi",
-		"lpmos task create --mac 02:01:00:00:00:0$N --image tiny --disk 'ssd <1TB'",
-		"lpmos task create --mac 02:02:00:00:00:0$N --image tiny --hostname web$N.example.org",
-		"lpmos policy set --approval-life 3$N",
-	} {
-		out, err := h.try(fmt.Sprintf("N=%d ASSETS=%q; %s", len(behind), assets, command))
-		unnamed := func(old *host) bool { return !strings.Contains(out, old.name) }
-		if err != nil && (len(behind) == 0 || !strings.Contains(out, "upgrade") || slices.ContainsFunc(behind, unnamed)) {
-			// Reported at the end, so that the rest of the round still runs.
-			h.s.Cleanup(func() { h.s.Errorf("neither done nor refused with the nodes to upgrade: %v", err) })
-		}
+	out, err := h.try("lpmos preset add searching --image tiny --static --search example.org")
+	isUnnamed := func(old *host) bool { return !strings.Contains(out, old.name) }
+	if len(behind) == 0 && err != nil || slices.ContainsFunc(behind, isUnnamed) {
+		// Reported at the end, so that the rest of the round still runs.
+		h.s.Cleanup(func() { h.s.Errorf("with %d old nodes, a new feature gave %q (%v)", len(behind), out, err) })
 	}
 }
