@@ -30,10 +30,10 @@ func systemWarnings(sp fleet.Spec, system wire.Configurer) []string {
 	}
 	switch {
 	case format == wire.FormatIgnition && system == "":
-		return []string{"the user data is an Ignition file, but " + image + " is not recognized as Fedora CoreOS or Flatcar, or some nodes are not upgraded; " +
+		return []string{"the user data is an Ignition file, but " + image + " is not recognized as Fedora CoreOS or Flatcar; " +
 			"the file is only written to the cloud-init location"}
 	case format == wire.FormatTalos && system == "":
-		return []string{"the user data is a Talos configuration, but " + image + " is not recognized as Talos, or some nodes are not upgraded; " +
+		return []string{"the user data is a Talos configuration, but " + image + " is not recognized as Talos; " +
 			"variables will not be expanded, and the first boot will not be detected"}
 	case system == wire.ConfigFlatcar && sp.Network != nil && firstboot.Fetches(sp.UserData):
 		return []string{"Flatcar requires DHCP to fetch the URLs in the user data, because it fetches them before applying the network settings"}

@@ -80,7 +80,6 @@ func MachineReturn(node *cli.Node) *cobra.Command {
 				return err
 			}
 			changed, err := each(all, func(m types.Machine) (types.Machine, error) {
-				// The pinned client makes the ID redundant, except on a cluster that is not fully upgraded.
 				return c.Return(cmd.Context(), m.ID, cmp.Or(m.Pool.Held(), &types.Allocation{}).ID)
 			})
 			if len(changed) == 0 {

@@ -322,7 +322,7 @@ func showBMCIdentity(w io.Writer, r bmcResult) {
 	case r.Says != nil:
 		cli.Row(w, "BMC REPORTS", r.Says.String())
 		key = r.SeenPin
-	default: // the cluster is being upgraded
+	default: // an earlier release stored the problem without the identity
 		cli.OptionalRows(w, "BMC REPORTS", r.SeenPin)
 		key = r.SeenPin
 	}

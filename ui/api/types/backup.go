@@ -10,7 +10,7 @@ type BackupRequest struct {
 // BackupStatus says when the cluster was last backed up.
 type BackupStatus struct {
 	Last     *Backup `json:"last,omitempty" doc:"Most recent successful backup. Omitted if there is none"`
-	Recorded bool    `json:"recorded" doc:"Whether backups are recorded in the audit log. False until every node runs a version that supports this"`
+	Recorded bool    `json:"recorded" doc:"Whether backups are recorded in the audit log. Always true"`
 
 	AgeSeconds *int64 `json:"age_seconds,omitempty" doc:"Age of the last backup. Omitted if there is none"`
 

@@ -20,7 +20,7 @@ type Checkup struct {
 	NotTested string    `json:"not_tested,omitempty" doc:"Why the requested test has no result, with a suggested fix"`
 	NeedsBoot bool      `json:"needs_boot,omitempty" doc:"Whether the machine must be booted with the boot_for_check action before it can be tested"`
 
-	StaysInAgent *bool `json:"stays_in_agent,omitempty" doc:"Whether the machine waits in the agent after a test, so that it can be tested repeatedly. It is assumed for a declared machine whose disks are not known yet, unless it is powered on. Omitted by older nodes"`
+	StaysInAgent *bool `json:"stays_in_agent,omitempty" doc:"Whether the machine waits in the agent after a test, so that it can be tested repeatedly. It is assumed for a declared machine whose disks are not known yet, unless it is powered on"`
 
 	Faults         []string          `json:"faults,omitempty" doc:"Descriptions of the hardware faults"`
 	FaultsAccepted bool              `json:"faults_accepted,omitempty" doc:"Whether all listed faults were accepted"`
