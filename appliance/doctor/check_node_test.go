@@ -9,6 +9,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/lpmos/lpmos/agent/plain/service"
 	"github.com/lpmos/lpmos/appliance/config"
 	"github.com/lpmos/lpmos/appliance/testkit"
 	"github.com/lpmos/lpmos/consensus/roster"
@@ -59,7 +60,9 @@ func TestANodeThatRuns(t *testing.T) {
 
 // What it heard on a network is reported only for that network.
 func TestWhatANodeHasHeard(t *testing.T) {
-	h := &Host{node: &running{runs: true, pid: 1, view: &types.ClusterView{Alarms: []string{"another DHCP server answers: 10.0.0.9 (card 02:00:00:00:00:09) on eth1; find it and stop it"}}}}
+	alarm := types.ServiceHealth{Service: service.Netboot, State: service.Down,
+		Problem: "another DHCP server answers: 10.0.0.9 (card 02:00:00:00:00:09) on eth1; find it and stop it"}
+	h := &Host{node: &running{runs: true, pid: 1, view: &types.ClusterView{Services: []types.ServiceHealth{alarm}}}}
 	for name, want := range map[string]Verdict{"eth1": Fail, "eth": OK, "eth10": OK, "eth0": OK} {
 		n := &network{h: h, Interface: config.Interface{Name: name, Mode: "dhcp"}}
 		if got := n.otherServers(t.Context()); got.Verdict != want {

@@ -39,7 +39,7 @@ func TestHowLongASystemWasNotSeen(t *testing.T) {
 	t.Parallel()
 	now := time.Now()
 	for ago, want := range map[time.Duration]string{-time.Minute: "1 min", 12 * time.Minute: "12 min", 5 * time.Hour: "5 h", 80 * time.Hour: "3 days"} {
-		if got := MachineDetail(types.Machine{PhaseText: "runs tiny", UnseenSince: now.Add(-ago)}, now); got != "runs tiny; not seen for "+want {
+		if got := MachineDetail(types.Machine{Detail: "runs tiny", UnseenSince: now.Add(-ago)}, now); got != "runs tiny; not seen for "+want {
 			t.Errorf("after %s: %q", ago, got)
 		}
 	}
