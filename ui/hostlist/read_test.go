@@ -66,6 +66,7 @@ var lists = []listCase{
 	{"YAML with an open quote below any key", "Rack 1:\n- name: \"a\n  mac: M1", "", "starts on line 2"},
 	{"YAML with a label twice", "- mac: M1\n  labels:\n    rack: a\n    rack: b", "1 !", `duplicate key "rack" on line 4`},
 	{"a title that looks like YAML", "Ship to:\n  Attn: Anna\nname,mac\na,M1", "4 a M1", ""},
+	{"YAML with empty brackets", "Rack 1:\n  []\nRack 2:\n  [{mac: M1}]", "4 M1", "Rack 2"},
 	{"YAML after text", "Über uns: |\n  x\nmachines:\n  - mac: M1", "4 M1", ""},
 	{"YAML of one with long keys", "Serial number: S1\nMAC address: M1", "1 M1 S1", ""},
 	{"YAML by name", "---\nhosts:\n  a:\n    mac: M1\n  b: M2\n---\n- mac: M3", "3 a M1; 5 b M2; 7 M3", ""},

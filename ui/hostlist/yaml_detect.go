@@ -23,7 +23,7 @@ func (r *reader) startsWithYAMLKeys(text string) bool {
 			break
 		}
 		root := parseLine(line)
-		isItem := root.Kind == yaml.SequenceNode
+		isItem := root.Kind == yaml.SequenceNode && root.Style == 0
 		isKey := root.Kind == yaml.MappingNode && root.Style == 0
 		switch {
 		case lines == 1 && (!isKey || strings.HasPrefix(line, `"`) && !strings.HasSuffix(line, ":")): // perhaps JSON
@@ -34,6 +34,8 @@ func (r *reader) startsWithYAMLKeys(text string) bool {
 			key, value := root.Content[0], root.Content[1]
 			hasMAC := columnNamed(key.Value).field == "macs" && isMACs(value.Value)
 			isYAML = isYAML || holdsMappings(value) || lines > 1 && (isIndented || hasMAC)
+		case holdsMappings(root):
+			isYAML = isYAML || isIndented
 		case !isIndented:
 			return isYAML && !r.isHeaderLine(line)
 		}
