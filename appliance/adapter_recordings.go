@@ -77,7 +77,7 @@ func (r *recorder) askPeer(ctx context.Context, nodeID, machineID string) (answe
 		return answer, err
 	}
 	defer func() { _ = res.Body.Close() }()
-	if res.StatusCode != http.StatusOK { // the agent is elsewhere, or the node is of an earlier release
+	if res.StatusCode != http.StatusOK { // the agent is elsewhere
 		return answer, fmt.Errorf("failed to request a hardware recording from node %s: %s", nodeID, res.Status)
 	}
 	err = json.NewDecoder(io.LimitReader(res.Body, wire.MaxRecordingJSON)).Decode(&answer)

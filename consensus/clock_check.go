@@ -15,7 +15,7 @@ import (
 
 // The rules know no clock but the time of each command, so a command with a wrong time could expire or extend anything.
 // This file is the only guard against that. The proposer checks its clock, and the leader checks each entry that it is
-// sent, because older versions do not check themselves.
+// sent, because a proposer may not know yet that its clock is wrong.
 
 const (
 	// entrySkew is how far an entry's time may be from the leader's. Each of two right clocks may be off by clockLimit.

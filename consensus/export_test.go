@@ -143,9 +143,9 @@ var (
 	UnpackState = unpackState
 )
 
-// ForwardFramed sends an entry in the protocol of the first release.
-func (n *Node) ForwardFramed(ctx context.Context, to string, entry []byte) (status int, err error) {
-	err = n.forwardFramed(ctx, to, entry)
+// ForwardTo sends an entry to the node at an address, whether or not that is the leader.
+func (n *Node) ForwardTo(ctx context.Context, address string, entry []byte) (status int, err error) {
+	err = n.ask(ctx, http.MethodPost, address, "/propose", entry, nil)
 	return statusOf(err), err
 }
 

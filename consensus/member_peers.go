@@ -89,7 +89,6 @@ type peerStatus struct {
 	Lineage    history.Lineage   `json:"lineage"`
 	Reaches    map[string]string `json:"reaches,omitempty"` // addresses of peers, by id
 
-	// Older versions report none of these.
 	Leader     string       `json:"leader,omitempty"`
 	Leaderless bool         `json:"leaderless,omitempty"` // for longer than an election takes
 	Split      otherCluster `json:"split,omitzero"`

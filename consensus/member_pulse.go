@@ -52,7 +52,6 @@ func digestOf(v any) string {
 func (n *Node) exchange(ctx context.Context, id, address string) (status peerStatus, err error) {
 	h := n.hello()
 	p := n.peers.get(id)
-	// Older versions send no digests.
 	if p.status.Digests != "" && p.address == address && reflect.DeepEqual(p.status.answers.lasting(), h.lasting()) {
 		status, err = n.sendPulse(ctx, address, h, p.status)
 		if statusOf(err) == 0 { // else the peer has refused it, for example after a restart
@@ -101,5 +100,5 @@ func (n *Node) answerPulse(w http.ResponseWriter, r *http.Request) {
 	_ = json.NewEncoder(w).Encode(pulseOf(status)) // the caller has gone
 }
 
-// News returns the latest value of a peer's Config.News. It is 0 for an older version.
+// News returns the latest value of a peer's Config.News. It is 0 until the peer has answered.
 func (n *Node) News(nodeID string) int64 { return n.peers.get(nodeID).status.News }

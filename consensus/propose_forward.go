@@ -30,9 +30,6 @@ func (n *Node) forward(entry []byte) error {
 		cancel()
 	}()
 	err := n.ask(ctx, http.MethodPost, string(address), "/propose", entry, nil)
-	if statusOf(err) == http.StatusUpgradeRequired {
-		err = n.forwardFramed(ctx, string(address), entry)
-	}
 	switch status := statusOf(err); {
 	case err == nil:
 		return nil
@@ -47,11 +44,12 @@ func (n *Node) forward(entry []byte) error {
 }
 
 func (n *Node) answerPropose(w http.ResponseWriter, r *http.Request) {
-	if r.Header.Get("Upgrade") == framedProtocol {
-		n.answerFramed(w, r)
-	} else if entry, err := io.ReadAll(r.Body); err != nil {
+	entry, err := io.ReadAll(r.Body)
+	if err != nil {
 		http.Error(w, err.Error(), http.StatusBadRequest)
-	} else if status, reason := n.appendForPeer(peerOf(r), entry); status != http.StatusOK {
+		return
+	}
+	if status, reason := n.appendForPeer(peerOf(r), entry); status != http.StatusOK {
 		http.Error(w, reason, status)
 	}
 }

@@ -32,7 +32,7 @@ func (s *Store) Handler() http.Handler {
 // PeerHandler is Handler below /x, for other nodes. It gives what is here and
 // never asks another node: two that lack the same chunk would ask each other for
 // ever. With the query suspect=1 a chunk is read and compared first. With verified=1 a
-// manifest is unavailable until all of its chunks are verified; older nodes ignore that query.
+// manifest is unavailable until all of its chunks are verified.
 func (s *Store) PeerHandler() http.Handler {
 	return http.StripPrefix("/x", byDigest(s.serveChunk, func(w http.ResponseWriter, r *http.Request, digest string) {
 		if r.URL.RawQuery == onlyVerified && !s.verified(digest) {

@@ -32,24 +32,7 @@ type helloSender struct {
 }
 
 func (n *neighbors) newSender(now time.Time) *helloSender {
-	return &helloSender{n: n, now: now, bundles: n.mayBundle(now)}
-}
-
-// mayBundle is false while an older version is present, which cannot read bundles. Attached networks are never
-// bundled, so such a node is always found.
-func (n *neighbors) mayBundle(now time.Time) bool {
-	segments := n.segments.Load().all
-	if len(segments) <= bundleAbove {
-		return false
-	}
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	for _, o := range segments[0].signed {
-		if o.isPresent(now) && o.flags&helloReadsBundles == 0 {
-			return false
-		}
-	}
-	return true
+	return &helloSender{n: n, now: now, bundles: len(n.segments.Load().all) > bundleAbove}
 }
 
 func (s *helloSender) add(h hello, relayed bool) {

@@ -32,7 +32,7 @@ const (
 	helloQuery                    // every node is to answer
 	helloWantsLeases              // and to list all its leases
 	helloQuorum                   // the sender had contact with the leader within quorumWithin
-	helloReadsBundles             // see neighbor_bundle.go
+	helloReadsBundles             // always set, because 0.8.0 sends no bundles without it
 )
 
 type hello struct {

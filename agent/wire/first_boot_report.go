@@ -4,7 +4,7 @@ package wire
 // phone_home, such as hostname and pub_key_ed25519.
 //
 // The early report goes to the phone-home URL with StartedSuffix, and says that the user data is running. It is
-// repeated if the user data reboots, and may be lost. Nodes up to 0.6.0 answer it with 404.
+// repeated if the user data reboots, and may be lost.
 //
 // The final report goes to the phone-home URL itself. Its host keys are the current ones, because user data can
 // replace them. Without ResultField, it only says that the OS has booted.

@@ -17,7 +17,7 @@ const (
 	maxMembers = 512 // of all arrays together
 )
 
-// storageContact follows a machine's ID in the contacts, which nodes share. Older nodes ignore such a key.
+// storageContact follows a machine's ID in the contacts, which nodes share.
 const storageContact = "/storage"
 
 // LastStorageReport returns when a machine's OS last reported to any node, as far as this node has heard since it started.

@@ -28,7 +28,6 @@ const Path = "/x/wire"
 
 const (
 	lookEvery     = 500 * time.Millisecond // for peers with new events
-	pollEvery     = time.Second            // for a peer of an older version, which does not say when it has any
 	stallsEvery   = 5 * time.Second        // for a peer with stalls or drops, which change without an event
 	pollTimeout   = 5 * time.Second        // without progress: a batch may take longer on a thin link
 	staleAfter    = 15 * time.Second       // then the stalls and drops of an unreachable peer are ignored
@@ -201,7 +200,7 @@ func (s *Hub) Version() int64 {
 	return s.life + int64(s.seq) + s.server.DropsVersion()
 }
 
-// isDue reports whether a peer has to be polled, given the Version that it last announced, or 0.
+// isDue reports whether a peer has to be polled, given the Version that it last announced.
 func (s *Hub) isDue(id string, version int64) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -209,13 +208,10 @@ func (s *Hub) isDue(id string, version int64) bool {
 	if o == nil {
 		return true
 	}
-	waited := s.now().Sub(o.asked) + lookEvery/2 // ticks are not exact
-	switch {
-	case version == 0:
-		return waited >= pollEvery
-	case version != o.life+int64(o.seq)+o.dropsVersion:
+	if version != o.life+int64(o.seq)+o.dropsVersion {
 		return true
 	}
+	waited := s.now().Sub(o.asked) + lookEvery/2 // ticks are not exact
 	return len(o.stalls)+len(o.drops) > 0 && waited >= stallsEvery
 }
 
@@ -277,7 +273,7 @@ func (s *Hub) ask(ctx context.Context, client *http.Client, base, id string) err
 		return err
 	}
 	defer resp.Body.Close()
-	if resp.StatusCode != http.StatusOK { // a node of an older version
+	if resp.StatusCode != http.StatusOK {
 		return fmt.Errorf("failed to get boot events from node %s: %s", id, resp.Status)
 	}
 	var n eventBatch

@@ -206,8 +206,6 @@ func TestAPeerIsPolledOnlyWhenItMayHaveNews(t *testing.T) {
 	}
 	check("never polled", 0, a.Version(), true)
 	poll()
-	check("an older version, just polled", lookEvery, 0, false)
-	check("an older version, a second later", lookEvery, 0, true)
 	check("nothing new for an hour", time.Hour, a.Version(), false)
 	saw(a, "52:54:00:00:00:0a", "new", now)
 	check("a new event", 0, a.Version(), true)

@@ -69,7 +69,7 @@ func (j join) run(ctx context.Context) (id *trust.Identity, name string, err err
 	if err != nil {
 		return nil, "", fmt.Errorf("invalid response from the node at %s: %w", j.to, err)
 	}
-	name = cmp.Or(answer.Name, j.cfg.Name) // older nodes do not send it
+	name = answer.Name
 	if err := j.keepChoices(name); err != nil {
 		return nil, "", err
 	}

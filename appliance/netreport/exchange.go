@@ -103,7 +103,7 @@ func (e Exchange) fetch(ctx context.Context, nodeID string, leasesIn netip.Prefi
 		return report, err
 	}
 	defer func() { _ = res.Body.Close() }()
-	if res.StatusCode != http.StatusOK { // it is starting, or runs an earlier release
+	if res.StatusCode != http.StatusOK { // it is starting
 		return report, fmt.Errorf("the node returned %s", res.Status)
 	}
 	body, err := gzip.NewReader(res.Body)

@@ -63,7 +63,7 @@ func (m Member) InSync() bool { return m.Reachable && !m.Lagging && !m.NoLeader 
 type Described struct {
 	FreeBytes uint64          `json:"free_bytes"`       // on the disk of its data directory
 	Images    map[string]Hold `json:"images,omitempty"` // by manifest digest
-	// NoNetwork says that no machine can boot from it. Older versions do not say, and are taken to serve one.
+	// NoNetwork says that no machine can boot from it.
 	NoNetwork bool `json:"no_network,omitempty"`
 
 	// Problems are those that only this node can observe. Unlike Member.Problem, they do not affect voting.
@@ -72,7 +72,7 @@ type Described struct {
 	// InEmergency has the IDs of machines whose emergency actions are not in the log yet. The leader leaves them alone.
 	InEmergency []string `json:"in_emergency,omitempty"`
 
-	CertificateExpires time.Time `json:"certificate_expires,omitzero"` // older versions report neither
+	CertificateExpires time.Time `json:"certificate_expires,omitzero"`
 	AuthorityExpires   time.Time `json:"authority_expires,omitzero"`
 	TLSCertExpires     time.Time `json:"tls_cert_expires,omitzero"` // of the file in tls_cert, if any
 }
@@ -85,7 +85,7 @@ type NodeProblem struct {
 	Text    string `json:"text"`
 	Fix     string `json:"fix,omitempty"`
 
-	// State and Cause are those of an alarm's service.Report. Version 0.7.0 sends neither.
+	// State and Cause are those of an alarm's service.Report.
 	State string `json:"state,omitempty"`
 	Cause string `json:"cause,omitempty"`
 }
