@@ -23,7 +23,7 @@ func TestEveryNodeGivesTheAddressThatAPersonHasChosen(t *testing.T) {
 		consensustest.Propose[*fleet.Node](t, node, fleet.PutNode{Node: fleet.Node{ID: node.ID(), Name: "n"}})
 		consensustest.Propose[*fleet.Pool](t, node, fleet.ClaimPool{NodeID: node.ID(), Network: "10.77.0.0/24", First: "10.77.0.100", Last: "10.77.0.199"})
 		consensustest.Propose[*fleet.Machine](t, node, fleet.ReportMachine{NewID: "m-1", BootID: "b", SessionHash: "s", MAC: mac, IP: "10.77.0.130",
-			Inventory: wire.Inventory{NICs: []wire.NIC{{Name: "eth0", MAC: mac}}}})
+			Inventory: wire.Inventory{Version: wire.InventoryVersion, NICs: []wire.NIC{{Name: "eth0", MAC: mac}}}})
 		has := func(want string) {
 			t.Helper()
 			for i, n := range c.Nodes {
@@ -50,7 +50,7 @@ func TestWhoIsKnownByAnId(t *testing.T) {
 	c := consensustest.NewCluster(t, 1, nil)
 	node := c.Nodes[0]
 	report := func(id, uuid, serial, agent string, macs ...string) {
-		inv := wire.Inventory{System: wire.System{UUID: uuid, Serial: serial}}
+		inv := wire.Inventory{Version: wire.InventoryVersion, System: wire.System{UUID: uuid, Serial: serial}}
 		for _, mac := range macs {
 			inv.NICs = append(inv.NICs, wire.NIC{Name: "eth", MAC: mac})
 		}
@@ -73,7 +73,7 @@ func TestAMachineBootsWhatWasInstalledWithoutTheOthers(t *testing.T) {
 		c := consensustest.NewCluster(t, 3, nil)
 		node := c.Nodes[2]
 		const mac = "52:54:00:aa:bb:01"
-		inv := wire.Inventory{NICs: []wire.NIC{{Name: "eth0", MAC: mac}}, Disks: []wire.Disk{
+		inv := wire.Inventory{Version: wire.InventoryVersion, NICs: []wire.NIC{{Name: "eth0", MAC: mac}}, Disks: []wire.Disk{
 			{Name: "sr0", Serial: "CD", SizeBytes: 1 << 30, Removable: true},
 			{Name: "sda", Serial: "D1", SizeBytes: 64 << 20, LogicalSector: 512},
 			{Name: "sdb", Serial: "D2", SizeBytes: 8 << 30, LogicalSector: 512},

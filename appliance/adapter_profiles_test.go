@@ -44,7 +44,8 @@ const profileMAC = "52:54:00:00:00:0a"
 func profileMachine(t *testing.T, n *consensus.Node) *fleet.Machine {
 	t.Helper()
 	return consensustest.Propose[*fleet.Machine](t, n, fleet.ReportMachine{NewID: "m1", BootID: "b1", SessionHash: "s1", MAC: profileMAC, IP: "10.77.0.120", Inventory: wire.Inventory{
-		System: wire.System{Serial: "SN1"}, NICs: []wire.NIC{{Name: "eth0", MAC: profileMAC}},
+		Version: wire.InventoryVersion,
+		System:  wire.System{Serial: "SN1"}, NICs: []wire.NIC{{Name: "eth0", MAC: profileMAC}},
 		Disks: []wire.Disk{{Name: "sda", Serial: "D1", WWN: "naa.5000c500a0b1c2d3", SizeBytes: 8 << 30, LogicalSector: 512, Contents: wire.Contents{Table: "gpt"}}}}})
 }
 
@@ -150,7 +151,8 @@ func TestAProfileIsGivenToTheMachineWithTheUUID(t *testing.T) {
 	for told, given := range map[string]bool{uuid: true, swapped: true, "": true, "22345678-abcd-cdef-0102-030405060708": false} {
 		node := consensustest.Node(t)
 		consensustest.Propose[*fleet.Machine](t, node, fleet.ReportMachine{NewID: "m1", BootID: "b1", SessionHash: "s1", MAC: profileMAC, IP: "10.77.0.120", Inventory: wire.Inventory{
-			System: wire.System{Serial: "SN1", UUID: uuid}, NICs: []wire.NIC{{Name: "eth0", MAC: profileMAC}},
+			Version: wire.InventoryVersion,
+			System:  wire.System{Serial: "SN1", UUID: uuid}, NICs: []wire.NIC{{Name: "eth0", MAC: profileMAC}},
 			Disks: []wire.Disk{{Name: "sda", Serial: "D1", WWN: "naa.5000c500a0b1c2d3", SizeBytes: 8 << 30, LogicalSector: 512, Contents: wire.Contents{Table: "gpt"}}}}})
 		consensustest.Propose[*fleet.Machine](t, node, fleet.AskBoot{ID: "w1", MachineID: "m1", Profile: "rescue", Token: "tok1", By: "ann"})
 		if got := asFirmware(t, node, profileMAC).scriptOf(told); strings.Contains(got, "booting profile rescue") != given {

@@ -105,7 +105,7 @@ type testMachine struct {
 
 func newTestMachine(propose func(fleet.Body) any) *testMachine {
 	const mac = "52:54:00:aa:bb:01"
-	return &testMachine{mac: mac, propose: propose, inv: wire.Inventory{System: wire.System{Serial: "SER1"}, NICs: []wire.NIC{{Name: "eth0", MAC: mac}},
+	return &testMachine{mac: mac, propose: propose, inv: wire.Inventory{Version: wire.InventoryVersion, System: wire.System{Serial: "SER1"}, NICs: []wire.NIC{{Name: "eth0", MAC: mac}},
 		Disks: []wire.Disk{{Name: "sda", Serial: "D1", SizeBytes: 8 << 30, LogicalSector: 512}}}}
 }
 

@@ -23,7 +23,7 @@ func installing(t testing.TB, n *consensus.Node, i int) *fleet.Task {
 	mac, id, session := fmt.Sprintf("52:54:00:00:%02x:%02x", i>>8, i&255), fmt.Sprintf("t%d", i), fmt.Sprintf("s%d", i)
 	consensustest.Propose[*fleet.Task](t, n, fleet.CreateTask{ID: id, TargetMAC: mac, Spec: fleet.Spec{Settings: fleet.Settings{Image: "tiny"}}, PhoneToken: "token-" + id})
 	consensustest.Propose[*fleet.Machine](t, n, fleet.ReportMachine{NewID: fmt.Sprintf("m%d", i), BootID: "boot", SessionHash: session, MAC: mac,
-		Inventory: wire.Inventory{NICs: []wire.NIC{{MAC: mac}}, Disks: []wire.Disk{{Name: "sda", Serial: "D", SizeBytes: 100 << 30, LogicalSector: 512}}}})
+		Inventory: wire.Inventory{Version: wire.InventoryVersion, NICs: []wire.NIC{{MAC: mac}}, Disks: []wire.Disk{{Name: "sda", Serial: "D", SizeBytes: 100 << 30, LogicalSector: 512}}}})
 	var hash string
 	n.View(func(s *fleet.State) { hash = s.Task(id).PlanHash })
 	consensustest.Propose[*fleet.Task](t, n, fleet.DecideTask{TaskID: id, Approved: true, PlanHash: hash, By: "ann"})

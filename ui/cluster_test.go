@@ -54,7 +54,7 @@ func TestInstallSeenOverARealNode(t *testing.T) {
 	}
 	do(fleet.PutImage{Image: fleet.Image{Name: "tiny", OSType: "tiny", Digest: wire.Manifest{}.Digest(), SizeBytes: 64 << 20, Sector: 512}})
 	do(fleet.ReportMachine{NewID: "m-1", RegionID: "dc1", BootID: "b", SessionHash: "s", MAC: "52:54:00:00:00:01", IP: "10.77.0.100",
-		Inventory: wire.Inventory{System: wire.System{Serial: "LAB-1"}, NICs: []wire.NIC{{Name: "eth0", MAC: "52:54:00:00:00:01"}},
+		Inventory: wire.Inventory{Version: wire.InventoryVersion, System: wire.System{Serial: "LAB-1"}, NICs: []wire.NIC{{Name: "eth0", MAC: "52:54:00:00:00:01"}},
 			Disks: []wire.Disk{{Name: "vda", Serial: "D1", SizeBytes: 8e9, LogicalSector: 512}}}})
 	if f := e.until("hardware"); f.Machine.Phase != types.PhaseDiscovered {
 		t.Errorf("a new machine is %s", f.Machine.Phase)

@@ -271,7 +271,7 @@ func TestViewersReadNoSecrets(t *testing.T) {
 	const canary = "canary-7f3a9c"
 	const mac = "52:54:00:aa:aa:01"
 	propose(t, h.node, fleet.ReportMachine{NewID: "m-canary", RegionID: "dc1", BootID: "boot-canary", SessionHash: "session-of-" + canary, MAC: mac,
-		Inventory: wire.Inventory{System: wire.System{Serial: "SN-1"}, NICs: []wire.NIC{{Name: "eth0", MAC: mac}}, Disks: []wire.Disk{{Name: "sda", Serial: "D1", SizeBytes: 1 << 40, LogicalSector: 512}}}})
+		Inventory: wire.Inventory{Version: wire.InventoryVersion, System: wire.System{Serial: "SN-1"}, NICs: []wire.NIC{{Name: "eth0", MAC: mac}}, Disks: []wire.Disk{{Name: "sda", Serial: "D1", SizeBytes: 1 << 40, LogicalSector: 512}}}})
 	propose(t, h.node, fleet.CreateTask{ID: "t-canary", RegionID: "dc1", TargetMAC: mac, PhoneToken: canary + "-phone",
 		Spec: fleet.Spec{Settings: fleet.Settings{Image: "debian-12", UserData: "#cloud-config\npassword: " + canary}, OSVersion: "12"}})
 	h.node.Cluster.View(func(s *fleet.State) {

@@ -99,7 +99,7 @@ func plantProblems(ts *testscript.TestScript, node *apitest.Node) {
 	for i := range 25 {
 		name := fmt.Sprintf("loop-%02d", i)
 		mac := fmt.Sprintf("52:54:00:00:0a:%02x", i)
-		inv := wire.Inventory{System: wire.System{Serial: name}, NICs: []wire.NIC{{Name: "eno1", MAC: mac}}, Disks: apitest.FileServerDisks(name, 0)}
+		inv := wire.Inventory{Version: wire.InventoryVersion, System: wire.System{Serial: name}, NICs: []wire.NIC{{Name: "eno1", MAC: mac}}, Disks: apitest.FileServerDisks(name, 0)}
 		do(fleet.ReportMachine{NewID: "m-" + name, RegionID: "dc1", BootID: name, MAC: mac, Inventory: inv})
 		node.Sightings.Stalls(mac, &types.Stall{ID: "disk-loop", Text: "its local disk does not boot"})
 	}

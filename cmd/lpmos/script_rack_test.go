@@ -19,7 +19,7 @@ import (
 //
 //	rack                 start it: anna is signed in at port 8080, and olga at 8081
 //	rack blank N…        machines report MAC 52:54:00:00:07:0N, serial SN-N and the blank disk DISK-N
-//	rack outdated N…     the same, from an agent of an early release
+//	rack secure N…       the same, with Secure Boot on
 //	rack used N…         the same, with Debian on the disk
 //	rack new|secondhand N… as blank and used, but they can be erased, and the second disk of a new one is blank too
 //	rack files N…        the same, with the disks of apitest.FileServerDisks
@@ -72,7 +72,7 @@ func rackCommand(ts *testscript.TestScript, _ bool, args []string) {
 	for _, n := range args[1:] {
 		mac, session := "52:54:00:00:07:0"+n, "s-"+n
 		switch args[0] {
-		case "blank", "outdated", "new", "used", "secondhand", "claims", "files", "shelf":
+		case "blank", "secure", "new", "used", "secondhand", "claims", "files", "shelf":
 			inv := apitest.Server()
 			inv.System.Serial, inv.Disks[0].Serial = "SN-"+n, "DISK-"+n
 			inv.Disks[0].WWN, inv.Disks[1].WWN, inv.Disks[1].Serial = "", "", "KEPT-"+n
@@ -80,8 +80,8 @@ func rackCommand(ts *testscript.TestScript, _ bool, args []string) {
 			if args[0] == "new" {
 				inv.Disks[1].Contents = wire.Contents{}
 			}
-			if args[0] == "outdated" {
-				inv.Version = 1
+			if args[0] == "secure" {
+				inv.Firmware.SecureBoot = true
 			}
 			if args[0] == "used" || args[0] == "secondhand" {
 				inv.Disks[0].Contents = inv.Disks[1].Contents

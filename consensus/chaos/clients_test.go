@@ -66,7 +66,7 @@ func session(k, b int) string { return fmt.Sprintf("session-%d-%d", k, b) }
 func reportOf(k, boot int) fleet.ReportMachine {
 	mac := fmt.Sprintf("52:54:00:00:00:%02x", k)
 	return fleet.ReportMachine{NewID: fmt.Sprintf("m%d", k), RegionID: "dc1", BootID: fmt.Sprint(boot), SessionHash: session(k, boot), MAC: mac,
-		Inventory: wire.Inventory{System: wire.System{UUID: fmt.Sprintf("11111111-2222-3333-4444-5555555555%02x", k), Serial: fmt.Sprint("S", k)},
+		Inventory: wire.Inventory{Version: wire.InventoryVersion, System: wire.System{UUID: fmt.Sprintf("11111111-2222-3333-4444-5555555555%02x", k), Serial: fmt.Sprint("S", k)},
 			NICs:  []wire.NIC{{Name: "eth0", MAC: mac}},
 			Disks: []wire.Disk{{Name: "sda", Serial: fmt.Sprint("DISK-", k), WWN: fmt.Sprintf("0x50000000000000%02x", k), SizeBytes: 100e9, LogicalSector: 512, Transport: "sata"}}}}
 }

@@ -33,6 +33,7 @@ func newRack() *rack {
 // server is number i of them.
 func (r *rack) server(i int) wire.Inventory {
 	inv := wire.Inventory{
+		Version: wire.InventoryVersion,
 		System: wire.System{Vendor: "Dell Inc.", Product: "PowerEdge R650", Serial: fmt.Sprintf("SVC%05d", i),
 			UUID: fmt.Sprintf("4c4c4544-0043-3310-8050-%012x", i), BoardVendor: "Dell Inc.", BoardProduct: "0PYXKY", BoardSerial: fmt.Sprintf(".SVC%05d.CNIVC00", i)},
 		Firmware: wire.Firmware{Mode: "uefi", Vendor: "Dell Inc.", Version: "1.8.2", Date: "09/14/2025"},

@@ -9,8 +9,6 @@ import (
 	"github.com/lpmos/lpmos/consensus/fleet/finding"
 )
 
-const someTalos = "version: v1alpha1\nmachine:\n  token: abc.def\n"
-
 func current() *State { return &State{level: Level} }
 
 func imageOf(system wire.Configurer) *Image {
@@ -25,15 +23,6 @@ func rackedMachine(agentVersion int, disks ...wire.Disk) *Machine {
 	inv.Version = agentVersion
 	return &Machine{ID: "m1", Name: "web1", Inventory: &inv, InventoryHash: inv.Hash(), SessionHash: "s", AgentMAC: mac1,
 		Record: Record{Labels: map[string]string{"rack": "A 1", "unit": "7", "odd": "a\u2028b"}}}
-}
-
-func TestAWaitingAgentGetsTalosAsReleased(t *testing.T) {
-	m, spec, img := rackedMachine(1), Spec{Settings: Settings{UserData: someTalos}}, imageOf(wire.ConfigTalos)
-	p, err := current().MakePlan(m, spec, img)
-	released, _ := (&State{level: LevelRacks}).MakePlan(m, spec, img)
-	if err != nil || p.Hash() != released.Hash() {
-		t.Errorf("the plan is %s: %v", plain.JSON(p.FirstBoot), err)
-	}
 }
 
 func facts() *wire.ImageFacts {

@@ -10,7 +10,6 @@ import (
 	"github.com/lpmos/lpmos/agent/quirks"
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet/finding"
-	"github.com/lpmos/lpmos/consensus/fleet/oldplanner"
 	"github.com/lpmos/lpmos/consensus/fleet/planner"
 	"github.com/lpmos/lpmos/consensus/fleet/planning"
 )
@@ -25,25 +24,8 @@ type CurrentPlanner struct{}
 // Check is planner.Check.
 func (CurrentPlanner) Check(in planning.Input) error { return planner.Check(in) }
 
-// Make is planner.Make, except for an agent of the first release, which would hash that plan differently.
-func (CurrentPlanner) Make(in planning.Input) (wire.Plan, error) {
-	hasIPv6 := in.Settings.Network != nil && in.Settings.Network.HasIPv6() // that planner would drop it, where this one refuses
-	if in.Machine.OldAgentWaits && in.Machine.Inventory.Version < 1 && !hasIPv6 {
-		if err := planner.CheckEncryption(in); err != nil { // the old planner would install any image unencrypted
-			return wire.Plan{}, err
-		}
-		m, inv := *in.Machine, *in.Machine.Inventory
-		inv.NICs = quirks.NICs(&inv) // that planner would count a BMC's
-		m.Inventory, in.Machine = &inv, &m
-		p, err := oldplanner.Make(in, LevelConsent)
-		if err != nil {
-			return p, err
-		}
-		p.MACs = m.MACs
-		return p, planner.CheckLosses(in, &p)
-	}
-	return planner.Make(in)
-}
+// Make is planner.Make.
+func (CurrentPlanner) Make(in planning.Input) (wire.Plan, error) { return planner.Make(in) }
 
 // CheckEncryption refuses a new task for what is already known about encryption, so that no machine is powered on in
 // vain. m may be nil.

@@ -38,7 +38,7 @@ func TestARelabelledDiskNeedsNoConfirmation(t *testing.T) {
 	}
 }
 
-func TestOldAgentsAndOldNodesGetThePlanThatTheyKnow(t *testing.T) {
+func TestOldLogsHaveNoSeedsInTheirPlans(t *testing.T) {
 	t.Parallel()
 	img := imageWithFacts()
 	img.Image.Facts.Partitions[1].Filesystem = "lvm2"
@@ -47,11 +47,6 @@ func TestOldAgentsAndOldNodesGetThePlanThatTheyKnow(t *testing.T) {
 	released := plannedAt(t, LevelRacks, img, b)
 	if text := content(t, released.s); strings.Contains(text, `"seed`) || strings.Contains(text, "relabel") || strings.Contains(text, "volumes") {
 		t.Errorf("below LevelConsent the state holds\n%s", text)
-	}
-	b.Inventory.Version = 1
-	waiting := plannedAt(t, Level, img, b).task("t1")
-	if waiting.PlanHash != released.task("t1").PlanHash || !strings.Contains(said(waiting.Plan), "volumes will not be expanded") {
-		t.Errorf("a waiting agent of the last release gets %s", plain.JSON(waiting.Plan))
 	}
 }
 
@@ -86,7 +81,6 @@ func TestARunningSystemMovesToAnotherDiskInAdvance(t *testing.T) {
 		"the seed is gone": {func(inv *wire.Inventory) { inv.Disks[0].Contents = wire.Contents{} }, false},
 		"another install":  {func(inv *wire.Inventory) { inv.Disks[0].Contents.Marker.TaskID = "t9" }, true},
 		"a CD":             {func(inv *wire.Inventory) { inv.SeedDrives = []string{"sr0"} }, true},
-		"an old agent":     {func(inv *wire.Inventory) { inv.Version = 1 }, true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := installedAt(t, Level)

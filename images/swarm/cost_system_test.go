@@ -223,7 +223,7 @@ func installing(b *testing.B, digest string, machines int) unchanging {
 		at = at.Add(time.Hour) // or the policy would cap the approvals
 		id, mac, session := taskOf(i), fmt.Sprintf("52:54:00:00:%02x:%02x", i>>8, i&255), sessionOf(i)
 		apply(fleet.ReportMachine{NewID: "m" + id, BootID: "boot" + id, SessionHash: session, MAC: mac, Claim: id, ClaimMAC: mac, ClaimExpires: at.Add(time.Minute),
-			Inventory: wire.Inventory{NICs: []wire.NIC{{Name: "eth0", MAC: mac}}, Disks: []wire.Disk{{Name: "vda", Serial: id, SizeBytes: 8 << 30, LogicalSector: 512}}}})
+			Inventory: wire.Inventory{Version: wire.InventoryVersion, NICs: []wire.NIC{{Name: "eth0", MAC: mac}}, Disks: []wire.Disk{{Name: "vda", Serial: id, SizeBytes: 8 << 30, LogicalSector: 512}}}})
 		apply(fleet.CreateTask{ID: id, TargetMAC: mac, Spec: fleet.Spec{Settings: fleet.Settings{Image: "debian"}}, PhoneToken: id})
 		plan := state.Task(id).PlanHash
 		apply(fleet.DecideTask{TaskID: id, Approved: true, PlanHash: plan, By: "anna"})

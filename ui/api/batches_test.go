@@ -61,7 +61,7 @@ func (r batchRack) propose(b fleet.Body) {
 func (r batchRack) netboot(i int, table string) {
 	mac := fmt.Sprintf("52:54:00:07:%02x:%02x", i>>8, i&255)
 	r.propose(fleet.ReportMachine{NewID: fmt.Sprint("m", i), BootID: "boot", SessionHash: fmt.Sprint("s", i), MAC: mac, Inventory: wire.Inventory{
-		Version: 1, System: wire.System{Serial: fmt.Sprint("SER", i)}, NICs: []wire.NIC{{Name: "eth0", MAC: mac}},
+		Version: wire.InventoryVersion, System: wire.System{Serial: fmt.Sprint("SER", i)}, NICs: []wire.NIC{{Name: "eth0", MAC: mac}},
 		Disks: []wire.Disk{{Serial: fmt.Sprint("DISK", i), SizeBytes: 1 << 30, Contents: wire.Contents{Table: table}}}}})
 }
 

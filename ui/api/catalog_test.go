@@ -43,7 +43,7 @@ func TestANameMeansAnImageThatTheMachinesCanStart(t *testing.T) {
 	for i, arch := range []string{"amd64", "arm64", "riscv64"} {
 		mac := fmt.Sprintf("52:54:00:07:00:%02x", i)
 		r.propose(fleet.ReportMachine{NewID: arch, BootID: "boot", SessionHash: arch, MAC: mac, Inventory: wire.Inventory{
-			Version: 1, CPU: wire.CPU{Arch: arch}, NICs: []wire.NIC{{Name: "eth0", MAC: mac}}}})
+			Version: wire.InventoryVersion, CPU: wire.CPU{Arch: arch}, NICs: []wire.NIC{{Name: "eth0", MAC: mac}}}})
 	}
 	choose := func(name, machines string, status int, texts ...string) {
 		t.Helper()

@@ -13,7 +13,7 @@ func TestASearchForCertificatesSaysWhenItMeansSeveralMachines(t *testing.T) {
 	st := fleet.NewState()
 	const mac = "52:54:00:00:00:01"
 	_, _, err := st.Apply(1, fleet.Command{Body: fleet.ReportMachine{NewID: "m-now", BootID: "b", SessionHash: "s", MAC: mac,
-		Inventory: wire.Inventory{System: wire.System{Serial: "web1"}, NICs: []wire.NIC{{MAC: mac}}}}})
+		Inventory: wire.Inventory{Version: wire.InventoryVersion, System: wire.System{Serial: "web1"}, NICs: []wire.NIC{{MAC: mac}}}}})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -79,7 +79,7 @@ func TestADiskThatLeftIsFoundAndNeedsAPerson(t *testing.T) {
 	r := newSiteRig(t)
 	used := wire.Disk{Name: "sdb", Serial: "S4EVNX0R", SizeBytes: 1e12, Contents: wire.Contents{Table: "gpt"}}
 	for boot, disks := range [][]wire.Disk{{used}, nil} {
-		r.do(fleet.ReportMachine{NewID: "m-1", BootID: fmt.Sprint(boot), MAC: "52:54:00:00:00:01", Inventory: wire.Inventory{System: wire.System{Serial: "web-1"}, Disks: disks}})
+		r.do(fleet.ReportMachine{NewID: "m-1", BootID: fmt.Sprint(boot), MAC: "52:54:00:00:00:01", Inventory: wire.Inventory{Version: wire.InventoryVersion, System: wire.System{Serial: "web-1"}, Disks: disks}})
 	}
 	operator := batchRack{T: t, server: r.server}.as("olga", people.Operator)
 	operator.ask("GET /disks?id=s4evnx0r", "", 200, `"name":"web-1","gone":true`)

@@ -142,7 +142,7 @@ func (c firstBootCheck) on(m *fleet.Machine, hostname string) ([]firstBootWarnin
 	}
 	given := cloudinit.Given{Hostname: hostname, Keys: c.hasKeys, Storage: c.storage}
 	if m != nil {
-		given.Hostname, given.OldAgent = cmp.Or(hostname, m.Name), m.OldAgentWaits()
+		given.Hostname = cmp.Or(hostname, m.Name)
 	}
 	for _, w := range c.overrides.Warnings(given) {
 		warnings = append(warnings, userDataWarning(cloudinit.Warning{Text: w}))

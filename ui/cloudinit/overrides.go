@@ -18,8 +18,6 @@ type Given struct {
 	Hostname string // empty if it is not known yet
 	Keys     bool
 	Storage  bool // a mirror or data disks
-	// OldAgent says that the seed is written by an agent of before the upgrade, whose part user data replaces.
-	OldAgent bool
 }
 
 // OverridesOf reads user data once, for any number of machines.
@@ -31,9 +29,9 @@ func (o Overrides) Warnings(g Given) []string {
 	if m == nil {
 		return nil
 	}
-	warnings := slices.Concat(m.nameWarnings(g.Hostname), m.reportWarnings(g), m.variableWarnings())
+	warnings := slices.Concat(m.nameWarnings(g.Hostname), m.reportWarnings(), m.variableWarnings())
 	if g.Keys {
-		warnings = append(warnings, m.keyWarnings(g.OldAgent)...)
+		warnings = append(warnings, m.keyWarnings()...)
 	}
 	if off := m.vendorDataOff(); off != "" && g.Storage {
 		warnings = append(warnings, off+": data disks will not be set up or mounted, and disk failures will not be reported; remove that setting")
@@ -48,7 +46,7 @@ func (o Overrides) Warnings(g Given) []string {
 func (o Overrides) RestrictsVendorData() bool { return o.data != nil && o.data.vendorDataOff() != "" }
 
 // DropsKeys reports whether the SSH keys of the settings would give no login.
-func (o Overrides) DropsKeys() bool { return o.data != nil && len(o.data.keyWarnings(false)) > 0 }
+func (o Overrides) DropsKeys() bool { return o.data != nil && len(o.data.keyWarnings()) > 0 }
 
 // Discarded returns the first warning of a document or top-level key that cloud-init discards, or "". Text without a
 // cloud-init header counts only if the image is known to use cloud-init, since another program may read it.
@@ -140,15 +138,13 @@ func (m *merged) vendorDataOff() string {
 	return ""
 }
 
-func (m *merged) reportWarnings(g Given) []string {
+func (m *merged) reportWarnings() []string {
 	const noReport = "the OS will not report its first boot"
 	ownReport := m.has("phone_home")
 	noScript := m.leavesOut("cloud_final_modules", "scripts_vendor")
 	switch off := m.vendorDataOff(); {
 	case off != "":
 		return []string{off + ": " + noReport + ", an LVM root volume will not be expanded, and NetworkManager may lose network settings; remove that setting"}
-	case ownReport && g.OldAgent:
-		return []string{"phone_home: " + noReport + ", because " + oldAgent}
 	case ownReport && field(m.keys["vendor_data"], "prefix") != nil:
 		return []string{"vendor_data sets a prefix: because you also set phone_home, the OS may not report its first boot unless the prefix command runs the script passed to it"}
 	case noScript && (ownReport || m.leavesOut("cloud_final_modules", "phone_home")):
@@ -157,9 +153,7 @@ func (m *merged) reportWarnings(g Given) []string {
 	return nil
 }
 
-const oldAgent = "the machine is still running the agent from before the upgrade; network boot the machine again"
-
-func (m *merged) keyWarnings(isOldAgent bool) []string {
+func (m *merged) keyWarnings() []string {
 	const noKeys = "the SSH keys from the preset or the command line will not work"
 	vendorOff := m.vendorDataOff() != ""
 	ownKeys := m.has("ssh_authorized_keys")
@@ -171,8 +165,6 @@ func (m *merged) keyWarnings(isOldAgent bool) []string {
 		return []string{"allow_public_ssh_keys is disabled: " + noKeys + "; remove that line"}
 	case m.dropsDefaultUser() && vendorOff:
 		return []string{"users omits the default user, and vendor_data is restricted: " + noKeys + "; add default to users"}
-	case isOldAgent && (ownKeys || vendorOff || m.dropsDefaultUser()):
-		return []string{"with these users, ssh_authorized_keys or vendor_data settings, " + noKeys + ", because " + oldAgent}
 	}
 	return nil
 }

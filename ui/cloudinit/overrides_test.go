@@ -31,31 +31,26 @@ func wrapped(config string) map[string]string {
 }
 
 var overriding = []struct {
-	config   string
-	oldAgent bool
-	want     string // in the warnings; empty if there are none
+	config string
+	want   string // in the warnings; empty if there are none
 }{
-	{"users: [{name: ops}]\nssh_authorized_keys: [k]\nphone_home: {url: u}", false, ""},
-	{"hostname: db-1\nfqdn: db-1.example.org\npreserve_hostname: false", false, ""},
-	{"vendor_data: {enabled: true}\nallow_public_ssh_keys: false", false, ""},
-	{"cloud_init_modules: [set-hostname, [users-groups, always], {name: cc_ssh}]\ncloud_final_modules: [phone-home]", false, ""},
-	{"hostname: template", false, `will be named "template"`},
-	{"fqdn: vm.example.org", false, `the FQDN "vm.example.org"`},
-	{"preserve_hostname: yes", false, "will keep the image's hostname"},
-	{"vendor_data: {enabled: false}", false, "will not report"},
-	{"vendor_data: false", false, "will not report"},
-	{"vendor_data: {disabled_handlers: [text/cloud-boothook]}", false, "will not be expanded"},
-	{"vendor_data: {enabled: off}\nusers: [ops]", false, "add default to users"},
-	{"vendor_data: {prefix: /bin/true}\nphone_home: {url: u}", false, "sets a prefix"},
-	{"allow_public_ssh_keys: false\nssh_authorized_keys: [k]", false, "will not work"},
-	{"cloud_init_modules: [set_hostname, users_groups]", false, "will not work"},
-	{"cloud_init_modules: [ssh, users_groups]", false, "omits set_hostname"},
-	{"cloud_final_modules: [scripts-user]", false, "may not report"},
-	{"cloud_final_modules: [phone-home]\nphone_home: {url: u}", false, "may not report"},
-	{"users: [default, ops]", true, ""},
-	{"users: [ops]", true, "network boot the machine again"},
-	{"ssh_authorized_keys: [k]", true, "network boot the machine again"},
-	{"phone_home: {url: u}", true, "network boot the machine again"},
+	{"users: [{name: ops}]\nssh_authorized_keys: [k]\nphone_home: {url: u}", ""},
+	{"hostname: db-1\nfqdn: db-1.example.org\npreserve_hostname: false", ""},
+	{"vendor_data: {enabled: true}\nallow_public_ssh_keys: false", ""},
+	{"cloud_init_modules: [set-hostname, [users-groups, always], {name: cc_ssh}]\ncloud_final_modules: [phone-home]", ""},
+	{"hostname: template", `will be named "template"`},
+	{"fqdn: vm.example.org", `the FQDN "vm.example.org"`},
+	{"preserve_hostname: yes", "will keep the image's hostname"},
+	{"vendor_data: {enabled: false}", "will not report"},
+	{"vendor_data: false", "will not report"},
+	{"vendor_data: {disabled_handlers: [text/cloud-boothook]}", "will not be expanded"},
+	{"vendor_data: {enabled: off}\nusers: [ops]", "add default to users"},
+	{"vendor_data: {prefix: /bin/true}\nphone_home: {url: u}", "sets a prefix"},
+	{"allow_public_ssh_keys: false\nssh_authorized_keys: [k]", "will not work"},
+	{"cloud_init_modules: [set_hostname, users_groups]", "will not work"},
+	{"cloud_init_modules: [ssh, users_groups]", "omits set_hostname"},
+	{"cloud_final_modules: [scripts-user]", "may not report"},
+	{"cloud_final_modules: [phone-home]\nphone_home: {url: u}", "may not report"},
 }
 
 func wantWarning(t *testing.T, text string, g Given, want string) {
@@ -70,7 +65,7 @@ func TestWhatUserDataCancelsIsFoundInEveryWrapping(t *testing.T) {
 	t.Parallel()
 	for _, c := range overriding {
 		for _, text := range wrapped(c.config) {
-			wantWarning(t, text, Given{Hostname: "db-1", Keys: true, OldAgent: c.oldAgent}, c.want)
+			wantWarning(t, text, Given{Hostname: "db-1", Keys: true}, c.want)
 		}
 	}
 }

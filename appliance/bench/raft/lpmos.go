@@ -126,7 +126,7 @@ func prepare(ctx context.Context, n *consensus.Node) error {
 		mac := fmt.Sprintf("52:54:00:00:%02x:%02x", i>>8, i&255)
 		session := fmt.Sprintf("session-%d", i)
 		if _, err := propose(fleet.ReportMachine{NewID: fmt.Sprintf("m-%03d", i), BootID: "boot-1", SessionHash: session, MAC: mac,
-			Inventory: wire.Inventory{NICs: []wire.NIC{{Name: "eth0", MAC: mac}}, Disks: []wire.Disk{{Name: "vda", Serial: fmt.Sprintf("D%d", i), SizeBytes: 8 << 30, LogicalSector: 512}}}}); err != nil {
+			Inventory: wire.Inventory{Version: wire.InventoryVersion, NICs: []wire.NIC{{Name: "eth0", MAC: mac}}, Disks: []wire.Disk{{Name: "vda", Serial: fmt.Sprintf("D%d", i), SizeBytes: 8 << 30, LogicalSector: 512}}}}); err != nil {
 			return err
 		}
 		made, err := propose(fleet.CreateTask{ID: taskID(i), TargetMAC: mac, Spec: fleet.Spec{Settings: fleet.Settings{Image: "tiny"}}, PhoneToken: "phone-" + mac})

@@ -138,7 +138,7 @@ func TestEveryTypeOfFrameIsStillSent(t *testing.T) {
 
 	const mac = "52:54:00:aa:00:01"
 	d.Sightings.Add(types.Sighting{MAC: mac, Kind: "dhcp"})
-	d.do(t, fleet.ReportMachine{NewID: "m-99", RegionID: "dc1", BootID: "b", SessionHash: "new", MAC: mac, Inventory: wire.Inventory{NICs: []wire.NIC{{MAC: mac}}}})
+	d.do(t, fleet.ReportMachine{NewID: "m-99", RegionID: "dc1", BootID: "b", SessionHash: "new", MAC: mac, Inventory: wire.Inventory{Version: wire.InventoryVersion, NICs: []wire.NIC{{MAC: mac}}}})
 	d.Cluster.Progress("t-09", wire.Progress{Stage: wire.StageDownloading, Percentage: 45})
 	expect("sighting", "hardware", "progress")
 

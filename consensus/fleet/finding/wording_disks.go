@@ -12,6 +12,7 @@ var aboutDisks = Wording{
 	"disk_name_ambiguous":    "{name:q} matches {count} disks on this machine|; use the WWN instead of the serial number, or vice versa",
 	"emptying_disks":         "erase disks",
 	"every_boot_ends":        "the machine is set to boot profile {profile} every time; this setting is cleared when the install starts",
+	"following_plans":        "install or erase with this version of LPMOS",
 	"holds_spanning":         "contains {storage}|; select it explicitly to use it",
 	"known_by_place":         "disk {name} has no serial number or WWN, so it is identified by its path ({path}) and size",
 	"named_disk_unfit":       "disk {name:q} is not suitable for image {image}[ ({because})]",

@@ -140,11 +140,11 @@ func TestAnErasePlanDoesNotDependOnTheKernelsNames(t *testing.T) {
 	}
 }
 
-func TestAnOlderAgentIsNeverAskedToEmptyDisks(t *testing.T) {
+func TestAnOutdatedAgentGetsNoPlan(t *testing.T) {
 	t.Parallel()
 	reported := inventory(plainDisk("A"), plainDisk("B"))
 	reported.Version = 1
-	for _, set := range []settings.Settings{{Erase: wire.EraseQuick}, {Image: "debian-12", EraseOthers: wire.EraseQuick}} {
+	for _, set := range []settings.Settings{{Erase: wire.EraseQuick}, {Image: "debian-12"}} {
 		if _, err := planWith(reported, set); err == nil || !strings.Contains(err.Error(), "network boot the machine again") {
 			t.Errorf("%s: %v", set.Purpose(), err)
 		}

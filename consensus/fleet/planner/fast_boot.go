@@ -90,8 +90,6 @@ func machineBarsFastBoot(m *planning.Machine, img *planning.Image) *wire.Finding
 		return nil
 	case inv.CPU.Arch == "arm64": // Debian builds it without CONFIG_KEXEC_FILE
 		return found("no_kexec_on_arm64")
-	case m.OldAgentWaits:
-		return found("no_kexec_in_old_agent")
 	case inv.Firmware.Mode == "uefi" && !f.UEFI, inv.Firmware.Mode == "bios" && !f.BIOS:
 		return found("no_loader_for_firmware", "image", img.Name)
 	case !inv.Firmware.SecureBoot:

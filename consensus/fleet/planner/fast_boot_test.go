@@ -47,7 +47,6 @@ func TestAPlanHasAFastBootOrSaysWhyNot(t *testing.T) {
 		"an unknown loader":          {change: func(f facts, _ machine) { f.Entry, f.NoEntry = nil, "it is LILO" }, whyNot: "it is LILO"},
 		"no cloud-init":              {change: func(f facts, _ machine) { f.Config = wire.ConfigNone }, whyNot: "cannot report"},
 		"no seed":                    {change: func(f facts, _ machine) { f.NoSeed = "it is full" }, whyNot: "cannot report"},
-		"a released agent":           {change: func(_ facts, m machine) { m.Version = 1 }, whyNot: "agent is outdated"},
 		"no loader for the firmware": {change: func(f facts, _ machine) { f.UEFI = false }, whyNot: "a second time"},
 		"an unsigned kernel":         {secureBoot: true, change: func(f facts, _ machine) { f.Entry.Signers = nil }, whyNot: "kernel of image debian-12 is not signed", warns: true},
 		"another vendor's kernel":    {secureBoot: true, change: func(f facts, _ machine) { f.Entry.Signers = []string{"Canonical"} }, whyNot: "signed by Canonical"},

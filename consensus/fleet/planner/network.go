@@ -67,7 +67,7 @@ func checkNetwork(set settings.Settings, m *planning.Machine) error {
 
 // planNetwork works out the network that a form alone gives a machine that has reported.
 func planNetwork(f *settings.NetworkForm, m *planning.Machine, img *planning.Image) (p plannedNetwork, err error) {
-	agentIsTooOld := m.OldAgentWaits || img.System() == wire.ConfigCoreOS && m.Inventory.Version < wire.VersionIPv6
+	agentIsTooOld := img.System() == wire.ConfigCoreOS && m.Inventory.Version < wire.VersionIPv6
 	if f.HasIPv6() && agentIsTooOld {
 		return p, conflict(found("agent_without_ipv6", "machine", m.Name))
 	}

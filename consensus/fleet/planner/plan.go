@@ -81,11 +81,8 @@ func makePlan(in planning.Input, spec spec) (wire.Plan, error) {
 	if err := checkEncryption(in); err != nil {
 		return wire.Plan{}, err
 	}
-	if spec.EmptiesDisks() && m.OldAgentWaits {
-		return wire.Plan{}, errOldAgent(m, found("emptying_disks"))
-	}
-	if spec.UsesStorage() && m.OldAgentWaits {
-		return wire.Plan{}, errOldAgent(m, found("using_storage"))
+	if m.OldAgentWaits { // it would drop the fields that it does not know, and then refuse the plan's hash
+		return wire.Plan{}, errOldAgent(m, found("following_plans"))
 	}
 	if spec.OnlyErases() {
 		return planErase(m, spec.Settings)

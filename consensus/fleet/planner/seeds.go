@@ -31,9 +31,6 @@ func addOldSeeds(p *wire.Plan, m *planning.Machine, img *planning.Image) {
 		}
 		seeds := planning.SeedsOf(d)
 		if len(seeds) == 0 && !hasUnlistedSeed(d.Contents) {
-			if m.OldAgentWaits && isOneSeedlikeVolume(d.Contents) {
-				warn(p, found("may_hold_old_seed", "name", d.Name, "disk", d.ID()))
-			}
 			continue
 		}
 		if why := whySeedStays(d, disks, m); why != nil {
@@ -56,17 +53,11 @@ func addOldSeeds(p *wire.Plan, m *planning.Machine, img *planning.Image) {
 		return
 	}
 	warn(p, warnings...)
-	if !m.OldAgentWaits {
-		p.SeedsLeft = left
-	}
+	p.SeedsLeft = left
 }
 
 func mayHoldSeed(d wire.Disk) bool {
-	return len(planning.SeedsOf(d)) > 0 || hasUnlistedSeed(d.Contents) || isOneSeedlikeVolume(d.Contents)
-}
-
-func isOneSeedlikeVolume(c wire.Contents) bool {
-	return len(c.Partitions) == 0 && slices.ContainsFunc(c.Signatures, planning.IsSeedFilesystem)
+	return len(planning.SeedsOf(d)) > 0 || hasUnlistedSeed(d.Contents)
 }
 
 // hasUnlistedSeed reports whether the contents are the record of an install (see written), which has the
@@ -101,8 +92,6 @@ func whySeedStays(d wire.Disk, all []wire.Disk, m *planning.Machine) *wire.Findi
 		return found("seed_disk_has_twin")
 	case d.Contents.Unreadable != "":
 		return found("seed_disk_unreadable")
-	case m.OldAgentWaits:
-		return found("seed_with_old_agent")
 	}
 	return nil
 }

@@ -28,17 +28,15 @@ func TestAnOldSeedIsRelabelledOrWarnedOf(t *testing.T) {
 		relabels bool
 		says     string
 	}{
-		"a partition":                   {func(found) {}, true, "disk sdb (DATA) contains old first-boot data in partition 5, which will be relabeled"},
-		"a whole disk":                  {func(f found) { f.Contents, f.Seeds = wholeISO, []int{0} }, true, "will be relabeled"},
-		"beside a system":               {func(f found) { f.Inventory.Firmware.Mode, f.Contents.OS = "bios", "Debian" }, true, "the BIOS may boot the old OS on disk DATA instead of the new OS on disk DISK-A"},
-		"read-only":                     {func(f found) { f.ReadOnly = true }, false, "the disk is read-only"},
-		"a stick":                       {func(f found) { f.Transport = "usb" }, false, "the disk is removable"},
-		"on a SAN":                      {func(f found) { f.Transport = "fc" }, false, "network storage"},
-		"failing":                       {func(f found) { f.Contents.Unreadable = "sector 9" }, false, "partly unreadable"},
-		"without a name":                {func(f found) { f.Serial = "" }, false, "cannot be distinguished from another"},
-		"a CD":                          {func(f found) { f.Contents, f.Seeds, f.SeedDrives = wire.Contents{}, nil, []string{"sr0"} }, false, "drive sr0"},
-		"an old agent":                  {func(f found) { f.Version, f.Seeds = 1, nil }, false, "network boot the machine again"},
-		"an old agent and a whole disk": {func(f found) { f.Version, f.Contents, f.Seeds = 1, wholeISO, nil }, false, "too old to detect"},
+		"a partition":     {func(found) {}, true, "disk sdb (DATA) contains old first-boot data in partition 5, which will be relabeled"},
+		"a whole disk":    {func(f found) { f.Contents, f.Seeds = wholeISO, []int{0} }, true, "will be relabeled"},
+		"beside a system": {func(f found) { f.Inventory.Firmware.Mode, f.Contents.OS = "bios", "Debian" }, true, "the BIOS may boot the old OS on disk DATA instead of the new OS on disk DISK-A"},
+		"read-only":       {func(f found) { f.ReadOnly = true }, false, "the disk is read-only"},
+		"a stick":         {func(f found) { f.Transport = "usb" }, false, "the disk is removable"},
+		"on a SAN":        {func(f found) { f.Transport = "fc" }, false, "network storage"},
+		"failing":         {func(f found) { f.Contents.Unreadable = "sector 9" }, false, "partly unreadable"},
+		"without a name":  {func(f found) { f.Serial = "" }, false, "cannot be distinguished from another"},
+		"a CD":            {func(f found) { f.Contents, f.Seeds, f.SeedDrives = wire.Contents{}, nil, []string{"sr0"} }, false, "drive sr0"},
 	} {
 		inv := withOldSeed()
 		c.change(found{&inv, &inv.Disks[1]})

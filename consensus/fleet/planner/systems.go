@@ -51,9 +51,7 @@ func planSystem(p *wire.Plan, m *planning.Machine, spec spec, img *planning.Imag
 		return planTalos(p, m, spec, img, relayed)
 	case wire.ConfigTalosMetal:
 		warn(p, found("talos_metal", "image", img.Name))
-		if !m.OldAgentWaits {
-			p.FirstBoot.System = wire.ConfigTalosMetal
-		}
+		p.FirstBoot.System = wire.ConfigTalosMetal
 		return nil
 	}
 	return addValues(p, m, spec)
@@ -61,9 +59,6 @@ func planSystem(p *wire.Plan, m *planning.Machine, spec spec, img *planning.Imag
 
 // planIgnition plans the Ignition file, which the system reads from the partition of that name.
 func planIgnition(p *wire.Plan, m *planning.Machine, spec spec, img *planning.Image, name string, relayed bool) error {
-	if m.OldAgentWaits {
-		return errOldAgent(m, found("writing_ignition"))
-	}
 	named := func(part wire.Partition) bool { return part.FSLabel == name || part.Label == name }
 	usable := func(part wire.Partition) bool {
 		return named(part) && (part.Filesystem == "ext4" || part.Filesystem == "btrfs")
@@ -102,12 +97,7 @@ func planTalos(p *wire.Plan, m *planning.Machine, spec spec, img *planning.Image
 		return err
 	}
 	fb := &p.FirstBoot
-	switch {
-	case !m.OldAgentWaits:
-		fb.System = wire.ConfigTalos
-	case fb.FilledUserData() != fb.UserData: // all else is in the seed that it writes
-		return errOldAgent(m, found("filling_in_talos"))
-	}
+	fb.System = wire.ConfigTalos
 	gets := found("talos_configuration")
 	if wire.FormatOf(fb.UserData) == wire.FormatNone {
 		gets = found("talos_name_and_network")

@@ -17,18 +17,16 @@ const (
 func TestAPlanSaysWhatReachesEachSystem(t *testing.T) {
 	keys := []string{"ssh-ed25519 AAAA me"}
 	for _, c := range []struct {
-		system   wire.Configurer
-		set      settings.Settings
-		oldAgent bool
-		refused  bool
-		says     string
+		system  wire.Configurer
+		set     settings.Settings
+		refused bool
+		says    string
 	}{
 		{system: wire.ConfigCoreOS, set: settings.Settings{UserData: someIgnition, SSHKeys: keys}, says: "in partition 3 (ext4 boot) sets up the hostname, the network, SSH keys for user core and a unit that reports the first boot; the user data is merged"},
 		{system: wire.ConfigFlatcar, says: "in partition 6 (btrfs OEM)"},
 		{system: wire.ConfigFlatcar, set: settings.Settings{UserData: "#cloud-config\n"}, refused: true, says: "provide an Ignition file"},
 		{system: wire.ConfigCoreOS, set: settings.Settings{UserData: "variant: fcos\nversion: 1.5.0\n"}, refused: true, says: "butane FILE"},
 		{system: wire.ConfigCoreOS, set: settings.Settings{NetworkConfig: "version: 2\n"}, refused: true, says: "use the network settings"},
-		{system: wire.ConfigCoreOS, oldAgent: true, refused: true, says: "network boot the machine again"},
 		{system: wire.ConfigCloudInit, set: settings.Settings{UserData: someIgnition}, refused: true, says: "choose Fedora CoreOS or Flatcar"},
 		{system: wire.ConfigCloudInit, set: settings.Settings{UserData: someTalos}, refused: true, says: "Talos nocloud image"},
 		{system: wire.ConfigTalos, set: settings.Settings{UserData: someTalos}, says: "TCP port 50000"},
@@ -37,16 +35,12 @@ func TestAPlanSaysWhatReachesEachSystem(t *testing.T) {
 		{system: wire.ConfigTalos, says: "will wait in maintenance mode"},
 		{system: wire.ConfigTalos, set: settings.Settings{UserData: someTalos, SSHKeys: keys}, says: "the SSH keys are ignored"},
 		{system: wire.ConfigTalosMetal, set: settings.Settings{UserData: someTalos}, says: "use the Talos nocloud image"},
-		{system: wire.ConfigTalos, set: settings.Settings{UserData: someTalos + "  a: {{name}}"}, oldAgent: true, refused: true, says: "network boot the machine again"},
 		{system: wire.ConfigTalos, set: settings.Settings{UserData: someTalos + "  a: [{{labels.row}}, {{gateway}}]"}, refused: true, says: "machine web1 has no value for gateway, labels.row"},
 		{system: wire.ConfigTalos, set: settings.Settings{UserData: someTalos + "  a: {{lpmos.ip}}"}, refused: true, says: `unknown variable "ip"`},
 		{system: wire.ConfigTalos, set: settings.Settings{UserData: someTalos + "  a: {{labels.odd}}"}, refused: true, says: "must be a single line"},
 		{system: wire.ConfigTalos, set: settings.Settings{UserData: someTalos + "  a: |\n    {{labels.rack}}"}, says: "inserted unquoted"},
 	} {
 		m := rackedMachine(wire.InventoryVersion)
-		if c.oldAgent {
-			m = rackedMachine(1)
-		}
 		p, err := planFor(m, c.set, imageOf(c.system))
 		says := strings.Join(append(p.Notes, p.Warnings...), "; ")
 		if err != nil {

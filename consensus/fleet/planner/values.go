@@ -102,12 +102,6 @@ func valueOfName(values map[string]string, name string) (value string, exists bo
 // missing or might not stay text.
 func addValues(p *wire.Plan, m *planning.Machine, spec spec) error {
 	use := findValueUse(p.FirstBoot.UserData)
-	if m.OldAgentWaits {
-		if use.isSeen() {
-			return errOldAgent(m, found("giving_variables"))
-		}
-		return nil
-	}
 	if !use.mayUseAny() {
 		return nil
 	}

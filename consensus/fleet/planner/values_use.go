@@ -21,9 +21,9 @@ type valueReference struct {
 	raw      bool // cloud-init puts it into the text as it is
 }
 
-func (u valueUse) isSeen() bool { return len(u.references) > 0 || u.all || u.allLabels }
-
-func (u valueUse) mayUseAny() bool { return u.isSeen() || u.hidden }
+func (u valueUse) mayUseAny() bool {
+	return len(u.references) > 0 || u.all || u.allLabels || u.hidden
+}
 
 // takesInBulk reports whether the variable may be used without being named.
 func (u valueUse) takesInBulk(name string) bool {

@@ -17,8 +17,6 @@ func growVolumes(p *wire.Plan, m *planning.Machine, img *planning.Image) {
 		why = found("volumes_without_seed")
 	case f.Config != wire.ConfigCloudInit && f.Config != "":
 		why = found("volumes_without_cloud_init")
-	case m.OldAgentWaits:
-		why = found("volumes_with_old_agent")
 	}
 	if why != nil {
 		warn(p, found("volumes_stay", "image", img.Name, "because", why))

@@ -65,7 +65,7 @@ type Machine struct {
 	// MACs are those of its own NICs, as Inventory was classified. Every plan names them.
 	MACs []string `json:"-"`
 	// OldAgentWaits says that the plan would be carried out by an agent that has been waiting since before the
-	// upgrade. It has to get its plans without the fields of wire.InventoryVersion 2.
+	// upgrade. It does not know the fields of wire.InventoryVersion 2, so it gets no new plan.
 	OldAgentWaits bool `json:"old_agent_waits,omitempty"`
 
 	Disk    string            `json:"disk,omitempty"` // the name or rule in its record
