@@ -1,5 +1,3 @@
-//go:build !linux
-
 package cli
 
 import (
@@ -11,6 +9,7 @@ import (
 	"golang.org/x/term"
 )
 
+// IsTerminal reports whether f is a terminal; /dev/null is not.
 func IsTerminal(f any) bool {
 	file, ok := f.(*os.File)
 	return ok && term.IsTerminal(int(file.Fd()))
