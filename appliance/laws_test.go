@@ -51,7 +51,7 @@ var readPackages = sync.OnceValues(func() (map[string]*build.Package, error) {
 // room is the part of the house a package belongs to.
 func room(pkg string) string {
 	for _, r := range []string{".", "cmd/lpmos-agent", "cmd", "appliance/agents", "appliance/testkit", "appliance", "netboot", "agent/plain", "agent/quirks", "agent/wire", "agent/disk",
-		"agent/pefile", "agent/sbat", "agent/efikeys", "agent/inflate", "agent/checksum", "agent/luks", "agent", "images", "ui", "consensus/consensustest", "consensus/fleet", "consensus"} {
+		"agent/pefile", "agent/sbat", "agent/efikeys", "agent/inflate", "agent/luks", "agent", "images", "ui", "consensus/consensustest", "consensus/fleet", "consensus"} {
 		if pkg == r || strings.HasPrefix(pkg, r+"/") {
 			return r
 		}
@@ -73,14 +73,13 @@ var arrows = map[string][]string{
 	"consensus":               {"consensus/fleet", "agent/wire"},
 	"consensus/fleet":         {"agent/quirks", "agent/sbat", "agent/wire"},
 	"cmd/lpmos-agent":         {"agent", "agent/quirks", "agent/wire", "agent/disk", "agent/luks"},
-	"agent":                   {"agent/quirks", "agent/wire", "agent/disk", "agent/pefile", "agent/sbat", "agent/efikeys", "agent/inflate", "agent/checksum", "agent/luks"},
+	"agent":                   {"agent/quirks", "agent/wire", "agent/disk", "agent/pefile", "agent/sbat", "agent/efikeys", "agent/inflate", "agent/luks"},
 	"agent/quirks":            {"agent/wire"},
 	"agent/disk":              {},
 	"agent/pefile":            {},
 	"agent/sbat":              {"agent/pefile", "agent/wire"},
 	"agent/efikeys":           {"agent/disk", "agent/wire"},
-	"agent/inflate":           {"agent/checksum"},
-	"agent/checksum":          {},
+	"agent/inflate":           {},
 	"agent/luks":              {},
 	"agent/plain":             {},
 	"agent/wire":              {},

@@ -2,8 +2,7 @@ package inflate
 
 import (
 	"encoding/binary"
-
-	"github.com/lpmos/lpmos/agent/checksum"
+	"hash/crc32"
 )
 
 // Input and output pass through arrays inside the Decoder, which is worth the copying. The
@@ -102,7 +101,7 @@ func (out *output) flush() error {
 	if len(fresh) > len(out.dst) {
 		return errLong
 	}
-	out.crc = checksum.UpdateCRC(out.crc, fresh)
+	out.crc = crc32.Update(out.crc, crc32.IEEETable, fresh)
 	out.dst = out.dst[move(out.dst, fresh):]
 	keep := min(out.at, maxDistance)
 	move(out.buf[:], out.buf[out.at-keep:out.at])

@@ -1,11 +1,11 @@
 package install
 
 import (
+	"crypto/sha256"
 	"encoding/hex"
 	"errors"
 	"fmt"
 
-	"github.com/lpmos/lpmos/agent/checksum"
 	"github.com/lpmos/lpmos/agent/inflate"
 	"github.com/lpmos/lpmos/agent/share"
 	"github.com/lpmos/lpmos/agent/wire"
@@ -108,6 +108,6 @@ func (a arrival) unpack(z *inflate.Decoder, raw []byte, name string) error {
 
 // digest is the name of a chunk.
 func digest(raw []byte) string {
-	sum := checksum.SHA256(raw)
+	sum := sha256.Sum256(raw)
 	return hex.EncodeToString(sum[:])
 }

@@ -4,12 +4,12 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"hash/crc32"
 	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
-	"github.com/lpmos/lpmos/agent/checksum"
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
@@ -51,7 +51,7 @@ type written struct {
 	sum, spot uint32 // unless zeros
 }
 
-func spotSum(raw []byte) uint32 { return checksum.CRC(raw[:min(spotBytes, len(raw))]) }
+func spotSum(raw []byte) uint32 { return crc32.ChecksumIEEE(raw[:min(spotBytes, len(raw))]) }
 
 // newVerifier expects the seed, and every chunk but the first and the kept ones, to be written or zeroed.
 func newVerifier(in *installer, t *target, kept *keptChunks) *verifier {
@@ -173,7 +173,7 @@ func (v *verifier) flush(ctx context.Context, flushed chan<- written) error {
 // check reads the first n bytes back.
 func (v *verifier) check(w written, n int64, sum uint32) error {
 	return v.read(span{w.off, n}, func(raw []byte) error {
-		if w.zeros && !allZero(raw) || !w.zeros && checksum.CRC(raw) != sum {
+		if w.zeros && !allZero(raw) || !w.zeros && crc32.ChecksumIEEE(raw) != sum {
 			return v.differs(w.off)
 		}
 		return nil

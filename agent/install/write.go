@@ -2,12 +2,12 @@ package install
 
 import (
 	"context"
+	"hash/crc32"
 	"maps"
 	"slices"
 	"sync"
 	"sync/atomic"
 
-	"github.com/lpmos/lpmos/agent/checksum"
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
@@ -92,7 +92,7 @@ func (in *installer) download(ctx context.Context, kept wire.ChunkSet, verifiers
 		if places[i] == nil {
 			continue
 		}
-		place, err := store(i, raw, checksum.CRC(raw))
+		place, err := store(i, raw, crc32.ChecksumIEEE(raw))
 		if err != nil {
 			return err
 		}
@@ -119,7 +119,7 @@ func (in *installer) writeChunk(verifiers []*verifier, place int, raw []byte, su
 func (in *installer) writeEncrypted(verifiers []*verifier, place int, buf []byte) error {
 	off := in.chunkAt(place).off
 	in.encrypted.encrypt(buf, off)
-	sum := checksum.CRC(buf)
+	sum := crc32.ChecksumIEEE(buf)
 	return together(verifiers, func(v *verifier) error { return v.write(off, buf, sum) })
 }
 
@@ -158,7 +158,7 @@ func (v *verifier) writeSeed() error {
 	buf := v.buffers.get(len(v.seed))
 	defer v.buffers.put(buf)
 	copy(buf, v.seed)
-	return v.write(v.table.seedOff, buf, checksum.CRC(buf))
+	return v.write(v.table.seedOff, buf, crc32.ChecksumIEEE(buf))
 }
 
 // zero makes the image's zero chunks zeros on the disk. It takes one at a time, because Linux locks the

@@ -2,11 +2,11 @@ package share
 
 import (
 	"bytes"
+	"crypto/sha256"
 	"fmt"
 	"io"
 	"slices"
 
-	"github.com/lpmos/lpmos/agent/checksum"
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
@@ -70,7 +70,7 @@ func (k *Chunk) read(body Body, pieces wire.Pieces) ([]byte, error) {
 			if end > got {
 				break
 			}
-			if !pieces.Match(good, checksum.SHA256(member[good:end])) {
+			if !pieces.Match(good, sha256.Sum256(member[good:end])) {
 				pieces = nil // it may only be packed differently: its name decides
 				break
 			}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"compress/gzip"
 	"context"
+	"crypto/sha256"
 	"crypto/subtle"
 	"encoding/base64"
 	"encoding/hex"
@@ -19,7 +20,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/lpmos/lpmos/agent/checksum"
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
@@ -180,7 +180,7 @@ func (c *Cache) pack(name string, place int) ([]byte, error) {
 	}
 	var member bytes.Buffer
 	err := c.disk(place, func(raw []byte) error {
-		if sum := checksum.SHA256(raw); hex.EncodeToString(sum[:]) != name {
+		if sum := sha256.Sum256(raw); hex.EncodeToString(sum[:]) != name {
 			return ErrGone
 		}
 		member.Grow(len(raw) + len(raw)/1024)                // by doubling it could reach twice that
