@@ -178,11 +178,13 @@ func TestWhatEmergencyAccessRefuses(t *testing.T) {
 		o.ask(asRoot, "POST /machines/actions", `{"select": "*", "action": "power_on"}`, 409, "one machine at a time")
 		o.ask(asRoot, "POST "+machinePath(3)+"/boot", `{"profile": "memtest"}`, 503)
 
-		obstacle := filepath.Join(o.dataDir, emergency.Dir, "writing")
+		journal := filepath.Join(o.dataDir, emergency.Dir)
 		time.Sleep(time.Second)
-		o.check(os.MkdirAll(obstacle, 0o700))
+		o.check(os.Rename(journal, journal+".away"))
+		o.check(os.WriteFile(journal, nil, 0o600)) // now even root cannot write there
 		o.ask(asRoot, "POST "+machinePath(3)+"/power", hardOff, 507, "was not performed")
-		o.check(os.Remove(obstacle))
+		o.check(os.Remove(journal))
+		o.check(os.Rename(journal+".away", journal))
 
 		o.bmc(3).mu.Lock()
 		o.bmc(3).uuid = o.stored(1).IDs.UUID

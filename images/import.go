@@ -13,6 +13,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/lpmos/lpmos/agent/plain/atomicfile"
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/images/internal/inspect"
 )
@@ -278,7 +279,7 @@ func (imp *importing) finish(m wire.Manifest) (string, error) {
 		shards[filepath.Dir(s.chunkPath(name))] = true
 	}
 	for dir := range shards {
-		if err := syncDir(dir); err != nil {
+		if err := atomicfile.SyncDir(dir); err != nil {
 			return "", fmt.Errorf("failed to store chunks: %w", err)
 		}
 	}

@@ -187,7 +187,7 @@ func (s *Store) manifestPath(digest string) string {
 }
 
 // writeFile writes a whole file durably: temporary file, fsync, rename. The
-// caller makes the name itself durable with syncDir.
+// caller makes the name itself durable with atomicfile.SyncDir.
 func (s *Store) writeFile(path string, data []byte) error {
 	f, err := os.CreateTemp(s.path("tmp"), "w")
 	if err != nil {
@@ -205,19 +205,6 @@ func (s *Store) writeFile(path string, data []byte) error {
 		return err
 	}
 	return os.Rename(f.Name(), path)
-}
-
-// syncDir makes the names in a directory durable.
-func syncDir(dir string) error {
-	d, err := os.Open(dir)
-	if err != nil {
-		return err
-	}
-	err = d.Sync()
-	if cerr := d.Close(); err == nil {
-		err = cerr
-	}
-	return err
 }
 
 // readAtMost reads all of r and fails when it holds more than limit bytes.

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"os"
 
+	"github.com/lpmos/lpmos/agent/plain/atomicfile"
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
@@ -121,7 +122,7 @@ func (s *Store) writeManifest(digest string, data []byte) error {
 	if err := s.writeFile(s.manifestPath(digest), data); err != nil {
 		return fmt.Errorf("store manifest: %w", err)
 	}
-	if err := syncDir(s.path("manifests")); err != nil {
+	if err := atomicfile.SyncDir(s.path("manifests")); err != nil {
 		if s.images[digest] == nil {
 			os.Remove(s.manifestPath(digest)) // it references nothing yet
 		}

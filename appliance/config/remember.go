@@ -14,6 +14,7 @@ import (
 
 	"go.yaml.in/yaml/v4"
 
+	"github.com/lpmos/lpmos/agent/plain/atomicfile"
 	"github.com/lpmos/lpmos/agent/plain/textfile"
 )
 
@@ -105,16 +106,8 @@ func replace(file string, content []byte) error {
 	if real, err := filepath.EvalSymlinks(file); err == nil {
 		file = real // keep the symlink
 	}
-	f, err := os.CreateTemp(filepath.Dir(file), ".lpmos-")
-	if err != nil {
-		return err
-	}
-	_, err = f.Write(content)
-	if err = errors.Join(err, owner(f), f.Chmod(mode), f.Sync(), f.Close()); err == nil {
-		err = os.Rename(f.Name(), file)
-	}
-	if err != nil {
-		os.Remove(f.Name()) //nolint:errcheck // the first error is the one to report
-	}
-	return err
+	return atomicfile.WriteFunc(file, 0o600, func(f *os.File) error {
+		_, err := f.Write(content)
+		return errors.Join(err, owner(f), f.Chmod(mode))
+	})
 }

@@ -14,6 +14,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/lpmos/lpmos/agent/plain/atomicfile"
 	"github.com/lpmos/lpmos/agent/plain/jsonsum"
 	"github.com/lpmos/lpmos/consensus/fleet"
 )
@@ -161,41 +162,23 @@ func (j *journal) store(action fleet.OfflineAction) error {
 	if err != nil {
 		return err
 	}
-	if err := writeDurably(j.path(action.ID), "writing", append(text, '\n')); err != nil {
+	if err := writeDurably(j.path(action.ID), append(text, '\n')); err != nil {
 		return err
 	}
 	j.actions[action.ID] = action
 	return nil
 }
 
-// writeDurably replaces a file atomically, and returns once that would survive a power cut. Each writer needs
-// its own name for the temporary file.
-func writeDurably(path, temporaryName string, content []byte) error {
+// writeDurably replaces a file atomically, and returns once that would survive a power cut.
+func writeDurably(path string, content []byte) error {
 	dir := filepath.Dir(path)
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return err
 	}
-	temporary := filepath.Join(dir, temporaryName)
-	f, err := os.OpenFile(temporary, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
-	if err != nil {
+	if err := atomicfile.Write(path, content, 0o600); err != nil {
 		return err
 	}
-	_, err = f.Write(content)
-	if err := errors.Join(err, f.Sync(), f.Close()); err != nil {
-		return err
-	}
-	if err := os.Rename(temporary, path); err != nil {
-		return err
-	}
-	return errors.Join(syncDir(dir), syncDir(filepath.Dir(dir)))
-}
-
-func syncDir(path string) error {
-	dir, err := os.Open(path)
-	if err != nil {
-		return err
-	}
-	return errors.Join(dir.Sync(), dir.Close())
+	return atomicfile.SyncDir(filepath.Dir(dir)) // the directory may be new
 }
 
 // ended returns the actions that can be reported, in the order of their Seq.

@@ -1,6 +1,7 @@
 package emergency
 
 import (
+	"cmp"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -66,8 +67,8 @@ func TestAResultIsReportedOnlyOnceItIsOnDisk(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), Dir)
 	j := mustOpen(t, dir, 0, noon)
 	id := mustAdd(t, j, powerOff)
-	obstacle := filepath.Join(dir, "writing")
-	if err := os.Mkdir(obstacle, 0o700); err != nil {
+	// With a file in place of the directory, even root cannot write.
+	if err := cmp.Or(os.Rename(dir, dir+".away"), os.WriteFile(dir, nil, 0o600)); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := j.add(powerOff); err == nil {
@@ -77,7 +78,7 @@ func TestAResultIsReportedOnlyOnceItIsOnDisk(t *testing.T) {
 	if got := j.ended(); len(got) != 0 {
 		t.Errorf("got %+v, want nothing to report", got)
 	}
-	if err := os.Remove(obstacle); err != nil {
+	if err := cmp.Or(os.Remove(dir), os.Rename(dir+".away", dir)); err != nil {
 		t.Fatal(err)
 	}
 	j.retryWrites()

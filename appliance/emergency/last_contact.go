@@ -53,5 +53,5 @@ func (c *lastContact) note(node *consensus.Node, disconnected bool) {
 		return
 	}
 	c.stored.Store(&at)
-	_ = writeDurably(c.path, "last-contact.new", []byte(at.Format(time.RFC3339)+"\n")) // it is only for a banner
+	_ = writeDurably(c.path, []byte(at.Format(time.RFC3339)+"\n")) // it is only for a banner
 }

@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/lpmos/lpmos/agent/plain/atomicfile"
 	"github.com/lpmos/lpmos/agent/plain/jsonsum"
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet"
@@ -80,8 +81,8 @@ func (a *Access) storeServed(next servedTasks, matches func(*fleet.Task) bool) e
 	})
 	path := filepath.Join(a.journal.dir, servedFile)
 	text, err := jsonsum.Marshal(next)
-	if err != nil || writeDurably(path, servedFile+".new", text) != nil {
-		err = cmp.Or(os.Remove(path), syncDir(a.journal.dir))
+	if err != nil || writeDurably(path, text) != nil {
+		err = cmp.Or(os.Remove(path), atomicfile.SyncDir(a.journal.dir))
 	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err

@@ -5,16 +5,17 @@ package hostnet
 import (
 	"bytes"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"hash/crc32"
 	"net/netip"
 	"os"
 	"path/filepath"
 	"slices"
+
+	"github.com/lpmos/lpmos/agent/plain/atomicfile"
 )
 
-// The names of the file in the data directory, and of its next version while that is written.
+// The names of the file in the data directory, and of a partial copy that a crash of 0.8.0 or earlier may have left.
 const (
 	File     = "host-network"
 	TempFile = File + ".tmp"
@@ -59,17 +60,8 @@ func (u *Used) Save(dataDir string) error {
 	if err != nil {
 		return err
 	}
-	f, err := os.OpenFile(filepath.Join(dataDir, TempFile), os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
-	if err != nil {
+	if err := atomicfile.Write(filepath.Join(dataDir, File), withChecksum(text), 0o600); err != nil {
 		return err
-	}
-	_, err = f.Write(withChecksum(text))
-	err = errors.Join(err, f.Sync(), f.Close())
-	if err == nil {
-		err = os.Rename(f.Name(), filepath.Join(dataDir, File))
-	}
-	if err != nil {
-		return errors.Join(err, os.Remove(f.Name()))
 	}
 	u.unsaved = false
 	return nil

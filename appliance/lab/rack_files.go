@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/lpmos/lpmos/agent/plain/atomicfile"
 	"github.com/lpmos/lpmos/consensus/flock"
 )
 
@@ -123,11 +124,7 @@ func copyOnce(from, to string) error {
 	if err != nil {
 		return err
 	}
-	// Rename into place, or a partial file would pass for a complete one next time.
-	if err := os.WriteFile(to+".new", content, 0o644); err != nil {
-		return err
-	}
-	return os.Rename(to+".new", to)
+	return atomicfile.Write(to, content, 0o644) // a partial file would pass for a complete one next time
 }
 
 // lastLine returns the last non-empty line of a log, for an error message.

@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/lpmos/lpmos/agent/plain/atomicfile"
 	"github.com/lpmos/lpmos/agent/plain/jsonsum"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/consensus/fleet/audit"
@@ -135,15 +136,7 @@ func (h *BackupHistory) save() error {
 	if err != nil {
 		return err
 	}
-	f, err := os.OpenFile(h.file+".new", os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
-	if err != nil {
-		return err
-	}
-	_, err = f.Write(data)
-	if err := errors.Join(err, f.Sync(), f.Close()); err != nil {
-		return err
-	}
-	return os.Rename(h.file+".new", h.file)
+	return atomicfile.Write(h.file, data, 0o600)
 }
 
 // successfulBackups adds the audit log's downloads to those that are known, and returns the ones that did not fail,

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"syscall"
 
+	"github.com/lpmos/lpmos/agent/plain/atomicfile"
 	"github.com/lpmos/lpmos/appliance/host/confine"
 	"github.com/lpmos/lpmos/appliance/hostnet"
 	"github.com/lpmos/lpmos/consensus"
@@ -67,7 +68,7 @@ func holdsState(name string) bool {
 // MayContain reports whether a node or its filesystem creates an entry with this name in the data directory.
 func MayContain(name string) bool {
 	others := []string{"emergency", hostnet.File, hostnet.TempFile, "images", bootfile.BootFilesDir, "lpmos.sock", NewSocket, "lost+found"}
-	return holdsState(name) || slices.Contains(others, name) || lease.IsFile(name)
+	return holdsState(name) || slices.Contains(others, name) || lease.IsFile(name) || strings.HasPrefix(name, atomicfile.TempPrefix)
 }
 
 // Check refuses a directory that is not a node's. If data_dir is mistyped, HandOver would give

@@ -8,6 +8,8 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+
+	"github.com/lpmos/lpmos/agent/plain/atomicfile"
 )
 
 // backupCall matches the program, the directory and the passphrase file in the units of all versions.
@@ -43,9 +45,5 @@ func (t BackupTimer) Upgrade() error {
 		return nil
 	}
 	command := fmt.Appendf(nil, backupCommand, old[1], old[2], old[3], string(old[4]))
-	// A full disk must not leave an empty unit.
-	if err := os.WriteFile(file+".new", bytes.Replace(text, old[0], command, 1), 0o644); err != nil {
-		return err
-	}
-	return os.Rename(file+".new", file)
+	return atomicfile.Write(file, bytes.Replace(text, old[0], command, 1), 0o644)
 }

@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/lpmos/lpmos/agent/plain/atomicfile"
 	"github.com/lpmos/lpmos/ui/api/client"
 )
 
@@ -62,16 +63,7 @@ func (l SavedLogin) Write() error {
 	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
 		return fmt.Errorf("cannot save the session: %w", err)
 	}
-	f, err := os.CreateTemp(filepath.Dir(path), ".login-") // with mode 0600
-	if err != nil {
-		return fmt.Errorf("cannot save the session: %w", err)
-	}
-	_, err = f.Write(append(b, '\n'))
-	if err = errors.Join(err, f.Close()); err == nil {
-		err = os.Rename(f.Name(), path)
-	}
-	if err != nil {
-		_ = os.Remove(f.Name())
+	if err := atomicfile.Write(path, append(b, '\n'), 0o600); err != nil {
 		return fmt.Errorf("cannot save the session: %w", err)
 	}
 	return nil

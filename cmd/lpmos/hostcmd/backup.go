@@ -14,6 +14,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/lpmos/lpmos/agent/plain/atomicfile"
 	"github.com/lpmos/lpmos/appliance/backup"
 	"github.com/lpmos/lpmos/cmd/lpmos/cli"
 	"github.com/lpmos/lpmos/ui/api/client"
@@ -170,19 +171,8 @@ func (b BackupFile) Fetch(ctx context.Context, c *client.Client) (info backup.In
 	if err := os.Rename(part.Name(), b.File); err != nil {
 		return info, fmt.Errorf("cannot write backup: %w", err)
 	}
-	if err := syncDir(filepath.Dir(b.File)); err != nil {
+	if err := atomicfile.SyncDir(filepath.Dir(b.File)); err != nil {
 		return info, fmt.Errorf("cannot write backup: %w", err)
 	}
 	return info, nil
-}
-
-func syncDir(path string) error {
-	if cli.OnWindows {
-		return nil // it refuses to sync a directory that is open for reading
-	}
-	d, err := os.Open(path)
-	if err != nil {
-		return err
-	}
-	return errors.Join(d.Sync(), d.Close())
 }

@@ -8,10 +8,10 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"path/filepath"
 
 	"github.com/spf13/cobra"
 
+	"github.com/lpmos/lpmos/agent/plain/atomicfile"
 	"github.com/lpmos/lpmos/appliance/config"
 	"github.com/lpmos/lpmos/cmd/lpmos/cli"
 	"github.com/lpmos/lpmos/images/bootimage"
@@ -166,12 +166,7 @@ func bootImageExport(node *cli.Node, dataDir *string) *cobra.Command {
 			case err == nil && !force:
 				return &cli.Hinted{Err: &cli.ConflictError{Err: fmt.Errorf("%s already exists; nothing was written", args[0])}, Hint: "choose a different filename, or use --force to overwrite the file"}
 			}
-			root, err := os.OpenRoot(filepath.Dir(args[0]))
-			if err != nil {
-				return err
-			}
-			defer func() { _ = root.Close() }()
-			if err := replaceIn(root, filepath.Base(args[0]), 0o644, func(f *os.File) error { return image.Export(f) }); err != nil {
+			if err := atomicfile.WriteFunc(args[0], 0o644, func(f *os.File) error { return image.Export(f) }); err != nil {
 				return fmt.Errorf("cannot write %s: %w", args[0], err)
 			}
 			return node.Done(cmd.OutOrStdout(), "exported", args[0])

@@ -4,7 +4,6 @@ package hostcmd
 
 import (
 	"cmp"
-	"crypto/rand"
 	"errors"
 	"fmt"
 	"io"
@@ -14,6 +13,7 @@ import (
 	"syscall"
 
 	"github.com/lpmos/lpmos"
+	"github.com/lpmos/lpmos/agent/plain/atomicfile"
 	"github.com/lpmos/lpmos/appliance/host/datadir"
 	"github.com/lpmos/lpmos/cmd/lpmos/cli"
 	"github.com/lpmos/lpmos/images/bootimage"
@@ -117,7 +117,7 @@ func storeBootImage(dataDir string, write func(io.Writer) error) error {
 	if err != nil {
 		return err
 	}
-	return replaceIn(root, bootImageIn(""), 0o600, func(f *os.File) error {
+	return atomicfile.WriteIn(root, bootImageIn(""), 0o600, func(f *os.File) error {
 		// A node that does not start as root could not read root's files.
 		if owner := info.Sys().(*syscall.Stat_t); os.Geteuid() == 0 && owner.Uid != 0 {
 			dir, err := root.OpenFile(bootfile.BootFilesDir, os.O_RDONLY|syscall.O_DIRECTORY, 0)
@@ -150,18 +150,4 @@ func openBootFiles(dataDir string) (*os.Root, error) {
 		return nil, errors.Join(fmt.Errorf("data directory %s: %w", dataDir, err), root.Close())
 	}
 	return root, nil
-}
-
-// replaceIn writes a file completely or not at all.
-func replaceIn(root *os.Root, name string, mode fs.FileMode, write func(*os.File) error) error {
-	partial := name + "." + rand.Text()[:8]
-	f, err := root.OpenFile(partial, os.O_WRONLY|os.O_CREATE|os.O_EXCL, mode)
-	if err != nil {
-		return err
-	}
-	defer root.Remove(partial)
-	if err := cmp.Or(write(f), f.Sync(), f.Close()); err != nil {
-		return err
-	}
-	return root.Rename(partial, name)
 }

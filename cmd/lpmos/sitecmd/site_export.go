@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/lpmos/lpmos/agent/plain/atomicfile"
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/cmd/lpmos/cli"
 	"github.com/lpmos/lpmos/consensus/fleet"
@@ -171,15 +172,7 @@ func saveStored(ctx context.Context, c *client.Client, root *os.Root, name, dige
 	if err := root.MkdirAll(filepath.Dir(name), 0o755); err != nil {
 		return err
 	}
-	partial := name + ".partial"
-	f, err := root.OpenFile(partial, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
-	if err != nil {
-		return err
-	}
-	if err := errors.Join(copyHeld(f, remote, size), f.Close()); err != nil {
-		return errors.Join(err, root.Remove(partial))
-	}
-	return root.Rename(partial, name)
+	return atomicfile.WriteIn(root, name, 0o600, func(f *os.File) error { return copyHeld(f, remote, size) })
 }
 
 func copyHeld(to *os.File, from *images.Remote, size int64) error {

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/lpmos/lpmos/agent/plain/atomicfile"
 	"github.com/lpmos/lpmos/agent/plain/lazyregexp"
 	"github.com/lpmos/lpmos/cmd/lpmos/cli"
 	"github.com/lpmos/lpmos/ui/site"
@@ -42,12 +43,10 @@ func saveSecret(root *os.Root, to *site.Reference, text string) error {
 	if err := ignoreSecrets(root); err != nil {
 		return err
 	}
-	// An existing file would keep its mode.
-	partial := filepath.Join(site.SecretsFolder, ".partial")
-	if err := root.WriteFile(partial, []byte(text), 0o600); err != nil {
+	return atomicfile.WriteIn(root, to.File, 0o600, func(f *os.File) error {
+		_, err := f.WriteString(text)
 		return err
-	}
-	return root.Rename(partial, to.File)
+	})
 }
 
 // ignoreSecrets has git ignore the secrets folder. Existing rules come last, so that their exceptions still apply.
