@@ -25,8 +25,6 @@ func New(pattern string) *Regexp {
 	return r
 }
 
-func (r *Regexp) Find(b []byte) []byte { return r.compiled().Find(b) }
-
 func (r *Regexp) FindAll(b []byte, n int) [][]byte { return r.compiled().FindAll(b, n) }
 
 func (r *Regexp) FindAllString(s string, n int) []string { return r.compiled().FindAllString(s, n) }
@@ -54,14 +52,6 @@ func (r *Regexp) FindSubmatch(b []byte) [][]byte { return r.compiled().FindSubma
 func (r *Regexp) Match(b []byte) bool { return r.compiled().Match(b) }
 
 func (r *Regexp) MatchString(s string) bool { return r.compiled().MatchString(s) }
-
-func (r *Regexp) NumSubexp() int { return r.compiled().NumSubexp() }
-
-func (r *Regexp) ReplaceAll(src, repl []byte) []byte { return r.compiled().ReplaceAll(src, repl) }
-
-func (r *Regexp) ReplaceAllLiteral(src, repl []byte) []byte {
-	return r.compiled().ReplaceAllLiteral(src, repl)
-}
 
 func (r *Regexp) ReplaceAllString(src, repl string) string {
 	return r.compiled().ReplaceAllString(src, repl)
