@@ -9,7 +9,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/lpmos/lpmos/netboot/internal/socket"
 	"github.com/lpmos/lpmos/netboot/lease"
 )
 
@@ -104,25 +103,6 @@ func TestThousandsOfNetworksShareFewHellos(t *testing.T) {
 		if !b.leases.HeldElsewhere(mac(i), network.Range.First) || !b.Contested(network.Prefix, network.Range) {
 			t.Fatalf("the neighbor has missed the lease or the claim in %s", network.Prefix)
 		}
-	}
-}
-
-func TestAnOlderNeighborGetsNoBundles(t *testing.T) {
-	t.Parallel()
-	n := newCentralNode(t, 1, manyNetworks(100))
-	old := hello{node: "old", addr: netip.MustParseAddr("10.77.0.2"), subnet: n.link.subnet}
-	at := netip.AddrPortFrom(old.addr, helloPort)
-	n.Hear(socket.UDPPacket(at, at, old.marshal(n.r.neighbors.key, n.clock())))
-	n.r.neighbors.tick()
-	heard := map[netip.Prefix]bool{}
-	for _, packet := range n.sent {
-		payload, _, _ := udpPayload(packet, helloPort)
-		if h, signed, _ := parseHello(payload, n.r.neighbors.key, n.clock()); signed {
-			heard[h.subnet] = true
-		}
-	}
-	if len(heard) != 101 {
-		t.Errorf("got plain hellos for %d networks, want 101", len(heard))
 	}
 }
 

@@ -16,7 +16,6 @@ func (r *rig) fastInstalling() (complete func(refused string)) {
 	r.propose(fleet.PutImage{Image: fleet.Image{Name: "fast", OSType: "tiny", Digest: strings.Repeat("cd", 32), SizeBytes: 64 << 20, Sector: 512,
 		Facts: &wire.ImageFacts{Version: wire.FactsVersion, Table: "gpt", BIOS: true, UEFI: true, Entry: &wire.BootEntry{}}}})
 	report := machineReport()
-	report.Inventory.Version = wire.InventoryVersion
 	session := r.report(report)
 	r.propose(fleet.CreateTask{ID: "t-1", TargetMAC: mac, Spec: fleet.SpecOf(fleet.Settings{Image: "fast", FastBoot: true}), PhoneToken: "token-1"})
 	hash := r.task("t-1").PlanHash

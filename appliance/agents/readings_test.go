@@ -14,7 +14,6 @@ import (
 func (r *rig) checkable() (session string) {
 	r.propose(fleet.RaiseLevel{Level: fleet.LevelConsent})
 	req := machineReport()
-	req.Inventory.Version = wire.InventoryVersion
 	return r.report(req)
 }
 

@@ -249,9 +249,10 @@ func (r *rig) by(a *pintest.Caller, method, path string, body []byte) (int, stri
 
 func machineReport() wire.ReportRequest {
 	return wire.ReportRequest{BootID: "boot-0001", MAC: mac, IP: "10.77.0.101", Version: "t", Inventory: wire.Inventory{
-		System: wire.System{UUID: "8f4d6d1e-1111-4222-8333-000000000001", Serial: "SN1"},
-		NICs:   []wire.NIC{{Name: "eth0", MAC: mac}},
-		Disks:  []wire.Disk{{Name: "vda", Serial: "D1", SizeBytes: 8 << 30, LogicalSector: 512}},
+		Version: wire.InventoryVersion,
+		System:  wire.System{UUID: "8f4d6d1e-1111-4222-8333-000000000001", Serial: "SN1"},
+		NICs:    []wire.NIC{{Name: "eth0", MAC: mac}},
+		Disks:   []wire.Disk{{Name: "vda", Serial: "D1", SizeBytes: 8 << 30, LogicalSector: 512}},
 	}}
 }
 

@@ -12,7 +12,6 @@ func TestAnEraseGoesOnFromItsLastProgress(t *testing.T) {
 	r := newRig(t)
 	r.propose(fleet.RaiseLevel{Level: fleet.Level})
 	report := machineReport()
-	report.Inventory.Version = wire.InventoryVersion
 	session := r.report(report)
 	r.propose(fleet.CreateTask{ID: "t-1", TargetMAC: mac, Spec: fleet.SpecOf(fleet.Settings{Erase: wire.EraseClear})})
 	r.propose(fleet.DecideTask{TaskID: "t-1", Approved: true, PlanHash: r.task("t-1").PlanHash, Disks: 1, By: "anna"})
