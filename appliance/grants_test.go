@@ -42,6 +42,7 @@ func newGranters(t *testing.T) *granters {
 	}
 	g := &granters{t: t, c: consensustest.NewCluster(t, 3, nil), id: id, wire: pintest.New(t)}
 	g.agent = g.wire.Caller()
+	g.propose(fleet.RaiseLevel{Level: fleet.Level})
 	g.propose(fleet.PutCluster{Cluster: fleet.Cluster{ID: id.Cluster, CACert: id.CA.Raw, Sealed: id.Founding()}})
 	for i, n := range g.c.Nodes {
 		if err := g.grantor(n).make(t.Context()); err != nil { // each tries, one key is kept

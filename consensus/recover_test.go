@@ -124,6 +124,7 @@ func TestOneOfThreeGoesOnAndOthersJoinAnew(t *testing.T) {
 	t.Parallel()
 	consensustest.Bubble(t, func(t *testing.T) {
 		c := consensustest.NewCluster(t, 3, nil)
+		consensustest.Propose[any](t, c.Nodes[1], fleet.RaiseLevel{Level: fleet.Level})
 		consensustest.Propose[*fleet.Cluster](t, c.Nodes[1], fleet.PutCluster{Cluster: fleet.Cluster{ID: "c1"}})
 		for i := range 20 {
 			consensustest.Propose[*fleet.Image](t, c.Nodes[i%3], fleet.PutImage{Image: fleet.Image{Name: fmt.Sprint("image-", i), Digest: strings.Repeat("ab", 32), SizeBytes: 1}})

@@ -169,7 +169,7 @@ func TestOpenTofuUpgradesTheReleasedProvider(t *testing.T) {
 func TestOpenTofuUsesAReleasedNode(t *testing.T) {
 	t.Parallel()
 	layout := oneNode
-	layout.Binary = releasedBuild(t, "3afa03ff")
+	layout.Binary = releasedBuild(t, previousRelease(t))
 	r, token := tofuRack(t, layout, 1)
 	tofu := openTofu(r, token)
 	text := tofuMachine("db", presetRAID, "mirror = false")

@@ -41,7 +41,7 @@ func TestARunningAgentCarriesOn(t *testing.T) {
 	t.Parallel()
 	eachRelease(t, func(t *testing.T, r release) {
 		for name, c := range map[string]struct{ level, skip int }{
-			"beside older nodes":      {r.level, 0},
+			"beside older nodes":      {fleet.OldestLevel, 0},
 			"at the newest level":     {fleet.Level, 0},
 			"without reporting again": {fleet.Level, 1},
 		} {

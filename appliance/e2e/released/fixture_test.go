@@ -95,7 +95,7 @@ func (r release) unpack(t *testing.T) string {
 	}
 }
 
-// open starts a node on a log and waits until it takes writes.
+// open starts a node on a log and waits until it has applied all of it.
 func open(t *testing.T, dir string) *consensus.Node {
 	n, err := consensus.Open(consensus.Config{Dir: dir, Name: "n1", Logger: quiet, Now: then})
 	check(t, err)
@@ -103,8 +103,7 @@ func open(t *testing.T, dir string) *consensus.Node {
 	ctx, cancel := context.WithTimeout(t.Context(), testkit.Patience)
 	defer cancel()
 	check(t, n.Ready(ctx))
-	_, err = n.Propose(ctx, fleet.Advance{})
-	check(t, err)
+	check(t, n.Verify(ctx))
 	return n
 }
 
