@@ -65,6 +65,7 @@ func kept(dir, address string, more ...func(do func(fleet.Body) any)) (plain []b
 	do(fleet.PutCluster{Cluster: fleet.Cluster{ID: keys.Cluster, CACert: keys.CA.Raw, Sealed: keys.Founding()}})
 	do(fleet.PutNode{Node: fleet.Node{ID: keys.Node, Name: "old", RegionID: "dc1"}})
 	do(fleet.PutNode{Node: fleet.Node{ID: "the-other", Name: "other", RegionID: "dc2", ClusterAddress: address}})
+	do(fleet.RaiseLevel{Level: fleet.Level})
 	do(consensustest.Image())
 	for i := range 3 {
 		consensustest.Server(i, do)
