@@ -30,7 +30,6 @@ type handlerKey struct{}
 //
 //	facts plant              add the problems that no other script command makes
 //	facts compare            machine list, status and doctor
-//	facts compare-older      machine list and status, when the node sends no derived fields
 //	facts compare-dashboard  the dashboard's store, rows, filter and overview, run by Node.js
 //	facts plant-every-kind   let another node report a problem of each kind
 //	facts compare-every-kind status and the metrics
@@ -49,17 +48,9 @@ func factsCommand(ts *testscript.TestScript, _ bool, args []string) {
 		f.compareEveryKind()
 	case "compare":
 		f.checkAPI()
-		f.compareList(true)
+		f.compareList()
 		f.compareStatus()
 		f.compareDoctor()
-	case "compare-older":
-		f.serveSocket("data", http.HandlerFunc(f.serveAsOlderNode)) // the commands prefer this socket
-		f.stats.Problems = slices.DeleteFunc(f.stats.Problems, func(g types.ProblemGroup) bool { return g.Kind == types.ProblemWebhook })
-		f.compareList(false)
-		f.compareStatus()
-		if strings.Contains(ts.ReadFile("stdout"), "WEBHOOK") {
-			ts.Fatalf("status did not use the older node")
-		}
 	case "compare-dashboard":
 		f.compareDashboard()
 	default:
@@ -173,13 +164,10 @@ func (f *apiFacts) expect(texts ...string) {
 	}
 }
 
-func (f *apiFacts) compareList(knowsBootNIC bool) {
+func (f *apiFacts) compareList() {
 	f.ts.Check(f.ts.Exec("lpmos", "machine", "list", "--columns", "name,state,mac,detail"))
 	var needy []string
 	for _, m := range f.Machines {
-		if !knowsBootNIC && m.Addresses[m.BootMAC] == "" {
-			m.BootMAC = m.IDs.MACs[0]
-		}
 		f.expect(fmt.Sprintf("\n%s %s %s %s", m.Name, m.State, m.BootMAC, m.Detail))
 		if len(m.Problems) > 0 {
 			needy = append(needy, m.Name)
@@ -284,25 +272,4 @@ func (f *apiFacts) serveSocket(dir string, handler http.Handler) {
 	server := &httptest.Server{Listener: listener, Config: &http.Server{Handler: handler}}
 	server.Start()
 	f.ts.Defer(server.Close)
-}
-
-func (f *apiFacts) serveAsOlderNode(w http.ResponseWriter, r *http.Request) {
-	response := httptest.NewRecorder()
-	r.Header.Del("Accept-Encoding")
-	f.handler.ServeHTTP(response, r)
-	var body map[string]any
-	if err := json.Unmarshal(response.Body.Bytes(), &body); err != nil {
-		http.Error(w, err.Error(), http.StatusInternalServerError)
-		return
-	}
-	delete(body, "problems")
-	machines, _ := body["machines"].([]any)
-	for _, m := range machines {
-		for _, field := range []string{"state", "detail", "problems", "boot_mac"} {
-			delete(m.(map[string]any), field)
-		}
-	}
-	w.Header().Set("Content-Type", "application/json")
-	w.WriteHeader(response.Code)
-	_ = json.NewEncoder(w).Encode(body)
 }

@@ -104,7 +104,7 @@ func TestSecretsStayOutOfSight(t *testing.T) {
 		"--interface", "n0,mode=dhcp,range=10.77.0.100-10.77.0.110")
 	first.lpmos("image", "import", file("image.raw", string(disk())), "--name", "tiny-1")
 	mac := "52:54:00:50:50:50"
-	first.lpmos("task", "create", "--mac", mac, "--os", "tiny", "--os-version", "1", "--hostname", "web-1",
+	first.lpmos("task", "create", "--mac", mac, "--image", "tiny-1", "--hostname", "web-1",
 		"--user-data", file("user-data", "#cloud-config\npassword: "+s["user-data"]+"\n"))
 
 	// The machine.
@@ -204,7 +204,7 @@ func TestSecretsStayOutOfSight(t *testing.T) {
 
 	// What is refused, and what people read.
 	seen := map[string]string{}
-	seen["a task that is there already"] = first.fails("task", "create", "--mac", mac, "--os", "nothing", "--user-data", filepath.Join(own, "user-data"))
+	seen["a task that is there already"] = first.fails("task", "create", "--mac", mac, "--image", "nothing", "--user-data", filepath.Join(own, "user-data"))
 	seen["a task with the wrong fields"] = post("http://127.0.0.1:8080/api/v1/tasks", "application/json", `{"user_data":["`+s["user-data"]+`"],"os_typ":1}`)
 	seen["a task with half of a body"] = post("http://127.0.0.1:8080/api/v1/tasks", "application/json", `{"user_data":"`+s["user-data"]+`"`)
 	seen["a system that came up twice"] = post(up204, "application/x-www-form-urlencoded", "hostname=web-2")
