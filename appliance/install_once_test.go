@@ -182,6 +182,7 @@ func TestARestoredBackupErasesNothing(t *testing.T) {
 		}
 		return res
 	})
+	g.propose(fleet.RaiseLevel{Level: fleet.Level})
 	g.propose(fleet.PutCluster{Cluster: fleet.Cluster{ID: "c1", CACert: []byte{0x30}}})
 	task := g.approved()
 	states["before the install"] = s.Clone()

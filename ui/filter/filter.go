@@ -32,8 +32,7 @@ type term struct {
 	values []value // any of them
 	reads  Reads
 
-	isHardware bool // and not a label of that name
-	isRange    bool
+	isHardware bool  // and not a label of that name
 	misread    error // why it was taken for a label, though no machine has that label
 }
 

@@ -18,7 +18,7 @@ func hasRange(text string) bool { return namerange.Contains(quoted.ReplaceAllStr
 
 // rangeTerm reads what follows name= if it has a range, as in node[01-04,09],login.
 func rangeTerm(rest string, not bool) (term, error) {
-	t := term{key: "name", not: not, isRange: true}
+	t := term{key: "name", not: not}
 	for _, text := range rangeValues.FindAllString(rest+",", -1) {
 		text = strings.TrimSuffix(text, ",")
 		if !hasRange(text) {
