@@ -314,8 +314,11 @@ func (s *State) restoreBatch(b *Batch) error {
 	if len(b.Results) != 0 && len(b.Results) != len(b.Items) {
 		return fmt.Errorf("batch %.64q has an incomplete list of first-boot results", b.ID)
 	}
-	if b.Roll != nil && b.Roll.Stop != nil && (b.Roll.Stop.Place < 0 || b.Roll.Stop.Place >= len(b.Items)) {
-		return fmt.Errorf("batch %.64q is stopped at a machine that is not in the batch", b.ID)
+	roll := cmp.Or(b.Roll, &Roll{})
+	for _, stop := range []*RollStop{roll.Stop, roll.Unaccepted} {
+		if stop != nil && (stop.Place < 0 || stop.Place >= len(b.Items)) {
+			return fmt.Errorf("batch %.64q is stopped at a machine that is not in the batch", b.ID)
+		}
 	}
 	return putOnce("batch", s.batches, b.ID, b)
 }

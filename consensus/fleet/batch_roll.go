@@ -36,6 +36,9 @@ type Roll struct {
 	Paused bool `json:"paused,omitempty"`
 	// Stop is what blocks it. It is nil below LevelHosts.
 	Stop *RollStop `json:"stop,omitempty"`
+	// Unaccepted is a member on which the user data failed, and that has been reinstalled or skipped since. It keeps
+	// the rollout paused. It is nil below LevelDefaults.
+	Unaccepted *RollStop `json:"unaccepted,omitempty"`
 }
 
 // Turn is one machine's progress in a rollout.
@@ -89,10 +92,13 @@ func (s *State) followRoll(b *Batch, c Command) (isProbing bool) {
 		return false
 	}
 	for i, step := range b.Steps {
-		if s.isRepaired(b, i) {
+		isRepaired := s.isRepaired(b, i)
+		if isRepaired {
 			step = StepUp
 			b.Steps[i] = StepUp
-			b.setResult(i, "") // that was the result of the replaced OS
+			if s.level < LevelDefaults || BatchResult(b, i) != UserDataFailed {
+				b.setResult(i, "") // that was the result of the replaced OS
+			}
 		}
 		switch {
 		case s.waitsForTurn(b.Items[i]) && r.Turns[i].Stage != TurnDraining && s.level >= LevelHosts:
@@ -100,7 +106,7 @@ func (s *State) followRoll(b *Batch, c Command) (isProbing bool) {
 		case r.Turns[i].Stage != TurnDown:
 		case r.Ready != "" && (step == StepUp || step == StepSilent):
 			r.Turns[i] = Turn{Stage: TurnProbing, Since: c.At}
-		case b.passesFirstBoot(i):
+		case isRepaired || b.passesFirstBoot(i):
 			s.endTurn(b, i, c)
 		}
 		isProbing = isProbing || r.Turns[i].Stage == TurnProbing
@@ -113,6 +119,9 @@ func (s *State) endTurn(b *Batch, place int, c Command) {
 	b.Roll.Turns[place] = Turn{Stage: TurnOver, Since: c.At}
 	b.Steps[place] = StepUp // also if its system only answers, and does not report
 	s.recordTurn(b, place, c, audit.Fact{Kind: "batch.machine_back"})
+	if m := s.machines[b.Items[place].MachineID]; m != nil && hasLaterInstall(m, b, place) {
+		s.keepUserDataFailure(b, place)
+	}
 }
 
 func (s *State) recordTurn(b *Batch, place int, c Command, f audit.Fact) {
@@ -134,6 +143,9 @@ func (s *State) steerRoll(b *Batch, action string, c Command) (*Batch, error) {
 	r := b.Roll
 	if r == nil || !b.FinishedAt.IsZero() {
 		return nil, refuse(Conflict, "batch %s is not an active rollout, so it cannot be paused or resumed", b.ID)
+	}
+	if action != BatchPause && r.Unaccepted != nil {
+		return s.overrideUserDataFailure(b, action == BatchSkip, c)
 	}
 	if action != BatchPause {
 		return s.resumeRoll(b, action == BatchSkip, c)
@@ -185,7 +197,7 @@ func (s *State) resumeRoll(b *Batch, skip bool, c Command) (*Batch, error) {
 			return nil, refuse(Conflict, "the rollout is stopped at %s: %s; %s", stop.Machine, stop.Reason(), s.RollAdvice(b, &stop))
 		}
 	}
-	r.Paused = false
+	r.Paused = r.Unaccepted != nil
 	s.record(c, audit.Record{Batch: b.ID}, audit.Fact{Kind: "batch.resumed", Args: audit.Args{"skipped": skipped}})
 	s.putBatch(b, c)
 	return b, nil
@@ -203,6 +215,9 @@ func (s *State) skipMembers(b *Batch, blockers []RollStop, c Command) (names []s
 		b.Roll.Turns[i].Stage = TurnOver
 		b.Roll.Turns[i].Skipped = s.level >= LevelHosts
 		names = append(names, b.Items[i].Name)
+		if shown := b.Roll.Stop; shown == nil || shown.Cause != StopUserDataFailed {
+			s.keepUserDataFailure(b, i)
+		}
 	}
 	return names
 }

@@ -1,6 +1,10 @@
 package fleet
 
 import (
+	"cmp"
+	"fmt"
+	"reflect"
+	"slices"
 	"strings"
 
 	"github.com/lpmos/lpmos/agent/wire"
@@ -10,8 +14,8 @@ import (
 
 // Stopped returns what has stopped the rollout, or nil.
 func (b *Batch) Stopped() *RollStop {
-	if b.Roll.Stop != nil {
-		return b.Roll.Stop
+	if stop := cmp.Or(b.Roll.Unaccepted, b.Roll.Stop); stop != nil {
+		return stop
 	}
 	for i, item := range b.Items { // none is stored below LevelHosts
 		cause, detail := b.turnFailure(i)
@@ -98,9 +102,13 @@ func (s *State) RollAdvice(b *Batch, stop *RollStop) string {
 	commands := s.FixCommands(b, stop)
 	switch stop.Cause {
 	case StopUserDataFailed: // the next machines would probably fail too, so continuing is not the first choice
-		return "if the user data is wrong, run lpmos batch cancel " + b.ID + " and reinstall with corrected user data; " +
-			"to continue with the same user data: " + strings.Join(commands, ", then ")
+		return s.correctionAdvice(b) + "; to continue with the same user data: " + strings.Join(commands, ", then ")
+	case StopUserDataUnaccepted:
+		return s.correctionAdvice(b) + "; to continue with the same user data: " + b.SkipCommand()
 	case StopOtherTask:
+		if BatchResult(b, stop.Place) == UserDataFailed && b.Roll.isAt(stop.Place) {
+			return "wait until that task and its first boot have finished; " + s.correctionAdvice(b)
+		}
 		return "wait until that task and its first boot have finished, then run lpmos batch resume " + b.ID + "; " + skip
 	case StopUserDataRunning:
 		return "wait for the user data to finish, then run lpmos batch resume " + b.ID + "; " + skip
@@ -109,4 +117,67 @@ func (s *State) RollAdvice(b *Batch, stop *RollStop) string {
 		return "fix that machine and resume the batch, or " + skip
 	}
 	return "to continue: " + strings.Join(commands, ", then ") + "; " + skip
+}
+
+func (s *State) correctionAdvice(b *Batch) string {
+	return "to correct the user data, run lpmos batch cancel " + b.ID + ", then " + s.CorrectionCommand(b)
+}
+
+// CorrectionCommand says how to repeat a cancelled batch with other user data. It spells out the command for a rollout
+// that reinstalls machines with their own settings, judging by the first machine that has not had its turn.
+func (s *State) CorrectionCommand(b *Batch) string {
+	arguments := s.machinesToCorrect(b) + " --user-data FILE"
+	next := slices.IndexFunc(b.Items, func(item BatchItem) bool {
+		t := s.tasks[item.TaskID]
+		return t != nil && t.StartedAt.IsZero()
+	})
+	if b.Roll == nil || next < 0 || !s.changesOnlyUserData(s.tasks[b.Items[next].TaskID]) {
+		return "repeat the install or reinstall command with " + arguments
+	}
+	r := b.Roll
+	command := fmt.Sprintf("lpmos reinstall %s --restart --at-a-time %d", arguments, r.AtATime)
+	for _, flag := range [][2]string{{"--drain", r.Drain}, {"--ready", r.Ready}} {
+		if flag[1] != "" {
+			command += " " + flag[0] + " '" + strings.ReplaceAll(flag[1], "'", `'\''`) + "'"
+		}
+	}
+	if r.Drain != "" || r.Ready != "" {
+		command += " --patience " + r.Patience.String()
+	}
+	if r.UserDataTimeout != 0 {
+		command += " --user-data-timeout " + r.UserDataTimeout.String()
+	}
+	return command
+}
+
+// machinesToCorrect selects the machines that still have their task from the batch, unless that has succeeded.
+func (s *State) machinesToCorrect(b *Batch) string {
+	var names []string
+	anySucceeded := false
+	for i, item := range b.Items {
+		m := s.machines[item.MachineID]
+		switch {
+		case m == nil || item.TaskID == "" || m.TaskID != item.TaskID:
+		case b.Steps[i] == StepUp && !m.mayLackService():
+			anySucceeded = true
+		default:
+			names = append(names, m.Name)
+		}
+	}
+	if anySucceeded {
+		return strings.Join(names, " ")
+	}
+	return "--select batch=" + b.ID
+}
+
+// changesOnlyUserData reports whether a task reinstalls its machine with its own settings, apart from the user data.
+func (s *State) changesOnlyUserData(t *Task) bool {
+	m := s.machines[t.MachineID]
+	if m == nil || t.Spec.Reinstall == nil {
+		return false
+	}
+	own := s.ReinstallSettings(m)
+	own.UserData = t.Spec.UserData
+	own.OldData = t.Spec.OldData
+	return reflect.DeepEqual(own, t.Spec.Settings)
 }

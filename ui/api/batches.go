@@ -36,9 +36,12 @@ func BatchView(st *fleet.State, b *fleet.Batch) types.Batch {
 		if isCancelledUntouched(st, b, i) {
 			v.Cancelled++
 		}
-		if m := st.Machine(b.Items[i].MachineID); hasFailedUserData(m) && m.Installed.TaskID == b.Items[i].TaskID {
+		if hasUnacceptedFailure(st, b, i) {
 			v.FailedUserData++
 		}
+	}
+	if v.State == "done" && v.FailedUserData > 0 && awaitingCorrection(st, b) != nil {
+		v.Correction = "to correct the user data: " + st.CorrectionCommand(b)
 	}
 	countFirstBoots(&v, b)
 	addRollState(&v, st, b)

@@ -29,6 +29,39 @@ func failedItsTurn(b *fleet.Batch, place int) bool {
 	return !turn.Late && (turn.Stage == fleet.TurnDown || turn.Skipped)
 }
 
+// hasUnacceptedFailure reports whether the batch's user data failed on a machine, even if that has since been reinstalled.
+func hasUnacceptedFailure(st *fleet.State, b *fleet.Batch, place int) bool {
+	if fleet.BatchResult(b, place) != fleet.UserDataFailed {
+		return false
+	}
+	in := installedBy(st, b.Items[place])
+	return in == nil || fleet.HasUserDataFailure(in)
+}
+
+// installedBy returns the OS of a batch's machine, or nil unless the batch has installed it.
+func installedBy(st *fleet.State, item fleet.BatchItem) *fleet.Installed {
+	m := st.Machine(item.MachineID)
+	if m == nil || m.Installed == nil || m.Installed.TaskID != item.TaskID {
+		return nil
+	}
+	return m.Installed
+}
+
+// awaitingCorrection returns a machine that still has its task from the batch, and whose user data has failed or has
+// not run. It returns nil if there is none.
+func awaitingCorrection(st *fleet.State, b *fleet.Batch) *fleet.Machine {
+	for i, item := range b.Items {
+		m := st.Machine(item.MachineID)
+		if m == nil || item.TaskID == "" || m.TaskID != item.TaskID {
+			continue
+		}
+		if installedBy(st, item) == nil || hasUnacceptedFailure(st, b, i) {
+			return m
+		}
+	}
+	return nil
+}
+
 // countFirstBoots corrects the counts of a batch by its results.
 func countFirstBoots(v *types.Batch, b *fleet.Batch) {
 	for place := range b.Results {
@@ -54,6 +87,9 @@ func addFirstBoot(v *types.BatchItem, st *fleet.State, b *fleet.Batch, place int
 		boot = t.FirstBoot
 	}
 	v.Reason = view.FirstBootText(boot)
+	if !hasTimedOut && installedBy(st, b.Items[place]) == nil {
+		v.Reason = view.UserDataFailure(boot) + "; that OS has since been replaced"
+	}
 	switch {
 	case isUpWithoutResult(b, place):
 		v.State = "up"

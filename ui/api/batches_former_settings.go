@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
@@ -15,35 +16,92 @@ func (s *Server) formerSettings(ctx context.Context, st *fleet.State, b *fleet.B
 		return nil
 	}
 	present := s.PresenterFor(auth.CallerOf(ctx))
+	var tasks []*fleet.Task
 	var all []fleet.Settings
-	var presets, overrides []string
-	for _, item := range b.Items {
+	var correction string
+	for i, item := range b.Items {
 		m := st.Machine(item.MachineID)
-		if m == nil || m.TaskID != item.TaskID || st.CheckUse(m, actorOf(ctx)) != nil {
+		if m == nil || st.CheckUse(m, actorOf(ctx)) != nil {
 			continue
 		}
-		t := st.Task(item.TaskID)
-		if t == nil || !present.ShowsSecretsOf(t) {
-			continue
-		}
-		all = append(all, t.Spec.Settings)
-		presets = append(presets, t.Spec.Preset)
-		for _, name := range t.Spec.Overrides {
-			overrides = append(overrides, topSetting(name))
+		t := st.Task(m.TaskID)
+		switch {
+		case t == nil || !present.ShowsSecretsOf(t):
+		case t.ID == item.TaskID:
+			tasks = append(tasks, t)
+			all = append(all, t.Spec.Settings)
+		case fleet.BatchResult(b, i) == fleet.UserDataFailed && t.CameUp != nil && !hasFailedUserData(m):
+			correction = t.Spec.UserData
 		}
 	}
-	if len(all) == 0 {
+	if len(tasks) == 0 {
 		return nil
 	}
 	shared, differing := sharedSettings(all)
+	if slices.Contains(differing, "network") || slices.Contains(differing, "network_config") {
+		differing = append(differing, "network", "network_config") // one replaces the other
+	}
 	// Only a new request can allow these losses.
 	shared.EraseOthers, shared.OldData, shared.AllowUnencrypted = "", "", false
 	shared.SkipClear = false
 	former := &types.FormerSettings{Settings: shared}
-	if len(slices.Compact(presets)) == 1 && st.Preset(presets[0]) != nil {
-		slices.Sort(overrides)
-		former.Preset = presets[0]
-		former.Overrides = slices.DeleteFunc(slices.Compact(overrides), func(name string) bool { return slices.Contains(differing, name) })
+	former.OwnSettings = needOwnSettings(st, tasks, differing)
+	if !former.OwnSettings && sharePreset(st, tasks) {
+		former.Preset = tasks[0].Spec.Preset
 	}
+	for _, t := range tasks {
+		names := t.Spec.Overrides
+		if former.OwnSettings {
+			_, names = sharedSettings([]fleet.Settings{st.ReinstallSettings(st.Machine(t.MachineID)), t.Spec.Settings})
+		}
+		for _, name := range names {
+			if !slices.Contains(differing, topSetting(name)) {
+				former.Overrides = append(former.Overrides, topSetting(name))
+			}
+		}
+	}
+	correction = cmp.Or(correctionInPreset(st, tasks), correction)
+	if correction != "" && !slices.Contains(differing, "user_data") {
+		former.Settings.UserData = correction
+		former.Overrides = append(former.Overrides, "user_data")
+	}
+	slices.Sort(former.Overrides)
+	former.Overrides = slices.Compact(former.Overrides)
 	return former
+}
+
+// sharePreset reports whether all tasks name the same preset, and it still exists.
+func sharePreset(st *fleet.State, tasks []*fleet.Task) bool {
+	name := tasks[0].Spec.Preset
+	return st.Preset(name) != nil && !slices.ContainsFunc(tasks, func(t *fleet.Task) bool { return t.Spec.Preset != name })
+}
+
+// needOwnSettings reports whether the tasks are reinstalls that their preset would change in more than the user data.
+// differing names the settings that vary among them, such as a static IP.
+func needOwnSettings(st *fleet.State, tasks []*fleet.Task, differing []string) bool {
+	if !slices.ContainsFunc(tasks, func(t *fleet.Task) bool { return t.Spec.Reinstall != nil }) {
+		return false
+	}
+	if !sharePreset(st, tasks) {
+		return true
+	}
+	for _, t := range tasks {
+		for _, name := range differingFromPreset(st, st.Machine(t.MachineID), t.Spec) {
+			isSharedOverride := includesSetting(t.Spec.Overrides, name) && !includesSetting(differing, name)
+			isCorrectable := name == "user_data" && !includesSetting(differing, name)
+			if !isCorrectable && !isSharedOverride {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// correctionInPreset returns the user data of the tasks' preset, if they have it from there and it has changed since.
+func correctionInPreset(st *fleet.State, tasks []*fleet.Task) string {
+	spec := tasks[0].Spec
+	if !sharePreset(st, tasks) || includesSetting(spec.Overrides, "user_data") || st.Preset(spec.Preset).UserData == spec.UserData {
+		return ""
+	}
+	return st.Preset(spec.Preset).UserData
 }

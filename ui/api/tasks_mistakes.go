@@ -25,7 +25,7 @@ type failedHashes struct {
 // repeatCheck finds the installs that would repeat a mistake. One check serves all machines of a request.
 type repeatCheck struct {
 	state *fleet.State
-	// The names of the machines on which user data is still failed: all of them, and those that the caller may install.
+	// The names of the machines on which user data has failed: all of them, and those that the caller may install.
 	failed, usable map[userDataHash][]string
 }
 
@@ -34,20 +34,37 @@ func (s *Server) newRepeatCheck(ctx context.Context, st *fleet.State) repeatChec
 	caller, hashes := actorOf(ctx), map[string]userDataHash{}
 	s.failedHashes.mu.Lock()
 	defer s.failedHashes.mu.Unlock()
+	// The caller learns of a failure if they may use the machine m.
+	add := func(taskID, name string, m *fleet.Machine, spec func() fleet.Spec) {
+		hash, isCached := s.failedHashes.byTask[taskID]
+		if !isCached {
+			hash = sha256.Sum256([]byte(spec().UserData))
+		}
+		hashes[taskID] = hash
+		c.failed[hash] = append(c.failed[hash], name)
+		if st.CheckUse(m, caller) == nil {
+			c.usable[hash] = append(c.usable[hash], name)
+		}
+	}
 	for _, m := range st.Machines() {
-		if !hasFailedUserData(m) {
+		if hasFailedUserData(m) {
+			add(m.Installed.TaskID, m.Name, m, func() fleet.Spec {
+				spec, _ := st.InstalledWith(m)
+				return spec
+			})
+		}
+	}
+	// A failure outlasts the reinstall of its machine for as long as other machines of its batch could repeat it.
+	for _, b := range st.Batches() {
+		place := slices.Index(b.Results, fleet.UserDataFailed)
+		if place < 0 || installedBy(st, b.Items[place]) != nil {
 			continue
 		}
-		hash, isCached := s.failedHashes.byTask[m.Installed.TaskID]
-		if !isCached {
-			spec, _ := st.InstalledWith(m)
-			hash = sha256.Sum256([]byte(spec.UserData))
+		item, waiting := b.Items[place], awaitingCorrection(st, b)
+		if waiting == nil {
+			continue
 		}
-		hashes[m.Installed.TaskID] = hash
-		c.failed[hash] = append(c.failed[hash], m.Name)
-		if st.CheckUse(m, caller) == nil {
-			c.usable[hash] = append(c.usable[hash], m.Name)
-		}
+		add(item.TaskID, item.Name, waiting, func() fleet.Spec { return cmp.Or(st.Task(item.TaskID), &fleet.Task{}).Spec })
 	}
 	s.failedHashes.byTask = hashes
 	return c

@@ -119,9 +119,8 @@ func batchCancel(node *cli.Node) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			if b.FailedUserData > 0 {
-				defer cli.Row(cmd.ErrOrStderr(), "hint: correct the user data, then repeat your install or reinstall command "+
-					"for the failed and cancelled machines; a retry would reuse the failed user data")
+			if b.Correction != "" {
+				defer cli.Row(cmd.ErrOrStderr(), "hint: "+b.Correction+"; a retry would reuse the failed user data")
 			}
 			return node.Print(cmd.OutOrStdout(), b, func(w io.Writer) {
 				cli.Row(w, "cancelled", b.ID, b.Text)
@@ -151,6 +150,7 @@ func showBatch(w io.Writer, b types.Batch) {
 	if b.Roll != nil {
 		cli.OptionalRows(w, "next step", b.Roll.Advice)
 	}
+	cli.OptionalRows(w, "next step", b.Correction)
 	cli.OptionalRows(w, "actions", strings.Join(b.Actions, ", "))
 	_, _ = fmt.Fprintln(w)
 	showItems(w, b.Machines)

@@ -59,7 +59,8 @@ func batchPause(node *cli.Node) *cobra.Command {
 func batchResume(node *cli.Node) *cobra.Command {
 	var skip bool
 	cmd := &cobra.Command{Use: "resume BATCH", Short: "Resume a rollout after a pause or failure", Args: cli.Exactly(1, "a batch ID or a machine in the batch"),
-		Long: "Resumes a batch that was started with --at-a-time. A rollout cannot resume while a machine is blocking it. " +
+		Long: "Resumes a batch that was started with --at-a-time. A rollout cannot resume while a machine is blocking it, " +
+			"or with user data that has failed in it, unless you accept that failure or use --skip-failed. " +
 			"Run lpmos batch show to see the cause and how to fix it.",
 		Example: "  lpmos batch resume b-01kd3v7q8w",
 		RunE: steer(node, func() string {
@@ -68,7 +69,7 @@ func batchResume(node *cli.Node) *cobra.Command {
 			}
 			return fleet.BatchResume
 		})}
-	cmd.Flags().BoolVar(&skip, "skip-failed", false, "skip the machines that are blocking the rollout; they may stay down")
+	cmd.Flags().BoolVar(&skip, "skip-failed", false, "skip the machines that are blocking the rollout, which may stay down, and continue even if their user data failed")
 	return cmd
 }
 

@@ -49,9 +49,10 @@ type Review struct {
 
 // FormerSettings is what the tasks of a batch have in common.
 type FormerSettings struct {
-	Preset    string         `json:"preset,omitempty" doc:"Preset that all tasks used, if it still exists"`
-	Overrides []string       `json:"overrides,omitempty" doc:"Names of the settings that were given in place of the preset's"`
-	Settings  fleet.Settings `json:"settings" doc:"Settings that are the same in all tasks, except for those that allow erasing more data"`
+	Preset      string         `json:"preset,omitempty" doc:"Preset that all tasks used, if it still exists. Omitted with own_settings"`
+	OwnSettings bool           `json:"own_settings,omitempty" doc:"Whether to start from each machine's own settings, because no preset would give the machines the same settings again"`
+	Overrides   []string       `json:"overrides,omitempty" doc:"Names of the settings that were given in place of the preset's or the machines' own"`
+	Settings    fleet.Settings `json:"settings" doc:"Settings that are the same in all tasks, except for those that allow erasing more data. Failed user data is replaced by its correction, if there is one"`
 }
 
 // Second tells in advance whether a second person has to approve.
@@ -185,7 +186,8 @@ type Batch struct {
 	Erased           int              `json:"erased,omitempty"`
 	Failed           int              `json:"failed" doc:"Number of failed, cancelled or skipped machines"`
 	Cancelled        int              `json:"cancelled,omitempty" doc:"Number of machines that were cancelled before any disk was written. These are also counted in the failed field"`
-	FailedUserData   int              `json:"failed_user_data,omitempty" doc:"Number of machines on which the user data of this batch failed, and that have not been accepted or reinstalled since"`
+	FailedUserData   int              `json:"failed_user_data,omitempty" doc:"Number of machines on which the user data of this batch failed, including machines that were reinstalled since. A failure is not counted while it is accepted"`
+	Correction       string           `json:"correction,omitempty" doc:"For a finished batch whose user data failed, one-line instructions for installing its machines with corrected user data"`
 	Waiting          int              `json:"waiting" doc:"Number of machines waiting for approval or a network boot"`
 	FirstBy          string           `json:"first_by,omitempty" doc:"First approver, while a second approval is pending"`
 	Actions          []string         `json:"actions" doc:"Available actions: approve, reject and cancel, plus pause, resume and skip for a rollout"`

@@ -19,16 +19,21 @@ func FirstBootText(f *fleet.FirstBootStatus) string {
 	case fleet.UserDataWarnings:
 		return "cloud-init finished with warnings; see /var/log/cloud-init.log on the machine"
 	case fleet.UserDataFailed:
-		text := "user data failed"
-		if len(f.FailedModules) > 0 {
-			text += " in " + strings.Join(f.FailedModules, ", ")
-		}
+		text := UserDataFailure(f)
 		if f.Accepted {
 			return text + " (accepted)"
 		}
 		return text + seeOutputLog
 	}
 	return ""
+}
+
+// UserDataFailure describes failed user data without pointing to the log, which is gone after a reinstall.
+func UserDataFailure(f *fleet.FirstBootStatus) string {
+	if f == nil || len(f.FailedModules) == 0 {
+		return "user data failed"
+	}
+	return "user data failed in " + strings.Join(f.FailedModules, ", ")
 }
 
 // machineFirstBootText is "" once the OS is being replaced.

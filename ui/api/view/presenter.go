@@ -76,6 +76,9 @@ func (l Presenter) Task(t *fleet.Task, m *fleet.Machine) types.Task {
 	v.FirstBoot = t.FirstBoot
 	v.Emptying = diskProgress(t, v.Progress)
 	v.Phase, v.PhaseText = TaskPhase(t, v.Progress)
+	if t.FirstBoot != nil && t.FirstBoot.Result == fleet.UserDataFailed {
+		v.PhaseText += "; " + UserDataFailure(t.FirstBoot)
+	}
 	if m != nil {
 		v.MachineName = m.Name
 		if t.Open() {
