@@ -58,12 +58,12 @@ var canMakeNamespaces = sync.OnceValue(func() bool {
 	return probe.Run() == nil
 })
 
-// basicPrograms are on every host: Go, the shells, grep, sed, and the part of coreutils that tests declare.
-var basicPrograms = strings.Fields(`go sh bash grep sed
+// basicPrograms are on every host: Go, the shells, find, grep, sed, and the part of coreutils that tests declare.
+var basicPrograms = strings.Fields(`go sh bash find grep sed
 	cat chgrp chmod dirname env ls mkfifo mv printf rm sha256sum sha512sum sort stat tee timeout touch true truncate`)
 
 // Need says which programs (by name) and files (by absolute path) the test uses. Their packages are
-// listed in .ci/packages. A test may assume go, sh, bash, coreutils, grep and sed.
+// listed in .ci/packages. A test may assume go, sh, bash, coreutils, find, grep and sed.
 //
 // With -short, a test that needs anything else is skipped even if the host has it: the host's copy may be
 // broken or of any version, and the quick tests must give the same result everywhere.

@@ -11,6 +11,7 @@ import (
 )
 
 func TestTheLoginNamesTheAddressWhereTheNewOSResponded(t *testing.T) {
+	t.Setenv("PATH", t.TempDir()) // without the host's ssh and its configuration
 	key, err := ssh.NewPublicKey(make(ed25519.PublicKey, ed25519.PublicKeySize))
 	if err != nil {
 		t.Fatal(err)
