@@ -189,6 +189,8 @@ var commandsOfLevel = map[int]map[string]Body{
 	},
 	LevelDefaults: {
 		"keep_in_agent": KeepInAgent{},
+
+		"dismiss_power_failure": DismissPowerFailure{},
 	},
 }
 

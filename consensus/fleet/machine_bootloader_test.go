@@ -37,7 +37,7 @@ func anyBootloaderBody(t *rapid.T, r *rig, m *Machine) Body {
 	learned := LearnedBootloader{Seq: evenly[uint64](t, "seq", 0, 1, 2), Use: BootloaderShim}
 	return evenly[Body](t, "kind", LearnBootloader{MachineID: m.ID, Learned: learned}, RetryBootloader{MachineID: m.ID, Since: r.at},
 		PutMachines{[]MachineEdit{{MachineID: m.ID, Bootloader: new("ipxe-2019")}}}, NoteDiskLoop{MachineID: m.ID},
-		KeepInAgent{MachineIDs: []string{m.ID}})
+		KeepInAgent{MachineIDs: []string{m.ID}}, DismissPowerFailure{MachineID: m.ID})
 }
 
 func bootloaderInLog(r *rig, do func(Body)) {

@@ -128,6 +128,8 @@ func (s *State) checkActor(c Command) error {
 		return machine(b.MachineID)
 	case AcceptSilence:
 		return machine(b.MachineID)
+	case DismissPowerFailure:
+		return machine(b.MachineID)
 	case AskPower:
 		return machine(b.MachineID)
 	case NoteBIOSChange:

@@ -142,6 +142,10 @@ func (s *State) followMachine(old *Machine, c Command) {
 		}
 	case LeaveAgent:
 		agentLeft = m.NextBoot != nil
+	case NotePower:
+		if s.level >= LevelDefaults {
+			m.endMissedReboot(c.At)
+		}
 	}
 	if m.BMC != "" {
 		m.Power.endOutdated(n, c.At)

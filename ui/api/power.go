@@ -49,6 +49,7 @@ type bmcNetworkIn struct {
 
 func (s *Server) powerRoutes() {
 	route(s, http.MethodPost, "/machines/{id}/power", 200, auth.Holder, "Change or check a machine's power state; the result appears later in its power field", s.askPower)
+	route(s, http.MethodPost, "/machines/{id}/dismiss-power-failure", 200, auth.Holder, "Dismiss a failed power action that is no longer wanted", s.dismissPowerFailure)
 	route(s, http.MethodGet, "/machines/{id}/bmc", 200, auth.Admin, "Get a machine's BMC settings", s.getBMC)
 	route(s, http.MethodPut, "/machines/{id}/bmc", 200, auth.Admin, "Update and test a machine's BMC settings", s.putBMC)
 	route(s, http.MethodDelete, "/machines/{id}/bmc", 204, auth.Admin, "Delete a machine's BMC settings", s.deleteBMC)
@@ -258,4 +259,8 @@ func parseBMCNetwork(text string) (netip.Prefix, error) {
 		return network, fieldProblem("network", "invalid network; use CIDR notation, such as 10.0.9.0/24")
 	}
 	return network.Masked(), nil
+}
+
+func (s *Server) dismissPowerFailure(ctx context.Context, in *machineID) (*struct{ Body types.Machine }, error) {
+	return s.changeMachine(ctx, in.ID, func(id string) fleet.Body { return fleet.DismissPowerFailure{MachineID: id} })
 }

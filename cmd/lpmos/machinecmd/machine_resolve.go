@@ -17,7 +17,7 @@ import (
 )
 
 // WarningKinds are what machine resolve answers.
-var WarningKinds = []string{"id-conflict", "hold", "fast-boot", "hardware", "storage", "missing-disks", "user-data", "silence"}
+var WarningKinds = []string{"id-conflict", "hold", "fast-boot", "hardware", "storage", "missing-disks", "user-data", "silence", "power"}
 
 // warning is a warning about a machine that a user can resolve.
 type warning struct {
@@ -58,7 +58,18 @@ func warningsOf(m types.Machine, same bool) (all []warning) {
 	if m.Silent && m.Installed != nil {
 		all = append(all, warning{"silence", "the installed OS does not report to LPMOS, or answers from another MAC", "accept that", acceptSilence})
 	}
+	if m.Power.FailedAction != "" {
+		all = append(all, warning{"power", "the power " + m.Power.FailedAction + " request failed", "dismiss that request", dismissPowerFailure})
+	}
 	return all
+}
+
+func dismissPowerFailure(cmd *cobra.Command, node *cli.Node, c *client.Client, m types.Machine) error {
+	m, err := c.DismissPowerFailure(cmd.Context(), m.ID)
+	if err != nil {
+		return err
+	}
+	return node.Print(cmd.OutOrStdout(), m, func(w io.Writer) { cli.Row(w, "dismissed", m.Name, "failed power action") })
 }
 
 func acceptSilence(cmd *cobra.Command, node *cli.Node, c *client.Client, m types.Machine) error {
@@ -98,7 +109,8 @@ func machineResolve(node *cli.Node) *cobra.Command {
 			"  storage        accept a missing array or mount; a lost disk cannot be accepted\n" +
 			"  missing-disks  confirm that disks removed without being erased are accounted for\n" +
 			"  user-data      accept a machine whose user data failed\n" +
-			"  silence        accept a missing first-boot or disk report, user data that never ends, or answers from a bridge's MAC\n\n" +
+			"  silence        accept a missing first-boot or disk report, user data that never ends, or answers from a bridge's MAC\n" +
+			"  power          dismiss a failed power action, such as a reboot that was not carried out\n\n" +
 			"Only user-data can be resolved for several machines or with --select. Machines whose user data did not fail are not changed.\n\n" +
 			"Only current problems are resolved. In scripts, always specify WARNING. The exit code is 5 if " +
 			"no warning matches, or if more than one matches.",

@@ -380,4 +380,7 @@ func IdentityText(p types.Power) string {
 func ShowPowerProblem(w io.Writer, p types.Power) {
 	cli.OptionalRows(w, "POWER PROBLEM", p.Problem)
 	cli.OptionalRows(w, "next step", p.Hint)
+	if p.FailedAction != "" {
+		cli.Row(w, "NOT CARRIED OUT", "power "+p.FailedAction+"; repeat it, or dismiss it with lpmos machine resolve MACHINE power")
+	}
 }

@@ -203,6 +203,7 @@ var CurrentWording = Wording{
 
 		"power.asked":            "{by} sent a request to {action:word}[hard| (no graceful shutdown)][netboot|, with a network boot][follows|; {follows}]",
 		"power.switched":         "{step:word}[for_netboot| for a network boot]",
+		"power.dismissed":        "the failed power action of machine {machine} was dismissed",
 		"power.failed":           "failed while {step:word}: [problem|{problem}][!problem|{cause:word}]",
 		"bmc.set":                "{by} set the BMC {fields}",
 		"bmc.checked":            "{by} requested a BMC check",

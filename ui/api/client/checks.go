@@ -66,6 +66,11 @@ func (c *Client) AcceptMissingDisks(ctx context.Context, machine string, disks [
 	return call[types.Machine](ctx, c, http.MethodPost, segment("machines", machine, "accept-missing-disks"), nil, types.MissingDisks{Disks: disks})
 }
 
+// DismissPowerFailure says that a machine's failed power action is no longer wanted.
+func (c *Client) DismissPowerFailure(ctx context.Context, id string) (types.Machine, error) {
+	return call[types.Machine](ctx, c, http.MethodPost, segment("machines", id, "dismiss-power-failure"), nil, nil)
+}
+
 // AcceptSilence says that the OS that a task installed is not expected to report its first boot or its disks.
 func (c *Client) AcceptSilence(ctx context.Context, id, taskID string) (types.Machine, error) {
 	return call[types.Machine](ctx, c, http.MethodPost, segment("machines", id, "accept-silence"), nil, types.UserDataAcceptance{TaskID: taskID})

@@ -22,6 +22,8 @@ type Power struct {
 	Unverified bool   `json:"unverified,omitempty" doc:"Whether the BMC could not be verified as belonging to this machine. If true, requests that shut down the machine must include the shutdowns field as confirmation"`
 	Critical   bool   `json:"critical,omitempty" doc:"Whether the BMC reports the machine's health as Critical"`
 
+	FailedAction string `json:"failed_action,omitempty" enum:"on,off,cycle" doc:"Power action that has failed, if that failure can be dismissed"`
+
 	Account *BMCAccount `json:"account,omitempty"`
 }
 

@@ -70,6 +70,9 @@ func powerView(m *fleet.Machine) types.Power {
 	} else if p.Problem != nil {
 		v.Problem, v.Hint, v.Kind = powerProblemText(p.Problem), hintWithCommand(m, p.Problem), p.Problem.Kind
 	}
+	if fleet.CanDismissPowerFailure(m) {
+		v.FailedAction = p.Failed().Action
+	}
 	v.Account = accountView(m)
 	if m.BMCAccount.IsFor(m.SessionHash) && p.Request == nil {
 		v.Doing, v.Problem, v.Hint, v.Kind = creatingAccount, "", "", ""
@@ -112,7 +115,7 @@ func withPower(m *fleet.Machine, t *fleet.Task, phase types.Phase, text string) 
 	case writing && m.IsOff():
 		return types.PhaseFailed, "powered off while writing the disk; power on the machine, then retry"
 	case writing || m.IDConflict != "" || m.Held != nil:
-	case m.Power.Failed() != nil:
+	case m.Power.Failed() != nil && (needed || !fleet.HasMissedReboot(m)):
 		return types.PhaseFailed, failureText(m.Power)
 	case r.Switches() && (r.For == "" || needed):
 		text = powerDoing(m)

@@ -81,6 +81,8 @@ func problemsOf(v *types.Machine, down outage) (problems []types.MachineProblem)
 	}
 	if down.bmc != "" {
 		add(types.ProblemBMC, down.bmc)
+	} else if v.Power.FailedAction == fleet.PowerCycle && v.Phase != types.PhaseFailed {
+		add(types.ProblemBMC, "the reboot was not carried out")
 	}
 	if v.Storage.Degraded() {
 		add(types.ProblemDegraded, v.Storage.Text)

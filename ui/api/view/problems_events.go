@@ -14,7 +14,7 @@ func (l Presenter) needsNoEvent(kind types.ProblemKind, m *fleet.Machine, t *fle
 	case types.ProblemFailed: // a power loss during the install leaves the task running, with no event
 		return t == nil || t.Status != wire.StatusInstalling
 	case types.ProblemBMC:
-		return m.Power.Problem.Stopped != nil
+		return m.Power.Problem == nil || m.Power.Problem.Stopped != nil
 	case types.ProblemStalled:
 		return m.Held != nil || m.Power.Failed() != nil || l.Lost(m, t) || l.isExpectedStall(m, t)
 	case types.ProblemUnsettled:

@@ -11,7 +11,7 @@ import { manual } from '../lib/manual.js';
 import { menu, rule } from '../lib/menu.js';
 import { pageHead } from '../lib/page.js';
 import { phaseBar, phaseHeads, phasesOf } from './phases.js';
-import { rollAdvice, rollSteps } from './roll.js';
+import { isStoppedByUserData, rollAdvice, rollSteps } from './roll.js';
 import { downloads } from '../install/sources.js';
 import { styles } from '../lib/styles.js';
 import { plural, stamp } from '../lib/text.js';
@@ -105,7 +105,7 @@ export class Page {
     keep(this.says, b.finished_at, () => [`Started by ${b.by} at ${stamp(b.created_at, store.now())}`, b.finished_at && `, finished at ${stamp(b.finished_at, store.now())}`, '. ']);
     const counts = [...groupBy(lines, ({ sign, word }) => `${sign} ${word}`).values()].map((same) => ({ sign: same[0].sign, word: same[0].word, count: same.length }))
       .sort((x, y) => signOrder.indexOf(x.sign) - signOrder.indexOf(y.sign));
-    const why = this.app.why('holder'), stopActions = b.roll?.cause === 'user_data_failed' ? ['cancel'] : ['skip'];
+    const why = this.app.why('holder'), stopActions = isStoppedByUserData(b.roll) ? ['cancel'] : ['skip'];
     const approved = items.filter((item) => item.state === 'failed' && this.row(item)?.task?.status === 'approved');
     keep(this.approved, [approved, why], () => approved.length > 0 && approvedNote(this.app, approved, why));
     this.approved.hidden = approved.length === 0;
@@ -152,7 +152,7 @@ export class Page {
         isAdvised: retryable.length > 0, run: () => run(app, 'retry', ids(retried)),
       },
       again.length > 0 && {
-        label: `${verb} ${machines(again.length)}…`, hint: 'Review a new install with the current preset', act: 'install', why,
+        label: `${verb} ${machines(again.length)}…`, hint: 'Review a new install that starts from the settings of this batch', act: 'install', why,
         isAdvised: true, run: review({ machines: ids(again), after: id }),
       },
       ...rollSteps(b, why)];

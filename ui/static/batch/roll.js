@@ -40,10 +40,19 @@ const steps = [
   { act: 'skip', label: 'Skip and continue', says: 'Machines that block the rollout are skipped, even if they are down. The next machines will then be shut down.' },
 ];
 
+const override = {
+  act: 'skip', label: 'Continue with failed user data',
+  says: 'The remaining machines will be erased and get the user data that has failed. Machines that block the rollout are skipped.',
+};
+
+/** @param {API.RollState} [roll] */
+export const isStoppedByUserData = (roll) => ['user_data_failed', 'user_data_unaccepted'].includes(roll?.cause ?? '');
+
 /** @param {API.Batch} batch @param {string} why @returns {import('./batch.js').Step[]} */
 export function rollSteps({ id, actions, roll, failed_user_data: failedUserData }, why) {
-  return steps.filter(({ act }) => actions.includes(act) && (act !== 'resume' || roll?.resumable)).map(({ act, label, says }) => ({
-    isAdvised: act === 'pause' || (act === 'resume' && !failedUserData),
+  const offered = steps.filter(({ act }) => actions.includes(act) && (act !== 'resume' || roll?.resumable));
+  return offered.map((step) => (step.act === 'skip' && isStoppedByUserData(roll) ? override : step)).map(({ act, label, says }) => ({
+    isAdvised: act === 'pause' || (act === 'resume' && !(roll?.failure && failedUserData)),
     act, why, label: `${label}…`, hint: says, run: () => ask(act, { title: `${label}?`, button: label, says, run: () => call('POST', `/batches/${id}/${act}`) }),
   }));
 }
@@ -59,6 +68,7 @@ const stopAdvice = {
   needs_second: 'Another admin must review and approve the batch.',
   off: 'Power on the machine and resume the rollout, or skip it.',
   user_data_failed: 'If the user data is wrong, cancel the rollout, then reinstall with corrected user data. Otherwise, fix the machine and accept it on its page.',
+  user_data_unaccepted: 'Cancel the rollout, then reinstall the remaining machines with corrected user data.',
   other_task: 'Wait until that task and its first boot have finished, then resume the rollout.',
   user_data_running: 'Wait for the user data to finish, then resume the rollout.',
 };

@@ -12,10 +12,10 @@ import { StaticAddress } from '../install/static_address.js';
 
 /** @import * as API from '../types.js' */
 
-/** What a batch was given beside its preset. An override without a value switches a setting off. @param {API.FormerSettings} former */
-function typedBefore({ preset, overrides = [], settings }) {
+/** What a batch was given beside its preset or the machines' own settings. An override without a value switches a setting off. @param {API.FormerSettings} former */
+function typedBefore({ preset, own_settings: isOwn, overrides = [], settings }) {
   const all = /** @type {Record<string, unknown>} */ (settings);
-  if (!preset) return all;
+  if (!preset && !isOwn) return all;
   const names = overrides.includes('network') ? [...overrides, 'network_config'] : overrides;
   return Object.fromEntries(names.map((name) => [name, all[name]]));
 }

@@ -16,7 +16,10 @@ export function open(app, action, row) {
   if (action === 'create') return app.store.images.size ? askForMachine(app) : askForImage();
   // The machine's page and the Overview's checklist show the progress themselves.
   const stays = app.router.here === `#/${row.key}` || (action === 'install' && app.router.here === '#/overview');
-  const what = action === 'approve' ? { task: row.task?.id } : { machines: [row.machine.id], erase: action === 'erase' };
+  // A machine that a batch has spared because of its user data starts from that batch, and not from its old OS.
+  const batch = app.store.batches.get(row.task?.batch_id ?? '');
+  const after = action === 'install' && row.task?.status === 'cancelled' && batch?.correction ? batch.id : undefined;
+  const what = action === 'approve' ? { task: row.task?.id } : { machines: [row.machine.id], erase: action === 'erase', after };
   return review(app, { ...what, stays });
 }
 

@@ -70,7 +70,14 @@ export class Actions {
   /** Installing over a system is at hand, but is never the obvious next step. @returns {string} */
   get #mainName() {
     const { row } = this.page;
+    if (this.#stoppedRollout) return 'rollout';
     return row?.button || (row?.actions.includes('install') ? 'install' : '');
+  }
+
+  /** The rollout in which the machine waits to get user data that has failed. @returns {API.Batch|undefined} */
+  get #stoppedRollout() {
+    const task = this.page.row?.task, batch = this.app.store.batches.get(task?.batch_id ?? '');
+    return task?.status === 'approved' && task.phase === 'queued' && batch?.roll?.failure && batch.failed_user_data ? batch : undefined;
   }
 
   paint() {
@@ -78,7 +85,7 @@ export class Actions {
     this.#more.hidden = !row;
     this.#power.hidden = !row?.machine;
     const item = this.item(name);
-    keep(this.#main, [name, row?.button, item?.label, item?.why], () => this.button(name, { primary: name === row?.button }));
+    keep(this.#main, [name, row?.button, item?.label, item?.why], () => this.button(name, { primary: name === row?.button || name === 'rollout' }));
   }
 
   /**
@@ -132,6 +139,8 @@ export class Actions {
   #ofRecord(name) {
     const { app } = this, { row, full } = this.page, { machine } = /** @type {API.MachineRow} */ (row);
     switch (name) {
+      case 'rollout':
+        return { label: 'Open stopped rollout', href: `#/b/${this.#stoppedRollout?.id}` };
       case 'edit':
         return { label: 'Edit…', hint: 'Name, labels, note and addresses', run: () => app.dialog('machine/record', (/** @type {any} */ m) => m.open(app, machine)) };
       case 'medium':

@@ -4,6 +4,8 @@ import { notYours } from '../review/approval.js';
 import { erasedDisks } from '../review/contents.js';
 import { sentence } from '../erase/words.js';
 import { signOf } from '../lib/condition.js';
+import { call } from '../client/api.js';
+import { ask } from '../lib/dialogs.js';
 import { h } from '../lib/html.js';
 import { command, quote } from '../lib/command.js';
 import { linked, manual } from '../lib/manual.js';
@@ -66,6 +68,7 @@ function faults(page, now) {
       h('p', null, h('b', null, power.problem)),
       nextStep(page, powerAdvice(power)),
       h('p.soft', null, manual('power#when-power-control-fails'))),
+    m && power?.failed_action && failedActionNote(page, m, power.failed_action),
     m?.missing_disks && missingNote(app, m),
     m?.verdict?.revoked && m.revocation && revocationNote(m.verdict.revoked, m.revocation),
     m && row.stall?.id !== 'user-data-running' && firstBootNote(page, m),
@@ -80,6 +83,17 @@ function faults(page, now) {
     held && h('div.note.bad', { role: 'alert' }, h('p', null, h('b', null, 'On hold: '), `${held.reason}.`),
       h('p', null, `The machine has been on hold since ${stamp(held.since, now)}. Check its console, then choose Release.`, buttons(page, ['console']))),
   ];
+}
+
+/** @param {API.MachinePage} page @param {API.Machine} m @param {'on'|'off'|'cycle'} action */
+function failedActionNote({ app, actions }, m, action) {
+  const name = { on: 'power-on', off: 'power-off', cycle: 'reboot' }[action], why = app.whyNotUse(m);
+  const onclick = () => ask('dismiss-power', {
+    title: `Dismiss the failed ${name} of ${m.name}?`, button: 'Dismiss', says: 'Continue only if it is no longer needed.',
+    run: () => call('POST', `/machines/${encodeURIComponent(m.id)}/dismiss-power-failure`),
+  });
+  return h('p.note.failed-action', null, `The ${name} was not carried out. `, actions.button(`power_${action}`, { small: true, label: 'Retry…' }), ' ',
+    h('button.small', { type: 'button', disabled: Boolean(why), title: why, data: { do: 'dismiss-power' }, onclick }, 'Dismiss…'));
 }
 
 /** @param {API.MachinePage} page @param {API.Machine} m @param {string} since */

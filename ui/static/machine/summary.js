@@ -53,7 +53,8 @@ export function taskCard({ row, task: t, full: m }, batch, now) {
 }
 
 /** A task stays approved when its machine fails to start. @param {API.Task} t @param {boolean} isHealthy its OS is known to be healthy */
-function taskState({ phase, status }, isHealthy = false) {
+function taskState({ phase, status, first_boot: boot }, isHealthy = false) {
+  if (boot?.result === 'failed' && !isHealthy) return state('warning', status);
   const sign = phase === 'installed' && !isHealthy ? 'idle' : phase;
   return state(sign, phase === 'failed' && status !== 'interrupted' ? 'failed' : status.replaceAll('_', ' '));
 }

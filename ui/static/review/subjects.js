@@ -61,7 +61,7 @@ export async function selection(store, ids, erases, on, after) {
     title: `${erases ? 'Erase' : verb} ${machine?.name ?? machines(ids.length)}`,
     kind: erases ? 'erase' : 'install', isOneMachine: Boolean(machine),
     form: [erase?.el, settings?.main, settings?.more, roll?.el], settings,
-    opened: () => ids.some((id) => store.find(id)?.hasFailedUserData) && settings?.showUserData(),
+    opened: () => (store.batches.get(after ?? '')?.failed_user_data || ids.some((id) => store.find(id)?.hasFailedUserData)) && settings?.showUserData(),
     missing: () => settings?.missing() || (erase?.complete === false && 'Select the disks to erase.'),
     install() {
       const all = known().flatMap((id) => machine ?? store.machines.get(id) ?? []);

@@ -1,0 +1,50 @@
+package fleet
+
+import "testing"
+
+// withFailedReboot returns a running machine, m0, whose BMC has rejected a user's reboot at that step.
+func withFailedReboot(t *testing.T, level int, step PowerStep) rolloutRig {
+	r := newRollout(t, level, RollPlan{AtATime: 1})
+	r.must(steerRollout(BatchCancel), AskPower{MachineID: "m0", Action: PowerCycle})
+	r.must(r.bmc(0, step, PowerOn))
+	r.failBMC(0)
+	return r
+}
+
+func TestAMissedRebootEndsOnceItsBMCIsTestedAndTheMachineIsOn(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		level int
+		state string
+		ends  bool
+	}{
+		"on":             {Level, PowerOn, true},
+		"off":            {Level, PowerOff, false},
+		"released level": {LevelOutages, PowerOn, false},
+	} {
+		r := withFailedReboot(t, c.level, PowerCheck)
+		r.must(r.bmc(0, 0, PowerOn))
+		wantSame(t, name+": missed after a poll", HasMissedReboot(r.member(0)), true)
+		r.must(AskPower{MachineID: "m0", Action: PowerStatus})
+		r.must(r.bmc(0, PowerDone, c.state))
+		wantSame(t, name+": ended", r.member(0).Power.Failed() == nil, c.ends)
+	}
+}
+
+func TestAFailedRebootIsDismissedUnlessTheMachineIsOff(t *testing.T) {
+	t.Parallel()
+	dismiss := DismissPowerFailure{MachineID: "m0"}
+	for _, step := range []PowerStep{PowerCheck, PowerShutDown} {
+		r := withFailedReboot(t, Level, step)
+		r.must(dismiss)
+		p := r.member(0).Power
+		if p.Failed() != nil || p.Request != nil || !p.Problem.Is(ProblemPassword) {
+			t.Errorf("at step %v, got %+v, want no failure, no request, and the rejected password on record", step, p)
+		}
+		r.refused(Conflict, dismiss)
+
+		r = withFailedReboot(t, Level, step)
+		r.must(r.bmc(0, 0, PowerOff))
+		r.refused(Conflict, dismiss)
+	}
+}
