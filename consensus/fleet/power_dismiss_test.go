@@ -48,3 +48,17 @@ func TestAFailedRebootIsDismissedUnlessTheMachineIsOff(t *testing.T) {
 		r.refused(Conflict, dismiss)
 	}
 }
+
+func dismissalInLog(r *rig, do func(Body)) {
+	do(PutMachines{[]MachineEdit{{NewID: "m190", MACs: []string{nthMAC(190)}}}})
+	do(PutBMC{MachineID: "m190", Address: new("10.0.9.190")})
+	do(AskPower{MachineID: "m190", Action: PowerCycle})
+	note := r.powerStep(PowerDone)
+	note.MachineID, note.Seq = "m190", r.machine("m190").Power.Seq
+	note.Reading, note.Problem = PowerReading{}, &PowerProblem{Kind: ProblemPassword, Text: "wrong password"}
+	do(note)
+	if !HasMissedReboot(r.machine("m190")) {
+		r.t.Fatal("the reboot has not failed")
+	}
+	do(DismissPowerFailure{MachineID: "m190"})
+}
