@@ -320,5 +320,8 @@ func (s *State) restoreBatch(b *Batch) error {
 			return fmt.Errorf("batch %.64q is stopped at a machine that is not in the batch", b.ID)
 		}
 	}
+	if b.Roll != nil && b.Roll.Awaited != nil && (b.Roll.Awaited.Place < 0 || b.Roll.Awaited.Place >= len(b.Items)) {
+		return fmt.Errorf("batch %.64q waits for a machine that is not in the batch", b.ID)
+	}
 	return putOnce("batch", s.batches, b.ID, b)
 }

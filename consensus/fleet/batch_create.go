@@ -34,6 +34,9 @@ type (
 		OverSSH bool `json:",omitempty"`
 		// Roll has the machines installed a few at a time, in the order of Plans.
 		Roll *RollPlan `json:",omitempty"`
+		// LeftOut has the IDs of selected machines that are not in Plans, and count toward the limit of Roll. It needs
+		// LevelDefaults.
+		LeftOut []string `json:",omitempty"`
 	}
 
 	// BatchPlan is what a person has approved for one machine.
@@ -211,10 +214,25 @@ func (b CreateBatch) apply(s *State, c Command) (any, error) {
 		}
 		batch.Items = append(batch.Items, item)
 	}
+	s.addLeftOut(batch, b.LeftOut)
 	slices.Sort(images)
 	batch.Image = plain.Cut(strings.Join(slices.Compact(images), ", "))
 	s.storeEntries(batch, entries, b.OverCap, c)
 	return batch, nil
+}
+
+// addLeftOut lists machines in a new rollout that it counts, but does not install.
+func (s *State) addLeftOut(b *Batch, ids []string) {
+	if s.level < LevelDefaults || b.Roll == nil {
+		return
+	}
+	for _, id := range ids {
+		if m := s.machines[id]; m != nil && len(b.Items) < MaxBatch {
+			b.Items = append(b.Items, BatchItem{MachineID: id, Name: m.Name, Reason: "left out in the review"})
+			b.Steps = append(b.Steps, StepLeftOut)
+			b.Roll.Turns = append(b.Roll.Turns, Turn{Stage: TurnWaiting})
+		}
+	}
 }
 
 func (b CreateBatch) check(s *State) error {

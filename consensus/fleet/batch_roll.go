@@ -36,6 +36,8 @@ type Roll struct {
 	Paused bool `json:"paused,omitempty"`
 	// Stop is what blocks it. It is nil below LevelHosts.
 	Stop *RollStop `json:"stop,omitempty"`
+	// Awaited is a machine that holds up the next shutdown until it proves that it serves. It needs LevelDefaults.
+	Awaited *RollStop `json:"awaited,omitempty"`
 	// Unaccepted is a member on which the user data failed, and that has been reinstalled or skipped since. It keeps
 	// the rollout paused. It is nil below LevelDefaults.
 	Unaccepted *RollStop `json:"unaccepted,omitempty"`
@@ -161,6 +163,9 @@ func (s *State) steerRoll(b *Batch, action string, c Command) (*Batch, error) {
 func (s *State) resumeRoll(b *Batch, skip bool, c Command) (*Batch, error) {
 	r := b.Roll
 	blockers := slices.DeleteFunc(s.blockers(b, c.At), func(stop RollStop) bool { return s.isRepaired(b, stop.Place) })
+	if skip && !r.Paused && len(blockers) == 0 && r.Awaited != nil && r.Awaited.sameAs(s.awaited(b, c.At)) {
+		blockers = []RollStop{*r.Awaited}
+	}
 	if !r.Paused && b.firstStop(blockers) == nil {
 		switch {
 		case s.level < LevelHosts:
@@ -183,7 +188,8 @@ func (s *State) resumeRoll(b *Batch, skip bool, c Command) (*Batch, error) {
 			if r.Stop == nil || isShown(stop) {
 				return false
 			}
-			return s.hasOtherTask(b, stop.Place) || s.isTakenOver(b, stop.Place)
+			isRepair := s.level >= LevelDefaults && stop.Cause == StopOtherTask
+			return isRepair || s.hasOtherTask(b, stop.Place) || s.isTakenOver(b, stop.Place)
 		}
 		skipped = s.skipMembers(b, slices.DeleteFunc(blockers, isOtherRepair), c)
 	}

@@ -83,9 +83,14 @@ func (s *State) FixCommands(b *Batch, stop *RollStop) (commands []string) {
 		commands = []string{"lpmos machine power " + stop.Machine + " on"}
 	case StopUserDataFailed:
 		commands = []string{"lpmos machine resolve " + stop.Machine + " user-data"}
+	case StopRescue:
+		commands = []string{"lpmos machine power " + stop.Machine + " restart"}
 	case StopNotDrained, StopNotReady:
 	default:
 		return nil
+	}
+	if m := s.machines[b.Items[stop.Place].MachineID]; m != nil && m.NextBoot != nil && stop.Cause != StopUserDataFailed {
+		commands = slices.Insert(commands, 0, "lpmos machine boot "+stop.Machine+" --cancel")
 	}
 	if b.Roll.Paused {
 		commands = append(commands, "lpmos batch resume "+b.ID)
@@ -110,6 +115,8 @@ func (s *State) RollAdvice(b *Batch, stop *RollStop) string {
 			return "wait until that task and its first boot have finished; " + s.correctionAdvice(b)
 		}
 		return "wait until that task and its first boot have finished, then run lpmos batch resume " + b.ID + "; " + skip
+	case StopOtherRollout:
+		return "continue or cancel rollout " + stop.Detail + ", then run lpmos batch resume " + b.ID + "; " + skip
 	case StopUserDataRunning:
 		return "wait for the user data to finish, then run lpmos batch resume " + b.ID + "; " + skip
 	}

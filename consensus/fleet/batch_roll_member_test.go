@@ -176,7 +176,7 @@ func TestAnOutageBlocksADrainOnlyIfTooManyWouldBeDown(t *testing.T) {
 		"one is still to be shut down": {[]int{1, 3}, []int{3}},
 		"the group is down anyway":     {[]int{0, 1, 3}, nil},
 	} {
-		r := newRollout(t, Level, RollPlan{AtATime: 2, Drain: "k8s"})
+		r := newRollout(t, LevelOutages, RollPlan{AtATime: 2, Drain: "k8s"})
 		r.expect("", 0, 1)
 		for _, i := range test.off {
 			r.must(r.bmc(i, 0, PowerOff))

@@ -56,6 +56,11 @@ const (
 	StopNoOS        StopCause = "no_os"
 
 	StopOtherTask StopCause = "other_task"
+
+	StopBooting      StopCause = "booting"
+	StopShuttingDown StopCause = "shutting_down"
+	StopRescue       StopCause = "rescue"
+	StopOtherRollout StopCause = "other_rollout"
 )
 
 // sameAs compares two stops, either of which may be nil.
@@ -91,6 +96,7 @@ func (s *State) whyDown(m *Machine) StopCause {
 }
 
 // whyUnavailable is whyDown for a member of b. It also counts one that does not serve because of another task.
+// It is used below LevelDefaults.
 func (s *State) whyUnavailable(b *Batch, place int) StopCause {
 	m := s.machines[b.Items[place].MachineID]
 	switch cause := s.whyDown(m); {
@@ -111,10 +117,10 @@ func (s *State) whyUnavailable(b *Batch, place int) StopCause {
 }
 
 // isTakenOver reports whether another rollout may shut a member down at any time, or another task has just
-// reinstalled it.
+// reinstalled it. It is false from LevelDefaults on.
 func (s *State) isTakenOver(b *Batch, place int) bool {
 	m := s.machines[b.Items[place].MachineID]
-	if m == nil || s.level < LevelOutages {
+	if m == nil || s.level < LevelOutages || s.level >= LevelDefaults {
 		return false
 	}
 	if hasLaterInstall(m, b, place) && s.awaitsFirstBoot(m.Installed) {
@@ -177,14 +183,9 @@ func (b *Batch) isSkipped(place int) bool {
 // blockers lists the members that need attention before another machine is shut down.
 func (s *State) blockers(b *Batch, at time.Time) (stops []RollStop) {
 	add := func(place int, cause StopCause, detail string) {
-		if cause == "" {
-			return
+		if cause != "" {
+			stops = append(stops, s.stopAt(b, place, cause, detail))
 		}
-		stop := RollStop{Place: place, Cause: cause, Machine: b.Items[place].Name, Detail: plain.Cut(detail)}
-		if m := s.machines[b.Items[place].MachineID]; m != nil {
-			stop.Machine = m.Name
-		}
-		stops = append(stops, stop)
 	}
 	for i := range b.Items {
 		if b.Roll.isAt(i) {
@@ -195,21 +196,35 @@ func (s *State) blockers(b *Batch, at time.Time) (stops []RollStop) {
 	if s.level < LevelHosts {
 		return stops
 	}
+	unproven, _ := s.missingProof(b, at)
+	stops = append(stops, unproven...)
 	for _, i := range s.downOutOfTurn(b) {
 		add(i, s.whyUnavailable(b, i), "")
 	}
 	if len(stops) > 0 {
 		return stops // skipping these must not cancel the next group too
 	}
-	for _, i := range s.nextGroup(b) {
+	for _, i := range s.nextGroup(b, at) {
 		cause, detail := s.taskProblem(s.tasks[b.Items[i].TaskID])
 		add(i, cause, detail)
 	}
 	return stops
 }
 
+func (s *State) stopAt(b *Batch, place int, cause StopCause, detail string) RollStop {
+	stop := RollStop{Place: place, Cause: cause, Machine: b.Items[place].Name, Detail: plain.Cut(detail)}
+	if m := s.machines[b.Items[place].MachineID]; m != nil {
+		stop.Machine = m.Name
+	}
+	return stop
+}
+
 // downOutOfTurn returns the members that are down, and that the rollout will not bring up before its next shutdown.
+// From LevelDefaults on, missingProof replaces it.
 func (s *State) downOutOfTurn(b *Batch) (places []int) {
+	if s.level >= LevelDefaults {
+		return nil
+	}
 	var waiting []int
 	inTurn, hasWork, isDraining := 0, false, false
 	for i, item := range b.Items {
@@ -247,6 +262,10 @@ func (s *State) turnProblem(b *Batch, place int) (cause StopCause, detail string
 		t = s.Task(b.Items[place].TaskID) // the machine has had a later task
 	}
 	switch {
+	case s.level >= LevelDefaults && cause == StopNotReady && m != nil && m.IsOff(): // more time would not help
+		return StopOff, ""
+	case s.level >= LevelDefaults && cause == StopNotReady && m != nil && m.Monitoring.InProfile:
+		return StopRescue, ""
 	case s.level < LevelHosts || t == nil || b.Roll.Turns[place].Late:
 	case t.Open():
 		return s.taskProblem(t)
@@ -387,13 +406,13 @@ func (s *State) followStop(b *Batch, c Command) {
 	isNew := !r.Paused
 	if s.level >= LevelHosts {
 		isNew = !stop.sameAs(r.Stop) && !stop.isRepairOf(r.Stop)
-		r.Stop = stop
+		r.Stop, r.Awaited = stop, s.awaited(b, c.At)
 	}
 	if stop == nil {
 		return
 	}
 	endsWithProgress := stop.Cause == StopOverdue || stop.Cause == StopStalled
-	if !endsWithProgress && !slices.Contains(s.nextGroup(b), stop.Place) {
+	if !endsWithProgress && (stop.Cause == StopOtherRollout || !slices.Contains(s.nextGroup(b, c.At), stop.Place)) {
 		r.Paused = true
 	}
 	if !isNew {
@@ -429,9 +448,10 @@ func (s *State) RollIsOutdated(b *Batch, at time.Time) bool {
 		return false
 	}
 	for i, item := range b.Items {
-		if s.whyUnusable(s.tasks[item.TaskID], at) != nil || s.isRepaired(b, i) {
+		isPostponed := s.level >= LevelDefaults && b.Roll.Turns[i].Stage == TurnDown && s.waitsForTurn(item)
+		if isPostponed || s.whyUnusable(s.tasks[item.TaskID], at) != nil || s.isRepaired(b, i) {
 			return true
 		}
 	}
-	return !b.firstStop(s.blockers(b, at)).sameAs(b.Roll.Stop)
+	return !b.firstStop(s.blockers(b, at)).sameAs(b.Roll.Stop) || !s.awaited(b, at).sameAs(b.Roll.Awaited)
 }

@@ -27,10 +27,12 @@ func newRollout(t *testing.T, level int, plan RollPlan) rolloutRig {
 	plan.Patience, plan.Life = time.Minute, rolloutLife
 	b := CreateBatch{ID: "b", Settings: Settings{Image: "debian-12"}, Restart: true, Confirm: 4, Roll: &plan}
 	for i := range 4 {
-		id := fmt.Sprint("m", i)
-		r.must(memberReport(i), PutBMC{MachineID: id, Address: new(fmt.Sprint("10.0.9.", i+1))})
+		r.must(memberReport(i), PutBMC{MachineID: fmt.Sprint("m", i), Address: new(fmt.Sprint("10.0.9.", i+1))})
 		r.must(r.bmc(i, PowerDone, PowerOn), LeaveAgent{SessionHash: fmt.Sprint("s", i)})
-		p := BatchPlan{MachineID: id, TaskID: fmt.Sprint("b-", i), PhoneToken: fmt.Sprint("token-", i)}
+	}
+	r.at = r.at.Add(BootTime)
+	for i := range 4 {
+		p := BatchPlan{MachineID: fmt.Sprint("m", i), TaskID: fmt.Sprint("b-", i), PhoneToken: fmt.Sprint("token-", i)}
 		draft, _, err := r.s.Draft(b, p, r.at)
 		if err != nil {
 			t.Fatal(err)
@@ -157,7 +159,6 @@ func TestEveryStopOfARolloutCanBeFixedOrSkipped(t *testing.T) {
 		"boot loop":                 {StopBootLoop, []int{1}, func(r rolloutRig) { r.member(1).Held = &Held{} }},
 		"finished and off":          {StopOff, nil, func(r rolloutRig) { r.must(r.bmc(0, 0, PowerOff)) }},
 		"finished and in the agent": {StopNoOS, nil, func(r rolloutRig) { r.netboot(0) }},
-		"finished and restarting":   {StopNoOS, nil, func(r rolloutRig) { r.must(AskPower{MachineID: "m0", Action: PowerCycle}) }},
 		"finished and dead": {StopUnreachable, nil, func(r rolloutRig) {
 			r.must(NotePresence{Systems: []Presence{{MachineID: "m0", TaskID: "b-0", UnseenSince: r.at}}})
 		}},
@@ -205,6 +206,10 @@ func TestEveryStopOfARolloutCanBeFixedOrSkipped(t *testing.T) {
 			}
 			for _, line := range commands {
 				r.runPrinted(line, b.Stopped().Place)
+			}
+			if test.cause == StopOff {
+				r.awaits(0, StopBooting)
+				r.at = r.at.Add(BootTime)
 			}
 			r.expect("", 1)
 			if m := r.member(1); !m.RunsAgent() && !m.Power.Request.Switches() {
@@ -379,6 +384,8 @@ func TestRolloutCountsAReinstalledMemberThatHasNotReported(t *testing.T) {
 	r.must(r.approve("again"))
 	r.writeDisk("again", nil)
 	r.reinstall(1)
+	r.awaits(0, StopBooting)
+	r.at = r.at.Add(firstBootWait)
 	r.expect(StopSilent)
 	r.must(ReportUp{PhoneToken: again.PhoneToken}, steerRollout(BatchResume))
 	r.expect("", 2)
@@ -542,6 +549,7 @@ func TestOnlyAShutdownThatAddsTooManyDownMembersIsPostponed(t *testing.T) {
 		if test.change != nil {
 			test.change(r)
 		}
+		r.s.now = r.at
 		wantSame(t, name, r.s.exceedsAtATime(r.member(0), PowerCut), test.want)
 	}
 }

@@ -33,7 +33,7 @@ func (s *State) NextRound(b *Batch, at time.Time) (places []int) {
 	if b == nil || b.Roll == nil || b.Roll.Paused {
 		return nil
 	}
-	places = s.nextGroup(b)
+	places = s.nextGroup(b, at)
 	for _, i := range places {
 		if !s.tasks[b.Items[i].TaskID].mayGoDown(at) {
 			return nil // nobody overtakes it
@@ -41,6 +41,10 @@ func (s *State) NextRound(b *Batch, at time.Time) (places []int) {
 	}
 	if len(places) == 0 || len(s.blockers(b, at)) > 0 || s.awaitsPowerReadings(b, at) {
 		return nil
+	}
+	if s.level >= LevelDefaults {
+		places, _ = s.mayShutDown(b, places, at)
+		return places
 	}
 	for _, other := range s.Rolls() {
 		if s.level >= LevelOutages && other.ID != b.ID {
@@ -51,7 +55,8 @@ func (s *State) NextRound(b *Batch, at time.Time) (places []int) {
 }
 
 // withinLimitOf returns those places of b whose shutdown leaves at most AtATime machines of another rollout down.
-// A second rollout takes only machines that are down, but they may recover before their turn.
+// A second rollout takes only machines that are down, but they may recover before their turn. It is used only at
+// LevelOutages.
 func (s *State) withinLimitOf(other, b *Batch, places []int) (allowed []int) {
 	room := other.Roll.AtATime
 	serves := map[string]bool{}
@@ -86,7 +91,7 @@ func (s *State) awaitsPowerReadings(b *Batch, at time.Time) bool {
 
 // nextGroup returns the members that are next, once the current group is done. Those that are already down go
 // first, so that they count toward AtATime.
-func (s *State) nextGroup(b *Batch) []int {
+func (s *State) nextGroup(b *Batch, at time.Time) []int {
 	var down, unready, running []int
 	for i, item := range b.Items {
 		switch {
@@ -95,7 +100,7 @@ func (s *State) nextGroup(b *Batch) []int {
 		case !s.waitsForTurn(item):
 		case s.level >= LevelHosts && s.whyDown(s.machines[item.MachineID]) != "":
 			down = append(down, i)
-		case s.machines[item.MachineID].mayLackService():
+		case s.machines[item.MachineID].mayLackService(), s.level >= LevelDefaults && s.gapAt(b, i, at).isDown:
 			unready = append(unready, i)
 		default:
 			running = append(running, i)
@@ -165,6 +170,9 @@ func (s *State) exceedsAtATime(m *Machine, step PowerStep) bool {
 	}
 	before := *m
 	before.Power.Request = nil
+	if s.level >= LevelDefaults {
+		return slices.ContainsFunc(s.Rolls(), func(b *Batch) bool { return len(s.withinLimit(b, []*Machine{&before}, s.now)) == 0 })
+	}
 	if s.whyDown(&before) != "" {
 		return false
 	}
@@ -202,6 +210,10 @@ func (s *State) AwaitsAnswer(b *Batch, place int, at time.Time) bool {
 	if drains && s.awaitsPowerReadings(b, at) {
 		return false
 	}
+	if drains && s.level >= LevelDefaults {
+		_, limiter := s.mayShutDown(b, []int{place}, at)
+		drains = limiter == nil
+	}
 	return !turn.Late && (drains || turn.Stage == TurnProbing)
 }
 
@@ -223,6 +235,7 @@ func (n NoteTurn) apply(s *State, c Command) (any, error) {
 	case turn.Stage == TurnDraining:
 		s.takeDown(b, n.Place, c)
 	default:
+		s.noteReady(s.machines[b.Items[n.Place].MachineID])
 		s.endTurn(b, n.Place, c)
 	}
 	s.putBatch(b, c)

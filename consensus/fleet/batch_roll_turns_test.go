@@ -121,7 +121,7 @@ func TestNoGroupBeginsWithoutALastingApproval(t *testing.T) {
 
 func TestASecondRolloutKeepsToTheLimitOfTheFirst(t *testing.T) {
 	t.Parallel()
-	r := newRollout(t, Level, RollPlan{AtATime: 1})
+	r := newRollout(t, LevelOutages, RollPlan{AtATime: 1})
 	second := &Batch{Items: r.s.Batch("b").Items[2:]}
 	allowed := func() []int { return r.s.withinLimitOf(r.s.Batch("b"), second, []int{0, 1}) }
 	wantSame(t, "before the first turn", allowed(), []int{0})

@@ -168,6 +168,9 @@ const (
 // with a more precise reason.
 const stalledAfter = 45 * time.Minute
 
+// BootTime is how long a server may take from a power-on to a running OS.
+const BootTime = 10 * time.Minute
+
 // Network settings.
 const (
 	maxNetworks     = 10_000

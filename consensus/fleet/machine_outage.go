@@ -19,6 +19,11 @@ type Monitoring struct {
 	LostAddress string `json:"lost_address,omitempty"`
 	// TimesUserData is false if the user data started before LevelOutages.
 	TimesUserData bool `json:"times_user_data,omitempty"`
+	// InProfile says that it has booted a rescue system or another profile instead of its OS. Probes cannot tell the
+	// two apart, so that lasts until the next power-off or boot into the agent. It needs LevelDefaults.
+	InProfile bool `json:"in_profile,omitempty"`
+	// MayStopUntil is set if a request has ended before its shutdown was seen. It needs LevelDefaults.
+	MayStopUntil time.Time `json:"may_stop_until,omitzero"`
 }
 
 // DownCause says why a machine does not serve. Its values are stored.

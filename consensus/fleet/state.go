@@ -303,6 +303,7 @@ func (s *State) putMachine(m *Machine, event EventType) {
 	old := s.machines[m.ID]
 	s.stampAllocation(old, m)
 	s.followOutage(old, m)
+	s.followProof(old, m)
 	if old != nil {
 		s.unindexMachine(old)
 	}

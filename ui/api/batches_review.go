@@ -45,6 +45,7 @@ func (s *Server) review(ctx context.Context, d *batchDraft) types.Review {
 	showSettings(&v, d)
 	v.Notices = takeCommonNotices(v.Machines)
 	showRoll(&v, d.roll)
+	showRollLimit(&v, d)
 	v.Layouts = view.SharedLayouts(v.Machines)
 	v.Second = s.secondForTasks(ctx, d.state, approvable...)
 	s.offerAnyContents(&v, d)

@@ -182,6 +182,11 @@ func addRollState(v *types.Batch, st *fleet.State, b *fleet.Batch) {
 			v.State = "running"
 		}
 		v.Actions = append(v.Actions, fleet.BatchPause)
+		if awaited := b.Roll.Awaited; awaited != nil {
+			v.Roll.WaitsFor = awaited.Machine + ": " + awaited.Reason()
+			v.Text += "; waiting for " + v.Roll.WaitsFor
+			v.Actions = append(v.Actions, fleet.BatchSkip)
+		}
 	}
 }
 
@@ -211,6 +216,8 @@ func addTurn(v *types.BatchItem, b *fleet.Batch, place int) {
 		if isApproved {
 			v.State = "waiting"
 		}
+	case b.Roll.Awaited != nil && b.Roll.Awaited.Place == place && turn.Stage == fleet.TurnOver:
+		v.Reason = "the rollout is waiting for this machine: " + b.Roll.Awaited.Reason()
 	case turn.Late:
 		v.State, v.Reason = "failed", lateText(b, place)
 	case turn.Stage == fleet.TurnProbing:

@@ -95,6 +95,9 @@ func (s *Server) planBatch(ctx context.Context, in *struct{ Body types.BatchRequ
 	if err := d.addRoll(ctx, in.Body.Roll); err != nil {
 		return nil, err
 	}
+	if err := d.checkRollLimit(nil, s.cfg.Now()); err != nil {
+		return nil, err
+	}
 	if in.Body.Arrivals > 0 {
 		return s.reviewArrivals(ctx, d, in.Body.Arrivals)
 	}
@@ -121,6 +124,10 @@ func (s *Server) createBatch(ctx context.Context, in *struct{ Body types.NewBatc
 	if in.Body.OnlyArrivals {
 		s.refuseAllButArrivals(d)
 	}
+	leftOut := d.leftOutOfRoll(in.Body.Roll)
+	if err := d.checkRollLimit(leftOut, s.cfg.Now()); err != nil {
+		return nil, err
+	}
 	s.explain(plans, d)
 	if err := s.confirmBatch(plans, d, in.Body.BatchApproval); err != nil {
 		return nil, err
@@ -131,7 +138,7 @@ func (s *Server) createBatch(ctx context.Context, in *struct{ Body types.NewBatc
 		plans[i].InAdvance = plans[i].InAdvance && plans[i].PlanHash != "" // otherwise it is approved after its next boot
 	}
 	return s.proposeBatch(ctx, id, fleet.CreateBatch{ID: id, RegionID: s.cfg.Region, Settings: d.settings, Preset: d.preset, Reinstall: d.reinstall, InstallNew: d.installNew,
-		OverSSH: in.Body.OverSSH, Roll: d.roll, Without: d.without, Overrides: d.overrides(),
+		OverSSH: in.Body.OverSSH, Roll: d.roll, LeftOut: leftOut, Without: d.without, Overrides: d.overrides(),
 		Plans: plans, Confirm: in.Body.Confirm, Restart: in.Body.Restart, OverCap: in.Body.OverCap})
 }
 

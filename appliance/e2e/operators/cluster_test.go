@@ -127,7 +127,15 @@ func (w *world) startSteward(ctx context.Context, n *node) {
 		NewTaskID: func() string { return w.newID("t") }, Now: time.Now,
 		Hold:  func(string) bool { return unless(&w.uncopied, "image") != nil },
 		Drain: func(_ context.Context, _ *fleet.Webhook, c *fleet.Change) error { return unless(&w.undrained, c.Name) },
-		Probe: func(_ context.Context, _ string, t reconciler.Target) error { return unless(&w.unready, t.Name) }}
+		Probe: func(_ context.Context, _ string, t reconciler.Target) error {
+			w.mu.Lock()
+			defer w.mu.Unlock()
+			isDown := func(h *host) bool { return h.name == t.Name && h.stage != inSystem }
+			if t.Name == w.unready || slices.ContainsFunc(w.hosts, isDown) {
+				return errors.New("not yet")
+			}
+			return nil
+		}}
 	w.controllers.Go(func() { _ = s.Run(ctx) })
 }
 

@@ -20,8 +20,8 @@
 //  10. A held machine is erased only at a time that was confirmed since the last restore, and a plain extend
 //     never makes that earlier.
 //  11. A rollout shuts a machine down only with an approval for the current image, and then installs that.
-//  12. A rollout shuts no machine down while --at-a-time members are known to be down. That includes a second
-//     rollout of the same machines.
+//  12. A rollout shuts no machine down while --at-a-time of the selected machines do not serve, whatever LPMOS has
+//     seen of them. That includes a second rollout of the same machines.
 //  13. A rollout that makes no progress shows a stop with a true reason, and its commands finish the rollout.
 //  14. A boot ISO admits one agent, on its own machine, until it expires or is replaced, the machine is
 //     allocated, or a backup is restored. A BMC's ISO survives a change of leader, and is ejected in the end.

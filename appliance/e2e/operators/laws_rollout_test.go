@@ -17,25 +17,42 @@ type member struct {
 	// disturbed says that a person has interfered since it was taken down.
 	disturbed bool
 	skipped   bool
+	leftOut   bool
 	// restartedFor is the approved digest at its last shutdown. That build is installed even if a retry is needed.
 	restartedFor string
-	// inSecond says that people have put it into another rollout.
+	// inSecond says that people have put it into another batch.
 	inSecond bool
+	// shutDownIn and shutDownAt are the boot and the time of the last request to its BMC to stop it.
+	shutDownIn int
+	shutDownAt time.Time
 }
 
-// isKnownDown leaves out a machine that a person has powered on again: LPMOS cannot see when its OS is up.
-func (h *host) isKnownDown() bool {
-	m := h.member
-	isOff := h.stage == off && h.record().Power.State == "off"
-	return !m.skipped && (isOff || (m.takenDown && !m.disturbed))
+// serves goes by the hardware alone, whatever LPMOS has seen of it.
+func (h *host) serves() bool {
+	return h.stage == inSystem && !h.halfWritten && !h.lacksItsService() // not with an old OS on another disk
+}
+
+// shuttingRollout returns the rollout for which the machine is shut down, or nil if a person has asked for that.
+func (h *host) shuttingRollout() (b *fleet.Batch) {
+	h.leader().View(func(s *fleet.State) {
+		m := s.MachineByMAC(h.mac)
+		if r := m.Power.Request; r != nil && r.For != "" && m.NextBoot == nil {
+			b = s.Batch(s.Task(m.TaskID).BatchID)
+		}
+	})
+	if b == nil || b.Roll == nil {
+		return nil
+	}
+	return b
 }
 
 // judgeMemberShutdown is judgeShutdown in a rollout.
 func (h *host) judgeMemberShutdown() {
 	m, r := h.member, h.member.rollout
-	isRepair := m.inSecond && (m.skipped || h.lacksItsService()) // that takes no more of the first rollout down
-	serves := h.stage == inSystem && !h.halfWritten              // not with an old OS that the firmware has found on another disk
-	if m.switchedOff || m.takenDown || isRepair || !serves {
+	b := h.shuttingRollout()
+	isForcedAfterRequest := m.shutDownIn == h.boot && time.Since(m.shutDownAt) < 10*time.Minute
+	m.shutDownIn, m.shutDownAt = h.boot, time.Now()
+	if b == nil || isForcedAfterRequest || !h.serves() {
 		return
 	}
 	isRetry := m.approved != "" && m.approved == m.restartedFor
@@ -43,16 +60,31 @@ func (h *host) judgeMemberShutdown() {
 		h.fail("law 11: %s is shut down, and has no approval for the current image", h.name)
 	}
 	m.restartedFor = m.approved
+	m.takenDown, m.disturbed = true, false
+	if b.ID != r.batch.ID && (m.skipped || r.isOver()) {
+		return
+	}
 	down := []string{h.name}
 	for _, other := range h.hosts {
-		if other.isKnownDown() || (other != h && other.lacksItsService()) {
+		isExempt := other.member.skipped || (other.member.leftOut && other.record().OutOfService != "")
+		if !isExempt && !other.serves() {
 			down = append(down, other.name)
 		}
 	}
 	if len(down) > r.atATime {
+		h.leader().View(func(s *fleet.State) {
+			for _, other := range h.hosts {
+				m := s.MachineByMAC(other.mac)
+				h.say("LPMOS knows of %s: power %q, unseen since %s, %+v", m.Name, m.Power.State, m.UnseenSince().Format(clock), m.Monitoring)
+			}
+		})
 		h.fail("law 12 or 20: %v are down together, with --at-a-time %d", down, r.atATime)
 	}
-	m.takenDown, m.disturbed = true, false
+}
+
+func (r *rollout) isOver() (over bool) {
+	r.leader().View(func(s *fleet.State) { over = !s.Batch(r.batch.ID).FinishedAt.IsZero() })
+	return over
 }
 
 // judgeArrival is called when a member's agent has reported.

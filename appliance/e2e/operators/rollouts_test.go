@@ -3,6 +3,9 @@ package operators
 import (
 	"errors"
 	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -24,6 +27,11 @@ const (
 	rolloutRestored      milestone = "a backup was restored during a rollout"
 	repeatRefused        milestone = "a rollout was repeated while it ran, and took no machine"
 	twoRollouts          milestone = "a second rollout began while the first ran"
+	memberRestarted      milestone = "a person restarted a member"
+	memberRescued        milestone = "a member was booted into a rescue system"
+	memberRepaired       milestone = "a member was reinstalled with other user data"
+	userDataCorrected    milestone = "a rollout was cancelled and repeated with other user data, as advised"
+	machineLeftOut       milestone = "a selected machine was left out"
 	rolloutComplete      milestone = "a rollout reinstalled every member"
 )
 
@@ -37,7 +45,8 @@ type rollout struct {
 	plan      *types.Roll
 	cutsPower bool     // of members, while they write their disks
 	digest    string   // of the current image
-	others    []string // the batches of repeated commands
+	others    []string // the batches of repeated commands and repairs
+	isEnding  bool     // people only do what the rollout asks for
 }
 
 func TestRandomRollouts(t *testing.T) { playRollouts(t, sequencesOf(t, usual/5)) }
@@ -46,10 +55,13 @@ func playRollouts(t *testing.T, sequences int) {
 	playAll(t, sequences, usual/5, (*world).rollOut, map[milestone]int{
 		replacedWhileWaiting: 15, replacedWhileDown: 10, waitingProtected: 10, waitingSwitchedOff: 10, finishedSwitchedOff: 5,
 		memberDied: 2, stopFixed: 30, stopSkipped: 5, rolloutRestored: 3, rolloutComplete: 30, userDataAccepted: 3, userDataTimedOut: 3,
-		repeatRefused: 50, twoRollouts: 3})
+		repeatRefused: 50, twoRollouts: 3, memberRestarted: 15, memberRescued: 5, memberRepaired: 1, userDataCorrected: 1, machineLeftOut: 5})
 }
 
 func (w *world) rollOut() {
+	if w.chance(75) {
+		w.probeHosts()
+	}
 	r := &rollout{roll: w.newRoll(4), atATime: pick(w, []int{1, 1, 2}), digest: firstDigest, cutsPower: w.chance(20)}
 	for _, h := range w.hosts {
 		h.member = &member{rollout: r, approved: r.digest}
@@ -63,10 +75,11 @@ func (w *world) rollOut() {
 	plan.IgnoreUserDataErrors = w.chance(15)
 	r.plan = plan
 	w.userDataOf = randomUserData
-	r.approve(plan)
+	r.begin()
 	w.disksFail = func(h *host) bool { return h.chance(8) }
 	moves := []func(){r.followAdvice, r.followAdvice, r.approveAgain, r.mendAll}
-	for _, move := range []func(){r.replaceImage, r.putAside, r.switchOff, r.switchOff, r.pauseRollout, r.restoreRollout, w.loseLeader, w.breakBMC} {
+	for _, move := range []func(){r.replaceImage, r.putAside, r.switchOff, r.switchOff, r.restart, r.restart, r.bootRescue,
+		r.pauseRollout, r.restoreRollout, w.loseLeader, w.breakBMC} {
 		if w.chance(45) {
 			moves = append(moves, move)
 		}
@@ -83,6 +96,24 @@ func (w *world) rollOut() {
 	r.seeToTheEnd()
 }
 
+// begin selects every machine, of which the review may leave one out.
+func (r *rollout) begin() {
+	r.wait(time.Minute) // for a round of probes
+	if r.chance(20) {
+		h := pick(r.world, r.hosts)
+		r.must(anna, "POST /machines/"+h.mac+"/protect", nil)
+		h.member.approved, h.member.leftOut = "", true
+		r.count(machineLeftOut)
+	}
+	var review types.Review
+	settings := fleet.Settings{Image: image, Disk: "smallest"}
+	r.send(olga, "POST /batches/plan", types.BatchRequest{Selection: types.Selection{Select: "*"}, Settings: settings, Restart: true, Roll: r.plan}, &review)
+	rows := slices.DeleteFunc(review.Machines, func(row types.ReviewRow) bool { return row.Problem != "" })
+	if !r.send(olga, "POST /batches", types.NewBatch{Settings: settings, Roll: review.Roll, BatchApproval: types.ApprovalOf(rows)}, &r.batch) {
+		r.fail("the batch was refused")
+	}
+}
+
 func (w *world) pauseInRollout() time.Duration {
 	return w.between(0, pick(w, []time.Duration{5 * time.Second, time.Minute, 4 * time.Minute}))
 }
@@ -90,7 +121,7 @@ func (w *world) pauseInRollout() time.Duration {
 // seeToTheEnd does only what the rollout asks for, which has to be enough to finish it.
 func (r *rollout) seeToTheEnd() {
 	r.mendAll()
-	r.cutsPower = false
+	r.cutsPower, r.isEnding = false, true
 	r.disksFail = func(*host) bool { return false }
 	for r.leader().lost.Load() {
 		r.wait(time.Minute)
@@ -174,6 +205,79 @@ func (r *rollout) switchOff() {
 	}
 }
 
+// restart also powers on a machine that is off.
+func (r *rollout) restart() {
+	h := pick(r.world, r.hosts)
+	request := types.PowerRequest{Action: "cycle", Hard: r.chance(50)}
+	request.Shutdowns = shutdownsOf(true)
+	if r.send(anna, "POST /machines/"+h.mac+"/power", request, nil) {
+		h.member.switchedOff, h.member.disturbed, h.startAsked = true, true, true
+		r.count(memberRestarted)
+	}
+}
+
+func (r *rollout) bootRescue() {
+	h := pick(r.world, r.hosts)
+	if r.send(anna, "POST /machines/"+h.mac+"/boot", types.BootRequest{Profile: string(fleet.ProfileMemtest), Restart: true}, nil) {
+		h.member.switchedOff, h.member.disturbed, h.startAsked = true, true, true
+		r.count(memberRescued)
+	}
+}
+
+func (r *rollout) otherUserData() (file string) {
+	file = filepath.Join(r.tempDir(), "corrected.yaml")
+	text := fmt.Sprintf("#cloud-config\nruncmd: [echo %d]\n", r.serials.Add(1))
+	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+		r.fail("write the user data: %v", err)
+	}
+	return file
+}
+
+var machinesToCorrect = regexp.MustCompile(`(--select \S+|(?:web-\d+ ?)+) --user-data FILE`)
+
+// correctUserData follows the advice to cancel the rollout, and to start another one for the machines that it names.
+func (r *rollout) correctUserData(advice string) {
+	match := machinesToCorrect.FindStringSubmatch(advice)
+	if match == nil {
+		r.fail("law 13: the advice names no machines: %s", advice)
+		return
+	}
+	if err := r.typeCommand("lpmos batch cancel " + r.batch.ID); err != nil {
+		return
+	}
+	line := fmt.Sprint("install ", match[1], " --image ", image, " --disk smallest --restart --erase-data --within 168h --at-a-time ", r.atATime)
+	var b types.Batch
+	if !r.lpmosConfirming(anna, append(strings.Fields(line), "--user-data", r.otherUserData()), nil).received("POST /batches", &b) {
+		return
+	}
+	r.count(userDataCorrected)
+	r.batch, r.plan = b, &types.Roll{AtATime: r.atATime}
+	for _, h := range r.hosts {
+		h.member.skipped = true // unless it is selected
+	}
+	for _, item := range b.Machines {
+		m := r.hostOf[item.MachineID].member
+		m.skipped, m.leftOut, m.disturbed = false, item.State == "left_out", true
+		if !m.leftOut {
+			m.approved = r.digest
+		}
+	}
+}
+
+// repair reinstalls a member with other user data, and tries to resume without waiting for the result.
+func (r *rollout) repair(h *host) {
+	out := r.lpmosConfirming(anna, []string{"reinstall", h.name, "--restart", "--erase-data", "--user-data", r.otherUserData()}, nil)
+	var b types.Batch
+	if !out.received("POST /batches", &b) {
+		return
+	}
+	r.count(memberRepaired)
+	r.others = append(r.others, b.ID)
+	h.member.approved, h.member.inSecond, h.member.disturbed = r.digest, true, true
+	r.wait(r.pauseInRollout())
+	r.steer("resume")
+}
+
 // restoreRollout restores a backup that is a moment old. An older one would not know which members are down.
 func (r *rollout) restoreRollout() {
 	r.backUp()
@@ -200,14 +304,13 @@ func (r *rollout) repeatRollout() {
 	}
 	r.count(twoRollouts)
 	r.others = append(r.others, second.ID)
-	var first *fleet.Batch
-	r.leader().View(func(s *fleet.State) { first = s.Batch(r.batch.ID) })
 	for _, item := range second.Machines {
+		if item.State == "left_out" {
+			continue
+		}
 		m := r.hostOf[item.MachineID].member
 		m.approved = r.digest
 		m.inSecond, m.disturbed = true, true
-		place := slices.IndexFunc(first.Items, func(i fleet.BatchItem) bool { return i.MachineID == item.MachineID })
-		m.skipped = m.skipped || first.Roll.Turns[place].Skipped
 	}
 }
 
@@ -257,6 +360,14 @@ func (r *rollout) followAdvice() {
 	if stop.Cause == string(fleet.StopUserDataRunning) {
 		r.count(userDataTimedOut)
 	}
+	if stop.Cause == string(fleet.StopUserDataFailed) && !r.isEnding && r.chance(50) {
+		r.repair(r.hostOf[stop.MachineID])
+		return
+	}
+	if strings.Contains(stop.Advice, "lpmos batch cancel") && !r.isEnding && r.chance(50) {
+		r.correctUserData(stop.Advice)
+		return
+	}
 	if stop.FixCommand == "" || (stop.SkipCommand != "" && r.chance(15)) {
 		r.skip(stop)
 		return
@@ -285,17 +396,16 @@ func (r *rollout) skip(stop types.RollState) {
 		return
 	}
 	r.count(stopSkipped)
+	r.leader().View(func(s *fleet.State) {
+		b := s.Batch(r.batch.ID)
+		for i, item := range b.Items {
+			m := r.hostOf[item.MachineID].member
+			m.skipped = m.skipped || b.Roll.Turns[i].Skipped
+		}
+	})
 	r.refresh()
 	if r.batch.Roll.Failure == stop.Failure {
 		r.fail("law 13: %q succeeds, and the rollout is still stopped at %q", stop.SkipCommand, stop.Failure)
-	}
-	for _, item := range r.batch.Machines {
-		h := r.hostOf[item.MachineID]
-		isInstalled := item.State == "up" || item.State == "written"
-		hasTimedOut := item.State == "written" && item.Reason != ""
-		if item.State == "failed" || hasTimedOut || (isInstalled && h.member.switchedOff) || strings.HasPrefix(stop.Failure, h.name+":") {
-			h.member.skipped = true
-		}
 	}
 }
 
@@ -318,5 +428,36 @@ func (r *rollout) judgeReason(stop types.RollState) {
 		if isJudged && !isTrue {
 			r.fail("law 13: the rollout gives a false reason: %s", stop.Failure)
 		}
+	}
+}
+
+func TestAReviewRefusesARolloutWhoseLimitALeftOutMachineUsesUp(t *testing.T) {
+	w := newSite(t).play(t, 1, func(w *world) {
+		r := &rollout{roll: w.newRoll(3), atATime: 2, digest: firstDigest, plan: &types.Roll{}}
+		for _, h := range w.hosts {
+			h.member = &member{rollout: r, approved: r.digest}
+		}
+		w.must(anna, "POST /machines/web-3/power", types.PowerRequest{Action: "off", Hard: true, Shutdowns: shutdownsOf(true)})
+		w.wait(time.Minute)
+		w.must(anna, "POST /machines/web-3/protect", nil)
+		reinstall := func(flags string) *run {
+			return w.lpmosConfirming(olga, strings.Fields("reinstall --restart --erase-data "+flags), nil)
+		}
+		if out := reinstall("--select * --at-a-time 1 --dry-run"); out.err == nil || !strings.Contains(out.err.Error(), "-name=web-3") {
+			w.fail("got %v, want a refusal that says how to exclude web-3", out.err)
+		}
+		out := reinstall("--select=-name=web-3 --at-a-time 1 --dry-run")
+		if out.err != nil || !strings.Contains(out.stdout.String(), "after a boot: web-1, web-2.") {
+			w.fail("got %v, and a review that should name the machines that nobody probes:\n%s", out.err, out.stdout.String())
+		}
+		if !reinstall("--select * --at-a-time 2").received("POST /batches", &r.batch) {
+			w.fail("a rollout with room for one machine was refused")
+			return
+		}
+		r.await("the end", r.isDone)
+		r.expect("NN-", 2)
+	})
+	if w.failure != "" {
+		t.Fatalf("%s\n%s", w.failure, strings.Join(w.story[max(0, len(w.story)-30):], "\n"))
 	}
 }

@@ -72,7 +72,7 @@ func (h *host) planFirstBoot(t *fleet.Task) {
 func (h *host) runUserData(f *firstBoot) {
 	keys := []string{"ssh-ed25519 " + f.token}
 	if !f.losesEarly {
-		h.sendReport(fleet.ReportStarted{PhoneToken: f.token, IP: h.address(), HostKeys: keys}, fleet.UserDataRunning, keys)
+		h.sendReport(fleet.ReportStarted{PhoneToken: f.token, IP: h.reportedAddress(), HostKeys: keys}, fleet.UserDataRunning, keys)
 	}
 	if f.replacesKeys {
 		keys = []string{"ssh-rsa " + f.token}
@@ -80,7 +80,7 @@ func (h *host) runUserData(f *firstBoot) {
 	var end func()
 	end = func() {
 		f.ended = true
-		if h.sendReport(fleet.ReportUp{PhoneToken: f.token, IP: h.address(), HostKeys: keys, Result: f.result}, f.result, keys) {
+		if h.sendReport(fleet.ReportUp{PhoneToken: f.token, IP: h.reportedAddress(), HostKeys: keys, Result: f.result}, f.result, keys) {
 			h.phone = ""
 		} else if h.leader().lost.Load() {
 			h.next(5*time.Second, 10*time.Second, end)
@@ -148,7 +148,7 @@ func (w *world) judgeFirstBoots() {
 func (h *host) lacksItsService() bool {
 	f, plan := h.firstBoot, h.member.rollout.plan
 	switch {
-	case h.member.skipped || f.accepted:
+	case f.accepted:
 		return false
 	case plan.Ready != "" || plan.IgnoreUserDataErrors:
 		timeout := max(15*time.Minute, time.Duration(plan.UserDataTimeoutSeconds)*time.Second)

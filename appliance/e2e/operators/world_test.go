@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net/http"
+	"net/netip"
 	"slices"
 	"strings"
 	"sync"
@@ -74,6 +75,8 @@ type world struct {
 	// The machines for which the webhook and the service of a roll say no.
 	undrained, unready string
 	uncopied           string // "image" while the site lacks it
+
+	probed netip.Prefix // the network of a rollout's machines, if a node probes it
 
 	story   []string
 	failure string

@@ -183,7 +183,7 @@ func showFastBoots(w io.Writer, items []types.BatchItem) {
 // reportBatch prints what went wrong and the batch's closing sentence, and chooses the exit code.
 // leftOut are machines of the review that were not approved.
 func reportBatch(cmd *cobra.Command, node *cli.Node, b types.Batch, leftOut []types.BatchItem) error {
-	bad := itemsIn(b, "failed", "left_out")
+	bad := failedBesides(b, leftOut)
 	var unverified, timedOut []types.BatchItem
 	for _, m := range itemsIn(b, "written") {
 		silentAfterFastBoot := m.Reason != "" && m.Reason == m.FastBootText
@@ -239,6 +239,14 @@ func reportBatch(cmd *cobra.Command, node *cli.Node, b types.Batch, leftOut []ty
 		return fmt.Errorf("%d of %s did not boot", len(bad), plain.Count(b.Total, "machine"))
 	}
 	return cmp.Or(userDataErr, leftOutError(leftOut))
+}
+
+// failedBesides returns the failed machines of a batch, without those that its review has left out. A rollout lists
+// these too.
+func failedBesides(b types.Batch, leftOut []types.BatchItem) []types.BatchItem {
+	return slices.DeleteFunc(itemsIn(b, "failed", "left_out"), func(m types.BatchItem) bool {
+		return slices.ContainsFunc(leftOut, func(left types.BatchItem) bool { return left.MachineID == m.MachineID })
+	})
 }
 
 func printBatch(cmd *cobra.Command, node *cli.Node, b types.Batch, bad, leftOut []types.BatchItem) error {

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"reflect"
 
 	"github.com/spf13/cobra"
 
@@ -43,7 +44,7 @@ func (r *rollFlags) read(cmd *cobra.Command) (*types.Roll, error) {
 		roll.UserDataTimeoutSeconds = int(userDataTimeout(cmd).Seconds())
 		roll.IgnoreUserDataErrors = isOn(cmd, ignoreFlag)
 		return &roll, nil
-	case roll != types.Roll{} || cmd.Flags().Changed("at-a-time"):
+	case !reflect.ValueOf(roll).IsZero() || cmd.Flags().Changed("at-a-time"):
 		return nil, &cli.UsageError{Err: errors.New("a rollout requires --at-a-time with a value of 1 or more")}
 	}
 	return nil, nil

@@ -315,7 +315,7 @@ func (t *takeover) report(b types.Batch, leftOut []types.BatchItem) error {
 	if len(failed) == 0 {
 		return reportBatch(t.cmd, t.node, b, leftOut)
 	}
-	if err := printBatch(t.cmd, t.node, b, itemsIn(b, "failed", "left_out"), leftOut); err != nil {
+	if err := printBatch(t.cmd, t.node, b, failedBesides(b, leftOut), leftOut); err != nil {
 		return err
 	}
 	if onlyReviews {

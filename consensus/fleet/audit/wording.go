@@ -320,8 +320,13 @@ var CurrentWording = Wording{
 		"stop.no_os":          "it is rebooting or not running its OS",
 
 		"stop.user_data_unaccepted": "its user data failed, and the remaining machines would get the same user data",
-		"stop.user_data_failed":     "its user data failed (see /var/log/cloud-init-output.log on the machine)",
-		"stop.user_data_running":    "its user data is still running (see /var/log/cloud-init-output.log on the machine)",
+		"stop.booting":              "it is booting, and its OS has not responded yet",
+		"stop.shutting_down":        "it was told to shut down, and may still do so",
+		"stop.rescue":               "it was booted into a rescue system or another profile",
+		"stop.other_rollout":        "its shutdown would exceed the limit of another rollout",
+
+		"stop.user_data_failed":  "its user data failed (see /var/log/cloud-init-output.log on the machine)",
+		"stop.user_data_running": "its user data is still running (see /var/log/cloud-init-output.log on the machine)",
 
 		"account_refused":    "{message}",
 		"account_expired":    "the request expired before the agent responded",

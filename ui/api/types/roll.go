@@ -18,6 +18,8 @@ type Roll struct {
 
 	UserDataTimeoutSeconds int  `json:"user_data_timeout_seconds,omitempty" minimum:"0" maximum:"86400" doc:"Seconds to wait for the result of the user data. Defaults to 900"`
 	IgnoreUserDataErrors   bool `json:"ignore_user_data_errors,omitempty" doc:"Continue if the user data fails, or is still running at the timeout. A readiness check must still pass"`
+
+	Selected []string `json:"selected,omitempty" maxItems:"1000" doc:"IDs of all selected machines. Use the value returned by the review. Those that are not approved count toward at_a_time while they are down"`
 }
 
 // RollState is how far a rolling batch has come.
@@ -28,6 +30,7 @@ type RollState struct {
 	Failure        string `json:"failure,omitempty" doc:"Failure that stopped the rollout"`
 	Cause          string `json:"cause,omitempty" doc:"The kind of failure, such as protected, image_replaced or off. More may be added"`
 	MachineID      string `json:"machine_id,omitempty" doc:"Machine that stopped the rollout"`
+	WaitsFor       string `json:"waits_for,omitempty" doc:"Machine that must be up before the next shutdown, and why it is not. The rollout continues automatically"`
 	AwaitsApproval bool   `json:"awaits_approval,omitempty" doc:"Whether the rollout resumes automatically once the next machines are approved"`
 	FixCommand     string `json:"fix_command,omitempty" doc:"Shell command that resumes the rollout"`
 	SkipCommand    string `json:"skip_command,omitempty" doc:"Shell command that skips the blocking machines and resumes the rollout"`

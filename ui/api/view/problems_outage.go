@@ -9,7 +9,7 @@ import (
 )
 
 // BootTime is how long a server may take from a power-on to a running OS.
-const BootTime = 10 * time.Minute
+const BootTime = fleet.BootTime
 
 const (
 	unseenText     = "not seen on the network"
