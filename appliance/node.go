@@ -113,6 +113,7 @@ type node struct {
 	events   *bootevents.Hub
 	hooks    *webhook.Sender
 	relay    *relay.Router
+	witness  *presence.Witness
 	power    *power.Controller
 	discover *discover.Service
 	consoles *console.Hub
@@ -275,6 +276,7 @@ func (n *node) openServers(examine func(context.Context) types.DoctorReport) err
 	}
 	boot := netbootAdapter{n.events, n.boot, n.limits, n.networks}
 	n.relay = n.newRelay(boot)
+	n.witness = &presence.Witness{Cluster: state, Topology: n.relay.Topology, Networks: n.servedNetworks, Reach: n.boot.RollCall().ReachMACs}
 	n.power = power.New(power.Config{Cluster: state, Secret: n.member.Identity.Secret, Contact: n.agents.LastContact, Asked: n.asked, Leased: boot.leased, Medium: n.doors.VirtualMedium, Relay: n.relay, Log: n.log})
 	n.discover = &discover.Service{Power: n.power, Region: cfg.Region, NewID: newMachineID}
 	fetcher := images.NewFetcher(cfg.FetchPrefixes())
@@ -369,9 +371,9 @@ func (n *node) serve(ctx context.Context, manager systemd.Notifier, welcome Welc
 	group.Go(func() error { return n.discover.Run(ctx) })
 	hasQuorum := func() bool { return state.Status().Quorum }
 	systems := presence.Watcher{Cluster: state, RollCall: n.boot.RollCall(), ARP: n.boot.RollCall(), Topology: n.relay.Topology, Networks: n.watchedNetworks,
-		Asked: n.asked, Quorum: hasQuorum}
+		Asked: n.asked, Quorum: hasQuorum, Witness: n.witness, HasAnswered: n.boot.RollCall().HasAnswered}
 	group.Go(func() error { return systems.Run(ctx) })
-	outages := presence.OutageWatcher{Cluster: state, ReadPower: n.power.Read, Contact: n.agents.LastContact}
+	outages := presence.OutageWatcher{Cluster: state, ReadPower: n.power.Read, Contact: n.agents.LastContact, Witness: n.witness, Asked: n.asked}
 	group.Go(func() error { return outages.Run(ctx) })
 	talos := presence.TalosWatcher{Cluster: state, Topology: n.relay.Topology, Networks: n.watchedNetworks, Dial: n.host().dial}
 	group.Go(func() error { return talos.Run(ctx) })

@@ -14,6 +14,7 @@ import (
 	"github.com/lpmos/lpmos/appliance/power/console"
 	"github.com/lpmos/lpmos/appliance/presence"
 	"github.com/lpmos/lpmos/appliance/relay"
+	"github.com/lpmos/lpmos/appliance/webhook"
 	"github.com/lpmos/lpmos/consensus/roster"
 )
 
@@ -40,6 +41,10 @@ func (p *peerService) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		n.recorder.ServeHTTP(w, r)
 	case r.Method == http.MethodGet && r.URL.Path == netreport.Path:
 		n.networkReports().ServeHTTP(w, r)
+	case r.Method == http.MethodPost && r.URL.Path == presence.WitnessPath:
+		n.witness.ServeHTTP(w, r)
+	case r.Method == http.MethodPost && r.URL.Path == webhook.Path:
+		n.hooks.ServeHTTP(w, r)
 	case strings.HasPrefix(r.URL.Path, relay.Prefix):
 		n.relay.ServeHTTP(w, r)
 	default:
@@ -110,4 +115,11 @@ func (n *node) watchedNetworks() (watched []presence.Network) {
 		}
 	}
 	return watched
+}
+
+func (n *node) servedNetworks() (served []presence.Network) {
+	for _, network := range n.networks.served() {
+		served = append(served, presence.Network{Prefix: network.Prefix, Pinged: !network.SeenClient, NoProbe: network.NoProbe})
+	}
+	return served
 }

@@ -5,6 +5,7 @@ import (
 	"os"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/hashicorp/raft"
 
@@ -21,7 +22,10 @@ type past struct {
 	LogFile  string                  `json:"log_file"` // see fileIdentity
 	Outdated bool                    `json:"outdated,omitempty"`
 	LogEnd   logEnd                  `json:"log_end,omitzero"`
-	saved    string
+	// Running stays true in the file after a power cut, a kill or a failure.
+	Running      bool      `json:"running,omitempty"`
+	UncleanStart time.Time `json:"unclean_start,omitzero"` // as in roster.Described
+	saved        string
 }
 
 // openHistory records this start, and notices a directory that was copied.
@@ -34,16 +38,21 @@ func (n *Node) openHistory() {
 	n.copied.Store(p.LogFile != fileIdentity(n.disk.path))
 	n.outdated.Store(p.Outdated)
 	p.LogEnd = newLogEnd(min(n.dir.logEnd().Index, max(n.disk.last, n.disk.base.Index)), false)
+	if p.Running {
+		p.UncleanStart = n.cfg.Now().UTC()
+	}
+	p.Running = true
 	before := p.Own
 	if p.Own = before.Started(); n.saveHistory() != nil {
 		p.Own = before // a node with a full disk still starts, but must not claim a run that it will forget
 	}
 }
 
-// saveProgress adds the end of the log to the history. final means that Raft has stopped.
-func (n *Node) saveProgress(final bool) error {
-	final = final && n.isOnlyVoter() // otherwise, a leader may still replace the last entries
+// saveProgress adds the end of the log to the history. stopped means that Raft has stopped cleanly.
+func (n *Node) saveProgress(stopped bool) error {
+	final := stopped && n.isOnlyVoter() // otherwise, a leader may still replace the last entries
 	n.past.mu.Lock()
+	n.past.Running = !stopped
 	index := max(n.past.LogEnd.Index, n.raft.CommitIndex())
 	if final {
 		index = n.raft.LastIndex()

@@ -2,6 +2,7 @@ package netboot
 
 import (
 	"context"
+	"errors"
 	"io"
 	"net/netip"
 
@@ -23,7 +24,7 @@ func (s *Server) openProbes(ctx context.Context, open *openInterface, opened *[]
 	services = append(services, func(ctx context.Context) error { return arp.serve(ctx, raw) })
 
 	for _, n := range l.attached() {
-		s.rollCall.Add(n.subnet, func(addr netip.Addr) error { return raw.Send(arpWhoHas(n, addr), broadcastCard) })
+		s.rollCall.Add(n.subnet, l.withCarrier(func(addr netip.Addr) error { return raw.Send(arpWhoHas(n, addr), broadcastCard) }))
 	}
 
 	// Opened even without relayed networks, since SetInterfaces may add one.
@@ -35,9 +36,20 @@ func (s *Server) openProbes(ctx context.Context, open *openInterface, opened *[]
 	ping := echoes.prober(l, &s.stats, s.cfg.Log, s.cfg.Now)
 	ping.heard = s.rollCall.Hear
 	r.echo = ping.ask
-	open.ping = ping.send
-	s.rollCall.SetRelayed(l.Name, r.networks.contains, ping.send)
+	open.ping = l.withCarrier(ping.send)
+	s.rollCall.SetRelayed(l.Name, r.networks.contains, open.ping)
 	return append(services, func(ctx context.Context) error { return echoes.serve(ctx, ping) }), nil
+}
+
+// withCarrier makes send fail while the cable is out. The kernel would drop the probe without an error, and the
+// machine would be blamed for the silence.
+func (l link) withCarrier(send func(netip.Addr) error) func(netip.Addr) error {
+	return func(addr netip.Addr) error {
+		if !hasCarrier(l.index) {
+			return errors.New("the interface has no carrier")
+		}
+		return send(addr)
+	}
 }
 
 // RollCall returns the server's roll call.

@@ -76,6 +76,9 @@ type Controller struct {
 	// refusedSubstitutes keeps a password from being repeated at a device that may not be the machine's BMC.
 	refusedSubstitutes sync.Map // machine ID → Power.Seq
 
+	// missedPolls has the IDs of machines whose BMC was not polled, because the node's link was down.
+	missedPolls sync.Map
+
 	pace      *rate.Limiter                                            // of probes
 	pinAt     func(context.Context, bmc.Dialer, netip.AddrPort) string // nil if BMCs are not followed
 	refusedAt sync.Map                                                 // siteAddr → when a BMC was sought there, and the login refused

@@ -142,7 +142,10 @@ func (j *job) poll(ctx context.Context) { j.followSwap(ctx, j.look(ctx)) } // lo
 func (j *job) look(ctx context.Context) error {
 	defer j.disconnect()
 	err := j.connect(ctx)
-	if ctx.Err() == nil && bmc.KindOf(err) != bmc.KindBusy { // a console may hold its only session
+	switch failure := j.via.nodeFailure(); {
+	case err != nil && failure != nil && failure.NoLink: // that is the node's problem, and no news of the BMC
+		j.missedPolls.Store(j.m.ID, true)
+	case ctx.Err() == nil && bmc.KindOf(err) != bmc.KindBusy: // a console may hold its only session
 		j.record(ctx, err)
 	}
 	if err == nil && j.leads != 0 {
@@ -157,7 +160,7 @@ func (j *job) record(ctx context.Context, err error) {
 	was, is := cmp.Or(p.Problem, &fleet.PowerProblem{}), cmp.Or(problem, &fleet.PowerProblem{})
 	urgent := problem.Is(fleet.ProblemPassword) || problem.Is(fleet.ProblemIdentity)
 	news := (was.Kind != is.Kind || was.Seen != is.Seen) && (p.Failed() == nil || urgent)
-	if problem == nil && (p.AwaitsReading() || j.learnedMore() || j.newRoute() != nil) {
+	if problem == nil && (p.AwaitsReading() || j.learnedMore() || j.newRoute() != nil || j.followsGap()) {
 		news = true
 	}
 	outdated := false // the network's password may have been corrected meanwhile
@@ -192,9 +195,13 @@ func (j *job) note(ctx context.Context, n fleet.NotePower) error {
 	n.MachineID, n.Seq, n.Term, n.Reading = j.m.ID, j.m.Power.Seq, j.leads, j.reading
 	n.Identity = j.newIdentity()
 	n.Route = j.newRoute()
+	n.Unwatched = n.Reading.State == fleet.PowerOff && j.wasUnwatched()
 	result, err := j.Cluster.Propose(ctx, n)
 	if err != nil {
 		return errOvertaken
+	}
+	if n.Reading.State != "" {
+		j.missedPolls.Delete(j.m.ID)
 	}
 	if n.Problem != nil {
 		j.Log.Warn("power control failed", "machine", j.m.Name, "reason", n.Problem.Text)

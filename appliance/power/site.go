@@ -65,7 +65,11 @@ func (j *job) tryNodes(ctx context.Context, t bmc.Target, logIn func(bmc.Target)
 	var reported attempt
 	var failure error
 	var silent []string
-	for _, step := range plan.Steps {
+	steps := plan.Steps
+	if j.needsSecondNode() && len(steps[0].Nodes) > 1 {
+		steps = append(steps, steps[0]) // without the nodes that have found the BMC silent by then
+	}
+	for _, step := range steps {
 		step.Nodes = slices.DeleteFunc(slices.Clone(step.Nodes), func(n *relay.Node) bool { return slices.Contains(silent, n.Name) })
 		if len(step.Nodes) == 0 || (step.OnlyIfDown && len(silent) > 0) || j.substituteHasRefused(step) {
 			continue
@@ -98,6 +102,13 @@ func (j *job) tryNodes(ctx context.Context, t bmc.Target, logIn func(bmc.Target)
 	j.via = reported
 	j.via.silent = silent
 	return failure
+}
+
+// needsSecondNode reports whether silence would make a problem of a BMC that has been answering. Only the path from
+// one node may be broken.
+func (j *job) needsSecondNode() bool {
+	p := j.m.Power
+	return p.Request == nil && p.State != "" && j.method().Sessions
 }
 
 // tryStep logs in again if the first nodes have used up the driver's time without answering.

@@ -30,6 +30,9 @@ type OutageWatcher struct {
 	ReadPower func(context.Context, *fleet.Machine) string
 	// Contact returns when a machine's agent was last heard from.
 	Contact func(machineID string) time.Time
+	// Witness and Asked are as in Watcher.
+	Witness *Witness
+	Asked   func(mac string, since time.Time) (firmware, system bool)
 
 	readings map[string]chan string // the power states that are being read, by machine
 	readers  sync.WaitGroup
@@ -45,9 +48,10 @@ func (w *OutageWatcher) Run(ctx context.Context) error {
 			continue
 		}
 		// An OS or an agent may have answered while nothing could be recorded.
-		if w.Cluster.Now().Sub(leadsSince) > view.Silence {
-			silent, inAgent := w.list()
-			w.report(ctx, silent)
+		isCurrent := w.Cluster.Now().Sub(leadsSince) > view.Silence
+		silent, inAgent := w.list()
+		w.report(ctx, w.confirm(ctx, silent, isCurrent))
+		if isCurrent {
 			w.endLostAgents(ctx, inAgent)
 		}
 	}
@@ -83,13 +87,43 @@ func isExpectedSilence(m *fleet.Machine, t *fleet.Task, now time.Time) bool {
 		return true
 	case request.Switches() && request.Step > fleet.PowerCheck: // it has timeouts of its own
 		return true
-	case view.IsBooting(m, now):
+	case view.IsBooting(m, now) && !loopsForTooLong(m, now):
 		return true
 	case runsUserData || startsAgentOverSSH:
 		return now.Sub(m.UnseenSince()) < view.BootTime
 	}
 	// The final report of the user data may have overtaken a round of probes.
 	return now.Sub(m.Installed.CameUp) < misses*interval
+}
+
+// loopsForTooLong keeps a server that restarts again and again from counting as booting forever.
+func loopsForTooLong(m *fleet.Machine, now time.Time) bool {
+	since := m.Monitoring.LoopingSince
+	return !since.IsZero() && now.Sub(since) >= view.BootTime
+}
+
+// confirm returns the machines that are still silent. If no node may probe one, the state decides, once it is current.
+func (w *OutageWatcher) confirm(ctx context.Context, silent []*fleet.Machine, isCurrent bool) []*fleet.Machine {
+	var questions []question
+	for _, m := range silent {
+		if w.readings[m.ID] == nil {
+			questions = append(questions, question{MachineID: m.ID})
+		}
+	}
+	found := w.Witness.ask(ctx, questions)
+	return slices.DeleteFunc(silent, func(m *fleet.Machine) bool {
+		f, ok := found[m.ID]
+		switch {
+		case w.readings[m.ID] != nil: // it was confirmed before the reading began
+			return false
+		case !ok:
+			return !isCurrent
+		case f.Answered.IsValid() && isCurrent: // a server that is stuck in PXE answers too
+			firmware, system := usedDHCP(w.Asked, m, w.Cluster.Now().Add(-2*interval))
+			return system || !firmware
+		}
+		return !f.Probed || f.Answered.IsValid()
+	})
 }
 
 // report reads each BMC first, because a shutdown is no outage.

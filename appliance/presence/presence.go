@@ -4,6 +4,7 @@ package presence
 
 import (
 	"context"
+	"maps"
 	"net/netip"
 	"slices"
 	"time"
@@ -38,6 +39,9 @@ type Watcher struct {
 	Networks func() []Network
 	// Topology keeps this node from watching the machines of another site with the same subnet.
 	Topology relay.Source
+	// Witness, if set, checks the silence of a system before it counts. It needs HasAnswered, which is that of RollCall.
+	Witness     *Witness
+	HasAnswered func(netip.Addr) bool
 	// Asked, if set, reports whether firmware, or an OS, has used DHCP with a MAC since a time.
 	Asked func(mac string, since time.Time) (firmware, system bool)
 	// Quorum, if set, reports whether this node's state is current.
@@ -60,8 +64,10 @@ type system struct {
 	reliable bool // silence means that it is gone
 	// needsOwnMAC says that the machine's own MAC has confirmed the address, so that another's reply is no answer.
 	needsOwnMAC bool
-	hasOwnReply bool // in this round
-	isDisplaced bool // another machine has replied at its lost address in this round
+	wasProbed   bool       // in this round, by any node
+	witnessedAt netip.Addr // where it has answered the Witness in this round
+	hasOwnReply bool       // in this round
+	isDisplaced bool       // another machine has replied at its lost address in this round
 	missed      int
 	seen        time.Time // its last answer, or else when watching began
 }
@@ -74,19 +80,17 @@ func (w *Watcher) Run(ctx context.Context) error {
 		w.list()
 		w.trackMACs()
 		began := time.Now()
-		for task, s := range w.systems {
-			sent := false
+		for _, s := range w.systems {
+			s.wasProbed, s.witnessedAt = false, netip.Addr{}
 			for _, addr := range s.addrs {
-				sent = limit.Wait(ctx) == nil && w.RollCall.Ask(addr) || sent
-			}
-			if !sent {
-				delete(w.systems, task)
+				s.wasProbed = limit.Wait(ctx) == nil && w.RollCall.Ask(addr) || s.wasProbed
 			}
 		}
 		roundOver := time.After(interval)
 		if w.ARP != nil {
 			w.follow(ctx, limit)
 		}
+		w.checkSilent(ctx)
 		select {
 		case <-ctx.Done():
 			return nil
@@ -95,6 +99,37 @@ func (w *Watcher) Run(ctx context.Context) error {
 		w.countOwnReplies() // before Answers forgets them
 		w.propose(ctx, w.judge(w.RollCall.Answers(), began))
 	}
+}
+
+// checkSilent has the systems that have not answered probed again, and forgets those that no node can probe.
+func (w *Watcher) checkSilent(ctx context.Context) {
+	if w.Witness != nil {
+		var questions []question
+		for _, s := range w.systems {
+			m := s.machine
+			unseen := !m.UnseenSince().IsZero()
+			mayDropPings := s.wasProbed && !s.reliable && !unseen
+			if !w.hasAnswered(s) && !mayDropPings && (!unseen || !m.IsOff()) {
+				questions = append(questions, question{MachineID: m.ID, Once: unseen})
+			}
+		}
+		found := w.Witness.ask(ctx, questions)
+		for _, s := range w.systems {
+			if f, ok := found[s.machine.ID]; ok {
+				s.wasProbed, s.witnessedAt = f.Probed, f.Answered
+			}
+		}
+	}
+	maps.DeleteFunc(w.systems, func(_ string, s *system) bool { return !s.wasProbed })
+}
+
+func (w *Watcher) hasAnswered(s *system) bool {
+	return slices.ContainsFunc(s.addrs, func(a netip.Addr) bool {
+		if s.needsOwnMAC {
+			return w.replies(s.machine, a) > 0
+		}
+		return w.HasAnswered(a)
+	})
 }
 
 func (w *Watcher) propose(ctx context.Context, all []fleet.Presence) {
@@ -110,28 +145,44 @@ func (w *Watcher) list() {
 	w.systems = map[string]*system{}
 	w.Cluster.View(func(st *fleet.State) {
 		for _, m := range st.Machines() {
-			if !m.RunsSystem() || m.Installed.Relayed != "" { // a relayed machine's address may be another host's here
-				continue
-			}
-			addrs := addresses(m, st.Task(m.Installed.TaskID))
-			if observed, err := netip.ParseAddr(m.Installed.Address); err == nil {
-				addrs = distinct(append([]netip.Addr{observed}, addresses(m, nil)...)) // its first lease may be another host's now
-			}
-			i := slices.IndexFunc(networks, func(n Network) bool { return len(addrs) > 0 && n.Prefix.Contains(addrs[0]) })
-			if i < 0 || !topology.MayProbe(m, addrs[0]) {
+			addrs := probedAddresses(st, m)
+			network, ok := networkToProbe(networks, topology, m, addrs)
+			if !ok {
 				continue
 			}
 			s := before[m.Installed.TaskID]
 			if s == nil {
-				s = &system{seen: time.Now(), reliable: !networks[i].Pinged}
+				s = &system{seen: time.Now(), reliable: !network.Pinged}
 			}
 			s.machine, s.addrs = m, addrs
-			isConfirmed := m.Installed.Address != "" && w.ARP != nil && reachesByARP(networks, addrs[0])
-			s.needsOwnMAC = isConfirmed && !m.Monitoring.AnyMAC
-			s.needsOwnMAC = s.needsOwnMAC || (m.Monitoring.LostAddress != "" && reachesByARP(networks, addrs[0]))
+			s.needsOwnMAC = needsOwnMAC(m) && w.ARP != nil && reachesByARP(networks, addrs[0])
 			w.systems[m.Installed.TaskID] = s
 		}
 	})
+}
+
+// probedAddresses lists where a machine's OS is probed, the most likely address first.
+func probedAddresses(st *fleet.State, m *fleet.Machine) []netip.Addr {
+	if !m.RunsSystem() || m.Installed.Relayed != "" { // a relayed machine's address may be another host's here
+		return nil
+	}
+	if observed, err := netip.ParseAddr(m.Installed.Address); err == nil {
+		return distinct(append([]netip.Addr{observed}, addresses(m, nil)...)) // its first lease may be another host's now
+	}
+	return addresses(m, st.Task(m.Installed.TaskID))
+}
+
+// networkToProbe returns the network of a machine's probedAddresses, if this node may probe it there.
+func networkToProbe(networks []Network, topology *relay.Topology, m *fleet.Machine, addrs []netip.Addr) (Network, bool) {
+	i := slices.IndexFunc(networks, func(n Network) bool { return len(addrs) > 0 && n.Prefix.Contains(addrs[0]) })
+	if i < 0 || networks[i].NoProbe || !topology.MayProbe(m, addrs[0]) {
+		return Network{}, false
+	}
+	return networks[i], true
+}
+
+func needsOwnMAC(m *fleet.Machine) bool {
+	return (m.Installed.Address != "" && !m.Monitoring.AnyMAC) || m.Monitoring.LostAddress != ""
 }
 
 // addresses lists where a system came up, and then where DHCP may have moved it.
@@ -168,6 +219,9 @@ func (w *Watcher) countOwnReplies() {
 func (w *Watcher) judge(answers map[netip.Addr]bool, asked time.Time) (changes []fleet.Presence) {
 	for task, s := range w.systems {
 		m := s.machine
+		if s.witnessedAt.IsValid() {
+			answers[s.witnessedAt], s.hasOwnReply = true, true
+		}
 		isAnswered := slices.ContainsFunc(s.addrs, func(a netip.Addr) bool { return answers[a] })
 		byOtherMAC := isAnswered && s.needsOwnMAC && !s.hasOwnReply
 		unseen := !m.UnseenSince().IsZero()
@@ -213,15 +267,17 @@ func (w *Watcher) mayBeNetbooting(m *fleet.Machine, asked time.Time) bool {
 	if loadsAgent {
 		since = m.Monitoring.BootedAt
 	}
-	usedPXE := false
+	firmware, system := usedDHCP(w.Asked, m, since)
+	return !system && (firmware || loadsAgent)
+}
+
+// usedDHCP calls asked for all of a machine's MACs.
+func usedDHCP(asked func(string, time.Time) (bool, bool), m *fleet.Machine, since time.Time) (firmware, system bool) {
 	for _, mac := range m.IDs.MACs {
-		firmware, system := w.Asked(mac, since)
-		if system {
-			return false
-		}
-		usedPXE = usedPXE || firmware
+		byFirmware, bySystem := asked(mac, since)
+		firmware, system = firmware || byFirmware, system || bySystem
 	}
-	return usedPXE || loadsAgent
+	return firmware, system
 }
 
 // bootedFromDisk reports whether the installed OS responds while a network boot is expected.

@@ -23,10 +23,13 @@ import (
 type NodeError struct {
 	Node    *Node
 	Refusal string // in its own words, which hold no address
+	NoLink  bool   // it has no carrier toward the device, and reports that itself
 }
 
 func (e *NodeError) Error() string {
 	switch {
+	case e.NoLink:
+		return fmt.Sprintf("the network link of node %s is down", e.Node.Name)
 	case e.Refusal != "":
 		return fmt.Sprintf("node %s refused to relay the connection: %s", e.Node.Name, e.Refusal)
 	}
@@ -36,7 +39,7 @@ func (e *NodeError) Error() string {
 // Hint says what to do, in whole sentences.
 func (e *NodeError) Hint() string {
 	switch {
-	case e.Refusal != "":
+	case e.NoLink, e.Refusal != "":
 		return "Check that node with lpmos status, and try again."
 	}
 	return "Check the WAN link and the node, then try again. While a site is disconnected, you can use emergency access as root on its node."
@@ -126,10 +129,13 @@ func (p *Path) Dial(ctx context.Context, network, address string) (conn net.Conn
 		return nil, err
 	}
 	err = p.each(ctx, func(n *Node, isSelf bool) (err error) {
-		if isSelf {
-			conn, err = p.router.cfg.Dial(ctx, network, address)
-		} else {
+		switch {
+		case !isSelf:
 			conn, err = p.router.dialThrough(ctx, n, request{Purpose: p.purpose, Network: network, To: to})
+		case p.router.cfg.LinkIsDown(to.Addr()):
+			err = &NodeError{Node: n, NoLink: true}
+		default:
+			conn, err = p.router.cfg.Dial(ctx, network, address)
 		}
 		return err
 	})
@@ -247,7 +253,7 @@ func (r *Router) post(ctx context.Context, n *Node, name string, req request) (i
 	defer func() { _ = resp.Body.Close() }()
 	words, _ := io.ReadAll(io.LimitReader(resp.Body, maxRequest)) // the status will do
 	refusal := cmp.Or(plain.Cut(strings.TrimSpace(string(words))), resp.Status)
-	return nil, &NodeError{Node: n, Refusal: refusal}
+	return nil, &NodeError{Node: n, Refusal: refusal, NoLink: resp.StatusCode == http.StatusBadGateway}
 }
 
 func (r *Router) send(ctx context.Context, n *Node, name string, req request) (*http.Response, error) {

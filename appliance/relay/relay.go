@@ -38,6 +38,8 @@ type Config struct {
 	Dial    func(ctx context.Context, network, address string) (net.Conn, error)
 	Lookup  func(ctx context.Context, network, host string) ([]netip.Addr, error)
 	Subnets func() []netip.Prefix
+	// LinkIsDown reports whether this node's link toward an address has no carrier.
+	LinkIsDown func(netip.Addr) bool
 	// Leased lists the addresses that this node has leased to clients which may be BMCs.
 	Leased func() []netip.Addr
 	// LeaseHolder returns the MAC to which this node has leased an address, or "".
@@ -84,6 +86,9 @@ func withDefaults(cfg Config) Config {
 	}
 	if cfg.Subnets == nil {
 		cfg.Subnets = hostSubnets
+	}
+	if cfg.LinkIsDown == nil {
+		cfg.LinkIsDown = func(netip.Addr) bool { return false }
 	}
 	return cfg
 }

@@ -72,6 +72,10 @@ func (r *Router) ServeHTTP(w http.ResponseWriter, call *http.Request) {
 		http.Error(w, err.Error(), http.StatusForbidden)
 		return
 	}
+	if name == "dial" && r.cfg.LinkIsDown(req.To.Addr()) {
+		http.Error(w, "its network link is down", http.StatusBadGateway)
+		return
+	}
 	if name == "dial" {
 		s.relay(w, req)
 		return

@@ -39,6 +39,7 @@ func (r *Router) Topology() *Topology {
 		for _, member := range status.Members {
 			if n := t.node(member.ID); n != nil {
 				n.Reachable = member.Reachable
+				n.UncleanStart = member.Described.UncleanStart.Add(-time.Duration(member.ClockOff * float64(time.Second)))
 			}
 		}
 	}

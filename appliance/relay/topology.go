@@ -5,6 +5,7 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
 )
@@ -17,6 +18,7 @@ type Node struct {
 	BootURLs         []string
 	ClusterAddr      netip.Addr // invalid if it is a host name or loopback
 	Reachable        bool
+	UncleanStart     time.Time // as in roster.Described, but by this node's clock
 }
 
 // Link is what two nodes have found out about a subnet that both serve.

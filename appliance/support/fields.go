@@ -28,7 +28,7 @@ var fields = map[string]string{
 	"health": "index leader node problems region status time uptime_seconds version",
 	"cluster": `alarms applied committed heard_at leader members node problem problems quorum removed role summary term address
 		clock_off_seconds dashboard described id lag name reachable region round_trip_ms seen_at version voter warnings
-		authority_expires tls_cert_expires certificate_expires free_bytes actions lagging no_leader split in_emergency
+		authority_expires tls_cert_expires certificate_expires free_bytes actions lagging no_leader split in_emergency unclean_start
 		services service subject state fix kind text`,
 	"network": `counters/* interfaces machines sightings transfers address behind_relays mode name range mac machine_id kind
 		stage step places running waiting dropped problem fix count first last interface interface_network network source

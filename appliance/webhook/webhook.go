@@ -26,8 +26,8 @@ import (
 
 	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/appliance/trust"
-	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/roster"
 )
 
 const (
@@ -41,14 +41,25 @@ const (
 	secretPrefix = "whsec_"
 )
 
+// Cluster is what a Sender needs of the consensus node.
+type Cluster interface {
+	Leads() bool
+	View(func(*fleet.State))
+	Propose(context.Context, fleet.Body) (any, error)
+	Status() roster.Status
+	Call(nodeID string) (*http.Client, string, error)
+}
+
 // Sender delivers changes while its node leads.
 type Sender struct {
-	Cluster   *consensus.Node
+	Cluster   Cluster
 	Secret    trust.Secret
 	Transport http.RoundTripper // decides which addresses may be dialled
 	// Guard tells beforehand what Transport would refuse.
 	Guard func(context.Context, *url.URL) error
 	Log   *slog.Logger
+
+	lastPeer sync.Map // sealed URL → ID of the other node that last reached it
 }
 
 // Refuses says why nothing would be sent to a URL.
@@ -62,7 +73,7 @@ func (s *Sender) Test(ctx context.Context, w *fleet.Webhook, by string) (int, er
 
 // Drain asks once whether a machine of a roll may be shut down, and returns nil if so. Repeats have the same id.
 func (s *Sender) Drain(ctx context.Context, w *fleet.Webhook, question *fleet.Change) error {
-	status, err := s.post(ctx, w.Sealed, "drain_"+question.TaskID, question)
+	status, err := s.deliver(ctx, w.Sealed, "drain_"+question.TaskID, question)
 	if status == http.StatusAccepted {
 		return errors.New("the receiver is still processing the request")
 	}
@@ -179,7 +190,7 @@ func (s *Sender) stillWanted(was *fleet.Webhook) bool {
 
 func (s *Sender) send(ctx context.Context, sealed []byte, c *fleet.Change) error {
 	// After a restore, numbers are used again; with the time, ids are not.
-	_, err := s.post(ctx, sealed, fmt.Sprintf("chg_%d_%d", c.Seq, c.At.UnixMilli()), c)
+	_, err := s.deliver(ctx, sealed, fmt.Sprintf("chg_%d_%d", c.Seq, c.At.UnixMilli()), c)
 	return err
 }
 
@@ -195,8 +206,9 @@ func (s *Sender) post(ctx context.Context, sealed []byte, id string, c *fleet.Ch
 	}
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	var answered atomic.Bool
-	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{GotFirstResponseByte: func() { answered.Store(true) }})
+	var written, answered atomic.Bool
+	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{WroteHeaders: func() { written.Store(true) },
+		GotFirstResponseByte: func() { answered.Store(true) }})
 	req, err := http.NewRequestWithContext(ctx, http.MethodPost, string(plain[keyBytes:]), bytes.NewReader(body))
 	if err != nil {
 		return 0, withoutURL(err)
@@ -210,6 +222,9 @@ func (s *Sender) post(ctx context.Context, sealed []byte, id string, c *fleet.Ch
 	resp, err := client.Do(req)
 	if err != nil && answered.Load() && ctx.Err() == nil {
 		return 0, errors.New("the receiver returned an invalid HTTP response") // the error quotes the answer
+	}
+	if err != nil && !written.Load() {
+		return 0, notConnected{withoutURL(err)}
 	}
 	if err != nil {
 		return 0, withoutURL(err)

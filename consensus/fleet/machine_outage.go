@@ -1,6 +1,9 @@
 package fleet
 
-import "time"
+import (
+	"cmp"
+	"time"
+)
 
 // An outage is stored, so that no phase, restart or other problem can hide or clear it. A node decides when silence
 // becomes an outage (package appliance/presence). The rules keep the evidence for that decision, and end the outage.
@@ -11,6 +14,9 @@ type Monitoring struct {
 	DownSince time.Time `json:"down_since,omitzero"`
 	// BootedAt is when the machine began a boot that LPMOS has observed, until its OS answers.
 	BootedAt time.Time `json:"booted_at,omitzero"`
+	// LoopingSince is when the first of several unanswered boots began, if nobody has ordered the later ones. It is
+	// zero below LevelDefaults.
+	LoopingSince time.Time `json:"looping_since,omitzero"`
 	// OtherMAC says that the OS is unseen because only a MAC that is not the machine's answers at its address.
 	OtherMAC bool `json:"other_mac,omitempty"`
 	// AnyMAC says that a user has accepted such answers, until the next install.
@@ -75,7 +81,31 @@ func (s *State) followOutage(old, m *Machine) {
 	leftAgent := m.AgentDone && !old.AgentDone
 	netbooted := m.Netboots > old.Netboots || (m.LastBoot != nil && m.LastBoot.At.Equal(s.now))
 	if poweredOn || leftAgent || netbooted {
+		if s.level >= LevelDefaults && !leftAgent && s.continuesBootLoop(old, m) {
+			w.LoopingSince = cmp.Or(w.LoopingSince, w.BootedAt)
+		} else {
+			w.LoopingSince = time.Time{}
+		}
 		w.BootedAt = s.now
+	}
+}
+
+// longestPauseInLoop tells a server that keeps losing power from one that is switched on again the next morning.
+const longestPauseInLoop = 10 * time.Minute
+
+// continuesBootLoop reports whether a boot that begins now was ordered by nobody, and follows an unanswered one.
+func (s *State) continuesBootLoop(old, m *Machine) bool {
+	w := old.Monitoring
+	isOrdered := w.Down == DownOrdered || old.Power.Request.Switches() || m.Power.Request.Switches()
+	isRequestedNetboot := (old.Netboots == 0 && m.Netboots > 0) || (m.LastBoot != nil && m.LastBoot.At.Equal(s.now))
+	wasOffForLong := w.Down == DownOff && s.now.Sub(w.DownSince) > longestPauseInLoop
+	return !w.BootedAt.IsZero() && !isOrdered && !isRequestedNetboot && !wasOffForLong
+}
+
+// noteUnwatchedPowerOff makes an outage of a power-off that would be a notice, because it may have been a power cut.
+func (s *State) noteUnwatchedPowerOff(m *Machine) {
+	if m.IsOff() && m.Monitoring.Down == "" && causeOfPowerOff(s.machines[m.ID], m) == DownOff {
+		m.Monitoring.setDown(DownOutage, s.now)
 	}
 }
 
@@ -155,7 +185,7 @@ func (s *State) noteOutage(p Presence, c Command) {
 			w.setDown("", c.At)
 		}
 		if isSameBoot {
-			w.BootedAt = time.Time{}
+			w.BootedAt, w.LoopingSince = time.Time{}, time.Time{}
 		}
 	}
 	if *w != old.Monitoring {

@@ -37,6 +37,8 @@ type (
 		Route     *BMCRoute     `json:",omitempty"` // if it is the first, or has changed
 
 		BootEntries *NetbootEntries `json:",omitempty"` // with PowerStart
+		// Unwatched says that no node would have noticed a power cut since the last reading. It needs LevelDefaults.
+		Unwatched bool `json:",omitempty"`
 	}
 
 	// OpenConsole records in the audit that a person has opened a machine's console.

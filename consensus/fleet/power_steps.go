@@ -56,6 +56,9 @@ func (b NotePower) apply(s *State, c Command) (any, error) {
 			p.Request.BootEntries = b.BootEntries // stepPower has copied the request
 		}
 	}
+	if s.level >= LevelDefaults && b.Unwatched {
+		s.noteUnwatchedPowerOff(m)
+	}
 	s.putMachine(m, EventMachine)
 	return m, nil
 }

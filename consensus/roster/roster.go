@@ -72,6 +72,9 @@ type Described struct {
 	// InEmergency has the IDs of machines whose emergency actions are not in the log yet. The leader leaves them alone.
 	InEmergency []string `json:"in_emergency,omitempty"`
 
+	// UncleanStart is when it last started after a power cut or a crash, by its own clock.
+	UncleanStart time.Time `json:"unclean_start,omitzero"`
+
 	CertificateExpires time.Time `json:"certificate_expires,omitzero"`
 	AuthorityExpires   time.Time `json:"authority_expires,omitzero"`
 	TLSCertExpires     time.Time `json:"tls_cert_expires,omitzero"` // of the file in tls_cert, if any

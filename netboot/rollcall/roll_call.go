@@ -4,6 +4,7 @@ package rollcall
 import (
 	"context"
 	"net/netip"
+	"slices"
 	"sync"
 	"time"
 )
@@ -15,11 +16,16 @@ type RollCall struct {
 	networks map[netip.Prefix]func(netip.Addr) error // attached
 	relayed  map[string]pingedNetworks               // by interface
 	answered map[netip.Addr]bool                     // has a key for every address that was asked
-	awaited  map[chan struct{}]netip.Addr            // by Reach
+	awaited  map[chan struct{}]awaitedReply          // by Reach
 
 	hints   map[string][]netip.Addr // has a key for every tracked MAC
 	spare   int                     // how many unknown MACs may still be added to hints
 	replies map[ARPSender]int       // of tracked MACs, for the addresses in answered
+}
+
+type awaitedReply struct {
+	addr netip.Addr
+	macs []string // if set, only their ARP replies count
 }
 
 type pingedNetworks struct {
@@ -40,11 +46,19 @@ func (r *RollCall) Ask(addr netip.Addr) (sent bool) {
 
 // Reach asks one address again and again, until it answers or ctx ends. It leaves Answers alone.
 func (r *RollCall) Reach(ctx context.Context, addr netip.Addr) (asked, answered bool) {
+	return r.ReachMACs(ctx, addr, nil)
+}
+
+// ReachMACs is Reach, but takes only an answer from one of the MACs, if there are any. Behind a relay, any answer counts.
+func (r *RollCall) ReachMACs(ctx context.Context, addr netip.Addr, macs []string) (asked, answered bool) {
 	heard := make(chan struct{})
 	r.mu.Lock()
 	send := r.senderTo(addr)
+	if r.arpSenderTo(addr) == nil {
+		macs = nil
+	}
 	if send != nil {
-		r.awaited[heard] = addr
+		r.awaited[heard] = awaitedReply{addr, macs}
 	}
 	r.mu.Unlock()
 	defer func() {
@@ -66,10 +80,8 @@ func (r *RollCall) Reach(ctx context.Context, addr netip.Addr) (asked, answered 
 
 // senderTo returns nil if no probes are allowed there. r.mu is held.
 func (r *RollCall) senderTo(addr netip.Addr) func(netip.Addr) error {
-	for network, send := range r.networks {
-		if network.Contains(addr) {
-			return send
-		}
+	if send := r.arpSenderTo(addr); send != nil {
+		return send
 	}
 	for _, relayed := range r.relayed {
 		if relayed.contains(addr) {
@@ -77,6 +89,22 @@ func (r *RollCall) senderTo(addr netip.Addr) func(netip.Addr) error {
 		}
 	}
 	return nil
+}
+
+func (r *RollCall) arpSenderTo(addr netip.Addr) func(netip.Addr) error {
+	for network, send := range r.networks {
+		if network.Contains(addr) {
+			return send
+		}
+	}
+	return nil
+}
+
+// HasAnswered is Answers for one address, and forgets nothing.
+func (r *RollCall) HasAnswered(addr netip.Addr) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.answered[addr]
 }
 
 // Answers says which of the addresses asked since the last call have answered.
@@ -95,8 +123,13 @@ func (r *RollCall) Hear(addr netip.Addr) {
 	if _, asked := r.answered[addr]; asked {
 		r.answered[addr] = true
 	}
+	r.wake(ARPSender{Addr: addr})
+}
+
+// wake ends the calls of Reach that wait for this sender, whose MAC may be unknown. r.mu is held.
+func (r *RollCall) wake(sender ARPSender) {
 	for heard, awaited := range r.awaited {
-		if awaited == addr {
+		if awaited.addr == sender.Addr && (len(awaited.macs) == 0 || slices.Contains(awaited.macs, sender.MAC)) {
 			close(heard)
 			delete(r.awaited, heard)
 		}
@@ -108,7 +141,7 @@ func (r *RollCall) Add(network netip.Prefix, send func(netip.Addr) error) {
 	defer r.mu.Unlock()
 	if r.networks == nil {
 		r.networks, r.answered = map[netip.Prefix]func(netip.Addr) error{}, map[netip.Addr]bool{}
-		r.awaited = map[chan struct{}]netip.Addr{}
+		r.awaited = map[chan struct{}]awaitedReply{}
 	}
 	r.networks[network] = send
 }

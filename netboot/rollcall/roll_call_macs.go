@@ -71,6 +71,9 @@ func (r *RollCall) admit(mac string) (hints []netip.Addr, tracked bool) {
 func (r *RollCall) HearARP(sender ARPSender, isReply bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	if isReply {
+		r.wake(sender)
+	}
 	hints, tracked := r.admit(sender.MAC)
 	if !tracked {
 		return

@@ -28,6 +28,11 @@ type driver struct{ h *host }
 
 func (w *world) openBMC(ctx context.Context, t bmc.Target) (bmc.Driver, error) {
 	d := driver{w.hosts[slices.IndexFunc(w.hosts, func(h *host) bool { return h.bmcAddress == t.Addr.String() })]}
+	if w.newRelay != nil {
+		if _, err := t.Dial(ctx, "udp", d.h.bmcAddress+":623"); err != nil {
+			return nil, d.failure(bmc.KindUnreachable)
+		}
+	}
 	err := d.request(ctx, func() error {
 		if d.h.fault == refusesPassword {
 			if d.h.truth != nil {

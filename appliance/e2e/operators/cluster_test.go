@@ -105,6 +105,9 @@ func (w *world) elect(state *fleet.State, first ...fleet.Body) {
 	w.mustPropose(fleet.NoteLeader{NodeID: n.id, Term: w.term})
 	cfg := power.Config{Cluster: n, Secret: w.secret, Log: slog.New(slog.DiscardHandler), Contact: w.contact.LastContact, Asked: w.asked}
 	cfg.Medium = newMedia(n, n.id).VirtualMedium
+	if w.newRelay != nil {
+		cfg.Relay = w.newRelay(n)
+	}
 	controller := power.Simulated(cfg, w.openBMC, 2*time.Second)
 	w.controller.Store(controller)
 	w.controllers.Go(func() { _ = controller.Run(ctx) })

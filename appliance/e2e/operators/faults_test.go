@@ -22,6 +22,10 @@ const (
 	slowBootTolerated  milestone = "a routine boot took several minutes"
 	secondApprovalTold milestone = "a server that waited for another approval reached the webhook"
 	slowUserDataListed milestone = "user data that did not end was listed"
+	rackLostPower      milestone = "a running server lost its power together with the nodes"
+	nodeUnplugged      milestone = "the node's cable was out"
+	pathBroken         milestone = "only the leader could not reach the servers or the receiver"
+	probeLost          milestone = "a single probe was lost"
 )
 
 func TestRandomFaults(t *testing.T) { playFaults(t, sequencesOf(t, usual/5)) }
@@ -29,7 +33,8 @@ func TestRandomFaults(t *testing.T) { playFaults(t, sequencesOf(t, usual/5)) }
 func playFaults(t *testing.T, sequences int) {
 	playAll(t, sequences, usual/5, (*world).sufferFaults, map[milestone]int{
 		outageReported: 70, outageCleared: 40, outageInWorkflow: 15, outageWhileOff: 20, outageBehindReuse: 10, outageWhilePolled: 10,
-		outageAcrossTerms: 15, powerOffNoticed: 30, slowBootTolerated: 30, secondApprovalTold: 3, slowUserDataListed: 1})
+		outageAcrossTerms: 15, powerOffNoticed: 30, slowBootTolerated: 30, secondApprovalTold: 3, slowUserDataListed: 1,
+		rackLostPower: 10, nodeUnplugged: 20, pathBroken: 15, probeLost: 30})
 }
 
 // sufferFaults starts with routine work, which must send no failure. Then servers fail while people go on working.
@@ -39,8 +44,12 @@ func (w *world) sufferFaults() {
 	w.wait(70 * time.Second)
 
 	w.userDataOf = func(h *host) userData { return userData{result: fleet.UserDataOK, takes: h.between(0, 3*time.Minute)} }
-	jobs := []func(*host){m.reinstallAndWait, m.rollOutAndWait, m.restartAndWait, m.shutDownOvernight, m.rejectPlan, m.restartDetectors}
+	jobs := []func(*host){m.reinstallAndWait, m.rollOutAndWait, m.restartAndWait, m.shutDownOvernight, m.rejectPlan, m.restartDetectors,
+		m.shutDownDuringRestart}
 	for range 2 {
+		if w.chance(40) {
+			pick(w, []func(*host){m.killNode, m.loseProbes, m.breakPath})(pick(w, w.hosts))
+		}
 		pick(w, jobs)(pick(w, w.hosts))
 		m.awaitService()
 	}
@@ -58,9 +67,14 @@ func (w *world) sufferFaults() {
 		w.hosts[0].truth.bmcTroubleAt = never
 	}
 	faults := []func(*host){m.hang, m.hang, m.hang, m.cutPower, m.cutPower, m.cutPowerWithBMC, m.cutPowerWithBMC, m.breakOS, m.reboot,
-		m.reuseAddress, m.reuseAddress, m.pollPower, m.fillDisks, m.failBMC, m.restartDetectors, m.changeLeader}
+		m.reuseAddress, m.reuseAddress, m.pollPower, m.fillDisks, m.failBMC, m.restartDetectors, m.changeLeader,
+		m.cutRackPower, m.killNode, m.unplugNode, m.unplugNode, m.breakPath, m.loseProbes}
 	work := []func(*host){m.reinstall, m.reinstall, m.reinstall, m.rollOut, m.planInstall, m.erase, m.bootRescue, m.usePool, m.decide, m.decide,
 		m.switchPower, m.switchPower, m.pressPowerButton, m.toggleService, m.repair, m.repair}
+	if w.chance(40) { // while most servers still run
+		pick(w, []func(*host){m.cutRackPower, m.unplugNode})(nil)
+		w.wait(w.between(0, 5*time.Minute))
+	}
 	for step := 0; step < 22 && w.failure == ""; step++ {
 		pick(w, pick(w, [][]func(*host){faults, work}))(pick(w, w.hosts))
 		w.wait(w.between(0, pick(w, []time.Duration{20 * time.Second, 2 * time.Minute, 5 * time.Minute})))
@@ -135,6 +149,7 @@ func (m *monitoring) restartAndWait(h *host) {
 }
 
 func (m *monitoring) shutDownOvernight(h *host) {
+	m.wait(max(0, noticeTime-time.Since(h.truth.servingSince))) // otherwise, its next boot continues an unanswered one
 	m.say("%s shuts itself down, and is powered on at its BMC later", h.name)
 	h.stop()
 	m.wait(m.between(3*time.Minute, 6*time.Minute))

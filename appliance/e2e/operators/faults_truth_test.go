@@ -5,7 +5,6 @@ import (
 	"log/slog"
 	"maps"
 	"net/netip"
-	"slices"
 	"time"
 
 	"github.com/lpmos/lpmos/appliance/presence"
@@ -38,6 +37,10 @@ type truth struct {
 	polledAt, serviceChangedAt time.Time
 	askedOffAt                 time.Time
 	explainedAt                time.Time // by a problem in the list
+	bmcErrorAt                 time.Time // unlike bmcTroubleAt, only by the BMC's own fault
+	lossyUntil, probeLostAt    time.Time
+	rackCutAt                  time.Time // when it last lost its power together with the nodes, while nobody worked on it
+	loopedAt                   time.Time // the last bootedAt that nobody ordered, and that followed an unanswered boot
 }
 
 // The methods of truth do nothing outside the sequences with faults, where it is nil.
@@ -96,11 +99,15 @@ func (t *truth) readsPower(s stage, err error) {
 	switch {
 	case t == nil:
 	case err != nil:
-		t.bmcTroubleAt = later(t.bmcTroubleAt, time.Now())
+		t.bmcTroubleAt, t.bmcErrorAt = later(t.bmcTroubleAt, time.Now()), time.Now()
 	default:
 		t.readAt, t.passwordRefused = time.Now(), false
 		if t.seenOff && s != off {
 			t.parked = false
+			mayBeUnanswered := t.servedAt.Before(later(t.bootedAt, t.servingSince).Add(noticeTime))
+			if mayBeUnanswered && t.switchedAt.Before(t.offAt) {
+				t.loopedAt = time.Now()
+			}
 			t.bootBegins()
 		}
 		t.seenOff = s == off
@@ -155,12 +162,14 @@ func later(a, b time.Time) time.Time {
 // monitoring is the real detectors on a simulated LAN, and what they have told people.
 type monitoring struct {
 	*world
+	observer
 	inRoutine     bool
 	stopDetectors context.CancelFunc
 	disruptedAt   time.Time // when there was last no leader, or the detectors started again
 	replies       map[netip.Addr][]string
 
 	lastEvent uint64
+	received  []*fleet.Change       // by the webhook, and not judged yet
 	listed    map[subject]time.Time // since when
 	told      map[subject]time.Time
 	raisedAt  map[types.ProblemKind][]time.Time
@@ -182,8 +191,13 @@ func (w *world) startMonitoring() *monitoring {
 	}
 	w.must(anna, "PUT /policy", types.PolicyRequest{ApprovalCap: 1000, ApprovalWindowMinutes: 10, SecondApprover: "never",
 		ApprovalLifeMinutes: 30, PowerGapSeconds: new(1)})
-	w.mustPropose(fleet.PutWebhook{Name: "chat", Host: "chat.example", Sealed: []byte("sealed"), Events: []string{"failures"}})
-	m.startDetectors()
+	sealed, _ := m.senderOn("leader").Seal("http://chat.example")
+	w.mustPropose(fleet.PutWebhook{Name: "chat", Host: "chat.example", Sealed: sealed, Events: []string{"failures"}})
+	m.addPeer(pick(w, []peerKind{noPeer, oldPeer, currentPeer, currentPeer}))
+	w.newRelay = m.relayOf
+	m.stopDetectors = func() {}
+	m.stopNode()
+	m.startNode()
 	m.judgeAlerts()
 	return m
 }
@@ -191,10 +205,10 @@ func (w *world) startMonitoring() *monitoring {
 func (m *monitoring) startDetectors() {
 	ctx, stop := context.WithCancel(m.ctx)
 	m.stopDetectors, m.disruptedAt = stop, time.Now()
-	network := presence.Network{Prefix: netip.MustParsePrefix("10.9.0.0/16")}
-	systems := &presence.Watcher{Cluster: m, RollCall: m, ARP: m, Asked: m.asked, Quorum: m.Leads,
-		Networks: func() []presence.Network { return []presence.Network{network} }}
-	outages := &presence.OutageWatcher{Cluster: m, Contact: m.contact.LastContact,
+	witness, sender := m.witnessOn("leader"), m.senderOn("leader")
+	systems := &presence.Watcher{Cluster: m, RollCall: m, ARP: m, Asked: m.asked, Quorum: m.Leads, Networks: servedNetworks,
+		Witness: witness, HasAnswered: m.hasAnswered}
+	outages := &presence.OutageWatcher{Cluster: m, Contact: m.contact.LastContact, Witness: witness, Asked: m.asked,
 		ReadPower: func(ctx context.Context, machine *fleet.Machine) string {
 			return m.controller.Load().Read(ctx, machine)
 		}}
@@ -202,15 +216,25 @@ func (m *monitoring) startDetectors() {
 	m.controllers.Go(func() { _ = systems.Run(ctx) })
 	m.controllers.Go(func() { _ = outages.Run(ctx) })
 	m.controllers.Go(func() { _ = reporter.Run(ctx) })
+	m.controllers.Go(func() { _ = sender.Run(ctx) })
 }
 
 // restartDetectors is a restart of the only node.
 func (m *monitoring) restartDetectors(*host) {
 	m.say("the node restarts")
+	m.stopNode()
+	m.startNode()
+}
+
+func (m *monitoring) stopNode() {
 	m.stopDetectors()
 	old := m.leader()
 	old.lost.Store(true)
 	old.stop()
+}
+
+func (m *monitoring) startNode() {
+	clear(m.replies)
 	m.electFrom(m.snapshot())
 	m.startDetectors()
 }
@@ -229,19 +253,20 @@ func (m *monitoring) Propose(ctx context.Context, body fleet.Body) (any, error) 
 func (m *monitoring) Track([]string)            {}
 func (m *monitoring) Hints(string) []netip.Addr { return nil }
 
-// Ask is answered by whatever runs on a server, which includes the PXE client of its firmware.
 func (m *monitoring) Ask(addr netip.Addr) bool {
+	repliers, sent := m.probeFrom("leader", addr)
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	h := m.hosts[slices.IndexFunc(m.hosts, func(h *host) bool { return h.truth.address == addr })]
-	inPXE := h.stage == inFirmware && time.Since(h.firmwareAsked) < 10*time.Second
-	if h.truth.serves(h.stage) || h.stage == inAgent || h.stage == writing || inPXE {
-		m.replies[addr] = append(m.replies[addr], h.mac)
+	if len(repliers) > 0 {
+		m.replies[addr] = append(m.replies[addr], repliers...)
 	}
-	if h.truth.addressReused {
-		m.replies[addr] = append(m.replies[addr], strangerMAC)
-	}
-	return true
+	return sent
+}
+
+func (m *monitoring) hasAnswered(addr netip.Addr) bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return len(m.replies[addr]) > 0
 }
 
 func (m *monitoring) Answers() map[netip.Addr]bool {

@@ -11,7 +11,7 @@ import (
 
 // Invariants 21 to 23. They make allowance for what LPMOS cannot observe:
 //
-//   - An OS that has never reported, and any OS while there is no leader or just after a restart of the node.
+//   - An OS that has never reported, and any OS while there is no leader, no node has a link, or the node has just restarted.
 //   - A fault of an OS whose NIC still answers ARP, and a rescue system that runs in place of the OS.
 //   - A power-on while the BMC does not respond, and a power cycle between two readings of the BMC.
 //   - Another host at an address that the server's own MAC has never confirmed.
@@ -105,14 +105,9 @@ func (m *monitoring) countOutage(h *host) {
 
 // readEvents is the receiver of a failures webhook.
 func (m *monitoring) readEvents() {
-	var changes []*fleet.Change
-	m.View(func(s *fleet.State) { changes = s.ChangesAfter(m.lastEvent) })
-	failures := (&fleet.Webhook{Events: []string{"failures"}}).Choice()
+	changes := m.received
+	m.received = nil
 	for _, c := range changes {
-		m.lastEvent = c.Seq
-		if !failures.Wants(c) {
-			continue
-		}
 		m.say("the webhook gets %s: %s", c.Type, c.Text)
 		if m.inRoutine {
 			m.fail("invariant 23: routine work has sent %s: %s", c.Type, c.Text)
@@ -150,7 +145,8 @@ func (m *monitoring) judgeSilence(h *host) {
 	if isAlive || !t.isWritten || t.outOfService || t.parked {
 		return
 	}
-	due := later(t.servedAt, later(m.disruptedAt, t.serviceChangedAt)).Add(detectionTime)
+	watchedSince := later(m.disruptedAt, m.blindUntil())
+	due := later(t.servedAt, later(watchedSince, t.serviceChangedAt)).Add(detectionTime)
 	if h.firmwareAsked.After(t.servedAt) { // its first answer may have been taken for the OS
 		due = due.Add(45 * time.Second)
 	}
@@ -163,7 +159,7 @@ func (m *monitoring) judgeSilence(h *host) {
 		leftAgentAt = later(t.agentAt, t.touchedAt)
 	}
 	for _, bootedAt := range []time.Time{t.bootedAt, leftAgentAt.Add(detectionTime)} {
-		if t.servedAt.Before(later(bootedAt, later(t.servingSince, m.disruptedAt)).Add(noticeTime)) {
+		if t.servedAt.Before(later(bootedAt, later(t.servingSince, watchedSince)).Add(noticeTime)) {
 			due = later(due, bootedAt.Add(bootGrace+webhookTime))
 		}
 	}
@@ -171,7 +167,7 @@ func (m *monitoring) judgeSilence(h *host) {
 		due = later(due, t.switchedAt.Add(reportTime+detectionTime))
 	}
 	if h.firstBoot.reported == fleet.UserDataRunning {
-		due = later(due, later(t.servedAt, m.disruptedAt).Add(bootGrace+time.Minute))
+		due = later(due, later(t.servedAt, watchedSince).Add(bootGrace+time.Minute))
 	}
 	if !t.hasReported {
 		due = later(due, t.writtenAt.Add(reportTime+time.Minute))
@@ -277,16 +273,24 @@ func (m *monitoring) judgeAllClear(s subject, listedAt time.Time, how string) {
 // judgeAlarm checks invariant 23 for a problem that has just been listed.
 func (m *monitoring) judgeAlarm(s subject) {
 	h, t := s.host, s.host.truth
+	staysOffAfterCut := h.stage == off && t.offAt.Equal(t.rackCutAt) && later(t.touchedAt, t.switchedAt).Before(t.rackCutAt)
+	switch {
+	case s.kind == types.ProblemPoweredOff && staysOffAfterCut:
+		m.fail("invariant 21: %s has stayed off after a power cut, but that is only a notice", h.name)
+	case s.kind == types.ProblemBMC && t.bmcErrorAt.IsZero():
+		m.fail("invariant 23: the BMC of %s is listed, although it has never failed", h.name)
+	case s.kind == types.ProblemUnreachable && time.Since(t.serviceChangedAt) > bootGrace && t.serves(h.stage) && time.Since(t.servingSince) > noticeTime:
+		m.fail("invariant 23: %s is listed as not responding while it serves", h.name)
+	}
 	if s.kind != types.ProblemUnreachable || time.Since(m.disruptedAt) < bootGrace || time.Since(t.serviceChangedAt) < bootGrace {
 		return
 	}
 	bmcWorks := time.Since(t.bmcTroubleAt) > reportTime && !t.passwordRefused && h.fault != silent && h.fault != refusesPassword
 	switch {
-	case t.serves(h.stage) && time.Since(t.servingSince) > noticeTime:
-		m.fail("invariant 23: %s is listed as not responding while it serves", h.name)
 	case !bmcWorks:
 	case h.stage == off && time.Since(t.offAt) > 20*time.Second:
 		m.fail("invariant 23: %s is listed as not responding, although its BMC confirms that it is off", h.name)
+	case t.loopedAt.Equal(t.bootedAt): // the ten minutes began with an earlier boot
 	case t.servedAt.Before(t.bootedAt) && time.Since(t.bootedAt) < bootGrace-checkEvery && time.Since(t.bootedAt) > 20*time.Second:
 		m.fail("invariant 23: %s is listed as not responding within ten minutes of a boot", h.name)
 	case h.firstBoot.reported == fleet.UserDataRunning && time.Since(t.servedAt) < bootGrace-time.Minute && time.Since(t.servingSince) > bootGrace:

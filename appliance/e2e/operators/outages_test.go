@@ -95,3 +95,33 @@ func TestResolveSilenceAcceptsEndlessUserData(t *testing.T) {
 		m.expect(time.Minute, false)
 	})
 }
+
+func TestAServerThatKeepsLosingPowerIsAnOutage(t *testing.T) {
+	playOutage(t, func(m *monitoring, h *host) {
+		h.truth.post = 5 * time.Minute
+		for range 4 {
+			h.stop()
+			m.wait(130 * time.Second)
+			h.start()
+			m.wait(130 * time.Second)
+		}
+		m.expect(0, true, types.ProblemUnreachable)
+		m.expect(8*time.Minute, false)
+	})
+}
+
+func TestARestartOfTheNodeHardlyDelaysAnOutage(t *testing.T) {
+	playOutage(t, func(m *monitoring, h *host) {
+		m.hang(h)
+		for !h.isUnseen() {
+			m.wait(time.Second / 10)
+		}
+		m.restartDetectors(h)
+		m.expect(20*time.Second, true, types.ProblemUnreachable)
+	})
+}
+
+func (h *host) isUnseen() (unseen bool) {
+	h.leader().View(func(s *fleet.State) { unseen = !s.MachineByMAC(h.mac).UnseenSince().IsZero() })
+	return unseen
+}

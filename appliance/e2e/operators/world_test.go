@@ -16,6 +16,7 @@ import (
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/appliance/bootmedia"
 	"github.com/lpmos/lpmos/appliance/power"
+	"github.com/lpmos/lpmos/appliance/relay"
 	"github.com/lpmos/lpmos/appliance/trust"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/api/apitest"
@@ -71,7 +72,8 @@ type world struct {
 	hasSteward   bool
 	userDataOf   func(*host) userData
 	disksFail    func(*host) bool
-	beforeWrite  func(*host, *fleet.Task) // may be nil
+	beforeWrite  func(*host, *fleet.Task)  // may be nil
+	newRelay     func(*node) *relay.Router // may be nil
 	// The machines for which the webhook and the service of a roll say no.
 	undrained, unready string
 	uncopied           string // "image" while the site lacks it

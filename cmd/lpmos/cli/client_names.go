@@ -109,12 +109,16 @@ func NamedOrSelected(ctx context.Context, c *client.Client, names []string, filt
 	if err != nil {
 		return sel, err
 	}
+	if names, err = limitRanges(names); err != nil {
+		return sel, err
+	}
 	sel.Machines = nil
+	fetched := map[string]bool{}
 	for _, name := range names {
 		const wholeID = len(MachineIDs) + 26
 		switch {
 		case IsRange(ctx, c, name):
-			machines, err := machinesInRange(ctx, c, name)
+			machines, err := machinesInRange(ctx, c, name, fetched)
 			if err != nil {
 				return sel, err
 			}

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"context"
+	"fmt"
 	"net/http"
 
 	"github.com/lpmos/lpmos/ui/api/client"
@@ -29,9 +30,13 @@ func AreSeveral(ctx context.Context, c *client.Client, words []string) bool {
 
 // NamedMachines returns each machine that the words name, once. It fails unless all of them exist.
 func NamedMachines(ctx context.Context, c *client.Client, words []string) (named []types.Machine, _ error) {
-	seen := map[string]bool{}
+	words, err := limitRanges(words)
+	if err != nil {
+		return nil, err
+	}
+	seen, fetched := map[string]bool{}, map[string]bool{}
 	for _, word := range words {
-		machines, err := machinesOfWord(ctx, c, word)
+		machines, err := machinesOfWord(ctx, c, word, fetched)
 		if err != nil {
 			return nil, err
 		}
@@ -45,25 +50,30 @@ func NamedMachines(ctx context.Context, c *client.Client, words []string) (named
 	return named, nil
 }
 
-// ExpandRanges replaces each range by the IDs of its machines, and keeps the other words.
-func ExpandRanges(ctx context.Context, c *client.Client, words []string) (expanded []string, _ error) {
+// limitRanges removes repeated words, and applies the limit of one range to all of them together.
+func limitRanges(words []string) (distinct []string, _ error) {
+	seen, names := map[string]bool{}, map[string]bool{}
 	for _, word := range words {
-		if !IsRange(ctx, c, word) {
-			expanded = append(expanded, word)
+		if seen[word] {
 			continue
 		}
-		machines, err := machinesInRange(ctx, c, word)
-		if err != nil {
-			return nil, err
+		seen[word] = true
+		distinct = append(distinct, word)
+		expanded, _ := namerange.Expand(word) // an invalid range may still be a machine's name
+		for _, name := range expanded {
+			names[name] = true
 		}
-		expanded = append(expanded, MachineIDsOf(machines)...)
+		if len(names) > namerange.MaxNames {
+			return nil, &UsageError{fmt.Errorf("the arguments name more than %d machines; use fewer or smaller ranges", namerange.MaxNames)}
+		}
 	}
-	return expanded, nil
+	return distinct, nil
 }
 
-func machinesOfWord(ctx context.Context, c *client.Client, word string) ([]types.Machine, error) {
+// machinesOfWord leaves out the names of a range that were fetched before, and adds the others to fetched.
+func machinesOfWord(ctx context.Context, c *client.Client, word string, fetched map[string]bool) ([]types.Machine, error) {
 	if IsRange(ctx, c, word) {
-		return machinesInRange(ctx, c, word)
+		return machinesInRange(ctx, c, word, fetched)
 	}
 	id, err := MachineID(ctx, c, word)
 	if err != nil {
@@ -73,12 +83,16 @@ func machinesOfWord(ctx context.Context, c *client.Client, word string) ([]types
 	return []types.Machine{m}, err
 }
 
-func machinesInRange(ctx context.Context, c *client.Client, word string) (machines []types.Machine, _ error) {
+func machinesInRange(ctx context.Context, c *client.Client, word string, fetched map[string]bool) (machines []types.Machine, _ error) {
 	names, err := namerange.Expand(word)
 	if err != nil {
 		return nil, &UsageError{err}
 	}
 	for _, name := range names {
+		if fetched[name] {
+			continue
+		}
+		fetched[name] = true
 		m, err := c.Machine(ctx, name)
 		if client.StatusOf(err) == http.StatusNotFound {
 			return nil, &Hinted{NotFound("machine %s not found; nothing was changed", name),
