@@ -66,7 +66,7 @@ func (j *job) tryNodes(ctx context.Context, t bmc.Target, logIn func(bmc.Target)
 	var failure error
 	var silent []string
 	steps := plan.Steps
-	if j.needsSecondNode() && len(steps[0].Nodes) > 1 {
+	if j.needsSecondNode() && len(steps[0].Nodes) > 1 && !steps[0].NeedsProof {
 		steps = append(steps, steps[0]) // without the nodes that have found the BMC silent by then
 	}
 	for _, step := range steps {
