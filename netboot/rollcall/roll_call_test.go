@@ -44,3 +44,23 @@ func TestReachAsksAgainUntilAnAddressAnswers(t *testing.T) {
 		}
 	})
 }
+
+func TestReachMACsIgnoresAnotherHost(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		var call RollCall
+		call.Add(netip.MustParsePrefix("10.0.0.0/24"), func(addr netip.Addr) error {
+			call.Hear(addr)
+			call.HearARP(ARPSender{MAC: "replier", Addr: addr}, true)
+			return nil
+		})
+		for mac, want := range map[string]bool{"replier": true, "another": false} {
+			ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
+			_, answered := call.ReachMACs(ctx, netip.MustParseAddr("10.0.0.5"), []string{mac})
+			cancel()
+			if answered != want {
+				t.Errorf("%s: got answered=%t, want %t", mac, answered, want)
+			}
+		}
+	})
+}
