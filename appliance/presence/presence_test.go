@@ -70,6 +70,7 @@ func TestSystemsThatStopAnswering(t *testing.T) {
 				return result
 			}
 			do(fleet.RaiseLevel{Level: fleet.Level})
+			consensustest.Server(0, do) // at level 0, its agent was recorded as outdated
 			consensustest.Install(0, 0, func(b fleet.Body) any {
 				if r.state.Machines()[0].RunsSystem() {
 					return nil // it does not go back into the agent

@@ -26,6 +26,7 @@ func justInstalled(t *testing.T, system wire.Configurer) *rack {
 		return result
 	}
 	do(fleet.RaiseLevel{Level: fleet.Level})
+	consensustest.Server(0, do) // at level 0, its agent was recorded as outdated
 	img := consensustest.Image()
 	img.Image.Facts = &wire.ImageFacts{Table: "gpt", Version: wire.FactsVersion, Config: system}
 	do(img)

@@ -27,6 +27,7 @@ type truth struct {
 	parked                     bool   // it is off on purpose, and LPMOS has had no sign of it since
 	askedFor                   string // the last power action that a person has asked for
 	seenOff                    bool   // at the last reading of the BMC
+	wasToldToStop              bool   // by the last power action of LPMOS
 	passwordRefused            bool
 	servingSince, servedAt     time.Time
 	writtenAt, agentAt, offAt  time.Time
@@ -127,7 +128,7 @@ func (t *truth) isSwitched(on bool) {
 	if t == nil {
 		return
 	}
-	t.switchedAt = time.Now()
+	t.switchedAt, t.wasToldToStop = time.Now(), !on
 	if on {
 		t.askedFor, t.askedOffAt = "", time.Time{}
 	} else if time.Since(t.askedOffAt) < 5*time.Minute { // a reboot in between has not ended the request

@@ -191,7 +191,8 @@ func kindsThatExplain(h *host) []types.ProblemKind {
 		kinds = append(kinds, types.ProblemStalled)
 	}
 	failedToStart := t.bmcTroubleAt.After(t.servedAt)
-	stoppedLate := h.stage == off && t.switchedAt.After(t.servingSince) // after LPMOS had given up on the shutdown
+	// LPMOS has given up on a shutdown, and may not have seen a reboot since.
+	stoppedLate := h.stage == off && (t.wasToldToStop || t.switchedAt.After(t.servingSince))
 	if t.switchedAt.After(t.servedAt) || t.agentAt.After(t.servedAt) || failedToStart || stoppedLate {
 		kinds = append(kinds, types.ProblemFailed, types.ProblemHeld)
 	}
