@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"strconv"
+	"strings"
 	"testing"
 
 	"github.com/lpmos/lpmos/appliance/lab"
@@ -57,6 +58,35 @@ func TestARolloutFollowsUserData(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestThePrintedAdviceCorrectsTheUserDataOfARollout(t *testing.T) {
+	t.Parallel()
+	r := lendingRack(t, oneNode, 3)
+	image := filepath.Join(t.TempDir(), "ready.raw")
+	r.do(os.WriteFile(image, imagetest.Ready(t, nil), 0o600))
+	r.importImage("ready", image)
+	r.run(r.lpmos("policy", "set", "--cap", "100", "--power-gap", "0"))
+	r.run(r.lpmos("install", "--select", "*", "--image", "ready", "--ssh-keys", newKey(t).file+".pub", "--confirm", "3", "--wait"))
+	r.expect(r.lpmos("reinstall", "--select", "*", "--user-data", r.userDataFile("fail"),
+		"--restart", "--at-a-time", "1", "--confirm", "3", "--wait"), 1, "its user data failed")
+	id, corrected := r.newestBatch().ID, r.userDataFile("warn")
+	failed := r.machineNamed(r.newestBatch().Roll.MachineID)
+	r.run(r.lpmos("reinstall", failed.Name, "--user-data", corrected, "--restart", "--confirm", "1", "--wait"))
+
+	var b types.Batch
+	r.await("the rollout notices the repair", func() bool {
+		r.mustCall("GET", "/api/v1/batches/"+id, nil, &b)
+		return b.Roll.Cause == string(fleet.StopUserDataUnaccepted)
+	})
+	command := "lpmos reinstall --select batch=" + id + " --user-data FILE --restart --at-a-time 1"
+	r.expect(r.lpmos("batch", "resume", id), 5, "lpmos batch cancel "+id, command)
+	r.expect(r.lpmos("task", "show", failed.TaskID), 0, "user data failed")
+	r.expect(r.lpmos("batch", "cancel", id, "--confirm", "2"), 0, "1 with failed user data", command)
+	arguments := strings.Fields(strings.Replace(command, "FILE", corrected, 1))[1:]
+	r.run(r.lpmos(append(arguments, "--confirm", "2", "--wait")...))
+	r.mustCall("GET", "/api/v1/batches/"+r.newestBatch().ID, nil, &b)
+	r.wantOneAfterTheOther(b)
 }
 
 // wantOneAfterTheOther checks that no turn began before the user data of the previous machine had ended.
