@@ -539,7 +539,9 @@ func TestRealFirmwareStalls(t *testing.T) {
 			s := newSetup(t, ModeDHCP)
 			s.cfg.Files = realFiles(t)
 			s.cfg.Now = time.Now
-			s.fleet.boots(macA, Decision{Action: pxe.BootAgent, Reason: "the test says so", Counted: c.id != "not-added"})
+			if c.id != "not-added" { // a decision makes the machine known
+				s.fleet.boots(macA, Decision{Action: pxe.BootAgent, Reason: "the test says so"})
+			}
 			switch {
 			case c.machine.http:
 				s.cfg.HTTPSHost = netip.Addr.String
