@@ -162,13 +162,13 @@ for (const where of ['the review', 'the preset']) {
   });
 }
 
-test('a retried member of a rollout can be reviewed, with a warning and not as the main step', async (t) => {
+test('a retried member of a rollout is held back by the user data that has failed in it', async (t) => {
   const node = await startStoppedRollout('#cloud-config\n');
   await node.api(`batches/${node.batch.id}/cancel`, {});
   await node.api('machines/actions', { action: 'retry', machines: ['m-2'] });
   const page = await visit(t, `${node.url}#/b/${node.batch.id}`);
-  await page.click('.main-action [data-act=approve]:not(.primary)');
-  await page.waitForSelector('#problems .notice:has-text("user data failed on lab-1")');
+  await page.waitForSelector('.main-action .primary:text-is("Cancel rollout…")');
+  await page.waitForSelector('.batch-stop:has-text("user data failed")');
 });
 
 test('outages have their cause once, and another MAC or endless user data can be accepted', async (t) => {
