@@ -172,7 +172,13 @@ func (m *monitoring) judgeSilence(h *host) {
 	if !t.hasReported {
 		due = later(due, t.writtenAt.Add(reportTime+time.Minute))
 	}
-	if m.isListed(h, kindsThatExplain(h)...) {
+	// Once an agent has vanished, a failed power action is listed in place of the lost agent. Both are critical.
+	var mayHideLostAgent bool
+	m.View(func(s *fleet.State) {
+		stored := s.MachineByMAC(h.mac)
+		mayHideLostAgent = stored.RunsAgent() && stored.Power.Failed() != nil
+	})
+	if m.isListed(h, kindsThatExplain(h)...) || (mayHideLostAgent && m.isListed(h, types.ProblemFailed)) {
 		t.explainedAt = time.Now()
 	}
 	if time.Now().After(due) && time.Since(t.explainedAt) > retryTime {

@@ -64,7 +64,8 @@ func osProblem(m *fleet.Machine) string {
 
 // hasPowerOffNotice reports whether the machine is off, although LPMOS has not ordered that and has seen no fault.
 func hasPowerOffNotice(m *fleet.Machine) bool {
-	return m.Monitoring.Down == fleet.DownOff && m.IsOff() && isInUse(m)
+	wasLastSeenOff := m.Power.State == "" && m.HasBMC() && !m.RunsAgent() // a silent BMC is no sign of a power-on
+	return m.Monitoring.Down == fleet.DownOff && (m.IsOff() || wasLastSeenOff) && isInUse(m)
 }
 
 // approvalProblem leaves out a plan that nobody has approved yet, and a machine that has no OS to run.
