@@ -57,7 +57,7 @@ var doneByThePage = map[string][2]string{
 	"machine check":     {"machine/check.js", "'/checks'"},
 	"machine console":   {"console/console.js", "WebSocket"},
 	"erase":             {"batch/review.js", "erase"},
-	"machine forget":    {"lib/dialogs.js", "api.forget("},
+	"machine forget":    {"machine/forget.js", "api.forget("},
 	"machine import":    {"hostlist/hostlist.js", "api.importHosts("},
 	"machine power":     {"batch/actions.js", "'power_cycle'"},
 	"machine protect":   {"lib/dialogs.js", "api.protect("},

@@ -60,7 +60,7 @@ func whyNoBootForCheck(m *fleet.Machine, t *fleet.Task) string {
 
 func (s *Server) checkBootStep(ctx context.Context, a types.MachinesAction, m *fleet.Machine, t *fleet.Task) step {
 	if !needsBootForCheck(s.Presenter(), m) {
-		return step{nothing: "the machine is already running or booting the agent"}
+		return step{warning: "the machine is already running or booting the agent"}
 	}
 	if why := whyNoBootForCheck(m, t); why != "" {
 		return step{leftOut: why}

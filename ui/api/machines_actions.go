@@ -58,8 +58,9 @@ func (s *Server) actOnMachines(ctx context.Context, in *struct{ Body types.Machi
 			refuseOutcome(&out[i], s.problem(planned.refusal))
 		case planned.command != nil:
 			commands[i], out[i].Result = planned.command, "changed"
-		case planned.nothing != "":
-			out[i].Warnings = []string{planned.nothing}
+		}
+		if planned.warning != "" {
+			out[i].Warnings = []string{planned.warning}
 		}
 		if planned.effect.ShutsDown() {
 			shutdowns.add(m)
@@ -142,8 +143,6 @@ func commandFor(a types.MachinesAction, m *fleet.Machine, t *fleet.Task, by stri
 		return fleet.PutBMC{MachineID: m.ID, Address: new(a.BMCs[m.ID])}
 	case a.Action == shared.ActionEndEveryBoot && m.EveryBoot != nil:
 		return fleet.EndEveryBoot{MachineID: m.ID}
-	case a.Action == "forget":
-		return fleet.DeleteMachine{MachineID: m.ID}
 	}
 	return nil
 }

@@ -16,7 +16,7 @@ type step struct {
 	command fleet.Body    // nil if there is nothing to do
 	effect  *types.Effect // nil unless the action can switch machines
 	leftOut string
-	nothing string // why there is nothing to do, if that could surprise
+	warning string // what could surprise, such as why there is nothing to do
 	refusal error
 
 	certificate *types.CertificateChange // that the command trusts
@@ -38,6 +38,8 @@ func (s *Server) stepFor(ctx context.Context, a types.MachinesAction, m *fleet.M
 		return s.accountStep(a, m)
 	case a.Action == shared.ActionBootEveryTime:
 		return s.everyBootStep(a, m)
+	case a.Action == "forget":
+		return s.forgetStep(a, m)
 	default:
 		return step{command: commandFor(a, m, t, who(ctx))}
 	}
@@ -49,6 +51,17 @@ func (s *Server) stepFor(ctx context.Context, a types.MachinesAction, m *fleet.M
 	}
 	if shown, ok := a.Shown[m.ID]; a.Shown != nil && (!ok || shown.Power != planned.effect.Power) {
 		return step{leftOut: "the action for this machine does not match the preview"}
+	}
+	return planned
+}
+
+func (s *Server) forgetStep(a types.MachinesAction, m *fleet.Machine) step {
+	if why := shared.WhySetAside(m.Protected, m.OutOfService); why != "" && a.Select != "" {
+		return step{leftOut: why}
+	}
+	planned := step{command: fleet.DeleteMachine{MachineID: m.ID}}
+	if a.DryRun && !m.Protected && s.Presenter().AgentResponds(m) {
+		planned.warning = "the agent is running, so the machine reappears at once as a new machine; power it off first"
 	}
 	return planned
 }
@@ -69,7 +82,7 @@ func (s *Server) powerStep(ctx context.Context, a types.MachinesAction, m *fleet
 	if err := s.checkPower(ctx, ask); err != nil {
 		return step{refusal: err}
 	}
-	effect := &types.Effect{Power: a.Action, RunsNothing: s.Presenter().RunsNothing(m, t)}
+	effect := &types.Effect{Power: a.Action, RunsNothing: s.Presenter().RunsNothing(m, t), Protected: m.Protected}
 	if ask.Action == fleet.PowerCycle {
 		effect.Power = string(fleet.ChangeRestart)
 	}
@@ -96,9 +109,9 @@ func (s *Server) startStep(ctx context.Context, a types.MachinesAction, m *fleet
 	case a.Action == "boot" && restart && m.Protected:
 		return step{leftOut: "the machine is protected"}
 	case a.Action == "retry" && (t == nil || !slices.Contains(t.Actions(), "retry")):
-		return step{nothing: "no failed task to retry"}
+		return step{warning: "no failed task to retry"}
 	case a.Action == "scan" && (t == nil || !t.Undecided()):
-		return step{nothing: "no task is waiting for approval"}
+		return step{warning: "no task is waiting for approval"}
 	case a.Action == "retry" && t.NotStarted:
 		restart = restart || t.Restart
 	}

@@ -14,7 +14,7 @@ const actionCreateAccount = "create_bmc_account"
 // accountStep approves an account on the BMC at the address that the admin was shown.
 func (s *Server) accountStep(a types.MachinesAction, m *fleet.Machine) step {
 	if m.BMCWorks() {
-		return step{nothing: "the BMC already has working credentials; to replace them, first run lpmos machine bmc " + m.Name + " --delete"}
+		return step{warning: "the BMC already has working credentials; to replace them, first run lpmos machine bmc " + m.Name + " --delete"}
 	}
 	shown := a.BMCs[m.ID]
 	if err := s.checkClaimedBMC(m, shown); err != nil {

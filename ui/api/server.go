@@ -39,6 +39,7 @@ type Server struct {
 	plans   planMemory
 
 	failedHashes failedHashes
+	requests     requestMemory
 
 	compared comparison
 	expected atomic.Pointer[expectations]
@@ -110,6 +111,7 @@ func New(cfg Config) (*Server, error) {
 	s.signInRoutes()
 	s.peopleRoutes()
 	s.ssoRoutes()
+	s.requestRoutes()
 	openapi.DescribeEvents(s.api.OpenAPI())
 	// Few nodes are ever asked for the document, and it would take a third of a small node's start.
 	s.openapi = sync.OnceValue(func() []byte {
@@ -196,7 +198,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		s.problem(err).WriteTo(w)
 		return
 	}
-	s.mux.ServeHTTP(w, withRequest(r))
+	s.serveOnce(w, withRequest(r))
 }
 
 // noRoute lets the mux find out whether path or method is at fault.

@@ -204,6 +204,7 @@ func TestEveryRouteTakesItsMethodsAlone(t *testing.T) {
 		"/api/v1/setup-codes":                         "POST",
 		"/api/v1/users":                               "GET HEAD POST",
 		"/api/v1/users/u-99":                          "PATCH DELETE",
+		"/api/v1/requests/none":                       "GET HEAD",
 		"/api/v1/sessions":                            "GET HEAD",
 		"/api/v1/sessions/none":                       "DELETE",
 		"/api/v1/tokens":                              "GET HEAD POST",

@@ -304,8 +304,9 @@ describe('many machines', { concurrency: 2 }, () => {
     assert.deepEqual((await node.api('machines/web-2')).labels, { budget: 'ops', rack: 'r7', team: 'web ops' });
     await node.api('machines/web-2/protect', {});
     await forAll(page, 'forget');
+    await sees(page, 'dialog .left-out', /web-2 \(protected/);
     await page.click('[data-confirm=forget]');
-    await sees(page, '.refusals', /^web-2.*protected/);
+    await page.waitForSelector('dialog', { state: 'detached' });
     assert.equal((await node.api('machines')).machines.length, 1);
   });
 

@@ -270,7 +270,7 @@ test('every action asks first and says what it does', async (t) => {
   await page.click('dialog [data-confirm=delete]');
   await act(page, 'forget');
   await page.click('dialog [data-confirm=forget]');
-  await page.waitForSelector('text=Not found');
+  await page.waitForURL((url) => !url.hash.startsWith('#/m/'));
   await assert.rejects(node.api(`machines/${id}`), /: 404 /);
 });
 

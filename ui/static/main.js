@@ -7,6 +7,7 @@ import { listenForKeys } from './shell/keys.js';
 import { List } from './list/list.js';
 import { holds } from './list/row.js';
 import { announceNews } from './shell/news.js';
+import { reportOutcomes } from './shell/outcomes.js';
 import { Router } from './router.js';
 import { text } from './lib/text.js';
 
@@ -15,7 +16,7 @@ import { text } from './lib/text.js';
 const ranks = ['viewer', 'holder', 'operator', 'admin'];
 
 /** Actions that need more than a plain question. @type {Record<string, string>} */
-const dialogOf = { retry: 'batch/actions', scan: 'batch/actions', install: 'install/install', approve: 'install/install', create: 'install/install', erase: 'install/install', boot: 'machine/boot', resolve: 'machine/identity', settle: 'machine/identity' };
+const dialogOf = { retry: 'batch/actions', scan: 'batch/actions', install: 'install/install', approve: 'install/install', create: 'install/install', erase: 'install/install', boot: 'machine/boot', forget: 'machine/forget', resolve: 'machine/identity', settle: 'machine/identity' };
 
 /** What pages and dialogs may use. */
 export class App {
@@ -127,6 +128,7 @@ const app = new App();
 pinOnInput();
 listenForKeys(app);
 announceNews(app);
+reportOutcomes(app.header);
 
 /** Firefox closes the socket of a page that is being left, and then loads nothing more. */
 const signInForm = () => import('./access/signin.js').catch(() => null);

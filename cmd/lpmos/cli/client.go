@@ -147,6 +147,9 @@ func Unreachable(c *client.Client, err error) error {
 	switch {
 	case errors.As(err, &certificate):
 		return untrusted(c.Address(), certificate.Err)
+	case errors.As(err, &away) && errors.Is(err, client.ErrResultUnknown):
+		return &Hinted{fmt.Errorf("node %s is not responding: %w; %w", c.Name(), Cause(away), client.ErrResultUnknown),
+			"the node may have carried out the request; lpmos audit lists the latest changes"}
 	case errors.As(err, &away):
 		at := c.Address()
 		if c.Local() {

@@ -94,11 +94,14 @@ func WithSelect(node *cli.Node, cmd *cobra.Command, question string) *cobra.Comm
 	}
 	runMany := node.With(func(cmd *cobra.Command, c *client.Client, args []string) error {
 		all, err := NamedOrMatching(cmd, c, args, filter)
+		if err == nil && cmd.Name() == "forget" && filter != "" {
+			all, err = LeaveOutSetAside(cmd, all)
+		}
 		if err != nil {
 			return err
 		}
 		if question != "" {
-			if err := confirmMachines(cmd, all, question); err != nil {
+			if err := confirmMachines(cmd, c, all, question); err != nil {
 				return err
 			}
 		}
@@ -128,12 +131,15 @@ func WithSelect(node *cli.Node, cmd *cobra.Command, question string) *cobra.Comm
 }
 
 // confirmMachines lists the machines at stake, and has the user confirm their number.
-func confirmMachines(cmd *cobra.Command, all []types.Machine, question string) error {
+func confirmMachines(cmd *cobra.Command, c *client.Client, all []types.Machine, question string) error {
 	if err := cli.MachineTable(cmd.ErrOrStderr(), all); err != nil {
 		return err
 	}
 	if cmd.Name() == "unprotect" {
 		warnOfPendingErases(cmd, all)
+	}
+	if cmd.Name() == "forget" {
+		WarnBeforeForgetting(cmd, c, cli.MachineIDsOf(all)...)
 	}
 	action := fmt.Sprintf(question, plain.Count(len(all), "machine"))
 	if cmd.Name() == "cancel" {

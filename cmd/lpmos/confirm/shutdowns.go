@@ -101,6 +101,9 @@ func ShowEffects(w io.Writer, outcomes []types.Outcome, cancelInstall bool) {
 		if o.Effect == nil {
 			continue
 		}
+		if o.Effect.Protected {
+			notes.Add("PROTECTED", "protection does not block powering on", o.Name)
+		}
 		for _, warning := range o.Warnings {
 			notes.Add("WARNING", warning, o.Name)
 		}

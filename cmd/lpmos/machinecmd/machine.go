@@ -58,7 +58,7 @@ func MachineCommand(node *cli.Node) *cobra.Command {
 	unprotect.Example = "  lpmos machine unprotect db-1"
 	cmd.AddCommand(machineList(node), show, machineBoot(node), powercmd.MachineConsole(node), machineAddress(node),
 		machineAdd(node), machineSet(node), machineRename(node), machineImport(node), machineExport(node), machineKnownHosts(node),
-		confirm.WithSelect(node, machineForget(node), "forget %s"), confirm.WithSelect(node, protect, ""), confirm.WithSelect(node, unprotect, "unprotect %s"),
+		confirm.WithSelect(node, machineForget(node), "forget %s, including labels, IP addresses and BMC passwords"), confirm.WithSelect(node, protect, ""), confirm.WithSelect(node, unprotect, "unprotect %s"),
 		machineResolve(node), powercmd.MachinePower(node), powercmd.MachineBMC(node), powercmd.MachineBIOS(node), machineCheck(node))
 	cmd.AddCommand(machineCertificate(node), machineRecording(node), machineMedium(node), machineHistory(node))
 	cmd.AddCommand(machineRecoveryKey(node))
@@ -75,11 +75,12 @@ func approvedText(install *types.ApprovedInstall) string {
 
 func machineForget(node *cli.Node) *cobra.Command {
 	return &cobra.Command{Use: "forget MACHINE", Short: "Remove a machine from the inventory", Args: cli.Exactly(1, "a machine ID, name, MAC address or serial number"),
-		Long: "Removes a machine's record, IP addresses and BMC settings. The machine must have no open task. " +
+		Long: "Removes a machine's record, labels, hardware history, IP addresses and BMC password. The machine must have no open task. " +
 			"Its disks are not changed; to wipe them, use lpmos erase. If " +
-			"the machine PXE boots again, it appears as a new machine. " +
+			"the machine PXE boots again, it appears as a new machine. A machine that runs the agent reappears at once. " +
 			"The recovery keys of an encrypted machine are kept; see lpmos machine recovery-key.\n\n" +
-			"Confirmation is required for several machines or --select, and when you remove an installed machine from a terminal.",
+			"--select leaves out protected and out-of-service machines. Confirmation is required for several machines or --select, " +
+			"and at a terminal for a machine that is installed or runs the agent.",
 		Example: `  lpmos machine forget web-01
   # Remove a whole rack, skipping the prompt if exactly 40 machines match
   lpmos machine forget --select rack=r7 --confirm 40`,
@@ -89,11 +90,14 @@ func machineForget(node *cli.Node) *cobra.Command {
 			if err != nil {
 				return err
 			}
+			warned := confirm.WarnBeforeForgetting(cmd, c, id)
 			if cli.IsTerminal(cmd.OutOrStdout()) && !node.JSON {
 				shown = fmt.Sprintf("%s (%s)", strings.Map(cli.Harmless, m.Name), id)
 				isInstalled := m.Installed != nil || m.Phase == types.PhaseInstalled
 				if isInstalled && cli.IsTerminal(cmd.InOrStdin()) {
 					err = confirm.ConfirmCount(cmd, 1, "forget the installed machine "+shown+", including its IP addresses and BMC settings")
+				} else if warned && cli.IsTerminal(cmd.InOrStdin()) {
+					err = confirm.ConfirmCount(cmd, 1, "forget "+shown+", including its IP addresses and BMC settings")
 				}
 				if err != nil {
 					return err

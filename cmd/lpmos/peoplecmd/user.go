@@ -17,7 +17,7 @@ import (
 func UserCommand(node *cli.Node) *cobra.Command {
 	cmd := &cobra.Command{Use: "user", Short: "Manage users"}
 	cmd.AddCommand(userList(node), userAdd(node), userPasswd(node), userRole(node), userTie(node), userUntie(node),
-		&cobra.Command{Use: "disable NAME", Short: "Disable a user and revoke their sessions", Args: cli.Exactly(1, aUser),
+		&cobra.Command{Use: "disable NAME", Short: "Disable a user and revoke their sessions and API tokens", Args: cli.Exactly(1, aUser),
 			Example: "  lpmos user disable ada",
 			RunE:    node.Act("disabled", setDisabled(true))},
 		&cobra.Command{Use: "enable NAME", Short: "Enable a disabled user", Args: cli.Exactly(1, aUser),
@@ -127,7 +127,7 @@ func userPasswd(node *cli.Node) *cobra.Command {
 
 func userRole(node *cli.Node) *cobra.Command {
 	return &cobra.Command{Use: "role NAME ROLE", Short: "Change a user's role and revoke their sessions", Args: cli.Exactly(2, "a username and a role: viewer, holder, operator or admin"),
-		Long: "Changes a user's role and revokes their sessions. The roles are:\n\n" +
+		Long: "Changes a user's role and revokes their sessions. API tokens with a higher role are lowered permanently. The roles are:\n\n" +
 			"  viewer    has read-only access\n" +
 			"  holder    uses machines from pools\n" +
 			"  operator  creates and approves tasks\n" +

@@ -46,7 +46,7 @@ type poolFlags struct {
 }
 
 func (f *poolFlags) add(cmd *cobra.Command) {
-	cmd.Flags().StringVar(&f.filter, "select", "", "add the machines that currently match this `filter`")
+	cmd.Flags().StringVar(&f.filter, "select", "", "add the machines that currently match this `filter`, unless they are protected or out of service")
 	cmd.Flags().StringVar(&f.erase, "method", "", "erase `method` used between allocations: clear (default) or purge")
 	cmd.Flags().Var(&f.longest, "longest", "maximum allocation `time`, such as 14d; 0 for no limit")
 }
@@ -65,9 +65,14 @@ func (f *poolFlags) save(cmd *cobra.Command, node *cli.Node, c *client.Client, n
 		if err != nil {
 			return err
 		}
-		for _, m := range matching {
-			change.Machines = append(change.Machines, m.ID)
+		isIncluded := func(m types.Machine) bool {
+			return slices.Contains(change.Machines, m.ID) || slices.Contains(change.Machines, m.Name)
 		}
+		added, err := confirm.LeaveOutSetAside(cmd, slices.DeleteFunc(matching, isIncluded))
+		if err != nil && len(change.Machines) == 0 {
+			return err
+		}
+		change.Machines = append(change.Machines, cli.MachineIDsOf(added)...)
 	}
 	p, err := c.PutPool(cmd.Context(), name, change)
 	if err != nil {

@@ -168,6 +168,9 @@ func (o *powerOptions) confirmOne(cmd *cobra.Command, c *client.Client, m types.
 		if m.OutOfService != "" && (o.starts() || o.question() != "") {
 			cli.Row(w, "WARNING", m.Name+" is out of service: "+m.OutOfService)
 		}
+		if m.Protected && o.question() != "" {
+			cli.Row(w, "WARNING", m.Name+" is protected")
+		}
 		if m.Power.Unverified && o.question() != "" {
 			cli.Row(w, "WARNING", "the BMC of "+m.Name+" is "+IdentityText(m.Power))
 		}

@@ -15,9 +15,11 @@ import (
 	"io"
 	"io/fs"
 	"net/http"
+	"net/http/httptrace"
 	"net/url"
 	"strconv"
 	"strings"
+	"sync/atomic"
 
 	"github.com/lpmos/lpmos/ui/api/types"
 )
@@ -78,6 +80,18 @@ func StatusOf(err error) int {
 	return 0
 }
 
+// ErrResultUnknown is wrapped by the error of a request that was sent, and that may have changed something, but
+// whose response was lost.
+var ErrResultUnknown = errors.New("the result is unknown, so check it before you try again")
+
+// lostResponse adds ErrResultUnknown to an error, unless the request only reads.
+func lostResponse(method string, err error) error {
+	if method == http.MethodGet {
+		return err
+	}
+	return fmt.Errorf("%w; %w", err, ErrResultUnknown)
+}
+
 // call makes a request that is answered with a T.
 func call[T any](ctx context.Context, c *Client, method, path string, query url.Values, in any) (out T, err error) {
 	err = c.request(ctx, method, path, query, in, &out)
@@ -109,8 +123,11 @@ func (c *Client) send(ctx context.Context, method, path string, query url.Values
 	}
 	defer res.Body.Close()
 	answer, err := c.readAll(res.Body)
-	if err != nil || out == nil {
-		return err
+	if err != nil {
+		return lostResponse(method, err)
+	}
+	if out == nil {
+		return nil
 	}
 	if err := json.Unmarshal(answer, out); err != nil {
 		return fmt.Errorf("invalid response from node %s to %s %s: %w", c.name, method, path, err)
@@ -123,6 +140,8 @@ func (c *Client) send(ctx context.Context, method, path string, query url.Values
 func (c *Client) open(ctx context.Context, method, path string, query url.Values, kind string, body io.Reader) (*http.Response, error) {
 	u := c.base.JoinPath("/api/v1", path)
 	u.RawQuery = query.Encode()
+	var sent atomic.Bool
+	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{WroteHeaders: func() { sent.Store(true) }})
 	req, err := http.NewRequestWithContext(ctx, method, u.String(), body)
 	if err != nil {
 		return nil, err
@@ -134,6 +153,9 @@ func (c *Client) open(ctx context.Context, method, path string, query url.Values
 	c.pin.addTo(req.Header)
 	announceSize(req, body)
 	res, err := c.http.Do(req)
+	if err != nil && sent.Load() {
+		return nil, lostResponse(method, fmt.Errorf("no response from node %s: %w", c.name, err))
+	}
 	if err != nil {
 		return nil, fmt.Errorf("cannot reach node %s: %w", c.name, err)
 	}
@@ -149,6 +171,9 @@ func (c *Client) open(ctx context.Context, method, path string, query url.Values
 	e := &Error{Problem: *types.NewProblem(res.StatusCode, "")}
 	if err := json.Unmarshal(answer, &e.Problem); err != nil {
 		e.Detail = fmt.Sprintf("node %s returned %s", c.name, res.Status)
+		if res.StatusCode == http.StatusBadGateway || res.StatusCode == http.StatusGatewayTimeout { // from a proxy
+			return nil, lostResponse(method, e)
+		}
 	}
 	return nil, e
 }

@@ -10,6 +10,8 @@ type Effect struct {
 	Unverified string `json:"unverified,omitempty" doc:"Warning that the BMC is not verified as belonging to this machine, so the shutdown could affect a different machine"`
 	// RunsNothing is no part of that either.
 	RunsNothing bool `json:"runs_nothing,omitempty" doc:"Whether the machine is safe to power off because its disks are erased and it is either off or running only the idle agent"`
+	// Protected is a warning, too.
+	Protected bool `json:"protected,omitempty" doc:"Whether the power action applies to a protected machine"`
 }
 
 const EffectPowerOff = "power_off"

@@ -46,7 +46,7 @@ type Outcome struct {
 	Field     string   `json:"field,omitempty" doc:"Field that caused the error"`
 
 	Effect  *Effect `json:"effect,omitempty" doc:"Effect on the machine, for actions that can change its power state"`
-	LeftOut string  `json:"left_out,omitempty" doc:"Why the power action or certificate update was skipped for this machine"`
+	LeftOut string  `json:"left_out,omitempty" doc:"Why the action was skipped for this machine"`
 
 	Certificate *CertificateChange `json:"certificate,omitempty" doc:"Fingerprints of the BMC's previously trusted TLS certificate and its new certificate. Only returned by the trust_certificates action"`
 

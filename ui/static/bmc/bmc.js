@@ -31,11 +31,18 @@ export function credentialFields(stored, fallback) {
 export function editBMC({ id, name }, bmc) {
   const fallback = 'BMC network default', credential = credentialFields(bmc, fallback);
   const address = textInput({ value: bmc.address, required: true });
+  const moved = h('div', { role: 'status' });
   // The node does not take a password along to another address.
-  address.oninput = () => { credential.password.placeholder = bmc.has_password && address.value.trim() === bmc.address ? 'unchanged' : fallback; };
+  address.oninput = () => {
+    const isSame = address.value.trim() === bmc.address, isKept = bmc.kept?.addresses.includes(address.value.trim());
+    credential.password.placeholder = bmc.has_password && isSame ? 'unchanged' : fallback;
+    if (isKept) credential.password.placeholder = 'as before at this address';
+    moved.replaceChildren(bmc.has_password && !isSame && !isKept
+      ? h('p.note', null, `This machine’s own password is only used at ${bmc.address}. Enter it again, or the BMC network’s default applies.`) : '');
+  };
   ask('bmc', {
     title: `BMC settings for ${name}`, button: 'Save and test',
-    body: [field('address', 'Address', address, 'IP address or hostname in a BMC network (see Network → BMC networks). Use ipmi://HOST or redfish://HOST to set the protocol, or wol for Wake-on-LAN. For webhook+https://HOST/PATH, the password is the signing secret.'), credential.fields],
+    body: [field('address', 'Address', address, 'IP address or hostname in a BMC network (see Network → BMC networks). Use ipmi://HOST or redfish://HOST to set the protocol, or wol for Wake-on-LAN. For webhook+https://HOST/PATH, the password is the signing secret.'), moved, credential.fields],
     run: () => api.putBMC(id, { address: address.value.trim(), ...credential.read() }),
   });
 }

@@ -22,27 +22,93 @@ export class Refused extends Error {
   }
 }
 
-const unreachable = 'Cannot reach the node. No changes were made. Try again when the connection status shows “live”.';
+const unreachable = 'Cannot reach the node. Try again when the connection status shows “live”.';
+const checkFirst = 'Check the current state before you try again.';
+
+/** Requests that change nothing, although they are not GETs, and those of signing in, which are safe to repeat. */
+const harmless = /^\/(plan|batches\/(plan|settings)|checks\/table|session|sso\/(start|finish))$|[?&]dry_run=true/;
+
+/** @typedef {{status: number, data: any}} Answer */
+/** @typedef {{lost: Promise<unknown>, response: Promise<any>}} SentChange the detail of the event change-sent */
+
+/** The changes whose result is unknown, by their request. @type {Map<string, Promise<any>>} */
+const unresolved = new Map();
 
 /** @param {string} method @param {string} path @param {any} [body] sent as JSON, unless it is a Blob @param {AbortSignal} [signal] */
 export async function call(method, path, body, signal) {
+  const isChange = method !== 'GET' && !harmless.test(path) && !body?.dry_run;
+  // The node finishes a request that has an ID, so one that the user can stop gets none.
+  if (isChange && !signal) return change(method, path, body);
+  const answer = await send(method, path, body, { signal });
+  if (!answer) throw new Refused(0, { detail: isChange ? `The node did not respond, so the result is unknown. ${checkFirst}` : unreachable });
+  return unpack(path, answer);
+}
+
+/**
+ * Sends a change once. If the response is lost, it waits for the node to tell what the response was.
+ * @param {string} method @param {string} path @param {any} body
+ */
+function change(method, path, body) {
+  const request = JSON.stringify([method, path, body instanceof Blob ? Math.random() : body]);
+  const earlier = unresolved.get(request);
+  if (earlier) return earlier;
+  const requestID = crypto.getRandomValues(new Uint32Array(4)).join('-');
+  const sent = send(method, path, body, { requestID });
+  /** @type {Promise<any>} */
+  const response = sent.then(async (answer) => {
+    if (answer) return unpack(path, answer);
+    unresolved.set(request, response);
+    return unpack(path, await findOut(requestID).finally(() => unresolved.delete(request)));
+  });
+  const lost = new Promise((resolve) => { sent.then((answer) => answer || resolve(true)); });
+  dispatchEvent(new CustomEvent('change-sent', { detail: { lost, response } }));
+  return response;
+}
+
+/** @param {string} requestID @returns {Promise<Answer>} */
+async function findOut(requestID) {
+  for (;;) {
+    await new Promise((resolve) => { setTimeout(resolve, 1000); });
+    const answer = await send('GET', `/requests/${requestID}`, undefined, { signal: AbortSignal.timeout(10000) }).catch(() => null);
+    if (!answer || answer.status >= 500 || answer.data?.state === 'running') continue;
+    if (answer.data?.state === 'done') return { status: answer.data.status, data: parse(answer.data.body) };
+    const why = answer.status === 401 ? 'Your session has ended' : 'The request did not arrive, or the node no longer remembers it';
+    return { status: answer.status === 401 ? 401 : 0, data: { detail: `The result is unknown. ${why}. ${checkFirst}` } };
+  }
+}
+
+/**
+ * Returns null if the node's response did not arrive.
+ * @param {string} method @param {string} path @param {any} body @param {{signal?: AbortSignal, requestID?: string}} options
+ * @returns {Promise<Answer|null>}
+ */
+async function send(method, path, body, { signal, requestID }) {
   const raw = body instanceof Blob;
   /** @type {Record<string, string>} */
   const headers = body === undefined ? {} : { 'Content-Type': raw ? 'application/octet-stream' : 'application/json' };
   if (method !== 'GET' && shownIndex()) headers['Lpmos-Shown'] = String(shownIndex());
-  let res;
+  if (requestID) headers['Lpmos-Request'] = requestID;
   try {
-    res = await fetch(`/api/v1${path}`, {
-      method, signal, headers,
-      body: body === undefined || raw ? body : JSON.stringify(body),
-    });
+    const res = await fetch(`/api/v1${path}`, { method, signal, headers, body: body === undefined || raw ? body : JSON.stringify(body) });
+    const data = parse(await res.text());
+    const isFromProxy = res.status >= 502 && !data?.detail;
+    const wasResent = res.status === 409 && res.headers.has('Location'); // by the browser, after it lost the first response
+    return isFromProxy || wasResent ? null : { status: res.status, data };
   } catch (e) {
     if (signal?.aborted) throw e;
-    throw new Refused(0, { detail: unreachable });
+    return null;
   }
-  const data = await res.json().catch(() => null);
-  if (res.status === 401 && !path.startsWith('/session') && path !== '/setup') dispatchEvent(new Event('signed-out'));
-  if (!res.ok) throw new Refused(res.status, data);
+}
+
+/** @param {string} text @returns {any} null if it is not JSON */
+function parse(text) {
+  try { return JSON.parse(text); } catch { return null; }
+}
+
+/** @param {string} path @param {Answer} answer */
+function unpack(path, { status, data }) {
+  if (status === 401 && !path.startsWith('/session') && path !== '/setup') dispatchEvent(new Event('signed-out'));
+  if (status < 200 || status >= 300) throw new Refused(status, data);
   return data;
 }
 
@@ -114,7 +180,7 @@ export const api = {
   rejectBatch: (/** @type {string} */ b) => call('POST', `/batches/${id(b)}/reject`),
   cancelBatch: (/** @type {string} */ b) => call('POST', `/batches/${id(b)}/cancel`),
   policy: () => call('GET', '/policy'),
-  fetchImage: (/** @type {any} */ body) => call('POST', '/images', body),
+  fetchImage: (/** @type {any} */ body, /** @type {AbortSignal} */ signal) => call('POST', '/images', body, signal),
   imageFits: (/** @type {string} */ name, /** @type {string} */ select) => call('GET', `/images/${id(name)}/fits?${new URLSearchParams({ select })}`),
   removeImage: (/** @type {string} */ name) => call('DELETE', `/images/${id(name)}`),
 
@@ -131,13 +197,15 @@ export const api = {
       x.setRequestHeader('Content-Type', 'application/octet-stream');
       x.upload.onprogress = (e) => { if (e.lengthComputable) onshare(e.loaded / e.total); };
       x.onload = () => {
-        let data = null;
-        try { data = JSON.parse(x.responseText); } catch { /* an error without a body */ }
+        const data = parse(x.responseText);
         if (x.status >= 200 && x.status < 300) resolve(data);
         else reject(new Refused(x.status, data));
       };
-      x.onerror = () => reject(new Refused(0, { detail: 'The upload was interrupted and nothing was saved. Upload the file again.' }));
-      x.onabort = () => reject(new Refused(0, { detail: 'The upload was canceled and nothing was saved.' }));
+      let isSent = false;
+      x.upload.onload = () => { isSent = true; };
+      const unknown = 'The whole file was sent, but the result is unknown. Check the Images page before you upload it again.';
+      x.onerror = () => reject(new Refused(0, { detail: isSent ? unknown : 'The upload was interrupted and nothing was saved. Upload the file again.' }));
+      x.onabort = () => reject(new Refused(0, { detail: isSent ? unknown : 'The upload was canceled and nothing was saved.' }));
       signal.addEventListener('abort', () => x.abort());
       x.send(file);
     });

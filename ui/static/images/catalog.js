@@ -159,7 +159,6 @@ export class Catalog {
       const reason = e instanceof Refused ? e.reason : undefined;
       // The import's last event, which may come before or after the response, also has the error's kind.
       if (!this.runs.get(entry.name)?.error) this.runs.set(entry.name, { name: entry.name, bytes_read: 0, done: true, error, reason });
-      if (!this.el.isConnected) this.app.header.warn(error);
     }
     this.asked.delete(entry.name);
     this.app.dirty();

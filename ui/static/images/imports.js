@@ -35,13 +35,16 @@ export class Imports {
 
   /** @param {(run: API.ImportProgress) => boolean} wanted */
   paint(wanted) {
+    // A stalled import sends no progress.
+    const stalled = [...uploads.keys()].filter((name) => !this.runs.has(name));
+    const runs = new Map([...this.runs, ...stalled.map((name) => /** @type {const} */ ([name, /** @type {API.ImportProgress} */ ({ name, bytes_read: 0 })]))]);
     for (const [name, line] of this.#lines) {
-      const run = this.runs.get(name);
+      const run = runs.get(name);
       if (run && wanted(run) && run.error === line.error) continue;
       line.el.remove();
       this.#lines.delete(name);
     }
-    for (const run of [...this.runs.values()].filter(wanted)) {
+    for (const run of [...runs.values()].filter(wanted)) {
       const line = this.#lines.get(run.name) ?? this.#add(run);
       line.progress?.show(run.bytes_read, run.bytes_total);
     }

@@ -42,6 +42,7 @@ export function run(app, action, machines) {
   if (action === 'install' || action === 'erase') app.dialog('batch/review', (m) => m.open(app, { machines, erase: action === 'erase' }));
   else if (action === 'check') app.dialog('machine/check', (m) => m.open(app, machines));
   else if (action === 'accept_user_data') app.dialog('machine/accept_user_data', (m) => m.acceptSelected(machines));
+  else if (action === 'forget') app.dialog('machine/forget', (m) => m.forgetSelected(app, machines));
   else if (action === 'rescue') app.dialog('power/rescue', (m) => m.rescue(app, machines));
   else if (action === 'add_to_pool') app.dialog('pools/add', (m) => m.addToPool(app, machines));
   else if (action === 'out_of_service') app.dialog('list/service', (m) => m.takeOut(app, machines));

@@ -160,7 +160,7 @@ export class Actions {
       case 'add_to_pool':
         return !machine.pool && {
           label: 'Add to pool…', hint: 'Let users allocate this machine', why: app.why('admin'),
-          run: () => app.dialog('pools/add', (/** @type {any} */ m) => m.addToPool(app, [machine.id])),
+          run: () => app.dialog('pools/add', (/** @type {any} */ m) => m.addToPool(app, [machine.id], true)),
         };
       case 'extend':
         return machine.pool?.state === 'held' && { label: 'Extend…', hint: 'Change when the allocation expires', run: () => app.dialog('pools/hold', (/** @type {any} */ m) => m.extend({ ...machine, ...machine.pool }, app.store)) };

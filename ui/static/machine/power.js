@@ -37,7 +37,7 @@ export function askToSwitch(action, row) {
     async preview() {
       const install = action === 'off' ? undefined : machine.approved_install;
       const unverified = action !== 'on' && machine.power?.unverified ? `the BMC is ${identityText(machine.power)}` : undefined;
-      return { machines: [{ machine_id: id, name: row.name, result: 'changed', effect: { power: effectOf[action], install, unverified } }], shutdowns: action === 'on' ? 0 : 1 };
+      return { machines: [{ machine_id: id, name: row.name, result: 'changed', effect: { power: effectOf[action], install, unverified, protected: machine.protected } }], shutdowns: action === 'on' ? 0 : 1 };
     },
     run: ({ shown, shutdowns, cancel_install }) => api.power(id, { action, ...question.request(), erases: shown[id].install?.plan_hash ?? '', shutdowns, cancel_install }),
   });
@@ -72,11 +72,12 @@ export class PowerCards {
 }
 
 /** @param {API.MachineBMC} bmc */
-function describe({ address, claimed, user, has_password: hasPassword, pin }) {
+function describe({ address, claimed, user, has_password: hasPassword, pin, kept }) {
   if (!address) return h('p', null, claimed ? ['The machine reported a BMC at ', mono(claimed), '.'] : 'No BMC configured.');
   const signsIn = address !== 'wol';
   return facts([
     ['Address', mono(address)], ['User', signsIn && !/^webhook\+/i.test(address) && (user || 'network default')],
     ['Password', signsIn && (hasPassword ? 'set for this machine' : 'network default')], ['Trusted certificate', mono(pin)],
+    ['Earlier addresses', kept && [mono(kept.addresses.join(', ')), h('p.soft', null, 'Set one again to restore its credentials and certificate.')]],
   ]);
 }

@@ -5,6 +5,7 @@ import { open as review } from '../batch/review.js';
 import { call } from '../client/api.js';
 import { field, options } from '../lib/fields.js';
 import { h } from '../lib/html.js';
+import { leaveOutSetAside, showAllSkipped } from '../list/set_aside.js';
 import { openWith } from '../lib/sheet.js';
 import { styles } from '../lib/styles.js';
 import { openForm, refusal, replacing } from '../settings/parts.js';
@@ -17,10 +18,12 @@ await styles('settings/settings.css');
 
 const maxMembers = 1000;
 
-/** @param {App} app @param {string[]} ids */
-export function addToPool(app, ids) {
+/** @param {App} app @param {string[]} ids @param {boolean} [isNamed] the user chose the machine on its own page */
+export function addToPool(app, ids, isNamed = false) {
   const selected = ids.flatMap((id) => app.store.machines.get(id) ?? []);
-  const added = selected.filter((m) => !m.pool);
+  const outside = selected.filter((m) => !m.pool), { rest, note } = leaveOutSetAside(outside);
+  const added = isNamed ? outside : rest;
+  if (!added.length && note) return showAllSkipped(note);
   const skipped = selected.filter((m) => m.pool).map((m) => `${m.name} (${m.pool?.pool})`);
   return openWith([call('GET', '/pools')], (/** @type {API.PoolList[]} */ [{ pools }]) => {
     const fields = poolFields();
@@ -38,6 +41,8 @@ export function addToPool(app, ids) {
       body: [
         h('p', null, h('b', null, someOf(added.map((m) => m.name)))),
         skipped.length > 0 && h('p.note', null, `Skipped, already in a pool: ${someOf(skipped)}.`),
+        !isNamed && note,
+        isNamed && note && h('p.note', null, 'This machine cannot be allocated while it is protected or out of service.'),
         field('pool', 'Pool', choice, 'Nothing is erased until you approve the disks in the next step.'),
         newPool,
       ],

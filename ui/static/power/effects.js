@@ -86,7 +86,7 @@ class EffectsDialog {
   paint() {
     const { included, shutdowns, erases, question } = this;
     const leftOut = this.preview?.machines.filter((o) => !o.effect || o.problem) ?? [];
-    this.effects.replaceChildren(...[installNote(included), ...warningNotes(included), ...powerLines(included), unverifiedNote(included), leftOutNote(leftOut)].filter(Boolean));
+    this.effects.replaceChildren(...[installNote(included), ...warningNotes(included), ...powerLines(included), protectedNote(included), unverifiedNote(included), leftOutNote(leftOut)].filter(Boolean));
     this.count.hidden = shutdowns < 2;
     this.prompt.replaceChildren('Type ', h('b', null, shutdowns), ` to shut down ${plural(shutdowns, 'machine', 'machines')}`);
     this.instead.hidden = !erases || !question.mayCancelInstall;
@@ -149,6 +149,12 @@ function powerLines(outcomes) {
     const names = outcomes.filter((o) => o.effect?.power === power).map((o) => o.name);
     return names.length > 0 && h('p', { data: { power } }, h('b', null, `${words}: `), names.join(', '));
   });
+}
+
+/** @param {API.Outcome[]} outcomes */
+function protectedNote(outcomes) {
+  const names = outcomes.filter((o) => o.effect?.protected).map((o) => o.name);
+  return names.length > 0 && h('p.note.protected', null, h('b', null, 'Protected: '), `${names.join(', ')}. Protection does not block this action.`);
 }
 
 /** @param {API.Outcome[]} outcomes */

@@ -49,10 +49,15 @@ export function addUser(first, done) {
   });
 }
 
-/** @param {API.User} user @param {() => void} done */
-export function changeRole(user, done) {
-  const role = roleChoice(user.role);
-  openForm({ title: `Change role for ${user.name}`, button: 'Change role', body: [role.el, h('p', null, signedOut)], done,
+/** @param {API.User} user @param {API.APIToken[]} tokens the user's @param {() => void} done */
+export function changeRole(user, tokens, done) {
+  const role = roleChoice(user.role), lowered = h('div', { role: 'status' });
+  const rank = (/** @type {string} */ name) => Object.keys(roles).indexOf(name);
+  role.el.addEventListener('input', () => {
+    const names = tokens.filter((token) => rank(token.role) > rank(role.read())).map((token) => token.name).join(', ');
+    lowered.replaceChildren(names && h('p.note', null, `These API tokens are lowered to the new role, and a later promotion does not raise them: ${names}.`));
+  });
+  openForm({ title: `Change role for ${user.name}`, button: 'Change role', body: [role.el, lowered, h('p', null, signedOut)], done,
     save: () => api.changeUser(user.id, { role: role.read() }) });
 }
 

@@ -66,21 +66,23 @@ function stateOf(user) {
 
 /** @param {View<API.UserList & API.APITokenList & API.SessionList>} view @param {API.User} user @returns {import('../lib/menu.js').Item[]} */
 function userItems(view, user) {
-  const done = view.reload, stop = 'The account’s sessions and API tokens stop working immediately, on every node.';
+  const done = view.reload, stop = 'The user is signed out on every node, and their API tokens are permanently revoked.';
+  const tokens = view.data.tokens.filter((token) => token.user === user.name);
+  const revoked = tokens.length > 0 && `API tokens to revoke: ${tokens.map((token) => token.name).join(', ')}.`;
   const afterwards = user.sso ? 'The account is recreated at the next SSO sign-in. To block the user, disable the account instead.' : 'The user’s audit log entries are kept.';
   const why = user.sso ? 'Managed by the identity provider.' : '';
   const others = view.data.users.filter((other) => other.sso);
   const tie = { label: 'Link SSO account…', hint: 'Count both accounts as one approver', run: () => tieUser(user, others, done) };
   const enable = () => ask('settings', { title: `Enable ${user.name}?`, button: 'Enable', says: 'The user can sign in again.', done, run: () => api.changeUser(user.id, { disabled: false }) });
-  const disable = () => ask('settings', { title: `Disable ${user.name}?`, button: 'Disable', danger: true, says: stop, done, run: () => api.changeUser(user.id, { disabled: true }) });
-  const remove = () => ask('settings', { title: `Remove ${user.name}?`, button: 'Remove', danger: true, says: [stop, afterwards], done,
+  const disable = () => ask('settings', { title: `Disable ${user.name}?`, button: 'Disable', danger: true, says: [stop, revoked], done, run: () => api.changeUser(user.id, { disabled: true }) });
+  const remove = () => ask('settings', { title: `Remove ${user.name}?`, button: 'Remove', danger: true, says: [stop, revoked, afterwards], done,
     body: removedUserNotes(user, view.data.tokens), run: () => api.removeUser(user.id) });
   return [
-    { label: 'Change role…', hint: 'Viewer, holder, operator or admin', why, run: () => changeRole(user, done) },
+    { label: 'Change role…', hint: 'Viewer, holder, operator or admin', why, run: () => changeRole(user, tokens, done) },
     { label: 'Set password…', hint: 'Reset a forgotten password', why, run: () => setPassword(user, done) },
     ...(!user.sso && (others.length > 0 || user.tied_to) ? [tie] : []),
     rule,
-    user.disabled ? { label: 'Enable…', hint: 'Allow the user to sign in again', run: enable } : { label: 'Disable…', hint: 'Block access but keep the account', run: disable },
+    user.disabled ? { label: 'Enable…', hint: 'Allow the user to sign in again', run: enable } : { label: 'Disable…', hint: 'Block sign-in and revoke the user’s API tokens', run: disable },
     { label: 'Remove…', hint: 'Also revokes the user’s sessions and tokens', risky: true, run: remove },
   ];
 }

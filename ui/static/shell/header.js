@@ -15,6 +15,7 @@ export class Header {
   /** Warns of the user's machines whose time is about to end. */
   #ending = '';
   #warning = { says: '', until: 0 };
+  /** @type {Set<{says: string}>} */ #reports = new Set();
   #icon = '';
   #wasLive = false;
   #wasCutOff = false;
@@ -47,6 +48,21 @@ export class Header {
   warn(says) {
     this.#warning = { says, until: Date.now() + 10000 };
     setText($('alert'), says);
+    this.app.dirty();
+  }
+
+  /** Shows a sentence in the banner until the user dismisses it. @param {string} says @returns {() => void} withdraws it */
+  report(says) {
+    const report = { says };
+    this.#reports.add(report);
+    setText($('alert'), says);
+    this.app.dirty();
+    return () => this.#withdraw(report);
+  }
+
+  /** @param {{says: string}} report */
+  #withdraw(report) {
+    this.#reports.delete(report);
     this.app.dirty();
   }
 
@@ -106,9 +122,10 @@ export class Header {
     lines.push(this.#ending);
     const says = lines.filter(Boolean).join('\n'), unserved = socket.live && this.app.servesNothing;
     document.body.classList.toggle('old', socket.live && cutOff);
-    $('banner').toggleAttribute('hidden', !says && !unserved && !session);
+    $('banner').toggleAttribute('hidden', !says && !unserved && !session && !this.#reports.size);
     const page = socket.live && (c?.problem ? '/manual/reference/doctor#cluster' : Boolean(c?.alarms?.length) && '/manual/reference/doctor#alarms');
-    keep($('banner'), [says, others, unserved, session, causes], () => [session && offlineNote(session, causes),
+    keep($('banner'), [says, others, unserved, session, causes, [...this.#reports]], () => [session && offlineNote(session, causes),
+      [...this.#reports].map((r) => h('p', null, r.says, ' ', h('button.small', { type: 'button', onclick: () => this.#withdraw(r) }, 'Dismiss'))),
       says, this.#ending && h('a', { href: '#/pools' }, 'Extend'), says && page && h('a', { href: page, target: 'manual' }, 'Read more'), others.map((o) => [' ', h('a', { href: o.url }, o.name)]),
       unserved && h('p', null, h('b', null, 'No network is configured,'), ' so no machine can boot from LPMOS.', h('a', { href: '#/network' }, 'Configure a network'))]);
   }
