@@ -137,6 +137,10 @@ func (r *rack) askBMC(m *fleet.Machine, step string) {
 		note.Step, note.Problem = fleet.PowerCheck, &fleet.PowerProblem{Text: "its BMC refuses the password"}
 	case "bmc-answers":
 		note.Reading.Protocol = "redfish"
+	case "bmc-busy":
+		note.Step, note.Problem = fleet.PowerCheck, &fleet.PowerProblem{Kind: "busy", Text: "the machine was left on, because its BMC was running a BIOS job"}
+	case "bmc-cuts-power":
+		note.Step, note.Reading.State = fleet.PowerCut, fleet.PowerOff
 	case "bmc-dead":
 		note.Problem = &fleet.PowerProblem{Kind: fleet.ProblemUnreachable, Text: "the BMC does not respond"}
 	case "bmc-wrong-password":

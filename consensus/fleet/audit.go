@@ -56,6 +56,15 @@ func (s *State) record(c Command, r audit.Record, f audit.Fact) {
 	s.appendRecord(c, r)
 }
 
+// tokenOwner names the user whose API token has sent the command, or is "".
+func (s *State) tokenOwner(c Command) string {
+	owner := s.User(c.ActorID)
+	if s.level < LevelDefaults || !c.ByToken || owner == nil {
+		return ""
+	}
+	return owner.Name
+}
+
 // recordTask adds a fact about a task to the audit.
 func (s *State) recordTask(c Command, t *Task, by string, f audit.Fact) {
 	r := audit.Record{By: by, Machine: t.MachineID, Task: t.ID, Result: string(t.Status), Batch: t.BatchID}

@@ -85,7 +85,7 @@ func (s *State) CheckJoin(m *Machine, set Settings, at time.Time) error {
 	case t == nil:
 		return s.CheckFree(m, set, at)
 	case t.underWay() || t.MachineID != m.ID:
-		return errBusy(m.Name, t)
+		return s.errBusy(m.Name, t)
 	case s.batches[t.BatchID] != nil:
 		return refuse(Conflict, "machine %s is waiting in batch %s; cancel its task, or approve the batch: lpmos batch approve %[2]s", m.Name, t.BatchID)
 	}
@@ -107,7 +107,7 @@ func (s *State) Draft(b CreateBatch, p BatchPlan, at time.Time) (*Task, *Machine
 	}
 	if t := s.TaskForBatch(m); t != nil {
 		if t.Spec.Erase != b.Settings.Erase {
-			return nil, nil, errBusy(m.Name, t)
+			return nil, nil, s.errBusy(m.Name, t)
 		}
 		t, err := s.takeOver(b, m, t)
 		if err != nil {

@@ -274,7 +274,8 @@ func (s *State) storeEntries(b *Batch, entries []*batchEntry, overCap bool, c Co
 	}
 	s.countApprovals(counted, c.At)
 	leftOut := len(entries) - stored
-	did := audit.Fact{Kind: "batch.approved", Args: audit.Args{"disks": disks, "image": b.Image, "method": b.Erase, "needs_second": approved < signed, "over_cap": overCap, "left_out": leftOut}}
+	did := audit.Fact{Kind: "batch.approved", Args: audit.Args{"token_owner": s.tokenOwner(c),
+		"disks": disks, "image": b.Image, "method": b.Erase, "needs_second": approved < signed, "over_cap": overCap, "left_out": leftOut}}
 	if signed == 0 {
 		did = audit.Fact{Kind: "batch.created", Args: audit.Args{"image": b.Image, "method": b.Erase, "machines": stored, "over_cap": overCap, "left_out": leftOut}}
 	}

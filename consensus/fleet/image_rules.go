@@ -26,7 +26,8 @@ func (b PutImage) apply(s *State, c Command) (any, error) {
 	replaced := s.images[img.Name]
 	s.images[img.Name] = &img
 	s.events = append(s.events, Event{Type: EventImage, Name: img.Name, Image: &img})
-	s.record(c, audit.Record{Image: img.Digest}, audit.Fact{Kind: "image.added", Args: audit.Args{"image": img.Name}})
+	s.record(c, audit.Record{Image: img.Digest}, audit.Fact{Kind: "image.added", Args: audit.Args{"image": img.Name,
+		"replaced": replaced != nil && s.level >= LevelDefaults}})
 	if replaced != nil {
 		s.followImage(replaced, c)
 	}

@@ -66,7 +66,7 @@ func (s *State) BootAt(mac string, now time.Time) BootDecision {
 	if len(drives) > 0 {
 		d.LocalDrive, d.OtherDrives = drives[0], drives[1:]
 	}
-	expired := m.approvalExpired(t, now) && m.mayHaveOS()
+	expired := m.approvalExpired(t, now) && m.MayHaveOS()
 	switch {
 	case t != nil && !t.WaitsForTurn && !expired:
 		d.Action, d.Reason = BootAgent, "task "+t.ID+" is "+string(t.Status)
@@ -96,7 +96,7 @@ func (s *State) BootAt(mac string, now time.Time) BootDecision {
 		d.Action, d.Reason = BootAgent, "declared machine, inventory only (disks are not modified)"
 	case isKnownBlank(m):
 		d.Action, d.Reason = BootAgent, "the machine has blank disks and no open task"
-	case m.DiskLoop && !m.mayHaveOS():
+	case m.DiskLoop && !m.MayHaveOS():
 		d.Action, d.Reason = BootAgent, "the local disks failed to boot, and no OS was found on them"
 	default:
 		d.Action, d.Reason = BootLocal, "the machine has no open task"
@@ -187,14 +187,14 @@ func (b NoteDiskLoop) apply(s *State, _ Command) (any, error) {
 // DiskLoopToNote returns the command that ends the boot loop of the machine with this MAC, or nil if there is none.
 func (s *State) DiskLoopToNote(mac string) Body {
 	m := s.MachineByMAC(mac)
-	if s.level < LevelVerified || m == nil || m.DiskLoop || m.mayHaveOS() {
+	if s.level < LevelVerified || m == nil || m.DiskLoop || m.MayHaveOS() {
 		return nil
 	}
 	return NoteDiskLoop{MachineID: m.ID}
 }
 
-// mayHaveOS is false only if neither the machine's record nor any of its disks suggests an OS.
-func (m *Machine) mayHaveOS() bool {
+// MayHaveOS is false only if neither the machine's record nor any of its disks suggests an OS.
+func (m *Machine) MayHaveOS() bool {
 	wasInstalled := m.Installed != nil || m.WrittenBy != "" || (m.LastBoot != nil && m.LastBoot.Erases)
 	isInUse := m.Protected || m.BootsBy == bootsByDisk || m.EveryBoot != nil
 	return wasInstalled || isInUse || m.Inventory == nil || disksMayHoldOS(m)

@@ -96,7 +96,7 @@ func (s *State) CheckMember(m *Machine) error {
 	t := s.OpenTask(m)
 	isOwn := t == nil || m.PoolState() == PoolHeld || m.PoolState() == PoolReturning && t.Status != wire.StatusInstalling
 	if !isOwn {
-		return errBusy(m.Name, t)
+		return s.errBusy(m.Name, t)
 	}
 	return cmp.Or(m.CheckIdentity(), erasable(m, "approved for"))
 }

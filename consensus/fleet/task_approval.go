@@ -75,7 +75,7 @@ func (s *State) recordApproval(c Command, t *Task, by string) {
 	disks := t.Plan.DiskNames()
 	s.recordTask(c, t, by, audit.Fact{Kind: "task.approved", Args: audit.Args{"approvers": approvers, "disks": disks, "several": len(disks) > 1, "size": erasedBytes(t.Plan),
 		"image": t.Plan.Image.Name, "method": methodOf(t.Plan), "in_advance": t.InAdvance, "needs_second": !approved, "power": power,
-		"over_cap": t.Approval.liftedCap(), "pool": t.Approval.pool(),
+		"over_cap": t.Approval.liftedCap(), "pool": t.Approval.pool(), "token_owner": s.tokenOwner(c),
 		"any_contents": cmp.Or(t.Approval, t.FirstApproval).AnyContents.names()}})
 }
 

@@ -2,6 +2,7 @@ package fleet
 
 import (
 	"cmp"
+	"slices"
 	"strings"
 	"time"
 
@@ -50,7 +51,7 @@ func (s *State) checkOpening(m *Machine, mac string, sp Spec) error {
 		open, mac = s.OpenTask(m), m.Name
 	}
 	if open != nil {
-		return errBusy(mac, open)
+		return s.errBusy(mac, open)
 	}
 	_, err := s.CheckRoom(1, sp)
 	return err
@@ -65,7 +66,10 @@ func (s *State) OpenTask(m *Machine) *Task {
 }
 
 // errBusy never advises cancelling an approved install that is making progress.
-func errBusy(machine string, open *Task) error {
+func (s *State) errBusy(machine string, open *Task) error {
+	if b := s.batches[open.BatchID]; s.level >= LevelDefaults && b.isPausedBefore(open) {
+		return refuse(Conflict, "machine %s is waiting for its turn in rollout %s, which has stopped; resume or cancel that rollout first", machine, b.ID)
+	}
 	if open.NotStarted && open.Approval != nil {
 		return refuse(Conflict, "task %s could not boot machine %s, but is still approved until %s UTC; run lpmos task retry %[1]s or lpmos task cancel %[1]s",
 			open.ID, machine, open.Approval.ExpiresAt.UTC().Format(time.DateTime))
@@ -77,6 +81,15 @@ func errBusy(machine string, open *Task) error {
 		return refuse(Conflict, "%s is already installing %s on machine %s; wait until task %s has finished", plain.Who(open.Approval.By), open.Spec.ImageName(), machine, open.ID)
 	}
 	return refuse(Conflict, "machine %s already has open task %s (%s); cancel it first", machine, open.ID, open.Status)
+}
+
+// isPausedBefore reports whether b, which may be nil, is a paused rollout that has yet to start the task.
+func (b *Batch) isPausedBefore(t *Task) bool {
+	if b == nil || b.Roll == nil || !b.Roll.Paused || !t.underWay() {
+		return false
+	}
+	place := slices.IndexFunc(b.Items, func(item BatchItem) bool { return item.TaskID == t.ID })
+	return place >= 0 && b.Roll.Turns[place].Stage == TurnWaiting
 }
 
 func (s *State) checkSpec(sp Spec) error {

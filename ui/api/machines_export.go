@@ -17,7 +17,9 @@ import (
 type exportHostsIn struct {
 	Format string `query:"format" enum:"csv,yaml,json,dnsmasq,isc,kea,hosts,zone,ansible,ansible-yaml,hardware" default:"csv" doc:"Export format. ansible is dynamic inventory JSON; ansible-yaml is an inventory file; hardware is a CSV file of hardware and state, which cannot be imported"`
 	Select string `query:"select" maxLength:"2000" doc:"Machine filter. Defaults to all machines"`
-	Domain string `query:"domain" maxLength:"253" doc:"DNS domain for the hosts and zone formats"`
+
+	Machines []string `query:"machines" maxItems:"1000" doc:"IDs or names of the machines to export, instead of a filter"`
+	Domain   string   `query:"domain" maxLength:"253" doc:"DNS domain for the hosts and zone formats"`
 }
 
 type exportHostsOut struct {
@@ -27,7 +29,11 @@ type exportHostsOut struct {
 }
 
 func (s *Server) exportHosts(ctx context.Context, in *exportHostsIn) (*exportHostsOut, error) {
-	machines, err := s.selected(types.Selection{Select: cmp.Or(in.Select, "*")})
+	selection := types.Selection{Select: in.Select, Machines: in.Machines}
+	if len(in.Machines) == 0 {
+		selection.Select = cmp.Or(in.Select, "*")
+	}
+	machines, err := s.selected(selection)
 	if err != nil {
 		return nil, err
 	}

@@ -34,6 +34,7 @@ func (s *Server) outdated(m *fleet.Machine, brief bool) (o types.Outdated) {
 		names = append(names, topSetting(d.Field))
 	}
 	if len(names) > 0 {
+		o.DriftPreset = drift.Preset
 		o.Drift = fmt.Sprintf("the installed settings differ from preset %s in %s", drift.Preset, strings.Join(slices.Compact(names), ", "))
 		if !brief {
 			o.Drift += "; " + driftAdvice(drift)

@@ -134,7 +134,7 @@ func asProblem(ctx huma.Context, _ string, v any) (any, error) {
 		if i == maxErrors {
 			break
 		}
-		f := types.FieldError{Location: clip(e.Location), Message: clip(e.Message)}
+		f := types.FieldError{Location: clip(e.Location), Message: clip(plainRules.Replace(e.Message))}
 		switch val := e.Value.(type) {
 		case string:
 			if len(val) <= maxEcho && e.Location != "body" && !secret(e.Location) {
@@ -150,6 +150,11 @@ func asProblem(ctx huma.Context, _ string, v any) (any, error) {
 	}
 	return p, nil
 }
+
+// plainRules rewords the messages of the schema validator.
+var plainRules = strings.NewReplacer("expected number >=", "must be at least", "expected number <=", "must be at most",
+	"expected integer", "must be a whole number", "expected length >=", "length must be at least",
+	"expected length <=", "length must be at most", "expected string to match pattern", "must match")
 
 // secret reports whether a field must not be echoed: error responses end up in logs.
 func secret(location string) bool {

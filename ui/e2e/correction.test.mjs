@@ -150,6 +150,18 @@ for (const source of ['a preset', 'current settings']) {
   });
 }
 
+test('a review leads to the stopped rollout that its machine waits in', async (t) => {
+  const { node, page, batch } = await stopRollout(t, 'a preset');
+  await page.goto(`${node.url}#/?q=name%3Dlab-3`);
+  await page.check('tr[data-key="m/m-3"] input');
+  await page.keyboard.press('i');
+  await page.waitForSelector('#problems:has-text("which has stopped; resume or cancel that rollout")');
+  if (process.env.LPMOS_SHOTS) await page.screenshot({ path: `${process.env.LPMOS_SHOTS}/stopped-rollout.png` });
+  await page.click(`dialog a[href="#/b/${batch.id}"]`);
+  await page.waitForSelector('dialog', { state: 'detached' });
+  await page.waitForSelector('.batch-stop');
+});
+
 test('a reboot that was not carried out leaves its server installed, and can be dismissed', async (t) => {
   const node = await startServers(false);
   await node.api('machines/m-1/power', { action: 'cycle', shutdowns: 1 });

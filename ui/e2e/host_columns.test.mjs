@@ -45,6 +45,7 @@ test('a refused list is mapped column by column, and says whom it renames', asyn
   await inspect();
 
   await page.click('[data-confirm=import]');
+  await page.click('dialog:has-text("Import complete") footer button');
   await page.waitForSelector('dialog[open]', { state: 'detached' });
   assert.equal((await node.api('machines/SN-1')).name, 'web-07');
 });
@@ -68,6 +69,7 @@ test("a DHCP server's hosts are adopted, and the preview lists the options that 
 
   await page.getByLabel('Adopt running servers').check();
   await page.click('[data-confirm=import]');
+  await page.click('dialog:has-text("Import complete") footer button');
   await page.waitForSelector('dialog[open]', { state: 'detached' });
   assert.ok((await node.api('machines/web-1')).protected);
 });

@@ -51,6 +51,7 @@ async function importList() {
   await picture('2-import');
   step(await page.textContent('[data-confirm=import]'));
   await page.click('[data-confirm=import]');
+  await page.click('dialog:has-text("Import complete") footer button');
   await page.waitForSelector('dialog', { state: 'detached' });
 }
 

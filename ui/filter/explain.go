@@ -58,8 +58,6 @@ func (t term) explain(all []Machine) string {
 		return t.lower() + " excludes every machine"
 	case t.misread != nil:
 		return t.misread.Error()
-	case t.key == "" && hasRange(t.word):
-		return noMatch + "; for a range of names, use name=" + t.lower()
 	case t.key == "", t.key == "is", t.key == "needs", t.key == cableKey:
 		return noMatch
 	}

@@ -155,7 +155,7 @@ func parseTerm(word string, known []field) (t term, err error) {
 	if key != "label" && strings.Contains(quoted.ReplaceAllString(rest, ""), "=") {
 		return t, fmt.Errorf(`invalid term "%s": use terms like role=worker rack=r7`, word)
 	}
-	if key+sign == "name=" && hasRange(rest) {
+	if (key == "" || key+sign == "name=") && hasRange(rest) {
 		return rangeTerm(rest, t.not)
 	}
 	for _, p := range patterns(rest) {

@@ -40,7 +40,7 @@ func (d *redfishDriver) checkNoJob(ctx context.Context) error {
 				Hint: "Wait for the job to finish or cancel it on the BMC, then try again."}
 		case task.biosJobState() == JobRunning:
 			biosJob = &Error{Kind: KindBusy, BIOSJob: true, Advisory: true,
-				Text: "the machine was left on, because its BMC is running a BIOS job: " + name,
+				Text: "the machine was left on, because its BMC was running a BIOS job: " + name,
 				Hint: "Wait for the job to finish, then try again. If it hangs, use --hard to force the power action."}
 		}
 		return update != nil

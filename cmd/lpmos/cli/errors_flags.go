@@ -154,7 +154,5 @@ func plainRule(message string) string {
 	if values, ok := strings.CutPrefix(message, "expected value to be one of "); ok {
 		return "must be " + Alternatives(strings.Split(strings.Trim(values, `"`), ", "))
 	}
-	return strings.NewReplacer("expected number >=", "must be at least", "expected number <=", "must be at most",
-		"expected length >=", "length must be at least", "expected length <=", "length must be at most",
-		"expected string to match pattern", "must match").Replace(message)
+	return message // the node rewords the others
 }

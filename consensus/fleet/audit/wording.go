@@ -42,7 +42,7 @@ var CurrentWording = Wording{
 		"user.sso_withdrawn":        "user {user} lost access, and their API tokens were suspended: {reason}; sessions revoked: {sessions}",
 		"user.tied":                 "{by} linked local account {user} to {to}; they now count as one user",
 		"user.untied":               "{by} unlinked local account {user}; it now counts as a separate user",
-		"policy.sso_set":            "{by} set the identity provider {issuer}, client {client:quoted}, with roles from the claim {claim:quoted}[admins|; admins: {admins}][operators|; operators: {operators}][holders|; holders: {holders}][viewers|; viewers: {viewers}]; access lasts {access_life:minutes}[secret_changed|; the client secret changed][ca_changed|; the certificate authority changed]",
+		"policy.sso_set":            "{by} set the identity provider {issuer}[old_issuer| in place of {old_issuer}], client {client:quoted}, with roles from the claim {claim:quoted}[admins|; admins: {admins}][operators|; operators: {operators}][holders|; holders: {holders}][viewers|; viewers: {viewers}]; access lasts {access_life:minutes}[secret_changed|; the client secret changed][ca_changed|; the certificate authority changed]",
 		"policy.sso_removed":        "{by} removed the identity provider {issuer}[local_was_off|, which re-enabled local accounts]",
 		"policy.local_accounts_off": "{by} disabled local accounts and suspended their API tokens; sessions revoked: {sessions}",
 		"policy.local_accounts_on":  "{by} enabled local accounts",
@@ -101,7 +101,7 @@ var CurrentWording = Wording{
 		"bmc_network.deleted": "{by} deleted a BMC network",
 		"preset.saved":        "{by} saved preset {preset} with {keys:#SSH key}[default|, as the default][changes|: {changes:;}]",
 		"preset.deleted":      "{by} deleted preset {preset}",
-		"image.added":         "{by} added image {image}",
+		"image.added":         "{by} [!replaced|added][replaced|replaced] image {image}",
 		"image.deleted":       "{by} deleted image {image}",
 		"profile.created":     "{by} created boot profile {profile}, which [erases|erases a disk][!erases|does not erase disks]",
 		"profile.removed":     "{by} removed boot profile {profile}",
@@ -154,7 +154,7 @@ var CurrentWording = Wording{
 		"machine.alarm":               "ALARM: machine {machine}: {reason}[suspended|; the approval of task {task} is suspended pending review]",
 
 		"task.created":               "{by} created a task to [!method|install {image}][method|erase disks with method {method}][power|; {power:word}]",
-		"task.approved":              "{approvers:people} approved erasing {disks:disks} ({size:bytes}[several| total])[image| and installing {image}][method|[image|, erasing the other disks] with method {method}][in_advance| in advance][any_contents|, with any contents on {any_contents:disks}][needs_second|; a second approver is required][over_cap|; the approval cap was overridden][power|; {power:word}][pool|, under the approval for pool {pool}]",
+		"task.approved":              "{approvers:people} approved erasing {disks:disks} ({size:bytes}[several| total])[image| and installing {image}][method|[image|, erasing the other disks] with method {method}][in_advance| in advance][any_contents|, with any contents on {any_contents:disks}][needs_second|; a second approver is required][over_cap|; the approval cap was overridden][power|; {power:word}][pool|, under the approval for pool {pool}][token_owner|; the token belongs to {token_owner}]",
 		"task.rejected":              "{by} rejected the plan",
 		"task.approval_confirmed":    "the agent verified {disks:disks} against the advance approval (plan {shown:short})[changed|; the contents of {changed:disks} had changed, which the approval allows]",
 		"task.approval_expired":      "the approval by {approvers:and} expired unused",
@@ -180,7 +180,7 @@ var CurrentWording = Wording{
 		"task.released":              "{by} allowed the machine to network boot again",
 
 		"batch.created":   "{by} created a batch to [!method|install {image} on {machines:#machine}][method|erase {machines:#machine} with method {method}][over_cap|; the approval cap was overridden][left_out|; {left_out} skipped]",
-		"batch.approved":  "{by} approved erasing {disks:#disk} [!method|and installing {image}][method|with method {method}][needs_second|; a second approver is required][over_cap|; the approval cap was overridden][left_out|; {left_out} skipped]",
+		"batch.approved":  "{by} approved erasing {disks:#disk} [!method|and installing {image}][method|with method {method}][needs_second|; a second approver is required][over_cap|; the approval cap was overridden][left_out|; {left_out} skipped][token_owner|; the token belongs to {token_owner}]",
 		"batch.cancelled": "{by} cancelled batch {batch}",
 		"batch.finished":  "[only|the [erase|erase][!erase|install] of {only} [approved_until|could not start][!approved_until|ended]; ][done|[not_done|{done} of ]]{machines:#machine}[done|[erase| erased] in {took:elapsed}][several|, slowest {slowest}][rest|[done|;][!done|:] {rest}][approved_until|; tasks that could not start are still approved until {approved_until} (to cancel, run lpmos batch cancel {to_cancel})]",
 

@@ -43,6 +43,8 @@ type Change struct {
 	KeepsExpired bool // expired API tokens stay for a while; it depends on the log level
 	// KeepsClientSecret keeps the SSO client secret when the client changes. It depends on the log level.
 	KeepsClientSecret bool
+	// RecordsOldIssuer has the audit log name the issuer that is replaced. It depends on the log level.
+	RecordsOldIssuer bool
 }
 
 // Journal learns what a rule does, in the order in which it happens.

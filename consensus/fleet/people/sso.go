@@ -173,9 +173,13 @@ func (b PutSSO) Apply(c *Change) (any, error) {
 			c.dropCode(v)
 		}
 	}
+	oldIssuer, secretChanged := "", p.ClientSecret != old.ClientSecret
+	if c.RecordsOldIssuer && p.Issuer != old.Issuer { // the secret of another provider is not a changed one
+		oldIssuer, secretChanged = old.Issuer, false
+	}
 	c.Journal.Record(audit.Record{By: c.Actor}, audit.Fact{Kind: "policy.sso_set", Args: audit.Args{"issuer": p.Issuer, "client": p.ClientID, "claim": p.GroupsClaim,
 		"admins": p.Admins, "operators": p.Operators, "holders": p.Holders, "viewers": p.Viewers, "access_life": p.AccessLife,
-		"secret_changed": p.ClientSecret != old.ClientSecret, "ca_changed": p.CA != old.CA}})
+		"old_issuer": oldIssuer, "secret_changed": secretChanged, "ca_changed": p.CA != old.CA}})
 	for _, u := range c.confirmedUsers() {
 		if sameClient {
 			c.regroup(u, u.Identity.Groups)

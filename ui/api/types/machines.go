@@ -116,6 +116,7 @@ type Machine struct {
 	BMC             string           `json:"bmc,omitempty" doc:"BMC address. Only returned to admins, and omitted in the event stream"`
 	BMCUser         string           `json:"bmc_user,omitempty"`
 	Warnings        []string         `json:"warnings,omitempty" doc:"Warnings about the update. Only returned in a PUT response"`
+	Booting         bool             `json:"booting,omitempty" doc:"True if the OS is down, and the machine is being rebooted or has just started to boot"`
 	UnseenSince     time.Time        `json:"unseen_since,omitzero" doc:"When the installed OS was last seen on the network. Omitted if it is responding or no node can monitor it"`
 
 	Unrecorded bool `json:"unrecorded,omitempty" doc:"Whether the machine is not registered yet because it booted while its site was disconnected from the cluster. If true, its ID is temporary"`

@@ -42,4 +42,6 @@ type InstalledWith struct {
 type Outdated struct {
 	OldImage string `json:"old_image,omitempty" doc:"Message that the installed image has been replaced by a newer build. Omitted otherwise"`
 	Drift    string `json:"drift,omitempty" doc:"Message that names the installed settings that differ from the preset. Omitted if there are none"`
+
+	DriftPreset string `json:"drift_preset,omitempty" doc:"Name of the preset that drift refers to"`
 }

@@ -55,6 +55,7 @@ type listMachine struct {
 	ApprovedInstall *types.ApprovedInstall `json:"approved_install,omitempty"`
 	Lost            bool                   `json:"lost,omitempty"`
 	PairingCode     string                 `json:"pairing_code,omitempty"`
+	Booting         bool                   `json:"booting,omitempty"`
 	UnseenSince     time.Time              `json:"unseen_since,omitzero"`
 	ContactAt       time.Time              `json:"contact_at,omitzero"`
 	ReportedAt      time.Time              `json:"reported_at,omitzero"`
@@ -179,6 +180,7 @@ func MachineForList(m types.Machine) *listMachine {
 	out.Hardware, out.Unfinished, out.Pool = m.Hardware, m.Unfinished, m.Pool
 	out.Problems = m.Problems
 	out.Outdated = m.Outdated
+	out.Booting = m.Booting
 	out.Encrypted = m.Encrypted
 	out.Booted = m.Booted
 	out.Summary.DiskCount = s.DiskCount

@@ -115,7 +115,7 @@ func withPower(m *fleet.Machine, t *fleet.Task, phase types.Phase, text string) 
 	case writing && m.IsOff():
 		return types.PhaseFailed, "powered off while writing the disk; power on the machine, then retry"
 	case writing || m.IDConflict != "" || m.Held != nil:
-	case m.Power.Failed() != nil && (needed || !fleet.HasMissedReboot(m)):
+	case m.Power.Failed() != nil && (needed || !isUnharmed(m)):
 		return types.PhaseFailed, failureText(m.Power)
 	case r.Switches() && (r.For == "" || needed):
 		text = powerDoing(m)
@@ -212,6 +212,15 @@ func powerMoments(m *fleet.Machine) (out []types.Moment) {
 	}
 	return out
 }
+
+// isUnharmed reports whether the machine runs as it did before its power action failed.
+func isUnharmed(m *fleet.Machine) bool {
+	wasBusy := fleet.CanDismissPowerFailure(m) && m.Power.Failure().Is(problemBusy)
+	return fleet.HasMissedReboot(m) || (wasBusy && m.Power.Failed().Action == fleet.PowerOff)
+}
+
+// problemBusy is the kind of problem of a BMC that has a job to finish first, as in appliance/power/bmc.
+const problemBusy = "busy"
 
 // powerDoing says what the machine's power request is at.
 func powerDoing(m *fleet.Machine) string {

@@ -161,6 +161,7 @@ func (l Presenter) Machine(m *fleet.Machine, t *fleet.Task) types.Machine {
 	}
 	v.Verdict = l.Verdict(m, t)
 	v.CurrentAddress = l.Address(m, t)
+	v.Booting = mayRecoverByBoot(m, l.Now)
 	if l.Outdated != nil {
 		v.Outdated = l.Outdated(m, l.Brief)
 	}

@@ -83,6 +83,8 @@ func problemsOf(v *types.Machine, down outage) (problems []types.MachineProblem)
 		add(types.ProblemBMC, down.bmc)
 	} else if v.Power.FailedAction == fleet.PowerCycle && v.Phase != types.PhaseFailed {
 		add(types.ProblemBMC, "the reboot was not carried out")
+	} else if v.Power.FailedAction == fleet.PowerOff && v.Phase != types.PhaseFailed {
+		add(types.ProblemBMC, "the power-off was not carried out")
 	}
 	if v.Storage.Degraded() {
 		add(types.ProblemDegraded, v.Storage.Text)

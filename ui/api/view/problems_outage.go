@@ -52,6 +52,8 @@ func osProblem(m *fleet.Machine) string {
 	switch {
 	case m.Monitoring.Down != fleet.DownOutage || !isInUse(m):
 		return ""
+	case m.IsOff() && isBeingRebooted(m):
+		return unseenText + "; powered off for a reboot"
 	case m.IsOff():
 		return poweredOffText
 	case m.RunsAgent():
@@ -60,6 +62,19 @@ func osProblem(m *fleet.Machine) string {
 		return unseenText + "; another MAC answers at its address"
 	}
 	return unseenText
+}
+
+func isBeingRebooted(m *fleet.Machine) bool {
+	r := m.Power.Request
+	return m.Power.OwesStart() || (r != nil && r.Action == fleet.PowerCycle)
+}
+
+// mayRecoverByBoot reports whether a boot is under way that may end the machine's outage, so that another would not help.
+func mayRecoverByBoot(m *fleet.Machine, now time.Time) bool {
+	if m.Monitoring.Down != fleet.DownOutage || m.Power.Failed() != nil {
+		return false
+	}
+	return isBeingRebooted(m) || (!m.IsOff() && IsBooting(m, now) && m.Monitoring.LoopingSince.IsZero())
 }
 
 // hasPowerOffNotice reports whether the machine is off, although LPMOS has not ordered that and has seen no fault.

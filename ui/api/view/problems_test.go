@@ -5,9 +5,25 @@ import (
 	"testing"
 	"time"
 
+	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/api/types"
 )
+
+func TestMachineWithoutOSHasNoBootLoop(t *testing.T) {
+	t.Parallel()
+	l := Presenter{Stall: func(string) *types.Stall { return &types.Stall{ID: diskLoop} }}
+	m := &fleet.Machine{Inventory: &wire.Inventory{Version: wire.InventoryVersion, Disks: []wire.Disk{{Name: "sda", Serial: "A", SizeBytes: 1 << 40,
+		Contents: wire.Contents{Signatures: []string{"xfs"}}}}}}
+	m.IDs.MACs = []string{"looping"}
+	if stall := l.MachineStall(m, nil); stall != nil {
+		t.Errorf("a machine with only data has the stall %+v", stall)
+	}
+	m.Installed = &fleet.Installed{Image: "os"}
+	if l.MachineStall(m, nil) == nil {
+		t.Error("an installed machine has no stall")
+	}
+}
 
 func TestWhichOutagesNeedAttention(t *testing.T) {
 	t.Parallel()

@@ -27,6 +27,9 @@ func (l Presenter) MachineStall(m *fleet.Machine, t *fleet.Task) *types.Stall {
 	if stall != nil && stall.ID == diskLoop && l.ProfileProblem(m) != "" { // that is why it was sent to its disk
 		return nil
 	}
+	if stall != nil && stall.ID == diskLoop && !m.MayHaveOS() { // nothing was expected to boot, and it gets the agent next
+		return nil
+	}
 	if stall == nil {
 		stall = l.missingReport(m, t)
 	}

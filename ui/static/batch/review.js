@@ -191,7 +191,9 @@ class ReviewDialog {
     }));
     this.notices.paint(topicsOf(noticed), rows.length > 1, now);
     const aboutBatch = review?.warnings?.filter((text) => !common.some((notice) => notice.text === text));
-    keep(this.about, [aboutBatch, review?.roll_text, review?.image_waits], () => [
+    const rollouts = stoppedRollouts(this.app.store, rows);
+    keep(this.about, [rollouts, aboutBatch, review?.roll_text, review?.image_waits], () => [
+      rollouts.map((id) => h('p', null, h('a', { href: `#/b/${id}` }, `Open stopped rollout ${id}`))),
       aboutBatch?.map((text) => h('p.note', null, sentence(text))),
       review?.image_waits?.map((text) => h('p.note', null, text)),
       review?.roll_text && h('p.note.info', null, review.roll_text)]);
@@ -332,4 +334,11 @@ function commonNotes(rows) {
     const names = noted.filter((row) => row.notes?.includes(note)).map((row) => row.name);
     return names.length === noted.length ? note : `${note} (${someOf(names)})`;
   });
+}
+
+/** The IDs of the stopped rollouts that refused machines are waiting in. @param {API.Store} store @param {API.ReviewRow[]} rows */
+function stoppedRollouts(store, rows) {
+  const tasks = rows.filter((row) => row.problem).map((row) => store.find(row.machine_id)?.task);
+  const batches = tasks.filter((task) => task?.status === 'approved').map((task) => task?.batch_id ?? '');
+  return [...new Set(batches)].filter((id) => store.batches.get(id)?.roll?.paused);
 }

@@ -230,7 +230,7 @@ function term(word, rows, known) {
     throw new Error(`unknown field "${key}"; ${near ? `did you mean ${near}:${rest}?` : `for a label, use ${key}=${rest}`}`);
   }
   if (key !== 'label' && rest.replace(quoted, '').includes('=')) throw new Error(`invalid term "${word}": use terms like role=worker rack=r7`);
-  if (start === 'name=' && hasRange(rest)) return rangeTerm(rest, not, rows);
+  if (['', 'name='].includes(start) && hasRange(rest)) return rangeTerm(rest, not, rows);
   const tests = patterns(rest).map((p) => {
     const text = p.join('*');
     if (!text.trim()) throw new Error(`missing value in "${word}"`);
@@ -257,7 +257,7 @@ function term(word, rows, known) {
 const maxNames = 10000;
 
 /** Reports whether there is a range outside quotation marks. @param {string} text */
-export const hasRange = (text) => /\[[\d,-]+\]/.test(text.replace(quoted, '""'));
+const hasRange = (text) => /\[[\d,-]+\]/.test(text.replace(quoted, '""'));
 
 /** Reads what follows name=. @param {string} rest @param {boolean} not @param {Row[]} rows @returns {Test} */
 function rangeTerm(rest, not, rows) {

@@ -85,9 +85,8 @@ class ImportDialog {
       /** @type {API.HostImport} */
       const answer = await api.importHosts(file, query);
       if (request !== this.requests) return;
-      // The dialog stays open only to name refusals that the dry run did not show.
-      if (!dryRun && refusedLines(answer) === refusedLines(this.preview)) this.dialog.close();
-      else this.paint(answer);
+      if (!dryRun) this.dialog.querySelector('footer button')?.focus(); // Import is about to go
+      this.paint(answer);
     } catch (e) {
       // Browsers do not read a file that was saved again after it was chosen.
       const readable = await file.slice(0, 1).text().then(() => true, () => false);
@@ -130,6 +129,7 @@ class ImportDialog {
     this.go.textContent = ready ? `Import ${plural(ready, 'machine', 'machines')}` : 'Nothing to import';
     if (renames.length) this.go.append(`, renaming ${renames.length.toLocaleString('en')}`);
     this.go.disabled = !ready;
+    this.go.hidden = !answer.dry_run;
     // A list that renames is not imported by a stray Enter.
     const isChoosing = this.columns.element.contains(document.activeElement) || document.activeElement === this.adopt;
     if (!isChoosing && !renames.length) this.go.focus();
@@ -154,12 +154,9 @@ function renameNote(rows) {
     'Rows are matched to existing machines by MAC address or serial number, even if the name differs.');
 }
 
-/** @param {API.HostImport} [answer] */
-const refusedLines = (answer) => answer?.rows.filter((r) => r.problem).map((r) => r.line).join();
-
 /** @param {API.HostImport} answer */
-function outcome({ dry_run: dryRun, added, changed, rows }) {
+function outcome({ dry_run: dryRun, added, changed, refused, rows }) {
   if (rows.length === 0) return 'No hosts were found.';
-  if (!dryRun) return 'Import complete.';
+  if (!dryRun) return `Import complete: ${added} added, ${changed} changed, ${refused} rejected.`;
   return added + changed > 0 ? 'Preview only. Nothing has been imported yet.' : 'No changes to import.';
 }

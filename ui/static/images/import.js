@@ -111,13 +111,16 @@ class ImportDialog {
 
   /** What to ask the node for, apart from the source. Throws a refusal if the form is incomplete. @returns {API.ImageOrder} */
   order() {
-    const { file } = this, name = this.name.value.trim(), digest = this.digest.value.trim().toLowerCase();
+    const { file } = this, name = this.name.value.trim(), checksum = this.digest.value.trim().toLowerCase();
     if (!file && !this.url.value.trim()) throw refusal('file', 'Choose a file or enter a URL.');
     if (file && file.size > largest) throw refusal('file', `This file is ${bytes(file.size)}. The limit is ${bytes(largest)}.`);
     if (!name) throw refusal('name', 'Enter a name for the image.');
     if (uploads.has(name)) throw refusal('name', `Image ${name} is already being uploaded. Wait for the upload to finish, or choose another name.`);
     const replace = !this.replaces.hidden; // only if the button says so
-    if (!digest) return { name, replace };
+    if (!checksum) return { name, replace };
+    // A line of sha256sum has the file name too.
+    const [digest, another] = checksum.match(/\b(?:[0-9a-f]{64}){1,2}\b/g) ?? [];
+    if (!digest || another) throw refusal('digest', 'Enter one checksum: 64 hex digits for SHA-256, or 128 for SHA-512.');
     return digest.length > 64 ? { name, replace, sha512: digest } : { name, replace, sha256: digest };
   }
 

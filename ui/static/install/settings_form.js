@@ -87,7 +87,7 @@ export class SettingsForm {
     const rule = s.disk ?? (this.reinstalls ? 'the current OS disk' : 'chosen automatically');
     if (this.disk.options) this.disk.options[0].text = rule;
     else this.disk.placeholder = rule;
-    this.userData.placeholder = s.user_data ? 'From preset' : '#cloud-config'; // it may hold keys and tokens
+    this.userData.placeholder = '#cloud-config';
     this.data.fallBackTo(s);
   }
 
@@ -164,8 +164,8 @@ export class SettingsForm {
     /** @type {Record<string, unknown>} */
     const shown = this.read();
     const switches = ['mirror', 'fast_boot', 'keep_root_size', 'data', 'erase_others'];
-    // An empty field falls back to a preset, but it clears a machine's own setting, which was shown in it.
-    const clearable = this.#differing ? [...switches, 'disk', 'ssh_keys', 'user_data'] : switches;
+    // An empty disk or key field falls back to a preset, and shows that. It clears a machine's own setting.
+    const clearable = [...switches, 'user_data', ...this.#differing ? ['disk', 'ssh_keys'] : []];
     const wasOnForSome = (/** @type {string} */ key) => this.#differing?.includes(key) && this.#boxes[key]?.indeterminate === false;
     const off = clearable.filter((key) => (preset[key] || wasOnForSome(key)) && !shown[key]);
     return off.length ? off : undefined;

@@ -9,7 +9,7 @@ import { h } from '../lib/html.js';
 const mostNames = 12;
 
 /** @param {{name: string}[]} all */
-function names(all) {
+export function names(all) {
   const first = all.slice(0, mostNames).map((x) => x.name).join(', ');
   return all.length > mostNames ? `${first} and ${(all.length - mostNames).toLocaleString('en')} more` : first;
 }

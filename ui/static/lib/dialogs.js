@@ -23,7 +23,14 @@ export function show(o) {
       h('header', null, h('h2', { id }, o.title)),
       h('div.inside', null, o.body),
       h('footer', null, h('button', { type: 'button', onclick: () => dismiss(d) }, o.cancel ?? 'Cancel'), o.buttons)));
-  d.addEventListener('close', () => { d.remove(); o.closed?.(); });
+  // A dialog belongs to the page that it was opened on. hashchange comes late, and may be for that very page.
+  const page = location.hash, leave = () => location.hash !== page && dismiss(d);
+  addEventListener('hashchange', leave);
+  d.addEventListener('close', () => {
+    removeEventListener('hashchange', leave);
+    d.remove();
+    o.closed?.();
+  });
   document.body.append(d);
   d.showModal();
   return d;

@@ -47,7 +47,7 @@ export const text = {
   signIn: {
     title: 'Sign in', signIn: 'Sign in', name: 'Name', password: 'Password',
     wrong: 'Invalid name or password, or the account is disabled.',
-    ended: 'Your session expired. Sign in again.',
+    ended: 'You were signed out. Your session expired or was revoked, or your account was disabled.',
     reconnected: 'This site reconnected, so your offline session expired. Sign in again.',
     disconnected: 'This site is disconnected.', offlineSSO: 'Single sign-on is unavailable until the site reconnects.',
     offline: 'With a local password, you can view the fleet. A sign-in link gives emergency access.',

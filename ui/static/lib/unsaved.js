@@ -9,7 +9,7 @@ export function askToDiscard() {
   return new Promise((resolve) => {
     const dialog = show({
       title: 'Discard your changes?', narrow: true, cancel: 'Keep editing',
-      body: h('p', null, 'The user data or network YAML that you typed has not been saved.'),
+      body: h('p', null, 'What you typed has not been saved.'),
       buttons: [h('button.danger', { type: 'button', data: { do: 'discard' }, onclick: () => dialog.close('discard') }, 'Discard changes')],
       closed: () => resolve(dialog.returnValue === 'discard'),
     });

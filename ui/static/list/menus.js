@@ -29,7 +29,7 @@ function moreItems(app) {
     { act: 'ssh', label: 'Install over SSH…', hint: 'Replace a running Linux OS without PXE', run: () => app.dialog('machine/over_ssh', (m) => m.open(app)) },
     { act: 'discover', label: 'Discover BMCs…', hint: 'Find machines by scanning a network for BMCs', why: app.why('admin'), run: () => app.dialog('bmc/discovery', (m) => m.discoverBMCs('')) },
     rule,
-    { act: 'export', label: 'Export…', hint: 'Save the listed machines as CSV, YAML or an inventory', why: empty ? 'No machines to export.' : '', run: () => app.dialog('list/export', (m) => m.open(app)) },
+    { act: 'export', label: 'Export…', hint: 'Save the selected or listed machines as CSV, YAML or an inventory', why: empty ? 'No machines to export.' : '', run: () => app.dialog('list/export', (m) => m.open(app)) },
   ];
 }
 

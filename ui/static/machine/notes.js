@@ -53,7 +53,7 @@ function otherProblems(page) {
   const isDescribed = (/** @type {string} */ kind) => (kind === 'unreachable' ? row.unseen && !isOff : describedKinds.includes(kind));
   /** @type {Record<string, unknown[]|false>} */
   const nextSteps = {
-    unreachable: isOff && [' If it should stay off, choose Power off to clear this problem.', buttons(page, ['power_on', 'power_off'])],
+    unreachable: isOff && !row.machine?.booting && [' If it should stay off, choose Power off to clear this problem.', buttons(page, ['power_on', 'power_off'])],
     profile: buttons(page, ['edit', 'end_every_boot']),
   };
   return row.problems.filter(({ kind }) => !isDescribed(kind)).map(({ kind, severity, text: says }) =>
@@ -99,6 +99,7 @@ function failedActionNote({ app, actions }, m, action) {
 /** @param {API.MachinePage} page @param {API.Machine} m @param {string} since */
 function unseenNote(page, m, since) {
   const says = `The OS last responded on the network at ${since}. `;
+  if (page.row.machine?.booting) return h('p.note', { data: { kind: 'booting' } }, says, 'The machine is booting, which can take several minutes.', buttons(page, ['console']));
   if (!m.other_mac) return h('p.note.bad', null, says, 'Check the machine’s power, cabling and console.', buttons(page, ['console', 'power_cycle']));
   return h('p.note.bad', null, says, 'Another MAC answers at its address. Check the console, and accept that MAC only if it is the machine’s own, such as a bridge’s.',
     buttons(page, ['console']), ' ', !page.row.stall && acceptSilenceButton(page.app, m));

@@ -43,7 +43,7 @@ export function taskCard({ row, task: t, full: m }, batch, now) {
   const approvers = approval && [approval.first, approval.by || 'operator'].filter(Boolean).join(' and ');
   const times = [['created', t.created_at], ['started', t.started_at], ['finished', t.finished_at]].filter(([, at]) => when(at)).map(([what, at]) => `${what} ${stamp(at, now)}`);
   return card({ title: t.erase ? 'Erase task' : 'Install task', actions: taskState(t, signOf(row) === 'installed') }, facts([
-    ['Image', t.image], ...diskFacts(t), ['Sources', sources(t.progress?.details)],
+    ['Image', t.image], ...diskFacts(t, m), ['Sources', sources(t.progress?.details)],
     ['Batch', batch && h('a', { href: `#/b/${batch.id}` }, plural(batch.total, 'machine', 'machines'))],
     ['Hostname', firstBoot.hostname], ['SSH keys', firstBoot.ssh_keys?.length && plural(firstBoot.ssh_keys.length, 'key', 'keys')],
     [approval?.approved ? 'Approved' : 'Rejected', approval && `by ${approvers} at ${stamp(approval.at, now)}${approval.notes ? `: ${approval.notes}` : ''}`],
@@ -59,11 +59,12 @@ function taskState({ phase, status, first_boot: boot }, isHealthy = false) {
   return state(sign, phase === 'failed' && status !== 'interrupted' ? 'failed' : status.replaceAll('_', ' '));
 }
 
-/** What a task does to each disk. @param {API.Task} t @returns {[string, any][]} */
-function diskFacts(t) {
+/** What a task does to each disk. @param {API.Task} t @param {API.Machine|null} [m] @returns {[string, any][]} */
+function diskFacts(t, m) {
+  const media = m?.summary?.disks?.filter((d) => d.external === 'virtual_media').map((d) => d.id) ?? [];
   const { plan, storage_layout: layout } = t;
   /** @type {Disk[]} */
-  const others = plan?.untouched ?? [];
+  const others = plan?.untouched?.filter((d) => !media.includes(diskID(d))) ?? [];
   const kept = others.filter((d) => purposeOf(layout, d)), untouched = others.filter((d) => !kept.includes(d));
   const emptied = plan ? plural(erasedDisks(plan).length, 'disk', 'disks') : t.erase_disks?.join(', ') ?? 'all disks';
   return [

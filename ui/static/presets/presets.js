@@ -10,9 +10,10 @@ import { manual } from '../lib/manual.js';
 import { menu, rule } from '../lib/menu.js';
 import { card, empty, pageHead } from '../lib/page.js';
 import { redraw } from '../lib/redraw.js';
+import { groupBy } from '../list/lines.js';
 import { describeNetwork } from '../install/network_form.js';
 import { SettingsForm } from '../install/settings_form.js';
-import { presetUsers } from '../install/settings_users.js';
+import { names, presetUsers } from '../install/settings_users.js';
 import { facts } from '../lib/sheet.js';
 import { describeData } from '../install/storage_form.js';
 import { styles } from '../lib/styles.js';
@@ -54,15 +55,17 @@ export class Page {
     if (!presets) return;
     this.add.disabled = Boolean(why);
     this.add.title = why;
-    redraw(this.list, [presets, why, [...app.store.images.keys()], app.store.known], () => {
-      if (presets.length > 0) return presets.toSorted((a, b) => Number(Boolean(b.default)) - Number(Boolean(a.default))).map((p) => presetCard(app, p));
+    const drifted = groupBy([...app.store.machines.values()].filter((m) => m.drift_preset), (m) => m.drift_preset ?? '');
+    const driftedNames = [...drifted].map(([name, machines]) => [name, machines.map((m) => m.name)]);
+    redraw(this.list, [presets, why, driftedNames, [...app.store.images.keys()], app.store.known], () => {
+      if (presets.length > 0) return presets.toSorted((a, b) => Number(Boolean(b.default)) - Number(Boolean(a.default))).map((p) => presetCard(app, p, drifted.get(p.name)));
       return h('section.card.none', null, empty('No presets yet', 'Save your team’s SSH keys in a preset to reuse them for every install. A preset can also set the image, hostnames, disks and network.'));
     });
   }
 }
 
-/** @param {App} app @param {API.Preset} p */
-function presetCard(app, p) {
+/** @param {App} app @param {API.Preset} p @param {{name: string}[]} [drifted] */
+function presetCard(app, p, drifted) {
   const why = app.why();
   const el = card({
     title: [p.name, p.default && [' ', h('span.badge.default', null, 'default')]],
@@ -81,6 +84,7 @@ function presetCard(app, p) {
     ['User data', p.user_data && plural(p.user_data.trim().split('\n').length, 'line', 'lines')],
     ['Root partition', p.keep_root_size && 'same size as in the image'],
     ['Fast boot', p.fast_boot && 'when supported'],
+    ['Drifted', drifted && [`Installed with other settings: ${names(drifted)}. `, h('a', { href: '#/?q=is%3Adrifted' }, 'View all drifted machines')]],
   ]));
   el.dataset.preset = p.name;
   return el;

@@ -25,6 +25,9 @@ const racksInARow = 5;
 /** The key of the machine under the pointer, or "". @param {MouseEvent} e */
 const keyAt = (e) => /** @type {Element} */ (e.target).closest('[aria-disabled=false]')?.getAttribute('data-key') ?? '';
 
+/** As in filters, a1 and A1 are the same rack. @param {import('../list/row.js').Row} [row] */
+const rackKey = (row) => row?.label('rack').toLowerCase() ?? '';
+
 /** One machine in a rack. */
 class Unit {
   version = -1;
@@ -197,11 +200,11 @@ export class Racks {
   arrange() {
     const { list } = this, before = this.#racks;
     /** @type {Rack[]} */ const racks = [];
-    const byRack = groupBy(this.app.store.rows.values(), (r) => r.label('rack'));
+    const byRack = groupBy(this.app.store.rows.values(), rackKey);
     let low = Infinity, high = 0;
-    for (const [name, rows] of byRack) {
-      if (!name || !rows.some((r) => r.matches)) continue;
-      const rack = before.get(name) ?? new Rack(name, list);
+    for (const [key, rows] of byRack) {
+      if (!key || !rows.some((r) => r.matches)) continue;
+      const rack = before.get(key) ?? new Rack(rows[0].label('rack'), list);
       rack.take(rows);
       racks.push(rack);
       for (const slot of rack.layout.slots) {
@@ -209,9 +212,9 @@ export class Racks {
         high = Math.max(high, slot.high);
       }
     }
-    this.#racks = new Map(racks.sort((a, b) => a.order < b.order ? -1 : 1).map((r) => [r.name, r]));
+    this.#racks = new Map(racks.sort((a, b) => a.order < b.order ? -1 : 1).map((r) => [r.name.toLowerCase(), r]));
     for (const rack of before.values()) {
-      if (this.#racks.has(rack.name)) continue;
+      if (this.#racks.has(rack.name.toLowerCase())) continue;
       this.nearby.unobserve(rack.el);
       rack.el.remove();
     }
@@ -260,10 +263,10 @@ export class Racks {
 
   onScreen() { return [...this.#racks.values()].flatMap((r) => r.units).map((u) => u.row).filter((r) => r.working).slice(0, mostWatched); }
 
-  #current() { return this.#racks.get(this.app.store.rows.get(this.cursor)?.label('rack') ?? ''); }
+  #current() { return this.#racks.get(rackKey(this.app.store.rows.get(this.cursor))); }
 
   /** @param {any} el */
-  #rackAt(el) { return this.#racks.get(el.closest('.rack')?.dataset.rack); }
+  #rackAt(el) { return this.#racks.get(el.closest('.rack')?.dataset.rack?.toLowerCase()); }
 
   /** @param {string} key */
   #point(key) {

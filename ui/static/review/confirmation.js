@@ -8,7 +8,10 @@ import { serialsToType } from './plans.js';
 export class Confirmation {
   /** What must be typed, in lower case, or "". */
   #wanted = '';
+  /** The serial numbers that it asks for, in lower case. Each may also be typed in full. @type {string[]} */
+  #serials = [];
   label = h('label');
+  #wrong = h('span.wrong', { id: 'w-confirmation', aria: { live: 'polite' } });
 
   /** @param {() => void} oninput @param {() => void} onenter */
   constructor(oninput, onenter) {
@@ -16,10 +19,12 @@ export class Confirmation {
     const onkeydown = (/** @type {KeyboardEvent} */ e) => {
       if (e.key !== 'Enter' || e.isComposing) return;
       e.preventDefault();
+      this.#judge();
       onenter();
     };
-    this.input = textInput({ oninput, onkeydown, hidden: true });
-    this.el = h('div.review-count', null, this.label, this.input);
+    this.input = textInput({ oninput, onkeydown, hidden: true, aria: { describedby: 'w-confirmation' } });
+    this.input.addEventListener('input', () => this.#judge(this.#mayBeUnfinished));
+    this.el = h('div.review-count', null, h('div', null, this.label, this.#wrong), this.input);
   }
 
   /** Shows a sentence in place of the field. @param {string} text */
@@ -40,12 +45,15 @@ export class Confirmation {
     this.#ask('proof', serials.map((serial) => serial.slice(-4)).join(','), [serials, purpose, danger], () => [
       `Type the last 4 characters of ${several ? `each ${kind} (` : `${kind} `}`, h('b.mono', null, serials.join(', ')),
       several && '), separated by commas,', ending(purpose, danger)]);
+    this.#serials = serials.map((serial) => serial.toLowerCase());
     return true;
   }
 
   /** @param {'count'|'proof'} id @param {string} wanted @param {unknown} shown @param {() => unknown} prompt */
   #ask(id, wanted, shown, prompt) {
+    if (this.#wanted !== wanted.toLowerCase()) this.#judge(true);
     this.#wanted = wanted.toLowerCase();
+    this.#serials = [];
     Object.assign(this.input, { id, hidden: !wanted, inputMode: id === 'count' ? 'numeric' : 'text' });
     this.input.style.setProperty('--length', `${wanted.length}ch`);
     this.label.htmlFor = id;
@@ -54,12 +62,27 @@ export class Confirmation {
 
   get #typed() { return this.input.value.trim().replace(/\s*,\s*/g, ','); }
 
-  get isGiven() { return !this.#wanted || this.#typed.toLowerCase() === this.#wanted; }
+  get isGiven() {
+    const typed = this.#typed.toLowerCase();
+    return !this.#wanted || typed === this.#wanted || typed === this.#serials.join();
+  }
+
+  get #mayBeUnfinished() { return [this.#wanted, this.#serials.join()].some((answer) => answer.startsWith(this.#typed.toLowerCase())); }
+
+  /** Says so if the typed text is wrong. */
+  #judge(isTooEarly = false) {
+    const isWrong = !isTooEarly && this.#typed !== '' && !this.isGiven;
+    this.input.setAttribute('aria-invalid', String(isWrong));
+    this.#wrong.textContent = isWrong ? `That does not match. Type ${this.#wanted.toUpperCase()}.` : '';
+  }
 
   /** As the API's confirm_serial takes them. */
   get serials() { return this.input.id === 'proof' ? this.#typed : undefined; }
 
-  clear() { this.input.value = ''; }
+  clear() {
+    this.input.value = '';
+    this.#judge();
+  }
 }
 
 /** @param {string} purpose @param {string} [danger] */

@@ -36,7 +36,10 @@ export class Notices {
   #draw(topic, several, now) {
     const { level, title, names, details } = topic;
     const key = `${level} ${title || details[0].text}`;
-    const worded = (/** @type {string} */ text) => sentence(localTimes(text, now));
+    const worded = (/** @type {string} */ text) => {
+      const local = localTimes(text, now);
+      return names.includes(text.split(/[\s:,’']/)[0]) ? local : sentence(local); // a name keeps its case
+    };
     const isNamed = names.length <= mostNamed;
     const needsNames = several && (!isNamed || (details.length > 1 && names.length > 1) || !title);
     const head = [

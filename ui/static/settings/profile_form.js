@@ -4,6 +4,7 @@ import { api, call } from '../client/api.js';
 import { field, options, textArea, textInput } from '../lib/fields.js';
 import { h } from '../lib/html.js';
 import { manual } from '../lib/manual.js';
+import { guardUnsavedText } from '../lib/unsaved.js';
 import { openForm, option, replacing } from './parts.js';
 import { FilesField } from './profile_files.js';
 
@@ -85,7 +86,7 @@ export function editProfile(old, done) {
   showParts();
 
   const check = replacing('profile', versionOf(old));
-  openForm({
+  const dialog = openForm({
     title: old ? `Edit boot profile ${old.name}` : 'Add a boot profile', button: 'Save boot profile', wide: true, done,
     body: [h('div.pair', null, field('name', 'Name', name), field('kind', 'Type', kind)), field('text', 'Description', text),
       option(erases, 'May write to disks', 'Booting this profile requires approval, like an install. Clear this option only if you are sure that it never writes to a disk.'),
@@ -98,4 +99,7 @@ export function editProfile(old, done) {
       return call('POST', '/profiles', profile, signal);
     },
   });
+  let isEdited = false;
+  dialog.addEventListener('input', () => { isEdited = true; });
+  guardUnsavedText(dialog, () => isEdited);
 }

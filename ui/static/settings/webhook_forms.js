@@ -14,6 +14,9 @@ import { openForm, option, refusal, replacing } from './parts.js';
 /** @param {string} name */
 export const pathOf = (name) => `/webhooks/${encodeURIComponent(name)}`;
 
+/** Why the last test from this page failed, by webhook name. The node keeps no test results. @type {Map<string, string|undefined>} */
+export const testProblems = new Map();
+
 /** @param {string} name @returns {Promise<API.Webhook|undefined>} */
 async function stored(name) {
   /** @type {API.WebhookList} */
@@ -96,6 +99,7 @@ export function chooseEvents(hook, done) {
 
 /** @param {API.Webhook} hook @param {() => void} done */
 function showSecret(hook, done) {
+  testProblems.delete(hook.name); // it has a new URL
   done();
   const test = tester(hook, 'Send a test');
   show({ title: `Signing secret for ${hook.name}`, cancel: 'Close', buttons: [test.button], body: [
@@ -119,7 +123,10 @@ function tester(hook, label) {
     if (running) return;
     running = true;
     result.replaceChildren(h('p.note.info', null, `Waiting up to 15 seconds for ${hook.host}…`));
-    result.replaceChildren(await call('POST', `${pathOf(hook.name)}/test`).then(outcome, errorNote));
+    result.replaceChildren(await call('POST', `${pathOf(hook.name)}/test`).then((/** @type {API.WebhookTest} */ test) => {
+      testProblems.set(hook.name, test.problem);
+      return outcome(test);
+    }, errorNote));
     running = false;
   };
   return { result, button: h('button', { type: 'button', onclick }, label) };

@@ -10,15 +10,18 @@ import { stackingTable } from '../lib/sheet.js';
 import { plural } from '../lib/text.js';
 import { named } from './parts.js';
 import { View } from './view.js';
-import { addWebhook, changeURL, chooseEvents, pathOf, sendTest } from './webhook_forms.js';
+import { addWebhook, changeURL, chooseEvents, pathOf, sendTest, testProblems } from './webhook_forms.js';
 
 /** @import { App } from '../main.js' */
 /** @import * as API from '../types.js' */
 
 /** @param {HTMLElement} root @param {App} app */
 export function open(root, app) {
-  return new View(root, app, { role: 'admin', adminsOnly: 'webhooks', subjects: ['webhook'], every: 3000, fetch: () => call('GET', '/webhooks'), draw });
+  return new View(root, app, { role: 'admin', adminsOnly: 'webhooks', subjects: ['webhook'], every: 3000, fetch: load, draw });
 }
+
+/** The results of tests are part of the data, so that the rows are drawn again. */
+const load = async () => ({ ...await call('GET', '/webhooks'), tests: [...testProblems] });
 
 /** @param {View<API.WebhookList>} view */
 function draw(view) {
@@ -44,8 +47,10 @@ function delivery(hook) {
   if (hook.problem) {
     return [h('span.badge.bad', null, 'failing'), ` ${waiting}`, h('p.soft', null, `The last attempt failed: ${hook.problem}. Retrying within 5 minutes.`), missed];
   }
+  const testProblem = testProblems.get(hook.name);
+  if (testProblem) return [h('span.badge.bad', null, 'test failed'), h('p.soft', null, `The last test failed: ${testProblem}.`), missed];
   if (hook.waiting > 0) return [h('span.badge', null, 'sending'), ` ${waiting}`, missed];
-  return [h('span.badge.good', null, 'No pending deliveries'), missed];
+  return [h('span.badge', null, 'No pending deliveries'), missed];
 }
 
 /** @param {View<API.WebhookList>} view @param {API.Webhook} hook */

@@ -63,7 +63,7 @@ func isOfKind(kind, want string) bool { return kind == want || strings.HasPrefix
 // The checks that need the sentence come last.
 func (in *Filter) Keeps(r *audit.Record, machine *fleet.Machine) bool {
 	switch {
-	case in.By != "" && !strings.EqualFold(r.By, in.By):
+	case in.By != "" && !auditIsBy(r, in.By):
 		return false
 	case in.Batch != "" && r.Batch != in.Batch:
 		return false
@@ -77,6 +77,18 @@ func (in *Filter) Keeps(r *audit.Record, machine *fleet.Machine) bool {
 		return false
 	}
 	return in.Words == "" || auditMentions(r, strings.Fields(strings.ToLower(in.Words)))
+}
+
+// auditIsBy also counts the approvals of a user's API tokens.
+func auditIsBy(r *audit.Record, name string) bool {
+	if strings.EqualFold(r.By, name) {
+		return true
+	}
+	if !bytes.Contains(r.Args, []byte(`"token_owner"`)) { // which saves decoding every record
+		return false
+	}
+	owner, _ := r.Values()["token_owner"].(string)
+	return strings.EqualFold(owner, name)
 }
 
 func auditIsOfKind(r *audit.Record, wanted []string) bool {

@@ -1,0 +1,17 @@
+package auditfilter
+
+import (
+	"testing"
+
+	"github.com/lpmos/lpmos/consensus/fleet/audit"
+)
+
+func TestAUserIsFoundByTheApprovalsOfTheirTokens(t *testing.T) {
+	t.Parallel()
+	r := &audit.Record{By: "token ci", Kind: "task.approved", Args: audit.Args{"token_owner": "oli"}.Stored()}
+	for by, want := range map[string]bool{"token ci": true, "Oli": true, "ann": false} {
+		if got := (&Filter{By: by}).Keeps(r, nil); got != want {
+			t.Errorf("by=%s keeps the record: %v, want %v", by, got, want)
+		}
+	}
+}
