@@ -79,9 +79,7 @@ test('a range finds machines, the ticked ones are exported, and a rack has one d
   const { page, sees, inspect } = await visit(t, node, `?q=${encodeURIComponent('lab-[1-3]')}`);
   await page.check('tr[data-key="m/m-2"] input');
   assert.equal(await page.locator('tr[data-key^="m/"]').count(), 3);
-  for (const menu of await page.locator('#fleet .opens-menu:visible').all()) {
-    if (!await page.isVisible('[data-act=export]')) await menu.click();
-  }
+  await page.click('#more');
   await page.click('[data-act=export]');
   await sees('dialog h2', 'Export 1 machine');
   await inspect('export');
@@ -188,7 +186,7 @@ test('a line of sha256sum is a checksum, and numbers are refused in plain words'
   await assert.rejects(node.api('pools/ci/allocate', { count: -1 }), /must be at least/);
   await assert.rejects(node.api('pools/ci/allocate', { count: 1.5 }), /must be a whole number/);
   const { page, sees } = await visit(t, node, 'images');
-  await page.evaluate('import("./images/import.js").then((m) => m.open({ store: { images: new Map() }, why: () => "" }))');
+  await page.click('#add-image');
   await page.fill('#f-url', 'http://127.0.0.1:1/os.img');
   await page.fill('#f-name', 'os');
   await page.click('dialog summary');
