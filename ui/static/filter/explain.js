@@ -1,6 +1,6 @@
 // Says why a filter matches no machine, in the words of ui/filter/explain.go. It is loaded when that happens.
 
-import { fields, hardwareFields, none, oneSlip, parse, quantities, wordsOf, shownValues } from './filter.js';
+import { fields, hardwareFields, hasRange, none, oneSlip, parse, quantities, wordsOf, shownValues } from './filter.js';
 
 /** @import * as API from '../types.js' */
 
@@ -41,7 +41,8 @@ export function explain(query, rows) {
 function explainWord(word, all) {
   if (word.startsWith('-')) return `${word} excludes every machine`;
   const noMatch = `no machine matches ${word}`;
-  const { key, sign, rest } = split(word);
+  const isBareRange = !split(word).key && hasRange(word);
+  const { key, sign, rest } = split(isBareRange ? `name=${word}` : word);
   if (['', 'is', 'needs'].includes(key)) return noMatch;
 
   const labels = sortedSet(all.flatMap((row) => Object.keys(row.machine?.labels ?? none).map((name) => name.toLowerCase())));

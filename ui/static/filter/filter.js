@@ -257,7 +257,7 @@ function term(word, rows, known) {
 const maxNames = 10000;
 
 /** Reports whether there is a range outside quotation marks. @param {string} text */
-const hasRange = (text) => /\[[\d,-]+\]/.test(text.replace(quoted, '""'));
+export const hasRange = (text) => /\[[\d,-]+\]/.test(text.replace(quoted, '""'));
 
 /** Reads what follows name=. @param {string} rest @param {boolean} not @param {Row[]} rows @returns {Test} */
 function rangeTerm(rest, not, rows) {
