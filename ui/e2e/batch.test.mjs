@@ -292,6 +292,7 @@ describe('many machines', { concurrency: 2 }, () => {
     await inspect(page, 'import');
     assert.deepEqual((await node.api('machines')).machines, []);
     await page.click('text=Import 2 machines');
+    await page.click('dialog:has-text("Import complete") footer button');
     await sees(page, '#table', 'web-2');
 
     await forAll(page, 'label');

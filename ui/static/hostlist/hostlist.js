@@ -85,7 +85,7 @@ class ImportDialog {
       /** @type {API.HostImport} */
       const answer = await api.importHosts(file, query);
       if (request !== this.requests) return;
-      if (!dryRun) this.dialog.querySelector('footer button')?.focus(); // Import is about to go
+      if (!dryRun) this.dialog.querySelector('footer')?.querySelector('button')?.focus(); // Import is about to go
       this.paint(answer);
     } catch (e) {
       // Browsers do not read a file that was saved again after it was chosen.
