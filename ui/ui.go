@@ -104,7 +104,7 @@ func New(cfg Config) (*UI, error) {
 	mux.Handle("GET "+auth.CallbackPath, auth.Anyone, http.HandlerFunc(api.ServeCallback))
 	mux.Handle("GET /manual/", auth.Anyone, newManualFiles(cfg, files))
 	mux.Handle("/", auth.Anyone, files) // needed to sign in
-	return &UI{handler: secure(cfg, server.Auth().Middleware(mux)), hub: h, auth: server.Auth(), api: server, mux: mux}, nil
+	return &UI{handler: secure(cfg, server.Auth().Middleware(refuseRepeatedParameters(mux))), hub: h, auth: server.Auth(), api: server, mux: mux}, nil
 }
 
 // Routes are all patterns of the listener with what they need.

@@ -31,7 +31,10 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	root.SetArgs(args)
 	ctx, call := cli.NewCall(ctx, args)
 	defer call.PrintOffer(stderr)
-	cmd, err := root.ExecuteContextC(ctx)
+	cmd, err := root, checkRepeatedFlags(root, args)
+	if err == nil {
+		cmd, err = root.ExecuteContextC(ctx)
+	}
 	if err == nil {
 		return cli.ExitOK
 	}

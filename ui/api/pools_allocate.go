@@ -3,6 +3,7 @@ package api
 import (
 	"cmp"
 	"context"
+	"crypto/rand"
 	"crypto/sha256"
 	"encoding/hex"
 	"fmt"
@@ -13,6 +14,7 @@ import (
 	"unicode"
 
 	"github.com/lpmos/lpmos/agent/plain"
+	"github.com/lpmos/lpmos/agent/plain/lazyregexp"
 	"github.com/lpmos/lpmos/agent/quirks"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/api/shared"
@@ -77,18 +79,23 @@ func (s *Server) allocate(ctx context.Context, in *poolIn[types.AllocationReques
 	return &struct{ Body types.Allocated }{out}, nil
 }
 
+// duration matches texts such as 2h, 1d12h and "3 days".
+var duration = lazyregexp.New(`^(\d*\.?\d+ *(ms|[smhdw]|(?i:(sec|second|min|minute|hr|hour|day|week|month|year)s?)) *)+$`)
+
 // allocation returns the command for a request, without candidates.
 func (s *Server) allocation(pool string, req types.AllocationRequest) (fleet.Allocate, error) {
 	purpose := strings.TrimSpace(req.Purpose)
 	switch {
 	case purpose == "" || strings.ContainsFunc(purpose, unicode.IsControl):
 		return fleet.Allocate{}, fieldProblem("purpose", "purpose is required and must be a single line")
+	case duration.MatchString(purpose):
+		return fleet.Allocate{}, fieldProblem("purpose", fmt.Sprintf("the purpose %q is a duration; say what the machines are for, and set the expiry separately (--until)", purpose))
 	case !printable(req.Group, 256):
 		return fleet.Allocate{}, fieldProblem("group", "the group name must be a single line of at most 256 bytes")
 	case req.Install != nil && req.Install.Settings.OnlyErases():
 		return fleet.Allocate{}, fieldProblem("install", "pool machines are already erased; specify install settings instead")
 	}
-	key := sha256.Sum256([]byte(cmp.Or(req.Key, purpose+"\n"+strings.Join(strings.Fields(req.Select), " "))))
+	key := sha256.Sum256([]byte(cmp.Or(req.Key, rand.Text())))
 	until, err := s.endOf(req.AllocationEnd)
 	return fleet.Allocate{ID: "a-" + strings.TrimPrefix(s.cfg.NewID(), "t-"), Pool: pool, Key: hex.EncodeToString(key[:16]), Purpose: purpose,
 		Group: req.Group, Count: req.Count, Until: until, TakeOver: req.TakeOver, Provisional: req.Provisional}, err

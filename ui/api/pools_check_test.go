@@ -2,6 +2,7 @@ package api_test
 
 import (
 	"encoding/json"
+	"fmt"
 	"testing"
 
 	"github.com/lpmos/lpmos/agent/wire"
@@ -10,7 +11,7 @@ import (
 	"github.com/lpmos/lpmos/ui/api/types"
 )
 
-const provisionalRequest = `{"count": 1, "purpose": "live", "take_over": true, "provisional": true,
+const provisionalRequest = `{"key": "db", "count": 1, "purpose": "live", "take_over": true, "provisional": true,
 	"install": {"settings": {"names": "db"}}}`
 
 // newFullPool has the pool lab, whose only machine the caller holds under the name db. Machine ser1 is in no pool.
@@ -62,6 +63,29 @@ func TestAnAllocationIsNotTakenOverOnceComplete(t *testing.T) {
 	r.as("olga", people.Operator).ask(complete, types.AllocationCompletion{AllocationID: id}, 403)
 	r.ask(complete, types.AllocationCompletion{AllocationID: id}, 200, `"creation":"complete"`)
 	r.ask("POST /pools/lab/allocate", provisionalRequest, 412, "already in use")
+}
+
+func TestOnlyTheSameKeyReturnsTheSameMachine(t *testing.T) {
+	admin := newBatchRack(t, 0).as("ann", people.Admin)
+	for i := range 2 {
+		mac := fmt.Sprint("52:54:00:07:00:0", i)
+		admin.propose(fleet.ReportMachine{NewID: fmt.Sprint("m", i), BootID: "boot", SessionHash: fmt.Sprint("s", i), MAC: mac, Inventory: wire.Inventory{
+			Version: wire.InventoryVersion, NICs: []wire.NIC{{Name: "eth0", MAC: mac}}, Disks: []wire.Disk{{Serial: fmt.Sprint("DISK", i), SizeBytes: 1 << 30}}}})
+	}
+	admin.ask("PUT /pools/lab", `{"machines": ["m0", "m1"]}`, 200)
+	approval := admin.tick(admin.ask("GET /pools/lab/review", "", 200))
+	for i := range approval.Plans {
+		approval.Plans[i].Disks = 1
+	}
+	admin.ask("POST /pools/lab/approve", approval, 200)
+	const allocate, plain, keyed = "POST /pools/lab/allocate", `{"count": 1, "purpose": "2h tests"}`, `{"count": 1, "purpose": "2h tests", "key": "k"}`
+	for _, purpose := range []string{"2h", "1d12h", "1.5h", " 3 Days"} {
+		admin.ask(allocate, types.AllocationRequest{Count: 1, Purpose: purpose}, 400, "is a duration")
+	}
+	admin.ask(allocate, plain, 200)
+	admin.ask(allocate, keyed, 200, `!"earlier"`)
+	admin.ask(allocate, keyed, 200, `"earlier":1`)
+	admin.ask(allocate, plain, 409)
 }
 
 func TestPoolIsBusyOnlyIfWaitingCanHelp(t *testing.T) {

@@ -39,7 +39,7 @@ func TestARequestAppliesToTheRevisionThatWasShown(t *testing.T) {
 		}
 		return w.Header().Get(types.RevisionHeader)
 	}
-	const allocate = `{"count": 1, "purpose": "tests"}`
+	const allocate = `{"count": 1, "purpose": "tests", "key": "k"}`
 	whileFree := post("/pools/lab/allocate", "", allocate, 200)
 	post("/pools/lab/allocate", whileFree, allocate, 200)
 	post("/machines/m1/return", "yesterday", "{}", 400)

@@ -68,7 +68,7 @@ func TestAHolderLearnsOnlyOfAPresetsFailedUserData(t *testing.T) {
 	approval.Plans[0].Disks = 1
 	r.ask("POST /pools/lab/approve", approval, 200)
 	holder := r.as("hana", people.Holder)
-	holder.ask("POST /pools/lab/allocate", `{"count":1,"purpose":"tests"}`, 200)
+	holder.ask("POST /pools/lab/allocate", `{"count":1,"key":"k","purpose":"tests"}`, 200)
 	r.ask("GET /batches/"+b.ID+"/review", nil, 200, `"former":{"preset":"web"`)
 	holder.ask("GET /batches/"+b.ID+"/review", nil, 200, "!former")
 	holder.ask("POST /machines/actions", `{"action":"retry","machines":["m1"],"dry_run":true}`, 200, "!"+alreadyFailed)
@@ -76,7 +76,7 @@ func TestAHolderLearnsOnlyOfAPresetsFailedUserData(t *testing.T) {
 	r.ask("PUT /presets/web", `{"image":"tiny"}`, 200)
 	holder.ask("POST /batches/plan", `{"machines":["m2"],"settings":{`+badUserData+`}}`, 200, "!"+alreadyFailed)
 	r.ask("PUT /presets/web", `{"default":true,"image":"tiny",`+badUserData+`}`, 200)
-	holder.ask("POST /pools/lab/allocate", `{"count":1,"purpose":"tests","install":{"preset":"web","settings":{}}}`, 200, alreadyFailed)
+	holder.ask("POST /pools/lab/allocate", `{"count":1,"key":"k","purpose":"tests","install":{"preset":"web","settings":{}}}`, 200, alreadyFailed)
 }
 
 func TestTheFoldedAuditLogNamesEveryApproverOfABatch(t *testing.T) {

@@ -151,7 +151,7 @@ func (n *node) survey(root server) {
 }
 
 func allocation(install *types.AllocationInstall) types.AllocationRequest {
-	return types.AllocationRequest{Count: 1, Purpose: "tests", Group: "team", Install: install}
+	return types.AllocationRequest{Count: 1, Purpose: "tests", Key: "tests", Group: "team", Install: install}
 }
 
 func (n *node) allocate() {

@@ -158,7 +158,7 @@ func fiftyShareTwenty(t *testing.T, layout lab.Options) {
 			for try := i; try < i+100; try++ {
 				node, _ := client.New(r.Nodes()[try%3].URL, nil)
 				ctx, cancel := context.WithTimeout(r.ctx, 3*time.Second) // the lab keeps the port of a dead node open
-				got, err := node.With(client.Key{Token: token}).Allocate(ctx, "lab", types.AllocationRequest{Count: 1, Purpose: "a race"})
+				got, err := node.With(client.Key{Token: token}).Allocate(ctx, "lab", types.AllocationRequest{Count: 1, Purpose: "a race", Key: "race"})
 				cancel()
 				if err == nil {
 					won[i] = got.Machines[0].ID

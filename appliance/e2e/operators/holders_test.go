@@ -137,6 +137,7 @@ func (w *world) approvePool(wanted func(types.ReviewRow) bool) {
 func (w *world) allocate() {
 	p := pick(w, holders)
 	request := types.AllocationRequest{Count: pick(w, []int{1, 1, 2}), Purpose: pick(w, []string{"tests", "builds"})}
+	request.Key = request.Purpose // so that some requests are repeats
 	request.Seconds = pick(w, []int{0, 300, 900})
 	if w.chance(80) {
 		request.Install = &types.AllocationInstall{Settings: fleet.Settings{Image: image, Names: p.name + "-{1..9}"}}

@@ -19,20 +19,28 @@ func ParsePairs(what string, words []string) (map[string]string, error) {
 	if len(words) == 0 {
 		return nil, nil
 	}
-	pairs := map[string]string{}
+	type pair struct{ key, value string }
+	var given []pair
 	for _, word := range words {
-		last := ""
+		before := len(given)
 		for part := range strings.SplitSeq(word, ",") {
 			key, value, isPair := strings.Cut(part, "=")
 			switch key = strings.TrimSpace(key); {
 			case isPair && key != "":
-				pairs[key], last = value, key
-			case last != "":
-				pairs[last] += "," + part
+				given = append(given, pair{key, value})
+			case len(given) > before:
+				given[len(given)-1].value += "," + part
 			default:
 				return nil, &UsageError{fmt.Errorf("invalid %s %q: use KEY=VALUE, or KEY= to remove it", what, word)}
 			}
 		}
+	}
+	pairs := map[string]string{}
+	for _, p := range given {
+		if earlier, wasGiven := pairs[p.key]; wasGiven && earlier != p.value {
+			return nil, &UsageError{fmt.Errorf("%s %q takes one value, but was given more than once with different values", what, p.key)}
+		}
+		pairs[p.key] = p.value
 	}
 	return pairs, nil
 }

@@ -46,10 +46,12 @@ const DefaultConfig = "/etc/lpmos/lpmos.yaml"
 // DefaultNode is used when no node is given.
 const DefaultNode = "http://127.0.0.1:8080"
 
+const leaveDataDir = "to use another node, unset LPMOS_DATA_DIR or pass --node"
+
 // Client connects to the first of these: the node given by --node or --config, the socket in
 // LPMOS_DATA_DIR or the default directory, the node of the saved session or token, the socket in the
 // configured data_dir. That comes last so that a file on this host never redirects a signed-in user's
-// commands to another cluster, or runs them with more rights.
+// commands to another cluster, or runs them with more rights. If LPMOS_DATA_DIR is set, nothing after it is tried.
 func (n *Node) Client() (*client.Client, error) {
 	if n.Connected != nil {
 		return n.Connected, nil
@@ -65,6 +67,9 @@ func (n *Node) Client() (*client.Client, error) {
 		c := nodeInDataDir()
 		if c != nil {
 			return c, nil
+		}
+		if dir := os.Getenv("LPMOS_DATA_DIR"); dir != "" {
+			return nil, &Hinted{fmt.Errorf("cannot reach the node in LPMOS_DATA_DIR (%s): %w", dir, whyNoSocket(dir)), leaveDataDir}
 		}
 	}
 	login, err := ReadLogin()
@@ -155,8 +160,11 @@ func Unreachable(c *client.Client, err error) error {
 		if c.Local() {
 			at = c.Name()
 		}
-		return &Hinted{fmt.Errorf("node %s is not responding: %w", at, Cause(away)),
-			"check that the node is running; select a different node with --node or LPMOS_NODE, or start a node with lpmos up"}
+		hint := "select a different node with --node or LPMOS_NODE, or start a node with lpmos up"
+		if c.Local() && os.Getenv("LPMOS_DATA_DIR") != "" {
+			hint = leaveDataDir
+		}
+		return &Hinted{fmt.Errorf("node %s is not responding: %w", at, Cause(away)), "check that the node is running; " + hint}
 	case client.StatusOf(err) == http.StatusUnauthorized:
 		return &Hinted{err, "sign in with lpmos login " + c.Address() + ", or set LPMOS_TOKEN in scripts; on the node's host, use --config or LPMOS_DATA_DIR instead"}
 	case UnknownRequest(err):

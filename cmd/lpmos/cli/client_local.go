@@ -32,6 +32,14 @@ func nodeInDataDir() *client.Client {
 	return client.AtTheNode(dir)
 }
 
+// whyNoSocket says why nodeInDataDir found no node in dir.
+func whyNoSocket(dir string) error {
+	if err := checkSocket(dir); errors.Is(err, fs.ErrPermission) {
+		return fmt.Errorf("%w; run this command with sudo", err)
+	}
+	return errors.New("no node is running there")
+}
+
 // configuredNode connects to the node that lpmos up would run with the same configuration.
 func (n *Node) configuredNode() (*client.Client, error) {
 	dir, err := config.DataDir(ConfigFile(n.Root), os.Getenv)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"strings"
 
 	"github.com/lpmos/lpmos/ui/api/client"
 	"github.com/lpmos/lpmos/ui/api/types"
@@ -95,8 +96,7 @@ func machinesInRange(ctx context.Context, c *client.Client, word string, fetched
 		fetched[name] = true
 		m, err := c.Machine(ctx, name)
 		if client.StatusOf(err) == http.StatusNotFound {
-			return nil, &Hinted{NotFound("machine %s not found; nothing was changed", name),
-				"to skip the missing machines of a range, use --select " + SingleQuoted("name="+word)}
+			return nil, &Hinted{NotFound("machine %s not found; nothing was changed", name), rangeHint(ctx, c, word)}
 		}
 		if err != nil {
 			return nil, err
@@ -104,6 +104,14 @@ func machinesInRange(ctx context.Context, c *client.Client, word string, fetched
 		machines = append(machines, m)
 	}
 	return machines, nil
+}
+
+// rangeHint recommends the range as a filter, unless the node would refuse that, as it does for wrong padding.
+func rangeHint(ctx context.Context, c *client.Client, word string) string {
+	if _, err := c.WhyNoMachine(ctx, "name="+word); client.StatusOf(err) == http.StatusBadRequest {
+		return strings.Map(Harmless, err.Error())
+	}
+	return "to skip the missing machines of a range, use --select " + SingleQuoted("name="+word)
 }
 
 // MachineIDsOf returns the ID of each machine.

@@ -12,6 +12,8 @@ func (*Node) configuredNode() (*client.Client, error) {
 	return nil, &Hinted{&UsageError{errors.New("--config selects a local node, but nodes run only on Linux")}, nameANode}
 }
 
+func whyNoSocket(string) error { return errors.New("nodes run only on Linux") }
+
 // Without a node on this host, these have nothing to add.
 func nodeInDataDir() *client.Client              { return nil }
 func asConfigError(error) (hint string, ok bool) { return "", false }

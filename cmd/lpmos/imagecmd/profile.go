@@ -158,7 +158,6 @@ func profileAdd(node *cli.Node) *cobra.Command {
 	flags.StringArrayVar(&f.keyFiles, "ssh-keys", nil, "with --from-debian or --from-iso: `file` of root's public keys, in authorized_keys format")
 	flags.BoolVar(&w.Replace, "replace", false, "replace an existing boot profile with the same name")
 	flags.BoolVar(&f.allowLockout, "allow-lockout", false, "create the profile even if the installer cannot finish, or nobody could log in to its OS")
-	countRepeats(flags)
 	return cmd
 }
 

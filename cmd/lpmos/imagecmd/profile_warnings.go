@@ -26,25 +26,6 @@ type builtInInstaller struct {
 	incomplete error
 }
 
-// countedValue counts how often a flag that takes one value is given.
-type countedValue struct {
-	pflag.Value
-	count int
-}
-
-func (v *countedValue) Set(text string) error {
-	v.count++
-	return v.Value.Set(text)
-}
-
-func countRepeats(flags *pflag.FlagSet) {
-	flags.VisitAll(func(flag *pflag.Flag) {
-		if flag.Value.Type() == "string" {
-			flag.Value = &countedValue{Value: flag.Value}
-		}
-	})
-}
-
 // profileReview finds what a new profile will not do although its options ask for it.
 type profileReview struct {
 	*profileFiles
@@ -103,12 +84,7 @@ func (r *profileReview) readsFirst(name string) bool {
 
 func (r *profileReview) checkFlagValues() {
 	r.flags.Visit(func(flag *pflag.Flag) {
-		value, isCounted := flag.Value.(*countedValue)
-		switch {
-		case !isCounted:
-		case value.count > 1:
-			r.warn("--%s was specified %d times; only the last value is used", flag.Name, value.count)
-		case value.String() == "":
+		if flag.Value.Type() == "string" && flag.Value.String() == "" {
 			r.warn("--%s is empty and has no effect", flag.Name)
 		}
 	})

@@ -32,7 +32,7 @@ func (n *networkFlags) add(cmd *cobra.Command) {
 	f.IntVar(&n.form.VLAN, "vlan", 0, "VLAN `ID`; 0 for none")
 	f.IntVar(&n.form.MTU, "mtu", 0, "MTU in `bytes` for the NICs, bond and VLAN")
 	f.IntVar(&n.form.LinkMTU, "link-mtu", 0, "MTU in `bytes` for the NICs and bond, if their other VLANs need more than --mtu")
-	f.BoolVar(&n.form.Static, "static", false, "use a static IP: the address in each machine's record, or else its DHCP lease from LPMOS (with --ssh, its current address); --static=false uses DHCP")
+	f.BoolVar(&n.form.Static, "static", false, "use the address in each machine's record as a static IP (with --ssh, its current address); --static=false uses DHCP")
 	f.IntVar(&n.form.Prefix, "prefix", 0, "with --static, the default prefix `length` for IP addresses")
 	f.StringVar(&n.form.Gateway, "gateway", "", "with --static, the default gateway `address`, or none (default: the served network's gateway)")
 	f.BoolVar(&n.form.OnLink, "on-link", false, "allow a gateway outside the subnet; not required for a /32")

@@ -28,6 +28,9 @@ type burnIn struct {
 	log      io.Writer
 	table    types.CheckTable // a row no longer changes once its machine has stopped
 	machines map[string]*burnInMachine
+
+	lost       []*burnInMachine // stopped without a result, and not yet taken out of service
+	lastOutage time.Time        // when a request to a node last failed or stalled
 }
 
 type burnInMachine struct {
@@ -35,6 +38,7 @@ type burnInMachine struct {
 	until   time.Time
 	tests   int
 	stopped bool
+	since   time.Time // when its current test began; zero if it has not begun one
 }
 
 // newBurnIn refuses machines that would leave the agent. It changes nothing.
@@ -78,9 +82,13 @@ func (b *burnIn) run(ctx context.Context, c *client.Client, seconds int) (types.
 	cli.Row(b.log, fmt.Sprintf("testing %s for %s; keep this command running", plain.Count(len(b.machines), "machine"), &cli.Span{Duration: b.length}))
 	err := b.repeatTests(ctx, checkNodes(ctx, c), seconds)
 	for _, id := range b.running() {
-		b.machines[id].markIncomplete("the burn-in was interrupted")
+		m := b.machines[id]
+		m.markIncomplete("the burn-in was interrupted after " + plain.Count(m.tests, "passed test"))
 	}
 	b.table.Summary = shared.CheckSummary(b.table)
+	if ctx.Err() != nil { // the table says so, and the exit code of an error would mean failing hardware
+		return b.table, nil
+	}
 	return b.table, err
 }
 
@@ -97,6 +105,9 @@ func (b *burnIn) repeatTests(ctx context.Context, nodes *cli.Ring, seconds int) 
 				return err
 			}
 			b.table.Tests = started.Tests
+			for _, row := range started.Machines {
+				b.machines[row.MachineID].noteStart(row, time.Now())
+			}
 		}
 		if err := installcmd.NextPoll(ctx); err != nil {
 			return err
@@ -108,6 +119,7 @@ func (b *burnIn) repeatTests(ctx context.Context, nodes *cli.Ring, seconds int) 
 			return err
 		}
 		idle = b.update(fresh, time.Now())
+		b.takeLostOutOfService(ctx, nodes.Asked())
 	}
 	return nil
 }
@@ -116,7 +128,12 @@ func (b *burnIn) repeatTests(ctx context.Context, nodes *cli.Ring, seconds int) 
 func (b *burnIn) request(ctx context.Context, nodes *cli.Ring, ids []string, send func(*client.Client, types.Selection) (types.CheckTable, error)) (types.CheckTable, error) {
 	for len(ids) > 0 {
 		table, err := requestAtAnyNode(ctx, nodes, func(c *client.Client) (types.CheckTable, error) {
-			return send(c, types.Selection{Machines: ids})
+			began := time.Now()
+			table, err := send(c, types.Selection{Machines: ids})
+			if isOutage(err) || time.Since(began) > stalledRequest {
+				b.lastOutage = time.Now()
+			}
+			return table, err
 		})
 		if client.StatusOf(err) != http.StatusNotFound {
 			return table, err
@@ -145,6 +162,7 @@ func (b *burnIn) update(fresh types.CheckTable, now time.Time) (idle []string) {
 		if row.Testing == shared.TestingAfterNetboot { // booting is not testing
 			m.until = now.Add(b.length)
 		}
+		m.noteStart(row, now)
 		if row.Testing != "" {
 			continue
 		}
@@ -153,10 +171,12 @@ func (b *burnIn) update(fresh types.CheckTable, now time.Time) (idle []string) {
 		*m.row = row
 		if hasResult {
 			m.tests++
+			m.since = now
 		}
 		switch {
 		case !hasResult:
 			b.abandon(m, cmp.Or(whyNone, "the machine did not finish its test"))
+			b.lost = append(b.lost, m)
 		case len(row.Faults) > 0:
 			b.stop(m, fmt.Sprintf("FAILED in test %d: %s", m.tests, strings.Join(row.Faults, "; ")))
 		case !now.Before(m.until):
@@ -170,6 +190,12 @@ func (b *burnIn) update(fresh types.CheckTable, now time.Time) (idle []string) {
 	return idle
 }
 
+func (m *burnInMachine) noteStart(row types.Checkup, now time.Time) {
+	if m.since.IsZero() && row.Testing == shared.TestingRunning {
+		m.since = now
+	}
+}
+
 func (b *burnIn) stop(m *burnInMachine, text string) {
 	m.stopped = true
 	cli.Row(b.log, time.Now().Format(time.TimeOnly)+"  "+m.row.Name+": "+text)
@@ -180,10 +206,12 @@ func (b *burnIn) abandon(m *burnInMachine, why string) {
 	b.stop(m, "NOT PASSED after "+plain.Count(m.tests, "test")+": "+why)
 }
 
+const notPassed = "not passed"
+
 // markIncomplete keeps the results of earlier tests from reading as a pass.
 func (m *burnInMachine) markIncomplete(why string) {
 	m.row.NotTested = why
 	if !m.row.Named() {
-		m.row.Result, m.row.Cells.Result = string(wire.GradeUnknown), "not passed"
+		m.row.Result, m.row.Cells.Result = string(wire.GradeUnknown), notPassed
 	}
 }

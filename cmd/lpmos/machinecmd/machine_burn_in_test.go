@@ -51,6 +51,28 @@ func TestBurnInDoesNotCountTheWaitForABoot(t *testing.T) {
 	}
 }
 
+func TestBurnInBlamesOnlyAMachineThatDied(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		neverTested, hasTask, isOff, nodeFailed bool
+		want                                    string
+	}{
+		"silent":                  {want: "hung or rebooted"},
+		"off":                     {isOff: true, nodeFailed: true, want: "lost power"},
+		"silent in a node outage": {nodeFailed: true},
+		"never started":           {neverTested: true, isOff: true},
+		"being installed":         {hasTask: true},
+	} {
+		m := &burnInMachine{row: &types.Checkup{StaysInAgent: new(!c.hasTask)}}
+		if !c.neverTested {
+			m.noteStart(types.Checkup{Testing: shared.TestingRunning}, time.Now())
+		}
+		if got := m.causeOfDeath(c.isOff, c.nodeFailed); got != c.want {
+			t.Errorf("%s: got %q, want %q", name, got, c.want)
+		}
+	}
+}
+
 func oneMachineBurnIn(start time.Time) *burnIn {
 	rows := []types.Checkup{{MachineID: "m", Result: "good", TestedAt: start}}
 	return &burnIn{length: 8 * time.Hour, log: io.Discard, table: types.CheckTable{Machines: rows},

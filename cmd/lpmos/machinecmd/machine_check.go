@@ -34,7 +34,7 @@ func machineCheck(node *cli.Node) *cobra.Command {
 			"With --restart, the other machines are first powered on or rebooted into the agent through their BMCs. " +
 			"Machines with an installed OS boot back into it after the test.\n\n" +
 			"With --for, the test is repeated as a burn-in. This needs blank or erased machines, which stay in the agent. " +
-			"A machine that fails or disappears is not tested again, and the others continue.\n\n" +
+			"A machine that fails is not tested again, and the others continue. One that hangs, reboots or loses power is taken out of service.\n\n" +
 			"The results table shows each machine's health, its cabling, and any differences from similar machines or from hardware " +
 			"expectations.\n\n" +
 			"The exit code is 1 if a machine has failing hardware, does not meet an expectation or differs from similar machines. " +
@@ -128,12 +128,17 @@ func checkNodes(ctx context.Context, c *client.Client) *cli.Ring {
 	return nodes
 }
 
+// isOutage reports whether a request failed because of the node, and was not refused.
+func isOutage(err error) bool {
+	status := client.StatusOf(err)
+	return err != nil && (status == 0 || status >= http.StatusInternalServerError)
+}
+
 // requestAtAnyNode repeats a request at one node after another until a node responds.
 func requestAtAnyNode(ctx context.Context, nodes *cli.Ring, send func(*client.Client) (types.CheckTable, error)) (types.CheckTable, error) {
 	for began := time.Now(); ; nodes.Next() {
 		t, err := send(nodes.Asked())
-		refused := client.StatusOf(err) != 0 && client.StatusOf(err) < http.StatusInternalServerError
-		if err == nil || refused || time.Since(began) > outagePatience {
+		if !isOutage(err) || time.Since(began) > outagePatience {
 			return t, err
 		}
 		if err := installcmd.NextPoll(ctx); err != nil {
@@ -197,7 +202,10 @@ func showCheckTable(w io.Writer, t types.CheckTable) {
 			result = strings.ToUpper(result)
 		}
 		cli.Row(w, m.Name, result, m.Cells.Memory, m.Cells.Disks, m.Cells.Cables, m.Cells.NodeLink, age(m.ReadAt, t.Time), age(m.TestedAt, t.Time))
-		if m.NotTested != "" {
+		switch {
+		case m.Cells.Result == notPassed:
+			untested.Add("NOT PASSED", m.NotTested, m.Name)
+		case m.NotTested != "":
 			untested.Add("NOT TESTED", m.NotTested, m.Name)
 		}
 	}

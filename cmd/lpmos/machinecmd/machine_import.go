@@ -149,8 +149,11 @@ func machineExport(node *cli.Node) *cobra.Command {
 			"--format ansible prints the same as lpmos inventory --list.",
 		Args:    cobra.ArbitraryArgs,
 		Example: "  lpmos machine export > hosts.csv\n  lpmos machine export --format zone --domain example.org rack=r7",
-		RunE: node.With(func(cmd *cobra.Command, c *client.Client, args []string) error {
-			o.Select = cli.JoinWords(append(args, o.Select)...)
+		RunE: node.With(func(cmd *cobra.Command, c *client.Client, args []string) (err error) {
+			o.Select, err = filterOfArguments(cmd.Context(), c, args, o.Select)
+			if err != nil {
+				return err
+			}
 			if node.JSON {
 				if cmd.Flags().Changed("format") && o.Format != "json" {
 					return &cli.UsageError{Err: errors.New("specify --format or --json, not both")}

@@ -2,6 +2,7 @@ package machinecmd
 
 import (
 	"io"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -18,9 +19,16 @@ func machineKnownHosts(node *cli.Node) *cobra.Command {
 			"reported without TLS, so trust them only if you trust the provisioning network.",
 		Example: "  lpmos machine known-hosts > rack_hosts\n  lpmos machine known-hosts rack=r7 > r7_hosts",
 		RunE: node.With(func(cmd *cobra.Command, c *client.Client, args []string) error {
-			list, err := c.KnownHosts(cmd.Context(), cli.JoinWords(append(args, filter)...))
+			filter, err := filterOfArguments(cmd.Context(), c, args, filter)
 			if err != nil {
 				return err
+			}
+			list, err := c.KnownHosts(cmd.Context(), filter)
+			if err != nil {
+				return err
+			}
+			if len(list.Machines) == 0 && slices.ContainsFunc(args, mayBeName) {
+				return cli.NotFound("no host keys found: LPMOS has not installed an OS on %s", cli.JoinWords(args...))
 			}
 			if node.JSON {
 				return cli.PrintJSON(cmd.OutOrStdout(), list)

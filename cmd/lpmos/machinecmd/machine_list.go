@@ -39,7 +39,11 @@ func machineList(node *cli.Node) *cobra.Command {
 			if format != "table" && format != "csv" {
 				return &cli.UsageError{Err: errors.New("--format must be table or csv; for JSON, use --json")}
 			}
-			return listMachines(cmd, node, c, cli.JoinWords(append(args, filter)...), format == "csv")
+			filter, err := filterOfArguments(cmd.Context(), c, args, filter)
+			if err != nil {
+				return err
+			}
+			return listMachines(cmd, node, c, filter, format == "csv")
 		})}
 	confirm.SelectFlag(cmd, &filter)
 	cmd.Flags().StringVar(&format, "format", "table", "output format: `table or csv`")

@@ -3,9 +3,11 @@ package poolcmd
 import (
 	"cmp"
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"io"
+	"net/http"
 	"strings"
 	"time"
 
@@ -30,7 +32,7 @@ func MachineAllocate(node *cli.Node) *cobra.Command {
 		Long: "Allocates --count free machines, or none if too few are available. Until they are returned, only you and admins " +
 			"can install them, erase them or control their power.\n\n" +
 			"With --preset or any other install setting, the OS is installed without a prompt. Add --wait to print the login details.\n\n" +
-			"Repeating the command with the same --for and --select returns the same machines without reinstalling them. To get more, increase --count.",
+			"Every run gets other machines. Only a run with the same --request-id returns the same machines, without reinstalling them.",
 		Example: `  lpmos machine allocate --pool lab --for 'kernel tests' --until 3d
   # Two large machines, installed and ready for ssh
   lpmos machine allocate --count 2 --select 'memory>=256G' \
@@ -43,6 +45,7 @@ func MachineAllocate(node *cli.Node) *cobra.Command {
 	f.StringVar(&req.Purpose, "for", "", "`text` describing the purpose of the allocation, visible to other users")
 	f.String("until", "", untilHelp)
 	f.StringVar(&req.Group, "group", "", "allocate to the group with this `name` instead of yourself")
+	f.StringVar(&req.Key, "request-id", "", "unique `ID` that makes the command safe to repeat, such as a CI job's ID (default: a new ID)")
 	f.BoolVar(&wait, "wait", false, "show progress until the machines have booted")
 	f.Var(&waitLimit, "wait-for-machines", "if too few machines are free, wait up to this `time`, such as 2h")
 	readInstall := installcmd.OptionalInstall(cmd)
@@ -62,14 +65,31 @@ func MachineAllocate(node *cli.Node) *cobra.Command {
 		if err != nil {
 			return err
 		}
+		req.Key = cmp.Or(req.Key, rand.Text())
 		got, err := allocateWhenFree(cmd, c, name, req, waitLimit)
 		if err != nil {
+			if status := client.StatusOf(err); status == 0 || status >= http.StatusInternalServerError {
+				offerRepeat(cmd, "machines may have been allocated; to repeat the request without allocating twice", req.Key)
+			}
 			return err
 		}
-		return report(cmd, node, c, got, wait && req.Install != nil)
+		err = report(cmd, node, c, got, wait && req.Install != nil)
+		switch {
+		case err != nil:
+			offerRepeat(cmd, "to repeat the command for the same machines", req.Key)
+		case len(got.Batches) > 0 && !wait:
+			offerRepeat(cmd, "to follow the install and print the login details", req.Key, "--wait")
+		}
+		return err
 	})
 	installcmd.UserDataFlags(cmd)
 	return cmd
+}
+
+// offerRepeat ends the command with itself and its request ID, without which a repeat would allocate more machines.
+func offerRepeat(cmd *cobra.Command, purpose, requestID string, flags ...string) {
+	flags = append(flags, "--request-id")
+	cli.OfferCommands(cmd, purpose, cli.SameCommand(cmd, flags, append(flags, requestID)...))
 }
 
 func choosePool(ctx context.Context, c *client.Client, named string) (string, error) {
@@ -114,7 +134,7 @@ func endIn(cmd *cobra.Command) (types.AllocationEnd, error) {
 func report(cmd *cobra.Command, node *cli.Node, c *client.Client, got types.Allocated, wait bool) error {
 	notes := cmd.ErrOrStderr()
 	if got.Earlier > 0 {
-		cli.Row(notes, "you already had "+plain.Count(got.Earlier, "machine")+" allocated for this purpose; to change the expiry, use lpmos machine extend")
+		cli.Row(notes, "you already had "+plain.Count(got.Earlier, "machine")+" allocated with this request ID; to change the expiry, use lpmos machine extend")
 	}
 	for _, warning := range got.Warnings {
 		cli.Row(notes, "warning: "+warning)
@@ -127,9 +147,6 @@ func report(cmd *cobra.Command, node *cli.Node, c *client.Client, got types.Allo
 		failure = fmt.Errorf("the machines are allocated to you, but some installs did not start: %s", got.Problem)
 	}
 	err := node.Print(cmd.OutOrStdout(), got, func(w io.Writer) { showHeld(w, got.Machines) })
-	if len(got.Batches) > 0 && !wait {
-		cli.Row(notes, "hint: repeat the command with --wait to follow the install and print the login details")
-	}
 	return cmp.Or(err, failure)
 }
 

@@ -38,7 +38,7 @@ func (c *Client) ApprovePool(ctx context.Context, name string, a types.BatchAppr
 	return call[types.MachinePool](ctx, c, http.MethodPost, segment("pools", name, "approve"), nil, a)
 }
 
-// Allocate takes machines from a pool, all or none. It is safe to repeat.
+// Allocate takes machines from a pool, all or none. It is safe to repeat if the request has a Key.
 func (c *Client) Allocate(ctx context.Context, pool string, r types.AllocationRequest) (types.Allocated, error) {
 	return call[types.Allocated](ctx, c, http.MethodPost, segment("pools", pool, "allocate"), nil, r)
 }

@@ -101,7 +101,7 @@ type AllocationRequest struct {
 	Purpose string `json:"purpose" maxLength:"256"`
 	Group   string `json:"group,omitempty" maxLength:"256" doc:"Group to allocate the machines to. Defaults to the caller or, for an API token, the group with the token's name"`
 	AllocationEnd
-	Key      string             `json:"key,omitempty" maxLength:"512" doc:"Idempotency key. Repeating a request with the same key, for the same user or group, returns the same machines. Defaults to a combination of the purpose and select fields"`
+	Key      string             `json:"key,omitempty" maxLength:"512" doc:"Idempotency key. Repeating a request with the same key, for the same user or group, returns the same machines. Without a key, every request gets other machines"`
 	TakeOver bool               `json:"take_over,omitempty" doc:"Resume an interrupted request: take over the allocations created with the same key field, and give them a new ID. Returns 412 if one is already marked as complete"`
 	Install  *AllocationInstall `json:"install,omitempty" doc:"Install an OS on the allocated machines with these settings. Only machines compatible with the settings are allocated. Repeating the request does not reinstall them"`
 

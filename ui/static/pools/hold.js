@@ -69,12 +69,13 @@ export function allocate(app, pools) {
     /** @type {API.Holder[]} */
     const groups = app.socket.who?.holders?.slice(1) ?? [];
     const group = h('select', null, options([['', 'Only me'], ...groups.map(({ name }) => [name, `Group ${name}`])]));
+    const key = crypto.getRandomValues(new Uint32Array(4)).join('-'); // so that a second click allocates nothing more
     openForm({
       title: 'Allocate machines', button: 'Allocate', done: showRemarks,
       body: [field('pool', 'Pool', pool), field('count', 'Number of machines', count), field('select', 'Filter', select, 'Same syntax as the machine list. Leave empty for any machine.'),
         field('purpose', 'Purpose', purpose, 'Visible to other users.'), time.el, groups.length > 0 && field('group', 'Holder', group), install.els],
       save: () => call('POST', `/pools/${encodeURIComponent(pool.value)}/allocate`, {
-        count: Number(count.value), select: select.value.trim(), purpose: purpose.value, seconds: time.seconds(), group: group.value, install: install.read(),
+        count: Number(count.value), select: select.value.trim(), purpose: purpose.value, seconds: time.seconds(), group: group.value, install: install.read(), key,
       }),
     });
   });
@@ -90,7 +91,7 @@ function showRemarks({ machines, earlier = 0, warnings = [], problem }) {
     title: `${plural(machines.length, 'machine', 'machines')} allocated`, narrow: true, cancel: 'Close',
     body: [
       h('p', null, h('b', null, someOf(machines.map((m) => m.name)))),
-      earlier > 0 && h('p', null, `You already had ${plural(earlier, 'machine', 'machines')} for this purpose. To get more, request a higher total.`),
+      earlier > 0 && h('p', null, `Your earlier attempt had already allocated ${plural(earlier, 'machine', 'machines')}.`),
       problem && h('p.note.bad', null, `Some installs did not start: ${problem}`),
       warnings.length > 0 && h('details.note', { open: warnings.length <= 3 },
         h('summary', null, plural(warnings.length, 'warning', 'warnings')),
