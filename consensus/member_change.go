@@ -8,6 +8,9 @@ import (
 	"log/slog"
 	"math"
 	"net/http"
+	"slices"
+	"strings"
+	"sync"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -150,9 +153,21 @@ func (n *Node) changeHere(ctx context.Context, c change) error {
 	if voter && n.voters() == 1 && (c.Op == opRemove || c.Op == opDemote || c.Op == opRefill) {
 		return refused("%s is the only voting node: promote another first (lpmos node promote NODE)", name)
 	}
+	var successor string
+	if voter && (c.Op == opRemove || c.Op == opDemote) {
+		reachable, dead := n.probeVotersExcept(s.ID)
+		if len(reachable) <= len(dead) {
+			return refused("cannot %s %s because the remaining voters would have no quorum: %s is unreachable; "+
+				"bring it back first, or if it is permanently lost, run lpmos node remove %s",
+				c.Op, name, strings.Join(dead, " is unreachable and "), dead[0])
+		}
+		if len(dead) > 0 {
+			successor = reachable[0] // Raft might choose a dead one
+		}
+	}
 	if c.ID == n.dir.id && (c.Op == opRemove || c.Op == opDemote || c.Op == opRefill) {
 		// The next leader carries it out and answers.
-		if err := n.handOver(""); err != nil {
+		if err := n.handOver(successor); err != nil {
 			return fmt.Errorf("transfer leadership before leaving: %w", err)
 		}
 		return ErrNotReady
@@ -182,7 +197,7 @@ func (n *Node) changeHere(ctx context.Context, c change) error {
 		if voter {
 			return n.recordPromotion(ctx, c)
 		}
-		if !n.peers.get(c.ID).up {
+		if !n.peers.get(c.ID).up || !n.answersNow(s) {
 			return refused("%s is unreachable; promoting it to voter would put quorum at risk", name)
 		}
 		if n.peers.get(c.ID).status.Filling {
@@ -239,6 +254,34 @@ func (n *Node) changeHere(ctx context.Context, c change) error {
 		return n.makeRoom(c.ID)
 	}
 	return nil
+}
+
+// answersNow asks a member, because the polls take seconds to notice that it has died.
+func (n *Node) answersNow(s raft.Server) bool {
+	if string(s.ID) == n.dir.id {
+		return true
+	}
+	_, err := n.greet(string(s.ID), string(s.Address))
+	return err == nil
+}
+
+// probeVotersExcept returns the IDs of the other voters that answer now, and the names of those that do not.
+func (n *Node) probeVotersExcept(leaving raft.ServerID) (reachable, dead []string) {
+	voters := slices.DeleteFunc(n.servers(), func(s raft.Server) bool { return s.ID == leaving || s.Suffrage != raft.Voter })
+	answers := make([]bool, len(voters))
+	var probes sync.WaitGroup
+	for i, s := range voters {
+		probes.Go(func() { answers[i] = n.answersNow(s) })
+	}
+	probes.Wait()
+	for i, s := range voters {
+		if answers[i] {
+			reachable = append(reachable, string(s.ID))
+		} else {
+			dead = append(dead, n.nameOf(string(s.ID)))
+		}
+	}
+	return reachable, dead
 }
 
 // recordPromotion clears a node's demotion, or else remembers its promotion, which overrides an earlier transfer.
