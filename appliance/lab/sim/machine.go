@@ -51,6 +51,7 @@ type machine struct {
 	cameUp  bool // the system on its disk has reported
 	hostKey string
 	pxeOff  atomic.Bool // in its BIOS settings
+	hung    atomic.Bool
 
 	mu       sync.Mutex
 	at       string // the step it is at

@@ -17,6 +17,8 @@ type supply struct {
 	run   func(ctx context.Context, netboot bool) // the machine, until its power is cut
 	card  *card
 
+	isHung func() bool // may be nil
+
 	postTime atomic.Int64 // the time.Duration from the next power-on to the boot
 
 	mu      sync.Mutex
@@ -65,8 +67,13 @@ func (s *supply) PowerOff() error {
 	return nil
 }
 
-// PressButton shuts the machine down, which takes no time.
-func (s *supply) PressButton() error { return s.PowerOff() }
+// PressButton shuts the machine down, which takes no time. A hung OS ignores the button.
+func (s *supply) PressButton() error {
+	if s.isHung != nil && s.isHung() {
+		return nil
+	}
+	return s.PowerOff()
+}
 
 func (s *supply) Serial() (io.ReadWriteCloser, error) {
 	return nil, errors.New("a simulated machine has no serial port")

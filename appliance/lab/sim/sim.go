@@ -171,7 +171,7 @@ func Run(ctx context.Context, o Options) (Result, error) {
 	all.Go(func() { use.watch(fleet) })
 	for i := range o.Machines {
 		m := r.newMachine(o.First + i)
-		power := &supply{fleet: fleet, run: m.run, card: m.card}
+		power := &supply{fleet: fleet, run: m.run, card: m.card, isHung: m.hung.Load}
 		if o.AddBMC != nil {
 			inv := m.hw.inv
 			config := bmcsim.Config{Host: power, UUID: inv.System.UUID, Serial: inv.System.Serial, UEFI: inv.Firmware.Mode == "uefi"}

@@ -55,6 +55,8 @@ func (m *machine) disk(ctx context.Context, script string) error {
 func (m *machine) runOS(ctx context.Context, plan wire.Plan, behavior OSBehavior, homes []string, lease pxeclient.Lease) {
 	m.runServices(ctx, plan, behavior, homes, lease)
 	if ctx.Err() == nil {
+		m.hung.Store(true)
+		defer m.hung.Store(false)
 		m.card.dropAddress()
 		m.r.Say("%s hangs until it is restarted", m.name())
 		<-ctx.Done()
