@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"net/netip"
@@ -9,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/netboot"
 )
 
@@ -36,13 +38,13 @@ func (e *NetworkError) Reason() string {
 	return e.Key + ": " + text
 }
 
-// NormalizeSetting validates one setting of a network as the file's are validated, and returns its usual
+// NormalizeSetting validates a new value for one setting of a network, and returns its usual
 // spelling. The error is a *NetworkError.
 func NormalizeSetting(network netip.Prefix, key, text string) (string, error) {
 	var n Network
 	err := n.set(key, text)
 	if err == nil {
-		err = n.checkIn(network)
+		err = cmp.Or(n.checkIn(network), n.checkHosts(network))
 	}
 	if err != nil {
 		return "", &NetworkError{Network: network.String(), Key: key, Err: err}
@@ -56,6 +58,22 @@ func (n Network) checkIn(network netip.Prefix) error {
 		return err
 	}
 	return netboot.CheckNetwork(converted)
+}
+
+// checkHosts refuses servers at addresses that a machine cannot reach. It is not part of checkIn, so that a network
+// which already has such a value is still served.
+func (n Network) checkHosts(network netip.Prefix) error {
+	for _, text := range allValues(slices.Concat(n.Router.All(), n.DNS, n.NTP, n.Relays)) {
+		addr, err := netip.ParseAddr(text)
+		switch {
+		case err != nil || !addr.Is4(): // checkIn reports it
+		case network.Contains(addr) && plain.IsNetworkEnd(network.String(), addr):
+			return fmt.Errorf("%s is the network or broadcast address of %s; use the IP address of a host", addr, network)
+		case !network.Contains(addr) && !addr.IsGlobalUnicast() && !addr.IsLinkLocalUnicast():
+			return fmt.Errorf("machines cannot reach a server at %s; use its IP address on the network", addr)
+		}
+	}
+	return nil
 }
 
 // set replaces one of the storedKeys. Empty text means none.

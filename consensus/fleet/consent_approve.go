@@ -64,7 +64,10 @@ func (s *State) sign(a *candidate, whySecond string, c Command) error {
 		TiedTo: s.TiedTo(c.ActorID), ExpiresAt: c.At.Add(s.Policy().ApprovalLife)}
 	approval.AnyContents = s.approvedByIdentity(a, nil)
 	if whySecond != "" {
-		first := consent.ValidFirstApproval(c.At)
+		if err := s.CheckApprover(c); err != nil {
+			return err
+		}
+		first := s.CountedFirstApproval(consent, c.At)
 		if first == nil {
 			consent.FirstApproval, consent.ExpiredAt = approval, time.Time{}
 			return nil
@@ -80,6 +83,31 @@ func (s *State) sign(a *candidate, whySecond string, c Command) error {
 	consent.ExpiredAt = time.Time{}
 	s.allowPower(consent, d.Power, c.At)
 	return nil
+}
+
+// isBarredApprover reports whether the policy ignores this actor. Whoever has access to a node is local, and may also
+// have an account, so local would let one person give both approvals.
+func (s *State) isBarredApprover(actorID string) bool {
+	return actorID == people.LocalName && s.Policy().SecondApprover == SecondAlways && s.level >= LevelDefaults
+}
+
+// CheckApprover returns an error if the actor of c can give neither of two approvals.
+func (s *State) CheckApprover(c Command) error {
+	if !s.isBarredApprover(c.ActorID) {
+		return nil
+	}
+	return refuse(Conflict, "the policy always requires two people, so local, its login links and its API tokens cannot approve; "+
+		"sign in with your own account in the dashboard, or with lpmos login ADDRESS and then --node ADDRESS; "+
+		"to change the policy, run lpmos policy set --second-approver cap")
+}
+
+// CountedFirstApproval is ValidFirstApproval without one that local gave before the policy barred it.
+func (s *State) CountedFirstApproval(consent *Consent, at time.Time) *Approval {
+	first := consent.ValidFirstApproval(at)
+	if first != nil && s.isBarredApprover(first.ByID) {
+		return nil
+	}
+	return first
 }
 
 // NotSecond says why the actor of c cannot give the second approval, or "". That takes a different

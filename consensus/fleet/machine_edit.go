@@ -136,6 +136,10 @@ func (s *State) planEdit(e MachineEdit, at time.Time) (r EditResult) {
 	if r.Refusal = s.setAddress(&m, old, e, at); r.Refusal != nil {
 		return r
 	}
+	if err := m.checkNetworkChanges(old.Record); err != nil && s.level >= LevelDefaults {
+		r.Refusal = err
+		return r
+	}
 	r.Refusal = s.setFurtherNICs(&m, old, e, at, &r)
 	if r.Refusal != nil {
 		return r

@@ -143,3 +143,14 @@ func recordChanges(old, m *Machine) (changes []audit.Phrase) {
 	}
 	return changes
 }
+
+// checkNetworkChanges refuses a new gateway or DNS server that cannot work. Stored ones do not block other edits.
+func (r Record) checkNetworkChanges(old Record) *Error {
+	isNew := r.Gateway != old.Gateway || r.Address != old.Address
+	subnet, _ := netip.ParsePrefix(r.Address)
+	gateway, _ := netip.ParseAddr(r.Gateway)
+	if isNew && subnet.Contains(gateway) && plain.IsNetworkEnd(r.Address, gateway) {
+		return invalid("gateway", "gateway %s is the network or broadcast address of %s; use the router's address", gateway, subnet.Masked())
+	}
+	return settings.CheckNewDNS("dns", r.DNS, old.DNS)
+}

@@ -1,7 +1,10 @@
 package fleet
 
 import (
+	"maps"
 	"net/netip"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/lpmos/lpmos/consensus/fleet/audit"
@@ -176,8 +179,13 @@ func (s *State) newMachineOfRow(b AdoptBMCs, found FoundBMC, at time.Time) (*Mac
 // NameFor returns the name that a new machine gets. The last resort is its id.
 func (s *State) NameFor(id string, ids IDs) string { return s.firstName(id, ids) }
 
-// CheckLabels says why a machine could not have the labels.
+// CheckLabels says why discovered machines cannot get the labels.
 func CheckLabels(labels map[string]string) error {
+	for _, key := range slices.Sorted(maps.Keys(labels)) {
+		if _, rest, _ := strings.Cut(labels[key], " "); strings.Contains(rest, "=") {
+			return invalid("labels", "the value %.70q of label %.70s looks like several labels; pass each label separately", labels[key], key)
+		}
+	}
 	if err := new(Record).setLabels(labels); err != nil {
 		return err
 	}

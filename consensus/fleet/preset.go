@@ -1,6 +1,7 @@
 package fleet
 
 import (
+	"cmp"
 	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/consensus/fleet/audit"
 )
@@ -49,6 +50,9 @@ func (b PutPreset) apply(s *State, c Command) (any, error) {
 		return nil, invalid("skip_clear", "a preset cannot leave old data on encrypted disks; add --skip-clear to each install")
 	}
 	if err := p.Check(); err != nil {
+		return nil, err
+	}
+	if err := p.Network.CheckChanges(cmp.Or(old, &Preset{}).Network); err != nil && s.level >= LevelDefaults {
 		return nil, err
 	}
 	if !b.DefaultAsGiven || s.level < LevelConsent {

@@ -79,7 +79,7 @@ func TestBothApproversMustChooseAnyContents(t *testing.T) {
 		{false, true, "approved only the contents shown"},
 	} {
 		t.Run(fmt.Sprint(c.first, c.second), func(t *testing.T) {
-			r := runningRack(t)
+			r := runningRack(t).as("anna", people.Admin)
 			r.ask("PUT /policy", `{"approval_cap":10,"approval_window_minutes":10,"second_approver":"always"}`, 200)
 			a := r.tick(r.ask("POST /batches/plan", restartFirst, 200))
 			a.Restart = true

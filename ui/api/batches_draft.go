@@ -144,7 +144,7 @@ func (s *Server) draftNew(req types.BatchRequest, plans []fleet.BatchPlan) (*bat
 // chooseSettings works out the draft's settings. It returns those that are not just defaults.
 func (s *Server) chooseSettings(d *batchDraft, preset string, asked fleet.Settings, plans []fleet.BatchPlan) (fleet.Settings, error) {
 	asked, err := s.checkSettings(asked)
-	if err != nil {
+	if err := cmp.Or(err, asked.Network.CheckChanges(nil)); err != nil {
 		return asked, s.inSettings("body.settings.", err)
 	}
 	st := d.state
@@ -191,7 +191,7 @@ func (s *Server) chooseOverrides(d *batchDraft, preset string, asked fleet.Setti
 	if err == nil && asked.Image != "" {
 		asked.Image, err = s.imageNamed(asked.Image)
 	}
-	if err != nil {
+	if err := cmp.Or(err, asked.Network.CheckChanges(nil)); err != nil {
 		return asked, s.inSettings("body.settings.", err)
 	}
 	d.settings = asked

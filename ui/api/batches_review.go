@@ -223,9 +223,13 @@ func (s *Server) second(ctx context.Context, st *fleet.State, n int, consents ..
 	v.Reason = needsSecond + reason
 	caller, canSign := actorOf(ctx), false
 	v.Until, v.MayLift = st.CapEnds(n, now), st.MayLiftCap(caller)
+	if err := st.CheckApprover(caller); err != nil {
+		v.Refusal = err.Error()
+		return v
+	}
 	for _, consent := range consents {
 		v.Refusal = ""
-		if first := consent.ValidFirstApproval(now); first != nil {
+		if first := st.CountedFirstApproval(consent, now); first != nil {
 			v.First, v.Refusal = first.By, notSecond(st, first, caller)
 		}
 		canSign = canSign || v.Refusal == ""

@@ -90,6 +90,7 @@ func TestBeyondTheCapItTakesTwo(t *testing.T) {
 		`{"approval_cap":1,"approval_window_minutes":10,"second_approver":"sometimes"}`, `{}`} {
 		answer(t, s, "PUT", "/api/v1/policy", bad, 400)
 	}
+	answer(t, s, "PUT", "/api/v1/policy", `{"approval_cap":1,"approval_window_minutes":1440,"second_approver":"cap"}`, 200)
 	seen := answer(t, s, "GET", "/api/v1/tasks/t-03", "", 200)
 	body := fmt.Sprintf(`{"approved":true,"plan_hash":%q,"confirm_serial":%q}`, seen["plan_hash"], seen["confirm"])
 	v := answer(t, s, "PUT", "/api/v1/tasks/t-03/approve", body, 200)
@@ -217,7 +218,7 @@ func TestATokenIsNoSecondPerson(t *testing.T) {
 	p.wants(200, `a second approver is required"`, "oli", "GET", "/api/v1/tasks/t-03", "")
 	p.wants(409, "already approved task t-03", p.token("olis", "u-oli", people.Operator), "PUT", path, body)
 	p.wants(409, "is an API token", p.token("anns", "u-ann", people.Admin), "PUT", path, body)
-	p.wants(409, "is an API token", p.token("local's", "", people.Admin), "PUT", path, body)
+	p.wants(409, "sign in with your own account", p.token("local's", "", people.Admin), "PUT", path, body)
 	p.wants(200, `"status":"approved"`, "bob", "PUT", path, body)
 }
 

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/fleet/people"
 	"github.com/lpmos/lpmos/ui/api/types"
 	"github.com/lpmos/lpmos/ui/auth"
 )
@@ -38,13 +39,15 @@ func (s *Server) holderNamed(user, group string) (holder fleet.Holder, err error
 	if group != "" {
 		return fleet.Holder{Name: group}, nil
 	}
-	s.cfg.Cluster.View(func(st *fleet.State) {
-		if u := st.UserByName(user); u != nil {
-			holder = fleet.Holder{Name: u.Name, UserID: u.ID}
-		}
-	})
-	if holder.UserID == "" {
+	var u *people.User
+	s.cfg.Cluster.View(func(st *fleet.State) { u = st.UserByName(user) })
+	switch {
+	case u == nil:
 		return holder, fieldProblem("user", fmt.Sprintf("user %.64q not found; for an API token, specify the token name as the group", user))
+	case u.Disabled:
+		return holder, fieldProblem("user", fmt.Sprintf("user %s is disabled and could not use the machine; enable the user first", u.Name))
+	case !u.Role.AtLeast(people.Holder):
+		return holder, fieldProblem("user", fmt.Sprintf("user %s is a %s and could not use the machine; give them the holder role first", u.Name, u.Role))
 	}
-	return holder, nil
+	return fleet.Holder{Name: u.Name, UserID: u.ID}, nil
 }

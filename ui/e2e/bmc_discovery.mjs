@@ -58,8 +58,8 @@ async function discover() {
   await page.fill('#f-password', password);
   await page.fill('#f-labels', 'rack');
   await next();
-  await sees('#w-labels', 'KEY=VALUE');
-  await page.fill('#f-labels', 'rack=r7');
+  await sees('#w-labels', 'key=value');
+  await page.fill('#f-labels', 'rack=r7 row=2');
   await looksRight('hosts');
   await next();
   await sees('dialog [data-confirm]', 'Save 4 BMCs and 3 new machines');

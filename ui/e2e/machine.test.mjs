@@ -255,6 +255,14 @@ test('a second approver is announced, and the review is offered only to those wh
   await policy('always');
   t.after(() => policy('cap'));
   await openMachine(4);
+  await act('install'); // without an account, as after a login link
+  await sees('dialog .second', /You cannot approve this.*sign in with your own account/);
+  await looksRight('local-approver');
+  await page.keyboard.press('Escape');
+  await closed();
+
+  await page.setExtraHTTPHeaders({ 'X-Test-User': 'anna' });
+  t.after(() => page.setExtraHTTPHeaders({}));
   await act('install');
   await sees('dialog .second', /Two approvals are required.*change the policy/);
   await sees(erase, 'first approval');

@@ -51,7 +51,7 @@ func TestARackIsDiscoveredInTheBrowser(t *testing.T) {
 	if refused, unticked := bmcs[5].State().Logins, bmcs[6].State().Logins; refused != 1 || unticked != 0 {
 		t.Errorf("the BMC with another password had %d logins and the unticked one %d, want 1 and 0", refused, unticked)
 	}
-	if added, err := c.SelectMachines(t.Context(), "rack=r7"); err != nil || len(added) != 3 {
+	if added, err := c.SelectMachines(t.Context(), "rack=r7 row=2"); err != nil || len(added) != 3 {
 		t.Errorf("%d machines have the label, want 3 (%v)", len(added), err)
 	}
 }

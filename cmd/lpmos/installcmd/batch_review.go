@@ -261,7 +261,11 @@ func (r *reviewFlags) run(cmd *cobra.Command, node *cli.Node, c *client.Client, 
 		return cmp.Or(err, r.soleRefusal(review), leftOutError(ch.leftOut))
 	}
 	if second := review.Second; second.Refusal != "" && !r.overCap {
-		return &cli.Hinted{Err: &cli.ConflictError{Err: errors.New(second.Refusal)}, Hint: second.Text}
+		refusal := &cli.ConflictError{Err: errors.New(second.Refusal)}
+		if second.First == "" { // the caller can give neither approval, and the refusal says what to do
+			return refusal
+		}
+		return &cli.Hinted{Err: refusal, Hint: second.Text}
 	}
 	// The review belongs with the question, so it stays visible when the result is piped.
 	if err := cli.Table(cmd.ErrOrStderr(), func(w io.Writer) { r.show(w, review, ch) }); err != nil {

@@ -361,8 +361,9 @@ func routesFrom(n settings.FormNetwork, m *planning.Machine, addresses []netip.P
 		isOnEveryLink := via.Is6() && via.IsLinkLocalUnicast()
 		outside := address.IsValid() && !address.Contains(via) && !isOnEveryLink
 		mayBeOutside := r.OnLink || address.IsSingleIP()
+		isNoHost := via.Is4() && address.Contains(via) && plain.IsNetworkEnd(address.String(), via)
 		switch {
-		case via == address.Addr(), outside && !settings.IsRouter(via) && !settings.IsRouter6(via):
+		case via == address.Addr(), isNoHost, outside && !settings.IsRouter(via) && !settings.IsRouter6(via):
 			return nil, conflict(found("gateway_unreachable", "machine", m.Name, "gateway", via, "address", address))
 		case outside && !mayBeOutside:
 			return nil, conflict(found("gateway_outside_prefix", "machine", m.Name, "gateway", via, "address", address))

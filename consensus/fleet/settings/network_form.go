@@ -144,12 +144,9 @@ func (f *NetworkForm) Check() error {
 	// Different rules may still select the same NIC. That is detected when a machine's plan is made.
 	cards := make([][]string, len(networks))
 	for place, n := range networks {
-		for _, rule := range n.Cards {
-			card := plainCard(rule)
-			if slices.Contains(cards[place], card) {
-				return networkFault(place, "cards", "the bond lists NIC %s twice", card)
-			}
-			cards[place] = append(cards[place], card)
+		var err error
+		if cards[place], err = distinctCards(place, n.Cards); err != nil {
+			return err
 		}
 	}
 	if len(f.Cards) == 0 {

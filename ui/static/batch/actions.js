@@ -9,6 +9,7 @@ import { ask, errorNote, open as askAboutTask, pendingErases, show } from '../li
 import { askWithEffects } from '../power/effects.js';
 import { field, options, textInput } from '../lib/fields.js';
 import { h } from '../lib/html.js';
+import { parseLabels } from '../lib/labels.js';
 import { powerQuestion, restartChoice } from '../power/questions.js';
 import { styles } from '../lib/styles.js';
 import { plural } from '../lib/text.js';
@@ -114,15 +115,6 @@ const questions = {
     };
   },
 };
-
-/** @param {string} text such as: rack=r7, owner="web team" */
-function parseLabels(text) {
-  return Object.fromEntries((text.match(/(?:"[^"]*"|[^\s,])+/g) ?? [text]).map((word) => {
-    const pair = /^([^="]+)=(?:"([^"]*)"|([^"]*))$/.exec(word);
-    if (!pair) throw new Refused(0, { detail: `Invalid label “${word}”. Use key=value, and quote values that contain spaces.` });
-    return [pair[1], pair[2] ?? pair[3]];
-  }));
-}
 
 /** Names the machines that a request left out, if any. @param {Pick<API.Outcome, 'name'|'problem'>[]} outcomes */
 export function showRefusals(outcomes) {

@@ -1,11 +1,12 @@
 // @ts-check
 // The dialog that finds the BMCs of a network: scan, agree to the hosts with the password, confirm one table.
 
-import { api, call, Refused } from '../client/api.js';
+import { api, call } from '../client/api.js';
 import { command } from '../lib/command.js';
 import { show } from '../lib/dialogs.js';
 import { field, showError, textInput } from '../lib/fields.js';
 import { h } from '../lib/html.js';
+import { parseLabels } from '../lib/labels.js';
 import { manual } from '../lib/manual.js';
 import { mono, stackingTable } from '../lib/sheet.js';
 import { styles } from '../lib/styles.js';
@@ -179,9 +180,9 @@ class DiscoveryDialog {
         host.problem ?? (host.machine && `already assigned to ${host.machine}`)])),
       h('div.pair', null, field('user', 'Username', user),
         field('password', 'Password', password, d.user ? 'Leave empty to use this network’s stored password.' : ''),
-        field('labels', 'Labels for new machines', labels, 'Optional. Comma-separated KEY=VALUE pairs.')),
+        field('labels', 'Labels for new machines', labels, 'Optional. For example: rack=r7 row=2')),
     ], '', async () => {
-      const login = { hosts: chosen(), user: user.value.trim(), password: password.value, labels: readLabels(labels.value) };
+      const login = { hosts: chosen(), user: user.value.trim(), password: password.value, labels: labels.value.trim() ? parseLabels(labels.value) : {} };
       const read = await this.#follow(await call('POST', `${this.#path}/login`, login));
       if (read) this.#askConfirmation(read);
     });
@@ -211,16 +212,6 @@ class DiscoveryDialog {
     });
     lead.focus(); // not the button: a second Enter must not confirm what nobody has read
   }
-}
-
-/** @param {string} text @returns {Record<string, string>} */
-function readLabels(text) {
-  const pairs = text.split(',').map((pair) => pair.trim()).filter(Boolean);
-  return Object.fromEntries(pairs.map((pair) => {
-    const at = pair.indexOf('=');
-    if (at < 1) throw new Refused(400, { errors: [{ location: 'body.labels', message: `invalid label ${pair}; use KEY=VALUE` }] });
-    return [pair.slice(0, at), pair.slice(at + 1)];
-  }));
 }
 
 /** @param {API.DiscoveredBMC} row */

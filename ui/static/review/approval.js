@@ -45,6 +45,7 @@ export class SecondPerson {
     const { first, refusal, until } = second;
     if (this.isLifted(second)) return [h('b', null, 'The approval cap is overridden for this approval only.'), ' The policy is unchanged.'];
     if (first) return [h('b', null, `${first} approved this.`), ' ', refusal ? notYours(refusal) : 'Nothing is erased until you give the second approval.'];
+    if (refusal) return [h('b', null, 'You cannot approve this:'), ` ${refusal}.`];
     const leave = (/** @type {any} */ e) => {
       const dialog = e.target.closest('dialog');
       dismiss(dialog);
