@@ -48,10 +48,14 @@ func hiddenProblems(m *fleet.Machine, now time.Time) (kinds []types.ProblemKind)
 	if m.Power.Failed() != nil && m.RunsAgent() { // the failure is listed instead
 		kinds = append(kinds, types.ProblemLost)
 	}
+	if m.IsOff() && m.Unfinished { // the interrupted write is listed instead
+		kinds = append(kinds, types.ProblemLost)
+	}
 	if isDown && m.HasBMC() && m.Power.State == "" { // only the BMC shows a power-off during an install
 		kinds = append(kinds, types.ProblemFailed)
 	}
-	if m.HasBMC() && m.Power.State == "" && m.Power.Problem == nil { // the BMC is being tried again
+	isUntested := m.Power.Problem == nil || m.Power.Problem.Is(fleet.ProblemDisconnected)
+	if m.HasBMC() && m.Power.State == "" && isUntested { // it is being tried again, or no node can ask it
 		kinds = append(kinds, types.ProblemBMC)
 	}
 	return kinds
