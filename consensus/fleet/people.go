@@ -107,7 +107,8 @@ func (b TieUser) apply(s *State, c Command) (any, error) {
 // changePeople hands the directory to a rule of package people.
 func (s *State) changePeople(c Command) *people.Change {
 	return &people.Change{Directory: &s.Directory, Journal: peopleJournal{s, c}, At: c.At, Actor: c.Actor, ActorID: c.ActorID,
-		KeepsExpired: s.level >= LevelObserved, KeepsClientSecret: s.level >= LevelOutages, RecordsOldIssuer: s.level >= LevelDefaults}
+		KeepsExpired: s.level >= LevelObserved, KeepsClientSecret: s.level >= LevelOutages,
+		AuditsOwnedTokens: s.level >= LevelDefaults, RecordsOldIssuer: s.level >= LevelDefaults}
 }
 
 // peopleJournal turns what such a rule does into events and audit records.

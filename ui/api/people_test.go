@@ -33,8 +33,11 @@ func TestATokenMakesNoOtherWayIn(t *testing.T) {
 		t.Fatalf("bob was answered %d: %s (%v)", w.Code, w.Body, err)
 	}
 	p.wants(200, "", made.Key, "GET", "/api/v1/users", "")
+	p.wants(200, "", "ann", "PATCH", "/api/v1/users/bob", `{"role":"operator"}`)
+	p.wants(200, "was lowered to role operator along with its owner bob", "ann", "GET", "/api/v1/audit", "")
 	p.wants(204, "", "ann", "DELETE", "/api/v1/users/bob", "")
 	p.wants(401, "", made.Key, "GET", "/api/v1/users", "")
+	p.wants(200, "was revoked because its owner bob", "ann", "GET", "/api/v1/audit", "")
 }
 
 // A token is revoked by its id, or by a name that no other has.

@@ -43,4 +43,3 @@ func WarnBeforeForgetting(cmd *cobra.Command, c *client.Client, ids ...string) (
 	}
 	return len(notes.Order) > 0
 }
-

@@ -55,6 +55,8 @@ var CurrentWording = Wording{
 		"sign_in.failed":            "{count:#failed sign-in} for [user|user {user}][!user|unknown users], [several|most recently ]from {from:quoted or none}",
 		"token.created":             "{by} created API token {id} ({name:quoted}) with role {role}, valid until {expires}",
 		"token.deleted":             "{by} deleted API token {id} ({name:quoted})",
+		"token.revoked_with_owner":  "API token {id} ({name:quoted}, role {role}) was revoked because its owner {user} was disabled or deleted",
+		"token.lowered_with_owner":  "API token {id} ({name:quoted}) was lowered to role {role} along with its owner {user}",
 		"token.setup_code_created":  "{by} created a setup code, valid until {expires}",
 		"token.login_link_created":  "{by} created a login link for {user}, valid until {expires}",
 		"token.join_created":        "{by} created join token {id}, valid until {expires}",

@@ -43,6 +43,8 @@ type Change struct {
 	KeepsExpired bool // expired API tokens stay for a while; it depends on the log level
 	// KeepsClientSecret keeps the SSO client secret when the client changes. It depends on the log level.
 	KeepsClientSecret bool
+	// AuditsOwnedTokens records the API tokens that change with their owner. It depends on the log level.
+	AuditsOwnedTokens bool
 	// RecordsOldIssuer has the audit log name the issuer that is replaced. It depends on the log level.
 	RecordsOldIssuer bool
 }

@@ -177,6 +177,7 @@ func (c *Change) dropHeldBy(userID string) {
 	for _, v := range inOrder(c.apiTokens) {
 		if v.UserID == userID {
 			c.dropAPIToken(v)
+			c.recordFollowedOwner("token.revoked_with_owner", v)
 		}
 	}
 	for _, v := range inOrder(c.codes) {
@@ -193,7 +194,16 @@ func (c *Change) lowerTokensOf(u *User) {
 			lower := *v
 			lower.Role = u.Role
 			c.putAPIToken(&lower)
+			c.recordFollowedOwner("token.lowered_with_owner", &lower)
 		}
+	}
+}
+
+// recordFollowedOwner records what a change of a user did to one of their API tokens.
+func (c *Change) recordFollowedOwner(kind string, v *APIToken) {
+	if owner := c.users[v.UserID]; owner != nil && c.AuditsOwnedTokens {
+		args := audit.Args{"id": v.ID, "name": v.Name, "user": owner.Name, "role": v.Role}
+		c.Journal.Record(audit.Record{By: c.Actor, User: owner.Name}, audit.Fact{Kind: kind, Args: args})
 	}
 }
 

@@ -19,7 +19,7 @@ await styles('images/images.css');
 /** The largest file that can be an image, in bytes; the node refuses others, too. */
 const largest = 64 * 2 ** 30;
 
-/** The uploads of this browser tab that are under way, by the name of the image. @type {Map<string, AbortController>} */
+/** The uploads and URL imports of this browser tab that are under way, by the name of the image. @type {Map<string, AbortController>} */
 export const uploads = new Map();
 
 /** Opens the import of a file that was dropped or chosen. @param {App} app @param {File} file */
@@ -61,7 +61,7 @@ class ImportDialog {
       h('details', null, h('summary', null, 'Checksum verification'),
         h('div.inside-more', null, field('digest', 'SHA-256 or SHA-512', this.digest, 'Checksum of the file as published.'), this.sumsField)));
     this.outcome = h('div');
-    this.stop = h('button', { type: 'button', hidden: true, onclick: () => uploads.get(this.name.value.trim())?.abort() }, 'Cancel upload');
+    this.stop = h('button', { type: 'button', hidden: true, onclick: () => uploads.get(this.name.value.trim())?.abort() }, 'Cancel import');
     this.go = h('button.primary', { type: 'submit', data: { confirm: 'image' } }, 'Import image');
     this.dialog = show({ title: 'Add your own image', body: [this.form, this.outcome], buttons: [this.stop, this.go] });
     this.dialog.classList.add('image-import');
@@ -115,7 +115,7 @@ class ImportDialog {
     if (!file && !this.url.value.trim()) throw refusal('file', 'Choose a file or enter a URL.');
     if (file && file.size > largest) throw refusal('file', `This file is ${bytes(file.size)}. The limit is ${bytes(largest)}.`);
     if (!name) throw refusal('name', 'Enter a name for the image.');
-    if (uploads.has(name)) throw refusal('name', `Image ${name} is already being uploaded. Wait for the upload to finish, or choose another name.`);
+    if (uploads.has(name)) throw refusal('name', `Image ${name} is already being imported. Wait for the import to finish, or choose another name.`);
     const replace = !this.replaces.hidden; // only if the button says so
     if (!checksum) return { name, replace };
     // A line of sha256sum has the file name too.
@@ -130,8 +130,7 @@ class ImportDialog {
     try {
       const order = this.order();
       this.setBusy(true);
-      const image = await (this.file ? this.upload(this.file, order) : this.download(order));
-      this.finish(image);
+      this.finish(await this.run(order));
     } catch (e) {
       this.setBusy(false);
       this.sayReplaced(); // the name may have been taken meanwhile
@@ -142,37 +141,44 @@ class ImportDialog {
   /** @param {boolean} busy */
   setBusy(busy) {
     this.form.disabled = this.go.disabled = busy;
-    this.stop.hidden = !busy || !this.file;
+    this.stop.hidden = !busy;
     this.close.textContent = busy ? 'Continue in the background' : 'Cancel';
     this.outcome.replaceChildren(busy ? this.progress.el : '');
     (busy ? this.close : this.go).focus();
   }
 
-  /** @param {File} file @param {API.ImageOrder} order */
-  async upload(file, order) {
+  /** @param {API.ImageOrder} order */
+  async run(order) {
     const sending = new AbortController();
     uploads.set(order.name, sending);
     addEventListener('beforeunload', askBeforeLeaving);
-    /** @param {number} share */
-    const onshare = (share) => this.progress.show(share * file.size, file.size);
-    onshare(0);
     try {
-      return await api.upload(file, order, onshare, sending.signal);
+      return await (this.file ? this.upload(this.file, order, sending.signal) : this.download(order, sending.signal));
     } finally {
       uploads.delete(order.name);
       if (uploads.size === 0) removeEventListener('beforeunload', askBeforeLeaving);
     }
   }
 
-  /** @param {API.ImageOrder} order */
-  async download(order) {
+  /** @param {File} file @param {API.ImageOrder} order @param {AbortSignal} signal */
+  upload(file, order, signal) {
+    /** @param {number} share */
+    const onshare = (share) => this.progress.show(share * file.size, file.size);
+    onshare(0);
+    return api.upload(file, order, onshare, signal);
+  }
+
+  /** @param {API.ImageOrder} order @param {AbortSignal} signal */
+  async download(order, signal) {
     const onframe = (/** @type {API.FrameEvent} */ { detail: frame }) => {
       if (frame.type === 'import' && frame.import?.name === order.name) this.progress.show(frame.import.bytes_read, frame.import.bytes_total);
     };
     this.progress.show(0, 0);
     this.app.store.addEventListener('frame', onframe);
     try {
-      return await api.fetchImage({ ...order, url: this.url.value.trim(), sums: this.sums.value.trim() || undefined });
+      return await api.fetchImage({ ...order, url: this.url.value.trim(), sums: this.sums.value.trim() || undefined }, signal);
+    } catch (e) {
+      throw signal.aborted ? new Refused(0, { detail: 'The import was canceled.' }) : e;
     } finally {
       this.app.store.removeEventListener('frame', onframe);
     }
@@ -190,8 +196,7 @@ class ImportDialog {
   /** @param {unknown} error */
   fail(error) {
     if (!this.dialog.open) {
-      // The Images page lists the failure, but the user may be elsewhere.
-      if (!location.hash.startsWith('#/images')) this.app.header.warn(`Image ${this.name.value.trim()} was not imported: ${error instanceof Error ? error.message : error}`);
+      this.app.header.report(`Import of image ${this.name.value.trim()}: ${error instanceof Error ? error.message : error}`);
       return;
     }
     for (const fault of error instanceof Refused ? error.fields : []) {
@@ -201,5 +206,5 @@ class ImportDialog {
   }
 }
 
-/** Closing the tab would end an upload. @param {Event} e */
+/** Closing the tab would end an import. @param {Event} e */
 function askBeforeLeaving(e) { e.preventDefault(); }

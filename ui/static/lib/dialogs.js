@@ -79,10 +79,6 @@ const questions = {
   delete: (r) => ({
     title: `Delete the task for ${r.name}?`, button: 'Delete task', says: 'The task and its log are permanently deleted, so you cannot retry the task. The machine, its disks and the audit log are not affected.', run: () => api.remove(r.task.id),
   }),
-  forget: (r) => ({
-    title: `Forget ${r.name}?`, button: 'Forget machine', says: 'This deletes the machine record and its IP reservation. Disks, recovery keys and erase certificates are not affected. If the machine boots from the network again, it appears as a new machine.',
-    run: () => api.forget(r.machine.id),
-  }),
   release: (r) => ({
     title: `Allow ${r.name} to boot from the network again?`, button: 'Release', says: ['The machine tried to boot the agent several times, but the agent never connected. Check the console first. If the agent fails again, the machine goes back on hold.'],
     run: () => (r.machine?.actions.includes('release') ? api.release(r.machine.id) : api.releaseTask(r.task.id)),

@@ -1,7 +1,7 @@
 // @ts-check
 // The page of presets and their editor.
 
-import { api, call, Refused } from '../client/api.js';
+import { api, call } from '../client/api.js';
 import { ask, errorNote, show } from '../lib/dialogs.js';
 import { field, showError, textInput } from '../lib/fields.js';
 import { follow } from '../client/follow.js';
@@ -14,6 +14,7 @@ import { groupBy } from '../list/lines.js';
 import { describeNetwork } from '../install/network_form.js';
 import { SettingsForm } from '../install/settings_form.js';
 import { names, presetUsers } from '../install/settings_users.js';
+import { replacing } from '../settings/parts.js';
 import { facts } from '../lib/sheet.js';
 import { describeData } from '../install/storage_form.js';
 import { styles } from '../lib/styles.js';
@@ -148,18 +149,14 @@ function edit(app, preset) {
   dialog.classList.add('many');
   guardUnsavedText(dialog, () => form.hasUnsavedText(preset));
   dialog.addEventListener('input', () => showError(dialog, wrong));
-  let known = preset;
+  const checkReplaced = replacing('preset', preset.name ? preset : undefined);
   dialog.addEventListener('submit', async () => {
     save.disabled = true;
     try {
       const next = { ...form.read(), name: name.value.trim(), default: isDefault.checked };
       // PUT replaces, so look first at what it would replace.
       const stored = (await api.presets()).presets.find((/** @type {API.Preset} */ p) => p.name === next.name);
-      if (stored && !preset.name) throw new Refused(409, { errors: [{ location: 'name', message: `Preset ${next.name} already exists. Choose another name.` }] });
-      if (stored && JSON.stringify(stored) !== JSON.stringify(known)) {
-        known = stored;
-        throw new Refused(409, { detail: 'Another user changed this preset after you opened it. Cancel to see their version, or save again to overwrite it.' });
-      }
+      checkReplaced(next.name, stored);
       /** @type {API.Preset} */
       const saved = await api.putPreset(next);
       dialog.close();
