@@ -146,6 +146,11 @@ func (r *machineResource) Delete(ctx context.Context, req resource.DeleteRequest
 			return // it has been returned, or a successor has taken it over
 		}
 	}
+	if status := client.StatusOf(err); err != nil && (status == 0 || status >= 500) {
+		resp.Diagnostics.AddError("Cannot confirm that machine "+name+" was returned to its pool",
+			err.Error()+"\n\nThe machine may already be being erased. It is safe to run Terraform again.")
+		return
+	}
 	if err != nil {
 		resp.Diagnostics.AddError("Machine "+name+" was not returned to its pool", err.Error())
 		return

@@ -95,7 +95,6 @@ const questions = {
     title: `Unprotect ${which}?`, button: 'Unprotect', danger: true, says: 'Approved installs will be able to erase disks on the selected machines again.',
     body: pendingErases(rows.map((r) => r.machine)),
   }),
-  forget: (which) => ({ title: `Forget ${which}?`, button: 'Forget', danger: true, says: 'Names, labels, notes and IP reservations are deleted. Disks, recovery keys and erase certificates are not affected. A machine that boots from the network again appears as a new machine.' }),
   label(which) {
     const input = textInput({ required: true, placeholder: 'rack=r7 role=worker' });
     return {
