@@ -79,6 +79,9 @@ func serveFleet(ts *testscript.TestScript, node *apitest.Node, address string, w
 	ts.Check(err)
 	l, err := net.Listen("tcp", address)
 	ts.Check(err)
+	if ts.Getenv("LPMOS_NODE") == "" { // it has no socket in LPMOS_DATA_DIR
+		ts.Setenv("LPMOS_NODE", "http://"+address)
+	}
 	srv := &http.Server{Handler: auth.As(who, page)}
 	*ts.Value(handlerKey{}).(*http.Handler) = srv.Handler
 	done := make(chan struct{})

@@ -34,7 +34,7 @@ func terminalCommand(ts *testscript.TestScript, fails bool, args []string) {
 
 	cmd := exec.Command("lpmos", args[1:]...)
 	cmd.Dir, cmd.Stdout, cmd.Stderr = ts.MkAbs("."), tty, ts.Stderr()
-	for _, name := range []string{"HOME", "LPMOS_DATA_DIR", "LPMOS_CONFIG", "GORACE"} {
+	for _, name := range []string{"HOME", "LPMOS_DATA_DIR", "LPMOS_NODE", "LPMOS_CONFIG", "GORACE"} {
 		cmd.Env = append(cmd.Env, name+"="+ts.Getenv(name))
 	}
 	if typed := ts.Getenv("TYPED"); typed != "" {

@@ -17,8 +17,10 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 	"github.com/vishvananda/netlink"
 
+	"github.com/lpmos/lpmos/appliance/config"
 	"github.com/lpmos/lpmos/images/bootimage"
 	"github.com/lpmos/lpmos/ui/api/apitest"
+	"github.com/lpmos/lpmos/ui/api/client"
 )
 
 // The scripts in testdata run the real command line against a real node, each in
@@ -96,6 +98,10 @@ func runScripts(t *testing.T, dir string) {
 		Condition: func(c string) (bool, error) {
 			if c == "bootimage" {
 				return bootimage.Check() == nil, nil
+			}
+			if c == "hostnode" { // which a script without LPMOS_DATA_DIR would reach
+				_, err := os.Stat(client.SocketIn(config.DefaultDataDir))
+				return err == nil, nil
 			}
 			if c == "otherusers" { // a user namespace has only its root
 				setgroups, err := os.ReadFile("/proc/self/setgroups")

@@ -45,7 +45,7 @@ func begin(ts *testscript.TestScript, name string, args []string) {
 	lpmos, err := exec.LookPath("lpmos")
 	ts.Check(err)
 	cmd := exec.Command(lpmos, args...)
-	cmd.Dir, cmd.Env = ts.MkAbs("."), append(os.Environ(), "LPMOS_DATA_DIR="+ts.Getenv("LPMOS_DATA_DIR"))
+	cmd.Dir, cmd.Env = ts.MkAbs("."), append(os.Environ(), "LPMOS_DATA_DIR="+ts.Getenv("LPMOS_DATA_DIR"), "LPMOS_NODE="+ts.Getenv("LPMOS_NODE"))
 	out, err := cmd.StdoutPipe()
 	ts.Check(err)
 	cmd.Stderr = cmd.Stdout

@@ -126,7 +126,8 @@ func (s *Server) draftNew(req types.BatchRequest, plans []fleet.BatchPlan) (*bat
 	added := 0
 	for _, row := range d.rows {
 		if row.err == nil && st.TaskForBatch(row.machine) == nil {
-			row.err = checkAgainstPreset(st, row.machine, row.task.Spec, req.Settings)
+			row.err = cmp.Or(checkRecordedDisk(st, row.machine, row.task.Spec, req.Settings.Disk),
+				checkAgainstPreset(st, row.machine, row.task.Spec, req.Settings))
 		}
 		if row.err == nil && row.task.ID == "" {
 			added++

@@ -81,8 +81,6 @@ func (s *Server) completeFromOwnSettings(spec *fleet.Spec, m *fleet.Machine, wit
 	if err != nil {
 		return err
 	}
-	// As in any single task, the disk of the request comes before that of the machine's record.
-	own.Disk = cmp.Or(spec.Disk, own.Disk)
 	if spec.Preset == "" {
 		own.Names = spec.Names // the machine keeps its name
 	}

@@ -32,7 +32,7 @@ func (s *Server) order(w types.TaskRequest) (cmd fleet.CreateTask, m *fleet.Mach
 		return cmd, nil, err
 	}
 	spec.Network = withStaticImplied(spec.Network, m)
-	known := cmp.Or(m, &fleet.Machine{Name: cmd.TargetMAC})
+	known, requestedDisk := cmp.Or(m, &fleet.Machine{Name: cmd.TargetMAC}), spec.Disk
 	if cmd.TargetMAC == "" {
 		cmd.MachineID = known.ID
 	}
@@ -50,7 +50,8 @@ func (s *Server) order(w types.TaskRequest) (cmd fleet.CreateTask, m *fleet.Mach
 	s.cfg.Cluster.View(func(st *fleet.State) {
 		spec.Overrides = overridesOf(st, known, spec, w.OwnSettings && w.Preset == "")
 		if m != nil && spec.Check() == nil { // the rule's own check does not know the machine's drivers
-			err = cmp.Or(checkStorageImage(st, spec.Settings, m), checkAgainstPreset(st, m, spec, specOfRequest(w).Settings))
+			err = cmp.Or(checkRecordedDisk(st, m, spec, requestedDisk), checkStorageImage(st, spec.Settings, m),
+				checkAgainstPreset(st, m, spec, specOfRequest(w).Settings))
 		}
 	})
 	cmd.RegionID, cmd.Spec, cmd.Restart = cmp.Or(w.RegionID, known.RegionID, s.cfg.Region), spec, w.Restart
@@ -62,7 +63,7 @@ func (s *Server) completeInstall(spec *fleet.Spec, m *fleet.Machine, without []s
 	if err := spec.CheckWithout(without); err != nil {
 		return err
 	}
-	spec.Disk = cmp.Or(spec.Disk, m.Disk)
+	spec.Disk = cmp.Or(m.Disk, spec.Disk)
 	if spec.Settings, err = s.withPreset(spec.Settings, spec.Preset, without); err != nil {
 		return err
 	}

@@ -50,6 +50,7 @@ type value struct {
 	text   string // with its key
 	choice bool   // from a fixed set, so known to be spelled correctly
 	match  func(*Machine) bool
+	ranges rangePattern // if it has any
 }
 
 var (
@@ -265,9 +266,12 @@ func (f Filter) Match(m Machine) bool {
 
 // Check refuses an exclusion that applies to no machine of the whole fleet. Misspelled, it would
 // select the very machines that it was meant to spare.
-// It also refuses text that looks like a comparison and that no machine has.
+// It also refuses text that looks like a comparison and that no machine has, and a range with the wrong padding.
 func (f Filter) Check(all []Machine) error {
 	for _, t := range f.terms {
+		if err := t.checkPadding(all); err != nil {
+			return err
+		}
 		if t.isFailedComparison(all) {
 			return fmt.Errorf(`invalid term "%s": compare without spaces, like memory>128G; numeric fields: %s`,
 				strings.ToLower(t.word), strings.Join(slices.Sorted(maps.Keys(quantities)), ", "))
@@ -288,9 +292,10 @@ func (f Filter) Check(all []Machine) error {
 // NeedsCheck reports whether Check could refuse the filter, and so has to see the whole fleet.
 func (f Filter) NeedsCheck() bool {
 	isFreeText := func(v value) bool { return !v.choice }
+	isRange := func(v value) bool { return v.ranges != nil }
 	for _, t := range f.terms {
 		excludesText := t.not && slices.ContainsFunc(t.values, isFreeText)
-		if excludesText || t.resemblesComparison() {
+		if excludesText || t.resemblesComparison() || slices.ContainsFunc(t.values, isRange) {
 			return true
 		}
 	}

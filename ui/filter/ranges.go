@@ -1,6 +1,8 @@
 package filter
 
 import (
+	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -33,21 +35,27 @@ func rangeTerm(rest string, not bool) (term, error) {
 		if err != nil {
 			return t, err
 		}
-		t.values = append(t.values, value{text: "name=" + text, match: namedBy("name", fieldNamed("name"), p.match)})
+		t.values = append(t.values, value{text: "name=" + text, match: namedBy("name", fieldNamed("name"), p.match), ranges: p})
 	}
 	return t, nil
 }
 
-// rangePattern has a test for each consecutive part of a name. It is not expanded, so its cost does not depend on
+// rangePattern has a piece for each consecutive part of a name. It is not expanded, so its cost does not depend on
 // the size of its ranges.
-type rangePattern []func(part string) bool
+type rangePattern []rangePiece
+
+type rangePiece struct {
+	text    string
+	fits    func(part string) bool
+	numbers namerange.Numbers // if it is in brackets
+}
 
 func parseRangePattern(text string) (p rangePattern, _ error) {
 	count := 1
 	for _, piece := range rangePieces.FindAllString(text, -1) {
 		switch {
 		case piece == "*":
-			p = append(p, func(string) bool { return true })
+			p = append(p, rangePiece{text: piece, fits: func(string) bool { return true }})
 		case hasRange(piece):
 			numbers, err := namerange.ParseNumbers(piece)
 			if err != nil {
@@ -57,29 +65,63 @@ func parseRangePattern(text string) (p rangePattern, _ error) {
 			if count > namerange.MaxNames {
 				return nil, namerange.TooLarge(text)
 			}
-			p = append(p, numbers.Has)
+			p = append(p, rangePiece{text: piece, fits: numbers.Has, numbers: numbers})
 		default:
 			literal := patterns(piece)[0][0]
-			p = append(p, func(part string) bool { return part == literal })
+			p = append(p, rangePiece{text: piece, fits: func(part string) bool { return part == literal }})
 		}
 	}
 	return p, nil
 }
 
-func (p rangePattern) match(name string) bool {
+func (p rangePattern) match(name string) bool { return p.spelledFor(name, false) != "" }
+
+// spelledFor returns the pattern's text if it matches the name, or else "". With mayRepad, it changes the leading
+// zeros of its ranges where that makes it match.
+func (p rangePattern) spelledFor(name string, mayRepad bool) string {
 	name = strings.ToLower(name)
-	starts := []int{0} // where the next part can begin
-	for _, fits := range p {
-		var ends []int
-		for end := range len(name) + 1 {
-			if slices.ContainsFunc(starts, func(start int) bool { return start <= end && fits(name[start:end]) }) {
-				ends = append(ends, end)
+	spelled := map[int]string{0: ""} // the pieces so far, by where in the name they end
+	for _, piece := range p {
+		next := map[int]string{}
+		for _, start := range slices.Sorted(maps.Keys(spelled)) {
+			for end := start; end <= len(name); end++ {
+				switch {
+				case next[end] != "":
+				case piece.fits(name[start:end]):
+					next[end] = spelled[start] + piece.text
+				case mayRepad && piece.numbers != nil && isWholeNumber(name, start, end):
+					if padded := piece.numbers.PaddedLike(name[start:end]); padded != "" {
+						next[end] = spelled[start] + padded
+					}
+				}
 			}
 		}
-		if len(ends) == 0 {
-			return false
+		if len(next) == 0 {
+			return ""
 		}
-		starts = ends
+		spelled = next
 	}
-	return slices.Contains(starts, len(name))
+	return spelled[len(name)]
+}
+
+// isWholeNumber reports whether a part of a name has only leading zeros before it, and no digit after it. The 01 of
+// node101 is not a padded 1.
+func isWholeNumber(name string, start, end int) bool {
+	isDigit := func(text string, i int) bool { return 0 <= i && i < len(text) && '0' <= text[i] && text[i] <= '9' }
+	before := strings.TrimRight(name[:start], "0")
+	return !isDigit(before, len(before)-1) && !isDigit(name, end)
+}
+
+// checkPadding refuses a range that misses a machine only because of leading zeros.
+func (t term) checkPadding(all []Machine) error {
+	for _, v := range t.values {
+		for i := 0; v.ranges != nil && i < len(all); i++ {
+			m := &all[i]
+			meant := v.ranges.spelledFor(m.Name, true)
+			if meant != "" && !slices.ContainsFunc(t.values, func(v value) bool { return v.match(m) }) {
+				return fmt.Errorf(`"%s" does not match %s, because leading zeros count; did you mean name=%s?`, v.text, m.Name, meant)
+			}
+		}
+	}
+	return nil
 }

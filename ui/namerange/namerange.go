@@ -4,6 +4,7 @@ package namerange
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -85,6 +86,27 @@ func (n Numbers) Has(text string) bool {
 		}
 	}
 	return false
+}
+
+// PaddedLike returns the list in brackets with as many digits as text has, or "" if text is none of its numbers,
+// whatever the padding.
+func (n Numbers) PaddedLike(text string) string {
+	padded := slices.Clone(n)
+	for i := range padded {
+		padded[i].width = len(text)
+	}
+	if !padded.Has(text) {
+		return ""
+	}
+	var items []string
+	for _, s := range padded {
+		item := s.format(s.low)
+		if s.high > s.low {
+			item += "-" + s.format(s.high)
+		}
+		items = append(items, item)
+	}
+	return "[" + strings.Join(items, ",") + "]"
 }
 
 func (s Span) format(number int) string { return fmt.Sprintf("%0*d", s.width, number) }

@@ -262,14 +262,23 @@ export const hasRange = (text) => /\[[\d,-]+\]/.test(text.replace(quoted, '""'))
 /** Reads what follows name=. @param {string} rest @param {boolean} not @param {Row[]} rows @returns {Test} */
 function rangeTerm(rest, not, rows) {
   const values = `${rest},`.match(/(?:"[^"]*"|'[^']*'|\[[\d,-]+\]|[^,])*,/g) ?? [];
-  const tests = values.map((value) => {
-    const text = value.slice(0, -1);
-    const test = hasRange(text) ? named('name', fields.name, rangeMatcher(text)) : term(`name=${text}`, rows, fields);
-    if (not && rows.length && !rows.some((r) => test(r.machine ?? none, r.task ?? none))) {
-      throw new Error(`"-name=${text}" excludes no machines; fix or remove it`);
-    }
-    return test;
+  const texts = values.map((value) => value.slice(0, -1));
+  const tests = texts.map((text) => {
+    if (!hasRange(text)) return term(`name=${text}`, rows, fields);
+    const spelledFor = rangeSpeller(text);
+    return named('name', fields.name, (/** @type {Value} */ name) => spelledFor(name, false) !== '');
   });
+  for (const text of texts.filter(hasRange)) {
+    const spelledFor = rangeSpeller(text);
+    for (const { machine, task } of rows) {
+      const meant = machine && spelledFor(machine.name, true);
+      if (meant && !tests.some((test) => test(machine, task ?? none))) {
+        throw new Error(`"name=${text}" does not match ${machine.name}, because leading zeros count; did you mean name=${meant}?`);
+      }
+    }
+  }
+  const idle = not && rows.length ? tests.findIndex((test) => !rows.some((r) => test(r.machine ?? none, r.task ?? none))) : -1;
+  if (idle >= 0) throw new Error(`"-name=${texts[idle]}" excludes no machines; fix or remove it`);
   return (m, t) => tests.some((test) => test(m, t)) !== not;
 }
 
@@ -285,34 +294,50 @@ function spansOf(text) {
   });
 }
 
-/** @param {string} text @returns {(s: Value) => boolean} */
-function rangeMatcher(text) {
+/**
+ * The function that this returns gives the text back if it matches a name, or else ''. With mayRepad, it changes the
+ * leading zeros of the ranges where that makes them match.
+ * @param {string} text @returns {(name: Value, mayRepad: boolean) => string}
+ */
+function rangeSpeller(text) {
   let count = 1;
-  /** @type {((part: string) => boolean)[]} */
-  const tests = (text.match(/"[^"]*"|'[^']*'|\[[\d,-]+\]|[*[]|[^"'*[]+/g) ?? []).map((piece) => {
-    if (piece === '*') return () => true;
+  /** @type {((part: string, mayRepad: boolean) => string)[]} */
+  const pieces = (text.match(/"[^"]*"|'[^']*'|\[[\d,-]+\]|[*[]|[^"'*[]+/g) ?? []).map((piece) => {
+    if (piece === '*') return () => piece;
     if (!hasRange(piece)) {
       const [[literal]] = patterns(piece);
-      return (part) => part === literal;
+      return (part) => (part === literal ? piece : '');
     }
     const spans = spansOf(piece);
     count *= spans.reduce((sum, s) => sum + s.high - s.low + 1, 0);
     if (count > maxNames) throw new Error(`the range "${text}" has more than ${maxNames} names`);
-    return (part) => {
+    return (part, mayRepad) => {
       const number = /^\d+$/.test(part) ? Number(part) : NaN;
-      return spans.some((s) => s.low <= number && number <= s.high && `${number}`.padStart(s.width, '0') === part);
+      const containing = spans.filter((s) => s.low <= number && number <= s.high);
+      if (containing.some((s) => `${number}`.padStart(s.width, '0') === part)) return piece;
+      if (!mayRepad || !containing.length) return '';
+      const pad = (/** @type {number} */ n) => `${n}`.padStart(part.length, '0');
+      return `[${spans.map((s) => (s.high > s.low ? `${pad(s.low)}-${pad(s.high)}` : pad(s.low))).join(',')}]`;
     };
   });
-  return (value) => {
+  return (value, mayRepad) => {
     const name = (value || '').toLowerCase();
-    const places = [...Array(name.length + 1).keys()];
-    let starts = [0]; // where the next part can begin
-    for (const fits of tests) {
-      const before = starts;
-      starts = places.filter((end) => before.some((start) => start <= end && fits(name.slice(start, end))));
-      if (!starts.length) return false;
+    /** The 01 of node101 is not a padded 1. @param {number} start @param {number} end */
+    const isWholeNumber = (start, end) => !/[1-9]0*$/.test(name.slice(0, start)) && !/\d/.test(name.charAt(end));
+    let spelled = ['']; // the pieces so far, by where in the name they end
+    for (const spell of pieces) {
+      /** @type {string[]} */
+      const next = [];
+      spelled.forEach((before, start) => {
+        for (let end = start; end <= name.length; end++) {
+          const piece = spell(name.slice(start, end), mayRepad && isWholeNumber(start, end));
+          if (piece) next[end] ??= before + piece;
+        }
+      });
+      if (!next.length) return '';
+      spelled = next;
     }
-    return starts.includes(name.length);
+    return spelled[name.length] ?? '';
   };
 }
 
