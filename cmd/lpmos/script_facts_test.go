@@ -92,7 +92,7 @@ func plantProblems(ts *testscript.TestScript, node *apitest.Node) {
 		mac := fmt.Sprintf("52:54:00:00:0a:%02x", i)
 		inv := wire.Inventory{Version: wire.InventoryVersion, System: wire.System{Serial: name}, NICs: []wire.NIC{{Name: "eno1", MAC: mac}}, Disks: apitest.FileServerDisks(name, 0)}
 		do(fleet.ReportMachine{NewID: "m-" + name, RegionID: "dc1", BootID: name, MAC: mac, Inventory: inv})
-		node.Sightings.Stalls(mac, &types.Stall{ID: "disk-loop", Text: "its local disk does not boot"})
+		node.Sightings.Stalls(mac, &types.Stall{ID: "loader-loop", Text: "its bootloader does not start"})
 	}
 	node.Clock.Move(2 * view.Silence) // all agents but one are heard afterwards
 	node.Cluster.View(func(s *fleet.State) {
