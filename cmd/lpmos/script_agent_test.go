@@ -60,6 +60,7 @@ func sendReport(args []string) error {
 			Partitions: []wire.Partition{{Number: 1, StartBytes: 1 << 20, SizeBytes: 4 << 30, Type: "Linux", Filesystem: "ext4"}}}
 	}
 	report := wire.ReportRequest{BootID: "boot-0001", MAC: *mac, IP: "10.77.0.101", Version: "test", Inventory: wire.Inventory{
+		Version:  wire.InventoryVersion,
 		System:   wire.System{Vendor: "ACME", Product: "Box", Serial: *serial, UUID: *uuid},
 		Firmware: wire.Firmware{Mode: "uefi"},
 		CPU:      wire.CPU{Model: "Fast", Arch: "amd64", Sockets: 1, Cores: 2, Threads: 4},

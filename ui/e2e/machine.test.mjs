@@ -257,6 +257,8 @@ test('a second approver is announced, and the review is offered only to those wh
   await openMachine(4);
   await act('install'); // without an account, as after a login link
   await sees('dialog .second', /You cannot approve this.*sign in with your own account/);
+  assert.ok(await page.isDisabled(erase));
+  assert.ok(await page.isEnabled('dialog [data-do=later]'));
   await looksRight('local-approver');
   await page.keyboard.press('Escape');
   await closed();

@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"testing"
 
+	"github.com/lpmos/lpmos/appliance/lab"
 	"github.com/lpmos/lpmos/ui/api/types"
 )
 
@@ -33,7 +34,9 @@ func TestAGracefulRebootOfAHungOSForcesThePowerOff(t *testing.T) {
 	r.do(os.WriteFile(userData, []byte("#cloud-config\n# lpmos-sim: hang=1ms\n"), 0o600))
 	r.run(r.lpmos("install", "--select", "*", "--user-data", userData, "--confirm", "1", "--wait"))
 	name := r.simName(0)
-	r.expect(r.lpmos("machine", "power", name, "restart", "--confirm", "1"), 0, "forc")
+	r.run(r.lpmos("machine", "power", name, "restart", "--confirm", "1"))
+	r.everyBMC("did not get a shutdown and then a forced power-off", func(b lab.BMCState) bool { return b.Shutdowns > 0 && b.PowerOffs == 1 })
+	r.expect(r.lpmos("audit"), 0, "forcing power off")
 	if m := r.machineNamed(name); m.Phase != types.PhaseInstalled || m.Power.State != "on" {
 		t.Errorf("got phase %s and power %+v, want installed and on", m.Phase, m.Power)
 	}

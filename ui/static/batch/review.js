@@ -218,12 +218,14 @@ class ReviewDialog {
   paintFooter() {
     const { subject } = this, { plans, confirm, shutdowns } = this.ticks.approval();
     const offline = this.app.why(subject.kind === 'pool' ? 'admin' : 'holder');
-    const why = offline || subject.missing?.() || (this.secondPerson.refusal(this.second) && 'Waiting for a second approver.');
+    const isRefused = Boolean(this.secondPerson.refusal(this.second));
+    const cannotSend = offline || subject.missing?.();
+    const why = cannotSend || (isRefused && (this.second?.first ? 'Waiting for a second approver.' : 'Sign in with your own account to approve.'));
     const idle = this.groups.cards.size ? 'Select a machine to continue.' : '';
     if (why || !plans.length) this.confirmation.say(why || idle);
     else this.askToConfirm(confirm);
     const stale = this.failed || this.edits !== this.answered;
-    const isBlocked = Boolean(why) || stale || this.busy || !plans.length;
+    const isBlocked = Boolean(cannotSend) || stale || this.busy || !plans.length;
     this.groups.el.setAttribute('aria-busy', String(stale));
     this.reject.hidden = !subject.reject || !this.review?.machines.length;
     this.reject.disabled = Boolean(offline) || this.busy;
@@ -233,7 +235,7 @@ class ReviewDialog {
     this.go.className = onlyTasks && !shutdowns ? 'primary' : 'danger';
     const label = onlyTasks ? `Create ${plans.length > 1 ? 'tasks' : 'task'}, approve later` : this.approveLabel;
     this.go.textContent = shutdowns ? `${label} (reboots ${machines(shutdowns)})` : label;
-    this.go.disabled = isBlocked || !this.confirmation.isGiven;
+    this.go.disabled = isBlocked || isRefused || !this.confirmation.isGiven;
   }
 
   get approveLabel() {
