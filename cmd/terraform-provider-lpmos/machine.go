@@ -148,7 +148,7 @@ func (r *machineResource) Delete(ctx context.Context, req resource.DeleteRequest
 	}
 	if status := client.StatusOf(err); err != nil && (status == 0 || status >= 500) {
 		resp.Diagnostics.AddError("Cannot confirm that machine "+name+" was returned to its pool",
-			err.Error()+"\n\nThe machine may already be being erased. It is safe to run Terraform again.")
+			err.Error()+"\n\nIts erase may have started. It is safe to run Terraform again.")
 		return
 	}
 	if err != nil {
