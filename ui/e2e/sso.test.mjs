@@ -218,7 +218,7 @@ test('a changed group and a removal reach an open page, a terminal and an API to
   assert.deepEqual(await once(login.child, 'exit'), [0, null]);
   await usable(page);
   assert.equal((await whoIs(page)).name, '', 'the browser is not signed in by that');
-  const key = await lpmos(laptop, 'token', 'create', 'of-max', '--role', 'admin');
+  const key = await lpmos(laptop, '--node', one.base, 'token', 'create', 'of-max', '--role', 'admin');
   await page.goto(`${two.base}#/u`);
   await signIn(page, 'id-max');
   await page.waitForSelector('.badge:text-is("Admin")');
@@ -226,12 +226,12 @@ test('a changed group and a removal reach an open page, a terminal and an API to
   company.people.set('id-max', { preferred_username: 'max', groups: ['staff'] });
   await page.waitForSelector('.badge:text-is("Viewer")');
   assert.equal(await roleOf(two, key), 'viewer');
-  await assert.rejects(lpmos(laptop, 'user', 'list'), /only an admin/);
+  await assert.rejects(lpmos(laptop, '--node', one.base, 'user', 'list'), /only an admin/);
 
   company.people.delete('id-max');
   await page.waitForSelector('#signin');
   for (const node of [one, two]) await until('the token is refused', async () => await roleOf(node, key) === '');
-  await assert.rejects(lpmos(laptop, 'machine', 'list'), /sign in first/);
+  await assert.rejects(lpmos(laptop, '--node', one.base, 'machine', 'list'), /sign in first/);
   assert.match(await lpmos(one, 'audit', '--kind', 'user'), /user max lost access/);
   assert.ok(company.refreshes > 1);
   assert.equal(company.reuses, 0, 'no two nodes have used one refresh token');
