@@ -121,6 +121,13 @@ func (c *chroot) stillLent(name, content string) bool {
 	return target == "/"+lentDir+name && string(now) == content
 }
 
+// isRelinked reports whether a program has replaced a lent file with a link of its own, as the packages that manage
+// resolv.conf do. They do that only once, and have no effect without the link.
+func (c *chroot) isRelinked(name string) bool {
+	target, err := c.files.Readlink(name)
+	return err == nil && target != "/"+lentDir+name
+}
+
 // lending replaces files of the image while f runs. The contents stay in /run, so they never reach the disk.
 func (c *chroot) lending(files map[string]string, f func() error) error {
 	const aside = ".lpmos-aside"
@@ -141,9 +148,12 @@ func (c *chroot) lending(files map[string]string, f func() error) error {
 	}
 	err := f()
 	for name := range files {
-		if slices.Contains(replaced, name) {
+		switch {
+		case c.isRelinked(name):
+			err = errors.Join(err, c.files.RemoveAll(name+aside))
+		case slices.Contains(replaced, name):
 			err = errors.Join(err, c.files.Rename(name+aside, name))
-		} else {
+		default:
 			err = errors.Join(err, c.files.RemoveAll(name))
 		}
 	}

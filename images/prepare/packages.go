@@ -95,7 +95,7 @@ type packageManager struct {
 // customize installs the packages and runs the script. Meanwhile it lends the image this host's way to the network.
 func customize(c *chroot, sys *examine.System, lay *layout, o Options) error {
 	packages := missingPackages(sys, o)
-	if len(packages) == 0 && o.Script == nil {
+	if len(packages) == 0 && o.Script == nil && len(missingNetworkPackages(c, sys)) == 0 {
 		return nil
 	}
 	if err := lendAuthorities(c, sys, o.authorities); err != nil {
@@ -127,19 +127,22 @@ func customize(c *chroot, sys *examine.System, lay *layout, o Options) error {
 	}
 	work := func() error {
 		if len(packages) > 0 {
-			err := manager.install(c, sys, o, manager.command, manager.env, packages)
-			if err != nil || o.Script == nil {
+			if err := manager.install(c, sys, o, manager.command, manager.env, packages); err != nil {
 				return err
 			}
 		}
-		err := runScript(c, sys, lay, o, manager)
-		for name, content := range lent {
-			if err == nil && !c.stillLent(name, content) {
-				o.Log("WARNING: /%s is a temporary copy while the script runs, so changes to it are not kept; "+
-					"change this file through user data instead", name)
+		if o.Script != nil {
+			if err := runScript(c, sys, lay, o, manager); err != nil {
+				return err
+			}
+			for name, content := range lent {
+				if !c.stillLent(name, content) && !c.isRelinked(name) {
+					o.Log("WARNING: /%s is a temporary copy while the script runs, so changes to it are not kept; "+
+						"change this file through user data instead", name)
+				}
 			}
 		}
-		return err
+		return addNetworkPackages(c, sys, o, manager)
 	}
 	return keepingMachineID(c, func() error { return c.lending(lent, work) })
 }
