@@ -31,7 +31,7 @@ func lendingRack(t *testing.T, layout lab.Options, machines int, simFlags ...str
 	r := newRack(t, layout)
 	r.everyNodeHolds("tiny")
 	r.run(r.lpmos("policy", "set", "--second-approver", "cap", "--cap", "10"))
-	r.startFleet(append([]string{"--machines", fmt.Sprint(machines), "--disks", "ssd:99M"}, simFlags...)...)
+	r.startFleet(append(withDefault(simFlags, "--disks", "ssd:99M"), "--machines", fmt.Sprint(machines))...)
 	r.awaitMatches("state=discovered power=on", machines)
 	return r
 }
@@ -97,7 +97,7 @@ func poolOnTheCommandLine(t *testing.T, layout lab.Options) {
 	r.do(errors.Join(err, os.WriteFile(file, exported, 0o600)))
 	red, blue := r.token("red", "holder"), r.token("blue", "operator")
 
-	take := []string{"machine", "allocate", "--count", "2", "--for", "load tests", "--until", "3d", "--preset", "web", "--wait"}
+	take := []string{"machine", "allocate", "--count", "2", "--for", "load tests", "--until", "3d", "--preset", "web", "--wait", "--request-id", "job-1"}
 	r.expect(r.lpmosAs(red, take...), 0, "web-1", "web-2", "ssh ")
 	installed := r.matches("web-1")[0].TaskID
 	r.expect(r.lpmosAs(red, take...), 0, "you already had 2 machines", "web-2")

@@ -3,6 +3,7 @@ package journey
 import (
 	"fmt"
 	"os"
+	"slices"
 
 	"github.com/lpmos/lpmos/appliance/lab"
 )
@@ -55,16 +56,23 @@ func (r *rack) leadElsewhere() {
 
 // simCommand is the start of a lab sim command for quickly booting machines at the machines' site.
 func (r *rack) simCommand(args ...string) []string {
-	command := []string{"lab", "sim", "--dir", r.dir, "--quick", "--short", "0.1"}
 	if site, ok := r.machineSite(); ok {
-		command = append(command, "--site", site.Name)
+		args = withDefault(args, "--site", site.Name)
 	}
-	return append(command, args...)
+	return append([]string{"lab", "sim", "--dir", r.dir, "--quick", "--short", "0.1"}, args...)
+}
+
+// withDefault adds a flag unless args has it, since a second value would be refused.
+func withDefault(args []string, flag, value string) []string {
+	if slices.Contains(args, flag) {
+		return args
+	}
+	return slices.Concat(args, []string{flag, value})
 }
 
 // startFleet runs simulated machines with BMCs until the test ends.
 func (r *rack) startFleet(args ...string) {
-	cmd := r.lpmos(append(r.simCommand("--bmc"), args...)...)
+	cmd := r.lpmos(append(r.simCommand(args...), "--bmc")...)
 	cmd.Stdout = testWriter{r.t}
 	wait := r.start(cmd)
 	r.t.Cleanup(func() {

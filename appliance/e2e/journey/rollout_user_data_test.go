@@ -123,7 +123,8 @@ func TestOpenTofuAndAllocateReportUserData(t *testing.T) {
 	c.expect(tofuPlan, 2, "lpmos_machine.web is tainted", "1 to add, 0 to change, 1 to destroy")
 	r.wantUntouched(before)
 
-	allocate := []string{"machine", "allocate", "--for", "tests", "--image", "ready", "--ssh-keys", key, "--user-data", r.userDataFile("fail"), "--wait"}
+	allocate := []string{"machine", "allocate", "--for", "tests", "--image", "ready", "--ssh-keys", key, "--user-data", r.userDataFile("fail"),
+		"--wait", "--request-id", "job-1"}
 	r.expect(r.lpmosAs(token, allocate...), 1, "did not succeed")
 	r.expect(r.lpmosAs(token, append(allocate, "--ignore-user-data-errors")...), 0, "user data failed")
 	r.expect(r.lpmosAs(token, "machine", "resolve", "db", "user-data"), 0, "accepted")

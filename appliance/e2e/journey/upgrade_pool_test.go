@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/api/types"
 )
 
@@ -39,10 +40,13 @@ func (s *site) newBusyPool() *busyPool {
 	return p
 }
 
-// allocate asks for this round's machine. A repeat must not take another.
+// allocate asks for this round's machine. A repeat must not take another. It uses the API, because the CLI of the
+// previous release has no --request-id.
 func (p *busyPool) allocate(h *host) {
 	p.Helper()
-	h.run(fmt.Sprint("lpmos machine allocate --pool lab --count 1 --image tiny --for round-", p.rounds))
+	_, err := h.Allocate(p.Context(), "lab", types.AllocationRequest{Count: 1, Purpose: "tests", Key: fmt.Sprint("round-", p.rounds),
+		Install: &types.AllocationInstall{Settings: fleet.Settings{Image: "tiny"}}})
+	p.must(err)
 }
 
 // begin has a host allocate one machine and take back the other. Both stay unfinished until finish is called.
