@@ -37,3 +37,13 @@ func TestAuditSaysWhatWasReplacedAndWhoOwnsAToken(t *testing.T) {
 		t.Errorf("the record of the approval says %q", got)
 	}
 }
+
+func TestAuditNamesTheOwnerOfATokenThatApprovesAPool(t *testing.T) {
+	t.Parallel()
+	r := newPoolRig(t)
+	withUsers(r.rig)
+	r.ask(Origin{Name: "token ci", ActorID: "u-ann", ActorRole: people.Admin, ByToken: true, TokenName: "ci"}, "", r.approval(false))
+	if got := r.s.Audit(1)[0].What; !strings.Contains(got, "the token belongs to ann") {
+		t.Errorf("the record of the approval says %q", got)
+	}
+}

@@ -186,7 +186,7 @@ func (b AskBoot) apply(s *State, c Command) (any, error) {
 		return nil, err
 	}
 	s.putMachine(&m, EventMachine)
-	s.recordBoot(c, &m, n, b.By, n.requested())
+	s.recordBoot(c, &m, n, b.By, n.requested(s.tokenOwner(c)))
 	return &m, nil
 }
 
@@ -195,7 +195,7 @@ func (b AskBoot) hasNewIDs(s *State) bool {
 }
 
 // requested says what was asked for, and what it may erase.
-func (n *NextBoot) requested() audit.Fact {
+func (n *NextBoot) requested(tokenOwner string) audit.Fact {
 	var disks, approvers []string
 	if n.Erases {
 		disks = n.Plan.DiskNames()
@@ -203,7 +203,7 @@ func (n *NextBoot) requested() audit.Fact {
 	if n.Approval != nil {
 		approvers = n.Approval.approvers()
 	}
-	return audit.Fact{Kind: "boot.requested", Args: audit.Args{"profile": n.Profile, "disks": disks, "approvers": approvers,
+	return audit.Fact{Kind: "boot.requested", Args: audit.Args{"profile": n.Profile, "disks": disks, "approvers": approvers, "token_owner": tokenOwner,
 		"needs_second": n.Erases && n.Approval == nil, "power": n.Power.allowed(), "over_cap": n.Approval.liftedCap()}}
 }
 

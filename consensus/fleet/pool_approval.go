@@ -182,7 +182,7 @@ func (s *State) storeMember(a *candidate, overCap bool, c Command) {
 	s.putMachine(m, EventMachine)
 	s.record(c, audit.Record{Machine: m.ID, Serial: m.IDs.Serial, Disks: plan.DiskNames(), PlanHash: a.consent.PlanHash},
 		audit.Fact{Kind: "policy.pool_approved", Args: audit.Args{"approvers": approvers, "pool": in.Pool, "machine": m.Name,
-			"disks": plan.DiskNames(), "erases": erases, "needs_second": approval == nil, "over_cap": overCap}})
+			"disks": plan.DiskNames(), "erases": erases, "needs_second": approval == nil, "over_cap": overCap, "token_owner": s.tokenOwner(c)}})
 	if erases {
 		s.beginReturn(m, c)
 	}

@@ -2,6 +2,7 @@ package fleet
 
 import (
 	"cmp"
+
 	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/consensus/fleet/audit"
 )

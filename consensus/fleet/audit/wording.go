@@ -67,7 +67,7 @@ var CurrentWording = Wording{
 
 		"policy.pool_saved":    "{by} saved pool {pool} with erase method {method}[hours| and a maximum allocation of {hours:#hour}][added|; added: {added}][removed|; removed: {removed}]",
 		"policy.pool_deleted":  "{by} deleted pool {pool}",
-		"policy.pool_approved": "{approvers:people} authorized pool {pool} and its holders to erase {disks:disks} on machine {machine}[erases|, starting now][over_cap|, overriding the approval cap][needs_second|; a second approver is required]",
+		"policy.pool_approved": "{approvers:people} authorized pool {pool} and its holders to erase {disks:disks} on machine {machine}[erases|, starting now][over_cap|, overriding the approval cap][needs_second|; a second approver is required][token_owner|; the token belongs to {token_owner}]",
 		"allocation.made":      "{by} allocated machine {machine} from pool {pool} to [group|group ]{holder} for {purpose:quoted}[until|, until {until}]",
 		"allocation.extended":  "{by} set the allocation of machine {machine} to [group|group ]{holder} to [until|expire at {until}][!until|never expire][shortened|, which shortens it]",
 		"allocation.ending":    "machine {machine}, allocated to [group|group ]{holder} for {purpose:quoted}, will be erased at {until}; to keep it, run lpmos machine extend {machine} --until TIME",
@@ -186,7 +186,7 @@ var CurrentWording = Wording{
 		"batch.cancelled": "{by} cancelled batch {batch}",
 		"batch.finished":  "[only|the [erase|erase][!erase|install] of {only} [approved_until|could not start][!approved_until|ended]; ][done|[not_done|{done} of ]]{machines:#machine}[done|[erase| erased] in {took:elapsed}][several|, slowest {slowest}][rest|[done|;][!done|:] {rest}][approved_until|; tasks that could not start are still approved until {approved_until} (to cancel, run lpmos batch cancel {to_cancel})]",
 
-		"boot.requested":            "{by} requested a one-time boot into profile {profile}[!disks|, which does not erase disks][disks| and approved erasing {disks:disks}[needs_second|; a second approver is required][!needs_second| ({approvers:and})]][over_cap|; the approval cap was overridden][power|; {power:word}]",
+		"boot.requested":            "{by} requested a one-time boot into profile {profile}[!disks|, which does not erase disks][disks| and approved erasing {disks:disks}[needs_second|; a second approver is required][!needs_second| ({approvers:and})]][over_cap|; the approval cap was overridden][power|; {power:word}][token_owner|; the token belongs to {token_owner}]",
 		"boot.approval_confirmed":   "the agent verified {disks:disks} against the advance approval (plan {shown:short})",
 		"boot.started":              "booting into profile {profile}, as requested by {requester:who}[disks|, which may erase {disks:disks} now]",
 		"boot.came_up":              "the OS from profile {profile} reported its first boot as {hostname:quoted or none}[name_of|; machine {name_of} already has that name, so this machine was not renamed]",
