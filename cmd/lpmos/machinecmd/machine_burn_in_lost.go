@@ -12,8 +12,10 @@ import (
 	"github.com/lpmos/lpmos/ui/api/types"
 )
 
-// stalledRequest is how long a node may take to respond before it counts as having failed.
-const stalledRequest = 10 * time.Second
+const (
+	stalledRequest = 10 * time.Second // a node that takes longer to respond counts as having failed
+	agentFailover  = 5 * time.Minute  // ample time for the agents of a dead node to move to another
+)
 
 // takeLostOutOfService records the machines that died during a test. Their next check would find nothing wrong.
 func (b *burnIn) takeLostOutOfService(ctx context.Context, c *client.Client) {
@@ -31,7 +33,8 @@ func (b *burnIn) takeOutOfService(ctx context.Context, c *client.Client, m *burn
 		return err
 	}
 	cluster, err := c.Cluster(ctx)
-	isNodeDown := err != nil || slices.ContainsFunc(cluster.Members, func(n types.Member) bool { return !n.Reachable })
+	testBegan := b.table.Time.Add(-time.Since(m.since)) // by the node's clock
+	isNodeDown := err != nil || hasLostANode(cluster.Members, testBegan)
 	cause := m.causeOfDeath(machine.Power.State == "off", isNodeDown || b.lastOutage.After(m.since))
 	if cause == "" {
 		return nil
@@ -42,6 +45,14 @@ func (b *burnIn) takeOutOfService(ctx context.Context, c *client.Client, m *burn
 	}
 	cli.Row(b.log, fmt.Sprintf("%s is now out of service: %s; to undo this, run lpmos machine set %[1]s --in-service", m.row.Name, reason))
 	return nil
+}
+
+// hasLostANode reports whether a node has failed during a test or shortly before it. One that has long been dead must
+// not excuse every machine.
+func hasLostANode(members []types.Member, testBegan time.Time) bool {
+	return slices.ContainsFunc(members, func(n types.Member) bool {
+		return !n.Reachable && n.SeenAt.After(testBegan.Add(-agentFailover))
+	})
 }
 
 // causeOfDeath says why a machine's test has no result, or "" if that may not be the machine's fault.

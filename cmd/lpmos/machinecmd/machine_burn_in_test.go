@@ -73,6 +73,18 @@ func TestBurnInBlamesOnlyAMachineThatDied(t *testing.T) {
 	}
 }
 
+func TestOnlyARecentNodeFailureExcusesAMachine(t *testing.T) {
+	t.Parallel()
+	began := time.Now()
+	for seen, want := range map[time.Duration]bool{time.Minute: true, -time.Minute: true, -time.Hour: false} {
+		var dead types.Member
+		dead.SeenAt = began.Add(seen)
+		if got := hasLostANode([]types.Member{dead}, began); got != want {
+			t.Errorf("a node last seen %v after the test began: got %t, want %t", seen, got, want)
+		}
+	}
+}
+
 func oneMachineBurnIn(start time.Time) *burnIn {
 	rows := []types.Checkup{{MachineID: "m", Result: "good", TestedAt: start}}
 	return &burnIn{length: 8 * time.Hour, log: io.Discard, table: types.CheckTable{Machines: rows},
