@@ -5,6 +5,7 @@ import (
 	"bytes"
 	"cmp"
 	"errors"
+	"fmt"
 	"io"
 	"slices"
 	"strconv"
@@ -12,12 +13,21 @@ import (
 )
 
 // archive reads the output of tarCommand. tar.Reader alone would produce every zero of a sparse file, and those can
-// have terabytes.
+// have terabytes. It also refuses a map of more than 1 MiB. So it never sees that a file is sparse.
 type archive struct {
 	stream io.Reader
-	tar    *tar.Reader
 	buffer []byte
+
+	tar     *tar.Reader // for the current file
+	padding int64       // behind its data
+	regions string      // the offsets and lengths of its data, with commas
 }
+
+const (
+	blockBytes = 512
+	// maxHeaderBytes holds a map with more regions than the largest image has blocks.
+	maxHeaderBytes = 512 * mib
+)
 
 // endless makes the end of a stream an error. An archive ends with a marker, but tar.Reader also accepts one that is
 // cut off between two files.
@@ -32,35 +42,102 @@ func (e endless) Read(p []byte) (int, error) {
 }
 
 func newArchive(r io.Reader) *archive {
-	r = endless{r}
-	return &archive{stream: r, tar: tar.NewReader(r), buffer: make([]byte, 256<<10)}
+	return &archive{stream: endless{r}, buffer: make([]byte, 256<<10)}
 }
 
-func (a *archive) next() (*tar.Header, error) { return a.tar.Next() }
+func (a *archive) next() (*tar.Header, error) {
+	if a.tar != nil {
+		if _, err := io.Copy(io.Discard, a.tar); err != nil {
+			return nil, err
+		}
+	}
+	// tar.Reader does not read ahead, so only the padding lies before the next header.
+	start := make([]byte, a.padding+blockBytes)
+	if _, err := io.ReadFull(a.stream, start); err != nil {
+		return nil, err
+	}
+	start, sparse, err := a.readExtendedHeader(start[a.padding:])
+	if err != nil {
+		return nil, err
+	}
+	a.tar = tar.NewReader(io.MultiReader(bytes.NewReader(start), a.stream))
+	header, err := a.tar.Next()
+	if err != nil {
+		return nil, err
+	}
+	a.padding = roundUp(header.Size, blockBytes) - header.Size
+	a.regions = fmt.Sprint("0,", header.Size)
+	if len(sparse) > 0 {
+		a.regions = sparse["map"]
+		header.Name = cmp.Or(sparse["name"], header.Name)
+		if header.Size, err = strconv.ParseInt(sparse["size"], 10, 64); err != nil || header.Size < 0 {
+			return nil, tar.ErrHeader
+		}
+	}
+	return header, nil
+}
+
+// readExtendedHeader takes the first block of an entry. If that starts an extended header (see pax in POSIX), it reads
+// the records. It returns those about a sparse file, and the entry so far without them.
+func (a *archive) readExtendedHeader(block []byte) (entry []byte, sparse map[string]string, err error) {
+	const typeAt = 156
+	sizeField, checksumField := block[124:136], block[148:156]
+	if block[typeAt] != tar.TypeXHeader {
+		return block, nil, nil
+	}
+	size, err := strconv.ParseInt(strings.Trim(string(sizeField), " \x00"), 8, 64)
+	if err != nil || size < 0 || size > maxHeaderBytes {
+		return nil, nil, tar.ErrHeader
+	}
+	var text strings.Builder
+	if _, err := io.CopyBuffer(&text, io.LimitReader(a.stream, roundUp(size, blockBytes)), a.buffer); err != nil {
+		return nil, nil, err
+	}
+	if int64(text.Len()) < size {
+		return nil, nil, io.ErrUnexpectedEOF
+	}
+	var others []byte
+	sparse = map[string]string{}
+	for rest := text.String()[:size]; rest != ""; {
+		digits, _, _ := strings.Cut(rest, " ")
+		length, err := strconv.Atoi(digits)
+		if err != nil || length < len(digits)+2 || length > len(rest) {
+			return nil, nil, tar.ErrHeader
+		}
+		if pair, isSparse := strings.CutPrefix(rest[len(digits):length-1], " GNU.sparse."); isSparse {
+			key, value, _ := strings.Cut(pair, "=")
+			sparse[key] = value
+		} else {
+			others = append(others, rest[:length]...)
+		}
+		rest = rest[length:]
+	}
+	copy(sizeField, fmt.Sprintf("%011o\x00", len(others)))
+	copy(checksumField, "        ")
+	checksum := 0
+	for _, b := range block {
+		checksum += int(b)
+	}
+	copy(checksumField, fmt.Sprintf("%06o\x00", checksum))
+	return slices.Concat(block, others, make([]byte, (blockBytes-len(others)%blockBytes)%blockBytes)), sparse, nil
+}
 
 // writeData writes the current file to w, and skips its holes.
 func (a *archive) writeData(header *tar.Header, w io.WriterAt) error {
-	const blockBytes = 512
-	regions := header.PAXRecords["GNU.sparse.map"]
-	if regions == "" {
-		return a.copyRegion(w, a.tar, 0, header.Size)
-	}
-	// tar.Reader does not read ahead, so the stream is now at the file's first region.
-	stored := int64(0)
-	for pair := range slices.Chunk(strings.Split(regions, ","), 2) {
-		offset, offsetErr := strconv.ParseInt(pair[0], 10, 64)
-		length, lengthErr := strconv.ParseInt(pair[len(pair)-1], 10, 64)
+	for rest := a.regions; rest != ""; {
+		var offsetText, lengthText string
+		offsetText, rest, _ = strings.Cut(rest, ",")
+		lengthText, rest, _ = strings.Cut(rest, ",")
+		offset, offsetErr := strconv.ParseInt(offsetText, 10, 64)
+		length, lengthErr := strconv.ParseInt(lengthText, 10, 64)
 		if cmp.Or(offsetErr, lengthErr) != nil || offset < 0 || length < 0 || length > header.Size-offset {
 			return errors.New("invalid map of a sparse file")
 		}
-		if err := a.copyRegion(w, a.stream, offset, length); err != nil {
+		if err := a.copyRegion(w, a.tar, offset, length); err != nil {
 			return err
 		}
-		stored += length
 	}
-	a.tar = tar.NewReader(a.stream)
-	_, err := io.ReadFull(a.stream, a.buffer[:roundUp(stored, blockBytes)-stored])
-	return err
+	return nil
 }
 
 func (a *archive) copyRegion(w io.WriterAt, r io.Reader, offset, length int64) error {

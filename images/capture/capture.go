@@ -36,6 +36,10 @@ type Plan struct {
 	Hostnames []string
 	DataDirs  []string // mount points of filesystems that stay behind
 	FileBytes int64    // what the stream is expected to carry
+
+	ResetHomes []Home    // get their hidden entries from Skeleton
+	Skeleton   exactPath // where the files of /etc/skel are
+	Logs       []Log
 }
 
 // Volume is a partition of the image.
@@ -81,21 +85,56 @@ func Inspect(ctx context.Context, s *Session, selection Selection, o prepare.Opt
 	}
 	selection.Swap = m.swapFiles
 	selection.Covered = st.covered
-	found, err := takeSurvey(s, st, selection)
-	if err != nil {
+	c := &Capture{session: s, machine: m, storage: st}
+	c.Plan = Plan{Sector: st.table.Sector, Volumes: st.volumes, Selection: selection, Hostnames: m.hostnames, DataDirs: st.dataDirs}
+	if _, err := s.output(treeScript(st)); err != nil {
 		return nil, err
 	}
-	c := &Capture{session: s, machine: m, storage: st, survey: found}
-	c.Plan = Plan{Sector: st.table.Sector, Volumes: st.volumes, Selection: selection, Hostnames: m.hostnames,
-		DataDirs: st.dataDirs, FileBytes: found.streamBytes}
-	if err := c.Plan.arrange(found, o); err != nil {
+	if err := c.findHomes(treeDir); err != nil {
+		return nil, err
+	}
+	if err := c.checkWorkloads(); err != nil {
+		return nil, err
+	}
+	if err := c.chooseFiles(treeDir); err != nil {
+		return nil, err
+	}
+	if err := c.Plan.arrange(c.survey, o); err != nil {
 		return nil, err
 	}
 	c.Review = c.review()
 	if m.needsRepositories(o) {
-		err = m.checkRepositories(ctx, o.Sources, found.filter)
+		err = m.checkRepositories(ctx, o.Sources, c.survey.filter)
 	}
 	return c, err
+}
+
+// findHomes adds the source's homes to the plan. tree has the source's files.
+func (c *Capture) findHomes(tree string) error {
+	links, err := readLinks(c.session, tree, c.storage)
+	if err != nil {
+		return err
+	}
+	c.Plan.Skeleton = exactPath(links.resolve("/etc/skel"))
+	c.Plan.Selection.Homes, err = listHomes(c.session, tree, c.machine.accounts, links)
+	return err
+}
+
+// chooseFiles adds the source's keys to the selection, and takes the survey.
+func (c *Capture) chooseFiles(tree string) (err error) {
+	s, p := c.session, &c.Plan
+	var otherKeys []string
+	if p.Selection.Keys, otherKeys, err = findKeys(s, tree); err != nil {
+		return err
+	}
+	if c.survey, err = takeSurvey(s, tree, c.storage, p.Selection); err != nil {
+		return err
+	}
+	c.survey.addKeys(otherKeys)
+	p.FileBytes = c.survey.streamBytes
+	p.ResetHomes = c.survey.resetHomes()
+	p.Logs, err = findLogs(s, tree, c.survey.filter)
+	return err
 }
 
 // CheckHost says what this host lacks to hold the copy and to prepare it in dir.

@@ -15,7 +15,7 @@ import (
 )
 
 // tarCommand leaves ACLs to the extended attributes. With --acls, tar writes user names, which mean something else on
-// this host. Version 0.1 of the sparse format has its map in the header, where tar.Reader shows it.
+// this host. Version 0.1 of the sparse format has its map in the header, where archive finds it.
 const tarCommand = `tar -c --format=posix --pax-option=delete=atime,delete=ctime --sparse --sparse-version=0.1 -b 256 ` +
 	`--numeric-owner --xattrs --xattrs-include='*' --warning=no-file-ignored`
 
@@ -85,9 +85,10 @@ func (c *Capture) fetch(command string, consume func(io.Reader) error) error {
 	})
 }
 
-// fetchPartition bypasses the source's cache of the device, which a mounted filesystem does not keep up to date.
+// fetchPartition drops the source's cache of the device, which a mounted filesystem does not keep up to date.
+// dd could bypass the cache, but that of uutils fails to.
 func (c *Capture) fetchPartition(v Volume, to io.WriterAt) error {
-	return c.fetch("dd bs=1M iflag=direct status=none if="+quote(v.device), func(r io.Reader) error {
+	return c.fetch(fmt.Sprintf("blockdev --flushbufs %s; cat %[1]s", quote(v.device)), func(r io.Reader) error {
 		return copySparse(to, r, v.Size)
 	})
 }
@@ -133,6 +134,10 @@ func (c *Capture) format(image *os.File, v Volume) error {
 // meanwhile.
 func (c *Capture) SendFiles(w io.Writer) (changed []string, err error) {
 	const filesChanged = 1 // tar's exit status
+	// The review may be hours old.
+	if err := c.checkWorkloads(); err != nil {
+		return nil, err
+	}
 	// What is left out does not leave the machine. Unpack also drops whatever has appeared since the review.
 	var script strings.Builder
 	script.WriteString(`printf '.%s\n' /etc/machine-id`) // without an argument, the list would exclude "."
@@ -160,6 +165,9 @@ func (c *Capture) SendFiles(w io.Writer) (changed []string, err error) {
 	state, err := packageState(c.session)
 	if err == nil && state != c.machine.packageState {
 		err = errors.New("packages were changed on the machine after the review, so the copy could be half upgraded; capture it again")
+	}
+	if err == nil {
+		err = c.checkWorkloads()
 	}
 	return changed, err
 }

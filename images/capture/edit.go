@@ -1,6 +1,7 @@
 package capture
 
 import (
+	"net/netip"
 	"slices"
 	"strings"
 
@@ -90,7 +91,8 @@ func lockPasswords(_ *Plan, text string) string {
 // onlyLoopback leaves the other interfaces to the file that cloud-init writes.
 func onlyLoopback(*Plan, string) string { return "source /etc/network/interfaces.d/*\n" }
 
-// withoutHostname removes the source's names from /etc/hosts. cloud-init adds the clone's.
+// withoutHostname removes the source's names from the loopback lines of /etc/hosts, and cloud-init adds the clone's.
+// The other lines let a clone reach the source.
 func withoutHostname(p *Plan, text string) string {
 	short := func(name string) string {
 		label, _, _ := strings.Cut(strings.ToLower(name), ".")
@@ -104,13 +106,18 @@ func withoutHostname(p *Plan, text string) string {
 	for line := range strings.Lines(text) {
 		entry, _, _ := strings.Cut(line, "#")
 		fields := strings.Fields(entry)
-		if len(fields) < 2 || !slices.ContainsFunc(fields[1:], isOwn) {
+		if len(fields) < 2 || !isLoopback(fields[0]) || !slices.ContainsFunc(fields[1:], isOwn) {
 			kept.WriteString(line)
 		} else if others := slices.DeleteFunc(fields[1:], isOwn); len(others) > 0 {
 			kept.WriteString(fields[0] + "\t" + strings.Join(others, " ") + "\n")
 		}
 	}
 	return kept.String()
+}
+
+func isLoopback(text string) bool {
+	address, err := netip.ParseAddr(text)
+	return err == nil && address.IsLoopback()
 }
 
 // rewriteFstab names the image's partitions by UUID. It drops swap, data disks, and the filesystems whose files are now

@@ -12,7 +12,8 @@ func grubenv(args string) string {
 var editCases = []struct{ name, before, after string }{
 	{"/etc/shadow", "root:$y$abc:1:0:::\nold:!$6$abc:1::\nempty::1::\nbin:*:1::\n+::::\n", "root:!:1:0:::\nold:!:1::\nempty:!:1::\nbin:*:1::\n+::::\n"},
 	{"/etc/passwd", "root:x:0:0::/root:/bin/sh\nold:abcDES:1:1::/:\n", "root:x:0:0::/root:/bin/sh\nold:!:1:1::/:\n"},
-	{"/etc/hosts", "127.0.0.1 localhost pc-01\n127.0.1.1 PC-01.example.org pc-01 # me\n10.0.0.2  pc-010\n", "127.0.0.1\tlocalhost\n10.0.0.2  pc-010\n"},
+	{"/etc/hosts", "127.0.0.1 localhost pc-01\n127.0.1.1 PC-01.example.org pc-01 # me\n127.0.0.2  pc-010\n", "127.0.0.1\tlocalhost\n127.0.0.2  pc-010\n"},
+	{"/etc/hosts", "::1 pc-01 ip6-localhost\n10.0.0.1  pc-01\nfd00::1 pc-01.storage\n", "::1\tip6-localhost\n10.0.0.1  pc-01\nfd00::1 pc-01.storage\n"},
 	{"/etc/fstab", `# comment
 /dev/disk/by-id/dm-uuid-LVM-abc / xfs defaults 0 1
 /dev/sda2 /boot xfs defaults 0 2

@@ -68,7 +68,7 @@ func (x *extractor) add(h *tar.Header) error {
 		return err
 	}
 	h.Name = name
-	if x.filter.leavesOut(name, h.Typeflag == tar.TypeDir) != nil {
+	if x.filter.leavesOutEntry(name, h.Typeflag == tar.TypeDir, h.Typeflag == tar.TypeSymlink) != nil {
 		return nil
 	}
 	if err := x.finishDirs(name); err != nil {
@@ -196,12 +196,18 @@ func (x *extractor) writeEdited(file io.WriterAt, h *tar.Header, change editor) 
 	if h.Size > maxEditedBytes {
 		return fmt.Errorf("it has to be edited, but is larger than %s", size(maxEditedBytes))
 	}
-	text, err := io.ReadAll(x.files.tar)
+	text := make(memoryFile, h.Size)
+	err := x.files.writeData(h, text)
 	if err == nil {
 		_, err = file.WriteAt([]byte(change(x.plan, string(text))), 0)
 	}
 	return err
 }
+
+// memoryFile has a fixed size.
+type memoryFile []byte
+
+func (f memoryFile) WriteAt(p []byte, offset int64) (int, error) { return copy(f[offset:], p), nil }
 
 // countedFile reports its writes.
 type countedFile struct {

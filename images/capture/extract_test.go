@@ -53,6 +53,53 @@ cat hard z; head -c 6 sparse; tail -c 4 sparse`)
 	}
 }
 
+func TestExtractRestoresAFileWhoseMapExceedsTheLimitOfGo(t *testing.T) {
+	t.Parallel()
+	testkit.Need(t, "tar", "cmp")
+	// Large offsets make a long map of few regions.
+	const regions, start, step = 60_000, 1 << 40, 8192
+	s, from, to := localSession(t), t.TempDir(), t.TempDir()
+	f, err := os.Create(filepath.Join(from, "holes"))
+	must(t, err)
+	for i := range int64(regions) {
+		_, err := f.WriteAt(fmt.Append(nil, i), start+i*step)
+		must(t, err)
+	}
+	must(t, errors.Join(f.Close(), os.WriteFile(filepath.Join(from, "next"), []byte("next"), 0o600)))
+	must(t, s.stream(tarCommand+" --sort=name -C "+quote(from)+" .", func(r io.Reader) error {
+		_, err := extractTo(t, to, r)
+		return err
+	}))
+	_, err = s.output(fmt.Sprintf("cmp -i %d %s/holes %s/holes >&2; cmp %[2]s/next %[3]s/next >&2", start, quote(from), quote(to)))
+	must(t, err)
+}
+
+// sparseArchive has /etc/shadow with three bytes of data. tar.Writer drops the records of a sparse file, so they are
+// renamed afterwards.
+func sparseArchive(t testing.TB, regions string) []byte {
+	var all bytes.Buffer
+	w := tar.NewWriter(&all)
+	must(t, w.WriteHeader(&tar.Header{Name: "etc", Typeflag: tar.TypeDir, Mode: 0o700, Uid: os.Getuid(), Gid: os.Getgid()}))
+	must(t, w.WriteHeader(&tar.Header{Name: "stored", Size: 3, Mode: 0o600, Uid: os.Getuid(), Gid: os.Getgid(),
+		PAXRecords: map[string]string{"NEW.sparse.name": "etc/shadow", "NEW.sparse.size": "6", "NEW.sparse.map": regions}}))
+	_, err := w.Write([]byte("abc"))
+	must(t, errors.Join(err, w.Close()))
+	return bytes.ReplaceAll(all.Bytes(), []byte("NEW."), []byte("GNU."))
+}
+
+func TestExtractChecksTheMapOfASparseFile(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	_, err := extractTo(t, dir, bytes.NewReader(sparseArchive(t, "0,1,3,2")))
+	must(t, err)
+	if got, err := os.ReadFile(dir + "/etc/shadow"); string(got) != "a\x00\x00bc\x00" {
+		t.Errorf("got %q (%v)", got, err)
+	}
+	for regions, want := range map[string]string{"5,3": "invalid map", "-1,1": "invalid map", "0": "invalid map", "0,4": "unexpected EOF"} {
+		wantError(t, extractBesideVictim(t, sparseArchive(t, regions)), want)
+	}
+}
+
 func archiveOf(t testing.TB, headers ...tar.Header) []byte {
 	var all bytes.Buffer
 	w := tar.NewWriter(&all)
@@ -123,6 +170,7 @@ func FuzzExtract(f *testing.F) {
 	for _, headers := range escapes {
 		f.Add(archiveOf(f, headers...))
 	}
+	f.Add(sparseArchive(f, "0,1,3,2"))
 	f.Fuzz(func(t *testing.T, stream []byte) { _ = extractBesideVictim(t, stream) })
 }
 

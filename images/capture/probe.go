@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"path"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/lpmos/lpmos/images/prepare"
@@ -17,14 +18,16 @@ type machine struct {
 	arch         string            // as uname -m prints it
 	hostnames    []string
 	programs     []string // those of interest that are installed
-	processes    []string
+	networkFiles []string // those of prepare.NetworkFiles that exist
+	processes    []process
 	hasGRUB      bool
 	isOSTree     bool
 	swapFiles    []string
 	mounts       []mount
 	devices      map[string]*device // by kernel name
-	homes        map[string]string  // by account
-	withPassword []string           // accounts
+	firstUID     int                // of people
+	accounts     []account
+	withPassword []string // accounts
 	cloudUser    string
 	sshd         []sshdSetting
 	repositories string // all files that name one
@@ -33,20 +36,23 @@ type machine struct {
 }
 
 // probeScript prints sections that end with a NUL. No password hash leaves the machine here.
-const probeScript = `set +e; end() { printf '\0'; }
+var probeScript = `set +e; end() { printf '\0'; }
 cat /usr/lib/os-release /etc/os-release; end
 uname -m; end
 cat /etc/hostname; echo; uname -n; end
-for p in apt-get dnf zypper cloud-init sudo zstd lsblk blkid find mkfs.ext2 mkfs.ext3 mkfs.ext4 mkfs.xfs \
+for p in apt-get dnf zypper cloud-init sudo zstd lsblk blkid blockdev find xargs mkfs.ext2 mkfs.ext3 mkfs.ext4 mkfs.xfs \
 mdadm sfdisk efibootmgr lvm cryptsetup tpm2_dictionarylockout clevis-decrypt-tpm2; do command -v $p >/dev/null && echo $p; done
-case $(tar --version) in *'GNU tar'*) echo tar; esac; end
-cat /proc/[0-9]*/comm; end
+case $(tar --version) in *'GNU tar'*) echo tar; esac
+case $(grep --version) in *'GNU grep'*) echo grep; esac; end
+ls -d ` + quote(prepare.NetworkFiles...) + `; end
+` + processScript + `; end
 ls /boot/grub/grub.cfg /boot/grub2/grub.cfg /boot/efi/EFI/*/grub.cfg; end
 ls /run/ostree-booted; end
 cat /proc/swaps /etc/fstab; end
 cat /proc/self/mountinfo; end
 lsblk -rnbp -o KNAME,PKNAME,NAME,TYPE,MAJ:MIN,SIZE,LOG-SEC; end
-cut -d: -f1,6 /etc/passwd; end
+sed -n 's/^UID_MIN//p' /etc/login.defs | tail -n 1; end
+cut -d: -f1,3,4,6,7 /etc/passwd; end
 grep -E '^[^:]+:([^!*:][^:]*)?:' /etc/shadow | cut -d: -f1; end
 sed -n '/^ *default_user:/,/^ *name:/s/^ *name://p' /etc/cloud/cloud.cfg /etc/cloud/cloud.cfg.d/*.cfg | tail -n 1; end
 grep -hv '^#' /etc/ssh/sshd_config /etc/ssh/sshd_config.d/*.conf; end
@@ -54,7 +60,7 @@ for f in /etc/apt/sources.list /etc/apt/sources.list.d/*.list /etc/apt/sources.l
 do test -f "$f" && cat "$f" && printf '\n\n'; done; end
 apt-config dump --format '%v%n' --no-empty Acquire::http::Proxy | head -n 1`
 
-const probeSections = 16
+const probeSections = 18
 
 func probe(s *Session) (*machine, error) {
 	text, err := s.output(probeScript)
@@ -84,14 +90,17 @@ func parseProbe(text string) (*machine, error) {
 	m.arch = next()
 	m.hostnames = strings.Fields(next())
 	m.programs = strings.Fields(next())
-	m.processes = strings.Split(next(), "\n")
+	m.networkFiles = strings.Fields(next())
+	m.processes = parseProcesses(next())
 	m.hasGRUB = next() != ""
 	m.isOSTree = next() != ""
 	swapsAndFstab := next()
 	m.swapFiles = parseSwapFiles(swapsAndFstab)
 	m.mounts = parseMounts(next(), swapsAndFstab)
 	m.devices = parseDevices(next())
-	m.homes = parsePairs(next(), ":")
+	firstUID, _ := strconv.Atoi(next()) // login.defs need not have it
+	m.firstUID = cmp.Or(firstUID, 1000)
+	m.accounts = parseAccounts(next(), m.firstUID)
 	m.withPassword = strings.Fields(next())
 	m.cloudUser = strings.Trim(next(), `"'`)
 	m.sshd = parseSSHD(next())
@@ -126,9 +135,10 @@ func (m *machine) has(program string) bool { return slices.Contains(m.programs, 
 
 func (m *machine) name() string { return cmp.Or(m.release["PRETTY_NAME"], "an unknown distribution") }
 
+func (m *machine) ids() []string { return strings.Fields(m.release["ID"] + " " + m.release["ID_LIKE"]) }
+
 func (m *machine) isLike(ids ...string) bool {
-	own := strings.Fields(m.release["ID"] + " " + m.release["ID_LIKE"])
-	return slices.ContainsFunc(ids, func(id string) bool { return slices.Contains(own, id) })
+	return slices.ContainsFunc(ids, func(id string) bool { return slices.Contains(m.ids(), id) })
 }
 
 // checkOS refuses now what prepare would refuse after the copy.
@@ -152,16 +162,16 @@ func (m *machine) checkOS(o prepare.Options) error {
 	case !m.has("lsblk") || !m.has("blkid"):
 		return errors.New("lsblk or blkid is missing on the machine; install util-linux there")
 	}
-	for _, name := range packageManagers {
-		if slices.Contains(m.processes, name) {
-			return packageManagerRuns(name)
+	for _, p := range m.processes {
+		if slices.Contains(packageManagers, p.name) {
+			return packageManagerRuns(p.name)
 		}
 	}
 	return cmp.Or(checkHostKeys(m.sshd), prepare.CheckArch(arch))
 }
 
 func (m *machine) checkPrograms(st *storage) error {
-	needed := []string{"tar", "find"}
+	needed := []string{"tar", "grep", "find", "xargs", "blockdev"}
 	for _, v := range st.volumes {
 		if v.isMounted() {
 			needed = append(needed, "mkfs."+v.Type)
@@ -175,9 +185,10 @@ func (m *machine) checkPrograms(st *storage) error {
 	return nil
 }
 
-// missingPackages are what a clone needs to get its identity, and an account that can become root.
+// missingPackages are what a clone needs to get its identity, an account that can become root, and its network settings.
 func (m *machine) missingPackages() []string {
-	return slices.DeleteFunc([]string{"cloud-init", "sudo"}, m.has)
+	network := prepare.NetworkPackages(m.ids(), func(name string) bool { return slices.Contains(m.networkFiles, name) })
+	return append(slices.DeleteFunc([]string{"cloud-init", "sudo"}, m.has), network...)
 }
 
 // needsRepositories reports whether prepare will install packages.

@@ -1,6 +1,7 @@
 package capture
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -36,13 +37,17 @@ func (m *machine) checkRepositories(ctx context.Context, sources []byte, files *
 		} else {
 			err = checkRepository(ctx, client, address)
 		}
+		if errors.Is(err, errNeedsLogin) && files.keepsAPTLogins() {
+			err = nil // only apt can tell
+		}
 		if err != nil {
 			break
 		}
 	}
 	if err != nil {
-		return fmt.Errorf("packages must be added to the image, but %w; install cloud-init, sudo and any other packages on the machine "+
-			"first, set http_proxy and https_proxy, or specify other repositories with --sources", err)
+		return fmt.Errorf("packages must be added to the image, but %w; install %s on the machine "+
+			"first, set http_proxy and https_proxy, or specify other repositories with --sources",
+			err, cmp.Or(strings.Join(m.missingPackages(), ", "), "them"))
 	}
 	return nil
 }
@@ -55,6 +60,12 @@ func checkSubscription(files *filter) error {
 		return errors.New("the repositories need the machine's subscription, which is left out without --keep /etc/pki/entitlement")
 	}
 	return nil
+}
+
+var errNeedsLogin = errors.New("needs a login, which is left out without --keep /etc/apt/auth.conf.d or --keep /etc/apt/auth.conf")
+
+func (f *filter) keepsAPTLogins() bool {
+	return f.leavesOut("/etc/apt/auth.conf", false) == nil || f.keeps(split("/etc/apt/auth.conf.d"), 3, true, true)
 }
 
 func checkRepository(ctx context.Context, client *http.Client, address string) error {
@@ -74,6 +85,9 @@ func checkRepository(ctx context.Context, client *http.Client, address string) e
 		return fmt.Errorf("this host cannot reach a repository (%w)", err)
 	}
 	_ = response.Body.Close()
+	if response.StatusCode == http.StatusUnauthorized && strings.HasSuffix(address, "/Release") {
+		return fmt.Errorf("%s %w", request.URL.Redacted(), errNeedsLogin)
+	}
 	isMissing := response.StatusCode == http.StatusNotFound && strings.HasSuffix(address, "/Release")
 	isBehindDeadProxy := response.StatusCode >= http.StatusBadGateway
 	if isMissing || isBehindDeadProxy {

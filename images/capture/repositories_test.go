@@ -61,6 +61,26 @@ func TestRepositoriesMustBeReachable(t *testing.T) {
 	must(t, subscribed.checkRepositories(t.Context(), nil, newFilter(Selection{Keep: []string{"/etc/pki/entitlement"}})))
 }
 
+func TestRepositoriesWithALoginNeedItKept(t *testing.T) {
+	t.Parallel()
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusUnauthorized) }))
+	defer server.Close()
+	m := &machine{repositories: "deb " + server.URL + " bookworm main\n"}
+	wantError(t, m.checkRepositories(t.Context(), nil, newFilter(Selection{Keep: []string{"/etc/shadow"}})), "--keep /etc/apt/auth.conf.d")
+	for _, keep := range []string{"/etc/apt/auth.conf", "/etc/apt/auth.conf.d", "/etc/apt/auth.conf.d/shop.conf"} {
+		must(t, m.checkRepositories(t.Context(), nil, newFilter(Selection{Keep: []string{keep}})))
+	}
+}
+
+func TestRepositoriesAreNeededForTheHelpersOfIfupdown(t *testing.T) {
+	t.Parallel()
+	m := &machine{release: map[string]string{"ID": "debian"}, programs: []string{"cloud-init", "sudo"},
+		networkFiles: []string{"/sbin/ifquery", "/etc/network/interfaces", "/sbin/route"}}
+	if got := m.missingPackages(); !slices.Equal(got, []string{"resolvconf", "ifenslave"}) || !m.needsRepositories(prepare.Options{}) {
+		t.Errorf("got the packages %q", got)
+	}
+}
+
 func TestRepositoriesAreNeededForTheToolsOfAFlag(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {

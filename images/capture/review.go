@@ -2,7 +2,6 @@ package capture
 
 import (
 	"fmt"
-	"maps"
 	"path"
 	"slices"
 	"strings"
@@ -19,14 +18,16 @@ type Review struct {
 
 	Partitions []string `json:"partitions"`
 	// SplitFlags give the filesystems that are merged into the root their own partitions again.
-	SplitFlags      []string  `json:"split_flags"`
-	Merged          []string  `json:"merged"`
-	LeftOutVolumes  []string  `json:"left_out_volumes"`
-	LeftOut         []LeftOut `json:"left_out"`
-	Kept            []string  `json:"kept"`
-	Edited          []string  `json:"edited"`
-	AddedPackages   []string  `json:"added_packages"`
-	PossibleSecrets []string  `json:"possible_secrets"`
+	SplitFlags     []string  `json:"split_flags"`
+	Merged         []string  `json:"merged"`
+	LeftOutVolumes []string  `json:"left_out_volumes"`
+	LeftOut        []LeftOut `json:"left_out"`
+	// ResetHomes get the hidden entries of /etc/skel instead of their own, unless --keep names them.
+	ResetHomes      []string `json:"reset_homes"`
+	Kept            []string `json:"kept"`
+	Edited          []string `json:"edited"`
+	AddedPackages   []string `json:"added_packages"`
+	PossibleSecrets []string `json:"possible_secrets"`
 
 	DefaultUser      string   `json:"default_user"` // gets the install's SSH keys, and sudo
 	PasswordsLocked  bool     `json:"passwords_locked"`
@@ -41,10 +42,6 @@ type LeftOut struct {
 	Reason string   `json:"reason"`
 	Paths  []string `json:"paths"`
 }
-
-// statefulPrograms keep files that are only consistent with each other when the program has stopped.
-var statefulPrograms = []string{"mysqld", "mariadbd", "postgres", "mongod", "redis-server", "etcd", "slapd", "dockerd",
-	"containerd", "conmon", "lxc-start", "qemu-system-x86", "qemu-kvm"}
 
 func (c *Capture) review() Review {
 	m, found := c.machine, c.survey
@@ -69,21 +66,24 @@ func (c *Capture) review() Review {
 			r.SplitFlags = append(r.SplitFlags, splitFlag(mounted, found.byMount[mounted.dir]))
 		}
 	}
-	for _, account := range slices.Sorted(maps.Keys(m.homes)) {
-		if slices.Contains(found.authorized, path.Join(m.homes[account], ".ssh/authorized_keys")) {
-			r.KeyAccounts = append(r.KeyAccounts, account)
+	for _, h := range c.Plan.ResetHomes {
+		r.ResetHomes = append(r.ResetHomes, string(h.Name))
+	}
+	for _, a := range m.accounts {
+		home := a.home
+		if at := slices.IndexFunc(c.Plan.Selection.Homes, func(h Home) bool { return string(h.Name) == home }); at >= 0 {
+			home = string(c.Plan.Selection.Homes[at].Dir)
+		}
+		if slices.Contains(found.authorized, path.Join(home, ".ssh/authorized_keys")) {
+			r.KeyAccounts = append(r.KeyAccounts, a.name)
 		}
 	}
+	slices.Sort(r.KeyAccounts)
 	if slices.Contains(r.PasswordAccounts, r.DefaultUser) && !r.PasswordsLocked {
 		r.Warnings = append(r.Warnings, "cloud-init locks the password of "+r.DefaultUser+" on each clone, because that is its default account")
 	}
-	for _, program := range statefulPrograms {
-		if slices.Contains(m.processes, program) {
-			r.Warnings = append(r.Warnings, program+" is running, so its files may be inconsistent in the copy; stop it first")
-		}
-	}
 	r.Warnings = append(r.Warnings, sshdWarnings(m.sshd)...)
-	for _, list := range []*[]string{&r.SplitFlags, &r.Merged, &r.LeftOutVolumes, &r.Kept, &r.Edited, &r.AddedPackages,
+	for _, list := range []*[]string{&r.SplitFlags, &r.Merged, &r.LeftOutVolumes, &r.ResetHomes, &r.Kept, &r.Edited, &r.AddedPackages,
 		&r.PossibleSecrets, &r.PasswordAccounts, &r.KeyAccounts, &r.Warnings} {
 		*list = append([]string{}, *list...) // scripts get [] instead of null
 	}
@@ -120,7 +120,8 @@ func (m *machine) defaultUser() string {
 
 // leftOutByReason names the files, or their pattern if it matches many.
 func (v *survey) leftOutByReason() (groups []LeftOut) {
-	for _, reason := range []string{reasonIdentity, reasonSecret, reasonNetwork, reasonHardware, reasonTemporary, reasonExcluded} {
+	for _, reason := range []string{reasonIdentity, reasonSecret, ReasonKey, reasonHome, reasonNetwork, reasonHardware,
+		reasonTemporary, reasonExcluded} {
 		var paths []string
 		for r, names := range v.leftOut {
 			switch {

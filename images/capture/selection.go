@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"path"
 	"slices"
+	"strconv"
 	"strings"
 )
 
@@ -13,12 +14,27 @@ type Selection struct {
 
 	Swap    []string
 	Covered map[string]bool // directories whose files are hidden by a mount that is not copied
+	Homes   []Home          // of those with the same files, the first has the owner
+	Keys    []exactPath     // that the search has found
+}
+
+// exactPath is a path without wildcards. It survives JSON even if it is not UTF-8.
+type exactPath string
+
+func (p exactPath) MarshalText() ([]byte, error) { return []byte(strconv.Quote(string(p))), nil }
+
+func (p *exactPath) UnmarshalText(text []byte) error {
+	name, err := strconv.Unquote(string(text))
+	*p = exactPath(name)
+	return err
 }
 
 // The reasons for leaving a file out, in the order of the review.
 const (
 	reasonIdentity  = "identity"
 	reasonSecret    = "secrets"
+	ReasonKey       = "keys and password hashes"
+	reasonHome      = "hidden files of homes"
 	reasonNetwork   = "network"
 	reasonHardware  = "boot and disks"
 	reasonTemporary = "logs and temporary"
@@ -32,7 +48,7 @@ var defaults = []struct{ reason, patterns string }{
 		/var/lib/cloud /etc/cloud/cloud.cfg.d/zz-lpmos.cfg /var/lib/lpmos-first-boot /etc/lpmos/disks.conf /etc/lpmos/disks
 		/usr/local/sbin/lpmos-disks /etc/systemd/system/lpmos-disks-* /etc/systemd/system/*/lpmos-disks-*
 		/etc/systemd/system/lpmos-up.service /etc/systemd/system/*/lpmos-up.service
-		/var/lib/systemd/random-seed /var/lib/urandom/random-seed /var/lib/systemd/credential.secret
+		/var/lib/systemd/random-seed /var/lib/urandom/random-seed /var/lib/systemd/credential.secret /var/lib/docker/engine-id
 		/etc/cloud/cloud-init.disabled /etc/cloud/ds-identify.cfg /etc/systemd/system/cloud-init*.service
 		/etc/systemd/system/cloud-init.target /etc/systemd/system/cloud-config.service /etc/systemd/system/cloud-final.service
 		/etc/systemd/system-generators/cloud-init-generator`},
@@ -43,7 +59,8 @@ var defaults = []struct{ reason, patterns string }{
 		/etc/pki/entitlement/* /var/lib/ubuntu-advantage/private/* /etc/cryptsetup-keys.d /var/lib/lpmos/*
 		/etc/lpmos/passphrase* /etc/lpmos/secret* /var/backups/lpmos/* /timeshift .config/lpmos .docker/config.json
 		.local/share/keyrings .local/share/fish/fish_history .ssh .gnupg .aws .kube .netrc .git-credentials
-		.pgpass .*_history .histfile`},
+		.pgpass .*_history .histfile /etc/wpa_supplicant.conf /etc/wpa_supplicant/*.conf /var/lib/iwd/* /etc/openvpn/*
+		/etc/apt/auth.conf /etc/apt/auth.conf.d/* /etc/rancher/node /var/lib/docker/swarm/* ` + snakeoilKey},
 	{reasonNetwork, `/etc/netplan/* /etc/network/interfaces.d/* /etc/NetworkManager/system-connections/* /etc/systemd/network/*
 		/etc/sysconfig/network-scripts/ifcfg-* /etc/sysconfig/network-scripts/route*-* /etc/sysconfig/network/ifcfg-[^l]*
 		/etc/sysconfig/network/routes /etc/udev/rules.d/70-persistent-net.rules /etc/dhcpcd.duid /var/lib/dhcp/*
@@ -51,11 +68,8 @@ var defaults = []struct{ reason, patterns string }{
 	{reasonHardware, `/boot/initrd.img-* /boot/initramfs-* /boot/initrd-* /boot/*-0-rescue-* /boot/loader/entries/*-0-rescue.conf
 		/boot/grub*/device.map /etc/initramfs-tools/conf.d/resume /etc/crypttab /etc/growroot-disabled /etc/lvm/devices/*
 		/etc/lvm/backup/* /etc/lvm/archive/* /etc/iscsi/initiatorname.iscsi /etc/nvme/hostnqn /etc/nvme/hostid`},
-	{reasonTemporary, `/tmp/* /var/tmp/* /var/log/journal/* /var/crash/* /var/lib/systemd/coredump/* ` + logFiles},
+	{reasonTemporary, `/tmp/* /var/tmp/* /var/log/journal/* /var/crash/* /var/lib/systemd/coredump/*`},
 }
-
-// logFiles spares directories, without which some services do not start.
-const logFiles = "/var/log/*"
 
 // pattern is a path, split at its slashes.
 type pattern []string
@@ -93,7 +107,7 @@ type rule struct {
 
 // isPrivate reports whether the rule, which may be nil, protects secrets or what the user has excluded.
 func (r *rule) isPrivate() bool {
-	return r != nil && (r.reason == reasonSecret || r.reason == reasonExcluded)
+	return r != nil && slices.Contains([]string{reasonSecret, ReasonKey, reasonHome, reasonExcluded}, r.reason)
 }
 
 // depth returns how many names of the path make up what the rule matches, or 0.
@@ -116,15 +130,22 @@ func (r *rule) depth(names []string) int {
 type filter struct {
 	anywhere []*rule
 	byTop    map[string][]*rule // by their first name, since most files are in /usr, which few rules concern
-	keep     []pattern
-	kept     []bool // whether each of keep has made a difference
+	keep     [][]pattern        // each --keep, and where it leads through the name of a home
+	kept     []bool             // whether each of keep has made a difference
 	covered  map[string]bool
+	homes    map[string]homeRules // by directory
+	keys     map[string]bool
 }
 
-var coveredRule = &rule{reason: reasonHardware}
+var (
+	coveredRule     = &rule{reason: reasonHardware}
+	keyRule         = &rule{reason: ReasonKey}
+	certificateRule = &rule{reason: reasonSecret}
+)
 
 func newFilter(s Selection) *filter {
-	f := &filter{byTop: map[string][]*rule{}, covered: s.Covered, kept: make([]bool, len(s.Keep))}
+	f := &filter{byTop: map[string][]*rule{}, covered: s.Covered, kept: make([]bool, len(s.Keep)),
+		homes: map[string]homeRules{}, keys: map[string]bool{}}
 	add := func(reason string, texts []string) {
 		for _, text := range texts {
 			r := &rule{text: text, reason: reason, pattern: split(text)}
@@ -140,10 +161,32 @@ func newFilter(s Selection) *filter {
 	}
 	add(reasonHardware, s.Swap)
 	add(reasonExcluded, s.Exclude)
+	for _, h := range slices.Backward(s.Homes) {
+		f.homes[string(h.Dir)] = newHomeRules(h)
+	}
+	for _, name := range s.Keys {
+		f.keys[string(name)] = true
+	}
 	for _, text := range s.Keep {
-		f.keep = append(f.keep, split(text))
+		k := split(text)
+		patterns := []pattern{k}
+		for _, h := range s.Homes {
+			if name := split(string(h.Name)); h.Name != h.Dir && len(k) >= len(name) && k.overlaps(name) {
+				patterns = append(patterns, append(split(string(h.Dir)), k[len(name):]...))
+			}
+		}
+		f.keep = append(f.keep, patterns)
 	}
 	return f
+}
+
+// leavesOutEntry is leavesOut for a file that may be a link.
+func (f *filter) leavesOutEntry(name string, isDir, isLink bool) *rule {
+	r := f.leavesOut(name, isDir)
+	if r == logRule && isLink {
+		return nil
+	}
+	return r
 }
 
 // leavesOut returns the rule that keeps a file out of the image, or nil. name is clean and absolute.
@@ -155,10 +198,11 @@ func (f *filter) leavesOut(name string, isDir bool) *rule {
 	if isCovered(f.covered, name) {
 		return coveredRule
 	}
+	isKeptSecret := false // such as .ssh, which is kept with its keys
 	for _, rules := range [][]*rule{f.byTop[names[0]], f.anywhere} {
 		for _, r := range rules {
 			depth := r.depth(names)
-			if depth == 0 || (isDir && r.text == logFiles) {
+			if depth == 0 {
 				continue
 			}
 			if strings.HasSuffix(r.text, "/*") {
@@ -167,7 +211,32 @@ func (f *filter) leavesOut(name string, isDir bool) *rule {
 			if r.reason == reasonIdentity || !f.keeps(names, depth, isDir, r.reason == reasonSecret) {
 				return r
 			}
+			isKeptSecret = isKeptSecret || r.reason == reasonSecret
 		}
+	}
+	if r := f.homeRuleFor(name, names, isDir); r != nil {
+		return r
+	}
+	key, isGenerated := generatedWith[name]
+	switch {
+	case !isDir && logRule.pattern.covers(names) && !f.keeps(names, len(logRule.pattern)-1, false, false):
+		return logRule
+	case f.keys[name] && !isKeptSecret && !f.keeps(names, len(names), false, true):
+		return keyRule
+	case isGenerated && f.leavesOut(key, false).isPrivate() && !f.keeps(names, len(names), false, false):
+		return certificateRule
+	}
+	return nil
+}
+
+// homeRuleFor returns the rule of a home that keeps a file out of the image, or nil. names are those of the path.
+func (f *filter) homeRuleFor(name string, names []string, isDir bool) *rule {
+	end := 0
+	for i, entry := range names {
+		if h, isHome := f.homes[name[:end]]; isHome && h.ruleFor(entry) != nil && !f.keeps(names, i, isDir, false) {
+			return h.ruleFor(entry)
+		}
+		end += len("/") + len(entry)
 	}
 	return nil
 }
@@ -175,15 +244,17 @@ func (f *filter) leavesOut(name string, isDir bool) *rule {
 // keeps reports whether --keep overrides a rule that matches so many names of a path. It has to name what the rule
 // matches, or a part of that: --keep /home/pupil keeps no SSH key, and neither does --keep '/home/pupil/*'.
 func (f *filter) keeps(names []string, depth int, isDir, isSecret bool) (keeps bool) {
-	for i, k := range f.keep {
-		switch {
-		case len(k) < depth:
-		case isSecret && strings.Trim(k[depth-1], ".*?") == "":
-		case k.covers(names):
-			f.kept[i] = true
-			keeps = true
-		case isDir && k.overlaps(names): // it leads to what is kept
-			keeps = true
+	for i, patterns := range f.keep {
+		for _, k := range patterns {
+			switch {
+			case len(k) < depth:
+			case isSecret && strings.Trim(k[depth-1], ".*?") == "":
+			case k.covers(names):
+				f.kept[i] = true
+				keeps = true
+			case isDir && k.overlaps(names): // it leads to what is kept
+				keeps = true
+			}
 		}
 	}
 	return keeps

@@ -2,7 +2,6 @@ package capture
 
 import (
 	"errors"
-	"io"
 	"os"
 	"path/filepath"
 	"slices"
@@ -84,13 +83,13 @@ func TestReviewCountsAndNamesTheFiles(t *testing.T) {
 		"f 8 10 1 1:10 /home/pupil/.ssh/id_rsa", "f 0 0 1 1:11 /home/pupil/my bank.p12")
 	must(t, err)
 	c := &Capture{survey: v, storage: v.storage, Plan: *lvmPlan(t), machine: &machine{release: map[string]string{"ID": "linuxmint", "ID_LIKE": "ubuntu debian"},
-		homes: map[string]string{"pupil": "/home/pupil", "root": "/root"}, processes: []string{"postgres"}, programs: []string{"sudo"}}}
+		accounts: []account{{name: "pupil", home: "/home/pupil"}, {name: "root", home: "/root"}}, programs: []string{"sudo"}}}
 	r := c.review()
-	if r.FileBytes != 4*4096 || v.streamBytes != 8212 || !r.PasswordsLocked || r.DefaultUser != "ubuntu" || len(r.Warnings) != 1 || len(r.LeftOut) != 2 {
+	if r.FileBytes != 4*4096 || v.streamBytes != 8212 || !r.PasswordsLocked || r.DefaultUser != "ubuntu" || len(r.Warnings) != 0 || len(r.LeftOut) != 2 {
 		t.Fatalf("got %+v, with %d bytes to stream", r, v.streamBytes)
 	}
-	got := slices.Concat(v.unmatched, r.LeftOut[0].Paths, r.LeftOut[1].Paths, r.KeyAccounts, r.PossibleSecrets, r.SplitFlags, r.AddedPackages)
-	want := []string{"/home/typo", "/home/pupil/.ssh/id_rsa", "/home/teacher", "pupil", "/home/pupil/my bank.p12", "--split /home=2GB,nodev", "cloud-init"}
+	got := slices.Concat(v.unmatched, r.LeftOut[0].Paths, r.LeftOut[1].Paths, r.KeyAccounts, r.SplitFlags, r.AddedPackages)
+	want := []string{"/home/typo", "/home/pupil/.ssh/id_rsa", "/home/teacher", "pupil", "--split /home=2GB,nodev", "cloud-init"}
 	if !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}
@@ -101,14 +100,10 @@ func TestReviewCountsAndNamesTheFiles(t *testing.T) {
 
 func TestReviewNamesSecretsUnderOtherNames(t *testing.T) {
 	t.Parallel()
-	v, err := surveyOf(t, Selection{Exclude: []string{"/home/teacher"}}, "f 8 1 1 1:1 /etc/shadow", "f 8 1 1 1:2 /backup/etc/shadow-",
-		"f 8 1 1 1:3 /backup/ssh_host_rsa_key", "f 8 1 1 1:4 /usr/share/factory/etc/shadow", "f 8 1 2 2:5 /home/answers", "f 8 1 2 1:5 /srv/other",
+	v, err := surveyOf(t, Selection{Exclude: []string{"/home/teacher"}}, "f 8 1 2 2:5 /home/answers", "f 8 1 2 1:5 /srv/other",
 		"d 8 1 2 2:6 /home/teacher", "f 8 1 2 2:5 /home/teacher/answers")
 	must(t, err)
-	script := "cd " + quote(t.TempDir()) + `; for dir in data usr/lib usr/local root/.ssh; do
-mkdir -p $dir; echo '-----BEGIN PRIVATE KEY-----' >$dir/key; done; `
-	must(t, localSession(t).stream(script+findKeys, func(r io.Reader) error { return eachRecord(r, v.addKey) }))
-	want := []string{"/backup/etc/shadow-", "/backup/ssh_host_rsa_key", "/data/key", "/home/answers", "/usr/local/key"}
+	want := []string{"/home/answers"}
 	if got := v.possibleSecrets(); !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}

@@ -134,6 +134,27 @@ func (s *Session) output(script string) (string, error) {
 	return string(all), err
 }
 
+// records runs a script whose output has records that end with a NUL.
+func (s *Session) records(script string, use func(string) error) error {
+	return s.stream(script, func(r io.Reader) error { return eachRecord(r, use) })
+}
+
+func eachRecord(r io.Reader, use func(string) error) error {
+	records := bufio.NewReaderSize(r, 64<<10)
+	for {
+		record, err := records.ReadSlice(0)
+		if errors.Is(err, io.EOF) {
+			return nil
+		}
+		if err == nil {
+			err = use(string(record[:len(record)-1]))
+		}
+		if err != nil {
+			return err
+		}
+	}
+}
+
 // markedReader reads up to a marker, and consumes it.
 type markedReader struct {
 	r      *bufio.Reader

@@ -113,7 +113,7 @@ func TestProbeDescribesThisHost(t *testing.T) {
 	must(t, err)
 	m, err := parseProbe(text)
 	must(t, err)
-	if m.homes["root"] != "/root" || !m.has("find") || len(m.hostnames) == 0 || len(m.mounts) == 0 || len(m.processes) < 2 {
+	if len(m.accounts) == 0 || m.accounts[0].home != "/root" || !m.has("grep") || !m.has("find") || len(m.hostnames) == 0 || len(m.mounts) == 0 || len(m.processes) < 2 {
 		t.Errorf("got %+v", m)
 	}
 }
@@ -125,7 +125,7 @@ func TestProbeRefusesAnOSThatCannotBePrepared(t *testing.T) {
 		"OSTree":         func(m *machine) { m.isOSTree = true },
 		"Flatcar":        func(m *machine) { m.release = map[string]string{"ID": "flatcar", "PRETTY_NAME": "Flatcar"} },
 		"GRUB menu":      func(m *machine) { m.hasGRUB = false },
-		"dnf is running": func(m *machine) { m.processes = []string{"sshd", "dnf"} },
+		"dnf is running": func(m *machine) { m.processes = []process{{name: "sshd"}, {name: "dnf"}} },
 		"share that key": func(m *machine) { m.sshd = parseSSHD("hostkey=\"/etc/keys/host\"") },
 		"riscv64":        func(m *machine) { m.arch = "riscv64" },
 	} {
@@ -165,7 +165,8 @@ func FuzzStorage(f *testing.F) {
 }
 
 func FuzzProbe(f *testing.F) {
-	f.Add("ID=debian\x00x86_64\x00pc\x00\x00\x00\x00\x00/swap\\040file file 1 0 -2" + strings.Repeat("\x00", probeSections-8))
+	f.Add("ID=debian\x00x86_64\x00pc\x00\x00\x00Name:\tsh\nState:\tS\nPid:\t1\nUid:\t0\x00\x00\x00/swap\\040file file 1 0 -2" +
+		"\x00\x00\x00500\x00a:500:500:/a:/bin/sh" + strings.Repeat("\x00", probeSections-13))
 	f.Fuzz(func(_ *testing.T, text string) {
 		if m, err := parseProbe(text); err == nil {
 			_ = m.checkOS(prepare.Options{})

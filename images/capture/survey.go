@@ -1,11 +1,9 @@
 package capture
 
 import (
-	"bufio"
 	"cmp"
 	"errors"
 	"fmt"
-	"io"
 	"path"
 	"slices"
 	"strconv"
@@ -32,7 +30,7 @@ type survey struct {
 	leftOut     map[*rule][]string // only the top of each tree
 	edited      []string
 	authorized  []string // the authorized_keys that are kept
-	keys        []string // files that look like private keys or other secrets
+	keys        []string // files that are copied, although they may be secret
 
 	privateLinks  []string
 	hardLinks     map[string][]string // the copied names of each file that has several, by device and inode
@@ -50,27 +48,11 @@ func treeScript(st *storage) string {
 	for _, m := range st.copied {
 		script += fmt.Sprintf("mount -n --bind %s %s; mount -n -o remount,bind,ro %[2]s\n", quote(m.dir), quote(treeDir+m.dir))
 	}
-	return script + "cd " + treeDir + "\n"
+	return script
 }
 
 // listScript prints the type, blocks, size, link count, device and inode, and path of each file.
 const listScript = `find . -ignore_readdir_race -printf '%y %b %s %n %D:%i /%P\0'`
-
-// keyScript searches the small files that are unlikely to be from a package.
-const keyScript = `cd ` + treeDir + `
-` + findKeys
-
-const findKeys = `find . \( -path './usr/*' ! -path './usr/local*' -o -path ./var/lib/dpkg -o -path ./timeshift \) -prune \
--o -type f -size -32 -exec grep -lZsF 'PRIVATE KEY-----' {} + || true`
-
-var keyExtensions = []string{".p12", ".pfx", ".jks", ".ppk", ".keytab", ".kdbx"}
-
-// looksSecret also finds the passwords and host keys in a backup of a machine.
-func looksSecret(name string) bool {
-	dir, base := path.Split(name)
-	isShadowCopy := strings.HasSuffix(dir, "/etc/") && dir != "/etc/" && matchName("*shadow*", base)
-	return isShadowCopy || matchName("ssh_host_*_key", base) || slices.Contains(keyExtensions, path.Ext(base))
-}
 
 func isPackaged(name string) bool {
 	return examine.Within(name, "/usr") && !examine.Within(name, "/usr/local")
@@ -82,10 +64,9 @@ func newSurvey(st *storage, selection Selection) *survey {
 		hardLinks: map[string][]string{}, privateInodes: map[string]bool{}}
 }
 
-func takeSurvey(s *Session, st *storage, selection Selection) (*survey, error) {
+func takeSurvey(s *Session, tree string, st *storage, selection Selection) (*survey, error) {
 	v := newSurvey(st, selection)
-	err := s.stream(treeScript(st)+listScript, func(r io.Reader) error { return eachRecord(r, v.add) })
-	if err != nil {
+	if err := s.records("cd "+quote(tree)+"; "+listScript, v.add); err != nil {
 		return nil, err
 	}
 	// A typing error must not put private files into an image.
@@ -93,12 +74,10 @@ func takeSurvey(s *Session, st *storage, selection Selection) (*survey, error) {
 		return nil, fmt.Errorf("--exclude %s matches nothing on the OS disk; check the path, which must not lead through a link", v.unmatched[0])
 	}
 	if unused := slices.Index(v.filter.kept, false); unused >= 0 {
-		return nil, fmt.Errorf("--keep %s names nothing that can be kept and would be left out; see the list with --dry-run", selection.Keep[unused])
+		return nil, fmt.Errorf("--keep %s names nothing that can be kept and would be left out; see the list with --dry-run, "+
+			"and name each home, key or other secret itself, not a directory above it", selection.Keep[unused])
 	}
-	if err := v.checkExcluded(s); err != nil {
-		return nil, err
-	}
-	return v, s.stream(keyScript, func(r io.Reader) error { return eachRecord(r, v.addKey) })
+	return v, v.checkExcluded(s)
 }
 
 // checkExcluded refuses an --exclude that leaves out only a link or a bind mount, and not the files behind it.
@@ -139,13 +118,13 @@ func (v *survey) copiesUnpackaged(name string) bool {
 	return v.filter.leavesOut(name, false) == nil && !v.storage.covered[name] && !isPackaged(name)
 }
 
-// addKey takes a record of keyScript.
-func (v *survey) addKey(record string) error {
-	name := path.Join("/", record)
-	if v.filter.leavesOut(name, false) == nil && v.filter.editorOf(name) == nil {
-		v.keys = append(v.keys, name)
+// addKeys notes those of the keys that are copied.
+func (v *survey) addKeys(names []string) {
+	for _, name := range names {
+		if v.filter.leavesOut(name, false) == nil {
+			v.keys = append(v.keys, name)
+		}
 	}
-	return nil
 }
 
 // possibleSecrets includes the other names of files that are excluded or secret.
@@ -156,23 +135,6 @@ func (v *survey) possibleSecrets() []string {
 	}
 	slices.Sort(names)
 	return slices.Compact(names)
-}
-
-// eachRecord reads records that end with a NUL.
-func eachRecord(r io.Reader, use func(string) error) error {
-	records := bufio.NewReaderSize(r, 64<<10)
-	for {
-		record, err := records.ReadSlice(0)
-		if errors.Is(err, io.EOF) {
-			return nil
-		}
-		if err == nil {
-			err = use(string(record[:len(record)-1]))
-		}
-		if err != nil {
-			return err
-		}
-	}
 }
 
 // add takes a record of listScript. Directories come before their files.
@@ -200,7 +162,7 @@ func (v *survey) add(record string) error {
 		return fmt.Errorf("%s shows that the OS disk has encrypted directories; --exclude those and %[1]s, or %s", name, useEncrypt)
 	case base == "authorized_keys":
 		v.authorized = append(v.authorized, name)
-	case !isPackaged(name) && looksSecret(name):
+	case v.filter.keys[name]: // --keep names it
 		v.keys = append(v.keys, name)
 	case f[0] == "f" && v.filter.editorOf(name) != nil:
 		v.edited = append(v.edited, name)
@@ -229,7 +191,7 @@ func (v *survey) leaveOut(name, kind string) *rule {
 	if v.skipped != "" && strings.HasPrefix(name, v.skipped) {
 		return v.skippedBy
 	}
-	r := v.filter.leavesOut(name, kind == "d")
+	r := v.filter.leavesOutEntry(name, kind == "d", kind == "l")
 	if r == nil {
 		return nil
 	}

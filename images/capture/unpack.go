@@ -91,20 +91,42 @@ func (p *Plan) fill(ctx context.Context, dir string, files io.Reader, progress f
 	if err != nil {
 		return err
 	}
-	return errors.Join(addCloneSettings(root), root.Close())
+	return errors.Join(p.refillHomes(root), p.createLogs(root), addCloneSettings(root), root.Close())
 }
 
 const settingsHeader = "# From lpmos image capture.\n"
 
-// cloneSettings are added to the image if it has the directory in needs.
+// cloneSettings are added to the image if it has the path in needs.
 var cloneSettings = []struct{ needs, name, text string }{
 	{"etc", "etc/machine-id", ""}, // systemd needs the file while the root is read-only
 	// The name sorts after the source's files, and before the one that an install may add.
 	{"etc", "etc/cloud/cloud.cfg.d/zz-capture.cfg", settingsHeader + "datasource_list: [NoCloud, None]\npreserve_hostname: false\n" +
-		"manage_etc_hosts: localhost\napt: {preserve_sources_list: true}\n"},
+		"manage_etc_hosts: localhost\napt: {preserve_sources_list: true}\n" +
+		"grub_dpkg: {enabled: true}\n"}, // it enters the clone's disk for updates of GRUB, and is off by default since 24.4
+	{"usr/sbin/make-ssl-cert", "etc/systemd/system/" + snakeoilUnit, settingsHeader + snakeoilService},
 	{"etc/initramfs-tools", "etc/initramfs-tools/conf.d/zz-lpmos-capture", settingsHeader + "MODULES=most\nRESUME=none\n"},
 	{"usr/lib/dracut/modules.d/99base", "etc/dracut.conf.d/zz-lpmos-capture.conf", settingsHeader + "hostonly=\"no\"\n"},
 }
+
+const snakeoilUnit = "lpmos-snakeoil.service"
+
+// snakeoilService runs after cloud-init has set the hostname, and before ordinary services such as PostgreSQL.
+const snakeoilService = `[Unit]
+Description=Generate this machine's snakeoil key and certificate
+ConditionPathExists=!` + snakeoilKey + `
+ConditionFileIsExecutable=/usr/sbin/make-ssl-cert
+DefaultDependencies=no
+After=sysinit.target
+Before=basic.target
+
+[Service]
+Type=oneshot
+Environment=DEBIAN_FRONTEND=noninteractive
+ExecStart=/usr/sbin/make-ssl-cert generate-default-snakeoil --force-overwrite
+
+[Install]
+WantedBy=multi-user.target
+`
 
 var cloudInitUnits = []string{"cloud-init-local", "cloud-init-main", "cloud-init-network", "cloud-init", "cloud-config", "cloud-final"}
 
@@ -118,13 +140,21 @@ func addCloneSettings(root *os.Root) (err error) {
 			err = errors.Join(err, root.MkdirAll(path.Dir(s.name), 0o755), root.WriteFile(s.name, []byte(s.text), 0o644))
 		}
 	}
-	// This undoes systemctl disable.
-	const wants = "etc/systemd/system/cloud-init.target.wants/"
-	for _, name := range cloudInitUnits {
-		unit := name + ".service"
-		if exists("lib/systemd/system/"+unit) && !exists(wants+unit) {
-			err = errors.Join(err, root.MkdirAll(wants, 0o755), root.Symlink("/lib/systemd/system/"+unit, wants+unit))
+	// Debian's iSCSI does not start without this file. Other families generate a name if it is missing.
+	const initiatorName = "etc/iscsi/initiatorname.iscsi"
+	hasDebianISCSI := exists("usr/lib/open-iscsi/startup-checks.sh") || exists("lib/open-iscsi/startup-checks.sh")
+	if hasDebianISCSI && exists("etc/iscsi") && !exists(initiatorName) {
+		err = errors.Join(err, root.WriteFile(initiatorName, []byte("GenerateName=yes\n"), 0o600))
+	}
+	enable := func(dir, unit, target string) {
+		link := "etc/systemd/system/" + target + ".wants/" + unit
+		if exists(dir+unit) && !exists(link) {
+			err = errors.Join(err, root.MkdirAll(path.Dir(link), 0o755), root.Symlink("/"+dir+unit, link))
 		}
+	}
+	enable("etc/systemd/system/", snakeoilUnit, "multi-user.target")
+	for _, name := range cloudInitUnits { // this undoes systemctl disable
+		enable("lib/systemd/system/", name+".service", "cloud-init.target")
 	}
 	return err
 }

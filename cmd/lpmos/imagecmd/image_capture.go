@@ -42,14 +42,15 @@ func ImageCapture(node *cli.Node, sshArgs func(string) ([]string, error)) *cobra
 	cmd := &cobra.Command{Use: "capture", Short: "Copy a running Linux machine into an image", Args: cobra.NoArgs,
 		Long: "Copies the files of a running Linux machine over SSH, and turns them into an image that also fits a smaller\n" +
 			"disk. Nothing is written to that machine's disks. Each clone gets its own machine ID, host keys, hostname and\n" +
-			"address. Passwords are locked and known kinds of keys are left out, unless --keep names them.\n\n" +
+			"address. Passwords are locked, and private keys and the hidden files of home directories are left out, unless\n" +
+			"--keep names them. Stop databases, containers and virtual machines first.\n\n" +
 			"The machine needs ext4 or XFS on a GPT disk, with or without LVM, and a login as root or with passwordless sudo.\n" +
 			"A review comes first. All flags of lpmos image prepare apply to the result.\n\n" +
 			"Run this command as yourself; it uses sudo to build the image. The machine's programs run as root on this host,\n" +
 			"so capture only machines you trust.",
 		Example: "  lpmos image capture --ssh teacher@pc-01 --as lab --dry-run\n" +
-			"  # Keep the passwords, and leave out a home directory\n" +
-			"  lpmos image capture --ssh teacher@pc-01 --as lab --keep /etc/shadow --exclude /home/teacher\n" +
+			"  # Keep the passwords and the settings of one account, and leave out a home directory\n" +
+			"  lpmos image capture --ssh teacher@pc-01 --as lab --keep /etc/shadow --keep /home/pupil --exclude /home/teacher\n" +
 			"  # Write a file, without a node and without a prompt\n" +
 			"  lpmos image capture --ssh root@192.0.2.10 --output web.raw --yes",
 		RunE: func(cmd *cobra.Command, args []string) error {

@@ -66,7 +66,7 @@ func (c *capturing) build(ctx context.Context, source *capture.Capture, session 
 	})
 	if err == nil && len(changed) > 0 {
 		notes := cli.Notes(c.cmd)
-		cli.Row(notes, "warning: these files changed during the copy, and may be incomplete in the image:")
+		cli.Row(notes, "warning: these files changed while they were read, and may be incomplete in the image:")
 		for _, line := range firstOf(changed, 50) {
 			cli.Row(notes, "  "+line)
 		}

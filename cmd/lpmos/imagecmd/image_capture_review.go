@@ -28,9 +28,25 @@ func showCaptureReview(w io.Writer, source string, r capture.Review, access stri
 	}
 	label := "left out"
 	for _, group := range append([]capture.LeftOut{{Reason: "volumes", Paths: r.LeftOutVolumes}}, r.LeftOut...) {
-		if len(group.Paths) > 0 {
+		if len(group.Paths) == 0 {
+			continue
+		}
+		if group.Reason == capture.ReasonKey {
+			showLeftOutKeys(w, label, group)
+		} else {
 			cli.Row(w, label, group.Reason+": "+strings.Join(firstOf(group.Paths, 40), ", "))
-			label = " "
+		}
+		label = " "
+	}
+	if len(r.ResetHomes) > 0 {
+		cli.Row(w, "homes", "Hidden files and snap are replaced with those of /etc/skel. To keep a home's settings, "+
+			"with any saved passwords and tokens, add:")
+		var flags []string
+		for _, home := range r.ResetHomes {
+			flags = append(flags, "--keep "+cli.ShellQuoted(home))
+		}
+		for _, flag := range firstOf(flags, 40) {
+			cli.Row(w, " ", flag)
 		}
 	}
 	list("kept", r.Kept)
@@ -44,6 +60,15 @@ func showCaptureReview(w io.Writer, source string, r capture.Review, access stri
 		cli.Row(w, "warning", warning)
 	}
 	cli.Row(w, "trust", "The machine's programs will run as root on this host. Capture only machines that you trust.")
+}
+
+// showLeftOutKeys names every file, because any of them may be one that a service needs.
+func showLeftOutKeys(w io.Writer, label string, group capture.LeftOut) {
+	cli.Row(w, label, group.Reason+": A service that needs one of these will not start on a clone. "+
+		"Give each clone its own in the user data, or share one with --keep FILE.")
+	for _, name := range group.Paths {
+		cli.Row(w, " ", "  "+name)
+	}
 }
 
 func captureLogins(r capture.Review) []string {
