@@ -242,6 +242,10 @@ func (s *captureSource) compareWithSource(copyName string, review capture.Review
 	for _, group := range review.LeftOut {
 		named = append(named, group.Paths...)
 	}
+	for _, home := range review.ResetHomes {
+		named = append(named, home+"/.*")
+	}
+	named = append(named, "/etc/systemd/system/lpmos-snakeoil.service", "/etc/systemd/system/*/lpmos-snakeoil.service")
 	for _, volume := range review.LeftOutVolumes {
 		named = append(named, strings.Fields(volume)[0])
 	}
