@@ -65,6 +65,8 @@ type Capture struct {
 	machine *machine
 	storage *storage
 	survey  *survey
+
+	personalDatabases []string
 }
 
 // Inspect returns an error if the source cannot be captured with these options. It copies nothing.
@@ -93,7 +95,7 @@ func Inspect(ctx context.Context, s *Session, selection Selection, o prepare.Opt
 	if err := c.findHomes(treeDir); err != nil {
 		return nil, err
 	}
-	if err := c.checkWorkloads(); err != nil {
+	if c.personalDatabases, err = c.checkWorkloads(); err != nil {
 		return nil, err
 	}
 	if err := c.chooseFiles(treeDir); err != nil {

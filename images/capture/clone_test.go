@@ -187,10 +187,11 @@ func TestFoundKeysStayOut(t *testing.T) {
 		"/srv/old.pem":                       "-----BEGIN RSA PRIVATE KEY-----\nProc-Type: 4,ENCRYPTED\n",
 		"/srv/secret.asc":                    "-----BEGIN PGP PRIVATE KEY BLOCK-----\n\nlQdGBGXk\n",
 		"/srv/ta.key":                        "-----BEGIN OpenVPN Static key V1-----\n6acef03f62675b4b\n",
-		"/srv/large.tfstate":                 strings.Repeat("x", 900_000) + testKey,
+		"/srv/large.tfstate":                 strings.Repeat("x", 3*mib) + testKey,
 		"/srv/keys.tar":                      "key\x00\x00" + testKey + "\x00",
 		"/srv/My Bank.P12":                   "\x30\x82",
 		"/srv/admin.conf":                    "client-key-data: LS0tLS1CRUdJTiBS",
+		"/srv/go/src/app/key":                testKey,
 		"/usr/local/etc/key":                 testKey,
 		"/opt/vendor/own.key":                testKey,
 		"/backup/etc/gshadow-":               "staff:!::\n",
@@ -245,6 +246,23 @@ func TestFoundKeysStayOut(t *testing.T) {
 	for _, keep := range []string{"/etc/nginx", "/etc/nginx/*"} {
 		_, err := cloneOf(t, source, Selection{Keep: []string{keep}})
 		wantError(t, err, "not a directory above it")
+	}
+}
+
+func TestWhatIsLeftOutDoesNotLeaveTheMachine(t *testing.T) {
+	t.Parallel()
+	testkit.Need(t, "tar")
+	dir := t.TempDir()
+	leftOut := []string{"/a\nb", "/space ", `/back\slash*`, "/it's $(id)", "/-\xff"}
+	for _, name := range leftOut {
+		must(t, os.WriteFile(dir+name, []byte("secret"), 0o600))
+	}
+	must(t, os.WriteFile(dir+`/back\slashes`, []byte("public"), 0o600))
+	v := &survey{leftOut: map[*rule][]string{keyRule: leftOut}}
+	sent, err := localSession(t).output(v.tarScript(dir, t.TempDir()+"/list"))
+	must(t, err)
+	if strings.Contains(sent, "secret") || !strings.Contains(sent, "public") {
+		t.Errorf("tar has sent %q", strings.ReplaceAll(sent, "\x00", ""))
 	}
 }
 

@@ -130,30 +130,35 @@ func (c *Capture) format(image *os.File, v Volume) error {
 	})
 }
 
+// tarScript sends the files in tree, and writes a temporary list. What is left out does not leave the machine. Unpack
+// also drops whatever has appeared since the review.
+func (v *survey) tarScript(tree, list string) string {
+	listed := []string{"./etc/machine-id"} // an empty line would exclude "."
+	var flags []string
+	for _, names := range v.leftOut {
+		for _, name := range names {
+			// tar splits its list at line ends, and trims each line.
+			if strings.Contains(name, "\n") || name != strings.TrimSpace(name) {
+				flags = append(flags, "--exclude=."+name)
+			} else {
+				listed = append(listed, "."+name)
+			}
+		}
+	}
+	return fmt.Sprintf(`printf '%%s\n' %s >%s; %s -C %s --anchored --no-wildcards %s -X %[2]s .`,
+		quote(listed...), quote(list), tarCommand, quote(tree), quote(flags...))
+}
+
 // SendFiles writes the files to w as a tar archive, for Unpack. It returns what tar said about files that changed
 // meanwhile.
 func (c *Capture) SendFiles(w io.Writer) (changed []string, err error) {
 	const filesChanged = 1 // tar's exit status
 	// The review may be hours old.
-	if err := c.checkWorkloads(); err != nil {
+	if _, err := c.checkWorkloads(); err != nil {
 		return nil, err
 	}
-	// What is left out does not leave the machine. Unpack also drops whatever has appeared since the review.
-	var script strings.Builder
-	script.WriteString(`printf '.%s\n' /etc/machine-id`) // without an argument, the list would exclude "."
-	for _, names := range c.survey.leftOut {
-		for _, name := range names {
-			// tar splits its list at line ends, and trims each line.
-			if !strings.Contains(name, "\n") && name == strings.TrimSpace(name) {
-				script.WriteString(" " + quote(name))
-			}
-		}
-	}
-	const list = scratchDir + "/left-out"
-	fmt.Fprintf(&script, " >%s; %s -C %s --anchored --no-wildcards -X %[1]s .", list, tarCommand, treeDir)
-
 	var copyErr error
-	err = c.fetch(script.String(), func(r io.Reader) error {
+	err = c.fetch(c.survey.tarScript(treeDir, scratchDir+"/left-out"), func(r io.Reader) error {
 		_, copyErr = io.Copy(w, r)
 		return copyErr
 	})
@@ -167,7 +172,7 @@ func (c *Capture) SendFiles(w io.Writer) (changed []string, err error) {
 		err = errors.New("packages were changed on the machine after the review, so the copy could be half upgraded; capture it again")
 	}
 	if err == nil {
-		err = c.checkWorkloads()
+		_, err = c.checkWorkloads()
 	}
 	return changed, err
 }

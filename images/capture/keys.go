@@ -22,12 +22,13 @@ const (
 )
 
 // keyScript prints the files below the current directory that hold a key or password hashes. It skips those of
-// packages in /usr, and programs, which have keys for their self-tests.
+// packages in /usr, and programs, which have keys for their self-tests. Of large files, it reads only text.
 var keyScript = `search() { find . -ignore_readdir_race \( -path './usr/*' ! -path ./usr/local ! -path './usr/local/*' \
 -o -path ./var/lib/dpkg -o -path ./timeshift \) -prune -o -type f "$@"; }
 search \( -iname '*.p12' -o -iname '*.pfx' -o -iname '*.jks' -o -iname '*.ppk' -o -iname '*.keytab' -o -iname '*.kdbx' \
 -o -name 'ssh_host_*_key' -o -regex '.*/etc/g?shadow\([-.~][^/]*\)?' \) -print0
-search -size -1025k -exec grep -lZsazE -e ` + quote(pemKey+"|"+kubeconfigKey+"|"+shadowLine) + ` {} + |
+{ search -size -1025k -print0; search -size +1024k -size -257M -exec grep -lZsIF 'PRIVATE KEY' {} +; } |
+xargs -0r grep -lZsazE -e ` + quote(pemKey+"|"+kubeconfigKey+"|"+shadowLine) + ` |
 xargs -0r grep -LZsaz "^$(printf '\177')ELF" || true`
 
 // packagedScript prints what Debian packages have installed in /opt.
@@ -40,7 +41,8 @@ var (
 		`^/var/snap/(docker|lxd/common/lxd/[^/]+)/|/\.local/share/(containers|docker|flatpak|lxc)/|` +
 		`/overlay2?/[^/]+/diff/|/io\.containerd\.[^/]+/`)
 	// library matches published code, whose keys are for tests, and Java's lists of trusted certificates.
-	library = lazyregexp.New(`/(node_modules|site-packages|dist-packages|gems|go/src|go/pkg/mod)/|(?i)/[^/]*(trust|cacerts)[^/]*\.(jks|p12)$`)
+	library = lazyregexp.New(`/(node_modules|site-packages|dist-packages|gems/[^/]+-\d[^/]*|local/go/src|go/pkg/mod)/|` +
+		`(?i)(truststore|cacerts)[^/]*\.(jks|p12)$`)
 	// databaseFile matches a part of a database, which would be corrupt without it.
 	databaseFile = lazyregexp.New(`/(base/\d+|global)/\d+$|\.(ibd|MYD|wt|sst|ldb)$`)
 )

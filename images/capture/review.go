@@ -82,6 +82,9 @@ func (c *Capture) review() Review {
 	if slices.Contains(r.PasswordAccounts, r.DefaultUser) && !r.PasswordsLocked {
 		r.Warnings = append(r.Warnings, "cloud-init locks the password of "+r.DefaultUser+" on each clone, because that is its default account")
 	}
+	for _, name := range c.personalDatabases {
+		r.Warnings = append(r.Warnings, "a user is running "+name+"; stop it first if clones need its data")
+	}
 	r.Warnings = append(r.Warnings, sshdWarnings(m.sshd)...)
 	for _, list := range []*[]string{&r.SplitFlags, &r.Merged, &r.LeftOutVolumes, &r.ResetHomes, &r.Kept, &r.Edited, &r.AddedPackages,
 		&r.PossibleSecrets, &r.PasswordAccounts, &r.KeyAccounts, &r.Warnings} {

@@ -2,7 +2,7 @@ package capture
 
 import (
 	"fmt"
-	"path"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -39,7 +39,7 @@ type workload struct {
 }
 
 var (
-	database = &workload{"a database", "stop its service with systemctl stop", `postgres postmaster mysqld mysqld-* mariadbd mongod
+	database = &workload{"a database", "stop its service", `postgres postmaster mysqld mysqld-* mariadbd mongod
 		redis-server valkey-server keydb-server dragonfly etcd slapd ns-slapd influxd influxdb3 clickhouse* cockroach sqlservr
 		ora_pmon_* db2sysc firebird fbserver scylla tikv-server yb-tserver arangod rethinkdb prometheus victoria-metric meilisearch qdrant`}
 	container = &workload{"a container", "stop all containers, such as with docker stop, podman stop or incus stop",
@@ -72,50 +72,55 @@ func workloadOf(name, arguments string) *workload {
 // detailScript prints the working directory, the control groups and the arguments of a process, unless it has ended.
 const detailScript = `set +e; cd /proc/%d || exit 0; readlink cwd; printf '\0'; cat cgroup; printf '\0'; cat cmdline; true`
 
-// checkWorkloads refuses a source on which a database, container or virtual machine is running now.
-func (c *Capture) checkWorkloads() error {
+// checkWorkloads refuses a source on which a database, container or virtual machine is running now. It returns the
+// names of the databases that may keep running.
+func (c *Capture) checkWorkloads() (personal []string, err error) {
 	text, err := c.session.output(processScript)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	var running []string
-	seen := map[string]bool{}
+	problems := map[string]string{} // by name
 	for _, p := range parseProcesses(text) {
-		if seen[p.name] || (workloadOf(p.name, "") == nil && !slices.Contains(launchers, p.name)) {
+		if problems[p.name] != "" || (workloadOf(p.name, "") == nil && !slices.Contains(launchers, p.name)) {
 			continue
 		}
 		details, err := c.session.output(fmt.Sprintf(detailScript, p.pid))
 		if err != nil {
-			return err
+			return nil, err
 		}
-		if problem := c.machine.describeWorkload(p, details, c.Plan.Selection.Homes); problem != "" {
-			running = append(running, problem)
-			seen[p.name] = true
+		problem, isPersonal := c.machine.describeWorkload(p, details, c.Plan.Selection.Homes)
+		if problem != "" {
+			problems[p.name] = problem
+		} else if isPersonal && !slices.Contains(personal, p.name) {
+			personal = append(personal, p.name)
 		}
 	}
-	if len(running) == 0 {
-		return nil
+	if len(problems) > 0 {
+		return nil, fmt.Errorf("the files of these running programs would be inconsistent on a clone:\n%s",
+			strings.Join(slices.Sorted(maps.Values(problems)), "\n"))
 	}
-	return fmt.Errorf("the files of a running program would be inconsistent on a clone: %s; then capture the machine again",
-		strings.Join(running, "; "))
+	return personal, nil
 }
 
 // describeWorkload says what to do about a process, or nothing if it may keep running. details is from detailScript.
-func (m *machine) describeWorkload(p process, details string, homes []Home) string {
+func (m *machine) describeWorkload(p process, details string, homes []Home) (problem string, isPersonal bool) {
 	fields := strings.SplitN(details, "\x00", 3)
 	if len(fields) != 3 {
-		return ""
+		return "", false
 	}
 	dir, groups, arguments := strings.TrimSuffix(fields[0], "\n"), fields[1], fields[2]
 	w := workloadOf(p.name, arguments)
-	if w == nil || (w == database && m.isPersonal(p, dir, homes)) {
-		return ""
+	if w == nil {
+		return "", false
+	}
+	if w == database && m.isPersonal(p, dir, homes) {
+		return "", true
 	}
 	advice := w.advice
 	if unit := serviceUnit.FindStringSubmatch(groups); w == database && unit != nil {
 		advice = "stop it with systemctl stop " + quote(unit[1])
 	}
-	return fmt.Sprintf("%s (process %d) is %s, so %s", p.name, p.pid, w.kind, advice)
+	return fmt.Sprintf("%s (process %d) is %s; %s", p.name, p.pid, w.kind, advice), false
 }
 
 // isPersonal reports whether a database is a desktop user's own, such as that of KDE's mail. A server's account can
@@ -126,5 +131,5 @@ func (m *machine) isPersonal(p process, dir string, homes []Home) bool {
 		isPerson = m.accounts[at].isPerson && !slices.Contains([]string{"postgres", "mysql", "oracle", "db2inst1"}, m.accounts[at].name)
 	}
 	isAtHome := slices.ContainsFunc(homes, func(h Home) bool { return examine.Within(dir, string(h.Dir)) })
-	return isPerson && (isAtHome || examine.Within(dir, "/home") || path.Dir(dir) == dir)
+	return isPerson && (isAtHome || examine.Within(dir, "/home") || dir == "/")
 }

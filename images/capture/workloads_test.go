@@ -40,7 +40,7 @@ func TestOnlyDatabasesContainersAndVMsHaveToStop(t *testing.T) {
 		{name: "incusd", arguments: "incusd\x00--group\x00incus-admin\x00"},
 		{name: "dockerd"}, {name: "containerd"}, {name: "libvirtd"}, {name: "qemu-ga"}, {name: "kvm-irqfd-clean"}, {name: "postgres_export"},
 	} {
-		got := m.describeWorkload(process{name: c.name, uid: c.uid}, c.dir+"\n\x00"+c.groups+"\x00"+c.arguments, homes)
+		got, _ := m.describeWorkload(process{name: c.name, uid: c.uid}, c.dir+"\n\x00"+c.groups+"\x00"+c.arguments, homes)
 		if !strings.Contains(got, c.want) || (got == "") != (c.want == "") {
 			t.Errorf("%+v: got %q", c, got)
 		}
@@ -59,7 +59,8 @@ func TestARunningDatabaseIsRefused(t *testing.T) {
 	must(t, err)
 	must(t, server.Start())
 	c := &Capture{session: localSession(t), machine: &machine{firstUID: 1000}}
-	wantError(t, c.checkWorkloads(), "rethinkdb (process")
+	_, err = c.checkWorkloads()
+	wantError(t, err, "rethinkdb (process")
 	must(t, stdin.Close())
 	must(t, server.Wait())
 }
