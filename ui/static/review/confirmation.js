@@ -62,12 +62,11 @@ export class Confirmation {
 
   get #typed() { return this.input.value.trim().replace(/\s*,\s*/g, ','); }
 
-  get isGiven() {
-    const typed = this.#typed.toLowerCase();
-    return !this.#wanted || typed === this.#wanted || typed === this.#serials.join();
-  }
+  get #answers() { return this.#serials.length ? [this.#wanted, this.#serials.join()] : [this.#wanted]; }
 
-  get #mayBeUnfinished() { return [this.#wanted, this.#serials.join()].some((answer) => answer.startsWith(this.#typed.toLowerCase())); }
+  get isGiven() { return !this.#wanted || this.#answers.includes(this.#typed.toLowerCase()); }
+
+  get #mayBeUnfinished() { return this.#answers.some((answer) => answer.startsWith(this.#typed.toLowerCase())); }
 
   /** Says so if the typed text is wrong. */
   #judge(isTooEarly = false) {
