@@ -78,6 +78,7 @@ for (const action of ['install', 'erase']) {
     await act(page, action);
     await page.waitForSelector('dialog .review-rows[aria-busy=false]');
     const asked = await page.textContent('.review-count b') ?? '';
+    assert.ok(await page.isDisabled('dialog [data-confirm]'), 'an empty confirmation is accepted');
     await page.fill('.review-count input', asked.split(', ').map((each) => each.slice(-4)).join(','));
     await submitAndLose(page, 'batches');
     const { tasks } = await node.api('tasks');
@@ -119,6 +120,17 @@ test('a save whose response is lost, that never arrives, or whose preset was del
   assert.deepEqual((await node.api('presets')).presets, []);
   await page.click('#banner button:text-is("Dismiss")');
   await page.waitForSelector('#banner :text("did not arrive")', { state: 'detached' });
+});
+
+test('the response to a saved boot profile is lost', async (t) => {
+  const node = await startNode({ machines: 0 });
+  const page = await visit(t, node, 'settings/profiles');
+  await page.click('text=Add a boot profile');
+  await page.fill('#f-name', 'tool');
+  await page.selectOption('#f-kind', 'script');
+  await page.fill('#f-script', '#!ipxe\nshell\n');
+  await submitAndLose(page, 'profiles');
+  await page.waitForSelector('tr:has-text("tool")');
 });
 
 test('a stalled URL import can be stopped, and a failure is reported on the page of an image', async (t) => {
@@ -169,6 +181,23 @@ test('a selection says what it does with protected and out-of-service machines',
   await page.click('[data-confirm=forget]');
   await closed(page);
   await assert.rejects(node.api('machines/m-5'), /: 404 /);
+});
+
+test('the filter of a pool leaves out protected and out-of-service machines, unless they are named', async (t) => {
+  const node = await startNode({ machines: 4, phase: 'discovered' });
+  await node.api('machines/m-1/protect', {});
+  for (const id of ['m-2', 'm-3']) await node.api(`machines/${id}`, { out_of_service: 'bad DIMM' }, 'PUT');
+  const page = await visit(t, node, 'pools');
+  await page.click('button:has-text("Add a pool"):enabled');
+  await page.fill('#f-name', 'ci');
+  await page.fill('#f-machines', 'lab-3');
+  await page.fill('#f-select', '*');
+  await page.click('dialog [type=submit]');
+  await sees(page, 'dialog', 'The filter skips lab-1 (protected), lab-2 (out of service: bad DIMM)');
+  assert.deepEqual((await node.api('pools')).pools, []);
+  await page.click('dialog [type=submit]');
+  await page.waitForSelector('dialog.review');
+  assert.deepEqual((await node.api('pools/ci')).machines.map((/** @type {any} */ m) => m.name), ['lab-3', 'lab-4']);
 });
 
 test('BMC credentials are not lost without a word', async (t) => {

@@ -9,11 +9,11 @@ import { h } from '../lib/html.js';
 /** @param {API.Machine} m */
 const why = (m) => (m.protected ? 'protected' : m.out_of_service && `out of service: ${m.out_of_service}`);
 
-/** Returns the other machines, and a note that names those left out. @param {API.Machine[]} selected */
+/** Returns the other machines, and those left out as a text and as a note. @param {API.Machine[]} selected */
 export function leaveOutSetAside(selected) {
-  const skipped = selected.filter(why).map((m) => `${m.name} (${why(m)})`);
-  const note = skipped.length > 0 && h('p.note.left-out', null, h('b', null, 'Skipped: '), someOf(skipped));
-  return { rest: selected.filter((m) => !why(m)), note };
+  const skipped = someOf(selected.filter(why).map((m) => `${m.name} (${why(m)})`));
+  const note = skipped && h('p.note.left-out', null, h('b', null, 'Skipped: '), skipped);
+  return { rest: selected.filter((m) => !why(m)), skipped, note };
 }
 
 /** @param {any} note from leaveOutSetAside */

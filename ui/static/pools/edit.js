@@ -4,6 +4,7 @@ import { call } from '../client/api.js';
 import { ask } from '../lib/dialogs.js';
 import { field, options, textArea, textInput } from '../lib/fields.js';
 import { h } from '../lib/html.js';
+import { leaveOutSetAside } from '../list/set_aside.js';
 import { openForm, refusal, replacing } from '../settings/parts.js';
 
 /** @import * as API from '../types.js' */
@@ -12,14 +13,14 @@ import { openForm, refusal, replacing } from '../settings/parts.js';
 /** @param {API.MachinePool} [pool] */
 const gist = (pool) => pool && [pool.erase, pool.longest_hours, pool.machines.map((m) => m.id)];
 
-/** The ids of the machines that a filter selects. @param {string} filter @returns {Promise<string[]>} */
+/** The machines that a filter selects. @param {string} filter @returns {Promise<API.Machine[]>} */
 async function matching(filter) {
   if (!filter) return [];
   /** @type {API.MachineList} */
   const found = await call('GET', `/machines?${new URLSearchParams({ select: filter, limit: '1000' })}`);
   if (found.next_cursor) throw refusal('select', 'A pool can have at most 1,000 machines.');
   if (found.machines.length === 0) throw refusal('select', found.why_none ?? 'No machines match this filter.');
-  return found.machines.map((/** @type {{id: string}} */ m) => m.id);
+  return found.machines;
 }
 
 /** The form fields for a pool's name and settings. @param {API.MachinePool} [old] */
@@ -42,6 +43,17 @@ export function edit(view, old) {
   const names = textArea(3), select = textInput({ maxLength: 2000, placeholder: 'rack=r7' });
   names.value = old?.machines.map((m) => m.name).join(' ') ?? '';
   const check = replacing('pool', gist(old));
+  let announced = '';
+  /** Stops once to say which machines the filter leaves out. @param {string[]} named */
+  const addedByFilter = async (named) => {
+    const found = (await matching(select.value.trim())).filter((m) => !named.includes(m.id) && !named.includes(m.name));
+    const { rest, skipped } = leaveOutSetAside(found);
+    if (skipped && skipped !== announced) {
+      announced = skipped;
+      throw refusal('select', `The filter skips ${skipped}. Save again to continue without them, or add them by name.`);
+    }
+    return rest.map((m) => m.id);
+  };
   openForm({
     title: old ? `Edit pool ${old.name}` : 'Add a pool', button: 'Save pool', wide: true,
     body: [fields.name, field('machines', 'Machines', names, 'Machine names, separated by spaces. You can also select machines in the list and choose Add to pool.'),
@@ -53,7 +65,7 @@ export function edit(view, old) {
       const { pools } = await call('GET', '/pools');
       check(chosenName, gist(pools.find((/** @type {API.MachinePool} */ pool) => pool.name === chosenName)));
       const named = names.value.split(/[\s,]+/).filter(Boolean).map((/** @type {string} */ word) => old?.machines.find((m) => m.name === word)?.id ?? word);
-      const machines = [...named, ...await matching(select.value.trim())];
+      const machines = [...named, ...await addedByFilter(named)];
       return call('PUT', `/pools/${encodeURIComponent(chosenName)}`, { machines, ...settings });
     },
     done: (/** @type {API.MachinePool} */ pool) => pool.machines.some((m) => m.unapproved) && review(view, pool.name),

@@ -96,7 +96,8 @@ export function editProfile(old, done) {
       const profile = { name: name.value.trim(), kind: kind.value, text: text.value.trim(), erases: erases.checked, replace: Boolean(old) };
       check(profile.name, versionOf(await stored(profile.name)));
       for (const part of parts.filter((p) => p.of.includes(profile.kind))) profile[part.key] = await part.read(signal);
-      return call('POST', '/profiles', profile, signal);
+      signal.throwIfAborted();
+      return call('POST', '/profiles', profile);
     },
   });
   let isEdited = false;

@@ -114,7 +114,9 @@ function addLoaders(done) {
     body: [field('arch', 'Architecture', arch), files.el, h('label.check', null, replace, 'Replace the existing boot files for this architecture'), status],
     save: async (signal) => {
       const loader = { name: `loader-${arch.value}`, kind: 'loader', text: `starts ${arch.value} machines with Secure Boot`, erases: false };
-      return call('POST', '/profiles', { ...loader, replace: replace.checked, files: await files.send(status, signal) }, signal);
+      const sent = await files.send(status, signal);
+      signal.throwIfAborted();
+      return call('POST', '/profiles', { ...loader, replace: replace.checked, files: sent });
     },
   });
 }
