@@ -187,10 +187,7 @@ func checkExampleFlag(cmd *cobra.Command, name, value string) (err error) {
 	case name == "names":
 		_, err = settings.ParseNames(value)
 	case name == "columns" && cli.SubcommandPath(cmd) == "machine list": // other lists define columns as they print
-		known := slices.Concat(cli.MachineFieldNames(), exampleLabels)
-		for _, field := range cli.LaterFields {
-			known = append(known, field.Name)
-		}
+		known := slices.Concat(cli.MachineColumnNames(), exampleLabels)
 		for column := range strings.SplitSeq(strings.Trim(value, "[]"), ",") {
 			if !slices.Contains(known, column) && !strings.HasPrefix(column, "label:") {
 				return cli.UnknownColumn(column, known)

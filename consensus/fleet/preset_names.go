@@ -12,7 +12,8 @@ import (
 )
 
 // fillName puts in the machine's labels, and returns the text on either side of the range.
-func fillName(p settings.NamePattern, m *Machine) (before, after string, err error) {
+func (n *Namer) fillName(m *Machine) (before, after string, err error) {
+	p := n.pattern
 	side := &before
 	for i, part := range p.Parts {
 		switch {
@@ -25,6 +26,12 @@ func fillName(p settings.NamePattern, m *Machine) (before, after string, err err
 			if part == "serial" {
 				value = cmp.Or(value, m.IDs.Serial)
 			}
+			if value == "" && n.WithoutLabel != nil {
+				value, err = n.WithoutLabel(m, strings.ToLower(part))
+				if err != nil {
+					return "", "", err
+				}
+			}
 			if value == "" {
 				return "", "", refuse(Conflict, "machine %s is missing label %q, which the name pattern uses; set the label or change the pattern", m.Name, part)
 			}
@@ -36,6 +43,9 @@ func fillName(p settings.NamePattern, m *Machine) (before, after string, err err
 
 // Namer gives out host names that no other machine has or is about to get.
 type Namer struct {
+	// WithoutLabel, if set, gives the value for a machine that lacks the label, or "". Rules do not use it.
+	WithoutLabel func(m *Machine, key string) (string, error)
+
 	pattern settings.NamePattern
 	owners  map[string]string // name in lower case → machine, or task if its machine is not known
 	next    map[[2]string]int // by the text around the range
@@ -101,7 +111,7 @@ func (n *Namer) Next(m *Machine) (string, error) {
 	if len(p.Parts) == 0 {
 		return m.Name, nil
 	}
-	before, after, err := fillName(p, m)
+	before, after, err := n.fillName(m)
 	if err != nil {
 		return "", err
 	}

@@ -85,7 +85,7 @@ func (s *Server) draftNew(req types.BatchRequest, plans []fleet.BatchPlan) (*bat
 	if err != nil {
 		return nil, err
 	}
-	names, err := st.Namer(d.settings.Names)
+	names, err := newNamer(st, d.settings.Names)
 	if err != nil {
 		return nil, err
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/api/types"
+	"github.com/lpmos/lpmos/ui/api/view"
 	"github.com/lpmos/lpmos/ui/filter"
 )
 
@@ -41,7 +42,7 @@ func TestFilterCases(t *testing.T) {
 		if r.Machine.Hardware != nil {
 			r.Machine.Hardware.Threads = r.Machine.Summary.Threads
 		}
-		all = append(all, filterSubject(r.Machine, task))
+		all = append(all, view.FilterSubject(r.Machine, task))
 		labelled = append(labelled, &fleet.Machine{ID: r.Machine.ID, Name: r.Machine.Name, RegionID: r.Machine.RegionID,
 			IDs: r.Machine.IDs, Record: r.Machine.Record})
 	}

@@ -28,7 +28,7 @@ func (s *Server) unfitFor(install types.AllocationInstall, ids []string) (map[st
 	if err != nil {
 		return nil, err
 	}
-	names, err := d.state.Namer(d.settings.Names)
+	names, err := newNamer(d.state, d.settings.Names)
 	if err != nil {
 		return nil, err
 	}

@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/ui/api/view"
 	"github.com/lpmos/lpmos/ui/filter"
 )
 
@@ -108,7 +109,7 @@ func (s *Server) labelsDiffer(labels map[string]bool) bool {
 func (s *Server) expectationSubject(m *fleet.Machine, t *fleet.Task) filter.Machine {
 	present := s.Presenter()
 	present.Standards = nil // they are what is being worked out
-	return filterSubject(present.Machine(m, t), t)
+	return view.FilterSubject(present.Machine(m, t), t)
 }
 
 // unmetBy returns the expectations that a machine does not meet. A machine that has never reported cannot be checked.

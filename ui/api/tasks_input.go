@@ -96,7 +96,7 @@ func checkEraseAlone(preset string, reinstall bool) error {
 func (s *Server) nextName(pattern string, m *fleet.Machine) (string, error) {
 	var names *fleet.Namer
 	var err error
-	s.cfg.Cluster.View(func(st *fleet.State) { names, err = st.Namer(pattern) })
+	s.cfg.Cluster.View(func(st *fleet.State) { names, err = newNamer(st, pattern) })
 	if err != nil {
 		return "", err
 	}

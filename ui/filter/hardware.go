@@ -59,18 +59,26 @@ type quantity struct {
 	kinds   []string
 	gpus    bool
 	amount  func(*Hardware) uint64 // 0 if unknown
+	unit    unit                   // of a column with the total size, if that is of use
 }
 
+type unit struct {
+	name string
+	size uint64
+}
+
+var gigabytes = unit{"gb", 1e9}
+
 var quantities = map[string]quantity{
-	"memory":  {scale: memorySizes, example: "256G", amount: func(h *Hardware) uint64 { return h.MemoryBytes }},
+	"memory":  {scale: memorySizes, example: "256G", unit: unit{"mib", 1 << 20}, amount: func(h *Hardware) uint64 { return h.MemoryBytes }},
 	"cores":   {scale: plain, example: "32", amount: func(h *Hardware) uint64 { return uint64(max(h.Cores, 0)) }},
 	"threads": {scale: plain, example: "64", amount: func(h *Hardware) uint64 { return uint64(max(h.Threads, 0)) }},
-	"speed":   {scale: linkSpeeds, example: "25G", amount: slowestLink},
+	"speed":   {scale: linkSpeeds, example: "25G", unit: unit{"mbps", 1}, amount: slowestLink},
 	"dimms":   {scale: memorySizes, example: "16 or 16x32G", kinds: []string{KindDIMM}},
-	"disks":   {scale: diskSizes, example: "2 or 2x960G", kinds: []string{KindNVMe, KindSSD, KindHDD}},
-	"nvme":    {scale: diskSizes, example: "2 or 2x960G", kinds: []string{KindNVMe}},
-	"ssd":     {scale: diskSizes, example: "2 or 2x960G", kinds: []string{KindNVMe, KindSSD}},
-	"hdd":     {scale: diskSizes, example: "2 or 2x8T", kinds: []string{KindHDD}},
+	"disks":   {scale: diskSizes, example: "2 or 2x960G", unit: gigabytes, kinds: []string{KindNVMe, KindSSD, KindHDD}},
+	"nvme":    {scale: diskSizes, example: "2 or 2x960G", unit: gigabytes, kinds: []string{KindNVMe}},
+	"ssd":     {scale: diskSizes, example: "2 or 2x960G", unit: gigabytes, kinds: []string{KindNVMe, KindSSD}},
+	"hdd":     {scale: diskSizes, example: "2 or 2x8T", unit: gigabytes, kinds: []string{KindHDD}},
 	"gpus":    {example: "8 or 8xnvidia", gpus: true},
 	"links":   {scale: linkSpeeds, example: "2 or 2x25G", kinds: []string{KindLink}},
 }

@@ -96,13 +96,25 @@ func (w *writer) csv() {
 }
 
 // Sheet returns rows as CSV whose cells stay text in a spreadsheet.
-func Sheet(rows [][]string) []byte {
+func Sheet(rows [][]string) []byte { return writeSheet(rows, toSheet) }
+
+// SheetWithCounts is Sheet for a file that is not imported again, so that 0 is a number and cannot mean "no".
+func SheetWithCounts(rows [][]string) []byte {
+	return writeSheet(rows, func(cell string) string {
+		if cell == "0" {
+			return cell
+		}
+		return toSheet(cell)
+	})
+}
+
+func writeSheet(rows [][]string, protect func(string) string) []byte {
 	var out bytes.Buffer
 	cells := csv.NewWriter(&out)
 	for _, row := range rows {
 		safe := make([]string, len(row))
 		for i, value := range row {
-			safe[i] = toSheet(value)
+			safe[i] = protect(value)
 		}
 		_ = cells.Write(safe) // a buffer cannot fail
 	}

@@ -12,7 +12,6 @@ import (
 	"github.com/lpmos/lpmos/ui/api/shared"
 	"github.com/lpmos/lpmos/ui/api/types"
 	"github.com/lpmos/lpmos/ui/api/view"
-	"github.com/lpmos/lpmos/ui/filter"
 )
 
 // PhaseWord is what people call a phase.
@@ -64,39 +63,6 @@ func MemberText(m *types.PoolMember) string {
 	return strings.TrimSuffix(fmt.Sprintf("%s in pool %s: %s", m.State, m.Pool, m.Problem), ": ")
 }
 
-// LaterFields came after labels could have their names, so --columns takes such a label first.
-var LaterFields = slices.Concat(PoolFields, []MachineColumn{
-	{"threads", func(m types.Machine) string { return view.CountText(m.Summary.Threads) }},
-	{"switch", eachCable(func(c filter.HardwareCable) string { return c.Switch })},
-	{"port", eachCable(func(c filter.HardwareCable) string { return cmp.Or(c.PortName, c.Port) })},
-})
-
-// eachCable lists a value for every cable, even if it repeats, so that the nth port belongs to the nth switch.
-func eachCable(value func(filter.HardwareCable) string) func(types.Machine) string {
-	return func(m types.Machine) string {
-		var values []string
-		for _, cable := range cmp.Or(m.Hardware, &filter.Hardware{}).Cables {
-			values = append(values, value(cable))
-		}
-		return strings.Join(values, ", ")
-	}
-}
-
-// PoolFields are shown by default if a machine is in a pool.
-var PoolFields = []MachineColumn{
-	{"pool", func(m types.Machine) string { return cmp.Or(m.Pool, &types.PoolMember{}).Pool }},
-	{"holder", func(m types.Machine) string {
-		if m.Pool != nil && m.Pool.Held() == nil {
-			return "(" + string(m.Pool.State) + ")"
-		}
-		return heldOrNone(m).Holder.Name
-	}},
-	{"purpose", func(m types.Machine) string { return heldOrNone(m).Purpose }},
-	{"until", func(m types.Machine) string { return When(heldOrNone(m).Until) }},
-}
-
-func heldOrNone(m types.Machine) *types.Allocation { return cmp.Or(m.Pool.Held(), &types.Allocation{}) }
-
 // MachineTable shows machines that a command is about to change.
 func MachineTable(w io.Writer, all []types.Machine) error {
 	list := listView{listing: machineListing, notes: w}
@@ -112,17 +78,17 @@ func ShowMachines(w io.Writer, all []types.Machine) {
 	if slices.ContainsFunc(all, func(m types.Machine) bool { return len(m.Labels) > 0 }) {
 		names = append(names, "labels")
 	}
-	var columns []MachineColumn
-	for _, name := range names {
-		columns = append(columns, MachineFields[MachineFieldIndex(name)])
-	}
 	if slices.ContainsFunc(all, func(m types.Machine) bool { return m.Pool != nil }) {
-		columns = append(columns, PoolFields...)
+		names = append(names, "pool", "holder", "purpose", "until")
+	}
+	var columns []shared.MachineColumn
+	for _, name := range names {
+		columns = append(columns, MachineColumns[MachineColumnIndex(name)])
 	}
 	ShowMachineColumns(w, all, columns)
 }
 
-func ShowMachineColumns(w io.Writer, all []types.Machine, columns []MachineColumn) {
+func ShowMachineColumns(w io.Writer, all []types.Machine, columns []shared.MachineColumn) {
 	if IsArranged(w) {
 		all = shared.SortedByName(all)
 	}
@@ -132,8 +98,9 @@ func ShowMachineColumns(w io.Writer, all []types.Machine, columns []MachineColum
 	}
 	Header(w, cells...)
 	for _, m := range all {
+		row := shared.NewMachineRow(m)
 		for i, column := range columns {
-			cells[i] = column.Value(m)
+			cells[i] = column.Value(row)
 			if column.Name == "state" { // CSV has the value of the API
 				cells[i] = StateWord(m)
 			}
@@ -142,56 +109,34 @@ func ShowMachineColumns(w io.Writer, all []types.Machine, columns []MachineColum
 	}
 }
 
-// MachineColumn is a field or a label.
-type MachineColumn struct {
-	Name  string
-	Value func(types.Machine) string
+// MachineColumns are all the columns that are not labels.
+var MachineColumns = slices.Concat(shared.MachineColumns, []shared.MachineColumn{
+	{Name: "detail", Value: func(m *shared.MachineRow) string { return MachineDetail(m.Machine, time.Now()) }},
+	{Name: "protected", Value: func(m *shared.MachineRow) string { return YesOrNo(m.Protected) }},
+	{Name: "preset", Value: func(m *shared.MachineRow) string { return m.Preset }},
+	{Name: "bmc", Value: func(m *shared.MachineRow) string { return m.BMC }},
+	{Name: "reported", Value: func(m *shared.MachineRow) string { return When(m.ReportedAt) }},
+	{Name: "purpose", Value: func(m *shared.MachineRow) string { return heldOrNone(m).Purpose }},
+	{Name: "until", Value: func(m *shared.MachineRow) string { return When(heldOrNone(m).Until) }},
+})
+
+func heldOrNone(m *shared.MachineRow) *types.Allocation {
+	return cmp.Or(m.Pool.Held(), &types.Allocation{})
 }
 
-var MachineFields = []MachineColumn{
-	{"name", func(m types.Machine) string { return m.Name }},
-	{"state", func(m types.Machine) string { return string(m.Phase) }},
-	{"image", installedImage},
-	{"power", func(m types.Machine) string { return m.Power.State }},
-	{"address", view.AddressText},
-	{"serial", func(m types.Machine) string { return m.IDs.Serial }},
-	{"mac", func(m types.Machine) string { return m.BootMAC }},
-	{"detail", func(m types.Machine) string { return MachineDetail(m, time.Now()) }},
-	{"labels", func(m types.Machine) string { return view.LabelText(m.Labels) }},
-	{"id", func(m types.Machine) string { return m.ID }},
-	{"uuid", func(m types.Machine) string { return m.IDs.UUID }},
-	{"vendor", func(m types.Machine) string { return m.Summary.Vendor }},
-	{"product", func(m types.Machine) string { return m.Summary.Product }},
-	{"firmware", func(m types.Machine) string { return m.Summary.Firmware }},
-	{"cpu", func(m types.Machine) string { return m.Summary.CPU }},
-	{"cores", func(m types.Machine) string { return view.CountText(m.Summary.Cores) }},
-	{"memory", view.MemoryText},
-	{"disks", view.DiskSizes},
-	{"health", func(m types.Machine) string { return string(m.Health) }},
-	{"protected", func(m types.Machine) string { return YesOrNo(m.Protected) }},
-	{"note", func(m types.Machine) string { return m.Note }},
-	{"preset", func(m types.Machine) string { return m.Preset }},
-	{"bmc", func(m types.Machine) string { return m.BMC }},
-	{"region", func(m types.Machine) string { return m.RegionID }},
-	{"task", func(m types.Machine) string { return m.TaskID }},
-	{"reported", func(m types.Machine) string { return When(m.ReportedAt) }},
-}
-
-func MachineFieldNames() (names []string) {
-	for _, field := range MachineFields {
-		names = append(names, field.Name)
+// MachineColumnNames are sorted.
+func MachineColumnNames() (names []string) {
+	for _, column := range MachineColumns {
+		names = append(names, column.Name)
 	}
+	slices.Sort(names)
 	return names
 }
 
-// MachineFieldIndex returns -1 if there is no such field.
-func MachineFieldIndex(name string) int { return slices.Index(MachineFieldNames(), columnName(name)) }
-
-func installedImage(m types.Machine) string {
-	if m.Installed == nil {
-		return ""
-	}
-	return m.Installed.Image
+// MachineColumnIndex returns -1 if there is no such column.
+func MachineColumnIndex(name string) int {
+	name = columnName(name)
+	return slices.IndexFunc(MachineColumns, func(c shared.MachineColumn) bool { return c.Name == name })
 }
 
 func LabelText(labels map[string]string) string { return view.LabelText(labels) }

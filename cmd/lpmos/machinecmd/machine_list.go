@@ -22,8 +22,8 @@ func machineList(node *cli.Node) *cobra.Command {
 	var filter, format string
 	cmd := &cobra.Command{Use: "list [FILTER…]", Short: "List machines, with an optional filter",
 		Long: "Lists machines. In a terminal, less important columns are hidden to fit the window.\n\n" +
-			"--columns accepts " + strings.Join(cli.MachineFieldNames(), ", ") + ", pool, holder, purpose, until, threads, switch, port, and any label key. " +
-			"A label takes precedence over the last seven. If it has the name of another column, use label:KEY.\n\n" + confirm.FilterHelp,
+			"--columns accepts any label key, and " + strings.Join(cli.MachineColumnNames(), ", ") + ". " +
+			"If a label has the name of a column, choose with label:KEY or field:NAME.\n\n" + confirm.FilterHelp,
 		Example: `  lpmos machine list role=worker state=discovered
   # Select columns (rack is a label)
   lpmos machine list --columns name,rack,memory,disks
@@ -31,6 +31,8 @@ func machineList(node *cli.Node) *cobra.Command {
   lpmos machine list --format csv > hardware.csv
   # List each machine's switch ports
   lpmos machine list --columns name,switch,port --format csv
+  # List machines with their GPUs
+  lpmos machine list 'gpus>0' --columns name,gpus,gpu
   # Print only names, for use in another command
   lpmos machine list -q power=off
   # Use --select for a filter that starts with a minus sign
@@ -72,14 +74,19 @@ func listMachines(cmd *cobra.Command, node *cli.Node, c *client.Client, filter s
 	if view.Quiet {
 		return cli.WriteLines(cmd.OutOrStdout(), MachineHandles(shared.SortedByName(matched), all))
 	}
-	if asCSV {
-		return writeMachineCSV(cmd.OutOrStdout(), view.Columns, matched, all)
+	if asCSV && len(view.Columns) == 0 {
+		_, err := cmd.OutOrStdout().Write(shared.HardwareCSV(matched))
+		return err
 	}
 	if len(view.Columns) == 0 {
 		return node.Print(cmd.OutOrStdout(), matched, func(w io.Writer) { cli.ShowMachines(w, matched) })
 	}
 	columns, err := chosenMachineColumns(view.Columns, all)
 	if err != nil {
+		return err
+	}
+	if asCSV {
+		_, err := cmd.OutOrStdout().Write(shared.MachineCSV(matched, columns))
 		return err
 	}
 	return node.Print(cmd.OutOrStdout(), matched, func(w io.Writer) { cli.ShowMachineColumns(w, matched, columns) })
@@ -104,40 +111,42 @@ func MachineHandles(chosen, all []types.Machine) (handles []string) {
 	return handles
 }
 
+// columnsBeforeLabels hide a label of their name. The other columns came later, so such a label hides them.
+var columnsBeforeLabels = strings.Fields(`name state image power address serial mac detail labels id uuid vendor product
+	firmware cpu cores memory disks health protected note preset bmc region task reported`)
+
 // chosenMachineColumns reads --columns. A bare label has to be on some machine, so that a misspelled field is
 // not taken for one.
-func chosenMachineColumns(names []string, all []types.Machine) (columns []cli.MachineColumn, err error) {
+func chosenMachineColumns(names []string, all []types.Machine) (columns []shared.MachineColumn, err error) {
 	labels := labelKeys(all)
 	for _, name := range names {
 		name = strings.ToLower(strings.TrimSpace(name))
-		key, isLabel := strings.CutPrefix(name, "label:")
-		field := cli.MachineFieldIndex(name)
-		later := slices.IndexFunc(cli.LaterFields, func(c cli.MachineColumn) bool { return c.Name == name })
+		key, saysLabel := strings.CutPrefix(name, "label:")
+		field := cli.MachineColumnIndex(strings.TrimPrefix(name, "field:"))
+		meansLabel := slices.Contains(labels, key) && !slices.Contains(columnsBeforeLabels, name)
+		column := shared.MachineColumn{Name: name}
 		switch {
+		case saysLabel && key != "", meansLabel:
+			column.Value = func(m *shared.MachineRow) string { return labelValue(m.Machine, key) }
 		case field >= 0:
-			columns = append(columns, cli.MachineFields[field])
-		case isLabel && key != "", slices.Contains(labels, key):
-			columns = append(columns, cli.MachineColumn{Name: name, Value: func(m types.Machine) string { return labelValue(m, key) }})
-		case later >= 0:
-			columns = append(columns, cli.LaterFields[later])
+			column.Value = cli.MachineColumns[field].Value
 		default:
 			return nil, cli.UnknownColumn(name, machineColumnNames(all))
 		}
+		columns = append(columns, column)
 	}
 	return columns, nil
 }
 
 // machineColumnNames returns all that --columns takes for these machines.
 func machineColumnNames(all []types.Machine) []string {
-	names, labels := cli.MachineFieldNames(), labelKeys(all)
-	for _, field := range cli.LaterFields {
-		if !slices.Contains(labels, field.Name) {
-			names = append(names, field.Name)
-		}
-	}
-	for _, key := range labels {
-		if cli.MachineFieldIndex(key) >= 0 {
+	names := cli.MachineColumnNames()
+	for _, key := range labelKeys(all) {
+		switch {
+		case slices.Contains(columnsBeforeLabels, key):
 			key = "label:" + key
+		case slices.Contains(names, key):
+			key = "field:" + key
 		}
 		names = append(names, key)
 	}

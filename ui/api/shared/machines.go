@@ -6,8 +6,6 @@ import (
 	"strings"
 
 	"github.com/lpmos/lpmos/ui/api/types"
-	"github.com/lpmos/lpmos/ui/api/view"
-	"github.com/lpmos/lpmos/ui/hostlist"
 )
 
 // SortedByName returns the machines in the natural order of their names.
@@ -34,19 +32,4 @@ func CompareNames(a, b string) int {
 		a, b = a[i:], b[j:]
 	}
 	return cmp.Compare(a, b)
-}
-
-// HardwareCSV is the spreadsheet of the hardware export and of lpmos machine list --format csv.
-func HardwareCSV(machines []types.Machine) []byte {
-	rows := [][]string{strings.Fields("name state serial mac address vendor product cpu cores memory disks labels")}
-	for _, m := range SortedByName(machines) {
-		row := []string{m.Name, string(m.Phase), m.IDs.Serial, m.BootMAC, view.AddressText(m),
-			m.Summary.Vendor, m.Summary.Product, m.Summary.CPU, view.CountText(m.Summary.Cores), view.MemoryText(m),
-			view.DiskSizes(m), view.LabelText(m.Labels)}
-		for i, cell := range row {
-			row[i] = strings.Map(view.Harmless, cell)
-		}
-		rows = append(rows, row)
-	}
-	return hostlist.Sheet(rows)
 }

@@ -32,6 +32,7 @@ type Machine struct {
 	PhaseText   string             `json:"phase_text"`
 	Actions     []string           `json:"actions"`
 	TaskID      string             `json:"task_id" doc:"ID of the open task, or else the most recent task"`
+	BatchID     string             `json:"batch_id,omitempty" doc:"ID of the batch that this task belongs to"`
 	Installed   *fleet.Installed   `json:"installed"`
 	Erased      *Erased            `json:"erased,omitempty" doc:"Details of the last erase. Present while the machine is erased and has no OS"`
 	ErasedDisks []fleet.ErasedDisk `json:"erased_disks,omitempty" doc:"Erase status of each disk, combined across consecutive erases. Only returned together with the erased field"`
@@ -129,6 +130,7 @@ type Summary struct {
 	Vendor      string        `json:"vendor"`
 	Product     string        `json:"product"`
 	CPU         string        `json:"cpu"`
+	Sockets     int           `json:"sockets,omitempty" doc:"Number of CPU sockets in use"`
 	Cores       int           `json:"cores"`
 	Threads     int           `json:"threads"`
 	MemoryBytes uint64        `json:"memory_bytes"`

@@ -149,6 +149,9 @@ func (l Presenter) Machine(m *fleet.Machine, t *fleet.Task) types.Machine {
 	}
 	v.NextBoot, v.LastBoot, v.NotBooted = nextBoot(m.NextBoot), lastBoot(m.LastBoot), m.NotBooted
 	v.Erased, v.ErasedDisks = erased(m.Erased)
+	if t != nil {
+		v.BatchID = t.BatchID
+	}
 	if !l.SkipHardware {
 		v.Health, v.Hardware = checkup.Health(m), checkup.Hardware(m)
 	}
@@ -291,7 +294,7 @@ func (l Presenter) summary(m *fleet.Machine) types.Summary {
 	}
 	v := types.Summary{
 		Vendor: inv.System.Vendor, Product: inv.System.Product, CPU: cmp.Or(inv.CPU.Model, inv.CPU.Name), Cores: inv.CPU.Cores, Threads: inv.CPU.Threads,
-		MemoryBytes: inv.Memory.TotalBytes, Firmware: inv.Firmware.Mode,
+		Sockets: inv.CPU.Sockets, MemoryBytes: inv.Memory.TotalBytes, Firmware: inv.Firmware.Mode,
 		Disks: make([]types.DiskSummary, 0, len(inv.Disks)),
 	}
 	for _, d := range inv.Disks {

@@ -55,7 +55,7 @@ export class SettingsForm {
     this.imageField = field('image', 'Image', this.image);
     this.keysField = field('ssh_keys', 'SSH keys', this.keys);
     this.namesField = machine ? field('names', 'Hostname', this.names)
-      : field('names', 'Hostnames', this.names, 'web-{01..40}, or from labels: {role}-{rack}-{unit}');
+      : field('names', 'Hostnames', this.names, 'web-{01..40}, from labels: {role}-{rack}-{unit}, or from LLDP: {switch}-{port}');
     this.diskField = field('disk', 'Disk', this.disk, disks ? '' : 'A serial, a WWN or a rule: largest, nvme, ssd <1TB, model=BOSS, not usb');
     this.secondField = field('second_disk', 'Second disk', this.second);
     this.switchFields = [switchField('fast_boot', this.fastBoot, 'Fast boot', 'with kexec (skips POST)'),

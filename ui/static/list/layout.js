@@ -1,6 +1,6 @@
 // Which columns the table shows, and where. This depends on the window, the user's choice and which columns are empty.
 
-import { allColumns } from './columns.js';
+import { allColumns, findColumn } from './columns.js';
 
 /** @typedef {import('./columns.js').Column} Column */
 
@@ -9,7 +9,7 @@ const gap = 16, frame = 34;
 
 /** The default columns. A narrow window drops groups from the end. */
 const defaults = [
-  ['ip', 'power'], ['image'], ['holder', 'pool'], ['label:rack', 'label:role'], ['hw', 'model'], ['serial', 'mac'],
+  ['ip', 'power'], ['image'], ['holder', 'pool'], ['label:rack', 'label:role'], ['hw', 'model'], ['gpu'], ['serial', 'mac'],
 ];
 
 /**
@@ -21,8 +21,10 @@ const defaults = [
 export function layout(room, chosen, sorted, isEmpty = () => false) {
   if (!room) return { ...arrange(defaults[0]), width: 0 };
   if (chosen) return arrange(chosen);
-  const first = (/** @type {number} */ count) => arrange([...defaults.slice(0, count).flat(), sorted]);
-  let count = defaults.length;
+  // Most fleets have no GPUs, and should not lose the serial numbers to that column.
+  const groups = defaults.filter(([id]) => id !== 'gpu' || !isEmpty(findColumn(id)));
+  const first = (/** @type {number} */ count) => arrange([...groups.slice(0, count).flat(), sorted]);
+  let count = groups.length;
   while (count > 1 && first(count).width > room) count--;
   // The room of empty columns goes to the others, not to further columns, so that problems wrap less.
   const used = first(count).columns.filter((c) => c.always || c.id === sorted || defaults[0].includes(c.id) || !isEmpty(c));
