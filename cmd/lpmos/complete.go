@@ -58,7 +58,7 @@ func completeValues(root *cobra.Command, node *cli.Node) {
 	// The keys are flags, or arguments as the usage line has them. One that begins with a command or its
 	// group applies only there.
 	values := map[string]candidates{
-		"MACHINE": machines, "MACHINE|BATCH|TASK": batchesAndMachines, "WARNING": oneOf(machinecmd.WarningKinds...), "--machine": machines,
+		"MACHINE": machines, "USER@MACHINE": machines, "MACHINE|BATCH|TASK": batchesAndMachines, "WARNING": oneOf(machinecmd.WarningKinds...), "--machine": machines,
 		"TASK": tasksAndMachines, "NODE": nodes, "PROFILE": profiles, "BATCH": batchesAndMachines, "--batch": batches,
 		"image NAME": images, "--image": images,
 		"image SYSTEM": systems, "install --image": installable, "reinstall --image": installable, "image --arch": oneOf("amd64", "arm64"),

@@ -26,7 +26,7 @@ var commandGroups = map[string][]struct{ title, names string }{
 		{"Utilities", "version man unit sbom"},
 	},
 	"lpmos machine": {
-		{"View", "list show history console check record"},
+		{"View", "list show history console ssh check record"},
 		{"Pools", "allocate extend return reassign"},
 		{"Inventory", "add import export known-hosts set rename forget"},
 		{"Power and boot", "power boot medium bmc bios"},

@@ -39,6 +39,11 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 		return cli.ExitOK
 	}
 	err = cli.WithUsageHint(cmd, cli.InFlagWords(cmd, cli.WithFlagHint(cmd, args, err)))
+	// After a repeated flag, cmd is still the root.
+	if meant, _, _ := root.Find(args); meant.Annotations[cli.RunsSSH] != "" {
+		err = cli.AsSSHFailure(err)
+		args = args[:len(args)-meant.Flags().NArg()] // a --json in the remote command is not ours
+	}
 	if wantsJSON(args) {
 		return cli.ReportJSON(stderr, err)
 	}

@@ -52,7 +52,7 @@ func (src *loginSource) login(m *fleet.Machine) *types.Login {
 		return nil
 	}
 	l := &types.Login{Address: view.CurrentAddress(m, src.task, src.dhcpStopped), Text: view.OwnLogin(src.config), Fingerprints: fingerprints(src.hostKeys)}
-	l.KeysUnverified = src.keysAreUnverified(m)
+	l.HostKeys, l.KeysUnverified = src.hostKeys, src.keysAreUnverified(m)
 	if src.sample {
 		l.Text = view.SampleLogin
 	}
@@ -98,5 +98,5 @@ func rescueLogin(m *fleet.Machine, events []types.Sighting) *types.Login {
 	}
 	// The alias keeps this boot's host key apart from that of the installed system, at the same address.
 	line := fmt.Sprintf("ssh -o HostKeyAlias=rescue-%s-%d root@%s", m.Name, b.At.Unix(), b.CameUp.IP)
-	return &types.Login{User: "root", Address: b.CameUp.IP, Text: line, Fingerprints: fingerprints(b.HostKeys)}
+	return &types.Login{User: "root", Address: b.CameUp.IP, Text: line, HostKeys: b.HostKeys, Fingerprints: fingerprints(b.HostKeys)}
 }

@@ -99,7 +99,7 @@ func mirrorOutlivesEitherDisk(t *testing.T, o lab.Options, image, updateInitramf
 }
 
 // Two small and two large disks become two mirrors, although the power is cut again and again. A file on
-// the second outlives a reinstall.
+// the second outlives a reinstall, and machine ssh follows the new host key.
 //
 //tier:full-debian
 func TestMirrorAndDataDisks(t *testing.T) {
@@ -116,8 +116,10 @@ func TestMirrorAndDataDisks(t *testing.T) {
 	s.awaitStorage(types.StorageWhole)
 	s.checkHalves()
 	s.root("echo precious >/srv/file; touch /root/old")
+	firstKey := s.logInByName()
 	s.booted("two mirrors, after power cuts")
 	s.shutDown()
+	s.refuseAnotherHost()
 
 	// It is approved while the machine is off, and needs no second approval.
 	id = s.approveBy("reinstall", s.id, "--restart", "--erase-data", "--confirm", "2")
@@ -125,6 +127,9 @@ func TestMirrorAndDataDisks(t *testing.T) {
 	s.awaitFirstBoot(id)
 	s.checkArrays(mounts)
 	s.expect("cat /srv/file; [ ! -e /root/old ]", "precious")
+	if s.logInByName() == firstKey {
+		t.Error("the reinstall has kept the host key")
+	}
 	s.awaitStorage(types.StorageWhole)
 	s.checkHalves()
 	s.booted("reinstalled, with /srv kept")

@@ -312,7 +312,7 @@ func (t task) approval() map[string]any {
 }
 
 type machine struct {
-	ID         string
+	ID, Name   string
 	Phase      string
 	Addresses  map[string]string
 	ReportedAt time.Time       `json:"reported_at"`

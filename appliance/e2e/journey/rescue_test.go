@@ -38,6 +38,7 @@ func TestRescueOverSSH(t *testing.T) {
 			"-o", "BatchMode=yes", "-o", "StrictHostKeyChecking=no", "-o", "UserKnownHostsFile=/dev/null"}
 		return exec.CommandContext(r.ctx, "nsenter", slices.Concat(options, strings.Fields(shown.Rescue.Text)[1:], []string{script})...)
 	}
+	r.expect(r.machineSSH(key, "broken", "echo user $(id -u); exit 3"), 3, "user 0")
 	r.expect(ssh(newKey(t), "true"), 255, "Permission denied (publickey)")
 	r.expect(ssh(key, `set -e
 		dropbearkey -y -f /etc/dropbear/key

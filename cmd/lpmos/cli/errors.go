@@ -21,9 +21,23 @@ const (
 	exitNotFound = 3
 	exitDenied   = 4
 	ExitConflict = 5
-	ExitWaiting  = 6 // nothing failed, but the action still needs approval
-	ExitDiffers  = 7 // apply --exit-code has found differences
+	ExitWaiting  = 6   // nothing failed, but the action still needs approval
+	ExitDiffers  = 7   // apply --exit-code has found differences
+	ExitSSH      = 255 // any failure of a command that RunsSSH, as in ssh itself
 )
+
+// RunsSSH is the annotation of a command whose arguments end in a remote command, and which passes on its exit code.
+const RunsSSH = "runs-ssh"
+
+type sshFailure struct{ error }
+
+// AsSSHFailure gives an error of such a command an exit code that is not taken for the remote command's.
+func AsSSHFailure(err error) error {
+	if _, isStatus := errors.AsType[*ExitStatus](err); isStatus {
+		return err
+	}
+	return sshFailure{err}
+}
 
 // UsageError is a malformed command line.
 type UsageError struct{ Err error }
@@ -83,6 +97,11 @@ func ReportJSON(w io.Writer, err error) int {
 }
 
 func FailureOf(err error) Failure {
+	if own, isOfSSH := errors.AsType[sshFailure](err); isOfSSH {
+		f := FailureOf(own.error)
+		f.ExitCode = ExitSSH
+		return f
+	}
 	var status *ExitStatus
 	switch {
 	case errors.Is(err, context.Canceled):

@@ -118,5 +118,5 @@ func printsJSON(cmd *cobra.Command) bool {
 	if path == "machine console" {
 		return cmd.Flags().Changed("dump")
 	}
-	return !slices.Contains([]string{"up", "setup", "unit", "man", "lab up", "lab ssh"}, path)
+	return !slices.Contains([]string{"up", "setup", "unit", "man", "lab up", "lab ssh", "machine ssh"}, path)
 }

@@ -26,7 +26,7 @@ var firstWords = []struct{ words, hint string }{
 	{"dashboard ui web open browse", "to get a dashboard sign-in link, run sudo lpmos login-link"},
 	{"get describe view", "the noun comes first, as in lpmos machine list or lpmos machine show MACHINE"},
 	{"auth", "sign in with lpmos login, show the current user with lpmos whoami, or sign out with lpmos logout"},
-	{"ssh", "for an installed machine's ssh command, run lpmos machine show MACHINE; for its console, lpmos machine console MACHINE"},
+	{"ssh", "to log in to an installed machine, run lpmos machine ssh MACHINE; for its console, lpmos machine console MACHINE"},
 	{"baremetal", "to manage servers, see lpmos machine --help"},
 	{"inspect", "view hardware with lpmos machine show MACHINE, or test it with lpmos machine check MACHINE"},
 	{"acquire", "to get a machine from a pool, use lpmos machine allocate"},

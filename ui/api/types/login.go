@@ -8,6 +8,7 @@ type Login struct {
 	Text    string `json:"text" doc:"SSH command, or the reason SSH is unavailable"`
 	NoSSH   bool   `json:"no_ssh,omitempty" doc:"Whether SSH is unavailable. If true, the text field gives the reason"`
 
+	HostKeys       []string `json:"host_keys,omitempty" doc:"SSH host keys reported at first boot, each as a key type and base64 data"`
 	Fingerprints   []string `json:"fingerprints,omitempty" doc:"Type and fingerprint of each SSH host key reported at first boot"`
 	KeysUnverified bool     `json:"keys_unverified,omitempty" doc:"Whether the host keys are unverified: after an install with --relay, they were scanned from the SSH port instead of being reported by the OS"`
 }
