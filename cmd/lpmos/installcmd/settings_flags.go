@@ -44,7 +44,7 @@ func (s *settingsFlags) add(cmd *cobra.Command) {
 	f.BoolVar(&s.given.KeepRoot, "keep-root-size", false, "do not grow the root partition")
 	f.StringVar(&s.others, "erase-others", "", "also erase the machine's other disks with this `method`: quick, clear, purge, or none to disable")
 	f.Lookup("erase-others").NoOptDefVal = string(wire.EraseQuick)
-	f.StringVar(&s.given.Names, "names", "", "hostname `pattern`, such as 'web-{01..40}', '{role}-{rack}-{unit}' from labels, or '{switch}-{port}' from LLDP")
+	f.StringVar(&s.given.Names, "names", "", "hostname `pattern`, such as 'web-{01..40}', '{switch}-{port}', or '{role}-{rack}' to use labels")
 	f.BoolVar(&s.given.FastBoot, "fast-boot", false, "boot the new OS with kexec (skips POST); the review lists machines that do not support this")
 	s.files.add(cmd)
 	s.network.add(cmd)
