@@ -50,7 +50,9 @@ def entries(users):
     return found
 
 def keep_login():
-    default, users = default_user(), dict(entries(config["users"]))
+    default, users = default_user(), {}
+    for name, entry in entries(config["users"]):
+        users[name] = users.get(name) or entry  # cloud-init takes the keys of the first definition
     if not default or "default" in users or config.get("user"):
         return
     entry = users.get(default)

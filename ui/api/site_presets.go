@@ -4,6 +4,7 @@ import (
 	"cmp"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/ui/cloudinit"
 	"github.com/lpmos/lpmos/ui/site"
 )
 
@@ -24,9 +25,7 @@ func (p *sitePlan) putPresets() {
 		if want.Default {
 			defaultName = want.Name
 		}
-		mistakes := len(p.mistakes)
 		p.putPreset(path, want)
-		p.withholdMistakes(path+".user_data", want.UserDataFrom, mistakes)
 	}
 	// Warnings depend on the default preset's keys, so they come last.
 	for i, want := range p.want.Presets {
@@ -37,7 +36,7 @@ func (p *sitePlan) putPresets() {
 		if !p.isPretended(is.Image) && !p.lacksSecret(path+".user_data_from") {
 			warnings, err := p.server.presetWarnings(is.Settings)
 			p.failed(path, err)
-			p.warn(path, withholdWarnings(want.UserDataFrom, warnings)...)
+			p.warn(path, withholdWarnings(want, warnings)...)
 		}
 		noteChange(p, presetKind, path, want.Name, was, is, append(p.losesEncryption(was, is), p.takesDefault(is)...)...)
 	}
@@ -71,19 +70,20 @@ func (p *sitePlan) takesDefault(is *site.Preset) []string {
 
 func (p *sitePlan) putPreset(path string, want site.Preset) {
 	old := p.trial.state.Preset(want.Name)
-	if from := want.UserDataFrom; from != nil {
-		if want.UserData != "" {
-			p.refuse(path+".user_data_from", "specify either user_data or user_data_from, not both")
-		}
-		want.UserData, want.UserDataFrom = p.secret(path+".user_data_from", from, cmp.Or(old, &fleet.Preset{}).UserData, placeholderUserData), nil
-	}
+	declared := want
+	want.UserData, want.UserDataFrom = p.userDataOf(path+".user_data_from", want, cmp.Or(old, &fleet.Preset{}).UserData), nil
 	want.Settings = want.WithTidyDisks()
 	if old != nil && len(site.Compare(sitePreset(old), &want)) == 0 {
 		return
 	}
+	mistakes := len(p.mistakes)
 	set, err := p.server.checkSettings(want.Settings)
 	if !p.failed(path, err) {
 		p.failed(path, p.propose(fleet.PutPreset{Preset: fleet.Preset{Name: want.Name, Default: want.Default, Settings: set}, DefaultAsGiven: true}))
+	}
+	if len(p.mistakes) > mistakes {
+		_, err := cloudinit.CheckUserData(set.UserData) // for its part, which a mistake does not record
+		p.withholdMistakes(path+".user_data", userDataSource(declared, cloudinit.PartOf(err)), mistakes)
 	}
 	if want.Image != "" {
 		_, err = p.server.imageNamed(want.Image)

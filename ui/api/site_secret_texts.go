@@ -31,11 +31,11 @@ func (p *sitePlan) withholdMistakes(field string, from *site.Reference, since in
 	}
 }
 
-// withholdWarnings rewords those about user data that came from a reference, which may be nil.
-func withholdWarnings(from *site.Reference, warnings []firstBootWarning) []string {
+// withholdWarnings rewords those about a preset's user data, if it came from references.
+func withholdWarnings(preset site.Preset, warnings []firstBootWarning) []string {
 	texts := warningTexts(warnings)
 	for i, w := range warnings {
-		if from != nil && w.mayQuoteUserData {
+		if from := userDataSource(preset, w.part); from != nil && w.mayQuoteUserData {
 			texts[i] = withheld(from, "a possible problem", w.line)
 		}
 	}

@@ -10,7 +10,7 @@ import (
 func TestAWarningIsWithheldWhateverItsWords(t *testing.T) {
 	t.Parallel()
 	const harmless = "user data is fine, see line 2"
-	got := withholdWarnings(&site.Reference{Env: "TEXT"}, []firstBootWarning{
+	got := withholdWarnings(site.Preset{UserDataFrom: &site.Reference{Env: "TEXT"}}, []firstBootWarning{
 		{text: "cloud-init ignores hunter2", mayQuoteUserData: true, line: 7},
 		{text: harmless},
 	})

@@ -25,11 +25,11 @@ type firstBootWarning struct {
 	title            string // for reviews; the default is about the user data
 	mayQuoteUserData bool
 	isFatal          bool
-	line             int // of the user data; 0 if text names none
+	part, line       int // of the user data; 0 if text names none
 }
 
 func userDataWarning(w cloudinit.Warning) firstBootWarning {
-	return firstBootWarning{text: "user data, " + w.Text, mayQuoteUserData: true, isFatal: w.IsFatal, line: w.Line}
+	return firstBootWarning{text: "user data, " + w.Text, mayQuoteUserData: true, isFatal: w.IsFatal, part: w.Part, line: w.Line}
 }
 
 func networkWarning(text string) firstBootWarning {
@@ -89,7 +89,7 @@ func checkFirstBoot(sp fleet.Spec, system wire.Configurer) (c firstBootCheck) {
 	c.formatsDisks = len(diskKeys) > 0
 	if c.formatsDisks {
 		c.warnings = append(c.warnings, firstBootWarning{title: "User data may erase any disk",
-			text: "user data, " + strings.Join(diskKeys, " and ") + ": " + mayEraseDisks})
+			text: "user data, " + c.overrides.PlaceOfKey(diskKeys[0]) + strings.Join(diskKeys, " and ") + ": " + mayEraseDisks})
 	}
 	c.system = system
 	if text := c.overrides.Discarded(system == wire.ConfigCloudInit); text != "" && c.mayUseCloudInit() {
@@ -126,7 +126,7 @@ func (c firstBootCheck) withPlan(p *wire.Plan) firstBootCheck {
 	c.mayGiveLogin = c.loginWithout[names]
 	text := fmt.Sprintf("cloud-init will ignore the entire template because the machine has no value for %.200q; "+
 		"set a value, or add a default to the template", names)
-	warning := userDataWarning(cloudinit.Warning{Text: text})
+	warning := userDataWarning(cloudinit.Warning{Text: c.overrides.PlaceOfVariable(c.missing[0]) + text})
 	c.warnings = append(slices.Clip(c.warnings), warning)
 	if c.mayUseCloudInit() {
 		c.discarded = warning.text
@@ -170,30 +170,20 @@ func firstBoot(userData, network string) (warnings []firstBootWarning, err error
 		p.Errors[0].Line = cloudinit.LineOf(err)
 		return nil, p
 	}
-	for _, w := range append(ofUserData, lostCharacter(userData)...) {
+	for _, w := range append(ofUserData, cloudinit.LostCharacter(userData)...) {
 		warnings = append(warnings, userDataWarning(w))
 	}
 	ofNetwork, err := firstboot.CheckNetwork(network)
 	if err != nil {
 		return nil, fieldProblem("network_config", "network configuration, "+err.Error())
 	}
-	for _, w := range lostCharacter(network) {
+	for _, w := range cloudinit.LostCharacter(network) {
 		ofNetwork = append(ofNetwork, w.Text)
 	}
 	for _, text := range ofNetwork {
 		warnings = append(warnings, networkWarning(text))
 	}
 	return warnings, nil
-}
-
-// lostCharacter warns of the first character that could not be decoded, if there is one.
-func lostCharacter(text string) []cloudinit.Warning {
-	i := strings.IndexRune(text, '\uFFFD')
-	if i < 0 {
-		return nil
-	}
-	line := strings.Count(text[:i], "\n") + 1
-	return []cloudinit.Warning{{Line: line, Text: fmt.Sprintf("line %d: a character is corrupted because the file was not saved as UTF-8", line)}}
 }
 
 // withoutQuotes rewords a fault of a machine's user data or network file for a place that viewers read.

@@ -45,7 +45,9 @@ func (m *merged) addConfig(p part) {
 // usedEntries returns the entries of a cloud-config that cloud-init acts on, and warns of the others.
 func (m *merged) usedEntries(p part, root *pyyaml.Node) (used []pyyaml.Entry) {
 	m.noteDiskKeys(root)
+	m.noteConfig(config{p, root})
 	for _, e := range pyyaml.Entries(root) {
+		m.notePlace(e.Key, p, e.At.Line)
 		switch {
 		case misplacedKeys[e.Key] != "":
 			m.discard(p, e.At.Line, "%s", misplacedKeys[e.Key])
@@ -60,14 +62,14 @@ func (m *merged) usedEntries(p part, root *pyyaml.Node) (used []pyyaml.Entry) {
 
 // addEntries merges one part into the earlier ones. A template may give a key several times, once for each sample.
 func (m *merged) addEntries(p part, all []pyyaml.Entry) {
-	replaces := !p.hasMergeType && !pyyaml.Has(all, "merge_how") && !pyyaml.Has(all, "merge_type")
+	replaces := p.mergeType == "" && !pyyaml.Has(all, "merge_how") && !pyyaml.Has(all, "merge_type")
 	added := map[string]bool{}
 	for _, e := range all {
 		if !added[e.Key] {
 			if replaces {
 				m.replaceKey(p, e)
 			}
-			m.keys[e.Key], added[e.Key] = appended(m.keys[e.Key], e.Value), true
+			m.keys[e.Key], added[e.Key] = joined(m.keys[e.Key], e.Value, checkedLevels), true
 		}
 		if e.Key == "users" && pyyaml.KindOf(e.Value) == pyyaml.IsList {
 			e.Value = &pyyaml.Node{Kind: pyyaml.IsList, Items: slices.DeleteFunc(slices.Clone(e.Value.Items), isNameless)}
@@ -76,12 +78,31 @@ func (m *merged) addEntries(p part, all []pyyaml.Entry) {
 	}
 }
 
-// appended joins two lists, which is what merge_how is nearly always for. Of other values it returns the later one.
-func appended(earlier, later *pyyaml.Node) *pyyaml.Node {
-	if pyyaml.KindOf(earlier) != pyyaml.IsList || pyyaml.KindOf(later) != pyyaml.IsList {
+// checkedLevels is how far the checks look into a top-level key, as for system_info.default_user.name.
+const checkedLevels = 2
+
+// joined appends lists and merges mappings, which is what a merge type is nearly always for. Of other values it returns
+// the later one.
+func joined(earlier, later *pyyaml.Node, levels int) *pyyaml.Node {
+	kind := pyyaml.KindOf(later)
+	if levels == 0 || kind != pyyaml.KindOf(earlier) || (kind != pyyaml.IsList && kind != pyyaml.IsMapping) {
 		return later
 	}
-	return &pyyaml.Node{At: later.At, Kind: pyyaml.IsList, Items: slices.Concat(earlier.Items, later.Items)}
+	both := &pyyaml.Node{At: later.At, Kind: kind, Items: slices.Concat(earlier.Items, later.Items)}
+	added := byKey(later)
+	for _, e := range earlier.Entries {
+		if other, found := added[e.Key]; found {
+			e.Value = joined(e.Value, other.Value, levels-1)
+			delete(added, e.Key)
+		}
+		both.Entries = append(both.Entries, e)
+	}
+	for _, e := range later.Entries {
+		if _, isNew := added[e.Key]; isNew {
+			both.Entries = append(both.Entries, e)
+		}
+	}
+	return both
 }
 
 func (m *merged) replaceKey(p part, e pyyaml.Entry) {

@@ -43,6 +43,7 @@ func (m *merged) unpack(p *part) (ok bool) {
 		return false
 	}
 	p.text, p.strict = string(inside), false
+	m.decoded = append(m.decoded, p.text)
 	return true
 }
 
@@ -101,6 +102,9 @@ func looseBoundary(contentType string) string {
 }
 
 func (m *merged) addLeaf(p part, header textproto.MIMEHeader, body io.Reader) {
+	if _, params, err := mime.ParseMediaType(header.Get("Content-Disposition")); err == nil {
+		p.fileName = params["filename"]
+	}
 	encoding := strings.ToLower(header.Get("Content-Transfer-Encoding"))
 	isEncoded := true
 	switch encoding {
@@ -119,14 +123,19 @@ func (m *merged) addLeaf(p part, header textproto.MIMEHeader, body io.Reader) {
 	if err != nil && !errors.Is(err, io.ErrUnexpectedEOF) { // Python needs no closing boundary
 		m.warn(p, 0, "this is not valid %.30s, so cloud-init may misread it: %v", cmp.Or(encoding, "MIME"), err)
 	}
-	p.hasMergeType = header.Get("Merge-Type") != "" || header.Get("X-Merge-Type") != ""
+	p.mergeType = cmp.Or(header.Get("Merge-Type"), header.Get("X-Merge-Type"))
 	if isGzipType(p.mimeType) {
 		if !m.unpack(&p) {
 			return
 		}
-		p.mimeType, p.hasMergeType, isEncoded = "", false, false
+		p.mimeType, p.mergeType, isEncoded = "", "", false
 	}
-	if !isEncoded {
+	if isEncoded {
+		m.decoded = append(m.decoded, p.text)
+		for _, w := range LostCharacter(p.text) {
+			m.addWarning(p, w.Line, w.Text)
+		}
+	} else {
 		m.checkASCII(p)
 	}
 	if !strings.Contains(p.mimeType, "/") {
@@ -179,7 +188,7 @@ func (m *merged) addArchiveItem(p part, item *pyyaml.Node) {
 	}
 	for _, e := range pyyaml.Entries(item) {
 		if strings.TrimPrefix(strings.ToLower(e.Key), "x-") == "merge-type" {
-			p.hasMergeType = true
+			p.mergeType = pyyaml.Scalar(e.Value)
 		}
 	}
 	p.mimeType = cmp.Or(bareType(given), headerTypes[known(p.text)])

@@ -34,13 +34,27 @@ func (o Overrides) Warnings(g Given) []string {
 		warnings = append(warnings, m.keyWarnings()...)
 	}
 	if off := m.vendorDataOff(); off != "" && g.Storage {
-		warnings = append(warnings, off+": data disks will not be set up or mounted, and disk failures will not be reported; remove that setting")
+		warnings = append(warnings, m.places["vendor_data"]+off+": data disks will not be set up or mounted, and disk failures will not be reported; remove that setting")
 	}
 	if m.unseen != "" {
 		warnings = append(warnings, m.unseen+" could not be checked for hostname or vendor_data overrides")
 	}
 	return warnings
 }
+
+// variablePlace sets the names of variables apart from keys in merged.places.
+const variablePlace = "lpmos."
+
+// PlaceOfKey starts a warning about a top-level key with its part and line. It is empty unless the user data has parts.
+func (o Overrides) PlaceOfKey(key string) string {
+	if o.data == nil {
+		return ""
+	}
+	return o.data.places[key]
+}
+
+// PlaceOfVariable is PlaceOfKey for the template that requires a variable.
+func (o Overrides) PlaceOfVariable(name string) string { return o.PlaceOfKey(variablePlace + name) }
 
 // RestrictsVendorData reports whether the scripts that LPMOS adds may not run.
 func (o Overrides) RestrictsVendorData() bool { return o.data != nil && o.data.vendorDataOff() != "" }
@@ -111,13 +125,13 @@ func (m *merged) nameWarnings(planned string) []string {
 	hostname, fqdn := m.text(m.keys["hostname"]), m.text(m.keys["fqdn"])
 	switch {
 	case isTrue(m.keys["preserve_hostname"]):
-		return []string{"preserve_hostname: every machine will keep the image's hostname, such as localhost, instead of the hostname shown here; remove that line"}
+		return []string{m.places["preserve_hostname"] + "preserve_hostname: every machine will keep the image's hostname, such as localhost, instead of the hostname shown here; remove that line"}
 	case namesOther(hostname, planned):
-		return []string{fmt.Sprintf("hostname: every machine with this user data will be named %.100q instead of the hostname shown here; remove that line", hostname)}
+		return []string{m.places["hostname"] + fmt.Sprintf("hostname: every machine with this user data will be named %.100q instead of the hostname shown here; remove that line", hostname)}
 	case namesOther(fqdn, planned):
-		return []string{fmt.Sprintf("fqdn: every machine with this user data will have the FQDN %.100q, which RHEL-based distributions also use as the hostname; remove that line", fqdn)}
+		return []string{m.places["fqdn"] + fmt.Sprintf("fqdn: every machine with this user data will have the FQDN %.100q, which RHEL-based distributions also use as the hostname; remove that line", fqdn)}
 	case m.leavesOut("cloud_init_modules", "set_hostname") && m.leavesOut("cloud_init_modules", "update_hostname"):
-		return []string{"cloud_init_modules omits set_hostname: machines may keep the image's hostname; add that module"}
+		return []string{m.places["cloud_init_modules"] + "cloud_init_modules omits set_hostname: machines may keep the image's hostname; add that module"}
 	}
 	return nil
 }
@@ -144,11 +158,11 @@ func (m *merged) reportWarnings() []string {
 	noScript := m.leavesOut("cloud_final_modules", "scripts_vendor")
 	switch off := m.vendorDataOff(); {
 	case off != "":
-		return []string{off + ": " + noReport + ", an LVM root volume will not be expanded, and NetworkManager may lose network settings; remove that setting"}
+		return []string{m.places["vendor_data"] + off + ": " + noReport + ", an LVM root volume will not be expanded, and NetworkManager may lose network settings; remove that setting"}
 	case ownReport && field(m.keys["vendor_data"], "prefix") != nil:
-		return []string{"vendor_data sets a prefix: because you also set phone_home, the OS may not report its first boot unless the prefix command runs the script passed to it"}
+		return []string{m.places["vendor_data"] + "vendor_data sets a prefix: because you also set phone_home, the OS may not report its first boot unless the prefix command runs the script passed to it"}
 	case noScript && (ownReport || m.leavesOut("cloud_final_modules", "phone_home")):
-		return []string{"cloud_final_modules omits scripts_vendor: the OS may not report its first boot; add that module"}
+		return []string{m.places["cloud_final_modules"] + "cloud_final_modules omits scripts_vendor: the OS may not report its first boot; add that module"}
 	}
 	return nil
 }
@@ -160,11 +174,11 @@ func (m *merged) keyWarnings() []string {
 	noMetaKeys := m.has("allow_public_ssh_keys") && !isTrue(m.keys["allow_public_ssh_keys"])
 	switch {
 	case m.leavesOut("cloud_init_modules", "ssh") || m.leavesOut("cloud_init_modules", "users_groups"):
-		return []string{"cloud_init_modules must include users_groups and ssh; otherwise " + noKeys}
+		return []string{m.places["cloud_init_modules"] + "cloud_init_modules must include users_groups and ssh; otherwise " + noKeys}
 	case noMetaKeys && (ownKeys || vendorOff):
-		return []string{"allow_public_ssh_keys is disabled: " + noKeys + "; remove that line"}
+		return []string{m.places["allow_public_ssh_keys"] + "allow_public_ssh_keys is disabled: " + noKeys + "; remove that line"}
 	case m.dropsDefaultUser() && vendorOff:
-		return []string{"users omits the default user, and vendor_data is restricted: " + noKeys + "; add default to users"}
+		return []string{m.places["users"] + "users omits the default user, and vendor_data is restricted: " + noKeys + "; add default to users"}
 	}
 	return nil
 }
@@ -189,7 +203,7 @@ func (m *merged) leavesOut(list, module string) bool {
 
 func (m *merged) variableWarnings() (warnings []string) {
 	if m.deadVariable != "" {
-		warnings = append(warnings, fmt.Sprintf("%.100s will not be substituted: add the line \"## template: jinja\" above the header", m.deadVariable))
+		warnings = append(warnings, m.places[m.deadVariable]+fmt.Sprintf("%.100s will not be substituted: add the line \"## template: jinja\" above the header", m.deadVariable))
 	}
 	return warnings
 }

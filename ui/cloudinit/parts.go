@@ -26,6 +26,12 @@ type merged struct {
 	diskKeys     []string // see DiskKeys
 	budget       int      // bytes that may yet be unpacked
 
+	configs  []config          // those that are merged as Combine asks
+	conflict *Conflict         // the first among them
+	compared int               // nodes, in the search for it
+	places   map[string]string // of keys and variables in a message, as the start of a warning
+	decoded  []string          // the parts that are encoded or compressed
+
 	// These are only searched for a login on request, since that is slow.
 	values map[string][]*pyyaml.Node // all that each key may have, in any branch or merged part
 	texts  []string                  // scripts, and parts whose keys cannot be read
@@ -46,10 +52,11 @@ type merged struct {
 
 // part is the user data, or one document inside it.
 type part struct {
-	numbers      []int // its position in the enclosing messages and archives
-	mimeType     string
-	text         string
-	hasMergeType bool
+	numbers   []int // its position in the enclosing messages and archives
+	fileName  string
+	mimeType  string
+	text      string
+	mergeType string
 	// strict says that a syntax error is refused. Earlier releases accepted errors in compressed and nested parts,
 	// so those only get a warning.
 	strict bool
@@ -63,10 +70,38 @@ func (p part) inner(index int) part {
 }
 
 func (p part) prefix(separator string) (text string) {
-	for _, number := range p.numbers {
-		text += "part " + strconv.Itoa(number) + separator
+	for i, number := range p.numbers {
+		text += "part " + strconv.Itoa(number)
+		if i == len(p.numbers)-1 && p.fileName != "" {
+			text += " (" + partName(strings.TrimPrefix(p.fileName, orderPrefix(number))) + ")"
+		}
+		text += separator
 	}
 	return text
+}
+
+// number is the part's position in the outermost message, or 0.
+func (p part) number() int {
+	if len(p.numbers) == 0 {
+		return 0
+	}
+	return p.numbers[0]
+}
+
+// sourceLine maps a line of a template's output to the template.
+func (p part) sourceLine(line int) int {
+	if line > 0 && p.sample != nil {
+		return p.sample.Origin(line).Line
+	}
+	return line
+}
+
+// notePlace remembers which part of a message has a key or a variable. line may be 0.
+func (m *merged) notePlace(name string, p part, line int) {
+	m.places[name] = p.prefix(", ")
+	if line > 0 && p.number() > 0 {
+		m.places[name] += fmt.Sprintf("line %d: ", p.sourceLine(line))
+	}
 }
 
 const (
@@ -94,7 +129,8 @@ var (
 )
 
 func merge(userData string, missing ...string) *merged {
-	m := &merged{keys: map[string]*pyyaml.Node{}, values: map[string][]*pyyaml.Node{}, budget: maxUnpacked, missing: map[string]bool{}}
+	m := &merged{keys: map[string]*pyyaml.Node{}, values: map[string][]*pyyaml.Node{}, budget: maxUnpacked, missing: map[string]bool{},
+		places: map[string]string{}}
 	for _, name := range missing {
 		m.missing[name] = true
 	}
@@ -224,7 +260,7 @@ func (m *merged) reject(p part, err error) {
 	case !p.strict || m.gaveUp:
 		m.noteDiscarded(p, m.addWarning(p, LineOf(err), err.Error()+"; cloud-init ignores this part"))
 	case m.err == nil:
-		m.err = fmt.Errorf("%s%w", p.prefix(": "), err)
+		m.err = partError{p.number(), fmt.Errorf("%s%w", p.prefix(": "), err)}
 	}
 	m.gaveUp = m.gaveUp || errors.Is(err, pyyaml.ErrTooMany)
 }
@@ -232,9 +268,7 @@ func (m *merged) reject(p part, err error) {
 // warn adds a warning about a line of a part, or about all of it if line is 0.
 func (m *merged) warn(p part, line int, format string, args ...any) Warning {
 	text := fmt.Sprintf(format, args...)
-	if line > 0 && p.sample != nil {
-		line = p.sample.Origin(line).Line
-	}
+	line = p.sourceLine(line)
 	if line > 0 {
 		text = fmt.Sprintf("line %d: %s", line, text)
 	}
@@ -253,7 +287,10 @@ func (m *merged) noteDiscarded(p part, w Warning) {
 }
 
 func (m *merged) addWarning(p part, line int, text string) Warning {
-	w := Warning{Line: line, Text: p.prefix(", ") + text}
+	return m.record(Warning{Part: p.number(), Line: line, Text: p.prefix(", ") + text})
+}
+
+func (m *merged) record(w Warning) Warning {
 	switch {
 	case slices.Contains(m.warnings, w):
 	case len(m.warnings) < mostWarnings:

@@ -96,6 +96,9 @@ func (m *merged) usableTemplate(p part) *jinja.Template {
 	}
 	required := t.RequiredVariables()
 	m.required = append(m.required, required...)
+	for _, name := range required {
+		m.notePlace(variablePlace+name, p, 0)
+	}
 	if slices.ContainsFunc(required, func(name string) bool { return m.missing[name] }) {
 		return nil
 	}
@@ -193,11 +196,16 @@ func (m *merged) checkNotRendered(p part) {
 		line := strings.Count(p.text[:header[0]], "\n") + 1
 		m.discard(p, line, "cloud-init does not render this template: %q must be its first line", templateHeader)
 	case lpmosVariable.MatchString(p.text):
-		m.deadVariable = lpmosVariable.FindString(p.text) + " }}"
+		m.noteDeadVariable(p, lpmosVariable.FindStringIndex(p.text))
 	case strings.Contains(p.text, "template:"), strings.Contains(p.text, "cloud-init query"): // rendered later
 	case instanceVariable.MatchString(p.text):
-		m.deadVariable = instanceVariable.FindString(p.text) + " }}"
+		m.noteDeadVariable(p, instanceVariable.FindStringIndex(p.text))
 	}
+}
+
+func (m *merged) noteDeadVariable(p part, match []int) {
+	m.deadVariable = p.text[match[0]:match[1]] + " }}"
+	m.notePlace(m.deadVariable, p, strings.Count(p.text[:match[0]], "\n")+1)
 }
 
 func wrongTemplateType(p part) string {

@@ -8,6 +8,7 @@ import (
 	"encoding/base64"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -33,6 +34,7 @@ func known(text string) string {
 
 // Warning is a doubt about user data.
 type Warning struct {
+	Part int // of a MIME message or an archive, from 1; 0 if Text names none
 	Line int // the one that Text names; 0 if it names none
 	Text string
 	// IsFatal says that the OS will not start with this file.
@@ -46,6 +48,35 @@ func CheckUserData(text string) (warnings []Warning, err error) {
 		return nil, m.err
 	}
 	return m.warnings, nil
+}
+
+// partError is an error in a part of a MIME message or an archive.
+type partError struct {
+	part int
+	error
+}
+
+func (e partError) Unwrap() error { return e.error }
+
+// PartOf returns the number of the part that an error of CheckUserData names, or 0.
+func PartOf(err error) int {
+	inPart, _ := errors.AsType[partError](err)
+	return inPart.part
+}
+
+// Searchable returns the user data followed by the text of its encoded parts, for those who search it for words.
+func Searchable(userData string) string {
+	return strings.Join(append([]string{userData}, merge(userData).decoded...), "\n")
+}
+
+// LostCharacter warns of the first character that could not be decoded, if there is one.
+func LostCharacter(text string) []Warning {
+	i := strings.Index(text, "\uFFFD")
+	if i < 0 {
+		return nil
+	}
+	line := strings.Count(text[:i], "\n") + 1
+	return []Warning{{Line: line, Text: fmt.Sprintf("line %d: a character is corrupted because the file was not saved as UTF-8", line)}}
 }
 
 // isWindowsScript recognises the scripts of cloudbase-init.

@@ -12,7 +12,7 @@ import (
 var publicKey = lazyregexp.New(`(?:ssh|ecdsa|sk)-[\w@.-]+ +AAAA[\w+/=]+(?: +[^\s"',\]}>|;]+)?`)
 
 // KeysIn returns the public keys that stand anywhere in user data.
-func KeysIn(userData string) []string { return publicKey.FindAllString(userData, 100) }
+func KeysIn(userData string) []string { return publicKey.FindAllString(Searchable(userData), 100) }
 
 // Users returns the accounts that user data names, and whether the image's default user is kept. With SSH
 // keys to deliver, the seed keeps it even if a list of users leaves it out. If the user data renames the

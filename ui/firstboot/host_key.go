@@ -16,5 +16,6 @@ func KeepsHostKey(userData string) bool {
 	} else if !cloudinit.OverridesOf(userData).KeepsHostKeys(words) {
 		return false
 	}
-	return !slices.ContainsFunc(words, func(word string) bool { return strings.Contains(userData, word) })
+	text := cloudinit.Searchable(userData)
+	return !slices.ContainsFunc(words, func(word string) bool { return strings.Contains(text, word) })
 }

@@ -204,6 +204,8 @@ func (d decoder) object(n *yaml.Node, to reflect.Value, k key, path string) {
 		case !known:
 		case isLeftBlank(resolved(e.Value)):
 			d.refuseNoValue(e, inner)
+		case inner.listField() != "" && resolved(e.Value).Kind == yaml.SequenceNode:
+			d.value(e.Value, to.FieldByName(inner.listField()), inner, path+"."+inner.name)
 		default:
 			d.value(e.Value, inner.in(to), inner, path+"."+inner.name)
 		}

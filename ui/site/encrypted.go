@@ -12,7 +12,15 @@ import (
 type Encrypted struct{ Path, Message string }
 
 // StillEncrypted finds such texts, in the site itself and in what it refers to.
-func (s *Site) StillEncrypted() []Encrypted { return findEncrypted("", "", reflect.ValueOf(s)) }
+func (s *Site) StillEncrypted() []Encrypted {
+	found := findEncrypted("", "", reflect.ValueOf(s))
+	for i, p := range s.Presets {
+		for j := range p.UserDataParts { // which is no key of a file
+			found = append(found, findEncrypted(Item(Item("presets", i)+".user_data_from", j), "user_data_from", reflect.ValueOf(&p.UserDataParts[j]))...)
+		}
+	}
+	return found
+}
 
 // findEncrypted searches the value at a path, which messages call by name.
 func findEncrypted(path, name string, v reflect.Value) (found []Encrypted) {

@@ -49,6 +49,9 @@ func collectKeys(t reflect.Type, all map[reflect.Type][]key) {
 
 func (k key) in(object reflect.Value) reflect.Value { return object.FieldByIndex(k.field.Index) }
 
+// listField names the field that takes a list of the key's values, if it can have one.
+func (k key) listField() string { return k.field.Tag.Get("list") }
+
 // choices are the values that the key can have, or nil if it can have any.
 func (k key) choices() []string {
 	if list := k.field.Tag.Get("enum"); list != "" {

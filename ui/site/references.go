@@ -37,7 +37,11 @@ func (s *Source) Resolve(getenv func(string) string) Mistakes {
 		}
 	}
 	for i, p := range s.Presets {
-		text(p.UserDataFrom, Item("presets", i)+".user_data_from")
+		path := Item("presets", i) + ".user_data_from"
+		text(p.UserDataFrom, path)
+		for j := range p.UserDataParts {
+			text(&p.UserDataParts[j], Item(path, j))
+		}
 	}
 	for i, p := range s.Profiles {
 		for j, a := range p.Answers {

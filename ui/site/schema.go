@@ -46,6 +46,9 @@ func objectSchema(t reflect.Type) schema {
 		if k.plain {
 			property["type"] = []string{"object", "string"}
 		}
+		if k.listField() != "" {
+			property = schema{"oneOf": []schema{property, {"type": "array", "items": property}}}
+		}
 		if choices := k.choices(); choices != nil {
 			property["enum"] = choices
 		}

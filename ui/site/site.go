@@ -24,6 +24,7 @@ const (
 //
 // Keys are the JSON names, in the order of the fields. The tag site marks a field that is required,
 // that only travels to the node (wire), or that may be a plain text instead of a reference (plain).
+// The tag list names the field that takes the value if a file gives a list.
 type Site struct {
 	Policy       *Policy       `json:"policy,omitzero" doc:"Approval and power policy. Omitted settings use their defaults"`
 	Images       []Image       `json:"images,omitzero" doc:"OS images available for installs"`
@@ -69,7 +70,9 @@ type Preset struct {
 	Name    string `json:"name" site:"required"`
 	Default bool   `json:"default,omitempty" doc:"Marks the default preset, whose SSH keys are used for installs that specify none"`
 	fleet.Settings
-	UserDataFrom *Reference `json:"user_data_from,omitempty" doc:"File or environment variable to read the user data from. Use instead of the user_data field if the user data contains secrets"`
+	UserDataFrom *Reference `json:"user_data_from,omitempty" list:"UserDataParts" doc:"File or environment variable to read the user data from. Use instead of the user_data field if the user data contains secrets. In a site file, a list combines several"`
+
+	UserDataParts []Reference `json:"user_data_parts,omitempty" site:"wire" doc:"Sources to combine into the user data, in order. A list in a site file's user_data_from is sent here"`
 }
 
 // Profile is something that a machine can boot.

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"time"
+
+	"github.com/lpmos/lpmos/ui/cloudinit"
 )
 
 // OSBehavior is what a simulated OS does in its first boot. The zero value succeeds at once and changes nothing.
@@ -46,13 +48,17 @@ func ParseOSBehavior(text string) (OSBehavior, error) {
 	return b, nil
 }
 
-// forUserData returns the behavior that a comment in the user data asks for, or else b.
+// forUserData returns the behavior that the comments in the user data ask for, or else b.
 func (b OSBehavior) forUserData(userData string) (OSBehavior, error) {
-	for line := range strings.Lines(userData) {
+	var lists []string
+	for line := range strings.Lines(cloudinit.Searchable(userData)) {
 		list, found := strings.CutPrefix(strings.TrimSpace(line), behaviorComment)
 		if found {
-			return ParseOSBehavior(list)
+			lists = append(lists, list)
 		}
 	}
-	return b, nil
+	if lists == nil {
+		return b, nil
+	}
+	return ParseOSBehavior(strings.Join(lists, ","))
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"github.com/lpmos/lpmos/agent/plain/textfile"
 	"github.com/lpmos/lpmos/agent/wire"
@@ -108,7 +109,7 @@ func (s *settingsFlags) applyEraseOthers(cmd *cobra.Command, to *fleet.Settings)
 func (s *settingsFlags) overrides(cmd *cobra.Command, base *fleet.NetworkForm) (fleet.Settings, error) {
 	set := fleet.Settings{Network: base}
 	for _, name := range []string{"image", "disk", "names", "ssh-keys", "user-data", "network-config"} {
-		if f := cmd.Flag(name); f.Changed && f.Value.String() == f.DefValue {
+		if f := cmd.Flag(name); f.Changed && isEmptyValue(f) {
 			return set, errEmptyFlag(name)
 		}
 	}
@@ -119,6 +120,13 @@ func (s *settingsFlags) overrides(cmd *cobra.Command, base *fleet.NetworkForm) (
 	return set, err
 }
 
+func isEmptyValue(f *pflag.Flag) bool {
+	if list, isList := f.Value.(pflag.SliceValue); isList {
+		return strings.Join(list.GetSlice(), "") == ""
+	}
+	return f.Value.String() == ""
+}
+
 func setIfGiven[T any](cmd *cobra.Command, flag string, field *T, value T) {
 	if cmd.Flags().Changed(flag) {
 		*field = value
@@ -127,13 +135,14 @@ func setIfGiven[T any](cmd *cobra.Command, flag string, field *T, value T) {
 
 // settingsFiles are the files that configure a system at its first boot.
 type settingsFiles struct {
-	userData, network string
-	keys              []string
+	network        string
+	keys, userData []string
 }
 
 func (f *settingsFiles) add(cmd *cobra.Command) {
 	cmd.Flags().StringArrayVar(&f.keys, "ssh-keys", nil, "`file` of authorized SSH public keys, such as ~/.ssh/id_ed25519.pub; may be repeated")
-	cmd.Flags().StringVar(&f.userData, "user-data", "", "`file` containing cloud-init user data, an Ignition config or a Talos machine configuration")
+	cmd.Flags().StringArrayVar(&f.userData, "user-data", nil, "`file` containing cloud-init user data, an Ignition config or a Talos machine configuration; "+
+		"repeat to combine cloud-init files")
 	cmd.Flags().StringVar(&f.network, "network-config", "", "network configuration `file`: cloud-init version 1 or 2, or netplan; may use variables such as {{address}} (default: DHCP)")
 }
 
@@ -152,12 +161,12 @@ func (f settingsFiles) read(to *fleet.Settings, hints io.Writer) error {
 		to.SSHKeys = append(to.SSHKeys, keys...)
 	}
 	var err error
-	if f.userData != "" {
-		if to.UserData, err = textfile.ReadPacked(f.userData); err != nil {
-			return fmt.Errorf("cannot read user data: %w", err)
+	if strings.Join(f.userData, "") != "" {
+		if to.UserData, err = readUserData(f.userData); err != nil {
+			return err
 		}
 		if strings.TrimSpace(to.UserData) == "" {
-			empty(f.userData)
+			empty(f.userData[0])
 		}
 	}
 	if f.network != "" {

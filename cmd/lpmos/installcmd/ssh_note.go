@@ -96,9 +96,10 @@ func (n runNote) changedFlags(now map[string]string) (names []string) {
 func (t *takeover) fileDigests() map[string]string {
 	value := func(flag string) string { return t.cmd.Flag(flag).Value.String() }
 	keys, _ := t.cmd.Flags().GetStringArray("ssh-keys")
+	userData, _ := t.cmd.Flags().GetStringArray("user-data")
 	digests := map[string]string{
 		"--ssh-keys":       contentDigest(keys...),
-		"--user-data":      contentDigest(value("user-data")),
+		"--user-data":      contentDigest(userData...),
 		"--network-config": contentDigest(value("network-config")),
 	}
 	image, err := os.Stat(value("image"))

@@ -107,6 +107,7 @@ func lostPort(p *wire.Plan, session *wire.SSHSession, img *planning.Image) *wire
 
 // sshdPortsIn finds the Port lines that user data writes into sshd_config, from a file, a command or a data URL.
 func sshdPortsIn(userData string) (ports []int) {
+	userData, _ = withDecodedParts(userData)
 	if !strings.Contains(userData, "sshd_config") {
 		return nil
 	}

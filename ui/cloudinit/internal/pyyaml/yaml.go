@@ -83,6 +83,14 @@ func KindOf(n *Node) Kind {
 	return n.Kind
 }
 
+// Size counts the nodes below n, with aliases written out.
+func Size(n *Node) int {
+	if n == nil {
+		return 0
+	}
+	return n.size
+}
+
 func PositionOf(n *Node) Position {
 	if n == nil {
 		return Position{1, 1}
