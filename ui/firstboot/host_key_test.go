@@ -29,6 +29,7 @@ func TestUserDataThatMayChangeTheHostKeysRulesOutVerification(t *testing.T) {
 		"#include\nhttp://127.0.0.1/more\n",
 		encoded("text/cloud-config", "#cloud-config\nssh_deletekeys: false\n"),
 		encoded("text/x-shellscript", "#!/bin/sh\necho HostKey /etc/own >>/etc/ssh/sshd_config\n"),
+		encoded("text/cloud-config", "#cloud-config\nruncmd: [rm /etc/ssh/ssh_host_*]\n"),
 		ignition + `},"storage":{"files":[{"path":"/etc/ssh/ssh_host_ed25519_key"}]}}`,
 		ignition + `,"config":{"merge":[{"source":"http://127.0.0.1/more"}]}}}`,
 	} {

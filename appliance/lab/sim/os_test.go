@@ -16,6 +16,7 @@ import (
 	"github.com/lpmos/lpmos/agent/disk"
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/netboot/pxeclient"
+	"github.com/lpmos/lpmos/ui/cloudinit"
 )
 
 func TestInvalidOSBehaviorIsRefused(t *testing.T) {
@@ -23,6 +24,19 @@ func TestInvalidOSBehaviorIsRefused(t *testing.T) {
 		if got, err := ParseOSBehavior(text); err == nil {
 			t.Errorf("%q: got %+v, want an error", text, got)
 		}
+	}
+}
+
+func TestBehaviorsOfCombinedFilesAddUp(t *testing.T) {
+	userData, err := cloudinit.Combine([]cloudinit.File{
+		{Name: "a", Text: "#cloud-config\n# lpmos-sim: warn\n"},
+		{Name: "b", Text: "#!/bin/sh\n# Zürich\n# lpmos-sim: fail\n"},
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got, err := (OSBehavior{}).forUserData(userData); err != nil || !got.Warn || !got.Fail {
+		t.Errorf("got %+v and %v, want both behaviors", got, err)
 	}
 }
 

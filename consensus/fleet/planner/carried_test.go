@@ -168,6 +168,8 @@ func TestSettingsAmendTheNetworkOrLockTheOwnerOut(t *testing.T) {
 
 		"port 2222": {want: "SSH: port 2222, 22", userData: "#!/bin/sh\necho Port 23 >>/etc/ssh/sshd_config",
 			change: func(_ *planning.Machine, n *wire.HostNetwork) { n.Session.Port, n.SSHPorts = 2222, []int{2222, 22} }},
+		"an encoded part that moves sshd": {lockout: "moves sshd to port 2200", // echo Port 2200 >>/etc/ssh/sshd_config
+			userData: "MIME-Version: 1.0\nContent-Transfer-Encoding: base64\n\nIyEvYmluL3NoCmVjaG8gUG9ydCAyMjAwID4+L2V0Yy9zc2gvc3NoZF9jb25maWc=\n"},
 		"user data that moves sshd": {userData: "#!/bin/sh\nsed -i 's/#Port 22/Port 2200/' /etc/ssh/sshd_config", lockout: "moves sshd to port 2200"},
 		"Talos": {config: wire.ConfigTalos, want: publicNIC,
 			change: func(_ *planning.Machine, n *wire.HostNetwork) { n.Session.Port, n.SSHPorts = 2222, []int{2222} }},
