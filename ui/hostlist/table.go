@@ -224,6 +224,10 @@ func (r *reader) readTable(records iter.Seq[record], l layout, exact bool) error
 	if parts, found := partsHeader(records); found && r.isDelivery {
 		return r.readParts(records, parts)
 	}
+	// Its disk and address columns say what was detected, and would become the machines' settings.
+	if slices.Contains(l.header.cells, "usable-memory-mib") && slices.Contains(l.header.cells, "disk") {
+		return errors.New("this is a hardware report, which cannot be imported; to edit machines in a spreadsheet, use lpmos machine export")
+	}
 	tables := r.tablesOf(l)
 	names, err := r.columnsOf(l, tables)
 	if err != nil {

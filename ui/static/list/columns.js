@@ -58,7 +58,7 @@ const columns = [
   { id: 'health', title: 'Health', width: 56, classes: 'soft', ...value((r) => r.machine?.health ?? '') },
   { id: 'hw', title: 'Hardware', width: 164, grow: 3, ...value(hardware) },
   { id: 'model', title: 'Model', below: 'hw', width: 164, classes: 'soft', ...value((r) => r.machine?.summary?.product ?? '') },
-  { id: 'gpu', title: 'GPU', width: 150, grow: 2, ...value(gpus) },
+  { id: 'gpu', title: 'GPU', width: 164, grow: 2, ...value(gpus) },
   { id: 'serial', title: 'Serial', width: 150, grow: 2, classes: 'code', ...value((r) => r.machine?.ids?.serial ?? '') },
   { id: 'mac', title: 'MAC', below: 'serial', width: 130, classes: 'soft code', ...value((r) => r.mac) },
   { id: 'seen', title: 'Last seen', width: 80, classes: 'soft age', live: true, text: lastSeen, order: (r) => String(9e14 - r.silentSince) },

@@ -12,7 +12,7 @@ test('the default columns fit every window, and include power and address', () =
 });
 
 test('the GPU column takes room only if a machine has a GPU', () => {
-  const shown = (/** @type {any} */ machine) => layout(1300, undefined, '', (c) => c.id === 'gpu' && !c.text(/** @type {any} */ ({ machine }))).columns;
+  const shown = (/** @type {any} */ machine) => layout(1320, undefined, '', (c) => c.id === 'gpu' && !c.text(/** @type {any} */ ({ machine }))).columns;
   const machine = { hardware: { gpus: [{ count: 8, maker: 'NVIDIA', id: '10de:2330' }, { count: 1, id: '1d95:0600' }] } };
   assert.equal(shown(machine).find((c) => c.id === 'gpu').text(/** @type {any} */ ({ machine })), '8 × NVIDIA 10de:2330, 1 × 1d95:0600');
   assert.deepEqual(shown({}).slice(-4).map((c) => c.id), ['model', 'serial', 'mac', 'act']);
