@@ -65,6 +65,7 @@ func approvedState(t testing.TB) *fleet.State {
 		return result
 	}
 	do(fleet.PutCluster{Cluster: fleet.Cluster{ID: "c1", CACert: []byte{0x30}}})
+	do(fleet.RaiseLevel{Level: fleet.Level})
 	do(fleet.CreateToken{ID: "k1", SecretHash: "h", ExpiresAt: at.Add(1), By: "ann"})
 	for _, id := range []string{"n1", "n2", "n3"} {
 		do(putNode(id))

@@ -50,11 +50,6 @@ func kept(dir, address string, more ...func(do func(fleet.Body) any)) (plain []b
 	if err := n.Ready(ctx); err != nil {
 		return nil, "", err
 	}
-	if address != "" {
-		if err := n.Admit(ctx, "the-other", address); err != nil {
-			return nil, "", err
-		}
-	}
 	do := func(b fleet.Body) any {
 		result, proposeErr := n.Propose(ctx, b)
 		if proposeErr != nil {
@@ -64,8 +59,13 @@ func kept(dir, address string, more ...func(do func(fleet.Body) any)) (plain []b
 	}
 	do(fleet.PutCluster{Cluster: fleet.Cluster{ID: keys.Cluster, CACert: keys.CA.Raw, Sealed: keys.Founding()}})
 	do(fleet.PutNode{Node: fleet.Node{ID: keys.Node, Name: "old", RegionID: "dc1"}})
-	do(fleet.PutNode{Node: fleet.Node{ID: "the-other", Name: "other", RegionID: "dc2", ClusterAddress: address}})
 	do(fleet.RaiseLevel{Level: fleet.Level})
+	if address != "" {
+		if err := n.Admit(ctx, "the-other", address); err != nil {
+			return nil, "", err
+		}
+	}
+	do(fleet.PutNode{Node: fleet.Node{ID: "the-other", Name: "other", RegionID: "dc2", ClusterAddress: address}})
 	do(consensustest.Image())
 	for i := range 3 {
 		consensustest.Server(i, do)

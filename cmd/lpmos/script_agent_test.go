@@ -50,6 +50,7 @@ func sendReport(args []string) error {
 	disk := f.String("disk", "DISK1", "serial of its disk")
 	wwn := f.String("wwn", "", "WWN of its disk")
 	system := f.String("os", "", "what lies on the disk")
+	firmware := f.String("firmware", "uefi", "boot mode of its firmware")
 	undriven := f.Bool("undriven", false, "it also has a storage controller without a driver, and an empty RAID controller")
 	if err := f.Parse(args[1:]); err != nil {
 		return err
@@ -62,7 +63,7 @@ func sendReport(args []string) error {
 	report := wire.ReportRequest{BootID: "boot-0001", MAC: *mac, IP: "10.77.0.101", Version: "test", Inventory: wire.Inventory{
 		Version:  wire.InventoryVersion,
 		System:   wire.System{Vendor: "ACME", Product: "Box", Serial: *serial, UUID: *uuid},
-		Firmware: wire.Firmware{Mode: "uefi"},
+		Firmware: wire.Firmware{Mode: *firmware},
 		CPU:      wire.CPU{Model: "Fast", Arch: "amd64", Sockets: 1, Cores: 2, Threads: 4},
 		Memory:   wire.Memory{TotalBytes: 2 << 30},
 		NICs:     []wire.NIC{{Name: "eth0", MAC: *mac, Driver: "e1000e", Link: true, Boot: true}},

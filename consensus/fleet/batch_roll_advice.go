@@ -68,6 +68,11 @@ func (s *State) FixCommands(b *Batch, stop *RollStop) (commands []string) {
 	if b.Steps[stop.Place] == StepFailed {
 		again = []string{retry, approve}
 	}
+	m := s.machines[b.Items[stop.Place].MachineID]
+	needsPower := stop.Cause == StopOff || stop.Cause == StopRescue
+	if needsPower && m != nil && m.OutOfService != "" && s.level >= LevelDefaults {
+		return nil // somebody may be working on it
+	}
 	switch stop.Cause {
 	case StopProtected:
 		commands = append([]string{"lpmos machine unprotect " + stop.Machine}, again...)
@@ -89,7 +94,7 @@ func (s *State) FixCommands(b *Batch, stop *RollStop) (commands []string) {
 	default:
 		return nil
 	}
-	if m := s.machines[b.Items[stop.Place].MachineID]; m != nil && m.NextBoot != nil && stop.Cause != StopUserDataFailed {
+	if m != nil && m.NextBoot != nil && stop.Cause != StopUserDataFailed {
 		commands = slices.Insert(commands, 0, "lpmos machine boot "+stop.Machine+" --cancel")
 	}
 	if b.Roll.Paused {

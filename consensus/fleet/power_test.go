@@ -212,6 +212,8 @@ func anyPowerBody(t *rapid.T, r *rig, machine string) Body {
 		return anyDiscoveryBody(t, r, m)
 	case kind == 5 && r.s.level >= LevelHosts && rapid.IntRange(0, 3).Draw(t, "offline") == 0:
 		return anyOfflineBody(t, r, machine)
+	case m.Power.Failed() != nil && r.s.level >= LevelDefaults && rapid.Bool().Draw(t, "dismiss"):
+		return DismissPowerFailure{MachineID: machine}
 	case kind == 2:
 		return AskPower{MachineID: machine, Action: rapid.SampledFrom([]string{PowerOn, PowerOff, PowerCycle, PowerStatus}).Draw(t, "action")}
 	default:

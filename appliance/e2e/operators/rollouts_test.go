@@ -75,6 +75,9 @@ func (w *world) rollOut() {
 	plan.IgnoreUserDataErrors = w.chance(15)
 	r.plan = plan
 	w.userDataOf = randomUserData
+	if w.chance(15) {
+		w.userDataOf = oftenFailingUserData
+	}
 	r.begin()
 	w.disksFail = func(h *host) bool { return h.chance(8) }
 	moves := []func(){r.followAdvice, r.followAdvice, r.approveAgain, r.mendAll}

@@ -61,6 +61,14 @@ func randomUserData(h *host) userData {
 	return u
 }
 
+// oftenFailingUserData gives the operator enough occasions to repair machines and correct the rollout.
+func oftenFailingUserData(h *host) userData {
+	if h.chance(60) {
+		return userData{result: fleet.UserDataFailed}
+	}
+	return randomUserData(h)
+}
+
 func (h *host) planFirstBoot(t *fleet.Task) {
 	h.firstBoot = &firstBoot{userData: h.userDataOf(h), task: t.ID, token: t.PhoneToken, writtenAt: time.Now()}
 	if t.Plan.FastBoot != nil && h.firstBoot.result != "" {

@@ -296,6 +296,7 @@ func TestADataDirectoryIsItsUsersAlone(t *testing.T) {
 func disk() []byte {
 	b := bytes.Repeat([]byte("disk"), 1<<20)
 	clear(b[:512])
+	copy(b, "GRUB") // boot code, without which an install is refused
 	copy(b[446:], []byte{0x80, 0, 2, 0, 0x83, 0xff, 0xff, 0xff, 8, 0, 0, 0, 0, 16, 0, 0})
 	b[510], b[511] = 0x55, 0xaa
 	return b

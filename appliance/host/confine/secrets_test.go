@@ -118,7 +118,7 @@ func TestSecretsStayOutOfSight(t *testing.T) {
 		Console: agent.NewConsole(&console, time.Now),
 		Collect: func() wire.Inventory {
 			return wire.Inventory{Version: wire.InventoryVersion, System: wire.System{Vendor: "ACME", Product: "Box", Serial: "SN50", UUID: "8f4d6d1e-1111-4222-8333-000000000050"},
-				Firmware: wire.Firmware{Mode: "uefi"}, CPU: wire.CPU{Arch: "amd64", Cores: 1, Sockets: 1, Threads: 1}, Memory: wire.Memory{TotalBytes: 2 << 30},
+				Firmware: wire.Firmware{Mode: "bios"}, CPU: wire.CPU{Arch: "amd64", Cores: 1, Sockets: 1, Threads: 1}, Memory: wire.Memory{TotalBytes: 2 << 30},
 				NICs:  []wire.NIC{{Name: "eth0", MAC: mac, Link: true, Boot: true}},
 				Disks: []wire.Disk{{Name: "sda", Model: "SPIN", Serial: "DISK50", SizeBytes: 8 << 30, LogicalSector: 512, PhysicalSector: 512}}}
 		}})
