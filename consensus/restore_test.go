@@ -65,7 +65,6 @@ func approvedState(t testing.TB) *fleet.State {
 		return result
 	}
 	do(fleet.PutCluster{Cluster: fleet.Cluster{ID: "c1", CACert: []byte{0x30}}})
-	do(fleet.RaiseLevel{Level: fleet.Level})
 	do(fleet.CreateToken{ID: "k1", SecretHash: "h", ExpiresAt: at.Add(1), By: "ann"})
 	for _, id := range []string{"n1", "n2", "n3"} {
 		do(putNode(id))
@@ -249,6 +248,13 @@ func TestNothingGoesBeforeTheNewEpoch(t *testing.T) {
 	for range 10 {
 		cfg := consensustest.Config(filepath.Join(t.TempDir(), "raft"))
 		s := approvedState(t)
+		// At an old level, the node would refuse the install even without a new epoch.
+		for _, b := range []fleet.Body{fleet.RemoveNode{ID: "n2"}, fleet.RemoveNode{ID: "n3"},
+			fleet.PutNode{Node: fleet.Node{ID: "n1", Level: fleet.Level}}, fleet.RaiseLevel{Level: fleet.Level}} {
+			if _, _, err := s.Apply(s.Index()+1, fleet.Command{At: made, Body: b}); err != nil {
+				t.Fatal(err)
+			}
+		}
 		if _, err := consensus.Restore(restoring(cfg.Dir, s)); err != nil {
 			t.Fatal(err)
 		}
