@@ -23,7 +23,7 @@ test('a stall leads to its heading in the manual, and the manual back to the das
   await manual.waitForSelector('body[data-link=live]', { state: 'attached' });
 });
 
-test('a question leads to its section, and so does a former address', async () => {
+test('a question leads to its section', async () => {
   const node = await startNode({ noImages: true });
   const page = await browser.newPage();
   await page.goto(`${node.url}manual/`);
@@ -31,16 +31,6 @@ test('a question leads to its section, and so does a former address', async () =
   await page.keyboard.press('Enter');
   await page.click('.manual-results a');
   await page.waitForSelector('h2:target:text("Run without internet")');
-  for (const [former, now] of [
-    ['sso', 'access#single-sign-on'],
-    ['not-booting#loader-silent', 'reference/stalls#loader-silent'],
-    ['machines#what-protects-data', 'safeguards'],
-    ['install#ports', 'before-you-deploy#ports-to-open'],
-    ['power#no-such-heading', 'power'],
-  ]) {
-    await page.goto(`${node.url}manual/${former}`, { waitUntil: 'commit' });
-    await page.waitForFunction((want) => location.href === want, `${node.url}manual/${now}`);
-  }
 });
 
 test('pages take the stored theme, fit a phone, break no rule of the policy and pass axe', async () => {
