@@ -42,7 +42,7 @@ var doneByThePage = map[string][2]string{
 
 	"task approve": {"review/subjects.js", "api.decide("},
 	"task cancel":  {"lib/dialogs.js", "api.cancel("},
-	"task create":  {"review/subjects.js", "api.create("},
+	"task create":  {"review/subjects.js", "api.createBatch("},
 	"task delete":  {"lib/dialogs.js", "api.remove("},
 	"task reject":  {"lib/dialogs.js", "approved: false"},
 	"task retry":   {"batch/actions.js", "'retry'"},

@@ -99,16 +99,15 @@ test('a selection of installed and new machines is one review', async (t) => {
   assert.deepEqual(await Promise.all(['m-2', 'm-3'].map(async (id) => Boolean((await node.taskOf(id)).disk_layout.keep_root_size))), [true, false]);
 });
 
-test('a chosen disk wins over the disk in the machine’s record', async (t) => {
+test('a chosen disk is refused if the machine’s record selects another', async (t) => {
   const { node, page } = await visit(t, '#/m/m-4');
   await node.api('machines/m-4', { disk: 'SPARE-4' }, 'PUT');
   await act(page, 'install');
   await page.selectOption('#f-image', 'debian-12');
   await page.waitForSelector(plans('SPARE-4', 'debian-12'));
   await page.selectOption('#f-disk', 'DATA-4');
-  await page.waitForSelector(plans('DATA-4', 'debian-12'));
-  await approveReview(page);
-  assert.deepEqual((await installOf(node, 'm-4')).slice(0, 3), ['approved', 'debian-12', 'DATA-4']);
+  await page.locator('#problems', { hasText: /specified disk "DATA-4", but the record .* selects "SPARE-4"/ }).waitFor();
+  assert.ok(await page.isDisabled('dialog [data-confirm]'));
 });
 
 test('an install is created without an approval, and approved later by serial number', async (t) => {

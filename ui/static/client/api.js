@@ -26,7 +26,7 @@ const unreachable = 'Cannot reach the node. Try again when the connection status
 const checkFirst = 'Check the current state before you try again.';
 
 /** Requests that change nothing, although they are not GETs, and those of signing in, which are safe to repeat. */
-const harmless = /^\/(plan|batches\/(plan|settings)|checks\/table|session|sso\/(start|finish))$|[?&]dry_run=true/;
+const harmless = /^\/(batches\/(plan|settings)|checks\/table|session|sso\/(start|finish))$|[?&]dry_run=true/;
 
 /** @typedef {{status: number, data: any}} Answer */
 /** @typedef {{lost: Promise<unknown>, response: Promise<any>}} SentChange the detail of the event change-sent */
@@ -139,8 +139,6 @@ export const api = {
   demote: (/** @type {string} */ n) => call('POST', `/cluster/nodes/${id(n)}/demote`),
   removeNode: (/** @type {string} */ n) => call('DELETE', `/cluster/nodes/${id(n)}`),
   transfer: (/** @type {string} */ to) => call('POST', '/cluster/transfer', { to }),
-  plan: (/** @type {any} */ spec) => call('POST', '/plan', spec),
-  create: (/** @type {any} */ spec) => call('POST', '/tasks', spec),
   decide: (/** @type {string} */ t, /** @type {any} */ decision) => call('PUT', `/tasks/${id(t)}/approve`, decision),
   cancel: (/** @type {string} */ t) => call('POST', `/tasks/${id(t)}/cancel`),
   retry: (/** @type {string} */ t) => call('POST', `/tasks/${id(t)}/retry?power=none`),

@@ -12,7 +12,7 @@ import { reviewOf } from './offer.js';
 /** @import * as API from '../types.js' */
 
 /**
- * @typedef {API.Review & {facts?: [string, unknown][], request?: object, isTask?: boolean}} Review
+ * @typedef {API.Review & {facts?: [string, unknown][], request?: object}} Review
  * @typedef {{place: string, batch?: API.Batch, notice?: string}} Result place is the page that shows the progress
  * @typedef {{changed: () => void, failed: (error: unknown) => void}} Listeners
  * @typedef {object} Subject
@@ -66,26 +66,18 @@ export async function selection(store, ids, erases, on, after) {
     install() {
       const all = known().flatMap((id) => machine ?? store.machines.get(id) ?? []);
       const reinstall = all.some(hasOwnSettings), request = settings?.request();
-      if (!request || roll?.read() || (reinstall && !all.every((m) => m.installed)) || (machine?.disk && request.settings.disk)) return undefined;
+      if (!request || roll?.read() || (reinstall && !all.every((m) => m.installed))) return undefined;
       return { ...request, reinstall, machines: all.map((m) => m.name) };
     },
     async load() {
       settings?.take((await api.presets()).presets);
       const request = settings?.request() ?? { settings: erase?.read() };
-      // A batch prefers the disk in a machine's record to a chosen one. A single task does not.
-      const isTask = Boolean(machine?.inventory && machine.disk && settings?.request().settings.disk && !roll?.read());
       /** @type {Review} */
-      const review = await (machine && isTask ? planTask(request, machine)
-        : api.planBatch({ ...request, machines: known(), roll: roll?.read(), restart: true }));
+      const review = await api.planBatch({ ...request, machines: known(), roll: roll?.read(), restart: true });
       settings?.form.network.preview(review.machines.find((row) => row.network_config)?.network_config);
-      return { ...review, request, isTask };
+      return { ...review, request };
     },
-    async approve(approval, { request, roll, isTask }, serials) {
-      if (!isTask) return batchResult(await api.createBatch({ ...request, ...approval, roll }));
-      const { plans: [{ machine_id, power, plan_hash }], restart, shutdowns } = approval;
-      const approve = plan_hash ? decisionOf(approval, serials) : undefined;
-      return taskResult(await api.create({ ...request, machine_id, restart, power, shutdowns, approve }));
-    },
+    approve: async (approval, { request, roll }) => batchResult(await api.createBatch({ ...request, ...approval, roll })),
   };
 }
 
@@ -98,14 +90,6 @@ async function installSettings(store, ids, machine, on, former) {
   const [{ presets }, own, lastTask] = await Promise.all([api.presets(), hasOwn ? api.ownSettings(ids) : undefined,
     machine && store.tasks.has(machine.task_id) ? api.task(machine.task_id) : undefined]);
   return new BatchSettings(store, ids, { presets, own, machine, lastTask, former }, on);
-}
-
-/** @param {object} request @param {API.Machine} machine */
-async function planTask(request, machine) {
-  /** @type {API.Preview} */
-  const preview = await api.plan({ ...request, machine_id: machine.id, restart: true });
-  // The plan of a machine that must netboot first cannot be approved yet.
-  return reviewOf(preview.restart ? { ...preview, plan_hash: '' } : preview, machine);
 }
 
 /** @param {API.Store} store @param {string} id @returns {Subject} */
