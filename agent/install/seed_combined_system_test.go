@@ -7,8 +7,20 @@ import (
 	"testing"
 
 	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/appliance/testkit"
 	"github.com/lpmos/lpmos/ui/cloudinit"
 )
+
+func TestCombinedUserDataTakesEffect(t *testing.T) {
+	testkit.Guests(t, 1)
+	guests := map[string]guest{"Debian 12": {release: "bookworm"}, "Debian 13": {release: "trixie"}}
+	if dir := testkit.SuppliedCloudInit(t); dir != "" {
+		guests["supplied"] = guest{"bookworm", dir}
+	}
+	for name, guest := range guests {
+		t.Run(name, func(t *testing.T) { testCombinedUserData(t, guest) })
+	}
+}
 
 // testCombinedUserData boots files whose names sort against their order, and of which one script fails.
 func testCombinedUserData(t *testing.T, guest guest) {

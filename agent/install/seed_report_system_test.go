@@ -213,7 +213,6 @@ func testFirstBoots(t *testing.T, guest guest) {
 			t.Errorf("got the authorized keys %q, want %q", got, userKey)
 		}
 	})
-	t.Run("combines files", func(t *testing.T) { testCombinedUserData(t, guest) })
 	for _, test := range firstBootCases {
 		t.Run(test.name, func(t *testing.T) {
 			c := newContainer(t, guest, withUserData(test.userData))
