@@ -141,8 +141,7 @@ type settingsFiles struct {
 
 func (f *settingsFiles) add(cmd *cobra.Command) {
 	cmd.Flags().StringArrayVar(&f.keys, "ssh-keys", nil, "`file` of authorized SSH public keys, such as ~/.ssh/id_ed25519.pub; may be repeated")
-	cmd.Flags().StringArrayVar(&f.userData, "user-data", nil, "`file` containing cloud-init user data, an Ignition config or a Talos machine configuration; "+
-		"repeat to combine cloud-init files")
+	cmd.Flags().StringArrayVar(&f.userData, "user-data", nil, "`file` of cloud-init user data (may be repeated), an Ignition config or a Talos machine configuration")
 	cmd.Flags().StringVar(&f.network, "network-config", "", "network configuration `file`: cloud-init version 1 or 2, or netplan; may use variables such as {{address}} (default: DHCP)")
 }
 
