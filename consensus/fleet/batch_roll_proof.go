@@ -19,16 +19,16 @@ type proofGap struct {
 
 // LacksProof reports whether a rollout with that plan would count the machine toward its limit.
 func (s *State) LacksProof(m *Machine, plan RollPlan, at time.Time) bool {
-	return s.gapOf(m, plan, Turn{}, at).cause != ""
+	return s.gapOf(m, nil, plan, Turn{}, at).cause != ""
 }
 
 // IsDown reports whether a rollout with that plan could take the machine whatever the others do.
 func (s *State) IsDown(m *Machine, plan RollPlan, at time.Time) bool {
-	return s.gapOf(m, plan, Turn{}, at).isDown
+	return s.gapOf(m, nil, plan, Turn{}, at).isDown
 }
 
-// gapOf is given the machine, which may be nil, and its turn in the rollout that asks.
-func (s *State) gapOf(m *Machine, plan RollPlan, turn Turn, at time.Time) proofGap {
+// gapOf is given the machine, the rollout that asks, either of which may be nil, and the machine's turn in it.
+func (s *State) gapOf(m *Machine, asking *Batch, plan RollPlan, turn Turn, at time.Time) proofGap {
 	if m == nil {
 		return proofGap{}
 	}
@@ -42,6 +42,9 @@ func (s *State) gapOf(m *Machine, plan RollPlan, turn Turn, at time.Time) proofG
 	}
 	// A task may shut its machine down at any time, and ends with a boot.
 	b := s.batches[t.BatchID]
+	if asking != nil && asking.ID == t.BatchID {
+		b = asking // which may not be stored yet
+	}
 	isAdvancing := t.underWay() && !t.WaitsForTurn && !t.NotStarted && at.Sub(t.UpdatedAt) < stalledAfter
 	switch {
 	case b != nil && b.FinishedAt.IsZero() && b.Roll.isAt(t.BatchPlace):
@@ -142,7 +145,7 @@ func (s *State) counts(b *Batch, place int) bool {
 }
 
 func (s *State) gapAt(b *Batch, place int, at time.Time) proofGap {
-	return s.gapOf(s.machines[b.Items[place].MachineID], b.Roll.RollPlan, b.Roll.Turns[place], at)
+	return s.gapOf(s.machines[b.Items[place].MachineID], b, b.Roll.RollPlan, b.Roll.Turns[place], at)
 }
 
 // withinLimit returns those of the machines that may be shut down together under the rollout's limit.
@@ -164,7 +167,7 @@ func (s *State) withinLimit(b *Batch, machines []*Machine, at time.Time) (allowe
 			count++
 		}
 		switch {
-		case !isCounted || s.gapOf(m, b.Roll.RollPlan, b.Roll.Turns[place], at).isDown:
+		case !isCounted || s.gapOf(m, b, b.Roll.RollPlan, b.Roll.Turns[place], at).isDown:
 			allowed = append(allowed, m)
 		case count <= b.Roll.AtATime:
 			allowed = append(allowed, m)
