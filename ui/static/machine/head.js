@@ -94,6 +94,7 @@ function loginCell({ user, address, port, text, no_ssh: noSSH, fingerprints }) {
   if (!address) return cell('Log in', user ? `as ${user}` : none('Username unknown'), 'IP address unknown');
   const target = `${user || 'USER'}@${address}`;
   const line = `ssh ${port ? `-p ${port} ` : ''}${target.startsWith('-') ? '-- ' : ''}${quote(target)}`;
-  const keys = fingerprints && h('span', { title: fingerprints.join('\n') }, 'Host keys: ', h('code', null, 'lpmos machine known-hosts'));
+  const keys = fingerprints && h('span', { title: fingerprints.join('\n') }, 'Host keys: ',
+    h('code', null, 'lpmos machine ssh'), ' or ', h('code', null, 'lpmos machine known-hosts'));
   return cell('Log in', command(line), user ? keys : 'Username unknown. See the image’s documentation.');
 }
