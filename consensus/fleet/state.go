@@ -214,10 +214,14 @@ func (s *State) Task(id string) *Task {
 	if t := s.tasks[id]; t != nil {
 		return t
 	}
-	if p := s.past.get(id); p != nil {
-		return p.full()
+	p := s.past.get(id)
+	if p == nil {
+		return nil
 	}
-	return nil
+	if m := s.machines[p.MachineID]; m != nil && m.Installed != nil && m.Installed.TaskID == id {
+		return p.install()
+	}
+	return p.full()
 }
 
 // TaskByPhoneToken finds the task whose installed system reports with the token.

@@ -273,9 +273,26 @@ func (p TaskPage) MachineIDs() []string {
 	return out
 }
 
+// currentCandidates returns a sorted list that includes the current tasks that match the query.
+func (s *State) currentCandidates(q TaskQuery) (found []*Task) {
+	if q.MachineID != "" { // a machine has at most one
+		if m := s.machines[q.MachineID]; m != nil && s.tasks[m.TaskID] != nil {
+			found = append(found, s.tasks[m.TaskID])
+		}
+		return found
+	}
+	for _, t := range s.tasks {
+		if q.matches(newPast(t)) {
+			found = append(found, t)
+		}
+	}
+	slices.SortFunc(found, func(a, b *Task) int { return strings.Compare(a.ID, b.ID) })
+	return found
+}
+
 // TaskPage returns the newest tasks the query asks for.
 func (s *State) TaskPage(q TaskQuery) (page TaskPage) {
-	current, past := s.CurrentTasks(), s.past.candidates(q)
+	current, past := s.currentCandidates(q), s.past.candidates(q)
 	for len(current)+len(past) > 0 {
 		var t *pastTask
 		if n, m := len(current)-1, len(past)-1; m < 0 || n >= 0 && current[n].ID > past[m].ID {

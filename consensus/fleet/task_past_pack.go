@@ -9,6 +9,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync"
+	"sync/atomic"
 
 	"github.com/lpmos/lpmos/agent/plain"
 )
@@ -19,11 +21,21 @@ type pack struct {
 	MachineID string      `json:"machine_id,omitempty"`
 	Tasks     []*pastTask `json:"tasks"`
 	Packed    []byte      `json:"packed"` // the rest of each, as a line of JSON; deflated
+
+	// install only saves work, so it is not stored. Redacting or deleting a task replaces its pack, which ends this too.
+	install atomic.Pointer[openedTask]
 }
+
+var (
+	dictionaryBytes = []byte(packDictionary)
+	unpackers       = sync.Pool{New: func() any { return flate.NewReader(nil) }} // each has 40 kB of buffers
+)
 
 // lines returns the tasks as JSON. For a damaged pack, it returns placeholders that say so.
 func (k *pack) lines() [][]byte {
-	r := flate.NewReaderDict(bytes.NewReader(k.Packed), []byte(packDictionary))
+	r := unpackers.Get().(io.Reader)
+	defer unpackers.Put(r)
+	_ = r.(flate.Resetter).Reset(bytes.NewReader(k.Packed), dictionaryBytes) // always returns nil
 	b, err := io.ReadAll(io.LimitReader(r, maxLine))
 	lines := bytes.Split(bytes.TrimSuffix(b, []byte("\n")), []byte("\n"))
 	if err == nil && len(lines) != len(k.Tasks) {
@@ -135,6 +147,9 @@ func contents(of []*pack) (tasks []*pastTask, lines [][]byte) {
 func (p *packs) repack(machine string, at int, tasks []*pastTask, lines [][]byte) (changed []*pastTask) {
 	of := p.of[machine][:at]
 	p.limitRedacted(machine, at)
+	for _, k := range of {
+		k.install.Store(nil) // or every full pack would keep a former install open
+	}
 	for from := 0; from < len(tasks); from += packSize {
 		end := min(from+packSize, len(tasks))
 		k := &pack{MachineID: machine, Packed: p.deflate(lines[from:end])}
