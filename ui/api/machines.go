@@ -72,7 +72,7 @@ func (s *Server) pictureForPage(in *listMachinesIn) (p *view.Picture) {
 
 func (s *Server) listMachines(ctx context.Context, in *listMachinesIn) (*struct{ Body types.MachineList }, error) {
 	p, present := s.pictureForPage(in), s.Presenter()
-	machines, whyNone, err := s.matching(p, in.Select)
+	machines, whyNone, err := s.matchingPage(p, in)
 	if err != nil {
 		return nil, err
 	}

@@ -23,17 +23,21 @@ func labelsOf(machines []*fleet.Machine) func(key string) bool {
 	}
 }
 
-// recordSubject has the fields of filter.ReadsRecord.
-func recordSubject(m *fleet.Machine) filter.Machine {
-	return filter.Machine{ID: m.ID, Name: m.Name, Region: m.RegionID, Serial: m.IDs.Serial, UUID: m.IDs.UUID,
+// recordSubject has the fields of filter.ReadsRecord. t is the machine's open or last task, or nil.
+func recordSubject(m *fleet.Machine, t *fleet.Task) filter.Machine {
+	subject := filter.Machine{ID: m.ID, Name: m.Name, Region: m.RegionID, Serial: m.IDs.Serial, UUID: m.IDs.UUID,
 		MACs: m.IDs.MACs, Labels: m.Labels, Note: m.Note, OutOfService: m.OutOfService}
+	if t != nil {
+		subject.Task, subject.Batch = t.ID, t.BatchID
+	}
+	return subject
 }
 
 // matchingRecords returns the machines that the filter cannot rule out by their records.
-func matchingRecords(f filter.Filter, machines []*fleet.Machine) (out []*fleet.Machine) {
+func matchingRecords(f filter.Filter, machines []*fleet.Machine, task func(id string) *fleet.Task) (out []*fleet.Machine) {
 	var subject filter.Machine // one allocation for the whole fleet
 	for _, m := range machines {
-		subject = recordSubject(m)
+		subject = recordSubject(m, task(m.TaskID))
 		if f.MatchRecord(&subject) {
 			out = append(out, m)
 		}
@@ -48,12 +52,17 @@ func (s *Server) filterSubjects(machines []*fleet.Machine, p *view.Picture, read
 	present.SkipHardware = reads < filter.ReadsHardware
 	consensus.SideBySide(len(machines), func(i int) {
 		m := machines[i]
-		if reads == filter.ReadsRecord {
-			subjects[i] = recordSubject(m)
-			return
-		}
 		t := p.Task(m.TaskID)
-		subjects[i] = view.FilterSubject(present.Machine(m, t), t)
+		switch reads {
+		case filter.ReadsRecord:
+			subjects[i] = recordSubject(m, t)
+		case filter.ReadsState:
+			phase, _ := present.Phase(m, t)
+			subjects[i] = recordSubject(m, t)
+			subjects[i].State = string(phase)
+		default:
+			subjects[i] = view.FilterSubject(present.Machine(m, t), t)
+		}
 	})
 	return subjects
 }

@@ -33,6 +33,7 @@ func TestFilterCases(t *testing.T) {
 	}
 	var all []filter.Machine
 	var labelled []*fleet.Machine
+	tasks := map[string]*fleet.Task{} // by machine, whose ID stands in for that of its task
 	for _, r := range table.Rows {
 		var task *fleet.Task
 		if r.Task != nil {
@@ -44,13 +45,14 @@ func TestFilterCases(t *testing.T) {
 		}
 		all = append(all, view.FilterSubject(r.Machine, task))
 		labelled = append(labelled, &fleet.Machine{ID: r.Machine.ID, Name: r.Machine.Name, RegionID: r.Machine.RegionID,
-			IDs: r.Machine.IDs, Record: r.Machine.Record})
+			IDs: r.Machine.IDs, Record: r.Machine.Record, TaskID: r.Machine.ID})
+		tasks[r.Machine.ID] = task
 	}
 	for _, c := range table.Cases {
 		f, err := filter.Parse(c.Query, labelsOf(labelled))
 		if err == nil {
 			err = f.Check(all)
-			checkFilterShortcuts(t, c.Query, f, all, labelled)
+			checkFilterShortcuts(t, c.Query, f, all, labelled, func(id string) *fleet.Task { return tasks[id] })
 		}
 		if err != nil || c.Problem != "" {
 			if err == nil || err.Error() != c.Problem {
@@ -74,13 +76,16 @@ func TestFilterCases(t *testing.T) {
 }
 
 // checkFilterShortcuts fails if a filter depends on more of the machines than it says.
-func checkFilterShortcuts(t *testing.T, query string, f filter.Filter, full []filter.Machine, records []*fleet.Machine) {
+func checkFilterShortcuts(t *testing.T, query string, f filter.Filter, full []filter.Machine, records []*fleet.Machine, task func(string) *fleet.Task) {
 	t.Helper()
-	partial, candidates := slices.Clone(full), matchingRecords(f, records)
+	partial, candidates := slices.Clone(full), matchingRecords(f, records, task)
 	for i, m := range records {
 		switch f.Reads() {
 		case filter.ReadsRecord:
-			partial[i] = recordSubject(m)
+			partial[i] = recordSubject(m, task(m.TaskID))
+		case filter.ReadsState:
+			partial[i] = recordSubject(m, task(m.TaskID))
+			partial[i].State = full[i].State
 		case filter.ReadsView:
 			partial[i].Health, partial[i].Hardware = "", nil
 		}

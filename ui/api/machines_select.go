@@ -71,6 +71,41 @@ func (s *Server) matching(p *view.Picture, query string) (out []*fleet.Machine, 
 	return s.matchingAmong(p.Machines, p, query)
 }
 
+// filterChunk is how many machines are filtered at a time while a page fills.
+const filterChunk = 256
+
+// matchingPage is matching for a list. It may leave out all but the page's machines and the first one after them.
+func (s *Server) matchingPage(p *view.Picture, in *listMachinesIn) (out []*fleet.Machine, whyNone string, err error) {
+	f, err := filter.Parse(in.Select, labelsOf(p.Machines))
+	if err != nil || in.Select == "" || in.Select == "*" || in.Phase != "" || f.NeedsCheck() {
+		return s.matching(p, in.Select)
+	}
+	inRange := slices.DeleteFunc(slices.Clone(p.Machines), func(m *fleet.Machine) bool { return !in.inRange(m) })
+	var unmatched [][]filter.Machine
+	for chunk := range slices.Chunk(inRange, filterChunk) {
+		candidates := matchingRecords(f, chunk, p.Task)
+		subjects := s.filterSubjects(candidates, p, f.Reads())
+		for i, m := range candidates {
+			if f.Match(subjects[i]) {
+				out = append(out, m)
+			}
+		}
+		if len(out) > in.Limit {
+			break
+		}
+		if len(out) == 0 {
+			unmatched = append(unmatched, subjects)
+		}
+	}
+	if len(out) > 0 {
+		return out, "", nil
+	}
+	if subjects := slices.Concat(unmatched...); len(subjects) == len(p.Machines) {
+		return nil, cmp.Or(whereDiskWas(in.Select, p.Machines), f.Explain(subjects)), nil
+	}
+	return s.matching(p, in.Select) // the explanation is about the whole fleet
+}
+
 // matchingAmong is matching for other machines than the picture's, which supplies their tasks.
 func (s *Server) matchingAmong(all []*fleet.Machine, p *view.Picture, query string) (out []*fleet.Machine, whyNone string, err error) {
 	if query == "" || (query == "*" && len(all) > 0) {
@@ -83,7 +118,7 @@ func (s *Server) matchingAmong(all []*fleet.Machine, p *view.Picture, query stri
 	// Presenting a machine costs far more than reading its record, so records rule out what they can.
 	candidates := all
 	if !f.NeedsCheck() {
-		candidates = matchingRecords(f, all)
+		candidates = matchingRecords(f, all, p.Task)
 		if f.Reads() == filter.ReadsRecord && len(candidates) > 0 {
 			return candidates, "", nil
 		}

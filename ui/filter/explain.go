@@ -20,7 +20,7 @@ func (f Filter) Explain(all []Machine) string {
 		return ""
 	}
 	for _, t := range f.terms {
-		if len(t.among(all)) == 0 {
+		if !t.matchesAny(all) {
 			return t.explain(all)
 		}
 	}
@@ -40,6 +40,15 @@ func (f Filter) Explain(all []Machine) string {
 }
 
 func (t term) lower() string { return strings.ToLower(t.word) }
+
+func (t term) matchesAny(all []Machine) bool {
+	for i := range all {
+		if t.matches(&all[i]) {
+			return true
+		}
+	}
+	return false
+}
 
 func (t term) among(all []Machine) (matching []Machine) {
 	for i := range all {

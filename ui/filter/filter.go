@@ -33,6 +33,7 @@ type term struct {
 	reads  Reads
 
 	isHardware bool  // and not a label of that name
+	readsOther bool  // one of its values stands for that of another field
 	misread    error // why it was taken for a label, though no machine has that label
 }
 
@@ -163,6 +164,7 @@ func parseTerm(word string, known []field) (t term, err error) {
 		text := strings.Join(p, "*")
 		same, isSynonym := synonyms[key+":"+text]
 		if isSynonym {
+			t.readsOther = t.readsOther || same.field != key
 			t.values = append(t.values, value{text: key + sign + text, choice: true, match: named(same.field, fieldNamed(same.field), pattern{same.value}, true)})
 			continue
 		}
@@ -311,5 +313,5 @@ func (t term) isFailedComparison(all []Machine) bool {
 	if len(all) == 0 || !t.resemblesComparison() {
 		return false
 	}
-	return !slices.ContainsFunc(all, func(m Machine) bool { return t.matches(&m) })
+	return !t.matchesAny(all)
 }

@@ -84,9 +84,11 @@ var hardwareFields = []field{
 		values: func(m *Machine) []string { return []string{m.HolderType} }},
 }
 
+var allFields = slices.Concat(fields, hardwareFields)
+
 // fieldNamed returns the zero field if there is none.
 func fieldNamed(name string) field {
-	for _, f := range slices.Concat(fields, hardwareFields) {
+	for _, f := range allFields {
 		if f.name == name {
 			return f
 		}
@@ -95,7 +97,7 @@ func fieldNamed(name string) field {
 }
 
 func fieldNames() (names []string) {
-	for _, f := range slices.Concat(fields, hardwareFields) {
+	for _, f := range allFields {
 		names = append(names, f.name)
 	}
 	return append(names, slices.Sorted(maps.Keys(quantities))...)

@@ -8,12 +8,13 @@ type Reads int
 
 const (
 	ReadsRecord   Reads = iota // labels and recordFields, which are stored as they are
+	ReadsState                 // and State
 	ReadsView                  // everything but Health and Hardware
 	ReadsHardware              // everything
 )
 
 var (
-	recordFields = []string{"id", "name", "region", "serial", "uuid", "mac", "label", "note"}
+	recordFields = []string{"id", "name", "region", "serial", "uuid", "mac", "label", "note", "task", "batch"}
 	// poolFields are parsed like fields about hardware, but read none.
 	poolFields = []string{"pool", "holder", "holdertype"}
 )
@@ -23,8 +24,10 @@ func readsOf(t term) Reads {
 	switch {
 	case t.isHardware && !slices.Contains(poolFields, t.key):
 		return ReadsHardware
-	case t.isHardware, t.key == "":
+	case t.isHardware, t.key == "", t.readsOther:
 		return ReadsView
+	case t.key == "state":
+		return ReadsState
 	case isField && !slices.Contains(recordFields, t.key):
 		return ReadsView
 	}
