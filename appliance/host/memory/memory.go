@@ -12,9 +12,8 @@ const (
 	// With Go's 100 %, a node with 10,000 machines needs over 100 MB more.
 	garbagePercent = 12
 	// With such a share of a small heap, a busy node spends much of its time collecting. So it may have this
-	// much garbage, as far as heap and garbage together stay small.
+	// much garbage.
 	ampleGarbage = 48 << 20
-	smallHeap    = 160 << 20
 )
 
 // Limit frees what starting took, and from then on limits garbage, unless GOGC is set.
@@ -31,7 +30,6 @@ func Limit() {
 func adjust(live []metrics.Sample) {
 	metrics.Read(live)
 	heap := max(int64(live[0].Value.Uint64()), 4<<20) // the runtime assumes as much
-	garbage := min(ampleGarbage, smallHeap-heap)
-	debug.SetGCPercent(int(max(garbagePercent, 100*garbage/heap)))
+	debug.SetGCPercent(int(max(garbagePercent, 100*ampleGarbage/heap)))
 	runtime.AddCleanup(new(*byte), adjust, live)
 }
