@@ -52,7 +52,7 @@ func (r *Report) AddState(ctx context.Context, c *client.Client) error {
 	_ = fetch(ctx, r, "images", c.Images)
 	_ = fetch(ctx, r, "profiles", c.Profiles)
 	_ = fetch(ctx, r, "leases", func(ctx context.Context) ([]types.Lease, error) { return c.Leases(ctx, true) })
-	fetchList(ctx, r, "tasks", func(ctx context.Context) ([]types.Task, error) { return c.Tasks(ctx, client.TaskFilter{}) })
+	fetchList(ctx, r, "tasks", func(ctx context.Context) ([]types.Task, error) { return relevantTasks(ctx, c) })
 	return nil
 }
 

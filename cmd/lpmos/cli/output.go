@@ -29,6 +29,12 @@ func (n *Node) Print(w io.Writer, v any, human func(w io.Writer)) error {
 	return Table(w, human)
 }
 
+// ShowsTable reports whether Print would write a table to a terminal, rather than output for a script.
+func (n *Node) ShowsTable(w io.Writer) bool {
+	isQuiet := n.List != nil && n.List.Quiet
+	return !n.JSON && !isQuiet && IsTerminal(w)
+}
+
 func PrintJSON(w io.Writer, v any) error {
 	enc := json.NewEncoder(w)
 	enc.SetIndent("", "  ")

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net/http"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -35,41 +34,6 @@ func TaskCommand(node *cli.Node) *cobra.Command {
 		confirm.WithSelect(node, cancel, "cancel the tasks of %s"),
 		confirm.WithSelect(node, taskRetry(node), ""), confirm.WithSelect(node, taskScan(node), ""),
 		taskDelete(node))
-	return cmd
-}
-
-func taskList(node *cli.Node) *cobra.Command {
-	var f client.TaskFilter
-	cmd := &cobra.Command{Use: "list", Short: "List tasks, newest first", Args: cobra.NoArgs,
-		RunE: node.With(func(cmd *cobra.Command, c *client.Client, _ []string) (err error) {
-			if f.MachineID != "" {
-				id, err := cli.MachineID(cmd.Context(), c, f.MachineID)
-				if err != nil && client.StatusOf(err) != http.StatusNotFound { // a forgotten machine may still have tasks
-					return err
-				}
-				f.MachineID = cmp.Or(id, f.MachineID)
-			}
-			tasks, err := c.Tasks(cmd.Context(), f)
-			if err != nil {
-				return err
-			}
-			if tasks == nil {
-				tasks = []types.Task{} // [] rather than null in JSON
-			}
-			return node.Print(cmd.OutOrStdout(), tasks, func(w io.Writer) {
-				cli.Header(w, "ID", "STATUS", "IMAGE", "MACHINE", "MAC", "CREATED", "DETAIL")
-				for _, t := range tasks {
-					machine := t.MachineName
-					if cli.IsArranged(w) { // the MAC may be left out
-						machine = cli.TaskMachine(t)
-					}
-					cli.Row(w, t.ID, t.Status, work(t.Image, t.Erase), machine, t.TargetMAC, cli.When(t.CreatedAt), t.PhaseText)
-				}
-			})
-		})}
-	cmd.Flags().StringVar(&f.Status, "status", "", "filter by status")
-	cmd.Flags().StringVar(&f.RegionID, "region", "", "filter by region")
-	cmd.Flags().StringVar(&f.MachineID, "machine", "", "filter by machine (ID, name, MAC address or serial number)")
 	return cmd
 }
 

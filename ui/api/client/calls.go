@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"math"
 	"net/http"
 	"net/url"
 	"strconv"
@@ -21,16 +22,21 @@ type TaskFilter struct {
 
 // Tasks lists tasks, newest first, following the pages to the end.
 func (c *Client) Tasks(ctx context.Context, f TaskFilter) ([]types.Task, error) {
-	var all []types.Task
+	all, _, err := c.NewestTasks(ctx, f, math.MaxInt)
+	return all, err
+}
+
+// NewestTasks is Tasks up to a positive limit. It also reports whether there are older ones.
+func (c *Client) NewestTasks(ctx context.Context, f TaskFilter, limit int) (tasks []types.Task, more bool, _ error) {
 	cursor := ""
 	for {
-		page, err := c.TaskPage(ctx, f, cursor, 1000)
+		page, err := c.TaskPage(ctx, f, cursor, min(limit-len(tasks), 1000))
 		if err != nil {
-			return nil, err
+			return nil, false, err
 		}
-		all = append(all, page.Tasks...)
-		if page.NextCursor == "" {
-			return all, nil
+		tasks = append(tasks, page.Tasks...)
+		if page.NextCursor == "" || len(tasks) >= limit {
+			return tasks, page.NextCursor != "", nil
 		}
 		cursor = page.NextCursor
 	}
