@@ -1,6 +1,7 @@
 package prepare
 
 import (
+	"errors"
 	"slices"
 	"strings"
 
@@ -31,8 +32,7 @@ var NetworkFiles = []string{ifqueryFile, interfacesFile, ifupdown2File, ifupdown
 // them, it boots with no error, but also with no gateway, DNS servers or bonds. None of them conflicts with a package
 // that the OS has. ids are ID and ID_LIKE of os-release.
 func NetworkPackages(ids []string, exists func(path string) bool) (packages []string) {
-	isUbuntu := slices.Contains(ids, "ubuntu")
-	if !isUbuntu && !slices.Contains(ids, "debian") {
+	if !slices.Contains(ids, "ubuntu") && !slices.Contains(ids, "debian") {
 		return nil
 	}
 	need := func(name string, providers ...string) {
@@ -40,11 +40,8 @@ func NetworkPackages(ids []string, exists func(path string) bool) (packages []st
 			packages = append(packages, name)
 		}
 	}
-	// cloud-init prefers ifupdown to every other backend, except to netplan on Ubuntu.
-	hasIfupdown := exists(ifqueryFile) && exists(interfacesFile)
-	prefersNetplan := isUbuntu && exists(netplanFile)
 	switch {
-	case hasIfupdown && !prefersNetplan:
+	case usesIfupdown(ids, exists):
 		need("net-tools", routeFile)
 		need("resolvconf", resolvconfFile)
 		need("ifenslave", ifenslaveFile, ifupdown2File, ifupdownNGFile) // these two set up bonds themselves
@@ -57,13 +54,22 @@ func NetworkPackages(ids []string, exists func(path string) bool) (packages []st
 	return packages
 }
 
-// missingNetworkPackages looks at the mounted image, so it sees what packages and a script have changed. An image
-// without cloud-init keeps its own network settings, and needs none.
+// usesIfupdown follows cloud-init, which prefers ifupdown to every other backend, except to netplan on Ubuntu.
+func usesIfupdown(ids []string, exists func(path string) bool) bool {
+	prefersNetplan := slices.Contains(ids, "ubuntu") && exists(netplanFile)
+	return exists(ifqueryFile) && exists(interfacesFile) && !prefersNetplan
+}
+
+const cloudInitFile = "/usr/bin/cloud-init" // an image without it keeps its own network settings
+
+func (c *chroot) hasPath(path string) bool { return c.exists(path[1:]) }
+
+// missingNetworkPackages looks at the mounted image, so it sees what packages and a script have changed.
 func missingNetworkPackages(c *chroot, sys *examine.System) []string {
-	if !c.exists("usr/bin/cloud-init") {
+	if !c.hasPath(cloudInitFile) {
 		return nil
 	}
-	return NetworkPackages(sys.Like, func(path string) bool { return c.exists(path[1:]) })
+	return NetworkPackages(sys.Like, c.hasPath)
 }
 
 func addNetworkPackages(c *chroot, sys *examine.System, o Options, manager packageManager) error {
@@ -74,4 +80,24 @@ func addNetworkPackages(c *chroot, sys *examine.System, o Options, manager packa
 	o.Log("the image needs %s to apply the network settings of an install, so %s must be reachable",
 		strings.Join(packages, ", "), sourcesName(sys, o))
 	return manager.install(c, sys, Options{Log: o.Log}, manager.command, manager.env, packages)
+}
+
+// resolvedHookFix turns Debian 12's hook, which gives systemd-resolved no DNS server, into that of Debian 13.
+var resolvedHookFix = strings.NewReplacer(`"$DNS"="`, `$DNS="`, `"$DOMAINS"="`, `$DOMAINS="`,
+	"\n        DNS DNS6 DOMAINS ", "\n        unset DNS DNS6 DOMAINS ")
+
+// repairIfupdown makes ifupdown apply the settings that it loses even with all packages.
+func repairIfupdown(c *chroot, sys *examine.System, o Options) error {
+	if !c.hasPath(cloudInitFile) || !usesIfupdown(sys.Like, c.hasPath) {
+		return nil
+	}
+	err := c.add("ifupdown-routes.sh", "etc/network/if-up.d/lpmos-routes", 0o755)
+	if c.hasPath(resolvectlFile) {
+		err = errors.Join(err, c.edit("etc/network/if-up.d/resolved", resolvedHookFix.Replace))
+	}
+	// A captured machine may have changed over to another backend, whose settings are gone now.
+	if o.CapturedFrom != "" && c.exists("lib/systemd/system/networking.service") && c.exists("bin/systemctl") {
+		err = errors.Join(err, c.run("systemctl", "unmask", "networking.service"), c.run("systemctl", "enable", "networking.service"))
+	}
+	return err
 }

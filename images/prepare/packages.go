@@ -125,26 +125,31 @@ func customize(c *chroot, sys *examine.System, lay *layout, o Options) error {
 	if sys.Family == examine.Debian {
 		lent["usr/sbin/policy-rc.d"] = "#!/bin/sh\nexit 101\n" // no service may start
 	}
-	work := func() error {
-		if len(packages) > 0 {
-			if err := manager.install(c, sys, o, manager.command, manager.env, packages); err != nil {
-				return err
-			}
-		}
-		if o.Script != nil {
-			if err := runScript(c, sys, lay, o, manager); err != nil {
-				return err
-			}
+	var steps []func() error
+	if len(packages) > 0 {
+		steps = append(steps, func() error { return manager.install(c, sys, o, manager.command, manager.env, packages) })
+	}
+	if o.Script != nil {
+		steps = append(steps, func() error {
+			err := runScript(c, sys, lay, o, manager)
 			for name, content := range lent {
-				if !c.stillLent(name, content) && !c.isRelinked(name) {
+				if err == nil && !c.stillLent(name, content) && !c.isRelinked(name) {
 					o.Log("WARNING: /%s is a temporary copy while the script runs, so changes to it are not kept; "+
 						"change this file through user data instead", name)
 				}
 			}
-		}
-		return addNetworkPackages(c, sys, o, manager)
+			return err
+		})
 	}
-	return keepingMachineID(c, func() error { return c.lending(lent, work) })
+	steps = append(steps, func() error { return addNetworkPackages(c, sys, o, manager) })
+	return keepingMachineID(c, func() error {
+		for _, step := range steps { // each gets the files anew, because the one before may have replaced resolv.conf
+			if err := c.lending(lent, step); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
 }
 
 // keepingMachineID undoes a machine ID that f makes up, because every machine would share it.

@@ -168,6 +168,10 @@ func change(c *chroot, sys *examine.System, lay *layout, o Options) error {
 	if err != nil {
 		return err
 	}
+	err = repairIfupdown(c, sys, o)
+	if err != nil {
+		return err
+	}
 	err = setUpBoot(c, sys, lay, o)
 	if err != nil {
 		return err
