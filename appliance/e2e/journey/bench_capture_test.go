@@ -34,7 +34,7 @@ func BenchmarkCapture(b *testing.B) {
 	byHand, byHandCPU := 0.0, 0.0
 	for _, step := range []*exec.Cmd{
 		exec.Command("bash", "-ec", pipe, "bash", filepath.Join(s.home, "ssh"), dir),
-		other.lpmos("image", "prepare", copyName, "--package", "cloud-init", "--sources", filepath.Join(s.home, "sources.list"), "--output", prepared),
+		other.lpmos("image", "prepare", copyName, "--package", "cloud-init", "--output", prepared),
 		other.lpmos("image", "import", prepared, "--name", "by-hand"),
 	} {
 		start := time.Now()

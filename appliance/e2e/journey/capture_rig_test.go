@@ -39,9 +39,8 @@ func goldenFiles(t testing.TB) string {
 // captureSource is a machine that the ssh in home reaches as "source".
 type captureSource struct {
 	*rack
-	home  string
-	work  string   // TMPDIR of the capture
-	flags []string // of every capture
+	home string
+	work string // TMPDIR of the capture
 }
 
 // newCaptureSource takes what precedes ssh on its command line, and lines of its configuration.
@@ -56,14 +55,14 @@ func newCaptureSource(r *rack, wrapper string, config ...string) *captureSource 
 	return s
 }
 
-// newGoldenSource is for a disk of make-golden-machine, whose packages it serves.
+// newGoldenSource is for a disk of make-golden-machine. Once that answers, its apt is pointed at a server with its
+// packages, so that a capture needs no flags.
 func newGoldenSource(r *rack, golden string, config ...string) *captureSource {
 	s := newCaptureSource(r, "", append(config, "User teacher", "IdentityFile "+filepath.Join(golden, "key"))...)
 	repository := httptest.NewServer(http.FileServer(http.Dir(filepath.Join(golden, "repo"))))
 	r.t.Cleanup(repository.Close)
-	sources := filepath.Join(s.home, "sources.list")
-	s.do(os.WriteFile(sources, []byte("deb [trusted=yes] "+repository.URL+" ./\n"), 0o600))
-	s.flags = []string{"--sources", sources, "--exclude", "/home/teacher/exams"}
+	r.await("the golden machine answers", func() bool { return s.ssh("true").Run() == nil })
+	s.run(s.ssh("echo 'deb [trusted=yes] " + repository.URL + " ./' >/etc/apt/sources.list"))
 	return s
 }
 
@@ -99,7 +98,7 @@ func bootLVMSource(r *rack, golden string) (s *captureSource, powerOff func()) {
 	}
 	r.t.Cleanup(powerOff)
 	s = newGoldenSource(r, golden, "HostName 127.0.0.1", fmt.Sprint("Port ", port), "ConnectTimeout 30")
-	r.await("the golden machine has booted", func() bool { return s.ssh("systemctl is-system-running --wait || true").Run() == nil })
+	s.run(s.ssh("systemctl is-system-running --wait || systemctl --failed"))
 	return s, powerOff
 }
 
@@ -111,7 +110,7 @@ func (s *captureSource) ssh(script string) *exec.Cmd {
 }
 
 func (s *captureSource) captureCommand(args ...string) *exec.Cmd {
-	cmd := s.lpmos(append(append([]string{"image", "capture", "--ssh", "source"}, s.flags...), args...)...)
+	cmd := s.lpmos(append([]string{"image", "capture", "--ssh", "source"}, args...)...)
 	cmd.Env = append(cmd.Env, "TMPDIR="+s.work, "PATH="+s.home+":"+os.Getenv("PATH"))
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // as a shell does, for Ctrl-C
 	return cmd

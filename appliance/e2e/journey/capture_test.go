@@ -33,7 +33,8 @@ func cloneRack(t *testing.T) *rack {
 	return r
 }
 
-// The source was set up by hand, with XFS on LVM, a separate /boot and /home, and no cloud-init.
+// The source was set up by hand, with XFS on LVM, a separate /boot and /home, ifupdown, PostgreSQL, a desktop user's
+// files, and no cloud-init. The capture has default flags.
 //
 //tier:full-debian
 func TestCaptureClonesAMachineWithItsRootOnLVM(t *testing.T) {
@@ -41,23 +42,42 @@ func TestCaptureClonesAMachineWithItsRootOnLVM(t *testing.T) {
 	golden := goldenFiles(t)
 	r := cloneRack(t)
 	source, powerOff := bootLVMSource(r, golden)
+	source.run(source.ssh(psql + `"create table pupils as select 'Anna' as name"`))
+	out, err := source.captureCommand("--as", "captured", "--yes").CombinedOutput()
+	if err == nil || !strings.Contains(string(out), "postgres") || strings.Contains(string(out), "copying") {
+		t.Fatalf("while PostgreSQL runs, the capture ended with %v:\n%s", err, out)
+	}
+	source.run(source.ssh("systemctl stop postgresql 'postgresql@*'"))
+
 	identities := source.run(source.ssh(identityScript))
-	hostKey := source.run(source.ssh("sed -n 4p /etc/ssh/ssh_host_ed25519_key"))
-	source.captureAndCheck(plantedSecret, strings.Fields(identities)[0], strings.TrimSpace(hostKey), "10.0.2.99")
+	keys := source.run(source.ssh("sed -sn 4p /etc/ssh/ssh_host_ed25519_key /etc/ssl/private/ssl-cert-snakeoil.key"))
+	source.captureAndCheck(append(strings.Fields(keys), plantedSecret, strings.Fields(identities)[0], "10.0.2.99")...)
 	powerOff()
 
-	for i, bus := range []string{"nvme", "virtio"} {
-		clone := installClone(r, i, bus)
+	checkAndPowerOff := func(clone *mirrored) {
 		clone.check("findmnt -no FSTYPE /; lsblk -snro TYPE $(findmnt -no SOURCE /) | xargs; ls -I lost+found /home | xargs; grep -c -e golden /proc/cmdline /etc/hosts || true",
 			"xfs\npart disk\ndebian pupil teacher\n/proc/cmdline:0\n/etc/hosts:0")
+		clone.check("cd /home/teacher; cat Documents/plan.txt; cmp .bashrc /etc/skel/.bashrc; stat -c %U .bashrc", "lesson\nteacher")
+		clone.check(psql+"'select name from pupils' -c 'show ssl'", "Anna\non")
 		identities += clone.root(identityScript) + "\n"
-		if bus == "nvme" {
-			clone.updateAndReboot(golden)
-		}
 		clone.do(clone.c.PowerOff(clone.ctx, clone.name))
 	}
+
+	// The rack's DHCP server gives out neither this gateway nor this DNS server.
+	const gateway, dnsServer = "10.77.0.250", "10.77.0.53"
+	const network = "ip route show default | cut -d' ' -f1-3; grep ^nameserver /etc/resolv.conf"
+	static := installClone(r, 0, "nvme", "--static", "--gateway", gateway, "--dns", dnsServer)
+	static.check(network, "default via "+gateway+"\nnameserver "+dnsServer)
+	static.updateAndReboot(golden)
+	static.check(network, "default via "+gateway+"\nnameserver "+dnsServer)
+	checkAndPowerOff(static)
+
+	checkAndPowerOff(installClone(r, 1, "virtio"))
 	wantDistinct(t, identities)
 }
+
+// psql runs the SQL that follows it.
+const psql = "cd /; runuser -u postgres -- psql -At -c "
 
 // LPMOS has installed the source, on ext4 and with a data disk.
 //
@@ -146,10 +166,13 @@ func (s *mirrored) asSource() *captureSource {
 }
 
 // installClone installs the image "captured" on a 20 GB disk, and boots it through the firmware.
-func installClone(r *rack, index int, bus string) *mirrored {
+func installClone(r *rack, index int, bus string, flags ...string) *mirrored {
 	name := fmt.Sprint("clone-", index)
 	s := startMachine(r, index, lab.Disk{Bytes: 19073 << 20, Serial: name, Bus: bus})
-	s.installAndAwait("--image", "captured", "--names", name, "--confirm", "1")
+	if slices.Contains(flags, "--static") {
+		s.run(s.lpmos("machine", "set", s.id, "--address", s.machineOf(s.mac).Addresses[s.mac]+"/24"))
+	}
+	s.installAndAwait(append(flags, "--image", "captured", "--names", name, "--confirm", "1")...)
 	s.check("hostname; [ $(findmnt -bno SIZE /) -gt 17000000000 ] || df /; findmnt --verify >/tmp/verify 2>&1 || cat /tmp/verify", name)
 	s.check("getent hosts "+name+" | wc -l; cut -d: -f2 /etc/shadow | grep -c '^[^!*]' || true", "1\n0")
 	s.check("od -An -tu1 -j4 /sys/firmware/efi/efivars/SecureBoot-* 2>/dev/null | xargs", []string{"", "1"}[index])
