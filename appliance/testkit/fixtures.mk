@@ -22,6 +22,14 @@ build/first-boot/%: | build/tools/mkroot
 	  --include=systemd-sysv,dbus,cloud-init,iproute2,openssh-server,sudo
 	mv $@.new $@
 
+# RELEASE/PACKAGE+PACKAGE.raw is such a container on a disk, to which image prepare has added a network backend.
+build/images/backends/%.raw: $(PREPARE_FILES) | bin/lpmos build/first-boot/bookworm build/first-boot/trixie
+	mkdir -p $(@D) && rm -f $@ $@.base
+	truncate -s 1G $@.base && sgdisk -n 1:2048:+1000M $@.base
+	mke2fs -qF -t ext4 -E offset=1048576,nodiscard -d build/first-boot/$(*D) $@.base 1000M
+	bin/lpmos image prepare $@.base --package $$(echo $(*F) | tr + ,) --out $@
+	rm $@.base
+
 build/test-packages/root.tar: appliance/host/packaging/testdata/mkroot | build/tools/mkroot
 	$< $(@D)
 

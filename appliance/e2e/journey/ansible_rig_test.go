@@ -3,6 +3,7 @@
 package journey
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -65,17 +66,15 @@ tcp dport 80 snat to %[1]s
 	return r
 }
 
-// seedScript configures cloud-init for a container, which has no disk or metadata service and keeps its network.
+// seedScript configures cloud-init for a container, which has no disk or metadata service.
 const seedScript = `cd "$1"
 mkdir -p var/lib/cloud/seed/nocloud
 sector=$(sgdisk -p "$2" | awk '/LPMOS-SEED/ { print $2 }')
 mcopy -i "$2@@$((sector * 512))" '::*' var/lib/cloud/seed/nocloud
 echo '127.0.0.1 localhost web-01' >etc/hosts
-: >etc/resolv.conf
 cat >etc/cloud/cloud.cfg.d/99-container.cfg <<END
 datasource_list: [NoCloud]
 datasource: {NoCloud: {fs_label: null}}
-network: {config: disabled}
 growpart: {mode: "off"}
 resize_rootfs: false
 grub_dpkg: {enabled: false}
@@ -83,28 +82,55 @@ locale: false
 ssh_genkeytypes: [ed25519]
 END`
 
+// keepNetworkScript is for a container whose network namespace is set up already.
+const keepNetworkScript = `cd "$1"
+: >etc/resolv.conf
+echo 'network: {config: disabled}' >etc/cloud/cloud.cfg.d/99-keep-network.cfg`
+
 // installWith runs a command that installs the machine and waits for it. Meanwhile, it boots a new container.
 func (r *containerRack) installWith(cmd *exec.Cmd) {
 	r.shutDown()
 	wait := r.start(cmd)
-	r.await("the disk is written", func() bool { return len(r.matches("state=installed -is:booted")) == 1 })
-	root := r.t.TempDir()
-	layers := fmt.Sprintf("lowerdir=%s,upperdir=%s,workdir=%s", r.debian, r.t.TempDir(), r.t.TempDir())
-	r.do(syscall.Mount("overlay", root, "overlay", 0, layers))
-	r.t.Cleanup(func() { _ = syscall.Unmount(root, syscall.MNT_DETACH) })
-	r.do(os.Chmod(root, 0o755))
-	r.do(shell(seedScript, root, filepath.Join(r.dir, "machines/sim0.raw")))
+	r.awaitWrittenDisk()
+	root := r.seededRoot(r.t, r.debian)
+	r.do(shell(keepNetworkScript, root))
+	_, r.shutDown = bootContainer(r.t, root, r.fleetPID)
+	wait()
+}
 
-	container := exec.Command("nsenter", "-t", r.fleetPID, "-n", "systemd-nspawn", "--quiet", "--boot", "--directory", root,
-		"--machine", "web-"+r.fleetPID, "--register=no", "--keep-unit", "--link-journal=no", "--console=passive", "--resolv-conf=off")
+func (r *containerRack) awaitWrittenDisk() {
+	r.await("the disk is written", func() bool { return len(r.matches("state=installed -is:booted")) == 1 })
+}
+
+// seededRoot returns a writable copy of the OS in a directory, with the first-boot data from the machine's disk.
+func (r *containerRack) seededRoot(t testing.TB, dir string) string {
+	root := t.TempDir()
+	layers := fmt.Sprintf("lowerdir=%s,upperdir=%s,workdir=%s", dir, t.TempDir(), t.TempDir())
+	if err := syscall.Mount("overlay", root, "overlay", 0, layers); err != nil {
+		t.Fatalf("cannot mount an overlay: %v", err)
+	}
+	t.Cleanup(func() { _ = syscall.Unmount(root, syscall.MNT_DETACH) })
+	if err := errors.Join(os.Chmod(root, 0o755), shell(seedScript, root, filepath.Join(r.dir, "machines/sim0.raw"))); err != nil {
+		t.Fatal(err)
+	}
+	return root
+}
+
+// bootContainer boots root in the network namespace of a process, and returns the ID of systemd-nspawn.
+func bootContainer(t testing.TB, root, networkPID string, flags ...string) (pid int, shutDown func()) {
+	container := exec.Command("nsenter", "-t", networkPID, "-n", "systemd-nspawn", "--quiet", "--boot", "--directory", root,
+		"--machine", "web-"+networkPID, "--register=no", "--keep-unit", "--link-journal=no", "--console=passive", "--resolv-conf=off")
+	container.Args = append(container.Args, flags...)
 	container.Env = append(os.Environ(), "SYSTEMD_NSPAWN_UNIFIED_HIERARCHY=1") // Debian 13 requires it
-	container.Stderr = testWriter{r.t}
-	testkit.OwnCgroup(r.t, container)
-	r.do(container.Start())
-	r.shutDown = sync.OnceFunc(func() {
+	container.Stderr = testWriter{t}
+	testkit.OwnCgroup(t, container)
+	if err := container.Start(); err != nil {
+		t.Fatal(err)
+	}
+	shutDown = sync.OnceFunc(func() {
 		_ = container.Process.Signal(syscall.SIGTERM) // an orderly shutdown
 		_ = container.Wait()
 	})
-	r.t.Cleanup(r.shutDown)
-	wait()
+	t.Cleanup(shutDown)
+	return container.Process.Pid, shutDown
 }
