@@ -22,7 +22,8 @@ export function layout(room, chosen, sorted, isEmpty = () => false) {
   if (!room) return { ...arrange(defaults[0]), width: 0 };
   if (chosen) return arrange(chosen);
   // Most fleets have no GPUs, and should not lose the serial numbers to that column.
-  const groups = defaults.filter(([id]) => id !== 'gpu' || !isEmpty(findColumn(id)));
+  const gpu = findColumn('gpu');
+  const groups = gpu && isEmpty(gpu) ? defaults.filter(([id]) => id !== 'gpu') : defaults;
   const first = (/** @type {number} */ count) => arrange([...groups.slice(0, count).flat(), sorted]);
   let count = groups.length;
   while (count > 1 && first(count).width > room) count--;
