@@ -26,6 +26,7 @@ const (
 	keyHung       // the model in Machine.Hung
 	keyFailedDisk // a WWN in Machine.FailedDisks
 	keySwitched   // without a value: it has a BMC or Wake-on-LAN
+	keyBatchLabel // without a value: it has a label named batch
 )
 
 func keyOf(kind keyKind, value string) lookupKey { return lookupKey{kind, plain.ToLower(value)} }
@@ -52,6 +53,11 @@ func (m *Machine) lookupKeys() []lookupKey {
 	}
 	if m.BMC != "" {
 		keys = append(keys, keyOf(keySwitched, ""))
+	}
+	for name := range m.Labels {
+		if plain.EqualFold(name, "batch") {
+			keys = append(keys, keyOf(keyBatchLabel, ""))
+		}
 	}
 	if m.Hung != nil {
 		keys = append(keys, keyOf(keyHung, m.Hung.key()))
@@ -101,6 +107,21 @@ func (s *State) removeFromOrder(id string) {
 	if i, found := s.placeInOrder(id); found {
 		s.ordered = slices.Delete(s.ordered, i, i+1)
 	}
+}
+
+// BatchCandidates returns, sorted by ID, all machines that the filter batch=ID can match: those that have or had a
+// task of the batch, and those with a label named batch.
+func (s *State) BatchCandidates(b *Batch) []*Machine {
+	found := s.lookUp(keyBatchLabel, "")
+	for _, item := range b.Items {
+		found = append(found, s.machines[item.MachineID])
+		if t := s.tasks[item.TaskID]; t != nil { // a retry may have moved it to another machine
+			found = append(found, s.machines[t.MachineID])
+		}
+	}
+	found = slices.DeleteFunc(found, func(m *Machine) bool { return m == nil })
+	slices.SortFunc(found, func(a, b *Machine) int { return strings.Compare(a.ID, b.ID) })
+	return slices.Compact(found)
 }
 
 func (s *State) lookUp(kind keyKind, value string) (found []*Machine) {

@@ -5,6 +5,7 @@ import (
 	"context"
 	"net/http"
 	"slices"
+	"strings"
 
 	"github.com/lpmos/lpmos/agent/quirks"
 	"github.com/lpmos/lpmos/agent/wire"
@@ -70,12 +71,36 @@ func (s *Server) pictureForPage(in *listMachinesIn) (p *view.Picture) {
 	return p
 }
 
+// pictureOfBatch returns nil unless the query is batch=ID, which clients poll while they follow a batch.
+func (s *Server) pictureOfBatch(query string) (p *view.Picture) {
+	id, isBatch := strings.CutPrefix(query, "batch=")
+	s.cfg.Cluster.View(func(st *fleet.State) {
+		if b := st.Batch(id); isBatch && b != nil {
+			p = view.PictureOfMachines(st, st.BatchCandidates(b))
+		}
+	})
+	return p
+}
+
+// machinesForPage is matchingPage with the smallest picture that will do.
+func (s *Server) machinesForPage(in *listMachinesIn) (p *view.Picture, machines []*fleet.Machine, whyNone string, err error) {
+	if p = s.pictureOfBatch(in.Select); p != nil {
+		machines, _, err = s.matching(p, in.Select)
+		if len(machines) > 0 { // otherwise the whole fleet explains why
+			return p, machines, "", err
+		}
+	}
+	p = s.pictureForPage(in)
+	machines, whyNone, err = s.matchingPage(p, in)
+	return p, machines, whyNone, err
+}
+
 func (s *Server) listMachines(ctx context.Context, in *listMachinesIn) (*struct{ Body types.MachineList }, error) {
-	p, present := s.pictureForPage(in), s.Presenter()
-	machines, whyNone, err := s.matchingPage(p, in)
+	p, machines, whyNone, err := s.machinesForPage(in)
 	if err != nil {
 		return nil, err
 	}
+	present := s.Presenter()
 	list := types.MachineList{Machines: make([]types.Machine, 0, min(in.Limit, len(machines))), WhyNone: whyNone}
 	for _, m := range machines {
 		if !in.inRange(m) {

@@ -45,7 +45,16 @@ func TestAFilteredPageIsJudgedByTheWholeFleet(t *testing.T) {
 		return answer(t, s, "GET", "/api/v1/machines?limit=43&cursor="+cursor+"&select="+url.QueryEscape(query), "", status)
 	}
 
+	do(consensustest.Image())
+	do(fleet.CreateBatch{ID: "b-1", RegionID: "dc1", Settings: fleet.Settings{Image: "debian-12"},
+		Plans: []fleet.BatchPlan{{MachineID: thirds[2], TaskID: "t-1"}, {MachineID: thirds[1], TaskID: "t-2"}}})
+	do(fleet.PutMachines{Edits: []fleet.MachineEdit{
+		{MachineID: thirds[0], Labels: map[string]string{"Batch": "b-1"}},
+		{MachineID: thirds[3], Labels: map[string]string{"batch": "b-2"}},
+	}})
+
 	for query, want := range map[string][]string{
+		"batch=b-1":             thirds[:3], // a label of that name counts too
 		"third=0":               thirds,
 		"third=0 -state=failed": thirds,
 		"third=0 cores>1":       thirds,
