@@ -41,6 +41,25 @@ type Steward struct {
 	asking sync.Map // the turns that a goroutine is at
 
 	leadingSince time.Time // zero while this node does not lead
+
+	checkedIndex uint64 // of the state at the last check of pools and rollouts
+	skipped      int    // checks since then
+}
+
+// mostSkipped bounds how many checks are skipped while the state stays the same. Then only time or the copy of an
+// image can make something due, and a check reads every machine of every rollout.
+const mostSkipped = 7
+
+// skipsCheck reports whether this look at the state can do without a check of pools and rollouts.
+func (s *Steward) skipsCheck() bool {
+	var index uint64
+	s.Cluster.View(func(st *fleet.State) { index = st.Index() })
+	if index == s.checkedIndex && s.skipped < mostSkipped {
+		s.skipped++
+		return true
+	}
+	s.checkedIndex, s.skipped = index, 0
+	return false
 }
 
 // Run works until ctx ends.
@@ -65,7 +84,9 @@ func (s *Steward) Run(ctx context.Context) error {
 			s.leadingSince = time.Now()
 		}
 		s.extendAfterOutage(ctx, s.Now())
-		s.proposeAll(ctx, s.due(s.Now()))
+		if !s.skipsCheck() {
+			s.proposeAll(ctx, s.due(s.Now()))
+		}
 	}
 	return nil
 }
