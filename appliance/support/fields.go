@@ -61,18 +61,21 @@ const logFields = `time level msg action addr address after asked because capabi
 	last_from left_out_before mac machine method mode name names network next node nodes noticed_by panic part profile range reason
 	refused_before region reservations retry_in server stack stage stall status step task term to user version was webhook what which who why`
 
-type allowList map[string]bool
+type allowList struct {
+	names    map[string]bool
+	scrubbed map[string]string // scrub is slow, and most texts of a list repeat
+}
 
 func newAllowList(names string) allowList {
-	list := allowList{}
+	list := allowList{names: map[string]bool{}, scrubbed: map[string]string{}}
 	for _, name := range strings.Fields(names) {
-		list[name] = true
+		list.names[name] = true
 	}
 	return list
 }
 
 // allowed returns v as JSON values, with only the named fields.
-func allowed(v any, names string) (any, error) {
+func (l allowList) allowed(v any) (any, error) {
 	data, err := json.Marshal(v)
 	if err != nil {
 		return nil, err
@@ -83,22 +86,25 @@ func allowed(v any, names string) (any, error) {
 	if err := dec.Decode(&tree); err != nil {
 		return nil, err
 	}
-	return newAllowList(names).filter(tree, names == "*"), nil
+	return l.filter(tree, l.names["*"]), nil
 }
 
 // filter changes decoded JSON in place.
 func (l allowList) filter(v any, anyKey bool) any {
 	switch v := v.(type) {
 	case string:
-		return scrub(v)
+		if _, isKnown := l.scrubbed[v]; !isKnown {
+			l.scrubbed[v] = scrub(v)
+		}
+		return l.scrubbed[v]
 	case []any:
 		for i := range v {
 			v[i] = l.filter(v[i], false)
 		}
 	case map[string]any:
 		for name, value := range v {
-			if anyKey || l[name] || l[name+"/*"] {
-				v[name] = l.filter(value, l[name+"/*"])
+			if anyKey || l.names[name] || l.names[name+"/*"] {
+				v[name] = l.filter(value, l.names[name+"/*"])
 			} else if value != nil && value != "" {
 				v[name] = omitted
 			}

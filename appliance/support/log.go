@@ -89,7 +89,7 @@ func (l allowList) textRecord(line string) string {
 		}
 		name, value := m[1], m[2]
 		switch text, err := strconv.Unquote(value); {
-		case !l[name]:
+		case !l.names[name]:
 			value = omitted
 		case err == nil:
 			value = strconv.Quote(scrub(text))

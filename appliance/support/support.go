@@ -28,7 +28,7 @@ func New(version string, now time.Time) *Report {
 // Add stores the allowed fields of v as a section or, given an error, why that section is missing.
 func (r *Report) Add(section string, v any, err error) {
 	if err == nil {
-		v, err = allowed(v, fields[section])
+		v, err = newAllowList(fields[section]).allowed(v)
 	}
 	if err != nil {
 		r.Missing[section] = scrub(err.Error())
@@ -77,9 +77,10 @@ func fetchList[T any](ctx context.Context, r *Report, section string, get func(c
 		r.Add(section, nil, err)
 		return
 	}
+	list := newAllowList(fields[section])
 	filtered := make([]json.RawMessage, len(items))
 	for i, item := range items {
-		tree, err := allowed(item, fields[section])
+		tree, err := list.allowed(item)
 		if err == nil {
 			filtered[i], err = json.Marshal(tree)
 		}

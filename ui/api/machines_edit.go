@@ -77,6 +77,9 @@ func systemKeepsNetwork(st *fleet.State, r fleet.EditResult) bool {
 }
 
 func (s *Server) applyEdits(ctx context.Context, edits []fleet.MachineEdit, dryRun bool) ([]fleet.EditResult, error) {
+	if len(edits) == 0 { // a trial would copy the state
+		return nil, nil
+	}
 	edits, results, err := s.tryEdits(ctx, edits)
 	if err != nil || dryRun {
 		return results, err

@@ -107,6 +107,9 @@ func (p *sitePlan) putMachines() {
 			p.protect(i, id, true)
 		}
 		was, is := known[i], p.trial.state.Machine(id)
+		if was == is {
+			continue
+		}
 		noteChange(p, machineKind, site.Item(machineKind.key, i), is.Name, siteMachine(was), siteMachine(is), p.machineCautions(was, is, expected)...)
 	}
 }
@@ -173,6 +176,7 @@ func (p *sitePlan) protect(row int, id string, protected bool) {
 // machineEdit returns the edit that gives a machine, which may be new, exactly this record.
 func (p *sitePlan) machineEdit(path string, want site.Machine, known *fleet.Machine) (e fleet.MachineEdit, differs bool) {
 	old := cmp.Or(known, fleet.NoMachine)
+	has := siteMachine(old)
 	record := types.MachineRecord{Name: want.Name, MACs: want.MACs, Serial: want.Serial, DNS: &want.DNS,
 		Labels: replacing(old.Labels, want.Labels), DHCP: replacing(old.DHCP, want.DHCP)}
 	for _, f := range fleet.RecordFields {
@@ -187,7 +191,7 @@ func (p *sitePlan) machineEdit(path string, want site.Machine, known *fleet.Mach
 	if want.Name == old.OwnName() { // its holder may have given it another
 		record.Name = old.Name
 	}
-	if want.Address == "" && siteMachine(old).Address == "" { // it may have one from a node's configuration
+	if want.Address == "" && has.Address == "" { // it may have one from a node's configuration
 		record.Address = nil
 	}
 	if want.Preset != "" && want.Preset != old.Preset && !p.hasPreset(want.Preset) {
@@ -203,8 +207,8 @@ func (p *sitePlan) machineEdit(path string, want site.Machine, known *fleet.Mach
 		return e, true
 	}
 	want.Disk = settings.TidyDisk(want.Disk)
-	want.Protected, want.BMCPassword = old.Protected, siteMachine(old).BMCPassword
-	return e, len(site.Compare(siteMachine(old), &want)) > 0
+	want.Protected, want.BMCPassword = old.Protected, has.BMCPassword
+	return e, len(site.Compare(has, &want)) > 0
 }
 
 // hasPreset counts one of the site that was refused, whose mistake has been noted.
@@ -230,7 +234,10 @@ func (p *sitePlan) machineBMC(path string, want site.Machine, old *fleet.Machine
 	}
 	moves := strings.TrimSpace(want.BMC) != old.BMC
 	// What was meant for one address never goes to another, but an earlier address gets its own password back.
-	moved := fleet.WithBMCAddress(old, strings.TrimSpace(want.BMC))
+	moved := old
+	if moves {
+		moved = fleet.WithBMCAddress(old, strings.TrimSpace(want.BMC))
+	}
 	hasNoLogin := want.BMCUser == "" && want.BMCPassword == nil
 	if moves && hasNoLogin && hasMadeAccount(moved) {
 		record.BMC = &want.BMC

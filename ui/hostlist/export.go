@@ -111,10 +111,14 @@ func SheetWithCounts(rows [][]string) []byte {
 func writeSheet(rows [][]string, protect func(string) string) []byte {
 	var out bytes.Buffer
 	cells := csv.NewWriter(&out)
+	protected := map[string]string{} // protect is slow, and most values repeat
 	for _, row := range rows {
 		safe := make([]string, len(row))
 		for i, value := range row {
-			safe[i] = protect(value)
+			if _, isKnown := protected[value]; !isKnown {
+				protected[value] = protect(value)
+			}
+			safe[i] = protected[value]
 		}
 		_ = cells.Write(safe) // a buffer cannot fail
 	}
