@@ -40,7 +40,7 @@ type bootServer struct {
 	parts []server
 }
 
-// bootServers are the servers of the same files.
+// bootServers are the servers of the same files. None of them probes an address before offering it.
 func bootServers(dir string, o options) ([]bootServer, error) {
 	node, err := filepath.Abs(o.node)
 	if err != nil {
@@ -75,7 +75,7 @@ func bootServers(dir string, o options) ([]bootServer, error) {
 	}
 	all := []bootServer{
 		{"lpmos", []server{{name: "lpmos", command: []string{node, "up", "--data-dir", filepath.Join(dir, "data"), "--log-level", "warn",
-			"--interface", bootDevice + ",mode=dhcp,range=" + bootFirst + "-" + bootLast}}}},
+			"--interface", bootDevice + ",mode=dhcp,no_probe=true,range=" + bootFirst + "-" + bootLast}}}},
 		{"dnsmasq", []server{bootDnsmasq(dir, files), web}},
 		{"dnsmasq, tuned", []server{bootDnsmasq(dir, files, dnsmasqTuning...), web}},
 	}

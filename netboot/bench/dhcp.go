@@ -16,10 +16,12 @@ import (
 
 // The load generator acts as a relay, as in most large networks, so no server probes addresses first.
 const (
-	relayAddress = "10.98.255.2"
-	relayNetwork = "10.98.0.0/16"
-	relayFirst   = "10.98.1.0"
-	relayLast    = "10.98.250.255"
+	relayAddress = "10.103.255.2"
+	relayNetwork = "10.100.0.0/14"
+	relayFirst   = "10.100.1.0"
+	relayLast    = "10.103.250.255"
+	// relayLeases is the size of that range. A run that used it up would measure the range instead of the server.
+	relayLeases = 1018 * 256
 )
 
 // The limits that a server must meet at a given rate.
@@ -29,7 +31,7 @@ const (
 )
 
 // leaseRates are the rates to try.
-var leaseRates = []int{100, 200, 300, 400, 600, 800, 1000, 1500, 2000, 2500, 3000, 3500, 4000, 4500, 5000, 6000, 7000, 8000, 9000, 10000, 12000, 14000, 16000, 20000}
+var leaseRates = []int{100, 200, 300, 400, 600, 800, 1000, 1500, 2000, 2500, 3000, 3500, 4000, 4500, 5000, 6000, 7000, 8000, 9000, 10000, 12000, 14000, 16000, 18000, 20000, 24000, 28000, 32000}
 
 // dhcpServers are the servers that keep their leases in dir. First is the rate each is
 // tried at first.
@@ -92,7 +94,7 @@ func keaServer(name, dir string, threaded bool) (server, error) {
 func dhcpDnsmasq(name string, first int, storage string) server {
 	return server{name: name, first: first, command: []string{"dnsmasq", "--keep-in-foreground",
 		"--conf-file=/dev/null", "--port=0", "--interface=" + serverDevice, "--bind-interfaces",
-		"--dhcp-range=" + relayFirst + "," + relayLast + ",255.255.0.0,1h", "--dhcp-lease-max=100000", "--no-ping",
+		"--dhcp-range=" + relayFirst + "," + relayLast + ",255.252.0.0,1h", "--dhcp-lease-max=100000", "--no-ping",
 		"--user=root", "--pid-file", "--quiet-dhcp", "--dhcp-authoritative", "--log-facility=/dev/null", storage}}
 }
 
@@ -226,13 +228,16 @@ func millis(d time.Duration) float64 { return float64(d.Microseconds()) / 1e3 }
 func (w *testbed) behindRelay() error {
 	pid := strconv.Itoa(w.holder.Process.Pid)
 	return runAll(
-		"nsenter -t "+pid+" -n ip address replace "+relayAddress+"/16 dev c0",
+		"nsenter -t "+pid+" -n ip address replace "+relayAddress+"/14 dev c0",
 		"ip route replace "+relayNetwork+" dev "+serverDevice)
 }
 
 // measureDHCP starts a server without leases, has perfdhcp ask it, and ends it.
 func measureDHCP(w *testbed, s server, dir string, rate int, span time.Duration) (dhcpResult, error) {
 	r := dhcpResult{rate: rate, span: span}
+	if float64(rate)*span.Seconds() >= relayLeases {
+		return r, fmt.Errorf("%v at %d leases a second needs more than the range's %d addresses; lower -seconds", span, rate, relayLeases)
+	}
 	data := filepath.Join(dir, "data")
 	if err := errors.Join(os.RemoveAll(data), os.Mkdir(data, 0o755)); err != nil {
 		return r, err
