@@ -38,11 +38,11 @@ bench-install:
 	@$(PREPARED) env LPMOS_LINK=$(LINK) LPMOS_SELF_TEST=$(SELF_TEST) LPMOS_FIRMWARE=$(FIRMWARE) \
 	  $(GO) test -timeout 3h -tags system -v -run '^$$' -benchtime 1x -bench "./$$(tr , '|' <<<'($(PARTS))')" ./appliance/e2e/journey
 
-## measure a node with 10,000 machines, 100,000 finished tasks and 1,000 viewers
-## OLD=BINARY compares with an earlier release
+## measure a node with 10,000 machines, 100,000 finished tasks and 1,000 viewers, and every read during a rollout (as root)
+## OLD=BINARY compares with an earlier release; ARGS='-bench Rollout -requests machines' runs a part
 bench-scale: build
 	$(GO) test -run '^$$' -benchtime 1x -bench '^BenchmarkViewers' ./ui
-	$(GO) test -timeout 1h -tags system -v -run '^$$' -benchtime 1x -bench 'Scale|Lists' ./appliance/bench/scale -old "$(abspath $(OLD))" $(ARGS)
+	$(GO) test -timeout 1h -tags system -v -run '^$$' -benchtime 1x -bench 'Scale|Lists|Rollout' ./appliance/bench/scale -old "$(abspath $(OLD))" $(ARGS)
 
 ## measure the CPU time to import and to prepare Debian 12 (10 minutes)
 ## OLD=BINARY is the 0.5.0 release to compare with

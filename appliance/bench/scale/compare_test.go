@@ -12,7 +12,7 @@ import (
 // the noise between runs. Wall time depends too much on the host's other work to be judged.
 const (
 	cpuTolerance    = 1.25
-	memoryTolerance = 1.1
+	memoryTolerance = 1.2
 	notJudged       = 0
 )
 

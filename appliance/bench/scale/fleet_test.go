@@ -6,6 +6,8 @@ import (
 	"crypto/sha256"
 	"encoding/base64"
 	"fmt"
+	"os"
+	"path/filepath"
 	"slices"
 	"testing"
 	"time"
@@ -14,12 +16,18 @@ import (
 	"github.com/lpmos/lpmos/consensus/consensustest"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/consensus/fleet/people"
+	"github.com/lpmos/lpmos/ui/api/client"
 )
+
+type fleetSize struct {
+	machines, installs int
+	inService          bool // each machine runs its OS, instead of waiting in the agent, and importImageData provides the image
+}
 
 // largeFleet is made with the real commands, without the waiting. Each machine has an inventory, labels,
 // readings and a test, and every tenth has a mirror. With -crowded, each has a mirror, long lists of devices and
 // flags, and a BMC with a full timeline.
-func largeFleet(t testing.TB, machines, installs, level int) *fleet.State {
+func largeFleet(t testing.TB, size fleetSize, level int) *fleet.State {
 	t.Helper()
 	s := fleet.NewState()
 	at := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
@@ -32,17 +40,29 @@ func largeFleet(t testing.TB, machines, installs, level int) *fleet.State {
 		return result
 	}
 	do(fleet.RaiseLevel{Level: level})
-	do(mirrorImage())
+	image := mirrorImage()
+	if size.inService {
+		image.Image.Digest = digestOfImageData(t)
+		// Without these, the node would inspect that data and replace the facts.
+		image.Image.Facts.UUIDs, image.Image.Facts.BootChain = []wire.VolumeUUIDs{{Partition: 3}}, &wire.BootChain{}
+	}
+	do(image)
 	do(consensustest.OneWord())
-	for n := range machines {
+	for n := range size.machines {
 		consensustest.Server(n, inFull(n, do))
 		do(fleet.PutMachines{Edits: []fleet.MachineEdit{{MachineID: consensustest.MachineID(n),
 			Labels: map[string]string{"role": "web", "rack": fmt.Sprint("r", n/40), "unit": fmt.Sprint(1 + n%40)}}}})
 		check(s.Machine(consensustest.MachineID(n)), do)
 	}
-	for k := range installs {
-		for n := range machines {
-			consensustest.Install(n, k, inFull(n, do))
+	for k := range size.installs {
+		staysInOS := size.inService && k == size.installs-1
+		for n := range size.machines {
+			consensustest.Install(n, k, func(b fleet.Body) any {
+				if _, isAgent := b.(fleet.ReportMachine); isAgent && staysInOS {
+					return nil
+				}
+				return inFull(n, do)(b)
+			})
 		}
 	}
 	for _, m := range s.Machines() {
@@ -90,6 +110,30 @@ func mirrorImage() fleet.PutImage {
 			{Number: 2, StartBytes: 2 << 20, SizeBytes: 64 << 20, Type: "EFI system", Filesystem: "vfat"},
 			{Number: 3, StartBytes: 66 << 20, SizeBytes: 1 << 30, Type: "Linux", Filesystem: "ext4", FSLabel: "root"}}}
 	return put
+}
+
+// importImageData stores a small disk on the node, and returns its digest. A fleet's image gets that digest, because a
+// rollout without the image's data would be a fault of every machine.
+func (n *node) importImageData() string {
+	disk := make([]byte, 1<<20)
+	copy(disk[446:], []byte{0x80, 0, 0, 0, 0x83, 0, 0, 0, 1, 0, 0, 0, 0xff, 7, 0, 0}) // one partition
+	copy(disk[510:], []byte{0x55, 0xaa})
+	file := filepath.Join(n.t.TempDir(), "data.raw")
+	if err := os.WriteFile(file, disk, 0o600); err != nil {
+		n.t.Fatal(err)
+	}
+	n.lpmos("image", "import", file, "--name", "data")
+	images, err := client.AtTheNode(n.data).Images(n.t.Context())
+	if err != nil {
+		n.t.Fatal(err)
+	}
+	return images[0].Digest // they are sorted by name
+}
+
+func digestOfImageData(t testing.TB) string {
+	n := start(t, filepath.Join(t.TempDir(), "data"))
+	defer n.kill()
+	return n.importImageData()
 }
 
 // models are 20 kinds of server with two sockets, each with its own processor flags and PCI bus.

@@ -34,19 +34,19 @@ type contender struct {
 	record      func(what string, value float64, unit string, tolerance float64)
 }
 
+// binariesAndLevel returns this build and, with -old, the earlier one, and the log level of their fleets.
+func binariesAndLevel(t testing.TB) (binaries []string, level int) {
+	if *oldBinary == "" {
+		return []string{program(t)}, cmp.Or(*logLevel, fleet.Level)
+	}
+	runBinary(t, *oldBinary, "version") // a wrong path should fail before the fleet is made
+	return []string{program(t), *oldBinary}, cmp.Or(*logLevel, fleet.Level-1)
+}
+
 // BenchmarkScale restores the same large fleet with this build and with an earlier one, and compares them.
 func BenchmarkScale(b *testing.B) {
-	binaries, level := []string{program(b)}, fleet.Level
-	if *oldBinary != "" {
-		runBinary(b, *oldBinary, "version") // a wrong path should fail before the fleet is made
-		binaries = append(binaries, *oldBinary)
-		level--
-	}
-	file := cmp.Or(*keep, filepath.Join(b.TempDir(), "backup"))
-	if _, err := os.Stat(file); err != nil {
-		makeBackup(b, filepath.Join(b.TempDir(), "source"), file, cmp.Or(*logLevel, level))
-	}
-	debug.FreeOSMemory() // or this process would collect its garbage while a node is timed
+	binaries, level := binariesAndLevel(b)
+	file := backupOf(b, fleetSize{machines: machines, installs: installs}, level)
 
 	var table comparison
 	defer table.report(b)

@@ -1,11 +1,12 @@
 //go:build system
 
-// Package scale measures a node with 10,000 machines and 100,000 past tasks, for `make bench-scale`,
-// and the import and preparation of images, for `make bench-images`.
+// Package scale measures a node with 10,000 machines and 100,000 past tasks, and requests during a rollout, for
+// `make bench-scale`, and the import and preparation of images, for `make bench-images`.
 // It runs the real program, so it measures what people run.
 package scale
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -15,12 +16,16 @@ import (
 	"net/http"
 	"os"
 	"os/exec"
+	"path/filepath"
+	"runtime/debug"
 	"strconv"
 	"strings"
 	"sync"
 	"syscall"
 	"testing"
 	"time"
+
+	"golang.org/x/sys/unix"
 
 	"github.com/lpmos/lpmos/appliance/backup"
 	"github.com/lpmos/lpmos/appliance/testkit"
@@ -37,16 +42,14 @@ const (
 
 var (
 	newBinary = flag.String("new", "", "the lpmos binary to measure (default: build bin/lpmos)")
-	keep      = flag.String("keep", "", "a file that keeps the fleet between runs, since making it takes minutes")
+	keep      = flag.String("keep", "", "a directory that keeps the fleets between runs, since making them takes minutes")
 	crowded   = flag.Bool("crowded", false, "give each machine a mirror, 150 PCI functions, 150 processor flags and a busy BMC")
 )
 
 // makeBackup puts the fleet into a directory, opens that as a node and has it make a backup.
-func makeBackup(t testing.TB, dir, file string, level int) {
+func makeBackup(t testing.TB, s *fleet.State, file string) {
 	t.Helper()
-	began := time.Now()
-	s := largeFleet(t, machines, installs, level)
-	t.Logf("the fleet was made in %.1f s", time.Since(began).Seconds())
+	dir := filepath.Join(t.TempDir(), "source")
 	if _, err := consensus.Restore(consensus.Restoring{Dir: dir, Term: 1, Created: time.Now(),
 		State: s, Logger: slog.New(slog.DiscardHandler)}); err != nil {
 		t.Fatal(err)
@@ -63,6 +66,21 @@ func makeBackup(t testing.TB, dir, file string, level int) {
 	if err := out.Close(); err != nil {
 		t.Fatal(err)
 	}
+}
+
+// backupOf returns the file with a fleet's backup, and makes it unless -keep has it.
+func backupOf(t testing.TB, size fleetSize, level int) string {
+	t.Helper()
+	dir := cmp.Or(*keep, t.TempDir())
+	if err := os.MkdirAll(dir, 0o700); err != nil {
+		t.Fatal(err)
+	}
+	file := filepath.Join(dir, fmt.Sprintf("%d-machines-level-%d", size.machines, level))
+	if _, err := os.Stat(file); err != nil {
+		makeBackup(t, largeFleet(t, size, level), file)
+	}
+	debug.FreeOSMemory() // or this process would collect its garbage while a node is timed
+	return file
 }
 
 // crash stops a node and leaves its directory as it was before. A clean stop would take a snapshot.
@@ -123,12 +141,13 @@ func lengthen(t testing.TB, dir string) {
 
 // node is the program, running.
 type node struct {
-	t     testing.TB
-	cmd   *exec.Cmd
-	data  string
-	http  *http.Client  // by the node's own socket
-	after time.Duration // from its start to its first answer
-	cpu   float64       // seconds of all cores until then
+	t      testing.TB
+	cmd    *exec.Cmd
+	binary string
+	data   string
+	http   *http.Client  // by the node's own socket
+	after  time.Duration // from its start to its first answer
+	cpu    float64       // seconds of all cores until then
 }
 
 func program(t testing.TB) string {
@@ -149,16 +168,20 @@ func runBinary(t testing.TB, binary string, args ...string) {
 func (n *node) lpmos(args ...string) {
 	n.t.Helper()
 	n.t.Setenv("LPMOS_DATA_DIR", n.data)
-	runBinary(n.t, n.cmd.Path, args...)
+	runBinary(n.t, n.binary, args...)
 }
 
 func start(t testing.TB, data string) *node { return startBinary(t, program(t), data) }
 
 func startBinary(t testing.TB, binary, data string) *node {
 	t.Helper()
-	n := &node{t: t, data: data, http: &http.Client{Transport: &http.Transport{DialContext: client.DialAtTheNode(data)}}}
+	n := &node{t: t, binary: binary, data: data, http: &http.Client{Transport: &http.Transport{DialContext: client.DialAtTheNode(data)}}}
+	network := testkit.NewNetwork(t) // the fleet's addresses may be those of real hosts
+	if out, err := network.Command("ip", "link", "set", "lo", "up").CombinedOutput(); err != nil {
+		t.Fatalf("bring up the loopback interface: %v\n%s", err, out)
+	}
 	address := consensustest.Address(t)
-	n.cmd = exec.Command(binary, "up", "--user", "root", "--data-dir", data, "--listen", address, "--cluster-listen", consensustest.Address(t))
+	n.cmd = network.Command(binary, "up", "--user", "root", "--data-dir", data, "--listen", address, "--cluster-listen", consensustest.Address(t))
 	var log strings.Builder
 	n.cmd.Stderr = &log
 	n.cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL} // should the test be killed
@@ -225,18 +248,11 @@ func (n *node) memory(line string) float64 {
 // time.
 func (n *node) cores() float64 {
 	n.t.Helper()
-	b, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", n.cmd.Process.Pid))
-	if err != nil {
+	// This is the clock of clock_getcpuclockid(3). /proc counts in steps of 10 ms, which is more than most requests take.
+	clock := int32(^n.cmd.Process.Pid<<3 | 2)
+	var used unix.Timespec
+	if err := unix.ClockGettime(clock, &used); err != nil {
 		n.t.Fatal(err)
 	}
-	_, rest, _ := strings.Cut(string(b), ") ") // after its name, which may hold anything
-	var ticks float64
-	for _, field := range strings.Fields(rest)[11:13] {
-		v, err := strconv.ParseFloat(field, 64)
-		if err != nil {
-			n.t.Fatal(err)
-		}
-		ticks += v
-	}
-	return ticks / 100
+	return time.Duration(used.Nano()).Seconds()
 }
