@@ -5,7 +5,6 @@ package journey
 import (
 	"context"
 	"errors"
-	"fmt"
 	"net"
 	"os"
 	"path/filepath"
@@ -17,7 +16,6 @@ import (
 	"github.com/insomniacslk/dhcp/dhcpv4"
 
 	"github.com/lpmos/lpmos/appliance/host/datadir"
-	"github.com/lpmos/lpmos/consensus/fleet"
 )
 
 // earlyRelease is 0.3.0. It takes no snapshot when it stops, so this build has to replay its whole log.
@@ -149,15 +147,7 @@ func (l *load) verifyUpgrade(auditBefore string) {
 	l.flows()
 	l.verify()
 	for _, h := range l.hosts {
-		audit := h.storedAudit()
-		for record := range strings.Lines(auditBefore) {
-			if strings.Contains(record, `"hash"`) && !strings.Contains(audit, record) {
-				l.Errorf("%s lacks the audit record %s", h.name, record)
-			}
-		}
-		if !strings.Contains(audit, fmt.Sprintf(`"level":%d`, fleet.Level)) {
-			l.Errorf("the audit log of %s does not have level %d", h.name, fleet.Level)
-		}
+		h.wantAuditSinceUpgrade(auditBefore)
 		if shown := h.run("lpmos machine show reserved"); !strings.Contains(shown, reservedAddress) {
 			l.Errorf("%s has lost the reservation:\n%s", h.name, shown)
 		}
