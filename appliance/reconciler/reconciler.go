@@ -42,12 +42,13 @@ type Steward struct {
 
 	leadingSince time.Time // zero while this node does not lead
 
-	checkedIndex uint64 // of the state at the last check of pools and rollouts
-	skipped      int    // checks since then
+	checkedIndex uint64              // of the state at the last check of pools and rollouts
+	skipped      int                 // checks since then
+	rounds       map[string][]string // the tasks of the next round at that check, by batch
 }
 
-// mostSkipped bounds how many checks are skipped while the state stays the same. Then only time or the copy of an
-// image can make something due, and a check reads every machine of every rollout.
+// mostSkipped bounds how many checks are skipped while the state stays the same. Then only time can make something
+// due, and a check reads every machine of every rollout.
 const mostSkipped = 7
 
 // skipsCheck reports whether this look at the state can do without a check of pools and rollouts.
@@ -84,7 +85,9 @@ func (s *Steward) Run(ctx context.Context) error {
 			s.leadingSince = time.Now()
 		}
 		s.extendAfterOutage(ctx, s.Now())
-		if !s.skipsCheck() {
+		if s.skipsCheck() {
+			s.proposeAll(ctx, s.releasedRounds()) // Hold can change at any time, and may release only briefly
+		} else {
 			s.proposeAll(ctx, s.due(s.Now()))
 		}
 	}
@@ -92,7 +95,7 @@ func (s *Steward) Run(ctx context.Context) error {
 }
 
 func (s *Steward) due(now time.Time) (commands []fleet.Body) {
-	rounds := map[string][]string{} // the tasks of the next round, by batch
+	s.rounds = map[string][]string{}
 	s.Cluster.View(func(st *fleet.State) {
 		for _, p := range st.MachinePools() {
 			for _, m := range st.Members(p) {
@@ -110,12 +113,17 @@ func (s *Steward) due(now time.Time) (commands []fleet.Body) {
 				continue
 			}
 			for _, place := range st.NextRound(b, now) {
-				rounds[b.ID] = append(rounds[b.ID], b.Items[place].TaskID)
+				s.rounds[b.ID] = append(s.rounds[b.ID], b.Items[place].TaskID)
 			}
 		}
 	})
-	for _, batch := range slices.Sorted(maps.Keys(rounds)) {
-		if s.Hold == nil || !slices.ContainsFunc(rounds[batch], s.Hold) {
+	return append(commands, s.releasedRounds()...)
+}
+
+// releasedRounds begins the rounds of the last check that nothing holds back.
+func (s *Steward) releasedRounds() (commands []fleet.Body) {
+	for _, batch := range slices.Sorted(maps.Keys(s.rounds)) {
+		if s.Hold == nil || !slices.ContainsFunc(s.rounds[batch], s.Hold) {
 			commands = append(commands, fleet.BeginRound{BatchID: batch})
 		}
 	}
