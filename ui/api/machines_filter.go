@@ -36,8 +36,13 @@ func recordSubject(m *fleet.Machine, t *fleet.Task) filter.Machine {
 // matchingRecords returns the machines that the filter cannot rule out by their records.
 func matchingRecords(f filter.Filter, machines []*fleet.Machine, task func(id string) *fleet.Task) (out []*fleet.Machine) {
 	var subject filter.Machine // one allocation for the whole fleet
+	readsTask := f.ReadsTask()
 	for _, m := range machines {
-		subject = recordSubject(m, task(m.TaskID))
+		var t *fleet.Task
+		if readsTask {
+			t = task(m.TaskID)
+		}
+		subject = recordSubject(m, t)
 		if f.MatchRecord(&subject) {
 			out = append(out, m)
 		}

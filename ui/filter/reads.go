@@ -43,6 +43,11 @@ func (f Filter) Reads() Reads {
 	return most
 }
 
+// ReadsTask reports whether MatchRecord looks at Task or Batch.
+func (f Filter) ReadsTask() bool {
+	return slices.ContainsFunc(f.terms, func(t term) bool { return t.key == "task" || t.key == "batch" })
+}
+
 // MatchRecord is Match for only those terms that need no more than ReadsRecord.
 func (f Filter) MatchRecord(m *Machine) bool {
 	for _, t := range f.terms {
