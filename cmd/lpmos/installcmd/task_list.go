@@ -65,4 +65,3 @@ func taskList(node *cli.Node) *cobra.Command {
 	cmd.Flags().StringVar(&f.MachineID, "machine", "", "filter by machine (ID, name, MAC address or serial number)")
 	return cmd
 }
-
