@@ -59,33 +59,26 @@ func BenchmarkRollout(b *testing.B) {
 			costs.of(r).inRollout[size] = s.cost(r)
 		}
 		costs.refused = s.refused
-		memory := s.settledMemory()
 		s.kill()
-		if size != bigFleet {
-			continue
-		}
-		table.add(0, "rollout: memory after the requests", memory, "MB", notJudged)
-		for _, r := range reads {
-			if r.compared {
-				table.add(0, "rollout: "+r.name, costs.of(r).inRollout[size], "ms", cpuTolerance)
+		if size == bigFleet && len(binaries) > 1 {
+			for column, binary := range binaries {
+				newSubject(b, binary, file, size).compare(&table, column, wanted)
 			}
-		}
-		if len(binaries) > 1 {
-			newSubject(b, binaries[1], file, size).addAsEarlier(&table, wanted)
 		}
 	}
 	costs.report()
 	table.report(b)
 }
 
-func (s *subject) addAsEarlier(table *comparison, wanted *regexp.Regexp) {
+// compare fills a column. It needs a new node, so that both binaries have served the same requests.
+func (s *subject) compare(table *comparison, column int, wanted *regexp.Regexp) {
 	s.startRollouts()
 	for _, r := range s.reads(wanted) {
 		if r.compared {
-			table.add(1, "rollout: "+r.name, s.cost(r), "ms", cpuTolerance)
+			table.add(column, "rollout: "+r.name, s.cost(r), "ms", cpuTolerance)
 		}
 	}
-	table.add(1, "rollout: memory after the requests", s.settledMemory(), "MB", notJudged)
+	table.add(column, "rollout: memory after these requests", s.settledMemory(), "MB", notJudged) // depends on the last collection
 	s.kill()
 }
 
@@ -152,6 +145,7 @@ func (s *subject) startRollout(first, end int) (id string) {
 
 // cost returns the node's CPU time for a request in ms, including its background work meanwhile.
 func (s *subject) cost(r request) float64 {
+	s.awaitQuiet()
 	switch {
 	case r.isStream:
 		return s.meanCost(r, 1, 0) / watchTime.Seconds()
@@ -168,6 +162,18 @@ func (s *subject) cost(r request) float64 {
 	}
 	slices.Sort(rounds[:])
 	return rounds[len(rounds)/2]
+}
+
+// awaitQuiet gives the node a few seconds to finish what earlier requests have caused, such as a snapshot.
+func (s *subject) awaitQuiet() {
+	const period = 25 * time.Millisecond
+	for range 100 {
+		before := s.cores()
+		time.Sleep(period)
+		if s.cores()-before < period.Seconds()/10 {
+			return
+		}
+	}
 }
 
 // meanCost repeats a request at least so often and for so long.
