@@ -23,11 +23,12 @@ const inImage = "images/prepare/chroot.go"
 // overSSH are the two ends of install --ssh. The command line starts the person's ssh with a constant script, and
 // the agent on that running Linux starts systemctl with constant words. A booted agent reaches neither.
 var overSSH = map[string]string{
-	"cmd/lpmos/installcmd/ssh_session.go": `"ssh"`,
-	"cmd/lpmos/installcmd/ssh_login.go":   `"ssh"`, // ssh -G only prints the user's configuration
-	"cmd/lpmos/installcmd/ssh_jump.go":    `"ssh"`,
-	"agent/takeover/linux.go":             `"systemctl"`,
-	"agent/takeover/kexec_tools.go":       `"systemctl"`,
+	"cmd/lpmos/installcmd/ssh_session.go":        `"ssh"`,
+	"cmd/lpmos/installcmd/ssh_login.go":          `"ssh"`, // ssh -G only prints the user's configuration
+	"cmd/lpmos/installcmd/ssh_jump.go":           `"ssh"`,
+	"cmd/lpmos/machinecmd/machine_ssh_client.go": `"ssh"`, // machine ssh passes on the user's own command
+	"agent/takeover/linux.go":                    `"systemctl"`,
+	"agent/takeover/kexec_tools.go":              `"systemctl"`,
 }
 
 // proxyCommand runs the ProxyCommand of the user's own SSH configuration in their shell, as ssh does. It refuses to

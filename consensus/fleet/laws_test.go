@@ -13,6 +13,8 @@ func TestTheRulesReachNothingOutside(t *testing.T) {
 		"github.com/lpmos/lpmos/agent/plain", "github.com/lpmos/lpmos/agent/quirks", "github.com/lpmos/lpmos/agent/wire"}
 	// The planner runs before the log, so it may use code whose results differ between versions of Go.
 	onlyPlanner := []string{"crypto/x509", "github.com/lpmos/lpmos/agent/sbat"}
+	// Packed tasks keep buffers and decoded tasks for reuse, which changes no result.
+	onlyInFile := map[string]string{"sync": "task_past_pack.go", "sync/atomic": "task_past_pack.go", "unique": "task_past_install.go"}
 	const below = "github.com/lpmos/lpmos/consensus/fleet/"
 	for folders := []string{"."}; len(folders) > 0; folders = folders[1:] {
 		p, err := build.ImportDir(folders[0], 0)
@@ -21,6 +23,9 @@ func TestTheRulesReachNothingOutside(t *testing.T) {
 		}
 		for _, imported := range p.Imports {
 			if p.Name == "planner" && slices.Contains(onlyPlanner, imported) {
+				continue
+			}
+			if places := p.ImportPos[imported]; len(places) == 1 && places[0].Filename == onlyInFile[imported] {
 				continue
 			}
 			folder, isBelow := strings.CutPrefix(imported, below)

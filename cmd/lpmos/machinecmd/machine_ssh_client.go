@@ -31,7 +31,6 @@ type sshFlags struct {
 // sshClient runs the user's ssh with a known_hosts file of its own.
 type sshClient struct {
 	flags      sshFlags
-	program    string
 	alias      string // the only host in the file
 	knownHosts string
 	signals    chan os.Signal
@@ -45,11 +44,10 @@ var noOtherTrust = []string{
 }
 
 func newSSHClient(machineID string, flags sshFlags) (*sshClient, error) {
-	program, err := exec.LookPath("ssh")
-	if err != nil {
+	if _, err := exec.LookPath("ssh"); err != nil {
 		return nil, &cli.Hinted{Err: fmt.Errorf("cannot run ssh: %w", err), Hint: "install the OpenSSH client"}
 	}
-	s := &sshClient{flags: flags, program: program, alias: "lpmos-" + machineID, signals: make(chan os.Signal, 1)}
+	s := &sshClient{flags: flags, alias: "lpmos-" + machineID, signals: make(chan os.Signal, 1)}
 	// No signal may end this process before it has removed the file.
 	for _, sig := range []os.Signal{syscall.SIGHUP, syscall.SIGINT, syscall.SIGQUIT, syscall.SIGTERM} {
 		if !signal.Ignored(sig) { // as under nohup
@@ -96,8 +94,8 @@ func (s *sshClient) answers(ctx context.Context, login *types.Login) bool {
 	defer cancel()
 	args := s.args(login, "StrictHostKeyChecking=accept-new", "PreferredAuthentications=none", "BatchMode=yes", "ConnectTimeout=5",
 		"ClearAllForwardings=yes", "ForwardAgent=no", "ForwardX11=no", "PermitLocalCommand=no", "RemoteCommand=none")
-	_ = exec.CommandContext(ctx, s.program, append(args, "--", login.Address, "exit")...).Run() // the login is meant to fail
-	seen, _ := os.ReadFile(s.knownHosts)                                                        // without it, nothing has answered
+	_ = exec.CommandContext(ctx, "ssh", append(args, "--", login.Address, "exit")...).Run() // the login is meant to fail
+	seen, _ := os.ReadFile(s.knownHosts)                                                    // without it, nothing has answered
 	return slices.ContainsFunc(login.HostKeys, func(key string) bool { return strings.Contains(string(seen), key) })
 }
 
@@ -115,7 +113,7 @@ func (s *sshClient) run(cmd *cobra.Command, login *types.Login, user string, com
 		args = append(args, "-t")
 	}
 	// A cancelled context would kill ssh before it has restored the terminal, so it gets the signals instead.
-	ssh := exec.CommandContext(context.WithoutCancel(cmd.Context()), s.program, slices.Concat(args, []string{"-l", user, "--", login.Address}, command)...)
+	ssh := exec.CommandContext(context.WithoutCancel(cmd.Context()), "ssh", slices.Concat(args, []string{"-l", user, "--", login.Address}, command)...)
 	ssh.Stdin, ssh.Stdout, ssh.Stderr = cmd.InOrStdin(), cmd.OutOrStdout(), cmd.ErrOrStderr()
 	if err := ssh.Start(); err != nil {
 		return 0, fmt.Errorf("cannot run ssh: %w", err)
