@@ -136,7 +136,7 @@ func TestFailoverToAThinLinkLeavesFewConnections(t *testing.T) {
 		var mostLater int
 		from.fault = func(w http.ResponseWriter, r *http.Request) bool {
 			to.replica.mu.Lock()
-			if failover.IsZero() && len(to.replica.flights) == maxConnections/2 {
+			if failover.IsZero() && len(to.replica.flights) >= maxConnections/2 {
 				failover = time.Now()
 			}
 			link := fast
