@@ -84,7 +84,8 @@ func (s *Server) pictureOfBatch(query string) (p *view.Picture) {
 
 // machinesForPage is matchingPage with the smallest picture that will do.
 func (s *Server) machinesForPage(in *listMachinesIn) (p *view.Picture, machines []*fleet.Machine, whyNone string, err error) {
-	if p = s.pictureOfBatch(in.Select); p != nil {
+	p = s.pictureOfBatch(in.Select)
+	if p != nil {
 		machines, _, err = s.matching(p, in.Select)
 		if len(machines) > 0 { // otherwise the whole fleet explains why
 			return p, machines, "", err
