@@ -291,6 +291,26 @@ func TestSubscribedToOneTask(t *testing.T) {
 	}
 }
 
+func TestSnapshotOfSomeTasksIsFollowedByEveryChange(t *testing.T) {
+	t.Parallel()
+	for _, tasks := range [][]string{nil, {"t-03"}, {"t-03", "t-04"}} {
+		node, _, c, _ := newNode(t)
+		w, err := c.WatchTasks(t.Context(), 0, tasks)
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() { _ = w.Close() })
+		e := newEye(t, w)
+		if snap := e.snapshot(); len(snap.Tasks) != len(tasks) || len(snap.Machines) != len(tasks) {
+			t.Errorf("the snapshot of %q has %d tasks and %d machines", tasks, len(snap.Tasks), len(snap.Machines))
+		}
+		propose(t, node, fleet.CancelTask{TaskID: "t-05", By: "me"})
+		if f := e.until("status"); f.TaskID != "t-05" {
+			t.Errorf("after the snapshot of %q, the change is of task %s", tasks, f.TaskID)
+		}
+	}
+}
+
 // TestLostIsToldWithoutAnEvent: silence changes a machine, and so does its end.
 func TestLostIsToldWithoutAnEvent(t *testing.T) {
 	t.Parallel()

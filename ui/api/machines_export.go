@@ -37,7 +37,9 @@ func (s *Server) exportHosts(ctx context.Context, in *exportHostsIn) (*exportHos
 	if err != nil {
 		return nil, err
 	}
-	p, present := s.Picture(), s.Presenter()
+	var p *view.Picture
+	s.cfg.Cluster.View(func(st *fleet.State) { p = view.PictureOfMachines(st, machines) })
+	present := s.Presenter()
 	if in.Format == "hardware" {
 		views := make([]types.Machine, len(machines))
 		for i, m := range machines {

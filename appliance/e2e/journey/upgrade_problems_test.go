@@ -27,8 +27,7 @@ import (
 )
 
 // A cluster of the previous release has open problems, a paused rollout and a running install. Upgrading it node by
-// node loses nothing, clears no stored problem, and changes no machine's boot. A stalled network boot is the exception:
-// it rests on boot events in the nodes' memory, so it is reported as cleared once they have restarted.
+// node loses nothing, reports no problem as cleared, and changes no machine's boot.
 func TestUpgradeWithOpenProblems(t *testing.T) {
 	t.Parallel()
 	old := releasedBuild(t, previousRelease(t))
@@ -44,7 +43,7 @@ func TestUpgradeWithOpenProblems(t *testing.T) {
 		running.awaitHeldWrite()
 		macs := s.addBootCases()
 		boots := s.networkBoots(macs)
-		reported := []types.ProblemKind{types.ProblemBad, types.ProblemBMC, types.ProblemUnreachable}
+		reported := []types.ProblemKind{types.ProblemBad, types.ProblemBMC, types.ProblemUnreachable, types.ProblemStalled}
 		for _, kind := range reported {
 			events.await(fleet.ProblemRaisedEvent, kind)
 		}
@@ -67,8 +66,12 @@ func TestUpgradeWithOpenProblems(t *testing.T) {
 		events.await(fleet.ProblemClearedEvent, types.ProblemBad)
 		events.awaitDelivery()
 		for _, kind := range reported[1:] {
-			if raised, cleared := events.count(fleet.ProblemRaisedEvent, kind), events.count(fleet.ProblemClearedEvent, kind); raised != 1 || cleared != 0 {
-				t.Errorf("%s was raised %d times and cleared %d times, want 1 and 0", kind, raised, cleared)
+			if cleared := events.count(fleet.ProblemClearedEvent, kind); cleared != 0 {
+				t.Errorf("%s was reported as cleared %d times", kind, cleared)
+			}
+			// Several machines stall, and not all at once.
+			if raised := events.count(fleet.ProblemRaisedEvent, kind); raised != 1 && kind != types.ProblemStalled {
+				t.Errorf("%s was raised %d times, want once", kind, raised)
 			}
 		}
 
@@ -184,7 +187,7 @@ func (h *host) machineFacts() map[string]machineFacts {
 	for _, m := range machines {
 		facts := machineFacts{ID: m.ID, Name: m.Name, TaskID: m.TaskID, BMC: m.BMC, Phase: m.Phase, Record: m.Record, Installed: m.Installed, Protected: m.Protected}
 		for _, p := range m.Problems {
-			// The machines of addBootCases stall, because they never run what they have fetched, and a restart forgets that.
+			// The machines of addBootCases stall, because they never run what they have fetched, and a restart takes that off the list.
 			if p.Kind != types.ProblemStalled {
 				facts.Problems = append(facts.Problems, p.Kind)
 			}

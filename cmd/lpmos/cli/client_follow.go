@@ -10,21 +10,22 @@ import (
 	"github.com/lpmos/lpmos/ui/api/types"
 )
 
-// Follow passes every update to f. After a disconnect it resumes where it left off, at the same node
+// FollowFleet passes every update to f. After a disconnect it resumes where it left off, at the same node
 // or another one. It returns f's error, or nil when ctx ends.
-func Follow(ctx context.Context, c *client.Client, f func(client.Update) error) error {
-	return FollowAt(ctx, &Ring{Named: c}, f)
+func FollowFleet(ctx context.Context, nodes *Ring, f func(client.Update) error) error {
+	return follow(ctx, nodes, f, func(c *client.Client, since uint64) (*client.Watch, error) { return c.Watch(ctx, since) })
 }
 
-// FollowAt is follow among the nodes of a ring.
-func FollowAt(ctx context.Context, nodes *Ring, f func(client.Update) error) error {
+// Follow is FollowFleet with only these tasks and their machines in snapshots, since a large fleet takes megabytes.
+func Follow(ctx context.Context, nodes *Ring, tasks []string, f func(client.Update) error) error {
+	return follow(ctx, nodes, f, func(c *client.Client, since uint64) (*client.Watch, error) { return c.WatchTasks(ctx, since, tasks) })
+}
+
+func follow(ctx context.Context, nodes *Ring, f func(client.Update) error, open func(*client.Client, uint64) (*client.Watch, error)) error {
 	var since uint64
 	c := nodes.Named
 	for first := true; ; first = false {
-		w, err := c.Watch(ctx, since)
-		if err == nil {
-			err = w.Subscribe(ctx, types.Subscribe{Since: &since})
-		}
+		w, err := open(c, since)
 		if first && err != nil {
 			return err
 		}

@@ -59,7 +59,7 @@ func TestFollowGoesToAnotherNode(t *testing.T) {
 	}
 	var heard []string
 	errDone := errors.New("all was heard")
-	err = Follow(ctx, c, func(u client.Update) error {
+	err = FollowFleet(ctx, &Ring{Named: c}, func(u client.Update) error {
 		switch {
 		case u.Snapshot != nil && len(heard) > 0:
 			t.Error("a second snapshot came")

@@ -137,7 +137,7 @@ func (in *Importing) showFetching(ctx context.Context, c *client.Client) (end fu
 	go func() {
 		defer close(ended)
 		// If the socket fails, the import continues without a progress display.
-		_ = cli.Follow(watching, c, func(u client.Update) error {
+		_ = cli.Follow(watching, &cli.Ring{Named: c}, nil, func(u client.Update) error {
 			if u.Frame != nil && u.Frame.Import != nil && u.Frame.Import.Name == in.Order.Name && !u.Frame.Import.Done {
 				_, _ = fmt.Fprint(in.Progress, cli.ClearLine+cli.Transferred(u.Frame.Import.BytesRead, u.Frame.Import.BytesTotal)+" downloaded")
 			}

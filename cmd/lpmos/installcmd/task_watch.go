@@ -18,7 +18,7 @@ import (
 func watch(ctx context.Context, c *client.Client, asJSON bool, tasks []string, out io.Writer) error {
 	enc := json.NewEncoder(out)
 	printed, by := statuses{}, ""
-	return cli.Follow(ctx, c, func(u client.Update) error {
+	show := func(u client.Update) error {
 		if u.Snapshot != nil {
 			lines := printed.news(u.Snapshot, tasks)
 			if asJSON {
@@ -47,7 +47,11 @@ func watch(ctx context.Context, c *client.Client, asJSON bool, tasks []string, o
 			by = name
 		}
 		return printLines(out, u.Frame.Time, lines)
-	})
+	}
+	if len(tasks) == 0 {
+		return cli.FollowFleet(ctx, &cli.Ring{Named: c}, show)
+	}
+	return cli.Follow(ctx, &cli.Ring{Named: c}, tasks, show)
 }
 
 func printLines(out io.Writer, at time.Time, lines []string) error {

@@ -47,7 +47,7 @@ func (labCommands) Import(ctx context.Context, node *client.Client, image scenar
 }
 
 func (labCommands) Follow(ctx context.Context, node *client.Client, reach func(types.Member) *client.Client, f func(client.Update) error) error {
-	return cli.FollowAt(ctx, &cli.Ring{Named: node, Reach: reach}, f)
+	return cli.FollowFleet(ctx, &cli.Ring{Named: node, Reach: reach}, f)
 }
 
 func (labCommands) Hardware(s types.Summary) string { return installcmd.Hardware(s) }

@@ -66,7 +66,7 @@ func (w *machineWatch) run(ctx context.Context, name string) error {
 	} else if !seen && !w.json {
 		_, _ = fmt.Fprintf(cli.Folded(w.out), "%s has not been seen yet; waiting for its first request (Ctrl-C to stop)\n", w.macs[0])
 	}
-	return cli.FollowAt(ctx, w.nodes, func(u client.Update) error {
+	return cli.Follow(ctx, w.nodes, nil, func(u client.Update) error {
 		if u.Snapshot == nil && !w.concerns(u.Frame) {
 			return nil
 		}

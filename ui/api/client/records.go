@@ -46,11 +46,12 @@ func (c *Client) ImportMachines(ctx context.Context, list io.Reader, o ImportOpt
 // ExportOptions say which machines are exported, and how.
 type ExportOptions struct {
 	Format, Select, Domain string
+	Machine                string // the ID or name of the only machine to export, instead of Select
 }
 
 // ExportMachines returns a host list.
 func (c *Client) ExportMachines(ctx context.Context, o ExportOptions) ([]byte, error) {
-	q := nonEmpty(map[string]string{"format": o.Format, "select": o.Select, "domain": o.Domain})
+	q := nonEmpty(map[string]string{"format": o.Format, "select": o.Select, "domain": o.Domain, "machines": o.Machine})
 	res, err := c.open(ctx, http.MethodGet, "machines/export", q, "", nil)
 	if err != nil {
 		return nil, err

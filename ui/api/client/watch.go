@@ -4,6 +4,8 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"net/url"
+	"strings"
 
 	"github.com/coder/websocket"
 
@@ -22,8 +24,17 @@ type Watch struct{ conn *websocket.Conn }
 // Watch follows the fleet: from a snapshot on, or from since if that is not 0
 // and the node still has what came after it.
 func (c *Client) Watch(ctx context.Context, since uint64) (*Watch, error) {
+	return c.watch(ctx, sinceQuery(since))
+}
+
+// WatchTasks is Watch with only these tasks and their machines in snapshots, which may be none. Other frames are the same.
+func (c *Client) WatchTasks(ctx context.Context, since uint64, tasks []string) (*Watch, error) {
+	return c.watch(ctx, "snapshot_tasks="+url.QueryEscape(strings.Join(tasks, ","))+"&"+sinceQuery(since))
+}
+
+func (c *Client) watch(ctx context.Context, query string) (*Watch, error) {
 	u := c.base.JoinPath("/ws")
-	u.RawQuery = sinceQuery(since)
+	u.RawQuery = query
 	conn, err := c.dial(ctx, u)
 	if err != nil {
 		return nil, err

@@ -31,7 +31,7 @@ func PictureOf(s *fleet.State) *Picture {
 	return p
 }
 
-// PictureOfMachines holds only these machines, which are sorted by ID, and lets Task find the latest task of each.
+// PictureOfMachines holds only these machines, and lets Task find the latest task of each. Machine needs them sorted by ID.
 func PictureOfMachines(s *fleet.State, machines []*fleet.Machine) *Picture {
 	p := &Picture{Index: s.Index(), Machines: machines, task: make(map[string]*fleet.Task, len(machines))}
 	for _, m := range machines {

@@ -10,6 +10,7 @@ import (
 	"maps"
 	"net/http"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/coder/websocket"
@@ -43,6 +44,10 @@ func (h *Hub) ServeSocket(w http.ResponseWriter, r *http.Request) {
 	}
 	to := &feedSocket{socketLine: socketLine{timeout: h.limits.Write}, hub: h}
 	v := h.newViewer(auth.CallerOf(r.Context()), to)
+	if query := r.URL.Query(); query.Has("snapshot_tasks") {
+		v.snapshotTasks = setOf(strings.Split(query.Get("snapshot_tasks"), ","))
+		delete(v.snapshotTasks, "") // it would match every machine without a task
+	}
 	// The origin was compared above, exactly; the library's own check is by pattern.
 	options := &websocket.AcceptOptions{InsecureSkipVerify: true}
 	switch r.URL.Query().Get("view") {

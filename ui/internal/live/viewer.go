@@ -20,6 +20,8 @@ type viewer struct {
 	line
 	list bool // it gets the list view
 
+	snapshotTasks map[string]bool // if not nil, snapshots have only these tasks and their machines
+
 	wake    chan struct{} // there may be something to send
 	tickDue atomic.Bool   // it is this viewer's turn for the feed's tick
 

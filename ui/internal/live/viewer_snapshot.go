@@ -78,12 +78,21 @@ func (v *viewer) sendSnapshot(ctx context.Context) error {
 				_, err := client.Write(piece)
 				return err
 			}), pieceBytes)
-			if err := v.hub.api.WriteSnapshot(w, v.caller, s.head, p, v.subscription().has); err != nil {
+			if err := v.hub.api.WriteSnapshot(w, v.caller, s.head, p, v.snapshotFilter()); err != nil {
 				return err
 			}
 			return w.Flush()
 		})
 	})
+}
+
+// snapshotFilter selects the machines and tasks of a snapshot.
+func (v *viewer) snapshotFilter() func(taskID, machineID string) bool {
+	wants := v.subscription()
+	return func(taskID, machineID string) bool {
+		isListed := v.snapshotTasks == nil || v.snapshotTasks[taskID]
+		return isListed && wants.has(taskID, machineID)
+	}
 }
 
 // sendList sends the list's rows in parts, the rest of the snapshot, and what has changed since.
