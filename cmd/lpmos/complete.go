@@ -20,31 +20,26 @@ import (
 	"github.com/lpmos/lpmos/ui/api/types"
 )
 
-// candidates lists the values that an argument or a flag can have.
-type candidates func(context.Context) []string
+// candidates lists the values that an argument or a flag can have. It may leave out those that lack the prefix.
+type candidates func(ctx context.Context, prefix string) []string
 
 // completeValues lets the shell complete the values of arguments and flags.
 func completeValues(root *cobra.Command, node *cli.Node) {
-	machines := namesAt(node, (*client.Client).Machines, func(m types.Machine) string {
-		if cli.ShellWord.MatchString(m.Name) {
-			return m.Name
-		}
-		return m.ID
-	})
+	machines := machineNames(node)
 	tasks := namesAt(node, func(c *client.Client, ctx context.Context) ([]types.Task, error) {
 		newest, err := c.TaskPage(ctx, client.TaskFilter{}, "", 1000)
 		return newest.Tasks, err
 	}, func(t types.Task) string { return t.ID })
-	tasksAndMachines := func(ctx context.Context) []string { return append(tasks(ctx), machines(ctx)...) }
+	tasksAndMachines := tasks.and(machines)
 	nodes := namesAt(node, func(c *client.Client, ctx context.Context) ([]types.Member, error) {
 		view, err := c.Cluster(ctx)
 		return view.Members, err
 	}, func(m types.Member) string { return m.Name })
 	batches := namesAt(node, (*client.Client).Batches, func(b types.Batch) string { return b.ID })
-	batchesAndMachines := func(ctx context.Context) []string { return append(batches(ctx), machines(ctx)...) }
+	batchesAndMachines := batches.and(machines)
 	images := namesAt(node, (*client.Client).Images, func(i types.Image) string { return i.Name })
 	systems := namesAt(node, (*client.Client).Catalog, func(e types.CatalogEntry) string { return e.System })
-	installable := func(ctx context.Context) []string { return append(images(ctx), systems(ctx)...) }
+	installable := images.and(systems)
 	presets := namesAt(node, (*client.Client).Presets, func(p types.Preset) string { return p.Name })
 	profiles := namesAt(node, (*client.Client).Profiles, func(p types.Profile) string { return p.Name })
 	users := namesAt(node, (*client.Client).Users, func(u types.User) string { return u.Name })
@@ -149,7 +144,7 @@ func (list candidates) complete(cmd *cobra.Command, _ []string, prefix string) (
 	ctx, cancel := context.WithTimeout(cmd.Context(), 3*time.Second)
 	defer cancel()
 	var found []string
-	for _, value := range list(ctx) {
+	for _, value := range list(ctx, prefix) {
 		_, _, notSubnet := net.ParseCIDR(value)
 		isSafe := cli.ShellWord.MatchString(value) || notSubnet == nil
 		if strings.HasPrefix(value, prefix) && isSafe {
@@ -160,11 +155,40 @@ func (list candidates) complete(cmd *cobra.Command, _ []string, prefix string) (
 	return slices.Compact(found), cobra.ShellCompDirectiveNoFileComp
 }
 
-func oneOf(values ...string) candidates { return func(context.Context) []string { return values } }
+func (list candidates) and(more candidates) candidates {
+	return func(ctx context.Context, prefix string) []string {
+		return slices.Concat(list(ctx, prefix), more(ctx, prefix))
+	}
+}
+
+func oneOf(values ...string) candidates {
+	return func(context.Context, string) []string { return values }
+}
+
+// machineNames offers the ID of a machine whose name is not safe in a shell. The node filters, because a large fleet
+// takes seconds to list.
+func machineNames(node *cli.Node) candidates {
+	return func(ctx context.Context, prefix string) []string {
+		filter := ""
+		mayBeID := strings.HasPrefix(prefix, "m-") || strings.HasPrefix("m-", prefix)
+		if cli.ShellWord.MatchString(prefix) && !mayBeID {
+			filter = "name=" + prefix + "*"
+		}
+		matching := func(c *client.Client, ctx context.Context) ([]types.Machine, error) {
+			return c.SelectMachines(ctx, filter)
+		}
+		return namesAt(node, matching, func(m types.Machine) string {
+			if cli.ShellWord.MatchString(m.Name) {
+				return m.Name
+			}
+			return m.ID
+		})(ctx, prefix)
+	}
+}
 
 // namesAt asks the node. If that fails there are no candidates: an error would garble the line being typed.
 func namesAt[T any](node *cli.Node, fetch func(*client.Client, context.Context) ([]T, error), name func(T) string) candidates {
-	return func(ctx context.Context) (names []string) {
+	return func(ctx context.Context, _ string) (names []string) {
 		c, err := node.Client()
 		if err != nil {
 			return nil
@@ -177,7 +201,7 @@ func namesAt[T any](node *cli.Node, fetch func(*client.Client, context.Context) 
 	}
 }
 
-func interfaceNames(context.Context) (names []string) {
+func interfaceNames(context.Context, string) (names []string) {
 	all, _ := net.Interfaces() // then there are no candidates
 	for _, i := range all {
 		names = append(names, i.Name)

@@ -118,7 +118,7 @@ func (s *subject) commands() (all []request) {
 		all = append(all, s.command(line))
 	}
 	for _, line := range []string{"machine show " + aMachine, "task show " + aMachine, "task list --machine " + aMachine,
-		"inventory --host " + aMachine, "batch show BATCH"} {
+		"inventory --host " + aMachine, "batch show BATCH", "__complete machine show " + aMachine} {
 		r := s.command(line)
 		r.isSmall = true
 		all = append(all, r)
