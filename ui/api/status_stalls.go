@@ -1,7 +1,6 @@
 package api
 
 import (
-	"slices"
 	"strings"
 	"time"
 
@@ -14,42 +13,54 @@ import (
 const stallLifetime = 24 * time.Hour
 
 // unobservedStalls returns the IDs of the machines and tasks that webhooks were told are stalled, and that have shown no
-// progress since. Only the node that saw a boot knows of its stall, so a restart or a new leader would otherwise clear it.
+// progress since. Only the node that saw a boot lists its stall, so that node's restart or outage would otherwise clear it.
 func (s *Server) unobservedStalls(p *view.Picture) (ids []string) {
-	var reported fleet.ReportedProblem
+	var keys []string
 	s.cfg.Cluster.View(func(st *fleet.State) {
 		for _, problem := range fleet.ReportedProblems(st) {
-			if problem.Summary.Kind == string(types.ProblemStalled) {
-				reported = *problem
+			if problem.Summary.Kind == string(types.ProblemStalled) && !problem.Cleared {
+				keys = problem.Keys
 			}
 		}
 	})
-	if reported.Cleared || s.cfg.Now().Sub(reported.SentAt) > stallLifetime {
-		return nil
-	}
-	for _, key := range reported.Keys {
+	for _, key := range keys {
 		id, _, _ := strings.Cut(key, "/")
-		var macs []string
 		m, t := p.Machine(id), p.Task(id)
-		switch {
-		case m != nil && !isSetAside(m) && !s.hasBootedSince(m, reported.SentAt):
-			macs = m.IDs.MACs
-		case t != nil && t.Open() && t.MachineID == "":
-			macs = []string{t.TargetMAC}
-		default:
-			continue
+		isUnobserved := false
+		if m != nil {
+			stall := s.forgottenStall(m.IDs.MACs)
+			isUnobserved = stall != nil && !isSetAside(m, stall) && !s.hasBootedSince(m, stall.At)
+		} else if t != nil && t.Open() && t.MachineID == "" {
+			isUnobserved = s.forgottenStall([]string{t.TargetMAC}) != nil
 		}
-		hasEvents := func(mac string) bool { return len(s.cfg.Sightings.Of(mac)) > 0 }
-		if !slices.ContainsFunc(macs, hasEvents) {
+		if isUnobserved {
 			ids = append(ids, id)
 		}
 	}
 	return ids
 }
 
+// forgottenStall returns the stall that the boot events of these MACs end with, unless it has expired. Without events,
+// it is one without an ID that may have been lost before this node started.
+func (s *Server) forgottenStall(macs []string) *types.Stall {
+	stall := &types.Stall{At: s.Presenter().Started}
+	if events := s.events(macs); len(events) > 0 {
+		last := events[len(events)-1]
+		if last.Step != "stalled" {
+			return nil
+		}
+		stall = &types.Stall{ID: last.Stall, At: last.At}
+	}
+	if s.cfg.Now().Sub(stall.At) > stallLifetime {
+		return nil
+	}
+	return stall
+}
+
 // isSetAside reports whether a user has decided that the machine need not boot or report.
-func isSetAside(m *fleet.Machine) bool {
-	if m.Installed != nil && m.Installed.SilenceAccepted {
+func isSetAside(m *fleet.Machine, stall *types.Stall) bool {
+	mayBeSilence := stall.ID == "" || view.IsMissingReport(stall)
+	if mayBeSilence && m.Installed != nil && m.Installed.SilenceAccepted {
 		return true
 	}
 	return m.OutOfService != "" || m.Monitoring.Down == fleet.DownOrdered

@@ -8,7 +8,7 @@ import (
 	"github.com/lpmos/lpmos/ui/api/types"
 )
 
-// The node of this test has no boot events of the machine, as after a restart or a change of leader.
+// The node that saw the boot has restarted. The leader has a copy of its boot events, or has restarted too.
 func TestReportedStallEndsOnlyWithProgress(t *testing.T) {
 	t.Parallel()
 	const id = "m-02"
@@ -22,16 +22,27 @@ func TestReportedStallEndsOnlyWithProgress(t *testing.T) {
 		},
 		"a day": func(p *accounts) { p.node.Clock.Move(25 * time.Hour) },
 	} {
-		p := newPeople(t)
-		p.must(fleet.PutWebhook{Name: "chat"})
-		p.must(fleet.ReportProblem{Text: "Stalled boot", Problem: fleet.ReportedProblem{
-			Summary: fleet.ProblemSummary{Kind: "stalled", Count: 1}, Keys: []string{id + "/"}}})
-		if _, unobserved := p.s.Problems(); !unobserved["stalled/"+id] {
-			t.Fatal("the stall would be cleared without a sign of progress")
-		}
-		end(p)
-		if _, unobserved := p.s.Problems(); unobserved["stalled/"+id] {
-			t.Errorf("the stall outlasts %s", name)
+		for _, hasHistory := range []bool{false, true} {
+			p := newPeople(t)
+			p.must(fleet.PutWebhook{Name: "chat"})
+			if hasHistory {
+				mac := p.s.Picture().Machine(id).IDs.MACs[0]
+				p.node.Sightings.Add(types.Sighting{At: p.node.Clock.Tick(), MAC: mac, Kind: "tftp", Step: "served"})
+				p.node.Sightings.Add(types.Sighting{At: p.node.Clock.Tick(), MAC: mac, Kind: "stall", Step: "stalled", Stall: "loader-silent"})
+			}
+			p.must(fleet.ReportProblem{Text: "Stalled boot", Problem: fleet.ReportedProblem{
+				Summary: fleet.ProblemSummary{Kind: "stalled", Count: 1}, Keys: []string{id + "/"}}})
+			if !hasHistory {
+				p.node.Clock.Move(time.Minute)
+				p.s = backupServer(t, p.node.Config())
+			}
+			if _, unobserved := p.s.Problems(); !unobserved["stalled/"+id] {
+				t.Fatalf("with history %t: the stall would be cleared without a sign of progress", hasHistory)
+			}
+			end(p)
+			if _, unobserved := p.s.Problems(); unobserved["stalled/"+id] {
+				t.Errorf("with history %t: the stall outlasts %s", hasHistory, name)
+			}
 		}
 	}
 }

@@ -174,7 +174,7 @@ func (l Presenter) Machine(m *fleet.Machine, t *fleet.Task) types.Machine {
 	v.Phase, v.PhaseText = l.phase(m, t, v.Verdict)
 	v.ApprovedInstall = ApprovedInstall(m, t, l.Now)
 	v.Stall = l.MachineStall(m, t)
-	v.Silent = isMissingReport(v.Stall) || l.storageIsSilent(m) || m.Monitoring.OtherMAC
+	v.Silent = IsMissingReport(v.Stall) || l.storageIsSilent(m) || m.Monitoring.OtherMAC
 	v.OtherMAC = m.Monitoring.OtherMAC
 	l.addFacts(&v, m, t)
 	if fleet.IsUnrecorded(m.ID) {

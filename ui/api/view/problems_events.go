@@ -27,7 +27,7 @@ func (l Presenter) needsNoEvent(kind types.ProblemKind, m *fleet.Machine, t *fle
 // isExpectedStall reports whether the machine is down or booting, or its user data started before the upgrade.
 func (l Presenter) isExpectedStall(m *fleet.Machine, t *fleet.Task) bool {
 	stall := l.MachineStall(m, t)
-	if !isMissingReport(stall) {
+	if !IsMissingReport(stall) {
 		return false
 	}
 	isOld := stall.ID == slowUserData && !m.Monitoring.TimesUserData

@@ -33,13 +33,14 @@ func (l Presenter) MachineStall(m *fleet.Machine, t *fleet.Task) *types.Stall {
 	if stall == nil {
 		stall = l.missingReport(m, t)
 	}
-	if isMissingReport(stall) && m.Installed != nil && m.Installed.SilenceAccepted {
+	if IsMissingReport(stall) && m.Installed != nil && m.Installed.SilenceAccepted {
 		return nil
 	}
 	return stall
 }
 
-func isMissingReport(stall *types.Stall) bool {
+// IsMissingReport reports whether a stall, which may be nil, is about a report that the installed OS has not sent.
+func IsMissingReport(stall *types.Stall) bool {
 	return stall != nil && (stall.ID == neverBooted || stall.ID == slowUserData)
 }
 
