@@ -371,7 +371,7 @@ func (r *rollout) followAdvice() {
 		r.correctUserData(stop.Advice)
 		return
 	}
-	if stop.FixCommand == "" || (stop.SkipCommand != "" && r.chance(15)) {
+	if stop.FixCommand == "" || (stop.SkipCommand != "" && r.chance(15)) || r.isOffUnobserved(stop) {
 		r.skip(stop)
 		return
 	}
@@ -387,6 +387,17 @@ func (r *rollout) followAdvice() {
 	} else if r.isPaused() && bmcsWork {
 		r.fail("law 13: %q leaves the rollout stopped at %q (error: %v)", stop.FixCommand, stop.Failure, err)
 	}
+}
+
+// isOffUnobserved reports whether a member is not ready because it is off, while its BMC rejects the password. No
+// advice can name that cause, and an admin would not wait again and again.
+func (r *rollout) isOffUnobserved(stop types.RollState) bool {
+	if stop.Cause != string(fleet.StopNotReady) {
+		return false
+	}
+	h := r.hostOf[stop.MachineID]
+	power := h.record().Power
+	return h.stage == off && power.State == "unknown" && power.Kind == "password"
 }
 
 func (r *rollout) skip(stop types.RollState) {
