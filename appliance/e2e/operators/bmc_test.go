@@ -94,6 +94,7 @@ func (d driver) Power(ctx context.Context, action bmc.Action) error {
 			return d.failure(bmc.KindRefused)
 		case action == bmc.On && h.stage == off:
 			h.judgePowerOn()
+			h.noteMemberStart()
 			h.poweredOn()
 			h.start()
 		case action != bmc.On && h.stage != off:

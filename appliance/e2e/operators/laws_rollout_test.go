@@ -18,7 +18,8 @@ type member struct {
 	disturbed bool
 	skipped   bool
 	leftOut   bool
-	// restartedFor is the approved digest at its last shutdown. That build is installed even if a retry is needed.
+	// restartedFor is the approved digest when the rollout last shut it down or powered it on.
+	// That build is installed even if a retry is needed.
 	restartedFor string
 	// inSecond says that people have put it into another batch.
 	inSecond bool
@@ -44,6 +45,14 @@ func (h *host) shuttingRollout() (b *fleet.Batch) {
 		return nil
 	}
 	return b
+}
+
+// noteMemberStart covers a member that is already off at its turn, and so gets no shutdown.
+func (h *host) noteMemberStart() {
+	m := h.member
+	if m != nil && m.approved == m.rollout.digest && h.shuttingRollout() != nil {
+		m.restartedFor = m.approved
+	}
 }
 
 // judgeMemberShutdown is judgeShutdown in a rollout.
