@@ -59,7 +59,7 @@ type peer struct {
 	life   int64
 	seq    uint64
 	seen   *event.Log
-	stalls map[string]event.Stalled // by MAC
+	stalls map[string]event.Stalled // by MAC; replaced as a whole, because snapshots share it
 	heard  time.Time
 	asking bool
 	asked  time.Time
@@ -302,7 +302,7 @@ func (s *Hub) take(o *peer, n eventBatch) {
 	o.life, o.seq, o.heard = n.Life, n.Seq, s.now()
 	o.drops = n.Drops[:min(len(n.Drops), maxPeerDrops)]
 	o.dropsVersion = n.DropsVersion
-	clear(o.stalls)
+	o.stalls = map[string]event.Stalled{}
 	for _, st := range n.Stalls[:min(len(n.Stalls), maxMachines)] {
 		o.stalls[st.MAC] = st
 	}
@@ -323,11 +323,8 @@ func (s *Hub) snapshot() []peer {
 	var out []peer
 	for _, id := range slices.Sorted(maps.Keys(s.others)) {
 		o := *s.others[id]
-		o.stalls = nil
-		if s.now().Sub(o.heard) < staleAfter {
-			o.stalls = maps.Clone(s.others[id].stalls)
-		} else {
-			o.drops = nil
+		if s.now().Sub(o.heard) >= staleAfter {
+			o.stalls, o.drops = nil, nil
 		}
 		out = append(out, o)
 	}
