@@ -40,19 +40,30 @@ func (s *Server) unobservedStalls(p *view.Picture) (ids []string) {
 	return ids
 }
 
-// forgottenStall returns the stall that the boot events of these MACs end with, unless it has expired. Without events,
-// it is one without an ID that may have been lost before this node started.
+// forgottenStall returns the stall that the boot events of these MACs end with, unless it has expired.
 func (s *Server) forgottenStall(macs []string) *types.Stall {
-	stall := &types.Stall{At: s.Presenter().Started}
-	if events := s.events(macs); len(events) > 0 {
-		last := events[len(events)-1]
-		if last.Step != "stalled" {
-			return nil
-		}
-		stall = &types.Stall{ID: last.Stall, At: last.At}
-	}
-	if s.cfg.Now().Sub(stall.At) > stallLifetime {
+	stall := lastStall(s.events(macs), s.Presenter().Started)
+	if stall == nil || s.cfg.Now().Sub(stall.At) > stallLifetime {
 		return nil
+	}
+	return stall
+}
+
+// lastStall returns nil if the machine has resumed or has got its boot script. Earlier steps prove nothing, because
+// stalled firmware repeats them. If the events have no stall, it is one without an ID that was lost before this node started.
+func lastStall(events []types.Sighting, started time.Time) *types.Stall {
+	stall := &types.Stall{At: started}
+	for _, e := range events {
+		switch e.Step {
+		case "stalled":
+			stall = &types.Stall{ID: e.Stall, At: e.At}
+		case "goes-on":
+			stall = nil
+		case "script":
+			if !view.IsDiskLoop(stall) { // each round of that loop gets a script
+				stall = nil
+			}
+		}
 	}
 	return stall
 }
@@ -74,6 +85,7 @@ func (s *Server) hasBootedSince(m *fleet.Machine, at time.Time) bool {
 	if !view.HasInstalledOS(m) || m.Installed.CameUp.IsZero() {
 		return false
 	}
-	isResponding := m.Installed.UnseenSince.IsZero() && m.Monitoring.BootedAt.IsZero() && m.Monitoring.Down == ""
+	answersARP := m.Installed.Address != "" && m.Installed.UnseenSince.IsZero()
+	isResponding := answersARP && m.Monitoring.BootedAt.IsZero() && m.Monitoring.Down == ""
 	return isResponding || m.Installed.CameUp.After(at)
 }

@@ -1,6 +1,7 @@
 package api_test
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -8,14 +9,29 @@ import (
 	"github.com/lpmos/lpmos/ui/api/types"
 )
 
+func (p *accounts) bootEvent(id string, event types.Sighting) {
+	event.At, event.MAC = p.node.Clock.Tick(), p.s.Picture().Machine(id).IDs.MACs[0]
+	p.node.Sightings.Add(event)
+}
+
+func (p *accounts) reportStall(id string) {
+	p.must(fleet.PutWebhook{Name: "chat"})
+	p.must(fleet.ReportProblem{Text: "Stalled boot", Problem: fleet.ReportedProblem{
+		Summary: fleet.ProblemSummary{Kind: "stalled", Count: 1}, Keys: []string{id + "/"}}})
+}
+
+func (p *accounts) holdsStall(id string) bool {
+	_, unobserved := p.s.Problems()
+	return unobserved["stalled/"+id]
+}
+
 // The node that saw the boot has restarted. The leader has a copy of its boot events, or has restarted too.
 func TestReportedStallEndsOnlyWithProgress(t *testing.T) {
 	t.Parallel()
 	const id = "m-02"
 	for name, end := range map[string]func(*accounts){
-		"a boot event": func(p *accounts) {
-			p.node.Sightings.Add(types.Sighting{At: p.node.Clock.Tick(), MAC: p.s.Picture().Machine(id).IDs.MACs[0], Kind: "dhcp"})
-		},
+		"a boot script":          func(p *accounts) { p.bootEvent(id, types.Sighting{Kind: "http", Step: "script"}) },
+		"resuming":               func(p *accounts) { p.bootEvent(id, types.Sighting{Kind: "stall", Step: "goes-on"}) },
 		"contact with the agent": func(p *accounts) { p.node.Contact.Heard(id, p.node.Clock.Move(time.Minute)) },
 		"going out of service": func(p *accounts) {
 			p.must(fleet.PutMachines{Edits: []fleet.MachineEdit{{MachineID: id, OutOfService: new("no POST")}}})
@@ -24,25 +40,44 @@ func TestReportedStallEndsOnlyWithProgress(t *testing.T) {
 	} {
 		for _, hasHistory := range []bool{false, true} {
 			p := newPeople(t)
-			p.must(fleet.PutWebhook{Name: "chat"})
 			if hasHistory {
-				mac := p.s.Picture().Machine(id).IDs.MACs[0]
-				p.node.Sightings.Add(types.Sighting{At: p.node.Clock.Tick(), MAC: mac, Kind: "tftp", Step: "served"})
-				p.node.Sightings.Add(types.Sighting{At: p.node.Clock.Tick(), MAC: mac, Kind: "stall", Step: "stalled", Stall: "loader-silent"})
+				p.bootEvent(id, types.Sighting{Kind: "http", Step: "script"}) // of an earlier boot
+				p.bootEvent(id, types.Sighting{Kind: "stall", Step: "stalled", Stall: "offer-not-taken"})
 			}
-			p.must(fleet.ReportProblem{Text: "Stalled boot", Problem: fleet.ReportedProblem{
-				Summary: fleet.ProblemSummary{Kind: "stalled", Count: 1}, Keys: []string{id + "/"}}})
+			p.reportStall(id)
 			if !hasHistory {
 				p.node.Clock.Move(time.Minute)
 				p.s = backupServer(t, p.node.Config())
 			}
-			if _, unobserved := p.s.Problems(); !unobserved["stalled/"+id] {
+			if !p.holdsStall(id) {
 				t.Fatalf("with history %t: the stall would be cleared without a sign of progress", hasHistory)
 			}
+			p.bootEvent(id, types.Sighting{Kind: "dhcp", Step: "offer"})
+			if !p.holdsStall(id) {
+				t.Fatalf("with history %t: the firmware's retry would clear the stall", hasHistory)
+			}
 			end(p)
-			if _, unobserved := p.s.Problems(); unobserved["stalled/"+id] {
+			if p.holdsStall(id) {
 				t.Errorf("with history %t: the stall outlasts %s", hasHistory, name)
 			}
 		}
+	}
+}
+
+func TestReportedDiskLoopEndsWhenTheOSAnswers(t *testing.T) {
+	t.Parallel()
+	p := newPeople(t)
+	machines := p.s.Picture().Machines
+	m := machines[slices.IndexFunc(machines, func(m *fleet.Machine) bool { return m.Installed != nil && !m.Installed.CameUp.IsZero() })]
+	p.node.Clock.Move(time.Hour)
+	p.bootEvent(m.ID, types.Sighting{Kind: "stall", Step: "stalled", Stall: "disk-loop"})
+	p.reportStall(m.ID)
+	p.bootEvent(m.ID, types.Sighting{Kind: "http", Step: "script"})
+	if !p.holdsStall(m.ID) {
+		t.Fatal("another round of the loop would clear the stall of an OS that has never answered a probe")
+	}
+	p.must(fleet.NotePresence{Systems: []fleet.Presence{{MachineID: m.ID, TaskID: m.Installed.TaskID, Address: new("10.77.0.113")}}})
+	if p.holdsStall(m.ID) {
+		t.Error("the stall outlasts an answer of the OS")
 	}
 }
