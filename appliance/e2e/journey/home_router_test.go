@@ -40,7 +40,7 @@ done`)
 	r.importImage("debian-12", image)
 	r.run(r.lpmos("preset", "add", "home", "--image", "debian-12", "--ssh-keys", key.file+".pub"))
 
-	r.expect(r.lpmos("install", "pc1", "--erase-data", "--wait", "--dry-run"), 0,
+	r.expect(r.lpmos("install", "pc1", "--erase-data", "--wait", "--dry-run"), 1,
 		"has no driver for NIC", "lpmos install pc1 --erase-data --wait --prepare\n")
 	r.run(r.lpmos("install", "pc1", "--erase-data", "--prepare", "--wait", "--confirm", "1"))
 	guest := sshTarget{pid: r.state().Nodes[0].PID, address: r.machineNamed("pc1").Login.Address}
