@@ -354,14 +354,13 @@ func (s *Hub) Of(mac string) (out []types.Sighting) {
 
 // onceEach drops duplicate reports of a stall by several nodes.
 func onceEach(seen []types.Sighting) []types.Sighting {
-	said := map[string]time.Time{}
+	var previous types.Sighting
 	return slices.DeleteFunc(seen, func(s types.Sighting) bool {
 		if s.Kind != string(event.KindStall) {
 			return false
 		}
-		what := s.Step + s.Stall
-		again := s.At.Sub(said[what]) < sameStall
-		said[what] = s.At
+		again := s.Step == previous.Step && s.Stall == previous.Stall && s.At.Sub(previous.At) < sameStall
+		previous = s
 		return again
 	})
 }

@@ -130,6 +130,19 @@ func TestNodesTellEachOtherWhatTheySee(t *testing.T) {
 	}
 }
 
+func TestAStallThatReturnsAtOnceIsKept(t *testing.T) {
+	t.Parallel()
+	const mac = "52:54:00:00:00:01"
+	h, now := newHub(t), time.Now()
+	for i, step := range []event.Step{event.StepStalled, event.StepGoesOn, event.StepStalled} {
+		at := now.Add(time.Duration(i) * 5 * time.Second)
+		h.server.Events().Add(event.Event{At: at, MAC: mac, Kind: event.KindStall, Step: step, Stall: "no-address"})
+	}
+	if got := h.Of(mac); len(got) != 3 {
+		t.Errorf("got %v, want both stalls and the event between them", got)
+	}
+}
+
 func TestMuchThatANodeMissedIsCut(t *testing.T) {
 	t.Parallel()
 	a := newHub(t)

@@ -1,6 +1,7 @@
 package api
 
 import (
+	"slices"
 	"strings"
 	"time"
 
@@ -49,21 +50,32 @@ func (s *Server) forgottenStall(macs []string) *types.Stall {
 	return stall
 }
 
-// lastStall returns nil if the machine has resumed or has got its boot script. Earlier steps prove nothing, because
-// stalled firmware repeats them. If the events have no stall, it is one without an ID that was lost before this node started.
+// lastStall returns nil if every stalled NIC has resumed. Other events prove no progress, because a stalled machine repeats
+// them. The stall has no ID if a restart or newer events have removed its own. Its time is that of the last boot attempt,
+// or this node's start if that is later.
 func lastStall(events []types.Sighting, started time.Time) *types.Stall {
+	var open []types.Sighting
+	hasResumed := false
 	stall := &types.Stall{At: started}
 	for _, e := range events {
+		isSameNIC := func(other types.Sighting) bool { return other.MAC == e.MAC }
+		isRecent := e.At.After(started) // of earlier events, this node has only those that its peers still had
 		switch e.Step {
 		case "stalled":
-			stall = &types.Stall{ID: e.Stall, At: e.At}
+			open = append(open, e)
 		case "goes-on":
-			stall = nil
-		case "script":
-			if !view.IsDiskLoop(stall) { // each round of that loop gets a script
-				stall = nil
-			}
+			open = slices.DeleteFunc(open, isSameNIC)
+			hasResumed = isRecent
 		}
+		isFromFirmware := e.Stage != "" && e.Stage != "system"
+		if isRecent && (isFromFirmware || e.Step == "stalled") {
+			stall.At = e.At
+		}
+	}
+	if len(open) > 0 {
+		stall.ID = open[len(open)-1].Stall
+	} else if hasResumed {
+		return nil
 	}
 	return stall
 }

@@ -1,6 +1,7 @@
 package api_test
 
 import (
+	"cmp"
 	"slices"
 	"testing"
 	"time"
@@ -10,7 +11,8 @@ import (
 )
 
 func (p *accounts) bootEvent(id string, event types.Sighting) {
-	event.At, event.MAC = p.node.Clock.Tick(), p.s.Picture().Machine(id).IDs.MACs[0]
+	event.At = p.node.Clock.Tick()
+	event.MAC = cmp.Or(event.MAC, p.s.Picture().Machine(id).IDs.MACs[0])
 	p.node.Sightings.Add(event)
 }
 
@@ -30,7 +32,6 @@ func TestReportedStallEndsOnlyWithProgress(t *testing.T) {
 	t.Parallel()
 	const id = "m-02"
 	for name, end := range map[string]func(*accounts){
-		"a boot script":          func(p *accounts) { p.bootEvent(id, types.Sighting{Kind: "http", Step: "script"}) },
 		"resuming":               func(p *accounts) { p.bootEvent(id, types.Sighting{Kind: "stall", Step: "goes-on"}) },
 		"contact with the agent": func(p *accounts) { p.node.Contact.Heard(id, p.node.Clock.Move(time.Minute)) },
 		"going out of service": func(p *accounts) {
@@ -52,7 +53,8 @@ func TestReportedStallEndsOnlyWithProgress(t *testing.T) {
 			if !p.holdsStall(id) {
 				t.Fatalf("with history %t: the stall would be cleared without a sign of progress", hasHistory)
 			}
-			p.bootEvent(id, types.Sighting{Kind: "dhcp", Step: "offer"})
+			p.bootEvent(id, types.Sighting{Kind: "dhcp", Step: "offer", Stage: "pxe"})
+			p.bootEvent(id, types.Sighting{Kind: "script", Step: "script", Stage: "ipxe"})
 			if !p.holdsStall(id) {
 				t.Fatalf("with history %t: the firmware's retry would clear the stall", hasHistory)
 			}
@@ -61,6 +63,58 @@ func TestReportedStallEndsOnlyWithProgress(t *testing.T) {
 				t.Errorf("with history %t: the stall outlasts %s", hasHistory, name)
 			}
 		}
+	}
+}
+
+// After a week, the leader's copy of the boot events has nothing but the latest retries.
+func TestReportedStallLastsADayAfterTheLastRetry(t *testing.T) {
+	t.Parallel()
+	const id = "m-02"
+	p := newPeople(t)
+	p.node.Contact.Heard(id, p.node.Clock.Move(time.Hour))
+	p.reportStall(id)
+	p.node.Clock.Move(7 * 24 * time.Hour)
+	p.bootEvent(id, types.Sighting{Kind: "dhcp", Step: "offer", Stage: "pxe"})
+	if !p.holdsStall(id) {
+		t.Fatal("the stall would be cleared while the machine still retries")
+	}
+	p.node.Clock.Move(25 * time.Hour)
+	p.bootEvent(id, types.Sighting{Kind: "dhcp", Step: "ack", Stage: "system"})
+	if p.holdsStall(id) {
+		t.Error("an OS that renews its lease prolongs the stall")
+	}
+}
+
+func TestReportedStallIgnoresTheEndOfAnEarlierStall(t *testing.T) {
+	t.Parallel()
+	const id = "m-02"
+	p := newPeople(t)
+	p.bootEvent(id, types.Sighting{Kind: "stall", Step: "goes-on"}) // seen by a node that does not restart
+	p.reportStall(id)
+	p.node.Clock.Move(time.Minute)
+	p.s = backupServer(t, p.node.Config())
+	if !p.holdsStall(id) {
+		t.Error("the stall would be cleared by an event from before it")
+	}
+}
+
+func TestReportedStallEndsWhenEveryNICHasResumed(t *testing.T) {
+	t.Parallel()
+	p := newPeople(t)
+	machines := p.s.Picture().Machines
+	m := machines[slices.IndexFunc(machines, func(m *fleet.Machine) bool { return len(m.IDs.MACs) > 1 && m.Installed == nil })]
+	p.node.Clock.Move(time.Hour)
+	first, second := m.IDs.MACs[0], m.IDs.MACs[1]
+	p.bootEvent(m.ID, types.Sighting{MAC: first, Kind: "stall", Step: "stalled", Stall: "offer-not-taken"})
+	p.bootEvent(m.ID, types.Sighting{MAC: second, Kind: "stall", Step: "stalled", Stall: "offer-not-taken"})
+	p.reportStall(m.ID)
+	p.bootEvent(m.ID, types.Sighting{MAC: second, Kind: "stall", Step: "goes-on"})
+	if !p.holdsStall(m.ID) {
+		t.Fatal("one NIC would clear the stall of the other")
+	}
+	p.bootEvent(m.ID, types.Sighting{MAC: first, Kind: "stall", Step: "goes-on"})
+	if p.holdsStall(m.ID) {
+		t.Error("the stall remains after both NICs have resumed")
 	}
 }
 

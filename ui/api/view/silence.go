@@ -44,9 +44,6 @@ func IsMissingReport(stall *types.Stall) bool {
 	return stall != nil && (stall.ID == neverBooted || stall.ID == slowUserData)
 }
 
-// IsDiskLoop reports whether a stall, which may be nil, is about a machine that keeps coming back from its disk.
-func IsDiskLoop(stall *types.Stall) bool { return stall != nil && stall.ID == diskLoop }
-
 // missingReport needs only the log. Boot events tell sooner, but they are lost in a restart and after a day, and an
 // install without PXE has none.
 func (l Presenter) missingReport(m *fleet.Machine, t *fleet.Task) (stall *types.Stall) {
