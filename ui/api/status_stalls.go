@@ -29,10 +29,10 @@ func (s *Server) unobservedStalls(p *view.Picture) (ids []string) {
 		m, t := p.Machine(id), p.Task(id)
 		isUnobserved := false
 		if m != nil {
-			stall := s.forgottenStall(m.IDs.MACs)
+			stall := s.forgottenStall(m.IDs.MACs, m.EveryBoot != nil)
 			isUnobserved = stall != nil && !isSetAside(m, stall) && !s.hasBootedSince(m, stall.At)
 		} else if t != nil && t.Open() && t.MachineID == "" {
-			isUnobserved = s.forgottenStall([]string{t.TargetMAC}) != nil
+			isUnobserved = s.forgottenStall([]string{t.TargetMAC}, false) != nil
 		}
 		if isUnobserved {
 			ids = append(ids, id)
@@ -41,40 +41,35 @@ func (s *Server) unobservedStalls(p *view.Picture) (ids []string) {
 	return ids
 }
 
-// forgottenStall returns the stall that the boot events of these MACs end with, unless it has expired.
-func (s *Server) forgottenStall(macs []string) *types.Stall {
-	stall := lastStall(s.events(macs), s.Presenter().Started)
-	if stall == nil || s.cfg.Now().Sub(stall.At) > stallLifetime {
-		return nil
-	}
-	return stall
-}
-
-// lastStall returns nil if every stalled NIC has resumed. Other events prove no progress, because a stalled machine repeats
-// them. The stall has no ID if a restart or newer events have removed its own. Its time is that of the last boot attempt,
-// or this node's start if that is later.
-func lastStall(events []types.Sighting, started time.Time) *types.Stall {
+// forgottenStall returns nil if every stalled NIC has resumed, or if the stall has expired. The stall has no ID if its own
+// event is gone. Its time is that of the last boot attempt, or this node's start if that is later.
+func (s *Server) forgottenStall(macs []string, isDiskless bool) *types.Stall {
+	started, expired := s.Presenter().Started, s.cfg.Now().Add(-stallLifetime)
+	stall := &types.Stall{At: started}
 	var open []types.Sighting
 	hasResumed := false
-	stall := &types.Stall{At: started}
-	for _, e := range events {
-		isSameNIC := func(other types.Sighting) bool { return other.MAC == e.MAC }
+	for _, e := range s.events(macs) {
 		isRecent := e.At.After(started) // of earlier events, this node has only those that its peers still had
-		switch e.Step {
-		case "stalled":
-			open = append(open, e)
-		case "goes-on":
-			open = slices.DeleteFunc(open, isSameNIC)
+		// A stalled machine repeats its steps, so they prove no progress. But a diskless one may never show more than its script.
+		isProgress := e.Step == "goes-on" || isDiskless && e.Step == "script"
+		if isProgress {
+			open = slices.DeleteFunc(open, func(other types.Sighting) bool { return other.MAC == e.MAC })
 			hasResumed = isRecent
 		}
-		isFromFirmware := e.Stage != "" && e.Stage != "system"
-		if isRecent && (isFromFirmware || e.Step == "stalled") {
+		if e.Step == "stalled" {
+			open = append(open, e)
+			hasResumed = false
+		}
+		isAttempt := e.Step == "stalled" || e.Stage != "" && e.Stage != "system"
+		if isRecent && isAttempt {
 			stall.At = e.At
 		}
 	}
+	// A stall expires without an event.
+	open = slices.DeleteFunc(open, func(e types.Sighting) bool { return e.At.Before(expired) })
 	if len(open) > 0 {
 		stall.ID = open[len(open)-1].Stall
-	} else if hasResumed {
+	} else if hasResumed || stall.At.Before(expired) {
 		return nil
 	}
 	return stall
@@ -92,6 +87,9 @@ func isSetAside(m *fleet.Machine, stall *types.Stall) bool {
 // hasBootedSince reports whether the machine's agent or its installed OS has run after a time.
 func (s *Server) hasBootedSince(m *fleet.Machine, at time.Time) bool {
 	if m.ReportedAt.After(at) || s.cfg.Contact.LastContact(m.ID).After(at) {
+		return true
+	}
+	if m.LastBoot != nil && m.LastBoot.CameUp != nil && m.LastBoot.CameUp.At.After(at) {
 		return true
 	}
 	if !view.HasInstalledOS(m) || m.Installed.CameUp.IsZero() {

@@ -22,6 +22,11 @@ func (p *accounts) reportStall(id string) {
 		Summary: fleet.ProblemSummary{Kind: "stalled", Count: 1}, Keys: []string{id + "/"}}})
 }
 
+func machineWithTwoNICs(p *accounts) *fleet.Machine {
+	machines := p.s.Picture().Machines
+	return machines[slices.IndexFunc(machines, func(m *fleet.Machine) bool { return len(m.IDs.MACs) > 1 && m.Installed == nil })]
+}
+
 func (p *accounts) holdsStall(id string) bool {
 	_, unobserved := p.s.Problems()
 	return unobserved["stalled/"+id]
@@ -101,8 +106,7 @@ func TestReportedStallIgnoresTheEndOfAnEarlierStall(t *testing.T) {
 func TestReportedStallEndsWhenEveryNICHasResumed(t *testing.T) {
 	t.Parallel()
 	p := newPeople(t)
-	machines := p.s.Picture().Machines
-	m := machines[slices.IndexFunc(machines, func(m *fleet.Machine) bool { return len(m.IDs.MACs) > 1 && m.Installed == nil })]
+	m := machineWithTwoNICs(p)
 	p.node.Clock.Move(time.Hour)
 	first, second := m.IDs.MACs[0], m.IDs.MACs[1]
 	p.bootEvent(m.ID, types.Sighting{MAC: first, Kind: "stall", Step: "stalled", Stall: "offer-not-taken"})
@@ -115,6 +119,53 @@ func TestReportedStallEndsWhenEveryNICHasResumed(t *testing.T) {
 	p.bootEvent(m.ID, types.Sighting{MAC: first, Kind: "stall", Step: "goes-on"})
 	if p.holdsStall(m.ID) {
 		t.Error("the stall remains after both NICs have resumed")
+	}
+}
+
+func TestReportedStallIgnoresAnExpiredStallOfAnotherNIC(t *testing.T) {
+	t.Parallel()
+	p := newPeople(t)
+	m := machineWithTwoNICs(p)
+	p.bootEvent(m.ID, types.Sighting{MAC: m.IDs.MACs[1], Kind: "stall", Step: "stalled", Stall: "offer-not-taken"})
+	p.node.Clock.Move(72 * time.Hour)
+	p.bootEvent(m.ID, types.Sighting{Kind: "stall", Step: "stalled", Stall: "offer-not-taken"})
+	p.reportStall(m.ID)
+	if !p.holdsStall(m.ID) {
+		t.Fatal("the new stall is not held")
+	}
+	p.bootEvent(m.ID, types.Sighting{Kind: "stall", Step: "goes-on"})
+	if p.holdsStall(m.ID) {
+		t.Error("the stall remains because of a NIC that has been silent for days")
+	}
+}
+
+// The agent does not run on these machines, and they have no OS that a node probes.
+func TestReportedStallEndsWithABootProfile(t *testing.T) {
+	t.Parallel()
+	const id = "m-02"
+	for name, boot := range map[string]func(*accounts){
+		"diskless": func(p *accounts) {
+			p.must(fleet.SetEveryBoot{MachineID: id, Profile: "live", Token: "every"})
+			p.bootEvent(id, types.Sighting{Kind: "script", Step: "script", Stage: "ipxe"})
+		},
+		"a report from the booted OS": func(p *accounts) {
+			p.must(fleet.AskBoot{ID: "b-1", MachineID: id, Profile: "live", Token: "once"})
+			p.must(fleet.TakeBoot{MAC: p.s.Picture().Machine(id).IDs.MACs[0], ID: "b-1"})
+			p.must(fleet.ReportUp{PhoneToken: "once"})
+		},
+	} {
+		p := newPeople(t)
+		p.must(fleet.PutProfile{Profile: fleet.Profile{Name: "live", Kind: fleet.ProfileScript, Script: "#!ipxe\n"}})
+		p.node.Clock.Move(time.Hour)
+		p.bootEvent(id, types.Sighting{Kind: "stall", Step: "stalled", Stall: "offer-not-taken"})
+		p.reportStall(id)
+		if !p.holdsStall(id) {
+			t.Fatalf("%s: the stall is not held", name)
+		}
+		boot(p)
+		if p.holdsStall(id) {
+			t.Errorf("%s: the stall remains after the machine has booted", name)
+		}
 	}
 }
 
