@@ -15,7 +15,8 @@ build/cloud-init-13: | build/tools/mkroot
 	mv $@.new/only $@ && rm -rf $@.new
 
 # Containers that boot a Debian release with its own systemd and cloud-init. Their setuid programs get no updates.
-build/first-boot/%: | build/tools/mkroot
+# The targets are named, or make would prefer the rule for build/images/%.raw to the next one while they are missing.
+build/first-boot/bookworm build/first-boot/trixie: build/first-boot/%: | build/tools/mkroot
 	install -d -m 700 $(@D)
 	rm -rf $@.new
 	build/tools/mkroot $* $@.new --format=directory --variant=apt --dpkgopt=force-unsafe-io \
