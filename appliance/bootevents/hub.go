@@ -20,6 +20,7 @@ import (
 	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/netboot"
 	"github.com/lpmos/lpmos/netboot/event"
+	"github.com/lpmos/lpmos/netboot/pxe"
 	"github.com/lpmos/lpmos/ui/api/types"
 )
 
@@ -94,7 +95,7 @@ func NewServer(c netboot.Config) (*netboot.Server, *Hub, error) {
 
 func eventView(s event.Event, node string) types.Sighting {
 	return types.Sighting{At: s.At, MAC: s.MAC, Kind: string(s.Kind), Text: s.Text, Step: string(s.Step), Stage: string(s.Stage),
-		File: s.File, Stall: s.Stall, Hint: s.Hint, Node: node}
+		File: s.File, Stall: s.Stall, Hint: s.Hint, Node: node, BootsProfile: s.Action == pxe.BootProfile}
 }
 
 func stallView(s event.Stall, node string) *types.Stall {

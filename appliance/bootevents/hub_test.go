@@ -13,6 +13,7 @@ import (
 	"github.com/lpmos/lpmos/netboot"
 	"github.com/lpmos/lpmos/netboot/bootfile"
 	"github.com/lpmos/lpmos/netboot/event"
+	"github.com/lpmos/lpmos/netboot/pxe"
 	"github.com/lpmos/lpmos/ui/api/types"
 )
 
@@ -140,6 +141,15 @@ func TestAStallThatReturnsAtOnceIsKept(t *testing.T) {
 	}
 	if got := h.Of(mac); len(got) != 3 {
 		t.Errorf("got %v, want both stalls and the event between them", got)
+	}
+}
+
+func TestOnlyTheScriptOfAProfileBootsAProfile(t *testing.T) {
+	t.Parallel()
+	for action, want := range map[pxe.Action]bool{pxe.BootProfile: true, pxe.BootLocal: false, "": false} {
+		if got := eventView(event.Event{Step: event.StepScript, Action: action}, "").BootsProfile; got != want {
+			t.Errorf("action %q: got %t", action, got)
+		}
 	}
 }
 

@@ -29,10 +29,10 @@ func (s *Server) unobservedStalls(p *view.Picture) (ids []string) {
 		m, t := p.Machine(id), p.Task(id)
 		isUnobserved := false
 		if m != nil {
-			stall := s.forgottenStall(m.IDs.MACs, m.EveryBoot != nil)
+			stall := s.forgottenStall(m.IDs.MACs)
 			isUnobserved = stall != nil && !isSetAside(m, stall) && !s.hasBootedSince(m, stall.At)
 		} else if t != nil && t.Open() && t.MachineID == "" {
-			isUnobserved = s.forgottenStall([]string{t.TargetMAC}, false) != nil
+			isUnobserved = s.forgottenStall([]string{t.TargetMAC}) != nil
 		}
 		if isUnobserved {
 			ids = append(ids, id)
@@ -43,36 +43,46 @@ func (s *Server) unobservedStalls(p *view.Picture) (ids []string) {
 
 // forgottenStall returns nil if every stalled NIC has resumed, or if the stall has expired. The stall has no ID if its own
 // event is gone. Its time is that of the last boot attempt, or this node's start if that is later.
-func (s *Server) forgottenStall(macs []string, isDiskless bool) *types.Stall {
-	started, expired := s.Presenter().Started, s.cfg.Now().Add(-stallLifetime)
+func (s *Server) forgottenStall(macs []string) *types.Stall {
+	started, now := s.Presenter().Started, s.cfg.Now()
 	stall := &types.Stall{At: started}
 	var open []types.Sighting
+	lastAttempt := map[string]time.Time{} // by MAC
+	dropExpired := func(at time.Time) {   // no event tells that a stall has expired
+		open = slices.DeleteFunc(open, func(e types.Sighting) bool { return at.Sub(lastAttempt[e.MAC]) > stallLifetime })
+	}
 	hasResumed := false
 	for _, e := range s.events(macs) {
+		dropExpired(e.At)
 		isRecent := e.At.After(started) // of earlier events, this node has only those that its peers still had
-		// A stalled machine repeats its steps, so they prove no progress. But a diskless one may never show more than its script.
-		isProgress := e.Step == "goes-on" || isDiskless && e.Step == "script"
-		if isProgress {
+		switch {
+		case e.Step == "stalled":
+			open = append(open, e)
+			hasResumed = false
+		case e.Step == "goes-on", e.BootsProfile: // a stalled machine repeats the other steps, so they prove no progress
 			open = slices.DeleteFunc(open, func(other types.Sighting) bool { return other.MAC == e.MAC })
 			hasResumed = isRecent
 		}
-		if e.Step == "stalled" {
-			open = append(open, e)
-			hasResumed = false
-		}
-		isAttempt := e.Step == "stalled" || e.Stage != "" && e.Stage != "system"
-		if isRecent && isAttempt {
-			stall.At = e.At
+		if isBootAttempt(e) {
+			lastAttempt[e.MAC] = e.At
+			if isRecent {
+				stall.At = e.At
+			}
 		}
 	}
-	// A stall expires without an event.
-	open = slices.DeleteFunc(open, func(e types.Sighting) bool { return e.At.Before(expired) })
+	dropExpired(now)
 	if len(open) > 0 {
 		stall.ID = open[len(open)-1].Stall
-	} else if hasResumed || stall.At.Before(expired) {
+	} else if hasResumed || now.Sub(stall.At) > stallLifetime {
 		return nil
 	}
 	return stall
+}
+
+// isBootAttempt excludes the DHCP requests of an OS, which go on as long as it runs.
+func isBootAttempt(e types.Sighting) bool {
+	isFromFirmware := e.Stage != "" && e.Stage != "system"
+	return isFromFirmware || e.Step == "stalled"
 }
 
 // isSetAside reports whether a user has decided that the machine need not boot or report.

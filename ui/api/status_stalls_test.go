@@ -139,6 +139,22 @@ func TestReportedStallIgnoresAnExpiredStallOfAnotherNIC(t *testing.T) {
 	}
 }
 
+func TestReportedStallOfANICThatStillRetriesDoesNotExpire(t *testing.T) {
+	t.Parallel()
+	p := newPeople(t)
+	m := machineWithTwoNICs(p)
+	p.node.Clock.Move(time.Hour)
+	p.bootEvent(m.ID, types.Sighting{Kind: "stall", Step: "stalled", Stall: "offer-not-taken"})
+	p.reportStall(m.ID)
+	p.node.Clock.Move(20 * time.Hour)
+	p.bootEvent(m.ID, types.Sighting{Kind: "dhcp", Step: "offer", Stage: "pxe"})
+	p.bootEvent(m.ID, types.Sighting{MAC: m.IDs.MACs[1], Kind: "stall", Step: "goes-on"})
+	p.node.Clock.Move(5 * time.Hour)
+	if !p.holdsStall(m.ID) {
+		t.Error("the stall would be cleared five hours after its last retry")
+	}
+}
+
 // The agent does not run on these machines, and they have no OS that a node probes.
 func TestReportedStallEndsWithABootProfile(t *testing.T) {
 	t.Parallel()
@@ -147,6 +163,10 @@ func TestReportedStallEndsWithABootProfile(t *testing.T) {
 		"diskless": func(p *accounts) {
 			p.must(fleet.SetEveryBoot{MachineID: id, Profile: "live", Token: "every"})
 			p.bootEvent(id, types.Sighting{Kind: "script", Step: "script", Stage: "ipxe"})
+			if !p.holdsStall(id) {
+				t.Error("a script that refuses the profile would clear the stall")
+			}
+			p.bootEvent(id, types.Sighting{Kind: "script", Step: "script", Stage: "ipxe", BootsProfile: true})
 		},
 		"a report from the booted OS": func(p *accounts) {
 			p.must(fleet.AskBoot{ID: "b-1", MachineID: id, Profile: "live", Token: "once"})

@@ -14,6 +14,8 @@ type Sighting struct {
 	Stall string    `json:"stall,omitempty" doc:"If this event marks a boot stalling or resuming, the reason code of the stall, such as loader-silent"`
 	Hint  string    `json:"hint,omitempty" doc:"Suggested fix"`
 	Node  string    `json:"node,omitempty" doc:"Node that observed the event, if not this node"`
+
+	BootsProfile bool `json:"-"` // the event is the script of a boot profile
 }
 
 // Stall is why a machine makes no progress, as far as the network shows.
