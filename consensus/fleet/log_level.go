@@ -44,12 +44,14 @@ const (
 	// LevelDefaults has encrypted installs that clear their disks first, and static addresses with their network's DHCP options.
 	// It also has the short wait of machines that came unasked, and approvals in advance without a reboot.
 	LevelDefaults = 10
+	// LevelHistory has the rules that follow release 0.9.0.
+	LevelHistory = 11
 
 	// Level is the highest level that this build supports.
-	Level = LevelDefaults
+	Level = LevelHistory
 	// OldestLevel is the level of the previous release, and the lowest at which this build accepts changes. The rules
 	// of lower levels only apply what older releases have written.
-	OldestLevel = LevelOutages
+	OldestLevel = LevelDefaults
 )
 
 // RaiseLevel moves the cluster to a level that all of its nodes support. It does nothing if the

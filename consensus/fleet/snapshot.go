@@ -12,7 +12,8 @@ import (
 // snapshotVersion is raised when an older node would misread a snapshot. A state that uses nothing
 // new is written in the older version, which allows a downgrade.
 const (
-	snapshotVersion    = 12
+	snapshotVersion    = 13
+	snapshotNoHistory  = 12 // has the rules below LevelHistory
 	snapshotNoDefaults = 11 // has the rules below LevelDefaults
 	snapshotNoOutages  = 10 // has the rules below LevelOutages
 	snapshotUnobserved = 9  // has the rules below LevelObserved
@@ -97,8 +98,10 @@ func (sn *Snapshot) level() int {
 // fields.
 func (sn *Snapshot) version() int {
 	switch level := sn.level(); {
-	case level >= LevelDefaults:
+	case level >= LevelHistory:
 		return snapshotVersion
+	case level >= LevelDefaults:
+		return snapshotNoHistory
 	case level >= LevelOutages:
 		return snapshotNoDefaults
 	case level >= LevelObserved:

@@ -16,14 +16,9 @@ func newNamer(st *fleet.State, pattern string) (*fleet.Namer, error) {
 	if err != nil {
 		return nil, err
 	}
-	// An older node would leave out the machines that this one names, with the same preset.
-	tooEarly := st.CheckLevel(fleet.LevelDefaults, "name machines by their switch and port")
 	names.WithoutLabel = func(m *fleet.Machine, key string) (string, error) {
 		if key != "switch" && key != "port" {
 			return "", nil
-		}
-		if tooEarly != nil {
-			return "", tooEarly
 		}
 		return bootCableName(m, key)
 	}

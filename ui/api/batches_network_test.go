@@ -113,20 +113,6 @@ func TestNoneAndSearchAreChecked(t *testing.T) {
 	r.ask("PUT /presets/web", "{"+form+"}", 200, form)
 }
 
-func TestNoneAndSearchWaitForTheUpgrade(t *testing.T) {
-	t.Parallel()
-	node := apitest.NewNodeAt(fleet.LevelOutages)
-	server, err := api.New(node.Config())
-	if err != nil {
-		t.Fatal(err)
-	}
-	r := batchRack{t, node, server, apitest.Anna}
-	r.propose(fleet.PutNode{Node: fleet.Node{ID: "old", Name: "old", Level: fleet.LevelOutages}})
-	for _, form := range []string{`"gateway":"none"`, `"dns":["none"]`, `"search":["lab.example"]`} {
-		r.ask("PUT /presets/web", `{"network":{"static":true,`+form+`}}`, 409, "first upgrade these nodes: old")
-	}
-}
-
 func TestAnApprovedPlanKeepsItsNetworkWhenTheServedOneChanges(t *testing.T) {
 	r := newServedRack(t, 1)
 	r.propose(fleet.PutMachines{Edits: []fleet.MachineEdit{{MachineID: "m0", Address: new("10.77.0.10")}}})

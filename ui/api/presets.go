@@ -161,7 +161,7 @@ func (s *Server) deletePreset(ctx context.Context, in *presetName) (*nothing, er
 // checkSettings tidies settings, and refuses those that no machine could use.
 func (s *Server) checkSettings(set fleet.Settings) (fleet.Settings, error) {
 	set, err := tidySettings(set)
-	if err := cmp.Or(err, set.Check(), s.checkNetworkLevel(set.Network)); err != nil {
+	if err := cmp.Or(err, set.Check()); err != nil {
 		return set, err
 	}
 	_, err = firstBoot(set.UserData, set.NetworkConfig)

@@ -5,19 +5,7 @@ import (
 
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/consensus/fleet/planner"
-	"github.com/lpmos/lpmos/consensus/fleet/settings"
 )
-
-// checkNetworkLevel refuses the parts of a form that nodes of the previous release would drop. The form may be nil.
-func (s *Server) checkNetworkLevel(form *fleet.NetworkForm) (err error) {
-	if form == nil || (len(form.Search) == 0 && form.Gateway != settings.None && !settings.IsNone(form.DNS)) {
-		return nil
-	}
-	s.cfg.Cluster.View(func(st *fleet.State) {
-		err = st.CheckLevel(fleet.LevelDefaults, "set search domains, or use none in the network settings")
-	})
-	return err
-}
 
 // withStaticImplied lets a gateway amend machines that keep a static address. For any other machine, a gateway still
 // needs static. The form and the machines may be nil.

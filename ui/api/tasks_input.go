@@ -25,7 +25,7 @@ func (s *Server) order(w types.TaskRequest) (cmd fleet.CreateTask, m *fleet.Mach
 	if spec.Settings, err = tidySettings(spec.Settings); err != nil {
 		return cmd, nil, err
 	}
-	if err := cmp.Or(s.checkNetworkLevel(spec.Network), spec.Network.CheckChanges(nil)); err != nil {
+	if err := spec.Network.CheckChanges(nil); err != nil {
 		return cmd, nil, err
 	}
 	if m, cmd.TargetMAC, err = s.target(w); err != nil {
