@@ -60,8 +60,8 @@ func TestAHostThatCannotBuildGetsOneSentence(t *testing.T) {
 
 func TestTheQuickTestsNeedOnlyARecentGo(t *testing.T) {
 	for version, want := range map[string]bool{
-		"go1.26.10": true, "go1.27.3 X:nodwarf5": true, "go1.27.3-X:nodwarf5": true, "go1.28rc1": true, "devel go1.29-abcdef": true,
-		"go1.9.7": false, "go1.26rc1": false, "go1.26.1": false, "unknown": false,
+		"go1.27.10": true, "go1.27.3 X:nodwarf5": true, "go1.27.3-X:nodwarf5": true, "go1.28rc1": true, "devel go1.29-abcdef": true,
+		"go1.9.7": false, "go1.26rc1": false, "go1.26.10": false, "unknown": false,
 	} {
 		out, err := buildDeps(t, "test", map[string]string{"go": "echo " + version})
 		if got := err == nil; got != want {
