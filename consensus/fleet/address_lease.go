@@ -51,7 +51,7 @@ func (b ExtendLease) apply(s *State, c Command) (any, error) {
 }
 
 // EndLease frees an address before its long lease expires. Either the NIC has taken another address, or a user has
-// confirmed that the NIC no longer uses this address.
+// confirmed that the NIC no longer uses this address. From LevelHistory, a user can also end a short lease.
 type EndLease struct {
 	MAC, Address string
 	ByHand       bool `json:",omitempty"`
@@ -59,6 +59,9 @@ type EndLease struct {
 
 func (b EndLease) apply(s *State, c Command) (any, error) {
 	l := s.longLeases[b.Address]
+	if l == nil && b.ByHand && s.level >= LevelHistory {
+		s.endShortLease(b.Address, c)
+	}
 	if l == nil || l.MAC != b.MAC {
 		return nil, nil
 	}
@@ -67,18 +70,23 @@ func (b EndLease) apply(s *State, c Command) (any, error) {
 	}
 	s.dropLease(l)
 	if m := s.MachineByMAC(l.MAC); m != nil && !m.Left[l.Address].IsZero() { // it has no short lease either
-		next := *m
-		next.Left = maps.Clone(m.Left)
-		delete(next.Left, l.Address)
-		if len(next.Left) == 0 {
-			next.Left = nil
-		}
-		s.putMachine(&next, EventMachine)
+		s.forgetLeft(m, l.Address)
 	}
 	if b.ByHand {
 		s.record(c, audit.Record{By: c.Actor}, audit.Fact{Kind: "machine.lease_released", Args: audit.Args{"address": l.Address, "mac": l.MAC}})
 	}
 	return nil, nil
+}
+
+// forgetLeft notes that a machine no longer uses an address that it has lost.
+func (s *State) forgetLeft(m *Machine, ip string) {
+	next := *m
+	next.Left = maps.Clone(m.Left)
+	delete(next.Left, ip)
+	if len(next.Left) == 0 {
+		next.Left = nil
+	}
+	s.putMachine(&next, EventMachine)
 }
 
 // KeepBMCAddresses reserves the leased addresses of registered BMCs, so that every node serves them.

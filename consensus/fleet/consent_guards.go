@@ -28,6 +28,7 @@ var guards = []struct {
 	{LevelHosts, labelAddressesAreFree},
 	{LevelHosts, imageIsCurrent},
 	{LevelHosts, rolloutCanRestart},
+	{LevelHistory, recordedAddressesAreFree},
 }
 
 func (s *State) checkGuards(a *candidate) error {

@@ -89,6 +89,9 @@ func (s *State) completeErase(t *Task, m *Machine, at time.Time) {
 		if s.level >= LevelPlans {
 			m.listErasedDisks(t.erasedDisks(earlier))
 		}
+		if s.level >= LevelHistory {
+			s.endLeasesOfErased(m, t)
+		}
 	}
 	t.log(at, "erased "+plain.Count(len(p.Disks), "disk")+" with method "+string(t.Plan.Erasure.Method))
 }

@@ -83,12 +83,17 @@ func (m *Machine) TargetMAC() string {
 // RunsAgent reports whether the machine's agent waits for work, so that a plan can be approved.
 func (m *Machine) RunsAgent() bool { return m.SessionHash != "" && !m.AgentDone && m.Inventory != nil }
 
-// CheckFree refuses a task for a machine that is put aside or due to boot a profile. m may be nil.
+// CheckFree refuses a task for a machine that is put aside or due to boot a profile, and an install on a machine whose
+// address is blocked. m may be nil.
 func (s *State) CheckFree(m *Machine, set Settings, at time.Time) error {
 	if m == nil {
 		return nil
 	}
-	return cmp.Or(checkAllowed(set, m), s.notAsked(m.TargetMAC(), at))
+	err := cmp.Or(checkAllowed(set, m), s.notAsked(m.TargetMAC(), at))
+	if err != nil || set.OnlyErases() {
+		return err
+	}
+	return s.CheckAddressesAreFree(m, at)
 }
 
 // attach binds a task to its machine, if known, and sets its status: with a waiting agent, or in advance,

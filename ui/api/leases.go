@@ -92,6 +92,11 @@ func (s *Server) releaseLease(ctx context.Context, in *leaseAddress) (*struct{ B
 		if long != nil && !st.IsRenewed(long) {
 			resting = new(restingLease(st, long))
 		}
+		former := st.FormerUser(addr.String(), s.cfg.Now())
+		if long == nil && former != nil && st.Level() >= fleet.LevelHistory {
+			resting = &types.Lease{Address: addr.String(), State: shared.LeaseResting, MAC: former.TargetMAC(),
+				MachineID: former.ID, Machine: former.Name, Why: "a previous lease may still be in use"}
+		}
 	})
 	if resting != nil { // every node knows this one
 		_, err := s.cfg.Cluster.Propose(ctx, fleet.EndLease{MAC: resting.MAC, Address: resting.Address, ByHand: true})

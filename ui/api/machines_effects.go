@@ -60,9 +60,22 @@ func (s *Server) forgetStep(a types.MachinesAction, m *fleet.Machine) step {
 		return step{leftOut: why}
 	}
 	planned := step{command: fleet.DeleteMachine{MachineID: m.ID}}
-	if a.DryRun && !m.Protected && s.Presenter().AgentResponds(m) {
-		planned.warning = "the agent is running, so the machine reappears at once as a new machine; power it off first"
+	if !a.DryRun || m.Protected {
+		return planned
 	}
+	var warnings []string
+	if s.Presenter().AgentResponds(m) {
+		warnings = append(warnings, "the agent is running, so the machine reappears at once as a new machine; power it off first")
+	}
+	s.cfg.Cluster.View(func(st *fleet.State) {
+		for _, l := range st.LongLeasesOfOS(m) {
+			if s.cfg.Now().Before(l.FreeAt()) {
+				warnings = append(warnings, "its lease blocks "+l.Address+" until "+l.FreeAt().Format("2006-01-02 15:04 MST")+
+					"; when the forgotten machine no longer uses the address, run lpmos lease release "+l.Address)
+			}
+		}
+	})
+	planned.warning = strings.Join(warnings, "; ")
 	return planned
 }
 

@@ -96,6 +96,7 @@ func (s *Server) checkInstallOn(d *batchDraft, req types.AllocationCheck, member
 		if len(reasons) > 0 && !req.Install.AllowLockout {
 			err = errors.New(types.LockoutProblem(reasons))
 		}
+		err = cmp.Or(err, d.state.CheckAddressesAreFree(m, s.cfg.Now()))
 		if err != nil {
 			firstErr = cmp.Or(firstErr, err)
 			continue

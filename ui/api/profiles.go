@@ -247,7 +247,12 @@ func (s *Server) bootPlan(machine, profile, disk string, alsoDisks []string) (*f
 	if n := m.NextBoot; n != nil && n.Profile == p.Name && !n.WantsBoot() {
 		disk, alsoDisks = n.Disk, n.AlsoDisks // a second person approves what the first has asked for
 	}
-	s.cfg.Cluster.View(func(st *fleet.State) { plan, err = st.ProfilePlan(m, p, disk, alsoDisks...) })
+	s.cfg.Cluster.View(func(st *fleet.State) {
+		plan, err = st.ProfilePlan(m, p, disk, alsoDisks...)
+		if err == nil {
+			err = st.CheckAddressesAreFree(m, s.cfg.Now())
+		}
+	})
 	switch {
 	case fleet.ErrorCode(err) == fleet.Invalid:
 		return nil, types.Preview{}, err

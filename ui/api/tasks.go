@@ -321,6 +321,9 @@ func (s *Server) planFor(cmd fleet.CreateTask, m *fleet.Machine) (types.Preview,
 		if err == nil && m != nil && m.OutOfService != "" {
 			err = st.CheckFree(m, cmd.Spec.Settings, s.cfg.Now())
 		}
+		if err == nil && m != nil && !cmd.Spec.OnlyErases() {
+			err = st.CheckAddressesAreFree(m, s.cfg.Now())
+		}
 		if err == nil && m != nil {
 			plan, err = st.MakePlan(m, cmd.Spec, st.Image(cmd.Spec.ImageName()))
 		}

@@ -104,6 +104,11 @@ func (l *lan) renew(h *host) {
 	l.say("%s asks for %s on %s; error: %v", h.name, address, time.Now().Format(time.DateOnly), err)
 	other := l.lastUser[address]
 	isTaken := other != h && l.leases[other].uses(address)
+	l.leader().View(func(s *fleet.State) {
+		if isTaken && s.CheckAddressesAreFree(s.MachineByMAC(h.mac), time.Now()) == nil {
+			l.fail("law 15: %s may be installed with %s, which %s still uses", h.name, address, other.name)
+		}
+	})
 	if err != nil {
 		if isTaken {
 			l.count(addressWithheld)

@@ -76,7 +76,8 @@ func approvedText(install *types.ApprovedInstall) string {
 func machineForget(node *cli.Node) *cobra.Command {
 	return &cobra.Command{Use: "forget MACHINE", Short: "Remove a machine from the inventory", Args: cli.Exactly(1, "a machine ID, name, MAC address or serial number"),
 		Long: "Removes a machine's record, labels, hardware history, IP addresses and BMC password. The machine must have no open task. " +
-			"Its disks are not changed; to wipe them, use lpmos erase. If " +
+			"Its disks are not changed; to wipe them, use lpmos erase. An address that its OS has leased stays blocked until the lease " +
+			"expires or you run lpmos lease release. If " +
 			"the machine PXE boots again, it appears as a new machine. A machine that runs the agent reappears at once. " +
 			"The recovery keys of an encrypted machine are kept; see lpmos machine recovery-key.\n\n" +
 			"--select leaves out protected and out-of-service machines. Confirmation is required for several machines or --select, " +
