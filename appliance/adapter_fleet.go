@@ -33,7 +33,7 @@ func (f fleetAdapter) Decide(_ context.Context, m netboot.Machine) netboot.Decis
 	var keeps2019 bool
 	look := func() {
 		f.cluster.View(func(s *fleet.State) {
-			d = s.BootAt(m.MAC, f.now())
+			d = s.NetbootAt(m.MAC, f.now())
 			known = s.Machine(d.MachineID)
 			keeps2019 = known != nil && s.Keeps2019(known)
 			if t = s.TaskForMAC(m.MAC); t != nil {

@@ -32,10 +32,12 @@ func (s *Server) verdict(mac, session string, r *http.Request) (wire.ApprovalRes
 	var t *fleet.Task
 	var boot fleet.BootDecision
 	var cluster fleet.Cluster
+	var isRequested bool
 	s.cfg.Cluster.View(func(st *fleet.State) {
 		m = st.MachineBySession(session)
 		if m != nil {
 			t, boot = st.Task(m.TaskID), st.BootAt(mac, s.cfg.Now())
+			isRequested = st.IsAgentRequested(m, s.cfg.Now())
 		}
 		if c := st.Cluster(); c != nil {
 			cluster = *c
@@ -56,7 +58,7 @@ func (s *Server) verdict(mac, session string, r *http.Request) (wire.ApprovalRes
 	case boot.Action == fleet.BootAgent && s.needsNewReport(m.NextBoot):
 		o = orderTo(wire.VerdictReport, boot.Reason)
 	case boot.Action == fleet.BootLocal:
-		o = s.orderToLeave(m, t, boot)
+		o = s.orderToLeave(m, t, boot, isRequested)
 	default:
 		o = s.orderToStay(t)
 	}
@@ -144,8 +146,8 @@ func (s *Server) needsNewReport(n *fleet.NextBoot) bool {
 }
 
 // orderToLeave sends a machine to its own disk. After a failure that wrote nothing, people get as long to
-// retry as they get to create a task for a machine that they have asked for.
-func (s *Server) orderToLeave(m *fleet.Machine, t *fleet.Task, boot fleet.BootDecision) order {
+// retry as they get to create a task for a machine that they have asked for. isRequested is State.IsAgentRequested.
+func (s *Server) orderToLeave(m *fleet.Machine, t *fleet.Task, boot fleet.BootDecision, isRequested bool) order {
 	if t != nil && t.Error != nil {
 		left := t.FinishedAt.Add(s.cfg.ReleaseAfter).Sub(s.cfg.Now())
 		if left > 0 {
@@ -153,7 +155,7 @@ func (s *Server) orderToLeave(m *fleet.Machine, t *fleet.Task, boot fleet.BootDe
 				t.ID, t.Error.Message, left.Round(time.Second), s.dashboardURL())
 		}
 	}
-	hasJustCome := m.CameByHand() && (t == nil || t.FinishedAt.Before(m.ReportedAt))
+	hasJustCome := (m.CameByHand() || isRequested) && (t == nil || t.FinishedAt.Before(m.ReportedAt))
 	if (t != nil || m.Installed != nil) && !hasJustCome {
 		return orderTo(wire.VerdictReboot, boot.Reason)
 	}

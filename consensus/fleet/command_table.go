@@ -192,6 +192,9 @@ var commandsOfLevel = map[int]map[string]Body{
 
 		"dismiss_power_failure": DismissPowerFailure{},
 	},
+	LevelHistory: {
+		"request_agent": RequestAgent{},
+	},
 }
 
 // appliedAtAnyLevel are the commands that releases handed to their rules before the cluster had reached their

@@ -197,6 +197,7 @@ func writeLog(t *testing.T, name string) {
 	bootloaderInLog(r, do)
 	do(NoteDiskLoop{MachineID: "m130"})
 	do(KeepInAgent{MachineIDs: []string{"m130"}})
+	do(RequestAgent{MachineIDs: []string{"m130"}})
 	encryptionInLog(r, do)
 	firstBootInLog(r, do)
 	keptInLog(r, do)

@@ -109,6 +109,8 @@ type Machine struct {
 	// UnaskedSince is when it came to the agent unasked, or was last kept there by KeepInAgent. It is zero if somebody
 	// asked for this boot, and below LevelDefaults.
 	UnaskedSince time.Time `json:"unasked_since,omitzero"`
+	// AgentRequest may have lapsed; see State.IsAgentRequested.
+	AgentRequest *AgentRequest `json:"agent_request,omitempty"`
 
 	TaskID    string     `json:"task_id,omitempty"` // the open task, else the last one
 	Installed *Installed `json:"installed,omitempty"`

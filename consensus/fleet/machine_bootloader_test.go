@@ -37,6 +37,7 @@ func anyBootloaderBody(t *rapid.T, r *rig, m *Machine) Body {
 	learned := LearnedBootloader{Seq: evenly[uint64](t, "seq", 0, 1, 2), Use: BootloaderShim}
 	return evenly[Body](t, "kind", LearnBootloader{MachineID: m.ID, Learned: learned}, RetryBootloader{MachineID: m.ID, Since: r.at},
 		PutMachines{[]MachineEdit{{MachineID: m.ID, Bootloader: new("ipxe-2019")}}}, NoteDiskLoop{MachineID: m.ID},
+		RequestAgent{MachineIDs: []string{m.ID}}, RequestAgent{MachineIDs: []string{m.ID}, Withdraw: true},
 		KeepInAgent{MachineIDs: []string{m.ID}}, DismissPowerFailure{MachineID: m.ID})
 }
 

@@ -256,6 +256,7 @@ func (b LeaveAgent) apply(s *State, _ Command) (any, error) {
 	}
 	changed := *m
 	changed.AgentDone = true
+	changed.spendAgentRequest()
 	s.putMachine(&changed, EventMachine)
 	return &changed, nil
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/lpmos/lpmos/ui/api/types"
 	"github.com/lpmos/lpmos/ui/api/view"
 	"github.com/lpmos/lpmos/ui/auth"
+	"github.com/lpmos/lpmos/ui/filter"
 )
 
 // An arrival is a discovered or erased machine that is waiting in the agent. A client that approves machines
@@ -18,11 +19,7 @@ import (
 // covers the disks but not the machine's record.
 
 func isArrival(present view.Presenter, m *fleet.Machine) bool {
-	if m.Installed != nil || !present.AgentResponds(m) {
-		return false
-	}
-	phase, _ := present.Phase(m, present.FindTask(m.TaskID))
-	return phase == types.PhaseDiscovered || phase == types.PhaseErased
+	return present.AgentResponds(m) && isUnused(present, m)
 }
 
 func (s *Server) arrivalsAmong(machines []*fleet.Machine) []*fleet.Machine {
@@ -35,13 +32,9 @@ func (s *Server) refuseAllButArrivals(d *batchDraft) {
 	present := s.Presenter()
 	for _, row := range d.rows {
 		m := row.machine
-		switch {
-		case m.Membership != nil:
-			row.err = fmt.Errorf("machine %s is in pool %s; to use it, specify it by name", m.Name, m.Membership.Pool)
-		case m.BootsBy == "disk":
-			row.err = fmt.Errorf("machine %s is adopted; to use it, specify it by name", m.Name)
-		case m.EveryBoot != nil:
-			row.err = fmt.Errorf("machine %s boots profile %s every time; to use it, specify it by name", m.Name, m.EveryBoot.Profile)
+		switch err := m.CheckUnclaimed(); {
+		case err != nil:
+			row.err = err
 		case !isArrival(present, m):
 			row.err = cmp.Or(row.err, fmt.Errorf("machine %s is no longer idle in the agent", m.Name))
 		}
@@ -58,7 +51,7 @@ func (s *Server) keepArrivals(ctx context.Context, d *batchDraft) {
 	for _, row := range d.rows {
 		m := row.machine
 		isDue := !m.UnaskedSince.IsZero() && now.Sub(m.UnaskedSince) >= keepEvery
-		if isDue && d.state.BootAt(m.TargetMAC(), now).Action == fleet.BootLocal {
+		if isDue && bootsItsDisk(d.state, m, now) {
 			keep.MachineIDs = append(keep.MachineIDs, m.ID)
 		}
 	}
@@ -70,15 +63,31 @@ func (s *Server) keepArrivals(ctx context.Context, d *batchDraft) {
 	}
 }
 
-// reviewArrivals is the review for n machines, most of which may not have booted yet.
-func (s *Server) reviewArrivals(ctx context.Context, d *batchDraft, n int) (*reviewOut, error) {
+// unknownInFilter names a likely typo. It is no error, since a machine with that label may still be added.
+func unknownInFilter(query string, all []*fleet.Machine) string {
+	f, err := filter.Parse(query, labelsOf(all))
+	if err != nil {
+		return "" // the selection has reported it
+	}
+	labeled := make([]filter.Machine, len(all))
+	for i, m := range all {
+		labeled[i].Labels = m.Labels
+	}
+	return f.ExplainUnknownKey(labeled)
+}
+
+// reviewArrivals is the review for req.Arrivals machines, most of which may not have booted yet. d has those of the
+// selected machines that have arrived.
+func (s *Server) reviewArrivals(ctx context.Context, d *batchDraft, req types.BatchRequest, selected []*fleet.Machine) (*reviewOut, error) {
 	if d.reinstall || d.roll != nil {
 		return nil, fieldProblem("arrivals", "arrivals cannot be combined with a reinstall or a rollout")
 	}
 	s.refuseAllButArrivals(d)
 	s.keepArrivals(ctx, d)
 	v := s.review(ctx, d)
-	v.Second = s.second(ctx, d.state, n)
+	v.Absent = s.absentAmong(d.state, selected)
+	v.FilterHint = unknownInFilter(req.Select, d.state.Machines())
+	v.Second = s.second(ctx, d.state, req.Arrivals)
 	v.Second.MayLift = d.state.MayLiftCap(actorOf(ctx))
 	if d.settings.OnlyErases() {
 		return &reviewOut{v}, nil

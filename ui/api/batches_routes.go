@@ -29,6 +29,7 @@ type (
 func (s *Server) batchRoutes() {
 	route(s, http.MethodPost, "/batches/plan", 200, auth.Holder, "Preview a batch install or erase", s.planBatch)
 	route(s, http.MethodPost, "/batches/settings", 200, auth.Holder, "Compare the install settings that the selected machines would use by default", s.sharedOwnSettings)
+	route(s, http.MethodPost, "/agent-requests", 204, auth.Operator, "Have discovered machines boot the agent at their next network boot", s.requestAgent)
 	route(s, http.MethodPost, "/batches", 201, auth.Holder, "Create a batch and approve its plans", s.createBatch)
 	route(s, http.MethodGet, "/batches", 200, auth.Viewer, "List batches, newest first", s.listBatches)
 	route(s, http.MethodGet, "/batches/{id}", 200, auth.Viewer, "Get a batch with its machines", s.getBatch)
@@ -78,6 +79,7 @@ func (s *Server) planBatch(ctx context.Context, in *struct{ Body types.BatchRequ
 	if err != nil {
 		return nil, err
 	}
+	selected := machines
 	if in.Body.Arrivals > 0 {
 		machines = s.arrivalsAmong(machines)
 	}
@@ -99,7 +101,7 @@ func (s *Server) planBatch(ctx context.Context, in *struct{ Body types.BatchRequ
 		return nil, err
 	}
 	if in.Body.Arrivals > 0 {
-		return s.reviewArrivals(ctx, d, in.Body.Arrivals)
+		return s.reviewArrivals(ctx, d, in.Body, selected)
 	}
 	return &reviewOut{s.review(ctx, d)}, nil
 }

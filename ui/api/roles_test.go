@@ -36,6 +36,7 @@ func TestAViewerOnlyReadsRecordsPresetsAndBatches(t *testing.T) {
 		"GET /batches":                    200,
 		"GET /batches/x":                  404,
 		"POST /batches":                   403,
+		"POST /agent-requests":            403,
 		"POST /batches/plan":              403,
 		"POST /batches/settings":          403,
 		"GET /batches/x/review":           403,

@@ -81,6 +81,7 @@ func TestEveryRouteTakesItsMethodsAlone(t *testing.T) {
 		"/api/v1/known-hosts":             "GET HEAD",
 		"/api/v1/images/none/fits":        "GET HEAD",
 		"/api/v1/machines/export":         "GET HEAD PUT DELETE",
+		"/api/v1/agent-requests":          "POST",
 		"/api/v1/batches":                 "GET HEAD POST",
 		"/api/v1/batches/plan":            "POST GET HEAD",
 		"/api/v1/batches/settings":        "POST GET HEAD",

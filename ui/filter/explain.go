@@ -39,6 +39,28 @@ func (f Filter) Explain(all []Machine) string {
 	return ""
 }
 
+// ExplainUnknownKey names the first key that is neither a field nor a label of any machine, or returns "". Unlike
+// Explain, it also works before there are any machines, and reads only their labels.
+func (f Filter) ExplainUnknownKey(all []Machine) string {
+	for _, t := range f.terms {
+		if !t.hasKey() || t.isField() || len(t.valuesIn(all)) > 0 {
+			continue
+		}
+		if t.misread != nil {
+			return t.misread.Error()
+		}
+		return t.unknownLabel(all)
+	}
+	return ""
+}
+
+// hasKey reports whether the term compares the value of a field or label.
+func (t term) hasKey() bool { return !slices.Contains([]string{"", "is", "needs", cableKey}, t.key) }
+
+func (t term) isField() bool {
+	return t.isHardware || slices.ContainsFunc(fields, func(f field) bool { return f.name == t.key })
+}
+
 func (t term) lower() string { return strings.ToLower(t.word) }
 
 func (t term) matchesAny(all []Machine) bool {
@@ -67,13 +89,12 @@ func (t term) explain(all []Machine) string {
 		return t.lower() + " excludes every machine"
 	case t.misread != nil:
 		return t.misread.Error()
-	case t.key == "", t.key == "is", t.key == "needs", t.key == cableKey:
+	case !t.hasKey():
 		return noMatch
 	}
 	values := t.valuesIn(all)
-	isField := t.isHardware || slices.ContainsFunc(fields, func(f field) bool { return f.name == t.key })
 	switch {
-	case len(values) == 0 && !isField:
+	case len(values) == 0 && !t.isField():
 		return t.unknownLabel(all)
 	case len(values) == 0:
 		return noMatch + "; no machine has a value for " + t.key

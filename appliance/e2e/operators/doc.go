@@ -41,6 +41,7 @@
 //  23. No false alarm. Routine work that LPMOS can observe sends no failure.
 //  24. --follow never takes an installed server, even one that is in the agent, nor an adopted or pool machine. It
 //     takes each machine once, and keeps to its number and its time.
+//     It keeps no such machine from booting its disk, and no machine at all once its requests have lapsed.
 //  25. --follow writes to no machine that has data on any disk, unless a person has reviewed it and typed its name.
 //
 // A sequence of operators has a rush, in which people get in each other's way, and a routine, in which they

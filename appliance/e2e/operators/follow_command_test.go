@@ -27,6 +27,7 @@ type follower struct {
 	ctx       context.Context
 	stop      context.CancelFunc
 	isRunning bool
+	endedAt   time.Time
 
 	limit int
 	end   time.Time
@@ -80,6 +81,7 @@ func (a *afternoon) startFollower(command string) {
 		a.mu.Lock()
 		defer a.mu.Unlock()
 		f.isRunning = false
+		f.endedAt = time.Now()
 		a.say("the command of %s ends: %v", f.by.name, err)
 	})
 	a.wait(time.Millisecond)

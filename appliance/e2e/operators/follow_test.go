@@ -19,13 +19,14 @@ const (
 	changeRefused     milestone = "an approval was refused because the machine had changed since its review"
 	followLimitMet    milestone = "a command took as many machines as it was allowed"
 	erasedThenTaken   milestone = "an install took an erased machine"
+	usedPCRequested   milestone = "a known machine with data booted the agent because a command followed"
 )
 
 func TestRandomFollowers(t *testing.T) { playFollowers(t, sequencesOf(t, usual/3)) }
 
 func playFollowers(t *testing.T, sequences int) {
 	playAll(t, sequences, usual/3, (*world).plugIn, map[milestone]int{blankWritten: 20, confirmedWritten: 10, dataSkipped: 10,
-		takenBesidePrompt: 3, installedInAgent: 20, changeRefused: 10, followLimitMet: 10, erasedThenTaken: 2})
+		takenBesidePrompt: 3, installedInAgent: 20, changeRefused: 10, followLimitMet: 10, erasedThenTaken: 2, usedPCRequested: 3})
 }
 
 // afternoon is a world in which commands follow.
@@ -45,10 +46,11 @@ func (w *world) plugIn() {
 	}
 	a := &afternoon{world: w, approvals: map[string]followerApproval{}}
 	w.beforeWrite = a.judgeFollowedWrite
+	w.beforeRequestedBoot = a.judgeRequestedBoot
 	for range 3 + w.random.IntN(3) {
 		w.hosts = append(w.hosts, w.newPC())
 	}
-	moves := []func(){a.powerOnPC, a.powerOnPC, a.powerOnPC, a.powerOnPC, a.rebootServer, a.rebootServer, a.claimOne,
+	moves := []func(){a.powerOnPC, a.powerOnPC, a.powerOnPC, a.powerOnPC, a.rebootServer, a.rebootServer, a.claimOne, a.restartPC,
 		w.pressButton, w.changeDisks, w.replaceSystem, w.protect, w.putBack, w.cancel, w.installBatch, w.approveBatch}
 	moves = append(moves, pick(w, []func(){w.loseLeader, w.restore, w.changePreset, a.interrupt}))
 	for step := range 30 {
@@ -98,6 +100,15 @@ func (a *afternoon) powerOnPC() {
 	h := pick(a.world, a.hosts[2:])
 	if h.stage == off {
 		a.say("somebody plugs in %s", h.name)
+		h.startedBy = nil
+		h.start()
+	}
+}
+
+func (a *afternoon) restartPC() {
+	h := pick(a.world, a.hosts[2:])
+	if h.stage == inSystem || h.stage == inAgent {
+		a.say("somebody restarts %s", h.name)
 		h.startedBy = nil
 		h.start()
 	}

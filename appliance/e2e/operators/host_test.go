@@ -177,12 +177,16 @@ func (h *host) reportUp() {
 func (h *host) netboot() {
 	h.firmwareAsked = time.Now()
 	var d fleet.BootDecision
-	known := false
+	known, isRequested := false, false
 	h.leader().View(func(s *fleet.State) {
-		d = s.BootAt(h.mac, time.Now())
+		d = s.NetbootAt(h.mac, time.Now())
+		isRequested = d.Action != s.BootAt(h.mac, time.Now()).Action
 		known = d.MachineID != "" || s.TaskForMAC(h.mac) != nil
 	})
 	h.say("%s netboots, and is told: %s", h.name, d.Action)
+	if isRequested && h.beforeRequestedBoot != nil {
+		h.beforeRequestedBoot(h)
+	}
 	switch d.Action {
 	case fleet.BootLocal:
 		h.bootDisk()

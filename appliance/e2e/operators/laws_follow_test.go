@@ -66,6 +66,18 @@ func (f *follower) judgeTaken(h *host, before types.Machine, task string) {
 	f.approvals[task] = followerApproval{consent: h.consents[len(h.consents)-1], isConfirmed: isConfirmed}
 }
 
+// judgeRequestedBoot is called when a machine that would have booted its disk is sent to the agent.
+func (a *afternoon) judgeRequestedBoot(h *host) {
+	isRecent := func(f *follower) bool { return f.isRunning || time.Since(f.endedAt) < fleet.AgentRequestLife }
+	switch m := h.record(); {
+	case !slices.ContainsFunc(a.followers, isRecent):
+		a.fail("law 24: %s is kept from its disk although no command follows", h.name)
+	case m.Installed != nil || m.Protected || m.BootsBy == "disk" || m.Pool != nil:
+		a.fail("law 24: --follow keeps %s, which is in use, from its disk", h.name)
+	}
+	a.count(usedPCRequested)
+}
+
 func isShownBlank(row types.ReviewRow) bool {
 	return !slices.ContainsFunc(row.DiskContents, func(d types.DiskContents) bool { return d.Role != types.RoleBlank })
 }

@@ -72,8 +72,11 @@ type world struct {
 	hasSteward   bool
 	userDataOf   func(*host) userData
 	disksFail    func(*host) bool
-	beforeWrite  func(*host, *fleet.Task)  // may be nil
-	newRelay     func(*node) *relay.Router // may be nil
+	beforeWrite  func(*host, *fleet.Task) // may be nil
+
+	beforeRequestedBoot func(*host) // may be nil
+
+	newRelay func(*node) *relay.Router // may be nil
 	// The machines for which the webhook and the service of a roll say no.
 	undrained, unready string
 	uncopied           string // "image" while the site lacks it

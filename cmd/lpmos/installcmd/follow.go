@@ -40,6 +40,7 @@ type follower struct {
 	unconfirmed   *approval // counts as taken, and is settled before any other machine is considered
 	isUnreachable bool
 	offered       map[string]bool // the MACs of unknown machines that the user was told to add
+	requested     []string        // the IDs of the machines that were asked to boot the agent
 
 	hasTerminal   bool
 	answers       chan string      // nil until the first question
@@ -54,6 +55,7 @@ type arrival struct {
 	BatchID string `json:"batch_id,omitempty"`
 
 	isDecided bool // taken, or declined by the user
+	isAbsent  bool // it has not been in the agent since the command started
 	isOpen    bool // its batch is not done
 	isBusy    bool // its batch continues without anybody's help
 	retryAt   time.Time
@@ -63,6 +65,7 @@ type arrival struct {
 func (f *follower) run() error {
 	ctx := f.cmd.Context()
 	defer f.abandonApproval()
+	defer f.withdrawRequests()
 	for {
 		err := f.poll(ctx)
 		f.confirmed = nil
@@ -82,6 +85,7 @@ func (f *follower) run() error {
 		}
 		if !f.takesMore() {
 			f.question = nil
+			f.withdrawRequests()
 			if !f.flags.wait || !slices.ContainsFunc(f.order, func(a *arrival) bool { return a.isBusy }) {
 				return nil
 			}
@@ -120,6 +124,9 @@ func (f *follower) poll(ctx context.Context) error {
 	}
 	f.offerToAdd(ctx)
 	f.withdrawQuestion(waiting)
+	if err := f.requestBoots(ctx, waiting); err != nil {
+		return err
+	}
 	if f.confirmed != nil { // first, since it may be the last one to take
 		if err := f.consider(ctx, f.arrivalOf(*f.confirmed)); err != nil {
 			return err

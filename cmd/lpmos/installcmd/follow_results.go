@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"strings"
 	"time"
 
 	"github.com/lpmos/lpmos/agent/plain"
@@ -73,7 +74,7 @@ func (f *follower) record(a *arrival, state, reason string) {
 		text += " as " + a.Hostname
 	}
 	switch {
-	case reason == awaitsReview:
+	case reason == awaitsReview || state == "absent":
 		text = reason
 	case state == "waiting":
 		text = reason + " (batch " + a.BatchID + ")"
@@ -114,13 +115,16 @@ func (f *follower) leavePrompt() {
 func (f *follower) report() error {
 	f.leavePrompt()
 	counts := map[string]int{}
-	var unapproved []string
+	var unapproved, absent []string
 	var installed []types.BatchItem
 	for _, a := range f.order {
-		if a.Reason == awaitsReview && f.taken == f.request.Arrivals {
+		if (a.Reason == awaitsReview || a.isAbsent) && f.taken == f.request.Arrivals {
 			continue // it was not needed
 		}
 		counts[a.State]++
+		if a.State == "absent" {
+			absent = append(absent, a.Name)
+		}
 		if a.State == "waiting" {
 			unapproved = append(unapproved, a.BatchID)
 		}
@@ -135,6 +139,9 @@ func (f *follower) report() error {
 	})
 	if method := f.request.Settings.Erase; f.taken > 0 && method != "" && method != wire.EraseQuick {
 		_, _ = fmt.Fprintln(cli.Notes(f.cmd), "hint: to save the certificates of all finished erases, run lpmos machine certificate export DIR")
+	}
+	if len(absent) > 0 {
+		cli.Row(cli.Notes(f.cmd), "note: these machines did not network boot: "+strings.Join(absent, ", "))
 	}
 	userDataErr := ReportUserData(f.cmd, installed, nil)
 	switch {

@@ -20,7 +20,8 @@ import (
 
 const followHelp = "With --follow N, the command takes up to N discovered or erased machines that match --select as they boot the agent. " +
 	"You confirm N once. A machine whose disks are all blank is approved without a prompt, unless it is likely to fail. For any other machine, you review its " +
-	"disks and type its name; without a terminal, it is skipped."
+	"disks and type its name; without a terminal, it is skipped. A discovered machine that would boot its own OS boots the agent instead " +
+	"if you restart it while the command runs."
 
 const (
 	defaultFollowTime = 4 * time.Hour
@@ -71,6 +72,9 @@ func followArrivals(cmd *cobra.Command, node *cli.Node, c *client.Client, flags 
 	if err != nil {
 		return err
 	}
+	if review.FilterHint == "" {
+		review.FilterHint = confirm.WhyNoMatch(ctx, c, req.Select)
+	}
 	f := &follower{cmd: cmd, node: node, nodes: &cli.Ring{Named: c}, flags: flags, request: req, settings: review.Settings,
 		arrivals: map[string]*arrival{}, offered: map[string]bool{}, deadlines: userDataDeadlines{}, hasTerminal: cli.IsTerminal(cmd.InOrStdin())}
 	action := fmt.Sprintf("%s up to %s within %s", confirm.TaskNoun(review.Erase), plain.Count(req.Arrivals, "machine"), within.String())
@@ -108,7 +112,8 @@ func (f *follower) showStart(w io.Writer, review types.Review, protected []types
 		cli.OptionalRows(w, "preset", review.Preset)
 		showReviewSettings(w, review, f.flags.showUserData)
 	}
-	cli.Row(w, "filter", f.request.Select+" (only discovered or erased machines that are in the agent)")
+	cli.Row(w, "filter", f.request.Select+" (only discovered or erased machines, as they boot the agent)")
+	cli.OptionalRows(w, "filter hint", review.FilterHint)
 	cli.Row(w, "blank disks", "approved without a prompt, unless the machine is likely to fail")
 	switch {
 	case !f.hasTerminal:
@@ -130,6 +135,13 @@ func (f *follower) showStart(w io.Writer, review types.Review, protected []types
 			notes.Add("WAITING", "blank, will be approved at once", row.Name)
 		default:
 			notes.Add("WAITING", "will need your confirmation, because "+whyReviewed(row), row.Name)
+		}
+	}
+	for _, m := range review.Absent {
+		if why := f.whyNotRequested(m); why != "" {
+			notes.Add("LEFT OUT", why, m.Name)
+		} else {
+			notes.Add("NOT IN AGENT", "will boot the agent if you restart it while this command waits", m.Name)
 		}
 	}
 	notes.Show(w, review.Warnings, review.Notices...)

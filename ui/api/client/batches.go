@@ -33,6 +33,11 @@ func (c *Client) PlanBatch(ctx context.Context, r types.BatchRequest) (types.Rev
 	return call[types.Review](ctx, c, http.MethodPost, "batches/plan", nil, r)
 }
 
+// RequestAgent makes, renews or withdraws requests to boot the agent.
+func (c *Client) RequestAgent(ctx context.Context, r types.AgentRequests) error {
+	return c.request(ctx, http.MethodPost, "agent-requests", nil, r, nil)
+}
+
 // OwnSettings returns the settings that an install of the machines with OwnSettings starts from.
 func (c *Client) OwnSettings(ctx context.Context, machines types.Selection) (types.OwnSettings, error) {
 	return call[types.OwnSettings](ctx, c, http.MethodPost, "batches/settings", nil, machines)

@@ -45,6 +45,22 @@ type Review struct {
 	ImageWaits []string `json:"image_waits,omitempty" doc:"Machines waiting for the image to be copied to their site, with copy progress"`
 
 	Former *FormerSettings `json:"former,omitempty" doc:"For a finished batch of installs, the settings from which a corrected install can start"`
+
+	Absent     []AbsentMachine `json:"absent,omitempty" doc:"With arrivals, the selected discovered or erased machines that are not in the agent and would boot their own disks"`
+	FilterHint string          `json:"filter_hint,omitempty" doc:"With arrivals, names a key in the filter that is neither a field nor an existing label"`
+}
+
+// AbsentMachine arrives only if AgentRequests names it.
+type AbsentMachine struct {
+	MachineID string `json:"machine_id"`
+	Name      string `json:"name"`
+	Problem   string `json:"problem,omitempty" doc:"Why POST /agent-requests has no effect on the machine"`
+}
+
+// AgentRequests is the body of POST /agent-requests.
+type AgentRequests struct {
+	MachineIDs []string `json:"machine_ids" maxItems:"1000" doc:"Machines that should boot the agent instead of their own disks. Nothing is rebooted or approved, and machines that are in use are ignored. Repeat the request every few seconds, because it lapses after 20 to 40 seconds"`
+	Withdraw   bool     `json:"withdraw,omitempty" doc:"End the requests for these machines"`
 }
 
 // FormerSettings is what the tasks of a batch have in common.
