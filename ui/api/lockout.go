@@ -94,15 +94,16 @@ func (c failureCheck) hasNoOwnLogin(digest string) bool {
 	return lacks
 }
 
-// whyIgnored says why the user data or the network settings would have no effect at all, or returns "".
+// whyIgnored says why the user data or the network settings would have no effect, or returns "".
 func whyIgnored(plan *wire.Plan, files firstBootCheck) string {
 	readsNothing := readsNoFirstBootData(plan, files.system) || files.system == wire.ConfigTalosMetal
+	lostNetwork := files.discardedNetwork(plan)
 	switch {
 	case readsNothing && (files.userData != "" || files.hasNetwork):
 		return "image " + plan.Image.Name + " cannot apply user data or network settings; " +
 			"use an image that reads NoCloud, or leave them out (for a preset's, add --without user-data,network)"
-	case files.ignoresNetwork:
-		return "cloud-init would ignore the network configuration; add version: 2 (or 1) to the file"
+	case lostNetwork != "":
+		return "network configuration, " + lostNetwork
 	}
 	return ""
 }

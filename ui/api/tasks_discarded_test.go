@@ -24,11 +24,11 @@ func TestAReviewPromisesNoLoginFromATemplateThatLacksAValue(t *testing.T) {
 	const userData = "## template: jinja\n#cloud-config\nusers: [{name: ops, passwd: x}]\n" +
 		"locale: {{ ds.meta_data.lpmos.labels.locale | tojson }}\n"
 	const single = `{"machine_id":"m0","preset":"web"}`
-	r.ask("PUT /presets/web", fleet.Preset{Default: true, Settings: fleet.Settings{UserData: userData}}, 200, "!entire template")
-	r.ask("POST /batches/plan", wholeRack, 200, "entire template", "will not be able to log in", "creates no login")
-	r.ask("POST /plan", single, 200, "entire template", "will not be able to log in", "!from the user data")
+	r.ask("PUT /presets/web", fleet.Preset{Default: true, Settings: fleet.Settings{UserData: userData}}, 200, "!cannot be filled in")
+	r.ask("POST /batches/plan", wholeRack, 200, "cannot be filled in", "will not be able to log in", "creates no login")
+	r.ask("POST /plan", single, 200, "cannot be filled in", "will not be able to log in", "!from the user data")
 
 	r.propose(fleet.PutMachines{Edits: []fleet.MachineEdit{{MachineID: "m0", Labels: map[string]string{"locale": "C"}}}})
-	r.ask("POST /batches/plan", wholeRack, 200, "!entire template", "!will not be able", "!creates no login")
-	r.ask("POST /plan", single, 200, "!entire template", "!will not be able", "ops (from the user data)")
+	r.ask("POST /batches/plan", wholeRack, 200, "!cannot be filled in", "!will not be able", "!creates no login")
+	r.ask("POST /plan", single, 200, "!cannot be filled in", "!will not be able", "ops (from the user data)")
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/fleet/planner"
 	"github.com/lpmos/lpmos/ui/api/types"
 	"github.com/lpmos/lpmos/ui/cloudinit"
 	"github.com/lpmos/lpmos/ui/firstboot"
@@ -55,8 +56,7 @@ type firstBootCheck struct {
 	system    wire.Configurer
 	discarded string // the warning of user data that cloud-init is known to discard
 
-	hasNetwork     bool // settings or a file
-	ignoresNetwork bool // cloud-init does, because the file has no version
+	hasNetwork bool // settings or a file
 
 	takesKeys    bool // the image does; the plan warns of the others
 	mayGiveLogin bool // the user data may
@@ -101,7 +101,6 @@ func checkFirstBoot(sp fleet.Spec, system wire.Configurer) (c firstBootCheck) {
 		}
 	}
 	c.hasNetwork = sp.Network != nil || sp.NetworkConfig != ""
-	c.ignoresNetwork = c.mayUseCloudInit() && cloudinit.IgnoresNetwork(c.network.template.WithPlaceholders(cloudinit.Placeholder))
 	c.takesKeys = !system.Talos() && !system.Silent()
 	c.mayGiveLogin = cloudinit.MayGiveLogin(sp.UserData)
 	c.userData = sp.UserData
@@ -110,7 +109,7 @@ func checkFirstBoot(sp fleet.Spec, system wire.Configurer) (c firstBootCheck) {
 	return c
 }
 
-// withPlan accounts for the templates that cloud-init discards because the plan lacks a value. p may be nil.
+// withPlan accounts for the templates that cloud-init discards or garbles because the plan lacks a value. p may be nil.
 func (c firstBootCheck) withPlan(p *wire.Plan) firstBootCheck {
 	if p != nil {
 		c.missing = c.required.MissingFrom(p.FirstBoot.Values)
@@ -124,8 +123,12 @@ func (c firstBootCheck) withPlan(p *wire.Plan) firstBootCheck {
 		c.loginWithout[names] = cloudinit.MayGiveLogin(c.userData, c.missing...)
 	}
 	c.mayGiveLogin = c.loginWithout[names]
-	text := fmt.Sprintf("cloud-init will ignore the entire template because the machine has no value for %.200q; "+
+	text := fmt.Sprintf("the template cannot be filled in because the machine has no value for %.200q; "+
 		"set a value, or add a default to the template", names)
+	if !planner.IsVariable(c.missing[0]) {
+		text = fmt.Sprintf("the template cannot be filled in because %.60q is not a variable; "+
+			"the available variables are %s and labels.KEY", c.missing[0], planner.VariableNames)
+	}
 	warning := userDataWarning(cloudinit.Warning{Text: c.overrides.PlaceOfVariable(c.missing[0]) + text})
 	c.warnings = append(slices.Clip(c.warnings), warning)
 	if c.mayUseCloudInit() {

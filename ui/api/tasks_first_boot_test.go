@@ -15,8 +15,9 @@ func TestAReviewSaysWhatUserDataAndOldSeedsDo(t *testing.T) {
 		Disks: []wire.Disk{{Serial: "NEW", SizeBytes: 1 << 30}, {Serial: "OLD", SizeBytes: 2 << 30, Contents: wire.Contents{Signatures: []string{"vfat"}}, Seeds: []int{0}}}}})
 	r.ask("PUT /presets/web", `{"default":true,"image":"tiny"}`, 200)
 	r.ask("PUT /presets/web", fleet.Settings{
-		SSHKeys:  []string{"ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIGb5uOq3o1m0bV6kqk0m1r8Yw3P2m5Xo7n9cQe4sT1uV team"},
-		UserData: "## template: jinja\n#cloud-config\nusers: [ops]\nhostname: template\nfinal_message: {{ ds.meta_data.lpmos.labels.rack }}\n",
+		SSHKeys: []string{"ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIGb5uOq3o1m0bV6kqk0m1r8Yw3P2m5Xo7n9cQe4sT1uV team"},
+		UserData: "## template: jinja\n#cloud-config\nusers: [ops]\nhostname: template\n" +
+			"final_message: up # {{ ds.meta_data.lpmos.labels.rack }}\n",
 	}, 200)
 	said := []string{`will be named \"template\"`, `\"labels.rack\", which is not set for machine ser1`, "from cidata to cidata-old", "with the SSH keys"}
 	r.ask("POST /plan", `{"machine_id":"m1","preset":"web"}`, 200, append(said, `"untouched":[]`)...)

@@ -72,7 +72,7 @@ func TestWhatItMayIgnoreIsWarnedOf(t *testing.T) {
 	t.Parallel()
 	_, s := newGallery(t)
 	body := order(t, map[string]any{"target_mac": "52:54:00:aa:09:01", "user_data": "#cloud-config\nrun_cmd: [a]\nfinal_message: sch\ufffdn\npassword: x\n"})
-	const want = `[user data, line 2: unknown key "run_cmd", which cloud-init ignores user data, line 3: a character is corrupted because the file was not saved as UTF-8]`
+	const want = `[user data, line 2: unknown key "run_cmd", which cloud-init ignores: did you mean runcmd? user data, line 3: a character is corrupted because the file was not saved as UTF-8]`
 	for path, code := range map[string]int{"/api/v1/plan": 200, "/api/v1/tasks": 201} {
 		if got := fmt.Sprint(answer(t, s, "POST", path, body, code)["warnings"]); got != want {
 			t.Errorf("%s: %s", path, got)

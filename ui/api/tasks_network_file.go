@@ -2,6 +2,7 @@ package api
 
 import (
 	"github.com/lpmos/lpmos/agent/quirks"
+	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/consensus/fleet/planner"
 	"github.com/lpmos/lpmos/consensus/fleet/planning"
@@ -13,11 +14,28 @@ type networkFile struct {
 	text     string
 	template planner.NetworkTemplate
 	needs    cloudinit.Needs // without the values of variables
+	// discarded caches the result of discardedNetwork by the file's text, for the rows of a batch.
+	discarded map[string]string
 }
 
 func readNetworkFile(text string) networkFile {
 	template := planner.ReadNetworkTemplate(text)
-	return networkFile{text: text, template: template, needs: cloudinit.NeedsOf(template.WithPlaceholders(cloudinit.Placeholder))}
+	needs := cloudinit.NeedsOf(template.WithPlaceholders(cloudinit.Placeholder))
+	return networkFile{text: text, template: template, needs: needs, discarded: map[string]string{}}
+}
+
+// discardedNetwork describes a setting of the user's network file that the plan's OS is certain to lose, or returns "".
+func (c firstBootCheck) discardedNetwork(plan *wire.Plan) string {
+	if c.network.text == "" || !c.mayUseCloudInit() {
+		return ""
+	}
+	filled := plan.FirstBoot.NetworkConfig
+	reason, isCached := c.network.discarded[filled]
+	if !isCached {
+		reason = cloudinit.DiscardedNetwork(filled, false)
+		c.network.discarded[filled] = reason
+	}
+	return reason
 }
 
 // checkOn checks the file as the machine would get it.

@@ -81,6 +81,16 @@ var combineCases = []struct{ site, web, want string }{
 	{plainConfig + "package_update: yes\nlocale: 'C'", plainConfig + "package_update: true\nlocale: C", ""},
 	{plainConfig + "users: [default, {name: a, shell: sh}]", plainConfig + "users: [{shell: sh, name: a}, default, b]", ""},
 	{plainConfig + "ntp:\n", plainConfig + "ntp:\n", ""},
+	{plainConfig + "packages: [a]\nntp: {servers: [a]}", plainConfig + "packages:\n# - b\nntp: {servers: }", ""},
+	{plainConfig + "write_files: [{path: /a, content: x}]", plainConfig + "write_files: [{path: /a, content: z, append: true}]", ""},
+	{plainConfig + "write_files: [{path: /a, append: true, defer: true}]", plainConfig + "write_files: [{path: /a, content: z}]", ""},
+	{plainConfig + "write_files: [{path: /a, permissions: '0644'}]", plainConfig + "write_files: [{path: /a, owner: root, permissions: 0644}]", ""},
+	{templateConfig + "write_files: [{path: /a, content: '{{ distro }}'}]", templateConfig + "write_files: [{path: /a, content: '{{ distro }}'}]", ""},
+	{templateConfig + "{% if distro %}\nmounts: [[a, /srv]]\n{% endif %}", templateConfig + "{% if not distro %}\nmounts: [[b, /srv]]\n{% endif %}", ""},
+	{plainConfig + "mounts: [[a, none, swap], [b, /srv], [c]]", plainConfig + "mounts: [[d, none, swap], [b, /srv], [e, null]]", ""},
+	{plainConfig + "fs_setup: [{device: a, partition: 1}, {device: b, partition: auto}]",
+		plainConfig + "fs_setup: [{device: a, partition: 2}, {device: b, partition: auto, label: x}]", ""},
+	{plainConfig + "apt: {primary: [{arches: [default], uri: a}]}", plainConfig + "apt: {primary: [{arches: [arm64], uri: b}]}", ""},
 	{plainConfig + "# nothing yet\n", "#!/bin/sh\ncat <<E\n--lpmos-next-file--\nmerge_how: x\nE\r", ""},
 	{plainConfig + "locale: C", templateConfig + "{% if v1.x %}\ntimezone: A\n{% else %}\ntimezone: B\n{% endif %}\n", ""},
 	{plainConfig + "runcmd: [a]", templateConfig + "runcmd: ['{{ v1.x }}']", ""},
@@ -91,6 +101,13 @@ var combineCases = []struct{ site, web, want string }{
 	{plainConfig + "x: &x {proxy: a}\napt: {<<: *x}", plainConfig + "apt: {proxy: b}", `"apt.proxy" is also defined`},
 	{plainConfig + "password: '1'", plainConfig + "password: 1", "with a different value"},
 	{plainConfig + "packages:", plainConfig + "packages: [a]", "where it is empty instead of a list"},
+	{plainConfig + "write_files: [{path: /a/b, content: x}]", plainConfig + "write_files:\n- {path: /a//b, content: z}", `line 3: the file "/a/b"`},
+	{plainConfig + "write_files: [{path: /a, content: x, append: true}]", plainConfig + "write_files: [{path: /a, content: z}]", `the file "/a"`},
+	{plainConfig + "write_files: [{path: /a, defer: true}]", plainConfig + "write_files: [{path: /a, content: z, append: true}]", `the file "/a"`},
+	{plainConfig + "write_files: [{path: /a, permissions: '0600'}]", plainConfig + "write_files: [{path: /a}]", `the file "/a"`},
+	{plainConfig + "mounts: [[sdb, /srv]]", plainConfig + "mounts: [[sdc, /srv/]]", `the mount point "/srv"`},
+	{plainConfig + "fs_setup: [{device: sdb.1, filesystem: xfs}]", plainConfig + "fs_setup: [{device: sdb, partition: 1}]", `the filesystem "sdb.1"`},
+	{plainConfig + "apt: {primary: [{arches: [default], uri: a}]}", plainConfig + "apt: {primary: [{arches: [arm64, default], uri: b}]}", `mirror "default"`},
 	{plainConfig + "groups: [a]", plainConfig + "groups: {b: [c]}", "where it is a list instead of a mapping"},
 	{plainConfig + "users: [{name: a, groups: [x]}]", plainConfig + "users:\n- b\n- {name: a, groups: [y]}", `web.yaml, line 4: the user "a"`},
 	{plainConfig + "users: [{name: a}]", plainConfig + "users: [{name: a, shell: sh}]", `the user "a"`},
@@ -129,7 +146,8 @@ func TestCombineRefusesWhatWouldBeLost(t *testing.T) {
 
 func TestConflictWithoutQuotes(t *testing.T) {
 	t.Parallel()
-	for _, form := range []string{"SECRET: %d", "apt: {SECRET: %d}", "users: [{name: SECRET, uid: %d}]", "password: SECRET%d"} {
+	for _, form := range []string{"SECRET: %d", "apt: {SECRET: %d}", "users: [{name: SECRET, uid: %d}]", "password: SECRET%d",
+		"write_files: [{path: /SECRET, content: a%d}]"} {
 		_, err := Combine(twoFiles(plainConfig+fmt.Sprintf(form, 1), plainConfig+fmt.Sprintf(form, 2)))
 		conflict, isConflict := errors.AsType[*Conflict](err)
 		if !isConflict || strings.Contains(conflict.WithoutQuotes(), "SECRET") {

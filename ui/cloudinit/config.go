@@ -38,7 +38,7 @@ func (m *merged) addConfig(p part) {
 		return
 	}
 	m.checkNotRendered(p)
-	m.checkRepeatedKeys(p, p.text, root)
+	m.checkRepeatedKeys(p, root)
 	m.addEntries(p, m.usedEntries(p, root))
 }
 
@@ -52,12 +52,22 @@ func (m *merged) usedEntries(p part, root *pyyaml.Node) (used []pyyaml.Entry) {
 		case misplacedKeys[e.Key] != "":
 			m.discard(p, e.At.Line, "%s", misplacedKeys[e.Key])
 		case !configKeys[e.Key] && !placeholder.MatchString(e.Key):
-			m.warn(p, e.At.Line, "unknown key %.60q, which cloud-init ignores", e.Key)
+			m.reportUnknownKey(p, e)
 		case m.checkValue(p, e):
 			used = append(used, e)
 		}
 	}
 	return used
+}
+
+// reportUnknownKey counts only a misspelled key as lost. Any other key may be for a newer cloud-init, or hold anchors.
+func (m *merged) reportUnknownKey(p part, e pyyaml.Entry) {
+	meant := misspelledKey(e.Key)
+	if meant == "" || e.Value.HasAnchor || holdsNothing(e.Value) {
+		m.warn(p, e.At.Line, "unknown key %.60q, which cloud-init ignores", e.Key)
+		return
+	}
+	m.discard(p.forLine(e.At.Line), e.At.Line, "unknown key %.60q, which cloud-init ignores: did you mean %s?", e.Key, meant)
 }
 
 // addEntries merges one part into the earlier ones. A template may give a key several times, once for each sample.
@@ -70,6 +80,7 @@ func (m *merged) addEntries(p part, all []pyyaml.Entry) {
 				m.replaceKey(p, e)
 			}
 			m.keys[e.Key], added[e.Key] = joined(m.keys[e.Key], e.Value, checkedLevels), true
+			m.inBranch[e.Key] = m.inBranch[e.Key] || p.isBranch
 		}
 		if e.Key == "users" && pyyaml.KindOf(e.Value) == pyyaml.IsList {
 			e.Value = &pyyaml.Node{Kind: pyyaml.IsList, Items: slices.DeleteFunc(slices.Clone(e.Value.Items), isNameless)}
@@ -82,9 +93,12 @@ func (m *merged) addEntries(p part, all []pyyaml.Entry) {
 const checkedLevels = 2
 
 // joined appends lists and merges mappings, which is what a merge type is nearly always for. Of other values it returns
-// the later one.
+// the later one, unless it is empty.
 func joined(earlier, later *pyyaml.Node, levels int) *pyyaml.Node {
 	kind := pyyaml.KindOf(later)
+	if kind == pyyaml.IsNothing && earlier != nil {
+		return earlier
+	}
 	if levels == 0 || kind != pyyaml.KindOf(earlier) || (kind != pyyaml.IsList && kind != pyyaml.IsMapping) {
 		return later
 	}
@@ -109,30 +123,40 @@ func (m *merged) replaceKey(p part, e pyyaml.Entry) {
 	delete(m.values, e.Key)
 	earlier := m.keys[e.Key]
 	delete(m.keys, e.Key)
-	if len(pyyaml.Items(earlier))+len(pyyaml.Entries(earlier)) > 0 {
-		m.warn(p, 0, "%s replaces the %[1]s of an earlier part: to keep both, add "+
-			`merge_how: "list(append)+dict(no_replace,recurse_list)"`, e.Key)
+	wasInBranch := m.inBranch[e.Key]
+	delete(m.inBranch, e.Key)
+	if !losesSection(earlier, e.Value) {
+		return
+	}
+	warning := m.warn(p, 0, "%s replaces the %[1]s of an earlier part: to keep both, add "+
+		`merge_how: "list(append)+dict(no_replace,recurse_list)"`, e.Key)
+	if !wasInBranch && !isComputed(e.Value) {
+		m.noteDiscarded(p, warning)
 	}
 }
 
-var topLevelKey = lazyregexp.New(`^(\w+):\s`)
-
-// checkRepeatedKeys finds sections that were lost when two files were pasted together.
-func (m *merged) checkRepeatedKeys(p part, text string, root *pyyaml.Node) {
-	isSection := map[string]bool{}
-	for _, e := range pyyaml.Entries(root) {
-		isSection[e.Key] = pyyaml.KindOf(e.Value) != pyyaml.IsText
+// checkRepeatedKeys finds what was lost when two files were pasted together, or when an item lacks its dash.
+func (m *merged) checkRepeatedKeys(p part, root *pyyaml.Node) {
+	if root == nil {
+		return
 	}
-	seen := map[string]bool{}
-	for i, line := range slices.Collect(strings.Lines(text)) {
-		found := topLevelKey.FindStringSubmatch(line)
-		if found == nil || !isSection[found[1]] {
+	repeats := slices.DeleteFunc(lostRepeats(root), func(r pyyaml.Repeat) bool { return !configKeys[r.Later.Key] })
+	for _, e := range root.Entries {
+		if configKeys[e.Key] && p.sample == nil { // a template's expressions and loops may change the nesting
+			repeats = append(repeats, allLostRepeats(e.Value)...)
+		}
+	}
+	for _, r := range repeats {
+		earlier, later := r.Earlier.At.Line, r.Later.At.Line
+		if p.isConditional(earlier) || p.isConditional(later) { // the branches may exclude each other
 			continue
 		}
-		if seen[found[1]] {
-			m.warn(p, i+1, "duplicate key %.60s: cloud-init uses only the last value, so merge the two entries", found[1])
+		advice := "merge the two entries"
+		if pyyaml.KindOf(r.Earlier.Value) == pyyaml.IsText {
+			advice = `start each item with "- "`
 		}
-		seen[found[1]] = true
+		m.discard(p.forLine(later), later, "duplicate key %.60s: cloud-init ignores the value on line %d, so %s",
+			r.Later.Key, p.sourceLine(earlier), advice)
 	}
 }
 

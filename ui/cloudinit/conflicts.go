@@ -9,13 +9,16 @@ import (
 	"github.com/lpmos/lpmos/ui/cloudinit/internal/pyyaml"
 )
 
-// Conflict is a key or a user that two parts define, in ways that cloud-init cannot merge.
+// Conflict is a key or a list item that two parts define, in ways that cloud-init cannot merge.
 type Conflict struct {
 	Earlier, Later Place
 
-	keys   []string // from the top level down
-	user   string   // its name, if the conflict is about an item of a list of users
-	reason string
+	keys []string // from the top level down
+	// noun and name describe a list item, such as the user "ops". They are empty if the conflict is about a key.
+	noun, name string
+	reason     string
+	// isUncertain says that the output of a template decides whether anything is lost.
+	isUncertain bool
 }
 
 // Place is a line of a file.
@@ -29,8 +32,8 @@ type Place struct {
 func (p Place) String() string { return fmt.Sprintf("%s, line %d", p.File, p.Line) }
 
 func (c *Conflict) Error() string {
-	if c.user != "" {
-		return c.describe(fmt.Sprintf("the user %.60q", c.user))
+	if c.noun != "" {
+		return c.describe(fmt.Sprintf("the %s %.200q", c.noun, c.name))
 	}
 	return c.describe(fmt.Sprintf("%.200q", strings.Join(c.keys, ".")))
 }
@@ -40,12 +43,16 @@ func (c *Conflict) WithoutQuotes() string {
 	switch {
 	case !configKeys[c.keys[0]]:
 		return c.describe("a key")
-	case c.user != "":
-		return c.describe("a user")
+	case c.noun != "":
+		return c.describe("a " + c.noun)
 	case len(c.keys) > 1:
 		return c.describe("a key in " + c.keys[0])
 	}
 	return c.describe(c.keys[0])
+}
+
+func (c *Conflict) warning() Warning {
+	return Warning{Part: c.Later.part, Line: c.Later.Line, Text: c.Error()}
 }
 
 func (c *Conflict) describe(what string) string {
@@ -80,8 +87,8 @@ func (c config) lineOfOwnMerger() int {
 // mostCompared bounds the time that aliases can make the search take.
 const mostCompared = 2_000_000
 
-// noteConfig warns of the first conflict between parts that are merged as Combine asks. The node sees one if the
-// message was edited afterward.
+// noteConfig reports the first conflict between parts that are merged as Combine asks. The node sees one if the
+// message was edited afterward, or was combined by a release that compared less.
 func (m *merged) noteConfig(later config) {
 	if later.part.mergeType != combinedMergeType {
 		return
@@ -95,9 +102,12 @@ func (m *merged) noteConfig(later config) {
 		if m.compared > mostCompared {
 			break
 		}
-		m.conflict = comparison{earlier, later}.first()
+		m.conflict = comparison{m, earlier, later}.first()
 		if c := m.conflict; c != nil {
-			m.record(Warning{Part: c.Later.part, Line: c.Later.Line, Text: c.Error()})
+			warning := m.record(c.warning())
+			if !c.isUncertain {
+				m.discarded = cmp.Or(m.discarded, warning.Text)
+			}
 		}
 	}
 	m.configs = append(m.configs, later)
@@ -115,14 +125,18 @@ func isIndivisible(keys []string) bool {
 }
 
 // comparison finds the first conflict between two parts.
-type comparison struct{ earlier, later config }
+type comparison struct {
+	all            *merged
+	earlier, later config
+}
 
 func (c comparison) first() *Conflict {
-	return cmp.Or(c.mappings(nil, c.earlier.root, c.later.root), c.users([]string{"users"}, c.earlier.accounts(), c.later.accounts()))
+	return cmp.Or(c.mappings(nil, c.earlier.root, c.later.root), c.items([]string{"users"}, c.earlier.accounts(), c.later.accounts()))
 }
 
 func (c comparison) conflict(keys []string, earlier, later pyyaml.Position, reason string) *Conflict {
-	return &Conflict{Earlier: c.earlier.place(earlier.Line), Later: c.later.place(later.Line), keys: keys, reason: reason}
+	return &Conflict{Earlier: c.earlier.place(earlier.Line), Later: c.later.place(later.Line), keys: keys, reason: reason,
+		isUncertain: c.earlier.part.isConditional(earlier.Line) || c.later.part.isConditional(later.Line)}
 }
 
 func (c comparison) mappings(keys []string, earlier, later *pyyaml.Node) *Conflict {
@@ -142,8 +156,12 @@ func (c comparison) mappings(keys []string, earlier, later *pyyaml.Node) *Confli
 func (c comparison) entries(keys []string, earlier, later pyyaml.Entry) *Conflict {
 	kind := pyyaml.KindOf(later.Value)
 	switch {
+	case kind == pyyaml.IsNothing: // cloud-init keeps the earlier value
+	case pyyaml.KindOf(earlier.Value) == pyyaml.IsNothing && c.hasValueBefore(keys):
 	case hasExpression(earlier.Value) || hasExpression(later.Value):
-		return c.conflict(keys, earlier.At, later.At, "and a template's value cannot be compared")
+		found := c.conflict(keys, earlier.At, later.At, "and a template's value cannot be compared")
+		found.isUncertain = true
+		return found
 	case kind != pyyaml.KindOf(earlier.Value):
 		return c.conflict(keys, earlier.At, later.At,
 			fmt.Sprintf("where it is %s instead of %s", pyyaml.Describe(earlier.Value), pyyaml.Describe(later.Value)))
@@ -151,33 +169,26 @@ func (c comparison) entries(keys []string, earlier, later pyyaml.Entry) *Conflic
 		return c.mappings(keys, earlier.Value, later.Value)
 	case kind == pyyaml.IsList && isIndivisible(keys):
 		return c.conflict(keys, earlier.At, later.At, "and joining these two lists would change their meaning")
-	case kind == pyyaml.IsList && slices.Equal(keys, []string{"chpasswd", "users"}):
-		return c.users(keys, earlier.Value.Items, later.Value.Items)
+	case kind == pyyaml.IsList && !slices.Equal(keys, []string{"users"}): // first compares those, with the default user
+		return c.items(keys, earlier.Value.Items, later.Value.Items)
 	case kind != pyyaml.IsList && !isSame(earlier.Value, later.Value):
 		return c.conflict(keys, earlier.At, later.At, "with a different value")
 	}
 	return nil
 }
 
-// users compares the items that have the same name, of which cloud-init would use a mixture.
-func (c comparison) users(keys []string, earlier, later []*pyyaml.Node) *Conflict {
-	defined := map[string]*pyyaml.Node{}
-	for _, user := range earlier {
-		defined[accountName(user)] = user
-	}
-	for _, user := range later {
-		name := accountName(user)
-		if other := defined[name]; name != "" && other != nil && !isSame(other, user) {
-			found := c.conflict(keys, other.At, user.At, "with different settings")
-			found.user = name
-			return found
+// hasValueBefore reports whether a part before the two gives the key a value, which an empty key does not replace.
+func (c comparison) hasValueBefore(keys []string) bool {
+	for _, other := range c.all.configs {
+		c.all.compared += pyyaml.Size(other.root)
+		if other.part.number() >= c.earlier.part.number() || c.all.compared > mostCompared {
+			break
+		}
+		if !other.part.isBranch && pyyaml.KindOf(field(other.root, keys...)) != pyyaml.IsNothing {
+			return true
 		}
 	}
-	return nil
-}
-
-func accountName(user *pyyaml.Node) string {
-	return cmp.Or(pyyaml.Scalar(user), pyyaml.Scalar(field(user, "name")))
+	return false
 }
 
 func hasExpression(n *pyyaml.Node) bool { return placeholder.MatchString(pyyaml.Scalar(n)) }
@@ -192,17 +203,23 @@ func byKey(mapping *pyyaml.Node) map[string]pyyaml.Entry {
 
 // isSame compares values as cloud-init reads them, so that yes equals true.
 func isSame(a, b *pyyaml.Node) bool {
+	return isSameBy(a, b, func(n *pyyaml.Node) string { return n.Read })
+}
+
+// isSameBy is isSame with another way to read single values.
+func isSameBy(a, b *pyyaml.Node, read func(*pyyaml.Node) string) bool {
 	if pyyaml.KindOf(a) == pyyaml.IsNothing || pyyaml.KindOf(a) != pyyaml.KindOf(b) {
 		return pyyaml.KindOf(a) == pyyaml.KindOf(b)
 	}
 	if a.Kind == pyyaml.IsText {
-		return a.Tag == b.Tag && a.Read == b.Read
+		return a.Tag == b.Tag && read(a) == read(b)
 	}
 	others := byKey(b)
 	for _, e := range a.Entries {
-		if other, found := others[e.Key]; !found || !isSame(e.Value, other.Value) {
+		if other, found := others[e.Key]; !found || !isSameBy(e.Value, other.Value, read) {
 			return false
 		}
 	}
-	return len(a.Entries) == len(b.Entries) && slices.EqualFunc(a.Items, b.Items, isSame)
+	isSameItem := func(x, y *pyyaml.Node) bool { return isSameBy(x, y, read) }
+	return len(a.Entries) == len(b.Entries) && slices.EqualFunc(a.Items, b.Items, isSameItem)
 }

@@ -82,6 +82,22 @@ func TestRequiredVariablesAgreeWithCloudInit(t *testing.T) {
 	}
 }
 
+func TestPrintedVariablesAgreeWithCloudInit(t *testing.T) {
+	t.Parallel()
+	var texts [][]byte
+	var want []bool
+	for text, isGarbled := range garbledWithoutRow {
+		texts = append(texts, []byte(opsCommand+"a"+text))
+		want = append(want, isGarbled)
+	}
+	for i, theirs := range askCloudInit(t, "consume", texts) {
+		isGarbled := strings.Contains(strings.ToUpper(theirs.Result), jinja.MissingMarker)
+		if isGarbled != want[i] || !slices.Contains(theirs.Users, "ops") {
+			t.Errorf("%q: we expect a marker: %v, and cloud-init says %q", texts[i], want[i], theirs)
+		}
+	}
+}
+
 func TestSyntaxErrorsAgreeWithJinja(t *testing.T) {
 	t.Parallel()
 	random := rand.New(rand.NewPCG(*seed, 0))

@@ -82,6 +82,9 @@ var badDocuments = []useCase{
 	{opsConfig + "runcmd: |\n  reboot\n", "instead of a list", true, ""},
 	{"#cloud-config\nruncmd:\n- echo ops:x | chpasswd\n- echo done: yes\n", "skips all commands in runcmd", false, ""},
 	{opsConfig + "runcmd: [[chmod, 0644, /a]]\n", "quote the argument", true, "0644"},
+	{opsConfig + "write-files: [{path: /motd}]\n", "did you mean write_files", true, "/motd"},
+	{opsConfig + "write_files:\n- path: /first\n  path: /second\n", "line 5: duplicate key path", true, "/first"},
+	{opsConfig + "runcmd: ['echo {{ ds.meta_data.lpmos.name }}']\n", "will not be substituted", true, "web-1"},
 	{opsConfig + "runcmd: [first]\nruncmd: [second]\n", "duplicate key", true, "first"},
 	{opsConfig + "write_files: [{path: /a, content: {a: 1}}]\n", "content as a mapping", true, ""},
 	{opsConfig + "write_files: [{path: /a, content: 1}]\n", "content as a number", true, ""},
@@ -213,7 +216,7 @@ func TestOnlyWhatIsCertainlyLostCountsAsDiscarded(t *testing.T) {
 	t.Parallel()
 	for _, c := range useCases() {
 		got := OverridesOf(c.text).Discarded(true)
-		isPartlyUsed := slices.Contains([]string{"unknown key", "has no name", "ignores a templated #cloud-boothook", "part 2, users replaces"}, c.warning)
+		isPartlyUsed := slices.Contains([]string{"unknown key", "has no name", "ignores a templated #cloud-boothook"}, c.warning)
 		switch {
 		case c.warning == "" && got != "":
 			t.Errorf("%q: got %q, want nothing discarded", c.text, got)

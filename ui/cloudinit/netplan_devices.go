@@ -161,10 +161,10 @@ func (t *topology) checkDevice(d *device) {
 			t.refuse(d.At, "%.60s requires a connection type: add networkmanager: {passthrough: {connection.type: …}}", d.Key)
 		}
 	}
-	isMade := slices.Contains([]string{"bonds", "bridges", "vlans", "vrfs", "tunnels"}, d.section)
-	if (isMade && len(d.Key) > longestInterfaceName) || len(read(d.get("set-name"))) > longestInterfaceName {
-		t.warn(d.At, "Linux limits interface names to %d characters, so %.60s will not be created: shorten the name", longestInterfaceName, d.Key)
+	if slices.Contains([]string{"bonds", "bridges", "vlans", "vrfs", "tunnels"}, d.section) {
+		t.checkNameLength(d.At, d.Key)
 	}
+	t.checkNameLength(d.At, read(d.get("set-name")))
 }
 
 func (t *topology) checkCard(d *device) {

@@ -8,7 +8,7 @@ import (
 	"github.com/lpmos/lpmos/ui/cloudinit/internal/pyyaml"
 )
 
-// What a renderer cannot do is only a warning: the image may choose another one, and each release of
+// What a renderer cannot do is mostly only a warning: the image may choose another one, and each release of
 // netplan can do more.
 
 const networkManager = "NetworkManager"
@@ -61,7 +61,7 @@ func (t *topology) checkForNetworkd(d *device) {
 	four, six := d.get("dhcp4-overrides"), d.get("dhcp6-overrides")
 	for _, e := range slices.Concat(pyyaml.Entries(four), pyyaml.Entries(six)) {
 		if dhcpOverrides.holds(e.Key) && override(four, e.Key) != override(six, e.Key) {
-			t.warn(e.At, "%s must have the same value in dhcp4-overrides and dhcp6-overrides; otherwise netplan with networkd rejects the whole file", e.Key)
+			t.discardWithNetworkd(e.At, "%s must have the same value in dhcp4-overrides and dhcp6-overrides; otherwise netplan with networkd rejects the whole file", e.Key)
 		}
 	}
 }

@@ -1,6 +1,7 @@
 package cloudinit
 
 import (
+	"cmp"
 	"errors"
 	"net/netip"
 	"strings"
@@ -11,7 +12,7 @@ import (
 // CheckNetwork refuses a configuration that would leave a machine without a network, and warns of one
 // that might. It accepts cloud-init's versions 1 and 2, and netplan files.
 func CheckNetwork(text string) (warnings []string, err error) {
-	return unlessTooLarge(checkNetwork(text, verdict{}))
+	return unlessTooLarge(checkNetwork(text, &verdict{}))
 }
 
 // Placeholder begins the text that stands for a variable while its value is not known.
@@ -20,7 +21,7 @@ const Placeholder = "lpmos-value-"
 // CheckNetworkTemplate is CheckNetwork for a file with placeholders. It checks the keys, and the values without a
 // placeholder. How the devices fit together may depend on the variables, and is not checked.
 func CheckNetworkTemplate(text string) (warnings []string, err error) {
-	return unlessTooLarge(checkNetwork(text, verdict{isTemplate: true}))
+	return unlessTooLarge(checkNetwork(text, &verdict{isTemplate: true}))
 }
 
 func (v *verdict) isPlaceholder(n *pyyaml.Node) bool {
@@ -34,20 +35,18 @@ func unlessTooLarge(warnings []string, err error) ([]string, error) {
 	return warnings, err
 }
 
-// IgnoresNetwork reports whether cloud-init ignores a whole network file because it has no version.
-func IgnoresNetwork(text string) bool {
-	root, err := pyyaml.Parse(text)
-	if err != nil {
-		return false
+// DiscardedNetwork returns the first warning of a setting in a network file that is certain to be lost, or "". It does
+// not quote the file. usesNetplan says that the image is known to apply the file with netplan.
+func DiscardedNetwork(text string, usesNetplan bool) string {
+	v := &verdict{}
+	_, _ = checkNetwork(text, v) // CheckNetwork reports the rest
+	if usesNetplan {
+		return cmp.Or(v.lost, v.lostWithNetworkd)
 	}
-	if inner, ok := pyyaml.Find(pyyaml.Entries(root), "network"); ok {
-		root = inner
-	}
-	isDisabled := pyyaml.Scalar(pyyaml.Child(root, "config")) == "disabled"
-	return pyyaml.KindOf(root) == pyyaml.IsMapping && !isDisabled && pyyaml.Child(root, "version") == nil
+	return v.lost
 }
 
-func checkNetwork(text string, v verdict) (warnings []string, err error) {
+func checkNetwork(text string, v *verdict) (warnings []string, err error) {
 	if strings.HasPrefix(text, "```") {
 		return nil, errFence
 	}
@@ -55,11 +54,12 @@ func checkNetwork(text string, v verdict) (warnings []string, err error) {
 	if err != nil {
 		return nil, err
 	}
+	for _, r := range allLostRepeats(root) {
+		v.discard(r.Later.At, "duplicate key: cloud-init ignores the value on line %d, so merge the two entries", r.Earlier.At.Line)
+	}
 	if inner, ok := pyyaml.Find(pyyaml.Entries(root), "network"); ok {
 		for _, e := range pyyaml.Entries(root) {
-			if e.Key != "network" && netplanFile.keys[e.Key] != nil {
-				v.warn(e.At, "cloud-init ignores %s outside the network key: indent it under network", e.Key)
-			}
+			v.checkOutsideNetwork(e, inner)
 		}
 		root = inner
 	}
@@ -69,7 +69,7 @@ func checkNetwork(text string, v verdict) (warnings []string, err error) {
 	case root.Kind != pyyaml.IsMapping:
 		v.refuse(root.At, "the network config must be a mapping, such as version: 2, but it is %s", pyyaml.Describe(root))
 	case version == nil:
-		v.warn(root.At, "version is missing, so cloud-init ignores the file: add version: 2 (or 1)")
+		v.discard(root.At, "version is missing, so cloud-init ignores the file: add version: 2 (or 1)")
 	case version.Tag == "str" && (version.Text == "1" || version.Text == "2"):
 		v.refuse(version.At, "the version must be a number: remove the quotes")
 	case version.Read == "1":
@@ -80,6 +80,25 @@ func checkNetwork(text string, v verdict) (warnings []string, err error) {
 		v.refuse(version.At, "the version must be 1 or 2, not %.40q", pyyaml.Scalar(version))
 	}
 	return v.result()
+}
+
+// checkOutsideNetwork checks a top-level key of a file that has its settings under the key network.
+func (v *verdict) checkOutsideNetwork(e pyyaml.Entry, network *pyyaml.Node) {
+	const text = "cloud-init ignores %s outside the network key: indent it under network"
+	switch {
+	case e.Key == "network" || netplanFile.keys[e.Key] == nil:
+	case e.Value.HasAnchor || !losesSection(e.Value, pyyaml.Child(network, e.Key)):
+		v.warn(e.At, text, e.Key)
+	default:
+		v.discard(e.At, text, e.Key)
+	}
+}
+
+func (v *verdict) checkNameLength(at pyyaml.Position, name string) {
+	if len(name) > longestInterfaceName && !strings.Contains(name, Placeholder) {
+		v.discard(at, "Linux limits interface names to %d characters, so this interface will not be created: shorten the name",
+			longestInterfaceName)
+	}
 }
 
 // needed are the keys without which cloud-init leaves out a part of version 1.
@@ -101,6 +120,9 @@ func (v *verdict) checkVersion1(config *pyyaml.Node) {
 		}
 		if mac := pyyaml.Child(item, "mac_address"); mac != nil && mac.Tag == "int" {
 			v.refuse(mac.At, "%s", misread(mac))
+		}
+		if name == "bond" || name == "bridge" || name == "vlan" {
+			v.checkNameLength(item.At, pyyaml.Scalar(pyyaml.Child(item, "name")))
 		}
 		subnets := pyyaml.Child(item, "subnets")
 		if len(pyyaml.Entries(subnets)) > 0 || pyyaml.KindOf(subnets) == pyyaml.IsText {

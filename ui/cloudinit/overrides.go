@@ -29,7 +29,7 @@ func (o Overrides) Warnings(g Given) []string {
 	if m == nil {
 		return nil
 	}
-	warnings := slices.Concat(m.nameWarnings(g.Hostname), m.reportWarnings(), m.variableWarnings())
+	warnings := slices.Concat(m.nameWarnings(g.Hostname), m.reportWarnings())
 	if g.Keys {
 		warnings = append(warnings, m.keyWarnings()...)
 	}
@@ -62,7 +62,7 @@ func (o Overrides) RestrictsVendorData() bool { return o.data != nil && o.data.v
 // DropsKeys reports whether the SSH keys of the settings would give no login.
 func (o Overrides) DropsKeys() bool { return o.data != nil && len(o.data.keyWarnings()) > 0 }
 
-// Discarded returns the first warning of a document or top-level key that cloud-init discards, or "". Text without a
+// Discarded returns the first warning of a setting that is certain to be lost, or "". Text without a
 // cloud-init header counts only if the image is known to use cloud-init, since another program may read it.
 func (o Overrides) Discarded(usesCloudInit bool) string {
 	if o.data == nil || (o.data.isForeign && !usesCloudInit) {
@@ -199,11 +199,4 @@ func (m *merged) leavesOut(list, module string) bool {
 		}
 	}
 	return true
-}
-
-func (m *merged) variableWarnings() (warnings []string) {
-	if m.deadVariable != "" {
-		warnings = append(warnings, m.places[m.deadVariable]+fmt.Sprintf("%.100s will not be substituted: add the line \"## template: jinja\" above the header", m.deadVariable))
-	}
-	return warnings
 }

@@ -78,7 +78,6 @@ func TestWarningsAboutTemplatesAndUnseenParts(t *testing.T) {
 		template + "fqdn: {{ v1.local_hostname }}.example.org":                       "",
 		template + "hostname: n-{{ ds.meta_data.lpmos.serial }}":                     `named "n-{{ ds.meta_data.lpmos.serial }}"`,
 		template + "hostname: {{ ds.meta_data.hostname }}":                           "",
-		"#!/bin/sh\necho {{ ds.meta_data.lpmos.serial }}":                            "## template: jinja",
 		"#!/bin/sh\nhostname: x":                                                     "",
 		`{"ignition": {"version": "3.3.0"}, "x": "{{ lpmos.name }}"}`:                "",
 		"#include\nhttp://192.0.2.1/a":                                               "included files could not be checked",

@@ -21,10 +21,10 @@ type merged struct {
 	expressions []string
 	// unseen names a part that cannot be read here, and may hold any key.
 	unseen string
-	// deadVariable is a variable in a part that is no template.
-	deadVariable string
-	diskKeys     []string // see DiskKeys
-	budget       int      // bytes that may yet be unpacked
+	// inBranch has the keys whose values come from a template with branches.
+	inBranch map[string]bool
+	diskKeys []string // see DiskKeys
+	budget   int      // bytes that may yet be unpacked
 
 	configs  []config          // those that are merged as Combine asks
 	conflict *Conflict         // the first among them
@@ -37,7 +37,7 @@ type merged struct {
 	texts  []string                  // scripts, and parts whose keys cannot be read
 
 	required Required
-	missing  map[string]bool // variables that the machine lacks; a template that requires one is left out
+	missing  map[string]bool // variables that the machine lacks; a template that cannot render without one is left out
 
 	hasHandler bool // a #part-handler may take the later parts of any type
 	gaveUp     bool // a part was too large to check; earlier releases refused nothing after such a part
@@ -46,7 +46,7 @@ type merged struct {
 	isForeign bool // it has no header of cloud-init's, and may be meant for another program
 
 	warnings  []Warning
-	discarded string // the first warning of a document or top-level key that every version of cloud-init discards
+	discarded string // the first warning of a setting that is lost with every version of cloud-init
 	err       error  // the first reason to refuse
 }
 
@@ -96,6 +96,15 @@ func (p part) sourceLine(line int) int {
 	return line
 }
 
+// isConditional reports whether a line of a template's output is inside a branch.
+func (p part) isConditional(line int) bool { return p.sample != nil && p.sample.Origin(line).InBranch }
+
+// forLine returns the part for a finding that depends on only one line, which every machine may get.
+func (p part) forLine(line int) part {
+	p.isBranch = p.isConditional(line)
+	return p
+}
+
 // notePlace remembers which part of a message has a key or a variable. line may be 0.
 func (m *merged) notePlace(name string, p part, line int) {
 	m.places[name] = p.prefix(", ")
@@ -130,7 +139,7 @@ var (
 
 func merge(userData string, missing ...string) *merged {
 	m := &merged{keys: map[string]*pyyaml.Node{}, values: map[string][]*pyyaml.Node{}, budget: maxUnpacked, missing: map[string]bool{},
-		places: map[string]string{}}
+		places: map[string]string{}, inBranch: map[string]bool{}}
 	for _, name := range missing {
 		m.missing[name] = true
 	}
@@ -275,7 +284,7 @@ func (m *merged) warn(p part, line int, format string, args ...any) Warning {
 	return m.addWarning(p, line, text)
 }
 
-// discard is warn for a document or top-level key that is certain to have no effect.
+// discard is warn for a setting that is certain to have no effect.
 func (m *merged) discard(p part, line int, format string, args ...any) {
 	m.noteDiscarded(p, m.warn(p, line, format, args...))
 }
@@ -307,8 +316,14 @@ func (m *merged) has(key string) bool {
 }
 
 // text returns a plain value as it is written, with the expressions of a template.
-func (m *merged) text(n *pyyaml.Node) string {
-	return placeholder.ReplaceAllStringFunc(pyyaml.Scalar(n), func(word string) string {
+func (m *merged) text(n *pyyaml.Node) string { return m.withExpressions(pyyaml.Scalar(n)) }
+
+// withExpressions puts the expressions of a template back in place of their placeholders.
+func (m *merged) withExpressions(text string) string {
+	if !strings.Contains(text, "JINJA") {
+		return text
+	}
+	return placeholder.ReplaceAllStringFunc(text, func(word string) string {
 		i, err := strconv.Atoi(placeholder.FindStringSubmatch(word)[1])
 		if err != nil || i >= len(m.expressions) {
 			return word

@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// Required lists the machine's variables, such as labels.rack, without which cloud-init discards a template.
+// Required lists the machine's variables, such as labels.rack, without which cloud-init discards or garbles a template.
 type Required []string
 
 // RequiredBy finds the required variables of all templates in user data.

@@ -20,6 +20,8 @@ var (
 	// instanceVariable is a variable that only cloud-init could have been meant to fill in.
 	instanceVariable = lazyregexp.New(`\{\{-?\s*(ds\.meta_data|v1)\.\w[\w.]*`)
 	lpmosVariable    = lazyregexp.New(`\{\{\s*(ds\.meta_data\.)?lpmos\.[\w.]+`)
+	// rendersLater matches signs that the user data passes a template to a program on the machine.
+	rendersLater = lazyregexp.New(`(?i)##[ \t]*template:[ \t]*jinja|cloud-init\b.*\b(query|render)\b`)
 )
 
 // addTemplate reads a Jinja template, whose exact output is only known on the machine.
@@ -92,14 +94,17 @@ func (m *merged) usableTemplate(p part) *jinja.Template {
 			m.discard(p, found.Line, "%s, so the whole template is ignored", found.Text)
 			return nil
 		}
-		m.warn(p, found.Line, "%s", found.Text)
+		warning := m.warn(p, found.Line, "%s", found.Text)
+		if found.Garbles {
+			m.noteDiscarded(p, warning)
+		}
 	}
-	required := t.RequiredVariables()
-	m.required = append(m.required, required...)
-	for _, name := range required {
+	toRender, printed := t.RequiredVariables()
+	for _, name := range slices.Concat(toRender, printed) {
+		m.required = append(m.required, name)
 		m.notePlace(variablePlace+name, p, 0)
 	}
-	if slices.ContainsFunc(required, func(name string) bool { return m.missing[name] }) {
+	if slices.ContainsFunc(toRender, func(name string) bool { return m.missing[name] }) {
 		return nil
 	}
 	return t
@@ -126,9 +131,7 @@ func (m *merged) addSamples(p part, samples []jinja.Sample) {
 			rendered := p
 			rendered.sample = &s
 			all = append(all, m.usedEntries(rendered, root)...)
-			if len(samples) == 1 {
-				m.checkRepeatedKeys(rendered, s.Text, root)
-			}
+			m.checkRepeatedKeys(rendered, root)
 		}
 	}
 	if len(samples) > 1 || len(faults) > 0 { // some branches may not have been read
@@ -196,16 +199,26 @@ func (m *merged) checkNotRendered(p part) {
 		line := strings.Count(p.text[:header[0]], "\n") + 1
 		m.discard(p, line, "cloud-init does not render this template: %q must be its first line", templateHeader)
 	case lpmosVariable.MatchString(p.text):
-		m.noteDeadVariable(p, lpmosVariable.FindStringIndex(p.text))
+		m.reportDeadVariable(p, lpmosVariable.FindAllStringIndex(p.text, -1))
 	case strings.Contains(p.text, "template:"), strings.Contains(p.text, "cloud-init query"): // rendered later
 	case instanceVariable.MatchString(p.text):
-		m.noteDeadVariable(p, instanceVariable.FindStringIndex(p.text))
+		m.reportDeadVariable(p, instanceVariable.FindAllStringIndex(p.text, -1))
 	}
 }
 
-func (m *merged) noteDeadVariable(p part, match []int) {
-	m.deadVariable = p.text[match[0]:match[1]] + " }}"
-	m.notePlace(m.deadVariable, p, strings.Count(p.text[:match[0]], "\n")+1)
+// reportDeadVariable reports one of the variables in a part that is not a template.
+func (m *merged) reportDeadVariable(p part, matches [][]int) {
+	hasPlaybook := strings.Contains(p.text, "ansible")
+	certain := slices.IndexFunc(matches, func(match []int) bool {
+		mayBeForAnsible := hasPlaybook && !strings.Contains(p.text[match[0]:match[1]], "ds.meta_data")
+		return !mayBeForAnsible && !jinja.InComment(p.text, match[0])
+	})
+	match := matches[max(0, certain)]
+	warning := m.warn(p, strings.Count(p.text[:match[0]], "\n")+1, "%.100s }} will not be substituted: add the line %q above the header",
+		p.text[match[0]:match[1]], templateHeader)
+	if certain >= 0 && !rendersLater.MatchString(p.text) {
+		m.noteDiscarded(p, warning)
+	}
 }
 
 func wrongTemplateType(p part) string {

@@ -1,6 +1,7 @@
 package cloudinit
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -22,6 +23,9 @@ type verdict struct {
 	warnings []string
 	// isTemplate says that values may hold a Placeholder.
 	isTemplate bool
+	// lost is the first warning of a setting that no OS applies. lostWithNetworkd is the first that netplan's default
+	// renderer rejects. Viewers may read both, so neither quotes the file.
+	lost, lostWithNetworkd string
 }
 
 const mostWarnings = 20
@@ -40,6 +44,18 @@ func (v *verdict) warn(at pyyaml.Position, format string, args ...any) {
 	if !slices.Contains(v.warnings, text) { // an alias brings the same place again
 		v.warnings = append(v.warnings, text)
 	}
+}
+
+// discard is warn for a setting that is certain to have no effect.
+func (v *verdict) discard(at pyyaml.Position, format string, args ...any) {
+	v.warn(at, format, args...)
+	v.lost = cmp.Or(v.lost, pyyaml.FaultAt(at, format, args...).Error())
+}
+
+// discardWithNetworkd is warn for what makes netplan reject the file if it renders for networkd.
+func (v *verdict) discardWithNetworkd(at pyyaml.Position, format string, args ...any) {
+	v.warn(at, format, args...)
+	v.lostWithNetworkd = cmp.Or(v.lostWithNetworkd, pyyaml.FaultAt(at, format, args...).Error())
 }
 
 // warnOfOlder is for what Debian 12's netplan refuses, and later ones or other systems may take.

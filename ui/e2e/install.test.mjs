@@ -55,7 +55,7 @@ test('an install that is known to fail needs its own checkbox, which is the over
   await page.waitForSelector(plans('OS-2', 'debian-13'));
   await page.locator('#f-user_data').evaluate((el) => el.closest('details')?.setAttribute('open', ''));
   await page.fill('#f-user_data', '## template: jinja\n#cloud-config\nruncmd: [{{ ds.meta_data.lpmos.labels.unset | tojson }}]\n');
-  await page.waitForSelector('dialog:has-text("will ignore the entire template")');
+  await page.waitForSelector('dialog:has-text("the template cannot be filled in")');
   const box = 'dialog [data-machine=m-2] input';
   assert.equal(await page.isChecked(box), false);
   await page.check(box);

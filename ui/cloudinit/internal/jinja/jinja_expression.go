@@ -13,6 +13,8 @@ var (
 		urlencode urlize wordcount wordwrap xmlattr`)
 	isJinjaTest = among(`boolean callable defined divisibleby eq equalto escaped even false filter float ge greaterthan gt
 		in integer iterable le lessthan lower lt mapping ne none number odd sameas sequence string test true undefined upper`)
+	// isTextFilter lists the filters that turn an undefined value into MissingMarker.
+	isTextFilter = among("capitalize center e escape forceescape lower replace safe string title trim upper")
 )
 
 // usage is what a tag does with the value of its expression.
@@ -32,6 +34,16 @@ type reference struct {
 	storedIn    string // the name that {% set %} gives it
 	conditional bool   // it may never be evaluated
 	needsValue  bool   // it is called, serialized or used in arithmetic, which fails if it is undefined
+	isAlone     bool   // it is the whole expression
+	becomesText bool   // it is alone, concatenated or given to a text filter, and nothing around it can drop the text
+}
+
+// printsMarker reports whether the output always has MissingMarker if the variable is undefined.
+func (r reference) printsMarker() bool { return r.use == usePrinted && r.becomesText && !r.conditional }
+
+func (r reference) addsKeys() bool {
+	last := r.path[len(r.path)-1]
+	return last == "update" || last == "setdefault"
 }
 
 // value reads the whole expression of a tag, which may be a tuple, and notes how its variables are used.
@@ -45,7 +57,9 @@ func (p *parser) value(use usage, item func()) {
 		return slices.ContainsFunc(p.tokens[start:p.at], func(t token) bool { return slices.Contains(words, t.text) })
 	}
 	shortCircuits := uses("if", "and", "or")
-	if shortCircuits || uses("default", "d", "is", "not", "in", "==", "!=") {
+	compares := uses("is", "not", "in", "==", "!=")
+	isPrinted := use == usePrinted
+	if shortCircuits || compares || uses("default", "d") {
 		use = useTested
 	}
 	for _, t := range p.tokens[start:p.at] {
@@ -56,6 +70,9 @@ func (p *parser) value(use usage, item func()) {
 	for i := references; i < len(p.references); i++ {
 		r := &p.references[i]
 		r.use, r.conditional = use, shortCircuits || p.conditional > 0
+		if isPrinted && r.becomesText && !shortCircuits && !compares { // the default is for another variable, or too late
+			r.use = usePrinted
+		}
 		if use == useStored {
 			r.storedIn = p.tokens[start-2].text
 		}
@@ -135,8 +152,10 @@ func (p *parser) primary() {
 	case p.accept("("):
 		p.list(")", p.expression)
 	case p.accept("["):
+		defer p.indirectly()()
 		p.list("]", p.expression)
 	case p.accept("{"):
+		defer p.indirectly()()
 		p.list("}", func() {
 			p.expression()
 			p.expect(":")
@@ -150,7 +169,8 @@ func (p *parser) primary() {
 
 // variable reads a name and the constant keys after it.
 func (p *parser) variable() {
-	afterOperator := slices.Contains([]string{"+", "-"}, p.tokens[p.at-1].text)
+	before := p.tokens[p.at-1].text
+	afterOperator := before == "+" || before == "-"
 	name := p.take(tokenName)
 	r := reference{line: name.line, path: []string{name.text}, conditional: true}
 	for {
@@ -163,11 +183,15 @@ func (p *parser) variable() {
 			r.path = append(r.path, unquoted(key))
 			p.at += 3
 		default:
+			r.isAlone = slices.Contains([]string{"{{", "print", "="}, before) && p.peek(0).kind == tokenClose
 			if p.sees("|") {
 				r.needsValue = slices.Contains([]string{"tojson", "int", "float"}, key.text)
+				r.becomesText = isTextFilter(key.text)
 			} else {
 				r.needsValue = afterOperator || p.sees(arithmetic...) || p.sees("(", "[", ".")
+				r.becomesText = r.isAlone || before == "~" || p.sees("~")
 			}
+			r.becomesText = r.becomesText && p.indirect == 0
 			p.references = append(p.references, r)
 			return
 		}
@@ -193,6 +217,7 @@ func (p *parser) postfix() {
 
 // subscript reads an index, or a slice of up to three parts.
 func (p *parser) subscript() {
+	defer p.indirectly()()
 	if !p.sees(":") {
 		p.expression()
 	}
@@ -219,6 +244,7 @@ func (p *parser) list(closer string, item func()) {
 }
 
 func (p *parser) arguments() {
+	defer p.indirectly()()
 	named := false
 	p.list(")", func() {
 		switch {

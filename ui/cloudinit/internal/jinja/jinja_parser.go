@@ -14,10 +14,12 @@ import (
 type Template struct {
 	pieces     []*piece
 	references []reference
-	assigned   map[string]bool // names that the template sets, in any scope
+	assigned   map[string]int  // how often the template sets each name, in any scope
 	testedKeys map[string]bool // strings in conditions, as in 'zone' in ds.meta_data
 	// unavailable lists the filters, tests and tags that cloud-init's Jinja cannot run.
 	unavailable []Problem
+	// handlesMissing says that the template looks for MissingMarker itself, or adds keys to a mapping.
+	handlesMissing bool
 }
 
 // piece is literal text, an expression, or a choice between branches.
@@ -34,6 +36,8 @@ type Problem struct {
 	Line  int
 	Text  string
 	Fatal bool // rendering fails on every machine
+	// Garbles says that the output has MissingMarker instead of a value on every machine.
+	Garbles bool
 }
 
 // parser follows the grammar of Jinja 3 with the "do" extension. After the first error it sees only tokenEOF.
@@ -45,13 +49,15 @@ type parser struct {
 	tagLine     int
 	depth       int
 	conditional int // how many enclosing blocks may not run
+	indirect    int // how many enclosing constructs may keep a value out of the output
 	err         error
 }
 
 func Parse(source string, firstLine int) (*Template, error) {
 	p := &parser{source: source, tokens: lexTemplate(source, firstLine)}
-	p.assigned, p.testedKeys = map[string]bool{}, map[string]bool{}
+	p.assigned, p.testedKeys = map[string]int{}, map[string]bool{}
 	p.pieces, _ = p.body()
+	p.handlesMissing = strings.Contains(source, "CI_MISSING") || slices.ContainsFunc(p.references, reference.addsKeys)
 	return &p.Template, p.err
 }
 
@@ -151,6 +157,9 @@ func (p *parser) block(ends ...string) (pieces []*piece, end string) {
 
 func (p *parser) output(open token) *piece {
 	first, second := p.peek(0), p.peek(1)
+	if InComment(p.source, open.offset) {
+		defer p.indirectly()()
+	}
 	p.value(usePrinted, p.expression)
 	end := p.take(tokenClose)
 	if p.err != nil {
@@ -165,6 +174,20 @@ func (p *parser) output(open token) *piece {
 		return &piece{}
 	}
 	return &piece{line: open.line, expression: "{{" + p.source[open.offset:end.offset] + "}}"}
+}
+
+// InComment reports whether an offset may be in a comment of YAML or a shell script.
+func InComment(text string, offset int) bool {
+	const longestLine = 1000 // bounds the time for a line with thousands of tags
+	before := text[max(0, offset-longestLine):offset]
+	before = before[strings.LastIndex(before, "\n")+1:]
+	return strings.HasPrefix(before, "#") || strings.Contains(before, " #") || strings.Contains(before, "\t#")
+}
+
+// indirectly begins a construct whose values may not reach the output. The caller defers its result.
+func (p *parser) indirectly() func() {
+	p.indirect++
+	return func() { p.indirect-- }
 }
 
 func unquoted(t token) string { return t.text[1 : len(t.text)-1] }
@@ -206,7 +229,7 @@ func (p *parser) statement() (pieces []*piece) {
 		p.block("endfilter")
 		pieces = computed
 	case "macro":
-		p.assigned[p.take(tokenName).text] = true
+		p.assigned[p.take(tokenName).text]++
 		p.parameters()
 		p.conditional++
 		p.block("endmacro")
@@ -216,12 +239,13 @@ func (p *parser) statement() (pieces []*piece) {
 			p.parameters()
 		}
 		p.primary()
+		defer p.indirectly()()
 		p.block("endcall")
 		pieces = computed
 	case "include", "import", "from", "extends":
 		p.lacks("{% " + name.text + " %} cannot load other files in user data")
 		for !slices.Contains([]tokenKind{tokenClose, tokenError, tokenEOF}, p.peek(0).kind) {
-			p.assigned[p.peek(0).text] = true
+			p.assigned[p.peek(0).text]++
 			p.at++
 		}
 	default:
@@ -292,6 +316,7 @@ func (p *parser) setStatement() {
 	if p.accept("|") {
 		p.filterChain()
 	}
+	defer p.indirectly()()
 	p.block("endset")
 }
 
@@ -303,7 +328,7 @@ func (p *parser) targets() {
 			p.targets()
 			p.expect(")")
 		} else {
-			p.assigned[p.take(tokenName).text] = true
+			p.assigned[p.take(tokenName).text]++
 		}
 		if !p.accept(",") || p.sees(")") {
 			return
@@ -314,7 +339,7 @@ func (p *parser) targets() {
 func (p *parser) parameters() {
 	p.expect("(")
 	p.list(")", func() {
-		p.assigned[p.take(tokenName).text] = true
+		p.assigned[p.take(tokenName).text]++
 		if p.accept("=") {
 			p.expression()
 		}

@@ -9,6 +9,9 @@ import (
 // UseRaw is the advice for text that only looks like Jinja.
 const UseRaw = "wrap non-Jinja text in {% raw %} and {% endraw %}"
 
+// MissingMarker begins the text that cloud-init prints for an undefined variable.
+const MissingMarker = "CI_MISSING_JINJA_VAR"
+
 const standardKeys = `_beta_keys availability_zone cloud_id cloud_name distro distro_release distro_version instance_id
 	kernel_release local_hostname machine platform public_ssh_keys python_version region subplatform system_platform variant`
 
@@ -26,7 +29,7 @@ var isDictMethod = among("get items keys values copy update pop setdefault")
 
 // undefinedPart returns a path up to its first key that does not exist, or nil.
 func (t *Template) undefinedPart(path []string) []string {
-	if t.assigned[path[0]] {
+	if t.assigned[path[0]] > 0 {
 		return nil
 	}
 	for i, key := range path {
@@ -58,6 +61,12 @@ func (t *Template) undefinedVariables() (problems []Problem) {
 		}
 	}
 	asksForCloud := tested["cloud_name"] || tested["cloud_id"] || tested["platform"] || tested["region"]
+	garbled := map[string]bool{}
+	for _, r := range t.resolvedReferences() {
+		if r.printsMarker() && !t.handlesMissing {
+			garbled[strings.Join(r.path, ".")] = true
+		}
+	}
 	for _, r := range t.references {
 		missing := t.undefinedPart(r.path)
 		if missing == nil {
@@ -77,7 +86,8 @@ func (t *Template) undefinedVariables() (problems []Problem) {
 		case r.needsValue || len(missing) < len(r.path):
 			problems = append(problems, Problem{Line: r.line, Text: text, Fatal: !r.conditional})
 		case r.use == usePrinted || printedLater:
-			problems = append(problems, Problem{Line: r.line, Text: text + ", and writes CI_MISSING_JINJA_VAR in its place"})
+			text += ", and writes " + MissingMarker + " in its place"
+			problems = append(problems, Problem{Line: r.line, Text: text, Garbles: garbled[name]})
 		}
 	}
 	return problems
@@ -98,10 +108,28 @@ func variableAdvice(path, missing []string) string {
 	return "the machine's variables are under ds.meta_data.lpmos; " + UseRaw
 }
 
-// RequiredVariables are used in a way that fails for an undefined value, whichever branches are taken.
-func (t *Template) RequiredVariables() (names []string) {
+// resolvedReferences replaces each name that is only short for a variable, as in {% set labels = … %}, by that variable.
+func (t *Template) resolvedReferences() []reference {
+	const longestPath = 10 // or a chain of such names would take quadratic memory
+	resolved := slices.Clone(t.references)
+	aliases := map[string][]string{}
+	for i, r := range resolved {
+		if start, isAlias := aliases[r.path[0]]; isAlias {
+			resolved[i].path = slices.Concat(start, r.path[1:])
+		}
+		isOnlyValue := r.use == useStored && r.isAlone && !r.conditional && t.assigned[r.storedIn] == 1
+		if isOnlyValue && len(resolved[i].path) < longestPath {
+			aliases[r.storedIn] = resolved[i].path
+		}
+	}
+	return resolved
+}
+
+// RequiredVariables returns the machine's variables that the template needs, whichever branches are taken. Without one
+// of the first list, rendering fails. Without one of the second list, the output has MissingMarker.
+func (t *Template) RequiredVariables() (toRender, printed []string) {
 	root := []string{"ds", "meta_data", "lpmos"}
-	for _, r := range t.references {
+	for _, r := range t.resolvedReferences() {
 		if r.conditional || len(r.path) <= len(root) || !slices.Equal(r.path[:len(root)], root) {
 			continue
 		}
@@ -113,11 +141,15 @@ func (t *Template) RequiredVariables() (names []string) {
 		if len(keys) < length || isDictMethod(keys[length-1]) {
 			continue
 		}
-		if r.needsValue || len(keys) > length {
-			names = append(names, strings.Join(keys[:length], "."))
+		name := strings.Join(keys[:length], ".")
+		switch {
+		case r.needsValue || len(keys) > length:
+			toRender = append(toRender, name)
+		case r.printsMarker() && !t.handlesMissing:
+			printed = append(printed, name)
 		}
 	}
-	return names
+	return toRender, printed
 }
 
 func among(words string) func(string) bool {

@@ -65,8 +65,15 @@ type Node struct {
 	unreadable string
 	Items      []*Node
 	Entries    []Entry
-	size       int // the number of nodes below this one, with aliases written out
+	// Repeats are the keys that a mapping gives more than once. Overriding a key of a merge (<<) does not count.
+	Repeats []Repeat
+	// HasAnchor says that this value or one inside it has an anchor, so it may be used elsewhere.
+	HasAnchor bool
+	size      int // the number of nodes below this one, with aliases written out
 }
+
+// Repeat is an entry, and the later one with the same key that replaces it.
+type Repeat struct{ Earlier, Later Entry }
 
 // Entry is a key of a mapping with its value.
 type Entry struct {

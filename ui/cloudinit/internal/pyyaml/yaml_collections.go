@@ -251,6 +251,7 @@ func (r *reader) addItem(list, item *Node) {
 
 func (r *reader) count(outer, inner *Node) {
 	outer.size += inner.size + 1
+	outer.HasAnchor = outer.HasAnchor || inner.HasAnchor
 	if outer.size > mostNodes {
 		r.stop(ErrTooMany)
 	}
@@ -277,7 +278,12 @@ func (r *reader) mapping(at Position, pairs []pair) *Node {
 		}
 	}
 	index := map[string]int{}
-	for _, e := range append(inherited, own...) {
+	isOwn := map[string]bool{}
+	for n, e := range append(inherited, own...) {
+		if isOwn[e.Key] {
+			m.Repeats = append(m.Repeats, Repeat{m.Entries[index[e.Key]], e})
+		}
+		isOwn[e.Key] = n >= len(inherited)
 		if i, repeated := index[e.Key]; repeated {
 			m.Entries[i] = e
 			continue

@@ -107,6 +107,7 @@ func (r *reader) labelled(n *Node, l label) *Node {
 		r.fail(l.at, "!!%s requires a %s, but this is %s: remove the tag", l.tag, want, Describe(n))
 	}
 	if l.anchor != "" {
+		n.HasAnchor = true
 		r.anchors[l.anchor] = n
 	}
 	return n
