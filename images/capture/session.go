@@ -13,6 +13,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/lpmos/lpmos/agent/plain/userssh"
 )
 
 // startShell starts a root shell with private mounts, so whatever the capture mounts ends with the connection. It has
@@ -49,7 +51,7 @@ func Dial(ctx context.Context, destination []string) (*Session, error) {
 	ctx, stop := context.WithCancel(ctx)
 	// ssh refuses a command for a host whose configuration has a RemoteCommand.
 	options := []string{"-T", "-o", "ConnectTimeout=30", "-o", "ServerAliveInterval=15", "-o", "RemoteCommand=none"}
-	return start(ctx, stop, exec.CommandContext(ctx, "ssh", slices.Concat(options, destination, []string{startShell})...))
+	return start(ctx, stop, userssh.Command(ctx, slices.Concat(options, destination, []string{startShell})...))
 }
 
 func start(ctx context.Context, stop context.CancelFunc, shell *exec.Cmd) (*Session, error) {

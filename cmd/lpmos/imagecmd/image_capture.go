@@ -46,8 +46,8 @@ func ImageCapture(node *cli.Node, sshArgs func(string) ([]string, error)) *cobra
 			"--keep names them. Stop databases, containers and virtual machines first.\n\n" +
 			"The machine needs ext4 or XFS on a GPT disk, with or without LVM, and a login as root or with passwordless sudo.\n" +
 			"A review comes first. All flags of lpmos image prepare apply to the result.\n\n" +
-			"Run this command as yourself; it uses sudo to build the image. The machine's programs run as root on this host,\n" +
-			"so capture only machines you trust.",
+			"Building the image requires root or sudo. The machine's programs run as root on this host, so capture only\n" +
+			"machines you trust.",
 		Example: "  lpmos image capture --ssh teacher@pc-01 --as lab --dry-run\n" +
 			"  # Keep the passwords and the settings of one account, and leave out a home directory\n" +
 			"  lpmos image capture --ssh teacher@pc-01 --as lab --keep /etc/shadow --keep /home/pupil --exclude /home/teacher\n" +

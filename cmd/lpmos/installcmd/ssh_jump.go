@@ -13,6 +13,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/lpmos/lpmos/agent/plain/userssh"
 )
 
 // jumpLoginPause follows a failed login. It is longer than sshd's penalty for one, so that those never add up.
@@ -82,6 +84,7 @@ func (all *jumpHosts) get(args []string) *jumpHost {
 		// $TMPDIR may be too long for the name of a socket.
 		if dir, err := os.MkdirTemp("/tmp", "lpmos-jump"); err == nil {
 			j.socket = filepath.Join(dir, "control")
+			_ = userssh.Caller(args...).Give(dir) // if this fails, ssh says that it cannot create the socket
 		}
 	}
 	all.hosts = append(all.hosts, j)
@@ -108,7 +111,7 @@ func (j *jumpHost) command(ctx context.Context, options ...string) *exec.Cmd {
 	if j.isShared() {
 		common = append(common, "-S", j.socket)
 	}
-	return exec.CommandContext(ctx, "ssh", slices.Concat(options, common, j.args)...)
+	return userssh.Command(ctx, slices.Concat(options, common, j.args)...)
 }
 
 // logIn starts the shared connection unless it is running. ssh may ask at the terminal. It does nothing for nil.

@@ -4,12 +4,12 @@ import (
 	"cmp"
 	"context"
 	"io"
-	"os/exec"
 	"strconv"
 	"strings"
 
 	"golang.org/x/crypto/ssh"
 
+	"github.com/lpmos/lpmos/agent/plain/userssh"
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/cmd/lpmos/cli"
 	"github.com/lpmos/lpmos/ui/api/types"
@@ -118,7 +118,7 @@ func (d destination) command() string {
 
 // sshConfig returns the options that ssh would use for a destination, or none if it cannot tell.
 func sshConfig(ctx context.Context, to destination) map[string]string {
-	out, _ := exec.CommandContext(ctx, "ssh", append([]string{"-G"}, to.sshArgs()...)...).Output()
+	out, _ := userssh.Command(ctx, append([]string{"-G"}, to.sshArgs()...)...).Output()
 	options := map[string]string{}
 	for line := range strings.Lines(string(out)) {
 		key, value, _ := strings.Cut(strings.TrimSpace(line), " ")

@@ -13,6 +13,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/lpmos/lpmos/agent/plain/userssh"
 )
 
 // sshPath is how the user's ssh reaches a host's port: directly, through a jump host, or through a ProxyCommand.
@@ -101,7 +103,8 @@ func (p sshPath) dialProxyCommand() (net.Conn, error) {
 		words := strings.Fields(command)
 		return startProxy(exec.Command(words[0], words[1:]...))
 	}
-	return startProxy(exec.Command(cmp.Or(os.Getenv("SHELL"), "/bin/sh"), "-c", "exec "+command))
+	shell := cmp.Or(os.Getenv("SHELL"), "/bin/sh")
+	return startProxy(userssh.Caller().Command(context.Background(), shell, "-c", "exec "+command))
 }
 
 // proxyConn is a connection over a program's standard input and output.

@@ -8,12 +8,12 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os/exec"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/lpmos/lpmos/agent/plain"
+	"github.com/lpmos/lpmos/agent/plain/userssh"
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
@@ -56,7 +56,7 @@ func dialSSH(ctx context.Context, host destination, script string) (s *sshSessio
 	s = &sshSession{host: host, stop: stop, ended: make(chan struct{})}
 	// ssh refuses a command for a host whose configuration has a RemoteCommand.
 	options := []string{"-T", "-o", "ConnectTimeout=30", "-o", "ServerAliveInterval=15", "-o", "RemoteCommand=none"}
-	ssh := exec.CommandContext(ctx, "ssh", slices.Concat(options, host.sshArgs(), []string{"sh -c '" + script + "'"})...)
+	ssh := userssh.Command(ctx, slices.Concat(options, host.sshArgs(), []string{"sh -c '" + script + "'"})...)
 	out, outEnd := io.Pipe()
 	context.AfterFunc(ctx, func() { _ = out.Close() })
 	ssh.Stdout, ssh.Stderr, ssh.WaitDelay = outEnd, &s.stderr, time.Second // a ControlMaster may keep the pipes

@@ -8,10 +8,12 @@ import (
 	"net"
 	"net/netip"
 	"os"
+	"os/exec"
 	"syscall"
 
 	"github.com/spf13/cobra"
 
+	"github.com/lpmos/lpmos/agent/plain/userssh"
 	"github.com/lpmos/lpmos/appliance/lab"
 	"github.com/lpmos/lpmos/cmd/lpmos/cli"
 )
@@ -30,11 +32,10 @@ func labSSH(dir *string) *cobra.Command {
 			if _, err := lab.NewClient(*dir).State(cmd.Context()); err != nil {
 				return err
 			}
-			self, err := os.Executable()
-			if err != nil {
-				return err
+			if user := userssh.Caller(args...); user.IsOther() {
+				return labSSHAs(cmd, user, *dir, args)
 			}
-			ssh, err := lab.SSHCommand(cli.SingleQuoted(self) + " lab connect --dir " + cli.SingleQuoted(*dir))
+			ssh, err := sshIntoRack(*dir)
 			if err != nil {
 				return err
 			}
@@ -42,6 +43,35 @@ func labSSH(dir *string) *cobra.Command {
 		}}
 	cmd.Flags().SetInterspersed(false)
 	return cmd
+}
+
+func sshIntoRack(dir string) ([]string, error) {
+	self, err := os.Executable()
+	if err != nil {
+		return nil, err
+	}
+	return lab.SSHCommand(cli.SingleQuoted(self) + " lab connect --dir " + cli.SingleQuoted(dir))
+}
+
+// labSSHAs stays while ssh runs, because the user's proxy command cannot reach a rack that belongs to root.
+func labSSHAs(cmd *cobra.Command, user userssh.User, dir string, args []string) error {
+	shared, stop, err := lab.Share(dir, user)
+	if err != nil {
+		return err
+	}
+	defer stop()
+	words, err := sshIntoRack(shared)
+	if err != nil {
+		return err
+	}
+	ssh := user.Command(cmd.Context(), words[0], append(words[1:], args...)...)
+	ssh.Stdin, ssh.Stdout, ssh.Stderr = os.Stdin, os.Stdout, os.Stderr
+	ssh.Cancel = func() error { return ssh.Process.Signal(syscall.SIGTERM) } // so that it restores the terminal
+	err = ssh.Run()
+	if exit, hasRun := errors.AsType[*exec.ExitError](err); hasRun && exit.Exited() {
+		return &cli.ExitStatus{Code: exit.ExitCode()}
+	}
+	return err
 }
 
 // labConnect is the ProxyCommand of lab ssh.

@@ -17,6 +17,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/lpmos/lpmos/agent/plain/userssh"
 	"github.com/lpmos/lpmos/cmd/lpmos/cli"
 	"github.com/lpmos/lpmos/ui/api/types"
 )
@@ -31,6 +32,7 @@ type sshFlags struct {
 // sshClient runs the user's ssh with a known_hosts file of its own.
 type sshClient struct {
 	flags      sshFlags
+	runsAs     userssh.User
 	alias      string // the only host in the file
 	knownHosts string
 	signals    chan os.Signal
@@ -54,14 +56,32 @@ func newSSHClient(machineID string, flags sshFlags) (*sshClient, error) {
 			signal.Notify(s.signals, sig)
 		}
 	}
-	file, err := os.CreateTemp("", "lpmos-known-hosts-")
-	if err != nil {
-		signal.Stop(s.signals)
-		return nil, &cli.Hinted{Err: fmt.Errorf("cannot create a known_hosts file: %w", err), Hint: "set TMPDIR to a writable directory"}
+	s.runsAs = userssh.Caller(s.args(&types.Login{})...)
+	if err := s.trust(nil); err != nil {
+		s.close()
+		return nil, err
 	}
-	_ = file.Close() // nothing was written
-	s.knownHosts = file.Name()
 	return s, nil
+}
+
+// trust replaces the known_hosts file by one with these keys. It is a new file, because root should not write to one
+// that it has given to another user.
+func (s *sshClient) trust(hostKeys []string) error {
+	file, err := os.CreateTemp(s.runsAs.TempDir(), "lpmos-known-hosts-")
+	if err != nil {
+		return &cli.Hinted{Err: fmt.Errorf("cannot create a known_hosts file: %w", err), Hint: "set TMPDIR to a writable directory"}
+	}
+	_ = os.Remove(s.knownHosts) // there is none at first
+	s.knownHosts = file.Name()
+	var lines strings.Builder
+	for _, key := range hostKeys {
+		lines.WriteString(s.alias + " " + key + "\n")
+	}
+	_, err = file.WriteString(lines.String())
+	if err := errors.Join(err, file.Close(), s.runsAs.Give(s.knownHosts)); err != nil {
+		return fmt.Errorf("cannot write the host keys: %w", err)
+	}
+	return nil
 }
 
 func (s *sshClient) close() {
@@ -94,26 +114,22 @@ func (s *sshClient) answers(ctx context.Context, login *types.Login) bool {
 	defer cancel()
 	args := s.args(login, "StrictHostKeyChecking=accept-new", "PreferredAuthentications=none", "BatchMode=yes", "ConnectTimeout=5",
 		"ClearAllForwardings=yes", "ForwardAgent=no", "ForwardX11=no", "PermitLocalCommand=no", "RemoteCommand=none")
-	_ = exec.CommandContext(ctx, "ssh", append(args, "--", login.Address, "exit")...).Run() // the login is meant to fail
-	seen, _ := os.ReadFile(s.knownHosts)                                                    // without it, nothing has answered
+	_ = s.runsAs.Command(ctx, "ssh", append(args, "--", login.Address, "exit")...).Run() // the login is meant to fail
+	seen, _ := os.ReadFile(s.knownHosts)                                                 // without it, nothing has answered
 	return slices.ContainsFunc(login.HostKeys, func(key string) bool { return strings.Contains(string(seen), key) })
 }
 
 // run returns the exit code of ssh.
 func (s *sshClient) run(cmd *cobra.Command, login *types.Login, user string, command []string) (int, error) {
-	var lines strings.Builder
-	for _, key := range login.HostKeys {
-		lines.WriteString(s.alias + " " + key + "\n")
-	}
-	if err := os.WriteFile(s.knownHosts, []byte(lines.String()), 0o600); err != nil {
-		return 0, fmt.Errorf("cannot write the host keys: %w", err)
+	if err := s.trust(login.HostKeys); err != nil {
+		return 0, err
 	}
 	args := s.args(login, "StrictHostKeyChecking=yes")
 	if s.flags.tty {
 		args = append(args, "-t")
 	}
 	// A cancelled context would kill ssh before it has restored the terminal, so it gets the signals instead.
-	ssh := exec.CommandContext(context.WithoutCancel(cmd.Context()), "ssh", slices.Concat(args, []string{"-l", user, "--", login.Address}, command)...)
+	ssh := s.runsAs.Command(context.WithoutCancel(cmd.Context()), "ssh", slices.Concat(args, []string{"-l", user, "--", login.Address}, command)...)
 	ssh.Stdin, ssh.Stdout, ssh.Stderr = cmd.InOrStdin(), cmd.OutOrStdout(), cmd.ErrOrStderr()
 	if err := ssh.Start(); err != nil {
 		return 0, fmt.Errorf("cannot run ssh: %w", err)

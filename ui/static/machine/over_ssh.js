@@ -47,7 +47,7 @@ export function open(app, machine) {
         flagOption('--fast-boot', 'Boot with kexec (skips POST)')),
     ],
     build,
-    where: 'Run this on your computer, without sudo. It shows the plan and prompts for confirmation before erasing the disk.',
+    where: 'Run this on your computer. It shows the plan and prompts for confirmation before erasing the disk.',
     notes: [h('details', null, h('summary', null, 'First time using the CLI?'),
       h('p', null, 'Sign in first. Add --sso if you use single sign-on.'), command(`lpmos login ${node}`))],
   });
