@@ -74,7 +74,8 @@ func fillPreseed(mirror, rootPassword string, keys []string, early, trust, late 
 	if err != nil || u.Scheme != "http" || u.Host == "" || u.User != nil || u.RawQuery != "" || u.Fragment != "" || !plain(u.Host) || !plain(u.Path) {
 		return "", fmt.Errorf("mirror %.100q: specify an http URL such as http://deb.debian.org/debian; the installer verifies downloads by signature", mirror)
 	}
-	if err := CheckLogin(rootPassword, keys); err != nil {
+	keys, err = CheckLogin(rootPassword, keys)
+	if err != nil {
 		return "", err
 	}
 	login := "d-i passwd/root-login boolean true\nd-i passwd/root-password-crypted password " + rootPassword
@@ -86,17 +87,12 @@ func fillPreseed(mirror, rootPassword string, keys []string, early, trust, late 
 }
 
 // CheckLogin refuses what is unsafe in answer files: they are read by installers and by shells.
-// rootPassword is a crypt(3) hash or empty, keys are lines of an authorized_keys file.
-func CheckLogin(rootPassword string, keys []string) error {
+// rootPassword is a crypt(3) hash or empty, keys are lines of an authorized_keys file. It returns the SafeKeys.
+func CheckLogin(rootPassword string, keys []string) ([]string, error) {
 	if !hash(rootPassword) {
-		return fmt.Errorf("the root password must be a crypt(3) hash; generate one with mkpasswd -m yescrypt")
+		return nil, fmt.Errorf("the root password must be a crypt(3) hash; generate one with mkpasswd -m yescrypt")
 	}
-	for _, k := range keys {
-		if strings.ContainsAny(k, "\r\n\\%'\"$`{}") || len(strings.Fields(k)) < 2 {
-			return fmt.Errorf("%.60q is not a valid authorized_keys line, or contains characters that are unsafe in an answer file", k)
-		}
-	}
-	return nil
+	return SafeKeys(keys)
 }
 
 // plain reports whether part of a URL is free of preseed and shell metacharacters.

@@ -53,9 +53,11 @@ type Options struct {
 
 // Answers are the built-in answer files.
 func (i *Installer) Answers(o Options) ([]Answer, error) {
-	if err := debian.CheckLogin(o.RootPassword, o.Keys); err != nil {
+	keys, err := debian.CheckLogin(o.RootPassword, o.Keys)
+	if err != nil {
 		return nil, err
 	}
+	o.Keys = keys
 	return i.answers(o)
 }
 

@@ -110,7 +110,7 @@ func TestInstallersAreKnownAndToldEverything(t *testing.T) {
 					t.Errorf("without keys it says\n%s", bare[0].Text)
 				}
 			}
-			answers, err := found.Answers(Options{RootPassword: "$6$salt$hash", Keys: []string{"ssh-ed25519 AAAA ops@example"}})
+			answers, err := found.Answers(Options{RootPassword: "$6$salt$hash", Keys: []string{"ssh-ed25519 AAAA ops@example", `ssh-rsa BBBB corp\anna's "PC"`}})
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -184,7 +184,7 @@ func TestWhatCannotInstallIsRefusedWithTheWayOn(t *testing.T) {
 		"boot alone":    {map[string]string{"images/install.img": "s", "images/pxeboot/vmlinuz": "k", "images/pxeboot/initrd.img": "i"}, Options{}, "contains no packages; set --mirror"},
 		"openSUSE":      {map[string]string{"boot/x86_64/loader/linux": "k", "boot/x86_64/loader/initrd": "i"}, Options{}, "specify --answer autoinst.xml"},
 		"a password":    {layouts["Ubuntu"].files, Options{RootPassword: "secret"}, "crypt(3)"},
-		"a key":         {layouts["Rocky"].files, Options{Keys: []string{`ssh-ed25519 AAAA "x`}}, "authorized_keys"},
+		"a key":         {layouts["Rocky"].files, Options{Keys: []string{`ssh-ed25519 AAAA"x`}}, "authorized_keys"},
 		"a mirror":      {layouts["Rocky"].files, Options{Mirror: "http://x/ --y"}, "mirror"},
 	} {
 		found, err := Recognise(burn(t, "X", c.files))

@@ -53,7 +53,7 @@ func TestWhatCannotStandInAPreseedIsRefused(t *testing.T) {
 		"a template":         {"http://deb.debian.org/{{up}}", "", key},
 		"a plain password":   {mirror, "secret", key},
 		"a hash of two":      {mirror, "$6$salt$hash\nd-i x", key},
-		"a key with a quote": {mirror, "", "ssh-ed25519 AAAA '; rm -rf /"},
+		"a key with a quote": {mirror, "", "ssh-ed25519 AAAA'; rm -rf /"},
 		"a key of two":       {mirror, "", "ssh-ed25519 AAAA\nd-i x"},
 		"half a key":         {mirror, "", "ssh-ed25519"},
 	} {
