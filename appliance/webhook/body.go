@@ -16,11 +16,12 @@ import (
 const maxText = 1900
 
 // Chat services are recognized by the path, because Mattermost has no fixed host. They only get more fields, so a
-// wrong guess does no harm.
+// wrong guess does no harm. Only Teams needs a type of its own, and data.type still has the event's.
 var (
 	slackURL      = regexp.MustCompile(`/services/T\w+/B\w+/\w`)
 	mattermostURL = regexp.MustCompile(`/hooks/[\w-]+/?(\?|$)`)
 	discordURL    = regexp.MustCompile(`/api/(v\d+/)?webhooks/\d+/`)
+	teamsURL      = regexp.MustCompile(`/triggers/manual/paths/invoke/?(\?|$)`)
 )
 
 // bodyOf returns the request that tells the receiver at a URL about a change.
@@ -37,6 +38,12 @@ func bodyOf(url, id string, c *fleet.Change) ([]byte, error) {
 	case discordURL.MatchString(url):
 		body["content"] = text
 		body["allowed_mentions"] = object{"parse": []string{}}
+	case teamsURL.MatchString(url):
+		// A workflow accepts any body, but posts only Adaptive Cards.
+		card := object{"$schema": "http://adaptivecards.io/schemas/adaptive-card.json", "type": "AdaptiveCard",
+			"version": "1.2", "body": []object{{"type": "TextBlock", "text": text, "wrap": true}}}
+		body["type"] = "message"
+		body["attachments"] = []object{{"contentType": "application/vnd.microsoft.card.adaptive", "content": card}}
 	case mattermostURL.MatchString(url):
 		// Mattermost refuses our type as an unknown type of post, unless there is an attachment.
 		body["attachments"] = []object{{"text": cmp.Or(c.Kind, c.Type)}}

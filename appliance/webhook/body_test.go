@@ -47,6 +47,21 @@ func TestChatServicesGetTheirFields(t *testing.T) {
 	}
 }
 
+func TestATeamsWorkflowGetsACard(t *testing.T) {
+	t.Parallel()
+	const url = "https://flow.example/workflows/01/triggers/manual/paths/invoke?api-version=1&sig=x"
+	raw, err := bodyOf(url, "id", &fleet.Change{Type: "task.failed", Name: "web-1"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, want := range []string{`"type":"message"`, `"type":"task.failed"`, `"type":"AdaptiveCard"`,
+		`"contentType":"application/vnd.microsoft.card.adaptive"`, `{"text":"LPMOS: task failed: web-1","type":"TextBlock"`} {
+		if !strings.Contains(string(raw), want) {
+			t.Errorf("got %s, want it to contain %s", raw, want)
+		}
+	}
+}
+
 func TestOrdinaryTextIsUnchanged(t *testing.T) {
 	t.Parallel()
 	const text = "BMC problem (2): db-1.example.net, 52:54:00:ab:cd:01 in 10.0.0.0/24; see tls_cert in /etc/lpmos.yaml"
