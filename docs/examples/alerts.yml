@@ -148,9 +148,9 @@ groups:
 
       - alert: LPMOSNetbootFails
         expr: |
-          increase(lpmos_netboot_events_total{event=~"stall.+|dhcp.drop.no address left|dhcp.drop.lease not stored"}[15m]) > 0
+          increase(lpmos_netboot_events_total{event=~"stall.+|dhcp.drop.no address left|dhcp.drop.lease not stored", event!="stall.not-added"}[15m]) > 0
           # A counter appears with its first event, which increase() does not see.
-          or lpmos_netboot_events_total{event=~"stall.+|dhcp.drop.no address left|dhcp.drop.lease not stored"}
+          or lpmos_netboot_events_total{event=~"stall.+|dhcp.drop.no address left|dhcp.drop.lease not stored", event!="stall.not-added"}
             unless lpmos_netboot_events_total offset 15m
             and on (job, instance) up offset 15m == 1
         labels: {severity: warning}

@@ -176,6 +176,8 @@ tests:
         values: 1x40
       - series: lpmos_netboot_events_total{job="lpmos", cluster="dc1", instance="n1", event="stall.loader-silent"}
         values: _x25 1x15
+      - series: lpmos_netboot_events_total{job="lpmos", cluster="dc1", instance="n1", event="stall.not-added"}
+        values: _x25 1+1x15
       - series: lpmos_netboot_events_total{job="lpmos", cluster="dc1", instance="n1", event="dhcp.drop.no address left"}
         values: 4x25 5x15
       - series: lpmos_netboot_events_total{job="lpmos", cluster="dc1", instance="n1", event="dhcp.ack"}
