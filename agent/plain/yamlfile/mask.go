@@ -21,7 +21,7 @@ func mask(text string) string {
 			return r + privatePlane
 		}
 		return r
-	}, laterVersion.ReplaceAllLiteralString(text, "%YAML 1.1"))
+	}, maskSurrogates(laterVersion.ReplaceAllLiteralString(text, "%YAML 1.1")))
 }
 
 func unmask(n *yaml.Node) {
@@ -31,6 +31,7 @@ func unmask(n *yaml.Node) {
 		}
 		return r
 	}, n.Value)
+	n.Value = unmaskSurrogates(n)
 	for _, inner := range n.Content {
 		unmask(inner)
 	}

@@ -86,11 +86,13 @@ func faultOf(text string, err error) *Fault {
 	line := max(1, found.Mark.Line)
 	fault := &Fault{Line: line, Column: max(1, found.Mark.Column)}
 	lines := strings.Split(text, "\n")
+	start := strings.TrimSpace(text)
+	allowsTabs := strings.HasPrefix(start, "{") || strings.HasPrefix(start, "[") // as in JSON
 	for _, number := range []int{line, found.ContextMark.Line, line - 1} {
 		if number < 1 || number > len(lines) {
 			continue
 		}
-		if column, cause := leftInLine(lines[number-1]); cause != "" {
+		if column, cause := leftInLine(lines[number-1], allowsTabs); cause != "" {
 			return &Fault{number, column, cause}
 		}
 	}
@@ -124,7 +126,7 @@ func characterAt(lines []string, at yaml.Mark) rune {
 }
 
 // leftInLine finds what editors, merges and pasting leave in a line.
-func leftInLine(line string) (column int, cause string) {
+func leftInLine(line string, allowsTabs bool) (column int, cause string) {
 	if strings.HasPrefix(line, "<<<<<<<") || strings.HasPrefix(line, "=======") || strings.HasPrefix(line, ">>>>>>>") {
 		return 1, "found a merge conflict marker; resolve the conflict first"
 	}
@@ -136,6 +138,7 @@ func leftInLine(line string) (column int, cause string) {
 	}
 	for i, r := range line {
 		switch {
+		case r == '\t' && allowsTabs:
 		case r == '\t':
 			return i + 1, "this line is indented with a tab, which YAML does not allow; use spaces"
 		case textfile.Lookalike(r) != "":
