@@ -113,10 +113,11 @@ func columnNamed(name string) column {
 	return column{label: labelKey(name)}
 }
 
-// plainName keeps the letters and digits of a name, in lower case.
+// plainName keeps the letters and digits of a name, in lower case. An undecoded byte may be a letter, and without it
+// a name such as "gateway IP" in another alphabet would pass for "IP".
 func plainName(name string) string {
 	return strings.Map(func(r rune) rune {
-		if unicode.IsLetter(r) || unicode.IsDigit(r) {
+		if unicode.IsLetter(r) || unicode.IsDigit(r) || r == unicode.ReplacementChar {
 			return unicode.ToLower(r)
 		}
 		return -1
@@ -168,6 +169,9 @@ func (r *reader) column(name string) column {
 		if r.hasNoHeader {
 			r.warn("column %s was skipped because it has no name", name)
 			break
+		}
+		if r.isUndecoded(name) {
+			r.warn("the name of column %.60q is not valid UTF-8; to import that column, %s", name, saveAsUTF8)
 		}
 		if len(r.UnknownColumns) < maxColumns {
 			r.UnknownColumns = append(r.UnknownColumns, fmt.Sprintf("%.80s", name))

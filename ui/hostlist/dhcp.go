@@ -39,6 +39,12 @@ func (r *reader) addReservation(line int, cells []cell, res Reservation) *Row {
 		}
 	}
 	row := r.add(line, cells)
+	for _, key := range []string{"hostname", "domain"} { // the imported options that are text
+		if row.Problem == "" && r.isUndecoded(res.Options[key]) {
+			row.Column, _ = DescribeOption(key)
+			row.Problem = errValueEncoding.Error()
+		}
+	}
 	if len(row.MACs) > 0 {
 		res.MAC, res.IP = row.MACs[0], row.IP()
 		row.Reservations = []Reservation{res}

@@ -120,6 +120,7 @@ type reader struct {
 	nameless        int               // rows that nothing identifies
 	guessed         map[string]string // the kinds of the columns of a table without a header
 	hasNoHeader     bool
+	hasInvalidBytes bool
 	overLimit       error // ends the reading
 
 	isDelivery       bool
@@ -213,9 +214,10 @@ func (r *reader) read(data []byte) error {
 	case bytes.HasPrefix(data, []byte("\xd0\xcf\x11\xe0")):
 		return errors.New(".xls files and password-protected workbooks are not supported; " + saveAs)
 	}
-	text, err := textfile.DecodeAnySize("the list", data)
+	text, replaced, err := textfile.DecodeLossy("the list", data)
+	r.hasInvalidBytes = replaced
 	if bad, ok := errors.AsType[*textfile.EncodingError](err); ok {
-		return fmt.Errorf("line %d, column %d: %s; save as CSV UTF-8 in a spreadsheet, or as UTF-8 in an editor", bad.Line, bad.Column, bad.Cause)
+		return fmt.Errorf("line %d, column %d: %s; %s", bad.Line, bad.Column, bad.Cause, saveAsUTF8)
 	}
 	if err != nil {
 		return err

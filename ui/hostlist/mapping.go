@@ -226,7 +226,7 @@ func (r *reader) listColumns() []Column {
 		if r.hasNoHeader && c.field == "" && !isAddress { // nothing says what it is
 			mayBePassword = true
 		}
-		if !mayBePassword {
+		if !mayBePassword && !r.isUndecoded(name) {
 			listed.Example = fmt.Sprintf("%.60s", strings.Join(strings.Fields(e.value), " "))
 		}
 		all = append(all, listed)

@@ -55,6 +55,8 @@ const notShown = " (value hidden because the list contains passwords)"
 func unquotedProblem(field string, err error) string {
 	_, isMangled := errors.AsType[mangledError](err)
 	switch {
+	case errors.Is(err, errValueEncoding): // quotes nothing
+		return ""
 	case isMangled:
 		return "the spreadsheet altered the value; " + asText + notShown
 	case slices.Contains([]string{"macs", "address", "netmask", "gateway", "dns"}, field):

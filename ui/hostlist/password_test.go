@@ -38,7 +38,7 @@ var passwordLists = []listCase{
 	{"mangled", "mac,bmc_password\nM1,#NAME?\nM2,1.23457E+15", "!bmc_password !bmc_password", "as text"},
 	{"two lines", "mac,bmc_password\nM1,\"hunter2\n\"", "!bmc_password", "line break"},
 	{"too long", "mac,bmc_password\nM1," + strings.Repeat("hunter2", 40), "!bmc_password", "longer than"},
-	{"Windows-1252", "mac,bmc_password\nM1,hunter2\xfc\nM2,plain", "", "save as CSV UTF-8"},
+	{"Windows-1252", "mac,bmc_password\nM1,hunter2\xfc\nM2,plain", "!bmc_password [plain]", "unknown encoding"},
 	{"damaged by an earlier conversion", "mac,bmc_password\nM1,hunter2\uFFFD\nM2,plain", "!bmc_password [plain]", "unknown encoding"},
 	{"two columns", "mac,bmc_password,iLO password\nM1,a,a\nM2,,b\nM3,hunter2,c", "[a] [b] !iLO password", "different BMC password"},
 	{"first column", "bmc_password,mac\n#hunter2,M1\n\"#a\",M2", "[#a]", "line 2 was skipped as a comment"},

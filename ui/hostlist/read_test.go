@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"unicode/utf8"
 )
 
 // In the lists below, M1 to M3 stand for MACs.
@@ -41,7 +42,14 @@ var lists = []listCase{
 	{"ethers", "M1 a\nM2  b", "1 a M1; 2 b M2", "no header"},
 	{"scanned MACs", "525400000701\n525400000702", "1 M1; 2 M2", "no header"},
 	{"serials", "S/N\n0012\n=\"0013\"\n'0014", "2 0012; 3 0013; 4 0014", ""},
-	{"Windows-1252", "mac;note\nM1;Z\xfcrich \x80", "", "line 2, column 20: byte 0xFC is not valid UTF-8"},
+	{"Windows-1252", "mac;note\nM1;Z\xfcrich \x80\nM2;Bern", "2 !note; 3 M2 Bern", "not valid UTF-8"},
+	{"Windows-1252 in a label's name", "mac;Contrase\xf1a\nM1;hunter2\nM2;", "2 !Contrase\uFFFDa; 3 M2", "not valid UTF-8"},
+	{"Windows-1251 beside a known name", "mac;IP \xf8\xeb\xfe\xe7\xe0\nM1;10.0.0.1", "2 !IP " + strings.Repeat("\uFFFD", 5), "not valid UTF-8"},
+	{"Windows-1252 in a comment", "# B\xfcro\nhost a { hardware ethernet M1; }", "2 a M1", ""},
+	{"Windows-1252 in an option", "host a { hardware ethernet M1; option domain-name \"b\xfcro\"; }", "1 !domain-name", "not valid UTF-8"},
+	{"Windows-1252 in YAML", "# B\xfcro\n- {mac: M1, note: K\xf6ln}\n- {mac: M2}", "2 !note; 3 M2", "not valid UTF-8"},
+	{"Windows-1252 in JSON", "[{\"mac\": \"M1\", \"note\": \"K\xf6ln\"},\n{\"mac\": \"M2\"}]", "1 !note; 2 M2", "not valid UTF-8"},
+	{"U+FFFD in UTF-8", "mac;note\nM1;Z\uFFFDrich", "2 M1 Z\uFFFDrich", ""},
 	{"labels", "mac;labels\nM1;role=w rack=r 7, old=, env:prod", `2 M1 env=prod,old="",rack="r 7",role=w`, ""},
 	{"two lines in a cell", "mac,note\n\"M1\nM2\",\"19\"\" wide\"\nM3,19\"", `2 M1 M2 19" wide; 4 M3 19"`, ""},
 	{"unclosed quote", "mac,note\nM1,\"open\nM2,\"x\"\nM3,\"open", "2 !note; 3 M2 x; 4 !note", "missing closing quote"},
@@ -171,6 +179,14 @@ func TestUnknownColumnsAreOnlyNamed(t *testing.T) {
 	}
 }
 
+func TestASkippedColumnNeedNotBeUTF8(t *testing.T) {
+	t.Parallel()
+	list, err := ReadWith([]byte("serial;Bestellt von;Contrase\xf1a\r\nS1;M\xfcller;hunter2\r\n"), Options{})
+	if err != nil || list.Rows[0].Problem != "" || list.Rows[0].Serial != "S1" || list.Columns[2].Example != "" {
+		t.Errorf("got %+v (%v), want host S1, and no example of the column with an unreadable name", list, err)
+	}
+}
+
 func FuzzRead(f *testing.F) {
 	for _, c := range slices.Concat(lists, passwordLists, nestedLists, headedLists) {
 		f.Add(withMACs.Replace(c.list))
@@ -201,6 +217,10 @@ func checkRows(t *testing.T, text string) {
 	for _, r := range list.Rows {
 		if r.Line < 1 || r.Problem == "" && r.Name+r.Serial == "" && r.MACs == nil {
 			t.Errorf("a row without a line or an identity: %+v", r)
+		}
+		isLegacy := list.Format != "xlsx" && !utf8.ValidString(text)
+		if isLegacy && r.Problem == "" && strings.Contains(fmt.Sprint(r.Host, string(r.BMCPassword)), "\uFFFD") {
+			t.Errorf("a row stores a byte that is not UTF-8: %+v", r)
 		}
 	}
 }

@@ -72,6 +72,9 @@ func (r *reader) set(row *Row, c cell) (err error) {
 	if col.field == "bmc_password" {
 		return r.setPassword(row, c)
 	}
+	if err := r.checkEncoding(c, col); err != nil {
+		return err
+	}
 	if len(v) > maxCell || len(row.Note) > maxCell {
 		return fmt.Errorf("the value is longer than %d KiB; shorten it", maxCell>>10)
 	}

@@ -22,8 +22,8 @@ func (e *EncodingError) Error() string {
 }
 
 // toUTF8 follows a byte order mark, and otherwise requires UTF-8. A file does not name its code page, and a wrong
-// guess would corrupt names and passwords.
-func toUTF8(name string, data []byte) (string, error) {
+// guess would corrupt names and passwords. If lossy is set, it leaves invalid bytes in the text.
+func toUTF8(name string, data []byte, lossy bool) (string, error) {
 	decoded, _, err := transform.Bytes(unicode.BOMOverride(transform.Nop), data)
 	if err != nil {
 		return "", fmt.Errorf("cannot decode %s: %w", name, err)
@@ -43,7 +43,7 @@ func toUTF8(name string, data []byte) (string, error) {
 		case r != utf8.RuneError:
 		case isUTF16:
 			return "", encodingError(name, text[:i], mixed)
-		case !strings.HasPrefix(text[i:], string(utf8.RuneError)):
+		case !lossy && !strings.HasPrefix(text[i:], string(utf8.RuneError)):
 			return "", encodingError(name, text[:i], fmt.Sprintf("byte 0x%02X is not valid UTF-8 (the file may use a legacy encoding such as Windows-1252)", text[i]))
 		}
 	}

@@ -46,14 +46,14 @@ func Decode(name string, data []byte) (string, error) {
 	if len(data) > Limit {
 		return "", tooLong(name)
 	}
-	return decode(name, data)
+	return decode(name, data, false)
 }
 
-func decode(name string, data []byte) (string, error) {
+func decode(name string, data []byte, lossy bool) (string, error) {
 	if kind := binaryKind(data); kind != "" {
 		return "", fmt.Errorf("%s is %s, not plain text", name, kind)
 	}
-	text, err := toUTF8(name, data)
+	text, err := toUTF8(name, data, lossy)
 	return Clean(text), err
 }
 
@@ -142,4 +142,14 @@ func Lines(s string) (out []string) {
 }
 
 // DecodeAnySize is Decode for callers that have a limit of their own.
-func DecodeAnySize(name string, data []byte) (string, error) { return decode(name, data) }
+func DecodeAnySize(name string, data []byte) (string, error) { return decode(name, data, false) }
+
+// DecodeLossy is DecodeAnySize for a file of which only parts are used. It replaces each byte that is not UTF-8 by
+// U+FFFD, and reports whether there was one. The caller must then refuse to use the parts that have this character.
+func DecodeLossy(name string, data []byte) (text string, replaced bool, err error) {
+	text, err = decode(name, data, true)
+	if utf8.ValidString(text) {
+		return text, false, err
+	}
+	return string([]rune(text)), true, err
+}
