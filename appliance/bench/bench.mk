@@ -38,8 +38,10 @@ bench-install:
 	@$(PREPARED) env LPMOS_LINK=$(LINK) LPMOS_SELF_TEST=$(SELF_TEST) LPMOS_FIRMWARE=$(FIRMWARE) \
 	  $(GO) test -timeout 3h -tags system -v -run '^$$' -benchtime 1x -bench "./$$(tr , '|' <<<'($(PARTS))')" ./appliance/e2e/journey
 
-## measure a node with 10,000 machines, 100,000 finished tasks and 1,000 viewers, and every read during a rollout (as root)
-## OLD=BINARY compares with an earlier release; ARGS='-bench Rollout -requests machines' runs a part
+## measure a node with 10,000 machines, 100,000 finished tasks and 1,000 viewers,
+## and every read during a rollout (as root)
+## OLD=BINARY compares with an earlier release
+## ARGS='-bench Rollout -requests machines' runs a part
 bench-scale: build
 	$(GO) test -run '^$$' -benchtime 1x -bench '^BenchmarkViewers' ./ui
 	$(GO) test -timeout 1h -tags system -v -run '^$$' -benchtime 1x -bench 'Scale|Lists|Rollout' ./appliance/bench/scale -old "$(abspath $(OLD))" $(ARGS)

@@ -77,6 +77,9 @@ func (m Machine) cards() []card {
 	return []card{first}
 }
 
+// LogName has both of the machine's names: the node names it after its serial number, and lab commands take Name.
+func (m Machine) LogName() string { return strings.ToLower(m.Serial) + "/" + m.Name }
+
 // Trusts is the file of certificates that the firmware trusts for HTTPS, as printed by lpmos
 // firmware-ca --format efi. It has to exist before power-on.
 func (m Machine) Trusts() string { return filepath.Join(m.Dir, "trusts.efi") }

@@ -163,10 +163,10 @@ func (r *Rack) launch(ctx context.Context, o Options) error {
 	if o.Sites > 0 {
 		where = fmt.Sprintf("at %d site(s), %s, on private networks", o.Sites, strings.Join(o.Regions, ", "))
 	}
-	_, _ = fmt.Fprintf(o.Out, "%8.1fs  rack  %d node(s) and %d machine(s) %s (%s: %s); this host's interfaces are not touched\n",
+	_, _ = fmt.Fprintf(o.Out, "%8.1fs  rack        %d node(s) and %d machine(s) %s (%s: %s); this host's interfaces are not touched\n",
 		time.Since(r.start).Seconds(), len(r.nodes), len(list), where, accel, why)
 	for _, n := range r.nodes {
-		fmt.Fprintf(o.Out, "%8.1fs  %-5s dashboard: %s  log: %s\n", time.Since(r.start).Seconds(), n.Name, n.URL, n.Log())
+		fmt.Fprintf(o.Out, "%8.1fs  %-11s dashboard: %s  log: %s\n", time.Since(r.start).Seconds(), n.Name, n.URL, n.Log())
 	}
 	return nil
 }

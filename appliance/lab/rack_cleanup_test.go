@@ -37,7 +37,7 @@ func TestNothingStays(t *testing.T) {
 				t.Fatal(err)
 			}
 			t.Cleanup(func() { up.Process.Kill() })
-			out.wait(patience(t), t, "m2    power on")
+			out.wait(patience(t), t, "rack0002/m2 power on")
 			c := NewClient(dir)
 			s, err := c.State(t.Context())
 			if err != nil {

@@ -209,7 +209,7 @@ func (r *rack) newGuest(m Machine) (*guest, error) {
 	return &guest{
 		m: m, accel: r.Accel, now: time.Now,
 		console: newConsole(raw, timed, r.Start, time.Now),
-		say:     func(format string, args ...any) { r.say(m.Name, format, args...) },
+		say:     func(format string, args ...any) { r.say(m.LogName(), format, args...) },
 	}, nil
 }
 
@@ -267,7 +267,7 @@ func (r *rack) powerOff() {
 func (r *rack) say(who, format string, args ...any) {
 	r.printing.Lock()
 	defer r.printing.Unlock()
-	fmt.Fprintf(r.out, "%8.1fs  %-5s %s\n", time.Since(r.Start).Seconds(), who, fmt.Sprintf(format, args...))
+	fmt.Fprintf(r.out, "%8.1fs  %-11s %s\n", time.Since(r.Start).Seconds(), who, fmt.Sprintf(format, args...))
 }
 
 func listenSocket(path string) (net.Listener, error) {

@@ -379,7 +379,12 @@ func firstMAC(m *types.Machine) string {
 
 // say prints a line the way the rack prints its own.
 func (s *run) say(who, format string, args ...any) {
-	_, _ = fmt.Fprintf(s.Out, "%8.1fs  %-5s %s\n", time.Since(s.rack.Started()).Seconds(), who, fmt.Sprintf(format, args...))
+	for _, m := range s.machines {
+		if m.Name == who {
+			who = m.LogName()
+		}
+	}
+	_, _ = fmt.Fprintf(s.Out, "%8.1fs  %-11s %s\n", time.Since(s.rack.Started()).Seconds(), who, fmt.Sprintf(format, args...))
 }
 
 // sayOnce prints a line about a thing unless it repeats the previous one.
