@@ -22,6 +22,47 @@ func TestCombinedUserDataTakesEffect(t *testing.T) {
 	}
 }
 
+// The node calls Preset.Add for every install. The install repeats one of the preset's files, which must run once.
+func TestUserDataOfPresetAndInstallTakesEffect(t *testing.T) {
+	testkit.Guests(t, 1)
+	combine := func(files ...cloudinit.File) string {
+		text, err := cloudinit.Combine(files)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return text
+	}
+	script := cloudinit.File{Name: "z.sh", Text: "#!/bin/sh\necho script of Zürich >>/order\n"}
+	site := cloudinit.File{Name: "site.yaml", Text: "#cloud-config\napt: {http_proxy: 'http://127.0.0.1:3128'}\n" +
+		"users: [default, {name: ops}]\nruncmd: [echo site >>/order]\n"}
+	web := cloudinit.File{Name: "web.yaml", Text: "#cloud-config\nusers: [{name: web}]\nruncmd: [echo web >>/order]\n"}
+	userData, err := cloudinit.Preset{Name: "site", UserData: combine(site, script)}.Add(combine(web, script))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, release := range []string{"bookworm", "trixie"} {
+		t.Run(release, func(t *testing.T) {
+			c := newContainer(t, guest{release: release}, wire.FirstBoot{UserData: userData})
+			c.boot()
+			c.wantResult("ok")
+			if got, want := c.read("/order"), "script of Zürich\nsite\nweb\n"; got != want {
+				t.Errorf("the commands wrote %q, want %q", got, want)
+			}
+			for file, texts := range map[string][]string{
+				"/etc/apt/apt.conf.d/90cloud-init-aptproxy": {":3128"},
+				"/etc/passwd":                       {"\nops:", "\nweb:"},
+				"/home/debian/.ssh/authorized_keys": {userKey},
+			} {
+				for _, want := range texts {
+					if got := c.read(file); !strings.Contains(got, want) {
+						t.Errorf("%s is %q, want %q in it", file, got, want)
+					}
+				}
+			}
+		})
+	}
+}
+
 // testCombinedUserData boots files whose names sort against their order, and of which one script fails.
 func testCombinedUserData(t *testing.T, guest guest) {
 	ownKey := strings.TrimSpace(newHostKey().public)

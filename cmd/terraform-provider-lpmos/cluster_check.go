@@ -20,7 +20,7 @@ func (m machine) checkRequest() types.AllocationCheck {
 			check.Partial = true
 		}
 	}
-	if m.UserData.IsUnknown() { // the preset's will not be used, and need not suit the image
+	if m.UserData.IsUnknown() { // it may replace the preset's, which then need not suit the image
 		check.Install.Without = append(check.Install.Without, "user_data")
 	}
 	if m.UserData.IsUnknown() || !isKnown(m.SSHKeys) || m.AllowLockout.IsUnknown() { // the allocation checks the login

@@ -101,10 +101,17 @@ func (m machine) replacedBy(planned machine) (changed path.Paths) {
 	}
 	was := m.lasting()
 	wanted := planned.lasting()
+	ignored := []string{"fast_boot"}
 	if m.drops("mirror") && planned.drops("mirror") { // by either of the two spellings
-		was["without"] = m.droppedExcept("fast_boot", "mirror")
-		wanted["without"] = planned.droppedExcept("fast_boot", "mirror")
+		ignored = append(ignored, "mirror")
 	}
+	// The state does not say whether the node added the user data to the preset's or, as before 0.10, replaced it.
+	// Writing down what a machine already has must not erase it.
+	if !isUnset(was["user_data"]) && planned.drops("user_data") {
+		ignored = append(ignored, "user_data")
+	}
+	was["without"] = m.droppedExcept(ignored...)
+	wanted["without"] = planned.droppedExcept(ignored...)
 	for name, value := range wanted {
 		isSame := value.Equal(was[name]) || (isUnset(value) && isUnset(was[name]))
 		if !isSame {

@@ -57,6 +57,25 @@ func TestWhatReplacesAMachine(t *testing.T) {
 	}
 }
 
+func TestKeepingReplacedUserDataErasesNoMachine(t *testing.T) {
+	adds := machine{UserData: tf.StringValue("#cloud-config")}
+	replaces := adds
+	replaces.Without = listOf([]string{"user_data"})
+	if changed := adds.replacedBy(replaces); len(changed) > 0 {
+		t.Errorf("the machine is replaced for %v", changed)
+	}
+	if changed := replaces.replacedBy(adds); len(changed) == 0 {
+		t.Error("the machine stays without the preset's user data")
+	}
+	if changed := (machine{}).replacedBy(machine{Without: replaces.Without}); len(changed) == 0 {
+		t.Error("the machine keeps the preset's user data")
+	}
+	err := replaces.request().Install.Settings.CheckWithout(replaces.dropped())
+	if err != nil {
+		t.Error(err)
+	}
+}
+
 func TestFalseCountsOnlyForANewMachine(t *testing.T) {
 	unset := machine{}
 	explicit := machine{Mirror: tf.BoolValue(false)}

@@ -144,12 +144,18 @@ func (s *Server) draftNew(req types.BatchRequest, plans []fleet.BatchPlan) (*bat
 
 // chooseSettings works out the draft's settings. It returns those that are not just defaults.
 func (s *Server) chooseSettings(d *batchDraft, preset string, asked fleet.Settings, plans []fleet.BatchPlan) (fleet.Settings, error) {
-	asked, err := s.checkSettings(asked)
-	if err := cmp.Or(err, asked.Network.CheckChanges(nil)); err != nil {
-		return asked, s.inSettings("body.settings.", err)
-	}
 	st := d.state
 	d.preset = cmp.Or(preset, cmp.Or(st.DefaultPreset(), &fleet.Preset{}).Name)
+	own, err := tidySettings(asked)
+	if err == nil {
+		asked, err = addToPreset(own, st.Preset(d.preset), d.without)
+	}
+	if err == nil {
+		asked, err = s.checkSettings(asked)
+	}
+	if err := cmp.Or(err, own.Network.CheckChanges(nil)); err != nil {
+		return asked, s.inSettings("body.settings.", err)
+	}
 	if d.settings, err = s.withPreset(asked, d.preset, d.without); err != nil {
 		return asked, err
 	}
@@ -181,6 +187,9 @@ func (s *Server) chooseSettings(d *batchDraft, preset string, asked fleet.Settin
 
 // chooseOverrides is chooseSettings for a reinstall, whose machines bring their own settings.
 func (s *Server) chooseOverrides(d *batchDraft, preset string, asked fleet.Settings, _ []fleet.BatchPlan) (fleet.Settings, error) {
+	if err := checkReinstallWithout(d.without); err != nil {
+		return asked, err
+	}
 	if preset != "" { // the rule takes all else from it
 		whole, err := s.withPreset(asked, preset, d.without)
 		if err != nil {

@@ -98,10 +98,20 @@ func needOwnSettings(st *fleet.State, tasks []*fleet.Task, differing []string) b
 }
 
 // correctionInPreset returns the user data of the tasks' preset, if they have it from there and it has changed since.
+// What they added to it stays.
 func correctionInPreset(st *fleet.State, tasks []*fleet.Task) string {
 	spec := tasks[0].Spec
-	if !sharePreset(st, tasks) || includesSetting(spec.Overrides, "user_data") || st.Preset(spec.Preset).UserData == spec.UserData {
+	if !sharePreset(st, tasks) {
 		return ""
 	}
-	return st.Preset(spec.Preset).UserData
+	preset := userDataOf(st.Preset(spec.Preset))
+	switch {
+	case preset.UserData == spec.UserData:
+	case !includesSetting(spec.Overrides, "user_data"):
+		return preset.UserData
+	case preset.ChangedSince(spec.UserData):
+		refreshed, _ := preset.Refresh(spec.UserData) // after a conflict, the form starts from the old text
+		return refreshed
+	}
+	return ""
 }

@@ -65,7 +65,7 @@ func (s *Server) completeFromOwnSettings(spec *fleet.Spec, m *fleet.Machine, wit
 	if m == nil {
 		return fieldProblem("own_settings", "this machine is not registered yet, so it has no saved settings; omit own_settings")
 	}
-	err := cmp.Or(spec.CheckWithout(without), s.chooseImage(spec, m))
+	err := cmp.Or(spec.CheckWithout(without), checkReinstallWithout(without), s.chooseImage(spec, m))
 	if err != nil {
 		return err
 	}

@@ -80,5 +80,10 @@ func driftOf(st *fleet.State, m fleet.Machine) types.SiteDrift {
 	// These say how an install goes, not what it leaves.
 	wanted.Names, wanted.EraseOthers, wanted.OldData = installed.Names, installed.EraseOthers, installed.OldData
 	drift.Fields, drift.Overrides = splitOverrides(compareSettings(installed, wanted), overrides)
+	// What the install added is its own, but the preset's share can still lag behind.
+	if slices.Contains(drift.Overrides, "user_data") && userDataOf(preset).ChangedSince(installed.UserData) {
+		drift.Fields = append(drift.Fields,
+			compareSettings(fleet.Settings{UserData: installed.UserData}, fleet.Settings{UserData: preset.UserData})...)
+	}
 	return drift
 }

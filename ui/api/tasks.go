@@ -137,6 +137,7 @@ func (s *Server) taskOut(ctx context.Context, t *fleet.Task, m *fleet.Machine) *
 	var addressing planner.Addressing
 	s.cfg.Cluster.View(func(st *fleet.State) {
 		img, lost = st.Image(t.Spec.Image), settingsNotices(st, m, t.Spec, false)
+		lost = append(lost, droppedFromPresetNotices(st, m, t.Spec, nil)...)
 		addressing = view.Addressing(st, m, t.Spec, t.Plan)
 	})
 	out.Body.Settings = view.InstallSettings(t.Spec, img, m, t.Plan, addressing)
@@ -295,6 +296,7 @@ func (s *Server) preview(ctx context.Context, in *taskIn) (*struct{ Body types.P
 	var addressing planner.Addressing
 	s.cfg.Cluster.View(func(st *fleet.State) {
 		img, warnings = st.Image(cmd.Spec.Image), append(warnings, settingsNotices(st, m, cmd.Spec, in.Body.Preset != "")...)
+		warnings = append(warnings, droppedFromPresetNotices(st, m, cmd.Spec, in.Body.Without)...)
 		warnings = append(warnings, s.newRepeatCheck(ctx, st).failureNotices(cmd.Spec)...)
 		addressing = view.Addressing(st, m, cmd.Spec, p.Plan)
 		near, _ := st.CheckRoom(1, cmd.Spec) // a limit that is reached is the plan's problem

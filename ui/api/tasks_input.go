@@ -64,6 +64,12 @@ func (s *Server) completeInstall(spec *fleet.Spec, m *fleet.Machine, without []s
 		return err
 	}
 	spec.Disk = cmp.Or(m.Disk, spec.Disk)
+	var preset *fleet.Preset
+	s.cfg.Cluster.View(func(st *fleet.State) { preset = st.Preset(spec.Preset) })
+	spec.Settings, err = addToPreset(spec.Settings, preset, without)
+	if err != nil {
+		return err
+	}
 	if spec.Settings, err = s.withPreset(spec.Settings, spec.Preset, without); err != nil {
 		return err
 	}

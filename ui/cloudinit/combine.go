@@ -18,6 +18,7 @@ const (
 	// combinedMergeType appends lists and merges mappings. Of two other values, it keeps the first.
 	combinedMergeType = "list(append)+dict(no_replace,recurse_list)+str()"
 	combinedBoundary  = "lpmos-next-file"
+	combinedHeader    = "Content-Type: multipart/mixed; boundary=\"" + combinedBoundary + "\"\nMIME-Version: 1.0\n"
 )
 
 // maxCombined is the limit for all user data.
@@ -33,7 +34,7 @@ func Combine(files []File) (string, error) {
 		return files[0].Text, nil
 	}
 	var message strings.Builder
-	message.WriteString("Content-Type: multipart/mixed; boundary=\"" + combinedBoundary + "\"\nMIME-Version: 1.0\n")
+	message.WriteString(combinedHeader)
 	for i, f := range files {
 		if err := f.checkCombinable(); err != nil {
 			return "", err

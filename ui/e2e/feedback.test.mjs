@@ -122,6 +122,21 @@ test('a review takes a whole serial, says when it is wrong, and sends no user da
   assert.doesNotMatch(await page.locator('#page .card', { hasText: 'Install task' }).innerText(), /VIRTUALCD/);
 });
 
+test('a review installs the edited values of a preset as it shows them', async (t) => {
+  const node = await startNode({ machines: 0 });
+  await node.run('with-disks', { machine: 1, disks: [{ name: 'sda', serial: 'S1', size_bytes: 960e9, transport: 'sata', logical_sector: 512 }] });
+  const edited = '#cloud-config\ntimezone: CET\n';
+  await node.api('presets/web', { default: true, image: 'debian-12', ssh_keys: [key], user_data: '#cloud-config\ntimezone: UTC\n' }, 'PUT');
+  const { page } = await visit(t, node, '');
+  await page.click('[href="#/m/m-1"]');
+  await act(page, 'install');
+  await page.waitForSelector('dialog .review-rows[aria-busy=false]');
+  const planned = page.waitForResponse((r) => r.url().endsWith('/batches/plan') && Boolean(r.request().postData()?.includes('CET')));
+  await page.fill('#f-user_data', edited);
+  const review = await (await planned).json();
+  assert.equal(review.settings?.[0].user_data, edited);
+});
+
 test('a review keeps the case of a name', async (t) => {
   const { page } = await visit(t, await startNode({ machines: 0 }), '');
   const shown = await page.evaluate(`import('./review/notices.js').then(({ Notices }) => {

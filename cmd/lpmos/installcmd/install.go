@@ -21,7 +21,8 @@ func InstallCommand(node *cli.Node) *cobra.Command {
 	return installing(node, false, &cobra.Command{Use: "install MACHINE…|--select FILTER", Short: "Install an OS on one or more machines",
 		Long: "Shows which disks will be erased on each machine, then prompts for the number of disks. Disks that contain data are left out " +
 			"unless you specify --erase-data.\n\n" +
-			"Settings come from the preset, and flags override them. If the image is in the image catalog but not yet imported, " +
+			"Settings come from the preset. --user-data, --network and --route add to the preset's, unless --without names them. " +
+			"Other flags override the preset. If the image is in the image catalog but not yet imported, " +
 			"it is downloaded first.\n\n" +
 			diskRulesHelp + "\n\n" +
 			followHelp + "\n\n" +
@@ -130,6 +131,9 @@ func installing(node *cli.Node, reinstall bool, cmd *cobra.Command) *cobra.Comma
 		if req.Settings, err = settings.overrides(cmd, base); err != nil {
 			return err
 		}
+		if !reinstall {
+			req.Without = append(req.Without, settings.omittedNetworkParts(cmd, req.Settings.Network)...)
+		}
 		req.Restart = flags.restart
 		named := req.Settings.Image
 		wouldFetch, err := provideImage(node, cmd, c, named, &req, prepare)
@@ -222,10 +226,15 @@ func OptionalInstall(cmd *cobra.Command) func(*client.Client) (*types.Allocation
 	var settings settingsFlags
 	cmd.Flags().StringVar(&install.Preset, "preset", "", "`name` of the preset to install the machines with")
 	settings.add(cmd)
+	settings.addWithoutAlone(cmd)
 	settings.addSkipClear(cmd)
 	allowLockoutFlag(cmd, &install.AllowLockout)
 	return func(c *client.Client) (*types.AllocationInstall, error) {
-		base, err := baseNetwork(cmd, c, types.BatchRequest{Preset: install.Preset})
+		without, err := settings.switchedOff(cmd)
+		if err != nil {
+			return nil, err
+		}
+		base, err := baseNetwork(cmd, c, types.BatchRequest{Preset: install.Preset, Without: without})
 		if err != nil {
 			return nil, err
 		}
@@ -233,8 +242,8 @@ func OptionalInstall(cmd *cobra.Command) func(*client.Client) (*types.Allocation
 		if err != nil || (install.Preset == "" && reflect.ValueOf(install.Settings).IsZero()) {
 			return nil, err
 		}
-		install.Without, err = settings.switchedOff(cmd)
-		return &install, err
+		install.Without = slices.Concat(without, settings.omittedNetworkParts(cmd, install.Settings.Network))
+		return &install, nil
 	}
 }
 
@@ -258,17 +267,17 @@ func planWithBMCs(ctx context.Context, c *client.Client, req types.BatchRequest)
 	}
 }
 
-// baseNetwork returns the network that the network flags change. The node replaces the form as a whole,
-// so --vlan alone would drop a bond.
+// baseNetwork returns the network that the network flags change. The node replaces the primary network as a
+// whole, so --vlan alone would drop a bond.
 func baseNetwork(cmd *cobra.Command, c *client.Client, req types.BatchRequest) (*fleet.NetworkForm, error) {
-	if !networkFormGiven(cmd) {
+	if !networkFormGiven(cmd) || slices.Contains(req.Without, "network") {
 		return nil, nil
 	}
 	if !req.Reinstall || req.Preset != "" {
 		all, err := c.Presets(cmd.Context())
 		for _, p := range all {
 			if p.Name == req.Preset || (req.Preset == "" && p.Default) {
-				return p.Network, nil
+				return p.Network.WithoutParts(req.Without), nil
 			}
 		}
 		return nil, err

@@ -105,7 +105,7 @@ func (s *settingsFlags) applyEraseOthers(cmd *cobra.Command, to *fleet.Settings)
 	return nil
 }
 
-// overrides returns the settings that replace a preset's. The network flags change base, which may be nil.
+// overrides returns the settings that the flags give. The network flags change base, which may be nil.
 func (s *settingsFlags) overrides(cmd *cobra.Command, base *fleet.NetworkForm) (fleet.Settings, error) {
 	set := fleet.Settings{Network: base}
 	for _, name := range []string{"image", "disk", "names", "ssh-keys", "user-data", "network-config"} {

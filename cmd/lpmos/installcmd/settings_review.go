@@ -3,6 +3,7 @@ package installcmd
 import (
 	"fmt"
 	"io"
+	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -13,6 +14,7 @@ import (
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/api/types"
 	"github.com/lpmos/lpmos/ui/api/view"
+	"github.com/lpmos/lpmos/ui/cloudinit"
 )
 
 func showUserDataFlag(cmd *cobra.Command, whole *bool) {
@@ -72,6 +74,13 @@ func userDataGist(userData string) string {
 	format := wire.FormatOf(userData)
 	if format != wire.FormatCloudInit && format != wire.FormatInclude {
 		return string(format)
+	}
+	var names []string
+	for _, f := range cloudinit.Split(userData) {
+		names = append(names, strconv.Quote(f.Name))
+	}
+	if len(names) > 1 {
+		return "combines " + strings.Join(names, ", ")
 	}
 	first, _, _ := strings.Cut(userData, "\n")
 	return fmt.Sprintf("starts with %.60q", first)

@@ -159,21 +159,22 @@ func taskCreate(node *cli.Node) *cobra.Command {
 			if settings.given.Image == "" && req.Preset == "" {
 				return &cli.UsageError{Err: errors.New("specify --preset or --image, for example --image debian-13")}
 			}
-			if req.Preset != "" {
-				if err := settings.storage.refuseClearing(cmd); err != nil {
-					return err
-				}
-				if req.Settings.Network, err = baseNetwork(cmd, c, types.BatchRequest{Preset: req.Preset}); err != nil {
-					return err
-				}
-			}
 			req.Without, err = settings.switchedOff(cmd)
 			if err != nil {
 				return err
 			}
+			if req.Preset != "" {
+				if err := settings.storage.refuseClearing(cmd); err != nil {
+					return err
+				}
+				if req.Settings.Network, err = baseNetwork(cmd, c, types.BatchRequest{Preset: req.Preset, Without: req.Without}); err != nil {
+					return err
+				}
+			}
 			if err := settings.apply(cmd, &req.Settings); err != nil {
 				return err
 			}
+			req.Without = append(req.Without, settings.omittedNetworkParts(cmd, req.Settings.Network)...)
 			req.OSType, req.Settings.Image = settings.given.Image, ""
 			if req.MachineID != "" {
 				if req.MachineID, err = cli.MachineID(cmd.Context(), c, req.MachineID); err != nil {

@@ -39,13 +39,18 @@ func (set Settings) Without(names []string) Settings {
 	return set
 }
 
-// CheckWithout refuses names that are no optional settings, or that these settings give a value.
+// Omittable returns all names that a request can do without.
+func Omittable() []string { return append(Optional(), NetworkParts()...) }
+
+// CheckWithout refuses names that cannot be omitted, and switches that these settings turn on. Any other setting that
+// is both named and given replaces the inherited one.
 func (set Settings) CheckWithout(names []string) error {
 	for _, name := range names {
-		if !slices.Contains(Optional(), name) {
-			return refusal.Field("without", "setting %.40q cannot be disabled; choose from: %s", name, strings.Join(Optional(), ", "))
+		if !slices.Contains(Omittable(), name) {
+			return refusal.Field("without", "setting %.40q cannot be disabled; choose from: %s", name, strings.Join(Omittable(), ", "))
 		}
-		if asJSON(set.Without([]string{name})) != asJSON(set) {
+		isSwitch := slices.Contains([]string{"mirror", "fast_boot", "keep_root_size", "erase_others"}, name)
+		if isSwitch && asJSON(set.Without([]string{name})) != asJSON(set) {
 			return refusal.Field("without", "%s cannot be both set and disabled", name)
 		}
 	}

@@ -14,7 +14,7 @@ type BatchRequest struct {
 	OwnSettings bool           `json:"own_settings,omitempty" doc:"Choose settings per machine. Machines installed by LPMOS are reinstalled as if the reinstall field were set. Other machines get a normal install with the preset in their record, or else the default preset"`
 	Preset      string         `json:"preset,omitempty" doc:"Preset name. If omitted, the default preset is used"`
 	Settings    fleet.Settings `json:"settings,omitzero" required:"false" doc:"Settings that override the preset"`
-	Without     []string       `json:"without,omitempty" maxItems:"32" doc:"Settings not to inherit from the preset or previous install, such as mirror or fast_boot"`
+	Without     []string       `json:"without,omitempty" maxItems:"32" doc:"Settings not to inherit from the preset or previous install, such as mirror or fast_boot. An install adds its user data, routes and additional networks to the preset's, unless this list has user_data, routes, additional_networks or network"`
 	Restart     bool           `json:"restart,omitempty" doc:"If a machine is not running the agent, use its last inventory for the plan and reboot it after approval"`
 	Roll        *Roll          `json:"roll,omitempty"`
 
@@ -175,7 +175,7 @@ type NewBatch struct {
 	Preset    string         `json:"preset,omitempty"`
 	Settings  fleet.Settings `json:"settings,omitzero" required:"false"`
 	Reinstall bool           `json:"reinstall,omitempty" doc:"Reinstall the machines, erasing only the old OS. If the request specifies no preset, each machine uses the preset in its record, or else its previous install settings"`
-	Without   []string       `json:"without,omitempty" maxItems:"32" doc:"Settings not to inherit from the preset or previous install, such as mirror or fast_boot"`
+	Without   []string       `json:"without,omitempty" maxItems:"32" doc:"Settings not to inherit from the preset or previous install, such as mirror or fast_boot. An install adds its user data, routes and additional networks to the preset's, unless this list has user_data, routes, additional_networks or network"`
 	OverSSH   bool           `json:"over_ssh,omitempty" doc:"Set to true if your client starts the agents over SSH, using POST /tasks/{id}/takeover. BMCs are then not used to boot the machines"`
 	Roll      *Roll          `json:"roll,omitempty"`
 

@@ -112,7 +112,7 @@ type AllocationRequest struct {
 type AllocationInstall struct {
 	Preset   string         `json:"preset,omitempty"`
 	Settings fleet.Settings `json:"settings,omitzero" required:"false"`
-	Without  []string       `json:"without,omitempty" maxItems:"32" doc:"Install settings not to inherit from the preset, such as mirror or fast_boot"`
+	Without  []string       `json:"without,omitempty" maxItems:"32" doc:"Install settings not to inherit from the preset, such as mirror or fast_boot. An install adds its user data, routes and additional networks to the preset's, unless this list has user_data, routes, additional_networks or network"`
 
 	AllowLockout bool `json:"allow_lockout,omitempty" doc:"Also allocate machines on which the install is known to fail: the OS will not boot, cloud-init will discard user data, or nobody could log in"`
 }

@@ -15,7 +15,7 @@ type TaskRequest struct {
 	Preset        string               `json:"preset,omitempty" maxLength:"64" doc:"Preset that provides defaults for omitted settings"`
 	OwnSettings   bool                 `json:"own_settings,omitempty" doc:"Use the machine's own settings. A machine installed by LPMOS is reinstalled with the preset in its record, or else its previous settings. Any other machine uses the preset in its record, or else the default preset"`
 	Settings      fleet.Settings       `json:"settings,omitzero" required:"false" doc:"Install settings, as in POST /batches. The equivalent fields os_type, disk_layout, network_config and user_data take precedence"`
-	Without       []string             `json:"without,omitempty" maxItems:"32" doc:"Settings not to inherit from the preset or previous install, such as mirror or fast_boot"`
+	Without       []string             `json:"without,omitempty" maxItems:"32" doc:"Settings not to inherit from the preset or previous install, such as mirror or fast_boot. An install adds its user data, routes and additional networks to the preset's, unless this list has user_data, routes, additional_networks or network"`
 	OSType        string               `json:"os_type" required:"false" maxLength:"64" example:"debian" doc:"Image to install. Defaults to the preset's image, or to the only image if just one exists"`
 	OSVersion     string               `json:"os_version,omitempty" maxLength:"64" example:"12"`
 	DiskLayout    *fleet.DiskLayout    `json:"disk_layout,omitempty"`

@@ -109,14 +109,25 @@ export class BatchSettings {
   request() {
     const settings = { ...this.form.differenceFrom(this.#base), ...this.allowUnencrypted.checked && { allow_unencrypted: true },
       ...this.skipClear.checked && { skip_clear: true } };
-    return { preset: this.preset?.name, own_settings: this.own && true, settings, without: this.form.switchedOff(this.#base) };
+    const without = [...this.form.switchedOff(this.#base) ?? [], ...this.#edited(settings)];
+    return { preset: this.preset?.name, own_settings: this.own && true, settings, without: without.length ? without : undefined };
+  }
+
+  /**
+   * The node would add these to the preset's, but the form already shows the preset's values with the reader's edits.
+   * @param {import('../install/settings_form.js').Settings} settings @returns {string[]}
+   */
+  #edited({ user_data: userData, network }) {
+    if (this.own) return []; // then the node replaces them
+    const base = this.#base;
+    return [...userData && base.user_data ? ['user_data'] : [], ...network && (base.network || base.network_config) ? ['network'] : []];
   }
 
   /** Follows other people's changes of the presets, keeping what the reader has changed. @param {API.Preset[]} presets */
   take(presets) {
     if (JSON.stringify(presets) === JSON.stringify(this.presets)) return;
     const { settings: own, without = [] } = this.request();
-    const settings = { ...own, ...Object.fromEntries(without.map((key) => [key, undefined])) };
+    const settings = { ...Object.fromEntries(without.map((key) => [key, undefined])), ...own };
     this.presets = presets;
     this.#list(this.preset?.name ?? this.#usualChoice);
     this.#fill(settings.network ? { ...settings, network_config: '' } : settings);
