@@ -37,6 +37,8 @@ type (
 		// LeftOut has the IDs of selected machines that are not in Plans, and count toward the limit of Roll. It needs
 		// LevelDefaults.
 		LeftOut []string `json:",omitempty"`
+		// NextBootLife is that of its new tasks. It needs LevelHistory.
+		NextBootLife time.Duration `json:",omitempty"`
 	}
 
 	// BatchPlan is what a person has approved for one machine.
@@ -50,6 +52,8 @@ type (
 		Retries bool `json:",omitempty"`
 		// InAdvance plans a new task from the machine's last report, without allowing a reboot. It needs LevelDefaults.
 		InAdvance bool `json:",omitempty"`
+		// Replaces is the unapproved task that the review said would be replaced. It needs LevelHistory.
+		Replaces string `json:",omitempty"`
 		// AnyContents has the indexes, in the plan's Disks, of those that are approved whatever they hold.
 		AnyContents []int `json:",omitempty"`
 		// Problem is a reason to leave the machine out that only the proposing node can see.
@@ -99,13 +103,19 @@ func (s *State) Draft(b CreateBatch, p BatchPlan, at time.Time) (*Task, *Machine
 	if m == nil {
 		return nil, nil, refuse(NotFound, "machine %.70s not found", p.MachineID)
 	}
-	if err := s.CheckJoin(m, b.Settings, at); err != nil {
+	if err := s.CheckRow(m, p, b.Settings, at); err != nil {
 		return nil, nil, err
+	}
+	forNextBoot := b.NextBootLife > 0 && s.level >= LevelHistory
+	if forNextBoot {
+		if err := s.checkForNextBoot(m, s.TaskForRow(m, p)); err != nil {
+			return nil, nil, err
+		}
 	}
 	if m.IsOff() && s.NotInAdvance(m) != "" {
 		b.Restart = false // it was shown as off and nothing is approved: leave it alone if it is running by now
 	}
-	if t := s.TaskForBatch(m); t != nil {
+	if t := s.TaskForRow(m, p); t != nil {
 		if t.Spec.Erase != b.Settings.Erase {
 			return nil, nil, s.errBusy(m.Name, t)
 		}
@@ -126,11 +136,14 @@ func (s *State) Draft(b CreateBatch, p BatchPlan, at time.Time) (*Task, *Machine
 	t := newTask(CreateTask{ID: p.TaskID, RegionID: cmp.Or(m.RegionID, b.RegionID), TargetMAC: m.TargetMAC(), Spec: spec, PhoneToken: p.PhoneToken, Restart: b.Restart}, at)
 	t.OverSSH = b.OverSSH && s.level >= LevelPlans
 	attached := s.attach(t, m)
-	if p.InAdvance && !t.Restart && s.level >= LevelDefaults {
+	if forNextBoot {
+		t.NextBootLife = b.NextBootLife
+	}
+	if (p.InAdvance || forNextBoot) && !t.Restart && s.level >= LevelDefaults {
 		t = s.WithRestart(t)
 		t.Restart = false
 	}
-	if s.FailedStart(m) != nil {
+	if s.Replaced(m, p) != nil {
 		attached.startOver()
 	}
 	return t, attached, nil
@@ -251,6 +264,11 @@ func (b CreateBatch) check(s *State) error {
 	}
 	if b.Roll != nil {
 		if err := b.Roll.Check(b.Settings); err != nil {
+			return err
+		}
+	}
+	if s.level >= LevelHistory {
+		if err := b.CheckNextBoot(); err != nil {
 			return err
 		}
 	}

@@ -249,7 +249,7 @@ func (s *State) storeEntries(b *Batch, entries []*batchEntry, overCap bool, c Co
 		t.BatchID, t.BatchPlace, b.Items[e.place].Reason = b.ID, e.place, ""
 		s.joinRoll(t, b)
 		if e.machine != nil {
-			if replaced := s.FailedStart(s.machines[e.MachineID]); replaced != nil {
+			if replaced := s.Replaced(s.machines[e.MachineID], e.BatchPlan); replaced != nil {
 				s.cancel(replaced.clone(), plain.Who(c.Actor), c)
 			}
 			s.putMachine(e.machine, EventMachine)

@@ -29,6 +29,9 @@ type Consent struct {
 
 	// Restart records that a user has requested a reboot, so that reviews offer one.
 	Restart bool `json:"restart,omitempty"`
+	// NextBootLife is set if a user has asked to wait for the machine's next network boot instead. It is how long that
+	// approval lasts. It is zero below LevelHistory.
+	NextBootLife time.Duration `json:"next_boot_life,omitempty"`
 	// Power is what LPMOS may do to get the machine to netboot. Without it, nothing is switched.
 	Power *PowerConsent `json:"power,omitempty"`
 }
@@ -155,7 +158,7 @@ func (c *Consent) askedChange() PowerChange {
 // withdraw ends the approvals, and with them all that they allowed.
 func (s *State) withdraw(c *Consent) {
 	c.Approval, c.FirstApproval = nil, nil
-	c.ApprovedImage = nil
+	c.ApprovedImage, c.NextBootLife = nil, 0
 	if s.level >= LevelConsent {
 		c.Restart, c.Power = false, nil
 	}

@@ -88,9 +88,15 @@ func anyBatchBody(t *rapid.T, r *rig) Body {
 	b := CreateBatch{ID: fmt.Sprint("batch", r.index), Restart: rapid.Bool().Draw(t, "restart"), Settings: Settings{Image: "debian-12",
 		Network: oneOf(t, "network", nil, &NetworkForm{}, &NetworkForm{Static: true, Prefix: 24})}}
 	old := oneOf(t, "batch", append(r.s.Batches(), nil)...)
+	if r.s.level >= LevelHistory && !b.Restart {
+		b.NextBootLife = oneOf(t, "next boot", 0, MaxRollLife)
+	}
 	for _, m := range r.s.Machines() {
 		id := b.ID + m.ID
 		p := BatchPlan{MachineID: m.ID, TaskID: id, PhoneToken: id, HasData: true, Hostname: oneOf(t, "host name", "", "", "web2")}
+		if r.s.level >= LevelHistory {
+			p.Replaces = oneOf(t, "replaces", m.TaskID, "")
+		}
 		task, _, _ := r.s.Draft(b, p, r.at)
 		if old != nil {
 			if task = r.s.OpenTask(m); task == nil || task.BatchID != old.ID {

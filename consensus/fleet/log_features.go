@@ -4,6 +4,9 @@ package fleet
 // to upgrade. The older rules would call it a mistake of the user's. It is asked before a command is
 // proposed, and never by a rule.
 func (s *State) CheckFeatures(b Body) error {
+	if batch, ok := b.(CreateBatch); ok && batch.NextBootLife != 0 {
+		return s.CheckLevel(LevelHistory, "use --next-boot")
+	}
 	if settingsIn(b).SkipClear {
 		return s.CheckLevel(LevelDefaults, "use --skip-clear")
 	}

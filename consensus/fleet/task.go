@@ -161,6 +161,7 @@ func (t *Task) Actions() []string {
 func (t *Task) ended() {
 	t.ApprovedImage, t.FormerDisks, t.ExpiredAt = nil, nil, time.Time{}
 	t.FormerPlan, t.FirstApproval, t.Power, t.Held = nil, nil, nil, nil
+	t.NextBootLife = 0
 	t.InAdvance, t.NotStarted, t.WaitsForTurn, t.OverSSH = false, false, false, false
 }
 

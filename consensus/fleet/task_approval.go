@@ -50,6 +50,7 @@ func (t *Task) followApproval(whySecond string, at time.Time) {
 		return
 	}
 	t.Status, t.Review = wire.StatusApproved, ""
+	t.limitToNextBoot(at)
 	var written []string
 	for _, d := range t.Plan.Disks() {
 		if !d.Emptied {
@@ -61,6 +62,9 @@ func (t *Task) followApproval(whySecond string, at time.Time) {
 		what = fmt.Sprintf("erase %s (%s) with method %s", plain.Count(len(t.Plan.Disks()), "disk"), plain.Bytes(erasedBytes(t.Plan)), methodOf(t.Plan))
 	} else if t.Plan.Erasure != nil {
 		what += fmt.Sprintf(", and erase %s with method %s", plain.Count(len(t.Plan.Disks())-len(written), "other disk"), methodOf(t.Plan))
+	}
+	if t.AwaitsNextBoot() {
+		what += ", at the next network boot"
 	}
 	t.log(at, "approved by "+t.Approval.People()+": "+what)
 }

@@ -14,6 +14,7 @@ func (s *State) reportToTask(old *Task, m *Machine, newBoot bool, c Command) *Ma
 	t.MachineID, t.ReportedAt = m.ID, at
 	t.TargetMAC = cmp.Or(t.TargetMAC, m.AgentMAC) // a machine declared by its serial had none
 	t.Netboots, t.Held, t.InAdvance = 0, nil, false
+	t.NextBootLife = 0
 	t.Restart, t.Power, t.OverSSH = false, nil, false // the agent is running, and a later reboot needs a new approval
 	if newBoot && !t.IsErasing() {
 		t.noteRewritten(m) // an install does not outlast a restart

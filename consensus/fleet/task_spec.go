@@ -74,6 +74,10 @@ func (s *State) errBusy(machine string, open *Task) error {
 		return refuse(Conflict, "task %s could not boot machine %s, but is still approved until %s UTC; run lpmos task retry %[1]s or lpmos task cancel %[1]s",
 			open.ID, machine, open.Approval.ExpiresAt.UTC().Format(time.DateTime))
 	}
+	if open.AwaitsNextBoot() {
+		return refuse(Conflict, "machine %s is already approved for an %s at its next network boot; reboot it, or first run lpmos task cancel %s",
+			machine, open.Spec.Work(), open.ID)
+	}
 	if open.underWay() && open.Approval != nil && open.Spec.OnlyErases() {
 		return refuse(Conflict, "%s is already erasing machine %s; wait until task %s has finished", plain.Who(open.Approval.By), machine, open.ID)
 	}

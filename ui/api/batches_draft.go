@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"reflect"
 	"slices"
+	"time"
 
 	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/fleet"
@@ -25,12 +26,14 @@ type batchDraft struct {
 	warnings []string    // about the batch as a whole
 	census   *diskCensus // nil until it is needed
 
-	reinstall, installNew bool // as in fleet.CreateBatch
+	reinstall, installNew bool          // as in fleet.CreateBatch
+	nextBootLife          time.Duration // likewise
 }
 
 type draftRow struct {
 	machine  *fleet.Machine
 	task     *fleet.Task // without an ID if it is new; may be nil with err
+	replaces *fleet.Task // unapproved; may be nil
 	warnings []types.Notice
 	concerns []string
 	err      error
@@ -71,6 +74,14 @@ func (s *Server) draftNew(req types.BatchRequest, plans []fleet.BatchPlan) (*bat
 	if err := cmp.Or(asked.CheckWithout(d.without), st.CheckFeatures(fleet.CreateBatch{Settings: asked})); err != nil {
 		return nil, err
 	}
+	life, err := nextBootLife(st, req)
+	if err != nil {
+		return nil, err
+	}
+	d.nextBootLife = life
+	if req.Arrivals == 0 { // a client that approves unattended replaces nothing
+		chooseReplaced(st, plans)
+	}
 	choose := s.chooseSettings
 	if d.reinstall {
 		choose = s.chooseOverrides
@@ -81,7 +92,7 @@ func (s *Server) draftNew(req types.BatchRequest, plans []fleet.BatchPlan) (*bat
 		}
 		choose = s.chooseErase
 	}
-	asked, err := choose(d, req.Preset, asked, plans)
+	asked, err = choose(d, req.Preset, asked, plans)
 	if err != nil {
 		return nil, err
 	}
@@ -95,9 +106,12 @@ func (s *Server) draftNew(req types.BatchRequest, plans []fleet.BatchPlan) (*bat
 		if m == nil {
 			continue
 		}
-		row := &draftRow{machine: m, err: st.CheckJoin(m, d.settings, now)}
+		row := &draftRow{machine: m, err: st.CheckRow(m, *p, d.settings, now)}
+		if p.Replaces != "" {
+			row.replaces = st.Task(p.Replaces)
+		}
 		d.rows, named = append(d.rows, row), append(named, p)
-		switch waiting := st.TaskForBatch(m); {
+		switch waiting := st.TaskForRow(m, *p); {
 		case row.err != nil:
 		case waiting != nil && !satisfies(waiting.Spec, asked, d.without):
 			row.err = fmt.Errorf("machine %s already has task %s, which %s with different settings; approve or cancel that task", m.Name, waiting.ID, waiting.Spec.Purpose())
@@ -116,6 +130,7 @@ func (s *Server) draftNew(req types.BatchRequest, plans []fleet.BatchPlan) (*bat
 		d.planIfLeft(req, row, p, now)
 	}
 	batch := fleet.CreateBatch{Settings: d.settings, Preset: d.preset, Reinstall: d.reinstall, InstallNew: d.installNew, Without: d.without, Restart: req.Restart}
+	batch.NextBootLife = d.nextBootLife
 	consensus.SideBySide(len(d.rows), func(i int) {
 		row := d.rows[i]
 		row.restart = req.Restart
@@ -124,8 +139,8 @@ func (s *Server) draftNew(req types.BatchRequest, plans []fleet.BatchPlan) (*bat
 		}
 	})
 	added := 0
-	for _, row := range d.rows {
-		if row.err == nil && st.TaskForBatch(row.machine) == nil {
+	for i, row := range d.rows {
+		if row.err == nil && st.TaskForRow(row.machine, *named[i]) == nil {
 			row.err = cmp.Or(checkRecordedDisk(st, row.machine, row.task.Spec, req.Settings.Disk),
 				checkAgainstPreset(st, row.machine, row.task.Spec, req.Settings))
 		}
@@ -165,7 +180,7 @@ func (s *Server) chooseSettings(d *batchDraft, preset string, asked fleet.Settin
 	var withoutTask []*fleet.Machine
 	for _, p := range plans {
 		m := st.Machine(p.MachineID)
-		if m != nil && st.TaskForBatch(m) == nil {
+		if m != nil && st.TaskForRow(m, p) == nil {
 			withoutTask = append(withoutTask, m)
 		}
 	}

@@ -12,7 +12,7 @@ import (
 // An idle machine leaves after a minute, which is often in the middle of its review.
 func (d *batchDraft) planIfLeft(req types.BatchRequest, row *draftRow, p *fleet.BatchPlan, now time.Time) {
 	st, m := d.state, row.machine
-	if req.Restart || req.Roll != nil {
+	if req.Restart || req.NextBoot || req.Roll != nil {
 		return // a rollout would reboot the machine, so it has to ask for that
 	}
 	if !st.HasLeftAgent(m, now) || st.NotInAdvance(m) != "" || st.TaskForBatch(m) != nil {

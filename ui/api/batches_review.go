@@ -69,6 +69,11 @@ func (s *Server) reviewRow(st *fleet.State, row *draftRow) types.ReviewRow {
 	}
 	v.Hostname, v.Image, v.TaskID = cmp.Or(t.Spec.Hostname, m.Name), t.Spec.ImageName(), t.ID
 	v.PlanHash, v.Restart = t.PlanHash, !t.Undecided()
+	if row.replaces != nil {
+		v.Replaces = row.replaces.ID
+	}
+	addWarnings(&v, replacementNotices(row.replaces))
+	addWarnings(&v, nextBootNotices(m, t))
 	addWarnings(&v, row.warnings)
 	addWarnings(&v, s.firstApprovalNotices(t))
 	addWarnings(&v, view.RetryNotices(st, m, t))
@@ -80,7 +85,7 @@ func (s *Server) reviewRow(st *fleet.State, row *draftRow) types.ReviewRow {
 	if !t.Spec.OnlyErases() {
 		v.SettingsHash = t.Spec.Hash()
 	}
-	v.Start, v.ReadingsDue = s.startOf(m, t.Restart), readingsAreDue(m, s.cfg.Now())
+	v.Start, v.ReadingsDue = s.startOfTask(m, t), readingsAreDue(m, s.cfg.Now())
 	if v.Start != nil && t.InAdvance { // a machine that has left the agent needs no restart for that
 		v.Start.InAdvance = true
 	}

@@ -57,6 +57,7 @@ func (s *Server) getBatch(_ context.Context, in *batchID) (out *batchOut, _ erro
 			if len(out.Body.Actions) == 0 && st.Cancellable(b) {
 				out.Body.Actions = []string{"cancel"}
 			}
+			out.Body.Text += nextBootSummary(st, b)
 			for i := range b.Items {
 				out.Body.Machines = append(out.Body.Machines, batchItem(st, b, i))
 			}
@@ -113,9 +114,16 @@ func (s *Server) createBatch(ctx context.Context, in *struct{ Body types.NewBatc
 	}
 	asked := types.BatchRequest{Preset: in.Body.Preset, Reinstall: in.Body.Reinstall, OwnSettings: in.Body.OwnSettings,
 		Settings: in.Body.Settings, Without: in.Body.Without, Restart: in.Body.Restart, Roll: in.Body.Roll}
+	asked.NextBoot, asked.WithinSeconds = in.Body.NextBoot, in.Body.WithinSeconds
+	if in.Body.OnlyArrivals {
+		asked.Arrivals = len(plans)
+	}
 	d, err := s.draftNew(asked, plans)
 	if err != nil {
 		return nil, err
+	}
+	if !in.Body.OnlyArrivals {
+		replaceOnlyAsReviewed(plans, in.Body.Plans)
 	}
 	if err := d.addRoll(ctx, in.Body.Roll); err != nil {
 		return nil, err
@@ -141,7 +149,7 @@ func (s *Server) createBatch(ctx context.Context, in *struct{ Body types.NewBatc
 	}
 	return s.proposeBatch(ctx, id, fleet.CreateBatch{ID: id, RegionID: s.cfg.Region, Settings: d.settings, Preset: d.preset, Reinstall: d.reinstall, InstallNew: d.installNew,
 		OverSSH: in.Body.OverSSH, Roll: d.roll, LeftOut: leftOut, Without: d.without, Overrides: d.overrides(),
-		Plans: plans, Confirm: in.Body.Confirm, Restart: in.Body.Restart, OverCap: in.Body.OverCap})
+		Plans: plans, Confirm: in.Body.Confirm, Restart: in.Body.Restart, OverCap: in.Body.OverCap, NextBootLife: d.nextBootLife})
 }
 
 func (s *Server) reviewBatch(ctx context.Context, in *restartIn) (*reviewOut, error) {

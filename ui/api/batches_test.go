@@ -176,21 +176,12 @@ func TestMachinesThatNetbootLaterAreApprovedLater(t *testing.T) {
 	r.ask("POST /batches/plan", wholeRack, 200, "ser0 has no static IP address")
 	r.ask("PUT /machines/ser0", `{"address":"192.0.2.10/24"}`, 200)
 	b := r.create(r.tick(r.ask("POST /batches/plan", wholeRack, 200, `"restart":true`, "DISK0", "!plan_hash")), "2 waiting for network boot")
-	r.ask("POST /batches/plan", wholeRack, 200, "is waiting in batch "+b.ID)
+	r.ask("POST /batches/plan", wholeRack, 200, "this replaces task")
 	r.netboot(0, "")
 	r.netboot(1, "")
 	r.ask("PUT /machines/ser0", `{"address":"192.0.2.20/24"}`, 200)
 	review := r.ask("GET /batches/"+b.ID+"/review", "", 200, "192.0.2.20/24", "192.0.2.11/24")
 	r.ask("POST /batches/"+b.ID+"/approve", r.tick(review), 200, "2 installing")
-}
-
-func TestAWaitingTaskJoinsABatchWithItsOwnSettings(t *testing.T) {
-	r := newBatchRack(t, 1)
-	r.ask("PUT /machines/ser1", `{"serial":"SER1"}`, 200)
-	r.ask("POST /tasks", `{"machine_id":"SER1","network_config":{"hostname":"db"}}`, 201)
-	r.netboot(1, "")
-	r.ask("POST /batches/plan", `{"select":"ser","settings":{"user_data":"#!/bin/sh"}}`, 200, "with different settings")
-	r.create(r.tick(r.ask("POST /batches/plan", wholeRack, 200, "using the existing task")), "2 installing", `"hostname":"db"`)
 }
 
 // write has the machine of an approved task write its disk for that long, and returns the task.

@@ -162,7 +162,7 @@ func (s *Server) taskOut(ctx context.Context, t *fleet.Task, m *fleet.Machine) *
 		out.Body.Warnings = view.NoticeTexts(warnings)
 		out.Body.Notices = slices.Concat(warnings, view.TroubleNotices(m), view.PlanNotices(out.Body.Plan))
 		if t.Status != wire.StatusBooting && t.Approval == nil {
-			out.Body.Start = s.startOf(m, t.Restart)
+			out.Body.Start = s.startOfTask(m, t)
 		}
 	} else {
 		out.Body.Warnings = faultsAtStart(t)

@@ -83,7 +83,10 @@ func (m *planMemory) draft(st *fleet.State, b fleet.CreateBatch, p fleet.BatchPl
 
 func (d reviewedDraft) holds(st *fleet.State, b fleet.CreateBatch, p fleet.BatchPlan) bool {
 	m := st.Machine(p.MachineID)
-	if d.machine != weak.Make(m) || st.OpenTask(m) != nil || d.task.Restart != b.Restart {
+	if d.machine != weak.Make(m) || st.OpenTask(m) != nil {
+		return false
+	}
+	if d.task.Restart != b.Restart || d.task.NextBootLife != b.NextBootLife {
 		return false
 	}
 	spec, err := st.DraftSpec(b, p, m)

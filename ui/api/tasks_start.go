@@ -14,19 +14,28 @@ func (s *Server) startOf(m *fleet.Machine, restart bool) *types.Start {
 	if m == nil {
 		return nil
 	}
+	var open *fleet.Task
+	s.cfg.Cluster.View(func(st *fleet.State) { open = st.OpenTask(m) })
+	return s.startWith(m, restart, open != nil && open.OverSSH)
+}
+
+// startWith is startOf for a task whose agent is, or is not, started over SSH.
+func (s *Server) startWith(m *fleet.Machine, restart, overSSH bool) *types.Start {
+	if m == nil {
+		return nil
+	}
 	if m.RunsAgent() {
 		return s.startOfSilentAgent(m, restart)
 	}
 	v := &types.Start{ReportedAt: disksKnownAt(m)}
-	var open *fleet.Task
-	s.cfg.Cluster.View(func(st *fleet.State) { v.Later, open = st.NotInAdvance(m), st.OpenTask(m) })
+	s.cfg.Cluster.View(func(st *fleet.State) { v.Later = st.NotInAdvance(m) })
 	v.InAdvance = restart && v.Later == ""
 	restart = restart && !m.Protected
 	on := m.Power.State == fleet.PowerOn
 	switch {
-	case open != nil && open.OverSSH && m.UsesRelay():
+	case overSSH && m.UsesRelay():
 		v.How, v.Text = types.StartByHand, types.StartOverRelay
-	case open != nil && open.OverSSH:
+	case overSSH:
 		v.How, v.Text = types.StartByHand, types.StartOverSSHText
 	case m.BMC == "" && m.Expected():
 		v.How, v.Text = types.StartByHand, "has no BMC configured and must be powered on manually"

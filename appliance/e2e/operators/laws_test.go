@@ -66,6 +66,7 @@ type consent struct {
 	complete bool // as many people have approved the erasure as the policy demands
 
 	anyContents bool
+	life        time.Duration // of an approval for the next boot
 
 	shutdown     bool
 	askedRestart bool
@@ -121,6 +122,9 @@ func (h *host) allow(c consent) {
 			return first.lasts() && first.erases == c.erases && first.by != c.by
 		})
 		c.shutdown = c.shutdown && c.complete
+		if life := h.nextBootLife(c); c.complete && life > 0 {
+			c.until = c.at.Add(life)
+		}
 	}
 	h.noteAnyContents(c)
 	if c.askedRestart {
@@ -129,6 +133,17 @@ func (h *host) allow(c consent) {
 		c.shutdown = false // a line in the review is not enough
 	}
 	h.consents, h.reset = append(h.consents, &c), nil
+}
+
+// nextBootLife is how long c lasts if it completes an approval for the next boot, and otherwise 0. A second approver
+// is shown the time that the first has asked for.
+func (h *host) nextBootLife(c consent) time.Duration {
+	for _, first := range h.consents {
+		if first.subject == c.subject && first.lasts() && !first.complete && first.life > 0 && !c.askedRestart {
+			return max(first.life, h.approvalLife) // its first approval may have been withdrawn
+		}
+	}
+	return c.life
 }
 
 func (h *host) allowRequest(c consent) {

@@ -3,6 +3,7 @@ package operators
 import (
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet"
@@ -16,6 +17,9 @@ type shown struct {
 	resets bool
 
 	anyContents bool // the person has chosen that option
+
+	replaces     string        // a task
+	nextBootLife time.Duration // 0 unless it is approved for the next boot
 }
 
 func (w *world) review(p person, machineID string, start *types.Start, disks []wire.PlanDisk, image string) shown {
@@ -45,7 +49,7 @@ func (s shown) restarts() bool { return s.how() == types.StartRestart }
 func (s shown) consent(p person, subject string, restart bool) consent {
 	waitsForApproval := s.start != nil && s.start.InAdvance && s.erases == erasure{}
 	return consent{by: p, subject: subject, erases: s.erases, shutdown: s.restarts() && !waitsForApproval, askedRestart: restart, resets: s.resets,
-		anyContents: s.anyContents}
+		anyContents: s.anyContents, life: s.nextBootLife}
 }
 
 // sentBack repeats the review in a request.
@@ -183,12 +187,13 @@ func (w *world) tick(p person, review types.Review, restart bool) (types.BatchAp
 		s := w.review(p, row.MachineID, row.Start, disks, image)
 		s.resets = resets(row.FastBootText)
 		w.hostOf[row.MachineID].judgeBlankDisks(row)
+		s.replaces = row.Replaces
 		rows[row.MachineID] = s
 		if s.restarts() {
 			shutdowns++
 		}
 		approval.Plans = append(approval.Plans, types.ApprovedPlan{MachineID: row.MachineID, Hostname: row.Hostname, PlanHash: row.PlanHash,
-			HasData: row.HasData, Disks: p.counts(disks), Power: s.sentBack(p).Power})
+			HasData: row.HasData, Disks: p.counts(disks), Power: s.sentBack(p).Power, Replaces: new(row.Replaces)})
 	}
 	if !p.script {
 		approval.Shutdowns = &shutdowns
@@ -202,6 +207,9 @@ func (w *world) allowBatch(p person, b types.Batch, restart bool, rows map[strin
 		w.say("    %s in batch %s: %s %s %s", item.Name, b.ID, item.TaskID, item.State, item.Reason)
 		s, ticked := rows[item.MachineID]
 		if ticked && item.TaskID != "" {
+			if s.replaces != "" {
+				w.hostOf[item.MachineID].end(s.replaces)
+			}
 			w.hostOf[item.MachineID].allow(s.consent(p, item.TaskID, restart))
 		}
 	}
@@ -210,7 +218,30 @@ func (w *world) allowBatch(p person, b types.Batch, restart bool, rows map[strin
 func (w *world) installBatch() {
 	p := w.somebody()
 	selection, _ := w.several(p)
-	w.sendBatch(p, types.BatchRequest{Selection: selection, Settings: w.settings(p), Restart: w.chance(70)})
+	request := types.BatchRequest{Selection: selection, Settings: w.settings(p), Restart: w.chance(70)}
+	w.maybeNextBoot(p, &request)
+	w.sendBatch(p, request)
+}
+
+// maybeNextBoot has some requests without a restart wait for the next boot.
+func (w *world) maybeNextBoot(p person, request *types.BatchRequest) {
+	if !request.Restart && !p.script && w.chance(50) {
+		request.NextBoot, request.WithinSeconds = true, pick(w, []int{60, 600, 3 * 3600})
+	}
+}
+
+// noteNextBoot holds the rows to what --next-boot promises, whatever the review says.
+func (w *world) noteNextBoot(request types.BatchRequest, rows map[string]shown) {
+	if !request.NextBoot {
+		return
+	}
+	for id, s := range rows {
+		if s.start.Change() != fleet.ChangeNone {
+			w.fail("the review for the next boot of %s announces %s", w.hostOf[id].name, s.how())
+		}
+		s.nextBootLife = time.Duration(request.WithinSeconds) * time.Second
+		rows[id] = s
+	}
 }
 
 // sendBatch reviews and approves a new batch through the API.
@@ -225,7 +256,9 @@ func (w *world) sendBatch(p person, request types.BatchRequest) {
 	}
 	approval.AnyContents = w.wantsAnyContents(p)
 	chooseAnyContents(rows, approval.AnyContents)
-	body := types.NewBatch{Reinstall: request.Reinstall, Preset: request.Preset, Settings: request.Settings, BatchApproval: approval}
+	body := types.NewBatch{Reinstall: request.Reinstall, Preset: request.Preset, Settings: request.Settings, BatchApproval: approval,
+		NextBoot: request.NextBoot, WithinSeconds: request.WithinSeconds}
+	w.noteNextBoot(request, rows)
 	w.click(func() {
 		var b types.Batch
 		if w.send(p, "POST /batches", body, &b) {

@@ -50,6 +50,7 @@ func (w *world) ask(request types.BatchRequest) {
 			request.Settings.Data = []fleet.DataDisks{{Disks: serial, Mount: "/backup"}}
 		}
 	}
+	w.maybeNextBoot(p, &request)
 	if w.chance(40) {
 		w.typeBatch(p, request)
 	} else {
@@ -72,6 +73,7 @@ func (w *world) typeBatch(p person, request types.BatchRequest) {
 	out.received("POST /batches/plan", &review)
 	_, rows := w.tick(p, review, request.Restart)
 	chooseAnyContents(rows, anyContents)
+	w.noteNextBoot(request, rows)
 	var b types.Batch
 	if !out.received("POST /batches", &b) {
 		return
@@ -90,6 +92,9 @@ func commandFor(request types.BatchRequest) []string {
 	}
 	if request.Restart {
 		args = append(args, "--restart")
+	}
+	if request.NextBoot {
+		args = append(args, "--next-boot", fmt.Sprintf("--within=%ds", request.WithinSeconds))
 	}
 	add := func(flag, value string) {
 		if value != "" {

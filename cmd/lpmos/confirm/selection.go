@@ -206,7 +206,11 @@ func ActOnMachines(n *cli.Node, cmd *cobra.Command, c *client.Client, action typ
 func ReportOutcomes(n *cli.Node, cmd *cobra.Command, outcomes []types.Outcome) error {
 	err := n.Print(cmd.OutOrStdout(), outcomes, func(w io.Writer) {
 		for _, o := range outcomes {
-			cli.Row(w, o.Name, o.Result, OutcomeDetail(o))
+			result := o.Result
+			if result == "changed" && cmd.Name() == "cancel" {
+				result = "cancelled"
+			}
+			cli.Row(w, o.Name, result, OutcomeDetail(o))
 		}
 	})
 	refused := 0

@@ -26,6 +26,7 @@ type reviewFlags struct {
 	showUserData, eraseData, anyContents, dryRun, wait, restart, overCap bool
 
 	allowLockout bool
+	nextBoot     bool
 
 	ssh *takeover // nil without --ssh
 	// reviewsLater has the machines that LPMOS starts before it knows their disks, if somebody is at the terminal to
@@ -57,6 +58,8 @@ type choice struct {
 	leftOut               []types.BatchItem
 	// unverified says that one of the restarts could reach another machine.
 	unverified bool
+	// atNextBoot says that every machine waits for its next network boot.
+	atNextBoot bool
 }
 
 // whyNot returns the reason to leave a machine out, if there is one.
@@ -114,7 +117,7 @@ func (r *reviewFlags) choose(review types.Review) (ch choice) {
 			continue
 		}
 		ch.Plans = append(ch.Plans, types.ApprovedPlan{MachineID: m.MachineID, Hostname: m.Hostname, SettingsHash: m.SettingsHash, PlanHash: m.PlanHash, HasData: m.HasData,
-			Disks: shownDisks(m), Power: m.Start.Change()})
+			Disks: shownDisks(m), Power: m.Start.Change(), Replaces: new(m.Replaces)})
 		if m.Start.Change() == fleet.ChangeRestart {
 			ch.restarts++
 			ch.unverified = ch.unverified || m.Start.Unverified
@@ -133,6 +136,8 @@ func (r *reviewFlags) choose(review types.Review) (ch choice) {
 			ch.otherData += len(m.OtherData)
 		}
 	}
+	startsNow := func(m types.ReviewRow) bool { return m.Start == nil && r.whyNot(m) == "" }
+	ch.atNextBoot = r.nextBoot && !slices.ContainsFunc(review.Machines, startsNow)
 	ch.Shutdowns = new(ch.restarts) // through BMCs
 	if r.ssh.startsAgents() {
 		ch.restarts = len(ch.Plans)
@@ -230,6 +235,9 @@ func (ch choice) action() string {
 	default:
 		text += fmt.Sprintf(" (%d with ANY CONTENTS)", ch.byIdentity)
 	}
+	if ch.atNextBoot {
+		text += " at the next network boot"
+	}
 	if ch.restarts > 0 {
 		text += " and reboot " + plain.Count(ch.restarts, "machine")
 	}
@@ -318,6 +326,9 @@ func (r *reviewFlags) follow(cmd *cobra.Command, node *cli.Node, c *client.Clien
 	}
 	if r.wait && r.ssh == nil { // --ssh prints its own logins
 		defer showBatchLogins(cmd, c, b)
+	}
+	if r.nextBoot && !r.wait {
+		defer hintNextBoot(cmd, b)
 	}
 	if b.FirstBy != "" {
 		offerBatchesOverCap(node, cmd, c, b.ID)

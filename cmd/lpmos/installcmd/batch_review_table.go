@@ -146,7 +146,7 @@ func (r *reviewFlags) noteRow(notes *confirm.SharedNotes, m types.ReviewRow) (ac
 		notes.Add("LEFT OUT", why, m.Name)
 	case m.PlanHash == "":
 		action = "approve later"
-		notes.Add("LATER", laterNote(m.Start), m.Name)
+		notes.Add("LATER", laterNoteOfBatch(m.Start), m.Name)
 	case m.HasData:
 		action = actionEraseData
 	}

@@ -26,7 +26,7 @@ func (r *rollFlags) add(cmd *cobra.Command) {
 	f.StringVar(&r.roll.Ready, "ready", "", "readiness check: wait for a response from this `port` on each machine, or from a URL such as http://{address}:8080/healthz")
 	f.StringVar(&r.roll.Drain, "drain", "", "call this `webhook` before each shutdown and wait for it to succeed")
 	f.Var(&r.patience, "patience", "maximum `time` to wait for each --ready or --drain check (default 15m)")
-	f.Var(&r.within, "within", "`time` until the approval expires, such as 8h; the review shows the default. With --follow, how long to wait for machines (default 4h)")
+	f.Var(&r.within, "within", "`time` until the approval expires, such as 8h, with --at-a-time or --next-boot; the review shows the default. With --follow, how long to wait for machines (default 4h)")
 	cli.ListFlagsUnder(cmd, cli.RollFlagsTitle, "at-a-time", "ready", "drain", "patience", "within")
 }
 
@@ -44,6 +44,8 @@ func (r *rollFlags) read(cmd *cobra.Command) (*types.Roll, error) {
 		roll.UserDataTimeoutSeconds = int(userDataTimeout(cmd).Seconds())
 		roll.IgnoreUserDataErrors = isOn(cmd, ignoreFlag)
 		return &roll, nil
+	case cmd.Flags().Changed("within") && !cmd.Flags().Changed("at-a-time"):
+		return nil, &cli.UsageError{Err: errors.New("--within requires --next-boot, or a rollout with --at-a-time")}
 	case !reflect.ValueOf(roll).IsZero() || cmd.Flags().Changed("at-a-time"):
 		return nil, &cli.UsageError{Err: errors.New("a rollout requires --at-a-time with a value of 1 or more")}
 	}

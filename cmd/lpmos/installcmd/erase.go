@@ -48,10 +48,14 @@ func EraseCommand(node *cli.Node) *cobra.Command {
   # Overwrite a disk if you do not trust its built-in erase
   lpmos erase web-3 --disk S4EVNX0N812345 --command overwrite`}
 	cmd.RunE = node.With(func(cmd *cobra.Command, c *client.Client, args []string) (err error) {
-		if cmd.Flags().Changed("follow") || cmd.Flags().Changed("within") {
-			if err := checkFollow(cmd, args, req.Arrivals, within); err != nil {
-				return err
-			}
+		switch {
+		case flags.nextBoot:
+			err = readNextBoot(cmd, &req, within)
+		case cmd.Flags().Changed("follow") || cmd.Flags().Changed("within"):
+			err = checkFollow(cmd, args, req.Arrivals, within)
+		}
+		if err != nil {
+			return err
 		}
 		if req.Selection, err = cli.NamedOrSelected(cmd.Context(), c, args, filter); err != nil {
 			return err
@@ -84,7 +88,7 @@ func EraseCommand(node *cli.Node) *cobra.Command {
 			if err := confirmLateReview(cmd, review, current); err != nil {
 				return types.Batch{}, err
 			}
-			return c.CreateBatch(cmd.Context(), types.NewBatch{Settings: req.Settings, BatchApproval: a})
+			return c.CreateBatch(cmd.Context(), types.NewBatch{Settings: req.Settings, NextBoot: req.NextBoot, WithinSeconds: req.WithinSeconds, BatchApproval: a})
 		})
 	})
 	f := cmd.Flags()
@@ -94,9 +98,10 @@ func EraseCommand(node *cli.Node) *cobra.Command {
 	f.StringArrayVar(&req.Settings.EraseDisks, "disk", nil, "erase only this `disk` (serial number, WWN or path), or all disks matching a rule such as 'hdd >4TB'; may be repeated")
 	f.StringVar(&command, "command", "", "erase `command` to use for every disk, such as overwrite (default: the best command each disk supports)")
 	flags.add(cmd)
+	nextBootFlag(cmd, &flags.nextBoot)
 	f.BoolVar(&yes, "yes", false, "skip the prompt; requires --disk with the serial number, WWN or path of every disk")
 	followFlag(cmd, &req.Arrivals)
-	f.Var(&within, "within", "with --follow, the `time` to wait for machines (default 4h)")
+	f.Var(&within, "within", "with --follow, the `time` to wait for machines (default 4h); with --next-boot, the time until the approval expires")
 	// They come with the flags of an install, and change nothing here.
 	f.Lookup("erase-data").Hidden = true
 	f.Lookup("show-user-data").Hidden = true

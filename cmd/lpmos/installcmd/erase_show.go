@@ -70,7 +70,7 @@ func diskAction(action string, m types.ReviewRow, d wire.PlanDisk) string {
 	case d.Contents.Blank():
 		return actionErase
 	case slices.Contains(m.OldSystem, d.DiskID):
-		return "erase its old system"
+		return actionEraseOS
 	case slices.Contains(m.OtherData, d.DiskID):
 		return actionEraseData + " (other data)"
 	case m.ContentsOf(d.DiskID).Role == types.RoleOS:

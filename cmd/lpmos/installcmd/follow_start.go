@@ -45,7 +45,7 @@ func checkFollow(cmd *cobra.Command, args []string, count int, within cli.Span) 
 	}
 	switch {
 	case !given("follow"):
-		return &cli.UsageError{Err: errors.New("--within requires --follow")}
+		return &cli.UsageError{Err: errors.New("--within requires --follow or --next-boot")}
 	case count < 1 || count > fleet.MaxBatch:
 		return &cli.UsageError{Err: fmt.Errorf("--follow must be between 1 and %d", fleet.MaxBatch)}
 	case len(args) > 0 || !given("select"):

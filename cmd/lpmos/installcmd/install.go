@@ -61,6 +61,8 @@ func ReinstallCommand(node *cli.Node) *cobra.Command {
 			confirm.FilterHelp,
 		Example: `  # Reboot a machine and reinstall it with its previous settings
   lpmos reinstall db-1 --restart --wait
+  # Approve now, and reinstall when the machine next boots from the network
+  lpmos reinstall db-1 --next-boot --within 8h
   # Use the preset's current settings, such as a new SSH key
   lpmos reinstall db-1 --preset db --restart --wait
   # Reinstall two at a time, waiting for port 443 before continuing
@@ -88,9 +90,12 @@ func installing(node *cli.Node, reinstall bool, cmd *cobra.Command) *cobra.Comma
 		if err := relay.check(cmd); err != nil {
 			return err
 		}
-		if cmd.Flags().Changed("follow") {
+		switch {
+		case flags.nextBoot:
+			err = readNextBoot(cmd, &req, rolling.within)
+		case cmd.Flags().Changed("follow"):
 			err = checkFollow(cmd, args, req.Arrivals, rolling.within)
-		} else {
+		default:
 			req.Roll, err = rolling.read(cmd)
 		}
 		if err != nil {
@@ -194,6 +199,7 @@ func installing(node *cli.Node, reinstall bool, cmd *cobra.Command) *cobra.Comma
 				return types.Batch{}, err
 			}
 			return c.CreateBatch(cmd.Context(), types.NewBatch{Preset: review.Preset, Reinstall: req.Reinstall, Settings: req.Settings, Roll: review.Roll, Without: req.Without,
+				NextBoot: req.NextBoot, WithinSeconds: req.WithinSeconds,
 				OverSSH: flags.ssh.startsAgents(), AllowLockout: a.AllowLockout, BatchApproval: a})
 		})
 	})
@@ -201,6 +207,7 @@ func installing(node *cli.Node, reinstall bool, cmd *cobra.Command) *cobra.Comma
 	confirm.SelectFlag(cmd, &filter)
 	cmd.Flags().StringVar(&req.Preset, "preset", "", "`name` of the preset to use")
 	flags.add(cmd)
+	nextBootFlag(cmd, &flags.nextBoot)
 	cmd.Flags().BoolVar(&prepares, "prepare", false, "add missing drivers, firmware and RAID support to a copy of the image (admins on Linux; uses sudo)")
 	UserDataFlags(cmd)
 	cmd.Flags().DurationVar(&patience, "wait-for-machines", 0, "how long to wait for declared machines to PXE boot before the review, such as 15m; add --restart to power them on")

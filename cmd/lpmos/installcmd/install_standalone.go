@@ -11,7 +11,7 @@ import (
 )
 
 // fleetFlags are about many machines, or about what an ordinary node stores.
-var fleetFlags = []string{"select", "preset", "at-a-time", "ready", "drain", "patience", "within"}
+var fleetFlags = []string{"select", "preset", "at-a-time", "ready", "drain", "patience", "within", "next-boot"}
 
 // addStandalone gives the install command its flag --standalone.
 func addStandalone(node *cli.Node, cmd *cobra.Command) {

@@ -47,6 +47,14 @@ func laterNote(s *types.Start) string {
 	return "not running the agent, and " + s.Later + "; approve its plan after it PXE boots"
 }
 
+// laterNoteOfBatch is laterNote for install, reinstall and erase, which replace their unapproved task when repeated.
+func laterNoteOfBatch(s *types.Start) string {
+	if s == nil || s.Later != "" {
+		return laterNote(s)
+	}
+	return "not running the agent; PXE boot it and then approve its plan, or repeat the command with --restart or --next-boot to approve now"
+}
+
 func taskRetry(node *cli.Node) *cobra.Command {
 	cmd := startingTask(node, cli.OpenOrLatestTask, "retry", "Retry a failed or finished task")
 	cmd.Long = "Reopens a finished task, which then requires a new approval. If the task is still open but the machine " +

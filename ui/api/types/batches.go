@@ -18,6 +18,9 @@ type BatchRequest struct {
 	Restart     bool           `json:"restart,omitempty" doc:"If a machine is not running the agent, use its last inventory for the plan and reboot it after approval"`
 	Roll        *Roll          `json:"roll,omitempty"`
 
+	NextBoot      bool `json:"next_boot,omitempty" doc:"Use each machine's last inventory for the plan, and start at its next network boot. No machine is rebooted or powered on"`
+	WithinSeconds int  `json:"within_seconds,omitempty" minimum:"0" maximum:"604800" doc:"With next_boot, how long the approval lasts. Defaults to the policy's approval life"`
+
 	Arrivals int `json:"arrivals,omitempty" minimum:"0" maximum:"1000" doc:"Number of machines that the client will approve as they arrive. The review then lists only discovered or erased machines that are waiting in the agent, and returns the settings and the second field for this number, even if no machine is waiting"`
 }
 
@@ -92,6 +95,7 @@ type ReviewRow struct {
 	Hostname     string         `json:"hostname"`
 	Image        string         `json:"image,omitempty"`
 	TaskID       string         `json:"task_id,omitempty" doc:"ID of the machine's existing task, whose settings are used"`
+	Replaces     string         `json:"replaces,omitempty" doc:"ID of the machine's unapproved task, which the new task replaces"`
 	PlanHash     string         `json:"plan_hash,omitempty" doc:"Hash that identifies the plan. Send it back to approve the plan. Omitted if the machine has a problem or must netboot first"`
 	Problem      string         `json:"problem,omitempty"`
 	Allocation   *Allocation    `json:"allocation,omitempty" doc:"Current allocation, if the machine is allocated"`
@@ -168,6 +172,7 @@ type ApprovedPlan struct {
 	HasData      bool              `json:"has_data,omitempty" doc:"Must be true to erase a disk that holds data, unless the review sets only_old_os and any_contents is not used"`
 	Disks        int               `json:"disks,omitempty" minimum:"0" doc:"Number of disks that the plan erases, sent as confirmation. Required if the plan has an erasure or storage field"`
 	Power        fleet.PowerChange `json:"power,omitempty" enum:"none,power_on,restart" doc:"Most disruptive power action to allow: none, power_on or restart. Defaults to the action that a review would currently show"`
+	Replaces     *string           `json:"replaces,omitempty" maxLength:"64" doc:"For a new batch, the task that the review said would be replaced, or an empty string for none. The machine is skipped if it has another task, or if that task has been approved since. Defaults to the task that a review would currently show"`
 }
 
 // NewBatch is the body of POST /batches.
@@ -178,6 +183,9 @@ type NewBatch struct {
 	Without   []string       `json:"without,omitempty" maxItems:"32" doc:"Settings not to inherit from the preset or previous install, such as mirror or fast_boot. An install adds its user data, routes and additional networks to the preset's, unless this list has user_data, routes, additional_networks or network"`
 	OverSSH   bool           `json:"over_ssh,omitempty" doc:"Set to true if your client starts the agents over SSH, using POST /tasks/{id}/takeover. BMCs are then not used to boot the machines"`
 	Roll      *Roll          `json:"roll,omitempty"`
+
+	NextBoot      bool `json:"next_boot,omitempty" doc:"Start at each machine's next network boot. Send the same value as in the review request"`
+	WithinSeconds int  `json:"within_seconds,omitempty" minimum:"0" maximum:"604800" doc:"With next_boot, how long the approval lasts. Defaults to the policy's approval life"`
 
 	OwnSettings bool `json:"own_settings,omitempty" doc:"Use each machine's own preset or previous install settings. Send the same value as in the review request"`
 	// AllowLockout hides the field of BatchApproval, which is not sent.
@@ -262,7 +270,7 @@ func ApprovalOf(rows []ReviewRow) BatchApproval {
 	a := BatchApproval{Restart: true, Shutdowns: new(0)}
 	for _, row := range rows {
 		a.Plans = append(a.Plans, ApprovedPlan{MachineID: row.MachineID, Hostname: row.Hostname, SettingsHash: row.SettingsHash, PlanHash: row.PlanHash,
-			HasData: row.HasData, Disks: row.Disks, Power: row.Start.Change()})
+			HasData: row.HasData, Disks: row.Disks, Power: row.Start.Change(), Replaces: new(row.Replaces)})
 		if row.PlanHash != "" {
 			a.Confirm += row.Disks
 		}

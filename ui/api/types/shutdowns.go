@@ -20,4 +20,5 @@ type ApprovedInstall struct {
 	PlanHash string           `json:"plan_hash"`
 	Until    time.Time        `json:"until,omitzero" doc:"When the approval expires. Omitted once an erase has started, because the approval then no longer expires"`
 	Erase    wire.EraseMethod `json:"erase,omitempty" doc:"Erase method, for an erase-only task"`
+	NextBoot bool             `json:"next_boot,omitempty" doc:"Whether it was approved for the next network boot, so that LPMOS does not boot the machine"`
 }

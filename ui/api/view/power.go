@@ -46,7 +46,7 @@ func ApprovedInstall(m *fleet.Machine, t *fleet.Task, now time.Time) *types.Appr
 	}
 	v := &types.ApprovedInstall{Disks: c.Plan.DiskNames(), PlanHash: c.PlanHash, Until: c.Approval.ExpiresAt}
 	if m.NextBoot == nil {
-		v.TaskID, v.Erase = t.ID, t.Spec.Erase
+		v.TaskID, v.Erase, v.NextBoot = t.ID, t.Spec.Erase, t.AwaitsNextBoot()
 	}
 	if t.IsErasing() {
 		v.Until = time.Time{}
@@ -121,6 +121,8 @@ func withPower(m *fleet.Machine, t *fleet.Task, phase types.Phase, text string) 
 		text = powerDoing(m)
 	case m.Power.StaysInDoubt() && (idle || needed || phase == types.PhaseQueued):
 		return types.PhaseWaiting, "may have been powered off since the cluster was restored; cannot query the BMC: " + fleet.DisplayText(m.Power.Problem.Text)
+	case needed && t.AwaitsNextBoot() && m.Netboots == 0 && !isNetbootingFor(m, t):
+		text = nextBootText(m, t)
 	case needed && m.IsOff():
 		return types.PhaseWaiting, "off; power on the machine to continue"
 	case needed && m.NextBoot == nil && (t.Status != wire.StatusApproved || m.AgentDone):
@@ -159,7 +161,7 @@ func failureHint(m *fleet.Machine, t *fleet.Task) string {
 // startText says what the task of a machine waits for, when no request is starting it.
 func startText(m *fleet.Machine, t *fleet.Task) string {
 	switch {
-	case m.Netboots > 0 || m.Power.Netbooting():
+	case m.Netboots > 0 || isNetbootingFor(m, t):
 		return "netbooting"
 	case m.BMC != "":
 		return "reboot the machine to start the " + t.Spec.Work()
@@ -167,6 +169,28 @@ func startText(m *fleet.Machine, t *fleet.Task) string {
 		return "reboot the machine" + placeOf(m) + " to start the " + t.Spec.Work()
 	}
 	return "press the power button on " + m.Name + placeOf(m) + ", or reboot it"
+}
+
+// isNetbootingFor reports whether the machine has begun a network boot since the task asked for one. The last line
+// of the power log may be about a boot that ended long ago.
+func isNetbootingFor(m *fleet.Machine, t *fleet.Task) bool {
+	if !m.Power.Netbooting() {
+		return false
+	}
+	asked := t.CreatedAt
+	if t.Power != nil && t.Power.At.After(asked) {
+		asked = t.Power.At
+	}
+	began := m.Power.Logs[len(m.Power.Logs)-1].At
+	return !began.Before(asked) && !began.Before(m.ReportedAt)
+}
+
+func nextBootText(m *fleet.Machine, t *fleet.Task) string {
+	text := "the " + t.Spec.Work() + " starts at the next network boot; approved until " + utcTime(t.Approval.ExpiresAt)
+	if m.IsOff() {
+		return "off; " + text
+	}
+	return text
 }
 
 // placeOf says where a machine stands, if its labels tell.
@@ -194,7 +218,7 @@ func AddPower(v *types.BatchItem, st *fleet.State) {
 	case m.Power.Failed() != nil:
 		v.Cause = v.Reason
 		v.State, v.Reason = "failed", strings.TrimSpace(v.Reason+". "+failureHint(m, t))
-	case m.Power.Request.Switches() || m.Power.Netbooting():
+	case m.Power.Request.Switches() || isNetbootingFor(m, t):
 		v.State = "running"
 	}
 }

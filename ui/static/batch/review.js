@@ -292,7 +292,7 @@ class ReviewDialog {
 
   /** Creates the tasks, but approves nothing and leaves the power as it is. @returns {API.BatchApproval} */
   withoutPlans() {
-    const plans = this.ticks.approval().plans.map(({ machine_id, hostname, settings_hash }) => ({ machine_id, hostname, settings_hash }));
+    const plans = this.ticks.approval().plans.map(({ machine_id, hostname, settings_hash, replaces }) => ({ machine_id, hostname, settings_hash, replaces }));
     return { plans: plans.map((plan) => ({ ...plan, power: 'none' })), confirm: 0, shutdowns: 0 };
   }
 

@@ -73,7 +73,8 @@ export class Ticks {
       const newConcern = old && concernsOf(row).some((concern) => !concernsOf(old.row).includes(concern));
       const sameDisk = old && !newShutdown && !newConcern && canTick(old.row) === canTick(row) && atRisk(old.row) === atRisk(row)
         && old.row.only_old_os === row.only_old_os && lost(old.row) === lost(row);
-      if (sameDisk && old.row.plan_hash === row.plan_hash && old.row.task_id === row.task_id && old.row.settings_hash === row.settings_hash) continue;
+      const sameTask = old && old.row.task_id === row.task_id && old.row.replaces === row.replaces;
+      if (sameDisk && sameTask && old.row.plan_hash === row.plan_hash && old.row.settings_hash === row.settings_hash) continue;
       differs = true;
       // A row that had a problem showed no power state, so its shutdown is not news.
       if (!asked || (newShutdown && canTick(old.row))) Object.assign(line, { ticked: false, changed: true });
@@ -98,8 +99,9 @@ export class Ticks {
   /** The ticked rows as the API takes them; confirm is the number of disks, shutdowns that of running machines. */
   approval() {
     const plans = this.rows((line) => line.ticked)
-      .map(({ machine_id, hostname, plan_hash, settings_hash, has_data, start, erasure, used, disks }) => ({
+      .map(({ machine_id, hostname, plan_hash, settings_hash, has_data, start, erasure, used, disks, replaces }) => ({
         machine_id, hostname, plan_hash, power: shownPower(start), ...(settings_hash && { settings_hash }), ...((erasure || used) && { disks }), has_data: has_data || undefined,
+        replaces: replaces ?? '',
       }));
     // Only a row's own checkbox selects an install that is known to fail, so that checkbox is the override.
     const overrides = this.rows((line) => line.ticked && line.row.will_fail).length > 0;

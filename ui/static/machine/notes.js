@@ -130,6 +130,10 @@ function failureNote({ full: m, task: t, actions }) {
 /** @param {API.MachinePage} page @param {number} now */
 function approvalNote(page, now) {
   const { row } = page, approved = row.stillApproved(now), install = row.machine?.approved_install;
+  if (approved && install?.next_boot) {
+    return h('p.note.approved', null, h('b', null, `The ${row.work} starts at the next network boot. `),
+      `It will erase ${install.disks.join(', ')}, and is ${approved}. LPMOS does not reboot the machine.`, buttons(page, ['cancel']));
+  }
   const isProfile = install && !install.task_id;
   return approved && h('p.note.approved', null, `The ${isProfile ? 'one-time boot' : row.work} is ${approved}.`,
     install && ` Booting this machine will erase ${install.disks.join(', ')}.`, buttons(page, [isProfile ? 'cancel_boot' : 'cancel']));
