@@ -41,6 +41,9 @@ jobs:
       - uses: actions/setup-go@v5
         with:
           go-version-file: go.mod
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 26
       - run: make test-image IMAGE=${{ matrix.image }}
       - uses: actions/upload-artifact@v4
         if: failure()
