@@ -8,9 +8,11 @@ const disabledFeatures = [
   'WebUIReloadButton',
   // Only the last --disable-features counts, so these repeat Playwright's. Compare them when you upgrade it.
   'AimEnabled', 'AvoidCorsURLLoaderRestartOnRedirect', 'AvoidUnnecessaryBeforeUnloadCheckSync',
-  'BlockOriginHeaderModificationOnRedirect', 'DestroyProfileOnBrowserClose', 'DialMediaRouteProvider',
-  'GlobalMediaControls', 'HttpsUpgrades', 'LensOverlay', 'MediaRouter', 'NetworkTimeServiceQuerying',
-  'OptimizationHints', 'PaintHolding', 'ThirdPartyStoragePartitioning', 'Translate',
+  'DestroyProfileOnBrowserClose', 'HttpsFirstBalancedModeAutoEnable', 'HttpsUpgrades', 'LensOverlay', 'MediaRouter',
+  'NetworkTimeServiceQuerying', 'OptimizationHints', 'PaintHolding', 'PreconnectToSearch',
+  'SuppressFullscreenFromUnfocusedView', 'ThirdPartyStoragePartitioning',
+  // These would contact the network.
+  'DialMediaRouteProvider', 'GlobalMediaControls', 'Translate',
 ];
 
 /** @param {string[]} [more] arguments of Chromium */
