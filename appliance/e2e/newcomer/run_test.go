@@ -31,6 +31,8 @@ find /boot /etc/grub.d -printf '%p %T@\n' -type f -exec sha256sum {} \; | sort`
 const mostPackages = 70
 
 func makeRun(t *testing.T, release string) {
+	testkit.Need(t, "node", "chromium")
+	testkit.Made(t, "ui/e2e/node_modules/.installed")
 	h := boot(t, release)
 	packages := func() int { return strings.Count(h.run("root", "dpkg-query --show"), "\n") }
 	before, packagesBefore := h.run("root", untouched), packages()
@@ -48,17 +50,17 @@ func makeRun(t *testing.T, release string) {
 	term.await(`m1 +reported`)
 	term.await(`m2 +reported`)
 
-	lpmos := func(args string) string {
-		return h.run("newcomer", "cd lpmos; LPMOS_DATA_DIR=build/rack/node-n1/data bin/lpmos "+args)
-	}
-	const m1 = "52:54:00:77:00:01"
-	lpmos("install " + m1 + " --image debian-12 --names first --ssh-keys ~/.ssh/id_ed25519.pub --confirm 1 --wait")
-	login := regexp.MustCompile(`debian@[\d.]+`).FindString(lpmos("machine show " + m1))
-	var said []byte
-	testkit.Wait{Every: time.Second, Explain: func() string { return string(said) }}.Until(t, "the machine lets the key in", func() bool {
-		said, _ = h.command("newcomer", "lpmos/bin/lpmos lab ssh --dir lpmos/build/rack "+login+" -o BatchMode=yes hostname").CombinedOutput()
-		return string(said) == "first\n"
-	})
+	r := h.rack()
+	pc, server := r.machine("m1").MAC, r.machine("m2").MAC
+	r.makePC("m1")
+	r.installInDashboard(server+"=server", pc+"=pc")
+	r.awaitLogin(server, "server")
+	r.awaitLogin(pc, "pc")
+
+	r.lpmos("reinstall " + pc + " --next-boot --names again --confirm 1")
+	r.awaitLogin(pc, "pc")
+	r.bootFromNetworkOnce("m1")
+	r.awaitLogin(pc, "again")
 
 	term.press("\x03")
 	testkit.Until(t, "Ctrl-C ends the command", term.hasEnded)
