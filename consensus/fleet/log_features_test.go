@@ -1,6 +1,9 @@
 package fleet
 
-import "testing"
+import (
+	"testing"
+	"time"
+)
 
 func TestNewFeaturesNameTheNodesToUpgrade(t *testing.T) {
 	t.Parallel()
@@ -11,10 +14,10 @@ func TestNewFeaturesNameTheNodesToUpgrade(t *testing.T) {
 	if err := s.CheckFeatures(CreateTask{}); err != nil {
 		t.Errorf("an ordinary task: %v", err)
 	}
-	skipsClear := CreateBatch{Settings: Settings{SkipClear: true}}
-	wantError(t, s.CheckFeatures(skipsClear), "first upgrade these nodes: n2")
+	nextBoot := CreateBatch{NextBootLife: time.Hour}
+	wantError(t, s.CheckFeatures(nextBoot), "first upgrade these nodes: n2")
 	s.level = Level
-	if err := s.CheckFeatures(skipsClear); err != nil {
+	if err := s.CheckFeatures(nextBoot); err != nil {
 		t.Errorf("after the upgrade: %v", err)
 	}
 }

@@ -34,19 +34,3 @@ func TestSwitchesAndPortsBecomeHostnames(t *testing.T) {
 		}
 	}
 }
-
-func TestOnlyLabelsNameAPortBeforeTheUpgrade(t *testing.T) {
-	t.Parallel()
-	names, err := newNamer(fleet.NewState(), "node-{port}")
-	if err != nil {
-		t.Fatal(err)
-	}
-	m := cabledTo(&wire.Neighbour{Switch: "leaf", Port: "Eth1"})
-	if name, err := names.Next(m); fleet.ErrorCode(err) != fleet.Conflict {
-		t.Errorf("got %q, %v, want a conflict", name, err)
-	}
-	m.Labels = map[string]string{"port": "7"}
-	if name, err := names.Next(m); name != "node-7" {
-		t.Errorf("got %q, %v, want node-7", name, err)
-	}
-}

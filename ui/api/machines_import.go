@@ -34,7 +34,7 @@ func (s *Server) hostListRoutes() {
 	op := huma.Operation{
 		OperationID: importHostsID, Method: http.MethodPost, Path: "/api/v1/machines/import", Tags: []string{"machines"},
 		Summary:      "Import machines from a host list: CSV, .xlsx, YAML, JSON, dnsmasq, ISC dhcpd or Kea",
-		MaxBodyBytes: hostlist.MaxBytes + 1, BodyReadTimeout: 2 * time.Minute,
+		MaxBodyBytes: hostlist.MaxBytes, BodyReadTimeout: 2 * time.Minute,
 	}
 	openapi.DescribeNeed(&op, auth.Operator)
 	s.mux.Need(op.Method+" "+op.Path, auth.Operator)
