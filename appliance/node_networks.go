@@ -6,6 +6,7 @@ import (
 	"maps"
 	"net/netip"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -125,18 +126,27 @@ func resolveNetworks(interfaces []config.Interface, nics map[string]netboot.NIC)
 	return table, nil
 }
 
-// staticOptions returns the DHCP options of a network that an OS with a static address needs too.
+// staticOptions returns the DHCP options that configure an OS, as the configuration file writes them. The planner
+// decides what an OS with a static address inherits from them.
 func staticOptions(s netboot.ServedNetwork) map[string]string {
-	var dns []string
-	for _, server := range s.DNS {
-		dns = append(dns, server.String())
+	options := map[string]string{"dns": joined(s.DNS), "domain": s.Options.Domain, "search": strings.Join(s.Options.Search, ","),
+		"ntp": joined(s.Options.NTP), "routes": joined(s.Options.Routes)}
+	if s.Options.MTU != 0 {
+		options["mtu"] = strconv.Itoa(s.Options.MTU)
 	}
-	options := map[string]string{"dns": strings.Join(dns, ","), "domain": s.Options.Domain, "search": strings.Join(s.Options.Search, ",")}
 	if s.Router.IsValid() {
 		options["router"] = s.Router.String()
 	}
 	maps.DeleteFunc(options, func(_, value string) bool { return value == "" })
 	return options
+}
+
+func joined[T fmt.Stringer](values []T) string {
+	texts := make([]string, len(values))
+	for i, value := range values {
+		texts[i] = value.String()
+	}
+	return strings.Join(texts, ",")
 }
 
 // uplinkLimits returns the uplink_limit of each network.

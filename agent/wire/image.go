@@ -79,6 +79,9 @@ type ImageFacts struct {
 	BootChain *BootChain `json:"boot_chain,omitempty" hidden:"true"`
 	// PrepareRuns says how the image was prepared, oldest first.
 	PrepareRuns []PrepareRun `json:"prepare_runs,omitempty"`
+
+	// Network is set from Version 5 on, even for an image about whose network nothing is known.
+	Network *ImageNetwork `json:"network,omitempty"`
 }
 
 // WithoutDrivers returns the facts without their one large part. f may be nil.
@@ -148,7 +151,7 @@ const (
 )
 
 // FactsVersion rises when the import learns to find more. Nodes then look at their images again.
-const FactsVersion = 4
+const FactsVersion = 5
 
 // Configurer is what gives a system its name, keys and network at its first boot. Empty means not known.
 type Configurer string

@@ -75,7 +75,7 @@ type Node struct {
 	Networks       []string `json:"networks,omitempty"`        // the subnets it serves, in CIDR form
 	Unprobed       []string `json:"unprobed,omitempty"`        // those of them in which it may send no probes
 
-	// DHCPOptions has the router, dns, domain and search options of each of its Networks, from LevelDefaults on.
+	// DHCPOptions has the named DHCP options of each of its Networks, from LevelDefaults on.
 	// Lists are separated by commas.
 	DHCPOptions map[string]map[string]string `json:"dhcp_options,omitempty"`
 

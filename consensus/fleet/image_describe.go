@@ -40,6 +40,9 @@ func (s *State) LacksFacts(img *Image) bool {
 	if s.level < LevelHosts {
 		return s.versionOf(img.Facts) < factsVersionLevel5
 	}
+	if s.level < LevelHistory {
+		return s.versionOf(img.Facts) < factsVersionLevel10
+	}
 	return s.versionOf(img.Facts) < wire.FactsVersion
 }
 

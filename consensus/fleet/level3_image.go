@@ -7,8 +7,10 @@ func (s *State) factsAtLevel(f *wire.ImageFacts) *wire.ImageFacts {
 	switch {
 	case f == nil || s.level < LevelRacks:
 		return nil
-	case s.level >= LevelHosts:
+	case s.level >= LevelHistory:
 		return f
+	case s.level >= LevelHosts:
+		return imageFactsOfLevel10(f)
 	case s.level >= LevelPlans:
 		return imageFactsOfLevel5(f)
 	case s.level >= LevelConsent:

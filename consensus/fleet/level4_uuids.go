@@ -27,5 +27,8 @@ func (s *State) versionOf(f *wire.ImageFacts) int {
 	if s.level >= LevelHosts && f.BootChain == nil { // likewise dropped at LevelPlans
 		return min(f.Version, factsVersionLevel5)
 	}
+	if s.level >= LevelHistory && f.Network == nil { // likewise dropped at LevelDefaults
+		return min(f.Version, factsVersionLevel10)
+	}
 	return f.Version
 }

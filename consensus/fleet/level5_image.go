@@ -7,7 +7,7 @@ const factsVersionLevel5 = 3
 
 // imageFactsOfLevel5 returns a copy without the fields that nodes below LevelHosts do not store.
 func imageFactsOfLevel5(f *wire.ImageFacts) *wire.ImageFacts {
-	known := *f
+	known := *imageFactsOfLevel10(f)
 	known.BootChain = nil
 	known.PrepareRuns = nil
 	return &known

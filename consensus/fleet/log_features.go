@@ -7,6 +7,11 @@ func (s *State) CheckFeatures(b Body) error {
 	if batch, ok := b.(CreateBatch); ok && batch.NextBootLife != 0 {
 		return s.CheckLevel(LevelHistory, "use --next-boot")
 	}
+	if network := settingsIn(b).Network; network != nil && (network.NoMTU || network.NoRoutes) {
+		if err := s.CheckLevel(LevelHistory, "use none for the MTU or the routes"); err != nil {
+			return err
+		}
+	}
 	if settingsIn(b).SkipClear {
 		return s.CheckLevel(LevelDefaults, "use --skip-clear")
 	}

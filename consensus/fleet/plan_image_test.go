@@ -49,6 +49,7 @@ func describeAsFixed() DescribeImage {
 	img.Facts.Root, img.Facts.Fixed = 0, "the system needs the room"
 	img.Facts.UUIDs = imageUUIDs()
 	img.Facts.BootChain = &wire.BootChain{}
+	img.Facts.Network = &wire.ImageNetwork{}
 	return DescribeImage{Name: img.Name, Digest: img.Digest, Facts: *img.Facts, Arch: "amd64"}
 }
 

@@ -221,7 +221,7 @@ func (r *EditResult) warnOfDisk(m *Machine) {
 }
 
 // WithServedValues completes the static addresses of the settings from the networks that the nodes serve: prefix
-// lengths, the gateway, DNS servers and search domains. It is for the planner only: tasks store the settings as they
+// lengths, and what planner.WithDHCPOptions takes. It is for the planner only: tasks store the settings as they
 // were given. m may be nil.
 func (s *State) WithServedValues(set Settings, m *planning.Machine) Settings {
 	if m == nil {
@@ -229,14 +229,14 @@ func (s *State) WithServedValues(set Settings, m *planning.Machine) Settings {
 	}
 	set.Network = planner.WithPrefixes(set.Network, m, s.servedPrefixLength)
 	if set.Network != nil && set.Network.Static {
-		set.Network = planner.WithDHCPOptions(set.Network, m, s.servedOptions(m))
+		set.Network = planner.WithDHCPOptions(set.Network, m, s.ServedOptions(m))
 	}
 	return set
 }
 
-// servedOptions returns the DHCP options that the machine would get with its address, or nil if no node serves that
+// ServedOptions returns the DHCP options that the machine would get with its address, or nil if no node serves that
 // address. If several nodes do, the first one with options counts.
-func (s *State) servedOptions(m *planning.Machine) map[string]string {
+func (s *State) ServedOptions(m *planning.Machine) map[string]string {
 	host, _, _ := strings.Cut(m.Address, "/")
 	addr, _ := netip.ParseAddr(host) // no subnet contains an invalid one
 	var network string

@@ -16,6 +16,7 @@ func imageWithUUIDs() PutImage {
 	put := imageWithFacts()
 	put.Image.Facts.Version, put.Image.Facts.UUIDs = wire.FactsVersion, imageUUIDs()
 	put.Image.Facts.BootChain = &wire.BootChain{}
+	put.Image.Facts.Network = &wire.ImageNetwork{}
 	return put
 }
 

@@ -61,10 +61,14 @@ func settingsAtLevel(set Settings, level int) Settings {
 
 // networkAtLevel does the same for a form, which may be nil.
 func networkAtLevel(f *NetworkForm, level int) *NetworkForm {
-	if f == nil || level >= LevelDefaults {
+	if f == nil || level >= LevelHistory {
 		return f
 	}
 	known := *f
+	known.NoMTU, known.NoRoutes = false, false
+	if level >= LevelDefaults {
+		return &known
+	}
 	known.Search = nil
 	// Those nodes refuse none like any other text that is not an address.
 	const notAnAddress = settings.None + " (requires an upgrade)"

@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/lpmos/lpmos/images/internal/netstack"
 	"github.com/lpmos/lpmos/images/prepare"
 )
 
@@ -18,7 +19,7 @@ type machine struct {
 	arch         string            // as uname -m prints it
 	hostnames    []string
 	programs     []string // those of interest that are installed
-	networkFiles []string // those of prepare.NetworkFiles that exist
+	networkFiles []string // those of netstack.Files that exist
 	processes    []process
 	hasGRUB      bool
 	isOSTree     bool
@@ -44,7 +45,7 @@ for p in apt-get dnf zypper cloud-init sudo zstd lsblk blkid blockdev find xargs
 mdadm sfdisk efibootmgr lvm cryptsetup tpm2_dictionarylockout clevis-decrypt-tpm2; do command -v $p >/dev/null && echo $p; done
 case $(tar --version) in *'GNU tar'*) echo tar; esac
 case $(grep --version) in *'GNU grep'*) echo grep; esac; end
-ls -d ` + quote(prepare.NetworkFiles...) + `; end
+ls -d ` + quote(netstack.Files...) + `; end
 ` + processScript + `; end
 ls /boot/grub/grub.cfg /boot/grub2/grub.cfg /boot/efi/EFI/*/grub.cfg; end
 ls /run/ostree-booted; end
@@ -187,7 +188,8 @@ func (m *machine) checkPrograms(st *storage) error {
 
 // missingPackages are what a clone needs to get its identity, an account that can become root, and its network settings.
 func (m *machine) missingPackages() []string {
-	network := prepare.NetworkPackages(m.ids(), func(name string) bool { return slices.Contains(m.networkFiles, name) })
+	exists := func(name string) bool { return slices.Contains(m.networkFiles, name) }
+	network := netstack.OS{IDs: m.ids(), Exists: exists}.MissingPackages()
 	return append(slices.DeleteFunc([]string{"cloud-init", "sudo"}, m.has), network...)
 }
 

@@ -20,6 +20,7 @@ func (o Options) record() wire.PrepareRun {
 	add(o.Mirror, "--mirror")
 	add(o.Encrypt, "--encrypt")
 	add(o.Data, "--data")
+	add(o.Network, "--network")
 	add(o.Var, "--var")
 	if o.RootBytes%1e9 == 0 {
 		add(o.RootBytes > 0, fmt.Sprintf("--root-size %dGB", o.RootBytes/1e9))

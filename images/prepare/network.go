@@ -2,63 +2,12 @@ package prepare
 
 import (
 	"errors"
-	"slices"
 	"strings"
 
+	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/images/examine"
+	"github.com/lpmos/lpmos/images/internal/netstack"
 )
-
-// These files show which network backend cloud-init will choose on a Debian-based OS, and which helpers that has.
-const (
-	ifqueryFile    = "/sbin/ifquery"
-	interfacesFile = "/etc/network/interfaces"
-	ifupdown2File  = "/sbin/ifreload"
-	ifupdownNGFile = "/sbin/ifparse"
-	netplanFile    = "/usr/sbin/netplan"
-	nmcliFile      = "/usr/bin/nmcli"
-	networkctlFile = "/bin/networkctl"
-
-	routeFile      = "/sbin/route"
-	ifenslaveFile  = "/etc/network/if-pre-up.d/ifenslave"
-	resolvconfFile = "/sbin/resolvconf" // also from openresolv and systemd-resolved; the three conflict
-	resolvectlFile = "/usr/bin/resolvectl"
-)
-
-// NetworkFiles are all the paths that NetworkPackages asks about.
-var NetworkFiles = []string{ifqueryFile, interfacesFile, ifupdown2File, ifupdownNGFile, netplanFile, nmcliFile, networkctlFile,
-	routeFile, ifenslaveFile, resolvconfFile, resolvectlFile}
-
-// NetworkPackages returns the packages that an OS lacks to apply the network settings that cloud-init writes. Without
-// them, it boots with no error, but also with no gateway, DNS servers or bonds. None of them conflicts with a package
-// that the OS has. ids are ID and ID_LIKE of os-release.
-func NetworkPackages(ids []string, exists func(path string) bool) (packages []string) {
-	if !slices.Contains(ids, "ubuntu") && !slices.Contains(ids, "debian") {
-		return nil
-	}
-	need := func(name string, providers ...string) {
-		if !slices.ContainsFunc(providers, exists) {
-			packages = append(packages, name)
-		}
-	}
-	switch {
-	case usesIfupdown(ids, exists):
-		need("net-tools", routeFile)
-		need("resolvconf", resolvconfFile)
-		need("ifenslave", ifenslaveFile, ifupdown2File, ifupdownNGFile) // these two set up bonds themselves
-	case exists(nmcliFile):
-		// NetworkManager needs no helper.
-	case exists(networkctlFile):
-		// networkd, which netplan uses too, gives its DNS servers only to systemd-resolved.
-		need("systemd-resolved", resolvectlFile, resolvconfFile)
-	}
-	return packages
-}
-
-// usesIfupdown follows cloud-init, which prefers ifupdown to every other backend, except to netplan on Ubuntu.
-func usesIfupdown(ids []string, exists func(path string) bool) bool {
-	prefersNetplan := slices.Contains(ids, "ubuntu") && exists(netplanFile)
-	return exists(ifqueryFile) && exists(interfacesFile) && !prefersNetplan
-}
 
 const cloudInitFile = "/usr/bin/cloud-init" // an image without it keeps its own network settings
 
@@ -69,7 +18,7 @@ func missingNetworkPackages(c *chroot, sys *examine.System) []string {
 	if !c.hasPath(cloudInitFile) {
 		return nil
 	}
-	return NetworkPackages(sys.Like, c.hasPath)
+	return netstack.OS{IDs: sys.Like, Exists: c.hasPath}.MissingPackages()
 }
 
 func addNetworkPackages(c *chroot, sys *examine.System, o Options, manager packageManager) error {
@@ -88,11 +37,12 @@ var resolvedHookFix = strings.NewReplacer(`"$DNS"="`, `$DNS="`, `"$DOMAINS"="`, 
 
 // repairIfupdown makes ifupdown apply the settings that it loses even with all packages.
 func repairIfupdown(c *chroot, sys *examine.System, o Options) error {
-	if !c.hasPath(cloudInitFile) || !usesIfupdown(sys.Like, c.hasPath) {
+	backend := netstack.OS{IDs: sys.Like, Exists: c.hasPath}.Backend()
+	if !c.hasPath(cloudInitFile) || backend != wire.BackendIfupdown {
 		return nil
 	}
 	err := c.add("ifupdown-routes.sh", "etc/network/if-up.d/lpmos-routes", 0o755)
-	if c.hasPath(resolvectlFile) {
+	if c.hasPath(netstack.ResolvectlFile) {
 		err = errors.Join(err, c.edit("etc/network/if-up.d/resolved", resolvedHookFix.Replace))
 	}
 	// A captured machine may have changed over to another backend, whose settings are gone now.

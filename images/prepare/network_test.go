@@ -1,44 +1,6 @@
 package prepare
 
-import (
-	"slices"
-	"strings"
-	"testing"
-)
-
-func TestOnlyTheMissingNetworkPackagesAreAdded(t *testing.T) {
-	const (
-		systemd  = " /bin/networkctl"
-		ifupdown = " /sbin/ifquery /etc/network/interfaces" + systemd
-		resolved = " /usr/bin/resolvectl /sbin/resolvconf"
-		netplan  = " /usr/sbin/netplan" + systemd
-		all      = "net-tools resolvconf ifenslave"
-	)
-	for _, c := range []struct{ name, ids, files, want string }{
-		{"Debian's installer", "debian", ifupdown, all},
-		{"NetworkManager beside ifupdown", "debian", ifupdown + " /usr/bin/nmcli", all},
-		{"netplan beside ifupdown", "debian", ifupdown + netplan, all},
-		{"ifupdown with systemd-resolved", "debian", ifupdown + resolved, "net-tools ifenslave"},
-		{"a complete ifupdown", "debian", ifupdown + " /sbin/route /sbin/resolvconf /etc/network/if-pre-up.d/ifenslave", ""},
-		{"ifupdown2", "debian", ifupdown + " /sbin/ifreload", "net-tools resolvconf"},
-		{"ifupdown-ng", "debian", ifupdown + " /sbin/ifparse", "net-tools resolvconf"},
-		{"ifupdown without its file", "debian", "/sbin/ifquery" + systemd, "systemd-resolved"},
-		{"networkd", "debian", systemd, "systemd-resolved"},
-		{"networkd with resolvconf", "debian", systemd + " /sbin/resolvconf", ""},
-		{"NetworkManager", "debian", systemd + " /usr/bin/nmcli", ""},
-		{"a cloud image", "debian", netplan + resolved, ""},
-		{"Ubuntu with both", "linuxmint ubuntu debian", ifupdown + netplan + " /usr/bin/resolvectl", ""},
-		{"Ubuntu without netplan", "ubuntu debian", ifupdown + resolved, "net-tools ifenslave"},
-		{"another family", "rocky rhel fedora", ifupdown, ""},
-	} {
-		got := NetworkPackages(strings.Fields(c.ids), func(path string) bool {
-			return slices.Contains(NetworkFiles, path) && slices.Contains(strings.Fields(c.files), path)
-		})
-		if strings.Join(got, " ") != c.want {
-			t.Errorf("%s: got %q, want %q", c.name, got, c.want)
-		}
-	}
-}
+import "testing"
 
 func TestNetworkPackagesAreAddedAndKeepTheirLink(t *testing.T) {
 	// Every install brings ifupdown, and resolvconf replaces resolv.conf with a link, as the real one does.
@@ -61,6 +23,35 @@ case "$*" in *resolvconf*) busybox ln -sf resolv.managed /etc/resolv.conf; echo 
 			sys, err := inspect(openDisk(t, result), Options{})
 			must(t, err)
 			wantExactly(t, sys.Root.Files, contents{"etc/resolv.conf": c.want, "etc/hosts": ""})
+		})
+	}
+}
+
+func TestTheNetworkOptionRemovesWhatOverridesAnInstall(t *testing.T) {
+	const (
+		disabled  = "etc/cloud/cloud.cfg.d/subiquity-disable-cloudinit-networking.cfg"
+		own       = "etc/cloud/cloud.cfg.d/99-own.cfg"
+		installer = "etc/netplan/00-installer-config.yaml"
+		other     = "system_info:\n  network:\n    renderers: [netplan]\n"
+	)
+	plain := contents{"usr/bin/cloud-init": "-", "boot/grub/grub.cfg": "", installer: "network: {}\n", own: other}
+	overridden := plain.with(contents{disabled: "network: {config: disabled}\n", own: "network:\n  version: 2\n\n  bonds: {}\n" + other})
+	for name, c := range map[string]struct {
+		files   contents
+		options Options
+		want    contents
+	}{
+		"overridden":      {overridden, Options{Network: true}, contents{disabled: "", own: other, installer: ""}},
+		"not asked for":   {overridden, Options{}, contents{disabled: overridden[disabled], installer: plain[installer]}},
+		"nothing to undo": {plain, Options{Network: true}, contents{own: other, installer: plain[installer]}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			image := makeImage(t, part{number: 1, mib: 320, code: "8300", dir: runnable(t, fakeDebian.with(c.files))})
+			result, err := prepared(t.Context(), t, image, c.options)
+			must(t, err)
+			sys, err := inspect(openDisk(t, result), Options{})
+			must(t, err)
+			wantExactly(t, sys.Root.Files, c.want)
 		})
 	}
 }

@@ -30,6 +30,8 @@ type Options struct {
 	Mirror bool
 	Data   bool // add the tools for data disks
 	Var    bool // make /var the last partition
+	// Network removes what keeps cloud-init from applying network settings. Every run adds the packages for them.
+	Network bool
 	// Encrypt makes the agent install the image encrypted. An image that asks for that already keeps doing so.
 	Encrypt bool
 	// ForMetal adds what the system's recipe says that a server needs. Recipes come before the built-in ones.
@@ -160,6 +162,12 @@ func change(c *chroot, sys *examine.System, lay *layout, o Options) error {
 	}
 	if o.ForMetal {
 		err := setUpForMetal(c, sys)
+		if err != nil {
+			return err
+		}
+	}
+	if o.Network { // before the script, whose own network files must stay
+		err := removeNetworkOverrides(c, o)
 		if err != nil {
 			return err
 		}

@@ -145,3 +145,13 @@ func TestADNSChangeIsNotPromisedToStaticMachines(t *testing.T) {
 	r.ask(preview, `{"set":{"dns":"10.77.0.53"}}`, 200, `"lease_count":1`, `"effect":"static"`, "!when it renews")
 	r.ask(preview, `{"set":{"lease_time":"30m"}}`, 200, `"lease_count":0`)
 }
+
+func TestTheReviewShowsWhatAStaticIPInherits(t *testing.T) {
+	r := newServedRack(t, 1)
+	options := map[string]string{"mtu": "1400", "routes": "10.8.0.0/16 via 10.77.0.253", "ntp": "10.77.0.123"}
+	r.propose(fleet.PutMachines{Edits: []fleet.MachineEdit{{MachineID: "m0", Address: new("10.77.0.10"), DHCP: options}}})
+	r.ask("POST /batches/plan", `{"select":"ser","settings":{"network":{"static":true}}}`, 200,
+		"DNS 10.77.0.1, MTU 1400, route 10.8.0.0/16 via 10.77.0.253", "servers: [10.77.0.123]")
+	r.ask("POST /batches/plan", `{"select":"ser","settings":{"network":{"static":true,"no_mtu":true,"no_routes":true}}}`, 200,
+		`no served routes, IP 10.77.0.10/24, gateway 10.77.0.1, DNS 10.77.0.1"`)
+}

@@ -69,9 +69,9 @@ func (c failureCheck) find(plan *wire.Plan, files firstBootCheck) (f knownFailur
 	}
 	f.boot = finding.Concerns(plan)
 	for _, found := range plan.Findings {
-		// The OS would boot, but without one of its disks, or with a provider's first-boot data instead of the plan's.
+		// The OS would boot, but without a disk or its network, or with a provider's first-boot data instead of the plan's.
 		isDiskMissing := found.Kind == "disk_not_found"
-		if isDiskMissing || finding.Includes(found, "config_drive_wins") {
+		if isDiskMissing || found.Kind == "network_ignored" || finding.Includes(found, "config_drive_wins") {
 			f.boot = append(f.boot, finding.Text(found))
 		}
 	}

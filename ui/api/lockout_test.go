@@ -100,6 +100,8 @@ func TestWhichInstallsAreKnownToFail(t *testing.T) {
 	const template = "## template: jinja\n" + config
 	const longVLANName = "version: 2\nethernets: {a: {match: {macaddress: '{{mac}}'}}}\nvlans: {storage-network.30: {id: 30, link: a}}\n"
 	const dhcpOnAll = "ethernets: {all: {match: {name: 'e*'}, dhcp4: true}}\n"
+	const static = "version: 2\nethernets: {eno1: {addresses: [192.0.2.5/24]}}\n"
+	keepsNetwork := func(f *wire.ImageFacts) { f.Network = &wire.ImageNetwork{OverriddenBy: "/etc/cloud/cloud.cfg"} }
 	noSeed := func(f *wire.ImageFacts) { f.NoSeed = "full" }
 	for name, c := range map[string]installCase{
 		"no bootloader":               withoutBootloader,
@@ -118,6 +120,7 @@ func TestWhichInstallsAreKnownToFail(t *testing.T) {
 		"user data is never read":     {image: configuredBy(wire.ConfigNone), ownLogin: true, userData: config + "packages: [nginx]\n", reason: "cannot apply user data"},
 		"network is never read":       {image: noSeed, ownLogin: true, network: "version: 2\n" + dhcpOnAll, reason: "cannot apply user data or network"},
 		"network has no version":      {hasKey: true, network: dhcpOnAll, reason: "add version: 2"},
+		"the image keeps its network": {image: keepsNetwork, hasKey: true, network: static, reason: "prepare os --network"},
 		"NICs outside network":        {hasKey: true, network: "network: {version: 2}\n" + dhcpOnAll, reason: "indent it under network"},
 		"a long name, with variables": {hasKey: true, network: longVLANName, reason: "15 characters"},
 		"a printed label":             {hasKey: true, userData: template + "locale: {{ ds.meta_data.lpmos.labels.rack }}\n", reason: "user data"},
@@ -129,6 +132,7 @@ func TestWhichInstallsAreKnownToFail(t *testing.T) {
 
 		"a network file":                {hasKey: true, network: "version: 2\n" + dhcpOnAll},
 		"a printed variable":            {hasKey: true, userData: template + "locale: {{ ds.meta_data.lpmos.name }}\n"},
+		"DHCP with its own network":     {image: keepsNetwork, hasKey: true, network: "version: 2\n" + dhcpOnAll},
 		"a key":                         {hasKey: true},
 		"a password":                    {userData: config + "password: x\n"},
 		"a command":                     {userData: config + "runcmd: [join]\n"},

@@ -80,7 +80,8 @@ func settingsNotices(st *fleet.State, m *fleet.Machine, sp fleet.Spec, presetIsN
 	if m != nil && !sp.OnlyErases() {
 		notices = slices.Concat(ignoredPresetNotices(st, m, sp), replacedByPresetNotices(st, m, sp), notices)
 	}
-	return slices.Concat(notices, view.OverrideNotices(m, sp.Network), view.LossNotices(st, m, sp.Settings))
+	return slices.Concat(notices, view.OverrideNotices(m, sp.Network), view.NTPNotices(st, m, sp.Settings),
+		view.LossNotices(st, m, sp.Settings))
 }
 
 // savedSettingsNotices compares the saved settings that a reinstall uses with the preset that they came from.

@@ -45,6 +45,7 @@ func largeFleet(t testing.TB, size fleetSize, level int) *fleet.State {
 		image.Image.Digest = digestOfImageData(t)
 		// Without these, the node would inspect that data and replace the facts.
 		image.Image.Facts.UUIDs, image.Image.Facts.BootChain = []wire.VolumeUUIDs{{Partition: 3}}, &wire.BootChain{}
+		image.Image.Facts.Network = &wire.ImageNetwork{}
 	}
 	do(image)
 	do(consensustest.OneWord())

@@ -196,6 +196,7 @@ func recordData(t *testing.T, out, version string) {
 		Version: wire.FactsVersion, Config: wire.ConfigCloudInit, User: "tiny", NoMirror: "it has no mdadm", NoEntry: "its menu is a script",
 		Partitions: []wire.Partition{{Number: 1, StartBytes: 1024, SizeBytes: 2048, Filesystem: "ext4"}}}
 	full := facts
+	full.Network = filled[*wire.ImageNetwork]()
 	full.Root, full.Fixed, full.NoSeed = 0, "its root is not last", "its table is full"
 	full.Config, full.ConfigNote, full.Unchecked = wire.ConfigNone, "it has no cloud-init", "its modules are packed"
 	do(fleet.PutImage{Image: fleet.Image{Name: "full-1", Facts: &full, OSType: "full", OSVersion: "1", Digest: digest, SizeBytes: size, Sector: 512}})
@@ -470,6 +471,7 @@ func recordData(t *testing.T, out, version string) {
 	do(server(63, "a"), fleet.PutMachines{Edits: []fleet.MachineEdit{{MachineID: "m63", Address: new("192.0.2.63/32"), Labels: map[string]string{"storage": "10.1.0.63"}, Preset: new("web"),
 		DHCP: map[string]string{"mtu": "9000"}}}})
 	order("t63", 63, fleet.Settings{Image: "coreos", Mirror: true, Network: &fleet.NetworkForm{Cards: []string{"1", "2"}, Bond: "802.3ad", VLAN: 10, Static: true, Gateway: "192.0.2.1", DNS: []string{"192.0.2.53"},
+		NoMTU: true, NoRoutes: true,
 		NetworkOptions: fleet.NetworkOptions{MTU: 1500, LinkMTU: 9000, LACPRate: "fast", Hash: "layer3+4", OnLink: true, Metric: 100,
 			Routes: []fleet.FormRoute{{To: "10.2.0.0/16", Via: "192.0.2.2", Metric: 5, OnLink: true}}},
 		More: []fleet.FormNetwork{{Cards: []string{"1", "2"}, Bond: "802.3ad", VLAN: 20, Label: "storage", Prefix: 24, Gateway: "10.1.0.1", NetworkOptions: fleet.NetworkOptions{Metric: 200}},

@@ -169,6 +169,17 @@ func toolsOf(i types.Image) string {
 	return strings.Join(names, ", ")
 }
 
+func networkOf(i types.Image) string {
+	if i.Facts == nil || i.Facts.Network == nil {
+		return ""
+	}
+	text := string(i.Facts.Network.Backend)
+	if missing := i.Facts.Network.MissingPackages; len(missing) > 0 {
+		text += ", without " + strings.Join(missing, ", ")
+	}
+	return text
+}
+
 func showImage(w io.Writer, i types.Image) {
 	cli.Row(w, "name", i.Name)
 	cli.Row(w, "system", i.System())
@@ -181,6 +192,7 @@ func showImage(w io.Writer, i types.Image) {
 	}
 	cli.OptionalRows(w, "configured by", i.Setup)
 	cli.OptionalRows(w, "log in as", i.Login)
+	cli.OptionalRows(w, "network", networkOf(i))
 	cli.OptionalRows(w, "mirror", i.Mirror)
 	if wire.AsksForEncryption(i.Facts) {
 		cli.Row(w, "encryption", "installs encrypted (LUKS2), and requires a TPM 2.0")

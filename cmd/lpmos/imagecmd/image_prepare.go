@@ -24,6 +24,7 @@ import (
 	"github.com/lpmos/lpmos/images/catalog"
 	"github.com/lpmos/lpmos/images/prepare"
 	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 // preparing is one "lpmos image prepare".
@@ -84,6 +85,8 @@ func ImagePrepare(node *cli.Node) *cobra.Command {
 			return node.Print(cmd.OutOrStdout(), map[string]string{"file": p.out}, func(w io.Writer) { cli.Row(w, p.out) })
 		}}
 	p.addFlags(cmd)
+	cmd.Flags().BoolVar(&p.Network, "network", false, "make the image apply an install's network settings: add missing packages, "+
+		"and remove its own network configuration if that overrides cloud-init")
 	p.addChildMode(cmd)
 	return cmd
 }
@@ -133,11 +136,11 @@ func outlastTerminal(ctx context.Context) (context.Context, func()) {
 
 func (p *preparing) readFlags() error {
 	takesRootSize := p.Var || len(p.splits) > 0 || len(p.scripts) > 0 || len(p.Packages) > 0 || p.CapturedFrom != ""
-	hasWork := takesRootSize || p.Mirror || p.Encrypt || p.Data || p.ForMetal || len(p.kernelArgs) > 0
+	hasWork := takesRootSize || p.Mirror || p.Encrypt || p.Data || p.Network || p.ForMetal || len(p.kernelArgs) > 0
 	switch {
 	case !hasWork:
 		return &cli.UsageError{Err: errors.New("specify at least one of " +
-			"--run, --kernel-args, --split, --for-metal, --package, --mirror, --encrypt, --data or --var")}
+			"--run, --kernel-args, --split, --for-metal, --package, --mirror, --encrypt, --network, --data or --var")}
 	case len(p.scripts) > 1:
 		return &cli.UsageError{Err: errors.New("--run accepts only one script; combine the scripts, or run this command once per script")}
 	case p.out != "" && p.as != "":
@@ -212,8 +215,20 @@ func (p *preparing) byName(cmd *cobra.Command, node *cli.Node, args []string) er
 		if err == nil && p.Mirror && img.Facts != nil && img.Facts.NoMirror != "" {
 			return fmt.Errorf("image %s was prepared and imported, but cannot be installed on a mirror: %s", img.Name, img.Facts.NoMirror)
 		}
+		if err == nil && p.Network {
+			return checkAppliesNetwork(img)
+		}
 		return err
 	})(cmd, args)
+}
+
+// checkAppliesNetwork reports an override that --network could not remove, such as one in a YAML flow mapping.
+func checkAppliesNetwork(img types.Image) error {
+	if img.Facts == nil || img.Facts.Network == nil || img.Facts.Network.OverriddenBy == "" {
+		return nil
+	}
+	return fmt.Errorf("image %s was prepared and imported, but %s still overrides the network settings; "+
+		"remove its network key in a --run script", img.Name, img.Facts.Network.OverriddenBy)
 }
 
 // file prepares a file. The result appears under its name only when it is complete.

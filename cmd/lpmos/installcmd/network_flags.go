@@ -30,8 +30,8 @@ func (n *networkFlags) add(cmd *cobra.Command) {
 	f.StringVar(&n.form.LACPRate, "lacp-rate", "", "LACP `rate` of an 802.3ad bond: slow or fast")
 	f.StringVar(&n.form.Hash, "hash", "", "transmit hash `policy` of the bond, such as layer3+4")
 	f.IntVar(&n.form.VLAN, "vlan", 0, "VLAN `ID`; 0 for none")
-	f.IntVar(&n.form.MTU, "mtu", 0, "MTU in `bytes` for the NICs, bond and VLAN")
-	f.IntVar(&n.form.LinkMTU, "link-mtu", 0, "MTU in `bytes` for the NICs and bond, if their other VLANs need more than --mtu")
+	f.Var(mtuFlag{&n.form}, "mtu", "MTU in `bytes` for the NICs, bond and VLANs, or none (default with --static: the served network's MTU)")
+	f.IntVar(&n.form.LinkMTU, "link-mtu", 0, "MTU in `bytes` for the NICs and bond only; VLANs without their own MTU stay at 1500")
 	f.BoolVar(&n.form.Static, "static", false, "use the address in each machine's record as a static IP (with --ssh, its current address); --static=false uses DHCP")
 	f.IntVar(&n.form.Prefix, "prefix", 0, "with --static, the default prefix `length` for IP addresses")
 	f.StringVar(&n.form.Gateway, "gateway", "", "with --static, the default gateway `address`, or none (default: the served network's gateway)")
@@ -44,7 +44,8 @@ func (n *networkFlags) add(cmd *cobra.Command) {
 	f.StringVar(&n.ipv6.Gateway, "ipv6-gateway", "", "IPv6 default gateway `address`")
 	f.StringSliceVar(&n.form.DNS, "dns", nil, "DNS server `addresses`, or none (default with --static: the served network's DNS servers)")
 	f.StringSliceVar(&n.form.Search, "search", nil, "DNS search `domains`, or none (default with --static: the served network's search list or domain)")
-	f.StringArrayVar(&n.routes, "route", nil, "static `route`, such as '10.2.0.0/16 via 10.0.0.254 metric 50'; may be repeated")
+	f.StringArrayVar(&n.routes, "route", nil, "static `route`, such as '10.2.0.0/16 via 10.0.0.254 metric 50'; may be repeated. "+
+		"With --static, the served network's routes are added unless one route is none")
 	f.StringArrayVar(&n.more, "network", nil, "additional `network`, such as 'nic=3,4 bond=802.3ad vlan=20 label=storage-ip prefix=24'; may be repeated.\n"+
 		"Use label= for the label that contains each machine's IP address on this network, or dhcp for DHCP. "+
 		"Without nic=, the previous network's NICs are used.\n"+
@@ -63,7 +64,8 @@ func networkFormGiven(cmd *cobra.Command) bool {
 
 // apply changes the fields whose flags were given.
 func (n *networkFlags) apply(cmd *cobra.Command, to *fleet.NetworkForm) error {
-	routes, err := parseEach("route", n.routes, parseRoute)
+	routeTexts, noRoutes := withoutNone(n.routes)
+	routes, err := parseEach("route", routeTexts, parseRoute)
 	if err != nil {
 		return err
 	}
@@ -77,6 +79,9 @@ func (n *networkFlags) apply(cmd *cobra.Command, to *fleet.NetworkForm) error {
 	setIfGiven(cmd, "hash", &to.Hash, n.form.Hash)
 	setIfGiven(cmd, "vlan", &to.VLAN, n.form.VLAN)
 	setIfGiven(cmd, "mtu", &to.MTU, n.form.MTU)
+	setIfGiven(cmd, "mtu", &to.NoMTU, n.form.NoMTU)
+	keepsNone := to.NoRoutes && len(routes) > 0 // an added route does not bring back the served ones
+	setIfGiven(cmd, "route", &to.NoRoutes, noRoutes || keepsNone)
 	setIfGiven(cmd, "link-mtu", &to.LinkMTU, n.form.LinkMTU)
 	setIfGiven(cmd, "static", &to.Static, n.form.Static)
 	setIfGiven(cmd, "static", &to.DHCP, !n.form.Static)

@@ -22,7 +22,7 @@ var aboutFirstBoot = Wording{
 	"label_is_no_address":                  "label {label} on machine {machine} is {value:.60q}, which is not a valid IPv4 host address|; use the form 10.0.0.5 or 10.0.0.5/24",
 	"label_without_prefix":                 "label {label} on machine {machine} has no prefix length|; use the form {address}/24, or set a prefix length for the network",
 	"network_file_for_ignition":            "image {image} uses Ignition, which cannot read a cloud-init network file|; use the network settings instead, or configure the network in the Ignition file",
-	"network_parts_dropped":                "image {image} may not use netplan, in which case cloud-init may ignore: {parts}|; try one machine first",
+	"network_parts_dropped":                "with the network backend of image {image}, cloud-init may ignore: {parts}|; try one machine first",
 	"networks_do_not_fit":                  "invalid network settings for machine {machine}: {error}",
 	"no_address":                           "machine {machine} has no static IP address|; set an address, or use DHCP",
 	"no_address_label":                     "machine {machine} is missing label {label}, which provides its IP address on an additional network|; run lpmos machine set {machine} --label {label}=ADDRESS",

@@ -8,12 +8,20 @@ import (
 
 // aboutCarriedNetwork has the sentences about the network that a machine keeps when it comes in without PXE.
 var aboutCarriedNetwork = Wording{
-	"bond_without_mode":   "an additional network on machine {machine} has multiple NICs but no bond mode|; specify a mode, such as bond=802.3ad",
-	"network_amended":     "keeps the current network configuration, with your network settings applied on top",
-	"network_dropped":     "not carried over ({reason}): {items}",
-	"network_kept":        "keeps the current network configuration",
-	"network_line":        "{subject}: {text}",
-	"network_not_applied": "LPMOS cannot configure the network in image {image}, so the OS will probably use DHCP",
+	"bond_without_mode":        "an additional network on machine {machine} has multiple NICs but no bond mode|; specify a mode, such as bond=802.3ad",
+	"network_amended":          "keeps the current network configuration, with your network settings applied on top",
+	"network_dropped":          "not carried over ({reason}): {items}",
+	"network_kept":             "keeps the current network configuration",
+	"network_line":             "{subject}: {text}",
+	"network_ignored":          "image {image} would ignore the {settings} because {because}",
+	"network_overridden":       "{file} disables or replaces them",
+	"network_packages_missing": "it uses {backend} without {packages}",
+	"cloud_init_too_old":       "its cloud-init is too old to configure them for {backend}",
+	"prepare_network":          "|run sudo lpmos image prepare {image} --network",
+	"cannot_prepare_network":   "|correct that in the image and import it again (lpmos image prepare {image} --network cannot: {note})",
+	"use_other_backend":        "|use an image with netplan, NetworkManager, or cloud-init 25.3 or later",
+	"untagged_gets_link_mtu":   "network {network} has no VLAN, so it also gets the link MTU {mtu}|; if that network has no jumbo frames, give it a VLAN or its own NIC",
+	"network_not_applied":      "LPMOS cannot configure the network in image {image}, so the OS will probably use DHCP",
 
 	// The reasons of a lockout.
 	"lockout":                     "{because}",

@@ -3,7 +3,6 @@ package planner
 import (
 	"net/netip"
 	"slices"
-	"strings"
 
 	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/wire"
@@ -17,6 +16,8 @@ type Addressing struct {
 	Gateways, DNS []string
 	Search        []string
 	DHCP          bool // some interface also uses DHCP for IPv4
+
+	Unstated []string // see UnstatedIn
 }
 
 func (a *Addressing) add(addresses []string, routes []wire.LinkRoute, dns, search []string, dhcp bool) {
@@ -86,58 +87,6 @@ func WithPrefixes(f *settings.NetworkForm, m *planning.Machine, lengthOf func(ne
 		complete(&full.More[i].Prefix, m.Labels[n.Label])
 	}
 	return &full
-}
-
-// WithDHCPOptions gives a static form the gateway, DNS servers and search domains that it neither sets nor turns off.
-// options has the keys of the configuration file. A machine that keeps its network keeps these values too.
-func WithDHCPOptions(f *settings.NetworkForm, m *planning.Machine, options map[string]string) *settings.NetworkForm {
-	if carriedFor(m, settings.Settings{Network: f}) != nil {
-		return f
-	}
-	list := func(key string) []string {
-		return strings.FieldsFunc(options[key], func(r rune) bool { return r == ',' || r == '+' || r == ' ' })
-	}
-	full := *f
-	if f.Gateway == "" && !hasOtherDefaultRoute(f) {
-		full.Gateway = reachableRouter(f, m, list("router"))
-	}
-	if len(f.DNS) == 0 {
-		full.DNS = appendMissing(nil, list("dns")...)
-	}
-	if len(f.Search) == 0 {
-		domains := list("search")
-		if len(domains) == 0 {
-			domains = list("domain")
-		}
-		for _, domain := range domains {
-			full.Search = append(full.Search, strings.TrimSuffix(domain, "."))
-		}
-	}
-	return &full
-}
-
-// hasOtherDefaultRoute reports whether a route or a further network already provides the IPv4 default route.
-func hasOtherDefaultRoute(f *settings.NetworkForm) bool {
-	isDefault := func(r settings.FormRoute) bool { return r.Destination().String() == settings.DefaultRoute }
-	return slices.ContainsFunc(f.Networks(), func(n settings.FormNetwork) bool {
-		return n.DHCP || slices.ContainsFunc(n.AllRoutes(), isDefault)
-	})
-}
-
-// reachableRouter returns the first router that the machine's static address can use, or "".
-func reachableRouter(f *settings.NetworkForm, m *planning.Machine, routers []string) string {
-	n := f.Networks()[0]
-	address, err := addressOf(n, m)
-	if err != nil { // the planner refuses it
-		return ""
-	}
-	for _, router := range appendMissing(nil, routers...) {
-		one := settings.FormNetwork{Gateway: router, NetworkOptions: settings.NetworkOptions{OnLink: n.OnLink}}
-		if _, err := routesFrom(one, m, []netip.Prefix{address}); err == nil {
-			return router
-		}
-	}
-	return ""
 }
 
 // anyLength is for the callers of WithPrefixes whose result does not depend on the length.

@@ -26,6 +26,7 @@ func (c *carriedNetwork) amend(f *settings.NetworkForm, m *planning.Machine) err
 		c.hasOwnSearch = true
 	}
 	at := c.first
+	var withLinkMTU []string // NICs whose MTU only makes room for the VLANs that ask for more
 	for place, n := range networksOf(f, m) {
 		cards := c.Links[at].Cards // of the network before it
 		if len(n.Cards) > 0 {
@@ -36,7 +37,14 @@ func (c *carriedNetwork) amend(f *settings.NetworkForm, m *planning.Machine) err
 			cards = macsOf(nics)
 		}
 		if place > 0 {
-			at = c.findOrAdd(wire.HostLink{Cards: cards, VLAN: n.VLAN, MTU: c.mtuOfCards(cards)})
+			mtu := c.mtuOfCards(cards)
+			if n.VLAN != 0 && overlap(cards, withLinkMTU) {
+				mtu = min(mtu, ethernetMTU)
+			}
+			at = c.findOrAdd(wire.HostLink{Cards: cards, VLAN: n.VLAN, MTU: mtu})
+		}
+		if n.LinkMTU != 0 {
+			withLinkMTU = append(withLinkMTU, cards...)
 		}
 		at = c.amendDevice(at, n, cards)
 		if err := c.amendAddresses(at, n, place, m); err != nil {

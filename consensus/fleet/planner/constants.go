@@ -12,11 +12,4 @@ const (
 	agentKernelCA   = "Debian Secure Boot CA"
 )
 
-var (
-	smallestFilesystem = map[string]uint64{"ext4": 16 << 20, "xfs": 300 << 20}
-	netplanSystems     = []string{"debian", "ubuntu"} // whose cloud images hand the network to netplan
-
-	systemsWithoutNetplan = []string{"rocky", "alma", "almalinux", "centos", "rhel", "oracle", "fedora", "opensuse", "sles", "amazon", "alpine"}
-	// The cloud images of these systems are known to use NetworkManager.
-	networkManagerSystems = []string{"rocky", "alma", "almalinux", "centos", "rhel", "oracle", "fedora"}
-)
+var smallestFilesystem = map[string]uint64{"ext4": 16 << 20, "xfs": 300 << 20}

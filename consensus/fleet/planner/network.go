@@ -197,15 +197,23 @@ func (p *plannedNetwork) addCards(m *planning.Machine, t *settings.Trunk, cards 
 // addNetworks puts a trunk's networks on the link that was added last.
 func (p *plannedNetwork) addNetworks(t *settings.Trunk, networks []settings.FormNetwork, addressing []wire.Link) {
 	top := len(p.links) - 1
+	vlanMTU := t.MTU
+	if networks[t.Places[0]].LinkMTU != 0 { // it only makes room for the VLANs that ask for more
+		vlanMTU = min(t.MTU, ethernetMTU)
+	}
 	for _, place := range t.Places {
 		n, link := networks[place], addressing[place]
 		if n.VLAN == 0 {
+			hasAddress := link.DHCP || len(link.Addresses) > 0
+			if hasAddress && n.MTU == 0 && t.MTU > vlanMTU && len(t.Places) > 1 {
+				p.warnings = append(p.warnings, found("untagged_gets_link_mtu", "network", place+1, "mtu", t.MTU))
+			}
 			link.Name, link.MAC, link.Bond, link.MTU = p.links[top].Name, p.links[top].MAC, p.links[top].Bond, cmp.Or(t.MTU, n.MTU)
 			p.links[top] = link
 			continue
 		}
 		parent := p.links[top].Name
-		link.Name, link.VLAN, link.MTU = fmt.Sprint(parent, ".", n.VLAN), &wire.LinkVLAN{ID: n.VLAN, Parent: parent}, cmp.Or(n.MTU, t.MTU)
+		link.Name, link.VLAN, link.MTU = fmt.Sprint(parent, ".", n.VLAN), &wire.LinkVLAN{ID: n.VLAN, Parent: parent}, cmp.Or(n.MTU, vlanMTU)
 		p.links = append(p.links, link)
 	}
 }
@@ -351,8 +359,12 @@ func addressInLabel(n settings.FormNetwork, m *planning.Machine) (netip.Prefix, 
 // A gateway outside the prefix is most often a typing error, so it takes a /32 or the word on-link.
 func routesFrom(n settings.FormNetwork, m *planning.Machine, addresses []netip.Prefix) (routes []wire.LinkRoute, err error) {
 	for _, r := range n.AllRoutes() {
-		via, _ := netip.ParseAddr(r.Via) // checked with the form or the record
-		var address netip.Prefix         // not valid with DHCP
+		via, _ := netip.ParseAddr(r.Via)                       // checked with the form or the record
+		if via.IsUnspecified() && r.Destination().Bits() > 0 { // a served route to a subnet on the same link
+			routes = append(routes, wire.LinkRoute{To: r.Destination().String()})
+			continue
+		}
+		var address netip.Prefix // not valid with DHCP
 		for _, own := range addresses {
 			if own.Addr().Is6() == via.Is6() {
 				address = own

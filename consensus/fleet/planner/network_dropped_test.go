@@ -7,6 +7,10 @@ import (
 	"github.com/lpmos/lpmos/consensus/fleet/settings"
 )
 
+var backendOfOS = map[string]wire.NetworkBackend{"debian": wire.BackendNetplan, "alpine": wire.BackendIfupdown,
+	"amazon": wire.BackendNetworkd, "rocky": wire.BackendNetworkManager, "alma": wire.BackendNetworkManager,
+	"fedora": wire.BackendNetworkManager}
+
 func TestTheReviewWarnsOfWhatNoRepairRestores(t *testing.T) {
 	t.Parallel()
 	const (
@@ -36,7 +40,8 @@ func TestTheReviewWarnsOfWhatNoRepairRestores(t *testing.T) {
 		{vlan, "amazon", current, "bonds and VLANs", false},
 	} {
 		m, img := labelledMachine(), imageOf(wire.ConfigCloudInit)
-		m.Inventory.Version, img.OSType = c.agent, c.os
+		m.Inventory.Version = c.agent
+		img.Facts.Network = &wire.ImageNetwork{Backend: backendOfOS[c.os]}
 		p, err := planFor(m, settings.Settings{Network: formOf(t, c.form)}, img)
 		if err != nil {
 			t.Fatal(err)

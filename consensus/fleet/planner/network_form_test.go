@@ -74,13 +74,13 @@ vlans:
   bond0.20:
     id: 20
     link: bond0
-    mtu: 9000
+    mtu: 1500
     addresses: ["10.1.0.5/24"]
     routes: [{to: 10.2.0.0/16, via: "10.1.0.1", metric: 5}]
   bond0.40:
     id: 40
     link: bond0
-    mtu: 9000
+    mtu: 1500
   bond1.30:
     id: 30
     link: bond1
@@ -168,7 +168,7 @@ func TestWhatANetworkMeansForOneMachine(t *testing.T) {
 		{form: `{"more":[{"cards":["2"],"dhcp":true}]}`, system: wire.ConfigTalos, want: "Talos uses metric 1024 for DHCP routes"},
 	} {
 		m, form, img := labelledMachine(), formOf(t, c.form), imageOf(c.system)
-		img.OSType = cmp.Or(c.os, "rocky")
+		img.Facts.Network = &wire.ImageNetwork{Backend: backendOfOS[cmp.Or(c.os, "rocky")]}
 		if c.address != "" {
 			m.Address = c.address
 		}

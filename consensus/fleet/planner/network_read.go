@@ -22,6 +22,7 @@ type networkDevice struct {
 	members     []string // of a bond or a bridge
 	parent      string   // of a VLAN
 	refusesRA   bool
+	gateways    int // how many of Routes come from gateway keys, which ifupdown applies without net-tools
 	dns, search []string
 }
 
@@ -130,6 +131,7 @@ func devicesOfVersion2(file *outline) (all []networkDevice) {
 func (d *networkDevice) addGateway(gateway string) {
 	if gateway != "" {
 		d.Routes = append(d.Routes, routeOf("default", gateway, 0))
+		d.gateways++
 	}
 }
 

@@ -110,7 +110,8 @@ func TestOnlyNetplanGetsItsOwnKeys(t *testing.T) {
 	t.Parallel()
 	links := []wire.Link{{Name: "nic1", MAC: mac1, Routes: []wire.LinkRoute{{To: "0.0.0.0/0", Via: "10.9.0.1", OnLink: true, Source: "10.0.0.5"}}}}
 	for os, want := range map[string]bool{"debian": true, "": true, "rocky": false, "alma": false} {
-		config := networkYAML(links, dialectOf(&planning.Image{OSType: os}))
+		facts := &wire.ImageFacts{Network: &wire.ImageNetwork{Backend: backendOfOS[os]}}
+		config := networkYAML(links, dialectOf(&planning.Image{OSType: "debian", Facts: facts}))
 		for _, key := range []string{"on-link:", "scope:", "from:"} {
 			if strings.Contains(config, key) != want || !strings.Contains(config, "to: 10.9.0.1/32") {
 				t.Errorf("%q: want a route to the gateway, and %s %v; got\n%s", os, key, want, config)

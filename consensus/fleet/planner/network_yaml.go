@@ -22,10 +22,10 @@ const (
 
 // dialectOf assumes netplan for an unknown OS: a missing on-link would cost the route, and a needless one only a warning.
 func dialectOf(img *planning.Image) dialect {
-	if slices.Contains(systemsWithoutNetplan, img.OSType) && !img.System().Ignition() {
-		return forCloudInit
+	if backend := backendOf(img); backend == "" || backend == wire.BackendNetplan {
+		return forNetplan
 	}
-	return forNetplan
+	return forCloudInit
 }
 
 // netplanOnly returns the text if the dialect allows netplan's keys.

@@ -98,6 +98,7 @@ func makePlan(in planning.Input, spec spec) (wire.Plan, error) {
 	explainImage(&p, img)
 	planSSH(&p, m, img)
 	explainNetwork(&p, in)
+	checkNetworkApplies(&p, img)
 	if err := planSystem(&p, m, spec, img, in.Advice.Relayed); err != nil {
 		return wire.Plan{}, err
 	}

@@ -34,6 +34,10 @@ type NetworkForm struct {
 
 	// This needs level 6. Without it, a form amends the static address that a machine brings along.
 	DHCP bool `json:"dhcp,omitempty" doc:"Use DHCP even if the machine booted without PXE and has a static IP address. Ignored if static is set"`
+
+	// These need level 11.
+	NoMTU    bool `json:"no_mtu,omitempty" doc:"Do not give a static IP address the MTU of the served network that contains it"`
+	NoRoutes bool `json:"no_routes,omitempty" doc:"Do not give a static IP address the routes of the served network that contains it"`
 }
 
 // None turns off a gateway, DNS servers or search domains that a static address would get from its network.

@@ -36,6 +36,7 @@ func (l *inspector) cloudInit() {
 		return
 	}
 	f.Config, f.ConfigNote, f.User = wire.ConfigCloudInit, config.ignores(), config.user()
+	f.Network = networkOf(l.system, config)
 }
 
 func hasCloudInit(root fileTree) (bool, error) {

@@ -9,6 +9,7 @@ import (
 // configurer notes what sets up the system at its first boot, and as whom one logs in.
 func (l *inspector) configurer() {
 	f := l.facts
+	f.Network = &wire.ImageNetwork{}
 	switch {
 	case l.has("USR-A") && l.has("OEM"):
 		f.Config, f.User, l.setup = wire.ConfigFlatcar, "core", "Ignition"

@@ -52,6 +52,8 @@ var findingHeadings = func() map[string]heading {
 	warning("Image is for another architecture", "other_architecture")
 	warning("Image may ignore the settings", "no_cloud_init", "windows_image", "cloud_init_limited",
 		"configuration_doubtful", "no_room_for_seed", "talos_metal", "network_not_applied", "network_parts_dropped")
+	warning("Image would ignore network settings", "network_ignored")
+	warning("Check the MTU", "untagged_gets_link_mtu")
 	warning("Old first-boot data may be used", "may_hold_old_seed", "old_seed_stays", "seed_in_drive",
 		"old_ignition_partition", "config_drive_may_win")
 	warning("Old first-boot data will be relabeled", "old_seed_relabelled")

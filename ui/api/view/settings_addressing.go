@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/lpmos/lpmos/agent/plain/lazyregexp"
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/consensus/fleet/planner"
@@ -18,7 +19,11 @@ import (
 // Addressing returns what an install gives the machine: by its plan or, if p is nil, by the machine's record.
 func Addressing(st *fleet.State, m *fleet.Machine, sp fleet.Spec, p *wire.Plan) planner.Addressing {
 	if p != nil {
-		return planner.AddressingIn(p.FirstBoot.NetworkConfig)
+		a := planner.AddressingIn(p.FirstBoot.NetworkConfig)
+		if m != nil && sp.Network != nil {
+			a.Unstated = planner.UnstatedIn(p.FirstBoot.NetworkConfig, sp.Network, m.ForPlanner())
+		}
+		return a
 	}
 	if m == nil {
 		return planner.Addressing{}
@@ -38,7 +43,7 @@ func AddressingParts(a planner.Addressing) (parts []string) {
 	add("gateway", a.Gateways)
 	add("DNS", a.DNS)
 	add("search", a.Search)
-	return parts
+	return append(parts, a.Unstated...)
 }
 
 // ResolvedNetworkText is NetworkText with AddressingParts in place of the settings' own values.
@@ -117,3 +122,20 @@ func OverrideNotices(m *fleet.Machine, form *fleet.NetworkForm) []types.Notice {
 	}
 	return Warnings("Machine record overrides a setting", texts...)
 }
+
+// NTPNotices warns that a static address does not get the served NTP servers, for which a network configuration has
+// no place. m may be nil.
+func NTPNotices(st *fleet.State, m *fleet.Machine, set fleet.Settings) []types.Notice {
+	if m == nil || set.Network == nil || !set.Network.Static || mentionsTime.MatchString(set.UserData) {
+		return nil
+	}
+	servers := planner.ServedNTP(st.ServedOptions(m.ForPlanner()))
+	if len(servers) == 0 {
+		return nil
+	}
+	const text = "only DHCP clients get the NTP servers of the served network, so the OS will use the image's; " +
+		"to change that, add ntp: {servers: [%s]} to the user data"
+	return Warnings("NTP servers are not inherited", fmt.Sprintf(text, strings.Join(servers, ", ")))
+}
+
+var mentionsTime = lazyregexp.New(`(?i)\bntp|chrony|timesyncd`)

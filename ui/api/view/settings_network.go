@@ -78,6 +78,8 @@ func networkLines(form *fleet.NetworkForm, withValues bool) (lines []string) {
 		add(n.LinkMTU != 0, ", link MTU ", n.LinkMTU)
 		add(n.VLAN != 0, ", VLAN ", n.VLAN)
 		add(n.MTU != 0, ", MTU ", n.MTU)
+		add(place == 0 && form.NoMTU, ", no served MTU")
+		add(place == 0 && form.NoRoutes, ", no served routes")
 		if place == 0 {
 			n.Gateway = form.Gateway // which may be none
 		}

@@ -12,7 +12,8 @@ await styles('batch/batch.css');
 /**
  * @typedef {import('./network_fields.js').Further} Further
  * @typedef {import('./network_fields.js').Options & {cards?: string[], bond?: string, vlan?: number|string, static?: boolean,
- *   prefix?: number|string, gateway?: string, dns?: string[], search?: string[], more?: Further[]}} Network
+ *   prefix?: number|string, gateway?: string, dns?: string[], search?: string[], more?: Further[],
+ *   no_mtu?: boolean, no_routes?: boolean}} Network
  */
 /** @typedef {{network?: Network, network_config?: string}} NetworkSettings */
 
@@ -56,7 +57,7 @@ export class NetworkForm {
     this.gateway = textInput({ placeholder: 'automatic' });
     this.dns = textInput();
     this.dnsField = field('network.dns', 'DNS servers', this.dns,
-      'The machine record takes precedence. Empty gateway, DNS and search fields use the served network’s values. Enter “none” to turn one off.');
+      'The machine record takes precedence. Empty gateway, DNS, search, MTU and route fields use the served network’s values. Enter “none” to turn one off.');
     this.search = textInput();
     this.yaml = editor();
     this.form = h('fieldset.first', { aria: { label: 'Network' } },
@@ -93,6 +94,8 @@ export class NetworkForm {
     this.yaml.value = network_config;
     this.custom.open ||= Boolean(network_config);
     this.options.write(n);
+    if (n.no_mtu && !n.mtu) this.options.mtu.value = 'none';
+    if (n.no_routes) this.options.routes.value = `none\n${this.options.routes.value}`.trim();
     this.#showFurther(n.more ?? []);
     this.more.open = this.further.length > 0 || Object.values(this.options.read()).some(Boolean);
   }
@@ -100,10 +103,16 @@ export class NetworkForm {
   /** @returns {NetworkSettings} empty for plain DHCP */
   read() {
     if (this.form.disabled) return { network_config: this.yaml.value };
+    const advanced = this.options.read();
+    const givenRoutes = advanced.routes ?? [];
+    const routes = givenRoutes.filter((route) => route.to !== 'none');
+    const noRoutes = routes.length < givenRoutes.length;
+    const noMTU = advanced.mtu === 'none';
     const network = {
       cards: words(this.cards), bond: value(this.bond), vlan: number(value(this.vlan)), static: this.address.value ? true : undefined,
       prefix: number(value(this.prefix)?.replace('/', '')), gateway: value(this.gateway), dns: words(this.dns), search: words(this.search),
-      ...this.options.read(), more: this.further.length ? this.#readFurther() : undefined,
+      ...advanced, mtu: noMTU ? undefined : advanced.mtu, routes: routes.length ? routes : undefined,
+      more: this.further.length ? this.#readFurther() : undefined, no_mtu: noMTU || undefined, no_routes: noRoutes || undefined,
     };
     return Object.values(network).some(Boolean) ? { network } : {};
   }
