@@ -42,8 +42,8 @@ type draftRow struct {
 	failures        knownFailures
 	sessionLockouts []string
 
-	formatsDisks     bool     // its user data does
-	missingVariables []string // cloud-init discards a template without them
+	formatsDisks     bool // its user data does
+	discardsTemplate bool // cloud-init does, because the machine lacks a variable
 
 	addressing planner.Addressing // set by its review
 }
@@ -294,7 +294,7 @@ func (d *batchDraft) checkRows(failures failureCheck) {
 			checked[key] = check
 		}
 		check = check.withPlan(row.task.Plan)
-		row.missingVariables = check.missing
+		row.discardsTemplate = check.overrides.DiscardsTemplateWithout(check.missing)
 		row.formatsDisks = check.formatsDisks
 		warnings, err := check.on(row.machine, sp.Hostname)
 		const most = 20 // one file can cause thousands, for each of a thousand rows; the gravest come last

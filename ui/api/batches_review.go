@@ -270,7 +270,7 @@ func showSettings(v *types.Review, d *batchDraft) {
 		sp := row.task.Spec
 		addWarnings(&v.Machines[i], settingsNotices(d.state, row.machine, sp, d.preset != ""))
 		addWarnings(&v.Machines[i], d.droppedNotices(row))
-		if len(row.missingVariables) > 0 {
+		if row.discardsTemplate {
 			discards[hash] = true
 		}
 		if !shown[hash] {

@@ -32,3 +32,11 @@ func TestAReviewPromisesNoLoginFromATemplateThatLacksAValue(t *testing.T) {
 	r.ask("POST /batches/plan", wholeRack, 200, "!cannot be filled in", "!will not be able", "!creates no login")
 	r.ask("POST /plan", single, 200, "!cannot be filled in", "!will not be able", "ops (from the user data)")
 }
+
+func TestATemplateThatOnlyPrintsAMissingValueKeepsItsLogin(t *testing.T) {
+	r := newBatchRack(t, 0)
+	r.netbootThreeDisks(0, "first", wire.Contents{})
+	const userData = "## template: jinja\n#cloud-config\nusers: [{name: ops, passwd: x}]\nlocale: {{ ds.meta_data.lpmos.gatway }}\n"
+	r.ask("PUT /presets/web", fleet.Preset{Default: true, Settings: fleet.Settings{UserData: userData}}, 200)
+	r.ask("POST /batches/plan", wholeRack, 200, `"will_fail"`, "is not a variable", "!will not be able", "!creates no login")
+}

@@ -56,6 +56,11 @@ func (o Overrides) PlaceOfKey(key string) string {
 // PlaceOfVariable is PlaceOfKey for the template that requires a variable.
 func (o Overrides) PlaceOfVariable(name string) string { return o.PlaceOfKey(variablePlace + name) }
 
+// DiscardsTemplateWithout reports whether cloud-init discards a whole template on a machine that lacks these variables.
+func (o Overrides) DiscardsTemplateWithout(missing []string) bool {
+	return o.data != nil && slices.ContainsFunc(missing, func(name string) bool { return slices.Contains(o.data.neededToRender, name) })
+}
+
 // RestrictsVendorData reports whether the scripts that LPMOS adds may not run.
 func (o Overrides) RestrictsVendorData() bool { return o.data != nil && o.data.vendorDataOff() != "" }
 

@@ -36,8 +36,9 @@ type merged struct {
 	values map[string][]*pyyaml.Node // all that each key may have, in any branch or merged part
 	texts  []string                  // scripts, and parts whose keys cannot be read
 
-	required Required
-	missing  map[string]bool // variables that the machine lacks; a template that cannot render without one is left out
+	required       Required
+	neededToRender Required        // those without which cloud-init discards a whole template
+	missing        map[string]bool // variables that the machine lacks; a template that cannot render without one is left out
 
 	hasHandler bool // a #part-handler may take the later parts of any type
 	gaveUp     bool // a part was too large to check; earlier releases refused nothing after such a part

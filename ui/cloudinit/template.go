@@ -100,6 +100,7 @@ func (m *merged) usableTemplate(p part) *jinja.Template {
 		}
 	}
 	toRender, printed := t.RequiredVariables()
+	m.neededToRender = append(m.neededToRender, toRender...)
 	for _, name := range slices.Concat(toRender, printed) {
 		m.required = append(m.required, name)
 		m.notePlace(variablePlace+name, p, 0)
