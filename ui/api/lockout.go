@@ -56,10 +56,11 @@ func (f knownFailures) amend(warnings []types.Notice) []types.Notice {
 type failureCheck struct {
 	imageLacksLogin func(digest string) bool
 	lacksLogin      map[string]bool // by digest
+	usesNetplan     func(image string) bool
 }
 
 func (s *Server) newFailureCheck() failureCheck {
-	return failureCheck{imageLacksLogin: s.cfg.ImageLacksLogin, lacksLogin: map[string]bool{}}
+	return failureCheck{imageLacksLogin: s.cfg.ImageLacksLogin, lacksLogin: map[string]bool{}, usesNetplan: s.usesNetplan}
 }
 
 // find checks a plan, which may be nil. files must be the result of withPlan. Call it outside Cluster.View.
@@ -75,7 +76,7 @@ func (c failureCheck) find(plan *wire.Plan, files firstBootCheck) (f knownFailur
 			f.boot = append(f.boot, finding.Text(found))
 		}
 	}
-	f.settings = whyIgnored(plan, files)
+	f.settings = c.whyIgnored(plan, files)
 	if !plan.Layout.NoSeed {
 		f.userData = files.discarded
 	}
@@ -95,9 +96,9 @@ func (c failureCheck) hasNoOwnLogin(digest string) bool {
 }
 
 // whyIgnored says why the user data or the network settings would have no effect, or returns "".
-func whyIgnored(plan *wire.Plan, files firstBootCheck) string {
+func (c failureCheck) whyIgnored(plan *wire.Plan, files firstBootCheck) string {
 	readsNothing := readsNoFirstBootData(plan, files.system) || files.system == wire.ConfigTalosMetal
-	lostNetwork := files.discardedNetwork(plan)
+	lostNetwork := files.discardedNetwork(plan, c.usesNetplan)
 	switch {
 	case readsNothing && (files.userData != "" || files.hasNetwork):
 		return "image " + plan.Image.Name + " cannot apply user data or network settings; " +

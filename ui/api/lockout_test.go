@@ -102,6 +102,8 @@ func TestWhichInstallsAreKnownToFail(t *testing.T) {
 	const dhcpOnAll = "ethernets: {all: {match: {name: 'e*'}, dhcp4: true}}\n"
 	const static = "version: 2\nethernets: {eno1: {addresses: [192.0.2.5/24]}}\n"
 	keepsNetwork := func(f *wire.ImageFacts) { f.Network = &wire.ImageNetwork{OverriddenBy: "/etc/cloud/cloud.cfg"} }
+	const unequalOverrides = "version: 2\nethernets: {eno1: {dhcp4: true, dhcp6: true, dhcp4-overrides: {use-dns: false}}}\n"
+	withNetplan := func(f *wire.ImageFacts) { f.Network = &wire.ImageNetwork{Backend: wire.BackendNetplan} }
 	noSeed := func(f *wire.ImageFacts) { f.NoSeed = "full" }
 	for name, c := range map[string]installCase{
 		"no bootloader":               withoutBootloader,
@@ -123,6 +125,7 @@ func TestWhichInstallsAreKnownToFail(t *testing.T) {
 		"the image keeps its network": {image: keepsNetwork, hasKey: true, network: static, reason: "prepare os --network"},
 		"NICs outside network":        {hasKey: true, network: "network: {version: 2}\n" + dhcpOnAll, reason: "indent it under network"},
 		"a long name, with variables": {hasKey: true, network: longVLANName, reason: "15 characters"},
+		"netplan rejects the file":    {image: withNetplan, hasKey: true, network: unequalOverrides, reason: "dhcp6-overrides"},
 		"a printed label":             {hasKey: true, userData: template + "locale: {{ ds.meta_data.lpmos.labels.rack }}\n", reason: "user data"},
 		"a misspelled variable":       {hasKey: true, userData: template + "locale: {{ ds.meta_data.lpmos.gatway }}\n", reason: "user data"},
 		"no template header":          {hasKey: true, userData: config + "locale: a{{ ds.meta_data.lpmos.name }}\n", reason: "user data"},
@@ -131,6 +134,7 @@ func TestWhichInstallsAreKnownToFail(t *testing.T) {
 		"invalid Talos config":        {image: configuredBy(wire.ConfigTalos), userData: "version: v1alpha1\nmachine: {type: worker}\nmachine: {}\ncluster: {}\n", reason: "user data"},
 
 		"a network file":                {hasKey: true, network: "version: 2\n" + dhcpOnAll},
+		"netplan may not be used":       {hasKey: true, network: unequalOverrides},
 		"a printed variable":            {hasKey: true, userData: template + "locale: {{ ds.meta_data.lpmos.name }}\n"},
 		"DHCP with its own network":     {image: keepsNetwork, hasKey: true, network: "version: 2\n" + dhcpOnAll},
 		"a key":                         {hasKey: true},

@@ -25,17 +25,27 @@ func readNetworkFile(text string) networkFile {
 }
 
 // discardedNetwork describes a setting of the user's network file that the plan's OS is certain to lose, or returns "".
-func (c firstBootCheck) discardedNetwork(plan *wire.Plan) string {
+func (c firstBootCheck) discardedNetwork(plan *wire.Plan, usesNetplan func(image string) bool) string {
 	if c.network.text == "" || !c.mayUseCloudInit() {
 		return ""
 	}
 	filled := plan.FirstBoot.NetworkConfig
 	reason, isCached := c.network.discarded[filled]
 	if !isCached {
-		reason = cloudinit.DiscardedNetwork(filled, false)
+		reason = cloudinit.DiscardedNetwork(filled, usesNetplan(plan.Image.Name))
 		c.network.discarded[filled] = reason
 	}
 	return reason
+}
+
+// usesNetplan reports whether an image is known to apply its network settings with netplan.
+func (s *Server) usesNetplan(name string) bool {
+	var image *fleet.Image
+	s.cfg.Cluster.View(func(st *fleet.State) { image = st.Image(name) })
+	if image == nil || image.Facts == nil || image.Facts.Network == nil {
+		return false
+	}
+	return image.Facts.Network.Backend == wire.BackendNetplan
 }
 
 // checkOn checks the file as the machine would get it.
