@@ -183,3 +183,13 @@ func flip(t testing.TB, path string, at int64) {
 		t.Fatal(err)
 	}
 }
+
+// flipChecksum damages a chunk for certain. A flipped bit among compressed zeros may leave the data as it is.
+func flipChecksum(t testing.TB, path string) {
+	t.Helper()
+	info, err := os.Stat(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	flip(t, path, info.Size()-8)
+}

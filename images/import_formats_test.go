@@ -144,6 +144,7 @@ func importEveryForm(t *testing.T, largeDisks bool) {
 		{"bzip2", raw, func(t *testing.T) []byte { return run(t, raw, "bzip2", "-c") }},
 		{"bzip2 with zeros behind it", raw, func(t *testing.T) []byte { return append(run(t, raw, "bzip2", "-c"), make([]byte, 512)...) }},
 		{"lz4", raw, func(t *testing.T) []byte { return pack(t, codec.Lz4, raw) }},
+		{"lz4 with padding", raw, func(t *testing.T) []byte { return append(pack(t, codec.Lz4, raw), make([]byte, 512)...) }},
 		{"lz4 of two frames", raw, func(t *testing.T) []byte {
 			return append(pack(t, codec.Lz4, raw[:half]), pack(t, codec.Lz4, raw[half:])...)
 		}},

@@ -84,7 +84,7 @@ func TestFactsAfterAnImportReadNoChunk(t *testing.T) {
 	m, digest := mustImport(t, s, diskImage(wire.ChunkBytes, 1))
 	want, _, err := s.factsOf(m)
 	check(t, err)
-	flip(t, s.chunkPath(m.Chunks[0]), 1000)
+	flipChecksum(t, s.chunkPath(m.Chunks[0]))
 	if got, _, err := s.Facts(digest); err != nil || !reflect.DeepEqual(got, want) {
 		t.Errorf("got %+v, %v; want %+v", got, err, want)
 	}

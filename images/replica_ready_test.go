@@ -82,7 +82,7 @@ func TestADamagedOnlyCopyIsNotUsedUntilItIsImportedAgain(t *testing.T) {
 	t.Parallel()
 	raw := diskImage(1<<20, 1)
 	for name, damage := range map[string]func(t *testing.T, path string) error{
-		"flipped":   func(t *testing.T, path string) error { flip(t, path, 50); return nil },
+		"flipped":   func(t *testing.T, path string) error { flipChecksum(t, path); return nil },
 		"truncated": func(_ *testing.T, path string) error { return os.Truncate(path, 50) },
 		"missing":   func(_ *testing.T, path string) error { return os.Remove(path) },
 	} {

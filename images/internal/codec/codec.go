@@ -5,6 +5,7 @@ import (
 	"bufio"
 	"bytes"
 	"compress/bzip2"
+	"errors"
 	"fmt"
 	"io"
 
@@ -71,7 +72,7 @@ func NewReader(r *bufio.Reader, kind Kind) (io.ReadCloser, error) {
 	case Bzip2:
 		return io.NopCloser(&bzip2Reader{r: bzip2.NewReader(r)}), nil
 	case Lz4:
-		return io.NopCloser(&lz4Frames{src: r}), nil
+		return io.NopCloser(lz4Reader{lz4.NewReader(r)}), nil
 	}
 	return nil, fmt.Errorf("images: unknown compression %q", kind)
 }
@@ -125,58 +126,13 @@ func (b *bzip2Reader) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// lz4Frames reads consecutive lz4 frames and ignores trailing data.
-type lz4Frames struct {
-	zr  *lz4.Reader // nil between frames
-	src *bufio.Reader
-}
+// lz4Reader ignores trailing data.
+type lz4Reader struct{ r *lz4.Reader }
 
-func (f *lz4Frames) Read(p []byte) (int, error) {
-	for {
-		if f.zr == nil {
-			if err := f.open(); err != nil {
-				return 0, err
-			}
-		}
-		n, err := f.zr.Read(p)
-		ended := err == io.EOF
-		if ended {
-			f.zr, err = nil, nil // it would take what follows for a block
-		}
-		if n > 0 || err != nil || !ended {
-			return n, err
-		}
-	}
-}
-
-// open begins the next frame; io.EOF means that there is none.
-func (f *lz4Frames) open() error {
-	if err := SkipFrame(f.src); err != nil {
-		return err
-	}
-	head, err := f.src.Peek(4)
-	if err != nil {
-		return err
-	}
-	if Detect(head) != Lz4 {
-		return io.EOF
-	}
-	src := io.Reader(f.src)
-	if head[0] == 0x04 { // frames of the old format have no end mark
-		src = unended{src}
-	}
-	f.zr = lz4.NewReader(src)
-	return f.zr.Apply(lz4.ConcurrencyOption(1))
-}
-
-// unended makes EOF an error, for formats with an end marker. The lz4 decoder would take a file
-// that was cut between two blocks for a whole one.
-type unended struct{ io.Reader }
-
-func (u unended) Read(p []byte) (int, error) {
-	n, err := u.Reader.Read(p)
-	if err == io.EOF {
-		err = io.ErrUnexpectedEOF
+func (l lz4Reader) Read(p []byte) (int, error) {
+	n, err := l.r.Read(p)
+	if errors.Is(err, lz4.ErrInvalidFrame) { // Detect has seen the first frame's magic number
+		err = io.EOF
 	}
 	return n, err
 }
