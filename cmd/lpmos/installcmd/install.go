@@ -22,8 +22,8 @@ func InstallCommand(node *cli.Node) *cobra.Command {
 		Long: "Shows which disks will be erased on each machine, then prompts for the number of disks. Disks that contain data are left out " +
 			"unless you specify --erase-data.\n\n" +
 			"Settings come from the preset. --user-data, --network and --route add to the preset's, unless --without names them. " +
-			"Other flags override the preset. If the image is in the image catalog but not yet imported, " +
-			"it is downloaded first.\n\n" +
+			"Other flags override the preset.\n\n" +
+			"If the image is in the image catalog but not yet imported, it is downloaded first.\n\n" +
 			diskRulesHelp + "\n\n" +
 			followHelp + "\n\n" +
 			batchExitHelp + "\n\n" +
