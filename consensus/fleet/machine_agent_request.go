@@ -76,13 +76,19 @@ func (m *Machine) CheckUnclaimed() error {
 	return nil
 }
 
+// hasOSFromLPMOS reports whether a task or a profile has installed the machine. WrittenBy outlasts a later boot of
+// another profile, and LastBoot outlasts a rescan.
+func (m *Machine) hasOSFromLPMOS() bool {
+	return m.Installed != nil || m.WrittenBy != "" || (m.LastBoot != nil && m.LastBoot.Erases)
+}
+
 // CheckAgentRequest says why a machine must not be kept from its disk by an AgentRequest.
 func (s *State) CheckAgentRequest(m *Machine) error {
 	if err := m.CheckUnclaimed(); err != nil {
 		return err
 	}
 	switch {
-	case m.Installed != nil || (m.LastBoot != nil && m.LastBoot.Erases):
+	case m.hasOSFromLPMOS():
 		return refuse(Conflict, "machine %s is installed; to use it, specify it by name", m.Name)
 	case s.OpenTask(m) != nil:
 		return refuse(Conflict, "machine %s has an open task", m.Name)

@@ -51,6 +51,13 @@ func TestAnAgentRequestSparesMachinesInUse(t *testing.T) {
 			r.must(currentReport("boot-2", withDebian(sda())), create("t1"))
 			r.install("t1")
 		},
+		"installed by a profile, and rescanned": func(r *rig) {
+			r.machine("m1").LastBoot = &ProfileBoot{Profile: "rocky", Erases: true}
+		},
+		"installed by a profile, and tested by another": func(r *rig) {
+			r.machine("m1").WrittenBy = "rocky"
+			r.machine("m1").LastBoot = &ProfileBoot{Profile: "memtest"}
+		},
 	} {
 		r := withUsedPC(t)
 		r.must(requestM1)
@@ -58,5 +65,20 @@ func TestAnAgentRequestSparesMachinesInUse(t *testing.T) {
 		wantSame(t, name+" after the request", r.s.NetbootAt(mac1, r.at).Action, BootLocal)
 		r.must(requestM1)
 		wantSame(t, name+" before the request", r.s.NetbootAt(mac1, r.at).Action, BootLocal)
+	}
+}
+
+// An install approves a machine that has left the agent in advance, with neither --restart nor --next-boot.
+func TestAServerInUseDoesNotCountAsHavingLeftTheAgent(t *testing.T) {
+	t.Parallel()
+	for name, claim := range map[string]func(*Machine){
+		"adopted":                func(m *Machine) { m.BootsBy = bootsByDisk },
+		"installed by a profile": func(m *Machine) { m.LastBoot = &ProfileBoot{Profile: "rocky", Erases: true} },
+	} {
+		r := withUsedPC(t)
+		m := *r.machine("m1")
+		wantSame(t, "a used PC", r.s.HasLeftAgent(&m, r.at), true)
+		claim(&m)
+		wantSame(t, name, r.s.HasLeftAgent(&m, r.at), false)
 	}
 }

@@ -33,8 +33,9 @@ func (b KeepInAgent) apply(s *State, c Command) (any, error) {
 	return nil, nil
 }
 
-// HasLeftAgent reports whether a machine that LPMOS has not installed was sent from the agent back to its own disk.
+// HasLeftAgent reports whether a machine that is not known to be in use was sent from the agent back to its own disk.
 func (s *State) HasLeftAgent(m *Machine, now time.Time) bool {
-	hasLeft := m.SessionHash != "" && m.AgentDone && m.Installed == nil
-	return hasLeft && s.BootAt(m.TargetMAC(), now).Action == BootLocal
+	isInUse := m.hasOSFromLPMOS() || m.CheckUnclaimed() != nil
+	hasLeft := m.SessionHash != "" && m.AgentDone
+	return hasLeft && !isInUse && s.BootAt(m.TargetMAC(), now).Action == BootLocal
 }
