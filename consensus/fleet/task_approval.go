@@ -113,7 +113,9 @@ func (s *State) lapsedApproval(t *Task, at time.Time) *Approval {
 // lapse returns a task whose approval has expired to pending.
 func (s *State) lapse(t *Task, c Command) {
 	said := s.lapsedApproval(t, c.At)
+	nextBootLife := t.NextBootLife
 	s.reopen(t)
+	t.NextBootLife = nextBootLife // or approving it again would power the machine on, and ignore --within
 	// A pool approves its erase again when the agent reports, so that machine must keep booting the agent.
 	if m := s.machines[t.MachineID]; s.level >= LevelVerified && m != nil && !m.isReturnErase(t) {
 		t.ExpiredAt = c.At

@@ -135,11 +135,11 @@ func (h *host) allow(c consent) {
 	h.consents, h.reset = append(h.consents, &c), nil
 }
 
-// nextBootLife is how long c lasts if it completes an approval for the next boot, and otherwise 0. A second approver
-// is shown the time that the first has asked for.
+// nextBootLife is how long c lasts if it completes an approval for the next boot, and otherwise 0. A later approver
+// is shown the time that the first has asked for, also after an expiry.
 func (h *host) nextBootLife(c consent) time.Duration {
 	for _, first := range h.consents {
-		if first.subject == c.subject && first.lasts() && !first.complete && first.life > 0 && !c.askedRestart {
+		if first.subject == c.subject && first.life > 0 && !c.askedRestart {
 			return max(first.life, h.approvalLife) // its first approval may have been withdrawn
 		}
 	}
