@@ -130,10 +130,13 @@ func (s *Sender) Run(ctx context.Context) error {
 
 // drain returns when nothing is waiting, the webhook has changed, or another node leads.
 func (s *Sender) drain(ctx context.Context, name string, sealed []byte) {
+	rejects := &rejections{counts: map[uint64]int{}}
 	for backoff := time.Duration(0); plain.Sleep(ctx, backoff) == nil && s.Cluster.Leads(); {
 		var w *fleet.Webhook
 		var changes []*fleet.Change
+		var maySkip bool // older nodes would not count it
 		s.Cluster.View(func(st *fleet.State) {
+			maySkip = st.CheckLevel(fleet.LevelHistory, "skip a rejected event") == nil
 			if w = st.Webhook(name); w != nil && bytes.Equal(w.Sealed, sealed) {
 				changes = st.ChangesAfter(w.Delivered)
 			}
@@ -141,12 +144,13 @@ func (s *Sender) drain(ctx context.Context, name string, sealed []byte) {
 		if len(changes) == 0 {
 			return
 		}
+		rejects.forgetUpTo(w.Delivered)
 		note := fleet.NoteDelivery{Name: name, Delivered: w.Delivered}
 		var err error
 		var retryAfter time.Duration
 		sent, choice := 0, w.Choice()
-		for _, c := range changes {
-			if !choice.Wants(c) {
+		for i, c := range changes {
+			if !choice.Wants(c) || c.Seq == rejects.accepted {
 				note.Delivered = c.Seq
 				continue
 			}
@@ -155,6 +159,15 @@ func (s *Sender) drain(ctx context.Context, name string, sealed []byte) {
 			}
 			sent++
 			err = s.send(ctx, sealed, c)
+			if maySkip && rejects.note(c, err) {
+				if rejects.accepted > c.Seq {
+					s.Log.Warn("skipped an event that a webhook keeps rejecting", "webhook", name, "seq", c.Seq, "type", c.Type, "err", err)
+					note.Skipped++
+					err = nil
+				} else if s.tryLater(ctx, w, changes[i+1:], rejects) {
+					backoff = 0
+				}
+			}
 			if err != nil {
 				limit, isLimited := errors.AsType[rateLimited](err)
 				retryAfter = limit.retryAfter
@@ -190,7 +203,10 @@ func (s *Sender) stillWanted(was *fleet.Webhook) bool {
 
 func (s *Sender) send(ctx context.Context, sealed []byte, c *fleet.Change) error {
 	// After a restore, numbers are used again; with the time, ids are not.
-	_, err := s.deliver(ctx, sealed, fmt.Sprintf("chg_%d_%d", c.Seq, c.At.UnixMilli()), c)
+	status, err := s.deliver(ctx, sealed, fmt.Sprintf("chg_%d_%d", c.Seq, c.At.UnixMilli()), c)
+	if isRejection(status) {
+		return rejected{err}
+	}
 	return err
 }
 

@@ -24,7 +24,7 @@ type Webhook struct {
 	Events []string `json:"events,omitempty"`
 
 	Delivered uint64 `json:"delivered"`        // it needs no change up to this Seq
-	Missed    uint64 `json:"missed,omitempty"` // changes that were dropped before it took them
+	Missed    uint64 `json:"missed,omitempty"` // changes that were dropped before it took them, or that it rejected
 	Problem   string `json:"problem,omitempty"`
 }
 
@@ -65,6 +65,7 @@ type (
 		Name      string
 		Delivered uint64
 		Problem   string `json:",omitempty"`
+		Skipped   uint64 `json:",omitempty"` // how many of the changes up to Delivered the receiver has rejected
 	}
 )
 
@@ -123,6 +124,9 @@ func (b NoteDelivery) apply(s *State, _ Command) (any, error) {
 	if old := s.webhooks[b.Name]; old != nil {
 		w := *old
 		w.Delivered, w.Problem = max(w.Delivered, min(b.Delivered, s.lastChange())), plain.Cut(b.Problem)
+		if s.level >= LevelHistory {
+			w.Missed += min(b.Skipped, w.Delivered-old.Delivered) // a repeated note counts nothing
+		}
 		s.putWebhook(&w)
 		s.dropDelivered()
 	}

@@ -7,7 +7,7 @@ type Webhook struct {
 	Name    string   `json:"name"`
 	Host    string   `json:"host" doc:"Host part of the URL. The rest is hidden because it may contain a token"`
 	Waiting int      `json:"waiting" doc:"Number of events waiting to be delivered"`
-	Missed  uint64   `json:"missed" doc:"Number of events dropped because the queue was full, including events that the webhook does not subscribe to"`
+	Missed  uint64   `json:"missed" doc:"Number of events that were skipped because the receiver kept rejecting them, or dropped because the queue was full. The latter include events that the webhook does not subscribe to"`
 	Problem string   `json:"problem,omitempty" doc:"Why the last delivery failed. In a PUT response, why this node will refuse to deliver events"`
 	Secret  string   `json:"secret,omitempty" doc:"Secret for verifying signatures. Only returned when the webhook is created or replaced"`
 	Events  []string `json:"events,omitempty" doc:"Subscribed events. Omitted if the webhook receives all events"`

@@ -43,7 +43,7 @@ function draw(view) {
 /** @param {API.Webhook} hook */
 function delivery(hook) {
   const waiting = plural(hook.waiting, 'pending delivery', 'pending deliveries');
-  const missed = hook.missed > 0 && h('p.warn', null, `Up to ${plural(hook.missed, 'event was', 'events were')} dropped because the queue was full.`);
+  const missed = hook.missed > 0 && h('p.warn', null, `Up to ${plural(hook.missed, 'event was', 'events were')} dropped because the queue was full, or rejected by the receiver.`);
   if (hook.problem) {
     return [h('span.badge.bad', null, 'failing'), ` ${waiting}`, h('p.soft', null, `The last attempt failed: ${hook.problem}. Retrying within 5 minutes.`), missed];
   }
