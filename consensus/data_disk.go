@@ -172,6 +172,9 @@ func (k *disk) verify() (err error) {
 		var one raft.Log
 		err := k.logs.GetLog(i, &one)
 		if errors.Is(err, raft.ErrLogNotFound) && i <= base {
+			if !Continues(i, base) { // a recovery was interrupted before it deleted the old entries
+				i = base
+			}
 			continue // the leader sent a snapshot in the place of what came between
 		}
 		if err != nil {

@@ -50,6 +50,7 @@ func (n *Node) apply(index uint64, cmds []fleet.Command) {
 	}()
 	s := n.machine()
 	answered := false
+	wasRestored := !Continues(s.Index(), index)
 	all := s.ApplyAll(index, cmds, func(c fleet.Command, result any, err error) {
 		answered = n.waiters.tell(c.ID, outcome{result, err}) || answered
 	})
@@ -57,6 +58,9 @@ func (n *Node) apply(index uint64, cmds []fleet.Command) {
 		n.takeCheckpoint(index)
 	}
 	switch {
+	case n.next == nil && wasRestored:
+		n.progress.reset()
+		n.feed.reset(index) // a watcher may have seen changes that are lost
 	case n.next == nil:
 		n.feed.publish(all, n.progress.applied(all))
 	case answered:

@@ -100,6 +100,11 @@ func (s *Survivor) Recover(by, reason string) error {
 	if len(s.Members) == 1 && s.Members[0].ID == s.Node && s.Members[0].Voter {
 		return fmt.Errorf("node %s is already a single-node cluster; start it with lpmos up", s.Node)
 	}
+	return s.ScheduleEpoch(by, reason)
+}
+
+// ScheduleEpoch makes the node begin a new epoch at its next start, as the only voter and as after a restore.
+func (s *Survivor) ScheduleEpoch(by, reason string) error {
 	own := s.Node
 	if s.Members[0].ID == s.Node {
 		own = s.Members[0].Address
@@ -133,17 +138,11 @@ func (s *Survivor) Recover(by, reason string) error {
 	return nil
 }
 
-// ScheduleEpoch makes a cluster's only node begin a new epoch at its next start, as after a restore.
-func (s *Survivor) ScheduleEpoch(by, reason string) error {
-	return s.dir.scheduleEpoch(newEpoch{By: by, Reason: reason})
-}
-
-// nextSnapshot gives the recovered snapshot the next index. After a clean stop, the newest snapshot has the same index
-// as the log, and the library would choose between the two by their timestamps.
+// nextSnapshot gives the recovered snapshot a later index; see jumpFrom. The library would use that of the last entry.
 type nextSnapshot struct{ *snapshots }
 
 // Create begins a snapshot.
 func (s nextSnapshot) Create(version raft.SnapshotVersion, index, term uint64, members raft.Configuration,
 	membersIndex uint64, trans raft.Transport) (raft.SnapshotSink, error) {
-	return s.snapshots.Create(version, index+1, term, members, membersIndex, trans)
+	return s.snapshots.Create(version, jumpFrom(index), term, members, membersIndex, trans)
 }

@@ -65,6 +65,7 @@ func (d *Damaged) Recover(by string) (aside string, err error) {
 	if err := d.dir.scheduleEpoch(newEpoch{By: by, Reason: reason}); err != nil {
 		return "", fmt.Errorf("recover: %w", err)
 	}
+	d.salvage.index = jumpFrom(d.salvage.index)
 	aside, err = d.salvage.rebuild(d.dir, d.log)
 	if err != nil {
 		return "", fmt.Errorf("recover: %w", err)

@@ -114,7 +114,7 @@ func (r Restoring) writeState(d *dataDir) error {
 		return err
 	}
 	alone, trans := clusterOfOne(d.id, d.id)
-	sink, err := snaps.Create(1, max(r.State.Index(), 1), max(r.Term, 1), alone, 1, trans)
+	sink, err := snaps.Create(1, jumpFrom(r.State.Index()), max(r.Term, 1), alone, 1, trans)
 	if err != nil {
 		return err
 	}

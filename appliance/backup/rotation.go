@@ -12,6 +12,7 @@ import (
 	"slices"
 
 	"github.com/lpmos/lpmos/agent/plain"
+	"github.com/lpmos/lpmos/consensus"
 )
 
 var dailyName = regexp.MustCompile(`^lpmos-\d{4}-\d\d-\d\d\.age$`)
@@ -33,7 +34,7 @@ func (r Rotation) ProtectExisting(next Info) error {
 		return nil
 	case err != nil:
 		return fmt.Errorf("%s was not overwritten: %w; restore it if this node has lost its data, or move it elsewhere", r.File, err)
-	case old.Epoch == next.Epoch && old.Index <= next.Index:
+	case old.Epoch == next.Epoch && consensus.Continues(old.Index, next.Index):
 		return nil
 	}
 	name := fmt.Sprintf("before-restore-%s-%d.age", old.Created.UTC().Format("2006-01-02-150405"), old.Index)
