@@ -30,9 +30,6 @@ func (s *Server) Problems() (groups []types.ProblemGroup, unobserved map[string]
 			unobserved[string(kind)+"/"+m.ID] = true
 		}
 	}
-	for _, id := range s.unobservedStalls(p) {
-		unobserved[string(types.ProblemStalled)+"/"+id] = true
-	}
 	if s.cfg.Membership != nil {
 		for _, m := range s.cfg.Membership.Status().Members {
 			unobserved[m.ID] = !m.Reachable

@@ -16,7 +16,7 @@ import (
 // namedMachines is how many machines with an unreadable BMC password the problem names.
 const namedMachines = 5
 
-// countUnreadableSecrets adds what an admin must enter again after a restore without --secret. Recovery keys cannot be
+// countUnreadableSecrets adds what an admin must enter again after a restore with a new secret. Recovery keys cannot be
 // entered again, and have a kind of their own.
 func (s *Server) countUnreadableSecrets(stats *types.Stats, machines []*fleet.Machine) {
 	var networks []*fleet.BMCNetwork

@@ -3,6 +3,7 @@ package api
 import (
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
@@ -13,38 +14,69 @@ import (
 // stallLifetime is how long a stall lasts without a boot event, as in netboot/event.
 const stallLifetime = 24 * time.Hour
 
-// unobservedStalls returns the IDs of the machines and tasks that webhooks were told are stalled, and that have shown no
-// progress since. Only the node that saw a boot lists its stall, so that node's restart or outage would otherwise clear it.
-func (s *Server) unobservedStalls(p *view.Picture) (ids []string) {
-	var keys []string
+// reportedStalls are the stalls that webhooks know as open. Only the node that saw a boot lists its stall, so that node's
+// restart or outage would otherwise end it.
+type reportedStalls struct {
+	ids    map[string]bool // of machines and tasks
+	sentAt time.Time
+}
+
+func (s *Server) reportedStalls() (reported reportedStalls) {
 	s.cfg.Cluster.View(func(st *fleet.State) {
 		for _, problem := range fleet.ReportedProblems(st) {
-			if problem.Summary.Kind == string(types.ProblemStalled) && !problem.Cleared {
-				keys = problem.Keys
+			if problem.Summary.Kind != string(types.ProblemStalled) || problem.Cleared {
+				continue
+			}
+			reported = reportedStalls{ids: map[string]bool{}, sentAt: problem.SentAt}
+			for _, key := range problem.Keys {
+				id, _, _ := strings.Cut(key, "/")
+				reported.ids[id] = true
 			}
 		}
 	})
-	for _, key := range keys {
-		id, _, _ := strings.Cut(key, "/")
-		m, t := p.Machine(id), p.Task(id)
-		isUnobserved := false
-		if m != nil {
-			stall := s.forgottenStall(m.IDs.MACs)
-			isUnobserved = stall != nil && !isSetAside(m, stall) && !s.hasBootedSince(m, stall.At)
-		} else if t != nil && t.Open() && t.MachineID == "" {
-			isUnobserved = s.forgottenStall([]string{t.TargetMAC}) != nil
-		}
-		if isUnobserved {
-			ids = append(ids, id)
-		}
+	return reported
+}
+
+// stallMemory is a view.StallMemory for one moment.
+type stallMemory struct {
+	server   *Server
+	reported func() reportedStalls
+}
+
+func (s *Server) stallMemory() stallMemory { return stallMemory{s, sync.OnceValue(s.reportedStalls)} }
+
+func (r stallMemory) OfMachine(m *fleet.Machine) *types.Stall {
+	if !r.reported().ids[m.ID] {
+		return nil
 	}
-	return ids
+	stall := r.server.forgottenStall(m.IDs.MACs)
+	if stall == nil || isSetAside(m, stall) || r.server.hasBootedSince(m, stall.At) {
+		return nil
+	}
+	return r.described(stall)
+}
+
+func (r stallMemory) OfTask(t *fleet.Task) *types.Stall {
+	if !r.reported().ids[t.ID] {
+		return nil
+	}
+	return r.described(r.server.forgottenStall([]string{t.TargetMAC}))
+}
+
+// described fills in a stall whose own event is gone. The stall may be nil.
+func (r stallMemory) described(stall *types.Stall) *types.Stall {
+	if stall != nil && stall.ID == "" {
+		stall.ID, stall.Since = "no-progress", r.reported().sentAt
+		stall.Text = "was reported as stalled, and has shown no progress since"
+		stall.Hint = "reboot the machine; if it stalls again, LPMOS shows why"
+	}
+	return stall
 }
 
 // forgottenStall returns nil if every stalled NIC has resumed, or if the stall has expired. The stall has no ID if its own
 // event is gone. Its time is that of the last boot attempt, or this node's start if that is later.
 func (s *Server) forgottenStall(macs []string) *types.Stall {
-	started, now := s.Presenter().Started, s.cfg.Now()
+	started, now := s.started, s.cfg.Now()
 	stall := &types.Stall{At: started}
 	var open []types.Sighting
 	lastAttempt := map[string]time.Time{} // by MAC
@@ -72,7 +104,8 @@ func (s *Server) forgottenStall(macs []string) *types.Stall {
 	}
 	dropExpired(now)
 	if len(open) > 0 {
-		stall.ID = open[len(open)-1].Stall
+		last := open[len(open)-1]
+		stall.ID, stall.Text, stall.Hint, stall.Since, stall.Node = last.Stall, last.Text, last.Hint, last.At, last.Node
 	} else if hasResumed || now.Sub(stall.At) > stallLifetime {
 		return nil
 	}

@@ -27,9 +27,12 @@ func machineWithTwoNICs(p *accounts) *fleet.Machine {
 	return machines[slices.IndexFunc(machines, func(m *fleet.Machine) bool { return len(m.IDs.MACs) > 1 && m.Installed == nil })]
 }
 
+// holdsStall reads the list that lpmos status shows, and from which webhooks are told.
 func (p *accounts) holdsStall(id string) bool {
-	_, unobserved := p.s.Problems()
-	return unobserved["stalled/"+id]
+	groups, _ := p.s.Problems()
+	return slices.ContainsFunc(groups, func(g types.ProblemGroup) bool {
+		return g.Kind == types.ProblemStalled && slices.ContainsFunc(g.Examples, func(e types.ProblemExample) bool { return e.MachineID == id })
+	})
 }
 
 // The node that saw the boot has restarted. The leader has a copy of its boot events, or has restarted too.

@@ -26,6 +26,8 @@ type Presenter struct {
 	Latest func(taskID string) (wire.Progress, bool)
 	// Stall, if set, returns why the machine with a MAC is stalled.
 	Stall func(mac string) *types.Stall
+	// ReportedStalls, if set, has the stalls that Stall has lost in a restart.
+	ReportedStalls StallMemory
 	// Plan, if set, is called with every plan that is shown.
 	Plan func(hash string, p *wire.Plan)
 	// Waiting, if set, reports whether a machine has booted the agent, whose report cannot be recorded yet.
@@ -92,7 +94,7 @@ func (l Presenter) Task(t *fleet.Task, m *fleet.Machine) types.Task {
 			v.Phase, v.PhaseText = types.PhaseWaiting, heldText(m.Held)
 		}
 	} else if t.Open() {
-		v.Stall = l.StallOf(t.TargetMAC)
+		v.Stall = l.TaskStall(t)
 	}
 	addTaskFacts(&v)
 	if v.Tags == nil {

@@ -277,7 +277,7 @@ func (l Presenter) countStalledTasks(st *types.Stats, tasks []*fleet.Task) {
 	}
 	slices.SortFunc(unseen, func(a, b *fleet.Task) int { return cmp.Compare(a.ID, b.ID) }) // so that the examples are stable
 	for _, t := range unseen {
-		if stall := l.StallOf(t.TargetMAC); stall != nil {
+		if stall := l.TaskStall(t); stall != nil {
 			AddProblem(st, types.ProblemStalled, func() types.ProblemExample {
 				return types.ProblemExample{Name: cmp.Or(t.Spec.Hostname, t.TargetMAC), TaskID: t.ID, Text: stall.Text, NoEvent: t.Held != nil}
 			})

@@ -18,20 +18,38 @@ const (
 	overdueHint = "LPMOS cannot detect disk failures. Run lpmos-disks report on the machine, and check the node addresses in its /etc/lpmos/disks.conf."
 )
 
+// StallMemory returns a stall that webhooks were told about and that no progress has ended, or nil.
+type StallMemory interface {
+	OfMachine(*fleet.Machine) *types.Stall
+	OfTask(*fleet.Task) *types.Stall
+}
+
+// TaskStall is MachineStall for an open task whose machine has not reported yet.
+func (l Presenter) TaskStall(t *fleet.Task) *types.Stall {
+	stall := l.StallOf(t.TargetMAC)
+	if stall == nil && l.ReportedStalls != nil {
+		return l.ReportedStalls.OfTask(t)
+	}
+	return stall
+}
+
 // MachineStall returns why a machine's boot has stalled, or nil. t is its latest task, or nil.
 func (l Presenter) MachineStall(m *fleet.Machine, t *fleet.Task) *types.Stall {
 	if m.IsOff() && m.OutOfService != "" { // it has been shelved since
 		return nil
 	}
 	stall := l.StallOf(m.IDs.MACs...)
+	if stall == nil {
+		stall = l.missingReport(m, t)
+	}
+	if stall == nil && l.ReportedStalls != nil {
+		stall = l.ReportedStalls.OfMachine(m)
+	}
 	if stall != nil && stall.ID == diskLoop && l.ProfileProblem(m) != "" { // that is why it was sent to its disk
 		return nil
 	}
 	if stall != nil && stall.ID == diskLoop && !m.MayHaveOS() { // nothing was expected to boot, and it gets the agent next
 		return nil
-	}
-	if stall == nil {
-		stall = l.missingReport(m, t)
 	}
 	if IsMissingReport(stall) && m.Installed != nil && m.Installed.SilenceAccepted {
 		return nil

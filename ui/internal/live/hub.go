@@ -222,7 +222,7 @@ func (h *Hub) lost(p *view.Picture) map[string]string {
 		if !t.Open() || t.MachineID != "" {
 			continue
 		}
-		if stall := present.StallOf(t.TargetMAC); stall != nil {
+		if stall := present.TaskStall(t); stall != nil {
 			lost[taskMark+t.ID] = stall.ID + " since " + stall.At.String()
 		}
 	}
