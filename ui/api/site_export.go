@@ -41,16 +41,19 @@ func exported[Stored, Listed any](stored []*Stored, convert func(*Stored) *Liste
 	return list
 }
 
-// exportedPreset refers to the user data, which often holds secrets, because an export gets committed.
+// exportedPreset refers to the texts that viewers may not read, because an export gets committed.
 func exportedPreset(stored *fleet.Preset) *site.Preset {
 	p := sitePreset(stored)
 	p.UserDataFrom = moveToSecretFile(&p.UserData, presetKind.key, p.Name+".user-data")
+	p.NetworkConfigFrom = moveToSecretFile(&p.NetworkConfig, presetKind.key, p.Name+".network-config")
 	return p
 }
 
-// exportedProfile refers to the answer files, for the same reason.
+// exportedProfile does the same. The profile's own folder is left to its answer files, which may have any name.
 func exportedProfile(stored *fleet.Profile) *site.Profile {
 	p := siteProfile(stored)
+	p.ArgsFrom = moveToSecretFile(&p.Args, "args", p.Name)
+	p.ScriptFrom = moveToSecretFile(&p.Script, "scripts", p.Name+".ipxe")
 	for i := range p.Answers {
 		a := &p.Answers[i]
 		a.TextFrom = moveToSecretFile(&a.Text, profileKind.key, p.Name, a.Name)

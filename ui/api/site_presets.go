@@ -33,9 +33,12 @@ func (p *sitePlan) putPresets() {
 		if is == nil || was != nil && len(site.Compare(was, is)) == 0 {
 			continue
 		}
-		if !p.isPretended(is.Image) && !p.lacksSecret(path+".user_data_from") {
+		lacksText := p.lacksSecret(path+".user_data_from") || p.lacksSecret(path+".network_config_from")
+		if !p.isPretended(is.Image) && !lacksText {
+			mistakes := len(p.mistakes)
 			warnings, err := p.server.presetWarnings(is.Settings)
 			p.failed(path, err)
+			p.withholdMistakes(path+".network_config", want.NetworkConfigFrom, mistakes)
 			p.warn(path, withholdWarnings(want, warnings)...)
 		}
 		noteChange(p, presetKind, path, want.Name, was, is, append(p.losesEncryption(was, is), p.takesDefault(is)...)...)
@@ -72,6 +75,9 @@ func (p *sitePlan) putPreset(path string, want site.Preset) {
 	old := p.trial.state.Preset(want.Name)
 	declared := want
 	want.UserData, want.UserDataFrom = p.userDataOf(path+".user_data_from", want, cmp.Or(old, &fleet.Preset{}).UserData), nil
+	want.NetworkConfig = p.textOf(path, "network_config", want.NetworkConfig, want.NetworkConfigFrom,
+		cmp.Or(old, &fleet.Preset{}).NetworkConfig, placeholderNetwork)
+	want.NetworkConfigFrom = nil
 	want.Settings = want.WithTidyDisks()
 	if old != nil && len(site.Compare(sitePreset(old), &want)) == 0 {
 		return
@@ -84,6 +90,7 @@ func (p *sitePlan) putPreset(path string, want site.Preset) {
 	if len(p.mistakes) > mistakes {
 		_, err := cloudinit.CheckUserData(set.UserData) // for its part, which a mistake does not record
 		p.withholdMistakes(path+".user_data", userDataSource(declared, cloudinit.PartOf(err)), mistakes)
+		p.withholdMistakes(path+".network_config", declared.NetworkConfigFrom, mistakes)
 	}
 	if want.Image != "" {
 		_, err = p.server.imageNamed(want.Image)

@@ -58,6 +58,8 @@ func (p *sitePlan) putProfiles() {
 			p.putProfile(path, profile)
 		}
 		findTemplateLines(p.mistakes[mistakes:])
+		p.withholdMistakes(path+".args", want.ArgsFrom, mistakes)
+		p.withholdMistakes(path+".script", want.ScriptFrom, mistakes)
 		for _, a := range want.Answers {
 			p.withholdMistakes(path+".answers."+a.Name, a.TextFrom, mistakes)
 		}
@@ -85,7 +87,13 @@ func (p *sitePlan) profileOf(path string, want *site.Profile) fleet.Profile {
 		}
 		return &fleet.ProfileFile{Name: f.StoredName(), Digest: f.Digest, SizeBytes: f.SizeBytes}
 	}
-	out := fleet.Profile{Name: want.Name, Kind: fleet.ProfileKind(want.Kind), Text: want.Text, Args: want.Args, Script: shared.CleanScript(want.Script),
+	stored := cmp.Or(p.before.Profile(want.Name), &fleet.Profile{})
+	args := p.textOf(path, "args", want.Args, want.ArgsFrom, stored.Args, placeholderArgs)
+	script := p.textOf(path, "script", want.Script, want.ScriptFrom, stored.Script, placeholderScript)
+	if want.ArgsFrom != nil && args == strings.TrimRight(stored.Args, "\r\n") { // reading the file has trimmed it
+		args = stored.Args
+	}
+	out := fleet.Profile{Name: want.Name, Kind: fleet.ProfileKind(want.Kind), Text: want.Text, Args: args, Script: shared.CleanScript(script),
 		Kernel: file(want.Kernel), BIOS: file(want.BIOS), UEFI: file(want.UEFI), Erases: want.Erases == nil || *want.Erases}
 	for _, f := range want.Initrds {
 		out.Initrds = append(out.Initrds, *file(&f))
@@ -93,20 +101,13 @@ func (p *sitePlan) profileOf(path string, want *site.Profile) fleet.Profile {
 	for _, f := range want.Files {
 		out.Files = append(out.Files, *file(&f))
 	}
-	stored := cmp.Or(p.before.Profile(want.Name), &fleet.Profile{}).Answers
 	for i, a := range want.Answers {
-		if a.TextFrom != nil {
-			at := path + "." + site.Item("answers", i) + ".text_from"
-			if a.Text != "" {
-				p.refuse(at, "specify either text or text_from, not both")
-			}
-			storedText := ""
-			if j := slices.IndexFunc(stored, func(old fleet.AnswerFile) bool { return old.Name == a.Name }); j >= 0 {
-				storedText = stored[j].Text
-			}
-			a.Text = p.secret(at, a.TextFrom, storedText, placeholderText)
+		storedText := ""
+		if j := slices.IndexFunc(stored.Answers, func(old fleet.AnswerFile) bool { return old.Name == a.Name }); j >= 0 {
+			storedText = stored.Answers[j].Text
 		}
-		out.Answers = append(out.Answers, fleet.AnswerFile{Name: a.Name, Text: a.Text})
+		text := p.textOf(path+"."+site.Item("answers", i), "text", a.Text, a.TextFrom, storedText, placeholderText)
+		out.Answers = append(out.Answers, fleet.AnswerFile{Name: a.Name, Text: text})
 	}
 	return out
 }

@@ -320,6 +320,9 @@ func TestSiteQuotesNoTextThatItRefersTo(t *testing.T) {
 		`presets: [{name: a, user_data_from: {env: "version: v1alpha1\nmachine:\n  network: {hostname: hunter1}"}}]`:                     "a possible problem on line 3",
 		`presets: [{name: a, user_data_from: {env: '{"ignition": {"version": "3.4.0"}, "hunter1": 1}'}}]`:                                "a possible problem on line 1",
 		`presets: [{name: a, user_data_from: {env: '{"ignition": {"version": "3.4.0"}, "storage": {"files": [{"path": "hunter1"}]}}'}}]`: "has an error on line 1",
+		`presets: [{name: a, network_config_from: {env: "hunter1: [b"}}]`:                                                                "has an error",
+		`presets: [{name: a, network_config_from: {env: "version: 2\nethernets: {e: {dhcp4: true}}\n# hunter\uFFFD"}}]`:                  "a possible problem",
+		`profiles: [{name: a, kind: script, script_from: {env: "#!ipxe\n{{hunter1}}"}}]`:                                                 "has an error",
 		`profiles: [{name: a, kind: script, script: "#!ipxe", answers: [{name: ks, text_from: {env: "pw {{hunter1}}"}}]}]`:               "has an error on line 1",
 	} {
 		source, err := site.Parse(site.Input{Name: "s", Data: []byte(text)})

@@ -17,6 +17,9 @@ import (
 const (
 	placeholderText          = "# not provided"
 	placeholderUserData      = "#cloud-config\n{}\n"
+	placeholderNetwork       = "version: 2\nethernets:\n  eth0: {dhcp4: true}\n"
+	placeholderArgs          = "not-provided"
+	placeholderScript        = "#!ipxe\n"
 	placeholderURL           = "https://not-provided.invalid/"
 	placeholderWebhookSecret = "whsec_AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA="
 )

@@ -25,6 +25,7 @@ type firstBootWarning struct {
 	text             string
 	title            string // for reviews; the default is about the user data
 	mayQuoteUserData bool
+	mayQuoteNetwork  bool
 	isFatal          bool
 	part, line       int // of the user data; 0 if text names none
 }
@@ -34,7 +35,7 @@ func userDataWarning(w cloudinit.Warning) firstBootWarning {
 }
 
 func networkWarning(text string) firstBootWarning {
-	return firstBootWarning{title: "Check the network configuration", text: "network configuration, " + text}
+	return firstBootWarning{title: "Check the network configuration", mayQuoteNetwork: true, text: "network configuration, " + text}
 }
 
 func warningTexts(warnings []firstBootWarning) (texts []string) {

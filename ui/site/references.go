@@ -42,8 +42,11 @@ func (s *Source) Resolve(getenv func(string) string) Mistakes {
 		for j := range p.UserDataParts {
 			text(&p.UserDataParts[j], Item(path, j))
 		}
+		text(p.NetworkConfigFrom, Item("presets", i)+".network_config_from")
 	}
 	for i, p := range s.Profiles {
+		line(p.ArgsFrom, Item("profiles", i)+".args_from")
+		text(p.ScriptFrom, Item("profiles", i)+".script_from")
 		for j, a := range p.Answers {
 			text(a.TextFrom, Item("profiles", i)+"."+Item("answers", j)+".text_from")
 		}

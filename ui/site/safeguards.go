@@ -114,7 +114,7 @@ func (Preset) Safeguards() safeguards[Preset] {
 		},
 		"name": nil, "default": nil, "image": nil, "keep_root_size": nil, "ssh_keys": nil, "user_data": nil, "user_data_from": nil,
 		"allow_unencrypted": nil, "skip_clear": nil, // no preset can have them
-		"names": nil, "network": nil, "network_config": nil,
+		"names": nil, "network": nil, "network_config": nil, "network_config_from": nil,
 	}
 }
 
@@ -128,6 +128,7 @@ func (Profile) Safeguards() safeguards[Profile] {
 			return when(needsNoApproval(is), "booting this profile no longer requires approval")
 		},
 		"kind": runs, "kernel": runs, "initrds": runs, "bios": runs, "uefi": runs, "files": runs, "args": runs, "script": runs, "answers": runs,
+		"args_from": runs, "script_from": runs,
 		"name": nil, "text": nil,
 	}
 }

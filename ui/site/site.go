@@ -72,6 +72,8 @@ type Preset struct {
 	fleet.Settings
 	UserDataFrom *Reference `json:"user_data_from,omitempty" list:"UserDataParts" doc:"File or environment variable to read the user data from. Use instead of the user_data field if the user data contains secrets. In a site file, a list combines several"`
 
+	NetworkConfigFrom *Reference `json:"network_config_from,omitempty" doc:"File or environment variable to read the network file from. Use instead of the network_config field if the file contains secrets"`
+
 	UserDataParts []Reference `json:"user_data_parts,omitempty" site:"wire" doc:"Sources to combine into the user data, in order. A list in a site file's user_data_from is sent here"`
 }
 
@@ -89,6 +91,9 @@ type Profile struct {
 	Args    string   `json:"args,omitempty" doc:"Command line template"`
 	Script  string   `json:"script,omitempty" doc:"iPXE script template"`
 	Answers []Answer `json:"answers,omitempty" doc:"Answer file templates, rendered for each machine"`
+
+	ArgsFrom   *Reference `json:"args_from,omitempty" doc:"File or environment variable to read the command line from. Use instead of the args field if it contains secrets"`
+	ScriptFrom *Reference `json:"script_from,omitempty" doc:"File or environment variable to read the iPXE script from. Use instead of the script field if it contains secrets"`
 }
 
 // File is a file of a profile.

@@ -26,11 +26,11 @@ func ExportCommand(node *cli.Node) *cobra.Command {
 	cmd := &cobra.Command{Use: "export", Short: "Export the site configuration as YAML", Args: cobra.NoArgs,
 		Long: "Prints the policy, images, presets, profiles, expectations, network settings, BMC networks, webhooks, machines " +
 			"and pools as a single YAML file for lpmos apply or version control. Requires the admin role.\n\n" +
-			"The YAML refers to files in secrets/ instead of containing user data, answer files, BMC passwords, webhook URLs and " +
-			"webhook secrets. With --dir, the user data and answer files are written there, and git ignores them. The other " +
-			"secrets are never exported.",
+			"The YAML refers to files in secrets/ instead of containing user data, network files, kernel arguments, scripts and " +
+			"answer files. With --dir, they are written there, and git ignores them. It also refers to BMC passwords, webhook URLs " +
+			"and webhook secrets, which are never exported.",
 		Example: "  lpmos export > site.yaml\n" +
-			"  # Include user data, answer files, uploaded images and boot profile files\n" +
+			"  # Include the files in secrets/, uploaded images and boot profile files\n" +
 			"  lpmos export --dir site\n" +
 			"  # Export a schema for validation and autocompletion in your editor\n" +
 			"  lpmos export --schema > site.schema.json"}
@@ -48,7 +48,6 @@ func ExportCommand(node *cli.Node) *cobra.Command {
 		if err != nil {
 			return fmt.Errorf("cannot read the node's export: %w", err)
 		}
-		warnOfSecrets(cmd.ErrOrStderr(), &exported.Site)
 		if dir != "" {
 			if err := saveSite(cmd.Context(), c, dir, text, &exported.Site); err != nil {
 				return err
@@ -72,7 +71,7 @@ func ExportCommand(node *cli.Node) *cobra.Command {
 		_, err := cmd.OutOrStdout().Write(site.Schema())
 		return err
 	}
-	cmd.Flags().StringVar(&dir, "dir", "", "write site.yaml, user data, answer files and uploaded files to this `directory`")
+	cmd.Flags().StringVar(&dir, "dir", "", "write site.yaml, secrets/ and uploaded files to this `directory`")
 	cmd.Flags().BoolVar(&schema, "schema", false, "print the JSON Schema for site files instead of exporting; no node is required")
 	return cmd
 }
@@ -87,12 +86,12 @@ func warnOfUploads(w io.Writer, s *site.Site) {
 		}
 	}
 	for _, p := range s.Presets {
-		if p.UserDataFrom != nil {
+		if p.UserDataFrom != nil || p.NetworkConfigFrom != nil {
 			owners = append(owners, "preset "+p.Name)
 		}
 	}
 	for _, p := range s.Profiles {
-		if len(p.AllFiles())+len(p.Answers) > 0 {
+		if len(p.AllFiles())+len(p.Answers) > 0 || p.ArgsFrom != nil || p.ScriptFrom != nil {
 			owners = append(owners, "profile "+p.Name)
 		}
 	}
@@ -124,11 +123,17 @@ func saveSite(ctx context.Context, c *client.Client, dir string, text []byte, s 
 		if err := saveSecret(root, p.UserDataFrom, stored.UserData); err != nil {
 			return fmt.Errorf("failed to save the user data of preset %s: %w", p.Name, err)
 		}
+		if err := saveSecret(root, p.NetworkConfigFrom, stored.NetworkConfig); err != nil {
+			return fmt.Errorf("failed to save the network file of preset %s: %w", p.Name, err)
+		}
 	}
 	for _, p := range s.Profiles {
 		stored, err := c.Profile(ctx, p.Name)
 		if err != nil {
 			return err
+		}
+		if err := errors.Join(saveSecret(root, p.ArgsFrom, stored.Args), saveSecret(root, p.ScriptFrom, stored.Script)); err != nil {
+			return fmt.Errorf("failed to save the arguments or script of profile %s: %w", p.Name, err)
 		}
 		answers := map[string]string{}
 		for _, a := range stored.Answers {
