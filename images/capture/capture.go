@@ -129,6 +129,9 @@ func (c *Capture) chooseFiles(tree string) (err error) {
 	if p.Selection.Keys, otherKeys, err = findKeys(s, tree); err != nil {
 		return err
 	}
+	if p.Selection.Packaged, err = findPackagedOpenVPN(s, tree); err != nil {
+		return err
+	}
 	if c.survey, err = takeSurvey(s, tree, c.storage, p.Selection); err != nil {
 		return err
 	}

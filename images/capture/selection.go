@@ -16,6 +16,8 @@ type Selection struct {
 	Covered map[string]bool // directories whose files are hidden by a mount that is not copied
 	Homes   []Home          // of those with the same files, the first has the owner
 	Keys    []exactPath     // that the search has found
+
+	Packaged []exactPath // the exceptions to openVPNFiles
 }
 
 // exactPath is a path without wildcards. It survives JSON even if it is not UTF-8.
@@ -59,8 +61,8 @@ var defaults = []struct{ reason, patterns string }{
 		/etc/pki/entitlement/* /var/lib/ubuntu-advantage/private/* /etc/cryptsetup-keys.d /var/lib/lpmos/*
 		/etc/lpmos/passphrase* /etc/lpmos/secret* /var/backups/lpmos/* /timeshift .config/lpmos .docker/config.json
 		.local/share/keyrings .local/share/fish/fish_history .ssh .gnupg .aws .kube .netrc .git-credentials
-		.pgpass .*_history .histfile /etc/wpa_supplicant.conf /etc/wpa_supplicant/*.conf /var/lib/iwd/* /etc/openvpn/*
-		/etc/apt/auth.conf /etc/apt/auth.conf.d/* /etc/rancher/node /var/lib/docker/swarm/* ` + snakeoilKey},
+		.pgpass .*_history .histfile /etc/wpa_supplicant.conf /etc/wpa_supplicant/*.conf /var/lib/iwd/*
+		/etc/apt/auth.conf /etc/apt/auth.conf.d/* /etc/rancher/node /var/lib/docker/swarm/* ` + snakeoilKey + " " + openVPNFiles},
 	{reasonNetwork, `/etc/netplan/* /etc/network/interfaces.d/* /etc/NetworkManager/system-connections/* /etc/systemd/network/*
 		/etc/sysconfig/network-scripts/ifcfg-* /etc/sysconfig/network-scripts/route*-* /etc/sysconfig/network/ifcfg-[^l]*
 		/etc/sysconfig/network/routes /etc/udev/rules.d/70-persistent-net.rules /etc/dhcpcd.duid /var/lib/dhcp/*
@@ -135,6 +137,7 @@ type filter struct {
 	covered  map[string]bool
 	homes    map[string]homeRules // by directory
 	keys     map[string]bool
+	packaged []exactPath
 }
 
 var (
@@ -145,7 +148,7 @@ var (
 
 func newFilter(s Selection) *filter {
 	f := &filter{byTop: map[string][]*rule{}, covered: s.Covered, kept: make([]bool, len(s.Keep)),
-		homes: map[string]homeRules{}, keys: map[string]bool{}}
+		homes: map[string]homeRules{}, keys: map[string]bool{}, packaged: s.Packaged}
 	add := func(reason string, texts []string) {
 		for _, text := range texts {
 			r := &rule{text: text, reason: reason, pattern: split(text)}
@@ -209,6 +212,9 @@ func (f *filter) leavesOut(name string, isDir bool) *rule {
 				depth-- // naming the directory is enough to keep its files
 			}
 			if r.reason == reasonIdentity || !f.keeps(names, depth, isDir, r.reason == reasonSecret) {
+				if r.text == openVPNFiles && slices.Contains(f.packaged, exactPath(name)) {
+					continue
+				}
 				return r
 			}
 			isKeptSecret = isKeptSecret || r.reason == reasonSecret
