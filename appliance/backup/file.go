@@ -11,6 +11,7 @@ import (
 
 	"github.com/klauspost/compress/zstd"
 
+	"github.com/lpmos/lpmos/appliance/trust"
 	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/fleet"
 )
@@ -44,6 +45,10 @@ type Info struct {
 	StateSHA256 string `json:"state_sha256,omitempty"` // of the state, as it was before it was packed
 	// RecoveryKeys counts the keys of encrypted machines, which are sealed with the cluster secret.
 	RecoveryKeys int `json:"recovery_keys,omitempty"`
+	// HasSecret says that the backup contains the cluster secret; see WithSecret.
+	HasSecret bool `json:"has_secret,omitempty"`
+
+	secret *trust.Secret
 }
 
 const (

@@ -99,20 +99,21 @@ func checkBackup(r io.ReadSeeker) (info Info, length, head int64, err error) {
 }
 
 func parseHead(line []byte) (Info, error) {
-	var info Info
-	if err := json.Unmarshal(line, &info); err != nil || info.Format != backupFormat || !bytes.HasSuffix(line, []byte("\n")) {
-		return info, fmt.Errorf("%w: the file was not created by lpmos backup", ErrUnusable)
+	var header headerWithSecret
+	info := &header.Info
+	if err := json.Unmarshal(line, &header); err != nil || info.Format != backupFormat || !bytes.HasSuffix(line, []byte("\n")) {
+		return Info{}, fmt.Errorf("%w: the file was not created by lpmos backup", ErrUnusable)
 	}
 	switch {
 	case info.Version > backupVersion:
-		return info, fmt.Errorf("%w: it was %w (format version %d); upgrade lpmos to restore it", ErrUnusable, consensus.ErrNewer, info.Version)
+		return Info{}, fmt.Errorf("%w: it was %w (format version %d); upgrade lpmos to restore it", ErrUnusable, consensus.ErrNewer, info.Version)
 	case info.Version < 1:
-		return info, fmt.Errorf("%w: invalid format version %d", ErrUnusable, info.Version)
+		return Info{}, fmt.Errorf("%w: invalid format version %d", ErrUnusable, info.Version)
 	case info.Encryption != "":
-		return info, fmt.Errorf("%w: unsupported encryption %.40q; use a newer version of lpmos", ErrUnusable, info.Encryption)
+		return Info{}, fmt.Errorf("%w: unsupported encryption %.40q; use a newer version of lpmos", ErrUnusable, info.Encryption)
 	case info.Packing != backupPacking:
-		return info, fmt.Errorf("%w: unsupported compression %.40q; use a newer version of lpmos", ErrUnusable, info.Packing)
+		return Info{}, fmt.Errorf("%w: unsupported compression %.40q; use a newer version of lpmos", ErrUnusable, info.Packing)
 	}
 	info.Bytes, info.SHA256, info.StateSHA256 = 0, "", ""
-	return info, nil
+	return header.info()
 }

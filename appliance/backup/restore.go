@@ -29,12 +29,14 @@ type Restore struct {
 	Passphrase func() (Passphrase, error)
 	Unsealed   bool
 	DataDir    string // of a node that has no log yet
-	// Secret is a file with the secret of the cluster, DIR/trust/secret of any of
-	// its nodes. With it the restored cluster is the same to its nodes and machines.
+	// Secret is a file with the secret of the cluster, DIR/trust/secret of any of its nodes, for a backup that
+	// lacks it. With the secret, the restored cluster is the same to its nodes and machines.
 	Secret string
-	Force  bool // even if a node of the cluster answers
-	By     string
-	Log    *slog.Logger
+	// NewSecret ignores the secret in the backup.
+	NewSecret bool
+	Force     bool // even if a node of the cluster answers
+	By        string
+	Log       *slog.Logger
 }
 
 // Restored is the result of a restore.
@@ -63,7 +65,7 @@ func (r Restore) Run(ctx context.Context) (out Restored, err error) {
 	if err := r.checkGone(ctx, state); err != nil {
 		return Restored{}, err
 	}
-	keys, err := r.keys(state.Cluster())
+	keys, err := r.keys(state.Cluster(), info.secret)
 	if err != nil {
 		return Restored{}, err
 	}
@@ -176,14 +178,18 @@ func (e *StillThere) Error() string {
 }
 
 // keys returns a function that writes the node's identity in the backup's cluster and returns its id,
-// or nil if the cluster gets a new identity.
-func (r Restore) keys(c *fleet.Cluster) (func() (string, error), error) {
+// or nil if the cluster gets a new identity. secret is the backup's, or nil.
+func (r Restore) keys(c *fleet.Cluster, secret *trust.Secret) (func() (string, error), error) {
 	own, err := trust.Load(r.DataDir)
 	have := err == nil
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err
 	}
-	if !have && r.Secret == "" {
+	if r.NewSecret && have {
+		return nil, fmt.Errorf("%s contains the keys of cluster %s; for a new secret, move its trust directory elsewhere", r.DataDir, own.Cluster)
+	}
+	hasSecret := secret != nil || r.Secret != ""
+	if r.NewSecret || (!have && !hasSecret) {
 		return nil, nil
 	}
 	if c == nil {
@@ -192,25 +198,27 @@ func (r Restore) keys(c *fleet.Cluster) (func() (string, error), error) {
 	if have && own.Cluster != c.ID {
 		return nil, fmt.Errorf("%s contains the keys of cluster %s, but the backup is from cluster %s; restore into another directory", r.DataDir, own.Cluster, c.ID)
 	}
-	var secret trust.Secret
+	source, advice := "the secret in the backup", "restore into another directory"
 	if r.Secret != "" {
 		text, err := os.ReadFile(r.Secret)
 		if err != nil {
 			return nil, fmt.Errorf("cannot read the cluster secret: %w", err)
 		}
-		if secret, err = trust.ParseSecret(strings.TrimSpace(string(text))); err != nil {
+		given, err := trust.ParseSecret(strings.TrimSpace(string(text)))
+		if err != nil {
 			return nil, fmt.Errorf("%s: %w; use the trust/secret file from one of the cluster's nodes", r.Secret, err)
 		}
+		secret, source, advice = &given, r.Secret, "omit --secret, or "+advice
 	}
 	if have {
-		if r.Secret != "" && secret != own.Secret {
-			return nil, fmt.Errorf("the cluster secret in %s does not match %s; omit --secret, or restore into another directory", r.DataDir, r.Secret)
+		if hasSecret && *secret != own.Secret {
+			return nil, fmt.Errorf("the cluster secret in %s does not match %s; %s", r.DataDir, source, advice)
 		}
 		return func() (string, error) { return own.Node, nil }, nil
 	}
-	ca, err := trust.OpenCA(c.ID, c.CACert, c.Sealed, secret)
+	ca, err := trust.OpenCA(c.ID, c.CACert, c.Sealed, *secret)
 	if err != nil {
-		return nil, fmt.Errorf("%s is not the secret of cluster %s: %w", r.Secret, c.ID, err)
+		return nil, fmt.Errorf("%s is not the secret of cluster %s: %w", source, c.ID, err)
 	}
 	return func() (string, error) {
 		joining, err := trust.BeginJoin(r.DataDir)
@@ -229,7 +237,7 @@ func (r Restore) keys(c *fleet.Cluster) (func() (string, error), error) {
 		if err != nil {
 			return "", err
 		}
-		id, err := joining.Finish(ca.Certificate(), cert, secret)
+		id, err := joining.Finish(ca.Certificate(), cert, *secret)
 		if err != nil {
 			return "", err
 		}

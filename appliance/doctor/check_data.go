@@ -261,7 +261,7 @@ func (h *Host) certificates(context.Context) Finding {
 		return fail(fix, "%s", problem)
 	}
 	if left := id.CA.NotAfter.Sub(now); left < 180*24*time.Hour {
-		return warn("plan a move to a new cluster with lpmos backup and lpmos restore", "the cluster CA expires on %s", day(id.CA.NotAfter))
+		return warn("plan a move to a new cluster with lpmos backup and lpmos restore --new-secret", "the cluster CA expires on %s", day(id.CA.NotAfter))
 	}
 	ends := id.Certificate().Leaf.NotAfter
 	switch begins := id.Certificate().Leaf.NotBefore; {

@@ -7,6 +7,9 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
 )
 
 // Secret is known only to the nodes of a cluster. It encrypts the keys in the log and in backups.
@@ -70,4 +73,18 @@ func (s Secret) gcm() cipher.AEAD {
 		panic(err) // AES has the block GCM wants
 	}
 	return aead
+}
+
+// LoadSecret reads only the secret in a data directory, so it works even if the node's other keys are damaged.
+func LoadSecret(dataDir string) (Secret, error) {
+	file := filepath.Join(dataDir, dirName, secretFile)
+	text, err := os.ReadFile(file)
+	if err != nil {
+		return Secret{}, err
+	}
+	secret, err := ParseSecret(strings.TrimSpace(string(text)))
+	if err != nil {
+		return Secret{}, fmt.Errorf("%s: %w", file, err)
+	}
+	return secret, nil
 }

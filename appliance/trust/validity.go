@@ -26,7 +26,7 @@ func (id *Identity) CAProblem(dataDir string, now time.Time) (problem, fix strin
 	day := func(t time.Time) string { return t.UTC().Format(time.DateOnly) }
 	// The CA is in the log and cannot be replaced. A restore without the cluster's keys creates a new one.
 	replace := fmt.Sprintf("create a new CA: as root, run lpmos backup lpmos.age, stop all nodes, move %[1]s/raft and "+
-		"%[1]s/trust out of %[1]s, run lpmos restore lpmos.age --data-dir %[1]s, and start this node. Then set BMC "+
+		"%[1]s/trust out of %[1]s, run lpmos restore lpmos.age --new-secret --data-dir %[1]s, and start this node. Then set BMC "+
 		"passwords, webhooks and API tokens again, and join any other nodes again", dataDir)
 	const setClock = "sudo timedatectl set-ntp true"
 	unlessClockIsWrong := "if the system time is wrong, run " + setClock + "; otherwise, " + replace

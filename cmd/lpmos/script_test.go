@@ -88,6 +88,8 @@ func runScripts(t *testing.T, dir string) {
 			"encrypting-image": encryptingImage,
 			"unprepared-image": unpreparedImage,
 
+			"backup-timer": backupTimer,
+
 			"backup": makeBackup,
 			"member": makeMember,
 

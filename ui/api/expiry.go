@@ -72,7 +72,7 @@ func countExpiringCertificates(stats *types.Stats, cluster roster.Status, now ti
 		d := m.Described
 		if m.ID == cluster.Node {
 			add("", "cluster CA", d.AuthorityExpires, caExpiryWarning,
-				"plan a backup and a restore without --secret, which creates a new CA but loses BMC passwords, webhooks and "+
+				"plan a backup and a restore with --new-secret, which creates a new CA but loses BMC passwords, webhooks and "+
 					"API tokens; keep the old cluster secret, which opens the recovery keys")
 		}
 		add(m.ID, "tls_cert of "+m.Name, d.TLSCertExpires, expiryWarning, "renew the certificate; the node reloads it automatically")

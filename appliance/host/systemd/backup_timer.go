@@ -23,7 +23,8 @@ const BackupsKept = 14
 // backupMark tells these units from an admin's own. The package's prerm looks for it too.
 const backupMark = "# Written by lpmos setup."
 
-// backupService deletes old backups only after a new one has succeeded.
+// backupService deletes old backups only after a new one has succeeded. It runs as root and without a sandbox,
+// because the backup gets the cluster secret from the data directory.
 const backupService = backupMark + ` Use systemctl edit to change it.
 [Unit]
 Description=LPMOS backup

@@ -1,6 +1,7 @@
 package hostcmd
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -23,6 +24,8 @@ import (
 // BackupWork is the cost of one passphrase attempt. Tests lower it.
 var BackupWork = backup.Work
 
+const lacksSecret = "the backup lacks the cluster secret, which a restore needs for recovery keys, BMC passwords and webhooks"
+
 func BackupCommand(node *cli.Node) *cobra.Command {
 	var force bool
 	var keep string
@@ -31,9 +34,9 @@ func BackupCommand(node *cli.Node) *cobra.Command {
 		Long: "Saves machines, tasks, image metadata, nodes and the audit log to a single file.\n\n" +
 			"The backup is encrypted and cannot be restored without its passphrase. Store the two separately. You\n" +
 			"are prompted for the passphrase unless you set --passphrase-file or LPMOS_PASSPHRASE_FILE.\n\n" +
-			"The backup does not include image data or the cluster secret. The secret is the file\n" +
-			"trust/secret in the data directory of any node. Keep a copy of it elsewhere, so that a restored\n" +
-			"cluster has the same identity and can read the recovery keys of encrypted machines.\n\n" +
+			"A backup that is made on a node, as root, contains the cluster secret. Its passphrase therefore protects the\n" +
+			"recovery keys, BMC passwords, webhooks and the cluster's CA. To restore those from a backup that is made\n" +
+			"elsewhere, you also need the file trust/secret from a node's data directory. No backup includes image data.\n\n" +
 			"A node without quorum backs up its local copy of the state and marks the backup as\n" +
 			"unconfirmed.\n\n" +
 			"To schedule a daily backup, run lpmos setup --backup-dir DIR on a node.",
@@ -47,6 +50,10 @@ func BackupCommand(node *cli.Node) *cobra.Command {
 			if err != nil {
 				return err
 			}
+			if !info.HasSecret && !c.Local() {
+				_, _ = fmt.Fprintln(cli.Notes(cmd), "warning:", lacksSecret+"; run sudo lpmos backup on a node, "+
+					"or keep a copy of trust/secret from a node's data directory")
+			}
 			if info.Unconfirmed {
 				warnUnconfirmed(cmd, c)
 			}
@@ -54,8 +61,12 @@ func BackupCommand(node *cli.Node) *cobra.Command {
 				cli.Row(w, "backup", args[0], cli.Size(uint64(info.Bytes)))
 				ShowBackup(w, info)
 				if info.RecoveryKeys > 0 {
-					cli.Row(w, "recovery keys", fmt.Sprintf("%d, sealed: reading them needs the cluster secret, which is not in the backup; "+
-						"keep a copy of trust/secret from a node's data directory", info.RecoveryKeys))
+					cli.Row(w, "recovery keys", info.RecoveryKeys)
+				}
+				if info.HasSecret {
+					cli.Row(w, "cluster secret", "included: the passphrase protects all of the cluster's secrets")
+				} else {
+					cli.Row(w, "cluster secret", "not included")
 				}
 				cli.Row(w, "sha256", info.SHA256)
 			})
@@ -96,6 +107,7 @@ type BackupFile struct {
 	Passphrase func() (backup.Passphrase, error)
 
 	beforeRename func(backup.Info) error // may be nil
+	warn         func(string)            // may be nil
 }
 
 // reportTimeout limits a report to the node, which is also sent after Ctrl-C.
@@ -110,6 +122,21 @@ func reportFailure(ctx context.Context, c *client.Client, id string) error {
 		return fmt.Errorf("lpmos status may still count this backup: %v", err)
 	}
 	return nil
+}
+
+// addSecret adds the cluster secret if this is the node's host. A backup without it is better than none.
+func (b BackupFile) addSecret(plain []byte, c *client.Client) []byte {
+	if !c.Local() {
+		return plain
+	}
+	complete, err := backup.WithSecret(plain, c.DataDir())
+	if err == nil {
+		return complete
+	}
+	if b.warn != nil {
+		b.warn(lacksSecret + ": " + err.Error())
+	}
+	return plain
 }
 
 // Fetch writes the backup under a temporary name, reads it as a restore would, and only then renames
@@ -146,15 +173,18 @@ func (b BackupFile) Fetch(ctx context.Context, c *client.Client) (info backup.In
 			err = errors.Join(err, reportFailure(ctx, c, id))
 		}
 	}()
+	var plain bytes.Buffer
+	id, err = c.DownloadBackup(ctx, &plain)
+	if err != nil {
+		return info, err
+	}
+	contents := b.addSecret(plain.Bytes(), c)
 	out, err := backup.Encrypt(part, pass, b.Work)
 	if err != nil {
 		return info, fmt.Errorf("cannot write backup: %w", err)
 	}
-	id, err = c.DownloadBackup(ctx, out)
-	if err != nil {
-		return info, err
-	}
-	if err := out.Close(); err != nil {
+	_, err = out.Write(contents)
+	if err := cmp.Or(err, out.Close()); err != nil {
 		return info, fmt.Errorf("cannot write backup: %w", err)
 	}
 	if info, _, err = backup.Read(part, func() (backup.Passphrase, error) { return pass, nil }, false); err != nil {

@@ -15,12 +15,17 @@ import (
 )
 
 // fetchAndRotate is Fetch if keep is empty. Otherwise, it also deletes old backups, and reports a problem to the
-// node, because nobody reads a timer's output. Any successful backup ends that problem.
+// node, because nobody reads a timer's output. Any complete backup ends that problem.
 func (b BackupFile) fetchAndRotate(cmd *cobra.Command, c *client.Client, keep string) (backup.Info, error) {
+	var warnings []string
+	b.warn = func(text string) {
+		warnings = append(warnings, text)
+		_, _ = fmt.Fprintln(cli.Notes(cmd), "warning:", text)
+	}
 	if keep == "" {
 		info, err := b.Fetch(cmd.Context(), c)
 		if err == nil {
-			reportResult(cmd.Context(), c, "")
+			reportResult(cmd.Context(), c, strings.Join(warnings, "; "))
 		}
 		return info, err
 	}
@@ -30,11 +35,11 @@ func (b BackupFile) fetchAndRotate(cmd *cobra.Command, c *client.Client, keep st
 	}
 	info, problem, err := b.rotate(cmd.Context(), c, count)
 	if err != nil {
-		problem = "failed: " + strings.ReplaceAll(err.Error(), "\n", "; ")
+		warnings = []string{"failed: " + strings.ReplaceAll(err.Error(), "\n", "; ")}
 	} else if problem != "" {
-		_, _ = fmt.Fprintln(cli.Notes(cmd), "warning:", problem)
+		b.warn(problem)
 	}
-	reportResult(cmd.Context(), c, problem)
+	reportResult(cmd.Context(), c, strings.Join(warnings, "; "))
 	return info, err
 }
 

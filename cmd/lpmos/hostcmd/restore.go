@@ -22,16 +22,20 @@ func RestoreCommand(node *cli.Node) *cobra.Command {
 		Long: "Creates a data directory from a backup. The restored node starts as a single-node cluster, and all\n" +
 			"other nodes must rejoin with empty data directories. Restoring invalidates all sessions, API tokens\n" +
 			"and unused approvals.\n\n" +
-			"With --secret, the cluster keeps its identity. Otherwise, the node generates a new identity on first\n" +
-			"startup, which invalidates join tokens and loses the stored BMC passwords, webhooks and SSO client secret.\n" +
-			"Recovery keys are kept, but reading them still needs the old secret.\n\n" +
+			"A backup that was made on a node contains the cluster secret, so the cluster keeps its identity and all\n" +
+			"of its secrets. For any other backup, use --secret. Without the secret, or with --new-secret, the node\n" +
+			"generates a new identity on first startup, which invalidates join tokens and loses the stored BMC passwords,\n" +
+			"webhooks and SSO client secret. Recovery keys are kept, but reading them still needs the old secret.\n\n" +
 			"Backups do not include images. Import them again, or first copy the images directory from the old\n" +
 			"data directory into the new one. Images that the backup does not know are kept; see\n" +
 			"lpmos image unregistered.",
-		Example: "  sudo lpmos restore lpmos.age --data-dir /var/lib/lpmos --secret secret",
+		Example: "  sudo lpmos restore lpmos.age --data-dir /var/lib/lpmos",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if r.DataDir == "" {
 				return &cli.UsageError{Err: errors.New("specify the directory to restore into with --data-dir")}
+			}
+			if r.NewSecret && r.Secret != "" {
+				return &cli.UsageError{Err: errors.New("specify either --secret or --new-secret, not both")}
 			}
 			privateUmask()
 			r.File, r.Log = args[0], errorLog(cmd)
@@ -43,6 +47,10 @@ func RestoreCommand(node *cli.Node) *cobra.Command {
 			if err != nil {
 				return hintForce(err)
 			}
+			withOldSecret := "restore with --secret"
+			if done.HasSecret {
+				withOldSecret = "restore without --new-secret"
+			}
 			if node.JSON && done.NewIdentity && done.RecoveryKeys > 0 {
 				_, _ = fmt.Fprintln(cli.Notes(cmd), "warning: the recovery keys are kept, but reading them needs the old cluster secret")
 			}
@@ -52,10 +60,10 @@ func RestoreCommand(node *cli.Node) *cobra.Command {
 				cli.Row(w, "node", done.NodeID+", in a single-node cluster")
 				if done.NewIdentity {
 					cli.Row(w, "identity", "new: the cluster gets a new CA")
-					cli.Row(w, "lost", "BMC passwords, webhooks and the SSO client secret (set them again, or restore with --secret)")
+					cli.Row(w, "lost", "BMC passwords, webhooks and the SSO client secret (set them again, or "+withOldSecret+")")
 					if done.RecoveryKeys > 0 {
 						cli.Row(w, "recovery keys", fmt.Sprintf("%d kept, but sealed: reading them needs the old cluster secret; "+
-							"restore with --secret, or run lpmos machine recovery-key MACHINE --secret FILE", done.RecoveryKeys))
+							"%s, or run lpmos machine recovery-key MACHINE --secret FILE", done.RecoveryKeys, withOldSecret))
 					}
 					if done.NewFirmwareCA {
 						cli.Row(w, "firmware", "machines that boot over HTTPS need the new certificate: lpmos firmware-ca")
@@ -69,7 +77,8 @@ func RestoreCommand(node *cli.Node) *cobra.Command {
 			})
 		}}
 	cmd.Flags().StringVar(&r.DataDir, "data-dir", "", "data directory (`DIR`) to restore into")
-	cmd.Flags().StringVar(&r.Secret, "secret", "", "keep the cluster identity by using the cluster secret in this `FILE` (trust/secret from any node)")
+	cmd.Flags().StringVar(&r.Secret, "secret", "", "use the cluster secret in this `FILE` (trust/secret from any node), for a backup that lacks it")
+	cmd.Flags().BoolVar(&r.NewSecret, "new-secret", false, "ignore the secret in the backup, and give the cluster a new secret and CA")
 	cmd.Flags().BoolVar(&r.Force, "force", false, "restore even if a node of the cluster is still running")
 	cmd.Flags().BoolVar(&r.Unsealed, "unencrypted", false, "accept an unencrypted backup from an older lpmos")
 	pass.add(cmd)

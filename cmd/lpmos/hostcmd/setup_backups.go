@@ -79,11 +79,10 @@ func scheduleBackups(cmd *cobra.Command, dir string) error {
 		"A backup is made every day, and the newest %d are kept. Unless that directory is\n"+
 		"mounted from another host, copy it off this host regularly.\n\n"+
 		"A restore also needs these. Copy them off this host now, apart from the backups:\n\n"+
-		"  %-29s decrypts the backups\n"+
-		"  %-29s keeps the cluster's identity and BMC passwords\n"+
+		"  %-29s decrypts the backups, with all secrets in them\n"+
 		"  %-29s the node's configuration\n"+
 		"  %-29s backups do not contain them\n\n",
-		timer.Dir, systemd.BackupsKept, timer.Passphrase, filepath.Join(dataDir, "trust", "secret"), cli.DefaultConfig,
+		timer.Dir, systemd.BackupsKept, timer.Passphrase, cli.DefaultConfig,
 		"your image files")
 	return nil
 }

@@ -51,6 +51,7 @@ func backUpBeforeUpgrade(cmd *cobra.Command, timer systemd.BackupTimer) error {
 	name := "before-upgrade-" + time.Now().UTC().Format("2006-01-02-150405") + ".age"
 	b := BackupFile{File: filepath.Join(timer.Dir, name), Work: BackupWork,
 		Passphrase: func() (backup.Passphrase, error) { return readPassphrase(timer.Passphrase) }}
+	b.warn = func(text string) { _, _ = fmt.Fprintln(cli.Notes(cmd), "warning:", text) }
 	if _, err := b.Fetch(cmd.Context(), client.AtTheNode(dataDir)); err != nil {
 		return fmt.Errorf("no backup was made before the upgrade: %w", err)
 	}

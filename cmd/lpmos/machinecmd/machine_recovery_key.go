@@ -30,7 +30,7 @@ func machineRecoveryKey(node *cli.Node) *cobra.Command {
 			"If the output is piped, it has only the current key. A terminal and --json also get the keys of " +
 			"earlier installs that may still be on a disk.",
 		Example: `  lpmos machine recovery-key web-01
-  # After a restore without --secret, use the old cluster's secret
+  # After a restore with a new secret, use the old cluster's secret
   lpmos machine recovery-key web-01 --secret old-secret`,
 		RunE: node.With(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			secret, err := readClusterSecret(secretFile)

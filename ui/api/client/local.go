@@ -55,6 +55,14 @@ func DialAtTheNode(dataDir string) func(ctx context.Context, network, address st
 // Local reports whether the client uses a node's local socket.
 func (c *Client) Local() bool { return c.local }
 
+// DataDir returns the data directory whose socket the client uses, or "" if it is not local.
+func (c *Client) DataDir() string {
+	if !c.local {
+		return ""
+	}
+	return filepath.Dir(c.name)
+}
+
 // LoginLink is the URL that signs a browser in. The code is in the fragment, which browsers do not
 // send.
 func LoginLink(dashboard, code string) string {

@@ -55,7 +55,7 @@ function restoreCard() {
   return card({ title: 'Also required for a restore', says: ['These are not in the backup, so store them separately. ', manual('runbook#restore', 'How to restore')] },
     facts([
       ['Passphrase', 'The backup cannot be opened without it.'],
-      ['Cluster secret', 'The file trust/secret in any node’s data directory. Without it, a restored cluster gets a new identity and loses its BMC passwords and webhooks.'],
+      ['Cluster secret', 'The file trust/secret in any node’s data directory. Without it, a download from this page restores no recovery keys, BMC passwords or webhooks. Daily backups and sudo lpmos backup on a node include it.'],
       ['Configuration', 'The file /etc/lpmos/lpmos.yaml from each node.'],
       ['Images', 'The original images and boot profile files, or a copy of a node’s images directory.'],
     ]));
@@ -84,6 +84,7 @@ function askForPassphrase(result) {
     title: 'Download a backup', button: 'Download', save,
     body: [
       h('p', null, 'The passphrase is not stored and cannot be recovered. The download is recorded in the audit log.'),
+      h('p', null, 'This backup lacks the cluster secret, which a restore needs for recovery keys, BMC passwords and webhooks.'),
       field('passphrase', 'Passphrase', passphrase, 'At least 12 characters, for example four random words.'),
       field('repeated', 'Confirm passphrase', repeated),
       progress,
