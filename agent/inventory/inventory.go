@@ -1,8 +1,8 @@
 // Package inventory finds out what a machine is: processor, memory modules,
 // disks and what is on them, network cards, firmware, management controller.
 //
-// It reads /proc, /sys, the SMBIOS tables, the first and last sectors of disks
-// and their bootloaders, with no help from other programs, and writes nothing. Every string
+// It reads /proc, /sys, the SMBIOS tables, the first and last sectors of disks, their
+// bootloaders and samples of blank ones, with no help from other programs, and writes nothing. Every string
 // comes from firmware and is cleaned and capped before it is passed on.
 package inventory
 
@@ -39,8 +39,8 @@ type Options struct {
 	Drives *Drives
 	// Probe takes the place of what is below Root, if it is not nil.
 	Probe Probe
-	// OnlyDisks skips the BMC and the NICs, which can take seconds. The rest is still read, because its size decides
-	// how much of the disks' contents is reported.
+	// OnlyDisks skips the BMC, the NICs and the samples, which can take seconds. The rest is still read, because its
+	// size decides how much of the disks' contents is reported.
 	OnlyDisks bool
 }
 
@@ -67,6 +67,9 @@ func Collect(o Options) wire.Inventory {
 		inv.BMC = m.bmc(tables)
 	}
 	disks, answers := m.disks(o.Drives)
+	if !o.OnlyDisks {
+		m.sampleBlank(disks)
+	}
 	inv.Disks, inv.Detached = disks, m.detached(answers)
 	inv.SBATLevel = m.level
 	inv.SecureBootKeys = m.secureBootKeys()

@@ -26,6 +26,8 @@ type Probe interface {
 	BMC() (bmc ipmi.BMC, done func(), err error)
 	// Stored reads what is on a disk.
 	Stored(d wire.Disk) Stored
+	// Residue samples a disk. It is called for several disks at once.
+	Residue(d wire.Disk) wire.Residue
 	// HoldsSeed reports whether the disc in an optical drive contains first-boot data.
 	HoldsSeed(drive string, size int64) bool
 }
@@ -104,6 +106,16 @@ func (l Linux) Stored(d wire.Disk) Stored {
 	d.Contents = Contents(f, size, d.LogicalSector)
 	return Stored{Contents: d.Contents, Seeds: Seeds(f, size, d.Contents), Arrays: Arrays(f, d), UUIDs: UUIDs(f, d),
 		Bootloaders: Bootloaders(f, d)}
+}
+
+// Residue implements Probe.
+func (l Linux) Residue(d wire.Disk) wire.Residue {
+	f, err := os.Open(l.Path("dev/" + d.Name))
+	if err != nil {
+		return wire.ResidueUnknown
+	}
+	defer func() { _ = f.Close() }()
+	return Residue(f, d)
 }
 
 // HoldsSeed implements Probe.

@@ -248,6 +248,9 @@ func (r *recorder) Stored(d wire.Disk) inventory.Stored {
 	return stored
 }
 
+// Residue reads nothing: samples say nothing about the hardware.
+func (*recorder) Residue(wire.Disk) wire.Residue { return "" }
+
 func (r *recorder) HoldsSeed(drive string, size int64) bool {
 	holds := r.machine.Probe.HoldsSeed(drive, size)
 	r.note(func(a *Answers) { a.disk(drive).HoldsSeed = holds })

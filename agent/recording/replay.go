@@ -70,12 +70,14 @@ func (p player) Bytes(name string, limit int) []byte {
 	return bytes.Clone(data[:min(len(data), limit)])
 }
 
-func (p player) Arch() string                         { return p.answers.Arch }
-func (p player) List(name string) []string            { return slices.Clone(p.answers.Dirs[key(name)]) }
-func (p player) Resolve(name string) string           { return p.answers.Resolved[key(name)] }
-func (p player) Exists(name string) bool              { return p.answers.Present[key(name)] }
-func (p player) Card(name string) inventory.Card      { return p.card(name).Card }
-func (p player) commonSpeed(card string) int          { return p.card(card).CommonSpeed }
+func (p player) Arch() string                    { return p.answers.Arch }
+func (p player) List(name string) []string       { return slices.Clone(p.answers.Dirs[key(name)]) }
+func (p player) Resolve(name string) string      { return p.answers.Resolved[key(name)] }
+func (p player) Exists(name string) bool         { return p.answers.Present[key(name)] }
+func (p player) Card(name string) inventory.Card { return p.card(name).Card }
+func (p player) commonSpeed(card string) int     { return p.card(card).CommonSpeed }
+func (player) Residue(wire.Disk) wire.Residue    { return "" }
+
 func (p player) HoldsSeed(drive string, _ int64) bool { return p.disk(drive).HoldsSeed }
 
 // Link knows none outside sys, so that a walk up the tree ends whatever the file says.

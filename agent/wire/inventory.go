@@ -47,7 +47,10 @@ type Inventory struct {
 }
 
 // InventoryVersion is the version of agents of this build.
-const InventoryVersion = 5
+const InventoryVersion = 6
+
+// VersionSamples is the first version that reports Disk.Residue.
+const VersionSamples = 6
 
 // System identifies the computer as SMBIOS types 1, 2 and 3 give it.
 type System struct {
@@ -133,9 +136,20 @@ type Disk struct {
 	UUIDs []VolumeUUIDs `json:"uuids,omitempty"`
 	// RevokedBootloaders are those on the disk that Inventory.SBATLevel revokes. They are no part of Contents.
 	RevokedBootloaders []RevokedBootloader `json:"revoked_bootloaders,omitempty"`
+	// Residue is set only if Contents is blank, and is no part of it.
+	Residue Residue `json:"residue,omitempty"`
 	// Erasing is nil if there is nothing to say.
 	Erasing *EraseOffer `json:"erasing,omitempty"`
 }
+
+// Residue is what samples across a blank disk have shown. From VersionSamples on, "" means that all were zeros.
+type Residue string
+
+// The values are stored.
+const (
+	ResidueFound   Residue = "found"
+	ResidueUnknown Residue = "unknown" // the samples could not be read, or not in time
+)
 
 // ID returns the identity of the disk. Virtual disks often have neither a serial
 // number nor a WWN; the place where they are attached stands in for both.

@@ -89,7 +89,7 @@ func (s *State) caveatInReport(e *EraseCertificate, m *Machine) (gravest *Caveat
 			continue
 		}
 		found[erased.DiskID] = true
-		if isWrittenAfter(erased.Command, d.Contents) {
+		if erased.isContradictedBy(d) {
 			note(CaveatWritten, d.ID())
 		}
 		if !isOwn {
@@ -102,6 +102,12 @@ func (s *State) caveatInReport(e *EraseCertificate, m *Machine) (gravest *Caveat
 		}
 	}
 	return gravest
+}
+
+// isContradictedBy reports whether a report shows a write after the erase. Only an overwrite is known to leave zeros
+// throughout, so samples say nothing about other commands.
+func (d *CertifiedDisk) isContradictedBy(now wire.Disk) bool {
+	return isWrittenAfter(d.Command, now.Contents) || (d.Command == wire.CommandOverwrite && now.Residue == wire.ResidueFound)
 }
 
 // caveatInRecord finds what a machine's record still shows of the time since an erase. It stands in for the

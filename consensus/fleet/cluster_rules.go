@@ -58,6 +58,7 @@ func (b RaiseEpoch) apply(s *State, c Command) (any, error) {
 		}
 	}
 	s.endPoolApprovals()
+	s.forgetSamples()
 	s.suspendExpiries(c)
 	s.completeCreations()
 	s.dropPowerRequests(c)

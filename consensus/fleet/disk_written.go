@@ -15,6 +15,10 @@ import (
 // writtenDisk is an entry of that list.
 type writtenDisk struct {
 	Key string `json:"key"`
+	// HeldData says that a report has shown data on the disk. Otherwise, it has only been exposed to writes.
+	HeldData bool `json:"held_data,omitempty"`
+	// Encrypted is set while the disk holds nothing but that install.
+	Encrypted *encryptedInstall `json:"encrypted,omitempty"`
 }
 
 // diskKey identifies a disk in any machine. A disk without a serial or WWN is identified by its machine's first MAC.
@@ -43,23 +47,75 @@ func (s *State) isWritten(m *Machine, id wire.DiskID) bool {
 	return s.writtenDisks[diskKey(id, m.IDs.MACs)] != nil || s.writtenDisks[id.WWN] != nil
 }
 
-// emptyDisks returns the disks that are known to hold no data. Looking blank is not enough: a quick erase does that too.
-func (s *State) emptyDisks(m *Machine) (empty []wire.DiskID) {
-	// An allocation lists every disk as written in advance, although a pool hands out only clean machines.
-	isUnusedAllocation := m.Allocation() != nil && m.Inventory != nil && m.LastBoot == nil && !m.IsUsed()
-	for _, d := range m.localDisks() {
-		isClean := s.isClean(m, d) || (isUnusedAllocation && s.isCertifiedOrNew(m, d))
-		if isClean && d.Contents.Blank() {
-			empty = append(empty, d.ID())
-		}
+// historyOf returns a copy of a disk's entry, or a new one if the disk is not on the list.
+func (s *State) historyOf(id wire.DiskID, macs []string) writtenDisk {
+	key := diskKey(id, macs)
+	if entry := s.writtenDisks[key]; entry != nil {
+		return *entry
 	}
-	return empty
+	return writtenDisk{Key: key}
+}
+
+func (s *State) putHistory(entry writtenDisk) {
+	hasRoom := s.writtenDisks[entry.Key] != nil || len(s.writtenDisks) < maxWrittenDisks
+	if entry.Key != "" && hasRoom {
+		s.writtenDisks[entry.Key] = &entry
+	}
 }
 
 func (s *State) markWritten(id wire.DiskID, macs []string) {
-	key := diskKey(id, macs)
-	if key != "" && s.writtenDisks[key] == nil && len(s.writtenDisks) < maxWrittenDisks {
-		s.writtenDisks[key] = &writtenDisk{Key: key}
+	if s.writtenDisks[diskKey(id, macs)] == nil {
+		s.putHistory(s.historyOf(id, macs))
+	}
+}
+
+// showsData reports whether a disk of m's inventory holds anything but what its last erase has left.
+func (s *State) showsData(m *Machine, d wire.Disk) bool {
+	if !isRecognised(d.Contents) && len(d.Contents.Signatures) == 0 && d.Residue != wire.ResidueFound {
+		return false
+	}
+	_, erased := s.lastEraseOf(m, d)
+	return erased == nil || erased.isContradictedBy(d)
+}
+
+// noteContents adds m's inventory to the history of its disks.
+func (s *State) noteContents(m *Machine) {
+	for _, d := range m.localDisks() {
+		was := s.historyOf(d.ID(), m.IDs.MACs)
+		now := was
+		if d.Contents.Unreadable == "" && !was.Encrypted.isOn(d) {
+			now.Encrypted = nil
+		}
+		if !was.HeldData && s.showsData(m, d) {
+			now.HeldData = true
+			s.requireEraseOfDisk(now.Key)
+		}
+		if now != was {
+			s.putHistory(now)
+		}
+	}
+}
+
+// requireEraseOfDisk calls requireErase for the members that were approved with a disk, wherever it is now.
+func (s *State) requireEraseOfDisk(key string) {
+	for _, p := range s.MachinePools() {
+		for _, m := range s.Members(p) {
+			isThis := func(id wire.DiskID) bool { return diskKey(id, m.IDs.MACs) == key }
+			if slices.ContainsFunc(m.Membership.Disks, isThis) {
+				s.requireErase(m)
+			}
+		}
+	}
+}
+
+// forgetSamples follows a restore, since any disk may have been written to after the backup.
+func (s *State) forgetSamples() {
+	for _, old := range s.Machines() {
+		if old.Sampled {
+			m := *old
+			m.Sampled = false
+			s.putMachine(&m, EventMachine)
+		}
 	}
 }
 
@@ -82,6 +138,10 @@ func (s *State) followWrites(c Command, events []Event) {
 		m, t := s.machines[ev.MachineID], ev.Task
 		if m == nil || ev.Type == EventProgress {
 			continue
+		}
+		if s.level >= LevelHistory && ev.Type == EventHardware {
+			s.noteContents(m)
+			m = s.machines[m.ID]
 		}
 		startsTask := starts && t != nil && t.Status == wire.StatusInstalling
 		bootsProfile := takesBoot && m.LastBoot != nil && m.LastBoot.ID == taken.ID

@@ -12,6 +12,9 @@ func (s *State) CheckFeatures(b Body) error {
 			return err
 		}
 	}
+	if approval, ok := b.(ApprovePool); ok && s.takesBlankForNew(approval) {
+		return s.CheckLevel(LevelHistory, "add a machine that was never erased to a pool")
+	}
 	if settingsIn(b).SkipClear {
 		return s.CheckLevel(LevelDefaults, "use --skip-clear")
 	}

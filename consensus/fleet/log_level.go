@@ -68,6 +68,7 @@ func (b RaiseLevel) apply(s *State, c Command) (any, error) {
 			s.adoptIDsOfLevel4()
 		}
 		reachesHosts := s.level < LevelHosts && b.Level >= LevelHosts
+		reachesHistory := s.level < LevelHistory && b.Level >= LevelHistory
 		reachesVerified := s.level < LevelVerified && b.Level >= LevelVerified
 		if s.level < LevelOutages && b.Level >= LevelOutages {
 			s.adoptOutagesOfLevel8(c)
@@ -79,6 +80,9 @@ func (b RaiseLevel) apply(s *State, c Command) (any, error) {
 		}
 		if reachesVerified {
 			s.adoptBootloadersOfLevel6()
+		}
+		if reachesHistory {
+			s.adoptDisksOfLevel10()
 		}
 		if s.level >= LevelConsent {
 			s.moveAssignedIntoRecords()

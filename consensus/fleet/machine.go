@@ -39,6 +39,8 @@ type Machine struct {
 	InventoryHash string          `json:"inventory_hash,omitempty"`
 	// InventoryRevision counts its changes, which all go through State.setInventory.
 	InventoryRevision uint64 `json:"inventory_revision,omitempty"`
+	// Sampled says that the blank disks in Inventory were sampled, and that the cluster has not been restored since.
+	Sampled bool `json:"sampled,omitempty"`
 	// Classification came with Inventory. It is nil if that was reported below LevelHosts.
 	Classification *Classification `json:"classification,omitempty"`
 

@@ -100,6 +100,9 @@ func (b ReportMachine) tidied(level int) (ReportMachine, IDs) {
 	if level < LevelVerified {
 		b.Inventory = withoutLevel7Facts(b.Inventory)
 	}
+	if level < LevelHistory {
+		b.Inventory = withoutResidue(b.Inventory)
+	}
 	ids := b.Classification.ids(&b.Inventory)
 	if level < LevelPlans {
 		b.Inventory, ids = withoutDeviceFacts(b.Inventory), idsOfLevel4(b.Inventory)
@@ -131,6 +134,7 @@ func (s *State) takeReport(m *Machine, b ReportMachine, ids IDs, at time.Time) {
 	}
 	s.replaceGuessedNIC(m, b.MAC)
 	s.setInventory(m, &b.Inventory)
+	m.Sampled = s.level >= LevelHistory && b.Inventory.Version >= wire.VersionSamples
 	m.Classification = b.Classification
 	m.InventoryHash = s.hashOf(m)
 	s.inheritFailedDisks(m)

@@ -35,8 +35,8 @@ func TestAnEncryptedInstallClearsAUsedDisk(t *testing.T) {
 		clears   bool
 	}{
 		"new":               {},
-		"encrypted":         {contents: wire.Contents{Table: "gpt", Local: []string{"luks"}}},
-		"one LUKS volume":   {contents: wire.Contents{Signatures: []string{"luks"}}},
+		"encrypted":         {wire.Contents{Table: "gpt", Local: []string{"luks"}}, true},
+		"one LUKS volume":   {wire.Contents{Signatures: []string{"luks"}}, true},
 		"unrecognized data": {wire.Contents{Signatures: []string{wire.UnknownData}}, true},
 		"an OS":             {withDebian(sda()).Contents, true},
 		"a filesystem":      {usedDiskA().Contents, true},
@@ -91,7 +91,6 @@ func TestAClearIsNeverSkippedSilently(t *testing.T) {
 	_, _, err := r.apply(r.command(r.finish("t1", nil)))
 	wantSame(t, "completing without the clear", ErrorCode(err), Conflict)
 	r.must(r.finishErase("t1"))
-	wantSame(t, "the reinstall clears", r.plansClear(encrypted), false)
 }
 
 func TestSkipClearHoldsForOneRequest(t *testing.T) {

@@ -35,7 +35,7 @@ func (s *State) planInput(m *Machine, spec Spec, img *Image) planning.Input {
 	in.Advice.CannotStoreKeys = s.level < LevelVerified
 	in.Advice.CannotClear = s.level < LevelDefaults
 	if m != nil && img != nil && wire.AsksForEncryption(img.Facts) {
-		in.Advice.EmptyDisks = s.emptyDisks(m)
+		in.Advice.NeedNoClear = s.disksNeedingNoClear(m)
 	}
 	return in
 }

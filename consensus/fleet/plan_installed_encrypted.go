@@ -42,9 +42,13 @@ func (s *State) sameEncryptedInstall(shown, found wire.Contents, m *Machine) boo
 	if s.level < LevelVerified || !planning.IsEncrypted(found) {
 		return false
 	}
-	isSeed := func(p wire.Partition) bool { return p.Label == seedName && p.SizeBytes <= planning.SeedBytes }
-	shown.Partitions = slices.DeleteFunc(slices.Clone(shown.Partitions), isSeed)
-	found.Partitions = slices.DeleteFunc(slices.Clone(found.Partitions), isSeed)
+	shown.Partitions = withoutEncryptedSeed(shown.Partitions)
+	found.Partitions = withoutEncryptedSeed(found.Partitions)
 	shown.OS = found.OS
 	return sameInstall(shown, found, m)
+}
+
+func withoutEncryptedSeed(all []wire.Partition) []wire.Partition {
+	isSeed := func(p wire.Partition) bool { return p.Label == seedName && p.SizeBytes <= planning.SeedBytes }
+	return slices.DeleteFunc(slices.Clone(all), isSeed)
 }

@@ -2,6 +2,7 @@ package fleet
 
 import (
 	"cmp"
+	"slices"
 
 	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/quirks"
@@ -27,6 +28,9 @@ func (k keeper) Make(in planning.Input) (wire.Plan, error) {
 	if in.Approved == nil || err == nil && fresh.Hash() == in.Approved.Hash() {
 		return fresh, err
 	}
+	if err == nil && k.leavesKnownData(in, &fresh) {
+		return fresh, nil
+	}
 	if kept := k.keepReviewedDisks(in, &fresh, err); kept != nil {
 		return *kept, nil
 	}
@@ -37,6 +41,15 @@ func (k keeper) Make(in planning.Input) (wire.Plan, error) {
 		return *kept, nil
 	}
 	return fresh, err
+}
+
+// leavesKnownData reports whether the approved plan skips the clear of a blank disk that has turned out to be used.
+func (k keeper) leavesKnownData(in planning.Input, fresh *wire.Plan) bool {
+	return slices.ContainsFunc(in.Machine.Inventory.Disks, func(d wire.Disk) bool {
+		isSkipped := slices.Contains(fresh.Cleared(), d.ID()) && !slices.Contains(in.Approved.Cleared(), d.ID())
+		isUsed := d.Residue == wire.ResidueFound || k.before.historyOf(d.ID(), in.Machine.MACs).HeldData
+		return isSkipped && d.Contents.Blank() && isUsed
+	})
 }
 
 // keep returns the approved plan for the machine as it is now, or nil if the machine has changed in a way that
@@ -52,6 +65,8 @@ func (k keeper) keep(in planning.Input, fresh *wire.Plan, refused error) *wire.P
 	}
 	earlier := in
 	earlier.Machine = old.ForPlanner()
+	// A disk that now needs a clear is a change. One that no longer needs it is none: the approved clear does no harm.
+	earlier.Advice.NeedNoClear = slices.Concat(in.Advice.NeedNoClear, k.before.disksNeedingNoClear(old))
 	if quirks.Current().SameHardware(old.Inventory, in.Machine.Inventory) {
 		// The reports may have been classified with different lists, which is no change of the machine.
 		earlier.Machine.InventoryHash = in.Machine.InventoryHash

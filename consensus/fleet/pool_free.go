@@ -32,18 +32,31 @@ func (s *State) isClean(m *Machine, d wire.Disk) bool {
 
 // isCertifiedOrNew is isClean without regard to the list of written disks.
 func (s *State) isCertifiedOrNew(m *Machine, d wire.Disk) bool {
-	isNew := d.Contents.Blank()
+	e, erased := s.lastEraseOf(m, d)
+	switch {
+	case erased != nil:
+		// A report is planned for before it gives the certificate its warning.
+		return s.vouchesFor(e, erased) && (s.level < LevelHistory || !erased.isContradictedBy(d))
+	case s.latestCertificate(m) != nil, !d.Contents.Blank():
+		return false
+	}
+	return s.level < LevelHistory || (m.Sampled && d.Residue == "")
+}
+
+// lastEraseOf returns the newest certificate that lists a disk as erased, and its entry. Both may be nil.
+func (s *State) lastEraseOf(m *Machine, d wire.Disk) (*EraseCertificate, *CertifiedDisk) {
 	for _, e := range slices.Backward(s.certificatesNear(m)) {
-		isOwn := s.IsCertificateOf(e, m)
-		erased := findCertified(e.Erased, d.ID(), isOwn)
+		erased := findCertified(e.Erased, d.ID(), s.IsCertificateOf(e, m))
 		if erased != nil {
-			return s.vouchesFor(e, erased)
-		}
-		if isOwn {
-			isNew = false
+			return e, erased
 		}
 	}
-	return isNew
+	return nil, nil
+}
+
+func (s *State) wasNeverErased(m *Machine, d wire.Disk) bool {
+	_, erased := s.lastEraseOf(m, d)
+	return erased == nil
 }
 
 // vouchesFor reports whether a certificate still shows that one of its erased disks is empty. d may be nil.

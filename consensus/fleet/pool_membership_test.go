@@ -225,7 +225,7 @@ func TestABlankMemberIsErasedUnlessItIsKnownToBeUnused(t *testing.T) {
 
 	certified := clearedAt(t, Level)
 	wantSame(t, "a disk added after an erase is clean", certified.s.isClean(certified.machine("m1"), disk("C", 1)), false)
-	other := &Machine{ID: "m2", Inventory: &wire.Inventory{Disks: []wire.Disk{sda()}}}
+	other := &Machine{Sampled: true, ID: "m2", Inventory: &wire.Inventory{Disks: []wire.Disk{sda()}}}
 	wantSame(t, "a new disk beside a moved one is clean", certified.s.isClean(other, disk("C", 1)), true)
 	wantSame(t, "certificate of a machine with a moved disk", certified.s.latestCertificate(other), nil)
 }

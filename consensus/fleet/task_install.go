@@ -66,6 +66,7 @@ func (b StartInstall) apply(s *State, c Command) (any, error) {
 		s.lapse(t, c)
 		return nil, refuse(Precondition, "the approval of task %s expired after %s; approve it again", t.ID, plain.Minutes(life))
 	}
+	s.noteEncryption(t, m)
 	t.Status = wire.StatusInstalling
 	t.InstallBootID = m.BootID
 	t.StartedAt = c.At
@@ -299,7 +300,7 @@ func withContents(inv *wire.Inventory, disk wire.DiskID, c wire.Contents) *wire.
 	for i := range out.Disks {
 		if out.Disks[i].ID() == disk {
 			out.Disks[i].Contents, out.Disks[i].Seeds, out.Disks[i].Arrays, out.Disks[i].UUIDs = c, nil, nil, nil
-			out.Disks[i].RevokedBootloaders = nil
+			out.Disks[i].RevokedBootloaders, out.Disks[i].Residue = nil, ""
 		}
 	}
 	return &out

@@ -231,3 +231,6 @@ func (c cables) Describe(card wire.NIC, _ bool) (*wire.Neighbour, string) {
 	}
 	return nil, "the switch announces nothing"
 }
+
+// Residue implements inventory.Probe.
+func (*Machine) Residue(wire.Disk) wire.Residue { return "" }

@@ -196,6 +196,7 @@ func (m *machine) inspect() wire.Disk {
 	}
 	defer disk.Close()
 	d.SizeBytes, d.Contents = uint64(disk.Size()), inventory.Contents(disk, disk.Size(), sectorBytes)
+	d.Residue = inventory.Residue(disk, d)
 	return d
 }
 

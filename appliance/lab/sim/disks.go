@@ -176,6 +176,7 @@ func (d diskFile) inspect(described *wire.Disk) {
 	}
 	defer func() { _ = f.Close() }()
 	described.Contents = inventory.Contents(f, int64(d.Bytes), described.LogicalSector)
+	described.Residue = inventory.Residue(f, *described)
 	described.Seeds = inventory.Seeds(f, int64(d.Bytes), described.Contents)
 	described.Arrays = inventory.Arrays(f, *described)
 	described.UUIDs = inventory.UUIDs(f, *described)

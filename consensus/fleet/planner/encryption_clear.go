@@ -18,7 +18,7 @@ func planClear(p *wire.Plan, in planning.Input) error {
 	m := in.Machine
 	for _, d := range planning.SystemDisksOf(p) {
 		switch {
-		case isEncryptedDisk(d.Contents) || slices.Contains(in.Advice.EmptyDisks, d.DiskID):
+		case slices.Contains(in.Advice.NeedNoClear, d.DiskID):
 		case in.Settings.SkipClear:
 			warn(p, found("old_data_stays_readable", "disk", d.String()))
 		default:
@@ -41,11 +41,6 @@ func planClear(p *wire.Plan, in planning.Input) error {
 	}
 	warn(p, found("clears_first", "disks", plain.Count(len(p.Encryption.Clear), "OS disk"), "time", plain.Roughly(ClearTime(m, p))))
 	return nil
-}
-
-// isEncryptedDisk reports whether a disk holds an encrypted install, or is one LUKS volume.
-func isEncryptedDisk(c wire.Contents) bool {
-	return planning.IsEncrypted(c) || (c.Table == "" && slices.Equal(c.Signatures, []string{"luks"}))
 }
 
 // ClearTime estimates how long an install takes to clear its disks, which it does in parallel.

@@ -154,8 +154,8 @@ type Advice struct {
 	CannotStoreKeys bool
 	// CannotClear says that the cluster's level has no plans that clear a disk before an install.
 	CannotClear bool
-	// EmptyDisks are those that are known to be new or cleared. It is set only for an image that asks for encryption.
-	EmptyDisks []wire.DiskID
+	// NeedNoClear are the disks known to hold no unencrypted data. It is set only for an image that asks for encryption.
+	NeedNoClear []wire.DiskID
 	// Reach is set for a fast boot, if it is known.
 	Reach *Reach
 	// For a fast boot, HungOn names the machine of the same model on which one has hung, and HungModel that model.
