@@ -222,6 +222,7 @@ func recordData(t *testing.T, out, version string) {
 				SizeBytes: uint64(1+place/2) * 1e11, LogicalSector: 512, Transport: "sata"})
 		}
 		inv.Disks[4].Contents, inv.Disks[4].Seeds = wire.Contents{Signatures: []string{"vfat"}}, []int{0}
+		inv.Disks[4].Residue = wire.ResidueUnknown
 		inv.Disks[3].Erasing = &wire.EraseOffer{Device: inv.Detached[0].Device, Commands: []wire.EraseCommand{wire.CommandSanitizeBlock}}
 		inv.Unusable, inv.BMC.IP = []string{"ST4000 Z1"}, fmt.Sprint("198.51.100.", i)
 		inv.NICs = append(inv.NICs, wire.NIC{Name: "eth1", MAC: fmt.Sprintf("52:54:00:00:01:%02d", i), Link: true})
