@@ -282,7 +282,7 @@ func (n *node) openServers(examine func(context.Context) types.DoctorReport) err
 	fetcher := images.NewFetcher(cfg.FetchPrefixes())
 	n.hooks = &webhook.Sender{Cluster: state, Secret: n.member.Identity.Secret, Transport: fetcher.Transport(), Guard: fetcher.Refuses, Log: n.log}
 	n.consoles = console.New(state, consoleAdapter{n.power})
-	n.power.Hold, n.power.Now = n.hold.HoldsPower, state.Now
+	n.power.Now = state.Now
 	n.power.Booting, n.power.Crowded = n.consoles.RecordBoot, n.consoles.Yield
 	if err := n.openEmergency(); err != nil {
 		return errors.Join(err, n.boot.Close())
@@ -362,8 +362,11 @@ func (n *node) serve(ctx context.Context, manager systemd.Notifier, welcome Welc
 	group.Go(func() error {
 		return feed.Follow(ctx, state, func(events []fleet.Event) { forgetConsoles(state, n.consoles, events) })
 	})
+	members := &presence.RolloutProber{Witness: n.witness, Asked: n.asked, Now: state.Now, Started: time.Now()}
 	duties := &reconciler.Steward{Cluster: state, Every: 250 * time.Millisecond, NewTaskID: newTaskID, Drain: n.hooks.Drain, Topology: n.relay.Topology, Log: n.log,
-		Probe: reconciler.Prober{Elsewhere: n.hooks.Transport, Dial: n.host().dial}.Probe, Now: state.Now, Hold: n.hold.HoldsTask}
+		Probe: reconciler.Prober{Elsewhere: n.hooks.Transport, Dial: n.host().dial}.Probe, Now: state.Now, Hold: n.hold.HoldsTask,
+		Silent: members.Silent}
+	n.power.Hold = func(m *fleet.Machine) bool { return n.hold.HoldsPower(m) || duties.HoldsPower(m) }
 	group.Go(func() error { return duties.Run(ctx) })
 	group.Go(func() error { return n.https.run(ctx) })
 	group.Go(func() error { return n.relay.Run(ctx) })

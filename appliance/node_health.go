@@ -12,7 +12,7 @@ import (
 // returns what it last observed, and does no I/O that could block.
 func (n *node) services() []service.Report {
 	return slices.Concat(
-		n.member.LogHealth(),
+		n.logHealth(),
 		n.emergency.Health(),
 		n.member.KeyHealth(n.cfg.DataDir),
 		[]service.Report{n.boot.LeaseHealth(), n.member.DiskHealth(), n.memory.Health()},
@@ -23,6 +23,19 @@ func (n *node) services() []service.Report {
 		n.tlsCert.health(n.member.Now()),
 		n.netbootHealth(),
 	)
+}
+
+func (n *node) logHealth() []service.Report {
+	reports := n.member.LogHealth()
+	newest, wentBack := n.member.ClockWentBack()
+	if !wentBack {
+		return reports
+	}
+	reports = slices.DeleteFunc(reports, func(r service.Report) bool { return r.State == service.OK })
+	return append(reports, service.Report{Service: service.Log, State: service.Warning, Cause: "clock went back",
+		Problem: "the clock went back: the Raft log has changes dated " + newest.UTC().Format(time.DateTime) + " UTC, which is in the future",
+		Fix: "if the clock is wrong, run sudo timedatectl set-ntp true; if it is right, approve expired tasks again, " +
+			"and the alarm ends at that time"})
 }
 
 func (n *node) netbootHealth() []service.Report {

@@ -37,6 +37,7 @@ type clocks struct {
 	mu         sync.Mutex
 	peers      map[string]clockSample
 	log        clockSample // the newest command; the true time is never earlier
+	newest     time.Time   // the latest time of any command, which is not log's after a clock went back
 	surveyedAt time.Time   // start of the last survey
 	informed   bool        // a survey has reached enough nodes
 }
@@ -64,6 +65,17 @@ func (c *clocks) noteLog(at time.Time) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.log = clockSample{shown: at.Round(0), at: c.monotonic()}
+	if at.After(c.newest) {
+		c.newest = at.Round(0)
+	}
+}
+
+// ClockWentBack reports whether the log has a time that the cluster has yet to reach, and returns the latest.
+func (n *Node) ClockWentBack() (newest time.Time, wentBack bool) {
+	now := n.Now()
+	n.clocks.mu.Lock()
+	defer n.clocks.mu.Unlock()
+	return n.clocks.newest, n.clocks.newest.Sub(now) > entrySkew
 }
 
 func (c *clocks) sampleOf(id string) (clockSample, bool) {

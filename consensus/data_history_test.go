@@ -43,5 +43,8 @@ func TestANodeRemembersItsLastStartAfterACrash(t *testing.T) {
 		if got := restart(nothing); !got.Equal(afterCrash) {
 			t.Errorf("got %s after a further clean stop, want %s", got, afterCrash)
 		}
+		if got := restart(func() error { time.Sleep(90 * time.Second); return nil }); !got.After(afterCrash) {
+			t.Errorf("got %s after a long clean stop, want a later start than %s", got, afterCrash)
+		}
 	})
 }

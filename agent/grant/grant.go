@@ -5,6 +5,7 @@
 package grant
 
 import (
+	"cmp"
 	"crypto/ed25519"
 	"crypto/x509"
 	"encoding/json"
@@ -55,7 +56,7 @@ func (c *Checker) Open(signed *wire.SignedGrant, machineID string) (g wire.Grant
 	if err := c.check(g, machineID, received); err != nil {
 		return g, nil, err
 	}
-	ends := time.Unix(g.Issued, 0).Add(time.Duration(g.Lifetime) * time.Second).Sub(received)
+	ends := validFrom(g).Add(time.Duration(g.Lifetime) * time.Second).Sub(received)
 	return g, func() error {
 		if gone := c.verify.Now().Sub(received); gone < 0 || gone >= ends {
 			return fmt.Errorf("%w %s after it was received", ErrEnded, gone.Round(time.Second))
@@ -63,6 +64,9 @@ func (c *Checker) Open(signed *wire.SignedGrant, machineID string) (g wire.Grant
 		return nil
 	}, nil
 }
+
+// validFrom is by the agent's own clock, unless the node is of the previous release.
+func validFrom(g wire.Grant) time.Time { return time.Unix(cmp.Or(g.AgentTime, g.Issued), 0) }
 
 func (c *Checker) checkSignature(s wire.SignedGrant) error {
 	leaf, err := x509.ParseCertificate(s.Certificate)
@@ -85,7 +89,7 @@ func (c *Checker) checkSignature(s wire.SignedGrant) error {
 
 // check compares an authentic grant with this machine and the current time.
 func (c *Checker) check(g wire.Grant, machineID string, now time.Time) error {
-	issued, life := time.Unix(g.Issued, 0), time.Duration(g.Lifetime)*time.Second
+	issued, life := validFrom(g), time.Duration(g.Lifetime)*time.Second
 	switch {
 	case g.Cluster != c.verify.Pin().Cluster():
 		return fmt.Errorf("the approval grant is for cluster %.40q, but this machine was booted by cluster %s", g.Cluster, c.verify.Pin().Cluster())

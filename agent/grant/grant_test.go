@@ -115,6 +115,20 @@ func TestAGrantEndsWhileItIsWaitedFor(t *testing.T) {
 	}
 }
 
+func TestAGrantLastsFromThePollThatItAnswers(t *testing.T) {
+	ours := granttest.New(t, (&clock{noon}).now)
+	for _, nodeOff := range []time.Duration{-2 * time.Hour, 2 * time.Hour} {
+		for age, opens := range map[time.Duration]bool{time.Second: true, wire.GrantLife: false} {
+			g := ours.Fill(good())
+			g.Issued, g.AgentTime = noon.Add(nodeOff).Unix(), noon.Add(-age).Unix()
+			signed := ours.Sign(g)
+			if _, _, err := ours.Checker().Open(&signed, "m1"); (err == nil) != opens {
+				t.Errorf("%s after the poll, with the node's clock off by %s: got %v", age, nodeOff, err)
+			}
+		}
+	}
+}
+
 func TestAGrantOfAnOlderEpochIsNotTakenBack(t *testing.T) {
 	at := &clock{noon}
 	ours := granttest.New(t, at.now)

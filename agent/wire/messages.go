@@ -152,6 +152,9 @@ type ReportResponse struct {
 // Verdict is what a waiting agent is to do.
 type Verdict string
 
+// ParamAgentTime is the agent's time in a poll, in Unix seconds. The agent's signature covers it.
+const ParamAgentTime = "time"
+
 // The verdicts of GET /api/v1/agent/approval/{mac}, a long poll: the node holds
 // it for up to 25 s and answers at once when something is decided.
 const (

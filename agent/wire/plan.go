@@ -199,6 +199,9 @@ type Grant struct {
 	InventoryHash string `json:"inventory_hash"`
 	Issued        int64  `json:"issued"`   // Unix seconds
 	Lifetime      int64  `json:"lifetime"` // seconds, by the monotonic clock
+	// AgentTime is the ParamAgentTime of the poll that this grant answers. If it is set, Lifetime counts from it, so
+	// that the grant is valid even if the node's clock has been set since the machine got its time.
+	AgentTime int64 `json:"agent_time,omitempty"`
 
 	// PhoneHome is the URL the installed system reports to from its own disk, and
 	// PhoneAlso are those of other nodes, should that one be gone by then.

@@ -2,6 +2,7 @@ package agents
 
 import (
 	"net/http"
+	"strconv"
 	"time"
 
 	"github.com/lpmos/lpmos/agent/wire"
@@ -107,6 +108,7 @@ func (s *Server) grant(r *http.Request, m *fleet.Machine, t *fleet.Task, c fleet
 	g := wire.Grant{TaskID: t.ID, Generation: t.Generation, Plan: *finding.WordedPlan(t.Plan), PlanHash: t.PlanHash,
 		Cluster: c.ID, Epoch: c.Epoch, MachineID: m.ID, InventoryHash: t.Plan.InventoryHash,
 		Issued: s.cfg.Now().Unix(), Lifetime: int64(wire.GrantLife / time.Second)}
+	g.AgentTime, _ = strconv.ParseInt(r.URL.Query().Get(wire.ParamAgentTime), 10, 64) // 0 if the agent sends none
 	if t.Status == wire.StatusInstalling {
 		latest, _ := s.cfg.Cluster.Latest(t.ID)
 		g.Erased = latest.Disks

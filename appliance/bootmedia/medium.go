@@ -96,7 +96,8 @@ func (s *Service) VirtualMedium(ctx context.Context, machineID string, at netip.
 	if err := cmp.Or(err, noNodes); err != nil {
 		return "", err
 	}
-	willDo := m.HasVirtualMedium() && m.Ticket.Uplink.Args() == wanted.Uplink.Args() && m.CheckTicket(m.Ticket.ID, time.Now().Add(time.Hour)) == nil
+	willDo := m.HasVirtualMedium() && !fleet.IsFuture(m.Ticket.At, time.Now()) &&
+		m.Ticket.Uplink.Args() == wanted.Uplink.Args() && m.CheckTicket(m.Ticket.ID, time.Now().Add(time.Hour)) == nil
 	isBooting := m.HasVirtualMedium() && m.Power.AwaitsNetboot() // the machine may have read the ticket's code already
 	if !willDo && !isBooting {
 		m, err = s.Issue(ctx, wanted)

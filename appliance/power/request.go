@@ -94,7 +94,7 @@ func (j *job) run(ctx context.Context, r fleet.PowerRequest) (outcome string, er
 	return j.awaitNetboot(ctx)
 }
 
-func (j *job) heardFromAgent() bool { return j.since(j.Contact(j.m.ID)) < j.waits.agent }
+func (j *job) heardFromAgent() bool { return j.since(j.Contact(j.m.ID)).Abs() < j.waits.agent }
 
 // agentWillDo reports whether the network boot is wanted only to get the agent running, which it is.
 func (j *job) agentWillDo(ctx context.Context, r fleet.PowerRequest) bool {

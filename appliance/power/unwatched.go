@@ -1,18 +1,21 @@
 package power
 
+import "time"
+
 // A power cut that includes the nodes, or their switch, leaves no silent BMC on record. What remains is a gap in the
 // readings.
 
-// crashedReaders counts the running nodes that can read the BMC, and those of them that have started after an unclean
-// stop since the last stored reading. A node that is still down cannot vouch for that time.
+// crashedReaders counts the running nodes that can read the BMC, and those of them that have started after a crash
+// or a long stop since the last stored reading. A node that is still down cannot vouch for that time.
 func (j *job) crashedReaders() (crashed, running int) {
 	last := j.m.Power.CheckedAt
+	isMisdated := j.since(last) < -time.Minute // the clock went back, so the reading may precede any start
 	for _, n := range j.via.step.Nodes {
 		if !n.Reachable {
 			continue
 		}
 		running++
-		if !last.IsZero() && n.UncleanStart.After(last) {
+		if isMisdated || (!last.IsZero() && n.UncleanStart.After(last)) {
 			crashed++
 		}
 	}

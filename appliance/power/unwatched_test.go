@@ -10,7 +10,7 @@ import (
 
 func TestAPowerOffIsUnwatchedOnlyIfEveryReaderHasCrashed(t *testing.T) {
 	t.Parallel()
-	read := time.Date(2027, 1, 1, 0, 0, 0, 0, time.UTC)
+	read := time.Now().Add(-time.Hour)
 	crashed := &relay.Node{Reachable: true, UncleanStart: read.Add(time.Minute)}
 	crashedEarlier := &relay.Node{Reachable: true, UncleanStart: read.Add(-time.Minute)}
 	running, down := &relay.Node{Reachable: true}, &relay.Node{}
@@ -28,5 +28,15 @@ func TestAPowerOffIsUnwatchedOnlyIfEveryReaderHasCrashed(t *testing.T) {
 		if got := j.wasUnwatched(); got != c.want {
 			t.Errorf("%s: got %t, want %t", name, got, c.want)
 		}
+	}
+}
+
+func TestAReadingFromBeforeTheClockWentBackPrecedesTheStart(t *testing.T) {
+	t.Parallel()
+	readers := []*relay.Node{{Reachable: true, UncleanStart: time.Now()}}
+	m := &fleet.Machine{Power: fleet.Power{CheckedAt: time.Now().Add(2 * time.Hour)}}
+	j := &job{Controller: &Controller{}, m: m, via: attempt{step: relay.Step{Nodes: readers}}}
+	if !j.wasUnwatched() {
+		t.Error("got a watched power-off, want an unwatched one")
 	}
 }

@@ -48,7 +48,7 @@ func (w *OutageWatcher) Run(ctx context.Context) error {
 			continue
 		}
 		// An OS or an agent may have answered while nothing could be recorded.
-		isCurrent := w.Cluster.Now().Sub(leadsSince) > view.Silence
+		isCurrent := w.Cluster.Now().Sub(leadsSince).Abs() > view.Silence
 		silent, inAgent := w.list()
 		w.report(ctx, w.confirm(ctx, silent, isCurrent))
 		if isCurrent {
@@ -90,16 +90,16 @@ func isExpectedSilence(m *fleet.Machine, t *fleet.Task, now time.Time) bool {
 	case view.IsBooting(m, now) && !loopsForTooLong(m, now):
 		return true
 	case runsUserData || startsAgentOverSSH:
-		return now.Sub(m.UnseenSince()) < view.BootTime
+		return fleet.IsRecent(m.UnseenSince(), now, view.BootTime)
 	}
 	// The final report of the user data may have overtaken a round of probes.
-	return now.Sub(m.Installed.CameUp) < misses*interval
+	return fleet.IsRecent(m.Installed.CameUp, now, misses*interval)
 }
 
 // loopsForTooLong keeps a server that restarts again and again from counting as booting forever.
 func loopsForTooLong(m *fleet.Machine, now time.Time) bool {
 	since := m.Monitoring.LoopingSince
-	return !since.IsZero() && now.Sub(since) >= view.BootTime
+	return !since.IsZero() && !fleet.IsRecent(since, now, view.BootTime)
 }
 
 // confirm returns the machines that are still silent. If no node may probe one, the state decides, once it is current.
@@ -170,7 +170,7 @@ func (w *OutageWatcher) startReading(ctx context.Context, m *fleet.Machine) chan
 func (w *OutageWatcher) endLostAgents(ctx context.Context, inAgent []*fleet.Machine) {
 	now := w.Cluster.Now()
 	for _, m := range inAgent {
-		if now.Sub(latest(m.ReportedAt, w.Contact(m.ID))) > view.Silence {
+		if !fleet.IsRecent(m.ReportedAt, now, view.Silence) && !fleet.IsRecent(w.Contact(m.ID), now, view.Silence) {
 			_, _ = w.Cluster.Propose(ctx, fleet.LeaveAgent{SessionHash: m.SessionHash}) // the next check finds it again
 		}
 	}

@@ -43,12 +43,16 @@ type Witness struct {
 type question struct {
 	MachineID string
 	Once      bool // a single probe will do
+	// ForRollout also asks for a finding if probes are turned off on the machine's network.
+	ForRollout bool `json:",omitempty"`
 }
 
 // finding is what the nodes that may probe a machine have found. There is none unless such a node has replied.
 type finding struct {
 	Probed   bool       // false if none of them has a link
 	Answered netip.Addr // invalid after silence
+	ByARP    bool       // so no firewall explains silence
+	NoProbe  bool       // probes are turned off there
 }
 
 // ask returns the findings by machine ID.
@@ -135,6 +139,12 @@ func (w *Witness) probe(ctx context.Context, questions []question) map[string]fi
 	for _, q := range questions {
 		m, addrs := w.locate(q.MachineID)
 		if _, ok := networkToProbe(networks, topology, m, addrs); !ok {
+			isTurnedOff := func(n Network) bool { return n.NoProbe && len(addrs) > 0 && n.Prefix.Contains(addrs[0]) }
+			if q.ForRollout && slices.ContainsFunc(networks, isTurnedOff) {
+				mu.Lock()
+				found[m.ID] = finding{NoProbe: true}
+				mu.Unlock()
+			}
 			continue
 		}
 		var macs []string
@@ -157,6 +167,7 @@ func (w *Witness) probe(ctx context.Context, questions []question) map[string]fi
 				defer mu.Unlock()
 				f := found[m.ID]
 				f.Probed = f.Probed || asked
+				f.ByARP = reachesByARP(networks, addrs[0])
 				if answered {
 					f.Answered = addr
 				}

@@ -9,7 +9,10 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
+
+	"golang.org/x/sync/singleflight"
 
 	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/appliance/relay"
@@ -34,6 +37,8 @@ type Steward struct {
 	// Drain and Probe return nil once a machine may be shut down, and once its new system answers.
 	Drain func(context.Context, *fleet.Webhook, *fleet.Change) error
 	Probe func(ctx context.Context, ready string, target Target) error
+	// Silent, if set, probes installed machines, as presence.RolloutProber does.
+	Silent func(context.Context, []*fleet.Machine) map[string]bool
 	// Topology says which machines this node probes.
 	Topology relay.Source
 	Log      *slog.Logger
@@ -42,8 +47,14 @@ type Steward struct {
 
 	leadingSince time.Time // zero while this node does not lead
 
+	probing    singleflight.Group
+	provenAt   atomic.Pointer[time.Time] // when all members of rollouts were last probed
+	wantsProof atomic.Bool
+	reprobedAt time.Time // the silent ones
+
 	checkedIndex uint64              // of the state at the last check of pools and rollouts
 	skipped      int                 // checks since then
+	outdated     []fleet.Body        // that record what blocks rollouts
 	rounds       map[string][]string // the tasks of the next round at that check, by batch
 }
 
@@ -85,13 +96,28 @@ func (s *Steward) Run(ctx context.Context) error {
 			s.leadingSince = time.Now()
 		}
 		s.extendAfterOutage(ctx, s.Now())
-		if s.skipsCheck() {
-			s.proposeAll(ctx, s.releasedRounds()) // Hold can change at any time, and may release only briefly
-		} else {
+		s.followProof(ctx)
+		if !s.skipsCheck() {
 			s.proposeAll(ctx, s.due(s.Now()))
 		}
+		s.beginRounds(ctx)
 	}
 	return nil
+}
+
+// beginRounds also probes for an outdated rollout, whose BeginRound starts a round if it is no longer outdated by then.
+func (s *Steward) beginRounds(ctx context.Context) {
+	outdated := s.outdated
+	s.outdated = nil
+	rounds := s.releasedRounds() // Hold can change at any time, and may release only briefly
+	if len(outdated)+len(rounds) == 0 {
+		return
+	}
+	hasProof := s.refreshProof(ctx)
+	s.proposeAll(ctx, outdated)
+	if hasProof {
+		s.proposeAll(ctx, rounds)
+	}
 }
 
 func (s *Steward) due(now time.Time) (commands []fleet.Body) {
@@ -109,7 +135,7 @@ func (s *Steward) due(now time.Time) (commands []fleet.Body) {
 		}
 		for _, b := range st.Rolls() {
 			if st.RollIsOutdated(b, now) {
-				commands = append(commands, fleet.BeginRound{BatchID: b.ID})
+				s.outdated = append(s.outdated, fleet.BeginRound{BatchID: b.ID})
 				continue
 			}
 			for _, place := range st.NextRound(b, now) {
@@ -117,7 +143,7 @@ func (s *Steward) due(now time.Time) (commands []fleet.Body) {
 			}
 		}
 	})
-	return append(commands, s.releasedRounds()...)
+	return commands
 }
 
 // releasedRounds begins the rounds of the last check that nothing holds back.

@@ -141,5 +141,9 @@ func (s *Steward) ask(ctx context.Context, q question) {
 	if err != nil {
 		q.note.Problem = err.Error()
 	}
+	if err == nil && q.note.Stage == fleet.TurnDraining && !s.refreshProof(ctx) { // a drain may have taken minutes
+		_ = plain.Sleep(ctx, askAgain)
+		return
+	}
 	s.proposeAll(ctx, []fleet.Body{q.note})
 }

@@ -228,6 +228,7 @@ func (b CreateBatch) apply(s *State, c Command) (any, error) {
 		batch.Items = append(batch.Items, item)
 	}
 	s.addLeftOut(batch, b.LeftOut)
+	s.noteFormerInstalls(batch)
 	slices.Sort(images)
 	batch.Image = plain.Cut(strings.Join(slices.Compact(images), ", "))
 	s.storeEntries(batch, entries, b.OverCap, c)

@@ -41,6 +41,9 @@ type Roll struct {
 	// Unaccepted is a member on which the user data failed, and that has been reinstalled or skipped since. It keeps
 	// the rollout paused. It is nil below LevelDefaults.
 	Unaccepted *RollStop `json:"unaccepted,omitempty"`
+	// FormerInstalls has, for each item, the task that had installed the machine when the rollout was created, or "".
+	// It is nil for a rollout from below LevelHistory.
+	FormerInstalls []string `json:"former_installs,omitempty"`
 }
 
 // Turn is one machine's progress in a rollout.

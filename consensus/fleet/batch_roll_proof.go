@@ -36,6 +36,9 @@ func (s *State) gapOf(m *Machine, asking *Batch, plan RollPlan, turn Turn, at ti
 	if gap.cause == "" {
 		gap = firstBootGap(m, plan, turn, at)
 	}
+	if gap.cause == "" && asking != nil && m.Monitoring.Unanswered { // only the members of a rollout are probed again
+		gap = proofGap{cause: StopUnreachable, mayEnd: true}
+	}
 	t := s.tasks[m.TaskID]
 	if t == nil {
 		return gap
@@ -59,12 +62,13 @@ func (s *State) gapOf(m *Machine, asking *Batch, plan RollPlan, turn Turn, at ti
 func (s *State) bootGap(m *Machine, at time.Time) proofGap {
 	r, w, down := m.Power.Request, m.Monitoring, s.whyDown(m)
 	isOSExpected := down == "" || down == StopUnreachable
-	isBootOpen := !w.BootedAt.IsZero() && !hasReportedSince(m, w.BootedAt)
+	isBootOpen := !w.BootedAt.IsZero() && !hasReportedSinceBoot(m)
 	switch {
 	case r.Switches() && r.starts():
-		return proofGap{cause: StopBooting, isDown: !isOSExpected && (m.IsOff() || r.Step > PowerCheck), mayEnd: true}
+		isDown := !isOSExpected && (m.IsOff() || r.Step > PowerCheck) && !s.mayHaveKeptRunning(m)
+		return proofGap{cause: StopBooting, isDown: isDown, mayEnd: true}
 	case !isOSExpected:
-		return proofGap{cause: down, isDown: true}
+		return proofGap{cause: down, isDown: !s.mayHaveKeptRunning(m)}
 	case at.Before(w.MayStopUntil):
 		return proofGap{cause: StopShuttingDown, mayEnd: true}
 	case w.InProfile:
@@ -79,22 +83,14 @@ func (s *State) bootGap(m *Machine, at time.Time) proofGap {
 	return proofGap{}
 }
 
-// hasReportedSince reports whether the machine's OS has sent a first-boot report, or was surveyed over SSH.
-func hasReportedSince(m *Machine, since time.Time) bool {
-	var reports []time.Time
-	if in := m.Installed; in != nil {
-		reports = append(reports, in.CameUp)
-		if in.FirstBoot != nil {
-			reports = append(reports, in.FirstBoot.StartedAt)
-		}
+// mayHaveKeptRunning reports whether the only sign that the machine is down is a shutdown that nobody has seen happen.
+func (s *State) mayHaveKeptRunning(m *Machine) bool {
+	if s.level < LevelHistory || m.Power.Shutdown != ShutdownSent {
+		return false
 	}
-	if m.LastBoot != nil && m.LastBoot.CameUp != nil {
-		reports = append(reports, m.LastBoot.CameUp.At)
-	}
-	if m.Inventory != nil && m.Inventory.Host != nil && m.BootID == "" {
-		reports = append(reports, m.ReportedAt)
-	}
-	return slices.ContainsFunc(reports, func(at time.Time) bool { return !at.Before(since) })
+	without := *m
+	without.Power.Shutdown = NoShutdown
+	return s.whyDown(&without) == ""
 }
 
 // firstBootGap says why the OS that LPMOS has installed, if any, has not finished its first boot.
@@ -142,6 +138,49 @@ func (s *State) counts(b *Batch, place int) bool {
 		return false
 	}
 	return b.Steps[place] != StepLeftOut || CountsIfLeftOut(s.machines[b.Items[place].MachineID])
+}
+
+// MembersToProbe returns the installed machines that unfinished rollouts count on, and those that a rollout would take
+// whatever the others do, only because they have been silent.
+func (s *State) MembersToProbe(at time.Time) (countedOn, takenForDown []*Machine) {
+	seen := map[string]bool{}
+	for _, b := range s.Rolls() {
+		for i, item := range b.Items {
+			m := s.machines[item.MachineID]
+			if m == nil || m.Installed == nil || seen[m.ID] || !s.counts(b, i) {
+				continue
+			}
+			switch {
+			case s.isTakenForDown(m, item, at):
+				seen[m.ID] = true
+				takenForDown = append(takenForDown, m)
+			case !b.Roll.isAt(i) && s.whyDown(m) == "":
+				seen[m.ID] = true
+				countedOn = append(countedOn, m)
+			}
+		}
+	}
+	return countedOn, takenForDown
+}
+
+// isTakenForDown reports whether a member has yet to be shut down, and counts as down only because it has been silent.
+func (s *State) isTakenForDown(m *Machine, item BatchItem, at time.Time) bool {
+	t, before := s.tasks[item.TaskID], *m
+	if r := m.Power.Request; r != nil && r.Step == PowerCheck {
+		before.Power.Request = nil
+	}
+	isAhead := t != nil && (t.WaitsForTurn || t.WantsBoot())
+	return isAhead && s.bootGap(&before, at).cause == StopUnreachable
+}
+
+func (s *State) noteUnanswered(p Presence) {
+	old := s.machines[p.MachineID]
+	if old == nil || installedTask(old) != p.TaskID || old.Monitoring.Unanswered == *p.Unanswered {
+		return
+	}
+	m := *old
+	m.Monitoring.Unanswered = *p.Unanswered
+	s.putMachine(&m, EventMachine)
 }
 
 func (s *State) gapAt(b *Batch, place int, at time.Time) proofGap {
@@ -254,10 +293,11 @@ func (s *State) followProof(old, m *Machine) {
 		return
 	}
 	w, r := &m.Monitoring, m.Power.Request
+	hasReported := m.ReportedAt.After(old.ReportedAt) || (s.level >= LevelHistory && !m.ReportedAt.Equal(old.ReportedAt))
 	switch {
 	case m.LastBoot != nil && (old.LastBoot == nil || old.LastBoot.ID != m.LastBoot.ID):
 		w.InProfile = !m.LastBoot.Erases
-	case m.IsOff() || m.ReportedAt.After(old.ReportedAt):
+	case m.IsOff() || hasReported:
 		w.InProfile, w.MayStopUntil = false, time.Time{}
 	case old.Power.Request.isStopping() && (r == nil || r.Step == PowerCheck):
 		w.MayStopUntil = s.now.Add(2*s.PowerPolicy().SoftOff + BootTime) // a poll has to find it off, too

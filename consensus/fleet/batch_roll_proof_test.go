@@ -44,6 +44,30 @@ func TestARolloutWaitsForAnAnswerSinceTheLastBoot(t *testing.T) {
 	r.expect("", 1)
 }
 
+func TestAReportFromBeforeTheClockWentBackIsNoProofOfALaterBoot(t *testing.T) {
+	t.Parallel()
+	r := newRollout(t, Level, RollPlan{AtATime: 1})
+	r.expect("", 0)
+	r.at = r.at.Add(time.Minute)
+	r.reinstall(0)
+	r.at = r.at.Add(-time.Minute)
+	r.powerCycle(0)
+	r.reloadSnapshot()
+	r.awaits(0, StopBooting)
+}
+
+func TestARolloutWaitsForAMemberThatDidNotAnswerItsProbe(t *testing.T) {
+	t.Parallel()
+	r := newRollout(t, Level, RollPlan{AtATime: 1})
+	r.expect("", 0)
+	r.reinstall(0)
+	r.must(NotePresence{Systems: []Presence{{MachineID: "m0", TaskID: "b-0", Unanswered: new(true)}}})
+	r.reloadSnapshot()
+	r.awaits(0, StopUnreachable)
+	r.must(NotePresence{Systems: []Presence{{MachineID: "m0", TaskID: "b-0", Unanswered: new(false)}}})
+	r.expect("", 1)
+}
+
 func TestARolloutStopsIfABootIsNotAnswered(t *testing.T) {
 	t.Parallel()
 	r := withFirstBooting(t)

@@ -314,8 +314,27 @@ func (s *State) repairProblem(b *Batch, place int) StopCause {
 	return StopOtherTask // its first boot has yet to end
 }
 
+// hasLaterInstall reports whether another task has installed a member since the rollout was created.
 func hasLaterInstall(m *Machine, b *Batch, place int) bool {
-	return m.Installed != nil && m.Installed.TaskID != b.Items[place].TaskID && m.Installed.At.After(b.CreatedAt)
+	switch {
+	case m.Installed == nil || m.Installed.TaskID == b.Items[place].TaskID:
+		return false
+	case b.Roll != nil && place < len(b.Roll.FormerInstalls):
+		return m.Installed.TaskID != b.Roll.FormerInstalls[place]
+	}
+	return m.Installed.At.After(b.CreatedAt)
+}
+
+func (s *State) noteFormerInstalls(b *Batch) {
+	if s.level < LevelHistory || b.Roll == nil {
+		return
+	}
+	b.Roll.FormerInstalls = make([]string, len(b.Items))
+	for i, item := range b.Items {
+		if m := s.machines[item.MachineID]; m != nil {
+			b.Roll.FormerInstalls[i] = installedTask(m)
+		}
+	}
 }
 
 // whyStalled catches a turn in which nothing has failed, and nothing happens either.

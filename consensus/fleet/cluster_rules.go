@@ -145,6 +145,8 @@ func (b RedeemToken) apply(s *State, c Command) (any, error) {
 		return nil, refuse(Conflict, "this join token was already used by node %s; %s", s.nodeName(old.UsedBy), newToken)
 	case !c.At.Before(old.ExpiresAt):
 		return nil, refuse(Precondition, "this join token expired at %s; %s", old.ExpiresAt.Format(time.RFC3339), newToken)
+	case s.level >= LevelHistory && IsFuture(old.CreatedAt, c.At):
+		return nil, refuse(Precondition, "this join token was created before the cluster's clock went back; %s", newToken)
 	}
 	t := *old
 	t.UsedBy, t.UsedAt = b.NodeID, c.At

@@ -25,7 +25,7 @@ func (s *State) NotInAdvance(m *Machine) string {
 		return "it has never reported its disks"
 	case m.WrittenBy != "":
 		return "profile " + m.WrittenBy + " may have written to its disks since the last inventory"
-	case m.ForPlanner().PlannedStorage().Mirror != nil && m.ForPlanner().PlannedStorage().Mirror.BySystem && !m.ReportedAt.After(m.Installed.At):
+	case m.ForPlanner().PlannedStorage().Mirror != nil && m.ForPlanner().PlannedStorage().Mirror.BySystem && !hasReportedSinceInstall(m):
 		return "its OS repartitioned the mirrored disks after the last inventory"
 	}
 	for _, d := range m.Inventory.Disks {
@@ -84,7 +84,7 @@ func (m *Machine) disksAreUnseen() bool {
 	if m.RunsAgent() {
 		return false
 	}
-	return m.WrittenBy != "" || (m.Installed != nil && !m.ReportedAt.After(m.Installed.At))
+	return m.WrittenBy != "" || (m.Installed != nil && !hasReportedSinceInstall(m))
 }
 
 // noPlan is the change that no plan follows from m's new report. problem is the planner's error.

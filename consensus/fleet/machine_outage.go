@@ -30,6 +30,13 @@ type Monitoring struct {
 	InProfile bool `json:"in_profile,omitempty"`
 	// MayStopUntil is set if a request has ended before its shutdown was seen. It needs LevelDefaults.
 	MayStopUntil time.Time `json:"may_stop_until,omitzero"`
+
+	// The rest needs LevelHistory. Unanswered says that the OS did not answer the last probe for a rollout.
+	Unanswered bool `json:"unanswered,omitempty"`
+	// ReportPredatesBoot and InstallMisdated are set if a clock that went back has put times in another order than the
+	// log's: those of the OS's last report and BootedAt, and those of the install and the agent's last report.
+	ReportPredatesBoot bool `json:"report_predates_boot,omitempty"`
+	InstallMisdated    bool `json:"install_misdated,omitempty"`
 }
 
 // DownCause says why a machine does not serve. Its values are stored.

@@ -24,10 +24,17 @@ type Presence struct {
 	Lost bool `json:",omitempty"`
 	// BootedAt is that of Monitoring when the system was probed. An answer says nothing about a later boot.
 	BootedAt time.Time `json:",omitzero"`
+
+	// Unanswered, if set, replaces that of Monitoring, and nothing else changes. It needs LevelHistory.
+	Unanswered *bool `json:",omitempty"`
 }
 
 func (b NotePresence) apply(s *State, c Command) (any, error) {
 	for _, p := range b.Systems {
+		if s.level >= LevelHistory && p.Unanswered != nil {
+			s.noteUnanswered(p)
+			continue
+		}
 		if s.level >= LevelObserved && p.Address != nil {
 			s.noteAddress(p)
 			continue

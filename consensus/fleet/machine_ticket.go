@@ -131,6 +131,9 @@ func (s *State) checkTicketOf(b ReportMachine, known *Machine, at time.Time) err
 	if err := owner.CheckTicket(b.Ticket, at); err != nil {
 		return err
 	}
+	if s.level >= LevelHistory && IsFuture(owner.Ticket.At, at) {
+		return refuse(Precondition, "the boot code was created before the cluster's clock went back; create a new ISO with lpmos machine medium")
+	}
 	if known != owner {
 		return refuse(Precondition, "the boot code is for machine %s, whose MAC addresses and serial number do not match this machine; create a boot ISO for this machine", owner.Name)
 	}

@@ -308,6 +308,7 @@ func (s *State) putMachine(m *Machine, event EventType) {
 	s.stampAllocation(old, m)
 	s.followOutage(old, m)
 	s.followProof(old, m)
+	s.followOrder(old, m)
 	if old != nil {
 		s.unindexMachine(old)
 	}

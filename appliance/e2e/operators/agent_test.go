@@ -66,7 +66,7 @@ func (h *host) report() {
 		h.count(putAsideInErase)
 	}
 	h.agent.reported = time.Now()
-	h.contact.Heard(result.(*fleet.Machine).ID, time.Now())
+	h.contact.Heard(result.(*fleet.Machine).ID, h.now())
 }
 
 func (h *host) poll() {
@@ -79,7 +79,7 @@ func (h *host) poll() {
 	var t *fleet.Task
 	var boot fleet.BootDecision
 	h.leader().View(func(s *fleet.State) {
-		m, boot = s.MachineBySession(h.agent.session), s.BootAt(h.mac, time.Now())
+		m, boot = s.MachineBySession(h.agent.session), s.BootAt(h.mac, h.now())
 		if m != nil {
 			t = s.Task(m.TaskID)
 		}
@@ -88,7 +88,7 @@ func (h *host) poll() {
 		h.report()
 		return
 	}
-	h.contact.Heard(m.ID, time.Now())
+	h.contact.Heard(m.ID, h.now())
 	idle := m.Installed != nil || t != nil || time.Since(h.agent.reported) > idleTime
 	switch {
 	case t != nil && t.Open():
@@ -155,7 +155,7 @@ func (h *host) follow(t *fleet.Task) {
 			h.disk(d.Serial).beginInstall(h)
 		}
 	}
-	h.contact.Heard(t.MachineID, time.Now())
+	h.contact.Heard(t.MachineID, h.now())
 	if t.Plan.Installs() {
 		h.next(26*time.Second, 35*time.Second, func() { h.endWrite(t) })
 		return
@@ -204,7 +204,7 @@ func (h *host) endWrite(t *fleet.Task) {
 		h.next(time.Second, 10*time.Second, func() { h.endWrite(t) })
 		return
 	}
-	h.contact.Heard(t.MachineID, time.Now())
+	h.contact.Heard(t.MachineID, h.now())
 	switch {
 	case h.disksFail(h):
 		h.finish(t, &wire.TaskError{Code: "write_failed", Message: "the disk reported an error"})

@@ -26,6 +26,7 @@ type node struct {
 	electedAt time.Time
 	lost      atomic.Bool
 	stop      context.CancelFunc
+	now       func() time.Time
 
 	// afterStep, if set, is called once, when a step of a power request is in the log and the
 	// controller does not know that yet.
@@ -50,7 +51,7 @@ func (n *node) Propose(ctx context.Context, body fleet.Body) (any, error) {
 	if n.lost.Load() || ctx.Err() != nil {
 		return nil, errNoLeader
 	}
-	result, err := n.apply(fleet.Command{At: time.Now(), Body: body}.AskedBy(fleet.OriginOf(ctx)))
+	result, err := n.apply(fleet.Command{At: n.now(), Body: body}.AskedBy(fleet.OriginOf(ctx)))
 	note, ok := body.(fleet.NotePower)
 	if !ok || note.Step == 0 {
 		return result, err
@@ -97,13 +98,17 @@ func (w *world) mustPropose(body fleet.Body) {
 func (w *world) elect(state *fleet.State, first ...fleet.Body) {
 	w.term++
 	ctx, stop := context.WithCancel(w.ctx)
-	n := &node{id: fmt.Sprint("n-", w.term), electedAt: time.Now(), stop: stop, state: state}
+	n := &node{id: fmt.Sprint("n-", w.term), electedAt: time.Now(), stop: stop, state: state, now: w.now}
 	w.current.Store(n)
 	for _, body := range first {
 		w.mustPropose(body)
 	}
 	w.mustPropose(fleet.NoteLeader{NodeID: n.id, Term: w.term})
-	cfg := power.Config{Cluster: n, Secret: w.secret, Log: slog.New(slog.DiscardHandler), Contact: w.contact.LastContact, Asked: w.asked}
+	cfg := power.Config{Cluster: n, Secret: w.secret, Log: slog.New(slog.DiscardHandler), Contact: w.contact.LastContact, Asked: w.askedByNodeTime}
+	cfg.Now = w.now
+	if w.hasSteward {
+		cfg.Hold = w.startSteward(ctx, n).HoldsPower
+	}
 	cfg.Medium = newMedia(n, n.id).VirtualMedium
 	if w.newRelay != nil {
 		cfg.Relay = w.newRelay(n)
@@ -112,12 +117,9 @@ func (w *world) elect(state *fleet.State, first ...fleet.Body) {
 	w.controller.Store(controller)
 	w.controllers.Go(func() { _ = controller.Run(ctx) })
 	w.watchFastBoots(ctx, n)
-	if w.hasSteward {
-		w.startSteward(ctx, n)
-	}
 }
 
-func (w *world) startSteward(ctx context.Context, n *node) {
+func (w *world) startSteward(ctx context.Context, n *node) *reconciler.Steward {
 	unless := func(refused *string, name string) error {
 		w.mu.Lock()
 		defer w.mu.Unlock()
@@ -127,7 +129,7 @@ func (w *world) startSteward(ctx context.Context, n *node) {
 		return nil
 	}
 	s := &reconciler.Steward{Cluster: n, Every: w.between(2*time.Second, 3*time.Second), Log: slog.New(slog.DiscardHandler),
-		NewTaskID: func() string { return w.newID("t") }, Now: time.Now,
+		NewTaskID: func() string { return w.newID("t") }, Now: w.now,
 		Hold:  func(string) bool { return unless(&w.uncopied, "image") != nil },
 		Drain: func(_ context.Context, _ *fleet.Webhook, c *fleet.Change) error { return unless(&w.undrained, c.Name) },
 		Probe: func(_ context.Context, _ string, t reconciler.Target) error {
@@ -139,7 +141,11 @@ func (w *world) startSteward(ctx context.Context, n *node) {
 			}
 			return nil
 		}}
+	if w.probed.IsValid() {
+		s.Silent = w.rolloutProber(n).Silent
+	}
 	w.controllers.Go(func() { _ = s.Run(ctx) })
+	return s
 }
 
 func (w *world) snapshot() []byte {
@@ -250,7 +256,7 @@ func (w *world) restore() {
 func (w *world) expire() {
 	var due []fleet.Body
 	w.leader().View(func(s *fleet.State) {
-		now := time.Now()
+		now := w.now()
 		for _, b := range s.LapsedBoots(now) {
 			due = append(due, b)
 		}

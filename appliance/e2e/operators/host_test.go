@@ -179,8 +179,8 @@ func (h *host) netboot() {
 	var d fleet.BootDecision
 	known, isRequested := false, false
 	h.leader().View(func(s *fleet.State) {
-		d = s.NetbootAt(h.mac, time.Now())
-		isRequested = d.Action != s.BootAt(h.mac, time.Now()).Action
+		d = s.NetbootAt(h.mac, h.now())
+		isRequested = d.Action != s.BootAt(h.mac, h.now()).Action
 		known = d.MachineID != "" || s.TaskForMAC(h.mac) != nil
 	})
 	h.say("%s netboots, and is told: %s", h.name, d.Action)

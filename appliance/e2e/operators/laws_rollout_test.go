@@ -26,6 +26,8 @@ type member struct {
 	// shutDownIn and shutDownAt are the boot and the time of the last request to its BMC to stop it.
 	shutDownIn int
 	shutDownAt time.Time
+	// failedAt is when it last stopped serving by itself.
+	failedAt time.Time
 }
 
 // serves goes by the hardware alone, whatever LPMOS has seen of it.
@@ -73,10 +75,14 @@ func (h *host) judgeMemberShutdown() {
 	if b.ID != r.batch.ID && (m.skipped || r.isOver()) {
 		return
 	}
+	if r.hasHiddenFaults && time.Since(h.systemAsked) < probeToShutdown { // it was down when it was probed
+		return
+	}
 	down := []string{h.name}
 	for _, other := range h.hosts {
 		isExempt := other.member.skipped || (other.member.leftOut && other.record().OutOfService != "")
-		if !isExempt && !other.serves() {
+		isAfterProbe := time.Since(other.member.failedAt) < probeToShutdown
+		if !isExempt && !isAfterProbe && !other.serves() {
 			down = append(down, other.name)
 		}
 	}

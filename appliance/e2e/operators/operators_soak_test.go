@@ -14,6 +14,10 @@ func TestManyRandomHolders(t *testing.T) { playHolders(t, testkit.Scaled(t, 10_0
 
 func TestManyRandomRollouts(t *testing.T) { playRollouts(t, testkit.Scaled(t, 10_000)) }
 
+func TestManyRandomRolloutsUnderFaults(t *testing.T) {
+	playRolloutsUnderFaults(t, testkit.Scaled(t, 10_000))
+}
+
 func TestManyRandomFollowers(t *testing.T) { playFollowers(t, testkit.Scaled(t, 10_000)) }
 
 func TestManyRandomBootMedia(t *testing.T) { playMedia(t, testkit.Scaled(t, 10_000)) }

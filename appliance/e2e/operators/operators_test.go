@@ -157,7 +157,7 @@ func (s *site) now() time.Time {
 	if s.world == nil {
 		return time.Time{}
 	}
-	return time.Now()
+	return s.world.now()
 }
 
 func (s *site) Propose(ctx context.Context, body fleet.Body) (any, error) {

@@ -46,12 +46,16 @@ func (l *rolloutLAN) Propose(ctx context.Context, body fleet.Body) (any, error) 
 func (l *rolloutLAN) Track([]string)            {}
 func (l *rolloutLAN) Hints(string) []netip.Addr { return nil }
 
-// Ask is also answered by the agent and by a rescue system, which have the lease of the OS.
+// answersAt includes the agent and a rescue system, which have the lease of the OS.
+func (h *host) answersAt(addr netip.Addr) bool {
+	return h.reportedAddress() == addr.String() && slices.Contains([]stage{inSystem, inAgent, writing, inProfile}, h.stage)
+}
+
 func (l *rolloutLAN) Ask(addr netip.Addr) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, h := range l.hosts {
-		if h.reportedAddress() == addr.String() && slices.Contains([]stage{inSystem, inAgent, writing, inProfile}, h.stage) {
+		if h.answersAt(addr) {
 			l.replies[addr] = append(l.replies[addr], h.mac)
 		}
 	}

@@ -47,6 +47,8 @@ type rollout struct {
 	digest    string   // of the current image
 	others    []string // the batches of repeated commands and repairs
 	isEnding  bool     // people only do what the rollout asks for
+
+	hasHiddenFaults bool // members fail and return by themselves
 }
 
 func TestRandomRollouts(t *testing.T) { playRollouts(t, sequencesOf(t, usual/5)) }

@@ -41,6 +41,7 @@ type world struct {
 	current     atomic.Pointer[node]
 	controller  atomic.Pointer[power.Controller]
 	serials     atomic.Int64
+	clockOff    atomic.Int64 // how far the node's clock is ahead
 	controllers sync.WaitGroup
 
 	// mu guards the rest, and the hosts. The operators hold it except while they wait.
@@ -101,6 +102,9 @@ func (w *world) fail(format string, args ...any) {
 		w.failure = fmt.Sprintf(format, args...)
 	}
 }
+
+// now is the node's time.
+func (w *world) now() time.Time { return time.Now().Add(time.Duration(w.clockOff.Load())) }
 
 func (w *world) count(m milestone) { w.reached[m] = true }
 

@@ -39,7 +39,7 @@ func (l Presenter) outageOf(m *fleet.Machine, t *fleet.Task) outage {
 
 // IsBooting reports whether the OS has yet to answer after a recent boot that LPMOS has observed.
 func IsBooting(m *fleet.Machine, now time.Time) bool {
-	return now.Sub(m.Monitoring.BootedAt) < BootTime
+	return fleet.IsRecent(m.Monitoring.BootedAt, now, BootTime)
 }
 
 // isInUse reports whether the machine has an OS that is meant to run.
