@@ -55,9 +55,15 @@ const answerTimeout = 2 * time.Second
 // Run restores it. Everything that can be refused is refused before anything is
 // written.
 func (r Restore) Run(ctx context.Context) (out Restored, err error) {
+	r.Passphrase = sync.OnceValues(r.Passphrase)
 	info, state, err := r.readBackup()
 	if err != nil {
 		return Restored{}, err
+	}
+	if r.Secret == "" && !r.Unsealed { // a secret names the cluster
+		if err := checkNoEarlierCluster(r.File, info, r.Passphrase); err != nil {
+			return Restored{}, err
+		}
 	}
 	if err := r.checkDir(); err != nil {
 		return Restored{}, err

@@ -74,6 +74,34 @@ func (r Rotation) Prune(saved Info) (warning string, err error) {
 		"or move such files elsewhere", dir, plain.Count(len(foreign), "backup"), foreign[0]), nil
 }
 
+// checkNoEarlierCluster refuses a daily backup if an older one in its directory is from another cluster. The newest
+// file is the obvious one to restore, but a node that has lost its data goes on making backups.
+func checkNoEarlierCluster(file string, info Info, passphrase func() (Passphrase, error)) error {
+	dir, name := filepath.Dir(file), filepath.Base(file)
+	if !dailyName.MatchString(name) {
+		return nil
+	}
+	entries, _ := os.ReadDir(dir) // what cannot be listed or read is no reason to refuse a restore
+	for _, entry := range slices.Backward(entries) {
+		if !dailyName.MatchString(entry.Name()) || entry.Name() >= name {
+			continue
+		}
+		p, err := passphrase()
+		if err != nil {
+			return err
+		}
+		older := filepath.Join(dir, entry.Name())
+		other, err := readHeader(older, p)
+		if err != nil || other.Cluster == info.Cluster {
+			continue
+		}
+		return fmt.Errorf("%s may be from a node that had lost its data: it has cluster %s with %s, but %s has cluster %s with %s; "+
+			"restore that file, or copy this one to another directory if you are sure",
+			file, info.Cluster, plain.Count(info.Machines, "machine"), older, other.Cluster, plain.Count(other.Machines, "machine"))
+	}
+	return nil
+}
+
 // readOwn returns the header of a backup, or an error unless the backup is the cluster's.
 func (r Rotation) readOwn(file, cluster string) (Info, error) {
 	info, err := readHeader(file, r.Passphrase)
