@@ -78,30 +78,36 @@ func (s *State) showsData(m *Machine, d wire.Disk) bool {
 	return erased == nil || erased.isContradictedBy(d)
 }
 
-// noteContents adds m's inventory to the history of its disks.
-func (s *State) noteContents(m *Machine) {
-	for _, d := range m.localDisks() {
-		was := s.historyOf(d.ID(), m.IDs.MACs)
-		now := was
-		if d.Contents.Unreadable == "" && !was.Encrypted.isOn(d) {
-			now.Encrypted = nil
+// noteContents adds the machines' inventories to the history of their disks.
+func (s *State) noteContents(machines ...*Machine) {
+	newlyUsed := map[string]bool{}
+	for _, m := range machines {
+		for _, d := range m.localDisks() {
+			was := s.historyOf(d.ID(), m.IDs.MACs)
+			now := was
+			if d.Contents.Unreadable == "" && !was.Encrypted.isOn(d) {
+				now.Encrypted = nil
+			}
+			if !was.HeldData && s.showsData(m, d) {
+				now.HeldData = true
+				newlyUsed[now.Key] = true
+			}
+			if now != was {
+				s.putHistory(now)
+			}
 		}
-		if !was.HeldData && s.showsData(m, d) {
-			now.HeldData = true
-			s.requireEraseOfDisk(now.Key)
-		}
-		if now != was {
-			s.putHistory(now)
-		}
+	}
+	if len(newlyUsed) > 0 {
+		s.requireEraseOfDisks(newlyUsed)
 	}
 }
 
-// requireEraseOfDisk calls requireErase for the members that were approved with a disk, wherever it is now.
-func (s *State) requireEraseOfDisk(key string) {
+// requireEraseOfDisks calls requireErase for the members that were approved with one of the disks, wherever it is now.
+func (s *State) requireEraseOfDisks(keys map[string]bool) {
 	for _, p := range s.MachinePools() {
 		for _, m := range s.Members(p) {
-			isThis := func(id wire.DiskID) bool { return diskKey(id, m.IDs.MACs) == key }
-			if slices.ContainsFunc(m.Membership.Disks, isThis) {
+			isUsed := func(id wire.DiskID) bool { return keys[diskKey(id, m.IDs.MACs)] }
+			if slices.ContainsFunc(m.Membership.Disks, isUsed) {
 				s.requireErase(m)
 			}
 		}

@@ -20,11 +20,11 @@ func withoutResidue(inv wire.Inventory) wire.Inventory {
 // adoptDisksOfLevel10 starts the history with the last reports. It also stops pools from handing out machines that
 // are free only because their disks looked blank.
 func (s *State) adoptDisksOfLevel10() {
+	s.noteContents(s.Machines()...)
 	for _, m := range s.Machines() {
-		s.noteContents(m)
 		isUnproven := func(d wire.Disk) bool { return slices.Contains(m.Membership.Disks, d.ID()) && s.wasNeverErased(m, d) }
 		if m.PoolState() == PoolFree && slices.ContainsFunc(m.localDisks(), isUnproven) {
-			s.requireErase(s.machines[m.ID])
+			s.requireErase(m)
 		}
 	}
 }
