@@ -49,7 +49,7 @@ func (s *Steward) probe(ctx context.Context, onlySilent bool) error {
 		canRecord = st.Level() >= fleet.LevelHistory
 	})
 	if onlySilent {
-		members = slices.DeleteFunc(members, func(m *fleet.Machine) bool { return !m.Monitoring.Unanswered })
+		members = slices.DeleteFunc(members, func(m *fleet.Machine) bool { return !fleet.IsUnanswered(m) })
 		takenForDown = nil
 	}
 	if s.Silent == nil || len(members)+len(takenForDown) == 0 {
@@ -63,7 +63,7 @@ func (s *Steward) probe(ctx context.Context, onlySilent bool) error {
 	}
 	var changes []fleet.Presence
 	for _, m := range members {
-		if silent[m.ID] != m.Monitoring.Unanswered {
+		if silent[m.ID] != fleet.IsUnanswered(m) {
 			changes = append(changes, fleet.Presence{MachineID: m.ID, TaskID: m.Installed.TaskID, Unanswered: new(silent[m.ID])})
 		}
 	}

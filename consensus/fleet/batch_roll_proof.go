@@ -36,8 +36,8 @@ func (s *State) gapOf(m *Machine, asking *Batch, plan RollPlan, turn Turn, at ti
 	if gap.cause == "" {
 		gap = firstBootGap(m, plan, turn, at)
 	}
-	if gap.cause == "" && asking != nil && m.Monitoring.Unanswered { // only the members of a rollout are probed again
-		gap = proofGap{cause: StopUnreachable, mayEnd: true}
+	if gap.cause == "" && asking != nil { // only the members of a rollout are probed again
+		gap = probeGap(m, asking, at)
 	}
 	t := s.tasks[m.TaskID]
 	if t == nil {
@@ -81,6 +81,17 @@ func (s *State) bootGap(m *Machine, at time.Time) proofGap {
 		return proofGap{cause: StopOff, isDown: true}
 	}
 	return proofGap{}
+}
+
+// probeGap has a time limit of its own, because the regular probes may never report the machine: they trust no silence
+// on a pinged network after a restart, and none are sent while its site's node is down.
+func probeGap(m *Machine, b *Batch, at time.Time) proofGap {
+	since := m.Monitoring.UnansweredSince
+	if since.IsZero() {
+		return proofGap{}
+	}
+	isNewRollout := at.Sub(b.CreatedAt) < BootTime // the silence may be left from an earlier one
+	return proofGap{cause: StopUnreachable, mayEnd: at.Sub(since) < BootTime || isNewRollout}
 }
 
 // mayHaveKeptRunning reports whether the only sign that the machine is down is a shutdown that nobody has seen happen.
@@ -173,13 +184,19 @@ func (s *State) isTakenForDown(m *Machine, item BatchItem, at time.Time) bool {
 	return isAhead && s.bootGap(&before, at).cause == StopUnreachable
 }
 
+// IsUnanswered reports whether the machine's OS did not answer the last probe for a rollout.
+func IsUnanswered(m *Machine) bool { return !m.Monitoring.UnansweredSince.IsZero() }
+
 func (s *State) noteUnanswered(p Presence) {
 	old := s.machines[p.MachineID]
-	if old == nil || installedTask(old) != p.TaskID || old.Monitoring.Unanswered == *p.Unanswered {
+	if old == nil || installedTask(old) != p.TaskID || IsUnanswered(old) == *p.Unanswered {
 		return
 	}
 	m := *old
-	m.Monitoring.Unanswered = *p.Unanswered
+	m.Monitoring.UnansweredSince = time.Time{}
+	if *p.Unanswered {
+		m.Monitoring.UnansweredSince = s.now
+	}
 	s.putMachine(&m, EventMachine)
 }
 

@@ -68,6 +68,23 @@ func TestARolloutWaitsForAMemberThatDidNotAnswerItsProbe(t *testing.T) {
 	r.expect("", 1)
 }
 
+func TestARolloutStopsIfItsProbesStayUnanswered(t *testing.T) {
+	t.Parallel()
+	r := newRollout(t, Level, RollPlan{AtATime: 1})
+	r.expect("", 0)
+	r.reinstall(0)
+	silence := NotePresence{Systems: []Presence{{MachineID: "m0", TaskID: "b-0", Unanswered: new(true)}}}
+	r.must(silence)
+	r.at = r.at.Add(BootTime - time.Minute)
+	r.must(silence)
+	r.awaits(0, StopUnreachable)
+	r.at = r.at.Add(time.Minute)
+	r.expect(StopUnreachable)
+	r.must(NotePresence{Systems: []Presence{{MachineID: "m0", TaskID: "b-0", Unanswered: new(false)}}})
+	r.must(steerRollout(BatchResume))
+	r.expect("", 1)
+}
+
 func TestARolloutStopsIfABootIsNotAnswered(t *testing.T) {
 	t.Parallel()
 	r := withFirstBooting(t)

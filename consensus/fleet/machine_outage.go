@@ -31,8 +31,8 @@ type Monitoring struct {
 	// MayStopUntil is set if a request has ended before its shutdown was seen. It needs LevelDefaults.
 	MayStopUntil time.Time `json:"may_stop_until,omitzero"`
 
-	// The rest needs LevelHistory. Unanswered says that the OS did not answer the last probe for a rollout.
-	Unanswered bool `json:"unanswered,omitempty"`
+	// The rest needs LevelHistory. UnansweredSince is set while the OS does not answer the probes for a rollout.
+	UnansweredSince time.Time `json:"unanswered_since,omitzero"`
 	// ReportPredatesBoot and InstallMisdated are set if a clock that went back has put times in another order than the
 	// log's: those of the OS's last report and BootedAt, and those of the install and the agent's last report.
 	ReportPredatesBoot bool `json:"report_predates_boot,omitempty"`

@@ -25,7 +25,7 @@ type Presence struct {
 	// BootedAt is that of Monitoring when the system was probed. An answer says nothing about a later boot.
 	BootedAt time.Time `json:",omitzero"`
 
-	// Unanswered, if set, replaces that of Monitoring, and nothing else changes. It needs LevelHistory.
+	// Unanswered, if set, sets or clears Monitoring.UnansweredSince, and nothing else changes. It needs LevelHistory.
 	Unanswered *bool `json:",omitempty"`
 }
 
