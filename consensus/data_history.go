@@ -22,35 +22,18 @@ type past struct {
 	LogFile  string                  `json:"log_file"` // see fileIdentity
 	Outdated bool                    `json:"outdated,omitempty"`
 	LogEnd   logEnd                  `json:"log_end,omitzero"`
-	// Running stays true in the file after a power cut, a kill or a failure.
-	Running      bool      `json:"running,omitempty"`
-	UncleanStart time.Time `json:"unclean_start,omitzero"` // as in roster.Described
-	// StoppedAt is the time of the last clean stop, and HostBoot identifies the boot of the host at the last start.
-	StoppedAt time.Time `json:"stopped_at,omitzero"`
-	HostBoot  string    `json:"host_boot,omitempty"`
-	saved     string
+	saved    string
+	started  time.Time
 }
 
-// longestRestart tells a restart of the service, as for an upgrade, from a stop that may hide a power cut.
-const longestRestart = time.Minute
-
-// wasAbsent reports whether the node's last stop was more than a quick restart. The time alone cannot tell, because a
-// host may boot with the time at which it stopped.
-func (p *past) wasAbsent(now time.Time, hostBoot string) bool {
-	if p.Running {
-		return true
-	}
-	return !p.StoppedAt.IsZero() && (p.HostBoot != hostBoot || now.Sub(p.StoppedAt).Abs() > longestRestart)
-}
-
-// uncleanStart is never in the future, or every reading after a clock went back would seem to precede it.
-func (p *past) uncleanStart(now time.Time) time.Time {
+// startedAt is never in the future, or every reading after a clock went back would seem to precede it.
+func (p *past) startedAt(now time.Time) time.Time {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.UncleanStart.After(now) {
-		p.UncleanStart = now.UTC()
+	if p.started.After(now) {
+		p.started = now.UTC()
 	}
-	return p.UncleanStart
+	return p.started
 }
 
 // openHistory records this start, and notices a directory that was copied.
@@ -63,11 +46,7 @@ func (n *Node) openHistory() {
 	n.copied.Store(p.LogFile != fileIdentity(n.disk.path))
 	n.outdated.Store(p.Outdated)
 	p.LogEnd = newLogEnd(min(n.dir.logEnd().Index, max(n.disk.last, n.disk.base.Index)), false)
-	hostBoot, _ := os.ReadFile("/proc/sys/kernel/random/boot_id") // without it, the time decides
-	if p.wasAbsent(n.cfg.Now(), string(hostBoot)) {
-		p.UncleanStart = n.cfg.Now().UTC()
-	}
-	p.Running, p.HostBoot = true, string(hostBoot)
+	p.started = n.cfg.Now().UTC()
 	before := p.Own
 	if p.Own = before.Started(); n.saveHistory() != nil {
 		p.Own = before // a node with a full disk still starts, but must not claim a run that it will forget
@@ -78,10 +57,6 @@ func (n *Node) openHistory() {
 func (n *Node) saveProgress(stopped bool) error {
 	final := stopped && n.isOnlyVoter() // otherwise, a leader may still replace the last entries
 	n.past.mu.Lock()
-	n.past.Running = !stopped
-	if stopped {
-		n.past.StoppedAt = n.cfg.Now().UTC()
-	}
 	index := max(n.past.LogEnd.Index, n.raft.CommitIndex())
 	if final {
 		index = n.raft.LastIndex()

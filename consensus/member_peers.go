@@ -137,7 +137,7 @@ func (n *Node) ownStatus() peerStatus {
 	if n.cfg.Describe != nil {
 		st.Described = n.cfg.Describe()
 	}
-	st.Described.UncleanStart = n.past.uncleanStart(n.cfg.Now())
+	st.Described.UncleanStart = n.past.startedAt(n.cfg.Now())
 	return st
 }
 

@@ -72,7 +72,7 @@ type Described struct {
 	// InEmergency has the IDs of machines whose emergency actions are not in the log yet. The leader leaves them alone.
 	InEmergency []string `json:"in_emergency,omitempty"`
 
-	// UncleanStart is when it last started after a crash, or after any stop but a quick restart, by its own clock.
+	// UncleanStart is when it last started, by its own clock. Any stop, even a clean one, may have hidden a power cut.
 	UncleanStart time.Time `json:"unclean_start,omitzero"`
 
 	CertificateExpires time.Time `json:"certificate_expires,omitzero"`

@@ -84,15 +84,14 @@ func (m *monitoring) loseProbes(h *host) {
 
 // killNode is an unclean stop, after which the servers run on.
 func (m *monitoring) killNode(*host) {
-	m.uncleanStart = time.Now()
 	m.restartDetectors(nil)
 	m.wait(detectionTime)
 }
 
-// shutDownDuringRestart is a nightly shutdown that falls into an upgrade.
-func (m *monitoring) shutDownDuringRestart(h *host) {
+// shutDownAfterRestart is a nightly shutdown on the day of an upgrade. The restart must not make it an outage.
+func (m *monitoring) shutDownAfterRestart(h *host) {
 	m.wait(noticeTime)
-	m.restartDetectors(nil)
+	m.killNode(h)
 	m.shutDownOvernight(h)
 }
 
@@ -113,7 +112,6 @@ func (m *monitoring) cutRackPower(*host) {
 	}
 	m.wait(m.between(10*time.Second, 5*time.Minute))
 	m.say("the power returns")
-	m.uncleanStart = time.Now()
 	m.startNode()
 	for _, h := range m.hosts {
 		if h.stage == off && m.chance(30) {

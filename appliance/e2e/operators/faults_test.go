@@ -41,11 +41,11 @@ func playFaults(t *testing.T, sequences int) {
 func (w *world) sufferFaults() {
 	w.newRoll(3)
 	m := w.startMonitoring()
-	w.wait(70 * time.Second)
+	w.wait(detectionTime) // a shutdown before the first reading of its BMC counts as a power cut
 
 	w.userDataOf = func(h *host) userData { return userData{result: fleet.UserDataOK, takes: h.between(0, 3*time.Minute)} }
-	jobs := []func(*host){m.reinstallAndWait, m.rollOutAndWait, m.restartAndWait, m.shutDownOvernight, m.rejectPlan, m.restartDetectors,
-		m.shutDownDuringRestart}
+	jobs := []func(*host){m.reinstallAndWait, m.rollOutAndWait, m.restartAndWait, m.shutDownOvernight, m.rejectPlan, m.killNode,
+		m.shutDownAfterRestart}
 	for range 2 {
 		if w.chance(40) {
 			pick(w, []func(*host){m.killNode, m.loseProbes, m.breakPath})(pick(w, w.hosts))

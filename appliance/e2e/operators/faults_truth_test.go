@@ -235,6 +235,7 @@ func (m *monitoring) stopNode() {
 }
 
 func (m *monitoring) startNode() {
+	m.uncleanStart = time.Now()
 	clear(m.replies)
 	m.electFrom(m.snapshot())
 	m.startDetectors()
