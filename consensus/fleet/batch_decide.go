@@ -18,6 +18,11 @@ type DecideBatch struct {
 	Confirm int         `json:",omitempty"` // as in CreateBatch
 	Restart bool        `json:",omitempty"`
 	OverCap bool        `json:",omitempty"`
+
+	// With SpareWriting, cancelling lets the tasks that have begun to write continue, unless Interrupt has their IDs.
+	// Both are ignored below LevelHistory.
+	SpareWriting bool     `json:",omitempty"`
+	Interrupt    []string `json:",omitempty"`
 }
 
 // The actions of DecideBatch.
@@ -49,7 +54,7 @@ func (d DecideBatch) apply(s *State, c Command) (any, error) {
 	case d.Action == BatchApprove:
 		return d.approve(s, old.clone(), c)
 	case d.Action == BatchCancel && s.Cancellable(old):
-		return s.cancelBatch(old.clone(), c), nil
+		return s.cancelBatch(old.clone(), d, c), nil
 	case d.Action == BatchReject && s.level >= LevelConsent:
 		return s.rejectBatch(old.clone(), c)
 	case s.level >= LevelPlans && slices.Contains([]string{BatchPause, BatchResume, BatchSkip}, d.Action):

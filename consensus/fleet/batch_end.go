@@ -18,9 +18,18 @@ func (s *State) Cancellable(b *Batch) bool {
 	})
 }
 
-// cancelBatch cancels every open task, running installs too, and ends the batch.
-func (s *State) cancelBatch(b *Batch, c Command) *Batch {
+// Spares reports whether cancelling the batch lets this task, which may be nil, continue.
+func (d DecideBatch) Spares(t *Task) bool {
+	return d.SpareWriting && t.isWriting() && !slices.Contains(d.Interrupt, t.ID)
+}
+
+// cancelBatch cancels every open task, running installs too, and ends the batch. If it spares any, the batch ends
+// when they do.
+func (s *State) cancelBatch(b *Batch, d DecideBatch, c Command) *Batch {
 	for i, item := range b.Items {
+		if s.level >= LevelHistory && d.Spares(s.tasks[item.TaskID]) {
+			continue
+		}
 		if b.Roll.isAt(i) {
 			b.Roll.Turns[i].Stage = TurnOver
 		}

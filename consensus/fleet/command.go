@@ -185,6 +185,8 @@ type (
 	CancelTask struct {
 		TaskID string
 		By     string
+		// SpareWriting refuses the command if the task has begun to write. It is ignored below LevelHistory.
+		SpareWriting bool `json:",omitempty"`
 	}
 
 	// RetryTask restarts a finished task with a higher generation, or repeats the failed start of an open

@@ -1,6 +1,8 @@
 package fleet
 
 import (
+	"time"
+
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet/audit"
 	"github.com/lpmos/lpmos/consensus/fleet/planning"
@@ -96,4 +98,26 @@ func noPlan(m *Machine, problem string) audit.Phrase {
 		}
 	}
 	return audit.Phrase{Kind: "no_plan", Args: audit.Args{"problem": audit.Prose(problem), "disks": disks}}
+}
+
+// CheckArming refuses an approval that would erase a running server at its next network boot, unless a user has asked
+// for a reboot or for just that. An approval that expires or is withdrawn takes such a request with it. restart is true
+// if this approval asks for a reboot. It is asked before a command is proposed, and never by a rule.
+func (s *State) CheckArming(t *Task, restart bool, at time.Time) error {
+	m := s.machines[t.MachineID]
+	hasLapsed := s.lapsedApproval(t, at) != nil
+	switch {
+	case m == nil || m.IsPutAside() || (!t.Undecided() && !hasLapsed):
+		return nil // the rule has a better reason
+	case restart || s.rolls(t):
+		return nil
+	case !hasLapsed && (t.Restart || t.IsForNextBoot()):
+		return nil
+	case m.RunsAgent() || m.IsOff() || m.Unfinished:
+		return nil
+	case !m.hasOSFromLPMOS() && m.CheckUnclaimed() == nil:
+		return nil
+	}
+	return refuse(Conflict, "machine %s may be running its OS, and this approval would erase it whenever it next network boots; "+
+		"to reboot it now, approve with --restart, or in the dashboard cancel the task and then retry it", m.Name)
 }

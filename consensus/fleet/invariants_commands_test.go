@@ -144,7 +144,7 @@ func anyBody(t *rapid.T, r *rig) Body {
 		}
 		return ReportUp{}
 	case 12:
-		return CancelTask{TaskID: task, By: "ann"}
+		return CancelTask{TaskID: task, By: "ann", SpareWriting: rapid.Bool().Draw(t, "spare writing")}
 	case 13:
 		return RetryTask{TaskID: task, Restart: rapid.Bool().Draw(t, "restart"), By: "ann", PhoneToken: "token-" + fresh}
 	case 14:

@@ -112,7 +112,8 @@ func anyBatchBody(t *rapid.T, r *rig) Body {
 	if old == nil {
 		return b
 	}
-	return DecideBatch{ID: old.ID, Restart: b.Restart, Action: oneOf(t, "action", BatchApprove, BatchApprove, BatchCancel, batchGiveUp), Plans: b.Plans, Confirm: b.Confirm}
+	return DecideBatch{ID: old.ID, Restart: b.Restart, Action: oneOf(t, "action", BatchApprove, BatchApprove, BatchCancel, batchGiveUp), Plans: b.Plans, Confirm: b.Confirm,
+		SpareWriting: rapid.Bool().Draw(t, "spare writing")}
 }
 
 // nextOfMachine takes a machine one step further.

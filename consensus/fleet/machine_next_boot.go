@@ -315,6 +315,7 @@ func (b LapseBoot) apply(s *State, c Command) (any, error) {
 
 // dropBoot cancels the machine's boot request.
 func (s *State) dropBoot(old *Machine, c Command, by string, why audit.Fact) *Machine {
+	s.uncountApproval(old.NextBoot.Approval)
 	m := *old
 	m.NextBoot, m.NotBooted = nil, &Held{Reason: plain.Cut(s.word(why.With("by", by))), Since: c.At}
 	s.putMachine(&m, EventMachine)

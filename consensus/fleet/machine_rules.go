@@ -296,24 +296,29 @@ func (b ServeBoot) apply(s *State, c Command) (any, error) {
 	return t, nil
 }
 
+// CheckForget says why the machine cannot be deleted.
+func (s *State) CheckForget(m *Machine) error {
+	if t := s.tasks[m.TaskID]; t != nil && t.Open() {
+		return refuse(Conflict, "machine %s has open task %s; cancel it first", m.Name, t.ID)
+	}
+	if m.Protected {
+		return refuse(Conflict, "cannot forget machine %s because it is protected; an admin can unprotect it: lpmos machine unprotect %s", m.Name, m.Name)
+	}
+	if m.Membership != nil {
+		return refuse(Conflict, "%s", m.inPoolText())
+	}
+	if s.level >= LevelConsent && m.Power.Request.isSwitching() {
+		return refuse(Conflict, "machine %s has a power action in progress (%s) and could be left powered off; try again when the action finishes", m.Name, m.Power.Request.Step)
+	}
+	return s.checkRelayUnneeded(m)
+}
+
 func (b DeleteMachine) apply(s *State, c Command) (any, error) {
 	m := s.machines[b.MachineID]
 	if m == nil {
 		return nil, refuse(NotFound, "machine %s not found", b.MachineID)
 	}
-	if t := s.tasks[m.TaskID]; t != nil && t.Open() {
-		return nil, refuse(Conflict, "machine %s has open task %s; cancel it first", m.Name, t.ID)
-	}
-	if m.Protected {
-		return nil, refuse(Conflict, "cannot forget machine %s because it is protected; an admin can unprotect it: lpmos machine unprotect %s", m.Name, m.Name)
-	}
-	if m.Membership != nil {
-		return nil, refuse(Conflict, "%s", m.inPoolText())
-	}
-	if s.level >= LevelConsent && m.Power.Request.isSwitching() {
-		return nil, refuse(Conflict, "machine %s has a power action in progress (%s) and could be left powered off; try again when the action finishes", m.Name, m.Power.Request.Step)
-	}
-	if err := s.checkRelayUnneeded(m); err != nil {
+	if err := s.CheckForget(m); err != nil {
 		return nil, err
 	}
 	s.dropHolderSecrets(m.ID)

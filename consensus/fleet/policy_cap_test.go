@@ -58,3 +58,41 @@ func TestTheCapSaysWhenItEnds(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyApprovalsThatMayHaveErasedCountTowardTheCap(t *testing.T) {
+	t.Parallel()
+	approve := func(r *rig) {
+		r.must(create("t1"))
+		r.must(r.approve("t1"))
+	}
+	cancel := CancelTask{TaskID: "t1"}
+	for name, c := range map[string]struct {
+		level, counted int
+		past           func(*rig)
+	}{
+		"approved":          {Level, 1, approve},
+		"cancelled":         {Level, 0, func(r *rig) { approve(r); r.must(cancel, cancel) }},
+		"at an older level": {LevelHistory - 1, 1, func(r *rig) { approve(r); r.must(cancel) }},
+		"cancelled in mid-write": {Level, 1, func(r *rig) {
+			approve(r)
+			r.must(r.start("t1"))
+			r.refused(Precondition, CancelTask{TaskID: "t1", SpareWriting: true})
+			r.must(cancel)
+		}},
+		"withdrawn, then cancelled": {Level, 0, func(r *rig) {
+			approve(r)
+			r.must(ProtectMachine{MachineID: "m1", Protected: true}, cancel)
+		}},
+		"a cancelled profile": {Level, 0, func(r *rig) { r.must(r.askErase("ann"), CancelBoot{MachineID: "m1"}) }},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := newRig(t)
+			r.must(RaiseLevel{Level: c.level}, debian(), installer(), currentReport("boot-1"))
+			const others = 3
+			r.s.countApprovals(others, r.at)
+			c.past(r)
+			_, recent := r.s.Allowance(r.at)
+			wantSame(t, "approvals that count", recent, others+c.counted)
+		})
+	}
+}

@@ -284,6 +284,9 @@ func (s *State) putTask(t *Task, event EventType) {
 	if old != nil && s.level >= LevelVerified && s.byTarget[old.TargetMAC] == t.ID {
 		delete(s.byTarget, old.TargetMAC) // the task may wait for another MAC now
 	}
+	if endsUnusedApproval(old, t) {
+		s.uncountApproval(old.Approval)
+	}
 	s.load.replace(old, t)
 	s.tasks[t.ID] = t
 	s.indexTask(t)

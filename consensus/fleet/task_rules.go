@@ -215,8 +215,21 @@ func (b CancelTask) apply(s *State, c Command) (any, error) {
 	if !t.Open() {
 		return nil, refuse(Conflict, "task %s is already %s", t.ID, t.Status)
 	}
+	if b.SpareWriting && s.level >= LevelHistory {
+		if err := t.CheckNotWriting(); err != nil {
+			return nil, err
+		}
+	}
 	s.cancel(t, b.By, c)
 	return t, nil
+}
+
+// CheckNotWriting refuses to cancel a task whose write the user does not know of. The task may be nil.
+func (t *Task) CheckNotWriting() error {
+	if !t.isWriting() {
+		return nil
+	}
+	return refuse(Precondition, "task %s has begun to write to disk, so it was not cancelled; to interrupt it, cancel it again", t.ID)
 }
 
 func (s *State) cancel(t *Task, by string, c Command) {
