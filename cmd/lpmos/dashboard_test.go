@@ -25,7 +25,7 @@ var doneByThePage = map[string][2]string{
 	"reinstall": {"batch/settings.js", "own_settings"},
 
 	"batch approve": {"review/subjects.js", "api.approveBatch("},
-	"batch cancel":  {"batch/batch.js", "api.cancelBatch("},
+	"batch cancel":  {"batch/cancel.js", "api.cancelBatch("},
 	"batch reject":  {"batch/batch.js", "api.rejectBatch("},
 
 	"batch pause":  {"batch/roll.js", "'pause'"},
@@ -41,7 +41,7 @@ var doneByThePage = map[string][2]string{
 	"machine return":   {"pools/hold.js", "/return`"},
 
 	"task approve": {"review/subjects.js", "api.decide("},
-	"task cancel":  {"lib/dialogs.js", "api.cancel("},
+	"task cancel":  {"batch/cancel.js", "api.cancel("},
 	"task create":  {"review/subjects.js", "api.createBatch("},
 	"task delete":  {"lib/dialogs.js", "api.remove("},
 	"task reject":  {"lib/dialogs.js", "approved: false"},

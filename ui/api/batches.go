@@ -105,6 +105,7 @@ func batchItem(st *fleet.State, b *fleet.Batch, i int) types.BatchItem {
 		v.State, v.Reason = "left_out", item.Reason
 	}
 	v.Phase = batchPhase(st, b, i)
+	v.Cancellation = view.Cancellation(st.Task(item.TaskID), st.Machine(item.MachineID))
 	addFirstBoot(&v, st, b, i)
 	view.AddPower(&v, st)
 	view.AddFastBoot(&v, st.Machine(item.MachineID))

@@ -264,6 +264,7 @@ func (s *Server) draftWaiting(id string, restart bool) (*batchDraft, error) {
 			continue
 		}
 		row := &draftRow{machine: m, task: t, restart: restart, err: cmp.Or(m.CheckIdentity(), d.state.CheckFree(m, t.Spec.Settings, s.cfg.Now()))}
+		row.err = cmp.Or(row.err, d.state.CheckArming(t, restart, s.cfg.Now()))
 		if row.task.Review != "" {
 			row.warnings = view.Warnings("Needs another review", row.task.Review)
 		}

@@ -181,10 +181,6 @@ func (s *Server) approveBatch(ctx context.Context, in *approveBatchIn) (*batchOu
 	return s.proposeBatch(ctx, in.ID, fleet.DecideBatch{ID: in.ID, Action: fleet.BatchApprove, Plans: plans, Confirm: in.Body.Confirm, Restart: in.Body.Restart, OverCap: in.Body.OverCap})
 }
 
-func (s *Server) cancelBatch(ctx context.Context, in *batchID) (*batchOut, error) {
-	return s.proposeBatch(ctx, in.ID, fleet.DecideBatch{ID: in.ID, Action: fleet.BatchCancel})
-}
-
 func (s *Server) rejectBatch(ctx context.Context, in *batchID) (*batchOut, error) {
 	return s.proposeBatch(ctx, in.ID, fleet.DecideBatch{ID: in.ID, Action: fleet.BatchReject})
 }

@@ -48,10 +48,8 @@ func whyNoBootForCheck(m *fleet.Machine, t *fleet.Task) string {
 		return "the machine has an ID conflict"
 	case m.Held != nil:
 		return "network boot is on hold; release the machine first"
-	case m.OutOfService != "":
-		return "the machine is out of service: " + m.OutOfService
-	case m.Protected:
-		return "the machine is protected"
+	case m.IsPutAside():
+		return whySetAside(m)
 	case m.BMC == "":
 		return "no BMC is configured"
 	}

@@ -95,6 +95,11 @@ func (s *Server) refuseApproval(ctx context.Context, in *decideIn) error {
 	if t == nil || !in.Body.Approved {
 		return nil
 	}
+	var arming error
+	s.cfg.Cluster.View(func(st *fleet.State) { arming = st.CheckArming(t, in.Body.Restart, s.cfg.Now()) })
+	if arming != nil {
+		return arming
+	}
 	refusal := s.judge(m, t.Spec.Settings).refusal
 	if refusal != nil || in.Body.AllowLockout || !t.Undecided() {
 		return refusal

@@ -53,6 +53,7 @@ func (s *Server) actOnMachines(ctx context.Context, in *struct{ Body types.Machi
 			planned.refusal = s.checkClaimedBMC(m, a.BMCs[m.ID])
 		}
 		out[i] = types.Outcome{MachineID: m.ID, Name: m.Name, Result: "unchanged", Effect: planned.effect, LeftOut: planned.leftOut, Certificate: planned.certificate}
+		out[i].Cancellation = planned.cancellation
 		switch {
 		case planned.refusal != nil:
 			refuseOutcome(&out[i], s.problem(planned.refusal))
@@ -86,6 +87,9 @@ func (s *Server) actOnMachines(ctx context.Context, in *struct{ Body types.Machi
 		group.Go(func() error {
 			if _, err := s.cfg.Cluster.Propose(ctx, cmd); err != nil {
 				refuseOutcome(&out[i], s.problem(err))
+				if shown := out[i].Cancellation; shown != nil { // the task may have just begun to write
+					out[i].Cancellation = view.Cancellation(s.findTask(shown.TaskID, false))
+				}
 			}
 			return nil
 		})
@@ -112,6 +116,8 @@ func (s *Server) checkAction(ctx context.Context, a types.MachinesAction) error 
 		return types.NewProblem(http.StatusNotFound, "BMC control is not available on this node")
 	case a.Action == "edit" && a.DryRun:
 		return fieldProblem("dry_run", "the edit action does not support dry_run; import a host list with dry_run instead")
+	case a.Action == shared.ActionAddToPool && !a.DryRun:
+		return fieldProblem("dry_run", "add_to_pool is only a preview; send the machines in the selected field of PUT /pools/{name}")
 	case a.Action == "edit" && a.Record == nil:
 		return fieldProblem("record", "record is required for the edit action")
 	case (a.Action == "boot" || a.Action == shared.ActionBootEveryTime) && profile == nil:
@@ -131,12 +137,8 @@ func isHoldersAction(a types.MachinesAction) bool {
 }
 
 // commandFor returns the command for an action that switches nothing, or nil if there is nothing to do.
-func commandFor(a types.MachinesAction, m *fleet.Machine, t *fleet.Task, by string) fleet.Body {
+func commandFor(a types.MachinesAction, m *fleet.Machine, by string) fleet.Body {
 	switch {
-	case a.Action == "cancel" && t != nil && t.Open():
-		return fleet.CancelTask{TaskID: t.ID, By: by}
-	case a.Action == "cancel" && m.NextBoot != nil:
-		return fleet.CancelBoot{MachineID: m.ID, By: by}
 	case a.Action == "protect" && !m.Protected, a.Action == "unprotect" && m.Protected:
 		return fleet.ProtectMachine{MachineID: m.ID, Protected: !m.Protected, By: by}
 	case a.Action == "confirm_bmc" && m.BMC == "":

@@ -20,6 +20,8 @@ type step struct {
 	refusal error
 
 	certificate *types.CertificateChange // that the command trusts
+
+	cancellation *types.Cancellation // of the task that the command cancels
 }
 
 // stepFor works out an action for one machine of a selection.
@@ -37,30 +39,38 @@ func (s *Server) stepFor(ctx context.Context, a types.MachinesAction, m *fleet.M
 	case a.Action == actionCreateAccount:
 		return s.accountStep(a, m)
 	case a.Action == shared.ActionBootEveryTime:
-		return s.everyBootStep(a, m)
+		planned = s.everyBootStep(a, m)
 	case a.Action == "forget":
-		return s.forgetStep(a, m)
+		planned = s.forgetStep(a, m)
+	case a.Action == shared.ActionAddToPool:
+		return step{leftOut: whySetAside(m)}
+	case a.Action == "cancel":
+		return cancelStep(ctx, a, m, t)
 	default:
-		return step{command: commandFor(a, m, t, who(ctx))}
+		return step{command: commandFor(a, m, who(ctx))}
 	}
 	if planned.command == nil {
 		return planned
 	}
-	if why := whyLeftOut(m, planned.effect); why != "" {
+	if why := whyLeftOut(a, m); why != "" {
 		return step{leftOut: why}
 	}
-	if shown, ok := a.Shown[m.ID]; a.Shown != nil && (!ok || shown.Power != planned.effect.Power) {
+	if planned.effect == nil || a.Shown == nil {
+		return planned
+	}
+	if shown, ok := a.Shown[m.ID]; !ok || shown.Power != planned.effect.Power {
 		return step{leftOut: "the action for this machine does not match the preview"}
 	}
 	return planned
 }
 
 func (s *Server) forgetStep(a types.MachinesAction, m *fleet.Machine) step {
-	if why := shared.WhySetAside(m.Protected, m.OutOfService); why != "" && a.Select != "" {
-		return step{leftOut: why}
-	}
 	planned := step{command: fleet.DeleteMachine{MachineID: m.ID}}
-	if !a.DryRun || m.Protected {
+	if !a.DryRun {
+		return planned
+	}
+	s.cfg.Cluster.View(func(st *fleet.State) { planned.refusal = st.CheckForget(m) })
+	if planned.refusal != nil {
 		return planned
 	}
 	var warnings []string
@@ -77,17 +87,6 @@ func (s *Server) forgetStep(a types.MachinesAction, m *fleet.Machine) step {
 	})
 	planned.warning = strings.Join(warnings, "; ")
 	return planned
-}
-
-// whyLeftOut keeps a selection from switching machines that people have put aside.
-func whyLeftOut(m *fleet.Machine, e *types.Effect) string {
-	switch {
-	case m.OutOfService != "" && e.Power != string(fleet.ChangeNone):
-		return "the machine is out of service: " + m.OutOfService
-	case m.Protected && e.ShutsDown():
-		return "the machine is protected"
-	}
-	return ""
 }
 
 func (s *Server) powerStep(ctx context.Context, a types.MachinesAction, m *fleet.Machine, t *fleet.Task) step {
@@ -119,8 +118,6 @@ func (s *Server) startStep(ctx context.Context, a types.MachinesAction, m *fleet
 	switch {
 	case a.Action == "boot" && m.NextBoot != nil && m.NextBoot.Profile == a.Profile:
 		return step{}
-	case a.Action == "boot" && restart && m.Protected:
-		return step{leftOut: "the machine is protected"}
 	case a.Action == "retry" && (t == nil || !slices.Contains(t.Actions(), "retry")):
 		return step{warning: "no failed task to retry"}
 	case a.Action == "scan" && (t == nil || !t.Undecided()):

@@ -113,7 +113,11 @@ func poolOf(st *fleet.State, name string, c types.PoolChange) (p fleet.MachinePo
 		return p, fieldProblem("longest_hours", "the maximum allocation time must be between 1 hour and 10 years")
 	}
 	p = fleet.MachinePool{Name: name, Erase: cmp.Or(c.Erase, wire.EraseClear), Longest: time.Duration(c.LongestHours) * time.Hour}
-	p.Machines, err = memberIDs(st, name, c.Machines)
+	added, err := poolAdditions(st, c.Selected)
+	if err != nil {
+		return p, err
+	}
+	p.Machines, err = memberIDs(st, name, slices.Concat(c.Machines, added))
 	return p, cmp.Or(err, st.CheckPoolMethod(p))
 }
 

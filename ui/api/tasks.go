@@ -103,6 +103,7 @@ func (s *Server) getTask(ctx context.Context, in *restartIn) (*taskOut, error) {
 	if out == nil {
 		return nil, noTask(in.ID)
 	}
+	out.Body.Cancellation = view.Cancellation(t, m)
 	s.cfg.Cluster.View(func(st *fleet.State) {
 		if t.Undecided() {
 			out.Body.Second = new(s.secondForTasks(ctx, st, t))
@@ -409,11 +410,6 @@ func (s *Server) planOf(id string) (p *wire.Plan) {
 		}
 	})
 	return p
-}
-
-func (s *Server) cancelTask(ctx context.Context, in *taskID) (*taskOut, error) {
-	_, err := s.cfg.Cluster.Propose(ctx, fleet.CancelTask{TaskID: in.ID, By: who(ctx)})
-	return s.result(ctx, in.ID, err)
 }
 
 func (s *Server) retryTask(ctx context.Context, in *startIn) (*taskOut, error) {

@@ -180,7 +180,7 @@ describe('many machines', { concurrency: 2 }, () => {
     await page.waitForSelector('.batch-rows [aria-valuenow="40"]');
     await inspect(page, 'batch');
     await act(page, 'cancel');
-    await sees(page, 'dialog', 'In progress: LAB-1.');
+    await sees(page, 'dialog', 'LAB-1: the disk is being written');
     await page.click('[data-confirm=cancel]');
     await sees(page, '#page .page-head', 'finished at');
   });

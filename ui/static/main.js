@@ -16,7 +16,7 @@ import { text } from './lib/text.js';
 const ranks = ['viewer', 'holder', 'operator', 'admin'];
 
 /** Actions that need more than a plain question. @type {Record<string, string>} */
-const dialogOf = { retry: 'batch/actions', scan: 'batch/actions', install: 'install/install', approve: 'install/install', create: 'install/install', erase: 'install/install', boot: 'machine/boot', forget: 'machine/forget', resolve: 'machine/identity', settle: 'machine/identity' };
+const dialogOf = { cancel: 'batch/cancel', retry: 'batch/actions', scan: 'batch/actions', install: 'install/install', approve: 'install/install', create: 'install/install', erase: 'install/install', boot: 'machine/boot', forget: 'machine/forget', resolve: 'machine/identity', settle: 'machine/identity' };
 
 /** What pages and dialogs may use. */
 export class App {

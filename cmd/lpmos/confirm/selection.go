@@ -95,10 +95,13 @@ func WithSelect(node *cli.Node, cmd *cobra.Command, question string) *cobra.Comm
 	runMany := node.With(func(cmd *cobra.Command, c *client.Client, args []string) error {
 		all, err := NamedOrMatching(cmd, c, args, filter)
 		if err == nil && cmd.Name() == "forget" && filter != "" {
-			all, err = LeaveOutSetAside(cmd, all)
+			all, err = PreviewSelection(cmd, c, "forget", all)
 		}
 		if err != nil {
 			return err
+		}
+		if cmd.Name() == "cancel" {
+			return cancelSelection(node, cmd, c, all, question)
 		}
 		if question != "" {
 			if err := confirmMachines(cmd, c, all, question); err != nil {
@@ -106,7 +109,7 @@ func WithSelect(node *cli.Node, cmd *cobra.Command, question string) *cobra.Comm
 			}
 		}
 		// Send ids, so that a machine that begins to match while the user is reading is not touched.
-		action := types.MachinesAction{Action: cmd.Name()}
+		action := types.MachinesAction{Action: cmd.Name(), Selected: cmd.Name() == "forget" && filter != ""}
 		action.Restart, _ = cmd.Flags().GetBool("restart") // false if the command has no such flag
 		action.Machines = cli.MachineIDsOf(all)
 		return ActOnMachines(node, cmd, c, action)
@@ -141,11 +144,7 @@ func confirmMachines(cmd *cobra.Command, c *client.Client, all []types.Machine, 
 	if cmd.Name() == "forget" {
 		WarnBeforeForgetting(cmd, c, cli.MachineIDsOf(all)...)
 	}
-	action := fmt.Sprintf(question, plain.Count(len(all), "machine"))
-	if cmd.Name() == "cancel" {
-		return ConfirmAtMost(cmd, len(all), action)
-	}
-	return ConfirmCount(cmd, len(all), action)
+	return ConfirmCount(cmd, len(all), fmt.Sprintf(question, plain.Count(len(all), "machine")))
 }
 
 func ConfirmFlag(cmd *cobra.Command, things string) {

@@ -2,26 +2,36 @@ package confirm
 
 import (
 	"errors"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/lpmos/lpmos/cmd/lpmos/cli"
 	"github.com/lpmos/lpmos/ui/api/client"
-	"github.com/lpmos/lpmos/ui/api/shared"
 	"github.com/lpmos/lpmos/ui/api/types"
 )
 
-// LeaveOutSetAside drops the protected and out-of-service machines from the matches of a filter, and names them.
-func LeaveOutSetAside(cmd *cobra.Command, matching []types.Machine) (rest []types.Machine, err error) {
-	for _, m := range matching {
-		if why := shared.WhySetAside(m.Protected, m.OutOfService); why != "" {
-			cli.Row(cmd.ErrOrStderr(), "LEFT OUT "+m.Name+": "+why)
-		} else {
-			rest = append(rest, m)
+// PreviewSelection names the matches of a filter that the node would leave out of an action, and returns the others.
+// The node decides again when it acts.
+func PreviewSelection(cmd *cobra.Command, c *client.Client, action string, matching []types.Machine) ([]types.Machine, error) {
+	if len(matching) == 0 {
+		return nil, nil
+	}
+	selection := types.Selection{Machines: cli.MachineIDsOf(matching)}
+	plan, err := c.PlanAction(cmd.Context(), types.MachinesAction{Action: action, Selection: selection, Selected: true})
+	if err != nil {
+		return nil, err
+	}
+	leftOut := map[string]bool{}
+	for _, o := range plan.Machines {
+		if o.LeftOut != "" {
+			leftOut[o.MachineID] = true
+			cli.Row(cmd.ErrOrStderr(), "LEFT OUT "+o.Name+": "+o.LeftOut)
 		}
 	}
-	if len(rest) == 0 && len(matching) > 0 {
+	rest := slices.DeleteFunc(matching, func(m types.Machine) bool { return leftOut[m.ID] })
+	if len(rest) == 0 {
 		return nil, &cli.Hinted{Err: &cli.ConflictError{Err: errors.New("every machine was left out; nothing was changed")},
 			Hint: "to include an out-of-service machine, specify its name"}
 	}

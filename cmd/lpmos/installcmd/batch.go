@@ -106,16 +106,21 @@ func batchReject(node *cli.Node) *cobra.Command {
 
 func batchCancel(node *cli.Node) *cobra.Command {
 	cmd := &cobra.Command{Use: "cancel BATCH", Short: "Cancel a batch's open tasks; running tasks leave disks partially written or erased", Args: cli.Exactly(1, "a batch ID or a machine in the batch"),
+		Long:    "Cancels a batch's open tasks. Running tasks leave disks partially written or erased.\n\n" + cancelHelp,
 		Example: `  lpmos batch cancel b-01kd3v7q8w`,
 		RunE: withBatch(node, func(cmd *cobra.Command, c *client.Client, b types.Batch) error {
 			open := itemsIn(b, "waiting", "running")
 			if err := cli.Table(cmd.ErrOrStderr(), func(w io.Writer) { showItems(w, open) }); err != nil {
 				return err
 			}
+			confirm.ShowCancellations(cmd, cancellationsIn(b))
 			if err := confirm.ConfirmAtMost(cmd, len(open), "cancel "+plain.Count(len(open), confirm.TaskNoun(b.Erase))); err != nil {
 				return err
 			}
-			b, err := c.CancelBatch(cmd.Context(), b.ID)
+			err := confirm.CancelAsShown(cmd, cancellationsIn(b), func(r types.CancelRequest) (_ []types.Cancellation, err error) {
+				b, err = c.CancelBatchIf(cmd.Context(), b.ID, r)
+				return cancellationsIn(b), err
+			})
 			if err != nil {
 				return err
 			}

@@ -2,7 +2,6 @@ package installcmd
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -26,12 +25,8 @@ func TaskCommand(node *cli.Node) *cobra.Command {
 			"is erased until the plan is approved. lpmos install creates and approves tasks in one step.\n\n" +
 			"TASK is a machine name, a task ID or an ID prefix.\n\n" +
 			"A machine name selects that machine's open task. If no task is open, show and retry use the latest task."}
-	cancel := taskVerb(node, "cancel", "Cancel a task; a running task leaves disks partially written or erased", (*client.Client).CancelTask)
-	cancel.Example = `  lpmos task cancel web-14
-  # Cancel a rack's tasks, skipping the prompt if at most 40 machines match
-  lpmos task cancel --select rack=r7 --confirm 40`
 	cmd.AddCommand(taskList(node), taskShow(node), taskCreate(node), taskApprove(node), taskReject(node),
-		confirm.WithSelect(node, cancel, "cancel the tasks of %s"),
+		confirm.WithSelect(node, taskCancel(node), "cancel the tasks of %s"),
 		confirm.WithSelect(node, taskRetry(node), ""), confirm.WithSelect(node, taskScan(node), ""),
 		taskDelete(node))
 	return cmd
@@ -321,7 +316,7 @@ func noPlan(t types.Task) error {
 
 func taskReject(node *cli.Node) *cobra.Command {
 	var notes string
-	cmd := &cobra.Command{Use: "reject TASK", Short: "Reject a task's plan; the machine boots from its local disk", Args: cli.Exactly(1, cli.TaskArgument),
+	cmd := &cobra.Command{Use: "reject TASK", Short: "Reject a task's plan, so that it writes nothing", Args: cli.Exactly(1, cli.TaskArgument),
 		Example: `  lpmos task reject web-14 --note 'this is the wrong disk'`,
 		RunE: node.WithTask(cli.OpenTask, func(cmd *cobra.Command, c *client.Client, id string) error {
 			t, err := c.Decide(cmd.Context(), id, types.Decision{Notes: notes})
@@ -332,18 +327,6 @@ func taskReject(node *cli.Node) *cobra.Command {
 		})}
 	cmd.Flags().StringVar(&notes, "note", "", "note to store with the approval or rejection")
 	return cmd
-}
-
-// taskVerb is a command that does one thing to one task.
-func taskVerb(node *cli.Node, verb, short string, do func(*client.Client, context.Context, string) (types.Task, error)) *cobra.Command {
-	return &cobra.Command{Use: verb + " TASK", Short: short, Args: cli.Exactly(1, cli.TaskArgument),
-		RunE: node.WithTask(cli.OpenTask, func(cmd *cobra.Command, c *client.Client, id string) error {
-			t, err := do(c, cmd.Context(), id)
-			if err != nil {
-				return err
-			}
-			return node.Print(cmd.OutOrStdout(), t, func(w io.Writer) { cli.Row(w, t.ID, t.Status, t.PhaseText) })
-		})}
 }
 
 func taskDelete(node *cli.Node) *cobra.Command {

@@ -17,6 +17,7 @@ import (
 	"github.com/lpmos/lpmos/cmd/lpmos/cli"
 	"github.com/lpmos/lpmos/cmd/lpmos/confirm"
 	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/shared"
 	"github.com/lpmos/lpmos/ui/api/types"
 )
 
@@ -68,11 +69,12 @@ func (f *poolFlags) save(cmd *cobra.Command, node *cli.Node, c *client.Client, n
 		isIncluded := func(m types.Machine) bool {
 			return slices.Contains(change.Machines, m.ID) || slices.Contains(change.Machines, m.Name)
 		}
-		added, err := confirm.LeaveOutSetAside(cmd, slices.DeleteFunc(matching, isIncluded))
-		if err != nil && len(change.Machines) == 0 {
+		added, err := confirm.PreviewSelection(cmd, c, shared.ActionAddToPool, slices.DeleteFunc(matching, isIncluded))
+		_, areAllLeftOut := errors.AsType[*cli.ConflictError](err)
+		if err != nil && (!areAllLeftOut || len(change.Machines) == 0) {
 			return err
 		}
-		change.Machines = append(change.Machines, cli.MachineIDsOf(added)...)
+		change.Selected = cli.MachineIDsOf(added)
 	}
 	p, err := c.PutPool(cmd.Context(), name, change)
 	if err != nil {

@@ -74,6 +74,11 @@ func (c *Client) CancelBatch(ctx context.Context, id string) (types.Batch, error
 	return call[types.Batch](ctx, c, http.MethodPost, segment("batches", id, "cancel"), nil, nil)
 }
 
+// CancelBatchIf is CancelBatch with a precondition. The machines whose tasks continue still have a Cancellation.
+func (c *Client) CancelBatchIf(ctx context.Context, id string, r types.CancelRequest) (types.Batch, error) {
+	return call[types.Batch](ctx, c, http.MethodPost, segment("batches", id, "cancel"), nil, r)
+}
+
 // RejectBatch rejects the plans that wait in a batch.
 func (c *Client) RejectBatch(ctx context.Context, id string) (types.Batch, error) {
 	return call[types.Batch](ctx, c, http.MethodPost, segment("batches", id, "reject"), nil, nil)

@@ -74,6 +74,11 @@ func (c *Client) CancelTask(ctx context.Context, id string) (types.Task, error) 
 	return call[types.Task](ctx, c, http.MethodPost, segment("tasks", id, "cancel"), nil, nil)
 }
 
+// CancelTaskIf is CancelTask with a precondition. The status is 412 if the task continues because it has begun to write.
+func (c *Client) CancelTaskIf(ctx context.Context, id string, r types.CancelRequest) (types.Task, error) {
+	return call[types.Task](ctx, c, http.MethodPost, segment("tasks", id, "cancel"), nil, r)
+}
+
 // DeleteTask deletes a task.
 func (c *Client) DeleteTask(ctx context.Context, id string) error {
 	return c.request(ctx, http.MethodDelete, segment("tasks", id), nil, nil, nil)

@@ -81,3 +81,6 @@ const (
 	SiteEdit   = "change"
 	SiteRemove = "remove"
 )
+
+// ActionAddToPool is the dry run of adding a selection to a pool.
+const ActionAddToPool = "add_to_pool"

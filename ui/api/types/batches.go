@@ -249,6 +249,8 @@ type BatchItem struct {
 	Phase string `json:"phase,omitempty" enum:"boot,write,first_boot,done" doc:"Current phase, or the phase that failed. The write phase includes erasing. Omitted while waiting for approval"`
 
 	TookMS map[fleet.TimePart]int64 `json:"took_ms,omitempty" doc:"Milliseconds that this machine spent in each completed stage, and in total. Present once writing or erasing has finished"`
+
+	Cancellation *Cancellation `json:"cancellation,omitempty" doc:"What cancelling would leave behind. Present while the task is open"`
 }
 
 // BatchList is the answer to GET /batches, newest first.

@@ -12,6 +12,8 @@ type PoolChange struct {
 	Erase        wire.EraseMethod `json:"erase,omitempty" doc:"Erase method used between allocations: clear (default) or purge"`
 	LongestHours int              `json:"longest_hours,omitempty" minimum:"0" maximum:"87600" doc:"Maximum time until an allocation expires, in hours. Unlimited if omitted"`
 	Machines     []string         `json:"machines" maxItems:"1000" doc:"IDs, names, MACs or serials of all machines in the pool, or ranges such as node[01-04,09]"`
+
+	Selected []string `json:"selected,omitempty" maxItems:"1000" doc:"More machines, which came from a filter or a multiple selection. Those that are protected or out of service are left out"`
 }
 
 // MachinePool is a pool of machines as people and scripts see it.

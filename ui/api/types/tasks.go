@@ -142,4 +142,6 @@ type Task struct {
 	FinishedAt time.Time `json:"finished_at,omitzero"`
 
 	FirstBoot *fleet.FirstBootStatus `json:"first_boot,omitempty" doc:"Result of the user data. Omitted if the OS has not reported on it"`
+
+	Cancellation *Cancellation `json:"cancellation,omitempty" doc:"What cancelling would leave behind. Only returned when you get a single open task"`
 }

@@ -34,26 +34,8 @@ export const machines = (n) => plural(n, 'machine', 'machines');
 /** The first few of many names. @param {string[]} names */
 export const someOf = (names) => (names.length > 8 ? `${names.slice(0, 6).join(', ')} and ${names.length - 6} more` : names.join(', '));
 
-/** What cancelling means for these rows of the list. @param {Row[]} rows */
-export function cancelQuestion(rows) {
-  const writing = rows.filter((r) => r.working).map((r) => r.name);
-  if (rows.some((r) => r.task?.erase)) {
-    return {
-      button: 'Cancel tasks', cancel: 'Go back', danger: true,
-      says: ['A partially erased disk will not boot, may still contain data and gets no erase certificate. A sanitize command that has already started cannot be stopped.',
-        writing.length > 0 && `In progress: ${someOf(writing)}.`],
-    };
-  }
-  return {
-    button: 'Cancel installs', cancel: 'Go back', danger: true,
-    says: ['A disk that is being written will not boot until its install is retried. Other disks are not affected.',
-      writing.length > 0 && `In progress: ${someOf(writing)}.`],
-  };
-}
-
 /** @type {Record<string, (which: string, rows: API.MachineRow[]) => Question|Promise<Question>>} */
 const questions = {
-  cancel: (which, rows) => ({ title: `Cancel the ${rows.some((r) => r.task?.erase) ? 'tasks' : 'installs'} on ${which}?`, ...cancelQuestion(rows) }),
   retry(which, rows) {
     // A failed start is repeated as it was approved, so there is nothing to choose.
     const onlyStarts = rows.every((r) => r.machine.approved_install), restart = restartChoice(rows, onlyStarts);
@@ -192,6 +174,10 @@ export async function run(app, action, ids) {
   try {
     if (action === 'trust_certificates') {
       await askToTrust(ids);
+      return;
+    }
+    if (action === 'cancel') {
+      await app.dialog('batch/cancel', (m) => m.cancelSelected(rows, ids));
       return;
     }
     if (action === 'retry' && await retryAndReview(app, rows)) return;

@@ -2,7 +2,7 @@
 // The page of one batch: how far it is, and what became of each machine.
 
 import { api, Refused } from '../client/api.js';
-import { cancelQuestion, machines, run, someOf } from './actions.js';
+import { machines, run, someOf } from './actions.js';
 import { signOf } from '../lib/condition.js';
 import { ask, errorNote } from '../lib/dialogs.js';
 import { follow } from '../client/follow.js';
@@ -183,10 +183,7 @@ export class Page {
 
   /** @returns {import('../lib/menu.js').Item} */
   cancelItem() {
-    const cancel = () => ask('cancel', {
-      title: `Cancel the unfinished ${this.batch?.erase ? 'erases' : 'installs'} in this batch?`,
-      ...cancelQuestion(this.items.map((item) => this.row(item)).filter((row) => row !== null)), run: () => api.cancelBatch(this.id),
-    });
+    const cancel = () => this.app.dialog('batch/cancel', (m) => m.cancelBatch(this.id, this.batch?.erase ? 'erases' : 'installs'));
     return { label: 'Cancel remaining tasks…', hint: 'Stop all unfinished tasks, even during a disk write', act: 'cancel', why: this.app.why('holder'), risky: true, run: cancel };
   }
 

@@ -234,7 +234,9 @@ class ReviewDialog {
     const onlyTasks = !confirm && plans.length > 0;
     this.go.className = onlyTasks && !shutdowns ? 'primary' : 'danger';
     const label = onlyTasks ? `Create ${plans.length > 1 ? 'tasks' : 'task'}, approve later` : this.approveLabel;
-    this.go.textContent = shutdowns ? `${label} (reboots ${machines(shutdowns)})` : label;
+    // A first approval starts nothing. Only machines without a plan are rebooted at once, to report their disks.
+    const reboots = this.isFirstApproval ? plans.filter((plan) => plan.power === 'restart' && !plan.plan_hash).length : shutdowns;
+    this.go.textContent = reboots ? `${label} (reboots ${machines(reboots)})` : label;
     this.go.disabled = isBlocked || isRefused || !this.confirmation.isGiven;
   }
 

@@ -61,20 +61,14 @@ export function pendingErases(machines) {
 /** @type {Record<string, (row: any) => Question>} */
 const questions = {
   reject: (r) => ({
-    title: `Reject the ${r.work} of ${r.name}?`, button: 'Reject', says: 'Nothing is written, and the machine boots from its local disk. The rejection is recorded in the audit log. You can retry the task later.',
+    title: `Reject the ${r.work} of ${r.name}?`, button: 'Reject',
+    says: ['The plan is not carried out. The rejection is recorded in the audit log. You can retry the task later.',
+      r.machine?.unfinished && 'An earlier install or erase left the disk incomplete, so the machine will not boot until it is installed again.'],
     run: () => api.decide(r.task.id, { approved: false, plan_hash: r.task.plan_hash || undefined }),
   }),
   retry: (r) => ({ // of a task whose machine has not been seen
     title: `Retry the task for ${r.name}?`, button: 'Retry', says: [r.task.phase_text && `Last attempt: ${r.task.phase_text}.`, 'Nothing is erased until you approve the new plan.'],
     run: () => api.retry(r.task.id),
-  }),
-  cancel: (r) => (r.working ? {
-    title: `Cancel the running ${r.work} of ${r.name}?`, button: `Cancel and leave partially ${r.task.erase ? 'erased' : 'written'}`, cancel: 'Go back', danger: true,
-    says: r.task.erase ? 'The disks are being erased. A partially erased disk may still contain data and gets no erase certificate. A sanitize command that has already started cannot be stopped.'
-      : 'The disk is being written. If you cancel, the machine will not boot until the task is retried.',
-    run: () => api.cancel(r.task.id),
-  } : {
-    title: `Cancel the task for ${r.name}?`, button: 'Cancel task', cancel: 'Go back', says: 'This stops the task and revokes any approval. Nothing was written to disk. You can retry the task later.', run: () => api.cancel(r.task.id),
   }),
   delete: (r) => ({
     title: `Delete the task for ${r.name}?`, button: 'Delete task', says: 'The task and its log are permanently deleted, so you cannot retry the task. The machine, its disks and the audit log are not affected.', run: () => api.remove(r.task.id),

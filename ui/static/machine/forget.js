@@ -4,7 +4,7 @@ import { machines, showRefusals, someOf } from '../batch/actions.js';
 import { api } from '../client/api.js';
 import { ask } from '../lib/dialogs.js';
 import { h } from '../lib/html.js';
-import { leaveOutSetAside, showAllSkipped } from '../list/set_aside.js';
+import { previewSelection, showAllSkipped, showFailedPreview } from '../list/set_aside.js';
 
 /** @import { App } from '../main.js' */
 /** @import * as API from '../types.js' */
@@ -26,8 +26,10 @@ export function open(app, action, { name, machine }) {
 }
 
 /** @param {App} app @param {string[]} ids */
-export function forgetSelected(app, ids) {
-  const { rest, note } = leaveOutSetAside(ids.flatMap((id) => app.store.machines.get(id) ?? []));
+export async function forgetSelected(app, ids) {
+  const preview = await previewSelection('forget', ids.flatMap((id) => app.store.machines.get(id) ?? [])).catch(showFailedPreview);
+  if (!preview) return;
+  const { rest, note } = preview;
   if (!rest.length) {
     showAllSkipped(note);
     return;
@@ -35,7 +37,7 @@ export function forgetSelected(app, ids) {
   ask('forget', {
     title: `Forget ${machines(rest.length)}?`, button: 'Forget', danger: true,
     says: [h('b', null, someOf(rest.map((m) => m.name))), ...says], body: [note],
-    run: () => api.actOnMachines({ action: 'forget', machines: rest.map((m) => m.id) }),
-    done: (answer) => showRefusals(answer.machines),
+    run: () => api.actOnMachines({ action: 'forget', selected: true, machines: rest.map((m) => m.id) }),
+    done: (answer) => showRefusals(answer.machines.map((/** @type {API.Outcome} */ o) => ({ name: o.name, problem: o.problem || o.left_out }))),
   });
 }

@@ -5,7 +5,7 @@ import { open as review } from '../batch/review.js';
 import { call } from '../client/api.js';
 import { field, options } from '../lib/fields.js';
 import { h } from '../lib/html.js';
-import { leaveOutSetAside, showAllSkipped } from '../list/set_aside.js';
+import { previewSelection, showAllSkipped, showFailedPreview } from '../list/set_aside.js';
 import { openWith } from '../lib/sheet.js';
 import { styles } from '../lib/styles.js';
 import { openForm, refusal, replacing } from '../settings/parts.js';
@@ -19,9 +19,12 @@ await styles('settings/settings.css');
 const maxMembers = 1000;
 
 /** @param {App} app @param {string[]} ids @param {boolean} [isNamed] the user chose the machine on its own page */
-export function addToPool(app, ids, isNamed = false) {
+export async function addToPool(app, ids, isNamed = false) {
   const selected = ids.flatMap((id) => app.store.machines.get(id) ?? []);
-  const outside = selected.filter((m) => !m.pool), { rest, note } = leaveOutSetAside(outside);
+  const outside = selected.filter((m) => !m.pool);
+  const preview = await previewSelection('add_to_pool', outside).catch(showFailedPreview);
+  if (!preview) return undefined;
+  const { rest, note } = preview;
   const added = isNamed ? outside : rest;
   if (!added.length && note) return showAllSkipped(note);
   const skipped = selected.filter((m) => m.pool).map((m) => `${m.name} (${m.pool?.pool})`);
@@ -52,7 +55,8 @@ export function addToPool(app, ids, isNamed = false) {
         const pool = await (choice.value ? call('GET', pathOf(choice.value)) : emptyPool(fields.read()));
         const members = [...new Set([...pool.machines, ...added].map((m) => m.id))];
         if (members.length > maxMembers) throw refusal('pool', `A pool can have at most ${machines(maxMembers)}.`);
-        return call('PUT', pathOf(pool.name), { machines: members, erase: pool.erase, longest_hours: pool.longest_hours });
+        const change = isNamed ? { machines: members } : { machines: pool.machines.map((m) => m.id), selected: added.map((m) => m.id) };
+        return call('PUT', pathOf(pool.name), { ...change, erase: pool.erase, longest_hours: pool.longest_hours });
       },
       done: (/** @type {API.MachinePool} */ pool) => review(app, { pool: pool.name }),
     });

@@ -4,7 +4,7 @@ import { call } from '../client/api.js';
 import { ask } from '../lib/dialogs.js';
 import { field, options, textArea, textInput } from '../lib/fields.js';
 import { h } from '../lib/html.js';
-import { leaveOutSetAside } from '../list/set_aside.js';
+import { previewSelection } from '../list/set_aside.js';
 import { openForm, refusal, replacing } from '../settings/parts.js';
 
 /** @import * as API from '../types.js' */
@@ -47,7 +47,7 @@ export function edit(view, old) {
   /** Stops once to say which machines the filter leaves out. @param {string[]} named */
   const addedByFilter = async (named) => {
     const found = (await matching(select.value.trim())).filter((m) => !named.includes(m.id) && !named.includes(m.name));
-    const { rest, skipped } = leaveOutSetAside(found);
+    const { rest, skipped } = await previewSelection('add_to_pool', found);
     if (skipped && skipped !== announced) {
       announced = skipped;
       throw refusal('select', `The filter skips ${skipped}. Save again to continue without them, or add them by name.`);
@@ -65,8 +65,8 @@ export function edit(view, old) {
       const { pools } = await call('GET', '/pools');
       check(chosenName, gist(pools.find((/** @type {API.MachinePool} */ pool) => pool.name === chosenName)));
       const named = names.value.split(/[\s,]+/).filter(Boolean).map((/** @type {string} */ word) => old?.machines.find((m) => m.name === word)?.id ?? word);
-      const machines = [...named, ...await addedByFilter(named)];
-      return call('PUT', `/pools/${encodeURIComponent(chosenName)}`, { machines, ...settings });
+      const selected = await addedByFilter(named);
+      return call('PUT', `/pools/${encodeURIComponent(chosenName)}`, { machines: named, selected, ...settings });
     },
     done: (/** @type {API.MachinePool} */ pool) => pool.machines.some((m) => m.unapproved) && review(view, pool.name),
   });
