@@ -157,8 +157,11 @@ func parseTerm(word string, known []field) (t term, err error) {
 	if key != "label" && strings.Contains(quoted.ReplaceAllString(rest, ""), "=") {
 		return t, fmt.Errorf(`invalid term "%s": use terms like role=worker rack=r7`, word)
 	}
-	if (key == "" || key+sign == "name=") && hasRange(rest) {
-		return rangeTerm(rest, t.not)
+	if key == "" && hasRange(rest) {
+		return rangeTerm("name", "=", rest, t.not, known)
+	}
+	if f.choices == nil && hasRange(rest) {
+		return rangeTerm(key, sign, rest, t.not, known)
 	}
 	for _, p := range patterns(rest) {
 		text := strings.Join(p, "*")

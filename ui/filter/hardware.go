@@ -203,6 +203,12 @@ func listOrNone(all []string) string {
 
 // parse reads the values of a term such as memory>128G.
 func (q quantity) parse(key, sign, rest string) (values []value, err error) {
+	if hasRange(rest) && (sign == "=" || sign == ":") {
+		rest, err = expandAmounts(rest)
+		if err != nil {
+			return nil, err
+		}
+	}
 	for _, p := range patterns(rest) {
 		text := strings.Join(p, "*")
 		test := q.test(sign, text)

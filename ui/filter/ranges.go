@@ -18,13 +18,18 @@ var (
 // hasRange reports whether there is a range outside quotation marks.
 func hasRange(text string) bool { return namerange.Contains(quoted.ReplaceAllString(text, `""`)) }
 
-// rangeTerm reads what follows name= if it has a range, as in node[01-04,09],login.
-func rangeTerm(rest string, not bool) (term, error) {
-	t := term{key: "name", not: not}
+// rangeTerm reads what follows a key and its sign if that has a range, as in node[01-04,09],login. A range always
+// matches a whole value, or name:web-[1-2] would select web-10.
+func rangeTerm(key, sign, rest string, not bool, known []field) (term, error) {
+	t := term{key: key, not: not}
+	var f field // none for a label
+	if i := slices.IndexFunc(known, func(f field) bool { return f.name == key }); i >= 0 {
+		f = known[i]
+	}
 	for _, text := range rangeValues.FindAllString(rest+",", -1) {
 		text = strings.TrimSuffix(text, ",")
 		if !hasRange(text) {
-			single, err := parseTerm("name="+text, fields)
+			single, err := parseTerm(key+sign+text, known)
 			if err != nil {
 				return t, err
 			}
@@ -35,9 +40,24 @@ func rangeTerm(rest string, not bool) (term, error) {
 		if err != nil {
 			return t, err
 		}
-		t.values = append(t.values, value{text: "name=" + text, match: namedBy("name", fieldNamed("name"), p.match), ranges: p})
+		t.values = append(t.values, value{text: key + sign + text, match: namedBy(key, f, p.match), ranges: p})
 	}
 	return t, nil
+}
+
+// maxAmounts limits the ranges of a quantity, whose numbers are compared one by one.
+const maxAmounts = 1000
+
+// expandAmounts turns the ranges in the values of a quantity, such as [2-4]x960g, into a list.
+func expandAmounts(rest string) (string, error) {
+	amounts, err := namerange.Expand(rest)
+	if err != nil {
+		return "", err
+	}
+	if len(amounts) > maxAmounts {
+		return "", fmt.Errorf(`the range "%s" has more than %d values; compare with >= and <= instead`, rest, maxAmounts)
+	}
+	return strings.Join(amounts, ","), nil
 }
 
 // rangePattern has a piece for each consecutive part of a name. It is not expanded, so its cost does not depend on
@@ -117,9 +137,14 @@ func (t term) checkPadding(all []Machine) error {
 	for _, v := range t.values {
 		for i := 0; v.ranges != nil && i < len(all); i++ {
 			m := &all[i]
-			meant := v.ranges.spelledFor(m.Name, true)
-			if meant != "" && !slices.ContainsFunc(t.values, func(v value) bool { return v.match(m) }) {
-				return fmt.Errorf(`"%s" does not match %s, because leading zeros count; did you mean name=%s?`, v.text, m.Name, meant)
+			if slices.ContainsFunc(t.values, func(v value) bool { return v.match(m) }) {
+				continue
+			}
+			for _, have := range t.valuesOf(m) {
+				if meant := v.ranges.spelledFor(have, true); meant != "" {
+					keyAndSign := v.text[:len(t.key)+1]
+					return fmt.Errorf(`"%s" does not match %s, because leading zeros count; did you mean %s%s?`, v.text, have, keyAndSign, meant)
+				}
 			}
 		}
 	}

@@ -209,7 +209,8 @@ function anyTerm(word, rows) {
   if (sign === '=' && isLabel(rows, key)) return term(word, rows, fields);
   try {
     if (isText) return term(word, rows, hardwareFields);
-    const tests = patterns(rest).map((p) => quantityTest(key, sign, p.join('*')));
+    const amounts = hasRange(rest) && '=:'.includes(sign) ? expandAmounts(rest) : rest;
+    const tests = patterns(amounts).map((p) => quantityTest(key, sign, p.join('*')));
     return (m) => tests.some((test) => m.hardware && test(m.hardware, m)) !== Boolean(not);
   } catch (e) {
     if (sign === '=') return term(word, rows, fields);
@@ -230,7 +231,7 @@ function term(word, rows, known) {
     throw new Error(`unknown field "${key}"; ${near ? `did you mean ${near}:${rest}?` : `for a label, use ${key}=${rest}`}`);
   }
   if (key !== 'label' && rest.replace(quoted, '').includes('=')) throw new Error(`invalid term "${word}": use terms like role=worker rack=r7`);
-  if (['', 'name='].includes(start) && hasRange(rest)) return rangeTerm(rest, not, rows);
+  if (!field?.choices && hasRange(rest)) return rangeTerm(start || 'name=', rest, not, rows, known);
   const tests = patterns(rest).map((p) => {
     const text = p.join('*');
     if (!text.trim()) throw new Error(`missing value in "${word}"`);
@@ -252,34 +253,63 @@ function term(word, rows, known) {
   return (m, t) => tests.some((test) => test(m, t)) !== not;
 }
 
-// Ranges of names, as in ui/filter/ranges.go and ui/namerange.
+// Ranges, as in ui/filter/ranges.go and ui/namerange.
 
 const maxNames = 10000;
+const maxAmounts = 1000;
 
 /** Reports whether there is a range outside quotation marks. @param {string} text */
 export const hasRange = (text) => /\[[\d,-]+\]/.test(text.replace(quoted, '""'));
 
-/** Reads what follows name=. @param {string} rest @param {boolean} not @param {Row[]} rows @returns {Test} */
-function rangeTerm(rest, not, rows) {
-  const values = `${rest},`.match(/(?:"[^"]*"|'[^']*'|\[[\d,-]+\]|[^,])*,/g) ?? [];
-  const texts = values.map((value) => value.slice(0, -1));
+/** Splits a value at the commas outside quotation marks and ranges. @param {string} rest */
+const rangeValues = (rest) => (`${rest},`.match(/(?:"[^"]*"|'[^']*'|\[[\d,-]+\]|[^,])*,/g) ?? []).map((value) => value.slice(0, -1));
+
+/**
+ * @param {string} start the key and its sign @param {string} rest @param {boolean} not @param {Row[]} rows
+ * @param {Record<string, Field>} known @returns {Test}
+ */
+function rangeTerm(start, rest, not, rows, known) {
+  const key = start.slice(0, -1), field = Object.hasOwn(known, key) ? known[key] : undefined;
+  const texts = rangeValues(rest);
   const tests = texts.map((text) => {
-    if (!hasRange(text)) return term(`name=${text}`, rows, fields);
+    if (!hasRange(text)) return term(start + text, rows, known);
     const spelledFor = rangeSpeller(text);
-    return named('name', fields.name, (/** @type {Value} */ name) => spelledFor(name, false) !== '');
+    return named(key, field, (value) => spelledFor(value, false) !== '');
   });
+  const missed = rows.filter((r) => !tests.some((test) => test(r.machine ?? none, r.task ?? none)));
   for (const text of texts.filter(hasRange)) {
     const spelledFor = rangeSpeller(text);
-    for (const { machine, task } of rows) {
-      const meant = machine && spelledFor(machine.name, true);
-      if (meant && !tests.some((test) => test(machine, task ?? none))) {
-        throw new Error(`"name=${text}" does not match ${machine.name}, because leading zeros count; did you mean name=${meant}?`);
-      }
-    }
+    const checkPadding = named(key, field, (value) => {
+      const meant = spelledFor(value, true);
+      if (meant) throw new Error(`"${start}${text}" does not match ${value}, because leading zeros count; did you mean ${start}${meant}?`);
+      return false;
+    });
+    for (const { machine, task } of missed) if (machine) checkPadding(machine, task ?? none);
   }
   const idle = not && rows.length ? tests.findIndex((test) => !rows.some((r) => test(r.machine ?? none, r.task ?? none))) : -1;
-  if (idle >= 0) throw new Error(`"-name=${texts[idle]}" excludes no machines; fix or remove it`);
+  if (idle >= 0) throw new Error(`"-${start}${texts[idle]}" excludes no machines; fix or remove it`);
   return (m, t) => tests.some((test) => test(m, t)) !== not;
+}
+
+/** Turns the ranges in the values of a quantity, such as [2-4]x960g, into a list. @param {string} rest */
+function expandAmounts(rest) {
+  const tooMany = () => new Error(`the range "${rest}" has more than ${maxAmounts} values; compare with >= and <= instead`);
+  /** @param {string} piece @returns {string[]} */
+  const numbersOf = (piece) => spansOf(piece).flatMap(({ low, high }) => {
+    if (high - low >= maxAmounts) throw tooMany();
+    return Array.from({ length: high - low + 1 }, (_, i) => `${low + i}`);
+  });
+  const all = [];
+  for (const text of rangeValues(rest)) {
+    let amounts = [''];
+    for (const piece of text.split(/(\[[\d,-]+\])/)) {
+      const endings = hasRange(piece) ? numbersOf(piece) : [piece];
+      if (all.length + amounts.length * endings.length > maxAmounts) throw tooMany();
+      amounts = amounts.flatMap((amount) => endings.map((ending) => amount + ending));
+    }
+    all.push(...amounts);
+  }
+  return all.join(',');
 }
 
 /** Reads a list in brackets, such as [01-04,09]. @param {string} text */

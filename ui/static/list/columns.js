@@ -1,5 +1,6 @@
 // The columns of the machine list: header, cell and sort order. list/layout.js decides which are shown.
 
+import { fields } from '../filter/filter.js';
 import { h, keep } from '../lib/html.js';
 import { memory, rate, secondBar, span, text } from '../lib/text.js';
 
@@ -188,8 +189,13 @@ function statusCell(td) {
 /** A value for a filter, quoted as in a shell. @param {string} v */
 export const filterValue = (v) => /^[\w.-]+$/.test(v) ? v : `"${v.replaceAll('"', `"'"'"`)}"`;
 
+/** Whether key=value selects by this label alone, unlike with one that is called state or name. @param {string} key */
+export const isPlainLabel = (key) => /^\w[\w./-]*$/.test(key) && !Object.hasOwn(fields, key.toLowerCase());
+
 /** The filter that finds a label. @param {string} key @param {string} v */
-export const labelFilter = (key, v) => `${key}=${filterValue(v)}`;
+export function labelFilter(key, v) {
+  return isPlainLabel(key) ? `${key}=${filterValue(v)}` : `label=${filterValue(key)}=${filterValue(v)}`;
+}
 
 /** @param {HTMLElement} td @param {string} key @returns {(row: Row) => void} */
 function labelCell(td, key) {

@@ -1,7 +1,7 @@
 // What the filter menu offers, and how a tick changes the filter's text. No DOM.
 
 import { phaseWord } from '../lib/text.js';
-import { filterValue, natural } from './columns.js';
+import { filterValue, isPlainLabel, natural } from './columns.js';
 import { parse } from '../filter/filter.js';
 import { phases } from './row.js';
 
@@ -47,8 +47,7 @@ export const fieldFacets = [
 
 /** @param {string} key @returns {Facet} */
 export function labelFacet(key) {
-  const isField = parse(`${key}=any`).problem !== ''; // such as a label that is called state
-  if (isField) return { title: key, start: 'label=', values: (r) => [r.label(key) && `${key}=${r.label(key)}`] };
+  if (!isPlainLabel(key)) return { title: key, start: 'label=', values: (r) => [r.label(key) && `${key}=${r.label(key)}`] };
   return { title: key, start: `${key}=`, values: (r) => [r.label(key)] };
 }
 

@@ -63,6 +63,10 @@ test('a click on a label finds that value only', () => {
   const values = ['a', 'a b', 'a,b', 'a*', 'a=b', '19" Bob\'s', 'a\\b', '机架'];
   const all = fleet(...values.map((v) => row(v, { labels: { k: v } })));
   for (const v of values) assert.deepEqual(listed(all, { q: labelFilter('k', v), sort: 'name' }), [v]);
+  for (const key of ['state', 'name', 'Is', 'label']) {
+    const labelled = fleet(row('prod'), row('b', { labels: { [key]: 'prod' } }));
+    assert.deepEqual(listed(labelled, { q: labelFilter(key, 'prod'), sort: 'name' }), ['b']);
+  }
 });
 
 test('an installed system has no Install button, even while it waits for a one-time boot', () => {
