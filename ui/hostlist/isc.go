@@ -167,7 +167,7 @@ func (p *iscParser) currentHosts() (current []*iscHost) {
 	var deleted []string
 	for _, h := range slices.Backward(p.hosts) {
 		name := strings.ToLower(h.name)
-		mac, _ := parseMAC(h.parameters["ethernet"]) // a bad MAC refuses the row
+		mac, _ := parseMAC(padMAC(h.parameters["ethernet"])) // a bad MAC refuses the row
 		switch {
 		case replaced[nameAndMAC{name, ""}]:
 		case h.isDeleted:
@@ -208,7 +208,7 @@ func (p *iscParser) addHost(h *iscHost) {
 		if name == "" || name == NotEvaluated || name == declaredName {
 			name = h.parameters["ddns-hostname"]
 		}
-		cells := []cell{{"host", cmp.Or(name, h.name)}, {"hardware ethernet", h.parameters["ethernet"]}, {"fixed-address", address}}
+		cells := []cell{{"host", cmp.Or(name, h.name)}, {"hardware ethernet", padMAC(h.parameters["ethernet"])}, {"fixed-address", address}}
 		row := p.addReservation(h.line, append(cells, res.recordCells(ip)...), res)
 		row.isBlockName = name == ""
 	}

@@ -192,16 +192,32 @@ func appendEach(list *[]string, values []string, parse func(string) (string, err
 	return nil
 }
 
-// parseMAC also accepts bytes without their leading zero, as DHCP servers do.
+// parseMAC also accepts a MAC that is written without leading zeros, such as 52:54:0:0:7:1. It refuses one that looks
+// as if a digit was lost instead: only some bytes lack their zero, or only the last is short.
 func parseMAC(s string) (string, error) {
-	if len(s) < 17 && sixGroups.MatchString(s) {
-		groups := strings.Split(s, ":")
-		for i, g := range groups {
-			groups[i] = fmt.Sprintf("%02s", g)
-		}
-		s = strings.Join(groups, ":")
+	padded := padMAC(s)
+	if padded == s {
+		return wire.ParseMAC(s)
 	}
-	return wire.ParseMAC(s)
+	groups := strings.Split(s, ":")
+	hasLeadingZero := slices.ContainsFunc(groups, func(g string) bool { return len(g) == 2 && g[0] == '0' })
+	isOnlyLastShort := len(s) == len(padded)-1 && len(groups[5]) == 1
+	if hasLeadingZero || isOnlyLastShort {
+		return "", fmt.Errorf("the MAC address %s may have lost a digit; write two digits for each byte", s)
+	}
+	return wire.ParseMAC(padded)
+}
+
+// padMAC adds the leading zeros of a MAC's bytes, as DHCP servers do. It returns any other text unchanged.
+func padMAC(s string) string {
+	if len(s) >= 17 || !sixGroups.MatchString(s) {
+		return s
+	}
+	groups := strings.Split(s, ":")
+	for i, g := range groups {
+		groups[i] = fmt.Sprintf("%02s", g)
+	}
+	return strings.Join(groups, ":")
 }
 
 func parseIP(s string) (string, error) {
