@@ -190,3 +190,18 @@ func TestAJoinThatMovesQuorumSaysHowToUndoThat(t *testing.T) {
 		})
 	}
 }
+
+func TestAVoteThatTheClusterTakesIsAudited(t *testing.T) {
+	withCompany(t, "hq hq hq", func(t *testing.T, c company) {
+		leader := c.Nodes[c.Leader()]
+		dead, healthy := (c.Leader()+1)%3, (c.Leader()+2)%3
+		c.must(c.Stop(dead))
+		c.must(leader.Demote(t.Context(), consensustest.Name(dead), "ann"))
+		c.settle()
+		leader.View(func(s *fleet.State) {
+			if last := s.Audit(1)[0]; last.Kind != "node.lost_vote" || last.Node != consensustest.Name(healthy) {
+				t.Errorf("the last record is %+v, want that %s lost its vote", last, consensustest.Name(healthy))
+			}
+		})
+	})
+}

@@ -1,12 +1,15 @@
 package consensus
 
 import (
+	"context"
 	"fmt"
 	"log/slog"
 	"slices"
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/lpmos/lpmos/consensus/fleet"
 )
 
 // reconcileMembers makes the leader carry out the next step that the rules of member_voters.go ask for.
@@ -29,6 +32,24 @@ func (n *Node) reconcileMembers() {
 		return
 	}
 	n.log.Info("adjusted cluster membership", slog.String("step", string(s.kind)), slog.String("node", name), slog.String("because", s.why))
+	if s.kind != yield {
+		n.auditVote(s.id, s.kind == promote)
+	}
+}
+
+// auditVote records a change of voters that nobody has asked for. The change stands even if that fails.
+func (n *Node) auditVote(id string, votes bool) {
+	n.mu.RLock()
+	tooEarly := n.state.CheckLevel(fleet.LevelHistory, "audit changes of voters")
+	n.mu.RUnlock()
+	if tooEarly != nil {
+		return
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), memberTime)
+	defer cancel()
+	if err := n.record(ctx, fleet.NoteVote{NodeID: id, Votes: votes}); err != nil {
+		n.log.Warn("could not audit a change of voters", slog.String("node", n.nameOf(id)), slog.Any("error", err))
+	}
 }
 
 func (n *Node) carryOut(s step) error {
@@ -117,5 +138,6 @@ func (n *Node) makeRoom(id string) error {
 		return fmt.Errorf("make room for one more voter: %w", err)
 	}
 	n.log.Info("cluster membership changed", slog.String("change", opDemote), slog.String("node", n.nameOf(least.id)), slog.String("because", "another node was promoted"))
+	n.auditVote(least.id, false)
 	return nil
 }

@@ -43,6 +43,12 @@ type (
 		By       string
 	}
 
+	// NoteVote audits a change of voters that the leader has made by itself.
+	NoteVote struct {
+		NodeID string
+		Votes  bool
+	}
+
 	// RemoveNode deletes a node. Its address blocks stay reserved for a while, a shorter one if it is
 	// Gone and so has stopped leasing.
 	RemoveNode struct {

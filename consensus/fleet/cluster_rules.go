@@ -209,6 +209,18 @@ func (b SeatNode) apply(s *State, c Command) (any, error) {
 	return &n, nil
 }
 
+func (b NoteVote) apply(s *State, c Command) (any, error) {
+	if s.nodes[b.NodeID] == nil {
+		return nil, refuse(NotFound, "node %s not found", b.NodeID)
+	}
+	fact := audit.Fact{Kind: "node.lost_vote", Args: audit.Args{"node": s.nodeName(b.NodeID)}}
+	if b.Votes {
+		fact.Kind = "node.gained_vote"
+	}
+	s.record(c, audit.Record{Node: b.NodeID}, fact)
+	return nil, nil
+}
+
 func (b NoteLeader) apply(s *State, c Command) (any, error) {
 	if b.NodeID == "" {
 		return nil, invalid("node_id", "the leader's node ID is required")

@@ -193,6 +193,7 @@ var commandsOfLevel = map[int]map[string]Body{
 		"dismiss_power_failure": DismissPowerFailure{},
 	},
 	LevelHistory: {
+		"note_vote":     NoteVote{},
 		"request_agent": RequestAgent{},
 	},
 }

@@ -243,6 +243,7 @@ func anyNodeBody(t *rapid.T, r *rig, _ *Machine) Body {
 	node := evenly(t, "node", "n1", "n2")
 	return evenly[Body](t, "command", Checkpoint{}, claim(node, "1", "12"), LeavePool{NodeID: node, Network: lan},
 		SeatNode{ID: node, StandsBy: rapid.Bool().Draw(t, "stands by"), Promoted: rapid.Bool().Draw(t, "promoted"), By: "ann"},
+		NoteVote{NodeID: node, Votes: rapid.Bool().Draw(t, "votes")},
 		NoteSharing{NodeID: "n2", Subnet: lan, OtherID: "n1", OtherSubnet: lan, Sharing: SharingSame},
 		PutGrantKey{ClusterID: "a", Cert: []byte{1}, Sealed: []byte{2}},
 		PutFirmwareKey{ClusterID: "a", Cert: []byte{1}, Sealed: []byte{2}})

@@ -198,6 +198,7 @@ func writeLog(t *testing.T, name string) {
 	do(NoteDiskLoop{MachineID: "m130"})
 	do(KeepInAgent{MachineIDs: []string{"m130"}})
 	do(RequestAgent{MachineIDs: []string{"m130"}})
+	do(NoteVote{NodeID: "n1"})
 	encryptionInLog(r, do)
 	firstBootInLog(r, do)
 	keptInLog(r, do)

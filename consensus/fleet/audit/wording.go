@@ -18,6 +18,8 @@ var CurrentWording = Wording{
 		"cluster.standby_made":  "{by} demoted node {node} to standby",
 		"node.joined":           "node {node} joined",
 		"node.became_leader":    "node {node} became leader in term {term}",
+		"node.gained_vote":      "the cluster made node {node} a voter",
+		"node.lost_vote":        "the cluster made node {node} a standby, to keep 1, 3 or 5 voters",
 		"pool.yielded":          "node {node} transferred {blocks} of {total} DHCP address blocks in {network} to node {to}",
 		"pool.taken_over":       "node {node} took over {blocks} of {total} DHCP address blocks in {network} that node {from} no longer uses",
 

@@ -56,8 +56,16 @@ func auditSubjects(sortedKinds []string) (subjects []string) {
 	return slices.Compact(subjects)
 }
 
+// membershipKinds are about a node, although their stored subject is the cluster.
+var membershipKinds = []string{"cluster.node_removed", "cluster.voter_made", "cluster.standby_made", "cluster.promotion_cleared"}
+
 // isOfKind reports whether want is the kind or its subject.
-func isOfKind(kind, want string) bool { return kind == want || strings.HasPrefix(kind, want+".") }
+func isOfKind(kind, want string) bool {
+	if want == "node" && slices.Contains(membershipKinds, kind) {
+		return true
+	}
+	return kind == want || strings.HasPrefix(kind, want+".")
+}
 
 // Keeps reports whether a record passes the filter. machine is the one that in.Machine names, or nil.
 // The checks that need the sentence come last.

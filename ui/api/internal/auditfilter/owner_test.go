@@ -15,3 +15,12 @@ func TestAUserIsFoundByTheApprovalsOfTheirTokens(t *testing.T) {
 		}
 	}
 }
+
+func TestTheSubjectNodeIncludesChangesOfMembership(t *testing.T) {
+	t.Parallel()
+	for kind, want := range map[string]bool{"node.lost_vote": true, "cluster.standby_made": true, "cluster.network_added": false} {
+		if got := (&Filter{Kinds: []string{"node"}}).Keeps(&audit.Record{Kind: kind}, nil); got != want {
+			t.Errorf("kind=node keeps %s: %v, want %v", kind, got, want)
+		}
+	}
+}
