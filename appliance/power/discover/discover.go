@@ -50,6 +50,8 @@ type discovery struct {
 	adopt   fleet.AdoptBMCs // what BMCs shows
 	busy    bool            // a step is being written to the log
 
+	hasChangedBMCs bool // a login was asked to set passwords or enable IPMI
+
 	ctx    context.Context
 	cancel context.CancelFunc
 	expiry *time.Timer

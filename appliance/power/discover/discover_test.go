@@ -163,6 +163,13 @@ func TestEachPasswordIsTriedOnceAndStoredWhereItBelongs(t *testing.T) {
 	}
 }
 
+func TestAMistypedPasswordNeedsNoNewScan(t *testing.T) {
+	r := newRig(t, server(1), server(2))
+	d := r.logIn(r.scan(), "mistyped")
+	r.store(r.logIn(d, password), "new ser1", "new ser2")
+	r.wantLogins(2, 2)
+}
+
 func TestThePasswordGoesOnlyToWhatWasListed(t *testing.T) {
 	r := newRig(t, server(1), server(2))
 	d := r.scan()

@@ -44,7 +44,7 @@ func (s *Service) LogIn(ctx context.Context, id string, login types.BMCLogin) (t
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	d, err := s.take(id, shared.DiscoveryScanned)
+	d, err := s.takeForLogin(id)
 	if err != nil {
 		return types.BMCDiscovery{}, err
 	}
@@ -67,9 +67,20 @@ func (s *Service) LogIn(ctx context.Context, id string, login types.BMCLogin) (t
 		return types.BMCDiscovery{}, err
 	}
 	d.State, d.Done, d.Total, d.Labels = shared.DiscoveryReading, 0, len(visits), login.Labels
+	d.BMCs, d.hasChangedBMCs = nil, changesBMCs(login)
 	origin := fleet.OriginOf(ctx) // changes to BMCs are audited in the admin's name
 	s.working.Go(func() { s.read(fleet.WithOrigin(d.ctx, origin), d, login, visits, adopt) })
 	return d.view(), nil
+}
+
+// takeForLogin also allows another login if the last one has achieved nothing, as with a mistyped password. If that one
+// may have changed BMCs, its table is the only record of their new passwords, and has to stay.
+func (s *Service) takeForLogin(id string) (*discovery, error) {
+	d := s.open[id]
+	if d != nil && d.State == shared.DiscoveryRead && d.Changes == 0 && !d.hasChangedBMCs {
+		return s.take(id, shared.DiscoveryRead)
+	}
+	return s.take(id, shared.DiscoveryScanned)
 }
 
 func (d *discovery) agreedHosts(addresses []string) (visits []*visit, err error) {

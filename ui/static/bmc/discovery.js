@@ -1,7 +1,7 @@
 // @ts-check
 // The dialog that finds the BMCs of a network: scan, agree to the hosts with the password, confirm one table.
 
-import { api, call } from '../client/api.js';
+import { api, call, Refused } from '../client/api.js';
 import { command } from '../lib/command.js';
 import { show } from '../lib/dialogs.js';
 import { field, showError, textInput } from '../lib/fields.js';
@@ -144,35 +144,54 @@ class DiscoveryDialog {
         ? `Scanning ${d.network}: ${d.done} of ${counted(d.total, 'probe')}, ${d.rate} per second. ${counted(d.hosts.length, 'host')} found so far.`
         : `Logging in: ${d.done} of ${counted(d.total, 'host')}.`;
       await new Promise((resolve) => { setTimeout(resolve, pollMilliseconds); });
-      if (this.#dialog.open) d = await call('GET', this.#path);
+      if (!this.#dialog.open) break;
+      try {
+        d = await call('GET', this.#path);
+        showError(this.#content, this.#wrong);
+      } catch (e) {
+        const mayRecover = e instanceof Refused && (e.status === 0 || e.status === 429 || e.status >= 500);
+        if (!mayRecover) {
+          this.#offerNewScan([], d.network);
+          throw e;
+        }
+        showError(this.#content, this.#wrong, e); // the node goes on with the step meanwhile
+      }
     }
     this.#end();
     return undefined;
   }
 
-  /** @param {API.BMCDiscovery} d */
-  #askAgreement(d) {
+  /** @param {any[]} content @param {string} network */
+  #offerNewScan(content, network) {
+    this.#end();
+    this.#step(content, 'Start again', async () => this.askNetwork(network));
+    this.#button.focus();
+  }
+
+  /** @param {API.BMCDiscovery} d @param {{hosts: string[], user: string, labels: string}} [last] what was entered before */
+  #askAgreement(d, last) {
     if (d.problem) {
-      this.#finish([h('p', null, `The scan of ${d.network} is incomplete: ${d.problem}.`)]);
+      this.#offerNewScan([h('p', null, `The scan of ${d.network} is incomplete: ${d.problem}.`)], d.network);
       return;
     }
     if (d.hosts.length === 0) {
-      this.#finish([h('p', null, `No BMCs responded in ${d.network}. Check that this node can reach that network.`)]);
+      this.#offerNewScan([h('p', null, `No BMCs responded in ${d.network}. Check that this node can reach that network.`)], d.network);
       return;
     }
     this.#begin(2);
     /** @type {HTMLInputElement[]} */
     const ticks = d.hosts.map((host) => h('input', {
-      type: 'checkbox', value: host.address, checked: !host.machine && !host.problem, disabled: Boolean(host.problem), onchange: () => count(),
+      type: 'checkbox', value: host.address, checked: last ? last.hosts.includes(host.address) : !host.machine && !host.problem,
+      disabled: Boolean(host.problem), onchange: () => count(),
     }));
     const chosen = () => ticks.filter((tick) => tick.checked).map((tick) => tick.value);
     const count = () => {
       this.#button.textContent = `Send the password to ${counted(chosen().length, 'host')}`;
       this.#button.disabled = chosen().length === 0;
     };
-    const user = textInput({ value: d.user, required: true });
+    const user = textInput({ value: last?.user ?? d.user, required: true });
     const password = h('input', { type: 'password', autocomplete: 'new-password', required: !d.user });
-    const labels = textInput({ placeholder: 'rack=r7' });
+    const labels = textInput({ value: last?.labels ?? '', placeholder: 'rack=r7' });
     this.#step([
       h('p', null, `${counted(d.hosts.length, 'host')} responded in ${d.network}${d.node ? `, scanned from node ${d.node} in region ${d.region}` : ''}. The password is sent once to each selected host. Deselect any hosts that you do not recognize.`),
       stackingTable(['Host', 'Response', 'Certificate', 'Note'], d.hosts.map((host, i) => [
@@ -184,14 +203,14 @@ class DiscoveryDialog {
     ], '', async () => {
       const login = { hosts: chosen(), user: user.value.trim(), password: password.value, labels: labels.value.trim() ? parseLabels(labels.value) : {} };
       const read = await this.#follow(await call('POST', `${this.#path}/login`, login));
-      if (read) this.#askConfirmation(read);
+      if (read) this.#askConfirmation(read, () => this.#askAgreement(d, { hosts: login.hosts, user: login.user, labels: labels.value }));
     });
     count();
-    (d.user ? password : user).focus({ preventScroll: true });
+    (user.value ? password : user).focus({ preventScroll: true });
   }
 
-  /** @param {API.BMCDiscovery} d */
-  #askConfirmation(d) {
+  /** @param {API.BMCDiscovery} d @param {() => void} logInAgain */
+  #askConfirmation(d, logInAgain) {
     this.#begin(3);
     const added = d.bmcs.filter((row) => row.action === 'new').length;
     const leftOut = d.bmcs.filter((row) => row.action === 'left_out').length;
@@ -201,6 +220,11 @@ class DiscoveryDialog {
       d.adds_network && ` ${d.network} will be added as a BMC network with these credentials.`, added > 0 && labels && ` New machines get the labels ${labels}.`);
     const content = [lead, leftOut > 0 && h('p.note.bad', null, `Skipped ${counted(leftOut, 'BMC')}. See the Note column for details.`),
       stackingTable(['BMC', 'Model', 'Serial', 'MACs', 'Power', 'Machine', 'Note'], d.bmcs.map(cellsOf))];
+    if (d.changes === 0 && leftOut > 0) {
+      this.#step(content, 'Try other credentials', async () => logInAgain());
+      lead.focus();
+      return;
+    }
     if (d.changes === 0) {
       this.#finish(content);
       return;
