@@ -237,6 +237,8 @@ func (r *rack) control(q *http.Request, a rackArgs) any {
 		r.Sightings.Stalls(rackMAC(i), s)
 		r.event(i, 0, types.Sighting{Kind: "stall", Step: "stalled", Stall: s.ID, Text: s.Text, Hint: s.Hint})
 		return s
+	case "disk-loop":
+		r.Sightings.Stalls(rackMAC(i), &types.Stall{ID: "disk-loop", Text: "boot loop: the local disk failed to boot 3 times", At: r.Clock.Now()})
 	case "reboot":
 		r.Sightings.Stalls(rackMAC(i), nil)
 		r.firmware(i)

@@ -11,16 +11,17 @@ func withFailedReboot(t *testing.T, level int, step PowerStep) rolloutRig {
 	return r
 }
 
-func TestAMissedRebootEndsOnceItsBMCIsTestedAndTheMachineIsOn(t *testing.T) {
+func TestAMissedRebootOutlastsATestOfItsBMC(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
 		level int
 		state string
 		ends  bool
 	}{
-		"on":             {Level, PowerOn, true},
-		"off":            {Level, PowerOff, false},
-		"released level": {LevelOutages, PowerOn, false},
+		"on":       {Level, PowerOn, false},
+		"off":      {Level, PowerOff, false},
+		"level 10": {LevelDefaults, PowerOn, true},
+		"level 9":  {LevelOutages, PowerOn, false},
 	} {
 		r := withFailedReboot(t, c.level, PowerCheck)
 		r.must(r.bmc(0, 0, PowerOn))

@@ -143,7 +143,7 @@ func (s *State) followMachine(old *Machine, c Command) {
 	case LeaveAgent:
 		agentLeft = m.NextBoot != nil
 	case NotePower:
-		if s.level >= LevelDefaults {
+		if s.level >= LevelDefaults && s.level < LevelHistory { // since then, only a reboot or a dismissal ends it
 			m.endMissedReboot(c.At)
 		}
 	}

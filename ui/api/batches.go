@@ -28,7 +28,7 @@ func BatchView(st *fleet.State, b *fleet.Batch) types.Batch {
 	default:
 		v.State, v.Actions = "waiting", []string{"cancel"}
 	}
-	untimed := *b
+	untimed := view.WithManualBoots(st, b)
 	untimed.Slowest = "" // which is too much for a title
 	v.Summary = untimed.Summary()
 	v.ApprovedFailures, _ = st.ApprovedFailures(b)

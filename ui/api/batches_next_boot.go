@@ -2,7 +2,6 @@ package api
 
 import (
 	"cmp"
-	"fmt"
 	"time"
 
 	"github.com/lpmos/lpmos/agent/plain"
@@ -37,20 +36,6 @@ func (s *Server) startOfTask(m *fleet.Machine, t *fleet.Task) *types.Start {
 	text := "is not rebooted or powered on; the " + t.Spec.Work() + " starts if it network boots within " +
 		lifeText(t.NextBootLife) + " of the approval"
 	return &types.Start{How: types.StartByHand, Text: text, InAdvance: true, ReportedAt: disksKnownAt(m)}
-}
-
-// nextBootSummary follows the summary of a batch, which counts every approved task as running.
-func nextBootSummary(st *fleet.State, b *fleet.Batch) string {
-	waiting := 0
-	for i, item := range b.Items {
-		if b.Steps[i] == fleet.StepInstall && st.Task(item.TaskID).AwaitsNextBoot() {
-			waiting++
-		}
-	}
-	if waiting == 0 {
-		return ""
-	}
-	return fmt.Sprintf(" (%d not started until the next network boot)", waiting)
 }
 
 func lifeText(life time.Duration) string {

@@ -121,7 +121,7 @@ func TestNextBootApprovesWithoutAPowerAction(t *testing.T) {
 	r.ask("POST /batches/plan", wholeRack, 200, "!plan_hash")
 	a := r.approvalOf(r.ask("POST /batches/plan", forEightHours, 200, "within 8 hours"))
 	a.Plans[0].Power = fleet.ChangePowerOn // which the rule must not allow
-	r.ask("POST /batches", types.NewBatch{NextBoot: true, WithinSeconds: 28800, BatchApproval: a}, 201, "1 not started")
+	r.ask("POST /batches", types.NewBatch{NextBoot: true, WithinSeconds: 28800, BatchApproval: a}, 201, "1 waiting for network boot", "!installing")
 	r.wantArmed(8 * time.Hour)
 	r.ask("POST /batches/plan", `{"select":"ser","restart":true}`, 200, "lpmos task cancel "+r.latestTask().ID)
 

@@ -57,7 +57,6 @@ func (s *Server) getBatch(_ context.Context, in *batchID) (out *batchOut, _ erro
 			if len(out.Body.Actions) == 0 && st.Cancellable(b) {
 				out.Body.Actions = []string{"cancel"}
 			}
-			out.Body.Text += nextBootSummary(st, b)
 			for i := range b.Items {
 				out.Body.Machines = append(out.Body.Machines, batchItem(st, b, i))
 			}

@@ -17,7 +17,7 @@ import (
 
 // checkupOf adds what other machines and the site have to say to what the machine says of itself.
 func checkupOf(m *fleet.Machine, differences, unmet []string, now time.Time) types.Checkup {
-	c := types.Checkup{MachineID: m.ID, Name: m.Name, Serial: m.IDs.Serial, Result: string(checkup.Health(m)), Faults: checkup.Faults(m), Unmet: unmet, Differences: differences,
+	c := types.Checkup{MachineID: m.ID, Name: m.Name, Serial: m.IDs.Serial, Result: string(checkup.HealthAt(m, now)), Faults: checkup.Faults(m), Unmet: unmet, Differences: differences,
 		Memory: checkup.Memory(m), Disks: checkup.Disks(m), Cables: checkup.Cables(m)}
 	if m.Readings != nil {
 		c.ReadAt = m.Readings.At
@@ -44,6 +44,9 @@ func checkupOf(m *fleet.Machine, differences, unmet []string, now time.Time) typ
 	}
 	c.Cells = types.CheckupCells{Result: gradeWord(wire.Grade(c.Result)), Findings: checkupFindings(c, m.Accepted)}
 	c.Cells.Findings = append(c.Cells.Findings, checkup.RevokedBootloaders(m)...)
+	if checkup.HasUnfinishedTest(m, now) {
+		c.Cells.Findings = append(c.Cells.Findings, "the last test did not finish: the machine may have hung, rebooted or lost power; test it again")
+	}
 	if m.Inventory != nil {
 		c.Cells.Memory = checkup.MemorySize(checkup.Hardware(m).MemoryBytes) + " " + gradeWord(c.Memory.Grade)
 		c.Cells.Disks, c.Cells.Cables, c.Cells.NodeLink = disksCell(c.Disks), cablesCell(c.Cables), nodeLinkCell(c.NodeLink)

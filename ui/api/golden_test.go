@@ -112,7 +112,7 @@ func TestGalleryShowsEveryPhase(t *testing.T) {
 		{"lab-01", types.PhaseDiscovered, "ready to install", "install boot forget protect console"},
 		{"waiting", types.PhaseWaiting, "waiting for approval", "approve reject cancel delete"},
 		{"too-small", types.PhaseWaiting, "no suitable disk for image debian-12", "scan reject cancel delete"},
-		{"ready", types.PhaseQueued, "reboot the machine to start the install", "cancel delete"},
+		{"ready", types.PhaseQueued, "reboot the machine and choose network boot (PXE) in its boot menu to start the install", "cancel delete"},
 		{"booting", types.PhaseQueued, "netbooting", "cancel delete"},
 		{"approved", types.PhaseQueued, "approved, about to start", "cancel"},
 		{"erasing", types.PhaseErasing, "erasing 12 %", "cancel"},

@@ -509,7 +509,7 @@ func TestHealthAndStats(t *testing.T) {
 		t.Errorf("health is %v", h)
 	}
 	st := answer(t, s, "GET", "/api/v1/stats", "", 200)
-	if st["needs_you"].(float64) != 7 || st["index"] != h["index"] {
+	if st["needs_you"].(float64) != 8 || st["index"] != h["index"] {
 		t.Errorf("stats are %v", st)
 	}
 }

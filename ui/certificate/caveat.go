@@ -25,8 +25,8 @@ func Warning(c *fleet.Caveat) string {
 		return fmt.Sprintf("machine %s later stopped reporting disk %s, which may have been used elsewhere", c.Machine, c.Disk)
 	case fleet.CaveatBooted:
 		return fmt.Sprintf("machine %s was assigned boot profile %s, which may have written to the erased disks", c.Machine, c.Profile)
-	case fleet.CaveatHasSystem:
-		return fmt.Sprintf("machine %s has an OS on another disk, which may have written to the erased disks", c.Machine)
+	case fleet.CaveatHasSystem: // also stored for a kept MBR disk, of which nobody knows whether it boots
+		return fmt.Sprintf("machine %s has another disk that may be bootable; an OS on it could have written to the erased disks", c.Machine)
 	case fleet.CaveatUnseen:
 		return fmt.Sprintf("the erased disks of machine %s were last seen at %s, and may have been used since", c.Machine, moment(c.At))
 	case fleet.CaveatRestored:

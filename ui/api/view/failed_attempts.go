@@ -49,16 +49,17 @@ func WithApproval(failure string, m *fleet.Machine, t *fleet.Task) string {
 
 // BatchSummary describes a batch in one line, with the same warning.
 func BatchSummary(st *fleet.State, b *fleet.Batch) string {
+	summary := WithManualBoots(st, b).Summary()
 	count, until := st.ApprovedFailures(b)
 	if count == 0 {
-		return b.Summary()
+		return summary
 	}
 	cancel := "lpmos batch cancel " + b.ID
 	if b.FinishedAt.IsZero() { // that would also stop the machines that are being written
 		cancel = "lpmos task cancel --select 'batch=" + b.ID + " state=failed'"
 	}
 	return fmt.Sprintf("%s; %s still approved until %s (to cancel, run %s)",
-		b.Summary(), plain.Count(count, "failed task"), utcTime(until), cancel)
+		summary, plain.Count(count, "failed task"), utcTime(until), cancel)
 }
 
 // utcTime is the format that the dashboard converts to local time.

@@ -100,7 +100,7 @@ func (l Presenter) returnProblem(m *fleet.Machine, t *fleet.Task) string {
 	case t.NotStarted || m.Held != nil || l.Now.Sub(t.UpdatedAt) > startWait:
 		return "the machine did not boot into the agent to be erased" + again
 	case !m.HasBMC() && m.NeedsNetboot(t):
-		return "no BMC is configured; reboot the machine manually to start the erase"
+		return "no BMC is configured; boot the machine from the network manually to start the erase"
 	}
 	return ""
 }

@@ -160,15 +160,10 @@ func failureHint(m *fleet.Machine, t *fleet.Task) string {
 
 // startText says what the task of a machine waits for, when no request is starting it.
 func startText(m *fleet.Machine, t *fleet.Task) string {
-	switch {
-	case m.Netboots > 0 || isNetbootingFor(m, t):
+	if m.Netboots > 0 || isNetbootingFor(m, t) {
 		return "netbooting"
-	case m.BMC != "":
-		return "reboot the machine to start the " + t.Spec.Work()
-	case (m.RunsSystem() || t.Status == wire.StatusReady) && m.UnseenSince().IsZero():
-		return "reboot the machine" + placeOf(m) + " to start the " + t.Spec.Work()
 	}
-	return "press the power button on " + m.Name + placeOf(m) + ", or reboot it"
+	return bootInstruction(m, t)
 }
 
 // isNetbootingFor reports whether the machine has begun a network boot since the task asked for one. The last line

@@ -155,7 +155,7 @@ func (l Presenter) Machine(m *fleet.Machine, t *fleet.Task) types.Machine {
 		v.BatchID = t.BatchID
 	}
 	if !l.SkipHardware {
-		v.Health, v.Hardware = checkup.Health(m), checkup.Hardware(m)
+		v.Health, v.Hardware = checkup.HealthAt(m, l.Now), checkup.Hardware(m)
 	}
 	v.EveryBoot, v.Storage = everyBoot(m.EveryBoot), StorageOf(m)
 	v.Encrypted = fleet.AppearsEncrypted(m)

@@ -37,7 +37,7 @@ var problemKinds = [...]types.ProblemGroup{
 	{Kind: types.ProblemCertificate, Severity: types.SeverityWarning, Title: "Certificate expiry", Command: "lpmos status"},
 	{Kind: types.ProblemToken, Severity: types.SeverityWarning, Title: "API token expiry", Command: "lpmos token list --expired"},
 	{Kind: types.ProblemWebhook, Severity: types.SeverityWarning, Title: "Failing webhooks", Command: "lpmos webhook list"},
-	{Kind: types.ProblemWaiting, Severity: types.SeverityNotice, Title: "Waiting for an operator", Filter: "state:waiting"},
+	{Kind: types.ProblemWaiting, Severity: types.SeverityNotice, Title: "Waiting for an operator", Filter: "state:waiting,queued needs:attention"},
 	{Kind: types.ProblemNotAdded, Severity: types.SeverityNotice, Title: "Unknown Secure Boot machines", Command: "lpmos status --json"},
 	{Kind: types.ProblemPoweredOff, Severity: types.SeverityNotice, Title: "Powered off", Filter: "power:off"},
 	{Kind: types.ProblemUnregistered, Severity: types.SeverityNotice, Title: "Unregistered images", Command: "lpmos image unregistered"},
@@ -81,10 +81,9 @@ func problemsOf(v *types.Machine, down outage) (problems []types.MachineProblem)
 	}
 	if down.bmc != "" {
 		add(types.ProblemBMC, down.bmc)
-	} else if v.Power.FailedAction == fleet.PowerCycle && v.Phase != types.PhaseFailed {
-		add(types.ProblemBMC, "the reboot was not carried out")
-	} else if v.Power.FailedAction == fleet.PowerOff && v.Phase != types.PhaseFailed {
-		add(types.ProblemBMC, "the power-off was not carried out")
+	}
+	if down.manualBoot != "" && v.Phase == types.PhaseQueued {
+		add(types.ProblemWaiting, down.manualBoot)
 	}
 	if v.Storage.Degraded() {
 		add(types.ProblemDegraded, v.Storage.Text)

@@ -1,6 +1,7 @@
 package view
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/lpmos/lpmos/agent/wire"
@@ -25,16 +26,19 @@ type outage struct {
 	bmc      string
 	userData string // the failure of its first boot
 
+	manualBoot string // what a person has to do before its task or one-time boot can start
+
 	storageReports bool
 }
 
 // outageOf is given the machine's open or last task, or nil.
 func (l Presenter) outageOf(m *fleet.Machine, t *fleet.Task) outage {
+	bmc := cmp.Or(bmcProblem(m), missedPowerAction(m, t))
 	if m.OutOfService != "" {
-		return outage{bmc: bmcProblem(m)}
+		return outage{bmc: bmc}
 	}
-	return outage{os: osProblem(m), approval: approvalProblem(m, t), profile: l.ProfileProblem(m), bmc: bmcProblem(m),
-		userData: userDataProblem(m), storageReports: l.storageIsSilent(m)}
+	return outage{os: osProblem(m), approval: approvalProblem(m, t), profile: l.ProfileProblem(m), bmc: bmc,
+		userData: userDataProblem(m), manualBoot: manualBootText(m, t), storageReports: l.storageIsSilent(m)}
 }
 
 // IsBooting reports whether the OS has yet to answer after a recent boot that LPMOS has observed.
@@ -118,6 +122,17 @@ func bmcProblem(m *fleet.Machine) string {
 		return fleet.DisplayText(problem.Text)
 	}
 	return ""
+}
+
+// missedPowerAction describes a failed reboot or power-off that has left the machine running as before, or is "".
+func missedPowerAction(m *fleet.Machine, t *fleet.Task) string {
+	switch {
+	case !isUnharmed(m) || m.NeedsNetboot(t): // the machine has failed, and its phase says so
+		return ""
+	case m.Power.Failed().Action == fleet.PowerOff:
+		return "the power-off was not carried out"
+	}
+	return "the reboot was not carried out"
 }
 
 // isShutDown reports whether the machine is off on purpose, or was switched off before a problem became due.

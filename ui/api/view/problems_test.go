@@ -19,6 +19,10 @@ func TestMachineWithoutOSHasNoBootLoop(t *testing.T) {
 	if stall := l.MachineStall(m, nil); stall != nil {
 		t.Errorf("a machine with only data has the stall %+v", stall)
 	}
+	m.Protected = true
+	if stall := l.MachineStall(m, nil); stall != nil {
+		t.Errorf("a protected machine with only data has the stall %+v", stall)
+	}
 	m.Installed = &fleet.Installed{Image: "os"}
 	if l.MachineStall(m, nil) == nil {
 		t.Error("an installed machine has no stall")

@@ -48,13 +48,26 @@ func (l Presenter) MachineStall(m *fleet.Machine, t *fleet.Task) *types.Stall {
 	if stall != nil && stall.ID == diskLoop && l.ProfileProblem(m) != "" { // that is why it was sent to its disk
 		return nil
 	}
-	if stall != nil && stall.ID == diskLoop && !m.MayHaveOS() { // nothing was expected to boot, and it gets the agent next
+	if stall != nil && stall.ID == diskLoop && !showsSignsOfOS(m) { // nothing was expected to boot
 		return nil
 	}
 	if IsMissingReport(stall) && m.Installed != nil && m.Installed.SilenceAccepted {
 		return nil
 	}
 	return stall
+}
+
+// showsSignsOfOS is MayHaveOS without protection, which keeps a machine out of the agent but says nothing of its disks.
+func showsSignsOfOS(m *fleet.Machine) bool {
+	if !m.Protected {
+		return m.MayHaveOS()
+	}
+	unprotected := *m
+	unprotected.Protected = false
+	if m.Inventory == nil {
+		return m.IsAdopted() || m.Installed != nil || m.WrittenBy != "" || m.EveryBoot != nil
+	}
+	return unprotected.MayHaveOS()
 }
 
 // IsMissingReport reports whether a stall, which may be nil, is about a report that the installed OS has not sent.

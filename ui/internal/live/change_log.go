@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"sync/atomic"
 
+	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet"
 )
 
@@ -81,6 +82,19 @@ func (l *changeLog) add(e fleet.Event) {
 	}
 	l.newest[about] = u
 	l.updates = append(l.updates, u)
+	if mayEndManualBoot(e) {
+		l.add(fleet.Event{Type: fleet.EventBatch, Index: e.Index, ID: e.Task.BatchID}) // pairOf looks it up
+	}
+}
+
+// mayEndManualBoot reports whether a task of a batch has just started that a person may have had to boot. That changes
+// the batch's summary, but not the batch itself, so the log has no event for it.
+func mayEndManualBoot(e fleet.Event) bool {
+	t := e.Task
+	if e.Type != fleet.EventStatus || t == nil || t.BatchID == "" {
+		return false
+	}
+	return t.Status == wire.StatusInstalling && t.Progress != nil && t.Progress.Stage == wire.StagePartitioning
 }
 
 func thingOf(e fleet.Event) (thing, bool) {
@@ -93,9 +107,7 @@ func thingOf(e fleet.Event) (thing, bool) {
 		return thing{'i', e.Name}, true
 	case fleet.EventNode, fleet.EventNodeDeleted:
 		return thing{'n', e.ID}, true
-	case fleet.EventBatch:
-		return thing{'b', e.Batch.ID}, true
-	case fleet.EventBatchDeleted:
+	case fleet.EventBatch, fleet.EventBatchDeleted:
 		return thing{'b', e.ID}, true
 	case fleet.EventPreset, fleet.EventPresetDeleted:
 		return thing{'p', e.Name}, true

@@ -1,6 +1,7 @@
 package live
 
 import (
+	"cmp"
 	"context"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
@@ -112,6 +113,7 @@ func frameOf(present view.Presenter, e fleet.Event, d *pair) (types.Frame, bool)
 		f.ID = e.ID
 	case fleet.EventBatch:
 		f.Batch = d.batch
+		return f, d.batch != nil // it may have been deleted since
 	case fleet.EventAudit:
 		f.Audit = new(e.Audit.Worded())
 	case fleet.EventImage:
@@ -150,7 +152,9 @@ func pairOf(s *fleet.State, e fleet.Event) (p pair) {
 		return p
 	}
 	if e.Type == fleet.EventBatch {
-		p.batch = new(api.BatchView(s, e.Batch))
+		if b := cmp.Or(e.Batch, s.Batch(e.ID)); b != nil {
+			p.batch = new(api.BatchView(s, b))
+		}
 		return p
 	}
 	p.task, p.machine = s.Task(e.TaskID), s.Machine(e.MachineID)

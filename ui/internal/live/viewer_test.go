@@ -93,7 +93,7 @@ func TestFramesOfOneEntry(t *testing.T) {
 	}))
 	v.list = true
 	feed := manualFeed(t, h, v)
-	feed.record(fleet.Event{Index: 9, Type: fleet.EventBatch, Batch: &fleet.Batch{ID: "b-2"}})
+	feed.record(fleet.Event{Index: 9, Type: fleet.EventBatch, ID: "b-2", Batch: &fleet.Batch{ID: "b-2"}})
 	feed.record(fleet.Event{Index: 9, Type: fleet.EventBatchDeleted, ID: "b-1"})
 	feed.record(fleet.Event{Index: 9, Type: fleet.EventPreset, Name: "web", Preset: &fleet.Preset{Settings: fleet.Settings{UserData: "secret"}}})
 	feed.record(fleet.Event{Index: 9, Type: fleet.EventWebhook, Name: "secret"})

@@ -98,12 +98,13 @@ export class Page {
     const silent = !here && !m.reachable;
     const since = Number.isNaN(when(m.seen_at)) ? words.never : words.silent(stamp(m.seen_at, now));
     const link = /^https?:/.test(m.dashboard ?? '') && !here;
-    keep(name, [m.name, m.id, link && m.dashboard, m.address], () => [
-      h('b', { title: m.id }, link ? h('a', { href: m.dashboard }, m.name) : m.name), h('div.soft.mono', null, m.address)]);
+    const hasAlarm = m.described?.problems?.some((/** @type {{kind: string}} */ p) => p.kind === 'alarm');
+    keep(name, [m.name, m.id, link && m.dashboard, m.address, hasAlarm], () => [
+      h('b', { title: m.id }, link ? h('a', { href: m.dashboard }, m.name) : m.name), h('div.soft.mono', null, m.address),
+      hasAlarm && h('a.warn', { href: '#/overview' }, 'Service alarm')]);
     setText(region, m.region);
     keep(role, [roleOf(m), m.promoted], () => [roleSign(roleOf(m)), m.promoted && h('div.soft', null, 'promoted')]);
-    const hasAlarm = m.described?.problems?.some((p) => p.kind === 'alarm'); // the banner has its text
-    const trouble = (silent && since) || (m.lagging && 'lagging') || (m.no_leader && 'disconnected') || (hasAlarm && 'alarm');
+    const trouble = (silent && since) || (m.lagging && 'lagging') || (m.no_leader && 'disconnected');
     keep(reached, [here, trouble, m.warnings], () => [
       trouble ? state('lost', trouble) : state('installed', here ? words.here : words.reached),
       m.warnings.map((/** @type {string} */ w) => h('div.warn', null, w))]);

@@ -2,6 +2,7 @@
 
 import { h, keep } from '../lib/html.js';
 import { styles } from '../lib/styles.js';
+import { powerAdvice } from '../machine/advice.js';
 import { keyboards } from './terminal_keys.js';
 import { TerminalView } from './terminal_view.js';
 
@@ -34,15 +35,19 @@ export class Console {
   #source = choice(['Serial console', 'Agent log'], () => this.#connect());
   #size = choice(sizes, () => this.#connect());
   #status = h('p.console-state', { role: 'status' });
+  #repairs = h('div.actions.console-repairs', { hidden: true });
+  #hasFailed = false;
+  #page;
   #notice = h('span.soft', { role: 'status' });
   #sources = h('label', { hidden: true }, 'Show', this.#source);
   #keys = h('div.actions', { hidden: true });
   #help = h('p.soft', { id: 'console-help' });
 
-  /** @param {import('../main.js').App} app @param {string} id */
-  constructor(app, id) {
-    this.app = app;
-    this.id = id;
+  /** @param {import('../types.js').MachinePage} page */
+  constructor(page) {
+    this.#page = page;
+    this.app = page.app;
+    this.id = page.id;
     const view = this.#view, key = choice(awkwardKeys);
     const sendKey = () => {
       view.press({ key: key.value.replace('Ctrl+', ''), ctrlKey: key.value.startsWith('Ctrl+') });
@@ -54,15 +59,24 @@ export class Console {
       h('label', null, 'Key', key), h('button', { onclick: sendKey }, 'Send key'));
     view.reset(80, 25);
     this.el = h('section.card.console', { aria: { label: 'Console' } }, view.element,
-      h('div.console-side', null, this.#status, h('div.actions', null, this.#sources, this.#keys, h('button', { onclick: () => this.#copy() }, 'Copy all'), this.#notice), this.#help));
+      h('div.console-side', null, this.#status, this.#repairs, h('div.actions', null, this.#sources, this.#keys, h('button', { onclick: () => this.#copy() }, 'Copy all'), this.#notice), this.#help));
     this.paint();
   }
 
   /** Called at least once a second, so it also reconnects. */
   paint() {
+    this.#offerRepairs();
     if (this.#socket || performance.now() < this.#retryAt) return;
     const why = this.app.emergency ? '' : this.app.why('holder');
     if (why) this.#say(why, 'failed'); else this.#connect();
+  }
+
+  /** A console can find a fault of the BMC before the next poll does. A check makes the node record it at once. */
+  #offerRepairs() {
+    const { row, bmc, actions } = this.#page, power = row?.machine?.power;
+    const names = power?.problem ? powerAdvice(power).actions : ['power_status'];
+    keep(this.#repairs, [names, row?.actions, bmc, this.app.why()], () => row?.machine && names.map((name) => actions.button(name, { small: true })));
+    this.#repairs.hidden = !this.#hasFailed || !this.#repairs.childElementCount;
   }
 
   leave() {
@@ -114,6 +128,8 @@ export class Console {
     keep(this.#status, text, () => text);
     this.#status.classList.toggle('good', how === 'live');
     this.#status.classList.toggle('bad', how === 'failed');
+    if (how !== 'waiting') this.#hasFailed = how === 'failed'; // the buttons stay while it reconnects
+    this.#offerRepairs();
   }
 
   /** @param {string} keys */

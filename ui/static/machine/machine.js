@@ -214,7 +214,7 @@ export class Page {
   async openConsole() {
     const module = await this.app.load('console/console');
     if (!module || this.console || this.app.page !== this || this.panels.console.hidden) return;
-    this.console = new module.Console(this.app, this.id);
+    this.console = new module.Console(this);
     this.panels.console.replaceChildren(this.console.el);
   }
 

@@ -139,6 +139,16 @@ function approvalNote(page, now) {
     install && ` Booting this machine will erase ${install.disks.join(', ')}.`, buttons(page, [isProfile ? 'cancel_boot' : 'cancel']));
 }
 
+/** @param {API.MachinePage} page */
+function manualBootNote(page) {
+  const { row } = page, problem = row.phase === 'queued' && row.problems.find(({ kind }) => kind === 'waiting');
+  if (!problem) return null;
+  const hasBMC = !['button', 'wol'].includes(row.machine?.power?.driver ?? 'button');
+  const says = hasBMC ? `${sentence(problem.text)}.`
+    : `${sentence(problem.text)}. The boot menu usually opens with F12, F11 or Esc. A machine that boots its disk first would otherwise start its old OS.`;
+  return h('div.note.manual-boot', null, nextStep(page, { says, actions: ['power_cycle', 'power_on'] }));
+}
+
 /** Why a task has no plan. @param {API.MachinePage} page @param {API.Task} t */
 function refusalNote(page, t) {
   const { says } = page.row;
@@ -153,6 +163,7 @@ function taskNotes(page, now) {
   const down = row.problems.find(({ kind }) => kind === 'approval');
   return [
     approvalNote(page, now),
+    manualBootNote(page),
     down && h('p.note.bad', null, `The machine ${down.text}.`),
     !down && t?.review && t.status === 'needs_review' && h('p.note.bad', null, h('b', null, 'Review required before anything is written: '), t.review),
     t?.plan && t.status === 'pending_approval' && h('div.note.waits', null,

@@ -220,7 +220,7 @@ export class Racks {
     }
     racks.forEach((rack, i) => {
       rack.size(low, high);
-      if (before.has(rack.name)) return;
+      if (before.has(rack.name.toLowerCase())) return;
       if (i) racks[i - 1].el.after(rack.el); else this.floor.prepend(rack.el);
       this.nearby.observe(rack.el);
     });
