@@ -39,7 +39,7 @@ func (s *Server) outdated(m *fleet.Machine, brief bool) (o types.Outdated) {
 		if !brief {
 			o.Drift += "; " + driftAdvice(drift)
 		} else if len(drift.Overrides) > 0 {
-			o.Drift += "; a reinstall with the whole preset would replace the machine's own " + strings.Join(drift.Overrides, ", ")
+			o.Drift += "; the machine also has its own " + strings.Join(drift.Overrides, ", ")
 		}
 	}
 	return o

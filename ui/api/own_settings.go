@@ -9,6 +9,7 @@ import (
 
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/api/types"
+	"github.com/lpmos/lpmos/ui/auth"
 )
 
 // sharedOwnSettings returns what a form for an install with own_settings starts from.
@@ -21,16 +22,23 @@ func (s *Server) sharedOwnSettings(ctx context.Context, in *struct{ Body types.S
 	var presets []string
 	var v types.OwnSettings
 	s.cfg.Cluster.View(func(st *fleet.State) {
+		var usable []*fleet.Machine
 		for _, m := range machines {
 			// The review leaves such a machine out, and its user data is not for the caller.
 			if st.CheckUse(m, actorOf(ctx)) != nil {
 				continue
 			}
+			usable = append(usable, m)
 			own := st.OwnSettings(m)
 			own.Names, own.OldData = "", "" // only a request can rename machines, or have data erased
 			all = append(all, own)
 			saved, _ := st.InstalledWith(m)
 			presets = append(presets, cmp.Or(m.Preset, saved.Preset))
+		}
+		v.Corrects = correctedBatch(st, usable)
+		// Only operators may read a preset's user data.
+		if len(usable) == 1 && auth.Operator.Met(auth.CallerOf(ctx)) {
+			v.WithoutDrift = withoutDrift(st, usable[0])
 		}
 		presets = slices.Compact(presets)
 		if len(presets) == 1 && st.Preset(presets[0]) != nil {

@@ -39,6 +39,8 @@ func TestAViewerOnlyReadsRecordsPresetsAndBatches(t *testing.T) {
 		"POST /agent-requests":            403,
 		"POST /batches/plan":              403,
 		"POST /batches/settings":          403,
+		"POST /user-data/split":           403,
+		"POST /user-data/combine":         403,
 		"GET /batches/x/review":           403,
 		"POST /batches/x/approve":         403,
 		"POST /batches/x/cancel":          403,

@@ -82,6 +82,7 @@ func New(cfg Config) (*Server, error) {
 	s.hostListRoutes()
 	s.siteRoutes()
 	s.presetRoutes()
+	s.userDataPartsRoutes()
 	s.checkRoutes()
 	s.recordingRoutes()
 	s.doorRoutes()

@@ -85,6 +85,8 @@ func TestEveryRouteTakesItsMethodsAlone(t *testing.T) {
 		"/api/v1/batches":                 "GET HEAD POST",
 		"/api/v1/batches/plan":            "POST GET HEAD",
 		"/api/v1/batches/settings":        "POST GET HEAD",
+		"/api/v1/user-data/split":         "POST",
+		"/api/v1/user-data/combine":       "POST",
 		"/api/v1/batches/none":            "GET HEAD",
 		"/api/v1/batches/none/review":     "GET HEAD",
 		"/api/v1/batches/none/approve":    "POST",

@@ -130,6 +130,7 @@ func (m *merged) addLeaf(p part, header textproto.MIMEHeader, body io.Reader) {
 		}
 		p.mimeType, p.mergeType, isEncoded = "", "", false
 	}
+	m.leaves = append(m.leaves, File{Name: p.fileName, Text: p.text})
 	if isEncoded {
 		m.decoded = append(m.decoded, p.text)
 		for _, w := range LostCharacter(p.text) {

@@ -31,6 +31,7 @@ type merged struct {
 	compared int               // nodes, in the search for it
 	places   map[string]string // of keys and variables in a message, as the start of a warning
 	decoded  []string          // the parts that are encoded or compressed
+	leaves   []File            // the decoded parts of a MIME message
 
 	// These are only searched for a login on request, since that is slow.
 	values map[string][]*pyyaml.Node // all that each key may have, in any branch or merged part

@@ -12,6 +12,9 @@ import (
 // not change.
 const presetPrefix = "preset "
 
+// addedName is for a single file that an install adds to its preset's.
+const addedName = "added user data"
+
 // Preset is the user data of a named preset.
 type Preset struct{ Name, UserData string }
 
@@ -45,10 +48,10 @@ func (p Preset) add(files []File, own string) (string, error) {
 		return own, nil
 	}
 	for i, f := range inherited {
-		inherited[i].Name = strings.TrimSuffix(presetPrefix+p.Name+": "+f.Name, ": ")
+		inherited[i].Name = nameInPreset(p.Name, f.Name)
 	}
 	for i, f := range files {
-		files[i].Name = cmp.Or(f.Name, "added user data")
+		files[i].Name = cmp.Or(f.Name, addedName)
 	}
 	return Combine(append(inherited, files...))
 }
@@ -68,6 +71,10 @@ func (p Preset) ChangedSince(userData string) bool {
 // IsSingleFile reports whether the user data is for a system that cannot combine files.
 func IsSingleFile(userData string) bool {
 	return slices.Contains([]wire.Format{wire.FormatIgnition, wire.FormatButane, wire.FormatTalos}, wire.FormatOf(userData))
+}
+
+func nameInPreset(preset, file string) string {
+	return strings.TrimSuffix(presetPrefix+preset+": "+file, ": ")
 }
 
 func isFromPreset(f File) bool { return strings.HasPrefix(f.Name, presetPrefix) }

@@ -12,6 +12,7 @@ after(() => browser.close());
 const bad = '#cloud-config\npackages: [ngnix]\n', good = bad.replace('ngnix', 'nginx');
 const ids = [1, 2, 3, 4, 5, 6].map((n) => `m-${n}`), failed = ids.slice(0, 2), rest = ids.slice(2);
 const ownKey = key.replace('Hh8g team@', 'Hh8h own@');
+const limit = '[id="f-roll.at_a_time"]';
 const main = '.main-action > :first-child';
 
 /** Installs six servers from the preset web. With hasOwn, m-2 and m-5 get a static IP and their own SSH key. */
@@ -111,6 +112,20 @@ for (const source of ['a preset', 'current settings']) {
     assert.deepEqual(await installedSettings(node), wanted);
   });
 
+  test(`a rollout of ${source} is corrected from the machine list, with its limit`, async (t) => {
+    const { node, page, wanted } = await stopRollout(t, source);
+    await cancelRollout(page);
+    await page.goto(`${node.url}#/`);
+    await page.check('th.c-pick input');
+    await page.click('#selection >> text=Reinstall…');
+    assert.deepEqual([await page.inputValue(limit), await page.inputValue('#f-user_data:focus')], ['2', bad]);
+    await page.fill('#f-user_data', good);
+    await approveReview(page);
+    assert.equal((await node.api(`batches/${(await node.taskOf('m-1')).batch_id}`)).roll.at_a_time, 2);
+    for (let i = 0; i < 6; i += 2) await install(node, ids.slice(i, i + 2));
+    assert.deepEqual(await installedSettings(node), wanted);
+  });
+
   test(`a rollout of ${source} is not resumed after its failed servers are repaired`, async (t) => {
     const { node, batch, page, wanted } = await stopRollout(t, source);
     await repair(page, node, source === 'a preset');
@@ -149,6 +164,17 @@ for (const source of ['a preset', 'current settings']) {
     assert.deepEqual(await installedSettings(node), wanted);
   });
 }
+
+test('a selection with a machine from outside a cancelled rollout keeps its limit, but not its user data', async (t) => {
+  const { node, page } = await stopRollout(t, 'current settings');
+  await cancelRollout(page);
+  await node.run('add', { machine: 7, phase: 'discovered' });
+  await page.goto(`${node.url}#/`);
+  await page.waitForSelector('tr[data-key="m/m-7"]');
+  await page.check('th.c-pick input');
+  await page.keyboard.press('i');
+  assert.deepEqual([await page.inputValue(limit), await page.inputValue('#f-user_data')], ['2', '']);
+});
 
 test('a review leads to the stopped rollout that its machine waits in', async (t) => {
   const { node, page, batch } = await stopRollout(t, 'a preset');

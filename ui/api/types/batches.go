@@ -29,6 +29,15 @@ type OwnSettings struct {
 	Settings  fleet.Settings `json:"settings" doc:"Install settings that are identical for all selected machines when each uses its own preset or previous settings"`
 	Differing []string       `json:"differing,omitempty" doc:"Names of the settings that differ between the machines"`
 	Preset    string         `json:"preset,omitempty" doc:"The preset that these settings came from, if it exists and is the same for all selected machines"`
+
+	Corrects     *CorrectedBatch `json:"corrects,omitempty" doc:"The batch that failed on some of the machines or did not reach them. A new install should keep its rollout settings"`
+	WithoutDrift *FormerSettings `json:"without_drift,omitempty" doc:"For a single drifted machine, its preset with the settings that its last install overrode or added"`
+}
+
+// CorrectedBatch is a batch whose work a new install takes up.
+type CorrectedBatch struct {
+	ID            string `json:"id"`
+	KeepsSettings bool   `json:"keeps_settings,omitempty" doc:"Whether the new install should also start from the former field of the batch's review"`
 }
 
 // Review is the table that a user checks before approving a batch.

@@ -18,6 +18,7 @@ import { heldText, holderName } from '../pools/words.js';
 import { AnyContents } from '../review/any_contents.js';
 import { SecondPerson } from '../review/approval.js';
 import { Confirmation } from '../review/confirmation.js';
+import { inFormWords } from '../review/form_words.js';
 import { drawLayout } from '../review/layout.js';
 import { Notices } from '../review/notices.js';
 import { countAtRisk, losses } from '../review/plans.js';
@@ -38,10 +39,11 @@ const standingApproval = 'Holders will be able to install and erase their machin
 
 /**
  * @param {App} app
- * @param {{machines?: string[], erase?: boolean, batch?: string, task?: string, pool?: string, after?: string, stays?: boolean}} what
- *   after is a finished batch whose settings the form starts from. stays says that the current page shows the progress
+ * @param {{machines?: string[], erase?: boolean, batch?: string, task?: string, pool?: string, after?: string, updates?: boolean, stays?: boolean}} what
+ *   after is a finished batch whose settings the form starts from. updates starts a drifted machine from its preset.
+ *   stays says that the current page shows the progress
  */
-export function open(app, { machines: ids, erase = false, batch, task, pool, after, stays = false }) {
+export function open(app, { machines: ids, erase = false, batch, task, pool, after, updates, stays = false }) {
   if (ids && !erase && !app.store.images.size) return askForImage();
   /** @type {ReviewDialog} */
   let dialog;
@@ -50,7 +52,7 @@ export function open(app, { machines: ids, erase = false, batch, task, pool, aft
   const subject = () => {
     if (batch) return subjects.waitingBatch(app.store, batch);
     if (task) return subjects.waitingTask(task);
-    return pool ? subjects.pool(pool) : subjects.selection(app.store, ids ?? [], erase, on, after);
+    return pool ? subjects.pool(pool) : subjects.selection(app.store, ids ?? [], erase, on, { after, updates });
   };
   return openWith([subject()], ([loaded]) => { dialog = new ReviewDialog(app, loaded, stays); });
 }
@@ -169,7 +171,7 @@ class ReviewDialog {
     const notes = commonNotes(review?.machines ?? []);
     keep(this.shown, [notes, review?.image, review?.facts, review?.machines.map((row) => row.settings_hash)], () => review && [
       !this.subject.form && facts([['Method', review.erase], ...review.facts ?? []]),
-      reviewSettings(review.settings ?? [], review.machines), notes.map((note) => h('p.soft', null, `${sentence(note)}.`))]);
+      reviewSettings(review.settings ?? [], review.machines), notes.map((note) => h('p.soft', null, `${sentence(this.subject.settings ? inFormWords(note) : note)}.`))]);
     const layouts = review?.storage_layouts ?? [];
     keep(this.layouts, layouts, () => reviewLayouts(layouts, review?.machines ?? []));
     const changed = this.ticks.rows((line) => line.changed).map((row) => row.name);

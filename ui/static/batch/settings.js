@@ -130,7 +130,13 @@ export class BatchSettings {
     const settings = { ...Object.fromEntries(without.map((key) => [key, undefined])), ...own };
     this.presets = presets;
     this.#list(this.preset?.name ?? this.#usualChoice);
-    this.#fill(settings.network ? { ...settings, network_config: '' } : settings);
+    this.form.userData.keepEditsDuring(() => this.#fill(settings.network ? { ...settings, network_config: '' } : settings));
+  }
+
+  /** Has the node combine the parts of the user data, so that the request has what the form shows. */
+  async combineUserData() {
+    await this.form.userData.combine();
+    this.#paint();
   }
 
   /** @param {string} chosen */
@@ -145,6 +151,7 @@ export class BatchSettings {
   #fill(typed = {}) {
     const { preset, own, form: { machine } } = this;
     this.#chosen = this.choice.value;
+    this.form.userData.preset = this.#sourcePreset;
     // A list of disks cannot show a rule, so the rule is its first entry, and a chosen disk is always sent.
     const noRule = machine?.inventory && { disk: undefined };
     if (own && !preset) {
@@ -175,7 +182,9 @@ export class BatchSettings {
   }
 
   async #saveUserData() {
-    await api.putPreset({ ...this.#sourcePreset, user_data: this.form.read().user_data });
+    const editor = this.form.userData, userData = await editor.combineForPreset();
+    editor.preset = await api.putPreset({ ...this.#sourcePreset, user_data: userData });
+    if (userData === await editor.combineForPreset()) editor.write(editor.preset?.user_data ?? ''); // unless it was edited meanwhile
     this.form.userData.focus(); // the button is about to go
   }
 

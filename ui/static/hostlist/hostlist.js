@@ -17,9 +17,9 @@ import { plural } from '../lib/text.js';
 
 await styles('hostlist/hostlist.css');
 
-/** @param {App} _app @param {File} [file] */
-export function open(_app, file) {
-  if (!document.querySelector('dialog[open]')) new ImportDialog().choose(file);
+/** @param {App} app @param {File} [file] */
+export function open(app, file) {
+  if (!document.querySelector('dialog[open]')) new ImportDialog(app).choose(file);
 }
 
 class ImportDialog {
@@ -27,7 +27,9 @@ class ImportDialog {
   /** @type {API.HostImport|undefined} */ preview;
   requests = 0;
 
-  constructor() {
+  /** @param {App} app */
+  constructor(app) {
+    this.app = app;
     this.picker = h('input', { type: 'file', hidden: true, onchange: () => this.choose(this.picker.files[0]) });
     this.name = h('b', null, 'Drop a host list here');
     this.help = h('p.soft', null, 'A spreadsheet or CSV with columns such as hostname, mac, ip and labels; YAML or JSON; or a dnsmasq, ISC dhcpd or Kea configuration. You can preview the changes before importing. ', manual('inventory#import-a-host-list'));
@@ -44,7 +46,8 @@ class ImportDialog {
     this.summary = h('div', { aria: { live: 'polite' } });
     this.rows = h('div.host-preview');
     this.go = h('button.primary', { type: 'submit', disabled: true, data: { confirm: 'import' } }, 'Import');
-    this.dialog = show({ title: 'Import machines', cancel: 'Close', buttons: [this.go], body: [this.zone, this.columns.element, this.adoption, this.summary, this.rows] });
+    this.install = h('button.primary', { type: 'button', hidden: true, data: { do: 'install' } });
+    this.dialog = show({ title: 'Import machines', cancel: 'Close', buttons: [this.go, this.install], body: [this.zone, this.columns.element, this.adoption, this.summary, this.rows] });
     this.dialog.classList.add('hostlist');
     this.dialog.addEventListener('submit', () => this.send(false));
     this.dialog.addEventListener('dragover', (e) => e.preventDefault());
@@ -77,6 +80,7 @@ class ImportDialog {
     const { file } = this, request = ++this.requests;
     if (!file) return;
     this.go.disabled = true;
+    this.install.hidden = true;
     this.showCommand(file);
     const query = [['dry_run', dryRun], ['unknown_as_labels', this.asLabels.checked], ['cells', true], ...this.columns.pairs().map((pair) => ['column', pair])];
     if (this.adopt.checked) query.push(['adopt', true]);
@@ -111,6 +115,22 @@ class ImportDialog {
     this.command.replaceChildren(h('span.soft', null, 'CLI equivalent'), command(`lpmos machine import ${quote(path)} ${flags.join(' ')}`));
   }
 
+  /** Offers the review for the imported machines that have no OS from LPMOS and no open task. @param {API.HostRow[]} rows */
+  offerInstall(rows) {
+    const { app } = this;
+    const isNew = (/** @type {string} */ id) => {
+      const row = app.store.find(id); // the feed may not have brought an added machine yet
+      return !row || (row.actions.includes('install') && !row.machine?.installed);
+    };
+    const machines = [...new Set(rows.flatMap((row) => (row.machine_id && !row.problem ? [row.machine_id] : [])))].filter(isNew);
+    this.install.hidden = !machines.length;
+    this.install.textContent = `Install ${plural(machines.length, 'machine', 'machines')}…`;
+    this.install.onclick = () => {
+      this.dialog.close();
+      app.dialog('batch/review', (m) => m.open(app, { machines }));
+    };
+  }
+
   /** @param {API.HostImport} answer */
   paint(answer) {
     this.preview = answer;
@@ -130,6 +150,7 @@ class ImportDialog {
     if (renames.length) this.go.append(`, renaming ${renames.length.toLocaleString('en')}`);
     this.go.disabled = !ready;
     this.go.hidden = !answer.dry_run;
+    if (!answer.dry_run && !this.adopt.checked) this.offerInstall(answer.rows);
     // A list that renames is not imported by a stray Enter.
     const isChoosing = this.columns.element.contains(document.activeElement) || document.activeElement === this.adopt;
     if (!isChoosing && !renames.length) this.go.focus();

@@ -2,7 +2,7 @@
 // Opens the review for the actions on one machine. New install first asks which machine is meant.
 
 import { open as review } from '../batch/review.js';
-import { api } from '../client/api.js';
+import { api, Refused } from '../client/api.js';
 import { ask } from '../lib/dialogs.js';
 import { field, textInput } from '../lib/fields.js';
 import { h } from '../lib/html.js';
@@ -16,11 +16,19 @@ export function open(app, action, row) {
   if (action === 'create') return app.store.images.size ? askForMachine(app) : askForImage();
   // The machine's page and the Overview's checklist show the progress themselves.
   const stays = app.router.here === `#/${row.key}` || (action === 'install' && app.router.here === '#/overview');
-  // A machine that a batch has spared because of its user data starts from that batch, and not from its old OS.
-  const batch = app.store.batches.get(row.task?.batch_id ?? '');
-  const after = action === 'install' && row.task?.status === 'cancelled' && batch?.correction ? batch.id : undefined;
-  const what = action === 'approve' ? { task: row.task?.id } : { machines: [row.machine.id], erase: action === 'erase', after };
+  const what = action === 'approve' ? { task: row.task?.id } : { machines: [row.machine.id], erase: action === 'erase' };
   return review(app, { ...what, stays });
+}
+
+/** Adds a machine by its MAC address. Other text was meant as the name of a known one. @param {string} key */
+async function addMachine(key) {
+  try {
+    return await api.putMachine(key, { macs: [key] });
+  } catch (e) {
+    const isMistypedMAC = /^[0-9a-f]{1,2}([:-]\w{0,3}){3,}$/i.test(key);
+    if (isMistypedMAC || !(e instanceof Refused) || e.status !== 400) throw e;
+    throw new Refused(404, { detail: `No machine has the name or serial number “${key}”. Check the spelling, or enter a MAC address to add a machine.` });
+  }
 }
 
 /** @param {App} app */
@@ -33,7 +41,7 @@ function askForMachine(app) {
     body: [field('target_mac', 'Machine', target, hint), h('datalist', { id: 'known' }, known)],
     run() {
       const key = target.value.trim();
-      return api.machine(key).catch((e) => (e.status === 404 ? api.putMachine(key, { macs: [key] }) : Promise.reject(e)));
+      return api.machine(key).catch((e) => (e.status === 404 ? addMachine(key) : Promise.reject(e)));
     },
     done: (/** @type {API.Machine} */ machine) => review(app, { machines: [machine.id] }),
   });

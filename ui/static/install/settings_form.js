@@ -2,11 +2,13 @@
 // The fields of install settings, shared by the preset editor and the review.
 
 import { methods } from '../erase/words.js';
-import { editor, field, options, textArea, textInput } from '../lib/fields.js';
+import { field, options, textArea, textInput } from '../lib/fields.js';
 import { h } from '../lib/html.js';
+import { keyField } from '../lib/key_field.js';
 import { bytes } from '../lib/text.js';
 import { NetworkForm } from './network_form.js';
 import { DataForm } from './storage_form.js';
+import { UserDataEditor } from './user_data_editor.js';
 
 /** @import * as API from '../types.js' */
 
@@ -48,12 +50,12 @@ export class SettingsForm {
     this.mirror = h('input', { type: 'checkbox', id: 'f-mirror', aria: { describedby: 'w-mirror' } });
     this.data = new DataForm();
     this.others = h('select', null, options([['', 'Leave unchanged'], ...methods.map(([value, name]) => [value, `Erase: ${name.toLowerCase()}`])]));
-    this.userData = editor();
+    this.userData = new UserDataEditor();
     this.keepRoot = h('input', { type: 'checkbox' });
     this.fastBoot = h('input', { type: 'checkbox', id: 'f-fast_boot', aria: { describedby: 'w-fast_boot' } });
     this.network = new NetworkForm();
     this.imageField = field('image', 'Image', this.image);
-    this.keysField = field('ssh_keys', 'SSH keys', this.keys);
+    this.keysField = keyField('ssh_keys', 'SSH keys', this.keys);
     this.namesField = machine ? field('names', 'Hostname', this.names)
       : field('names', 'Hostnames', this.names, 'web-{01..40}, from labels: {role}-{rack}-{unit}, or from LLDP: {switch}-{port}');
     this.diskField = field('disk', 'Disk', this.disk, disks ? '' : 'A serial, a WWN or a rule: largest, nvme, ssd <1TB, model=BOSS, not usb');
@@ -62,9 +64,9 @@ export class SettingsForm {
       switchField('mirror', this.mirror, 'Mirror', 'the OS on two bootable disks (RAID 1)')];
     for (const input of [this.disk, this.mirror]) input.addEventListener('input', () => this.#offerSecond());
     this.othersField = field('erase_others', 'Other disks', this.others, 'Quick removes only signatures. Clear and purge remove the data.');
-    this.userDataField = field('user_data', 'User data', this.userData, 'For cloud-init, Ignition or Talos, depending on the image');
+    this.userDataField = this.userData.el;
     this.firstBootFields = [this.network.el, h('label.check', null, this.keepRoot, 'Do not grow the root partition')];
-    for (const text of [this.userData, this.network.yaml]) text.addEventListener('input', () => { this.#wasTypedIn = true; });
+    for (const text of [this.userDataField, this.network.yaml]) text.addEventListener('input', () => { this.#wasTypedIn = true; });
     this.fallBackTo({});
   }
 
@@ -77,7 +79,7 @@ export class SettingsForm {
   /** Whether the user has typed user data or network YAML that these settings lack. @param {Settings} saved */
   hasUnsavedText(saved) {
     const isNew = (/** @type {string} */ text, savedText = '') => text.trim() !== '' && text !== savedText;
-    return this.#wasTypedIn && (isNew(this.userData.value, saved.user_data) || isNew(this.network.yaml.value, saved.network_config));
+    return this.#wasTypedIn && (this.userData.hasTextBeyond(saved.user_data) || isNew(this.network.yaml.value, saved.network_config));
   }
 
   /** Shows in each empty field what applies then. @param {Settings} s */
@@ -114,7 +116,7 @@ export class SettingsForm {
     this.#offerSecond();
     this.data.write(s);
     this.others.value = s.erase_others ?? '';
-    this.userData.value = s.user_data ?? '';
+    this.userData.write(s.user_data ?? '');
     this.keepRoot.checked = Boolean(s.keep_root_size);
     this.fastBoot.checked = Boolean(s.fast_boot);
     this.network.write(s);
@@ -131,7 +133,7 @@ export class SettingsForm {
   writeOwn({ settings, differing = [] }, typed) {
     this.write(settings);
     // Compared as the form reads them back, untouched settings are never sent, even if it cannot show all of one.
-    const base = { ...this.read(), image: settings.image };
+    const base = { ...this.read(), image: settings.image, user_data: settings.user_data };
     const image = typed.image ?? settings.image;
     this.write({ ...settings, ...typed, image });
     this.fallBackTo({});
@@ -171,7 +173,7 @@ export class SettingsForm {
     return off.length ? off : undefined;
   }
 
-  /** @returns {Settings} */
+  /** Call userData.combine first, unless user data that lags behind an edit will do. @returns {Settings} */
   read() {
     const keys = this.keys.value.split('\n').map((line) => line.trim()).filter((line) => line && !line.startsWith('#'));
     return {

@@ -41,7 +41,8 @@ export function showError(root, place, error) {
   /** @type {Element|undefined} */ let first;
   for (const el of root.querySelectorAll('[data-field]')) {
     const fault = faults.find((f) => nameOf(f.location) === el.getAttribute('data-field'));
-    el.querySelector('input, select, textarea')?.setAttribute('aria-invalid', String(Boolean(fault)));
+    const texts = el.querySelectorAll('textarea'); // user data has one for each part
+    for (const input of texts.length ? texts : [el.querySelector('input, select')]) input?.setAttribute('aria-invalid', String(Boolean(fault)));
     el.querySelector('.wrong')?.replaceChildren(...withCommand(fault?.message));
     if (!fault) continue;
     el.closest('details')?.setAttribute('open', '');

@@ -116,6 +116,7 @@ export class Actions {
   /** Why the user cannot do that now, or "". @param {string} name @returns {string} */
   #whyNot(name) {
     if (name === 'rescue') return this.#whyNot('boot');
+    if (name === 'use_preset') return this.#whyNot('install') || this.app.why();
     const { app } = this, { row, full } = this.page;
     const refusal = app.emergency ? full?.emergency?.[name === 'cancel_boot' ? 'power_status' : name] : undefined;
     if (refusal !== undefined) return refusal && `Unavailable: ${refusal}.`;
@@ -141,6 +142,13 @@ export class Actions {
     switch (name) {
       case 'rollout':
         return { label: 'Open stopped rollout', href: `#/b/${this.#stoppedRollout?.id}` };
+      case 'use_preset': {
+        const install = this.#offered('install'), what = { machines: [machine.id], updates: true, stays: true };
+        return install && {
+          ...install, label: `Reinstall with preset ${machine.drift_preset}…`,
+          run: () => app.dialog('batch/review', (/** @type {any} */ m) => m.open(app, what)),
+        };
+      }
       case 'edit':
         return { label: 'Edit…', hint: 'Name, labels, note and addresses', run: () => app.dialog('machine/record', (/** @type {any} */ m) => m.open(app, machine)) };
       case 'medium':

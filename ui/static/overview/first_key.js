@@ -2,8 +2,9 @@
 
 import { api } from '../client/api.js';
 import { errorNote } from '../lib/dialogs.js';
-import { field, textArea } from '../lib/fields.js';
+import { textArea } from '../lib/fields.js';
 import { h } from '../lib/html.js';
+import { keyField } from '../lib/key_field.js';
 import { command } from '../lib/command.js';
 
 /** @import * as API from '../types.js' */
@@ -19,7 +20,7 @@ export class FirstKey {
     this.el = h('form.todo', { onsubmit: (/** @type {Event} */ e) => this.#submit(e) },
       h('p', null, 'Installed machines have no password, so you log in with an SSH key. Run this on your computer to print your public key (use ', h('code', null, 'ssh-keygen'), ' to create one):'),
       command('cat ~/.ssh/id_*.pub'),
-      field('first_key', 'Public key', this.input, 'Saved in the default preset and used for every install.'),
+      keyField('first_key', 'Public key', this.input, 'Saved in the default preset and used for every install.'),
       this.wrong, h('div.actions', null, this.save));
   }
 
@@ -29,11 +30,6 @@ export class FirstKey {
   async #submit(event) {
     event.preventDefault();
     const keys = this.input.value.split('\n').map((line) => line.trim()).filter(Boolean);
-    if (keys.some((line) => line.includes('PRIVATE KEY'))) {
-      this.input.value = '';
-      this.wrong.replaceChildren(h('p.note.bad', { role: 'alert' }, 'You pasted a private key. It was not uploaded. Paste the public key from the .pub file instead.'));
-      return;
-    }
     try {
       // PUT replaces, so it starts from what the node has now.
       /** @type {API.Preset[]} */

@@ -5,6 +5,7 @@ import { api, call } from '../client/api.js';
 import { ask, show } from '../lib/dialogs.js';
 import { field, options, textArea, textInput } from '../lib/fields.js';
 import { h } from '../lib/html.js';
+import { keyField } from '../lib/key_field.js';
 import { openWith } from '../lib/sheet.js';
 import { styles } from '../lib/styles.js';
 import { plural, stamp } from '../lib/text.js';
@@ -39,7 +40,7 @@ function installFields(app, presets) {
   /** @type {{label: string, preset?: string, image?: string}[]} */
   const ways = [{ label: 'Install later' }, ...presets.map(({ name }) => ({ label: `Preset ${name}`, preset: name })),
     ...[...app.store.images.keys()].map((name) => ({ label: `Image ${name}`, image: name }))];
-  const keys = textArea(2), keysField = field('ssh_keys', 'SSH keys', keys, 'One public key per line. Leave empty to use the preset’s keys.');
+  const keys = textArea(2), keysField = keyField('ssh_keys', 'SSH keys', keys, 'One public key per line. Leave empty to use the preset’s keys.');
   const allowLockout = h('input', { type: 'checkbox' });
   const lockoutField = option(allowLockout, 'Install even if it is known to fail (not recommended)',
     'The OS may not boot, may discard the user data, or may have no login.');

@@ -14,17 +14,19 @@ import { groupBy } from '../list/lines.js';
 import { describeNetwork } from '../install/network_form.js';
 import { SettingsForm } from '../install/settings_form.js';
 import { names, presetUsers } from '../install/settings_users.js';
+import { userDataGist } from '../install/user_data_parts.js';
 import { replacing } from '../settings/parts.js';
 import { facts } from '../lib/sheet.js';
 import { describeData } from '../install/storage_form.js';
 import { styles } from '../lib/styles.js';
-import { plural } from '../lib/text.js';
 import { guardUnsavedText } from '../lib/unsaved.js';
 
 /** @import { App } from '../main.js' */
 /** @import * as API from '../types.js' */
 
 await styles('presets/presets.css');
+
+const firstPresetHint = ' (automatic for the first preset, unless it has user data or erases more than one disk)';
 
 export class Page {
   title = 'Presets';
@@ -33,7 +35,7 @@ export class Page {
   /** @param {HTMLElement} root @param {App} app */
   constructor(root, app) {
     this.app = app;
-    this.add = h('button.primary', { type: 'button', disabled: true, onclick: () => edit(app, { name: '', default: !this.presets?.length }) }, 'New preset');
+    this.add = h('button.primary', { type: 'button', disabled: true, onclick: () => edit(app, { name: '' }, !this.presets?.length) }, 'New preset');
     this.wrong = h('div');
     this.list = h('div.presets');
     const says = ['A preset is a named set of install settings. The default preset is used unless you choose another. ', manual('installing#presets')];
@@ -82,7 +84,7 @@ function presetCard(app, p, drifted) {
     ['Existing data disks', p.old_data && (p.old_data === 'keep' ? 'kept' : 'erased')],
     ['Other disks', p.erase_others && `erased (${p.erase_others})`],
     ['Network', describeNetwork(p).split('; ').map((network) => h('p', null, network))],
-    ['User data', p.user_data && plural(p.user_data.trim().split('\n').length, 'line', 'lines')],
+    ['User data', p.user_data && userDataGist(p.user_data)],
     ['Root partition', p.keep_root_size && 'same size as in the image'],
     ['Fast boot', p.fast_boot && 'when supported'],
     ['Drifted', drifted && [`Installed with other settings: ${names(drifted)}. `, h('a', { href: '#/?q=is%3Adrifted' }, 'View all drifted machines')]],
@@ -133,8 +135,8 @@ function makeDefault(name) {
 /** A key's comment, or else its end. @param {string} key */
 const keyName = (key) => /\sAAAA\S+\s+(.+)/.exec(key)?.[1] ?? `…${key.slice(-8)}`;
 
-/** @param {App} app @param {API.Preset} preset a new one if it has no name */
-function edit(app, preset) {
+/** @param {App} app @param {API.Preset} preset a new one if it has no name @param {boolean} [isFirst] */
+function edit(app, preset, isFirst = false) {
   const form = new SettingsForm([['', 'Choose at each install'], ...[...app.store.images.keys()].map((image) => [image, image])]);
   form.write(preset);
   const name = textInput({ value: preset.name, required: true, disabled: Boolean(preset.name) });
@@ -144,7 +146,7 @@ function edit(app, preset) {
   const dialog = show({
     title: preset.name ? `Edit preset ${preset.name}` : 'New preset', buttons: [save],
     body: [h('div.pair', null, field('name', 'Name', name), form.imageField), form.keysField, form.userDataField, form.switchFields, form.otherFields(),
-      h('label.check', null, isDefault, 'Use as the default'), wrong],
+      h('label.check', null, isDefault, h('span', null, 'Use as the default', isFirst && h('span.soft', null, firstPresetHint))), wrong],
   });
   dialog.classList.add('many');
   guardUnsavedText(dialog, () => form.hasUnsavedText(preset));
@@ -153,6 +155,7 @@ function edit(app, preset) {
   dialog.addEventListener('submit', async () => {
     save.disabled = true;
     try {
+      await form.userData.combine();
       const next = { ...form.read(), name: name.value.trim(), default: isDefault.checked };
       // PUT replaces, so look first at what it would replace.
       const stored = (await api.presets()).presets.find((/** @type {API.Preset} */ p) => p.name === next.name);

@@ -5,6 +5,7 @@ import { sentence } from '../erase/words.js';
 import { h, keep } from '../lib/html.js';
 import { withCommand } from '../lib/prepare_command.js';
 import { localTimes, plural } from '../lib/text.js';
+import { inFormWords } from './form_words.js';
 
 /** @typedef {import('./topics.js').Topic} Topic */
 
@@ -37,7 +38,7 @@ export class Notices {
     const { level, title, names, details } = topic;
     const key = `${level} ${title || details[0].text}`;
     const worded = (/** @type {string} */ text) => {
-      const local = localTimes(text, now);
+      const local = localTimes(this.settings ? inFormWords(text) : text, now);
       return names.includes(text.split(/[\s:,’']/)[0]) ? local : sentence(local); // a name keeps its case
     };
     const isNamed = names.length <= mostNamed;

@@ -1,6 +1,7 @@
 // @ts-check
 // What a review shows of install settings: who gets access, the network and the user data.
 
+import { foldedUserData } from '../install/user_data_parts.js';
 import { h } from '../lib/html.js';
 import { facts } from '../lib/sheet.js';
 
@@ -16,7 +17,7 @@ export function settingsFacts(s) {
     facts([['SSH keys', keys.length ? h('div', null, keys) : 'none'], ['Log in as', s.login], ['Network', s.network_text],
       ['Other disks', s.erase_others && h('b.warn', null, `also erased (${s.erase_others})`)], ['Fast boot', s.fast_boot && 'if supported']]),
     folded('Network configuration', s.network_config),
-    folded(s.user_data_note ? `User data: ${s.user_data_note}` : 'User data', s.user_data),
+    s.user_data && foldedUserData(s.user_data_note ? `User data: ${s.user_data_note}` : 'User data', s.user_data),
     (s.notes ?? []).map((note) => h('p.soft', null, note)));
 }
 

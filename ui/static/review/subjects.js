@@ -4,9 +4,10 @@
 import { machines } from '../batch/actions.js';
 import { rollFields } from '../batch/roll.js';
 import { BatchSettings } from '../batch/settings.js';
-import { api, call } from '../client/api.js';
+import { api, call, Refused } from '../client/api.js';
 import { EraseForm } from '../erase/form.js';
 import { hasOwnSettings } from '../install/own_settings.js';
+import { inFormWords } from './form_words.js';
 import { reviewOf } from './offer.js';
 
 /** @import * as API from '../types.js' */
@@ -45,23 +46,27 @@ const decisionOf = ({ plans, confirm, over_cap, allow_lockout }, serials) => ({
 
 /**
  * @param {API.Store} store @param {string[]} ids @param {boolean} erases @param {Listeners} on
- * @param {string} [after] a finished batch whose settings the form starts from @returns {Promise<Subject>}
+ * @param {{after?: string, updates?: boolean}} start as in the review's open @returns {Promise<Subject>}
  */
-export async function selection(store, ids, erases, on, after) {
-  /** @type {API.Review|undefined} */
-  const finished = after ? await api.reviewBatch(after) : undefined;
+export async function selection(store, ids, erases, on, { after, updates }) {
   /** @type {API.Machine|undefined} */
   const machine = ids.length === 1 ? await api.machine(ids[0]) : undefined;
   const known = () => (machine ? ids : ids.filter((id) => store.machines.has(id)));
   const erase = erases ? new EraseForm(on.changed, machine) : undefined;
-  const settings = erases ? undefined : await installSettings(store, known(), machine, on, finished?.former);
-  const roll = (machine && !finished?.roll) || erases ? undefined : rollFields(on.changed, finished?.roll);
+  /** @type {API.OwnSettings|undefined} */
+  const own = erases || !known().length ? undefined : await api.ownSettings(known());
+  const corrected = after ? { id: after, keeps_settings: true } : own?.corrects;
+  /** @type {API.Review|undefined} */
+  const earlier = corrected && (corrected.keeps_settings || !machine) ? await api.reviewBatch(corrected.id) : undefined;
+  const former = (updates && own?.without_drift) || (corrected?.keeps_settings ? earlier?.former : undefined);
+  const settings = erases ? undefined : await installSettings(store, known(), machine, on, { own, former });
+  const roll = (machine && !earlier?.roll) || erases ? undefined : rollFields(on.changed, earlier?.roll);
   const verb = ids.every((id) => store.machines.get(id)?.installed) ? 'Reinstall' : 'Install';
   return {
     title: `${erases ? 'Erase' : verb} ${machine?.name ?? machines(ids.length)}`,
     kind: erases ? 'erase' : 'install', isOneMachine: Boolean(machine),
     form: [erase?.el, settings?.main, settings?.more, roll?.el], settings,
-    opened: () => (store.batches.get(after ?? '')?.failed_user_data || ids.some((id) => store.find(id)?.hasFailedUserData)) && settings?.showUserData(),
+    opened: () => (store.batches.get(corrected?.id ?? '')?.failed_user_data || ids.some((id) => store.find(id)?.hasFailedUserData)) && settings?.showUserData(),
     missing: () => settings?.missing() || (erase?.complete === false && 'Select the disks to erase.'),
     install() {
       const all = known().flatMap((id) => machine ?? store.machines.get(id) ?? []);
@@ -71,9 +76,10 @@ export async function selection(store, ids, erases, on, after) {
     },
     async load() {
       settings?.take((await api.presets()).presets);
+      await settings?.combineUserData();
       const request = settings?.request() ?? { settings: erase?.read() };
       /** @type {Review} */
-      const review = await api.planBatch({ ...request, machines: known(), roll: roll?.read(), restart: true });
+      const review = await api.planBatch({ ...request, machines: known(), roll: roll?.read(), restart: true }).catch(throwInFormWords);
       settings?.form.network.preview(review.machines.find((row) => row.network_config)?.network_config);
       return { ...review, request };
     },
@@ -83,13 +89,22 @@ export async function selection(store, ids, erases, on, after) {
 
 /**
  * @param {API.Store} store @param {string[]} ids @param {API.Machine|undefined} machine @param {Listeners} on
- * @param {API.FormerSettings} [former]
+ * @param {{own?: API.OwnSettings, former?: API.FormerSettings}} start
  */
-async function installSettings(store, ids, machine, on, former) {
+async function installSettings(store, ids, machine, on, { own, former }) {
   const hasOwn = ids.some((id) => hasOwnSettings(machine ?? store.machines.get(id)));
-  const [{ presets }, own, lastTask] = await Promise.all([api.presets(), hasOwn ? api.ownSettings(ids) : undefined,
+  const [{ presets }, lastTask] = await Promise.all([api.presets(),
     machine && store.tasks.has(machine.task_id) ? api.task(machine.task_id) : undefined]);
-  return new BatchSettings(store, ids, { presets, own, machine, lastTask, former }, on);
+  return new BatchSettings(store, ids, { presets, own: hasOwn ? own : undefined, machine, lastTask, former }, on);
+}
+
+/** @param {unknown} e @returns {never} */
+function throwInFormWords(e) {
+  if (e instanceof Refused) {
+    e.message = inFormWords(e.message);
+    e.fields = e.fields.map((fault) => ({ ...fault, message: inFormWords(fault.message) }));
+  }
+  throw e;
 }
 
 /** @param {API.Store} store @param {string} id @returns {Subject} */
