@@ -36,6 +36,9 @@ type Command struct {
 	// Shown is the state in which the actor confirmed the command; see checkShown.
 	Shown Revision `json:"shown,omitzero"`
 
+	// IfVersion is the version that the object which the command replaces must have; see State.CheckVersion.
+	IfVersion string `json:"if_version,omitempty"`
+
 	// Plans are those that the rule needs, from LevelPlans on; see State.Prepare.
 	Plans *Plans `json:"plans,omitempty"`
 

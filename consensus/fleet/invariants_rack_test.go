@@ -35,6 +35,8 @@ func signed(t *rapid.T, c Command) Command {
 	switch c.Body.(type) {
 	case CreateBatch, DecideBatch:
 		c.Actor, c.ActorRole = oneOf(t, "actor", "ann", "bob"), people.Admin
+	case PutPreset, PutWebhook:
+		c.IfVersion = oneOf(t, "precondition", "", "", "", VersionAbsent, VersionAny)
 	}
 	return c
 }

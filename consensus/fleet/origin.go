@@ -19,13 +19,15 @@ type Origin struct {
 
 	SiteRun uint64   `json:"-"` // as in Command
 	Shown   Revision `json:"-"` // as in Command
+
+	IfVersion string `json:"-"` // as in Command
 }
 
 // AskedBy returns the command with its origin set.
 func (c Command) AskedBy(o Origin) Command {
 	c.Actor, c.From, c.ActorID, c.ActorRole, c.ByToken = o.Name, o.From, o.ActorID, o.ActorRole, o.ByToken
 	c.TokenName, c.SiteRun = o.TokenName, o.SiteRun
-	c.Shown = o.Shown
+	c.Shown, c.IfVersion = o.Shown, o.IfVersion
 	return c
 }
 

@@ -97,7 +97,7 @@ func (s *Server) fetchBuild(ctx context.Context, entry types.CatalogEntry, build
 	}
 	img := imageOfOrder(&order, got, sourceOf(url))
 	img.Arch, img.Origin = entry.Arch, &origin
-	return s.register(ctx, img, order)
+	return s.registerImported(ctx, img, order)
 }
 
 func cameFrom(img *fleet.Image, entry types.CatalogEntry) bool {

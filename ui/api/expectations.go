@@ -40,7 +40,7 @@ func (s *Server) listExpectations(context.Context, *nothing) (*struct{ Body type
 	e := s.expectations()
 	list := make([]types.Expectation, len(e.all))
 	for i, one := range e.all {
-		list[i].Expectation = one.Expectation
+		list[i].Expectation, list[i].Version = one.Expectation, fleet.VersionOf(&one.Expectation)
 	}
 	p := s.Picture()
 	for _, m := range p.Machines {
@@ -77,7 +77,7 @@ func (s *Server) putExpectation(ctx context.Context, in *expectationIn) (*struct
 	if err != nil {
 		return nil, err
 	}
-	if _, err := s.cfg.Cluster.Propose(ctx, fleet.PutExpectation{Expectation: e}); err != nil {
+	if _, err := s.proposeIf(ctx, fleet.PutExpectation{Expectation: e}); err != nil {
 		return nil, err
 	}
 	list, err := s.listExpectations(ctx, nil)
@@ -93,7 +93,7 @@ func (s *Server) putExpectation(ctx context.Context, in *expectationIn) (*struct
 }
 
 func (s *Server) deleteExpectation(ctx context.Context, in *expectationName) (*nothing, error) {
-	_, err := s.cfg.Cluster.Propose(ctx, fleet.DeleteExpectation{Name: in.Name})
+	_, err := s.proposeIf(ctx, fleet.DeleteExpectation{Name: in.Name})
 	return nil, err
 }
 

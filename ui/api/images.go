@@ -82,7 +82,7 @@ func (s *Server) deleteImage(ctx context.Context, in *imageName) (*nothing, erro
 	if refused != nil {
 		return nil, refused
 	}
-	if _, err := s.cfg.Cluster.Propose(ctx, fleet.DeleteImage{Name: in.Name}); err != nil {
+	if _, err := s.proposeIf(ctx, fleet.DeleteImage{Name: in.Name}); err != nil {
 		return nil, err
 	}
 	return nil, s.release(digest)
@@ -146,7 +146,7 @@ func (s *Server) importImage(w http.ResponseWriter, r *http.Request) (*types.Ima
 		report.end(err)
 		return nil, importProblem(err)
 	}
-	img, err := s.register(r.Context(), imageOfOrder(&order, got, source), order)
+	img, err := s.registerImported(r.Context(), imageOfOrder(&order, got, source), order)
 	report.end(err)
 	return img, err
 }
@@ -177,28 +177,32 @@ func checkReplacement(old *fleet.Image, digest string, replace bool) error {
 		"choose another name, or use --replace to overwrite it")
 }
 
-// register gives an imported image its name, and releases the image that had the name.
+// registerImported is register for data that was just imported, which it releases if the image is refused.
+func (s *Server) registerImported(ctx context.Context, img fleet.Image, order types.ImageOrder) (*types.Image, error) {
+	registered, err := s.register(ctx, img, order)
+	if err != nil && !errors.Is(err, consensus.ErrUncertain) { // an uncertain command may still commit
+		return nil, errors.Join(err, s.release(img.Digest))
+	}
+	return registered, err
+}
+
+// register gives stored data a name, and releases the image that had the name.
 func (s *Server) register(ctx context.Context, img fleet.Image, order types.ImageOrder) (*types.Image, error) {
 	// An import can take hours, and the caller may have lost access since it began.
 	if !s.auth.StillValid(auth.CallerOf(ctx)) {
-		err := types.NewProblem(http.StatusUnauthorized, "your session or token is no longer valid; the image was not saved")
-		return nil, errors.Join(err, s.release(img.Digest))
+		return nil, types.NewProblem(http.StatusUnauthorized, "your session or token is no longer valid; the image was not saved")
 	}
-	var refused error
 	var old *fleet.Image
-	s.cfg.Cluster.View(func(st *fleet.State) {
-		old = st.Image(img.Name)
-		refused = cmp.Or(checkReplacement(old, img.Digest, order.Replace), checkImageEncryption(st, img, order.AllowUnencrypted))
+	command, replace := fleet.PutImage{Image: img}, order.Replace || hasPrecondition(ctx)
+	result, err := s.proposeChecked(ctx, command, func() (_ fleet.Body, refused error) {
+		s.cfg.Cluster.View(func(st *fleet.State) {
+			old = st.Image(img.Name)
+			refused = cmp.Or(checkReplacement(old, img.Digest, replace), checkImageEncryption(st, img, order.AllowUnencrypted))
+		})
+		return command, refused
 	})
-	if refused != nil {
-		return nil, errors.Join(refused, s.release(img.Digest))
-	}
-	result, err := s.cfg.Cluster.Propose(ctx, fleet.PutImage{Image: img})
-	if errors.Is(err, consensus.ErrUncertain) {
-		return nil, err // the command may still commit, so the data has to stay
-	}
 	if err != nil {
-		return nil, errors.Join(err, s.release(img.Digest))
+		return nil, err
 	}
 	if old != nil && old.Digest != img.Digest {
 		if err := s.release(old.Digest); err != nil {

@@ -78,10 +78,6 @@ func (s *Server) registerStored(ctx context.Context, in *registrationIn) (*struc
 	}
 	order.Replace = in.Body.Replace
 	order.AllowUnencrypted = in.Body.AllowUnencrypted
-	// register would refuse it too, but delete the data.
-	if err := checkReplacement(s.storedImage(order.Name), stored.Digest, order.Replace); err != nil {
-		return nil, err
-	}
 	img, err := s.register(ctx, imageOfOrder(&order, stored, "upload"), order)
 	if err != nil {
 		return nil, err

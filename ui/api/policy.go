@@ -75,7 +75,7 @@ func (s *Server) getPolicy(context.Context, *nothing) (*policyOut, error) {
 		ConfirmShutdowns:    confirmShutdownsOf(p),
 		Concerns:            concernsOf(p),
 		KeepTasks:           &p.KeepTasks,
-		ApprovalLifeMinutes: int(p.ApprovalLife.Minutes())}, By: p.By, ChangedAt: p.ChangedAt}}, nil
+		ApprovalLifeMinutes: int(p.ApprovalLife.Minutes())}, By: p.By, ChangedAt: p.ChangedAt, Version: fleet.VersionOf(&p)}}, nil
 }
 
 func (s *Server) putPolicy(ctx context.Context, in *policyIn) (*policyOut, error) {
@@ -88,12 +88,17 @@ func (s *Server) putPolicy(ctx context.Context, in *policyIn) (*policyOut, error
 	if err != nil {
 		return nil, err
 	}
-	confirm := s.changedConfirmShutdowns(in.Body.ConfirmShutdowns)
-	refuseConcerns := s.changedConcerns(in.Body.Concerns)
-	keepTasks := s.changedKeepTasks(in.Body.KeepTasks)
-	_, err = s.cfg.Cluster.Propose(ctx, fleet.PutPolicy{IfChangedAt: seen, ConfirmShutdowns: confirm, ApprovalLife: life, Power: s.changedPower(in.Body), ApprovalCap: in.Body.ApprovalCap,
-		ApprovalWindow: time.Duration(in.Body.ApprovalWindowMinutes) * time.Minute, SecondApprover: in.Body.SecondApprover, RefuseConcerns: refuseConcerns,
-		KeepTasks: keepTasks, By: who(ctx)})
+	_, err = s.proposeChecked(ctx, fleet.PutPolicy{}, func() (fleet.Body, error) {
+		return fleet.PutPolicy{
+			IfChangedAt: seen, By: who(ctx), ApprovalLife: life, ApprovalCap: in.Body.ApprovalCap,
+			ApprovalWindow:   time.Duration(in.Body.ApprovalWindowMinutes) * time.Minute,
+			SecondApprover:   in.Body.SecondApprover,
+			ConfirmShutdowns: s.changedConfirmShutdowns(in.Body.ConfirmShutdowns),
+			RefuseConcerns:   s.changedConcerns(in.Body.Concerns),
+			KeepTasks:        s.changedKeepTasks(in.Body.KeepTasks),
+			Power:            s.changedPower(in.Body),
+		}, nil
+	})
 	if err != nil {
 		return nil, err
 	}

@@ -77,6 +77,7 @@ func (s *Server) pool(name string) (types.MachinePool, error) {
 		return types.MachinePool{}, fleet.NoPool(name)
 	}
 	v, present := types.MachinePool{Name: p.Name, Erase: p.Erase, LongestHours: int(p.Longest.Hours()), Machines: []types.PoolMachine{}}, s.Presenter()
+	v.Version = fleet.VersionOf(p)
 	for _, m := range members {
 		t := tasks[m.ID]
 		v.Machines = append(v.Machines, types.PoolMachine{ID: m.ID, Name: m.Name, PoolMember: *present.Member(m, t, present.Verdict(m, t))})
@@ -101,7 +102,7 @@ func (s *Server) putPool(ctx context.Context, in *poolIn[types.PoolChange]) (_ *
 	if err != nil {
 		return nil, err
 	}
-	if _, err := s.cfg.Cluster.Propose(ctx, fleet.PutMachinePool{Pool: p}); err != nil {
+	if _, err := s.proposeIf(ctx, fleet.PutMachinePool{Pool: p}); err != nil {
 		return nil, err
 	}
 	return s.getPool(ctx, &poolName{in.Name})
@@ -141,7 +142,7 @@ func memberIDs(st *fleet.State, pool string, keys []string) (ids []string, first
 }
 
 func (s *Server) deletePool(ctx context.Context, in *poolName) (*nothing, error) {
-	_, err := s.cfg.Cluster.Propose(ctx, fleet.DeleteMachinePool{Name: in.Name})
+	_, err := s.proposeIf(ctx, fleet.DeleteMachinePool{Name: in.Name})
 	return nil, err
 }
 

@@ -186,7 +186,7 @@ func (s *Server) checkClaimedBMC(m *fleet.Machine, shown string) (err error) {
 }
 
 func bmcNetworkView(n *fleet.BMCNetwork) types.BMCNetwork {
-	return types.BMCNetwork{Network: n.Network.String(), User: n.User, HasPassword: n.Password != ""}
+	return types.BMCNetwork{Network: n.Network.String(), User: n.User, HasPassword: n.Password != "", Version: fleet.VersionOf(n)}
 }
 
 func (s *Server) listBMCNetworks(context.Context, *nothing) (*struct{ Body types.BMCNetworkList }, error) {
@@ -207,11 +207,14 @@ func (s *Server) putBMCNetwork(ctx context.Context, in *struct{ Body types.BMCNe
 	if put.Password, err = s.seal(in.Body.Password); err != nil {
 		return nil, err
 	}
-	if !in.Body.Replace && s.replacesBMCLogin(put.Network, in.Body) {
-		return nil, types.NewProblem(http.StatusConflict, "BMC network "+put.Network.String()+
-			" already exists with different credentials; use --replace to overwrite them")
-	}
-	if _, err := s.cfg.Cluster.Propose(ctx, put); err != nil {
+	_, err = s.proposeChecked(ctx, put, func() (fleet.Body, error) {
+		if !in.Body.Replace && !hasPrecondition(ctx) && s.replacesBMCLogin(put.Network, in.Body) {
+			return nil, types.NewProblem(http.StatusConflict, "BMC network "+put.Network.String()+
+				" already exists with different credentials; use --replace to overwrite them")
+		}
+		return put, nil
+	})
+	if err != nil {
 		return nil, err
 	}
 	var out struct{ Body types.BMCNetwork }
@@ -243,7 +246,7 @@ func (s *Server) replacesBMCLogin(network netip.Prefix, change types.BMCNetworkC
 func (s *Server) deleteBMCNetwork(ctx context.Context, in *bmcNetworkIn) (*nothing, error) {
 	network, err := parseBMCNetwork(in.Network)
 	if err == nil {
-		_, err = s.cfg.Cluster.Propose(ctx, fleet.DeleteBMCNetwork{Network: network})
+		_, err = s.proposeIf(ctx, fleet.DeleteBMCNetwork{Network: network})
 	}
 	return nil, err
 }

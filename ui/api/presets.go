@@ -38,8 +38,9 @@ func (s *Server) presetRoutes() {
 func presetFor(ctx context.Context, p fleet.Preset) types.Preset {
 	if !auth.Operator.Met(auth.CallerOf(ctx)) {
 		p.Settings = view.WithoutSecrets(p.Settings)
+		return types.Preset{Preset: p} // a version would confirm a guess at the secrets
 	}
-	return types.Preset{Preset: p}
+	return types.Preset{Preset: p, Version: fleet.VersionOf(&p)}
 }
 
 func (s *Server) listPresets(ctx context.Context, _ *nothing) (*struct{ Body types.PresetList }, error) {
@@ -91,7 +92,7 @@ func (s *Server) putPreset(ctx context.Context, in *presetIn) (*presetOut, error
 	s.cfg.Cluster.View(func(st *fleet.State) { isFirst = len(st.Presets()) == 0 })
 	reason := whyNotDefault(set)
 	put := fleet.PutPreset{Preset: fleet.Preset{Name: in.Name, Default: in.Body.Default, Settings: set}, DefaultAsGiven: isFirst && reason != ""}
-	if _, err := s.cfg.Cluster.Propose(ctx, put); err != nil {
+	if _, err := s.proposeIf(ctx, put); err != nil {
 		return nil, err
 	}
 	out, err := s.getPreset(ctx, &presetName{in.Name})
@@ -154,7 +155,7 @@ func (s *Server) mirrorWarnings(set fleet.Settings) []firstBootWarning {
 }
 
 func (s *Server) deletePreset(ctx context.Context, in *presetName) (*nothing, error) {
-	_, err := s.cfg.Cluster.Propose(ctx, fleet.DeletePreset{Name: in.Name})
+	_, err := s.proposeIf(ctx, fleet.DeletePreset{Name: in.Name})
 	return nil, err
 }
 

@@ -37,6 +37,9 @@ func (s *Server) problem(err error) *types.Problem {
 		if refused.Field != "" {
 			p.Errors = []types.FieldError{{Location: "body." + refused.Field, Message: refused.Message}}
 		}
+		if fleet.IsVersionConflict(refused) {
+			p.Errors[0].Location = types.PreconditionLocation
+		}
 		return p
 	// Consensus errors come first because they may wrap a context error, and an uncertain outcome may wrap
 	// its cause.

@@ -92,6 +92,7 @@ func (s *Server) keepFile(w http.ResponseWriter, r *http.Request) (*fleet.Profil
 func profileView(p *fleet.Profile, whole bool) types.Profile {
 	v := types.Profile{Name: p.Name, Kind: p.Kind, Text: p.Text, BuiltIn: p.BuiltIn(), Erases: p.Erases, Kernel: p.Kernel, Initrds: p.Initrds,
 		BIOS: p.BIOS, UEFI: p.UEFI, Files: p.Files, Digest: p.Digest, By: p.By, CreatedAt: p.CreatedAt}
+	v.Version = fleet.VersionOf(p)
 	if whole {
 		v.Args, v.Script, v.Answers = p.Args, p.Script, p.Answers
 		return v
@@ -154,16 +155,21 @@ func (s *Server) putProfile(ctx context.Context, in *struct{ Body types.ProfileR
 	for i := range p.Files {
 		signers(&p.Files[i], p.Kind == fleet.ProfileLoader, p.LoaderArch())
 	}
-	var old *fleet.Profile
-	s.cfg.Cluster.View(func(st *fleet.State) { old = st.Profile(b.Name) })
 	var before []fleet.ProfileFile
-	if old != nil && !old.BuiltIn() { // the rule refuses the name of a built-in profile
-		if !b.Replace && len(site.Compare(siteProfile(old), siteProfile(&p))) > 0 {
-			return nil, types.NewProblem(http.StatusConflict, "boot profile "+old.Name+" already exists with different contents; use --replace to overwrite it")
+	command := fleet.PutProfile{Profile: p}
+	result, err := s.proposeChecked(ctx, command, func() (fleet.Body, error) {
+		var old *fleet.Profile
+		s.cfg.Cluster.View(func(st *fleet.State) { old = st.Profile(b.Name) })
+		if old == nil || old.BuiltIn() { // the rule refuses the name of a built-in profile
+			return command, nil
+		}
+		if !b.Replace && !hasPrecondition(ctx) && len(site.Compare(siteProfile(old), siteProfile(&p))) > 0 {
+			return nil, types.NewProblem(http.StatusConflict, "boot profile "+old.Name+
+				" already exists with different contents; use --replace to overwrite it")
 		}
 		before = old.AllFiles()
-	}
-	result, err := s.cfg.Cluster.Propose(ctx, fleet.PutProfile{Profile: p})
+		return command, nil
+	})
 	if err != nil {
 		return nil, err
 	}
@@ -181,7 +187,7 @@ func (s *Server) deleteProfile(ctx context.Context, in *profileName) (*nothing, 
 			files = p.AllFiles()
 		}
 	})
-	if _, err := s.cfg.Cluster.Propose(ctx, fleet.DeleteProfile{Name: in.Name}); err != nil {
+	if _, err := s.proposeIf(ctx, fleet.DeleteProfile{Name: in.Name}); err != nil {
 		return nil, err
 	}
 	return nil, s.releaseFiles(files)

@@ -71,7 +71,7 @@ func New(cfg Config) (*Server, error) {
 		// The short name is what huma makes of application/problem+json.
 		Formats:                      map[string]huma.Format{"application/json": format, "json": format},
 		DefaultFormat:                "application/json",
-		Transformers:                 []huma.Transformer{asProblem},
+		Transformers:                 []huma.Transformer{asProblem, addETag},
 		RejectUnknownQueryParameters: true,
 	}, ownStatuses{humago.NewAdapter(s.mux, "")})
 	s.taskRoutes()
@@ -190,11 +190,15 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		s.log.Error("request panicked", slog.String("method", r.Method), slog.String("path", r.URL.Path), slog.Any("panic", fault))
 		types.NewProblem(http.StatusInternalServerError, "internal error; see the node's log").WriteTo(w)
 	}()
-	if _, pattern := s.mux.Handler(r); pattern == "" {
+	_, pattern := s.mux.Handler(r)
+	if pattern == "" {
 		s.noRoute(w, r)
 		return
 	}
 	r, err := s.exchangeRevisions(w, r)
+	if err == nil {
+		r, err = withPrecondition(r, pattern)
+	}
 	if err != nil {
 		s.problem(err).WriteTo(w)
 		return
@@ -271,6 +275,7 @@ func route[I, O any](s *Server, method, path string, status int, need auth.Need,
 		Tags: []string{strings.Split(path, "/")[1]}, DefaultStatus: status, MaxBodyBytes: maxBody, BodyReadTimeout: 10 * time.Second,
 	}
 	openapi.DescribeNeed(&op, need)
+	describePreconditions(&op)
 	s.mux.Need(method+" "+op.Path, need)
 	huma.Register(s.api, op, func(ctx context.Context, in *I) (*O, error) {
 		out, err := f(ctx, in)
@@ -284,6 +289,7 @@ func route[I, O any](s *Server, method, path string, status int, need auth.Need,
 // raw registers an operation that reads and writes on its own.
 func (s *Server) raw(op *huma.Operation, need auth.Need, f func(huma.Context)) {
 	openapi.DescribeNeed(op, need)
+	describePreconditions(op)
 	s.mux.Need(op.Method+" "+op.Path, need)
 	s.api.OpenAPI().AddOperation(op)
 	s.api.Adapter().Handle(op, f)

@@ -88,10 +88,10 @@ func (s *Server) commitSite(ctx context.Context, tried *trial, run uint64) error
 
 // groupSteps joins the protections that follow each other. There is a command for each machine, and a follower
 // that waited for every one of them would take minutes for a large site.
-func groupSteps(commands []fleet.Body) (groups [][]fleet.Body) {
+func groupSteps(commands []siteStep) (groups [][]siteStep) {
 	followsProtection := false
 	for _, command := range commands {
-		_, isProtection := command.(fleet.ProtectMachine)
+		_, isProtection := command.body.(fleet.ProtectMachine)
 		if !isProtection || !followsProtection {
 			groups = append(groups, nil)
 		}
@@ -103,7 +103,7 @@ func groupSteps(commands []fleet.Body) (groups [][]fleet.Body) {
 }
 
 // commitSteps proposes commands whose order does not matter, and counts those that were carried out.
-func (s *Server) commitSteps(ctx context.Context, commands []fleet.Body) (int, error) {
+func (s *Server) commitSteps(ctx context.Context, commands []siteStep) (int, error) {
 	const atOnce = 32
 	var done atomic.Int32
 	group, failed := errgroup.WithContext(ctx)
@@ -113,7 +113,7 @@ func (s *Server) commitSteps(ctx context.Context, commands []fleet.Body) (int, e
 			if err := failed.Err(); err != nil {
 				return err
 			}
-			answer, err := s.cfg.Cluster.Propose(ctx, command)
+			answer, err := s.proposeIf(withVersion(ctx, command.version), command.body)
 			if err != nil {
 				return err
 			}

@@ -14,9 +14,16 @@ type trial struct {
 	state *fleet.State
 	now   time.Time
 
-	commands []fleet.Body
+	commands []siteStep
 	released []string        // the digests that nothing refers to any more
 	awaited  map[string]bool // the digests of files that have yet to be uploaded
+}
+
+// siteStep is a command, and the version of the object that it replaced in the trial, if any. A change that the plan
+// has not seen then stops the apply, instead of being overwritten without a review.
+type siteStep struct {
+	body    fleet.Body
+	version string
 }
 
 // onTrial returns a server that works on a copy of a state.
@@ -31,9 +38,10 @@ func (t *trial) View(f func(*fleet.State)) { f(t.state) }
 
 func (t *trial) Propose(ctx context.Context, body fleet.Body) (any, error) {
 	command := fleet.Command{At: t.now, Body: body}.AskedBy(fleet.OriginOf(ctx))
+	step := siteStep{body, t.state.TargetVersion(body)}
 	result, _, err := t.state.Apply(t.state.Index()+1, t.state.Prepare(command, fleet.CurrentPlanner{}))
 	if err == nil {
-		t.commands = append(t.commands, body)
+		t.commands = append(t.commands, step)
 	}
 	return result, err
 }

@@ -40,6 +40,7 @@ func (s *Server) getSSO(ctx context.Context, _ *nothing) (*ssoOut, error) {
 	return &ssoOut{types.SSOStatus{
 		SSOSettings: types.SSOSettings{Issuer: p.Issuer, ClientID: p.ClientID, CA: p.CA, Scopes: p.Scopes, AskConsent: p.AskConsent, GroupsClaim: p.GroupsClaim,
 			AdminGroups: p.Admins, OperatorGroups: p.Operators, HolderGroups: p.Holders, ViewerGroups: p.Viewers, AccessMinutes: int(p.AccessLife.Minutes())},
+		Version:       fleet.VersionOf(&p),
 		HasKeptSecret: p.Kept != nil,
 		HasSecret:     p.ClientSecret != "", LocalAccounts: !p.LocalOff, RecheckSeconds: int(p.RecheckEvery().Seconds()), RedirectURLs: s.redirectURLs(ctx),
 	}}, nil
@@ -89,7 +90,7 @@ func (s *Server) putSSO(ctx context.Context, in *struct{ Body types.SSOChange })
 	if b.ClientSecret != nil {
 		put.SSO.ClientSecret = s.auth.SealClientSecret(*b.ClientSecret)
 	}
-	if _, err := s.cfg.Cluster.Propose(ctx, put); err != nil {
+	if _, err := s.proposeIf(ctx, put); err != nil {
 		return nil, err
 	}
 	out, err := s.getSSO(ctx, nil)
@@ -128,7 +129,7 @@ func (s *Server) deleteSSO(ctx context.Context, _ *nothing) (*nothing, error) {
 	if err := s.mayChangeSSO(ctx); err != nil {
 		return nil, err
 	}
-	_, err := s.cfg.Cluster.Propose(ctx, fleet.DeleteSSO{})
+	_, err := s.proposeIf(ctx, fleet.DeleteSSO{})
 	return nil, err
 }
 

@@ -52,6 +52,7 @@ func (s *Server) webhookRoutes() {
 
 func webhookView(st *fleet.State, w *fleet.Webhook) types.Webhook {
 	v := types.Webhook{Name: w.Name, Host: w.Host, Missed: w.Missed, Problem: w.Problem, Events: w.Events}
+	v.Version = fleet.VersionOf(w)
 	choice := w.Choice()
 	for _, c := range st.ChangesAfter(w.Delivered) {
 		if choice.Wants(c) {
@@ -88,17 +89,22 @@ func (s *Server) putWebhook(ctx context.Context, in *putWebhookIn) (*webhookOut,
 			return nil, err
 		}
 	}
-	if _, err := s.webhook(in.Name); err == nil && !in.Body.Replace {
+	sealed, secret := s.cfg.Webhooks.Seal(u.String())
+	mayReplace := in.Body.Replace || hasPrecondition(ctx)
+	if !mayReplace {
+		ctx = withVersion(ctx, fleet.VersionAbsent)
+	}
+	_, err = s.proposeIf(ctx, fleet.PutWebhook{Name: in.Name, Host: u.Host, Sealed: sealed, Events: in.Body.Events})
+	if !mayReplace && fleet.IsVersionConflict(err) {
 		return nil, types.NewProblem(http.StatusConflict, "webhook "+in.Name+" already exists; "+
 			"choose another name, or use --replace to change its URL and generate a new secret")
 	}
-	sealed, secret := s.cfg.Webhooks.Seal(u.String())
-	if _, err := s.cfg.Cluster.Propose(ctx, fleet.PutWebhook{Name: in.Name, Host: u.Host, Sealed: sealed, Events: in.Body.Events}); err != nil {
+	if err != nil {
 		return nil, err
 	}
 	put := types.Webhook{Name: in.Name, Host: u.Host, Secret: secret}
 	if stored, err := s.webhook(in.Name); err == nil {
-		put.Events = stored.Events
+		put.Events, put.Version = stored.Events, fleet.VersionOf(stored)
 	}
 	// It is stored all the same: the node's configuration may be changed next.
 	if refusal := s.cfg.Webhooks.Refuses(ctx, u); refusal != nil {
@@ -120,7 +126,7 @@ func (s *Server) changeWebhook(ctx context.Context, in *changeWebhookIn) (*webho
 	if err := fleet.CheckEvents(in.Body.Events); err != nil {
 		return nil, err
 	}
-	if _, err := s.cfg.Cluster.Propose(ctx, fleet.ChooseEvents{Name: in.Name, Events: in.Body.Events}); err != nil {
+	if _, err := s.proposeIf(ctx, fleet.ChooseEvents{Name: in.Name, Events: in.Body.Events}); err != nil {
 		return nil, err
 	}
 	w, err := s.webhook(in.Name)
@@ -149,7 +155,7 @@ func (s *Server) testWebhook(ctx context.Context, in *webhookName) (*struct{ Bod
 }
 
 func (s *Server) deleteWebhook(ctx context.Context, in *webhookName) (*nothing, error) {
-	_, err := s.cfg.Cluster.Propose(ctx, fleet.DeleteWebhook{Name: in.Name})
+	_, err := s.proposeIf(ctx, fleet.DeleteWebhook{Name: in.Name})
 	return nil, err
 }
 

@@ -109,7 +109,7 @@ test('a save whose response is lost, that never arrives, or whose preset was del
   await page.click('[aria-label="Edit web"]');
   await node.api('presets/web', undefined, 'DELETE');
   await page.click('dialog [type=submit]');
-  await sees(page, 'dialog', 'removed the preset web');
+  await sees(page, 'dialog', 'deleted the preset web');
 
   const link = await dropResponses(page, 'presets/web', false);
   await page.click('dialog [type=submit]');

@@ -125,6 +125,14 @@ func (n *Node) With(f func(cmd *cobra.Command, c *client.Client, args []string) 
 	}
 }
 
+// WithRetries is With for a command that reads an object, edits it and saves it with client.IfVersion. It runs f again
+// if somebody else changed the object in between.
+func (n *Node) WithRetries(f func(*cobra.Command, *client.Client, []string) error) func(*cobra.Command, []string) error {
+	return n.With(func(cmd *cobra.Command, c *client.Client, args []string) error {
+		return client.RetryEdit(cmd.Context(), func() error { return f(cmd, c, args) })
+	})
+}
+
 // Explain adds what to do about a request that the node did not get, or did not accept.
 func (n *Node) Explain(ctx context.Context, c *client.Client, err error) error {
 	if client.StatusOf(err) == http.StatusUnauthorized && c.Key().Token == "" && HasNoAccounts(ctx, c) {

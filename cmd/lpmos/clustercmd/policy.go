@@ -36,7 +36,7 @@ func PolicyCommand(node *cli.Node) *cobra.Command {
 			"  lpmos policy set --second-approver always\n" +
 			"  # Power on machines 5 seconds apart, and allow 10 minutes for a graceful shutdown\n" +
 			"  lpmos policy set --power-gap 5 --soft-off 600",
-		RunE: node.With(func(cmd *cobra.Command, c *client.Client, _ []string) error {
+		RunE: node.WithRetries(func(cmd *cobra.Command, c *client.Client, _ []string) error {
 			p, err := c.Policy(cmd.Context())
 			if err != nil {
 				return err
@@ -65,7 +65,7 @@ func PolicyCommand(node *cli.Node) *cobra.Command {
 				p.KeepTasks = &keepTasks
 			}
 			p.ConfirmShutdowns, p.Concerns = confirmShutdowns, concerns
-			if p, err = c.SetPolicy(cmd.Context(), p.PolicyRequest); err != nil {
+			if p, err = c.IfVersion(p.Version).SetPolicy(cmd.Context(), p.PolicyRequest); err != nil {
 				return err
 			}
 			return node.Print(cmd.OutOrStdout(), p, func(w io.Writer) { showPolicy(w, p) })

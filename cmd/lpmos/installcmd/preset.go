@@ -66,13 +66,14 @@ func presetSave(node *cli.Node, create bool, cmd *cobra.Command) *cobra.Command 
 	settings.add(cmd)
 	cmd.Flags().BoolVar(&isDefault, "default", false, "make this the default preset for lpmos install")
 	cmd.Args = cli.Exactly(1, "a preset name")
-	cmd.RunE = node.With(func(cmd *cobra.Command, c *client.Client, args []string) error {
+	cmd.RunE = node.WithRetries(func(cmd *cobra.Command, c *client.Client, args []string) error {
 		p, err := c.Preset(cmd.Context(), args[0])
+		conditional := c.IfVersion(p.Version)
 		switch {
 		case create && err == nil:
 			return &cli.Hinted{Err: &cli.ConflictError{Err: fmt.Errorf("preset %s already exists", p.Name)}, Hint: "to change it, use lpmos preset set " + p.Name}
 		case create && client.StatusOf(err) == http.StatusNotFound:
-			p.Name = args[0]
+			p.Name, conditional = args[0], c.IfAbsent()
 		case err != nil:
 			return err
 		}
@@ -80,7 +81,7 @@ func presetSave(node *cli.Node, create bool, cmd *cobra.Command) *cobra.Command 
 		if err := settings.apply(cmd, &p.Settings); err != nil {
 			return err
 		}
-		if p, err = c.PutPreset(cmd.Context(), p); err != nil {
+		if p, err = conditional.PutPreset(cmd.Context(), p); err != nil {
 			return err
 		}
 		return node.Print(cmd.OutOrStdout(), p, func(w io.Writer) { showPreset(w, p) })

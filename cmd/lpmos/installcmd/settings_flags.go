@@ -35,6 +35,8 @@ type settingsFlags struct {
 	storage storageFlags
 	network networkFlags
 	files   settingsFiles
+
+	fromFiles *fleet.Settings // read once, because a pipe would be empty when an edit is retried
 }
 
 func (s *settingsFlags) add(cmd *cobra.Command) {
@@ -58,10 +60,14 @@ func (s *settingsFlags) add(cmd *cobra.Command) {
 // apply changes the settings whose flags were given.
 func (s *settingsFlags) apply(cmd *cobra.Command, to *fleet.Settings) error {
 	s.files.keys = slices.DeleteFunc(s.files.keys, func(path string) bool { return path == "" }) // which clears them
-	var read fleet.Settings
-	if err := s.files.read(&read, cmd.ErrOrStderr()); err != nil {
-		return err
+	if s.fromFiles == nil {
+		var read fleet.Settings
+		if err := s.files.read(&read, cmd.ErrOrStderr()); err != nil {
+			return err
+		}
+		s.fromFiles = &read
 	}
+	read := s.fromFiles
 	setIfGiven(cmd, "image", &to.Image, s.given.Image)
 	setIfGiven(cmd, "disk", &to.Disk, s.given.Disk)
 	setIfGiven(cmd, "keep-root-size", &to.KeepRoot, s.given.KeepRoot)

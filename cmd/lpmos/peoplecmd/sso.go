@@ -80,6 +80,10 @@ type ssoFlags struct {
 	types.SSOSettings
 	secretFile, caFile  string
 	askSecret, noSecret bool
+
+	// These are read once, because a retry must neither prompt again nor find a pipe empty.
+	ca           string
+	clientSecret *string
 }
 
 func ssoSet(node *cli.Node) *cobra.Command {
@@ -94,7 +98,7 @@ func ssoSet(node *cli.Node) *cobra.Command {
 			"  lpmos sso set --client-secret-file secret\n" +
 			"  # Grant two groups read-only access\n" +
 			"  lpmos sso set --viewer-group support --viewer-group developers",
-		RunE: node.With(func(cmd *cobra.Command, c *client.Client, _ []string) error {
+		RunE: node.WithRetries(func(cmd *cobra.Command, c *client.Client, _ []string) error {
 			before, err := c.SSO(cmd.Context())
 			if err != nil {
 				return err
@@ -103,7 +107,7 @@ func ssoSet(node *cli.Node) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			status, err := c.PutSSO(cmd.Context(), change)
+			status, err := c.IfVersion(before.Version).PutSSO(cmd.Context(), change)
 			if err != nil {
 				return err
 			}
@@ -138,7 +142,7 @@ func ssoSet(node *cli.Node) *cobra.Command {
 }
 
 // change returns the present settings with what the flags say.
-func (f ssoFlags) change(cmd *cobra.Command, present types.SSOSettings) (change types.SSOChange, err error) {
+func (f *ssoFlags) change(cmd *cobra.Command, present types.SSOSettings) (change types.SSOChange, err error) {
 	given := cmd.Flags().Changed
 	groups := func(flag string, wanted, now []string) []string {
 		if !given(flag) {
@@ -168,20 +172,23 @@ func (f ssoFlags) change(cmd *cobra.Command, present types.SSOSettings) (change 
 		}
 		change.AccessMinutes = f.AccessMinutes
 	}
-	if given("ca-file") {
-		change.CA = ""
-	}
-	if f.caFile != "" {
-		if change.CA, err = readFilled(f.caFile, "CA certificate"); err != nil {
+	if f.caFile != "" && f.ca == "" {
+		if f.ca, err = readFilled(f.caFile, "CA certificate"); err != nil {
 			return change, err
 		}
 	}
-	change.ClientSecret, err = f.secret(cmd)
+	if given("ca-file") {
+		change.CA = f.ca
+	}
+	if f.clientSecret == nil {
+		f.clientSecret, err = f.secret(cmd)
+	}
+	change.ClientSecret = f.clientSecret
 	return change, err
 }
 
 // secret returns nil if the secret is to stay.
-func (f ssoFlags) secret(cmd *cobra.Command) (*string, error) {
+func (f *ssoFlags) secret(cmd *cobra.Command) (*string, error) {
 	switch {
 	case f.noSecret:
 		return new(""), nil

@@ -52,7 +52,7 @@ func (f *poolFlags) add(cmd *cobra.Command) {
 	cmd.Flags().Var(&f.longest, "longest", "maximum allocation `time`, such as 14d; 0 for no limit")
 }
 
-// save applies the flags to a pool, and stores it.
+// save applies the flags to a pool, and stores it under the client's precondition.
 func (f *poolFlags) save(cmd *cobra.Command, node *cli.Node, c *client.Client, name string, change types.PoolChange) error {
 	if f.longest.Duration%time.Hour != 0 {
 		return &cli.UsageError{Err: errors.New("--longest must be in whole hours or days, such as 8h or 14d")}
@@ -101,14 +101,14 @@ func poolAdd(node *cli.Node) *cobra.Command {
 			if len(args) == 0 || len(args) == 1 && flags.filter == "" {
 				return &cli.UsageError{Err: errors.New("specify a pool name, followed by machines or --select")}
 			}
-			_, err := c.Pool(cmd.Context(), args[0])
+			_, err := c.Pool(cmd.Context(), args[0]) // nodes of release 0.9 ignore the precondition
 			if err == nil {
 				return &cli.ConflictError{Err: fmt.Errorf("pool %s already exists; to change it, use lpmos pool set", args[0])}
 			}
 			if client.StatusOf(err) != http.StatusNotFound {
 				return err
 			}
-			return flags.save(cmd, node, c, args[0], types.PoolChange{Machines: args[1:]})
+			return flags.save(cmd, node, c.IfAbsent(), args[0], types.PoolChange{Machines: args[1:]})
 		})}
 	flags.add(cmd)
 	return cmd
@@ -134,7 +134,7 @@ func poolSet(node *cli.Node) *cobra.Command {
 	cmd := &cobra.Command{Use: "set NAME", Short: "Change a pool's machines or settings", Args: cli.Exactly(1, "a pool name"),
 		Example: `  lpmos pool set lab --add lab-04 --remove lab-01
   lpmos pool set lab --method purge`,
-		RunE: node.With(func(cmd *cobra.Command, c *client.Client, args []string) error {
+		RunE: node.WithRetries(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			p, err := c.Pool(cmd.Context(), args[0])
 			if err != nil {
 				return err
@@ -153,7 +153,7 @@ func poolSet(node *cli.Node) *cobra.Command {
 			for _, m := range p.Machines {
 				change.Machines = append(change.Machines, m.ID)
 			}
-			return flags.save(cmd, node, c, p.Name, change)
+			return flags.save(cmd, node, c.IfVersion(p.Version), p.Name, change)
 		})}
 	cmd.Flags().StringSliceVar(&joining, "add", nil, "`machines` to add to the pool")
 	cmd.Flags().StringSliceVar(&leaving, "remove", nil, "`machines` to remove from the pool")

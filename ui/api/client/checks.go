@@ -27,6 +27,7 @@ func (c *Client) Expectations(ctx context.Context) ([]types.Expectation, error) 
 
 // PutExpectation adds or replaces an expectation.
 func (c *Client) PutExpectation(ctx context.Context, e types.Expectation) (types.Expectation, error) {
+	e.Version = "" // as in PutPreset
 	return call[types.Expectation](ctx, c, http.MethodPut, segment("expectations", e.Name), nil, e)
 }
 

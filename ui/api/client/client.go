@@ -14,6 +14,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"maps"
 	"net/http"
 	"net/http/httptrace"
 	"net/url"
@@ -35,6 +36,8 @@ type Client struct {
 	local bool
 	key   Key
 	pin   *revisionPin
+
+	precondition http.Header // see IfVersion
 }
 
 // New makes a client of the node at an address such as http://127.0.0.1:8080.
@@ -151,6 +154,7 @@ func (c *Client) open(ctx context.Context, method, path string, query url.Values
 	}
 	c.show(req.Header)
 	c.pin.addTo(req.Header)
+	maps.Copy(req.Header, c.precondition)
 	announceSize(req, body)
 	res, err := c.http.Do(req)
 	if err != nil && sent.Load() {

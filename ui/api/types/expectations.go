@@ -7,6 +7,8 @@ type Expectation struct {
 	fleet.Expectation
 	Machines int      `json:"machines" required:"false" readOnly:"true" doc:"Number of discovered machines that the expectation applies to"`
 	UnmetBy  []string `json:"unmet_by,omitempty" readOnly:"true" doc:"Names of the machines that do not meet the expectation"`
+
+	Version string `json:"version,omitempty" readOnly:"true" doc:"Send it in If-Match to detect a concurrent change"`
 }
 
 // ExpectationList is the answer to GET /expectations.

@@ -20,4 +20,6 @@ type ErasePolicy struct {
 	PolicyRequest
 	By        string    `json:"by,omitempty" doc:"User who last changed the policy"`
 	ChangedAt time.Time `json:"changed_at,omitzero"`
+
+	Version string `json:"version,omitempty" readOnly:"true" doc:"Send it in If-Match to detect a concurrent change"`
 }

@@ -22,6 +22,8 @@ type MachinePool struct {
 	Erase        wire.EraseMethod `json:"erase"`
 	LongestHours int              `json:"longest_hours,omitempty"`
 	Machines     []PoolMachine    `json:"machines"`
+
+	Version string `json:"version,omitempty" readOnly:"true" doc:"Send it in If-Match to detect a concurrent change"`
 }
 
 // Count returns how many of its machines are in a state.

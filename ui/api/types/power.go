@@ -82,6 +82,8 @@ type BMCNetwork struct {
 	Network     string `json:"network"`
 	User        string `json:"user"`
 	HasPassword bool   `json:"has_password"`
+
+	Version string `json:"version,omitempty" readOnly:"true" doc:"Send it in If-Match to detect a concurrent change"`
 }
 
 // BMCNetworkList is the answer to GET /bmc-networks.

@@ -6,6 +6,8 @@ import "github.com/lpmos/lpmos/consensus/fleet"
 type Preset struct {
 	fleet.Preset
 	Warnings []string `json:"warnings,omitempty" readOnly:"true" doc:"Parts of the user data and network configuration that the installed OS may ignore, and why a first preset is not the default. Only returned in a PUT response"`
+
+	Version string `json:"version,omitempty" readOnly:"true" doc:"Send it in If-Match to detect a concurrent change. Only returned to operators"`
 }
 
 // PresetList is the answer to GET /presets.

@@ -61,3 +61,6 @@ func (p *Problem) WriteTo(w http.ResponseWriter) {
 	w.WriteHeader(p.Status)
 	_ = json.NewEncoder(w).Encode(p) // fails only if the client has gone
 }
+
+// PreconditionLocation is the location of the error in a 412 response to If-Match or If-None-Match.
+const PreconditionLocation = "precondition"

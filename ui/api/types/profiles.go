@@ -42,6 +42,8 @@ type Profile struct {
 	Digest    string              `json:"digest" doc:"Digest of the profile, excluding its description"`
 	By        string              `json:"by,omitempty"`
 	CreatedAt time.Time           `json:"created_at,omitzero"`
+
+	Version string `json:"version,omitempty" readOnly:"true" doc:"Send it in If-Match to detect a concurrent change"`
 }
 
 // ProfileList is every profile, built-in ones first.

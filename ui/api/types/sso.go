@@ -30,6 +30,8 @@ type SSOStatus struct {
 	RecheckSeconds int      `json:"recheck_seconds,omitempty" doc:"Interval for revalidating users with the identity provider, if it issued a refresh token"`
 	RedirectURLs   []string `json:"redirect_urls" doc:"Redirect URLs to register with the identity provider, one for each dashboard address"`
 	Problem        string   `json:"problem,omitempty" doc:"Why this node cannot use the identity provider. Only returned in a PUT response"`
+
+	Version string `json:"version,omitempty" readOnly:"true" doc:"Send it in If-Match to detect a concurrent change"`
 }
 
 // SSOCheck is what came of contacting the provider.

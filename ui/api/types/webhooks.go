@@ -11,6 +11,8 @@ type Webhook struct {
 	Problem string   `json:"problem,omitempty" doc:"Why the last delivery failed. In a PUT response, why this node will refuse to deliver events"`
 	Secret  string   `json:"secret,omitempty" doc:"Secret for verifying signatures. Only returned when the webhook is created or replaced"`
 	Events  []string `json:"events,omitempty" doc:"Subscribed events. Omitted if the webhook receives all events"`
+
+	Version string `json:"version,omitempty" readOnly:"true" doc:"Send it in If-Match to detect a concurrent change"`
 }
 
 // WebhookList is the answer to GET /webhooks.

@@ -1,6 +1,7 @@
 // The networks in which BMCs may be contacted: a tab of the Network page, for admins.
 
 import { api, Refused } from '../client/api.js';
+import { isVersionConflict } from '../client/versions.js';
 import { credentialFields } from './bmc.js';
 import { discoverBMCs } from './discovery.js';
 import { ask } from '../lib/dialogs.js';
@@ -73,9 +74,12 @@ function edit(stored) {
     title: stored ? `BMC network ${stored.network}` : 'Add a BMC network', button: 'Save',
     says: 'These credentials are the default for BMCs in this network.',
     body: [!stored && field('network', 'Network', network), credential.fields],
-    run: () => api.putBMCNetwork({ network: network.value.trim(), replace: Boolean(stored), ...credential.read() }).catch((e) => {
-      const isTaken = e instanceof Refused && e.status === 409 && !stored;
-      throw isTaken ? new Refused(409, { detail: 'This BMC network already exists. To change its credentials, choose More > Edit… in its row.' }) : e;
+    run: () => api.putBMCNetwork(stored?.version, { network: network.value.trim(), ...credential.read() }).catch((e) => {
+      if (!isVersionConflict(e)) throw e;
+      const detail = stored
+        ? 'Another user changed or removed this BMC network after you opened it. Nothing was saved. Close this dialog to see their change.'
+        : 'This BMC network already exists. To change its credentials, choose More > Edit… in its row.';
+      throw new Refused(412, { detail });
     }),
   });
 }

@@ -45,15 +45,24 @@ export async function call(method, path, body, signal) {
 }
 
 /**
- * Sends a change once. If the response is lost, it waits for the node to tell what the response was.
+ * Sends a change that the node accepts only if the object still has the version that was read.
+ * @param {string|undefined} version undefined if the object must not exist
  * @param {string} method @param {string} path @param {any} body
  */
-function change(method, path, body) {
+export function callIf(version, method, path, body) {
+  return change(method, path, body, version ? { 'If-Match': `"${version}"` } : { 'If-None-Match': '*' });
+}
+
+/**
+ * Sends a change once. If the response is lost, it waits for the node to tell what the response was.
+ * @param {string} method @param {string} path @param {any} body @param {Record<string, string>} [precondition]
+ */
+function change(method, path, body, precondition) {
   const request = JSON.stringify([method, path, body instanceof Blob ? Math.random() : body]);
   const earlier = unresolved.get(request);
   if (earlier) return earlier;
   const requestID = crypto.getRandomValues(new Uint32Array(4)).join('-');
-  const sent = send(method, path, body, { requestID });
+  const sent = send(method, path, body, { requestID, precondition });
   /** @type {Promise<any>} */
   const response = sent.then(async (answer) => {
     if (answer) return unpack(path, answer);
@@ -79,14 +88,16 @@ async function findOut(requestID) {
 
 /**
  * Returns null if the node's response did not arrive.
- * @param {string} method @param {string} path @param {any} body @param {{signal?: AbortSignal, requestID?: string}} options
+ * @param {string} method @param {string} path @param {any} body
+ * @param {{signal?: AbortSignal, requestID?: string, precondition?: Record<string, string>}} options
  * @returns {Promise<Answer|null>}
  */
-async function send(method, path, body, { signal, requestID }) {
+async function send(method, path, body, { signal, requestID, precondition }) {
   const raw = body instanceof Blob;
   /** @type {Record<string, string>} */
   const headers = body === undefined ? {} : { 'Content-Type': raw ? 'application/octet-stream' : 'application/json' };
   if (method !== 'GET' && shownIndex()) headers['Lpmos-Shown'] = String(shownIndex());
+  Object.assign(headers, precondition);
   if (requestID) headers['Lpmos-Request'] = requestID;
   try {
     const res = await fetch(`/api/v1${path}`, { method, signal, headers, body: body === undefined || raw ? body : JSON.stringify(body) });
@@ -164,10 +175,11 @@ export const api = {
   putBMC: (/** @type {string} */ m, /** @type {any} */ change) => call('PUT', `/machines/${id(m)}/bmc`, change),
   removeBMC: (/** @type {string} */ m) => call('DELETE', `/machines/${id(m)}/bmc`),
   bmcNetworks: () => call('GET', '/bmc-networks'),
-  putBMCNetwork: (/** @type {any} */ change) => call('PUT', '/bmc-networks', change),
+  putBMCNetwork: (/** @type {string|undefined} */ version, /** @type {any} */ change) => callIf(version, 'PUT', '/bmc-networks', change),
   removeBMCNetwork: (/** @type {string} */ network) => call('DELETE', `/bmc-networks?network=${id(network)}`),
   presets: () => call('GET', '/presets'),
-  putPreset: (/** @type {any} */ preset) => call('PUT', `/presets/${id(preset.name)}`, preset),
+  /** Replaces the version that the preset names, or adds a preset that has none. */
+  putPreset: (/** @type {any} */ { version, ...preset }) => callIf(version, 'PUT', `/presets/${id(preset.name)}`, preset),
   removePreset: (/** @type {string} */ name) => call('DELETE', `/presets/${id(name)}`),
   ownSettings: (/** @type {string[]} */ machines) => call('POST', '/batches/settings', { machines }),
   planBatch: (/** @type {any} */ request) => call('POST', '/batches/plan', request),

@@ -1,6 +1,7 @@
 // The checklist's step that puts an SSH key into the default preset.
 
 import { api } from '../client/api.js';
+import { retryEdit } from '../client/versions.js';
 import { errorNote } from '../lib/dialogs.js';
 import { textArea } from '../lib/fields.js';
 import { h } from '../lib/html.js';
@@ -31,11 +32,12 @@ export class FirstKey {
     event.preventDefault();
     const keys = this.input.value.split('\n').map((line) => line.trim()).filter(Boolean);
     try {
-      // PUT replaces, so it starts from what the node has now.
-      /** @type {API.Preset[]} */
-      const presets = (await api.presets()).presets;
-      const preset = presets.find((p) => p.default) ?? presets.find((p) => p.name === 'default') ?? { name: 'default' };
-      await api.putPreset({ ...preset, default: true, ssh_keys: [...new Set([...preset.ssh_keys ?? [], ...keys])] });
+      await retryEdit(async () => {
+        /** @type {API.Preset[]} */
+        const presets = (await api.presets()).presets;
+        const preset = presets.find((p) => p.default) ?? presets.find((p) => p.name === 'default') ?? { name: 'default' };
+        await api.putPreset({ ...preset, default: true, ssh_keys: [...new Set([...preset.ssh_keys ?? [], ...keys])] });
+      });
       this.input.value = '';
       this.wrong.replaceChildren();
     } catch (e) {

@@ -2,13 +2,14 @@
 
 import { machines, someOf } from '../batch/actions.js';
 import { open as review } from '../batch/review.js';
-import { call } from '../client/api.js';
+import { call, callIf } from '../client/api.js';
+import { retryEdit } from '../client/versions.js';
 import { field, options } from '../lib/fields.js';
 import { h } from '../lib/html.js';
 import { previewSelection, showAllSkipped, showFailedPreview } from '../list/set_aside.js';
 import { openWith } from '../lib/sheet.js';
 import { styles } from '../lib/styles.js';
-import { openForm, refusal, replacing } from '../settings/parts.js';
+import { openForm, refusal, replacing, storedIn } from '../settings/parts.js';
 import { poolFields } from './edit.js';
 
 /** @import { App } from '../main.js' */
@@ -49,14 +50,10 @@ export async function addToPool(app, ids, isNamed = false) {
         field('pool', 'Pool', choice, 'Nothing is erased until you approve the disks in the next step.'),
         newPool,
       ],
-      async save() {
-        // PUT replaces the pool, so read its members now: they may have changed since the dialog opened.
-        /** @type {API.MachinePool} */
-        const pool = await (choice.value ? call('GET', pathOf(choice.value)) : emptyPool(fields.read()));
-        const members = [...new Set([...pool.machines, ...added].map((m) => m.id))];
-        if (members.length > maxMembers) throw refusal('pool', `A pool can have at most ${machines(maxMembers)}.`);
-        const change = isNamed ? { machines: members } : { machines: pool.machines.map((m) => m.id), selected: added.map((m) => m.id) };
-        return call('PUT', pathOf(pool.name), { ...change, erase: pool.erase, longest_hours: pool.longest_hours });
+      save() {
+        if (choice.value) return retryEdit(async () => putWith(await call('GET', pathOf(choice.value)), added, isNamed));
+        const pool = { ...fields.read(), machines: [] };
+        return replacing('pool', undefined, storedIn('pools'))(pool.name, () => putWith(pool, added, isNamed));
       },
       done: (/** @type {API.MachinePool} */ pool) => review(app, { pool: pool.name }),
     });
@@ -66,12 +63,10 @@ export async function addToPool(app, ids, isNamed = false) {
 /** @param {string} name */
 const pathOf = (name) => `/pools/${encodeURIComponent(name)}`;
 
-/** Refuses a name that is taken. @param {Omit<API.MachinePool, 'machines'>} settings @returns {Promise<API.MachinePool>} */
-async function emptyPool(settings) {
-  /** @type {{pools: API.MachinePool[]}} */
-  /** @type {API.PoolList} */
-  const { pools } = await call('GET', '/pools');
-  const checkName = replacing('pool', undefined);
-  checkName(settings.name, pools.find((pool) => pool.name === settings.name));
-  return { ...settings, machines: [] };
+/** Saves a pool with more machines. @param {API.MachinePool} pool @param {{id: string}[]} added @param {boolean} isNamed */
+function putWith(pool, added, isNamed) {
+  const members = [...new Set([...pool.machines, ...added].map((m) => m.id))];
+  if (members.length > maxMembers) throw refusal('pool', `A pool can have at most ${machines(maxMembers)}.`);
+  const change = isNamed ? { machines: members } : { machines: pool.machines.map((m) => m.id), selected: added.map((m) => m.id) };
+  return callIf(pool.version, 'PUT', pathOf(pool.name), { ...change, erase: pool.erase, longest_hours: pool.longest_hours });
 }

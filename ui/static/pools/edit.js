@@ -1,17 +1,14 @@
 // Adding, changing and deleting a pool. None of that approves anything.
 
-import { call } from '../client/api.js';
+import { call, callIf } from '../client/api.js';
 import { ask } from '../lib/dialogs.js';
 import { field, options, textArea, textInput } from '../lib/fields.js';
 import { h } from '../lib/html.js';
 import { previewSelection } from '../list/set_aside.js';
-import { openForm, refusal, replacing } from '../settings/parts.js';
+import { openForm, refusal, replacing, storedIn } from '../settings/parts.js';
 
 /** @import * as API from '../types.js' */
 /** @typedef {import('../settings/view.js').View<any>} View */
-
-/** @param {API.MachinePool} [pool] */
-const gist = (pool) => pool && [pool.erase, pool.longest_hours, pool.machines.map((m) => m.id)];
 
 /** The machines that a filter selects. @param {string} filter @returns {Promise<API.Machine[]>} */
 async function matching(filter) {
@@ -42,7 +39,7 @@ export function edit(view, old) {
   const fields = poolFields(old);
   const names = textArea(3), select = textInput({ maxLength: 2000, placeholder: 'rack=r7' });
   names.value = old?.machines.map((m) => m.name).join(' ') ?? '';
-  const check = replacing('pool', gist(old));
+  const save = replacing('pool', old, storedIn('pools'));
   let announced = '';
   /** Stops once to say which machines the filter leaves out. @param {string[]} named */
   const addedByFilter = async (named) => {
@@ -61,12 +58,10 @@ export function edit(view, old) {
       fields.settings],
     save: async () => {
       const { name: chosenName, ...settings } = fields.read();
-      /** @type {API.PoolList} */
-      const { pools } = await call('GET', '/pools');
-      check(chosenName, gist(pools.find((/** @type {API.MachinePool} */ pool) => pool.name === chosenName)));
       const named = names.value.split(/[\s,]+/).filter(Boolean).map((/** @type {string} */ word) => old?.machines.find((m) => m.name === word)?.id ?? word);
       const selected = await addedByFilter(named);
-      return call('PUT', `/pools/${encodeURIComponent(chosenName)}`, { machines: named, selected, ...settings });
+      const path = `/pools/${encodeURIComponent(chosenName)}`;
+      return save(chosenName, (version) => callIf(version, 'PUT', path, { machines: named, selected, ...settings }));
     },
     done: (/** @type {API.MachinePool} */ pool) => pool.machines.some((m) => m.unapproved) && review(view, pool.name),
   });

@@ -2,6 +2,7 @@
 // The page of presets and their editor.
 
 import { api, call } from '../client/api.js';
+import { retryEdit } from '../client/versions.js';
 import { ask, errorNote, show } from '../lib/dialogs.js';
 import { field, showError, textInput } from '../lib/fields.js';
 import { follow } from '../client/follow.js';
@@ -15,7 +16,7 @@ import { describeNetwork } from '../install/network_form.js';
 import { SettingsForm } from '../install/settings_form.js';
 import { names, presetUsers } from '../install/settings_users.js';
 import { userDataGist } from '../install/user_data_parts.js';
-import { replacing } from '../settings/parts.js';
+import { replacing, storedIn } from '../settings/parts.js';
 import { facts } from '../lib/sheet.js';
 import { describeData } from '../install/storage_form.js';
 import { styles } from '../lib/styles.js';
@@ -123,12 +124,11 @@ function makeDefault(name) {
   ask('default', {
     title: `Make ${name} the default preset?`, button: 'Make default',
     says: 'The default preset applies when an install specifies no preset. Presets without SSH keys inherit its keys.',
-    async run() {
-      // PUT replaces, so it has to send what is stored now.
+    run: () => retryEdit(async () => {
       /** @type {API.Preset} */
       const stored = await call('GET', `/presets/${encodeURIComponent(name)}`);
       await api.putPreset({ ...stored, default: true });
-    },
+    }),
   });
 }
 
@@ -151,17 +151,14 @@ function edit(app, preset, isFirst = false) {
   dialog.classList.add('many');
   guardUnsavedText(dialog, () => form.hasUnsavedText(preset));
   dialog.addEventListener('input', () => showError(dialog, wrong));
-  const checkReplaced = replacing('preset', preset.name ? preset : undefined);
+  const replace = replacing('preset', preset.name ? preset : undefined, storedIn('presets'));
   dialog.addEventListener('submit', async () => {
     save.disabled = true;
     try {
       await form.userData.combine();
       const next = { ...form.read(), name: name.value.trim(), default: isDefault.checked };
-      // PUT replaces, so look first at what it would replace.
-      const stored = (await api.presets()).presets.find((/** @type {API.Preset} */ p) => p.name === next.name);
-      checkReplaced(next.name, stored);
       /** @type {API.Preset} */
-      const saved = await api.putPreset(next);
+      const saved = await replace(next.name, (version) => api.putPreset({ ...next, version }));
       dialog.close();
       if (saved.warnings?.length) show({ title: `Saved ${saved.name}, with warnings`, narrow: true, cancel: 'Close', body: saved.warnings.map((/** @type {string} */ w) => h('p.note', null, w)) });
     } catch (e) {

@@ -1,6 +1,6 @@
 // What hardware the site expects of its machines, and which of them fall short.
 
-import { call } from '../client/api.js';
+import { call, callIf } from '../client/api.js';
 import { ask } from '../lib/dialogs.js';
 import { field, textInput } from '../lib/fields.js';
 import { h } from '../lib/html.js';
@@ -8,7 +8,7 @@ import { manual } from '../lib/manual.js';
 import { card, empty } from '../lib/page.js';
 import { mono, stackingTable } from '../lib/sheet.js';
 import { plural } from '../lib/text.js';
-import { named, openForm, replacing } from './parts.js';
+import { named, openForm, replacing, storedIn } from './parts.js';
 import { View } from './view.js';
 
 /** @import { App } from '../main.js' */
@@ -56,20 +56,16 @@ function edit(view, old) {
   const name = textInput({ value: old?.name, required: true, disabled: Boolean(old), autocapitalize: 'none', maxLength: 64 });
   const select = textInput({ value: old?.select, required: true, maxLength: 2000, placeholder: 'rack=r7 role=web' });
   const expect = textInput({ value: old?.expect, required: true, maxLength: 2000, placeholder: 'nvme=2 memory=256G links=2x25G' });
-  const filtersOf = (/** @type {API.Expectation|undefined} */ one) => one && [one.select, one.expect];
-  const check = replacing('expectation', filtersOf(old));
+  const save = replacing('expectation', old, storedIn('expectations'));
   openForm({
     title: old ? `Edit expectation ${old.name}` : 'Add an expectation', button: 'Save expectation', wide: true, done: view.reload,
     body: [field('name', 'Name', name, 'Use a–z, digits, dots and dashes.'),
       field('select', 'Machines', select, 'A machine filter. Use a stable attribute such as a label, or * for all machines.'),
       field('expect', 'Conditions', expect, 'For example, memory=256G, dimms=16x16G, cores>=32, nvme=2x3.84T, hdd=0, links=2x25G or health:good.'),
       h('p', null, manual('reference/filters#hardware', 'Hardware field reference'))],
-    save: async () => {
-      const chosenName = name.value.trim();
-      /** @type {API.ExpectationList} */
-      const { expectations } = await call('GET', '/expectations');
-      check(chosenName, filtersOf(expectations.find((/** @type {API.Expectation} */ one) => one.name === chosenName)));
-      return call('PUT', pathOf(chosenName), { select: select.value, expect: expect.value });
+    save: () => {
+      const chosenName = name.value.trim(), filters = { select: select.value, expect: expect.value };
+      return save(chosenName, (version) => callIf(version, 'PUT', pathOf(chosenName), filters));
     },
   });
 }

@@ -1,27 +1,17 @@
 // The dialog that adds or changes a profile.
 
-import { api, call } from '../client/api.js';
+import { callIf } from '../client/api.js';
 import { field, options, textArea, textInput } from '../lib/fields.js';
 import { h } from '../lib/html.js';
 import { manual } from '../lib/manual.js';
 import { guardUnsavedText } from '../lib/unsaved.js';
-import { openForm, option, replacing } from './parts.js';
+import { openForm, option, replacing, storedIn } from './parts.js';
 import { FilesField } from './profile_files.js';
 
 /** @import * as API from '../types.js' */
 
 /** @type {Record<string, string>} */
 export const kinds = { kernel: 'Kernel and initramfs', script: 'iPXE script', program: 'BIOS or UEFI program' };
-
-/** What tells two versions of a profile apart. @param {API.Profile|undefined} profile */
-const versionOf = (profile) => profile && [profile.digest, profile.text];
-
-/** @param {string} name */
-async function stored(name) {
-  /** @type {API.ProfileList} */
-  const { profiles } = await api.profiles();
-  return profiles.find((profile) => profile.name === name);
-}
 
 /** Templates that are filled in for each machine. @param {{name: string, text: string}[]} answers */
 function answersField(answers) {
@@ -85,7 +75,7 @@ export function editProfile(old, done) {
   kind.addEventListener('change', showParts);
   showParts();
 
-  const check = replacing('profile', versionOf(old));
+  const save = replacing('profile', old, storedIn('profiles'));
   const dialog = openForm({
     title: old ? `Edit boot profile ${old.name}` : 'Add a boot profile', button: 'Save boot profile', wide: true, done,
     body: [h('div.pair', null, field('name', 'Name', name), field('kind', 'Type', kind)), field('text', 'Description', text),
@@ -93,11 +83,10 @@ export function editProfile(old, done) {
       h('div.profile-parts', null, parts.map((part) => part.el)), h('p', null, manual('profiles', 'Variables and examples')), status],
     save: async (signal) => {
       /** @type {Record<string, any>} */
-      const profile = { name: name.value.trim(), kind: kind.value, text: text.value.trim(), erases: erases.checked, replace: Boolean(old) };
-      check(profile.name, versionOf(await stored(profile.name)));
+      const profile = { name: name.value.trim(), kind: kind.value, text: text.value.trim(), erases: erases.checked };
       for (const part of parts.filter((p) => p.of.includes(profile.kind))) profile[part.key] = await part.read(signal);
       signal.throwIfAborted();
-      return call('POST', '/profiles', profile);
+      return save(profile.name, (version) => callIf(version, 'POST', '/profiles', profile));
     },
   });
   let isEdited = false;

@@ -1,13 +1,13 @@
 // The dialogs that add, change and test a webhook.
 
-import { call } from '../client/api.js';
+import { call, callIf } from '../client/api.js';
 import { errorNote, show } from '../lib/dialogs.js';
 import { field, textInput } from '../lib/fields.js';
 import { h } from '../lib/html.js';
 import { command } from '../lib/command.js';
 import { manual } from '../lib/manual.js';
 import { openWith } from '../lib/sheet.js';
-import { openForm, option, refusal, replacing } from './parts.js';
+import { openForm, option, refusal, replacing, storedIn } from './parts.js';
 
 /** @import * as API from '../types.js' */
 
@@ -17,12 +17,8 @@ export const pathOf = (name) => `/webhooks/${encodeURIComponent(name)}`;
 /** Why the last test from this page failed, by webhook name. The node keeps no test results. @type {Map<string, string|undefined>} */
 export const testProblems = new Map();
 
-/** @param {string} name @returns {Promise<API.Webhook|undefined>} */
-async function stored(name) {
-  /** @type {API.WebhookList} */
-  const { webhooks } = await call('GET', '/webhooks');
-  return webhooks.find((/** @type {API.Webhook} */ hook) => hook.name === name);
-}
+/** @param {API.Webhook} [hook] */
+const saving = (hook) => replacing('webhook', hook, storedIn('webhooks'));
 
 /** @param {(groups: API.EventGroup[]) => unknown} open */
 const withGroups = (open) => openWith([call('GET', '/webhook-events')], (/** @type {API.WebhookEvents[]} */ [events]) => open(events.groups));
@@ -57,14 +53,14 @@ function eventsField(groups, chosen = []) {
 export function addWebhook(done) {
   withGroups((groups) => {
     const name = textInput({ required: true, autocapitalize: 'none', maxLength: 64 });
-    const url = urlField(), events = eventsField(groups, ['failures']), check = replacing('webhook', undefined);
+    const url = urlField(), events = eventsField(groups, ['failures']), save = saving();
     openForm({
       title: 'Add a webhook', button: 'Add webhook', wide: true,
       body: [h('div.pair', null, field('name', 'Name', name, 'Use a–z, digits, dots and dashes.'), url.el), events.el],
-      save: async () => {
+      save: () => {
         const chosenName = name.value.trim();
-        check(chosenName, await stored(chosenName));
-        return call('PUT', pathOf(chosenName), { url: url.input.value, events: events.read() });
+        const target = { url: url.input.value, events: events.read() };
+        return save(chosenName, (version) => callIf(version, 'PUT', pathOf(chosenName), target));
       },
       done: (hook) => showSecret(hook, done),
     });
@@ -73,11 +69,11 @@ export function addWebhook(done) {
 
 /** @param {API.Webhook} hook @param {() => void} done */
 export function changeURL(hook, done) {
-  const url = urlField();
+  const url = urlField(), save = saving(hook);
   openForm({
     title: `Change URL for ${hook.name}`, button: 'Change URL and secret',
     body: [h('p', null, `This webhook currently sends to ${hook.host}. Changing the URL generates a new secret. Selected events and pending deliveries are kept.`), url.el],
-    save: () => call('PUT', pathOf(hook.name), { url: url.input.value, replace: true }),
+    save: () => save(hook.name, (version) => callIf(version, 'PUT', pathOf(hook.name), { url: url.input.value })),
     done: (changed) => showSecret(changed, done),
   });
 }
@@ -85,14 +81,10 @@ export function changeURL(hook, done) {
 /** @param {API.Webhook} hook @param {() => void} done */
 export function chooseEvents(hook, done) {
   withGroups((groups) => {
-    const events = eventsField(groups, hook.events), check = replacing('webhook', hook.events ?? []);
+    const events = eventsField(groups, hook.events), save = saving(hook);
     openForm({
       title: `Select events for ${hook.name}`, button: 'Save events', wide: true, body: [events.el], done,
-      save: async () => {
-        const now = await stored(hook.name);
-        if (now) check(hook.name, now.events ?? []);
-        return call('PATCH', pathOf(hook.name), { events: events.read() });
-      },
+      save: () => save(hook.name, (version) => callIf(version, 'PATCH', pathOf(hook.name), { events: events.read() })),
     });
   });
 }
