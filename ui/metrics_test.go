@@ -91,7 +91,7 @@ func TestMetricsTellHowTheNodeIs(t *testing.T) {
 		{"lpmos_feed_lag", nil, 2},
 		{"lpmos_machines", []string{"phase=failed"}, 3},
 		{"lpmos_install_verdict_machines", []string{"verdict=id_conflict"}, 1},
-		{"lpmos_machines_needing_person", nil, 6},
+		{"lpmos_machines_needing_person", nil, 7},
 		{"lpmos_tasks", []string{"status=installing"}, 5},
 		{"lpmos_boot_transfers", []string{"state=running"}, 3},
 		{"lpmos_boot_transfers", []string{"state=waiting"}, 0},
