@@ -15,9 +15,6 @@ import (
 // checkDrivers refuses a host whose disks or configured NICs the boot image cannot drive. Unused NICs without a driver
 // are taken out of the inventory, since the booted agent will not report them.
 func checkDrivers(a *wire.TakeoverAnswer, devices Devices, image wire.BootDrivers) error {
-	if image == nil { // the node is of an earlier release
-		return nil
-	}
 	for _, disk := range a.Inventory.Disks {
 		problem := driverProblem(devices.Disks[disk.Name], image)
 		if problem != "" && !disk.Removable {

@@ -49,7 +49,7 @@ type session struct {
 	in             *bufio.Reader
 	answers        *json.Encoder
 	kernel, initrd *os.File
-	drivers        wire.BootDrivers // nil if the node does not list them
+	drivers        wire.BootDrivers
 }
 
 // Serve answers requests until its input ends, or the system is on its way down.
@@ -226,7 +226,6 @@ func (s *session) fetchBootImage(get getter, arch string) (err error) {
 
 func addrOf(a net.Addr) netip.Addr { return a.(*net.TCPAddr).AddrPort().Addr().Unmap() }
 
-// fetchDrivers returns nil if the node has no such list.
 func fetchDrivers(get getter, path string) (drivers wire.BootDrivers, err error) {
 	resp, err := get(path)
 	if err != nil {
@@ -235,7 +234,7 @@ func fetchDrivers(get getter, path string) (drivers wire.BootDrivers, err error)
 	defer func() { _ = resp.Body.Close() }()
 	switch resp.StatusCode {
 	case http.StatusNotFound:
-		return nil, nil
+		return nil, fmt.Errorf("%w (%s)", errNoBootImage, resp.Status)
 	case http.StatusOK:
 		err = json.NewDecoder(resp.Body).Decode(&drivers)
 		return drivers, err

@@ -163,7 +163,7 @@ const (
 	VerdictReboot  Verdict = "reboot"  // boot the machine's own disk
 	VerdictReport  Verdict = "report"  // the node does not know this boot: report again
 
-	VerdictBMCAccount Verdict = "bmc_account" // BMCAccount is set; only for polls with ParamBMCAccounts
+	VerdictBMCAccount Verdict = "bmc_account" // BMCAccount is set
 )
 
 // ApprovalResponse answers the long poll.

@@ -30,9 +30,6 @@ func (s *Server) orderAccount(r *http.Request) (wire.ApprovalResponse, bool) {
 	if a == nil {
 		return wire.ApprovalResponse{}, false
 	}
-	if !r.URL.Query().Has(wire.ParamBMCAccounts) {
-		return s.giveUpAccount(r, wire.BMCAccountResult{ID: a.ID, Code: fleet.CauseOldAgent, Message: "the machine is running an older agent that cannot create BMC accounts"})
-	}
 	password, err := s.cfg.Unseal(a.Password)
 	if err != nil {
 		return s.giveUpAccount(r, wire.BMCAccountResult{ID: a.ID, Code: fleet.CauseEnded, Message: "the account password was encrypted with a cluster secret that is no longer available"})

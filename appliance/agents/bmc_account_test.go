@@ -111,14 +111,3 @@ func withdrawnElsewhere(r *accountRig) string {
 	r.c.behind = func() { r.propose(fleet.PutBMC{MachineID: r.machine, Address: new("")}) }
 	return r.session
 }
-
-func TestAnAgentOfAnEarlierReleaseKeepsWaiting(t *testing.T) {
-	t.Parallel()
-	r := newAccountRig(t)
-	if res := r.poll(r.session); res.Verdict != wire.VerdictWait || res.BMCAccount != nil {
-		t.Errorf("the answer is %+v", res)
-	}
-	if a := r.account(); a.Cause != fleet.CauseOldAgent || !strings.Contains(a.Problem, "older agent") {
-		t.Errorf("the account is %+v", a)
-	}
-}

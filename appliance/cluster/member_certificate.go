@@ -127,14 +127,11 @@ func (m *Member) askToRenew(ctx context.Context, id string) (answer renewal, err
 		return answer, err
 	}
 	defer res.Body.Close()
-	switch res.StatusCode {
-	case http.StatusOK:
-		err = json.NewDecoder(io.LimitReader(res.Body, 4<<10)).Decode(&answer)
-	case http.StatusNotFound, http.StatusMethodNotAllowed:
-		answer.Error = "the node's version supports only automatic renewal after 60 days; upgrade the node first"
-	default:
+	if res.StatusCode != http.StatusOK {
 		answer.Error = "the node returned " + res.Status + "; see lpmos node status"
+		return answer, nil
 	}
+	err = json.NewDecoder(io.LimitReader(res.Body, 4<<10)).Decode(&answer)
 	return answer, err
 }
 

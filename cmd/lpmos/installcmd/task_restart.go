@@ -56,8 +56,8 @@ func laterNoteOfBatch(s *types.Start) string {
 }
 
 func taskRetry(node *cli.Node) *cobra.Command {
-	cmd := startingTask(node, cli.OpenOrLatestTask, "retry", "Retry a failed or finished task")
-	cmd.Long = "Reopens a finished task, which then requires a new approval. If the task is still open but the machine " +
+	cmd := startingTask(node, cli.OpenOrLatestTask, "retry", "Retry a failed or cancelled task")
+	cmd.Long = "Reopens a failed or cancelled task, which then requires a new approval. If the task is still open but the machine " +
 		"could not be booted, the BMC request is retried instead."
 	cmd.Example = `  lpmos task retry web-14
   lpmos task retry --select state=failed`

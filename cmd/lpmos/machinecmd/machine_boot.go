@@ -62,7 +62,7 @@ func machineBoot(node *cli.Node) *cobra.Command {
 				}
 				return confirm.ActOnMachines(node, cmd, c, types.MachinesAction{Selection: sel, Action: "boot", Profile: args[len(args)-1], Restart: req.Restart})
 			}
-			if cancel && a.ShowOnly && !cmd.Flags().Changed("plan") { // releases have ignored --plan here
+			if cancel && a.ShowOnly {
 				return &cli.UsageError{Err: errors.New("--cancel does not support --dry-run; nothing was changed")}
 			}
 			if cancel != (len(args) == 1) {
@@ -139,7 +139,7 @@ func machineBoot(node *cli.Node) *cobra.Command {
 	f := cmd.Flags()
 	f.BoolVar(&cancel, "cancel", false, "cancel the one-time boot or, with --every-time, the persistent boot profile")
 	f.BoolVar(&everyTime, "every-time", false, "boot the profile on every network boot, for diskless machines")
-	f.StringVar(&req.Disk, "disk", "", "serial number, WWN or path of the disk that the profile may erase (default: the disk an install would use)")
+	f.StringVar(&req.Disk, "disk", "", "serial number, WWN or path of the disk that the profile may erase (default: the disk in the machine's record, or else chosen automatically)")
 	f.StringArrayVar(&req.AlsoDisks, "also-disk", nil, "additional `disk` that a multi-disk boot profile may erase; may be repeated")
 	f.BoolVar(&req.Restart, "restart", false, "reboot the machine if it is running; any disks to erase are selected from its last inventory")
 	confirm.SelectFlag(cmd, &filter)
